@@ -9,12 +9,12 @@
 #include <uv.h>
 #include "../base/inherited.h"
 #include "../base/log.h"
+#include "../base/service_manager.h"
 #include "../base/text.h"
 #include "../config/config.h"
 #include "../node/node.h"
 #include "../tls/keeper.h"
 #include "join.h"
-#include "service_manager.h"
 
 #define PRIORITY (-10) /* a nice value */
 

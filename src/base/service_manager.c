@@ -1,4 +1,4 @@
-/* Informs the service manager, such as systemd, about the state of this node. */
+/* Informs the service manager, such as systemd, about the state of this program. */
 #include "service_manager.h"
 
 #include <errno.h>
@@ -8,8 +8,8 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
-#include "../base/err.h"
-#include "../base/log.h"
+#include "err.h"
+#include "log.h"
 
 void service_manager_notify(const char *state)
 {
