@@ -1,52 +1,17 @@
 /* Find out whether a node of the cluster file belongs to this machine. */
-#include <ifaddrs.h>
-#include <netdb.h>
-#include <netinet/in.h>
-#include <string.h>
+#include "../base/local_host.h"
 #include "cluster.h"
-
-/* Convert an IP address to text, such as "10.0.0.1". Any other address becomes "". */
-static void format_ip(const struct sockaddr *a, char text[NI_MAXHOST])
-{
-	socklen_t size = a != NULL && a->sa_family == AF_INET ? sizeof(struct sockaddr_in)
-	                                                      : sizeof(struct sockaddr_in6);
-
-	if (a == NULL || getnameinfo(a, size, text, NI_MAXHOST, NULL, 0, NI_NUMERICHOST) != 0)
-		text[0] = '\0';
-}
-
-static bool is_here(const struct sockaddr *a, const struct ifaddrs *interfaces)
-{
-	char wanted[NI_MAXHOST], own[NI_MAXHOST];
-	bool found;
-
-	format_ip(a, wanted);
-	found = strncmp(wanted, "127.", 4) == 0 || strcmp(wanted, "::1") == 0;
-	for (const struct ifaddrs *i = interfaces; i != NULL && !found; i = i->ifa_next) {
-		format_ip(i->ifa_addr, own);
-		found = own[0] != '\0' && strcmp(own, wanted) == 0;
-	}
-	return found;
-}
 
 bool cluster_is_here(const struct config_node *node, char why[CLUSTER_WHY_BYTES])
 {
-	const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
-	struct addrinfo *addresses = NULL;
-	struct ifaddrs *interfaces = NULL;
-	bool here = false;
-	int rc = getaddrinfo(node->host, NULL, &hints, &addresses);
+	struct rfs_err err = {0};
+	bool here = local_host_is(node->host, &err);
 
-	if (rc != 0) {
-		(void)snprintf(why, CLUSTER_WHY_BYTES, "its host %s is unknown: %s", node->host,
-		               gai_strerror(rc));
-		return false;
-	}
-	(void)getifaddrs(&interfaces);
-	for (const struct addrinfo *a = addresses; a != NULL && !here; a = a->ai_next)
-		here = is_here(a->ai_addr, interfaces);
-	freeifaddrs(interfaces);
-	freeaddrinfo(addresses);
-	(void)snprintf(why, CLUSTER_WHY_BYTES, "its host %s is another machine", node->host);
+	if (err.code != 0)
+		(void)snprintf(why, CLUSTER_WHY_BYTES, "its host %s is unknown: %.80s", node->host,
+		               err.msg);
+	else
+		(void)snprintf(why, CLUSTER_WHY_BYTES, "its host %s is another machine",
+		               node->host);
 	return here;
 }
