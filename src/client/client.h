@@ -48,6 +48,8 @@ struct client_opts {
 	 * own state, even without a quorum. The reply may be old, but it is never older than any
 	 * reply that this client has received before. So the client always sees its own changes. */
 	bool read_local;
+	/* Connect only to `nodes`: not to other members, and not through a node to the leader. */
+	bool only_given_nodes;
 	/* True: if every node that answers refuses this client for a permanent reason (another
 	 * cluster, a certificate that is not accepted, TLS on one side only, no common protocol
 	 * version), end all requests at once, with RFS_EIDENTITY or RFS_EVERSION;
@@ -89,6 +91,8 @@ struct client_req *client_submit(struct client *c, const struct fs_op *op, uint6
 
 /* Free a request without calling its callback. A change may still take effect. */
 void client_cancel(struct client_req *r);
+/* End a request as if its deadline had passed. The next turn of the loop calls its callback. */
+void client_expire(struct client_req *r);
 
 /* Two functions for requests that wait for a lock (FS_OP_LOCK with FS_F_LOCK_WAIT). Once a node has
  * replied that the lock is not free, the request has no deadline any more: it ends when the lock is

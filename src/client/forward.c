@@ -39,6 +39,8 @@ static struct link *choose_forwarder(struct client *c, uint64_t *due_ms)
 	struct link *best = NULL;
 
 	*due_ms = CLIENT_NEVER;
+	if (c->opts.only_given_nodes)
+		return NULL;
 	for (size_t i = 0; i < c->n_links; i++) {
 		struct link *l = c->links[i], *leader;
 		uint64_t at;

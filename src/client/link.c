@@ -119,7 +119,7 @@ struct link *link_learn(struct client *c, raft_id id, const char *address)
 	struct link *l;
 	uint16_t port;
 
-	if (id == 0 || config_parse_endpoint(address, host, &port) != 0)
+	if (id == 0 || c->opts.only_given_nodes || config_parse_endpoint(address, host, &port) != 0)
 		return NULL;
 	l = link_find(c, id, host, port);
 	if (l == NULL)

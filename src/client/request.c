@@ -229,6 +229,13 @@ static void set_timeout_error(struct client *c, const struct client_req *r)
 		               fs_op_name(r->op->kind), (unsigned long long)r->timeout_ms);
 }
 
+void client_expire(struct client_req *r)
+{
+	RFS_MAGIC_CHECK(r, CLIENT_REQ_MAGIC);
+	if (r->where != REQ_DONE)
+		req_end(r, outcome_at_deadline(r));
+}
+
 void req_expire(struct client *c)
 {
 	uint64_t now = client_now(c);
