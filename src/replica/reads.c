@@ -7,8 +7,13 @@
 #include <utlist.h>
 #include "../base/mem.h"
 
-/* How often to store the commit index while entries are being applied. */
-#define SAVE_COMMIT_MS 10000u
+/* Storing the commit index syncs the disk, which delays new entries. So the index is stored when
+ * the log has been idle for SAVE_IDLE_MS, and otherwise only after SAVE_BUSY_MS. It is stored at
+ * most once in SAVE_EVERY_MS, except for a burst of SAVE_BURST times. */
+#define SAVE_IDLE_MS  5u
+#define SAVE_BUSY_MS  1000u
+#define SAVE_EVERY_MS 250u
+#define SAVE_BURST    20u
 /* A client's reads wait while more bytes than this are not sent to the client yet. */
 #define UNSENT_BYTES_MAX (8u << 20)
 
@@ -37,7 +42,9 @@ struct reads {
 	bool was_current;
 	raft_index saved_commit; /* stored in the log; 0: none */
 	raft_index last_applied;
-	uint64_t saved_ms;
+	uint64_t applied_ms; /* when `last_applied` was applied */
+	uint64_t unsaved_ms; /* when the first entry after `saved_commit` was applied */
+	uint64_t burst_ms;   /* from this time on, a whole burst is allowed again */
 	uint64_t taken, local;
 	struct histogram time;
 };
@@ -203,18 +210,36 @@ void reads_set_saved_commit(struct reads *rd, raft_index commit)
 	rd->saved_commit = commit;
 }
 
-void reads_save_commit(struct reads *rd, bool now)
+static uint64_t save_due_ms(const struct reads *rd)
+{
+	const uint64_t ahead_ms = (uint64_t)SAVE_BURST * SAVE_EVERY_MS;
+	uint64_t due_ms = rd->unsaved_ms + SAVE_BUSY_MS;
+
+	if (core_status(rd->core).last.index == rd->last_applied &&
+	    rd->applied_ms + SAVE_IDLE_MS < due_ms)
+		due_ms = rd->applied_ms + SAVE_IDLE_MS;
+	return due_ms + ahead_ms < rd->burst_ms ? rd->burst_ms - ahead_ms : due_ms;
+}
+
+uint64_t reads_save_commit(struct reads *rd, bool now)
 {
 	raft_index applied = core_applied(rd->core);
-	bool idle = applied == rd->last_applied;
+	uint64_t now_ms = core_now_ms(rd->core), due_ms;
 
+	if (!rd->was_current || applied <= rd->saved_commit)
+		return UINT64_MAX;
+	if (rd->last_applied <= rd->saved_commit)
+		rd->unsaved_ms = now_ms;
+	if (rd->last_applied != applied)
+		rd->applied_ms = now_ms;
 	rd->last_applied = applied;
-	if (!rd->was_current || applied <= rd->saved_commit ||
-	    (!now && !idle && core_now_ms(rd->core) - rd->saved_ms < SAVE_COMMIT_MS))
-		return;
+	due_ms = now ? now_ms : save_due_ms(rd);
+	if (now_ms < due_ms)
+		return due_ms;
 	wal_set_commit(core_wal(rd->core), applied);
 	rd->saved_commit = applied;
-	rd->saved_ms = core_now_ms(rd->core);
+	rd->burst_ms = (rd->burst_ms > now_ms ? rd->burst_ms : now_ms) + SAVE_EVERY_MS;
+	return UINT64_MAX;
 }
 
 void reads_probe(struct reads *rd)

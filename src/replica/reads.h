@@ -31,8 +31,9 @@ void reads_answer_ready(struct reads *rd);
  * the restart, is applied. 0: none was stored. */
 void reads_set_saved_commit(struct reads *rd, raft_index commit);
 /* Store the index of the last applied entry in the log, so that local reads work after a restart.
- * Without `now`, only every 10 s while entries are being applied. */
-void reads_save_commit(struct reads *rd, bool now);
+ * Without `now`, wait until the log is idle, for at most a second. Call this in every turn. Returns
+ * the latest time for the next call. */
+uint64_t reads_save_commit(struct reads *rd, bool now);
 /* If local reads are not allowed yet, check with a read round whether this node has caught up. */
 void reads_probe(struct reads *rd);
 

@@ -277,7 +277,7 @@ void replica_stop(struct replica *r)
 {
 	end_requests(r);
 	space_stop(r->space);
-	reads_save_commit(r->reads, true);
+	(void)reads_save_commit(r->reads, true);
 	core_stop(r->core);
 }
 

@@ -85,7 +85,6 @@ static void work_periodically(struct replica *r)
 	r->period_ms = now + PERIOD_MS;
 	sessions_expire(r->sessions);
 	reads_probe(r->reads);
-	reads_save_commit(r->reads, false);
 }
 
 void replica_propose(struct replica *r)
@@ -254,6 +253,7 @@ void replica_end_turn(struct replica *r)
 	wake = events_send(r->events) ? 0 : events_wake_ms(r->events);
 	wake = earlier(wake, snapshots_wake_ms(r->snapshots));
 	wake = earlier(wake, space_wake_ms(r->space));
+	wake = earlier(wake, reads_save_commit(r->reads, false));
 	wake = earlier(wake, r->period_ms);
 	r->wake_ms = earlier(wake, core_end_turn(r->core));
 }

@@ -247,6 +247,18 @@ def remembered(cluster, id):
         return int.from_bytes(f.read(88)[80:], "little")
 
 
+def test_nodes_store_their_commit_index_while_clients_keep_writing(env):
+    with env.cluster() as cluster:
+        mount = cluster.mount()
+
+        def write_and_check():
+            put(mount / "key", b"x")
+            return all(remembered(cluster, id) > last for id in cluster.ids)
+        for _ in range(2): # the first index is stored early
+            last = cluster.last()
+            wait_for(write_and_check, 5, "every node to store a newer commit index")
+
+
 @limit(60)
 def test_a_restarted_node_answers_local_reads_alone_unless_it_never_caught_up(env):
     with env.cluster() as cluster:
