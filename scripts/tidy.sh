@@ -26,8 +26,8 @@ may_include() { # FILE
 		src/raftctl/cmd_restore.c)
 		echo "base metrics raft wal store wire tls config client raftctl" ;;
 	src/raftctl/*) echo "base metrics wire tls config client raftctl" ;;
-	fuse/main.c) echo "base wire tls config client node fuse notify" ;; # may also start a node
-	fuse/*) echo "base wire tls config client fuse notify" ;;
+	fuse/main.c) echo "base wire tls config client node fuse notify available" ;; # may also start a node
+	fuse/*) echo "base wire tls config client fuse notify available" ;;
 	esac
 }
 # Print each header that a file includes and may not know. The preprocessor follows the headers' own includes.

@@ -1,0 +1,385 @@
+/* Writes the saved copy of the mounted directory to disk, and loads it again. */
+#include "copy_file.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
+#include "../../src/base/crc.h"
+#include "../../src/base/fsdir.h"
+#include "../../src/base/mem.h"
+
+#define FILE_NAME     "copy"
+#define NEW_FILE_NAME "copy.new"
+#define FORMAT        1u
+#define HEAD_BYTES    8u         /* of a record */
+#define SLACK_BYTES   (1u << 20) /* obsolete records of this size never cause a new file */
+
+enum { RECORD_HEADER = 'H', RECORD_INODE = 'I', RECORD_COMMIT = 'C' };
+
+struct copy_file {
+	char *path; /* of the directory, for messages */
+	DIR *dir;
+	char *cluster, *subdir, *nodes; /* struct copy_origin */
+	FILE *out;                      /* NULL: the next update writes a new file */
+	uint64_t out_bytes;
+	int out_error;   /* the first error of this update */
+	struct buf body; /* of the record that is being read or written */
+};
+
+static uint64_t file_bytes_max(uint64_t copy_bytes)
+{
+	return 2 * copy_bytes + SLACK_BYTES;
+}
+
+/* ---- the directory ---- */
+
+static bool has_other_files(DIR *dir)
+{
+	const struct dirent *d;
+
+	while ((d = readdir(dir)) != NULL)
+		if (strcmp(d->d_name, ".") != 0 && strcmp(d->d_name, "..") != 0 &&
+		    strcmp(d->d_name, FILE_NAME) != 0 && strcmp(d->d_name, NEW_FILE_NAME) != 0)
+			return true;
+	return false;
+}
+
+static int lock_private_dir(DIR *dir, const char *path, struct rfs_err *err)
+{
+	struct stat st;
+
+	if (fstat(dirfd(dir), &st) != 0)
+		return rfs_err_set(err, -errno, "%s: %s", path, rfs_strerror(-errno));
+	if (st.st_uid != geteuid())
+		return rfs_err_set(err, -EPERM, "%s belongs to another user", path);
+	if (flock(dirfd(dir), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+		return rfs_err_set(err, -EBUSY, "another mount uses %s", path);
+	if ((st.st_mode & 0077) == 0)
+		return 0;
+	/* Do not change the mode of a directory that others need, such as /tmp. */
+	if (has_other_files(dir))
+		return rfs_err_set(err, -EPERM,
+		                   "%s is open to other users and contains other files", path);
+	if (fchmod(dirfd(dir), 0700) != 0)
+		return rfs_err_set(err, -errno, "cannot make %s private: %s", path,
+		                   rfs_strerror(-errno));
+	return 0;
+}
+
+int copy_file_open(struct copy_file **out, const char *dir, const struct copy_origin *origin,
+                   struct rfs_err *err)
+{
+	int rc = fsdir_make(dir, err);
+	DIR *opened;
+
+	if (rc != 0)
+		return rc;
+	opened = opendir(dir);
+	if (opened == NULL)
+		return rfs_err_set(err, -errno, "cannot open %s: %s", dir, rfs_strerror(-errno));
+	rc = lock_private_dir(opened, dir, err);
+	if (rc != 0) {
+		(void)closedir(opened);
+		return rc;
+	}
+	*out = mem_alloc(sizeof(**out));
+	**out = (struct copy_file){.path = mem_strdup(dir),
+	                           .dir = opened,
+	                           .cluster = mem_strdup(origin->cluster),
+	                           .subdir = mem_strdup(origin->subdir),
+	                           .nodes = mem_strdup(origin->nodes)};
+	return 0;
+}
+
+static void close_output(struct copy_file *f)
+{
+	if (f->out != NULL)
+		(void)fclose(f->out);
+	f->out = NULL;
+}
+
+void copy_file_close(struct copy_file *f)
+{
+	close_output(f);
+	(void)closedir(f->dir);
+	free(f->path);
+	free(f->cluster);
+	free(f->subdir);
+	free(f->nodes);
+	free(f);
+}
+
+/* Returns NULL and sets errno after an error. */
+static FILE *open_in_dir(const struct copy_file *f, const char *name, int flags)
+{
+	int fd = openat(dirfd(f->dir), name, flags | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK, 0600);
+	FILE *stream = fd >= 0 ? fdopen(fd, flags == O_RDONLY ? "r" : "w") : NULL;
+
+	if (fd >= 0 && stream == NULL)
+		(void)close(fd);
+	return stream;
+}
+
+/* ---- loading ---- */
+
+/* Read the next record into f->body. `left`: the bytes up to the end of the file. */
+static bool read_record(struct copy_file *f, FILE *in, uint64_t left)
+{
+	uint8_t head[HEAD_BYTES];
+	uint32_t len;
+
+	if (fread(head, sizeof(head), 1, in) != 1)
+		return false;
+	len = get_le32(head);
+	buf_clear(&f->body);
+	if (len == 0 || len > left || fread(buf_reserve(&f->body, len), len, 1, in) != 1)
+		return false;
+	f->body.len = len;
+	return crc32c(0, f->body.data, len) == get_le32(head + 4);
+}
+
+static struct fs_str read_string(struct reader *r)
+{
+	uint32_t len = reader_u32(r);
+	const char *p = (const char *)reader_bytes(r, len);
+
+	return r->bad ? FS_STR("") : (struct fs_str){p, len};
+}
+
+static bool is_same_string(struct fs_str a, struct fs_str b)
+{
+	return a.len == b.len && memcmp(a.p, b.p, a.len) == 0;
+}
+
+/* Move the first address of `list` to `address`. Returns false if there is none. */
+static bool next_address(struct fs_str *list, struct fs_str *address)
+{
+	const char *space = memchr(list->p, ' ', list->len);
+
+	if (space == NULL)
+		return false;
+	*address = (struct fs_str){list->p, (uint32_t)(space - list->p)};
+	*list = (struct fs_str){space + 1, list->len - address->len - 1};
+	return true;
+}
+
+static bool have_common_address(struct fs_str ours, struct fs_str theirs)
+{
+	struct fs_str a, b;
+
+	while (next_address(&ours, &a))
+		for (struct fs_str rest = theirs; next_address(&rest, &b);)
+			if (is_same_string(a, b))
+				return true;
+	return false;
+}
+
+static int check_header(const struct copy_file *f, struct reader *r)
+{
+	if (reader_u8(r) != RECORD_HEADER)
+		return RFS_ECORRUPT;
+	if (reader_u32(r) != FORMAT)
+		return RFS_EVERSION;
+	if (!is_same_string(fs_str_of(f->cluster), read_string(r)) ||
+	    !is_same_string(fs_str_of(f->subdir), read_string(r)) ||
+	    !have_common_address(fs_str_of(f->nodes), read_string(r)))
+		return RFS_EIDENTITY;
+	return 0;
+}
+
+static int load_inode(struct reader *r, struct copy *update)
+{
+	struct copy_inode *n = mem_zalloc(sizeof(*n));
+	struct fs_str xattrs;
+
+	fs_attr_get(r, &n->attr);
+	n->flags = reader_u32(r);
+	xattrs = read_string(r);
+	buf_put(&n->xattrs, xattrs.p, xattrs.len);
+	buf_put(&n->content, r->p, reader_left(r));
+	if (r->bad || !copy_inode_is_valid(n)) {
+		copy_inode_free(n);
+		return RFS_ECORRUPT;
+	}
+	copy_put(update, n);
+	return 0;
+}
+
+static int load_record(struct reader *r, struct copy *update, struct copy *c)
+{
+	uint8_t kind = reader_u8(r);
+
+	if (kind == RECORD_INODE)
+		return load_inode(r, update);
+	update->root = reader_u64(r);
+	update->index = reader_u64(r);
+	if (kind != RECORD_COMMIT || r->bad)
+		return RFS_ECORRUPT;
+	copy_merge(c, update);
+	return 0;
+}
+
+static int load_records(struct copy_file *f, FILE *in, uint64_t size, struct copy *c)
+{
+	struct copy update = {0};
+	int rc = 0;
+
+	for (uint64_t at = 0; rc == 0 && at < size; at += HEAD_BYTES + f->body.len) {
+		bool intact = read_record(f, in, size - at);
+		struct reader r = reader_of(f->body.data, f->body.len);
+
+		if (!intact)
+			rc = RFS_ECORRUPT;
+		else
+			rc = at == 0 ? check_header(f, &r) : load_record(&r, &update, c);
+	}
+	buf_free(&f->body);
+	copy_clear(&update);
+	copy_prune(c);
+	return rc;
+}
+
+static int set_load_error(const struct copy_file *f, int rc, struct rfs_err *err)
+{
+	const char *why = rfs_strerror(rc);
+
+	if (rc == RFS_ECORRUPT)
+		why = "a record is incomplete or damaged; only the updates before it are used";
+	else if (rc == RFS_EIDENTITY)
+		why = "the file belongs to another cluster or another subdir=, and is not used";
+	else if (rc == -EFBIG)
+		why = "the file is larger than saved_max= allows, and is not used";
+	return rfs_err_set(err, rc, "%s/" FILE_NAME ": %s", f->path, why);
+}
+
+int copy_file_load(struct copy_file *f, struct copy *c, uint64_t bytes_max, struct rfs_err *err)
+{
+	FILE *in = open_in_dir(f, FILE_NAME, O_RDONLY);
+	struct stat st;
+	int rc;
+
+	if (in == NULL)
+		return errno == ENOENT ? 0 : set_load_error(f, -errno, err);
+	if (fstat(fileno(in), &st) != 0)
+		rc = -errno;
+	else if (st.st_uid != geteuid())
+		rc = -EPERM;
+	else if ((uint64_t)st.st_size > file_bytes_max(bytes_max) + bytes_max) /* the last update */
+		rc = -EFBIG;
+	else
+		rc = load_records(f, in, (uint64_t)st.st_size, c);
+	(void)fclose(in);
+	return rc == 0 ? 0 : set_load_error(f, rc, err);
+}
+
+/* ---- storing ---- */
+
+/* Write f->body as a record, and empty it. write_commit() returns the error, if there is one. */
+static void write_record(struct copy_file *f)
+{
+	uint8_t head[HEAD_BYTES];
+
+	put_le32(head, (uint32_t)f->body.len);
+	put_le32(head + 4, crc32c(0, f->body.data, f->body.len));
+	if (f->out_error == 0 && (fwrite(head, sizeof(head), 1, f->out) != 1 ||
+	                          fwrite(f->body.data, f->body.len, 1, f->out) != 1))
+		f->out_error = -errno;
+	f->out_bytes += sizeof(head) + f->body.len;
+	buf_clear(&f->body);
+}
+
+static void put_string(struct buf *b, const void *p, size_t len)
+{
+	buf_put_u32(b, (uint32_t)len);
+	buf_put(b, p, len);
+}
+
+static void write_header(struct copy_file *f)
+{
+	buf_put_u8(&f->body, RECORD_HEADER);
+	buf_put_u32(&f->body, FORMAT);
+	put_string(&f->body, f->cluster, strlen(f->cluster));
+	put_string(&f->body, f->subdir, strlen(f->subdir));
+	put_string(&f->body, f->nodes, strlen(f->nodes));
+	write_record(f);
+}
+
+static void write_inode(struct copy_file *f, const struct copy_inode *n)
+{
+	buf_put_u8(&f->body, RECORD_INODE);
+	fs_attr_put(&f->body, &n->attr);
+	buf_put_u32(&f->body, n->flags);
+	put_string(&f->body, n->xattrs.data, n->xattrs.len);
+	buf_put(&f->body, n->content.data, n->content.len);
+	write_record(f);
+}
+
+static int write_commit(struct copy_file *f, const struct copy *c)
+{
+	buf_put_u8(&f->body, RECORD_COMMIT);
+	buf_put_u64(&f->body, c->root);
+	buf_put_u64(&f->body, c->index);
+	write_record(f);
+	if (f->out_error == 0 && (fflush(f->out) != 0 || fdatasync(fileno(f->out)) != 0))
+		f->out_error = -errno;
+	return f->out_error;
+}
+
+static int write_new_file(struct copy_file *f, const struct copy *c)
+{
+	int rc, dir = dirfd(f->dir);
+
+	close_output(f);
+	(void)unlinkat(dir, NEW_FILE_NAME, 0);
+	f->out = open_in_dir(f, NEW_FILE_NAME, O_WRONLY | O_CREAT | O_EXCL);
+	if (f->out == NULL)
+		return -errno;
+	f->out_bytes = 0;
+	f->out_error = 0;
+	write_header(f);
+	for (const struct copy_inode *n = c->inodes; n != NULL; n = n->hh.next)
+		write_inode(f, n);
+	rc = write_commit(f, c);
+	if (rc == 0 && (renameat(dir, NEW_FILE_NAME, dir, FILE_NAME) != 0 || fsync(dir) != 0))
+		rc = -errno;
+	if (rc != 0)
+		(void)unlinkat(dir, NEW_FILE_NAME, 0);
+	return rc;
+}
+
+static int append_update(struct copy_file *f, const struct copy *c, const uint64_t *changed,
+                         size_t n)
+{
+	for (size_t i = 0; i < n; i++) {
+		const struct copy_inode *inode = copy_find(c, changed[i]);
+
+		if (inode != NULL)
+			write_inode(f, inode);
+	}
+	return write_commit(f, c);
+}
+
+static bool can_append(const struct copy_file *f, const struct copy *c)
+{
+	struct stat st;
+
+	/* st_nlink is 0 if somebody has deleted the file. */
+	return f->out != NULL && f->out_bytes <= file_bytes_max(c->bytes) &&
+	       fstat(fileno(f->out), &st) == 0 && st.st_nlink > 0;
+}
+
+int copy_file_store(struct copy_file *f, const struct copy *c, const uint64_t *changed, size_t n,
+                    struct rfs_err *err)
+{
+	int rc = can_append(f, c) ? append_update(f, c, changed, n) : write_new_file(f, c);
+
+	buf_free(&f->body);
+	if (rc == 0)
+		return 0;
+	close_output(f);
+	return rfs_err_set(err, rc, "cannot write %s/" FILE_NAME ": %s", f->path, rfs_strerror(rc));
+}

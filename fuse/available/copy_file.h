@@ -1,0 +1,52 @@
+/* Stores the saved copy (copy.h) on disk, in the file "copy" of a private directory.
+ *
+ * The file is a sequence of records. Integers are little-endian.
+ *
+ *   record   u32 length of the body, u32 CRC32C of the body, body
+ *   body     'H', u32 format (1), three strings with a u32 length each: see struct copy_origin
+ *            'I', attributes (fs_attr_put()), u32 flags, u32 length of the extended attributes, the
+ *                 extended attributes, the content
+ *            'C', u64 root, u64 index
+ *
+ * The first record is the header 'H'. Each update appends its inodes 'I' and one commit 'C', and
+ * syncs the file. Inodes count only if their commit follows. So after a crash the file contains
+ * each update completely or not at all. Loading stops at the first damaged record.
+ *
+ * A new file replaces the old one with rename(2): for the first update of each process, after an
+ * error, and when more than half of the file is obsolete.
+ *
+ * All functions block. Thread: any, one at a time. */
+#ifndef RFS_FUSE_AVAILABLE_COPY_FILE_H
+#define RFS_FUSE_AVAILABLE_COPY_FILE_H
+
+#include "copy.h"
+#include "../../src/base/err.h"
+
+struct copy_file;
+
+/* Where a copy comes from. Two clusters can have the same name. So a copy is loaded only if
+ * `cluster` and `subdir` are equal, and the two lists of nodes have an address in common. */
+struct copy_origin {
+	const char *cluster;
+	const char *subdir; /* "": the whole directory */
+	const char *nodes;  /* each "host:port" is followed by a space */
+};
+
+/* Create the directory `dir` if necessary, make it private, and lock it. Copies `origin`. Errors:
+ * -EBUSY: another mount uses it; -EPERM: it belongs to another user, or it is not private and
+ * contains other files; -errno. */
+int copy_file_open(struct copy_file **out, const char *dir, const struct copy_origin *origin,
+                   struct rfs_err *err);
+void copy_file_close(struct copy_file *f);
+
+/* Load the file into the empty copy `c`. A missing file is no error. After an error, `c` contains
+ * the updates before the error, and can be used. Errors: RFS_ECORRUPT; RFS_EVERSION; RFS_EIDENTITY:
+ * the copy has another origin; -EFBIG: the file is too large for a copy of `bytes_max`; -errno. */
+int copy_file_load(struct copy_file *f, struct copy *c, uint64_t bytes_max, struct rfs_err *err);
+
+/* Store `c`, in which the `n` inodes in `changed` have changed since the last call. Meanwhile
+ * another thread may call copy_read(). After an error (-errno), the file keeps its older updates. */
+int copy_file_store(struct copy_file *f, const struct copy *c, const uint64_t *changed, size_t n,
+                    struct rfs_err *err);
+
+#endif

@@ -1,0 +1,200 @@
+/* Reads one inode from the cluster: first the names of its extended attributes, then their values,
+ * then the content. */
+#include "fetch.h"
+
+#include <errno.h>
+#include <string.h>
+#include "../../src/base/mem.h"
+
+/* Larger files may fill only three quarters of the copy, so that they leave room for small ones. */
+#define SMALL_FILE_BYTES 65536u
+
+static void on_fetch_result(void *ctx, const struct fs_result *res);
+
+static void send_read(struct fetch *f, struct fs_op op)
+{
+	op.ino = f->ino;
+	f->kind = op.kind;
+	f->req = client_submit(f->client, &op, UINT64_MAX, on_fetch_result, f);
+}
+
+static void set_reserved(struct fetch *f, uint64_t bytes)
+{
+	f->budget->bytes = f->budget->bytes - f->reserved_bytes + bytes;
+	f->reserved_bytes = bytes;
+}
+
+/* Reserve room for the inode with a content of this size. Returns false if there is not enough. */
+static bool reserve_room(struct fetch *f, uint64_t content_bytes)
+{
+	struct fetch_budget *b = f->budget;
+	bool large = S_ISREG(f->inode->attr.mode) && content_bytes > SMALL_FILE_BYTES;
+	uint64_t limit = large ? b->bytes_max / 4 * 3 : b->bytes_max;
+	uint64_t bytes = COPY_INODE_BYTES + f->inode->xattrs.len + content_bytes;
+
+	if (content_bytes <= limit && bytes <= f->reserved_bytes)
+		return true;
+	if (content_bytes > limit || b->bytes - f->reserved_bytes + bytes > limit) {
+		b->exceeded = true;
+		return false;
+	}
+	set_reserved(f, bytes);
+	return true;
+}
+
+static void end_fetch(struct fetch *f, int code)
+{
+	struct copy_inode *n = f->inode;
+
+	if (code == 0 && (n->attr.ino != f->ino || !copy_inode_is_valid(n)))
+		code = RFS_EPROTO;
+	set_reserved(f, code == 0 ? copy_inode_bytes(n) : f->old_bytes);
+	buf_free(&f->xattr_names);
+	if (code != 0)
+		copy_inode_free(n);
+	f->done(f, code, code == 0 ? n : NULL);
+}
+
+/* ---- the content ---- */
+
+static void end_without_content(struct fetch *f)
+{
+	buf_free(&f->inode->content);
+	f->inode->flags |= COPY_NO_CONTENT;
+	end_fetch(f, 0);
+}
+
+static void request_entries(struct fetch *f, uint64_t after)
+{
+	send_read(f, (struct fs_op){.kind = FS_OP_READDIR,
+	                            .list = {.after = after, .bytes_max = FS_READ_BYTES_MAX}});
+}
+
+static void receive_entries(struct fetch *f, const struct fs_result *res)
+{
+	struct reader r = reader_of(res->data, res->data_len);
+	struct fs_dirent d;
+	uint64_t last = 0;
+
+	while (fs_dirent_next(&r, &d))
+		last = d.cookie;
+	buf_put(&f->inode->content, res->data, res->data_len);
+	if (!reserve_room(f, f->inode->content.len))
+		end_without_content(f);
+	else if (res->value == 1)
+		end_fetch(f, 0);
+	else if (last == 0)
+		end_fetch(f, RFS_EPROTO);
+	else
+		request_entries(f, last);
+}
+
+static void request_data(struct fetch *f)
+{
+	const struct copy_inode *n = f->inode;
+
+	if (!reserve_room(f, n->attr.size))
+		end_without_content(f);
+	else if (n->content.len >= n->attr.size)
+		end_fetch(f, 0);
+	else if (S_ISLNK(n->attr.mode))
+		send_read(f, (struct fs_op){.kind = FS_OP_READLINK});
+	else
+		send_read(f, (struct fs_op){.kind = FS_OP_READ,
+		                            .range = {.offset = n->content.len,
+		                                      .size = FS_READ_BYTES_MAX}});
+}
+
+/* All data must be of one version of the file: the version that the first read returns. */
+static void receive_data(struct fetch *f, const struct fs_result *res)
+{
+	struct copy_inode *n = f->inode;
+
+	if (n->content.len == 0)
+		n->attr = res->attr;
+	if (res->attr.version != n->attr.version || (res->data_len == 0 && n->attr.size > 0)) {
+		end_fetch(f, -EAGAIN);
+		return;
+	}
+	buf_put(&n->content, res->data, res->data_len);
+	request_data(f);
+}
+
+/* ---- extended attributes ---- */
+
+static struct fs_str next_xattr_name(const struct fetch *f)
+{
+	return fs_str_of((const char *)f->xattr_names.data);
+}
+
+static void request_xattr_or_content(struct fetch *f)
+{
+	if (!reserve_room(f, 0))
+		end_fetch(f, -ENOSPC);
+	else if (f->xattr_names.len > 0)
+		send_read(f, (struct fs_op){.kind = FS_OP_GETXATTR,
+		                            .xattr = {.name = next_xattr_name(f)}});
+	else if (S_ISDIR(f->inode->attr.mode))
+		request_entries(f, 0);
+	else
+		request_data(f);
+}
+
+static void receive_xattr_names(struct fetch *f, const struct fs_result *res)
+{
+	f->inode->attr = res->attr;
+	buf_put(&f->xattr_names, res->data, res->data_len);
+	if (res->data_len > 0 && f->xattr_names.data[res->data_len - 1] != '\0')
+		end_fetch(f, RFS_EPROTO);
+	else
+		request_xattr_or_content(f);
+}
+
+static void receive_xattr(struct fetch *f, const struct fs_result *res)
+{
+	struct fs_str name = next_xattr_name(f);
+
+	copy_put_xattr(f->inode, name, (struct fs_str){res->data, res->data_len});
+	buf_consume(&f->xattr_names, name.len + 1);
+	request_xattr_or_content(f);
+}
+
+/* ---- start and end ---- */
+
+static void on_fetch_result(void *ctx, const struct fs_result *res)
+{
+	struct fetch *f = ctx;
+
+	f->req = NULL;
+	if (res->err != 0 || !res->has_attr) {
+		end_fetch(f, res->err != 0 ? res->err : RFS_EPROTO);
+		return;
+	}
+	if (f->kind != FS_OP_LISTXATTR && res->attr.version != f->inode->attr.version)
+		f->inode->flags |= COPY_FETCH_AGAIN;
+	if (f->kind == FS_OP_LISTXATTR)
+		receive_xattr_names(f, res);
+	else if (f->kind == FS_OP_GETXATTR)
+		receive_xattr(f, res);
+	else if (f->kind == FS_OP_READDIR)
+		receive_entries(f, res);
+	else
+		receive_data(f, res);
+}
+
+void fetch_start(struct fetch *f)
+{
+	f->inode = mem_zalloc(sizeof(*f->inode));
+	f->reserved_bytes = f->old_bytes;
+	send_read(f, (struct fs_op){.kind = FS_OP_LISTXATTR});
+}
+
+void fetch_cancel(struct fetch *f)
+{
+	if (f->req == NULL)
+		return;
+	client_cancel(f->req);
+	f->req = NULL;
+	buf_free(&f->xattr_names);
+	copy_inode_free(f->inode);
+}

@@ -1,0 +1,47 @@
+/* Reads one inode from the cluster, for the saved copy: its attributes, its extended attributes and
+ * its content. A fetch uses only ordinary reads, which every certificate allows. Without a quorum
+ * it waits. */
+#ifndef RFS_FUSE_AVAILABLE_FETCH_H
+#define RFS_FUSE_AVAILABLE_FETCH_H
+
+#include "copy.h"
+#include "../../src/client/client.h"
+
+/* The room in the copy. All fetches of an update share it. */
+struct fetch_budget {
+	uint64_t bytes, bytes_max; /* `bytes`: size of the copy after the update */
+	bool exceeded;             /* an inode or its content did not fit */
+};
+
+struct fetch;
+
+/* Called once, later, when the fetch of `f->ino` has ended. The callback takes `n`. If only the
+ * content does not fit, `n` has the flag COPY_NO_CONTENT. `n` is NULL if `code` is not 0:
+ *   -ENOSPC  the inode does not fit
+ *   -ESTALE  the inode does not exist any more
+ *   -EAGAIN  the inode has changed between two reads
+ *   other errors of the reads */
+typedef void (*fetch_cb)(struct fetch *f, int code, struct copy_inode *n);
+
+struct fetch {
+	/* The caller sets these members, and clears the others: */
+	struct client *client;
+	struct fetch_budget *budget;
+	uint64_t ino;
+	uint64_t old_bytes; /* size of the version that is in the copy; 0: there is none */
+	fetch_cb done;
+	void *ctx;
+
+	struct client_req *req; /* NULL: the fetch is not running */
+	enum fs_op_kind kind;   /* of `req` */
+	struct copy_inode *inode;
+	uint64_t reserved_bytes;
+	struct buf xattr_names; /* still to be read; each ends with a NUL */
+};
+
+/* Borrows `f` until `done` is called or fetch_cancel() returns. */
+void fetch_start(struct fetch *f);
+/* End the fetch, if it is running, without calling `done`. */
+void fetch_cancel(struct fetch *f);
+
+#endif

@@ -1,0 +1,399 @@
+/* Keeps the saved copy of the mounted directory current. */
+#include "saver.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include "fetch.h"
+#include "../../src/base/log.h"
+#include "../../src/base/mem.h"
+
+#define FETCHES_MAX 32u    /* at the same time */
+#define CHANGED_MAX 65536u /* if more inodes have changed, the next update is a full one */
+/* The pause before an update is twice as long as the last update took, within these limits. */
+#define PAUSE_MS_MIN 100u
+#define PAUSE_MS_MAX 1000u
+
+/* A member of a set of inode numbers. The set keeps the order in which they were added. */
+struct ino_item {
+	uint64_t ino;
+	UT_hash_handle hh;
+};
+
+enum saver_state { SAVER_IDLE, SAVER_FETCHING, SAVER_STORING };
+
+struct saver {
+	struct client *client;
+	char *dir;
+	struct copy_file *file;
+	struct copy copy;
+	uint64_t root;
+	enum saver_state state;
+	uv_timer_t timer; /* starts the next update */
+	uint64_t pause_ms;
+	bool closing;
+	bool too_small; /* something did not fit, in the last full update or later */
+
+	/* For the next update: */
+	struct client_watch *watch;
+	uint64_t watched_index; /* the watch has reported all changes up to here; 0: not begun */
+	struct ino_item *changed;
+	bool wants_update, wants_full;
+
+	/* The running update: */
+	struct copy update;
+	bool is_full;
+	uint64_t began_ms;
+	struct client_req *root_check;
+	struct ino_item *wanted;
+	struct ino_item *last_started; /* in `wanted`; NULL: none */
+	struct fetch fetches[FETCHES_MAX];
+	struct fetch_budget budget;
+
+	/* Storing it. Meanwhile the thread reads `copy`, and owns `file` and these members. */
+	uv_work_t work;
+	uint64_t *updated;
+	size_t n_updated;
+	struct rfs_err work_err;
+
+	struct rfs_err disk_err; /* why the last update could not be stored */
+	uint64_t stored_index;   /* copy.index of the copy on disk */
+};
+
+static void add_ino(struct ino_item **set, uint64_t ino)
+{
+	struct ino_item *item;
+
+	HASH_FIND(hh, *set, &ino, sizeof(ino), item);
+	if (item != NULL)
+		return;
+	item = mem_zalloc(sizeof(*item));
+	item->ino = ino;
+	HASH_ADD(hh, *set, ino, sizeof(item->ino), item);
+}
+
+static void clear_inos(struct ino_item **set)
+{
+	struct ino_item *item = *set, *next;
+
+	HASH_CLEAR(hh, *set);
+	for (; item != NULL; item = next) {
+		next = item->hh.next;
+		free(item);
+	}
+}
+
+/* ---- planning the next update ---- */
+
+static void begin_update(uv_timer_t *timer);
+
+/* An update may begin only after the watch, or a change between the two would be missed. */
+static void schedule_update(struct saver *s)
+{
+	if (s->state == SAVER_IDLE && s->watched_index != 0 && (s->wants_update || s->wants_full) &&
+	    !uv_is_active((uv_handle_t *)&s->timer))
+		(void)uv_timer_start(&s->timer, begin_update, s->pause_ms, 0);
+}
+
+static void note_changed(struct saver *s, uint64_t ino)
+{
+	s->wants_update = true;
+	if (HASH_COUNT(s->changed) >= CHANGED_MAX)
+		s->wants_full = true;
+	else
+		add_ino(&s->changed, ino);
+}
+
+static void on_changes(void *ctx, const struct wire_events *ev)
+{
+	struct saver *s = ctx;
+	/* The events of the entry next_index may be incomplete. */
+	uint64_t index = ev->next_index > 0 ? ev->next_index - 1 : 0;
+
+	for (size_t i = 0; i < ev->n; i++) {
+		note_changed(s, ev->events[i].ino);
+		if (ev->events[i].kind != STORE_CHANGE_MODIFY) {
+			note_changed(s, ev->events[i].parent);
+			note_changed(s, ev->events[i].old_parent);
+		}
+	}
+	s->wants_full |= ev->lost_to != 0;
+	s->wants_update |= index != s->watched_index; /* see on_root_checked() */
+	s->watched_index = index;
+	schedule_update(s);
+}
+
+void saver_follow(struct saver *s, uint64_t root)
+{
+	const struct client_watch_opts everything = {.prefix = {"", 0}};
+
+	if (s->watch != NULL)
+		client_watch_end(s->watch);
+	(void)uv_timer_stop(&s->timer);
+	s->root = root;
+	s->watched_index = 0;
+	s->wants_full = true;
+	s->watch = client_watch(s->client, &everything, on_changes, s);
+}
+
+/* ---- the end of an update ---- */
+
+static void free_saver(uv_handle_t *timer)
+{
+	struct saver *s = timer->data;
+
+	copy_file_close(s->file);
+	copy_clear(&s->copy);
+	copy_clear(&s->update);
+	clear_inos(&s->changed);
+	clear_inos(&s->wanted);
+	free(s->dir);
+	free(s);
+}
+
+static void end_update(struct saver *s)
+{
+	s->pause_ms = 2 * (uv_now(s->timer.loop) - s->began_ms);
+	if (s->pause_ms < PAUSE_MS_MIN)
+		s->pause_ms = PAUSE_MS_MIN;
+	if (s->pause_ms > PAUSE_MS_MAX || s->disk_err.code != 0)
+		s->pause_ms = PAUSE_MS_MAX;
+	if (s->disk_err.code == 0)
+		s->stored_index = s->copy.index;
+	else
+		s->wants_update = true;
+	s->state = SAVER_IDLE;
+	schedule_update(s);
+}
+
+static void store_update_work(uv_work_t *work)
+{
+	struct saver *s = work->data;
+
+	s->work_err = (struct rfs_err){0};
+	(void)copy_file_store(s->file, &s->copy, s->updated, s->n_updated, &s->work_err);
+	free(s->updated);
+}
+
+static void on_update_stored(uv_work_t *work, int status)
+{
+	struct saver *s = work->data;
+
+	(void)status;
+	if (s->work_err.code != 0 && s->work_err.code != s->disk_err.code)
+		log_warn("%s; the saved copy on disk stays out of date until a write succeeds",
+		         s->work_err.msg);
+	s->disk_err = s->work_err;
+	if (s->closing)
+		uv_close((uv_handle_t *)&s->timer, free_saver);
+	else
+		end_update(s);
+}
+
+/* Log once that the copy is too small. If the update has freed room, fetch what is lacking. */
+static void check_room(struct saver *s, uint64_t bytes_before)
+{
+	if (s->budget.exceeded && !s->too_small)
+		log_warn("the directory does not fit into the saved copy in %s, so some files "
+		         "cannot "
+		         "be read without a quorum; mount with more than saved_max=%llu",
+		         s->dir, (unsigned long long)(s->budget.bytes_max >> 20));
+	s->too_small = s->budget.exceeded || (s->too_small && !s->is_full);
+	s->wants_full |= s->too_small && s->copy.bytes < bytes_before;
+}
+
+static void commit_update(struct saver *s)
+{
+	uint64_t bytes_before = s->copy.bytes;
+
+	clear_inos(&s->wanted);
+	s->last_started = NULL;
+	if (s->update.inodes == NULL && s->disk_err.code == 0) {
+		s->copy.index = s->update.index;
+		check_room(s, bytes_before);
+		end_update(s);
+		return;
+	}
+	s->updated = mem_calloc(HASH_COUNT(s->update.inodes), sizeof(*s->updated));
+	s->n_updated = 0;
+	for (const struct copy_inode *n = s->update.inodes; n != NULL; n = n->hh.next)
+		s->updated[s->n_updated++] = n->attr.ino;
+	copy_merge(&s->copy, &s->update);
+	copy_prune(&s->copy);
+	check_room(s, bytes_before);
+	s->state = SAVER_STORING;
+	(void)uv_queue_work(s->timer.loop, &s->work, store_update_work, on_update_stored);
+}
+
+/* ---- fetching ---- */
+
+/* `attr`: the current attributes of an inode. A cluster that was created again uses the same inode
+ * numbers and versions, but not the same times. */
+static void want_if_outdated(struct saver *s, const struct fs_attr *attr)
+{
+	const struct copy_inode *n = copy_find(&s->copy, attr->ino);
+
+	if (n == NULL || n->attr.version != attr->version || n->attr.ctime_ns != attr->ctime_ns ||
+	    (s->is_full && (n->flags != 0 || S_ISDIR(attr->mode))))
+		add_ino(&s->wanted, attr->ino);
+}
+
+/* The update lacks the latest version of an inode, so the index of the copy does not advance. */
+static void fetch_again_later(struct saver *s, uint64_t ino)
+{
+	note_changed(s, ino);
+	s->update.index = s->copy.index;
+}
+
+static void add_to_update(struct saver *s, struct copy_inode *n, bool is_new)
+{
+	struct reader r = reader_of(n->content.data, n->content.len);
+	struct fs_dirent d;
+
+	while (S_ISDIR(n->attr.mode) && fs_dirent_next(&r, &d))
+		want_if_outdated(s, &d.attr);
+	/* A program creates a file before it writes the data. If the quorum is lost right after
+	 * this update, an error is better than an empty file. */
+	if (is_new && !s->is_full && S_ISREG(n->attr.mode) && n->attr.size == 0) {
+		n->flags |= COPY_NO_CONTENT;
+		fetch_again_later(s, n->attr.ino);
+	}
+	copy_put(&s->update, n);
+}
+
+static void continue_update(struct saver *s);
+
+static void on_fetched(struct fetch *f, int code, struct copy_inode *n)
+{
+	struct saver *s = f->ctx;
+	bool is_new = f->old_bytes == 0;
+
+	if (code == 0) {
+		add_to_update(s, n, is_new);
+	} else if (code != -ESTALE && !(code == -ENOSPC && is_new)) {
+		fetch_again_later(s, f->ino);
+		s->wants_full |= is_new; /* an update finds new inodes only in listings */
+	}
+	continue_update(s);
+}
+
+static void start_next_fetch(struct saver *s, struct fetch *f)
+{
+	struct ino_item *item = s->last_started != NULL ? s->last_started->hh.next : s->wanted;
+	const struct copy_inode *old;
+
+	if (item == NULL)
+		return;
+	s->last_started = item;
+	old = copy_find(&s->copy, item->ino);
+	*f = (struct fetch){.client = s->client,
+	                    .budget = &s->budget,
+	                    .ino = item->ino,
+	                    .old_bytes = old != NULL ? copy_inode_bytes(old) : 0,
+	                    .done = on_fetched,
+	                    .ctx = s};
+	fetch_start(f);
+}
+
+static void continue_update(struct saver *s)
+{
+	bool running = false;
+
+	for (size_t i = 0; i < FETCHES_MAX; i++) {
+		if (s->fetches[i].req == NULL)
+			start_next_fetch(s, &s->fetches[i]);
+		running |= s->fetches[i].req != NULL;
+	}
+	if (!running)
+		commit_update(s);
+}
+
+/* A watch does not report new attributes of the root directory. So each update reads them. */
+static void on_root_checked(void *ctx, const struct fs_result *res)
+{
+	struct saver *s = ctx;
+
+	s->root_check = NULL;
+	if (res->err == 0 && res->has_attr)
+		want_if_outdated(s, &res->attr);
+	continue_update(s);
+}
+
+static void begin_update(uv_timer_t *timer)
+{
+	struct saver *s = timer->data;
+	const struct fs_op op = {.kind = FS_OP_GETATTR, .ino = s->root};
+
+	s->state = SAVER_FETCHING;
+	s->began_ms = uv_now(timer->loop);
+	s->is_full = s->wants_full;
+	s->wants_update = s->wants_full = false;
+	s->update.root = s->root;
+	s->update.index = s->watched_index;
+	s->budget.bytes = s->copy.bytes;
+	s->budget.exceeded = false;
+	/* An inode that is not in the copy is new, and in a changed directory; or it is outside of
+	 * the mounted directory. */
+	for (const struct ino_item *item = s->changed; item != NULL; item = item->hh.next)
+		if (copy_find(&s->copy, item->ino) != NULL)
+			add_ino(&s->wanted, item->ino);
+	clear_inos(&s->changed);
+	s->root_check = client_submit(s->client, &op, UINT64_MAX, on_root_checked, s);
+}
+
+/* ---- opening and closing ---- */
+
+int saver_open(struct saver **out, uv_loop_t *loop, struct client *c, const char *dir,
+               const struct copy_origin *origin, uint64_t bytes_max, struct rfs_err *err)
+{
+	struct rfs_err load_err = {0};
+	struct copy_file *file;
+	struct saver *s;
+	int rc = copy_file_open(&file, dir, origin, err);
+
+	if (rc != 0)
+		return rc;
+	*out = s = mem_zalloc(sizeof(*s));
+	s->client = c;
+	s->dir = mem_strdup(dir);
+	s->file = file;
+	s->budget.bytes_max = bytes_max;
+	if (copy_file_load(file, &s->copy, bytes_max, &load_err) != 0)
+		log_warn("%s; the mount saves a new copy when a quorum answers", load_err.msg);
+	s->stored_index = s->copy.index;
+	(void)uv_timer_init(loop, &s->timer);
+	s->timer.data = s->work.data = s;
+	return 0;
+}
+
+void saver_close(struct saver *s)
+{
+	s->closing = true;
+	if (s->watch != NULL)
+		client_watch_end(s->watch);
+	if (s->root_check != NULL)
+		client_cancel(s->root_check);
+	for (size_t i = 0; i < FETCHES_MAX; i++)
+		fetch_cancel(&s->fetches[i]);
+	if (s->state != SAVER_STORING)
+		uv_close((uv_handle_t *)&s->timer, free_saver);
+}
+
+struct copy *saver_copy(struct saver *s)
+{
+	return &s->copy;
+}
+
+void saver_put_status(const struct saver *s, struct buf *b)
+{
+	buf_printf(b, "saved: %s\nsaved_index: %llu\nsaved_bytes: %llu of %llu\n", s->dir,
+	           (unsigned long long)s->stored_index, (unsigned long long)s->copy.bytes,
+	           (unsigned long long)s->budget.bytes_max);
+	if (s->copy.root == 0)
+		buf_printf(b, "saved_lacks: everything\n");
+	else if (s->copy.lacking > 0)
+		buf_printf(b, "saved_lacks: %llu of the files and directories%s\n",
+		           (unsigned long long)s->copy.lacking,
+		           s->too_small ? "; saved_max= is too small" : "");
+	if (s->disk_err.code != 0)
+		buf_printf(b, "saved_error: %s\n", s->disk_err.msg);
+}
