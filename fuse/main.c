@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include <uv.h>
+#include "available/available.h"
 #include "daemon.h"
 #include "embedded.h"
 #include "locks.h"
@@ -42,6 +43,7 @@ struct program {
 	struct probe *probe;                          /* NULL: no check is running */
 	struct node *node;
 	struct client *client;
+	struct available *available; /* NULL: without read=available */
 	struct mount *mount;
 	struct client_req *root_lookup; /* unanswered request, or NULL */
 	uint64_t root;                  /* the inode to mount */
@@ -64,12 +66,16 @@ static void stop_next(void *ctx)
 {
 	struct program *p = ctx;
 	struct mount *mount = p->mount;
+	struct available *available = p->available;
 	struct client *client = p->client;
 	struct node *node = p->node;
 
 	if (mount != NULL) {
 		p->mount = NULL;
 		mount_stop(mount, stop_next, p);
+	} else if (available != NULL) {
+		p->available = NULL;
+		available_stop(available, stop_next, p);
 	} else if (client != NULL) {
 		p->client = NULL;
 		client_close(client, stop_next, p);
@@ -97,6 +103,8 @@ static void stop_program(struct program *p, int status)
 	if (p->probe != NULL)
 		probe_end(p->probe);
 	p->probe = NULL;
+	if (p->available != NULL)
+		available_freeze(p->available);
 	stop_next(p);
 }
 
@@ -176,6 +184,18 @@ static void report_refusal(struct program *p)
 	stop_program(p, EXIT_REFUSED);
 }
 
+/* Report that the directory to mount does not exist, and stop. */
+static void report_bad_root(void *ctx, const struct fs_result *res)
+{
+	struct program *p = ctx;
+
+	(void)fprintf(stderr, "raftfs: cannot mount %s%s: %s in cluster %s\n",
+	              p->options.subdir != NULL ? "-o subdir=" : "/",
+	              p->options.subdir != NULL ? p->options.subdir : "",
+	              res->err != 0 ? rfs_strerror(res->err) : "not a directory", p->config.name);
+	stop_program(p, EXIT_MOUNT);
+}
+
 static void on_probe(void *ctx, int result);
 static void on_root_found(void *ctx, const struct fs_result *res);
 
@@ -218,11 +238,29 @@ static void handle_no_quorum(struct program *p)
 	p->waits_for_quorum = true;
 }
 
+/* With read=available, raftfs mounts before it knows whether the nodes accept this host. */
+static bool is_refused_after_mounting(const struct program *p)
+{
+	struct client_info info;
+
+	client_get_info(p->client, &info);
+	return p->available != NULL && p->options.id == 0 && info.refused != 0;
+}
+
 static void on_probe(void *ctx, int result)
 {
 	struct program *p = ctx;
 
 	p->probe = NULL;
+	if (is_refused_after_mounting(p)) {
+		report_refusal(p);
+		return;
+	}
+	if (result == -ETIMEDOUT && p->available != NULL) { /* the mount is not stale yet */
+		if (start_probe(p) != 0)
+			stop_program(p, EXIT_MOUNT);
+		return;
+	}
 	if (result == -ETIMEDOUT) {
 		handle_no_quorum(p);
 		return;
@@ -316,14 +354,40 @@ static int start_node(struct program *p)
 	return rc == 0 ? 0 : print_error(&err, EXIT_MOUNT);
 }
 
-static void start_client(struct program *p)
+static void on_available_change(void *ctx)
+{
+	struct program *p = ctx;
+
+	mount_update_available(p->mount);
+}
+
+static int start_available(struct program *p, const struct client_opts *client_opts)
+{
+	const struct available_settings settings = {
+	        .options = &p->options,
+	        .client = p->client,
+	        .client_opts = client_opts,
+	        .mountpoint = p->mountpoint,
+	        .on_change = on_available_change,
+	        .on_bad_subdir = report_bad_root,
+	        .ctx = p,
+	};
+	struct rfs_err err = {0};
+
+	if (available_start(&p->available, &p->loop, &settings, &err) != 0)
+		return print_error(&err, EXIT_MOUNT);
+	return 0;
+}
+
+/* Returns 0 or an exit code. */
+static int start_client(struct program *p)
 {
 	struct client_opts opts = {
 	        .n_nodes = p->config.n_nodes,
 	        .session_timeout_ms = p->config.session_timeout_ms,
 	        .tls = p->client_keeper.tls,
 	        .owner = p->config.owner,
-	        .read_local = p->options.read_local,
+	        .read_local = p->options.read == READ_LOCAL,
 	        /* If every node refuses raftfs before it has mounted, it ends, except with --id. */
 	        .fails_refused = p->options.id == 0,
 	        .on_session_lost = on_session_lost,
@@ -333,6 +397,7 @@ static void start_client(struct program *p)
 	memcpy(opts.nodes, p->config.nodes, sizeof(opts.nodes));
 	(void)snprintf(opts.cluster, sizeof(opts.cluster), "%s", p->config.name);
 	p->client = client_new(&p->loop, &opts);
+	return p->options.read == READ_AVAILABLE ? start_available(p, &opts) : 0;
 }
 
 static int start_mount(struct program *p)
@@ -342,6 +407,7 @@ static int start_mount(struct program *p)
 	        .mountpoint = p->mountpoint,
 	        .cluster = p->config.name,
 	        .root = p->root,
+	        .available = p->available,
 	        .on_ended = on_unmounted,
 	        .ctx = p,
 	};
@@ -372,12 +438,7 @@ static void on_root_found(void *ctx, const struct fs_result *res)
 		return;
 	}
 	if (res->err != 0 || !res->has_attr || !S_ISDIR(res->attr.mode)) {
-		(void)fprintf(stderr, "raftfs: cannot mount %s%s: %s in cluster %s\n",
-		              p->options.subdir != NULL ? "-o subdir=" : "/",
-		              p->options.subdir != NULL ? p->options.subdir : "",
-		              res->err != 0 ? rfs_strerror(res->err) : "not a directory",
-		              p->config.name);
-		stop_program(p, EXIT_MOUNT);
+		report_bad_root(p, res);
 		return;
 	}
 	p->root = res->attr.ino;
@@ -415,10 +476,12 @@ static int run_loop(struct program *p)
 	status = load_certificates(p);
 	if (status == 0)
 		status = start_node(p);
+	if (status == 0)
+		status = start_client(p);
 	if (status == 0) {
-		start_client(p);
-		/* Mount without a quorum if this process runs a node, except with -o subdir=. */
-		if (p->node != NULL && p->options.subdir == NULL)
+		/* Mount without a quorum with read=available, or if this process runs a node and the
+		 * root is known. */
+		if (p->available != NULL || (p->node != NULL && p->options.subdir == NULL))
 			status = start_mount(p);
 		else
 			start_root_lookup(p);

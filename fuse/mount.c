@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+#include "available/available.h"
 #include "fuse_protocol.h"
 #include "mountpoint.h"
 #include "notify/notify.h"
@@ -241,6 +242,25 @@ static void on_readable(uv_poll_t *handle, int status, int events)
 	}
 }
 
+/* ---- read=available ---- */
+
+void mount_update_available(struct mount *m)
+{
+	struct available_state state = available_state(m->available);
+
+	if (m->notify != NULL && state.stale && !m->stale)
+		notify_pause(m->notify);
+	if (m->notify != NULL && !state.stale && m->stale)
+		notify_resume(m->notify, m->first_stale_index);
+	if (!state.stale)
+		m->first_stale_index = 0;
+	m->stale = state.stale;
+	m->stale_since_s = state.stale_since_s;
+	/* While the root is unknown, requests keep FS_ROOT_INO, and are not sent. */
+	m->view.root = state.root != 0 ? state.root : FS_ROOT_INO;
+	requests_reroute(m);
+}
+
 /* ---- starting ---- */
 
 /* Write the device name for /proc/mounts. If the mount comes from fstab, it must be the name in
@@ -327,6 +347,7 @@ int mount_start(struct mount **out, uv_loop_t *loop, struct client *c,
 	RFS_MAGIC_SET(m, MOUNT_MAGIC);
 	m->loop = loop;
 	m->client = c;
+	m->available = s->available;
 	m->options = s->options;
 	m->protocol.acl = s->options->acl;
 	m->view = s->options->view;

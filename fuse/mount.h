@@ -12,6 +12,7 @@
  *                      ops_dir.c listings, ops_xattr.c, ops_lock.c
  *   virtual.c          the files in .raft/; virtual_text.c writes their contents
  *   request.c          the life of a request to the cluster: waiting, sending, signals, timeouts
+ *   available/         `-o read=available`: answers reads while there is no quorum
  *   truncation.c       decides when a request must wait for the truncation of open(O_TRUNC)
  *   locks.c            remembers the locks of local processes, and decides when a request must wait
  *                      for others
@@ -37,6 +38,7 @@
 #include "../src/base/err.h"
 #include "../src/client/client.h"
 
+struct available;
 struct mount;
 
 /* What to mount, and where. All pointers are borrowed until the mount has stopped. */
@@ -46,6 +48,7 @@ struct mount_settings {
 	const char *cluster;    /* the cluster's name */
 	/* inode of the mounted directory: FS_ROOT_INO, or that of subdir= */
 	uint64_t root;
+	struct available *available; /* for -o read=available; otherwise NULL */
 	/* Called when somebody has unmounted or aborted the mount. mount_stop() must follow. */
 	void (*on_ended)(void *ctx);
 	void *ctx;
@@ -54,6 +57,9 @@ struct mount_settings {
 /* Mount, and answer requests from then on. `c` must outlive the mount. 0 or -errno. */
 int mount_start(struct mount **out, uv_loop_t *loop, struct client *c,
                 const struct mount_settings *s, struct rfs_err *err);
+
+/* Call this when the result of available_state() has changed. */
+void mount_update_available(struct mount *m);
 
 /* Unmount. Unanswered requests have 2 seconds to end. Calls `stopped` after `m` was freed. */
 void mount_stop(struct mount *m, void (*stopped)(void *ctx), void *ctx);

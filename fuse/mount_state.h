@@ -14,6 +14,7 @@
 #include "../src/base/check.h"
 #include "../src/client/client.h"
 
+struct available;
 struct file;
 struct request;
 
@@ -47,6 +48,7 @@ struct request_args {
 	struct fs_op op;
 	request_done done;   /* sends the reply after success; NULL: reply without data */
 	bool handles_errors; /* `done` is also called if the request has failed */
+	bool has_default;    /* `done` can answer without a result: wait only briefly while stale */
 	struct file *file;   /* the open file that the request uses; NULL: none */
 	uint64_t ino;        /* the inode that the request reads, changes or syncs; or 0 */
 	uint64_t lock_owner; /* kernel's id of the process whose locks protect the change; or 0 */
@@ -69,10 +71,11 @@ struct request {
 	/* Directory and name of the entry that the request concerns; otherwise 0 and "". */
 	uint64_t parent;
 	char name[FS_NAME_BYTES_MAX + 1];
-	struct fs_op *waiting_op; /* copy of the operation, if the request had to wait */
+	struct fs_op *waiting_op; /* copy of the operation, if it may have to be sent later */
 	struct client_req *sent;  /* NULL: not sent, or answered */
+	bool is_stale;            /* a read that this host answers, because there is no quorum */
 	struct inode *inode;
-	struct request **waits_in;  /* the queue in `inode` where the request waits; NULL: none */
+	struct request **waits_in;  /* the queue where the request waits; NULL: none */
 	struct request **listed_in; /* the list in `inode` that contains the request; NULL: none */
 	/* Whether the change was sent with the token of a lock, and which lock that is. */
 	bool has_token, token_of_bytes;
@@ -165,6 +168,14 @@ struct mount {
 
 	struct buf last_error; /* for .raft/last_error; empty: none */
 	uint64_t last_error_ns, last_error_logged_ms;
+
+	/* -o read=available; see available/available.h. */
+	struct available *available; /* NULL: another read mode */
+	bool stale;
+	time_t stale_since_s;
+	struct request *root_waiters; /* requests that wait until the inode of subdir= is known */
+	uint64_t changed_index;       /* log index of this mount's latest change or lock */
+	uint64_t first_stale_index;   /* log index of the first stale answer; 0: none */
 
 	struct notify *notify; /* NULL: without -o notify */
 	struct notify_counts notify_counts;

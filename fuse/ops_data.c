@@ -47,6 +47,8 @@ void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 
 	if (virtual_is(ino))
 		virtual_open(m, req, ino, fi);
+	else if (m->stale && ((fi->flags & O_ACCMODE) != O_RDONLY || (fi->flags & O_TRUNC) != 0))
+		(void)fuse_reply_err(req, EROFS);
 	else if (ops_was_looked_up(m, fuse_req_ctx(req)->pid, ino))
 		reply_with_handle(m, req, ino, fi->flags);
 	else

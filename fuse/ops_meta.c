@@ -127,14 +127,45 @@ static bool reply_removed_dir(struct mount *m, fuse_req_t req, fuse_ino_t ino)
 	return true;
 }
 
+/* With read=available the mount exists even if nothing can answer reads. Its owner and root then
+ * see a private root directory, so that they can check the mount and enter .raft/. */
+static bool has_default_attr(const struct mount *m, fuse_req_t req, fuse_ino_t ino)
+{
+	uid_t caller = fuse_req_ctx(req)->uid;
+
+	return m->available != NULL && ino == FS_ROOT_INO && (caller == 0 || caller == geteuid());
+}
+
+static void root_attr_done(struct request *r, const struct fs_result *res)
+{
+	const struct fs_attr unknown = {.ino = FS_ROOT_INO,
+	                                .mode = S_IFDIR | 0700,
+	                                .nlink = 2,
+	                                .uid = geteuid(),
+	                                .gid = getegid()};
+	struct stat st;
+
+	if (res->err == 0) {
+		reply_attr_done(r, res);
+	} else if (res->err == RFS_ENOQUORUM && r->mount->stale) {
+		reply_stat(&st, r->mount->root_known ? &r->mount->root : &unknown);
+		(void)fuse_reply_attr(request_take(r), &st, 0.0);
+	} else {
+		request_reply_code(r, reply_errno_ino(res->err, false));
+	}
+}
+
 void op_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
 	struct mount *m = mount_of(req);
+	bool has_default = has_default_attr(m, req, ino);
 	const struct request_args a = {
 	        .kind = ino == FS_ROOT_INO && m->options->check_permission ? REQUEST_ROOT
 	                                                                   : REQUEST_ORDINARY,
 	        .op = {.kind = FS_OP_GETATTR, .ino = ino},
-	        .done = reply_attr_done,
+	        .done = has_default ? root_attr_done : reply_attr_done,
+	        .handles_errors = has_default,
+	        .has_default = has_default,
 	};
 
 	(void)fi;

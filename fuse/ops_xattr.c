@@ -7,7 +7,10 @@
  *
  * user.raft.version is the inode's version in decimal digits. With it a script can change a file
  * only if nobody else has (raftctl set --if-version). It is read-only, and not listed, so that
- * programs do not copy it. */
+ * programs do not copy it.
+ *
+ * user.raft.stale exists while reads are stale, and says since when. It is read-only and not
+ * listed, too. */
 #include "ops.h"
 
 #include <errno.h>
@@ -20,10 +23,12 @@
 #include "reply.h"
 #include "request.h"
 #include "virtual.h"
+#include "virtual_text.h"
 #include "../src/base/acl.h"
 #include "../src/base/mem.h"
 
 #define TRUSTED "trusted."
+#define STALE   "user.raft.stale"
 #define VERSION "user.raft.version"
 
 static bool has_prefix(const char *name, const char *prefix)
@@ -153,6 +158,28 @@ static void version_done(struct request *r, const struct fs_result *res)
 	reply_with_value(r, digits, (size_t)n);
 }
 
+static void stale_done(struct request *r, const struct fs_result *res)
+{
+	struct buf since = {0};
+
+	if (virtual_put_stale_since(r->mount, &since))
+		reply_with_value(r, (const char *)since.data, since.len);
+	else
+		request_reply_code(r, res->err != 0 ? reply_errno_ino(res->err, false) : ENODATA);
+	buf_free(&since);
+}
+
+/* Read the inode first: the answer "not stale" needs a quorum. */
+static void get_stale(fuse_req_t req, fuse_ino_t ino, size_t size)
+{
+	request_start(mount_of(req), req,
+	              &(struct request_args){.op = {.kind = FS_OP_GETATTR, .ino = ino},
+	                                     .done = stale_done,
+	                                     .handles_errors = true,
+	                                     .has_default = true,
+	                                     .size = size});
+}
+
 static void get_version(fuse_req_t req, fuse_ino_t ino, size_t size)
 {
 	request_start(mount_of(req), req,
@@ -187,6 +214,8 @@ void op_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 		(void)fuse_reply_err(req, ENODATA);
 	else if (strcmp(name, VERSION) == 0 && !virtual_is(ino))
 		get_version(req, ino, size);
+	else if (strcmp(name, STALE) == 0 && !virtual_is(ino))
+		get_stale(req, ino, size);
 	else if (!refuse_xattr(req, ino, name, ENODATA))
 		request_start(mount_of(req), req, &a);
 }

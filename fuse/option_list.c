@@ -65,28 +65,57 @@ int options_parse_id(struct mount_options *o, const char *name, const char *text
 	return 0;
 }
 
-static int parse_timeout(struct mount_options *o, const char *text, struct rfs_err *err)
+static int parse_seconds(const char *name, const char *text, unsigned min_ms, uint64_t *ms,
+                         struct rfs_err *err)
 {
 	char *end;
 	double seconds;
 
 	errno = 0;
 	seconds = strtod(text, &end);
-	if (end == text || *end != '\0' || errno != 0 || !isfinite(seconds) || seconds < 0.001 ||
-	    seconds > MOUNT_TIMEOUT_MS_MAX / 1000.0)
+	if (end == text || *end != '\0' || errno != 0 || !isfinite(seconds) ||
+	    seconds < min_ms / 1000.0 || seconds > MOUNT_TIMEOUT_MS_MAX / 1000.0)
 		return rfs_err_set(err, -EINVAL,
-		                   "-o timeout=%s: must be a number of seconds from 0.001 to %u",
-		                   text, MOUNT_TIMEOUT_MS_MAX / 1000);
-	o->timeout_ms = (uint64_t)(seconds * 1000.0 + 0.5);
+		                   "-o %s=%s: must be a number of seconds from %g to %u", name,
+		                   text, min_ms / 1000.0, MOUNT_TIMEOUT_MS_MAX / 1000);
+	*ms = (uint64_t)(seconds * 1000.0 + 0.5);
 	return 0;
 }
 
+static int parse_timeout(struct mount_options *o, const char *text, struct rfs_err *err)
+{
+	return parse_seconds("timeout", text, 1, &o->timeout_ms, err);
+}
+
+static int parse_patience(struct mount_options *o, const char *text, struct rfs_err *err)
+{
+	return parse_seconds("patience", text, MOUNT_PATIENCE_MS_MIN, &o->patience_ms, err);
+}
+
+static int parse_saved_max(struct mount_options *o, const char *text, struct rfs_err *err)
+{
+	if (parse_number(text, 10, MOUNT_SAVED_MIB_MAX, &o->saved_max_mib) && o->saved_max_mib > 0)
+		return 0;
+	return rfs_err_set(err, -EINVAL, "-o saved_max=%s: must be a number of MiB from 1 to %u",
+	                   text, MOUNT_SAVED_MIB_MAX);
+}
+
+const char *const options_read_modes[] = {
+        [READ_LINEARIZABLE] = "linearizable",
+        [READ_AVAILABLE] = "available",
+        [READ_LOCAL] = "local",
+};
+
 static int parse_read(struct mount_options *o, const char *text, struct rfs_err *err)
 {
-	o->read_local = strcmp(text, "local") == 0;
-	if (o->read_local || strcmp(text, "linearizable") == 0)
-		return 0;
-	return rfs_err_set(err, -EINVAL, "-o read=%s: must be linearizable or local", text);
+	for (enum read_mode mode = READ_LINEARIZABLE; mode <= READ_LOCAL; mode++) {
+		if (strcmp(text, options_read_modes[mode]) == 0) {
+			o->read = mode;
+			return 0;
+		}
+	}
+	return rfs_err_set(err, -EINVAL, "-o read=%s: must be linearizable, available or local",
+	                   text);
 }
 
 static int parse_subdir(struct mount_options *o, const char *text, struct rfs_err *err)
@@ -171,7 +200,8 @@ static int parse_word(struct mount_options *o, const char *word, struct rfs_err 
 	        {"gid", parse_gid, NULL},         {"umask", parse_umask, NULL},
 	        {"id", parse_id, NULL},           {"logfile", NULL, &o->logfile},
 	        {"ca", NULL, &o->tls_ca},         {"cert", NULL, &o->tls_cert},
-	        {"key", NULL, &o->tls_key},
+	        {"key", NULL, &o->tls_key},       {"patience", parse_patience, NULL},
+	        {"saved", NULL, &o->saved},       {"saved_max", parse_saved_max, NULL},
 	};
 	const struct {
 		const char *name;

@@ -28,6 +28,13 @@ const char options_help[] =
         "  -o umask=OCTAL         show all files with mode 0777 without these bits\n"
         "  -o read=linearizable   a read sees all changes that were acknowledged before\n"
         "                         it started (default)\n"
+        "  -o read=available      the same while a quorum answers. Without a quorum, this\n"
+        "                         host answers reads and marks them as stale, and changes\n"
+        "                         fail with EROFS. Mounting needs no quorum.\n"
+        "  -o patience=SECONDS    read=available: how long to wait for a quorum (1)\n"
+        "  -o saved=DIR           read=available: keep a copy of all files in DIR. A host\n"
+        "                         without a node keeps one by default; see raftfs(1).\n"
+        "  -o saved_max=MIB       the largest size of that copy (128)\n"
         "  -o read=local          the nearest node answers reads without a quorum. The\n"
         "                         data can be old, but never older than what this mount\n"
         "                         has seen.\n"
@@ -124,6 +131,19 @@ void options_init(struct mount_options *o)
 	                            .view = VIEW_WHOLE};
 }
 
+static int finish_available(struct mount_options *o, struct rfs_err *err)
+{
+	if (o->read != READ_AVAILABLE &&
+	    (o->patience_ms != 0 || o->saved != NULL || o->saved_max_mib != 0))
+		return rfs_err_set(err, -EINVAL,
+		                   "-o patience=, saved= and saved_max= need -o read=available");
+	if (o->patience_ms == 0)
+		o->patience_ms = MOUNT_PATIENCE_MS_DEFAULT;
+	if (o->saved_max_mib == 0)
+		o->saved_max_mib = MOUNT_SAVED_MIB_DEFAULT;
+	return 0;
+}
+
 int options_finish(struct mount_options *o, bool is_root, struct rfs_err *err)
 {
 	if (o->allow_other || !is_root || o->acl)
@@ -143,7 +163,7 @@ int options_finish(struct mount_options *o, bool is_root, struct rfs_err *err)
 		        o->view.has_uid   ? "uid="
 		        : o->view.has_gid ? "gid="
 		                          : "umask=");
-	return 0;
+	return finish_available(o, err);
 }
 
 int options_parse(struct mount_options *o, int argc, char *const argv[], bool is_root,
@@ -166,10 +186,11 @@ void options_free(struct mount_options *o)
 {
 	free(o->logfile);
 	free(o->subdir);
+	free(o->saved);
 	free(o->tls_ca);
 	free(o->tls_cert);
 	free(o->tls_key);
 	o->tls_ca = o->tls_cert = o->tls_key = NULL;
 	buf_free(&o->kernel);
-	o->logfile = o->subdir = NULL;
+	o->logfile = o->subdir = o->saved = NULL;
 }

@@ -9,6 +9,13 @@
 #include "../src/base/log.h"
 #include "view.h"
 
+/* The values of -o read=. */
+enum read_mode {
+	READ_LINEARIZABLE,
+	READ_AVAILABLE, /* see available/available.h */
+	READ_LOCAL,     /* see client_opts.read_local */
+};
+
 struct mount_options {
 	const char *mountpoint; /* borrowed from argv */
 	const char *cluster;    /* --cluster; NULL: not given */
@@ -25,7 +32,7 @@ struct mount_options {
 	bool allow_other;      /* -o allow_other */
 	bool check_permission; /* the kernel checks permissions; see options_finish() */
 	bool debug;            /* -o debug: log every request */
-	bool read_local;       /* -o read=local: see client_opts */
+	enum read_mode read;   /* -o read= */
 	bool ro;               /* -o ro */
 	bool notify;           /* -o notify: see notify/notify.h */
 	bool acl;              /* -o acl: the kernel checks access control lists */
@@ -34,10 +41,19 @@ struct mount_options {
 	char *subdir;                      /* -o subdir=: the key to mount; NULL: all; owned */
 	struct view view;                  /* shown owners and modes (-o uid=, gid=, umask=) */
 	struct buf kernel; /* options for mount(2): ",ro,nosuid", or empty; ends with a NUL */
+
+	/* Only for read=available. options_finish() replaces 0 by the default. */
+	uint64_t patience_ms;   /* -o patience= */
+	char *saved;            /* -o saved=; NULL: not given; owned */
+	uint32_t saved_max_mib; /* -o saved_max= */
 };
 
-#define MOUNT_TIMEOUT_MS_DEFAULT 10000u
-#define MOUNT_TIMEOUT_MS_MAX     3600000u
+#define MOUNT_TIMEOUT_MS_DEFAULT  10000u
+#define MOUNT_TIMEOUT_MS_MAX      3600000u
+#define MOUNT_PATIENCE_MS_DEFAULT 1000u
+#define MOUNT_PATIENCE_MS_MIN     100u
+#define MOUNT_SAVED_MIB_DEFAULT   128u
+#define MOUNT_SAVED_MIB_MAX       4000u /* the file of the saved copy has lengths of 32 bits */
 
 /* Parse the command line of raftfs. `o` borrows argv until options_free(), which the caller must
  * call also after an error. Errors: -EINVAL; `err` names the argument. */
@@ -67,5 +83,6 @@ int options_parse_list(struct mount_options *o, const char *list, struct rfs_err
 int options_finish(struct mount_options *o, bool is_root, struct rfs_err *err);
 
 extern const char options_help[];
+extern const char *const options_read_modes[]; /* the name of each enum read_mode */
 
 #endif

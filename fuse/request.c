@@ -8,6 +8,7 @@
 #include <string.h>
 #include <utlist.h>
 #include <xxhash.h>
+#include "available/available.h"
 #include "caller.h"
 #include "handle.h"
 #include "last_error.h"
@@ -22,6 +23,7 @@
 #define CHECK_TICK_MS          10u
 #define CHECK_SIGNALS_EVERY_MS 50u /* FUSE reports only the first signal; /proc shows the others */
 #define ROOT_FROM_MEMORY_MS    25u
+#define DEFAULT_AFTER_MS       250u  /* see request_args.has_default */
 #define NO_SIGNALS_MS          3000u /* must be longer than an election */
 #define NO_DEADLINE_MS         (1ull << 40)
 
@@ -100,7 +102,8 @@ static bool must_report(const struct request *r, int code)
 	       (last_error_is_for(code) || (r->own && code != 0 && code != RFS_ESHUTDOWN));
 }
 
-/* Describe a failed request in .raft/last_error, and log this text at most once a second. */
+/* Describe a failed request in .raft/last_error, and log this text at most once a second. A stale
+ * mount has already logged why its requests fail. */
 static void report_failure(const struct request *r, int code)
 {
 	char known[FS_NAME_BYTES_MAX + 1];
@@ -114,14 +117,14 @@ static void report_failure(const struct request *r, int code)
 	        .pid = r->caller,
 	        .is_change = r->is_change || is_barrier(r),
 	        .code = code,
-	        .timeout_ms = m->options->timeout_ms,
+	        .timeout_ms = m->stale ? m->options->patience_ms : m->options->timeout_ms,
 	};
 	struct client_info info;
 
 	client_get_info(m->client, &info);
 	m->last_error_ns = clock_real_ns();
 	last_error_format(&m->last_error, &f, &info);
-	if (clock_mono_ms() - m->last_error_logged_ms >= LOG_EVERY_MS) {
+	if (!m->stale && clock_mono_ms() - m->last_error_logged_ms >= LOG_EVERY_MS) {
 		m->last_error_logged_ms = clock_mono_ms();
 		log_warn("%.*s", (int)m->last_error.len, (const char *)m->last_error.data);
 	}
@@ -144,6 +147,9 @@ static struct last_timeout *timeout_slot(const struct request *r)
 
 static void note_timeout(const struct request *r, int code)
 {
+	/* Requests that a stale mount ends early have not used up the timeout. */
+	if (r->mount->stale && (r->args.has_default || clock_mono_ms() < r->deadline_ms))
+		return;
 	if (!r->short_deadline && (code == RFS_ENOQUORUM || code == RFS_EUNKNOWN))
 		*timeout_slot(r) = (struct last_timeout){r->caller, target_of(r), clock_mono_ms()};
 }
@@ -235,9 +241,9 @@ static void end_fsyncs(struct inode *i)
 static void leave_lists(struct request *r)
 {
 	DL_DELETE(r->mount->requests, r);
+	leave_queue(r);
 	if (r->inode == NULL)
 		return;
-	leave_queue(r);
 	if (r->listed_in != NULL)
 		DL_DELETE2(*r->listed_in, r, list_prev, list_next);
 	if (r->truncates)
@@ -329,7 +335,7 @@ static bool answer_from_memory(struct request *r)
 	struct client_info info;
 
 	client_get_info(m->client, &info);
-	if (info.connected || !(is_acl ? m->root_acl_known : m->root_known))
+	if (info.connected || r->is_stale || !(is_acl ? m->root_acl_known : m->root_known))
 		return false;
 	if (r->sent != NULL)
 		client_cancel(r->sent);
@@ -438,9 +444,105 @@ static void on_interrupt(fuse_req_t req, void *data)
 	                          : REQUEST_INTERRUPT_GRACE_MS);
 }
 
-/* ---- sending ---- */
+/* ---- read=available ---- */
 
 static void on_result(void *ctx, const struct fs_result *res);
+
+/* Requests without a deadline wait for a quorum in every read mode. */
+static enum available_route route_of(const struct request *r)
+{
+	if (r->mount->available == NULL || has_no_deadline(r))
+		return AVAILABLE_CLUSTER;
+	return available_route(r->mount->available, &r->args.op);
+}
+
+/* A program that holds a lock relies on current data, and may write it back when the quorum has
+ * returned. So a locked file is not read from a state before this mount's latest lock or change. */
+static void end_stale_read(struct request *r, const struct fs_result *res)
+{
+	struct mount *m = r->mount;
+
+	if (m->first_stale_index == 0)
+		m->first_stale_index = res->index;
+	if (r->inode != NULL && r->inode->locks != NULL && res->index < m->changed_index)
+		request_fail(r, RFS_ENOQUORUM);
+	else
+		request_end(r, res);
+}
+
+/* Handle a request that cannot go to the cluster now. Returns false for all other requests. */
+static bool divert_request(struct request *r, const struct fs_op *op, uint64_t now)
+{
+	enum available_route route = route_of(r);
+	struct mount *m = r->mount;
+	struct fs_result res;
+
+	if (!r->is_change && r->waiting_op == NULL)
+		r->waiting_op = fs_op_dup(op); /* for requests_reroute() */
+	if (m->stale && r->args.has_default && r->deadline_ms > now + DEFAULT_AFTER_MS)
+		r->deadline_ms = now + DEFAULT_AFTER_MS;
+	r->is_stale = route == AVAILABLE_SOURCE;
+	switch (route) {
+	case AVAILABLE_CLUSTER: return false;
+	case AVAILABLE_REFUSE: request_fail(r, RFS_ENOQUORUM); break;
+	case AVAILABLE_WAIT:
+		enter_queue(r, op, &m->root_waiters);
+		schedule_check(r, 0);
+		break;
+	case AVAILABLE_SOURCE:
+		r->sent =
+		        available_read(m->available, op, r->deadline_ms - now, &res, on_result, r);
+		if (r->sent == NULL)
+			end_stale_read(r, &res);
+		break;
+	}
+	return true;
+}
+
+/* Returns false if the request must end with `res`, as in the other read modes. */
+static bool handle_available_result(struct request *r, const struct fs_result *res)
+{
+	struct mount *m = r->mount;
+
+	if (res->err == RFS_ENOQUORUM && !r->is_change) {
+		resume_request(r); /* this fails if the deadline has really passed */
+		return true;
+	}
+	if (r->is_stale) {
+		end_stale_read(r, res);
+		return true;
+	}
+	if (res->index != 0)
+		available_note_answer(m->available);
+	if (r->is_change && res->index > m->changed_index)
+		m->changed_index = res->index;
+	return false;
+}
+
+void requests_reroute(struct mount *m)
+{
+	struct request *r;
+	unsigned n;
+
+	DL_FOREACH (m->requests, r) {
+		enum available_route was = r->is_stale ? AVAILABLE_SOURCE : AVAILABLE_CLUSTER;
+
+		if (r->sent != NULL && route_of(r) != was) {
+			client_expire(r->sent);
+		} else if (r->waits_in != NULL && route_of(r) == AVAILABLE_REFUSE) {
+			r->deadline_ms = 0;
+			schedule_check(r, 0);
+		}
+	}
+	/* Resume each request only once: one that must wait again is appended to the queue. */
+	DL_COUNT2(m->root_waiters, r, n, wait_next);
+	while (n-- > 0 && (r = m->root_waiters) != NULL) {
+		view_op(&m->view, r->waiting_op);
+		resume_request(r);
+	}
+}
+
+/* ---- sending ---- */
 
 static void send_request(struct request *r, const struct fs_op *op)
 {
@@ -452,6 +554,8 @@ static void send_request(struct request *r, const struct fs_op *op)
 		request_fail(r, rc);
 		return;
 	}
+	if (r->mount->available != NULL && divert_request(r, op, now))
+		return;
 	r->mount->n_sent[op->kind % MOUNT_OP_KINDS_MAX]++;
 	r->sent = client_submit(r->mount->client, &with_token, r->deadline_ms - now, on_result, r);
 	if (r->args.kind == REQUEST_ROOT)
@@ -464,6 +568,8 @@ static void on_result(void *ctx, const struct fs_result *res)
 
 	RFS_MAGIC_CHECK(r, REQUEST_MAGIC);
 	r->sent = NULL;
+	if (r->mount->available != NULL && handle_available_result(r, res))
+		return;
 	if (res->err == RFS_ESESSION && locks_can_retry(r))
 		send_request(r, &r->args.op);
 	else
@@ -499,7 +605,7 @@ static void send_or_wait(struct request *r, struct fs_op *op)
 	const struct fs_result ok = {0};
 	struct file *truncate_first;
 
-	if (locks_must_wait(r)) {
+	if (locks_must_wait(r) && route_of(r) != AVAILABLE_REFUSE) {
 		wait_for_locks(r, op);
 	} else if (r->inode != NULL && r->args.ino != 0 &&
 	           truncation_must_wait(r, op, &truncate_first)) {

@@ -34,6 +34,10 @@ fuse_req_t request_take(struct request *r);
 /* Reply with `errnum`; 0: success. */
 void request_reply_code(struct request *r, int errnum);
 
+/* With read=available, after the mount has lost or regained its quorum: send unanswered reads to
+ * the place that can answer them now, and end changes that wait for a lost quorum. */
+void requests_reroute(struct mount *m);
+
 /* End all requests (ENOTCONN). */
 void requests_abandon(struct mount *m);
 

@@ -3,6 +3,7 @@
 
 #include <time.h>
 #include <unistd.h>
+#include "available/available.h"
 
 void virtual_put_leader(const struct survey *s, struct buf *b)
 {
@@ -109,6 +110,31 @@ static void put_notify_counts(const struct notify_counts *n, struct buf *b)
 	           (unsigned long long)n->dropped, (unsigned long long)n->last_index);
 }
 
+bool virtual_put_stale_since(const struct mount *m, struct buf *b)
+{
+	char when[32] = "";
+	struct tm tm;
+
+	if (!m->stale && m->options->read != READ_LOCAL)
+		return false;
+	if (gmtime_r(m->stale ? &m->stale_since_s : &m->started_s, &tm) != NULL)
+		(void)strftime(when, sizeof(when), "%Y-%m-%dT%H:%M:%SZ", &tm);
+	buf_printf(b, "%s", when);
+	return true;
+}
+
+static void put_read_mode(const struct mount *m, struct buf *b)
+{
+	struct buf since = {0};
+
+	buf_printf(b, "reads: %s\n", options_read_modes[m->options->read]);
+	if (virtual_put_stale_since(m, &since))
+		buf_printf(b, "stale: since %.*s\n", (int)since.len, (const char *)since.data);
+	buf_free(&since);
+	if (m->available != NULL)
+		available_put_status(m->available, b);
+}
+
 void virtual_put_status(const struct mount *m, const struct survey *s, struct buf *b)
 {
 	size_t reachable = 0, shown = 0;
@@ -120,7 +146,7 @@ void virtual_put_status(const struct mount *m, const struct survey *s, struct bu
 	buf_printf(b, "cluster: %s\nmountpoint: %s\nversion: %s\npid: %d\ntimeout_ms: %llu\n",
 	           m->cluster, m->mountpoint, RAFTFS_VERSION, (int)getpid(),
 	           (unsigned long long)m->options->timeout_ms);
-	buf_printf(b, "reads: %s\n", m->options->read_local ? "local" : "linearizable");
+	put_read_mode(m, b);
 	if (m->options->notify)
 		put_notify_counts(&m->notify_counts, b);
 	if (m->options->subdir != NULL)

@@ -13,4 +13,8 @@ void virtual_put_last_error(const struct mount *m, struct buf *b);
 /* Write events as `raftctl watch` prints them. */
 void virtual_put_events(const struct mount *m, const struct wire_events *events, struct buf *b);
 
+/* Append since when the mount's reads are stale, as "2026-01-31T23:59:59Z". Returns false, and
+ * appends nothing, if they are not stale. With read=local they are always stale. */
+bool virtual_put_stale_since(const struct mount *m, struct buf *b);
+
 #endif

@@ -92,7 +92,8 @@ _raftfs() {
 	-o)
 		list=${word%"${word##*,}"} last=${word##*,}
 		compopt -o nospace
-		mapfile -t COMPREPLY < <(compgen -P "$list" -W "subdir= ro rw uid= gid= umask= read=linearizable read=local id= timeout=
+		mapfile -t COMPREPLY < <(compgen -P "$list" -W "subdir= ro rw uid= gid= umask= read=linearizable read=available read=local
+			patience= saved= saved_max= id= timeout=
 			logfile= ca= cert= key= notify acl noacl debug allow_other default_permissions exec noexec suid nosuid dev nodev noatime sync dirsync
 			_netdev nofail noauto" -- "$last")
 		;;

@@ -38,8 +38,8 @@ struct outgoing {
 
 struct notify {
 	struct mount *mount;
-	struct client_watch *watch;
-	struct child *child; /* NULL: no notifier process runs */
+	struct client_watch *watch; /* NULL: paused */
+	struct child *child;        /* NULL: no notifier process runs */
 	/* Runs until the next notifier must be started, or until a killed one must have ended. */
 	uv_timer_t timer;
 	bool closing;
@@ -369,16 +369,33 @@ void notify_expect(struct notify *n, fuse_req_t req, uint64_t serial, size_t siz
 
 /* ---- start and stop ---- */
 
+void notify_pause(struct notify *n)
+{
+	if (n->watch != NULL)
+		client_watch_end(n->watch);
+	n->watch = NULL;
+}
+
+void notify_resume(struct notify *n, uint64_t read_index)
+{
+	struct client_watch_opts opts = {.prefix = {"", 0}};
+	uint64_t last = n->mount->notify_counts.last_index;
+
+	if (read_index != 0 && (last == 0 || read_index < last))
+		last = read_index;
+	opts.from_index = last != 0 ? last + 1 : 0;
+	n->watch = client_watch(n->mount->client, &opts, on_events, n);
+}
+
 struct notify *notify_start(struct mount *m)
 {
 	struct notify *n = mem_zalloc(sizeof(*n));
-	const struct client_watch_opts opts = {.prefix = {"", 0}};
 
 	n->mount = m;
 	(void)uv_timer_init(m->loop, &n->timer);
 	n->timer.data = n;
 	n->n_handles = 1;
-	n->watch = client_watch(m->client, &opts, on_events, n);
+	notify_resume(n, 0);
 	start_child(n);
 	return n;
 }
@@ -395,7 +412,7 @@ void notify_stop(struct notify *n, void (*stopped)(struct mount *m))
 {
 	n->closing = true;
 	n->stopped = stopped;
-	client_watch_end(n->watch);
+	notify_pause(n);
 	while (n->queue != NULL)
 		remove_first_change(n);
 	(void)uv_timer_stop(&n->timer);

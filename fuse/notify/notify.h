@@ -45,6 +45,12 @@ void notify_stop(struct notify *n, void (*stopped)(struct mount *m));
  * operations pass the calls of all other processes to the old ones. */
 void notify_wrap_operations(struct fuse_lowlevel_ops *ops);
 
+/* Report no changes while reads are stale: a program would read the old data again, and would never
+ * learn of the new data. notify_resume() reports the changes since the pause. If programs have read
+ * an older state meanwhile, it also reports the changes after that state's `read_index` (0: none). */
+void notify_pause(struct notify *n);
+void notify_resume(struct notify *n, uint64_t read_index);
+
 /* ---- for calls.c ---- */
 
 /* The change of another mount that the notifier process is about to repeat with system calls. */

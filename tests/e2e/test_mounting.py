@@ -269,6 +269,7 @@ def test_a_restarted_node_answers_local_reads_alone_unless_it_never_caught_up(en
         cluster.start(1)
         mount = cluster.mount("alone", "read=local,timeout=5")
         equal((mount / "key").read_bytes(), b"x", "a read from the only node, which was killed before")
+        equal(errno_of(os.getxattr, mount / "key", "user.raft.stale"), "ok", "the mark of stale reads")
         mount.stop()
         cluster.kill(1)
         shutil.rmtree(cluster.data(1)) # the mount must not show an empty file system now

@@ -64,6 +64,25 @@ void client_put_event(struct buf *b, const struct wire_event *e)
 	(void)e;
 }
 
+void client_expire(struct client_req *r)
+{
+	(void)r;
+}
+
+struct client *client_new(uv_loop_t *loop, const struct client_opts *opts)
+{
+	(void)loop;
+	(void)opts;
+	return NULL;
+}
+
+void client_close(struct client *c, void (*closed)(void *ctx), void *ctx)
+{
+	(void)c;
+	(void)closed;
+	(void)ctx;
+}
+
 uint64_t client_session(const struct client *c)
 {
 	(void)c;

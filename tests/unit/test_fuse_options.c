@@ -89,13 +89,36 @@ START_TEST(test_owners_modes_and_subtree_are_taken)
 	ck_assert_uint_eq(o.view.gid, 8);
 	ck_assert_uint_eq(o.view.mode, 0750);
 	ck_assert_str_eq(o.subdir, "/app/db");
-	ck_assert(o.read_local);
+	ck_assert(o.read == READ_LOCAL);
 	ck_assert_uint_eq(o.id, 3);
 	options_free(&o);
 	ck_assert_int_eq(parse_o("subdir=/,read=linearizable,sync,ro,notify,rw"), 0);
 	ck_assert(o.notify && !o.ro && !o.acl);
 	ck_assert_ptr_null(o.subdir);
-	ck_assert(!o.read_local && !o.view.has_uid);
+	ck_assert(o.read == READ_LINEARIZABLE && !o.view.has_uid);
+}
+END_TEST
+
+START_TEST(test_read_available_has_options_of_its_own)
+{
+	static const char *const wrong[] = {"patience=2",
+	                                    "saved=/s",
+	                                    "read=local,saved_max=1",
+	                                    "read=available,patience=0",
+	                                    "read=available,saved=",
+	                                    "read=available,saved_max=0",
+	                                    "read=available,saved_max=4001"};
+
+	for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
+		ck_assert_int_eq(parse_o(wrong[i]), -EINVAL);
+		options_free(&o);
+	}
+	ck_assert_int_eq(parse_o("read=available"), 0);
+	ck_assert(o.read == READ_AVAILABLE && o.patience_ms == 1000 && o.saved == NULL);
+	options_free(&o);
+	ck_assert_int_eq(parse_o("patience=0.1,saved=/s,saved_max=7,read=available"), 0);
+	ck_assert(o.patience_ms == 100 && o.saved_max_mib == 7);
+	ck_assert_str_eq(o.saved, "/s");
 }
 END_TEST
 
@@ -223,6 +246,7 @@ int main(void)
 	tcase_add_test(t, test_the_kernel_checks_modes_unless_only_root_enters);
 	tcase_add_test(t, test_options_of_fstab_are_ignored);
 	tcase_add_test(t, test_owners_modes_and_subtree_are_taken);
+	tcase_add_test(t, test_read_available_has_options_of_its_own);
 	tcase_add_test(t, test_mount_raftfs_expects_a_cluster_file_first);
 	tcase_add_loop_test(t, test_a_bad_mount_option_is_refused_by_name, 0,
 	                    (int)(sizeof(bad_lists) / sizeof(bad_lists[0])));

@@ -1,0 +1,271 @@
+/* Implements the mount option read=available: chooses the source of stale reads, and switches
+ * between that source and the cluster. */
+#include "available.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <xxhash.h>
+#include "quorum.h"
+#include "saver.h"
+#include "../../src/base/clock.h"
+#include "../../src/base/local_host.h"
+#include "../../src/base/mem.h"
+
+struct available {
+	struct available_settings settings;
+	struct available_state state;
+	struct quorum_monitor *monitor;
+	bool frozen;
+	/* The source. Exactly one of these two is not NULL. */
+	struct client *local; /* connects only to the nodes on this host */
+	struct saver *saver;
+	/* Unanswered requests for the inode of subdir=, to the cluster and to the local node. */
+	struct client_req *root_lookup, *local_root_lookup;
+};
+
+static const char *source_name(const struct available *a)
+{
+	return a->local != NULL ? "the node on this host" : "the saved copy";
+}
+
+/* ---- the inode of subdir= ---- */
+
+static struct client_req *look_up_subdir(struct available *a, struct client *c, client_cb cb)
+{
+	const struct fs_op op = {.kind = FS_OP_RESOLVE,
+	                         .path = fs_str_of(a->settings.options->subdir)};
+
+	return client_submit(c, &op, UINT64_MAX, cb, a);
+}
+
+static void cancel_lookup(struct client_req **lookup)
+{
+	if (*lookup != NULL)
+		client_cancel(*lookup);
+	*lookup = NULL;
+}
+
+static bool is_directory(const struct fs_result *res)
+{
+	return res->err == 0 && res->has_attr && S_ISDIR(res->attr.mode);
+}
+
+static void on_local_subdir_found(void *ctx, const struct fs_result *res)
+{
+	struct available *a = ctx;
+
+	a->local_root_lookup = NULL;
+	if (!is_directory(res))
+		return; /* the directory may be newer than the node's state */
+	a->state.root = res->attr.ino;
+	a->settings.on_change(a->settings.ctx);
+}
+
+static void on_subdir_found(void *ctx, const struct fs_result *res)
+{
+	struct available *a = ctx;
+
+	a->root_lookup = NULL;
+	cancel_lookup(&a->local_root_lookup);
+	if (!is_directory(res)) {
+		a->settings.on_bad_subdir(a->settings.ctx, res);
+		return;
+	}
+	a->state.root = res->attr.ino;
+	if (a->saver != NULL)
+		saver_follow(a->saver, a->state.root);
+	a->settings.on_change(a->settings.ctx);
+}
+
+/* ---- switching ---- */
+
+static void begin_stale_reads(struct available *a)
+{
+	log_warn("no quorum answers: reads are stale and come from %s; changes fail with EROFS",
+	         source_name(a));
+	a->state.stale_since_s = (time_t)(clock_real_ns() / 1000000000u);
+	if (a->root_lookup == NULL)
+		return;
+	if (a->saver != NULL)
+		a->state.root = saver_copy(a->saver)->root;
+	else
+		a->local_root_lookup = look_up_subdir(a, a->local, on_local_subdir_found);
+}
+
+static void end_stale_reads(struct available *a)
+{
+	log_info("a quorum answers again: reads are linearizable, and changes are possible");
+	cancel_lookup(&a->local_root_lookup);
+	if (a->root_lookup != NULL)
+		a->state.root = 0; /* the source may have named an old directory */
+	else if (a->saver != NULL && a->state.root != 0)
+		saver_follow(a->saver, a->state.root); /* the cluster may have been restored */
+}
+
+static void on_quorum_change(void *ctx, bool lost)
+{
+	struct available *a = ctx;
+
+	if (a->frozen)
+		return;
+	a->state.stale = lost;
+	if (lost)
+		begin_stale_reads(a);
+	else
+		end_stale_reads(a);
+	a->settings.on_change(a->settings.ctx);
+}
+
+struct available_state available_state(const struct available *a)
+{
+	return a->state;
+}
+
+void available_note_answer(struct available *a)
+{
+	quorum_note_answer(a->monitor);
+}
+
+/* ---- requests ---- */
+
+enum available_route available_route(const struct available *a, const struct fs_op *op)
+{
+	/* RELEASE only frees a closed file, and no process waits for it. */
+	if (!a->state.stale || op->kind == FS_OP_RELEASE)
+		return a->state.root != 0 ? AVAILABLE_CLUSTER : AVAILABLE_WAIT;
+	if (fs_op_is_write(op->kind) || op->kind == FS_OP_LOCK_TEST)
+		return AVAILABLE_REFUSE;
+	if (a->state.root != 0)
+		return AVAILABLE_SOURCE;
+	return a->local_root_lookup != NULL ? AVAILABLE_WAIT : AVAILABLE_REFUSE;
+}
+
+struct client_req *available_read(struct available *a, const struct fs_op *op, uint64_t timeout_ms,
+                                  struct fs_result *res, client_cb cb, void *ctx)
+{
+	struct client_info info;
+
+	if (a->local != NULL)
+		return client_submit(a->local, op, timeout_ms, cb, ctx);
+	/* A host that the nodes refuse, for example after a revocation, must not keep reading. */
+	client_get_info(a->settings.client, &info);
+	if (info.refused == RFS_EIDENTITY)
+		*res = (struct fs_result){.err = RFS_ENOQUORUM};
+	else
+		copy_read(saver_copy(a->saver), op, res);
+	return NULL;
+}
+
+void available_put_status(const struct available *a, struct buf *b)
+{
+	buf_printf(b, "patience_ms: %llu\nreads_without_quorum: from %s\n",
+	           (unsigned long long)a->settings.options->patience_ms, source_name(a));
+	if (a->saver != NULL)
+		saver_put_status(a->saver, b);
+}
+
+/* ---- choosing the source ---- */
+
+/* Returns a client for the nodes of the cluster file that are on this host; NULL: there is none. */
+static struct client *connect_to_local_nodes(uv_loop_t *loop, const struct available_settings *s)
+{
+	struct client_opts opts = *s->client_opts;
+	raft_id own = s->options->id;
+
+	opts.read_local = opts.only_given_nodes = true;
+	opts.fails_refused = false;
+	opts.n_nodes = 0;
+	for (size_t i = 0; i < s->client_opts->n_nodes; i++) {
+		const struct config_node *node = &s->client_opts->nodes[i];
+
+		if (own != 0 ? node->id == own : local_host_is(node->host, NULL))
+			opts.nodes[opts.n_nodes++] = *node;
+	}
+	return opts.n_nodes > 0 ? client_new(loop, &opts) : NULL;
+}
+
+/* Returns the directory for the saved copy, which the caller frees; NULL: error. By default each
+ * mountpoint has its own. */
+static char *choose_saved_dir(const struct available_settings *s, struct rfs_err *err)
+{
+	char base[CONFIG_PATH_MAX];
+
+	if (s->options->saved != NULL)
+		return mem_strdup(s->options->saved);
+	if (config_embedded_dir(base, err) != 0)
+		return NULL;
+	return mem_printf("%s/saved-%016llx", base,
+	                  (unsigned long long)XXH3_64bits(s->mountpoint, strlen(s->mountpoint)));
+}
+
+static int open_saved_copy(struct available *a, uv_loop_t *loop, struct rfs_err *err)
+{
+	const struct available_settings *s = &a->settings;
+	const char *subdir = s->options->subdir != NULL ? s->options->subdir : "";
+	struct copy_origin origin = {.cluster = s->client_opts->cluster,
+	                             .subdir = subdir + strspn(subdir, "/")};
+	char *dir = choose_saved_dir(s, err);
+	struct buf nodes = {0};
+	int rc;
+
+	if (dir == NULL)
+		return err->code;
+	for (size_t i = 0; i < s->client_opts->n_nodes; i++)
+		buf_printf(&nodes, "%s:%u ", s->client_opts->nodes[i].host,
+		           s->client_opts->nodes[i].port);
+	buf_put_u8(&nodes, 0);
+	origin.nodes = (const char *)nodes.data;
+	rc = saver_open(&a->saver, loop, s->client, dir, &origin,
+	                (uint64_t)s->options->saved_max_mib << 20, err);
+	buf_free(&nodes);
+	free(dir);
+	return rc;
+}
+
+/* ---- start and stop ---- */
+
+int available_start(struct available **out, uv_loop_t *loop, const struct available_settings *s,
+                    struct rfs_err *err)
+{
+	struct available *a = mem_zalloc(sizeof(*a));
+
+	a->settings = *s;
+	if (s->options->saved == NULL)
+		a->local = connect_to_local_nodes(loop, s);
+	if (a->local == NULL && open_saved_copy(a, loop, err) != 0) {
+		free(a);
+		return rfs_err_prefix(err, "the saved copy needs another directory (-o saved=DIR)");
+	}
+	a->monitor = quorum_start(loop, s->client, s->options->patience_ms, on_quorum_change, a);
+	if (s->options->subdir != NULL) {
+		a->root_lookup = look_up_subdir(a, s->client, on_subdir_found);
+	} else {
+		a->state.root = FS_ROOT_INO;
+		if (a->saver != NULL)
+			saver_follow(a->saver, FS_ROOT_INO);
+	}
+	*out = a;
+	return 0;
+}
+
+void available_freeze(struct available *a)
+{
+	a->frozen = true;
+	cancel_lookup(&a->root_lookup);
+	cancel_lookup(&a->local_root_lookup);
+}
+
+void available_stop(struct available *a, void (*stopped)(void *ctx), void *ctx)
+{
+	struct client *local = a->local;
+
+	available_freeze(a);
+	quorum_stop(a->monitor);
+	if (a->saver != NULL)
+		saver_close(a->saver);
+	free(a);
+	if (local != NULL)
+		client_close(local, stopped, ctx);
+	else
+		stopped(ctx);
+}

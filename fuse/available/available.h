@@ -1,0 +1,71 @@
+/* The mount option read=available. While a quorum answers, the mount works as usual. Without a
+ * quorum the mount is *stale*: changes fail, and reads are answered on this host. The source of
+ * these reads is the local node or, on a host without a node, the saved copy.
+ *
+ *   available.c   chooses the source, and says where each request must go; request.c sends it
+ *   quorum.c      finds out whether a quorum answers
+ *   saver.c       keeps the saved copy current; fetch.c reads one inode from the cluster
+ *   copy.c        the saved copy in memory; copy_file.c stores it on disk
+ *
+ * Thread: the event loop's. */
+#ifndef RFS_FUSE_AVAILABLE_AVAILABLE_H
+#define RFS_FUSE_AVAILABLE_AVAILABLE_H
+
+#include <time.h>
+#include "../options.h"
+#include "../../src/client/client.h"
+
+struct available;
+
+struct available_settings {
+	/* Borrowed until available_stop(): */
+	const struct mount_options *options;
+	struct client *client;
+	/* Borrowed during available_start(): */
+	const struct client_opts *client_opts; /* those of `client` */
+	const char *mountpoint;
+	/* Called when the result of available_state() has changed. */
+	void (*on_change)(void *ctx);
+	/* Called if a quorum answers that subdir= is not a directory. `res` is that answer. */
+	void (*on_bad_subdir)(void *ctx, const struct fs_result *res);
+	void *ctx;
+};
+
+/* Start to monitor the quorum, and connect to the local node or load the saved copy. Never calls a
+ * callback itself. Errors: -errno: the directory for the saved copy cannot be used. */
+int available_start(struct available **out, uv_loop_t *loop, const struct available_settings *s,
+                    struct rfs_err *err);
+/* Call no more callbacks, and keep the present state. For the time in which the mount stops. */
+void available_freeze(struct available *a);
+/* Takes `a`. Calls `stopped`, perhaps at once, when `a` has no connection any more. */
+void available_stop(struct available *a, void (*stopped)(void *ctx), void *ctx);
+
+struct available_state {
+	bool stale;
+	time_t stale_since_s;
+	/* Inode of the mounted directory; 0: not known yet. With subdir=, a mount that starts
+	 * without a quorum gets it from the source, and the first quorum may correct it. */
+	uint64_t root;
+};
+struct available_state available_state(const struct available *a);
+
+enum available_route {
+	AVAILABLE_CLUSTER, /* send the operation to the cluster, as usual */
+	AVAILABLE_SOURCE,  /* call available_read() */
+	AVAILABLE_REFUSE,  /* fail with RFS_ENOQUORUM */
+	AVAILABLE_WAIT,    /* the root is not known: wait for on_change() */
+};
+enum available_route available_route(const struct available *a, const struct fs_op *op);
+
+/* Read from the source. Returns a request to the local node, as client_submit() does. Or returns
+ * NULL, and the answer of the saved copy in `res`, whose data is borrowed until the next call. */
+struct client_req *available_read(struct available *a, const struct fs_op *op, uint64_t timeout_ms,
+                                  struct fs_result *res, client_cb cb, void *ctx);
+
+/* Record that a quorum has answered a request of the mount. */
+void available_note_answer(struct available *a);
+
+/* Append the lines of .raft/status that describe the source. */
+void available_put_status(const struct available *a, struct buf *b);
+
+#endif

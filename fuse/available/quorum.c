@@ -1,0 +1,152 @@
+/* Finds out whether a quorum answers this mount. */
+#include "quorum.h"
+
+#include <stdlib.h>
+#include "../../src/base/mem.h"
+#include "../../src/client/survey.h"
+
+#define READ_EVERY_MS   200u
+#define READ_TIMEOUT_MS 10000u
+#define TICK_MS         50u /* interval of the timer while the cluster has not answered */
+/* A late tick counts for at most this time. If this process was stopped for a while, the answer may
+ * already be waiting in the socket. */
+#define TICK_MS_MAX 100u
+
+struct quorum_monitor {
+	struct client *client;
+	uint64_t patience_ms;
+	quorum_cb cb;
+	void *ctx;
+	uv_timer_t timer;
+	uint64_t ticked_ms;
+
+	struct client_req *read; /* NULL: none is unanswered */
+	bool waiting;            /* the last read has not succeeded */
+	uint64_t silent_ms;      /* for how long the cluster has not answered */
+	bool lost;
+
+	struct survey *survey; /* NULL: none is running */
+	bool surveyed;         /* a survey has ended since the cluster's last answer */
+	uint64_t election_ms;  /* additional time to wait, according to that survey */
+};
+
+static void end_survey(struct quorum_monitor *q)
+{
+	if (q->survey != NULL)
+		survey_end(q->survey);
+	q->survey = NULL;
+}
+
+static void report_if_lost(struct quorum_monitor *q)
+{
+	if (q->lost || !q->surveyed || q->silent_ms < q->patience_ms + q->election_ms)
+		return;
+	q->lost = true;
+	q->cb(q->ctx, true);
+}
+
+/* Returns the time that the nodes get to elect a leader; 0: too few voters have answered. */
+static uint64_t time_for_election_ms(const struct survey *s)
+{
+	const struct wire_status *st = survey_membership(s);
+	size_t voters = 0, answers = 0;
+
+	if (st == NULL)
+		return 0;
+	for (size_t i = 0; i < st->n_members; i++) {
+		if (st->members[i].learner)
+			continue;
+		voters++;
+		answers += survey_answer_of(s, st->members[i].id) != NULL;
+	}
+	return answers > voters / 2 ? (uint64_t)QUORUM_ELECTIONS * st->election_max_ms : 0;
+}
+
+static void on_voters_surveyed(void *ctx)
+{
+	struct quorum_monitor *q = ctx;
+
+	q->election_ms = time_for_election_ms(q->survey);
+	q->surveyed = true;
+	end_survey(q);
+	report_if_lost(q);
+}
+
+/* The first survey begins after half of the patience, and ends within the other half. */
+static void survey_voters_if_silent(struct quorum_monitor *q)
+{
+	uint64_t half_ms = q->patience_ms / 2;
+	struct client_info info;
+
+	if (q->lost || q->survey != NULL || q->silent_ms < half_ms)
+		return;
+	client_get_info(q->client, &info);
+	q->survey = survey_start(q->client, info.nodes, info.n_nodes, half_ms, half_ms,
+	                         on_voters_surveyed, q);
+}
+
+void quorum_note_answer(struct quorum_monitor *q)
+{
+	q->silent_ms = 0;
+	q->surveyed = false;
+	end_survey(q);
+}
+
+static void on_quorum_tick(uv_timer_t *t);
+
+static void on_quorum_read(void *ctx, const struct fs_result *res)
+{
+	struct quorum_monitor *q = ctx;
+
+	q->read = NULL;
+	if (res->index == 0) /* no state machine has answered */
+		return;
+	q->waiting = false;
+	quorum_note_answer(q);
+	(void)uv_timer_start(&q->timer, on_quorum_tick, READ_EVERY_MS, TICK_MS);
+	if (q->lost) {
+		q->lost = false;
+		q->cb(q->ctx, false);
+	}
+}
+
+static void on_quorum_tick(uv_timer_t *t)
+{
+	const struct fs_op op = {.kind = FS_OP_STATFS};
+	struct quorum_monitor *q = t->data;
+	uint64_t passed_ms = uv_now(t->loop) - q->ticked_ms;
+
+	q->ticked_ms = uv_now(t->loop);
+	if (q->waiting)
+		q->silent_ms += passed_ms < TICK_MS_MAX ? passed_ms : TICK_MS_MAX;
+	q->waiting = true;
+	if (q->read == NULL)
+		q->read = client_submit(q->client, &op, READ_TIMEOUT_MS, on_quorum_read, q);
+	report_if_lost(q);
+	survey_voters_if_silent(q);
+}
+
+struct quorum_monitor *quorum_start(uv_loop_t *loop, struct client *c, uint64_t patience_ms,
+                                    quorum_cb cb, void *ctx)
+{
+	struct quorum_monitor *q = mem_alloc(sizeof(*q));
+
+	*q = (struct quorum_monitor){.client = c, .patience_ms = patience_ms, .cb = cb, .ctx = ctx};
+	(void)uv_timer_init(loop, &q->timer);
+	q->timer.data = q;
+	(void)uv_timer_start(&q->timer, on_quorum_tick, 0, TICK_MS);
+	return q;
+}
+
+static void free_monitor(uv_handle_t *timer)
+{
+	free(timer->data);
+}
+
+void quorum_stop(struct quorum_monitor *q)
+{
+	if (q->read != NULL)
+		client_cancel(q->read);
+	end_survey(q);
+	uv_close((uv_handle_t *)&q->timer, free_monitor);
+}

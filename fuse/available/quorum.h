@@ -1,0 +1,31 @@
+/* Finds out whether a quorum answers this mount, even while no program uses the mount.
+ *
+ * Five times a second, the monitor sends a small linearizable read. The quorum counts as lost when
+ * the cluster has not answered for `patience_ms`.
+ *
+ * An election can take longer than that, and must not make writes fail. So the monitor also asks
+ * the nodes for their status. While a majority of the voters answers, the monitor waits longer, for
+ * up to QUORUM_ELECTIONS election timeouts. */
+#ifndef RFS_FUSE_AVAILABLE_QUORUM_H
+#define RFS_FUSE_AVAILABLE_QUORUM_H
+
+#include "../../src/client/client.h"
+
+#define QUORUM_ELECTIONS 4u
+
+struct quorum_monitor;
+
+/* Called when the quorum is lost, and when it answers again. */
+typedef void (*quorum_cb)(void *ctx, bool lost);
+
+/* Start to monitor. At first the quorum does not count as lost. Borrows `c` until quorum_stop(). */
+struct quorum_monitor *quorum_start(uv_loop_t *loop, struct client *c, uint64_t patience_ms,
+                                    quorum_cb cb, void *ctx);
+/* Takes `q`. The callback is not called any more. */
+void quorum_stop(struct quorum_monitor *q);
+
+/* Record that a quorum has answered another request. On a busy connection, the monitor's own read
+ * can wait behind such requests for a long time. */
+void quorum_note_answer(struct quorum_monitor *q);
+
+#endif

@@ -1,0 +1,238 @@
+"""-o read=available: without a quorum, the mount still comes up and answers reads, marks them as stale, and refuses changes."""
+
+import fcntl
+import os
+import shutil
+import socket
+import stat
+import time
+
+from harness import Mount, check, cluster_toml, equal, errno_of, is_mounted, limit, program, run, slow, text_of, wait_for
+from hosts import HostCluster
+from test_mounting import remembered
+from test_notify import Watch
+
+# With this timeout, a request that waits for the cluster by mistake exceeds the time limit of its test.
+AVAILABLE = "read=available,timeout=600"
+IMPATIENT = AVAILABLE + ",patience=0.4"
+
+
+def status(mount):
+    return dict(line.partition(": ")[::2] for line in (mount / ".raft/status").read_text().splitlines())
+
+
+def is_stale(path):
+    result = errno_of(os.getxattr, path, "user.raft.stale")
+    check(result in ("ok", "ENODATA"), f"reading user.raft.stale of {path}: {result}")
+    return result == "ok"
+
+
+def wait_normal(mount):
+    wait_for(lambda: not is_stale(mount.path), 15, "the end of the stale reads")
+
+
+def wait_saved(cluster, mount):
+    cluster.wait_leader()
+    last = cluster.last()
+    wait_for(lambda: int(status(mount)["saved_index"]) >= last, 15, "the saved copy to be current")
+
+
+def wait_remembered(cluster):
+    last = cluster.wait_agreed()[1]["last"]
+    wait_for(lambda: all(remembered(cluster, id) >= last for id in cluster.ids), 5, "every node to store its commit index")
+
+
+def describe(path):
+    """Everything that can be read at and below `path`."""
+    st = path.lstat()
+    if stat.S_ISDIR(st.st_mode):
+        content = {child.name: describe(child) for child in path.iterdir()}
+    else:
+        content = os.readlink(path) if stat.S_ISLNK(st.st_mode) else path.read_bytes()
+    xattrs = {name: os.getxattr(path, name) for name in os.listxattr(path, follow_symlinks=False)}
+    return st.st_ino, st.st_mode, st.st_nlink, st.st_size, st.st_mtime_ns, xattrs, content
+
+
+@limit(60)
+def test_a_host_that_reboots_alone_reads_its_last_state(env):
+    with HostCluster(env.dir / "cluster", clients=["control"]) as cluster:
+        cluster.ctl("set", "color", "blue")
+        wait_remembered(cluster)
+        cluster.kill(*cluster.ids)
+        cluster.hosts.cut(1, 2, 3)
+        cluster.start(1)
+        wait_for(cluster.status, 10, "node 1 to start")
+        mount = cluster.mount("a", AVAILABLE, host=1, wait=False)
+        wait_for(lambda: is_mounted(mount.path), 10, "the mount")
+        began = time.monotonic()
+        equal(errno_of((mount / "color").write_text, "red"), "EROFS", "a write as the first request")
+        equal((mount / "color").read_text(), "blue", "a read without a quorum")
+        took = time.monotonic() - began
+        env.note(f"the write and the read took {took:.2f} s")
+        check(took < slow(2), f"the write and the read took {took:.2f} s")
+        equal(errno_of((mount / "new").mkdir), "EROFS", "mkdir without a quorum")
+        equal(status(mount)["stale"], "since " + os.getxattr(mount / "color", "user.raft.stale").decode(), "the two marks")
+        equal(mount.proc.said().count("reads are stale"), 1, "lines in the log")
+
+        cluster.hosts.heal()
+        cluster.start(2)
+        wait_normal(mount)
+        (mount / "color").write_text("green")
+        equal((mount / "color").read_text(), "green", "a read with a quorum")
+        check("stale" not in status(mount), "the status still says that reads are stale")
+
+
+@limit(60)
+def test_a_cut_off_host_without_a_node_reads_its_saved_copy(env):
+    with HostCluster(env.dir / "cluster", n=1) as cluster:
+        cluster.ctl("set", "color", "blue")
+        mount = cluster.mounts["a"] = Mount(cluster.directory, "a", ["--cluster", cluster.toml], IMPATIENT,
+                                            env={"XDG_DATA_HOME": str(env.dir)}, inside=cluster.inside("client"))
+        wait_normal(mount)
+        with open(mount / "color", "r+b", buffering=0) as f:
+            fcntl.flock(f, fcntl.LOCK_EX)
+            wait_saved(cluster, mount)
+            cluster.hosts.cut("client", 1)
+            check(errno_of(os.pwrite, f.fileno(), b"blue", 0) in ("ETIMEDOUT", "EROFS"), "a write into the cut succeeded")
+            equal(f.read(), b"blue", "an open and locked file")
+            equal(errno_of(f.write, b"x"), "EROFS", "a write to an open file")
+        with open(mount / "color") as f:
+            equal(errno_of(fcntl.flock, f, fcntl.LOCK_EX | fcntl.LOCK_NB), "EROFS", "a new lock")
+        cluster.hosts.heal()
+        wait_normal(mount)
+        equal((mount / "color").read_text(), "blue", "the file after the refused write")
+        wait_for(lambda: b"color" not in cluster.ctl("lock", "list").stdout, 10, "the release of the closed file's lock")
+
+
+def test_a_change_that_was_sent_does_not_fail_with_erofs(env):
+    with env.cluster(1) as cluster:
+        mount = cluster.mount("a", f"{AVAILABLE},saved={env.dir}/saved")
+        with open(mount / "color", "wb", buffering=0) as f:
+            cluster.pause(1)
+            wait_for(lambda: "(stopped)" in open(f"/proc/{cluster.nodes[1].pid}/status").read(), 5, "the node to stop")
+            equal(errno_of(f.write, b"blue"), "ETIMEDOUT", "a write that the node may still apply")
+            cluster.resume(1)
+            wait_normal(mount)
+
+
+@limit(60)
+def test_a_reader_saves_the_whole_directory(env):
+    with env.cluster(1, start=False) as cluster:
+        cluster.certify()
+        cluster.start()
+        _, cert, _, key = cluster.certificate("reader", "web")
+        a = cluster.mount("a")
+        for name in ("kept/old", "moved/deep/file", "removed/file", "replaced", "changed"):
+            cluster.ctl("set", name, name)
+        mount = cluster.mount("b", f"{IMPATIENT},allow_other,saved={env.dir}/saved,cert={cert},key={key}")
+        wait_saved(cluster, mount)
+        mount.stop()
+        (a / "kept/old").write_text("changed while the mount did not run")
+        mount.start()
+        wait_saved(cluster, mount)
+
+        (a / "large").write_bytes(os.urandom(2_500_000))
+        (a / "large").rename(a / "replaced")
+        (a / "moved/deep").rename(a / "deep")
+        cluster.ctl("delete", "--recursive", "removed")
+        (a / "link").symlink_to("kept/old")
+        os.link(a / "changed", a / "moved/second name")
+        for i in range(150):
+            (a / f"deep/{i:0200}").touch()
+        wait_saved(cluster, mount)
+        (a / "deep/file").write_text("new")
+        os.setxattr(a / "changed", "user.note", b"a note")
+        a.path.chmod(0o751)
+        wanted = describe(a.path)
+        wait_saved(cluster, mount)
+
+        cluster.kill(1)
+        mount.proc.kill()
+        mount.start()
+        equal(describe(mount.path), wanted, "the saved copy")
+        check(is_stale(mount / "changed"), "a saved file is not marked as stale")
+        equal(errno_of(os.stat, mount / "removed"), "ENOENT", "a removed directory")
+        equal(stat.S_IMODE((env.dir / "saved").stat().st_mode), 0o700, "mode of the saved copy's directory")
+
+
+def test_a_file_that_does_not_fit_into_the_saved_copy_is_an_error(env):
+    with env.cluster(1) as cluster:
+        a = cluster.mount("a")
+        mount = cluster.mount("b", f"{IMPATIENT},saved={env.dir}/saved,saved_max=1")
+        for name, size in (("first", 500_000), ("second", 500_000), ("huge", 1_000_000)):
+            (a / name).write_bytes(b"x" * size)
+            wait_saved(cluster, mount)
+        check(status(mount)["saved_lacks"].startswith("2 "), "the status does not count the lacking files")
+        (a / "first").unlink()
+        wait_for(lambda: status(mount)["saved_lacks"].startswith("1 "), 10, "the second file to use the free room")
+        equal(mount.proc.said().count("does not fit"), 1, "lines in the log")
+        cluster.kill(1)
+        equal(sorted(os.listdir(mount.path)), ["huge", "second"], "the listing")
+        equal((mount / "second").read_bytes(), b"x" * 500_000, "the file that fits")
+        equal(errno_of((mount / "huge").read_bytes), "ETIMEDOUT", "the file that does not fit")
+
+
+def test_a_subdir_is_mounted_before_its_node_starts(env):
+    with env.cluster() as cluster:
+        cluster.ctl("set", "app/color", "blue")
+        wait_remembered(cluster)
+        cluster.kill(*cluster.ids)
+        mount = cluster.mount("a", IMPATIENT + ",subdir=app,allow_other")
+        cluster.start(1)
+        equal(os.listdir(mount.path), ["color"], "a listing that waits for the node")
+        check(is_stale(mount / "color"), "the file is not marked as stale")
+
+
+def test_a_saved_subdir_reports_what_changed_while_it_was_stale(env):
+    with env.cluster(1) as cluster:
+        cluster.ctl("set", "app/color", "blue")
+        cluster.ctl("set", "outside", "a secret")
+        mount = cluster.mount("a", f"{IMPATIENT},saved={env.dir}/saved,subdir=app,notify")
+        wait_saved(cluster, mount)
+        mount.stop()
+        check(b"a secret" not in (env.dir / "saved/copy").read_bytes(), "a file outside of subdir= was saved")
+        cluster.ctl("set", "app/color", "green")
+        cluster.pause(1)
+        mount.start()
+        with Watch(mount.path) as watch:
+            equal((mount / "color").read_text(), "blue", "the saved file")
+            cluster.resume(1)
+            wait_for(lambda: ("CLOSE_WRITE", "color") in watch.read(), 10, "the notification")
+            equal((mount / "color").read_text(), "green", "the file after the notification")
+
+
+def test_a_mount_without_any_data_shows_no_empty_directory(env):
+    with env.cluster() as cluster:
+        cluster.ctl("set", "color", "blue")
+        cluster.kill(*cluster.ids)
+        shutil.rmtree(cluster.data(1))
+        cluster.start(1)
+        for name, options in (("copy", f"saved={env.dir}/saved"), ("node", "timeout=0.3")):
+            mount = cluster.mount(name, f"{AVAILABLE},patience=0.1,{options}")
+            equal(errno_of(os.listdir, mount.path), "ETIMEDOUT", f"a listing from the empty {name}")
+            equal(errno_of(os.stat, mount / "color"), "ETIMEDOUT", f"a lookup in the empty {name}")
+
+
+def test_an_election_that_outlasts_the_patience_fails_no_write(env):
+    with env.cluster(start=False) as cluster:
+        timing = ["election_timeout_ms = { min = 1000, max = 1500 }"]
+        cluster.toml.write_text(cluster_toml(cluster.name, cluster.ports, raft=timing))
+        cluster.start()
+        cluster.wait_ready()
+        mount = cluster.mount("a", AVAILABLE + ",patience=0.6")
+        cluster.kill(cluster.wait_leader())
+        (mount / "color").write_text("blue")
+        check("reads are stale" not in mount.proc.said(), "the election made the mount stale")
+
+
+def test_a_wrong_subdir_or_cluster_is_still_an_error(env):
+    with env.cluster(1) as cluster:
+        other, path = cluster.directory / "other.toml", env.dir / "mnt"
+        other.write_text(cluster_toml("other", cluster.ports))
+        path.mkdir()
+        for toml, options, code in ((cluster.toml, AVAILABLE + ",subdir=missing", 32), (other, IMPATIENT, 4)):
+            done = run([program("raftfs"), path, "--cluster", toml, "-o", options], env.dir)
+            equal(done.returncode, code, f"exit code of raftfs: {text_of(done)}")
+            check(not is_mounted(path), "the mount is still there")
+
+
