@@ -22,6 +22,7 @@
 #include "probe.h"
 #include "../src/base/inherited.h"
 #include "../src/base/log.h"
+#include "../src/base/service_manager.h"
 #include "../src/client/client.h"
 #include "../src/config/config.h"
 #include "../src/node/node.h"
@@ -272,6 +273,7 @@ static void on_probe(void *ctx, int result)
 		return;
 	}
 	p->ready = true;
+	service_manager_notify("READY=1");
 	log_set_level(p->options.level);
 	if (p->waits_for_quorum || daemon_detach(0, p->options.logfile))
 		log_info("cluster %s%s%s is mounted at %s", p->config.name,

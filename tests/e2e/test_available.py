@@ -236,3 +236,14 @@ def test_a_wrong_subdir_or_cluster_is_still_an_error(env):
             check(not is_mounted(path), "the mount is still there")
 
 
+def test_systemd_is_notified_when_a_killed_mount_is_replaced(env):
+    with env.cluster(1) as cluster, socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
+        cluster.ctl("set", "color", "blue")
+        manager.bind(str(env.dir / "notify"))
+        manager.settimeout(slow(10))
+        mount = cluster.mount("a", AVAILABLE)
+        mount.proc.kill()
+        mount.env = {"NOTIFY_SOCKET": str(env.dir / "notify")}
+        mount.start(wait=False)
+        equal(manager.recv(100), b"READY=1", "the first message")
+        equal((mount / "color").read_text(), "blue", "a read right after READY=1")
