@@ -37,6 +37,8 @@ static json_t *member(const struct node *n, const struct wire_member *m)
 	set_text(o, "address", m->address);
 	set_text(o, "metrics", metrics);
 	(void)json_object_set_new(o, "learner", json_boolean(m->learner));
+	(void)json_object_set_new(o, "only_old", json_boolean(m->only_old));
+	(void)json_object_set_new(o, "only_new", json_boolean(m->only_new));
 	(void)json_object_set_new(o, "up", json_boolean(m->up));
 	(void)json_object_set_new(o, "snapshot", json_boolean(m->snapshot));
 	set(o, "match", m->match);

@@ -1,6 +1,7 @@
 /* The command 'raftctl status': shows the state of every node of the cluster. */
 #include <inttypes.h>
 #include <string.h>
+#include "../client/tolerance.h"
 #include "commands.h"
 
 #define STATUS_TIMEOUT_MS 2000u
@@ -52,10 +53,21 @@ static void print_table(const struct survey_node *const *nodes, size_t n)
 	buf_free(&table);
 }
 
+static void print_tolerance(const struct survey *s)
+{
+	struct tolerance t = tolerance_of_survey(s);
+	struct buf text = {0};
+
+	tolerance_describe(&t, &text);
+	(void)puts((const char *)text.data);
+	buf_free(&text);
+}
+
 static void print_status_json(const struct survey *s, const char *cluster,
                               const struct survey_node *const *nodes, size_t n)
 {
 	json_t *list = json_array();
+	struct tolerance t = tolerance_of_survey(s);
 	struct survey_leader leader;
 
 	survey_get_leader(s, &leader);
@@ -64,9 +76,10 @@ static void print_status_json(const struct survey *s, const char *cluster,
 		if (cluster[0] == '\0') /* use the cluster name that this node reports */
 			cluster = nodes[i]->status.cluster;
 	}
-	ctl_json_print(json_pack("{s:s?, s:o, s:o}", "cluster", cluster[0] != '\0' ? cluster : NULL,
-	                         "leader", ctl_json_id(leader.known ? leader.id : 0), "nodes",
-	                         list));
+	ctl_json_print(
+	        json_pack("{s:s?, s:o, s:o, s:o}", "cluster", cluster[0] != '\0' ? cluster : NULL,
+	                  "leader", ctl_json_id(leader.known ? leader.id : 0), "survives_failures",
+	                  t.has_quorum ? json_integer(t.failures) : json_null(), "nodes", list));
 }
 
 static int status_run(struct ctl *ctl)
@@ -82,6 +95,8 @@ static int status_run(struct ctl *ctl)
 		print_status_json(s, ctl->cluster, nodes, n);
 	else
 		print_table(nodes, n);
+	if (s->answered && !ctl->args.json)
+		print_tolerance(s);
 	if (s->answered)
 		return CTL_DONE;
 	if (survey_refused(s, &err))
@@ -105,6 +120,9 @@ static const char details[] =
         "  digest     checksum of the state: nodes with equal `applied` must have equal digests\n"
         "  protocol   protocol version; \"1 of 2\": the cluster uses 1, the node supports 2\n"
         "  reachable  whether the node answered; \"disk full\": changes that need space fail\n"
+        "\n"
+        "The last line says how many more voters may fail before the cluster stops. In JSON this\n"
+        "is \"survives_failures\", which is null without a quorum.\n"
         "\n"
         "Waits up to 2 s for the nodes, or as --timeout says.\n"
         "Exit codes: 0 at least one node answered; 2 wrong usage or configuration; 3 no node\n"

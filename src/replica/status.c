@@ -12,6 +12,14 @@ static void copy_text(char *to, size_t size, const char *from)
 	(void)snprintf(to, size, "%s", from);
 }
 
+static bool is_old_voter(const struct raft_conf *conf, raft_id id)
+{
+	for (size_t i = 0; i < conf->n_old; i++)
+		if (conf->old[i] == id)
+			return true;
+	return false;
+}
+
 static void fill_member(struct replica *r, struct wire_status *st, raft_id id)
 {
 	const struct replica_shell *sh = core_shell(r->core);
@@ -23,6 +31,8 @@ static void fill_member(struct replica *r, struct wire_status *st, raft_id id)
 	m->id = id;
 	m->learner = !raft_conf_is_voter(conf, id);
 	m->promote = m->learner && rm != NULL && rm->promote;
+	m->only_old = !m->learner && !raft_conf_stays_voter(conf, id);
+	m->only_new = !m->learner && conf->n_old > 0 && !is_old_voter(conf, id);
 	m->up = id == core_id(r->core) || sh->version_of(sh->ctx, id) != 0;
 	m->snapshot = snapshots_sends_to(r->snapshots, id);
 	copy_text(m->address, sizeof(m->address), core_address_of(r->core, id));

@@ -91,7 +91,7 @@ static const struct field keep_alive_reply[] = {
 #define STRUCT wire_member
 static const struct field member[] = {
 	[1] = FIELD(id), FIELD(address), FIELD(learner), FIELD(match), FIELD(up), FIELD(promote),
-	[7] = FIELD(snapshot),
+	[7] = FIELD(snapshot), FIELD(only_old), FIELD(only_new),
 };
 #undef STRUCT
 static const struct fields member_fields = FIELDS(member, struct wire_member);

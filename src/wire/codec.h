@@ -83,6 +83,8 @@ struct wire_member {
 	bool learner, promote; /* `promote`: the leader makes it a voter when it has caught up */
 	bool up;       /* the answering node is connected to the member, which is not silent */
 	bool snapshot; /* the answering node is sending a snapshot to the member */
+	/* In a joint configuration: the member is only among the old voters, or only among the new. */
+	bool only_old, only_new;
 };
 
 /* A node's status. Only the leader fills in `match` of the members. */

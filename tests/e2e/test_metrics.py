@@ -236,6 +236,11 @@ def test_the_page_in_a_browser_shows_the_new_leader_after_the_old_one_is_killed(
             w.join()
 
 
+# Returns how many failures a cluster of three survives, for several states of the second and the third member.
+FAILURES = """[[{}, {}], [{}, { up: false }], [{}, { learner: true }], [{}, { only_new: true }], [{}, { only_old: true }],
+	[{ up: false }, { only_old: true }]].map(others =>
+	survivedFailures({ leader: 1, source: { id: 1, members: [{}, ...others].map(m => ({ up: true, ...m })) } }))"""
+
 # Returns the CSS classes of the labels in the page's header, for two running nodes: first without a leader, then with one.
 PILLS = """[0, 2].map(leader => {
 	const members = [1, 2].map(id => ({ id, address: "", up: true, learner: false }));
@@ -277,6 +282,8 @@ def test_the_page_shows_only_complete_seconds_and_fits_on_a_phone(env):
     with cluster:
         with Browser(env.dir, f"http://127.0.0.1:{ports[1]}/") as page:
             wait_for(lambda: page.value("document.body?.dataset.up") == "3", 15, "the page to show three nodes up")
+            wait_for(lambda: page.value("$('tolerance').textContent") == "survives 1 more failure", 15, "the number of failures")
+            equal(page.value(FAILURES), [1, 0, 0, 0, 0, -1], "failures that the clusters survive")
             equal(page.value(TOGETHER), [[s, 6 if s < 105 else 4] for s in range(100, 110)], "seconds and changes")
             equal(page.value(PILLS), [["pill bad", "pill warn"], ["pill lead", "pill good"]], "pills without a leader, and with one")
             wait_for(lambda: page.value("document.querySelectorAll('.legend').length") == 3, 15, "the legends")

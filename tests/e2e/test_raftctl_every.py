@@ -35,7 +35,7 @@ WORKS = [
     ("quota remove deep", "", "key index"),
     ("leader", ID + "\n", "id address term"),
     ("getleader", ID + "\n", "id address term"),
-    ("status", r"id +address .*\n1 +127\.0\.0\.1:\d+ +leader .* yes\n", "cluster leader nodes"),
+    ("status", r"id +address .*\n1 +127\.0\.0\.1:\d+ +leader .* yes\nthe cluster survives no more failures: .*\n", "cluster leader survives_failures nodes"),
     ("member list", ID + " voter leader\n", "members confirmed index joint"),
     ("member add 7 127.0.0.1:1 --learner", r"node 7 at 127\.0\.0\.1:1 added as a learner.*\n", "done text"),
     ("member remove 7", r"node 7 .*removed.*\n", "done text"),
