@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../base/check.h"
+#include "../base/clock.h"
 #include "../base/mem.h"
 #include "client_priv.h"
 
@@ -29,6 +30,7 @@ static void ask_node(struct survey *s, const struct config_node *at)
 	s->pending++;
 	n->survey = s;
 	n->at = *at;
+	n->asked_date_ms = clock_real_ns() / 1000000u;
 	config_format_endpoint(at->host, at->port, n->address, sizeof(n->address));
 	if (l != NULL && l->up) {
 		n->link = l;
@@ -153,6 +155,7 @@ static void take_status(struct survey_node *n, const struct wire_status *st)
 	n->status = *st;
 	n->at.id = st->node_id;
 	n->reachable = true;
+	n->answered_date_ms = clock_real_ns() / 1000000u;
 	if (!s->answered)
 		s->deadline_ms =
 		        client_earlier(s->deadline_ms, client_now(s->client) + s->grace_ms);
@@ -331,6 +334,18 @@ const struct survey_node *survey_answer_of(const struct survey *s, raft_id id)
 		if (s->nodes[i].at.id == id && s->nodes[i].reachable)
 			return &s->nodes[i];
 	return NULL;
+}
+
+int64_t survey_clock_offset_ms(const struct survey_node *n)
+{
+	uint64_t date_ms = n->status.date_ms;
+
+	/* The node has read its clock at some moment between the request and the answer. */
+	if (date_ms == 0 || date_ms > INT64_MAX)
+		return 0;
+	if (date_ms < n->asked_date_ms)
+		return -(int64_t)(n->asked_date_ms - date_ms);
+	return date_ms > n->answered_date_ms ? (int64_t)(date_ms - n->answered_date_ms) : 0;
 }
 
 bool survey_refused(const struct survey *s, struct rfs_err *err)

@@ -22,6 +22,8 @@ struct survey_node {
 	struct rfs_err err;        /* if `done` and not `reachable` */
 	struct link *link;         /* existing connection on which the node was asked, or NULL */
 	struct net_conn *conn;     /* connection that was opened for the survey, or NULL */
+	/* When the node was asked and when it answered, on the clock of this host, since 1970. */
+	uint64_t asked_date_ms, answered_date_ms;
 };
 
 struct survey {
@@ -65,6 +67,10 @@ void survey_get_leader(const struct survey *s, struct survey_leader *leader);
 
 /* Returns the answer of node `id`; NULL: this node has not answered. */
 const struct survey_node *survey_answer_of(const struct survey *s, raft_id id);
+
+/* By at least how much the clock of a node that has answered is ahead of the clock of this host;
+ * negative: behind. A slow answer brings the result closer to 0, never further from it. */
+int64_t survey_clock_offset_ms(const struct survey_node *n);
 
 /* Whether no node has answered, and at least one refuses this client. `err`: why. */
 bool survey_refused(const struct survey *s, struct rfs_err *err);

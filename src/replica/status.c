@@ -105,6 +105,7 @@ void replica_get_status(struct replica *r, struct wire_status *st)
 	store_get_counts(core_store(r->core), &counts);
 	st->node_id = core_id(r->core);
 	st->incarnation = r->incarnation;
+	st->date_ms = core_date_ns(r->core) / 1000000u;
 	st->uptime_ms = core_now_ms(r->core) - r->started_ms;
 	copy_text(st->address, sizeof(st->address), core_address_of(r->core, core_id(r->core)));
 	copy_text(st->cluster, sizeof(st->cluster), r->opts.log.identity.cluster);

@@ -107,7 +107,7 @@ static const struct field status[] = {
 	[25] = FIELD(heartbeat_ms), FIELD(session_timeout_ms), FIELD(durable), FIELD(store_bytes),
 	[29] = FIELD(protocol_version), FIELD(protocol_version_max), FIELD(clients), FIELD(reads),
 	[33] = FIELD_ARRAY(commit_classes, n_commit_classes, number_fields), FIELD(disk_free),
-	[35] = FIELD(room),
+	[35] = FIELD(room), FIELD(date_ms),
 };
 #undef STRUCT
 
