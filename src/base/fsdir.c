@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 #include "files.h"
 
@@ -138,6 +139,25 @@ int fsdir_make(const char *path, struct rfs_err *err)
 	if (rc != 0 && strcmp(part, path) != 0)
 		return rfs_err_prefix(err, "cannot create %s", path);
 	return rc;
+}
+
+int fsdir_rename_aside(const char *path, const char *word, char to[PATH_MAX], struct rfs_err *err)
+{
+	size_t n = (size_t)snprintf(to, PATH_MAX, "%s.%s-", path, word);
+	time_t when = time(NULL);
+	struct tm tm;
+
+	do { /* if the name is in use, take the next second */
+		if (gmtime_r(&when, &tm) == NULL || n >= PATH_MAX ||
+		    strftime(to + n, PATH_MAX - n, "%Y%m%dT%H%M%SZ", &tm) == 0)
+			return rfs_err_set(err, -ENAMETOOLONG,
+			                   "%s: the path is too long to rename it", path);
+		when++;
+	} while (access(to, F_OK) == 0);
+	if (rename(path, to) != 0)
+		return rfs_err_set(err, -errno, "cannot rename %s to %s: %s", path, to,
+		                   rfs_strerror(-errno));
+	return fsdir_sync_parent(path, err);
 }
 
 static int remove_one(const char *path, const struct stat *st, int type, struct FTW *ftw)

@@ -30,6 +30,10 @@ FILE *fsdir_new_file(const char *path, char temporary[PATH_MAX], struct rfs_err 
 int fsdir_finish_file(FILE *f, const char *temporary, const char *path, int rc,
                       struct rfs_err *err);
 
+/* Rename `path` to "PATH.WORD-TIME", which `to` returns, and sync the parent directory. Errors:
+ * -ENOENT if `path` does not exist, -errno. */
+int fsdir_rename_aside(const char *path, const char *word, char to[PATH_MAX], struct rfs_err *err);
+
 /* Remove `path` and everything in it. Returns 0 if it does not exist. Error: -errno. */
 int fsdir_remove_tree(const char *path);
 

@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
-#include <time.h>
 #include <unistd.h>
 #include <uv.h>
 #include "../base/fsdir.h"
@@ -190,22 +189,12 @@ static int ask_cluster(struct asker *a, enum wire_admin_kind kind, raft_id id, c
 
 static int rename_damaged_data(const char *dir, struct rfs_err *err)
 {
-	char to[CONFIG_PATH_MAX + 64];
-	struct tm tm;
-	time_t now = time(NULL);
-	size_t n = (size_t)snprintf(to, sizeof(to), "%s.damaged-", dir);
+	char to[PATH_MAX];
+	int rc = fsdir_rename_aside(dir, "damaged", to, err);
 
-	if (access(dir, F_OK) != 0)
-		return 0;
-	if (gmtime_r(&now, &tm) == NULL || n >= sizeof(to) ||
-	    strftime(to + n, sizeof(to) - n, "%Y%m%dT%H%M%SZ", &tm) == 0)
-		return rfs_err_set(err, -ENAMETOOLONG, "%s: the path is too long to rename it",
-		                   dir);
-	if (rename(dir, to) != 0)
-		return rfs_err_set(err, -errno, "cannot rename %s to %s: %s", dir, to,
-		                   rfs_strerror(-errno));
-	log_info("the old data is in %s. Delete it when the node has caught up", to);
-	return fsdir_sync_parent(dir, err);
+	if (rc == 0)
+		log_info("the old data is in %s. Delete it when the node has caught up", to);
+	return rc == -ENOENT ? 0 : rc;
 }
 
 int join_rebuild(const struct config *cfg, raft_id id, const char *address, const char *dir,
