@@ -19,7 +19,7 @@ _raftfs_operands() {
 			continue
 		fi
 		case ${COMP_WORDS[i]} in
-		--cluster | --endpoint | --timeout | --ca | --cert | --key) skip=1 ;;
+		--cluster | --data-dir | --endpoint | --timeout | --ca | --cert | --key) skip=1 ;;
 		-*) ;;
 		*) printf '%s\n' "${COMP_WORDS[i]}" ;;
 		esac
@@ -37,7 +37,7 @@ _raftfs_keys() { # PROGRAM WORD
 _raftctl() {
 	local program=$1 word=$2 before=$3 operands words
 	case $before in
-	--cluster | --ca | --cert | --key)
+	--cluster | --data-dir | --ca | --cert | --key)
 		compopt -o filenames
 		mapfile -t COMPREPLY < <(compgen -f -- "$word")
 		return

@@ -62,8 +62,8 @@ struct config {
 	size_t n_nodes;
 };
 
-/* Find the cluster file: `given` if it is not NULL, else $RAFTFS_CLUSTER, ./cluster.toml or
- * /etc/raftfs/cluster.toml. In a raftfs mount, ./cluster.toml is not used, because the mount may
+/* Find the cluster file: `given` if it is not NULL, else $RAFTFS_CLUSTER, ./cluster.toml,
+ * /etc/raftfs/cluster.toml or, if this user owns it, /var/lib/raftfs/cluster.toml. In a raftfs mount, ./cluster.toml is not used, because the mount may
  * hang, and any of its clients could have written the file. Writes an absolute path to `path`.
  *
  * Errors: RFS_ECONFIG: the file named by `given` or $RAFTFS_CLUSTER does not exist. -ENOENT: there

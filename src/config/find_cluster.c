@@ -11,8 +11,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define CLUSTER_FILE         "cluster.toml"
-#define CLUSTER_FILE_OF_HOST "/etc/raftfs/cluster.toml"
+#define CLUSTER_FILE              "cluster.toml"
+#define CLUSTER_FILE_OF_HOST      "/etc/raftfs/cluster.toml"
+#define CLUSTER_FILE_OF_CONTAINER "/var/lib/raftfs/cluster.toml" /* from raftctl --foreground */
 
 static int report_long_path(const char *what, struct rfs_err *err)
 {
@@ -38,16 +39,29 @@ int config_absolute(const char *file, char path[CONFIG_PATH_MAX], struct rfs_err
 	return n < 0 || n >= CONFIG_PATH_MAX ? report_long_path(file, err) : 0;
 }
 
-/* Use the cluster file that the option or environment variable `by` names. It must exist. */
+/* Use the cluster file that the option or environment variable `by` names. It must exist.
+ * `file` may also be the directory that contains cluster.toml. */
 static int use_named_file(const char *file, const char *by, char path[CONFIG_PATH_MAX],
                           struct rfs_err *err)
 {
+	char inside[CONFIG_PATH_MAX];
+
 	if (file[0] == '\0')
 		return rfs_err_set(err, RFS_ECONFIG, "%s is empty, but must name a file", by);
 	if (access(file, F_OK) != 0)
 		return rfs_err_set(err, RFS_ECONFIG, "%s: %s (named by %s)", file,
 		                   rfs_strerror(-errno), by);
+	if (snprintf(inside, sizeof(inside), "%s/" CLUSTER_FILE, file) < CONFIG_PATH_MAX &&
+	    access(inside, F_OK) == 0)
+		return config_absolute(inside, path, err);
 	return config_absolute(file, path, err);
+}
+
+static bool is_own_file(const char *path)
+{
+	struct stat st;
+
+	return lstat(path, &st) == 0 && S_ISREG(st.st_mode) && st.st_uid == geteuid();
 }
 
 /* Whether the current directory is in a raftfs mount. This sends no request to the mount, so it
@@ -82,6 +96,8 @@ int config_find(const char *given, char path[CONFIG_PATH_MAX], struct rfs_err *e
 		return config_absolute(CLUSTER_FILE, path, err);
 	if (access(CLUSTER_FILE_OF_HOST, F_OK) == 0)
 		return config_absolute(CLUSTER_FILE_OF_HOST, path, err);
+	if (is_own_file(CLUSTER_FILE_OF_CONTAINER)) /* the user raftfs can write there */
+		return config_absolute(CLUSTER_FILE_OF_CONTAINER, path, err);
 	return rfs_err_set(
 	        err, -ENOENT,
 	        "there is no cluster file: looked for --cluster FILE, $RAFTFS_CLUSTER, ./%s and %s",

@@ -9,6 +9,7 @@
 
 const struct ctl_option ctl_common_options[] = {
         {"cluster", "FILE", "the cluster file"},
+        {"data-dir", "DIR", "the data directory of a host that init or join sets up"},
         {"endpoint", "HOST:PORT",
          "ask this node instead of those in the cluster file, which is then\n"
          "                        only used for [tls]; may be repeated"},
@@ -131,6 +132,8 @@ static int set_common_option(const struct parse *p, const char *name, const char
 		return parse_timeout(p, value);
 	if (strcmp(name, "cluster") == 0)
 		a->cluster = value;
+	else if (strcmp(name, "data-dir") == 0)
+		a->data_dir = value;
 	else if (strcmp(name, "cert") == 0)
 		a->tls.cert = value;
 	else if (strcmp(name, "key") == 0)
@@ -151,7 +154,7 @@ static int parse_option(const struct parse *p, int *i)
 	const struct ctl_option *o = find_option(ctl_common_options, arg);
 	int rc;
 
-	if (o != NULL) {
+	if (o != NULL && find_option(own, arg) == NULL) { /* restore has its own --data-dir */
 		rc = get_option_value(p, i, o, &value);
 		return rc != 0 ? rc : set_common_option(p, o->name, value);
 	}
@@ -228,6 +231,8 @@ int ctl_args_parse(struct ctl_args *a, int argc, char **argv, struct rfs_err *er
 	if (a->command == NULL && strcmp(argv[at], "help") != 0)
 		return rfs_err_set(err, -EINVAL, "unknown command %s", argv[at]);
 	rc = parse_arguments(&p, at);
+	if (a->cluster == NULL)
+		a->cluster = a->data_dir; /* config_find() also accepts a directory */
 	if (rc == 0 && a->command == NULL)
 		rc = find_topic(a, err);
 	else if (p.implied && (rc != 0 || a->help))

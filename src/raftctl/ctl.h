@@ -61,6 +61,7 @@ const struct ctl_command *ctl_command_by_name(const char *name); /* NULL: unknow
 
 struct ctl_args {
 	const char *cluster;                            /* path of the cluster file; NULL: search */
+	const char *data_dir;                           /* --data-dir, or NULL */
 	struct config_tls_given tls;                    /* --ca, --cert, --key */
 	struct config_node endpoints[CONFIG_NODES_MAX]; /* --endpoint; id 0 */
 	size_t n_endpoints;

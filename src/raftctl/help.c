@@ -1,26 +1,35 @@
 /* Print the --help text of raftctl and of each command. */
 #include <ctype.h>
 #include <stdio.h>
+#include <string.h>
 #include "ctl.h"
 
 #define HELP_COLUMN 24 /* column of the descriptions */
 
 static const char lookup_text[] =
         "Without --cluster and --endpoint, raftctl uses the cluster file $RAFTFS_CLUSTER,\n"
-        "./cluster.toml or /etc/raftfs/cluster.toml. If there is none, it uses the single\n"
-        "node inside a raftfs that runs on this machine.\n";
+        "./cluster.toml, /etc/raftfs/cluster.toml or /var/lib/raftfs/cluster.toml. If there is\n"
+        "none, it uses the single node inside a raftfs that runs on this machine.\n";
 
 static const char exits_text[] =
         "Exit codes: 0 done; 1 failed, for example no such key; 2 wrong usage or\n"
         "configuration; 3 no answer from a majority of the nodes in time; 4 permission\n"
         "denied.\n";
 
-static void print_options(const struct ctl_option *o)
+static bool has_option(const struct ctl_option *o, const char *name)
+{
+	while (o != NULL && o->name != NULL && strcmp(o->name, name) != 0)
+		o++;
+	return o != NULL && o->name != NULL;
+}
+
+static void print_options(const struct ctl_option *o, const struct ctl_option *except)
 {
 	for (; o != NULL && o->name != NULL; o++) {
 		int width;
 
-		if (o->help == NULL) /* the line of another option also explains this one */
+		/* Without `help`, the line of another option also explains this one. */
+		if (o->help == NULL || has_option(except, o->name))
 			continue;
 		width = printf("  %s%s%s%s", o->name[1] != '\0' ? "--" : "-", o->name,
 		               o->value != NULL ? " " : "", o->value != NULL ? o->value : "");
@@ -44,7 +53,7 @@ static void help_tool(void)
 			(void)printf("\n%*s%s\n", HELP_COLUMN, "", c->summary);
 	}
 	(void)printf("\noptions, before or after the command:\n");
-	print_options(ctl_common_options);
+	print_options(ctl_common_options, NULL);
 	(void)printf("  --help                show this text; for one command: raftctl COMMAND "
 	             "--help\n  --version\n\n%s\n%s",
 	             lookup_text, exits_text);
@@ -58,8 +67,8 @@ static void help_command(const struct ctl_command *c)
 	if (c->details != NULL)
 		(void)printf("\n%s", c->details);
 	(void)printf("\noptions:\n");
-	print_options(c->options);
-	print_options(ctl_common_options);
+	print_options(c->options, NULL);
+	print_options(ctl_common_options, c->options);
 }
 
 void ctl_help(const struct ctl_command *command)
