@@ -147,8 +147,9 @@ install-files:
 	$(INSTALL_DATA) docs/man/*.5 '$(DESTDIR)$(MANDIR)/man5/'
 	$(INSTALL_DATA) docs/man/*.8 '$(DESTDIR)$(MANDIR)/man8/'
 	for p in raftd raftfs raftctl; do $(INSTALL_DATA) contrib/completion/raftfs.bash "$(DESTDIR)$(COMPDIR)/$$p" || exit 1; done
-	sed 's|@bindir@|$(BINDIR)|' contrib/systemd/raftd@.service >'$(DESTDIR)$(UNITDIR)/raftd@.service'
-	chmod 0644 '$(DESTDIR)$(UNITDIR)/raftd@.service'
+	for u in raftd@.service raftfs@.service; do \
+		sed 's|@bindir@|$(BINDIR)|' contrib/systemd/$$u >"$(DESTDIR)$(UNITDIR)/$$u" && \
+		chmod 0644 "$(DESTDIR)$(UNITDIR)/$$u" || exit 1; done
 	$(INSTALL_DATA) contrib/systemd/raftfs.sysusers '$(DESTDIR)$(USERSDIR)/raftfs.conf'
 	$(INSTALL_DATA) contrib/systemd/raftfs.tmpfiles '$(DESTDIR)$(TMPDIR_D)/raftfs.conf'
 	$(INSTALL_DATA) README.md ARCHITECTURE.md CHANGELOG.md $(wildcard docs/*.md) '$(DESTDIR)$(DOCDIR)/'

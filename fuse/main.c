@@ -295,20 +295,25 @@ static int convert_node_error(int rc)
 	}
 }
 
-/* Load the certificates of the node and the client. Without its own, the client uses the node's. */
+/* Without its own certificate, the client uses the certificate of the node in this process. */
+static int load_client_certificate(const struct program *p, struct tls_context **tls,
+                                   struct rfs_err *err)
+{
+	if (p->options.id != 0 && p->config.tls.client_cert[0] == '\0')
+		return config_tls_node(&p->config, p->options.id, tls, err);
+	return config_tls_client(&p->config, tls, err);
+}
+
 static int load_certificates(struct program *p)
 {
-	const struct config_tls *tls = &p->config.tls;
 	struct tls_context *node = NULL, *client = NULL;
 	struct rfs_err err = {0};
 	int rc = 0;
 
 	if (p->options.id != 0)
 		rc = config_tls_node(&p->config, p->options.id, &node, &err);
-	if (rc == 0 && p->options.id != 0 && tls->client_cert[0] == '\0')
-		rc = config_tls_node(&p->config, p->options.id, &client, &err);
-	else if (rc == 0)
-		rc = config_tls_client(&p->config, &client, &err);
+	if (rc == 0)
+		rc = load_client_certificate(p, &client, &err);
 	if (rc != 0) {
 		tls_context_free(node);
 		return print_error(&err, EXIT_USAGE);
@@ -564,6 +569,19 @@ static int mount_program(struct program *p)
 	return status;
 }
 
+/* --check: load the same files as a running mount does after SIGHUP. Returns an exit code. */
+static int check_configuration(struct program *p)
+{
+	struct tls_context *tls = NULL;
+	struct rfs_err err = {0};
+	int status = find_cluster(p);
+
+	if (status == 0 && load_client_certificate(p, &tls, &err) != 0)
+		status = print_error(&err, EXIT_USAGE);
+	tls_context_free(tls);
+	return status;
+}
+
 static bool was_started_as(const char *path, const char *name)
 {
 	const char *slash = strrchr(path, '/');
@@ -590,6 +608,8 @@ int main(int argc, char **argv)
 		(void)fputs(options_help, stdout);
 	} else if (p.options.version) {
 		(void)puts("raftfs " RAFTFS_VERSION);
+	} else if (p.options.check) {
+		status = check_configuration(&p);
 	} else {
 		status = mount_program(&p);
 	}

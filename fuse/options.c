@@ -19,6 +19,7 @@ const char options_help[] =
         "                     answers in time, raftfs exits with 3, and the node and the\n"
         "                     mount wait for a quorum in the background.\n"
         "  -f                 stay in the foreground and log to stderr\n"
+        "  --check            only check the options, the cluster file and the certificate\n"
         "  --log-level LEVEL  error, warn, info (default) or debug\n"
         "  --help, --version\n"
         "\n"
@@ -65,16 +66,13 @@ const char options_help[] =
         "exit status: 0 mounted; 2 wrong usage or configuration; 3 no quorum answered in\n"
         "time; 4 refused (identity, permission, node in use); 32 the mount failed\n";
 
-enum { ARG_CLUSTER = 256, ARG_ID, ARG_LEVEL, ARG_HELP, ARG_VERSION };
+enum { ARG_CLUSTER = 256, ARG_ID, ARG_LEVEL, ARG_CHECK, ARG_HELP, ARG_VERSION };
 
 static const struct option long_options[] = {
-        {"cluster", required_argument, NULL, ARG_CLUSTER},
-        {"id", required_argument, NULL, ARG_ID},
-        {"log-level", required_argument, NULL, ARG_LEVEL},
-        {"foreground", no_argument, NULL, 'f'},
-        {"help", no_argument, NULL, ARG_HELP},
-        {"version", no_argument, NULL, ARG_VERSION},
-        {NULL, 0, NULL, 0},
+        {"cluster", required_argument, NULL, ARG_CLUSTER}, {"id", required_argument, NULL, ARG_ID},
+        {"log-level", required_argument, NULL, ARG_LEVEL}, {"foreground", no_argument, NULL, 'f'},
+        {"check", no_argument, NULL, ARG_CHECK},           {"help", no_argument, NULL, ARG_HELP},
+        {"version", no_argument, NULL, ARG_VERSION},       {NULL, 0, NULL, 0},
 };
 
 /* Returns the option that getopt_long() has just read or refused, such as "-x" or "--word". */
@@ -100,6 +98,7 @@ static int parse_option(struct mount_options *o, int which, const char *word, st
 			return 0;
 		return rfs_err_set(err, -EINVAL,
 		                   "--log-level %s: must be error, warn, info or debug", optarg);
+	case ARG_CHECK: o->check = true; return 0;
 	case ARG_HELP: o->help = true; return 0;
 	case ARG_VERSION: o->version = true; return 0;
 	case 'f': o->foreground = true; return 0;

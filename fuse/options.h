@@ -20,6 +20,7 @@ struct mount_options {
 	const char *mountpoint; /* borrowed from argv */
 	const char *cluster;    /* --cluster; NULL: not given */
 	uint64_t id;            /* --id: the node that also runs in this process; 0: none */
+	bool check;             /* --check */
 	bool foreground;        /* -f */
 	bool help, version;
 	bool fake;          /* mount.raftfs -f: check options and cluster file, do not mount */

@@ -78,6 +78,7 @@ def test_make_install_puts_everything_in_its_place(env):
     done = run(["make", "-C", TREE, "-o", program("raftd"), "install-files", f"DESTDIR={root}", "PREFIX=/usr", f"PROGRAMS={program('raftd')} {program('raftfs')} {program('raftctl')}"], env.dir, 30)
     equal(done.returncode, 0, f"exit code of make install-files: {text_of(done)}")
     for path, mode in (("usr/bin/raftd", 0o755), ("usr/bin/raftfs", 0o755), ("usr/bin/raftctl", 0o755), ("usr/lib/systemd/system/raftd@.service", 0o644),
+                       ("usr/lib/systemd/system/raftfs@.service", 0o644),
                        ("usr/lib/sysusers.d/raftfs.conf", 0o644), ("usr/lib/tmpfiles.d/raftfs.conf", 0o644), ("usr/share/man/man8/mount.raftfs.8", 0o644),
                        ("usr/share/man/man5/cluster.toml.5", 0o644), ("usr/share/bash-completion/completions/raftctl", 0o644),
                        ("usr/share/doc/raftfs/operations.md", 0o644), ("usr/share/doc/raftfs/examples/three-hosts.toml", 0o644)):
@@ -99,15 +100,15 @@ def test_the_units_pass_systemd_analyze_verify(env):
     if shutil.which("systemd-analyze") is None:
         env.note("skipped: no systemd-analyze here")
         return
-    unit = env.dir / "raftd@.service"
-    unit.write_text((TREE / "contrib/systemd/raftd@.service").read_text().replace("@bindir@", str(Path(program("raftd")).parent)))
+    for unit in ("raftd@.service", "raftfs@.service"):
+        (env.dir / unit).write_text((TREE / "contrib/systemd" / unit).read_text().replace("@bindir@", str(Path(program("raftd")).parent)))
     mount = env.dir / "mnt-raft.mount"
     shutil.copy(TREE / "contrib/systemd/mnt-raft.mount", mount)
     manuals = env.dir / "man"
     for page in MANUALS.iterdir():
         (manuals / f"man{page.suffix[1:]}").mkdir(parents=True, exist_ok=True)
         shutil.copy(page, manuals / f"man{page.suffix[1:]}")
-    done = run(["systemd-analyze", "verify", "--recursive-errors=no", env.dir / "raftd@1.service", mount], env.dir, 60,
+    done = run(["systemd-analyze", "verify", "--recursive-errors=no", env.dir / "raftd@1.service", env.dir / "raftfs@mnt-raft.service", mount], env.dir, 60,
                env={"MANPATH": str(manuals), "SYSTEMD_UNIT_PATH": f"{env.dir}:"})
     equal((done.returncode, text_of(done)), (0, ""), "output of systemd-analyze verify")
 
