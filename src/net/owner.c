@@ -204,14 +204,16 @@ static bool uid_is_ambiguous(uint32_t uid)
 	FILE *f = fopen("/proc/sys/kernel/overflowuid", "re");
 
 	if (f != NULL) {
-		(void)fscanf(f, "%u", &overflow);
+		if (fscanf(f, "%u", &overflow) != 1)
+			overflow = 65534;
 		(void)fclose(f);
 	}
 	if (uid != overflow)
 		return false;
 	f = fopen("/proc/self/uid_map", "re");
 	if (f != NULL) {
-		(void)fscanf(f, "%u %u %u", &first, &outside, &count);
+		if (fscanf(f, "%u %u %u", &first, &outside, &count) != 3)
+			count = 0;
 		(void)fclose(f);
 	}
 	return first != 0 || outside != 0 || count != UINT32_MAX; /* some users are not mapped */

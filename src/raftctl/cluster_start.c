@@ -57,7 +57,8 @@ static void show_logs(const struct cluster *c, const struct cluster_choice *choi
 		if (f == NULL)
 			continue;
 		if (fseek(f, -TAIL_BYTES, SEEK_END) == 0)
-			(void)fgets(text, sizeof(text), f); /* skip the incomplete first line */
+			while (!feof(f) && !ferror(f) && fgetc(f) != '\n')
+				continue; /* skip the incomplete first line */
 		n = fread(text, 1, TAIL_BYTES, f);
 		(void)fclose(f);
 		(void)fprintf(stderr, "--- last lines of %s\n%.*s---\n", path, (int)n, text);

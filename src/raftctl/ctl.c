@@ -51,7 +51,8 @@ static int find_embedded(struct ctl *ctl, const struct rfs_err *none, struct rfs
 		                   none->msg, path);
 	if (f == NULL)
 		return rfs_err_set(err, -errno, "%s: %s", path, rfs_strerror(-errno));
-	(void)fgets(line, sizeof(line), f);
+	if (fgets(line, sizeof(line), f) == NULL)
+		line[0] = '\0';
 	(void)fclose(f);
 	line[strcspn(line, "\n")] = '\0';
 	if (config_parse_endpoint(line, ctl->nodes[0].host, &ctl->nodes[0].port) != 0)
