@@ -90,6 +90,7 @@ static const struct field fields[] = {
 	[53] = FIELD_STR(xattr.name), FIELD_DATA(xattr.value, xattr.value_len),
 	[55] = FIELD_STR(quota.path), FIELD(quota.bytes_max), FIELD(quota.inodes_max),
 	[58] = FIELD(list.after), FIELD(list.bytes_max),
+	[60] = FIELD(roster.old_hash), FIELD_DATA(roster.data, roster.data_len),
 };
 #undef STRUCT
 /* clang-format on */
@@ -130,6 +131,7 @@ static const struct op_info {
 	[FS_OP_TRIM] = {"trim", FS_BY_SERVER, false, ARGS(age_ms)},
 	[FS_OP_TXN] = {"transaction", FS_BY_SESSION, true, ARGS(txn)},
 	[FS_OP_QUOTA_SET] = {"quota-set", FS_BY_SESSION, false, ARGS(quota)},
+	[FS_OP_ROSTER_SET] = {"roster-set", FS_BY_SERVER, false, ARGS(roster)},
 	[FS_OP_LOOKUP] = {"lookup", FS_BY_ANYONE, false, ARGS(entry)},
 	[FS_OP_GETATTR] = {"getattr", FS_BY_ANYONE, false, 0, 0},
 	[FS_OP_READ] = {"read", FS_BY_ANYONE, false, ARGS(range)},

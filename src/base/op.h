@@ -102,6 +102,9 @@ enum fs_op_kind {
 	 * contains one; -EXDEV: a file in the tree has another name outside; -E2BIG: the tree
 	 * already exceeds the limit; -EUSERS: too many trees have limits. */
 	FS_OP_QUOTA_SET = 25,
+	/* Replace the cluster's list of certificates and tokens (store_get_roster()).
+	 * RFS_EPRECONDITION: the present list does not have the hash roster.old_hash. */
+	FS_OP_ROSTER_SET = 26,
 
 	/* ---- reads ---- */
 
@@ -283,6 +286,11 @@ struct fs_op {
 		uint64_t after;
 		uint64_t bytes_max; /* largest size of the result */
 	} list;
+	struct { /* for ROSTER_SET */
+		uint64_t old_hash;
+		const void *data;
+		uint32_t data_len;
+	} roster;
 };
 
 /* The kinds of changes that nodes report to watching clients. Their numbers are in the protocol. */

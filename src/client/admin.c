@@ -59,6 +59,8 @@ void admin_take_reply(struct link *l, const struct wire_admin_reply *reply)
 	} else if (reply->code == RFS_EBUSYLIMIT) {
 		retry_later(w, reply->text);
 	} else {
+		if (w->roster != NULL)
+			buf_put(w->roster, reply->roster, reply->roster_len);
 		admin_finish(w, reply->code, reply->text);
 	}
 }
@@ -95,6 +97,13 @@ void client_admin(struct client *c, const struct config_node *node, const struct
 		w->node = link_of_node(c, node);
 	DL_APPEND(c->admins, w);
 	client_schedule(c);
+}
+
+void client_admin_roster(struct client *c, const struct wire_admin *what, uint64_t timeout_ms,
+                         struct buf *roster, client_admin_cb cb, void *ctx)
+{
+	client_admin(c, NULL, what, timeout_ms, cb, ctx);
+	admin_find(c, c->last_id)->roster = roster;
 }
 
 /* ---- the turn ---- */

@@ -37,6 +37,7 @@ static void arm_timer(struct client *c)
 	due = client_earlier(due, admin_due(c));
 	due = client_earlier(due, watch_due(c));
 	due = client_earlier(due, backup_due(c));
+	due = client_earlier(due, renewal_due(c));
 	if (due >= c->timer_at_ms)
 		return;
 	c->timer_at_ms = due;
@@ -77,6 +78,7 @@ static void client_on_idle(uv_idle_t *h)
 	admin_work(c);
 	watch_work(c);
 	backup_work(c);
+	renewal_work(c);
 	links_flush(c);
 	if (c->closing == CLOSE_ASKED && c->bye == NULL && !c->scheduled) {
 		client_shut(c);

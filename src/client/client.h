@@ -123,6 +123,9 @@ uint64_t client_session(const struct client *c);
 typedef void (*client_admin_cb)(void *ctx, int code, const char *text);
 void client_admin(struct client *c, const struct config_node *node, const struct wire_admin *what,
                   uint64_t timeout_ms, client_admin_cb cb, void *ctx);
+/* Like client_admin() to the leader. The roster in a successful answer is appended to `roster`. */
+void client_admin_roster(struct client *c, const struct wire_admin *what, uint64_t timeout_ms,
+                         struct buf *roster, client_admin_cb cb, void *ctx);
 
 /* Report each change of the cluster's files once and in order. One node sends the changes. If it
  * fails, is silent, or has no leader, another node continues at the same place.

@@ -8,6 +8,7 @@
  *   chosen_node.c  client_choose()
  *   session.c      open the session and keep it alive
  *   lock.c         requests that wait for a lock
+ *   renewal.c      renew the certificate of a host without a node
  *   survey.c       ask all nodes for their status
  *   admin.c, watch.c, backup.c  the functions of client.h with these names
  *
@@ -181,6 +182,7 @@ struct admin_wait {
 	struct link *sent_to; /* the node that must answer; NULL: send the request at again_ms */
 	uint64_t again_ms, deadline_ms;
 	char why[WIRE_TEXT_MAX]; /* why the last attempt failed */
+	struct buf *roster;      /* gets the roster in the answer; may be NULL */
 	client_admin_cb cb;
 	void *ctx;
 	struct admin_wait *prev, *next;
@@ -242,6 +244,7 @@ struct client {
 	struct admin_wait *admins;
 	struct client_watch *watches;
 
+	uint64_t renewal_at_ms; /* when to ask the nodes for a new roster or certificate */
 	uint64_t retries, reconnects;
 	char conn_error[256]; /* why the last connection failed; "" after the leader was found */
 	char last_error[256]; /* struct client_info */
@@ -374,6 +377,12 @@ void admin_link_lost(struct link *l);
 void admin_work(struct client *c);
 void admin_end_all(struct client *c, int code);
 uint64_t admin_due(const struct client *c);
+
+/* renewal.c */
+void renewal_ask(struct link *l);
+void renewal_take_roster(struct client *c, const struct wire_roster *m, struct rfs_err *err);
+void renewal_work(struct client *c);
+uint64_t renewal_due(const struct client *c);
 
 /* watch.c */
 void watch_take_events(struct link *l, const struct wire_events *ev);

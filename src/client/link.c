@@ -226,6 +226,7 @@ static void link_on_ready(struct net_conn *conn)
 	/* If the caller has not named the cluster, the node's status shows to which cluster it
 	 * belongs: check_cluster() in route.c. */
 	l->usable = c->identity.cluster[0] != '\0';
+	renewal_ask(l);
 	route_ask(l);
 }
 
@@ -303,6 +304,7 @@ static int dispatch(struct link *l, const struct frame *f, struct rfs_err *err)
 		survey_take_status(l, m);
 		break;
 	case FRAME_ADMIN_REPLY: admin_take_reply(l, m); break;
+	case FRAME_ROSTER: renewal_take_roster(l->client, m, err); break;
 	case FRAME_EVENTS: watch_take_events(l, m); break;
 	case FRAME_BACKUP_PART: backup_take_part(l, m); break;
 	default:

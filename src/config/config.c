@@ -90,12 +90,13 @@ static const struct key keys[] = {
 	SWITCH("debug.allow_suspend", cfg.allow_suspend),
 	SWITCH("debug.core_dumps", cfg.core_dumps),
 	TABLE("tls"),
-	PATH("tls.ca", cfg.tls.ca, .example = "ca = \"tls/ca.pem\""),
+	PATH("tls.ca", cfg.tls.ca),
 	PATH("tls.cert", cfg.tls.cert),
 	PATH("tls.key", cfg.tls.key),
 	PATH("tls.client_cert", cfg.tls.client_cert),
 	PATH("tls.client_key", cfg.tls.client_key),
 	TEXT("tls.mode", tls_mode),
+	PATH("tls.managed", cfg.tls.managed),
 	{.name = "node", .type = TOML_ARRAY},
 	INTEGER("node.id", node.id, 1, INT32_MAX, .example = "id = 1"),
 	TEXT("node.host", node.host, .example = "host = \"127.0.0.1\""),
@@ -380,11 +381,29 @@ static int check_pair(struct loader *l, const char *cert, const char *key)
 	return report(l, has_cert ? cert : key, "also needs %s", has_cert ? key : cert);
 }
 
+static int check_managed(struct loader *l)
+{
+	for (size_t i = 0; i < N_KEYS; i++)
+		if (l->lines[i] != 0 && is_in_table(keys[i].name, "tls") &&
+		    &keys[i] != find_key("tls.managed"))
+			return report(l, keys[i].name, "cannot be used together with tls.managed");
+	if (l->cfg.n_nodes > 1)
+		return report_line(l, l->node_lines[1], "node",
+		                   "with tls.managed, the file names only the node of this host. "
+		                   "'raftctl join' adds other nodes");
+	return config_tls_load_managed(&l->cfg, l->err);
+}
+
 static int check_tls(struct loader *l)
 {
 	struct config_tls *tls = &l->cfg.tls;
 
 	tls->on = *line_of(l, "tls") != 0;
+	if (tls->managed[0] != '\0')
+		return check_managed(l);
+	if (tls->on && tls->ca[0] == '\0')
+		return report_line(l, *line_of(l, "tls"), "tls.ca",
+		                   "this key is missing; for example: ca = \"tls/ca.pem\"");
 	tls->optional = strcmp(l->tls_mode, "optional") == 0;
 	if (l->tls_mode[0] != '\0' && !tls->optional && strcmp(l->tls_mode, "required") != 0)
 		return report(l, "tls.mode",
@@ -427,7 +446,7 @@ static int check_cluster(struct loader *l)
 		return report(
 		        l, "cluster.name",
 		        "the cluster's name may contain only letters, digits, '.', '_' and '-'");
-	if (l->cfg.n_nodes == 0)
+	if (l->cfg.n_nodes == 0 && l->cfg.tls.managed[0] == '\0')
 		return report_line(l, 1, "node",
 		                   "the file has no node; each node is a table: [[node]] with id = "
 		                   "1, host = \"127.0.0.1\", port = 7001");

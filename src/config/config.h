@@ -29,6 +29,9 @@ struct config_node {
 struct config_tls {
 	bool on; /* TLS is used: [tls] exists, or an option or $RAFTFS_CA names an authority */
 	bool optional;
+	/* Not "": the cluster manages the certificate of this host, in this directory
+	 * (src/tls/host_files.h). The next paths then name files in it. */
+	char managed[CONFIG_PATH_MAX];
 	char ca[CONFIG_PATH_MAX];
 	char cert[CONFIG_PATH_MAX], key[CONFIG_PATH_MAX];               /* for nodes */
 	char client_cert[CONFIG_PATH_MAX], client_key[CONFIG_PATH_MAX]; /* for raftctl and mounts */
@@ -60,6 +63,9 @@ struct config {
 	struct config_tls tls;
 	struct config_node nodes[CONFIG_NODES_MAX];
 	size_t n_nodes;
+	/* With tls.managed, the file names only the node of this host, and `nodes` also contains the
+	 * members in the roster. 0: this host has no node, or tls.managed is not set. */
+	raft_id own_id;
 };
 
 /* Find the cluster file: `given` if it is not NULL, else $RAFTFS_CLUSTER, ./cluster.toml,
@@ -101,6 +107,9 @@ struct config_tls_given {
  * without an authority. */
 int config_tls_override(struct config *cfg, const struct config_tls_given *given,
                         struct rfs_err *err);
+
+/* For config_load(): set the TLS files and add the nodes that follow from cfg->tls.managed. */
+int config_tls_load_managed(struct config *cfg, struct rfs_err *err);
 
 /* Load the TLS settings of node `id`, or of a client. If TLS is not used, *out is NULL and the
  * result is 0. Errors: RFS_ECONFIG. The caller frees *out with tls_context_free(). */

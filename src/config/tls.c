@@ -1,12 +1,51 @@
 /* Chooses the TLS files from the cluster file, options and the environment, and loads them. */
 #include "config.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include "../tls/host_files.h"
 
 #define ID_MARK "{id}"
+
+static void add_listed_nodes(struct config *cfg, const struct roster *r)
+{
+	for (size_t i = 0; i < r->n_hosts && cfg->n_nodes < CONFIG_NODES_MAX; i++) {
+		const struct roster_host *h = &r->hosts[i];
+		struct config_node node = {.id = h->node_id, .metrics_host = "127.0.0.1"};
+		bool is_joining = h->expected_until_s != 0 && !h->has_voted;
+
+		if (h->role == CERT_NODE && h->node_id != cfg->own_id && !is_joining &&
+		    config_parse_endpoint(h->address, node.host, &node.port) == 0)
+			cfg->nodes[cfg->n_nodes++] = node;
+	}
+}
+
+int config_tls_load_managed(struct config *cfg, struct rfs_err *err)
+{
+	struct config_tls *tls = &cfg->tls;
+	struct roster r;
+
+	if (host_files_path(tls->managed, HOST_CA_FILE, tls->ca, err) != 0 ||
+	    host_files_path(tls->managed, HOST_CERT_FILE, tls->cert, err) != 0 ||
+	    host_files_path(tls->managed, HOST_KEY_FILE, tls->key, err) != 0 ||
+	    host_files_read_roster(tls->managed, &r, err) != 0) {
+		if (err->code == -EACCES)
+			return rfs_err_prefix(err,
+			                      "only root may use the certificate of this host");
+		return err->code = RFS_ECONFIG;
+	}
+	memcpy(tls->client_cert, tls->cert, sizeof(tls->cert));
+	memcpy(tls->client_key, tls->key, sizeof(tls->key));
+	cfg->own_id = cfg->n_nodes > 0 ? cfg->nodes[0].id : 0;
+	add_listed_nodes(cfg, &r);
+	roster_free(&r);
+	return cfg->n_nodes > 0 ? 0
+	                        : rfs_err_set(err, RFS_ECONFIG, "%s: the roster lists no node",
+	                                      tls->managed);
+}
 
 int config_tls_override(struct config *cfg, const struct config_tls_given *given,
                         struct rfs_err *err)
@@ -53,6 +92,8 @@ int config_tls_override(struct config *cfg, const struct config_tls_given *given
 			return rfs_err_set(err, RFS_ECONFIG, "%s: the path is too long",
 			                   files[i].name);
 	}
+	if (files[0].value != NULL || has_cert)
+		tls->managed[0] = '\0';
 	tls->on = tls->on || files[0].value != NULL;
 	return 0;
 }
@@ -79,6 +120,8 @@ static int load_files(const struct config *cfg, const char *cert, const char *ke
 	struct tls_opts o = {.optional = cfg->tls.optional, .node_id = id};
 
 	(void)snprintf(o.files.ca, sizeof(o.files.ca), "%s", cfg->tls.ca);
+	memcpy(o.managed_dir, cfg->tls.managed, sizeof(o.managed_dir));
+	o.writes_files = cfg->n_nodes > 0 && id == cfg->own_id;
 	(void)snprintf(o.cluster, sizeof(o.cluster), "%s", cfg->name);
 	if (!expand_id(cert, id, o.files.cert) || !expand_id(key, id, o.files.key))
 		return rfs_err_set(err, RFS_ECONFIG,

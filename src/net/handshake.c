@@ -49,7 +49,7 @@ static int check_server_cert(const struct net_conn *c, const struct cert_name *w
 	char text[CERT_URI_MAX];
 
 	cert_name_describe(who, text);
-	if (strcmp(who->cluster, own->cluster) != 0)
+	if (own->cluster[0] != '\0' && strcmp(who->cluster, own->cluster) != 0)
 		return rfs_err_set(err, RFS_EIDENTITY,
 		                   "the server's certificate is for %s, not for cluster %s", text,
 		                   own->cluster);
@@ -60,7 +60,7 @@ static int check_server_cert(const struct net_conn *c, const struct cert_name *w
 		return rfs_err_set(err, RFS_EIDENTITY,
 		                   "the server's certificate is for %s, not for node %llu", text,
 		                   (unsigned long long)c->to_node);
-	return 0;
+	return tls_stream_admit(c->tls, c->self->tls, err);
 }
 
 static void set_peer_description(struct net_conn *c, const struct cert_name *who)
@@ -76,6 +76,7 @@ static void handshake_done(struct net_conn *c)
 	struct rfs_err err = {0};
 	const struct cert_name *who = tls_stream_peer(c->tls, &err);
 
+	memcpy(c->peer.key, tls_stream_peer_key(c->tls), sizeof(c->peer.key));
 	if (who != NULL)
 		set_peer_description(c, who);
 	if (c->listener == NULL && (who == NULL || check_server_cert(c, who, &err) != 0))

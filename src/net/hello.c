@@ -67,7 +67,10 @@ void hello_send(struct net_conn *c)
 	memcpy(h.cluster, c->self->cluster, sizeof(h.cluster));
 	memcpy(h.address, c->self->address, sizeof(h.address));
 	memcpy(h.client_name, c->self->client_name, sizeof(h.client_name));
-	wire_put(&c->out, FRAME_HELLO, &h);
+	if (c->self->enrollment != NULL)
+		wire_put(&c->out, FRAME_ENROLLMENT, c->self->enrollment);
+	else
+		wire_put(&c->out, FRAME_HELLO, &h);
 	conn_write_out(c);
 }
 
@@ -116,7 +119,9 @@ static int check_client_cert(const struct net_conn *c, uint64_t node_id, struct 
 	who = tls_stream_peer(c->tls, err);
 	if (who == NULL)
 		return rfs_err_prefix(err, "the connecting program's certificate was rejected");
-	rc = check_cert_cluster(c, who, err);
+	rc = tls_stream_admit(c->tls, c->self->tls, err);
+	if (rc == 0)
+		rc = check_cert_cluster(c, who, err);
 	if (rc != 0 || node_id == 0 || (who->role == CERT_NODE && who->node_id == node_id))
 		return rc;
 	cert_name_describe(who, text);
@@ -243,6 +248,14 @@ static void handle_hello(struct net_conn *c, struct wire_hello *h)
 		conn_ready(c);
 }
 
+static void handle_enrollment(struct net_conn *c, const struct wire_enrollment *ask)
+{
+	conn_read_off(c);
+	c->state = CONN_REFUSING; /* end the connection after sending the answer */
+	c->self->answer_enrollment(c->self->judge_ctx, &c->peer, ask, &c->out);
+	conn_write_out(c);
+}
+
 /* ---- dialled connections ---- */
 
 static bool cert_is_for_node(const struct net_conn *c, uint64_t node_id)
@@ -293,14 +306,20 @@ static void handle_hello_reply(struct net_conn *c, struct wire_hello_reply *r)
 void hello_take(struct net_conn *c, const struct frame *f)
 {
 	bool accepted = c->listener != NULL;
+	bool enrolls =
+	        accepted && f->type == FRAME_ENROLLMENT && c->self->answer_enrollment != NULL;
 	struct rfs_err err = {0};
 	void *m = NULL;
 
-	if (f->type != (accepted ? FRAME_HELLO : FRAME_HELLO_REPLY))
+	if (c->self->enrollment != NULL)
+		c->handler->on_frame(c, f);
+	else if (!enrolls && f->type != (accepted ? FRAME_HELLO : FRAME_HELLO_REPLY))
 		conn_fail(c, RFS_EPROTO, "received a frame of type %u instead of %s", f->type,
 		          accepted ? "a hello" : "the answer to a hello");
 	else if ((m = wire_get(f, &err)) == NULL)
 		conn_fail(c, err.code, "%s", err.msg);
+	else if (enrolls)
+		handle_enrollment(c, m);
 	else if (accepted)
 		handle_hello(c, m);
 	else

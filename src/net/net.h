@@ -18,6 +18,7 @@
 #include "../base/buf.h"
 #include "../base/err.h"
 #include "../tls/context.h"
+#include "../tls/roster.h"
 #include "../wire/codec.h"
 #include "../wire/frame.h"
 
@@ -25,6 +26,7 @@
 
 struct net_conn;
 struct net_listener;
+struct net_peer;
 
 /* How this program describes itself in a hello, the first message on a connection. Must be valid
  * until all connections and listeners that use it are closed. */
@@ -60,6 +62,13 @@ struct net_identity {
 	 * message. NULL: accept every node. Not called for clients. */
 	int (*judge)(void *ctx, uint64_t peer_id, uint64_t peer_incarnation, struct rfs_err *err);
 	void *judge_ctx;
+	/* A host that joins or leaves sends `enrollment` instead of a hello. Its connection never
+	 * becomes ready; on_frame gets the answer and must close the connection. */
+	const struct wire_enrollment *enrollment;
+	/* Appends the answer to such a request to `out`; then the connection ends. Nothing is known
+	 * about the peer but `name` and `key`. `ctx` is judge_ctx. NULL: reject such requests. */
+	void (*answer_enrollment)(void *ctx, const struct net_peer *peer,
+	                          const struct wire_enrollment *ask, struct buf *out);
 };
 
 /* The program at the other end of a connection. Before on_ready, only `name` is valid. */
@@ -74,6 +83,7 @@ struct net_peer {
 	/* The role in the other end's certificate. Without TLS: CERT_NODE, which allows everything.
 	 * If a node forwards a client's messages: the client's role. */
 	enum cert_role role;
+	char key[ROSTER_KEY_BYTES]; /* its public key, if the cluster manages certificates */
 	/* `address`: where the connecting node accepts connections, according to its hello; "" for
 	 * a client. `wants_leader`: the client wants this node to forward its messages to the
 	 * leader. Both are set only for accepted connections. */

@@ -14,6 +14,7 @@
 #include <unistd.h>
 #include "../base/fsdir.h"
 #include "../base/log.h"
+#include "../tls/managed.h"
 
 static int write_ids(const struct node *n, const char *path, struct rfs_err *err)
 {
@@ -79,8 +80,12 @@ int founders_conf(void *node, struct raft_conf *conf, struct rfs_err *err)
 	if (n->joins || config_node_by_id(&n->config, n->id) == NULL)
 		return 0;
 	(void)snprintf(path, sizeof(path), "%s/founders", n->data_dir);
-	if (access(path, F_OK) != 0)
+	if (access(path, F_OK) != 0) {
+		/* With a roster, only the first start after `raftctl init` founds a cluster. */
+		if (n->trust != NULL && tls_managed_roster(n->tls)->version != 0)
+			return 0;
 		rc = write_ids(n, path, err);
+	}
 	if (rc == 0)
 		rc = read_ids(n, path, conf, err);
 	return rc;
@@ -100,7 +105,7 @@ int founders_check(const struct node *n, struct rfs_err *err)
 			                   "from the cluster, use 'raftctl member remove %llu'",
 			                   n->config.path, ull(m->id), ull(m->id));
 	}
-	for (size_t i = 0; conf->n_voters > 0 && i < n->config.n_nodes; i++)
+	for (size_t i = 0; n->trust == NULL && conf->n_voters > 0 && i < n->config.n_nodes; i++)
 		if (!raft_conf_is_member(conf, n->config.nodes[i].id))
 			log_warn("%s names node %llu, which is no member of the cluster. 'raftctl "
 			         "member add' adds a node",

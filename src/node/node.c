@@ -9,6 +9,7 @@
 #include "../base/check.h"
 #include "../base/clock.h"
 #include "../base/mem.h"
+#include "trust.h"
 
 /* ---- turns ---- */
 
@@ -78,6 +79,10 @@ static void on_end_of_turn(uv_prepare_t *p)
 	node_set_time(n);
 	replica_end_turn(n->replica);
 	conns_flush(n);
+	if (n->trust != NULL && !n->failed) {
+		trust_work(n);
+		registrar_work(n);
+	}
 	peers_flush(n);
 	sleep_until(n, replica_wake_ms(n->replica));
 }
@@ -101,6 +106,7 @@ static void free_node(struct node *n)
 		replica_free(n->replica, NULL);
 	if (data_dir_close(n) != 0)
 		log_warn("cannot close the lock file of %s", n->data_dir);
+	trust_free(n);
 	free(n);
 }
 
@@ -220,6 +226,7 @@ static int listen_and_identify(struct node *n, struct rfs_err *err)
 	self->version_max = n->config.protocol_version_max;
 	self->judge = accept_node;
 	self->judge_ctx = n;
+	self->answer_enrollment = n->trust != NULL ? registrar_answer_enrollment : NULL;
 	self->tls = n->tls;
 	self->owner = n->config.owner;
 	rc = net_listen(&n->listener, n->loop, self, &n->limits, n->self.host, n->self.port,
@@ -277,6 +284,7 @@ static struct node *new_node(uv_loop_t *loop, const struct node_opts *opts)
 	(void)snprintf(n->store_dir, sizeof(n->store_dir), "%s/store", n->data_dir);
 	n->limits = NET_LIMITS_DEFAULT;
 	n->limits.traffic = &n->traffic;
+	trust_start(n);
 	init_handles(n);
 	return n;
 }

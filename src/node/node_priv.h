@@ -1,5 +1,5 @@
 /* Runs a replica (src/replica/replica.h) on libuv, with connections, files and time. All decisions
- * of a node are in src/replica/.
+ * of a node, except those about certificates, are in src/replica/.
  *
  *   node.c       start, stop, and the turns of the event loop
  *   host.c       the functions in struct replica_shell
@@ -10,6 +10,7 @@
  *   forward.c    forwards the messages of clients that cannot reach the leader
  *   files.c      limits for file descriptors
  *   event_log.c  log messages about elections, the membership and so on
+ *   trust.h      certificates and tokens, if the cluster manages them
  *   web.h        metrics and the web page */
 #ifndef RFS_NODE_NODE_PRIV_H
 #define RFS_NODE_NODE_PRIV_H
@@ -46,6 +47,8 @@ struct node_conn {
 	struct node_forward *forward;  /* not NULL: a forwarded client */
 	bool paused;                   /* not reading from this client, which is over a limit */
 	bool dirty;                    /* the connection has bytes to send when the turn ends */
+	uint64_t roster_request;       /* id of its last request that has changed the roster */
+	uint64_t renewal_at_ms;        /* it gets no new certificate before this time */
 	struct node_conn *prev, *next; /* node->conns */
 	struct node_conn *dirty_prev, *dirty_next; /* node->dirty */
 };
@@ -95,6 +98,7 @@ struct node {
 	uv_prepare_t end_of_turn;
 
 	struct tls_context *tls;
+	struct node_trust *trust; /* NULL: the cluster does not manage certificates */
 	struct net_identity identity;
 	struct net_limits limits;
 	struct net_listener *listener;

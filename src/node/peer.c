@@ -14,6 +14,7 @@
 #include "../base/clock.h"
 #include "../base/log.h"
 #include "../base/mem.h"
+#include "trust.h"
 
 #define PEER_MAGIC 0x70656572u
 /* How long to wait before connecting again, in milliseconds. */
@@ -146,6 +147,8 @@ static void peer_on_ready(struct net_conn *c)
 	p->up = true;
 	p->logged_error = 0;
 	p->retry_span_ms = 0;
+	if (n->trust != NULL)
+		trust_send_roster(n, p);
 	if (log_limit_allows(&p->changes, log_changes))
 		log_info("connected to node %llu at %s, protocol version %u%s", ull(p->id),
 		         p->address, net_conn_peer(c)->version,

@@ -1,4 +1,4 @@
-/* cert init|node|client|reader|admin|show: create and show TLS certificates */
+/* cert init|node|client|reader|admin|show|list|revoke: create, show and revoke TLS certificates */
 #include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
@@ -9,25 +9,14 @@
 #include "../tls/issue.h"
 #include "commands.h"
 
-#define DAY_S      86400
-#define WARN_DAYS  30
-#define DAYS_MAX   36500
-#define DATE_BYTES 32
+#define DAY_S     86400
+#define WARN_DAYS 30
+#define DAYS_MAX  36500
 
 static int report_tls_error(const struct ctl *ctl, const struct rfs_err *err)
 {
 	return ctl_error(ctl, err->code == -EINVAL ? CTL_USAGE : ctl_exit_of(err->code), "%s",
 	                 err->msg);
-}
-
-static const char *date_of(int64_t at_s, char out[DATE_BYTES])
-{
-	time_t t = (time_t)at_s;
-	struct tm tm;
-
-	if (gmtime_r(&t, &tm) == NULL || strftime(out, DATE_BYTES, "%Y-%m-%dT%H:%M:%SZ", &tm) == 0)
-		out[0] = '\0';
-	return out;
 }
 
 /* ---- issuing ---- */
@@ -36,7 +25,7 @@ static int issue_and_print(struct ctl *ctl, const char *dir, struct cert_name *w
 {
 	struct tls_files *made = mem_zalloc(sizeof(*made));
 	struct issue_facts facts = {0};
-	char text[CERT_URI_MAX], date[DATE_BYTES];
+	char text[CERT_URI_MAX], date[CTL_DATE_BYTES];
 	struct rfs_err err = {0};
 	int status = CTL_DONE;
 
@@ -47,11 +36,12 @@ static int issue_and_print(struct ctl *ctl, const char *dir, struct cert_name *w
 		cert_name_uri(who, text);
 		ctl_json_print(json_pack("{s:s, s:s, s:s, s:s, s:s}", "uri", text, "role",
 		                         cert_role_name(who->role), "cert", made->cert, "key",
-		                         made->key, "expires", date_of(facts.ends_s, date)));
+		                         made->key, "expires",
+		                         ctl_format_date(facts.ends_s, date)));
 	} else {
 		cert_name_describe(who, text);
 		(void)printf("%s: %s, until %.10s\n", made->cert, text,
-		             date_of(facts.ends_s, date));
+		             ctl_format_date(facts.ends_s, date));
 	}
 	free(made);
 	return status;
@@ -211,15 +201,60 @@ static int show_run(struct ctl *ctl)
 {
 	struct issue_facts facts;
 	struct rfs_err err = {0};
-	char begins[DATE_BYTES], ends[DATE_BYTES];
+	char begins[CTL_DATE_BYTES], ends[CTL_DATE_BYTES];
 	int64_t left_s;
 
 	if (issue_show(ctl->args.operands[1], &facts, &err) != 0)
 		return ctl_error(ctl, err.code == -EACCES ? CTL_REFUSED : CTL_NO, "%s", err.msg);
 	left_s = facts.ends_s - (int64_t)time(NULL);
-	(ctl->args.json ? print_certificate_json : print_certificate_text)(
-	        &facts, date_of(facts.begins_s, begins), date_of(facts.ends_s, ends), left_s);
+	(ctl->args.json ? print_certificate_json
+	                : print_certificate_text)(&facts, ctl_format_date(facts.begins_s, begins),
+	                                          ctl_format_date(facts.ends_s, ends), left_s);
 	return left_s > 0 ? CTL_DONE : CTL_NO;
+}
+
+/* ---- list and revoke, in a cluster that manages its certificates ---- */
+
+static int list_hosts(struct ctl *ctl)
+{
+	const struct wire_admin what = {.kind = WIRE_ADMIN_ROSTER};
+	struct buf cells = {0};
+	json_t *list;
+	struct roster r;
+	int status = ctl_admin_roster(ctl, &what, &r);
+
+	if (status != CTL_DONE)
+		return status;
+	list = json_array();
+	buf_printf(&cells, "name\trole\tnode\taddress\n");
+	for (size_t i = 0; i < r.n_hosts; i++) {
+		const struct roster_host *h = &r.hosts[i];
+
+		buf_printf(&cells, "%s\t%s\t", h->name, cert_role_name(h->role));
+		if (h->role == CERT_NODE)
+			buf_printf(&cells, "%" PRIu64 "\t%s\n", h->node_id, h->address);
+		else
+			buf_printf(&cells, "-\t-\n");
+		json_array_append_new(list, json_pack("{s:s, s:s, s:o, s:s?, s:s}", "name", h->name,
+		                                      "role", cert_role_name(h->role), "node",
+		                                      ctl_json_id(h->node_id), "address",
+		                                      h->role == CERT_NODE ? h->address : NULL,
+		                                      "public_key", h->key));
+	}
+	ctl_print_list(ctl, "certificates", list, &cells);
+	roster_free(&r);
+	return CTL_DONE;
+}
+
+/* List the hosts, or revoke the certificate of the host `name` if that is not NULL. */
+static int roster_run(struct ctl *ctl, const char *name)
+{
+	struct rfs_err err = {0};
+
+	if ((name != NULL && cert_word_check(name, "name for a host", &err) != 0) ||
+	    (ctl->client == NULL && ctl_open(ctl, &err) != 0))
+		return report_tls_error(ctl, &err);
+	return name != NULL ? ctl_revoke(ctl, WIRE_ADMIN_CERT_REVOKE, name) : list_hosts(ctl);
 }
 
 /* ---- the command ---- */
@@ -237,6 +272,12 @@ static int cert_run(struct ctl *ctl)
 		              : ctl_error(ctl, CTL_USAGE, "usage: cert init DIR");
 	if (strcmp(sub, "show") == 0)
 		return n == 2 ? show_run(ctl) : ctl_error(ctl, CTL_USAGE, "usage: cert show FILE");
+	if (strcmp(sub, "list") == 0)
+		return n == 1 ? roster_run(ctl, NULL)
+		              : ctl_error(ctl, CTL_USAGE, "usage: cert list");
+	if (strcmp(sub, "revoke") == 0)
+		return n == 2 ? roster_run(ctl, ctl->args.operands[1])
+		              : ctl_error(ctl, CTL_USAGE, "usage: cert revoke NAME");
 	for (enum cert_role r = CERT_READER; r <= CERT_NODE; r++) {
 		if (strcmp(sub, cert_role_name(r)) != 0)
 			continue;
@@ -245,9 +286,10 @@ static int cert_run(struct ctl *ctl)
 		return ctl_error(ctl, CTL_USAGE, "usage: cert %s DIR %s", sub,
 		                 r == CERT_NODE ? "ID" : "NAME");
 	}
-	return ctl_error(
-	        ctl, CTL_USAGE,
-	        "cert %s: unknown subcommand. Use init, node, client, reader, admin or show", sub);
+	return ctl_error(ctl, CTL_USAGE,
+	                 "cert %s: unknown subcommand. Use list, revoke, init, node, client, "
+	                 "reader, admin or show",
+	                 sub);
 }
 
 static const struct ctl_option options[] = {
@@ -258,6 +300,12 @@ static const struct ctl_option options[] = {
 };
 
 static const char details[] =
+        "  raftctl cert list                         the hosts that may connect\n"
+        "  raftctl cert revoke web1                  also closes the connections of web1\n"
+        "\n"
+        "list and revoke are for clusters that 'raftctl init' has created. Such a cluster\n"
+        "issues and renews certificates itself. For a cluster that is set up by hand:\n"
+        "\n"
         "  raftctl --cluster cluster.toml cert init --all tls\n"
         "  raftctl cert node tls 4                   for raftd --id 4\n"
         "  raftctl cert client tls web1              may read and change keys, and take locks\n"
@@ -272,14 +320,14 @@ static const char details[] =
         "\n"
         "Exit codes: 0 done, and the shown certificate is valid; 1 the file exists, cannot be\n"
         "read or written, or the certificate has expired; 2 wrong usage or configuration; 4\n"
-        "permission denied.\n";
+        "permission denied. list and revoke: 1 no such host; 3 no answer from a majority.\n";
 
 const struct ctl_command cmd_cert = {
         .name = "cert",
-        .operands = "init DIR|node DIR ID|client|reader|admin DIR NAME|show FILE",
-        .summary = "create and show TLS certificates",
+        .operands = "list|revoke NAME|show FILE|init DIR|ROLE DIR NAME",
+        .summary = "list, revoke, show and create TLS certificates",
         .details = details,
-        .operands_min = 2,
+        .operands_min = 1,
         .operands_max = 3,
         .options = options,
         .offline = true,

@@ -47,16 +47,31 @@ static void append_entry(struct new_log *log, enum raft_entry_kind kind, const v
 	wal_append(log->wal, &e, 1, 1);
 }
 
-static void end_restored_session(void *ctx, uint64_t id, uint64_t timeout_ms)
+static void append_command(struct new_log *log, const struct fs_op *op)
 {
-	const struct fs_op op = {.kind = FS_OP_SESSION_EXPIRE, .session = id};
-	const struct store_cmd cmd = {.time_ns = clock_real_ns(), .op = &op};
+	const struct store_cmd cmd = {.time_ns = clock_real_ns(), .op = op};
 	struct buf bytes = {0};
 
-	(void)timeout_ms;
 	wire_put_command(&bytes, &cmd);
-	append_entry(ctx, RAFT_ENTRY_COMMAND, bytes.data, bytes.len);
+	append_entry(log, RAFT_ENTRY_COMMAND, bytes.data, bytes.len);
 	buf_free(&bytes);
+}
+
+static void end_restored_session(void *ctx, uint64_t id, uint64_t timeout_ms)
+{
+	(void)timeout_ms;
+	append_command(ctx, &(struct fs_op){.kind = FS_OP_SESSION_EXPIRE, .session = id});
+}
+
+/* The backup may list hosts that were revoked later. So delete its roster. The new leader then
+ * begins with the roster on its own disk, and with a new authority. */
+static void delete_restored_roster(struct new_log *log, const struct store *s)
+{
+	const struct store_roster roster = store_get_roster(s);
+
+	if (roster.len > 0)
+		append_command(log, &(struct fs_op){.kind = FS_OP_ROSTER_SET,
+		                                    .roster.old_hash = roster.hash});
 }
 
 static int append_membership(struct new_log *log, const struct config_node *node,
@@ -100,6 +115,7 @@ static int write_log(const struct restoring *r, const char *dir, struct store *s
 		rc = append_membership(&log, r->node, incarnation, err);
 	if (rc == 0) {
 		store_each_session(s, end_restored_session, &log);
+		delete_restored_roster(&log, s);
 		rc = wal_write_queue(log.wal, err);
 	}
 	wal_close(log.wal);
@@ -230,7 +246,7 @@ static int parse_options(const struct ctl *ctl, struct restoring *r, struct rfs_
 		return err->code;
 	if (id_text != NULL)
 		r->node = ctl_parse_id(id_text, &id) ? config_node_by_id(&r->config, id) : NULL;
-	else if (r->config.n_nodes == 1)
+	else if (r->config.n_nodes == 1 || r->config.own_id != 0)
 		r->node = &r->config.nodes[0];
 	else
 		return rfs_err_set(err, -EINVAL,

@@ -20,6 +20,7 @@
 #include "../client/client.h"
 #include "../client/survey.h"
 #include "../config/config.h"
+#include "../tls/roster.h"
 
 enum ctl_exit {
 	CTL_DONE = 0,
@@ -224,6 +225,17 @@ void ctl_dir_free(struct ctl_dir *dir);
  * Returns an exit code. */
 int ctl_admin(struct ctl *ctl, const struct config_node *node, const struct wire_admin *what);
 
+/* Send a request that concerns the roster, and get the roster after it. Prints only errors. Returns
+ * an exit code; after CTL_DONE the caller frees `r` with roster_free(). */
+int ctl_admin_roster(struct ctl *ctl, const struct wire_admin *what, struct roster *r);
+/* Revoke a token or the certificate of a host, and print the outcome. Returns an exit code. */
+int ctl_revoke(struct ctl *ctl, enum wire_admin_kind kind, const char *name);
+
+/* ---- cmd_token.c ---- */
+
+/* Create a token for a node, and print "raftctl join ADDRESS TOKEN". Returns an exit code. */
+int ctl_print_join_command(struct ctl *ctl);
+
 /* ---- survey.c: the status of all nodes ---- */
 
 /* Ask all nodes for their status. After the first answer, the other nodes have `grace_ms`
@@ -278,6 +290,13 @@ int ctl_value_put_fd(struct ctl *ctl, const char *key, int fd, const struct ctl_
 /* Format `cells` as a table, and append it to `out`. Tabs separate the cells of a row, and a
  * newline ends each row. Each column becomes as wide as its widest cell. */
 void ctl_put_table(struct buf *out, const char *cells);
+
+/* Print `cells` as a table, or with --json an object whose member `name` is `list`. Frees both. */
+void ctl_print_list(const struct ctl *ctl, const char *name, json_t *list, struct buf *cells);
+
+#define CTL_DATE_BYTES 32
+/* Write a time in seconds since 1970 as "2026-11-20T12:00:00Z". Returns `out`. */
+const char *ctl_format_date(int64_t at_s, char out[CTL_DATE_BYTES]);
 
 void ctl_put_base64(struct buf *b, const void *p, size_t n);
 /* Add bytes to a JSON object as the member `name`, or as `name`_base64 if they are not UTF-8. */

@@ -61,3 +61,30 @@ void ctl_json_print(json_t *value)
 	(void)fputc('\n', stdout);
 	json_decref(value);
 }
+
+const char *ctl_format_date(int64_t at_s, char out[CTL_DATE_BYTES])
+{
+	time_t t = (time_t)at_s;
+	struct tm tm;
+
+	if (gmtime_r(&t, &tm) == NULL ||
+	    strftime(out, CTL_DATE_BYTES, "%Y-%m-%dT%H:%M:%SZ", &tm) == 0)
+		out[0] = '\0';
+	return out;
+}
+
+void ctl_print_list(const struct ctl *ctl, const char *name, json_t *list, struct buf *cells)
+{
+	struct buf table = {0};
+
+	if (ctl->args.json) {
+		ctl_json_print(json_pack("{s:O}", name, list));
+	} else {
+		buf_put_u8(cells, 0);
+		ctl_put_table(&table, (const char *)cells->data);
+		(void)fwrite(table.data, 1, table.len, stdout);
+	}
+	json_decref(list);
+	buf_free(&table);
+	buf_free(cells);
+}

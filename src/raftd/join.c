@@ -214,7 +214,10 @@ int join_rebuild(const struct config *cfg, raft_id id, const char *address, cons
 		return rfs_err_set(err, -EINVAL, "cannot rebuild the node: %s lists no other node",
 		                   cfg->path);
 	asker_open(&a, &opts);
-	rc = ask_cluster(&a, WIRE_ADMIN_REMOVE, id, "");
+	if (cfg->tls.managed[0] != '\0')
+		rc = ask_cluster(&a, WIRE_ADMIN_EXPECT, id, "");
+	if (rc == 0)
+		rc = ask_cluster(&a, WIRE_ADMIN_REMOVE, id, "");
 	if (rc == 0 || rc == -ENOENT)
 		rc = ask_cluster(&a, WIRE_ADMIN_ADD, id, address);
 	asker_close(&a);

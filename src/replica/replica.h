@@ -199,10 +199,9 @@ uint64_t replica_wake_ms(const struct replica *r);
 
 /* Transfer the leadership to `to`; 0: to the best voter. Errors: those of RAFT_EV_TRANSFER. */
 int replica_transfer(struct replica *r, raft_id to);
-/* Change the configuration to `conf`. Only the simulator calls this; clients send WIRE_ADMIN_ADD
- * and so on. Errors: those of RAFT_EV_CHANGE. */
+/* Change the configuration to `conf`, without a request. Errors: those of RAFT_EV_CHANGE. */
 int replica_change(struct replica *r, const struct raft_conf *conf);
-/* Propose a change that no client has requested. For the simulator. Errors: RFS_ENOTLEADER. */
+/* Propose a change that no client has requested. Errors: RFS_ENOTLEADER. */
 int replica_propose_op(struct replica *r, const struct fs_op *op);
 
 /* ---- status ---- */

@@ -244,6 +244,9 @@ int replica_receive_request(struct replica_client *c, const struct wire_message 
 	case FRAME_STATUS:
 	case FRAME_ADMIN_REPLY:
 	case FRAME_EVENTS:
+	case FRAME_ENROLLMENT:
+	case FRAME_RENEWAL:
+	case FRAME_ROSTER:
 	case FRAME_BACKUP_PART: break;
 	}
 	return rfs_err_set(err, RFS_EPROTO,

@@ -31,6 +31,7 @@ enum record_kind {
 	RECORD_DENTRY = 'D',
 	RECORD_FREEING = 'F',
 	RECORD_MEMBERSHIP = 'G',
+	RECORD_ROSTER = 'H',
 	RECORD_INODE = 'I',
 	RECORD_LOCK = 'K',
 	RECORD_LINGER = 'L',

@@ -63,7 +63,7 @@ static int load_tables(struct store *s)
 	        {RECORD_VERSION, store_version_load},       {RECORD_SESSION, store_session_load},
 	        {RECORD_REPLY, store_reply_load},           {RECORD_QUOTA, store_quota_load},
 	        {RECORD_LINGER, store_linger_load},         {RECORD_LOCK, store_lock_load},
-	        {RECORD_MEMBERSHIP, store_membership_load},
+	        {RECORD_MEMBERSHIP, store_membership_load}, {RECORD_ROSTER, store_roster_load},
 	};
 
 	for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++) {
@@ -118,6 +118,7 @@ static void free_store(struct store *s)
 	buf_free(&s->out);
 	buf_free(&s->chunk);
 	buf_free(&s->membership);
+	buf_free(&s->roster);
 	free(s->dir);
 	free(s);
 }
@@ -213,6 +214,7 @@ static store_op_fn *const operations[] = {
         [FS_OP_COPY] = store_op_copy,
         [FS_OP_TRIM] = execute_trim,
         [FS_OP_QUOTA_SET] = store_op_quota_set,
+        [FS_OP_ROSTER_SET] = store_op_roster_set,
         [FS_OP_LOOKUP] = store_op_lookup,
         [FS_OP_GETATTR] = store_op_getattr,
         [FS_OP_READ] = store_op_read,

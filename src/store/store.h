@@ -151,6 +151,14 @@ void store_get_membership(const struct store *s, struct raft_pos *pos, const voi
 int store_set_version(struct store *s, struct raft_pos pos, uint32_t version, struct rfs_err *err);
 uint32_t store_version(const struct store *s); /* the cluster's protocol version */
 
+/* The bytes of the last FS_OP_ROSTER_SET; borrowed until the next store_apply(). */
+struct store_roster {
+	const void *data;
+	size_t len;
+	uint64_t hash; /* 0 if there are no bytes */
+};
+struct store_roster store_get_roster(const struct store *s);
+
 /* The quota of the whole cluster; 0: no limit. */
 uint64_t store_quota_bytes_max(const struct store *s);
 uint64_t store_quota_inodes_max(const struct store *s);

@@ -136,6 +136,8 @@ struct store {
 
 	struct buf membership; /* the latest membership configuration */
 	struct raft_pos membership_pos;
+	struct buf roster;
+	uint64_t roster_hash;
 	uint64_t version; /* the cluster's protocol version */
 };
 
@@ -210,7 +212,7 @@ int store_give_failure(const struct store *s, struct rfs_err *err);
 
 /* store_open() calls each of these for all records of one kind, to build the tables in memory. */
 store_record_fn store_version_load, store_session_load, store_reply_load, store_quota_load,
-        store_linger_load, store_lock_load, store_membership_load;
+        store_linger_load, store_lock_load, store_membership_load, store_roster_load;
 
 /* ---- store_dirs.c: the store's directory `dir`, and those beside it that are used to install a
  * snapshot. Functions return 0 or a negative error, with a message in `err`. ---- */
@@ -443,7 +445,7 @@ store_op_fn store_op_session_open, store_op_session_close, store_op_session_expi
         store_op_write, store_op_release, store_op_put, store_op_delete, store_op_txn,
         store_op_lock, store_op_unlock, store_op_lock_cancel, store_op_lock_break,
         store_op_setxattr, store_op_removexattr, store_op_fallocate, store_op_copy,
-        store_op_quota_set;
+        store_op_quota_set, store_op_roster_set;
 /* Operations that only read. They append the data of their result to s->out. */
 store_op_fn store_op_lookup, store_op_getattr, store_op_read, store_op_readlink, store_op_readdir,
         store_op_statfs, store_op_get, store_op_resolve, store_op_lock_test, store_op_lock_await,

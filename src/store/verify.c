@@ -306,6 +306,17 @@ static const char *check_version_record(struct verify *v, const struct store_wal
 	               : "the stored protocol version differs from the one in memory";
 }
 
+static const char *check_roster_record(struct verify *v, const struct store_walk *w)
+{
+	const struct buf *roster = &v->s->roster;
+	uint64_t at = w->key.second;
+
+	return at < roster->len && w->value.len <= roster->len - at &&
+	                       memcmp(roster->data + at, w->value.p, w->value.len) == 0
+	               ? NULL
+	               : "the stored roster differs from the one in memory";
+}
+
 static const char *check_meta_record(struct verify *v, const struct store_walk *w)
 {
 	v->digest -= store_weight(w->key_bytes, w->value); /* the digest excludes this record */
@@ -320,6 +331,7 @@ static const char *check_record(struct store *s, const struct store_walk *w, voi
 	        [RECORD_FREEING] = check_freeing_record,
 	        [RECORD_INODE] = check_inode_record,
 	        [RECORD_MEMBERSHIP] = check_membership_record,
+	        [RECORD_ROSTER] = check_roster_record,
 	        [RECORD_LINGER] = check_linger_record,
 	        [RECORD_LOCK] = check_lock_record,
 	        [RECORD_META] = check_meta_record,

@@ -7,18 +7,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../base/mem.h"
+#include "host_files.h"
+#include "managed.h"
 #include "tls_priv.h"
 
 #define CHAIN_MAX           4     /* most intermediate certificates in a chain */
 #define PEER_CERT_BYTES_MAX 16384 /* size limit for all certificates that a peer sends */
-
-struct tls_context {
-	struct tls_opts opts;
-	SSL_CTX *ssl;
-	struct cert_name name;
-	int64_t expiry_s;
-	bool expiry_of_ca;
-};
 
 static int report_bad_file(struct rfs_err *err, const char *path, const char *why)
 {
@@ -44,6 +38,7 @@ static bool configure_ssl(SSL_CTX *ssl)
 	SSL_CTX_set_session_cache_mode(ssl, SSL_SESS_CACHE_OFF);
 	SSL_CTX_set_mode(ssl, SSL_MODE_RELEASE_BUFFERS);
 	SSL_CTX_set_verify_depth(ssl, CHAIN_MAX);
+	SSL_CTX_set_cert_verify_callback(ssl, tls_verify_peer, NULL);
 	SSL_CTX_set_max_cert_list(ssl, PEER_CERT_BYTES_MAX);
 	return SSL_CTX_set_num_tickets(ssl, 0) == 1 &&
 	       SSL_CTX_set_min_proto_version(ssl, TLS1_3_VERSION) == 1 &&
@@ -82,6 +77,7 @@ static int load_key(struct tls_context *t, struct rfs_err *err)
 		                 t->opts.files.key, t->opts.files.cert);
 	else if (SSL_CTX_use_PrivateKey(t->ssl, key) != 1)
 		rc = report_bad_file(err, t->opts.files.key, tls_reason());
+	tls_public_key_to_text(key, t->key);
 	EVP_PKEY_free(key);
 	ERR_clear_error();
 	return rc;
@@ -130,10 +126,10 @@ static int verify_own_cert(struct tls_context *t, struct rfs_err *err)
 	if (v == NULL || X509_STORE_CTX_init(v, SSL_CTX_get_cert_store(t->ssl),
 	                                     SSL_CTX_get0_certificate(t->ssl), chain) != 1)
 		rc = report_bad_file(err, t->opts.files.cert, tls_reason());
-	else if (X509_verify_cert(v) != 1)
-		rc = report_unverified(t, v, err);
-	else
+	else if (X509_verify_cert(v) == 1)
 		find_first_expiry(t, v);
+	else if (t->managed == NULL)
+		rc = report_unverified(t, v, err);
 	X509_STORE_CTX_free(v);
 	ERR_clear_error();
 	return rc;
@@ -168,7 +164,8 @@ static int load_files(struct tls_context *t, struct rfs_err *err)
 	t->ssl = SSL_CTX_new(TLS_method());
 	if (t->ssl == NULL || !configure_ssl(t->ssl))
 		return rfs_err_set(err, RFS_ECONFIG, "cannot initialize TLS: %s", tls_reason());
-	rc = load_certs(t, t->opts.files.ca, SSL_CTX_load_verify_file, err);
+	rc = t->managed != NULL ? tls_managed_load(t, err)
+	                        : load_certs(t, t->opts.files.ca, SSL_CTX_load_verify_file, err);
 	if (rc == 0)
 		rc = load_certs(t, t->opts.files.cert, SSL_CTX_use_certificate_chain_file, err);
 	if (rc == 0)
@@ -182,7 +179,7 @@ static int load_files(struct tls_context *t, struct rfs_err *err)
 
 int tls_context_reload(struct tls_context *t, struct rfs_err *err)
 {
-	struct tls_context next = {.opts = t->opts};
+	struct tls_context next = {.opts = t->opts, .managed = t->managed};
 	int rc = load_files(&next, err);
 
 	if (rc != 0) {
@@ -201,10 +198,41 @@ int tls_context_new(struct tls_context **out, const struct tls_opts *opts, struc
 	int rc;
 
 	t->opts = *opts;
+	if (opts->managed_dir[0] != '\0')
+		t->managed = mem_zalloc(sizeof(*t->managed));
 	rc = tls_context_reload(t, &why);
 	if (rc != 0) {
 		tls_context_free(t);
 		return rfs_err_set(err, rc, "%s", why.msg);
+	}
+	*out = t;
+	return 0;
+}
+
+int tls_context_new_joining(struct tls_context **out, const char *dir, const char *name,
+                            const char *fingerprint, struct rfs_err *err)
+{
+	struct cert_name who = {.cluster = "none", .role = CERT_READER};
+	struct tls_context *t;
+	EVP_PKEY *key;
+	X509 *cert;
+	bool ok;
+
+	if (cert_word_check(name, "name for a host", err) != 0 ||
+	    (key = tls_read_host_key(dir, HOST_KEY_FILE, err)) == NULL)
+		return err->code;
+	(void)snprintf(who.name, sizeof(who.name), "%s", name);
+	cert = tls_sign_cert(&who, 1, key, NULL, key);
+	t = mem_zalloc(sizeof(*t));
+	(void)snprintf(t->fingerprint, sizeof(t->fingerprint), "%s", fingerprint);
+	t->ssl = SSL_CTX_new(TLS_method());
+	ok = cert != NULL && t->ssl != NULL && configure_ssl(t->ssl) &&
+	     SSL_CTX_use_cert_and_key(t->ssl, cert, key, NULL, 1) == 1;
+	X509_free(cert);
+	EVP_PKEY_free(key);
+	if (!ok) {
+		tls_context_free(t);
+		return rfs_err_set(err, -EIO, "cannot initialize TLS: %s", tls_reason());
 	}
 	*out = t;
 	return 0;
@@ -215,15 +243,13 @@ void tls_context_free(struct tls_context *t)
 	if (t == NULL)
 		return;
 	SSL_CTX_free(t->ssl);
+	if (t->managed != NULL)
+		roster_free(&t->managed->roster);
+	free(t->managed);
 	free(t);
 }
 
 /* ---- properties ---- */
-
-SSL_CTX *tls_context_ssl(struct tls_context *t)
-{
-	return t->ssl;
-}
 
 const struct cert_name *tls_context_name(const struct tls_context *t)
 {

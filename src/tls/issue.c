@@ -20,7 +20,6 @@
 #define CA_KEY  "ca.key"
 
 #define SKEW_S 3600
-#define DAY_S  86400L
 
 /* ---- files ---- */
 
@@ -125,13 +124,14 @@ static X509 *create_signed_cert(const struct draft *d, EVP_PKEY *key, X509 *issu
 	char san[CERT_URI_MAX + 8];
 
 	(void)snprintf(san, sizeof(san), "URI:%s", d->uri);
-	if (cert != NULL && X509_set_version(cert, X509_VERSION_3) == 1 && set_serial(cert) &&
+	if (cert != NULL && key != NULL && X509_set_version(cert, X509_VERSION_3) == 1 &&
+	    set_serial(cert) &&
 	    X509_NAME_add_entry_by_txt(X509_get_subject_name(cert), "CN", MBSTRING_UTF8,
 	                               (const unsigned char *)d->subject, -1, -1, 0) == 1 &&
 	    X509_set_issuer_name(cert, X509_get_subject_name(by)) == 1 &&
 	    X509_gmtime_adj(X509_getm_notBefore(cert), d->begins_s) != NULL &&
-	    X509_time_adj_ex(X509_getm_notAfter(cert), (int)(d->ends_s / DAY_S), d->ends_s % DAY_S,
-	                     NULL) != NULL &&
+	    X509_time_adj_ex(X509_getm_notAfter(cert), (int)(d->ends_s / TLS_DAY_S),
+	                     d->ends_s % TLS_DAY_S, NULL) != NULL &&
 	    X509_set_pubkey(cert, key) == 1 &&
 	    add_extension(cert, by, NID_basic_constraints, d->basic) &&
 	    add_extension(cert, by, NID_key_usage, d->usage) &&
@@ -145,15 +145,15 @@ static X509 *create_signed_cert(const struct draft *d, EVP_PKEY *key, X509 *issu
 	return NULL;
 }
 
-/* Create a key and a certificate for it, and write both to files. If `issuer` is NULL, the
- * certificate is self-signed. */
-static int create_pair(const struct draft *d, X509 *issuer, EVP_PKEY *issuer_key,
-                       const char *cert_path, const char *key_path, struct rfs_err *err)
+EVP_PKEY *tls_new_key(void)
 {
-	EVP_PKEY *key = EVP_EC_gen("P-256");
-	X509 *cert = key == NULL ? NULL
-	                         : create_signed_cert(d, key, issuer,
-	                                              issuer_key != NULL ? issuer_key : key);
+	return EVP_EC_gen("P-256");
+}
+
+/* Write a new certificate and its key to files, and free both. `cert` NULL: OpenSSL has failed. */
+static int save_pair(const char *cert_path, X509 *cert, const char *key_path, EVP_PKEY *key,
+                     struct rfs_err *err)
+{
 	int rc = cert != NULL ? write_pair(cert_path, cert, key_path, key, err)
 	                      : rfs_err_set(err, -EIO, "OpenSSL: %s", tls_reason());
 
@@ -169,29 +169,34 @@ static void ca_uri(const char *cluster, char uri[CERT_URI_MAX])
 	(void)snprintf(uri, CERT_URI_MAX, "raftfs://%s/ca", cluster);
 }
 
-int issue_ca(const char *dir, const char *cluster, struct rfs_err *err)
+X509 *tls_sign_ca(const char *cluster, EVP_PKEY *key)
 {
-	char cert_path[TLS_PATH_MAX], key_path[TLS_PATH_MAX];
 	struct draft d = {.basic = "critical,CA:TRUE,pathlen:0",
 	                  .usage = "critical,keyCertSign,cRLSign",
 	                  .begins_s = -SKEW_S,
-	                  .ends_s = ISSUE_CA_DAYS * DAY_S};
+	                  .ends_s = ISSUE_CA_DAYS * TLS_DAY_S};
 
-	if (!cert_word_ok(cluster))
-		return rfs_err_set(err, -EINVAL,
-		                   "\"%s\" is not a valid cluster name: use at most %u letters, "
-		                   "digits, '.', '_' and '-'",
-		                   cluster, CERT_WORD_MAX);
-	if (join_path(dir, CA_CERT, "", cert_path, err) != 0 ||
+	/* A common name has at most 64 characters (X.520). */
+	(void)snprintf(d.subject, sizeof(d.subject), "raftfs cluster %.38s: authority", cluster);
+	ca_uri(cluster, d.uri);
+	return create_signed_cert(&d, key, NULL, key);
+}
+
+int issue_ca(const char *dir, const char *cluster, struct rfs_err *err)
+{
+	char cert_path[TLS_PATH_MAX], key_path[TLS_PATH_MAX];
+	EVP_PKEY *key;
+
+	if (cert_word_check(cluster, "cluster name", err) != 0 ||
+	    join_path(dir, CA_CERT, "", cert_path, err) != 0 ||
 	    join_path(dir, CA_KEY, "", key_path, err) != 0)
 		return err->code;
 	if (mkdir(dir, 0755) != 0 && errno != EEXIST)
 		return rfs_err_set(err, -errno, "%s: %s", dir, rfs_strerror(-errno));
 	if (fsdir_sync_parent(dir, err) != 0)
 		return err->code;
-	(void)snprintf(d.subject, sizeof(d.subject), "raftfs cluster %s: authority", cluster);
-	ca_uri(cluster, d.uri);
-	return create_pair(&d, NULL, NULL, cert_path, key_path, err);
+	key = tls_new_key();
+	return save_pair(cert_path, tls_sign_ca(cluster, key), key_path, key, err);
 }
 
 static int get_ca_cluster(X509 *ca, const char *path, char cluster[CERT_WORD_MAX + 1],
@@ -241,22 +246,22 @@ static int set_paths(const char *dir, const struct cert_name *who, struct tls_fi
 	return 0;
 }
 
-static int create_cert(const struct cert_name *who, int days, X509 *ca, EVP_PKEY *ca_key,
-                       const struct tls_files *made, struct rfs_err *err)
+X509 *tls_sign_cert(const struct cert_name *who, int days, EVP_PKEY *key, X509 *ca,
+                    EVP_PKEY *ca_key)
 {
 	char text[CERT_URI_MAX];
 	struct draft d = {.basic = "critical,CA:FALSE",
 	                  .usage = "critical,digitalSignature",
 	                  .extended =
 	                          who->role == CERT_NODE ? "serverAuth,clientAuth" : "clientAuth",
-	                  .begins_s = days > 0 ? -SKEW_S : (days - 1) * DAY_S,
-	                  .ends_s = days * DAY_S};
+	                  .begins_s = days > 0 ? -SKEW_S : (days - 1) * TLS_DAY_S,
+	                  .ends_s = days * TLS_DAY_S};
 
 	cert_name_uri(who, d.uri);
 	cert_name_describe(who, text);
 	/* A common name has at most 64 characters (X.520). */
 	(void)snprintf(d.subject, sizeof(d.subject), "%.64s", text);
-	return create_pair(&d, ca, ca_key, made->cert, made->key, err);
+	return create_signed_cert(&d, key, ca, ca_key);
 }
 
 int issue_cert(const char *dir, struct cert_name *who, int days, struct tls_files *made,
@@ -267,11 +272,9 @@ int issue_cert(const char *dir, struct cert_name *who, int days, struct tls_file
 	X509 *ca;
 	int rc;
 
-	if (who->role != CERT_NODE && !cert_word_ok(who->name))
-		return rfs_err_set(err, -EINVAL,
-		                   "\"%s\" is not a valid name for a certificate: use at most %u "
-		                   "letters, digits, '.', '_' and '-'",
-		                   who->name, CERT_WORD_MAX);
+	if (who->role != CERT_NODE &&
+	    cert_word_check(who->name, "name for a certificate", err) != 0)
+		return err->code;
 	ca = read_ca(dir, who->cluster, err);
 	if (ca == NULL)
 		return err->code;
@@ -285,8 +288,12 @@ int issue_cert(const char *dir, struct cert_name *who, int days, struct tls_file
 	if (rc == 0 && X509_check_private_key(ca, ca_key) != 1)
 		rc = rfs_err_set(err, -EINVAL, "%s: this key does not belong to the certificate %s",
 		                 key_path, made->ca);
-	if (rc == 0)
-		rc = create_cert(who, days, ca, ca_key, made, err);
+	if (rc == 0) {
+		EVP_PKEY *key = tls_new_key();
+
+		rc = save_pair(made->cert, tls_sign_cert(who, days, key, ca, ca_key), made->key,
+		               key, err);
+	}
 	ERR_clear_error();
 	EVP_PKEY_free(ca_key);
 	X509_free(ca);

@@ -4,11 +4,13 @@
 #include <signal.h>
 #include <time.h>
 #include "../base/log.h"
+#include "managed.h"
 
 #define DAY_S      86400
 #define DAY_MS     ((uint64_t)DAY_S * 1000)
 #define WARN_S     (30 * DAY_S)
 #define DATE_BYTES 32
+#define SYNC_MS    500u
 
 static void print_date(int64_t at_s, char out[DATE_BYTES])
 {
@@ -25,7 +27,7 @@ static void warn_of_expiry(const struct tls_keeper *k)
 	int64_t at_s = tls_context_expiry_s(k->tls, &file), left_s = at_s - (int64_t)time(NULL);
 	char date[DATE_BYTES];
 
-	if (left_s >= WARN_S)
+	if (left_s >= WARN_S || tls_managed_roster(k->tls) != NULL)
 		return;
 	print_date(at_s, date);
 	if (left_s <= 0)
@@ -41,6 +43,11 @@ static void warn_of_expiry(const struct tls_keeper *k)
 static void on_day(uv_timer_t *timer)
 {
 	warn_of_expiry(timer->data);
+}
+
+static void on_sync(uv_timer_t *timer)
+{
+	tls_managed_sync(((struct tls_keeper *)timer->data)->tls);
 }
 
 static void on_hangup(uv_signal_t *signal, int number)
@@ -75,12 +82,15 @@ int tls_keeper_start(struct tls_keeper *k, uv_loop_t *loop, struct tls_context *
 		return rc;
 	}
 	k->tls = tls;
-	k->hangup.data = k->daily.data = k;
-	(void)uv_timer_init(loop, &k->daily);
+	k->hangup.data = k->timer.data = k;
+	(void)uv_timer_init(loop, &k->timer);
 	(void)uv_signal_start(&k->hangup, on_hangup, SIGHUP);
-	(void)uv_timer_start(&k->daily, on_day, DAY_MS, DAY_MS);
+	if (tls_managed_roster(tls) != NULL)
+		(void)uv_timer_start(&k->timer, on_sync, SYNC_MS, SYNC_MS);
+	else
+		(void)uv_timer_start(&k->timer, on_day, DAY_MS, DAY_MS);
 	uv_unref((uv_handle_t *)&k->hangup);
-	uv_unref((uv_handle_t *)&k->daily);
+	uv_unref((uv_handle_t *)&k->timer);
 	warn_of_expiry(k);
 	return 0;
 }
@@ -89,7 +99,7 @@ void tls_keeper_stop(struct tls_keeper *k)
 {
 	if (k->tls == NULL)
 		return;
-	uv_close((uv_handle_t *)&k->daily, NULL);
+	uv_close((uv_handle_t *)&k->timer, NULL);
 	tls_context_free(k->tls);
 	k->tls = NULL;
 }

@@ -29,7 +29,17 @@ bool cert_word_ok(const char *text)
 	return n > 0 && n <= CERT_WORD_MAX && text[n] == '\0';
 }
 
-static bool parse_role(const char *word, enum cert_role *role)
+int cert_word_check(const char *text, const char *what, struct rfs_err *err)
+{
+	if (cert_word_ok(text))
+		return 0;
+	return rfs_err_set(
+	        err, -EINVAL,
+	        "\"%s\" is not a valid %s: use at most %u letters, digits, '.', '_' and '-'", text,
+	        what, CERT_WORD_MAX);
+}
+
+bool cert_role_parse(const char *word, enum cert_role *role)
 {
 	for (enum cert_role r = CERT_READER; r <= CERT_NODE; r++) {
 		if (strcmp(word, cert_role_name(r)) != 0)
@@ -46,7 +56,7 @@ int cert_name_parse(struct cert_name *name, const char *uri, struct rfs_err *err
 	char role[CERT_WORD_MAX + 1], more;
 
 	if (sscanf(uri, SCHEME "%63[^/]/%63[^/]/%63[^/]%c", n.cluster, role, n.name, &more) == 3 &&
-	    cert_word_ok(n.cluster) && parse_role(role, &n.role) && cert_word_ok(n.name) &&
+	    cert_word_ok(n.cluster) && cert_role_parse(role, &n.role) && cert_word_ok(n.name) &&
 	    (n.role != CERT_NODE ||
 	     (text_to_number(n.name, &n.node_id) && n.name[0] != '0' && n.node_id <= INT32_MAX))) {
 		if (n.role == CERT_NODE)

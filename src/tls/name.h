@@ -39,7 +39,10 @@ void cert_name_uri(const struct cert_name *name, char uri[CERT_URI_MAX]);
 void cert_name_describe(const struct cert_name *name, char text[CERT_URI_MAX]);
 
 const char *cert_role_name(enum cert_role role); /* "node" */
+bool cert_role_parse(const char *word, enum cert_role *role);
 /* Whether `text` may be used as CLUSTER or NAME in a raftfs:// URI. */
 bool cert_word_ok(const char *text);
+/* Like cert_word_ok(), but returns 0 or -EINVAL. `what` is for the message: "cluster name". */
+int cert_word_check(const char *text, const char *what, struct rfs_err *err);
 
 #endif

@@ -20,6 +20,10 @@ struct tls_stream {
 	uint32_t magic;
 	SSL *ssl;
 	bool ready, failed;
+	bool managed;     /* tls_stream_admit() decides about the peer, not OpenSSL */
+	bool peer_signed; /* a trusted authority has signed the peer's certificate, and it is valid */
+	char fingerprint[ROSTER_HASH_BYTES]; /* see tls_context_new_joining() */
+	char peer_key[ROSTER_KEY_BYTES];
 	uint64_t records;    /* number of TLS records encrypted with the present key */
 	const uint8_t *from; /* received bytes that OpenSSL has not read yet */
 	size_t left;
@@ -85,21 +89,21 @@ static BIO_METHOD *bio_method(void)
 
 /* ---- creation ---- */
 
-static int on_verify(int ok, X509_STORE_CTX *v);
-
 struct tls_stream *tls_stream_new(struct tls_context *t, bool accepts)
 {
 	struct tls_stream *s = mem_zalloc(sizeof(*s));
 	BIO *b = BIO_new(bio_method());
 
 	RFS_MAGIC_SET(s, STREAM_MAGIC);
-	s->ssl = SSL_new(tls_context_ssl(t));
+	s->ssl = SSL_new(t->ssl);
+	s->managed = t->managed != NULL;
+	memcpy(s->fingerprint, t->fingerprint, sizeof(s->fingerprint));
 	rfs_check(s->ssl != NULL && b != NULL); /* NULL only if memory runs out */
 	BIO_set_data(b, s);
 	BIO_set_init(b, 1);
 	SSL_set_bio(s->ssl, b, b);
 	SSL_set_app_data(s->ssl, s);
-	SSL_set_verify(s->ssl, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, on_verify);
+	SSL_set_verify(s->ssl, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
 	if (accepts) {
 		SSL_set_accept_state(s->ssl);
 	} else {
@@ -120,11 +124,28 @@ void tls_stream_free(struct tls_stream *s)
 	free(s);
 }
 
-/* ---- errors ---- */
+/* ---- the peer's certificate ---- */
 
-/* Called by OpenSSL for each checked certificate. If it is rejected, store its name for the error
- * message. OpenSSL's result is not changed. */
-static int on_verify(int ok, X509_STORE_CTX *v)
+/* Whether the peer has also sent the authority with this fingerprint, and it has signed the peer's
+ * certificate. Dates are not checked, because the clock of a new host is often wrong. */
+static bool is_signed_by(X509_STORE_CTX *v, const char *fingerprint)
+{
+	STACK_OF(X509) *sent = X509_STORE_CTX_get0_untrusted(v);
+	char found[ROSTER_HASH_BYTES];
+
+	for (int i = 0; i < sk_X509_num(sent); i++) {
+		X509 *ca = sk_X509_value(sent, i);
+
+		tls_fingerprint(ca, found);
+		if (strcmp(found, fingerprint) == 0 &&
+		    X509_verify(X509_STORE_CTX_get0_cert(v), X509_get0_pubkey(ca)) == 1)
+			return true;
+	}
+	X509_STORE_CTX_set_error(v, X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY);
+	return false;
+}
+
+int tls_verify_peer(X509_STORE_CTX *v, void *unused)
 {
 	SSL *ssl = X509_STORE_CTX_get_ex_data(v, SSL_get_ex_data_X509_STORE_CTX_idx());
 	struct tls_stream *s = SSL_get_app_data(ssl);
@@ -132,12 +153,39 @@ static int on_verify(int ok, X509_STORE_CTX *v)
 	struct rfs_err none;
 	struct cert_name name;
 
-	if (!ok && tls_cert_name(X509_STORE_CTX_get0_cert(v), &name, &none) == 0) {
+	(void)unused;
+	s->peer_signed = s->fingerprint[0] != '\0' ? is_signed_by(v, s->fingerprint)
+	                                           : X509_verify_cert(v) == 1;
+	if (!s->peer_signed && tls_cert_name(X509_STORE_CTX_get0_cert(v), &name, &none) == 0) {
 		cert_name_describe(&name, text);
 		(void)snprintf(s->claim, sizeof(s->claim), " (it is for %s)", text);
 	}
-	return ok;
+	ERR_clear_error();
+	return s->peer_signed || s->managed;
 }
+
+int tls_stream_admit(const struct tls_stream *s, const struct tls_context *t, struct rfs_err *err)
+{
+	bool is_client = !SSL_is_server(s->ssl) && t->opts.node_id == 0;
+	char text[CERT_URI_MAX];
+
+	if (tls_stream_peer(s, err) == NULL)
+		return err->code;
+	if (!s->managed || roster_lists(&t->managed->roster, &s->peer, s->peer_key) ||
+	    (is_client && s->peer_signed))
+		return 0;
+	cert_name_describe(&s->peer, text);
+	return rfs_err_set(err, RFS_EIDENTITY,
+	                   "the certificate of %s was revoked, or this cluster did not issue it",
+	                   text);
+}
+
+const char *tls_stream_peer_key(const struct tls_stream *s)
+{
+	return s->peer_key;
+}
+
+/* ---- errors ---- */
 
 /* Whether a peer sends this TLS alert because it has rejected a certificate (RFC 8446, 6.2). */
 static bool is_about_certificate(int alert)
@@ -168,6 +216,14 @@ static int report_failure(struct tls_stream *s, struct rfs_err *err)
 	if (alert > 0)
 		return rfs_err_set(err, RFS_EPROTO, "the peer ended the TLS connection: %s",
 		                   SSL_alert_desc_string_long(alert));
+	if (reason == SSL_R_CERTIFICATE_VERIFY_FAILED && s->fingerprint[0] != '\0')
+		return rfs_err_set(
+		        err, RFS_EIDENTITY,
+		        "refused the server's certificate%s, because the authority in the token "
+		        "did not sign it. The token is mistyped, belongs to another cluster, or is "
+		        "older than the last removal of a node; or another machine intercepts the "
+		        "connection. The token was not sent",
+		        s->claim);
 	if (reason == SSL_R_CERTIFICATE_VERIFY_FAILED)
 		return rfs_err_set(err, RFS_EIDENTITY, "the peer's certificate was rejected: %s%s",
 		                   X509_verify_cert_error_string(SSL_get_verify_result(s->ssl)),
@@ -197,7 +253,9 @@ static void read_peer_name(struct tls_stream *s)
 {
 	X509 *cert = SSL_get0_peer_certificate(s->ssl);
 
-	rfs_check(cert != NULL && SSL_get_verify_result(s->ssl) == X509_V_OK);
+	rfs_check(cert != NULL && (s->peer_signed || s->managed));
+	if (s->managed || s->fingerprint[0] != '\0')
+		tls_public_key_to_text(X509_get0_pubkey(cert), s->peer_key);
 	(void)tls_cert_name(cert, &s->peer, &s->peer_err);
 }
 

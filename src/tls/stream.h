@@ -29,6 +29,13 @@ bool tls_stream_is_ready(const struct tls_stream *s);
  * but has no valid raftfs:// name. */
 const struct cert_name *tls_stream_peer(const struct tls_stream *s, struct rfs_err *err);
 
+/* Check that the peer may connect. If the cluster manages certificates (managed.h), the handshake
+ * proves only that the peer has the key of its certificate, so this call is required before the
+ * peer's name is believed. `t`: as for tls_stream_new(). Error: RFS_EIDENTITY. */
+int tls_stream_admit(const struct tls_stream *s, const struct tls_context *t, struct rfs_err *err);
+/* The peer's public key as in roster.h; "" if the cluster does not manage certificates. */
+const char *tls_stream_peer_key(const struct tls_stream *s);
+
 /* Encrypt `plain`, append it to tls_stream_out(), and empty `plain`. Error: RFS_EPROTO. */
 int tls_stream_seal(struct tls_stream *s, struct buf *plain, struct rfs_err *err);
 

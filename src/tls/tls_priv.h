@@ -4,11 +4,61 @@
 
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
+#include "../base/log.h"
 #include "context.h"
+#include "roster.h"
 
-/* ---- context.c ---- */
+#define TLS_DAY_S          86400L
+#define TLS_FILE_BYTES_MAX (1u << 20)
 
-SSL_CTX *tls_context_ssl(struct tls_context *t);
+/* The part of managed TLS settings (managed.h) that stays when the files are loaded again. */
+struct tls_managed {
+	struct roster roster;
+	bool unsaved;         /* writing the roster to its file has failed */
+	uint64_t stamp;       /* identifies the files that were loaded last */
+	uint64_t renew_at_ms; /* ask for no new certificate before this time */
+};
+
+struct tls_context {
+	struct tls_opts opts;
+	SSL_CTX *ssl;
+	struct cert_name name;
+	char key[ROSTER_KEY_BYTES];
+	int64_t expiry_s; /* 0: a managed certificate that is not valid now */
+	bool expiry_of_ca;
+	struct tls_managed *managed;         /* NULL: the cluster does not manage the certificate */
+	char fingerprint[ROSTER_HASH_BYTES]; /* see tls_context_new_joining(); otherwise "" */
+};
+
+/* ---- stream.c ---- */
+
+/* Called by OpenSSL with the certificates of a peer. Returns 1 if the handshake may continue. */
+int tls_verify_peer(X509_STORE_CTX *v, void *unused);
+
+/* ---- managed.c, host_files.c ---- */
+
+/* Read the roster, and let t->ssl trust its authority. Error: RFS_ECONFIG. */
+int tls_managed_load(struct tls_context *t, struct rfs_err *err);
+EVP_PKEY *tls_read_host_key(const char *dir, const char *file, struct rfs_err *err);
+
+/* ---- issue.c. These functions return NULL on an error, and if `key` is NULL. ---- */
+
+EVP_PKEY *tls_new_key(void);
+X509 *tls_sign_ca(const char *cluster, EVP_PKEY *key);
+/* `ca` NULL: the certificate is self-signed. */
+X509 *tls_sign_cert(const struct cert_name *who, int days, EVP_PKEY *key, X509 *ca,
+                    EVP_PKEY *ca_key);
+
+/* ---- pem.c. If the input is NULL, invalid or too long, the result is false, NULL or "". ---- */
+
+bool tls_cert_to_pem(X509 *cert, char pem[ROSTER_PEM_BYTES]);
+bool tls_key_to_pem(EVP_PKEY *key, char pem[ROSTER_PEM_BYTES]);
+X509 *tls_cert_of_pem(const char *pem);
+EVP_PKEY *tls_key_of_pem(const char *pem);
+void tls_public_key_to_text(EVP_PKEY *key, char text[ROSTER_KEY_BYTES]);
+EVP_PKEY *tls_public_key_of_text(const char text[ROSTER_KEY_BYTES]);
+void tls_sha256_text(const void *p, size_t n, char text[ROSTER_HASH_BYTES]);
+void tls_fingerprint(X509 *cert, char text[ROSTER_HASH_BYTES]); /* SHA-256 of its public key */
 
 /* ---- x509.c ---- */
 

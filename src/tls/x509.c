@@ -9,9 +9,8 @@
 #include <time.h>
 #include <unistd.h>
 #include "../base/check.h"
+#include "../base/fsdir.h"
 #include "tls_priv.h"
-
-#define FILE_BYTES_MAX (1u << 20)
 
 const char *tls_reason(void)
 {
@@ -28,13 +27,24 @@ static int report_file_error(const char *path, int code, struct rfs_err *err)
 	return rfs_err_set(err, code, "%s: %s", path, rfs_strerror(code));
 }
 
+/* Whether this process is root, and `uid` owns the directory of `path`. On a host that `raftctl
+ * init` has set up, root's mount uses the key of the user who runs the node. */
+static bool root_shares_key(const char *path, uid_t uid)
+{
+	char parent[PATH_MAX];
+	struct stat st;
+
+	return geteuid() == 0 && fsdir_parent(path, parent) == 0 && stat(parent, &st) == 0 &&
+	       st.st_uid == uid;
+}
+
 /* Check who can read a key file, by PostgreSQL's rule: the file belongs to the user of this
  * process, and only that user can access it; or it belongs to root, and its group may read it. */
 static int check_secret(const char *path, const struct stat *st, struct rfs_err *err)
 {
 	mode_t allowed = st->st_uid == 0 ? 0740 : 0700;
 
-	if (st->st_uid != 0 && st->st_uid != geteuid())
+	if (st->st_uid != 0 && st->st_uid != geteuid() && !root_shares_key(path, st->st_uid))
 		return rfs_err_set(err, -EACCES,
 		                   "%s: the key file belongs to another user (uid %u): change its "
 		                   "owner with chown",
@@ -55,11 +65,11 @@ static int check_file(const char *path, int fd, bool secret, struct rfs_err *err
 		return report_file_error(path, -errno, err);
 	if (!S_ISREG(st.st_mode))
 		return rfs_err_set(err, -EINVAL, "%s: not a regular file", path);
-	if (st.st_size > (off_t)FILE_BYTES_MAX)
+	if (st.st_size > (off_t)TLS_FILE_BYTES_MAX)
 		return rfs_err_set(err, -EFBIG,
 		                   "%s: the file is larger than %u bytes, so it cannot be a "
 		                   "certificate or a key",
-		                   path, FILE_BYTES_MAX);
+		                   path, TLS_FILE_BYTES_MAX);
 	return secret ? check_secret(path, &st, err) : 0;
 }
 

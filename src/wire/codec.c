@@ -114,13 +114,32 @@ static const struct field status[] = {
 #define STRUCT wire_admin
 static const struct field admin[] = {
 	[1] = FIELD(id), FIELD(kind), FIELD(member), FIELD(address), FIELD(learner),
-	[6] = FIELD(period_ms),
+	[6] = FIELD(period_ms), FIELD(name), FIELD(role),
 };
 #undef STRUCT
 
 #define STRUCT wire_admin_reply
 static const struct field admin_reply[] = {
 	[1] = FIELD(id), FIELD(code), FIELD(text), FIELD(leader_id), FIELD(leader_address),
+	[6] = FIELD_DATA(roster, roster_len),
+};
+#undef STRUCT
+
+#define STRUCT wire_enrollment
+static const struct field enrollment[] = {
+	[1] = FIELD(leaves), FIELD(secret), FIELD(name), FIELD(address), FIELD(node_id),
+};
+#undef STRUCT
+
+#define STRUCT wire_renewal
+static const struct field renewal[] = {
+	[1] = FIELD(generation), FIELD(version), FIELD(needs_cert),
+};
+#undef STRUCT
+
+#define STRUCT wire_roster
+static const struct field roster[] = {
+	[1] = FIELD_DATA(roster, roster_len), FIELD(cert), FIELD(authority_key),
 };
 #undef STRUCT
 
@@ -197,6 +216,9 @@ static const struct fields messages[] = {
 	[FRAME_ROOM] = FIELDS(room, struct wire_room),
 	[FRAME_BACKUP] = FIELDS(backup, struct wire_backup),
 	[FRAME_BACKUP_PART] = FIELDS(backup_part, struct wire_backup_part),
+	[FRAME_ENROLLMENT] = FIELDS(enrollment, struct wire_enrollment),
+	[FRAME_RENEWAL] = FIELDS(renewal, struct wire_renewal),
+	[FRAME_ROSTER] = FIELDS(roster, struct wire_roster),
 };
 /* clang-format on */
 

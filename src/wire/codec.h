@@ -23,6 +23,7 @@ struct store_cmd; /* store/store.h */
 #define WIRE_TEXT_MAX    256u
 #define WIRE_MEMBERS_MAX 32u
 #define WIRE_CLASSES_MAX 64u
+#define WIRE_PEM_MAX     1536u
 
 /* The hello: the first message on every connection. The connecting program sends it. */
 struct wire_hello {
@@ -123,6 +124,14 @@ enum wire_admin_kind {
 	WIRE_ADMIN_REMOVE = 3,   /* member */
 	WIRE_ADMIN_TRANSFER = 4, /* member: next leader; 0: the present leader chooses */
 	WIRE_ADMIN_SUSPEND = 5,  /* period_ms: how long the receiving node pauses, for tests */
+
+	/* For clusters that manage their certificates (src/tls/roster.h): */
+	WIRE_ADMIN_ROSTER = 6,       /* nothing: only get the roster */
+	WIRE_ADMIN_TOKEN_ADD = 7,    /* name: hash of the secret; role period_ms */
+	WIRE_ADMIN_TOKEN_REVOKE = 8, /* name: id of the token */
+	WIRE_ADMIN_CERT_REVOKE = 9,  /* name: of the host */
+	WIRE_ADMIN_EXPECT =
+	        10, /* member: it will be removed and added, and keeps its certificate */
 };
 
 /* An administrative request. Only the leader changes members and transfers the leadership. Other
@@ -134,6 +143,8 @@ struct wire_admin {
 	char address[WIRE_TEXT_MAX];
 	bool learner; /* ADD: the member stays a learner until an operator promotes it */
 	uint64_t period_ms;
+	char name[65];
+	uint32_t role; /* enum cert_role */
 };
 
 struct wire_admin_reply {
@@ -142,6 +153,32 @@ struct wire_admin_reply {
 	char text[WIRE_TEXT_MAX];
 	uint64_t leader_id;
 	char leader_address[WIRE_TEXT_MAX];
+	const void *roster; /* encoded; after a successful request that concerns the roster */
+	uint32_t roster_len;
+};
+
+/* The request of a host to join or to leave the cluster, sent instead of a hello. The host's key is
+ * the one in its TLS handshake. The answer to a successful join is FRAME_ROSTER; every other answer
+ * is FRAME_ADMIN_REPLY. */
+struct wire_enrollment {
+	bool leaves;
+	char secret[65]; /* of the token. With `leaves`, the token becomes usable again. */
+	char name[64];
+	char address[WIRE_TEXT_MAX]; /* of the host's node; "": it only mounts */
+	uint64_t node_id;            /* 0: the cluster chooses */
+};
+
+/* A client says which roster it has. If the node has news, it answers with FRAME_ROSTER. */
+struct wire_renewal {
+	uint64_t generation, version;
+	bool needs_cert;
+};
+
+struct wire_roster {
+	const void *roster; /* encoded */
+	uint32_t roster_len;
+	char cert[WIRE_PEM_MAX];          /* a new certificate for the receiver, or "" */
+	char authority_key[WIRE_PEM_MAX]; /* only from a node to a voter */
 };
 
 /* A chunk of a snapshot, or an offer. First the leader offers the snapshot, without data. The
@@ -259,6 +296,8 @@ struct wire_message {
 		const struct wire_events *events;
 		const struct wire_backup *backup;
 		const struct wire_backup_part *backup_part;
+		const struct wire_renewal *renewal;
+		const struct wire_roster *roster;
 	};
 };
 

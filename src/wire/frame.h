@@ -38,6 +38,9 @@ enum frame_type {
 	FRAME_ROOM = 16,
 	FRAME_BACKUP = 17,
 	FRAME_BACKUP_PART = 18,
+	FRAME_ENROLLMENT = 19,
+	FRAME_RENEWAL = 20,
+	FRAME_ROSTER = 21,
 };
 
 /* Append a frame without copying its payload. frame_begin() reserves the header and returns its

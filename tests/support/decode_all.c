@@ -101,6 +101,9 @@ static void touch_message(enum frame_type type, const void *message)
 	case FRAME_SNAPSHOT_ACK: rfs_check(m.snapshot_ack->state <= WIRE_SNAPSHOT_BUSY); return;
 	case FRAME_WATCH: touch(m.watch->prefix.p, m.watch->prefix.len); return;
 	case FRAME_EVENTS: touch_events(m.events); return;
+	case FRAME_ENROLLMENT:
+	case FRAME_RENEWAL:
+	case FRAME_ROSTER:
 	case FRAME_BACKUP_PART:
 		touch(m.backup_part->data, m.backup_part->len);
 		touch_text(m.backup_part->text, sizeof(m.backup_part->text));
@@ -132,7 +135,7 @@ unsigned decode_all(const uint8_t *p, size_t n)
 {
 	unsigned taken = decode_command(p, n);
 
-	for (int type = FRAME_HELLO; type <= FRAME_BACKUP_PART; type++) {
+	for (int type = FRAME_HELLO; type <= FRAME_ROSTER; type++) {
 		struct frame f = {(uint16_t)type, p, (uint32_t)n};
 		struct rfs_err err = {0};
 		void *m = wire_get(&f, &err);

@@ -1,0 +1,40 @@
+/* Adds this host to the roster of a cluster (src/tls/roster.h), or removes it.
+ *
+ * These functions need no certificate of the cluster: the host proves that it has its own key. They
+ * block, find the leader, and repeat their request until `timeout_ms` has passed. Errors:
+ *
+ *   RFS_EIDENTITY  the server is no node of the cluster that the token names; it got no secret
+ *   -EACCES        the token is malformed, unknown, expired, used, or for another role
+ *   -EEXIST        the node id is in use
+ *   RFS_ENOQUORUM  no answer in time; the request may have had an effect, and can be repeated
+ *   -errno         of the files */
+#ifndef RFS_CLIENT_ENROLL_H
+#define RFS_CLIENT_ENROLL_H
+
+#include "../config/config.h"
+
+struct enroll_opts {
+	const char *dir;     /* for this host's keys (src/tls/host_files.h) */
+	const char *contact; /* "HOST:PORT" of any node */
+	const char *token;
+	const char *name;    /* for this host; if the name is in use, the cluster adds a number */
+	const char *address; /* "HOST:PORT" of this host's node; NULL: the host only mounts */
+	raft_id node_id;     /* 0: the cluster chooses */
+	uint64_t timeout_ms;
+};
+
+/* Create this host's key, get a certificate, and write all files in `dir`. `me` returns what the
+ * cluster has chosen; me->name is set for nodes, too. A node is no member yet: WIRE_ADMIN_ADD must
+ * follow within a day. After an error, the new key stays in `dir` only if the cluster may have
+ * bound the token to it, because a second attempt then needs this key. */
+int enroll_join(const struct enroll_opts *opts, struct cert_name *me, struct rfs_err *err);
+
+/* Undo enroll_join(), so that the token can be used again. If the host's node is a learner, the
+ * cluster removes the node, too. -EBUSY: the node already votes. Deletes no file. */
+int enroll_undo(const struct enroll_opts *opts, struct rfs_err *err);
+
+/* Remove this host, which runs no node, from the roster. Deletes no file. (A host with a node
+ * leaves with WIRE_ADMIN_REMOVE.) */
+int enroll_leave(const struct config *cfg, uint64_t timeout_ms, struct rfs_err *err);
+
+#endif

@@ -1,0 +1,29 @@
+/* The certificate authority that a cluster runs itself. (issue.h has the authority that an
+ * administrator runs by hand.) Certificates and private keys are PEM texts; public keys have the
+ * form of roster.h. No function here does I/O. */
+#ifndef RFS_TLS_AUTHORITY_H
+#define RFS_TLS_AUTHORITY_H
+
+#include "roster.h"
+
+#define AUTHORITY_CERT_DAYS  90 /* how long the certificate of a host is valid */
+#define AUTHORITY_RENEW_DAYS 60 /* it is renewed when fewer days remain */
+
+struct authority {
+	char cert[ROSTER_PEM_BYTES], key[ROSTER_PEM_BYTES];
+};
+
+/* Error: -EIO. */
+int authority_create(struct authority *a, const char *cluster, struct rfs_err *err);
+/* Whether a->key is a valid key, and belongs to a->cert. */
+bool authority_can_sign(const struct authority *a);
+/* Issue a certificate for a host. Error: -EIO. */
+int authority_sign(const struct authority *a, const char *cluster, const struct roster_host *h,
+                   char cert[ROSTER_PEM_BYTES], struct rfs_err *err);
+
+/* When the certificate `cert` expires, in seconds since 1970; 0: `cert` is not valid. */
+int64_t authority_expiry_s(const char *cert);
+/* The SHA-256 of the public key in `cert`; "": `cert` is not valid. */
+void authority_fingerprint(const char *cert, char fingerprint[ROSTER_HASH_BYTES]);
+
+#endif

@@ -1,0 +1,157 @@
+/* Reads and writes the keys, the certificates and the roster that a host keeps on its disk. */
+#include "host_files.h"
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+#include "../base/clock.h"
+#include "../base/crc.h"
+#include "../base/fsdir.h"
+#include "authority.h"
+#include "tls_priv.h"
+
+#define CRC_BYTES 4u /* the file `roster` ends with the CRC32C of the bytes before */
+
+int host_files_path(const char *dir, const char *file, char path[TLS_PATH_MAX], struct rfs_err *err)
+{
+	if (snprintf(path, TLS_PATH_MAX, "%s/%s", dir, file) < TLS_PATH_MAX)
+		return 0;
+	return rfs_err_set(err, -ENAMETOOLONG, "%s: the path is too long", dir);
+}
+
+static int replace_file(const char *dir, const char *file, const void *p, size_t n,
+                        struct rfs_err *err)
+{
+	char path[TLS_PATH_MAX], temporary[PATH_MAX];
+	FILE *f;
+
+	if (host_files_path(dir, file, path, err) != 0 ||
+	    (f = fsdir_new_file(path, temporary, err)) == NULL)
+		return err->code;
+	(void)fwrite(p, 1, n, f);
+	return fsdir_finish_file(f, temporary, path, 0, err);
+}
+
+int host_files_write(const char *dir, const char *file, const char *pem, struct rfs_err *err)
+{
+	return replace_file(dir, file, pem, strlen(pem), err);
+}
+
+/* ---- the roster ---- */
+
+int host_files_read_roster(const char *dir, struct roster *r, struct rfs_err *err)
+{
+	char path[TLS_PATH_MAX];
+	struct buf b = {0};
+	size_t n = 0;
+	BIO *file;
+	int rc;
+
+	*r = (struct roster){0};
+	if (host_files_path(dir, HOST_ROSTER_FILE, path, err) != 0 ||
+	    (file = tls_read_file(path, false, err)) == NULL)
+		return err->code;
+	(void)BIO_read_ex(file, buf_reserve(&b, TLS_FILE_BYTES_MAX), TLS_FILE_BYTES_MAX, &n);
+	BIO_free(file);
+	if (n > CRC_BYTES && get_le32(b.data + n - CRC_BYTES) == crc32c(0, b.data, n - CRC_BYTES))
+		rc = roster_decode(r, b.data, n - CRC_BYTES, err);
+	else
+		rc = rfs_err_set(err, RFS_ECORRUPT,
+		                 "the file is damaged. Copy it from another host with a node");
+	buf_free(&b);
+	return rc == 0 ? 0 : rfs_err_prefix(err, "%s", path);
+}
+
+int host_files_write_roster(const char *dir, const struct roster *r, struct rfs_err *err)
+{
+	struct buf b = {0};
+	int rc = host_files_write(dir, HOST_CA_FILE, r->authority, err);
+
+	roster_encode(r, &b);
+	buf_put_u32(&b, crc32c(0, b.data, b.len));
+	if (rc == 0)
+		rc = replace_file(dir, HOST_ROSTER_FILE, b.data, b.len, err);
+	buf_free(&b);
+	return rc;
+}
+
+/* ---- keys ---- */
+
+EVP_PKEY *tls_read_host_key(const char *dir, const char *file, struct rfs_err *err)
+{
+	char path[TLS_PATH_MAX];
+
+	return host_files_path(dir, file, path, err) == 0 ? tls_read_key(path, err) : NULL;
+}
+
+int host_files_read_ca_key(const char *dir, char pem[ROSTER_PEM_BYTES], struct rfs_err *err)
+{
+	EVP_PKEY *key = tls_read_host_key(dir, HOST_CA_KEY_FILE, err);
+	int rc = key != NULL ? 0 : err->code;
+
+	(void)tls_key_to_pem(key, pem);
+	EVP_PKEY_free(key);
+	return rc;
+}
+
+int host_files_create_key(const char *dir, struct rfs_err *err)
+{
+	char path[TLS_PATH_MAX], pem[ROSTER_PEM_BYTES];
+	EVP_PKEY *key;
+	int rc;
+
+	if (host_files_path(dir, HOST_KEY_FILE, path, err) != 0 || fsdir_make(dir, err) != 0)
+		return err->code;
+	if (access(path, F_OK) == 0)
+		return 0;
+	key = tls_new_key();
+	rc = tls_key_to_pem(key, pem)
+	             ? host_files_write(dir, HOST_KEY_FILE, pem, err)
+	             : rfs_err_set(err, -EIO, "cannot create a key: %s", tls_reason());
+	EVP_PKEY_free(key);
+	return rc == 0 ? 1 : rc;
+}
+
+/* ---- a new cluster ---- */
+
+static int write_first_files(const char *dir, const char *cluster, struct roster_host *host,
+                             struct rfs_err *err)
+{
+	struct roster r = {.generation = clock_real_ns(),
+	                   .last_node_id = host->node_id,
+	                   .hosts = host,
+	                   .n_hosts = 1};
+	char cert[ROSTER_PEM_BYTES];
+	struct authority a;
+
+	if (authority_create(&a, cluster, err) != 0 ||
+	    authority_sign(&a, cluster, host, cert, err) != 0 ||
+	    host_files_write(dir, HOST_CA_KEY_FILE, a.key, err) != 0 ||
+	    host_files_write(dir, HOST_CERT_FILE, cert, err) != 0)
+		return err->code;
+	memcpy(r.authority, a.cert, sizeof(r.authority));
+	return host_files_write_roster(dir, &r, err);
+}
+
+int host_files_create_cluster(const char *dir, const char *cluster, const struct roster_host *first,
+                              struct rfs_err *err)
+{
+	struct roster_host host = {.role = CERT_NODE, .node_id = first->node_id, .has_voted = true};
+	char path[TLS_PATH_MAX];
+	EVP_PKEY *key;
+
+	if (cert_word_check(cluster, "cluster name", err) != 0 ||
+	    cert_word_check(first->name, "name for a host", err) != 0 ||
+	    host_files_path(dir, HOST_ROSTER_FILE, path, err) != 0)
+		return err->code;
+	if (access(path, F_OK) == 0)
+		return rfs_err_set(err, -EEXIST, "%s already has the keys of a cluster", dir);
+	if (host_files_create_key(dir, err) < 0 ||
+	    (key = tls_read_host_key(dir, HOST_KEY_FILE, err)) == NULL)
+		return err->code;
+	tls_public_key_to_text(key, host.key);
+	EVP_PKEY_free(key);
+	memcpy(host.name, first->name, sizeof(host.name));
+	memcpy(host.address, first->address, sizeof(host.address));
+	return write_first_files(dir, cluster, &host, err);
+}

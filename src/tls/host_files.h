@@ -1,0 +1,43 @@
+/* The directory with the keys of a host whose certificate the cluster manages. `tls.managed` in
+ * cluster.toml names it.
+ *
+ *   host.key   the host's private key; never changes, and never leaves the host
+ *   host.pem   its certificate, which the node, the mount and raftctl on this host all use
+ *   ca.pem     the certificate of the authority
+ *   ca.key     the authority's private key; only on hosts whose node votes
+ *   roster     a copy of the cluster's roster (roster.h)
+ *
+ * On a host with a node, only the node writes these files. On other hosts the mount does. Each file
+ * is replaced atomically and synced. All functions block. Errors: -errno, RFS_ECORRUPT. */
+#ifndef RFS_TLS_HOST_FILES_H
+#define RFS_TLS_HOST_FILES_H
+
+#include "context.h"
+#include "roster.h"
+
+#define HOST_KEY_FILE    "host.key"
+#define HOST_CERT_FILE   "host.pem"
+#define HOST_CA_FILE     "ca.pem"
+#define HOST_CA_KEY_FILE "ca.key"
+#define HOST_ROSTER_FILE "roster"
+
+/* Create `dir` and all its files for the first host of a new cluster. Of `first`, the function
+ * reads only name, node_id and address. Further errors: -EEXIST, -EINVAL (a name is not valid). */
+int host_files_create_cluster(const char *dir, const char *cluster, const struct roster_host *first,
+                              struct rfs_err *err);
+/* Create `dir` and host.key. Returns 1, or 0 if the key exists already, or an error. */
+int host_files_create_key(const char *dir, struct rfs_err *err);
+
+int host_files_path(const char *dir, const char *file, char path[TLS_PATH_MAX],
+                    struct rfs_err *err);
+/* Replace a file by the text `pem`. Only the owner can read it. */
+int host_files_write(const char *dir, const char *file, const char *pem, struct rfs_err *err);
+
+int host_files_read_ca_key(const char *dir, char pem[ROSTER_PEM_BYTES], struct rfs_err *err);
+
+/* The caller frees `r` with roster_free(). */
+int host_files_read_roster(const char *dir, struct roster *r, struct rfs_err *err);
+/* Replace the files roster and ca.pem. */
+int host_files_write_roster(const char *dir, const struct roster *r, struct rfs_err *err);
+
+#endif

@@ -1,0 +1,150 @@
+/* Keeps the roster and the certificate of a running program up to date. */
+#include "managed.h"
+
+#include <openssl/err.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include "../base/clock.h"
+#include "authority.h"
+#include "host_files.h"
+#include "tls_priv.h"
+
+/* If a new certificate does not help, because the clock is wrong or the disk is full, the host asks
+ * for the next one only after this time. */
+#define RENEW_AGAIN_MS 60000u
+
+const struct roster *tls_managed_roster(const struct tls_context *t)
+{
+	return t != NULL && t->managed != NULL ? &t->managed->roster : NULL;
+}
+
+const char *tls_managed_key(const struct tls_context *t)
+{
+	return t->key;
+}
+
+bool tls_managed_writes_files(const struct tls_context *t)
+{
+	return t != NULL && t->managed != NULL && t->opts.writes_files;
+}
+
+/* ---- the files ---- */
+
+static bool keep_if_newer(struct tls_managed *m, const struct roster *r)
+{
+	if (!roster_is_newer(r, m->roster.generation, m->roster.version))
+		return false;
+	roster_free(&m->roster);
+	roster_copy(&m->roster, r);
+	return true;
+}
+
+/* A number that changes when the certificate or the roster on the disk changes. */
+static uint64_t stamp_files(const struct tls_context *t)
+{
+	static const char *const files[] = {HOST_CERT_FILE, HOST_ROSTER_FILE};
+	char path[TLS_PATH_MAX];
+	uint64_t stamp = 0;
+	struct stat st;
+
+	for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++)
+		if (host_files_path(t->opts.managed_dir, files[i], path, NULL) == 0 &&
+		    stat(path, &st) == 0)
+			stamp = stamp * 31 + st.st_ino + (uint64_t)st.st_size +
+			        (uint64_t)st.st_ctim.tv_sec * 1000000000u +
+			        (uint64_t)st.st_ctim.tv_nsec;
+	return stamp;
+}
+
+int tls_managed_load(struct tls_context *t, struct rfs_err *err)
+{
+	struct roster saved;
+	X509 *ca;
+	bool ok;
+
+	t->managed->stamp = stamp_files(t);
+	if (host_files_read_roster(t->opts.managed_dir, &saved, err) != 0)
+		return err->code = RFS_ECONFIG;
+	(void)keep_if_newer(t->managed, &saved);
+	roster_free(&saved);
+	ca = tls_cert_of_pem(t->managed->roster.authority);
+	ok = ca != NULL && X509_STORE_add_cert(SSL_CTX_get_cert_store(t->ssl), ca) == 1;
+	X509_free(ca);
+	return ok ? 0
+	          : rfs_err_set(err, RFS_ECONFIG, "%s: the roster has no valid authority: %s",
+	                        t->opts.managed_dir, tls_reason());
+}
+
+static void reload_files(struct tls_context *t)
+{
+	struct rfs_err err = {0};
+
+	if (tls_context_reload(t, &err) != 0)
+		log_error("the old certificate stays in use: %s", err.msg);
+}
+
+static void save_roster(struct tls_context *t)
+{
+	struct tls_managed *m = t->managed;
+	struct rfs_err err = {0};
+	bool failed_before = m->unsaved;
+
+	m->unsaved = host_files_write_roster(t->opts.managed_dir, &m->roster, &err) != 0;
+	if (m->unsaved && !failed_before)
+		log_error("cannot save the roster of the cluster: %s", err.msg);
+}
+
+void tls_managed_sync(struct tls_context *t)
+{
+	if (t->managed->unsaved)
+		save_roster(t);
+	if (stamp_files(t) != t->managed->stamp)
+		reload_files(t);
+}
+
+bool tls_managed_take_roster(struct tls_context *t, const struct roster *r)
+{
+	if (!keep_if_newer(t->managed, r))
+		return false;
+	t->managed->renew_at_ms = 0;
+	save_roster(t);
+	reload_files(t);
+	return true;
+}
+
+/* ---- renewal ---- */
+
+bool tls_managed_needs_cert(const struct tls_context *t)
+{
+	return clock_mono_ms() >= t->managed->renew_at_ms &&
+	       t->expiry_s - (int64_t)time(NULL) < AUTHORITY_RENEW_DAYS * TLS_DAY_S;
+}
+
+/* Whether the present authority has signed `pem` for this host's key. */
+static bool is_own_cert(const struct tls_context *t, const char *pem)
+{
+	X509 *cert = tls_cert_of_pem(pem), *ca = tls_cert_of_pem(t->managed->roster.authority);
+	bool ok = cert != NULL && ca != NULL && X509_verify(cert, X509_get0_pubkey(ca)) == 1 &&
+	          X509_check_private_key(cert, SSL_CTX_get0_privatekey(t->ssl)) == 1;
+
+	ERR_clear_error();
+	X509_free(cert);
+	X509_free(ca);
+	return ok;
+}
+
+void tls_managed_take_cert(struct tls_context *t, const char *pem)
+{
+	struct rfs_err err = {0};
+
+	if (!tls_managed_needs_cert(t) || !is_own_cert(t, pem))
+		return;
+	if (host_files_write(t->opts.managed_dir, HOST_CERT_FILE, pem, &err) == 0 &&
+	    tls_context_reload(t, &err) == 0)
+		log_info("renewed the certificate %s", t->opts.files.cert);
+	else
+		log_error("cannot renew the certificate of this host: %s", err.msg);
+	if (tls_managed_needs_cert(t))
+		t->managed->renew_at_ms = clock_mono_ms() + RENEW_AGAIN_MS;
+}

@@ -1,0 +1,42 @@
+/* TLS settings of a host whose certificate the cluster manages (tls_opts.managed_dir).
+ *
+ * Here the roster decides who may connect, not the signature on a certificate:
+ *   - A node accepts exactly the certificates whose key, name and role the roster lists. So a
+ *     removed node cannot use the authority's key to let anybody in.
+ *   - A client accepts the nodes in its copy of the roster. It also accepts a node with a valid
+ *     certificate of the present authority, because the copy may be old.
+ * So a host that has missed a renewal or a new authority can still connect, and then gets a new
+ * certificate.
+ *
+ * Thread: the loop's thread. Functions that write files block. */
+#ifndef RFS_TLS_MANAGED_H
+#define RFS_TLS_MANAGED_H
+
+#include "context.h"
+#include "roster.h"
+
+/* Create the TLS settings of a host that asks to join or to leave. It shows a self-signed
+ * certificate with `name` and the key in `dir`. It accepts only servers whose certificate is signed
+ * by the authority with this fingerprint. Errors: -EINVAL, -EIO, -errno. */
+int tls_context_new_joining(struct tls_context **out, const char *dir, const char *name,
+                            const char *fingerprint, struct rfs_err *err);
+
+/* The newest roster that this process knows; NULL: `t` is NULL or not managed. */
+const struct roster *tls_managed_roster(const struct tls_context *t);
+const char *tls_managed_key(const struct tls_context *t); /* this host's public key */
+bool tls_managed_writes_files(const struct tls_context *t);
+
+/* Use a copy of `r` from now on, if `r` is newer than the present roster. Returns whether it is. If
+ * the file cannot be written, tls_managed_sync() tries again. */
+bool tls_managed_take_roster(struct tls_context *t, const struct roster *r);
+
+/* Whether this host's certificate expires soon, or is not signed by the present authority. */
+bool tls_managed_needs_cert(const struct tls_context *t);
+/* Save and use the certificate `pem`, if the host needs one and `pem` fits. Logs the outcome. */
+void tls_managed_take_cert(struct tls_context *t, const char *pem);
+
+/* Call this regularly. Writes a roster that is not saved yet, and loads the files again if another
+ * process has changed them. Logs errors. */
+void tls_managed_sync(struct tls_context *t);
+
+#endif

@@ -1,0 +1,304 @@
+/* Encodes the list of a cluster's hosts and tokens, and decides which host may join. */
+#include "roster.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../base/fields.h"
+#include "../base/log.h"
+#include "../base/mem.h"
+
+/* The roster keeps an expired token for this time, so that a refusal can give the exact reason. */
+#define EXPIRED_KEPT_S 3600
+
+/* ---- encoding ---- */
+
+/* clang-format off */
+#define STRUCT roster_host
+static const struct field host[] = {
+	[1] = FIELD(name), FIELD(role), FIELD(key), FIELD(node_id), FIELD(address),
+	[6] = FIELD(has_voted), FIELD(expected_until_s), FIELD(expected_after),
+};
+#undef STRUCT
+static const struct fields host_fields = FIELDS(host, struct roster_host);
+
+#define STRUCT roster_token
+static const struct field token[] = {
+	[1] = FIELD(hash), FIELD(role), FIELD(expires_s), FIELD(key),
+};
+#undef STRUCT
+static const struct fields token_fields = FIELDS(token, struct roster_token);
+
+#define STRUCT roster
+static const struct field roster[] = {
+	[1] = FIELD(generation), FIELD(version), FIELD(authority), FIELD(last_node_id),
+	[5] = FIELD_POINTER(hosts, n_hosts, host_fields),
+	[6] = FIELD_ARRAY(tokens, n_tokens, token_fields),
+};
+#undef STRUCT
+static const struct fields roster_fields = FIELDS(roster, struct roster);
+/* clang-format on */
+
+static bool is_role(enum cert_role role)
+{
+	return role >= CERT_READER && role <= CERT_NODE;
+}
+
+static bool is_valid_host(const struct roster_host *h)
+{
+	return cert_word_ok(h->name) && is_role(h->role) && h->key[0] != '\0' &&
+	       (h->role == CERT_NODE) == (h->node_id != 0) && h->node_id <= INT32_MAX;
+}
+
+static bool is_valid_token(const struct roster_token *t)
+{
+	return is_role(t->role) && t->expires_s > 0 &&
+	       strspn(t->hash, "0123456789abcdef") == ROSTER_HASH_BYTES - 1;
+}
+
+static size_t count_nodes(const struct roster *r)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < r->n_hosts; i++)
+		n += r->hosts[i].role == CERT_NODE;
+	return n;
+}
+
+int roster_decode(struct roster *r, const void *p, size_t n, struct rfs_err *err)
+{
+	struct roster *got = fields_get_new(p, n, &roster_fields, err);
+	bool valid = got != NULL && got->n_hosts <= ROSTER_HOSTS_MAX &&
+	             count_nodes(got) <= ROSTER_NODES_MAX;
+
+	*r = (struct roster){0};
+	for (size_t i = 0; valid && i < got->n_hosts; i++)
+		valid = is_valid_host(&got->hosts[i]);
+	for (size_t i = 0; valid && i < got->n_tokens; i++)
+		valid = is_valid_token(&got->tokens[i]);
+	if (valid)
+		roster_copy(r, got);
+	free(got);
+	return valid ? 0 : rfs_err_set(err, RFS_ECORRUPT, "the roster of the cluster is damaged");
+}
+
+void roster_encode(const struct roster *r, struct buf *out)
+{
+	fields_put(out, &roster_fields, r);
+}
+
+void roster_encode_nodes(const struct roster *r, struct buf *out)
+{
+	struct roster nodes = {.generation = r->generation, .version = r->version};
+
+	memcpy(nodes.authority, r->authority, sizeof(nodes.authority));
+	for (size_t i = 0; i < r->n_hosts; i++)
+		if (r->hosts[i].role == CERT_NODE)
+			roster_add_host(&nodes, &r->hosts[i]);
+	roster_encode(&nodes, out);
+	roster_free(&nodes);
+}
+
+void roster_copy(struct roster *to, const struct roster *from)
+{
+	*to = *from;
+	to->hosts = to->n_hosts > 0 ? mem_dup(from->hosts, to->n_hosts * sizeof(*to->hosts)) : NULL;
+}
+
+void roster_free(struct roster *r)
+{
+	free(r->hosts);
+	*r = (struct roster){0};
+}
+
+/* ---- questions ---- */
+
+bool roster_is_newer(const struct roster *r, uint64_t generation, uint64_t version)
+{
+	return r->generation != generation ? r->generation > generation : r->version > version;
+}
+
+struct roster_host *roster_find_key(const struct roster *r, const char *key)
+{
+	for (size_t i = 0; i < r->n_hosts; i++)
+		if (strcmp(r->hosts[i].key, key) == 0)
+			return &r->hosts[i];
+	return NULL;
+}
+
+struct roster_host *roster_find_name(const struct roster *r, const char *name)
+{
+	for (size_t i = 0; i < r->n_hosts; i++)
+		if (strcmp(r->hosts[i].name, name) == 0)
+			return &r->hosts[i];
+	return NULL;
+}
+
+struct roster_host *roster_find_node(const struct roster *r, uint64_t node_id)
+{
+	for (size_t i = 0; i < r->n_hosts && node_id != 0; i++)
+		if (r->hosts[i].node_id == node_id)
+			return &r->hosts[i];
+	return NULL;
+}
+
+struct roster_token *roster_find_token(struct roster *r, const char *hash)
+{
+	size_t n = strlen(hash);
+
+	for (size_t i = 0; i < r->n_tokens && n >= ROSTER_TOKEN_ID_CHARS; i++)
+		if (strncmp(r->tokens[i].hash, hash, n) == 0)
+			return &r->tokens[i];
+	return NULL;
+}
+
+bool roster_lists(const struct roster *r, const struct cert_name *name, const char *key)
+{
+	const struct roster_host *h = roster_find_key(r, key);
+
+	if (h == NULL || h->role != name->role)
+		return false;
+	return h->role == CERT_NODE ? h->node_id == name->node_id
+	                            : strcmp(h->name, name->name) == 0;
+}
+
+struct cert_name roster_cert_name(const struct roster_host *h, const char *cluster)
+{
+	struct cert_name name = {.role = h->role, .node_id = h->node_id};
+
+	(void)snprintf(name.cluster, sizeof(name.cluster), "%s", cluster);
+	memcpy(name.name, h->name, sizeof(name.name));
+	return name;
+}
+
+/* ---- tokens ---- */
+
+void roster_remove_token(struct roster *r, struct roster_token *t)
+{
+	r->n_tokens--;
+	memmove(t, t + 1, (size_t)(&r->tokens[r->n_tokens] - t) * sizeof(*t));
+}
+
+/* Remove tokens that expired long ago. If the list is still full, also remove the oldest token that
+ * is used or expired. */
+static void remove_old_tokens(struct roster *r, int64_t now_s)
+{
+	for (size_t i = r->n_tokens; i-- > 0;)
+		if (r->tokens[i].expires_s <= now_s - EXPIRED_KEPT_S)
+			roster_remove_token(r, &r->tokens[i]);
+	for (size_t i = 0; i < r->n_tokens && r->n_tokens == ROSTER_TOKENS_MAX; i++)
+		if (r->tokens[i].key[0] != '\0' || r->tokens[i].expires_s <= now_s)
+			roster_remove_token(r, &r->tokens[i]);
+}
+
+int roster_add_token(struct roster *r, const struct roster_token *t, int64_t now_s,
+                     struct rfs_err *err)
+{
+	if (!is_valid_token(t))
+		return rfs_err_set(err, -EINVAL, "the role or the hash of the token is not valid");
+	remove_old_tokens(r, now_s);
+	if (r->n_tokens == ROSTER_TOKENS_MAX)
+		return rfs_err_set(err, -E2BIG,
+		                   "the cluster already has %u unused tokens, which is the limit. "
+		                   "Remove some with 'raftctl token revoke ID'",
+		                   ROSTER_TOKENS_MAX);
+	r->tokens[r->n_tokens++] = *t;
+	return 0;
+}
+
+/* ---- hosts ---- */
+
+void roster_add_host(struct roster *r, const struct roster_host *h)
+{
+	r->hosts = mem_realloc(r->hosts, (r->n_hosts + 1) * sizeof(*h));
+	r->hosts[r->n_hosts++] = *h;
+	if (h->node_id > r->last_node_id)
+		r->last_node_id = h->node_id;
+}
+
+void roster_remove_host(struct roster *r, struct roster_host *h)
+{
+	for (size_t i = r->n_tokens; i-- > 0;)
+		if (strcmp(r->tokens[i].key, h->key) == 0)
+			roster_remove_token(r, &r->tokens[i]);
+	if (h->has_voted)
+		r->authority[0] = '\0';
+	r->n_hosts--;
+	memmove(h, h + 1, (size_t)(&r->hosts[r->n_hosts] - h) * sizeof(*h));
+}
+
+/* Returns why the host `wish` may not use the token `t`, or NULL. */
+static const char *find_token_problem(const struct roster_token *t, const struct roster_host *wish,
+                                      int64_t now_s)
+{
+	if (t == NULL)
+		return "is unknown: it is mistyped, was revoked, or has expired";
+	if (t->expires_s <= now_s)
+		return "has expired";
+	if (t->key[0] != '\0' && strcmp(t->key, wish->key) != 0)
+		return "was already used by another host";
+	if (wish->address[0] != '\0' && t->role != CERT_NODE)
+		return "does not allow a node, only 'raftctl join --mount-only'";
+	return NULL;
+}
+
+static void choose_name(const struct roster *r, const char *wish, char name[CERT_WORD_MAX + 1])
+{
+	(void)snprintf(name, CERT_WORD_MAX + 1, "%s", wish);
+	for (unsigned number = 2; roster_find_name(r, name) != NULL; number++)
+		(void)snprintf(name, CERT_WORD_MAX + 1, "%.50s-%u", wish, number);
+}
+
+static int add_new_host(struct roster *r, enum cert_role role, const struct roster_host *wish,
+                        int64_t now_s, struct rfs_err *err)
+{
+	struct roster_host h = {.role = role};
+
+	memcpy(h.key, wish->key, sizeof(h.key));
+	choose_name(r, wish->name, h.name);
+	if (role == CERT_NODE) {
+		h.node_id = wish->node_id != 0 ? wish->node_id : r->last_node_id + 1;
+		h.expected_until_s = now_s + ROSTER_JOIN_S;
+		memcpy(h.address, wish->address, sizeof(h.address));
+	}
+	if (!is_valid_host(&h))
+		return rfs_err_set(err, -EINVAL, "the host's name, key or node id is not valid");
+	if (roster_find_node(r, h.node_id) != NULL)
+		return rfs_err_set(err, -EEXIST, "the node id %llu is in use. Join without --id",
+		                   ull(h.node_id));
+	if (r->n_hosts == ROSTER_HOSTS_MAX ||
+	    (role == CERT_NODE && count_nodes(r) == ROSTER_NODES_MAX))
+		return rfs_err_set(
+		        err, -E2BIG,
+		        "the cluster has too many hosts. 'raftctl cert list' shows them");
+	roster_add_host(r, &h);
+	return 0;
+}
+
+int roster_join(struct roster *r, const char *hash, const struct roster_host *wish, int64_t now_s,
+                struct rfs_err *err)
+{
+	struct roster_token *t = roster_find_token(r, hash);
+	const struct roster_host *known = roster_find_key(r, wish->key);
+	const char *problem = find_token_problem(t, wish, now_s);
+	enum cert_role role;
+
+	if (problem != NULL)
+		return rfs_err_set(
+		        err, -EACCES,
+		        "token %.*s %s. For a new token, run 'raftctl token create' on a "
+		        "host with a node",
+		        ROSTER_TOKEN_ID_CHARS, hash, problem);
+	role = t->role == CERT_NODE && wish->address[0] == '\0' ? CERT_CLIENT : t->role;
+	if (known != NULL && known->role != role)
+		return rfs_err_set(
+		        err, -EEXIST,
+		        "this host has already joined with the role %s. First run 'raftctl "
+		        "cert revoke %s' on a host with a node",
+		        cert_role_name(known->role), known->name);
+	if (known == NULL && add_new_host(r, role, wish, now_s, err) != 0)
+		return err->code;
+	memcpy(t->key, wish->key, sizeof(t->key));
+	return 0;
+}

@@ -1,0 +1,108 @@
+/* The roster of a cluster that `raftctl init` has created: its certificate authority, the hosts
+ * that may connect, and the tokens with which more hosts may join.
+ *
+ * The roster is part of the replicated state, and only the leader changes it. It contains no
+ * secret. Each host also keeps a copy in a file (host_files.h), because a host must decide whom it
+ * trusts before it can receive the log.
+ *
+ * The roster identifies a certificate by its public key, which stays the same when the certificate
+ * is renewed. So a host that was switched off during a renewal still recognizes the others.
+ *
+ * No function here does I/O or reads a clock. Times are seconds since 1970. */
+#ifndef RFS_TLS_ROSTER_H
+#define RFS_TLS_ROSTER_H
+
+#include "../base/buf.h"
+#include "name.h"
+
+/* With these limits, an encoded roster fits into one log entry. */
+#define ROSTER_HOSTS_MAX  4096u
+#define ROSTER_NODES_MAX  32u /* hosts with a node, including those that are still joining */
+#define ROSTER_TOKENS_MAX 256u
+
+/* Sizes of texts, with their final NUL. */
+#define ROSTER_KEY_BYTES     128u  /* a public key: DER in base64 */
+#define ROSTER_HASH_BYTES    65u   /* a SHA-256 in hexadecimal */
+#define ROSTER_PEM_BYTES     1536u /* a certificate or a private key */
+#define ROSTER_ADDRESS_BYTES 256u
+
+#define ROSTER_JOIN_S         86400 /* a new node must become a member within this time */
+#define ROSTER_TOKEN_ID_CHARS 8     /* people name a token by the beginning of its hash */
+
+struct roster_host {
+	char name[CERT_WORD_MAX + 1];
+	enum cert_role role;
+	char key[ROSTER_KEY_BYTES];
+
+	/* Only for the role CERT_NODE: */
+	uint64_t node_id;
+	char address[ROSTER_ADDRESS_BYTES];
+	bool has_voted; /* the node is or was a voter, so it may know the authority's key */
+	/* Not 0: the node is joining or being rebuilt. Until this time it stays in the roster,
+	 * although it is no member. A configuration after log index `expected_after` will add it. */
+	int64_t expected_until_s;
+	uint64_t expected_after;
+};
+
+struct roster_token {
+	char hash[ROSTER_HASH_BYTES]; /* of the token's secret */
+	enum cert_role role;
+	int64_t expires_s;
+	char key[ROSTER_KEY_BYTES]; /* of the host that has used the token; "": not used yet */
+};
+
+struct roster {
+	/* `generation` grows with each new authority, even if a backup was restored. `version` grows
+	 * with each change. Version 0: `raftctl init` wrote this roster, and no node has run yet. */
+	uint64_t generation, version;
+	char authority[ROSTER_PEM_BYTES]; /* its certificate; "": the leader must create one */
+	uint64_t last_node_id;
+	struct roster_host *hosts;
+	size_t n_hosts;
+	struct roster_token tokens[ROSTER_TOKENS_MAX];
+	size_t n_tokens;
+};
+
+/* ---- encoding ---- */
+
+/* Decode and check a roster. The caller frees it with roster_free(). 0 bytes are an empty roster.
+ * Error: RFS_ECORRUPT; then `r` is empty. */
+int roster_decode(struct roster *r, const void *p, size_t n, struct rfs_err *err);
+void roster_encode(const struct roster *r, struct buf *out);
+/* Encode only what a host without a node needs: the authority and the nodes. */
+void roster_encode_nodes(const struct roster *r, struct buf *out);
+void roster_copy(struct roster *to, const struct roster *from);
+void roster_free(struct roster *r);
+
+/* ---- questions; returned pointers are valid until the roster changes; NULL: not found ---- */
+
+bool roster_is_newer(const struct roster *r, uint64_t generation, uint64_t version);
+struct roster_host *roster_find_key(const struct roster *r, const char *key);
+struct roster_host *roster_find_name(const struct roster *r, const char *name);
+struct roster_host *roster_find_node(const struct roster *r, uint64_t node_id);
+/* `hash`: the hash of a token's secret, or at least its first ROSTER_TOKEN_ID_CHARS characters. */
+struct roster_token *roster_find_token(struct roster *r, const char *hash);
+/* Whether the roster lists a certificate with this name, role and key. */
+bool roster_lists(const struct roster *r, const struct cert_name *name, const char *key);
+struct cert_name roster_cert_name(const struct roster_host *h, const char *cluster);
+
+/* ---- changes; after an error, the roster is as before ---- */
+
+/* Errors: -EINVAL, -E2BIG. */
+int roster_add_token(struct roster *r, const struct roster_token *t, int64_t now_s,
+                     struct rfs_err *err);
+void roster_remove_token(struct roster *r, struct roster_token *t);
+
+/* Add a host that shows the token with this hash. `wish` has its key, and the name, node id and
+ * address that it asks for; without an address, the host runs no node. The role comes from the
+ * token. A name that is in use gets a number. If the host repeats its request, nothing changes.
+ * Errors: -EACCES (the token is not valid for this), -EEXIST (node id), -EINVAL, -E2BIG. */
+int roster_join(struct roster *r, const char *hash, const struct roster_host *wish, int64_t now_s,
+                struct rfs_err *err);
+/* Add a host without any check. */
+void roster_add_host(struct roster *r, const struct roster_host *h);
+/* Remove a host and the token that it has used. If the host may know the authority's key, also
+ * remove the authority. */
+void roster_remove_host(struct roster *r, struct roster_host *h);
+
+#endif
