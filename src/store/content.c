@@ -21,10 +21,10 @@ void store_content_drop(struct store *s, uint64_t content, uint64_t from, uint64
 	*gone = (struct store_dropped){.next = from};
 	store_walk_open(s, &w, &prefix, &k);
 	while (gone->chunks < most && store_walk_next(s, &w) > 0 && w.key.second < end) {
-		k = record_key(RECORD_CHUNK, content, w.key.second);
 		gone->chunks++;
-		gone->blocks += (store_state_del(s, &k) + 511) / 512;
+		gone->blocks += (w.value.len + 511) / 512;
 		gone->next = w.key.second + 1;
+		store_walk_delete(s, &w);
 	}
 	store_walk_close(&w);
 	s->freed += gone->chunks;

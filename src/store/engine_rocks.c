@@ -25,6 +25,7 @@
 #define BLOOM_BITS              10.0
 #define MEMTABLE_BLOOM_SHARE    0.02
 #define BACKGROUND_JOBS         2
+#define WRITEBACK_BYTES         (1u << 20)
 /* rocksdb::InfoLogLevel::HEADER_LEVEL: RocksDB logs its options when it opens the database, and
  * nothing later. Its log is on the same disk. RocksDB with assertions, as in Debian, aborts the
  * process when a second write to this log fails, for instance because the disk is full. No error is
@@ -304,6 +305,9 @@ static void set_options(struct engine_rocks *r)
 	set_small(r->options, write_buffer);
 	rocksdb_options_set_max_write_buffer_number(r->options, WRITE_BUFFERS);
 	rocksdb_options_set_max_background_jobs(r->options, BACKGROUND_JOBS);
+	/* Write a new table to the disk in small pieces. If a whole table were synced at once, a sync
+	 * of the Raft log would have to wait for it. */
+	rocksdb_options_set_bytes_per_sync(r->options, WRITEBACK_BYTES);
 	/* Before the store writes a record, it mostly reads the old one. Often there is none, and a
 	 * Bloom filter finds that out quickly. */
 	rocksdb_options_set_memtable_whole_key_filtering(r->options, 1);

@@ -155,6 +155,14 @@ int store_walk_next(struct store *s, struct store_walk *w)
 	return bad != NULL ? store_fail_record(s, w->key_bytes, bad) : 1;
 }
 
+void store_walk_delete(struct store *s, const struct store_walk *w)
+{
+	const struct record_key k = record_key(w->key.kind, w->key.first, w->key.second);
+
+	(void)remember(s, &k, &w->value);
+	store_state_del(s, &k);
+}
+
 void store_walk_close(struct store_walk *w)
 {
 	engine_iter_close(&w->it);

@@ -185,7 +185,7 @@ static int execute_trim(struct store *s, const struct fs_op *op, struct fs_resul
 	store_linger_trim(s, op->age_ms < UINT64_MAX / 1000000 ? op->age_ms * 1000000 : UINT64_MAX,
 	                  STORE_LINGER_TRIMMED_MAX);
 	store_tree_free_some(s, s->tree_freed_max);
-	store_content_free_some(s, s->freed_max);
+	store_content_free_some(s, STORE_FREED_TRIMMED);
 	return 0;
 }
 

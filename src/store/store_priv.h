@@ -35,7 +35,8 @@
 #define STORE_LINGER_FREED_MAX   64u   /* a command frees at most this many removed files */
 #define STORE_LINGER_TRIMMED_MAX 1024u /* a TRIM command can free this many more removed files */
 #define STORE_FREED_MAX          256u  /* one command deletes at most this many file chunks */
-#define STORE_FREED_AT_ONCE      64u   /* a file with more chunks is deleted by several commands */
+#define STORE_FREED_TRIMMED      64u /* file chunks that a TRIM command deletes; clients wait for it */
+#define STORE_FREED_AT_ONCE      64u /* a file with more chunks is deleted by several commands */
 /* Every command also deletes up to this many old chunks of removed and truncated files. For each
  * chunk of data that the command writes, it deletes up to STORE_FREED_BESIDE_A_CHUNK more. */
 #define STORE_FREED_BESIDE         8u
@@ -183,6 +184,8 @@ struct store_walk {
 void store_walk_open(struct store *s, struct store_walk *w, const struct record_key *prefix,
                      const struct record_key *from);
 int store_walk_next(struct store *s, struct store_walk *w);
+/* Delete the record that the walk has just read, without reading it again. */
+void store_walk_delete(struct store *s, const struct store_walk *w);
 void store_walk_close(struct store_walk *w);
 /* Call `each` for all records whose keys start with `prefix`. `each` returns NULL, or a text that
  * says what is wrong with the record; then the walk ends with an error. */

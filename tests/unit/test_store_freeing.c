@@ -502,7 +502,7 @@ START_TEST(test_a_larger_write_frees_more)
 	ck_assert_uint_gt(k.s->freed_total - was, sizeof(data) / STORE_CHUNK_BYTES);
 	was = k.s->freed_total;
 	trim(UINT64_MAX);
-	ck_assert_uint_eq(k.s->freed_total - was, STORE_FREED_MAX);
+	ck_assert_uint_eq(k.s->freed_total - was, STORE_FREED_BESIDE + STORE_FREED_TRIMMED);
 	k.s->freed_most = 0;
 	k.s->freed_max = MAX;
 	free_all();
