@@ -265,6 +265,8 @@ void any_set_data(struct fs_op *op, const void *data, uint32_t len)
 	op->write.data = op->put.data = op->txn.steps = op->xattr.value = data;
 	op->write.data_len = op->put.data_len = op->txn.steps_len = op->xattr.value_len = len;
 	op->create.target = (struct fs_str){data, len};
+	op->roster.data = data;
+	op->roster.data_len = len;
 }
 
 /* Fill the fields for the arguments of all kinds of operations. Fields that `kind` does not use are

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../src/base/check.h"
+#include "../../src/tls/roster.h"
 #include "../../src/raft/raft.h"
 #include "../../src/store/store.h"
 
@@ -58,6 +59,15 @@ static void touch_status(const struct wire_status *s)
 		touch_text(s->members[i].address, sizeof(s->members[i].address));
 }
 
+static void touch_roster(const struct wire_roster *m)
+{
+	struct roster r;
+
+	touch_text(m->cert, sizeof(m->cert));
+	if (roster_decode(&r, m->roster, m->roster_len, NULL) == 0)
+		roster_free(&r);
+}
+
 static void touch_events(const struct wire_events *e)
 {
 	for (size_t i = 0; i < e->n; i++) {
@@ -101,9 +111,7 @@ static void touch_message(enum frame_type type, const void *message)
 	case FRAME_SNAPSHOT_ACK: rfs_check(m.snapshot_ack->state <= WIRE_SNAPSHOT_BUSY); return;
 	case FRAME_WATCH: touch(m.watch->prefix.p, m.watch->prefix.len); return;
 	case FRAME_EVENTS: touch_events(m.events); return;
-	case FRAME_ENROLLMENT:
-	case FRAME_RENEWAL:
-	case FRAME_ROSTER:
+	case FRAME_ROSTER: touch_roster(m.roster); return;
 	case FRAME_BACKUP_PART:
 		touch(m.backup_part->data, m.backup_part->len);
 		touch_text(m.backup_part->text, sizeof(m.backup_part->text));
@@ -111,6 +119,8 @@ static void touch_message(enum frame_type type, const void *message)
 	case FRAME_KEEP_ALIVE:
 	case FRAME_KEEP_ALIVE_REPLY:
 	case FRAME_STATUS_REQUEST:
+	case FRAME_ENROLLMENT:
+	case FRAME_RENEWAL:
 	case FRAME_ROOM:
 	case FRAME_BACKUP: return;
 	}
