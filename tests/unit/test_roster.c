@@ -64,8 +64,8 @@ END_TEST
 
 static int store_bytes(struct kit *k, const struct buf *b, uint64_t old_hash)
 {
-	return kit_apply(k, &(struct fs_op){.kind = FS_OP_ROSTER_SET,
-	                                    .roster = {old_hash, b->data, (uint32_t)b->len}});
+	return kit_do(k, &(struct fs_op){.kind = FS_OP_ROSTER_SET,
+	                                 .roster = {old_hash, b->data, (uint32_t)b->len}});
 }
 
 START_TEST(test_the_largest_roster_fits_into_an_entry_and_survives_a_restart)
