@@ -172,6 +172,32 @@ def test_a_file_that_does_not_fit_into_the_saved_copy_is_an_error(env):
         equal(errno_of((mount / "huge").read_bytes), "ETIMEDOUT", "the file that does not fit")
 
 
+def test_a_locked_file_is_not_read_from_an_older_copy(env):
+    with env.cluster(1) as cluster:
+        cluster.ctl("set", "counter", "1")
+        mount = cluster.mount("a", f"{IMPATIENT},saved={env.dir}/saved")
+        wait_saved(cluster, mount)
+        with open(mount / "counter", "r+b", buffering=0) as f:
+            fcntl.flock(f, fcntl.LOCK_EX)
+            f.write(b"2")
+            cluster.kill(1) # nearly always before the copy has the write
+            if errno_of(os.pread, f.fileno(), 1, 0) != "ETIMEDOUT":
+                equal(os.pread(f.fileno(), 1, 0), b"2", "the locked file")
+            mount.stop()
+            errno_of(f.close)
+
+
+def test_a_host_that_the_nodes_refuse_does_not_read_its_saved_copy(env):
+    with env.cluster(1) as cluster:
+        cluster.ctl("set", "color", "blue")
+        mount = cluster.mount("a", f"{IMPATIENT},saved={env.dir}/saved")
+        wait_saved(cluster, mount)
+        cluster.kill(1)
+        cluster.toml.write_text(cluster_toml("other", cluster.ports, data="./data-other"))
+        cluster.start(1)
+        wait_for(lambda: errno_of((mount / "color").read_text) == "ETIMEDOUT", 10, "reads to fail")
+
+
 def test_a_subdir_is_mounted_before_its_node_starts(env):
     with env.cluster() as cluster:
         cluster.ctl("set", "app/color", "blue")
