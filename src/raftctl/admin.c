@@ -91,3 +91,15 @@ int ctl_revoke(struct ctl *ctl, enum wire_admin_kind kind, const char *name)
 	               what.name);
 	return status == CTL_DONE ? print_done(ctl, a.text) : status;
 }
+
+int ctl_admin_request(struct ctl *ctl, const struct config_node *node,
+                      const struct wire_admin *what, char text[WIRE_TEXT_MAX])
+{
+	struct answer a = {0};
+
+	client_admin(ctl->client, node, what, ctl->timeout_ms, on_answer, &a);
+	while (!a.done)
+		ctl_turn(ctl, 1000);
+	(void)snprintf(text, WIRE_TEXT_MAX, "%s", a.text);
+	return a.code;
+}

@@ -231,6 +231,21 @@ static int restore_backup(struct restoring *r, struct rfs_err *err)
 	return rc;
 }
 
+int ctl_restore_node(const char *backup, const char *cluster_file, raft_id id, const char *dir,
+                     struct rfs_err *err)
+{
+	static struct restoring r;
+
+	r = (struct restoring){.backup = backup};
+	(void)snprintf(r.dir, sizeof(r.dir), "%s", dir);
+	if (config_load(&r.config, cluster_file, err) != 0)
+		return err->code;
+	r.node = config_node_by_id(&r.config, id);
+	if (r.node == NULL)
+		return rfs_err_set(err, RFS_ECONFIG, "%s has no node %" PRIu64, cluster_file, id);
+	return restore_backup(&r, err);
+}
+
 /* ---- the command ---- */
 
 /* Choose the node to create, and find its directory. */

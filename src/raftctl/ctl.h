@@ -221,6 +221,9 @@ void ctl_dir_free(struct ctl_dir *dir);
 
 /* ---- admin.c: administration ---- */
 
+/* Like ctl_admin(), but prints nothing. Returns the code of client_admin_cb, and its `text`. */
+int ctl_admin_request(struct ctl *ctl, const struct config_node *node,
+                      const struct wire_admin *what, char text[WIRE_TEXT_MAX]);
 /* Send a request to `node`, or to the leader if that is NULL, wait for the answer and print it.
  * Returns an exit code. */
 int ctl_admin(struct ctl *ctl, const struct config_node *node, const struct wire_admin *what);
@@ -255,6 +258,12 @@ const char *ctl_node_address(const struct survey_node *n);
 bool ctl_disk_is_full(const struct wire_status *st);
 json_t *ctl_node_json(const struct survey_node *n);
 json_t *ctl_json_id(raft_id id); /* null for id 0 */
+
+/* ---- cmd_restore.c ---- */
+
+/* Create `dir` from a backup, as the data directory of node `id` of the cluster file. */
+int ctl_restore_node(const char *backup, const char *cluster_file, raft_id id, const char *dir,
+                     struct rfs_err *err);
 
 /* ---- value.c: values of any size ---- */
 

@@ -58,12 +58,18 @@ WORKS = [
 ]
 
 # Commands that need a special setup, and the file that tests them instead.
-ELSEWHERE = {"demo": "test_raftctl_demo", "recover": "test_recover", "lock break": "test_locks", "member promote": "test_member",
+ELSEWHERE = {**{command: "test_setup" for command in ("init", "join", "leave", "rebuild", "upgrade")},
+             "demo": "test_raftctl_demo", "recover": "test_recover", "lock break": "test_locks", "member promote": "test_member",
              "cluster start": "test_raftctl_cluster", "cluster stop": "test_raftctl_cluster", "cluster restart": "test_raftctl_cluster",
              **{f"cert {verb}": "test_tls" for verb in ("init", "node", "client", "reader", "admin", "show")}}
 
 # Wrong arguments, for which raftctl exits with 2, and a part of the error message.
 WRONG = """
+init x | too many
+join a | too few
+leave x | too many
+rebuild x | too many
+upgrade x | too many
 set | too few
 set a | VALUE
 set a b c | too many

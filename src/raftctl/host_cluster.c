@@ -1,0 +1,103 @@
+/* Asks the cluster about its members, and changes them, with the certificate of this host. Each
+ * request has a new client, because the node may have renewed the certificate in between. */
+#include <errno.h>
+#include "host.h"
+
+#define GRACE_MS 2000u /* a node that answers this much later than the first one counts as down */
+
+struct ctl *host_connect(const struct host *h, struct rfs_err *err)
+{
+	static char file[PATH_MAX];
+	struct ctl *client = ctl_new_second(h->ctl);
+
+	client->args.command = h->ctl->args.command;
+	client->args.cluster = host_config_path(h, HOST_CLUSTER_FILE, file);
+	client->timeout_ms = h->ctl->timeout_ms;
+	if (ctl_open(client, err) == 0)
+		return client;
+	ctl_free_second(h->ctl, client);
+	return NULL;
+}
+
+static bool is_refused_by_others(const struct survey *s, raft_id id)
+{
+	bool is_refused = false;
+
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+		if (n->at.id == id)
+			continue;
+		if (n->reachable)
+			return false;
+		is_refused |= n->err.code == RFS_EIDENTITY;
+	}
+	return is_refused;
+}
+
+static void view_members(const struct survey *s, const struct wire_status *st, raft_id id,
+                         struct host_view *view)
+{
+	view->is_settled = !st->conf_joint && st->conf_index <= st->commit;
+	view->leader_commit = st->commit;
+	for (const struct wire_member *m = st->members; m < st->members + st->n_members; m++) {
+		if (m->id == id) {
+			view->is_member = true;
+			view->is_voter = !m->learner;
+			view->receives_snapshot = m->snapshot && m->up;
+		} else if (!m->learner) {
+			view->other_voters++;
+			view->other_voters_up += survey_answer_of(s, m->id) != NULL;
+		}
+	}
+}
+
+int host_view_node(const struct host *h, raft_id id, struct host_view *view, struct rfs_err *err)
+{
+	struct ctl *client = host_connect(h, err);
+	const struct survey_node *node, *leading;
+	const struct wire_status *members;
+	struct survey_leader leader;
+	const struct survey *s;
+
+	*view = (struct host_view){0};
+	if (client == NULL)
+		return err->code;
+	s = ctl_survey(client, client->timeout_ms, GRACE_MS);
+	survey_get_leader(s, &leader);
+	node = survey_answer_of(s, id);
+	leading = leader.known ? survey_answer_of(s, leader.id) : NULL;
+	members = leading != NULL ? &leading->status : survey_membership(s);
+	view->has_leader = leader.known;
+	view->is_refused = is_refused_by_others(s, id);
+	view->answers = node != NULL;
+	view->applied = node != NULL ? node->status.applied : 0;
+	if (members != NULL)
+		view_members(s, members, id, view);
+	ctl_free_second(h->ctl, client);
+	return host_check_interrupt(err);
+}
+
+bool host_others_have_quorum(const struct host_view *view)
+{
+	return 2 * view->other_voters_up > view->other_voters + view->is_voter;
+}
+
+int host_admin(const struct host *h, enum wire_admin_kind kind, raft_id id, struct rfs_err *err)
+{
+	struct wire_admin what = {.kind = kind, .member = id};
+	struct ctl *client = host_connect(h, err);
+	char text[WIRE_TEXT_MAX];
+	int rc;
+
+	if (client == NULL)
+		return err->code;
+	if (kind == WIRE_ADMIN_ADD)
+		(void)snprintf(what.address, sizeof(what.address), "%.*s",
+		               (int)sizeof(what.address) - 1, h->address);
+	rc = ctl_admin_request(client, NULL, &what, text);
+	ctl_free_second(h->ctl, client);
+	if (rc == 0 || (rc == -ENOENT && kind == WIRE_ADMIN_REMOVE))
+		return 0;
+	return rfs_err_set(err, rc, "cannot %s node %llu: %s",
+	                   kind == WIRE_ADMIN_ADD ? "add" : "remove", (unsigned long long)id,
+	                   text[0] != '\0' ? text : rfs_strerror(rc));
+}

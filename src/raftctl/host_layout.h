@@ -1,0 +1,29 @@
+/* The files and systemd units of a host that `raftctl init` or `raftctl join` has set up. */
+#ifndef RFS_RAFTCTL_HOST_LAYOUT_H
+#define RFS_RAFTCTL_HOST_LAYOUT_H
+
+#define HOST_DEFAULT_DATA_DIR "/var/lib/raftfs"
+#define HOST_DEFAULT_MOUNT    "/mnt/raft"
+#define HOST_DEFAULT_PORT     7001
+
+/* In the data directory: */
+#define HOST_TLS_DIR        "tls"     /* keys and certificates (src/tls/host_files.h) */
+#define HOST_NODES_DIR      "nodes"   /* nodes/ID has the log and the state of the node */
+#define HOST_SAVED_DIR      "saved"   /* the mount's copy of the files, on a host without a node */
+#define HOST_CONTROL_SOCKET "control" /* exists while `--foreground` runs */
+
+/* With --foreground, these two files are in the data directory. With services they are in
+ * HOST_ETC_DIR, because root relies on them, and HOST_USER can replace everything in the data
+ * directory. The data directory then has a symbolic link to the cluster file. */
+#define HOST_CLUSTER_FILE "cluster.toml"
+#define HOST_RECORD_FILE  "host.json" /* see host_load() */
+
+/* Only with services: */
+#define HOST_ETC_DIR    "/etc/raftfs"
+#define HOST_USER       "raftfs"  /* runs the node, and owns the data directory */
+#define HOST_NODE_UNIT  "raftd@"  /* and the id: raftd@1.service */
+#define HOST_MOUNT_UNIT "raftfs@" /* and the escaped mount point: raftfs@mnt-raft.service */
+#define HOST_UNITS_DIR  "/etc/systemd/system"
+#define HOST_DROP_IN    "10-raftctl.conf" /* in HOST_UNITS_DIR/UNIT.d */
+
+#endif

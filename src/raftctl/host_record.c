@@ -1,0 +1,105 @@
+/* The record of a host: a JSON file that says how the host was set up, and how far. It is the first
+ * file that init and join create, and the last one that leave deletes. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include "host.h"
+
+static const char *const state_names[] = {
+        [HOST_UNFINISHED] = "unfinished",
+        [HOST_READY] = "ready",
+        [HOST_REMOVED] = "removed",
+        [HOST_ABANDONED] = "abandoned",
+};
+
+static bool get_text(const json_t *record, const char *key, char *to, size_t size)
+{
+	const char *text = json_string_value(json_object_get(record, key));
+
+	return text != NULL && (size_t)snprintf(to, size, "%s", text) < size;
+}
+
+static bool get_state(const json_t *record, enum host_state *state)
+{
+	const char *text = json_string_value(json_object_get(record, "state"));
+
+	for (size_t i = 0; text != NULL && i < sizeof(state_names) / sizeof(state_names[0]); i++) {
+		if (strcmp(text, state_names[i]) == 0) {
+			*state = (enum host_state)i;
+			return true;
+		}
+	}
+	return false;
+}
+
+static bool parse_record(struct host *h, const json_t *record)
+{
+	h->id = (raft_id)json_integer_value(json_object_get(record, "id"));
+	h->foreground = json_is_true(json_object_get(record, "foreground"));
+	h->created_data_dir = json_is_true(json_object_get(record, "created_data_dir"));
+	h->created_mount = json_is_true(json_object_get(record, "created_mount"));
+	return get_state(record, &h->state) &&
+	       get_text(record, "origin", h->origin, sizeof(h->origin)) &&
+	       get_text(record, "data_dir", h->data_dir, sizeof(h->data_dir)) &&
+	       get_text(record, "mount", h->mount, sizeof(h->mount)) &&
+	       get_text(record, "address", h->address, sizeof(h->address)) &&
+	       get_text(record, "name", h->name, sizeof(h->name)) &&
+	       get_text(record, "cluster", h->cluster, sizeof(h->cluster));
+}
+
+static int read_record(struct host *h, int fd, const char *path, struct rfs_err *err)
+{
+	struct stat st;
+	json_t *record;
+	bool is_valid;
+
+	/* The record names directories that this process will delete, or mount on. */
+	if (fstat(fd, &st) != 0 || st.st_uid != geteuid())
+		return rfs_err_set(err, -EACCES,
+		                   "%s belongs to another user. Run the command as that user",
+		                   path);
+	record = json_loadfd(fd, 0, NULL);
+	is_valid = parse_record(h, record);
+	json_decref(record);
+	return is_valid ? 0 : rfs_err_set(err, RFS_ECORRUPT, "%s is damaged", path);
+}
+
+int host_load(struct host *h, const char *dir, struct rfs_err *err)
+{
+	char path[PATH_MAX], real[PATH_MAX];
+	int fd, rc;
+
+	(void)snprintf(path, sizeof(path), "%s/" HOST_RECORD_FILE, dir);
+	fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	if (fd < 0)
+		return host_errno(err, "read", path);
+	rc = read_record(h, fd, path, err);
+	(void)close(fd);
+	/* A command for a copy of a data directory must not change the original. */
+	if (rc == 0 && h->foreground &&
+	    (realpath(dir, real) == NULL || strcmp(real, h->data_dir) != 0))
+		return rfs_err_set(err, RFS_ECONFIG, "%s was set up as %s, and only works there",
+		                   dir, h->data_dir);
+	return rc;
+}
+
+int host_save(const struct host *h, struct rfs_err *err)
+{
+	json_t *record = json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:I, s:b, s:b, s:b}",
+	                           "state", state_names[h->state], "origin", h->origin, "data_dir",
+	                           h->data_dir, "mount", h->mount, "address", h->address, "name",
+	                           h->name, "cluster", h->cluster, "id", (json_int_t)h->id,
+	                           "foreground", h->foreground, "created_data_dir",
+	                           h->created_data_dir, "created_mount", h->created_mount);
+	char *text = json_dumps(record, JSON_INDENT(2)), path[PATH_MAX];
+	int rc = text != NULL
+	                 ? host_write_file(host_config_path(h, HOST_RECORD_FILE, path), text, err)
+	                 : rfs_err_set(err, RFS_ECONFIG, "all paths must be UTF-8");
+
+	free(text);
+	json_decref(record);
+	return rc;
+}
