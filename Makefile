@@ -171,6 +171,7 @@ test-readme:
 ## test-deb: install, use and remove the packages in a fresh Debian 12 (long; needs root and the network)
 test-deb: deb
 	@scripts/test-deb.sh build/deb
+	@scripts/test-deb-hosts.sh build/deb
 
 # ---- tests ----
 

@@ -17,7 +17,7 @@ BUILD="build-essential libuv1-dev libfuse3-dev fuse3
 TEST="acl check python3 sqlite3 rsync git tar attr util-linux iproute2 nftables tmux openssl faketime"
 HEAVY="acl fio nfs-ganesha-vfs libnfs-utils postgresql stress-ng vim"
 WEB="chromium"
-DEB="debhelper dpkg-dev fakeroot lintian debootstrap systemd-container"
+DEB="debhelper dpkg-dev fakeroot lintian debootstrap systemd-container iproute2 e2fsprogs"
 DEV="clang clang-tidy clang-format clang-tools libclang-rt-dev cppcheck lcov valgrind shellcheck"
 
 fail() {

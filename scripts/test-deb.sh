@@ -7,13 +7,14 @@ cd "$(dirname "$0")/.."
 debs=$(realpath "${1:?usage: scripts/test-deb.sh DIR}")
 # shellcheck source=scripts/fresh.sh
 . scripts/fresh.sh
+# shellcheck source=scripts/machine.sh
+. scripts/machine.sh
 
-node="" machine="" init=""
+node=""
 clean() {
 	[ -z "$node" ] || kill -9 "$(cat "$root/var/lib/raftfs/nodes/1/LOCK")" 2>/dev/null || true
-	[ -z "$init" ] || kill -9 "$init" 2>/dev/null || true
-	[ -z "$machine" ] || wait "$machine" || true
-	find /sys/fs/cgroup -path '*/raftfs-test*' -depth -type d -exec rmdir {} + 2>/dev/null || true
+	power_off
+	remove_cgroups
 	fresh_remove
 }
 trap clean EXIT
@@ -25,12 +26,6 @@ packages=("${packages[@]#"$root"}")
 # ---- without systemd ----
 
 files() { inside find / -xdev \( -path /proc -o -path /dev -o -path /tmp -o -path /srv -o -path /var/cache \) -prune -o -print | sort; }
-
-apt() { # LOG ARGUMENT...
-	local log=$debs/$1
-	shift
-	inside apt-get -qq -y --no-install-recommends "$@" >"$log" 2>&1 || { tail -30 "$log" >&2; fail "apt-get $*"; }
-}
 
 nothing_is_left() {
 	local left
@@ -81,56 +76,6 @@ nothing_is_left
 
 # ---- with systemd ----
 
-# systemd-nspawn expects a systemd on this machine. Without one, create what it needs: a tmpfs at /run/systemd, and a cgroup.
-stand_in() {
-	local at
-	mkdir -p /run/systemd
-	mount -t tmpfs tmpfs /run/systemd
-	for at in /sys/fs/cgroup /sys/fs/cgroup/systemd /sys/fs/cgroup/unified; do
-		[ -w $at/cgroup.procs ] || continue
-		mkdir -p $at/raftfs-test
-		echo $BASHPID >$at/raftfs-test/cgroup.procs
-	done
-}
-
-boot() {
-	local alone=()
-	[ -d /run/systemd/system ] || alone=(--register=no --keep-unit)
-	{
-		[ -d /run/systemd/system ] || stand_in
-		exec systemd-nspawn -q -b -D "$root" "${alone[@]}" --private-network --bind=/dev/fuse --console=read-only
-	} </dev/null >"$debs/console.log" 2>&1 &
-	machine=$!
-	until_true "the system to be up" is_up
-}
-
-shut_down() {
-	booted poweroff
-	wait "$machine" || fail "the machine ended with $?"
-	machine="" init=""
-}
-
-# Find the first process of the machine, which changes at each boot.
-find_init() {
-	init=$(cat "/proc/$machine/task/$machine/children" 2>/dev/null) && init=${init%% *} && [ -n "$init" ]
-}
-booted() {
-	nsenter -t "$init" -m -u -i -n -p -r -w /usr/bin/env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin LC_ALL=C DEBIAN_FRONTEND=noninteractive "$@"
-}
-unit() { booted systemctl "$@"; }
-is() { [ "$(unit show -P "$2" "$1")" = "$3" ]; } # UNIT PROPERTY VALUE
-
-until_true() { # WHAT COMMAND...
-	local what=$1 end=$((SECONDS + 60))
-	shift
-	until "$@" 2>/dev/null; do
-		[ $SECONDS -lt $end ] || { tail -15 "$debs/console.log" >&2; booted journalctl -n 30 --no-pager >&2 || true; fail "timed out waiting for $what"; }
-		kill -0 "$machine" 2>/dev/null || { tail "$debs/console.log" >&2; fail "the machine ended while waiting for $what"; }
-		sleep 0.1
-	done
-}
-is_up() { find_init && case $(unit is-system-running) in running | degraded) ;; *) false ;; esac; }
-
 say "booting systemd"
 apt systemd.log install systemd systemd-sysv dbus
 files >"$debs/before"
@@ -138,10 +83,12 @@ apt install.log install "${packages[@]}"
 cluster_file 7001 7002 7003 >"$root/etc/raftfs/cluster.toml"
 cp "$root/usr/share/doc/raftfs/examples/mnt-raft.mount" "$root/etc/systemd/system/"
 umount "$root/proc"
-boot
+boot --private-network
 
 say "units"
-unit start --no-block raftd@1
+unit -q enable raftd@1
+unit start --no-block multi-user.target
+! unit show -P After multi-user.target | grep raftd@ || fail "the boot waits for a quorum"
 until_true "raftd@1 to say that it waits" is raftd@1 StatusText "waits for a quorum"
 is raftd@1 ActiveState activating || fail "raftd@1 is $(unit is-active raftd@1) without a leader"
 unit start raftd@2 || fail "systemctl start raftd@2"
@@ -175,7 +122,7 @@ say "reboot"
 unit -q enable raftd@{1,2,3} mnt-raft.mount
 since=$(booted date +%T)
 shut_down
-boot
+boot --private-network
 [ "$(booted cat /mnt/raft/color)" = green ] || fail "the written value is lost after a reboot"
 order() { # FIRST THEN JOURNALCTL-ARGUMENT...: whether all lines with FIRST precede those with THEN
 	local first=$1 then=$2
