@@ -15,7 +15,7 @@ import re
 import signal
 from pathlib import Path
 
-from harness import Proc, check, detach, equal, free_ports, is_mounted, need_fuse, program, run, sanitizer_reports, text_of, wait_for
+from harness import SLOW, Proc, check, detach, equal, free_ports, is_mounted, need_fuse, program, run, sanitizer_reports, text_of, wait_for
 from hosts import Hosts
 
 JOIN_COMMAND = re.compile(r"^ *raftctl join (\S+) (\S+)\n", re.M)
@@ -131,8 +131,11 @@ class ManagedHost:
 
 
 class ManagedCluster:
-    def __init__(self, directory, namespaces=()):
+    def __init__(self, directory, namespaces=(), quick_end=False):
+        """`quick_end`: kill the hosts at the end, because a leader whose followers have stopped needs seconds to stop.
+        Builds with sanitizers always stop cleanly, so that leaks are found."""
         need_fuse()
+        self.kills = quick_end and SLOW == 1
         self.directory, self.hosts = Path(directory), {}
         self.directory.mkdir(parents=True, exist_ok=True)
         self.network = Hosts(self.directory, namespaces) if namespaces else None
@@ -155,6 +158,8 @@ class ManagedCluster:
 
     def __exit__(self, kind, value, tb):
         running = [host for host in self.hosts.values() if host.proc and host.proc.running()]
+        while self.kills and kind is None and running:
+            running.pop().kill()
         for host in running:
             host.proc.signal(signal.SIGTERM)
         for host in running:

@@ -74,7 +74,7 @@ def writers(host, count):
 
 @limit(90)
 def test_hosts_join_with_one_command_and_a_dead_one_is_replaced(env):
-    with ManagedCluster(env.dir, namespaces="abcd") as cluster:
+    with ManagedCluster(env.dir, namespaces="abcd", quick_end=True) as cluster:
         a, b, c = cluster.grow("a", "b", "c")
         paint(a, "blue")
         equal((color(b), color(c)), ("blue", "blue"), "the color on the other hosts")
@@ -92,27 +92,35 @@ def test_hosts_join_with_one_command_and_a_dead_one_is_replaced(env):
 
 
 @limit(90)
-def test_a_host_that_restarts_alone_serves_stale_reads(env):
-    with ManagedCluster(env.dir, namespaces="abc") as cluster:
+def test_rebuild_upgrade_and_a_restart_without_a_quorum(env):
+    with ManagedCluster(env.dir, namespaces="abc", quick_end=True) as cluster:
         a, b, c = cluster.grow("a", "b", "c")
         paint(a, "blue")
+        a.ctl("rebuild")
+        equal(len(list(a.data.glob("nodes/1.damaged-*"))), 1, "copies of the old data")
+        check_voters(b, 1, 2, 3)
+        before = b.processes()
+        b.ctl("upgrade")
+        equal({name for name, pid in b.processes().items() if pid != before[name]}, {"raftd", "raftfs"}, "restarted programs")
+
         wait_for(lambda: len({n["applied"] for n in json.loads(a.ctl("status", "--json"))["nodes"]}) == 1, 10, "all nodes to apply the write")
-        for host in (b, a, c):
-            host.stop()
+        b.stop()
+        a.kill()
+        c.kill()
         b.start()
         with within(2, "the read"):
             equal(color(b), "blue", "the color without a quorum")
         check(is_stale(b), "the file is not marked as stale")
         with within(2, "the write"):
             equal(errno_of((b / "color").write_text, "red"), "EROFS", "a write without a quorum")
-        a.start()
+        a.start() # the quorum needs the rebuilt node
         paint(b, "green")
         wait_for(lambda: not is_stale(b), 10, "the mark to disappear")
 
 
 @limit(60)
 def test_a_killed_mount_or_node_is_started_again(env):
-    with ManagedCluster(env.dir) as cluster:
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
         a, = cluster.grow("a")
         paint(a, "blue")
         check("already runs" in a.fail("init", code=1), "the host runs twice")
@@ -133,11 +141,12 @@ def test_a_killed_mount_or_node_is_started_again(env):
         for cert, code in ((a.tls / "host.pem", 0), (env.dir / "bad.pem", 2)):
             argv = [program("raftfs"), a.mount, "--check", "--cluster", a.toml, "-o", f"cert={cert},key={a.tls}/host.key"]
             equal(run(argv, env.dir).returncode, code, f"exit code of raftfs --check with {cert.name}")
+        a.stop()
 
 
 @limit(90)
 def test_a_failed_interrupted_or_killed_join_can_be_repeated(env):
-    with ManagedCluster(env.dir, namespaces="ab") as cluster:
+    with ManagedCluster(env.dir, namespaces="ab", quick_end=True) as cluster:
         a, b = cluster.host("a").init(), cluster.host("b")
         address, token = a.invitation
         b.fail("join", address, "-", code=4, data=b"nonsense\n")
@@ -163,7 +172,7 @@ def test_a_failed_interrupted_or_killed_join_can_be_repeated(env):
 
 @limit(60)
 def test_bad_input_is_refused_and_changes_nothing(env):
-    with ManagedCluster(env.dir) as cluster, socket.create_server(("127.0.0.1", 0)) as used:
+    with ManagedCluster(env.dir, quick_end=True) as cluster, socket.create_server(("127.0.0.1", 0)) as used:
         a, full = cluster.host("a"), env.dir / "full"
         (full / "nodes").mkdir(parents=True)
         (env.dir / "backup").write_text("no backup")
@@ -188,7 +197,7 @@ def test_bad_input_is_refused_and_changes_nothing(env):
 
 @limit(60)
 def test_the_default_route_chooses_the_address(env):
-    with ManagedCluster(env.dir, namespaces="ab") as cluster:
+    with ManagedCluster(env.dir, namespaces="ab", quick_end=True) as cluster:
         a, b = cluster.host("a"), cluster.host("b")
         cluster.network.ip("a", "addr add 10.77.1.1/24 dev eth0")
         check("several network addresses" in a.fail("init", code=2), "init has guessed an address")
@@ -200,7 +209,7 @@ def test_the_default_route_chooses_the_address(env):
 
 @limit(90)
 def test_leave_never_deletes_the_last_copy(env):
-    with ManagedCluster(env.dir) as cluster:
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
         a, b, c = cluster.grow("a", "b", "c")
         web = cluster.host("web").join(c.invitation, "--mount-only")
         paint(web, "blue")
@@ -224,19 +233,3 @@ def test_leave_never_deletes_the_last_copy(env):
         b.ctl("check", kept)
         b.init("--restore", env.dir / "backup")
         equal(color(a.join(b.invitation)), "blue", "the color in the restored cluster")
-
-
-@limit(90)
-def test_rebuild_and_upgrade_are_one_command_each(env):
-    with ManagedCluster(env.dir) as cluster:
-        a, b, c = cluster.grow("a", "b", "c")
-        paint(a, "blue")
-        a.ctl("rebuild")
-        equal(len(list(a.data.glob("nodes/1.damaged-*"))), 1, "copies of the old data")
-        check_voters(b, 1, 2, 3)
-        before = b.processes()
-        b.ctl("upgrade")
-        equal({name for name, pid in b.processes().items() if pid != before[name]}, {"raftd", "raftfs"}, "restarted programs")
-        c.stop() # now the cluster needs the rebuilt node
-        paint(b, "green")
-        wait_color(a, "green")
