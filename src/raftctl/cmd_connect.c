@@ -72,6 +72,10 @@ static int request_status(struct ctl *ctl, struct config_node *at, struct wire_s
 		at->id = st->node_id;
 		rc = err->code;
 	}
+	if (rc == 0 && trial->tls != NULL) { /* the shell will no longer use the cluster file */
+		ctl->tls_files = trial->tls_files;
+		ctl->tls_settled = true;
+	}
 	ctl_free_second(ctl, trial);
 	return rc;
 }

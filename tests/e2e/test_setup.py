@@ -123,6 +123,7 @@ def test_a_killed_mount_or_node_is_started_again(env):
     with ManagedCluster(env.dir, quick_end=True) as cluster:
         a, = cluster.grow("a")
         paint(a, "blue")
+        a.ctl("shell", data=f"connect {a.address.replace(':', ' ')}\nget color\n".encode())
         check("already runs" in a.fail("init", code=1), "the host runs twice")
         os.kill(a.processes()["raftfs"], signal.SIGKILL)
         wait_for(lambda: errno_of(os.mkdir, a / "new") in ("ok", "EEXIST"), 3, "the directory to be back", every=0.001)
