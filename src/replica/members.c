@@ -22,6 +22,7 @@ struct members {
 	struct core *core;
 	struct incarnations *incarnations;
 	bool removed;
+	bool was_member; /* of any configuration that was in force since the start */
 	struct waiting *waiting;
 };
 
@@ -172,8 +173,10 @@ void members_conf_changed(struct members *ms)
 	const struct raft_conf *conf = core_conf(ms->core);
 
 	sh->members_changed(sh->ctx, conf);
-	if (raft_conf_is_member(conf, core_id(ms->core)))
+	if (raft_conf_is_member(conf, core_id(ms->core))) {
 		ms->removed = false;
+		ms->was_member = true;
+	}
 }
 
 void members_set_removed(struct members *ms)
@@ -199,9 +202,11 @@ bool members_conf_committed(struct members *ms, raft_index index)
 	 * So the configuration in force decides whether it has been removed. */
 	if (!ms->removed && !raft_conf_is_member(core_conf(ms->core), id)) {
 		ms->removed = true;
-		log_warn("this node (%llu) has been removed from the cluster. You can stop it and "
-		         "delete its data directory",
-		         ull(id));
+		if (ms->was_member) /* else the entry that adds this node may not have arrived yet */
+			log_warn("this node (%llu) has been removed from the cluster. You can stop "
+			         "it and "
+			         "delete its data directory",
+			         ull(id));
 	}
 	LL_FOREACH_SAFE(ms->waiting, w, next)
 	if (w->conf_at != 0 && w->conf_at <= index)

@@ -81,6 +81,7 @@ def test_hosts_join_with_one_command_and_a_dead_one_is_replaced(env):
         with writers(a, 16) as written:
             d = cluster.host("d").join(("10.77.0.3", c.invitation[1]))
         check_voters(d, 1, 2, 3, 4)
+        check("has been removed" not in c.said() + d.said(), "a joining node reports that it was removed")
         equal({name: (d / name).read_text() for name in written}, written, "the files on the new host")
 
         c.kill()
