@@ -111,6 +111,10 @@ int config_tls_override(struct config *cfg, const struct config_tls_given *given
 /* For config_load(): set the TLS files and add the nodes that follow from cfg->tls.managed. */
 int config_tls_load_managed(struct config *cfg, struct rfs_err *err);
 
+/* Get the paths of the TLS files of node `id`, or of a client if `id` is 0. Returns false if a path
+ * is too long. */
+bool config_tls_files(const struct config *cfg, raft_id id, struct tls_files *files);
+
 /* Load the TLS settings of node `id`, or of a client. If TLS is not used, *out is NULL and the
  * result is 0. Errors: RFS_ECONFIG. The caller frees *out with tls_context_free(). */
 int config_tls_node(const struct config *cfg, raft_id id, struct tls_context **out,

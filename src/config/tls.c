@@ -114,16 +114,24 @@ static bool expand_id(const char *pattern, raft_id id, char path[TLS_PATH_MAX])
 	                                               pattern) < TLS_PATH_MAX - used;
 }
 
-static int load_files(const struct config *cfg, const char *cert, const char *key, raft_id id,
-                      struct tls_context **out, struct rfs_err *err)
+bool config_tls_files(const struct config *cfg, raft_id id, struct tls_files *files)
+{
+	const struct config_tls *tls = &cfg->tls;
+
+	(void)snprintf(files->ca, sizeof(files->ca), "%s", tls->ca);
+	return expand_id(id != 0 ? tls->cert : tls->client_cert, id, files->cert) &&
+	       expand_id(id != 0 ? tls->key : tls->client_key, id, files->key);
+}
+
+static int load_files(const struct config *cfg, raft_id id, struct tls_context **out,
+                      struct rfs_err *err)
 {
 	struct tls_opts o = {.optional = cfg->tls.optional, .node_id = id};
 
-	(void)snprintf(o.files.ca, sizeof(o.files.ca), "%s", cfg->tls.ca);
 	memcpy(o.managed_dir, cfg->tls.managed, sizeof(o.managed_dir));
 	o.writes_files = cfg->n_nodes > 0 && id == cfg->own_id;
 	(void)snprintf(o.cluster, sizeof(o.cluster), "%s", cfg->name);
-	if (!expand_id(cert, id, o.files.cert) || !expand_id(key, id, o.files.key))
+	if (!config_tls_files(cfg, id, &o.files))
 		return rfs_err_set(err, RFS_ECONFIG,
 		                   "%s: the path in tls.cert or tls.key is too long", cfg->path);
 	return tls_context_new(out, &o, err);
@@ -139,7 +147,7 @@ int config_tls_node(const struct config *cfg, raft_id id, struct tls_context **o
 		return rfs_err_set(err, RFS_ECONFIG,
 		                   "%s: a node needs tls.cert and tls.key, which are missing",
 		                   cfg->path);
-	return load_files(cfg, cfg->tls.cert, cfg->tls.key, id, out, err);
+	return load_files(cfg, id, out, err);
 }
 
 int config_tls_client(const struct config *cfg, struct tls_context **out, struct rfs_err *err)
@@ -154,5 +162,5 @@ int config_tls_client(const struct config *cfg, struct tls_context **out, struct
 		        "[tls] of the cluster file, by --cert and --key (of a mount: -o "
 		        "cert=,key=), "
 		        "or by $RAFTFS_CERT and $RAFTFS_KEY");
-	return load_files(cfg, cfg->tls.client_cert, cfg->tls.client_key, 0, out, err);
+	return load_files(cfg, 0, out, err);
 }
