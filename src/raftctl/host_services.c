@@ -12,7 +12,6 @@
 #include "cluster.h"
 #include "host.h"
 
-#define UNIT_BYTES   254 /* "UNIT.d" must be a valid file name */
 #define OUTPUT_BYTES 300
 
 /* ---- systemctl ---- */
@@ -48,15 +47,28 @@ static int run_systemctl(const char *verb, const char *unit, struct rfs_err *err
 	return read_systemctl(verb, unit, NULL, output, err);
 }
 
-/* Name the unit of a program. The mount point is escaped as by `systemd-escape --path`. Returns
- * false if the name is too long. */
-static bool name_unit(const struct host *h, enum host_program program, char unit[UNIT_BYTES])
+int host_get_unit_property(const char *unit, const char *name, char value[HOST_PROPERTY_BYTES],
+                           struct rfs_err *err)
+{
+	char option[64], output[OUTPUT_BYTES];
+	const char *equals;
+	int rc;
+
+	(void)snprintf(option, sizeof(option), "--property=%s", name);
+	rc = read_systemctl("show", unit, option, output, err);
+	equals = strchr(output, '=');
+	(void)snprintf(value, HOST_PROPERTY_BYTES, "%s", equals != NULL ? equals + 1 : "");
+	return rc;
+}
+
+bool host_name_unit(const struct host *h, enum host_program program, char unit[HOST_UNIT_BYTES])
 {
 	struct buf name = {0};
 	int n;
 
 	if (program == HOST_NODE)
-		return snprintf(unit, UNIT_BYTES, HOST_NODE_UNIT "%" PRIu64 ".service", h->id) > 0;
+		return snprintf(unit, HOST_UNIT_BYTES, HOST_NODE_UNIT "%" PRIu64 ".service",
+		                h->id) > 0;
 	for (const char *p = h->mount + 1; *p != '\0'; p++) {
 		uint8_t c = (uint8_t)*p;
 
@@ -68,9 +80,9 @@ static bool name_unit(const struct host *h, enum host_program program, char unit
 			buf_printf(&name, "\\x%02x", c);
 	}
 	buf_put_u8(&name, 0);
-	n = snprintf(unit, UNIT_BYTES, HOST_MOUNT_UNIT "%s.service", (const char *)name.data);
+	n = snprintf(unit, HOST_UNIT_BYTES, HOST_MOUNT_UNIT "%s.service", (const char *)name.data);
 	buf_free(&name);
-	return n < UNIT_BYTES;
+	return n < HOST_UNIT_BYTES;
 }
 
 /* ---- installing ---- */
@@ -89,13 +101,13 @@ static bool is_hidden_from_node(const char *dir)
 
 int host_check_services(const struct host *h, struct rfs_err *err)
 {
-	char unit[UNIT_BYTES];
+	char unit[HOST_UNIT_BYTES];
 
 	if (access("/run/systemd/system", F_OK) != 0)
 		return rfs_err_set(
 		        err, RFS_ECONFIG,
 		        "systemd does not run on this host. Add the option --foreground");
-	if (!name_unit(h, HOST_MOUNT, unit))
+	if (!host_name_unit(h, HOST_MOUNT, unit))
 		return rfs_err_set(err, RFS_ECONFIG, "--mount: the path is too long for systemd");
 	if (run_systemctl("cat", HOST_MOUNT_UNIT ".service", err) != 0 ||
 	    (host_has_node(h) && run_systemctl("cat", HOST_NODE_UNIT ".service", err) != 0))
@@ -140,11 +152,11 @@ static void name_drop_in(const char *unit, char dir[PATH_MAX], char path[PATH_MA
 
 static int install_service(const struct host *h, enum host_program program, struct rfs_err *err)
 {
-	char unit[UNIT_BYTES], dir[PATH_MAX], path[PATH_MAX];
+	char unit[HOST_UNIT_BYTES], dir[PATH_MAX], path[PATH_MAX];
 	struct buf text = {0};
 	int rc;
 
-	(void)name_unit(h, program, unit);
+	(void)host_name_unit(h, program, unit);
 	name_drop_in(unit, dir, path);
 	if (host_make_dir(dir, err) != 0)
 		return err->code;
@@ -170,18 +182,18 @@ int host_install_services(const struct host *h, struct rfs_err *err)
 
 static int start_service(const struct host *h, enum host_program program, struct rfs_err *err)
 {
-	char unit[UNIT_BYTES], output[OUTPUT_BYTES];
+	char unit[HOST_UNIT_BYTES], output[OUTPUT_BYTES];
 
-	(void)name_unit(h, program, unit);
+	(void)host_name_unit(h, program, unit);
 	(void)run_systemctl("reset-failed", unit, NULL);
 	return read_systemctl("start", unit, "--no-block", output, err);
 }
 
 static int stop_service(const struct host *h, enum host_program program, struct rfs_err *err)
 {
-	char unit[UNIT_BYTES];
+	char unit[HOST_UNIT_BYTES];
 
-	(void)name_unit(h, program, unit);
+	(void)host_name_unit(h, program, unit);
 	/* `systemctl stop` also fails if the package with the unit was removed. */
 	if (run_systemctl("stop", unit, err) != 0 && run_systemctl("cat", unit, NULL) == 0)
 		return err->code;
@@ -190,9 +202,9 @@ static int stop_service(const struct host *h, enum host_program program, struct 
 
 static int check_service(const struct host *h, enum host_program program, struct rfs_err *err)
 {
-	char unit[UNIT_BYTES], output[OUTPUT_BYTES];
+	char unit[HOST_UNIT_BYTES], output[OUTPUT_BYTES];
 
-	(void)name_unit(h, program, unit);
+	(void)host_name_unit(h, program, unit);
 	if (read_systemctl("show", unit, "--property=Result", output, err) != 0)
 		return err->code;
 	if (strcmp(output, "Result=success") != 0)
@@ -203,9 +215,9 @@ static int check_service(const struct host *h, enum host_program program, struct
 
 static int remove_service(const struct host *h, enum host_program program, struct rfs_err *err)
 {
-	char unit[UNIT_BYTES], dir[PATH_MAX], path[PATH_MAX];
+	char unit[HOST_UNIT_BYTES], dir[PATH_MAX], path[PATH_MAX];
 
-	(void)name_unit(h, program, unit);
+	(void)host_name_unit(h, program, unit);
 	name_drop_in(unit, dir, path);
 	if (stop_service(h, program, err) != 0)
 		return err->code;

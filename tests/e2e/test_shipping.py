@@ -172,6 +172,7 @@ def test_bash_completes_commands_options_and_keys(env):
         cluster.ctl("set", "apple", "x")
         toml = cluster.toml
         check({"status", "set", "show"} <= complete(env, "raftctl s", toml), "commands of raftctl")
+        equal(complete(env, "raftctl doc", toml), {"doctor"}, "commands that begin with doc")
         check({"--recursive", "--json"} <= complete(env, "raftctl delete --", toml), "options of a command")
         equal(complete(env, "raftctl get ap", toml), {"app/", "apple"}, "keys")
         equal(complete(env, "raftctl --timeout 5 get app/d", toml), {"app/db/"}, "keys in a directory")

@@ -1,0 +1,214 @@
+"""`raftctl doctor` finds each fault of a host, and `raftctl status` says how many more failures the cluster survives."""
+
+import json
+import os
+import re
+import shutil
+import signal
+from pathlib import Path
+
+from disks import SmallDisk
+from harness import check, detach, equal, errno_of, limit, program, run, slow, text_of, wait_for
+from hosts import HostCluster
+from managed import ManagedCluster
+
+NOBODY = 65534
+
+
+class Doctor:
+    """Runs `raftctl doctor` for a cluster file. `inside`: a command prefix."""
+
+    def __init__(self, env, toml, inside=(), raftctl=None):
+        self.dir, self.argv = env.dir, [*inside, raftctl or program("raftctl"), "--cluster", toml, "doctor"]
+
+    def findings(self, timeout):
+        """One line for each finding: "RESULT CHECK: TEXT -> NEXT"."""
+        done = run([*self.argv, "--json", "--timeout", f"{timeout:.2f}"], self.dir, 60)
+        check(done.stdout, f"doctor printed no report: {text_of(done)}")
+        found = json.loads(done.stdout)["findings"]
+        equal(done.returncode, int(any(f["result"] == "problem" for f in found)), f"exit code for {found}")
+        for f in found:
+            equal(bool(f["next"]), f["result"] in ("problem", "warning"), f"whether {f} has a next command")
+        return ["{result} {check}: {text} -> {next}".format(**f) for f in found]
+
+    def healthy(self):
+        """The first run must find no problem. Returns the text of the report."""
+        done = run([*self.argv, "--timeout", slow(10)], self.dir, 60)
+        equal(done.returncode, 0, f"exit code on a healthy host: {text_of(done)}")
+        return done.stdout.decode()
+
+    def finds(self, *patterns, others=None):
+        """Wait for a report that has a finding for each pattern. Each other problem must match `others`. Returns the
+        next command of the first pattern. Doctor waits its whole timeout for some faults, so the timeout is short at
+        first, and grows in case the machine is too busy for it."""
+        timeout = 0.15
+
+        def report_matches():
+            nonlocal timeout
+            lines, timeout = self.findings(timeout), min(timeout * 1.5, slow(3))
+            (self.dir / "doctor.log").write_text("\n".join(lines) + "\n")
+            wanted = [next((line for line in lines if re.match(p, line)), None) for p in patterns]
+            more = [line for line in lines if line.startswith("problem") and line not in wanted]
+            return all(wanted) and all(others and re.search(others, line) for line in more) and wanted
+        return wait_for(report_matches, 20, f"the findings {patterns}")[0].split(" -> ")[1]
+
+    def solves(self, *patterns):
+        """Run the command that doctor prints for a problem. Afterwards the host must be healthy."""
+        command = self.finds(*patterns)
+        equal(run(["sh", "-c", command], self.dir).returncode, 0, f"exit code of {command}")
+        self.healthy()
+
+
+def own_cluster(env, n=1, **more):
+    """Doctor recognizes mounts by the name of their cluster, so the name must differ from those of other tests."""
+    return env.cluster(n, name=f"doctor{os.getpid()}", **more)
+
+
+def wait_survives(cluster, failures):
+    wait_for(lambda: json.loads(cluster.ctl("status", "--json").stdout)["survives_failures"] == failures, 15,
+             f"survives_failures to be {failures}")
+
+
+@limit(90)
+def test_nodes_fail_one_after_the_other(env):
+    with own_cluster(env, 3) as cluster:
+        doctor = Doctor(env, cluster.toml)
+        cluster.mount()
+        passed = set(re.findall(r"^ok +(\w+)", doctor.healthy(), re.M)) - {"certificates"}
+        equal(passed, {"config", "disk", "services", "ports", "quorum", "mount", "clock", "versions"}, "checks that passed")
+        wait_survives(cluster, 1)
+        cluster.ctl("set", "color", "blue")
+        cluster.wait_agreed()
+        cluster.kill(3)
+        wait_survives(cluster, 0)
+        doctor.finds("problem services: node 3 does not run -> raftd --cluster .* --id 3", "problem ports: .* reach node 3",
+                     "warning quorum: .* no more failures: 2 of 3")
+        shutil.rmtree(cluster.data(3))
+        cluster.start(3)
+        doctor.finds("problem services: node 3 .* has no data -> .* --rebuild", "warning quorum: .* 2 of 3", others="problem ports")
+        cluster.kill(2, 3)
+        wait_survives(cluster, None)
+        doctor.finds("problem quorum: no quorum: 1 of 3", "problem mount: .* no leader", "ok clock", others="node [23]")
+        cluster.mounts["a"].kill()
+
+
+@limit(90)
+def test_a_port_that_is_closed_in_one_direction_and_a_silent_host(env):
+    with HostCluster(env.dir / "cluster", clients=["control"], name="ports", start=False) as cluster:
+        cluster.hosts.nft(3, f"add rule ip e2e input ip saddr {cluster.host(2)} tcp dport {cluster.ports[3]} drop")
+        cluster.start()
+        doctor = Doctor(env, cluster.toml, cluster.inside(1))
+        doctor.finds(f"problem ports: node 2 cannot reach node 3 .* -> nc .* {cluster.ports[3]} +# on {cluster.host(2)}",
+                     others="node 3 cannot reach node 2") # if node 3 leads, it misses the answers of node 2
+        cluster.hosts.isolate(3)
+        doctor.finds(f"problem ports: this host cannot reach node 3: .* -> ping .*{cluster.host(3)}")
+        cluster.kill(1, 2, 3)
+
+
+@limit(90)
+def test_a_mount_that_hangs_or_is_dead(env):
+    with own_cluster(env) as cluster:
+        doctor, mount = Doctor(env, cluster.toml), cluster.mount("with space")
+        cluster.mount("local", "read=local")
+        mount.proc.signal(signal.SIGSTOP)
+        doctor.finds("problem mount: .*with space does not answer", "ok mount: .*local")
+        mount.proc.kill()
+        command = doctor.finds("problem mount: .*with space is dead")
+        check(command.startswith("raftfs ") and r"with\ space" in command, f"the next command is {command}")
+        detach(mount.path)
+
+
+@limit(90)
+def test_broken_certificates_and_a_broken_cluster_file(env):
+    with own_cluster(env, start=False) as cluster:
+        tls, doctor = cluster.certify(), Doctor(env, cluster.toml)
+        cluster.start()
+        doctor.healthy()
+        (tls / "admin-main.key").chmod(0o644)
+        doctor.solves("problem certificates: .*admin-main.key.* -> chmod", "skipped ports", "ok services")
+        os.chown(tls / "node-1.key", NOBODY, NOBODY)
+        doctor.solves("problem certificates: .*node-1.key.* -> chown")
+        (tls / "ca.pem").chmod(0o666)
+        doctor.solves("problem certificates: .*ca.pem.* -> chmod")
+        for name in ("node-1.pem", "node-1.key"):
+            (tls / name).unlink()
+        doctor.finds("problem certificates: .*node-1.pem: No such file.* -> raftctl cert node")
+        cluster.certificate("node", 1, "--days", 20)
+        doctor.finds("warning certificates: .*node-1.pem expires in (19|20) days")
+        cluster.toml.write_text("[cluster\n")
+        doctor.finds("problem config: .*cluster.toml:1", "skipped quorum", others="problem mount") # mounts of other tests
+
+
+@limit(90)
+def test_a_disk_that_hangs_or_is_full(env):
+    with SmallDisk(env.dir / "cluster" / "data", 16 << 20) as disk:
+        cluster = own_cluster(env, start=False)
+        cluster.data(1).mkdir()
+        doctor, no_node = Doctor(env, cluster.toml), "problem (services|ports|quorum)"
+        disk.freeze()
+        doctor.finds("problem disk: .* the disk hangs", others=no_node)
+        disk.thaw()
+        disk.fill()
+        doctor.finds("problem disk: .* the disk is full", others=no_node + "|No space")
+        equal(os.listdir(cluster.data(1)), [], "files that doctor has left")
+
+
+@limit(90)
+def test_a_wrong_clock_a_slow_disk_and_another_version(env):
+    library, other = env.dir / "bad_host.so", env.dir / "raftctl"
+    done = run(["cc", "-shared", "-fPIC", "-o", library, Path(__file__).with_name("bad_host.c")], env.dir)
+    equal(done.returncode, 0, f"exit code of cc: {text_of(done)}")
+    with own_cluster(env) as cluster:
+        def on_bad_host(*settings):
+            return Doctor(env, cluster.toml, ["env", f"LD_PRELOAD={library}", "ASAN_OPTIONS=verify_asan_link_order=0", *settings])
+        on_bad_host("CLOCK_AHEAD_S=60", "SYNC_MS=100").finds("problem clock: .* 60 s ahead of", "warning disk: .* slow")
+        on_bad_host("CLOCK_AHEAD_S=-60", "SYNC_MS=900").finds("problem clock: .* 60 s behind", "problem disk: .* slow")
+        version = cluster.ctl("--version").stdout.split()[1] + b"\0"
+        other.write_bytes(Path(program("raftctl")).read_bytes().replace(version, b"9" + version[1:]))
+        other.chmod(0o755)
+        Doctor(env, cluster.toml, raftctl=other).finds("warning versions: node 1 runs .* -> systemctl restart raftd@1")
+
+
+@limit(120)
+def test_hosts_that_init_and_join_have_set_up(env):
+    with ManagedCluster(env.dir) as cluster:
+        a = cluster.host("a").init()
+        web = cluster.host("web").join(a.invite(), "--mount-only")
+        on_a, on_web = Doctor(env, a.toml), Doctor(env, web.toml)
+        check("node 1 runs" in a.ctl("doctor", "--timeout", slow(10)), "doctor does not check the node of its host")
+        check("node 1 runs" not in on_web.healthy(), "doctor checks the node of another host")
+        (a.tls / "ca.key").chmod(0o644)
+        on_a.solves("problem certificates: .*ca.key.* -> chmod")
+        a.stop()
+        on_a.finds("problem services: node 1 does not run -> raftctl init --foreground", "problem mount: .* is not mounted",
+                   "problem services: .*--foreground' does not run", others="problem (ports|quorum)")
+        wait_for(lambda: errno_of(os.getxattr, web.mount, "user.raft.stale") == "ok", 15, "the mount to be stale")
+        on_web.finds("problem mount: .* is stale since 2", others="problem (ports|quorum)")
+        web.kill()
+
+
+# Prints the property from the environment variable with its name.
+SYSTEMCTL = """#!/bin/sh
+for word; do case $word in --property=*) echo "${word#*=}=$(printenv "${word#*=}")" ;; esac; done
+"""
+
+
+@limit(90)
+def test_the_states_of_systemd_units(env):
+    (env.dir / "systemctl").write_text(SYSTEMCTL)
+    (env.dir / "systemctl").chmod(0o755)
+    with ManagedCluster(env.dir) as cluster:
+        host = cluster.host("a").init()
+        record = host.data / "host.json"
+        record.write_text(json.dumps({**json.loads(record.read_text()), "foreground": False}))
+
+        def with_units(*properties):
+            return Doctor(env, host.toml, ["env", f"PATH={env.dir}:{os.environ['PATH']}", "User=root", "SubState=running",
+                                           "UnitFileState=enabled", *properties])
+        with_units().healthy()
+        for unit_property, finding in (("SubState=auto-restart", "has failed -> journalctl"),
+                                       ("SubState=dead", "does not run -> systemctl enable --now"),
+                                       ("UnitFileState=disabled", "does not start at boot -> systemctl enable")):
+            with_units(unit_property).finds(f"problem services: raftd@1.service {finding}", f"problem services: raftfs@.* {finding}")
+        with_units("User=nobody").finds(f"problem services: .* -> chown -R {NOBODY}", "problem certificates: .*host.key belongs",
+                                        others="belongs to user 0")
