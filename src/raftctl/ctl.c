@@ -82,6 +82,10 @@ static int find_nodes(struct ctl *ctl, struct config *cfg, struct rfs_err *err)
 		return find_embedded(ctl, &none, err);
 	if (rc == 0)
 		rc = config_load(cfg, path, &none);
+	if (rc == -EISDIR && ctl->args.data_dir != NULL)
+		return rfs_err_set(err, RFS_ECONFIG,
+		                   "--data-dir %s: no cluster.toml can be read there",
+		                   ctl->args.data_dir);
 	if (rc != 0 && rc != -ENOENT) {
 		*err = none;
 		return rc;
