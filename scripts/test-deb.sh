@@ -57,6 +57,7 @@ cluster_file() { # PORT...
 
 say "a node and a mount"
 cluster_file $((20000 + RANDOM % 10000)) >"$root/etc/raftfs/cluster.toml"
+inside install -d -o raftfs -g raftfs /var/lib/raftfs/nodes # raftctl only trusts a node of the owner of this directory
 inside setpriv --reuid raftfs --regid raftfs --clear-groups raftd --id 1 >"$debs/node.log" 2>&1 &
 node=$!
 inside raftctl --timeout 10 leader >/dev/null || fail "no leader: $(cat "$debs/node.log")"
