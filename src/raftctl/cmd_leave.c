@@ -9,10 +9,10 @@
 #include "commands.h"
 #include "host.h"
 
-/* Error: RFS_EIDENTITY if the cluster already refuses this host. */
+/* Error: RFS_EIDENTITY if the cluster has removed this host earlier, or refuses it. */
 static int remove_node(const struct host *h, struct rfs_err *err)
 {
-	struct host_view view;
+	struct host_view view, after;
 	struct rfs_err ignored = {0};
 
 	if (host_view_node(h, h->id, &view, err) != 0)
@@ -31,12 +31,13 @@ static int remove_node(const struct host *h, struct rfs_err *err)
 		        "only %u of the %u other voters can be reached, which is no majority. "
 		        "Start the missing nodes, or remove them with 'raftctl member remove ID'",
 		        view.other_voters_up, view.other_voters);
-	if (host_admin(h, WIRE_ADMIN_REMOVE, h->id, err) == 0)
-		return 0;
 	/* The removal revokes this host's certificate, so the reply may be lost. */
-	if (host_view_node(h, h->id, &view, &ignored) == 0 && view.is_refused)
-		return 0;
-	return err->code;
+	if (host_admin(h, WIRE_ADMIN_REMOVE, h->id, err) != 0 &&
+	    (host_view_node(h, h->id, &after, &ignored) != 0 || !after.is_refused))
+		return err->code;
+	if (!view.is_member && h->state == HOST_READY)
+		return rfs_err_set(err, RFS_EIDENTITY, "the node was removed earlier");
+	return 0;
 }
 
 static int remove_from_cluster(const struct host *h, struct rfs_err *err)

@@ -223,7 +223,7 @@ def test_leave_never_deletes_the_last_copy(env):
         for command in ("leave", "rebuild", "upgrade"): # the cluster needs node 2
             b.ctl(command, code=3)
         a.ctl("member", "remove", 3)
-        wait_for(lambda: "kept the data" in c.ctl("leave", code=None), 20, "the removed host to leave")
+        check("kept the data" in c.ctl("leave"), "a host that was removed earlier has deleted its data")
         a.ctl("leave")
         equal(a.proc.wait(10), 0, "exit code of init after leave")
         check_nothing_is_left(a)
