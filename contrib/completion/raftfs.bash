@@ -54,7 +54,7 @@ _raftctl() {
 		set | get | delete | show | ls | setval | getval | watch)
 			[ ${#operands[@]} -gt 1 ] || { compopt -o nospace; words=$(_raftfs_keys "$program" "$word"); }
 			;;
-		config | cluster | member | lock | quota | cert)
+		config | cluster | member | lock | quota | cert | token)
 			if [ ${#operands[@]} -eq 1 ]; then
 				words=$("$program" --help | awk -F '  +' -v c="${operands[0]} " 'index($2, c) == 1 { print $2 }' | tr ' |' '\n' | grep -E '^[a-z]+$' | grep -vxF "${operands[0]}")
 			else
@@ -93,7 +93,7 @@ _raftfs() {
 		list=${word%"${word##*,}"} last=${word##*,}
 		compopt -o nospace
 		mapfile -t COMPREPLY < <(compgen -P "$list" -W "subdir= ro rw uid= gid= umask= read=linearizable read=available read=local
-			patience= saved= saved_max= id= timeout=
+			patience= saved= saved_max= cache= id= timeout=
 			logfile= ca= cert= key= notify acl noacl debug allow_other default_permissions exec noexec suid nosuid dev nodev noatime sync dirsync
 			_netdev nofail noauto" -- "$last")
 		;;

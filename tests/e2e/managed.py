@@ -18,7 +18,7 @@ from pathlib import Path
 from harness import SLOW, Proc, check, detach, equal, free_ports, is_mounted, need_fuse, program, run, sanitizer_reports, text_of, wait_for
 from hosts import Hosts
 
-JOIN_COMMAND = re.compile(r"^ *raftctl join (\S+) (\S+)\n", re.M)
+JOIN_COMMAND = re.compile(r"^ *raftctl join (\S+) (\S+)(?: --mount-only)?\n", re.M)
 
 
 class ManagedHost:

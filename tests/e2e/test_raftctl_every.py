@@ -61,6 +61,7 @@ WORKS = [
 ELSEWHERE = {**{command: "test_setup" for command in ("init", "join", "leave", "rebuild", "upgrade")},
              "demo": "test_raftctl_demo", "recover": "test_recover", "lock break": "test_locks", "member promote": "test_member",
              "doctor": "test_doctor",
+             **{command: "test_certificates" for command in ("token", "cert list", "cert revoke")},
              "cluster start": "test_raftctl_cluster", "cluster stop": "test_raftctl_cluster", "cluster restart": "test_raftctl_cluster",
              **{f"cert {verb}": "test_tls" for verb in ("init", "node", "client", "reader", "admin", "show")}}
 
@@ -138,6 +139,11 @@ export | too few
 export a b c | too many
 import | too few
 import a ../b | '../b'
+token frob | create, list or revoke
+token create --role king | king
+token create --ttl 5y | 5y
+cert list x | cert list
+cert revoke a/b | a/b
 cert | too few
 cert frob x | frob
 cert init {dir}/none extra | cert init DIR
