@@ -1,6 +1,7 @@
 /* Shows arbitrary bytes as text that is safe for a terminal, and parses numbers. */
 #include "text.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -84,5 +85,22 @@ bool text_to_number(const char *text, uint64_t *n)
 	if (digits == 0 || digits > 19 || text[digits] != '\0')
 		return false;
 	*n = strtoull(text, NULL, 10);
+	return true;
+}
+
+bool text_to_amount(const char *text, uint64_t *n)
+{
+	static const char units[] = "KMGT";
+	const char *end = text + strspn(text, "0123456789");
+	const char *unit = *end != '\0' ? strchr(units, *end) : NULL;
+	unsigned shift = unit != NULL ? 10 * (unsigned)(unit - units + 1) : 0;
+
+	if (end == text || (*end != '\0' && (unit == NULL || end[1] != '\0')))
+		return false;
+	errno = 0;
+	*n = strtoull(text, NULL, 10);
+	if (errno != 0 || *n == 0 || *n > UINT64_MAX >> shift)
+		return false;
+	*n <<= shift;
 	return true;
 }

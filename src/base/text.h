@@ -15,4 +15,7 @@ void text_put_escaped(struct buf *b, const void *p, size_t n);
 /* Parse a decimal number without a sign and with at most 19 digits. */
 bool text_to_number(const char *text, uint64_t *n);
 
+/* Parse a number above 0 such as "100", "64K", "10M", "2G" or "1T". */
+bool text_to_amount(const char *text, uint64_t *n);
+
 #endif

@@ -11,24 +11,6 @@ static bool is_root(const char *key)
 	return strcmp(key, "/") == 0;
 }
 
-/* Parse a number above 0 such as "100", "64K", "10M", "2G" or "1T". */
-static bool parse_amount(const char *text, uint64_t *n)
-{
-	static const char units[] = "KMGT";
-	const char *end = text + strspn(text, "0123456789");
-	const char *unit = *end != '\0' ? strchr(units, *end) : NULL;
-	unsigned shift = unit != NULL ? 10 * (unsigned)(unit - units + 1) : 0;
-
-	if (end == text || (*end != '\0' && (unit == NULL || end[1] != '\0')))
-		return false;
-	errno = 0;
-	*n = strtoull(text, NULL, 10);
-	if (errno != 0 || *n == 0 || *n > UINT64_MAX >> shift)
-		return false;
-	*n <<= shift;
-	return true;
-}
-
 /* ---- list and get ---- */
 
 static int by_path(const void *a, const void *b)
@@ -157,7 +139,7 @@ static int set_quota(struct ctl *ctl, const char *key)
 	for (size_t i = 0; i < 2; i++) {
 		const char *text = ctl_args_option(&ctl->args, names[i]);
 
-		if (text != NULL && !parse_amount(text, &limits[i]))
+		if (text != NULL && !text_to_amount(text, &limits[i]))
 			return ctl_usage_error(
 			        ctl,
 			        "the quota limit must be a number above 0, such as 4096, "
