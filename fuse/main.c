@@ -395,6 +395,7 @@ static int start_client(struct program *p)
 	        .tls = p->client_keeper.tls,
 	        .owner = p->config.owner,
 	        .read_local = p->options.read == READ_LOCAL,
+	        .cache_bytes = p->options.cache_bytes,
 	        /* If every node refuses raftfs before it has mounted, it ends, except with --id. */
 	        .fails_refused = p->options.id == 0,
 	        .on_session_lost = on_session_lost,

@@ -110,14 +110,14 @@ void lock_end_file(struct mount *m, struct file *f)
 	struct held_lock *l, *next;
 
 	DL_FOREACH_SAFE (f->inode->locks, l, next) {
+		const struct fs_op op = unlock_all_op(f->inode, l);
+		bool lost = l->lost;
+
 		if (l->file != f)
 			continue;
-		if (!l->lost) {
-			const struct fs_op op = unlock_all_op(f->inode, l);
-
-			start_own_unlock(m, &op);
-		}
 		held_lock_remove(f->inode, l);
+		if (!lost)
+			start_own_unlock(m, &op);
 	}
 }
 

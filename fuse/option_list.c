@@ -9,6 +9,7 @@
 #include <string.h>
 #include "../src/base/mem.h"
 #include "../src/base/op.h"
+#include "../src/base/text.h"
 
 #define ID_TEXT_MAX 4294967294u /* the highest uid or gid; the next number means "none" */
 
@@ -90,6 +91,14 @@ static int parse_timeout(struct mount_options *o, const char *text, struct rfs_e
 static int parse_patience(struct mount_options *o, const char *text, struct rfs_err *err)
 {
 	return parse_seconds("patience", text, MOUNT_PATIENCE_MS_MIN, &o->patience_ms, err);
+}
+
+static int parse_cache(struct mount_options *o, const char *text, struct rfs_err *err)
+{
+	o->cache_bytes = 0;
+	if (strcmp(text, "off") == 0 || text_to_amount(text, &o->cache_bytes))
+		return 0;
+	return rfs_err_set(err, -EINVAL, "-o cache=%s: must be off, or a size such as 64M", text);
 }
 
 static int parse_saved_max(struct mount_options *o, const char *text, struct rfs_err *err)
@@ -202,6 +211,7 @@ static int parse_word(struct mount_options *o, const char *word, struct rfs_err 
 	        {"ca", NULL, &o->tls_ca},         {"cert", NULL, &o->tls_cert},
 	        {"key", NULL, &o->tls_key},       {"patience", parse_patience, NULL},
 	        {"saved", NULL, &o->saved},       {"saved_max", parse_saved_max, NULL},
+	        {"cache", parse_cache, NULL},
 	};
 	const struct {
 		const char *name;

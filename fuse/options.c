@@ -39,6 +39,7 @@ const char options_help[] =
         "  -o read=local          the nearest node answers reads without a quorum. The\n"
         "                         data can be old, but never older than what this mount\n"
         "                         has seen.\n"
+        "  -o cache=SIZE|off      memory for cached reads, which are never stale (64M)\n"
         "  -o id=N                like --id N\n"
         "  -o timeout=SECONDS     how long a request may wait for the cluster (10)\n"
         "  -o logfile=PATH        log to this file; default: no log without -f\n"
@@ -126,6 +127,7 @@ static int parse_mountpoint(struct mount_options *o, int n_words, char *const wo
 void options_init(struct mount_options *o)
 {
 	*o = (struct mount_options){.timeout_ms = MOUNT_TIMEOUT_MS_DEFAULT,
+	                            .cache_bytes = MOUNT_CACHE_BYTES_DEFAULT,
 	                            .level = LOG_LEVEL_INFO,
 	                            .view = VIEW_WHOLE};
 }

@@ -41,6 +41,7 @@ struct mount_options {
 	char *tls_ca, *tls_cert, *tls_key; /* paths of -o ca=, cert= and key=; NULL: not given */
 	char *subdir;                      /* -o subdir=: the key to mount; NULL: all; owned */
 	struct view view;                  /* shown owners and modes (-o uid=, gid=, umask=) */
+	uint64_t cache_bytes;              /* -o cache=; 0: off */
 	struct buf kernel; /* options for mount(2): ",ro,nosuid", or empty; ends with a NUL */
 
 	/* Only for read=available. options_finish() replaces 0 by the default. */
@@ -49,6 +50,7 @@ struct mount_options {
 	uint32_t saved_max_mib; /* -o saved_max= */
 };
 
+#define MOUNT_CACHE_BYTES_DEFAULT (64u << 20)
 #define MOUNT_TIMEOUT_MS_DEFAULT  10000u
 #define MOUNT_TIMEOUT_MS_MAX      3600000u
 #define MOUNT_PATIENCE_MS_DEFAULT 1000u

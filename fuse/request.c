@@ -513,7 +513,7 @@ static bool handle_available_result(struct request *r, const struct fs_result *r
 		end_stale_read(r, res);
 		return true;
 	}
-	if (res->index != 0)
+	if (res->index != 0 && r->is_change) /* under a lease, the leader answers reads alone */
 		available_note_answer(m->available);
 	if (r->is_change && res->index > m->changed_index)
 		m->changed_index = res->index;
@@ -549,6 +549,7 @@ static void send_request(struct request *r, const struct fs_op *op)
 {
 	uint64_t now = clock_mono_ms();
 	struct fs_op with_token = *op;
+	struct fs_result cached;
 	int rc = now >= r->deadline_ms ? RFS_ENOQUORUM : locks_add_token(r, &with_token);
 
 	if (rc != 0) {
@@ -557,8 +558,13 @@ static void send_request(struct request *r, const struct fs_op *op)
 	}
 	if (r->mount->available != NULL && divert_request(r, op, now))
 		return;
+	if (client_answer_cached(r->mount->client, op, &cached)) {
+		request_end(r, &cached);
+		return;
+	}
 	r->mount->n_sent[op->kind % MOUNT_OP_KINDS_MAX]++;
 	r->sent = client_submit(r->mount->client, &with_token, r->deadline_ms - now, on_result, r);
+	client_allow_caching(r->sent);
 	if (r->args.kind == REQUEST_ROOT)
 		schedule_check(r, ROOT_FROM_MEMORY_MS);
 }

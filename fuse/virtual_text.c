@@ -4,6 +4,7 @@
 #include <time.h>
 #include <unistd.h>
 #include "available/available.h"
+#include "../src/base/log.h"
 
 void virtual_put_leader(const struct survey *s, struct buf *b)
 {
@@ -101,6 +102,30 @@ static void put_sent_requests(const struct mount *m, struct buf *b)
 	buf_printf(b, "\n");
 }
 
+static void put_cache(const struct mount *m, const struct survey *s, struct buf *b)
+{
+	const struct lease_counts *c;
+	const struct survey_node *leader;
+	struct client_info info;
+
+	client_get_info(m->client, &info);
+	c = &info.cache;
+	buf_printf(b, "lease: %s\n", !info.caches ? "off" : c->left_ms > 0 ? "valid" : "none");
+	if (info.caches)
+		buf_printf(b,
+		           "leased_objects: %llu\ncache_bytes: %llu\ncache_hits: "
+		           "%llu\ncache_misses: %llu\n"
+		           "cache_hit_rate: %.1f %%\nrevocations: %llu\n",
+		           ull(c->objects), ull(c->bytes), ull(c->hits), ull(c->misses),
+		           c->hits > 0 ? 100.0 * (double)c->hits / (double)(c->hits + c->misses)
+		                       : 0.0,
+		           ull(c->revocations));
+	leader = survey_answer_of(s, info.leader);
+	if (leader != NULL)
+		buf_printf(b, "longest_revocation_wait_ms: %.1f\n",
+		           (double)leader->status.leases.wait_us_max / 1000);
+}
+
 static void put_notify_counts(const struct notify_counts *n, struct buf *b)
 {
 	buf_printf(b,
@@ -155,6 +180,7 @@ void virtual_put_status(const struct mount *m, const struct survey *s, struct bu
 	virtual_put_leader(s, b);
 	buf_printf(b, "reachable: %zu of %zu\n", reachable, shown);
 	put_client(m, b);
+	put_cache(m, s, b);
 	put_sent_requests(m, b);
 	put_nodes(s, b);
 }

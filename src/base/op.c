@@ -147,6 +147,7 @@ static const struct op_info {
 	[FS_OP_LISTXATTR] = {"listxattr", FS_BY_ANYONE, false, 0, 0},
 	[FS_OP_SEEK] = {"seek", FS_BY_ANYONE, false, ARGS(range)},
 	[FS_OP_QUOTA_LIST] = {"quota-list", FS_BY_ANYONE, false, 0, 0},
+	[FS_OP_RENEW] = {"renew", FS_BY_ANYONE, false, 0, 0},
         /* clang-format on */
 };
 

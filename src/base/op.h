@@ -135,6 +135,7 @@ enum fs_op_kind {
 	 * is in a hole. Also returns the file's attributes. -ENXIO: there is no such offset. */
 	FS_OP_SEEK = 77,
 	FS_OP_QUOTA_LIST = 78, /* returns the limits of all directory trees, in any order */
+	FS_OP_RENEW = 79,      /* returns nothing, but the leader renews the client's lease */
 };
 
 enum fs_op_flag {
@@ -168,7 +169,11 @@ enum fs_op_flag {
 	 * flag, default lists are ignored. */
 	FS_F_ACL = 1u << 17,
 	FS_F_KILL_SGID = 1u << 18,
-	FS_F_END = 1u << 19, /* larger than every flag */
+	/* SESSION_OPEN: the client may get leases. UNLOCK of a whole file: the lock may stay with the
+	 * client, and the index of this entry is its token. LOCK of a whole file: the client has already
+	 * taken the lock that stayed with it under lock_token; -ESTALE if others have used it since. */
+	FS_F_LEASED = 1u << 19,
+	FS_F_END = 1u << 20, /* larger than every flag */
 };
 
 /* What FS_OP_FALLOCATE does with a range of a file. It never reserves disk space. */

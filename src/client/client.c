@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../base/check.h"
+#include "../base/clock.h"
 #include "../base/mem.h"
 #include "client_priv.h"
 #include "survey.h"
@@ -33,6 +34,7 @@ static void arm_timer(struct client *c)
 	due = client_earlier(due, route_due(c));
 	due = client_earlier(due, forward_due(c));
 	due = client_earlier(due, session_due(c));
+	due = client_earlier(due, caching_due(c));
 	due = client_earlier(due, survey_due(c));
 	due = client_earlier(due, admin_due(c));
 	due = client_earlier(due, watch_due(c));
@@ -74,6 +76,7 @@ static void client_on_idle(uv_idle_t *h)
 		links_work(c);
 	forward_work(c);
 	session_work(c);
+	caching_work(c);
 	route_work(c);
 	admin_work(c);
 	watch_work(c);
@@ -112,6 +115,10 @@ struct client *client_new(uv_loop_t *loop, const struct client_opts *opts)
 	(void)snprintf(c->identity.cluster, sizeof(c->identity.cluster), "%s", opts->cluster);
 	c->identity.tls = opts->tls;
 	c->identity.owner = opts->owner;
+	/* A client that may only read cannot open a session, which a lease needs. */
+	if (opts->cache_bytes > 0 && !opts->read_local &&
+	    (opts->tls == NULL || tls_context_name(opts->tls)->role != CERT_READER))
+		c->lease = lease_new(opts->cache_bytes);
 	c->limits = NET_LIMITS_DEFAULT;
 	rfs_check(c->limits.queue_bytes_max >= CLIENT_QUEUED_BYTES_MAX + RAFT_ENTRY_BYTES_MAX);
 	c->timer_at_ms = CLIENT_NEVER;
@@ -140,6 +147,8 @@ static void client_free_if_gone(struct client *c)
 	rfs_check(c->watches == NULL && c->backups == NULL);
 	for (size_t i = 0; i < c->n_links; i++)
 		free(c->links[i]);
+	if (c->lease != NULL)
+		lease_free(c->lease);
 	c->magic = 0;
 	free(c);
 	if (closed != NULL)
@@ -281,6 +290,9 @@ void client_get_info(const struct client *c, struct client_info *info)
 	                               : client_now(c) - c->leader_heard_ms;
 	info->connected = c->target != NULL;
 	info->inflight = c->n_changes;
+	info->caches = c->lease != NULL;
+	if (info->caches)
+		info->cache = lease_get_counts(c->lease, clock_mono_ms());
 	info->retries = c->retries;
 	info->reconnects = c->reconnects;
 	for (size_t i = 0; i < c->n_links; i++)

@@ -27,6 +27,7 @@
 #include "../base/op.h"
 #include "../config/config.h"
 #include "../wire/codec.h"
+#include "lease.h"
 
 struct client;
 struct client_req;
@@ -48,6 +49,9 @@ struct client_opts {
 	 * own state, even without a quorum. The reply may be old, but it is never older than any
 	 * reply that this client has received before. So the client always sees its own changes. */
 	bool read_local;
+	/* Size of the cache for client_answer_cached(); 0: none. With a cache, the client opens its
+	 * session at once, and keeps a lease (docs/leases.md). */
+	uint64_t cache_bytes;
 	/* Connect only to `nodes`: not to other members, and not through a node to the leader. */
 	bool only_given_nodes;
 	/* True: if every node that answers refuses this client for a permanent reason (another
@@ -88,6 +92,13 @@ typedef void (*client_cb)(void *ctx, const struct fs_result *r);
  * NULL. The returned request is valid until `cb` is called or client_cancel() returns. */
 struct client_req *client_submit(struct client *c, const struct fs_op *op, uint64_t timeout_ms,
                                  client_cb cb, void *ctx);
+
+/* Try to answer a read from the cache, or a flock(2) request with a lock that stays with this client.
+ * The answer is as current as one of the leader. res->data is borrowed until the loop runs again. */
+bool client_answer_cached(struct client *c, const struct fs_op *op, struct fs_result *res);
+/* Let a request that was just submitted use the lease and fill the cache. Its reply then does not
+ * prove that the cluster still has a quorum. */
+void client_allow_caching(struct client_req *r);
 
 /* Free a request without calling its callback. A change may still take effect. */
 void client_cancel(struct client_req *r);
@@ -196,6 +207,8 @@ struct client_info {
 	raft_id leader_through;   /* node that forwards messages to the leader; 0: none */
 	size_t inflight;          /* changes that have not ended yet */
 	uint64_t retries, reconnects;
+	bool caches;
+	struct lease_counts cache;
 	struct config_node nodes[CONFIG_NODES_MAX]; /* all known nodes */
 	bool node_up[CONFIG_NODES_MAX];             /* the client is connected to it */
 	size_t n_nodes;

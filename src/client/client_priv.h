@@ -8,6 +8,7 @@
  *   chosen_node.c  client_choose()
  *   session.c      open the session and keep it alive
  *   lock.c         requests that wait for a lock
+ *   caching.c      keep a lease (lease.h), so that the cache (cache.h) can answer reads
  *   renewal.c      renew the certificate of a host without a node
  *   survey.c       ask all nodes for their status
  *   admin.c, watch.c, backup.c  the functions of client.h with these names
@@ -93,7 +94,14 @@ enum req_where {
 };
 
 /* The purpose of a request: an operation of the caller, or a task of the client itself. */
-enum req_owner { REQ_OF_CALLER, REQ_OPENS_SESSION, REQ_CLOSES_SESSION, REQ_CANCELS_LOCK };
+enum req_owner {
+	REQ_OF_CALLER,
+	REQ_OPENS_SESSION,
+	REQ_CLOSES_SESSION,
+	REQ_CANCELS_LOCK,
+	REQ_CLAIMS_LOCK,
+	REQ_RENEWS_LEASE,
+};
 
 struct client_req {
 	uint32_t magic;
@@ -113,6 +121,7 @@ struct client_req {
 	bool sent;           /* at least once */
 	/* The nodes that have this request and have not answered it, as bits (1 << link.slot). */
 	uint32_t open_mask;
+	bool may_cache; /* client_allow_caching() */
 	bool passed_on; /* sent to the leader, because the chosen node refused it or is silent */
 	bool maybe;     /* the change may have taken effect: a node had it and sent no result */
 
@@ -227,17 +236,22 @@ struct client {
 	char passed_on_why[80];
 	uint64_t index_seen; /* highest applied index in any reply; local reads must not be older */
 	uint64_t leader_term;
+	uint64_t targets; /* how often a target was chosen */
 	uint64_t leader_heard_ms;
 	uint64_t no_target_since_ms;
 	uint64_t ask_at_ms; /* time when the client will ask all nodes who leads */
 	bool stalled;       /* requests wait, because the send buffer of a connection is full */
 
 	enum session_state session_state;
+	bool session_refused; /* so open one only when a change needs it, not for the lease */
 	uint64_t session, last_seq;
 	struct client_req *by_seq; /* changes without a reply, sorted by sequence number */
 	/* Time of the next keep-alive, and time of the first keep-alive without an answer. */
 	uint64_t keep_alive_at_ms, keep_alive_sent_ms;
 	bool keep_alive_open; /* a keep-alive has no answer yet */
+
+	struct client_lease *lease; /* NULL: no cache */
+	bool renewing;              /* an FS_OP_RENEW has no answer yet */
 
 	struct survey *surveys;
 	struct client_backup *backups;
@@ -377,6 +391,12 @@ void admin_link_lost(struct link *l);
 void admin_work(struct client *c);
 void admin_end_all(struct client *c, int code);
 uint64_t admin_due(const struct client *c);
+
+/* caching.c */
+void caching_prepare(struct client_req *r, const struct link *l, struct wire_request *q);
+void caching_take_revoke(struct client *c, const struct wire_revoke *m);
+void caching_work(struct client *c);
+uint64_t caching_due(const struct client *c);
 
 /* renewal.c */
 void renewal_ask(struct link *l);

@@ -305,6 +305,7 @@ static int dispatch(struct link *l, const struct frame *f, struct rfs_err *err)
 		break;
 	case FRAME_ADMIN_REPLY: admin_take_reply(l, m); break;
 	case FRAME_ROSTER: renewal_take_roster(l->client, m, err); break;
+	case FRAME_REVOKE: caching_take_revoke(l->client, m); break;
 	case FRAME_EVENTS: watch_take_events(l, m); break;
 	case FRAME_BACKUP_PART: backup_take_part(l, m); break;
 	default:

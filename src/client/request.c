@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../base/check.h"
+#include "../base/log.h"
 #include "../base/mem.h"
 #include "client_priv.h"
 
@@ -156,6 +157,7 @@ void req_answer(struct client_req *r, const struct fs_result *res)
 	struct client *c = r->client;
 	enum req_owner owner = r->owner;
 	struct client_req *lock = r->cancels;
+	uint64_t ino = r->op->ino;
 	client_cb cb = r->cb;
 	void *ctx = r->ctx;
 
@@ -167,6 +169,19 @@ void req_answer(struct client_req *r, const struct fs_result *res)
 	case REQ_OPENS_SESSION: session_opened(c, res); break;
 	case REQ_CLOSES_SESSION:
 		c->bye = NULL;
+		client_schedule(c);
+		break;
+	case REQ_CLAIMS_LOCK:
+		if (res->err != 0)
+			log_warn("a process has lost its lock of inode %llu, because this mount "
+			         "did not reach the leader in time; its writes to the file fail "
+			         "(ESTALE)",
+			         ull(ino));
+		lease_claim_ended(c->lease, ino);
+		client_schedule(c);
+		break;
+	case REQ_RENEWS_LEASE:
+		c->renewing = false;
 		client_schedule(c);
 		break;
 	case REQ_CANCELS_LOCK:

@@ -175,6 +175,7 @@ static void set_target(struct client *c, struct link *l, uint64_t term)
 	log_debug("node %llu %s leads in term %llu", (unsigned long long)l->id, l->address,
 	          (unsigned long long)term);
 	c->target = l;
+	c->targets++;
 	c->hinted = NULL;
 	c->leader_term = term;
 	c->leader_heard_ms = client_now(c);
@@ -211,6 +212,7 @@ static void handle_leader_claim(struct link *l, uint64_t term)
 
 	if (l == c->target) {
 		c->leader_term = term > c->leader_term ? term : c->leader_term;
+		client_schedule(c); /* a new term ends the lease */
 		return;
 	}
 	if (!l->usable || c->closing != CLOSE_NOT)
@@ -351,6 +353,8 @@ void route_take_reply(struct link *l, const struct wire_reply *reply)
 		return;
 	}
 	HASH_FIND(hh, c->by_id, &reply->id, sizeof(reply->id), r);
+	if (c->lease != NULL)
+		lease_take_reply(c->lease, r != NULL ? r->op : NULL, reply);
 	/* Ignore the reply if the request has ended, or if this node has already answered it. */
 	if (r == NULL || (!req_clear_open(r, l) && r->waits_at != l))
 		return;
@@ -420,6 +424,7 @@ static void send_copy(struct client_req *r, struct link *l)
 	r->sent = true;
 	req_move(r, REQ_NOWHERE);
 	req_set_open(r, l);
+	caching_prepare(r, l, &w);
 	wire_put(link_out(l), FRAME_REQUEST, &w);
 }
 
@@ -434,7 +439,7 @@ static void send_outbox(struct client *c)
 
 		if (l == NULL && !c->opts.read_local && c->chosen == NULL)
 			return;
-		if (l == NULL)
+		if (l == NULL || (c->lease != NULL && !lease_may_send(c->lease, r->op)))
 			continue;
 		c->stalled = net_conn_queued(l->conn) > CLIENT_QUEUED_BYTES_MAX;
 		if (c->stalled)

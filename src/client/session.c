@@ -19,6 +19,8 @@ static void session_open(struct client *c)
 {
 	struct fs_op op = {.kind = FS_OP_SESSION_OPEN, .timeout_ms = c->opts.session_timeout_ms};
 
+	if (c->lease != NULL)
+		op.flags = FS_F_LEASED;
 	c->session_state = SESSION_OPENING;
 	req_move(req_new(c, &op, REQ_OPENS_SESSION), REQ_OUTBOX);
 }
@@ -29,6 +31,7 @@ static void open_failed(struct client *c, int err)
 	struct client_req *r;
 
 	c->session_state = SESSION_NONE;
+	c->session_refused = true;
 	(void)snprintf(c->last_error, sizeof(c->last_error), "cannot open a session: %s",
 	               rfs_strerror(err));
 	while ((r = c->lists[REQ_PARKED]) != NULL)
@@ -178,7 +181,9 @@ void session_work(struct client *c)
 {
 	if (c->closing != CLOSE_NOT)
 		return;
-	if (c->session_state == SESSION_NONE && c->lists[REQ_PARKED] != NULL)
+	if (c->session_state == SESSION_NONE &&
+	    (c->lists[REQ_PARKED] != NULL ||
+	     (c->lease != NULL && c->target != NULL && !c->session_refused)))
 		session_open(c);
 	if (c->session_state == SESSION_OPEN && c->target != NULL &&
 	    c->keep_alive_at_ms <= client_now(c))

@@ -137,6 +137,21 @@ static void put_connections(struct node *n, const struct replica_counts *counts,
 	           counts->waiting);
 }
 
+static void put_leases(struct buf *b, const struct wire_lease_counts *c)
+{
+	expo_gauge(b, "raftfs_leases", "Mounts that have a lease of this leader.", c->leases);
+	expo_gauge(b, "raftfs_leased_objects", "Objects that mounts may cache.", c->objects);
+	expo_counter(b, "raftfs_cache_hits_total",
+	             "Reads that mounts have answered from their caches.", c->hits);
+	expo_counter(b, "raftfs_cache_misses_total",
+	             "Reads that mounts did not find in their caches.", c->misses);
+	expo_counter(b, "raftfs_revocations_total",
+	             "Objects that this node has revoked from mounts.", c->revocations);
+	expo_family(b, "raftfs_revocation_wait_max_seconds", "gauge",
+	            "The longest time that a change has waited for mounts.");
+	buf_printf(b, "raftfs_revocation_wait_max_seconds %.6f\n", (double)c->wait_us_max / 1e6);
+}
+
 static void put_counts(struct node *n, const struct replica_counts *r, struct buf *b)
 {
 	const struct node_counts *c = &n->counts;
@@ -151,6 +166,7 @@ static void put_counts(struct node *n, const struct replica_counts *r, struct bu
 	expo_counter(b, "raftfs_reads_total", "Linearizable reads.", r->reads);
 	expo_counter(b, "raftfs_local_reads_total", "Reads answered without a quorum.",
 	             r->local_reads);
+	put_leases(b, &r->leases);
 	expo_counter(b, "raftfs_refused_requests_total",
 	             "Requests that the node has rejected, for example because it did not lead.",
 	             r->refused);

@@ -106,6 +106,11 @@ static void put_size(struct node *n, const struct wire_status *st, json_t *o)
 	set(o, "bytes", counts.bytes);
 	set(o, "sessions", counts.sessions);
 	set(o, "clients", st->clients);
+	set(o, "leased_objects", st->leases.objects);
+	set(o, "cache_hits", st->leases.hits);
+	set(o, "cache_misses", st->leases.misses);
+	set(o, "revocations", st->leases.revocations);
+	set(o, "revocation_wait_us_max", st->leases.wait_us_max);
 	set(o, "uptime_ms", st->uptime_ms);
 }
 

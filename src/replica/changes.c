@@ -8,16 +8,28 @@
 #include "../base/mem.h"
 #include "../wire/codec.h"
 
+#define WAITING_BYTES_MAX (64u << 20)
+
 /* A log entry that this leader proposes, and the client that waits until it is applied. */
 struct change {
 	struct raft_pos pos;           /* set when the entry is proposed */
 	struct replica_client *client; /* client to answer; NULL: the leader made this change */
 	uint64_t request, arrived_ns;
+	struct wire_lease report; /* in the request */
+	struct gate_ticket ticket;
+	/* While the change waits: the payload of its entry, and the operation in it. */
+	struct buf payload;
+	struct fs_op *op;
 	struct change *prev, *next;
 };
 
 struct changes {
 	struct core *core;
+	struct gate *gate;
+	struct grants *grants;
+
+	struct change *waiting; /* not admitted by the gate yet, in the order of their arrival */
+	uint64_t waiting_bytes, wait_us_max;
 
 	/* The entries of the next proposal. Their payloads follow one another in `bytes`, which
 	 * moves in memory when it grows. So the pointers to the payloads are set last. */
@@ -34,30 +46,40 @@ struct changes {
 	struct histogram commit;
 };
 
-struct changes *changes_new(struct core *core)
+struct changes *changes_new(struct core *core, struct gate *gate, struct grants *grants)
 {
 	struct changes *ch = mem_zalloc(sizeof(*ch));
 
 	ch->core = core;
+	ch->gate = gate;
+	ch->grants = grants;
 	return ch;
 }
 
+static void free_change(struct change *c)
+{
+	free(c->ticket.footprint.items);
+	buf_free(&c->payload);
+	free(c->op);
+	free(c);
+}
+
 /* Reject the requests of a list of changes, and free the list. */
-static void refuse_all(struct change **list, int code)
+static void refuse_all(struct changes *ch, struct change **list, int code)
 {
 	struct change *c, *next;
 
 	DL_FOREACH_SAFE (*list, c, next) {
 		if (c->client != NULL)
 			client_refuse(c->client, c->request, code);
-		free(c);
+		gate_release(ch->gate, &c->ticket);
+		free_change(c);
 	}
 	*list = NULL;
 }
 
 void changes_free(struct changes *ch)
 {
-	refuse_all(&ch->next, RFS_ESHUTDOWN);
 	buf_free(&ch->bytes);
 	free(ch->entries);
 	free(ch);
@@ -65,33 +87,87 @@ void changes_free(struct changes *ch)
 
 /* ---- the next proposal ---- */
 
+static struct change *new_change(const struct changes *ch)
+{
+	struct change *c = mem_zalloc(sizeof(*c));
+
+	c->arrived_ns = core_now_ns(ch->core);
+	return c;
+}
+
 /* Add an entry to the next proposal. Its payload is the end of ch->bytes, from `start` on. */
-static void add_entry(struct changes *ch, enum raft_entry_kind kind, size_t start,
-                      struct replica_client *client, uint64_t request)
+static void add_entry(struct changes *ch, enum raft_entry_kind kind, size_t start, struct change *c)
 {
 	uint32_t len = (uint32_t)(ch->bytes.len - start);
-	struct change *c = mem_zalloc(sizeof(*c));
 
 	ch->entries = mem_grow(ch->entries, &ch->cap_entries, ch->n + 1, sizeof(*ch->entries));
 	ch->entries[ch->n++] = (struct raft_entry){.kind = kind, .len = len};
-	c->client = client;
-	c->request = request;
-	c->arrived_ns = core_now_ns(ch->core);
 	DL_APPEND(ch->next, c);
 	ch->taken++;
 	ch->taken_bytes += len;
 }
 
+static size_t waiting_bytes_of(const struct change *c)
+{
+	return sizeof(*c) + sizeof(*c->op) + c->payload.cap;
+}
+
+/* Like add_entry() for a command. If it has to wait, move its payload out of the next proposal. */
+static void add_or_wait(struct changes *ch, size_t start, struct change *c, const struct fs_op *op)
+{
+	struct store_cmd cmd;
+
+	if (gate_admit(ch->gate, &c->ticket, op)) {
+		add_entry(ch, RAFT_ENTRY_COMMAND, start, c);
+		return;
+	}
+	buf_put(&c->payload, ch->bytes.data + start, ch->bytes.len - start);
+	ch->bytes.len = start;
+	c->op = mem_alloc(sizeof(*c->op));
+	rfs_check(wire_get_command(c->payload.data, c->payload.len, &cmd, c->op, NULL) == 0);
+	ch->waiting_bytes += waiting_bytes_of(c);
+	DL_APPEND(ch->waiting, c);
+}
+
+static void admit_waiting(struct changes *ch)
+{
+	struct change *c, *next;
+
+	gate_begin_pass(ch->gate);
+	DL_FOREACH_SAFE (ch->waiting, c, next) {
+		uint64_t waited_us = (core_now_ns(ch->core) - c->arrived_ns) / 1000;
+		size_t start = ch->bytes.len;
+
+		if (!gate_admit(ch->gate, &c->ticket, c->op))
+			continue;
+		if (waited_us > ch->wait_us_max)
+			ch->wait_us_max = waited_us;
+		ch->waiting_bytes -= waiting_bytes_of(c);
+		DL_DELETE(ch->waiting, c);
+		buf_put(&ch->bytes, c->payload.data, c->payload.len);
+		buf_free(&c->payload);
+		add_entry(ch, RAFT_ENTRY_COMMAND, start, c);
+	}
+}
+
 int changes_add(struct changes *ch, struct replica_client *c, const struct wire_request *r)
 {
 	size_t start = ch->bytes.len;
+	struct change *change;
 
+	if (ch->waiting_bytes > WAITING_BYTES_MAX && !object_op_is_claim(&r->op))
+		return RFS_EBUSYLIMIT;
 	wire_put_command_of(&ch->bytes, r, core_date_ns(ch->core));
 	if (ch->bytes.len - start > RAFT_ENTRY_BYTES_MAX) {
 		ch->bytes.len = start;
 		return -EFBIG;
 	}
-	add_entry(ch, RAFT_ENTRY_COMMAND, start, c, r->id);
+	change = new_change(ch);
+	change->client = c;
+	change->request = r->id;
+	change->report = r->lease;
+	change->ticket.session = r->session;
+	add_or_wait(ch, start, change, &r->op);
 	ch->last_ms = core_now_ms(ch->core);
 	return 0;
 }
@@ -102,7 +178,7 @@ void changes_add_own(struct changes *ch, const struct fs_op *op)
 	size_t start = ch->bytes.len;
 
 	wire_put_command(&ch->bytes, &cmd);
-	add_entry(ch, RAFT_ENTRY_COMMAND, start, NULL, 0);
+	add_or_wait(ch, start, new_change(ch), op);
 }
 
 void changes_add_version(struct changes *ch, uint32_t version)
@@ -110,10 +186,10 @@ void changes_add_version(struct changes *ch, uint32_t version)
 	size_t start = ch->bytes.len;
 
 	wire_put_version(&ch->bytes, version);
-	add_entry(ch, RAFT_ENTRY_VERSION, start, NULL, 0);
+	add_entry(ch, RAFT_ENTRY_VERSION, start, new_change(ch));
 }
 
-void changes_propose(struct changes *ch)
+static void propose_next(struct changes *ch)
 {
 	const uint8_t *at = ch->bytes.data;
 	const struct raft_entry *appended;
@@ -129,7 +205,7 @@ void changes_propose(struct changes *ch)
 	rc = core_step(ch->core, (struct raft_event){.kind = RAFT_EV_PROPOSE,
 	                                             .propose = {ch->entries, ch->n}});
 	if (rc != 0) {
-		refuse_all(&ch->next, rc);
+		refuse_all(ch, &ch->next, rc);
 	} else {
 		rfs_check(core_out(ch->core)->n_append == ch->n);
 		appended = core_out(ch->core)->append;
@@ -143,10 +219,17 @@ void changes_propose(struct changes *ch)
 	buf_clear(&ch->bytes);
 }
 
+void changes_propose(struct changes *ch)
+{
+	if (gate_has_news(ch->gate))
+		admit_waiting(ch);
+	propose_next(ch);
+}
+
 /* ---- proposed entries ---- */
 
-bool changes_take_request(struct changes *ch, struct raft_pos pos, struct replica_client **c,
-                          uint64_t *request)
+bool changes_take_request(struct changes *ch, struct raft_pos pos, const struct fs_op *op,
+                          struct replica_client **c, struct wire_reply *reply)
 {
 	struct change *first = ch->proposed;
 
@@ -158,17 +241,23 @@ bool changes_take_request(struct changes *ch, struct raft_pos pos, struct replic
 	DL_DELETE(ch->proposed, first);
 	ch->n_proposed--;
 	*c = first->client;
-	*request = first->request;
+	reply->id = first->request;
+	gate_release(ch->gate, &first->ticket);
+	grants_for_change(ch->grants, first->client, &first->report, op, &first->ticket.footprint,
+	                  reply);
 	if (first->client != NULL)
 		histogram_add(&ch->commit, (core_now_ns(ch->core) - first->arrived_ns) / 1000);
-	free(first);
+	free_change(first);
 	return *c != NULL;
 }
 
 void changes_fail_all(struct changes *ch, int code)
 {
-	refuse_all(&ch->proposed, code);
-	ch->n_proposed = 0;
+	refuse_all(ch, &ch->proposed, code);
+	refuse_all(ch, &ch->next, RFS_ENOTLEADER);
+	refuse_all(ch, &ch->waiting, RFS_ENOTLEADER);
+	buf_clear(&ch->bytes);
+	ch->n = ch->n_proposed = ch->waiting_bytes = 0;
 }
 
 /* ---- status ---- */
@@ -184,4 +273,5 @@ void changes_get_counts(const struct changes *ch, struct replica_counts *out)
 	out->changes = ch->taken;
 	out->change_bytes = ch->taken_bytes;
 	out->commit = ch->commit;
+	out->leases.wait_us_max = ch->wait_us_max;
 }

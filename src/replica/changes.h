@@ -1,30 +1,32 @@
 /* The changes that a leader proposes. It proposes all changes of a turn together, and answers each
- * client when the entry with its change has been applied. */
+ * client when the entry with its change has been applied. A change may first have to wait until
+ * mounts have dropped what they cache about it (gate.h). */
 #ifndef RFS_REPLICA_CHANGES_H
 #define RFS_REPLICA_CHANGES_H
 
-#include "client.h"
+#include "grants.h"
 
 struct changes;
 
-struct changes *changes_new(struct core *core);
+struct changes *changes_new(struct core *core, struct gate *gate, struct grants *grants);
 void changes_free(struct changes *ch); /* after changes_fail_all() */
 
 /* Add a client's change to the next proposal. The caller must have called client_begin_request().
- * Returns 0, or -EFBIG: the change does not fit into an entry. */
+ * Errors: -EFBIG: the change does not fit into an entry; RFS_EBUSYLIMIT: too many wait. */
 int changes_add(struct changes *ch, struct replica_client *c, const struct wire_request *r);
 /* Add a change that no client has requested, but the leader itself makes, to the next proposal. */
 void changes_add_own(struct changes *ch, const struct fs_op *op);
 void changes_add_version(struct changes *ch, uint32_t version);
 
-/* Propose all added changes. If that fails, reject the requests of the clients. */
+/* Propose all added changes that need not wait. If that fails, reject the requests of the clients. */
 void changes_propose(struct changes *ch);
 
-/* Call this when entry `pos` has been applied. If a client waits for that, returns true, the client
- * and its request, which the caller must answer. */
-bool changes_take_request(struct changes *ch, struct raft_pos pos, struct replica_client **c,
-                          uint64_t *request);
-/* Send the error `code` to all clients whose proposed changes are not applied yet. */
+/* Call this when entry `pos` with the operation `op` has been applied, and its result is in `reply`.
+ * If a client waits for that, completes `reply`, and returns true and the client to send it to. */
+bool changes_take_request(struct changes *ch, struct raft_pos pos, const struct fs_op *op,
+                          struct replica_client **c, struct wire_reply *reply);
+/* Send the error `code` to all clients whose proposed changes are not applied yet, and
+ * RFS_ENOTLEADER to those whose changes were not proposed. */
 void changes_fail_all(struct changes *ch, int code);
 
 /* The time in milliseconds when a client last sent a change; 0: never. */

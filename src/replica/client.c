@@ -119,6 +119,11 @@ static const char *role_for(enum fs_right right)
 	return "admin";
 }
 
+bool client_has_right(const struct replica_client *c, enum fs_right right)
+{
+	return c->right >= right;
+}
+
 int client_check_right(struct replica_client *c, enum fs_right right, const char *what)
 {
 	struct clients *cs = c->all;
@@ -182,6 +187,12 @@ void client_end_request(struct replica_client *c)
 void client_answer(struct replica_client *c, uint64_t request, const struct fs_result *res)
 {
 	client_send_result(c, request, res, false);
+	client_end_request(c);
+}
+
+void client_reply_with(struct replica_client *c, const struct wire_reply *reply)
+{
+	client_send(c, &(struct wire_message){.type = FRAME_REPLY, .reply = reply});
 	client_end_request(c);
 }
 

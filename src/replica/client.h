@@ -24,6 +24,7 @@ const char *client_name(const struct replica_client *c); /* for log lines */
 void client_ref(struct replica_client *c);
 void client_unref(struct replica_client *c);
 
+bool client_has_right(const struct replica_client *c, enum fs_right right);
 /* Returns 0, or -EACCES if the client lacks `right`. `what` describes the request in the log. */
 int client_check_right(struct replica_client *c, enum fs_right right, const char *what);
 
@@ -33,6 +34,7 @@ size_t client_unsent_bytes(const struct replica_client *c);
 /* Begin a request. It ends with client_answer(), client_refuse() or client_end_request(). */
 void client_begin_request(struct replica_client *c);
 void client_answer(struct replica_client *c, uint64_t request, const struct fs_result *res);
+void client_reply_with(struct replica_client *c, const struct wire_reply *reply); /* with a grant */
 /* End a request with the error `code`. The answer also names the leader, if it is known. */
 void client_refuse(struct replica_client *c, uint64_t request, int code);
 /* End a request whose answer the caller has sent with client_send(). */

@@ -21,6 +21,7 @@ struct read {
 	struct replica_client *client;
 	uint64_t request, arrived_ns;
 	struct fs_op *op;
+	struct wire_lease report;
 	struct read *next;
 };
 
@@ -35,6 +36,7 @@ struct batch {
 
 struct reads {
 	struct core *core;
+	struct grants *grants;
 	struct batch *next_batch; /* the reads of this turn; NULL: none */
 	struct batch *started;    /* rounds that have been started */
 	uint64_t last_ctx;
@@ -49,11 +51,12 @@ struct reads {
 	struct histogram time;
 };
 
-struct reads *reads_new(struct core *core)
+struct reads *reads_new(struct core *core, struct grants *grants)
 {
 	struct reads *rd = mem_zalloc(sizeof(*rd));
 
 	rd->core = core;
+	rd->grants = grants;
 	return rd;
 }
 
@@ -88,17 +91,39 @@ static struct batch *next_batch(struct reads *rd)
 	return rd->next_batch;
 }
 
+/* Answer a read at once if the client's lease makes a read round unnecessary. */
+static bool answer_under_lease(struct reads *rd, struct replica_client *c,
+                               const struct wire_request *r)
+{
+	struct wire_reply reply = {.id = r->id};
+
+	if (!grants_cover_read(rd->grants, c, r, NULL) ||
+	    client_unsent_bytes(c) > UNSENT_BYTES_MAX ||
+	    store_read(core_store(rd->core), &r->op, &reply.result, NULL) != 0 ||
+	    !grants_cover_read(rd->grants, c, r, &reply.result))
+		return false;
+	histogram_add(&rd->time, 0);
+	grants_for_read(rd->grants, c, &r->lease, &r->op, &reply);
+	client_reply_with(c, &reply);
+	return true;
+}
+
 void reads_add(struct reads *rd, struct replica_client *c, const struct wire_request *r)
 {
-	struct batch *b = next_batch(rd);
-	struct read *read = mem_alloc(sizeof(*read));
+	struct batch *b;
+	struct read *read;
 
+	rd->taken += r->op.kind != FS_OP_RENEW;
+	if (answer_under_lease(rd, c, r))
+		return;
+	b = next_batch(rd);
+	read = mem_alloc(sizeof(*read));
 	*read = (struct read){.client = c,
 	                      .request = r->id,
+	                      .report = r->lease,
 	                      .arrived_ns = core_now_ns(rd->core),
 	                      .op = fs_op_dup(&r->op)};
 	LL_PREPEND(b->reads, read);
-	rd->taken++;
 }
 
 void reads_start_round(struct reads *rd)
@@ -132,17 +157,19 @@ void reads_on_ready(struct reads *rd, const struct raft_read_ready *ready)
 
 static bool answer_read(struct reads *rd, struct read *r)
 {
-	struct fs_result res = {0};
+	struct wire_reply reply = {.id = r->request};
 	struct rfs_err err = {0};
 
-	if (client_is_connected(r->client) &&
-	    store_read(core_store(rd->core), r->op, &res, &err) != 0) {
-		core_fail(rd->core, &err);
-		return false;
+	if (client_is_connected(r->client)) {
+		if (store_read(core_store(rd->core), r->op, &reply.result, &err) != 0) {
+			core_fail(rd->core, &err);
+			return false;
+		}
+		grants_for_read(rd->grants, r->client, &r->report, r->op, &reply);
 	}
-	res.index = core_applied(rd->core);
-	histogram_add(&rd->time, (core_now_ns(rd->core) - r->arrived_ns) / 1000);
-	client_answer(r->client, r->request, &res);
+	if (r->op->kind != FS_OP_RENEW)
+		histogram_add(&rd->time, (core_now_ns(rd->core) - r->arrived_ns) / 1000);
+	client_reply_with(r->client, &reply);
 	return true;
 }
 

@@ -8,12 +8,12 @@
 #ifndef RFS_REPLICA_READS_H
 #define RFS_REPLICA_READS_H
 
-#include "client.h"
+#include "grants.h"
 
 struct reads;
 
 /* Free the returned struct with free(), after reads_fail_all(). */
-struct reads *reads_new(struct core *core);
+struct reads *reads_new(struct core *core, struct grants *grants);
 
 /* Answer a linearizable read after the next read round, or a local read at once. The caller must
  * have called client_begin_request(). */

@@ -13,6 +13,9 @@
 #define COMMIT_DELAY_MS 10u /* see raft_opts.commit_delay_ms */
 #define LOG_CACHE_BYTES (32u << 20)
 #define FLUSH_ENTRIES   50000u
+#define LEASE_MS        1000u
+#define LEASE_QUIET_MS  1000u
+#define LEASE_HOLDS_MAX 262144u
 
 /* ---- events between the parts ---- */
 
@@ -42,8 +45,11 @@ static void on_step(void *ctx, const struct raft_out *out, enum raft_role was)
 		reads_on_ready(r->reads, &out->reads[i]);
 	if (was != RAFT_LEADER && core_leads(r->core)) {
 		sessions_begin(r->sessions);
+		r->send_status = true; /* mounts must report to the new leader before it can work */
 	} else if (was == RAFT_LEADER && !core_leads(r->core)) {
 		changes_fail_all(r->changes, RFS_EUNKNOWN);
+		gate_close(r->gate);
+		leases_clear(r->leases);
 		lock_waits_fail_all(r->lock_waits, RFS_ENOTLEADER);
 		members_fail_all(r->members, RFS_ENOTLEADER);
 	}
@@ -179,6 +185,12 @@ static void set_default_sizes(struct replica_opts *o)
 		o->log.cache_bytes = LOG_CACHE_BYTES;
 	if (o->flush_entries == 0)
 		o->flush_entries = FLUSH_ENTRIES;
+	if (o->lease_ms == 0)
+		o->lease_ms = LEASE_MS;
+	if (o->lease_quiet_ms == 0)
+		o->lease_quiet_ms = LEASE_QUIET_MS;
+	if (o->lease_holds_max == 0)
+		o->lease_holds_max = LEASE_HOLDS_MAX;
 }
 
 static void make_parts(struct replica *r, const struct replica_shell *shell)
@@ -191,8 +203,11 @@ static void make_parts(struct replica *r, const struct replica_shell *shell)
 	                                    .on_lock = on_lock,
 	                                    .ctx = r};
 	r->clients = clients_new(core);
-	r->changes = changes_new(core);
-	r->reads = reads_new(core);
+	r->leases = leases_new(core, o);
+	r->gate = gate_new(core, r->leases, o);
+	r->grants = grants_new(core, r->leases, r->gate, o);
+	r->changes = changes_new(core, r->gate, r->grants);
+	r->reads = reads_new(core, r->grants);
 	r->sessions = sessions_new(core, r->changes, o->session_timeout_ms);
 	r->lock_waits = lock_waits_new(core);
 	r->space = space_new(core, r->changes, r->sessions, &r->opts);
@@ -304,6 +319,9 @@ void replica_free(struct replica *r, struct store **store)
 	sessions_free(r->sessions);
 	free(r->reads);
 	changes_free(r->changes);
+	grants_free(r->grants);
+	gate_free(r->gate);
+	leases_free(r->leases);
 	clients_free(r->clients);
 	core_free(r->core, r->killed ? store : NULL);
 	free(r->entries);

@@ -46,6 +46,7 @@ struct replica_counts {
 	uint64_t refused; /* rejected reads and changes, for example if the node did not lead */
 	uint64_t denied;  /* requests rejected: the client's certificate does not allow them */
 	struct histogram commit, read; /* µs from the arrival of a request to its answer */
+	struct wire_lease_counts leases;
 };
 
 /* ---- the shell ---- */
@@ -133,6 +134,9 @@ struct replica_opts {
 	uint64_t keep_bytes, keep_entries;
 	/* When to flush the state (applied bytes, entries); size of snapshot chunks. 0: default. */
 	uint64_t flush_bytes, flush_entries, chunk_bytes;
+	/* The length of a lease, which must be the same on all nodes; how long an object is not granted
+	 * after a change; how many objects all mounts together may cache. 0: default. */
+	uint32_t lease_ms, lease_quiet_ms, lease_holds_max;
 };
 
 /* Open the data directory and recover. Blocks. The first turn must follow at once. The times are as

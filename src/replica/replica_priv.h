@@ -27,6 +27,9 @@ struct replica {
 	struct incarnations *incarnations;
 	struct members *members;
 	struct clients *clients;
+	struct leases *leases;
+	struct gate *gate;
+	struct grants *grants;
 	struct changes *changes;
 	struct reads *reads;
 	struct sessions *sessions;
@@ -49,7 +52,7 @@ struct replica {
 	/* turn.c */
 	struct raft_entry *entries;
 	bool applied;     /* some applied changes are not committed to the database yet */
-	bool send_status; /* when the turn ends, send all clients the new list of members */
+	bool send_status; /* when the turn ends, send all clients the new leader or members */
 	bool log_stalled;
 	uint64_t period_ms; /* when work_periodically() is due */
 	uint64_t wake_ms, slow_logged_ms;

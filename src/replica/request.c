@@ -124,11 +124,29 @@ static int propose_change(struct replica *r, struct replica_client *c, const str
 	return 0;
 }
 
-static void handle_request(struct replica *r, struct replica_client *c,
-                           const struct wire_request *q)
+/* A lease can delay changes, so only a client that may make changes itself can have one. Returns
+ * the part of the report that the reply needs; it is empty if this node has ignored the report. */
+static struct wire_lease take_lease_report(struct replica *r, const struct replica_client *c,
+                                           const struct wire_lease *report)
 {
+	struct wire_lease kept = *report;
+
+	if (!client_has_right(c, FS_RIGHT_CHANGE) || !leases_take_report(r->leases, report))
+		return (struct wire_lease){0};
+	kept.dropped = NULL;
+	kept.dropped_len = 0;
+	return kept;
+}
+
+static void handle_request(struct replica *r, struct replica_client *c,
+                           const struct wire_request *received)
+{
+	struct wire_request request = *received, *q = &request;
 	int rc = fits_session(q) ? fs_op_check_lengths(&q->op) : -EINVAL;
 
+	q->lease = take_lease_report(r, c, &received->lease);
+	if (q->op.kind == FS_OP_RENEW && !core_leads(r->core))
+		rc = RFS_ENOTLEADER;
 	client_begin_request(c);
 	if (rc == 0)
 		rc = client_check_right(c, fs_op_right(q->op.kind), fs_op_name(q->op.kind));
@@ -225,6 +243,7 @@ int replica_receive_request(struct replica_client *c, const struct wire_message 
 		return 0;
 	switch (m->type) {
 	case FRAME_REQUEST: handle_request(r, c, m->request); return 0;
+	case FRAME_LEASE: (void)take_lease_report(r, c, m->lease); return 0;
 	case FRAME_KEEP_ALIVE: return handle_keep_alive(r, c, *m->keep_alive, err);
 	case FRAME_STATUS_REQUEST: send_status(r, c, *m->status_request); return 0;
 	case FRAME_ADMIN: handle_admin(r, c, m->admin); return 0;
@@ -243,6 +262,7 @@ int replica_receive_request(struct replica_client *c, const struct wire_message 
 	case FRAME_KEEP_ALIVE_REPLY:
 	case FRAME_STATUS:
 	case FRAME_ADMIN_REPLY:
+	case FRAME_REVOKE:
 	case FRAME_EVENTS:
 	case FRAME_ENROLLMENT:
 	case FRAME_RENEWAL:

@@ -263,7 +263,8 @@ int space_check_change(struct space *s, const struct wire_request *r)
 {
 	enum room least = fs_op_grows(&r->op) ? ROOM_ENOUGH : ROOM_SHORT;
 
-	if (r->session == 0 || always_allowed(r->op.kind) || quorum_has_room(s, least))
+	if (r->session == 0 || always_allowed(r->op.kind) || object_op_is_claim(&r->op) ||
+	    quorum_has_room(s, least))
 		return 0;
 	/* If no quorum is connected, accept the change. It waits for a quorum. */
 	if (!quorum_has_room(s, ROOM_NONE))

@@ -89,6 +89,7 @@ static void fill_load(struct replica *r, struct wire_status *st)
 	st->commit_classes[HISTOGRAM_CLASSES] = above;
 	st->n_commit_classes = HISTOGRAM_CLASSES + 1;
 	st->reads = counts.reads + counts.local_reads;
+	st->leases = counts.leases;
 	st->clients = clients_count(r->clients);
 	st->store_bytes = store_bytes(r);
 	space_get_status(r->space, st);
@@ -143,6 +144,7 @@ void replica_get_counts(const struct replica *r, struct replica_counts *out)
 {
 	*out = (struct replica_counts){0};
 	changes_get_counts(r->changes, out);
+	leases_get_counts(r->leases, &out->leases);
 	reads_get_counts(r->reads, out);
 	clients_get_counts(r->clients, out);
 }

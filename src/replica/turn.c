@@ -96,6 +96,7 @@ void replica_propose(struct replica *r)
 	work_periodically(r);
 	space_work(r->space);
 	settings_propose(r->settings);
+	leases_expire(r->leases);
 	changes_propose(r->changes);
 	reads_start_round(r->reads);
 	members_promote(r->members);
@@ -132,14 +133,14 @@ static void answer_client(struct replica *r, const struct raft_entry *e,
                           const struct store_cmd *cmd, const struct fs_result *res)
 {
 	struct replica_client *c;
-	uint64_t request;
+	struct wire_reply reply = {.result = *res};
 
-	if (!changes_take_request(r->changes, e->pos, &c, &request))
+	if (!changes_take_request(r->changes, e->pos, cmd->op, &c, &reply))
 		return;
 	if (res->err == RFS_EWAITING)
-		lock_waits_add(r->lock_waits, c, request, cmd, res);
+		lock_waits_add(r->lock_waits, c, reply.id, cmd, res);
 	else
-		client_answer(c, request, res);
+		client_reply_with(c, &reply);
 }
 
 static int apply_entry(struct replica *r, const struct raft_entry *e, struct rfs_err *err)
@@ -254,6 +255,7 @@ void replica_end_turn(struct replica *r)
 	wake = earlier(wake, snapshots_wake_ms(r->snapshots));
 	wake = earlier(wake, space_wake_ms(r->space));
 	wake = earlier(wake, reads_save_commit(r->reads, false));
+	wake = earlier(wake, gate_has_news(r->gate) ? 0 : leases_wake_ms(r->leases));
 	wake = earlier(wake, r->period_ms);
 	r->wake_ms = earlier(wake, core_end_turn(r->core));
 }

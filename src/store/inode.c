@@ -88,6 +88,7 @@ void store_inode_init(struct store *s, struct store_inode *n, const struct store
 	n->entries = n->xattrs = 0;
 	n->quota = dir->quota;
 	n->content = n->attr.ino;
+	n->unlocked_at = 0;
 	store_quota_count(s, n->quota, 1, 0);
 }
 

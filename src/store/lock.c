@@ -265,7 +265,8 @@ static void grant_lock(struct store *s, struct lock_file *f, struct record_lock 
 	const struct lock *own = find_lock_of_owner(f, r);
 
 	r->token = s->pos.index;
-	r->since = own != NULL ? own->r.since : s->pos.index;
+	if (r->since == 0)
+		r->since = own != NULL ? own->r.since : s->pos.index;
 	r->flags &= ~(uint64_t)(RECORD_LOCK_WAITS | RECORD_LOCK_JUMPS);
 	merge_locks_of_owner(s, f, r);
 	lock_add(s, f, r->asked, r);

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <utlist.h>
+#include "footprint.h"
 
 /* Decode the owner, range and mode of a lock from an operation. Returns 0 or -EINVAL. */
 static int decode_lock(const struct fs_op *op, uint64_t session, struct record_lock *r)
@@ -27,6 +28,25 @@ static int decode_lock(const struct fs_op *op, uint64_t session, struct record_l
 	return 0;
 }
 
+/* ---- locks that stay with a mount: see FS_F_LEASED ---- */
+
+bool store_lock_stays(struct store *s, uint64_t ino, raft_index index)
+{
+	struct store_inode n;
+
+	return index != 0 && store_inode_load(s, ino, -ESTALE, &n) == 0 && n.unlocked_at == index;
+}
+
+static void let_lock_stay(struct store *s, const struct lock_file *f)
+{
+	struct store_inode n;
+
+	if (f->held != NULL || f->waiting != NULL || store_inode_load(s, f->ino, -ESTALE, &n) != 0)
+		return;
+	n.unlocked_at = s->pos.index;
+	store_inode_save(s, &n);
+}
+
 /* ---- changes ---- */
 
 int store_op_lock(struct store *s, const struct fs_op *op, struct fs_result *res)
@@ -41,6 +61,15 @@ int store_op_lock(struct store *s, const struct fs_op *op, struct fs_result *res
 	if ((rc = decode_lock(op, s->session, &ask)) != 0 ||
 	    (rc = store_inode_load(s, op->ino, -ESTALE, &n)) != 0)
 		return rc;
+	if (object_op_is_claim(op)) {
+		if (!store_lock_stays(s, op->ino, op->lock_token))
+			return -ESTALE;
+		ask.since = op->lock_token; /* changes with this token remain valid */
+	}
+	if (object_op_is_flock(op) && n.unlocked_at != 0) {
+		n.unlocked_at = 0;
+		store_inode_save(s, &n);
+	}
 	ask.asked = s->pos.index;
 	ask.seq = s->seq;
 	f = lock_file_get(s, op->ino);
@@ -66,6 +95,8 @@ int store_op_unlock(struct store *s, const struct fs_op *op, struct fs_result *r
 		if (lock_same_owner(&l->r, &range))
 			res->value++;
 	}
+	if (object_op_is_flock(op) && (op->flags & FS_F_LEASED) != 0)
+		let_lock_stay(s, f);
 	lock_file_trim(s, f);
 	return 0;
 }
@@ -124,7 +155,7 @@ int store_op_lock_break(struct store *s, const struct fs_op *op, struct fs_resul
 	return 0;
 }
 
-bool store_lock_stands(const struct store *s, const struct fs_op *op)
+bool store_lock_stands(struct store *s, const struct fs_op *op)
 {
 	const struct lock_file *f = lock_file_find(s, op->ino);
 	const uint32_t space = (op->flags & FS_F_LOCK_BYTES) != 0 ? RECORD_LOCK_BYTES : 0;
@@ -132,14 +163,14 @@ bool store_lock_stands(const struct store *s, const struct fs_op *op)
 
 	if (op->lock_token == 0)
 		return s->session != 0 && s->session == op->lock_session;
-	if (f == NULL || s->session == 0)
+	if (s->session == 0)
 		return false;
-	DL_FOREACH (f->held, l) {
+	for (l = f != NULL ? f->held : NULL; l != NULL; l = l->next) {
 		if (l->r.session == s->session && l->r.owner == op->lock_owner &&
 		    (l->r.flags & RECORD_LOCK_BYTES) == space && l->r.since <= op->lock_token)
 			return true;
 	}
-	return false;
+	return space == 0 && store_lock_stays(s, op->ino, op->lock_token);
 }
 
 /* ---- reads ---- */

@@ -113,6 +113,7 @@ void record_put_inode(struct buf *b, const struct store_inode *n)
 	buf_put_u32(b, n->xattrs);
 	buf_put_u32(b, n->quota);
 	buf_put_u64(b, n->content);
+	buf_put_u64(b, n->unlocked_at);
 	buf_put(b, n->data, inline_bytes(n));
 }
 
@@ -152,6 +153,7 @@ const char *record_get_inode(struct engine_bytes v, uint64_t ino, struct store_i
 	n->xattrs = reader_u32(&r);
 	n->quota = reader_u32(&r);
 	n->content = reader_u64(&r);
+	n->unlocked_at = reader_u64(&r);
 	if (r.bad)
 		return "too short";
 	len = reader_left(&r);

@@ -80,7 +80,7 @@ void record_put_meta(struct buf *b, const struct record_meta *m);
 const char *record_get_meta(struct engine_bytes v, struct record_meta *m);
 
 /* Record I: an inode. */
-#define RECORD_INODE_HEAD 112u /* bytes of an inode's record before the content of a small file */
+#define RECORD_INODE_HEAD 120u /* bytes of an inode's record before the content of a small file */
 struct store_inode {
 	struct fs_attr attr;
 	uint64_t parent;  /* directories: inode number of the directory above; others: 0 */
@@ -89,6 +89,8 @@ struct store_inode {
 	uint32_t quota;   /* number of the quota that counts this inode; 0: none */
 	/* Content number, used in the keys of the file's chunks. Normally the inode number. */
 	uint64_t content;
+	/* Index of the UNLOCK since which the flock(2) lock may stay with a mount; 0: it may not. */
+	uint64_t unlocked_at;
 	/* A small file's content, or a symlink's target: attr.size bytes. */
 	uint8_t data[STORE_INLINE_BYTES];
 };
@@ -125,6 +127,12 @@ struct record_dentry {
 };
 void record_put_dentry(struct buf *b, const struct record_dentry *d);
 const char *record_get_dentry(struct engine_bytes v, struct record_dentry *d);
+
+/* Record S: a session. */
+struct record_session {
+	uint64_t timeout_ms;
+	uint64_t caches; /* 1: its client may have a lease */
+};
 
 /* Record R: the reply to a command of a session. */
 struct record_reply {

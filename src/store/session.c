@@ -10,9 +10,11 @@
 #include <errno.h>
 #include <stdlib.h>
 #include "../base/mem.h"
+#include "footprint.h"
 
 struct store_session {
-	uint64_t id, timeout_ms;
+	uint64_t id;
+	struct record_session r;
 	uint64_t lowest; /* the client needs no replies to commands below this number any more */
 	/* For each slot, the number of the command whose reply it contains. If the number is below
 	 * `lowest`, the slot is free. */
@@ -34,6 +36,13 @@ bool store_session_known(const struct store *s, uint64_t id)
 	return find_session(s, id) != NULL;
 }
 
+bool store_session_caches(const struct store *s, uint64_t id)
+{
+	const struct store_session *ses = find_session(s, id);
+
+	return ses != NULL && ses->r.caches != 0;
+}
+
 bool store_session_is_new(const struct store *s, uint64_t session, uint64_t seq)
 {
 	const struct store_session *ses = find_session(s, session);
@@ -46,12 +55,12 @@ bool store_session_is_new(const struct store *s, uint64_t session, uint64_t seq)
 	return true;
 }
 
-static void add_session(struct store *s, uint64_t id, uint64_t timeout_ms)
+static void add_session(struct store *s, uint64_t id, const struct record_session *r)
 {
 	struct store_session *n = mem_zalloc(sizeof(*n));
 
 	n->id = id;
-	n->timeout_ms = timeout_ms;
+	n->r = *r;
 	HASH_ADD(hh, s->sessions, id, sizeof(n->id), n);
 }
 
@@ -74,7 +83,7 @@ void store_each_session(struct store *s, void (*each)(void *ctx, uint64_t id, ui
 	struct store_session *at, *next;
 
 	HASH_ITER (hh, s->sessions, at, next) {
-		each(ctx, at->id, at->timeout_ms);
+		each(ctx, at->id, at->r.timeout_ms);
 	}
 }
 
@@ -171,12 +180,12 @@ void store_session_leave(struct store *s, const struct store_cmd *cmd, const str
 int store_op_session_open(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
 	struct record_key k = record_key(RECORD_SESSION, s->pos.index, 0);
-	uint64_t timeout_ms = op->timeout_ms;
+	const struct record_session r = {op->timeout_ms, (op->flags & FS_F_LEASED) != 0};
 
-	if (s->session != 0 || timeout_ms == 0 || timeout_ms > STORE_SESSION_TIMEOUT_MS_MAX)
+	if (s->session != 0 || r.timeout_ms == 0 || r.timeout_ms > STORE_SESSION_TIMEOUT_MS_MAX)
 		return -EINVAL;
-	store_state_put_numbers(s, &k, &timeout_ms, sizeof(timeout_ms));
-	add_session(s, s->pos.index, timeout_ms);
+	store_state_put_numbers(s, &k, &r, sizeof(r));
+	add_session(s, s->pos.index, &r);
 	s->m.counts.sessions++;
 	res->value = s->pos.index;
 	return 0;
@@ -280,11 +289,11 @@ int store_op_release(struct store *s, const struct fs_op *op, struct fs_result *
 
 const char *store_session_load(struct store *s, const struct store_walk *w, void *ctx)
 {
-	uint64_t timeout_ms = 0;
-	const char *bad = record_get_numbers(w->value, &timeout_ms, sizeof(timeout_ms));
+	struct record_session r = {0};
+	const char *bad = record_get_numbers(w->value, &r, sizeof(r));
 
 	(void)ctx;
-	add_session(s, w->key.first, timeout_ms);
+	add_session(s, w->key.first, &r);
 	return bad;
 }
 

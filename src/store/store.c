@@ -189,6 +189,15 @@ static int execute_trim(struct store *s, const struct fs_op *op, struct fs_resul
 	return 0;
 }
 
+/* Leases are not part of the state machine. */
+static int execute_renew(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	(void)s;
+	(void)op;
+	(void)res;
+	return 0;
+}
+
 static store_op_fn *const operations[] = {
         [FS_OP_SESSION_OPEN] = store_op_session_open,
         [FS_OP_SESSION_CLOSE] = store_op_session_close,
@@ -230,6 +239,7 @@ static store_op_fn *const operations[] = {
         [FS_OP_LISTXATTR] = store_op_listxattr,
         [FS_OP_SEEK] = store_op_seek,
         [FS_OP_QUOTA_LIST] = store_op_quota_list,
+        [FS_OP_RENEW] = execute_renew,
 };
 
 static int execute(struct store *s, const struct fs_op *op, bool changes, struct fs_result *res)

@@ -412,7 +412,7 @@ int store_locks_verify(struct store *s);
 void store_locks_end_session(struct store *s, uint64_t session);
 /* For a command with the flag FS_F_FENCED: whether its session still has the lock that the command
  * names; if it names none, whether its session is op->lock_session. */
-bool store_lock_stands(const struct store *s, const struct fs_op *op);
+bool store_lock_stands(struct store *s, const struct fs_op *op);
 
 /* ---- session.c: sessions, stored replies, and orphans: files without a name that a session has
  * open ---- */

@@ -266,7 +266,7 @@ static const char *check_session_record(struct verify *v, const struct store_wal
 	v->counts.sessions++;
 	if (!store_session_known(v->s, w->key.first))
 		return "the table of sessions in memory does not contain this session";
-	return w->value.len == 8 ? NULL : "wrong length";
+	return w->value.len == sizeof(struct record_session) ? NULL : "wrong length";
 }
 
 static const char *check_membership_record(struct verify *v, const struct store_walk *w)

@@ -6,7 +6,7 @@
 #include "../raft/raft.h"
 #include "../store/store.h"
 
-#define OP 7 /* field number of the operation, the last field of a request and of a log entry */
+#define OP 7 /* field number of the operation in a request and in a log entry */
 
 /* clang-format off */
 
@@ -48,6 +48,21 @@ static const struct field raft[] = {
 static const struct field request[] = {
 	[1] = FIELD(id), FIELD(session), FIELD(seq), FIELD(lowest), FIELD(local), FIELD(min_index),
 	[OP] = FIELD_ENCODED(op_bytes, op_len),
+	[8] = FIELD(lease.session), FIELD(lease.term), FIELD(lease.epoch), FIELD(lease.seen),
+	[12] = FIELD(lease.is_valid), FIELD_DATA(lease.dropped, lease.dropped_len),
+	[14] = FIELD(lease.asked_ms), FIELD(lease.hits), FIELD(lease.misses),
+};
+#undef STRUCT
+
+#define STRUCT wire_lease
+static const struct field lease[] = {
+	[1] = FIELD(session), FIELD(term), FIELD(epoch), FIELD(seen),
+};
+#undef STRUCT
+
+#define STRUCT wire_revoke
+static const struct field revocation[] = {
+	[1] = FIELD(epoch), FIELD(serial), FIELD(object),
 };
 #undef STRUCT
 
@@ -74,7 +89,9 @@ static const struct field reply[] = {
 	[11] = FIELD(result.attr.size), FIELD(result.attr.blocks), FIELD(result.attr.rdev),
 	[14] = FIELD(result.attr.mode), FIELD(result.attr.nlink), FIELD(result.attr.uid),
 	[17] = FIELD(result.attr.gid), FIELD(result.attr.atime_ns), FIELD(result.attr.mtime_ns),
-	[20] = FIELD(result.attr.ctime_ns),
+	[20] = FIELD(result.attr.ctime_ns), FIELD(grant.epoch), FIELD(grant.serial),
+	[23] = FIELD(grant.asked_ms), FIELD(grant.lease_ms), FIELD(grant.result),
+	[26] = FIELD_DATA(grant.inodes, grant.inodes_len),
 };
 #undef STRUCT
 
@@ -108,6 +125,8 @@ static const struct field status[] = {
 	[29] = FIELD(protocol_version), FIELD(protocol_version_max), FIELD(clients), FIELD(reads),
 	[33] = FIELD_ARRAY(commit_classes, n_commit_classes, number_fields), FIELD(disk_free),
 	[35] = FIELD(room), FIELD(date_ms),
+	[40] = FIELD(leases.leases), FIELD(leases.objects), FIELD(leases.revocations),
+	[43] = FIELD(leases.wait_us_max), FIELD(leases.hits), FIELD(leases.misses),
 };
 #undef STRUCT
 
@@ -219,6 +238,8 @@ static const struct fields messages[] = {
 	[FRAME_ENROLLMENT] = FIELDS(enrollment, struct wire_enrollment),
 	[FRAME_RENEWAL] = FIELDS(renewal, struct wire_renewal),
 	[FRAME_ROSTER] = FIELDS(roster, struct wire_roster),
+	[FRAME_LEASE] = FIELDS(lease, struct wire_lease),
+	[FRAME_REVOKE] = FIELDS(revocation, struct wire_revoke),
 };
 /* clang-format on */
 
@@ -311,13 +332,28 @@ int wire_get_version(const void *p, size_t n, uint32_t *version, struct rfs_err 
 
 /* ---- messages ---- */
 
+/* The operation has its own table, and its place is between the other fields. */
+static void put_request(struct buf *b, const struct wire_request *r)
+{
+	struct fields before = messages[FRAME_REQUEST], after = before;
+
+	before.n = OP;
+	after.common = 0;
+	after.begin = offsetof(struct wire_request, lease);
+	after.end = sizeof(*r);
+	fields_put(b, &before, r);
+	put_op(b, &r->op);
+	fields_put(b, &after, r);
+}
+
 void wire_put(struct buf *b, enum frame_type type, const void *message)
 {
 	size_t start = frame_begin(b);
 
-	fields_put(b, &messages[type], message);
 	if (type == FRAME_REQUEST)
-		put_op(b, &((const struct wire_request *)message)->op);
+		put_request(b, message);
+	else
+		fields_put(b, &messages[type], message);
 	frame_end(b, start, type);
 }
 

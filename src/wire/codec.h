@@ -48,6 +48,42 @@ struct wire_hello_reply {
 	char text[WIRE_TEXT_MAX];
 };
 
+/* What a mount reports about its cache (docs/leases.md), in a request or alone. */
+#define WIRE_DROPPED_MAX 8u
+struct wire_lease {
+	uint64_t session; /* 0: no report */
+	uint64_t term;    /* of the leader; the mount uses no lease of an earlier term any more */
+	uint64_t epoch;   /* the mount has dropped everything that it got in its earlier epochs */
+	uint64_t seen;    /* serial number of the last grant or revocation that it has handled */
+	bool is_valid;    /* the mount had a valid lease when it sent the request */
+	const void *dropped; /* objects that it has dropped by itself, 8 bytes each */
+	uint32_t dropped_len;
+	/* FS_OP_RENEW: the mount's clock, and how well its cache has worked since the last renewal. */
+	uint64_t asked_ms, hits, misses;
+};
+
+/* What the leader grants in a reply. Grants and revocations for one lease are numbered together. */
+struct wire_grant {
+	uint64_t epoch, serial; /* serial 0: nothing */
+	uint64_t asked_ms;      /* from FS_OP_RENEW: the lease lasts `lease_ms` from this time on */
+	uint32_t lease_ms;
+	bool result; /* the mount may cache the result; after an UNLOCK, the lock stays with it */
+	const void *inodes; /* a list of struct object_inode */
+	uint32_t inodes_len;
+};
+
+struct wire_revoke {
+	uint64_t epoch, serial, object;
+};
+
+/* Numbers of a leader. All but the first two count from the start of its process. */
+struct wire_lease_counts {
+	uint64_t leases, objects;
+	uint64_t revocations;
+	uint64_t wait_us_max; /* the longest time that a change has waited before it was proposed */
+	uint64_t hits, misses; /* of the mounts' caches */
+};
+
 /* A client's request for one operation. The client chooses `id`, and the reply has the same `id`.
  * Reads have no session. `seq` and `lowest`: see struct store_cmd. */
 struct wire_request {
@@ -61,11 +97,13 @@ struct wire_request {
 	/* The operation as the client encoded it. Set only in a decoded request. */
 	const void *op_bytes;
 	uint32_t op_len;
+	struct wire_lease lease;
 };
 
 struct wire_reply {
 	uint64_t id;
 	struct fs_result result;
+	struct wire_grant grant;
 	/* With RFS_ENOTLEADER: the leader that this node knows; 0 and "": none. */
 	uint64_t leader_id;
 	char leader_address[WIRE_TEXT_MAX];
@@ -114,6 +152,7 @@ struct wire_status {
 	 * has the classes of metrics/histogram.h, and a last one for longer times. */
 	uint64_t commit_classes[WIRE_CLASSES_MAX];
 	size_t n_commit_classes;
+	struct wire_lease_counts leases;
 };
 
 /* The kinds of administrative requests. The numbers are part of the protocol. Each comment begins
@@ -298,6 +337,8 @@ struct wire_message {
 		const struct wire_backup_part *backup_part;
 		const struct wire_renewal *renewal;
 		const struct wire_roster *roster;
+		const struct wire_lease *lease;
+		const struct wire_revoke *revoke;
 	};
 };
 

@@ -41,6 +41,8 @@ enum frame_type {
 	FRAME_ENROLLMENT = 19,
 	FRAME_RENEWAL = 20,
 	FRAME_ROSTER = 21,
+	FRAME_LEASE = 22,
+	FRAME_REVOKE = 23,
 };
 
 /* Append a frame without copying its payload. frame_begin() reserves the header and returns its

@@ -95,6 +95,7 @@ def without_quorum(env, keep_leader):
             os.mkdir(m / what)
             (m / what / "key").write_text("before")
         dead = lose_two(cluster, keep_leader)
+        wait_for(lambda: errno_of(os.stat, m.path) != "ok", 5, "the lease to end")
         outcomes = fails_honestly(m)
         env.note(f"outcomes without quorum: {outcomes}")
         cluster.start(dead[0])

@@ -34,7 +34,7 @@ def test_how_many_requests_programs_send(env, shared):
     name = top.name
     for i in range(10):
         put(top / f"f{i}", b"hello")
-    mount = Mount(env.dir, "counted", ["--cluster", shared.cluster.toml])
+    mount = Mount(env.dir, "counted", ["--cluster", shared.cluster.toml], "cache=off")
     count, top = Counter(mount), mount / name
     here = os.open(top, os.O_RDONLY)
 

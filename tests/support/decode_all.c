@@ -121,6 +121,8 @@ static void touch_message(enum frame_type type, const void *message)
 	case FRAME_STATUS_REQUEST:
 	case FRAME_ENROLLMENT:
 	case FRAME_RENEWAL:
+	case FRAME_LEASE:
+	case FRAME_REVOKE:
 	case FRAME_ROOM:
 	case FRAME_BACKUP: return;
 	}
@@ -145,7 +147,7 @@ unsigned decode_all(const uint8_t *p, size_t n)
 {
 	unsigned taken = decode_command(p, n);
 
-	for (int type = FRAME_HELLO; type <= FRAME_ROSTER; type++) {
+	for (int type = FRAME_HELLO; type <= FRAME_REVOKE; type++) {
 		struct frame f = {(uint16_t)type, p, (uint32_t)n};
 		struct rfs_err err = {0};
 		void *m = wire_get(&f, &err);

@@ -64,6 +64,19 @@ void client_put_event(struct buf *b, const struct wire_event *e)
 	(void)e;
 }
 
+bool client_answer_cached(struct client *c, const struct fs_op *op, struct fs_result *res)
+{
+	(void)c;
+	(void)op;
+	(void)res;
+	return false;
+}
+
+void client_allow_caching(struct client_req *r)
+{
+	(void)r;
+}
+
 void client_expire(struct client_req *r)
 {
 	(void)r;

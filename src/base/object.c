@@ -1,0 +1,71 @@
+/* Numbers the objects that mounts may cache. */
+#include "object.h"
+
+#include <xxhash.h>
+
+/* The two highest bits of an object's number say what kind of object it is. */
+#define KIND_NAME (1ull << 62)
+#define KIND_LOCK (2ull << 62)
+#define REST      (KIND_NAME - 1)
+
+uint64_t object_of_inode(uint64_t ino)
+{
+	return ino & REST;
+}
+
+bool object_is_inode(uint64_t object)
+{
+	return object <= REST;
+}
+
+uint64_t object_of_name(uint64_t dir, struct fs_str name)
+{
+	return KIND_NAME | (XXH64(name.p, name.len, dir) & REST);
+}
+
+uint64_t object_of_lock(uint64_t ino)
+{
+	return KIND_LOCK | (ino & REST);
+}
+
+bool object_read_is_cacheable(const struct fs_op *op)
+{
+	if (op->kind == FS_OP_READDIR) /* with attributes, a listing depends on all its inodes */
+		return op->flags == FS_F_NAMES;
+	if (op->flags != 0)
+		return false;
+	if (op->kind == FS_OP_LOOKUP)
+		return fs_name_check(op->entry.name) == 0;
+	if (op->kind == FS_OP_GETXATTR)
+		return fs_xattr_name_check(op->xattr.name) == 0;
+	if (op->kind == FS_OP_READ)
+		return op->range.size <= FS_READ_BYTES_MAX;
+	return op->kind == FS_OP_GETATTR || op->kind == FS_OP_READLINK ||
+	       op->kind == FS_OP_LISTXATTR;
+}
+
+bool object_op_is_flock(const struct fs_op *op)
+{
+	return (op->kind == FS_OP_LOCK || op->kind == FS_OP_UNLOCK) &&
+	       (op->flags & FS_F_LOCK_BYTES) == 0;
+}
+
+bool object_op_is_claim(const struct fs_op *op)
+{
+	return op->kind == FS_OP_LOCK && object_op_is_flock(op) && (op->flags & FS_F_LEASED) != 0;
+}
+
+void object_inode_put(struct buf *b, const struct object_inode *n)
+{
+	fs_attr_put(b, &n->attr);
+	buf_put_u8(b, n->has_xattrs);
+}
+
+bool object_inode_next(struct reader *r, struct object_inode *n)
+{
+	if (reader_left(r) == 0)
+		return false;
+	fs_attr_get(r, &n->attr);
+	n->has_xattrs = reader_u8(r) != 0;
+	return !r->bad;
+}

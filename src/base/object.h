@@ -1,0 +1,37 @@
+/* An object is the unit in which the leader grants and revokes what mounts may cache
+ * (docs/leases.md). Each object has a number. Two objects with the same number are revoked together,
+ * which is harmless. */
+#ifndef RFS_BASE_OBJECT_H
+#define RFS_BASE_OBJECT_H
+
+#include "op.h"
+
+#define OBJECT_ALL       UINT64_MAX /* stands for all objects together */
+#define OBJECT_BYTES_MAX 65536u     /* the contents of larger files are not cached */
+
+/* The attributes and extended attributes of an inode, and its contents or its listing. */
+uint64_t object_of_inode(uint64_t ino);
+bool object_is_inode(uint64_t object); /* then its number is that of the inode */
+/* Which inode a name refers to, or that the name does not exist. */
+uint64_t object_of_name(uint64_t dir, struct fs_str name);
+/* The right to take the flock(2) lock of a file without asking the leader. */
+uint64_t object_of_lock(uint64_t ino);
+
+/* Whether the result of a read depends only on the inode op->ino, or for a LOOKUP only on the name
+ * and on the inode that it refers to. */
+bool object_read_is_cacheable(const struct fs_op *op);
+bool object_op_is_flock(const struct fs_op *op); /* LOCK or UNLOCK of a whole file */
+/* Whether `op` enters a lock into the log that a mount has already given to a process. */
+bool object_op_is_claim(const struct fs_op *op);
+
+/* An inode that the leader grants. */
+struct object_inode {
+	struct fs_attr attr;
+	bool has_xattrs;
+};
+
+void object_inode_put(struct buf *b, const struct object_inode *n);
+/* Read the next inode of a list. Returns false at its end or on an error. */
+bool object_inode_next(struct reader *r, struct object_inode *n);
+
+#endif

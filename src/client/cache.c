@@ -1,0 +1,287 @@
+/* Stores the results of reads, and answers later reads with them. */
+#include "cache.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <uthash.h>
+#include <utlist.h>
+#include "../base/mem.h"
+
+#define OVERHEAD_BYTES 24u   /* of an allocation, and of its share of the hash table */
+#define ANSWERS_MAX    1024u /* of one object, such as the pages of a large listing */
+
+/* The arguments of a read that its result depends on. */
+struct question {
+	enum fs_op_kind kind;
+	uint64_t first, second;
+	struct fs_str name;
+};
+
+struct answer {
+	struct answer *next;
+	struct question question;
+	int err;
+	uint64_t value; /* LOOKUP: the inode; UNLOCK: its log index; otherwise as in fs_result */
+	uint32_t data_len;
+	char bytes[]; /* the data, and then the name in the question */
+};
+
+struct entry {
+	uint64_t object;
+	struct object_inode inode; /* only for the object of an inode */
+	struct answer *answers;
+	unsigned n_answers;
+	uint64_t bytes;
+	struct entry *prev, *next; /* in cache->by_use */
+	UT_hash_handle hh;
+};
+
+struct cache {
+	struct entry *by_object;
+	struct entry *by_use; /* the least recently used one is first */
+	uint64_t bytes, bytes_max;
+};
+
+struct cache *cache_new(uint64_t bytes_max)
+{
+	struct cache *c = mem_zalloc(sizeof(*c));
+
+	c->bytes_max = bytes_max;
+	return c;
+}
+
+void cache_free(struct cache *c)
+{
+	cache_drop(c, OBJECT_ALL);
+	free(c);
+}
+
+uint64_t cache_objects(const struct cache *c)
+{
+	return HASH_COUNT(c->by_object);
+}
+
+uint64_t cache_bytes(const struct cache *c)
+{
+	return c->bytes;
+}
+
+/* ---- entries ---- */
+
+static struct entry *use_entry(struct cache *c, uint64_t object)
+{
+	struct entry *e;
+
+	HASH_FIND(hh, c->by_object, &object, sizeof(object), e);
+	if (e != NULL) {
+		DL_DELETE(c->by_use, e);
+		DL_APPEND(c->by_use, e);
+	}
+	return e;
+}
+
+static void *allocate_for(struct cache *c, struct entry *e, size_t size)
+{
+	e->bytes += size + OVERHEAD_BYTES;
+	c->bytes += size + OVERHEAD_BYTES;
+	return mem_alloc(size);
+}
+
+static struct entry *use_or_add_entry(struct cache *c, uint64_t object)
+{
+	struct entry *e = use_entry(c, object), empty = {.object = object};
+
+	if (e != NULL)
+		return e;
+	e = allocate_for(c, &empty, sizeof(*e));
+	*e = empty;
+	HASH_ADD(hh, c->by_object, object, sizeof(e->object), e);
+	DL_APPEND(c->by_use, e);
+	return e;
+}
+
+static void free_entry(struct cache *c, struct entry *e)
+{
+	while (e->answers != NULL) {
+		struct answer *a = e->answers;
+
+		e->answers = a->next;
+		free(a);
+	}
+	HASH_DEL(c->by_object, e);
+	DL_DELETE(c->by_use, e);
+	c->bytes -= e->bytes;
+	free(e);
+}
+
+static void evict_down_to(struct cache *c, uint64_t bytes)
+{
+	while (c->bytes > bytes)
+		free_entry(c, c->by_use);
+}
+
+void cache_drop(struct cache *c, uint64_t object)
+{
+	struct entry *e = use_entry(c, object);
+
+	if (e != NULL)
+		free_entry(c, e);
+	if (object == OBJECT_ALL)
+		evict_down_to(c, 0);
+}
+
+/* ---- questions ---- */
+
+static struct question question_of(const struct fs_op *op)
+{
+	if (op->kind == FS_OP_LOOKUP)
+		return (struct question){op->kind, op->entry.parent, 0, op->entry.name};
+	if (op->kind == FS_OP_READ)
+		return (struct question){op->kind, op->range.offset, op->range.size, {0}};
+	if (op->kind == FS_OP_READDIR)
+		return (struct question){op->kind, op->list.after, op->list.bytes_max, {0}};
+	if (op->kind == FS_OP_GETXATTR)
+		return (struct question){.kind = op->kind, .name = op->xattr.name};
+	return (struct question){.kind = op->kind};
+}
+
+static bool is_same_name(struct fs_str a, struct fs_str b)
+{
+	return a.len == b.len && (a.len == 0 || memcmp(a.p, b.p, a.len) == 0);
+}
+
+static const struct answer *find_answer(const struct entry *e, struct question q)
+{
+	const struct answer *a = e != NULL ? e->answers : NULL;
+
+	while (a != NULL &&
+	       (a->question.kind != q.kind || a->question.first != q.first ||
+	        a->question.second != q.second || !is_same_name(a->question.name, q.name)))
+		a = a->next;
+	return a;
+}
+
+/* ---- adding ---- */
+
+void cache_add_inode(struct cache *c, const struct object_inode *n)
+{
+	use_or_add_entry(c, object_of_inode(n->attr.ino))->inode = *n;
+	evict_down_to(c, c->bytes_max);
+}
+
+static void add_answer(struct cache *c, struct entry *e, struct question q,
+                       const struct fs_result *res, uint64_t value)
+{
+	struct answer *a;
+
+	if (e == NULL || e->n_answers == ANSWERS_MAX || find_answer(e, q) != NULL)
+		return;
+	a = allocate_for(c, e, sizeof(*a) + res->data_len + q.name.len);
+	*a = (struct answer){e->answers, q, res->err, value, res->data_len};
+	if (res->data_len > 0)
+		memcpy(a->bytes, res->data, res->data_len);
+	if (q.name.len > 0)
+		a->question.name.p = memcpy(a->bytes + res->data_len, q.name.p, q.name.len);
+	e->answers = a;
+	e->n_answers++;
+}
+
+void cache_add_result(struct cache *c, const struct fs_op *op, const struct fs_result *res)
+{
+	const struct question q = question_of(op);
+
+	if (op->kind == FS_OP_LOOKUP) {
+		add_answer(c, use_or_add_entry(c, object_of_name(q.first, q.name)), q, res,
+		           res->err == 0 ? res->attr.ino : 0);
+	} else if (op->kind == FS_OP_UNLOCK) {
+		cache_drop(c, object_of_lock(op->ino));
+		add_answer(c, use_or_add_entry(c, object_of_lock(op->ino)), q, res, res->index);
+	} else if (op->kind == FS_OP_READ ? res->err == 0 && res->attr.size <= OBJECT_BYTES_MAX
+	                                  : op->kind != FS_OP_GETATTR) {
+		add_answer(c, use_entry(c, object_of_inode(op->ino)), q, res, res->value);
+	}
+	evict_down_to(c, c->bytes_max);
+}
+
+/* ---- answering ---- */
+
+static const struct answer *find_lookup(struct cache *c, uint64_t dir, struct fs_str name)
+{
+	return find_answer(use_entry(c, object_of_name(dir, name)),
+	                   (struct question){FS_OP_LOOKUP, dir, 0, name});
+}
+
+uint64_t cache_find_name(struct cache *c, uint64_t dir, struct fs_str name)
+{
+	const struct answer *a = find_lookup(c, dir, name);
+
+	return a != NULL ? a->value : 0;
+}
+
+uint64_t cache_find_lock(struct cache *c, uint64_t ino)
+{
+	const struct entry *e = use_entry(c, object_of_lock(ino));
+
+	return e != NULL ? e->answers->value : 0;
+}
+
+/* Answer a READ with a part of any earlier one that contains its range. */
+static bool answer_range(const struct entry *e, const struct fs_op *op, struct fs_result *res)
+{
+	uint64_t from = op->range.offset, size = e->inode.attr.size, len;
+
+	if (!S_ISREG(e->inode.attr.mode))
+		return false;
+	if (from >= size)
+		return true;
+	len = size - from < op->range.size ? size - from : op->range.size;
+	for (const struct answer *a = e->answers; a != NULL; a = a->next) {
+		if (a->question.kind != FS_OP_READ || a->question.first > from ||
+		    from - a->question.first + len > a->data_len)
+			continue;
+		res->data = a->bytes + (from - a->question.first);
+		res->data_len = (uint32_t)len;
+		return true;
+	}
+	return false;
+}
+
+static bool answer_error(struct fs_result *res, int err)
+{
+	*res = (struct fs_result){.err = err};
+	return true;
+}
+
+bool cache_answer(struct cache *c, const struct fs_op *op, struct fs_result *res)
+{
+	const struct answer *a;
+	const struct entry *e;
+	uint64_t ino = op->ino;
+
+	if (op->kind == FS_OP_LOOKUP) {
+		a = find_lookup(c, op->entry.parent, op->entry.name);
+		if (a == NULL || a->err != 0)
+			return a != NULL && answer_error(res, a->err);
+		ino = a->value;
+	}
+	e = use_entry(c, object_of_inode(ino));
+	if (e == NULL || e->inode.attr.ino != ino)
+		return false;
+	*res = (struct fs_result){.has_attr = true, .attr = e->inode.attr};
+	if (op->kind == FS_OP_LOOKUP || op->kind == FS_OP_GETATTR)
+		return true;
+	if (op->kind == FS_OP_READ)
+		return answer_range(e, op, res);
+	/* The kernel asks for security.capability before each write, which has just emptied `e`. */
+	if (op->kind == FS_OP_GETXATTR && !e->inode.has_xattrs &&
+	    !is_same_name(op->xattr.name, FS_STR(FS_XATTR_VERSION)))
+		return answer_error(res, -ENODATA);
+	a = find_answer(e, question_of(op));
+	if (a == NULL || a->err != 0)
+		return a != NULL && answer_error(res, a->err);
+	res->value = a->value;
+	res->data = a->bytes;
+	res->data_len = a->data_len;
+	return true;
+}

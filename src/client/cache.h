@@ -1,0 +1,32 @@
+/* A mount's memory of the results of reads, sorted by object (base/object.h). When the cache is
+ * full, it evicts the object that was not used for the longest time.
+ *
+ * The cache does not know whether its contents are still valid. lease.h decides that. */
+#ifndef RFS_CLIENT_CACHE_H
+#define RFS_CLIENT_CACHE_H
+
+#include "../base/object.h"
+
+struct cache;
+
+struct cache *cache_new(uint64_t bytes_max);
+void cache_free(struct cache *c);
+
+void cache_add_inode(struct cache *c, const struct object_inode *n);
+/* Remember the result of a read, or of an UNLOCK whose lock stays with the mount. Except for a
+ * LOOKUP and an UNLOCK, cache_add_inode() must come first. */
+void cache_add_result(struct cache *c, const struct fs_op *op, const struct fs_result *res);
+/* Forget an object, or OBJECT_ALL. */
+void cache_drop(struct cache *c, uint64_t object);
+
+/* Answer a read. res->data is borrowed until the cache changes. Returns false for a miss. */
+bool cache_answer(struct cache *c, const struct fs_op *op, struct fs_result *res);
+/* The inode that has this name; 0: the name is absent or not cached. */
+uint64_t cache_find_name(struct cache *c, uint64_t dir, struct fs_str name);
+/* The log index of the UNLOCK since which the file's lock stays with the mount; 0: it does not. */
+uint64_t cache_find_lock(struct cache *c, uint64_t ino);
+
+uint64_t cache_objects(const struct cache *c);
+uint64_t cache_bytes(const struct cache *c);
+
+#endif

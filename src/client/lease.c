@@ -1,0 +1,325 @@
+/* Keeps a mount's cache linearizable, and gives out the locks that stay with the mount. */
+#include "lease.h"
+
+#include <stdlib.h>
+#include <utlist.h>
+#include "../base/mem.h"
+#include "cache.h"
+
+#define RENEW_AGAIN_MS 50u /* pause before a renewal that was not granted is repeated */
+/* A lock that a process holds for this time is entered into the log. From then on it survives a
+ * silence of the mount for as long as the session does. */
+#define CLAIM_MS 5u
+
+/* A lock that a process has got from the mount alone. */
+struct local_lock {
+	struct fs_op claim;
+	uint64_t claim_at_ms;
+	bool claimed; /* the claim is sent */
+	struct local_lock *prev, *next;
+};
+
+struct client_lease {
+	struct cache *cache;
+	struct lease_leader leader;
+	uint64_t epoch; /* grows whenever the mount gives up its lease */
+	uint64_t seen;  /* serial number of the leader's last message in this epoch */
+	uint64_t until_ms, renew_at_ms;
+	bool must_report;
+	struct buf dropped;
+	struct local_lock *locks;
+	struct lease_counts counts, reported;
+};
+
+struct client_lease *lease_new(uint64_t cache_bytes)
+{
+	struct client_lease *l = mem_zalloc(sizeof(*l));
+
+	l->cache = cache_new(cache_bytes);
+	return l;
+}
+
+static void free_lock(struct client_lease *l, struct local_lock *k)
+{
+	DL_DELETE(l->locks, k);
+	free(k);
+}
+
+void lease_free(struct client_lease *l)
+{
+	while (l->locks != NULL)
+		free_lock(l, l->locks);
+	cache_free(l->cache);
+	buf_free(&l->dropped);
+	free(l);
+}
+
+struct lease_counts lease_get_counts(const struct client_lease *l, uint64_t now_ms)
+{
+	struct lease_counts counts = l->counts;
+
+	counts.left_ms = now_ms < l->until_ms ? l->until_ms - now_ms : 0;
+	counts.objects = cache_objects(l->cache);
+	counts.bytes = cache_bytes(l->cache);
+	return counts;
+}
+
+/* ---- locks that stay ---- */
+
+static struct local_lock *find_lock(const struct client_lease *l, uint64_t ino)
+{
+	struct local_lock *k = l->locks;
+
+	while (k != NULL && k->claim.ino != ino)
+		k = k->next;
+	return k;
+}
+
+static bool take_lock(struct client_lease *l, const struct fs_op *op, uint64_t now_ms,
+                      struct fs_result *res)
+{
+	uint64_t token = now_ms < l->until_ms ? cache_find_lock(l->cache, op->ino) : 0;
+	struct local_lock *k;
+
+	if (token == 0 || find_lock(l, op->ino) != NULL)
+		return false;
+	k = mem_zalloc(sizeof(*k));
+	k->claim = *op;
+	k->claim.flags = (op->flags & FS_F_LOCK_SHARED) | FS_F_LEASED;
+	k->claim.lock_token = token;
+	k->claim_at_ms = now_ms + CLAIM_MS;
+	DL_APPEND(l->locks, k);
+	*res = (struct fs_result){.value = token, .index = token};
+	return true;
+}
+
+static bool release_lock(struct client_lease *l, const struct fs_op *op, struct fs_result *res)
+{
+	struct local_lock *k = find_lock(l, op->ino);
+
+	if (k == NULL || k->claimed || k->claim.lock_owner != op->lock_owner)
+		return false;
+	*res = (struct fs_result){.index = k->claim.lock_token};
+	free_lock(l, k);
+	return true;
+}
+
+bool lease_next_claim(struct client_lease *l, uint64_t now_ms, struct fs_op *op)
+{
+	struct local_lock *k;
+
+	DL_FOREACH (l->locks, k) {
+		if (k->claimed || k->claim_at_ms > now_ms)
+			continue;
+		k->claimed = true;
+		cache_drop(l->cache, object_of_lock(k->claim.ino));
+		*op = k->claim;
+		return true;
+	}
+	return false;
+}
+
+uint64_t lease_claim_at_ms(const struct client_lease *l)
+{
+	const struct local_lock *k;
+	uint64_t at_ms = UINT64_MAX;
+
+	DL_FOREACH (l->locks, k)
+		if (!k->claimed && k->claim_at_ms < at_ms)
+			at_ms = k->claim_at_ms;
+	return at_ms;
+}
+
+void lease_claim_ended(struct client_lease *l, uint64_t ino)
+{
+	struct local_lock *k = find_lock(l, ino);
+
+	if (k != NULL)
+		free_lock(l, k);
+}
+
+/* Drop an object. If it is a lock that a process holds, claim the lock at once. */
+static void drop_object(struct client_lease *l, uint64_t object)
+{
+	struct local_lock *k;
+
+	cache_drop(l->cache, object);
+	DL_FOREACH (l->locks, k)
+		if (object == OBJECT_ALL || object == object_of_lock(k->claim.ino))
+			k->claim_at_ms = 0;
+}
+
+/* A report allows the leader to give dropped locks to others. So they must be claimed before. */
+static bool may_report(const struct client_lease *l)
+{
+	const struct local_lock *k;
+
+	DL_FOREACH (l->locks, k)
+		if (k->claim_at_ms == 0)
+			return false;
+	return l->leader.session != 0 && l->leader.connection != 0;
+}
+
+/* ---- answering ---- */
+
+bool lease_answer(struct client_lease *l, const struct fs_op *op, uint64_t now_ms,
+                  struct fs_result *res)
+{
+	bool hit;
+
+	if (object_op_is_flock(op))
+		return op->kind == FS_OP_LOCK ? take_lock(l, op, now_ms, res)
+		                              : release_lock(l, op, res);
+	if (!object_read_is_cacheable(op))
+		return false;
+	hit = now_ms < l->until_ms && cache_answer(l->cache, op, res);
+	l->counts.hits += hit;
+	l->counts.misses += !hit;
+	return hit;
+}
+
+/* ---- the leader ---- */
+
+void lease_follow(struct client_lease *l, const struct lease_leader *leader)
+{
+	const struct lease_leader *old = &l->leader;
+
+	if (leader->session == old->session && leader->term == old->term &&
+	    leader->connection == old->connection && leader->wants_lease == old->wants_lease)
+		return;
+	while (leader->session != old->session && l->locks != NULL)
+		free_lock(l, l->locks); /* locks end with their session */
+	l->leader = *leader;
+	l->epoch++;
+	l->seen = l->until_ms = l->renew_at_ms = 0;
+	l->must_report = true;
+	drop_object(l, OBJECT_ALL);
+}
+
+/* Returns false for a message that is old or repeated. */
+static bool accept_message(struct client_lease *l, uint64_t epoch, uint64_t serial)
+{
+	if (epoch != l->epoch || serial <= l->seen)
+		return false;
+	if (serial != l->seen + 1) { /* a revocation may be missing, or this is a new lease */
+		drop_object(l, OBJECT_ALL);
+		l->must_report = true;
+	}
+	l->seen = serial;
+	return true;
+}
+
+void lease_take_revoke(struct client_lease *l, const struct wire_revoke *m)
+{
+	if (!accept_message(l, m->epoch, m->serial))
+		return;
+	drop_object(l, m->object);
+	l->must_report = true;
+	l->counts.revocations++;
+}
+
+void lease_take_reply(struct client_lease *l, const struct fs_op *op,
+                      const struct wire_reply *reply)
+{
+	const struct wire_grant *grant = &reply->grant;
+	struct reader r = reader_of(grant->inodes, grant->inodes_len);
+	struct object_inode n;
+
+	if (!accept_message(l, grant->epoch, grant->serial))
+		return;
+	if (grant->lease_ms != 0) {
+		/* A tenth less than the lease, because the clocks of mount and leader may drift. */
+		l->until_ms = grant->asked_ms + grant->lease_ms - grant->lease_ms / 10;
+		l->renew_at_ms = grant->asked_ms + grant->lease_ms / 3;
+	}
+	while (object_inode_next(&r, &n))
+		cache_add_inode(l->cache, &n);
+	if (grant->result && op != NULL)
+		cache_add_result(l->cache, op, &reply->result);
+}
+
+/* ---- sending ---- */
+
+static struct wire_lease make_report(struct client_lease *l)
+{
+	l->must_report = false;
+	return (struct wire_lease){.session = l->leader.session,
+	                           .term = l->leader.term,
+	                           .epoch = l->epoch,
+	                           .seen = l->seen};
+}
+
+bool lease_next_report(struct client_lease *l, struct wire_lease *report)
+{
+	if (!l->must_report || !may_report(l))
+		return false;
+	*report = make_report(l);
+	return true;
+}
+
+uint64_t lease_renew_at_ms(const struct client_lease *l)
+{
+	return l->leader.wants_lease && may_report(l) ? l->renew_at_ms : UINT64_MAX;
+}
+
+bool lease_may_send(struct client_lease *l, const struct fs_op *op)
+{
+	if (!object_op_is_flock(op) || object_op_is_claim(op) || find_lock(l, op->ino) == NULL)
+		return true;
+	drop_object(l, object_of_lock(op->ino));
+	return false;
+}
+
+static void give_back(struct client_lease *l, uint64_t object)
+{
+	drop_object(l, object);
+	buf_put_u64(&l->dropped, object);
+}
+
+static void give_back_name(struct client_lease *l, uint64_t dir, struct fs_str name)
+{
+	uint64_t ino = dir != 0 ? cache_find_name(l->cache, dir, name) : 0;
+
+	if (ino != 0)
+		give_back(l, object_of_inode(ino));
+	if (dir != 0) {
+		give_back(l, object_of_name(dir, name));
+		give_back(l, object_of_inode(dir));
+	}
+}
+
+/* Drop what a change will probably touch. This only saves time: the leader revokes the rest. */
+static void give_back_touched(struct client_lease *l, const struct fs_op *op)
+{
+	if (object_op_is_flock(op) && !object_op_is_claim(op))
+		give_back(l, object_of_lock(op->ino));
+	if (op->kind == FS_OP_LOCK || op->kind == FS_OP_UNLOCK)
+		return;
+	if (op->ino != 0)
+		give_back(l, object_of_inode(op->ino));
+	give_back_name(l, op->create.parent, op->create.name);
+	give_back_name(l, op->entry.parent, op->entry.name);
+	give_back_name(l, op->entry.new_parent, op->entry.new_name);
+}
+
+void lease_prepare(struct client_lease *l, struct wire_request *q, uint64_t now_ms)
+{
+	buf_clear(&l->dropped);
+	if (fs_op_is_write(q->op.kind))
+		give_back_touched(l, &q->op);
+	if (!may_report(l) || (q->op.kind == FS_OP_RENEW && !l->leader.wants_lease))
+		return;
+	q->lease = make_report(l);
+	q->lease.is_valid = now_ms < l->until_ms;
+	q->lease.dropped = l->dropped.data;
+	q->lease.dropped_len = (uint32_t)l->dropped.len;
+	if (q->op.kind == FS_OP_UNLOCK && object_op_is_flock(&q->op) && q->lease.is_valid)
+		q->op.flags |= FS_F_LEASED;
+	if (q->op.kind == FS_OP_RENEW) {
+		q->lease.asked_ms = now_ms;
+		q->lease.hits = l->counts.hits - l->reported.hits;
+		q->lease.misses = l->counts.misses - l->reported.misses;
+		l->reported = l->counts;
+		l->renew_at_ms = now_ms + RENEW_AGAIN_MS;
+	}
+}

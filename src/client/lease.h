@@ -1,0 +1,65 @@
+/* A mount's half of the lease protocol (docs/leases.md): when it may answer from its cache, and what
+ * it must report to the leader.
+ *
+ * This code has no sockets and reads no clock, so the simulator runs it, too. caching.c connects it
+ * to the client. Messages may be lost, repeated or reordered. `now_ms` is the time of a clock that
+ * continues while the process is stopped or the host sleeps. */
+#ifndef RFS_CLIENT_LEASE_H
+#define RFS_CLIENT_LEASE_H
+
+#include "../wire/codec.h"
+
+struct client_lease;
+
+struct client_lease *lease_new(uint64_t cache_bytes);
+void lease_free(struct client_lease *l);
+
+/* Where the client sends its requests now. */
+struct lease_leader {
+	uint64_t session;    /* opened with FS_F_LEASED; 0: none */
+	uint64_t term;       /* of the leader */
+	uint64_t connection; /* a new number for each connection; 0: no leader is known */
+	bool wants_lease;    /* false: the connection is forwarded, or the client is closing */
+};
+/* If anything in `leader` has changed, give up the lease and empty the cache. */
+void lease_follow(struct client_lease *l, const struct lease_leader *leader);
+
+/* Answer a read from the cache, or take or release a lock that stays with the mount. Read the clock
+ * after the program has made its request. Returns false if the leader must answer. res->data is
+ * borrowed until the next call. */
+bool lease_answer(struct client_lease *l, const struct fs_op *op, uint64_t now_ms,
+                  struct fs_result *res);
+
+/* ---- sending ---- */
+
+/* Whether `op` may be sent now. If not, ask again after lease_claim_ended(). */
+bool lease_may_send(struct client_lease *l, const struct fs_op *op);
+/* Call this each time a request is sent to the leader. Fills in q->lease, and drops the objects that
+ * a change will touch. `q` borrows from `l` until the next call. */
+void lease_prepare(struct client_lease *l, struct wire_request *q, uint64_t now_ms);
+/* If the leader waits for a report, get it. The caller sends it as FRAME_LEASE. */
+bool lease_next_report(struct client_lease *l, struct wire_lease *report);
+/* When to send FS_OP_RENEW; UINT64_MAX: not now. */
+uint64_t lease_renew_at_ms(const struct client_lease *l);
+
+/* Get the next claim: a LOCK that enters a lock from lease_answer() into the log. The caller repeats
+ * it like any change until it is answered, and then calls lease_claim_ended(). */
+bool lease_next_claim(struct client_lease *l, uint64_t now_ms, struct fs_op *op);
+uint64_t lease_claim_at_ms(const struct client_lease *l); /* UINT64_MAX: none is needed */
+void lease_claim_ended(struct client_lease *l, uint64_t ino);
+
+/* ---- receiving ---- */
+
+/* Call this for every reply. `op`: its request; NULL: the request has already ended. */
+void lease_take_reply(struct client_lease *l, const struct fs_op *op,
+                      const struct wire_reply *reply);
+void lease_take_revoke(struct client_lease *l, const struct wire_revoke *m);
+
+struct lease_counts {
+	uint64_t left_ms;                   /* of the lease; 0: there is none */
+	uint64_t objects, bytes;            /* in the cache now */
+	uint64_t hits, misses, revocations; /* since lease_new() */
+};
+struct lease_counts lease_get_counts(const struct client_lease *l, uint64_t now_ms);
+
+#endif

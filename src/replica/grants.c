@@ -1,0 +1,152 @@
+/* Renews the leases of mounts, and allows them to cache results. */
+#include "grants.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include "../base/mem.h"
+
+#define CHANGE_ITEMS_MAX 16u /* a larger change grants only the first of its objects */
+
+struct grants {
+	struct core *core;
+	struct leases *leases;
+	struct gate *gate;
+	uint32_t lease_ms;
+	struct buf inodes; /* of the current reply */
+};
+
+struct grants *grants_new(struct core *core, struct leases *leases, struct gate *gate,
+                          const struct replica_opts *opts)
+{
+	struct grants *gr = mem_zalloc(sizeof(*gr));
+
+	gr->core = core;
+	gr->leases = leases;
+	gr->gate = gate;
+	gr->lease_ms = opts->lease_ms;
+	return gr;
+}
+
+void grants_free(struct grants *gr)
+{
+	buf_free(&gr->inodes);
+	free(gr);
+}
+
+/* ---- objects ---- */
+
+static bool may_grant(const struct grants *gr, uint64_t object, uint64_t session)
+{
+	return !gate_is_pinned(gr->gate, object) && !gate_is_contended(gr->gate, object, session);
+}
+
+static bool grant_object(struct grants *gr, struct lease *l, uint64_t session, uint64_t object)
+{
+	return may_grant(gr, object, session) && leases_add_holder(gr->leases, l, object);
+}
+
+/* The attributes come from the state machine, because the result of a repeated change is old. */
+static bool grant_inode(struct grants *gr, struct lease *l, uint64_t session, uint64_t ino)
+{
+	struct object_inode n;
+
+	if (!may_grant(gr, object_of_inode(ino), session) ||
+	    !store_get_cacheable(core_store(gr->core), ino, &n) ||
+	    !leases_add_holder(gr->leases, l, object_of_inode(ino)))
+		return false;
+	object_inode_put(&gr->inodes, &n);
+	return true;
+}
+
+static void finish_grant(struct grants *gr, struct lease *l, struct wire_grant *grant)
+{
+	grant->inodes = gr->inodes.data;
+	grant->inodes_len = (uint32_t)gr->inodes.len;
+	if (grant->result || grant->inodes_len > 0)
+		leases_stamp(l, grant);
+}
+
+/* ---- reads ---- */
+
+static void renew_lease(struct grants *gr, struct replica_client *c,
+                        const struct wire_lease *report, struct wire_grant *grant)
+{
+	struct lease *l;
+
+	if (!core_leads(gr->core) || report->term != core_status(gr->core).term ||
+	    !store_session_caches(core_store(gr->core), report->session) ||
+	    gate_session_is_ending(gr->gate, report->session) ||
+	    (l = leases_renew(gr->leases, c, report)) == NULL)
+		return;
+	grant->asked_ms = report->asked_ms;
+	grant->lease_ms = gr->lease_ms;
+	leases_stamp(l, grant);
+}
+
+void grants_for_read(struct grants *gr, struct replica_client *c, const struct wire_lease *report,
+                     const struct fs_op *op, struct wire_reply *reply)
+{
+	struct lease *l = leases_find(gr->leases, c, report);
+	const struct fs_result *res = &reply->result;
+	struct wire_grant *grant = &reply->grant;
+
+	if (op->kind == FS_OP_RENEW)
+		renew_lease(gr, c, report, grant);
+	if (l == NULL || !object_read_is_cacheable(op))
+		return;
+	buf_clear(&gr->inodes);
+	if (op->kind != FS_OP_LOOKUP) {
+		grant->result = grant_inode(gr, l, report->session, op->ino);
+	} else if (res->err == 0 || res->err == -ENOENT) {
+		grant->result = grant_object(gr, l, report->session,
+		                             object_of_name(op->entry.parent, op->entry.name));
+		if (res->err == 0)
+			(void)grant_inode(gr, l, report->session, res->attr.ino);
+	}
+	finish_grant(gr, l, grant);
+}
+
+static bool is_settled(const struct grants *gr, uint64_t ino)
+{
+	struct object_inode n;
+
+	return !gate_is_pinned(gr->gate, object_of_inode(ino)) &&
+	       store_get_cacheable(core_store(gr->core), ino, &n);
+}
+
+bool grants_cover_read(const struct grants *gr, const struct replica_client *c,
+                       const struct wire_request *q, const struct fs_result *res)
+{
+	const struct fs_op *op = &q->op;
+
+	if (res != NULL)
+		return op->kind != FS_OP_LOOKUP || res->err == -ENOENT ||
+		       (res->err == 0 && is_settled(gr, res->attr.ino));
+	if (!q->lease.is_valid || !object_read_is_cacheable(op) ||
+	    leases_find(gr->leases, c, &q->lease) == NULL)
+		return false;
+	return op->kind == FS_OP_LOOKUP
+	               ? !gate_is_pinned(gr->gate, object_of_name(op->entry.parent, op->entry.name))
+	               : is_settled(gr, op->ino);
+}
+
+/* ---- changes ---- */
+
+void grants_for_change(struct grants *gr, struct replica_client *c, const struct wire_lease *report,
+                       const struct fs_op *op, const struct footprint *f, struct wire_reply *reply)
+{
+	struct lease *l = leases_find(gr->leases, c, report);
+	const struct fs_result *res = &reply->result;
+
+	if (l == NULL || res->err != 0)
+		return;
+	buf_clear(&gr->inodes);
+	for (size_t i = 0; i < f->n && i < CHANGE_ITEMS_MAX; i++)
+		if (object_is_inode(f->items[i].object))
+			(void)grant_inode(gr, l, report->session, f->items[i].object);
+	if (op->kind == FS_OP_MKNOD)
+		(void)grant_inode(gr, l, report->session, res->attr.ino);
+	if (op->kind == FS_OP_UNLOCK && store_lock_stays(core_store(gr->core), op->ino, res->index))
+		reply->grant.result = grant_object(gr, l, report->session, object_of_lock(op->ino));
+	finish_grant(gr, l, &reply->grant);
+}

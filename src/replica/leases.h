@@ -1,0 +1,52 @@
+/* The leader's table of leases, and of the objects that each mount may have in its cache.
+ * docs/leases.md describes the protocol. gate.h delays changes, and grants.h decides what to grant.
+ *
+ * The table exists only in the leader's memory. A new leader begins with an empty one, and waits
+ * until the leases of earlier leaders have ended: see leases_of_others_ended(). */
+#ifndef RFS_REPLICA_LEASES_H
+#define RFS_REPLICA_LEASES_H
+
+#include "client.h"
+
+struct leases;
+struct lease; /* valid until the next leases_take_report(), leases_expire() or leases_clear() */
+
+struct leases *leases_new(struct core *core, const struct replica_opts *opts);
+void leases_free(struct leases *ls);
+void leases_clear(struct leases *ls); /* this node no longer leads */
+
+/* ---- for requests of mounts ---- */
+
+/* Handle what a mount reports about its cache. Returns false if the report is empty, or is not for
+ * this leader and its term. */
+bool leases_take_report(struct leases *ls, const struct wire_lease *report);
+/* The lease that `report` names; NULL: it has ended, or belongs to another connection. */
+struct lease *leases_find(const struct leases *ls, const struct replica_client *c,
+                          const struct wire_lease *report);
+/* Begin or extend the lease that `report` names. NULL: the mount already has a later one. */
+struct lease *leases_renew(struct leases *ls, struct replica_client *c,
+                           const struct wire_lease *report);
+/* Record that the next message to the mount grants `object`. Returns false if the table is full, or
+ * if the object is being revoked from this mount. */
+bool leases_add_holder(struct leases *ls, struct lease *l, uint64_t object);
+/* Number the next message to the mount, which the caller must send at once. */
+void leases_stamp(struct lease *l, struct wire_grant *grant);
+
+/* ---- for changes ---- */
+
+/* Whether no mount can use a lease of an earlier leader any more, and all their entries are applied. */
+bool leases_of_others_ended(struct leases *ls);
+/* Revoke `object` from all mounts, unless that was done before. Returns true if none holds it. */
+bool leases_revoke(struct leases *ls, uint64_t object);
+bool leases_exist(const struct leases *ls);
+bool leases_session_has_one(const struct leases *ls, uint64_t session);
+/* A number that grows whenever a revocation is complete or a lease has ended. */
+uint64_t leases_progress(const struct leases *ls);
+
+/* ---- time ---- */
+
+void leases_expire(struct leases *ls); /* in each turn, before changes are proposed */
+uint64_t leases_wake_ms(const struct leases *ls);
+void leases_get_counts(const struct leases *ls, struct wire_lease_counts *out);
+
+#endif

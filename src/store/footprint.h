@@ -1,0 +1,36 @@
+/* What the leader must know about the state machine to grant and revoke objects (base/object.h).
+ * If the engine fails in one of these functions, the next store_apply() or store_read() reports it. */
+#ifndef RFS_STORE_FOOTPRINT_H
+#define RFS_STORE_FOOTPRINT_H
+
+#include "../base/object.h"
+#include "store.h"
+
+enum footprint_use {
+	FOOTPRINT_TOUCHES, /* the change may alter a cached answer about the object */
+	FOOTPRINT_DEPENDS, /* if the object changes first, the footprint may be another one */
+};
+
+/* The objects that matter for one change. An object can appear several times. */
+struct footprint {
+	struct footprint_item {
+		uint64_t object;
+		enum footprint_use use;
+	} * items; /* the owner frees them with free() */
+	size_t n, cap;
+};
+
+void footprint_add(struct footprint *f, uint64_t object, enum footprint_use use);
+/* Add the objects of the change `op` to `f`, assuming that `op` is applied next. */
+void store_add_footprint(struct store *s, const struct fs_op *op, struct footprint *f);
+
+/* Get an inode for a mount's cache. Returns false if it does not exist, or if it can change without
+ * being in a footprint: any log entry may free some removed files, chunks and directories. */
+bool store_get_cacheable(struct store *s, uint64_t ino, struct object_inode *out);
+/* Whether log entry `index` has released the file's flock(2) lock so that the lock may stay with
+ * the mount, and nobody has asked for the lock since. */
+bool store_lock_stays(struct store *s, uint64_t ino, raft_index index);
+/* Whether the session is open, and its client may have a lease. */
+bool store_session_caches(const struct store *s, uint64_t id);
+
+#endif

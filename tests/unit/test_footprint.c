@@ -1,0 +1,135 @@
+/* Runs a mount's cache beside a store, with random operations of every kind. After each change, only
+ * the objects in its footprint are dropped. All other cached answers must still be right. */
+#include "../../src/base/check.h"
+#include "../../src/client/cache.h"
+#include "../../src/store/footprint.h"
+#include "../support/any_op.h"
+#include "../support/rng.h"
+#include "store_kit.h"
+
+#define READS 64
+
+static struct kit k;
+static struct any_known known;
+static struct rng rng;
+
+static struct fs_op random_op(enum fs_op_kind kind)
+{
+	uint8_t bytes[ANY_RECORD_BYTES];
+
+	for (size_t i = 0; i < sizeof(bytes); i++)
+		bytes[i] = (uint8_t)rng_next(&rng);
+	bytes[2] &= 0x3f; /* only flags that this kind of operation supports */
+	return any_op(&known, kind, &(struct any_input){bytes, sizeof(bytes)});
+}
+
+static struct fs_op *random_read(void)
+{
+	static const enum fs_op_kind kinds[] = {FS_OP_LOOKUP,   FS_OP_LOOKUP,   FS_OP_GETATTR,
+	                                        FS_OP_READ,     FS_OP_READLINK, FS_OP_READDIR,
+	                                        FS_OP_GETXATTR, FS_OP_LISTXATTR};
+	struct fs_op op = random_op(kinds[rng_below(&rng, 8)]);
+
+	op.flags = op.kind == FS_OP_READDIR ? FS_F_NAMES : 0;
+	return fs_op_dup(&op);
+}
+
+/* Compare the cached answer with that of the store, or cache the store's. Returns true for a hit. */
+static bool check_read(struct cache *c, const struct fs_op *op)
+{
+	bool is_lookup = op->kind == FS_OP_LOOKUP;
+	struct fs_result cached;
+	struct object_inode n;
+
+	if (!object_read_is_cacheable(op))
+		return false;
+	rfs_check(store_read(k.s, op, &k.res, NULL) == 0);
+	if (cache_answer(c, op, &cached)) {
+		if (cached.err != k.res.err || cached.value != k.res.value ||
+		    cached.data_len != k.res.data_len ||
+		    memcmp(&cached.attr, &k.res.attr, sizeof(cached.attr)) != 0 ||
+		    (cached.data_len > 0 && memcmp(cached.data, k.res.data, cached.data_len) != 0))
+			ck_abort_msg("a wrong %s is cached at entry %d", fs_op_name(op->kind),
+			             (int)k.pos.index);
+		return true;
+	}
+	if (store_get_cacheable(k.s, is_lookup ? k.res.attr.ino : op->ino, &n))
+		cache_add_inode(c, &n);
+	if (!is_lookup || (store_get_cacheable(k.s, op->entry.parent, &n) && S_ISDIR(n.attr.mode)))
+		cache_add_result(c, op, &k.res);
+	return false;
+}
+
+static void make_change(struct cache *c)
+{
+	const struct fs_op op =
+	        random_op((enum fs_op_kind)rng_between(&rng, FS_OP_MKNOD, FS_OP_ROSTER_SET));
+	struct footprint f = {0};
+
+	store_add_footprint(k.s, &op, &f);
+	for (size_t i = 0; i < f.n; i++)
+		if (f.items[i].use == FOOTPRINT_TOUCHES)
+			cache_drop(c, f.items[i].object);
+	free(f.items);
+	(void)kit_do(&k, &op);
+	any_note_result(&known, op.kind, &k.res);
+}
+
+START_TEST(test_a_change_alters_no_cached_answer_outside_its_footprint)
+{
+	const uint64_t bytes_max = _i % 4 == 0 ? 4000 : 1u << 20;
+	struct cache *c = cache_new(bytes_max);
+	struct fs_op *reads[READS] = {0};
+	unsigned hits = 0;
+
+	rng.s = (uint64_t)_i;
+	known = (struct any_known){.dirs = {FS_ROOT_INO}};
+	kit_open_memory(&k);
+	k.s->tree_at_once = k.s->tree_beside = k.s->freed_at_once = k.s->freed_beside = 1;
+	for (unsigned step = 0; step < 2000; step++) {
+		free(reads[step % READS]);
+		reads[step % READS] = random_read();
+		make_change(c);
+		for (unsigned i = 0; i < READS && i <= step; i++)
+			hits += check_read(c, reads[i]);
+		ck_assert_uint_le(cache_bytes(c), bytes_max);
+	}
+	ck_assert_uint_gt(hits, 1000);
+	for (unsigned i = 0; i < READS; i++)
+		free(reads[i]);
+	buf_free(&known.data);
+	cache_free(c);
+	kit_close(&k);
+}
+END_TEST
+
+START_TEST(test_a_full_cache_evicts_the_least_recently_used_object)
+{
+	struct cache *c = cache_new(4000);
+	struct fs_result res;
+
+	for (uint64_t ino = 1; ino <= 100; ino++) {
+		cache_add_inode(c, &(struct object_inode){.attr.ino = ino});
+		ck_assert(cache_answer(c, &(struct fs_op){.kind = FS_OP_GETATTR, .ino = 1}, &res));
+	}
+	ck_assert(!cache_answer(c, &(struct fs_op){.kind = FS_OP_GETATTR, .ino = 2}, &res));
+	ck_assert(cache_answer(c, &(struct fs_op){.kind = FS_OP_GETATTR, .ino = 99}, &res));
+	cache_free(c);
+}
+END_TEST
+
+int main(void)
+{
+	Suite *s = suite_create("footprint");
+	TCase *t = tcase_create("footprint");
+	SRunner *sr = srunner_create(s);
+	int failed;
+
+	tcase_add_loop_test(t, test_a_change_alters_no_cached_answer_outside_its_footprint, 0, 12);
+	tcase_add_test(t, test_a_full_cache_evicts_the_least_recently_used_object);
+	suite_add_tcase(s, t);
+	srunner_run_all(sr, CK_ENV);
+	failed = srunner_ntests_failed(sr);
+	srunner_free(sr);
+	return failed == 0 ? 0 : 1;
+}
