@@ -60,6 +60,9 @@ static struct replica_opts make_options(const struct sim_node *v)
 	        .flush_bytes = 1u << 20,
 	        .flush_entries = p->flush_entries,
 	        .chunk_bytes = p->chunk_bytes,
+	        .lease_ms = (uint32_t)p->lease_ms,
+	        .lease_quiet_ms = (uint32_t)p->lease_quiet_ms,
+	        .lease_holds_max = (uint32_t)p->lease_holds,
 	};
 }
 
@@ -105,6 +108,7 @@ static void begin_life(struct sim_node *v)
 	v->hung_until = v->wake_at_us = v->disk_since_us = 0;
 	memset(v->connected, 0, sizeof(v->connected));
 	memset(v->clients, 0, sizeof(v->clients));
+	memset(v->mounts, 0, sizeof(v->mounts));
 	watch_started(v);
 	v->up = v->conf_changed = true;
 	v->conf_now = *raft_get_conf(v->raft);

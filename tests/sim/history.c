@@ -20,13 +20,13 @@ void history_asked(struct sim *s, struct sim_client *c, enum linear_kind kind, u
 	                                    .expected = c->known[c->key].hash};
 }
 
-static uint64_t fold(struct sim *s, const struct sim_client *c, const struct fs_result *r)
+static uint64_t fold(struct sim *s, const struct fs_result *r)
 {
 	struct linear_state state = {0, 0};
 
 	if (r->data_len % 8 != 0)
-		sim_fail(s, "client %u read %u bytes of key %u, which holds numbers of 8 bytes",
-		         c->at, r->data_len, c->key);
+		sim_fail(s, "a client read %u bytes of a key that holds numbers of 8 bytes",
+		         r->data_len);
 	for (uint32_t i = 0; i < r->data_len; i += 8)
 		state = linear_fold(state, get_le64((const uint8_t *)r->data + i));
 	return state.hash;
@@ -49,11 +49,26 @@ void history_answered(struct sim *s, struct sim_client *c, const struct fs_resul
 	if (op->kind == LINEAR_APPEND || op->refused)
 		return;
 	if (op->kind == LINEAR_READ)
-		seen = op->value = fold(s, c, r);
+		seen = op->value = fold(s, r);
 	else
 		seen = linear_fold_all((struct linear_state){0, 0}, op->value, op->more).hash;
 	c->known[c->key].version = r->has_attr ? r->attr.version : 0;
 	c->known[c->key].hash = seen;
+}
+
+void history_add_read(struct sim *s, const struct fs_op *op, uint64_t called_us,
+                      const struct fs_result *r)
+{
+	for (unsigned i = 0; i < SIM_KEYS && op->kind == FS_OP_READ && r->err == 0; i++) {
+		struct sim_key *k = &s->keys[i];
+
+		rfs_check(k->n < SIM_HISTORY_MAX);
+		if (op->ino == s->clients[0].inos[i])
+			k->ops[k->n++] = (struct linear_op){.kind = LINEAR_READ,
+			                                    .called = called_us,
+			                                    .answered = s->now_us,
+			                                    .value = fold(s, r)};
+	}
 }
 
 /* Turn the request into a read without an answer, because history_judge() ignores those. */

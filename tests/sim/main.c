@@ -40,7 +40,9 @@ static const char *const total_names[] = {"steps",
                                           "snapshots from former leaders",
                                           "sessions expired",
                                           "lock requests that had to wait",
-                                          "full disks"};
+                                          "full disks",
+                                          "cached reads",
+                                          "locks taken without a commit"};
 
 #define N_TOTALS (sizeof(struct sim_totals) / sizeof(uint64_t))
 _Static_assert(sizeof(total_names) / sizeof(total_names[0]) == N_TOTALS, "each total has a name");

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
+#include "mount.h"
 #include "watch.h"
 
 struct sim_event *node_post(struct sim_node *v, uint64_t after_us, enum sim_event_kind kind)
@@ -128,8 +129,17 @@ static uint32_t version_of(void *ctx, raft_id id)
 
 static void answer(void *ctx, void *link, const struct wire_message *m)
 {
-	if (m->type == FRAME_REPLY)
-		client_reply(((struct sim_node *)ctx)->sim, link, m->reply);
+	struct sim_node *v = ctx;
+	unsigned at = 0;
+
+	while (at < SIM_MOUNTS_MAX && link != &v->mounts[at])
+		at++;
+	if (m->type != FRAME_REPLY && m->type != FRAME_REVOKE)
+		return;
+	if (at == SIM_MOUNTS_MAX)
+		client_reply(v->sim, link, m->reply);
+	else if (v->mounts[at].life == v->sim->mounts[at].life)
+		mount_post(v->sim, SIM_TO_MOUNT, at, m);
 }
 
 static size_t unsent_bytes(void *ctx, void *link)
@@ -294,6 +304,7 @@ static void applied(void *ctx, const struct raft_entry *e, const struct store_cm
 	if (cmd != NULL)
 		watch_command(v->sim, e->pos.index, cmd, res);
 	watch_applied(v);
+	watch_cache_applied(v->sim, e->pos, cmd);
 }
 
 const struct replica_shell node_shell = {
@@ -390,6 +401,20 @@ static void take_request(struct sim_node *v, const struct sim_event *e)
 		         err.msg);
 }
 
+static void take_from_mount(struct sim_node *v, const struct sim_event *e)
+{
+	struct sim_mount_link *link = &v->mounts[e->client];
+
+	if (e->number > link->life) {
+		if (link->client != NULL)
+			replica_lost_client(link->client);
+		link->client = replica_add_client(v->replica, link, FS_RIGHT_CHANGE, "mount");
+		link->life = e->number;
+	}
+	if (e->number == link->life)
+		rfs_check(replica_receive_request(link->client, &e->wire, NULL) == 0);
+}
+
 /* Do work that a real node does in another thread. The simulated node learns later that it is
  * done. */
 static void take_job(struct sim_node *v, struct sim_job *job)
@@ -415,6 +440,8 @@ static void give(struct sim_node *v, const struct sim_event *e)
 		take_message(v, e->message);
 	else if (e->kind == SIM_REQUEST)
 		take_request(v, e);
+	else if (e->kind == SIM_FROM_MOUNT)
+		take_from_mount(v, e);
 }
 
 /* Pass events to a node, all in the same turn of its event loop, and free them. */

@@ -83,6 +83,10 @@ struct sim_node {
 	struct wal *wal;
 	struct store *store;
 	struct replica_client *clients[SIM_CLIENTS_MAX]; /* NULL: not connected */
+	struct sim_mount_link {
+		struct replica_client *client;
+		uint64_t life; /* of the mount when it connected */
+	} mounts[SIM_MOUNTS_MAX];
 	uint64_t connected[SIM_NODES_MAX]; /* incarnations from which it accepts messages */
 	struct sim_job jobs[NODE_JOBS_MAX];
 	enum raft_role role;
@@ -148,6 +152,8 @@ void place_free(struct sim_place *p);
 void place_fill(struct sim_place *p, bool full);
 int place_open(struct sim_place *p, const struct store_opts *opts, struct store **store,
                struct rfs_err *err);
+/* Files and trees in the simulator are small. Let the store delete them in steps, like large ones. */
+void place_set_limits(struct store *store);
 void place_crash(struct sim_place *p, struct store *store); /* `store` is NULL if none is open */
 int place_import(struct sim_place *p, const struct store_opts *opts, struct store_import **im,
                  struct rfs_err *err);

@@ -85,13 +85,15 @@ int place_open(struct sim_place *p, const struct store_opts *given, struct store
 	if (rc == 0)
 		rc = flush_store(*store, &durable, err);
 	p->engine->vt = &p->vt;
-	if (rc != 0)
-		return rc;
-	/* Files in the simulator are small. These limits let the store delete their contents in
-	 * several steps, as it does for large files. */
-	(*store)->freed_max = 1;
-	(*store)->freed_at_once = (*store)->freed_beside = 0;
-	return 0;
+	if (rc == 0)
+		place_set_limits(*store);
+	return rc;
+}
+
+void place_set_limits(struct store *store)
+{
+	store->freed_max = store->tree_at_once = store->tree_beside = 1;
+	store->freed_at_once = store->freed_beside = 0;
 }
 
 void place_crash(struct sim_place *p, struct store *store)

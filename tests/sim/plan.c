@@ -39,6 +39,16 @@ static void draw_faults(struct sim_plan *p, struct rng *r)
 		p->nodes += rng_below(r, SIM_NODES_MAX - p->founders + 1);
 }
 
+/* Most leases are short, so that many of them end in a run, and the log does not stand still. */
+static void draw_mounts(struct sim_plan *p, struct rng *r)
+{
+	p->mounts = rng_between(r, 1, rng_permille(r, 850) ? 2 : SIM_MOUNTS_MAX);
+	p->lease_ms = 10 * rng_between(r, 5, rng_permille(r, 700) ? 15 : 100);
+	p->lease_quiet_ms = rng_permille(r, 500) ? 1 : p->lease_ms;
+	p->lease_holds = rng_permille(r, 200) ? rng_between(r, 4, 16) : 1024;
+	p->mount_fault = sometimes(r, 700, 30);
+}
+
 void plan_draw(struct sim_plan *p, struct rng *r)
 {
 	static const unsigned sizes[] = {3, 3, 3, 3, 5, 5, 1, 2, 4};
@@ -60,26 +70,46 @@ void plan_draw(struct sim_plan *p, struct rng *r)
 	p->large = rng_permille(r, 200) ? rng_between(r, 0, 1000) : 130;
 	draw_disks(p, r);
 	draw_faults(p, r);
+	draw_mounts(p, r);
 }
 
 /* ---- by name ---- */
 
 /* Names of the fields in struct sim_plan, in the same order. Only `weights` is missing, because its
  * names are those of the faults. */
-static const char *const names[] = {"nodes",           "founders",
-                                    "clients",         "run_us",
-                                    "client_retry_us", "client_think_us",
-                                    "delay_min_us",    "delay_max_us",
-                                    "disk_min_us",     "disk_max_us",
-                                    "job_us",          "session_ms",
-                                    "segment_bytes",   "uncommitted_bytes",
-                                    "chunk_bytes",     "flush_entries",
-                                    "keep_entries",    "drop",
-                                    "duplicate",       "slow_message",
-                                    "old_message",     "slow_disk",
-                                    "damage",          "install_crash",
-                                    "large",           "raise",
-                                    "fault_every_us",  "without"};
+static const char *const names[] = {"nodes",
+                                    "founders",
+                                    "clients",
+                                    "mounts",
+                                    "run_us",
+                                    "client_retry_us",
+                                    "client_think_us",
+                                    "delay_min_us",
+                                    "delay_max_us",
+                                    "disk_min_us",
+                                    "disk_max_us",
+                                    "job_us",
+                                    "session_ms",
+                                    "segment_bytes",
+                                    "uncommitted_bytes",
+                                    "chunk_bytes",
+                                    "flush_entries",
+                                    "keep_entries",
+                                    "lease_ms",
+                                    "lease_quiet_ms",
+                                    "lease_holds",
+                                    "drop",
+                                    "duplicate",
+                                    "slow_message",
+                                    "old_message",
+                                    "slow_disk",
+                                    "damage",
+                                    "install_crash",
+                                    "large",
+                                    "mount_fault",
+                                    "raise",
+                                    "fault_every_us",
+                                    "without"};
 
 #define N_NAMES  (sizeof(names) / sizeof(names[0]))
 #define N_FIELDS (sizeof(struct sim_plan) / sizeof(uint64_t))
@@ -109,7 +139,8 @@ bool plan_set(struct sim_plan *p, const char *text)
 	if (p->nodes < p->founders)
 		p->nodes = p->founders;
 	return p->founders > 0 && p->nodes <= SIM_NODES_MAX && p->clients <= SIM_CLIENTS_MAX &&
-	       p->delay_min_us <= p->delay_max_us && p->disk_min_us <= p->disk_max_us;
+	       p->mounts <= SIM_MOUNTS_MAX && p->delay_min_us <= p->delay_max_us &&
+	       p->disk_min_us <= p->disk_max_us;
 }
 
 void plan_print(const struct sim_plan *p, const struct sim_plan *other, const char *before)

@@ -9,6 +9,7 @@
  *   operator.c  changes the members, and replaces nodes that have lost their disks
  *   node.h      one node, and a list of its files
  *   client.c    the clients
+ *   mount.h     clients with caches and leases
  *   history.c   records the requests and answers of the clients, and checks them
  *   watch.h     checks the invariants of Raft after every step
  *   main.c      the command line
@@ -29,6 +30,7 @@
 
 #define SIM_NODES_MAX   7
 #define SIM_CLIENTS_MAX 6
+#define SIM_MOUNTS_MAX  8
 #define SIM_KEYS        3    /* files that the clients share */
 #define SIM_NUMBERS     520  /* in a large write; too many for the file's inode record */
 #define SIM_HISTORY_MAX 4096 /* operations on one key in a run */
@@ -68,7 +70,7 @@ enum sim_fault {
  * microseconds. The array `names` in plan.c lists the fields in the same order. */
 struct sim_plan {
 	uint64_t nodes, founders; /* all nodes, and those with which the cluster starts */
-	uint64_t clients;
+	uint64_t clients, mounts;
 	uint64_t run_us; /* time with faults and load */
 	uint64_t client_retry_us, client_think_us;
 	uint64_t delay_min_us, delay_max_us; /* how long a message takes */
@@ -78,6 +80,7 @@ struct sim_plan {
 	/* settings of each node, as in struct replica_opts */
 	uint64_t segment_bytes, uncommitted_bytes, chunk_bytes, flush_entries;
 	uint64_t keep_entries; /* number of old log entries that a node keeps for slow followers */
+	uint64_t lease_ms, lease_quiet_ms, lease_holds;
 
 	/* What a field from `drop` to `fault_every_us` describes does not happen if the field is 0.
 	 * All except the last two are probabilities in permille. */
@@ -90,6 +93,7 @@ struct sim_plan {
 	uint64_t damage;        /* probability that a snapshot chunk arrives with a flipped bit */
 	uint64_t install_crash; /* probability that a node crashes while it installs a snapshot */
 	uint64_t large;         /* probability that a write has SIM_NUMBERS numbers */
+	uint64_t mount_fault;   /* probability that a mount has a fault after one of its steps */
 	uint64_t raise; /* 1: the cluster changes to a newer protocol version during the run */
 	uint64_t fault_every_us; /* average time between two faults */
 
@@ -118,6 +122,7 @@ enum sim_event_kind {
 	/* events for a node; dropped if the node is down when they happen */
 	SIM_MESSAGE,
 	SIM_REQUEST, /* from a client */
+	SIM_FROM_MOUNT,
 	/* events for a node; they also happen if the node is down */
 	SIM_RESTART,
 	SIM_RESUME, /* after a pause */
@@ -125,6 +130,9 @@ enum sim_event_kind {
 	/* events for a client */
 	SIM_REPLY,
 	SIM_TIMER,
+	/* events for a mount */
+	SIM_TO_MOUNT,
+	SIM_MOUNT_TIMER,
 	/* events for the whole simulation */
 	SIM_FAULT,
 	SIM_HEAL, /* the network */
@@ -154,7 +162,8 @@ struct sim_event {
 		struct sim_message *message;
 		struct wire_request *request;
 		struct wire_reply *reply;
-		struct sim_job *job; /* borrowed */
+		struct wire_message wire; /* from or to a mount */
+		struct sim_job *job;      /* borrowed */
 	};
 	void *bytes;     /* to which the message, request or reply points; freed with the event */
 	unsigned client; /* the client that sent the request */
@@ -213,7 +222,7 @@ struct sim_key {
 /* Counters of events in a run. `total_names` in main.c has their names, in the same order. */
 struct sim_totals {
 	uint64_t steps, elections, transfers, changes, committed, answered, crashes, wiped, refused,
-	        cuts, snapshots, former, expired, waits, full;
+	        cuts, snapshots, former, expired, waits, full, cached, local_locks;
 };
 
 struct sim {
@@ -226,6 +235,8 @@ struct sim {
 	struct sim_node *nodes;
 	struct sim_client clients[SIM_CLIENTS_MAX];
 	struct sim_key *keys;
+	struct sim_mount *mounts;
+	struct store *newest; /* has applied every entry that any node has applied */
 	bool blocked[SIM_NODES_MAX][SIM_NODES_MAX];
 	bool calm;     /* the faults are over */
 	bool expires;  /* an operator has ended sessions */
@@ -297,6 +308,9 @@ void history_asked(struct sim *s, struct sim_client *c, enum linear_kind kind, u
 void history_answered(struct sim *s, struct sim_client *c, const struct fs_result *r);
 /* remove the client's last request from the history, because it was certainly not executed */
 void history_forget(struct sim *s, struct sim_client *c);
+/* Add an answered read of a mount, if it has read the contents of a key. */
+void history_add_read(struct sim *s, const struct fs_op *op, uint64_t called_us,
+                      const struct fs_result *r);
 void history_judge(struct sim *s);
 
 /* client.c */

@@ -10,7 +10,7 @@
 /* The model of the lock of file `ino`. NULL: not one of the files that simulated clients lock. */
 static struct watch_lock *find_lock(struct sim_watch *w, uint64_t ino)
 {
-	for (unsigned i = 0; i < SIM_KEYS; i++)
+	for (unsigned i = 0; i < SIM_KEYS && ino != FS_ROOT_INO; i++)
 		if (w->locks[i].ino == ino || w->locks[i].ino == 0) {
 			w->locks[i].ino = ino;
 			return &w->locks[i];

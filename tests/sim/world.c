@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
+#include "mount.h"
 #include "node.h"
 #include "watch.h"
 
@@ -91,6 +92,8 @@ void sim_event_free(struct sim_event *e)
 		free(e->request);
 	if (e->kind == SIM_REPLY)
 		free(e->reply);
+	if (e->kind == SIM_FROM_MOUNT || e->kind == SIM_TO_MOUNT)
+		free((void *)e->wire.any);
 	free(e->bytes);
 	free(e);
 }
@@ -115,6 +118,7 @@ void sim_free(struct sim *s)
 		sim_event_free(s->heap[--s->n_heap].event);
 	for (unsigned i = 0; i < s->plan.nodes; i++)
 		node_free(&s->nodes[i]);
+	mounts_free(s);
 	watch_free(s->watch);
 	free(s->nodes);
 	free(s->heap);
@@ -128,6 +132,10 @@ static void take(struct sim *s, struct sim_event *e)
 {
 	if (e->kind <= SIM_ROOM) {
 		node_take(&s->nodes[e->who], e);
+		return;
+	}
+	if (e->kind == SIM_TO_MOUNT || e->kind == SIM_MOUNT_TIMER) {
+		mount_take(s, e);
 		return;
 	}
 	if (e->kind <= SIM_TIMER)
@@ -185,6 +193,7 @@ static const char *find_any_work(const struct sim *s, unsigned *who)
 
 static void begin(struct sim *s)
 {
+	mounts_start(s);
 	for (unsigned i = 0; i < s->plan.nodes; i++)
 		node_init(&s->nodes[i], s, i);
 	for (unsigned i = 0; i < s->plan.nodes; i++)

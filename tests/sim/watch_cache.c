@@ -1,0 +1,83 @@
+/* Checks the rule of leases after every applied entry and every message: whatever a mount could
+ * answer from its cache now is equal to the newest state that any node has applied. */
+#include <xxhash.h>
+#include "../../src/base/check.h"
+#include "../../src/store/store.h"
+#include "mount.h"
+
+static uint64_t hash_result(const struct fs_result *res)
+{
+	if (res->err != 0)
+		return (uint64_t)res->err;
+	return XXH3_64bits_withSeed(res->data, res->data_len,
+	                            XXH3_64bits(&res->attr, sizeof(res->attr)) + res->value);
+}
+
+static uint64_t read_newest(struct sim *s, const struct fs_op *op)
+{
+	struct fs_result res;
+
+	rfs_check(store_read(s->newest, op, &res, NULL) == 0);
+	return hash_result(&res);
+}
+
+void watch_cache(struct sim *s, struct sim_mount *m)
+{
+	uint64_t now_ms = mount_now_ms(s, m);
+	struct fs_result res;
+
+	if (lease_get_counts(m->lease, now_ms).left_ms > 0 &&
+	    !store_session_known(s->newest, m->leader.session))
+		sim_fail(s, "mount %td has a lease, but its session has ended", m - s->mounts);
+	for (const struct fs_op *op = m->reads; op < m->reads + MOUNT_READS; op++)
+		if (lease_answer(m->lease, op, now_ms, &res) &&
+		    hash_result(&res) != read_newest(s, op))
+			sim_fail(s,
+			         "mount %td has an old result of %s in its cache after entry %llu",
+			         m - s->mounts, fs_op_name(op->kind),
+			         ull(store_applied(s->newest).index));
+}
+
+/* The command has given the lock to a mount. */
+static void check_lock(struct sim *s, struct sim_mount *m, const struct store_cmd *cmd)
+{
+	if (m->lock_safe_until_ms == 0 || !store_session_known(s->newest, m->leader.session))
+		return;
+	if (cmd->session == m->leader.session && m->lock_lost)
+		sim_fail(s, "mount %td keeps a lock that another mount has had meanwhile",
+		         m - s->mounts);
+	if (cmd->session != m->leader.session && mount_now_ms(s, m) < m->lock_safe_until_ms)
+		sim_fail(s, "mount %td loses a lock within its lease", m - s->mounts);
+	m->lock_lost = cmd->session != m->leader.session;
+}
+
+void watch_cache_applied(struct sim *s, struct raft_pos pos, const struct store_cmd *cmd)
+{
+	struct fs_result res;
+
+	if (pos.index <= store_applied(s->newest).index || s->calm)
+		return;
+	rfs_check(store_apply(s->newest, pos, cmd, &res, NULL) == 0);
+	for (unsigned i = 0; i < s->plan.mounts && cmd != NULL; i++) {
+		watch_cache(s, &s->mounts[i]);
+		if (cmd->op->kind == FS_OP_LOCK && cmd->op->ino == FS_ROOT_INO && res.err == 0 &&
+		    res.index == pos.index)
+			check_lock(s, &s->mounts[i], cmd);
+	}
+}
+
+void watch_read_asked(struct sim *s, struct mount_request *r)
+{
+	r->index = store_applied(s->newest).index;
+	r->truth = read_newest(s, &r->op);
+}
+
+/* Under a lease, a leader may answer from an older state, if the result is the same there. */
+void watch_read_answered(struct sim *s, const struct mount_request *r, const struct fs_result *res)
+{
+	if (res->index < r->index && hash_result(res) != r->truth)
+		sim_fail(
+		        s,
+		        "a mount's %s shows entry %llu, but entry %llu was applied before it began",
+		        fs_op_name(r->op.kind), ull(res->index), ull(r->index));
+}
