@@ -1,0 +1,205 @@
+"""Mounts answer from their caches, and never with old data (docs/leases.md)."""
+
+import bisect
+import fcntl
+import itertools
+import multiprocessing
+import os
+import random
+import signal
+import time
+from concurrent.futures import ThreadPoolExecutor
+
+from harness import FULL, check, equal, errno_of, limit, slow, wait_for
+from hosts import HostCluster
+from test_requests import Counter
+
+
+def status(mount):
+    return dict(line.split(": ", 1) for line in (mount / ".raft/status").read_text().splitlines() if ": " in line)
+
+
+def wait_cached(mount, call):
+    """Repeat call() until the mount needs no request for it."""
+    wait_for(lambda: Counter(mount).during(call) == {}, 15, "answers from the cache")
+
+
+def freeze(mount):
+    mount.proc.signal(signal.SIGSTOP)
+    os.waitid(os.P_PID, mount.proc.pid, os.WSTOPPED)
+
+
+def describe(top):
+    """Everything that a program can learn about the files in a directory."""
+    facts = {"absent": errno_of(os.stat, top / "absent")}
+    for name in os.listdir(top):
+        path, st = top / name, os.lstat(top / name)
+        facts[name] = [st.st_ino, st.st_mode, st.st_nlink, st.st_ctime_ns]
+        if path.is_symlink():
+            facts[name].append(os.readlink(path))
+        elif path.is_dir():
+            facts[name].append(describe(path))
+        else:
+            facts[name] += [path.read_bytes(), {x: os.getxattr(path, x) for x in os.listxattr(path)}]
+    return facts
+
+
+@limit(60)
+def test_every_kind_of_change_reaches_a_mount_that_has_cached_everything(env):
+    with env.cluster(n=1) as cluster:
+        cached, other = cluster.mount("a"), cluster.mount("b", "cache=off")
+        changes = [lambda d: (d / "f").write_text("new"), lambda d: (d / "f").chmod(0o600), lambda d: (d / "absent").mkdir(),
+                   lambda d: os.setxattr(d / "f", "user.x", b"2"), lambda d: (d / "sub/same").unlink(),
+                   lambda d: (d / "link").rename(d / "f"), lambda d: cluster.ctl("set", f"{d.name}/absent/x", "1"),
+                   lambda d: cluster.ctl("delete", "--recursive", f"{d.name}/sub")]
+        for d in (other / str(i) for i in range(len(changes))):
+            (d / "sub").mkdir(parents=True)
+            (d / "f").write_text("old")
+            os.setxattr(d / "f", "user.x", b"1")
+            os.link(d / "f", d / "sub/same")
+            os.symlink("f", d / "link")
+        for i, change in enumerate(changes):
+            wait_cached(cached, lambda: describe(cached / str(i)))
+            change(other / str(i))
+            equal(describe(cached / str(i)), describe(other / str(i)), f"the files after change {i}")
+        equal(status(other)["lease"], "off", "the lease with cache=off")
+        check(all(float(status(cached)[n]) > 0 for n in ("cache_hits", "revocations", "longest_revocation_wait_ms")), status(cached))
+
+
+@limit(60)
+def test_a_frozen_mount_delays_a_change_by_one_lease_and_then_does_not_use_its_cache(env):
+    with env.cluster(n=1) as cluster, ThreadPoolExecutor() as pool:
+        frozen, writer = cluster.mount("a"), cluster.mount("b")
+        (frozen / "color").write_text("old")
+        with open(frozen / "color", "rb", buffering=0) as f:
+            wait_cached(frozen, lambda: os.pread(f.fileno(), 9, 0))
+            freeze(frozen)
+            try:
+                (writer / "color").write_text("new")
+                read = pool.submit(os.pread, f.fileno(), 9, 0)
+            finally:
+                frozen.proc.signal(signal.SIGCONT)
+            equal(read.result(), b"new", "what the frozen mount reads afterwards")
+        check(float(status(writer)["longest_revocation_wait_ms"]) < slow(3000), "the change has waited for more than a lease")
+
+
+@limit(60)
+def test_a_lock_stays_with_its_mount_until_another_mount_asks(env):
+    with env.cluster(n=1, more="[client]\nsession_timeout_ms = 600000\n") as cluster:
+        a, b = cluster.mount("a"), cluster.mount("b")
+        mine, theirs = (os.open(m / "lock", os.O_CREAT | os.O_WRONLY | os.O_APPEND) for m in (a, b))
+
+        def lock_and_unlock():
+            fcntl.flock(mine, fcntl.LOCK_EX)
+            fcntl.flock(mine, fcntl.LOCK_UN)
+        wait_cached(a, lock_and_unlock)
+        fcntl.flock(mine, fcntl.LOCK_EX)
+        os.write(mine, b"before the claim\n")
+        equal(errno_of(fcntl.flock, theirs, fcntl.LOCK_EX | fcntl.LOCK_NB), "EAGAIN", "the lock for another mount")
+        os.write(mine, b"after the claim\n")
+        fcntl.flock(mine, fcntl.LOCK_UN)
+
+        wait_cached(a, lock_and_unlock)
+        fcntl.flock(mine, fcntl.LOCK_EX)
+        with open(a / "lock") as second:
+            equal(errno_of(fcntl.flock, second, fcntl.LOCK_SH | fcntl.LOCK_NB), "EAGAIN", "the lock for another file of this mount")
+        fcntl.flock(mine, fcntl.LOCK_UN)
+
+        # An idle lock does not wait for the end of the session, even if the leader dies with the mount.
+        wait_cached(a, lock_and_unlock)
+        os.close(mine)
+        a.kill()
+        cluster.kill(1)
+        cluster.start()
+        fcntl.flock(theirs, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        os.close(theirs)
+
+
+# Registers under faults. A write appends one byte, so the size of a file says which writes a read has seen.
+
+REGISTERS = 12
+
+
+def use_registers(mount, own, stop, done, results):
+    """Write register `own` from time to time, and read all of them. Sends [(register, began, ended, size, error)]."""
+    history, size, choose = [], 0, random.Random(own)
+    while not stop.value:
+        register, began = choose.randrange(REGISTERS), time.monotonic_ns()
+        try:
+            if choose.randrange(400) == 0:
+                register, size = own, size + 1
+                history.append((own, began, None, size, None)) # the write may take effect from now on
+                with open(mount / str(own), "r+b", buffering=0) as f:
+                    os.pwrite(f.fileno(), b"x", size - 1)
+                seen = size
+            else:
+                seen = len((mount / str(register)).read_bytes()) if began % 2 else (mount / str(register)).stat().st_size
+            history.append((register, began, time.monotonic_ns(), seen, None))
+            done[own] += 1
+        except OSError as e:
+            history.append((register, began, time.monotonic_ns(), None, repr(e)))
+        time.sleep(0.002) # leave processor time for the nodes
+    results.put((own, history))
+
+
+def check_linearizable(history):
+    """With one writer and growing values: no operation sees a value before its write began, or less than an earlier one saw."""
+    for register in range(REGISTERS):
+        written = {0: 0} | {size: began for r, began, ended, size, _ in history if r == register and ended is None}
+        ops = sorted((ended, began, size) for r, began, ended, size, error in history if r == register and ended and not error)
+        highest = [0, *itertools.accumulate((size for _, _, size in ops), max)]
+        for ended, began, size in ops:
+            check(written.get(size, ended) < ended, f"register {register}: {size} was read before it was written")
+            check(size >= highest[bisect.bisect_left(ops, (began,))], f"register {register}: the old value {size} was read")
+
+
+@limit(900 if FULL else 120)
+def test_registers_are_linearizable_while_nodes_and_mounts_fail(env):
+    with HostCluster(env.dir / "cluster", clients=("a", "b", "c", "control")) as cluster:
+        mounts = [cluster.mount(name, "timeout=60", host=name) for name in "abc"]
+        for register in range(REGISTERS):
+            (mounts[0] / str(register)).touch()
+        stop, done, results = multiprocessing.RawValue("b"), multiprocessing.RawArray("q", REGISTERS), multiprocessing.Queue()
+        workers = [multiprocessing.Process(target=use_registers, args=(mounts[i % 3], i, stop, done, results), daemon=True)
+                   for i in range(REGISTERS)]
+        for worker in workers:
+            worker.start()
+
+        def let_work(*names):
+            goal = {i: done[i] + 200 for i in range(REGISTERS) if "abc"[i % 3] in names}
+            wait_for(lambda: all(done[i] >= n for i, n in goal.items()), 40, f"operations on the mounts {names}")
+        outages = [] # of mount c
+        for _ in range(10 if FULL else 1):
+            let_work(*"abc")
+            leader = cluster.wait_leader(seconds=20) # mount a keeps only its connection to the old leader
+            for host in (leader, "a"):
+                cluster.hosts.cut(host, "b", "c", *(i for i in cluster.ids if i != leader))
+            let_work("b", "c")
+            cluster.hosts.heal()
+            let_work(*"abc")
+
+            leader = cluster.wait_leader(seconds=20)
+            freeze(mounts[1])
+            cluster.pause(leader)
+            let_work("a", "c")
+            mounts[1].proc.signal(signal.SIGCONT)
+            cluster.resume(leader)
+            let_work(*"abc")
+
+            leader, began = cluster.wait_leader(seconds=20), time.monotonic_ns()
+            mounts[2].kill()
+            cluster.kill(leader)
+            let_work("a", "b")
+            cluster.start()
+            mounts[2].start()
+            outages.append((began, time.monotonic_ns()))
+        let_work(*"abc")
+        stop.value = 1
+        history = []
+        for own, part in (results.get(timeout=slow(60)) for _ in workers):
+            history += part
+            equal([error for _, began, ended, _, error in part if error
+                   and not (own % 3 == 2 and any(began <= end and ended >= start for start, end in outages))], [], "failed operations")
+        check_linearizable(history)
+        check(int(status(mounts[0])["cache_hits"]) > 0, "no read came from a cache")
+        env.note(f"{len(history)} operations, hit rate {status(mounts[0])['cache_hit_rate']}")
