@@ -128,9 +128,9 @@ size_t fields_bytes(const struct fields *m, const void *from)
 	size_t sum = 0;
 
 	for (unsigned i = 1; i < m->n; i++) {
-		const struct field *f = field_of(m, i);
+		const struct field *f = &m->list[i];
 
-		if (f->type == FIELD_BYTES)
+		if (f->type == FIELD_BYTES && field_of(m, i) == f)
 			sum += *(const uint32_t *)((const uint8_t *)from + f->len_at);
 	}
 	return sum;
@@ -158,7 +158,7 @@ static uint64_t get_varint(struct reader *r)
 	return 0;
 }
 
-static bool next_field(struct reader *r, struct encoded *e)
+static inline bool next_field(struct reader *r, struct encoded *e)
 {
 	uint64_t key;
 

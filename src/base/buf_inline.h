@@ -1,0 +1,82 @@
+/* The smallest functions of buf.h. They run for each number of each message and record, and a call
+ * would cost more than their work. Include buf.h, not this file. */
+#ifndef RFS_BASE_BUF_INLINE_H
+#define RFS_BASE_BUF_INLINE_H
+
+#include <endian.h>
+#include <string.h>
+
+void buf_grow(struct buf *b, size_t n);
+
+static inline uint8_t *buf_reserve(struct buf *b, size_t n)
+{
+	if (n > b->cap - b->len)
+		buf_grow(b, n);
+	return b->data + b->len;
+}
+
+static inline void buf_put_u8(struct buf *b, uint8_t v)
+{
+	*buf_reserve(b, 1) = v;
+	b->len++;
+}
+
+static inline const uint8_t *reader_bytes(struct reader *r, size_t n)
+{
+	const uint8_t *p = r->p;
+
+	if (r->bad || n > (size_t)(r->end - r->p)) {
+		r->bad = true;
+		return NULL;
+	}
+	r->p += n;
+	return p;
+}
+
+static inline uint8_t reader_u8(struct reader *r)
+{
+	const uint8_t *p = reader_bytes(r, 1);
+
+	return p != NULL ? *p : 0;
+}
+
+static inline size_t reader_left(const struct reader *r)
+{
+	return r->bad ? 0 : (size_t)(r->end - r->p);
+}
+
+/* ---- integers ---- */
+
+#define MEMORY_FUNCTIONS(bits, order, encode, decode)                                              \
+	static inline void put_##order##bits(void *p, uint##bits##_t v)                            \
+	{                                                                                          \
+		v = encode(v);                                                                     \
+		memcpy(p, &v, sizeof(v));                                                          \
+	}                                                                                          \
+	static inline uint##bits##_t get_##order##bits(const void *p)                              \
+	{                                                                                          \
+		uint##bits##_t v;                                                                  \
+		memcpy(&v, p, sizeof(v));                                                          \
+		return decode(v);                                                                  \
+	}
+
+#define BUF_FUNCTIONS(bits)                                                                        \
+	MEMORY_FUNCTIONS(bits, le, htole##bits, le##bits##toh)                                     \
+	static inline void buf_put_u##bits(struct buf *b, uint##bits##_t v)                        \
+	{                                                                                          \
+		put_le##bits(buf_reserve(b, sizeof(v)), v);                                        \
+		b->len += sizeof(v);                                                               \
+	}                                                                                          \
+	static inline uint##bits##_t reader_u##bits(struct reader *r)                              \
+	{                                                                                          \
+		const uint8_t *p = reader_bytes(r, sizeof(uint##bits##_t));                        \
+		return p != NULL ? get_le##bits(p) : 0;                                            \
+	}
+
+BUF_FUNCTIONS(16)
+BUF_FUNCTIONS(32)
+BUF_FUNCTIONS(64)
+MEMORY_FUNCTIONS(32, be, htobe32, be32toh)
+MEMORY_FUNCTIONS(64, be, htobe64, be64toh)
+
+#endif
