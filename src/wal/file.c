@@ -42,6 +42,12 @@ static ssize_t posix_pwrite(void *ctx, int fd, const void *p, size_t n, uint64_t
 	return put < 0 ? -errno : put;
 }
 
+static int posix_allocate(void *ctx, int fd, uint64_t size)
+{
+	(void)ctx;
+	return fallocate(fd, 0, 0, (off_t)size) != 0 ? -errno : 0;
+}
+
 static int posix_fdatasync(void *ctx, int fd)
 {
 	(void)ctx;
@@ -110,6 +116,7 @@ const struct file_ops file_ops_posix = {
         .pread = posix_pread,
         .pwrite = posix_pwrite,
         .fdatasync = posix_fdatasync,
+        .allocate = posix_allocate,
         .size = posix_size,
         .rename = posix_rename,
         .unlink = posix_unlink,

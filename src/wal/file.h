@@ -18,6 +18,8 @@ struct file_ops {
 	/* May write less than `n` bytes. */
 	ssize_t (*pwrite)(void *ctx, int fd, const void *p, size_t n, uint64_t offset);
 	int (*fdatasync)(void *ctx, int fd);
+	/* Reserve disk space, and extend the file with zeros to `size` bytes. May be NULL. */
+	int (*allocate)(void *ctx, int fd, uint64_t size);
 	int (*size)(void *ctx, int fd, uint64_t *size);
 	int (*rename)(void *ctx, const char *from, const char *to);
 	int (*unlink)(void *ctx, const char *path);

@@ -120,6 +120,16 @@ int io_write(struct wal *w, int fd, const char *name, const void *p, size_t n, u
 	return 0;
 }
 
+bool io_try_allocate(struct wal *w, int fd, uint64_t size)
+{
+	bool done;
+
+	begin_call(w);
+	done = w->ops->allocate != NULL && w->ops->allocate(w->ops->ctx, fd, size) == 0;
+	end_call(w);
+	return done;
+}
+
 int io_sync(struct wal *w, int fd, const char *name, struct rfs_err *err)
 {
 	/* Do not measure time in a simulation (no writer thread): it must be repeatable. */

@@ -54,6 +54,13 @@ static int fill_with_zeros(struct wal *w, uint64_t upto, struct rfs_err *err)
 
 	if (w->spare_fd < 0)
 		rc = io_open(w, WAL_SEGMENT_TMP, true, &w->spare_fd, err);
+	/* Written zeros make each later sync faster, but double the bytes that go to the disk. For large
+	 * batches the bytes matter more. */
+	if (rc == 0 && w->batch_bytes >= WAL_LARGE_BATCH_BYTES &&
+	    io_try_allocate(w, w->spare_fd, upto)) {
+		change_disk_bytes(w, upto - w->spare_filled, 0);
+		w->spare_filled = upto;
+	}
 	while (rc == 0 && w->spare_filled < upto) {
 		uint64_t left = upto - w->spare_filled;
 		size_t n = left < WAL_FILL_BYTES ? (size_t)left : WAL_FILL_BYTES;

@@ -324,8 +324,8 @@ void wal_append(struct wal *w, const struct raft_entry *entries, size_t n, uint6
 	(void)pthread_mutex_lock(&w->mu);
 	for (size_t i = 0; i < n; i++)
 		append_entry(w, &entries[i], epoch);
-	(void)pthread_cond_signal(&w->work);
 	(void)pthread_mutex_unlock(&w->mu);
+	(void)pthread_cond_signal(&w->work); /* after the unlock, or the writer would wait for it */
 	evict_chunks(w);
 }
 

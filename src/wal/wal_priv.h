@@ -22,11 +22,12 @@
 #define WAL_PATH_BYTES_MAX (WAL_DIR_BYTES_MAX + 64)
 #define WAL_NAME_BYTES     32u
 /* Size limit of a chunk of memory with several records. A larger record has its own chunk. */
-#define WAL_CHUNK_BYTES_MAX (1u << 20)
-#define WAL_FILL_BYTES      (256u << 10)
-#define WAL_SPACE_RETRY_MS  500u
-#define WAL_IDLE_FILL_MS    20u
-#define WAL_SEGMENT_TMP     "log.tmp"
+#define WAL_CHUNK_BYTES_MAX   (1u << 20)
+#define WAL_FILL_BYTES        (256u << 10)
+#define WAL_LARGE_BATCH_BYTES (16u << 10)
+#define WAL_SPACE_RETRY_MS    500u
+#define WAL_IDLE_FILL_MS      20u
+#define WAL_SEGMENT_TMP       "log.tmp"
 
 struct segment {
 	uint64_t seq, size;
@@ -119,6 +120,7 @@ struct wal {
 	int state_fd, spare_fd; /* open files `state` and log.tmp; -1: not open */
 	bool spare_refused;     /* no disk space for the next segment: retry when it is needed */
 	uint64_t spare_filled;
+	uint64_t batch_bytes; /* average size of the latest batches */
 	uint64_t retry_at_ms;
 	uint8_t *zeros; /* WAL_FILL_BYTES */
 };
@@ -134,6 +136,7 @@ int io_read(const struct wal *w, int fd, const char *name, void *p, size_t n, ui
             struct rfs_err *err);
 int io_write(struct wal *w, int fd, const char *name, const void *p, size_t n, uint64_t offset,
              struct rfs_err *err);
+bool io_try_allocate(struct wal *w, int fd, uint64_t size);
 int io_sync(struct wal *w, int fd, const char *name, struct rfs_err *err);
 int io_size(const struct wal *w, int fd, const char *name, uint64_t *size, struct rfs_err *err);
 int io_rename(struct wal *w, const char *from, const char *to, struct rfs_err *err);

@@ -150,6 +150,7 @@ static int sync_written(struct wal *w, struct chunk *last, struct rfs_err *err)
 	rc = io_sync(w, w->current->fd, name, err);
 	if (rc != 0)
 		return rc;
+	w->batch_bytes = (7 * w->batch_bytes + w->write_offset - w->batch) / 8;
 	w->batch = 0;
 	report_log(w, last);
 	return 0;
@@ -261,7 +262,7 @@ static int fill_spare(struct wal *w, bool busy, bool *did, struct rfs_err *err)
 		return 0;
 	if (upto < due)
 		upto = due;
-	if (upto > w->segment_bytes)
+	if (upto > w->segment_bytes || w->batch_bytes >= WAL_LARGE_BATCH_BYTES)
 		upto = w->segment_bytes;
 	*did = true;
 	rc = spare_fill(w, upto, err);
