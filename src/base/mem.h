@@ -18,4 +18,10 @@ char *mem_strndup(const char *s, size_t n);
 char *mem_printf(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 void *mem_dup(const void *p, size_t n);
 
+/* The memory that an allocation of `size` bytes really takes, with malloc's header and padding. */
+static inline size_t mem_cost(size_t size)
+{
+	return size < 24 ? 32 : (size + 23) & ~(size_t)15;
+}
+
 #endif

@@ -31,6 +31,7 @@ static const struct config defaults = {
         .session_timeout_ms = 10000,
         .keep_bytes = 32 << 20,
         .keep_entries = 100000,
+        .memory_bytes = 64 << 20,
 };
 
 #define KEYS_MAX 40u
@@ -74,6 +75,7 @@ static const struct key keys[] = {
 	PATH("cluster.data_directory", cfg.data_directory),
 	INTEGER("cluster.protocol_version_max", cfg.protocol_version_max, FS_VERSION_MIN, 0),
 	INTEGER("cluster.quota_bytes", cfg.quota_bytes, 1, INT64_MAX),
+	INTEGER("cluster.memory_bytes", cfg.memory_bytes, 8 << 20, 1LL << 40),
 	TABLE("raft"),
 	TABLE("raft.election_timeout_ms"),
 	INTEGER("raft.election_timeout_ms.min", cfg.election_min_ms, 1, ELECTION_MS_MAX,

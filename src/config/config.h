@@ -52,6 +52,7 @@ struct config {
 	/* Limit for the sum of all file sizes, in bytes; 0: not set. The value in the leader's
 	 * cluster file applies. */
 	uint64_t quota_bytes;
+	uint64_t memory_bytes; /* for the caches and unflushed changes of a node; default 64 MiB */
 	/* The default of the election timeout is 500 to 1000 ms. The default of the heartbeat
 	 * interval is 100 ms or, if that is less, a third of election_min_ms. */
 	uint32_t election_min_ms, election_max_ms, heartbeat_ms;

@@ -170,6 +170,12 @@ void conns_flush(struct node *n)
 		c->dirty = false;
 		net_conn_flush(c->net);
 	}
+}
+
+void conns_resume(struct node *n)
+{
+	struct node_conn *c;
+
 	DL_FOREACH (n->conns, c)
 		if (c->paused)
 			try_resume(c);

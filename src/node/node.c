@@ -2,6 +2,7 @@
 #include "node_priv.h"
 
 #include <errno.h>
+#include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -46,6 +47,8 @@ static bool apply_entries(struct node *n)
 
 	do {
 		more = replica_apply(n->replica);
+		if (more) /* these clients can go on while the other entries are applied */
+			conns_flush(n);
 		took_ns = clock_mono_ns() - begin_ns;
 	} while (more && took_ns < NODE_TURN_APPLY_MS * 1000000ull);
 	if (store_applied(replica_store(n->replica)).index != before)
@@ -79,6 +82,7 @@ static void on_end_of_turn(uv_prepare_t *p)
 	node_set_time(n);
 	replica_end_turn(n->replica);
 	conns_flush(n);
+	conns_resume(n);
 	if (n->trust != NULL && !n->failed) {
 		trust_work(n);
 		registrar_work(n);
@@ -170,6 +174,7 @@ static int open_replica(struct node *n, struct rfs_err *err)
 	        .quota_bytes = c->quota_bytes,
 	        .keep_bytes = c->keep_bytes,
 	        .keep_entries = c->keep_entries,
+	        .memory_bytes = c->memory_bytes,
 	};
 
 	(void)snprintf(opts.log.identity.cluster, sizeof(opts.log.identity.cluster), "%s", c->name);
@@ -295,6 +300,8 @@ int node_start(struct node **out, uv_loop_t *loop, const struct node_opts *opts,
 	struct node *n = new_node(loop, opts);
 	int rc = 0;
 
+	/* Otherwise each thread that has once flushed the state would keep that memory for itself. */
+	(void)mallopt(M_ARENA_MAX, 1);
 	if (!n->joins && config_node_by_id(&n->config, n->id) == NULL && !has_log(n))
 		rc = rfs_err_set(err, RFS_ECONFIG, "%s: no [[node]] has id %llu", n->config.path,
 		                 ull(n->id));

@@ -168,6 +168,7 @@ void peers_stop(struct node *n);
 extern const struct net_handler node_accept_handler;
 void conn_mark_dirty(struct node_conn *c); /* it has bytes to send */
 void conns_flush(struct node *n);
+void conns_resume(struct node *n); /* read again from paused clients, if there is room now */
 void conns_end_older(struct node *n, uint32_t version); /* only those of nodes */
 
 /* forward.c */

@@ -96,10 +96,10 @@ static void flush_done(struct replica_job *job)
 
 	cp->flush = NULL;
 	core_release_store(cp->core);
+	space_note_flush(cp->space, rc != -ENOSPC);
 	if (rc == -ENOSPC) {
 		log_error("cannot write the state to disk, trying again: %s", err.msg);
 		cp->not_before_ms = core_now_ms(cp->core) + RETRY_MS;
-		cp->bytes += cp->opts->flush_bytes;
 	} else if (rc != 0) {
 		core_fail(cp->core, &err);
 	} else if (!core_is_inactive(cp->core)) {
@@ -118,12 +118,18 @@ void compaction_reset(struct compaction *cp)
 	cp->bytes = cp->entries = 0;
 }
 
+static bool is_flush_due(const struct compaction *cp)
+{
+	return cp->bytes >= cp->opts->flush_bytes || cp->entries >= cp->opts->flush_entries ||
+	       store_wants_flush(core_store(cp->core), cp->opts->flush_bytes) ||
+	       space_wants_flush(cp->space);
+}
+
 void compaction_work(struct compaction *cp)
 {
 	const struct replica_shell *sh = core_shell(cp->core);
 
-	if ((cp->bytes < cp->opts->flush_bytes && cp->entries < cp->opts->flush_entries) ||
-	    cp->flush != NULL || core_now_ms(cp->core) < cp->not_before_ms)
+	if (cp->flush != NULL || core_now_ms(cp->core) < cp->not_before_ms || !is_flush_due(cp))
 		return;
 	cp->flush = store_flush_begin(core_store(cp->core));
 	if (cp->flush == NULL)

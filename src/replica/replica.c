@@ -11,7 +11,7 @@
 #define INFLIGHT_BYTES  (8u << 20)
 #define INFLIGHT_MSGS   256u
 #define COMMIT_DELAY_MS 10u /* see raft_opts.commit_delay_ms */
-#define LOG_CACHE_BYTES (32u << 20)
+#define LOG_CACHE_PART  8u  /* the log's cache gets an eighth of replica_opts.memory_bytes */
 #define FLUSH_ENTRIES   50000u
 #define LEASE_MS        1000u
 #define LEASE_QUIET_MS  1000u
@@ -182,7 +182,7 @@ static void set_default_sizes(struct replica_opts *o)
 	if (o->raft.commit_delay_ms == 0)
 		o->raft.commit_delay_ms = COMMIT_DELAY_MS;
 	if (o->log.cache_bytes == 0)
-		o->log.cache_bytes = LOG_CACHE_BYTES;
+		o->log.cache_bytes = o->memory_bytes / LOG_CACHE_PART;
 	if (o->flush_entries == 0)
 		o->flush_entries = FLUSH_ENTRIES;
 	if (o->lease_ms == 0)
@@ -199,6 +199,8 @@ static void make_parts(struct replica *r, const struct replica_shell *shell)
 	struct core *core = r->core = core_new(o, shell, &r->store_opts, on_step, r);
 
 	r->store_opts = (struct store_opts){.version_max = o->protocol_version_max,
+	                                    .memory_bytes = o->memory_bytes -
+	                                                    o->memory_bytes / LOG_CACHE_PART,
 	                                    .on_change = on_change,
 	                                    .on_lock = on_lock,
 	                                    .ctx = r};

@@ -132,6 +132,7 @@ struct replica_opts {
 	uint64_t quota_bytes; /* limit for all files of the cluster; 0: leave it as it is */
 	/* How many bytes and entries of the log to keep for followers that are a little behind. */
 	uint64_t keep_bytes, keep_entries;
+	uint64_t memory_bytes; /* for the log's cache, unflushed changes and the store's caches */
 	/* When to flush the state (applied bytes, entries); size of snapshot chunks. 0: default. */
 	uint64_t flush_bytes, flush_entries, chunk_bytes;
 	/* The length of a lease, which must be the same on all nodes; how long an object is not granted

@@ -51,7 +51,6 @@ struct replica {
 
 	/* turn.c */
 	struct raft_entry *entries;
-	bool applied;     /* some applied changes are not committed to the database yet */
 	bool send_status; /* when the turn ends, send all clients the new leader or members */
 	bool log_stalled;
 	uint64_t period_ms; /* when work_periodically() is due */

@@ -29,12 +29,10 @@
 #define UNCOMMITTED_BYTES_MAX (64u << 20)
 #define KEEP_PART             64
 #define HOLD_BYTES_MAX        (128u << 20)
-#define FLUSH_BYTES_MAX       (16u << 20)
+#define FLUSH_BYTES_MAX       (64u << 20)
 /* The disk is tight if less than this many times the reserve is free. Then the space of deleted
  * data is freed early. */
 #define TIGHT_RESERVES 2
-/* On a full disk, applied changes stay in memory. Above this limit, the node stops applying. */
-#define UNSAVED_BYTES_MAX (16u << 20)
 
 /* How much free space a disk has. Nodes send these numbers (struct wire_room). */
 enum room {
@@ -51,8 +49,9 @@ struct space {
 
 	uint64_t keep_bytes, hold_bytes, reserve_bytes, total_bytes, free_bytes;
 	enum room room;
-	bool log_waits; /* the Raft log waits for disk space */
-	uint64_t unsaved_bytes;
+	bool log_waits;      /* the Raft log waits for disk space */
+	bool flush_failed;   /* the disk had no room for the last flush of the state machine */
+	uint64_t flushed_ms; /* when the last flush ended */
 	struct node_report others[RAFT_MEMBERS_MAX]; /* the enum room of the other nodes */
 
 	uint64_t measured_ms;    /* when the free disk space was last measured */
@@ -140,7 +139,7 @@ static enum room room_now(const struct space *s)
 	uint64_t want =
 	        s->room == ROOM_ENOUGH ? s->reserve_bytes : s->reserve_bytes + s->reserve_bytes / 8;
 
-	if (s->log_waits || s->unsaved_bytes > UNSAVED_BYTES_MAX)
+	if (s->log_waits || (s->flush_failed && store_is_full(core_store(s->core))))
 		return ROOM_NONE;
 	return s->free_bytes < want ? ROOM_SHORT : ROOM_ENOUGH;
 }
@@ -392,42 +391,26 @@ static void start_reclaim(struct space *s)
 
 /* ---- the state machine on a full disk ---- */
 
-bool space_may_apply(const struct space *s)
+void space_note_flush(struct space *s, bool had_room)
 {
-	return s->unsaved_bytes <= UNSAVED_BYTES_MAX;
+	s->flush_failed = !had_room;
+	s->flushed_ms = core_now_ms(s->core);
 }
 
-int space_commit(struct space *s, struct rfs_err *err)
+bool space_wants_flush(const struct space *s)
 {
-	int rc = store_commit(core_store(s->core), err);
 	uint64_t now = core_now_ms(s->core);
 
-	if (rc != -ENOSPC) {
-		s->unsaved_bytes = 0;
-		return rc;
-	}
-	s->unsaved_bytes = store_batch_bytes(core_store(s->core));
-	if (now - s->logged_ms >= LOG_LINE_MS) {
-		s->logged_ms = now;
-		log_error("disk full: %s. The changes stay in memory until there is space; "
-		          "the log contains them",
-		          err->msg);
-	}
-	return 0;
+	return is_tight(s) && s->removed_ms != 0 && now - s->removed_ms < RECLAIM_MS &&
+	       now - s->flushed_ms >= MEASURE_MS;
 }
 
 /* ---- time ---- */
 
 static void work_regularly(struct space *s)
 {
-	struct rfs_err err = {0};
-
 	s->measured_ms = core_now_ms(s->core);
 	update_room(s);
-	if (s->unsaved_bytes > 0 && space_commit(s, &err) != 0) {
-		core_fail(s->core, &err);
-		return;
-	}
 	if (is_tight(s))
 		start_reclaim(s);
 	propose_trim(s);

@@ -40,10 +40,9 @@ void space_note_applied(struct space *s, const struct fs_op *op);
 /* Record whether the log waits for disk space: `space` is wal_done.space. */
 void space_note_log(struct space *s, int space);
 
-/* Commit the applied changes to the database. If the disk is full, they stay in memory for now. */
-int space_commit(struct space *s, struct rfs_err *err);
-/* Whether to apply more entries: not while a full disk keeps too many changes in memory. */
-bool space_may_apply(const struct space *s);
+void space_note_flush(struct space *s, bool had_room); /* a flush of the state machine has ended */
+/* Whether to flush early, because space is short, and deletions free it only after a flush. */
+bool space_wants_flush(const struct space *s);
 
 /* In each turn: measure the disk, inform the other nodes, and free space. */
 void space_work(struct space *s);

@@ -8,8 +8,6 @@
 /* One call of replica_apply() applies at most this many log entries and bytes. */
 #define APPLY_ENTRIES 64u
 #define APPLY_BYTES   (1u << 20)
-/* Commit to the database after this many bytes of changes. One entry can change many bytes. */
-#define BATCH_BYTES_MAX (16u << 20)
 
 #define PERIOD_MS 500u
 /* The disk hangs if a write to the log takes longer than this and than two election timeouts. */
@@ -152,7 +150,6 @@ static int apply_entry(struct replica *r, const struct raft_entry *e, struct rfs
 
 	if (apply_to_store(r, e, &cmd, &op, &res, err) != 0)
 		return rfs_err_prefix(err, "log entry %llu", ull(e->pos.index));
-	r->applied = true;
 	if (sh->applied != NULL)
 		sh->applied(sh->ctx, e, e->kind == RAFT_ENTRY_COMMAND ? &cmd : NULL, &res);
 	compaction_note_applied(r->compaction, e->len);
@@ -176,15 +173,13 @@ static int apply_entries(struct replica *r, raft_index first, raft_index last, s
 	got = wal_read(core_wal(r->core), first, n, APPLY_BYTES, r->entries, err);
 	if (got < 0)
 		return (int)got;
-	for (ssize_t i = 0; i < got; i++) {
+	for (ssize_t i = 0; i < got && !store_is_full(core_store(r->core)); i++) {
 		int rc = apply_entry(r, &r->entries[i], err);
 
 		if (rc != 0)
 			return rc;
-		if (store_batch_bytes(core_store(r->core)) >= BATCH_BYTES_MAX)
-			return space_commit(r->space, err);
 	}
-	return 0;
+	return store_commit(core_store(r->core), err);
 }
 
 bool replica_apply(struct replica *r)
@@ -192,7 +187,7 @@ bool replica_apply(struct replica *r)
 	raft_index upto, next;
 	struct rfs_err err = {0};
 
-	if (core_is_inactive(r->core) || !space_may_apply(r->space))
+	if (core_is_inactive(r->core) || store_is_full(core_store(r->core)))
 		return false;
 	upto = core_may_apply(r->core);
 	next = core_applied(r->core) + 1;
@@ -232,18 +227,12 @@ static void send_status_to_all(struct replica *r)
 
 void replica_end_turn(struct replica *r)
 {
-	struct rfs_err err = {0};
 	uint64_t wake;
 
 	if (core_is_inactive(r->core)) {
 		r->wake_ms = r->resume_ms != 0 ? r->resume_ms : UINT64_MAX;
 		return;
 	}
-	if (r->applied && space_commit(r->space, &err) != 0) {
-		core_fail(r->core, &err);
-		return;
-	}
-	r->applied = false;
 	reads_answer_ready(r->reads);
 	receive_snapshot(r);
 	if (core_is_inactive(r->core)) /* installing the snapshot has failed */

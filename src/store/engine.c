@@ -1,47 +1,211 @@
-/* The open batch of an engine. */
+/* Keeps the recent changes of an engine in memory, and combines them with its database. */
 #include "engine.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include "../base/check.h"
+#include "../base/mem.h"
+
+/* Each view can freeze one more layer, and each layer makes reads a little slower. */
+#define LAYERS_TO_FLUSH 4u
+#define LAYERS_MAX      64u
+/* Clients wait while a flushed layer is freed, and that takes time for each record. */
+#define RECORDS_TO_FLUSH 20000u
+
+/* ---- reading and changing ---- */
+
+static bool is_change(const struct layer_entry *found)
+{
+	return found != NULL && found->value.state != LAYER_UNCHANGED;
+}
 
 int engine_get(struct store_engine *e, struct engine_bytes key, struct engine_bytes *value,
                struct rfs_err *err)
 {
-	const struct kvmap_entry *found = kvmap_find(&e->batch, key);
+	uint32_t hash = layer_hash(key);
+	const struct layer_entry *found = layer_find(e->current, key, hash);
+	int rc;
 
-	if (found == NULL)
-		return e->vt->get(e, key, value, err);
-	*value = found->value;
-	return found->deleted ? 0 : 1;
+	e->gets++;
+	for (size_t i = e->frozen.n; i > 0 && !is_change(found); i--)
+		found = layer_find(e->frozen.at[i - 1], key, hash);
+	if (is_change(found)) {
+		*value = layer_value_of(found);
+		return found->value.state == LAYER_SET;
+	}
+	rc = read_cache_get(&e->cache, key, hash, value);
+	if (rc < 0 && (rc = e->vt->get(e, key, value, err)) >= 0)
+		read_cache_add(&e->cache, key, hash, rc == 1 ? value : NULL);
+	return rc;
+}
+
+/* The read cache never has a key that a layer has changed, so a flush need not update it. */
+static void change_record(struct store_engine *e, struct engine_bytes key, struct layer_value value)
+{
+	uint32_t hash = layer_hash(key);
+	struct layer_entry *entry = layer_find(e->current, key, hash);
+
+	if (!is_change(entry))
+		read_cache_remove(&e->cache, key, hash);
+	if (entry == NULL)
+		entry = layer_add(e->current, key, hash);
+	e->batch = mem_grow(e->batch, &e->cap_batch, e->n_batch + 1, sizeof(*e->batch));
+	e->batch[e->n_batch++] = (struct engine_undo){entry, entry->value};
+	entry->value = value;
+	e->puts++;
 }
 
 void engine_put(struct store_engine *e, struct engine_bytes key, struct engine_bytes value)
 {
-	kvmap_put(&e->batch, key, value, false);
+	change_record(e, key, layer_new_value(e->current, value));
 }
 
 void engine_del(struct store_engine *e, struct engine_bytes key)
 {
-	kvmap_put(&e->batch, key, (struct engine_bytes){0}, true);
+	change_record(e, key, (struct layer_value){.state = LAYER_DELETED});
 }
 
-int engine_commit(struct store_engine *e, struct rfs_err *err)
+void engine_commit(struct store_engine *e)
 {
-	int rc = e->vt->write(e, &e->batch, err);
+	while (e->n_batch > 0)
+		layer_free_value(e->current, e->batch[--e->n_batch].old);
+}
 
-	if (rc == 0)
-		kvmap_clear(&e->batch);
+void engine_rollback(struct store_engine *e, size_t n_batch)
+{
+	while (e->n_batch > n_batch) {
+		const struct engine_undo *undo = &e->batch[--e->n_batch];
+
+		layer_free_value(e->current, undo->entry->value);
+		undo->entry->value = undo->old;
+	}
+}
+
+/* ---- memory ---- */
+
+void engine_set_memory(struct store_engine *e, size_t bytes)
+{
+	e->layer_bytes_max = bytes / 2;
+	e->cache.bytes_max = bytes / 8 * 3;
+	if (e->vt->set_cache_bytes != NULL)
+		e->vt->set_cache_bytes(e, bytes / 8);
+}
+
+/* The current layer may always have an eighth of the memory, so that a view cannot stop all work. */
+bool engine_is_full(const struct store_engine *e)
+{
+	return e->frozen.n >= LAYERS_MAX ||
+	       (e->current->bytes >= e->layer_bytes_max / 8 &&
+	        e->current->bytes + e->frozen_bytes >= e->layer_bytes_max);
+}
+
+bool engine_wants_flush(const struct store_engine *e)
+{
+	return e->current->bytes >= e->layer_bytes_max / 2 || e->current->n >= RECORDS_TO_FLUSH ||
+	       e->frozen.n >= LAYERS_TO_FLUSH || engine_is_full(e);
+}
+
+/* ---- frozen layers ---- */
+
+static void hold_layer(struct engine_layers *layers, struct layer *l)
+{
+	layers->at = mem_realloc(layers->at, (layers->n + 1) * sizeof(l));
+	layers->at[layers->n++] = l;
+	l->refs++;
+}
+
+static void release_oldest(struct store_engine *e, struct engine_layers *layers)
+{
+	struct layer *l = layers->at[0];
+
+	memmove(layers->at, layers->at + 1, --layers->n * sizeof(l));
+	if (--l->refs > 0)
+		return;
+	e->frozen_bytes -= l->bytes;
+	layer_free(l);
+}
+
+struct engine_layers engine_freeze(struct store_engine *e)
+{
+	struct engine_layers all = {0};
+
+	rfs_check(e->n_batch == 0);
+	if (e->current->n > 0) {
+		e->frozen_bytes += e->current->bytes;
+		hold_layer(&e->frozen, e->current);
+		e->current = layer_new();
+	}
+	for (size_t i = 0; i < e->frozen.n; i++)
+		hold_layer(&all, e->frozen.at[i]);
+	return all;
+}
+
+void engine_release(struct store_engine *e, struct engine_layers *layers, bool written)
+{
+	while (layers->n > 0) {
+		if (written) {
+			rfs_check(e->frozen.n > 0 && e->frozen.at[0] == layers->at[0]);
+			release_oldest(e, &e->frozen);
+		}
+		release_oldest(e, layers);
+	}
+	free(layers->at);
+	layers->at = NULL;
+}
+
+int engine_write(struct store_engine *e, struct rfs_err *err)
+{
+	struct engine_layers layers = engine_freeze(e);
+	int rc = layers.n > 0 ? e->vt->write(e, &layers, err) : 0;
+
+	engine_release(e, &layers, rc == 0);
 	return rc;
 }
 
-void engine_rollback(struct store_engine *e)
+int engine_flush(struct store_engine *e, struct rfs_err *err)
 {
-	kvmap_clear(&e->batch);
+	int rc = engine_write(e, err);
+
+	return rc == 0 ? e->vt->flush(e, err) : rc;
 }
 
+/* A running flush may or may not be in the snapshot. Its layers hide the difference. */
+struct engine_view engine_view_open(struct store_engine *e)
+{
+	return (struct engine_view){e, engine_freeze(e), e->vt->snapshot_open(e)};
+}
+
+void engine_view_close(struct engine_view *v)
+{
+	v->e->vt->snapshot_close(v->snapshot);
+	engine_release(v->e, &v->layers, false);
+}
+
+/* ---- open and close ---- */
+
+void engine_init(struct store_engine *e, const struct engine_vtable *vt)
+{
+	*e = (struct store_engine){.vt = vt, .current = layer_new()};
+	engine_set_memory(e, ENGINE_MEMORY_DEFAULT);
+}
+
+void engine_drop_memory(struct store_engine *e)
+{
+	engine_commit(e);
+	layer_free(e->current);
+	e->current = layer_new();
+	engine_release(e, &e->frozen, false);
+	read_cache_clear(&e->cache);
+}
+
+/* If writing fails, nothing is lost, because the Raft log contains these changes. */
 void engine_close(struct store_engine *e)
 {
-	engine_rollback(e);
+	engine_rollback(e, 0);
+	(void)engine_write(e, NULL);
+	engine_drop_memory(e);
+	layer_free(e->current);
+	free(e->batch);
 	e->vt->close(e);
 }
 
@@ -72,25 +236,41 @@ static void set_from(struct engine_iter *it, struct engine_bytes key)
 void engine_iter_open(struct store_engine *e, struct engine_iter *it, struct engine_bytes prefix,
                       struct engine_bytes from)
 {
-	it->e = e;
-	it->have = -1;
+	*it = (struct engine_iter){.e = e, .have = -1};
 	set_end(it, prefix);
 	set_from(it, from);
 	it->c = e->vt->cursor_open(e, NULL, it->from, it->end);
 }
 
-/* The first change in the open batch that the iterator has not returned yet; NULL: none. */
-static const struct kvmap_entry *next_change(const struct engine_iter *it)
+void engine_iter_open_view(const struct engine_view *v, struct engine_iter *it,
+                           struct engine_bytes from)
 {
-	const struct kvmap_entry *n = kvmap_seek(&it->e->batch, it->from);
+	*it = (struct engine_iter){.e = v->e, .view = v, .have = -1};
+	set_from(it, from);
+	it->c = v->e->vt->cursor_open(v->e, v->snapshot, it->from, it->end);
+}
 
-	return n != NULL && engine_is_before_end(n->key, it->end) ? n : NULL;
+/* The newest change of the first changed key that the iterator has not returned yet; NULL: none. */
+static const struct layer_entry *next_change(const struct engine_iter *it)
+{
+	const struct engine_layers *frozen = it->view != NULL ? &it->view->layers : &it->e->frozen;
+	const struct layer_entry *first =
+	        it->view == NULL ? layer_seek(it->e->current, it->from, it->end) : NULL;
+
+	for (size_t i = frozen->n; i-- > 0;) {
+		const struct layer_entry *lower = layer_seek(
+		        frozen->at[i], it->from, first != NULL ? layer_key_of(first) : it->end);
+
+		if (lower != NULL)
+			first = lower;
+	}
+	return first;
 }
 
 int engine_iter_next(struct engine_iter *it, struct engine_bytes *key, struct engine_bytes *value,
                      struct rfs_err *err)
 {
-	const struct kvmap_entry *change;
+	const struct layer_entry *change;
 	int order;
 
 	do {
@@ -103,14 +283,14 @@ int engine_iter_next(struct engine_iter *it, struct engine_bytes *key, struct en
 			return 0;
 		order = change == NULL  ? 1
 		        : it->have == 0 ? -1
-		                        : engine_bytes_cmp(change->key, it->key);
-		*key = order > 0 ? it->key : change->key;
-		*value = order > 0 ? it->value : change->value;
+		                        : engine_bytes_cmp(layer_key_of(change), it->key);
+		*key = order > 0 ? it->key : layer_key_of(change);
+		*value = order > 0 ? it->value : layer_value_of(change);
 		if (order >= 0) /* it->key is returned or replaced: read the next record */
 			it->have = -1;
 		set_from(it, *key);
 		it->from_bytes[it->from.len++] = 0; /* the next possible key */
-	} while (order <= 0 && change->deleted);
+	} while (order <= 0 && change->value.state == LAYER_DELETED);
 	return 1;
 }
 

@@ -1,9 +1,14 @@
 /* The ordered key-value engine under the store. There are two: RocksDB (engine_rocks.c), and one in
  * memory for tests and the simulator (engine_mem.c).
  *
- * An engine has one open batch of changes. engine_get() and iterators already see them;
- * engine_commit() makes the batch part of the engine's state in one atomic step. engine.c handles
- * the batch for both engines, so they need only the functions in struct engine_vtable.
+ * The Raft log is the write-ahead log, so the database needs no change before the next flush. Until
+ * then engine.c keeps all changes in memory, and a record that is overwritten many times is written
+ * once. A read looks in these places, and uses the first one that has the key:
+ *
+ *   current layer   changes since the last freeze; those after engine_commit() can be undone
+ *   frozen layers   older changes, which a flush is writing or will write; they never change
+ *   read cache      records that were read from the database lately
+ *   database        RocksDB or memory, behind struct engine_vtable
  *
  * Functions that can fail return 0 or a negative error and fill in `err`. Thread: the store's
  * owner, unless a comment names another one. */
@@ -11,47 +16,71 @@
 #define RFS_STORE_ENGINE_H
 
 #include "../base/err.h"
-#include "kvmap.h"
+#include "layer.h"
+#include "read_cache.h"
+
+#define ENGINE_MEMORY_DEFAULT (64u << 20)
 
 struct engine_cursor;
-struct engine_view;
+struct engine_snapshot;
+
+/* Frozen layers, the oldest one first. Holds a reference to each. */
+struct engine_layers {
+	struct layer **at;
+	size_t n;
+};
 
 struct store_engine {
 	const struct engine_vtable *vt;
-	struct kvmap batch;
+	struct layer *current;
+	struct engine_layers frozen;
+	size_t frozen_bytes;    /* also of layers that are flushed, but that a view still holds */
+	size_t layer_bytes_max; /* for all layers together */
+	struct read_cache cache;
+
+	/* The open batch: for each change since the last commit, the value before it. */
+	struct engine_undo {
+		struct layer_entry *entry;
+		struct layer_value old;
+	} * batch;
+	size_t n_batch, cap_batch;
+
+	uint64_t gets, puts; /* calls so far; `puts` includes deletions */
 };
 
+/* The database. */
 struct engine_vtable {
-	/* get() reads a record as of the last commit; write() writes a batch in one atomic step. */
 	int (*get)(struct store_engine *e, struct engine_bytes key, struct engine_bytes *value,
 	           struct rfs_err *err);
-	int (*write)(struct store_engine *e, const struct kvmap *batch, struct rfs_err *err);
-	/* Write everything that was committed before this call to disk. Blocks. Thread: any; the
-	 * owner may go on using the engine. With the memory engine: only the owner's thread. */
+	/* write() adds the layers to the database in one atomic step, and flush() makes that durable.
+	 * Both block. Thread: any; the owner may go on using the engine. With the memory engine: only
+	 * the owner's thread. */
+	int (*write)(struct store_engine *e, const struct engine_layers *layers,
+	             struct rfs_err *err);
 	int (*flush)(struct store_engine *e, struct rfs_err *err);
+	void (*set_cache_bytes)(struct store_engine *e, size_t bytes); /* may be NULL */
 	/* Give the space of deleted records back to the file system, if there is room to do so.
 	 * Blocks. Thread: any; the owner may go on using the engine. */
 	void (*reclaim)(struct store_engine *e);
 	/* Stop a running reclaim() soon, and make later calls of it do nothing. */
 	void (*reclaim_stop)(struct store_engine *e);
 
-	/* A view shows the state as of the last commit, however the engine changes later; nothing
-	 * is copied. The owner opens a view, and closes it before the engine. */
-	struct engine_view *(*view_open)(struct store_engine *e);
-	void (*view_close)(struct engine_view *v);
+	/* A snapshot shows the database as it is now, however it changes later. */
+	struct engine_snapshot *(*snapshot_open)(struct store_engine *e);
+	void (*snapshot_close)(struct engine_snapshot *v);
 
 	/* Read the records from the key `from` up to, but not including, the key `end` (empty: to
-	 * the last key), without the open batch. Both keys are borrowed until cursor_close(). `v`
-	 * NULL: read the current state; there must be no commit meanwhile. Otherwise read a view;
-	 * any thread may do this, one at a time. cursor_next(): 1: *key and *value are borrowed
-	 * until the next call; 0: no more records. */
-	struct engine_cursor *(*cursor_open)(struct store_engine *e, const struct engine_view *v,
+	 * the last key). Both keys are borrowed until cursor_close(). `v` NULL: read the current
+	 * database. Otherwise read a snapshot; any thread may do this, one at a time. cursor_next(): 1:
+	 * *key and *value are borrowed until the next call; 0: no more records. */
+	struct engine_cursor *(*cursor_open)(struct store_engine *e,
+	                                     const struct engine_snapshot *v,
 	                                     struct engine_bytes from, struct engine_bytes end);
 	int (*cursor_next)(struct engine_cursor *c, struct engine_bytes *key,
 	                   struct engine_bytes *value, struct rfs_err *err);
 	void (*cursor_close)(struct engine_cursor *c);
 
-	/* Flush what was committed, and free the engine. */
+	/* Flush what was written, and free the engine. */
 	void (*close)(struct store_engine *e);
 };
 
@@ -61,29 +90,69 @@ int engine_get(struct store_engine *e, struct engine_bytes key, struct engine_by
                struct rfs_err *err);
 void engine_put(struct store_engine *e, struct engine_bytes key, struct engine_bytes value);
 void engine_del(struct store_engine *e, struct engine_bytes key);
-int engine_commit(struct store_engine *e, struct rfs_err *err);
+void engine_commit(struct store_engine *e);
+/* Undo the uncommitted changes since e->n_batch was `n_batch`; 0: all. */
+void engine_rollback(struct store_engine *e, size_t n_batch);
 int engine_is_empty(struct store_engine *e, struct rfs_err *err); /* 1: no records; 0 */
-void engine_rollback(struct store_engine *e);                     /* drop uncommitted changes */
 void engine_close(struct store_engine *e); /* drop uncommitted changes, flush the rest, free `e` */
+
+/* ---- memory ---- */
+
+/* Divide `bytes` among the layers, the read cache and the database's own cache. */
+void engine_set_memory(struct store_engine *e, size_t bytes);
+bool engine_wants_flush(const struct store_engine *e);
+/* Whether the caller should make no more changes until a flush has ended. */
+bool engine_is_full(const struct store_engine *e);
+
+/* ---- flushing and views; no change may be uncommitted when one of them begins ---- */
+
+/* Freeze the current layer, and get all frozen ones, for vt->write(). */
+struct engine_layers engine_freeze(struct store_engine *e);
+/* Give back the result of engine_freeze(). `written`: the database now has these changes. */
+void engine_release(struct store_engine *e, struct engine_layers *layers, bool written);
+/* Freeze, write and release in one call, which blocks. engine_flush() also flushes. */
+int engine_write(struct store_engine *e, struct rfs_err *err);
+int engine_flush(struct store_engine *e, struct rfs_err *err);
+
+/* A view shows the records as they are now, however the engine changes later; nothing is copied.
+ * The owner opens a view, and closes it before the engine. */
+struct engine_view {
+	struct store_engine *e;
+	struct engine_layers layers;
+	struct engine_snapshot *snapshot;
+};
+struct engine_view engine_view_open(struct store_engine *e);
+void engine_view_close(struct engine_view *v);
+
+/* ---- iterators ---- */
 
 /* Iterate over the keys that start with `prefix`, beginning at the first key >= `from`, which must
  * start with `prefix` too. Both keys are copied. Records may be changed meanwhile, but there must
- * be no commit. engine_iter_next(): 1: *key and *value are borrowed until the next call on this
+ * be no commit or flush. engine_iter_next(): 1: *key and *value are borrowed until the next call on this
  * iterator or a change of this record; 0: no more keys. */
 #define ENGINE_KEY_MAX 31u
 struct engine_iter {
 	struct store_engine *e;
 	struct engine_cursor *c;
-	struct engine_bytes key, value; /* the next committed record */
+	const struct engine_view *view; /* NULL: the current records */
+	struct engine_bytes key, value; /* the next record of the database */
 	int have; /* 1: `key` and `value` are set; 0: no record is left; -1: read the next one */
 	struct engine_bytes from, end; /* the range of keys that are not returned yet */
 	uint8_t from_bytes[ENGINE_KEY_MAX + 1], end_bytes[ENGINE_KEY_MAX];
 };
 void engine_iter_open(struct store_engine *e, struct engine_iter *it, struct engine_bytes prefix,
                       struct engine_bytes from);
+/* Iterate over a view, from the key `from` on. Thread: any, one at a time. */
+void engine_iter_open_view(const struct engine_view *v, struct engine_iter *it,
+                           struct engine_bytes from);
 int engine_iter_next(struct engine_iter *it, struct engine_bytes *key, struct engine_bytes *value,
                      struct rfs_err *err);
 void engine_iter_close(struct engine_iter *it);
+
+/* ---- the two engines ---- */
+
+void engine_init(struct store_engine *e, const struct engine_vtable *vt);
+void engine_drop_memory(struct store_engine *e); /* forget all that is not in the database */
 
 /* Open the RocksDB database in `dir`. If there is none, create it, unless `read_only` is set.
  * Errors: RFS_ECORRUPT, -EBUSY (another process has the database open), -ENOSPC, -EACCES, -EIO. */

@@ -1,5 +1,5 @@
 /* The engine in memory, for tests and the simulator. Its state is a map. A flush copies the map,
- * and a simulated crash restores this copy. A view is a copy, too. */
+ * and a simulated crash restores this copy. A snapshot is a copy, too. */
 #include "engine.h"
 
 #include <stdlib.h>
@@ -9,10 +9,10 @@
 struct engine_mem {
 	struct store_engine base;
 	struct kvmap state, flushed;
-	size_t views;
+	size_t snapshots;
 };
 
-struct engine_view {
+struct engine_snapshot {
 	struct engine_mem *m;
 	struct kvmap state;
 };
@@ -39,17 +39,20 @@ static int mem_get(struct store_engine *e, struct engine_bytes key, struct engin
 	return found != NULL ? 1 : 0;
 }
 
-static int mem_write(struct store_engine *e, const struct kvmap *batch, struct rfs_err *err)
+static void write_record(void *state, const struct layer_entry *at)
 {
-	const struct kvmap_entry *at = kvmap_seek(batch, (struct engine_bytes){0});
+	if (at->value.state == LAYER_DELETED)
+		kvmap_remove(state, layer_key_of(at));
+	else
+		kvmap_put(state, layer_key_of(at), layer_value_of(at));
+}
 
+static int mem_write(struct store_engine *e, const struct engine_layers *layers,
+                     struct rfs_err *err)
+{
 	(void)err;
-	for (; at != NULL; at = kvmap_after(batch, at->key)) {
-		if (at->deleted)
-			kvmap_remove(&mem_of(e)->state, at->key);
-		else
-			kvmap_put(&mem_of(e)->state, at->key, at->value, false);
-	}
+	for (size_t i = 0; i < layers->n; i++)
+		layer_each(layers->at[i], write_record, &mem_of(e)->state);
 	return 0;
 }
 
@@ -69,25 +72,26 @@ static void mem_reclaim(struct store_engine *e)
 	(void)e;
 }
 
-/* ---- views and cursors ---- */
+/* ---- snapshots and cursors ---- */
 
-static struct engine_view *mem_view_open(struct store_engine *e)
+static struct engine_snapshot *mem_snapshot_open(struct store_engine *e)
 {
-	struct engine_view *v = mem_alloc(sizeof(*v));
+	struct engine_snapshot *v = mem_alloc(sizeof(*v));
 
-	*v = (struct engine_view){mem_of(e), kvmap_copy(&mem_of(e)->state)};
-	v->m->views++;
+	*v = (struct engine_snapshot){mem_of(e), kvmap_copy(&mem_of(e)->state)};
+	v->m->snapshots++;
 	return v;
 }
 
-static void mem_view_close(struct engine_view *v)
+static void mem_snapshot_close(struct engine_snapshot *v)
 {
-	v->m->views--;
+	v->m->snapshots--;
 	kvmap_clear(&v->state);
 	free(v);
 }
 
-static struct engine_cursor *mem_cursor_open(struct store_engine *e, const struct engine_view *v,
+static struct engine_cursor *mem_cursor_open(struct store_engine *e,
+                                             const struct engine_snapshot *v,
                                              struct engine_bytes from, struct engine_bytes end)
 {
 	struct engine_cursor *c = mem_alloc(sizeof(*c));
@@ -122,7 +126,7 @@ static void mem_close(struct store_engine *e)
 {
 	struct engine_mem *m = mem_of(e);
 
-	rfs_check(m->views == 0);
+	rfs_check(m->snapshots == 0);
 	kvmap_clear(&m->state);
 	kvmap_clear(&m->flushed);
 	free(m);
@@ -134,8 +138,8 @@ static const struct engine_vtable mem_vtable = {
         .flush = mem_flush,
         .reclaim = mem_reclaim,
         .reclaim_stop = mem_reclaim,
-        .view_open = mem_view_open,
-        .view_close = mem_view_close,
+        .snapshot_open = mem_snapshot_open,
+        .snapshot_close = mem_snapshot_close,
         .cursor_open = mem_cursor_open,
         .cursor_next = mem_cursor_next,
         .cursor_close = mem_cursor_close,
@@ -146,7 +150,7 @@ struct store_engine *engine_mem_open(void)
 {
 	struct engine_mem *m = mem_zalloc(sizeof(*m));
 
-	m->base.vt = &mem_vtable;
+	engine_init(&m->base, &mem_vtable);
 	return &m->base;
 }
 
@@ -154,7 +158,7 @@ void engine_mem_crash(struct store_engine *e)
 {
 	struct engine_mem *m = mem_of(e);
 
-	engine_rollback(e);
+	engine_drop_memory(e);
 	kvmap_clear(&m->state);
 	m->state = kvmap_copy(&m->flushed);
 }

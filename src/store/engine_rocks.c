@@ -1,5 +1,5 @@
-/* The engine on RocksDB, through its C API. A commit writes the open batch as one WriteBatch, with
- * RocksDB's write-ahead log switched off. There is only one column family, so a flush always writes
+/* The engine on RocksDB, through its C API. A flush writes the frozen layers as one WriteBatch,
+ * with RocksDB's write-ahead log switched off. There is only one column family, so a flush always writes
  * the complete state after some commit. */
 #include "engine.h"
 
@@ -21,9 +21,7 @@
 #define TABLE_BYTES_MIN         (256u << 10)
 #define SMALL_COMPACTION_TABLES 8 /* on small disks: a compaction rewrites about this many tables */
 #define MANIFEST_BYTES_SMALL    (1u << 20) /* on small disks */
-#define BLOCK_CACHE_BYTES       (32u << 20)
 #define BLOOM_BITS              10.0
-#define MEMTABLE_BLOOM_SHARE    0.02
 #define BACKGROUND_JOBS         2
 #define WRITEBACK_BYTES         (1u << 20)
 /* rocksdb::InfoLogLevel::HEADER_LEVEL: RocksDB logs its options when it opens the database, and
@@ -43,11 +41,10 @@ struct engine_rocks {
 	rocksdb_writeoptions_t *write;
 	rocksdb_flushoptions_t *flush;
 	rocksdb_t *db;
-	rocksdb_writebatch_t *out;       /* used by rocks_write() only */
 	rocksdb_pinnableslice_t *pinned; /* the value that the last rocks_get() returned */
 };
 
-struct engine_view {
+struct engine_snapshot {
 	struct engine_rocks *r;
 	const rocksdb_snapshot_t *snapshot;
 };
@@ -117,24 +114,32 @@ static int rocks_get(struct store_engine *e, struct engine_bytes key, struct eng
 	return 1;
 }
 
-static int rocks_write(struct store_engine *e, const struct kvmap *batch, struct rfs_err *err)
+static void add_to_batch(void *batch, const struct layer_entry *at)
 {
-	const struct kvmap_entry *at = kvmap_seek(batch, (struct engine_bytes){0});
+	if (at->value.state == LAYER_DELETED)
+		rocksdb_writebatch_delete(batch, (const char *)at->key, at->key_len);
+	else
+		rocksdb_writebatch_put(batch, (const char *)at->key, at->key_len,
+		                       (const char *)at->value.p, at->value.len);
+}
+
+static int rocks_write(struct store_engine *e, const struct engine_layers *layers,
+                       struct rfs_err *err)
+{
+	rocksdb_writebatch_t *batch = rocksdb_writebatch_create();
 	struct engine_rocks *r = rocks_of(e);
 	char *text = NULL;
 
-	rocksdb_writebatch_clear(r->out);
-	for (; at != NULL; at = kvmap_after(batch, at->key)) {
-		const char *key = (const char *)at->key.p;
-
-		if (at->deleted)
-			rocksdb_writebatch_delete(r->out, key, at->key.len);
-		else
-			rocksdb_writebatch_put(r->out, key, at->key.len, (const char *)at->value.p,
-			                       at->value.len);
-	}
-	rocksdb_write(r->db, r->write, r->out, &text);
+	for (size_t i = 0; i < layers->n; i++)
+		layer_each(layers->at[i], add_to_batch, batch);
+	rocksdb_write(r->db, r->write, batch, &text);
+	rocksdb_writebatch_destroy(batch);
 	return take_error(r, text, err);
+}
+
+static void rocks_set_cache_bytes(struct store_engine *e, size_t bytes)
+{
+	rocksdb_cache_set_capacity(rocks_of(e)->cache, bytes);
 }
 
 static int rocks_flush(struct store_engine *e, struct rfs_err *err)
@@ -162,24 +167,25 @@ static void rocks_reclaim_stop(struct store_engine *e)
 	rocksdb_disable_manual_compaction(rocks_of(e)->db);
 }
 
-/* ---- views and cursors ---- */
+/* ---- snapshots and cursors ---- */
 
-static struct engine_view *rocks_view_open(struct store_engine *e)
+static struct engine_snapshot *rocks_snapshot_open(struct store_engine *e)
 {
-	struct engine_view *v = mem_zalloc(sizeof(*v));
+	struct engine_snapshot *v = mem_zalloc(sizeof(*v));
 
 	v->r = rocks_of(e);
 	v->snapshot = rocksdb_create_snapshot(v->r->db);
 	return v;
 }
 
-static void rocks_view_close(struct engine_view *v)
+static void rocks_snapshot_close(struct engine_snapshot *v)
 {
 	rocksdb_release_snapshot(v->r->db, v->snapshot);
 	free(v);
 }
 
-static struct engine_cursor *rocks_cursor_open(struct store_engine *e, const struct engine_view *v,
+static struct engine_cursor *rocks_cursor_open(struct store_engine *e,
+                                               const struct engine_snapshot *v,
                                                struct engine_bytes from, struct engine_bytes end)
 {
 	struct engine_cursor *c = mem_zalloc(sizeof(*c));
@@ -228,8 +234,6 @@ static void free_all(struct engine_rocks *r)
 	unpin(r);
 	if (r->db != NULL)
 		rocksdb_close(r->db);
-	if (r->out != NULL)
-		rocksdb_writebatch_destroy(r->out);
 	rocksdb_flushoptions_destroy(r->flush);
 	rocksdb_writeoptions_destroy(r->write);
 	rocksdb_readoptions_destroy(r->read);
@@ -251,10 +255,11 @@ static const struct engine_vtable rocks_vtable = {
         .get = rocks_get,
         .write = rocks_write,
         .flush = rocks_flush,
+        .set_cache_bytes = rocks_set_cache_bytes,
         .reclaim = rocks_reclaim,
         .reclaim_stop = rocks_reclaim_stop,
-        .view_open = rocks_view_open,
-        .view_close = rocks_view_close,
+        .snapshot_open = rocks_snapshot_open,
+        .snapshot_close = rocks_snapshot_close,
         .cursor_open = rocks_cursor_open,
         .cursor_next = rocks_cursor_next,
         .cursor_close = rocks_cursor_close,
@@ -308,10 +313,6 @@ static void set_options(struct engine_rocks *r)
 	/* Write a new table to the disk in small pieces. If a whole table were synced at once, a sync
 	 * of the Raft log would have to wait for it. */
 	rocksdb_options_set_bytes_per_sync(r->options, WRITEBACK_BYTES);
-	/* Before the store writes a record, it mostly reads the old one. Often there is none, and a
-	 * Bloom filter finds that out quickly. */
-	rocksdb_options_set_memtable_whole_key_filtering(r->options, 1);
-	rocksdb_options_set_memtable_prefix_bloom_size_ratio(r->options, MEMTABLE_BLOOM_SHARE);
 	rocksdb_options_set_max_open_files(r->options, (int)files_of_store());
 	/* When an iterator is closed, let a background thread delete the obsolete table files. */
 	rocksdb_options_set_avoid_unnecessary_blocking_io(r->options, 1);
@@ -327,9 +328,8 @@ static struct engine_rocks *rocks_new(const char *dir)
 {
 	struct engine_rocks *r = mem_zalloc(sizeof(*r));
 
-	r->base.vt = &rocks_vtable;
 	r->dir = mem_strdup(dir);
-	r->cache = rocksdb_cache_create_lru(BLOCK_CACHE_BYTES);
+	r->cache = rocksdb_cache_create_lru(ENGINE_MEMORY_DEFAULT / 8);
 	r->table = rocksdb_block_based_options_create();
 	rocksdb_block_based_options_set_block_cache(r->table, r->cache);
 	/* RocksDB frees the filter policy together with the table options */
@@ -340,7 +340,6 @@ static struct engine_rocks *rocks_new(const char *dir)
 	rocksdb_writeoptions_disable_WAL(r->write, 1);
 	r->flush = rocksdb_flushoptions_create();
 	rocksdb_flushoptions_set_wait(r->flush, 1);
-	r->out = rocksdb_writebatch_create();
 	set_options(r);
 	return r;
 }
@@ -396,6 +395,7 @@ int engine_rocks_open(struct store_engine **out, const char *dir, bool read_only
 		free_all(r);
 		return rc;
 	}
+	engine_init(&r->base, &rocks_vtable);
 	*out = &r->base;
 	return 0;
 }

@@ -102,7 +102,8 @@ static void move_to_chunk(struct store *s, struct store_inode *n)
 /* A large file becomes small: move the first `size` bytes of chunk 0 to the inode. */
 static void move_to_inode(struct store *s, struct store_inode *n, size_t size)
 {
-	chunk_load(s, n->content, 0);
+	if (size > 0)
+		chunk_load(s, n->content, 0);
 	memset(n->data, 0, size);
 	if (size > 0 && s->chunk.len > 0)
 		memcpy(n->data, s->chunk.data, s->chunk.len < size ? s->chunk.len : size);

@@ -88,7 +88,7 @@ void store_import_abandon(struct store_import *im)
 {
 	if (im == NULL)
 		return;
-	engine_rollback(im->e);
+	engine_rollback(im->e, 0);
 	if (im->dir != NULL) {
 		engine_close(im->e);
 		/* the next import or store_open() removes the directory if this call cannot */
@@ -194,7 +194,8 @@ static int import_records(struct store_import *im, struct engine_bytes body)
 	}
 	if (r.bad)
 		return fail_import(im, RFS_ECORRUPT, "the snapshot chunk ends within a record");
-	return engine_commit(im->e, &im->fail);
+	engine_commit(im->e);
+	return engine_write(im->e, &im->fail);
 }
 
 /* Compare the imported records with the digest and the counts in the first chunk. */
@@ -266,9 +267,8 @@ static int put_meta(struct store_import *im, struct rfs_err *err)
 	buf_init(&b);
 	record_put_meta(&b, &im->meta);
 	engine_put(im->e, record_key_bytes(&k), (struct engine_bytes){b.data, b.len});
-	rc = engine_commit(im->e, err);
-	if (rc == 0)
-		rc = im->e->vt->flush(im->e, err);
+	engine_commit(im->e);
+	rc = engine_flush(im->e, err);
 	buf_free(&b);
 	return rc;
 }

@@ -4,14 +4,20 @@
 #include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
+#include "../base/buf.h"
 #include "../base/mem.h"
 
 int engine_bytes_cmp(struct engine_bytes a, struct engine_bytes b)
 {
-	size_t n = a.len < b.len ? a.len : b.len;
-	int c = n > 0 ? memcmp(a.p, b.p, n) : 0;
+	size_t n = a.len < b.len ? a.len : b.len, i = 0;
 
-	return c != 0 ? c : (a.len > b.len) - (a.len < b.len);
+	for (; i + 8 <= n; i += 8) /* faster than memcmp() for short keys */
+		if (get_be64(a.p + i) != get_be64(b.p + i))
+			return get_be64(a.p + i) < get_be64(b.p + i) ? -1 : 1;
+	for (; i < n; i++)
+		if (a.p[i] != b.p[i])
+			return a.p[i] - b.p[i];
+	return (a.len > b.len) - (a.len < b.len);
 }
 
 bool engine_is_before_end(struct engine_bytes key, struct engine_bytes end)
@@ -19,15 +25,13 @@ bool engine_is_before_end(struct engine_bytes key, struct engine_bytes end)
 	return end.len == 0 || engine_bytes_cmp(key, end) < 0;
 }
 
-static struct kvmap_entry *new_entry(struct engine_bytes key, struct engine_bytes value,
-                                     bool deleted)
+static struct kvmap_entry *new_entry(struct engine_bytes key, struct engine_bytes value)
 {
 	struct kvmap_entry *e = mem_alloc(sizeof(*e) + key.len + value.len);
 
 	*e = (struct kvmap_entry){
 	        .key = {e->bytes, key.len},
 	        .value = {e->bytes + key.len, value.len},
-	        .deleted = deleted,
 	        .priority = XXH3_64bits(key.p, key.len),
 	        .refs = 1,
 	};
@@ -60,7 +64,7 @@ static struct kvmap_entry *make_own(struct kvmap_entry *e)
 
 	if (e->refs == 1)
 		return e;
-	copy = new_entry(e->key, e->value, e->deleted);
+	copy = new_entry(e->key, e->value);
 	copy->left = add_ref(e->left);
 	copy->right = add_ref(e->right);
 	drop_ref(e);
@@ -112,17 +116,13 @@ static void replace(struct kvmap *m, struct engine_bytes key, struct kvmap_entry
 {
 	struct kvmap_entry *before, *after, *old = split(m->root, key, &before, &after);
 
-	if (old != NULL)
-		m->bytes -= old->key.len + old->value.len;
-	if (e != NULL)
-		m->bytes += e->key.len + e->value.len;
 	m->root = join(join(before, e), after);
 	drop_ref(old);
 }
 
-void kvmap_put(struct kvmap *m, struct engine_bytes key, struct engine_bytes value, bool deleted)
+void kvmap_put(struct kvmap *m, struct engine_bytes key, struct engine_bytes value)
 {
-	struct kvmap_entry *e = new_entry(key, value, deleted);
+	struct kvmap_entry *e = new_entry(key, value);
 
 	replace(m, e->key, e);
 }
@@ -140,7 +140,7 @@ void kvmap_clear(struct kvmap *m)
 
 struct kvmap kvmap_copy(const struct kvmap *m)
 {
-	return (struct kvmap){add_ref(m->root), m->bytes};
+	return (struct kvmap){add_ref(m->root)};
 }
 
 /* The first entry whose key is `key` or greater (`order` 0), or is greater (`order` 1). */

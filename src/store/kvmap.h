@@ -1,6 +1,5 @@
-/* An ordered map from keys to values, both byte strings. The engines keep their open batch in such
- * a map, and the memory engine also its state. An entry has a value or is marked as deleted: a
- * batch needs this mark to hide the older value of that key in the engine.
+/* An ordered map from keys to values, both byte strings. The memory engine keeps its database
+ * in such a map.
  *
  * A copy of a map costs nothing, because both share their entries; a change copies the few entries
  * that it needs. The map is a treap: a binary search tree in which the parent of an entry always
@@ -19,8 +18,7 @@ struct engine_bytes {
 };
 
 struct kvmap_entry {
-	struct engine_bytes key, value; /* value: empty if deleted */
-	bool deleted;
+	struct engine_bytes key, value;
 	uint64_t priority;
 	/* How many maps have this entry as root, plus how many entries have it as a child. */
 	size_t refs;
@@ -31,11 +29,10 @@ struct kvmap_entry {
 /* Initialize it with zeros. */
 struct kvmap {
 	struct kvmap_entry *root;
-	size_t bytes; /* of all keys and values */
 };
 
 /* Key and value are copied. */
-void kvmap_put(struct kvmap *m, struct engine_bytes key, struct engine_bytes value, bool deleted);
+void kvmap_put(struct kvmap *m, struct engine_bytes key, struct engine_bytes value);
 void kvmap_remove(struct kvmap *m, struct engine_bytes key); /* the key may be missing */
 void kvmap_clear(struct kvmap *m);
 struct kvmap kvmap_copy(const struct kvmap *m);

@@ -7,57 +7,52 @@
 #define MODE_FILE 0644u
 #define MODE_DIR  0755u
 
-/* FS_F_IF_VERSION: if the file does not have the version that the client expects, return
- * RFS_EPRECONDITION and the file's current attributes. */
-static int check_version(struct store *s, const struct fs_op *op, const struct store_path *p,
-                         struct fs_result *res)
+/* Read the file at the path into `n`, or else the last directory that exists. FS_F_IF_VERSION: if the
+ * file does not have the expected version, return RFS_EPRECONDITION and its current attributes. */
+static int load_target(struct store *s, const struct fs_op *op, const struct store_path *p,
+                       struct store_inode *n, struct fs_result *res)
 {
-	struct store_inode n;
-
-	if ((op->flags & FS_F_IF_VERSION) == 0)
-		return 0;
-	if (!p->slot.found)
-		return op->version == 0 ? 0 : RFS_EPRECONDITION;
-	if (store_inode_load_entry(s, &p->slot, &n) != 0)
+	if ((p->slot.found ? store_inode_load_entry(s, &p->slot, n)
+	                   : store_inode_load(s, p->dir, STORE_FAILED, n)) != 0)
 		return STORE_FAILED;
-	if (n.attr.version == op->version)
+	if ((op->flags & FS_F_IF_VERSION) == 0 ||
+	    op->version == (p->slot.found ? n->attr.version : 0))
 		return 0;
-	store_result_attr(res, &n);
+	if (p->slot.found)
+		store_result_attr(res, n);
 	return RFS_EPRECONDITION;
 }
 
 /* ---- PUT ---- */
 
 /* Check that there can be a file at this path, and that the quota allows the file, its missing
- * directories, and the bytes by which the file grows. */
-static int check_put(struct store *s, const struct fs_op *op, const struct store_path *p)
+ * directories, and the bytes by which the file grows. `n`: see load_target(). */
+static int check_put(struct store *s, const struct fs_op *op, const struct store_path *p,
+                     const struct store_inode *n)
 {
 	uint64_t inodes = 0, old_size = 0, size = op->put.data_len;
 	struct fs_str rest = p->rest, next = p->name;
-	struct store_inode n;
 
 	if (p->slot.found && !S_ISREG(p->slot.type))
 		return S_ISDIR(p->slot.type) ? -EISDIR : S_ISLNK(p->slot.type) ? -ELOOP : -EINVAL;
 	if (p->slot.full)
 		return -ENOSPC;
-	if (store_inode_load(s, p->slot.found ? p->slot.ino : p->dir, STORE_FAILED, &n) != 0)
-		return STORE_FAILED;
 	if (p->slot.found)
-		old_size = n.attr.size;
+		old_size = n->attr.size;
 	else
 		for (inodes = 1; fs_path_next(&rest, &next);)
 			inodes++;
-	if (inodes > 1 && n.attr.nlink >= STORE_DIR_LINKS_MAX)
+	if (inodes > 1 && n->attr.nlink >= STORE_DIR_LINKS_MAX)
 		return -EMLINK;
-	return store_quota_check(s, n.quota, inodes, size > old_size ? size - old_size : 0);
+	return store_quota_check(s, n->quota, inodes, size > old_size ? size - old_size : 0);
 }
 
 static void replace_content(struct store *s, const struct fs_op *op, const struct store_path *p,
                             struct store_inode *n)
 {
-	if (store_inode_load_entry(s, &p->slot, n) != 0)
-		return;
-	store_file_resize(s, n, 0);
+	/* Overwriting a chunk is faster than searching for it and deleting it first. */
+	if (n->attr.size > op->put.data_len || s->freeing.n > 0)
+		store_file_resize(s, n, 0);
 	store_file_write(s, n, 0, op->put.data, op->put.data_len);
 	store_inode_touch(s, n, true);
 	store_inode_save(s, n);
@@ -69,11 +64,9 @@ static void put_new(struct store *s, const struct fs_op *op, struct store_path *
                     struct store_inode *n)
 {
 	uint32_t mode = (op->put.mode & 07777) != 0 ? op->put.mode & 07777 : MODE_FILE;
-	struct store_inode dir;
+	struct store_inode dir = *n;
 	struct fs_str next;
 
-	if (store_inode_load(s, p->dir, STORE_FAILED, &dir) != 0)
-		return;
 	while (fs_path_next(&p->rest, &next)) {
 		store_inode_init(s, n, &dir, S_IFDIR | MODE_DIR, op->put.uid, op->put.gid);
 		store_acl_inherit(s, &dir, 0, n);
@@ -99,7 +92,7 @@ int store_op_put(struct store *s, const struct fs_op *op, struct fs_result *res)
 	    (op->put.mode & ~(uint32_t)(S_IFMT | 07777)) != 0)
 		return -EINVAL;
 	if ((rc = store_path_walk(s, op->put.path, &p)) != 0 ||
-	    (rc = check_version(s, op, &p, res)) != 0 || (rc = check_put(s, op, &p)) != 0)
+	    (rc = load_target(s, op, &p, &n, res)) != 0 || (rc = check_put(s, op, &p, &n)) != 0)
 		return rc;
 	if (p.slot.found)
 		replace_content(s, op, &p, &n);
@@ -116,12 +109,11 @@ int store_op_delete(struct store *s, const struct fs_op *op, struct fs_result *r
 	struct store_path p;
 	int rc = store_path_walk(s, op->path, &p);
 
-	if (rc != 0 || (rc = check_version(s, op, &p, res)) != 0)
+	if (rc != 0 || (rc = load_target(s, op, &p, &n, res)) != 0)
 		return rc;
 	if (!p.slot.found)
 		return -ENOENT;
-	if (store_inode_load_entry(s, &p.slot, &n) != 0 ||
-	    store_inode_load(s, p.dir, STORE_FAILED, &dir) != 0)
+	if (store_inode_load(s, p.dir, STORE_FAILED, &dir) != 0)
 		return STORE_FAILED;
 	if (n.entries != 0 && (op->flags & FS_F_RECURSIVE) == 0)
 		return -ENOTEMPTY;

@@ -11,7 +11,7 @@
 
 /* A copy of everything that a PUT or a DELETE can change, to undo these operations. */
 struct before {
-	struct kvmap batch;
+	size_t n_batch;
 	struct record_meta m;
 	struct record_quota quotas[STORE_QUOTAS_MAX + 1];
 	struct store_queue freeing, aside;
@@ -21,7 +21,7 @@ struct before {
 static void begin_trial(struct store *s, struct before *b)
 {
 	s->trial = true;
-	b->batch = kvmap_copy(&s->e->batch);
+	b->n_batch = s->e->n_batch;
 	b->m = s->m;
 	memcpy(b->quotas, s->quotas, sizeof(b->quotas));
 	b->freeing = s->freeing;
@@ -32,8 +32,7 @@ static void begin_trial(struct store *s, struct before *b)
 
 static void undo_trial(struct store *s, const struct before *b)
 {
-	engine_rollback(s->e);
-	s->e->batch = b->batch;
+	engine_rollback(s->e, b->n_batch);
 	store_state_forget(s);
 	s->m = b->m;
 	memcpy(s->quotas, b->quotas, sizeof(b->quotas));

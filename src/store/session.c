@@ -15,7 +15,8 @@
 struct store_session {
 	uint64_t id;
 	struct record_session r;
-	uint64_t lowest; /* the client needs no replies to commands below this number any more */
+	uint64_t lowest;  /* the client needs no replies to commands below this number any more */
+	uint64_t highest; /* no slot has a higher number */
 	/* For each slot, the number of the command whose reply it contains. If the number is below
 	 * `lowest`, the slot is free. */
 	uint64_t *slots;
@@ -43,16 +44,21 @@ bool store_session_caches(const struct store *s, uint64_t id)
 	return ses != NULL && ses->r.caches != 0;
 }
 
+/* The slot with the reply to command `seq`; ses->n: there is none. */
+static size_t find_reply(const struct store_session *ses, uint64_t seq)
+{
+	size_t i = seq > ses->highest ? ses->n : 0;
+
+	while (i < ses->n && ses->slots[i] != seq)
+		i++;
+	return i;
+}
+
 bool store_session_is_new(const struct store *s, uint64_t session, uint64_t seq)
 {
 	const struct store_session *ses = find_session(s, session);
 
-	if (ses == NULL || seq < ses->lowest)
-		return false;
-	for (size_t i = 0; i < ses->n; i++)
-		if (ses->slots[i] == seq)
-			return false;
-	return true;
+	return ses != NULL && seq >= ses->lowest && find_reply(ses, seq) == ses->n;
 }
 
 static void add_session(struct store *s, uint64_t id, const struct record_session *r)
@@ -126,6 +132,7 @@ int store_session_enter(struct store *s, const struct store_cmd *cmd, struct fs_
                         struct store_entry_ticket *t)
 {
 	struct store_session *ses;
+	size_t stored;
 
 	*t = (struct store_entry_ticket){0};
 	if (cmd->session == 0)
@@ -137,9 +144,9 @@ int store_session_enter(struct store *s, const struct store_cmd *cmd, struct fs_
 		return -EINVAL;
 	if (cmd->seq < ses->lowest) /* the client has received this reply; it may be deleted */
 		return RFS_EUNKNOWN;
-	for (size_t i = 0; i < ses->n; i++)
-		if (ses->slots[i] == cmd->seq)
-			return return_stored_reply(s, ses, (uint32_t)i, cmd->seq, res);
+	stored = find_reply(ses, cmd->seq);
+	if (stored < ses->n)
+		return return_stored_reply(s, ses, (uint32_t)stored, cmd->seq, res);
 	t->lowest = cmd->lowest > ses->lowest ? cmd->lowest : ses->lowest;
 	t->slot = pick_slot(ses, t->lowest);
 	if (t->slot >= STORE_REPLIES_MAX)
@@ -156,6 +163,8 @@ static void fill_slot(struct store_session *ses, size_t slot, uint64_t seq, uint
 		ses->n++;
 	}
 	ses->slots[slot] = seq;
+	if (seq > ses->highest)
+		ses->highest = seq;
 	if (lowest > ses->lowest)
 		ses->lowest = lowest;
 }

@@ -20,7 +20,7 @@ struct mark {
 
 struct store_snapshot {
 	struct store *s;
-	struct engine_view *view;
+	struct engine_view view;
 	size_t chunk_bytes;
 	struct store_snapshot_info info;
 	struct record_meta meta; /* the main record for the receiver */
@@ -48,7 +48,7 @@ int store_snapshot_open(struct store *s, size_t chunk_bytes, struct store_snapsh
 	rfs_check(chunk_bytes <= STORE_SNAPSHOT_CHUNK_BYTES_MAX);
 	sn = mem_zalloc(sizeof(*sn));
 	sn->s = s;
-	sn->view = s->e->vt->view_open(s->e);
+	sn->view = engine_view_open(s->e);
 	sn->chunk_bytes = chunk_bytes != 0 ? chunk_bytes : STORE_SNAPSHOT_CHUNK_BYTES_MAX;
 	sn->info = (struct store_snapshot_info){s->m.applied, s->m.digest, s->m.counts};
 	sn->meta = s->m;
@@ -65,7 +65,7 @@ void store_snapshot_close(struct store_snapshot *sn)
 		return;
 	rfs_check(sn->s->snapshots > 0);
 	sn->s->snapshots--;
-	sn->s->e->vt->view_close(sn->view);
+	engine_view_close(&sn->view);
 	free(sn->marks);
 	free(sn);
 }
@@ -97,16 +97,14 @@ static bool is_full(const struct store_snapshot *sn, const struct buf *out, size
 static int put_records(struct store_snapshot *sn, struct buf *out, struct mark *next,
                        struct rfs_err *err)
 {
-	const struct engine_vtable *vt = sn->s->e->vt;
-	const struct record_key from = next->from;
-	struct engine_cursor *c = vt->cursor_open(sn->s->e, sn->view, record_key_bytes(&from),
-	                                          (struct engine_bytes){0});
+	struct engine_iter it;
 	struct engine_bytes key, value;
 	bool empty = true;
 	int rc;
 
 	next->kind = CHUNK_END;
-	while ((rc = vt->cursor_next(c, &key, &value, err)) > 0) {
+	engine_iter_open_view(&sn->view, &it, record_key_bytes(&next->from));
+	while ((rc = engine_iter_next(&it, &key, &value, err)) > 0) {
 		if (key.len != RECORD_KEY_BYTES) {
 			rc = damaged(sn, "a key of a wrong length", err);
 			break;
@@ -124,7 +122,7 @@ static int put_records(struct store_snapshot *sn, struct buf *out, struct mark *
 		next->digest += store_weight(key, value);
 		empty = false;
 	}
-	vt->cursor_close(c);
+	engine_iter_close(&it);
 	return rc;
 }
 

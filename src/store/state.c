@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 int store_fail(struct store *s, int code, const char *fmt, ...)
@@ -43,7 +44,7 @@ uint64_t store_weight(struct engine_bytes key, struct engine_bytes value)
 static struct store_recent *find_recent(struct store *s, const struct record_key *k)
 {
 	for (unsigned i = 0; i < STORE_RECENT_MAX; i++)
-		if (s->recent[i].key.len == k->len && memcmp(s->recent[i].key.p, k->p, k->len) == 0)
+		if (memcmp(&s->recent[i].key, k, sizeof(*k)) == 0)
 			return &s->recent[i];
 	return NULL;
 }

@@ -6,6 +6,22 @@
 #include "../base/check.h"
 #include "../base/mem.h"
 
+struct store_flush {
+	struct store *s;
+	struct engine_layers layers;
+	struct raft_pos pos; /* of the last entry in them */
+	bool written, durable;
+	struct rfs_err err;
+};
+
+static void drop_flush(struct store *s)
+{
+	if (s->flush != NULL)
+		engine_release(s->e, &s->flush->layers, s->flush->written);
+	free(s->flush);
+	s->flush = NULL;
+}
+
 /* ---- open and close ---- */
 
 int store_give_failure(const struct store *s, struct rfs_err *err)
@@ -141,6 +157,8 @@ int store_open(struct store **out, const char *dir, const struct store_opts *opt
 	s->tree_freed_max = STORE_TREE_FREED_MAX;
 	s->tree_beside = STORE_TREE_BESIDE;
 	rc = open_engine(s, dir, err);
+	if (rc == 0 && opts->memory_bytes != 0)
+		engine_set_memory(s->e, opts->memory_bytes);
 	if (rc == 0 && (load_state(s) != 0 || (!opts->read_only && store_commit(s, NULL) != 0)))
 		rc = store_give_failure(s, err);
 	if (rc == 0) {
@@ -158,11 +176,12 @@ void store_close(struct store *s)
 	if (s == NULL)
 		return;
 	rfs_check(!s->flushing && s->snapshots == 0);
+	drop_flush(s);
 	if (!s->engine_borrowed) {
 		engine_close(s->e);
 	} else {
-		engine_rollback(s->e);
-		(void)s->e->vt->flush(s->e, NULL);
+		engine_rollback(s->e, 0);
+		(void)engine_flush(s->e, NULL);
 	}
 	free_store(s);
 }
@@ -170,7 +189,8 @@ void store_close(struct store *s)
 void store_abandon(struct store *s)
 {
 	rfs_check(s->engine_borrowed && s->snapshots == 0);
-	engine_rollback(s->e);
+	drop_flush(s);
+	engine_rollback(s->e, 0);
 	free_store(s);
 }
 
@@ -316,21 +336,9 @@ int store_apply(struct store *s, struct raft_pos pos, const struct store_cmd *cm
 	return store_end(s, err);
 }
 
-/* Handle a failed commit or flush. After ENOSPC the store stays usable, because the engine has
- * changed nothing. After any other error it does not. */
-static int engine_failed(struct store *s, const struct rfs_err *why, struct rfs_err *err)
-{
-	if (why->code != -ENOSPC)
-		s->fail = *why;
-	if (err != NULL)
-		*err = *why;
-	return why->code;
-}
-
 int store_commit(struct store *s, struct rfs_err *err)
 {
 	struct record_key k = record_key(RECORD_META, 0, 0);
-	struct rfs_err e = {0};
 
 	if (s->fail.code != 0)
 		return store_give_failure(s, err);
@@ -341,41 +349,44 @@ int store_commit(struct store *s, struct rfs_err *err)
 	buf_clear(&s->rec);
 	record_put_meta(&s->rec, &s->m);
 	engine_put(s->e, record_key_bytes(&k), (struct engine_bytes){s->rec.data, s->rec.len});
-	if (engine_commit(s->e, &e) < 0)
-		return engine_failed(s, &e, err);
+	engine_commit(s->e);
 	s->committed = s->m.applied;
 	return 0;
 }
 
-uint64_t store_batch_bytes(const struct store *s)
-{
-	return s->e->batch.bytes;
-}
-
 /* ---- flush ---- */
 
-struct store_flush {
-	struct store *s;
-	struct raft_pos pos;
-	struct rfs_err err;
-};
+bool store_wants_flush(const struct store *s, uint64_t bytes)
+{
+	return s->flush != NULL || s->e->current->bytes >= bytes || engine_wants_flush(s->e);
+}
+
+bool store_is_full(const struct store *s)
+{
+	return engine_is_full(s->e);
+}
 
 struct store_flush *store_flush_begin(struct store *s)
 {
-	struct store_flush *f;
-
-	if (s->flushing || s->fail.code != 0 || s->committed.index == s->durable.index)
+	if (s->flushing || store_commit(s, NULL) != 0 || s->committed.index == s->durable.index)
 		return NULL;
-	f = mem_zalloc(sizeof(*f));
-	f->s = s;
-	f->pos = s->committed;
+	if (s->flush == NULL) {
+		s->flush = mem_zalloc(sizeof(*s->flush));
+		s->flush->s = s;
+		s->flush->layers = engine_freeze(s->e);
+		s->flush->pos = s->committed;
+	}
+	s->flush->err = (struct rfs_err){0};
 	s->flushing = true;
-	return f;
+	return s->flush;
 }
 
 void store_flush_work(struct store_flush *f)
 {
-	(void)f->s->e->vt->flush(f->s->e, &f->err);
+	struct store_engine *e = f->s->e;
+
+	f->written = f->written || e->vt->write(e, &f->layers, &f->err) == 0;
+	f->durable = f->written && e->vt->flush(e, &f->err) == 0;
 }
 
 int store_flush_end(struct store_flush *f, struct raft_pos *durable, struct rfs_err *err)
@@ -384,12 +395,15 @@ int store_flush_end(struct store_flush *f, struct raft_pos *durable, struct rfs_
 	int rc = f->err.code;
 
 	s->flushing = false;
-	if (rc != 0)
-		rc = engine_failed(s, &f->err, err);
-	else if (f->pos.index > s->durable.index)
+	if (rc != 0 && rc != -ENOSPC)
+		s->fail = f->err;
+	if (rc != 0 && err != NULL)
+		*err = f->err;
+	if (f->durable) {
 		s->durable = f->pos;
+		drop_flush(s);
+	}
 	*durable = s->durable;
-	free(f);
 	return rc;
 }
 

@@ -73,6 +73,7 @@ struct store_opts {
 	struct store_engine *engine;
 	/* Highest protocol version that this node supports; 0: FS_VERSION_MAX. */
 	uint32_t version_max;
+	uint64_t memory_bytes; /* for changes that are not flushed, and for caches; 0: 64 MiB */
 	/* Called by store_apply() for each change of a file or directory. May be NULL. */
 	void (*on_change)(void *ctx, const struct store_change *c);
 	/* Called by store_apply() when a request for a lock no longer waits: it was granted or
@@ -165,13 +166,8 @@ uint64_t store_quota_inodes_max(const struct store *s);
 
 /* Commit the batch: everything that was applied since the last commit. After a crash, the store
  * contains a batch completely or not at all. (store_read() also sees commands that are not
- * committed yet.) -ENOSPC: the store stays usable and the batch stays open, so call this again
- * later; commands that are applied in the meantime join the batch. After other errors the store
- * must not be used any more. */
+ * committed yet.) A commit only changes memory. It fails if the store has failed before. */
 int store_commit(struct store *s, struct rfs_err *err);
-
-/* The size of all changes since the last commit: the bytes of their keys and values. */
-uint64_t store_batch_bytes(const struct store *s);
 
 /* Execute an operation that only reads. res->data is borrowed until the next call. res->err is the
  * outcome, such as -ENOENT or -EINVAL. Returns 0, or a negative error of the engine. */
@@ -237,14 +233,21 @@ struct raft_pos store_durable(const struct store *s);
 /* The position of the last snapshot that this node has installed; 0: none. */
 struct raft_pos store_installed(const struct store *s);
 
-/* Flush all committed commands to disk, in three steps, because the owner must not block:
+/* Whether it is time for a flush: the new changes take `bytes` of memory, or a good part of the
+ * store's own limit, or the last flush must be repeated. */
+bool store_wants_flush(const struct store *s, uint64_t bytes);
+/* Whether the caller should apply nothing more until a flush has freed memory. */
+bool store_is_full(const struct store *s);
+
+/* Commit and flush all applied commands, in three steps, because the owner must not block:
  *
  *   begin  thread: owner. Returns NULL if another flush is running, if there is nothing to flush,
  *          or if the store has failed.
  *   work   thread: any (uv_queue_work). Blocks. Meanwhile the owner may call everything but
  *          store_close(). With the memory engine: only the owner's thread.
  *   end    thread: owner, after `work`. *durable is then store_durable(). After -ENOSPC the store
- *          stays usable, after other errors it does not. Takes `f`. */
+ *          stays usable, and the next flush repeats this one. After other errors the store
+ *          is not usable. Takes `f`. */
 struct store_flush;
 struct store_flush *store_flush_begin(struct store *s);
 void store_flush_work(struct store_flush *f);

@@ -90,6 +90,7 @@ struct store {
 	struct record_meta m;      /* the main record; each commit writes it to the engine */
 	struct raft_pos committed; /* last log entry whose changes are committed to the engine */
 	struct raft_pos durable;   /* position of the last log entry that is flushed to disk */
+	struct store_flush *flush; /* is running, or must be repeated; NULL: none */
 	bool flushing;             /* a flush to disk is running */
 	size_t snapshots;          /* number of open snapshots */
 	struct store_session *sessions;

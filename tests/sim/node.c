@@ -79,7 +79,6 @@ void node_end_turn(struct sim_node *v)
 		sim_post(s, rng_between(&s->rng, 1000, 1000000), SIM_RESTART, v->at);
 		return;
 	}
-	v->seen.settled = store_applied(v->store).index;
 	if (more)
 		node_post(v, 1, SIM_WAKE);
 	wake_in_time(v);
@@ -332,7 +331,7 @@ void node_work(struct sim_node *v, struct sim_job *job)
 	job->worked = true;
 	job->job->work(job->job);
 	if (job->job->kind == REPLICA_JOB_FLUSH && !v->full)
-		v->seen.flushed = v->seen.settled;
+		v->seen.flushed = place_written(v->place);
 }
 
 void node_end_job(struct sim_job *job)

@@ -39,10 +39,7 @@ struct sim_seen {
 	const struct watch_entry *durable; /* the last log entry that the node considers durable */
 	const struct watch_entry *lost;    /* the last durable log entry on a lost disk */
 	uint64_t led_bytes;                /* uncommitted bytes after its last step as a leader */
-	/* the last log entry that the node had applied at the end of its last turn; a flush writes
-	 * the state after this entry to disk */
-	raft_index settled;
-	raft_index flushed; /* index up to which the state machine is on disk */
+	raft_index flushed;                /* index up to which the state machine is on disk */
 	/* the node has begun to install a snapshot since its last start; after a crash, its state
 	 * can also be that of the snapshot */
 	bool switching;
@@ -154,6 +151,7 @@ int place_open(struct sim_place *p, const struct store_opts *opts, struct store 
                struct rfs_err *err);
 /* Files and trees in the simulator are small. Let the store delete them in steps, like large ones. */
 void place_set_limits(struct store *store);
+raft_index place_written(struct sim_place *p); /* the last entry that is in the database itself */
 void place_crash(struct sim_place *p, struct store *store); /* `store` is NULL if none is open */
 int place_import(struct sim_place *p, const struct store_opts *opts, struct store_import **im,
                  struct rfs_err *err);

@@ -96,6 +96,17 @@ void place_set_limits(struct store *store)
 	store->freed_at_once = store->freed_beside = 0;
 }
 
+raft_index place_written(struct sim_place *p)
+{
+	const struct record_key k = record_key(RECORD_META, 0, 0);
+	struct record_meta m = {0};
+	struct engine_bytes v;
+
+	if (p->real->get(p->engine, record_key_bytes(&k), &v, NULL) == 1)
+		rfs_check(record_get_meta(v, &m) == NULL);
+	return m.applied.index;
+}
+
 void place_crash(struct sim_place *p, struct store *store)
 {
 	if (store != NULL)

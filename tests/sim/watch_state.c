@@ -86,7 +86,7 @@ void watch_installed(struct sim_node *v)
 	struct sim_seen *seen = &v->seen;
 
 	check_state(v);
-	seen->flushed = seen->applied = seen->settled = pos.index;
+	seen->flushed = seen->applied = pos.index;
 	if (seen->commit < pos.index)
 		seen->commit = pos.index;
 	/* If the node's log does not contain the last entry of the snapshot, the node begins a new
@@ -115,7 +115,7 @@ void watch_started(struct sim_node *v)
 	check_state(v);
 	if (store_verify(v->store, NULL, NULL, &err) != 0)
 		sim_fail(v->sim, "node %u: its store is damaged: %s", v->at + 1, err.msg);
-	seen->applied = seen->settled = applied;
+	seen->applied = applied;
 	st = raft_get_status(v->raft);
 	watch_lead_started(v, &st);
 	watch_log_started(v, &st);

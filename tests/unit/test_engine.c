@@ -51,7 +51,7 @@ static void del(struct fixture *f, const char *key)
 
 static void commit(struct fixture *f)
 {
-	ck_assert_int_eq(engine_commit(f->e, NULL), 0);
+	engine_commit(f->e);
 }
 
 /* Returns the value of a key, or "" if the key does not exist. */
@@ -96,9 +96,7 @@ START_TEST(test_open_batch_is_seen_before_its_commit)
 	del(&f, "b");
 	ck_assert_str_eq(get(&f, "a"), "3");
 	ck_assert_str_eq(get(&f, "b"), "");
-	ck_assert_uint_eq(f.e->batch.bytes, 3); /* two keys and a value */
-	engine_rollback(f.e);
-	ck_assert_uint_eq(f.e->batch.bytes, 0);
+	engine_rollback(f.e, 0);
 	ck_assert_str_eq(get(&f, "a"), "1");
 	ck_assert_str_eq(get(&f, "b"), "2");
 	teardown(&f);
@@ -160,9 +158,7 @@ START_TEST(test_memory_engine_loses_in_a_crash_what_was_not_flushed)
 	put(&f, "a", "1");
 	put(&f, "b", "1");
 	commit(&f);
-	put(&f, "c", "open");
-	ck_assert_int_eq(f.e->vt->flush(f.e, NULL), 0);
-	commit(&f);
+	ck_assert_int_eq(engine_flush(f.e, NULL), 0);
 	put(&f, "a", "2");
 	del(&f, "b");
 	commit(&f);
@@ -171,7 +167,7 @@ START_TEST(test_memory_engine_loses_in_a_crash_what_was_not_flushed)
 	ck_assert_str_eq(list(&f, "", ""), "a=1 b=1 ");
 	del(&f, "b");
 	commit(&f);
-	ck_assert_int_eq(f.e->vt->flush(f.e, NULL), 0);
+	ck_assert_int_eq(engine_flush(f.e, NULL), 0);
 	engine_mem_crash(f.e);
 	ck_assert_str_eq(list(&f, "", ""), "a=1 ");
 	teardown(&f);
@@ -196,7 +192,7 @@ START_TEST(test_disk_engine_keeps_whole_commits_when_its_process_is_killed)
 		put(&f, "a", "1");
 		put(&f, "b", "1");
 		commit(&f);
-		ck_assert_int_eq(f.e->vt->flush(f.e, NULL), 0);
+		ck_assert_int_eq(engine_flush(f.e, NULL), 0);
 		put(&f, "a", "2");
 		del(&f, "b");
 		commit(&f);
@@ -218,152 +214,113 @@ static uint64_t next_random(uint64_t *x)
 	return *x >> 33;
 }
 
-static void check_equal(struct store_engine *a, struct store_engine *b)
-{
-	const struct engine_bytes all = {0};
-	struct engine_bytes ka, kb, va, vb;
-	struct engine_iter ia, ib;
-	int ra, rb;
+/* What an engine should contain: the number that is stored under each key, or 0. */
+#define MODEL_KEYS 200u
+struct model {
+	unsigned int values[MODEL_KEYS];
+};
 
-	engine_iter_open(a, &ia, all, all);
-	engine_iter_open(b, &ib, all, all);
-	do {
-		ra = engine_iter_next(&ia, &ka, &va, NULL);
-		rb = engine_iter_next(&ib, &kb, &vb, NULL);
-		ck_assert_int_eq(ra, rb);
-		if (ra != 1)
-			break;
-		ck_assert_int_eq(engine_bytes_cmp(ka, kb), 0);
-		ck_assert_int_eq(engine_bytes_cmp(va, vb), 0);
-	} while (true);
-	engine_iter_close(&ia);
-	engine_iter_close(&ib);
+static const char *text_of(unsigned int n, char text[16])
+{
+	(void)snprintf(text, 16, "%05u", n);
+	return text;
 }
 
-START_TEST(test_engines_agree_in_random_work)
+static void check_and_close(struct engine_iter *it, const struct model *m)
 {
-	struct fixture mem, disk;
-	uint64_t seed = (uint64_t)_i + 1;
+	struct engine_bytes k, v;
+	char text[16];
+	bool same = true;
 
-	setup(&mem, 0);
-	setup(&disk, 1);
-	for (int i = 0; i < 4000; i++) {
-		uint64_t r = next_random(&seed);
-		char key[16], value[32];
-
-		(void)snprintf(key, sizeof(key), "k%u", (unsigned int)(r % 300));
-		(void)snprintf(value, sizeof(value), "v%d-%u", i, (unsigned int)(r % 7));
-		for (int side = 0; side < 2; side++) {
-			struct fixture *f = side != 0 ? &disk : &mem;
-
-			if (r % 5 == 0)
-				del(f, key);
-			else
-				put(f, key, value);
-			if (r % 11 == 0)
-				commit(f);
-			if (r % 97 == 0)
-				engine_rollback(f->e);
-			if (r % 701 == 0)
-				ck_assert_int_eq(f->e->vt->flush(f->e, NULL), 0);
-		}
-		if (i % 100 == 0)
-			check_equal(mem.e, disk.e);
-	}
-	check_equal(mem.e, disk.e);
-	teardown(&mem);
-	teardown(&disk);
-}
-END_TEST
-
-/* Write all records that the view `v` shows to `out`, as text such as "a=1 b=2 ". */
-static void view_text(struct store_engine *e, struct engine_view *v, struct buf *out)
-{
-	const struct engine_bytes all = {0};
-	struct engine_cursor *c = e->vt->cursor_open(e, v, all, all);
-	struct engine_bytes key, value;
-
-	buf_clear(out);
-	while (e->vt->cursor_next(c, &key, &value, NULL) == 1)
-		buf_printf(out, "%.*s=%.*s ", (int)key.len, (const char *)key.p, (int)value.len,
-		           (const char *)value.p);
-	e->vt->cursor_close(c);
+	for (unsigned int i = 0; i < MODEL_KEYS && same; i++)
+		same = m->values[i] == 0 ||
+		       (engine_iter_next(it, &k, &v, NULL) == 1 &&
+		        engine_bytes_cmp(k, bytes(text_of(i, text))) == 0 &&
+		        engine_bytes_cmp(v, bytes(text_of(m->values[i], text))) == 0);
+	ck_assert(same && engine_iter_next(it, &k, &v, NULL) == 0);
+	engine_iter_close(it);
 }
 
-START_TEST(test_view_stays_as_it_was_while_the_engine_goes_on)
-{
-	struct {
-		struct engine_view *v;
-		struct buf then;
-	} views[4] = {0};
-	uint64_t seed = (uint64_t)_i + 40;
+struct random_work {
 	struct fixture f;
-	struct buf now;
+	uint64_t seed;
+	struct model now, in_view[3];
+	struct engine_view views[3];
+	struct engine_layers flushing;
+	enum { FLUSH_IDLE, FLUSH_FROZEN, FLUSH_WRITTEN } flush;
+};
 
-	setup(&f, _i & 1);
-	buf_init(&now);
-	for (int i = 0; i < 3000; i++) {
-		uint64_t r = next_random(&seed), slot = next_random(&seed) % 4;
-		char key[16], value[32];
+/* Change and read some records, and then commit the changes or undo them. */
+static void run_batch(struct random_work *w, unsigned int number)
+{
+	const struct model before = w->now;
+	struct engine_iter it;
+	char key[16], value[16];
 
-		(void)snprintf(key, sizeof(key), "k%u", (unsigned int)(r % 40));
-		(void)snprintf(value, sizeof(value), "v%d", i);
-		if (r % 3 == 0)
-			del(&f, key);
+	for (uint64_t n = next_random(&w->seed) % 8; n > 0; n--) {
+		unsigned int i = (unsigned int)(next_random(&w->seed) % MODEL_KEYS);
+
+		w->now.values[i] = next_random(&w->seed) % 3 == 0 ? 0 : number;
+		if (w->now.values[i] == 0)
+			del(&w->f, text_of(i, key));
 		else
-			put(&f, key, value);
-		if (r % 13 == 0)
-			commit(&f);
-		if (r % 71 == 0)
-			ck_assert_int_eq(f.e->vt->flush(f.e, NULL), 0);
-		if (r % 193 == 0 && !f.disk)
-			engine_mem_crash(f.e);
-		if (r % 17 != 0)
-			continue;
-		if (views[slot].v == NULL) {
-			views[slot].v = f.e->vt->view_open(f.e);
-			view_text(f.e, views[slot].v, &views[slot].then);
-			continue;
-		}
-		view_text(f.e, views[slot].v, &now);
-		ck_assert_uint_eq(now.len, views[slot].then.len);
-		if (now.len > 0)
-			ck_assert_mem_eq(now.data, views[slot].then.data, now.len);
-		f.e->vt->view_close(views[slot].v);
-		views[slot].v = NULL;
+			put(&w->f, text_of(i, key), text_of(number, value));
+		i = (unsigned int)(next_random(&w->seed) % MODEL_KEYS);
+		ck_assert_str_eq(get(&w->f, text_of(i, key)),
+		                 w->now.values[i] != 0 ? text_of(w->now.values[i], value) : "");
 	}
-	for (int i = 0; i < 4; i++) {
-		if (views[i].v != NULL)
-			f.e->vt->view_close(views[i].v);
-		buf_free(&views[i].then);
+	engine_iter_open(w->f.e, &it, bytes(""), bytes(""));
+	check_and_close(&it, &w->now);
+	if (next_random(&w->seed) % 8 == 0) {
+		engine_rollback(w->f.e, 0);
+		w->now = before;
 	}
-	buf_free(&now);
-	teardown(&f);
+	commit(&w->f);
 }
-END_TEST
 
-START_TEST(test_view_does_not_see_the_open_batch)
+static void take_flush_step(struct random_work *w)
 {
-	struct engine_view *v;
-	struct fixture f;
-	struct buf text;
+	if (w->flush == FLUSH_IDLE) {
+		w->flushing = engine_freeze(w->f.e);
+		w->flush = FLUSH_FROZEN;
+	} else if (w->flush == FLUSH_FROZEN && next_random(&w->seed) % 4 != 0) {
+		ck_assert_int_eq(w->f.e->vt->write(w->f.e, &w->flushing, NULL), 0);
+		w->flush = FLUSH_WRITTEN;
+	} else {
+		engine_release(w->f.e, &w->flushing, w->flush == FLUSH_WRITTEN);
+		w->flush = FLUSH_IDLE;
+	}
+}
 
-	setup(&f, _i);
-	buf_init(&text);
-	put(&f, "a", "1");
-	commit(&f);
-	put(&f, "b", "2");
-	v = f.e->vt->view_open(f.e);
-	commit(&f);
-	put(&f, "a", "3");
-	commit(&f);
-	view_text(f.e, v, &text);
-	ck_assert_uint_eq(text.len, 4);
-	ck_assert_mem_eq(text.data, "a=1 ", 4);
-	f.e->vt->view_close(v);
-	ck_assert_str_eq(list(&f, "", ""), "a=3 b=2 ");
-	buf_free(&text);
-	teardown(&f);
+START_TEST(test_gets_iterators_and_views_are_right_at_every_step_of_a_flush)
+{
+	struct random_work w = {.seed = (uint64_t)_i + 1};
+	struct engine_iter it;
+
+	setup(&w.f, _i & 1);
+	engine_set_memory(w.f.e, _i & 2 ? 16384 : ENGINE_MEMORY_DEFAULT);
+	for (int i = 0; i < 3; i++)
+		w.views[i] = engine_view_open(w.f.e);
+	for (unsigned int n = 1; n < 1000 || w.flush != FLUSH_IDLE; n++) {
+		uint64_t r = next_random(&w.seed) % 30;
+
+		run_batch(&w, n);
+		if (r >= 25)
+			take_flush_step(&w);
+		if (r >= 3)
+			continue;
+		engine_iter_open_view(&w.views[r], &it, bytes(""));
+		check_and_close(&it, &w.in_view[r]);
+		engine_view_close(&w.views[r]);
+		w.views[r] = engine_view_open(w.f.e);
+		w.in_view[r] = w.now;
+	}
+	ck_assert_int_eq(engine_flush(w.f.e, NULL), 0);
+	ck_assert_uint_gt(w.f.e->frozen_bytes, 0); /* what views hold still counts */
+	for (int i = 0; i < 3; i++)
+		engine_view_close(&w.views[i]);
+	ck_assert_uint_eq(w.f.e->frozen_bytes, 0);
+	teardown(&w.f);
 }
 END_TEST
 
@@ -466,7 +423,7 @@ START_TEST(test_map_is_sorted_and_removed_keys_are_gone)
 
 	for (unsigned int i = 0; i < 2000; i++) {
 		(void)snprintf(key, sizeof(key), "%05u", i * 7919u % 2000u);
-		kvmap_put(&m, bytes(key), bytes("x"), false);
+		kvmap_put(&m, bytes(key), bytes("x"));
 	}
 	copy = kvmap_copy(&m);
 	for (unsigned int i = 0; i < 2000; i += 2) {
@@ -480,11 +437,8 @@ START_TEST(test_map_is_sorted_and_removed_keys_are_gone)
 		memcpy(last, key, sizeof(last));
 	}
 	ck_assert_uint_eq(n, 1000);
-	ck_assert_uint_eq(m.bytes, 1000 * (5 + 1));
-	kvmap_put(&m, bytes("00001"), bytes("larger"), false);
-	ck_assert_uint_eq(m.bytes, 1000 * (5 + 1) + 5);
+	kvmap_put(&m, bytes("00001"), bytes("larger"));
 	kvmap_clear(&m);
-	ck_assert_uint_eq(m.bytes, 0);
 	for (n = 0, at = kvmap_seek(&copy, bytes("")); at != NULL; n++)
 		at = kvmap_after(&copy, at->key);
 	ck_assert_uint_eq(n, 2000);
@@ -505,9 +459,8 @@ int main(void)
 	tcase_add_loop_test(tc, test_records_may_be_changed_while_an_iterator_is_open, 0, 2);
 	tcase_add_test(tc, test_memory_engine_loses_in_a_crash_what_was_not_flushed);
 	tcase_add_test(tc, test_disk_engine_keeps_whole_commits_when_its_process_is_killed);
-	tcase_add_loop_test(tc, test_view_stays_as_it_was_while_the_engine_goes_on, 0, 10);
-	tcase_add_loop_test(tc, test_view_does_not_see_the_open_batch, 0, 2);
-	tcase_add_loop_test(tc, test_engines_agree_in_random_work, 0, 3);
+	tcase_add_loop_test(tc, test_gets_iterators_and_views_are_right_at_every_step_of_a_flush, 0,
+	                    8);
 	tcase_add_test(tc, test_disk_engine_is_refused_to_a_second_opener);
 	tcase_add_loop_test(tc, test_damaged_database_is_refused_by_name, 0, 4);
 	tcase_add_test(tc, test_map_is_sorted_and_removed_keys_are_gone);

@@ -20,13 +20,14 @@ static bool is_dead(void)
 	return calls_left == 0;
 }
 
-static int dying_write(struct store_engine *e, const struct kvmap *batch, struct rfs_err *err)
+static int dying_write(struct store_engine *e, const struct engine_layers *batch,
+                       struct rfs_err *err)
 {
 	return is_dead() ? rfs_err_set(err, -EIO, "dead") : real->write(e, batch, err);
 }
 
 /* Apply the log entries that the store has not applied yet, as a node does after a crash. The log
- * has ten entries that append to the same file, and the store commits after every second one. The
+ * has ten entries that append to the same file, and the store flushes after every second one. The
  * entries have no session, so only the index that the store remembers prevents that an entry is
  * applied twice. */
 static int replay(struct kit *k, bool *dead)
@@ -49,6 +50,8 @@ static int replay(struct kit *k, bool *dead)
 		rc = store_apply(k->s, k->pos, &cmd, &k->res, &k->err);
 		if (rc == 0 && k->pos.index % 2 == 1)
 			rc = store_commit(k->s, &k->err);
+		if (rc == 0 && k->pos.index % 2 == 1)
+			rc = engine_flush(k->s->e, &k->err);
 	}
 	*dead = rc != 0;
 	return rc;
@@ -74,6 +77,7 @@ START_TEST(test_etcd_13766_the_applied_position_is_atomic_with_the_data)
 		(void)replay(&k, &dead);
 		opts.engine->vt = real;
 		store_abandon(k.s);
+		engine_mem_crash(opts.engine);
 
 		kit_open_opts(&k, &opts);
 		kit_verify(&k);

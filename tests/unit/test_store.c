@@ -123,7 +123,7 @@ START_TEST(test_crash_leaves_the_state_of_a_commit_that_was_flushed)
 		write_something(&k, i);
 		if (i % 4 == 0)
 			kit_commit(&k);
-		if (i == 50)
+		if (i == 48)
 			ck_assert_int_eq(flush_store(k.s, &durable, &k.err), 0);
 		digests[i] = kit_digest(&k);
 	}
@@ -189,7 +189,7 @@ static void flip(struct store *s, const struct record_key *key, size_t at)
 	copy[at] ^= 0x40;
 	v.p = copy;
 	engine_put(s->e, key_bytes(key), v);
-	ck_assert_int_eq(engine_commit(s->e, NULL), 0);
+	engine_commit(s->e);
 }
 
 static void expect_verify_to_fail(struct kit *k)

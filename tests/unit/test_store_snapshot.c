@@ -677,7 +677,7 @@ START_TEST(test_source_with_a_damaged_record_gives_no_end)
 	copy[60] ^= 4;
 	v.p = copy;
 	engine_put(k.s->e, record_key_bytes(&key), v);
-	engine_commit(k.s->e, NULL);
+	engine_commit(k.s->e);
 	buf_init(&b);
 	sn = hold(&k);
 	while ((rc = store_snapshot_next(sn, &b, &k.err)) > 0)

@@ -307,8 +307,6 @@ START_TEST(test_there_is_nothing_to_flush_after_a_flush)
 	kit_open_disk(&k);
 	ck_assert_ptr_null(store_flush_begin(k.s));
 	put_number(&k, 1);
-	ck_assert_ptr_null(store_flush_begin(k.s)); /* nothing is committed */
-	kit_commit(&k);
 	ck_assert_int_eq(flush_store(k.s, &durable, &k.err), 0);
 	ck_assert_uint_eq(durable.index, 1);
 	ck_assert_ptr_null(store_flush_begin(k.s));
@@ -322,7 +320,8 @@ static struct engine_vtable full_vtable;
 static const struct engine_vtable *real;
 static int write_error;
 
-static int full_write(struct store_engine *e, const struct kvmap *batch, struct rfs_err *err)
+static int full_write(struct store_engine *e, const struct engine_layers *batch,
+                      struct rfs_err *err)
 {
 	return write_error != 0 ? rfs_err_set(err, write_error, "the disk says %d", write_error)
 	                        : real->write(e, batch, err);
@@ -344,37 +343,41 @@ static void open_full(struct kit *k)
 	write_error = 0;
 }
 
-START_TEST(test_on_a_full_disk_the_batch_is_kept_until_there_is_space)
+START_TEST(test_on_a_full_disk_changes_stay_in_memory_up_to_its_limit)
 {
-	struct store_snapshot *sn;
+	struct raft_pos durable;
 	struct kit k;
+	int n = 1;
 
 	open_full(&k);
-	put_number(&k, 1);
-	kit_commit(&k);
+	engine_set_memory(k.s->e, 1u << 20);
 	write_error = -ENOSPC;
-	put_number(&k, 2);
-	ck_assert_int_eq(store_commit(k.s, &k.err), -ENOSPC);
-	ck_assert_int_eq(store_snapshot_open(k.s, 0, &sn, &k.err), -ENOSPC);
-	ck_assert_int_eq(kit_get(&k, "d2/f2"), 0); /* reads still work */
-	put_number(&k, 3);
-	ck_assert_int_eq(store_commit(k.s, &k.err), -ENOSPC);
+	put_number(&k, n);
+	ck_assert_int_eq(flush_store(k.s, &durable, &k.err), -ENOSPC);
+	ck_assert(store_wants_flush(k.s, UINT64_MAX));
+	while (!store_is_full(k.s) && n < 10000)
+		put_number(&k, ++n);
+	ck_assert(store_is_full(k.s));
+	ck_assert_int_eq(kit_get(&k, "d1/f1"), 0); /* reads still work */
 	write_error = 0;
-	kit_commit(&k);
-	engine_rollback(k.s->e);
-	ck_assert_int_eq(kit_get(&k, "d3/f3"), 0);
+	ck_assert_int_eq(flush_store(k.s, &durable, &k.err), 0);
+	ck_assert_uint_eq(durable.index, 1);
+	ck_assert_int_eq(flush_store(k.s, &durable, &k.err), 0);
+	ck_assert_uint_eq(durable.index, (uint64_t)n);
+	ck_assert(!store_is_full(k.s));
 	kit_close(&k);
 }
 END_TEST
 
 START_TEST(test_other_errors_of_the_disk_are_final)
 {
+	struct raft_pos durable;
 	struct kit k;
 
 	open_full(&k);
 	write_error = -EIO;
 	put_number(&k, 1);
-	ck_assert_int_eq(store_commit(k.s, &k.err), -EIO);
+	ck_assert_int_eq(flush_store(k.s, &durable, &k.err), -EIO);
 	write_error = 0;
 	ck_assert_int_eq(store_commit(k.s, &k.err), -EIO);
 	ck_assert_ptr_null(store_flush_begin(k.s));
@@ -493,7 +496,7 @@ int main(void)
 	tcase_add_test(c, test_disk_bytes_count_the_store_and_imports);
 	tcase_add_test(c, test_a_flush_during_writes_returns_a_position_that_survives_a_crash);
 	tcase_add_test(c, test_there_is_nothing_to_flush_after_a_flush);
-	tcase_add_test(c, test_on_a_full_disk_the_batch_is_kept_until_there_is_space);
+	tcase_add_test(c, test_on_a_full_disk_changes_stay_in_memory_up_to_its_limit);
 	tcase_add_test(c, test_other_errors_of_the_disk_are_final);
 	tcase_add_test(c, test_a_flush_on_a_full_disk_can_be_repeated);
 	tcase_add_test(c, test_membership_is_kept_with_the_batch_it_was_applied_in);

@@ -1,0 +1,69 @@
+"""Nodes are killed while they write their state to RocksDB. No acknowledged change is lost, and their digests agree."""
+
+import itertools
+import os
+import random
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+
+from disks import SmallDisk
+from harness import equal, limit, wait_for
+
+BLOCK = os.urandom(60 << 10)
+FILES = 100
+
+
+@contextmanager
+def checked_writes(cluster):
+    """Overwrite files during the `with` block. Afterwards each must have its last content."""
+    m, stop, last = cluster.mount("a", "cache=off"), threading.Event(), {}
+
+    def write():
+        for i in itertools.takewhile(lambda _: not stop.is_set(), itertools.count()):
+            (m / f"f{i % FILES}").write_bytes(b"%d" % i + BLOCK)
+            last[f"f{i % FILES}"] = i
+    with ThreadPoolExecutor(1) as pool:
+        writer = pool.submit(write)
+        try:
+            yield
+        finally:
+            stop.set()
+        writer.result()
+    cluster.wait_agreed(seconds=30)
+    for name, i in last.items():
+        equal((m / name).read_bytes(), b"%d" % i + BLOCK, name)
+
+
+def wait_for_a_new_table(cluster, id):
+    """RocksDB creates a table file early in each flush."""
+    def tables():
+        return set((cluster.data(id) / "store").glob("*.sst"))
+    old = tables()
+    wait_for(lambda: tables() - old, 20, f"a flush of node {id}", every=random.uniform(0.001, 0.02))
+
+
+@limit(90)
+def test_all_nodes_are_killed_during_a_flush(env):
+    with env.cluster(start=False) as cluster:
+        cluster.toml.write_text(cluster.toml.read_text().replace("[cluster]", f"[cluster]\nmemory_bytes = {8 << 20}"))
+        cluster.start()
+        cluster.wait_ready()
+        with checked_writes(cluster):
+            for id in cluster.ids * 2:
+                wait_for_a_new_table(cluster, id)
+                cluster.kill(*cluster.ids)
+                cluster.start()
+
+
+@limit(90)
+def test_a_node_is_killed_after_its_disk_has_filled_up_during_flushes(env):
+    with SmallDisk(env.dir / "cluster" / "data" / "1") as disk, env.cluster() as cluster, checked_writes(cluster):
+        wait_for_a_new_table(cluster, 1)
+        cluster.pause(1)
+        disk.fill()
+        cluster.resume(1)
+        wait_for(lambda: "disk full" in cluster.nodes[1].said(), 20, "node 1 to notice its full disk")
+        cluster.kill(1)
+        disk.empty()
+        cluster.start(1)
