@@ -136,6 +136,11 @@ struct client *client_new(uv_loop_t *loop, const struct client_opts *opts)
 	return c;
 }
 
+struct client *client_new_like(const struct client *c)
+{
+	return client_new(c->loop, &c->opts);
+}
+
 static void client_free_if_gone(struct client *c)
 {
 	void (*closed)(void *ctx) = c->closed;

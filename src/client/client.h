@@ -69,6 +69,8 @@ struct client_opts {
 
 /* Create a client, which starts to connect at once. */
 struct client *client_new(uv_loop_t *loop, const struct client_opts *opts);
+/* Create another client with the same loop and options, but its own connections and session. */
+struct client *client_new_like(const struct client *c);
 
 /* Close the client. Unanswered requests end with RFS_ESHUTDOWN. The client tries to close its
  * session, for at most one second. Then it calls `closed`, which may be NULL. After client_close(),

@@ -60,7 +60,7 @@ WORKS = [
 # Commands that need a special setup, and the file that tests them instead.
 ELSEWHERE = {**{command: "test_setup" for command in ("init", "join", "leave", "rebuild", "upgrade")},
              "demo": "test_raftctl_demo", "recover": "test_recover", "lock break": "test_locks", "member promote": "test_member",
-             "doctor": "test_doctor",
+             "doctor": "test_doctor", "bench": "test_raftctl_bench",
              **{command: "test_certificates" for command in ("token", "cert list", "cert revoke")},
              "cluster start": "test_raftctl_cluster", "cluster stop": "test_raftctl_cluster", "cluster restart": "test_raftctl_cluster",
              **{f"cert {verb}": "test_tls" for verb in ("init", "node", "client", "reader", "admin", "show")}}
@@ -105,6 +105,9 @@ quota get a --bytes 1 | only work with 'quota set'
 leader x | too many
 getleader x | too many
 status x | too many
+bench run | the workload must be
+bench put --size 2M | --size must be
+bench put --keys 0 | --keys must be
 doctor x | too many
 member | too few
 member frob | frob
