@@ -13,8 +13,9 @@ export RAFTFS_BIN MODE CK_DEFAULT_TIMEOUT="${CK_DEFAULT_TIMEOUT:-120}"
 [ $# -gt 0 ] || set -- unit golden sim e2e
 
 passed=0 failed=0
-log=$(mktemp)
-trap 'rm -f "$log"' EXIT
+logs=$(mktemp -d)
+log=$logs/last
+trap 'rm -rf "$logs"' EXIT
 
 # Add the counts of a program. A program that ended without counts is one failure.
 count() { # NAME STATUS PASSED FAILED
@@ -30,18 +31,19 @@ count() { # NAME STATUS PASSED FAILED
 }
 
 run_unit() {
-	local t status total bad
-	for t in "$B"/tests/test_*; do
-		case $t in *.d | *.o) continue ;; esac
-		[ -f "tests/unit/$(basename "$t").c" ] || continue
-		"$t" >"$log" 2>&1
-		status=$?
+	local t status total bad log
+	# shellcheck disable=SC2016 # the inner shell expands them
+	basename -s .c tests/unit/test_*.c |
+		xargs -P 3 -n 1 sh -c '"$1/tests/$3" >"$2/$3" 2>&1; echo $? >"$2/$3.status"' sh "$B" "$logs"
+	for t in $(basename -s .c tests/unit/test_*.c); do
+		log=$logs/$t
+		status=$(cat "$log.status")
 		total=$(sed -n 's/.*Checks: \([0-9]*\), Failures: \([0-9]*\), Errors: \([0-9]*\).*/\1/p' "$log" | tail -1)
 		bad=$(sed -n 's/.*Checks: \([0-9]*\), Failures: \([0-9]*\), Errors: \([0-9]*\).*/\2 + \3/p' "$log" | tail -1)
 		total=${total:-0} bad=$((${bad:-0}))
-		echo "unit $(basename "$t"): $((total - bad)) of $total"
+		echo "unit $t: $((total - bad)) of $total"
 		[ "$status" -eq 0 ] || tail -40 "$log"
-		count "$(basename "$t")" "$status" $((total - bad)) "$bad"
+		count "$t" "$status" $((total - bad)) "$bad"
 	done
 }
 
