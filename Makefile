@@ -178,6 +178,7 @@ test-deb: deb
 $(B)/tests/test_%: $(B)/tests/unit/test_%.o $(SUPPORT) $(LIB)
 	@mkdir -p $(@D)
 	$(if $(V),,@echo '  LD   $@';) $(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(SUPPORT) $(LIB) $(TESTLIBS) $(LDLIBS)
+$(B)/tests/test_store_cost: LDFLAGS += -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc
 $(B)/golden: $(GOLDEN_OBJ) $(SUPPORT) $(LIB)
 	@mkdir -p $(@D)
 	$(if $(V),,@echo '  LD   $@';) $(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(SUPPORT) $(LIB) $(LDLIBS)
@@ -243,9 +244,10 @@ soak: deps-test
 	@$(MAKE) --no-print-directory $(PROGRAMS)
 	@SOAK_SECONDS='$(SOAK_SECONDS)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -v -k test_soak
 
-## bench: the mount and the machine's floor, side by side, as ratios
+## bench: compare with etcd and local FUSE (installs etcd and Go), and write the results to docs/bench/
 bench: all
-	@tests/bench/run.sh
+	-@scripts/deps.sh bench
+	@RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/bench/compare.py
 
 ## fuzz: each fuzzer for FUZZ_SECONDS
 fuzz: deps-dev

@@ -1,12 +1,13 @@
 #!/bin/sh
 # Install the missing Debian or Ubuntu packages.
 #
-# usage: scripts/deps.sh [build] [test] [heavy] [dev] [web] [deb]      (build without arguments)
+# usage: scripts/deps.sh [build] [test] [heavy] [dev] [web] [deb] [bench]      (build without arguments)
 #   build  for `make all`: compilers, libraries and fuse3
 #   test   also for `make test`: the check library, and tools that the tests use
 #   heavy  also for `make heavy`: large programs that it runs on a mount
 #   web    also for `make test-web`: a browser
 #   deb    also for `make deb` and `make test-deb`
+#   bench  also for `make bench`: etcd, and a load generator for it
 #   dev    also for `make tidy`, `make cov` and `make fuzz`
 # Prints nothing if no package is missing. vendor/README.md explains why each library was chosen.
 set -u
@@ -18,6 +19,7 @@ TEST="acl check python3 sqlite3 rsync git tar attr util-linux iproute2 nftables 
 HEAVY="acl fio nfs-ganesha-vfs libnfs-utils postgresql stress-ng vim"
 WEB="chromium"
 DEB="debhelper dpkg-dev fakeroot lintian debootstrap systemd-container iproute2 e2fsprogs"
+BENCH="python3 etcd-server golang-go golang-etcd-server-dev"
 DEV="clang clang-tidy clang-format clang-tools libclang-rt-dev cppcheck lcov valgrind shellcheck"
 
 fail() {
@@ -34,9 +36,10 @@ for group in "$@"; do
 	heavy) wanted="$wanted $HEAVY" ;;
 	web) wanted="$wanted $WEB" ;;
 	deb) wanted="$wanted $DEB" ;;
+	bench) wanted="$wanted $BENCH" ;;
 	dev) wanted="$wanted $DEV" ;;
 	*)
-		echo "usage: scripts/deps.sh [build] [test] [heavy] [dev] [web] [deb]" >&2
+		echo "usage: scripts/deps.sh [build] [test] [heavy] [dev] [web] [deb] [bench]" >&2
 		exit 2
 		;;
 	esac

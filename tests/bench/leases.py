@@ -1,27 +1,20 @@
 #!/usr/bin/env python3
-"""What leases gain and cost: a mount beside local FUSE, a bare replicated commit, and mounts without a cache.
+"""What leases cost in their worst cases, and what the kernel's cache would gain. `make bench` shows what leases gain.
 
-usage: tests/bench/leases.py [PART…]      parts: speed contention holders frozen
+usage: tests/bench/leases.py [PART…]      parts: kernel contention holders frozen
 
-Needs the programs in bin/, fsbench.c and tcpbench.c in $BENCH_SRC, and an idle machine. Prints rows for docs/results.md."""
+Needs the programs in bin/ and an idle machine. Prints rows for docs/results.md."""
 
-import json
 import multiprocessing
-import os
 import random
 import signal
-import subprocess
 import sys
-import tempfile
 import time
-from pathlib import Path
 from statistics import median
 
-sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "e2e"))
-from harness import TREE, Cluster, detach  # noqa: E402
-from test_leases import freeze, wait_cached  # noqa: E402
+from kit import fsbench, local_fuse, new_cluster
+from test_leases import freeze, wait_cached
 
-SOURCES = Path(os.environ.get("BENCH_SRC", TREE / "../shared/bench"))
 ROUNDS = 5
 
 
@@ -41,32 +34,10 @@ def seconds_of(call):
     return time.monotonic() - begin
 
 
-def speed(cluster):
-    top, mount = cluster.directory, cluster.mount("speed").path
-    for source in (SOURCES / "fsbench.c", SOURCES / "tcpbench.c", Path("/usr/share/doc/libfuse3-dev/examples/passthrough_ll.c")):
-        subprocess.run(["cc", "-O2", "-pthread", "-I/usr/include/fuse3", "-o", top / source.stem, source, "-lfuse3"], check=True)
-
-    def result(field, *argv):
-        return lambda: json.loads(subprocess.check_output(list(map(str, argv))).splitlines()[-1])[field]
-
-    def bench(field, where, workload, threads=1):
-        return result(field, top / "fsbench", "-d", where, "-w", workload, "-t", threads, "-s", 0.7, "-n", 200000)
-    (top / "disk").mkdir()
-    try:
-        for mode in ("never", "always"):
-            (top / mode).mkdir()
-            subprocess.run([top / "passthrough_ll", "-o", f"source={top / 'disk'},cache={mode},flock", top / mode], check=True)
-        local, commit = top / "never", result("p50_us", top / "tcpbench", "raft", top / "disk", 128, 1, 2000, "append")
-        for w in ("stat", "read"):
-            compare(f"{w}, one thread; local FUSE", bench("p50_us", mount, w), bench("p50_us", local, w), "µs")
-            compare(f"{w}, 16 threads; local FUSE", bench("ops_s", mount, w, 16), bench("ops_s", local, w, 16), "/s")
-        for w in ("overwrite", "create"):
-            compare(f"{w}; a bare replicated commit", bench("p50_us", mount, w), commit, "µs")
-        compare("flock and unlock; local FUSE", bench("ops_s", mount, "flock"), bench("ops_s", local, "flock"), "/s")
-        compare("stat; the kernel's cache", bench("p50_us", mount, "stat"), bench("p50_us", top / "always", "stat"), "µs")
-    finally:
-        detach(top / "never")
-        detach(top / "always")
+def kernel(cluster):
+    mount = cluster.mount().path
+    with local_fuse("always") as local:
+        compare("stat; the kernel's cache", lambda: fsbench(mount, "stat")["p50_us"], lambda: fsbench(local, "stat")["p50_us"], "µs")
 
 
 def read_and_overwrite(directory):
@@ -117,15 +88,9 @@ def frozen(cluster):
 
 
 def main():
-    for part in sys.argv[1:] or ("speed", "contention", "holders", "frozen"):
-        with tempfile.TemporaryDirectory(prefix="raftfs-bench-") as directory:
-            cluster = Cluster(Path(directory), name="bench")
-            try:
-                globals()[part](cluster)
-            finally:
-                for mount in cluster.mounts.values():
-                    mount.kill()
-                cluster.kill(*cluster.running())
+    for part in sys.argv[1:] or ("kernel", "contention", "holders", "frozen"):
+        with new_cluster() as cluster:
+            globals()[part](cluster)
 
 
 if __name__ == "__main__":

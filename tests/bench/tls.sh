@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
 # Measures the cost of TLS. First between two processes on loopback (net.c), then with two clusters of three nodes and a mount each,
 # one with TLS and one without. The measurements of both alternate.
-# usage: tests/bench/tls.sh [DIR]      needs bin/ and fsbench.c of BENCH_SRC; mounts, so best under `unshare -m`
+# usage: tests/bench/tls.sh [DIR]      needs bin/; mounts, so best under `unshare -m`
 set -eu
 cd "$(dirname "$0")/../.."
-src=${BENCH_SRC:-../shared/bench}
+src=tests/bench
 dir=${1:-$(mktemp -d)}
 reps=${REPS:-5}
-[ -f "$src/fsbench.c" ] || { echo "bench: fsbench.c is not in $src (set BENCH_SRC)" >&2; exit 2; }
+
 cc -O2 -pthread -o "$dir/fsbench" "$src/fsbench.c"
 cc -O2 -D_GNU_SOURCE -o "$dir/net" tests/bench/net.c build/release/libraftfs.a -luv -lisal -lssl -lcrypto
 cleanup() {

@@ -1,0 +1,87 @@
+/* Counts the gets, puts and allocations of each kind of change, so that they cannot grow unnoticed.
+ * The Makefile links this test so that the allocations of raftfs pass through the functions below. */
+#include "store_kit.h"
+
+static uint64_t allocations;
+
+#define COUNT_CALLS(name, parameters, arguments)                                                   \
+	void *__real_##name parameters;                                                            \
+	void *__wrap_##name parameters;                                                            \
+	void *__wrap_##name parameters                                                             \
+	{                                                                                          \
+		allocations++;                                                                     \
+		return __real_##name arguments;                                                    \
+	}
+
+COUNT_CALLS(malloc, (size_t size), (size))
+COUNT_CALLS(calloc, (size_t n, size_t size), (n, size))
+COUNT_CALLS(realloc, (void *p, size_t size), (p, size))
+
+/* Each change begins with the directory d, which contains the file f and the empty directory e. */
+enum { DIR_INO = 2, FILE_INO };
+
+/* clang-format off */
+#define STR(text) {text, sizeof(text) - 1}
+
+/* One get, one put and one allocation of each change are for the session's stored reply. */
+static const struct {
+	uint64_t gets, puts, allocations;
+	struct fs_op op;
+} changes[] = {
+	{4, 2, 2, {FS_OP_PUT, .put = {STR("d/f"), "x", 1}}},
+	{5, 4, 8, {FS_OP_PUT, .put = {STR("d/new"), "x", 1}}},
+	{7, 5, 8, {FS_OP_DELETE, .path = STR("d/f")}},
+	{2, 2, 2, {FS_OP_WRITE, FS_F_TRUNC, FILE_INO, .write = {0, "x", 1}}},
+	{2, 2, 2, {FS_OP_WRITE, FS_F_APPEND, FILE_INO, .write = {0, "x", 1}}},
+	{2, 4, 7, {FS_OP_WRITE, 0, FILE_INO, .write = {100000, "x", 1}}},
+	{2, 2, 3, {FS_OP_SETATTR, 0, FILE_INO, .attr = {.valid = FS_SET_SIZE, .size = 9}}},
+	{2, 2, 3, {FS_OP_FALLOCATE, 0, FILE_INO, .range = {.size = 9}}},
+	{4, 4, 8, {FS_OP_MKNOD, .create = {.parent = DIR_INO, .name = STR("n"), .mode = S_IFREG}}},
+	{4, 4, 8, {FS_OP_MKNOD, .create = {.parent = DIR_INO, .name = STR("n"), .mode = S_IFDIR}}},
+	{4, 4, 6, {FS_OP_LINK, 0, FILE_INO, .entry = {.parent = DIR_INO, .name = STR("n")}}},
+	{6, 5, 8, {FS_OP_UNLINK, .entry = {.parent = DIR_INO, .name = STR("f")}}},
+	{5, 4, 3, {FS_OP_RMDIR, .entry = {.parent = DIR_INO, .name = STR("e")}}},
+	{6, 5, 7, {FS_OP_RENAME, .entry = {.parent = DIR_INO, .name = STR("f"),
+	                                   .new_parent = DIR_INO, .new_name = STR("n")}}},
+	{3, 3, 5, {FS_OP_SETXATTR, 0, FILE_INO, .xattr = {.name = STR("user.a")}}},
+	{3, 2, 11, {FS_OP_LOCK, 0, FILE_INO, .lock_owner = 1}},
+};
+/* clang-format on */
+
+START_TEST(test_a_change_costs_what_the_table_says)
+{
+	struct store_cmd cmd = {.seq = 9, .lowest = 9, .op = &changes[_i].op};
+	struct store_engine *e;
+	struct kit k;
+	int rc;
+
+	kit_open_memory(&k);
+	kit_open_session(&k);
+	ck_assert_int_eq(kit_put(&k, "d/f", "old"), 0);
+	(void)kit_mkdir(&k, DIR_INO, "e");
+	kit_commit(&k);
+	store_state_forget(k.s);
+	cmd.session = k.session;
+	k.pos.index++;
+	e = k.s->e;
+	e->gets = e->puts = allocations = 0;
+	rc = store_apply(k.s, k.pos, &cmd, &k.res, &k.err);
+	ck_assert_msg(e->gets == changes[_i].gets && e->puts == changes[_i].puts &&
+	                      allocations == changes[_i].allocations,
+	              "it took %d gets, %d puts and %d allocations", (int)e->gets, (int)e->puts,
+	              (int)allocations);
+	ck_assert(rc == 0 && k.res.err == 0);
+	kit_close(&k);
+}
+END_TEST
+
+int main(void)
+{
+	Suite *s = suite_create("store_cost");
+	TCase *tc = tcase_create("store_cost");
+
+	tcase_add_loop_test(tc, test_a_change_costs_what_the_table_says, 0,
+	                    sizeof(changes) / sizeof(changes[0]));
+	suite_add_tcase(s, tc);
+	return kit_run(s);
+}
