@@ -258,7 +258,9 @@ static void log_membership(const struct node *n)
 {
 	const struct raft_conf *conf = raft_get_conf(replica_raft(n->replica));
 
-	if (conf->n_voters == 0)
+	if (conf->n_voters == 0 && n->trust != NULL)
+		log_info("this node waits until the cluster adds it");
+	else if (conf->n_voters == 0)
 		log_info("this node waits to be added: run 'raftctl member add %llu %s'",
 		         ull(n->id), n->address);
 	else if (!raft_conf_is_member(conf, n->id))
