@@ -83,15 +83,16 @@ def use_locks(path, count):
 def run(cluster, args):
     busy, other = cluster.mount("busy"), cluster.mount("other")
     (other / "small").write_text("x")
-    create_tree(cluster, args.files)
-    create_file(busy / "large", args.gib)
     print("| operation | takes | read beside it, ms (median, longest) | write beside it, ms (median, longest) |")
     print("|---|---|---|---|")
     measure("nothing", other, lambda: None)
+    measure(f"take {args.locks:,} locks and release them", other, lambda: use_locks(busy / "locked", args.locks))
+    create_tree(cluster, args.files)
     measure(f"`raftctl delete --recursive`, {args.files:,} files", other,
             lambda: cluster.ctl("delete", "--recursive", "tree", seconds=300))
+    create_file(busy / "large", args.gib)
+    time.sleep(AFTER_S) # the nodes still write the file to their databases
     measure(f"cut a file of {args.gib} GiB to 0 and extend it", other, lambda: cut_and_extend(busy / "large", args.gib))
-    measure(f"take {args.locks:,} locks and release them", other, lambda: use_locks(busy / "locked", args.locks))
 
 
 def main():
