@@ -487,8 +487,8 @@ static int run_loop(struct program *p)
 	if (status == 0)
 		status = start_client(p);
 	if (status == 0) {
-		/* Mount without a quorum with read=available, or if this process runs a node and the
-		 * root is known. */
+		/* Mount without a quorum with read=available, or if this process runs a node and
+		 * the root is known. */
 		if (p->available != NULL || (p->node != NULL && p->options.subdir == NULL))
 			status = start_mount(p);
 		else

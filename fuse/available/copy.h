@@ -23,7 +23,8 @@ struct copy_inode {
 	struct fs_attr attr;
 	uint32_t flags;    /* enum copy_flag */
 	struct buf xattrs; /* see copy_put_xattr() */
-	/* A file's data, a symbolic link's target, or a directory's entries as READDIR returns them. */
+	/* A file's data, a symbolic link's target, or a directory's entries as READDIR returns
+	 * them. */
 	struct buf content;
 
 	/* Only for copy.c: */

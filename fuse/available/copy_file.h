@@ -45,7 +45,8 @@ void copy_file_close(struct copy_file *f);
 int copy_file_load(struct copy_file *f, struct copy *c, uint64_t bytes_max, struct rfs_err *err);
 
 /* Store `c`, in which the `n` inodes in `changed` have changed since the last call. Meanwhile
- * another thread may call copy_read(). After an error (-errno), the file keeps its older updates. */
+ * another thread may call copy_read(). After an error (-errno), the file keeps its older
+ * updates. */
 int copy_file_store(struct copy_file *f, const struct copy *c, const uint64_t *changed, size_t n,
                     struct rfs_err *err);
 

@@ -1,7 +1,7 @@
 /* Answers the system calls of the notifier, a child process that repeats changes of other mounts
  * for inotify. The expected change succeeds without changing anything, and every other change
- * fails. Attributes in a reply are always the inode's current ones, because the kernel would discard
- * mapped pages beyond an old size. */
+ * fails. Attributes in a reply are always the inode's current ones, because the kernel would
+ * discard mapped pages beyond an old size. */
 #include "notify.h"
 
 #include <errno.h>

@@ -47,7 +47,8 @@ void notify_wrap_operations(struct fuse_lowlevel_ops *ops);
 
 /* Report no changes while reads are stale: a program would read the old data again, and would never
  * learn of the new data. notify_resume() reports the changes since the pause. If programs have read
- * an older state meanwhile, it also reports the changes after that state's `read_index` (0: none). */
+ * an older state meanwhile, it also reports the changes after that state's `read_index` (0:
+ * none). */
 void notify_pause(struct notify *n);
 void notify_resume(struct notify *n, uint64_t read_index);
 

@@ -169,9 +169,10 @@ enum fs_op_flag {
 	 * flag, default lists are ignored. */
 	FS_F_ACL = 1u << 17,
 	FS_F_KILL_SGID = 1u << 18,
-	/* SESSION_OPEN: the client may get leases. UNLOCK of a whole file: the lock may stay with the
-	 * client, and the index of this entry is its token. LOCK of a whole file: the client has already
-	 * taken the lock that stayed with it under lock_token; -ESTALE if others have used it since. */
+	/* SESSION_OPEN: the client may get leases. UNLOCK of a whole file: the lock may stay with
+	 * the client, and the index of this entry is its token. LOCK of a whole file: the client
+	 * has already taken the lock that stayed with it under lock_token; -ESTALE if others have
+	 * used it since. */
 	FS_F_LEASED = 1u << 19,
 	FS_F_END = 1u << 20, /* larger than every flag */
 };

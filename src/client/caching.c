@@ -29,7 +29,8 @@ bool client_answer_cached(struct client *c, const struct fs_op *op, struct fs_re
 	if (c->lease == NULL || (object_op_is_flock(op) && has_open_change(c, op->ino)))
 		return false;
 	follow_leader(c);
-	/* Not the loop's time: the process may have been stopped since the loop has read the clock. */
+	/* Not the loop's time: the process may have been stopped since the loop has read the
+	 * clock. */
 	if (!lease_answer(c->lease, op, clock_mono_ms(), res))
 		return false;
 	if (object_op_is_flock(op))

@@ -1,5 +1,5 @@
-/* A mount's half of the lease protocol (docs/leases.md): when it may answer from its cache, and what
- * it must report to the leader.
+/* A mount's half of the lease protocol (docs/leases.md): when it may answer from its cache, and
+ * what it must report to the leader.
  *
  * This code has no sockets and reads no clock, so the simulator runs it, too. caching.c connects it
  * to the client. Messages may be lost, repeated or reordered. `now_ms` is the time of a clock that
@@ -34,16 +34,16 @@ bool lease_answer(struct client_lease *l, const struct fs_op *op, uint64_t now_m
 
 /* Whether `op` may be sent now. If not, ask again after lease_claim_ended(). */
 bool lease_may_send(struct client_lease *l, const struct fs_op *op);
-/* Call this each time a request is sent to the leader. Fills in q->lease, and drops the objects that
- * a change will touch. `q` borrows from `l` until the next call. */
+/* Call this each time a request is sent to the leader. Fills in q->lease, and drops the objects
+ * that a change will touch. `q` borrows from `l` until the next call. */
 void lease_prepare(struct client_lease *l, struct wire_request *q, uint64_t now_ms);
 /* If the leader waits for a report, get it. The caller sends it as FRAME_LEASE. */
 bool lease_next_report(struct client_lease *l, struct wire_lease *report);
 /* When to send FS_OP_RENEW; UINT64_MAX: not now. */
 uint64_t lease_renew_at_ms(const struct client_lease *l);
 
-/* Get the next claim: a LOCK that enters a lock from lease_answer() into the log. The caller repeats
- * it like any change until it is answered, and then calls lease_claim_ended(). */
+/* Get the next claim: a LOCK that enters a lock from lease_answer() into the log. The caller
+ * repeats it like any change until it is answered, and then calls lease_claim_ended(). */
 bool lease_next_claim(struct client_lease *l, uint64_t now_ms, struct fs_op *op);
 uint64_t lease_claim_at_ms(const struct client_lease *l); /* UINT64_MAX: none is needed */
 void lease_claim_ended(struct client_lease *l, uint64_t ino);

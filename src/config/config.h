@@ -64,14 +64,15 @@ struct config {
 	struct config_tls tls;
 	struct config_node nodes[CONFIG_NODES_MAX];
 	size_t n_nodes;
-	/* With tls.managed, the file names only the node of this host, and `nodes` also contains the
-	 * members in the roster. 0: this host has no node, or tls.managed is not set. */
+	/* With tls.managed, the file names only the node of this host, and `nodes` also contains
+	 * the members in the roster. 0: this host has no node, or tls.managed is not set. */
 	raft_id own_id;
 };
 
 /* Find the cluster file: `given` if it is not NULL, else $RAFTFS_CLUSTER, ./cluster.toml,
- * /etc/raftfs/cluster.toml or, if this user owns it, /var/lib/raftfs/cluster.toml. In a raftfs mount, ./cluster.toml is not used, because the mount may
- * hang, and any of its clients could have written the file. Writes an absolute path to `path`.
+ * /etc/raftfs/cluster.toml or, if this user owns it, /var/lib/raftfs/cluster.toml. In a raftfs
+ * mount, ./cluster.toml is not used, because the mount may hang, and any of its clients could have
+ * written the file. Writes an absolute path to `path`.
  *
  * Errors: RFS_ECONFIG: the file named by `given` or $RAFTFS_CLUSTER does not exist. -ENOENT: there
  * is no cluster file; the message lists the places. */

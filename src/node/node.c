@@ -302,7 +302,8 @@ int node_start(struct node **out, uv_loop_t *loop, const struct node_opts *opts,
 	struct node *n = new_node(loop, opts);
 	int rc = 0;
 
-	/* Otherwise each thread that has once flushed the state would keep that memory for itself. */
+	/* Otherwise each thread that has once flushed the state would keep that memory for
+	 * itself. */
 	(void)mallopt(M_ARENA_MAX, 1);
 	if (!n->joins && config_node_by_id(&n->config, n->id) == NULL && !has_log(n))
 		rc = rfs_err_set(err, RFS_ECONFIG, "%s: no [[node]] has id %llu", n->config.path,

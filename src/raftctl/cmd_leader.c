@@ -41,9 +41,9 @@ static bool ask_all_nodes(struct search *s, uint64_t timeout_ms)
 	} while (!certain && survey->pending > 0 && !ctl_interrupted());
 	s->answered |= survey->answered;
 	(void)survey_refused(survey, &s->refusal);
-	/* Perhaps this machine cannot reach a majority of the nodes. Then accept a leader that stays
-	 * the same for SOLE_MS: without a majority it would have stepped down, and after its death
-	 * the others would have elected another leader. */
+	/* Perhaps this machine cannot reach a majority of the nodes. Then accept a leader that
+	 * stays the same for SOLE_MS: without a majority it would have stepped down, and after its
+	 * death the others would have elected another leader. */
 	if (!s->leader.known || s->leader.id != before.id || s->leader.term != before.term)
 		s->since_ms = now;
 	return certain || (s->leader.known && clock_mono_ms() - s->since_ms >= SOLE_MS);

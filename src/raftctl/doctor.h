@@ -60,9 +60,9 @@ struct doctor_word doctor_quote(const char *path);
  * open files, which ends when the function returns. */
 typedef int (*doctor_probe_fn)(const char *path, void *result);
 
-/* Run a function that may hang in a child process. The `size` bytes of `result` are copied to the child
- * and back. Returns what `probe` returns, or -ETIMEDOUT after d->timeout_ms; `result` then contains
- * what the function has written so far. */
+/* Run a function that may hang in a child process. The `size` bytes of `result` are copied to the
+ * child and back. Returns what `probe` returns, or -ETIMEDOUT after d->timeout_ms; `result` then
+ * contains what the function has written so far. */
 int doctor_probe(const struct doctor *d, const char *path, void *result, size_t size,
                  doctor_probe_fn probe);
 

@@ -98,7 +98,8 @@ static bool is_of_cluster(const struct doctor *d, const char *source)
 
 /* ---- findings ---- */
 
-/* `unmount_first`: the process of the mount still runs. A new raftfs replaces a dead mount itself. */
+/* `unmount_first`: the process of the mount still runs. A new raftfs replaces a dead mount
+ * itself. */
 static void advise_new_mount(struct doctor *d, const char *mount, bool unmount_first)
 {
 	const struct doctor_word quoted = doctor_quote(mount);

@@ -17,8 +17,8 @@
 enum host_state {
 	HOST_UNFINISHED, /* init or join has begun */
 	HOST_READY,
-	HOST_REMOVED,   /* the cluster has removed the host, so its data is to be deleted */
-	HOST_ABANDONED, /* the host leaves without a confirmation, so its data is to be kept */
+	HOST_REMOVED,   /* the cluster has removed the host, so delete its data */
+	HOST_ABANDONED, /* the host leaves without a confirmation, so keep its data */
 };
 
 enum host_program { HOST_NODE, HOST_MOUNT, HOST_PROGRAMS };
@@ -167,7 +167,8 @@ int host_install_services(const struct host *h, struct rfs_err *err);
 /* ---- host_foreground.c: this process runs the programs ---- */
 
 extern const struct host_runner host_children;
-/* Keep the programs running, until a signal arrives or the host leaves. `listener` comes from host_control_listen(). */
+/* Keep the programs running, until a signal arrives or the host leaves. `listener` comes from
+ * host_control_listen(). */
 int host_supervise(struct host *h, int listener, struct rfs_err *err);
 
 /* ---- host_control.c: another raftctl, started with --foreground, runs the programs ---- */

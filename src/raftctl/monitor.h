@@ -11,7 +11,8 @@
 
 struct monitor {
 	struct ctl *ctl;
-	/* The status of all nodes: a request in progress, and the two latest results. NULL: none. */
+	/* The status of all nodes: a request in progress, and the two latest results. NULL:
+	 * none. */
 	struct survey *asked, *now, *before;
 	uint64_t asked_ms, now_ms; /* when the request `asked` was sent; when `now` was complete */
 

@@ -1,6 +1,6 @@
 /* The changes that a leader proposes. It proposes all changes of a turn together, and answers each
  * client when the entry with its change has been applied. A change may first have to wait until
- * mounts have dropped what they cache about it (gate.h). */
+ * mounts have dropped their cached copies (gate.h). */
 #ifndef RFS_REPLICA_CHANGES_H
 #define RFS_REPLICA_CHANGES_H
 
@@ -18,11 +18,13 @@ int changes_add(struct changes *ch, struct replica_client *c, const struct wire_
 void changes_add_own(struct changes *ch, const struct fs_op *op);
 void changes_add_version(struct changes *ch, uint32_t version);
 
-/* Propose all added changes that need not wait. If that fails, reject the requests of the clients. */
+/* Propose all added changes that need not wait. If that fails, reject the requests of the
+ * clients. */
 void changes_propose(struct changes *ch);
 
-/* Call this when entry `pos` with the operation `op` has been applied, and its result is in `reply`.
- * If a client waits for that, completes `reply`, and returns true and the client to send it to. */
+/* Call this when entry `pos` with the operation `op` has been applied, and its result is in
+ * `reply`. If a client waits for that, completes `reply`, and returns true and the client to send
+ * it to. */
 bool changes_take_request(struct changes *ch, struct raft_pos pos, const struct fs_op *op,
                           struct replica_client **c, struct wire_reply *reply);
 /* Send the error `code` to all clients whose proposed changes are not applied yet, and

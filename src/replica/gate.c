@@ -12,17 +12,19 @@ struct pin {
 	uint64_t object;
 	unsigned users, touching;
 	unsigned proposed; /* admitted changes that touch the object */
-	/* For each enum footprint_use: the last pass in which a waiting change used the object so. */
+	/* For each enum footprint_use: the last pass in which a waiting change used the object
+	 * so. */
 	uint64_t waited_in[2];
 	UT_hash_handle hh;
 };
 
-/* The latest changes of an object. Another object may take over the slot, which only costs speed. */
+/* The latest changes of an object. Another object may take over the slot, which only costs
+ * speed. */
 struct recent {
 	uint64_t object;
-	uint64_t session; /* of the last change */
-	uint64_t until_ms,
-	        others_until_ms; /* end of the contention by it, and by earlier sessions */
+	uint64_t session;         /* of the last change */
+	uint64_t until_ms;        /* end of the contention by this session */
+	uint64_t others_until_ms; /* end of the contention by earlier sessions */
 };
 
 struct gate {
@@ -31,8 +33,8 @@ struct gate {
 	struct pin *pins;
 	uint64_t unexamined; /* number of such tickets */
 	bool is_open;        /* the leases of earlier leaders have ended */
-	uint64_t pass,
-	        waited_in; /* the current pass, and the last one in which a change had to wait */
+	uint64_t pass;
+	uint64_t waited_in; /* the last pass in which a change had to wait */
 	bool has_news;
 	uint64_t progress; /* leases_progress() at the beginning of the pass */
 	uint64_t quiet_ms;
@@ -185,7 +187,8 @@ static bool is_being_changed(const struct gate *g, const struct pin *p)
 	return p->proposed > 0 || g->unexamined > 0 || (all != NULL && all->proposed > 0);
 }
 
-/* Revoke what the change touches. Returns true if it has to wait for no mount and no other change. */
+/* Revoke what the change touches. Returns true if it has to wait for no mount and no other
+ * change. */
 static bool clear_way(struct gate *g, const struct gate_ticket *t, const struct fs_op *op)
 {
 	bool clear = !leases_session_has_one(g->leases, ended_session(t, op));
@@ -221,7 +224,8 @@ static void record_outcome(struct gate *g, const struct gate_ticket *t)
 
 bool gate_admit(struct gate *g, struct gate_ticket *t, const struct fs_op *op)
 {
-	/* A mount confirms a revocation or a new leader only after its claims, so they cannot wait. */
+	/* A mount confirms a revocation or a new leader only after its claims, so they cannot
+	 * wait. */
 	if (object_op_is_claim(op))
 		return t->admitted = true;
 	if (!g->is_open)
@@ -231,7 +235,8 @@ bool gate_admit(struct gate *g, struct gate_ticket *t, const struct fs_op *op)
 		g->unexamined++;
 		return t->admitted = t->unexamined = true;
 	}
-	/* Names may have changed while the change has waited, so its footprint is computed again. */
+	/* Names may have changed while the change has waited, so its footprint is computed
+	 * again. */
 	if (t->footprint.n == 0 || clear_way(g, t, op)) {
 		compute_footprint(g, t, op);
 		t->admitted = clear_way(g, t, op);

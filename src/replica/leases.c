@@ -261,7 +261,8 @@ struct lease *leases_renew(struct leases *ls, struct replica_client *c,
 		l->session = report->session;
 		l->epoch = report->epoch;
 		l->client = c;
-		/* The gap in the serial numbers makes the mount drop the objects of an ended lease. */
+		/* The gap in the serial numbers makes the mount drop the objects of an ended
+		 * lease. */
 		l->serial = ++ls->leases_begun << 36;
 		client_ref(c);
 		HASH_ADD(hh, ls->by_session, session, sizeof(l->session), l);

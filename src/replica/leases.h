@@ -34,7 +34,8 @@ void leases_stamp(struct lease *l, struct wire_grant *grant);
 
 /* ---- for changes ---- */
 
-/* Whether no mount can use a lease of an earlier leader any more, and all their entries are applied. */
+/* Whether no mount can use a lease of an earlier leader any more, and all their entries are
+ * applied. */
 bool leases_of_others_ended(struct leases *ls);
 /* Revoke `object` from all mounts, unless that was done before. Returns true if none holds it. */
 bool leases_revoke(struct leases *ls, uint64_t object);

@@ -135,8 +135,8 @@ struct replica_opts {
 	uint64_t memory_bytes; /* for the log's cache, unflushed changes and the store's caches */
 	/* When to flush the state (applied bytes, entries); size of snapshot chunks. 0: default. */
 	uint64_t flush_bytes, flush_entries, chunk_bytes;
-	/* The length of a lease, which must be the same on all nodes; how long an object is not granted
-	 * after a change; how many objects all mounts together may cache. 0: default. */
+	/* The length of a lease, which must be the same on all nodes; how long an object is not
+	 * granted after a change; how many objects all mounts together may cache. 0: default. */
 	uint32_t lease_ms, lease_quiet_ms, lease_holds_max;
 };
 

@@ -91,7 +91,8 @@ void engine_set_memory(struct store_engine *e, size_t bytes)
 		e->vt->set_cache_bytes(e, bytes / 8);
 }
 
-/* The current layer may always have an eighth of the memory, so that a view cannot stop all work. */
+/* The current layer may always have an eighth of the memory, so that a view cannot stop all
+ * work. */
 bool engine_is_full(const struct store_engine *e)
 {
 	return e->frozen.n >= LAYERS_MAX ||

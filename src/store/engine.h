@@ -52,9 +52,9 @@ struct store_engine {
 struct engine_vtable {
 	int (*get)(struct store_engine *e, struct engine_bytes key, struct engine_bytes *value,
 	           struct rfs_err *err);
-	/* write() adds the layers to the database in one atomic step, and flush() makes that durable.
-	 * Both block. Thread: any; the owner may go on using the engine. With the memory engine: only
-	 * the owner's thread. */
+	/* write() adds the layers to the database in one atomic step, and flush() makes that
+	 * durable. Both block. Thread: any; the owner may go on using the engine. With the memory
+	 * engine: only the owner's thread. */
 	int (*write)(struct store_engine *e, const struct engine_layers *layers,
 	             struct rfs_err *err);
 	int (*flush)(struct store_engine *e, struct rfs_err *err);
@@ -71,8 +71,9 @@ struct engine_vtable {
 
 	/* Read the records from the key `from` up to, but not including, the key `end` (empty: to
 	 * the last key). Both keys are borrowed until cursor_close(). `v` NULL: read the current
-	 * database. Otherwise read a snapshot; any thread may do this, one at a time. cursor_next(): 1:
-	 * *key and *value are borrowed until the next call; 0: no more records. */
+	 * database. Otherwise read a snapshot; any thread may do this, one at a time.
+	 * cursor_next(): 1: *key and *value are borrowed until the next call; 0: no more
+	 * records. */
 	struct engine_cursor *(*cursor_open)(struct store_engine *e,
 	                                     const struct engine_snapshot *v,
 	                                     struct engine_bytes from, struct engine_bytes end);
@@ -128,8 +129,8 @@ void engine_view_close(struct engine_view *v);
 
 /* Iterate over the keys that start with `prefix`, beginning at the first key >= `from`, which must
  * start with `prefix` too. Both keys are copied. Records may be changed meanwhile, but there must
- * be no commit or flush. engine_iter_next(): 1: *key and *value are borrowed until the next call on this
- * iterator or a change of this record; 0: no more keys. */
+ * be no commit or flush. engine_iter_next(): 1: *key and *value are borrowed until the next call on
+ * this iterator or a change of this record; 0: no more keys. */
 #define ENGINE_KEY_MAX 31u
 struct engine_iter {
 	struct store_engine *e;

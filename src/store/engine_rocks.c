@@ -1,6 +1,6 @@
 /* The engine on RocksDB, through its C API. A flush writes the frozen layers as one WriteBatch,
- * with RocksDB's write-ahead log switched off. There is only one column family, so a flush always writes
- * the complete state after some commit. */
+ * with RocksDB's write-ahead log switched off. There is only one column family, so a flush always
+ * writes the complete state after some commit. */
 #include "engine.h"
 
 #include <dirent.h>
@@ -310,8 +310,8 @@ static void set_options(struct engine_rocks *r)
 	set_small(r->options, write_buffer);
 	rocksdb_options_set_max_write_buffer_number(r->options, WRITE_BUFFERS);
 	rocksdb_options_set_max_background_jobs(r->options, BACKGROUND_JOBS);
-	/* Write a new table to the disk in small pieces. If a whole table were synced at once, a sync
-	 * of the Raft log would have to wait for it. */
+	/* Write a new table to the disk in small pieces. If a whole table were synced at once, a
+	 * sync of the Raft log would have to wait for it. */
 	rocksdb_options_set_bytes_per_sync(r->options, WRITEBACK_BYTES);
 	rocksdb_options_set_max_open_files(r->options, (int)files_of_store());
 	/* When an iterator is closed, let a background thread delete the obsolete table files. */

@@ -106,7 +106,8 @@ static void touch_delete(struct store *s, struct footprint *f, struct fs_str pat
 }
 
 /* Each step is examined in the state before the transaction. That is enough: if an earlier step
- * alters a name in a later step's path, the earlier step touches everything old that is concerned. */
+ * alters a name in a later step's path, the earlier step touches everything old that is
+ * concerned. */
 static void touch_txn(struct store *s, struct footprint *f, const struct fs_op *op)
 {
 	struct reader r = reader_of(op->txn.steps, op->txn.steps_len);
@@ -209,7 +210,8 @@ bool store_get_cacheable(struct store *s, uint64_t ino, struct object_inode *out
 	if (store_inode_load(s, ino, -1, &n) != 0 || n.attr.nlink == 0)
 		return false;
 	*out = (struct object_inode){n.attr, n.xattrs > 0};
-	/* A file does not know its names, so it may be in a removed tree that is still being freed. */
+	/* A file does not know its names, so it may be in a removed tree that is still being
+	 * freed. */
 	return S_ISDIR(n.attr.mode) ||
 	       (s->aside.n == 0 && store_content_tail(s, n.content) == UINT64_MAX);
 }

@@ -1,5 +1,5 @@
-/* What the leader must know about the state machine to grant and revoke objects (base/object.h).
- * If the engine fails in one of these functions, the next store_apply() or store_read() reports it. */
+/* What the leader must know about the state machine to grant and revoke objects (base/object.h). If
+ * the engine fails in one of these functions, the next store_apply() or store_read() reports it. */
 #ifndef RFS_STORE_FOOTPRINT_H
 #define RFS_STORE_FOOTPRINT_H
 

@@ -1,6 +1,6 @@
 /* A layer holds changed records in memory, and hides their older values in the layers and the
- * database below it. A hash table finds a key, and a tree keeps the keys in order. Overwriting a key
- * does not change the tree, and no key is ever removed.
+ * database below it. A hash table finds a key, and a tree keeps the keys in order. Overwriting a
+ * key does not change the tree, and no key is ever removed.
  *
  * Thread: one may change a layer. After its last change, any thread may read it. */
 #ifndef RFS_STORE_LAYER_H

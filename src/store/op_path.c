@@ -7,8 +7,9 @@
 #define MODE_FILE 0644u
 #define MODE_DIR  0755u
 
-/* Read the file at the path into `n`, or else the last directory that exists. FS_F_IF_VERSION: if the
- * file does not have the expected version, return RFS_EPRECONDITION and its current attributes. */
+/* Read the file at the path into `n`, or else the last directory that exists. FS_F_IF_VERSION: if
+ * the file does not have the expected version, return RFS_EPRECONDITION and its current
+ * attributes. */
 static int load_target(struct store *s, const struct fs_op *op, const struct store_path *p,
                        struct store_inode *n, struct fs_result *res)
 {

@@ -89,7 +89,8 @@ struct store_inode {
 	uint32_t quota;   /* number of the quota that counts this inode; 0: none */
 	/* Content number, used in the keys of the file's chunks. Normally the inode number. */
 	uint64_t content;
-	/* Index of the UNLOCK since which the flock(2) lock may stay with a mount; 0: it may not. */
+	/* Index of the UNLOCK since which the flock(2) lock may stay with a mount; 0: it may
+	 * not. */
 	uint64_t unlocked_at;
 	/* A small file's content, or a symlink's target: attr.size bytes. */
 	uint8_t data[STORE_INLINE_BYTES];

@@ -163,8 +163,8 @@ size_t store_state_del(struct store *s, const struct record_key *k);
 /* Write a record whose key is new. */
 void store_state_add(struct store *s, const struct record_key *k, const void *p, size_t len);
 /* The store remembers the hashes of the latest records, because a change of a record subtracts the
- * old hash from the digest, and most changes have just read the record. Call this after changes were
- * rolled back. */
+ * old hash from the digest, and most changes have just read the record. Call this after changes
+ * were rolled back. */
 void store_state_forget(struct store *s);
 void store_state_put_numbers(struct store *s, const struct record_key *k, const void *numbers,
                              size_t bytes);

@@ -28,8 +28,8 @@ struct tls_opts {
 	 * connect again without it. This gives no protection. It is meant for the time in which a
 	 * running cluster is changed to TLS. */
 	bool optional;
-	/* Not "": the cluster manages this certificate (managed.h), and the directory has the roster.
-	 * Then the certificate need not be valid now, because the cluster renews it. */
+	/* Not "": the cluster manages this certificate (managed.h), and the directory has the
+	 * roster. Then the certificate need not be valid now, because the cluster renews it. */
 	char managed_dir[TLS_PATH_MAX];
 	bool writes_files; /* this process updates the files in `managed_dir` */
 };

@@ -39,7 +39,8 @@ struct roster_host {
 	char address[ROSTER_ADDRESS_BYTES];
 	bool has_voted; /* the node is or was a voter, so it may know the authority's key */
 	/* Not 0: the node is joining or being rebuilt. Until this time it stays in the roster,
-	 * although it is no member. A configuration after log index `expected_after` will add it. */
+	 * although it is no member. A configuration after log index `expected_after` will add
+	 * it. */
 	int64_t expected_until_s;
 	uint64_t expected_after;
 };
@@ -52,8 +53,9 @@ struct roster_token {
 };
 
 struct roster {
-	/* `generation` grows with each new authority, even if a backup was restored. `version` grows
-	 * with each change. Version 0: `raftctl init` wrote this roster, and no node has run yet. */
+	/* `generation` grows with each new authority, even if a backup was restored. `version`
+	 * grows with each change. Version 0: `raftctl init` wrote this roster, and no node has run
+	 * yet. */
 	uint64_t generation, version;
 	char authority[ROSTER_PEM_BYTES]; /* its certificate; "": the leader must create one */
 	uint64_t last_node_id;

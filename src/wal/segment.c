@@ -54,8 +54,8 @@ static int fill_with_zeros(struct wal *w, uint64_t upto, struct rfs_err *err)
 
 	if (w->spare_fd < 0)
 		rc = io_open(w, WAL_SEGMENT_TMP, true, &w->spare_fd, err);
-	/* Written zeros make each later sync faster, but double the bytes that go to the disk. For large
-	 * batches the bytes matter more. */
+	/* Written zeros make each later sync faster, but double the bytes that go to the disk. For
+	 * large batches the bytes matter more. */
 	if (rc == 0 && w->batch_bytes >= WAL_LARGE_BATCH_BYTES &&
 	    io_try_allocate(w, w->spare_fd, upto)) {
 		change_disk_bytes(w, upto - w->spare_filled, 0);

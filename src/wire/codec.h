@@ -58,7 +58,8 @@ struct wire_lease {
 	bool is_valid;    /* the mount had a valid lease when it sent the request */
 	const void *dropped; /* objects that it has dropped by itself, 8 bytes each */
 	uint32_t dropped_len;
-	/* FS_OP_RENEW: the mount's clock, and how well its cache has worked since the last renewal. */
+	/* FS_OP_RENEW: the mount's clock, and how well its cache has worked since the last
+	 * renewal. */
 	uint64_t asked_ms, hits, misses;
 };
 
@@ -122,7 +123,8 @@ struct wire_member {
 	bool learner, promote; /* `promote`: the leader makes it a voter when it has caught up */
 	bool up;       /* the answering node is connected to the member, which is not silent */
 	bool snapshot; /* the answering node is sending a snapshot to the member */
-	/* In a joint configuration: the member is only among the old voters, or only among the new. */
+	/* In a joint configuration: the member is only among the old voters, or only among the
+	 * new. */
 	bool only_old, only_new;
 };
 

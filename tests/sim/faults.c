@@ -169,8 +169,8 @@ static void clock_jump(struct sim *s, struct sim_node *v, struct rng *r)
 	sim_trace(s, "node %u: its clock jumps %llu ms, the date is off by %lld ms", v->at + 1,
 	          ull(us) / 1000, (long long)v->clock.date_us / 1000);
 	node_set_clock(v, us, v->clock.rate);
-	/* A monotonic clock jumps only if this time has really passed, for example in a suspend. Leases
-	 * rely on that, so the time passes for the mounts, too. */
+	/* A monotonic clock jumps only if this time has really passed, for example in a suspend.
+	 * Leases rely on that, so the time passes for the mounts, too. */
 	for (unsigned i = 0; i < s->plan.mounts; i++)
 		s->mounts[i].jumped_us += us;
 }

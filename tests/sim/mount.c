@@ -52,7 +52,8 @@ void mount_post(struct sim *s, enum sim_event_kind kind, unsigned at, const stru
 	const struct sim_mount *mount = &s->mounts[at];
 
 	for (unsigned n = s->now_us < mount->cut_until_us ? 0 : net_copies(s); n > 0; n--) {
-		/* Most messages take the same time, and so stay in order, as on a real connection. */
+		/* Most messages take the same time, and so stay in order, as on a real
+		 * connection. */
 		uint64_t us = s->plan.delay_max_us / 2;
 		struct buf frame = {0};
 		struct sim_event *e;

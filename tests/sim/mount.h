@@ -1,6 +1,6 @@
-/* Simulated mounts. They run the lease code of raftfs (src/client/lease.h) on their own clocks. They
- * read the keys of the clients, change a few names of their own, and lock the root directory. They
- * freeze, die, are cut off, and follow former leaders. */
+/* Simulated mounts. They run the lease code of raftfs (src/client/lease.h) on their own clocks.
+ * They read the keys of the clients, change a few names of their own, and lock the root directory.
+ * They freeze, die, are cut off, and follow former leaders. */
 #ifndef RFS_SIM_MOUNT_H
 #define RFS_SIM_MOUNT_H
 

@@ -149,7 +149,8 @@ void place_free(struct sim_place *p);
 void place_fill(struct sim_place *p, bool full);
 int place_open(struct sim_place *p, const struct store_opts *opts, struct store **store,
                struct rfs_err *err);
-/* Files and trees in the simulator are small. Let the store delete them in steps, like large ones. */
+/* Files and trees in the simulator are small. Let the store delete them in steps, like large
+ * ones. */
 void place_set_limits(struct store *store);
 raft_index place_written(struct sim_place *p); /* the last entry that is in the database itself */
 void place_crash(struct sim_place *p, struct store *store); /* `store` is NULL if none is open */

@@ -1,5 +1,5 @@
-/* Runs a mount's cache beside a store, with random operations of every kind. After each change, only
- * the objects in its footprint are dropped. All other cached answers must still be right. */
+/* Runs a mount's cache beside a store, with random operations of every kind. After each change,
+ * only the objects in its footprint are dropped. All other cached answers must still be right. */
 #include "../../src/base/check.h"
 #include "../../src/client/cache.h"
 #include "../../src/store/footprint.h"
@@ -34,7 +34,8 @@ static struct fs_op *random_read(void)
 	return fs_op_dup(&op);
 }
 
-/* Compare the cached answer with that of the store, or cache the store's. Returns true for a hit. */
+/* Compare the cached answer with that of the store, or cache the store's. Returns true for a
+ * hit. */
 static bool check_read(struct cache *c, const struct fs_op *op)
 {
 	bool is_lookup = op->kind == FS_OP_LOOKUP;

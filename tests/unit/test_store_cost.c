@@ -1,5 +1,6 @@
 /* Counts the gets, puts and allocations of each kind of change, so that they cannot grow unnoticed.
- * The Makefile links this test so that the allocations of raftfs pass through the functions below. */
+ * The Makefile links this test so that the allocations of raftfs pass through the functions
+ * below. */
 #include "store_kit.h"
 
 static uint64_t allocations;
