@@ -151,7 +151,7 @@ def test_fusermount_and_umount_end_the_process(env):
 @limit(60)
 def test_signals_end_it_cleanly_even_while_requests_wait_and_files_are_open(env):
     with env.cluster() as cluster:
-        m = cluster.mount("a")
+        m = cluster.mount("a", "cache=off") # under a lease, the read would not wait
         (m / "f").write_text("x")
         for number in (signal.SIGTERM, signal.SIGINT):
             fd = os.open(m / "f", os.O_RDWR)
@@ -163,7 +163,7 @@ def test_signals_end_it_cleanly_even_while_requests_wait_and_files_are_open(env)
             m.start()
         leader = cluster.wait_leader()
         cluster.kill(*[id for id in cluster.ids if id != leader])
-        waiting = subprocess.Popen(["cat", m / "not in the cache"], stderr=subprocess.DEVNULL)
+        waiting = subprocess.Popen(["cat", m / "f"], stderr=subprocess.DEVNULL)
         wait_for(lambda: Path(f"/proc/{waiting.pid}/wchan").read_text() == "request_wait_answer", 5, "cat to wait")
         begin = time.monotonic()
         m.proc.terminate(10)
