@@ -187,15 +187,17 @@ static int check_node(struct incarnations *in, raft_id id, uint64_t incarnation,
 	uint64_t known = incarnations_find(in, id);
 	int rc;
 
+	/* Votes of a node that is no member do not count. But it may have been added again since,
+	 * and may need this node's vote. */
+	if (!raft_conf_is_member(core_conf(in->core), id))
+		return 0;
 	if (known != 0 && known != incarnation)
 		return rfs_err_set(err, RFS_EIDENTITY,
 		                   "node %llu has lost its data (its incarnation was %016llx, now "
 		                   "%016llx) and could vote twice: it must be removed from the "
 		                   "cluster and added again (raftd --rebuild does both)",
 		                   ull(id), ull(known), ull(incarnation));
-	/* Only members are recorded. */
-	if (known != 0 || !raft_conf_is_member(core_conf(in->core), id) ||
-	    in->n == RAFT_MEMBERS_MAX)
+	if (known != 0 || in->n == RAFT_MEMBERS_MAX)
 		return 0;
 	in->records[in->n++] = (struct record){id, incarnation};
 	rc = write_records(in, err);
