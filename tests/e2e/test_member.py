@@ -237,10 +237,10 @@ def test_a_node_that_was_down_follows_a_leader_that_was_rebuilt_meanwhile(env):
         cluster.ctl("member", "add", str(rebuilt), cluster.address(rebuilt))
         wait_for(lambda: rebuilt in voters(cluster), 30, "the rebuilt node to vote")
         cluster.ctl("transfer", str(rebuilt))
-        equal(cluster.leader_now([id for id in cluster.ids if id != away]), rebuilt, "leader")
+        equal(cluster.wait_leader([id for id in cluster.ids if id != away]), rebuilt, "leader")
         cluster.start(away)
         cluster.wait_agreed()
-        equal(cluster.leader_now(), rebuilt, "leader at the end")
+        equal(cluster.wait_leader(), rebuilt, "leader at the end")
 
 
 def test_transfer_changes_the_leader_or_reports_why_not(env):
@@ -271,7 +271,7 @@ def test_suspend_stops_a_node_for_some_seconds_where_it_is_allowed(env):
         other = wait_for(lambda: cluster.leader_now([id for id in cluster.ids if id != leader]), 5, "another leader")
         cluster.ctl("set", "k", "v")
         wait_for(lambda: leader in cluster.status() and cluster.status()[leader]["role"] == "follower", 10, "its return")
-        equal(cluster.leader_now(), other, "leader after the drill")
+        equal(cluster.wait_leader(), other, "leader after the drill")
         cluster.wait_agreed()
         for args in (("x", "1"), ("1", "x"), ("1", "-1"), ("1", "0"), ()):
             cluster.ctl("suspend", *args, code=2)
