@@ -279,6 +279,10 @@ int engine_iter_next(struct engine_iter *it, struct engine_bytes *key, struct en
 			it->have = it->e->vt->cursor_next(it->c, &it->key, &it->value, err);
 		if (it->have < 0)
 			return it->have;
+		if (it->have == 1 && it->key.len > ENGINE_KEY_MAX)
+			return rfs_err_set(err, RFS_ECORRUPT,
+			                   "the store is damaged: it has a key of %zu bytes",
+			                   it->key.len);
 		change = next_change(it);
 		if (change == NULL && it->have == 0)
 			return 0;

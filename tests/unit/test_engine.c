@@ -324,6 +324,19 @@ START_TEST(test_gets_iterators_and_views_are_right_at_every_step_of_a_flush)
 }
 END_TEST
 
+START_TEST(test_a_key_in_the_database_that_is_too_long_is_an_error)
+{
+	struct fixture f;
+
+	setup(&f, _i);
+	put(&f, "a key of another program, longer than any key of raftfs", "1");
+	commit(&f);
+	ck_assert_int_eq(engine_flush(f.e, NULL), 0);
+	ck_assert_int_eq(engine_is_empty(f.e, NULL), RFS_ECORRUPT);
+	teardown(&f);
+}
+END_TEST
+
 START_TEST(test_disk_engine_is_refused_to_a_second_opener)
 {
 	struct store_engine *second;
@@ -461,6 +474,7 @@ int main(void)
 	tcase_add_test(tc, test_disk_engine_keeps_whole_commits_when_its_process_is_killed);
 	tcase_add_loop_test(tc, test_gets_iterators_and_views_are_right_at_every_step_of_a_flush, 0,
 	                    8);
+	tcase_add_loop_test(tc, test_a_key_in_the_database_that_is_too_long_is_an_error, 0, 2);
 	tcase_add_test(tc, test_disk_engine_is_refused_to_a_second_opener);
 	tcase_add_loop_test(tc, test_damaged_database_is_refused_by_name, 0, 4);
 	tcase_add_test(tc, test_map_is_sorted_and_removed_keys_are_gone);
