@@ -1,8 +1,9 @@
 /* Delete file chunks that no file uses any more: those of removed files, and those beyond the new
  * end of a truncated file.
  *
- * To delete a record, the store must read it first, because the digest depends on it. A large file
- * has many chunks, and all other clients would wait while one command deletes them. So that command
+ * To delete a record, the store must subtract its hash from the digest. A small record (W) has the
+ * hash of each chunk, so that the chunk need not be read from the disk. But a large file has many
+ * chunks, and all other clients would wait while one command deletes them. So that command
  * only adds the file's content to a queue (F records). Every later command deletes a few chunks of
  * the queue, and the TRIM commands of the leader delete more. No command deletes more than
  * STORE_FREED_MAX chunks.
@@ -11,20 +12,46 @@
  * from its records alone: the content with the lowest number is first. */
 #include "store_priv.h"
 
+uint64_t store_content_add_chunk(struct store *s, uint64_t content, uint64_t chunk,
+                                 struct engine_bytes bytes)
+{
+	struct record_key k = record_key(RECORD_CHUNK, content, chunk);
+	const struct record_weight r = {store_state_add(s, &k, bytes.p, bytes.len),
+	                                (bytes.len + 511) / 512};
+
+	k = record_key(RECORD_WEIGHT, content, chunk);
+	buf_clear(&s->rec);
+	record_put_numbers(&s->rec, &r, sizeof(r));
+	(void)store_state_add(s, &k, s->rec.data, s->rec.len);
+	return r.blocks;
+}
+
+uint64_t store_content_delete_chunk(struct store *s, uint64_t content, uint64_t chunk)
+{
+	struct record_key k = record_key(RECORD_WEIGHT, content, chunk);
+	struct record_weight r;
+
+	if (store_state_get_numbers(s, &k, &r, sizeof(r)) != 1)
+		return 0;
+	store_state_del(s, &k);
+	k = record_key(RECORD_CHUNK, content, chunk);
+	store_state_del_unread(s, &k, r.weight);
+	return r.blocks;
+}
+
 void store_content_drop(struct store *s, uint64_t content, uint64_t from, uint64_t end,
                         uint64_t most, struct store_dropped *gone)
 {
-	struct record_key prefix = record_prefix_of(RECORD_CHUNK, content),
-	                  k = record_key(RECORD_CHUNK, content, from);
+	struct record_key prefix = record_prefix_of(RECORD_WEIGHT, content),
+	                  k = record_key(RECORD_WEIGHT, content, from);
 	struct store_walk w;
 
 	*gone = (struct store_dropped){.next = from};
 	store_walk_open(s, &w, &prefix, &k);
 	while (gone->chunks < most && store_walk_next(s, &w) > 0 && w.key.second < end) {
 		gone->chunks++;
-		gone->blocks += (w.value.len + 511) / 512;
+		gone->blocks += store_content_delete_chunk(s, content, w.key.second);
 		gone->next = w.key.second + 1;
-		store_walk_delete(s, &w);
 	}
 	store_walk_close(&w);
 	s->freed += gone->chunks;
@@ -36,11 +63,8 @@ void store_content_drop(struct store *s, uint64_t content, uint64_t from, uint64
 static int find_queued(struct store *s, uint64_t content, struct record_freeing *f)
 {
 	struct record_key k = record_key(RECORD_FREEING, 0, content);
-	struct engine_bytes v;
-	int rc = s->freeing.n > 0 ? store_state_get(s, &k, &v) : 0;
-	const char *bad = rc > 0 ? record_get_numbers(v, f, sizeof(*f)) : NULL;
 
-	return bad != NULL ? store_fail_record(s, record_key_bytes(&k), bad) : rc;
+	return s->freeing.n > 0 ? store_state_get_numbers(s, &k, f, sizeof(*f)) : 0;
 }
 
 uint64_t store_content_tail(struct store *s, uint64_t content)

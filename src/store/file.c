@@ -13,11 +13,6 @@ static bool is_small(uint64_t size)
 	return size <= STORE_INLINE_BYTES;
 }
 
-static uint64_t blocks_of(size_t len)
-{
-	return (len + 511) / 512;
-}
-
 /* ---- chunks ---- */
 
 static int chunk_get(struct store *s, uint64_t content, uint64_t chunk, struct engine_bytes *v)
@@ -45,15 +40,13 @@ static void chunk_load(struct store *s, uint64_t content, uint64_t chunk)
 static void chunk_store(struct store *s, struct store_inode *n, uint64_t chunk, const uint8_t *p,
                         size_t len, bool fresh)
 {
-	struct record_key k = record_key(RECORD_CHUNK, n->content, chunk);
-
 	while (len > 0 && p[len - 1] == 0)
 		len--;
-	n->attr.blocks += blocks_of(len);
 	if (!fresh)
-		n->attr.blocks -= blocks_of(store_state_del(s, &k));
+		n->attr.blocks -= store_content_delete_chunk(s, n->content, chunk);
 	if (len > 0)
-		store_state_add(s, &k, p, len);
+		n->attr.blocks += store_content_add_chunk(s, n->content, chunk,
+		                                          (struct engine_bytes){p, len});
 }
 
 static void drop_chunks(struct store *s, struct store_inode *n, uint64_t from, uint64_t end)
@@ -356,8 +349,8 @@ uint64_t store_file_zero(struct store *s, struct store_inode *n, uint64_t offset
  * lseek(2) allows this, and other clients must not wait for a search through a large file. */
 static int seek_chunk(struct store *s, uint64_t content, uint64_t chunk, bool hole, uint64_t *found)
 {
-	struct record_key prefix = record_prefix_of(RECORD_CHUNK, content),
-	                  from = record_key(RECORD_CHUNK, content, chunk);
+	struct record_key prefix = record_prefix_of(RECORD_WEIGHT, content),
+	                  from = record_key(RECORD_WEIGHT, content, chunk);
 	uint64_t expected = chunk;
 	struct store_walk w;
 	int rc;

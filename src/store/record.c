@@ -8,7 +8,7 @@
 
 /* ---- keys ---- */
 
-static const char kinds[] = "CDFGHIKLMOQRSVX"; /* enum record_kind */
+static const char kinds[] = "CDFGHIKLMOQRSVWX"; /* enum record_kind */
 
 struct record_key record_key(enum record_kind kind, uint64_t first, uint64_t second)
 {

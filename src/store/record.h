@@ -41,6 +41,7 @@ enum record_kind {
 	RECORD_REPLY = 'R',
 	RECORD_SESSION = 'S',
 	RECORD_VERSION = 'V',
+	RECORD_WEIGHT = 'W',
 	RECORD_XATTRS = 'X',
 };
 
@@ -190,6 +191,12 @@ const char *record_get_membership(struct engine_bytes v, struct record_membershi
 
 /* Record C: a file chunk. Its value is the chunk's bytes, without the zeros at their end. */
 const char *record_check_chunk(struct engine_bytes v);
+
+/* Record W: all that the store must know to delete the file chunk with the same numbers. */
+struct record_weight {
+	uint64_t weight; /* the hash of the chunk's record, which is part of the digest */
+	uint64_t blocks; /* of 512 bytes */
+};
 
 /* Whether a file of this mode and size has its content in the inode's record and not in chunks. */
 bool record_is_inline(uint32_t mode, uint64_t size);

@@ -55,10 +55,13 @@ static const struct store_recent *remember(struct store *s, const struct record_
 {
 	struct store_recent *r = find_recent(s, k);
 
-	if (r == NULL)
-		r = &s->recent[s->next_recent++ % STORE_RECENT_MAX];
+	/* The records of file chunks share place 0, so that they do not push out their inode. */
+	if (r == NULL && (k->p[0] == RECORD_CHUNK || k->p[0] == RECORD_WEIGHT))
+		r = &s->recent[0];
+	else if (r == NULL)
+		r = &s->recent[1 + s->next_recent++ % (STORE_RECENT_MAX - 1)];
 	r->key = *k;
-	r->len = v != NULL ? (int64_t)v->len : -1;
+	r->exists = v != NULL;
 	r->weight = v != NULL ? store_weight(record_key_bytes(k), *v) : 0;
 	return r;
 }
@@ -86,47 +89,54 @@ int store_state_get(struct store *s, const struct record_key *k, struct engine_b
 	return rc;
 }
 
-/* Subtract a record from the digest, because it will be replaced or deleted. Returns the length of
- * its value; -1: there is no such record. */
-static int64_t subtract_old(struct store *s, const struct record_key *k)
+/* Whether a record exists, and its hash. */
+static const struct store_recent *find_old(struct store *s, const struct record_key *k)
 {
 	const struct store_recent *old = find_recent(s, k);
 	struct engine_bytes v;
 
-	if (old == NULL) {
-		int rc = get_record(s, k, &v);
-
-		if (rc < 0)
-			return -1;
-		old = remember(s, k, rc == 1 ? &v : NULL);
-	}
-	s->m.digest -= old->weight;
-	return old->len;
+	return old != NULL ? old : remember(s, k, get_record(s, k, &v) == 1 ? &v : NULL);
 }
 
-void store_state_add(struct store *s, const struct record_key *k, const void *p, size_t len)
+uint64_t store_state_add(struct store *s, const struct record_key *k, const void *p, size_t len)
 {
 	const struct engine_bytes v = {p, len};
+	uint64_t weight = remember(s, k, &v)->weight;
 
-	s->m.digest += remember(s, k, &v)->weight;
+	s->m.digest += weight;
 	engine_put(s->e, record_key_bytes(k), v);
+	return weight;
 }
 
 void store_state_put(struct store *s, const struct record_key *k, const void *p, size_t len)
 {
-	(void)subtract_old(s, k);
-	store_state_add(s, k, p, len);
+	s->m.digest -= find_old(s, k)->weight;
+	(void)store_state_add(s, k, p, len);
 }
 
-size_t store_state_del(struct store *s, const struct record_key *k)
+void store_state_del_unread(struct store *s, const struct record_key *k, uint64_t weight)
 {
-	int64_t len = subtract_old(s, k);
-
-	if (len < 0)
-		return 0;
+	s->m.digest -= weight;
 	(void)remember(s, k, NULL);
 	engine_del(s->e, record_key_bytes(k));
-	return (size_t)len;
+}
+
+void store_state_del(struct store *s, const struct record_key *k)
+{
+	const struct store_recent *old = find_old(s, k);
+
+	if (old->exists)
+		store_state_del_unread(s, k, old->weight);
+}
+
+int store_state_get_numbers(struct store *s, const struct record_key *k, void *numbers,
+                            size_t bytes)
+{
+	struct engine_bytes v;
+	int rc = store_state_get(s, k, &v);
+	const char *bad = rc > 0 ? record_get_numbers(v, numbers, bytes) : NULL;
+
+	return bad != NULL ? store_fail_record(s, record_key_bytes(k), bad) : rc;
 }
 
 void store_state_put_numbers(struct store *s, const struct record_key *k, const void *numbers,
@@ -154,14 +164,6 @@ int store_walk_next(struct store *s, struct store_walk *w)
 		return rc < 0 ? STORE_FAILED : 0;
 	bad = record_key_parse(w->key_bytes, &w->key);
 	return bad != NULL ? store_fail_record(s, w->key_bytes, bad) : 1;
-}
-
-void store_walk_delete(struct store *s, const struct store_walk *w)
-{
-	const struct record_key k = record_key(w->key.kind, w->key.first, w->key.second);
-
-	(void)remember(s, &k, &w->value);
-	store_state_del(s, &k);
 }
 
 void store_walk_close(struct store_walk *w)

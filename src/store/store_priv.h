@@ -75,11 +75,11 @@ struct store_queue {
 /* A record that log entries have read or written lately: see store_state_forget(). */
 struct store_recent {
 	struct record_key key;
-	int64_t len;     /* of its value; -1: there is no such record */
+	bool exists;
 	uint64_t weight; /* its hash; 0: there is no such record */
 };
 
-#define STORE_RECENT_MAX 8u
+#define STORE_RECENT_MAX 9u
 
 struct store {
 	struct store_engine *e;
@@ -157,15 +157,20 @@ uint64_t store_weight(struct engine_bytes key, struct engine_bytes value);
 /* Read a record. 1: it exists; *value is borrowed until the next store_state_…() call. 0: none. */
 int store_state_get(struct store *s, const struct record_key *k, struct engine_bytes *value);
 /* Write a record, or delete it. `p` must not point to a value that was read from the store. Errors
- * are stored in s->fail. store_state_del() returns the length of the deleted value, or 0. */
+ * are stored in s->fail. */
 void store_state_put(struct store *s, const struct record_key *k, const void *p, size_t len);
-size_t store_state_del(struct store *s, const struct record_key *k);
-/* Write a record whose key is new. */
-void store_state_add(struct store *s, const struct record_key *k, const void *p, size_t len);
+void store_state_del(struct store *s, const struct record_key *k);
+/* Write a record whose key is new. Returns its hash. */
+uint64_t store_state_add(struct store *s, const struct record_key *k, const void *p, size_t len);
+/* Delete a record that exists and has the hash `weight`, without reading it. */
+void store_state_del_unread(struct store *s, const struct record_key *k, uint64_t weight);
 /* The store remembers the hashes of the latest records, because a change of a record subtracts the
  * old hash from the digest, and most changes have just read the record. Call this after changes
  * were rolled back. */
 void store_state_forget(struct store *s);
+/* Read and write a record that is a struct of 64-bit numbers. Reading returns 1, or 0: no record. */
+int store_state_get_numbers(struct store *s, const struct record_key *k, void *numbers,
+                            size_t bytes);
 void store_state_put_numbers(struct store *s, const struct record_key *k, const void *numbers,
                              size_t bytes);
 /* STORE_FAILED if s->fail contains an error, otherwise 0. */
@@ -185,8 +190,6 @@ struct store_walk {
 void store_walk_open(struct store *s, struct store_walk *w, const struct record_key *prefix,
                      const struct record_key *from);
 int store_walk_next(struct store *s, struct store_walk *w);
-/* Delete the record that the walk has just read, without reading it again. */
-void store_walk_delete(struct store *s, const struct store_walk *w);
 void store_walk_close(struct store_walk *w);
 /* Call `each` for all records whose keys start with `prefix`. `each` returns NULL, or a text that
  * says what is wrong with the record; then the walk ends with an error. */
@@ -278,6 +281,12 @@ int store_file_seek(struct store *s, const struct store_inode *n, uint64_t offse
 
 /* ---- content.c: the chunks of a content, and the queue of chunks that are still to be deleted.
  * `content` is the first number in the keys of the chunks. ---- */
+
+/* Write a file chunk that does not exist yet, or delete one if it exists. Both return its size in
+ * blocks of 512 bytes. */
+uint64_t store_content_add_chunk(struct store *s, uint64_t content, uint64_t chunk,
+                                 struct engine_bytes bytes);
+uint64_t store_content_delete_chunk(struct store *s, uint64_t content, uint64_t chunk);
 
 struct store_dropped {
 	uint64_t chunks, blocks; /* number of deleted chunks, and of their blocks of 512 bytes */

@@ -50,6 +50,9 @@ struct verify {
 	struct store *s;
 	struct seen *inodes;
 	uint64_t digest, ino_max, locks, freeings;
+	/* Some records follow from others. These are the sums of the hashes of those that must exist,
+	 * and of those that exist. */
+	uint64_t derived_expected, derived_found;
 	struct store_counts counts;
 	/* the previous D record */
 	uint64_t last_dir, last_cookie;
@@ -87,6 +90,22 @@ static void free_seen(struct verify *v)
 
 /* ---- first pass: each record by itself. Functions return NULL, or what is wrong with the record.
  * ---- */
+
+static void expect_derived(struct verify *v, struct record_key k, const void *numbers, size_t bytes)
+{
+	struct buf *b = &v->s->rec;
+
+	buf_clear(b);
+	record_put_numbers(b, numbers, bytes);
+	v->derived_expected +=
+	        store_weight(record_key_bytes(&k), (struct engine_bytes){b->data, b->len});
+}
+
+static const char *check_derived_record(struct verify *v, const struct store_walk *w)
+{
+	v->derived_found += store_weight(w->key_bytes, w->value);
+	return NULL;
+}
 
 static const char *check_inode_record(struct verify *v, const struct store_walk *w)
 {
@@ -142,6 +161,8 @@ static const char *check_xattrs_record(struct verify *v, const struct store_walk
 static const char *check_chunk_record(struct verify *v, const struct store_walk *w)
 {
 	struct seen *n = seen_of(v, w->key.first);
+	const struct record_weight r = {store_weight(w->key_bytes, w->value),
+	                                (w->value.len + 511) / 512};
 	const char *bad = record_check_chunk(w->value);
 
 	if (bad != NULL)
@@ -150,7 +171,8 @@ static const char *check_chunk_record(struct verify *v, const struct store_walk 
 		return "the file chunk is beyond the largest possible size of a file";
 	if (n->chunk_end == 0)
 		n->chunk_first = w->key.second;
-	n->chunk_blocks += (w->value.len + 511) / 512;
+	expect_derived(v, record_key(RECORD_WEIGHT, w->key.first, w->key.second), &r, sizeof(r));
+	n->chunk_blocks += r.blocks;
 	n->chunk_end = w->key.second * STORE_CHUNK_BYTES + w->value.len;
 	return NULL;
 }
@@ -340,6 +362,7 @@ static const char *check_record(struct store *s, const struct store_walk *w, voi
 	        [RECORD_REPLY] = check_reply_record,
 	        [RECORD_SESSION] = check_session_record,
 	        [RECORD_VERSION] = check_version_record,
+	        [RECORD_WEIGHT] = check_derived_record,
 	        [RECORD_XATTRS] = check_xattrs_record,
 	};
 	struct verify *v = ctx;
@@ -536,6 +559,8 @@ static int check_totals(struct verify *v)
 		            v->quota_used[id].bytes);
 	}
 	check_equal(v->s, "digest", m->digest, v->digest);
+	check_equal(v->s, "hash of the records that follow from others", v->derived_found,
+	            v->derived_expected);
 	if (v->ino_max >= m->next_ino)
 		store_fail(v->s, RFS_ECORRUPT,
 		           "inode %llu exists, but the next new inode would get the number %llu",

@@ -34,7 +34,7 @@ static const struct {
 	{7, 5, 8, {FS_OP_DELETE, .path = STR("d/f")}},
 	{2, 2, 2, {FS_OP_WRITE, FS_F_TRUNC, FILE_INO, .write = {0, "x", 1}}},
 	{2, 2, 2, {FS_OP_WRITE, FS_F_APPEND, FILE_INO, .write = {0, "x", 1}}},
-	{2, 4, 7, {FS_OP_WRITE, 0, FILE_INO, .write = {100000, "x", 1}}},
+	{2, 6, 11, {FS_OP_WRITE, 0, FILE_INO, .write = {100000, "x", 1}}},
 	{2, 2, 3, {FS_OP_SETATTR, 0, FILE_INO, .attr = {.valid = FS_SET_SIZE, .size = 9}}},
 	{2, 2, 3, {FS_OP_FALLOCATE, 0, FILE_INO, .range = {.size = 9}}},
 	{4, 4, 8, {FS_OP_MKNOD, .create = {.parent = DIR_INO, .name = STR("n"), .mode = S_IFREG}}},

@@ -623,7 +623,7 @@ START_TEST(test_verify_finds_used_contents_among_those_to_be_freed)
 
 		/* remove the record that lists the unused file chunks of `f`, and also these
 		 * chunks */
-		ck_assert_uint_gt(store_state_del(k.s, &key), 0);
+		store_state_del(k.s, &key);
 		for (uint64_t i = 0; i < CHUNKS; i++) {
 			key = record_key(RECORD_CHUNK, f, i);
 			store_state_del(k.s, &key);
@@ -646,6 +646,50 @@ START_TEST(test_contents_cannot_be_freed_twice)
 	ck_assert_int_eq(k.s->fail.code, RFS_ECORRUPT);
 	store_close(k.s);
 	setup();
+}
+END_TEST
+
+static int (*real_get)(struct store_engine *, struct engine_bytes, struct engine_bytes *,
+                       struct rfs_err *);
+static int (*real_next)(struct engine_cursor *, struct engine_bytes *, struct engine_bytes *,
+                        struct rfs_err *);
+static unsigned chunks_read;
+
+static int count_get(struct store_engine *e, struct engine_bytes key, struct engine_bytes *value,
+                     struct rfs_err *err)
+{
+	chunks_read += key.p[0] == RECORD_CHUNK;
+	return real_get(e, key, value, err);
+}
+
+static int count_next(struct engine_cursor *c, struct engine_bytes *key, struct engine_bytes *value,
+                      struct rfs_err *err)
+{
+	int rc = real_next(c, key, value, err);
+
+	chunks_read += rc > 0 && key->p[0] == RECORD_CHUNK;
+	return rc;
+}
+
+START_TEST(test_chunks_are_deleted_without_being_read)
+{
+	static struct engine_vtable counting;
+	uint64_t ino = kit_file(&k, ROOT, "f");
+
+	for (unsigned i = 1; i <= CHUNKS; i++)
+		ck_assert_int_eq(kit_write(&k, ino, i * STORE_CHUNK_BYTES, "x", 1), 0);
+	kit_commit(&k);
+	ck_assert_int_eq(engine_flush(k.s->e, NULL), 0);
+	counting = *k.s->e->vt;
+	real_get = counting.get;
+	real_next = counting.cursor_next;
+	counting.get = count_get;
+	counting.cursor_next = count_next;
+	k.s->e->vt = &counting;
+	for (unsigned i = 0; i < CHUNKS; i++)
+		ck_assert_int_eq(kit_resize(&k, ino, 0), 0);
+	ck_assert_uint_eq(freed(), CHUNKS);
+	ck_assert_uint_eq(chunks_read, 0);
 }
 END_TEST
 
@@ -677,6 +721,7 @@ int main(void)
 	tcase_add_test(tc, test_a_node_that_got_a_snapshot_meanwhile_frees_the_same);
 	tcase_add_loop_test(tc, test_verify_finds_used_contents_among_those_to_be_freed, 0, 12);
 	tcase_add_test(tc, test_contents_cannot_be_freed_twice);
+	tcase_add_test(tc, test_chunks_are_deleted_without_being_read);
 	suite_add_tcase(s, tc);
 	return kit_run(s);
 }
