@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 #include "check.h"
+#include "etcd.h"
 #include "fields.h"
 #include "mem.h"
 
@@ -15,6 +16,14 @@ struct fs_str fs_str_of(const char *terminated)
 
 	rfs_check(n <= UINT32_MAX);
 	return (struct fs_str){terminated, (uint32_t)n};
+}
+
+int fs_str_cmp(struct fs_str a, struct fs_str b)
+{
+	uint32_t len = a.len < b.len ? a.len : b.len;
+	int order = len > 0 ? memcmp(a.p, b.p, len) : 0;
+
+	return order != 0 ? order : (a.len > b.len) - (a.len < b.len);
 }
 
 /* ---- attributes ---- */
@@ -91,6 +100,9 @@ static const struct field fields[] = {
 	[55] = FIELD_STR(quota.path), FIELD(quota.bytes_max), FIELD(quota.inodes_max),
 	[58] = FIELD(list.after), FIELD(list.bytes_max),
 	[60] = FIELD(roster.old_hash), FIELD_DATA(roster.data, roster.data_len),
+	[62] = FIELD_DATA(etcd.steps, etcd.steps_len), FIELD(etcd.uid), FIELD(etcd.gid),
+	[65] = FIELD(etcd.bytes_max),
+	[66] = FIELD(lease.id), FIELD(lease.ttl_s),
 };
 #undef STRUCT
 /* clang-format on */
@@ -132,6 +144,11 @@ static const struct op_info {
 	[FS_OP_TXN] = {"transaction", FS_BY_SESSION, true, ARGS(txn)},
 	[FS_OP_QUOTA_SET] = {"quota-set", FS_BY_SESSION, false, ARGS(quota)},
 	[FS_OP_ROSTER_SET] = {"roster-set", FS_BY_SERVER, false, ARGS(roster)},
+	[FS_OP_REMOVE_OWNED] = {"remove-owned", FS_BY_SESSION, false, 0, 0},
+	[FS_OP_REMOVE_EXPIRED] = {"remove-expired", FS_BY_SERVER, false, 0, 0},
+	[FS_OP_ETCD_CHANGE] = {"etcd-change", FS_BY_SESSION, true, ARGS(etcd)},
+	[FS_OP_ETCD_GRANT] = {"etcd-grant", FS_BY_SESSION, false, ARGS(lease)},
+	[FS_OP_ETCD_REVOKE] = {"etcd-revoke", FS_BY_SESSION, false, ARGS(lease)},
 	[FS_OP_LOOKUP] = {"lookup", FS_BY_ANYONE, false, ARGS(entry)},
 	[FS_OP_GETATTR] = {"getattr", FS_BY_ANYONE, false, 0, 0},
 	[FS_OP_READ] = {"read", FS_BY_ANYONE, false, ARGS(range)},
@@ -148,6 +165,10 @@ static const struct op_info {
 	[FS_OP_SEEK] = {"seek", FS_BY_ANYONE, false, ARGS(range)},
 	[FS_OP_QUOTA_LIST] = {"quota-list", FS_BY_ANYONE, false, 0, 0},
 	[FS_OP_RENEW] = {"renew", FS_BY_ANYONE, false, 0, 0},
+	[FS_OP_ETCD_READ] = {"etcd-read", FS_BY_ANYONE, false, ARGS(etcd)},
+	[FS_OP_ETCD_LEASE] = {"etcd-lease", FS_BY_ANYONE, false, ARGS(lease)},
+	[FS_OP_ETCD_KEEP_ALIVE] = {"etcd-keep-alive", FS_BY_ANYONE, false, ARGS(lease)},
+	[FS_OP_ETCD_LEASES] = {"etcd-leases", FS_BY_ANYONE, false, 0, 0},
         /* clang-format on */
 };
 
@@ -174,7 +195,8 @@ enum fs_right fs_op_right(enum fs_op_kind kind)
 {
 	if (kind == FS_OP_LOCK_BREAK || kind == FS_OP_QUOTA_SET)
 		return FS_RIGHT_ADMIN;
-	return fs_op_is_write(kind) ? FS_RIGHT_CHANGE : FS_RIGHT_READ;
+	return fs_op_is_write(kind) || kind == FS_OP_ETCD_KEEP_ALIVE ? FS_RIGHT_CHANGE
+	                                                             : FS_RIGHT_READ;
 }
 
 bool fs_op_is_known(const struct fs_op *op)
@@ -183,8 +205,21 @@ bool fs_op_is_known(const struct fs_op *op)
 	       op->flags < FS_F_END;
 }
 
+static bool has_etcd_put(const struct fs_op *op)
+{
+	struct reader r = reader_of(op->etcd.steps, op->etcd.steps_len);
+	struct etcd_step step;
+
+	while (etcd_step_next(&r, &step))
+		if (step.kind == ETCD_PUT)
+			return true;
+	return false;
+}
+
 bool fs_op_grows(const struct fs_op *op)
 {
+	if (op->kind == FS_OP_ETCD_CHANGE)
+		return has_etcd_put(op);
 	if (op->kind == FS_OP_WRITE)
 		return op->write.data_len > 0;
 	if (op->kind == FS_OP_FALLOCATE)
@@ -230,6 +265,8 @@ struct fs_op *fs_op_dup(const struct fs_op *op)
 
 int fs_op_check_lengths(const struct fs_op *op)
 {
+	if (op->kind == FS_OP_ETCD_CHANGE || op->kind == FS_OP_ETCD_READ)
+		return op->etcd.steps_len > ETCD_REQUEST_BYTES_MAX ? -EFBIG : 0;
 	if (op->write.data_len > FS_WRITE_BYTES_MAX || op->put.data_len > FS_WRITE_BYTES_MAX ||
 	    op->txn.steps_len > FS_WRITE_BYTES_MAX || op->xattr.value_len > FS_WRITE_BYTES_MAX)
 		return -EFBIG;
@@ -312,6 +349,8 @@ void fs_attr_put(struct buf *b, const struct fs_attr *a)
 	buf_put_u64(b, (uint64_t)a->atime_ns);
 	buf_put_u64(b, (uint64_t)a->mtime_ns);
 	buf_put_u64(b, (uint64_t)a->ctime_ns);
+	buf_put_u64(b, a->owner);
+	buf_put_u64(b, a->ttl_s);
 	rfs_check(b->len - start == FS_ATTR_BYTES);
 }
 
@@ -329,6 +368,8 @@ void fs_attr_get(struct reader *r, struct fs_attr *a)
 	a->atime_ns = (int64_t)reader_u64(r);
 	a->mtime_ns = (int64_t)reader_u64(r);
 	a->ctime_ns = (int64_t)reader_u64(r);
+	a->owner = reader_u64(r);
+	a->ttl_s = reader_u64(r);
 }
 
 void fs_dirent_put(struct buf *b, const struct fs_dirent *d)

@@ -21,6 +21,17 @@
 #define FS_XATTR_BYTES_MAX 65536u              /* largest value of an extended attribute */
 #define FS_XATTR_VERSION   "user.raft.version" /* extended attribute that shows a file's version */
 
+/* Extended attributes that make a regular file vanish (docs/owners.md). Removing them undoes that.
+ *
+ * Setting FS_XATTR_OWNER to "open" makes the client's session the owner, also if the file had
+ * another one. Reading it returns "session ID" or "lease ID". FS_XATTR_TTL is a number of seconds.
+ * Errors: -EINVAL: another value or type of file; -ENOENT: the file was removed; -EMLINK: it has
+ * more than FS_VANISHING_NAMES_MAX names; -EMFILE: the session already has FS_OWNED_MAX files. */
+#define FS_XATTR_OWNER         "user.raft.owner"
+#define FS_XATTR_TTL           "user.raft.ttl"
+#define FS_OWNED_MAX           16384u
+#define FS_VANISHING_NAMES_MAX 2u
+
 /* A string without a terminating NUL. The struct does not own the bytes. A file name may contain
  * all bytes except '/' and NUL. */
 struct fs_str {
@@ -30,6 +41,7 @@ struct fs_str {
 
 #define FS_STR(literal) ((struct fs_str){(literal), (uint32_t)(sizeof(literal) - 1)})
 struct fs_str fs_str_of(const char *terminated);
+int fs_str_cmp(struct fs_str a, struct fs_str b); /* in byte order, as memcmp() */
 
 /* The kinds of operations. The numbers are part of the protocol and of the log: never change or
  * reuse one. struct fs_op contains the arguments. A returned number is fs_result.value, and
@@ -105,6 +117,24 @@ enum fs_op_kind {
 	/* Replace the cluster's list of certificates and tokens (store_get_roster()).
 	 * RFS_EPRECONDITION: the present list does not have the hash roster.old_hash. */
 	FS_OP_ROSTER_SET = 26,
+	/* Remove all names of the file `ino` if the client's session owns it. Otherwise -ENOENT. */
+	FS_OP_REMOVE_OWNED = 27,
+	/* Remove all names of the file `ino` if its time to live has passed. Otherwise -ENOENT. */
+	FS_OP_REMOVE_EXPIRED = 28,
+
+	/* Execute a request of etcd's API (etcd.h), completely or not at all. Returns its result. If
+	 * the client had to repeat the request and the result was too large to be stored, no bytes are
+	 * returned. On error, returns the number of the failed step, counted from 1:
+	 *   -ESRCH     the lease does not exist        -EMFILE  it already has FS_OWNED_MAX keys
+	 *   -ESTALE    the revision is in the past     -ERANGE  the revision is in the future
+	 *   -EMSGSIZE  the result is too large         -E2BIG   too many keys to search or delete
+	 *   -ENOENT    a PUT with ignore_value or ignore_lease, and the key does not exist
+	 * Other errors: see PUT. */
+	FS_OP_ETCD_CHANGE = 29,
+	/* Create a lease of etcd's API: a session that only owns keys. Returns the session's id.
+	 * -EEXIST: the lease's id is in use; -EUSERS: there are ETCD_LEASES_MAX leases. */
+	FS_OP_ETCD_GRANT = 30,
+	FS_OP_ETCD_REVOKE = 31, /* end a lease and remove its keys; -ESRCH: it does not exist */
 
 	/* ---- reads ---- */
 
@@ -136,6 +166,14 @@ enum fs_op_kind {
 	FS_OP_SEEK = 77,
 	FS_OP_QUOTA_LIST = 78, /* returns the limits of all directory trees, in any order */
 	FS_OP_RENEW = 79,      /* returns nothing, but the leader renews the client's lease */
+
+	FS_OP_ETCD_READ = 80, /* like ETCD_CHANGE, for a request without PUT and DELETE */
+	/* Returns the ms that a lease has left. The returned bytes are its whole time to live in ms
+	 * (8 bytes) and, with the flag NAMES, its keys without values, as they were put. Only the
+	 * leader answers. -ESRCH: the lease does not exist; -EMSGSIZE. */
+	FS_OP_ETCD_LEASE = 81,
+	FS_OP_ETCD_KEEP_ALIVE = 82, /* like ETCD_LEASE, but the time to live begins again */
+	FS_OP_ETCD_LEASES = 83,     /* returns the ids of all leases, 8 bytes each */
 };
 
 enum fs_op_flag {
@@ -174,7 +212,10 @@ enum fs_op_flag {
 	 * has already taken the lock that stayed with it under lock_token; -ESTALE if others have
 	 * used it since. */
 	FS_F_LEASED = 1u << 19,
-	FS_F_END = 1u << 20, /* larger than every flag */
+	/* PUT: the client's session becomes the owner of the file, as with FS_XATTR_OWNER.
+	 * SESSION_EXPIRE: the session ends for its client, but its files stay for one more timeout. */
+	FS_F_OWNED = 1u << 20,
+	FS_F_END = 1u << 21, /* larger than every flag */
 };
 
 /* What FS_OP_FALLOCATE does with a range of a file. It never reserves disk space. */
@@ -297,6 +338,16 @@ struct fs_op {
 		const void *data;
 		uint32_t data_len;
 	} roster;
+	struct { /* for ETCD_CHANGE ETCD_READ: the steps are encoded as in etcd.h */
+		const void *steps;
+		uint32_t steps_len;
+		uint32_t uid, gid;  /* of new files */
+		uint32_t bytes_max; /* ETCD_READ: largest result; 0: ETCD_RESULT_BYTES_MAX */
+	} etcd;
+	struct {                /* for ETCD_GRANT ETCD_REVOKE ETCD_LEASE ETCD_KEEP_ALIVE */
+		uint64_t id;    /* not 0 */
+		uint64_t ttl_s; /* ETCD_GRANT: 1 to ETCD_TTL_S_MAX */
+	} lease;
 };
 
 /* The kinds of changes that nodes report to watching clients. Their numbers are in the protocol. */
@@ -314,6 +365,8 @@ struct fs_attr {
 	uint64_t rdev;
 	uint32_t mode, nlink, uid, gid;
 	int64_t atime_ns, mtime_ns, ctime_ns;
+	uint64_t owner; /* the file is removed when this session ends; 0: none */
+	uint64_t ttl_s; /* the file is removed if it is not written for this time; 0: never */
 };
 
 struct stat fs_stat_of(const struct fs_attr *a);
@@ -398,7 +451,7 @@ void fs_dirent_put(struct buf *b, const struct fs_dirent *d);
 bool fs_dirent_next(struct reader *r, struct fs_dirent *d);
 
 /* Write and read attributes as they are stored in directory entries and in the store's records. */
-#define FS_ATTR_BYTES 80u
+#define FS_ATTR_BYTES 96u
 void fs_attr_put(struct buf *b, const struct fs_attr *a);
 void fs_attr_get(struct reader *r, struct fs_attr *a);
 

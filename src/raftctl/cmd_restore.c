@@ -60,7 +60,7 @@ static void append_command(struct new_log *log, const struct fs_op *op)
 static void end_restored_session(void *ctx, uint64_t id, uint64_t timeout_ms)
 {
 	(void)timeout_ms;
-	append_command(ctx, &(struct fs_op){.kind = FS_OP_SESSION_EXPIRE, .session = id});
+	append_command(ctx, &(struct fs_op){FS_OP_SESSION_EXPIRE, FS_F_OWNED, .session = id});
 }
 
 /* The backup may list hosts that were revoked later. So delete its roster. The new leader then

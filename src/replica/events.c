@@ -5,7 +5,6 @@
 #include <string.h>
 #include <utlist.h>
 #include "../base/mem.h"
-#include "names.h"
 
 #define EVENTS_MAX       65536u
 #define EVENTS_BYTES_MAX (16u << 20)
@@ -34,13 +33,11 @@ struct watch {
 
 struct events {
 	struct core *core;
-	struct names *names;
 	struct event *first;
 	size_t n, bytes;
 	raft_index start; /* the events of all log entries from this index on are in memory */
 	raft_index index; /* index of the log entry that made the last change */
 	uint32_t sub;     /* the number that the next new event of the log entry `index` will get */
-	struct buf path, old_path;
 	struct watch *watches;
 };
 
@@ -49,7 +46,6 @@ struct events *events_new(struct core *core)
 	struct events *ev = mem_zalloc(sizeof(*ev));
 
 	ev->core = core;
-	ev->names = names_new();
 	return ev;
 }
 
@@ -72,46 +68,37 @@ static void drop_oldest(struct events *ev)
 	free(e);
 }
 
-static void add_event(struct events *ev, const struct store_change *c, uint64_t parent)
+void events_add(struct events *ev, const struct store_change *c)
 {
-	const struct buf *path = &ev->path, *old = &ev->old_path;
+	const struct fs_str *path = &c->path, *old = &c->old_path;
 	struct event *e = mem_zalloc(sizeof(*e) + path->len + old->len);
 
+	if (c->index != ev->index)
+		ev->sub = 0;
+	ev->index = c->index;
 	e->w = (struct wire_event){
 	        .index = c->index,
 	        .sub = ev->sub++,
 	        .kind = c->kind,
 	        .ino = c->ino,
 	        .version = c->version,
-	        .parent = parent,
+	        .parent = c->parent,
+	        .owner = c->owner,
 	        .old_parent = c->old_parent,
 	        .session = c->session,
 	        .mode = c->mode,
-	        .path = {e->text, (uint32_t)path->len},
-	        .old_path = {e->text + path->len, (uint32_t)old->len},
+	        .path = {e->text, path->len},
+	        .old_path = {e->text + path->len, old->len},
 	};
 	if (path->len > 0)
-		memcpy(e->text, path->data, path->len);
+		memcpy(e->text, path->p, path->len);
 	if (old->len > 0)
-		memcpy(e->text + path->len, old->data, old->len);
+		memcpy(e->text + path->len, old->p, old->len);
 	while (ev->n == EVENTS_MAX || (ev->n > 0 && ev->bytes + event_bytes(e) > EVENTS_BYTES_MAX))
 		drop_oldest(ev);
 	DL_APPEND(ev->first, e);
 	ev->n++;
 	ev->bytes += event_bytes(e);
-}
-
-void events_add(struct events *ev, const struct store_change *c)
-{
-	uint64_t parent;
-
-	if (c->index != ev->index)
-		ev->sub = 0;
-	ev->index = c->index;
-	buf_clear(&ev->path);
-	buf_clear(&ev->old_path);
-	if (names_follow(ev->names, c, &ev->path, &ev->old_path, &parent))
-		add_event(ev, c, parent);
 }
 
 /* Returns the event before `e`, or the last event if `e` is NULL. Returns NULL if there is none. */
@@ -136,13 +123,12 @@ static const struct event *find_event(const struct events *ev, raft_index index,
 	return found;
 }
 
-int events_begin(struct events *ev, struct rfs_err *err)
+void events_begin(struct events *ev)
 {
 	while (ev->n > 0)
 		drop_oldest(ev);
 	ev->start = core_applied(ev->core) + 1;
 	ev->index = 0;
-	return names_load(ev->names, core_store(ev->core), err);
 }
 
 static void end_watch(struct events *ev, struct watch *w)
@@ -167,9 +153,6 @@ void events_free(struct events *ev)
 		end_watch(ev, ev->watches);
 	while (ev->n > 0)
 		drop_oldest(ev);
-	names_free(ev->names);
-	buf_free(&ev->path);
-	buf_free(&ev->old_path);
 	free(ev);
 }
 

@@ -14,8 +14,8 @@ struct events;
 struct events *events_new(struct core *core);
 void events_free(struct events *ev);
 
-/* The state machine was opened or replaced: drop all events, and read the paths of all files. */
-int events_begin(struct events *ev, struct rfs_err *err);
+/* The state machine was opened or replaced: drop all events. */
+void events_begin(struct events *ev);
 /* Add the event of a changed inode. The state machine calls this as store_opts.on_change. */
 void events_add(struct events *ev, const struct store_change *c);
 

@@ -171,7 +171,7 @@ static void compute_footprint(struct gate *g, struct gate_ticket *t, const struc
 
 	unpin_all(g, t);
 	f->n = 0;
-	store_add_footprint(core_store(g->core), op, f);
+	store_add_footprint(core_store(g->core), t->session, op, f);
 	if (ino != 0)
 		footprint_add(f, object_of_session(t->session, ino), FOOTPRINT_TOUCHES);
 	if (ended_session(t, op) != 0)

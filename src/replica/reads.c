@@ -37,6 +37,8 @@ struct batch {
 struct reads {
 	struct core *core;
 	struct grants *grants;
+	struct sessions *sessions;
+	struct long_reads *long_reads;
 	struct batch *next_batch; /* the reads of this turn; NULL: none */
 	struct batch *started;    /* rounds that have been started */
 	uint64_t last_ctx;
@@ -51,12 +53,15 @@ struct reads {
 	struct histogram time;
 };
 
-struct reads *reads_new(struct core *core, struct grants *grants)
+struct reads *reads_new(struct core *core, struct grants *grants, struct sessions *sessions,
+                        struct long_reads *long_reads)
 {
 	struct reads *rd = mem_zalloc(sizeof(*rd));
 
 	rd->core = core;
 	rd->grants = grants;
+	rd->sessions = sessions;
+	rd->long_reads = long_reads;
 	return rd;
 }
 
@@ -165,6 +170,9 @@ static bool answer_read(struct reads *rd, struct read *r)
 			core_fail(rd->core, &err);
 			return false;
 		}
+		if (long_reads_take(rd->long_reads, r->client, r->request, r->op, &reply.result))
+			return true;
+		sessions_finish_read(rd->sessions, r->op, &reply.result);
 		grants_for_read(rd->grants, r->client, &r->report, r->op, &reply);
 	}
 	if (r->op->kind != FS_OP_RENEW)
@@ -223,7 +231,7 @@ void reads_answer_local(struct reads *rd, struct replica_client *c, const struct
 	} else if (store_read(core_store(rd->core), &r->op, &res, &err) != 0) {
 		client_refuse(c, r->id, RFS_ESHUTDOWN);
 		core_fail(rd->core, &err);
-	} else {
+	} else if (!long_reads_take(rd->long_reads, c, r->id, &r->op, &res)) {
 		rd->local++;
 		res.index = core_applied(rd->core);
 		client_answer(c, r->id, &res);

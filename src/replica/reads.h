@@ -9,11 +9,14 @@
 #define RFS_REPLICA_READS_H
 
 #include "grants.h"
+#include "long_reads.h"
+#include "sessions.h"
 
 struct reads;
 
 /* Free the returned struct with free(), after reads_fail_all(). */
-struct reads *reads_new(struct core *core, struct grants *grants);
+struct reads *reads_new(struct core *core, struct grants *grants, struct sessions *sessions,
+                        struct long_reads *long_reads);
 
 /* Answer a linearizable read after the next read round, or a local read at once. The caller must
  * have called client_begin_request(). */

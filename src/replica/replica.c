@@ -87,14 +87,12 @@ void replica_report_version(struct replica *r)
 static void on_installed(void *ctx, const struct raft_conf *conf)
 {
 	struct replica *r = ctx;
-	struct rfs_err err = {0};
 
 	compaction_reset(r->compaction);
 	if (conf != NULL)
 		incarnations_update(r->incarnations, conf);
 	replica_report_version(r);
-	if (events_begin(r->events, &err) != 0)
-		core_fail(r->core, &err);
+	events_begin(r->events);
 }
 
 /* ---- start ---- */
@@ -209,8 +207,9 @@ static void make_parts(struct replica *r, const struct replica_shell *shell)
 	r->gate = gate_new(core, r->leases, o);
 	r->grants = grants_new(core, r->leases, r->gate, o);
 	r->changes = changes_new(core, r->gate, r->grants);
-	r->reads = reads_new(core, r->grants);
 	r->sessions = sessions_new(core, r->changes, o->session_timeout_ms);
+	r->long_reads = long_reads_new(core);
+	r->reads = reads_new(core, r->grants, r->sessions, r->long_reads);
 	r->lock_waits = lock_waits_new(core);
 	r->space = space_new(core, r->changes, r->sessions, &r->opts);
 	r->snapshots = snapshots_new(core, r->changes, o->chunk_bytes);
@@ -236,10 +235,9 @@ static int recover(struct replica *r, struct rfs_err *err)
 	if (rc == 0)
 		rc = check_log(r, &rec, err);
 	if (rc == 0)
-		rc = events_begin(r->events, err);
-	if (rc == 0)
 		rc = get_conf(r, state, err);
 	if (rc == 0) {
+		events_begin(r->events);
 		log_recovered(r, &rec);
 		r->incarnation = rec.identity.incarnation;
 		incarnations_set_own(r->incarnations, r->incarnation);
@@ -285,6 +283,7 @@ static void end_requests(struct replica *r)
 	changes_fail_all(r->changes, RFS_EUNKNOWN);
 	lock_waits_fail_all(r->lock_waits, RFS_ESHUTDOWN);
 	reads_fail_all(r->reads, RFS_ESHUTDOWN);
+	long_reads_fail_all(r->long_reads, RFS_ESHUTDOWN);
 	members_fail_all(r->members, RFS_ESHUTDOWN);
 	backups_end_all(r->backups, RFS_ESHUTDOWN, "the node is shutting down");
 	snapshots_end_all(r->snapshots);
@@ -320,6 +319,7 @@ void replica_free(struct replica *r, struct store **store)
 	free(r->lock_waits);
 	sessions_free(r->sessions);
 	free(r->reads);
+	free(r->long_reads);
 	changes_free(r->changes);
 	grants_free(r->grants);
 	gate_free(r->gate);

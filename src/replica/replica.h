@@ -54,7 +54,7 @@ struct replica_counts {
 enum replica_job_kind {
 	REPLICA_JOB_FLUSH,   /* write the state machine to disk */
 	REPLICA_JOB_RECLAIM, /* free the disk space of deleted database records */
-	REPLICA_JOB_READ,    /* read the next chunk of a snapshot or backup */
+	REPLICA_JOB_READ,    /* read many keys, or the next chunk of a snapshot or backup */
 	REPLICA_JOB_WRITE,   /* write a received snapshot chunk */
 };
 

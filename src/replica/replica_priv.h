@@ -32,6 +32,7 @@ struct replica {
 	struct grants *grants;
 	struct changes *changes;
 	struct reads *reads;
+	struct long_reads *long_reads;
 	struct sessions *sessions;
 	struct lock_waits *lock_waits;
 	struct settings *settings;

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include "../base/check.h"
+#include "../base/etcd.h"
 
 #define SUSPEND_MS_MAX 3600000u
 
@@ -99,6 +100,16 @@ static bool fits_session(const struct wire_request *q)
 	return false;
 }
 
+static int check_request(const struct replica *r, const struct wire_request *q)
+{
+	if ((q->op.kind == FS_OP_RENEW || sessions_must_answer(&q->op)) && !core_leads(r->core))
+		return RFS_ENOTLEADER;
+	if (!fits_session(q) || (q->local && sessions_must_answer(&q->op)) ||
+	    (q->op.etcd.bytes_max > ETCD_RESULT_BYTES_MAX && !q->in_process))
+		return -EINVAL;
+	return fs_op_check_lengths(&q->op);
+}
+
 /* Propose a client's change. Returns 0, or the reason why it was not proposed. */
 static int propose_change(struct replica *r, struct replica_client *c, const struct wire_request *q)
 {
@@ -142,11 +153,9 @@ static void handle_request(struct replica *r, struct replica_client *c,
                            const struct wire_request *received)
 {
 	struct wire_request request = *received, *q = &request;
-	int rc = fits_session(q) ? fs_op_check_lengths(&q->op) : -EINVAL;
+	int rc = check_request(r, q);
 
 	q->lease = take_lease_report(r, c, &received->lease);
-	if (q->op.kind == FS_OP_RENEW && !core_leads(r->core))
-		rc = RFS_ENOTLEADER;
 	client_begin_request(c);
 	if (rc == 0)
 		rc = client_check_right(c, fs_op_right(q->op.kind), fs_op_name(q->op.kind));
@@ -183,7 +192,7 @@ static int handle_keep_alive(struct replica *r, struct replica_client *c, uint64
 	if (core_applied(r->core) < core_term_start(r->core))
 		return 0;
 	sessions_heard(r->sessions, session);
-	reply.expired = !store_session_known(core_store(r->core), session);
+	reply.expired = !store_session_has_client(core_store(r->core), session);
 	client_send(c, &(struct wire_message){.type = FRAME_KEEP_ALIVE_REPLY,
 	                                      .keep_alive_reply = &reply});
 	return 0;

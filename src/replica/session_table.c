@@ -8,6 +8,7 @@
 
 struct session_entry {
 	uint64_t id, timeout_ms, heard_ms, proposed;
+	bool is_ending;
 	struct session_entry *prev, *next;
 	UT_hash_handle hh;
 };
@@ -104,6 +105,23 @@ void session_table_each_silent(struct session_table *t, uint64_t now_ms,
 		if (now_ms <= e->heard_ms + e->timeout_ms)
 			continue;
 		move_to_end(t, e, now_ms);
+		e->is_ending = true;
 		each(ctx, e->id);
 	}
+}
+
+bool session_table_is_ending(const struct session_table *t, uint64_t id)
+{
+	const struct session_entry *e = find_session(t, id);
+
+	return e != NULL && e->is_ending;
+}
+
+uint64_t session_table_left_ms(const struct session_table *t, uint64_t id, uint64_t now_ms)
+{
+	const struct session_entry *e = find_session(t, id);
+
+	return e != NULL && now_ms < e->heard_ms + e->timeout_ms
+	               ? e->heard_ms + e->timeout_ms - now_ms
+	               : 0;
 }

@@ -4,6 +4,7 @@
 #ifndef RFS_REPLICA_SESSION_TABLE_H
 #define RFS_REPLICA_SESSION_TABLE_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -33,5 +34,10 @@ uint64_t session_table_proposed(const struct session_table *t, uint64_t id);
  * again after another timeout. */
 void session_table_each_silent(struct session_table *t, uint64_t now_ms,
                                void (*each)(void *ctx, uint64_t id), void *ctx);
+
+/* Whether session_table_each_silent() has reported the session. */
+bool session_table_is_ending(const struct session_table *t, uint64_t id);
+/* How much longer the session may be silent. */
+uint64_t session_table_left_ms(const struct session_table *t, uint64_t id, uint64_t now_ms);
 
 #endif

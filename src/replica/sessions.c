@@ -1,6 +1,7 @@
 /* Ends the sessions of clients that have sent nothing for too long. */
 #include "sessions.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include "../base/mem.h"
 #include "session_table.h"
@@ -8,14 +9,20 @@
 /* If sessions_expire() was not called for longer than this, the process was suspended and may have
  * unread messages of clients. Then all timeouts begin again. */
 #define LATE_MS 2000u
+/* The leader proposes the removal of this many expired files, and then waits until they are applied,
+ * but not for longer than EXPIRING_MS. */
+#define EXPIRING_MAX 256u
+#define EXPIRING_MS  2000u
 
 struct sessions {
 	struct core *core;
 	struct changes *changes;
 	struct session_table table;
-	uint32_t timeout_ms; /* timeout of sessions whose own timeout is not known yet */
-	bool complete;       /* the table contains all sessions */
-	uint64_t expired_ms; /* last call of sessions_expire() */
+	uint32_t timeout_ms;  /* timeout of sessions whose own timeout is not known yet */
+	bool complete;        /* the table contains all sessions */
+	uint64_t expired_ms;  /* last call of sessions_expire() */
+	size_t expiring;      /* removals of expired files that are not applied yet */
+	uint64_t expiring_ms; /* when they were proposed */
 	struct log_limit log;
 };
 
@@ -64,16 +71,29 @@ void sessions_heard(struct sessions *ss, uint64_t id)
 	session_table_heard(&ss->table, id, core_now_ms(ss->core));
 }
 
+/* The session that a change may have opened or ended; 0: none. */
+static uint64_t changed_session(const struct store_cmd *cmd, const struct fs_result *res)
+{
+	enum fs_op_kind kind = cmd->op->kind;
+
+	if (kind == FS_OP_SESSION_OPEN || kind == FS_OP_ETCD_GRANT || kind == FS_OP_ETCD_REVOKE)
+		return res->value;
+	return kind == FS_OP_SESSION_CLOSE ? cmd->session : cmd->op->session;
+}
+
 void sessions_applied(struct sessions *ss, const struct store_cmd *cmd, const struct fs_result *res)
 {
-	if (!core_leads(ss->core) || res->err != 0)
+	uint64_t id = changed_session(cmd, res), timeout_ms;
+
+	if (cmd->op->kind == FS_OP_REMOVE_EXPIRED && ss->expiring > 0)
+		ss->expiring--;
+	if (!core_leads(ss->core) || res->err != 0 || id == 0)
 		return;
-	if (cmd->op->kind == FS_OP_SESSION_OPEN)
-		add_session(ss, res->value, cmd->op->timeout_ms);
-	else if (cmd->op->kind == FS_OP_SESSION_CLOSE)
-		session_table_remove(&ss->table, cmd->session);
-	else if (cmd->op->kind == FS_OP_SESSION_EXPIRE)
-		session_table_remove(&ss->table, cmd->op->session);
+	timeout_ms = store_session_timeout_ms(core_store(ss->core), id);
+	if (timeout_ms != 0)
+		add_session(ss, id, timeout_ms);
+	else
+		session_table_remove(&ss->table, id);
 }
 
 void sessions_note_proposed(struct sessions *ss, uint64_t id, uint64_t seq)
@@ -99,7 +119,8 @@ static void propose_session_end(void *ctx, uint64_t id)
 		session_table_remove(&ss->table, id);
 		return;
 	}
-	if (log_limit_allows(&ss->log, "messages about silent sessions"))
+	if (store_session_has_client(core_store(ss->core), id) &&
+	    log_limit_allows(&ss->log, "messages about silent sessions"))
 		log_info("session %llu has been silent for too long: ending it", ull(id));
 	changes_add_own(ss->changes, &(struct fs_op){.kind = FS_OP_SESSION_EXPIRE, .session = id});
 }
@@ -115,4 +136,44 @@ void sessions_expire(struct sessions *ss)
 		session_table_heard_all(&ss->table, now);
 	else
 		session_table_each_silent(&ss->table, now, propose_session_end, ss);
+}
+
+void sessions_expire_files(struct sessions *ss)
+{
+	uint64_t inos[EXPIRING_MAX], now = core_now_ms(ss->core);
+
+	if (!core_leads(ss->core) || !ss->complete ||
+	    (ss->expiring > 0 && now - ss->expiring_ms < EXPIRING_MS))
+		return;
+	ss->expiring =
+	        store_get_expired(core_store(ss->core), core_date_ns(ss->core), inos, EXPIRING_MAX);
+	ss->expiring_ms = now;
+	for (size_t i = 0; i < ss->expiring; i++)
+		changes_add_own(ss->changes, &(struct fs_op){FS_OP_REMOVE_EXPIRED, .ino = inos[i]});
+}
+
+/* ---- leases of etcd's API ---- */
+
+bool sessions_must_answer(const struct fs_op *op)
+{
+	return op->kind == FS_OP_ETCD_LEASE || op->kind == FS_OP_ETCD_KEEP_ALIVE;
+}
+
+void sessions_finish_read(struct sessions *ss, const struct fs_op *op, struct fs_result *res)
+{
+	uint64_t id = res->value;
+
+	if (!sessions_must_answer(op) || res->err != 0)
+		return;
+	if (!core_leads(ss->core) || !complete_table(ss)) {
+		*res = (struct fs_result){.err = RFS_ENOTLEADER};
+	} else if (!session_table_is_ending(&ss->table, id)) {
+		if (op->kind == FS_OP_ETCD_KEEP_ALIVE)
+			sessions_heard(ss, id);
+		res->value = session_table_left_ms(&ss->table, id, core_now_ms(ss->core));
+	} else if (op->kind == FS_OP_ETCD_KEEP_ALIVE) {
+		*res = (struct fs_result){.err = -ESRCH, .index = res->index};
+	} else {
+		res->value = 0;
+	}
 }

@@ -26,4 +26,12 @@ uint64_t sessions_proposed(const struct sessions *ss, uint64_t id);
 /* Propose the end of all sessions that have been silent for too long. Call this regularly. */
 void sessions_expire(struct sessions *ss);
 
+/* Propose the removal of files whose time to live has passed. Call this in every turn. */
+void sessions_expire_files(struct sessions *ss);
+
+/* Whether a read needs the time that a lease of etcd's API has left. Only the leader knows it. */
+bool sessions_must_answer(const struct fs_op *op);
+/* After a read round, add this time to the result of such a read. Other results are not changed. */
+void sessions_finish_read(struct sessions *ss, const struct fs_op *op, struct fs_result *res);
+
 #endif

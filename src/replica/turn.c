@@ -92,6 +92,7 @@ void replica_propose(struct replica *r)
 		return;
 	core_tick(r->core);
 	work_periodically(r);
+	sessions_expire_files(r->sessions);
 	space_work(r->space);
 	settings_propose(r->settings);
 	leases_expire(r->leases);
@@ -237,6 +238,7 @@ void replica_end_turn(struct replica *r)
 	receive_snapshot(r);
 	if (core_is_inactive(r->core)) /* installing the snapshot has failed */
 		return;
+	long_reads_work(r->long_reads);
 	backups_work(r->backups);
 	compaction_work(r->compaction);
 	send_status_to_all(r);

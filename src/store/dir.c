@@ -1,9 +1,8 @@
 /* Names in directories. The key of a name's record contains a cookie: a hash of the name and an
  * ordinal, which distinguishes names with the same hash. So a name keeps its place in a listing
  * while other names are added and removed. docs/store-format.md (D) describes the ordinals. */
-#include "store_priv.h"
+#include "keys.h"
 
-#include <string.h>
 #include <sys/stat.h>
 #include <xxhash.h>
 #include "../base/check.h"
@@ -15,9 +14,7 @@ uint64_t store_dir_cookie(const struct store *s, struct fs_str name)
 	return (hash != 0 ? hash : 1) << 8;
 }
 
-/* Read the record of a name; `cookie` identifies it. 1: found, and d->name is borrowed until the
- * next record is read. 0: there is no such record. */
-static int dentry_get(struct store *s, uint64_t dir, uint64_t cookie, struct record_dentry *d)
+int store_dir_get(struct store *s, uint64_t dir, uint64_t cookie, struct record_dentry *d)
 {
 	struct record_key k = record_key(RECORD_DENTRY, dir, cookie);
 	struct engine_bytes v;
@@ -25,11 +22,6 @@ static int dentry_get(struct store *s, uint64_t dir, uint64_t cookie, struct rec
 	const char *bad = rc > 0 ? record_get_dentry(v, d) : NULL;
 
 	return bad != NULL ? store_fail_record(s, record_key_bytes(&k), bad) : rc;
-}
-
-static bool same_name(struct fs_str a, struct fs_str b)
-{
-	return a.len == b.len && memcmp(a.p, b.p, a.len) == 0;
 }
 
 int store_dir_lookup(struct store *s, uint64_t dir, struct fs_str name, struct store_slot *slot)
@@ -40,16 +32,16 @@ int store_dir_lookup(struct store *s, uint64_t dir, struct fs_str name, struct s
 
 	*slot = (struct store_slot){.full = true};
 	for (; cookie < end && rc > 0; cookie++) {
-		rc = dentry_get(s, dir, cookie, &d);
+		rc = store_dir_get(s, dir, cookie, &d);
 		if (rc < 0)
 			return rc;
-		if (rc > 0 && d.ino != 0 && same_name(d.name, name)) {
-			*slot = (struct store_slot){true, d.ino, (uint32_t)d.type << 12, cookie,
-			                            false};
+		if (rc > 0 && d.ino != 0 && fs_str_cmp(d.name, name) == 0) {
+			*slot = (struct store_slot){true,   d.ino, (uint32_t)d.type << 12,
+			                            cookie, false, d.since};
 			return 0;
 		}
 		if (slot->full && (rc == 0 || d.ino == 0))
-			*slot = (struct store_slot){.cookie = cookie};
+			*slot = (struct store_slot){.cookie = cookie, .since = s->pos.index};
 	}
 	return 0;
 }
@@ -66,8 +58,8 @@ void store_dir_put(struct store *s, uint64_t dir, uint64_t cookie, const struct 
 static void put_name(struct store *s, struct store_inode *dir, const struct store_slot *slot,
                      struct fs_str name, const struct store_inode *n)
 {
-	const struct record_dentry d = {n->attr.ino, (uint8_t)((n->attr.mode & S_IFMT) >> 12),
-	                                name};
+	const struct record_dentry d = {n->attr.ino, (uint8_t)((n->attr.mode & S_IFMT) >> 12), name,
+	                                slot->since};
 
 	if (S_ISDIR(n->attr.mode))
 		dir->attr.nlink++;
@@ -95,10 +87,14 @@ void store_dir_replace(struct store *s, struct store_inode *dir, const struct st
 void store_add_name(struct store *s, struct store_inode *dir, const struct store_slot *slot,
                     struct fs_str name, struct store_inode *n)
 {
+	const struct store_name added = store_name_at(dir->attr.ino, slot, name);
+
 	store_dir_add(s, dir, slot, name, n);
+	store_name_link(s, n, &added);
 	store_inode_save(s, dir);
 	store_inode_save(s, n);
-	store_report(s, STORE_CHANGE_CREATE, n, dir->attr.ino, name);
+	store_report(s, STORE_CHANGE_CREATE, n, &added);
+	store_keys_report(s, HISTORY_PUT, n, &added);
 }
 
 /* Remove a name. The ordinals of names with the same hash have no gap, so if the next one exists, a
@@ -115,13 +111,14 @@ void store_dir_remove(struct store *s, struct store_inode *dir, const struct sto
 	if (S_ISDIR(slot->type))
 		dir->attr.nlink--;
 	store_inode_touch(s, dir, true);
-	if ((cookie + 1) % STORE_DENTRY_ORDINALS != 0 && dentry_get(s, ino, cookie + 1, &d) > 0) {
+	if ((cookie + 1) % STORE_DENTRY_ORDINALS != 0 &&
+	    store_dir_get(s, ino, cookie + 1, &d) > 0) {
 		store_dir_put(s, ino, cookie, &placeholder);
 		return;
 	}
 	do {
 		k = record_key(RECORD_DENTRY, ino, cookie);
 		store_state_del(s, &k);
-	} while (cookie-- % STORE_DENTRY_ORDINALS != 0 && dentry_get(s, ino, cookie, &d) > 0 &&
+	} while (cookie-- % STORE_DENTRY_ORDINALS != 0 && store_dir_get(s, ino, cookie, &d) > 0 &&
 	         d.ino == 0);
 }

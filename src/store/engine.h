@@ -125,6 +125,11 @@ struct engine_view {
 struct engine_view engine_view_open(struct store_engine *e);
 void engine_view_close(struct engine_view *v);
 
+/* A view as an engine of its own, for engine_get() and iterators in any one thread. The owner of `e`
+ * opens and closes it. */
+struct store_engine *engine_reader_open(struct store_engine *e);
+void engine_reader_close(struct store_engine *reader);
+
 /* ---- iterators ---- */
 
 /* Iterate over the keys that start with `prefix`, beginning at the first key >= `from`, which must

@@ -4,7 +4,7 @@
 #include <sys/stat.h>
 #include "../base/mem.h"
 #include "../base/txn.h"
-#include "store_priv.h"
+#include "keys.h"
 
 /* A change with a larger footprint touches OBJECT_ALL instead. */
 #define ITEMS_MAX 8192u
@@ -63,6 +63,71 @@ static void touch_tree(struct store *s, struct footprint *f, uint64_t dir)
 	store_walk_close(&w);
 }
 
+/* The names of `n` may be removed. */
+static unsigned touch_names_of(struct store *s, struct footprint *f, const struct store_inode *n,
+                               struct store_name_copy *names)
+{
+	unsigned n_names = store_names_load(s, n, names, FS_VANISHING_NAMES_MAX);
+
+	for (unsigned i = 0; i < n_names; i++) {
+		footprint_add(f, object_of_name(names[i].name.dir, names[i].name.text),
+		              FOOTPRINT_DEPENDS);
+		touch_name(f, names[i].name.dir, names[i].name.text);
+	}
+	return n_names;
+}
+
+/* A key in the directory `ino` is removed. Other entries may remove its other keys first, so assume
+ * that it becomes empty. */
+static void touch_emptied(struct store *s, struct footprint *f, uint64_t ino)
+{
+	struct store_name_copy names[FS_VANISHING_NAMES_MAX];
+	struct store_inode dir;
+
+	while (f->n <= ITEMS_MAX && store_inode_load(s, ino, -1, &dir) == 0 &&
+	       dir.vanishes_if_empty) {
+		(void)touch_names_of(s, f, &dir, names);
+		ino = dir.parent;
+	}
+}
+
+/* ---- files that vanish ---- */
+
+static bool touch_vanishing(struct store *s, struct store_inode *n, void *footprint)
+{
+	struct store_name_copy names[FS_VANISHING_NAMES_MAX];
+	struct footprint *f = footprint;
+
+	footprint_add(f, object_of_inode(n->attr.ino), FOOTPRINT_DEPENDS); /* it may get a name */
+	touch_inode(f, n->attr.ino);
+	for (unsigned i = touch_names_of(s, f, n, names); i-- > 0;)
+		touch_emptied(s, f, names[i].name.dir);
+	return f->n <= ITEMS_MAX;
+}
+
+static void touch_vanishing_ino(struct store *s, struct footprint *f, uint64_t ino)
+{
+	struct store_inode n;
+
+	if (ino >= s->m.next_ino) /* an entry that is not applied yet may create it anywhere */
+		footprint_add(f, OBJECT_ALL, FOOTPRINT_TOUCHES);
+	else if (store_inode_load(s, ino, -1, &n) == 0)
+		(void)touch_vanishing(s, &n, f);
+}
+
+/* The set of files with one owner is like an object, but no mount holds it. */
+static void add_owner(struct footprint *f, uint64_t lease, enum footprint_use use)
+{
+	if (lease != 0)
+		footprint_add(f, object_of_name(lease, FS_STR("/")), use);
+}
+
+static void touch_owned(struct store *s, struct footprint *f, uint64_t session, uint64_t lease)
+{
+	add_owner(f, lease, FOOTPRINT_DEPENDS);
+	store_each_owned(s, session, touch_vanishing, f);
+}
+
 /* ---- changes by path ---- */
 
 /* Follow a path until it ends, or reaches something that is no directory. Returns false if a name
@@ -96,8 +161,10 @@ static void touch_put(struct store *s, struct footprint *f, struct fs_str path)
 static void touch_delete(struct store *s, struct footprint *f, struct fs_str path, bool recursive)
 {
 	struct store_path p;
+	bool found = resolve_path(s, f, path, &p);
 
-	if (!resolve_path(s, f, path, &p))
+	touch_emptied(s, f, p.dir); /* an earlier step of a transaction may create the key */
+	if (!found)
 		return;
 	touch_name(f, p.dir, p.name);
 	touch_inode(f, p.slot.ino);
@@ -121,6 +188,54 @@ static void touch_txn(struct store *s, struct footprint *f, const struct fs_op *
 	}
 }
 
+static void touch_etcd_put(struct store *s, struct footprint *f, const struct etcd_step *step)
+{
+	struct store_path p;
+
+	add_owner(f, step->lease, FOOTPRINT_TOUCHES);
+	touch_put(s, f, step->range.key);
+	if (store_path_walk(s, step->range.key, &p) == 0 && S_ISDIR(p.slot.type))
+		touch_delete(s, f, step->range.key, true); /* the put may replace the directory */
+}
+
+static void touch_etcd_delete(struct store *s, struct footprint *f, const struct etcd_range *range,
+                              struct store_search *q)
+{
+	struct store_path p;
+
+	(void)resolve_path(s, f, range->end.len > 0 ? etcd_range_directory(range) : range->key, &p);
+	if (store_search_range(s, q, range) != 0) {
+		footprint_add(f, OBJECT_ALL, FOOTPRINT_TOUCHES);
+		return;
+	}
+	/* An earlier step may put a key that this step deletes, with the directories above it. */
+	touch_emptied(s, f, p.dir);
+	for (size_t i = 0; i < q->dirs.n; i++) {
+		footprint_add(f, object_of_inode(q->dirs.at[i].ino), FOOTPRINT_DEPENDS);
+		touch_inode(f, q->dirs.at[i].ino);
+		touch_emptied(s, f, q->dirs.at[i].ino);
+	}
+	for (size_t i = 0; i < q->keys.n && f->n <= ITEMS_MAX; i++)
+		touch_delete(s, f, store_found_path(q, &q->keys.at[i]), false);
+}
+
+/* Like touch_txn(). The steps of all branches count. */
+static void touch_etcd(struct store *s, struct footprint *f, const struct fs_op *op)
+{
+	struct reader r = reader_of(op->etcd.steps, op->etcd.steps_len);
+	struct store_search q = {.budget = ITEMS_MAX};
+	struct etcd_step step;
+
+	for (unsigned i = 0; i < ETCD_STEPS_MAX && f->n <= ITEMS_MAX && etcd_step_next(&r, &step);
+	     i++) {
+		if (step.kind == ETCD_PUT)
+			touch_etcd_put(s, f, &step);
+		else if (step.kind == ETCD_DELETE)
+			touch_etcd_delete(s, f, &step.range, &q);
+	}
+	store_search_free(&q);
+}
+
 static void touch_lock(struct store *s, struct footprint *f, const struct fs_op *op)
 {
 	struct store_path p;
@@ -133,7 +248,8 @@ static void touch_lock(struct store *s, struct footprint *f, const struct fs_op 
 
 /* ---- all changes ---- */
 
-static void touch_change(struct store *s, const struct fs_op *op, struct footprint *f)
+static void touch_change(struct store *s, uint64_t session, const struct fs_op *op,
+                         struct footprint *f)
 {
 	switch (op->kind) {
 	case FS_OP_MKNOD:
@@ -162,10 +278,19 @@ static void touch_change(struct store *s, const struct fs_op *op, struct footpri
 	case FS_OP_LOCK:
 	case FS_OP_UNLOCK:
 	case FS_OP_LOCK_BREAK: touch_lock(s, f, op); break;
+	case FS_OP_ETCD_CHANGE: touch_etcd(s, f, op); break;
+	case FS_OP_REMOVE_OWNED:
+	case FS_OP_REMOVE_EXPIRED: touch_vanishing_ino(s, f, op->ino); break;
+	case FS_OP_SESSION_CLOSE: touch_owned(s, f, session, store_lease_of(s, session)); break;
+	case FS_OP_SESSION_EXPIRE:
+		touch_owned(s, f, op->session, store_lease_of(s, op->session));
+		break;
+	case FS_OP_ETCD_REVOKE:
+		touch_owned(s, f, store_session_of_lease(s, op->lease.id), op->lease.id);
+		break;
 	/* These change only what is never cached, such as files without a name. */
 	case FS_OP_SESSION_OPEN:
-	case FS_OP_SESSION_CLOSE:
-	case FS_OP_SESSION_EXPIRE:
+	case FS_OP_ETCD_GRANT:
 	case FS_OP_RELEASE:
 	case FS_OP_LOCK_CANCEL:
 	case FS_OP_TRIM:
@@ -188,15 +313,22 @@ static void touch_change(struct store *s, const struct fs_op *op, struct footpri
 	case FS_OP_LISTXATTR:
 	case FS_OP_SEEK:
 	case FS_OP_QUOTA_LIST:
+	case FS_OP_ETCD_READ:
+	case FS_OP_ETCD_LEASE:
+	case FS_OP_ETCD_KEEP_ALIVE:
+	case FS_OP_ETCD_LEASES:
 	case FS_OP_RENEW: break;
 	}
 }
 
-void store_add_footprint(struct store *s, const struct fs_op *op, struct footprint *f)
+void store_add_footprint(struct store *s, uint64_t session, const struct fs_op *op,
+                         struct footprint *f)
 {
 	size_t before = f->n;
 
-	touch_change(s, op, f);
+	touch_change(s, session, op, f);
+	if ((op->flags & FS_F_OWNED) != 0 || store_is_owner_xattr(op->xattr.name))
+		add_owner(f, store_lease_of(s, session), FOOTPRINT_TOUCHES);
 	if (f->n <= ITEMS_MAX)
 		return;
 	f->n = before;
@@ -209,7 +341,8 @@ bool store_get_cacheable(struct store *s, uint64_t ino, struct object_inode *out
 
 	if (store_inode_load(s, ino, -1, &n) != 0 || n.attr.nlink == 0)
 		return false;
-	*out = (struct object_inode){n.attr, n.xattrs > 0};
+	*out = (struct object_inode){n.attr,
+	                             n.xattrs > 0 || n.attr.owner != 0 || n.attr.ttl_s != 0};
 	/* A file does not know its names, so it may be in a removed tree that is still being
 	 * freed. */
 	return S_ISDIR(n.attr.mode) ||

@@ -21,8 +21,9 @@ struct footprint {
 };
 
 void footprint_add(struct footprint *f, uint64_t object, enum footprint_use use);
-/* Add the objects of the change `op` to `f`, assuming that `op` is applied next. */
-void store_add_footprint(struct store *s, const struct fs_op *op, struct footprint *f);
+/* Add the objects of the change `op` of `session` to `f`, assuming that `op` is applied next. */
+void store_add_footprint(struct store *s, uint64_t session, const struct fs_op *op,
+                         struct footprint *f);
 
 /* Get an inode for a mount's cache. Returns false if it does not exist, or if it can change without
  * being in a footprint: any log entry may free some removed files, chunks and directories. */

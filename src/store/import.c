@@ -164,8 +164,9 @@ static const char *check_record(struct store_import *im, struct engine_bytes key
 
 	if (bad != NULL)
 		return bad;
-	if (parts.kind == RECORD_META)
-		return "only the first chunk of a snapshot may contain the main record";
+	if (!record_is_replicated(parts.kind))
+		return "the main record and the history of a node do not belong among these "
+		       "records";
 	if (engine_bytes_cmp(record_key_bytes(&im->last), key) >= 0)
 		return "the records of the snapshot are not in the order of their keys";
 	return count_record(im, &parts, value);

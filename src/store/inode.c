@@ -2,6 +2,7 @@
 #include "store_priv.h"
 
 #include <errno.h>
+#include <string.h>
 #include <sys/stat.h>
 
 /* Size and blocks that stat(2) shows for every directory. */
@@ -83,12 +84,12 @@ static void init_attr(struct store *s, struct fs_attr *a, const struct store_ino
 void store_inode_init(struct store *s, struct store_inode *n, const struct store_inode *dir,
                       uint32_t mode, uint32_t uid, uint32_t gid)
 {
+	memset(n, 0, offsetof(struct store_inode, data));
 	init_attr(s, &n->attr, dir, mode, uid, gid);
-	n->parent = S_ISDIR(mode) ? dir->attr.ino : 0;
-	n->entries = n->xattrs = 0;
 	n->quota = dir->quota;
 	n->content = n->attr.ino;
-	n->unlocked_at = 0;
+	n->value_revision = s->pos.index;
+	n->value_version = 1;
 	store_quota_count(s, n->quota, 1, 0);
 }
 
@@ -99,6 +100,7 @@ void store_inode_make_root(struct store *s)
 	s->m.next_ino = FS_ROOT_INO;
 	store_inode_init(s, &root, &(const struct store_inode){.attr.ino = FS_ROOT_INO},
 	                 S_IFDIR | 0755, 0, 0);
+	root.parent = FS_ROOT_INO;
 	store_inode_save(s, &root);
 }
 

@@ -8,7 +8,7 @@
  * The files are in a queue, the oldest first. Applying a command frees files from the queue: those
  * that are too old by the time in the command, and some if there are too many. So all nodes free a
  * file at the same log entry. store_open() builds the queue from the L records. */
-#include "store_priv.h"
+#include "keys.h"
 
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -59,6 +59,8 @@ void store_linger(struct store *s, struct store_inode *n)
 	/* A lingering file does not count for quotas or in store_get_counts(). */
 	store_quota_count(s, n->quota, -1, -(int64_t)l.r.bytes);
 	n->quota = 0;
+	store_owner_set(s, n, 0);
+	store_ttl_set(s, n, 0);
 	store_inode_save(s, n);
 	store_state_put_numbers(s, &k, &l.r, sizeof(l.r));
 	enqueue_lingering(s, &l);

@@ -120,7 +120,8 @@ int store_op_link(struct store *s, const struct fs_op *op, struct fs_result *res
 	if (n.attr.nlink == 0 &&
 	    ((op->flags & FS_F_TMPFILE) == 0 || store_orphan_is_ours(s, op->ino) != 1))
 		return -ENOENT;
-	if (n.attr.nlink >= STORE_LINKS_MAX)
+	if (n.attr.nlink >=
+	    (n.attr.owner != 0 || n.attr.ttl_s != 0 ? FS_VANISHING_NAMES_MAX : STORE_LINKS_MAX))
 		return -EMLINK;
 	if ((rc = store_inode_load_dir(s, op->entry.parent, &dir)) != 0 ||
 	    (rc = store_dir_lookup(s, op->entry.parent, op->entry.name, &slot)) != 0)

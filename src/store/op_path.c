@@ -1,5 +1,5 @@
 /* The operations PUT (write a whole file) and DELETE (remove a file or directory), by path. */
-#include "store_priv.h"
+#include "keys.h"
 
 #include <errno.h>
 #include <sys/stat.h>
@@ -48,21 +48,35 @@ static int check_put(struct store *s, const struct fs_op *op, const struct store
 	return store_quota_check(s, n->quota, inodes, size > old_size ? size - old_size : 0);
 }
 
-static void replace_content(struct store *s, const struct fs_op *op, const struct store_path *p,
-                            struct store_inode *n)
+static void fill_file(struct store *s, const struct fs_op *op, const struct store_put *how,
+                      struct store_inode *n)
 {
+	if (how->sets_owner)
+		store_owner_set(s, n, how->owner);
+	if (how->from_api)
+		n->put_with_slash = op->put.path.p[0] == '/';
+	if (how->keeps_value)
+		return;
 	/* Overwriting a chunk is faster than searching for it and deleting it first. */
 	if (n->attr.size > op->put.data_len || s->freeing.n > 0)
 		store_file_resize(s, n, 0);
 	store_file_write(s, n, 0, op->put.data, op->put.data_len);
+}
+
+static void replace_content(struct store *s, const struct fs_op *op, const struct store_put *how,
+                            const struct store_path *p, struct store_inode *n)
+{
+	const struct store_name name = store_name_at(p->dir, &p->slot, p->name);
+
+	store_value_begin(s, n);
+	fill_file(s, op, how, n);
 	store_inode_touch(s, n, true);
-	store_inode_save(s, n);
-	store_report(s, STORE_CHANGE_MODIFY, n, p->dir, p->name);
+	store_value_end(s, n, &name);
 }
 
 /* Create the file of a PUT operation, and first the missing directories of its path. */
-static void put_new(struct store *s, const struct fs_op *op, struct store_path *p,
-                    struct store_inode *n)
+static void put_new(struct store *s, const struct fs_op *op, const struct store_put *how,
+                    struct store_path *p, struct store_inode *n)
 {
 	uint32_t mode = (op->put.mode & 07777) != 0 ? op->put.mode & 07777 : MODE_FILE;
 	struct store_inode dir = *n;
@@ -70,6 +84,7 @@ static void put_new(struct store *s, const struct fs_op *op, struct store_path *
 
 	while (fs_path_next(&p->rest, &next)) {
 		store_inode_init(s, n, &dir, S_IFDIR | MODE_DIR, op->put.uid, op->put.gid);
+		n->vanishes_if_empty = how->from_api;
 		store_acl_inherit(s, &dir, 0, n);
 		store_add_name(s, &dir, &p->slot, p->name, n);
 		dir = *n;
@@ -78,12 +93,13 @@ static void put_new(struct store *s, const struct fs_op *op, struct store_path *
 			return;
 	}
 	store_inode_init(s, n, &dir, S_IFREG | mode, op->put.uid, op->put.gid);
-	store_file_write(s, n, 0, op->put.data, op->put.data_len);
+	fill_file(s, op, how, n);
 	store_acl_inherit(s, &dir, 0, n);
 	store_add_name(s, &dir, &p->slot, p->name, n);
 }
 
-int store_op_put(struct store *s, const struct fs_op *op, struct fs_result *res)
+int store_put_file(struct store *s, const struct fs_op *op, const struct store_put *how,
+                   struct fs_result *res)
 {
 	struct store_inode n;
 	struct store_path p;
@@ -93,20 +109,55 @@ int store_op_put(struct store *s, const struct fs_op *op, struct fs_result *res)
 	    (op->put.mode & ~(uint32_t)(S_IFMT | 07777)) != 0)
 		return -EINVAL;
 	if ((rc = store_path_walk(s, op->put.path, &p)) != 0 ||
-	    (rc = load_target(s, op, &p, &n, res)) != 0 || (rc = check_put(s, op, &p, &n)) != 0)
+	    (rc = load_target(s, op, &p, &n, res)) != 0 || (rc = check_put(s, op, &p, &n)) != 0 ||
+	    (rc = store_owner_check(s, p.slot.found ? &n : NULL, how->owner)) != 0)
 		return rc;
 	if (p.slot.found)
-		replace_content(s, op, &p, &n);
+		replace_content(s, op, how, &p, &n);
 	else
-		put_new(s, op, &p, &n);
+		put_new(s, op, how, &p, &n);
 	return s->fail.code != 0 ? STORE_FAILED : store_result_attr(res, &n);
+}
+
+int store_op_put(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	bool owns = (op->flags & FS_F_OWNED) != 0;
+
+	return store_put_file(
+	        s, op, &(struct store_put){.sets_owner = owns, .owner = owns ? s->session : 0},
+	        res);
 }
 
 /* ---- DELETE ---- */
 
+bool store_dir_vanishes(const struct store *s, const struct store_inode *dir)
+{
+	return dir->vanishes_if_empty && dir->parent != STORE_ASIDE &&
+	       s->quotas[dir->quota].root != dir->attr.ino;
+}
+
+uint64_t store_remove_key(struct store *s, struct store_inode *n, const struct store_name *name)
+{
+	struct store_inode dir, above;
+	struct store_name_copy dir_name;
+	uint64_t lost;
+
+	if (store_inode_load(s, name->dir, STORE_FAILED, &dir) != 0)
+		return 0;
+	lost = store_remove_name(s, &dir, n, name, 0);
+	while (dir.entries == 0 && store_dir_vanishes(s, &dir) &&
+	       store_names_load(s, &dir, &dir_name, 1) == 1 &&
+	       store_inode_load(s, dir.parent, STORE_FAILED, &above) == 0) {
+		(void)store_remove_name(s, &above, &dir, &dir_name.name, 0);
+		dir = above;
+	}
+	return lost;
+}
+
 int store_op_delete(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
-	struct store_inode dir, n;
+	struct store_name name;
+	struct store_inode n;
 	struct store_path p;
 	int rc = store_path_walk(s, op->path, &p);
 
@@ -114,12 +165,9 @@ int store_op_delete(struct store *s, const struct fs_op *op, struct fs_result *r
 		return rc;
 	if (!p.slot.found)
 		return -ENOENT;
-	if (store_inode_load(s, p.dir, STORE_FAILED, &dir) != 0)
-		return STORE_FAILED;
 	if (n.entries != 0 && (op->flags & FS_F_RECURSIVE) == 0)
 		return -ENOTEMPTY;
-	store_dir_remove(s, &dir, &p.slot);
-	store_inode_save(s, &dir);
-	res->value = store_drop_name(s, &n, p.dir, p.name, 0);
+	name = store_name_at(p.dir, &p.slot, p.name);
+	res->value = store_remove_key(s, &n, &name);
 	return 0;
 }

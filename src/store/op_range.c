@@ -1,5 +1,5 @@
 /* The operations FALLOCATE and COPY. They change a range of a file, but contain no data. */
-#include "store_priv.h"
+#include "keys.h"
 
 #include <errno.h>
 
@@ -42,6 +42,7 @@ int store_op_fallocate(struct store *s, const struct fs_op *op, struct fs_result
 	if (!keeps_size(mode) && end > old_size &&
 	    (rc = store_quota_check(s, n.quota, 0, end - old_size)) != 0)
 		return rc;
+	store_value_begin(s, &n);
 	upto = end < op->range.offset || end > old_size ? old_size : end;
 	if (makes_zeros(mode) && op->range.offset < upto) {
 		done = store_file_zero(s, &n, op->range.offset, upto - op->range.offset);
@@ -99,6 +100,7 @@ int store_op_copy(struct store *s, const struct fs_op *op, struct fs_result *res
 		store_file_read(s, &from, op->range.from_offset, len, &s->out);
 		if (s->fail.code != 0)
 			return STORE_FAILED;
+		store_value_begin(s, &to);
 		store_file_write(s, &to, op->range.offset, s->out.data, (size_t)len);
 		store_end_write(s, op, &to, true);
 	}

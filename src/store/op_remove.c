@@ -1,5 +1,5 @@
 /* UNLINK and RMDIR. */
-#include "store_priv.h"
+#include "keys.h"
 
 #include <errno.h>
 #include <sys/stat.h>
@@ -24,20 +24,35 @@ uint64_t store_drop_link(struct store *s, struct store_inode *n, uint64_t keep_i
 	return n->attr.ino;
 }
 
-uint64_t store_drop_name(struct store *s, struct store_inode *n, uint64_t parent,
-                         struct fs_str name, uint64_t keep_ino)
+uint64_t store_drop_name(struct store *s, struct store_inode *n, const struct store_name *name,
+                         uint64_t keep_ino)
 {
-	store_report(s, STORE_CHANGE_REMOVE, n, parent, name);
-	if (!S_ISDIR(n->attr.mode))
-		return store_drop_link(s, n, keep_ino);
-	store_tree_remove(s, n);
-	return n->attr.ino;
+	store_report(s, STORE_CHANGE_REMOVE, n, name);
+	if (S_ISDIR(n->attr.mode)) {
+		store_tree_remove(s, n, name);
+		return n->attr.ino;
+	}
+	store_name_unlink(s, n, name);
+	return store_drop_link(s, n, keep_ino);
+}
+
+uint64_t store_remove_name(struct store *s, struct store_inode *dir, struct store_inode *n,
+                           const struct store_name *name, uint64_t keep_ino)
+{
+	const struct store_slot slot = {
+	        .found = true, .type = n->attr.mode & S_IFMT, .cookie = name->cookie};
+
+	store_keys_report(s, HISTORY_DELETE, n, name);
+	store_dir_remove(s, dir, &slot);
+	store_inode_save(s, dir);
+	return store_drop_name(s, n, name, keep_ino);
 }
 
 static int remove_entry(struct store *s, const struct fs_op *op, bool is_dir, struct fs_result *res)
 {
 	struct store_inode dir, n;
 	struct store_slot slot;
+	struct store_name name;
 	int rc = fs_name_check(op->entry.name);
 
 	if (rc != 0 || (rc = store_inode_load_dir(s, op->entry.parent, &dir)) != 0 ||
@@ -51,9 +66,8 @@ static int remove_entry(struct store *s, const struct fs_op *op, bool is_dir, st
 		return is_dir ? -ENOTDIR : -EISDIR;
 	if (n.entries != 0)
 		return -ENOTEMPTY;
-	store_dir_remove(s, &dir, &slot);
-	store_inode_save(s, &dir);
-	res->value = store_drop_name(s, &n, op->entry.parent, op->entry.name, op->entry.keep_ino);
+	name = store_name_at(op->entry.parent, &slot, op->entry.name);
+	res->value = store_remove_name(s, &dir, &n, &name, op->entry.keep_ino);
 	return is_dir ? 0 : store_result_attr(res, &n);
 }
 

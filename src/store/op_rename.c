@@ -1,5 +1,5 @@
 /* The operation RENAME: rename(2), and renameat2(2) with RENAME_NOREPLACE and RENAME_EXCHANGE. */
-#include "store_priv.h"
+#include "keys.h"
 
 #include <errno.h>
 #include <sys/stat.h>
@@ -122,21 +122,49 @@ static int check_move(struct store *s, const struct fs_op *op, const struct move
 	return rc;
 }
 
-/* After a rename, save the inode `n`, and report the change. */
-static void end_move(struct store *s, struct store_inode *n, uint64_t parent, struct fs_str name,
-                     uint64_t old_parent, struct fs_str old_name)
+/* One inode that a rename moves. An exchange moves two. */
+struct moving {
+	struct store_inode *n;
+	struct store_name from, to;
+	/* If one file replaces another, the key continues with a new value. This is the old file. */
+	const struct store_inode *replaces;
+};
+
+/* `old`: the inode that has had the new name; NULL: none. Sets the age of the new name in `slot`. */
+static void begin_move(struct store *s, struct moving *m, struct store_slot *slot,
+                       const struct store_inode *old)
 {
-	if (S_ISDIR(n->attr.mode))
-		n->parent = parent;
-	store_inode_touch(s, n, false);
-	store_inode_save(s, n);
-	store_emit(s, &(struct store_change){.kind = STORE_CHANGE_RENAME,
-	                                     .ino = n->attr.ino,
-	                                     .parent = parent,
-	                                     .name = name,
-	                                     .old_parent = old_parent,
-	                                     .old_name = old_name,
-	                                     .mode = n->attr.mode});
+	if (old != NULL && S_ISREG(old->attr.mode) && S_ISREG(m->n->attr.mode) &&
+	    m->n->attr.nlink == 1) {
+		m->replaces = old;
+		return;
+	}
+	if (old != NULL)
+		store_keys_report(s, HISTORY_DELETE, old, &m->to);
+	m->to.since = slot->since = s->pos.index;
+}
+
+/* After a rename, save the inode, and report the change. */
+static void end_move(struct store *s, const struct moving *m)
+{
+	struct store_full_path from, to;
+
+	store_name_unlink(s, m->n, &m->from);
+	store_name_link(s, m->n, &m->to);
+	if (m->replaces != NULL)
+		store_key_replace(s, m->replaces, m->n, &m->to);
+	else
+		store_keys_report(s, HISTORY_PUT, m->n, &m->to);
+	store_inode_touch(s, m->n, false);
+	store_inode_save(s, m->n);
+	(void)store_path_of(s, &m->from, &from);
+	(void)store_path_of(s, &m->to, &to);
+	store_emit(s, m->n,
+	           (struct store_change){.kind = STORE_CHANGE_RENAME,
+	                                 .parent = m->to.dir,
+	                                 .path = to.text,
+	                                 .old_parent = m->from.dir,
+	                                 .old_path = from.text});
 }
 
 static void save_dirs(struct store *s, struct move *m)
@@ -147,29 +175,42 @@ static void save_dirs(struct store *s, struct move *m)
 }
 
 /* Execute a rename. Returns the replaced file's inode number if it has no name left, or 0. */
-static uint64_t move_or_exchange(struct store *s, const struct fs_op *op, struct move *m)
+static uint64_t move_name(struct store *s, struct move *m, struct moving moving, uint64_t keep_ino)
 {
-	uint64_t a = op->entry.parent, b = op->entry.new_parent, lost = 0;
-	const struct fs_str name = op->entry.name, new_name = op->entry.new_name;
-	bool exchange = (op->flags & FS_F_EXCHANGE) != 0;
+	const struct store_name replaced = moving.to;
+	struct store_inode dropped;
+	uint64_t lost = 0;
 
+	store_keys_report(s, HISTORY_DELETE, &m->moved, &moving.from);
+	begin_move(s, &moving, &m->to, m->to.found ? &m->target : NULL);
 	/* Add the new name before the old one is removed. If both have the same hash, their records
 	 * depend on each other (dir.c), and `m->to` is valid only until another name is removed. */
 	if (m->to.found)
-		store_dir_replace(s, m->b, &m->to, new_name, &m->moved);
+		store_dir_replace(s, m->b, &m->to, moving.to.text, &m->moved);
 	else
-		store_dir_add(s, m->b, &m->to, new_name, &m->moved);
-	if (exchange)
-		store_dir_replace(s, m->a, &m->from, name, &m->target);
-	else
-		store_dir_remove(s, m->a, &m->from);
+		store_dir_add(s, m->b, &m->to, moving.to.text, &m->moved);
+	store_dir_remove(s, m->a, &m->from);
 	save_dirs(s, m);
-	if (m->to.found && !exchange)
-		lost = store_drop_name(s, &m->target, b, new_name, op->entry.keep_ino);
-	end_move(s, &m->moved, b, new_name, a, name);
-	if (exchange)
-		end_move(s, &m->target, a, name, b, new_name);
+	if (m->to.found) {
+		dropped = m->target;
+		lost = store_drop_name(s, &dropped, &replaced, keep_ino);
+	}
+	end_move(s, &moving);
 	return lost;
+}
+
+static void exchange_names(struct store *s, struct move *m, struct moving there)
+{
+	struct moving back = {&m->target, .from = there.to, .to = there.from};
+	const struct store_inode moved_before = m->moved;
+
+	begin_move(s, &there, &m->to, &m->target);
+	begin_move(s, &back, &m->from, &moved_before);
+	store_dir_replace(s, m->b, &m->to, there.to.text, &m->moved);
+	store_dir_replace(s, m->a, &m->from, back.to.text, &m->target);
+	save_dirs(s, m);
+	end_move(s, &there);
+	end_move(s, &back);
 }
 
 /* Whether a rename with FS_F_IF_VERSION must fail, because the file that it would replace does not
@@ -187,6 +228,7 @@ static bool is_other_version(const struct fs_op *op, const struct move *m, struc
 int store_op_rename(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
 	struct move m;
+	struct moving moving = {.n = &m.moved};
 	int rc = check_names(op);
 
 	if (rc != 0 || (rc = find_both(s, op, &m)) != 0)
@@ -199,6 +241,11 @@ int store_op_rename(struct store *s, const struct fs_op *op, struct fs_result *r
 	}
 	if ((rc = check_move(s, op, &m)) != 0)
 		return rc;
-	res->value = move_or_exchange(s, op, &m);
+	moving.from = store_name_at(op->entry.parent, &m.from, op->entry.name);
+	moving.to = store_name_at(op->entry.new_parent, &m.to, op->entry.new_name);
+	if ((op->flags & FS_F_EXCHANGE) != 0)
+		exchange_names(s, &m, moving);
+	else
+		res->value = move_name(s, &m, moving, op->entry.keep_ino);
 	return store_result_attr(res, &m.moved);
 }

@@ -2,7 +2,7 @@
  *
  * The conditions are checked first. Then the changes are made as a trial, without calls of
  * opts.on_change, and undone. If all of them were possible, they are made again, and stay. */
-#include "store_priv.h"
+#include "keys.h"
 
 #include <errno.h>
 #include <string.h>
@@ -34,6 +34,7 @@ static void undo_trial(struct store *s, const struct before *b)
 {
 	engine_rollback(s->e, b->n_batch);
 	store_state_forget(s);
+	store_paths_forget(s);
 	s->m = b->m;
 	memcpy(s->quotas, b->quotas, sizeof(b->quotas));
 	s->freeing = b->freeing;
@@ -41,6 +42,17 @@ static void undo_trial(struct store *s, const struct before *b)
 	store_linger_undo(s, b->n_lingering);
 	s->freed = b->freed;
 	s->trial = false;
+}
+
+int store_try(struct store *s, int (*run)(struct store *s, void *ctx), void *ctx)
+{
+	struct before b;
+	int rc;
+
+	begin_trial(s, &b);
+	rc = run(s, ctx);
+	undo_trial(s, &b);
+	return rc;
 }
 
 static bool has_value(struct store *s, const struct store_inode *n, const struct fs_txn_step *t)

@@ -1,5 +1,5 @@
 /* SETATTR and WRITE. */
-#include "store_priv.h"
+#include "keys.h"
 
 #include <errno.h>
 #include <sys/stat.h>
@@ -50,13 +50,17 @@ static int check_setattr(const struct store *s, const struct fs_op *op, const st
 static void set_owner_and_mode(const struct fs_op *op, struct store_inode *n)
 {
 	bool chown = (op->attr.valid & (FS_SET_UID | FS_SET_GID)) != 0;
+	/* A mount shows files that vanish with the sticky bit, so `chmod u+x` would store this bit. */
+	uint32_t bits = n->attr.owner != 0 || n->attr.ttl_s != 0 ? 06777 : 07777;
 
+	if (chown || (op->attr.valid & FS_SET_MODE) != 0)
+		n->vanishes_if_empty = false; /* it would come back with other permissions */
 	if ((op->attr.valid & FS_SET_UID) != 0)
 		n->attr.uid = op->attr.uid;
 	if ((op->attr.valid & FS_SET_GID) != 0)
 		n->attr.gid = op->attr.gid;
 	if ((op->attr.valid & FS_SET_MODE) != 0)
-		n->attr.mode = (n->attr.mode & S_IFMT) | (op->attr.mode & 07777);
+		n->attr.mode = (n->attr.mode & S_IFMT) | (op->attr.mode & bits);
 	else if (!S_ISDIR(n->attr.mode) && (chown || (op->flags & FS_F_KILL_SUID) != 0))
 		kill_set_id(n);
 }
@@ -78,6 +82,16 @@ static void set_times(struct store *s, const struct fs_op *op, struct store_inod
 		n->attr.mtime_ns = op->attr.mtime_ns;
 }
 
+void store_end_change(struct store *s, struct store_inode *n, bool new_value)
+{
+	if (new_value) {
+		store_value_end(s, n, NULL);
+		return;
+	}
+	store_inode_save(s, n);
+	store_report(s, STORE_CHANGE_MODIFY, n, NULL);
+}
+
 int store_op_setattr(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
 	struct store_inode n;
@@ -88,16 +102,17 @@ int store_op_setattr(struct store *s, const struct fs_op *op, struct fs_result *
 	if ((rc = store_inode_load(s, op->ino, -ESTALE, &n)) != 0 ||
 	    (rc = check_setattr(s, op, &n)) != 0)
 		return rc;
-	if ((op->attr.valid & FS_SET_SIZE) != 0)
+	if ((op->attr.valid & FS_SET_SIZE) != 0) {
+		store_value_begin(s, &n);
 		store_file_resize(s, &n, op->attr.size);
+	}
 	if ((op->attr.valid & (FS_SET_SIZE | FS_SET_UID | FS_SET_GID)) != 0)
 		store_xattr_drop_privileges(s, &n);
 	set_owner_and_mode(op, &n);
 	if ((op->attr.valid & FS_SET_MODE) != 0)
 		store_acl_chmod(s, &n);
 	set_times(s, op, &n);
-	store_inode_save(s, &n);
-	store_report(s, STORE_CHANGE_MODIFY, &n, 0, (struct fs_str){0});
+	store_end_change(s, &n, (op->attr.valid & FS_SET_SIZE) != 0);
 	return store_result_attr(res, &n);
 }
 
@@ -107,8 +122,7 @@ void store_end_write(struct store *s, const struct fs_op *op, struct store_inode
 		kill_set_id(n);
 	store_xattr_drop_privileges(s, n);
 	store_inode_touch(s, n, content);
-	store_inode_save(s, n);
-	store_report(s, STORE_CHANGE_MODIFY, n, 0, (struct fs_str){0});
+	store_end_change(s, n, content);
 }
 
 static uint64_t offset_of(const struct fs_op *op, const struct store_inode *n)
@@ -136,6 +150,7 @@ int store_op_write(struct store *s, const struct fs_op *op, struct fs_result *re
 	    0)
 		return rc;
 	res->value = offset;
+	store_value_begin(s, &n);
 	if ((op->flags & FS_F_TRUNC) != 0)
 		store_file_resize(s, &n, 0);
 	store_file_write(s, &n, offset, op->write.data, op->write.data_len);

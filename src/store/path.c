@@ -25,6 +25,8 @@ int store_path_walk(struct store *s, struct fs_str path, struct store_path *out)
 		(void)fs_path_next(&out->rest, &out->name);
 		if ((rc = store_dir_lookup(s, out->dir, out->name, &out->slot)) != 0)
 			return rc;
+		if (out->slot.since > out->since)
+			out->since = out->slot.since;
 		after = out->rest;
 		if (!out->slot.found || !fs_path_next(&after, &(struct fs_str){0}))
 			return 0;

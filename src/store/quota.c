@@ -10,7 +10,7 @@
  * hole counts like data.
  *
  * s->quotas contains a copy of all Q records. */
-#include "store_priv.h"
+#include "keys.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -282,77 +282,37 @@ int store_op_quota_set(struct store *s, const struct fs_op *op, struct fs_result
 	return store_result_attr(res, &dir);
 }
 
-/* Append the name of the directory `ino` to `out`. An inode does not contain its name, so search
- * the parent directory. */
-static int put_name_of(struct store *s, uint64_t parent, uint64_t ino, struct buf *out)
+/* Get the path of the directory `ino`. Returns false if it is removed, or its path is too long. */
+static bool find_dir_path(struct store *s, uint64_t ino, struct store_full_path *path)
 {
-	struct record_key prefix = record_prefix_of(RECORD_DENTRY, parent);
-	struct record_dentry d;
-	struct store_walk w;
-	int rc;
-
-	store_walk_open(s, &w, &prefix, NULL);
-	while ((rc = store_walk_next(s, &w)) > 0) {
-		if (record_get_dentry(w.value, &d) != NULL || d.ino != ino)
-			continue;
-		buf_put(out, d.name.p, d.name.len);
-		break;
-	}
-	store_walk_close(&w);
-	return rc < 0 ? rc : 0;
-}
-
-/* Set `path` to the path of the directory `ino`. *gone: the directory is in a removed tree. */
-static int put_path(struct store *s, uint64_t ino, struct buf *path, bool *gone)
-{
+	struct store_name_copy name;
 	struct store_inode n;
-	struct buf up = {0};
 
-	buf_clear(path);
-	for (unsigned depth = 0; ino != FS_ROOT_INO && depth < FS_PATH_BYTES_MAX; depth++) {
-		if (store_inode_load(s, ino, STORE_FAILED, &n) != 0)
-			break;
-		if (n.parent == STORE_ASIDE) {
-			*gone = true;
-			break;
-		}
-		buf_clear(&up);
-		if (put_name_of(s, n.parent, ino, &up) != 0)
-			break;
-		if (path->len > 0)
-			buf_put_u8(&up, '/');
-		buf_put(&up, path->data, path->len);
-		buf_clear(path);
-		buf_put(path, up.data, up.len);
-		ino = n.parent;
-	}
-	buf_free(&up);
-	return s->fail.code != 0 ? STORE_FAILED : 0;
+	path->text = FS_STR("");
+	return ino == FS_ROOT_INO || (store_inode_load(s, ino, STORE_FAILED, &n) == 0 &&
+	                              store_names_load(s, &n, &name, 1) == 1 &&
+	                              store_path_of(s, &name.name, path) && path->text.len > 0);
 }
 
 int store_op_quota_list(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
-	struct buf path = {0};
+	struct store_full_path path;
 
 	(void)op;
 	(void)res;
 	for (uint32_t id = 0; id <= STORE_QUOTAS_MAX && s->fail.code == 0; id++) {
 		const struct record_quota *q = &s->quotas[id];
 		struct fs_quota out = {q->bytes_max, q->inodes_max, q->bytes, q->inodes, {0}};
-		bool gone = false;
 
-		if ((q->bytes_max == 0 && q->inodes_max == 0) ||
-		    put_path(s, q->root, &path, &gone) != 0 || gone)
+		if ((q->bytes_max == 0 && q->inodes_max == 0) || !find_dir_path(s, q->root, &path))
 			continue;
 		if (id == 0) {
 			out.bytes = s->m.counts.bytes;
 			out.inodes = s->m.counts.inodes;
 		}
-		out.path = (struct fs_str){(const char *)path.data, (uint32_t)path.len};
-		if (path.len <= FS_PATH_BYTES_MAX)
-			fs_quota_put(&s->out, &out);
+		out.path = path.text;
+		fs_quota_put(&s->out, &out);
 	}
-	buf_free(&path);
 	return store_status(s);
 }
 

@@ -8,7 +8,7 @@
 
 /* ---- keys ---- */
 
-static const char kinds[] = "CDFGHIKLMOQRSVWX"; /* enum record_kind */
+static const char kinds[] = "CDFGHIKLMNOQRSTUVWXZ"; /* enum record_kind */
 
 struct record_key record_key(enum record_kind kind, uint64_t first, uint64_t second)
 {
@@ -114,6 +114,12 @@ void record_put_inode(struct buf *b, const struct store_inode *n)
 	buf_put_u32(b, n->quota);
 	buf_put_u64(b, n->content);
 	buf_put_u64(b, n->unlocked_at);
+	buf_put_u64(b, n->cookie);
+	buf_put_u64(b, n->value_revision);
+	buf_put_u64(b, n->value_version);
+	buf_put_u64(b, n->expires_ns);
+	buf_put_u8(b, n->vanishes_if_empty);
+	buf_put_u8(b, n->put_with_slash);
 	buf_put(b, n->data, inline_bytes(n));
 }
 
@@ -134,7 +140,7 @@ static const char *check_inode(const struct store_inode *n, uint64_t ino, size_t
 		return "the file has an unknown type or unknown mode bits";
 	if (S_ISREG(a->mode) ? a->size > FS_FILE_BYTES_MAX : a->size > STORE_INLINE_BYTES)
 		return "size out of range";
-	if (dir ? n->parent == 0 || a->nlink < 2 : n->parent != 0 || n->entries != 0)
+	if (dir ? n->parent == 0 || a->nlink < 2 : n->entries != 0)
 		return "the inode's parent, links or entries are impossible for its file type";
 	if (n->quota > STORE_QUOTAS_MAX || n->content == 0)
 		return "the inode has an invalid number for its quota or its content";
@@ -154,6 +160,12 @@ const char *record_get_inode(struct engine_bytes v, uint64_t ino, struct store_i
 	n->quota = reader_u32(&r);
 	n->content = reader_u64(&r);
 	n->unlocked_at = reader_u64(&r);
+	n->cookie = reader_u64(&r);
+	n->value_revision = reader_u64(&r);
+	n->value_version = reader_u64(&r);
+	n->expires_ns = reader_u64(&r);
+	n->vanishes_if_empty = reader_u8(&r) != 0;
+	n->put_with_slash = reader_u8(&r) != 0;
 	if (r.bad)
 		return "too short";
 	len = reader_left(&r);
@@ -219,6 +231,7 @@ void record_put_dentry(struct buf *b, const struct record_dentry *d)
 	if (d->ino == 0)
 		return;
 	buf_put_u8(b, d->type);
+	buf_put_u64(b, d->since);
 	buf_put(b, d->name.p, d->name.len);
 }
 
@@ -230,6 +243,7 @@ const char *record_get_dentry(struct engine_bytes v, struct record_dentry *d)
 	if (!r.bad && d->ino == 0)
 		return reader_left(&r) > 0 ? "placeholder with a name" : NULL;
 	d->type = reader_u8(&r);
+	d->since = reader_u64(&r);
 	if (r.bad)
 		return "too short";
 	d->name.len = (uint32_t)(reader_left(&r) <= FS_NAME_BYTES_MAX ? reader_left(&r) : 0);

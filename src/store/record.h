@@ -15,8 +15,8 @@
 #include "engine.h"
 #include "store.h"
 
-#define STORE_FORMAT         1u    /* version of the record format */
-#define STORE_REPLY_DATA_MAX 4096u /* bytes of data in a stored reply */
+#define STORE_FORMAT         2u     /* version of the record format */
+#define STORE_REPLY_DATA_MAX 65536u /* bytes of data in a stored reply */
 #define STORE_QUOTAS_MAX     1024u
 
 /* The key of a record consists of the kind of the record and two numbers. */
@@ -36,14 +36,24 @@ enum record_kind {
 	RECORD_LOCK = 'K',
 	RECORD_LINGER = 'L',
 	RECORD_META = 'M',
+	RECORD_NAME = 'N',
 	RECORD_ORPHAN = 'O',
 	RECORD_QUOTA = 'Q',
 	RECORD_REPLY = 'R',
 	RECORD_SESSION = 'S',
+	RECORD_TTL = 'T',
+	RECORD_OWNED = 'U',
 	RECORD_VERSION = 'V',
 	RECORD_WEIGHT = 'W',
 	RECORD_XATTRS = 'X',
+	RECORD_HISTORY = 'Z',
 };
+
+/* Whether records of this kind are the same on all nodes, and so are in the digest and in snapshots. */
+static inline bool record_is_replicated(enum record_kind kind)
+{
+	return kind != RECORD_META && kind != RECORD_HISTORY;
+}
 
 /* Make the key of a record. docs/store-format.md says what its two numbers are. */
 struct record_key record_key(enum record_kind kind, uint64_t first, uint64_t second);
@@ -81,18 +91,23 @@ void record_put_meta(struct buf *b, const struct record_meta *m);
 const char *record_get_meta(struct engine_bytes v, struct record_meta *m);
 
 /* Record I: an inode. */
-#define RECORD_INODE_HEAD 120u /* bytes of an inode's record before the content of a small file */
+#define RECORD_INODE_HEAD 170u /* bytes of an inode's record before the content of a small file */
 struct store_inode {
 	struct fs_attr attr;
-	uint64_t parent;  /* directories: inode number of the directory above; others: 0 */
-	uint64_t entries; /* directories: number of names; others: 0 */
-	uint32_t xattrs;  /* number of extended attributes; another record contains them */
-	uint32_t quota;   /* number of the quota that counts this inode; 0: none */
+	uint64_t parent, cookie; /* the directory with the oldest name, and its place there; or 0 */
+	uint64_t entries;        /* directories: number of names; others: 0 */
+	uint32_t xattrs;         /* number of extended attributes; another record contains them */
+	uint32_t quota;          /* number of the quota that counts this inode; 0: none */
 	/* Content number, used in the keys of the file's chunks. Normally the inode number. */
 	uint64_t content;
 	/* Index of the UNLOCK since which the flock(2) lock may stay with a mount; 0: it may
 	 * not. */
 	uint64_t unlocked_at;
+	/* The log entry that last changed the content or the owner, and the number of such changes. */
+	uint64_t value_revision, value_version;
+	uint64_t expires_ns;    /* when attr.ttl_s has passed, since the epoch; 0: never */
+	bool vanishes_if_empty; /* a directory that a put of etcd's API has created */
+	bool put_with_slash;    /* the last put of etcd's API had a slash in front of the key */
 	/* A small file's content, or a symlink's target: attr.size bytes. */
 	uint8_t data[STORE_INLINE_BYTES];
 };
@@ -126,14 +141,21 @@ struct record_dentry {
 	uint64_t ino; /* 0: a placeholder, which has no name */
 	uint8_t type; /* mode >> 12 */
 	struct fs_str name;
+	uint64_t since; /* index of the log entry that created the name */
 };
 void record_put_dentry(struct buf *b, const struct record_dentry *d);
 const char *record_get_dentry(struct engine_bytes v, struct record_dentry *d);
 
+/* Record N: where a file has a name other than its oldest one. */
+struct record_name {
+	uint64_t dir, cookie;
+};
+
 /* Record S: a session. */
 struct record_session {
 	uint64_t timeout_ms;
-	uint64_t caches; /* 1: its client may have a lease */
+	uint64_t caches;     /* 1: its client may have a lease */
+	uint64_t etcd_lease; /* not 0: the session has no client, but is this lease of etcd's API */
 };
 
 /* Record R: the reply to a command of a session. */

@@ -5,7 +5,7 @@
  * Each session has slots for replies. A new reply overwrites an acknowledged one, so nothing has to
  * be deleted. store_open() builds the table below from the records. docs/store-format.md (R)
  * describes the slots. */
-#include "store_priv.h"
+#include "keys.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -21,7 +21,7 @@ struct store_session {
 	 * `lowest`, the slot is free. */
 	uint64_t *slots;
 	size_t n, cap;
-	UT_hash_handle hh;
+	UT_hash_handle hh, by_lease;
 };
 
 static struct store_session *find_session(const struct store *s, uint64_t id)
@@ -35,6 +35,20 @@ static struct store_session *find_session(const struct store *s, uint64_t id)
 bool store_session_known(const struct store *s, uint64_t id)
 {
 	return find_session(s, id) != NULL;
+}
+
+bool store_session_has_client(const struct store *s, uint64_t id)
+{
+	const struct store_session *ses = find_session(s, id);
+
+	return ses != NULL && ses->r.etcd_lease == 0;
+}
+
+uint64_t store_session_timeout_ms(const struct store *s, uint64_t id)
+{
+	const struct store_session *ses = find_session(s, id);
+
+	return ses != NULL ? ses->r.timeout_ms : 0;
 }
 
 bool store_session_caches(const struct store *s, uint64_t id)
@@ -68,11 +82,15 @@ static void add_session(struct store *s, uint64_t id, const struct record_sessio
 	n->id = id;
 	n->r = *r;
 	HASH_ADD(hh, s->sessions, id, sizeof(n->id), n);
+	if (r->etcd_lease != 0)
+		HASH_ADD(by_lease, s->etcd_leases, r.etcd_lease, sizeof(r->etcd_lease), n);
 }
 
 static void remove_session(struct store *s, struct store_session *ses)
 {
 	HASH_DELETE(hh, s->sessions, ses);
+	if (ses->r.etcd_lease != 0)
+		HASH_DELETE(by_lease, s->etcd_leases, ses);
 	free(ses->slots);
 	free(ses);
 }
@@ -138,7 +156,7 @@ int store_session_enter(struct store *s, const struct store_cmd *cmd, struct fs_
 	if (cmd->session == 0)
 		return 1;
 	ses = find_session(s, cmd->session);
-	if (ses == NULL)
+	if (ses == NULL || ses->r.etcd_lease != 0)
 		return RFS_ESESSION;
 	if (cmd->seq == 0 || cmd->lowest > cmd->seq)
 		return -EINVAL;
@@ -172,12 +190,14 @@ static void fill_slot(struct store_session *ses, size_t slot, uint64_t seq, uint
 void store_session_leave(struct store *s, const struct store_cmd *cmd, const struct fs_result *res,
                          const struct store_entry_ticket *t)
 {
-	const struct record_reply r = {cmd->seq, t->lowest, *res};
+	struct record_reply r = {cmd->seq, t->lowest, *res};
 	struct record_key k = record_key(RECORD_REPLY, cmd->session, t->slot);
 
 	/* store no reply if the command had no session, or has closed its session */
 	if (t->session == NULL || find_session(s, cmd->session) == NULL)
 		return;
+	if (r.res.data_len > STORE_REPLY_DATA_MAX) /* see FS_OP_ETCD_CHANGE */
+		r.res.data_len = 0;
 	fill_slot(t->session, t->slot, cmd->seq, t->lowest);
 	buf_clear(&s->rec);
 	record_put_reply(&s->rec, &r);
@@ -186,17 +206,23 @@ void store_session_leave(struct store *s, const struct store_cmd *cmd, const str
 
 /* ---- opening ---- */
 
+static void open_session(struct store *s, uint64_t id, const struct record_session *r)
+{
+	const struct record_key k = record_key(RECORD_SESSION, id, 0);
+
+	store_state_put_numbers(s, &k, r, sizeof(*r));
+	add_session(s, id, r);
+	s->m.counts.sessions++;
+}
+
 int store_op_session_open(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
-	struct record_key k = record_key(RECORD_SESSION, s->pos.index, 0);
-	const struct record_session r = {op->timeout_ms, (op->flags & FS_F_LEASED) != 0};
+	const struct record_session r = {op->timeout_ms, .caches = (op->flags & FS_F_LEASED) != 0};
 
 	if (s->session != 0 || r.timeout_ms == 0 || r.timeout_ms > STORE_SESSION_TIMEOUT_MS_MAX)
 		return -EINVAL;
-	store_state_put_numbers(s, &k, &r, sizeof(r));
-	add_session(s, s->pos.index, &r);
-	s->m.counts.sessions++;
 	res->value = s->pos.index;
+	open_session(s, res->value, &r);
 	return 0;
 }
 
@@ -250,6 +276,7 @@ static void free_orphans(struct store *s, uint64_t id)
 	store_walk_close(&w);
 }
 
+/* End a session, but leave the files that it owns. */
 static int end_store_session(struct store *s, uint64_t id)
 {
 	struct store_session *ses = find_session(s, id);
@@ -269,17 +296,40 @@ static int end_store_session(struct store *s, uint64_t id)
 	return 0;
 }
 
+static int end_with_files(struct store *s, uint64_t id)
+{
+	store_remove_owned(s, id);
+	return end_store_session(s, id);
+}
+
+/* Replace a session by a lease of etcd's API, so that its files stay for one more timeout. */
+static int end_but_keep_files(struct store *s, uint64_t id)
+{
+	const struct record_session r = {store_session_timeout_ms(s, id),
+	                                 .etcd_lease = ETCD_SESSION_LEASES + id};
+
+	if (!store_session_has_client(s, id))
+		return -ENOENT;
+	(void)end_store_session(s, id);
+	if (store_owned_count(s, id) > 0)
+		open_session(s, id, &r);
+	return 0;
+}
+
 int store_op_session_close(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
 	(void)op;
 	(void)res;
-	return s->session != 0 ? end_store_session(s, s->session) : -EINVAL;
+	return s->session != 0 ? end_with_files(s, s->session) : -EINVAL;
 }
 
 int store_op_session_expire(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
 	(void)res;
-	return s->session == 0 ? end_store_session(s, op->session) : -EINVAL;
+	if (s->session != 0)
+		return -EINVAL;
+	return (op->flags & FS_F_OWNED) != 0 ? end_but_keep_files(s, op->session)
+	                                     : end_with_files(s, op->session);
 }
 
 int store_op_release(struct store *s, const struct fs_op *op, struct fs_result *res)
@@ -292,6 +342,67 @@ int store_op_release(struct store *s, const struct fs_op *op, struct fs_result *
 	if (rc > 0)
 		free_orphan(s, s->session, op->ino);
 	return rc > 0 ? 0 : -ENOENT;
+}
+
+/* ---- leases of etcd's API ---- */
+
+uint64_t store_session_of_lease(const struct store *s, uint64_t lease)
+{
+	const struct store_session *found;
+
+	HASH_FIND(by_lease, s->etcd_leases, &lease, sizeof(lease), found);
+	return found != NULL ? found->id : 0;
+}
+
+/* This reads the record, because a store from store_reader_open() has no table of sessions. */
+uint64_t store_lease_of(struct store *s, uint64_t session)
+{
+	struct record_session r = {0};
+	struct record_key k;
+
+	if (session == 0)
+		return 0;
+	k = record_key(RECORD_SESSION, session, 0);
+	(void)store_state_get_numbers(s, &k, &r, sizeof(r));
+	return r.etcd_lease != 0 ? r.etcd_lease : ETCD_SESSION_LEASES + session;
+}
+
+int store_op_etcd_grant(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	const struct record_session r = {op->lease.ttl_s * 1000, .etcd_lease = op->lease.id};
+
+	if (op->lease.id == 0 || op->lease.ttl_s == 0 || op->lease.ttl_s > ETCD_TTL_S_MAX)
+		return -EINVAL;
+	if (store_session_of_lease(s, op->lease.id) != 0 ||
+	    op->lease.id - ETCD_SESSION_LEASES < ETCD_SESSION_IDS)
+		return -EEXIST;
+	if (HASH_CNT(by_lease, s->etcd_leases) >= ETCD_LEASES_MAX)
+		return -EUSERS;
+	res->value = s->pos.index;
+	open_session(s, res->value, &r);
+	return 0;
+}
+
+int store_op_etcd_revoke(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	res->value = store_session_of_lease(s, op->lease.id);
+	return res->value != 0 ? end_with_files(s, res->value) : -ESRCH;
+}
+
+static int compare_ids(const void *a, const void *b)
+{
+	return (get_le64(a) > get_le64(b)) - (get_le64(a) < get_le64(b));
+}
+
+int store_op_etcd_leases(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	(void)op;
+	(void)res;
+	for (const struct store_session *at = s->etcd_leases; at != NULL; at = at->by_lease.next)
+		buf_put_u64(&s->out, at->r.etcd_lease);
+	if (s->out.len > 0)
+		qsort(s->out.data, s->out.len / 8, 8, compare_ids);
+	return 0;
 }
 
 /* ---- at open ---- */

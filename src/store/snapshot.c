@@ -109,7 +109,7 @@ static int put_records(struct store_snapshot *sn, struct buf *out, struct mark *
 			rc = damaged(sn, "a key of a wrong length", err);
 			break;
 		}
-		if (key.p[0] == RECORD_META) /* the first chunk contains it */
+		if (!record_is_replicated(key.p[0]))
 			continue;
 		if (is_full(sn, out, chunk_record_bytes(key, value), empty)) {
 			next->kind = CHUNK_RECORDS;

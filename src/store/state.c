@@ -230,25 +230,3 @@ int store_queue_load(struct store *s, struct store_queue *q, enum record_kind ki
 	*q = (struct store_queue){.kind = kind, .first = first};
 	return store_each_record(s, &prefix, count_queued, q);
 }
-
-void store_emit(struct store *s, const struct store_change *c)
-{
-	struct store_change full = *c;
-
-	if (s->opts.on_change == NULL || s->trial)
-		return;
-	full.index = s->pos.index;
-	full.version = s->pos.index;
-	full.session = s->session;
-	s->opts.on_change(s->opts.ctx, &full);
-}
-
-void store_report(struct store *s, enum store_change_kind kind, const struct store_inode *n,
-                  uint64_t parent, struct fs_str name)
-{
-	store_emit(s, &(struct store_change){.kind = kind,
-	                                     .ino = n->attr.ino,
-	                                     .parent = parent,
-	                                     .name = name,
-	                                     .mode = n->attr.mode});
-}

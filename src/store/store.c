@@ -1,5 +1,5 @@
 /* Open and close the store, apply commands, commit and flush. */
-#include "store_priv.h"
+#include "keys.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -97,7 +97,7 @@ static int load_state(struct store *s)
 {
 	int rc = load_meta(s);
 
-	if (rc < 0 || load_tables(s) != 0)
+	if (rc < 0 || load_tables(s) != 0 || store_history_load(s) != 0)
 		return STORE_FAILED;
 	return rc == 0 ? create_state(s) : 0;
 }
@@ -130,6 +130,10 @@ static void free_store(struct store *s)
 	store_session_free_all(s);
 	store_linger_undo(s, 0);
 	store_locks_free_all(s);
+	store_history_free(s);
+	store_paths_forget(s);
+	buf_free(&s->old.value);
+	buf_free(&s->value);
 	buf_free(&s->rec);
 	buf_free(&s->out);
 	buf_free(&s->chunk);
@@ -150,6 +154,7 @@ int store_open(struct store **out, const char *dir, const struct store_opts *opt
 	if (s->opts.version_max == 0)
 		s->opts.version_max = FS_VERSION_MAX;
 	s->dentry_hash_mask = STORE_DENTRY_HASH_MASK;
+	s->read_budget = STORE_READ_BUDGET;
 	s->freed_max = STORE_FREED_MAX;
 	s->freed_at_once = STORE_FREED_AT_ONCE;
 	s->freed_beside = STORE_FREED_BESIDE;
@@ -177,12 +182,12 @@ void store_close(struct store *s)
 		return;
 	rfs_check(!s->flushing && s->snapshots == 0);
 	drop_flush(s);
-	if (!s->engine_borrowed) {
+	engine_rollback(s->e, 0);
+	store_history_save(s);
+	if (!s->engine_borrowed)
 		engine_close(s->e);
-	} else {
-		engine_rollback(s->e, 0);
+	else
 		(void)engine_flush(s->e, NULL);
-	}
 	free_store(s);
 }
 
@@ -192,6 +197,24 @@ void store_abandon(struct store *s)
 	drop_flush(s);
 	engine_rollback(s->e, 0);
 	free_store(s);
+}
+
+struct store *store_reader_open(struct store *s)
+{
+	struct store *reader = mem_zalloc(sizeof(*reader));
+
+	reader->e = engine_reader_open(s->e);
+	reader->dir = s->dir != NULL ? mem_strdup(s->dir) : NULL;
+	reader->m = s->m;
+	reader->dentry_hash_mask = s->dentry_hash_mask;
+	reader->read_budget = STORE_READER_BUDGET;
+	return reader;
+}
+
+void store_reader_close(struct store *reader)
+{
+	engine_reader_close(reader->e);
+	free_store(reader);
 }
 
 /* ---- apply ---- */
@@ -244,6 +267,11 @@ static store_op_fn *const operations[] = {
         [FS_OP_TRIM] = execute_trim,
         [FS_OP_QUOTA_SET] = store_op_quota_set,
         [FS_OP_ROSTER_SET] = store_op_roster_set,
+        [FS_OP_REMOVE_OWNED] = store_op_remove_owned,
+        [FS_OP_REMOVE_EXPIRED] = store_op_remove_expired,
+        [FS_OP_ETCD_CHANGE] = store_op_etcd_change,
+        [FS_OP_ETCD_GRANT] = store_op_etcd_grant,
+        [FS_OP_ETCD_REVOKE] = store_op_etcd_revoke,
         [FS_OP_LOOKUP] = store_op_lookup,
         [FS_OP_GETATTR] = store_op_getattr,
         [FS_OP_READ] = store_op_read,
@@ -260,6 +288,10 @@ static store_op_fn *const operations[] = {
         [FS_OP_SEEK] = store_op_seek,
         [FS_OP_QUOTA_LIST] = store_op_quota_list,
         [FS_OP_RENEW] = execute_renew,
+        [FS_OP_ETCD_READ] = store_op_etcd_read,
+        [FS_OP_ETCD_LEASE] = store_op_etcd_lease,
+        [FS_OP_ETCD_KEEP_ALIVE] = store_op_etcd_lease,
+        [FS_OP_ETCD_LEASES] = store_op_etcd_leases,
 };
 
 static int execute(struct store *s, const struct fs_op *op, bool changes, struct fs_result *res)
@@ -371,6 +403,7 @@ struct store_flush *store_flush_begin(struct store *s)
 	if (s->flushing || store_commit(s, NULL) != 0 || s->committed.index == s->durable.index)
 		return NULL;
 	if (s->flush == NULL) {
+		store_history_save(s);
 		s->flush = mem_zalloc(sizeof(*s->flush));
 		s->flush->s = s;
 		s->flush->layers = engine_freeze(s->e);

@@ -43,16 +43,14 @@ struct store_cmd {
 struct store_change {
 	raft_index index; /* index of the log entry */
 	enum store_change_kind kind;
-	uint64_t ino, parent;   /* parent: the directory that contains `name` */
-	struct fs_str name;     /* the changed name; empty if only the inode changed */
-	uint64_t old_parent;    /* RENAME: the directory that contained old_name; otherwise 0 */
-	struct fs_str old_name; /* RENAME: the name before the change; otherwise empty */
+	uint64_t ino, parent;   /* parent: the directory that contains the file */
+	struct fs_str path;     /* empty: longer than FS_PATH_BYTES_MAX */
+	uint64_t old_parent;    /* RENAME: the directory before the change; otherwise 0 */
+	struct fs_str old_path; /* RENAME: the path before the change; otherwise empty */
+	uint64_t owner;         /* the session that owns the file; 0: none */
 	uint64_t version;       /* of the file, after the change */
 	uint64_t session;       /* session of the command that made the change; 0: none */
 	uint32_t mode;          /* permissions and file type */
-	/* REMOVE: the name was in a directory that an earlier log entry had removed, so clients no
-	 * longer saw it. Only code that keeps a table of all names needs this change. */
-	bool hidden;
 };
 
 /* The end of the wait for a lock. `asked`, or `session` and `seq`, identify the request. */
@@ -173,6 +171,12 @@ int store_commit(struct store *s, struct rfs_err *err);
  * outcome, such as -ENOENT or -EINVAL. Returns 0, or a negative error of the engine. */
 int store_read(struct store *s, const struct fs_op *op, struct fs_result *res, struct rfs_err *err);
 
+/* An FS_OP_ETCD_READ of many keys would delay other clients, so store_read() returns -E2BIG for it.
+ * A reader allows much longer ones. It shows the present state, which must be committed, and any one
+ * thread may pass it to store_read(). The owner opens a reader, and closes it before the store. */
+struct store *store_reader_open(struct store *s);
+void store_reader_close(struct store *reader);
+
 /* A checksum of all replicated records, as of `pos`. Equal states have equal digests, whatever the
  * order in which their records were written. Every change updates the digest, so this call costs
  * nothing. */
@@ -192,10 +196,13 @@ bool store_session_known(const struct store *s, uint64_t id); /* whether it is o
 void store_each_session(struct store *s, void (*each)(void *ctx, uint64_t id, uint64_t timeout_ms),
                         void *ctx);
 
-/* Call `each` for every name in every directory. `name` is borrowed during the call; `each` must
- * not use the store. Slow: reads all names. Returns 0 or a negative error of the engine. */
-typedef void (*store_name_cb)(void *ctx, uint64_t parent, struct fs_str name, uint64_t ino);
-int store_each_name(struct store *s, store_name_cb each, void *ctx, struct rfs_err *err);
+/* Whether the session is open and belongs to a client. The others are leases of etcd's API. */
+bool store_session_has_client(const struct store *s, uint64_t id);
+uint64_t store_session_of_lease(const struct store *s, uint64_t lease); /* 0: there is none */
+uint64_t store_session_timeout_ms(const struct store *s, uint64_t id);  /* 0: it is not open */
+
+/* Get up to `most` files whose time to live has passed at `time_ns`. Returns their number. */
+size_t store_get_expired(struct store *s, uint64_t time_ns, uint64_t *inos, size_t most);
 
 /* Whether `session` is open and its command with number `seq` has not been applied yet. */
 bool store_session_is_new(const struct store *s, uint64_t session, uint64_t seq);

@@ -16,6 +16,7 @@
 
 #include <uthash.h>
 #include "../base/buf.h"
+#include "../base/etcd.h"
 #include "engine.h"
 #include "record.h"
 #include "store.h"
@@ -54,6 +55,10 @@
 #define STORE_LOCKS_SEARCHED_MAX     65536u
 #define STORE_QUOTA_TAGGED_MAX       50000u /* a tree with more inodes cannot get a quota */
 #define STORE_SESSION_TIMEOUT_MS_MAX (7ull * 24 * 3600 * 1000)
+#define STORE_DIR_PATHS              127u /* directories whose paths are cached */
+/* The budget (struct store_search) of a read of keys, in the store and in a reader. */
+#define STORE_READ_BUDGET   8192u
+#define STORE_READER_BUDGET (4u << 20)
 
 struct store_session;
 struct store_lingering;
@@ -61,6 +66,12 @@ struct store_slot;
 struct store_path;
 struct lock_file;
 struct lock_holder;
+
+/* A name in a directory. `cookie` identifies its record. `since`: see struct record_dentry. */
+struct store_name {
+	uint64_t dir, cookie, since;
+	struct fs_str text;
+};
 
 /* A queue of work that many commands do in small steps. Each item is a record. The keys of these
  * records have the same kind and the same first number, and the record with the lowest second
@@ -93,8 +104,8 @@ struct store {
 	struct store_flush *flush; /* is running, or must be repeated; NULL: none */
 	bool flushing;             /* a flush to disk is running */
 	size_t snapshots;          /* number of open snapshots */
-	struct store_session *sessions;
-	struct store_lingering *lingering; /* the oldest is first */
+	struct store_session *sessions, *etcd_leases; /* by id; by the id of the lease */
+	struct store_lingering *lingering;            /* the oldest is first */
 	uint64_t n_lingering, lingering_bytes;
 	struct store_queue freeing; /* queue of the file contents whose chunks must be deleted */
 	struct record_quota quotas[STORE_QUOTAS_MAX + 1];
@@ -116,6 +127,17 @@ struct store {
 	uint64_t seq;     /* sequence number of the command in its session */
 	bool trial;       /* trial run of a transaction (op_txn.c): opts.on_change is not called */
 	uint64_t freed;   /* file chunks that this log entry has deleted so far */
+	bool removes_owned; /* files vanish, so their events name no session */
+	struct {            /* a key before its change: see store_value_begin() */
+		struct etcd_key key;
+		struct buf value;
+		bool has_value;
+	} old;
+
+	struct store_history *history; /* NULL: this is a reader */
+	struct store_dir_path *dir_paths[STORE_DIR_PATHS];
+	uint64_t expires_ns_min; /* no file's time to live ends earlier */
+	uint64_t read_budget;
 
 	uint64_t freed_most;  /* highest value of `freed` since the store was opened */
 	uint64_t freed_total; /* file chunks deleted since the store was opened */
@@ -135,6 +157,7 @@ struct store {
 	struct buf rec;   /* a record that is being written */
 	struct buf out;   /* the data of a result */
 	struct buf chunk; /* a file chunk that is being changed */
+	struct buf value; /* the value of a key */
 
 	struct buf membership; /* the latest membership configuration */
 	struct raft_pos membership_pos;
@@ -203,11 +226,13 @@ void store_queue_add(struct store_queue *q, uint64_t number);
 int store_queue_first(struct store *s, struct store_queue *q, uint64_t *number);
 int store_queue_load(struct store *s, struct store_queue *q, enum record_kind kind, uint64_t first);
 
-/* Report the change `c` to opts.on_change, with the current index, version and session. */
-void store_emit(struct store *s, const struct store_change *c);
-/* Report a change of the inode `n`, or of its name in the directory `parent`, to opts.on_change. */
+/* ---- names.c; see also keys.h ---- */
+
+/* Report a change of the inode `n` to opts.on_change. `c` must have its kind, paths and parents. */
+void store_emit(struct store *s, const struct store_inode *n, struct store_change c);
+/* Report a change of the inode `n` under one of its names; NULL: under its oldest one, if any. */
 void store_report(struct store *s, enum store_change_kind kind, const struct store_inode *n,
-                  uint64_t parent, struct fs_str name);
+                  const struct store_name *name);
 
 /* ---- store.c ---- */
 
@@ -317,7 +342,7 @@ void store_content_free_some(struct store *s, uint64_t most);
 /* ---- tree.c: remove a directory with everything below it ---- */
 
 /* Remove the directory `top` with everything below it. The caller has already removed its name. */
-void store_tree_remove(struct store *s, struct store_inode *top);
+void store_tree_remove(struct store *s, struct store_inode *top, const struct store_name *name);
 /* Whether the directory `parent` is in a removed tree that is not deleted completely yet. */
 bool store_tree_is_aside(struct store *s, uint64_t parent);
 /* Remove about `most` names from removed directories that are not empty yet. */
@@ -380,7 +405,14 @@ struct store_slot {
 	uint32_t type;   /* if found: mode & S_IFMT */
 	uint64_t cookie; /* identifies the name's record, or the one that it would get */
 	bool full;       /* the name cannot be added: too many names have the same hash */
+	uint64_t since;  /* see struct record_dentry; if not found: the current log entry */
 };
+
+static inline struct store_name store_name_at(uint64_t dir, const struct store_slot *slot,
+                                              struct fs_str text)
+{
+	return (struct store_name){dir, slot->cookie, slot->since, text};
+}
 
 int store_dir_lookup(struct store *s, uint64_t dir, struct fs_str name, struct store_slot *slot);
 /* Add, replace or remove a name in the directory `dir`, and update the directory's times and its
@@ -393,6 +425,9 @@ void store_dir_remove(struct store *s, struct store_inode *dir, const struct sto
 /* Add a name of the inode `n` to the directory `dir`, save both inodes, and report the change. */
 void store_add_name(struct store *s, struct store_inode *dir, const struct store_slot *slot,
                     struct fs_str name, struct store_inode *n);
+/* Read the record of a name; `cookie` identifies it. 1: found, and d->name is borrowed until the
+ * next record is read. 0: there is no such record. */
+int store_dir_get(struct store *s, uint64_t dir, uint64_t cookie, struct record_dentry *d);
 /* Write the record of a name. `cookie` identifies it in the directory. */
 void store_dir_put(struct store *s, uint64_t dir, uint64_t cookie, const struct record_dentry *d);
 /* The lowest cookie that a name with the same hash as `name` can have. */
@@ -458,12 +493,19 @@ store_op_fn store_op_session_open, store_op_session_close, store_op_session_expi
         store_op_write, store_op_release, store_op_put, store_op_delete, store_op_txn,
         store_op_lock, store_op_unlock, store_op_lock_cancel, store_op_lock_break,
         store_op_setxattr, store_op_removexattr, store_op_fallocate, store_op_copy,
-        store_op_quota_set, store_op_roster_set;
+        store_op_quota_set, store_op_roster_set, store_op_remove_owned, store_op_remove_expired,
+        store_op_etcd_change, store_op_etcd_grant, store_op_etcd_revoke;
 /* Operations that only read. They append the data of their result to s->out. */
 store_op_fn store_op_lookup, store_op_getattr, store_op_read, store_op_readlink, store_op_readdir,
         store_op_statfs, store_op_get, store_op_resolve, store_op_lock_test, store_op_lock_await,
         store_op_lock_list, store_op_getxattr, store_op_listxattr, store_op_seek,
-        store_op_quota_list;
+        store_op_quota_list, store_op_etcd_read, store_op_etcd_lease, store_op_etcd_leases;
+
+/* Call `run` as a trial: it may put and delete files, but this causes no events and is undone. */
+int store_try(struct store *s, int (*run)(struct store *s, void *ctx), void *ctx);
+/* Save a changed inode and report the change. `new_value`: store_value_begin() was called, and the
+ * content or the owning session has changed since. */
+void store_end_change(struct store *s, struct store_inode *n, bool new_value);
 
 /* Return 0 if `n` is a regular file, otherwise -EISDIR or -EINVAL. */
 int store_check_regular(const struct store_inode *n);
@@ -476,10 +518,13 @@ void store_end_write(struct store *s, const struct fs_op *op, struct store_inode
  * file; but the file `keep_ino` stays until the current command's session closes it. Returns the
  * file's inode number if it has lost its last name, otherwise 0. */
 uint64_t store_drop_link(struct store *s, struct store_inode *n, uint64_t keep_ino);
-/* Call this after `n` has lost its name `name` in the directory `parent`. It reports the change. A
- * directory is removed with everything below it; a file is passed to store_drop_link(). */
-uint64_t store_drop_name(struct store *s, struct store_inode *n, uint64_t parent,
-                         struct fs_str name, uint64_t keep_ino);
+/* Call this after `n` has lost a name. It reports the change to opts.on_change, but not to the
+ * history. A directory is removed with everything below it; a file is passed to store_drop_link(). */
+uint64_t store_drop_name(struct store *s, struct store_inode *n, const struct store_name *name,
+                         uint64_t keep_ino);
+/* Remove a name of `n` from the directory `dir`, and do all that follows from this. */
+uint64_t store_remove_name(struct store *s, struct store_inode *dir, struct store_inode *n,
+                           const struct store_name *name, uint64_t keep_ino);
 
 /* ---- path.c: find a file by its path ---- */
 
@@ -489,6 +534,7 @@ struct store_path {
 	struct fs_str name;     /* the component */
 	struct fs_str rest;     /* the part of the path after `name`; empty if `name` exists */
 	struct store_slot slot; /* the result of the search for `name` in `dir` */
+	uint64_t since;         /* the highest store_slot.since of all components */
 };
 
 /* Search for a path. -EINVAL, -ENAMETOOLONG, -ENOTDIR, -ELOOP (it leads through a symlink). */

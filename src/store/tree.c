@@ -10,13 +10,14 @@
  * All nodes must remove the same names at the same log entry. So the order follows from the records
  * alone: the directory with the lowest inode number is first, and its names in the order of their
  * keys. */
-#include "store_priv.h"
+#include "keys.h"
 
 #include <sys/stat.h>
 
-/* Remove the name in the current record from its directory, and report the change. 1: *n is the
- * inode that had the name; 0: the record was a placeholder. */
-static int remove_name(struct store *s, const struct store_walk *w, bool hidden,
+/* Remove the name in the current record from its directory. If `path` is not NULL, it is that of the
+ * directory: then append the name to it, and report the change. 1: *n is the inode that had the name;
+ * 0: the record was a placeholder. */
+static int remove_name(struct store *s, const struct store_walk *w, struct store_full_path *path,
                        struct store_inode *n)
 {
 	struct record_key k = record_key(RECORD_DENTRY, w->key.first, w->key.second);
@@ -27,13 +28,16 @@ static int remove_name(struct store *s, const struct store_walk *w, bool hidden,
 		return store_fail_record(s, record_key_bytes(&k), bad);
 	if (d.ino != 0 && store_inode_load(s, d.ino, STORE_FAILED, n) != 0)
 		return STORE_FAILED;
+	if (d.ino != 0 && path != NULL) {
+		store_path_append(path, d.name);
+		store_emit(s, n,
+		           (struct store_change){.kind = STORE_CHANGE_REMOVE,
+		                                 .parent = w->key.first,
+		                                 .path = path->text});
+	}
 	if (d.ino != 0)
-		store_emit(s, &(struct store_change){.kind = STORE_CHANGE_REMOVE,
-		                                     .ino = d.ino,
-		                                     .parent = w->key.first,
-		                                     .name = d.name,
-		                                     .mode = n->attr.mode,
-		                                     .hidden = hidden});
+		store_name_unlink(
+		        s, n, &(struct store_name){w->key.first, w->key.second, d.since, d.name});
 	store_state_del(s, &k); /* d.name is in this record, so it is invalid from here on */
 	return d.ino != 0 ? 1 : 0;
 }
@@ -60,19 +64,21 @@ static int count_names(struct store *s, uint64_t dir, uint64_t *names)
 	return rc < 0 ? rc : 0;
 }
 
-static void remove_tree_now(struct store *s, struct store_inode *top)
+static void remove_tree_now(struct store *s, struct store_inode *top, struct store_full_path *path)
 {
+	const struct fs_str top_path = path->text;
 	struct record_key prefix = record_prefix_of(RECORD_DENTRY, top->attr.ino);
 	struct store_inode n;
 	struct store_walk w;
 	int rc;
 
 	store_walk_open(s, &w, &prefix, NULL);
-	while (store_walk_next(s, &w) > 0 && (rc = remove_name(s, &w, false, &n)) >= 0) {
+	while (store_walk_next(s, &w) > 0 && (rc = remove_name(s, &w, path, &n)) >= 0) {
 		if (rc == 1 && S_ISDIR(n.attr.mode))
-			remove_tree_now(s, &n);
+			remove_tree_now(s, &n, path);
 		else if (rc == 1)
 			(void)store_drop_link(s, &n, 0);
+		path->text = top_path;
 	}
 	store_walk_close(&w);
 	store_inode_free(s, top);
@@ -82,25 +88,29 @@ static void remove_tree_now(struct store *s, struct store_inode *top)
 
 static void set_aside(struct store *s, struct store_inode *n)
 {
-	const struct record_dentry d = {n->attr.ino, S_IFDIR >> 12, fs_str_of("removed")};
+	const struct record_dentry d = {n->attr.ino, S_IFDIR >> 12, fs_str_of("removed"), 0};
 
 	store_quota_root_gone(s, n);
 	n->parent = STORE_ASIDE;
+	n->cookie = n->attr.ino;
+	store_paths_forget(s);
 	store_dir_put(s, STORE_ASIDE, n->attr.ino, &d);
 	store_queue_add(&s->aside, n->attr.ino);
 	store_inode_save(s, n);
 }
 
-void store_tree_remove(struct store *s, struct store_inode *top)
+void store_tree_remove(struct store *s, struct store_inode *top, const struct store_name *name)
 {
+	struct store_full_path path;
 	uint64_t names = 0;
 
+	(void)store_path_of(s, name, &path);
 	if (top->entries != 0 && count_names(s, top->attr.ino, &names) != 0)
 		return;
 	if (top->entries == 0)
 		store_inode_free(s, top);
 	else if (names <= s->tree_at_once)
-		remove_tree_now(s, top);
+		remove_tree_now(s, top, &path);
 	else
 		set_aside(s, top);
 }
@@ -153,7 +163,7 @@ static void remove_names(struct store *s, struct store_inode *dir, uint64_t most
 	       (*removed < most || w.key.second % STORE_DENTRY_ORDINALS != 0)) {
 		(*removed)++;
 		s->emptied_upto = w.key.second;
-		if (remove_name(s, &w, true, &n) == 1)
+		if (remove_name(s, &w, NULL, &n) == 1)
 			free_named(s, dir, &n);
 	}
 	store_walk_close(&w);

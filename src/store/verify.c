@@ -3,7 +3,7 @@
  * The first pass checks each record by itself, and collects in a table what the records say about
  * each inode: its own record, its names, its chunks and so on. The second pass looks for
  * contradictions in this table. */
-#include "store_priv.h"
+#include "keys.h"
 
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -53,6 +53,7 @@ struct verify {
 	/* Some records follow from others. These are the sums of the hashes of those that must exist,
 	 * and of those that exist. */
 	uint64_t derived_expected, derived_found;
+	uint64_t owned_left; /* U records of the current session that must follow */
 	struct store_counts counts;
 	/* the previous D record */
 	uint64_t last_dir, last_cookie;
@@ -107,6 +108,53 @@ static const char *check_derived_record(struct verify *v, const struct store_wal
 	return NULL;
 }
 
+/* The hash of the fact that an inode has a name. A D record says this, and an I or N record too. */
+static uint64_t hash_name(uint64_t ino, uint64_t dir, uint64_t cookie)
+{
+	const struct record_key k = record_key(RECORD_DENTRY, dir, cookie);
+
+	return store_weight(record_key_bytes(&k),
+	                    (struct engine_bytes){(const uint8_t *)&ino, sizeof(ino)});
+}
+
+static const char *check_name_record(struct verify *v, const struct store_walk *w)
+{
+	struct record_dentry d;
+	struct record_name r;
+	const char *bad = record_get_numbers(w->value, &r, sizeof(r));
+
+	if (bad != NULL)
+		return bad;
+	v->derived_found += hash_name(w->key.first, r.dir, r.cookie);
+	return store_dir_get(v->s, r.dir, r.cookie, &d) == 1 && d.since == w->key.second
+	               ? NULL
+	               : "this further name of a file is not in its directory";
+}
+
+/* The first U record of a session has the number of the others. */
+static const char *check_owned_record(struct verify *v, const struct store_walk *w)
+{
+	if (!store_session_known(v->s, w->key.first))
+		return "this file belongs to a session that does not exist";
+	if (w->key.second != 0) {
+		v->owned_left--;
+		return check_derived_record(v, w);
+	}
+	if (v->owned_left != 0)
+		return "the number of files of the previous session is wrong";
+	return record_get_numbers(w->value, &v->owned_left, sizeof(v->owned_left));
+}
+
+static void expect_derived_from_inode(struct verify *v, const struct store_inode *n)
+{
+	if (n->parent != 0 && n->attr.ino != FS_ROOT_INO)
+		v->derived_found += hash_name(n->attr.ino, n->parent, n->cookie);
+	if (n->attr.owner != 0)
+		expect_derived(v, record_key(RECORD_OWNED, n->attr.owner, n->attr.ino), NULL, 0);
+	if (n->expires_ns != 0)
+		expect_derived(v, record_key(RECORD_TTL, n->expires_ns, n->attr.ino), NULL, 0);
+}
+
 static const char *check_inode_record(struct verify *v, const struct store_walk *w)
 {
 	struct seen *n = seen_of(v, w->key.first);
@@ -115,6 +163,7 @@ static const char *check_inode_record(struct verify *v, const struct store_walk 
 
 	if (bad != NULL)
 		return bad;
+	expect_derived_from_inode(v, &r);
 	n->known = true;
 	n->attr = r.attr;
 	n->parent = r.parent;
@@ -221,6 +270,7 @@ static const char *add_name(struct verify *v, const struct store_walk *w,
 
 	if (n->names > 0 && n->type != d->type)
 		return "the names of one inode have different file types";
+	v->derived_expected += hash_name(d->ino, w->key.first, w->key.second);
 	n->names++;
 	n->named_in = w->key.first;
 	n->type = d->type;
@@ -339,12 +389,6 @@ static const char *check_roster_record(struct verify *v, const struct store_walk
 	               : "the stored roster differs from the one in memory";
 }
 
-static const char *check_meta_record(struct verify *v, const struct store_walk *w)
-{
-	v->digest -= store_weight(w->key_bytes, w->value); /* the digest excludes this record */
-	return NULL;
-}
-
 static const char *check_record(struct store *s, const struct store_walk *w, void *ctx)
 {
 	static const char *(*const checks[])(struct verify * v, const struct store_walk *w) = {
@@ -356,7 +400,9 @@ static const char *check_record(struct store *s, const struct store_walk *w, voi
 	        [RECORD_ROSTER] = check_roster_record,
 	        [RECORD_LINGER] = check_linger_record,
 	        [RECORD_LOCK] = check_lock_record,
-	        [RECORD_META] = check_meta_record,
+	        [RECORD_NAME] = check_name_record,
+	        [RECORD_OWNED] = check_owned_record,
+	        [RECORD_TTL] = check_derived_record,
 	        [RECORD_ORPHAN] = check_orphan_record,
 	        [RECORD_QUOTA] = check_quota_record,
 	        [RECORD_REPLY] = check_reply_record,
@@ -368,6 +414,8 @@ static const char *check_record(struct store *s, const struct store_walk *w, voi
 	struct verify *v = ctx;
 
 	(void)s;
+	if (!record_is_replicated(w->key.kind)) /* store_open() has checked it */
+		return NULL;
 	v->digest += store_weight(w->key_bytes, w->value);
 	v->bytes += w->key_bytes.len + w->value.len;
 	if (v->told != NULL && ++v->records % PROGRESS_EVERY == 0)
@@ -558,6 +606,7 @@ static int check_totals(struct verify *v)
 		check_equal(v->s, "bytes of a quota", v->s->quotas[id].bytes,
 		            v->quota_used[id].bytes);
 	}
+	check_equal(v->s, "number of further files of the last session", v->owned_left, 0);
 	check_equal(v->s, "digest", m->digest, v->digest);
 	check_equal(v->s, "hash of the records that follow from others", v->derived_found,
 	            v->derived_expected);

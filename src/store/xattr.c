@@ -2,9 +2,9 @@
  * number. Nearly all inodes have no attributes, and then the record need not be read.
  *
  * The store does not check who may read or set an attribute: the kernel of the host with the mount
- * does. But nobody can set the attributes user.raft.*. Access control lists are extended attributes
+ * does. The attributes user.raft.* are not stored here. Access control lists are extended attributes
  * too: see acl.c. */
-#include "store_priv.h"
+#include "keys.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -18,11 +18,6 @@ static bool is_read_only(struct fs_str name)
 {
 	return name.len >= sizeof(OWN_PREFIX) - 1 &&
 	       memcmp(name.p, OWN_PREFIX, sizeof(OWN_PREFIX) - 1) == 0;
-}
-
-static bool same_name(struct fs_str a, struct fs_str b)
-{
-	return a.len == b.len && memcmp(a.p, b.p, a.len) == 0;
 }
 
 /* Read and check an inode's record of extended attributes; *v is empty if there is none. */
@@ -60,7 +55,7 @@ static int copy_others(struct store *s, const struct store_inode *n, struct fs_s
 	r = reader_of(v.p, v.len);
 	buf_clear(&s->rec);
 	while (record_next_xattr(&r, &x)) {
-		if (same_name(x.name, name))
+		if (fs_str_cmp(x.name, name) == 0)
 			*found = true;
 		else
 			record_put_xattr(&s->rec, &x);
@@ -101,7 +96,7 @@ int store_xattr_find(struct store *s, const struct store_inode *n, struct fs_str
 		return STORE_FAILED;
 	r = reader_of(v.p, v.len);
 	while (record_next_xattr(&r, &x)) {
-		if (!same_name(x.name, name))
+		if (fs_str_cmp(x.name, name) != 0)
 			continue;
 		*value = (struct engine_bytes){x.value, x.value_len};
 		return 1;
@@ -152,8 +147,8 @@ void store_xattr_drop_privileges(struct store *s, struct store_inode *n)
 static int end_change(struct store *s, struct store_inode *n, struct fs_result *res)
 {
 	store_inode_touch(s, n, false);
-	store_inode_save(s, n);
-	store_report(s, STORE_CHANGE_MODIFY, n, 0, (struct fs_str){0});
+	n->vanishes_if_empty = false; /* it would come back without its attributes */
+	store_end_change(s, n, false);
 	return store_result_attr(res, n);
 }
 
@@ -191,6 +186,8 @@ int store_op_setxattr(struct store *s, const struct fs_op *op, struct fs_result 
 	bool found;
 	int rc = check_set(op);
 
+	if (store_is_owner_xattr(op->xattr.name))
+		return store_change_owner_xattr(s, op, res);
 	if (rc == 0 && acl_kind_of(op->xattr.name) != ACL_NONE)
 		return set_acl(s, op, res);
 	if (rc != 0 || (rc = store_inode_load(s, op->ino, -ESTALE, &n)) != 0)
@@ -210,6 +207,8 @@ int store_op_removexattr(struct store *s, const struct fs_op *op, struct fs_resu
 	struct store_inode n;
 	int rc = fs_xattr_name_check(op->xattr.name);
 
+	if (store_is_owner_xattr(op->xattr.name))
+		return store_change_owner_xattr(s, op, res);
 	if (rc == 0 && is_read_only(op->xattr.name))
 		rc = -EPERM;
 	if (rc != 0 || (rc = store_inode_load(s, op->ino, -ESTALE, &n)) != 0)
@@ -229,9 +228,11 @@ int store_op_getxattr(struct store *s, const struct fs_op *op, struct fs_result 
 	struct engine_bytes v;
 	int rc = fs_xattr_name_check(op->xattr.name);
 
+	if (store_is_owner_xattr(op->xattr.name))
+		return store_get_owner_xattr(s, op, res);
 	if (rc != 0 || (rc = store_inode_load(s, op->ino, -ESTALE, &n)) != 0)
 		return rc;
-	if (same_name(op->xattr.name, FS_STR(FS_XATTR_VERSION))) {
+	if (fs_str_cmp(op->xattr.name, FS_STR(FS_XATTR_VERSION)) == 0) {
 		buf_printf(&s->out, "%" PRIu64, n.attr.version);
 		return store_result_attr(res, &n);
 	}

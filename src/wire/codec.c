@@ -91,7 +91,8 @@ static const struct field reply[] = {
 	[17] = FIELD(result.attr.gid), FIELD(result.attr.atime_ns), FIELD(result.attr.mtime_ns),
 	[20] = FIELD(result.attr.ctime_ns), FIELD(grant.epoch), FIELD(grant.serial),
 	[23] = FIELD(grant.asked_ms), FIELD(grant.lease_ms), FIELD(grant.result),
-	[26] = FIELD_DATA(grant.inodes, grant.inodes_len),
+	[26] = FIELD_DATA(grant.inodes, grant.inodes_len), FIELD(result.attr.owner),
+	[28] = FIELD(result.attr.ttl_s),
 };
 #undef STRUCT
 
@@ -187,6 +188,7 @@ static const struct field watch[] = {
 static const struct field event[] = {
 	[1] = FIELD(index), FIELD(sub), FIELD(kind), FIELD(ino), FIELD(version), FIELD_STR(path),
 	[7] = FIELD_STR(old_path), FIELD(parent), FIELD(old_parent), FIELD(session), FIELD(mode),
+	[12] = FIELD(owner),
 };
 #undef STRUCT
 static const struct fields event_fields = FIELDS(event, struct wire_event);

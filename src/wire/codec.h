@@ -99,6 +99,9 @@ struct wire_request {
 	const void *op_bytes;
 	uint32_t op_len;
 	struct wire_lease lease;
+	/* The client is part of the node's process, so the reply need not fit into a message. This
+	 * member is never sent. */
+	bool in_process;
 };
 
 struct wire_reply {
@@ -270,6 +273,7 @@ struct wire_event {
 	/* Inodes of the directories with the changed file and with its old name; 0: unknown. */
 	uint64_t parent, old_parent;
 	uint64_t session; /* session that made the change; 0: none */
+	uint64_t owner;   /* session that owns the file, or owned it until its removal; 0: none */
 	uint32_t sub, mode;
 	uint32_t kind; /* enum store_change_kind, or an unknown value of a newer program */
 	struct fs_str path, old_path; /* empty: unknown to the node */

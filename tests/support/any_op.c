@@ -8,6 +8,7 @@
 #include "../../src/base/err.h"
 #include "../../src/base/txn.h"
 #include "../../src/store/store_priv.h"
+#include "rng.h"
 
 #define FILLED_BYTES 70000u
 
@@ -125,8 +126,11 @@ static struct fs_str take_xattr_name(struct any_input *in)
 	        ACL_XATTR_ACCESS, ACL_XATTR_DEFAULT, "user.a",  "user.b", "security.capability",
 	        FS_XATTR_VERSION, "trusted.x",       "nothing", "",
 	};
+	uint32_t b = any_byte(in);
 
-	return fs_str_of(names[any_byte(in) % 9]);
+	if (b >= 160)
+		return b % 2 == 0 ? FS_STR(FS_XATTR_OWNER) : FS_STR(FS_XATTR_TTL);
+	return fs_str_of(names[b % 9]);
 }
 
 /* Choose data for a write: all zeros, which can become a hole, or all 'x'. Its length is small, or
@@ -166,6 +170,41 @@ static void put_steps(struct buf *b, struct any_input *in)
 	}
 }
 
+/* Append a step of etcd's API. A transaction is followed by its steps. */
+static void put_etcd_step(struct buf *b, struct any_input *in, bool changes, bool compares)
+{
+	static const enum etcd_step_kind kinds[] = {ETCD_RANGE, ETCD_TXN, ETCD_PUT,    ETCD_PUT,
+	                                            ETCD_PUT,   ETCD_PUT, ETCD_DELETE, ETCD_TXN};
+	static const char *const ends[] = {"", "", "", "", "a0", "a/b0", "c", "z"};
+	uint32_t what = any_byte(in), key = any_byte(in), how = any_byte(in);
+	struct engine_bytes value = data_of(what >> 3);
+	const struct etcd_step step = {
+	        .kind = compares ? ETCD_COMPARE : kinds[what % (changes ? 8 : 2)],
+	        .range = {path_of(key), fs_str_of(ends[key >> 5])},
+	        .value = {(const char *)value.p, (uint32_t)value.len},
+	        .target = (enum etcd_target)(how % 6),
+	        .limit = how % 4,
+	        .revision = how == 255,
+	        .mod_min = how >> 6,
+	        .descending = how % 5 == 1,
+	        .keys_only = how % 7 < 4,
+	        .lease = how < 128 ? 0 : 1 + how % 2,
+	        .prev_kv = how % 3 == 1,
+	        .ignore_value = how % 11 == 1,
+	        .ignore_lease = how % 13 == 1,
+	        .relation = (enum etcd_relation)(what % 4),
+	        .number = how >> 6,
+	        .n_compare = how & 1,
+	        .n_success = how >> 1 & 3,
+	        .n_failure = how >> 3 & 1,
+	};
+
+	etcd_step_put(b, &step);
+	for (uint32_t i = 0;
+	     step.kind == ETCD_TXN && i < step.n_compare + step.n_success + step.n_failure; i++)
+		put_etcd_step(b, in, changes, i < step.n_compare);
+}
+
 static void add_acl_entry(struct acl *a, uint16_t tag, uint32_t perm, uint32_t id)
 {
 	a->entries[a->n++] = (struct acl_entry){tag, (uint16_t)perm, id};
@@ -201,6 +240,12 @@ static void make_data(struct any_known *st, const struct fs_op *op, uint32_t how
 	buf_clear(&st->data);
 	if (op->kind == FS_OP_TXN)
 		put_steps(&st->data, in);
+	else if (op->kind == FS_OP_SETXATTR &&
+	         fs_str_cmp(op->xattr.name, FS_STR(FS_XATTR_OWNER)) == 0)
+		buf_put(&st->data, "open", 4);
+	else if (op->kind == FS_OP_SETXATTR &&
+	         fs_str_cmp(op->xattr.name, FS_STR(FS_XATTR_TTL)) == 0)
+		buf_printf(&st->data, "%u", how % 4);
 	else if (op->kind == FS_OP_SETXATTR && acl_kind_of(op->xattr.name) != ACL_NONE &&
 	         (how & 0x80) == 0)
 		put_acl(&st->data, in);
@@ -237,6 +282,8 @@ static uint32_t take_flags(enum fs_op_kind kind, struct any_input *in)
 	        [FS_OP_RENAME] = FS_F_NOREPLACE | FS_F_EXCHANGE,
 	        [FS_OP_SETATTR] = FS_F_KILL_SUID,
 	        [FS_OP_WRITE] = FS_F_APPEND | FS_F_TRUNC | FS_F_KILL_SUID,
+	        [FS_OP_SESSION_EXPIRE] = FS_F_OWNED,
+	        [FS_OP_PUT] = FS_F_OWNED,
 	        [FS_OP_DELETE] = FS_F_RECURSIVE,
 	        [FS_OP_LOCK] = FS_F_LOCK_BYTES | FS_F_LOCK_SHARED | FS_F_LOCK_WAIT,
 	        [FS_OP_UNLOCK] = FS_F_LOCK_BYTES,
@@ -265,8 +312,8 @@ void any_set_data(struct fs_op *op, const void *data, uint32_t len)
 	op->write.data = op->put.data = op->txn.steps = op->xattr.value = data;
 	op->write.data_len = op->put.data_len = op->txn.steps_len = op->xattr.value_len = len;
 	op->create.target = (struct fs_str){data, len};
-	op->roster.data = data;
-	op->roster.data_len = len;
+	op->roster.data = op->etcd.steps = data;
+	op->roster.data_len = op->etcd.steps_len = len;
 }
 
 /* Fill the fields for the arguments of all kinds of operations. Fields that `kind` does not use are
@@ -278,6 +325,12 @@ struct fs_op any_op(struct any_known *st, enum fs_op_kind kind, struct any_input
 
 	if (long_text[0] == '\0')
 		fill_long_text();
+	if (kind == FS_OP_ETCD_CHANGE || kind == FS_OP_ETCD_READ) {
+		buf_clear(&st->data);
+		put_etcd_step(&st->data, in, kind == FS_OP_ETCD_CHANGE, false);
+		any_set_data(&op, st->data.data, (uint32_t)st->data.len);
+		return op;
+	}
 	op.flags = take_flags(kind, in);
 	op.attr.valid = any_u16(in) & 0x3ff;
 	op.ino = op.session = take_ino(st, in);
@@ -304,6 +357,8 @@ struct fs_op any_op(struct any_known *st, enum fs_op_kind kind, struct any_input
 	}
 	op.attr.atime_ns = op.attr.mtime_ns = op.attr.ctime_ns = (int64_t)any_number(in);
 	how = any_byte(in);
+	op.lease.id = how % 3;
+	op.lease.ttl_s = op.range.size;
 	op.lock_owner = how >> 5 & 1;
 	op.lock_token = st->tokens[how >> 2 & 3];
 	op.version = st->versions[how & 3];
@@ -312,6 +367,28 @@ struct fs_op any_op(struct any_known *st, enum fs_op_kind kind, struct any_input
 	make_data(st, &op, any_byte(in), in);
 	any_set_data(&op, st->data.data, (uint32_t)st->data.len);
 	return op;
+}
+
+struct fs_op any_random_op(struct any_known *known, enum fs_op_kind kind, struct rng *rng)
+{
+	uint8_t bytes[ANY_RECORD_BYTES];
+
+	for (size_t i = 0; i < sizeof(bytes); i++)
+		bytes[i] = (uint8_t)rng_next(rng);
+	if (kind != FS_OP_ETCD_CHANGE)
+		bytes[2] &= 0x3f;
+	return any_op(known, kind, &(struct any_input){bytes, sizeof(bytes)});
+}
+
+enum fs_op_kind any_random_change(struct rng *rng)
+{
+	static const enum fs_op_kind common[] = {
+	        FS_OP_RENAME, FS_OP_RENAME,   FS_OP_LINK,        FS_OP_UNLINK,     FS_OP_PUT,
+	        FS_OP_DELETE, FS_OP_SETXATTR, FS_OP_ETCD_CHANGE, FS_OP_ETCD_CHANGE};
+
+	return rng_permille(rng, 600)
+	               ? common[rng_below(rng, 9)]
+	               : (enum fs_op_kind)rng_between(rng, FS_OP_SESSION_CLOSE, FS_OP_ETCD_REVOKE);
 }
 
 void any_seq(struct any_known *known, struct any_input *in, uint64_t *session, uint64_t *seq,

@@ -50,4 +50,10 @@ void any_forget_session(struct any_known *known, uint64_t session); /* the sessi
 void any_seq(struct any_known *known, struct any_input *in, uint64_t *session, uint64_t *seq,
              uint64_t *lowest);
 
+/* A random operation, with only the flags that its kind supports. */
+struct rng;
+struct fs_op any_random_op(struct any_known *known, enum fs_op_kind kind, struct rng *rng);
+
+enum fs_op_kind any_random_change(struct rng *rng); /* mostly one that changes names or values */
+
 #endif

@@ -47,12 +47,10 @@ struct pair {
 static void on_change(void *ctx, const struct store_change *c)
 {
 	struct side *side = ctx;
-	struct store_change plain = *c;
 
-	plain.name.p = plain.old_name.p = NULL;
 	side->seen = XXH3_64bits_withSeed(&c->ino, sizeof(c->ino), side->seen + c->kind);
-	side->seen = XXH3_64bits_withSeed(c->name.p, c->name.len, side->seen + c->parent);
-	side->seen = XXH3_64bits_withSeed(c->old_name.p, c->old_name.len,
+	side->seen = XXH3_64bits_withSeed(c->path.p, c->path.len, side->seen + c->parent);
+	side->seen = XXH3_64bits_withSeed(c->old_path.p, c->old_path.len,
 	                                  side->seen + c->old_parent + c->version + c->mode);
 }
 
@@ -80,6 +78,7 @@ static void open_side(const struct pair *p, struct side *side)
 		side->s->freed_max = 3;
 		side->s->freed_at_once = 1;
 		side->s->freed_beside = 1;
+		side->s->tree_at_once = side->s->tree_beside = 1;
 	}
 }
 
@@ -283,7 +282,7 @@ static void do_command(struct pair *p, struct any_known *st, struct any_input *i
 
 static void do_read(struct pair *p, struct any_known *st, struct any_input *in)
 {
-	struct fs_op op = any_op(st, (enum fs_op_kind)(FS_OP_LOOKUP + any_byte(in) % 16), in);
+	struct fs_op op = any_op(st, (enum fs_op_kind)(FS_OP_LOOKUP + any_byte(in) % 32), in);
 
 	read_both(p, &op);
 }

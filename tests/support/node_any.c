@@ -373,7 +373,7 @@ static void put_any_request(struct any_input *in, bool read)
 	struct wire_request r = {.id = kind};
 
 	if (read)
-		r.id = kind = FS_OP_LOOKUP + kind % 16;
+		r.id = kind = FS_OP_LOOKUP + kind % 21;
 	else
 		r.id = kind %= 32;
 	any_seq(&t.known, in, &r.session, &r.seq, &r.lowest);

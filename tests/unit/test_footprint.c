@@ -15,12 +15,7 @@ static struct rng rng;
 
 static struct fs_op random_op(enum fs_op_kind kind)
 {
-	uint8_t bytes[ANY_RECORD_BYTES];
-
-	for (size_t i = 0; i < sizeof(bytes); i++)
-		bytes[i] = (uint8_t)rng_next(&rng);
-	bytes[2] &= 0x3f; /* only flags that this kind of operation supports */
-	return any_op(&known, kind, &(struct any_input){bytes, sizeof(bytes)});
+	return any_random_op(&known, kind, &rng);
 }
 
 static struct fs_op *random_read(void)
@@ -63,11 +58,13 @@ static bool check_read(struct cache *c, const struct fs_op *op)
 
 static void make_change(struct cache *c)
 {
-	const struct fs_op op =
-	        random_op((enum fs_op_kind)rng_between(&rng, FS_OP_MKNOD, FS_OP_ROSTER_SET));
+	const struct fs_op op = random_op(any_random_change(&rng));
 	struct footprint f = {0};
 
-	store_add_footprint(k.s, &op, &f);
+	if (!store_session_known(k.s, k.session))
+		kit_open_session(&k);
+	k.time_ns += 100000000;
+	store_add_footprint(k.s, k.session, &op, &f);
 	for (size_t i = 0; i < f.n; i++)
 		if (f.items[i].use == FOOTPRINT_TOUCHES)
 			cache_drop(c, f.items[i].object);

@@ -306,8 +306,8 @@ static void hear(void *ctx, const struct store_change *c)
 	h->n += (size_t)snprintf(
 	        h->text + h->n, sizeof(h->text) - h->n, "%llu %s %llu %llu/%.*s <%llu/%.*s\n",
 	        (unsigned long long)c->index, kinds[c->kind], (unsigned long long)c->ino,
-	        (unsigned long long)c->parent, (int)c->name.len, c->name.p,
-	        (unsigned long long)c->old_parent, (int)c->old_name.len, c->old_name.p);
+	        (unsigned long long)c->parent, (int)c->path.len, c->path.p,
+	        (unsigned long long)c->old_parent, (int)c->old_path.len, c->old_path.p);
 	ck_assert_uint_eq(c->version, c->index);
 }
 
@@ -329,18 +329,18 @@ START_TEST(test_every_change_is_reported)
 	kit_link(&k, ino, 1, "l");
 	kit_delete(&k, "d", FS_F_RECURSIVE);
 	ck_assert_str_eq(h.text, "1 create 2 1/d <0/\n"
-	                         "1 create 3 2/f <0/\n"
-	                         "2 modify 3 2/f <0/\n"
+	                         "1 create 3 2/d/f <0/\n"
+	                         "2 modify 3 2/d/f <0/\n"
 	                         "3 create 4 1/g <0/\n"
-	                         "4 modify 4 0/ <0/\n"
-	                         "5 remove 3 2/f <0/\n"
-	                         "5 rename 4 2/f <1/g\n"
+	                         "4 modify 4 1/g <0/\n"
+	                         "5 remove 3 2/d/f <0/\n"
+	                         "5 rename 4 2/d/f <1/g\n"
 	                         "6 create 5 1/e <0/\n"
-	                         "7 rename 5 2/f <1/e\n"
-	                         "7 rename 4 1/e <2/f\n"
+	                         "7 rename 5 2/d/f <1/e\n"
+	                         "7 rename 4 1/e <2/d/f\n"
 	                         "9 create 4 1/l <0/\n"
 	                         "10 remove 2 1/d <0/\n"
-	                         "10 remove 5 2/f <0/\n");
+	                         "10 remove 5 2/d/f <0/\n");
 	kit_close(&k);
 }
 END_TEST

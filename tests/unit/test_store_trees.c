@@ -10,23 +10,12 @@
 #define FILES 9u
 
 static struct kit k, twin;
-/* Removed names. `told`: clients could still see the name, so watches report its removal.
- * `hidden`: the name was in a directory that had been removed before. `hidden_most`: the largest
- * number of `hidden` names that one log entry removed, which must stay small. */
-static unsigned told, hidden, hidden_most;
-static raft_index last_index;
-static unsigned of_entry;
+static unsigned told; /* removed names that watches report */
 
 static void on_change(void *ctx, const struct store_change *c)
 {
 	(void)ctx;
-	if (c->kind != STORE_CHANGE_REMOVE)
-		return;
-	told += !c->hidden;
-	hidden += c->hidden;
-	of_entry = c->index == last_index ? of_entry + c->hidden : c->hidden;
-	last_index = c->index;
-	hidden_most = of_entry > hidden_most ? of_entry : hidden_most;
+	told += c->kind == STORE_CHANGE_REMOVE;
 }
 
 static void lower_limits(struct store *s)
@@ -45,8 +34,7 @@ static void setup(void)
 	lower_limits(k.s);
 	lower_limits(twin.s);
 	k.twin = twin.s;
-	told = hidden = hidden_most = of_entry = 0;
-	last_index = 0;
+	told = 0;
 }
 
 static void teardown(void)
@@ -100,7 +88,10 @@ static void make_tree(const char *top)
 static void empty_trees(void)
 {
 	for (unsigned i = 0; trees() > 0; i++) {
+		uint64_t inodes = k.s->m.counts.inodes;
+
 		trim();
+		ck_assert_uint_le(inodes - k.s->m.counts.inodes, 2 * PIECE);
 		if (i % 3 == 0)
 			restart_twin();
 		kit_verify(&k);
@@ -117,15 +108,13 @@ START_TEST(test_a_large_tree_disappears_at_once_and_is_freed_in_steps)
 	make_tree("top");
 	ck_assert_int_eq(kit_delete(&k, "top", FS_F_RECURSIVE), 0);
 	ck_assert_uint_eq(told, 1);
-	ck_assert_uint_eq(hidden, 0);
+	ck_assert_uint_gt(k.s->m.counts.inodes, DIRS * (FILES + 2));
 	ck_assert_int_eq(kit_get(&k, "top/d0/sub/f0"), -ENOENT);
 	ck_assert_int_eq(kit_lookup(&k, ROOT, "top"), -ENOENT);
 	kit_verify(&k);
 	make_tree("top"); /* the name is free again */
 	empty_trees();
 	ck_assert_uint_eq(told, 1);
-	ck_assert_uint_eq(hidden, DIRS * (FILES + 2));
-	ck_assert_uint_le(hidden_most, PIECE + 1);
 	ck_assert_int_eq(kit_get(&k, "top/d0/sub/f0"), 0);
 	ck_assert_int_eq(kit_delete(&k, "top", FS_F_RECURSIVE), 0);
 	empty_trees();

@@ -473,9 +473,20 @@ START_TEST(test_replies_can_be_encoded_and_decoded)
 	                               .index = UINT64_MAX - 3,
 	                               .data = data,
 	                               .data_len = sizeof(data)};
-	*a = (struct fs_attr){UINT64_MAX,     UINT64_MAX - 1, UINT64_MAX - 2, UINT64_MAX - 3,
-	                      UINT64_MAX - 4, UINT32_MAX,     UINT32_MAX - 1, UINT32_MAX - 2,
-	                      UINT32_MAX - 3, INT64_MIN,      INT64_MAX,      -1};
+	*a = (struct fs_attr){UINT64_MAX,
+	                      UINT64_MAX - 1,
+	                      UINT64_MAX - 2,
+	                      UINT64_MAX - 3,
+	                      UINT64_MAX - 4,
+	                      UINT32_MAX,
+	                      UINT32_MAX - 1,
+	                      UINT32_MAX - 2,
+	                      UINT32_MAX - 3,
+	                      INT64_MIN,
+	                      INT64_MAX,
+	                      -1,
+	                      7,
+	                      8};
 	FILL(in.leader_address, 'a');
 	wire_put(&b, FRAME_REPLY, &in);
 	f = frame_of(FRAME_REPLY);

@@ -1,0 +1,87 @@
+/* Requests and results of etcd's API, as the operations FS_OP_ETCD_* contain them (docs/api.md).
+ *
+ * Each name of a regular file is a key. A request is a list of steps. Its first step is a RANGE, a
+ * PUT, a DELETE or a TXN. The steps that belong to a TXN follow it: its comparisons, then the steps
+ * for success, then the steps for failure. The result has one struct etcd_result for each executed
+ * step that is no comparison, in the same order. Each is followed by its keys.
+ *
+ * Decoded strings point into the encoded bytes. */
+#ifndef RFS_BASE_ETCD_H
+#define RFS_BASE_ETCD_H
+
+#include "op.h"
+
+#define ETCD_REQUEST_BYTES_MAX (3u << 19) /* encoded; one value has up to FS_WRITE_BYTES_MAX */
+#define ETCD_STEPS_MAX         4096u
+#define ETCD_DEPTH_MAX         128u        /* of nested transactions */
+#define ETCD_RESULT_BYTES_MAX  (6u << 20)  /* largest result in a message */
+#define ETCD_READ_BYTES_MAX    (64u << 20) /* largest result for wire_request.in_process */
+#define ETCD_DELETED_MAX       16384u      /* keys that one request deletes one by one */
+#define ETCD_SEARCHED_MAX      262144u     /* names that a request with changes may search */
+#define ETCD_LEASES_MAX        100000u
+#define ETCD_TTL_S_MAX         9000000000ull
+/* A key that a mount or `raftctl hold` owns has this number plus the session's id as its lease. */
+#define ETCD_SESSION_LEASES (0x7261ull << 48)
+#define ETCD_SESSION_IDS    (1ull << 40) /* this many ids are reserved for that */
+
+/* The keys from `key` up to, but not including, `end`. Empty `end`: only `key`. "\0": no end. If
+ * `key` begins with a slash, each path gets a slash in front before it is compared. */
+struct etcd_range {
+	struct fs_str key, end;
+};
+
+/* Whether answers about this range must show each path with a slash in front. */
+bool etcd_range_has_slash(const struct etcd_range *r);
+bool etcd_range_includes(const struct etcd_range *r, struct fs_str path);
+/* Whether the range can include a path that begins with `prefix`. */
+bool etcd_range_overlaps(const struct etcd_range *r, struct fs_str prefix);
+/* The path of the deepest directory that contains the whole range, which has an end; "": the root. */
+struct fs_str etcd_range_directory(const struct etcd_range *r);
+struct fs_str etcd_path_of(struct fs_str key); /* the key without a slash in front */
+
+/* The numbers of these enums are part of the protocol and of the log. */
+enum etcd_step_kind { ETCD_RANGE = 1, ETCD_PUT, ETCD_DELETE, ETCD_TXN, ETCD_COMPARE };
+enum etcd_target { ETCD_KEY, ETCD_VERSION, ETCD_CREATE, ETCD_MOD, ETCD_VALUE, ETCD_LEASE };
+enum etcd_relation { ETCD_EQUAL, ETCD_GREATER, ETCD_LESS, ETCD_NOT_EQUAL };
+
+struct etcd_step {
+	enum etcd_step_kind kind;
+	struct etcd_range range; /* PUT uses only range.key */
+	struct fs_str value;     /* PUT; COMPARE with the target ETCD_VALUE */
+	enum etcd_target target; /* COMPARE: what to compare. RANGE: what to sort by. */
+
+	/* RANGE; 0 or less: not given */
+	int64_t limit, revision, mod_min, mod_max, create_min, create_max;
+	bool descending, keys_only, count_only;
+	/* PUT; DELETE uses only prev_kv */
+	uint64_t lease;
+	bool prev_kv, ignore_value, ignore_lease;
+	/* COMPARE */
+	enum etcd_relation relation;
+	int64_t number;
+	/* TXN: a nested TXN counts as one step, together with its own steps */
+	uint32_t n_compare, n_success, n_failure;
+};
+
+struct etcd_result {
+	uint64_t count;  /* RANGE: keys in the range, without limit and filters. DELETE: deleted. */
+	uint32_t n_keys; /* this many struct etcd_key follow: found keys, or previous ones */
+	bool more;       /* RANGE: the limit has left out keys */
+	bool succeeded;  /* TXN */
+};
+
+struct etcd_key {
+	struct fs_str path; /* has no slash in front, except in the result of FS_OP_ETCD_LEASE */
+	struct fs_str value;
+	uint64_t create_revision, mod_revision, version, lease;
+};
+
+/* Append an item to a list, or read the next one. false: the list has ended or is bad (r->bad). */
+void etcd_step_put(struct buf *b, const struct etcd_step *step);
+bool etcd_step_next(struct reader *r, struct etcd_step *step);
+void etcd_result_put(struct buf *b, const struct etcd_result *result);
+bool etcd_result_next(struct reader *r, struct etcd_result *result);
+void etcd_key_put(struct buf *b, const struct etcd_key *key);
+bool etcd_key_next(struct reader *r, struct etcd_key *key);
+
+#endif

@@ -1,0 +1,67 @@
+/* An engine that only reads a view of another engine, so that another thread can use it. */
+#include "engine.h"
+
+#include <stdlib.h>
+#include "../base/buf.h"
+#include "../base/mem.h"
+
+struct view_engine {
+	struct store_engine base;
+	struct engine_vtable vt;
+	struct engine_view view;
+	struct engine_cursor *last_get; /* holds the value that view_get() has returned */
+	struct buf end;                 /* of this cursor */
+};
+
+static struct engine_cursor *view_cursor_open(struct store_engine *e,
+                                              const struct engine_snapshot *unused,
+                                              struct engine_bytes from, struct engine_bytes end)
+{
+	const struct engine_view *v = &((struct view_engine *)e)->view;
+
+	(void)unused;
+	return v->e->vt->cursor_open(v->e, v->snapshot, from, end);
+}
+
+static int view_get(struct store_engine *e, struct engine_bytes key, struct engine_bytes *value,
+                    struct rfs_err *err)
+{
+	struct view_engine *v = (struct view_engine *)e;
+
+	if (v->last_get != NULL)
+		v->vt.cursor_close(v->last_get);
+	buf_clear(&v->end);
+	buf_put(&v->end, key.p, key.len);
+	buf_put_u8(&v->end, 0); /* the next possible key */
+	v->last_get = view_cursor_open(e, NULL, (struct engine_bytes){v->end.data, key.len},
+	                               (struct engine_bytes){v->end.data, v->end.len});
+	return v->vt.cursor_next(v->last_get, &key, value, err);
+}
+
+struct store_engine *engine_reader_open(struct store_engine *e)
+{
+	struct view_engine *v = mem_zalloc(sizeof(*v));
+
+	v->vt = (struct engine_vtable){.get = view_get,
+	                               .cursor_open = view_cursor_open,
+	                               .cursor_next = e->vt->cursor_next,
+	                               .cursor_close = e->vt->cursor_close};
+	v->view = engine_view_open(e);
+	engine_init(&v->base, &v->vt);
+	engine_set_memory(&v->base, 1u << 20);
+	v->base.frozen = v->view.layers;
+	return &v->base;
+}
+
+void engine_reader_close(struct store_engine *reader)
+{
+	struct view_engine *v = (struct view_engine *)reader;
+
+	if (v->last_get != NULL)
+		v->vt.cursor_close(v->last_get);
+	engine_view_close(&v->view);
+	read_cache_clear(&reader->cache);
+	layer_free(reader->current);
+	buf_free(&v->end);
+	free(v);
+}

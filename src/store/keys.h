@@ -1,0 +1,159 @@
+/* Files as keys: their paths, revisions and owners. Only the files of the store use this header.
+ * Errors are as in store_priv.h. */
+#ifndef RFS_STORE_KEYS_H
+#define RFS_STORE_KEYS_H
+
+#include "history.h"
+#include "store_priv.h"
+
+/* ---- names.c: from an inode to its names and paths ---- */
+
+/* Note that the inode `n` has got a name, or has lost one. The caller saves the inode. Call
+ * store_name_unlink() while n->attr.nlink still counts the name. */
+void store_name_link(struct store *s, struct store_inode *n, const struct store_name *name);
+void store_name_unlink(struct store *s, struct store_inode *n, const struct store_name *name);
+
+/* A name together with the memory for its text. */
+struct store_name_copy {
+	struct store_name name;
+	char text[FS_NAME_BYTES_MAX];
+};
+/* Read up to `most` names of an inode, the oldest first. Returns their number. */
+unsigned store_names_load(struct store *s, const struct store_inode *n,
+                          struct store_name_copy *names, unsigned most);
+
+struct store_full_path {
+	struct fs_str text; /* points to `bytes`; empty if the path is too long */
+	uint64_t since;     /* the log index since which the whole path has existed */
+	char bytes[FS_PATH_BYTES_MAX];
+};
+/* Get the path of a name. Returns false, and an empty path, if the name is in a removed tree. */
+bool store_path_of(struct store *s, const struct store_name *name, struct store_full_path *path);
+/* Append a name to the path of a directory other than the root. */
+void store_path_append(struct store_full_path *path, struct fs_str name);
+/* The store caches the paths of directories. Call this when one of them may have changed. */
+void store_paths_forget(struct store *s);
+
+/* ---- search.c: find the keys in a range ---- */
+
+struct store_found {
+	uint64_t ino, since;        /* see struct store_full_path */
+	uint32_t path_at, path_len; /* in store_search.paths */
+};
+
+struct store_found_list {
+	struct store_found *at;
+	size_t n, cap;
+};
+
+/* The caller zeroes this and sets `budget`. Each search replaces the results of the previous one. */
+struct store_search {
+	uint64_t budget; /* the work that is still allowed; reading one short name costs 1 */
+	struct store_found_list keys, dirs; /* `dirs`: all directories that were listed */
+	bool has_others; /* they also contain something else, such as symbolic links */
+	struct buf paths;
+};
+
+/* Find the keys in a range, or all below a directory, in any order. -E2BIG: the budget is spent. */
+int store_search_range(struct store *s, struct store_search *q, const struct etcd_range *range);
+int store_search_dir(struct store *s, struct store_search *q, uint64_t dir, struct fs_str path,
+                     uint64_t since);
+void store_search_sort(struct store_search *q); /* sort the keys by path */
+struct fs_str store_found_path(const struct store_search *q, const struct store_found *f);
+/* Read a key that was found, with at most `bytes_max` bytes of its value. The value is borrowed
+ * until the next call. *size is its whole length. -E2BIG: the budget is spent. */
+int store_found_load(struct store *s, struct store_search *q, const struct store_found *f,
+                     uint64_t bytes_max, struct etcd_key *key, uint64_t *size);
+void store_search_free(struct store_search *q);
+
+/* ---- revisions.c: the revisions of keys, and their events in the history ---- */
+
+/* The key that a file is under one of its paths, without the value. */
+struct etcd_key store_key_of(struct store *s, const struct store_inode *n, struct fs_str path,
+                             uint64_t since);
+
+/* Call these before and after a change of the content or owner of a regular file. The second one
+ * gives the file a new revision, restarts its time to live, saves it and reports the change. `name`
+ * is any name of the file, or NULL. */
+void store_value_begin(struct store *s, const struct store_inode *n);
+void store_value_end(struct store *s, struct store_inode *n, const struct store_name *name);
+
+/* Add the events for a new (HISTORY_PUT) or removed name. For a directory, these are the events of
+ * all keys below it. */
+void store_keys_report(struct store *s, enum history_kind kind, const struct store_inode *n,
+                       const struct store_name *name);
+/* A rename has replaced the file `old` by `n`, which has no other name. The key continues with the
+ * next version. The caller saves `n`. */
+void store_key_replace(struct store *s, const struct store_inode *old, struct store_inode *n,
+                       const struct store_name *name);
+
+/* ---- history.c ---- */
+
+/* Whether the history would keep a value of this size. If so, the caller must add it. */
+bool store_history_wants(struct store *s, uint64_t value_bytes);
+void store_history_add(struct store *s, const struct history_event *e);
+int store_history_load(struct store *s);
+void store_history_save(struct store *s); /* the engine must have no uncommitted changes */
+void store_history_free(struct store *s);
+
+/* ---- owner.c: files that vanish. The caller saves the inode. ---- */
+
+/* Whether `session` may own the file `n`; NULL: a new file. Errors: -EMFILE, -EMLINK. */
+int store_owner_check(struct store *s, const struct store_inode *n, uint64_t session);
+void store_owner_set(struct store *s, struct store_inode *n, uint64_t session); /* 0: none */
+void store_ttl_set(struct store *s, struct store_inode *n,
+                   uint64_t ttl_s); /* from now on; 0: none */
+uint64_t store_owned_count(struct store *s, uint64_t session);
+/* Call `each` for the files of a session, until it returns false. `each` may remove the file. */
+void store_each_owned(struct store *s, uint64_t session,
+                      bool (*each)(struct store *s, struct store_inode *n, void *ctx), void *ctx);
+void store_remove_owned(struct store *s, uint64_t session); /* remove all its files */
+
+/* Whether an attribute is FS_XATTR_OWNER or FS_XATTR_TTL, and the operations on these two. */
+bool store_is_owner_xattr(struct fs_str name);
+store_op_fn store_change_owner_xattr, store_get_owner_xattr;
+
+/* ---- session.c: leases of etcd's API ---- */
+
+/* The lease that the keys of a session have in etcd's API; 0 for session 0. */
+uint64_t store_lease_of(struct store *s, uint64_t session);
+
+/* ---- op_path.c ---- */
+
+/* How a PUT differs from that of `raftctl set`. */
+struct store_put {
+	bool from_api; /* new directories vanish with their last key */
+	bool keeps_value;
+	bool sets_owner;
+	uint64_t owner;
+};
+int store_put_file(struct store *s, const struct fs_op *op, const struct store_put *how,
+                   struct fs_result *res);
+/* Whether a directory vanishes with its last key. One with a quota does not. */
+bool store_dir_vanishes(const struct store *s, const struct store_inode *dir);
+/* Remove a name of `n`, and then all directories above it that vanish with their last key. Returns
+ * what store_drop_name() returns. */
+uint64_t store_remove_key(struct store *s, struct store_inode *n, const struct store_name *name);
+
+/* ---- etcd_range.c: the steps of etcd's API that only read. They append to s->out. ---- */
+
+struct store_request {
+	const struct fs_op *op;
+	struct store_search search;
+	uint64_t bytes_max; /* of the result */
+	uint64_t deleted;   /* keys that the request has deleted one by one */
+};
+
+/* Append a result, followed by the first result->n_keys keys of the last search. -EMSGSIZE. */
+int store_etcd_answer(struct store *s, struct store_request *rq, const struct etcd_result *result,
+                      bool with_values);
+int store_etcd_range(struct store *s, struct store_request *rq, const struct etcd_step *step);
+/* 1: the comparison holds for all keys in its range; 0: it does not. */
+int store_etcd_compare(struct store *s, struct store_request *rq, const struct etcd_step *step);
+
+/* ---- etcd_change.c: the steps that change keys ---- */
+
+int store_etcd_put(struct store *s, struct store_request *rq, const struct etcd_step *step);
+int store_etcd_delete(struct store *s, struct store_request *rq, const struct etcd_step *step);
+
+#endif

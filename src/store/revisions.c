@@ -1,0 +1,154 @@
+/* Gives keys the revisions of etcd's API, and adds their changes to the history.
+ *
+ * An inode has the revision and the version of its value. Each name has the index of the log entry
+ * that created it. A key is as old as the newest name in its path. So the rename of a directory
+ * makes all keys below it new, although it changes none of their records. */
+#include "keys.h"
+
+/* Beyond these limits, a change adds one HISTORY_GAP instead of an event for each key. */
+#define NAMES_MAX   16u   /* of one file */
+#define TREE_BUDGET 4096u /* for the search below a removed or renamed directory */
+
+static struct etcd_key key_without_path(struct store *s, const struct store_inode *n)
+{
+	return (struct etcd_key){.mod_revision = n->value_revision,
+	                         .version = n->value_version,
+	                         .lease = store_lease_of(s, n->attr.owner)};
+}
+
+static struct etcd_key add_path(struct etcd_key key, struct fs_str path, uint64_t since)
+{
+	key.path = path;
+	key.create_revision = since;
+	if (since > key.mod_revision) {
+		key.mod_revision = since;
+		key.version = 1;
+	}
+	return key;
+}
+
+struct etcd_key store_key_of(struct store *s, const struct store_inode *n, struct fs_str path,
+                             uint64_t since)
+{
+	return add_path(key_without_path(s, n), path, since);
+}
+
+/* Read the value of a key into `b`. Returns false if the history does not want it. */
+static bool read_value(struct store *s, const struct store_inode *n, struct buf *b,
+                       struct etcd_key *key)
+{
+	if (!store_history_wants(s, n->attr.size))
+		return false;
+	buf_clear(b);
+	store_file_read(s, n, 0, n->attr.size, b);
+	key->value = (struct fs_str){(const char *)b->data, (uint32_t)b->len};
+	return true;
+}
+
+static void add_gap(struct store *s, struct fs_str prefix)
+{
+	store_history_add(s, &(struct history_event){
+	                             HISTORY_GAP, .key = {prefix, .mod_revision = s->pos.index}});
+}
+
+/* ---- new values ---- */
+
+void store_value_begin(struct store *s, const struct store_inode *n)
+{
+	s->old.key = key_without_path(s, n);
+	s->old.has_value = read_value(s, n, &s->old.value, &s->old.key);
+}
+
+/* Add the event of a new value under one name. The version counts for the file's oldest name. */
+static void add_new_value(struct store *s, struct store_inode *n, const struct store_name *name,
+                          bool is_oldest)
+{
+	struct history_event e = {HISTORY_PUT, .lacks_prev_value = !s->old.has_value};
+	struct store_full_path path;
+
+	(void)store_path_of(s, name, &path);
+	e.prev = add_path(s->old.key, path.text, path.since);
+	if (is_oldest) {
+		n->value_revision = s->pos.index;
+		n->value_version = e.prev.version + 1;
+	}
+	if (path.text.len == 0)
+		return;
+	e.key = store_key_of(s, n, path.text, path.since);
+	e.lacks_value = !read_value(s, n, &s->value, &e.key);
+	store_history_add(s, &e);
+}
+
+void store_value_end(struct store *s, struct store_inode *n, const struct store_name *name)
+{
+	struct store_name_copy names[NAMES_MAX];
+	unsigned n_names = 1;
+
+	if (name != NULL && n->attr.nlink == 1)
+		names[0].name = *name;
+	else
+		n_names = store_names_load(s, n, names, NAMES_MAX);
+	for (unsigned i = 0; i < n_names; i++)
+		add_new_value(s, n, &names[i].name, i == 0);
+	if (n->attr.nlink > NAMES_MAX)
+		add_gap(s, FS_STR(""));
+	store_ttl_set(s, n, n->attr.ttl_s);
+	store_inode_save(s, n);
+	if (n_names > 0)
+		store_report(s, STORE_CHANGE_MODIFY, n, name != NULL ? name : &names[0].name);
+}
+
+void store_key_replace(struct store *s, const struct store_inode *old, struct store_inode *n,
+                       const struct store_name *name)
+{
+	store_value_begin(s, old);
+	add_new_value(s, n, name, true);
+}
+
+/* ---- new and removed names ---- */
+
+static void report_file(struct store *s, enum history_kind kind, const struct store_inode *n,
+                        struct fs_str path, uint64_t since)
+{
+	struct history_event e = {kind, .key = {path, .mod_revision = s->pos.index}};
+
+	if (kind == HISTORY_PUT) {
+		e.key = store_key_of(s, n, path, since);
+		e.lacks_value = !read_value(s, n, &s->value, &e.key);
+	} else {
+		e.prev = store_key_of(s, n, path, since);
+		e.lacks_prev_value = !read_value(s, n, &s->value, &e.prev);
+	}
+	store_history_add(s, &e);
+}
+
+static void report_tree(struct store *s, enum history_kind kind, uint64_t dir,
+                        struct store_full_path *path)
+{
+	struct store_search q = {.budget = TREE_BUDGET};
+	struct store_inode n;
+
+	if (store_search_dir(s, &q, dir, path->text, path->since) != 0) {
+		store_path_append(path, FS_STR(""));
+		add_gap(s, path->text);
+		q.keys.n = 0;
+	}
+	store_search_sort(&q);
+	for (size_t i = 0;
+	     i < q.keys.n && store_inode_load(s, q.keys.at[i].ino, STORE_FAILED, &n) == 0; i++)
+		report_file(s, kind, &n, store_found_path(&q, &q.keys.at[i]), q.keys.at[i].since);
+	store_search_free(&q);
+}
+
+void store_keys_report(struct store *s, enum history_kind kind, const struct store_inode *n,
+                       const struct store_name *name)
+{
+	struct store_full_path path;
+
+	if (s->trial || !store_path_of(s, name, &path) || path.text.len == 0)
+		return;
+	if (S_ISREG(n->attr.mode))
+		report_file(s, kind, n, path.text, path.since);
+	else if (n->entries > 0)
+		report_tree(s, kind, n->attr.ino, &path);
+}
