@@ -3,7 +3,9 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 #include "../../src/base/check.h"
+#include "../../src/base/etcd.h"
 #include "../../src/base/mem.h"
 #include "../../src/store/footprint.h"
 #include "node.h"
@@ -124,7 +126,23 @@ static void send_all(struct sim *s, struct sim_mount *m)
 
 /* ---- what programs do in a mount ---- */
 
-static struct fs_op choose_operation(struct sim *s, const struct sim_mount *m, enum fs_op_kind kind)
+static struct fs_op choose_etcd_change(struct sim *s, struct sim_mount *m, struct fs_str path)
+{
+	const struct etcd_step steps[] = {{ETCD_PUT, .range.key = path},
+	                                  {ETCD_DELETE, .range.key = path},
+	                                  {ETCD_DELETE, .range = {FS_STR("a/"), FS_STR("a0")}}};
+	struct buf b = {0};
+	struct fs_op op = {.kind = FS_OP_ETCD_CHANGE};
+
+	etcd_step_put(&b, &PICK(s, steps));
+	rfs_check(b.len <= sizeof(m->steps));
+	op.etcd.steps = memcpy(m->steps, b.data, b.len);
+	op.etcd.steps_len = (uint32_t)b.len;
+	buf_free(&b);
+	return op;
+}
+
+static struct fs_op choose_operation(struct sim *s, struct sim_mount *m, enum fs_op_kind kind)
 {
 	static const char *const names[] = {"a", "b"}, *const paths[] = {"a", "b", "a/a", "a/b"};
 	static const uint32_t types[] = {S_IFREG, S_IFDIR, S_IFIFO};
@@ -134,7 +152,11 @@ static struct fs_op choose_operation(struct sim *s, const struct sim_mount *m, e
 	if (kind == FS_OP_MKNOD)
 		return (struct fs_op){kind, .create = {dir, name, PICK(s, types)}};
 	if (kind == FS_OP_PUT)
-		return (struct fs_op){kind, .put = {path, path.p, path.len}};
+		return (struct fs_op){kind, FS_F_OWNED, .put = {path, path.p, path.len}};
+	if (kind == FS_OP_ETCD_CHANGE)
+		return choose_etcd_change(s, m, path);
+	if (kind == FS_OP_SETXATTR)
+		return (struct fs_op){kind, .ino = ino, .xattr = {FS_STR(FS_XATTR_TTL), "1", 1}};
 	if (kind == FS_OP_DELETE)
 		return (struct fs_op){kind, FS_F_RECURSIVE, .path = path};
 	if (kind == FS_OP_RENAME)
@@ -194,9 +216,10 @@ static void lock_or_unlock(struct sim *s, struct sim_mount *m)
 
 static void work(struct sim *s, struct sim_mount *m)
 {
-	static const enum fs_op_kind changes[] = {FS_OP_MKNOD,  FS_OP_MKNOD,   FS_OP_PUT,
-	                                          FS_OP_DELETE, FS_OP_RENAME,  FS_OP_UNLINK,
-	                                          FS_OP_LINK,   FS_OP_SETATTR, FS_OP_RELEASE};
+	static const enum fs_op_kind changes[] = {
+	        FS_OP_MKNOD,   FS_OP_MKNOD,       FS_OP_PUT,      FS_OP_DELETE,
+	        FS_OP_RENAME,  FS_OP_UNLINK,      FS_OP_LINK,     FS_OP_SETATTR,
+	        FS_OP_RELEASE, FS_OP_ETCD_CHANGE, FS_OP_SETXATTR, FS_OP_REMOVE_OWNED};
 
 	read_something(s, m);
 	if (m->requests[SLOT_CHANGE].id == 0 && rng_permille(&s->rng, 150))

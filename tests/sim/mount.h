@@ -27,6 +27,7 @@ struct sim_mount {
 	uint64_t last_id;
 	uint64_t life; /* how often it has started */
 	struct mount_request requests[MOUNT_SLOTS];
+	uint8_t steps[32]; /* of the current FS_OP_ETCD_CHANGE */
 	struct fs_op reads[MOUNT_READS];
 	uint64_t inos[MOUNT_INODES]; /* from recent results */
 
