@@ -57,6 +57,7 @@ static void append_command(struct new_log *log, const struct fs_op *op)
 	buf_free(&bytes);
 }
 
+/* The session's files stay for one more timeout, so that their owner can register again. */
 static void end_restored_session(void *ctx, uint64_t id, uint64_t timeout_ms)
 {
 	(void)timeout_ms;
