@@ -37,12 +37,12 @@ _raftfs_keys() { # PROGRAM WORD
 _raftctl() {
 	local program=$1 word=$2 before=$3 operands words
 	case $before in
-	--cluster | --data-dir | --mount | --restore | --ca | --cert | --key)
+	--cluster | --data-dir | --mount | --restore | --state | --ca | --cert | --key)
 		compopt -o filenames
 		mapfile -t COMPREPLY < <(compgen -f -- "$word")
 		return
 		;;
-	--endpoint | --timeout | --listen | --id | --name | --cluster-name | --replace) return ;;
+	--endpoint | --timeout | --listen | --id | --name | --cluster-name | --replace | --exec) return ;;
 	esac
 	mapfile -t operands < <(_raftfs_operands)
 	if [[ $word == -* ]]; then

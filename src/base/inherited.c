@@ -14,6 +14,7 @@
 
 static int *inherited;
 static size_t n_inherited;
+static struct rlimit inherited_core_limit;
 
 static void open_standard_fds(void)
 {
@@ -77,7 +78,15 @@ void inherited_prepare(void)
 	(void)sigemptyset(&none);
 	(void)sigprocmask(SIG_SETMASK, &none, NULL);
 	(void)signal(SIGCHLD, SIG_DFL);
+	(void)getrlimit(RLIMIT_CORE, &inherited_core_limit);
 	limit_core_dumps(false);
+}
+
+void inherited_restore(void)
+{
+	for (size_t i = 0; i < n_inherited; i++)
+		(void)fcntl(inherited[i], F_SETFD, 0);
+	(void)setrlimit(RLIMIT_CORE, &inherited_core_limit);
 }
 
 void inherited_close(void)

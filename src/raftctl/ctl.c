@@ -249,6 +249,11 @@ bool ctl_interrupted(void)
 	return interrupted != 0;
 }
 
+void ctl_interrupt(void)
+{
+	interrupted = 1;
+}
+
 void ctl_forget_interrupt(void)
 {
 	interrupted = 0;

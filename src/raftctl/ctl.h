@@ -133,6 +133,7 @@ int ctl_run(struct ctl *ctl);
 bool ctl_catch_interrupts(struct ctl *ctl);
 void ctl_release_interrupts(struct ctl *ctl); /* Ctrl-C ends the program again */
 bool ctl_interrupted(void);
+void ctl_interrupt(void); /* has the effect of Ctrl-C; a signal handler may call it */
 void ctl_forget_interrupt(void);
 
 /* Print "raftctl: message" on stderr. Returns `status`, so that a command can return the result. */
