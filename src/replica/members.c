@@ -14,6 +14,7 @@ struct waiting {
 	struct replica_client *client;
 	uint64_t request;
 	raft_index conf_at;       /* answer when this entry is committed; 0: after a transfer */
+	raft_id target;           /* of the transfer */
 	char text[WIRE_TEXT_MAX]; /* the answer if the request succeeds */
 	struct waiting *next;
 };
@@ -87,23 +88,38 @@ static void add_waiting(struct members *ms, struct replica_client *c, const stru
 	w->client = c;
 	w->request = ask->id;
 	w->conf_at = conf_at;
+	w->target = core_status(ms->core).transfer;
 	(void)snprintf(w->text, sizeof(w->text), "%s", text);
 	LL_PREPEND(ms->waiting, w);
 }
 
-void members_transfer_ended(struct members *ms, const char *why)
+void members_transfer_failed(struct members *ms, const char *why)
 {
 	struct waiting *w, *next;
 
 	LL_FOREACH_SAFE(ms->waiting, w, next)
 	if (w->conf_at == 0)
-		answer_waiting(ms, w, why == NULL ? 0 : -ETIMEDOUT, why == NULL ? w->text : why);
+		answer_waiting(ms, w, -ETIMEDOUT, why);
+}
+
+void members_leader_elected(struct members *ms, raft_id leader)
+{
+	struct waiting *w, *next;
+
+	LL_FOREACH_SAFE(ms->waiting, w, next)
+	if (w->conf_at == 0 && w->target == leader)
+		answer_waiting(ms, w, 0, w->text);
+	else if (w->conf_at == 0) /* the client repeats its request at the new leader */
+		answer_waiting(ms, w, RFS_ENOTLEADER, "another node has won the election");
 }
 
 void members_fail_all(struct members *ms, int code)
 {
-	while (ms->waiting != NULL)
-		answer_waiting(ms, ms->waiting, code, rfs_strerror(code));
+	struct waiting *w, *next;
+
+	LL_FOREACH_SAFE(ms->waiting, w, next)
+	if (w->conf_at != 0 || code != RFS_ENOTLEADER)
+		answer_waiting(ms, w, code, rfs_strerror(code));
 }
 
 /* ---- changes ---- */

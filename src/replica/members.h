@@ -25,8 +25,10 @@ void members_handle(struct members *ms, struct replica_client *c, const struct w
 /* End a request with the answer `code` and a text. */
 void members_reply(struct members *ms, struct replica_client *c, uint64_t request, int code,
                    const char *fmt, ...) __attribute__((format(printf, 5, 6)));
-/* Answer the clients that wait for a leadership transfer. `why` it failed; NULL: it succeeded. */
-void members_transfer_ended(struct members *ms, const char *why);
+/* Answer the clients that wait for a leadership transfer. */
+void members_transfer_failed(struct members *ms, const char *why);
+void members_leader_elected(struct members *ms, raft_id leader);
+/* End all waiting requests. After RFS_ENOTLEADER, a transfer still waits for the election. */
 void members_fail_all(struct members *ms, int code);
 
 /* After a change of the members, even before it is committed: connect to the new members. */

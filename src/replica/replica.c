@@ -28,9 +28,10 @@ static void handle_notice(struct replica *r, const struct raft_notice *note)
 		r->send_status = true;
 	} else if (note->kind == RAFT_NOTE_REMOVED) {
 		members_set_removed(r->members);
-	} else if (note->kind == RAFT_NOTE_TRANSFER_END) {
-		members_transfer_ended(r->members, note->text);
+	} else if (note->kind == RAFT_NOTE_TRANSFER_END && note->text != NULL) {
+		members_transfer_failed(r->members, note->text);
 	} else if (note->kind == RAFT_NOTE_LEADER && note->peer != 0) {
+		members_leader_elected(r->members, note->peer);
 		reads_probe(r->reads);
 	}
 }

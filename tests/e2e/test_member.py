@@ -264,6 +264,17 @@ def test_transfer_changes_the_leader_or_reports_why_not(env):
         check(cluster.ctl("leader").stdout != before, "the leader is the same")
 
 
+def test_transfer_reports_no_success_if_the_target_cannot_win(env):
+    with env.cluster(5, start=False) as cluster:
+        cluster.toml.write_text(cluster.toml.read_text().replace("min = 150, max = 300", "min = 1000, max = 1200"))
+        cluster.start(1, 2, 3)
+        cluster.ctl("set", "k", "v")
+        target, third = {1, 2, 3} - {cluster.wait_leader()}
+        cluster.kill(third) # the target starts an election, but gets only two of five votes
+        done = cluster.ctl("transfer", target, "--timeout", 0.5, code=None)
+        check(done.returncode != 0, f"transfer printed: {text_of(done)}")
+
+
 def test_suspend_stops_a_node_for_some_seconds_where_it_is_allowed(env):
     with env.cluster(more="\n[debug]\nallow_suspend = true\n") as cluster:
         leader = cluster.leader_now()
