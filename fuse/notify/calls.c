@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 #include "../ops.h"
 #include "../reply.h"
 #include "../request.h"
@@ -83,6 +84,40 @@ static void answer_with_inode(fuse_req_t req, uint64_t ino, uint32_t mode, reque
 	request_start(mount_of(req), req, &a);
 }
 
+/* The notifier must enter the directory of a change, even if a later change has removed it. */
+static struct fuse_entry_param removed_dir_entry(fuse_req_t req,
+                                                 const struct notify_message *removal)
+{
+	const struct fs_attr attr = {
+	        .ino = removal->ino, .mode = S_IFDIR | 0700, .nlink = 2, .uid = geteuid()};
+	struct fuse_entry_param entry;
+
+	reply_entry(&entry, &mount_of(req)->view, &attr);
+	return entry;
+}
+
+/* Answer the notifier's lookup of `name`, or its request for attributes if `name` is NULL. False: the
+ * request does not concern a removed directory. */
+static bool answer_removed_dir(fuse_req_t req, fuse_ino_t ino, const char *name)
+{
+	const struct notify_message *removal =
+	        notify_find_removed_dir(notifier_change(req), ino, name);
+	struct fuse_entry_param entry;
+
+	if (removal == NULL)
+		return false;
+	entry = removed_dir_entry(req, removal);
+	(void)(name != NULL ? fuse_reply_entry(req, &entry)
+	                    : fuse_reply_attr(req, &entry.attr, 0.0));
+	return true;
+}
+
+static void wrap_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
+{
+	if (!answer_removed_dir(req, ino, NULL))
+		op_getattr(req, ino, fi);
+}
+
 static void wrap_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
 	const struct expected_change *e = notifier_change(req);
@@ -97,7 +132,7 @@ static void wrap_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 	else if (e != NULL && expects(e, STORE_CHANGE_RENAME) &&
 	         is_expected_old_path(e, name, parent))
 		answer_with_inode(req, e->change.ino, e->change.mode, ops_entry_done);
-	else
+	else if (is_path || !answer_removed_dir(req, parent, name))
 		op_lookup(req, parent, name);
 }
 
@@ -197,6 +232,7 @@ static void wrap_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size
 void notify_wrap_operations(struct fuse_lowlevel_ops *ops)
 {
 	ops->lookup = wrap_lookup;
+	ops->getattr = wrap_getattr;
 	ops->mknod = wrap_mknod;
 	ops->mkdir = wrap_mkdir;
 	ops->symlink = wrap_symlink;

@@ -192,13 +192,14 @@ static bool repeat_change(struct notifier *n, const struct notify_message *chang
 {
 	bool notified = false;
 
+	if (!announce_change(n, change->serial))
+		return false;
 	n->dir = open_parent(n, paths, change->path_len, change->parent, n->name);
 	n->old_dir = change->old_path_len > 0
 	                     ? open_parent(n, paths + change->path_len, change->old_path_len,
 	                                   change->old_parent, n->old_name)
 	                     : -1;
-	if (n->dir >= 0 && (change->old_path_len == 0 || n->old_dir >= 0) &&
-	    announce_change(n, change->serial))
+	if (n->dir >= 0 && (change->old_path_len == 0 || n->old_dir >= 0))
 		notified = repeat_system_call(n, change);
 	if (n->dir >= 0)
 		(void)close(n->dir);

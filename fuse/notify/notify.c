@@ -4,6 +4,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <utlist.h>
 #include "../../src/base/files.h"
 #include "../../src/base/log.h"
@@ -47,6 +48,7 @@ struct notify {
 	void (*stopped)(struct mount *m);
 
 	struct change *queue; /* changes that the notifier has not handled; the oldest is first */
+	const struct change *unsent; /* the first of them that it has not received; NULL: none */
 	uint64_t last_serial;
 	struct expected_change expected;
 
@@ -91,6 +93,12 @@ static void send_change(struct child *c, const struct change *ch)
 	out->write.data = out;
 	if (uv_write(&out->write, (uv_stream_t *)&c->pipe, &b, 1, on_written) != 0)
 		free(out);
+}
+
+static void send_unsent(struct notify *n)
+{
+	for (; n->unsent != NULL && n->child != NULL; n->unsent = n->unsent->next)
+		send_change(n->child, n->unsent);
 }
 
 static void remove_first_change(struct notify *n)
@@ -186,7 +194,6 @@ static void on_read(uv_stream_t *s, ssize_t got, const uv_buf_t *b)
 static void start_child(struct notify *n)
 {
 	struct child *c = mem_zalloc(sizeof(*c));
-	const struct change *ch;
 	char name[] = NOTIFIER_NAME;
 	char *argv[] = {name, (char *)n->mount->mountpoint, NULL};
 	uv_stdio_container_t stdio[3] = {
@@ -223,8 +230,8 @@ static void start_child(struct notify *n)
 		close_child(c);
 		return;
 	}
-	DL_FOREACH (n->queue, ch)
-		send_change(c, ch);
+	n->unsent = n->queue;
+	send_unsent(n);
 }
 
 static void on_notify_timer(uv_timer_t *t)
@@ -286,8 +293,8 @@ static void add_change(struct notify *n, const struct wire_event *e, uint64_t re
 		memcpy(ch->text + path.len, old.p, old.len);
 	DL_APPEND(n->queue, ch);
 	n->mount->notify_counts.waiting++;
-	if (n->child != NULL)
-		send_change(n->child, ch);
+	if (n->unsent == NULL)
+		n->unsent = ch;
 }
 
 /* Whether this mount made the change. The kernel has then already notified the watchers. */
@@ -332,6 +339,9 @@ static void on_events(void *ctx, const struct wire_events *ev)
 		add_change(n, e, replaced);
 		replaced = 0;
 	}
+	/* Wait for the rest of a log entry: it may remove the directories of these changes. */
+	if (ev->next_sub == 0)
+		send_unsent(n);
 	n->mount->notify_counts.last_index = ev->next_index - 1;
 }
 
@@ -361,10 +371,30 @@ void notify_expect(struct notify *n, fuse_req_t req, uint64_t serial, size_t siz
 	n->expected = (struct expected_change){
 	        .serial = serial,
 	        .change = ch->message,
+	        .queued = ch,
 	        .name = last_name(ch->text, ch->message.path_len),
 	        .old_name = last_name(ch->text + ch->message.path_len, ch->message.old_path_len),
 	};
 	(void)fuse_reply_buf(req, "1", 1);
+}
+
+static bool has_name(const struct change *ch, uint64_t parent, const char *name)
+{
+	return ch->message.parent == parent &&
+	       fs_str_cmp(last_name(ch->text, ch->message.path_len), fs_str_of(name)) == 0;
+}
+
+const struct notify_message *notify_find_removed_dir(const struct expected_change *e, uint64_t ino,
+                                                     const char *name)
+{
+	if (e == NULL || e->serial == 0)
+		return NULL;
+	for (const struct change *ch = e->queued->next; ch != NULL; ch = ch->next) {
+		if (ch->message.kind == STORE_CHANGE_REMOVE && S_ISDIR(ch->message.mode) &&
+		    (name != NULL ? has_name(ch, ino, name) : ch->message.ino == ino))
+			return &ch->message;
+	}
+	return NULL;
 }
 
 /* ---- start and stop ---- */

@@ -281,3 +281,15 @@ def test_many_changes_give_each_event_once_and_in_order(env):
             wait_for(lambda: len([e for e, _ in w.read() if e == "CREATE"]) >= files, 30, "all of them")
             env.note(f"{files} files made in {made:.2f} s, the last one told {time.monotonic() - begin - made:.2f} s later")
         equal([name for e, name in w.seen if e == "CREATE"], [str(i) for i in range(files)], "names, in order")
+
+
+def test_removals_are_reported_if_their_directory_vanishes_in_the_same_entry(env):
+    names = [f"{i:0250}" for i in range(1000)] # the events do not fit into one message
+    with env.cluster(1) as cluster:
+        b = cluster.mount("b", "notify,default_permissions")
+        cluster.ctl("txn", data="".join(f"set svc/web/{name} x\n" for name in names).encode())
+        settle(cluster, b)
+        with Watch(b / "svc" / "web") as watch:
+            keys = [*(f"svc/web/{name}" for name in names), "svc/web", "svc"]
+            cluster.ctl("txn", data="".join(f"delete {key}\n" for key in keys).encode())
+            watch.gets(*(("DELETE", name) for name in names), ("DELETE_SELF", ""))
