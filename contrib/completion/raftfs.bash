@@ -19,7 +19,7 @@ _raftfs_operands() {
 			continue
 		fi
 		case ${COMP_WORDS[i]} in
-		--cluster | --data-dir | --endpoint | --timeout | --ca | --cert | --key) skip=1 ;;
+		--cluster | --data-dir | --endpoint | --timeout | --session-timeout | --ca | --cert | --key) skip=1 ;;
 		-*) ;;
 		*) printf '%s\n' "${COMP_WORDS[i]}" ;;
 		esac
@@ -42,7 +42,7 @@ _raftctl() {
 		mapfile -t COMPREPLY < <(compgen -f -- "$word")
 		return
 		;;
-	--endpoint | --timeout | --listen | --id | --name | --cluster-name | --replace | --exec) return ;;
+	--endpoint | --timeout | --listen | --id | --name | --cluster-name | --replace | --exec | --session-timeout) return ;;
 	esac
 	mapfile -t operands < <(_raftfs_operands)
 	if [[ $word == -* ]]; then
@@ -51,7 +51,7 @@ _raftctl() {
 		words=$(_raftfs_commands "$program")
 	else
 		case ${operands[0]} in
-		set | get | delete | show | ls | setval | getval | watch)
+		set | get | delete | show | ls | setval | getval | watch | hold)
 			[ ${#operands[@]} -gt 1 ] || { compopt -o nospace; words=$(_raftfs_keys "$program" "$word"); }
 			;;
 		config | cluster | member | lock | quota | cert | token)

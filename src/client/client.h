@@ -122,6 +122,8 @@ void client_abandon_lock(struct client_req *r);
 
 /* Returns the id of the client's session, or 0 if no session is open. */
 uint64_t client_session(const struct client *c);
+/* Change client_opts.session_timeout_ms. False: too late, because the client has a session. */
+bool client_set_session_timeout(struct client *c, uint32_t timeout_ms);
 
 /* Send an administrative request to `node`, or to the leader if `node` is NULL. The client repeats
  * the request after a lost connection or a change of leader, until the deadline. `cb` is called

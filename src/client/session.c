@@ -15,6 +15,14 @@ static uint64_t keep_alive_period(const struct client *c)
 
 /* ---- opening ---- */
 
+bool client_set_session_timeout(struct client *c, uint32_t timeout_ms)
+{
+	if (c->session_state != SESSION_NONE)
+		return false;
+	c->opts.session_timeout_ms = timeout_ms;
+	return true;
+}
+
 static void session_open(struct client *c)
 {
 	struct fs_op op = {.kind = FS_OP_SESSION_OPEN, .timeout_ms = c->opts.session_timeout_ms};

@@ -305,5 +305,8 @@ void client_put_event(struct buf *b, const struct wire_event *e)
 		text_put_escaped(b, e->path.p, e->path.len);
 	else
 		buf_printf(b, "(inode %" PRIu64 ")", e->ino);
-	buf_printf(b, " v%" PRIu64 "\n", e->version);
+	buf_printf(b, " v%" PRIu64, e->version);
+	if (e->owner != 0)
+		buf_printf(b, " owner=%" PRIu64, e->owner);
+	buf_put_u8(b, '\n');
 }

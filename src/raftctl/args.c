@@ -168,18 +168,26 @@ static int parse_option(const struct parse *p, int *i)
 	                   command->name, arg);
 }
 
+static bool begins_program(const struct ctl_args *a, const char *arg)
+{
+	return a->command != NULL && a->command->takes_program && a->n_operands > 0 &&
+	       strcmp(arg, "--") == 0;
+}
+
 static int parse_arguments(const struct parse *p, int command_at)
 {
 	struct ctl_args *a = p->a;
 	bool options_ended = false;
 	int rc = 0;
 
-	for (int i = 1; i < p->argc && rc == 0; i++) {
+	for (int i = 1; i < p->argc && rc == 0 && a->program == NULL; i++) {
 		const char *arg = p->argv[i];
 
 		if (i == command_at)
 			continue;
-		if (!options_ended && strcmp(arg, "--") == 0)
+		if (begins_program(a, arg))
+			a->program = &p->argv[i + 1];
+		else if (!options_ended && strcmp(arg, "--") == 0)
 			options_ended = true;
 		else if (!options_ended && strcmp(arg, "-h") == 0 && a->n_operands == 0)
 			a->help = true;

@@ -179,3 +179,14 @@ int ctl_check_key(const struct ctl *ctl, const char *text)
 		                 text);
 	return 0;
 }
+
+int ctl_check_new_key(const struct ctl *ctl, const char *text)
+{
+	const char *key = text + (text[0] == '/');
+
+	/* A mount would hide the key: its directory .raft shows the status of the cluster instead. */
+	if (strcmp(key, ".raft") == 0 || strncmp(key, ".raft/", 6) == 0)
+		return ctl_error(ctl, CTL_USAGE,
+		                 "%s: keys below .raft are reserved. Choose another key", text);
+	return ctl_check_key(ctl, text);
+}

@@ -41,7 +41,13 @@ static void print_list_text(const struct ctl_dir *d, bool detailed)
 		if (detailed)
 			format_details(&b, &e->attr);
 		text_put_escaped(&b, e->name, strlen(e->name));
-		buf_printf(&b, S_ISDIR(e->attr.mode) ? "/\n" : "\n");
+		if (S_ISDIR(e->attr.mode))
+			buf_put_u8(&b, '/');
+		if (detailed && e->attr.owner != 0)
+			buf_printf(&b, "  owner=%" PRIu64, e->attr.owner);
+		if (detailed && e->attr.ttl_s != 0)
+			buf_printf(&b, "  ttl=%" PRIu64, e->attr.ttl_s);
+		buf_put_u8(&b, '\n');
 	}
 	if (b.len > 0)
 		(void)fwrite(b.data, 1, b.len, stdout);
@@ -65,6 +71,8 @@ static void print_list_json(const struct ctl_dir *d)
 		                     (json_int_t)a->uid, "gid", (json_int_t)a->gid, "links",
 		                     (json_int_t)a->nlink, "size", (json_int_t)a->size, "mtime_ns",
 		                     (json_int_t)a->mtime_ns, "version", (json_int_t)a->version));
+		ctl_json_set_nonzero(o, "owner", a->owner);
+		ctl_json_set_nonzero(o, "ttl", a->ttl_s);
 		(void)json_array_append_new(all, o);
 	}
 	ctl_json_print(all);
@@ -104,7 +112,7 @@ static int ls_run(struct ctl *ctl)
 }
 
 static const struct ctl_option options[] = {
-        {"l", NULL, "also show mode, links, owner, size, time of the last change and version"},
+        {"l", NULL, "also show mode, links, user, size, time of the last change and version"},
         {0},
 };
 
@@ -115,7 +123,8 @@ static const char details[] =
         "Lists the names in a directory, one on each line, sorted. Directories end with a\n"
         "slash. Without KEY, lists the top directory. 'raftctl show' lists whole trees with\n"
         "their values. With -l: type and mode, links, uid, gid, size, time of the last\n"
-        "change, version. With --json: an array of objects with the same facts.\n"
+        "change, version. If a file will vanish, owner=SESSION or ttl=SECONDS follows its\n"
+        "name. With --json: an array of objects with the same facts.\n"
         "\n"
         "Exit codes: 0 listed; 1 no such key; 2 wrong usage; 3 no answer from a majority in\n"
         "time; 4 permission denied.\n";

@@ -7,13 +7,6 @@
 #include "commands.h"
 #include "shell.h"
 
-/* Whether a mount hides this key: its directory .raft shows the status of the cluster instead. */
-static bool is_reserved(const char *key)
-{
-	key += key[0] == '/';
-	return strncmp(key, ".raft", 5) == 0 && (key[5] == '\0' || key[5] == '/');
-}
-
 static int store_file(struct ctl *ctl, const char *key, const char *file,
                       const struct ctl_condition *only_if, struct fs_result *result,
                       struct rfs_err *err)
@@ -68,7 +61,7 @@ static int set_run(struct ctl *ctl)
 	struct ctl_condition only_if;
 	struct rfs_err err = {0};
 	struct fs_result result = {0};
-	int rc = ctl_check_key(ctl, key);
+	int rc = ctl_check_new_key(ctl, key);
 
 	if (rc == 0)
 		rc = check_source(ctl, key, value, file);
@@ -76,9 +69,6 @@ static int set_run(struct ctl *ctl)
 		rc = ctl_condition_take(ctl, key, &only_if);
 	if (rc != 0)
 		return rc;
-	if (is_reserved(key))
-		return ctl_error(ctl, CTL_USAGE,
-		                 "%s: keys below .raft are reserved. Choose another key", key);
 	if (value == NULL)
 		rc = store_file(ctl, key, file, &only_if, &result, &err);
 	else if (strcmp(value, "-") == 0)

@@ -52,6 +52,7 @@ static void print_change_json(const struct wire_event *e)
 		ctl_json_set_bytes(o, "key", e->path.p, e->path.len);
 	if (e->old_path.len > 0)
 		ctl_json_set_bytes(o, "old_key", e->old_path.p, e->old_path.len);
+	ctl_json_set_nonzero(o, "owner", e->owner);
 	print_json_line(o);
 }
 
@@ -259,13 +260,13 @@ static const char details[] =
         "PREFIX is the start of a key. INDEX is the log index of the change; the changes of\n"
         "one transaction have the same index. VERSION is the version of the key after the\n"
         "change. Renaming a directory is one line. If a node fails, the command continues at\n"
-        "another one.\n"
+        "another one. If a session owns the key, the line ends with owner=SESSION.\n"
         "\n"
         "To continue later, use --from with the last index plus one. The nodes keep about ten\n"
         "thousand changes, and those that are still in their logs. If older changes are\n"
         "needed, the command says which are lost, and ends. With --json: one object on each\n"
-        "line with index, kind, key, old_key (for a rename), version and inode, or lost_from\n"
-        "and lost_to.\n"
+        "line with index, kind, key, old_key (for a rename), version, inode and owner, or\n"
+        "lost_from and lost_to.\n"
         "\n"
         "COMMAND runs once for a burst of changes, and never twice at the same time. Its\n"
         "standard input has one line for each changed key. The line / means that any key may\n"

@@ -50,6 +50,7 @@ struct ctl_command {
 	size_t operands_min, operands_max;
 	const struct ctl_option *options; /* may be NULL */
 	bool offline;                     /* ctl_run() does not connect to a cluster first */
+	bool takes_program;               /* "--" after an operand begins ctl_args.program */
 	int (*run)(struct ctl *ctl);      /* returns an exit code */
 };
 
@@ -71,6 +72,7 @@ struct ctl_args {
 	const struct ctl_command *command; /* NULL: print the --help text of raftctl */
 	const char *operands[CTL_OPERANDS_MAX];
 	size_t n_operands;
+	char **program; /* a program and its arguments, up to the NULL of argv; NULL: none */
 	/* Values of command->options: "" if an option has no value, NULL if it was not given. */
 	const char *options[CTL_OPTIONS_MAX];
 };
@@ -178,6 +180,8 @@ enum ctl_exit ctl_exit_of(int code);
 
 /* Returns 0 if `text` is a valid key. Otherwise prints an error and returns an exit code. */
 int ctl_check_key(const struct ctl *ctl, const char *text);
+/* Like ctl_check_key(), for a key that is to be stored. */
+int ctl_check_new_key(const struct ctl *ctl, const char *text);
 
 /* ---- condition.c: changes, which may have a condition ---- */
 
@@ -287,6 +291,8 @@ int ctl_value_load(struct ctl_value *v, struct rfs_err *err);
 int ctl_value_write(struct ctl *ctl, const struct ctl_value *v, FILE *to, struct rfs_err *err);
 void ctl_value_free(struct ctl_value *v);
 
+/* Returns the operation that stores a value as the present user. `mode` 0: the default. */
+struct fs_op ctl_put_op(const char *key, uint32_t mode, const void *p, size_t n);
 /* Store a value of at most FS_WRITE_BYTES_MAX bytes. `only_if`, `result`: see ctl_change(). */
 int ctl_value_put(struct ctl *ctl, const char *key, const void *p, size_t n,
                   const struct ctl_condition *only_if, struct fs_result *result);
@@ -311,6 +317,8 @@ const char *ctl_format_date(int64_t at_s, char out[CTL_DATE_BYTES]);
 void ctl_put_base64(struct buf *b, const void *p, size_t n);
 /* Add bytes to a JSON object as the member `name`, or as `name`_base64 if they are not UTF-8. */
 void ctl_json_set_bytes(json_t *object, const char *name, const void *p, size_t n);
+/* Add a number to a JSON object, unless it is 0. */
+void ctl_json_set_nonzero(json_t *object, const char *name, uint64_t n);
 /* Print a JSON value and a newline, and free the value. */
 void ctl_json_print(json_t *value);
 

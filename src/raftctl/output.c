@@ -55,6 +55,12 @@ void ctl_json_set_bytes(json_t *object, const char *name, const void *p, size_t 
 	buf_free(&text);
 }
 
+void ctl_json_set_nonzero(json_t *object, const char *name, uint64_t n)
+{
+	if (n != 0)
+		(void)json_object_set_new(object, name, json_integer((json_int_t)n));
+}
+
 void ctl_json_print(json_t *value)
 {
 	(void)json_dumpf(value, stdout, JSON_INDENT(2));

@@ -202,7 +202,7 @@ void ctl_value_free(struct ctl_value *v)
 
 /* ---- putting ---- */
 
-static struct fs_op put_op(const char *key, uint32_t mode, const void *p, size_t n)
+struct fs_op ctl_put_op(const char *key, uint32_t mode, const void *p, size_t n)
 {
 	return (struct fs_op){.kind = FS_OP_PUT,
 	                      .put = {.path = fs_str_of(key),
@@ -216,7 +216,7 @@ static struct fs_op put_op(const char *key, uint32_t mode, const void *p, size_t
 int ctl_value_put(struct ctl *ctl, const char *key, const void *p, size_t n,
                   const struct ctl_condition *only_if, struct fs_result *result)
 {
-	return ctl_change(ctl, put_op(key, 0, p, n), only_if, result);
+	return ctl_change(ctl, ctl_put_op(key, 0, p, n), only_if, result);
 }
 
 /* Read `n` bytes, or less if the input ends. Returns their number, or -errno. */
@@ -330,7 +330,7 @@ static int write_and_rename(struct ctl *ctl, const char *key, const char *tempor
 
 	if (rc != 0)
 		return rc;
-	rc = ctl_change(ctl, put_op(temporary, old.mode & 07777, piece, n), NULL, result);
+	rc = ctl_change(ctl, ctl_put_op(temporary, old.mode & 07777, piece, n), NULL, result);
 	owner.ino = result->attr.ino;
 	owner.attr.mode = old.mode;
 	owner.attr.uid = old.uid;

@@ -60,7 +60,7 @@ WORKS = [
 # Commands that need a special setup, and the file that tests them instead.
 ELSEWHERE = {**{command: "test_setup" for command in ("init", "join", "leave", "rebuild", "upgrade")},
              "demo": "test_raftctl_demo", "recover": "test_recover", "lock break": "test_locks", "member promote": "test_member",
-             "doctor": "test_doctor", "bench": "test_raftctl_bench",
+             "hold": "test_raftctl_hold", "doctor": "test_doctor", "bench": "test_raftctl_bench",
              **{command: "test_certificates" for command in ("token", "cert list", "cert revoke")},
              "cluster start": "test_raftctl_cluster", "cluster stop": "test_raftctl_cluster", "cluster restart": "test_raftctl_cluster",
              **{f"cert {verb}": "test_tls" for verb in ("init", "node", "client", "reader", "admin", "show")}}
@@ -93,6 +93,10 @@ ls a b | too many
 watch a b | too many
 watch --from x | --from x
 watch --count 0 | --count 0
+hold a | too few
+hold a b c | too many
+hold .raft/a b | reserved
+hold a b --session-timeout 0 | --session-timeout 0
 txn a b | too many
 lock | too few
 lock frob | lock list
