@@ -129,11 +129,17 @@ void inode_mark_removed(struct inode_table *t, uint64_t ino)
 	i->attr.nlink = 0;
 }
 
-struct inode *inode_find_open(struct inode_table *t, uint64_t parent, struct fs_str name)
+uint64_t inode_number_of(const struct inode_table *t, uint64_t parent, struct fs_str name)
 {
 	struct name_key k = make_key(parent, name);
 	const struct known_name *n = name_find(t, &k);
-	struct inode *i = n != NULL ? inode_find(t, n->attr.ino) : NULL;
+
+	return n != NULL ? n->attr.ino : 0;
+}
+
+struct inode *inode_find_open(struct inode_table *t, uint64_t parent, struct fs_str name)
+{
+	struct inode *i = inode_find(t, inode_number_of(t, parent, name));
 
 	return i != NULL && i->files != NULL ? i : NULL;
 }
@@ -153,7 +159,7 @@ void inode_free_if_unused(struct inode_table *t, struct inode *i)
 {
 	if (i->n_users > 0 || i->removed || i->files != NULL || i->truncation != NULL ||
 	    i->truncation_waiters != NULL || i->changes != NULL || i->lock_requests != NULL ||
-	    i->lock_waiters != NULL || i->locks != NULL)
+	    i->waiters != NULL || i->locks != NULL)
 		return;
 	HASH_DELETE(hh, t->by_ino, i);
 	free(i);

@@ -26,19 +26,20 @@ struct known_name;
 
 struct inode {
 	uint64_t ino;
-	bool removed;               /* the inode is a directory that this mount has removed */
-	struct fs_attr attr;        /* attributes of a removed directory */
-	bool nameless;              /* created with O_TMPFILE, and not linked yet */
-	bool kept;                  /* unlinked or unnamed, but open: FS_OP_RELEASE must follow */
-	struct file *files;         /* that have it open */
-	struct held_lock *locks;    /* locks of local processes */
-	unsigned n_must_truncate;   /* open files with a pending truncation (truncation.h) */
+	bool removed;             /* the inode is a directory that this mount has removed */
+	struct fs_attr attr;      /* attributes of a removed directory */
+	bool nameless;            /* created with O_TMPFILE, and not linked yet */
+	bool kept;                /* unlinked or unnamed, but open: FS_OP_RELEASE must follow */
+	bool may_be_owned;        /* a process has set user.raft.owner since the inode was opened */
+	struct file *files;       /* that have it open */
+	struct held_lock *locks;  /* locks of local processes */
+	unsigned n_must_truncate; /* open files with a pending truncation (truncation.h) */
 	struct request *truncation; /* the unanswered request that truncates the inode */
 	/* Requests, in order of arrival: */
 	struct request *truncation_waiters; /* wait until `truncation` has ended */
 	struct request *lock_requests;      /* LOCK and UNLOCK that have not ended */
-	struct request *lock_waiters; /* lock requests that wait for other requests (locks.h) */
-	struct request *changes;      /* changes and fsyncs that have not ended */
+	struct request *waiters;            /* wait for other requests; see locks.h and owned.h */
+	struct request *changes;            /* changes and fsyncs that have not ended */
 	unsigned n_users; /* requests and functions that use the inode; 0: may be freed */
 	UT_hash_handle hh;
 };
@@ -60,6 +61,8 @@ void inode_remove_name(struct inode_table *t, uint64_t parent, struct fs_str nam
 void inode_forget(struct inode_table *t, uint64_t ino);
 /* Record that this mount has removed the directory `ino`. Ignores unknown inodes and files. */
 void inode_mark_removed(struct inode_table *t, uint64_t ino);
+/* Returns the inode that the last lookup of this name has found; 0: unknown. */
+uint64_t inode_number_of(const struct inode_table *t, uint64_t parent, struct fs_str name);
 /* Returns the inode with this name if it is open on this mount; otherwise NULL. */
 struct inode *inode_find_open(struct inode_table *t, uint64_t parent, struct fs_str name);
 

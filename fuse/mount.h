@@ -16,6 +16,7 @@
  *   truncation.c       decides when a request must wait for the truncation of open(O_TRUNC)
  *   locks.c            remembers the locks of local processes, and decides when a request must wait
  *                      for others
+ *   owned.c            decides when a request must wait for the removal of an owned file
  *   handle.c           open files
  *   fuse_protocol.c    what libfuse does not know of the kernel's protocol
  *   mount_state.h      struct mount and struct request

@@ -85,7 +85,7 @@ void ops_entry_done(struct request *r, const struct fs_result *res);
 /* ops_xattr.c: request and store the root's access control list; see ops_meta.c. */
 void ops_learn_root_acl(struct mount *m);
 
-/* ops_data.c: start the requests that `f` still needs (truncate, unlock), and free `f`. */
+/* ops_data.c: start the requests that `f` still needs (truncate, remove, unlock), and free `f`. */
 void file_release(struct mount *m, struct file *f);
 /* ops_data.c: free all open files when the mount ends, because the kernel does not release them. */
 void files_drop_all(struct mount *m);

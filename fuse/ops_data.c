@@ -8,6 +8,7 @@
 #include <utlist.h>
 #include "handle.h"
 #include "locks.h"
+#include "owned.h"
 #include "reply.h"
 #include "request.h"
 #include "virtual.h"
@@ -41,6 +42,7 @@ void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	const struct request_args a = {
 	        .op = {.kind = FS_OP_GETATTR, .ino = ino},
 	        .done = open_checked_done,
+	        .ino = ino,
 	        .open_flags = fi->flags,
 	};
 	struct mount *m = mount_of(req);
@@ -49,7 +51,7 @@ void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		virtual_open(m, req, ino, fi);
 	else if (m->stale && ((fi->flags & O_ACCMODE) != O_RDONLY || (fi->flags & O_TRUNC) != 0))
 		(void)fuse_reply_err(req, EROFS);
-	else if (ops_was_looked_up(m, fuse_req_ctx(req)->pid, ino))
+	else if (ops_was_looked_up(m, fuse_req_ctx(req)->pid, ino) && !owned_is_removing(m, ino))
 		reply_with_handle(m, req, ino, fi->flags);
 	else
 		request_start(m, req, &a);
@@ -58,6 +60,29 @@ void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 static void start_own(struct mount *m, const struct fs_op *op)
 {
 	request_start(m, NULL, &(struct request_args){.op = *op});
+}
+
+/* A thread that has looked the file up before its removal must not open it without a check. */
+static void removal_done(struct request *r, const struct fs_result *res)
+{
+	(void)res;
+	for (size_t k = 0; k < MOUNT_LOOKUPS; k++)
+		if (r->mount->lookups[k].ino == r->args.ino)
+			r->mount->lookups[k].ino = 0;
+}
+
+/* The nodes check whether this mount's session really owns the file. See owned.h. */
+static void remove_if_owned(struct mount *m, struct inode *i)
+{
+	const struct request_args a = {
+	        .op = {.kind = FS_OP_REMOVE_OWNED, .ino = i->ino},
+	        .done = removal_done,
+	        .handles_errors = true,
+	        .ino = i->ino,
+	};
+
+	i->may_be_owned = false;
+	request_start(m, NULL, &a);
 }
 
 void file_release(struct mount *m, struct file *f)
@@ -81,6 +106,8 @@ void file_release(struct mount *m, struct file *f)
 			                             .ino = i->ino,
 			                             .flags = FS_F_TRUNC | file_kill_suid(f->uid)});
 	}
+	if (i->files == NULL && i->may_be_owned)
+		remove_if_owned(m, i);
 	/* Unlock after truncating, or the truncation could remove the next lock holder's data. */
 	lock_end_file(m, f);
 	if (i->files == NULL && i->kept) {

@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "handle.h"
+#include "owned.h"
 #include "reply.h"
 #include "request.h"
 #include "truncation.h"
@@ -63,6 +64,7 @@ void op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 	const struct request_args a = {
 	        .op = {.kind = FS_OP_LOOKUP, .entry = {.parent = parent, .name = n}},
 	        .done = ops_entry_done,
+	        .ino = owned_find_removing(m, parent, n),
 	};
 
 	if (virtual_has(parent, name))

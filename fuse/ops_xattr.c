@@ -10,7 +10,9 @@
  * programs do not copy it.
  *
  * user.raft.stale exists while reads are stale, and says since when. It is read-only and not
- * listed, too. */
+ * listed, too.
+ *
+ * user.raft.owner can only be set while the file is open on this mount; see owned.h. */
 #include "ops.h"
 
 #include <errno.h>
@@ -20,6 +22,7 @@
 #include <sys/xattr.h>
 #include "fuse_protocol.h"
 #include "handle.h"
+#include "owned.h"
 #include "reply.h"
 #include "request.h"
 #include "virtual.h"
@@ -87,6 +90,8 @@ void op_setxattr(fuse_req_t req, fuse_ino_t ino, const char *name, const char *v
 		return;
 	if (size > FS_XATTR_BYTES_MAX)
 		(void)fuse_reply_err(req, E2BIG);
+	else if (strcmp(name, FS_XATTR_OWNER) == 0 && !owned_mark(mount_of(req), ino))
+		(void)fuse_reply_err(req, EBADF);
 	else
 		request_start(mount_of(req), req, &a);
 }

@@ -35,6 +35,8 @@ void reply_stat(struct stat *st, const struct fs_attr *a)
 {
 	*st = fs_stat_of(a);
 	st->st_blksize = REPLY_BLOCK_BYTES;
+	if (a->owner != 0 || a->ttl_s != 0) /* `ls -l` shows a T for a file that will vanish */
+		st->st_mode |= S_ISVTX;
 }
 
 void reply_entry(struct fuse_entry_param *e, const struct view *v, const struct fs_attr *a)

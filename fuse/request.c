@@ -13,6 +13,7 @@
 #include "handle.h"
 #include "last_error.h"
 #include "locks.h"
+#include "owned.h"
 #include "reply.h"
 #include "truncation.h"
 #include "../src/base/clock.h"
@@ -70,7 +71,7 @@ static bool waits_for_lock(const struct request *r)
 
 static bool has_no_deadline(const struct request *r)
 {
-	return waits_for_lock(r) || locks_is_own_unlock(r);
+	return waits_for_lock(r) || locks_is_own_unlock(r) || owned_is_removal(r);
 }
 
 /* Whether the kernel reports no signals to the caller of this request, so that raftfs must read
@@ -98,6 +99,8 @@ static bool must_report(const struct request *r, int code)
 {
 	if (r->args.op.kind == FS_OP_RELEASE && code == -ENOENT)
 		return false; /* the inode is already free, which is what the request wants */
+	if (owned_is_removal(r) && (code == -ENOENT || code == RFS_ESESSION))
+		return false; /* the file has another owner, or is already removed */
 	return r->args.kind != REQUEST_QUIET &&
 	       (last_error_is_for(code) || (r->own && code != 0 && code != RFS_ESHUTDOWN));
 }
@@ -212,14 +215,14 @@ static void resume_after_truncation(struct inode *i, int code, bool was_alone)
 	}
 }
 
-static void resume_lock_waiters(struct inode *i)
+static void resume_waiters(struct inode *i)
 {
 	struct request *r;
 	unsigned n;
 
 	/* Resume each request only once: one that must wait again is appended to the queue. */
-	DL_COUNT2(i->lock_waiters, r, n, wait_next);
-	while (n-- > 0 && (r = i->lock_waiters) != NULL && !r->mount->closing)
+	DL_COUNT2(i->waiters, r, n, wait_next);
+	while (n-- > 0 && (r = i->waiters) != NULL && !r->mount->closing)
 		resume_request(r);
 }
 
@@ -284,7 +287,7 @@ static void request_end(struct request *r, const struct fs_result *res)
 		if (truncates)
 			resume_after_truncation(i, code, was_alone);
 		end_fsyncs(i);
-		resume_lock_waiters(i);
+		resume_waiters(i);
 		i->n_users--;
 		inode_free_if_unused(&m->inodes, i);
 	}
@@ -520,6 +523,19 @@ static bool handle_available_result(struct request *r, const struct fs_result *r
 	return false;
 }
 
+/* Reads that waited for the removal of an owned file can continue when the mount has become stale. */
+static void resume_all_waiters(struct mount *m)
+{
+	struct inode *i, *next;
+
+	HASH_ITER (hh, m->inodes.by_ino, i, next) {
+		i->n_users++;
+		resume_waiters(i);
+		i->n_users--;
+		inode_free_if_unused(&m->inodes, i);
+	}
+}
+
 void requests_reroute(struct mount *m)
 {
 	struct request *r;
@@ -541,6 +557,7 @@ void requests_reroute(struct mount *m)
 		view_op(&m->view, r->waiting_op);
 		resume_request(r);
 	}
+	resume_all_waiters(m);
 }
 
 /* ---- sending ---- */
@@ -596,12 +613,12 @@ static void start_truncation(struct mount *m, struct file *f)
 	request_start(m, NULL, &a);
 }
 
-/* Let lock request `r` wait for other requests. If its deadline passes, check_timer ends it. */
-static void wait_for_locks(struct request *r, const struct fs_op *op)
+/* Let request `r` wait for other requests. If its deadline passes, check_timer ends it. */
+static void wait_for_others(struct request *r, const struct fs_op *op)
 {
 	uint64_t now = clock_mono_ms();
 
-	enter_queue(r, op, &r->inode->lock_waiters);
+	enter_queue(r, op, &r->inode->waiters);
 	if (!has_no_deadline(r) && r->check_at_ms == 0)
 		schedule_check(r, r->deadline_ms > now ? r->deadline_ms - now : 0);
 }
@@ -612,8 +629,8 @@ static void send_or_wait(struct request *r, struct fs_op *op)
 	const struct fs_result ok = {0};
 	struct file *truncate_first;
 
-	if (locks_must_wait(r) && route_of(r) != AVAILABLE_REFUSE) {
-		wait_for_locks(r, op);
+	if ((locks_must_wait(r) || owned_must_wait(r)) && route_of(r) != AVAILABLE_REFUSE) {
+		wait_for_others(r, op);
 	} else if (r->inode != NULL && r->args.ino != 0 &&
 	           truncation_must_wait(r, op, &truncate_first)) {
 		enter_queue(r, op, &r->inode->truncation_waiters);

@@ -266,13 +266,19 @@ static int seek_content(const struct copy_inode *n, const struct fs_op *op, stru
 	return op->range.offset < n->attr.size ? 0 : -ENXIO;
 }
 
+static bool is_listed_xattr(struct fs_str name)
+{
+	return fs_str_cmp(name, FS_STR(FS_XATTR_OWNER)) != 0 &&
+	       fs_str_cmp(name, FS_STR(FS_XATTR_TTL)) != 0;
+}
+
 static int read_xattrs(struct copy *c, const struct copy_inode *n, const struct fs_op *op)
 {
 	struct reader r = reader_of(n->xattrs.data, n->xattrs.len);
 	struct fs_str name, value;
 
 	while (next_xattr(&r, &name, &value)) {
-		if (op->kind == FS_OP_LISTXATTR) {
+		if (op->kind == FS_OP_LISTXATTR && is_listed_xattr(name)) {
 			buf_put(&c->out, name.p, name.len);
 			buf_put_u8(&c->out, 0);
 		} else if (compare_names(name, op->xattr.name) == 0) {

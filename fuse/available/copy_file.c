@@ -14,7 +14,7 @@
 
 #define FILE_NAME     "copy"
 #define NEW_FILE_NAME "copy.new"
-#define FORMAT        1u
+#define FORMAT        2u
 #define HEAD_BYTES    8u         /* of a record */
 #define SLACK_BYTES   (1u << 20) /* obsolete records of this size never cause a new file */
 

@@ -3,7 +3,7 @@
  * The file is a sequence of records. Integers are little-endian.
  *
  *   record   u32 length of the body, u32 CRC32C of the body, body
- *   body     'H', u32 format (1), three strings with a u32 length each: see struct copy_origin
+ *   body     'H', u32 format (2), three strings with a u32 length each: see struct copy_origin
  *            'I', attributes (fs_attr_put()), u32 flags, u32 length of the extended attributes, the
  *                 extended attributes, the content
  *            'C', u64 root, u64 index

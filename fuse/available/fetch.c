@@ -143,6 +143,11 @@ static void request_xattr_or_content(struct fetch *f)
 static void receive_xattr_names(struct fetch *f, const struct fs_result *res)
 {
 	f->inode->attr = res->attr;
+	/* The nodes do not list these two attributes. */
+	if (res->attr.owner != 0)
+		buf_put(&f->xattr_names, FS_XATTR_OWNER, sizeof(FS_XATTR_OWNER));
+	if (res->attr.ttl_s != 0)
+		buf_put(&f->xattr_names, FS_XATTR_TTL, sizeof(FS_XATTR_TTL));
 	buf_put(&f->xattr_names, res->data, res->data_len);
 	if (res->data_len > 0 && f->xattr_names.data[res->data_len - 1] != '\0')
 		end_fetch(f, RFS_EPROTO);

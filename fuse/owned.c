@@ -1,0 +1,46 @@
+/* Orders the removal of an owned file with the other requests of this file. */
+#include "owned.h"
+
+bool owned_mark(struct mount *m, uint64_t ino)
+{
+	struct inode *i = inode_find(&m->inodes, ino);
+
+	if (i == NULL || i->files == NULL)
+		return false;
+	i->may_be_owned = true;
+	return true;
+}
+
+bool owned_is_removal(const struct request *r)
+{
+	return r->args.op.kind == FS_OP_REMOVE_OWNED;
+}
+
+bool owned_is_removing(struct mount *m, uint64_t ino)
+{
+	const struct inode *i = inode_find(&m->inodes, ino);
+
+	for (const struct request *r = i != NULL ? i->changes : NULL; r != NULL; r = r->list_next)
+		if (owned_is_removal(r))
+			return true;
+	return false;
+}
+
+uint64_t owned_find_removing(struct mount *m, uint64_t parent, struct fs_str name)
+{
+	uint64_t ino =
+	        name.len <= FS_NAME_BYTES_MAX ? inode_number_of(&m->inodes, parent, name) : 0;
+
+	return owned_is_removing(m, ino) ? ino : 0;
+}
+
+bool owned_must_wait(const struct request *r)
+{
+	if (r->inode == NULL)
+		return false;
+	if (owned_is_removal(r))
+		return r->inode->changes != r;
+	/* Without a quorum the removal cannot end, but stale reads must still be answered. */
+	return !r->is_change && r->args.file == NULL && !r->mount->stale &&
+	       owned_is_removing(r->mount, r->inode->ino);
+}
