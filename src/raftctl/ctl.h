@@ -180,7 +180,7 @@ enum ctl_exit ctl_exit_of(int code);
 
 /* Returns 0 if `text` is a valid key. Otherwise prints an error and returns an exit code. */
 int ctl_check_key(const struct ctl *ctl, const char *text);
-/* Like ctl_check_key(), for a key that is to be stored. */
+/* Like ctl_check_key(), but also refuses the reserved keys below .raft. */
 int ctl_check_new_key(const struct ctl *ctl, const char *text);
 
 /* ---- condition.c: changes, which may have a condition ---- */
