@@ -49,7 +49,7 @@ static int issue_and_print(struct ctl *ctl, const char *dir, struct cert_name *w
 
 static int issue_run(struct ctl *ctl, enum cert_role role, int days)
 {
-	const char *name = ctl->args.operands[2];
+	const char *name = ctl->args.operands[2], *host = ctl_args_option(&ctl->args, "host");
 	struct cert_name who = {.role = role};
 
 	if (role == CERT_NODE && !ctl_parse_id(name, &who.node_id))
@@ -60,6 +60,10 @@ static int issue_run(struct ctl *ctl, enum cert_role role, int days)
 		                 "'%s' is not a valid name. Use letters, digits, '.', '_' and '-', "
 		                 "at most %u of them",
 		                 name, CERT_WORD_MAX);
+	if (host != NULL && (role != CERT_NODE || !config_host_ok(host)))
+		return ctl_error(ctl, CTL_USAGE, "--host needs the host name or address of a node");
+	if (host != NULL)
+		(void)snprintf(who.host, sizeof(who.host), "%s", host);
 	if (role != CERT_NODE)
 		(void)snprintf(who.name, sizeof(who.name), "%s", name);
 	return issue_and_print(ctl, ctl->args.operands[1], &who, days);
@@ -105,8 +109,10 @@ static int issue_all(struct ctl *ctl, const struct config *cfg, const char *dir,
 	for (size_t i = 0; i < cfg->n_nodes + 2 && status == CTL_DONE; i++) {
 		struct cert_name node = {.role = CERT_NODE};
 
-		if (i < cfg->n_nodes)
+		if (i < cfg->n_nodes) {
 			node.node_id = cfg->nodes[i].id;
+			(void)snprintf(node.host, sizeof(node.host), "%s", cfg->nodes[i].host);
+		}
 		status = issue_and_print(
 		        ctl, dir, i < cfg->n_nodes ? &node : &others[i - cfg->n_nodes], days);
 	}
@@ -295,6 +301,7 @@ static int cert_run(struct ctl *ctl)
 static const struct ctl_option options[] = {
         {"all", NULL, "init: also issue certificates for all nodes, a client and an administrator"},
         {"days", "N", "how many days the certificates are valid (default: 730)"},
+        {"host", "HOST", "node: the name or address at which clients of etcd's API reach it"},
         {"name", "NAME", "init: the name of the cluster, if there is no cluster file"},
         {0},
 };

@@ -1,6 +1,7 @@
 /* Creates the certificates with which the nodes and clients of a cluster prove their identity. */
 #include "issue.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -20,6 +21,10 @@
 #define CA_KEY  "ca.key"
 
 #define SKEW_S 3600
+
+#define HOSTS_BYTES    320u
+#define LOCAL_HOSTS    ",DNS:localhost,IP:127.0.0.1,IP:::1"
+#define DNS_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_"
 
 /* ---- files ---- */
 
@@ -88,6 +93,7 @@ struct draft {
 	/* The raftfs:// name. It must not contain characters that have a meaning in OpenSSL's
 	 * extension syntax. */
 	char uri[CERT_URI_MAX];
+	char hosts[HOSTS_BYTES];              /* further names in that syntax, each after a comma */
 	const char *basic, *usage, *extended; /* NULL: none */
 	long begins_s, ends_s;                /* seconds from now */
 };
@@ -121,9 +127,9 @@ static X509 *create_signed_cert(const struct draft *d, EVP_PKEY *key, X509 *issu
                                 EVP_PKEY *issuer_key)
 {
 	X509 *cert = X509_new(), *by = issuer != NULL ? issuer : cert;
-	char san[CERT_URI_MAX + 8];
+	char san[CERT_URI_MAX + HOSTS_BYTES + 8];
 
-	(void)snprintf(san, sizeof(san), "URI:%s", d->uri);
+	(void)snprintf(san, sizeof(san), "URI:%s%s", d->uri, d->hosts);
 	if (cert != NULL && key != NULL && X509_set_version(cert, X509_VERSION_3) == 1 &&
 	    set_serial(cert) &&
 	    X509_NAME_add_entry_by_txt(X509_get_subject_name(cert), "CN", MBSTRING_UTF8,
@@ -246,6 +252,19 @@ static int set_paths(const char *dir, const struct cert_name *who, struct tls_fi
 	return 0;
 }
 
+/* A joining node chooses `host` itself, so the text must not be able to add further names. */
+static void name_hosts(struct draft *d, const char *host)
+{
+	struct in6_addr address;
+
+	if (inet_pton(AF_INET, host, &address) == 1 || inet_pton(AF_INET6, host, &address) == 1)
+		(void)snprintf(d->hosts, sizeof(d->hosts), ",IP:%s" LOCAL_HOSTS, host);
+	else if (host[0] != '\0' && host[strspn(host, DNS_CHARACTERS)] == '\0')
+		(void)snprintf(d->hosts, sizeof(d->hosts), ",DNS:%s" LOCAL_HOSTS, host);
+	else
+		(void)snprintf(d->hosts, sizeof(d->hosts), LOCAL_HOSTS);
+}
+
 X509 *tls_sign_cert(const struct cert_name *who, int days, EVP_PKEY *key, X509 *ca,
                     EVP_PKEY *ca_key)
 {
@@ -258,6 +277,8 @@ X509 *tls_sign_cert(const struct cert_name *who, int days, EVP_PKEY *key, X509 *
 	                  .ends_s = days * TLS_DAY_S};
 
 	cert_name_uri(who, d.uri);
+	if (who->role == CERT_NODE)
+		name_hosts(&d, who->host);
 	cert_name_describe(who, text);
 	/* A common name has at most 64 characters (X.520). */
 	(void)snprintf(d.subject, sizeof(d.subject), "%.64s", text);

@@ -5,7 +5,8 @@
  *   raftfs://CLUSTER/client/NAME     may read and write keys
  *   raftfs://CLUSTER/reader/NAME     may read keys
  *
- * A certificate names no host or address, because nodes may move to other hosts. */
+ * raftfs checks no host or address in a certificate, because nodes may move to other hosts. Clients
+ * of etcd's API do check it, so the certificate of a node also names its host, and localhost. */
 #ifndef RFS_TLS_NAME_H
 #define RFS_TLS_NAME_H
 
@@ -30,6 +31,7 @@ struct cert_name {
 	enum cert_role role;
 	uint64_t node_id;             /* for CERT_NODE */
 	char name[CERT_WORD_MAX + 1]; /* for all roles but CERT_NODE */
+	char host[256];               /* only to issue the certificate of a node; "": unknown */
 };
 
 /* Parse `uri`. Error: -EINVAL. */

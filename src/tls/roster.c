@@ -163,12 +163,21 @@ bool roster_lists(const struct roster *r, const struct cert_name *name, const ch
 	                            : strcmp(h->name, name->name) == 0;
 }
 
+/* Copy the host of "host:port" or "[host]:port". */
+static void copy_host(const char *address, char *out, size_t size)
+{
+	const char *begin = address[0] == '[' ? address + 1 : address;
+
+	(void)snprintf(out, size, "%.*s", (int)strcspn(begin, begin != address ? "]" : ":"), begin);
+}
+
 struct cert_name roster_cert_name(const struct roster_host *h, const char *cluster)
 {
 	struct cert_name name = {.role = h->role, .node_id = h->node_id};
 
 	(void)snprintf(name.cluster, sizeof(name.cluster), "%s", cluster);
 	memcpy(name.name, h->name, sizeof(name.name));
+	copy_host(h->address, name.host, sizeof(name.host));
 	return name;
 }
 
