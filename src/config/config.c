@@ -105,6 +105,8 @@ static const struct key keys[] = {
 	INTEGER("node.port", node.port, 1, UINT16_MAX, .example = "port = 7001"),
 	INTEGER("node.metrics_port", node.metrics_port, 1, UINT16_MAX),
 	TEXT("node.metrics_host", node.metrics_host),
+	INTEGER("node.api_port", node.api_port, 1, UINT16_MAX),
+	TEXT("node.api_host", node.api_host),
 };
 /* clang-format on */
 
@@ -295,7 +297,17 @@ static int load_table(struct loader *l, const char *name, const struct toml_node
 
 /* ---- [[node]] ---- */
 
-/* Check that no node uses this host and port yet, also for metrics. Compares the hosts as text: if
+/* The key with which node `n` uses this host and port, or NULL. */
+static const char *find_port_key(const struct config_node *n, const char *host, uint16_t port)
+{
+	if (port == n->port && strcasecmp(host, n->host) == 0)
+		return "port";
+	if (port == n->metrics_port && strcasecmp(host, n->metrics_host) == 0)
+		return "metrics_port";
+	return port == n->api_port && strcasecmp(host, n->api_host) == 0 ? "api_port" : NULL;
+}
+
+/* Check that no node uses this host and port yet, for any purpose. Compares the hosts as text: if
  * two names mean the same machine, the second node fails to start, because its port is used. */
 static int check_address(struct loader *l, const char *key, const char *host, uint16_t port)
 {
@@ -303,23 +315,39 @@ static int check_address(struct loader *l, const char *key, const char *host, ui
 
 	for (size_t i = 0; i < l->cfg.n_nodes; i++) {
 		const struct config_node *o = &l->cfg.nodes[i];
-		bool is_port = port == o->port && strcasecmp(host, o->host) == 0;
+		const char *used_as = find_port_key(o, host, port);
 
-		if (!is_port && (port != o->metrics_port || strcasecmp(host, o->metrics_host) != 0))
+		if (port == 0 || used_as == NULL)
 			continue;
 		config_format_endpoint(host, port, address, sizeof(address));
 		return report(l, key, "%s is already the %s of node %llu in line %u", address,
-		              is_port ? "port" : "metrics_port", (unsigned long long)o->id,
-		              l->node_lines[i]);
+		              used_as, (unsigned long long)o->id, l->node_lines[i]);
 	}
 	return 0;
+}
+
+/* Add the ports one by one, so that each is also compared with the earlier ports of this node. */
+static int append_node(struct loader *l, const struct config_node *n)
+{
+	struct config_node *added = &l->cfg.nodes[l->cfg.n_nodes];
+	int rc = check_address(l, "node.port", n->host, n->port);
+
+	*added = *n;
+	added->metrics_port = added->api_port = 0;
+	l->cfg.n_nodes++;
+	if (rc == 0)
+		rc = check_address(l, "node.metrics_port", n->metrics_host, n->metrics_port);
+	added->metrics_port = n->metrics_port;
+	if (rc == 0)
+		rc = check_address(l, "node.api_port", n->api_host, n->api_port);
+	added->api_port = n->api_port;
+	return rc;
 }
 
 static int add_node(struct loader *l, unsigned line)
 {
 	struct config_node *n = &l->node;
 	const struct config_node *other = config_node_by_id(&l->cfg, n->id);
-	int rc;
 
 	if (!config_host_ok(n->host))
 		return report(l, "node.host",
@@ -335,16 +363,13 @@ static int add_node(struct loader *l, unsigned line)
 		        "metrics_host also needs metrics_port; for example: metrics_port = 9001");
 	if (n->metrics_host[0] == '\0')
 		(void)snprintf(n->metrics_host, sizeof(n->metrics_host), "127.0.0.1");
-	rc = check_address(l, "node.port", n->host, n->port);
-	if (rc != 0)
-		return rc;
+	if (n->api_host[0] != '\0' && n->api_port == 0)
+		return report(l, "node.api_host",
+		              "api_host also needs api_port; for example: api_port = 2379");
+	if (n->api_host[0] == '\0')
+		(void)snprintf(n->api_host, sizeof(n->api_host), "127.0.0.1");
 	l->node_lines[l->cfg.n_nodes] = line;
-	l->cfg.nodes[l->cfg.n_nodes] = *n;
-	l->cfg.nodes[l->cfg.n_nodes++].metrics_port = 0;
-	if (n->metrics_port != 0)
-		rc = check_address(l, "node.metrics_port", n->metrics_host, n->metrics_port);
-	l->cfg.nodes[l->cfg.n_nodes - 1].metrics_port = n->metrics_port;
-	return rc;
+	return append_node(l, n);
 }
 
 static int load_nodes(struct loader *l, const struct toml_node *nodes)

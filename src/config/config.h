@@ -13,6 +13,8 @@
 #define CONFIG_NAME_MAX  63
 #define CONFIG_HOST_MAX  255
 #define CONFIG_PATH_MAX  4096
+/* Without TLS, a node serves etcd's API on this Unix socket in its data directory. */
+#define CONFIG_API_SOCKET "api.sock"
 
 struct config_node {
 	raft_id id;                     /* 1 … 2^31-1 */
@@ -22,6 +24,9 @@ struct config_node {
 	 * "127.0.0.1" if the cluster file names none. */
 	char metrics_host[CONFIG_HOST_MAX + 1];
 	uint16_t metrics_port;
+	/* The same for etcd's API. */
+	char api_host[CONFIG_HOST_MAX + 1];
+	uint16_t api_port;
 };
 
 /* The section [tls] of the cluster file. Paths are absolute; "": not given. In `cert` and `key`,

@@ -29,6 +29,10 @@ static void put_settings(const struct config *c, raft_id id, struct buf *b)
 		buf_printf(b, "node.metrics = %s:%u\n", node->metrics_host, node->metrics_port);
 	else
 		buf_printf(b, "node.metrics = none\n");
+	if (node != NULL && node->api_port != 0)
+		buf_printf(b, "node.api = %s:%u\n", node->api_host, node->api_port);
+	else
+		buf_printf(b, "node.api = none\n");
 	buf_printf(b, "tls.mode = %s\n",
 	           !c->tls.on        ? "none"
 	           : c->tls.optional ? "optional"
