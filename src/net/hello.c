@@ -66,6 +66,7 @@ void hello_send(struct net_conn *c)
 
 	memcpy(h.cluster, c->self->cluster, sizeof(h.cluster));
 	memcpy(h.address, c->self->address, sizeof(h.address));
+	memcpy(h.api_address, c->self->api_address, sizeof(h.api_address));
 	memcpy(h.client_name, c->self->client_name, sizeof(h.client_name));
 	if (c->self->enrollment != NULL)
 		wire_put(&c->out, FRAME_ENROLLMENT, c->self->enrollment);
@@ -224,6 +225,7 @@ static void handle_hello(struct net_conn *c, struct wire_hello *h)
 
 	make_printable(h->cluster);
 	make_printable(h->address);
+	make_printable(h->api_address);
 	make_printable(h->client_name);
 	if (check_hello(c, h, &r.version, &err) != 0 ||
 	    listener_admit(c, dials_as_node(h->node_id, h->client_role), &err) != 0) {
@@ -239,6 +241,7 @@ static void handle_hello(struct net_conn *c, struct wire_hello *h)
 		p->id = h->node_id;
 		p->incarnation = h->incarnation;
 		memcpy(p->address, h->address, sizeof(p->address));
+		memcpy(p->api_address, h->api_address, sizeof(p->api_address));
 	} else { /* a node forwards a client's messages: treat the connection as the client's */
 		p->role = (enum cert_role)h->client_role;
 		(void)snprintf(p->who, sizeof(p->who), "%s through node %llu at %s", h->client_name,

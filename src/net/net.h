@@ -39,7 +39,8 @@ struct net_identity {
 	 * 0: WIRE_VERSION_MIN. A node raises `peer_version_min` with the cluster's version. New
 	 * connections then use the new value. */
 	uint32_t version_max, peer_version_min;
-	char address[WIRE_TEXT_MAX]; /* where this node accepts connections */
+	char address[WIRE_TEXT_MAX];     /* where this node accepts connections */
+	char api_address[WIRE_TEXT_MAX]; /* where it serves etcd's API; "": nowhere */
 	/* Set by a client that cannot reach the leader: the node at the other end must forward all
 	 * messages of the connection to the leader. */
 	bool forward;
@@ -89,6 +90,7 @@ struct net_peer {
 	 * leader. Both are set only for accepted connections. */
 	char address[WIRE_TEXT_MAX];
 	bool wants_leader;
+	char api_address[WIRE_TEXT_MAX]; /* like `address`, for etcd's API */
 };
 
 struct net_handler {

@@ -14,7 +14,7 @@
 static const struct field hello[] = {
 	[1] = FIELD(version_min), FIELD(version_max), FIELD(cluster), FIELD(node_id),
 	[5] = FIELD(incarnation), FIELD(to_node), FIELD(address), FIELD(forward),
-	[9] = FIELD(client_role), FIELD(client_name),
+	[9] = FIELD(client_role), FIELD(client_name), FIELD(api_address),
 };
 #undef STRUCT
 

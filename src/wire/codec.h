@@ -37,6 +37,7 @@ struct wire_hello {
 	 * name. Role 0: the messages are the sender's own. */
 	uint32_t client_role;
 	char client_name[WIRE_TEXT_MAX];
+	char api_address[WIRE_TEXT_MAX]; /* "host:port" where the sender serves etcd's API, or "" */
 };
 
 /* Answers the first message of a connection. `code` not 0: the node closes the connection. */
