@@ -19,7 +19,8 @@ may_include() { # FILE
 	src/net/*) echo "base wire tls net" ;;
 	src/config/*) echo "base tls config toml" ;;
 	src/client/*) echo "base wire tls net config client" ;;
-	src/node/*) echo "base metrics raft wal store wire replica tls net config node" ;;
+	src/api/*) echo "base metrics raft wal store wire replica tls config client api" ;;
+	src/node/*) echo "base metrics raft wal store wire replica tls net config api node" ;;
 	src/raftd/*) echo "base wire tls config client node raftd" ;;
 	# These commands open the data directory of a node, or a backup.
 	src/raftctl/backup_file.c | src/raftctl/cmd_backup.c | src/raftctl/cmd_check.c | src/raftctl/cmd_recover.c | \

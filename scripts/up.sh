@@ -50,11 +50,15 @@ leader=$("$bin/raftctl" --cluster "$cluster" leader) || exit 1
 mount_it
 stop_with=
 [ "$cluster" = "$root/cluster.toml" ] || stop_with=" CLUSTER=$cluster"
+socket=$data/${leader%% *}/api.sock
+api_line=
+[ ! -S "$socket" ] || api_line="
+  etcd API $socket"
 cat <<END
 The cluster '$name' is up.
   leader   node ${leader%% *} at ${leader#* }
   mount    $mount
-  logs     $data/raftd-*.log
+  logs     $data/raftd-*.log$api_line
 Try:   echo blue > $mount/color && $bin/raftctl --cluster $cluster get color
 Stop:  make down$stop_with
 END

@@ -1,10 +1,13 @@
-/* Creates sockets that accept TCP connections. */
+/* Creates sockets that accept connections. */
 #include "listen.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <netdb.h>
 #include <stdio.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #define BACKLOG 1024
@@ -40,4 +43,35 @@ int listen_on(const char *host, uint16_t port, struct rfs_err *err)
 		fd = listen_on_address(a);
 	freeaddrinfo(found);
 	return fd >= 0 ? fd : rfs_err_set(err, fd, "%s", rfs_strerror(fd));
+}
+
+static int listen_on_path(const struct sockaddr_un *at)
+{
+	int rc, fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+
+	if (fd < 0)
+		return -errno;
+	(void)unlink(at->sun_path);
+	/* On Linux, bind() creates the file with the mode of the socket. */
+	if (fchmod(fd, 0600) == 0 && bind(fd, (const struct sockaddr *)at, sizeof(*at)) == 0 &&
+	    listen(fd, BACKLOG) == 0)
+		return fd;
+	rc = -errno;
+	(void)close(fd);
+	return rc;
+}
+
+int listen_in_directory(const char *dir, const char *name)
+{
+	struct sockaddr_un at = {.sun_family = AF_UNIX};
+	const size_t size = sizeof(at.sun_path);
+	int fd = -ENAMETOOLONG, dir_fd = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
+
+	if (dir_fd < 0)
+		return -errno;
+	if ((size_t)snprintf(at.sun_path, size, "%s/%s", dir, name) < size ||
+	    (size_t)snprintf(at.sun_path, size, "/proc/self/fd/%d/%s", dir_fd, name) < size)
+		fd = listen_on_path(&at);
+	(void)close(dir_fd);
+	return fd;
 }

@@ -10,4 +10,9 @@
  * Returns the socket. Errors: -EHOSTUNREACH (unknown host name), -errno. */
 int listen_on(const char *host, uint16_t port, struct rfs_err *err);
 
+/* Create a non-blocking Unix socket `name` in `dir`, to which only this user and root can connect.
+ * It replaces an existing file. The path may be longer than sockaddr_un allows. Returns the socket
+ * or -errno. */
+int listen_in_directory(const char *dir, const char *name);
+
 #endif

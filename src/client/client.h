@@ -42,6 +42,8 @@ struct client_opts {
 	uint32_t session_timeout_ms;
 	/* Certificate and key; NULL: no TLS. Borrowed until the client is closed. */
 	struct tls_context *tls;
+	/* `tls` belongs to a node, so the client must not update its roster and certificate. */
+	bool shares_tls_with_node;
 	/* User id. Without TLS, the client accepts a node on a loopback address only if the node
 	 * runs as root, as the user of the client's process, or as this user (net/owner.h). */
 	uint32_t owner;

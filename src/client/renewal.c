@@ -5,12 +5,17 @@
 
 #define ASK_MS 2000u
 
+static bool must_renew(const struct client *c)
+{
+	return tls_managed_writes_files(c->opts.tls) && !c->opts.shares_tls_with_node;
+}
+
 void renewal_ask(struct link *l)
 {
 	const struct tls_context *tls = l->client->opts.tls;
 	const struct roster *r = tls_managed_roster(tls);
 
-	if (!tls_managed_writes_files(tls) || !l->up || link_is_forwarded(l))
+	if (!must_renew(l->client) || !l->up || link_is_forwarded(l))
 		return;
 	wire_put(link_out(l), FRAME_RENEWAL,
 	         &(struct wire_renewal){.generation = r->generation,
@@ -22,8 +27,7 @@ void renewal_take_roster(struct client *c, const struct wire_roster *m, struct r
 {
 	struct roster r;
 
-	if (!tls_managed_writes_files(c->opts.tls) ||
-	    roster_decode(&r, m->roster, m->roster_len, err) != 0)
+	if (!must_renew(c) || roster_decode(&r, m->roster, m->roster_len, err) != 0)
 		return;
 	if (tls_managed_take_roster(c->opts.tls, &r))
 		for (size_t i = 0; i < c->n_links; i++)
@@ -34,8 +38,7 @@ void renewal_take_roster(struct client *c, const struct wire_roster *m, struct r
 
 uint64_t renewal_due(const struct client *c)
 {
-	return c->closing == CLOSE_NOT && tls_managed_writes_files(c->opts.tls) ? c->renewal_at_ms
-	                                                                        : CLIENT_NEVER;
+	return c->closing == CLOSE_NOT && must_renew(c) ? c->renewal_at_ms : CLIENT_NEVER;
 }
 
 void renewal_work(struct client *c)

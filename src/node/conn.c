@@ -66,6 +66,7 @@ static void accept_on_close(struct net_conn *net, const struct rfs_err *err)
 	                                          "sent a damaged, refused or wrong message"))
 		log_warn("%s", err->msg);
 	forward_client_closed(c);
+	node_api_remember_address(c);
 	DL_DELETE(n->conns, c);
 	if (c->dirty)
 		DL_DELETE2(n->dirty, c, dirty_prev, dirty_next);

@@ -7,7 +7,7 @@
 #include "../base/files.h"
 #include "../metrics/http.h"
 
-/* Files that the log, the event loop, TLS, sent snapshots and a mount in this process may open. */
+/* Files that the log, the event loop, TLS, sent snapshots and clients in this process may open. */
 #define OWN_FILES 48u
 /* Files that RocksDB has open besides its tables. */
 #define STORE_OTHER_FILES 8u
@@ -20,12 +20,23 @@
 #define STRANGERS_MIN 16u
 #define STRANGERS_MAX 256u
 #define CLIENTS_MAX   4096u
-/* The lowest limit of open files with which a node starts. It is enough for about 20 clients. */
+/* etcd's API gets half of the files that remain after this many for mounts and raftctl. */
+#define CLIENTS_FIRST 256u
+#define API_FILES_MIN 6u
+#define API_FILES_MAX 8192u
+/* The lowest limit of open files with which a node starts. It is enough for about 15 clients. */
 #define FILES_MIN 224u
 
 static unsigned clamp(unsigned least, unsigned v, unsigned most)
 {
 	return v < least ? least : v > most ? most : v;
+}
+
+static unsigned share_of_api(unsigned files)
+{
+	unsigned spare = files > CLIENTS_FIRST ? files - CLIENTS_FIRST : 0;
+
+	return clamp(API_FILES_MIN, spare / 2, API_FILES_MAX);
 }
 
 int node_share_files(struct node *n, struct rfs_err *err)
@@ -45,6 +56,9 @@ int node_share_files(struct node *n, struct rfs_err *err)
 	/* The node opens a connection to the leader for each client whose messages it forwards. */
 	n->forwards_max = clamp(1, (limit - others) / 8, NODE_FORWARDS_MAX);
 	others += n->forwards_max;
+	rfs_check(others < limit);
+	n->api_files_max = share_of_api(limit - others);
+	others += n->api_files_max;
 	rfs_check(others < limit);
 	n->limits.nodes_max = NODES_ACCEPTED;
 	n->limits.strangers_max = strangers;

@@ -18,17 +18,22 @@ static uint32_t version_of(void *ctx, raft_id id)
 
 static void answer(void *ctx, void *link, const struct wire_message *m)
 {
+	const struct node *n = ctx;
 	struct node_conn *c = link;
 
-	(void)ctx;
+	if (link == n->api) {
+		api_take_reply(n->api, m);
+		return;
+	}
 	wire_put(net_conn_out(c->net), m->type, m->any);
 	conn_mark_dirty(c);
 }
 
 static size_t unsent_bytes(void *ctx, void *link)
 {
-	(void)ctx;
-	return net_conn_queued(((struct node_conn *)link)->net);
+	const struct node *n = ctx;
+
+	return link == n->api ? 0 : net_conn_queued(((struct node_conn *)link)->net);
 }
 
 static void version_raised(void *ctx, uint32_t version)

@@ -88,6 +88,8 @@ static void on_end_of_turn(uv_prepare_t *p)
 		registrar_work(n);
 	}
 	peers_flush(n);
+	if (!n->failed)
+		api_work(n->api);
 	sleep_until(n, replica_wake_ms(n->replica));
 }
 
@@ -143,6 +145,7 @@ static void close_handles(struct node *n)
 		uv_close(handles[i], handle_closed);
 	}
 	web_stop(n);
+	node_api_stop(n);
 }
 
 /* ---- start ---- */
@@ -181,7 +184,7 @@ static int open_replica(struct node *n, struct rfs_err *err)
 	return replica_open(&n->replica, &opts, &shell, clock_mono_ns(), clock_real_ns(), err);
 }
 
-/* Find this node's own addresses: see node_opts.listen and node_opts.metrics. */
+/* Find this node's own addresses: see `listen`, `metrics` and `api` in struct node_opts. */
 static int find_self(struct node *n, const struct node_opts *opts, struct rfs_err *err)
 {
 	const struct raft_member *m =
@@ -191,6 +194,10 @@ static int find_self(struct node *n, const struct node_opts *opts, struct rfs_er
 
 	if (cn != NULL)
 		*self = *cn;
+	self->id = n->id;
+	if (opts->api != NULL &&
+	    config_parse_listen(opts->api, self->api_host, &self->api_port) != 0)
+		return rfs_err_set(err, RFS_ECONFIG, "\"%s\" is not HOST:PORT", opts->api);
 	if (opts->metrics != NULL &&
 	    config_parse_listen(opts->metrics, self->metrics_host, &self->metrics_port) != 0)
 		return rfs_err_set(err, RFS_ECONFIG, "\"%s\" is not HOST:PORT", opts->metrics);
@@ -238,8 +245,8 @@ static int listen_and_identify(struct node *n, struct rfs_err *err)
 	                &node_accept_handler, n, err);
 	if (rc != 0)
 		return rc;
-	n->port = net_listener_port(n->listener);
-	config_format_endpoint(n->self.host, n->port, n->address, sizeof(n->address));
+	n->self.port = net_listener_port(n->listener);
+	config_format_endpoint(n->self.host, n->self.port, n->address, sizeof(n->address));
 	(void)snprintf(self->address, sizeof(self->address), "%s", n->address);
 	replica_set_address(n->replica, n->address);
 	return 0;
@@ -320,6 +327,8 @@ int node_start(struct node **out, uv_loop_t *loop, const struct node_opts *opts,
 		rc = find_self(n, opts, err);
 	if (rc == 0)
 		rc = web_start(n, err);
+	if (rc == 0)
+		rc = node_api_start(n, err);
 	if (rc == 0)
 		rc = listen_and_identify(n, err);
 	if (rc != 0) {
@@ -403,5 +412,5 @@ void node_stop(struct node *n, void (*stopped)(void *ctx), void *ctx)
 
 uint16_t node_port(const struct node *n)
 {
-	return n->port;
+	return n->self.port;
 }

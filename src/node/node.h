@@ -23,6 +23,7 @@ struct node_opts {
 	const char *listen;
 	/* "HOST:PORT" for metrics and the web page; NULL: as in `config`. */
 	const char *metrics;
+	const char *api; /* the same for etcd's API */
 	/* Certificates and keys; borrowed until the node has stopped. NULL: no encryption. */
 	struct tls_context *tls;
 	/* Wait until another node adds this one to the cluster, even if `config` lists it. */

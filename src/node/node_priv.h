@@ -10,6 +10,7 @@
  *   forward.c    forwards the messages of clients that cannot reach the leader
  *   files.c      limits for file descriptors
  *   event_log.c  log messages about elections, the membership and so on
+ *   etcd_api.c   starts etcd's API (src/api/)
  *   trust.h      certificates and tokens, if the cluster manages them
  *   web.h        metrics and the web page */
 #ifndef RFS_NODE_NODE_PRIV_H
@@ -17,6 +18,7 @@
 
 #include <utlist.h>
 #include "node.h"
+#include "../api/api.h"
 #include "../base/log.h"
 #include "../metrics/histogram.h"
 #include "../net/net.h"
@@ -61,7 +63,8 @@ struct node_peer {
 	char host[CONFIG_HOST_MAX + 1];
 	uint16_t port;
 	char address[WIRE_TEXT_MAX];
-	struct net_conn *net; /* NULL while waiting to connect again */
+	char api_address[WIRE_TEXT_MAX]; /* from its last hello; "": unknown */
+	struct net_conn *net;            /* NULL while waiting to connect again */
 	bool up, dirty;
 	int logged_error; /* last logged error of connecting; 0: connected since then */
 	bool member;      /* a cluster member; others are removed from n->peers at leave_ms */
@@ -104,7 +107,6 @@ struct node {
 	struct net_listener *listener;
 	struct net_traffic traffic;
 	struct config_node self; /* this node's addresses */
-	uint16_t port;
 	char address[WIRE_TEXT_MAX];
 	struct node_peer *peers;
 	struct node_conn *conns, *dirty;
@@ -114,6 +116,8 @@ struct node {
 
 	struct node_counts counts;
 	struct node_web *web; /* NULL: no metrics */
+	struct api *api;
+	unsigned api_files_max;
 
 	/* stopping */
 	bool failed, stopping;
@@ -182,6 +186,12 @@ void forwards_flush(struct node *n); /* in each turn */
 
 /* event_log.c */
 void event_log_notice(struct node *n, const struct raft_notice *note);
+
+/* etcd_api.c */
+int node_api_start(struct node *n, struct rfs_err *err);
+void node_api_stop(struct node *n); /* asynchronous: see n->closing */
+/* If `c` comes from another node, keep the address of that node's API beyond the end of `c`. */
+void node_api_remember_address(const struct node_conn *c);
 
 /* web.c */
 int web_start(struct node *n, struct rfs_err *err); /* if n->self.metrics_port is not 0 */

@@ -178,6 +178,7 @@ static void close_connections_of(struct node *n, const struct roster_host *h)
 		net_conn_flush(c->net); /* perhaps the answer to the host's request to leave */
 		net_conn_close(c->net);
 	}
+	api_close_revoked(n->api, h->key);
 	if (p != NULL && p->net != NULL)
 		net_conn_close(p->net);
 }

@@ -33,7 +33,7 @@ struct daemon {
 struct args {
 	const char *cluster;
 	const char *data_dir;
-	const char *join, *listen, *metrics;
+	const char *join, *listen, *metrics, *api;
 	const char *ca, *cert, *key;
 	bool rebuild;
 	raft_id id;
@@ -54,6 +54,7 @@ static const char usage_text[] =
         "  --listen H:P      address for nodes and clients (default: its address in the cluster)\n"
         "  --metrics H:P     the address for metrics and the web page (default: metrics_port in\n"
         "                    the cluster file); 0.0.0.0:P listens on all addresses\n"
+        "  --api H:P         the address for etcd's API (default: api_port in the cluster file)\n"
         "  --join HOST:PORT  join an existing cluster without a cluster file: HOST:PORT is any of\n"
         "                    its nodes. Then type: raftctl member add N HOST:PORT\n"
         "  --ca FILE --cert FILE --key FILE\n"
@@ -85,6 +86,8 @@ static int check_option_combinations(const struct args *a)
 		                   a->listen);
 	if (a->metrics != NULL && config_parse_listen(a->metrics, host, &port) != 0)
 		return usage_error("--metrics needs HOST:PORT", a->metrics);
+	if (a->api != NULL && config_parse_listen(a->api, host, &port) != 0)
+		return usage_error("--api needs HOST:PORT", a->api);
 	if (a->join != NULL && config_parse_endpoint(a->join, host, &port) != 0)
 		return usage_error("--join needs HOST:PORT of a node of the cluster", a->join);
 	if (a->join != NULL && a->rebuild)
@@ -114,6 +117,7 @@ static int parse_args(int argc, char **argv, struct args *a)
 	        {"join", required_argument, NULL, 'j'},
 	        {"listen", required_argument, NULL, 'L'},
 	        {"metrics", required_argument, NULL, 'm'},
+	        {"api", required_argument, NULL, 'e'},
 	        {"rebuild", no_argument, NULL, 'r'},
 	        {"ca", required_argument, NULL, 'A'},
 	        {"cert", required_argument, NULL, 'C'},
@@ -133,6 +137,7 @@ static int parse_args(int argc, char **argv, struct args *a)
 		case 'j': a->join = optarg; break;
 		case 'L': a->listen = optarg; break;
 		case 'm': a->metrics = optarg; break;
+		case 'e': a->api = optarg; break;
 		case 'r': a->rebuild = true; break;
 		case 'A': a->ca = optarg; break;
 		case 'C': a->cert = optarg; break;
@@ -270,6 +275,7 @@ static int run(struct daemon *d, const struct config *config, const struct args 
 	        .data_dir = a->data_dir,
 	        .listen = a->listen,
 	        .metrics = a->metrics,
+	        .api = a->api,
 	        .tls = d->keeper.tls,
 	        .join = a->join != NULL || a->rebuild,
 	        .on_fatal = on_fatal,

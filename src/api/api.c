@@ -1,0 +1,130 @@
+/* Starts and stops the parts of the API, and lets each of them work in each turn of the loop. */
+#include "api_priv.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <xxhash.h>
+#include "../base/mem.h"
+#include "call.h"
+#include "conn.h"
+#include "http.h"
+#include "listener.h"
+#include "streams.h"
+
+/* ---- the replica ---- */
+
+struct store *api_store(const struct api *a)
+{
+	return replica_store(a->opts.replica);
+}
+
+raft_index api_applied(const struct api *a)
+{
+	return store_applied(api_store(a)).index;
+}
+
+bool api_knows_leader(const struct api *a)
+{
+	const struct raft *raft = replica_raft(a->opts.replica);
+	const struct raft_status st = raft_get_status(raft);
+
+	return st.leader != 0 && raft_conf_is_member(raft_get_conf(raft), st.id);
+}
+
+void api_emit_header(const struct api *a, struct buf *b, raft_index revision)
+{
+	const struct raft_status st = raft_get_status(replica_raft(a->opts.replica));
+	const char *cluster = a->opts.config->name;
+
+	emit_raw(b, "header", "{");
+	emit_number(b, "cluster_id", XXH3_64bits(cluster, strlen(cluster)) & INT64_MAX);
+	emit_number(b, "member_id", st.id);
+	emit_number(b, "revision", revision);
+	emit_number(b, "raft_term", st.term);
+	emit_end(b, "}");
+}
+
+/* ---- turns ---- */
+
+/* The timer only wakes the loop. The node then calls api_work(). */
+static void on_wake(uv_timer_t *t)
+{
+	(void)t;
+}
+
+void api_wake(struct api *a, uint64_t ms)
+{
+	if (!uv_is_active((uv_handle_t *)&a->wake) || ms < uv_timer_get_due_in(&a->wake))
+		(void)uv_timer_start(&a->wake, on_wake, ms, 0);
+}
+
+void api_work(struct api *a)
+{
+	api_listener_work(a->tcp);
+	api_listener_work(a->local);
+	api_conns_work(a->conns);
+	(void)api_http_work(a->http); /* receives requests */
+	calls_work(a->calls);
+	(void)api_http_work(a->http); /* sends answers */
+	streams_work(a->streams);
+}
+
+void api_take_reply(struct api *a, const struct wire_message *m)
+{
+	if (m->type == FRAME_REPLY)
+		calls_take_reply(a->calls, m->reply);
+}
+
+void api_close_revoked(struct api *a, const char *key)
+{
+	api_conns_close_revoked(a->conns, key);
+}
+
+/* ---- start and stop ---- */
+
+struct api *api_new(uv_loop_t *loop, const struct api_opts *opts)
+{
+	struct api *a = mem_alloc(sizeof(*a));
+
+	*a = (struct api){.loop = loop, .opts = *opts, .refs = 1, .wake.data = a};
+	(void)uv_timer_init(loop, &a->wake);
+	a->conns = api_conns_new(a);
+	a->http = api_http_new(a);
+	a->calls = calls_new(a);
+	a->streams = streams_new(a);
+	return a;
+}
+
+int api_listen(struct api *a, struct rfs_err *err)
+{
+	if (a->opts.tls == NULL)
+		a->local = api_listener_open_local(a);
+	return a->opts.self->api_port != 0 ? api_listener_open_tcp(&a->tcp, a, err) : 0;
+}
+
+void api_unref(void *api)
+{
+	struct api *a = api;
+
+	if (--a->refs > 0)
+		return;
+	a->opts.stopped(a->opts.ctx);
+	free(a);
+}
+
+static void on_wake_closed(uv_handle_t *h)
+{
+	api_unref(h->data);
+}
+
+void api_stop(struct api *a)
+{
+	api_listener_close(a->tcp);
+	api_listener_close(a->local);
+	streams_free(a->streams);
+	calls_free(a->calls);
+	api_conns_close_all(a->conns);
+	api_http_free(a->http);
+	free(a->conns);
+	uv_close((uv_handle_t *)&a->wake, on_wake_closed);
+}

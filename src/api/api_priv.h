@@ -1,0 +1,37 @@
+/* The state that the files of this folder share. */
+#ifndef RFS_API_API_PRIV_H
+#define RFS_API_API_PRIV_H
+
+#include "../base/clock.h"
+#include "api.h"
+#include "budget.h"
+#include "emit.h"
+
+/* How long each part of api_work() may continue with further connections, calls or watches. */
+#define API_SLICE_NS 2000000u
+
+struct api {
+	uv_loop_t *loop;
+	struct api_opts opts;
+	uv_timer_t wake;
+	unsigned refs; /* the API is freed when all these handles and clients are closed */
+	struct budget requests, answers;
+
+	struct api_listener *tcp, *local; /* NULL: none */
+	struct api_conns *conns;
+	struct api_http *http;
+	struct calls *calls;
+	struct streams *streams;
+};
+
+/* Let api_work() run again after `ms` at the latest. */
+void api_wake(struct api *a, uint64_t ms);
+void api_unref(void *api);
+
+struct store *api_store(const struct api *a); /* borrowed until api_work() returns */
+raft_index api_applied(const struct api *a);
+bool api_knows_leader(const struct api *a);
+/* Write the field "header", with which each answer begins. */
+void api_emit_header(const struct api *a, struct buf *b, raft_index revision);
+
+#endif

@@ -1,0 +1,87 @@
+/* Translates the errors of raftfs to those of etcd. */
+#include "error.h"
+
+#include <errno.h>
+#include <microhttpd.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include "../base/err.h"
+#include "emit.h"
+
+static const struct {
+	int err;
+	enum api_code code;
+	const char *text;
+} translations[] = {
+        {-ENOENT, API_INVALID, "etcdserver: key not found"},
+        {-EFBIG, API_INVALID, "etcdserver: request is too large"},
+        {-ESRCH, API_NOT_FOUND, "etcdserver: requested lease not found"},
+        {-EACCES, API_DENIED, "etcdserver: permission denied"},
+        {-ENOSPC, API_EXHAUSTED, "etcdserver: mvcc: database space exceeded"},
+        {-EDQUOT, API_EXHAUSTED, "etcdserver: mvcc: database space exceeded"},
+        {RFS_EBUSYLIMIT, API_EXHAUSTED, "etcdserver: too many requests"},
+        {-ESTALE, API_OUT_OF_RANGE, "etcdserver: mvcc: required revision has been compacted"},
+        {-ERANGE, API_OUT_OF_RANGE, "etcdserver: mvcc: required revision is a future revision"},
+        {RFS_ENOQUORUM, API_UNAVAILABLE, "etcdserver: no leader"},
+        {RFS_EUNKNOWN, API_UNAVAILABLE, "etcdserver: request timed out"},
+        {RFS_ESESSION, API_UNAVAILABLE, "etcdserver: request timed out"},
+        {RFS_ESHUTDOWN, API_UNAVAILABLE, "etcdserver: server stopped"},
+        {-EISDIR, API_INVALID, "raftfs: the key is a directory, so it cannot also be a file"},
+        {-ENOTDIR, API_INVALID,
+         "raftfs: a part of the key before a slash is a file, so it cannot also be a directory"},
+        {-EINVAL, API_INVALID, "raftfs: the key names something that is not a regular file"},
+        {-ELOOP, API_INVALID, "raftfs: the key, or a part of it, is a symbolic link"},
+        {-EMLINK, API_INVALID, "raftfs: the key's file has too many hard links to get a lease"},
+        {-EMFILE, API_EXHAUSTED, "raftfs: the lease has too many keys; use another lease"},
+        {-EUSERS, API_EXHAUSTED, "raftfs: the cluster has too many leases; revoke some"},
+        {-EMSGSIZE, API_EXHAUSTED, "raftfs: the answer is too large; request fewer keys or values"},
+        {-E2BIG, API_EXHAUSTED,
+         "raftfs: the request would search or delete too many keys; use smaller ranges"},
+};
+
+void api_error_set(struct api_error *e, enum api_code code, const char *fmt, ...)
+{
+	va_list args;
+
+	if (e->code != API_OK)
+		return;
+	e->code = code;
+	va_start(args, fmt);
+	(void)vsnprintf(e->text, sizeof(e->text), fmt, args);
+	va_end(args);
+}
+
+void api_error_translate(struct api_error *e, int err)
+{
+	for (size_t i = 0; i < sizeof(translations) / sizeof(translations[0]); i++) {
+		if (translations[i].err == err) {
+			api_error_set(e, translations[i].code, "%s", translations[i].text);
+			return;
+		}
+	}
+	api_error_set(e, API_UNKNOWN, "raftfs: %s", rfs_strerror(err));
+}
+
+unsigned api_error_http_status(const struct api_error *e)
+{
+	switch (e->code) {
+	case API_OK: return MHD_HTTP_OK;
+	case API_INVALID:
+	case API_OUT_OF_RANGE: return MHD_HTTP_BAD_REQUEST;
+	case API_NOT_FOUND: return MHD_HTTP_NOT_FOUND;
+	case API_DENIED: return MHD_HTTP_FORBIDDEN;
+	case API_EXHAUSTED: return MHD_HTTP_TOO_MANY_REQUESTS;
+	case API_PRECONDITION: return MHD_HTTP_PRECONDITION_FAILED;
+	case API_UNAVAILABLE: return MHD_HTTP_SERVICE_UNAVAILABLE;
+	case API_UNKNOWN: break;
+	}
+	return MHD_HTTP_INTERNAL_SERVER_ERROR;
+}
+
+void api_error_emit(const struct api_error *e, struct buf *b)
+{
+	emit_raw(b, NULL, "{");
+	emit_text(b, "error", e->text);
+	emit_text(b, "message", e->text);
+	buf_printf(b, ",\"code\":%d}", (int)e->code);
+}

@@ -1,0 +1,35 @@
+/* Errors as etcd reports them. Clients compare the texts that begin with "etcdserver:", so these
+ * must stay exactly as in etcd's file etcdserver/api/v3rpc/rpctypes/error.go. */
+#ifndef RFS_API_ERROR_H
+#define RFS_API_ERROR_H
+
+#include "../base/buf.h"
+
+/* The status codes of gRPC. */
+enum api_code {
+	API_OK = 0,
+	API_UNKNOWN = 2,
+	API_INVALID = 3,
+	API_NOT_FOUND = 5,
+	API_DENIED = 7,
+	API_EXHAUSTED = 8,
+	API_PRECONDITION = 9,
+	API_OUT_OF_RANGE = 11,
+	API_UNAVAILABLE = 14,
+};
+
+/* Keeps the first error, so a caller can make many checks and test `code` once. */
+struct api_error {
+	enum api_code code;
+	char text[256];
+};
+
+void api_error_set(struct api_error *e, enum api_code code, const char *fmt, ...)
+        __attribute__((format(printf, 3, 4)));
+/* Set the error that corresponds to a negative code of an operation FS_OP_ETCD_*. */
+void api_error_translate(struct api_error *e, int err);
+
+unsigned api_error_http_status(const struct api_error *e);
+void api_error_emit(const struct api_error *e, struct buf *b);
+
+#endif

@@ -1,0 +1,99 @@
+/* The methods that read and change keys. */
+#include <unistd.h>
+#include "../base/log.h"
+#include "kv_request.h"
+#include "methods.h"
+#include "watch.h"
+
+#define EMPTY_CHANGE_TIMEOUT_MS 1000u
+
+static void answer_result(struct call *c)
+{
+	const struct fs_result *r = &c->result;
+
+	if (!call_check_result(c))
+		return;
+	(void)call_begin_answer(c, r->index);
+	if (!answer_add_result(&c->answer, reader_of(c->steps.data, c->steps.len),
+	                       reader_of(r->data, r->data_len), r->index))
+		api_error_set(&c->error, API_UNKNOWN,
+		              "raftfs: the request was executed at revision %llu, but its large "
+		              "answer was lost together with the connection to the leader",
+		              ull(r->index));
+	emit_end(&c->answer.text, "}");
+}
+
+static void send_change(struct call *c, const struct buf *steps, call_fn next)
+{
+	const struct fs_op op = {.kind = FS_OP_ETCD_CHANGE,
+	                         .etcd = {.steps = steps->data,
+	                                  .steps_len = (uint32_t)steps->len,
+	                                  .uid = geteuid(),
+	                                  .gid = getegid()}};
+
+	call_leader(c, &op, next);
+}
+
+static void read_again(struct call *c)
+{
+	c->timeout_ms = CALL_TIMEOUT_MS;
+	call_read(c, answer_result);
+}
+
+static bool can_watch_result(const struct call *c)
+{
+	struct reader steps = reader_of(c->steps.data, c->steps.len);
+	struct etcd_step step;
+
+	return !etcd_step_next(&steps, &step) || step.revision > 0 ||
+	       watch_can_start_at(api_store(c->api), &step.range, c->result.index);
+}
+
+/* A watch must be able to start at the revision of a range. If this node lacks the events of that
+ * revision, for example after a snapshot, an empty change creates a revision without events. */
+static void answer_range(struct call *c)
+{
+	struct buf empty = {0};
+
+	if (c->result.err != 0 || can_watch_result(c) || !api_knows_leader(c->api)) {
+		answer_result(c);
+		return;
+	}
+	etcd_step_put(&empty, &(struct etcd_step){.kind = ETCD_TXN});
+	c->timeout_ms = EMPTY_CHANGE_TIMEOUT_MS;
+	send_change(c, &empty, read_again);
+	buf_free(&empty);
+}
+
+static void execute_request(struct call *c, enum etcd_step_kind kind, call_fn next)
+{
+	enum kv_access access = kv_request_parse(&c->body, kind, &c->steps);
+
+	if (access == KV_CHANGE) {
+		call_check_may_change(c);
+		send_change(c, &c->steps, next);
+	} else {
+		c->serializable = access == KV_SERIALIZABLE;
+		call_read(c, next);
+	}
+}
+
+void method_range(struct call *c)
+{
+	execute_request(c, ETCD_RANGE, answer_range);
+}
+
+void method_put(struct call *c)
+{
+	execute_request(c, ETCD_PUT, answer_result);
+}
+
+void method_delete_range(struct call *c)
+{
+	execute_request(c, ETCD_DELETE, answer_result);
+}
+
+void method_txn(struct call *c)
+{
+	execute_request(c, ETCD_TXN, answer_result);
+}

@@ -1,0 +1,33 @@
+/* The methods of the API. Each is the first function of a call (call.h). */
+#ifndef RFS_API_METHODS_H
+#define RFS_API_METHODS_H
+
+#include "call.h"
+
+/* For an unknown path or a wrong verb, this returns a method that answers with 404 or 405. */
+call_fn method_find(const char *verb, const char *path);
+
+/* kv.c */
+void method_range(struct call *c);
+void method_put(struct call *c);
+void method_delete_range(struct call *c);
+void method_txn(struct call *c);
+
+/* leases.c */
+void method_grant(struct call *c);
+void method_revoke(struct call *c);
+void method_keep_alive(struct call *c);
+void method_time_to_live(struct call *c);
+void method_leases(struct call *c);
+
+/* info.c */
+void method_version(struct call *c);
+void method_health(struct call *c);
+void method_status(struct call *c);
+void method_members(struct call *c);
+void method_authenticate(struct call *c);
+
+/* streams.c */
+void method_watch(struct call *c);
+
+#endif

@@ -1,0 +1,387 @@
+/* Creates the watches of a request, and sends their messages, each as one HTTP chunk. */
+#include "streams.h"
+
+#include <stdlib.h>
+#include <utlist.h>
+#include "../base/mem.h"
+#include "conn.h"
+#include "methods.h"
+#include "watch.h"
+
+#define STREAM_WATCHES_MAX 1024u
+#define WATCHES_BYTES_MAX  (4u << 20) /* all watches of a node, with their keys */
+#define PROGRESS_MS        5000u
+#define NO_LEADER_MS       5000u /* plus two election timeouts; then all streams end */
+#define RETRY_MS           20u   /* when the budget has no room for a large message */
+#define NO_WATCH_ID        (-1)
+
+struct stream {
+	struct streams *all;
+	struct api_conn *conn; /* NULL: the stream has ended */
+	bool is_chunked;
+	struct buf message, out; /* the message being written, and complete chunks */
+	struct watch *watches;
+	unsigned n_watches;
+	int64_t next_id;
+	bool progress_requested;
+	uint64_t progress_ms; /* when to send the next progress notifications */
+	struct stream *prev, *next;
+};
+
+struct streams {
+	struct api *api;
+	struct stream *list; /* circular; the stream to serve next comes first */
+	unsigned count;
+	size_t watches_bytes;
+	raft_index applied;      /* at the last streams_work() */
+	uint64_t leader_seen_ms; /* when this node last knew a leader */
+	uint64_t now_ms, end_ns; /* the beginning and the time limit of this streams_work() */
+};
+
+/* ---- messages ---- */
+
+static void put_chunk(struct stream *s)
+{
+	if (s->is_chunked)
+		buf_printf(&s->out, "%zx\r\n", s->message.len);
+	buf_put(&s->out, s->message.data, s->message.len);
+	if (s->is_chunked)
+		buf_printf(&s->out, "\r\n");
+	buf_free(&s->message);
+}
+
+static void begin_message(struct stream *s, int64_t watch_id, raft_index revision)
+{
+	emit_raw(&s->message, NULL, "{\"result\":{");
+	api_emit_header(s->all->api, &s->message, revision);
+	emit_number(&s->message, "watch_id", (uint64_t)watch_id);
+}
+
+static void end_message(struct stream *s)
+{
+	emit_end(&s->message, "}}\n");
+	put_chunk(s);
+}
+
+static void end_stream(struct stream *s)
+{
+	put_chunk(s); /* an empty chunk ends the answer */
+	api_conn_send(s->conn, &s->out);
+	api_conn_finish(s->conn);
+}
+
+/* The whole stream ends, because Patroni ignores "canceled" and would keep its stale copy. */
+static void end_as_compacted(struct stream *s, const struct watch *w, raft_index first_available)
+{
+	begin_message(s, w->id, 0);
+	emit_flag(&s->message, "canceled", true);
+	emit_number(&s->message, "compact_revision", first_available);
+	end_message(s);
+	end_stream(s);
+}
+
+static void end_without_leader(struct stream *s)
+{
+	buf_printf(&s->message,
+	           "{\"error\":{\"grpc_code\":%d,\"http_code\":503,\"message\":"
+	           "\"etcdserver: no leader\",\"http_status\":\"Service Unavailable\"",
+	           API_UNAVAILABLE);
+	end_message(s);
+	end_stream(s);
+}
+
+/* ---- the request ---- */
+
+static struct watch *find_watch(const struct stream *s, int64_t id)
+{
+	struct watch *w;
+
+	DL_SEARCH_SCALAR(s->watches, w, id, id);
+	return w;
+}
+
+static void add_watch(struct stream *s, struct watch *w)
+{
+	if (w->id == 0) {
+		do
+			w->id = s->next_id++;
+		while (find_watch(s, w->id) != NULL);
+	}
+	DL_APPEND(s->watches, w);
+	s->n_watches++;
+	s->all->watches_bytes += watch_bytes(w);
+}
+
+static void remove_watch(struct stream *s, struct watch *w)
+{
+	DL_DELETE(s->watches, w);
+	s->n_watches--;
+	s->all->watches_bytes -= watch_bytes(w);
+	free(w);
+}
+
+/* Returns why `w` cannot be added, or NULL. */
+static const char *check_watch(const struct stream *s, const struct watch *w)
+{
+	if (fs_str_cmp(w->range.end, FS_STR("\0")) > 0 &&
+	    fs_str_cmp(w->range.key, w->range.end) >= 0)
+		return "mvcc: watcher range is empty";
+	if (s->n_watches == STREAM_WATCHES_MAX)
+		return "raftfs: this connection has too many watches";
+	if (w->id != 0 && find_watch(s, w->id) != NULL)
+		return "mvcc: duplicate watch ID provided on the WatchStream";
+	return NULL;
+}
+
+/* Takes `w`. */
+static void create_watch(struct stream *s, struct watch *w, raft_index now)
+{
+	const char *refusal = check_watch(s, w);
+
+	if (refusal == NULL)
+		add_watch(s, w);
+	begin_message(s, refusal == NULL ? w->id : NO_WATCH_ID, now);
+	emit_flag(&s->message, "created", true);
+	if (refusal != NULL) {
+		emit_flag(&s->message, "canceled", true);
+		emit_text(&s->message, "cancel_reason", refusal);
+		free(w);
+	}
+	end_message(s);
+}
+
+static void cancel_watch(struct stream *s, int64_t id, raft_index now)
+{
+	struct watch *w = find_watch(s, id);
+
+	if (w == NULL)
+		return;
+	remove_watch(s, w);
+	begin_message(s, id, now);
+	emit_flag(&s->message, "canceled", true);
+	end_message(s);
+}
+
+static void handle_requests(struct stream *s, struct body *b, raft_index now)
+{
+	while (body_has_more(b)) {
+		const json_t *json = body_next(b), *request;
+
+		if ((request = body_object(b, json, "create_request")) != NULL)
+			create_watch(s, watch_parse(b, request, now), now);
+		else if ((request = body_object(b, json, "cancel_request")) != NULL)
+			cancel_watch(s, body_number(b, request, "watch_id"), now);
+		else if (body_object(b, json, "progress_request") != NULL)
+			s->progress_requested = true;
+		body_release(b);
+	}
+}
+
+static struct stream *new_stream(struct streams *all, bool is_chunked)
+{
+	struct stream *s = mem_zalloc(sizeof(*s));
+
+	s->all = all;
+	s->is_chunked = is_chunked;
+	s->progress_ms = clock_mono_ms() + PROGRESS_MS;
+	buf_printf(
+	        &s->out,
+	        "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nConnection: close\r\n%s\r\n",
+	        is_chunked ? "Transfer-Encoding: chunked\r\n" : "");
+	CDL_APPEND(all->list, s);
+	all->count++;
+	return s;
+}
+
+static void free_stream(struct streams *all, struct stream *s)
+{
+	api_conn_close(s->conn);
+	while (s->watches != NULL)
+		remove_watch(s, s->watches);
+	CDL_DELETE(all->list, s);
+	all->count--;
+	buf_free(&s->out);
+	free(s);
+}
+
+static bool has_room_for(const struct stream *s, size_t message_bytes)
+{
+	return message_bytes <= BUDGET_FREE_BYTES || budget_make_room(&s->all->api->answers);
+}
+
+static bool attach_connection(struct stream *s, uint64_t conn_id)
+{
+	bool fits = s->all->watches_bytes <= WATCHES_BYTES_MAX && has_room_for(s, s->out.len);
+	struct api_conn *conn = api_conns_find(s->all->api->conns, conn_id);
+
+	return fits && conn != NULL && api_conn_take_over(conn, &s->conn);
+}
+
+static void begin_stream(struct call *c)
+{
+	struct streams *all = c->api->streams;
+	struct stream *s;
+
+	if (!call_check_result(c))
+		return;
+	all->leader_seen_ms = clock_mono_ms();
+	s = new_stream(all, !c->is_http_1_0);
+	handle_requests(s, &c->body, c->result.index);
+	if (c->error.code != API_OK)
+		c->error.code = API_UNKNOWN; /* etcd's code for a bad message in a stream */
+	else if (!attach_connection(s, c->conn_id))
+		api_error_set(&c->error, API_EXHAUSTED, "raftfs: this node has too many watches");
+	if (s->conn != NULL)
+		api_conn_send(s->conn, &s->out);
+	else
+		free_stream(all, s);
+}
+
+/* The read finds the latest revision. Without it, a follower that lags behind would report changes
+ * that were acknowledged before the watch began. */
+void method_watch(struct call *c)
+{
+	store_history_keep_large_values(api_store(c->api));
+	call_read(c, begin_stream);
+}
+
+/* ---- events ---- */
+
+/* Write the next message of a watch. Returns false if the stream must wait, or has ended. */
+static bool advance_watch(struct stream *s, struct watch *w)
+{
+	const struct store *store = api_store(s->all->api);
+	const struct watch_batch batch = watch_next_batch(w, store);
+
+	if (batch.is_lost) {
+		end_as_compacted(s, w, batch.end);
+		return false;
+	}
+	if (!has_room_for(s, batch.bytes)) {
+		api_wake(s->all->api, RETRY_MS);
+		return false;
+	}
+	if (batch.bytes > 0) {
+		begin_message(s, w->id, batch.end - 1);
+		watch_emit_events(w, store, batch.end, &s->message);
+		end_message(s);
+	}
+	w->index = batch.end;
+	return true;
+}
+
+/* The watch that is furthest behind; NULL: all watches have sent all events. */
+static struct watch *find_lagging_watch(const struct stream *s)
+{
+	struct watch *w, *found = NULL;
+
+	DL_FOREACH (s->watches, w)
+		if (w->index <= s->all->applied && (found == NULL || w->index < found->index))
+			found = w;
+	return found;
+}
+
+/* A message without events says that all events up to its revision were sent. */
+static void report_progress(struct stream *s)
+{
+	const struct watch *w;
+
+	if (s->progress_requested) {
+		s->progress_requested = false;
+		begin_message(s, NO_WATCH_ID, s->all->applied);
+		end_message(s);
+	}
+	if (s->all->now_ms < s->progress_ms)
+		return;
+	s->progress_ms = s->all->now_ms + PROGRESS_MS;
+	DL_FOREACH (s->watches, w) {
+		if (w->progress_notify) {
+			begin_message(s, w->id, s->all->applied);
+			end_message(s);
+		}
+	}
+}
+
+/* Returns false if the time for this turn is over. */
+static bool serve_stream(struct stream *s)
+{
+	struct watch *w;
+	bool has_time = true;
+
+	while ((w = find_lagging_watch(s)) != NULL && has_time && s->out.len < BUDGET_FREE_BYTES) {
+		bool advanced = advance_watch(s, w);
+
+		has_time = clock_mono_ns() < s->all->end_ns;
+		if (!advanced)
+			break;
+	}
+	if (w == NULL)
+		report_progress(s);
+	if (s->watches == NULL)
+		end_stream(s);
+	else if (s->conn != NULL && s->out.len > 0)
+		api_conn_send(s->conn, &s->out);
+	return has_time;
+}
+
+/* ---- all streams ---- */
+
+static void skip_unaffected_watches(struct streams *all)
+{
+	struct watch_changes changes;
+	struct stream *s;
+	struct watch *w;
+
+	store_history_keep_large_values(api_store(all->api)); /* a snapshot replaces the store */
+	watch_collect_changes(&changes, api_store(all->api), all->applied + 1);
+	CDL_FOREACH (all->list, s)
+		DL_FOREACH (s->watches, w)
+			watch_skip_if_unaffected(w, &changes);
+	all->applied = api_applied(all->api);
+}
+
+static bool is_cut_off(struct streams *all)
+{
+	if (api_knows_leader(all->api))
+		all->leader_seen_ms = all->now_ms;
+	return all->now_ms - all->leader_seen_ms >
+	       NO_LEADER_MS + 2ull * all->api->opts.config->election_max_ms;
+}
+
+void streams_work(struct streams *all)
+{
+	bool cut_off, has_time = true;
+
+	if (all->list == NULL)
+		return;
+	if (all->applied != api_applied(all->api))
+		skip_unaffected_watches(all);
+	all->now_ms = clock_mono_ms();
+	all->end_ns = clock_mono_ns() + API_SLICE_NS;
+	cut_off = is_cut_off(all);
+	for (unsigned n = all->count; n > 0 && has_time; n--) {
+		struct stream *s = all->list;
+
+		all->list = s->next;
+		if (s->conn == NULL)
+			free_stream(all, s);
+		else if (cut_off)
+			end_without_leader(s);
+		else if (!api_conn_has_unsent(s->conn))
+			has_time = serve_stream(s);
+	}
+	if (!has_time)
+		api_wake(all->api, 0);
+}
+
+struct streams *streams_new(struct api *a)
+{
+	return mem_dup(&(struct streams){.api = a}, sizeof(struct streams));
+}
+
+void streams_free(struct streams *all)
+{
+	while (all->list != NULL)
+		free_stream(all, all->list);
+	free(all);
+}

@@ -1,0 +1,50 @@
+/* One watch: a range of keys, and a position in the store's history (store/history.h). A watch has
+ * no queue of its own, so a slow client costs no memory. */
+#ifndef RFS_API_WATCH_H
+#define RFS_API_WATCH_H
+
+#include "../store/history.h"
+#include "body.h"
+
+struct watch {
+	int64_t id;
+	struct etcd_range range; /* points into `bounds` */
+	bool no_put, no_delete, prev_kv, progress_notify;
+	raft_index index; /* events before this log index are already sent, or not wanted */
+	struct watch *prev, *next;
+	char bounds[];
+};
+
+/* Parse a create_request. Without start_revision, the watch begins after the revision `now`.
+ * The caller frees the result with free(), also if the body's error is set. */
+struct watch *watch_parse(struct body *b, const json_t *json, raft_index now);
+size_t watch_bytes(const struct watch *w); /* its memory */
+
+/* The content of the next message of a watch: all its events before the log index `end`. */
+struct watch_batch {
+	raft_index end;
+	size_t bytes; /* about the size of the events as JSON; 0: there are none */
+	bool is_lost; /* the history lacks events or values before `end` */
+};
+
+/* Choose the next batch. It is small, unless a single revision has many or large events. */
+struct watch_batch watch_next_batch(const struct watch *w, const struct store *s);
+/* Write the field "events" of a batch that is not lost. */
+void watch_emit_events(const struct watch *w, const struct store *s, raft_index end, struct buf *b);
+/* Whether the history has everything that a watch of `range` needs at `index`. */
+bool watch_can_start_at(const struct store *s, const struct etcd_range *range, raft_index index);
+
+/* The paths that the latest log entries have changed, sorted. With them, a watch that is not
+ * affected can skip all these entries after one binary search. */
+#define WATCH_CHANGES_MAX 1024u
+struct watch_changes {
+	raft_index begin, end; /* equal: no entries can be skipped */
+	struct fs_str paths[WATCH_CHANGES_MAX];
+	size_t n_paths;
+};
+
+/* Collect the changes from `begin` on. They are valid until the store applies another entry. */
+void watch_collect_changes(struct watch_changes *changes, const struct store *s, raft_index begin);
+void watch_skip_if_unaffected(struct watch *w, const struct watch_changes *changes);
+
+#endif
