@@ -34,6 +34,7 @@ struct host {
 	bool foreground;
 	bool created_data_dir, created_mount; /* these directories did not exist before */
 
+	uint16_t api_port; /* only while the host is set up; 0: none */
 	struct ctl *ctl;
 	const struct host_runner *runner;
 };
@@ -84,6 +85,7 @@ int host_save(const struct host *h, struct rfs_err *err);
 // clang-format off
 #define HOST_SETUP_OPTIONS \
 	{"listen", "ADDRESS:PORT", "where other hosts reach this node (default port: 7001)"}, \
+	{"api-port", "PORT", "where this node serves etcd's API; 0: nowhere (default: 2379)"}, \
 	{"mount", "DIR", "where to mount the directory (default: " HOST_DEFAULT_MOUNT ")"}, \
 	{"id", "N", "the id of this node (default: the next unused one)"}, \
 	{"name", "NAME", "the name of this host in the cluster (default: its host name)"}, \
@@ -107,6 +109,8 @@ int host_parse_address(const char *text, char address[CTL_ADDRESS_BYTES], struct
 int host_choose_address(const char *contact, char address[CTL_ADDRESS_BYTES], struct rfs_err *err);
 /* Check that a node can listen on `address`. */
 int host_check_address(const char *address, struct rfs_err *err);
+/* Set h->api_port to the value of --api-port, or choose a free port. */
+int host_choose_api_port(struct host *h, struct rfs_err *err);
 
 /* ---- host_data.c: the data directory and the cluster file ---- */
 

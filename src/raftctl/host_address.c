@@ -1,4 +1,5 @@
 /* Chooses and checks the address at which other hosts reach the node of this host. */
+#include <errno.h>
 #include <ifaddrs.h>
 #include <net/if.h>
 #include <netdb.h>
@@ -11,6 +12,10 @@
 /* Addresses for documentation (RFC 5737, RFC 3849). Only a default route leads to them. */
 #define FAR_IPV4 "203.0.113.1"
 #define FAR_IPV6 "2001:db8:ffff::1"
+
+/* A node with another port than the default may share its host with other nodes. So its API does
+ * not get the default port either, but one at this distance from the node's port. */
+#define API_PORT_DISTANCE 100u
 
 int host_parse_address(const char *text, char address[CTL_ADDRESS_BYTES], struct rfs_err *err)
 {
@@ -121,5 +126,40 @@ int host_check_address(const char *address, struct rfs_err *err)
 		return rfs_err_set(err, fd, "%s. Choose another address with --listen ADDRESS:PORT",
 		                   why.msg);
 	(void)close(fd);
+	return 0;
+}
+
+static bool is_free_for_api(const struct config_node *node, uint64_t port)
+{
+	int fd;
+
+	if (port == node->port || port > UINT16_MAX)
+		return false;
+	fd = listen_on(node->host, (uint16_t)port, NULL);
+	return fd >= 0 && close(fd) == 0;
+}
+
+int host_choose_api_port(struct host *h, struct rfs_err *err)
+{
+	const char *given = host_option(h, "api-port");
+	struct config_node node = {0};
+	uint64_t port;
+
+	(void)config_parse_endpoint(h->address, node.host, &node.port);
+	if (given == NULL) {
+		port = node.port == HOST_DEFAULT_PORT ? HOST_DEFAULT_API_PORT
+		                                      : node.port + API_PORT_DISTANCE;
+		while (port < UINT16_MAX && !is_free_for_api(&node, port))
+			port++;
+	} else if (!text_to_number(given, &port) || port > UINT16_MAX) {
+		return rfs_err_set(err, RFS_ECONFIG,
+		                   "--api-port %s: must be a number from 0 to 65535", given);
+	}
+	if (port != 0 && !is_free_for_api(&node, port))
+		return rfs_err_set(err, -EADDRINUSE,
+		                   "cannot serve etcd's API on %s port %u. Choose another port "
+		                   "with --api-port PORT",
+		                   node.host, (unsigned)port);
+	h->api_port = (uint16_t)port;
 	return 0;
 }

@@ -197,6 +197,8 @@ int host_write_cluster_file(const struct host *h, struct rfs_err *err)
 	if (config_parse_endpoint(h->address, node.host, &node.port) == 0)
 		buf_printf(&text, "\n[[node]]\nid = %" PRIu64 "\nhost = \"%s\"\nport = %u\n", h->id,
 		           node.host, node.port);
+	if (h->api_port != 0)
+		buf_printf(&text, "api_host = \"%s\"\napi_port = %u\n", node.host, h->api_port);
 	buf_put_u8(&text, 0);
 	rc = host_write_file(path, (const char *)text.data, err);
 	buf_free(&text);

@@ -5,6 +5,7 @@
 #define HOST_DEFAULT_DATA_DIR "/var/lib/raftfs"
 #define HOST_DEFAULT_MOUNT    "/mnt/raft"
 #define HOST_DEFAULT_PORT     7001
+#define HOST_DEFAULT_API_PORT 2379
 
 /* In the data directory: */
 #define HOST_TLS_DIR        "tls"     /* keys and certificates (src/tls/host_files.h) */

@@ -61,7 +61,8 @@ static int check_new_host(const struct attempt *a, struct rfs_err *err)
 		return err->code;
 	if ((!h->foreground && host_check_services(h, err) != 0) ||
 	    (!a->has_record && host_check_data_dir(h, err) != 0) ||
-	    (host_has_node(h) && host_check_address(h->address, err) != 0))
+	    (host_has_node(h) &&
+	     (host_check_address(h->address, err) != 0 || host_choose_api_port(h, err) != 0)))
 		return err->code;
 	return host_check_mount_point(h, err);
 }
@@ -95,6 +96,8 @@ static int create_files(struct attempt *a, struct rfs_err *err)
 	if (rc != 0 || host_save(h, err) != 0 || host_write_cluster_file(h, err) != 0)
 		return err->code;
 	host_print_step("wrote %s", host_config_path(h, HOST_CLUSTER_FILE, path));
+	if (h->api_port != 0)
+		host_print_step("the node serves etcd's API on port %u", h->api_port);
 	return host_check_interrupt(err);
 }
 
