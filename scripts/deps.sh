@@ -15,7 +15,8 @@ set -u
 BUILD="build-essential libuv1-dev libfuse3-dev fuse3
 	librocksdb-dev libisal-dev libxxhash-dev libtomlplusplus-dev uthash-dev libjansson-dev
 	libedit-dev libncurses-dev libmicrohttpd-dev libarchive-dev libssl-dev"
-TEST="acl check python3 sqlite3 rsync git tar attr util-linux iproute2 nftables tmux openssl faketime"
+TEST="acl check python3 sqlite3 rsync git tar attr util-linux iproute2 nftables tmux openssl faketime
+	curl etcd-server patroni python3-etcd python3-etcd3gw"
 HEAVY="acl fio nfs-ganesha-vfs libnfs-utils postgresql stress-ng vim"
 WEB="chromium"
 DEB="debhelper dpkg-dev fakeroot lintian debootstrap systemd-container iproute2 e2fsprogs"
@@ -82,6 +83,19 @@ install() {
 		-o DPkg::Lock::Timeout=120 --no-install-recommends install $packages >>"$log" 2>&1
 }
 
+# Debian starts and enables a server when it installs it. The tests start their own servers.
+stop_new_servers() {
+	for package in $packages; do
+		case $package in
+		etcd-server | patroni | postgresql)
+			$as_root invoke-rc.d "${package%-server}" stop
+			$as_root update-rc.d "${package%-server}" disable
+			$as_root systemctl disable "${package%-server}"
+			;;
+		esac
+	done >/dev/null 2>&1
+}
+
 log=$(mktemp) || fail "no temporary file"
 trap 'rm -f "$log"' EXIT
 echo "installing: $packages"
@@ -91,5 +105,6 @@ install || { sleep 2 && install; } || {
 	fail "apt-get could not install: $packages
 See its messages above. Then type 'make' again."
 }
+stop_new_servers
 packages=$(missing)
 [ -z "$packages" ] || fail "apt-get succeeded, but these packages are still missing: $packages"
