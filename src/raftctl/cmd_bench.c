@@ -58,7 +58,8 @@ static void send_request(struct worker *w, enum fs_op_kind kind, client_cb done)
 	if (kind == FS_OP_GET)
 		op.path = fs_str_of(path);
 	else if (kind == FS_OP_PUT)
-		op = (struct fs_op){kind, .put = {fs_str_of(path), value, (uint32_t)b->size}};
+		op = (struct fs_op){kind,
+		                    .put = {fs_str_of(path), value, .data_len = (uint32_t)b->size}};
 	else if (kind == FS_OP_WRITE)
 		op = (struct fs_op){kind, FS_F_APPEND, b->inos[w->key],
 		                    .write = {0, value, (uint32_t)b->size}};
