@@ -29,7 +29,7 @@ class Instance:
             "postgresql": {**dict.fromkeys(["listen", "connect_address"], f"127.0.0.1:{self.port}"),
                            "data_dir": str(self.home / "pg"), "pgpass": str(self.home / "pgpass"),
                            "bin_dir": str(max(Path("/usr/lib/postgresql").iterdir()) / "bin"),
-                           "parameters": {"unix_socket_directories": str(self.home)}, "basebackup": {"checkpoint": "fast"},
+                           "parameters": {"unix_socket_directories": "."}, "basebackup": {"checkpoint": "fast"},
                            "authentication": {"superuser": {"username": "postgres"}, "replication": {"username": "replicator"}}}}))
         self.proc = Proc(name, ["setpriv", "--reuid=postgres", "--regid=postgres", "--init-groups", "patroni", self.config],
                          env.dir / f"{name}.log", {"HOME": str(self.home)}, self.home)
@@ -59,7 +59,7 @@ if FULL:
             keys = cluster.mount() / "service/pg"
             instances = {name: Instance(env, name, cluster.api_hosts()) for name in ("pg1", "pg2", "pg3")}
             running = instances["pg1"].running
-            wait_for(lambda: len(running("Replica")) == 2, 180, "two replicas", every=1)
+            wait_for(lambda: len(running("Replica")) == 2, 120, "two replicas", every=1)
             [name] = running("Leader")
             equal((sorted(os.listdir(keys / "members")), (keys / "leader").read_text()), (list(instances), name), "keys in the mount")
             primary = instances.pop(name)
