@@ -227,6 +227,17 @@ START_TEST(test_each_node_can_have_its_own_metrics_address)
 }
 END_TEST
 
+START_TEST(test_the_api_needs_a_port_of_its_own)
+{
+	ck_assert_msg(load(NAMED NODE "api_port = 2379\n") == 0, "%s", err.msg);
+	ck_assert_uint_eq(cfg.nodes[0].api_port, 2379);
+	ck_assert_str_eq(cfg.nodes[0].api_host, "127.0.0.1");
+	refused(NAMED NODE "api_host = \"::1\"\n", 7, "node.api_host", "also needs api_port");
+	refused(NAMED NODE "metrics_port = 9000\napi_port = 9000\n", 8, "node.api_port",
+	        "already the metrics_port of node 1");
+}
+END_TEST
+
 START_TEST(test_wrong_types_are_refused)
 {
 	refused("cluster = \"demo\"\n" NODE, 1, "cluster", "must be a table, but is a string");
@@ -676,6 +687,7 @@ int main(void)
 	tcase_add_test(t, test_malformed_text_is_refused_with_its_line);
 	tcase_add_test(t, test_unknown_keys_and_tables_are_refused);
 	tcase_add_test(t, test_each_node_can_have_its_own_metrics_address);
+	tcase_add_test(t, test_the_api_needs_a_port_of_its_own);
 	tcase_add_test(t, test_wrong_types_are_refused);
 	tcase_add_test(t, test_the_name_must_be_there_and_be_a_name);
 	tcase_add_test(t, test_the_data_directory_must_fit);
