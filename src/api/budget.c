@@ -1,6 +1,7 @@
 /* Counts the memory of connections, and evicts the least recently active ones. */
 #include "budget.h"
 
+#include <sys/param.h>
 #include <utlist.h>
 #include "../base/clock.h"
 
@@ -45,9 +46,15 @@ static bool evict_shares(struct budget *b, size_t bytes_max, uint64_t idle_ms)
 	return true;
 }
 
+/* The largest share is not counted, so that one slow client never makes others wait. */
 bool budget_make_room(struct budget *b)
 {
-	return evict_shares(b, ROOM_BYTES, STALLED_MS);
+	const struct budget_share *s;
+	size_t largest = 0;
+
+	DL_FOREACH (b->shares, s)
+		largest = MAX(largest, s->bytes);
+	return evict_shares(b, ROOM_BYTES + largest, STALLED_MS);
 }
 
 void budget_enforce(struct budget *b, size_t bytes_max)

@@ -1,6 +1,7 @@
 """etcd's API with many, slow and malicious clients: memory stays bounded, and other clients notice nothing."""
 
 import contextlib
+import http.client
 import os
 import resource
 import socket
@@ -81,8 +82,16 @@ def test_clients_that_stop_reading_use_bounded_memory(env):
 
             ranges = [api.connect(http_request("kv/range", prefix(b"/large/"))) for _ in range(40)]
             equal(ranges[6].recv(12), b"HTTP/1.1 200", "the answer that had to wait for memory")
-            with contextlib.suppress(ConnectionError):
-                check(len(ranges[0].makefile("rb").read()) < 8 * MIB, "the first stalled client was not disconnected")
+
+
+def test_one_slow_reader_of_a_huge_answer_and_other_clients_do_not_affect_each_other(env):
+    with api_cluster(env, 1) as cluster:
+        api = cluster.api(1)
+        api.put(b"large", bytes(MIB))
+        slow_reader = http.client.HTTPResponse(api.connect(http_request("kv/txn", {"success": [{"request_range": {"key": b"large"}}] * 40})))
+        slow_reader.begin()
+        equal(api.get(key=b"large"), [(b"large", bytes(MIB))], "the other client's answer")
+        check(len(slow_reader.read()) > 40 * MIB, "the slow reader's answer is incomplete")
 
 
 @limit(60)
