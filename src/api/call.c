@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include "../base/check.h"
 #include "../base/mem.h"
 #include "../client/client.h"
 #include "conn.h"
@@ -225,6 +226,7 @@ void call_start(struct call *c, call_fn method, void (*ended)(void *ctx), void *
 
 static void end_call(struct calls *all, struct call *c)
 {
+	rfs_check(all->by_id != NULL);
 	HASH_DEL(all->by_id, c);
 	buf_free(&c->steps);
 	c->ended(c->ctx);

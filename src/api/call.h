@@ -25,7 +25,6 @@ enum call_state {
 struct call {
 	struct api *api;
 	uint64_t conn_id;
-	bool is_http_1_0;
 	struct buf request; /* the bytes of the body */
 	struct body body;   /* parsed values are valid until the present function returns */
 
@@ -40,15 +39,15 @@ struct call {
 	struct api_error error;
 	struct answer answer;
 	unsigned http_status;
-	bool is_plain_text;
+	bool is_plain_text, is_http_1_0;
 
 	/* private */
 	uint64_t id;
 	enum call_state state;
+	bool is_large; /* the result of the read has turned out to be large */
 	call_fn next;
 	uint64_t deadline_ms, retry_ms;
 	raft_index min_index;
-	bool is_large; /* the result of the read has turned out to be large */
 	struct client_req *at_leader;
 	struct buf result_bytes;
 	struct budget_share memory;

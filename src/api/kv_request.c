@@ -238,7 +238,7 @@ static void parse_branches(struct parser *p, const json_t *success, const json_t
 		p->changes[i].in_other_branch = false;
 }
 
-/* As in etcd, a nested transaction may only have the operations that its parents leave over. */
+/* As in etcd, the operations of a transaction reduce `ops_max` for the nested ones. */
 static void parse_txn(struct parser *p, const json_t *json, uint32_t ops_max)
 {
 	const json_t *compare = body_array(p->body, json, "compare");
