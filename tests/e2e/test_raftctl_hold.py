@@ -4,7 +4,7 @@ import json
 import os
 import signal
 
-from harness import Proc, check, equal, program, run, text_of, wait_for
+from harness import Proc, check, equal, errno_of, program, run, text_of, wait_for
 
 
 def hold(env, cluster, key, value, *more):
@@ -57,6 +57,15 @@ def test_a_successor_takes_over_in_one_step(env, shared):
     lines = [line.split() for line in text_of(c.ctl("watch", key, "--from", start, "--count", 3)).splitlines()]
     equal([(words[1], words[-1]) for words in lines],
           [("create", f"owner={first}"), ("modify", f"owner={second}"), ("remove", f"owner={second}")], "changes")
+
+
+def test_a_held_key_loses_its_old_time_to_live(env, shared):
+    a = shared.fresh()[0]
+    (a / "key").touch()
+    os.setxattr(a / "key", "user.raft.ttl", b"100")
+    proc = hold(env, shared.cluster, f"{a.name}/key", "v")
+    equal(errno_of(os.getxattr, a / "key", "user.raft.ttl"), "ENODATA", "reading the time to live")
+    proc.terminate()
 
 
 def test_after_a_lost_session_the_key_is_stored_again_but_not_stolen(env, shared):
