@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <utlist.h>
+#include "../base/fifo.h"
 #include "../base/mem.h"
 
 #define EVENTS_MAX       65536u
@@ -33,6 +34,7 @@ struct watch {
 
 struct events {
 	struct core *core;
+	struct fifo memory;
 	struct event *first;
 	size_t n, bytes;
 	raft_index start; /* the events of all log entries from this index on are in memory */
@@ -65,13 +67,13 @@ static void drop_oldest(struct events *ev)
 	DL_DELETE(ev->first, e);
 	ev->n--;
 	ev->bytes -= event_bytes(e);
-	free(e);
+	fifo_free_oldest(&ev->memory);
 }
 
 void events_add(struct events *ev, const struct store_change *c)
 {
 	const struct fs_str *path = &c->path, *old = &c->old_path;
-	struct event *e = mem_zalloc(sizeof(*e) + path->len + old->len);
+	struct event *e = fifo_alloc(&ev->memory, sizeof(*e) + path->len + old->len);
 
 	if (c->index != ev->index)
 		ev->sub = 0;

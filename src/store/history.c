@@ -6,6 +6,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include "../base/fifo.h"
 #include "../base/mem.h"
 
 #define EVENT_BYTES_MAX (8u << 20)
@@ -27,6 +28,7 @@ struct saved {
 };
 
 struct store_history {
+	struct fifo memory;
 	struct event **events; /* those from `first` to `end` exist */
 	size_t first, end, cap;
 	size_t first_large; /* no earlier event has a large value */
@@ -83,8 +85,9 @@ static void evict_event(struct store_history *h)
 	if (h->first_large == h->first)
 		evict_large_values(h);
 	h->start = index_of(h, h->first) + 1;
-	h->bytes -= mem_cost(event_bytes(&h->events[h->first]->e));
-	free(h->events[h->first++]);
+	h->bytes -= event_bytes(&h->events[h->first]->e);
+	h->first++;
+	fifo_free_oldest(&h->memory);
 }
 
 static void evict_over_limits(struct store_history *h)
@@ -154,7 +157,7 @@ void store_history_add(struct store *s, const struct history_event *e)
 
 	if (s->trial)
 		return;
-	copy = mem_alloc(event_bytes(e));
+	copy = fifo_alloc(&h->memory, event_bytes(e));
 	copy->e = *e;
 	room = copy_text(h, &copy->e.key.path, copy->text);
 	room = copy_text(h, &copy->e.key.value, room);
@@ -162,7 +165,7 @@ void store_history_add(struct store *s, const struct history_event *e)
 	copy->e.prev.path = copy->e.key.path;
 	h->events = mem_grow(h->events, &h->cap, h->end + 1, sizeof(*h->events));
 	h->events[h->end++] = copy;
-	h->bytes += mem_cost(event_bytes(e));
+	h->bytes += event_bytes(e);
 	h->has_unsaved = true;
 	evict_over_limits(h);
 }
