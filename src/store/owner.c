@@ -1,4 +1,4 @@
-/* Files that vanish when their session ends, or when nobody has written them for their time to
+/* Files that vanish when their session ends, or when they were not written for their time to
  * live. U records list the files of each session. T records list files by the time of their end. */
 #include "keys.h"
 
