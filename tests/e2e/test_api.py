@@ -6,6 +6,7 @@ import ssl
 import stat
 import threading
 import tomllib
+from concurrent.futures import ThreadPoolExecutor
 
 from etcd_api import Api, api_cluster, pair, prefix, revision
 from harness import Proc, check, cluster_toml, equal, free_ports, limit, program, run, wait_for
@@ -174,3 +175,28 @@ def test_a_cluster_from_init_checks_certificates_and_roles(env):
         equal(watch.file.read(), b"", "the rest of a revoked host's watch")
         for name, api in ("open", reader), ("revoked", connect(viewer)), ("anonymous", connect(None)), ("plain", plain):
             check(is_refused(lambda: api.get(key=b"k")), f"the {name} connection could read")
+
+
+def test_a_range_of_many_keys_shows_one_revision_while_they_change(env):
+    with api_cluster(env, 1) as cluster:
+        api, writer, done = cluster.api(1), cluster.api(1), threading.Event()
+        keys = sorted(b"/many/%d" % i for i in range(4000)) # so many that a background job reads them
+
+        def put_all(client, some):
+            client.call("kv/txn", success=[{"request_put": {"key": key}} for key in some])
+
+        def change_first_and_last():
+            while not done.is_set():
+                put_all(writer, (keys[0], keys[-1]))
+        for first in range(0, len(keys), 100):
+            put_all(api, keys[first:first + 100])
+        with ThreadPoolExecutor() as pool:
+            writing = pool.submit(change_first_and_last)
+            try:
+                answers = [api.call("kv/range", **prefix(b"/many/"), serializable=i % 2 == 0) for i in range(6)]
+            finally:
+                done.set()
+            writing.result()
+        for kvs in (answer["kvs"] for answer in answers):
+            equal([pair(kv)[0] for kv in kvs], keys, "the keys")
+            equal(kvs[0]["version"], kvs[-1]["version"], "the versions of two keys that always change together")
