@@ -38,7 +38,7 @@ struct inode {
 	/* Requests, in order of arrival: */
 	struct request *truncation_waiters; /* wait until `truncation` has ended */
 	struct request *lock_requests;      /* LOCK and UNLOCK that have not ended */
-	struct request *waiters;            /* wait for other requests; see locks.h and owned.h */
+	struct request *waiters;            /* requests blocked by others; see locks.h, owned.h */
 	struct request *changes;            /* changes and fsyncs that have not ended */
 	unsigned n_users; /* requests and functions that use the inode; 0: may be freed */
 	UT_hash_handle hh;

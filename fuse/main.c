@@ -185,7 +185,7 @@ static void report_refusal(struct program *p)
 	stop_program(p, EXIT_REFUSED);
 }
 
-/* Report that the directory to mount does not exist, and stop. */
+/* Report that the path to mount cannot be looked up or is not a directory, and stop. */
 static void report_bad_root(void *ctx, const struct fs_result *res)
 {
 	struct program *p = ctx;
@@ -487,8 +487,8 @@ static int run_loop(struct program *p)
 	if (status == 0)
 		status = start_client(p);
 	if (status == 0) {
-		/* Mount without a quorum with read=available, or if this process runs a node and
-		 * the root is known. */
+		/* Do not wait for a quorum with read=available, or if this process runs a node and
+		 * has no subdir= to look up. */
 		if (p->available != NULL || (p->node != NULL && p->options.subdir == NULL))
 			status = start_mount(p);
 		else

@@ -256,7 +256,7 @@ void mount_update_available(struct mount *m)
 		m->first_stale_index = 0;
 	m->stale = state.stale;
 	m->stale_since_s = state.stale_since_s;
-	/* While the root is unknown, requests keep FS_ROOT_INO, and are not sent. */
+	/* Until the inode of subdir= is known, requests wait, with FS_ROOT_INO as a placeholder. */
 	m->view.root = state.root != 0 ? state.root : FS_ROOT_INO;
 	requests_reroute(m);
 }

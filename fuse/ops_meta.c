@@ -129,8 +129,8 @@ static bool reply_removed_dir(struct mount *m, fuse_req_t req, fuse_ino_t ino)
 	return true;
 }
 
-/* With read=available the mount exists even if nothing can answer reads. Its owner and root then
- * see a private root directory, so that they can check the mount and enter .raft/. */
+/* With read=available the mount exists even if nothing can answer reads. The mount's owner and the
+ * superuser then get default attributes for the top directory, so that they can enter .raft/. */
 static bool has_default_attr(const struct mount *m, fuse_req_t req, fuse_ino_t ino)
 {
 	uid_t caller = fuse_req_ctx(req)->uid;

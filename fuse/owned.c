@@ -40,7 +40,8 @@ bool owned_must_wait(const struct request *r)
 		return false;
 	if (owned_is_removal(r))
 		return r->inode->changes != r;
-	/* Without a quorum the removal cannot end, but stale reads must still be answered. */
+	/* A read without an open file waits while the mount removes the owned file. Stale reads
+	 * do not wait, because the removal cannot finish without a quorum. */
 	return !r->is_change && r->args.file == NULL && !r->mount->stale &&
 	       owned_is_removing(r->mount, r->inode->ino);
 }

@@ -1,10 +1,10 @@
 /* Files that vanish with their last descriptor on this mount (docs/owners.md).
  *
  * After the last close, the mount sends FS_OP_REMOVE_OWNED. This request has no deadline, so it
- * outlasts an outage. It waits for earlier changes of the file, because one of them may set the owner.
+ * outlasts an outage. It waits for earlier changes of the file, because they may set the owner.
  *
- * close(2) does not wait for the removal. So a service that restarts at once could open its old file,
- * and lose it a moment later. To prevent this, a lookup or an open of the file waits for the removal.
+ * close(2) does not wait for the removal. So a service that restarts at once may open its old file,
+ * and lose it a moment later. To prevent this, a lookup or open of the file waits for the removal.
  * The open then fails with ESTALE, and the kernel looks the name up again. */
 #ifndef RFS_FUSE_OWNED_H
 #define RFS_FUSE_OWNED_H

@@ -419,7 +419,7 @@ static void on_check_timer(uv_timer_t *t)
 	struct request *r;
 
 	RFS_MAGIC_CHECK(m, MOUNT_MAGIC);
-	do { /* The end of a request can end others, so then start again with the first one. */
+	do { /* Ending a request can end other requests, so restart the scan each time. */
 		ended = needed = false;
 		DL_FOREACH (m->requests, r) {
 			ended = check_request(r, now);
@@ -503,27 +503,29 @@ static bool divert_request(struct request *r, const struct fs_op *op, uint64_t n
 	return true;
 }
 
-/* Returns false if the request must end with `res`, as in the other read modes. */
+/* Handle a result for read=available. Returns false if the caller must still end the request. */
 static bool handle_available_result(struct request *r, const struct fs_result *res)
 {
 	struct mount *m = r->mount;
 
 	if (res->err == RFS_ENOQUORUM && !r->is_change) {
-		resume_request(r); /* this fails if the deadline has really passed */
+		/* requests_reroute() may have ended the read early, so send the read again. If
+		 * its deadline has passed, resume_request() fails the read instead. */
+		resume_request(r);
 		return true;
 	}
 	if (r->is_stale) {
 		end_stale_read(r, res);
 		return true;
 	}
-	if (res->index != 0 && r->is_change) /* under a lease, the leader answers reads alone */
+	if (res->index != 0 && r->is_change) /* a read's reply does not prove a quorum */
 		available_note_answer(m->available);
 	if (r->is_change && res->index > m->changed_index)
 		m->changed_index = res->index;
 	return false;
 }
 
-/* Reads that waited for the removal of an owned file can continue when the mount has become stale. */
+/* Reads that waited for the removal of an owned file can continue once the mount is stale. */
 static void resume_all_waiters(struct mount *m)
 {
 	struct inode *i, *next;

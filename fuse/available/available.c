@@ -16,7 +16,7 @@ struct available {
 	struct available_state state;
 	struct quorum_monitor *monitor;
 	bool frozen;
-	/* The source. Exactly one of these two is not NULL. */
+	/* Stale reads use the local node or the saved copy: exactly one pointer is not NULL. */
 	struct client *local; /* connects only to the nodes on this host */
 	struct saver *saver;
 	/* Unanswered requests for the inode of subdir=, to the cluster and to the local node. */
@@ -56,7 +56,7 @@ static void on_local_subdir_found(void *ctx, const struct fs_result *res)
 
 	a->local_root_lookup = NULL;
 	if (!is_directory(res))
-		return; /* the directory may be newer than the node's state */
+		return; /* the local node may not have applied the mkdir yet */
 	a->state.root = res->attr.ino;
 	a->settings.on_change(a->settings.ctx);
 }
@@ -97,7 +97,7 @@ static void end_stale_reads(struct available *a)
 	log_info("a quorum answers again: reads are linearizable, and changes are possible");
 	cancel_lookup(&a->local_root_lookup);
 	if (a->root_lookup != NULL)
-		a->state.root = 0; /* the source may have named an old directory */
+		a->state.root = 0; /* the inode from a stale read may be outdated */
 	else if (a->saver != NULL && a->state.root != 0)
 		saver_follow(a->saver, a->state.root); /* the cluster may have been restored */
 }
@@ -234,7 +234,8 @@ int available_start(struct available **out, uv_loop_t *loop, const struct availa
 		a->local = connect_to_local_nodes(loop, s);
 	if (a->local == NULL && open_saved_copy(a, loop, err) != 0) {
 		free(a);
-		return rfs_err_prefix(err, "the saved copy needs another directory (-o saved=DIR)");
+		return rfs_err_prefix(err,
+		                      "cannot use the saved copy's directory (set -o saved=DIR)");
 	}
 	a->monitor = quorum_start(loop, s->client, s->options->patience_ms, on_quorum_change, a);
 	if (s->options->subdir != NULL) {

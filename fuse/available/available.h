@@ -35,7 +35,7 @@ struct available_settings {
  * callback itself. Errors: -errno: the directory for the saved copy cannot be used. */
 int available_start(struct available **out, uv_loop_t *loop, const struct available_settings *s,
                     struct rfs_err *err);
-/* Call no more callbacks, and keep the present state. For the time in which the mount stops. */
+/* Call no more callbacks, and keep the present state. Call this when the mount begins to stop. */
 void available_freeze(struct available *a);
 /* Takes `a`. Calls `stopped`, perhaps at once, when `a` has no connection any more. */
 void available_stop(struct available *a, void (*stopped)(void *ctx), void *ctx);
@@ -53,12 +53,12 @@ enum available_route {
 	AVAILABLE_CLUSTER, /* send the operation to the cluster, as usual */
 	AVAILABLE_SOURCE,  /* call available_read() */
 	AVAILABLE_REFUSE,  /* fail with RFS_ENOQUORUM */
-	AVAILABLE_WAIT,    /* the root is not known: wait for on_change() */
+	AVAILABLE_WAIT,    /* the mounted directory's inode is unknown: wait for on_change() */
 };
 enum available_route available_route(const struct available *a, const struct fs_op *op);
 
-/* Read from the source. Returns a request to the local node, as client_submit() does. Or returns
- * NULL, and the answer of the saved copy in `res`, whose data is borrowed until the next call. */
+/* Execute a stale read. With a local node, this returns the request, as client_submit() does. With
+ * the saved copy, it returns NULL and fills `res`, whose data is borrowed until the next call. */
 struct client_req *available_read(struct available *a, const struct fs_op *op, uint64_t timeout_ms,
                                   struct fs_result *res, client_cb cb, void *ctx);
 

@@ -30,7 +30,7 @@ struct copy_inode {
 	/* Only for copy.c: */
 	uint64_t parent; /* 0: not reachable from the root */
 	uint32_t *
-	        by_name; /* offsets of a directory's entries, sorted by name; NULL: not sorted yet */
+	        by_name; /* offsets of a directory's entries, sorted by name; NULL: not built yet */
 	size_t n_names;
 	struct copy_inode *next_to_visit;
 	UT_hash_handle hh;
@@ -52,7 +52,8 @@ struct copy_inode *copy_find(const struct copy *c, uint64_t ino);
 void copy_put(struct copy *c, struct copy_inode *n);
 /* Move all inodes of `update` into `c`, and take over its root and index. */
 void copy_merge(struct copy *c, struct copy *update);
-/* Free the inodes that have no name below the root any more, and count those that are lacking. */
+/* Free the inodes that no path reaches any more. Count the files and directories that are not
+ * saved. */
 void copy_prune(struct copy *c);
 
 /* Execute a read. res->data is borrowed until the next call of a function with `c`. res->err is

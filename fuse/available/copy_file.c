@@ -16,7 +16,7 @@
 #define NEW_FILE_NAME "copy.new"
 #define FORMAT        2u
 #define HEAD_BYTES    8u         /* of a record */
-#define SLACK_BYTES   (1u << 20) /* obsolete records of this size never cause a new file */
+#define SLACK_BYTES   (1u << 20) /* extra growth allowed before the file is rewritten */
 
 enum { RECORD_HEADER = 'H', RECORD_INODE = 'I', RECORD_COMMIT = 'C' };
 
@@ -27,7 +27,7 @@ struct copy_file {
 	FILE *out;                      /* NULL: the next update writes a new file */
 	uint64_t out_bytes;
 	int out_error;   /* the first error of this update */
-	struct buf body; /* of the record that is being read or written */
+	struct buf body; /* the body of the record that is being read or written */
 };
 
 static uint64_t file_bytes_max(uint64_t copy_bytes)
@@ -63,7 +63,9 @@ static int lock_private_dir(DIR *dir, const char *path, struct rfs_err *err)
 	/* Do not change the mode of a directory that others need, such as /tmp. */
 	if (has_other_files(dir))
 		return rfs_err_set(err, -EPERM,
-		                   "%s is open to other users and contains other files", path);
+		                   "other users can access %s, and raftfs does not change its "
+		                   "mode because it contains unrelated files",
+		                   path);
 	if (fchmod(dirfd(dir), 0700) != 0)
 		return rfs_err_set(err, -errno, "cannot make %s private: %s", path,
 		                   rfs_strerror(-errno));

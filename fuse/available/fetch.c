@@ -143,7 +143,7 @@ static void request_xattr_or_content(struct fetch *f)
 static void receive_xattr_names(struct fetch *f, const struct fs_result *res)
 {
 	f->inode->attr = res->attr;
-	/* The nodes do not list these two attributes. */
+	/* The nodes do not list user.raft.owner and user.raft.ttl, so add these names here. */
 	if (res->attr.owner != 0)
 		buf_put(&f->xattr_names, FS_XATTR_OWNER, sizeof(FS_XATTR_OWNER));
 	if (res->attr.ttl_s != 0)

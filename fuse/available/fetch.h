@@ -36,7 +36,7 @@ struct fetch {
 	enum fs_op_kind kind;   /* of `req` */
 	struct copy_inode *inode;
 	uint64_t reserved_bytes;
-	struct buf xattr_names; /* still to be read; each ends with a NUL */
+	struct buf xattr_names; /* names of the attributes not read yet; each ends with a NUL */
 };
 
 /* Borrows `f` until `done` is called or fetch_cancel() returns. */

@@ -27,7 +27,7 @@ struct quorum_monitor {
 
 	struct survey *survey; /* NULL: none is running */
 	bool surveyed;         /* a survey has ended since the cluster's last answer */
-	uint64_t election_ms;  /* additional time to wait, according to that survey */
+	uint64_t election_ms;  /* additional time to wait for the election of a leader */
 };
 
 static void end_survey(struct quorum_monitor *q)
@@ -72,7 +72,8 @@ static void on_voters_surveyed(void *ctx)
 	report_if_lost(q);
 }
 
-/* The first survey begins after half of the patience, and ends within the other half. */
+/* After half of patience_ms without an answer, ask the nodes for their status. They get the other
+ * half to reply. */
 static void survey_voters_if_silent(struct quorum_monitor *q)
 {
 	uint64_t half_ms = q->patience_ms / 2;

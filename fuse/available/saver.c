@@ -31,11 +31,11 @@ struct saver {
 	uv_timer_t timer; /* starts the next update */
 	uint64_t pause_ms;
 	bool closing;
-	bool too_small; /* something did not fit, in the last full update or later */
+	bool too_small; /* an inode exceeded saved_max=, in or after the last full update */
 
 	/* For the next update: */
 	struct client_watch *watch;
-	uint64_t watched_index; /* the watch has reported all changes up to here; 0: not begun */
+	uint64_t watched_index; /* all changes up to this log index are reported; 0: none yet */
 	struct ino_item *changed;
 	bool wants_update, wants_full;
 
@@ -49,7 +49,8 @@ struct saver {
 	struct fetch fetches[FETCHES_MAX];
 	struct fetch_budget budget;
 
-	/* Storing it. Meanwhile the thread reads `copy`, and owns `file` and these members. */
+	/* While a thread writes the update to disk, that thread reads `copy`, and owns `file` and
+	 * the following members. */
 	uv_work_t work;
 	uint64_t *updated;
 	size_t n_updated;
@@ -106,7 +107,7 @@ static void note_changed(struct saver *s, uint64_t ino)
 static void on_changes(void *ctx, const struct wire_events *ev)
 {
 	struct saver *s = ctx;
-	/* The events of the entry next_index may be incomplete. */
+	/* More events of log entry next_index may follow, so only earlier entries are complete. */
 	uint64_t index = ev->next_index > 0 ? ev->next_index - 1 : 0;
 
 	for (size_t i = 0; i < ev->n; i++) {
@@ -251,8 +252,8 @@ static void add_to_update(struct saver *s, struct copy_inode *n, bool is_new)
 
 	while (S_ISDIR(n->attr.mode) && fs_dirent_next(&r, &d))
 		want_if_outdated(s, &d.attr);
-	/* A program creates a file before it writes the data. If the quorum is lost right after
-	 * this update, an error is better than an empty file. */
+	/* A new, empty file is probably about to be written, so fetch its content later. If the
+	 * quorum is lost before then, reads fail instead of returning an empty file. */
 	if (is_new && !s->is_full && S_ISREG(n->attr.mode) && n->attr.size == 0) {
 		n->flags |= COPY_NO_CONTENT;
 		fetch_again_later(s, n->attr.ino);
@@ -331,8 +332,8 @@ static void begin_update(uv_timer_t *timer)
 	s->update.index = s->watched_index;
 	s->budget.bytes = s->copy.bytes;
 	s->budget.exceeded = false;
-	/* An inode that is not in the copy is new, and in a changed directory; or it is outside of
-	 * the mounted directory. */
+	/* Skip changed inodes that are not in the copy. They are outside of the mounted directory,
+	 * or they are new and will be found in their parent's listing. */
 	for (const struct ino_item *item = s->changed; item != NULL; item = item->hh.next)
 		if (copy_find(&s->copy, item->ino) != NULL)
 			add_ino(&s->wanted, item->ino);

@@ -96,7 +96,7 @@ static struct fuse_entry_param removed_dir_entry(fuse_req_t req,
 	return entry;
 }
 
-/* Answer the notifier's lookup of `name`, or its request for attributes if `name` is NULL. False: the
+/* Answer the notifier's lookup of `name`, or its GETATTR request if `name` is NULL. False: the
  * request does not concern a removed directory. */
 static bool answer_removed_dir(fuse_req_t req, fuse_ino_t ino, const char *name)
 {

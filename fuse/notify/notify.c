@@ -48,7 +48,7 @@ struct notify {
 	void (*stopped)(struct mount *m);
 
 	struct change *queue; /* changes that the notifier has not handled; the oldest is first */
-	const struct change *unsent; /* the first of them that it has not received; NULL: none */
+	const struct change *unsent; /* first change not sent to the notifier; NULL: none */
 	uint64_t last_serial;
 	struct expected_change expected;
 

@@ -18,7 +18,7 @@
  *
  * Watchers see the changes of other sessions in order, usually within NOTIFIER_SCAN_MS after the
  * mount has learned of them. They do not see:
- *   - changes in directories that were renamed since, or whose removal has not reached the mount yet;
+ *   - changes in directories renamed since, or whose removal has not reached the mount yet;
  *   - changes that the nodes had deleted before the mount could connect to them again, or that
  *     arrived while the notifier's queue was full (both are logged);
  *   - whether the contents or the attributes of a file changed: both are IN_MODIFY and
@@ -72,7 +72,7 @@ struct expected_change *notify_expected(struct notify *n);
  * "1", or ENODATA if that change is unknown. */
 void notify_expect(struct notify *n, fuse_req_t req, uint64_t serial, size_t size);
 
-/* Find the removal of a directory among the changes after the expected one: by the directory's parent
+/* Find a directory's removal among the changes after the expected one: by the directory's parent
  * `ino` and its `name`, or by its own `ino` if `name` is NULL. Returns NULL if there is none. */
 const struct notify_message *notify_find_removed_dir(const struct expected_change *e, uint64_t ino,
                                                      const char *name);

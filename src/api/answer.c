@@ -12,7 +12,8 @@
 /* Bytes of a value that are converted at once. As a multiple of 3, they need no base64 padding. */
 #define VALUE_PART_BYTES (PIECE_BYTES / 4 * 3)
 
-/* Keys to insert into the text. The text has the first opening and the last closing brace. */
+/* Keys to insert into the answer's JSON text. That text already contains the "{" of the first key
+ * and the "}" of the last key. */
 struct key_list {
 	size_t offset; /* in answer.text */
 	struct reader keys;
@@ -27,7 +28,7 @@ struct writer {
 	struct answer *answer;
 	struct reader steps, result;
 	uint64_t revision;
-	uint32_t keys_to_skip; /* in `result`, before the result of the next step */
+	uint32_t keys_to_skip; /* number of keys in `result` before the next step's result */
 	bool incomplete;
 };
 

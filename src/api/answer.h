@@ -10,7 +10,7 @@ struct answer {
 	struct buf text; /* append to it with emit.h */
 
 	/* private */
-	struct key_list *lists; /* those that are not completely converted yet */
+	struct key_list *lists; /* lists of keys not yet fully converted to JSON */
 	size_t text_done;       /* bytes of `text` that are already copied to `piece` */
 	struct fs_str value;    /* the part of a key's value that is not converted yet */
 	struct buf piece;       /* JSON that waits for answer_read() */

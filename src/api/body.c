@@ -7,7 +7,7 @@
 #include <string.h>
 #include "../base/check.h"
 
-/* jansson needs up to 250 bytes for a value such as {}, so the size of a body is no useful limit. */
+/* jansson needs up to 250 bytes for a value such as {}, so a body's size is no useful limit. */
 #define VALUES_MAX 32768u
 #define NAME_BYTES 32u
 

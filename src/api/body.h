@@ -34,7 +34,7 @@ const json_t *body_field(const json_t *object, const char *name);               
 
 struct body_enum {
 	const char *type;
-	const char *names[6]; /* in the order of their numbers, followed by NULL */
+	const char *names[6]; /* names of the enum's values in numeric order, then NULL */
 };
 
 /* Convert the value of a field or an element of an array. An enum is a name or a number. */

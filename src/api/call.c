@@ -20,9 +20,9 @@
 
 struct calls {
 	struct api *api;
-	struct call *by_id; /* those that have not ended, oldest first */
+	struct call *by_id; /* the calls that have not ended, oldest first */
 	uint64_t last_id;
-	/* Both clients are created at their first use. */
+	/* The clients for the local replica and for the leader are created at their first use. */
 	struct replica_client *replica;
 	struct client *leader;
 	/* The latest change through this node's API. Serializable reads include it. */
@@ -243,7 +243,7 @@ static void cancel_call(struct calls *all, struct call *c)
 static void advance_call(struct calls *all, struct call *c)
 {
 	if (c->state == CALL_RUNNABLE) {
-		c->state = CALL_ENDED; /* unless the function begins another operation */
+		c->state = CALL_ENDED; /* c->next() changes this state if it begins an operation */
 		c->next(c);
 		body_release(&c->body);
 		api_wake(all->api, 0);

@@ -24,7 +24,7 @@ void channel_queue(struct channel *ch, struct buf *bytes);
 size_t channel_queued(const struct channel *ch);
 /* Send queued bytes. Returns their number, or -errno; an error empties the queue. */
 ssize_t channel_flush(struct channel *ch);
-/* End the input of the other end. The queue must be empty. */
+/* Shut down sending, so that the peer reads end-of-file. The send queue must be empty. */
 void channel_shut_down(struct channel *ch);
 
 #endif

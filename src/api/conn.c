@@ -16,7 +16,7 @@
 #define HANDSHAKES_MAX 256u
 /* Times without progress after which a connection is closed: */
 #define EVICT_MS   500u    /* if a new connection needs the room */
-#define REQUEST_MS 30000u  /* in the TLS handshake, or in a request */
+#define REQUEST_MS 30000u  /* timeout during the TLS handshake or a request */
 #define IDLE_MS    600000u /* after an answer */
 #define SWEEP_MS   1000u
 
@@ -120,7 +120,8 @@ static int admit_client(struct api_conn *c, struct rfs_err *err)
 	if (who == NULL || tls_stream_admit(c->tls, opts->tls, err) != 0)
 		return err->code;
 	if (strcmp(who->cluster, opts->config->name) != 0)
-		return rfs_err_set(err, RFS_EIDENTITY, "its certificate is for cluster %s",
+		return rfs_err_set(err, RFS_EIDENTITY,
+		                   "the client's certificate is for another cluster, %s",
 		                   who->cluster);
 	c->is_reader = who->role == CERT_READER;
 	begin_http(c);
@@ -167,7 +168,7 @@ static void queue_output(struct api_conn *c, struct buf *bytes)
 
 static void note_progress(struct api_conn *c, bool answered)
 {
-	if (c->state == STATE_HANDSHAKE) /* its time limit counts from its beginning */
+	if (c->state == STATE_HANDSHAKE) /* progress does not extend a handshake's timeout */
 		return;
 	c->progress_ms = clock_mono_ms();
 	c->answered = answered;
@@ -224,7 +225,7 @@ static void send_to_http(struct api_conn *c)
 		pass_on_end_of_input(c);
 }
 
-/* Returns whether there were any bytes. */
+/* Returns whether any bytes were received from libmicrohttpd. */
 static bool receive_from_http(struct api_conn *c)
 {
 	struct buf bytes = {0};

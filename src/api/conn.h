@@ -3,7 +3,7 @@
  *   client <-- TCP or Unix socket --> struct api_conn <-- socket pair --> libmicrohttpd
  *
  * libmicrohttpd does not get the client's socket, for two reasons. TLS must end in src/tls/. And
- * each message of a watch must be one HTTP chunk, but libmicrohttpd splits chunks at the size of its
+ * each watch message must be one HTTP chunk, but libmicrohttpd splits chunks at the size of its
  * buffer. So the answer to /watch is sent directly: see api_conn_take_over(). */
 #ifndef RFS_API_CONN_H
 #define RFS_API_CONN_H
@@ -12,7 +12,7 @@
 
 struct api_conn;
 
-struct api_conns *api_conns_new(struct api *a); /* free it with free(), when all are closed */
+struct api_conns *api_conns_new(struct api *a); /* free() it after all connections closed */
 void api_conns_close_all(struct api_conns *all);
 /* Move the bytes of connections that are ready, and close those that have timed out. */
 void api_conns_work(struct api_conns *all);

@@ -230,7 +230,7 @@ int api_http_connect(struct api_http *h, uint64_t conn_id)
 		return -EIO;
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, pair) != 0)
 		return -errno;
-	/* The address is the only data that libmicrohttpd accepts together with a socket. */
+	/* libmicrohttpd takes no context with a socket, so pass conn_id as the peer's address. */
 	put_le64(address.sun_path, conn_id);
 	if (MHD_add_connection(h->daemon, pair[1], (struct sockaddr *)&address, sizeof(address)) ==
 	    MHD_YES)

@@ -17,7 +17,7 @@ struct change {
 	struct etcd_range range;
 	uint64_t hash; /* of the path in range.key */
 	bool is_put;
-	bool in_other_branch; /* it is never executed together with the step being parsed */
+	bool in_other_branch; /* this change and the step being parsed never both execute */
 };
 
 struct parser {

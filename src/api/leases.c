@@ -108,7 +108,7 @@ static void answer_time_to_live(struct call *c)
 		return;
 	b = call_begin_answer(c, c->result.index);
 	emit_number(b, "ID", c->lease_id);
-	/* The present millisecond has begun, so a new lease of 60 s has 59 whole seconds left. */
+	/* Subtract 1 ms and round down, so a new lease of 60 s reports 59 s left. */
 	emit_number(b, "TTL", exists ? (MAX(c->result.value, 1) - 1) / 1000 : (uint64_t)-1);
 	emit_number(b, "grantedTTL", reader_u64(&r) / 1000);
 	if (reader_left(&r) > 0) {

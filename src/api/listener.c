@@ -103,7 +103,8 @@ int api_listener_open_tcp(struct api_listener **out, struct api *a, struct rfs_e
 		                      self->api_port);
 	*out = new_listener(a, fd);
 	log_info("serving etcd's API on %s port %u, %s", self->api_host, self->api_port,
-	         a->opts.tls != NULL ? "with TLS" : "to every program that can connect");
+	         a->opts.tls != NULL ? "with TLS"
+	                             : "without TLS: any program that connects has full access");
 	return 0;
 }
 

@@ -9,10 +9,10 @@
 #include "watch.h"
 
 #define STREAM_WATCHES_MAX 1024u
-#define WATCHES_BYTES_MAX  (4u << 20) /* all watches of a node, with their keys */
+#define WATCHES_BYTES_MAX  (4u << 20) /* memory limit for a node's watches and their keys */
 #define PROGRESS_MS        5000u
-#define NO_LEADER_MS       5000u /* plus two election timeouts; then all streams end */
-#define RETRY_MS           20u   /* when the budget has no room for a large message */
+#define NO_LEADER_MS       5000u /* streams end after this + 2 election timeouts without a leader */
+#define RETRY_MS           20u   /* retry delay if there is no memory for a large message */
 #define NO_WATCH_ID        (-1)
 
 struct stream {

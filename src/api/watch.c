@@ -96,7 +96,7 @@ struct watch_batch watch_next_batch(const struct watch *w, const struct store *s
 		if (!wants_event(w, &e))
 			continue;
 		if (is_incomplete(w, &e) && batch.end > w->index)
-			return batch; /* the revisions before the lost one come first */
+			return batch; /* first send the revisions whose events are complete */
 		if (is_incomplete(w, &e))
 			return (struct watch_batch){.end = w->index + 1, .is_lost = true};
 		bytes += key_bytes(&e.key) + (wants_prev(w, &e) ? key_bytes(&e.prev) : 0);

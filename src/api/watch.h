@@ -29,7 +29,8 @@ struct watch_batch {
 
 /* Choose the next batch. It is small, unless a single revision has many or large events. */
 struct watch_batch watch_next_batch(const struct watch *w, const struct store *s);
-/* Write the field "events" of a batch that is not lost. */
+/* Write the watch's events before `end` as the JSON field "events". The history must have them
+ * all. */
 void watch_emit_events(const struct watch *w, const struct store *s, raft_index end, struct buf *b);
 /* Whether the history has everything that a watch of `range` needs at `index`. */
 bool watch_can_start_at(const struct store *s, const struct etcd_range *range, raft_index index);

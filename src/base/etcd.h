@@ -11,7 +11,7 @@
 
 #include "op.h"
 
-#define ETCD_REQUEST_BYTES_MAX (3u << 19) /* encoded; one value has up to FS_WRITE_BYTES_MAX */
+#define ETCD_REQUEST_BYTES_MAX (3u << 19) /* largest size of an encoded request */
 #define ETCD_STEPS_MAX         4096u
 #define ETCD_DEPTH_MAX         128u        /* of nested transactions */
 #define ETCD_RESULT_BYTES_MAX  (6u << 20)  /* largest result in a message */
@@ -35,7 +35,7 @@ bool etcd_range_has_slash(const struct etcd_range *r);
 bool etcd_range_includes(const struct etcd_range *r, struct fs_str path);
 /* Whether the range can include a path that begins with `prefix`. */
 bool etcd_range_overlaps(const struct etcd_range *r, struct fs_str prefix);
-/* The path of the deepest directory that contains the whole range, which has an end; "": the root. */
+/* The deepest directory that contains the whole range ("" for /). The range must have an end. */
 struct fs_str etcd_range_directory(const struct etcd_range *r);
 struct fs_str etcd_path_of(struct fs_str key); /* the key without a slash in front */
 
@@ -47,7 +47,7 @@ enum etcd_relation { ETCD_EQUAL, ETCD_GREATER, ETCD_LESS, ETCD_NOT_EQUAL };
 struct etcd_step {
 	enum etcd_step_kind kind;
 	struct etcd_range range; /* PUT uses only range.key */
-	struct fs_str value;     /* PUT; COMPARE with the target ETCD_VALUE */
+	struct fs_str value;     /* the value to PUT, or to COMPARE with for ETCD_VALUE */
 	enum etcd_target target; /* COMPARE: what to compare. RANGE: what to sort by. */
 
 	/* RANGE; 0 or less: not given */
@@ -71,7 +71,7 @@ struct etcd_result {
 };
 
 struct etcd_key {
-	struct fs_str path; /* has no slash in front, except in the result of FS_OP_ETCD_LEASE */
+	struct fs_str path; /* a path begins with a slash only in results of FS_OP_ETCD_LEASE */
 	struct fs_str value;
 	uint64_t create_revision, mod_revision, version, lease;
 };

@@ -147,7 +147,7 @@ int fsdir_rename_aside(const char *path, const char *word, char to[PATH_MAX], st
 	time_t when = time(NULL);
 	struct tm tm;
 
-	do { /* if the name is in use, take the next second */
+	do { /* if the name is in use, add one second to the time in the name */
 		if (gmtime_r(&when, &tm) == NULL || n >= PATH_MAX ||
 		    strftime(to + n, PATH_MAX - n, "%Y%m%dT%H%M%SZ", &tm) == 0)
 			return rfs_err_set(err, -ENAMETOOLONG,

@@ -11,7 +11,7 @@
 
 /* The attributes and extended attributes of an inode, and its contents or its listing. */
 uint64_t object_of_inode(uint64_t ino);
-bool object_is_inode(uint64_t object); /* then its number is that of the inode */
+bool object_is_inode(uint64_t object); /* an inode's object number is its inode number */
 /* Which inode a name refers to, or that the name does not exist. */
 uint64_t object_of_name(uint64_t dir, struct fs_str name);
 /* The right to take the flock(2) lock of a file without asking the leader. */

@@ -122,8 +122,8 @@ enum fs_op_kind {
 	/* Remove all names of the file `ino` if its time to live has passed. Otherwise -ENOENT. */
 	FS_OP_REMOVE_EXPIRED = 28,
 
-	/* Execute a request of etcd's API (etcd.h), completely or not at all. Returns its result. If
-	 * the client had to repeat the request and the result was too large to be stored, no bytes are
+	/* Execute a request of etcd's API (etcd.h) atomically. Returns its result. If
+	 * the client had to repeat the request and the result was too large to store, no bytes are
 	 * returned. On error, returns the number of the failed step, counted from 1:
 	 *   -ESRCH     the lease does not exist        -EMFILE  it already has FS_OWNED_MAX keys
 	 *   -ESTALE    the revision is in the past     -ERANGE  the revision is in the future
@@ -213,7 +213,7 @@ enum fs_op_flag {
 	 * used it since. */
 	FS_F_LEASED = 1u << 19,
 	/* PUT: the client's session becomes the owner of the file, as with FS_XATTR_OWNER.
-	 * SESSION_EXPIRE: the session ends for its client, but its files stay for one more timeout. */
+	 * SESSION_EXPIRE: the session ends for its client; its files stay for one more timeout. */
 	FS_F_OWNED = 1u << 20,
 	FS_F_END = 1u << 21, /* larger than every flag */
 };

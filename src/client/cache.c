@@ -8,8 +8,8 @@
 #include <utlist.h>
 #include "../base/mem.h"
 
-#define OVERHEAD_BYTES 24u   /* of an allocation, and of its share of the hash table */
-#define ANSWERS_MAX    1024u /* of one object, such as the pages of a large listing */
+#define OVERHEAD_BYTES 24u   /* bytes that malloc and the hash table add per allocation */
+#define ANSWERS_MAX    1024u /* most cached answers per object, such as pages of a listing */
 
 /* The arguments of a read that its result depends on. */
 struct question {
@@ -24,7 +24,7 @@ struct answer {
 	int err;
 	uint64_t value; /* LOOKUP: the inode; UNLOCK: its log index; otherwise as in fs_result */
 	uint32_t data_len;
-	char bytes[]; /* the data, and then the name in the question */
+	char bytes[]; /* the result's data, then the name that the read asked for */
 };
 
 struct entry {
@@ -273,7 +273,8 @@ bool cache_answer(struct cache *c, const struct fs_op *op, struct fs_result *res
 		return true;
 	if (op->kind == FS_OP_READ)
 		return answer_range(e, op, res);
-	/* The kernel asks for security.capability before each write, which has just emptied `e`. */
+	/* The kernel reads security.capability before each write, and each write drops the cached
+	 * answers. So answer from the inode's flag has_xattrs. */
 	if (op->kind == FS_OP_GETXATTR && !e->inode.has_xattrs &&
 	    !is_same_name(op->xattr.name, FS_STR(FS_XATTR_VERSION)))
 		return answer_error(res, -ENODATA);

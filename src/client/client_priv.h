@@ -243,7 +243,9 @@ struct client {
 	bool stalled;       /* requests wait, because the send buffer of a connection is full */
 
 	enum session_state session_state;
-	bool session_refused; /* so open one only when a change needs it, not for the lease */
+	/* The cluster has refused to open a session. From then on, the client requests a session
+	 * only when a change needs it, and no longer just to get a lease. */
+	bool session_refused;
 	uint64_t session, last_seq;
 	struct client_req *by_seq; /* changes without a reply, sorted by sequence number */
 	/* Time of the next keep-alive, and time of the first keep-alive without an answer. */
@@ -343,7 +345,7 @@ void route_ask(struct link *l); /* request the node's status, if no such request
 
 /* forward.c */
 bool link_is_forwarded(const struct link *l); /* is it c->forward? */
-/* Returns the time from which on the node counts as silent if it does not answer the last status
+/* Returns the time at which the node counts as silent if it does not answer the last status
  * request. CLIENT_NEVER: it has answered all status requests. */
 uint64_t link_silent_at(const struct link *l);
 void forward_work(struct client *c);

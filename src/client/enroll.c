@@ -150,7 +150,8 @@ static int ask_with_token(struct enrolling *e, const struct enroll_opts *opts, s
 	return rc;
 }
 
-/* Read what the cluster has chosen from the new files. A node's certificate names only its id. */
+/* Read this host's identity from the certificate that it has just received. A node's certificate
+ * contains the node's id but not its name, so the name is read from the roster. */
 static int read_own_name(const char *dir, struct cert_name *me, struct rfs_err *err)
 {
 	const struct roster_host *h;

@@ -14,10 +14,10 @@
 #include "../config/config.h"
 
 struct enroll_opts {
-	const char *dir;     /* for this host's keys (src/tls/host_files.h) */
+	const char *dir;     /* directory for this host's keys (src/tls/host_files.h) */
 	const char *contact; /* "HOST:PORT" of any node */
 	const char *token;
-	const char *name;    /* for this host; if the name is in use, the cluster adds a number */
+	const char *name;    /* this host's name; if it is in use, the cluster adds a number */
 	const char *address; /* "HOST:PORT" of this host's node; NULL: the host only mounts */
 	raft_id node_id;     /* 0: the cluster chooses */
 	uint64_t timeout_ms;

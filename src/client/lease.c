@@ -1,4 +1,5 @@
-/* Keeps a mount's cache linearizable, and gives out the locks that stay with the mount. */
+/* Keeps a mount's cache linearizable. Also grants processes the locks that the leader has delegated
+ * to the mount. */
 #include "lease.h"
 
 #include <stdlib.h>
@@ -7,11 +8,11 @@
 #include "cache.h"
 
 #define RENEW_AGAIN_MS 50u /* pause before a renewal that was not granted is repeated */
-/* A lock that a process holds for this time is entered into the log. From then on it survives a
- * silence of the mount for as long as the session does. */
+/* After a process has held a locally granted lock for this long, the mount enters the lock into the
+ * log. The lock then lasts as long as the session, even if the mount's lease expires. */
 #define CLAIM_MS 5u
 
-/* A lock that a process has got from the mount alone. */
+/* A lock that the mount has granted to a process without asking the leader. */
 struct local_lock {
 	struct fs_op claim;
 	uint64_t claim_at_ms;
@@ -149,7 +150,8 @@ static void drop_object(struct client_lease *l, uint64_t object)
 			k->claim_at_ms = 0;
 }
 
-/* A report allows the leader to give dropped locks to others. So they must be claimed before. */
+/* Once the mount reports a lock as dropped, the leader may grant it to others. So the report waits
+ * until the dropped locks that processes still hold are in the log. */
 static bool may_report(const struct client_lease *l)
 {
 	const struct local_lock *k;

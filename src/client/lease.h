@@ -19,14 +19,16 @@ struct lease_leader {
 	uint64_t session;    /* opened with FS_F_LEASED; 0: none */
 	uint64_t term;       /* of the leader */
 	uint64_t connection; /* a new number for each connection; 0: no leader is known */
-	bool wants_lease;    /* false: the connection is forwarded, or the client is closing */
+	/* The client asks for a lease, unless it is closing or reaches the leader only through
+	 * another node. */
+	bool wants_lease;
 };
 /* If anything in `leader` has changed, give up the lease and empty the cache. */
 void lease_follow(struct client_lease *l, const struct lease_leader *leader);
 
-/* Answer a read from the cache, or take or release a lock that stays with the mount. Read the clock
- * after the program has made its request. Returns false if the leader must answer. res->data is
- * borrowed until the next call. */
+/* Answer a read from the cache, or take or release a lock that the leader has delegated to the
+ * mount. Read the clock after the program has made its request. Returns false if the leader must
+ * answer. res->data is borrowed until the next call. */
 bool lease_answer(struct client_lease *l, const struct fs_op *op, uint64_t now_ms,
                   struct fs_result *res);
 

@@ -217,8 +217,8 @@ static void handle_leader_claim(struct link *l, uint64_t term)
 	}
 	if (!l->usable || c->closing != CLOSE_NOT)
 		return;
-	/* This node should forward messages, but leads now. Ignore its messages on this second
-	 * connection: the client also has a direct one to it. */
+	/* The node that should forward to the leader is now the leader itself. Ignore its messages
+	 * on the forwarding connection: the client also has a direct one. */
 	if (link_is_forwarded(l) && l->id == l->through)
 		return;
 	/* A term has only one leader. So a node that claims the known term is the known leader,

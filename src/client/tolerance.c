@@ -2,7 +2,7 @@
  * survivedFailures() of metrics/page.html. */
 #include "tolerance.h"
 
-/* Negative: this many voters are missing for a majority. */
+/* Returns the number of working voters minus the number that a majority needs. */
 static int count_spare_voters(const struct tolerance *t)
 {
 	return (int)t->working - (int)(t->voters / 2 + 1);

@@ -297,7 +297,7 @@ static int load_table(struct loader *l, const char *name, const struct toml_node
 
 /* ---- [[node]] ---- */
 
-/* The key with which node `n` uses this host and port, or NULL. */
+/* Returns the name of the setting in which node `n` uses this host and port, or NULL. */
 static const char *find_port_key(const struct config_node *n, const char *host, uint16_t port)
 {
 	if (port == n->port && strcasecmp(host, n->host) == 0)

@@ -43,7 +43,7 @@ int config_tls_load_managed(struct config *cfg, struct rfs_err *err)
 	add_listed_nodes(cfg, &r);
 	roster_free(&r);
 	return cfg->n_nodes > 0 ? 0
-	                        : rfs_err_set(err, RFS_ECONFIG, "%s: the roster lists no node",
+	                        : rfs_err_set(err, RFS_ECONFIG, "%s: no listed host runs a node",
 	                                      tls->managed);
 }
 

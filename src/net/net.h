@@ -40,7 +40,7 @@ struct net_identity {
 	 * connections then use the new value. */
 	uint32_t version_max, peer_version_min;
 	char address[WIRE_TEXT_MAX];     /* where this node accepts connections */
-	char api_address[WIRE_TEXT_MAX]; /* where it serves etcd's API; "": nowhere */
+	char api_address[WIRE_TEXT_MAX]; /* address of this node's etcd API; "": none */
 	/* Set by a client that cannot reach the leader: the node at the other end must forward all
 	 * messages of the connection to the leader. */
 	bool forward;
@@ -66,8 +66,9 @@ struct net_identity {
 	/* A host that joins or leaves sends `enrollment` instead of a hello. Its connection never
 	 * becomes ready; on_frame gets the answer and must close the connection. */
 	const struct wire_enrollment *enrollment;
-	/* Appends the answer to such a request to `out`; then the connection ends. Nothing is known
-	 * about the peer but `name` and `key`. `ctx` is judge_ctx. NULL: reject such requests. */
+	/* Appends the answer for a host that joins or leaves to `out`; then the connection ends.
+	 * Only the peer's `name` and `key` are known. `ctx` is judge_ctx. NULL: reject such
+	 * hosts. */
 	void (*answer_enrollment)(void *ctx, const struct net_peer *peer,
 	                          const struct wire_enrollment *ask, struct buf *out);
 };
@@ -84,7 +85,7 @@ struct net_peer {
 	/* The role in the other end's certificate. Without TLS: CERT_NODE, which allows everything.
 	 * If a node forwards a client's messages: the client's role. */
 	enum cert_role role;
-	char key[ROSTER_KEY_BYTES]; /* its public key, if the cluster manages certificates */
+	char key[ROSTER_KEY_BYTES]; /* the peer's public key, if certificates are managed */
 	/* `address`: where the connecting node accepts connections, according to its hello; "" for
 	 * a client. `wants_leader`: the client wants this node to forward its messages to the
 	 * leader. Both are set only for accepted connections. */

@@ -21,7 +21,8 @@ void node_api_remember_address(const struct node_conn *c)
 		memcpy(p->api_address, net_conn_peer(c->net)->api_address, WIRE_TEXT_MAX);
 }
 
-/* The cluster file does not name members that joined later, so their own hello counts first. */
+/* Get a member's API address. Prefer the address in the member's hello message, because the cluster
+ * file does not name members that joined later. */
 static void get_api_address(void *node, raft_id id, char address[WIRE_TEXT_MAX])
 {
 	const struct node *n = node;

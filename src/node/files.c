@@ -20,7 +20,7 @@
 #define STRANGERS_MIN 16u
 #define STRANGERS_MAX 256u
 #define CLIENTS_MAX   4096u
-/* etcd's API gets half of the files that remain after this many for mounts and raftctl. */
+/* File descriptors reserved for mounts and raftctl. etcd's API gets half of the remaining ones. */
 #define CLIENTS_FIRST 256u
 #define API_FILES_MIN 6u
 #define API_FILES_MAX 8192u

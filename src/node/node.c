@@ -47,7 +47,7 @@ static bool apply_entries(struct node *n)
 
 	do {
 		more = replica_apply(n->replica);
-		if (more) /* these clients can go on while the other entries are applied */
+		if (more) /* send the finished replies before applying more entries */
 			conns_flush(n);
 		took_ns = clock_mono_ns() - begin_ns;
 	} while (more && took_ns < NODE_TURN_APPLY_MS * 1000000ull);
@@ -309,8 +309,8 @@ int node_start(struct node **out, uv_loop_t *loop, const struct node_opts *opts,
 	struct node *n = new_node(loop, opts);
 	int rc = 0;
 
-	/* Otherwise each thread that has once flushed the state would keep that memory for
-	 * itself. */
+	/* Use one malloc arena. With several, each thread that has flushed the state would keep the
+	 * freed memory in its own arena. */
 	(void)mallopt(M_ARENA_MAX, 1);
 	if (!n->joins && config_node_by_id(&n->config, n->id) == NULL && !has_log(n))
 		rc = rfs_err_set(err, RFS_ECONFIG, "%s: no [[node]] has id %llu", n->config.path,

@@ -49,8 +49,8 @@ struct node_conn {
 	struct node_forward *forward;  /* not NULL: a forwarded client */
 	bool paused;                   /* not reading from this client, which is over a limit */
 	bool dirty;                    /* the connection has bytes to send when the turn ends */
-	uint64_t roster_request;       /* id of its last request that has changed the roster */
-	uint64_t renewal_at_ms;        /* it gets no new certificate before this time */
+	uint64_t roster_request;       /* id of the client's last request to change the roster */
+	uint64_t renewal_at_ms;        /* earliest time to renew the client's certificate */
 	struct node_conn *prev, *next; /* node->conns */
 	struct node_conn *dirty_prev, *dirty_next; /* node->dirty */
 };
@@ -190,7 +190,7 @@ void event_log_notice(struct node *n, const struct raft_notice *note);
 /* etcd_api.c */
 int node_api_start(struct node *n, struct rfs_err *err);
 void node_api_stop(struct node *n); /* asynchronous: see n->closing */
-/* If `c` comes from another node, keep the address of that node's API beyond the end of `c`. */
+/* If `c` comes from another node, save that node's API address for use after `c` has closed. */
 void node_api_remember_address(const struct node_conn *c);
 
 /* web.c */

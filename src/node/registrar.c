@@ -14,9 +14,9 @@
 #include "../tls/token.h"
 
 #define PROPOSAL_LOST_MS 1000u /* after this time, a proposal that is not applied counts as lost */
-#define CHECK_MS         1000u /* between two checks for expired hosts and authorities */
+#define CHECK_MS         1000u /* interval of the check for expired hosts and authorities */
 #define NO_KEY_MS        3000u /* how long a leader waits for the authority's key */
-#define REBUILD_S        300   /* how long a node that is rebuilt may be no member */
+#define REBUILD_S        300   /* how long a removed node stays in the roster for its rebuild */
 #define AUTHORITY_LEFT_S (365 * 86400) /* replace an authority that expires within this time */
 
 static int64_t now_s(void)
@@ -60,7 +60,7 @@ static int create_authority(struct node *n, struct roster *next, struct rfs_err 
 	struct authority *a = &n->trust->proposed_authority;
 	uint64_t now_ns = clock_real_ns();
 
-	/* An earlier proposal may still be applied, so a repeated one has the same authority. */
+	/* A retry reuses the new certificate authority: the first proposal may still be applied. */
 	if (a->cert[0] == '\0' && authority_create(a, n->config.name, err) != 0)
 		return err->code;
 	log_info("creating a new certificate authority; all tokens become invalid");
@@ -160,7 +160,8 @@ static void remove_unlisted_learner(struct node *n)
 	}
 }
 
-/* The key is lost if the leader that created the authority died before it had sent the key. */
+/* A new certificate authority is needed if the present one expires soon or its key is lost. The key
+ * is lost if the leader that created it died before sending it to another node. */
 static bool needs_new_authority(const struct node *n, const struct roster *r)
 {
 	uint64_t since_ms = n->trust->no_key_since_ms;

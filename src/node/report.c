@@ -140,15 +140,15 @@ static void put_connections(struct node *n, const struct replica_counts *counts,
 static void put_leases(struct buf *b, const struct wire_lease_counts *c)
 {
 	expo_gauge(b, "raftfs_leases", "Mounts that have a lease of this leader.", c->leases);
-	expo_gauge(b, "raftfs_leased_objects", "Objects that mounts may cache.", c->objects);
+	expo_gauge(b, "raftfs_leased_objects", "Cache entries granted to mounts.", c->objects);
 	expo_counter(b, "raftfs_cache_hits_total",
 	             "Reads that mounts have answered from their caches.", c->hits);
 	expo_counter(b, "raftfs_cache_misses_total",
 	             "Reads that mounts did not find in their caches.", c->misses);
 	expo_counter(b, "raftfs_revocations_total",
-	             "Objects that this node has revoked from mounts.", c->revocations);
+	             "Cache entries that this node has made mounts drop.", c->revocations);
 	expo_family(b, "raftfs_revocation_wait_max_seconds", "gauge",
-	            "The longest time that a change has waited for mounts.");
+	            "The longest time that a write has waited for mounts to drop cached data.");
 	buf_printf(b, "raftfs_revocation_wait_max_seconds %.6f\n", (double)c->wait_us_max / 1e6);
 }
 

@@ -154,7 +154,7 @@ void trust_answer_renewal(struct node_conn *c, const struct wire_renewal *m)
 	if (!m->needs_cert && !roster_is_newer(r, m->generation, m->version))
 		return;
 	h = roster_find_key(r, net_conn_peer(c->net)->key);
-	/* Signing takes a millisecond, so a client must not ask for it without a pause. */
+	/* Signing takes a millisecond, so limit how often a client gets a new certificate. */
 	if (h == NULL || clock_mono_ms() < c->renewal_at_ms)
 		return;
 	c->renewal_at_ms = clock_mono_ms() + 1000;
@@ -175,7 +175,8 @@ static void close_connections_of(struct node *n, const struct roster_host *h)
 	DL_FOREACH (n->conns, c) {
 		if (strcmp(net_conn_peer(c->net)->key, h->key) != 0)
 			continue;
-		net_conn_flush(c->net); /* perhaps the answer to the host's request to leave */
+		/* If the host has asked to leave, send the buffered answer before closing. */
+		net_conn_flush(c->net);
 		net_conn_close(c->net);
 	}
 	api_close_revoked(n->api, h->key);
@@ -186,7 +187,7 @@ static void close_connections_of(struct node *n, const struct roster_host *h)
 /* Close the connections of the hosts that `old` lists and `r` does not. */
 static void close_revoked(struct node *n, const struct roster *old, const struct roster *r)
 {
-	size_t next = 0; /* hosts keep their order, so most need no search */
+	size_t next = 0; /* both rosters have the same order, so try this index before searching */
 
 	for (size_t i = 0; i < old->n_hosts; i++) {
 		const struct roster_host *h = &old->hosts[i];
@@ -241,7 +242,8 @@ void trust_work(struct node *n)
 		t->applied_hash = stored.hash;
 		roster_free(&t->applied);
 		if (roster_decode(&t->applied, stored.data, stored.len, &err) != 0)
-			log_error("%s; the leader replaces it by its saved copy", err.msg);
+			log_error("%s; the leader will restore the roster from its own disk",
+			          err.msg);
 		adopt_roster(n, &t->applied, t->proposed_authority.key);
 		explicit_bzero(&t->proposed_authority, sizeof(t->proposed_authority));
 	}

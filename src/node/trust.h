@@ -24,10 +24,10 @@ struct node_trust {
 	struct authority proposed_authority;
 	struct {
 		raft_term term;
-		uint64_t hash; /* of the roster that the leader had then */
+		uint64_t hash; /* hash of the leader's roster at time `at_ms` */
 		raft_index conf_index;
 		uint64_t at_ms;
-	} proposed, checked;      /* the last change, and the last comparison with the members */
+	} proposed, checked;      /* the roster's last proposal, and last check against members */
 	uint64_t no_key_since_ms; /* 0: this node has the authority's key, or does not lead */
 	struct log_limit refusals;
 };

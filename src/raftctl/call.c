@@ -184,7 +184,7 @@ int ctl_check_new_key(const struct ctl *ctl, const char *text)
 {
 	const char *key = text + (text[0] == '/');
 
-	/* A mount would hide the key: its directory .raft shows the status of the cluster instead. */
+	/* Reject keys below .raft: in a mount, the status directory .raft would hide them. */
 	if (strcmp(key, ".raft") == 0 || strncmp(key, ".raft/", 6) == 0)
 		return ctl_error(ctl, CTL_USAGE,
 		                 "%s: keys below .raft are reserved. Choose another key", text);

@@ -5,12 +5,13 @@
 #include <string.h>
 #include <unistd.h>
 #include "../base/clock.h"
+#include "../base/log.h"
 #include "../base/mem.h"
 #include "commands.h"
 
 #define CONCURRENCY_MAX 4096u
 #define CONNECTIONS_MAX 256u
-#define SAMPLES_MAX     (1u << 20) /* of more latencies, a random selection of this size is kept */
+#define SAMPLES_MAX     (1u << 20) /* keep at most this many latencies, chosen at random */
 #define FILL_WORKERS    64u        /* at least so many workers create the keys */
 
 enum workload { WORK_PUT, WORK_GET, WORK_MIXED, WORK_APPEND, WORK_LOCK, WORKLOADS };
@@ -30,7 +31,7 @@ struct bench {
 	uint64_t size, concurrency, connections, keys, seconds;
 
 	char dir[32];
-	uint8_t *random_bytes; /* values are parts of these, so that they cannot be compressed */
+	uint8_t *random_bytes; /* random data for the values, so that they cannot be compressed */
 	uint64_t *inos;        /* of the keys */
 	struct worker *workers;
 	uint64_t running; /* workers with a request */
@@ -189,11 +190,10 @@ static void print_result(struct bench *b, double seconds)
 		                  (json_int_t)us[n * 99 / 100], "p999_us",
 		                  (json_int_t)us[n * 999 / 1000], "errors", (json_int_t)b->errors));
 	else
-		(void)printf("%s: %.0f operations per second (%" PRIu64 " in %.1f s), %" PRIu64
-		             " errors\n"
+		(void)printf("%s: %.0f operations per second (%llu in %.1f s), %llu errors\n"
 		             "latency in µs: p50 %u, p90 %u, p99 %u, p99.9 %u\n",
-		             workloads[b->workload], rate, b->ops, seconds, b->errors, us[n / 2],
-		             us[n * 9 / 10], us[n * 99 / 100], us[n * 999 / 1000]);
+		             workloads[b->workload], rate, ull(b->ops), seconds, ull(b->errors),
+		             us[n / 2], us[n * 9 / 10], us[n * 99 / 100], us[n * 999 / 1000]);
 }
 
 static int measure(struct bench *b, struct client *const *clients)
@@ -246,8 +246,8 @@ static int parse_options(struct ctl *ctl, struct bench *b)
 		if (text != NULL &&
 		    (!text_to_amount(text, numbers[i].value) || *numbers[i].value > numbers[i].max))
 			return ctl_error(ctl, CTL_USAGE,
-			                 "--%s must be a number from 1 to %" PRIu64 ", not '%s'",
-			                 numbers[i].name, numbers[i].max, text);
+			                 "--%s must be a number from 1 to %llu, not '%s'",
+			                 numbers[i].name, ull(numbers[i].max), text);
 	}
 	return CTL_DONE;
 }
@@ -322,9 +322,9 @@ static int bench_run(struct ctl *ctl)
 }
 
 static const struct ctl_option options[] = {
-        {"size", "N", "bytes of a value, at most 1M (default: 16)"},
-        {"concurrency", "N", "requests at the same time (default: 64)"},
-        {"connections", "N", "connections that these requests share (default: 1)"},
+        {"size", "N", "size of each value in bytes, at most 1M (default: 16)"},
+        {"concurrency", "N", "number of concurrent requests (default: 64)"},
+        {"connections", "N", "number of connections to the cluster (default: 1)"},
         {"keys", "N", "number of keys; each request chooses one at random (default: 1000)"},
         {"seconds", "N", "how long to measure (default: 10)"},
         {0},

@@ -301,7 +301,7 @@ static int cert_run(struct ctl *ctl)
 static const struct ctl_option options[] = {
         {"all", NULL, "init: also issue certificates for all nodes, a client and an administrator"},
         {"days", "N", "how many days the certificates are valid (default: 730)"},
-        {"host", "HOST", "node: the name or address at which clients of etcd's API reach it"},
+        {"host", "HOST", "node: the node's host name or address, as etcd clients use it"},
         {"name", "NAME", "init: the name of the cluster, if there is no cluster file"},
         {0},
 };

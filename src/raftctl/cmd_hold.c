@@ -32,8 +32,8 @@ static int store_key(struct holding *h, const struct ctl_condition *only_if)
 	return 0;
 }
 
-/* Store the key in a new session, unless a successor has it. The key can still belong to the old
- * session after a restore, and to the new one if an earlier attempt got no answer. */
+/* Store the key in a new session, unless another client owns the key now. The key can still belong
+ * to the old session after a restore, and to the new one if an earlier attempt got no answer. */
 static int store_key_again(struct holding *h)
 {
 	struct ctl_condition only_if = {.is_set = true};
@@ -66,7 +66,8 @@ static void keep_key(struct holding *h)
 		h->retry_at_ms = clock_mono_ms() + RETRY_MS;
 }
 
-/* Closing the session is not enough: that waits for no election, and the shell keeps its session. */
+/* Remove the key explicitly. Closing the session would also remove it, but the close is not retried
+ * during an election, and raftctl's shell keeps its session open. */
 static void remove_key(struct holding *h)
 {
 	const struct fs_op op = {.kind = FS_OP_REMOVE_OWNED, .ino = h->ino};

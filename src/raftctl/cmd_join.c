@@ -1,7 +1,7 @@
 /* The command 'raftctl join': adds this host to a cluster. */
 #include <errno.h>
-#include <inttypes.h>
 #include <string.h>
+#include "../base/log.h"
 #include "../client/enroll.h"
 #include "commands.h"
 #include "host.h"
@@ -70,15 +70,14 @@ static int remove_dead_node(const struct host *h, raft_id id, struct rfs_err *er
 		return err->code;
 	if (view.answers && (view.is_member || id == h->id))
 		return rfs_err_set(err, -EBUSY,
-		                   "node %" PRIu64
-		                   " still runs, so it is not replaced. Join without "
+		                   "node %llu still runs, so it is not replaced. Join without "
 		                   "--replace, and then type 'raftctl leave' on the old host",
-		                   id);
+		                   ull(id));
 	if (host_admin(h, WIRE_ADMIN_REMOVE, id, err) != 0)
 		return err->code;
-	host_print_step(view.is_member ? "removed node %" PRIu64 " from the cluster"
-	                               : "node %" PRIu64 " is no member, so nothing was removed",
-	                id);
+	host_print_step(view.is_member ? "removed node %llu from the cluster"
+	                               : "node %llu is not a member; nothing was removed",
+	                ull(id));
 	return 0;
 }
 
@@ -89,7 +88,7 @@ static int add_node(const struct host *h, void *ctx, struct rfs_err *err)
 	if ((j->replaced != 0 && remove_dead_node(h, j->replaced, err) != 0) ||
 	    host_admin(h, WIRE_ADMIN_ADD, h->id, err) != 0)
 		return err->code;
-	host_print_step("added node %" PRIu64 " to the cluster; it now receives the data", h->id);
+	host_print_step("added node %llu to the cluster; it now receives the data", ull(h->id));
 	return 0;
 }
 

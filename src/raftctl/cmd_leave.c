@@ -3,8 +3,8 @@
  * The data is only deleted if the cluster has committed the removal, because then a majority of the
  * remaining nodes has every change. In all other cases the data is renamed. */
 #include <errno.h>
-#include <inttypes.h>
 #include <unistd.h>
+#include "../base/log.h"
 #include "../client/enroll.h"
 #include "commands.h"
 #include "host.h"
@@ -19,8 +19,8 @@ static int remove_node(const struct host *h, struct rfs_err *err)
 		return err->code;
 	if (view.is_voter && view.other_voters == 0)
 		return rfs_err_set(err, -EBUSY,
-		                   "node %" PRIu64 " is the last node, so the cluster would end",
-		                   h->id);
+		                   "node %llu is the last node, so the cluster would end",
+		                   ull(h->id));
 	if (view.is_refused)
 		return rfs_err_set(err, RFS_EIDENTITY, "the other nodes refuse this host");
 	if (view.other_voters_up == 0)

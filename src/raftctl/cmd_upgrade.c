@@ -15,7 +15,8 @@ static int restart_node(const struct host *h, bool force, struct rfs_err *err)
 		return restart_program(h, HOST_NODE, err);
 	if (host_view_node(h, h->id, &view, err) != 0)
 		return err->code;
-	/* A cluster of one or two nodes always pauses, so it is enough that all nodes run. */
+	/* Refuse a restart that would cost the quorum, unless all other voters run: a cluster of
+	 * one or two nodes loses its quorum in every restart. */
 	if (view.answers && view.other_voters_up < view.other_voters &&
 	    !host_others_have_quorum(&view))
 		return rfs_err_set(

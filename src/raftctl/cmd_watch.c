@@ -1,9 +1,9 @@
 /* The command 'raftctl watch': prints each change of the cluster's files when it happens. */
 #include <errno.h>
-#include <inttypes.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include "../base/log.h"
 #include "../base/text.h"
 #include "../base/clock.h"
 #include "commands.h"
@@ -65,9 +65,9 @@ static void handle_loss(struct watching *w)
 		w->status = ctl_error(w->ctl, CTL_NO,
 		                      "%sread the current values with 'raftctl show', then "
 		                      "continue with: raftctl "
-		                      "watch --from %" PRIu64,
+		                      "watch --from %llu",
 		                      w->state.path != NULL ? "delete the state file, " : "",
-		                      w->next.index);
+		                      ull(w->next.index));
 		w->ended = true;
 	}
 }
@@ -78,9 +78,9 @@ static void report_lost_changes(struct watching *w, const struct wire_events *ev
 		print_json_line(json_pack("{s:I, s:I}", "lost_from", (json_int_t)ev->lost_from,
 		                          "lost_to", (json_int_t)ev->lost_to));
 	(void)ctl_error(w->ctl, CTL_NO,
-	                "watch: the nodes no longer keep the changes with log index %" PRIu64
-	                " to %" PRIu64,
-	                ev->lost_from, ev->lost_to);
+	                "watch: the nodes no longer keep the changes with log index %llu"
+	                " to %llu",
+	                ull(ev->lost_from), ull(ev->lost_to));
 	handle_loss(w);
 }
 
@@ -156,7 +156,7 @@ static int parse_number_option(const struct ctl *ctl, const char *name, uint64_t
 	return ctl_error(ctl, CTL_USAGE, "watch: --%s %s: must be a number above 0", name, text);
 }
 
-/* Handle changes until Ctrl-C or --count. Fails if no node answers within --timeout at the start. */
+/* Handle changes until Ctrl-C or --count. Fails if the watch does not start within --timeout. */
 static int watch_changes(struct ctl *ctl, struct watching *w)
 {
 	const struct client_watch_opts opts = {
@@ -197,8 +197,8 @@ static int open_state(struct watching *w)
 	return w->status;
 }
 
-/* With --exec or --state, a signal ends raftctl only after the command has ended and the position is
- * saved. */
+/* With --exec or --state, a signal ends raftctl only after the command has ended and the position
+ * is saved. */
 static int watch_with_clean_end(struct ctl *ctl, struct watching *w)
 {
 	int status = w->state.path != NULL ? open_state(w) : CTL_DONE, signum;

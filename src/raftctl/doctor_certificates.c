@@ -64,7 +64,7 @@ static bool owns_parent(uid_t user, const char *path)
 	return fsdir_parent(path, parent) == 0 && stat(parent, &st) == 0 && st.st_uid == user;
 }
 
-/* The rule is that of check_secret() in tls/x509.c. */
+/* Check the permissions of a private key file, as check_secret() in tls/x509.c does. */
 static void check_key_file(struct doctor *d, const char *path, uid_t user)
 {
 	struct stat st;

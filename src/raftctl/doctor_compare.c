@@ -1,7 +1,7 @@
 /* `raftctl doctor` compares the clock and the version of this host with those of the nodes. */
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include "../base/log.h"
 #include "doctor.h"
 
 /* Raft does not need equal clocks. Certificates, tokens and the times of files do. */
@@ -16,9 +16,9 @@ static void report_clock_offset(struct doctor *d, const struct survey_node *n, b
 {
 	int64_t offset_ms = survey_clock_offset_ms(n);
 
-	doctor_report(
-	        d, DOCTOR_PROBLEM, "the clock of this host is %.0f s %s that of node %" PRIu64,
-	        (double)llabs(offset_ms) / 1000, offset_ms < 0 ? "ahead of" : "behind", n->at.id);
+	doctor_report(d, DOCTOR_PROBLEM, "the clock of this host is %.0f s %s that of node %llu",
+	              (double)llabs(offset_ms) / 1000, offset_ms < 0 ? "ahead of" : "behind",
+	              ull(n->at.id));
 	doctor_advise(d, "timedatectl set-ntp true  # on %s%s",
 	              wrong_here ? "this host, then on " : "", n->at.host);
 }
@@ -45,7 +45,7 @@ void doctor_check_clock(struct doctor *d)
 static void report_other_version(struct doctor *d, const struct survey_node *n)
 {
 	doctor_report(d, DOCTOR_WARNING,
-	              "node %" PRIu64 " runs version %s, but this raftctl has version %s", n->at.id,
+	              "node %llu runs version %s, but this raftctl has version %s", ull(n->at.id),
 	              n->status.version, RAFTFS_VERSION);
 	if (strverscmp(n->status.version, RAFTFS_VERSION) > 0)
 		doctor_advise(d, "apt install ./raftd_*.deb ./raftfs_*.deb  # the newer packages");
@@ -54,9 +54,9 @@ static void report_other_version(struct doctor *d, const struct survey_node *n)
 		              n->at.host);
 	else
 		doctor_advise(d,
-		              "systemctl restart raftd@%" PRIu64
+		              "systemctl restart raftd@%llu"
 		              "  # on %s, after installing the packages there",
-		              n->at.id, n->at.host);
+		              ull(n->at.id), n->at.host);
 }
 
 void doctor_check_versions(struct doctor *d)

@@ -2,9 +2,9 @@
  * and the quorum. Each node connects to every other one, and its status lists the connections that
  * work. So the answers of all nodes cover both directions. */
 #include <errno.h>
-#include <inttypes.h>
 #include <string.h>
 #include "../base/clock.h"
+#include "../base/log.h"
 #include "../client/tolerance.h"
 #include "doctor.h"
 
@@ -50,8 +50,8 @@ void doctor_ask_nodes(struct doctor *d, struct ctl *connected)
 static void report_missing_answer(struct doctor *d, const struct survey_node *n)
 {
 	if (n->at.id != 0)
-		doctor_report(d, DOCTOR_PROBLEM, "this host cannot reach node %" PRIu64 ": %s",
-		              n->at.id, n->err.msg);
+		doctor_report(d, DOCTOR_PROBLEM, "this host cannot reach node %llu: %s",
+		              ull(n->at.id), n->err.msg);
 	else
 		doctor_report(d, DOCTOR_PROBLEM, "this host cannot reach a node: %s", n->err.msg);
 	if (n->err.code == RFS_EIDENTITY && d->has_record && survey_membership(d->survey) == NULL)
@@ -83,14 +83,13 @@ static void check_connections_from(struct doctor *d, const struct survey_node *f
 
 		if (m->up || to == NULL) /* a node that does not answer is reported only once */
 			continue;
-		doctor_report(d, DOCTOR_PROBLEM,
-		              "node %" PRIu64 " cannot reach node %" PRIu64 " at %s", from->at.id,
-		              m->id, m->address);
+		doctor_report(d, DOCTOR_PROBLEM, "node %llu cannot reach node %llu at %s",
+		              ull(from->at.id), ull(m->id), m->address);
 		doctor_advise(d,
 		              "nc -zv -w 3 %s %u  # on %s; if this fails, open the port in the "
-		              "firewall; otherwise read the log of node %" PRIu64,
+		              "firewall; otherwise read the log of node %llu",
 		              doctor_quote(to->at.host).text, to->at.port, from->at.host,
-		              from->at.id);
+		              ull(from->at.id));
 	}
 }
 

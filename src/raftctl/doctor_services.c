@@ -8,6 +8,7 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "../base/log.h"
 #include "../client/tolerance.h"
 #include "doctor.h"
 
@@ -77,10 +78,10 @@ uid_t doctor_find_node_user(const struct doctor *d, const struct doctor_node *no
 
 static void report_stopped_node(struct doctor *d, raft_id id)
 {
-	doctor_report(d, DOCTOR_PROBLEM, "node %" PRIu64 " does not run", id);
+	doctor_report(d, DOCTOR_PROBLEM, "node %llu does not run", ull(id));
 	if (!d->has_record)
-		doctor_advise(d, "raftd --cluster %s --id %" PRIu64, doctor_quote(d->cfg.path).text,
-		              id);
+		doctor_advise(d, "raftd --cluster %s --id %llu", doctor_quote(d->cfg.path).text,
+		              ull(id));
 	else if (!host_is_supervised(&d->host))
 		doctor_advise_setup(d);
 	else
@@ -105,10 +106,10 @@ static void check_node_runs(struct doctor *d, const struct doctor_node *node)
 		doctor_advise(d, "chown -R %u %s", node->user, doctor_quote(node->data_dir).text);
 	}
 	name_node_unit(node->id, unit);
-	if (d->has_services) /* with a hand-written cluster file, a node may also run without its unit */
+	if (d->has_services) /* with a hand-written cluster file, a node needs no unit */
 		check_unit(d, unit, runs && !d->has_record ? DOCTOR_WARNING : DOCTOR_PROBLEM);
 	else if (runs)
-		doctor_report(d, DOCTOR_OK, "node %" PRIu64 " runs", node->id);
+		doctor_report(d, DOCTOR_OK, "node %llu runs", ull(node->id));
 	else if (rc == 0 || rc == -ENOENT)
 		report_stopped_node(d, node->id);
 	else
@@ -119,21 +120,21 @@ static void check_node_runs(struct doctor *d, const struct doctor_node *node)
 static void check_node_has_data(struct doctor *d, const struct wire_member *m)
 {
 	static const char hint[] =
-	        "only if the log of the leader says that the node has lost its data";
+	        "run this only if the leader logs that the node has lost its data";
 	const struct survey_node *n = survey_answer_of(d->survey, m->id);
 
 	if (n == NULL || n->status.last != 0 || m->learner ||
 	    !tolerance_of_survey(d->survey).has_quorum)
 		return;
-	doctor_report(d, DOCTOR_PROBLEM, "node %" PRIu64 " is a voter, but has no data", m->id);
+	doctor_report(d, DOCTOR_PROBLEM, "node %llu is a voter, but has no data", ull(m->id));
 	if (d->has_record)
 		doctor_advise(d, "raftctl rebuild --data-dir %s  # %s",
 		              doctor_quote(d->host.data_dir).text, hint);
 	else
 		doctor_advise(d,
-		              "raftd --cluster %s --id %" PRIu64
+		              "raftd --cluster %s --id %llu"
 		              " --rebuild  # %s; stop the node first",
-		              doctor_quote(d->cfg.path).text, m->id, hint);
+		              doctor_quote(d->cfg.path).text, ull(m->id), hint);
 }
 
 static void check_node_is_member(struct doctor *d, raft_id id)
@@ -149,7 +150,7 @@ static void check_node_is_member(struct doctor *d, raft_id id)
 			return;
 		}
 	}
-	doctor_report(d, DOCTOR_PROBLEM, "node %" PRIu64 " is not a member of the cluster", id);
+	doctor_report(d, DOCTOR_PROBLEM, "node %llu is not a member of the cluster", ull(id));
 	if (d->has_record)
 		doctor_advise(d, "raftctl leave --data-dir %s  # then join again",
 		              doctor_quote(d->host.data_dir).text);

@@ -28,7 +28,7 @@ static void print_options(const struct ctl_option *o, const struct ctl_option *e
 	for (; o != NULL && o->name != NULL; o++) {
 		int width;
 
-		/* Without `help`, the line of another option also explains this one. */
+		/* Skip an option without a help text: the text of another option covers it. */
 		if (o->help == NULL || has_option(except, o->name))
 			continue;
 		width = printf("  %s%s%s%s", o->name[1] != '\0' ? "--" : "-", o->name,

@@ -41,7 +41,7 @@ int host_run_command(struct ctl *ctl, int (*command)(struct host *h, struct rfs_
 		                 "the files of this host, use --data-dir DIR",
 		                 args->command->name);
 	(void)setvbuf(stdout, NULL, _IOLBF, 0);
-	(void)umask(022); /* the node's user must be able to enter the directories of root */
+	(void)umask(022); /* the node's user must be able to enter directories created here */
 	catch_signals(ctl);
 	if (command(&h, &err) != 0)
 		return ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
@@ -117,7 +117,7 @@ int host_open_ready(struct host *h, struct rfs_err *err)
 		                   h->state == HOST_UNFINISHED ? h->origin : "leave");
 	if (h->foreground && !host_is_supervised(h))
 		return rfs_err_set(err, -ESRCH,
-		                   "this host does not run. First repeat 'raftctl %s' with "
+		                   "raftfs is stopped on this host. First repeat 'raftctl %s' with "
 		                   "--foreground",
 		                   h->origin);
 	return 0;

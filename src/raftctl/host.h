@@ -24,17 +24,17 @@ enum host_state {
 enum host_program { HOST_NODE, HOST_MOUNT, HOST_PROGRAMS };
 
 struct host {
-	/* The record, which host_save() writes: */
+	/* host_save() writes the following fields to host.json: */
 	enum host_state state;
 	char origin[HOST_DIR_BYTES]; /* "init", "init --restore FILE" or "join ADDRESS" */
 	char data_dir[HOST_DIR_BYTES], mount[HOST_DIR_BYTES]; /* absolute, without links */
 	char address[CTL_ADDRESS_BYTES];                      /* of the node; "": no node */
 	char name[CERT_WORD_MAX + 1], cluster[CERT_WORD_MAX + 1];
-	raft_id id; /* of the node; 0: no node, or the cluster has not chosen the id yet */
+	raft_id id; /* the node's id; 0: no node, or the cluster has not chosen the id yet */
 	bool foreground;
 	bool created_data_dir, created_mount; /* these directories did not exist before */
 
-	uint16_t api_port; /* only while the host is set up; 0: none */
+	uint16_t api_port; /* port of etcd's API, only known during init and join; 0: none */
 	struct ctl *ctl;
 	const struct host_runner *runner;
 };
@@ -58,7 +58,7 @@ struct host_runner {
 
 /* ---- host.c: what all five commands do ---- */
 
-/* Run `command` with an empty host, and print its error. Returns an exit code. */
+/* Run `command` with a new struct host, and print its error. Returns an exit code. */
 int host_run_command(struct ctl *ctl, int (*command)(struct host *h, struct rfs_err *err));
 void host_print_step(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 int host_check_interrupt(struct rfs_err *err);
@@ -69,7 +69,7 @@ int host_lock(const struct host *h, struct rfs_err *err);
 void host_unlock(void);
 /* Load and lock the host that --data-dir names, or else the default one. */
 int host_open(struct host *h, struct rfs_err *err);
-/* The same, but the host must be HOST_READY. */
+/* Like host_open(), but fails unless the host is HOST_READY. */
 int host_open_ready(struct host *h, struct rfs_err *err);
 void host_mount_options(const struct host *h, char options[HOST_OPTIONS_BYTES]);
 
@@ -116,7 +116,7 @@ int host_choose_api_port(struct host *h, struct rfs_err *err);
 
 /* Write the path of a file in the data directory to `path`, and return `path`. */
 char *host_data_path(const struct host *h, const char *name, char path[PATH_MAX]);
-/* The same for HOST_CLUSTER_FILE and HOST_RECORD_FILE. */
+/* Write the path of HOST_CLUSTER_FILE or HOST_RECORD_FILE to `path`, and return `path`. */
 char *host_config_path(const struct host *h, const char *name, char path[PATH_MAX]);
 char *host_node_path(const struct host *h, char path[PATH_MAX]);
 bool host_dir_is_empty(const char *dir);

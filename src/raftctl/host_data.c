@@ -91,8 +91,8 @@ static const struct passwd *find_node_user(struct rfs_err *err)
 
 	if (user == NULL)
 		(void)rfs_err_set(err, RFS_ECONFIG,
-		                  "the user " HOST_USER
-		                  " does not exist. To create it: systemd-sysusers");
+		                  "the user %s does not exist. To create it: systemd-sysusers",
+		                  HOST_USER);
 	return user;
 }
 
@@ -153,9 +153,9 @@ static int give_to_node_user(const struct host *h, struct rfs_err *err)
 	if (lstat(h->data_dir, &st) == 0 && st.st_uid != user->pw_uid &&
 	    !host_dir_is_empty(h->data_dir))
 		return rfs_err_set(err, -ENOTEMPTY,
-		                   "%s is not empty, so it is not given to the user " HOST_USER
-		                   ". Choose a new directory with --data-dir DIR",
-		                   h->data_dir);
+		                   "%s is not empty, so raftctl does not make user %s its owner. "
+		                   "Choose a new directory with --data-dir DIR",
+		                   h->data_dir, HOST_USER);
 	if (lchown(h->data_dir, user->pw_uid, user->pw_gid) != 0)
 		return host_errno(err, "change the owner of", h->data_dir);
 	rc = host_begin_node_user(h, err);

@@ -144,7 +144,7 @@ static int check_child(const struct host *h, enum host_program program, struct r
 
 static int stop_children(const struct host *h, struct rfs_err *err)
 {
-	(void)stop_child(h, HOST_MOUNT, err); /* first, so that it can close its session */
+	(void)stop_child(h, HOST_MOUNT, err); /* the mount needs the node to close its session */
 	release_mount_point();
 	return stop_child(h, HOST_NODE, err);
 }
@@ -165,8 +165,8 @@ static void restart_if_ended(const struct host *h, enum host_program program)
 		host_print_step("%s", err.msg);
 }
 
-/* `raftctl leave` would delete the files next. But if this is the first process of a container,
- * its end also ends `raftctl leave`. */
+/* Delete the host's files on behalf of `raftctl leave`. If this process is the first one of a
+ * container, its exit kills `raftctl leave` before that command can delete them. */
 static int finish_leaving(struct host *h, struct rfs_err *err)
 {
 	struct host saved = *h;

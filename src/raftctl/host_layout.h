@@ -22,8 +22,8 @@
 /* Only with services: */
 #define HOST_ETC_DIR    "/etc/raftfs"
 #define HOST_USER       "raftfs"  /* runs the node, and owns the data directory */
-#define HOST_NODE_UNIT  "raftd@"  /* and the id: raftd@1.service */
-#define HOST_MOUNT_UNIT "raftfs@" /* and the escaped mount point: raftfs@mnt-raft.service */
+#define HOST_NODE_UNIT  "raftd@"  /* prefix of a unit name such as raftd@1.service */
+#define HOST_MOUNT_UNIT "raftfs@" /* prefix of a unit name such as raftfs@mnt-raft.service */
 #define HOST_UNITS_DIR  "/etc/systemd/system"
 #define HOST_DROP_IN    "10-raftctl.conf" /* in HOST_UNITS_DIR/UNIT.d */
 

@@ -87,9 +87,8 @@ static int parse_dirs(struct host *h, struct rfs_err *err)
 		overlap |= is_inside(h->mount, host_data_path(h, own[i], path));
 	if (overlap)
 		return rfs_err_set(err, RFS_ECONFIG,
-		                   "--data-dir %s, --mount %s and " HOST_ETC_DIR
-		                   " must not contain each other",
-		                   h->data_dir, h->mount);
+		                   "--data-dir %s, --mount %s and %s must not contain each other",
+		                   h->data_dir, h->mount, HOST_ETC_DIR);
 	return 0;
 }
 
@@ -163,6 +162,6 @@ int host_compare_options(const struct host *h, const struct host *saved, struct 
 	        err, RFS_ECONFIG,
 	        "this host already belongs to cluster %s: 'raftctl %s' has set it up%s%s. "
 	        "To start over, first type: raftctl leave --data-dir %s",
-	        saved->cluster, saved->origin, option != NULL ? " with another choice for " : "",
+	        saved->cluster, saved->origin, option != NULL ? " with another value for " : "",
 	        option != NULL ? option : "", saved->data_dir);
 }

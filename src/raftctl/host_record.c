@@ -56,7 +56,7 @@ static int read_record(struct host *h, int fd, const char *path, struct rfs_err 
 	json_t *record;
 	bool is_valid;
 
-	/* The record names directories that this process will delete, or mount on. */
+	/* Reject another user's file: it names directories that raftctl deletes or mounts on. */
 	if (fstat(fd, &st) != 0 || st.st_uid != geteuid())
 		return rfs_err_set(err, -EACCES,
 		                   "%s belongs to another user. Run the command as that user",
@@ -78,7 +78,7 @@ int host_load(struct host *h, const char *dir, struct rfs_err *err)
 		return host_errno(err, "read", path);
 	rc = read_record(h, fd, path, err);
 	(void)close(fd);
-	/* A command for a copy of a data directory must not change the original. */
+	/* Reject a copied data directory: the paths in its host.json lead to the original. */
 	if (rc == 0 && h->foreground &&
 	    (realpath(dir, real) == NULL || strcmp(real, h->data_dir) != 0))
 		return rfs_err_set(err, RFS_ECONFIG, "%s was set up as %s, and only works there",

@@ -224,7 +224,7 @@ static int remove_service(const struct host *h, enum host_program program, struc
 	(void)run_systemctl("reset-failed", unit, NULL);
 	(void)unlink(path);
 	(void)rmdir(dir);
-	/* A unit that stays enabled does not start, because it needs the cluster file. */
+	/* Ignore errors: even an enabled unit does not start without the cluster file. */
 	(void)run_systemctl("disable", unit, NULL);
 	return 0;
 }

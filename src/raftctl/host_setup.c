@@ -15,7 +15,7 @@
 struct attempt {
 	struct host *host;
 	const struct host_setup *setup;
-	bool has_record;      /* an earlier run has written it */
+	bool has_record;      /* an earlier run has written the host's record */
 	bool is_continued;    /* an earlier run has also written the cluster file */
 	bool has_certificate; /* `create_keys` has succeeded */
 	bool may_be_member;   /* `add_node` has begun */
@@ -131,15 +131,15 @@ static int run_steps(struct attempt *a, struct rfs_err *err)
 	return host_save(h, err);
 }
 
-/* The host works even if this fails, so an error is only printed. */
+/* Print the join command for the next host. An error here does not fail the setup. */
 static void print_next_command(const struct host *h)
 {
 	struct rfs_err err = {0};
 	struct ctl *client = host_connect(h, &err);
 
-	host_print_step("to add another host, type this there within a day:");
+	host_print_step("to add another host, run this command on that host within a day:");
 	if (client == NULL || ctl_print_join_command(client) != CTL_DONE)
-		host_print_step("no token was created. To get the command, type: raftctl token");
+		host_print_step("no token was created. To create one, type: raftctl token");
 	if (client != NULL)
 		ctl_free_second(h->ctl, client);
 }
@@ -157,7 +157,8 @@ static int withdraw_host(const struct attempt *a, struct rfs_err *err)
 		return 0;
 	if (!a->has_certificate)
 		return rfs_err_set(err, RFS_EUNKNOWN,
-		                   "the cluster may have bound a token to the key");
+		                   "the token may already be marked as used, and then works only "
+		                   "with this host's key");
 	rc = host_begin_node_user(a->host, err);
 	if (rc == 0)
 		rc = a->setup->withdraw(a->host, a->setup->ctx, err);

@@ -1,8 +1,8 @@
 /* The steps that wait for the node or the mount of this host. */
 #include <errno.h>
-#include <inttypes.h>
 #include <sys/xattr.h>
 #include "../base/clock.h"
+#include "../base/log.h"
 #include "host.h"
 
 #define POLL_MS           50u
@@ -55,7 +55,7 @@ int host_start(const struct host *h, enum host_program program, struct rfs_err *
 			return err->code;
 	} while (program == HOST_NODE ? !node_answers(h) : host_probe_mount(h) != 0);
 	if (program == HOST_NODE)
-		host_print_step("started node %" PRIu64 " at %s", h->id, h->address);
+		host_print_step("started node %llu at %s", ull(h->id), h->address);
 	else
 		host_print_step("mounted %s", h->mount);
 	return 0;
@@ -72,7 +72,7 @@ int host_wait_for_vote(const struct host *h, struct rfs_err *err)
 		if (goal == 0 && view.has_leader && view.is_voter && view.is_settled)
 			goal = view.leader_commit;
 		if (goal != 0 && view.applied >= goal) {
-			host_print_step("node %" PRIu64 " votes; voters in the cluster: %u", h->id,
+			host_print_step("node %llu votes; voters in the cluster: %u", ull(h->id),
 			                view.other_voters + 1);
 			return 0;
 		}
@@ -84,9 +84,9 @@ int host_wait_for_vote(const struct host *h, struct rfs_err *err)
 	if (err->code != RFS_ENOQUORUM)
 		return err->code;
 	return rfs_err_set(err, RFS_ENOQUORUM,
-	                   "node %" PRIu64 " receives no data from a leader. Check that the other "
+	                   "node %llu receives no data from a leader. Check that the other "
 	                   "nodes run, and that no firewall blocks their connections to %s",
-	                   h->id, h->address);
+	                   ull(h->id), h->address);
 }
 
 static bool is_mount_fresh(const struct host *h)

@@ -25,7 +25,7 @@ static void on_signal(int signum, siginfo_t *info, void *context)
 	if (signum == SIGCHLD) /* only wakes up ctl_turn() */
 		return;
 	if (pid != 0 && running_kind == PROGRAM_FOREGROUND) {
-		if (!from_keyboard) /* the terminal sends these to the program, too */
+		if (!from_keyboard) /* the terminal sends keyboard signals to the program */
 			(void)kill(pid, signum);
 	} else {
 		if (pid != 0 && kill(-pid, signum) != 0) /* no process group yet */

@@ -6,9 +6,9 @@
 #include "ctl.h"
 
 enum program_kind {
-	/* The program stands in for raftctl: it uses the terminal, and decides what a signal means. */
+	/* The program uses the terminal. raftctl forwards signals, and is not interrupted. */
 	PROGRAM_FOREGROUND,
-	/* The program has no terminal. A signal reaches all its processes, and interrupts raftctl. */
+	/* The program has no terminal. Signals reach all its processes, and interrupt raftctl. */
 	PROGRAM_BACKGROUND,
 };
 

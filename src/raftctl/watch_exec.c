@@ -98,7 +98,7 @@ static int write_keys(struct watch_exec *x, int fd)
 	return rc;
 }
 
-/* The keys are in a file and not in a pipe, so it does not matter whether the command reads them. */
+/* Pass the keys in a file: a pipe could block raftctl if the command does not read them. */
 static int start_command(struct watch_exec *x)
 {
 	char *argv[] = {"/bin/sh", "-c", (char *)x->command, NULL};

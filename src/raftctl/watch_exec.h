@@ -7,7 +7,7 @@
 /* At first, all members but `command` are zero. */
 struct watch_exec {
 	const char *command;      /* for sh -c */
-	struct changed_key *keys; /* that no successful run has received yet; NULL: none */
+	struct changed_key *keys; /* changed keys that the command has yet to handle; NULL: none */
 	size_t bytes;             /* memory of `keys` */
 	/* Times of the first and the last change since the latest run began; 0: no change. */
 	uint64_t first_ms, last_ms;

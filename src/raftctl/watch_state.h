@@ -2,7 +2,7 @@
  *
  *   {"index": 1201, "sub": 0, "prefix": "app/", "nodes": {"5f0c9d2e7a41b388": 1, ...}}
  *
- * `nodes` contains the incarnations of the nodes, each with the node's id. The position is valid only
+ * `nodes` contains the incarnation and the id of each node. The position is valid only
  * if one of these nodes still answers. The cluster's name would not prove that: a cluster that was
  * restored or created again has the same name, but other changes at the same log indexes. */
 #ifndef RFS_RAFTCTL_WATCH_STATE_H
@@ -22,9 +22,10 @@ struct watch_state {
 	uint64_t saved_ms;
 };
 
-/* Read the file s->path, and set `next` to its position. If the file is missing or empty, save `next`
- * in it; index 0 becomes the cluster's next index. If the file belongs to another cluster or prefix,
- * `next` is that index, too, and s->saved.index stays 0. Prints errors, and returns an exit code. */
+/* Set `next` to the position in the file s->path. If the file is missing or empty, save `next` in
+ * it; index 0 becomes the cluster's next index. If the file belongs to another cluster or prefix,
+ * `next` becomes the cluster's next index, and s->saved.index stays 0. Prints errors, and returns
+ * an exit code. */
 int watch_state_open(struct watch_state *s, struct ctl *ctl, struct fs_str prefix,
                      struct watch_pos *next);
 /* Replace the file atomically, and sync it. Prints errors, and returns an exit code. */

@@ -28,7 +28,7 @@ struct changes {
 	struct gate *gate;
 	struct grants *grants;
 
-	struct change *waiting; /* not admitted by the gate yet, in the order of their arrival */
+	struct change *waiting; /* changes that may not be proposed yet, oldest first */
 	uint64_t waiting_bytes, wait_us_max;
 
 	/* The entries of the next proposal. Their payloads follow one another in `bytes`, which

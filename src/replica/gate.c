@@ -12,19 +12,19 @@ struct pin {
 	uint64_t object;
 	unsigned users, touching;
 	unsigned proposed; /* admitted changes that touch the object */
-	/* For each enum footprint_use: the last pass in which a waiting change used the object
-	 * so. */
+	/* For each enum footprint_use: the last pass over the waiting changes in which one of them
+	 * made that use of the object. */
 	uint64_t waited_in[2];
 	UT_hash_handle hh;
 };
 
-/* The latest changes of an object. Another object may take over the slot, which only costs
- * speed. */
+/* A hash slot that records which session changed an object recently. A colliding object may
+ * overwrite the slot, which affects speed but not correctness. */
 struct recent {
 	uint64_t object;
 	uint64_t session;         /* of the last change */
-	uint64_t until_ms;        /* end of the contention by this session */
-	uint64_t others_until_ms; /* end of the contention by earlier sessions */
+	uint64_t until_ms;        /* until then, other sessions may not cache the object */
+	uint64_t others_until_ms; /* until then, even `session` may not cache the object */
 };
 
 struct gate {
@@ -61,8 +61,8 @@ void gate_free(struct gate *g)
 	free(g);
 }
 
-/* A number like that of an object, for a file as one session uses it; with `ino` 0, for the session
- * itself. No mount holds these. They only order changes. */
+/* Returns a pseudo object id for a session and a file; with `ino` 0, for the session itself. No
+ * mount caches such an object. The id only keeps the changes that share it in order. */
 static uint64_t object_of_session(uint64_t session, uint64_t ino)
 {
 	return 3ull << 62 | (session * SCATTER + ino) * SCATTER >> 3;
@@ -224,8 +224,9 @@ static void record_outcome(struct gate *g, const struct gate_ticket *t)
 
 bool gate_admit(struct gate *g, struct gate_ticket *t, const struct fs_op *op)
 {
-	/* A mount confirms a revocation or a new leader only after its claims, so they cannot
-	 * wait. */
+	/* Admit a claim (a request to log a lock that a mount has granted locally) at once. Waiting
+	 * could deadlock: the mount confirms a revocation or a new leader only after its claims are
+	 * answered. */
 	if (object_op_is_claim(op))
 		return t->admitted = true;
 	if (!g->is_open)

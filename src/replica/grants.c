@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include "../base/mem.h"
 
-#define CHANGE_ITEMS_MAX 16u /* a larger change grants only the first of its objects */
+#define CHANGE_ITEMS_MAX 16u /* the reply to a change grants at most this many objects */
 
 struct grants {
 	struct core *core;
@@ -45,7 +45,7 @@ static bool grant_object(struct grants *gr, struct lease *l, uint64_t session, u
 	return may_grant(gr, object, session) && leases_add_holder(gr->leases, l, object);
 }
 
-/* The attributes come from the state machine, because the result of a repeated change is old. */
+/* Read the attributes from the state machine: a retried change returns an outdated result. */
 static bool grant_inode(struct grants *gr, struct lease *l, uint64_t session, uint64_t ino)
 {
 	struct object_inode n;

@@ -7,7 +7,9 @@
 #include "../base/mem.h"
 #include "../store/footprint.h"
 
-#define CONFIRMED_MAX 65536u /* if more sessions report to a new leader, it waits for the time */
+/* A new leader remembers at most this many sessions that gave up their old leases. With more
+ * sessions, the leader waits until the old leases expire. */
+#define CONFIRMED_MAX 65536u
 
 struct object {
 	uint64_t number;
@@ -15,15 +17,16 @@ struct object {
 	UT_hash_handle hh;
 };
 
-/* One mount may have one object in its cache. */
+/* Records that a certain mount may be caching a certain object. */
 struct hold {
 	struct lease *lease;
 	struct object *object;
-	uint64_t serial;   /* of the last message that granted or revoked the object */
+	uint64_t serial;   /* number of the last message that granted or revoked the object */
 	uint64_t until_ms; /* revoked: when the mount can no longer use the object; otherwise 0 */
 	struct hold *object_prev, *object_next;
-	struct hold *prev, *next;         /* in lease->granted or lease->revoked */
-	struct hold *age_prev, *age_next; /* in leases->by_age, unless revoked or of OBJECT_ALL */
+	struct hold *prev, *next; /* in lease->granted or lease->revoked */
+	/* links in leases->by_age, which omits revoked holds and holds of OBJECT_ALL */
+	struct hold *age_prev, *age_next;
 };
 
 struct lease {
@@ -154,8 +157,9 @@ static void free_all_holds(struct leases *ls, struct lease *l)
 
 /* ---- revoking ---- */
 
-/* A later renewal does not extend the wait. The mount gets it only after this message, or notices
- * from its serial number that a message is missing. */
+/* Ask the mount to drop the object. The leader waits at most until the current end of the lease.
+ * A later renewal does not extend this wait: the mount receives the revocation first, or notices
+ * from the renewal's serial number that a message is missing. */
 static void revoke_hold(struct leases *ls, struct hold *h)
 {
 	struct lease *l = h->lease;
@@ -331,7 +335,8 @@ bool leases_of_others_ended(struct leases *ls)
 
 /* ---- reports of mounts ---- */
 
-/* If a grant was still on its way when the mount dropped the object, the mount has it again. */
+/* Free the holds of the objects that the mount reports as dropped. Keep a hold if the mount had
+ * not yet received the last message about it: that message may grant the object again. */
 static void forget_dropped(struct leases *ls, struct lease *l, const struct wire_lease *report)
 {
 	struct reader r = reader_of(report->dropped, report->dropped_len);

@@ -6,7 +6,7 @@
 #include <utlist.h>
 #include "../base/mem.h"
 
-/* A client's long reads wait while more bytes than this are not sent to the client yet. */
+/* A client's long reads wait while its send queue holds more bytes than this. */
 #define UNSENT_BYTES_MAX (8u << 20)
 
 struct long_read {
@@ -21,7 +21,7 @@ struct long_reads {
 	struct core *core;
 	struct long_read *waiting, *running;
 
-	/* While the job runs, only the job uses these. */
+	/* While the background job runs, no other thread uses the fields below. */
 	struct store *reader;
 	struct fs_result result;
 	struct rfs_err err;

@@ -23,7 +23,7 @@ struct members {
 	struct core *core;
 	struct incarnations *incarnations;
 	bool removed;
-	bool was_member; /* of any configuration that was in force since the start */
+	bool was_member; /* this node has been a member at some time since it started */
 	struct waiting *waiting;
 };
 
@@ -218,7 +218,8 @@ bool members_conf_committed(struct members *ms, raft_index index)
 	 * So the configuration in force decides whether it has been removed. */
 	if (!ms->removed && !raft_conf_is_member(core_conf(ms->core), id)) {
 		ms->removed = true;
-		if (ms->was_member) /* else the entry that adds this node may not have arrived yet */
+		/* A new node does not warn: the entry that adds it may still arrive. */
+		if (ms->was_member)
 			log_warn("this node (%llu) has been removed from the cluster. You can stop "
 			         "it and "
 			         "delete its data directory",

@@ -170,7 +170,8 @@ int engine_flush(struct store_engine *e, struct rfs_err *err)
 	return rc == 0 ? e->vt->flush(e, err) : rc;
 }
 
-/* A running flush may or may not be in the snapshot. Its layers hide the difference. */
+/* The database snapshot may lack the changes of a running flush. The view is correct anyway,
+ * because it also holds the layers that are being flushed. */
 struct engine_view engine_view_open(struct store_engine *e)
 {
 	return (struct engine_view){e, engine_freeze(e), e->vt->snapshot_open(e)};

@@ -34,7 +34,8 @@ struct store_engine {
 	const struct engine_vtable *vt;
 	struct layer *current;
 	struct engine_layers frozen;
-	size_t frozen_bytes;    /* also of layers that are flushed, but that a view still holds */
+	/* size of the frozen layers, including flushed ones that a view still holds */
+	size_t frozen_bytes;
 	size_t layer_bytes_max; /* for all layers together */
 	struct read_cache cache;
 
@@ -45,7 +46,7 @@ struct store_engine {
 	} * batch;
 	size_t n_batch, cap_batch;
 
-	uint64_t gets, puts; /* calls so far; `puts` includes deletions */
+	uint64_t gets, puts; /* number of reads and writes so far; a deletion is a write */
 };
 
 /* The database. */
@@ -111,7 +112,8 @@ bool engine_is_full(const struct store_engine *e);
 struct engine_layers engine_freeze(struct store_engine *e);
 /* Give back the result of engine_freeze(). `written`: the database now has these changes. */
 void engine_release(struct store_engine *e, struct engine_layers *layers, bool written);
-/* Freeze, write and release in one call, which blocks. engine_flush() also flushes. */
+/* Write the committed changes to the database. engine_flush() also makes them durable. Both
+ * block. */
 int engine_write(struct store_engine *e, struct rfs_err *err);
 int engine_flush(struct store_engine *e, struct rfs_err *err);
 

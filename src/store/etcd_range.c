@@ -153,7 +153,9 @@ int store_etcd_compare(struct store *s, struct store_request *rq, const struct e
 	struct etcd_key key = {0};
 	int rc = store_search_range(s, q, &step->range);
 
-	if (rc == 0 && q->keys.n == 0) /* all numbers of a missing key are 0, but it has no value */
+	/* For a missing key, version, revisions and lease compare as 0, and every comparison of the
+	 * value is false. */
+	if (rc == 0 && q->keys.n == 0)
 		return step->target != ETCD_VALUE && relation_holds(step, &key);
 	for (size_t i = 0; rc == 0 && i < q->keys.n; i++) {
 		rc = store_found_load(s, q, &q->keys.at[i], value_bytes, &key, &size);
@@ -194,7 +196,8 @@ int store_op_etcd_lease(struct store *s, const struct fs_op *op, struct fs_resul
 		session = op->lease.id - ETCD_SESSION_LEASES;
 	if (session == 0)
 		return -ESRCH;
-	res->value = session; /* the leader replaces this by the time that is left */
+	/* The leader replaces the session id by the remaining time of the lease. */
+	res->value = session;
 	buf_put_u64(&s->out, store_session_timeout_ms(s, session));
 	if ((op->flags & FS_F_NAMES) != 0)
 		store_each_owned(s, session, put_lease_keys, &s->value);

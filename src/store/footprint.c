@@ -109,7 +109,9 @@ static void touch_vanishing_ino(struct store *s, struct footprint *f, uint64_t i
 {
 	struct store_inode n;
 
-	if (ino >= s->m.next_ino) /* an entry that is not applied yet may create it anywhere */
+	/* A pending log entry may create this inode in any directory, so assume that the change
+	 * affects all objects. */
+	if (ino >= s->m.next_ino)
 		footprint_add(f, OBJECT_ALL, FOOTPRINT_TOUCHES);
 	else if (store_inode_load(s, ino, -1, &n) == 0)
 		(void)touch_vanishing(s, &n, f);
@@ -172,9 +174,9 @@ static void touch_delete(struct store *s, struct footprint *f, struct fs_str pat
 		touch_tree(s, f, p.slot.ino);
 }
 
-/* Each step is examined in the state before the transaction. That is enough: if an earlier step
- * alters a name in a later step's path, the earlier step touches everything old that is
- * concerned. */
+/* Compute the footprint of each step from the state before the transaction. That is enough: if an
+ * earlier step alters a later step's path, the earlier step's footprint already contains the
+ * existing objects that are affected. */
 static void touch_txn(struct store *s, struct footprint *f, const struct fs_op *op)
 {
 	struct reader r = reader_of(op->txn.steps, op->txn.steps_len);
@@ -288,7 +290,7 @@ static void touch_change(struct store *s, uint64_t session, const struct fs_op *
 	case FS_OP_ETCD_REVOKE:
 		touch_owned(s, f, store_session_of_lease(s, op->lease.id), op->lease.id);
 		break;
-	/* These change only what is never cached, such as files without a name. */
+	/* These operations change only what is never cached, such as files without a name. */
 	case FS_OP_SESSION_OPEN:
 	case FS_OP_ETCD_GRANT:
 	case FS_OP_RELEASE:

@@ -8,7 +8,7 @@
 
 enum footprint_use {
 	FOOTPRINT_TOUCHES, /* the change may alter a cached answer about the object */
-	FOOTPRINT_DEPENDS, /* if the object changes first, the footprint may be another one */
+	FOOTPRINT_DEPENDS, /* an earlier change of the object can alter this footprint */
 };
 
 /* The objects that matter for one change. An object can appear several times. */

@@ -137,7 +137,8 @@ bool store_history_wants(struct store *s, uint64_t value_bytes)
 	return h->entry_bytes <= ENTRY_BYTES_MAX;
 }
 
-/* Let `text` point to a copy of its bytes. A small copy is made at `room`. Returns the rest of it. */
+/* Let `text` point to a copy of its bytes. A large text is copied to the heap, a small one to
+ * `room`. Returns the first unused byte of `room`. */
 static char *copy_text(struct store_history *h, struct fs_str *text, char *room)
 {
 	if (is_large(text->len)) {
@@ -220,7 +221,8 @@ static bool get_event(struct reader *r, struct history_event *e)
 	       e->kind <= HISTORY_GAP && e->key.path.len <= FS_PATH_BYTES_MAX;
 }
 
-/* The oldest log entry whose events are saved, if event `end` is the first one that is not. */
+/* Choose the log index at which the saved history starts, so that the events from there up to event
+ * `end` (exclusive) take about SAVED_BYTES at most. */
 static raft_index choose_saved_start(const struct store_history *h, size_t end)
 {
 	size_t bytes = 0;
@@ -298,7 +300,7 @@ static int load_events(struct store *s, const struct buf *bytes)
 	while (reader_left(&r) > 0 && get_event(&r, &e))
 		store_history_add(s, &e);
 	if (r.bad || reader_left(&r) > 0)
-		return store_fail(s, RFS_ECORRUPT, "the saved history of keys (Z) is damaged");
+		return store_fail(s, RFS_ECORRUPT, "the saved history of key changes is damaged");
 	return 0;
 }
 
@@ -313,7 +315,7 @@ int store_history_load(struct store *s)
 	h->keeps_large = h->saved.keeps_large != 0;
 	h->has_unsaved = true;
 	if (rc == 0 && h->saved.parts != (bytes.len + PART_BYTES - 1) / PART_BYTES)
-		rc = store_fail(s, RFS_ECORRUPT, "the saved history of keys (Z) is incomplete");
+		rc = store_fail(s, RFS_ECORRUPT, "the saved history of key changes is incomplete");
 	if (rc == 0 && h->saved.start != 0 && h->saved.applied == s->m.applied.index)
 		rc = load_events(s, &bytes);
 	buf_free(&bytes);

@@ -165,8 +165,7 @@ static const char *check_record(struct store_import *im, struct engine_bytes key
 	if (bad != NULL)
 		return bad;
 	if (!record_is_replicated(parts.kind))
-		return "the main record and the history of a node do not belong among these "
-		       "records";
+		return "this kind of record is local to one node and cannot be imported";
 	if (engine_bytes_cmp(record_key_bytes(&im->last), key) >= 0)
 		return "the records of the snapshot are not in the order of their keys";
 	return count_record(im, &parts, value);

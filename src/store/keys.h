@@ -8,7 +8,7 @@
 
 /* ---- names.c: from an inode to its names and paths ---- */
 
-/* Note that the inode `n` has got a name, or has lost one. The caller saves the inode. Call
+/* Record that the inode `n` has gained or lost a name. The caller saves the inode. Call
  * store_name_unlink() while n->attr.nlink still counts the name. */
 void store_name_link(struct store *s, struct store_inode *n, const struct store_name *name);
 void store_name_unlink(struct store *s, struct store_inode *n, const struct store_name *name);
@@ -50,7 +50,8 @@ struct store_found_list {
 struct store_search {
 	uint64_t budget; /* the work that is still allowed; reading one short name costs 1 */
 	struct store_found_list keys, dirs; /* `dirs`: all directories that were listed */
-	bool has_others; /* they also contain something else, such as symbolic links */
+	/* the search saw entries other than keys and directories, such as symlinks */
+	bool has_others;
 	struct buf paths;
 };
 
@@ -68,7 +69,7 @@ void store_search_free(struct store_search *q);
 
 /* ---- revisions.c: the revisions of keys, and their events in the history ---- */
 
-/* The key that a file is under one of its paths, without the value. */
+/* Describe the file `n` as an etcd key with the name `path`. The value is not read. */
 struct etcd_key store_key_of(struct store *s, const struct store_inode *n, struct fs_str path,
                              uint64_t since);
 
@@ -120,7 +121,7 @@ uint64_t store_lease_of(struct store *s, uint64_t session);
 
 /* ---- op_path.c ---- */
 
-/* How a PUT differs from that of `raftctl set`. */
+/* Options of store_put_file(), which writes the value of a key. */
 struct store_put {
 	bool from_api; /* new directories vanish with their last key */
 	bool keeps_value;
@@ -141,7 +142,7 @@ struct store_request {
 	const struct fs_op *op;
 	struct store_search search;
 	uint64_t bytes_max; /* of the result */
-	uint64_t deleted;   /* keys that the request has deleted one by one */
+	uint64_t deleted;   /* number of keys deleted so far, except in trees removed whole */
 };
 
 /* Append a result, followed by the first result->n_keys keys of the last search. -EMSGSIZE. */

@@ -103,7 +103,7 @@ struct store_dir_path {
 	uint64_t ino, since;
 	bool is_removed, is_too_long;
 	uint32_t len;
-	char text[]; /* ends with a slash, except for the root */
+	char text[]; /* the directory's path; ends with a slash unless it is the root directory */
 };
 
 void store_paths_forget(struct store *s)

@@ -17,7 +17,7 @@ struct chosen_step {
 struct plan {
 	struct store_request rq;
 	struct reader steps;
-	uint32_t number; /* of the step that is being read or executed */
+	uint32_t number; /* number of the step that is being read or executed */
 	struct chosen_step *chosen;
 	size_t n, cap;
 };

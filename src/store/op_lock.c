@@ -64,7 +64,8 @@ int store_op_lock(struct store *s, const struct fs_op *op, struct fs_result *res
 	if (object_op_is_claim(op)) {
 		if (!store_lock_stays(s, op->ino, op->lock_token))
 			return -ESTALE;
-		ask.since = op->lock_token; /* changes with this token remain valid */
+		/* Keep the lock's fencing token, so that changes that carry it remain valid. */
+		ask.since = op->lock_token;
 	}
 	if (object_op_is_flock(op) && n.unlocked_at != 0) {
 		n.unlocked_at = 0;

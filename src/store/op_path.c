@@ -53,7 +53,8 @@ static void fill_file(struct store *s, const struct fs_op *op, const struct stor
 {
 	if (how->sets_owner)
 		store_owner_set(s, n, how->owner);
-	if (how->owner != 0) /* the file must not vanish before its new owner */
+	/* Clear the time to live, so that the file lasts as long as the session that owns it. */
+	if (how->owner != 0)
 		store_ttl_set(s, n, 0);
 	if (how->from_api)
 		n->put_with_slash = op->put.path.p[0] == '/';

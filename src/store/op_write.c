@@ -50,11 +50,13 @@ static int check_setattr(const struct store *s, const struct fs_op *op, const st
 static void set_owner_and_mode(const struct fs_op *op, struct store_inode *n)
 {
 	bool chown = (op->attr.valid & (FS_SET_UID | FS_SET_GID)) != 0;
-	/* A mount shows files that vanish with the sticky bit, so `chmod u+x` would store this bit. */
+	/* A mount reports the sticky bit for files with an owning session or a time to live. `chmod
+	 * u+x` sends that bit back, so ignore it for these files. */
 	uint32_t bits = n->attr.owner != 0 || n->attr.ttl_s != 0 ? 06777 : 07777;
 
 	if (chown || (op->attr.valid & FS_SET_MODE) != 0)
-		n->vanishes_if_empty = false; /* it would come back with other permissions */
+		/* Keep the directory even when empty, or its permissions would be lost. */
+		n->vanishes_if_empty = false;
 	if ((op->attr.valid & FS_SET_UID) != 0)
 		n->attr.uid = op->attr.uid;
 	if ((op->attr.valid & FS_SET_GID) != 0)

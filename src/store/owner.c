@@ -172,7 +172,7 @@ bool store_is_owner_xattr(struct fs_str name)
 	return is_ttl(name) || fs_str_cmp(name, FS_STR(FS_XATTR_OWNER)) == 0;
 }
 
-/* The session or the seconds that a SETXATTR sets; 0: its value is not valid. */
+/* Parse the value of a SETXATTR as an owning session or a time to live in seconds; 0: invalid. */
 static uint64_t parse_value(const struct store *s, const struct fs_op *op)
 {
 	char text[16] = "";

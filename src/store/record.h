@@ -94,10 +94,12 @@ const char *record_get_meta(struct engine_bytes v, struct record_meta *m);
 #define RECORD_INODE_HEAD 170u /* bytes of an inode's record before the content of a small file */
 struct store_inode {
 	struct fs_attr attr;
-	uint64_t parent, cookie; /* the directory with the oldest name, and its place there; or 0 */
-	uint64_t entries;        /* directories: number of names; others: 0 */
-	uint32_t xattrs;         /* number of extended attributes; another record contains them */
-	uint32_t quota;          /* number of the quota that counts this inode; 0: none */
+	/* the directory that holds the inode's oldest name, and the name's position in it; 0: no
+	 * name */
+	uint64_t parent, cookie;
+	uint64_t entries; /* directories: number of names; others: 0 */
+	uint32_t xattrs;  /* number of extended attributes; another record contains them */
+	uint32_t quota;   /* number of the quota that counts this inode; 0: none */
 	/* Content number, used in the keys of the file's chunks. Normally the inode number. */
 	uint64_t content;
 	/* Index of the UNLOCK since which the flock(2) lock may stay with a mount; 0: it may
@@ -105,7 +107,7 @@ struct store_inode {
 	uint64_t unlocked_at;
 	/* The log entry that last changed the content or the owner, and the number of such changes. */
 	uint64_t value_revision, value_version;
-	uint64_t expires_ns;    /* when attr.ttl_s has passed, since the epoch; 0: never */
+	uint64_t expires_ns;    /* when the file expires, counted from 1970; 0: never */
 	bool vanishes_if_empty; /* a directory that a put of etcd's API has created */
 	bool put_with_slash;    /* the last put of etcd's API had a slash in front of the key */
 	/* A small file's content, or a symlink's target: attr.size bytes. */
@@ -214,7 +216,7 @@ const char *record_get_membership(struct engine_bytes v, struct record_membershi
 /* Record C: a file chunk. Its value is the chunk's bytes, without the zeros at their end. */
 const char *record_check_chunk(struct engine_bytes v);
 
-/* Record W: all that the store must know to delete the file chunk with the same numbers. */
+/* Record W describes one file chunk, so that the store can delete the chunk without reading it. */
 struct record_weight {
 	uint64_t weight; /* the hash of the chunk's record, which is part of the digest */
 	uint64_t blocks; /* of 512 bytes */

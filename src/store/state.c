@@ -55,7 +55,7 @@ static const struct store_recent *remember(struct store *s, const struct record_
 {
 	struct store_recent *r = find_recent(s, k);
 
-	/* The records of file chunks share place 0, so that they do not push out their inode. */
+	/* All file chunks share cache slot 0, so that they do not evict their inode's record. */
 	if (r == NULL && (k->p[0] == RECORD_CHUNK || k->p[0] == RECORD_WEIGHT))
 		r = &s->recent[0];
 	else if (r == NULL)

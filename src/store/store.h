@@ -44,7 +44,7 @@ struct store_change {
 	raft_index index; /* index of the log entry */
 	enum store_change_kind kind;
 	uint64_t ino, parent;   /* parent: the directory that contains the file */
-	struct fs_str path;     /* empty: longer than FS_PATH_BYTES_MAX */
+	struct fs_str path;     /* empty if the path is longer than FS_PATH_BYTES_MAX */
 	uint64_t old_parent;    /* RENAME: the directory before the change; otherwise 0 */
 	struct fs_str old_path; /* RENAME: the path before the change; otherwise empty */
 	uint64_t owner;         /* the session that owns the file; 0: none */

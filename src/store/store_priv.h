@@ -36,8 +36,9 @@
 #define STORE_LINGER_FREED_MAX   64u   /* a command frees at most this many removed files */
 #define STORE_LINGER_TRIMMED_MAX 1024u /* a TRIM command can free this many more removed files */
 #define STORE_FREED_MAX          256u  /* one command deletes at most this many file chunks */
-#define STORE_FREED_TRIMMED      64u /* file chunks that a TRIM command deletes; clients wait for it */
-#define STORE_FREED_AT_ONCE      64u /* a file with more chunks is deleted by several commands */
+/* One TRIM command deletes only this many file chunks, because clients wait meanwhile. */
+#define STORE_FREED_TRIMMED 64u
+#define STORE_FREED_AT_ONCE 64u /* a file with more chunks is deleted by several commands */
 /* Every command also deletes up to this many old chunks of removed and truncated files. For each
  * chunk of data that the command writes, it deletes up to STORE_FREED_BESIDE_A_CHUNK more. */
 #define STORE_FREED_BESIDE         8u
@@ -87,7 +88,7 @@ struct store_queue {
 struct store_recent {
 	struct record_key key;
 	bool exists;
-	uint64_t weight; /* its hash; 0: there is no such record */
+	uint64_t weight; /* the record's hash; 0: there is no such record */
 };
 
 #define STORE_RECENT_MAX 9u
@@ -101,7 +102,7 @@ struct store {
 	struct record_meta m;      /* the main record; each commit writes it to the engine */
 	struct raft_pos committed; /* last log entry whose changes are committed to the engine */
 	struct raft_pos durable;   /* position of the last log entry that is flushed to disk */
-	struct store_flush *flush; /* is running, or must be repeated; NULL: none */
+	struct store_flush *flush; /* the flush that runs or must be retried; NULL: none */
 	bool flushing;             /* a flush to disk is running */
 	size_t snapshots;          /* number of open snapshots */
 	struct store_session *sessions, *etcd_leases; /* by id; by the id of the lease */
@@ -127,8 +128,9 @@ struct store {
 	uint64_t seq;     /* sequence number of the command in its session */
 	bool trial;       /* trial run of a transaction (op_txn.c): opts.on_change is not called */
 	uint64_t freed;   /* file chunks that this log entry has deleted so far */
-	bool removes_owned; /* files vanish, so their events name no session */
-	struct {            /* a key before its change: see store_value_begin() */
+	/* Files are being removed automatically, so their events name no session as the author. */
+	bool removes_owned;
+	struct { /* a key before its change: see store_value_begin() */
 		struct etcd_key key;
 		struct buf value;
 		bool has_value;
@@ -405,7 +407,8 @@ struct store_slot {
 	uint32_t type;   /* if found: mode & S_IFMT */
 	uint64_t cookie; /* identifies the name's record, or the one that it would get */
 	bool full;       /* the name cannot be added: too many names have the same hash */
-	uint64_t since;  /* see struct record_dentry; if not found: the current log entry */
+	/* log index that created the name; the current index if the name is missing */
+	uint64_t since;
 };
 
 static inline struct store_name store_name_at(uint64_t dir, const struct store_slot *slot,
@@ -534,7 +537,7 @@ struct store_path {
 	struct fs_str name;     /* the component */
 	struct fs_str rest;     /* the part of the path after `name`; empty if `name` exists */
 	struct store_slot slot; /* the result of the search for `name` in `dir` */
-	uint64_t since;         /* the highest store_slot.since of all components */
+	uint64_t since;         /* log index that created the newest name in the path */
 };
 
 /* Search for a path. -EINVAL, -ENAMETOOLONG, -ENOTDIR, -ELOOP (it leads through a symlink). */

@@ -50,10 +50,10 @@ struct verify {
 	struct store *s;
 	struct seen *inodes;
 	uint64_t digest, ino_max, locks, freeings;
-	/* Some records follow from others. These are the sums of the hashes of those that must exist,
-	 * and of those that exist. */
+	/* Some records are derived from other records. These are the sums of the hashes of the
+	 * derived records that must exist, and of those that were found. */
 	uint64_t derived_expected, derived_found;
-	uint64_t owned_left; /* U records of the current session that must follow */
+	uint64_t owned_left; /* number of U records still expected for the current session */
 	struct store_counts counts;
 	/* the previous D record */
 	uint64_t last_dir, last_cookie;
@@ -108,7 +108,8 @@ static const char *check_derived_record(struct verify *v, const struct store_wal
 	return NULL;
 }
 
-/* The hash of the fact that an inode has a name. A D record says this, and an I or N record too. */
+/* Hash one link from a directory to an inode. Each link is stored twice, with the directory (record
+ * D) and with the inode (record I or N), and both must give the same hash. */
 static uint64_t hash_name(uint64_t ino, uint64_t dir, uint64_t cookie)
 {
 	const struct record_key k = record_key(RECORD_DENTRY, dir, cookie);
@@ -128,10 +129,10 @@ static const char *check_name_record(struct verify *v, const struct store_walk *
 	v->derived_found += hash_name(w->key.first, r.dir, r.cookie);
 	return store_dir_get(v->s, r.dir, r.cookie, &d) == 1 && d.since == w->key.second
 	               ? NULL
-	               : "this further name of a file is not in its directory";
+	               : "this hard link is not in its directory";
 }
 
-/* The first U record of a session has the number of the others. */
+/* The first U record of a session counts the session's files. One U record per file follows. */
 static const char *check_owned_record(struct verify *v, const struct store_walk *w)
 {
 	if (!store_session_known(v->s, w->key.first))
@@ -141,7 +142,7 @@ static const char *check_owned_record(struct verify *v, const struct store_walk 
 		return check_derived_record(v, w);
 	}
 	if (v->owned_left != 0)
-		return "the number of files of the previous session is wrong";
+		return "the previous session's file count does not match its list of files";
 	return record_get_numbers(w->value, &v->owned_left, sizeof(v->owned_left));
 }
 
@@ -606,9 +607,11 @@ static int check_totals(struct verify *v)
 		check_equal(v->s, "bytes of a quota", v->s->quotas[id].bytes,
 		            v->quota_used[id].bytes);
 	}
-	check_equal(v->s, "number of further files of the last session", v->owned_left, 0);
+	if (v->owned_left != 0)
+		store_fail(v->s, RFS_ECORRUPT,
+		           "the stored number of files that a session owns is wrong");
 	check_equal(v->s, "digest", m->digest, v->digest);
-	check_equal(v->s, "hash of the records that follow from others", v->derived_found,
+	check_equal(v->s, "checksum of the store's index records", v->derived_found,
 	            v->derived_expected);
 	if (v->ino_max >= m->next_ino)
 		store_fail(v->s, RFS_ECORRUPT,

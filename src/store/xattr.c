@@ -147,7 +147,8 @@ void store_xattr_drop_privileges(struct store *s, struct store_inode *n)
 static int end_change(struct store *s, struct store_inode *n, struct fs_result *res)
 {
 	store_inode_touch(s, n, false);
-	n->vanishes_if_empty = false; /* it would come back without its attributes */
+	/* Keep the directory even when empty, or its extended attributes would be lost. */
+	n->vanishes_if_empty = false;
 	store_end_change(s, n, false);
 	return store_result_attr(res, n);
 }

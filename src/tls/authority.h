@@ -7,7 +7,7 @@
 #include "roster.h"
 
 #define AUTHORITY_CERT_DAYS  90 /* how long the certificate of a host is valid */
-#define AUTHORITY_RENEW_DAYS 60 /* it is renewed when fewer days remain */
+#define AUTHORITY_RENEW_DAYS 60 /* a certificate is renewed when fewer days remain */
 
 struct authority {
 	char cert[ROSTER_PEM_BYTES], key[ROSTER_PEM_BYTES];

@@ -93,7 +93,7 @@ struct draft {
 	/* The raftfs:// name. It must not contain characters that have a meaning in OpenSSL's
 	 * extension syntax. */
 	char uri[CERT_URI_MAX];
-	char hosts[HOSTS_BYTES];              /* further names in that syntax, each after a comma */
+	char hosts[HOSTS_BYTES];              /* more subjectAltName entries, each after a comma */
 	const char *basic, *usage, *extended; /* NULL: none */
 	long begins_s, ends_s;                /* seconds from now */
 };

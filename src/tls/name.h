@@ -31,7 +31,7 @@ struct cert_name {
 	enum cert_role role;
 	uint64_t node_id;             /* for CERT_NODE */
 	char name[CERT_WORD_MAX + 1]; /* for all roles but CERT_NODE */
-	char host[256];               /* only to issue the certificate of a node; "": unknown */
+	char host[256];               /* host to name in a node's new certificate; "": unknown */
 };
 
 /* Parse `uri`. Error: -EINVAL. */

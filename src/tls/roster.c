@@ -242,13 +242,14 @@ static const char *find_token_problem(const struct roster_token *t, const struct
                                       int64_t now_s)
 {
 	if (t == NULL)
-		return "is unknown: it is mistyped, was revoked, or has expired";
+		return "the token is unknown: it is mistyped, was revoked, or has expired";
 	if (t->expires_s <= now_s)
-		return "has expired";
+		return "the token has expired";
 	if (t->key[0] != '\0' && strcmp(t->key, wish->key) != 0)
-		return "was already used by another host";
+		return "the token was already used by another host";
 	if (wish->address[0] != '\0' && t->role != CERT_NODE)
-		return "does not allow a node, only 'raftctl join --mount-only'";
+		return "the token does not allow a node to join; it allows only "
+		       "'raftctl join --mount-only'";
 	return NULL;
 }
 
@@ -294,11 +295,10 @@ int roster_join(struct roster *r, const char *hash, const struct roster_host *wi
 	enum cert_role role;
 
 	if (problem != NULL)
-		return rfs_err_set(
-		        err, -EACCES,
-		        "token %.*s %s. For a new token, run 'raftctl token create' on a "
-		        "host with a node",
-		        ROSTER_TOKEN_ID_CHARS, hash, problem);
+		return rfs_err_set(err, -EACCES,
+		                   "cannot join with token %.*s: %s. For a new token, run "
+		                   "'raftctl token create' on a host with a node",
+		                   ROSTER_TOKEN_ID_CHARS, hash, problem);
 	role = t->role == CERT_NODE && wish->address[0] == '\0' ? CERT_CLIENT : t->role;
 	if (known != NULL && known->role != role)
 		return rfs_err_set(

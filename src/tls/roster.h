@@ -49,7 +49,7 @@ struct roster_token {
 	char hash[ROSTER_HASH_BYTES]; /* of the token's secret */
 	enum cert_role role;
 	int64_t expires_s;
-	char key[ROSTER_KEY_BYTES]; /* of the host that has used the token; "": not used yet */
+	char key[ROSTER_KEY_BYTES]; /* public key of the host that used the token; "": unused */
 };
 
 struct roster {
@@ -57,7 +57,8 @@ struct roster {
 	 * grows with each change. Version 0: `raftctl init` wrote this roster, and no node has run
 	 * yet. */
 	uint64_t generation, version;
-	char authority[ROSTER_PEM_BYTES]; /* its certificate; "": the leader must create one */
+	/* the authority's certificate; "": the leader must create an authority */
+	char authority[ROSTER_PEM_BYTES];
 	uint64_t last_node_id;
 	struct roster_host *hosts;
 	size_t n_hosts;

@@ -24,10 +24,11 @@ struct tls_context {
 	SSL_CTX *ssl;
 	struct cert_name name;
 	char key[ROSTER_KEY_BYTES];
-	int64_t expiry_s; /* 0: a managed certificate that is not valid now */
+	int64_t expiry_s; /* when the certificate expires; 0: it is managed, and not valid now */
 	bool expiry_of_ca;
-	struct tls_managed *managed;         /* NULL: the cluster does not manage the certificate */
-	char fingerprint[ROSTER_HASH_BYTES]; /* see tls_context_new_joining(); otherwise "" */
+	struct tls_managed *managed; /* NULL: the cluster does not manage the certificate */
+	/* fingerprint of the authority that a joining or leaving host trusts; otherwise "" */
+	char fingerprint[ROSTER_HASH_BYTES];
 };
 
 /* ---- stream.c ---- */

@@ -325,7 +325,8 @@ void wal_append(struct wal *w, const struct raft_entry *entries, size_t n, uint6
 	for (size_t i = 0; i < n; i++)
 		append_entry(w, &entries[i], epoch);
 	(void)pthread_mutex_unlock(&w->mu);
-	(void)pthread_cond_signal(&w->work); /* after the unlock, or the writer would wait for it */
+	/* Signal after unlocking, so that the writer thread does not block on the mutex. */
+	(void)pthread_cond_signal(&w->work);
 	evict_chunks(w);
 }
 

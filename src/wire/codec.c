@@ -334,7 +334,8 @@ int wire_get_version(const void *p, size_t n, uint32_t *version, struct rfs_err 
 
 /* ---- messages ---- */
 
-/* The operation has its own table, and its place is between the other fields. */
+/* Encode a request. Its operation is encoded from a separate field table, between the other
+ * fields. */
 static void put_request(struct buf *b, const struct wire_request *r)
 {
 	struct fields before = messages[FRAME_REQUEST], after = before;

@@ -53,11 +53,11 @@ struct wire_hello_reply {
 #define WIRE_DROPPED_MAX 8u
 struct wire_lease {
 	uint64_t session; /* 0: no report */
-	uint64_t term;    /* of the leader; the mount uses no lease of an earlier term any more */
+	uint64_t term;    /* the leader's term; the mount has given up leases of earlier terms */
 	uint64_t epoch;   /* the mount has dropped everything that it got in its earlier epochs */
-	uint64_t seen;    /* serial number of the last grant or revocation that it has handled */
+	uint64_t seen;    /* number of the last grant or revocation that the mount has handled */
 	bool is_valid;    /* the mount had a valid lease when it sent the request */
-	const void *dropped; /* objects that it has dropped by itself, 8 bytes each */
+	const void *dropped; /* objects that the mount has evicted by itself, 8 bytes each */
 	uint32_t dropped_len;
 	/* FS_OP_RENEW: the mount's clock, and how well its cache has worked since the last
 	 * renewal. */
@@ -78,7 +78,8 @@ struct wire_revoke {
 	uint64_t epoch, serial, object;
 };
 
-/* Numbers of a leader. All but the first two count from the start of its process. */
+/* A leader's lease statistics. `leases` and `objects` are current counts; the other fields cover
+ * the time since the process started. */
 struct wire_lease_counts {
 	uint64_t leases, objects;
 	uint64_t revocations;
@@ -171,12 +172,13 @@ enum wire_admin_kind {
 	WIRE_ADMIN_SUSPEND = 5,  /* period_ms: how long the receiving node pauses, for tests */
 
 	/* For clusters that manage their certificates (src/tls/roster.h): */
-	WIRE_ADMIN_ROSTER = 6,       /* nothing: only get the roster */
-	WIRE_ADMIN_TOKEN_ADD = 7,    /* name: hash of the secret; role period_ms */
+	WIRE_ADMIN_ROSTER = 6, /* nothing: only get the roster */
+	/* Add a join token with `role`, valid for `period_ms`. `name` is the hash of its secret. */
+	WIRE_ADMIN_TOKEN_ADD = 7,
 	WIRE_ADMIN_TOKEN_REVOKE = 8, /* name: id of the token */
 	WIRE_ADMIN_CERT_REVOKE = 9,  /* name: of the host */
 	WIRE_ADMIN_EXPECT =
-	        10, /* member: it will be removed and added, and keeps its certificate */
+	        10, /* let `member` keep its certificate while it is removed and added again */
 };
 
 /* An administrative request. Only the leader changes members and transfers the leadership. Other
@@ -198,7 +200,7 @@ struct wire_admin_reply {
 	char text[WIRE_TEXT_MAX];
 	uint64_t leader_id;
 	char leader_address[WIRE_TEXT_MAX];
-	const void *roster; /* encoded; after a successful request that concerns the roster */
+	const void *roster; /* the encoded roster, if a request about the roster has succeeded */
 	uint32_t roster_len;
 };
 
@@ -207,9 +209,10 @@ struct wire_admin_reply {
  * is FRAME_ADMIN_REPLY. */
 struct wire_enrollment {
 	bool leaves;
-	char secret[65]; /* of the token. With `leaves`, the token becomes usable again. */
+	/* the join token's secret; if the host leaves, the token can be used again */
+	char secret[65];
 	char name[64];
-	char address[WIRE_TEXT_MAX]; /* of the host's node; "": it only mounts */
+	char address[WIRE_TEXT_MAX]; /* address of the host's node; "": the host runs no node */
 	uint64_t node_id;            /* 0: the cluster chooses */
 };
 

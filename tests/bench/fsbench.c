@@ -626,7 +626,7 @@ static void check_files(void)
 
 static void rm_tree(const char *p)
 {
-	/* collect, then remove: removal while reading a directory may skip */
+	/* Collect the names first: readdir() may skip entries if files are removed meanwhile. */
 	for (;;) {
 		DIR *d = opendir(p);
 		struct dirent *e;
@@ -749,7 +749,7 @@ static void run(const char *w)
 	long per = (g_n + g_t - 1) / g_t, nf;
 	char p[2200];
 	g_wl = w;
-	nf = per < 100 ? per : 100; /* files for random access, each thread */
+	nf = per < 100 ? per : 100; /* number of files that each thread accesses at random */
 	if (is("create")) {
 		simple(op_create_n, per, 0);
 	} else if (is("create_fsync")) {
@@ -842,7 +842,7 @@ static void run(const char *w)
 		close_each();
 		teardown();
 	} else if (is("seq")) {
-		/* three lines: write+fsync, read after the cold command, read again */
+		/* Print three results: write and fsync, read with cold caches, read again. */
 		long chunks = g_mib * 1024 * 1024 / CHUNK / g_t;
 		if (chunks < 1)
 			chunks = 1;

@@ -240,7 +240,9 @@ static void raft(const char *dir, size_t size, long batch, long n, const char *m
 		p[k] = fork();
 		if (!p[k]) {
 			if (k)
-				close(s[0]); /* or the other follower never sees the end */
+				/* Close the inherited socket, or the first follower never gets
+				 * EOF. */
+				close(s[0]);
 			int c = take(l);
 			while (full_read(c, b, len)) {
 				store(fd, b, len, mode);

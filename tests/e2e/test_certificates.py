@@ -68,7 +68,7 @@ def test_wrong_tokens_are_refused_and_logged_without_their_secret(env):
         for token, reason in [(expired, "has expired"), (revoked, "is unknown"), (with_other_letter(good, 100), "is unknown"),
                               (used, "was already used"), (for_mounts, "does not allow a node")]:
             check(reason in new.fail("join", address, token, code=4), f"join does not say that the token {reason}")
-            a.wait_said(f"refused host new at .*: token [0-9a-f]{{8}} {reason}")
+            a.wait_said(f"refused host new at .*: cannot join with token [0-9a-f]{{8}}: the token {reason}")
         for token in (other.invitation[1], with_other_letter(good, 20)):
             check("The token was not sent" in new.fail("join", address, token, code=4), "join accepts another authority")
         new.fail("join", address, good[:-1], code=4)

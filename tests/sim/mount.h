@@ -15,15 +15,17 @@ enum mount_slot { SLOT_SESSION, SLOT_READ, SLOT_CHANGE, SLOT_LOCK, SLOT_CLAIM, M
 
 struct mount_request {
 	struct fs_op op;
-	uint64_t id; /* also its sequence number; 0: no request */
+	uint64_t id; /* the request's id and sequence number; 0: no request */
 	uint64_t called_us, send_at_us;
-	uint64_t index, truth; /* a read: the newest state when it began, and the result there */
+	/* for a read: the highest applied index when the read began, and the correct result at that
+	 * index */
+	uint64_t index, truth;
 };
 
 struct sim_mount {
 	struct client_lease *lease;
 	struct lease_leader leader;
-	unsigned node; /* that the mount regards as the leader */
+	unsigned node; /* the node that the mount regards as the leader */
 	uint64_t last_id;
 	uint64_t life; /* how often it has started */
 	struct mount_request requests[MOUNT_SLOTS];
@@ -35,8 +37,9 @@ struct sim_mount {
 	uint64_t frozen_until_us, cut_until_us;
 
 	bool locked;
-	uint64_t lock_safe_until_ms; /* for a lock that the mount has taken alone; otherwise 0 */
-	bool lock_lost;              /* another mount has had this lock since */
+	/* until when a lock that the mount took without asking the leader is safe; otherwise 0 */
+	uint64_t lock_safe_until_ms;
+	bool lock_lost; /* another mount got the lock after this mount took it */
 };
 
 /* mount.c */

@@ -236,7 +236,7 @@ struct sim {
 	struct sim_client clients[SIM_CLIENTS_MAX];
 	struct sim_key *keys;
 	struct sim_mount *mounts;
-	struct store *newest; /* has applied every entry that any node has applied */
+	struct store *newest; /* a reference store with every entry that any node has applied */
 	bool blocked[SIM_NODES_MAX][SIM_NODES_MAX];
 	bool calm;     /* the faults are over */
 	bool expires;  /* an operator has ended sessions */

@@ -54,6 +54,7 @@ void any_seq(struct any_known *known, struct any_input *in, uint64_t *session, u
 struct rng;
 struct fs_op any_random_op(struct any_known *known, enum fs_op_kind kind, struct rng *rng);
 
-enum fs_op_kind any_random_change(struct rng *rng); /* mostly one that changes names or values */
+/* Choose a random kind of operation, usually one that changes names or values. */
+enum fs_op_kind any_random_change(struct rng *rng);
 
 #endif
