@@ -20,9 +20,7 @@ uint64_t store_content_add_chunk(struct store *s, uint64_t content, uint64_t chu
 	                                (bytes.len + 511) / 512};
 
 	k = record_key(RECORD_WEIGHT, content, chunk);
-	buf_clear(&s->rec);
-	record_put_numbers(&s->rec, &r, sizeof(r));
-	(void)store_state_add(s, &k, s->rec.data, s->rec.len);
+	store_state_add_numbers(s, &k, &r, sizeof(r));
 	return r.blocks;
 }
 

@@ -62,7 +62,7 @@ void store_linger(struct store *s, struct store_inode *n)
 	store_owner_set(s, n, 0);
 	store_ttl_set(s, n, 0);
 	store_inode_save(s, n);
-	store_state_put_numbers(s, &k, &l.r, sizeof(l.r));
+	store_state_add_numbers(s, &k, &l.r, sizeof(l.r));
 	enqueue_lingering(s, &l);
 }
 

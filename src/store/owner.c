@@ -16,7 +16,8 @@ static void move_record(struct store *s, enum record_kind kind, uint64_t ino, ui
 	const struct record_key old = record_key(kind, from, ino), new = record_key(kind, to, ino);
 
 	if (from != 0)
-		store_state_del(s, &old);
+		store_state_del_unread(
+		        s, &old, store_weight(record_key_bytes(&old), (struct engine_bytes){0}));
 	if (to != 0)
 		(void)store_state_add(s, &new, NULL, 0);
 }

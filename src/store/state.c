@@ -139,12 +139,19 @@ int store_state_get_numbers(struct store *s, const struct record_key *k, void *n
 	return bad != NULL ? store_fail_record(s, record_key_bytes(k), bad) : rc;
 }
 
-void store_state_put_numbers(struct store *s, const struct record_key *k, const void *numbers,
+void store_state_add_numbers(struct store *s, const struct record_key *k, const void *numbers,
                              size_t bytes)
 {
 	buf_clear(&s->rec);
 	record_put_numbers(&s->rec, numbers, bytes);
-	store_state_put(s, k, s->rec.data, s->rec.len);
+	(void)store_state_add(s, k, s->rec.data, s->rec.len);
+}
+
+void store_state_put_numbers(struct store *s, const struct record_key *k, const void *numbers,
+                             size_t bytes)
+{
+	s->m.digest -= find_old(s, k)->weight;
+	store_state_add_numbers(s, k, numbers, bytes);
 }
 
 void store_walk_open(struct store *s, struct store_walk *w, const struct record_key *prefix,

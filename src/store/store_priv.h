@@ -196,6 +196,8 @@ void store_state_forget(struct store *s);
 /* Read and write a record that is a struct of 64-bit numbers. Reading returns 1, or 0: no record. */
 int store_state_get_numbers(struct store *s, const struct record_key *k, void *numbers,
                             size_t bytes);
+void store_state_add_numbers(struct store *s, const struct record_key *k, const void *numbers,
+                             size_t bytes);
 void store_state_put_numbers(struct store *s, const struct record_key *k, const void *numbers,
                              size_t bytes);
 /* STORE_FAILED if s->fail contains an error, otherwise 0. */
