@@ -48,7 +48,7 @@ struct request_args {
 	struct fs_op op;
 	request_done done;   /* sends the reply after success; NULL: reply without data */
 	bool handles_errors; /* `done` is also called if the request has failed */
-	bool has_default;    /* `done` has a default reply, so time out early without a quorum */
+	bool has_default;    /* `done` can reply without a result: short timeout if no quorum */
 	struct file *file;   /* the open file that the request uses; NULL: none */
 	uint64_t ino;        /* the inode that the request reads, changes or syncs; or 0 */
 	uint64_t lock_owner; /* kernel's id of the process whose locks protect the change; or 0 */

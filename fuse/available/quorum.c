@@ -25,8 +25,8 @@ struct quorum_monitor {
 	uint64_t silent_ms;      /* for how long the cluster has not answered */
 	bool lost;
 
-	struct survey *survey; /* NULL: none is running */
-	bool surveyed;         /* a survey has ended since the cluster's last answer */
+	struct survey *survey; /* asks all nodes for their status; NULL: none is running */
+	bool surveyed;         /* the status requests ended after the cluster became silent */
 	uint64_t election_ms;  /* additional time to wait for the election of a leader */
 };
 

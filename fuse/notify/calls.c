@@ -13,7 +13,7 @@
 #include "../reply.h"
 #include "../request.h"
 
-/* The other mount's change that the notifier repeats by `req`; NULL: `req` is not from it. */
+/* The change that the notifier is repeating; NULL: another process has sent `req`. */
 static struct expected_change *notifier_change(fuse_req_t req)
 {
 	struct notify *n = mount_of(req)->notify;
@@ -84,7 +84,8 @@ static void answer_with_inode(fuse_req_t req, uint64_t ino, uint32_t mode, reque
 	request_start(mount_of(req), req, &a);
 }
 
-/* The notifier must enter the directory of a change, even if a later change has removed it. */
+/* Build a lookup reply as if a removed directory still existed. The notifier process needs the
+ * directory to repeat an earlier change in it for inotify. */
 static struct fuse_entry_param removed_dir_entry(fuse_req_t req,
                                                  const struct notify_message *removal)
 {

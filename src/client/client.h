@@ -98,7 +98,7 @@ struct client_req *client_submit(struct client *c, const struct fs_op *op, uint6
                                  client_cb cb, void *ctx);
 
 /* Try to answer a read from the cache, or a flock(2) request with a lock that stays with this
- * client. The answer is as current as one of the leader. res->data is borrowed until the loop runs
+ * client. The answer is as current as the leader's. res->data is borrowed until the loop runs
  * again. */
 bool client_answer_cached(struct client *c, const struct fs_op *op, struct fs_result *res);
 /* Let a request that was just submitted use the lease and fill the cache. Its reply then does not

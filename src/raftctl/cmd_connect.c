@@ -72,7 +72,8 @@ static int request_status(struct ctl *ctl, struct config_node *at, struct wire_s
 		at->id = st->node_id;
 		rc = err->code;
 	}
-	if (rc == 0 && trial->tls != NULL) { /* the shell will no longer use the cluster file */
+	/* Keep the TLS settings: after 'connect', raftctl's shell does not use the cluster file. */
+	if (rc == 0 && trial->tls != NULL) {
 		ctl->tls_files = trial->tls_files;
 		ctl->tls_settled = true;
 	}

@@ -12,19 +12,20 @@
 
 struct gate;
 
-/* What the gate knows about one change. The caller zeroes it and sets `session`. */
+/* The state of one change, from the first attempt to propose it until gate_release(). The caller
+ * zeroes the struct and sets `session`. */
 struct gate_ticket {
-	uint64_t session; /* that makes the change; 0: none */
+	uint64_t session; /* the session that makes the change; 0: none */
 	struct footprint footprint;
 	bool admitted;
-	bool unexamined; /* admitted without a footprint, because no mount had a lease */
+	bool unexamined; /* no mount had a lease, so the affected objects were not computed */
 };
 
 struct gate *gate_new(struct core *core, struct leases *leases, const struct replica_opts *opts);
 void gate_free(struct gate *g); /* after all tickets were released */
 
-/* Returns true if the change may be proposed. The caller must propose admitted changes in this
- * order. Otherwise the function sends the necessary revocations, and the change must wait. */
+/* Returns true if the change may be proposed. The caller must propose admitted changes in the
+ * order of admission. false: the change must wait; the function sends the necessary revocations. */
 bool gate_admit(struct gate *g, struct gate_ticket *t, const struct fs_op *op);
 /* Whether a waiting change may be able to continue. If so, call gate_begin_pass(), and then
  * gate_admit() again for all waiting changes, in the order of their arrival. */

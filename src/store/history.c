@@ -20,9 +20,10 @@ struct event {
 	char text[];            /* the path and the small values */
 };
 
-/* Record Z 0. The records Z 1 to Z `parts` contain the events. */
+/* The header of the saved history. It is stored in the database as the record of type Z with
+ * number 0. The Z records with the numbers 1 to `parts` contain the events. */
 struct saved {
-	uint64_t start, applied; /* all events of these log entries are saved */
+	uint64_t start, applied; /* first and last log index whose events are saved */
 	uint64_t parts;
 	uint64_t keeps_large;
 };
