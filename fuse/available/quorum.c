@@ -8,8 +8,8 @@
 #define READ_EVERY_MS   200u
 #define READ_TIMEOUT_MS 10000u
 #define TICK_MS         50u /* interval of the timer while the cluster has not answered */
-/* A late tick counts for at most this time. If this process was stopped for a while, the answer may
- * already be waiting in the socket. */
+/* One tick adds at most this time to silent_ms. If this process was stopped for a while, the answer
+ * may already be waiting in the socket. */
 #define TICK_MS_MAX 100u
 
 struct quorum_monitor {
@@ -20,13 +20,13 @@ struct quorum_monitor {
 	uv_timer_t timer;
 	uint64_t ticked_ms;
 
-	struct client_req *read; /* NULL: none is unanswered */
+	struct client_req *read; /* the read that tests for a quorum; NULL: none is running */
 	bool waiting;            /* the last read has not succeeded */
 	uint64_t silent_ms;      /* for how long the cluster has not answered */
 	bool lost;
 
 	struct survey *survey; /* asks all nodes for their status; NULL: none is running */
-	bool surveyed;         /* the status requests ended after the cluster became silent */
+	bool surveyed;         /* a survey has finished since the cluster last answered */
 	uint64_t election_ms;  /* additional time to wait for the election of a leader */
 };
 

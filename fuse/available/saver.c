@@ -87,7 +87,7 @@ static void clear_inos(struct ino_item **set)
 
 static void begin_update(uv_timer_t *timer);
 
-/* An update may begin only after the watch, or a change between the two would be missed. */
+/* The watch must start before an update does. Otherwise a change in between would be missed. */
 static void schedule_update(struct saver *s)
 {
 	if (s->state == SAVER_IDLE && s->watched_index != 0 && (s->wants_update || s->wants_full) &&
@@ -386,7 +386,7 @@ struct copy *saver_copy(struct saver *s)
 
 void saver_put_status(const struct saver *s, struct buf *b)
 {
-	buf_printf(b, "saved: %s\nsaved_index: %llu\nsaved_bytes: %llu of %llu\n", s->dir,
+	buf_printf(b, "saved: %s\nsaved_index: %llu\nsaved_bytes: %llu (limit: %llu)\n", s->dir,
 	           (unsigned long long)s->stored_index, (unsigned long long)s->copy.bytes,
 	           (unsigned long long)s->budget.bytes_max);
 	if (s->copy.root == 0)

@@ -1,8 +1,10 @@
 /* Computes from the status of all nodes how many more failures the cluster survives.
  *
  * Only voters count. If the leader has answered, a voter works if the leader is in contact with it.
- * So a voter that answers this client but is cut off from the leader counts as failed. If the
- * leader has not answered, a voter works if it has answered, or if a majority follows it. */
+ * So a voter that answers this client but is cut off from the leader counts as failed.
+ *
+ * If a majority follows a leader that has not answered, the working voters are that leader and the
+ * voters that report following it. If no leader is known, every voter that has answered works. */
 #ifndef RFS_CLIENT_TOLERANCE_H
 #define RFS_CLIENT_TOLERANCE_H
 

@@ -86,7 +86,7 @@ bool doctor_check_config(struct doctor *d)
 			doctor_advise(d, "editor %s", doctor_quote(path).text);
 		return false;
 	}
-	doctor_report(d, DOCTOR_OK, "%s describes the cluster %s", path, d->cfg.name);
+	doctor_report(d, DOCTOR_OK, "%s is valid; the cluster is named %s", path, d->cfg.name);
 	return true;
 }
 

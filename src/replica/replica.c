@@ -46,7 +46,7 @@ static void on_step(void *ctx, const struct raft_out *out, enum raft_role was)
 		reads_on_ready(r->reads, &out->reads[i]);
 	if (was != RAFT_LEADER && core_leads(r->core)) {
 		sessions_begin(r->sessions);
-		r->send_status = true; /* mounts must report to the new leader before it can work */
+		r->send_status = true; /* changes wait for mounts to report to the new leader */
 	} else if (was == RAFT_LEADER && !core_leads(r->core)) {
 		changes_fail_all(r->changes, RFS_EUNKNOWN);
 		gate_close(r->gate);

@@ -527,7 +527,8 @@ uint64_t store_drop_link(struct store *s, struct store_inode *n, uint64_t keep_i
  * history. A directory is removed with everything below it; a file is passed to store_drop_link(). */
 uint64_t store_drop_name(struct store *s, struct store_inode *n, const struct store_name *name,
                          uint64_t keep_ino);
-/* Remove a name of `n` from the directory `dir`, and do all that follows from this. */
+/* Remove a name of `n` from the directory `dir`, add the removal to the history, and save `dir`.
+ * Then call store_drop_name(), and return its result. */
 uint64_t store_remove_name(struct store *s, struct store_inode *dir, struct store_inode *n,
                            const struct store_name *name, uint64_t keep_ino);
 

@@ -38,7 +38,8 @@ void watch_cache(struct sim *s, struct sim_mount *m)
 			         ull(store_applied(s->newest).index));
 }
 
-/* The command has given the lock to a mount. */
+/* `cmd` is a successful LOCK, from any mount. Check that it does not conflict with a lock that `m`
+ * took without asking the leader. */
 static void check_lock(struct sim *s, struct sim_mount *m, const struct store_cmd *cmd)
 {
 	if (m->lock_safe_until_ms == 0 || !store_session_known(s->newest, m->leader.session))
@@ -72,7 +73,7 @@ void watch_read_asked(struct sim *s, struct mount_request *r)
 	r->truth = read_newest(s, &r->op);
 }
 
-/* Under a lease, a leader may answer from an older state, if the result is the same there. */
+/* Under a lease, a leader may answer from an older state, if that state gives the same result. */
 void watch_read_answered(struct sim *s, const struct mount_request *r, const struct fs_result *res)
 {
 	if (res->index < r->index && hash_result(res) != r->truth)
