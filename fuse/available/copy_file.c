@@ -252,9 +252,10 @@ static int set_load_error(const struct copy_file *f, int rc, struct rfs_err *err
 	if (rc == RFS_ECORRUPT)
 		why = "a record is incomplete or damaged; only the updates before it are used";
 	else if (rc == RFS_EIDENTITY)
-		why = "the file belongs to another cluster or another subdir=, and is not used";
+		why = "the saved copy belongs to another cluster or another subdir=, and is not "
+		      "used";
 	else if (rc == -EFBIG)
-		why = "the file is larger than saved_max= allows, and is not used";
+		why = "the saved copy is larger than saved_max= allows, and is not used";
 	return rfs_err_set(err, rc, "%s/" FILE_NAME ": %s", f->path, why);
 }
 

@@ -65,7 +65,7 @@ void tolerance_describe(const struct tolerance *t, struct buf *out)
 	buf_printf(out, ": %u of %u voters work%s", t->working, t->voters,
 	           t->working == 1 ? "s" : "");
 	if (count_spare_voters(t) < 0)
-		buf_printf(out, ", but the cluster needs %u", t->voters / 2 + 1);
+		buf_printf(out, ", but a quorum needs %u", t->voters / 2 + 1);
 	else if (!t->has_quorum)
 		buf_printf(out, ", but there is no leader");
 	if (t->joint)

@@ -413,7 +413,8 @@ static int check_managed(struct loader *l)
 	for (size_t i = 0; i < N_KEYS; i++)
 		if (l->lines[i] != 0 && is_in_table(keys[i].name, "tls") &&
 		    &keys[i] != find_key("tls.managed"))
-			return report(l, keys[i].name, "cannot be used together with tls.managed");
+			return report(l, keys[i].name,
+			              "this setting cannot be used together with tls.managed");
 	if (l->cfg.n_nodes > 1)
 		return report_line(l, l->node_lines[1], "node",
 		                   "with tls.managed, the file names only the node of this host. "

@@ -42,9 +42,11 @@ int config_tls_load_managed(struct config *cfg, struct rfs_err *err)
 	cfg->own_id = cfg->n_nodes > 0 ? cfg->nodes[0].id : 0;
 	add_listed_nodes(cfg, &r);
 	roster_free(&r);
-	return cfg->n_nodes > 0 ? 0
-	                        : rfs_err_set(err, RFS_ECONFIG, "%s: no listed host runs a node",
-	                                      tls->managed);
+	return cfg->n_nodes > 0
+	               ? 0
+	               : rfs_err_set(err, RFS_ECONFIG,
+	                             "%s: no host in this list of the cluster's hosts runs a node",
+	                             tls->managed);
 }
 
 int config_tls_override(struct config *cfg, const struct config_tls_given *given,

@@ -277,7 +277,9 @@ static int leave_host(struct roster *next, const struct net_peer *peer,
 	if (h == NULL)
 		return 0;
 	if (h->has_voted)
-		return rfs_err_set(err, -EBUSY, "node %llu already votes. Run 'raftctl leave'",
+		return rfs_err_set(err, -EBUSY,
+		                   "cannot undo the join, because node %llu is already a voter. "
+		                   "Run 'raftctl leave'",
 		                   ull(h->node_id));
 	token_hash_secret(ask->secret, hash);
 	token = roster_find_token(next, hash);
@@ -431,7 +433,8 @@ static void administer(struct node_conn *c, const struct wire_admin *ask, struct
 
 bool registrar_answer_admin(struct node_conn *c, const struct wire_admin *ask)
 {
-	/* A change of the members waits until the roster agrees with the previous change. */
+	/* Until the roster matches the current members, reject a request to add or remove a member
+	 * with RFS_EBUSYLIMIT. The client then retries. */
 	bool of_members = ask->kind == WIRE_ADMIN_ADD || ask->kind == WIRE_ADMIN_REMOVE;
 	bool of_roster = ask->kind >= WIRE_ADMIN_ROSTER && ask->kind <= WIRE_ADMIN_EXPECT;
 	struct wire_admin_reply reply = {.id = ask->id};

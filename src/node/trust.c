@@ -122,7 +122,8 @@ void trust_send_roster(struct node *n, const struct node_peer *to)
 	        roster_find_key(tls_managed_roster(n->tls), net_conn_peer(to->net)->key);
 	struct wire_roster m = {0};
 
-	_Static_assert(WIRE_PEM_MAX == ROSTER_PEM_BYTES, "a key must fit into a message");
+	_Static_assert(WIRE_PEM_MAX == ROSTER_PEM_BYTES,
+	               "the authority's private key must fit into a message");
 	if (h == NULL)
 		return;
 	if (h->has_voted && trust_can_sign(n))

@@ -22,12 +22,14 @@ struct node_trust {
 
 	/* registrar.c */
 	struct authority proposed_authority;
+	/* The state of this leader when it last proposed a roster (`proposed`), and when it last
+	 * found that the roster agrees with the Raft membership (`checked`). */
 	struct {
 		raft_term term;
 		uint64_t hash; /* hash of the leader's roster at time `at_ms` */
 		raft_index conf_index;
 		uint64_t at_ms;
-	} proposed, checked;      /* the roster's last proposal, and last check against members */
+	} proposed, checked;
 	uint64_t no_key_since_ms; /* 0: this node has the authority's key, or does not lead */
 	struct log_limit refusals;
 };

@@ -116,7 +116,8 @@ static int probe_identity(const char *cert, void *result)
 
 static void advise_new_certificate(struct doctor *d, const struct identity *who)
 {
-	static const char hint[] = "DIR contains ca.key; then copy the new files to this host";
+	static const char hint[] =
+	        "run this where DIR contains ca.key; then copy the new certificate to this host";
 	struct issue_facts facts = {0};
 	struct rfs_err err = {0};
 

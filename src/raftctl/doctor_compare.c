@@ -33,7 +33,8 @@ void doctor_check_clock(struct doctor *d)
 		different += has_other_time(nodes[i]);
 	}
 	if (known == 0)
-		doctor_report(d, DOCTOR_SKIPPED, "no node has sent its time");
+		doctor_report(d, DOCTOR_SKIPPED,
+		              "cannot compare the clocks: no node has sent its time");
 	else if (different == 0)
 		doctor_report(d, DOCTOR_OK, "this host has the same time as the nodes that answer");
 	for (size_t i = 0; i < n; i++)
@@ -68,7 +69,8 @@ void doctor_check_versions(struct doctor *d)
 		if (nodes[i]->reachable && strcmp(nodes[i]->status.version, RAFTFS_VERSION) != 0)
 			report_other_version(d, nodes[i]);
 	if (!d->survey->answered)
-		doctor_report(d, DOCTOR_SKIPPED, "no node has sent its version");
+		doctor_report(d, DOCTOR_SKIPPED,
+		              "cannot compare the versions: no node has sent its version");
 	else if (d->n_warnings == warnings_before)
 		doctor_report(d, DOCTOR_OK, "raftctl and the nodes that answer have version %s",
 		              RAFTFS_VERSION);

@@ -52,7 +52,7 @@ struct host_runner {
 	int (*stop)(const struct host *h, enum host_program program, struct rfs_err *err);
 	/* Return an error if the program has failed since its start. */
 	int (*check)(const struct host *h, enum host_program program, struct rfs_err *err);
-	/* Stop both programs for good. */
+	/* Stop both programs permanently. */
 	int (*remove)(const struct host *h, struct rfs_err *err);
 };
 
@@ -64,7 +64,7 @@ void host_print_step(const char *fmt, ...) __attribute__((format(printf, 1, 2)))
 int host_check_interrupt(struct rfs_err *err);
 /* Set `err` to "cannot VERB PATH: " and the text of errno. */
 int host_errno(struct rfs_err *err, const char *verb, const char *path);
-/* Keep other commands away from this host, until host_unlock() or the end of the process. */
+/* Lock the data directory against other commands, until host_unlock() or the process ends. */
 int host_lock(const struct host *h, struct rfs_err *err);
 void host_unlock(void);
 /* Load and lock the host that --data-dir names, or else the default one. */
@@ -179,7 +179,8 @@ int host_supervise(struct host *h, int listener, struct rfs_err *err);
 
 extern const struct host_runner host_remote;
 bool host_is_supervised(const struct host *h);
-/* Create the socket for host_remote. Returns the socket, or an error. */
+/* Listen for the requests that other raftctl processes send through host_remote. Returns the
+ * listening socket, or an error. */
 int host_control_listen(const struct host *h, struct rfs_err *err);
 /* Accept one request of host_remote, and execute it with h->runner. Returns false if the request
  * was `remove`. Its sender then waits for the end of this process. */
@@ -233,7 +234,8 @@ struct host_setup {
 	void *ctx;
 };
 
-/* Set up the host, whose `origin` is set. With --foreground, returns when the host has stopped. */
+/* Set up the host. The caller must have set h->origin. With --foreground, this function returns
+ * only when the node and the mount have stopped. */
 int host_set_up(struct host *h, const struct host_setup *setup, struct rfs_err *err);
 
 #endif

@@ -62,7 +62,9 @@ static int execute_action(const struct host *h, enum action action, enum host_pr
 	case ACTION_CHECK: return h->runner->check(h, program, err);
 	case ACTION_REMOVE: return h->runner->remove(h, err);
 	}
-	return rfs_err_set(err, -EINVAL, "the running raftctl does not know this request");
+	return rfs_err_set(
+	        err, -EINVAL,
+	        "the raftctl that runs this host with --foreground does not support this request");
 }
 
 bool host_control_serve(const struct host *h, int listener)

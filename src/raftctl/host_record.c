@@ -81,8 +81,10 @@ int host_load(struct host *h, const char *dir, struct rfs_err *err)
 	/* Reject a copied data directory: the paths in its host.json lead to the original. */
 	if (rc == 0 && h->foreground &&
 	    (realpath(dir, real) == NULL || strcmp(real, h->data_dir) != 0))
-		return rfs_err_set(err, RFS_ECONFIG, "%s was set up as %s, and only works there",
-		                   dir, h->data_dir);
+		return rfs_err_set(
+		        err, RFS_ECONFIG,
+		        "the data directory %s was set up at the path %s, and only works there",
+		        dir, h->data_dir);
 	return rc;
 }
 

@@ -180,7 +180,8 @@ static void undo_steps(const struct attempt *a)
 		        "the command to finish it, or type: raftctl leave");
 	} else if (h->runner->remove(h, &err) != 0 ||
 	           (is_withdrawn ? host_delete_files(h, &err) : host_delete_data(h, &err)) != 0) {
-		host_print_step("cannot undo the steps: %s. To try again: raftctl leave --force",
+		host_print_step("cannot undo the setup of this host: %s. To try again: raftctl "
+		                "leave --force",
 		                err.msg);
 	} else if (is_withdrawn) {
 		host_print_step("undid all steps on this host; the command can be repeated");

@@ -31,7 +31,8 @@ static int read_state(const struct ctl *ctl, const char *path, json_t **json, st
 		                 "watch: cannot use the state file %s: %s. To watch only future "
 		                 "changes, delete the file",
 		                 path,
-		                 *json == NULL ? syntax.text : "the file has no valid log index");
+		                 *json == NULL ? syntax.text
+		                               : "the state file has no valid log index");
 	*pos = (struct watch_pos){(uint64_t)index, (uint64_t)sub};
 	return CTL_DONE;
 }

@@ -49,7 +49,7 @@ enum record_kind {
 	RECORD_HISTORY = 'Z',
 };
 
-/* Whether records of this kind are the same on all nodes, and so are in the digest and in snapshots. */
+/* Whether records of this kind are equal on all nodes, and so are in the digest and snapshots. */
 static inline bool record_is_replicated(enum record_kind kind)
 {
 	return kind != RECORD_META && kind != RECORD_HISTORY;
@@ -102,10 +102,10 @@ struct store_inode {
 	uint32_t quota;   /* number of the quota that counts this inode; 0: none */
 	/* Content number, used in the keys of the file's chunks. Normally the inode number. */
 	uint64_t content;
-	/* Index of the UNLOCK since which the flock(2) lock may stay with a mount; 0: it may
-	 * not. */
+	/* After an UNLOCK, a mount may keep the right to take the file's flock(2) lock without
+	 * asking the leader. This is the log index of that UNLOCK; 0: no mount has the right. */
 	uint64_t unlocked_at;
-	/* The log entry that last changed the content or the owner, and the number of such changes. */
+	/* Log index of the last change of the content or owner, and the number of such changes. */
 	uint64_t value_revision, value_version;
 	uint64_t expires_ns;    /* when the file expires, counted from 1970; 0: never */
 	bool vanishes_if_empty; /* a directory that a put of etcd's API has created */
@@ -148,7 +148,7 @@ struct record_dentry {
 void record_put_dentry(struct buf *b, const struct record_dentry *d);
 const char *record_get_dentry(struct engine_bytes v, struct record_dentry *d);
 
-/* Record N: where a file has a name other than its oldest one. */
+/* Record N: the directory and position of a hard link. A file's oldest name has no such record. */
 struct record_name {
 	uint64_t dir, cookie;
 };

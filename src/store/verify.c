@@ -142,7 +142,7 @@ static const char *check_owned_record(struct verify *v, const struct store_walk 
 		return check_derived_record(v, w);
 	}
 	if (v->owned_left != 0)
-		return "the previous session's file count does not match its list of files";
+		return "the stored number of files that a session owns is wrong";
 	return record_get_numbers(w->value, &v->owned_left, sizeof(v->owned_left));
 }
 
@@ -611,7 +611,7 @@ static int check_totals(struct verify *v)
 		store_fail(v->s, RFS_ECORRUPT,
 		           "the stored number of files that a session owns is wrong");
 	check_equal(v->s, "digest", m->digest, v->digest);
-	check_equal(v->s, "checksum of the store's index records", v->derived_found,
+	check_equal(v->s, "checksum of the records derived from other records", v->derived_found,
 	            v->derived_expected);
 	if (v->ino_max >= m->next_ino)
 		store_fail(v->s, RFS_ECORRUPT,

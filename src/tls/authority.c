@@ -13,7 +13,9 @@ int authority_create(struct authority *a, const char *cluster, struct rfs_err *e
 
 	X509_free(cert);
 	EVP_PKEY_free(key);
-	return ok ? 0 : rfs_err_set(err, -EIO, "cannot create an authority: %s", tls_reason());
+	return ok ? 0
+	          : rfs_err_set(err, -EIO, "cannot create a certificate authority: %s",
+	                        tls_reason());
 }
 
 bool authority_can_sign(const struct authority *a)

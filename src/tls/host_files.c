@@ -57,7 +57,8 @@ int host_files_read_roster(const char *dir, struct roster *r, struct rfs_err *er
 		rc = roster_decode(r, b.data, n - CRC_BYTES, err);
 	else
 		rc = rfs_err_set(err, RFS_ECORRUPT,
-		                 "the file is damaged. Copy it from another host that runs a node");
+		                 "this list of the cluster's hosts is damaged. Copy it from "
+		                 "another host that runs a node");
 	buf_free(&b);
 	return rc == 0 ? 0 : rfs_err_prefix(err, "%s", path);
 }

@@ -32,7 +32,8 @@ bool tls_managed_take_roster(struct tls_context *t, const struct roster *r);
 
 /* Whether this host's certificate expires soon, or is not signed by the present authority. */
 bool tls_managed_needs_cert(const struct tls_context *t);
-/* Save and use the certificate `pem`, if the host needs one and `pem` fits. Logs the outcome. */
+/* Save and use the certificate `pem`, and log whether that worked. Does nothing if this host needs
+ * no new certificate, or if `pem` is not a certificate for this host. */
 void tls_managed_take_cert(struct tls_context *t, const char *pem);
 
 /* Call this regularly. Writes a roster that is not saved yet, and loads the files again if another

@@ -23,7 +23,7 @@ static const struct example {
         {"vvn", "+++", "survives no more failures: 2 of 2 voters work (the voters are being"},
         {"vvo", "+++", "survives no more failures: 2 of 2"},
         {"vvo", "+-+", "no quorum: 1 of 2"},
-        {"vvv", "+--", "no quorum: 1 of 3 voters works, but the cluster needs 2"},
+        {"vvv", "+--", "no quorum: 1 of 3 voters works, but a quorum needs 2"},
         {"vvv", "ccc", "no quorum: 3 of 3 voters work, but there is no leader"},
         {"vvv", "---", "no quorum: no member"},
 };
