@@ -7,6 +7,7 @@
 #include "../base/check.h"
 #include "../base/mem.h"
 #include "../wire/codec.h"
+#include "batching.h"
 
 #define WAITING_BYTES_MAX (64u << 20)
 
@@ -37,9 +38,14 @@ struct changes {
 	size_t n, cap_entries;
 	struct buf bytes;
 	struct change *next; /* one for each element of `entries` */
+	bool is_urgent; /* the next proposal has an entry of the leader itself, so it must not wait */
+	struct batching batching;
+	uint64_t
+	        propose_at_ns; /* the next proposal waits for more changes until then; 0: it does not */
 
 	struct change *proposed; /* entries that are not applied yet */
 	uint64_t n_proposed;
+	uint64_t applied_ns; /* when the last change was applied */
 
 	uint64_t last_ms;
 	uint64_t taken, taken_bytes;
@@ -103,6 +109,7 @@ static void add_entry(struct changes *ch, enum raft_entry_kind kind, size_t star
 	ch->entries = mem_grow(ch->entries, &ch->cap_entries, ch->n + 1, sizeof(*ch->entries));
 	ch->entries[ch->n++] = (struct raft_entry){.kind = kind, .len = len};
 	DL_APPEND(ch->next, c);
+	ch->is_urgent |= c->client == NULL;
 	ch->taken++;
 	ch->taken_bytes += len;
 }
@@ -196,8 +203,6 @@ static void propose_next(struct changes *ch)
 	struct change *c;
 	int rc;
 
-	if (ch->n == 0)
-		return;
 	for (size_t i = 0; i < ch->n; i++) {
 		ch->entries[i].data = at;
 		at += ch->entries[i].len;
@@ -216,14 +221,33 @@ static void propose_next(struct changes *ch)
 		ch->n_proposed += ch->n;
 	}
 	ch->n = 0;
+	ch->is_urgent = false;
 	buf_clear(&ch->bytes);
+}
+
+static bool waits_for_more(struct changes *ch)
+{
+	const struct batching_load load = {.queued = ch->n,
+	                                   .queued_bytes = ch->bytes.len,
+	                                   .queued_ns = ch->next->arrived_ns,
+	                                   .proposed = ch->n_proposed,
+	                                   .applied_ns = ch->applied_ns};
+
+	ch->propose_at_ns = batching_wait_until(&ch->batching, &load, core_now_ns(ch->core));
+	return ch->propose_at_ns != 0;
 }
 
 void changes_propose(struct changes *ch)
 {
 	if (gate_has_news(ch->gate))
 		admit_waiting(ch);
-	propose_next(ch);
+	if (ch->n > 0 && (ch->is_urgent || !waits_for_more(ch)))
+		propose_next(ch);
+}
+
+uint64_t changes_wake_ms(const struct changes *ch)
+{
+	return ch->n > 0 ? (ch->propose_at_ns + 999999) / 1000000 : UINT64_MAX;
 }
 
 /* ---- proposed entries ---- */
@@ -240,6 +264,7 @@ bool changes_take_request(struct changes *ch, struct raft_pos pos, const struct 
 	rfs_check(first->pos.term == pos.term);
 	DL_DELETE(ch->proposed, first);
 	ch->n_proposed--;
+	ch->applied_ns = core_now_ns(ch->core);
 	*c = first->client;
 	reply->id = first->request;
 	gate_release(ch->gate, &first->ticket);

@@ -21,6 +21,8 @@ void changes_add_version(struct changes *ch, uint32_t version);
 /* Propose all added changes that need not wait. If that fails, reject the requests of the
  * clients. */
 void changes_propose(struct changes *ch);
+/* When to call changes_propose() again, if it has waited for more changes (batching.h). */
+uint64_t changes_wake_ms(const struct changes *ch);
 
 /* Call this when entry `pos` with the operation `op` has been applied, and its result is in
  * `reply`. If a client waits for that, completes `reply`, and returns true and the client to send

@@ -244,6 +244,7 @@ void replica_end_turn(struct replica *r)
 	send_status_to_all(r);
 	wake = events_send(r->events) ? 0 : events_wake_ms(r->events);
 	wake = earlier(wake, snapshots_wake_ms(r->snapshots));
+	wake = earlier(wake, changes_wake_ms(r->changes));
 	wake = earlier(wake, space_wake_ms(r->space));
 	wake = earlier(wake, reads_save_commit(r->reads, false));
 	wake = earlier(wake, gate_has_news(r->gate) ? 0 : leases_wake_ms(r->leases));

@@ -21,7 +21,7 @@ import plot
 from kit import HERE, bare_commit, compiled, fsbench, harness, local_fuse, new_cluster, result_of
 
 ROUNDS, SECONDS = 3, 2
-CLIENTS = (1, 16, 64, 256)
+CLIENTS = (1, 16, 32, 64, 256)
 FAILURES = (OSError, subprocess.CalledProcessError, harness.Failure)
 rows, problems, curves = [], [], {}
 
