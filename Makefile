@@ -193,7 +193,7 @@ check-programs: $(PROGRAMS) $(HELPER) $(UNIT) $(GOLDEN) $(SIM) $(EXERCISE)
 
 ## test: everything that fits in ten minutes; the last line counts it
 test: deps-test
-	@$(MAKE) --no-print-directory check-programs
+	@$(MAKE) --no-print-directory $(if $(filter -j%,$(MAKEFLAGS)),,-j$$(nproc)) check-programs
 	@MODE='$(MODE)' B='$(B)' RAFTFS_BIN='$(abspath $(BIN))' scripts/test.sh $(TESTS)
 
 .PHONY: test-web
