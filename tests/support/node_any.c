@@ -193,8 +193,11 @@ static struct fs_result call(struct fs_op op, uint64_t session)
 	return wait_for_reply();
 }
 
-static void ask_to_write(void)
+/* Let the good client write its key twice. Returns false if the node asks it to try again later. */
+static bool try_to_write(void)
 {
+	bool is_busy = false;
+
 	for (unsigned i = 0; i < 2; i++) {
 		t.written++;
 		ask((struct fs_op){.kind = FS_OP_PUT,
@@ -203,17 +206,24 @@ static void ask_to_write(void)
 		                           .data_len = sizeof(t.written)}},
 		    t.session);
 	}
+	for (unsigned i = 0; i < 2; i++) {
+		int err = wait_for_reply().err;
+
+		if (err != 0 && err != RFS_EBUSYLIMIT)
+			rfs_die("the good client's write: %s", rfs_strerror(err));
+		is_busy |= err != 0;
+	}
+	return !is_busy;
 }
 
-static void check_written(void)
+/* The hostile client can fill the node's queues for a moment. Real clients then try again, too. */
+static void write_and_read(void)
 {
+	uint64_t end = clock_mono_ms() + PATIENCE_MS;
 	struct fs_result res;
 
-	for (unsigned i = 0; i < 2; i++) {
-		res = wait_for_reply();
-		if (res.err != 0)
-			rfs_die("the good client's write: %s", rfs_strerror(res.err));
-	}
+	for (unsigned tries = 0; !try_to_write(); tries++)
+		rfs_check(tries < PATIENCE_MS || clock_mono_ms() < end);
 	res = call((struct fs_op){.kind = FS_OP_GET, .path = FS_STR("good")}, 0);
 	rfs_check(res.err == 0 && res.data_len == sizeof(t.written) &&
 	          memcmp(res.data, &t.written, sizeof(t.written)) == 0);
@@ -308,8 +318,7 @@ static void furnish(void)
 		res.value = open_session();
 		t.known.clients[i] = (struct any_client){.session = res.value};
 	}
-	ask_to_write();
-	check_written();
+	write_and_read();
 }
 
 static void begin(void)
@@ -674,7 +683,6 @@ void node_any(const uint8_t *data, size_t size)
 			node_any_end();
 		return;
 	}
-	ask_to_write();
-	check_written();
+	write_and_read();
 	let_node_work();
 }
