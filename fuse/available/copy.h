@@ -52,8 +52,8 @@ struct copy_inode *copy_find(const struct copy *c, uint64_t ino);
 void copy_put(struct copy *c, struct copy_inode *n);
 /* Move all inodes of `update` into `c`, and take over its root and index. */
 void copy_merge(struct copy *c, struct copy *update);
-/* Free the inodes that no path reaches any more. Count the files and directories that are not
- * saved. */
+/* Free the inodes that no path reaches any more. Set c->lacking to the number of files and
+ * directories whose inode or content is missing from the copy. */
 void copy_prune(struct copy *c);
 
 /* Execute a read. res->data is borrowed until the next call of a function with `c`. res->err is

@@ -10,6 +10,7 @@
 /* A share of at most this size is not counted, so small requests and answers always work. */
 #define BUDGET_FREE_BYTES 16384u
 
+/* A share: the memory of one request, one answer, or the send queue of one connection. */
 struct budget_share {
 	void (*evict)(void *ctx); /* must cause the memory to be freed; NULL: never evict */
 	void *ctx;
@@ -23,9 +24,11 @@ struct budget {
 	struct budget_share *shares; /* sorted by progress_ms */
 };
 
-/* Record that `s` has made progress and now has this size. Set it to 0 before freeing `s`. */
+/* Record that `s` now uses `bytes` of memory and has made progress, so `s` is evicted last.
+ * Call this with 0 bytes before freeing `s`. */
 void budget_set(struct budget *b, struct budget_share *s, size_t bytes);
-/* Set a larger size, without counting that as progress. */
+/* Record that the memory of `s` has grown to `bytes`. Unlike budget_set(), this does not move `s`
+ * to the end of the eviction order. */
 void budget_grow(struct budget *b, struct budget_share *s, size_t bytes);
 /* Whether another large answer may be created. Evicts only shares that have stalled. */
 bool budget_make_room(struct budget *b);

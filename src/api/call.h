@@ -26,7 +26,7 @@ struct call {
 	struct api *api;
 	uint64_t conn_id;
 	struct buf request; /* the bytes of the body */
-	struct body body;   /* parsed values are valid until the present function returns */
+	struct body body;   /* its parsed JSON is freed each time a call_fn returns */
 
 	/* for the method */
 	struct buf steps;  /* see base/etcd.h */

@@ -1,5 +1,5 @@
-/* A mount's memory of the results of reads, sorted by object (base/object.h). When the cache is
- * full, it evicts the object that was not used for the longest time.
+/* A mount's cache of read results, with one entry per object (base/object.h). When the cache is
+ * full, it evicts the least recently used object.
  *
  * The cache does not know whether its contents are still valid. lease.h decides that. */
 #ifndef RFS_CLIENT_CACHE_H
@@ -23,7 +23,8 @@ void cache_drop(struct cache *c, uint64_t object);
 bool cache_answer(struct cache *c, const struct fs_op *op, struct fs_result *res);
 /* The inode that has this name; 0: the name is absent or not cached. */
 uint64_t cache_find_name(struct cache *c, uint64_t dir, struct fs_str name);
-/* The log index of the UNLOCK since which the file's lock stays with the mount; 0: it does not. */
+/* If the file's lock stays with the mount after an UNLOCK, returns that UNLOCK's log index.
+ * Otherwise returns 0. */
 uint64_t cache_find_lock(struct cache *c, uint64_t ino);
 
 uint64_t cache_objects(const struct cache *c);

@@ -16,7 +16,7 @@
 struct local_lock {
 	struct fs_op claim;
 	uint64_t claim_at_ms;
-	bool claimed; /* the claim is sent */
+	bool claimed; /* the request that enters the lock into the log was sent */
 	struct local_lock *prev, *next;
 };
 
@@ -65,7 +65,7 @@ struct lease_counts lease_get_counts(const struct client_lease *l, uint64_t now_
 	return counts;
 }
 
-/* ---- locks that stay ---- */
+/* ---- locks that the leader has delegated to the mount ---- */
 
 static struct local_lock *find_lock(const struct client_lease *l, uint64_t ino)
 {
@@ -203,7 +203,9 @@ static bool accept_message(struct client_lease *l, uint64_t epoch, uint64_t seri
 {
 	if (epoch != l->epoch || serial <= l->seen)
 		return false;
-	if (serial != l->seen + 1) { /* a revocation may be missing, or this is a new lease */
+	/* A gap in the serial numbers means that the leader has begun a new lease, or that a
+	 * message was lost. Cached objects may be stale in both cases, so empty the cache. */
+	if (serial != l->seen + 1) {
 		drop_object(l, OBJECT_ALL);
 		l->must_report = true;
 	}
@@ -230,7 +232,7 @@ void lease_take_reply(struct client_lease *l, const struct fs_op *op,
 	if (!accept_message(l, grant->epoch, grant->serial))
 		return;
 	if (grant->lease_ms != 0) {
-		/* A tenth less than the lease, because the clocks of mount and leader may drift. */
+		/* End the lease a tenth early: the clocks of mount and leader may drift. */
 		l->until_ms = grant->asked_ms + grant->lease_ms - grant->lease_ms / 10;
 		l->renew_at_ms = grant->asked_ms + grant->lease_ms / 3;
 	}

@@ -16,7 +16,7 @@ struct tolerance {
 	bool joint;
 	unsigned voters, working; /* `voters` 0: no node has sent the list of members */
 	bool has_quorum;          /* a majority works and has a leader */
-	unsigned failures;        /* if `has_quorum`: any this many voters may still fail */
+	unsigned failures;        /* if `has_quorum`: how many more voters may fail */
 };
 
 struct tolerance tolerance_of_survey(const struct survey *s);

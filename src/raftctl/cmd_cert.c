@@ -61,7 +61,9 @@ static int issue_run(struct ctl *ctl, enum cert_role role, int days)
 		                 "at most %u of them",
 		                 name, CERT_WORD_MAX);
 	if (host != NULL && (role != CERT_NODE || !config_host_ok(host)))
-		return ctl_error(ctl, CTL_USAGE, "--host needs the host name or address of a node");
+		return ctl_error(ctl, CTL_USAGE,
+		                 "--host is only for 'cert node', and must be a valid host name "
+		                 "or address");
 	if (host != NULL)
 		(void)snprintf(who.host, sizeof(who.host), "%s", host);
 	if (role != CERT_NODE)

@@ -49,7 +49,8 @@ static int store_key_again(struct holding *h)
 	return store_key(h, &only_if);
 }
 
-/* Run the event loop for a moment, which keeps the session alive. */
+/* Run the event loop for a moment, which keeps the session alive. If the session has ended
+ * anyway, try to store the key again. */
 static void keep_key(struct holding *h)
 {
 	ctl_turn(h->ctl, RETRY_MS);

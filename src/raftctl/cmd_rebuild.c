@@ -47,7 +47,8 @@ static int move_data_aside(const struct host *h, struct rfs_err *err)
 		rc = fsdir_rename_aside(host_node_path(h, dir), "damaged", kept, err);
 	host_end_node_user();
 	if (rc == 0)
-		host_print_step("kept the old data as %s; delete it when the node votes", kept);
+		host_print_step("kept the old data as %s; delete it when the node is a voter again",
+		                kept);
 	return rc == -ENOENT ? 0 : rc;
 }
 

@@ -56,7 +56,8 @@ static void print_change_json(const struct wire_event *e)
 	print_json_line(o);
 }
 
-/* Some changes before w->next are unknown. Run the command for them, or end the watch. */
+/* The watch has missed changes before w->next. With --exec, schedule the command as if any key may
+ * have changed. Otherwise end the watch with an error, unless --allow-loss is set. */
 static void handle_loss(struct watching *w)
 {
 	if (w->exec.command != NULL) {

@@ -10,7 +10,7 @@
 struct doctor_node {
 	raft_id id;
 	char data_dir[CLUSTER_PATH_MAX];
-	uid_t user; /* runs the node */
+	uid_t user; /* the user that runs the node */
 };
 
 struct doctor {
@@ -41,7 +41,8 @@ enum doctor_result {
 /* Add a finding of the running check. After a warning or a problem, call doctor_advise(). */
 void doctor_report(struct doctor *d, enum doctor_result result, const char *fmt, ...)
         __attribute__((format(printf, 3, 4)));
-/* Add the next command to the latest finding. Explanations follow a "#", as in a shell. */
+/* Add to the latest finding the command that the user should type next. An explanation may
+ * follow after "#", as in a shell. */
 void doctor_advise(struct doctor *d, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 /* The advice if a file with a managed key or certificate is lost. */
 #define DOCTOR_JOIN_AGAIN "raftctl leave --help  # restore the file, or leave and join again"
@@ -70,13 +71,14 @@ int doctor_probe(const struct doctor *d, const char *path, void *result, size_t 
 
 /* Load d->cfg and d->host. Returns whether there are nodes that raftctl can try to ask. */
 bool doctor_check_config(struct doctor *d);
-/* Fill in d->nodes. Call this after doctor_ask_nodes(). */
+/* Store the nodes that belong to this host in d->nodes. Call this after doctor_ask_nodes(). */
 void doctor_find_own_nodes(struct doctor *d);
 bool doctor_is_own_node(const struct doctor *d, raft_id id);
 
 /* ---- doctor_network.c ---- */
 
-/* Fill in d->survey. `connected` has an open client, which owns the survey. */
+/* Ask all nodes for their status, and store the answers in d->survey. `connected` has an open
+ * client, which owns the survey. */
 void doctor_ask_nodes(struct doctor *d, struct ctl *connected);
 /* These checks need d->survey. */
 void doctor_check_ports(struct doctor *d);

@@ -77,8 +77,8 @@ static unsigned touch_names_of(struct store *s, struct footprint *f, const struc
 	return n_names;
 }
 
-/* A key in the directory `ino` is removed. Other entries may remove its other keys first, so assume
- * that it becomes empty. */
+/* A key in the directory `ino` is removed. Pending log entries may remove the other keys first, so
+ * assume that the directory becomes empty. */
 static void touch_emptied(struct store *s, struct footprint *f, uint64_t ino)
 {
 	struct store_name_copy names[FS_VANISHING_NAMES_MAX];
@@ -132,8 +132,8 @@ static void touch_owned(struct store *s, struct footprint *f, uint64_t session, 
 
 /* ---- changes by path ---- */
 
-/* Follow a path until it ends, or reaches something that is no directory. Returns false if a name
- * is missing. In both cases `p` describes the last name. */
+/* Follow a path until it ends, or reaches something that is not a directory. Returns false if a
+ * name is missing. In both cases `p` describes the last name. */
 static bool resolve_path(struct store *s, struct footprint *f, struct fs_str path,
                          struct store_path *p)
 {
@@ -165,7 +165,9 @@ static void touch_delete(struct store *s, struct footprint *f, struct fs_str pat
 	struct store_path p;
 	bool found = resolve_path(s, f, path, &p);
 
-	touch_emptied(s, f, p.dir); /* an earlier step of a transaction may create the key */
+	/* Deleting the key may empty its directory. This is true even if the key is missing now,
+	 * because an earlier step of the same transaction may create the key. */
+	touch_emptied(s, f, p.dir);
 	if (!found)
 		return;
 	touch_name(f, p.dir, p.name);

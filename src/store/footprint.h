@@ -25,8 +25,10 @@ void footprint_add(struct footprint *f, uint64_t object, enum footprint_use use)
 void store_add_footprint(struct store *s, uint64_t session, const struct fs_op *op,
                          struct footprint *f);
 
-/* Get an inode for a mount's cache. Returns false if it does not exist, or if it can change without
- * being in a footprint: any log entry may free some removed files, chunks and directories. */
+/* Get an inode for a mount's cache. Returns false if the inode does not exist, or if cleanup may
+ * change it: any log entry may do some cleanup, which its footprint does not list. Cleanup may
+ * change an inode without a name, a truncated file whose old chunks are not freed yet, and any
+ * file while a removed tree is being freed. */
 bool store_get_cacheable(struct store *s, uint64_t ino, struct object_inode *out);
 /* Whether log entry `index` has released the file's flock(2) lock so that the lock may stay with
  * the mount, and nobody has asked for the lock since. */

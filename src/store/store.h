@@ -171,9 +171,10 @@ int store_commit(struct store *s, struct rfs_err *err);
  * outcome, such as -ENOENT or -EINVAL. Returns 0, or a negative error of the engine. */
 int store_read(struct store *s, const struct fs_op *op, struct fs_result *res, struct rfs_err *err);
 
-/* An FS_OP_ETCD_READ of many keys would delay other clients, so store_read() returns -E2BIG for it.
- * A reader allows much longer ones. It shows the present state, which must be committed, and any one
- * thread may pass it to store_read(). The owner opens a reader, and closes it before the store. */
+/* An FS_OP_ETCD_READ of many keys would delay other clients, so store_read() sets res->err to
+ * -E2BIG. A reader is a read-only view of the store at the time of this call, and allows much
+ * larger reads. Any thread may pass a reader to store_read(), but only one thread at a time. The
+ * owner thread opens a reader after store_commit(), and closes the reader before the store. */
 struct store *store_reader_open(struct store *s);
 void store_reader_close(struct store *reader);
 

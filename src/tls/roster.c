@@ -281,7 +281,7 @@ static int add_new_host(struct roster *r, enum cert_role role, const struct rost
 	    (role == CERT_NODE && count_nodes(r) == ROSTER_NODES_MAX))
 		return rfs_err_set(
 		        err, -E2BIG,
-		        "the cluster has too many hosts. 'raftctl cert list' shows them");
+		        "the cluster has too many hosts or nodes. 'raftctl cert list' shows them");
 	roster_add_host(r, &h);
 	return 0;
 }

@@ -33,7 +33,8 @@ static void check_steps(const struct buf *steps, enum kv_access access)
 	rfs_check(reader_left(&r) == 0);
 }
 
-/* The first message is a request about keys. Further messages create watches. */
+/* The input is a sequence of JSON objects. Parse the first object as each kind of key request
+ * (range, put, delete, transaction), and the other objects as requests to create a watch. */
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	for (enum etcd_step_kind kind = ETCD_RANGE; kind <= ETCD_TXN; kind++) {

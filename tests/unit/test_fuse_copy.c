@@ -34,7 +34,8 @@ static void tear_down(void)
 }
 
 /* Store an update in which a new file `ino` gets the name "color". The root also lists "lacking",
- * whose inode is not in the copy, and "loop", which is the root itself. Returns the file's size. */
+ * whose inode is not in the copy, and "loop", which is the root itself.
+ * Returns the size of the file on disk that holds the whole copy. */
 static off_t store_color(uint64_t ino, size_t size)
 {
 	struct copy_inode *root = mem_zalloc(sizeof(*root)), *color = mem_zalloc(sizeof(*color));
