@@ -298,10 +298,12 @@ static int load_events(struct store *s, const struct buf *bytes)
 	struct history_event e;
 
 	s->history->start = s->history->saved.start;
-	while (reader_left(&r) > 0 && get_event(&r, &e))
+	while (reader_left(&r) > 0) {
+		if (!get_event(&r, &e))
+			return store_fail(s, RFS_ECORRUPT,
+			                  "the saved history of key changes is damaged");
 		store_history_add(s, &e);
-	if (r.bad || reader_left(&r) > 0)
-		return store_fail(s, RFS_ECORRUPT, "the saved history of key changes is damaged");
+	}
 	return 0;
 }
 

@@ -252,6 +252,20 @@ END_TEST
 
 /* ---- the history ---- */
 
+START_TEST(test_a_damaged_history_is_reported)
+{
+	const struct record_key part = record_key(RECORD_HISTORY, 0, 1);
+	const uint8_t event_without_keys[] = {HISTORY_PUT, 0, 0};
+	struct store *reopened;
+
+	OK(kit_put(&k, "a", "x"));
+	OK(flush_store(k.s, &(struct raft_pos){0}, NULL));
+	engine_put(engine, record_key_bytes(&part), (struct engine_bytes){event_without_keys, 3});
+	ck_assert_int_eq(store_open(&reopened, "", &(struct store_opts){.engine = engine}, NULL),
+	                 RFS_ECORRUPT);
+}
+END_TEST
+
 START_TEST(test_the_history_is_bounded_and_large_values_evict_no_events)
 {
 	static char large[FS_WRITE_BYTES_MAX];
@@ -396,6 +410,7 @@ int main(void)
 	tcase_add_test(tc, test_a_session_takes_only_its_own_files_with_it);
 	tcase_add_test(tc, test_a_write_saves_a_file_whose_removal_is_already_proposed);
 	tcase_add_test(tc, test_the_history_is_bounded_and_large_values_evict_no_events);
+	tcase_add_test(tc, test_a_damaged_history_is_reported);
 	tcase_add_loop_test(tc, test_a_client_that_watches_knows_what_ranges_return, 0, 12);
 	suite_add_tcase(s, tc);
 	return kit_run(s);
