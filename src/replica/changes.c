@@ -9,7 +9,10 @@
 #include "../wire/codec.h"
 #include "batching.h"
 
-#define WAITING_BYTES_MAX (64u << 20)
+/* Memory for changes that wait for mounts or for other changes. The second half is reserved for
+ * clients that use less than MODEST_CLIENT_BYTES of it, so that one client cannot stop the others. */
+#define WAITING_BYTES_MAX   (128u << 20)
+#define MODEST_CLIENT_BYTES (256u << 10)
 
 /* A log entry that this leader proposes, and the client that waits until it is applied. */
 struct change {
@@ -40,8 +43,8 @@ struct changes {
 	struct change *next; /* one for each element of `entries` */
 	bool is_urgent; /* the next proposal has an entry of the leader itself, so it must not wait */
 	struct batching batching;
-	uint64_t
-	        propose_at_ns; /* the next proposal waits for more changes until then; 0: it does not */
+	/* the next proposal waits for more changes until then; 0: it does not wait */
+	uint64_t propose_at_ns;
 
 	struct change *proposed; /* entries that are not applied yet */
 	uint64_t n_proposed;
@@ -114,9 +117,21 @@ static void add_entry(struct changes *ch, enum raft_entry_kind kind, size_t star
 	ch->taken_bytes += len;
 }
 
-static size_t waiting_bytes_of(const struct change *c)
+static bool has_room_for(const struct changes *ch, const struct replica_client *c)
 {
-	return sizeof(*c) + sizeof(*c->op) + c->payload.cap;
+	bool is_modest = client_waiting_bytes(c) < MODEST_CLIENT_BYTES;
+
+	return ch->waiting_bytes < (is_modest ? WAITING_BYTES_MAX : WAITING_BYTES_MAX / 2);
+}
+
+/* Count the memory of a change that begins (`sign` 1) or ends (-1) to wait. */
+static void count_waiting(struct changes *ch, const struct change *c, int sign)
+{
+	int64_t bytes = sign * (int64_t)(sizeof(*c) + sizeof(*c->op) + c->payload.cap);
+
+	ch->waiting_bytes += (uint64_t)bytes;
+	if (c->client != NULL)
+		client_add_waiting_bytes(c->client, bytes);
 }
 
 /* Like add_entry() for a command. If it has to wait, move its payload out of the next proposal. */
@@ -132,7 +147,7 @@ static void add_or_wait(struct changes *ch, size_t start, struct change *c, cons
 	ch->bytes.len = start;
 	c->op = mem_alloc(sizeof(*c->op));
 	rfs_check(wire_get_command(c->payload.data, c->payload.len, &cmd, c->op, NULL) == 0);
-	ch->waiting_bytes += waiting_bytes_of(c);
+	count_waiting(ch, c, 1);
 	DL_APPEND(ch->waiting, c);
 }
 
@@ -149,7 +164,7 @@ static void admit_waiting(struct changes *ch)
 			continue;
 		if (waited_us > ch->wait_us_max)
 			ch->wait_us_max = waited_us;
-		ch->waiting_bytes -= waiting_bytes_of(c);
+		count_waiting(ch, c, -1);
 		DL_DELETE(ch->waiting, c);
 		buf_put(&ch->bytes, c->payload.data, c->payload.len);
 		buf_free(&c->payload);
@@ -162,7 +177,7 @@ int changes_add(struct changes *ch, struct replica_client *c, const struct wire_
 	size_t start = ch->bytes.len;
 	struct change *change;
 
-	if (ch->waiting_bytes > WAITING_BYTES_MAX && !object_op_is_claim(&r->op))
+	if (!has_room_for(ch, c) && !object_op_is_claim(&r->op))
 		return RFS_EBUSYLIMIT;
 	wire_put_command_of(&ch->bytes, r, core_date_ns(ch->core));
 	if (ch->bytes.len - start > RAFT_ENTRY_BYTES_MAX) {
@@ -278,11 +293,15 @@ bool changes_take_request(struct changes *ch, struct raft_pos pos, const struct 
 
 void changes_fail_all(struct changes *ch, int code)
 {
+	const struct change *c;
+
+	DL_FOREACH (ch->waiting, c)
+		count_waiting(ch, c, -1);
 	refuse_all(ch, &ch->proposed, code);
 	refuse_all(ch, &ch->next, RFS_ENOTLEADER);
 	refuse_all(ch, &ch->waiting, RFS_ENOTLEADER);
 	buf_clear(&ch->bytes);
-	ch->n = ch->n_proposed = ch->waiting_bytes = 0;
+	ch->n = ch->n_proposed = 0;
 }
 
 /* ---- status ---- */

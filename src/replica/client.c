@@ -17,6 +17,7 @@ struct replica_client {
 	enum fs_right right;
 	char name[128];
 	unsigned refs, unanswered;
+	uint64_t waiting_bytes;
 	struct replica_client *prev, *next;
 };
 
@@ -105,6 +106,16 @@ bool client_is_connected(const struct replica_client *c)
 const char *client_name(const struct replica_client *c)
 {
 	return c->name;
+}
+
+uint64_t client_waiting_bytes(const struct replica_client *c)
+{
+	return c->waiting_bytes;
+}
+
+void client_add_waiting_bytes(struct replica_client *c, int64_t bytes)
+{
+	c->waiting_bytes += (uint64_t)bytes;
 }
 
 /* ---- rights ---- */

@@ -30,6 +30,9 @@ int client_check_right(struct replica_client *c, enum fs_right right, const char
 
 /* The number of bytes of answers to this client that are not sent yet. */
 size_t client_unsent_bytes(const struct replica_client *c);
+/* The memory of this client's changes that the leader may not propose yet. */
+uint64_t client_waiting_bytes(const struct replica_client *c);
+void client_add_waiting_bytes(struct replica_client *c, int64_t bytes);
 
 /* Begin a request. It ends with client_answer(), client_refuse() or client_end_request(). */
 void client_begin_request(struct replica_client *c);

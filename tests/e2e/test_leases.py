@@ -10,6 +10,7 @@ import signal
 import time
 from concurrent.futures import ThreadPoolExecutor
 
+import rawpeer
 from harness import FULL, check, equal, errno_of, limit, slow, wait_for
 from hosts import HostCluster
 from test_requests import Counter
@@ -81,6 +82,36 @@ def test_a_frozen_mount_delays_a_change_by_one_lease_and_then_does_not_use_its_c
                 frozen.proc.signal(signal.SIGCONT)
             equal(read.result(), b"new", "what the frozen mount reads afterwards")
         check(float(status(writer)["longest_revocation_wait_ms"]) < slow(3000), "the change has waited for more than a lease")
+
+
+def raw_put(key, value):
+    return rawpeer.frame(rawpeer.REQUEST, rawpeer.message(f1=1, f2=12345, f3=1, f7=rawpeer.message(f1=12, f41=key, f42=value)))
+
+
+@limit(60)
+def test_a_client_whose_waiting_changes_fill_the_leader_does_not_stop_other_clients(env):
+    """The puts have an unknown session. The leader notices that only when it applies them."""
+    large = raw_put(b"color", bytes(300_000))
+    with env.cluster(n=1) as cluster:
+        frozen = cluster.mount()
+        greedy, modest = (rawpeer.Peer(cluster.address(1), rawpeer.hello(cluster.name.encode())) for _ in range(2))
+
+        def error_of_small_put():
+            modest.send(raw_put(b"other", b"x"))
+            return rawpeer.fields(modest.receive()[1])[2]
+        (frozen / "color").write_text("old")
+        usual = error_of_small_put()
+        wait_cached(frozen, (frozen / "color").read_text)
+        freeze(frozen)
+        try:
+            for _ in range(240):
+                greedy.send(large)
+            greedy.receive()
+            equal(error_of_small_put(), usual, "the answer to the other client")
+        finally:
+            frozen.proc.signal(signal.SIGCONT)
+            greedy.close()
+            modest.close()
 
 
 @limit(60)

@@ -193,11 +193,8 @@ static struct fs_result call(struct fs_op op, uint64_t session)
 	return wait_for_reply();
 }
 
-/* Let the good client write its key twice. Returns false if the node asks it to try again later. */
-static bool try_to_write(void)
+static void ask_to_write(void)
 {
-	bool is_busy = false;
-
 	for (unsigned i = 0; i < 2; i++) {
 		t.written++;
 		ask((struct fs_op){.kind = FS_OP_PUT,
@@ -206,24 +203,17 @@ static bool try_to_write(void)
 		                           .data_len = sizeof(t.written)}},
 		    t.session);
 	}
-	for (unsigned i = 0; i < 2; i++) {
-		int err = wait_for_reply().err;
-
-		if (err != 0 && err != RFS_EBUSYLIMIT)
-			rfs_die("the good client's write: %s", rfs_strerror(err));
-		is_busy |= err != 0;
-	}
-	return !is_busy;
 }
 
-/* The hostile client can fill the node's queues for a moment. Real clients then try again, too. */
-static void write_and_read(void)
+static void check_written(void)
 {
-	uint64_t end = clock_mono_ms() + PATIENCE_MS;
 	struct fs_result res;
 
-	for (unsigned tries = 0; !try_to_write(); tries++)
-		rfs_check(tries < PATIENCE_MS || clock_mono_ms() < end);
+	for (unsigned i = 0; i < 2; i++) {
+		res = wait_for_reply();
+		if (res.err != 0)
+			rfs_die("the good client's write: %s", rfs_strerror(res.err));
+	}
 	res = call((struct fs_op){.kind = FS_OP_GET, .path = FS_STR("good")}, 0);
 	rfs_check(res.err == 0 && res.data_len == sizeof(t.written) &&
 	          memcmp(res.data, &t.written, sizeof(t.written)) == 0);
@@ -318,7 +308,8 @@ static void furnish(void)
 		res.value = open_session();
 		t.known.clients[i] = (struct any_client){.session = res.value};
 	}
-	write_and_read();
+	ask_to_write();
+	check_written();
 }
 
 static void begin(void)
@@ -683,6 +674,7 @@ void node_any(const uint8_t *data, size_t size)
 			node_any_end();
 		return;
 	}
-	write_and_read();
+	ask_to_write();
+	check_written();
 	let_node_work();
 }
