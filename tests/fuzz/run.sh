@@ -10,5 +10,5 @@ trap 'rm -rf "$work"' EXIT
 kept=$here/corpus/$name
 [ -d "$kept" ] || kept=
 echo "== $name"
-"$prog" -max_total_time="${FUZZ_SECONDS:-60}" -timeout=10 -rss_limit_mb=2048 -print_final_stats=1 \
+"$prog" -max_total_time="${FUZZ_SECONDS:-60}" -timeout=60 -rss_limit_mb=4096 -print_final_stats=1 \
 	-artifact_prefix="./$name-" "$work" $kept

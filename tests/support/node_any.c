@@ -28,10 +28,11 @@
 #define PATIENCE_MS   8000u
 #define INPUTS_A_NODE 2000u
 /* number of files that are created first, so that the inode numbers of any_op() exist */
-#define FIRST_INODES 31u
-#define RECOVERY_MS  150u
-#define LONG_BYTES   (3u << 20)
-#define LIAR         2u /* the node id that the hostile client claims to have */
+#define FIRST_INODES     31u
+#define RECOVERY_MS      150u
+#define LONG_BYTES       (3u << 20)
+#define UNSENT_BYTES_MAX (200u << 20) /* with more, the hostile client connects again */
+#define LIAR             2u           /* the node id that the hostile client claims to have */
 
 /* A raw connection to the node. It never blocks, because the node runs in the same thread. */
 struct peer {
@@ -586,7 +587,7 @@ static void do_record(struct any_input *in)
 	uint32_t what = any_byte(in);
 	uint64_t number;
 
-	if (t.odd.fd < 0)
+	if (t.odd.fd < 0 || t.odd.out.len > UNSENT_BYTES_MAX)
 		dial(&t.odd);
 	if (t.lied_to && what < 200) {
 		put_any_word_of_node(in);
