@@ -59,6 +59,7 @@ void object_inode_put(struct buf *b, const struct object_inode *n)
 {
 	fs_attr_put(b, &n->attr);
 	buf_put_u8(b, n->has_xattrs);
+	buf_put_u64(b, n->entries);
 }
 
 bool object_inode_next(struct reader *r, struct object_inode *n)
@@ -67,5 +68,6 @@ bool object_inode_next(struct reader *r, struct object_inode *n)
 		return false;
 	fs_attr_get(r, &n->attr);
 	n->has_xattrs = reader_u8(r) != 0;
+	n->entries = reader_u64(r);
 	return !r->bad;
 }

@@ -28,6 +28,7 @@ bool object_op_is_claim(const struct fs_op *op);
 struct object_inode {
 	struct fs_attr attr;
 	bool has_xattrs;
+	uint64_t entries; /* directories: number of names */
 };
 
 void object_inode_put(struct buf *b, const struct object_inode *n);

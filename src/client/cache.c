@@ -37,7 +37,14 @@ struct entry {
 	UT_hash_handle hh;
 };
 
+/* How many existing names of a directory the cache has. Only for counts above 0. */
+struct name_count {
+	uint64_t dir, n;
+	UT_hash_handle hh;
+};
+
 struct cache {
+	struct name_count *name_counts;
 	struct entry *by_object;
 	struct entry *by_use; /* the least recently used one is first */
 	uint64_t bytes, bytes_max;
@@ -65,6 +72,45 @@ uint64_t cache_objects(const struct cache *c)
 uint64_t cache_bytes(const struct cache *c)
 {
 	return c->bytes;
+}
+
+/* ---- the number of cached names in each directory ---- */
+
+static struct name_count *find_name_count(const struct cache *c, uint64_t dir)
+{
+	struct name_count *count;
+
+	HASH_FIND(hh, c->name_counts, &dir, sizeof(dir), count);
+	return count;
+}
+
+static bool is_existing_name(const struct answer *a)
+{
+	return a->question.kind == FS_OP_LOOKUP && a->err == 0;
+}
+
+static void count_added_name(struct cache *c, uint64_t dir)
+{
+	struct name_count *count = find_name_count(c, dir);
+
+	if (count == NULL) {
+		count = mem_zalloc(sizeof(*count));
+		count->dir = dir;
+		HASH_ADD(hh, c->name_counts, dir, sizeof(dir), count);
+		c->bytes += sizeof(*count) + OVERHEAD_BYTES;
+	}
+	count->n++;
+}
+
+static void count_dropped_name(struct cache *c, uint64_t dir)
+{
+	struct name_count *count = find_name_count(c, dir);
+
+	if (--count->n > 0)
+		return;
+	HASH_DEL(c->name_counts, count);
+	c->bytes -= sizeof(*count) + OVERHEAD_BYTES;
+	free(count);
 }
 
 /* ---- entries ---- */
@@ -107,6 +153,8 @@ static void free_entry(struct cache *c, struct entry *e)
 		struct answer *a = e->answers;
 
 		e->answers = a->next;
+		if (is_existing_name(a))
+			count_dropped_name(c, a->question.first);
 		free(a);
 	}
 	HASH_DEL(c->by_object, e);
@@ -137,6 +185,8 @@ static struct question question_of(const struct fs_op *op)
 {
 	if (op->kind == FS_OP_LOOKUP)
 		return (struct question){op->kind, op->entry.parent, 0, op->entry.name};
+	if (op->kind == FS_OP_MKNOD) /* its result also answers a lookup of the new name */
+		return (struct question){FS_OP_LOOKUP, op->create.parent, 0, op->create.name};
 	if (op->kind == FS_OP_READ)
 		return (struct question){op->kind, op->range.offset, op->range.size, {0}};
 	if (op->kind == FS_OP_READDIR)
@@ -185,13 +235,15 @@ static void add_answer(struct cache *c, struct entry *e, struct question q,
 		a->question.name.p = memcpy(a->bytes + res->data_len, q.name.p, q.name.len);
 	e->answers = a;
 	e->n_answers++;
+	if (is_existing_name(a))
+		count_added_name(c, q.first);
 }
 
 void cache_add_result(struct cache *c, const struct fs_op *op, const struct fs_result *res)
 {
 	const struct question q = question_of(op);
 
-	if (op->kind == FS_OP_LOOKUP) {
+	if (q.kind == FS_OP_LOOKUP) {
 		add_answer(c, use_or_add_entry(c, object_of_name(q.first, q.name)), q, res,
 		           res->err == 0 ? res->attr.ino : 0);
 	} else if (op->kind == FS_OP_UNLOCK) {
@@ -210,6 +262,16 @@ static const struct answer *find_lookup(struct cache *c, uint64_t dir, struct fs
 {
 	return find_answer(use_entry(c, object_of_name(dir, name)),
 	                   (struct question){FS_OP_LOOKUP, dir, 0, name});
+}
+
+/* Whether the cache has every name of the directory. Then no other name exists there. */
+static bool has_all_names(struct cache *c, uint64_t dir)
+{
+	const struct entry *e = use_entry(c, object_of_inode(dir));
+	const struct name_count *count = find_name_count(c, dir);
+
+	return e != NULL && e->inode.attr.ino == dir && S_ISDIR(e->inode.attr.mode) &&
+	       e->inode.entries == (count != NULL ? count->n : 0);
 }
 
 uint64_t cache_find_name(struct cache *c, uint64_t dir, struct fs_str name)
@@ -261,8 +323,10 @@ bool cache_answer(struct cache *c, const struct fs_op *op, struct fs_result *res
 
 	if (op->kind == FS_OP_LOOKUP) {
 		a = find_lookup(c, op->entry.parent, op->entry.name);
-		if (a == NULL || a->err != 0)
-			return a != NULL && answer_error(res, a->err);
+		if (a == NULL)
+			return has_all_names(c, op->entry.parent) && answer_error(res, -ENOENT);
+		if (a->err != 0)
+			return answer_error(res, a->err);
 		ino = a->value;
 	}
 	e = use_entry(c, object_of_inode(ino));

@@ -132,6 +132,18 @@ bool grants_cover_read(const struct grants *gr, const struct replica_client *c,
 
 /* ---- changes ---- */
 
+/* The stored reply to a repeated MKNOD grants no name, because the name may have changed since. */
+static void grant_created(struct grants *gr, struct lease *l, uint64_t session,
+                          const struct fs_op *op, struct wire_reply *reply)
+{
+	bool is_repeated = reply->result.index != store_applied(core_store(gr->core)).index;
+
+	(void)grant_inode(gr, l, session, reply->result.attr.ino);
+	if (!is_repeated && (op->flags & FS_F_TMPFILE) == 0)
+		reply->grant.result = grant_object(
+		        gr, l, session, object_of_name(op->create.parent, op->create.name));
+}
+
 void grants_for_change(struct grants *gr, struct replica_client *c, const struct wire_lease *report,
                        const struct fs_op *op, const struct footprint *f, struct wire_reply *reply)
 {
@@ -145,7 +157,7 @@ void grants_for_change(struct grants *gr, struct replica_client *c, const struct
 		if (object_is_inode(f->items[i].object))
 			(void)grant_inode(gr, l, report->session, f->items[i].object);
 	if (op->kind == FS_OP_MKNOD)
-		(void)grant_inode(gr, l, report->session, res->attr.ino);
+		grant_created(gr, l, report->session, op, reply);
 	if (op->kind == FS_OP_UNLOCK && store_lock_stays(core_store(gr->core), op->ino, res->index))
 		reply->grant.result = grant_object(gr, l, report->session, object_of_lock(op->ino));
 	finish_grant(gr, l, &reply->grant);

@@ -84,6 +84,21 @@ def test_a_frozen_mount_delays_a_change_by_one_lease_and_then_does_not_use_its_c
         check(float(status(writer)["longest_revocation_wait_ms"]) < slow(3000), "the change has waited for more than a lease")
 
 
+@limit(60)
+def test_a_mount_that_has_cached_all_names_of_a_directory_knows_that_other_names_are_absent(env):
+    with env.cluster(n=1) as cluster:
+        a, b, numbers = cluster.mount("a"), cluster.mount("b"), itertools.count()
+
+        def fill_new_directory():
+            top = a / f"dir{next(numbers)}"
+            top.mkdir()
+            sent = Counter(a).during(lambda: [os.mknod(top / name) for name in "xyz"])
+            return top if sent == {"create": 3} else None
+        top = wait_for(fill_new_directory, 15, "new files without lookups")
+        os.rename(b / top.name / "x", b / top.name / "new")
+        equal([(top / name).exists() for name in ("new", "x", "y", "other")], [True, False, True, False], "names after a rename")
+
+
 def raw_put(key, value):
     return rawpeer.frame(rawpeer.REQUEST, rawpeer.message(f1=1, f2=12345, f3=1, f7=rawpeer.message(f1=12, f41=key, f42=value)))
 
