@@ -260,14 +260,20 @@ def run_child(function, directory, arguments, limit):
         os._exit(code)
 
 
-def run_parallel(jobs, tests, verbose):
-    """Distribute the tests over `jobs` runners, each of which has its own shared cluster."""
-    workers, counts = [], [0, 0]
-    for i in range(jobs):
-        names = "|".join(f"^{re.escape(name)}$" for name, _ in tests[i::jobs])
-        if names:
-            workers.append(subprocess.Popen([sys.executable, __file__, "-k", names] + ["-v"] * verbose,
-                                            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True))
+def claim(claims, name):
+    """Whether this runner is the first one that asks for the test. `claims`: a directory that the runners share."""
+    try:
+        os.mkdir(Path(claims) / name)
+    except FileExistsError:
+        return False
+    return True
+
+
+def run_parallel(jobs, claims):
+    """Start `jobs` runners, each with its own shared cluster. Each takes the next test that no other runner has claimed."""
+    counts = [0, 0]
+    workers = [subprocess.Popen([sys.executable, __file__, "--claims", claims, *sys.argv[1:]],
+                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) for _ in range(jobs)]
     for w in workers:
         for line in w.stdout:
             m = re.fullmatch(r"e2e: (\d+) passed, (\d+) failed\n", line)
@@ -286,14 +292,17 @@ def main():
     parser.add_argument("--list", action="store_true", help="print the names of the tests and exit")
     parser.add_argument("-v", action="store_true", help="also print the measurements of tests that pass")
     parser.add_argument("-j", type=int, metavar="N", default=1, help="run N tests at the same time (default 1)")
+    parser.add_argument("--claims", help=argparse.SUPPRESS)
     parser.add_argument("files", nargs="*", metavar="FILE")
     args = parser.parse_args()
     tests = collect(args.files, args.k)
     if args.list:
         print("\n".join(name for name, _ in tests))
         return 0
-    if args.j > 1:
-        passed, failed = run_parallel(args.j, tests, args.v)
+    if args.j > 1 and not args.claims:
+        with tempfile.TemporaryDirectory(prefix="raftfs-e2e-") as claims:
+            passed, failed = run_parallel(args.j, claims)
+        failed = max(failed, len(tests) - passed) # a runner that has crashed reports no result
     else:
         harness.LIBC.prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
         for number in (signal.SIGTERM, signal.SIGHUP):
@@ -301,7 +310,8 @@ def main():
         runner = Runner(args.v)
         try:
             for name, function in tests:
-                runner.run(name, function)
+                if not args.claims or claim(args.claims, name):
+                    runner.run(name, function)
             runner.finish()
         finally:
             runner.clean()
