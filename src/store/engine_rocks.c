@@ -299,6 +299,15 @@ static void set_small(rocksdb_options_t *o, size_t write_buffer)
 	rocksdb_options_set_max_log_file_size(o, MANIFEST_BYTES_SMALL / 4);
 }
 
+/* Compactions rewrite the first two levels often, and these levels hold only about 300 MiB. So
+ * they are compressed only on a small disk. */
+static void set_compression(rocksdb_options_t *o, int kind, size_t write_buffer)
+{
+	int first = write_buffer < WRITE_BUFFER_BYTES_MAX ? kind : rocksdb_no_compression;
+
+	rocksdb_options_set_compression_per_level(o, (const int[]){first, first, kind}, 3);
+}
+
 static void set_options(struct engine_rocks *r)
 {
 	size_t write_buffer = write_buffer_bytes(r->dir);
@@ -320,7 +329,7 @@ static void set_options(struct engine_rocks *r)
 	rocksdb_options_set_keep_log_file_num(r->options, INFO_LOG_FILES);
 	rocksdb_options_set_stats_dump_period_sec(r->options, 0);
 	rocksdb_options_set_stats_persist_period_sec(r->options, 0);
-	rocksdb_options_set_compression(r->options, rocksdb_lz4_compression);
+	set_compression(r->options, rocksdb_lz4_compression, write_buffer);
 	rocksdb_options_set_block_based_table_factory(r->options, r->table);
 }
 
@@ -386,7 +395,7 @@ int engine_rocks_open(struct store_engine **out, const char *dir, bool read_only
 	if (text != NULL && strstr(text, "not linked") != NULL) { /* a RocksDB built without LZ4 */
 		rocksdb_free(text);
 		text = NULL;
-		rocksdb_options_set_compression(r->options, rocksdb_no_compression);
+		set_compression(r->options, rocksdb_no_compression, 0);
 		r->db = rocksdb_open(r->options, dir, &text);
 	}
 	if (text != NULL) {
