@@ -303,15 +303,22 @@ static struct node *new_node(uv_loop_t *loop, const struct node_opts *opts)
 	return n;
 }
 
+/* Keep malloc from holding on to the memory that a flush needs for a moment. With several arenas,
+ * each thread that has flushed would keep that memory in its own arena. */
+static void configure_malloc(void)
+{
+	(void)mallopt(M_ARENA_MAX, 1);
+	(void)mallopt(M_MMAP_THRESHOLD, 2200 << 10); /* a little more than the largest entry */
+	(void)mallopt(M_TRIM_THRESHOLD, 8 << 20);
+}
+
 int node_start(struct node **out, uv_loop_t *loop, const struct node_opts *opts,
                struct rfs_err *err)
 {
 	struct node *n = new_node(loop, opts);
 	int rc = 0;
 
-	/* Use one malloc arena. With several, each thread that has flushed the state would keep the
-	 * freed memory in its own arena. */
-	(void)mallopt(M_ARENA_MAX, 1);
+	configure_malloc();
 	if (!n->joins && config_node_by_id(&n->config, n->id) == NULL && !has_log(n))
 		rc = rfs_err_set(err, RFS_ECONFIG, "%s: no [[node]] has id %llu", n->config.path,
 		                 ull(n->id));

@@ -19,17 +19,26 @@ static bool is_change(const struct layer_entry *found)
 	return found != NULL && found->value.state != LAYER_UNCHANGED;
 }
 
+/* The newest change of a key in any layer; NULL: none. */
+static const struct layer_entry *find_change(const struct store_engine *e, struct engine_bytes key,
+                                             uint32_t hash)
+{
+	const struct layer_entry *found = layer_find(e->current, key, hash);
+
+	for (size_t i = e->frozen.n; i > 0 && !is_change(found); i--)
+		found = layer_find(e->frozen.at[i - 1], key, hash);
+	return is_change(found) ? found : NULL;
+}
+
 int engine_get(struct store_engine *e, struct engine_bytes key, struct engine_bytes *value,
                struct rfs_err *err)
 {
 	uint32_t hash = layer_hash(key);
-	const struct layer_entry *found = layer_find(e->current, key, hash);
+	const struct layer_entry *found = find_change(e, key, hash);
 	int rc;
 
 	e->gets++;
-	for (size_t i = e->frozen.n; i > 0 && !is_change(found); i--)
-		found = layer_find(e->frozen.at[i - 1], key, hash);
-	if (is_change(found)) {
+	if (found != NULL) {
 		*value = layer_value_of(found);
 		return found->value.state == LAYER_SET;
 	}
@@ -39,7 +48,7 @@ int engine_get(struct store_engine *e, struct engine_bytes key, struct engine_by
 	return rc;
 }
 
-/* The read cache never has a key that a layer has changed, so a flush need not update it. */
+/* The read cache never has a key that a layer has changed. */
 static void change_record(struct store_engine *e, struct engine_bytes key, struct layer_value value)
 {
 	uint32_t hash = layer_hash(key);
@@ -86,9 +95,9 @@ void engine_rollback(struct store_engine *e, size_t n_batch)
 void engine_set_memory(struct store_engine *e, size_t bytes)
 {
 	e->layer_bytes_max = bytes / 2;
-	e->cache.bytes_max = bytes / 8 * 3;
+	e->cache.bytes_max = bytes / 4;
 	if (e->vt->set_cache_bytes != NULL)
-		e->vt->set_cache_bytes(e, bytes / 8);
+		e->vt->set_cache_bytes(e, bytes / 16);
 }
 
 /* The current layer may always have an eighth of the memory, so that a view cannot stop all
@@ -141,12 +150,24 @@ struct engine_layers engine_freeze(struct store_engine *e)
 	return all;
 }
 
+/* A record that was changed lately will probably be used again. So keep it in the read cache, unless
+ * a newer layer has changed it again. */
+static void keep_flushed(void *engine, const struct layer_entry *flushed)
+{
+	const struct engine_bytes key = layer_key_of(flushed), value = layer_value_of(flushed);
+	struct store_engine *e = engine;
+
+	if (flushed->value.state == LAYER_SET && find_change(e, key, flushed->hash) == NULL)
+		read_cache_add(&e->cache, key, flushed->hash, &value);
+}
+
 void engine_release(struct store_engine *e, struct engine_layers *layers, bool written)
 {
 	while (layers->n > 0) {
 		if (written) {
 			rfs_check(e->frozen.n > 0 && e->frozen.at[0] == layers->at[0]);
 			release_oldest(e, &e->frozen);
+			layer_each(layers->at[0], keep_flushed, e);
 		}
 		release_oldest(e, layers);
 	}

@@ -7,7 +7,7 @@
  *
  *   current layer   changes since the last freeze; those after engine_commit() can be undone
  *   frozen layers   older changes, which a flush is writing or will write; they never change
- *   read cache      records that were read from the database lately
+ *   read cache      records that were read from the database or flushed to it lately
  *   database        RocksDB or memory, behind struct engine_vtable
  *
  * Functions that can fail return 0 or a negative error and fill in `err`. Thread: the store's
@@ -100,7 +100,8 @@ void engine_close(struct store_engine *e); /* drop uncommitted changes, flush th
 
 /* ---- memory ---- */
 
-/* Divide `bytes` among the layers, the read cache and the database's own cache. */
+/* Divide `bytes` among the layers, the read cache and the database's own cache. A part is left for
+ * the copies that the database makes during a flush. */
 void engine_set_memory(struct store_engine *e, size_t bytes);
 bool engine_wants_flush(const struct store_engine *e);
 /* Whether the caller should make no more changes until a flush has ended. */

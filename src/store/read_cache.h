@@ -1,4 +1,4 @@
-/* Small records that were read from the database lately, and keys that it does not have. A full
+/* Small records that were read or flushed lately, and keys that the database lacks. A full
  * cache evicts records that were not used since its last round through the table (the CLOCK
  * algorithm). `hash` is always layer_hash(key). */
 #ifndef RFS_STORE_READ_CACHE_H

@@ -150,6 +150,28 @@ START_TEST(test_gets_are_allowed_while_an_iterator_is_open)
 }
 END_TEST
 
+START_TEST(test_flushed_records_stay_in_memory_unless_they_were_changed_again)
+{
+	struct engine_layers flushing;
+	struct fixture f;
+
+	setup(&f, _i);
+	put(&f, "kept", "1");
+	put(&f, "deleted", "1");
+	commit(&f);
+	flushing = engine_freeze(f.e);
+	del(&f, "deleted");
+	commit(&f);
+	ck_assert_int_eq(f.e->vt->write(f.e, &flushing, NULL), 0);
+	engine_release(f.e, &flushing, true);
+	ck_assert_uint_eq(f.e->cache.n, 1);
+	ck_assert_int_eq(engine_flush(f.e, NULL), 0);
+	ck_assert_str_eq(get(&f, "kept"), "1");
+	ck_assert_str_eq(get(&f, "deleted"), "");
+	teardown(&f);
+}
+END_TEST
+
 START_TEST(test_memory_engine_loses_in_a_crash_what_was_not_flushed)
 {
 	struct fixture f;
@@ -470,6 +492,8 @@ int main(void)
 	tcase_add_loop_test(tc, test_iterator_merges_batch_and_state_within_a_prefix, 0, 2);
 	tcase_add_loop_test(tc, test_gets_are_allowed_while_an_iterator_is_open, 0, 2);
 	tcase_add_loop_test(tc, test_records_may_be_changed_while_an_iterator_is_open, 0, 2);
+	tcase_add_loop_test(tc, test_flushed_records_stay_in_memory_unless_they_were_changed_again,
+	                    0, 2);
 	tcase_add_test(tc, test_memory_engine_loses_in_a_crash_what_was_not_flushed);
 	tcase_add_test(tc, test_disk_engine_keeps_whole_commits_when_its_process_is_killed);
 	tcase_add_loop_test(tc, test_gets_iterators_and_views_are_right_at_every_step_of_a_flush, 0,
