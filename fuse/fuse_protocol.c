@@ -38,6 +38,7 @@ void protocol_raise_page_limit(struct fuse_protocol *p)
 {
 	FILE *f = fopen(PAGE_LIMIT_FILE, "re");
 	unsigned limit = PAGES_DEFAULT;
+	/* NOLINTNEXTLINE(cert-err34-c): the kernel wrote this text */
 	bool has_limit = f != NULL && fscanf(f, "%u", &limit) == 1;
 
 	if (f != NULL)

@@ -236,9 +236,8 @@ static void end_fsyncs(struct inode *i)
 {
 	const struct fs_result ok = {0};
 
-	/* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): an ended request has left the list */
 	while (i->changes != NULL && i->changes->args.kind == REQUEST_FSYNC &&
-	       i->changes->waits_in == NULL) /* NOLINT(clang-analyzer-unix.Malloc) */
+	       i->changes->waits_in == NULL)
 		request_end(i->changes, &ok);
 }
 

@@ -84,7 +84,7 @@ struct copy_inode *copy_find(const struct copy *c, uint64_t ino)
 
 static struct copy_inode *take_inode(struct copy *c, struct copy_inode *n)
 {
-	HASH_DEL(c->inodes, n); /* NOLINT(clang-analyzer-unix.Malloc) */
+	HASH_DEL(c->inodes, n);
 	c->bytes -= copy_inode_bytes(n);
 	return n;
 }

@@ -53,6 +53,7 @@ struct fields {
 /* Each macro describes one field: the member `m` of the struct whose name is defined as STRUCT. */
 #define FIELD(m) /* for a member `m` that is a number, bool, error code or text */                 \
 	FIELD_(FIELD_TYPE_OF(MEMBER_(m)), m, sizeof(MEMBER_(m)), 0, NULL)
+/* NOLINTNEXTLINE(bugprone-macro-parentheses): `m` is the name of a member */
 #define FIELD_STR(m) FIELD_(FIELD_BYTES, m.p, 0, offsetof(struct STRUCT, m.len), NULL)
 #define FIELD_DATA(m, len) FIELD_(FIELD_BYTES, m, 0, offsetof(struct STRUCT, len), NULL)
 #define FIELD_ENCODED(m, len) FIELD_(FIELD_MESSAGE, m, 0, offsetof(struct STRUCT, len), NULL)

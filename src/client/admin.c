@@ -141,7 +141,7 @@ void admin_end_all(struct client *c, int code)
 	struct admin_wait *w;
 
 	while ((w = c->admins) != NULL)
-		admin_finish(w, code, text); // NOLINT(clang-analyzer-unix.Malloc)
+		admin_finish(w, code, text);
 }
 
 uint64_t admin_due(const struct client *c)

@@ -154,6 +154,7 @@ static int search_table(const char *path, const struct end *from, const struct e
 		at = strstr(line, wanted);
 		/* next columns of /proc/net/tcp: queues, timer, retransmits, uid, timeout, inode */
 		if (at == NULL ||
+		    /* NOLINTNEXTLINE(cert-err34-c): the kernel wrote this text */
 		    sscanf(at + strlen(wanted), "%*s %*s %*s %u %*s %llu", &uid, &inode) != 2)
 			continue;
 		*out = (struct owner){uid, inode};
@@ -204,6 +205,7 @@ static bool uid_is_ambiguous(uint32_t uid)
 	FILE *f = fopen("/proc/sys/kernel/overflowuid", "re");
 
 	if (f != NULL) {
+		/* NOLINTNEXTLINE(cert-err34-c): the kernel wrote this text */
 		if (fscanf(f, "%u", &overflow) != 1)
 			overflow = 65534;
 		(void)fclose(f);
@@ -212,6 +214,7 @@ static bool uid_is_ambiguous(uint32_t uid)
 		return false;
 	f = fopen("/proc/self/uid_map", "re");
 	if (f != NULL) {
+		/* NOLINTNEXTLINE(cert-err34-c): the kernel wrote this text */
 		if (fscanf(f, "%u %u %u", &first, &outside, &count) != 3)
 			count = 0;
 		(void)fclose(f);
@@ -256,7 +259,7 @@ static int reject_user(uint32_t uid, bool accepted, struct rfs_err *err)
 
 int owner_judge(int fd, uint32_t trusted, bool accepted, struct rfs_err *err)
 {
-	struct end here, there;
+	struct end here = {0}, there = {0};
 	struct owner owner = {0};
 	int rc = get_socket_end(fd, getsockname, &here);
 

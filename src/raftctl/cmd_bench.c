@@ -202,6 +202,7 @@ static int measure(struct bench *b, struct client *const *clients)
 
 	b->workers = mem_calloc(n, sizeof(*b->workers));
 	for (uint64_t i = 0; i < n; i++) {
+		/* NOLINTNEXTLINE(clang-analyzer-core.DivideZero): the minimum is 1 */
 		b->workers[i] = (struct worker){.bench = b, .client = clients[i % b->connections]};
 		fill_next_key(&b->workers[i]);
 	}

@@ -258,15 +258,15 @@ void monitor_print_json(const struct monitor *m)
 	for (size_t i = 0; i < m->n; i++) {
 		const struct survey_node *n = m->nodes[i];
 		const struct wire_status *st = &n->status;
+		uint64_t disk_bytes = st->log_bytes + st->store_bytes;
 		json_t *o = ctl_node_json(n);
 
 		if (n->reachable)
 			(void)json_object_update_new(
-			        o,
-			        json_pack("{s:I, s:I, s:I}", "lag",
-			                  (json_int_t)growth(m->commit, st->applied), "disk_bytes",
-			                  (json_int_t)(st->log_bytes + st->store_bytes), "clients",
-			                  (json_int_t)st->clients));
+			        o, json_pack("{s:I, s:I, s:I}", "lag",
+			                     (json_int_t)growth(m->commit, st->applied),
+			                     "disk_bytes", (json_int_t)disk_bytes, "clients",
+			                     (json_int_t)st->clients));
 		(void)json_array_append_new(nodes, o);
 	}
 	ctl_json_print(json_pack(

@@ -68,7 +68,7 @@ static void drop_keys(struct watch_exec *x, bool also_new)
 	HASH_ITER (hh, x->keys, k, next) {
 		if (k->is_new && !also_new)
 			continue;
-		HASH_DELETE(hh, x->keys, k); // NOLINT(clang-analyzer-unix.Malloc)
+		HASH_DELETE(hh, x->keys, k);
 		x->bytes -= sizeof(*k) + k->len;
 		free(k);
 	}

@@ -59,7 +59,7 @@ void backups_end_all(struct backups *bs, int code, const char *why)
 {
 	while (bs->first != NULL) {
 		send_error(bs->first->client, bs->first->id, code, why);
-		end_backup(bs->first); // NOLINT(clang-analyzer-unix.Malloc)
+		end_backup(bs->first);
 	}
 }
 

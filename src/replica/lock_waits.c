@@ -43,7 +43,7 @@ static void drop_lock(struct lock_waits *lw, struct lock *l)
 {
 	while (l->waiting != NULL)
 		drop_waiting(l, l->waiting);
-	HASH_DEL(lw->locks, l); // NOLINT(clang-analyzer-unix.Malloc)
+	HASH_DEL(lw->locks, l);
 	free(l);
 }
 

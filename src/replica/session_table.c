@@ -51,7 +51,7 @@ void session_table_remove(struct session_table *t, uint64_t id)
 
 	if (e == NULL)
 		return;
-	HASH_DEL(t->by_id, e); // NOLINT(clang-analyzer-unix.Malloc)
+	HASH_DEL(t->by_id, e);
 	DL_DELETE(t->oldest, e);
 	free(e);
 	if (--t->n == 0)

@@ -80,7 +80,7 @@ static void fail_transfer(struct transfer *s, const char *why)
 void snapshots_end_all(struct snapshots *ss)
 {
 	while (ss->first != NULL)
-		end_transfer(ss->first); // NOLINT(clang-analyzer-unix.Malloc)
+		end_transfer(ss->first);
 }
 
 /* ---- sending ---- */

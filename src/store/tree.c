@@ -154,7 +154,7 @@ static void remove_names(struct store *s, struct store_inode *dir, uint64_t most
 	struct record_key prefix = record_prefix_of(RECORD_DENTRY, ino),
 	                  from = record_key(RECORD_DENTRY, ino,
 	                                    s->emptied == ino ? s->emptied_upto : 0);
-	struct store_inode n;
+	struct store_inode n = {0};
 	struct store_walk w;
 
 	s->emptied = ino;
