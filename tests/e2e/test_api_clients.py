@@ -1,10 +1,12 @@
 """Debian's clients for etcd work unchanged: etcd3gw, and the class with which Patroni uses etcd."""
 
 import os
+import tomllib
 from concurrent.futures import ThreadPoolExecutor
 
 from etcd_api import api_cluster
-from harness import check, equal, limit, slow, wait_for
+from harness import check, equal, free_ports, limit, slow, wait_for
+from managed import ManagedCluster
 
 
 def test_each_call_of_etcd3gw(env):
@@ -68,3 +70,16 @@ def test_patronis_client_keeps_its_lock_during_an_election_and_loses_it_after_th
         check(b.attempt_to_acquire_leader(), "b did not get the free lock")
         equal(os.listdir(cluster.mount() / "service/pg/members"), ["b"], "members in the mount")
         check(b.delete_cluster(), "delete_cluster has failed")
+
+
+@limit(60)
+def test_patronis_client_works_with_the_certificate_of_a_host(env):
+    from patroni.dcs.etcd3 import Etcd3
+
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        host = cluster.host("a").init("--listen", f"127.0.0.2:{free_ports(1)[0]}")
+        node = tomllib.loads(host.toml.read_text())["node"][0]
+        dcs = Etcd3({"name": "a", "scope": "pg", "ttl": 60, "retry_timeout": 10, "hosts": f"{node['api_host']}:{node['api_port']}",
+                     "protocol": "https", "cacert": f"{host.tls}/ca.pem", "cert": f"{host.tls}/host.pem", "key": f"{host.tls}/host.key"})
+        check(dcs.attempt_to_acquire_leader(), "Patroni did not get the lock")
+        wait_for(lambda: dcs.get_cluster(force=True).leader, 10, "the watch to report the leader")
