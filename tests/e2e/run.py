@@ -275,13 +275,15 @@ def run_parallel(jobs, claims):
     workers = [subprocess.Popen([sys.executable, __file__, "--claims", claims, *sys.argv[1:]],
                                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) for _ in range(jobs)]
     for w in workers:
+        has_result = False
         for line in w.stdout:
             m = re.fullmatch(r"e2e: (\d+) passed, (\d+) failed\n", line)
             if m:
                 counts = [counts[0] + int(m[1]), counts[1] + int(m[2])]
+                has_result = True
             else:
                 print(line, end="", flush=True)
-        if w.wait() not in (0, 1):
+        if w.wait() not in (0, 1) or not has_result:
             counts[1] += 1
     return counts
 
@@ -302,7 +304,6 @@ def main():
     if args.j > 1 and not args.claims:
         with tempfile.TemporaryDirectory(prefix="raftfs-e2e-") as claims:
             passed, failed = run_parallel(args.j, claims)
-        failed = max(failed, len(tests) - passed) # a runner that has crashed reports no result
     else:
         harness.LIBC.prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
         for number in (signal.SIGTERM, signal.SIGHUP):
