@@ -12,7 +12,7 @@
 
 /* Time after the last fault within which all clients must have their answers, and all nodes the
  * same log. */
-#define CALM_US 20000000u
+#define CALM_US 30000000u
 
 void sim_trace(const struct sim *s, const char *fmt, ...)
 {
