@@ -169,10 +169,11 @@ def end_of(name, pid, why):
     return status[-1]
 
 
-def lose_quorum(cluster):
+def lose_quorum(cluster, mount):
     leader = cluster.wait_leader()
     cluster.kill(*[id for id in cluster.ids if id != leader])
     wait_for(lambda: cluster.leader_now() is None, 10, "the last node to stop being the leader")
+    wait_for(lambda: b"lease: valid" not in get(mount / ".raft/status"), 10, "the mount to stop answering from its cache")
 
 
 def state_of(pid):
@@ -192,7 +193,7 @@ def test_each_waiting_call_ends_with_a_signal_or_succeeds_when_the_quorum_return
         a = cluster.mount("a", f"timeout={PATIENCE_S}")
         waiting, gates = prepare(a.path), {number: os.pipe() for number in (signal.SIGINT, signal.SIGKILL)}
         early = {number: open_early(a.path, gate) for number, gate in gates.items()}
-        lose_quorum(cluster)
+        lose_quorum(cluster, a)
         for number, gate in gates.items():
             children = under_way(waiting, early[number], gate)
             for pid in children.values():
@@ -238,7 +239,7 @@ def test_processes_that_wait_for_a_directory_lock_in_the_kernel_end_after_ctrl_c
     with env.cluster(3) as cluster:
         a = cluster.mount("a", f"timeout={timeout_s}")
         here = os.open(a.path, os.O_RDONLY | os.O_DIRECTORY)
-        lose_quorum(cluster)
+        lose_quorum(cluster, a)
 
         def create(name):
             return begin(lambda: os.open(name, os.O_WRONLY | os.O_CREAT, dir_fd=here))
@@ -262,7 +263,7 @@ def test_when_raftfs_dies_all_waiting_calls_end_and_a_new_raftfs_can_mount(env):
         a = cluster.mount("a", f"timeout={PATIENCE_S}")
         waiting, gate = prepare(a.path), os.pipe()
         early = open_early(a.path, gate)
-        lose_quorum(cluster)
+        lose_quorum(cluster, a)
         children = under_way(waiting, early, gate)
         a.proc.signal(signal.SIGKILL)
         os.kill(children[SLEEPER], signal.SIGKILL)
