@@ -9,6 +9,7 @@ import random
 import signal
 import time
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 
 import rawpeer
 from harness import FULL, check, equal, errno_of, limit, slow, wait_for
@@ -99,6 +100,10 @@ def test_a_mount_that_has_cached_all_names_of_a_directory_knows_that_other_names
         equal([(top / name).exists() for name in ("new", "x", "y", "other")], [True, False, True, False], "names after a rename")
 
 
+def next_error(peer):
+    return -(rawpeer.fields(peer.receive()[1])[2] + 1) // 2 # protobuf's zigzag encoding
+
+
 def raw_put(key, value):
     return rawpeer.frame(rawpeer.REQUEST, rawpeer.message(f1=1, f2=12345, f3=1, f7=rawpeer.message(f1=12, f41=key, f42=value)))
 
@@ -107,26 +112,28 @@ def raw_put(key, value):
 def test_a_client_whose_waiting_changes_fill_the_leader_does_not_stop_other_clients(env):
     """The puts have an unknown session. The leader notices that only when it applies them."""
     large = raw_put(b"color", bytes(300_000))
+    busy, unknown_session = -1009, -1007 # src/base/err.h
     with env.cluster(n=1) as cluster:
         frozen = cluster.mount()
-        greedy, modest = (rawpeer.Peer(cluster.address(1), rawpeer.hello(cluster.name.encode())) for _ in range(2))
 
-        def error_of_small_put():
-            modest.send(raw_put(b"other", b"x"))
-            return rawpeer.fields(modest.receive()[1])[2]
+        def connect():
+            return closing(rawpeer.Peer(cluster.address(1), rawpeer.hello(cluster.name.encode())))
+
+        def only_the_greedy_client_is_refused():
+            """On a slow machine the lease can end during an attempt. The test then makes another one."""
+            wait_cached(frozen, (frozen / "color").read_text)
+            freeze(frozen)
+            try:
+                with connect() as greedy, connect() as modest:
+                    for _ in range(240):
+                        greedy.send(large)
+                    first = next_error(greedy)
+                    modest.send(raw_put(b"other", b"x"))
+                    return (first, next_error(modest)) == (busy, unknown_session)
+            finally:
+                frozen.proc.signal(signal.SIGCONT)
         (frozen / "color").write_text("old")
-        usual = error_of_small_put()
-        wait_cached(frozen, (frozen / "color").read_text)
-        freeze(frozen)
-        try:
-            for _ in range(240):
-                greedy.send(large)
-            greedy.receive()
-            equal(error_of_small_put(), usual, "the answer to the other client")
-        finally:
-            frozen.proc.signal(signal.SIGCONT)
-            greedy.close()
-            modest.close()
+        wait_for(only_the_greedy_client_is_refused, 30, "the leader to refuse only the greedy client")
 
 
 @limit(60)
