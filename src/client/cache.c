@@ -37,7 +37,7 @@ struct entry {
 	UT_hash_handle hh;
 };
 
-/* How many existing names of a directory the cache has. Only for counts above 0. */
+/* The number of a directory's names that are in the cache. It is freed when it reaches 0. */
 struct name_count {
 	uint64_t dir, n;
 	UT_hash_handle hh;

@@ -204,7 +204,6 @@ void req_call_done(struct client *c)
 	struct client_req *r;
 
 	while ((r = c->lists[REQ_DONE]) != NULL) {
-		/* The static analyzer does not see that freed requests have left the list. */
 		struct fs_result res = {.err = r->err};
 		client_cb cb = r->cb;
 		void *ctx = r->ctx;

@@ -303,7 +303,7 @@ static struct node *new_node(uv_loop_t *loop, const struct node_opts *opts)
 	return n;
 }
 
-/* Keep malloc from holding on to the memory that a flush needs for a moment. With several arenas,
+/* Let malloc return the temporary buffers of a flush to the system. With several arenas,
  * each thread that has flushed would keep that memory in its own arena. */
 static void configure_malloc(void)
 {

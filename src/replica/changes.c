@@ -124,7 +124,7 @@ static bool has_room_for(const struct changes *ch, const struct replica_client *
 	return ch->waiting_bytes < (is_modest ? WAITING_BYTES_MAX : WAITING_BYTES_MAX / 2);
 }
 
-/* Count the memory of a change that begins (`sign` 1) or ends (-1) to wait. */
+/* Add (`sign` 1) or subtract (-1) the memory of a waiting change. */
 static void count_waiting(struct changes *ch, const struct change *c, int sign)
 {
 	int64_t bytes = sign * (int64_t)(sizeof(*c) + sizeof(*c->op) + c->payload.cap);

@@ -261,8 +261,8 @@ static void take_reply(struct sim *s, struct sim_client *c, const struct wire_re
 	}
 	/* The answer to a change shows that a leader has received the change, which keeps the
 	 * client's session alive. A read does not keep it alive. An answer after the timeout proves
-	 * nothing: the leader may already have decided to end the session, and a change can overtake
-	 * that end while it waits for revocations. */
+	 * nothing: the leader may already have decided to end the session. That entry can be
+	 * delayed, so a later change may still succeed. */
 	if (err != RFS_ESESSION && fs_op_is_write(c->op.kind) &&
 	    (c->phase == CLIENT_OPENING || s->now_us - c->heard_us < 1000 * s->plan.session_ms))
 		c->heard_us = c->asked_us;
