@@ -1,10 +1,8 @@
 """Nodes are killed while they write their state to RocksDB. No acknowledged change is lost, and their digests agree."""
 
-import itertools
+import multiprocessing
 import os
 import random
-import threading
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
 from disks import SmallDisk
@@ -16,23 +14,26 @@ FILES = 100
 
 @contextmanager
 def checked_writes(cluster):
-    """Overwrite files during the `with` block. Afterwards each must have its last content."""
-    m, stop, last = cluster.mount("a", "cache=off"), threading.Event(), {}
+    """Overwrite files during the `with` block. Afterwards each must have its last content.
+
+    The writer must not be a thread. A starting node would inherit its open file, and closing that file waits for the cluster."""
+    m, stop, written = cluster.mount("a", "cache=off"), multiprocessing.Event(), multiprocessing.Value("q", 0)
 
     def write():
-        for i in itertools.takewhile(lambda _: not stop.is_set(), itertools.count()):
-            (m / f"f{i % FILES}").write_bytes(b"%d" % i + BLOCK)
-            last[f"f{i % FILES}"] = i
-    with ThreadPoolExecutor(1) as pool:
-        writer = pool.submit(write)
-        try:
-            yield
-        finally:
-            stop.set()
-        writer.result()
+        while not stop.is_set():
+            (m / f"f{written.value % FILES}").write_bytes(b"%d" % written.value + BLOCK)
+            written.value += 1
+    writer = multiprocessing.Process(target=write)
+    writer.start()
+    try:
+        yield
+    finally:
+        stop.set()
+        writer.join()
+    equal(writer.exitcode, 0, "exit code of the writer")
     cluster.wait_agreed(seconds=30)
-    for name, i in last.items():
-        equal((m / name).read_bytes(), b"%d" % i + BLOCK, name)
+    for i in range(written.value)[-FILES:]:
+        equal((m / f"f{i % FILES}").read_bytes(), b"%d" % i + BLOCK, f"f{i % FILES}")
 
 
 def wait_for_a_new_table(cluster, id):
