@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/uio.h>
 #include <unistd.h>
+#include "device.h"
 #include "../src/base/log.h"
 
 /* Since Linux 6.6: files that are open for direct I/O can be mapped shared. */
@@ -164,11 +165,12 @@ static ssize_t refuse_init(int fd, struct fuse_out_header *head)
 /* iov[0] is the header of the reply. */
 static ssize_t session_writev(int fd, struct iovec *iov, int count, void *userdata)
 {
-	struct fuse_protocol *p = &mount_of_session(userdata)->protocol;
+	struct mount *m = mount_of_session(userdata);
+	struct fuse_protocol *p = &m->protocol;
 	struct fuse_out_header *head = iov[0].iov_base;
 
 	if (p->init_unique == 0 || head->unique != p->init_unique)
-		return writev(fd, iov, count);
+		return device_write_reply(m, iov, count);
 	p->init_unique = 0;
 	if (p->too_old)
 		return refuse_init(fd, head);

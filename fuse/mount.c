@@ -1,5 +1,4 @@
-/* Mounts the shared directory, receives the kernel's file system requests, and unmounts the
- * directory. */
+/* Mounts the shared directory, lists its operations for libfuse, and unmounts the directory. */
 #include "mount.h"
 
 #include <errno.h>
@@ -9,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "available/available.h"
+#include "device.h"
 #include "fuse_protocol.h"
 #include "mountpoint.h"
 #include "notify/notify.h"
@@ -19,8 +19,7 @@
 #include "../src/base/log.h"
 #include "../src/base/mem.h"
 
-#define TURN_REQUESTS_MAX 64u   /* read at most so many requests in a turn of the event loop */
-#define STOP_GRACE_MS     2000u /* when the mount stops, unanswered requests get this time */
+#define STOP_GRACE_MS 2000u /* when the mount stops, unanswered requests get this time */
 
 /* The last warning or error of libfuse. If mounting fails, only this message says why. */
 static char libfuse_message[256];
@@ -124,7 +123,7 @@ static void free_if_stopped(struct mount *m)
 	end_fuse_session(m);
 	m->magic = 0;
 	buf_free(&m->last_error);
-	free(m->buf.mem);
+	device_free(m);
 	free(m);
 	stopped(ctx);
 }
@@ -151,7 +150,7 @@ static void close_mount(struct mount *m)
 	m->closing = true;
 	requests_abandon(m);
 	virtual_abandon(m);
-	uv_close((uv_handle_t *)&m->poll, on_handle_closed);
+	device_close(m, on_handle_closed);
 	uv_close((uv_handle_t *)&m->check_timer, on_handle_closed);
 	uv_close((uv_handle_t *)&m->stop_timer, on_handle_closed);
 	if (m->notify != NULL)
@@ -205,41 +204,12 @@ void mount_stop(struct mount *m, void (*stopped)(void *ctx), void *ctx)
 	(void)uv_queue_work(m->loop, &m->unmount_work, unmount_work, unmount_done);
 }
 
-/* ---- the kernel's requests ---- */
-
 static void on_session_ended(struct mount *m)
 {
-	m->session_ended = true;
-	(void)uv_poll_stop(&m->poll);
 	if (m->stopped == NULL)
 		m->on_ended(m->ctx);
 	else
 		close_if_idle(m);
-}
-
-static void on_readable(uv_poll_t *handle, int status, int events)
-{
-	struct mount *m = handle->data;
-	int n;
-
-	(void)status; /* ignored: fuse_session_receive_buf() returns the same error */
-	(void)events;
-	RFS_MAGIC_CHECK(m, MOUNT_MAGIC);
-	for (unsigned i = 0; i < TURN_REQUESTS_MAX && !m->closing; i++) {
-		n = fuse_session_receive_buf(m->session, &m->buf);
-		if (n == -EINTR)
-			continue;
-		if (n == -EAGAIN)
-			return;
-		if (n <= 0) {
-			if (n < 0)
-				log_warn("%s: cannot read requests from /dev/fuse: %s",
-				         m->mountpoint, rfs_strerror(n));
-			on_session_ended(m);
-			return;
-		}
-		fuse_session_process_buf(m->session, &m->buf);
-	}
 }
 
 /* ---- read=available ---- */
@@ -291,16 +261,6 @@ static void format_options(const struct mount_settings *s, char *out, size_t siz
 	               (const char *)o->kernel.data);
 }
 
-static int poll_session(struct mount *m)
-{
-	int fd = fuse_session_fd(m->session), rc;
-
-	if (fcntl(fd, F_SETFL, O_RDWR | O_NONBLOCK) != 0 || fcntl(fd, F_SETFD, FD_CLOEXEC) != 0)
-		return -errno;
-	rc = protocol_install(m->session);
-	return rc != 0 ? rc : uv_poll_init(m->loop, &m->poll, fd);
-}
-
 static int session_start(struct mount *m, const struct mount_settings *s, struct rfs_err *err)
 {
 	char options[1024];
@@ -329,7 +289,9 @@ static int session_start(struct mount *m, const struct mount_settings *s, struct
 		return rc;
 	}
 	m->mount_id = mountpoint_id(m->mountpoint);
-	rc = poll_session(m);
+	rc = protocol_install(m->session);
+	if (rc == 0)
+		rc = device_open(m, on_session_ended);
 	if (rc != 0) {
 		fuse_session_unmount(m->session);
 		fuse_session_destroy(m->session);
@@ -364,9 +326,8 @@ int mount_start(struct mount **out, uv_loop_t *loop, struct client *c,
 	}
 	(void)uv_timer_init(loop, &m->check_timer);
 	(void)uv_timer_init(loop, &m->stop_timer);
-	m->poll.data = m->check_timer.data = m->stop_timer.data = m->unmount_work.data = m;
-	m->n_handles = 3;
-	(void)uv_poll_start(&m->poll, UV_READABLE, on_readable);
+	m->check_timer.data = m->stop_timer.data = m->unmount_work.data = m;
+	m->n_handles = 2 + DEVICE_HANDLES;
 	if (m->options->notify) {
 		m->notify = notify_start(m);
 		m->n_handles++;

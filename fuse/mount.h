@@ -5,7 +5,7 @@
  * circles):
  *
  *   main.c             the program raftfs: starts a node, the client and the mount
- *   mount.c            mounts, receives the kernel's requests, unmounts
+ *   mount.c            mounts and unmounts
  *   notify/            `-o notify`: inotify and fanotify report changes by other mounts
  *   ops_*.c            the operations of the file system: ops_meta.c lookups and attributes,
  *                      ops_name.c creating, removing and renaming, ops_data.c files, ops_range.c,
@@ -19,6 +19,7 @@
  *   owned.c            decides when a request must wait for the removal of an owned file
  *   handle.c           open files
  *   fuse_protocol.c    what libfuse does not know of the kernel's protocol
+ *   device.c           reads requests from /dev/fuse, and writes replies
  *   mount_state.h      struct mount and struct request
  *   inodes.c           open inodes, and the latest names
  *   reply.c            errors and attributes in the kernel's form

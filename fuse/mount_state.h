@@ -105,6 +105,22 @@ struct fuse_protocol {
 	unsigned pages;       /* the largest request that the kernel allows, in pages */
 };
 
+/* /dev/fuse; see device.h. */
+struct fuse_device {
+	uv_poll_t readable;
+	void (*on_ended)(struct mount *m);
+	struct fuse_buf request; /* libfuse reads each request into it */
+
+	bool is_reading;      /* more requests may be ready, so replies are collected */
+	struct buf collected; /* replies that are not written yet, each with its header */
+	unsigned n_collected;
+
+	uv_idle_t polling; /* active while the event loop must not sleep */
+	uint64_t poll_until_ns;
+	uint64_t poll_failures; /* polls in a row that have ended without a request */
+	unsigned polls_skipped;
+};
+
 /* The last request of a thread that timed out; see REQUEST_RETRY_TIMEOUT_MS. */
 #define MOUNT_TIMEOUTS 64u
 struct last_timeout {
@@ -143,9 +159,8 @@ struct mount {
 
 	struct fuse_session *session;
 	struct fuse_protocol protocol;
-	struct fuse_buf buf; /* libfuse reads each request into it */
-	uv_poll_t poll;      /* of /dev/fuse */
-	bool session_ended;  /* the kernel has ended the session */
+	struct fuse_device device;
+	bool session_ended; /* the kernel has ended the session */
 
 	struct inode_table inodes;
 	struct file *plain_files; /* open directories, and open files of .raft/ */

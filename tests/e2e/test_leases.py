@@ -100,6 +100,24 @@ def test_a_mount_that_has_cached_all_names_of_a_directory_knows_that_other_names
         equal([(top / name).exists() for name in ("new", "x", "y", "other")], [True, False, True, False], "names after a rename")
 
 
+@limit(60)
+def test_concurrent_readers_get_their_own_cached_answers_and_then_the_mount_sleeps(env):
+    """The mount collects small replies, and polls after each one (fuse/device.h)."""
+    with env.cluster(n=1) as cluster, ThreadPoolExecutor(16) as pool:
+        mount = cluster.mount()
+        contents = [bytes([65 + i]) * (1 + 150 * i) for i in range(16)]
+        for i, content in enumerate(contents):
+            (mount / str(i)).write_bytes(content)
+        wait_cached(mount, lambda: [(mount / str(i)).read_bytes() for i in range(16)])
+        answers = pool.map(lambda i: {(mount / str(i)).read_bytes() for _ in range(200)}, range(16))
+        equal(list(answers), [{content} for content in contents], "what each thread has read")
+
+        def is_asleep():
+            with open(f"/proc/{mount.proc.pid}/stat") as f:
+                return f.read().rpartition(")")[2].split()[0] == "S"
+        wait_for(is_asleep, 10, "the idle mount to stop polling")
+
+
 def next_error(peer):
     return -(rawpeer.fields(peer.receive()[1])[2] + 1) // 2 # protobuf's zigzag encoding
 

@@ -1,0 +1,29 @@
+/* Reads the kernel's requests from /dev/fuse, and writes the replies.
+ *
+ * A request that the mount answers from its cache costs less than waking up a sleeping processor.
+ * This file avoids such wake-ups in two ways:
+ *   - While more requests are ready, it collects small replies, and then writes them back to back.
+ *     The first reply wakes a processor, and the other callers run there before it sleeps again.
+ *   - One system call of a program is usually several requests. So after a reply, the event loop
+ *     polls for a moment instead of sleeping. It stops doing so if polling brings no requests. */
+#ifndef RFS_FUSE_DEVICE_H
+#define RFS_FUSE_DEVICE_H
+
+#include <sys/uio.h>
+#include "mount_state.h"
+
+#define DEVICE_HANDLES 2u /* the number of libuv handles that device_close() closes */
+
+/* Pass the requests of m->session to libfuse from now on. When the kernel ends the session, set
+ * m->session_ended and call `on_ended`. Returns 0 or -errno; after an error, do not close. */
+int device_open(struct mount *m, void (*on_ended)(struct mount *m));
+
+/* Write a reply, like writev(2). iov[0] is its header. Borrows `iov` during the call. A collected
+ * reply counts as written: the kernel refuses it only if the session has ended. */
+ssize_t device_write_reply(struct mount *m, const struct iovec *iov, int count);
+
+/* Stop reading requests. Calls `closed` for each handle; its `data` is `m`. */
+void device_close(struct mount *m, uv_close_cb closed);
+void device_free(struct mount *m);
+
+#endif
