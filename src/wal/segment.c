@@ -1,5 +1,5 @@
-/* Creates the files of the log, the segments. Each is first filled with zeros under the name
- * log.tmp. */
+/* Creates the files of the log, the segments. Each first gets its full size under the name
+ * log.tmp: with fallocate(2), or else by writing zeros. */
 #include <errno.h>
 #include <stdlib.h>
 #include "../base/check.h"
@@ -12,6 +12,7 @@ struct segment *segment_new(uint64_t seq, uint64_t size, struct raft_pos base)
 
 	s->seq = seq;
 	s->size = size;
+	wal_segment_name(seq, s->name);
 	s->base = base;
 	s->index_min = UINT64_MAX;
 	s->fd = -1;
@@ -54,10 +55,8 @@ static int fill_with_zeros(struct wal *w, uint64_t upto, struct rfs_err *err)
 
 	if (w->spare_fd < 0)
 		rc = io_open(w, WAL_SEGMENT_TMP, true, &w->spare_fd, err);
-	/* Written zeros make each later sync faster, but double the bytes that go to the disk. For
-	 * large batches the bytes matter more. */
-	if (rc == 0 && w->batch_bytes >= WAL_LARGE_BATCH_BYTES &&
-	    io_try_allocate(w, w->spare_fd, upto)) {
+	w->can_allocate = rc == 0 && io_try_allocate(w, w->spare_fd, upto);
+	if (w->can_allocate) {
 		change_disk_bytes(w, upto - w->spare_filled, 0);
 		w->spare_filled = upto;
 	}
@@ -106,22 +105,21 @@ static int write_segment_head(struct wal *w, const struct segment *s, uint32_t l
 int segment_make(struct wal *w, struct segment *s, uint32_t link, bool *no_room,
                  struct rfs_err *err)
 {
-	char name[WAL_NAME_BYTES];
 	int rc;
 
-	wal_segment_name(s->seq, name);
 	rc = spare_fill(w, s->size, err);
 	rfs_check(rc != 0 || w->spare_filled == s->size);
 	if (rc == 0)
 		rc = write_segment_head(w, s, link, err);
 	if (rc == 0)
-		rc = io_rename(w, WAL_SEGMENT_TMP, name, err);
+		rc = io_rename(w, WAL_SEGMENT_TMP, s->name, err);
 	*no_room = wal_is_no_room(rc);
 	if (rc != 0) {
 		spare_drop(w);
 		return rc;
 	}
 	s->fd = w->spare_fd;
+	w->zeros_end = w->can_allocate ? 0 : s->size;
 	w->spare_fd = -1;
 	w->spare_filled = 0;
 	rc = io_sync_dir(w, err);

@@ -371,12 +371,9 @@ static const uint8_t *cached_record(const struct slot *s)
 
 static int bad_record(const struct wal *w, const struct slot *s, struct rfs_err *err)
 {
-	char name[WAL_NAME_BYTES];
-
-	wal_segment_name(s->segment->seq, name);
 	return rfs_err_set(err, RFS_ECORRUPT,
 	                   "%s/%s offset %u: the record has changed since it was written", w->dir,
-	                   name, s->offset);
+	                   s->segment->name, s->offset);
 }
 
 /* Check that the record at `p`, read from disk, matches the table of log entries in memory. */
@@ -406,26 +403,22 @@ static size_t count_contiguous(const struct slot *s, size_t n, uint64_t *bytes)
 	return i;
 }
 
-static int open_segment_to_read(struct wal *w, const struct segment *s, const char *name,
-                                struct rfs_err *err)
+static int open_segment_to_read(struct wal *w, const struct segment *s, struct rfs_err *err)
 {
 	if (w->read_fd >= 0 && w->read_seq == s->seq)
 		return 0;
 	io_close(w, &w->read_fd);
 	w->read_seq = s->seq;
-	return io_open_to_read(w, name, &w->read_fd, err);
+	return io_open_to_read(w, s->name, &w->read_fd, err);
 }
 
 static int read_contiguous(struct wal *w, const struct slot *s, raft_index index, size_t n,
                            uint64_t bytes, uint8_t *p, struct raft_entry *out, struct rfs_err *err)
 {
-	char name[WAL_NAME_BYTES];
-	int rc;
+	int rc = open_segment_to_read(w, s->segment, err);
 
-	wal_segment_name(s->segment->seq, name);
-	rc = open_segment_to_read(w, s->segment, name, err);
 	if (rc == 0)
-		rc = io_read(w, w->read_fd, name, p, bytes, s->offset, err);
+		rc = io_read(w, w->read_fd, s->segment->name, p, bytes, s->offset, err);
 	for (size_t i = 0; rc == 0 && i < n; i++) {
 		rc = check_record(w, &s[i], index + i, p, err);
 		out[i].data = p + WAL_RECORD_HEAD_BYTES;

@@ -24,6 +24,7 @@
 /* Size limit of a chunk of memory with several records. A larger record has its own chunk. */
 #define WAL_CHUNK_BYTES_MAX   (1u << 20)
 #define WAL_FILL_BYTES        (256u << 10)
+#define WAL_AHEAD_BYTES       (128u << 10) /* at most WAL_FILL_BYTES */
 #define WAL_LARGE_BATCH_BYTES (16u << 10)
 #define WAL_SPACE_RETRY_MS    500u
 #define WAL_IDLE_FILL_MS      20u
@@ -31,6 +32,7 @@
 
 struct segment {
 	uint64_t seq, size;
+	char name[WAL_NAME_BYTES]; /* of its file */
 	struct raft_pos base;
 	raft_index index_min; /* lowest log index in this segment */
 	int fd;               /* the segment's open file for the writer thread, or -1 */
@@ -115,10 +117,12 @@ struct wal {
 	struct wal_state_head state;
 	struct segment *current;
 	uint64_t write_offset; /* end of the written records in the segment `current` */
+	uint64_t zeros_end;    /* end of the zeros that were written ahead of these records */
 	uint64_t batch;        /* offset of the first unsynced record; 0: all are synced */
 	uint32_t link;
 	int state_fd, spare_fd; /* open files `state` and log.tmp; -1: not open */
 	bool spare_refused;     /* no disk space for the next segment: retry when it is needed */
+	bool can_allocate;      /* the last call of fallocate(2) has succeeded */
 	uint64_t spare_filled;
 	uint64_t batch_bytes; /* average size of the latest batches */
 	uint64_t retry_at_ms;

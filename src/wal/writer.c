@@ -124,30 +124,42 @@ static void seal_records(struct wal *w, struct chunk *c)
 
 static int write_chunk(struct wal *w, struct chunk *c, struct rfs_err *err)
 {
-	char name[WAL_NAME_BYTES];
 	int rc;
 
 	rfs_check(c->segment == w->current && c->offset == w->write_offset);
 	rfs_check(c->offset + c->len <= c->segment->size);
-	wal_segment_name(c->segment->seq, name);
 	if (w->batch == 0)
 		w->batch = c->offset;
 	seal_records(w, c);
-	rc = io_write(w, c->segment->fd, name, c->data, c->len, c->offset, err);
+	rc = io_write(w, c->segment->fd, c->segment->name, c->data, c->len, c->offset, err);
 	w->write_offset += c->len;
 	return rc;
+}
+
+/* The first write to a reserved block changes the file's metadata, and its sync takes about twice as
+ * long. So a small batch that reaches such a block also writes zeros to the following blocks. Large
+ * batches do not: each of them reaches new blocks, and zeros would double the written bytes. */
+static int write_zeros_ahead(struct wal *w, struct rfs_err *err)
+{
+	uint64_t end = (w->write_offset / WAL_AHEAD_BYTES + 1) * WAL_AHEAD_BYTES;
+
+	if (w->write_offset <= w->zeros_end || w->batch_bytes >= WAL_LARGE_BATCH_BYTES)
+		return 0;
+	w->zeros_end = end < w->current->size ? end : w->current->size;
+	return io_write(w, w->current->fd, w->current->name, w->zeros,
+	                w->zeros_end - w->write_offset, w->write_offset, err);
 }
 
 /* Sync the written records and report them as durable. `last` is the chunk with the newest one. */
 static int sync_written(struct wal *w, struct chunk *last, struct rfs_err *err)
 {
-	char name[WAL_NAME_BYTES];
 	int rc;
 
 	if (w->batch == 0)
 		return 0;
-	wal_segment_name(w->current->seq, name);
-	rc = io_sync(w, w->current->fd, name, err);
+	rc = write_zeros_ahead(w, err);
+	if (rc == 0)
+		rc = io_sync(w, w->current->fd, w->current->name, err);
 	if (rc != 0)
 		return rc;
 	w->batch_bytes = (7 * w->batch_bytes + w->write_offset - w->batch) / 8;
@@ -203,7 +215,6 @@ static int write_records(struct wal *w, const struct taken *t, bool *did, struct
 
 static int unlink_removed_segment(struct wal *w, bool *did, struct rfs_err *err)
 {
-	char name[WAL_NAME_BYTES];
 	struct segment *s;
 	uint64_t first;
 	int rc = 0;
@@ -223,9 +234,8 @@ static int unlink_removed_segment(struct wal *w, bool *did, struct rfs_err *err)
 	}
 	if (rc != 0)
 		return rc;
-	wal_segment_name(s->seq, name);
 	io_close(w, &s->fd);
-	rc = io_unlink(w, name, err);
+	rc = io_unlink(w, s->name, err);
 	lock(w);
 	w->dead = s->next_dead;
 	w->disk_bytes -= s->size;
@@ -262,7 +272,7 @@ static int fill_spare(struct wal *w, bool busy, bool *did, struct rfs_err *err)
 		return 0;
 	if (upto < due)
 		upto = due;
-	if (upto > w->segment_bytes || w->batch_bytes >= WAL_LARGE_BATCH_BYTES)
+	if (upto > w->segment_bytes || w->can_allocate)
 		upto = w->segment_bytes;
 	*did = true;
 	rc = spare_fill(w, upto, err);

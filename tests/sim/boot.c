@@ -11,9 +11,12 @@
 
 static void make_disk(struct sim_node *v)
 {
+	uint64_t seed = rng_next(&v->sim->rng);
 	const struct file_ops *f;
 
-	v->disk = memfs_new(rng_next(&v->sim->rng));
+	v->disk = memfs_new(seed);
+	if (seed % 2 == 0)
+		memfs_offer_allocate(v->disk);
 	v->place = place_new();
 	f = memfs_ops(v->disk);
 	rfs_check(f->mkdir(f->ctx, DIR) == 0 && f->sync_dir(f->ctx, "/") == 0);

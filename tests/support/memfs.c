@@ -67,9 +67,9 @@ struct memfs {
 	uint64_t capacity, used;
 };
 
-static const char *const call_names[] = {"open",      "close",    "pread",  "pwrite",
-                                         "fdatasync", "size",     "rename", "unlink",
-                                         "mkdir",     "sync_dir", "list",   "any"};
+static const char *const call_names[] = {"open",     "close", "pread",  "pwrite", "fdatasync",
+                                         "allocate", "size",  "rename", "unlink", "mkdir",
+                                         "sync_dir", "list",  "any"};
 
 /* Returns a random number. The algorithm is splitmix64 (Steele, Lea, Flood: "Fast Splittable
  * Pseudorandom Number Generators", 2014). */
@@ -436,6 +436,22 @@ static ssize_t mem_pwrite(void *ctx, int fd, const void *p, size_t n, uint64_t o
 	return (ssize_t)n;
 }
 
+static int mem_allocate(void *ctx, int fd, uint64_t size)
+{
+	struct memfs *fs = enter(ctx);
+	int rc = begin(fs, MEMFS_ALLOCATE);
+	struct node *f = file_of(fs, fd);
+
+	if (rc != 0 || f == NULL)
+		return leave(fs, rc != 0 ? rc : -EBADF);
+	if (size <= f->live_size)
+		return leave(fs, 0);
+	if (fs->used + (size - f->live_size) > fs->capacity)
+		return leave(fs, -ENOSPC);
+	node_resize(fs, f, size);
+	return leave(fs, 0);
+}
+
 static int mem_fdatasync(void *ctx, int fd)
 {
 	struct memfs *fs = enter(ctx);
@@ -573,11 +589,17 @@ struct memfs *memfs_new(uint64_t seed)
 	return fs;
 }
 
+void memfs_offer_allocate(struct memfs *fs)
+{
+	fs->ops.allocate = mem_allocate;
+}
+
 struct memfs *memfs_clone(const struct memfs *fs)
 {
 	struct memfs *copy = memfs_new(fs->random);
 
 	rfs_check(fs->n_changes == 0 || fs->off || fs->n_fds == 0);
+	copy->ops.allocate = fs->ops.allocate;
 	copy->capacity = fs->capacity;
 	for (size_t i = 0; i < fs->live.n; i++) {
 		const struct node *from = fs->live.v[i].node;

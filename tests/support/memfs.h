@@ -25,6 +25,7 @@ enum memfs_call {
 	MEMFS_PREAD,
 	MEMFS_PWRITE,
 	MEMFS_FDATASYNC,
+	MEMFS_ALLOCATE,
 	MEMFS_SIZE,
 	MEMFS_RENAME,
 	MEMFS_UNLINK,
@@ -35,6 +36,7 @@ enum memfs_call {
 };
 
 struct memfs *memfs_new(uint64_t seed);
+void memfs_offer_allocate(struct memfs *fs); /* a new disk lacks the call `allocate` */
 /* copy a disk, without its open files and faults */
 struct memfs *memfs_clone(const struct memfs *fs);
 void memfs_free(struct memfs *fs);

@@ -248,6 +248,29 @@ START_TEST(test_the_next_segment_is_ready_before_it_is_needed)
 }
 END_TEST
 
+START_TEST(test_small_batches_write_zeros_ahead_in_a_reserved_segment)
+{
+	uint64_t writes;
+
+	walkit_free(&k);
+	walkit_init(&k, 1, 1u << 20);
+	memfs_offer_allocate(k.fs);
+	ck_assert_int_eq(walkit_open(&k), 0);
+	walkit_term(&k, 1);
+	walkit_run(&k);
+	writes = memfs_calls(k.fs, MEMFS_PWRITE);
+	for (raft_index i = 1; i <= 600; i++) {
+		walkit_append(&k, i, i, 1, 1);
+		walkit_run(&k);
+	}
+	writes = memfs_calls(k.fs, MEMFS_PWRITE) - writes;
+	reopen();
+	/* one write for each entry, and one of zeros for each 128 KiB that they have begun */
+	ck_assert_uint_eq(writes, 600 + 1 + (4096 + k.rec.bytes) / (128u << 10));
+	ck_assert(k.rec.last.index == 600 && !k.rec.torn && walkit_all_right(&k));
+}
+END_TEST
+
 START_TEST(test_a_new_segment_size_applies_from_the_next_segment_on)
 {
 	walkit_term(&k, 1);
@@ -616,6 +639,7 @@ int main(void)
 	tcase_add_test(c, test_the_log_continues_over_many_segments);
 	tcase_add_test(c, test_one_round_may_span_segments);
 	tcase_add_test(c, test_the_next_segment_is_ready_before_it_is_needed);
+	tcase_add_test(c, test_small_batches_write_zeros_ahead_in_a_reserved_segment);
 	tcase_add_test(c, test_a_new_segment_size_applies_from_the_next_segment_on);
 	tcase_add_test(c, test_an_entry_larger_than_a_segment_gets_one_of_its_size);
 	tcase_add_test(c, test_deleting_old_entries_removes_whole_segments);

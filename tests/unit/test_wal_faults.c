@@ -85,12 +85,12 @@ static void check_after(struct walkit *k, const struct told *t, const char *what
 /* Whether the log can ignore an error of this system call. */
 static bool harmless(enum memfs_call kind)
 {
-	return kind == MEMFS_CLOSE;
+	return kind == MEMFS_CLOSE || kind == MEMFS_ALLOCATE;
 }
 
 /* Run work() once for each system call of this kind. In the first run, the first call fails, in the
  * second run the second call, and so on. */
-static void sweep(enum memfs_call kind, int error, enum memfs_loss loss)
+static void sweep_disk(enum memfs_call kind, int error, enum memfs_loss loss, bool allocates)
 {
 	for (uint64_t n = 1;; n++) {
 		struct told t = {0};
@@ -98,6 +98,8 @@ static void sweep(enum memfs_call kind, int error, enum memfs_loss loss)
 		bool fired;
 
 		walkit_init(&k, n, SEGMENT);
+		if (allocates)
+			memfs_offer_allocate(k.fs);
 		memfs_fail(k.fs, kind, n, error);
 		work(&k, &t);
 		fired = memfs_fired(k.fs);
@@ -117,6 +119,12 @@ static void sweep(enum memfs_call kind, int error, enum memfs_loss loss)
 			return;
 		}
 	}
+}
+
+static void sweep(enum memfs_call kind, int error, enum memfs_loss loss)
+{
+	sweep_disk(kind, error, loss, false);
+	sweep_disk(kind, error, loss, true);
 }
 
 START_TEST(test_any_failing_call_is_reported_and_nothing_durable_is_lost)
