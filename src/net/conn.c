@@ -252,6 +252,18 @@ static void conn_on_eof(struct net_conn *c)
 		conn_fail(c, -EPIPE, "connection closed by the peer");
 }
 
+/* Another node only sends on the connection that it has dialled. Linux then acknowledges each small
+ * message at once, which costs about as much as the message itself. The option that delays these
+ * acknowledgements does not last, so set it again after each read. */
+static void delay_tcp_acks(struct net_conn *c)
+{
+	const int off = 0;
+	uv_os_fd_t fd;
+
+	if (c->caller == CALLER_NODE && uv_fileno((uv_handle_t *)&c->tcp, &fd) == 0)
+		(void)setsockopt(fd, IPPROTO_TCP, TCP_QUICKACK, &off, sizeof(off));
+}
+
 static void conn_on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *b)
 {
 	struct net_conn *c = conn_of(stream->data);
@@ -261,6 +273,7 @@ static void conn_on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *b)
 		    handshake_refused(c, b->base, (size_t)n))
 			return;
 		c->heard = true;
+		delay_tcp_acks(c);
 		if (c->limits->traffic != NULL)
 			c->limits->traffic->received += (uint64_t)n;
 		if (c->tls != NULL) {
