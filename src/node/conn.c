@@ -70,6 +70,8 @@ static void accept_on_close(struct net_conn *net, const struct rfs_err *err)
 	DL_DELETE(n->conns, c);
 	if (c->dirty)
 		DL_DELETE2(n->dirty, c, dirty_prev, dirty_next);
+	if (c->paused)
+		DL_DELETE2(n->paused, c, paused_prev, paused_next);
 	if (c->client != NULL)
 		replica_lost_client(c->client);
 	c->magic = 0;
@@ -131,6 +133,7 @@ static void accept_on_frame(struct net_conn *net, const struct frame *f)
 		net_conn_close(net);
 	} else if (!c->paused && is_over_limit(c)) {
 		c->paused = true;
+		DL_APPEND2(n->paused, c, paused_prev, paused_next);
 		net_conn_pause(net, true);
 	}
 }
@@ -158,6 +161,7 @@ static void try_resume(struct node_conn *c)
 	    net_conn_queued(c->net) > NODE_CLIENT_QUEUE_BYTES / 2)
 		return;
 	c->paused = false;
+	DL_DELETE2(c->node->paused, c, paused_prev, paused_next);
 	net_conn_pause(c->net, false);
 }
 
@@ -175,11 +179,12 @@ void conns_flush(struct node *n)
 
 void conns_resume(struct node *n)
 {
-	struct node_conn *c;
+	struct node_conn *c, *next;
 
-	DL_FOREACH (n->conns, c)
-		if (c->paused)
-			try_resume(c);
+	DL_FOREACH_SAFE2(n->paused, c, next, paused_next)
+	{
+		try_resume(c);
+	}
 }
 
 void conns_end_older(struct node *n, uint32_t version)

@@ -52,7 +52,8 @@ struct node_conn {
 	uint64_t roster_request;       /* id of the client's last request to change the roster */
 	uint64_t renewal_at_ms;        /* earliest time to renew the client's certificate */
 	struct node_conn *prev, *next; /* node->conns */
-	struct node_conn *dirty_prev, *dirty_next; /* node->dirty */
+	struct node_conn *dirty_prev, *dirty_next;   /* node->dirty */
+	struct node_conn *paused_prev, *paused_next; /* node->paused */
 };
 
 /* Another node, and the connection over which this node sends to it. */
@@ -109,7 +110,7 @@ struct node {
 	struct config_node self; /* this node's addresses */
 	char address[WIRE_TEXT_MAX];
 	struct node_peer *peers;
-	struct node_conn *conns, *dirty;
+	struct node_conn *conns, *dirty, *paused;
 	struct node_forward *forwards;
 	unsigned n_forwards, forwards_max;
 	struct log_limit bad_frames;
