@@ -14,7 +14,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
-#include <uthash.h>
+#include "../src/base/hash.h"
 #include "../src/base/op.h"
 
 struct file;

@@ -6,8 +6,8 @@
 #ifndef RFS_FUSE_AVAILABLE_COPY_H
 #define RFS_FUSE_AVAILABLE_COPY_H
 
-#include <uthash.h>
 #include "../../src/base/op.h"
+#include "../../src/base/hash.h"
 
 /* What an inode adds to the size of the copy, besides its extended attributes and its content. */
 #define COPY_INODE_BYTES 256u

@@ -4,7 +4,7 @@
 #ifndef RFS_API_CALL_H
 #define RFS_API_CALL_H
 
-#include <uthash.h>
+#include "../base/hash.h"
 #include "answer.h"
 #include "api_priv.h"
 #include "body.h"

@@ -4,8 +4,8 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <uthash.h>
 #include <utlist.h>
+#include "../base/hash.h"
 #include "../base/log.h"
 #include "../base/mem.h"
 #include "../tls/stream.h"

@@ -4,8 +4,8 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <uthash.h>
 #include <utlist.h>
+#include "../base/hash.h"
 #include "../base/mem.h"
 
 #define OVERHEAD_BYTES 24u   /* bytes that malloc and the hash table add per allocation */

@@ -27,8 +27,8 @@
 #ifndef RFS_CLIENT_CLIENT_PRIV_H
 #define RFS_CLIENT_CLIENT_PRIV_H
 
-#include <uthash.h>
 #include <utlist.h>
+#include "../base/hash.h"
 #include "../net/net.h"
 #include "client.h"
 

@@ -5,8 +5,8 @@
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include <uthash.h>
 #include "../base/clock.h"
+#include "../base/hash.h"
 #include "../base/mem.h"
 #include "program.h"
 

@@ -2,7 +2,7 @@
 #include "gate.h"
 
 #include <stdlib.h>
-#include <uthash.h>
+#include "../base/hash.h"
 #include "../base/mem.h"
 
 #define SCATTER 0x9e3779b97f4a7c15ull /* 2^64 divided by the golden ratio, for hashing */

@@ -2,8 +2,8 @@
 #include "leases.h"
 
 #include <stdlib.h>
-#include <uthash.h>
 #include <utlist.h>
+#include "../base/hash.h"
 #include "../base/mem.h"
 #include "../store/footprint.h"
 

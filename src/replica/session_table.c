@@ -2,8 +2,8 @@
 #include "session_table.h"
 
 #include <stdlib.h>
-#include <uthash.h>
 #include <utlist.h>
+#include "../base/hash.h"
 #include "../base/mem.h"
 
 struct session_entry {

@@ -14,9 +14,9 @@
 #ifndef RFS_STORE_STORE_PRIV_H
 #define RFS_STORE_STORE_PRIV_H
 
-#include <uthash.h>
 #include "../base/buf.h"
 #include "../base/etcd.h"
+#include "../base/hash.h"
 #include "engine.h"
 #include "record.h"
 #include "store.h"

@@ -8,8 +8,8 @@
 #ifndef RFS_SIM_WATCH_H
 #define RFS_SIM_WATCH_H
 
-#include <uthash.h>
 #include "node.h"
+#include "../../src/base/hash.h"
 
 /* A log entry that some node has appended. Raft guarantees that two entries with the same index and
  * term have the same predecessor ("Log Matching"). So all logs together form a tree, and each log
