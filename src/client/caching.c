@@ -76,7 +76,7 @@ void caching_work(struct client *c)
 		return;
 	follow_leader(c);
 	if (lease_next_report(c->lease, &report))
-		wire_put(link_out(c->target), FRAME_LEASE, &report);
+		wire_put(link_out_in_turn(c->target), FRAME_LEASE, &report);
 	if (c->closing != CLOSE_NOT)
 		return;
 	while (lease_next_claim(c->lease, now_ms, &claim))

@@ -331,6 +331,8 @@ uint64_t links_due(const struct client *c);
 int links_refused(const struct client *c); /* client_info.refused */
 /* Returns the buffer for frames to this node. It is flushed at the end of the loop's turn. */
 struct buf *link_out(struct link *l);
+/* The same within a turn of the client. That turn sends the frames, so no further one is needed. */
+struct buf *link_out_in_turn(struct link *l);
 
 /* route.c */
 void route_link_lost(struct link *l);

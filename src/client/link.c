@@ -339,11 +339,16 @@ static const struct net_handler link_handler = {
 
 /* ---- the turn ---- */
 
-struct buf *link_out(struct link *l)
+struct buf *link_out_in_turn(struct link *l)
 {
 	l->dirty = true;
-	client_schedule(l->client);
 	return net_conn_out(l->conn);
+}
+
+struct buf *link_out(struct link *l)
+{
+	client_schedule(l->client);
+	return link_out_in_turn(l);
 }
 
 /* The time at which the node must have answered the status request. While a connection transfers

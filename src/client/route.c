@@ -425,7 +425,7 @@ static void send_copy(struct client_req *r, struct link *l)
 	req_move(r, REQ_NOWHERE);
 	req_set_open(r, l);
 	caching_prepare(r, l, &w);
-	wire_put(link_out(l), FRAME_REQUEST, &w);
+	wire_put(link_out_in_turn(l), FRAME_REQUEST, &w);
 }
 
 /* Send the waiting requests, until the send buffer of a connection is full. */
