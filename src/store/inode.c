@@ -84,6 +84,9 @@ static void init_attr(struct store *s, struct fs_attr *a, const struct store_ino
 void store_inode_init(struct store *s, struct store_inode *n, const struct store_inode *dir,
                       uint32_t mode, uint32_t uid, uint32_t gid)
 {
+	const struct record_key k = record_key(RECORD_INODE, s->m.next_ino, 0);
+
+	store_state_assume_absent(s, &k);
 	memset(n, 0, offsetof(struct store_inode, data));
 	init_attr(s, &n->attr, dir, mode, uid, gid);
 	n->quota = dir->quota;

@@ -66,6 +66,11 @@ static const struct store_recent *remember(struct store *s, const struct record_
 	return r;
 }
 
+void store_state_assume_absent(struct store *s, const struct record_key *k)
+{
+	(void)remember(s, k, NULL);
+}
+
 void store_state_forget(struct store *s)
 {
 	memset(s->recent, 0, sizeof(s->recent));

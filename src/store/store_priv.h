@@ -193,6 +193,8 @@ void store_state_del_unread(struct store *s, const struct record_key *k, uint64_
  * old hash from the digest, and most changes have just read the record. Call this after changes
  * were rolled back. */
 void store_state_forget(struct store *s);
+/* Call this for a key that was never used. The next store_state_put() then need not search for it. */
+void store_state_assume_absent(struct store *s, const struct record_key *k);
 /* Read and write a record that is a struct of 64-bit numbers. Reading returns 1, or 0: no record. */
 int store_state_get_numbers(struct store *s, const struct record_key *k, void *numbers,
                             size_t bytes);

@@ -30,15 +30,15 @@ static const struct {
 	struct fs_op op;
 } changes[] = {
 	{4, 2, 2, {FS_OP_PUT, .put = {STR("d/f"), "x", 1}}},
-	{5, 4, 8, {FS_OP_PUT, .put = {STR("d/new"), "x", 1}}},
+	{4, 4, 7, {FS_OP_PUT, .put = {STR("d/new"), "x", 1}}},
 	{6, 5, 7, {FS_OP_DELETE, .path = STR("d/f")}},
 	{3, 2, 2, {FS_OP_WRITE, FS_F_TRUNC, FILE_INO, .write = {0, "x", 1}}},
 	{3, 2, 2, {FS_OP_WRITE, FS_F_APPEND, FILE_INO, .write = {0, "x", 1}}},
 	{3, 6, 11, {FS_OP_WRITE, 0, FILE_INO, .write = {100000, "x", 1}}},
 	{3, 2, 3, {FS_OP_SETATTR, 0, FILE_INO, .attr = {.valid = FS_SET_SIZE, .size = 9}}},
 	{3, 2, 3, {FS_OP_FALLOCATE, 0, FILE_INO, .range = {.size = 9}}},
-	{4, 4, 8, {FS_OP_MKNOD, .create = {.parent = DIR_INO, .name = STR("n"), .mode = S_IFREG}}},
-	{4, 4, 8, {FS_OP_MKNOD, .create = {.parent = DIR_INO, .name = STR("n"), .mode = S_IFDIR}}},
+	{3, 4, 7, {FS_OP_MKNOD, .create = {.parent = DIR_INO, .name = STR("n"), .mode = S_IFREG}}},
+	{3, 4, 7, {FS_OP_MKNOD, .create = {.parent = DIR_INO, .name = STR("n"), .mode = S_IFDIR}}},
 	{5, 5, 9, {FS_OP_LINK, 0, FILE_INO, .entry = {.parent = DIR_INO, .name = STR("n")}}},
 	{5, 5, 7, {FS_OP_UNLINK, .entry = {.parent = DIR_INO, .name = STR("f")}}},
 	{5, 4, 3, {FS_OP_RMDIR, .entry = {.parent = DIR_INO, .name = STR("e")}}},
