@@ -11,6 +11,8 @@
  *       sends BATCH records of SIZE bytes to both, writes its own log, and counts the round
  *       when its own write and one follower's are durable.  A lower bound for a commit.
  *       MODE append | prealloc | nosync
+ *   tcpbench fanout PROCESSES N        send 32 bytes to each of many sleeping processes, and wait for
+ *       all their answers.  A lower bound for revoking a file from that many mounts.
  *
  * Build: cc -O2 -Wall -Wextra -o tcpbench tcpbench.c
  */
@@ -291,6 +293,43 @@ static void raft(const char *dir, size_t size, long batch, long n, const char *m
 	report(w, v, n, sec, (double)batch);
 }
 
+static void answer_until_closed(int s)
+{
+	struct epoll_event ev = {.events = EPOLLIN};
+	int ep = epoll_create1(0);
+	char b[32];
+
+	epoll_ctl(ep, EPOLL_CTL_ADD, s, &ev);
+	while (ep_wait(ep) > 0 && full_read(s, b, sizeof b))
+		full_write(s, b, sizeof b);
+	_exit(0);
+}
+static void fanout(int processes, long n)
+{
+	struct sockaddr_in a;
+	int l = listen_on(&a), *s = calloc((size_t)processes, sizeof *s);
+	uint64_t *v = calloc((size_t)n, sizeof *v), t0 = now();
+	char b[32] = "";
+	for (int k = 0; k < processes; k++) {
+		if (!fork()) {
+			close_range(3, ~0u, 0);
+			answer_until_closed(dial(&a));
+		}
+		s[k] = take(l);
+	}
+	for (long i = 0; i < n; i++) {
+		usleep(50000); /* let the processes fall asleep */
+		uint64_t x = now();
+		for (int k = 0; k < processes; k++)
+			full_write(s[k], b, sizeof b);
+		for (int k = 0; k < processes; k++)
+			if (!full_read(s[k], b, sizeof b))
+				die("closed");
+		v[i] = now() - x;
+	}
+	report("fanout", v, n, (double)(now() - t0) / 1e9, processes);
+}
+
 int main(int c, char **v)
 {
 	signal(SIGPIPE, SIG_IGN);
@@ -305,6 +344,8 @@ int main(int c, char **v)
 		fsyncs(v[2], (size_t)atol(v[3]), atol(v[4]), v[5]);
 	else if (c == 7 && !strcmp(v[1], "raft"))
 		raft(v[2], (size_t)atol(v[3]), atol(v[4]), atol(v[5]), v[6]);
+	else if (c == 4 && !strcmp(v[1], "fanout"))
+		fanout(atoi(v[2]), atol(v[3]));
 	else {
 		fprintf(stderr, "see the head of tcpbench.c for its use\n");
 		return 1;
