@@ -48,7 +48,7 @@ TESTLIBS := -lcheck -lsubunit -lm -lrt
 
 MAINS    := src/raftd/main.c src/raftctl/main.c fuse/main.c
 LIB_SRC  := $(filter-out $(MAINS),$(wildcard src/*/*.c fuse/*.c fuse/*/*.c))
-LIB_OBJ  := $(LIB_SRC:%.c=$(B)/%.o) $(B)/vendor/toml/toml.o $(B)/src/metrics/page.o
+LIB_OBJ  := $(LIB_SRC:%.c=$(B)/%.o) $(patsubst %.cc,$(B)/%.o,$(wildcard vendor/*/*.cc)) $(B)/src/metrics/page.o
 LIB      := $(B)/libraftfs.a
 PROGRAMS := $(BIN)/raftd $(BIN)/raftctl $(BIN)/raftfs
 HELPER   := $(BIN)/mount.raftfs

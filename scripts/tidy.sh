@@ -12,7 +12,7 @@ may_include() { # FILE
 	src/metrics/*) echo "base metrics" ;;
 	src/raft/*) echo "base raft" ;;
 	src/wal/*) echo "base metrics wal" ;;
-	src/store/*) echo "base store" ;;
+	src/store/*) echo "base store rocksdb" ;;
 	src/wire/*) echo "base raft store wire" ;;
 	src/replica/*) echo "base metrics raft wal store wire replica" ;;
 	src/tls/*) echo "base tls" ;;

@@ -9,75 +9,139 @@
 /* Each view can freeze one more layer, and each layer makes reads a little slower. */
 #define LAYERS_TO_FLUSH 4u
 #define LAYERS_MAX      64u
-/* Clients wait while a flushed layer is freed, and that takes time for each record. */
-#define RECORDS_TO_FLUSH 20000u
+/* Clients wait while a flushed layer is released, and that takes time for each record. */
+#define RECORDS_TO_FLUSH 200000u
+/* Deletions take little memory, but the disk gets the space of their records back only after a flush. */
+#define DELETIONS_TO_FLUSH 20000u
+/* Larger records are file chunks. RocksDB's block cache and the kernel keep those. */
+#define CACHED_VALUE_MAX 8192u
+/* RocksDB's indexes, and its buffers for a flush and a compaction. */
+#define BUFFER_BYTES_MAX (14u << 20)
+
+/* ---- the cache ---- */
+
+static void free_cached(struct store_engine *e, struct engine_record *r)
+{
+	e->cached_bytes -= engine_record_bytes(r);
+	free(r);
+}
+
+/* The cache always gets an eighth of the memory, even if views hold many layers. */
+static bool is_cache_too_large(const struct store_engine *e)
+{
+	size_t others = e->current->bytes + e->frozen_bytes +
+	                e->table.n_buckets * sizeof(*e->table.buckets);
+
+	return e->cached_bytes > e->bytes_max / 8 && e->cached_bytes + others > e->bytes_max;
+}
+
+static bool evict_if_unused(void *engine, struct engine_record *r)
+{
+	if (r->in_layer || r->used) {
+		r->used = false;
+		return false;
+	}
+	free_cached(engine, r);
+	return true;
+}
+
+/* Evict records that were not used since the last round through the table (the CLOCK algorithm). */
+static void shrink_cache(struct store_engine *e)
+{
+	for (size_t i = 0; i < e->table.n_buckets && is_cache_too_large(e); i++)
+		record_table_sweep(&e->table, evict_if_unused, e);
+}
+
+/* `value` NULL: the database has no such key. */
+static void add_to_cache(struct store_engine *e, struct engine_bytes key,
+                         const struct engine_bytes *value)
+{
+	struct engine_record *r;
+
+	if (value != NULL && value->len > CACHED_VALUE_MAX)
+		return;
+	r = engine_record_new(key, value);
+	(void)record_table_put(&e->table, r);
+	e->cached_bytes += engine_record_bytes(r);
+	shrink_cache(e);
+}
+
+/* Free a layer. Its records will probably be used again, so the small ones stay in the cache. */
+static void move_to_cache(struct store_engine *e, struct layer *l)
+{
+	for (size_t i = 0; i < l->n; i++) {
+		struct engine_record *r = l->records[i];
+
+		if (r == NULL)
+			continue;
+		r->in_layer = false;
+		if (r->replaced ||
+		    (r->value_len > CACHED_VALUE_MAX && record_table_remove(&e->table, r)))
+			free(r);
+		else
+			e->cached_bytes += engine_record_bytes(r);
+	}
+	layer_free(l);
+}
 
 /* ---- reading and changing ---- */
-
-static bool is_change(const struct layer_entry *found)
-{
-	return found != NULL && found->value.state != LAYER_UNCHANGED;
-}
-
-/* The newest change of a key in any layer; NULL: none. */
-static const struct layer_entry *find_change(const struct store_engine *e, struct engine_bytes key,
-                                             uint32_t hash)
-{
-	const struct layer_entry *found = layer_find(e->current, key, hash);
-
-	for (size_t i = e->frozen.n; i > 0 && !is_change(found); i--)
-		found = layer_find(e->frozen.at[i - 1], key, hash);
-	return is_change(found) ? found : NULL;
-}
 
 int engine_get(struct store_engine *e, struct engine_bytes key, struct engine_bytes *value,
                struct rfs_err *err)
 {
-	uint32_t hash = layer_hash(key);
-	const struct layer_entry *found = find_change(e, key, hash);
+	struct engine_record *r = record_table_find(&e->table, key);
 	int rc;
 
 	e->gets++;
-	if (found != NULL) {
-		*value = layer_value_of(found);
-		return found->value.state == LAYER_SET;
+	if (r != NULL) {
+		r->used = true;
+		*value = engine_record_value(r);
+		return r->exists;
 	}
-	rc = read_cache_get(&e->cache, key, hash, value);
-	if (rc < 0 && (rc = e->vt->get(e, key, value, err)) >= 0)
-		read_cache_add(&e->cache, key, hash, rc == 1 ? value : NULL);
+	rc = e->vt->get(e, key, value, err);
+	if (rc >= 0)
+		add_to_cache(e, key, rc == 1 ? value : NULL);
 	return rc;
 }
 
-/* The read cache never has a key that a layer has changed. */
-static void change_record(struct store_engine *e, struct engine_bytes key, struct layer_value value)
+static void change_record(struct store_engine *e, struct engine_record *r)
 {
-	uint32_t hash = layer_hash(key);
-	struct layer_entry *entry = layer_find(e->current, key, hash);
+	struct engine_record *old = record_table_put(&e->table, r);
+	bool old_was_current = old != NULL && layer_has(e->current, old);
 
-	if (!is_change(entry))
-		read_cache_remove(&e->cache, key, hash);
-	if (entry == NULL)
-		entry = layer_add(e->current, key, hash);
+	if (old_was_current)
+		layer_replace(e->current, old, r);
+	else
+		layer_add(e->current, r);
 	e->batch = mem_grow(e->batch, &e->cap_batch, e->n_batch + 1, sizeof(*e->batch));
-	e->batch[e->n_batch++] = (struct engine_undo){entry, entry->value};
-	entry->value = value;
+	e->batch[e->n_batch++] = (struct engine_undo){r, old, old_was_current};
 	e->puts++;
 }
 
 void engine_put(struct store_engine *e, struct engine_bytes key, struct engine_bytes value)
 {
-	change_record(e, key, layer_new_value(e->current, value));
+	change_record(e, engine_record_new(key, &value));
 }
 
 void engine_del(struct store_engine *e, struct engine_bytes key)
 {
-	change_record(e, key, (struct layer_value){.state = LAYER_DELETED});
+	change_record(e, engine_record_new(key, NULL));
+	e->current->deletions++;
 }
 
 void engine_commit(struct store_engine *e)
 {
-	while (e->n_batch > 0)
-		layer_free_value(e->current, e->batch[--e->n_batch].old);
+	while (e->n_batch > 0) {
+		const struct engine_undo *undo = &e->batch[--e->n_batch];
+
+		if (undo->old_was_current)
+			free(undo->old);
+		else if (undo->old != NULL && undo->old->in_layer)
+			undo->old->replaced = true; /* a flush or a view still reads it */
+		else if (undo->old != NULL)
+			free_cached(e, undo->old);
+	}
+	shrink_cache(e);
 }
 
 void engine_rollback(struct store_engine *e, size_t n_batch)
@@ -85,8 +149,12 @@ void engine_rollback(struct store_engine *e, size_t n_batch)
 	while (e->n_batch > n_batch) {
 		const struct engine_undo *undo = &e->batch[--e->n_batch];
 
-		layer_free_value(e->current, undo->entry->value);
-		undo->entry->value = undo->old;
+		if (undo->old != NULL)
+			(void)record_table_put(&e->table, undo->old);
+		else
+			(void)record_table_remove(&e->table, undo->record);
+		layer_replace(e->current, undo->record, undo->old_was_current ? undo->old : NULL);
+		free(undo->record);
 	}
 }
 
@@ -94,10 +162,12 @@ void engine_rollback(struct store_engine *e, size_t n_batch)
 
 void engine_set_memory(struct store_engine *e, size_t bytes)
 {
+	size_t buffers = bytes / 4 < BUFFER_BYTES_MAX ? bytes / 4 : BUFFER_BYTES_MAX;
+
 	e->layer_bytes_max = bytes / 2;
-	e->cache.bytes_max = bytes / 4;
+	e->bytes_max = bytes - buffers - bytes / 32;
 	if (e->vt->set_cache_bytes != NULL)
-		e->vt->set_cache_bytes(e, bytes / 16);
+		e->vt->set_cache_bytes(e, bytes / 32);
 }
 
 /* The current layer may always have an eighth of the memory, so that a view cannot stop all
@@ -112,7 +182,8 @@ bool engine_is_full(const struct store_engine *e)
 bool engine_wants_flush(const struct store_engine *e)
 {
 	return e->current->bytes >= e->layer_bytes_max / 2 || e->current->n >= RECORDS_TO_FLUSH ||
-	       e->frozen.n >= LAYERS_TO_FLUSH || engine_is_full(e);
+	       e->current->deletions >= DELETIONS_TO_FLUSH || e->frozen.n >= LAYERS_TO_FLUSH ||
+	       engine_is_full(e);
 }
 
 /* ---- frozen layers ---- */
@@ -132,7 +203,7 @@ static void release_oldest(struct store_engine *e, struct engine_layers *layers)
 	if (--l->refs > 0)
 		return;
 	e->frozen_bytes -= l->bytes;
-	layer_free(l);
+	move_to_cache(e, l);
 }
 
 struct engine_layers engine_freeze(struct store_engine *e)
@@ -141,6 +212,7 @@ struct engine_layers engine_freeze(struct store_engine *e)
 
 	rfs_check(e->n_batch == 0);
 	if (e->current->n > 0) {
+		layer_freeze(e->current);
 		e->frozen_bytes += e->current->bytes;
 		hold_layer(&e->frozen, e->current);
 		e->current = layer_new();
@@ -150,24 +222,12 @@ struct engine_layers engine_freeze(struct store_engine *e)
 	return all;
 }
 
-/* A record that was changed lately will probably be used again. So keep it in the read cache, unless
- * a newer layer has changed it again. */
-static void keep_flushed(void *engine, const struct layer_entry *flushed)
-{
-	const struct engine_bytes key = layer_key_of(flushed), value = layer_value_of(flushed);
-	struct store_engine *e = engine;
-
-	if (flushed->value.state == LAYER_SET && find_change(e, key, flushed->hash) == NULL)
-		read_cache_add(&e->cache, key, flushed->hash, &value);
-}
-
 void engine_release(struct store_engine *e, struct engine_layers *layers, bool written)
 {
 	while (layers->n > 0) {
 		if (written) {
 			rfs_check(e->frozen.n > 0 && e->frozen.at[0] == layers->at[0]);
 			release_oldest(e, &e->frozen);
-			layer_each(layers->at[0], keep_flushed, e);
 		}
 		release_oldest(e, layers);
 	}
@@ -175,7 +235,7 @@ void engine_release(struct store_engine *e, struct engine_layers *layers, bool w
 	layers->at = NULL;
 }
 
-int engine_write(struct store_engine *e, struct rfs_err *err)
+int engine_flush(struct store_engine *e, struct rfs_err *err)
 {
 	struct engine_layers layers = engine_freeze(e);
 	int rc = layers.n > 0 ? e->vt->write(e, &layers, err) : 0;
@@ -184,11 +244,31 @@ int engine_write(struct store_engine *e, struct rfs_err *err)
 	return rc;
 }
 
-int engine_flush(struct store_engine *e, struct rfs_err *err)
+/* Of two changes, the one with the lower key; for the same key, `newer`. Both may be NULL. */
+static const struct engine_record *first_of(const struct engine_record *older,
+                                            const struct engine_record *newer)
 {
-	int rc = engine_write(e, err);
+	if (older == NULL || newer == NULL)
+		return older != NULL ? older : newer;
+	return engine_bytes_cmp(engine_record_key(older), engine_record_key(newer)) < 0 ? older
+	                                                                                : newer;
+}
 
-	return rc == 0 ? e->vt->flush(e, err) : rc;
+const struct engine_record *engine_layers_seek(const struct engine_layers *layers,
+                                               struct engine_bytes from, bool after)
+{
+	const struct engine_record *first = NULL;
+
+	for (size_t i = 0; i < layers->n; i++)
+		first = first_of(first, layer_seek(layers->at[i], from, after));
+	return first;
+}
+
+const struct engine_record *engine_layers_next(const struct engine_layers *layers,
+                                               const struct engine_record *r)
+{
+	return r != NULL ? engine_layers_seek(layers, engine_record_key(r), true)
+	                 : engine_layers_seek(layers, (struct engine_bytes){0}, false);
 }
 
 /* The database snapshot may lack the changes of a running flush. The view is correct anyway,
@@ -212,20 +292,29 @@ void engine_init(struct store_engine *e, const struct engine_vtable *vt)
 	engine_set_memory(e, ENGINE_MEMORY_DEFAULT);
 }
 
+static bool evict_always(void *engine, struct engine_record *r)
+{
+	rfs_check(!r->in_layer);
+	free_cached(engine, r);
+	return true;
+}
+
 void engine_drop_memory(struct store_engine *e)
 {
 	engine_commit(e);
-	layer_free(e->current);
-	e->current = layer_new();
 	engine_release(e, &e->frozen, false);
-	read_cache_clear(&e->cache);
+	move_to_cache(e, e->current);
+	e->current = layer_new();
+	while (e->table.n > 0)
+		record_table_sweep(&e->table, evict_always, e);
+	record_table_free(&e->table);
 }
 
 /* If writing fails, nothing is lost, because the Raft log contains these changes. */
 void engine_close(struct store_engine *e)
 {
 	engine_rollback(e, 0);
-	(void)engine_write(e, NULL);
+	(void)engine_flush(e, NULL);
 	engine_drop_memory(e);
 	layer_free(e->current);
 	free(e->batch);
@@ -274,26 +363,20 @@ void engine_iter_open_view(const struct engine_view *v, struct engine_iter *it,
 }
 
 /* The newest change of the first changed key that the iterator has not returned yet; NULL: none. */
-static const struct layer_entry *next_change(const struct engine_iter *it)
+static const struct engine_record *next_change(const struct engine_iter *it)
 {
-	const struct engine_layers *frozen = it->view != NULL ? &it->view->layers : &it->e->frozen;
-	const struct layer_entry *first =
-	        it->view == NULL ? layer_seek(it->e->current, it->from, it->end) : NULL;
+	const struct engine_record *r = engine_layers_seek(
+	        it->view != NULL ? &it->view->layers : &it->e->frozen, it->from, it->after);
 
-	for (size_t i = frozen->n; i-- > 0;) {
-		const struct layer_entry *lower = layer_seek(
-		        frozen->at[i], it->from, first != NULL ? layer_key_of(first) : it->end);
-
-		if (lower != NULL)
-			first = lower;
-	}
-	return first;
+	if (it->view == NULL)
+		r = first_of(r, layer_seek(it->e->current, it->from, it->after));
+	return r != NULL && engine_is_before_end(engine_record_key(r), it->end) ? r : NULL;
 }
 
 int engine_iter_next(struct engine_iter *it, struct engine_bytes *key, struct engine_bytes *value,
                      struct rfs_err *err)
 {
-	const struct layer_entry *change;
+	const struct engine_record *change;
 	int order;
 
 	do {
@@ -310,14 +393,14 @@ int engine_iter_next(struct engine_iter *it, struct engine_bytes *key, struct en
 			return 0;
 		order = change == NULL  ? 1
 		        : it->have == 0 ? -1
-		                        : engine_bytes_cmp(layer_key_of(change), it->key);
-		*key = order > 0 ? it->key : layer_key_of(change);
-		*value = order > 0 ? it->value : layer_value_of(change);
+		                        : engine_bytes_cmp(engine_record_key(change), it->key);
+		*key = order > 0 ? it->key : engine_record_key(change);
+		*value = order > 0 ? it->value : engine_record_value(change);
 		if (order >= 0) /* it->key is returned or replaced: read the next record */
 			it->have = -1;
 		set_from(it, *key);
-		it->from_bytes[it->from.len++] = 0; /* the next possible key */
-	} while (order <= 0 && change->value.state == LAYER_DELETED);
+		it->after = true;
+	} while (order <= 0 && !change->exists);
 	return 1;
 }
 

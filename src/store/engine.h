@@ -3,12 +3,15 @@
  *
  * The Raft log is the write-ahead log, so the database needs no change before the next flush. Until
  * then engine.c keeps all changes in memory, and a record that is overwritten many times is written
- * once. A read looks in these places, and uses the first one that has the key:
+ * once. Each record in memory belongs to one of these:
  *
  *   current layer   changes since the last freeze; those after engine_commit() can be undone
  *   frozen layers   older changes, which a flush is writing or will write; they never change
- *   read cache      records that were read from the database or flushed to it lately
- *   database        RocksDB or memory, behind struct engine_vtable
+ *   cache           small records that were read from the database or flushed to it lately
+ *
+ * One hash table has the newest version of all these records. A get looks there, and then in the
+ * database: RocksDB or memory, behind struct engine_vtable. An iterator merges the layers with the
+ * database.
  *
  * Functions that can fail return 0 or a negative error and fill in `err`. Thread: the store's
  * owner, unless a comment names another one. */
@@ -17,7 +20,6 @@
 
 #include "../base/err.h"
 #include "layer.h"
-#include "read_cache.h"
 
 #define ENGINE_MEMORY_DEFAULT (64u << 20)
 
@@ -32,17 +34,20 @@ struct engine_layers {
 
 struct store_engine {
 	const struct engine_vtable *vt;
+	struct record_table table;
 	struct layer *current;
 	struct engine_layers frozen;
 	/* size of the frozen layers, including flushed ones that a view still holds */
 	size_t frozen_bytes;
 	size_t layer_bytes_max; /* for all layers together */
-	struct read_cache cache;
+	size_t cached_bytes;    /* of the records that no layer owns */
+	size_t bytes_max;       /* for layers, cache and table together */
 
-	/* The open batch: for each change since the last commit, the value before it. */
+	/* The open batch: the changes since the last commit. */
 	struct engine_undo {
-		struct layer_entry *entry;
-		struct layer_value old;
+		struct engine_record *record;
+		struct engine_record *old; /* the version before, if it was in memory */
+		bool old_was_current;      /* `old` was in the current layer */
 	} * batch;
 	size_t n_batch, cap_batch;
 
@@ -53,12 +58,11 @@ struct store_engine {
 struct engine_vtable {
 	int (*get)(struct store_engine *e, struct engine_bytes key, struct engine_bytes *value,
 	           struct rfs_err *err);
-	/* write() adds the layers to the database in one atomic step, and flush() makes that
-	 * durable. Both block. Thread: any; the owner may go on using the engine. With the memory
-	 * engine: only the owner's thread. */
+	/* Add the layers to the database in one atomic and durable step. After an error, the database
+	 * has all of their changes or none. Blocks. Thread: any; the owner may go on using the engine.
+	 * With the memory engine: only the owner's thread. */
 	int (*write)(struct store_engine *e, const struct engine_layers *layers,
 	             struct rfs_err *err);
-	int (*flush)(struct store_engine *e, struct rfs_err *err);
 	void (*set_cache_bytes)(struct store_engine *e, size_t bytes); /* may be NULL */
 	/* Give the space of deleted records back to the file system, if there is room to do so.
 	 * Blocks. Thread: any; the owner may go on using the engine. */
@@ -82,14 +86,14 @@ struct engine_vtable {
 	                   struct engine_bytes *value, struct rfs_err *err);
 	void (*cursor_close)(struct engine_cursor *c);
 
-	/* Flush what was written, and free the engine. */
-	void (*close)(struct store_engine *e);
+	void (*close)(struct store_engine *e); /* frees `e` */
 };
 
 /* Read a record. 1: it exists; *value is borrowed until the next call of any function of this
  * engine. 0: there is no such key. */
 int engine_get(struct store_engine *e, struct engine_bytes key, struct engine_bytes *value,
                struct rfs_err *err);
+/* A key has at most ENGINE_KEY_MAX bytes. Key and value are copied. */
 void engine_put(struct store_engine *e, struct engine_bytes key, struct engine_bytes value);
 void engine_del(struct store_engine *e, struct engine_bytes key);
 void engine_commit(struct store_engine *e);
@@ -100,8 +104,8 @@ void engine_close(struct store_engine *e); /* drop uncommitted changes, flush th
 
 /* ---- memory ---- */
 
-/* Divide `bytes` among the layers, the read cache and the database's own cache. A part is left for
- * the copies that the database makes during a flush. */
+/* Divide `bytes` between the records in memory and the database's own cache and buffers. The layers
+ * may use half of it, and the engine's cache uses the rest. */
 void engine_set_memory(struct store_engine *e, size_t bytes);
 bool engine_wants_flush(const struct store_engine *e);
 /* Whether the caller should make no more changes until a flush has ended. */
@@ -113,9 +117,14 @@ bool engine_is_full(const struct store_engine *e);
 struct engine_layers engine_freeze(struct store_engine *e);
 /* Give back the result of engine_freeze(). `written`: the database now has these changes. */
 void engine_release(struct store_engine *e, struct engine_layers *layers, bool written);
-/* Write the committed changes to the database. engine_flush() also makes them durable. Both
- * block. */
-int engine_write(struct store_engine *e, struct rfs_err *err);
+/* Find the lowest key in `layers` that is at least `from`, or above `from` if `after` is set. Returns
+ * its newest version, or NULL if there is no such key. Thread: any. */
+const struct engine_record *engine_layers_seek(const struct engine_layers *layers,
+                                               struct engine_bytes from, bool after);
+/* The same for the key after that of `r`; NULL: for the first key. */
+const struct engine_record *engine_layers_next(const struct engine_layers *layers,
+                                               const struct engine_record *r);
+/* Freeze, write and release in one call, which blocks. */
 int engine_flush(struct store_engine *e, struct rfs_err *err);
 
 /* A view shows the records as they are now, however the engine changes later; nothing is copied.
@@ -139,7 +148,6 @@ void engine_reader_close(struct store_engine *reader);
  * start with `prefix` too. Both keys are copied. Records may be changed meanwhile, but there must
  * be no commit or flush. engine_iter_next(): 1: *key and *value are borrowed until the next call on
  * this iterator or a change of this record; 0: no more keys. */
-#define ENGINE_KEY_MAX 31u
 struct engine_iter {
 	struct store_engine *e;
 	struct engine_cursor *c;
@@ -147,7 +155,8 @@ struct engine_iter {
 	struct engine_bytes key, value; /* the next record of the database */
 	int have; /* 1: `key` and `value` are set; 0: no record is left; -1: read the next one */
 	struct engine_bytes from, end; /* the range of keys that are not returned yet */
-	uint8_t from_bytes[ENGINE_KEY_MAX + 1], end_bytes[ENGINE_KEY_MAX];
+	bool after;                    /* `from` itself was returned */
+	uint8_t from_bytes[ENGINE_KEY_MAX], end_bytes[ENGINE_KEY_MAX];
 };
 void engine_iter_open(struct store_engine *e, struct engine_iter *it, struct engine_bytes prefix,
                       struct engine_bytes from);
@@ -161,15 +170,12 @@ void engine_iter_close(struct engine_iter *it);
 /* ---- the two engines ---- */
 
 void engine_init(struct store_engine *e, const struct engine_vtable *vt);
-void engine_drop_memory(struct store_engine *e); /* forget all that is not in the database */
+void engine_drop_memory(struct store_engine *e); /* forget what is not flushed, as in a crash */
 
 /* Open the RocksDB database in `dir`. If there is none, create it, unless `read_only` is set.
  * Errors: RFS_ECORRUPT, -EBUSY (another process has the database open), -ENOSPC, -EACCES, -EIO. */
 int engine_rocks_open(struct store_engine **out, const char *dir, bool read_only,
                       struct rfs_err *err);
 struct store_engine *engine_mem_open(void);
-
-/* Simulate a power failure: the memory engine `e` returns to its state at the last flush. */
-void engine_mem_crash(struct store_engine *e);
 
 #endif

@@ -1,5 +1,5 @@
-/* The engine in memory, for tests and the simulator. Its state is a map. A flush copies the map,
- * and a simulated crash restores this copy. A snapshot is a copy, too. */
+/* The engine in memory, for tests and the simulator. Its state is a map. A snapshot is a copy of
+ * the map. */
 #include "engine.h"
 
 #include <stdlib.h>
@@ -8,7 +8,7 @@
 
 struct engine_mem {
 	struct store_engine base;
-	struct kvmap state, flushed;
+	struct kvmap state;
 	size_t snapshots;
 };
 
@@ -39,30 +39,16 @@ static int mem_get(struct store_engine *e, struct engine_bytes key, struct engin
 	return found != NULL ? 1 : 0;
 }
 
-static void write_record(void *state, const struct layer_entry *at)
-{
-	if (at->value.state == LAYER_DELETED)
-		kvmap_remove(state, layer_key_of(at));
-	else
-		kvmap_put(state, layer_key_of(at), layer_value_of(at));
-}
-
 static int mem_write(struct store_engine *e, const struct engine_layers *layers,
                      struct rfs_err *err)
 {
 	(void)err;
-	for (size_t i = 0; i < layers->n; i++)
-		layer_each(layers->at[i], write_record, &mem_of(e)->state);
-	return 0;
-}
-
-static int mem_flush(struct store_engine *e, struct rfs_err *err)
-{
-	struct engine_mem *m = mem_of(e);
-
-	(void)err;
-	kvmap_clear(&m->flushed);
-	m->flushed = kvmap_copy(&m->state);
+	for (const struct engine_record *r = NULL; (r = engine_layers_next(layers, r)) != NULL;) {
+		if (r->exists)
+			kvmap_put(&mem_of(e)->state, engine_record_key(r), engine_record_value(r));
+		else
+			kvmap_remove(&mem_of(e)->state, engine_record_key(r));
+	}
 	return 0;
 }
 
@@ -120,7 +106,7 @@ static void mem_cursor_close(struct engine_cursor *c)
 	free(c);
 }
 
-/* ---- open, close, crash ---- */
+/* ---- open and close ---- */
 
 static void mem_close(struct store_engine *e)
 {
@@ -128,14 +114,12 @@ static void mem_close(struct store_engine *e)
 
 	rfs_check(m->snapshots == 0);
 	kvmap_clear(&m->state);
-	kvmap_clear(&m->flushed);
 	free(m);
 }
 
 static const struct engine_vtable mem_vtable = {
         .get = mem_get,
         .write = mem_write,
-        .flush = mem_flush,
         .reclaim = mem_reclaim,
         .reclaim_stop = mem_reclaim,
         .snapshot_open = mem_snapshot_open,
@@ -152,13 +136,4 @@ struct store_engine *engine_mem_open(void)
 
 	engine_init(&m->base, &mem_vtable);
 	return &m->base;
-}
-
-void engine_mem_crash(struct store_engine *e)
-{
-	struct engine_mem *m = mem_of(e);
-
-	engine_drop_memory(e);
-	kvmap_clear(&m->state);
-	m->state = kvmap_copy(&m->flushed);
 }

@@ -1,6 +1,6 @@
-/* The engine on RocksDB, through its C API. A flush writes the frozen layers as one WriteBatch,
- * with RocksDB's write-ahead log switched off. There is only one column family, so a flush always
- * writes the complete state after some commit. */
+/* The engine on RocksDB. A flush writes the frozen layers to table files, and RocksDB adds these
+ * files to the database in one atomic step (it "ingests" them). So neither RocksDB's write-ahead log
+ * nor its write buffers are used, and a flush makes no copy of the layers in memory. */
 #include "engine.h"
 
 #include <dirent.h>
@@ -8,7 +8,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/statvfs.h>
+#include <time.h>
+#include <unistd.h>
 #include <rocksdb/c.h>
+#include "../../vendor/rocksdb/table_file.h"
 #include "../base/files.h"
 #include "../base/fsdir.h"
 #include "../base/mem.h"
@@ -24,6 +27,16 @@
 #define BLOOM_BITS              10.0
 #define BACKGROUND_JOBS         2
 #define WRITEBACK_BYTES         (1u << 20)
+/* The chunks of files have the lowest keys. A flush gives them a table of their own if they have
+ * SPLIT_BYTES together, so that compactions of the small records need not rewrite them. */
+#define SPLIT_BYTES        (1u << 20)
+#define SPLIT_RECORD_BYTES 2048u /* records count as chunks from this average size on */
+#define FLUSH_FILES_MAX    2u
+/* A compaction begins when level 0 has this many files. With more than LEVEL0_SLOW files, a flush
+ * first waits up to LEVEL0_WAIT_MS for compactions. */
+#define LEVEL0_COMPACT 8
+#define LEVEL0_SLOW    24u
+#define LEVEL0_WAIT_MS 2000u
 /* rocksdb::InfoLogLevel::HEADER_LEVEL: RocksDB logs its options when it opens the database, and
  * nothing later. Its log is on the same disk. RocksDB with assertions, as in Debian, aborts the
  * process when a second write to this log fails, for instance because the disk is full. No error is
@@ -38,8 +51,8 @@ struct engine_rocks {
 	rocksdb_block_based_table_options_t *table;
 	rocksdb_cache_t *cache;
 	rocksdb_readoptions_t *read;
-	rocksdb_writeoptions_t *write;
-	rocksdb_flushoptions_t *flush;
+	struct table_file_opts new_tables;
+	bool read_only;
 	rocksdb_t *db;
 	rocksdb_pinnableslice_t *pinned; /* the value that the last rocks_get() returned */
 };
@@ -89,7 +102,7 @@ static int take_error(const struct engine_rocks *r, char *text, struct rfs_err *
 	return rc;
 }
 
-/* ---- reading and writing ---- */
+/* ---- reading ---- */
 
 static void unpin(struct engine_rocks *r)
 {
@@ -114,41 +127,111 @@ static int rocks_get(struct store_engine *e, struct engine_bytes key, struct eng
 	return 1;
 }
 
-static void add_to_batch(void *batch, const struct layer_entry *at)
-{
-	if (at->value.state == LAYER_DELETED)
-		rocksdb_writebatch_delete(batch, (const char *)at->key, at->key_len);
-	else
-		rocksdb_writebatch_put(batch, (const char *)at->key, at->key_len,
-		                       (const char *)at->value.p, at->value.len);
-}
-
-static int rocks_write(struct store_engine *e, const struct engine_layers *layers,
-                       struct rfs_err *err)
-{
-	rocksdb_writebatch_t *batch = rocksdb_writebatch_create();
-	struct engine_rocks *r = rocks_of(e);
-	char *text = NULL;
-
-	for (size_t i = 0; i < layers->n; i++)
-		layer_each(layers->at[i], add_to_batch, batch);
-	rocksdb_write(r->db, r->write, batch, &text);
-	rocksdb_writebatch_destroy(batch);
-	return take_error(r, text, err);
-}
-
 static void rocks_set_cache_bytes(struct store_engine *e, size_t bytes)
 {
 	rocksdb_cache_set_capacity(rocks_of(e)->cache, bytes);
 }
 
-static int rocks_flush(struct store_engine *e, struct rfs_err *err)
+/* ---- flushing ---- */
+
+static char *new_flush_path(const struct engine_rocks *r, unsigned number)
 {
-	struct engine_rocks *r = rocks_of(e);
+	return mem_printf("%s/flush-%u.tmp", r->dir, number);
+}
+
+/* After a crash, such a file can be a second name of a table in the database. So the next flush must
+ * not overwrite it. */
+static int remove_flush_files(const struct engine_rocks *r, struct rfs_err *err)
+{
+	int rc = 0;
+
+	for (unsigned i = 0; i < FLUSH_FILES_MAX && rc == 0; i++) {
+		char *path = new_flush_path(r, i);
+
+		if (unlink(path) != 0 && errno != ENOENT)
+			rc = rfs_err_set(err, -errno, "cannot remove %s: %s", path,
+			                 rfs_strerror(-errno));
+		free(path);
+	}
+	return rc;
+}
+
+/* RocksDB slows down writes when its compactions fall behind, but not the ingestion of files. The
+ * wait is limited, because compactions cannot run on a full disk. */
+static void wait_for_compactions(const struct engine_rocks *r)
+{
+	const struct timespec pause = {.tv_nsec = 10 * 1000000};
+
+	for (unsigned ms = 0; ms < LEVEL0_WAIT_MS; ms += 10) {
+		char *files = rocksdb_property_value(r->db, "rocksdb.num-files-at-level0");
+		bool is_behind = files != NULL && strtoul(files, NULL, 10) > LEVEL0_SLOW;
+
+		rocksdb_free(files);
+		if (!is_behind)
+			return;
+		(void)nanosleep(&pause, NULL);
+	}
+}
+
+/* Write the records from *next on to a table file, and set *next to the first remaining one. */
+static int write_table(const struct engine_rocks *r, const char *path, bool may_split,
+                       const struct engine_layers *layers, const struct engine_record **next,
+                       struct rfs_err *err)
+{
+	struct table_file *f = table_file_create(path, &r->new_tables);
+	const uint8_t first_kind = (*next)->bytes[0];
+	size_t bytes = 0, n = 0;
+
+	for (; *next != NULL; *next = engine_layers_next(layers, *next), n++) {
+		const struct engine_bytes key = engine_record_key(*next),
+		                          value = engine_record_value(*next);
+
+		if (may_split && key.p[0] != first_kind) {
+			if (bytes >= SPLIT_BYTES && bytes / n >= SPLIT_RECORD_BYTES)
+				break;
+			may_split = false;
+		}
+		table_file_add(f, key.p, key.len, (*next)->exists ? value.p : NULL, value.len);
+		bytes += value.len;
+	}
+	return take_error(r, table_file_finish(f), err);
+}
+
+static int ingest_tables(const struct engine_rocks *r, char *const *paths, size_t n,
+                         struct rfs_err *err)
+{
+	rocksdb_ingestexternalfileoptions_t *o = rocksdb_ingestexternalfileoptions_create();
 	char *text = NULL;
 
-	rocksdb_flush(r->db, r->flush, &text);
+	rocksdb_ingestexternalfileoptions_set_move_files(o, 1);
+	rocksdb_ingest_external_file(r->db, (const char *const *)paths, n, o, &text);
+	rocksdb_ingestexternalfileoptions_destroy(o);
 	return take_error(r, text, err);
+}
+
+static int rocks_write(struct store_engine *e, const struct engine_layers *layers,
+                       struct rfs_err *err)
+{
+	const struct engine_record *next = engine_layers_next(layers, NULL);
+	const struct engine_rocks *r = rocks_of(e);
+	char *paths[FLUSH_FILES_MAX];
+	unsigned n = 0;
+	int rc;
+
+	if (r->read_only)
+		return rfs_err_set(err, -EROFS, "store %s is open only for reading", r->dir);
+	wait_for_compactions(r);
+	for (rc = remove_flush_files(r, err); rc == 0 && next != NULL; n++) {
+		paths[n] = new_flush_path(r, n);
+		rc = write_table(r, paths[n], n + 1 < FLUSH_FILES_MAX, layers, &next, err);
+	}
+	if (rc == 0 && n > 0)
+		rc = ingest_tables(r, paths, n, err);
+	if (rc != 0)
+		(void)remove_flush_files(r, NULL);
+	while (n > 0)
+		free(paths[--n]);
+	return rc;
 }
 
 /* RocksDB marks deleted records, and frees their space only when a compaction merges the mark with
@@ -234,8 +317,6 @@ static void free_all(struct engine_rocks *r)
 	unpin(r);
 	if (r->db != NULL)
 		rocksdb_close(r->db);
-	rocksdb_flushoptions_destroy(r->flush);
-	rocksdb_writeoptions_destroy(r->write);
 	rocksdb_readoptions_destroy(r->read);
 	rocksdb_block_based_options_destroy(r->table);
 	rocksdb_options_destroy(r->options);
@@ -244,8 +325,6 @@ static void free_all(struct engine_rocks *r)
 	free(r);
 }
 
-/* RocksDB flushes everything when it closes the database. If that fails, nothing is lost, because
- * the Raft log contains these changes. */
 static void rocks_close(struct store_engine *e)
 {
 	free_all(rocks_of(e));
@@ -254,7 +333,6 @@ static void rocks_close(struct store_engine *e)
 static const struct engine_vtable rocks_vtable = {
         .get = rocks_get,
         .write = rocks_write,
-        .flush = rocks_flush,
         .set_cache_bytes = rocks_set_cache_bytes,
         .reclaim = rocks_reclaim,
         .reclaim_stop = rocks_reclaim_stop,
@@ -267,7 +345,7 @@ static const struct engine_vtable rocks_vtable = {
 };
 
 /* After ENOSPC, RocksDB refuses writes until the disk has room for all write buffers (the reserve
- * of its SstFileManager). So on a small disk the buffers must be small. */
+ * of its SstFileManager), although they stay empty. So on a small disk the buffers must be small. */
 static size_t write_buffer_bytes(const char *dir)
 {
 	struct statvfs st;
@@ -316,7 +394,13 @@ static void set_options(struct engine_rocks *r)
 	rocksdb_options_set_create_if_missing(r->options, 1);
 	rocksdb_options_set_paranoid_checks(r->options, 1);
 	rocksdb_options_set_write_buffer_size(r->options, write_buffer);
+	rocksdb_options_set_level0_file_num_compaction_trigger(r->options, LEVEL0_COMPACT);
+	/* RocksDB puts a new file into the last level if it can. With levels of fixed sizes, a small
+	 * database would never compact that level, and so never free deleted records there. */
+	rocksdb_options_set_level_compaction_dynamic_level_bytes(r->options, 1);
 	set_small(r->options, write_buffer);
+	r->new_tables = (struct table_file_opts){BLOOM_BITS, WRITEBACK_BYTES,
+	                                         .compress = write_buffer < WRITE_BUFFER_BYTES_MAX};
 	rocksdb_options_set_max_write_buffer_number(r->options, WRITE_BUFFERS);
 	rocksdb_options_set_max_background_jobs(r->options, BACKGROUND_JOBS);
 	/* Write a new table to the disk in small pieces. If a whole table were synced at once, a
@@ -345,10 +429,6 @@ static struct engine_rocks *rocks_new(const char *dir)
 	rocksdb_block_based_options_set_filter_policy(
 	        r->table, rocksdb_filterpolicy_create_bloom_full(BLOOM_BITS));
 	r->read = rocksdb_readoptions_create();
-	r->write = rocksdb_writeoptions_create();
-	rocksdb_writeoptions_disable_WAL(r->write, 1);
-	r->flush = rocksdb_flushoptions_create();
-	rocksdb_flushoptions_set_wait(r->flush, 1);
 	set_options(r);
 	return r;
 }
@@ -390,6 +470,7 @@ int engine_rocks_open(struct store_engine **out, const char *dir, bool read_only
 	if (rc != 0)
 		return rc;
 	r = rocks_new(dir);
+	r->read_only = read_only;
 	r->db = read_only ? rocksdb_open_for_read_only(r->options, dir, 0, &text)
 	                  : rocksdb_open(r->options, dir, &text);
 	if (text != NULL && strstr(text, "not linked") != NULL) { /* a RocksDB built without LZ4 */
@@ -404,6 +485,8 @@ int engine_rocks_open(struct store_engine **out, const char *dir, bool read_only
 		free_all(r);
 		return rc;
 	}
+	if (!read_only) /* an error is reported by the next flush */
+		(void)remove_flush_files(r, NULL);
 	engine_init(&r->base, &rocks_vtable);
 	*out = &r->base;
 	return 0;

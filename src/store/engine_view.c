@@ -27,7 +27,12 @@ static int view_get(struct store_engine *e, struct engine_bytes key, struct engi
                     struct rfs_err *err)
 {
 	struct view_engine *v = (struct view_engine *)e;
+	const struct engine_record *r = engine_layers_seek(&v->view.layers, key, false);
 
+	if (r != NULL && engine_bytes_cmp(engine_record_key(r), key) == 0) {
+		*value = engine_record_value(r);
+		return r->exists;
+	}
 	if (v->last_get != NULL)
 		v->vt.cursor_close(v->last_get);
 	buf_clear(&v->end);
@@ -59,8 +64,9 @@ void engine_reader_close(struct store_engine *reader)
 
 	if (v->last_get != NULL)
 		v->vt.cursor_close(v->last_get);
+	reader->frozen = (struct engine_layers){0}; /* they belong to the view */
+	engine_drop_memory(reader);
 	engine_view_close(&v->view);
-	read_cache_clear(&reader->cache);
 	layer_free(reader->current);
 	buf_free(&v->end);
 	free(v);

@@ -80,6 +80,8 @@ int store_import_begin(struct store_import **out, const char *dir, const struct 
 		free_import(im);
 		return rc;
 	}
+	if (opts->memory_bytes != 0)
+		engine_set_memory(im->e, opts->memory_bytes);
 	*out = im;
 	return 0;
 }
@@ -88,7 +90,7 @@ void store_import_abandon(struct store_import *im)
 {
 	if (im == NULL)
 		return;
-	engine_rollback(im->e, 0);
+	engine_drop_memory(im->e);
 	if (im->dir != NULL) {
 		engine_close(im->e);
 		/* the next import or store_open() removes the directory if this call cannot */
@@ -176,6 +178,7 @@ static int import_records(struct store_import *im, struct engine_bytes body)
 	struct reader r = reader_of(body.p, body.len);
 	struct engine_bytes key, value;
 	const char *bad;
+	int rc;
 
 	while (chunk_get_record(&r, &key, &value)) {
 		bad = check_record(im, key, value);
@@ -195,7 +198,11 @@ static int import_records(struct store_import *im, struct engine_bytes body)
 	if (r.bad)
 		return fail_import(im, RFS_ECORRUPT, "the snapshot chunk ends within a record");
 	engine_commit(im->e);
-	return engine_write(im->e, &im->fail);
+	if (!engine_wants_flush(im->e))
+		return 0;
+	rc = engine_flush(im->e, &im->fail);
+	engine_drop_memory(im->e); /* an import reads no records, so it needs no cache */
+	return rc;
 }
 
 /* Compare the imported records with the digest and the counts in the first chunk. */

@@ -1,153 +1,154 @@
-/* The hash table and the tree behind layer.h. The tree is a treap, as in kvmap.h. */
+/* The sorted runs behind layer.h. */
 #include "layer.h"
 
 #include <stdlib.h>
 #include <string.h>
-#define XXH_INLINE_ALL
-#include <xxhash.h>
-#include "../base/mem.h"
+#include "../base/buf.h"
+#include "../base/check.h"
 
-#define BUCKETS_MIN 64u
+#define SLOTS_MAX (1u << 29) /* see engine_record.slot */
 
-static void *allocate(struct layer *l, size_t size)
+/* A key as numbers that sort like its bytes: the key, zeros up to ENGINE_KEY_MAX, and its length. */
+struct layer_key {
+	uint64_t high, middle;
+	uint32_t low;
+	uint32_t slot;
+};
+_Static_assert(ENGINE_KEY_MAX == 8 + 8 + 4 - 1, "a key and its length fill a struct layer_key");
+
+/* The memory for each slot. A merge needs room for up to half of the keys again. */
+#define SLOT_BYTES (sizeof(struct engine_record *) + sizeof(struct layer_key) * 3 / 2)
+
+static struct layer_key pack_key(struct engine_bytes key, uint32_t slot)
 {
-	l->bytes += mem_cost(size);
-	return mem_alloc(size);
+	uint8_t p[ENGINE_KEY_MAX + 1] = {[ENGINE_KEY_MAX] = (uint8_t)key.len};
+
+	rfs_check(key.len <= ENGINE_KEY_MAX);
+	if (key.len > 0)
+		memcpy(p, key.p, key.len);
+	return (struct layer_key){get_be64(p), get_be64(p + 8), get_be32(p + 16), slot};
 }
 
-struct layer_value layer_new_value(struct layer *l, struct engine_bytes bytes)
+static bool is_lower(const struct layer_key *a, const struct layer_key *b)
 {
-	const struct layer_value v = {allocate(l, bytes.len), (uint32_t)bytes.len, LAYER_SET};
-
-	if (bytes.len > 0)
-		memcpy(v.p, bytes.p, bytes.len);
-	return v;
+	if (a->high != b->high)
+		return a->high < b->high;
+	return a->middle != b->middle ? a->middle < b->middle : a->low < b->low;
 }
 
-void layer_free_value(struct layer *l, struct layer_value v)
+/* ---- runs ---- */
+
+static size_t run_length(const struct layer *l, unsigned run)
 {
-	if (v.state == LAYER_SET)
-		l->bytes -= mem_cost(v.len);
-	free(v.p);
+	return (run + 1 < l->n_runs ? l->run_starts[run + 1] : l->n_keys) - l->run_starts[run];
 }
 
-/* ---- the hash table ---- */
-
-uint32_t layer_hash(struct engine_bytes key)
+/* Without this, a transaction that fails again and again would make each seek slower. */
+static void drop_undone_from_last_run(struct layer *l)
 {
-	return (uint32_t)XXH3_64bits(key.p, key.len);
+	size_t end = l->n_keys;
+
+	l->n_keys = l->run_starts[l->n_runs - 1];
+	for (size_t i = l->n_keys; i < end; i++)
+		if (l->records[l->keys[i].slot] != NULL)
+			l->keys[l->n_keys++] = l->keys[i];
 }
 
-static void add_to_bucket(struct layer *l, struct layer_entry *e)
+/* Copy the last run behind the end of the array. Then merge from the highest key downwards. */
+static void merge_last_runs(struct layer *l)
 {
-	struct layer_entry **bucket = &l->buckets[e->hash & (l->n_buckets - 1)];
+	size_t n_last = run_length(l, l->n_runs - 1), to = l->n_keys, below = to - n_last,
+	       start = l->run_starts[l->n_runs - 2];
+	struct layer_key *last;
 
-	e->same_bucket = *bucket;
-	*bucket = e;
-}
-
-static void grow_buckets(struct layer *l)
-{
-	struct layer_entry **old = l->buckets, *e;
-	size_t n_old = l->n_buckets;
-
-	l->n_buckets = n_old > 0 ? 4 * n_old : BUCKETS_MIN;
-	l->buckets = mem_calloc(l->n_buckets, sizeof(*old));
-	l->bytes += (l->n_buckets - n_old) * sizeof(*old);
-	for (size_t i = 0; i < n_old; i++) {
-		while ((e = old[i]) != NULL) {
-			old[i] = e->same_bucket;
-			add_to_bucket(l, e);
-		}
+	l->keys = mem_grow(l->keys, &l->cap_keys, l->n_keys + n_last, sizeof(*l->keys));
+	last = memcpy(l->keys + to, l->keys + below, n_last * sizeof(*last));
+	while (n_last > 0) {
+		if (below > start && is_lower(&last[n_last - 1], &l->keys[below - 1]))
+			l->keys[--to] = l->keys[--below];
+		else
+			l->keys[--to] = last[--n_last];
 	}
-	free(old);
+	l->n_runs--;
+	if (l->has_undone)
+		drop_undone_from_last_run(l);
 }
 
-struct layer_entry *layer_find(const struct layer *l, struct engine_bytes key, uint32_t hash)
-{
-	struct layer_entry *e = l->n > 0 ? l->buckets[hash & (l->n_buckets - 1)] : NULL;
+/* ---- changing ---- */
 
-	while (e != NULL && (e->hash != hash || engine_bytes_cmp(layer_key_of(e), key) != 0))
-		e = e->same_bucket;
-	return e;
+static void set_slot(struct layer *l, size_t slot, struct engine_record *r)
+{
+	l->records[slot] = r;
+	l->bytes += engine_record_bytes(r);
+	r->slot = slot & (SLOTS_MAX - 1);
+	r->in_layer = true;
 }
 
-/* ---- the tree ---- */
-
-static bool is_greater(const struct layer_entry *a, const struct layer_entry *b)
+void layer_add(struct layer *l, struct engine_record *r)
 {
-	return engine_bytes_cmp(layer_key_of(a), layer_key_of(b)) > 0;
+	rfs_check(l->n < SLOTS_MAX && l->n_runs < LAYER_RUNS_MAX);
+	l->records = mem_grow(l->records, &l->cap, l->n + 1, sizeof(r));
+	set_slot(l, l->n++, r);
+	l->bytes += SLOT_BYTES;
+	l->keys = mem_grow(l->keys, &l->cap_keys, l->n_keys + 1, sizeof(*l->keys));
+	l->run_starts[l->n_runs++] = l->n_keys;
+	l->keys[l->n_keys++] = pack_key(engine_record_key(r), r->slot);
+	while (l->n_runs > 1 && run_length(l, l->n_runs - 2) < 2 * run_length(l, l->n_runs - 1))
+		merge_last_runs(l);
 }
 
-/* Descend to the place where the hash of `e` is the highest, and divide the subtree there. */
-static void add_to_tree(struct layer *l, struct layer_entry *e)
+void layer_replace(struct layer *l, const struct engine_record *old, struct engine_record *r)
 {
-	struct layer_entry **at = &l->root, **ends[2] = {&e->child[0], &e->child[1]}, *rest;
+	l->bytes -= engine_record_bytes(old);
+	l->records[old->slot] = NULL;
+	if (r != NULL)
+		set_slot(l, old->slot, r);
+	else
+		l->has_undone = true;
+}
 
-	while (*at != NULL && (*at)->hash > e->hash)
-		at = &(*at)->child[is_greater(e, *at)];
-	rest = *at;
-	*at = e;
-	while (rest != NULL) {
-		bool side = is_greater(rest, e);
+void layer_freeze(struct layer *l)
+{
+	while (l->n_runs > 1)
+		merge_last_runs(l);
+}
 
-		*ends[side] = rest;
-		ends[side] = &rest->child[!side];
-		rest = *ends[side];
+/* ---- reading ---- */
+
+bool layer_has(const struct layer *l, const struct engine_record *r)
+{
+	return r->in_layer && r->slot < l->n && l->records[r->slot] == r;
+}
+
+static const struct layer_key *seek_in_run(const struct layer *l, unsigned run,
+                                           const struct layer_key *from, bool after)
+{
+	size_t low = l->run_starts[run], end = low + run_length(l, run), high = end;
+
+	while (low < high) {
+		size_t middle = low + (high - low) / 2;
+
+		if (after ? !is_lower(from, &l->keys[middle]) : is_lower(&l->keys[middle], from))
+			low = middle + 1;
+		else
+			high = middle;
 	}
-	*ends[0] = *ends[1] = NULL;
+	while (low < end && l->has_undone && l->records[l->keys[low].slot] == NULL)
+		low++;
+	return low < end ? &l->keys[low] : NULL;
 }
 
-struct layer_entry *layer_add(struct layer *l, struct engine_bytes key, uint32_t hash)
+const struct engine_record *layer_seek(const struct layer *l, struct engine_bytes from, bool after)
 {
-	struct layer_entry *e = allocate(l, sizeof(*e) + key.len);
+	const struct layer_key packed = pack_key(from, 0), *first = NULL;
 
-	*e = (struct layer_entry){.hash = hash, .key_len = (uint8_t)key.len};
-	memcpy(e->key, key.p, key.len);
-	if (l->n++ == l->n_buckets)
-		grow_buckets(l);
-	add_to_bucket(l, e);
-	add_to_tree(l, e);
-	return e;
-}
+	for (unsigned run = 0; run < l->n_runs; run++) {
+		const struct layer_key *k = seek_in_run(l, run, &packed, after);
 
-static const struct layer_entry *seek_below(const struct layer_entry *e, struct engine_bytes from,
-                                            struct engine_bytes end)
-{
-	for (; e != NULL; e = e->child[1]) {
-		const struct layer_entry *lower;
-
-		if (engine_bytes_cmp(layer_key_of(e), from) < 0)
-			continue;
-		lower = seek_below(e->child[0], from, end);
-		if (lower != NULL || !engine_is_before_end(layer_key_of(e), end))
-			return lower;
-		if (e->value.state != LAYER_UNCHANGED)
-			return e;
+		if (k != NULL && (first == NULL || is_lower(k, first)))
+			first = k;
 	}
-	return NULL;
-}
-
-const struct layer_entry *layer_seek(const struct layer *l, struct engine_bytes from,
-                                     struct engine_bytes end)
-{
-	return seek_below(l->root, from, end);
-}
-
-static void visit_below(const struct layer_entry *e,
-                        void (*each)(void *ctx, const struct layer_entry *e), void *ctx)
-{
-	for (; e != NULL; e = e->child[1]) {
-		visit_below(e->child[0], each, ctx);
-		if (e->value.state != LAYER_UNCHANGED)
-			each(ctx, e);
-	}
-}
-
-void layer_each(const struct layer *l, void (*each)(void *ctx, const struct layer_entry *e),
-                void *ctx)
-{
-	visit_below(l->root, each, ctx);
+	return first != NULL ? l->records[first->slot] : NULL;
 }
 
 /* ---- life ---- */
@@ -159,15 +160,7 @@ struct layer *layer_new(void)
 
 void layer_free(struct layer *l)
 {
-	struct layer_entry *e;
-
-	for (size_t i = 0; i < l->n_buckets; i++) {
-		while ((e = l->buckets[i]) != NULL) {
-			l->buckets[i] = e->same_bucket;
-			free(e->value.p);
-			free(e);
-		}
-	}
-	free(l->buckets);
+	free(l->records);
+	free(l->keys);
 	free(l);
 }

@@ -10,7 +10,7 @@ struct store_flush {
 	struct store *s;
 	struct engine_layers layers;
 	struct raft_pos pos; /* of the last entry in them */
-	bool written, durable;
+	bool written;
 	struct rfs_err err;
 };
 
@@ -418,8 +418,7 @@ void store_flush_work(struct store_flush *f)
 {
 	struct store_engine *e = f->s->e;
 
-	f->written = f->written || e->vt->write(e, &f->layers, &f->err) == 0;
-	f->durable = f->written && e->vt->flush(e, &f->err) == 0;
+	f->written = e->vt->write(e, &f->layers, &f->err) == 0;
 }
 
 int store_flush_end(struct store_flush *f, struct raft_pos *durable, struct rfs_err *err)
@@ -432,7 +431,7 @@ int store_flush_end(struct store_flush *f, struct raft_pos *durable, struct rfs_
 		s->fail = f->err;
 	if (rc != 0 && err != NULL)
 		*err = f->err;
-	if (f->durable) {
+	if (f->written) {
 		s->durable = f->pos;
 		drop_flush(s);
 	}

@@ -37,9 +37,9 @@ def checked_writes(cluster):
 
 
 def wait_for_a_new_table(cluster, id):
-    """RocksDB creates a table file early in each flush."""
+    """A flush writes flush-N.tmp, and then RocksDB links it into the database as a table. Either file ends the wait."""
     def tables():
-        return set((cluster.data(id) / "store").glob("*.sst"))
+        return {file for pattern in ("flush-*.tmp", "*.sst") for file in (cluster.data(id) / "store").glob(pattern)}
     old = tables()
     wait_for(lambda: tables() - old, 20, f"a flush of node {id}", every=random.uniform(0.001, 0.02))
 

@@ -18,14 +18,15 @@ struct sim_place {
 	bool full;
 };
 
-static int flush(struct store_engine *e, struct rfs_err *err)
+static int write_unless_full(struct store_engine *e, const struct engine_layers *layers,
+                             struct rfs_err *err)
 {
 	const struct sim_place *p =
 	        (const void *)((const char *)e->vt - offsetof(struct sim_place, vt));
 
 	if (p->full)
 		return rfs_err_set(err, -ENOSPC, "the disk is full");
-	return p->real->flush(e, err);
+	return p->real->write(e, layers, err);
 }
 
 static void take_engine(struct sim_place *p, struct store_engine *e)
@@ -33,7 +34,7 @@ static void take_engine(struct sim_place *p, struct store_engine *e)
 	p->engine = e;
 	p->real = e->vt;
 	p->vt = *e->vt;
-	p->vt.flush = flush;
+	p->vt.write = write_unless_full;
 	e->vt = &p->vt;
 }
 
@@ -112,7 +113,7 @@ void place_crash(struct sim_place *p, struct store *store)
 	if (store != NULL)
 		store_abandon(store);
 	p->engine->vt = p->real;
-	engine_mem_crash(p->engine);
+	engine_drop_memory(p->engine);
 	p->engine->vt = &p->vt;
 	drop_import(p);
 }

@@ -203,7 +203,7 @@ static void restart(struct pair *p)
 static void crash(struct pair *p)
 {
 	store_abandon(p->b.s);
-	engine_mem_crash(p->b.e);
+	engine_drop_memory(p->b.e);
 	open_side(p, &p->b);
 	replay(p);
 }

@@ -2,8 +2,12 @@
  * same, also with random operations. */
 #include "store_kit.h"
 
+#include <glob.h>
+#include <signal.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#include <rocksdb/c.h>
 #include "../../src/store/kvmap.h"
 
 struct fixture {
@@ -164,10 +168,115 @@ START_TEST(test_flushed_records_stay_in_memory_unless_they_were_changed_again)
 	commit(&f);
 	ck_assert_int_eq(f.e->vt->write(f.e, &flushing, NULL), 0);
 	engine_release(f.e, &flushing, true);
-	ck_assert_uint_eq(f.e->cache.n, 1);
+	ck_assert_uint_eq(f.e->cached_bytes,
+	                  engine_record_bytes(record_table_find(&f.e->table, bytes("kept"))));
 	ck_assert_int_eq(engine_flush(f.e, NULL), 0);
 	ck_assert_str_eq(get(&f, "kept"), "1");
 	ck_assert_str_eq(get(&f, "deleted"), "");
+	teardown(&f);
+}
+END_TEST
+
+START_TEST(test_the_cache_stays_within_its_limit_and_keeps_what_is_used)
+{
+	static const uint8_t chunk[16384];
+	struct fixture f;
+	char key[16];
+
+	setup(&f, 0);
+	engine_set_memory(f.e, 256u << 10);
+	put(&f, "used", "1");
+	for (unsigned i = 0; i < 20000; i++) {
+		(void)snprintf(key, sizeof(key), "%u", i);
+		put(&f, key, key);
+		commit(&f);
+		if (engine_wants_flush(f.e))
+			ck_assert_int_eq(engine_flush(f.e, NULL), 0);
+		ck_assert_ptr_nonnull(record_table_find(&f.e->table, bytes("used")));
+		ck_assert_str_eq(get(&f, "used"), "1");
+		ck_assert_uint_le(f.e->cached_bytes + f.e->current->bytes, 256u << 10);
+	}
+	ck_assert_str_eq(get(&f, "7"), "7");
+	engine_put(f.e, bytes("chunk"), (struct engine_bytes){chunk, sizeof(chunk)});
+	commit(&f);
+	ck_assert_int_eq(engine_flush(f.e, NULL), 0);
+	ck_assert_ptr_null(record_table_find(&f.e->table, bytes("chunk")));
+	engine_drop_memory(f.e);
+	ck_assert_uint_eq(f.e->cached_bytes, 0);
+	teardown(&f);
+}
+END_TEST
+
+START_TEST(test_undone_changes_do_not_pile_up_in_the_order_of_keys)
+{
+	struct fixture f;
+
+	setup(&f, 0);
+	for (int i = 0; i < 1000; i++) {
+		put(&f, "undone", "1");
+		engine_rollback(f.e, 0);
+	}
+	ck_assert_uint_le(f.e->current->n_keys, 4);
+	put(&f, "undone", "2");
+	ck_assert_str_eq(list(&f, "", ""), "undone=2 ");
+	teardown(&f);
+}
+END_TEST
+
+static char *path_in(const struct fixture *f, const char *name)
+{
+	static char path[300];
+
+	(void)snprintf(path, sizeof(path), "%s/%s", f->dir, name);
+	return path;
+}
+
+/* Large records get a table file of their own. Here only the second file cannot be written. */
+START_TEST(test_a_flush_of_two_table_files_adds_both_or_none)
+{
+	static const uint8_t chunk[16384] = {1};
+	struct engine_bytes value;
+	struct rlimit limit;
+	struct fixture f;
+	char key[16];
+
+	setup(&f, 1);
+	for (unsigned i = 0; i < 300; i++) {
+		(void)snprintf(key, sizeof(key), "%c%u", i < 100 ? 'a' : 'b', i);
+		engine_put(f.e, bytes(key), (struct engine_bytes){chunk, sizeof(chunk)});
+	}
+	commit(&f);
+	ck_assert(signal(SIGXFSZ, SIG_IGN) != SIG_ERR && getrlimit(RLIMIT_FSIZE, &limit) == 0);
+	ck_assert_int_eq(setrlimit(RLIMIT_FSIZE, &(struct rlimit){2u << 20, limit.rlim_max}), 0);
+	ck_assert_int_eq(engine_flush(f.e, NULL), -EIO);
+	ck_assert_int_eq(setrlimit(RLIMIT_FSIZE, &limit), 0);
+	ck_assert_int_eq(f.e->vt->get(f.e, bytes("a0"), &value, NULL), 0);
+	ck_assert_int_ne(access(path_in(&f, "flush-0.tmp"), F_OK), 0);
+	ck_assert_int_eq(engine_flush(f.e, NULL), 0);
+	ck_assert_int_eq(f.e->vt->get(f.e, bytes("a0"), &value, NULL), 1);
+	ck_assert_int_eq(f.e->vt->get(f.e, bytes("b299"), &value, NULL), 1);
+	teardown(&f);
+}
+END_TEST
+
+/* RocksDB links the file of a flush into the database, and then removes its first name. */
+START_TEST(test_a_file_that_a_crashed_flush_has_left_is_not_overwritten)
+{
+	struct fixture f;
+	glob_t tables;
+
+	setup(&f, 1);
+	put(&f, "old", "1");
+	commit(&f);
+	ck_assert_int_eq(engine_flush(f.e, NULL), 0);
+	ck_assert_int_eq(glob(path_in(&f, "*.sst"), 0, NULL, &tables), 0);
+	ck_assert_int_eq(link(tables.gl_pathv[0], path_in(&f, "flush-0.tmp")), 0);
+	globfree(&tables);
+	put(&f, "new", "2");
+	commit(&f);
+	engine_close(f.e);
+	ck_assert_int_eq(engine_rocks_open(&f.e, f.dir, false, NULL), 0);
+	ck_assert_str_eq(list(&f, "", ""), "new=2 old=1 ");
 	teardown(&f);
 }
 END_TEST
@@ -185,12 +294,12 @@ START_TEST(test_memory_engine_loses_in_a_crash_what_was_not_flushed)
 	del(&f, "b");
 	commit(&f);
 	put(&f, "d", "open");
-	engine_mem_crash(f.e);
+	engine_drop_memory(f.e);
 	ck_assert_str_eq(list(&f, "", ""), "a=1 b=1 ");
 	del(&f, "b");
 	commit(&f);
 	ck_assert_int_eq(engine_flush(f.e, NULL), 0);
-	engine_mem_crash(f.e);
+	engine_drop_memory(f.e);
 	ck_assert_str_eq(list(&f, "", ""), "a=1 ");
 	teardown(&f);
 }
@@ -348,12 +457,22 @@ END_TEST
 
 START_TEST(test_a_key_in_the_database_that_is_too_long_is_an_error)
 {
+	static const char key[] = "a key of another program, longer than any key of raftfs";
+	rocksdb_writeoptions_t *write = rocksdb_writeoptions_create();
+	rocksdb_options_t *options = rocksdb_options_create();
+	char *error = NULL;
 	struct fixture f;
+	rocksdb_t *db;
 
-	setup(&f, _i);
-	put(&f, "a key of another program, longer than any key of raftfs", "1");
-	commit(&f);
-	ck_assert_int_eq(engine_flush(f.e, NULL), 0);
+	setup(&f, 1);
+	engine_close(f.e);
+	db = rocksdb_open(options, f.dir, &error);
+	rocksdb_put(db, write, key, strlen(key), "1", 1, &error);
+	ck_assert_pstr_eq(error, NULL);
+	rocksdb_close(db);
+	rocksdb_options_destroy(options);
+	rocksdb_writeoptions_destroy(write);
+	ck_assert_int_eq(engine_rocks_open(&f.e, f.dir, false, NULL), 0);
 	ck_assert_int_eq(engine_is_empty(f.e, NULL), RFS_ECORRUPT);
 	teardown(&f);
 }
@@ -498,7 +617,11 @@ int main(void)
 	tcase_add_test(tc, test_disk_engine_keeps_whole_commits_when_its_process_is_killed);
 	tcase_add_loop_test(tc, test_gets_iterators_and_views_are_right_at_every_step_of_a_flush, 0,
 	                    8);
-	tcase_add_loop_test(tc, test_a_key_in_the_database_that_is_too_long_is_an_error, 0, 2);
+	tcase_add_test(tc, test_the_cache_stays_within_its_limit_and_keeps_what_is_used);
+	tcase_add_test(tc, test_undone_changes_do_not_pile_up_in_the_order_of_keys);
+	tcase_add_test(tc, test_a_flush_of_two_table_files_adds_both_or_none);
+	tcase_add_test(tc, test_a_file_that_a_crashed_flush_has_left_is_not_overwritten);
+	tcase_add_test(tc, test_a_key_in_the_database_that_is_too_long_is_an_error);
 	tcase_add_test(tc, test_disk_engine_is_refused_to_a_second_opener);
 	tcase_add_loop_test(tc, test_damaged_database_is_refused_by_name, 0, 4);
 	tcase_add_test(tc, test_map_is_sorted_and_removed_keys_are_gone);

@@ -77,7 +77,7 @@ START_TEST(test_etcd_13766_the_applied_position_is_atomic_with_the_data)
 		(void)replay(&k, &dead);
 		opts.engine->vt = real;
 		store_abandon(k.s);
-		engine_mem_crash(opts.engine);
+		engine_drop_memory(opts.engine);
 
 		kit_open_opts(&k, &opts);
 		kit_verify(&k);

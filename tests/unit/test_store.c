@@ -160,7 +160,7 @@ START_TEST(test_memory_store_on_a_kept_engine_survives_its_process)
 	kit_open_opts(&k, &opts);
 	ck_assert_uint_eq(k.pos.index, 2);
 	store_abandon(k.s);
-	engine_mem_crash(e);
+	engine_drop_memory(e);
 	kit_open_opts(&k, &opts);
 	ck_assert_uint_eq(k.pos.index, 1);
 	ck_assert_uint_eq(kit_digest(&k), digest);

@@ -30,22 +30,22 @@ static const struct {
 	struct fs_op op;
 } changes[] = {
 	{4, 2, 2, {FS_OP_PUT, .put = {STR("d/f"), "x", 1}}},
-	{4, 4, 7, {FS_OP_PUT, .put = {STR("d/new"), "x", 1}}},
+	{4, 4, 5, {FS_OP_PUT, .put = {STR("d/new"), "x", 1}}},
 	{6, 5, 7, {FS_OP_DELETE, .path = STR("d/f")}},
 	{3, 2, 2, {FS_OP_WRITE, FS_F_TRUNC, FILE_INO, .write = {0, "x", 1}}},
 	{3, 2, 2, {FS_OP_WRITE, FS_F_APPEND, FILE_INO, .write = {0, "x", 1}}},
-	{3, 6, 11, {FS_OP_WRITE, 0, FILE_INO, .write = {100000, "x", 1}}},
+	{3, 6, 7, {FS_OP_WRITE, 0, FILE_INO, .write = {100000, "x", 1}}},
 	{3, 2, 3, {FS_OP_SETATTR, 0, FILE_INO, .attr = {.valid = FS_SET_SIZE, .size = 9}}},
 	{3, 2, 3, {FS_OP_FALLOCATE, 0, FILE_INO, .range = {.size = 9}}},
-	{3, 4, 7, {FS_OP_MKNOD, .create = {.parent = DIR_INO, .name = STR("n"), .mode = S_IFREG}}},
-	{3, 4, 7, {FS_OP_MKNOD, .create = {.parent = DIR_INO, .name = STR("n"), .mode = S_IFDIR}}},
-	{5, 5, 9, {FS_OP_LINK, 0, FILE_INO, .entry = {.parent = DIR_INO, .name = STR("n")}}},
+	{3, 4, 5, {FS_OP_MKNOD, .create = {.parent = DIR_INO, .name = STR("n"), .mode = S_IFREG}}},
+	{3, 4, 5, {FS_OP_MKNOD, .create = {.parent = DIR_INO, .name = STR("n"), .mode = S_IFDIR}}},
+	{5, 5, 7, {FS_OP_LINK, 0, FILE_INO, .entry = {.parent = DIR_INO, .name = STR("n")}}},
 	{5, 5, 7, {FS_OP_UNLINK, .entry = {.parent = DIR_INO, .name = STR("f")}}},
-	{5, 4, 3, {FS_OP_RMDIR, .entry = {.parent = DIR_INO, .name = STR("e")}}},
+	{5, 4, 5, {FS_OP_RMDIR, .entry = {.parent = DIR_INO, .name = STR("e")}}},
 	{6, 5, 7, {FS_OP_RENAME, .entry = {.parent = DIR_INO, .name = STR("f"),
 	                                   .new_parent = DIR_INO, .new_name = STR("n")}}},
-	{4, 3, 5, {FS_OP_SETXATTR, 0, FILE_INO, .xattr = {.name = STR("user.a")}}},
-	{3, 2, 11, {FS_OP_LOCK, 0, FILE_INO, .lock_owner = 1}},
+	{4, 3, 4, {FS_OP_SETXATTR, 0, FILE_INO, .xattr = {.name = STR("user.a")}}},
+	{3, 2, 10, {FS_OP_LOCK, 0, FILE_INO, .lock_owner = 1}},
 };
 /* clang-format on */
 

@@ -327,12 +327,6 @@ static int full_write(struct store_engine *e, const struct engine_layers *batch,
 	                        : real->write(e, batch, err);
 }
 
-static int full_flush(struct store_engine *e, struct rfs_err *err)
-{
-	(void)e;
-	return rfs_err_set(err, -ENOSPC, "the disk is full");
-}
-
 static void open_full(struct kit *k)
 {
 	kit_open_memory(k);
@@ -350,7 +344,7 @@ START_TEST(test_on_a_full_disk_changes_stay_in_memory_up_to_its_limit)
 	int n = 1;
 
 	open_full(&k);
-	engine_set_memory(k.s->e, 1u << 20);
+	engine_set_memory(k.s->e, 64u << 10);
 	write_error = -ENOSPC;
 	put_number(&k, n);
 	ck_assert_int_eq(flush_store(k.s, &durable, &k.err), -ENOSPC);
@@ -394,12 +388,12 @@ START_TEST(test_a_flush_on_a_full_disk_can_be_repeated)
 	open_full(&k);
 	put_number(&k, 1);
 	kit_commit(&k);
-	full_vtable.flush = full_flush;
+	write_error = -ENOSPC;
 	f = store_flush_begin(k.s);
 	store_flush_work(f);
 	ck_assert_int_eq(store_flush_end(f, &durable, &k.err), -ENOSPC);
 	ck_assert_uint_eq(durable.index, 0);
-	full_vtable.flush = real->flush;
+	write_error = 0;
 	f = store_flush_begin(k.s);
 	store_flush_work(f);
 	ck_assert_int_eq(store_flush_end(f, &durable, &k.err), 0);

@@ -1,0 +1,69 @@
+/* A hash table with the newest version of each record that an engine has in memory: changed
+ * records, and cached ones from the database. So a read needs one lookup, whatever its age.
+ *
+ * The table grows by one bucket at a time, so no call takes long (linear hashing; Litwin, 1980).
+ * It does not own its records. Thread: one. */
+#ifndef RFS_STORE_RECORD_TABLE_H
+#define RFS_STORE_RECORD_TABLE_H
+
+#include "../base/mem.h"
+#include "kvmap.h"
+
+#define ENGINE_KEY_MAX   19u
+#define ENGINE_VALUE_MAX ((1u << 26) - 1)
+
+/* One version of a record, in one allocation. */
+struct engine_record {
+	/* Only the engine's thread uses these fields. */
+	struct engine_record *same_bucket;
+	uint32_t slot : 29;    /* its place in the layer */
+	uint32_t in_layer : 1; /* a layer owns it; otherwise the cache does */
+	uint32_t replaced : 1; /* a newer version is committed, so the layer frees this one */
+	uint32_t used : 1;     /* it was read since eviction last passed it */
+	uint32_t : 0;
+	/* These fields never change, so any thread may read them. */
+	uint32_t value_len : 26;
+	uint32_t key_len : 5;
+	uint32_t exists : 1; /* 0: the key was deleted, or the database lacks it */
+	uint8_t bytes[];     /* key and value */
+};
+
+/* Copy a key and its value; NULL: the key does not exist. Free the result with free(). */
+struct engine_record *engine_record_new(struct engine_bytes key, const struct engine_bytes *value);
+
+static inline struct engine_bytes engine_record_key(const struct engine_record *r)
+{
+	return (struct engine_bytes){r->bytes, r->key_len};
+}
+
+static inline struct engine_bytes engine_record_value(const struct engine_record *r)
+{
+	return (struct engine_bytes){r->bytes + r->key_len, r->value_len};
+}
+
+static inline size_t engine_record_bytes(const struct engine_record *r)
+{
+	return mem_cost(sizeof(*r) + r->key_len + r->value_len);
+}
+
+/* Initialize it with zeros. */
+struct record_table {
+	struct engine_record **buckets;
+	size_t n, n_buckets, cap;
+	size_t round; /* the largest power of two that is at most n_buckets */
+	size_t hand;  /* the next bucket for record_table_sweep() */
+};
+
+struct engine_record *record_table_find(const struct record_table *t, struct engine_bytes key);
+/* Add `r`. Returns the record with the same key that it replaces, or NULL. */
+struct engine_record *record_table_put(struct record_table *t, struct engine_record *r);
+/* Remove `r`. Returns false if it is not in the table. */
+bool record_table_remove(struct record_table *t, const struct engine_record *r);
+
+/* Call `take` for the records of one bucket; each call of this function visits the next bucket. If
+ * `take` returns true, the record is removed, and `take` may already have freed it. */
+void record_table_sweep(struct record_table *t, bool (*take)(void *ctx, struct engine_record *r),
+                        void *ctx);
+void record_table_free(struct record_table *t); /* it must be empty, and can be used again */
+
+#endif
