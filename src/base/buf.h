@@ -22,6 +22,8 @@ static inline void buf_put_u8(struct buf *b, uint8_t v);
 static inline void buf_put_u16(struct buf *b, uint16_t v);
 static inline void buf_put_u32(struct buf *b, uint32_t v);
 static inline void buf_put_u64(struct buf *b, uint64_t v);
+/* Seven bits in each byte, the lowest first, as in protobuf. */
+static inline void buf_put_varint(struct buf *b, uint64_t v);
 void buf_printf(struct buf *b, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 void buf_consume(struct buf *b, size_t n); /* removes the first n bytes */
 
@@ -50,6 +52,7 @@ static inline uint8_t reader_u8(struct reader *r);
 static inline uint16_t reader_u16(struct reader *r);
 static inline uint32_t reader_u32(struct reader *r);
 static inline uint64_t reader_u64(struct reader *r);
+static inline uint64_t reader_varint(struct reader *r);
 /* Returns a pointer into the source. */
 static inline const uint8_t *reader_bytes(struct reader *r, size_t n);
 static inline size_t reader_left(const struct reader *r);

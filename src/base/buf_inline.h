@@ -47,6 +47,34 @@ static inline size_t reader_left(const struct reader *r)
 
 /* ---- integers ---- */
 
+#define VARINT_BYTES_MAX 10u
+
+static inline void buf_put_varint(struct buf *b, uint64_t v)
+{
+	uint8_t *to = buf_reserve(b, VARINT_BYTES_MAX);
+
+	for (; v >= 0x80; v >>= 7)
+		*to++ = (uint8_t)(v | 0x80);
+	*to++ = (uint8_t)v;
+	b->len = (size_t)(to - b->data);
+}
+
+static inline uint64_t reader_varint(struct reader *r)
+{
+	size_t most = reader_left(r) < VARINT_BYTES_MAX ? reader_left(r) : VARINT_BYTES_MAX;
+	uint64_t v = 0;
+
+	for (size_t i = 0; i < most; i++) {
+		v |= (uint64_t)(r->p[i] & 0x7f) << (7 * i);
+		if (r->p[i] < 0x80) {
+			r->p += i + 1;
+			return v;
+		}
+	}
+	r->bad = true;
+	return 0;
+}
+
 #define MEMORY_FUNCTIONS(bits, order, encode, decode)                                              \
 	static inline void put_##order##bits(void *p, uint##bits##_t v)                            \
 	{                                                                                          \

@@ -7,8 +7,7 @@
 
 enum { VARINT = 0, LENGTH = 2 }; /* protobuf's wire types */
 
-#define VARINT_BYTES_MAX 10u
-#define INNER_LEN_BYTES  4u /* encoded length of a message inside another one */
+#define INNER_LEN_BYTES 4u /* encoded length of a message inside another one */
 
 /* Limit for the size of a decoded struct, which may be several times larger than its message. This
  * is enough for every message of a correct peer, but not for a crafted one, such as four million
@@ -43,22 +42,12 @@ static void *item_of_list(const struct field *f, const void *at, size_t i)
 
 /* ---- encoding ---- */
 
-static void put_varint(struct buf *b, uint64_t v)
-{
-	uint8_t *to = buf_reserve(b, VARINT_BYTES_MAX);
-
-	for (; v >= 0x80; v >>= 7, b->len++)
-		*to++ = (uint8_t)(v | 0x80);
-	*to = (uint8_t)v;
-	b->len++;
-}
-
 static void put_number(struct buf *b, unsigned field, uint64_t number)
 {
 	if (number == 0)
 		return;
-	put_varint(b, field << 3 | VARINT);
-	put_varint(b, number);
+	buf_put_varint(b, field << 3 | VARINT);
+	buf_put_varint(b, number);
 }
 
 static void put_signed(struct buf *b, unsigned field, int64_t v)
@@ -68,8 +57,8 @@ static void put_signed(struct buf *b, unsigned field, int64_t v)
 
 static void put_bytes(struct buf *b, unsigned field, const void *p, size_t n)
 {
-	put_varint(b, field << 3 | LENGTH);
-	put_varint(b, n);
+	buf_put_varint(b, field << 3 | LENGTH);
+	buf_put_varint(b, n);
 	buf_put(b, p, n);
 }
 
@@ -79,7 +68,7 @@ void fields_put_inner(struct buf *b, unsigned field, const struct fields *m, con
 {
 	size_t start, n;
 
-	put_varint(b, field << 3 | LENGTH);
+	buf_put_varint(b, field << 3 | LENGTH);
 	start = b->len;
 	buf_put_u32(b, 0);
 	fields_put(b, m, from);
@@ -143,29 +132,14 @@ struct encoded {
 	const uint8_t *bytes;   /* NULL: the value is a number */
 };
 
-static uint64_t get_varint(struct reader *r)
-{
-	uint64_t v = 0;
-
-	for (unsigned i = 0; i < VARINT_BYTES_MAX; i++) {
-		uint8_t byte = reader_u8(r);
-
-		v |= (uint64_t)(byte & 0x7f) << (7 * i);
-		if (byte < 0x80)
-			return v;
-	}
-	r->bad = true;
-	return 0;
-}
-
 static inline bool next_field(struct reader *r, struct encoded *e)
 {
 	uint64_t key;
 
 	if (reader_left(r) == 0)
 		return false;
-	key = get_varint(r);
-	*e = (struct encoded){.field = key >> 3, .number = get_varint(r)};
+	key = reader_varint(r);
+	*e = (struct encoded){.field = key >> 3, .number = reader_varint(r)};
 	if ((key & 7) == LENGTH)
 		e->bytes = reader_bytes(r, e->number);
 	else if ((key & 7) != VARINT)

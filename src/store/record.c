@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 #include <xxhash.h>
 #include "../base/check.h"
+#include "../base/sparse.h"
 
 /* ---- keys ---- */
 
@@ -105,22 +106,110 @@ static size_t inline_bytes(const struct store_inode *n)
 	return record_is_inline(n->attr.mode, n->attr.size) ? (size_t)n->attr.size : 0;
 }
 
+/* The numbers in an inode's record. A number that usually equals another one is stored as their XOR,
+ * so that it is 0 or small. */
+enum inode_number {
+	INODE_VERSION,
+	INODE_SIZE,
+	INODE_MODE,
+	INODE_NLINK, /* XOR 1 */
+	INODE_UID,
+	INODE_GID,
+	INODE_MTIME,
+	INODE_ATIME, /* XOR mtime */
+	INODE_CTIME, /* XOR mtime */
+	INODE_PARENT,
+	INODE_COOKIE,
+	INODE_ENTRIES,
+	INODE_VALUE_REVISION, /* XOR version */
+	INODE_VALUE_VERSION,
+	INODE_BLOCKS,  /* XOR blocks_of(size) */
+	INODE_CONTENT, /* XOR the inode's number */
+	INODE_RDEV,
+	INODE_OWNER,
+	INODE_TTL,
+	INODE_EXPIRES,
+	INODE_XATTRS,
+	INODE_QUOTA,
+	INODE_UNLOCKED_AT,
+	INODE_VANISHES_IF_EMPTY,
+	INODE_PUT_WITH_SLASH,
+	INODE_NUMBERS,
+};
+
+static uint64_t blocks_of(uint64_t size)
+{
+	return (size + 511) / 512;
+}
+
 void record_put_inode(struct buf *b, const struct store_inode *n)
 {
-	fs_attr_put(b, &n->attr);
-	buf_put_u64(b, n->parent);
-	buf_put_u64(b, n->entries);
-	buf_put_u32(b, n->xattrs);
-	buf_put_u32(b, n->quota);
-	buf_put_u64(b, n->content);
-	buf_put_u64(b, n->unlocked_at);
-	buf_put_u64(b, n->cookie);
-	buf_put_u64(b, n->value_revision);
-	buf_put_u64(b, n->value_version);
-	buf_put_u64(b, n->expires_ns);
-	buf_put_u8(b, n->vanishes_if_empty);
-	buf_put_u8(b, n->put_with_slash);
+	const struct fs_attr *a = &n->attr;
+	const uint64_t v[INODE_NUMBERS] = {
+	        [INODE_VERSION] = a->version,
+	        [INODE_SIZE] = a->size,
+	        [INODE_MODE] = a->mode,
+	        [INODE_NLINK] = a->nlink ^ 1,
+	        [INODE_UID] = a->uid,
+	        [INODE_GID] = a->gid,
+	        [INODE_MTIME] = (uint64_t)a->mtime_ns,
+	        [INODE_ATIME] = (uint64_t)(a->atime_ns ^ a->mtime_ns),
+	        [INODE_CTIME] = (uint64_t)(a->ctime_ns ^ a->mtime_ns),
+	        [INODE_PARENT] = n->parent,
+	        [INODE_COOKIE] = n->cookie,
+	        [INODE_ENTRIES] = n->entries,
+	        [INODE_VALUE_REVISION] = n->value_revision ^ a->version,
+	        [INODE_VALUE_VERSION] = n->value_version,
+	        [INODE_BLOCKS] = a->blocks ^ blocks_of(a->size),
+	        [INODE_CONTENT] = n->content ^ a->ino,
+	        [INODE_RDEV] = a->rdev,
+	        [INODE_OWNER] = a->owner,
+	        [INODE_TTL] = a->ttl_s,
+	        [INODE_EXPIRES] = n->expires_ns,
+	        [INODE_XATTRS] = n->xattrs,
+	        [INODE_QUOTA] = n->quota,
+	        [INODE_UNLOCKED_AT] = n->unlocked_at,
+	        [INODE_VANISHES_IF_EMPTY] = n->vanishes_if_empty,
+	        [INODE_PUT_WITH_SLASH] = n->put_with_slash,
+	};
+
+	sparse_put(b, v, INODE_NUMBERS);
 	buf_put(b, n->data, inline_bytes(n));
+}
+
+/* Returns false if a number does not fit into its field. */
+static bool set_inode_numbers(struct store_inode *n, uint64_t ino, const uint64_t *v)
+{
+	n->attr = (struct fs_attr){
+	        .ino = ino,
+	        .version = v[INODE_VERSION],
+	        .size = v[INODE_SIZE],
+	        .blocks = v[INODE_BLOCKS] ^ blocks_of(v[INODE_SIZE]),
+	        .rdev = v[INODE_RDEV],
+	        .mode = (uint32_t)v[INODE_MODE],
+	        .nlink = (uint32_t)v[INODE_NLINK] ^ 1,
+	        .uid = (uint32_t)v[INODE_UID],
+	        .gid = (uint32_t)v[INODE_GID],
+	        .atime_ns = (int64_t)(v[INODE_ATIME] ^ v[INODE_MTIME]),
+	        .mtime_ns = (int64_t)v[INODE_MTIME],
+	        .ctime_ns = (int64_t)(v[INODE_CTIME] ^ v[INODE_MTIME]),
+	        .owner = v[INODE_OWNER],
+	        .ttl_s = v[INODE_TTL],
+	};
+	n->parent = v[INODE_PARENT];
+	n->cookie = v[INODE_COOKIE];
+	n->entries = v[INODE_ENTRIES];
+	n->xattrs = (uint32_t)v[INODE_XATTRS];
+	n->quota = (uint32_t)v[INODE_QUOTA];
+	n->content = v[INODE_CONTENT] ^ ino;
+	n->unlocked_at = v[INODE_UNLOCKED_AT];
+	n->value_revision = v[INODE_VALUE_REVISION] ^ v[INODE_VERSION];
+	n->value_version = v[INODE_VALUE_VERSION];
+	n->expires_ns = v[INODE_EXPIRES];
+	n->vanishes_if_empty = v[INODE_VANISHES_IF_EMPTY] != 0;
+	n->put_with_slash = v[INODE_PUT_WITH_SLASH] != 0;
+	return (v[INODE_MODE] | v[INODE_NLINK] | v[INODE_UID] | v[INODE_GID] | v[INODE_XATTRS] |
+	        v[INODE_QUOTA]) <= UINT32_MAX;
 }
 
 static bool type_is_known(uint32_t mode)
@@ -129,13 +218,13 @@ static bool type_is_known(uint32_t mode)
 	       S_ISSOCK(mode) || S_ISCHR(mode) || S_ISBLK(mode);
 }
 
-static const char *check_inode(const struct store_inode *n, uint64_t ino, size_t data_len)
+static const char *check_inode(const struct store_inode *n, size_t data_len)
 {
 	const struct fs_attr *a = &n->attr;
 	bool dir = S_ISDIR(a->mode);
 
-	if (a->ino != ino || ino == 0)
-		return "this record contains the number of another inode";
+	if (a->ino == 0)
+		return "an inode cannot have the number 0";
 	if (!type_is_known(a->mode) || (a->mode & ~(uint32_t)(S_IFMT | 07777)) != 0)
 		return "the file has an unknown type or unknown mode bits";
 	if (S_ISREG(a->mode) ? a->size > FS_FILE_BYTES_MAX : a->size > STORE_INLINE_BYTES)
@@ -150,26 +239,15 @@ static const char *check_inode(const struct store_inode *n, uint64_t ino, size_t
 const char *record_get_inode(struct engine_bytes v, uint64_t ino, struct store_inode *n)
 {
 	struct reader r = reader_of(v.p, v.len);
+	uint64_t numbers[INODE_NUMBERS];
 	const char *bad;
 	size_t len;
 
-	fs_attr_get(&r, &n->attr);
-	n->parent = reader_u64(&r);
-	n->entries = reader_u64(&r);
-	n->xattrs = reader_u32(&r);
-	n->quota = reader_u32(&r);
-	n->content = reader_u64(&r);
-	n->unlocked_at = reader_u64(&r);
-	n->cookie = reader_u64(&r);
-	n->value_revision = reader_u64(&r);
-	n->value_version = reader_u64(&r);
-	n->expires_ns = reader_u64(&r);
-	n->vanishes_if_empty = reader_u8(&r) != 0;
-	n->put_with_slash = reader_u8(&r) != 0;
-	if (r.bad)
-		return "too short";
+	sparse_get(&r, numbers, INODE_NUMBERS);
+	if (r.bad || !set_inode_numbers(n, ino, numbers))
+		return "the inode's numbers are incomplete or out of range";
 	len = reader_left(&r);
-	bad = check_inode(n, ino, len);
+	bad = check_inode(n, len);
 	if (bad == NULL && len > 0)
 		memcpy(n->data, reader_bytes(&r, len), len);
 	return bad;

@@ -15,7 +15,7 @@
 #include "engine.h"
 #include "store.h"
 
-#define STORE_FORMAT         2u     /* version of the record format */
+#define STORE_FORMAT         3u     /* version of the record format */
 #define STORE_REPLY_DATA_MAX 65536u /* bytes of data in a stored reply */
 #define STORE_QUOTAS_MAX     1024u
 
@@ -91,7 +91,6 @@ void record_put_meta(struct buf *b, const struct record_meta *m);
 const char *record_get_meta(struct engine_bytes v, struct record_meta *m);
 
 /* Record I: an inode. */
-#define RECORD_INODE_HEAD 170u /* bytes of an inode's record before the content of a small file */
 struct store_inode {
 	struct fs_attr attr;
 	/* the directory that holds the inode's oldest name, and the name's position in it; 0: no

@@ -202,14 +202,67 @@ static void expect_verify_to_fail(struct kit *k)
 START_TEST(test_verify_finds_a_flipped_bit_in_any_byte_of_an_inode)
 {
 	struct record_key key = record_key(RECORD_INODE, 3, 0);
+	struct engine_bytes v = {.len = 1};
 	struct kit k;
 
+	for (size_t at = 0; at < v.len; at++) {
+		kit_open_memory(&k);
+		kit_put(&k, "d/f", "content");
+		kit_commit(&k);
+		kit_verify(&k);
+		ck_assert_int_eq(engine_get(k.s->e, key_bytes(&key), &v, NULL), 1);
+		flip(k.s, &key, at);
+		expect_verify_to_fail(&k);
+	}
+}
+END_TEST
+
+START_TEST(test_the_record_of_an_inode_keeps_every_field_and_is_small)
+{
+	static const struct store_inode extreme = {.attr = {.ino = 7,
+	                                                    .version = UINT64_MAX,
+	                                                    .size = FS_FILE_BYTES_MAX,
+	                                                    .blocks = 1,
+	                                                    .rdev = 2,
+	                                                    .mode = S_IFREG | 07777,
+	                                                    .nlink = 0,
+	                                                    .uid = UINT32_MAX,
+	                                                    .gid = 3,
+	                                                    .atime_ns = INT64_MIN,
+	                                                    .mtime_ns = -1,
+	                                                    .ctime_ns = INT64_MAX,
+	                                                    .owner = 4,
+	                                                    .ttl_s = 5},
+	                                           .parent = 6,
+	                                           .cookie = 8,
+	                                           .xattrs = 9,
+	                                           .quota = 10,
+	                                           .content = 11,
+	                                           .unlocked_at = 12,
+	                                           .value_revision = 13,
+	                                           .value_version = 14,
+	                                           .expires_ns = 15,
+	                                           .vanishes_if_empty = true,
+	                                           .put_with_slash = true};
+	static struct store_inode n;
+	struct record_key key = record_key(RECORD_INODE, 2, 0);
+	struct engine_bytes v;
+	struct buf b = {0};
+	struct kit k;
+
+	record_put_inode(&b, &extreme);
+	ck_assert_pstr_eq(record_get_inode((struct engine_bytes){b.data, b.len}, 7, &n), NULL);
+	ck_assert_mem_eq(&n, &extreme, sizeof(n));
+	while (b.len-- > 0)
+		ck_assert_ptr_nonnull(
+		        record_get_inode((struct engine_bytes){b.data, b.len}, 7, &n));
+	buf_free(&b);
+
 	kit_open_memory(&k);
-	kit_put(&k, "d/f", "content");
-	kit_commit(&k);
-	kit_verify(&k);
-	flip(k.s, &key, (size_t)_i);
-	expect_verify_to_fail(&k);
+	kit_put(&k, "f", "");
+	ck_assert_int_eq(engine_get(k.s->e, key_bytes(&key), &v, NULL), 1);
+	ck_assert_uint_le(v.len, 32);
+	kit_close(&k);
 }
 END_TEST
 
@@ -551,8 +604,8 @@ int main(void)
 	tcase_add_test(tc, test_entry_without_a_command_moves_the_position_alone);
 	tcase_add_test(tc, test_crash_leaves_the_state_of_a_commit_that_was_flushed);
 	tcase_add_test(tc, test_memory_store_on_a_kept_engine_survives_its_process);
-	tcase_add_loop_test(tc, test_verify_finds_a_flipped_bit_in_any_byte_of_an_inode, 0,
-	                    RECORD_INODE_HEAD + 7);
+	tcase_add_test(tc, test_verify_finds_a_flipped_bit_in_any_byte_of_an_inode);
+	tcase_add_test(tc, test_the_record_of_an_inode_keeps_every_field_and_is_small);
 	tcase_add_loop_test(tc, test_verify_finds_missing_and_surplus_records, 0, 6);
 	tcase_add_test(tc, test_damaged_record_is_named_by_its_key);
 	tcase_add_test(tc, test_open_checks_the_record_of_the_store_itself);

@@ -674,7 +674,7 @@ START_TEST(test_source_with_a_damaged_record_gives_no_end)
 	open_source(&k, 0, 11);
 	ck_assert_int_eq(engine_get(k.s->e, record_key_bytes(&key), &v, NULL), 1);
 	memcpy(copy, v.p, v.len);
-	copy[60] ^= 4;
+	copy[v.len - 1] ^= 4;
 	v.p = copy;
 	engine_put(k.s->e, record_key_bytes(&key), v);
 	engine_commit(k.s->e);
