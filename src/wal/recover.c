@@ -144,13 +144,10 @@ static const char *find_record_fault(const struct replay *p, uint64_t offset,
 static void add_record(struct replay *p, const struct wal_record *r)
 {
 	struct wal *w = p->w;
-	struct slot slot = {.segment = p->segment,
-	                    .term = r->pos.term,
-	                    .offset = (uint32_t)p->offset,
-	                    .len = r->len,
-	                    .kind = (enum raft_entry_kind)r->kind};
+	const struct raft_entry e = {
+	        .pos = r->pos, .kind = (enum raft_entry_kind)r->kind, .len = r->len};
 
-	table_put(w, &slot, r->pos.index);
+	table_put(w, &e, p->offset, NULL);
 	w->link = r->header_crc;
 	p->batch = r->batch;
 	p->offset += wal_record_bytes(r->len);

@@ -162,15 +162,33 @@ static struct slot *slot_at(const struct wal *w, raft_index index)
 	return &w->slots[index - w->base.index - 1];
 }
 
-void table_put(struct wal *w, const struct slot *slot, raft_index index)
+static struct segment *newest_segment(const struct wal *w)
 {
-	rfs_check(index > w->base.index && index <= w->last.index + 1);
-	w->n_slots = index - w->base.index - 1;
+	return w->segments[w->n_segments - 1];
+}
+
+void table_put(struct wal *w, const struct raft_entry *e, uint64_t offset, struct chunk *chunk)
+{
+	rfs_check(e->pos.index > w->base.index && e->pos.index <= w->last.index + 1);
+	w->n_slots = e->pos.index - w->base.index - 1;
 	w->slots = mem_grow(w->slots, &w->slots_cap, w->n_slots + 1, sizeof(*w->slots));
-	w->slots[w->n_slots++] = *slot;
-	w->last = (struct raft_pos){index, slot->term};
-	if (index < slot->segment->index_min)
-		slot->segment->index_min = index;
+	w->slots[w->n_slots++] = (struct slot){chunk, e->pos.term, (uint32_t)offset,
+	                                       e->len & 0xffffff, e->kind & 0xff};
+	w->last = e->pos;
+	if (e->pos.index < newest_segment(w)->index_min)
+		newest_segment(w)->index_min = e->pos.index;
+}
+
+/* The segment with entry `index`. A record replaces all entries from its index on, so this is the
+ * newest segment with a record of at most this index. *end: the first entry in a later segment. */
+static const struct segment *find_segment(const struct wal *w, raft_index index, raft_index *end)
+{
+	size_t i = w->n_segments - 1;
+
+	for (*end = UINT64_MAX; i > 0 && w->segments[i]->index_min > index; i--)
+		if (w->segments[i]->index_min < *end)
+			*end = w->segments[i]->index_min;
+	return w->segments[i];
 }
 
 static raft_term term_before(const struct wal *w, raft_index index)
@@ -229,11 +247,6 @@ static void evict_chunks(struct wal *w)
 
 /* ---- appending ---- */
 
-static struct segment *newest_segment(const struct wal *w)
-{
-	return w->segments[w->n_segments - 1];
-}
-
 /* The size of a new segment for a record of `n` bytes, which may need more than segment_bytes. */
 static uint64_t segment_bytes_for(const struct wal *w, uint64_t n)
 {
@@ -284,12 +297,6 @@ static void append_entry(struct wal *w, const struct raft_entry *e, uint64_t epo
 	size_t n = wal_record_bytes(e->len);
 	struct segment *s = segment_for_record(w, n);
 	struct chunk *c = chunk_for(w, s, n);
-	struct slot slot = {.segment = s,
-	                    .chunk = c,
-	                    .term = e->pos.term,
-	                    .offset = (uint32_t)w->place_offset,
-	                    .len = e->len,
-	                    .kind = e->kind};
 
 	w->cached_bytes -= c->cap;
 	c->data = mem_grow(c->data, &c->cap, c->len + n, 1);
@@ -298,8 +305,8 @@ static void append_entry(struct wal *w, const struct raft_entry *e, uint64_t epo
 	c->len += n;
 	c->epoch = epoch;
 	c->last = e->pos;
+	table_put(w, e, w->place_offset, c);
 	w->place_offset += n;
-	table_put(w, &slot, e->pos.index);
 }
 
 static void check_entries(const struct wal *w, const struct raft_entry *e, size_t n)
@@ -369,38 +376,41 @@ static const uint8_t *cached_record(const struct slot *s)
 	return s->chunk->data + (s->offset - s->chunk->offset);
 }
 
-static int bad_record(const struct wal *w, const struct slot *s, struct rfs_err *err)
-{
-	return rfs_err_set(err, RFS_ECORRUPT,
-	                   "%s/%s offset %u: the record has changed since it was written", w->dir,
-	                   s->segment->name, s->offset);
-}
-
 /* Check that the record at `p`, read from disk, matches the table of log entries in memory. */
-static int check_record(const struct wal *w, const struct slot *s, raft_index index,
+static int check_record(const struct wal *w, const struct segment *segment, raft_index index,
                         const uint8_t *p, struct rfs_err *err)
 {
-	struct wal_place at = {w->identity.incarnation, s->segment->seq, s->offset};
+	const struct slot *s = slot_at(w, index);
+	struct wal_place at = {w->identity.incarnation, segment->seq, s->offset};
 	uint64_t n = wal_record_bytes(s->len);
 	struct wal_record r;
 
-	if (!wal_record_head_get(p, n, &at, &r) || r.len != s->len || r.pos.index != index ||
-	    r.pos.term != s->term || r.kind != (uint32_t)s->kind || !wal_record_payload_ok(p, &r))
-		return bad_record(w, s, err);
-	return 0;
+	if (wal_record_head_get(p, n, &at, &r) && r.len == s->len && r.pos.index == index &&
+	    r.pos.term == s->term && r.kind == s->kind && wal_record_payload_ok(p, &r))
+		return 0;
+	return rfs_err_set(err, RFS_ECORRUPT,
+	                   "%s/%s offset %u: the record has changed since it was written", w->dir,
+	                   segment->name, s->offset);
 }
 
-/* How many of the `n` entries from `s` on can be read from disk together: they are not cached, and
- * contiguous in one segment. `*bytes` is their size on disk. */
-static size_t count_contiguous(const struct slot *s, size_t n, uint64_t *bytes)
-{
-	size_t i = 0;
+/* Entries that can be read from disk together: they are not cached, and contiguous in one segment. */
+struct disk_run {
+	const struct segment *segment;
+	raft_index first;
+	size_t n;
+	uint64_t bytes;
+};
 
-	*bytes = 0;
-	while (i < n && s[i].chunk == NULL && s[i].segment == s[0].segment &&
-	       s[i].offset == s[0].offset + *bytes)
-		*bytes += wal_record_bytes(s[i++].len);
-	return i;
+static struct disk_run find_disk_run(const struct wal *w, raft_index first, size_t most)
+{
+	const struct slot *s = slot_at(w, first);
+	raft_index end;
+	struct disk_run run = {.segment = find_segment(w, first, &end), .first = first};
+
+	while (run.n < most && first + run.n < end && s[run.n].chunk == NULL &&
+	       s[run.n].offset == s[0].offset + run.bytes)
+		run.bytes += wal_record_bytes(s[run.n++].len);
+	return run;
 }
 
 static int open_segment_to_read(struct wal *w, const struct segment *s, struct rfs_err *err)
@@ -412,17 +422,18 @@ static int open_segment_to_read(struct wal *w, const struct segment *s, struct r
 	return io_open_to_read(w, s->name, &w->read_fd, err);
 }
 
-static int read_contiguous(struct wal *w, const struct slot *s, raft_index index, size_t n,
-                           uint64_t bytes, uint8_t *p, struct raft_entry *out, struct rfs_err *err)
+static int read_disk_run(struct wal *w, const struct disk_run *run, uint8_t *p,
+                         struct raft_entry *out, struct rfs_err *err)
 {
-	int rc = open_segment_to_read(w, s->segment, err);
+	int rc = open_segment_to_read(w, run->segment, err);
 
 	if (rc == 0)
-		rc = io_read(w, w->read_fd, s->segment->name, p, bytes, s->offset, err);
-	for (size_t i = 0; rc == 0 && i < n; i++) {
-		rc = check_record(w, &s[i], index + i, p, err);
+		rc = io_read(w, w->read_fd, run->segment->name, p, run->bytes,
+		             slot_at(w, run->first)->offset, err);
+	for (size_t i = 0; rc == 0 && i < run->n; i++) {
+		rc = check_record(w, run->segment, run->first + i, p, err);
 		out[i].data = p + WAL_RECORD_HEAD_BYTES;
-		p += wal_record_bytes(s[i].len);
+		p += wal_record_bytes(out[i].len);
 	}
 	return rc;
 }
@@ -450,9 +461,9 @@ ssize_t wal_read(struct wal *w, raft_index first, size_t max_n, uint64_t max_byt
                  struct raft_entry *out, struct rfs_err *err)
 {
 	const struct slot *s = slot_at(w, first);
-	uint64_t disk_bytes, run_bytes;
+	uint64_t disk_bytes;
 	uint8_t *p;
-	size_t n, run;
+	size_t n;
 	int rc;
 
 	if (s == NULL || max_n == 0)
@@ -463,17 +474,20 @@ ssize_t wal_read(struct wal *w, raft_index first, size_t max_n, uint64_t max_byt
 	p = w->read_buf;
 	for (size_t i = 0; i < n; i++)
 		rfs_check(wal_entry_at(w, first + i, &out[i]));
-	for (size_t i = 0; i < n; i += run) {
-		run = 1;
+	for (size_t i = 0; i < n;) {
+		struct disk_run run;
+
 		if (s[i].chunk != NULL) {
 			out[i].data = cached_record(&s[i]) + WAL_RECORD_HEAD_BYTES;
+			i++;
 			continue;
 		}
-		run = count_contiguous(&s[i], n - i, &run_bytes);
-		rc = read_contiguous(w, &s[i], first + i, run, run_bytes, p, &out[i], err);
+		run = find_disk_run(w, first + i, n - i);
+		rc = read_disk_run(w, &run, p, &out[i], err);
 		if (rc != 0)
 			return rc;
-		p += run_bytes;
+		p += run.bytes;
+		i += run.n;
 	}
 	return (ssize_t)n;
 }
@@ -484,7 +498,8 @@ bool wal_entry_at(const struct wal *w, raft_index index, struct raft_entry *out)
 
 	if (s == NULL)
 		return false;
-	*out = (struct raft_entry){.pos = {index, s->term}, .kind = s->kind, .len = s->len};
+	*out = (struct raft_entry){
+	        .pos = {index, s->term}, .kind = (enum raft_entry_kind)s->kind, .len = s->len};
 	return true;
 }
 

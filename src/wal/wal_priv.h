@@ -54,14 +54,15 @@ struct chunk {
 	enum chunk_state state; /* protected by `mu` */
 };
 
-/* Where an entry of the log is stored. slots[i] is for the entry base.index + 1 + i. */
+/* Where an entry of the log is stored. slots[i] is for the entry base.index + 1 + i. A busy node has
+ * some 100,000 slots, so they do not name their segment: see find_segment() in wal.c. */
 struct slot {
-	struct segment *segment;
 	struct chunk *chunk; /* NULL: not cached */
 	raft_term term;
-	uint32_t offset, len;
-	enum raft_entry_kind kind;
+	uint32_t offset; /* in the segment */
+	uint32_t len : 24, kind : 8;
 };
+_Static_assert(RAFT_ENTRY_BYTES_MAX < 1u << 24, "the length of an entry fits into a slot");
 
 /* The hard state to write: see wal_set_state() and wal_set_commit(). */
 struct wanted_state {
@@ -183,8 +184,9 @@ int wal_recover(struct wal *w, const struct wal_listing *l, struct wal_recovered
 
 /* ---- wal.c ---- */
 
-/* Put log entry `index` into the table in memory, and remove all later entries from the table. */
-void table_put(struct wal *w, const struct slot *slot, raft_index index);
+/* Put an entry into the table in memory, and remove all later entries from the table. Its record is
+ * at `offset` in the newest segment, and in `chunk` unless that is NULL. */
+void table_put(struct wal *w, const struct raft_entry *e, uint64_t offset, struct chunk *chunk);
 void drop_chunks(struct wal *w); /* empty the cache and the queue */
 
 /* ---- writer.c ---- */
