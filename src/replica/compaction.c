@@ -6,6 +6,8 @@
 #include "../base/mem.h"
 
 #define RETRY_MS 1000u /* pause after a flush that failed because the disk was full */
+/* The log is also cut between flushes, because a node needs memory for each of its entries. */
+#define CUTS_PER_FLUSH 4u
 
 struct compaction {
 	struct replica_job job;
@@ -17,6 +19,7 @@ struct compaction {
 	struct store_flush *flush; /* NULL: none is running */
 	uint64_t bytes, entries;   /* applied since the last flush began */
 	uint64_t not_before_ms;
+	raft_index cut_at; /* the applied index when the log was last cut */
 };
 
 static void flush_done(struct replica_job *job);
@@ -52,30 +55,31 @@ void compaction_free(struct compaction *cp)
 
 /* ---- log compaction ---- */
 
-/* The last entry that the log can delete. The log keeps later ones for followers that are a little
- * behind. `durable` is the last entry whose change is flushed. */
-static raft_index last_unneeded(const struct compaction *cp, raft_index durable)
+/* The last entry that the log can delete. Its change must be flushed, and the log keeps the latest
+ * entries for followers that are a little behind. */
+static raft_index last_unneeded(const struct compaction *cp)
 {
 	struct wal *wal = core_wal(cp->core);
 	uint64_t keep_bytes = space_keep_bytes(cp->space), bytes = 0;
-	raft_index base = wal_base(wal).index, i = durable;
+	raft_index base = wal_base(wal).index, applied = core_applied(cp->core), i = applied,
+	           durable = store_durable(core_store(cp->core)).index;
 	struct raft_entry e;
 
-	while (i > base && durable - i < cp->opts->keep_entries && wal_entry_at(wal, i, &e)) {
+	while (i > base && applied - i < cp->opts->keep_entries && wal_entry_at(wal, i, &e)) {
 		bytes += e.len;
 		if (bytes > keep_bytes)
 			break;
 		i--;
 	}
-	return i;
+	return i < durable ? i : durable;
 }
 
-static void cut_log(struct compaction *cp, raft_index durable)
+static void cut_log(struct compaction *cp)
 {
 	struct wal *wal = core_wal(cp->core);
-	raft_index upto = last_unneeded(cp, durable),
-	           needed = snapshots_need_log_from(cp->snapshots);
+	raft_index upto = last_unneeded(cp), needed = snapshots_need_log_from(cp->snapshots);
 
+	cp->cut_at = core_applied(cp->core);
 	if (needed < upto &&
 	    wal_disk_bytes(wal) < space_keep_bytes(cp->space) + space_hold_bytes(cp->space))
 		upto = needed;
@@ -103,7 +107,7 @@ static void flush_done(struct replica_job *job)
 	} else if (rc != 0) {
 		core_fail(cp->core, &err);
 	} else if (!core_is_inactive(cp->core)) {
-		cut_log(cp, durable.index);
+		cut_log(cp);
 	}
 }
 
@@ -129,6 +133,8 @@ void compaction_work(struct compaction *cp)
 {
 	const struct replica_shell *sh = core_shell(cp->core);
 
+	if (core_applied(cp->core) > cp->cut_at + cp->opts->flush_entries / CUTS_PER_FLUSH)
+		cut_log(cp);
 	if (cp->flush != NULL || core_now_ms(cp->core) < cp->not_before_ms || !is_flush_due(cp))
 		return;
 	cp->flush = store_flush_begin(core_store(cp->core));

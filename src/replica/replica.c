@@ -12,7 +12,7 @@
 #define INFLIGHT_MSGS   256u
 #define COMMIT_DELAY_MS 10u /* see raft_opts.commit_delay_ms */
 #define LOG_CACHE_PART  16u /* the log's cache gets 1/16 of replica_opts.memory_bytes */
-#define FLUSH_ENTRIES   50000u
+#define FLUSH_ENTRIES   100000u
 #define LEASE_MS        1000u
 #define LEASE_QUIET_MS  1000u
 #define LEASE_HOLDS_MAX 262144u

@@ -21,7 +21,7 @@
 /* Log segments, the reserve and so on: each size is 1/PART of the disk, between MIN and MAX. */
 #define SEGMENT_PART          128
 #define SEGMENT_BYTES_MIN     (512u << 10)
-#define SEGMENT_BYTES_MAX     (16u << 20)
+#define SEGMENT_BYTES_MAX     (8u << 20)
 #define RESERVE_PART          8
 #define RESERVE_BYTES_MAX     (512ull << 20)
 #define UNCOMMITTED_PART      16
