@@ -6,6 +6,7 @@
 #include <utlist.h>
 #include "../base/fifo.h"
 #include "../base/mem.h"
+#include "../base/sparse.h"
 
 #define EVENTS_MAX       65536u
 #define EVENTS_BYTES_MAX (16u << 20)
@@ -15,10 +16,27 @@
 #define HEARTBEAT_MS     900u       /* without events, a watch gets an empty message this often */
 #define WATCHES_MAX      64u        /* maximum number of watches of one client */
 
+/* A change, encoded, because a node keeps many of them. */
 struct event {
-	struct wire_event w; /* its paths point to `text` */
 	struct event *prev, *next;
-	char text[];
+	raft_index index;
+	uint16_t len;
+	uint8_t bytes[]; /* its other numbers (base/sparse.h), then its path and its old path */
+};
+_Static_assert(2 * FS_PATH_BYTES_MAX < UINT16_MAX / 2, "the length of an event fits into `len`");
+
+enum event_number {
+	EVENT_KIND,
+	EVENT_INO,
+	EVENT_PARENT,
+	EVENT_SESSION,
+	EVENT_MODE,
+	EVENT_PATH_LEN,
+	EVENT_SUB,
+	EVENT_VERSION, /* XOR the index */
+	EVENT_OLD_PARENT,
+	EVENT_OWNER,
+	EVENT_NUMBERS,
 };
 
 struct watch {
@@ -35,6 +53,7 @@ struct watch {
 struct events {
 	struct core *core;
 	struct fifo memory;
+	struct buf encoded; /* the event that is being added */
 	struct event *first;
 	size_t n, bytes;
 	raft_index start; /* the events of all log entries from this index on are in memory */
@@ -53,17 +72,64 @@ struct events *events_new(struct core *core)
 
 /* ---- the latest events ---- */
 
+static void encode_event(struct buf *b, const struct store_change *c, uint32_t sub)
+{
+	const uint64_t v[EVENT_NUMBERS] = {
+	        [EVENT_KIND] = c->kind,
+	        [EVENT_INO] = c->ino,
+	        [EVENT_PARENT] = c->parent,
+	        [EVENT_SESSION] = c->session,
+	        [EVENT_MODE] = c->mode,
+	        [EVENT_PATH_LEN] = c->path.len,
+	        [EVENT_SUB] = sub,
+	        [EVENT_VERSION] = c->version ^ c->index,
+	        [EVENT_OLD_PARENT] = c->old_parent,
+	        [EVENT_OWNER] = c->owner,
+	};
+
+	buf_clear(b);
+	sparse_put(b, v, EVENT_NUMBERS);
+	buf_put(b, c->path.p, c->path.len);
+	buf_put(b, c->old_path.p, c->old_path.len);
+}
+
+/* The paths of the result point into `e`. */
+static struct wire_event decode_event(const struct event *e)
+{
+	struct reader r = reader_of(e->bytes, e->len);
+	uint64_t v[EVENT_NUMBERS];
+	const char *path;
+
+	sparse_get(&r, v, EVENT_NUMBERS);
+	path = (const char *)r.p;
+	(void)reader_bytes(&r, v[EVENT_PATH_LEN]);
+	return (struct wire_event){
+	        .index = e->index,
+	        .sub = (uint32_t)v[EVENT_SUB],
+	        .kind = (uint32_t)v[EVENT_KIND],
+	        .ino = v[EVENT_INO],
+	        .version = v[EVENT_VERSION] ^ e->index,
+	        .parent = v[EVENT_PARENT],
+	        .owner = v[EVENT_OWNER],
+	        .old_parent = v[EVENT_OLD_PARENT],
+	        .session = v[EVENT_SESSION],
+	        .mode = (uint32_t)v[EVENT_MODE],
+	        .path = {path, (uint32_t)v[EVENT_PATH_LEN]},
+	        .old_path = {(const char *)r.p, (uint32_t)reader_left(&r)},
+	};
+}
+
 static size_t event_bytes(const struct event *e)
 {
-	return sizeof(*e) + e->w.path.len + e->w.old_path.len;
+	return sizeof(*e) + e->len;
 }
 
 static void drop_oldest(struct events *ev)
 {
 	struct event *e = ev->first;
 
-	if (e->w.index >= ev->start)
-		ev->start = e->w.index + 1;
+	if (e->index >= ev->start)
+		ev->start = e->index + 1;
 	DL_DELETE(ev->first, e);
 	ev->n--;
 	ev->bytes -= event_bytes(e);
@@ -72,30 +138,16 @@ static void drop_oldest(struct events *ev)
 
 void events_add(struct events *ev, const struct store_change *c)
 {
-	const struct fs_str *path = &c->path, *old = &c->old_path;
-	struct event *e = fifo_alloc(&ev->memory, sizeof(*e) + path->len + old->len);
+	struct event *e;
 
 	if (c->index != ev->index)
 		ev->sub = 0;
 	ev->index = c->index;
-	e->w = (struct wire_event){
-	        .index = c->index,
-	        .sub = ev->sub++,
-	        .kind = c->kind,
-	        .ino = c->ino,
-	        .version = c->version,
-	        .parent = c->parent,
-	        .owner = c->owner,
-	        .old_parent = c->old_parent,
-	        .session = c->session,
-	        .mode = c->mode,
-	        .path = {e->text, path->len},
-	        .old_path = {e->text + path->len, old->len},
-	};
-	if (path->len > 0)
-		memcpy(e->text, path->p, path->len);
-	if (old->len > 0)
-		memcpy(e->text + path->len, old->p, old->len);
+	encode_event(&ev->encoded, c, ev->sub++);
+	e = fifo_alloc(&ev->memory, offsetof(struct event, bytes) + ev->encoded.len);
+	e->index = c->index;
+	e->len = (uint16_t)ev->encoded.len;
+	memcpy(e->bytes, ev->encoded.data, e->len);
 	while (ev->n == EVENTS_MAX || (ev->n > 0 && ev->bytes + event_bytes(e) > EVENTS_BYTES_MAX))
 		drop_oldest(ev);
 	DL_APPEND(ev->first, e);
@@ -113,14 +165,18 @@ static const struct event *event_before(const struct events *ev, const struct ev
 	return e != first ? e->prev : NULL;
 }
 
+static bool is_at_or_after(const struct event *e, raft_index index, uint32_t sub)
+{
+	return e->index > index || (e->index == index && decode_event(e).sub >= sub);
+}
+
 /* The first event at or after a position (index and number within the entry), or NULL. Most watches
  * wait for the newest events, so the search begins at the end. */
 static const struct event *find_event(const struct events *ev, raft_index index, uint32_t sub)
 {
 	const struct event *found = NULL, *e;
 
-	while ((e = event_before(ev, found)) != NULL &&
-	       (e->w.index > index || (e->w.index == index && e->w.sub >= sub)))
+	while ((e = event_before(ev, found)) != NULL && is_at_or_after(e, index, sub))
 		found = e;
 	return found;
 }
@@ -155,6 +211,7 @@ void events_free(struct events *ev)
 		end_watch(ev, ev->watches);
 	while (ev->n > 0)
 		drop_oldest(ev);
+	buf_free(&ev->encoded);
 	free(ev);
 }
 
@@ -174,12 +231,12 @@ static bool includes_path(struct fs_str path, struct fs_str prefix)
 	return prefix.len > path.len && prefix.p[path.len] == '/' && begins_with(prefix, path);
 }
 
-static bool is_wanted(const struct event *e, const struct watch *w)
+static bool is_wanted(const struct wire_event *e, const struct watch *w)
 {
 	const struct fs_str prefix = {w->prefix, w->prefix_len};
 
-	return prefix.len == 0 || includes_path(e->w.path, prefix) ||
-	       (e->w.old_path.len > 0 && includes_path(e->w.old_path, prefix));
+	return prefix.len == 0 || includes_path(e->path, prefix) ||
+	       (e->old_path.len > 0 && includes_path(e->old_path, prefix));
 }
 
 static void send_events(struct events *ev, struct replica_client *c, struct wire_events *m)
@@ -209,14 +266,15 @@ static bool send_new(struct events *ev, struct watch *w)
 
 	for (size_t bytes = 0; e != NULL && m.n < FRAME_EVENTS_MAX && bytes < FRAME_BYTES_MAX;
 	     e = e->next) {
-		if (!is_wanted(e, w))
+		events[m.n] = decode_event(e);
+		if (!is_wanted(&events[m.n], w))
 			continue;
 		bytes += event_bytes(e);
-		events[m.n++] = e->w;
+		m.n++;
 	}
 	if (e != NULL) {
-		w->next_index = e->w.index;
-		w->next_sub = e->w.sub;
+		w->next_index = e->index;
+		w->next_sub = decode_event(e).sub;
 	} else if (w->next_index <= core_applied(ev->core)) {
 		w->next_index = core_applied(ev->core) + 1;
 		w->next_sub = 0;
@@ -262,7 +320,7 @@ static void send_latest(struct events *ev, struct replica_client *c, const struc
 
 	while (m.n < most && bytes < FRAME_BYTES_MAX && (e = event_before(ev, e)) != NULL) {
 		bytes += event_bytes(e);
-		*--m.events = e->w;
+		*--m.events = decode_event(e);
 		m.n++;
 	}
 	send_events(ev, c, &m);
