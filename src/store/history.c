@@ -6,19 +6,35 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include "../base/check.h"
 #include "../base/fifo.h"
 #include "../base/mem.h"
+#include "../base/sparse.h"
 
+#define EVENTS_MAX      40000u
 #define EVENT_BYTES_MAX (8u << 20)
 #define LARGE_BYTES_MAX (16u << 20)
 #define ENTRY_BYTES_MAX (4u << 20)   /* large values of one log entry */
 #define SAVED_BYTES     (256u << 10) /* save about this much, but always whole log entries */
 #define PART_BYTES      4096u        /* of one record */
 
+/* A struct history_event, encoded, because a node keeps many of them. */
 struct event {
-	struct history_event e; /* each large value is a separate allocation */
-	char text[];            /* the path and the small values */
+	raft_index index;
+	char *large
+	        [2]; /* the new and the previous value if they are large, until they are evicted */
+	uint16_t len;
+	uint8_t bytes[]; /* its numbers (base/sparse.h), then the path and the small values */
 };
+
+enum event_number {
+	EVENT_KIND,
+	EVENT_PATH_LEN,
+	EVENT_KEY, /* the numbers of the key: enum key_number */
+	EVENT_PREV = EVENT_KEY + 6,
+	EVENT_NUMBERS = EVENT_PREV + 6,
+};
+enum key_number { KEY_LEN, KEY_CREATED, KEY_MODIFIED, KEY_VERSION, KEY_LEASE, KEY_LACKS_VALUE };
 
 /* The header of the saved history. It is stored in the database as the record of type Z with
  * number 0. The Z records with the numbers 1 to `parts` contain the events. */
@@ -30,6 +46,7 @@ struct saved {
 
 struct store_history {
 	struct fifo memory;
+	struct buf encoded;    /* the event that is being added */
 	struct event **events; /* those from `first` to `end` exist */
 	size_t first, end, cap;
 	size_t first_large; /* no earlier event has a large value */
@@ -49,36 +66,107 @@ static bool is_large(uint64_t value_bytes)
 	return value_bytes > STORE_INLINE_BYTES;
 }
 
-static size_t event_bytes(const struct history_event *e)
+static size_t event_bytes(const struct event *e)
 {
-	return sizeof(struct event) + e->key.path.len +
-	       (is_large(e->key.value.len) ? 0 : e->key.value.len) +
-	       (is_large(e->prev.value.len) ? 0 : e->prev.value.len);
+	return offsetof(struct event, bytes) + e->len;
 }
 
 static raft_index index_of(const struct store_history *h, size_t number)
 {
-	return h->events[number]->e.key.mod_revision;
+	return h->events[number]->index;
+}
+
+/* ---- encoding ---- */
+
+static void get_key_numbers(const struct etcd_key *key, bool lacks_value, uint64_t *v)
+{
+	v[KEY_LEN] = key->value.len;
+	v[KEY_CREATED] = key->create_revision;
+	v[KEY_MODIFIED] = key->mod_revision;
+	v[KEY_VERSION] = key->version;
+	v[KEY_LEASE] = key->lease;
+	v[KEY_LACKS_VALUE] = lacks_value;
+}
+
+/* Append a small value to `b`. Returns a copy of a large one instead. */
+static char *encode_value(struct store_history *h, struct buf *b, struct fs_str value)
+{
+	if (!is_large(value.len)) {
+		buf_put(b, value.p, value.len);
+		return NULL;
+	}
+	h->large_bytes += value.len;
+	return mem_dup(value.p, value.len);
+}
+
+static struct event *encode_event(struct store_history *h, const struct history_event *e)
+{
+	uint64_t v[EVENT_NUMBERS] = {[EVENT_KIND] = e->kind, [EVENT_PATH_LEN] = e->key.path.len};
+	struct buf *b = &h->encoded;
+	char *value, *prev_value;
+	struct event *copy;
+
+	get_key_numbers(&e->key, e->lacks_value, v + EVENT_KEY);
+	get_key_numbers(&e->prev, e->lacks_prev_value, v + EVENT_PREV);
+	buf_clear(b);
+	sparse_put(b, v, EVENT_NUMBERS);
+	buf_put(b, e->key.path.p, e->key.path.len);
+	value = encode_value(h, b, e->key.value);
+	prev_value = encode_value(h, b, e->prev.value);
+	rfs_check(b->len <= UINT16_MAX);
+	copy = fifo_alloc(&h->memory, offsetof(struct event, bytes) + b->len);
+	copy->index = e->key.mod_revision;
+	copy->large[0] = value;
+	copy->large[1] = prev_value;
+	copy->len = (uint16_t)b->len;
+	memcpy(copy->bytes, b->data, b->len);
+	return copy;
+}
+
+/* Fill in a key, except for its path. Returns whether it lacks its value. */
+static bool decode_key(struct reader *r, const uint64_t *v, const char *large, struct etcd_key *key)
+{
+	const char *value =
+	        is_large(v[KEY_LEN]) ? large : (const char *)reader_bytes(r, v[KEY_LEN]);
+
+	*key = (struct etcd_key){.value = {value, value != NULL ? (uint32_t)v[KEY_LEN] : 0},
+	                         .create_revision = v[KEY_CREATED],
+	                         .mod_revision = v[KEY_MODIFIED],
+	                         .version = v[KEY_VERSION],
+	                         .lease = v[KEY_LEASE]};
+	return v[KEY_LACKS_VALUE] != 0 || value == NULL;
+}
+
+/* The strings of the result point into `from`. */
+static struct history_event decode_event(const struct event *from)
+{
+	struct reader r = reader_of(from->bytes, from->len);
+	uint64_t v[EVENT_NUMBERS];
+	struct history_event e;
+	const char *path;
+
+	sparse_get(&r, v, EVENT_NUMBERS);
+	path = (const char *)reader_bytes(&r, v[EVENT_PATH_LEN]);
+	e.kind = (enum history_kind)v[EVENT_KIND];
+	e.lacks_value = decode_key(&r, v + EVENT_KEY, from->large[0], &e.key);
+	e.lacks_prev_value = decode_key(&r, v + EVENT_PREV, from->large[1], &e.prev);
+	e.key.path = e.prev.path = (struct fs_str){path, (uint32_t)v[EVENT_PATH_LEN]};
+	return e;
 }
 
 /* ---- evicting ---- */
 
-static void evict_value(struct store_history *h, struct fs_str *value, bool *lacks)
-{
-	if (!is_large(value->len))
-		return;
-	h->large_bytes -= value->len;
-	free((void *)value->p);
-	*value = (struct fs_str){0};
-	*lacks = true;
-}
-
 static void evict_large_values(struct store_history *h)
 {
-	struct history_event *e = &h->events[h->first_large++]->e;
+	struct event *e = h->events[h->first_large++];
 
-	evict_value(h, &e->key.value, &e->lacks_value);
-	evict_value(h, &e->prev.value, &e->lacks_prev_value);
+	if (e->large[0] != NULL)
+		h->large_bytes -= decode_event(e).key.value.len;
+	if (e->large[1] != NULL)
+		h->large_bytes -= decode_event(e).prev.value.len;
+	free(e->large[0]);
+	free(e->large[1]);
+	e->large[0] = e->large[1] = NULL;
 }
 
 static void evict_event(struct store_history *h)
@@ -86,14 +174,14 @@ static void evict_event(struct store_history *h)
 	if (h->first_large == h->first)
 		evict_large_values(h);
 	h->start = index_of(h, h->first) + 1;
-	h->bytes -= event_bytes(&h->events[h->first]->e);
+	h->bytes -= event_bytes(h->events[h->first]);
 	h->first++;
 	fifo_free_oldest(&h->memory);
 }
 
 static void evict_over_limits(struct store_history *h)
 {
-	while (h->bytes > EVENT_BYTES_MAX)
+	while (h->bytes > EVENT_BYTES_MAX || h->end - h->first > EVENTS_MAX)
 		evict_event(h);
 	while (h->large_bytes > LARGE_BYTES_MAX)
 		evict_large_values(h);
@@ -113,6 +201,7 @@ void store_history_free(struct store *s)
 		return;
 	while (h->first < h->end)
 		evict_event(h);
+	buf_free(&h->encoded);
 	free(h->events);
 	free(h);
 }
@@ -138,36 +227,15 @@ bool store_history_wants(struct store *s, uint64_t value_bytes)
 	return h->entry_bytes <= ENTRY_BYTES_MAX;
 }
 
-/* Let `text` point to a copy of its bytes. A large text is copied to the heap, a small one to
- * `room`. Returns the first unused byte of `room`. */
-static char *copy_text(struct store_history *h, struct fs_str *text, char *room)
-{
-	if (is_large(text->len)) {
-		h->large_bytes += text->len;
-		text->p = mem_dup(text->p, text->len);
-		return room;
-	}
-	text->p = text->len > 0 ? memcpy(room, text->p, text->len) : room;
-	return room + text->len;
-}
-
 void store_history_add(struct store *s, const struct history_event *e)
 {
 	struct store_history *h = s->history;
-	struct event *copy;
-	char *room;
 
 	if (s->trial)
 		return;
-	copy = fifo_alloc(&h->memory, event_bytes(e));
-	copy->e = *e;
-	room = copy_text(h, &copy->e.key.path, copy->text);
-	room = copy_text(h, &copy->e.key.value, room);
-	(void)copy_text(h, &copy->e.prev.value, room);
-	copy->e.prev.path = copy->e.key.path;
 	h->events = mem_grow(h->events, &h->cap, h->end + 1, sizeof(*h->events));
-	h->events[h->end++] = copy;
-	h->bytes += event_bytes(e);
+	h->events[h->end] = encode_event(h, e);
+	h->bytes += event_bytes(h->events[h->end++]);
 	h->has_unsaved = true;
 	evict_over_limits(h);
 }
@@ -198,19 +266,21 @@ bool store_history_get(const struct store *s, uint64_t number, struct history_ev
 {
 	if (number < s->history->first || number >= s->history->end)
 		return false;
-	*e = s->history->events[number]->e;
+	*e = decode_event(s->history->events[number]);
 	return true;
 }
 
 /* ---- saving and loading ---- */
 
-static void put_event(struct buf *b, const struct history_event *e)
+static void put_event(struct buf *b, const struct event *from)
 {
-	buf_put_u8(b, (uint8_t)e->kind);
-	buf_put_u8(b, e->lacks_value);
-	buf_put_u8(b, e->lacks_prev_value);
-	etcd_key_put(b, &e->key);
-	etcd_key_put(b, &e->prev);
+	const struct history_event e = decode_event(from);
+
+	buf_put_u8(b, (uint8_t)e.kind);
+	buf_put_u8(b, e.lacks_value);
+	buf_put_u8(b, e.lacks_prev_value);
+	etcd_key_put(b, &e.key);
+	etcd_key_put(b, &e.prev);
 }
 
 static bool get_event(struct reader *r, struct history_event *e)
@@ -229,9 +299,9 @@ static raft_index choose_saved_start(const struct store_history *h, size_t end)
 	size_t bytes = 0;
 
 	while (end-- > h->first && index_of(h, end) > h->start) {
-		const struct history_event *e = &h->events[end]->e;
+		const struct history_event e = decode_event(h->events[end]);
 
-		bytes += sizeof(*e) + e->key.path.len + e->key.value.len + e->prev.value.len;
+		bytes += sizeof(e) + e.key.path.len + e.key.value.len + e.prev.value.len;
 		if (bytes >= SAVED_BYTES)
 			return index_of(h, end);
 	}
@@ -257,7 +327,7 @@ static void save_events(struct store *s, struct store_history *h)
 
 	h->saved.start = choose_saved_start(h, end);
 	for (size_t i = store_history_find(s, h->saved.start); i < end; i++)
-		put_event(&b, &h->events[i]->e);
+		put_event(&b, h->events[i]);
 	for (size_t at = 0; at < b.len; at += PART_BYTES)
 		write_part(s, ++parts, b.data + at,
 		           b.len - at < PART_BYTES ? b.len - at : PART_BYTES);
