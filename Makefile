@@ -189,6 +189,9 @@ $(B)/simulator: $(SIM_OBJ) $(SUPPORT) $(LIB)
 $(EXERCISE): $(B)/tests/exercise/exercise.o
 	$(if $(V),,@echo '  LD   $@';) $(CC) $(LDFLAGS) -o $@ $<
 
+$(B)/holders: $(B)/tests/bench/holders.o $(LIB)
+	$(if $(V),,@echo '  LD   $@';) $(CC) $(LDFLAGS) -o $@ $< $(LIB) $(LDLIBS)
+
 check-programs: $(PROGRAMS) $(HELPER) $(UNIT) $(GOLDEN) $(SIM) $(EXERCISE)
 
 ## test: everything that fits in ten minutes; the last line counts it
@@ -247,7 +250,8 @@ soak: deps-test
 ## bench: compare with etcd and local FUSE (installs etcd and Go), and write the results to docs/bench/
 bench: all
 	-@scripts/deps.sh bench
-	@RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/bench/compare.py
+	@$(MAKE) --no-print-directory $(B)/holders
+	@B='$(B)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/bench/compare.py
 
 ## fuzz: each fuzzer for FUZZ_SECONDS
 fuzz: deps-dev

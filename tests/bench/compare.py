@@ -11,14 +11,13 @@ import sys
 import tempfile
 import time
 import urllib.request
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from functools import partial
 from pathlib import Path
 from statistics import median
 
 import plot
-from kit import HERE, bare_commit, compiled, fsbench, harness, local_fuse, new_cluster, result_of
+from kit import HERE, bare_commit, caching_clients, compiled, fsbench, harness, local_fuse, new_cluster, result_of, seconds_of
 
 ROUNDS, SECONDS = 3, 2
 CLIENTS = (1, 16, 32, 64, 256)
@@ -47,8 +46,8 @@ def measure(servers, *argv):
 # Each of the two systems gives a function load(workload, size, clients, keys).
 
 @contextmanager
-def raftfs():
-    with new_cluster() as cluster:
+def raftfs(settings=""):
+    with new_cluster(settings) as cluster:
         yield lambda workload, size, clients, keys: measure(
             cluster.nodes.values(), harness.program("raftctl"), "--cluster", cluster.toml, "bench", workload, "--json", "--size", size,
             "--concurrency", clients, "--connections", connections(clients), "--keys", keys, "--seconds", SECONDS)
@@ -91,11 +90,11 @@ def if_possible(system):
         yield started
 
 
-def in_turn(*measurements):
+def in_turn(*measurements, rounds=ROUNDS):
     """For each measurement, the medians of the numbers in its results."""
-    rounds = [[call() for call in measurements] for _ in range(ROUNDS)]
+    runs = [[call() for call in measurements] for _ in range(rounds)]
     return [{key: median(r[key] for r in results) for key, value in results[0].items() if not isinstance(value, str)}
-            for results in zip(*rounds)]
+            for results in zip(*runs)]
 
 
 def add_row(name, unit, ours, other="", theirs=None, least=None, most=None):
@@ -132,24 +131,39 @@ def other_requests():
 
 
 def many_keys():
-    def put(keys):
-        with raftfs() as load:
+    def put(keys, settings=""):
+        with raftfs(settings) as load:
             return load("put", 16, 256, keys)
-    many, few = in_turn(partial(put, 300000), partial(put, 1000))
+    many, cached, few = in_turn(partial(put, 300000), partial(put, 300000, f"memory_bytes = {96 << 20}"), partial(put, 1000))
     add_row("put with 300,000 keys", "/s", many["ops_s"], "1,000 keys", few["ops_s"], least=0.85)
     add_row("memory of three nodes with 300,000 keys", "MiB", many["mib"], most=300)
+    add_row("put with 300,000 keys and `memory_bytes` of 96 MiB", "/s", cached["ops_s"], "1,000 keys", few["ops_s"])
+    add_row("memory of three nodes in that case", "MiB", cached["mib"])
 
 
 def mount_and_disk():
-    with new_cluster() as cluster, ThreadPoolExecutor(3) as pool:
+    with new_cluster() as cluster:
         mount, disk = cluster.mount().path, cluster.directory
         floor, *changes = in_turn(partial(bare_commit, disk), partial(fsbench, mount, "overwrite"), partial(fsbench, mount, "create"))
         for name, result, goal in zip(("overwrite", "create"), changes, (2, 3.3)):
             add_row(f"mount: {name} 100 B", "µs", result["p50_us"], "bare commit", floor["p50_us"], most=goal)
         add_row("mount: flock and unlock", "/s", in_turn(partial(fsbench, mount, "flock"))[0]["ops_s"], least=10000)
-        a, b = in_turn(partial(fsbench, mount, "seq"), lambda: min(pool.map(fsbench, [disk] * 3, ["seq"] * 3), key=lambda r: r["MB_s"]))
+        a, b = in_turn(partial(fsbench, mount, "seq"), partial(bare_commit, disk, 128 << 10, 512))
         add_row("mount: write 64 MiB in pieces of 128 KiB, then fsync", "MB/s", a["MB_s"], least=150)
-        add_row("the same", "MB/s", a["MB_s"], "three local files at once", b["MB_s"])
+        add_row("the same", "MB/s", a["MB_s"], "bare commits of 128 KiB", b["rounds_s"] * (128 << 10) / 1e6)
+
+
+def many_holders():
+    with new_cluster() as cluster:
+        popular, other = (cluster.mount(name) / name for name in ("popular", "other"))
+        popular.touch()
+        other.touch()
+        with caching_clients(cluster, 200, popular) as cache:
+            def write(file):
+                cache()
+                return {"us": 1e6 * seconds_of(lambda: file.write_text("x"))}
+            a, b = in_turn(partial(write, popular), partial(write, other), rounds=7)
+        add_row("mount: extra time to write a file that 200 clients in one process have cached", "µs", a["us"] - b["us"], most=5000)
 
 
 def mount_and_local_fuse():
@@ -164,7 +178,7 @@ def mount_and_local_fuse():
 
 def main():
     out = Path(sys.argv[1]) if sys.argv[1:] else harness.TREE / "docs/bench"
-    for part in (mount_and_local_fuse, small_puts, other_requests, many_keys, mount_and_disk):
+    for part in (mount_and_local_fuse, small_puts, other_requests, many_keys, mount_and_disk, many_holders):
         try:
             part()
         except FAILURES as error:
@@ -175,7 +189,7 @@ def main():
     (out / "latency.svg").write_text(plot.svg(curves))
     (out / "README.md").write_text(
         f"# raftfs beside etcd and local FUSE\n\n`make bench` wrote this page on {time.strftime('%F')}, at commit {commit}, on {os.cpu_count()} cores.\n"
-        f"Each number is the median of {ROUNDS} runs. [performance.md](../performance.md) explains the results.\n\n"
+        f"Each number is the median of at least {ROUNDS} runs. [performance.md](../performance.md) explains the results.\n\n"
         "| | raftfs | compared with | ratio | goal |\n|---|---|---|---|---|\n" + "\n".join(rows) +
         "\n\n![latency against throughput](latency.svg)\n" + missing)
     print(f"{missing}\nThe table and the plot are in {out}")

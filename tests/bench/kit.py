@@ -1,9 +1,12 @@
 """What the benchmarks in this folder share: clusters, local FUSE, and the programs that generate load."""
 
 import json
+import os
+import select
 import subprocess
 import sys
 import tempfile
+import time
 from contextlib import contextmanager
 from pathlib import Path
 
@@ -34,17 +37,39 @@ def fsbench(directory, workload, threads=1):
     return result_of(compiled(HERE / "fsbench.c"), "-d", directory, "-w", workload, "-t", threads, "-s", 0.7, "-n", 200000, "-m", 64)
 
 
-def bare_commit(directory):
-    """Three small programs send 128 bytes to each other, and sync them to a majority of the disks."""
-    return result_of(compiled(HERE / "tcpbench.c"), "raft", directory, 128, 1, 2000, "append")
+def bare_commit(directory, size=128, count=2000):
+    """Three small programs send `size` bytes to each other, and sync them to a majority of the disks."""
+    return result_of(compiled(HERE / "tcpbench.c"), "raft", directory, size, 1, count, "append")
+
+
+def bare_fanout(processes):
+    """A small program sends a message to each of many sleeping processes, and waits for their answers."""
+    return result_of(compiled(HERE / "tcpbench.c"), "fanout", processes, 21)
+
+
+def seconds_of(call):
+    begin = time.monotonic()
+    call()
+    return time.monotonic() - begin
 
 
 @contextmanager
-def new_cluster():
-    """Three nodes with the default settings."""
+def caching_clients(cluster, count, file):
+    """Gives a function that lets `count` clients in one process cache the file (holders.c)."""
+    program = harness.TREE / os.environ.get("B", "build/release") / "holders"
+    with subprocess.Popen([program, cluster.toml, str(count), str(file.stat().st_ino)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0) as p:
+        def cache():
+            p.stdin.write(b"\n")
+            harness.check(select.select([p.stdout], [], [], 30)[0] and p.stdout.readline(), "the clients have not cached the file")
+        yield cache
+
+
+@contextmanager
+def new_cluster(settings=""):
+    """Three nodes with the default settings, except for the given lines of the table [cluster]."""
     with tempfile.TemporaryDirectory(prefix="raftfs-bench-") as directory:
         cluster = harness.Cluster(directory, name="bench", start=False)
-        cluster.toml.write_text(harness.cluster_toml("bench", cluster.ports, raft=[""]))
+        cluster.toml.write_text(harness.cluster_toml("bench", cluster.ports, raft=[""]).replace("[cluster]", f"[cluster]\n{settings}"))
         try:
             cluster.start()
             cluster.wait_ready()

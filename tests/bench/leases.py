@@ -12,7 +12,7 @@ import sys
 import time
 from statistics import median
 
-from kit import fsbench, local_fuse, new_cluster
+from kit import bare_fanout, fsbench, local_fuse, new_cluster, seconds_of
 from test_leases import freeze, wait_cached
 
 ROUNDS = 5
@@ -26,12 +26,6 @@ def compare(name, ours, theirs, unit):
     """Call both functions in turn, and print their medians."""
     a, b = (median(column) for column in zip(*((ours(), theirs()) for _ in range(ROUNDS))))
     row(name, f"{a:,.0f} {unit}", f"{b:,.0f} {unit}", f"{a / b:.2f}")
-
-
-def seconds_of(call):
-    begin = time.monotonic()
-    call()
-    return time.monotonic() - begin
 
 
 def kernel(cluster):
@@ -71,6 +65,9 @@ def holders(cluster):
     compare("a write that 200 mounts have cached; that none has", lambda: write("popular", readers), lambda: write("other", []), "µs")
     for mount in readers:
         mount.proc.signal(signal.SIGTERM)
+    for mount in readers:
+        mount.proc.wait(30)
+    row("one message to each of 200 small programs, and their answers", f"{bare_fanout(200)['p50_us']:,.0f} µs")
 
 
 def frozen(cluster):
