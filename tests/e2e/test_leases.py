@@ -7,9 +7,11 @@ import multiprocessing
 import os
 import random
 import signal
+import tempfile
 import time
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
+from contextlib import closing, contextmanager
+from pathlib import Path
 
 import rawpeer
 from harness import FULL, check, equal, errno_of, limit, slow, wait_for
@@ -29,6 +31,37 @@ def wait_cached(mount, call):
 def freeze(mount):
     mount.proc.signal(signal.SIGSTOP)
     os.waitid(os.P_PID, mount.proc.pid, os.WSTOPPED)
+
+
+@contextmanager
+def stopped_by_signal(mount):
+    freeze(mount)
+    try:
+        yield
+    finally:
+        mount.proc.signal(signal.SIGCONT)
+
+
+def own_cgroup():
+    """The directory of this process's cgroup, if it is of version 2 and may be changed."""
+    tops = [line.split()[1] for line in Path("/proc/mounts").read_text().splitlines() if line.split()[2] == "cgroup2"]
+    paths = [line[3:] for line in Path("/proc/self/cgroup").read_text().splitlines() if line.startswith("0::")]
+    return Path(tops[0] + paths[0]) if tops and paths and os.access(tops[0] + paths[0], os.W_OK) else None
+
+
+@contextmanager
+def stopped_by_cgroup(mount):
+    """Freeze the mount as `docker pause` does, in a new cgroup below that of the test."""
+    group = Path(tempfile.mkdtemp(prefix="raftfs-test-", dir=own_cgroup()))
+    try:
+        (group / "cgroup.procs").write_text(str(mount.proc.pid))
+        (group / "cgroup.freeze").write_text("1")
+        wait_for(lambda: "frozen 1" in (group / "cgroup.events").read_text(), 10, "the cgroup to freeze")
+        yield
+    finally:
+        for pid in (group / "cgroup.procs").read_text().split(): # leaving the cgroup thaws a process
+            (group.parent / "cgroup.procs").write_text(pid)
+        group.rmdir()
 
 
 def describe(top):
@@ -72,16 +105,16 @@ def test_every_kind_of_change_reaches_a_mount_that_has_cached_everything(env):
 def test_a_frozen_mount_delays_a_change_by_one_lease_and_then_does_not_use_its_cache(env):
     with env.cluster(n=1) as cluster, ThreadPoolExecutor() as pool:
         frozen, writer = cluster.mount("a"), cluster.mount("b")
-        (frozen / "color").write_text("old")
-        with open(frozen / "color", "rb", buffering=0) as f:
-            wait_cached(frozen, lambda: os.pread(f.fileno(), 9, 0))
-            freeze(frozen)
-            try:
-                (writer / "color").write_text("new")
-                read = pool.submit(os.pread, f.fileno(), 9, 0)
-            finally:
-                frozen.proc.signal(signal.SIGCONT)
-            equal(read.result(), b"new", "what the frozen mount reads afterwards")
+        if not own_cgroup():
+            env.note("only SIGSTOP is tested, because this process cannot create a cgroup")
+        for stopped in (stopped_by_signal, stopped_by_cgroup) if own_cgroup() else (stopped_by_signal,):
+            (frozen / "color").write_text("old")
+            with open(frozen / "color", "rb", buffering=0) as f:
+                wait_cached(frozen, lambda: os.pread(f.fileno(), 9, 0))
+                with stopped(frozen):
+                    (writer / "color").write_text("new")
+                    read = pool.submit(os.pread, f.fileno(), 9, 0)
+                equal(read.result(), b"new", f"what the mount reads after it was {stopped.__name__}")
         check(float(status(writer)["longest_revocation_wait_ms"]) < slow(3000), "the change has waited for more than a lease")
 
 
