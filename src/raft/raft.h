@@ -220,7 +220,9 @@ struct raft_event {
 			const struct raft_entry *entries;
 			size_t n;
 		} propose;
-		uint64_t read_ctx; /* the caller's number for a batch of reads: not 0, not in use */
+		/* The caller's number for a batch of reads. It must not be 0, and must never be used
+		 * again, not even after a restart, because the leader's answer can arrive late. */
+		uint64_t read_ctx;
 		struct {
 			uint64_t epoch;
 			struct raft_pos pos;

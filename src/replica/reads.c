@@ -54,7 +54,7 @@ struct reads {
 };
 
 struct reads *reads_new(struct core *core, struct grants *grants, struct sessions *sessions,
-                        struct long_reads *long_reads)
+                        struct long_reads *long_reads, uint64_t random)
 {
 	struct reads *rd = mem_zalloc(sizeof(*rd));
 
@@ -62,6 +62,9 @@ struct reads *reads_new(struct core *core, struct grants *grants, struct session
 	rd->grants = grants;
 	rd->sessions = sessions;
 	rd->long_reads = long_reads;
+	/* The leader's answer to a batch from before a restart may still arrive. It has an old read
+	 * index, so it must not match a new batch. */
+	rd->last_ctx = random >> 1;
 	return rd;
 }
 

@@ -210,7 +210,7 @@ static void make_parts(struct replica *r, const struct replica_shell *shell)
 	r->changes = changes_new(core, r->gate, r->grants);
 	r->sessions = sessions_new(core, r->changes, o->session_timeout_ms);
 	r->long_reads = long_reads_new(core);
-	r->reads = reads_new(core, r->grants, r->sessions, r->long_reads);
+	r->reads = reads_new(core, r->grants, r->sessions, r->long_reads, o->raft.seed);
 	r->lock_waits = lock_waits_new(core);
 	r->space = space_new(core, r->changes, r->sessions, &r->opts);
 	r->snapshots = snapshots_new(core, r->changes, o->chunk_bytes);

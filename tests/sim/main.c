@@ -21,12 +21,13 @@
  * store that was already closed. 5574: the session of a client ended, because all its requests were
  * refused due to a full disk. 30089: a node refused to vote for one that was removed and added
  * again. 9532, 18894, 77977, 99896: the simulator wrongly expected a late change to save an expired
- * session. 40899: several snapshots in tiny chunks took longer than the simulator allowed. */
-static const uint64_t kept_seeds[] = {20,    40,    61,    63,    80,    92,    93,    97,    132,
-                                      240,   262,   313,   552,   801,   829,   956,   961,   1102,
-                                      1104,  1279,  1450,  1714,  1728,  1993,  3802,  5574,  5899,
-                                      6102,  6588,  9532,  13078, 18894, 23532, 25015, 25523, 25621,
-                                      30089, 32737, 40161, 40899, 77977, 83673, 94575, 99896};
+ * session. 40899: several snapshots in tiny chunks took longer than the simulator allowed. 11438,
+ * 50196, 68742: after a restart, a follower took the leader's answer to an old read for a new one. */
+static const uint64_t kept_seeds[] = {
+        20,    40,    61,    63,    80,    92,    93,    97,    132,   240,   262,   313,
+        552,   801,   829,   956,   961,   1102,  1104,  1279,  1450,  1714,  1728,  1993,
+        3802,  5574,  5899,  6102,  6588,  9532,  13078, 18894, 23532, 25015, 25523, 25621,
+        30089, 32737, 40161, 40899, 77977, 83673, 94575, 99896, 11438, 50196, 68742};
 
 /* Names of the counters in struct sim_totals, in the same order. */
 static const char *const total_names[] = {"steps",

@@ -268,6 +268,18 @@ static void take_notice(struct sim_node *v, const struct raft_notice *n)
 		operator_committed(v->sim, n->index, conf);
 }
 
+/* With a repeated number, a late answer of the leader could give a read an old index. */
+static void check_read_number(struct sim_node *v, uint64_t number)
+{
+	if (number >= v->first_read && number <= v->last_read)
+		sim_fail(v->sim, "node %llu has used the number %llu for two batches of reads",
+		         ull(v->id), ull(number));
+	if (v->read_life != v->life)
+		v->first_read = number;
+	v->read_life = v->life;
+	v->last_read = number;
+}
+
 static void stepped(void *ctx, const struct raft_event *ev, const struct raft_out *out)
 {
 	struct sim_node *v = ctx;
@@ -275,6 +287,8 @@ static void stepped(void *ctx, const struct raft_event *ev, const struct raft_ou
 
 	v->sim->totals.steps++;
 	v->sim->totals.cuts += ev->kind == RAFT_EV_LOG_CUT;
+	if (ev->kind == RAFT_EV_READ)
+		check_read_number(v, ev->read_ctx);
 	if (ev->kind == RAFT_EV_LOG_DURABLE)
 		watch_written(v, ev->durable.pos);
 	if (v->conf_changed)

@@ -55,7 +55,9 @@ struct sim_node {
 	raft_id id;
 	unsigned at; /* index in sim.nodes: id - 1 */
 	bool up, paused;
-	uint64_t life; /* how many times it has started */
+	uint64_t life;                  /* how many times it has started */
+	uint64_t first_read, last_read; /* its numbers of read batches since it last started */
+	uint64_t read_life;             /* `life` at the time of `last_read` */
 	/* The node's configuration before and after its last call of raft_step(). */
 	struct raft_conf conf_before, conf_now;
 	bool conf_changed;
