@@ -77,10 +77,13 @@ def prepare(top):
 def begin(call, gate=None):
     """Start a child process that makes the call and exits with its errno. With a pipe as `gate`, the call is a generator with two
     steps, and the child begins the second step when it can read a byte from the pipe. Returns the pid."""
+    signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGINT]) # an early SIGINT must wait until the child no longer ignores it
     pid = os.fork()
     if pid == 0:
-        code = 0
         signal.signal(signal.SIGINT, signal.SIG_DFL)
+    signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGINT])
+    if pid == 0:
+        code = 0
         try:
             steps = call()
             if gate:
