@@ -304,6 +304,7 @@ def contents(path):
 def test_check_finds_damage_and_changes_nothing(env):
     with env.cluster(n=1) as cluster:
         cluster.ctl("set", "--file", program("raftd"), "program")
+        cluster.ctl("set", "marked", "damage this value")
         for i in range(50):
             cluster.ctl("set", f"dir/key{i}", "x" * i) if i % 10 == 0 else None
         kept = env.dir / "backup"
@@ -320,11 +321,9 @@ def test_check_finds_damage_and_changes_nothing(env):
         equal(contents(cluster.data(1)), before, "the data directory after check")
         equal([p for p in Path("/tmp").glob("raftctl-check-*") if p.owner() == "root" and not list(p.rglob("*"))], [], "files left in /tmp")
 
-        segment = max(cluster.data(1).glob("wal/log-*"), key=lambda p: p.stat().st_size)
+        [segment] = [p for p in cluster.data(1).glob("wal/log-*") if b"damage this value" in p.read_bytes()]
         good = segment.read_bytes()
-        at = good.find(b"\x7fELF")
-        check(at > 0, "the program is not found in the log")
-        segment.write_bytes(good[:at + 100] + bytes([good[at + 100] ^ 4]) + good[at + 101:])
+        segment.write_bytes(good.replace(b"damage this value", b"Damage this value"))
         done = cluster.ctl("check", cluster.data(1), code=1)
         check(segment.name in text_of(done), f"a flipped bit in the log: {text_of(done)}")
         segment.write_bytes(good)
