@@ -51,13 +51,14 @@ const char *chunk_get(const void *p, size_t n, struct chunk *c)
 
 size_t chunk_record_bytes(struct engine_bytes key, struct engine_bytes value)
 {
-	return 4 + key.len + value.len;
+	return 4 + 1 + key.len + value.len;
 }
 
 void chunk_put_record(struct buf *b, struct engine_bytes key, struct engine_bytes value)
 {
-	rfs_check(key.len == RECORD_KEY_BYTES && value.len <= UINT32_MAX);
+	rfs_check(key.len <= RECORD_KEY_BYTES_MAX && value.len <= UINT32_MAX);
 	buf_put_u32(b, (uint32_t)value.len);
+	buf_put_u8(b, (uint8_t)key.len);
 	buf_put(b, key.p, key.len);
 	buf_put(b, value.p, value.len);
 }
@@ -66,8 +67,8 @@ bool chunk_get_record(struct reader *r, struct engine_bytes *key, struct engine_
 {
 	if (reader_left(r) == 0)
 		return false;
-	key->len = RECORD_KEY_BYTES;
 	value->len = reader_u32(r);
+	key->len = reader_u8(r);
 	key->p = reader_bytes(r, key->len);
 	value->p = reader_bytes(r, value->len);
 	return !r->bad;

@@ -16,7 +16,7 @@
 /* Larger records are file chunks. RocksDB's block cache and the kernel keep those. */
 #define CACHED_VALUE_MAX 8192u
 /* RocksDB's indexes, and its buffers for a flush and a compaction. */
-#define BUFFER_BYTES_MAX (14u << 20)
+#define BUFFER_BYTES_MAX (10u << 20)
 
 /* ---- the cache ---- */
 

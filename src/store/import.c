@@ -191,7 +191,7 @@ static int import_records(struct store_import *im, struct engine_bytes body)
 			                   name_of(im), (unsigned long long)im->version,
 			                   (unsigned long long)im->version_max);
 		memcpy(im->last.p, key.p, key.len);
-		im->last.len = RECORD_KEY_BYTES;
+		im->last.len = (uint8_t)key.len;
 		im->digest += store_weight(key, value);
 		engine_put(im->e, key, value);
 	}

@@ -11,13 +11,31 @@
 
 static const char kinds[] = "CDFGHIKLMNOQRSTUVWXZ"; /* enum record_kind */
 
-struct record_key record_key(enum record_kind kind, uint64_t first, uint64_t second)
-{
-	struct record_key k = {.p = {(uint8_t)kind}, .len = RECORD_KEY_BYTES};
+/* A number below KEY_SMALL_END is one byte. A larger one is the byte KEY_SMALL_END - 1 + n, and then
+ * its n big-endian bytes without leading zeros. So keys sort like their numbers. */
+#define KEY_SMALL_END 248u
 
-	put_be64(k.p + 1, first);
-	put_be64(k.p + 9, second);
-	return k;
+static void add_to_key(struct record_key *k, uint64_t number)
+{
+	unsigned zero_bytes;
+
+	if (number < KEY_SMALL_END) {
+		k->p[k->len++] = (uint8_t)number;
+		return;
+	}
+	zero_bytes = (unsigned)__builtin_clzll(number) / 8;
+	k->p[k->len] = (uint8_t)(UINT8_MAX - zero_bytes);
+	put_be64(k->p + k->len + 1, number << 8 * zero_bytes);
+	k->len = (uint8_t)(k->len + 1u + 8u - zero_bytes);
+}
+
+static uint64_t read_key_number(struct reader *r)
+{
+	uint64_t first = reader_u8(r), number = 0;
+
+	for (uint64_t i = KEY_SMALL_END; i <= first; i++)
+		number = number << 8 | reader_u8(r);
+	return first < KEY_SMALL_END ? first : number;
 }
 
 struct record_key record_prefix(enum record_kind kind)
@@ -27,22 +45,32 @@ struct record_key record_prefix(enum record_kind kind)
 
 struct record_key record_prefix_of(enum record_kind kind, uint64_t first)
 {
-	struct record_key k = record_key(kind, first, 0);
+	struct record_key k = record_prefix(kind);
 
-	k.len = 9;
+	add_to_key(&k, first);
+	return k;
+}
+
+struct record_key record_key(enum record_kind kind, uint64_t first, uint64_t second)
+{
+	struct record_key k = record_prefix_of(kind, first);
+
+	add_to_key(&k, second);
 	return k;
 }
 
 const char *record_key_parse(struct engine_bytes key, struct record_key_parts *parts)
 {
-	*parts = (struct record_key_parts){0};
-	if (key.len != RECORD_KEY_BYTES)
-		return "key of a wrong length";
-	if (memchr(kinds, key.p[0], sizeof(kinds) - 1) == NULL)
-		return "unknown kind of record";
-	*parts = (struct record_key_parts){(enum record_kind)key.p[0], get_be64(key.p + 1),
-	                                   get_be64(key.p + 9)};
-	return NULL;
+	struct reader r = reader_of(key.p, key.len);
+	struct record_key again;
+
+	parts->kind = (enum record_kind)reader_u8(&r);
+	parts->first = read_key_number(&r);
+	parts->second = read_key_number(&r);
+	again = record_key(parts->kind, parts->first, parts->second);
+	if (engine_bytes_cmp(record_key_bytes(&again), key) != 0)
+		return "the key does not consist of a letter and two numbers";
+	return memchr(kinds, key.p[0], sizeof(kinds) - 1) == NULL ? "unknown kind of record" : NULL;
 }
 
 /* ---- numbers ---- */
@@ -111,7 +139,7 @@ static size_t inline_bytes(const struct store_inode *n)
 enum inode_number {
 	INODE_VERSION,
 	INODE_SIZE,
-	INODE_MODE,
+	INODE_MODE,  /* XOR USUAL_MODE */
 	INODE_NLINK, /* XOR 1 */
 	INODE_UID,
 	INODE_GID,
@@ -137,6 +165,8 @@ enum inode_number {
 	INODE_NUMBERS,
 };
 
+#define USUAL_MODE (S_IFREG | 0644u)
+
 static uint64_t blocks_of(uint64_t size)
 {
 	return (size + 511) / 512;
@@ -148,7 +178,7 @@ void record_put_inode(struct buf *b, const struct store_inode *n)
 	const uint64_t v[INODE_NUMBERS] = {
 	        [INODE_VERSION] = a->version,
 	        [INODE_SIZE] = a->size,
-	        [INODE_MODE] = a->mode,
+	        [INODE_MODE] = a->mode ^ USUAL_MODE,
 	        [INODE_NLINK] = a->nlink ^ 1,
 	        [INODE_UID] = a->uid,
 	        [INODE_GID] = a->gid,
@@ -186,7 +216,7 @@ static bool set_inode_numbers(struct store_inode *n, uint64_t ino, const uint64_
 	        .size = v[INODE_SIZE],
 	        .blocks = v[INODE_BLOCKS] ^ blocks_of(v[INODE_SIZE]),
 	        .rdev = v[INODE_RDEV],
-	        .mode = (uint32_t)v[INODE_MODE],
+	        .mode = (uint32_t)v[INODE_MODE] ^ USUAL_MODE,
 	        .nlink = (uint32_t)v[INODE_NLINK] ^ 1,
 	        .uid = (uint32_t)v[INODE_UID],
 	        .gid = (uint32_t)v[INODE_GID],
@@ -305,11 +335,11 @@ const char *record_check_xattrs(struct engine_bytes v, uint32_t *count)
 
 void record_put_dentry(struct buf *b, const struct record_dentry *d)
 {
-	buf_put_u64(b, d->ino);
+	buf_put_varint(b, d->ino);
 	if (d->ino == 0)
 		return;
 	buf_put_u8(b, d->type);
-	buf_put_u64(b, d->since);
+	buf_put_varint(b, d->since);
 	buf_put(b, d->name.p, d->name.len);
 }
 
@@ -317,11 +347,11 @@ const char *record_get_dentry(struct engine_bytes v, struct record_dentry *d)
 {
 	struct reader r = reader_of(v.p, v.len);
 
-	*d = (struct record_dentry){.ino = reader_u64(&r)};
+	*d = (struct record_dentry){.ino = reader_varint(&r)};
 	if (!r.bad && d->ino == 0)
 		return reader_left(&r) > 0 ? "placeholder with a name" : NULL;
 	d->type = reader_u8(&r);
-	d->since = reader_u64(&r);
+	d->since = reader_varint(&r);
 	if (r.bad)
 		return "too short";
 	d->name.len = (uint32_t)(reader_left(&r) <= FS_NAME_BYTES_MAX ? reader_left(&r) : 0);

@@ -19,11 +19,13 @@
 #define STORE_REPLY_DATA_MAX 65536u /* bytes of data in a stored reply */
 #define STORE_QUOTAS_MAX     1024u
 
-/* The key of a record consists of the kind of the record and two numbers. */
-#define RECORD_KEY_BYTES 17u
+/* The key of a record consists of the kind of the record and two numbers. The same struct also holds
+ * a prefix that several keys share. */
+#define RECORD_KEY_BYTES_MAX (1 + 9 + 9)
+_Static_assert(RECORD_KEY_BYTES_MAX <= ENGINE_KEY_MAX, "the engine takes every key");
 struct record_key {
-	uint8_t p[RECORD_KEY_BYTES];
-	uint8_t len; /* RECORD_KEY_BYTES, or less for a prefix that several keys share */
+	uint8_t p[RECORD_KEY_BYTES_MAX]; /* zeros follow the key */
+	uint8_t len;
 };
 
 enum record_kind {

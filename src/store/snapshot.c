@@ -105,16 +105,18 @@ static int put_records(struct store_snapshot *sn, struct buf *out, struct mark *
 	next->kind = CHUNK_END;
 	engine_iter_open_view(&sn->view, &it, record_key_bytes(&next->from));
 	while ((rc = engine_iter_next(&it, &key, &value, err)) > 0) {
-		if (key.len != RECORD_KEY_BYTES) {
-			rc = damaged(sn, "a key of a wrong length", err);
+		struct record_key_parts parts;
+		const char *bad = record_key_parse(key, &parts);
+
+		if (bad != NULL) {
+			rc = damaged(sn, bad, err);
 			break;
 		}
-		if (!record_is_replicated(key.p[0]))
+		if (!record_is_replicated(parts.kind))
 			continue;
 		if (is_full(sn, out, chunk_record_bytes(key, value), empty)) {
 			next->kind = CHUNK_RECORDS;
-			next->from.len = RECORD_KEY_BYTES;
-			memcpy(next->from.p, key.p, key.len);
+			next->from = record_key(parts.kind, parts.first, parts.second);
 			rc = empty ? damaged(sn, "a record is too long", err) : 0;
 			break;
 		}

@@ -217,6 +217,33 @@ START_TEST(test_verify_finds_a_flipped_bit_in_any_byte_of_an_inode)
 }
 END_TEST
 
+START_TEST(test_keys_sort_like_their_numbers_and_have_only_one_encoding)
+{
+	static const uint64_t numbers[] = {0,   1,     247,   248,        255,
+	                                   256, 65535, 65536, 1ull << 56, UINT64_MAX};
+	static const uint8_t padded[] = {'I', 249, 0, 255, 0}, cut[] = {'I', 1, 249, 1};
+	const size_t n = sizeof(numbers) / sizeof(numbers[0]);
+	struct record_key previous = record_prefix(RECORD_DENTRY);
+	struct record_key_parts parts;
+
+	for (size_t i = 0; i < n * n; i++) {
+		const struct record_key key = record_key(RECORD_DENTRY, numbers[i / n],
+		                                         numbers[i % n]),
+		                        prefix = record_prefix_of(RECORD_DENTRY, numbers[i / n]);
+
+		ck_assert_int_lt(engine_bytes_cmp(key_bytes(&previous), key_bytes(&key)), 0);
+		ck_assert_mem_eq(key.p, prefix.p, prefix.len);
+		ck_assert_pstr_eq(record_key_parse(key_bytes(&key), &parts), NULL);
+		ck_assert(parts.first == numbers[i / n] && parts.second == numbers[i % n]);
+		previous = key;
+	}
+	ck_assert_ptr_nonnull(
+	        record_key_parse((struct engine_bytes){padded, sizeof(padded)}, &parts));
+	for (size_t len = 0; len <= sizeof(cut); len++)
+		ck_assert_ptr_nonnull(record_key_parse((struct engine_bytes){cut, len}, &parts));
+}
+END_TEST
+
 START_TEST(test_the_record_of_an_inode_keeps_every_field_and_is_small)
 {
 	static const struct store_inode extreme = {.attr = {.ino = 7,
@@ -300,7 +327,7 @@ START_TEST(test_damaged_record_is_named_by_its_key)
 	ck_assert_int_eq(store_read(k.s, &(struct fs_op){.kind = FS_OP_GET, .path = FS_STR("f")},
 	                            &res, &k.err),
 	                 RFS_ECORRUPT);
-	ck_assert_ptr_nonnull(strstr(k.err.msg, "490000000000000002"));
+	ck_assert_ptr_nonnull(strstr(k.err.msg, "record 490200:"));
 	/* all later calls fail as well */
 	ck_assert_int_eq(store_commit(k.s, &k.err), RFS_ECORRUPT);
 	store_close(k.s);
@@ -605,6 +632,7 @@ int main(void)
 	tcase_add_test(tc, test_crash_leaves_the_state_of_a_commit_that_was_flushed);
 	tcase_add_test(tc, test_memory_store_on_a_kept_engine_survives_its_process);
 	tcase_add_test(tc, test_verify_finds_a_flipped_bit_in_any_byte_of_an_inode);
+	tcase_add_test(tc, test_keys_sort_like_their_numbers_and_have_only_one_encoding);
 	tcase_add_test(tc, test_the_record_of_an_inode_keeps_every_field_and_is_small);
 	tcase_add_loop_test(tc, test_verify_finds_missing_and_surplus_records, 0, 6);
 	tcase_add_test(tc, test_damaged_record_is_named_by_its_key);
