@@ -46,11 +46,11 @@ def measure(servers, *argv):
 # Each of the two systems gives a function load(workload, size, clients, keys).
 
 @contextmanager
-def raftfs(settings=""):
-    with new_cluster(settings) as cluster:
+def raftfs(seconds=SECONDS):
+    with new_cluster() as cluster:
         yield lambda workload, size, clients, keys: measure(
             cluster.nodes.values(), harness.program("raftctl"), "--cluster", cluster.toml, "bench", workload, "--json", "--size", size,
-            "--concurrency", clients, "--connections", connections(clients), "--keys", keys, "--seconds", SECONDS)
+            "--concurrency", clients, "--connections", connections(clients), "--keys", keys, "--seconds", seconds)
 
 
 def etcd_leads(url):
@@ -131,20 +131,19 @@ def other_requests():
 
 
 def many_keys():
-    def put(keys, settings=""):
-        with raftfs(settings) as load:
+    def put(keys, seconds):
+        with raftfs(seconds) as load:
             return load("put", 16, 256, keys)
-    many, cached, few = in_turn(partial(put, 300000), partial(put, 300000, f"memory_bytes = {96 << 20}"), partial(put, 1000))
+    many, few, many_long, few_long = in_turn(*(partial(put, keys, seconds) for seconds in (SECONDS, 12) for keys in (300000, 1000)))
     add_row("put with 300,000 keys", "/s", many["ops_s"], "1,000 keys", few["ops_s"], least=0.85)
-    add_row("memory of three nodes with 300,000 keys", "MiB", many["mib"], most=300)
-    add_row("put with 300,000 keys and `memory_bytes` of 96 MiB", "/s", cached["ops_s"], "1,000 keys", few["ops_s"])
-    add_row("memory of three nodes in that case", "MiB", cached["mib"])
+    add_row("the same for 12 s, which includes compactions", "/s", many_long["ops_s"], "1,000 keys", few_long["ops_s"], least=0.85)
+    add_row("memory of three nodes with 300,000 keys", "MiB", max(many["mib"], many_long["mib"]), most=300)
 
 
 def mount_and_disk():
     with new_cluster() as cluster:
         mount, disk = cluster.mount().path, cluster.directory
-        floor, *changes = in_turn(partial(bare_commit, disk), partial(fsbench, mount, "overwrite"), partial(fsbench, mount, "create"))
+        floor, *changes = in_turn(partial(bare_commit, disk), partial(fsbench, mount, "overwrite"), partial(fsbench, mount, "create"), rounds=7)
         for name, result, goal in zip(("overwrite", "create"), changes, (2, 3.3)):
             add_row(f"mount: {name} 100 B", "µs", result["p50_us"], "bare commit", floor["p50_us"], most=goal)
         add_row("mount: flock and unlock", "/s", in_turn(partial(fsbench, mount, "flock"))[0]["ops_s"], least=10000)
@@ -172,7 +171,7 @@ def mount_and_local_fuse():
         for workload in ("stat", "read"):
             a, b = in_turn(*(partial(fsbench, where, workload) for where in both))
             add_row(f"mount: {workload}, one thread", "µs", a["p50_us"], "local FUSE", b["p50_us"], most=1.2)
-            a, b = in_turn(*(partial(fsbench, where, workload, 16) for where in both))
+            a, b = in_turn(*(partial(fsbench, where, workload, 16) for where in both), rounds=7)
             add_row(f"mount: {workload}, 16 threads", "/s", a["ops_s"], "local FUSE", b["ops_s"], least=1.5)
 
 

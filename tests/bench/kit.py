@@ -65,11 +65,11 @@ def caching_clients(cluster, count, file):
 
 
 @contextmanager
-def new_cluster(settings=""):
-    """Three nodes with the default settings, except for the given lines of the table [cluster]."""
+def new_cluster():
+    """Three nodes with the default settings."""
     with tempfile.TemporaryDirectory(prefix="raftfs-bench-") as directory:
         cluster = harness.Cluster(directory, name="bench", start=False)
-        cluster.toml.write_text(harness.cluster_toml("bench", cluster.ports, raft=[""]).replace("[cluster]", f"[cluster]\n{settings}"))
+        cluster.toml.write_text(harness.cluster_toml("bench", cluster.ports, raft=[""]))
         try:
             cluster.start()
             cluster.wait_ready()
