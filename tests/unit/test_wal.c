@@ -271,6 +271,26 @@ START_TEST(test_small_batches_write_zeros_ahead_in_a_reserved_segment)
 }
 END_TEST
 
+/* Entries 1 to 11 fill the first segment. The second one has 12 to 14, and then a new entry 4, which
+ * is therefore at the same offset as the old entry 4 in the first segment. */
+START_TEST(test_a_replaced_entry_is_read_from_its_own_segment)
+{
+	static const uint8_t payload[1000] = {1};
+	struct raft_entry e = {.kind = RAFT_ENTRY_COMMAND, .len = sizeof(payload), .data = payload},
+	                  got[4];
+
+	walkit_term(&k, 2);
+	for (e.pos = (struct raft_pos){1, 1}; e.pos.index <= 14; e.pos.index++)
+		wal_append(k.w, &e, 1, 1);
+	e.pos = (struct raft_pos){4, 2};
+	wal_append(k.w, &e, 1, 2);
+	walkit_run(&k);
+	reopen();
+	ck_assert_msg(wal_read(k.w, 1, 4, UINT64_MAX, got, &k.err) == 4, "%s", k.err.msg);
+	ck_assert(got[2].pos.term == 1 && got[3].pos.term == 2);
+}
+END_TEST
+
 START_TEST(test_a_new_segment_size_applies_from_the_next_segment_on)
 {
 	walkit_term(&k, 1);
@@ -640,6 +660,7 @@ int main(void)
 	tcase_add_test(c, test_one_round_may_span_segments);
 	tcase_add_test(c, test_the_next_segment_is_ready_before_it_is_needed);
 	tcase_add_test(c, test_small_batches_write_zeros_ahead_in_a_reserved_segment);
+	tcase_add_test(c, test_a_replaced_entry_is_read_from_its_own_segment);
 	tcase_add_test(c, test_a_new_segment_size_applies_from_the_next_segment_on);
 	tcase_add_test(c, test_an_entry_larger_than_a_segment_gets_one_of_its_size);
 	tcase_add_test(c, test_deleting_old_entries_removes_whole_segments);
