@@ -6,7 +6,7 @@
 #include "../base/check.h"
 #include "../base/mem.h"
 
-/* Each view can freeze one more layer, and each layer makes reads a little slower. */
+/* Each view can freeze one more layer, and each layer makes iterators a little slower. */
 #define LAYERS_TO_FLUSH 4u
 #define LAYERS_MAX      64u
 /* Clients wait while a flushed layer is released, and that takes time for each record. */

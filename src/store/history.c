@@ -21,20 +21,29 @@
 /* A struct history_event, encoded, because a node keeps many of them. */
 struct event {
 	raft_index index;
-	char *large
-	        [2]; /* the new and the previous value if they are large, until they are evicted */
+	/* The new and the previous value if they are large, until they are evicted. */
+	char *large[2];
 	uint16_t len;
 	uint8_t bytes[]; /* its numbers (base/sparse.h), then the path and the small values */
+};
+
+enum key_number {
+	KEY_LEN,
+	KEY_CREATED,
+	KEY_MODIFIED,
+	KEY_VERSION,
+	KEY_LEASE,
+	KEY_LACKS_VALUE,
+	KEY_NUMBERS,
 };
 
 enum event_number {
 	EVENT_KIND,
 	EVENT_PATH_LEN,
 	EVENT_KEY, /* the numbers of the key: enum key_number */
-	EVENT_PREV = EVENT_KEY + 6,
-	EVENT_NUMBERS = EVENT_PREV + 6,
+	EVENT_PREV = EVENT_KEY + KEY_NUMBERS,
+	EVENT_NUMBERS = EVENT_PREV + KEY_NUMBERS,
 };
-enum key_number { KEY_LEN, KEY_CREATED, KEY_MODIFIED, KEY_VERSION, KEY_LEASE, KEY_LACKS_VALUE };
 
 /* The header of the saved history. It is stored in the database as the record of type Z with
  * number 0. The Z records with the numbers 1 to `parts` contain the events. */
