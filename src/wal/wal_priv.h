@@ -24,11 +24,12 @@
 /* Size limit of a chunk of memory with several records. A larger record has its own chunk. */
 #define WAL_CHUNK_BYTES_MAX   (1u << 20)
 #define WAL_FILL_BYTES        (256u << 10)
-#define WAL_AHEAD_BYTES       (128u << 10) /* at most WAL_FILL_BYTES */
+#define WAL_AHEAD_BYTES       (128u << 10)
 #define WAL_LARGE_BATCH_BYTES (16u << 10)
 #define WAL_SPACE_RETRY_MS    500u
 #define WAL_IDLE_FILL_MS      20u
-#define WAL_SEGMENT_TMP       "log.tmp"
+_Static_assert(WAL_AHEAD_BYTES <= WAL_FILL_BYTES, "both are written from one buffer of zeros");
+#define WAL_SEGMENT_TMP "log.tmp"
 
 struct segment {
 	uint64_t seq, size;
@@ -169,7 +170,8 @@ int state_write(struct wal *w, struct rfs_err *err);
 
 struct segment *segment_new(uint64_t seq, uint64_t size, struct raft_pos base);
 void segment_free(struct wal *w, struct segment *s);
-/* Fill log.tmp with zeros up to `upto` bytes and sync it. On error, log.tmp is removed. */
+/* Reserve disk space for the first `upto` bytes of log.tmp. They read as zeros. On error,
+ * log.tmp is removed. */
 int spare_fill(struct wal *w, uint64_t upto, struct rfs_err *err);
 void spare_drop(struct wal *w);
 /* Create the file of segment `s`. If *no_room is set, nothing has changed: try again later. */
