@@ -54,6 +54,12 @@ static int posix_fdatasync(void *ctx, int fd)
 	return fdatasync(fd) != 0 ? -errno : 0;
 }
 
+static void posix_start_writeback(void *ctx, int fd, uint64_t offset, uint64_t n)
+{
+	(void)ctx;
+	(void)sync_file_range(fd, (off_t)offset, (off_t)n, SYNC_FILE_RANGE_WRITE);
+}
+
 static int posix_size(void *ctx, int fd, uint64_t *size)
 {
 	struct stat st;
@@ -116,6 +122,7 @@ const struct file_ops file_ops_posix = {
         .pread = posix_pread,
         .pwrite = posix_pwrite,
         .fdatasync = posix_fdatasync,
+        .start_writeback = posix_start_writeback,
         .allocate = posix_allocate,
         .size = posix_size,
         .rename = posix_rename,

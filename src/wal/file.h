@@ -18,6 +18,9 @@ struct file_ops {
 	/* May write less than `n` bytes. */
 	ssize_t (*pwrite)(void *ctx, int fd, const void *p, size_t n, uint64_t offset);
 	int (*fdatasync)(void *ctx, int fd);
+	/* Begin to write these bytes to the disk, and do not wait. The next fdatasync() reports any
+	 * error. May be NULL. */
+	void (*start_writeback)(void *ctx, int fd, uint64_t offset, uint64_t n);
 	/* Reserve disk space, and extend the file with zeros to `size` bytes. May be NULL. */
 	int (*allocate)(void *ctx, int fd, uint64_t size);
 	int (*size)(void *ctx, int fd, uint64_t *size);

@@ -130,6 +130,15 @@ bool io_try_allocate(struct wal *w, int fd, uint64_t size)
 	return done;
 }
 
+void io_start_writeback(struct wal *w, int fd, uint64_t offset, uint64_t n)
+{
+	if (w->ops->start_writeback == NULL)
+		return;
+	begin_call(w);
+	w->ops->start_writeback(w->ops->ctx, fd, offset, n);
+	end_call(w);
+}
+
 int io_sync(struct wal *w, int fd, const char *name, struct rfs_err *err)
 {
 	/* Do not measure time in a simulation (no writer thread): it must be repeatable. */

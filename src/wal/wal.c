@@ -35,8 +35,7 @@ static struct wal *wal_new(const char *dir, const struct wal_opts *o)
 	w->ops = o->ops != NULL ? o->ops : &file_ops_posix;
 	memcpy(w->dir, dir, strlen(dir));
 	w->identity = o->identity;
-	w->segment_bytes =
-	        (o->segment_bytes + WAL_BLOCK_BYTES - 1) / WAL_BLOCK_BYTES * WAL_BLOCK_BYTES;
+	w->segment_bytes = wal_whole_blocks(o->segment_bytes);
 	w->cache_bytes = o->cache_bytes;
 	w->threaded = o->threaded;
 	w->notify = o->notify;
@@ -250,8 +249,7 @@ static void evict_chunks(struct wal *w)
 /* The size of a new segment for a record of `n` bytes, which may need more than segment_bytes. */
 static uint64_t segment_bytes_for(const struct wal *w, uint64_t n)
 {
-	uint64_t need =
-	        (WAL_BLOCK_BYTES + n + WAL_BLOCK_BYTES - 1) / WAL_BLOCK_BYTES * WAL_BLOCK_BYTES;
+	uint64_t need = wal_whole_blocks(WAL_BLOCK_BYTES + n);
 
 	return need > w->segment_bytes ? need : w->segment_bytes;
 }

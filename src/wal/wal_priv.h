@@ -24,12 +24,18 @@
 /* Size limit of a chunk of memory with several records. A larger record has its own chunk. */
 #define WAL_CHUNK_BYTES_MAX   (1u << 20)
 #define WAL_FILL_BYTES        (256u << 10)
-#define WAL_AHEAD_BYTES       (128u << 10)
+#define WAL_AHEAD_BYTES       (64u << 10)
 #define WAL_LARGE_BATCH_BYTES (16u << 10)
 #define WAL_SPACE_RETRY_MS    500u
 #define WAL_IDLE_FILL_MS      20u
 _Static_assert(WAL_AHEAD_BYTES <= WAL_FILL_BYTES, "both are written from one buffer of zeros");
 #define WAL_SEGMENT_TMP "log.tmp"
+
+/* Round `bytes` up to a multiple of WAL_BLOCK_BYTES. */
+static inline uint64_t wal_whole_blocks(uint64_t bytes)
+{
+	return (bytes + WAL_BLOCK_BYTES - 1) / WAL_BLOCK_BYTES * WAL_BLOCK_BYTES;
+}
 
 struct segment {
 	uint64_t seq, size;
@@ -143,6 +149,7 @@ int io_read(const struct wal *w, int fd, const char *name, void *p, size_t n, ui
 int io_write(struct wal *w, int fd, const char *name, const void *p, size_t n, uint64_t offset,
              struct rfs_err *err);
 bool io_try_allocate(struct wal *w, int fd, uint64_t size);
+void io_start_writeback(struct wal *w, int fd, uint64_t offset, uint64_t n);
 int io_sync(struct wal *w, int fd, const char *name, struct rfs_err *err);
 int io_size(const struct wal *w, int fd, const char *name, uint64_t *size, struct rfs_err *err);
 int io_rename(struct wal *w, const char *from, const char *to, struct rfs_err *err);

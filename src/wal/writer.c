@@ -137,17 +137,26 @@ static int write_chunk(struct wal *w, struct chunk *c, struct rfs_err *err)
 }
 
 /* The first write to a reserved block changes the file's metadata, and its sync takes about twice as
- * long. So a small batch that reaches such a block also writes zeros to the following blocks. Large
- * batches do not: each of them reaches new blocks, and zeros would double the written bytes. */
+ * long. So when the next small batches are about to reach such blocks, write zeros to these blocks.
+ * Large batches get no zeros: each of them reaches new blocks, and zeros would double the written
+ * bytes. Call this between two batches, so that the disk works while no record waits for it. */
 static int write_zeros_ahead(struct wal *w, struct rfs_err *err)
 {
-	uint64_t end = (w->write_offset / WAL_AHEAD_BYTES + 1) * WAL_AHEAD_BYTES;
+	struct segment *s = w->current;
+	uint64_t from = wal_whole_blocks(w->write_offset), n;
+	int rc;
 
-	if (w->write_offset <= w->zeros_end || w->batch_bytes >= WAL_LARGE_BATCH_BYTES)
+	if (w->batch_bytes >= WAL_LARGE_BATCH_BYTES ||
+	    w->zeros_end >= from + wal_whole_blocks(2 * w->batch_bytes))
 		return 0;
-	w->zeros_end = end < w->current->size ? end : w->current->size;
-	return io_write(w, w->current->fd, w->current->name, w->zeros,
-	                w->zeros_end - w->write_offset, w->write_offset, err);
+	if (from < w->zeros_end)
+		from = w->zeros_end;
+	n = s->size - from < WAL_AHEAD_BYTES ? s->size - from : WAL_AHEAD_BYTES;
+	w->zeros_end = from + n;
+	rc = io_write(w, s->fd, s->name, w->zeros, n, from, err);
+	if (rc == 0 && n > 0)
+		io_start_writeback(w, s->fd, from, n);
+	return rc;
 }
 
 /* Sync the written records and report them as durable. `last` is the chunk with the newest one. */
@@ -157,15 +166,13 @@ static int sync_written(struct wal *w, struct chunk *last, struct rfs_err *err)
 
 	if (w->batch == 0)
 		return 0;
-	rc = write_zeros_ahead(w, err);
-	if (rc == 0)
-		rc = io_sync(w, w->current->fd, w->current->name, err);
+	rc = io_sync(w, w->current->fd, w->current->name, err);
 	if (rc != 0)
 		return rc;
 	w->batch_bytes = (7 * w->batch_bytes + w->write_offset - w->batch) / 8;
 	w->batch = 0;
 	report_log(w, last);
-	return 0;
+	return write_zeros_ahead(w, err);
 }
 
 static int switch_segment(struct wal *w, struct segment *s, bool *no_room, struct rfs_err *err)

@@ -265,9 +265,36 @@ START_TEST(test_small_batches_write_zeros_ahead_in_a_reserved_segment)
 	}
 	writes = memfs_calls(k.fs, MEMFS_PWRITE) - writes;
 	reopen();
-	/* one write for each entry, and one of zeros for each 128 KiB that they have begun */
-	ck_assert_uint_eq(writes, 600 + 1 + (4096 + k.rec.bytes) / (128u << 10));
+	/* one write for each entry, and one of zeros for each 64 KiB that they have begun */
+	ck_assert_uint_eq(writes, 600 + 1 + k.rec.bytes / (64u << 10));
 	ck_assert(k.rec.last.index == 600 && !k.rec.torn && walkit_all_right(&k));
+}
+END_TEST
+
+static uint64_t writes_at_last_report;
+
+static void note_writes(void *ctx)
+{
+	(void)ctx;
+	writes_at_last_report = memfs_calls(k.fs, MEMFS_PWRITE);
+}
+
+START_TEST(test_a_batch_is_reported_before_zeros_are_written_ahead)
+{
+	uint64_t writes;
+
+	walkit_free(&k);
+	walkit_init(&k, 1, 1u << 20);
+	k.opts.notify = note_writes;
+	memfs_offer_allocate(k.fs);
+	ck_assert_int_eq(walkit_open(&k), 0);
+	walkit_term(&k, 1);
+	walkit_run(&k);
+	writes = memfs_calls(k.fs, MEMFS_PWRITE);
+	walkit_append(&k, 1, 1, 1, 1);
+	walkit_run(&k);
+	ck_assert_uint_eq(writes_at_last_report, writes + 1);
+	ck_assert_uint_eq(memfs_calls(k.fs, MEMFS_PWRITE), writes + 2);
 }
 END_TEST
 
@@ -660,6 +687,7 @@ int main(void)
 	tcase_add_test(c, test_one_round_may_span_segments);
 	tcase_add_test(c, test_the_next_segment_is_ready_before_it_is_needed);
 	tcase_add_test(c, test_small_batches_write_zeros_ahead_in_a_reserved_segment);
+	tcase_add_test(c, test_a_batch_is_reported_before_zeros_are_written_ahead);
 	tcase_add_test(c, test_a_replaced_entry_is_read_from_its_own_segment);
 	tcase_add_test(c, test_a_new_segment_size_applies_from_the_next_segment_on);
 	tcase_add_test(c, test_an_entry_larger_than_a_segment_gets_one_of_its_size);
