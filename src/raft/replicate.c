@@ -11,6 +11,11 @@
  * hint tells where to continue. A peer with a slow disk accepts the heartbeat and gets no entry
  * twice.
  *
+ * A commit needs only the fastest peers. The other peers are spare, and while small entries follow
+ * each other quickly, the leader sends them several at once. That saves a spare peer most of its
+ * disk syncs. If a fast peer fails, a commit is late by at most raft_opts.spare_delay_ms. Then the
+ * spare peer acknowledges first, and is no longer spare.
+ *
  * Only raft_leader_flush() sends messages. The other functions only prepare that. */
 #include "raft_priv.h"
 
@@ -59,6 +64,7 @@ void raft_leader_start_peer(struct raft *r, struct raft_peer *p)
 		p->flight = mem_calloc(r->opts.inflight_msgs_max, sizeof(*p->flight));
 	p->match = p->id == r->opts.id ? r->log.durable : 0;
 	p->round = 0;
+	p->is_spare = false;
 	p->heard_ms = r->now_ms;
 	p->sent_ms = r->now_ms;
 	p->asked_ms = r->now_ms;
@@ -141,6 +147,14 @@ void raft_leader_log_durable(struct raft *r)
 
 /* ---- answers ---- */
 
+/* Count the leader as if its own sync had ended, because more peers cannot speed up that sync. */
+static uint64_t match_or_own_last(const void *ctx, raft_id id)
+{
+	const struct raft *r = ctx;
+
+	return id == r->opts.id ? last_index(r) : peer_match(r, id);
+}
+
 static void handle_accept(struct raft *r, struct raft_peer *p, const struct raft_msg *m)
 {
 	if (m->pos.index < r->log.base.index)
@@ -152,6 +166,7 @@ static void handle_accept(struct raft *r, struct raft_peer *p, const struct raft
 			                   "does not contain");
 			return;
 		}
+		p->is_spare = m->pos.index <= raft_conf_quorum(&r->conf, match_or_own_last, r);
 		p->match = m->pos.index;
 	}
 	while (p->n_flight > 0 && p->flight[p->flight_head] <= p->match) {
@@ -257,33 +272,6 @@ static size_t min_count(size_t n, raft_index max)
 	return n < max ? n : (size_t)max;
 }
 
-/* The number of entries that the next message to `p` may contain. 0: send no entries now. */
-static size_t count_sendable(const struct raft *r, const struct raft_peer *p)
-{
-	uint64_t bytes_max = r->opts.append_bytes_max;
-	uint64_t flight = raft_leader_flight_bytes(r, p);
-	raft_index end = last_index_for(r, p);
-	size_t n;
-
-	if (p->next > end)
-		return 0;
-	if (!p->replicating) {
-		if (p->probe_sent)
-			return 0;
-		n = raft_log_fit(&r->log, p->next,
-		                 bytes_max < PROBE_BYTES_MAX ? bytes_max : PROBE_BYTES_MAX);
-		return min_count(n, end - p->next + 1);
-	}
-	if (p->n_flight >= r->opts.inflight_msgs_max)
-		return 0;
-	if (flight > 0 && flight >= r->opts.inflight_bytes_max)
-		return 0;
-	if (bytes_max > r->opts.inflight_bytes_max - flight)
-		bytes_max = r->opts.inflight_bytes_max - flight;
-	n = raft_log_fit(&r->log, p->next, bytes_max);
-	return n == 0 && flight == 0 ? 1 : min_count(n, end - p->next + 1);
-}
-
 /* The last committed index that a peer can use if it has only the entries before `next`. */
 static raft_index commit_index_for(const struct raft *r, raft_index next)
 {
@@ -305,6 +293,45 @@ static uint64_t commit_due(const struct raft *r, const struct raft_peer *p)
 	if (!p->replicating || commit_index_for(r, p->next) <= p->commit_sent)
 		return UINT64_MAX;
 	return p->sent_ms + r->opts.commit_delay_ms;
+}
+
+/* Whether the leader holds back unsent entries, to send them to a spare peer together with later
+ * ones. It holds back none if it must send a message anyway, or if a read or a leadership transfer
+ * may need them on the peer. */
+static bool holds_back_entries(const struct raft *r, const struct raft_peer *p)
+{
+	if (!p->is_spare || !p->replicating || p->next > last_index(r) || r->n_reads > 0 ||
+	    r->transfer != 0 || heartbeat_due(r, p) <= r->now_ms || commit_due(r, p) <= r->now_ms)
+		return false;
+	return r->now_ms < p->sent_ms + r->opts.spare_delay_ms &&
+	       raft_log_bytes(&r->log, p->next - 1, last_index(r)) < r->opts.spare_bytes;
+}
+
+/* The number of entries that the next message to `p` may contain. 0: send no entries now. */
+static size_t count_sendable(const struct raft *r, const struct raft_peer *p)
+{
+	uint64_t bytes_max = r->opts.append_bytes_max;
+	uint64_t flight = raft_leader_flight_bytes(r, p);
+	raft_index end = last_index_for(r, p);
+	size_t n;
+
+	if (p->next > end || holds_back_entries(r, p))
+		return 0;
+	if (!p->replicating) {
+		if (p->probe_sent)
+			return 0;
+		n = raft_log_fit(&r->log, p->next,
+		                 bytes_max < PROBE_BYTES_MAX ? bytes_max : PROBE_BYTES_MAX);
+		return min_count(n, end - p->next + 1);
+	}
+	if (p->n_flight >= r->opts.inflight_msgs_max)
+		return 0;
+	if (flight > 0 && flight >= r->opts.inflight_bytes_max)
+		return 0;
+	if (bytes_max > r->opts.inflight_bytes_max - flight)
+		bytes_max = r->opts.inflight_bytes_max - flight;
+	n = raft_log_fit(&r->log, p->next, bytes_max);
+	return n == 0 && flight == 0 ? 1 : min_count(n, end - p->next + 1);
 }
 
 static bool round_due(const struct raft *r, const struct raft_peer *p)
@@ -396,6 +423,8 @@ uint64_t raft_leader_deadline(const struct raft *r)
 			due = heartbeat_due(r, p);
 		if (commit_due(r, p) < due)
 			due = commit_due(r, p);
+		if (holds_back_entries(r, p) && p->sent_ms + r->opts.spare_delay_ms < due)
+			due = p->sent_ms + r->opts.spare_delay_ms;
 	}
 	return raft_transfer_deadline(r) < due ? raft_transfer_deadline(r) : due;
 }
