@@ -11,6 +11,7 @@
 #define LAYERS_MAX      64u
 /* Clients wait while a flushed layer is released, and that takes time for each record. */
 #define RECORDS_TO_FLUSH 200000u
+#define RELEASE_AHEAD    16u /* records that are prefetched meanwhile */
 /* Deletions take little memory, but the disk gets the space of their records back only after a flush. */
 #define DELETIONS_TO_FLUSH 20000u
 /* Larger records are file chunks. RocksDB's block cache and the kernel keep those. */
@@ -72,6 +73,8 @@ static void move_to_cache(struct store_engine *e, struct layer *l)
 	for (size_t i = 0; i < l->n; i++) {
 		struct engine_record *r = l->records[i];
 
+		if (i + RELEASE_AHEAD < l->n)
+			__builtin_prefetch(l->records[i + RELEASE_AHEAD]);
 		if (r == NULL)
 			continue;
 		r->in_layer = false;
@@ -264,11 +267,36 @@ const struct engine_record *engine_layers_seek(const struct engine_layers *layer
 	return first;
 }
 
-const struct engine_record *engine_layers_next(const struct engine_layers *layers,
-                                               const struct engine_record *r)
+struct engine_scan engine_scan_open(const struct engine_layers *layers)
 {
-	return r != NULL ? engine_layers_seek(layers, engine_record_key(r), true)
-	                 : engine_layers_seek(layers, (struct engine_bytes){0}, false);
+	struct engine_scan scan = {NULL, layers, mem_calloc(layers->n, sizeof(size_t))};
+
+	engine_scan_next(&scan);
+	return scan;
+}
+
+void engine_scan_next(struct engine_scan *scan)
+{
+	const struct engine_record *last = scan->record;
+
+	scan->record = NULL;
+	for (size_t i = 0; i < scan->layers->n; i++) {
+		const struct layer *l = scan->layers->at[i];
+		const struct engine_record *r = layer_record_at(l, &scan->positions[i]);
+
+		if (r != NULL && last != NULL &&
+		    (r == last ||
+		     engine_bytes_cmp(engine_record_key(r), engine_record_key(last)) == 0)) {
+			scan->positions[i]++;
+			r = layer_record_at(l, &scan->positions[i]);
+		}
+		scan->record = first_of(scan->record, r);
+	}
+}
+
+void engine_scan_close(struct engine_scan *scan)
+{
+	free(scan->positions);
 }
 
 /* The database snapshot may lack the changes of a running flush. The view is correct anyway,

@@ -42,13 +42,18 @@ static int mem_get(struct store_engine *e, struct engine_bytes key, struct engin
 static int mem_write(struct store_engine *e, const struct engine_layers *layers,
                      struct rfs_err *err)
 {
+	struct engine_scan scan = engine_scan_open(layers);
+
 	(void)err;
-	for (const struct engine_record *r = NULL; (r = engine_layers_next(layers, r)) != NULL;) {
+	for (; scan.record != NULL; engine_scan_next(&scan)) {
+		const struct engine_record *r = scan.record;
+
 		if (r->exists)
 			kvmap_put(&mem_of(e)->state, engine_record_key(r), engine_record_value(r));
 		else
 			kvmap_remove(&mem_of(e)->state, engine_record_key(r));
 	}
+	engine_scan_close(&scan);
 	return 0;
 }
 

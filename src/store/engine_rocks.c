@@ -173,25 +173,25 @@ static void wait_for_compactions(const struct engine_rocks *r)
 	}
 }
 
-/* Write the records from *next on to a table file, and set *next to the first remaining one. */
+/* Write records to a table file. `scan` then is at the first remaining record. */
 static int write_table(const struct engine_rocks *r, const char *path, bool may_split,
-                       const struct engine_layers *layers, const struct engine_record **next,
-                       struct rfs_err *err)
+                       struct engine_scan *scan, struct rfs_err *err)
 {
 	struct table_file *f = table_file_create(path, &r->new_tables);
-	const uint8_t first_kind = (*next)->bytes[0];
+	const uint8_t first_kind = scan->record->bytes[0];
 	size_t bytes = 0, n = 0;
 
-	for (; *next != NULL; *next = engine_layers_next(layers, *next), n++) {
-		const struct engine_bytes key = engine_record_key(*next),
-		                          value = engine_record_value(*next);
+	for (; scan->record != NULL; engine_scan_next(scan), n++) {
+		const struct engine_record *record = scan->record;
+		const struct engine_bytes key = engine_record_key(record),
+		                          value = engine_record_value(record);
 
 		if (may_split && key.p[0] != first_kind) {
 			if (bytes >= SPLIT_BYTES && bytes / n >= SPLIT_RECORD_BYTES)
 				break;
 			may_split = false;
 		}
-		table_file_add(f, key.p, key.len, (*next)->exists ? value.p : NULL, value.len);
+		table_file_add(f, key.p, key.len, record->exists ? value.p : NULL, value.len);
 		bytes += value.len;
 	}
 	return take_error(r, table_file_finish(f), err);
@@ -212,19 +212,21 @@ static int ingest_tables(const struct engine_rocks *r, char *const *paths, size_
 static int rocks_write(struct store_engine *e, const struct engine_layers *layers,
                        struct rfs_err *err)
 {
-	const struct engine_record *next = engine_layers_next(layers, NULL);
 	const struct engine_rocks *r = rocks_of(e);
 	char *paths[FLUSH_FILES_MAX];
+	struct engine_scan scan;
 	unsigned n = 0;
 	int rc;
 
 	if (r->read_only)
 		return rfs_err_set(err, -EROFS, "store %s is open only for reading", r->dir);
 	wait_for_compactions(r);
-	for (rc = remove_flush_files(r, err); rc == 0 && next != NULL; n++) {
+	scan = engine_scan_open(layers);
+	for (rc = remove_flush_files(r, err); rc == 0 && scan.record != NULL; n++) {
 		paths[n] = new_flush_path(r, n);
-		rc = write_table(r, paths[n], n + 1 < FLUSH_FILES_MAX, layers, &next, err);
+		rc = write_table(r, paths[n], n + 1 < FLUSH_FILES_MAX, &scan, err);
 	}
+	engine_scan_close(&scan);
 	if (rc == 0 && n > 0)
 		rc = ingest_tables(r, paths, n, err);
 	if (rc != 0)

@@ -8,6 +8,8 @@
 
 #define SLOTS_MAX (1u << 29) /* see engine_record.slot */
 
+#define PREFETCH_DISTANCE ((size_t)8) /* in records */
+
 /* A key as numbers that sort like its bytes: the key, zeros up to ENGINE_KEY_MAX, and its length. */
 struct layer_key {
 	uint64_t high, middle;
@@ -149,6 +151,21 @@ const struct engine_record *layer_seek(const struct layer *l, struct engine_byte
 			first = k;
 	}
 	return first != NULL ? l->records[first->slot] : NULL;
+}
+
+/* Records with neighbouring keys are far apart in memory, so the following ones are prefetched. */
+const struct engine_record *layer_record_at(const struct layer *l, size_t *position)
+{
+	size_t i = *position;
+
+	while (i < l->n_keys && l->records[l->keys[i].slot] == NULL)
+		i++;
+	*position = i;
+	if (i + 2 * PREFETCH_DISTANCE < l->n_keys) {
+		__builtin_prefetch(&l->records[l->keys[i + 2 * PREFETCH_DISTANCE].slot]);
+		engine_record_prefetch(l->records[l->keys[i + PREFETCH_DISTANCE].slot]);
+	}
+	return i < l->n_keys ? l->records[l->keys[i].slot] : NULL;
 }
 
 /* ---- life ---- */

@@ -42,5 +42,8 @@ void layer_freeze(struct layer *l);
 /* Returns the record with the lowest key that is at least `from`, or above `from` if `after` is set.
  * NULL: there is none. */
 const struct engine_record *layer_seek(const struct layer *l, struct engine_bytes from, bool after);
+/* Read a frozen layer in the order of its keys, beginning with *position 0. Returns the record at
+ * *position, after skipping undone changes. NULL: no record is left. */
+const struct engine_record *layer_record_at(const struct layer *l, size_t *position);
 
 #endif

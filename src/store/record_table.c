@@ -31,13 +31,17 @@ static struct engine_record **bucket_of(const struct record_table *t, struct eng
 	return &t->buckets[i < t->n_buckets ? i : i - t->round];
 }
 
+static bool has_key(const struct engine_record *r, struct engine_bytes key)
+{
+	return r->key_len == key.len && memcmp(r->bytes, key.p, key.len) == 0;
+}
+
 /* The pointer to the record of `key`, or else the NULL at the end of its bucket. */
 static struct engine_record **find_link(const struct record_table *t, struct engine_bytes key)
 {
 	struct engine_record **at = bucket_of(t, key);
 
-	while (*at != NULL &&
-	       ((*at)->key_len != key.len || memcmp((*at)->bytes, key.p, key.len) != 0))
+	while (*at != NULL && !has_key(*at, key))
 		at = &(*at)->same_bucket;
 	return at;
 }
@@ -67,6 +71,39 @@ static void add_bucket(struct record_table *t)
 struct engine_record *record_table_find(const struct record_table *t, struct engine_bytes key)
 {
 	return t->n > 0 ? *find_link(t, key) : NULL;
+}
+
+/* Each pass requests the memory that the next pass reads, for all keys that are not found yet. */
+void record_table_find_group(const struct record_table *t, const struct engine_bytes *keys,
+                             size_t n, const struct engine_record **found)
+{
+	struct engine_record **buckets[RECORD_GROUP_MAX];
+	size_t open[RECORD_GROUP_MAX], n_open = n;
+
+	rfs_check(n <= RECORD_GROUP_MAX && t->n > 0);
+	for (size_t i = 0; i < n; i++) {
+		buckets[i] = bucket_of(t, keys[i]);
+		__builtin_prefetch(buckets[i]);
+	}
+	for (size_t i = 0; i < n; i++) {
+		found[i] = *buckets[i];
+		engine_record_prefetch(found[i]);
+		open[i] = i;
+	}
+	while (n_open > 0) {
+		size_t left = 0;
+
+		for (size_t k = 0; k < n_open; k++) {
+			size_t i = open[k];
+
+			if (found[i] == NULL || has_key(found[i], keys[i]))
+				continue;
+			found[i] = found[i]->same_bucket;
+			engine_record_prefetch(found[i]);
+			open[left++] = i;
+		}
+		n_open = left;
+	}
 }
 
 struct engine_record *record_table_put(struct record_table *t, struct engine_record *r)

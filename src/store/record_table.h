@@ -11,6 +11,7 @@
 
 #define ENGINE_KEY_MAX   19u
 #define ENGINE_VALUE_MAX ((1u << 26) - 1)
+#define RECORD_GROUP_MAX 64u
 
 /* One version of a record, in one allocation. */
 struct engine_record {
@@ -41,6 +42,15 @@ static inline struct engine_bytes engine_record_value(const struct engine_record
 	return (struct engine_bytes){r->bytes + r->key_len, r->value_len};
 }
 
+/* Begin to load a small record into the processor's cache, and do not wait. `r` may be NULL. */
+static inline void engine_record_prefetch(const struct engine_record *r)
+{
+	const uintptr_t cache_line = 64;
+
+	__builtin_prefetch(r);
+	__builtin_prefetch((const void *)((uintptr_t)r + cache_line));
+}
+
 static inline size_t engine_record_bytes(const struct engine_record *r)
 {
 	return mem_cost(sizeof(*r) + r->key_len + r->value_len);
@@ -55,6 +65,11 @@ struct record_table {
 };
 
 struct engine_record *record_table_find(const struct record_table *t, struct engine_bytes key);
+/* Find up to RECORD_GROUP_MAX keys, and load their records into the processor's cache. In a large
+ * table, this is several times faster than finding one key after the other. The table must
+ * not be empty. */
+void record_table_find_group(const struct record_table *t, const struct engine_bytes *keys,
+                             size_t n, const struct engine_record **found);
 /* Add `r`. Returns the record with the same key that it replaces, or NULL. */
 struct engine_record *record_table_put(struct record_table *t, struct engine_record *r);
 /* Remove `r`. Returns false if it is not in the table. */

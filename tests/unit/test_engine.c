@@ -207,6 +207,27 @@ START_TEST(test_the_cache_stays_within_its_limit_and_keeps_what_is_used)
 }
 END_TEST
 
+START_TEST(test_a_group_of_keys_finds_the_same_records_as_single_keys)
+{
+	const struct engine_record *found[RECORD_GROUP_MAX];
+	struct engine_bytes keys[RECORD_GROUP_MAX];
+	char names[RECORD_GROUP_MAX][8];
+	struct fixture f;
+
+	setup(&f, 0);
+	for (unsigned i = 0; i < RECORD_GROUP_MAX; i++) {
+		(void)snprintf(names[i], sizeof(names[i]), "%u", i);
+		keys[i] = bytes(names[i]);
+		if (i % 4 != 0)
+			put(&f, names[i], "x");
+	}
+	record_table_find_group(&f.e->table, keys, RECORD_GROUP_MAX, found);
+	for (unsigned i = 0; i < RECORD_GROUP_MAX; i++)
+		ck_assert_ptr_eq(found[i], record_table_find(&f.e->table, keys[i]));
+	teardown(&f);
+}
+END_TEST
+
 START_TEST(test_undone_changes_do_not_pile_up_in_the_order_of_keys)
 {
 	struct fixture f;
@@ -618,6 +639,7 @@ int main(void)
 	tcase_add_loop_test(tc, test_gets_iterators_and_views_are_right_at_every_step_of_a_flush, 0,
 	                    8);
 	tcase_add_test(tc, test_the_cache_stays_within_its_limit_and_keeps_what_is_used);
+	tcase_add_test(tc, test_a_group_of_keys_finds_the_same_records_as_single_keys);
 	tcase_add_test(tc, test_undone_changes_do_not_pile_up_in_the_order_of_keys);
 	tcase_add_test(tc, test_a_flush_of_two_table_files_adds_both_or_none);
 	tcase_add_test(tc, test_a_file_that_a_crashed_flush_has_left_is_not_overwritten);
