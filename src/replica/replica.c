@@ -333,6 +333,6 @@ void replica_free(struct replica *r, struct store **store)
 	leases_free(r->leases);
 	clients_free(r->clients);
 	core_free(r->core, r->killed ? store : NULL);
-	free(r->entries);
+	free(r->group);
 	free(r);
 }

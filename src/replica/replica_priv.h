@@ -51,7 +51,7 @@ struct replica {
 	struct log_limit unknown_ops;
 
 	/* turn.c */
-	struct raft_entry *entries;
+	struct apply_group *group;
 	bool send_status; /* when the turn ends, send all clients the new leader or members */
 	bool log_stalled;
 	uint64_t period_ms; /* when work_periodically() is due */

@@ -6,7 +6,7 @@
 #include "../base/mem.h"
 
 /* One call of replica_apply() applies at most this many log entries and bytes. */
-#define APPLY_ENTRIES 64u
+#define APPLY_ENTRIES STORE_PREFETCH_MAX
 #define APPLY_BYTES   (1u << 20)
 
 #define PERIOD_MS 500u
@@ -106,10 +106,37 @@ void replica_propose(struct replica *r)
 
 /* ---- applying ---- */
 
+/* The entries of one call of replica_apply(). For an entry without a command, `cmds` and `ops` are
+ * empty. */
+struct apply_group {
+	struct raft_entry entries[APPLY_ENTRIES];
+	struct store_cmd cmds[APPLY_ENTRIES];
+	struct fs_op ops[APPLY_ENTRIES];
+};
+
+/* Decode the first `n` entries. Returns how many precede the first invalid command. Only an invalid
+ * first entry is an error, because the entries before an invalid one must be applied first. */
+static ssize_t decode_group(struct apply_group *g, size_t n, struct rfs_err *err)
+{
+	for (size_t i = 0; i < n; i++) {
+		const struct raft_entry *e = &g->entries[i];
+
+		if (e->kind != RAFT_ENTRY_COMMAND) {
+			g->ops[i] = (struct fs_op){.kind = FS_OP_NONE};
+			g->cmds[i] = (struct store_cmd){.op = &g->ops[i]};
+		} else if (wire_get_command(e->data, e->len, &g->cmds[i], &g->ops[i],
+		                            i == 0 ? err : NULL) != 0) {
+			return i > 0 ? (ssize_t)i
+			             : rfs_err_prefix(err, "log entry %llu", ull(e->pos.index));
+		}
+	}
+	return (ssize_t)n;
+}
+
 /* A leader proposes only what all members understand (settings.h). A node that does not understand
  * an entry must stop: if it skipped the entry, its state would differ from that of the others. */
-static int apply_to_store(struct replica *r, const struct raft_entry *e, struct store_cmd *cmd,
-                          struct fs_op *op, struct fs_result *res, struct rfs_err *err)
+static int apply_to_store(struct replica *r, const struct raft_entry *e,
+                          const struct store_cmd *cmd, struct fs_result *res, struct rfs_err *err)
 {
 	struct store *store = core_store(r->core);
 	uint32_t version;
@@ -118,9 +145,7 @@ static int apply_to_store(struct replica *r, const struct raft_entry *e, struct 
 	switch (e->kind) {
 	case RAFT_ENTRY_NOOP: return store_apply(store, e->pos, NULL, res, err);
 	case RAFT_ENTRY_CONFIG: return store_set_membership(store, e->pos, e->data, e->len, err);
-	case RAFT_ENTRY_COMMAND:
-		rc = wire_get_command(e->data, e->len, cmd, op, err);
-		return rc == 0 ? store_apply(store, e->pos, cmd, res, err) : rc;
+	case RAFT_ENTRY_COMMAND: return store_apply(store, e->pos, cmd, res, err);
 	case RAFT_ENTRY_VERSION:
 		rc = wire_get_version(e->data, e->len, &version, err);
 		return rc == 0 ? store_set_version(store, e->pos, version, err) : rc;
@@ -142,45 +167,49 @@ static void answer_client(struct replica *r, const struct raft_entry *e,
 		client_reply_with(c, &reply);
 }
 
-static int apply_entry(struct replica *r, const struct raft_entry *e, struct rfs_err *err)
+static int apply_entry(struct replica *r, const struct raft_entry *e, const struct store_cmd *cmd,
+                       struct rfs_err *err)
 {
 	const struct replica_shell *sh = core_shell(r->core);
-	struct fs_op op = {.kind = FS_OP_NONE};
-	struct store_cmd cmd = {.op = &op};
 	struct fs_result res = {0};
 
-	if (apply_to_store(r, e, &cmd, &op, &res, err) != 0)
+	if (apply_to_store(r, e, cmd, &res, err) != 0)
 		return rfs_err_prefix(err, "log entry %llu", ull(e->pos.index));
 	if (sh->applied != NULL)
-		sh->applied(sh->ctx, e, e->kind == RAFT_ENTRY_COMMAND ? &cmd : NULL, &res);
+		sh->applied(sh->ctx, e, e->kind == RAFT_ENTRY_COMMAND ? cmd : NULL, &res);
 	compaction_note_applied(r->compaction, e->len);
 	if (e->kind == RAFT_ENTRY_VERSION)
 		replica_report_version(r);
 	if (e->kind == RAFT_ENTRY_COMMAND) {
-		space_note_applied(r->space, &op);
-		sessions_applied(r->sessions, &cmd, &res);
+		space_note_applied(r->space, cmd->op);
+		sessions_applied(r->sessions, cmd, &res);
 	}
-	answer_client(r, e, &cmd, &res);
+	answer_client(r, e, cmd, &res);
 	return 0;
 }
 
 static int apply_entries(struct replica *r, raft_index first, raft_index last, struct rfs_err *err)
 {
 	uint64_t n = last - first + 1 < APPLY_ENTRIES ? last - first + 1 : APPLY_ENTRIES;
+	struct store *store = core_store(r->core);
+	struct apply_group *g = r->group;
 	ssize_t got;
 
-	if (r->entries == NULL)
-		r->entries = mem_calloc(APPLY_ENTRIES, sizeof(*r->entries));
-	got = wal_read(core_wal(r->core), first, n, APPLY_BYTES, r->entries, err);
+	if (g == NULL)
+		g = r->group = mem_alloc(sizeof(*g));
+	got = wal_read(core_wal(r->core), first, n, APPLY_BYTES, g->entries, err);
+	if (got >= 0)
+		got = decode_group(g, (size_t)got, err);
 	if (got < 0)
 		return (int)got;
-	for (ssize_t i = 0; i < got && !store_is_full(core_store(r->core)); i++) {
-		int rc = apply_entry(r, &r->entries[i], err);
+	store_prefetch(store, g->ops, (size_t)got);
+	for (ssize_t i = 0; i < got && !store_is_full(store); i++) {
+		int rc = apply_entry(r, &g->entries[i], &g->cmds[i], err);
 
 		if (rc != 0)
 			return rc;
 	}
-	return store_commit(core_store(r->core), err);
+	return store_commit(store, err);
 }
 
 bool replica_apply(struct replica *r)

@@ -128,6 +128,11 @@ struct raft_pos store_applied(const struct store *s);
 int store_apply(struct store *s, struct raft_pos pos, const struct store_cmd *cmd,
                 struct fs_result *res, struct rfs_err *err);
 
+/* Prepare to apply up to STORE_PREFETCH_MAX operations. This only makes store_apply() faster: it
+ * changes nothing, reads no disk, and accepts any operation. */
+#define STORE_PREFETCH_MAX 64u
+void store_prefetch(struct store *s, const struct fs_op *ops, size_t n);
+
 /* Apply a log entry that contains a membership configuration. The store keeps the latest one, as
  * bytes that it does not interpret; they are part of the digest and of every snapshot. `pos` and
  * errors are as for store_apply(). -EFBIG: there are more than STORE_MEMBERSHIP_BYTES_MAX bytes,

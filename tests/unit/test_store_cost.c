@@ -77,6 +77,37 @@ START_TEST(test_a_change_costs_what_the_table_says)
 }
 END_TEST
 
+/* 10,000 files are enough records for store_prefetch() to begin its work. */
+START_TEST(test_prefetching_accepts_any_operation_and_changes_nothing)
+{
+	static const char *const paths[] = {"d/7", "/d//8/", "d/7/x", "d/none", "none/x", "/", "d"};
+	struct fs_op ops[STORE_PREFETCH_MAX];
+	struct store_digest before, after;
+	struct kit k;
+	char path[16];
+	size_t n = 0;
+
+	kit_open_memory(&k);
+	for (unsigned i = 0; i < 10000; i++) {
+		(void)snprintf(path, sizeof(path), "d/%u", i);
+		ck_assert_int_eq(kit_put(&k, path, "x"), 0);
+	}
+	for (size_t i = 0; i < sizeof(changes) / sizeof(changes[0]); i++)
+		ops[n++] = changes[i].op;
+	for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++)
+		ops[n++] = (struct fs_op){FS_OP_DELETE, .path = fs_str_of(paths[i])};
+	for (; n < STORE_PREFETCH_MAX; n++)
+		ops[n] = (struct fs_op){(enum fs_op_kind)n, .ino = UINT64_MAX >> n};
+	store_get_digest(k.s, &before);
+	k.s->e->gets = k.s->e->puts = allocations = 0;
+	store_prefetch(k.s, ops, n);
+	ck_assert(k.s->e->gets == 0 && k.s->e->puts == 0 && allocations == 0);
+	store_get_digest(k.s, &after);
+	ck_assert_mem_eq(&before, &after, sizeof(before));
+	kit_close(&k);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("store_cost");
@@ -84,6 +115,7 @@ int main(void)
 
 	tcase_add_loop_test(tc, test_a_change_costs_what_the_table_says, 0,
 	                    sizeof(changes) / sizeof(changes[0]));
+	tcase_add_test(tc, test_prefetching_accepts_any_operation_and_changes_nothing);
 	suite_add_tcase(s, tc);
 	return kit_run(s);
 }

@@ -1,0 +1,74 @@
+/* Loads the records that the next operations need into the processor's cache.
+ *
+ * In a large store, applying a small change mostly waits for the main memory: first for the record
+ * of a name, then for its inode. The processor can wait for many records at once. So this file
+ * follows the paths of a group of operations side by side, one name at a time. */
+#include "store_priv.h"
+
+#include "../base/check.h"
+
+#define RECORDS_MIN 16384u /* fewer records stay in the processor's cache anyway */
+_Static_assert(STORE_PREFETCH_MAX <= RECORD_GROUP_MAX, "the table finds a whole group at once");
+
+/* What is left of the path of one operation. */
+struct path_rest {
+	uint64_t ino;
+	struct fs_str names; /* below `ino`; empty: only this inode is left */
+};
+
+static struct path_rest path_rest_of(const struct fs_op *op)
+{
+	struct fs_str path = op->kind == FS_OP_PUT ? op->put.path : op->path;
+
+	return (struct path_rest){path.len > 0 ? FS_ROOT_INO : op->ino, path};
+}
+
+/* The key of the next record on a path. For the inode at its end, p->ino becomes 0. */
+static struct record_key next_key(const struct store *s, struct path_rest *p)
+{
+	uint64_t ino = p->ino;
+	struct fs_str name;
+
+	if (fs_path_next(&p->names, &name))
+		return record_key(RECORD_DENTRY, ino, store_dir_cookie(s, name));
+	p->ino = 0;
+	return record_key(RECORD_INODE, ino, 0);
+}
+
+/* Load the next record of each of `n` paths. Returns how many paths go on; they become the first
+ * ones. A path also ends at a record that is not in memory. */
+static size_t advance_paths(struct store *s, struct path_rest *paths, size_t n)
+{
+	struct record_key keys[STORE_PREFETCH_MAX];
+	struct engine_bytes key_bytes[STORE_PREFETCH_MAX];
+	const struct engine_record *found[STORE_PREFETCH_MAX];
+	struct record_dentry d;
+	size_t left = 0;
+
+	for (size_t i = 0; i < n; i++) {
+		keys[i] = next_key(s, &paths[i]);
+		key_bytes[i] = record_key_bytes(&keys[i]);
+	}
+	record_table_find_group(&s->e->table, key_bytes, n, found);
+	for (size_t i = 0; i < n; i++)
+		if (paths[i].ino != 0 && found[i] != NULL && found[i]->exists &&
+		    record_get_dentry(engine_record_value(found[i]), &d) == NULL)
+			paths[left++] = (struct path_rest){d.ino, paths[i].names};
+	return left;
+}
+
+void store_prefetch(struct store *s, const struct fs_op *ops, size_t n)
+{
+	struct path_rest paths[STORE_PREFETCH_MAX];
+	size_t left = 0;
+
+	rfs_check(n <= STORE_PREFETCH_MAX);
+	if (s->e->table.n < RECORDS_MIN)
+		return;
+	for (size_t i = 0; i < n; i++) {
+		paths[left] = path_rest_of(&ops[i]);
+		left += paths[left].ino != 0;
+	}
+	while (left > 1)
+		left = advance_paths(s, paths, left);
+}
