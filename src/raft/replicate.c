@@ -25,7 +25,8 @@
 
 /* A peer may reject a probe, so a probe carries few entries. It carries some because the first
  * probe of a new leader is usually accepted, which then saves a round trip. */
-#define PROBE_BYTES_MAX 4096u
+#define PROBE_BYTES_MAX  4096u
+#define SPARE_QUICK_PART 4u /* an answer is quick if it takes this part of spare_delay_ms at most */
 
 static raft_index last_index(const struct raft *r)
 {
@@ -155,6 +156,16 @@ static uint64_t match_or_own_last(const void *ctx, raft_id id)
 	return id == r->opts.id ? last_index(r) : peer_match(r, id);
 }
 
+/* Whether the peer's new acknowledgement of `index` came quickly, and still after those of a quorum.
+ * Slow syncs vary by much more time than fast ones. So with slow disks or networks, no peer is spare,
+ * and each commit uses whichever peers are fastest at that moment. */
+static bool shows_spare_peer(const struct raft *r, const struct raft_peer *p, raft_index index)
+{
+	return index + 1 >= p->next &&
+	       r->now_ms - p->sent_ms <= r->opts.spare_delay_ms / SPARE_QUICK_PART &&
+	       index <= raft_conf_quorum(&r->conf, match_or_own_last, r);
+}
+
 static void handle_accept(struct raft *r, struct raft_peer *p, const struct raft_msg *m)
 {
 	if (m->pos.index < r->log.base.index)
@@ -166,7 +177,7 @@ static void handle_accept(struct raft *r, struct raft_peer *p, const struct raft
 			                   "does not contain");
 			return;
 		}
-		p->is_spare = m->pos.index <= raft_conf_quorum(&r->conf, match_or_own_last, r);
+		p->is_spare = shows_spare_peer(r, p, m->pos.index);
 		p->match = m->pos.index;
 	}
 	while (p->n_flight > 0 && p->flight[p->flight_head] <= p->match) {

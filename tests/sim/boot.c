@@ -51,7 +51,7 @@ static struct replica_opts make_options(const struct sim_node *v)
 	                 .uncommitted_bytes_max = p->uncommitted_bytes,
 	                 .commit_delay_ms = (uint32_t)rng_between(r, 1, 50),
 	                 .spare_bytes = (uint32_t)rng_between(r, 1, 8192),
-	                 .spare_delay_ms = (uint32_t)rng_between(r, 1, 20)},
+	                 .spare_delay_ms = (uint32_t)rng_between(r, 1, 50)},
 	        .log = {.ops = memfs_ops(v->disk),
 	                .identity = {.cluster = "sim",
 	                             .node_id = v->id,
