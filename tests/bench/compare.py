@@ -117,8 +117,17 @@ def small_puts():
                 if result:
                     curves.setdefault(system, {})[clients] = result
     add_row("processor time of all servers for a put, clients: 256", "µs", a["cpu_us"], "etcd", b.get("cpu_us"), most=0.2)
-    half = min(curves["raftfs"].values(), key=lambda r: abs(r["ops_s"] - a["ops_s"] / 2))
-    add_row(f"99th percentile at {half['ops_s'] / a['ops_s']:.0%} of the highest rate", "µs", half["p99_us"], "median", half["p50_us"], most=3)
+
+
+def slow_puts():
+    """A percentile needs longer runs than a rate. These also include flushes and the deletion of old log files."""
+    curve = curves.get("raftfs", {})
+    harness.check(CLIENTS[-1] in curve, "the highest rate is not known")
+    highest = curve[CLIENTS[-1]]["ops_s"]
+    clients = min(curve, key=lambda n: abs(curve[n]["ops_s"] - highest / 2))
+    with raftfs(8) as load:
+        half, = in_turn(partial(load, "put", 16, clients, 1000))
+    add_row(f"99th percentile at {half['ops_s'] / highest:.0%} of the highest rate", "µs", half["p99_us"], "median", half["p50_us"], most=3)
 
 
 def other_requests():
@@ -177,7 +186,7 @@ def mount_and_local_fuse():
 
 def main():
     out = Path(sys.argv[1]) if sys.argv[1:] else harness.TREE / "docs/bench"
-    for part in (mount_and_local_fuse, small_puts, other_requests, many_keys, mount_and_disk, many_holders):
+    for part in (mount_and_local_fuse, small_puts, slow_puts, other_requests, many_keys, mount_and_disk, many_holders):
         try:
             part()
         except FAILURES as error:
