@@ -10,7 +10,7 @@
 #define RECORDS_MIN 16384u /* fewer records stay in the processor's cache anyway */
 _Static_assert(STORE_PREFETCH_MAX <= RECORD_GROUP_MAX, "the table finds a whole group at once");
 
-/* What is left of the path of one operation. */
+/* The remaining part of one operation's path. */
 struct path_rest {
 	uint64_t ino;
 	struct fs_str names; /* below `ino`; empty: only this inode is left */
