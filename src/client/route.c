@@ -342,6 +342,13 @@ static void retry_busy_later(struct client_req *r)
 	client_schedule(c);
 }
 
+/* A leader refuses a change with ENOSPC only if its own log has no copy of the change. But a newer
+ * leader may have a copy. So the client waits for the answer of the newest leader that it knows. */
+static bool is_outdated_refusal(const struct link *l, const struct client_req *r, int err)
+{
+	return err == -ENOSPC && l != l->client->target && l != chosen_for(l->client, r);
+}
+
 void route_take_reply(struct link *l, const struct wire_reply *reply)
 {
 	struct client *c = l->client;
@@ -384,6 +391,8 @@ void route_take_reply(struct link *l, const struct wire_reply *reply)
 		lock_queued(r, l, reply->result.value);
 	} else if (err == -ENOENT && r->waits_for != 0) {
 		lock_gone(r);
+	} else if (is_outdated_refusal(l, r, err)) {
+		retry_busy_later(r);
 	} else {
 		if (reply->result.index > c->index_seen)
 			c->index_seen = reply->result.index;

@@ -126,6 +126,15 @@ static uint32_t version_of(void *ctx, raft_id id)
 	return s->plan.raise != 0 ? FS_VERSION_TEST : FS_VERSION_MAX;
 }
 
+/* A former leader cannot know whether a newer one has made the change that it refuses because of
+ * full disks. A real client ignores such a refusal (src/client/route.c). */
+static void answer_client(struct sim_node *v, struct sim_client *c, const struct wire_reply *reply)
+{
+	if (reply->result.err != -ENOSPC ||
+	    raft_get_status(replica_raft(v->replica)).term >= c->leader_term)
+		client_reply(v->sim, c, reply);
+}
+
 static void answer(void *ctx, void *link, const struct wire_message *m)
 {
 	struct sim_node *v = ctx;
@@ -136,7 +145,7 @@ static void answer(void *ctx, void *link, const struct wire_message *m)
 	if (m->type != FRAME_REPLY && m->type != FRAME_REVOKE)
 		return;
 	if (at == SIM_MOUNTS_MAX)
-		client_reply(v->sim, link, m->reply);
+		answer_client(v, link, m->reply);
 	else if (v->mounts[at].life == v->sim->mounts[at].life)
 		mount_post(v->sim, SIM_TO_MOUNT, at, m);
 }
@@ -394,21 +403,24 @@ static void take_message(struct sim_node *v, const struct sim_message *m)
 static void take_request(struct sim_node *v, const struct sim_event *e)
 {
 	const struct wire_message m = {.type = FRAME_REQUEST, .request = e->request};
+	const struct raft_status st = raft_get_status(replica_raft(v->replica));
+	struct sim_client *sender = &v->sim->clients[e->client];
 	struct replica_client **c = &v->clients[e->client];
 	struct rfs_err err = {0};
 
+	if (st.role == RAFT_LEADER && st.term > sender->leader_term)
+		sender->leader_term = st.term;
 	/* A leader does not remember the requests that it has refused because of a full disk. So it
 	 * could execute another copy of such a request later. A real client has closed its
 	 * connection by then, and does not see the answer. Here, all copies must get the same
 	 * answer. */
-	if (e->request->id <= v->sim->clients[e->client].refused_id) {
-		client_reply(v->sim, &v->sim->clients[e->client],
+	if (e->request->id <= sender->refused_id) {
+		client_reply(v->sim, sender,
 		             &(struct wire_reply){.id = e->request->id, .result.err = -ENOSPC});
 		return;
 	}
 	if (*c == NULL)
-		*c = replica_add_client(v->replica, &v->sim->clients[e->client], FS_RIGHT_ADMIN,
-		                        "client");
+		*c = replica_add_client(v->replica, sender, FS_RIGHT_ADMIN, "client");
 	if (replica_receive_request(*c, &m, &err) != 0)
 		sim_fail(v->sim, "node %u refuses a request of client %u: %s", v->at + 1, e->client,
 		         err.msg);

@@ -190,7 +190,8 @@ struct sim_client {
 	bool busy;
 	struct fs_op op;
 	uint64_t request_id;
-	uint64_t refused_id; /* its latest request that was refused because of a full disk */
+	uint64_t refused_id;   /* its latest request that was refused because of a full disk */
+	raft_term leader_term; /* of the newest leader that has received one of its requests */
 	uint64_t asked_us;
 	raft_index committed; /* the last committed log entry when the request was first sent */
 	unsigned key;

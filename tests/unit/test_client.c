@@ -482,6 +482,30 @@ START_TEST(test_a_change_that_one_of_two_leaders_refused_waits_for_the_other)
 }
 END_TEST
 
+/* Node 1 does not know yet that it no longer leads, and its disk is full. */
+START_TEST(test_a_former_leaders_enospc_does_not_end_a_change_that_the_new_leader_has)
+{
+	struct fake_node *former = fake_node(f, 1), *leader = fake_node(f, 2);
+	struct got g;
+
+	start(1, 3);
+	put_and_wait();
+	former->frozen = true;
+	(void)put(&g, LONG_MS);
+	RUN_UNTIL(former->n_waiting > 0);
+	leader->swallows_requests = true;
+	fake_elect(f, 2);
+	RUN_UNTIL(leader->n_seen > 0);
+	former->refuse_with = -ENOSPC;
+	former->refusals = 1;
+	fake_thaw(former);
+	fake_elect(f, 1); /* the client receives the refusal before it learns of this election */
+	RUN_UNTIL(g.calls == 1);
+	ck_assert_uint_eq(former->refusals, 0);
+	ck_assert_int_eq(g.err, 0);
+}
+END_TEST
+
 START_TEST(test_a_keep_alive_reports_the_sessions_end_and_unsent_changes_use_a_new_one)
 {
 	struct got sent, unsent;
@@ -965,6 +989,8 @@ static void add_sessions(Suite *s)
 	tcase_add_test(t, test_an_idle_client_notices_a_silent_leader);
 	tcase_add_test(t, test_changes_refused_by_an_expired_session_are_repeated_in_a_new_one);
 	tcase_add_test(t, test_a_change_that_one_of_two_leaders_refused_waits_for_the_other);
+	tcase_add_test(t,
+	               test_a_former_leaders_enospc_does_not_end_a_change_that_the_new_leader_has);
 	tcase_add_test(t,
 	               test_a_keep_alive_reports_the_sessions_end_and_unsent_changes_use_a_new_one);
 	tcase_add_test(t, test_a_change_that_waits_for_a_session_expires_as_not_done);
