@@ -12,7 +12,8 @@
 
 #include "../base/check.h"
 
-#define STAGGER_PART 8u /* see shorten_election_timer() */
+/* Nodes that start an election early do so an eighth of election_min_ms apart. */
+#define STAGGER_PART 8u
 
 void raft_election_reset_timer(struct raft *r)
 {

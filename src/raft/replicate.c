@@ -11,10 +11,10 @@
  * hint tells where to continue. A peer with a slow disk accepts the heartbeat and gets no entry
  * twice.
  *
- * A commit needs only the fastest peers. The other peers are spare, and while small entries follow
- * each other quickly, the leader sends them several at once. That saves a spare peer most of its
- * disk syncs. If a fast peer fails, a commit is late by at most raft_opts.spare_delay_ms. Then the
- * spare peer acknowledges first, and is no longer spare.
+ * A commit needs only the fastest peers. A peer is spare if it answers quickly, but later than a
+ * quorum. The leader sends small entries to a spare peer in groups, which saves the peer most of its
+ * disk syncs. If a faster peer fails, a commit is late by at most raft_opts.spare_delay_ms. The spare
+ * peer then acknowledges first, and is no longer spare.
  *
  * Only raft_leader_flush() sends messages. The other functions only prepare that. */
 #include "raft_priv.h"
@@ -26,7 +26,7 @@
 /* A peer may reject a probe, so a probe carries few entries. It carries some because the first
  * probe of a new leader is usually accepted, which then saves a round trip. */
 #define PROBE_BYTES_MAX  4096u
-#define SPARE_QUICK_PART 4u /* an answer is quick if it takes this part of spare_delay_ms at most */
+#define SPARE_QUICK_PART 4u /* a quick answer takes at most a quarter of spare_delay_ms */
 
 static raft_index last_index(const struct raft *r)
 {
@@ -148,7 +148,8 @@ void raft_leader_log_durable(struct raft *r)
 
 /* ---- answers ---- */
 
-/* Count the leader as if its own sync had ended, because more peers cannot speed up that sync. */
+/* Like peer_match(), but count all entries of the leader, even those that it is still syncing. A
+ * peer is not needed just because the leader's disk is slower. */
 static uint64_t match_or_own_last(const void *ctx, raft_id id)
 {
 	const struct raft *r = ctx;
@@ -156,9 +157,9 @@ static uint64_t match_or_own_last(const void *ctx, raft_id id)
 	return id == r->opts.id ? last_index(r) : peer_match(r, id);
 }
 
-/* Whether the peer's new acknowledgement of `index` came quickly, and still after those of a quorum.
- * Slow syncs vary by much more time than fast ones. So with slow disks or networks, no peer is spare,
- * and each commit uses whichever peers are fastest at that moment. */
+/* Whether this acknowledgement makes the peer spare: it came quickly, but later than those of a
+ * quorum. A slow peer is never spare. The times of slow disks vary by milliseconds, so each commit
+ * should use whichever peers are fastest at that moment. */
 static bool shows_spare_peer(const struct raft *r, const struct raft_peer *p, raft_index index)
 {
 	return index + 1 >= p->next &&

@@ -11,7 +11,7 @@
 #define LAYERS_MAX      64u
 /* Clients wait while a flushed layer is released, and that takes time for each record. */
 #define RECORDS_TO_FLUSH 200000u
-#define RELEASE_AHEAD    16u /* records that are prefetched meanwhile */
+#define RELEASE_AHEAD    16u /* releasing a layer prefetches this many records ahead */
 /* Deletions take little memory, but the disk gets the space of their records back only after a flush. */
 #define DELETIONS_TO_FLUSH 20000u
 /* Larger records are file chunks. RocksDB's block cache and the kernel keep those. */

@@ -173,7 +173,7 @@ static void wait_for_compactions(const struct engine_rocks *r)
 	}
 }
 
-/* Write records to a table file. `scan` then is at the first remaining record. */
+/* Write records from `scan` to a table file. Leave `scan` at the first record that was not written. */
 static int write_table(const struct engine_rocks *r, const char *path, bool may_split,
                        struct engine_scan *scan, struct rfs_err *err)
 {
