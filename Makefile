@@ -262,6 +262,12 @@ fuzz-run: $(FUZZERS)
 $(B)/fuzz_%: $(B)/tests/fuzz/fuzz_%.o $(SUPPORT) $(LIB)
 	$(if $(V),,@echo '  LD   $@';) $(CXX) $(LDFLAGS) -fsanitize=fuzzer -o $@ $(filter %.o,$^) $(SUPPORT) $(LIB) $(LDLIBS)
 
+.PHONY: lint
+## lint: the layers; clang-format, clang-tidy, flake8, mypy and shellcheck for files added after 908e144
+lint:
+	@scripts/deps.sh build lint
+	@status=0; for check in scripts/layers.sh scripts/lint.py tests/lint/test_lint.py; do $$check || status=1; done; exit $$status
+
 ## tidy: layers, banned calls, formatting, clang-tidy, cppcheck
 tidy: deps-dev
 	@scripts/tidy.sh

@@ -1,13 +1,14 @@
 #!/bin/sh
 # Install the missing Debian or Ubuntu packages.
 #
-# usage: scripts/deps.sh [build] [test] [heavy] [dev] [web] [deb] [bench]      (build without arguments)
+# usage: scripts/deps.sh [build] [test] [heavy] [lint] [dev] [web] [deb] [bench]      (build without arguments)
 #   build  for `make all`: compilers, libraries and fuse3
 #   test   also for `make test`: the check library, and tools that the tests use
 #   heavy  also for `make heavy`: large programs that it runs on a mount
 #   web    also for `make test-web`: a browser
 #   deb    also for `make deb` and `make test-deb`
 #   bench  also for `make bench`: etcd, and a load generator for it
+#   lint   also for `make lint`: the linters, and the headers that the unit tests include
 #   dev    also for `make tidy`, `make cov` and `make fuzz`
 # Prints nothing if no package is missing. vendor/README.md explains why each library was chosen.
 set -u
@@ -21,6 +22,7 @@ HEAVY="acl fio nfs-ganesha-vfs libnfs-utils postgresql stress-ng vim"
 WEB="chromium"
 DEB="debhelper dpkg-dev fakeroot lintian debootstrap systemd-container iproute2 e2fsprogs"
 BENCH="python3 etcd-server golang-go golang-etcd-server-dev"
+LINT="check git python3 clang-format clang-tidy flake8 mypy shellcheck"
 DEV="clang clang-tidy clang-format clang-tools libclang-rt-dev cppcheck lcov valgrind shellcheck"
 
 fail() {
@@ -38,9 +40,10 @@ for group in "$@"; do
 	web) wanted="$wanted $WEB" ;;
 	deb) wanted="$wanted $DEB" ;;
 	bench) wanted="$wanted $BENCH" ;;
+	lint) wanted="$wanted $LINT" ;;
 	dev) wanted="$wanted $DEV" ;;
 	*)
-		echo "usage: scripts/deps.sh [build] [test] [heavy] [dev] [web] [deb] [bench]" >&2
+		echo "usage: scripts/deps.sh [build] [test] [heavy] [lint] [dev] [web] [deb] [bench]" >&2
 		exit 2
 		;;
 	esac

@@ -1,0 +1,87 @@
+#!/usr/bin/env bash
+# Check the layers of src/ and fuse/, at any depth (ARCHITECTURE.md, "The folders"). `make lint` and `make tidy` call this.
+set -u -o pipefail
+cd "$(dirname "$0")/.." || exit 1
+bad=0
+fail() { echo "layers: $*" >&2; bad=1; }
+
+# Print the layers that a file may include, directly or through other headers. A layer is fuse/, or a folder
+# of src/ or vendor/, with all folders below it.
+may_include() { # FILE
+	case $1 in
+	src/base/*) echo base ;;
+	src/metrics/*) echo "base metrics" ;;
+	src/raft/*) echo "base raft" ;;
+	src/wal/*) echo "base metrics wal" ;;
+	src/store/*) echo "base store rocksdb" ;;
+	src/wire/*) echo "base raft store wire" ;;
+	src/legacy/*) echo "base metrics raft wal store wire legacy" ;;
+	src/replica/*) echo "base metrics raft wal store wire replica" ;;
+	src/tls/*) echo "base tls" ;;
+	src/net/*) echo "base wire legacy tls net" ;;
+	src/config/*) echo "base tls config toml" ;;
+	src/client/*) echo "base wire tls net config client" ;;
+	src/api/*) echo "base metrics raft wal store wire replica tls config client api" ;;
+	src/node/*) echo "base metrics raft wal store wire legacy replica tls net config api node" ;;
+	src/raftd/*) echo "base wire legacy tls config client node raftd" ;;
+	# These commands open the data directory of a node, or a backup.
+	src/raftctl/backup_file.[ch] | src/raftctl/cmd_backup.c | src/raftctl/cmd_check.c | src/raftctl/cmd_recover.c | \
+		src/raftctl/cmd_restore.c)
+		echo "base metrics raft wal store wire legacy tls config client raftctl" ;;
+	src/raftctl/*) echo "base metrics wire tls config client raftctl" ;;
+	fuse/main.c) echo "base wire tls config client node fuse" ;; # may also start a node
+	fuse/*) echo "base wire tls config client fuse" ;;
+	esac
+}
+
+# Print each header that a file includes and may not know. The preprocessor follows the headers' own includes.
+find_forbidden_includes() { # FILE...
+	local word file='' allowed layer
+	gcc -MM -std=c11 -D_GNU_SOURCE "$@" | tr -s ' \\\n' '\n' |
+		sed -E ':again; s|/\./|/|; t again; s|[^/]+/\.\./||; t again' | while read -r word; do # a/../b is b
+		case $word in
+		'') continue ;;
+		*.o:) file='' && continue ;;
+		src/* | vendor/*) layer=${word#*/} ;;
+		*) layer=$word ;;
+		esac
+		if [ -z "$file" ]; then
+			file=$word
+			allowed=$(may_include "$file")
+		fi
+		[[ -z $allowed || " $allowed " == *" ${layer%%/*} "* ]] || echo "$file includes $word"
+	done
+}
+
+# Print pairs of files of fuse/ without their suffix: the one that includes, and the included one.
+fuse_includes() {
+	local file included
+	grep -rHo --include='*.[ch]' '^#include "[^"]*' fuse | while IFS='"' read -r file included; do
+		file=${file%:*}
+		included=$(realpath -m --relative-to=. "${file%/*}/$included")
+		case $included in fuse/*) echo "${file%.*} ${included%.*}" ;; esac
+	done
+}
+
+mapfile -t files < <(find src fuse -name '*.[ch]' | sort)
+
+out=$(for file in "${files[@]}"; do [ -n "$(may_include "$file")" ] || echo "${file%/*}/"; done | sort -u)
+[ -z "$out" ] || fail "these folders belong to no layer. Add them to may_include() in scripts/layers.sh and to ARCHITECTURE.md:"$'\n'"$out"
+
+out=$(find_forbidden_includes "${files[@]}" | sort -u) || fail "gcc could not follow the includes: see its message above"
+[ -z "$out" ] || fail "includes that the layers forbid (to see through which header: gcc -H -fsyntax-only FILE):"$'\n'"$out"
+
+# Within fuse/ the #include lines must not form a circle (fuse/mount.h lists the layers).
+out=$(fuse_includes | tsort 2>&1 >/dev/null)
+[ -z "$out" ] || fail "fuse/ includes itself in a circle:"$'\n'"$out"
+
+# The consensus core is a pure function.
+out=$(grep -rnE --include='*.[ch]' '#include <(uv|time|pthread|unistd|stdio|sys/|rocksdb|fuse)' src/raft 2>&1)
+[ -z "$out" ] || fail "src/raft/ must stay pure:"$'\n'"$out"
+
+# A replica has no threads, sockets, clocks or randomness of its own.
+out=$(grep -rnE --include='*.[ch]' '#include (<(uv|time|pthread|sys/|unistd)|".*base/clock)' src/replica 2>&1)
+[ -z "$out" ] || fail "src/replica/ must not know the machine it runs on:"$'\n'"$out"
+
+[ "$bad" -eq 0 ] && echo "layers: ${#files[@]} files keep to their layers"
+exit "$bad"

@@ -1,0 +1,185 @@
+#!/usr/bin/python3
+"""Tests of scripts/lint.py, scripts/layers.sh and .ci/run, each in a small repository of its own. `make lint` runs them."""
+
+import os
+import re
+import shutil
+import subprocess
+import tempfile
+import unittest
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+TOOLS = [".ci/run", ".clang-format", ".clang-tidy", ".flake8", ".gitignore", "scripts/layers.sh", "scripts/lint.py",
+         "scripts/new_files.py"]
+ENVIRONMENT = {**{name: value for name, value in os.environ.items() if not name.startswith(("GIT_", "MAKE"))},
+               "GIT_CONFIG_GLOBAL": os.devnull, "GIT_CONFIG_SYSTEM": os.devnull}
+
+UNUSED_PARAMETER = "int first(int a, int b)\n{\n\treturn a + 1;\n}\n"
+REDUNDANT = "static inline int zero(int a)\n{\n\treturn a - a;\n}\n"
+DIVIDE = "static inline int divide(int a, int b)\n{\n\treturn a / b;\n}\n"
+UNQUOTED = "#!/usr/bin/env bash\nrm $1\n"
+UNTYPED = "def same(x):\n    return x\n"
+
+
+def badly_formatted(names):
+    return "".join(f"int   variable_{name}  =  {name};\n" for name in names)
+
+
+class Repository(unittest.TestCase):
+    def setUp(self):
+        self.base = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="raftfs-lint-")))
+        self.root = self.base / "repository"
+        for tool in TOOLS:
+            (self.root / tool).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(ROOT / tool, self.root / tool)
+        self.write("src/base/old.c", badly_formatted(range(100)))
+        self.write("src/base/old.h", REDUNDANT + DIVIDE)
+        self.git("init", "--initial-branch=main")
+        self.since = self.commit()
+
+    def call(self, *command):
+        done = subprocess.run(command, cwd=self.root, env=ENVIRONMENT, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        return done.returncode, done.stdout
+
+    def git(self, *arguments):
+        status, output = self.call("git", "-c", "user.name=test", "-c", "user.email=test@localhost", *arguments)
+        self.assertEqual(status, 0, output)
+        return output.strip()
+
+    def commit(self):
+        self.git("add", "--all")
+        self.git("commit", "--message=change")
+        return self.git("rev-parse", "HEAD")
+
+    def write(self, path, text):
+        (self.root / path).parent.mkdir(parents=True, exist_ok=True)
+        (self.root / path).write_text(text)
+
+    def move(self, source, target):
+        os.renames(self.root / source, self.root / target)
+
+    def lint(self, *options):
+        return self.call("scripts/lint.py", "--since", self.since, *options)
+
+    def expect_new(self, *paths):
+        self.assertEqual(self.lint("--list"), (0, "".join(f"{path}\n" for path in paths)))
+
+
+class Linters(Repository):
+    def test_each_linter_rejects_a_new_file_with_a_fault(self):
+        faults = {
+            ("clang-format", "tests/unit/format.c"): badly_formatted([1]),
+            ("clang-tidy", "src/base/deep/er/tidy.c"): UNUSED_PARAMETER,
+            ("clang-tidy", "src/base/not_included.h"): REDUNDANT,
+            ("clang-tidy", "src/base/no_compile.c"): '#include "missing.h"\n',
+            ("clang-tidy", "vendor/x/tidy.cc"): UNUSED_PARAMETER,
+            ("flake8", "tests/e2e/unused.py"): "import os\n",
+            ("flake8", "tests/no_suffix"): "#!/usr/bin/python3\nimport os\n",
+            ("mypy", "scripts/untyped.py"): UNTYPED,
+            ("shellcheck", "scripts/with space.sh"): UNQUOTED,
+            ("shellcheck", "debian/no_suffix"): UNQUOTED,
+        }
+        for number, ((_, path), text) in enumerate(faults.items()):
+            self.write(path, text)
+            if number == 4:  # the other half stays untracked
+                self.commit()
+        status, output = self.lint()
+        self.assertEqual((status, set(re.findall(r"^lint: (\S+) rejects (.+):$", output, re.M))), (1, set(faults)), output)
+
+    def test_faults_of_old_files_do_not_count(self):
+        self.move("src/base/old.c", "src/store/moved.c")
+        self.write("src/store/new.c", '#include "../base/old.h"\n\nint crash(void)\n{\n\treturn divide(1, 0);\n}\n')
+        self.write("tests/untyped.py", UNTYPED)
+        self.assertEqual(self.lint(), (0, "lint: 2 new files, 0 with faults\n"))
+
+
+class NewFiles(Repository):
+    def test_a_file_stays_old_through_moves_and_edits_on_a_merged_branch(self):
+        self.git("switch", "--create", "side")
+        path = "src/base/old.c"
+        for step in range(1, 6):  # in the end, no line of the original is left
+            self.move(path, path := f"src/step{step}/name{step}.c")
+            self.write(path, badly_formatted(range(step * 20, step * 20 + 100)))
+            self.commit()
+        self.git("switch", "main")
+        self.write("new.c", "")
+        self.commit()
+        self.git("merge", "--no-edit", "side")
+        self.expect_new("new.c")
+
+    def test_a_file_that_is_moved_and_rewritten_at_once_stays_old_if_it_keeps_its_name(self):
+        self.move("src/base/old.c", "src/store/old.c")
+        self.write("src/store/old.c", UNUSED_PARAMETER)
+        self.expect_new()
+
+    def test_a_deleted_file_that_returns_stays_old(self):
+        self.git("rm", "src/base/old.c", "src/base/old.h")
+        self.commit()
+        self.git("checkout", self.since, "src")
+        self.move("src/base/old.c", "src/store/back.c")
+        self.expect_new()
+
+    def test_a_copy_is_new(self):
+        self.write("src/store/old.c", badly_formatted(range(100)))
+        self.expect_new("src/store/old.c")
+
+    def test_another_file_at_the_path_of_a_moved_one_is_new(self):
+        self.move("src/base/old.c", "src/store/moved.c")
+        self.write("src/base/old.c", UNUSED_PARAMETER * 20)
+        self.expect_new("src/base/old.c")
+        self.commit()
+        self.expect_new("src/base/old.c")
+
+    def test_without_history_lint_fails_and_says_why(self):
+        self.write("new.c", "")
+        self.commit()
+        self.git("clone", "--depth=1", self.root.as_uri(), str(self.base / "shallow"))
+        shutil.copytree(self.root, self.base / "tarball", ignore=shutil.ignore_patterns(".git"))
+        shutil.copytree(self.base / "tarball", self.root / "build/tarball")
+        for self.root in (self.base / "shallow", self.base / "tarball", self.root / "build/tarball"):
+            status, output = self.lint()
+            self.assertEqual(status, 2, output)
+            self.assertIn("needs a git clone with its history", output)
+
+
+class Layers(Repository):
+    def test_each_breach_of_the_layers_fails(self):
+        for path in ("src/raft/raft.h", "src/replica/replica.h", "src/legacy/legacy.h", "fuse/mount.h"):
+            self.write(path, "#pragma once\n")
+        self.write("src/node/deep/er/node.c", '#include "../../../legacy/legacy.h"\n')
+        self.write("fuse/handle.h", '#pragma once\n#include "mount.h"\n')
+        self.assertEqual(self.call("scripts/layers.sh")[0], 0)
+        for path, text, message in [
+            ("src/store/deep/er/a.c", '#include "../../../legacy/legacy.h"\n', "src/store/deep/er/a.c includes src/legacy/legacy.h"),
+            ("src/base/a.h", '#include "../raft/raft.h"\n', "src/base/a.h includes src/raft/raft.h"),
+            ("src/unknown/a.c", "", "belong to no layer"),
+            ("src/base/a.c", '#include "missing.h"\n', "could not follow the includes"),
+            ("src/raft/deep/a.c", "#include <stdio.h>\n", "must stay pure"),
+            ("src/replica/a.c", "#include <time.h>\n", "must not know the machine"),
+            ("fuse/mount.c", '#include "handle.h"\n', "in a circle"),
+        ]:
+            with self.subTest(path):
+                self.write(path, text)
+                status, output = self.call("scripts/layers.sh")
+                (self.root / path).unlink()
+                self.assertEqual(status, 1, output)
+                self.assertIn(message, output)
+
+
+class Ci(Repository):
+    def test_the_last_line_and_the_status_hide_no_failure(self):
+        for lint, test, expected in [
+            ("true", "echo 5 passed, 0 failed", (0, "6 passed, 0 failed")),
+            ("false", "echo 5 passed, 0 failed", (1, "5 passed, 1 failed")),
+            ("true", "echo 3 passed, 2 failed; false", (1, "4 passed, 2 failed")),
+            ("true", "echo 5 passed, 0 failed; false", (1, "6 passed, 1 failed")),
+            ("false", "false", (1, "0 passed, 2 failed")),
+        ]:
+            self.write("Makefile", f"lint:\n\t@{lint}\ntest:\n\t@{test}\n")
+            status, output = self.call(".ci/run")
+            self.assertEqual((status, output.splitlines()[-1]), expected, output)
+
+
+if __name__ == "__main__":
+    unittest.main()
