@@ -12,10 +12,10 @@ SIM_SEEDS=${SIM_SEEDS:-}
 export RAFTFS_BIN MODE CK_DEFAULT_TIMEOUT="${CK_DEFAULT_TIMEOUT:-120}"
 [ $# -gt 0 ] || set -- unit golden sim e2e
 
-passed=0 failed=0
+passed=0 failed=0 sim_pid=''
 logs=$(mktemp -d)
 log=$logs/last
-trap 'rm -rf "$logs"' EXIT
+trap '[ -z "$sim_pid" ] || kill "$sim_pid" 2>/dev/null; rm -rf "$logs"' EXIT
 
 # Add the counts of a program. A program that ended without counts is one failure.
 count() { # NAME STATUS PASSED FAILED
@@ -47,17 +47,37 @@ run_unit() {
 	done
 }
 
-# Run a program whose last line is "NAME: N passed, N failed".
-run_counting() { # NAME COMMAND…
-	local name=$1 status p f
-	shift
-	"$@" 2>&1 | tee "$log"
-	status=${PIPESTATUS[0]}
+# Add the counts of a program whose last line in $log is "NAME: N passed, N failed".
+count_log() { # NAME STATUS
+	local name=$1 status=$2 p f
 	p=$(sed -n 's/^'"$name"': \([0-9]*\) passed, \([0-9]*\) failed.*/\1/p' "$log" | tail -1)
 	f=$(sed -n 's/^'"$name"': \([0-9]*\) passed, \([0-9]*\) failed.*/\2/p' "$log" | tail -1)
 	count "$name" "$status" "${p:-0}" "${f:-0}"
 }
 
+run_counting() { # NAME COMMAND…
+	local name=$1
+	shift
+	"$@" 2>&1 | tee "$log"
+	count_log "$name" "${PIPESTATUS[0]}"
+}
+
+# The simulator computes for minutes and has no deadlines, while the other tests mostly wait. So it runs beside them, with
+# the lowest priority.
+start_sim() {
+	nice -n 19 "$B/simulator" ${SIM_SEEDS:+--seeds "$SIM_SEEDS"} --quick >"$logs/sim" 2>&1 &
+	sim_pid=$!
+}
+
+finish_sim() {
+	local status
+	wait "$sim_pid"
+	status=$? sim_pid=''
+	tee "$log" <"$logs/sim"
+	count_log sim "$status"
+}
+
+[[ " $* " != *" sim "* ]] || start_sim
 for tier in "$@"; do
 	case $tier in
 	unit) run_unit ;;
@@ -65,7 +85,7 @@ for tier in "$@"; do
 		run_counting golden "$B/golden" tests/golden/*.txt
 		run_counting known-bugs tests/mutants/known-bugs.sh --check
 		;;
-	sim) run_counting sim "$B/simulator" ${SIM_SEEDS:+--seeds "$SIM_SEEDS"} --quick ;;
+	sim) ;;
 	e2e) run_counting e2e /usr/bin/python3 tests/e2e/run.py -j "${E2E_JOBS:-3}" ;;
 	*)
 		echo "scripts/test.sh: no tier named $tier" >&2
@@ -73,5 +93,6 @@ for tier in "$@"; do
 		;;
 	esac
 done
+[ -z "$sim_pid" ] || finish_sim
 echo "$passed passed, $failed failed"
 [ "$failed" -eq 0 ]
