@@ -79,6 +79,12 @@ static void on_watchdog(uv_timer_t *t)
 	ck_abort_msg("the test has waited for a condition for ten seconds");
 }
 
+void bed_begin_wait(void)
+{
+	uv_update_time(&bed.loop);
+	ck_assert_int_eq(uv_timer_start(&bed.watchdog, on_watchdog, 10000, 0), 0);
+}
+
 void bed_setup(void)
 {
 	struct rfs_err err = {0};
@@ -86,7 +92,7 @@ void bed_setup(void)
 	memset(&bed, 0, sizeof(bed));
 	ck_assert_int_eq(uv_loop_init(&bed.loop), 0);
 	ck_assert_int_eq(uv_timer_init(&bed.loop, &bed.watchdog), 0);
-	ck_assert_int_eq(uv_timer_start(&bed.watchdog, on_watchdog, 10000, 0), 0);
+	bed_begin_wait();
 	uv_unref((uv_handle_t *)&bed.watchdog);
 	bed.node = (struct net_identity){.cluster = "demo", .node_id = 1, .incarnation = 11};
 	bed.dialler = (struct net_identity){.cluster = "demo"};
@@ -134,6 +140,7 @@ void bed_teardown(void)
 
 void bed_settle(void)
 {
+	bed_begin_wait();
 	for (int i = 0; i < 50; i++)
 		uv_run(&bed.loop, UV_RUN_NOWAIT);
 }
@@ -215,6 +222,7 @@ int raw_accept(int fd)
 {
 	int got;
 
+	bed_begin_wait();
 	while ((got = accept(fd, NULL, NULL)) < 0) {
 		ck_assert_int_eq(errno, EAGAIN);
 		uv_run(&bed.loop, UV_RUN_NOWAIT);
@@ -235,6 +243,7 @@ void raw_send_buf(int fd, struct buf *b)
 
 bool raw_read(int fd, struct buf *b, size_t until)
 {
+	bed_begin_wait();
 	while (b->len < until) {
 		ssize_t n = recv(fd, buf_reserve(b, 65536), 65536, MSG_DONTWAIT);
 

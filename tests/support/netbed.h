@@ -52,11 +52,16 @@ struct end *bed_dial_to(const char *host, uint16_t port, uint64_t to_node);
 /* Connect to the listener, and wait until both ends of the connection are ready. */
 void bed_connect(struct end **dialled, struct end **accepted);
 
+/* The test fails if the event loop still runs ten seconds after the last call of this function.
+ * Each wait calls it, because a test with hundreds of short waits takes longer on a busy host. */
+void bed_begin_wait(void);
+
 /* Run the event loop until `cond` is true. The test fails after ten seconds, or when the loop has
  * nothing left to do. */
 #define BED_UNTIL(cond)                                                                            \
 	do {                                                                                       \
 		bool alive_ = true;                                                                \
+		bed_begin_wait();                                                                  \
 		while (!(cond)) {                                                                  \
 			ck_assert_msg(alive_,                                                      \
 			              "the event loop has nothing left to do, but this condition " \
