@@ -24,6 +24,9 @@
  * and further ones wait. */
 #define SHAKE_WINDOW_NS 10000000u
 #define SHAKE_BUDGET_NS 2500000u
+/* If a step of a handshake takes longer, the process was probably not running. Counted in full, a
+ * pause would keep all new connections out for three times as long as it has lasted. */
+#define SHAKE_STEP_NS_MAX 50000000u
 
 /* ---- logging ---- */
 
@@ -189,7 +192,7 @@ bool listener_may_shake(struct net_conn *c)
 
 void listener_spent(struct net_conn *c, uint64_t ns)
 {
-	c->listener->spent_ns += ns;
+	c->listener->spent_ns += ns < SHAKE_STEP_NS_MAX ? ns : SHAKE_STEP_NS_MAX;
 }
 
 /* ---- accepting ---- */

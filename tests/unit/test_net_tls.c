@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
+#include "../../src/net/conn_priv.h"
 #include "../../src/tls/stream.h"
 #include "../support/certs.h"
 #include "../support/netbed.h"
@@ -249,9 +250,11 @@ static struct tls_stream *hand_stream(struct tls_context *t, int fd, size_t cut,
 	struct buf plain, in;
 	struct rfs_err err;
 	bool greeted = false;
+	unsigned idle_turns = 0;
 
 	buf_init(&plain);
 	buf_init(&in);
+	bed_begin_wait();
 	for (*said = 0;;) {
 		struct buf *out = tls_stream_out(s);
 		size_t n = out->len < cut - *said ? out->len : cut - *said;
@@ -265,6 +268,8 @@ static struct tls_stream *hand_stream(struct tls_context *t, int fd, size_t cut,
 		got = recv(fd, buf_reserve(&in, 65536), 65536, MSG_DONTWAIT);
 		if (got > 0)
 			ck_assert_int_eq(tls_stream_take(s, in.data, (size_t)got, &plain, &err), 0);
+		else if (idle_turns++ > 2) /* the node delays the handshake: do not spin */
+			usleep(1000);
 		if (tls_stream_is_ready(s) && !greeted) {
 			wire_put(&b, FRAME_HELLO, &h);
 			ck_assert_int_eq(tls_stream_seal(s, &b, &err), 0);
@@ -340,6 +345,7 @@ static void answer_cut(struct tls_context *t, size_t cut, struct end *d, int lis
 
 	buf_init(&plain);
 	buf_init(&in);
+	bed_begin_wait();
 	for (*said = 0; *said < cut && !tls_stream_is_ready(s);) {
 		struct buf *out = tls_stream_out(s);
 		size_t n = out->len < cut - *said ? out->len : cut - *said;
@@ -467,6 +473,17 @@ START_TEST(test_handshakes_that_come_at_once_take_turns)
 }
 END_TEST
 
+START_TEST(test_a_pause_of_the_process_during_a_handshake_keeps_nobody_out)
+{
+	struct end *d, *a;
+
+	call_as(certs_named(CERT_CLIENT, "alice"));
+	bed_connect(&d, &a);
+	listener_spent(a->conn, 60ull * 1000000000); /* the process was stopped for a minute */
+	bed_connect(&d, &a);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("net_tls");
@@ -497,6 +514,7 @@ int main(void)
 	tcase_add_test(t, test_an_unfinished_handshake_times_out);
 	tcase_add_test(t, test_unfinished_handshakes_do_not_keep_others_out);
 	tcase_add_test(t, test_handshakes_that_come_at_once_take_turns);
+	tcase_add_test(t, test_a_pause_of_the_process_during_a_handshake_keeps_nobody_out);
 	suite_add_tcase(s, t);
 	srunner_run_all(sr, CK_ENV);
 	failed = srunner_ntests_failed(sr);
