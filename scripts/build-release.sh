@@ -1,0 +1,38 @@
+#!/bin/sh
+# Build the programs of released commits from git, into build/releases/COMMIT/bin.
+#
+# usage: scripts/build-release.sh COMMIT...
+# Programs that are there already are not built again.
+# RAFTFS_RELEASES names a directory that has them as COMMIT/bin. Then nothing is built.
+set -eu
+cd "$(dirname "$0")/.."
+releases=${RAFTFS_RELEASES:-build/releases}
+
+fail() {
+	echo "scripts/build-release.sh: $*" >&2
+	exit 1
+}
+
+[ $# -gt 0 ] || fail "name at least one commit"
+for commit in "$@"; do
+	tree=$releases/$commit
+	if [ -x "$tree/bin/raftd" ] && [ -x "$tree/bin/raftctl" ] && [ -x "$tree/bin/raftfs" ]; then
+		continue
+	fi
+	[ -z "${RAFTFS_RELEASES:-}" ] || fail "$tree/bin lacks the programs. To build them, unset RAFTFS_RELEASES"
+	git cat-file -e "$commit^{commit}" 2>/dev/null ||
+		fail "this repository does not have the commit $commit. In a shallow clone, type: git fetch --unshallow"
+	echo "building $commit in $tree"
+	mkdir -p "$tree"
+	git archive "$commit" | tar -x -C "$tree"
+	# The first releases include private headers of toml++, which its version 3.4 has renamed.
+	if ! grep -q 'toml++/impl' vendor/toml/toml.cc && [ ! -e /usr/include/toml++/impl/preprocessor.h ]; then
+		cp vendor/toml/toml.cc "$tree/vendor/toml/"
+	fi
+	# Each release installs its own packages. A newer compiler may warn about its code.
+	(cd "$tree" && scripts/deps.sh build)
+	env -u MAKEFLAGS -u MFLAGS make -s -C "$tree" -j"$(nproc)" MODE=release EXTRA_FLAGS=-Wno-error programs >"$tree/build.log" 2>&1 || {
+		tail -20 "$tree/build.log" >&2
+		fail "$commit does not build; $tree/build.log has all messages"
+	}
+done

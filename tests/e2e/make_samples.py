@@ -1,0 +1,296 @@
+#!/usr/bin/python3
+"""Makes the stored samples in tests/samples/ with the programs of a release: make_samples.py COMMIT [SAMPLE...]
+
+Each manifest is what the release shows when it opens the finished archive. The script also checks that this equals
+what the mount showed before the nodes were killed. tests/samples/README.md describes the samples.
+"""
+
+import json
+import lzma
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+import traceback
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+
+import harness  # noqa: E402
+from disks import MIB, SmallDisk  # noqa: E402
+from harness import check, cluster_toml, equal, wait_for  # noqa: E402
+from releases import release  # noqa: E402
+from sample_files import commit_at_close, create_files, create_plain_files, create_vanishing, hold_files, pattern  # noqa: E402
+from samples import (API_PORT, HOME, SAMPLES, Embedded, SampleCluster, command, compare, describe,  # noqa: E402
+                     describe_plainly, describe_tree, known_fields, managed_hosts, own_home, own_network, unpack)
+from test_available import wait_saved  # noqa: E402
+
+FIRST = "5a7681b"  # has -o commit=close; has no owners, no etcd API, no saved copies and no `raftctl init`
+QUOTA = f"quota_bytes = {1 << 43}\n"
+HELD = "protocol_version_max = 1\n"  # in 5a7681b: no locks, xattrs, quotas, transactions, backups and changes of members
+DISK_BYTES = 512 * MIB  # gives segments of 4 MiB, and a flush after 4 MiB
+
+
+def pack(sample, directory, *names):
+    (SAMPLES / sample).parent.mkdir(exist_ok=True)
+    command("tar", "-c", "-I", "xz -9e", "-f", SAMPLES / f"{sample}.tar.xz", "--sort=name", "--numeric-owner",
+            "--mtime=@0", "-C", directory, *names)
+
+
+def write_manifest(sample, manifest):
+    text = json.dumps(manifest, indent=1, sort_keys=True) + "\n"
+    (SAMPLES / f"{sample}.json.xz").write_bytes(lzma.compress(text.encode()))
+
+
+def write_toml(directory, commit, ids, settings=QUOTA):
+    """Sessions last an hour, so that the locks and open files of a sample are still there while a test looks."""
+    directory.mkdir(exist_ok=True)
+    text = cluster_toml("sample", {id: 7000 + id for id in ids})
+    text = text.replace("\n\n[raft]", f"\n{settings}\n[raft]")
+    if commit != FIRST:
+        for id in ids:
+            text = text.replace(f"port = {7000 + id}\n", f"port = {7000 + id}\napi_port = {API_PORT + id}\n")
+    text += "\n[client]\nsession_timeout_ms = 3600000\n\n[log]\nkeep_entries = 20\n"
+    (directory / "cluster.toml").write_text(text)
+
+
+def lead(cluster, id):
+    """Restart leaders until node `id` leads. Protocol version 1 of 5a7681b has no `raftctl transfer`."""
+    while (leader := cluster.wait_leader()) != id:
+        cluster.kill(leader)
+        cluster.wait_leader()
+        cluster.start(leader)
+        cluster.wait_ready()
+
+
+def wait_for_version_2(cluster):
+    wait_for(lambda: {n["protocol_version"] for n in cluster.status().values()} == {2}, 10, "protocol version 2")
+
+
+def reopen(sample, *ids):
+    """What the release shows if these nodes of the sample start."""
+    directory = Path(tempfile.mkdtemp(dir=HOME))
+    unpack(sample, directory)
+    with SampleCluster(directory) as cluster:
+        is_held = HELD in cluster.toml.read_text()
+        cluster.toml.write_text(cluster.toml.read_text().replace(HELD, ""))
+        cluster.start(*ids)
+        cluster.wait_ready()
+        if is_held:  # only version 2 can show the versions of files, and it needs all nodes
+            cluster.ctl("get", "logged-early")
+            cluster.start()
+            wait_for_version_2(cluster)
+        return cluster.describe()
+
+
+def differences(tree, shown):
+    return {key for key in {**tree, **shown} if known_fields(tree.get(key), shown.get(key)) != shown.get(key)}
+
+
+def make_backup(commit, sample, backup, shown):
+    directory = HOME / "restored"
+    write_toml(directory, commit, [1])
+    shutil.copy(backup, directory / "backup")
+    pack(sample, directory, "backup", "cluster.toml")
+    with SampleCluster(directory, 1) as cluster:
+        cluster.ctl("restore", backup, "--id", 1)
+        cluster.start()
+        cluster.wait_ready()
+        if commit == FIRST:
+            wait_for_version_2(cluster)
+        restored = cluster.describe()
+    equal(differences(restored["tree"], shown["tree"]), set(), "files that differ in the restored backup")
+    write_manifest(sample, {"tree": restored["tree"], **{k: v for k, v in restored.items() if v == shown.get(k)}})
+
+
+def make_cluster(commit, suffix="", settings=QUOTA):
+    """Makes the samples "cluster" and "backup"."""
+    directory, held, complete = HOME / "cluster", [], settings != HELD
+    founders = [1, 2, 4] if complete else [1, 2, 3]
+    write_toml(directory, commit, founders, settings)
+    SmallDisk(directory / "data", DISK_BYTES)
+    cluster = SampleCluster(directory)
+    cluster.ids = founders
+    cluster.start()
+    cluster.wait_ready()
+    if commit == FIRST and complete:
+        wait_for_version_2(cluster)
+    mount = cluster.mount("sample", "acl" if complete else "")
+
+    def fill(name):
+        if not complete:
+            create_plain_files(mount / name)
+            cluster.ctl("set", f"{name}/keys/color", "blue")
+            cluster.ctl("delete", "--recursive", f"{name}/a")
+            return
+        create_files(mount / name, cluster.output)
+        if commit != FIRST:
+            held.append(create_vanishing(mount / name, cluster.api()))
+        else:
+            closing = cluster.mount("closing", "commit=close")
+            commit_at_close(closing / name)
+            closing.stop()
+
+    fill("flushed")
+    held += hold_files(mount / "flushed", complete)
+    (mount / "large").write_bytes(pattern("large", 2 * MIB + 1))
+    with open(mount / "freed", "wb") as f:
+        for _ in range(40 * 64):
+            f.write(b"x".ljust(16384, b"\0"))
+    if complete:
+        cluster.join(3)  # receives a snapshot, because the log was cut
+        cluster.ctl("member", "add", 3, cluster.address(3))
+        wait_for(lambda: cluster.members()[3][0] == "voter", 20, "node 3 to vote")
+        cluster.joined.clear()
+        write_toml(directory, commit, [1, 2, 3, 4], settings)
+    cluster.wait_agreed()
+    for id in cluster.ids:  # a node flushes when it stops; what follows is only in the logs
+        cluster.stop(id)
+        cluster.start(id)
+        cluster.wait_ready()
+    lead(cluster, 1)
+    if complete:
+        cluster.ctl("member", "remove", 4)
+        cluster.kill(4)
+        cluster.ids.remove(4)
+        write_toml(directory, commit, [1, 2, 3], settings)
+    (mount / "logged-early").write_text("all three nodes have this in their log")
+    (mount / "flushed/size-16385").rename(mount / "flushed/size-4097")
+    cluster.wait_agreed()
+    cluster.kill(3)
+    fill("logged")
+    uncommitted = os.open(mount / "uncommitted", os.O_WRONLY | os.O_CREAT, 0o644)
+    os.write(uncommitted, b"committed")
+    freed = os.open(mount / "freed", os.O_WRONLY)
+    held += hold_files(mount / "logged", complete)
+    shown = cluster.describe() if complete else {"tree": describe_tree(mount.path, describe_plainly)}
+    if complete:
+        cluster.ctl("backup", HOME / "backup")
+    equal(cluster.wait_leader(), 1, "the leader")
+
+    os.ftruncate(freed, 3)  # the nodes are killed while they free the rest
+    cluster.kill(2)
+    if os.fork() == 0:
+        try:
+            os.pwrite(uncommitted, b"only node 1 has this", 0)
+        finally:
+            os._exit(0)
+    logs = cluster.data(1).rglob("log-*")
+    wait_for(lambda logs=list(logs): any(b"only node 1 has this" in log.read_bytes() for log in logs), 5, "the last entry")
+    cluster.kill(1)
+    mount.kill()
+    for file in held:
+        harness.errno_of(file.close)
+    pack(f"{commit}/cluster{suffix}", directory, "cluster.toml", "data/1", "data/2", "data/3")
+
+    manifest = {"with node 1": reopen(f"{commit}/cluster{suffix}", 1, 3),
+                "without node 1": reopen(f"{commit}/cluster{suffix}", 2, 3)}
+    for name, changed in (("with node 1", {"/freed", "/uncommitted"}), ("without node 1", {"/freed"})):
+        equal(differences(manifest[name]["tree"], shown["tree"]), changed, f"files that differ after the restart {name}")
+    write_manifest(f"{commit}/cluster{suffix}", manifest)
+    if complete:
+        make_backup(commit, f"{commit}/backup", HOME / "backup", shown)
+
+
+def make_embedded(commit):
+    store = Embedded(HOME)
+    for name in ("flushed", "logged"):
+        mount = store.mount()
+        create_files(mount / name, store.output)
+        if name == "flushed":
+            mount.stop()
+    shown = describe(mount.path, store.output)
+    mount.kill()
+    pack(f"{commit}/embedded", HOME, "data")
+    unpack(f"{commit}/embedded", HOME / "again")
+    store = Embedded(HOME / "again")
+    compare(describe(store.mount().path, store.output), shown, "the embedded store after kill -9")
+    write_manifest(f"{commit}/embedded", shown)
+
+
+def make_saved(commit):
+    write_toml(HOME, commit, [1])
+    cluster = SampleCluster(HOME, 1)
+    cluster.start()
+    cluster.wait_ready()
+    writer, options = cluster.mount("writer", "acl"), f"acl,read=available,patience=0.1,saved={HOME}/saved"
+    for name in ("first", "appended"):  # the copy begins with the first directory, and gets the second as changes
+        create_files(writer / name, cluster.output)
+        (writer / name / "huge").unlink()  # does not fit
+        if name == "first":
+            saver = cluster.mount("saver", options)
+        wait_saved(cluster, saver)
+    shown = {"tree": describe_tree(writer.path)}
+    saver.kill()
+    writer.stop()
+    cluster.stop()
+    pack(f"{commit}/saved", HOME, "cluster.toml", "saved", "data")
+    compare({"tree": describe_tree(cluster.mount("saver", options).path)}, shown, "the saved copy")
+    write_manifest(f"{commit}/saved", shown)
+
+
+def make_init(commit):
+    """The clock is set back. So the hosts' certificates have expired in every run of the tests, not only in later ones."""
+    a, b, c, web = hosts = managed_hosts()
+    library = next(Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1"))
+    os.environ.update(LD_PRELOAD=str(library), FAKETIME="-400d", DONT_FAKE_MONOTONIC="1", NO_FAKE_STAT="1")
+    a.init("--cluster-name", "sample")
+    b.join(a.invitation)
+    c.join(b.invitation)
+    web.join(a.invite(), "--mount-only")
+    create_files(a / "files", a.ctl, acls=False)
+    shown = describe(a.mount, a.ctl)
+    commands = {host.name: host.args for host in hosts}
+    for host in reversed(hosts):
+        host.kill()
+    del os.environ["LD_PRELOAD"]
+    pack(f"{commit}/init", HOME, *(host.data.name for host in hosts))
+    write_manifest(f"{commit}/init", {"commands": commands, "state": shown})
+
+
+def makers(commit):
+    found = {"cluster": make_cluster, "embedded": make_embedded}
+    if commit == FIRST:
+        return {**found, "cluster-protocol-1": lambda c: make_cluster(c, "-protocol-1", HELD)}
+    return {**found, "saved": make_saved, "init": make_init}
+
+
+def make_inside(commit, name, directory):
+    """Runs in a PID namespace of its own, so all programs and mounts end with it."""
+    own_network()
+    own_home(directory)
+    os.umask(0o022)
+    try:
+        with release(commit):
+            makers(commit)[name](commit)
+    except Exception:
+        for log in harness.logs_of(HOME):
+            print(f"--- {log}\n{log.read_text(errors='replace')[-1000:]}")
+        traceback.print_exc()
+        sys.stdout.flush()
+        os._exit(1)
+    os._exit(0)
+
+
+def main(commit, *names):
+    command(harness.TREE / "scripts/build-release.sh", commit)
+    for name in names or makers(commit):
+        check(name in makers(commit), f"{commit} has only these samples: {', '.join(makers(commit))}")
+        began = time.monotonic()
+        with tempfile.TemporaryDirectory(prefix="raftfs-samples-") as directory:
+            # The shell stays the first process: it reaps orphans, and holds no file of a mount when it ends.
+            code = subprocess.call(["unshare", "--pid", "--fork", "--kill-child", "--mount-proc", "sh", "-c", '"$@"; exit',
+                                    "sh", sys.executable, __file__, "--inside", commit, name, directory])
+        if code != 0:
+            sys.exit(f"cannot make {commit}/{name}")
+        print(f"made {commit}/{name} in {time.monotonic() - began:.0f} s")
+
+
+if __name__ == "__main__":
+    if len(sys.argv) < 2 or sys.argv[1] in ("-h", "--help"):
+        sys.exit(__doc__)
+    if sys.argv[1] == "--inside":
+        make_inside(*sys.argv[2:])
+    main(*sys.argv[1:])

@@ -1,0 +1,34 @@
+"""The programs of the released commits, which scripts/build-release.sh builds.
+
+    with release("908e144"):
+        cluster.start(1)        # the raftd of that commit
+    cluster.start(2)            # today's raftd
+"""
+
+import os
+from contextlib import contextmanager
+from pathlib import Path
+
+import harness
+
+RELEASES = ("5a7681b", "908e144")
+
+
+def programs_of(commit):
+    path = harness.TREE / Path(os.environ.get("RAFTFS_RELEASES") or "build/releases") / commit / "bin"
+    harness.check((path / "raftd").exists(), f"{path} has no programs: run scripts/build-release.sh {commit}")
+    return path
+
+
+@contextmanager
+def programs_in(folder):
+    """Inside the `with` block, the harness starts the programs of this folder."""
+    before, harness.BIN = harness.BIN, folder
+    try:
+        yield
+    finally:
+        harness.BIN = before
+
+
+def release(commit):
+    return programs_in(programs_of(commit))
