@@ -168,6 +168,47 @@ START_TEST(test_malformed_text_that_breaks_an_assertion_is_an_error_with_its_lin
 }
 END_TEST
 
+/* The first and last characters that have a stand-in, and their neighbors. */
+#define NOT_ASCII                                                                                  \
+	"\xc2\xa0 é \u07ff\u0800 \u1fff\u2000 \u3042 \u3fff\u4000 \uf000\ufefd\uffff \U0001f600"
+
+START_TEST(test_characters_outside_of_ascii_arrive_unchanged)
+{
+	struct toml_doc *d =
+	        parse("\ufeff# " NOT_ASCII "\n"
+	              "basic = \"" NOT_ASCII "\"\n"
+	              "'" NOT_ASCII "' = '" NOT_ASCII "'\n"
+	              "continued = \"\"\"\\\n  é\\\n  \u3042\\\n  \ufefd\\u00e9\"\"\"\n");
+
+	ck_assert_str_eq(toml_string(get(d, "basic"), NULL), NOT_ASCII);
+	ck_assert_str_eq(toml_string(get(d, NOT_ASCII), NULL), NOT_ASCII);
+	ck_assert_str_eq(toml_string(get(d, "continued"), NULL), "é\u3042\ufefdé");
+	toml_free(d);
+}
+END_TEST
+
+START_TEST(test_an_error_names_the_character_that_is_in_the_file)
+{
+	static const char *const bad[][2] = {
+	        {"a = 1\né = 2\n", "é"},
+	        {"a = 1\nb = 2 \u3042\n", "\u3042"},
+	        {"a = 1\nb = '\U000d00e9'\n", "U+D0000"},
+	        {"a = 1\nb = \"\\U000d00e9\"\n", "U+D0000"},
+	        {"a = 1\nb = '\xc1\xa9'\n", "utf-8"},
+	};
+
+	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
+		char *error = NULL;
+		unsigned line = 0;
+
+		ck_assert_ptr_null(toml_parse(bad[i][0], strlen(bad[i][0]), &error, &line));
+		ck_assert_msg(line == 2 && strstr(error, bad[i][1]) != NULL,
+		              "case %zu: line %u: %s", i, line, error);
+		free(error);
+	}
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("toml");
@@ -183,6 +224,8 @@ int main(void)
 	tcase_add_test(t, test_malformed_text_gives_an_error_with_its_line);
 	tcase_add_test(t, test_absurd_nesting_is_an_error_and_not_a_crash);
 	tcase_add_test(t, test_malformed_text_that_breaks_an_assertion_is_an_error_with_its_line);
+	tcase_add_test(t, test_characters_outside_of_ascii_arrive_unchanged);
+	tcase_add_test(t, test_an_error_names_the_character_that_is_in_the_file);
 	srunner_run_all(r, CK_ENV);
 	failed = srunner_ntests_failed(r);
 	srunner_free(r);
