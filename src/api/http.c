@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <microhttpd.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/un.h>
@@ -245,10 +246,21 @@ void api_http_notify(struct api_http *h)
 	api_wake(h->api, 0);
 }
 
+/* MHD_run() can leave events in the epoll descriptor. For example, libmicrohttpd 1.0 adds a new
+ * connection only at the end of a run, and reads its request in the next one. */
+static bool needs_another_run(struct MHD_Daemon *daemon)
+{
+	const union MHD_DaemonInfo *info = MHD_get_daemon_info(daemon, MHD_DAEMON_INFO_EPOLL_FD);
+	struct pollfd events = {.fd = info->epoll_fd, .events = POLLIN};
+	unsigned MHD_LONG_LONG wait_ms;
+
+	return (MHD_get_timeout(daemon, &wait_ms) == MHD_YES && wait_ms == 0) ||
+	       poll(&events, 1, 0) != 0;
+}
+
 bool api_http_work(struct api_http *h)
 {
 	uint64_t end_ns;
-	unsigned MHD_LONG_LONG wait_ms;
 
 	if (!h->has_work)
 		return true;
@@ -256,7 +268,7 @@ bool api_http_work(struct api_http *h)
 	do {
 		h->has_work = false;
 		(void)MHD_run(h->daemon);
-		if (MHD_get_timeout(h->daemon, &wait_ms) == MHD_YES && wait_ms == 0)
+		if (needs_another_run(h->daemon))
 			api_http_notify(h);
 	} while (h->has_work && clock_mono_ns() < end_ns);
 	return !h->has_work;
