@@ -249,27 +249,48 @@ static void format_source(const struct mount_settings *s, char *out, size_t size
 		*out = *out == ',' || *out == '\\' ? '_' : *out;
 }
 
-static void format_options(const struct mount_settings *s, char *out, size_t size)
+/* Append the options for mount(2). libfuse 3.17 rejects atime, which only cancels an earlier
+ * noatime. So libfuse gets noatime if that is the last of the two, and otherwise neither. */
+static void format_kernel_options(const struct mount_options *o, struct buf *out)
+{
+	char *copy = mem_strdup((const char *)o->kernel.data), *rest = copy, *word;
+	bool noatime = false;
+
+	while ((word = strsep(&rest, ",")) != NULL) {
+		if (strcmp(word, "atime") == 0 || strcmp(word, "noatime") == 0)
+			noatime = word[0] == 'n';
+		else if (*word != '\0')
+			buf_printf(out, ",%s", word);
+	}
+	if (noatime)
+		buf_printf(out, ",noatime");
+	free(copy);
+}
+
+/* Returns the options for libfuse. The caller frees them. */
+static char *format_options(const struct mount_settings *s)
 {
 	const struct mount_options *o = s->options;
+	struct buf out = {0};
 	char source[256];
 
 	format_source(s, source, sizeof(source));
-	(void)snprintf(out, size, "fsname=%s,subtype=raftfs,max_read=%u%s%s%s%s", source,
-	               FS_READ_BYTES_MAX, o->check_permission ? ",default_permissions" : "",
-	               o->allow_other ? ",allow_other" : "", o->debug ? ",debug" : "",
-	               (const char *)o->kernel.data);
+	buf_printf(&out, "fsname=%s,subtype=raftfs,max_read=%u%s%s%s", source, FS_READ_BYTES_MAX,
+	           o->check_permission ? ",default_permissions" : "",
+	           o->allow_other ? ",allow_other" : "", o->debug ? ",debug" : "");
+	format_kernel_options(o, &out);
+	*buf_reserve(&out, 1) = '\0';
+	return (char *)out.data;
 }
 
 static int session_start(struct mount *m, const struct mount_settings *s, struct rfs_err *err)
 {
-	char options[1024];
+	char *options = format_options(s);
 	struct fuse_lowlevel_ops ops = operations;
 	char *argv[] = {"raftfs", "-o", options, NULL};
 	struct fuse_args args = FUSE_ARGS_INIT(3, argv);
 	int rc = 0;
 
-	format_options(s, options, sizeof(options));
 	fuse_set_log_func(on_libfuse_log);
 	libfuse_message[0] = '\0';
 	if (s->options->notify)
@@ -277,8 +298,11 @@ static int session_start(struct mount *m, const struct mount_settings *s, struct
 	m->session = fuse_session_new(&args, &ops, sizeof(ops), m);
 	fuse_opt_free_args(&args);
 	if (m->session == NULL)
-		return rfs_err_set(err, -EINVAL, "libfuse rejects the mount options %s: %s",
-		                   options, libfuse_message);
+		rc = rfs_err_set(err, -EINVAL, "libfuse rejects the mount options %s: %s", options,
+		                 libfuse_message);
+	free(options);
+	if (rc != 0)
+		return rc;
 	protocol_raise_page_limit(&m->protocol);
 	errno = 0;
 	if (fuse_session_mount(m->session, m->mountpoint) != 0) {
