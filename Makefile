@@ -104,10 +104,16 @@ $(B)/src/metrics/page.o: src/metrics/page.html
 	@mkdir -p $(@D)
 	$(Q)ld -r -b binary -z noexecstack -o $@ $<
 
-$(B)/%.o: %.c Makefile
+# Before anything is compiled: are the libraries new enough?
+$(B)/libraries.ok: scripts/check-libraries.sh
+	@mkdir -p $(@D)
+	$(Q)scripts/check-libraries.sh $(CXX) -std=c++17 $(EXTRA_FLAGS)
+	@touch $@
+
+$(B)/%.o: %.c Makefile | $(B)/libraries.ok
 	@mkdir -p $(@D)
 	$(if $(V),,@echo '  CC   $@';) $(CC) $(CPPFLAGS) $(CFLAGS) -c -o $@ $<
-$(B)/%.o: %.cc Makefile
+$(B)/%.o: %.cc Makefile | $(B)/libraries.ok
 	@mkdir -p $(@D)
 	$(if $(V),,@echo '  CXX  $@';) $(CXX) $(CPPFLAGS) $(CXXFLAGS) -c -o $@ $<
 
@@ -162,16 +168,22 @@ deb:
 	@scripts/deb.sh build/deb
 
 .PHONY: test-readme
-## test-readme: README's first screen, word for word, in a fresh Debian 12 (as above)
+## test-readme: README's first screen, word for word, in a fresh Debian (needs root and the network)
 test-readme:
 	@scripts/deps.sh deb
 	@scripts/test-readme.sh
 	@scripts/test-readme.sh reader
 
-## test-deb: install, use and remove the packages in a fresh Debian 12 (long; needs root and the network)
+## test-deb: install, use and remove the packages in a fresh Debian (long; needs root and the network)
 test-deb: deb
 	@scripts/test-deb.sh build/deb
 	@scripts/test-deb-hosts.sh build/deb
+
+.PHONY: test-debian12 test-debian13
+## test-debian13: make up, test (TESTS=) and deb in a fresh Debian 13; also test-debian12 (as test-deb)
+test-debian12 test-debian13:
+	@scripts/deps.sh deb
+	@scripts/test-debian.sh $(if $(filter %12,$@),bookworm,trixie) $(TESTS)
 
 # ---- tests ----
 

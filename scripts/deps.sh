@@ -1,5 +1,5 @@
 #!/bin/sh
-# Install the missing Debian or Ubuntu packages.
+# Install the missing packages of Debian 12 or 13.
 #
 # usage: scripts/deps.sh [build] [test] [heavy] [lint] [dev] [web] [deb] [bench]      (build without arguments)
 #   build  for `make all`: compilers, libraries and fuse3
@@ -64,7 +64,7 @@ missing() {
 }
 
 if ! command -v dpkg-query >/dev/null || ! command -v apt-get >/dev/null; then
-	fail "this is not Debian or Ubuntu. Install the equivalent of these packages yourself:
+	fail "this system has no apt-get. Install the equivalent of these packages yourself:
 $(echo "$wanted" | tr -s ' \t\n' ' ')"
 fi
 packages=$(missing)

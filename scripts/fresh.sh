@@ -1,9 +1,10 @@
 # shellcheck shell=bash
-# Functions to create a fresh Debian 12 for tests. Needs root and the network.
+# Functions to create a fresh Debian for tests. Needs root and the network.
 #
-#   fresh_make DIR    create one below DIR, and set root. build/bookworm caches the base system (from DEBIAN_MIRROR)
-#   inside CMD...     run a command in it
-#   fresh_remove      unmount everything in it, and delete it
+#   fresh_make DIR [SUITE]   create one below DIR, and set root. SUITE is the code name; the default is this machine's.
+#                            build/SUITE caches the base system (from DEBIAN_MIRROR)
+#   inside CMD...            run a command in it
+#   fresh_remove             unmount everything in it, and delete it
 
 me=$(basename "$0" .sh)
 say() { printf '%s\n' "$me: $*"; }
@@ -14,19 +15,20 @@ fail() { say "FAILED: $*" >&2; exit 1; }
 [ -n "${FRESH_NAMESPACE:-}" ] || FRESH_NAMESPACE=1 exec unshare --mount "$PWD/scripts/$me.sh" "$@"
 root=""
 
-fresh_make() { # DIR
-	local base=build/bookworm
-	[ -d $base ] || {
-		say "debootstrap bookworm"
+fresh_make() { # DIR [SUITE]
+	local suite=${2:-$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)}
+	local base=build/${suite:?cannot read the code name of this system from /etc/os-release}
+	[ -d "$base" ] || {
+		say "debootstrap $suite"
 		mkdir -p build
-		rm -rf $base.new
-		debootstrap --variant=minbase bookworm $base.new "${DEBIAN_MIRROR:-http://deb.debian.org/debian}" >$base.log 2>&1 ||
-			{ tail -20 $base.log >&2; exit 1; }
-		mv $base.new $base
+		rm -rf "$base.new"
+		debootstrap --variant=minbase "$suite" "$base.new" "${DEBIAN_MIRROR:-http://deb.debian.org/debian}" >"$base.log" 2>&1 ||
+			{ tail -20 "$base.log" >&2; exit 1; }
+		mv "$base.new" "$base"
 	}
 	root=$(mktemp -d "$(realpath "$1")/root.XXXXXX")
 	chmod 0755 "$root"
-	cp -a $base/. "$root/"
+	cp -a "$base/." "$root/"
 	cp /etc/resolv.conf "$root/etc/" 2>/dev/null || true
 	ln -sf ../proc/self/mounts "$root/etc/mtab" # fusermount3 needs it, and
 	mknod -m 0666 "$root/dev/fuse" c 10 229 # /dev/fuse

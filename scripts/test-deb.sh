@@ -1,5 +1,5 @@
 #!/bin/bash
-# Test the Debian packages in DIR in a fresh Debian 12. First without systemd: install them, run a node and a mount, and
+# Test the Debian packages in DIR in a fresh Debian. First without systemd: install them, run a node and a mount, and
 # remove them. Then boot systemd, and test the units, a reboot, an upgrade and the removal with three nodes.
 # usage: scripts/test-deb.sh DIR      (root, network, /dev/fuse)
 set -euo pipefail

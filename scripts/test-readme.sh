@@ -1,5 +1,5 @@
 #!/bin/bash
-# Run the commands on the first screen of README.md in a fresh Debian 12, and check their output.
+# Run the commands on the first screen of README.md in a fresh Debian, and check their output.
 # usage: scripts/test-readme.sh [USER]      (needs root, the network, /dev/fuse; ports 7001 to 7003 free)
 # Runs the commands as root, or as an ordinary USER with sudo. They clone the last commit of this tree.
 set -euo pipefail
