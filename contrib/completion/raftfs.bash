@@ -37,7 +37,7 @@ _raftfs_keys() { # PROGRAM WORD
 _raftctl() {
 	local program=$1 word=$2 before=$3 operands words
 	case $before in
-	--cluster | --data-dir | --mount | --restore | --state | --ca | --cert | --key)
+	--cluster | --data-dir | --mount | --restore | --state | --out | --ca | --cert | --key)
 		compopt -o filenames
 		mapfile -t COMPREPLY < <(compgen -f -- "$word")
 		return
@@ -93,7 +93,7 @@ _raftfs() {
 		list=${word%"${word##*,}"} last=${word##*,}
 		compopt -o nospace
 		mapfile -t COMPREPLY < <(compgen -P "$list" -W "subdir= ro rw uid= gid= umask= read=linearizable read=available read=local
-			patience= saved= saved_max= cache= id= timeout=
+			patience= saved= saved_max= cache= commit=write commit=close id= timeout=
 			logfile= ca= cert= key= notify acl noacl debug allow_other default_permissions exec noexec suid nosuid dev nodev noatime sync dirsync
 			_netdev nofail noauto" -- "$last")
 		;;

@@ -45,6 +45,7 @@ WORKS = [
     ("shell", r"blue.*", "key value size version"),
     ("cluster status", r"(.*\n)+1 +127\.0\.0\.1:\d+ +.* leader\n", "cluster data_directory nodes supervisor"),
     ("config check", r"cluster e2e\ndata_directory .*\nnode 1 127\.0\.0\.1:\d+\n", "file cluster data_directory nodes"),
+    ("config import {dir}/foreign", r"# From foreign(.*\n)+id = 1\n(.*\n)+", "file nodes toml"),
     ("backup {dir}/backup", r".*: state of index \d+, digest [0-9a-f]{16}, \d+ inodes, .*\n", "file index term digest inodes bytes chunks ms"),
     ("check {dir}/backup", r"(.+\n)+", "path kind index term digest inodes"),
     ("restore {dir}/backup --id 1 --data-dir {dir}/restored", r"(.*\n)+", "data_dir cluster id index digest inodes"),
@@ -166,6 +167,8 @@ config | too few
 config frob | frob
 config check {dir}/none | none
 config check {dir}/value | value:1
+config import | which FILE
+config import {dir}/value | line 1
 connect | too few
 connect x | HOST PORT
 connect 127.0.0.1 0 | HOST PORT
@@ -215,6 +218,7 @@ def prepared(env):
     cluster = env.cluster(n=1, more="[debug]\nallow_suspend = true\n")
     (env.dir / "value").write_text("a value")
     (env.dir / "txn").write_text("compare color exists\nset a 1\nset b 2\n")
+    (env.dir / "foreign").write_text("1 127.0.0.1 7001\n")
     return cluster, lambda row: [w.format(dir=env.dir, port=cluster.ports[1]) for w in row.split()]
 
 
