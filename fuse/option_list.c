@@ -127,6 +127,16 @@ static int parse_read(struct mount_options *o, const char *text, struct rfs_err 
 	                   text);
 }
 
+/* commit=close allows a mount to delay writes until close(2). Committing each write at once also
+ * keeps that promise, so both values behave alike. */
+static int parse_commit(struct mount_options *o, const char *text, struct rfs_err *err)
+{
+	o->commit_close = strcmp(text, "close") == 0;
+	if (o->commit_close || strcmp(text, "write") == 0)
+		return 0;
+	return rfs_err_set(err, -EINVAL, "-o commit=%s: must be write or close", text);
+}
+
 static int parse_subdir(struct mount_options *o, const char *text, struct rfs_err *err)
 {
 	size_t len = strlen(text);
@@ -211,7 +221,7 @@ static int parse_word(struct mount_options *o, const char *word, struct rfs_err 
 	        {"ca", NULL, &o->tls_ca},         {"cert", NULL, &o->tls_cert},
 	        {"key", NULL, &o->tls_key},       {"patience", parse_patience, NULL},
 	        {"saved", NULL, &o->saved},       {"saved_max", parse_saved_max, NULL},
-	        {"cache", parse_cache, NULL},
+	        {"cache", parse_cache, NULL},     {"commit", parse_commit, NULL},
 	};
 	const struct {
 		const char *name;

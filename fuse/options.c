@@ -40,6 +40,7 @@ const char options_help[] =
         "                         data can be old, but never older than what this mount\n"
         "                         has seen.\n"
         "  -o cache=SIZE|off      memory for cached reads, which are never stale (64M)\n"
+        "  -o commit=write|close  no effect: each write is committed when it returns\n"
         "  -o id=N                like --id N\n"
         "  -o timeout=SECONDS     how long a request may wait for the cluster (10)\n"
         "  -o logfile=PATH        log to this file; default: no log without -f\n"

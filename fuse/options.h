@@ -34,6 +34,7 @@ struct mount_options {
 	bool check_permission; /* the kernel checks permissions; see options_finish() */
 	bool debug;            /* -o debug: log every request */
 	enum read_mode read;   /* -o read= */
+	bool commit_close;     /* -o commit=close; only .raft/status depends on it */
 	bool ro;               /* -o ro */
 	bool notify;           /* -o notify: see notify/notify.h */
 	bool acl;              /* -o acl: the kernel checks access control lists */

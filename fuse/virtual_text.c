@@ -86,8 +86,9 @@ static void put_client(const struct mount *m, struct buf *b)
 	buf_printf(b, "session: %llu\ninflight: %zu\nretries: %llu\nreconnects: %llu\n",
 	           (unsigned long long)info.session, info.inflight,
 	           (unsigned long long)info.retries, (unsigned long long)info.reconnects);
-	if (info.last_error[0] != '\0')
-		buf_printf(b, "last_client_error: %s\n", info.last_error);
+	if (info.last_error[0] != '\0') /* both names have been released */
+		buf_printf(b, "last_client_error: %s\nlast_connection_error: %s\n", info.last_error,
+		           info.last_error);
 }
 
 /* Write how many requests of each kind the mount has sent: this shows what a program costs. */
@@ -172,6 +173,7 @@ void virtual_put_status(const struct mount *m, const struct survey *s, struct bu
 	           m->cluster, m->mountpoint, RAFTFS_VERSION, (int)getpid(),
 	           (unsigned long long)m->options->timeout_ms);
 	put_read_mode(m, b);
+	buf_printf(b, "commits: %s\n", m->options->commit_close ? "close" : "write");
 	if (m->options->notify)
 		put_notify_counts(&m->notify_counts, b);
 	if (m->options->subdir != NULL)

@@ -164,7 +164,7 @@ static const struct {
         {"timeout=2s", "-o timeout=2s"},
         {"timeout=nan", "-o timeout=nan"},
         {"timeout=1e9", "timeout=1e9"},
-        {"commit=close", "-o commit=close"},
+        {"commit=never", "-o commit=never"},
         {"notify,ro", "-o ro and notify"},
         {"acl,umask=022", "-o acl and umask="},
         {"uid=1,acl", "-o acl and uid="},
