@@ -15,6 +15,7 @@ struct file {
 	/* Opened with O_TRUNC, and the truncation is still pending; see truncation.h. */
 	bool must_truncate;
 	bool superseded;          /* another open file has truncated the inode since this open(2) */
+	bool write_unanswered;    /* a write with the truncation got no answer from the cluster */
 	bool capability_asked;    /* see file_answers_capability() */
 	struct buf text;          /* contents of a file in .raft/ at open(2) */
 	uint64_t end_offset;      /* offset at which the directory's listing ended; 0: unknown */

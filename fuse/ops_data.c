@@ -101,7 +101,7 @@ void file_release(struct mount *m, struct file *f)
 	if (f->must_truncate) {
 		i->n_must_truncate--;
 		/* close(2) did not truncate if the file seemed to have another descriptor. */
-		if (!f->superseded && !i->kept && i->truncation == NULL)
+		if (!f->superseded && !f->write_unanswered && !i->kept && i->truncation == NULL)
 			start_own(m, &(struct fs_op){.kind = FS_OP_WRITE,
 			                             .ino = i->ino,
 			                             .flags = FS_F_TRUNC | file_kill_suid(f->uid)});
@@ -233,7 +233,8 @@ void op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 
 	if (virtual_is(ino))
 		(void)fuse_reply_err(req, 0);
-	else if (!a.file->must_truncate || file_is_held_by(m, a.file, fuse_req_ctx(req)->pid))
+	else if (!a.file->must_truncate || a.file->write_unanswered ||
+	         file_is_held_by(m, a.file, fuse_req_ctx(req)->pid))
 		lock_end_process(m, req, a.file, a.lock_owner, 0);
 	else
 		request_start(m, req, &a);

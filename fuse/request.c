@@ -283,6 +283,8 @@ static void request_end(struct request *r, const struct fs_result *res)
 	if (i != NULL) {
 		if (truncates && code == 0)
 			truncation_applied(i, f);
+		else if (truncates && !was_alone && f != NULL && last_error_is_for(code))
+			f->write_unanswered = true;
 		if (truncates)
 			resume_after_truncation(i, code, was_alone);
 		end_fsyncs(i);

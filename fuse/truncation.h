@@ -9,7 +9,8 @@
  *   - a read of the inode by a process that holds the open file;
  *   - close(2).
  * An inode has one truncation under way at a time, and requests that depend on it wait for its
- * reply. If it fails, it stays pending.
+ * reply. If it fails, it stays pending. But if the first write fails for lack of a quorum, close(2)
+ * does not send the truncation: a failed `echo x > file` must not leave the file empty.
  *
  * Suppose that a file is opened twice with O_TRUNC, and that the first of the two truncates it and
  * writes. The truncation of the second is then superseded: it would remove contents that are newer
