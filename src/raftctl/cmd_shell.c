@@ -21,12 +21,21 @@ static void copy_known_nodes(struct ctl *ctl, const struct client_info *info)
 	memcpy(ctl->nodes, info->nodes, sizeof(ctl->nodes));
 }
 
+static bool is_known_node(const struct ctl *ctl, const struct config_node *at)
+{
+	for (const struct config_node *n = ctl->nodes; n < ctl->nodes + ctl->n_nodes; n++)
+		if (n->port == at->port && strcmp(n->host, at->host) == 0)
+			return true;
+	return false;
+}
+
 int shell_choose(struct shell *sh, const struct config_node *at, struct rfs_err *err)
 {
 	struct ctl *ctl = sh->ctl;
 	uint64_t give_up_ms = clock_mono_ms() + CHOSEN_UP_MS;
 	struct client_info info;
 
+	sh->has_left_cluster = sh->has_left_cluster || !is_known_node(ctl, at);
 	/* The chosen node may belong to another cluster, so connect with a new client. */
 	if (ctl->client != NULL)
 		ctl_close(ctl);
@@ -118,6 +127,9 @@ static int run_on_other_cluster(struct ctl *ctl, const struct ctl_args *args)
 
 static int run_args(struct shell *sh, struct ctl_args *args)
 {
+	/* An offline command, such as 'cluster status', needs the cluster file and no node. */
+	bool uses_file = args->command->offline && !sh->has_left_cluster;
+	const struct ctl_args *from = uses_file ? &sh->given : &sh->base;
 	struct ctl *ctl = sh->ctl;
 	int status;
 
@@ -128,9 +140,9 @@ static int run_args(struct shell *sh, struct ctl_args *args)
 		args->tls = sh->base.tls;
 	if (args->cluster != NULL || args->n_endpoints > 0)
 		return run_on_other_cluster(ctl, args);
-	args->cluster = sh->base.cluster;
-	args->n_endpoints = sh->base.n_endpoints;
-	memcpy(args->endpoints, sh->base.endpoints, sizeof(args->endpoints));
+	args->cluster = from->cluster;
+	args->n_endpoints = from->n_endpoints;
+	memcpy(args->endpoints, from->endpoints, sizeof(args->endpoints));
 	ctl->args = *args;
 	report_chosen_node(sh);
 	status = ctl_run(ctl);
@@ -265,6 +277,7 @@ static int shell_run(struct ctl *ctl)
 {
 	struct shell sh = {
 	        .ctl = ctl,
+	        .given = ctl->args,
 	        .base = ctl->args,
 	        .person = isatty(STDIN_FILENO) && isatty(STDOUT_FILENO),
 	        .keep_going = ctl_args_option(&ctl->args, "k") != NULL,

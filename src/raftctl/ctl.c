@@ -87,8 +87,12 @@ static int find_nodes(struct ctl *ctl, struct config *cfg, struct rfs_err *err)
 		                   "--data-dir %s: no cluster.toml can be read there",
 		                   ctl->args.data_dir);
 	if (rc != 0 && rc != -ENOENT) {
-		*err = none;
-		return rc;
+		if (!has_endpoints || ctl->args.cluster != NULL) {
+			*err = none;
+			return rc;
+		}
+		/* --endpoint needs no cluster file, so a file that nobody asked for is no error. */
+		(void)ctl_error(ctl, CTL_DONE, "the cluster file is ignored: %s", none.msg);
 	}
 	if (!has_endpoints || ctl->args.cluster != NULL)
 		memcpy(ctl->cluster, cfg->name, sizeof(ctl->cluster));

@@ -10,8 +10,10 @@
 
 struct shell {
 	struct ctl *ctl;
-	struct ctl_args base; /* options given to the shell, which also apply to its commands */
-	bool person;          /* input and output are a terminal: show a prompt */
+	struct ctl_args given; /* options given to the shell, which also apply to its commands */
+	struct ctl_args base;  /* the same, but `connect` replaces the cluster by its node */
+	bool has_left_cluster; /* `connect` has chosen a node that may be of another cluster */
+	bool person;           /* input and output are a terminal: show a prompt */
 	bool keep_going;
 	bool ended;
 	unsigned line;
