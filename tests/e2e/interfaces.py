@@ -1,0 +1,295 @@
+"""Uses the programs as scripts do, and describes what a script can rely on as lines of text, such as
+
+    json leader: .id is int
+    metric raftfs_role gauge
+
+Each function yields such lines for one kind of interface. The functions must also work with the programs of every
+release: if the programs lack something, its lines are missing. So add rows to the tables, but never change or remove one."""
+
+import fcntl
+import json
+import os
+import re
+import urllib.error
+import urllib.request
+
+from harness import Cluster, errno_of, free_ports, program, run, slow, wait_for
+
+MOUNT_OPTIONS = """
+    subdir=a subdir=/ uid=0 uid=4294967294 gid=0 umask=777 read=linearizable read=local read=available commit=write commit=close
+    read=available,patience=0.1 read=available,saved=/saved read=available,saved_max=4000 cache=off cache=64M id=1 timeout=0.001
+    timeout=3600 logfile=/log ca=ca.pem,cert=cert.pem,key=key.pem notify acl noacl debug allow_other default_permissions ro rw exec
+    noexec suid nosuid dev nodev atime noatime sync async dirsync defaults auto noauto nofail _netdev user nouser users nousers owner
+    noowner group nogroup relatime norelatime strictatime diratime nodiratime lazytime nolazytime nostrictatime silent loud
+    x-systemd.automount comment=x
+""".split()
+
+# For each table of the cluster file: settings, with the lowest and the highest value. Commas separate settings that need each other.
+SETTINGS = {
+    "cluster": "data_directory='d' protocol_version_max=1 protocol_version_max=2 quota_bytes=1 quota_bytes=9223372036854775807 "
+               "memory_bytes=8388608 memory_bytes=1099511627776",
+    "raft": "heartbeat_interval_ms=149 election_timeout_ms.min=2,election_timeout_ms.max=2,heartbeat_interval_ms=1 "
+            "election_timeout_ms.min=60000,election_timeout_ms.max=60000,heartbeat_interval_ms=59999",
+    "client": "session_timeout_ms=1000 session_timeout_ms=3600000",
+    "log": "keep_bytes=1048576 keep_bytes=1099511627776 keep_entries=1 keep_entries=1000000000",
+    "debug": "allow_suspend=true core_dumps=true",
+    "tls": "ca='a' ca='a',mode='optional' ca='a',mode='required' ca='a',cert='{id}',key='{id}' ca='a',client_cert='c',client_key='k'",
+    "node": "metrics_port=65535 metrics_port=2,metrics_host='0.0.0.0' api_port=65535 api_port=2,api_host='0.0.0.0'",
+}
+
+# Arguments of raftctl, run in this order in the test's directory. After "=", the text on standard output is data that scripts parse.
+COMMANDS = """
+    = set color blue
+    = set --create once 1
+    = set color red --if-version 99999
+    = set deep/er/key --file value
+    = set binary --file binary
+    = setval number 100
+    = get color
+    = get color --out out
+    = get binary
+    = get absent
+    = get deep
+    = get color/below
+    = getval number
+    = getval absent
+    = getval color/below
+    = show
+    = show --keys --prefix deep
+    = ls
+    = ls -l /deep/er/
+    = ls absent
+    = watch --from 1 --count 5
+    = txn holds
+    = txn fails
+    = lock list
+    = lock list /locked
+      lock break locked
+      lock break color
+    = quota set deep --bytes 1M --inodes 100
+    = quota get deep
+    = quota list
+    = quota remove deep
+    = quota get deep
+    = leader
+    = getleader
+      member add 7 {nobody} --learner
+      member promote 8
+    = member list
+    = status
+      monitor --once
+      transfer 1
+      transfer 8
+      connect {address}
+      cluster status
+      cluster stop
+    = config check
+    = config check value
+      config import foreign
+    = config import foreign --out imported{run}.toml
+      cert init authority{run} --name other
+      cert node authority{run} 5 --days 10
+      cert client authority{run} app
+      cert reader authority{run} app
+      cert admin authority{run} app
+      cert show authority{run}/node-5.pem
+      backup backup
+      check backup
+      restore backup --id 1 --data-dir restored{run}
+      check restored{run}
+      check cluster/data/1
+      export tree{run}
+      export tree.tar deep
+      import tree.tar again
+    = delete --recursive again
+    = delete deep
+    = delete absent
+      get ../wrong
+      frobnicate
+    = --cert cluster/tls/reader-r.pem --key cluster/tls/reader-r.key set color green
+    = --timeout 5 quota get /
+      bench put --seconds 1 --keys 1 --concurrency 1
+      suspend 1 0.001
+"""
+
+WRONG = ("config check value", "get ../wrong", "frobnicate")  # for other rows, the exit code 2 means that a release lacks the command
+
+WORD_FIELDS = ("kind", "role", "type", "mode", "state")  # JSON fields whose values are words from a fixed set
+
+
+def shape_of(line):
+    """A line of output without the numbers, which differ from run to run, and without the padding of columns."""
+    return " ".join(re.sub(r"\b[0-9a-f]{16}\b|(?<![a-uw-z])\d+", "N", line).split())
+
+
+def fields_of(value, path=""):
+    """The path and the type of each field in a JSON value."""
+    if isinstance(value, dict):
+        for key, inner in value.items():
+            yield from fields_of(inner, f"{path}.{key}")
+    elif isinstance(value, list):
+        for inner in value:
+            yield from fields_of(inner, f"{path}[]")
+    elif isinstance(value, str) and path.rsplit(".", 1)[-1] in WORD_FIELDS:
+        yield f"{path} is {value!r}"
+    else:
+        yield f"{path} is {'null' if value is None else type(value).__name__}"
+
+
+def json_values(text):
+    """The JSON values that follow each other in `text`."""
+    while text := text.lstrip():
+        value, end = json.JSONDecoder().raw_decode(text)
+        yield value
+        text = text[end:]
+
+
+def commands_and_options(env):
+    def help_of(*words):
+        return run([program(words[0]), *words[1:], "--help"], env.dir).stdout.decode()
+    commands = re.findall(r"^  ([a-z]+)", help_of("raftctl").split("commands:")[1].split("\n\n")[0], re.M)
+    for words in [["raftd"], ["raftfs"], ["raftctl"]] + [["raftctl", command] for command in commands]:
+        yield f"command {' '.join(words)}"
+        for option in re.findall(r"^  (--?[a-z][a-z-]*)", help_of(*words), re.M):
+            if len(words) == 1 or option not in ("--cluster", "--endpoint", "--cert", "--timeout", "--json"):
+                yield f"option {' '.join(words)} {option}"
+
+
+def mount_options_and_settings(env):
+    file = env.dir / "settings.toml"
+
+    def write(table="cluster", settings=""):
+        tables = {"cluster": "name='c'\n", "node": "id=1\nhost='127.0.0.1'\nport=1\n"}
+        tables[table] = tables.get(table, "") + settings.replace(",", "\n") + "\n"
+        file.write_text("".join(("[[node]]\n" if name == "node" else f"[{name}]\n") + text for name, text in tables.items()))
+    write()
+    for option in MOUNT_OPTIONS:
+        if run([program("mount.raftfs"), file, env.dir, "-f", "-o", option], env.dir).returncode == 0:
+            yield f"mount option {option}"
+    for table, rows in SETTINGS.items():
+        for settings in rows.split():
+            write(table, settings)
+            if run([program("raftctl"), "config", "check", file], env.dir).returncode == 0:
+                yield f"setting [{table}] {settings}"
+
+
+def make_targets_and_installed_files(env, tree):
+    for targets in re.findall(r"^([a-z][a-z -]*):(?!=)", (tree / "Makefile").read_text(), re.M):
+        yield from (f"make {target}" for target in targets.split())
+    programs, root = [program(name) for name in ("raftd", "raftfs", "raftctl")], env.dir / "root"
+    run(["make", "-C", tree, *(f"--old-file={p}" for p in programs), "install-files", f"DESTDIR={root}", f"PROGRAMS={' '.join(programs)}"],
+        env.dir)
+    for folder, _, names in os.walk(root):
+        yield from (f"installed {folder[len(str(root)):]}/{name}" for name in names if not name.endswith(".md"))
+
+
+def command_results(env, cluster):
+    """Runs each of COMMANDS twice: for its text, and for its JSON."""
+    for name, content in (("value", b"a value\n"), ("binary", b"\xff\n"), ("foreign", b"1 127.0.0.1 7001\n"),
+                          ("holds", b"compare color exists\nset a 1\n"), ("fails", b"compare color absent\ndelete a\n")):
+        (env.dir / name).write_bytes(content)
+    cluster.certificate("reader", "r")
+    mount, nobody = cluster.mounts["a"], f"127.0.0.1:{free_ports(1)[0]}"
+    known = set(run([program("raftctl"), "--help"], env.dir).stdout.decode().split()) | {"frobnicate"}
+    os.symlink("color", mount / "link")
+    os.mkfifo(mount / "fifo")
+    os.rename(mount / "fifo", mount / "pipe")
+    for flags in ([], ["--json"]):
+        with open(mount / "locked", "w") as locked:
+            fcntl.lockf(locked, fcntl.LOCK_EX, 10)
+            for line in COMMANDS.strip("\n").splitlines():
+                row, is_data = line.strip(" ="), "=" in line
+                words = row.format(run=len(flags), address=cluster.address(1), nobody=nobody).split()
+                if words[0] not in known:
+                    continue
+                done = run([program("raftctl"), "--cluster", cluster.toml, *flags, *words], env.dir, cwd=env.dir)
+                output = done.stdout.decode(errors="backslashreplace").replace(str(env.dir), "DIR")
+                if flags:
+                    yield from (f"json {row}: {field}" for value in json_values(output) for field in fields_of(value))
+                elif is_data:
+                    yield from (f"text {row}: {shape_of(text)}" for text in output.splitlines() if "survives" not in text)
+                if not flags and (done.returncode != 2 or row in WRONG):
+                    yield f"exit {row}: {done.returncode}"
+            errno_of(locked.close)  # may fail, because its lock was broken
+
+
+def mount_files(mount, node_runs=True):
+    def read(name):
+        """The mount waits only briefly for the node, so on a busy machine it may show a running node as unreachable."""
+        def attempt():
+            text = (mount / ".raft" / name).read_text()
+            shows_no_leader = re.search(r"^(leader: )?none$|voter unreachable", text, re.M)
+            return not (node_runs and shows_no_leader) and text.splitlines()
+        return wait_for(attempt, 10, f".raft/{name} to show the node")
+    yield from (f"file .raft/{name}" for name in os.listdir(mount / ".raft"))
+    for line in read("status"):
+        key, value = line.split(":", 1)
+        is_parsed = key.startswith("node ") or key in ("reads", "commits", "leader", "reachable", "connected", "timeout_ms")
+        yield f"file .raft/status: {shape_of(line if is_parsed else key)}"
+        if key == "notify":
+            yield f"file .raft/status: notify has numbers as words {[i for i, w in enumerate(value.split()[:6]) if w[0].isdigit()]}"
+    for name in ("leader", "members", "version"):
+        yield from (f"file .raft/{name}: {shape_of(line)}" for line in read(name))
+
+
+def events_and_attributes(mount):
+    yield from (f"file .raft/events: {shape_of(line)}" for line in (mount / ".raft/events").read_text().splitlines()[:5])
+    yield f"attribute user.raft.version: {shape_of(os.getxattr(mount / 'color', 'user.raft.version').decode())}"
+    with open(mount / "attributes", "w") as f:
+        for name, value in (("user.a", b"1"), ("trusted.a", b"1"), ("security.a", b"1"), ("user.raft.ttl", b"100")):
+            if errno_of(os.setxattr, f.fileno(), name, value) == "ok":
+                yield f"attribute {name} can be set"
+
+
+def http_routes(port):
+    def get(path):
+        try:
+            answer = urllib.request.urlopen(f"http://127.0.0.1:{port}{path}", timeout=slow(5))
+        except urllib.error.HTTPError as e:
+            answer = e
+        with answer:
+            return f"{answer.status} {answer.headers.get_content_type()}", answer.read().decode()
+    for path in ("/", "/metrics", "/health", "/ready", "/api/status?since=1&events=1", "/absent"):
+        yield f"route {path}: {get(path)[0]}"
+    yield from (f"route {path}: {get(path)[1].strip()}" for path in ("/health", "/ready"))
+    wait_for(lambda: json.loads(get("/api/status")[1])["history"], 5, "the first sample of the history")
+    yield from (f"route /api/status: {field}" for field in fields_of(json.loads(get("/api/status")[1])))
+    for line in get("/metrics")[1].splitlines():
+        if line.startswith("# TYPE "):
+            yield f"metric {line[len('# TYPE '):]}"
+        elif not line.startswith("#") and "{" in line:
+            yield "metric " + re.sub(r'\b(version|le)="[^"]*"', r"\1", line.rsplit(" ", 1)[0])
+
+
+def running_cluster(env):
+    """Uses one node, so that no election changes the results, and a learner that never answers."""
+    port = free_ports(1)[0]
+    cluster = Cluster(env.dir / "cluster", 1, start=False, more=f"metrics_port = {port}\n[debug]\nallow_suspend = true\n")
+    cluster.certify()
+    cluster.start()
+    cluster.wait_ready()
+    with cluster:
+        mount = cluster.mount("a")
+        yield from command_results(env, cluster)
+        yield from events_and_attributes(mount)
+        yield from mount_files(mount)
+        yield from http_routes(port)
+        other = cluster.mount("b", "notify,subdir=deep,read=local")
+        yield from mount_files(other)
+        mount.stop()
+        cluster.stop()
+        wait_for(lambda: re.search(r"(?s)connected: no.*error: ", (other / ".raft/status").read_text()), 10, "the mount to lose the node")
+        yield from mount_files(other, node_runs=False)
+        for row in ("get color", "set color blue", "leader", "status", "member list"):
+            yield f"exit {row}, without nodes: {cluster.ctl('--timeout', '0.1', *row.split(), code=None).returncode}"
+        for row in ("recover", "recover --yes-i-may-lose-data"):
+            done = cluster.ctl(*row.split(), cluster.data(1), "--json", code=None)
+            yield f"exit {row}: {done.returncode}"
+            yield from (f"json {row}: {field}" for field in fields_of(json.loads(done.stdout)))
+
+
+def without_cluster(env, tree):
+    """`tree` is the source tree of the programs."""
+    yield from commands_and_options(env)
+    yield from mount_options_and_settings(env)
+    yield from make_targets_and_installed_files(env, tree)

@@ -1,0 +1,86 @@
+"""Scripts that were written for a release keep working.
+
+released/COMMIT/ lists what the programs of a release offer, as interfaces.py describes it. Today's programs must offer all of that.
+To add a release, build it in a tree of its own, and run:
+
+    E2E_RECORD=tests/e2e/released/COMMIT RAFTFS_BIN=TREE/bin python3 tests/e2e/run.py -k test_every_released
+"""
+
+import os
+from pathlib import Path
+
+import interfaces
+from harness import BIN, TREE, check, equal, errno_of, limit, program, run, text_of, wait_for
+
+RELEASED = Path(__file__).with_name("released")
+RECORD = os.environ.get("E2E_RECORD")
+
+
+def compare(name, lines):
+    """Check that `lines` contain the file `name` of each release. With E2E_RECORD, write that file instead."""
+    found = set(lines)
+    if RECORD:
+        Path(RECORD).mkdir(parents=True, exist_ok=True)
+        (Path(RECORD) / name).write_text("".join(f"{line}\n" for line in sorted(found)))
+        return
+    releases = sorted(RELEASED.iterdir())
+    check(len(releases) >= 2, f"the lists of the releases are missing in {RELEASED}")
+    lost = [f"{r.name}: {line}" for r in releases for line in (r / name).read_text().splitlines() if line not in found]
+    check(not lost, "\n  ".join(["the programs no longer offer what was released:", *lost]))
+
+
+@limit(60)
+def test_every_released_command_option_setting_and_installed_file_exists(env):
+    compare("usage.txt", interfaces.without_cluster(env, BIN.parent if RECORD else TREE))
+
+
+@limit(120)
+def test_every_released_output_exit_code_route_and_metric_is_unchanged(env):
+    compare("output.txt", interfaces.running_cluster(env))
+
+
+def test_a_mount_with_commit_close_commits_each_write_at_once(env):
+    with env.cluster(1) as cluster:
+        mount = cluster.mount("a", "commit=close,sync")
+        check("\ncommits: close\n" in (mount / ".raft/status").read_text(), ".raft/status does not repeat the option")
+        mount.stop()
+        mount = cluster.mount("b", "commit=close")
+        with open(mount / "key", "wb", buffering=0) as f:
+            f.write(b"before close")
+            equal(cluster.ctl("get", "key").stdout, b"before close", "the value while the file is open")
+
+
+def test_a_file_keeps_its_contents_if_overwriting_it_fails_for_lack_of_a_quorum(env):
+    """Since mounts have a cache, open(O_TRUNC) can succeed without a quorum. The file is opened earlier here, to be sure of that."""
+    with env.cluster(1) as cluster:
+        mount = cluster.mount("a", "timeout=1")
+        cluster.ctl("set", "key", "before")
+        fd = os.open(mount / "key", os.O_WRONLY | os.O_TRUNC)
+        cluster.kill(1)
+        check(errno_of(os.write, fd, b"after") in ("EROFS", "ETIMEDOUT"), "the write did not fail")
+        cluster.start()
+        cluster.wait_ready()
+        wait_for(lambda: errno_of(os.mkdir, mount / "back") in ("ok", "EEXIST"), 10, "the mount to work again")
+        os.close(fd)
+        mount.stop()
+        check(cluster.ctl("get", "key").stdout in (b"before", b"after"), "the file has neither its old nor its new contents")
+
+
+def test_an_endpoint_works_beside_a_wrong_cluster_file_that_was_not_named(env):
+    with env.cluster(1) as cluster:
+        cluster.ctl("set", "color", "blue")
+        (env.dir / "cluster.toml").write_text("[of another program]\n")
+        get = [program("raftctl"), "--endpoint", cluster.address(1), "get", "color"]
+        if cluster.tls:
+            get += ["--ca", cluster.tls / "ca.pem", "--cert", cluster.tls / "admin-main.pem", "--key", cluster.tls / "admin-main.key"]
+        for variables in ({}, {"RAFTFS_CLUSTER": "absent.toml"}):
+            done = run(get, env.dir, env=variables, cwd=env.dir)
+            equal((done.returncode, done.stdout), (0, b"blue"), f"exit code and output with {variables}: {text_of(done)}")
+            check(b"is ignored" in done.stderr, f"no warning with {variables}: {text_of(done)}")
+        equal(run([*get, "--cluster", "cluster.toml"], env.dir, cwd=env.dir).returncode, 2, "exit code if the wrong file is named")
+
+
+def test_the_shell_keeps_its_cluster_file_after_connecting_to_a_node_of_that_file(env):
+    with env.cluster(1) as cluster:
+        said = cluster.ctl(data=f"leader\nconnect {cluster.address(1)}\nconfig check\ncluster status\n".encode()).stdout.decode()
+        check("\ncluster e2e\n" in said and "\ncluster e2e, data in " in said, f"the output after connect: {said}")
