@@ -43,6 +43,8 @@ int main(int argc, char **argv)
 	}
 	if (ctl.args.help) {
 		ctl_help(ctl.args.command);
+		if (ferror(stdout) != 0) /* the text can be longer than the buffer of stdout */
+			ctl_note_stdout_error(&ctl);
 		return flush_stdout(&ctl, CTL_DONE);
 	}
 	if (ctl.args.version) {
