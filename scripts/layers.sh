@@ -16,7 +16,7 @@ may_include() { # FILE
 	src/store/*) echo "base store rocksdb" ;;
 	src/wire/*) echo "base raft store wire" ;;
 	src/legacy/*) echo "base metrics raft wal store wire legacy" ;;
-	src/replica/*) echo "base metrics raft wal store wire replica" ;;
+	src/replica/*) echo "base metrics raft wal store wire legacy replica" ;;
 	src/tls/*) echo "base tls" ;;
 	src/net/*) echo "base wire legacy tls net" ;;
 	src/config/*) echo "base tls config toml" ;;

@@ -17,13 +17,14 @@ struct raft_pos {
 };
 
 enum raft_entry_kind {
-	RAFT_ENTRY_NOOP = 0,    /* first entry of a leader's term; no payload */
-	RAFT_ENTRY_COMMAND = 1, /* payload: a command for the state machine */
-	RAFT_ENTRY_CONFIG = 2,  /* payload: a membership configuration */
-	RAFT_ENTRY_VERSION = 3, /* payload: the cluster's new protocol version (op.h) */
+	RAFT_ENTRY_NOOP = 0,     /* first entry of a leader's term; no payload */
+	RAFT_ENTRY_COMMAND = 1,  /* payload: a command for the state machine */
+	RAFT_ENTRY_CONFIG = 2,   /* payload: a membership configuration */
+	RAFT_ENTRY_VERSION = 3,  /* payload: the cluster's new protocol version (op.h) */
+	RAFT_ENTRY_MIGRATED = 4, /* payload: a command of the first release (src/legacy/) */
 };
 
-#define RAFT_ENTRY_KIND_MAX RAFT_ENTRY_VERSION
+#define RAFT_ENTRY_KIND_MAX RAFT_ENTRY_MIGRATED
 
 #define RAFT_ENTRY_BYTES_MAX (2u << 20) /* largest payload of an entry */
 

@@ -112,6 +112,20 @@ void fields_put(struct buf *b, const struct fields *m, const void *from)
 	}
 }
 
+bool fields_has_from(const struct fields *m, const void *from, unsigned first)
+{
+	for (unsigned i = first; i < m->n; i++) {
+		const struct field *f = field_of(m, i);
+		const uint8_t *at = (const uint8_t *)from + (f->len_at != 0 ? f->len_at : f->at);
+		size_t bytes = f->len_at != 0 ? sizeof(uint32_t) : f->size;
+
+		while (bytes > 0)
+			if (at[--bytes] != 0)
+				return true;
+	}
+	return false;
+}
+
 size_t fields_bytes(const struct fields *m, const void *from)
 {
 	size_t sum = 0;

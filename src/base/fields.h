@@ -74,6 +74,8 @@ struct fields {
 void fields_put(struct buf *b, const struct fields *m, const void *from);
 /* Append a struct to `b`, encoded as field `number` of the message that contains it. */
 void fields_put_inner(struct buf *b, unsigned number, const struct fields *m, const void *from);
+/* Whether a struct has a field with the number `first` or higher that is not 0 or empty. */
+bool fields_has_from(const struct fields *m, const void *from, unsigned first);
 /* Total length of a struct's fields of type FIELD_BYTES. */
 size_t fields_bytes(const struct fields *m, const void *from);
 

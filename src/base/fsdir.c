@@ -160,6 +160,21 @@ int fsdir_rename_aside(const char *path, const char *word, char to[PATH_MAX], st
 	return fsdir_sync_parent(path, err);
 }
 
+int fsdir_make_temporary(const char *prefix, char path[PATH_MAX], struct rfs_err *err)
+{
+	const char *above = getenv("TMPDIR");
+	int rc;
+
+	if (above == NULL || above[0] != '/' || strlen(above) > PATH_MAX / 2)
+		above = "/tmp";
+	(void)snprintf(path, PATH_MAX, "%s/%s-XXXXXX", above, prefix);
+	if (mkdtemp(path) != NULL)
+		return 0;
+	rc = rfs_err_set(err, -errno, "%s: %s", path, rfs_strerror(-errno));
+	path[0] = '\0';
+	return rc;
+}
+
 static int remove_one(const char *path, const struct stat *st, int type, struct FTW *ftw)
 {
 	(void)st;

@@ -17,6 +17,9 @@ int fsdir_make(const char *path, struct rfs_err *err);
  * already, and the parent's own name is not synced. */
 int fsdir_make_one(const char *path, struct rfs_err *err);
 
+/* Create a private directory "PREFIX-XXXXXX" in $TMPDIR or /tmp. After an error, `path` is "". */
+int fsdir_make_temporary(const char *prefix, char path[PATH_MAX], struct rfs_err *err);
+
 /* Get the path of the parent directory of `path`. Error: -ENAMETOOLONG. */
 int fsdir_parent(const char *path, char parent[PATH_MAX]);
 

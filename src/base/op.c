@@ -113,68 +113,69 @@ static const struct field fields[] = {
 
 static const struct op_info {
 	const char *name;
+	uint32_t version; /* the protocol version that added the operation */
 	enum fs_op_by by;
 	bool grows;              /* usual result of fs_op_grows() */
 	uint16_t args, args_end; /* begin and end of the operation's arguments in struct fs_op */
 } infos[] = {
         /* clang-format off */
-	[FS_OP_NONE] = {"none", FS_BY_SERVER, false, 0, 0},
-	[FS_OP_SESSION_OPEN] = {"session-open", FS_BY_STRANGER, false, ARGS(timeout_ms)},
-	[FS_OP_SESSION_CLOSE] = {"session-close", FS_BY_SESSION, false, 0, 0},
-	[FS_OP_SESSION_EXPIRE] = {"session-expire", FS_BY_SERVER, false, ARGS(session)},
-	[FS_OP_MKNOD] = {"create", FS_BY_SESSION, true, ARGS(create)},
-	[FS_OP_LINK] = {"link", FS_BY_SESSION, true, ARGS(entry)},
-	[FS_OP_UNLINK] = {"unlink", FS_BY_SESSION, false, ARGS(entry)},
-	[FS_OP_RMDIR] = {"rmdir", FS_BY_SESSION, false, ARGS(entry)},
-	[FS_OP_RENAME] = {"rename", FS_BY_SESSION, false, ARGS(entry)},
-	[FS_OP_SETATTR] = {"setattr", FS_BY_SESSION, false, ARGS(attr)},
-	[FS_OP_WRITE] = {"write", FS_BY_SESSION, true, ARGS(write)},
-	[FS_OP_RELEASE] = {"release", FS_BY_SESSION, false, 0, 0},
-	[FS_OP_PUT] = {"put", FS_BY_SESSION, true, ARGS(put)},
-	[FS_OP_DELETE] = {"delete", FS_BY_SESSION, false, ARGS(path)},
-	[FS_OP_LOCK] = {"lock", FS_BY_SESSION, false, ARGS(lock)},
-	[FS_OP_UNLOCK] = {"unlock", FS_BY_SESSION, false, ARGS(lock)},
-	[FS_OP_LOCK_CANCEL] = {"lock-cancel", FS_BY_SESSION, false, ARGS(lock_seq)},
-	[FS_OP_LOCK_BREAK] = {"lock-break", FS_BY_SESSION, false, ARGS(path)},
-	[FS_OP_SETXATTR] = {"setxattr", FS_BY_SESSION, true, ARGS(xattr)},
-	[FS_OP_REMOVEXATTR] = {"removexattr", FS_BY_SESSION, false, ARGS(xattr)},
-	[FS_OP_FALLOCATE] = {"fallocate", FS_BY_SESSION, true, ARGS(range)},
-	[FS_OP_COPY] = {"copy", FS_BY_SESSION, true, ARGS(range)},
-	[FS_OP_TRIM] = {"trim", FS_BY_SERVER, false, ARGS(age_ms)},
-	[FS_OP_TXN] = {"transaction", FS_BY_SESSION, true, ARGS(txn)},
-	[FS_OP_QUOTA_SET] = {"quota-set", FS_BY_SESSION, false, ARGS(quota)},
-	[FS_OP_ROSTER_SET] = {"roster-set", FS_BY_SERVER, false, ARGS(roster)},
-	[FS_OP_REMOVE_OWNED] = {"remove-owned", FS_BY_SESSION, false, 0, 0},
-	[FS_OP_REMOVE_EXPIRED] = {"remove-expired", FS_BY_SERVER, false, 0, 0},
-	[FS_OP_ETCD_CHANGE] = {"etcd-change", FS_BY_SESSION, true, ARGS(etcd)},
-	[FS_OP_ETCD_GRANT] = {"etcd-grant", FS_BY_SESSION, false, ARGS(lease)},
-	[FS_OP_ETCD_REVOKE] = {"etcd-revoke", FS_BY_SESSION, false, ARGS(lease)},
-	[FS_OP_LOOKUP] = {"lookup", FS_BY_ANYONE, false, ARGS(entry)},
-	[FS_OP_GETATTR] = {"getattr", FS_BY_ANYONE, false, 0, 0},
-	[FS_OP_READ] = {"read", FS_BY_ANYONE, false, ARGS(range)},
-	[FS_OP_READLINK] = {"readlink", FS_BY_ANYONE, false, 0, 0},
-	[FS_OP_READDIR] = {"readdir", FS_BY_ANYONE, false, ARGS(list)},
-	[FS_OP_STATFS] = {"statfs", FS_BY_ANYONE, false, 0, 0},
-	[FS_OP_GET] = {"get", FS_BY_ANYONE, false, ARGS(path)},
-	[FS_OP_RESOLVE] = {"resolve", FS_BY_ANYONE, false, ARGS(path)},
-	[FS_OP_LOCK_TEST] = {"lock-test", FS_BY_ANYONE, false, ARGS(lock)},
-	[FS_OP_LOCK_AWAIT] = {"lock-await", FS_BY_ANYONE, false, 0, 0},
-	[FS_OP_LOCK_LIST] = {"lock-list", FS_BY_ANYONE, false, ARGS(list)},
-	[FS_OP_GETXATTR] = {"getxattr", FS_BY_ANYONE, false, ARGS(xattr)},
-	[FS_OP_LISTXATTR] = {"listxattr", FS_BY_ANYONE, false, 0, 0},
-	[FS_OP_SEEK] = {"seek", FS_BY_ANYONE, false, ARGS(range)},
-	[FS_OP_QUOTA_LIST] = {"quota-list", FS_BY_ANYONE, false, 0, 0},
-	[FS_OP_RENEW] = {"renew", FS_BY_ANYONE, false, 0, 0},
-	[FS_OP_ETCD_READ] = {"etcd-read", FS_BY_ANYONE, false, ARGS(etcd)},
-	[FS_OP_ETCD_LEASE] = {"etcd-lease", FS_BY_ANYONE, false, ARGS(lease)},
-	[FS_OP_ETCD_KEEP_ALIVE] = {"etcd-keep-alive", FS_BY_ANYONE, false, ARGS(lease)},
-	[FS_OP_ETCD_LEASES] = {"etcd-leases", FS_BY_ANYONE, false, 0, 0},
+	[FS_OP_NONE] = {"none", UINT32_MAX, FS_BY_SERVER, false, 0, 0},
+	[FS_OP_SESSION_OPEN] = {"session-open", 1, FS_BY_STRANGER, false, ARGS(timeout_ms)},
+	[FS_OP_SESSION_CLOSE] = {"session-close", 1, FS_BY_SESSION, false, 0, 0},
+	[FS_OP_SESSION_EXPIRE] = {"session-expire", 1, FS_BY_SERVER, false, ARGS(session)},
+	[FS_OP_MKNOD] = {"create", 1, FS_BY_SESSION, true, ARGS(create)},
+	[FS_OP_LINK] = {"link", 1, FS_BY_SESSION, true, ARGS(entry)},
+	[FS_OP_UNLINK] = {"unlink", 1, FS_BY_SESSION, false, ARGS(entry)},
+	[FS_OP_RMDIR] = {"rmdir", 1, FS_BY_SESSION, false, ARGS(entry)},
+	[FS_OP_RENAME] = {"rename", 1, FS_BY_SESSION, false, ARGS(entry)},
+	[FS_OP_SETATTR] = {"setattr", 1, FS_BY_SESSION, false, ARGS(attr)},
+	[FS_OP_WRITE] = {"write", 1, FS_BY_SESSION, true, ARGS(write)},
+	[FS_OP_RELEASE] = {"release", 1, FS_BY_SESSION, false, 0, 0},
+	[FS_OP_PUT] = {"put", 1, FS_BY_SESSION, true, ARGS(put)},
+	[FS_OP_DELETE] = {"delete", 1, FS_BY_SESSION, false, ARGS(path)},
+	[FS_OP_LOCK] = {"lock", 1, FS_BY_SESSION, false, ARGS(lock)},
+	[FS_OP_UNLOCK] = {"unlock", 1, FS_BY_SESSION, false, ARGS(lock)},
+	[FS_OP_LOCK_CANCEL] = {"lock-cancel", 1, FS_BY_SESSION, false, ARGS(lock_seq)},
+	[FS_OP_LOCK_BREAK] = {"lock-break", 1, FS_BY_SESSION, false, ARGS(path)},
+	[FS_OP_SETXATTR] = {"setxattr", 1, FS_BY_SESSION, true, ARGS(xattr)},
+	[FS_OP_REMOVEXATTR] = {"removexattr", 1, FS_BY_SESSION, false, ARGS(xattr)},
+	[FS_OP_FALLOCATE] = {"fallocate", 1, FS_BY_SESSION, true, ARGS(range)},
+	[FS_OP_COPY] = {"copy", 1, FS_BY_SESSION, true, ARGS(range)},
+	[FS_OP_TRIM] = {"trim", 1, FS_BY_SERVER, false, ARGS(age_ms)},
+	[FS_OP_TXN] = {"transaction", 1, FS_BY_SESSION, true, ARGS(txn)},
+	[FS_OP_QUOTA_SET] = {"quota-set", 1, FS_BY_SESSION, false, ARGS(quota)},
+	[FS_OP_ROSTER_SET] = {"roster-set", 1, FS_BY_SERVER, false, ARGS(roster)},
+	[FS_OP_REMOVE_OWNED] = {"remove-owned", 1, FS_BY_SESSION, false, 0, 0},
+	[FS_OP_REMOVE_EXPIRED] = {"remove-expired", 1, FS_BY_SERVER, false, 0, 0},
+	[FS_OP_ETCD_CHANGE] = {"etcd-change", 1, FS_BY_SESSION, true, ARGS(etcd)},
+	[FS_OP_ETCD_GRANT] = {"etcd-grant", 1, FS_BY_SESSION, false, ARGS(lease)},
+	[FS_OP_ETCD_REVOKE] = {"etcd-revoke", 1, FS_BY_SESSION, false, ARGS(lease)},
+	[FS_OP_LOOKUP] = {"lookup", 1, FS_BY_ANYONE, false, ARGS(entry)},
+	[FS_OP_GETATTR] = {"getattr", 1, FS_BY_ANYONE, false, 0, 0},
+	[FS_OP_READ] = {"read", 1, FS_BY_ANYONE, false, ARGS(range)},
+	[FS_OP_READLINK] = {"readlink", 1, FS_BY_ANYONE, false, 0, 0},
+	[FS_OP_READDIR] = {"readdir", 1, FS_BY_ANYONE, false, ARGS(list)},
+	[FS_OP_STATFS] = {"statfs", 1, FS_BY_ANYONE, false, 0, 0},
+	[FS_OP_GET] = {"get", 1, FS_BY_ANYONE, false, ARGS(path)},
+	[FS_OP_RESOLVE] = {"resolve", 1, FS_BY_ANYONE, false, ARGS(path)},
+	[FS_OP_LOCK_TEST] = {"lock-test", 1, FS_BY_ANYONE, false, ARGS(lock)},
+	[FS_OP_LOCK_AWAIT] = {"lock-await", 1, FS_BY_ANYONE, false, 0, 0},
+	[FS_OP_LOCK_LIST] = {"lock-list", 1, FS_BY_ANYONE, false, ARGS(list)},
+	[FS_OP_GETXATTR] = {"getxattr", 1, FS_BY_ANYONE, false, ARGS(xattr)},
+	[FS_OP_LISTXATTR] = {"listxattr", 1, FS_BY_ANYONE, false, 0, 0},
+	[FS_OP_SEEK] = {"seek", 1, FS_BY_ANYONE, false, ARGS(range)},
+	[FS_OP_QUOTA_LIST] = {"quota-list", 1, FS_BY_ANYONE, false, 0, 0},
+	[FS_OP_RENEW] = {"renew", 1, FS_BY_ANYONE, false, 0, 0},
+	[FS_OP_ETCD_READ] = {"etcd-read", 1, FS_BY_ANYONE, false, ARGS(etcd)},
+	[FS_OP_ETCD_LEASE] = {"etcd-lease", 1, FS_BY_ANYONE, false, ARGS(lease)},
+	[FS_OP_ETCD_KEEP_ALIVE] = {"etcd-keep-alive", 1, FS_BY_ANYONE, false, ARGS(lease)},
+	[FS_OP_ETCD_LEASES] = {"etcd-leases", 1, FS_BY_ANYONE, false, 0, 0},
         /* clang-format on */
 };
 
 static const struct op_info *get_op_info(enum fs_op_kind kind)
 {
-	static const struct op_info unknown = {.name = "?"};
+	static const struct op_info unknown = {.name = "?", .version = UINT32_MAX};
 
 	return (size_t)kind < sizeof(infos) / sizeof(infos[0]) && infos[kind].name != NULL
 	               ? &infos[kind]
@@ -199,10 +200,29 @@ enum fs_right fs_op_right(enum fs_op_kind kind)
 	                                                             : FS_RIGHT_READ;
 }
 
-bool fs_op_is_known(const struct fs_op *op)
+/* The flags that each protocol version has added, and the number after its last field. */
+static const struct {
+	uint32_t version, flags;
+	uint16_t fields_end;
+} additions[] = {
+        {1, (FS_F_OWNED << 1) - 1, 68},
+        {3, 0, 68},
+        {FS_VERSION_TEST, FS_F_TEST, 68},
+};
+_Static_assert(FS_F_END == FS_F_OWNED << 1 && sizeof(fields) / sizeof(fields[0]) == 68,
+               "additions[] must name the version of a new flag or field");
+
+uint32_t fs_op_version(const struct fs_op *op)
 {
-	return op->kind != FS_OP_NONE && get_op_info(op->kind)->name[0] != '?' &&
-	       op->flags < FS_F_END;
+	const struct fields f = fs_op_fields(op->kind);
+	uint32_t flags = op->flags, needed = get_op_info(op->kind)->version;
+
+	for (size_t i = 0; i < sizeof(additions) / sizeof(additions[0]); i++) {
+		flags &= ~additions[i].flags;
+		if (flags == 0 && !fields_has_from(&f, op, additions[i].fields_end))
+			return needed > additions[i].version ? needed : additions[i].version;
+	}
+	return UINT32_MAX;
 }
 
 static bool has_etcd_put(const struct fs_op *op)

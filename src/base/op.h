@@ -243,12 +243,16 @@ enum fs_attr_valid {
 /* Protocol versions. Each connection uses one that both ends support (net.h), and the cluster has
  * one that all members support (store_version()). If a node did not understand a log entry, its
  * state would differ from the others'. So an operation, flag or frame of a later version may be
- * used only after the cluster has reached that version (src/replica/settings.c). */
-#define FS_VERSION_MIN 1u
-#define FS_VERSION_MAX 1u
-/* A protocol version that adds nothing. Tests use it to move a running cluster to a newer version
- * (src/config/config.c). */
+ * used only after the cluster has reached that version (src/replica/settings.c). fs_op_version()
+ * names the version of each operation, flag and field. A change of what an existing log entry does
+ * asks store_version(). docs/formats.md lists the versions. */
+#define FS_VERSION_MIN     1u
+#define FS_VERSION_RETIRED 2u /* the first release used this number; it is never negotiated */
+#define FS_VERSION_MAX     3u
+/* A protocol version that adds only the flag FS_F_TEST, which does nothing. Tests use them to move a
+ * running cluster to a newer version (src/config/config.c). */
 #define FS_VERSION_TEST (FS_VERSION_MAX + 1u)
+#define FS_F_TEST       (1u << 30)
 
 /* An operation and its arguments. Every kind of operation can use the members up to lock_session,
  * and at most one of the members after it, whose comments list the kinds that use them. All other
@@ -408,8 +412,9 @@ enum fs_right {
 };
 enum fs_right fs_op_right(enum fs_op_kind kind);
 
-/* Whether this program knows the operation's kind and all its flags. */
-bool fs_op_is_known(const struct fs_op *op);
+/* The protocol version that the operation's kind, flags and fields need. UINT32_MAX: this program
+ * does not know the kind or a flag. */
+uint32_t fs_op_version(const struct fs_op *op);
 
 struct fields;
 struct fields fs_op_fields(enum fs_op_kind kind);

@@ -539,6 +539,8 @@ int config_load(struct config *cfg, const char *path, struct rfs_err *err)
 	rc = config_absolute(path, l->cfg.path, err);
 	if (rc == 0)
 		rc = load_table(l, "", toml_root(doc));
+	if (l->cfg.protocol_version_max == FS_VERSION_RETIRED)
+		l->cfg.protocol_version_max = FS_VERSION_MIN;
 	if (rc == 0)
 		rc = check_cluster(l);
 	if (rc == 0)

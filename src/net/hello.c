@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../base/check.h"
+#include "../legacy/hello.h"
 #include "conn_priv.h"
 #include "owner.h"
 
@@ -28,6 +29,8 @@ static uint32_t common_version(struct versions a, struct versions b)
 	uint32_t low = a.min > b.min ? a.min : b.min;
 	uint32_t high = a.max < b.max ? a.max : b.max;
 
+	if (high == FS_VERSION_RETIRED)
+		high--;
 	return low <= high ? high : 0;
 }
 
@@ -59,6 +62,7 @@ void hello_send(struct net_conn *c)
 	        .client_role = c->self->client_role,
 	        .version_min = own.min,
 	        .version_max = own.max,
+	        .version_known = WIRE_VERSION_MAX,
 	        .node_id = c->self->node_id,
 	        .incarnation = c->self->incarnation,
 	        .to_node = c->to_node,
@@ -162,6 +166,9 @@ static int check_hello(const struct net_conn *c, const struct wire_hello *h, uin
 		rc = check_forwarding(h, err);
 	if (rc != 0)
 		return rc;
+	if (legacy_is_hello(h, self->was_migrated))
+		return rfs_err_set(err, RFS_EVERSION,
+		                   "the connecting program " LEGACY_UPGRADE_ADVICE);
 	*version = common_version(own, (struct versions){h->version_min, h->version_max});
 	if (*version == 0 && own.min > WIRE_VERSION_MIN && h->version_max < own.min)
 		return rfs_err_set(err, RFS_EVERSION,
@@ -219,7 +226,8 @@ void hello_refuse_tls(struct net_conn *c)
 static void handle_hello(struct net_conn *c, struct wire_hello *h)
 {
 	struct wire_hello_reply r = {.node_id = c->self->node_id,
-	                             .incarnation = c->self->incarnation};
+	                             .incarnation = c->self->incarnation,
+	                             .version_known = WIRE_VERSION_MAX};
 	struct net_peer *p = &c->peer;
 	struct rfs_err err = {0};
 
@@ -279,6 +287,8 @@ static void handle_hello_reply(struct net_conn *c, struct wire_hello_reply *r)
 		conn_fail(c, r->code, "refused: %s", r->text);
 	else if (check_owner(c, &err) != 0)
 		conn_fail(c, err.code, "%s", err.msg);
+	else if (legacy_is_hello_reply(r, c->self->was_migrated))
+		conn_fail(c, RFS_EVERSION, "the node " LEGACY_UPGRADE_ADVICE);
 	else if (common_version(own, (struct versions){r->version, r->version}) == 0)
 		conn_fail(c, RFS_EVERSION,
 		          "the server answered with protocol version %u, but this program supports "

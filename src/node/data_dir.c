@@ -9,6 +9,7 @@
 #include <unistd.h>
 #include "../base/clock.h"
 #include "../base/fsdir.h"
+#include "../legacy/legacy.h"
 
 #define LOCK_WAIT_MS  500u
 #define LOCK_EVERY_MS 10u
@@ -74,6 +75,8 @@ int data_dir_open(struct node *n, struct rfs_err *err)
 
 	if (rc == 0)
 		rc = lock_dir(n, err);
+	if (rc == 0)
+		rc = legacy_migrate(n->data_dir, &n->identity.was_migrated, err);
 	return rc == 0 ? mark_joining(n, err) : rc;
 }
 

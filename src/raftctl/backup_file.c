@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
+#include "../legacy/legacy.h"
 #include "../store/chunk.h"
 #include "progress.h"
 
@@ -32,7 +33,7 @@ int backup_check_chunk(const void *chunk, size_t n, struct store_snapshot_info *
 		return rfs_err_set(err, RFS_ECORRUPT, "not a backup: %s", bad);
 	if (m.version != STORE_FORMAT)
 		return rfs_err_set(err, RFS_EVERSION,
-		                   "the backup has format %llu, but this version of raftctl only "
+		                   "the backup has the newer or unknown format %llu; this raftctl "
 		                   "reads format %u. Use the version that made the backup",
 		                   (unsigned long long)m.version, STORE_FORMAT);
 	*info = (struct store_snapshot_info){m.applied, m.digest, m.counts};
@@ -73,26 +74,50 @@ static uint64_t size_of(FILE *f)
 	return fstat(fileno(f), &st) == 0 && S_ISREG(st.st_mode) ? (uint64_t)st.st_size : 0;
 }
 
-static int import_all(FILE *f, struct progress *p, struct store_import *im, struct rfs_err *err)
-{
-	uint64_t done = 0;
-	struct buf chunk;
-	int rc;
+struct source {
+	FILE *f;
+	struct progress progress;
+	uint64_t bytes; /* read so far */
+};
 
-	buf_init(&chunk);
-	while ((rc = read_chunk(f, &chunk, err)) == 1) {
-		done += chunk.len;
-		progress_set(p, done);
-		rc = store_import_chunk(im, chunk.data, chunk.len, err);
-		if (rc != 0)
-			break;
-	}
+static int read_and_count_chunk(void *source, struct buf *chunk, struct rfs_err *err)
+{
+	struct source *from = source;
+	int rc = read_chunk(from->f, chunk, err);
+
+	from->bytes += chunk->len;
+	progress_set(&from->progress, from->bytes);
+	return rc;
+}
+
+static int read_needed_chunk(struct source *from, struct buf *chunk, struct rfs_err *err)
+{
+	int rc = read_and_count_chunk(from, chunk, err);
+
 	if (rc == 0)
-		rc = rfs_err_set(err, RFS_ECORRUPT, "the end of the backup is missing");
-	if (rc == 1 && getc(f) != EOF)
-		rc = rfs_err_set(err, RFS_ECORRUPT, "the backup has extra bytes after its end");
-	buf_free(&chunk);
-	return rc == 1 ? 0 : rc;
+		return rfs_err_set(err, RFS_ECORRUPT, "the end of the backup is missing");
+	return rc < 0 ? rc : 0;
+}
+
+/* `chunk` contains the first chunk. */
+static int import_chunks(struct source *from, struct buf *chunk, const char *store_dir,
+                         struct store_snapshot_info *info, struct rfs_err *err)
+{
+	struct store_import *im;
+	int rc = backup_check_chunk(chunk->data, chunk->len, info, err);
+
+	if (rc == 0)
+		rc = store_import_begin(&im, store_dir, &(struct store_opts){0}, err);
+	if (rc != 0)
+		return rc;
+	while (rc == 0 && (rc = store_import_chunk(im, chunk->data, chunk->len, err)) == 0)
+		rc = read_needed_chunk(from, chunk, err);
+	if (rc < 0) {
+		store_import_abandon(im);
+		return rc;
+	}
+	rc = store_import_finish(im, err);
+	return rc == 0 ? store_switch(store_dir, err) : rc;
 }
 
 FILE *backup_open(const char *path, struct rfs_err *err)
@@ -105,19 +130,22 @@ FILE *backup_open(const char *path, struct rfs_err *err)
 }
 
 int backup_import(FILE *f, const char *path, const char *what, const char *store_dir,
-                  struct store_import **im, struct store_snapshot_info *info, struct rfs_err *err)
+                  struct store_snapshot_info *info, struct rfs_err *err)
 {
-	struct progress p;
-	int rc = store_import_begin(im, store_dir, &(struct store_opts){0}, err);
+	struct source from = {.f = f};
+	struct buf chunk = {0};
+	int rc;
 
-	if (rc != 0)
-		return rc;
-	progress_begin(&p, what, size_of(f), true);
-	rc = import_all(f, &p, *im, err);
-	(void)progress_end(&p);
-	if (rc == 0)
-		*info = *store_import_info(*im);
-	else
-		store_import_abandon(*im);
+	progress_begin(&from.progress, what, size_of(f), true);
+	rc = read_needed_chunk(&from, &chunk, err);
+	if (rc == 0 && legacy_is_backup(chunk.data, chunk.len))
+		rc = legacy_convert_backup(&chunk, store_dir, info, read_and_count_chunk, &from,
+		                           err);
+	else if (rc == 0)
+		rc = import_chunks(&from, &chunk, store_dir, info, err);
+	if (rc == 0 && getc(f) != EOF)
+		rc = rfs_err_set(err, RFS_ECORRUPT, "the backup has extra bytes after its end");
+	(void)progress_end(&from.progress);
+	buf_free(&chunk);
 	return rc == 0 ? 0 : rfs_err_prefix(err, "%s", path);
 }

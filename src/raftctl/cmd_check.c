@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "../base/fsdir.h"
+#include "../legacy/legacy.h"
 #include "../wal/file.h"
 #include "../wal/wal.h"
 #include "../wire/codec.h"
@@ -30,6 +31,26 @@ struct finding {
 
 /* ---- the log ---- */
 
+static int check_entry(const struct raft_entry *e, struct rfs_err *err)
+{
+	struct store_cmd cmd;
+	struct fs_op op;
+	uint32_t version;
+
+	if (e->kind == RAFT_ENTRY_COMMAND)
+		return wire_get_command(e->data, e->len, &cmd, &op, err);
+	if (e->kind != RAFT_ENTRY_VERSION)
+		return 0;
+	if (wire_get_version(e->data, e->len, &version, err) != 0)
+		return err->code;
+	return version <= FS_VERSION_MAX
+	               ? 0
+	               : rfs_err_set(err, RFS_EVERSION,
+	                             "a newer release of raftfs wrote this log: it uses protocol "
+	                             "version %u, but this program supports at most %u",
+	                             version, FS_VERSION_MAX);
+}
+
 static int check_entries(struct wal *w, const struct wal_recovered *log, struct rfs_err *err)
 {
 	struct raft_entry list[READ_ENTRIES];
@@ -42,32 +63,25 @@ static int check_entries(struct wal *w, const struct wal_recovered *log, struct 
 		ssize_t n = wal_read(w, at, READ_ENTRIES, READ_BYTES, list, err);
 
 		rc = n > 0 ? 0 : n < 0 ? (int)n : RFS_ECORRUPT;
-		for (const struct raft_entry *e = list; rc == 0 && e < list + n; e++, at++) {
-			struct store_cmd cmd;
-			struct fs_op op;
-
-			if (e->kind == RAFT_ENTRY_COMMAND &&
-			    wire_get_command(e->data, e->len, &cmd, &op, err) != 0)
+		for (const struct raft_entry *e = list; rc == 0 && e < list + n; e++, at++)
+			if (check_entry(e, err) != 0)
 				rc = rfs_err_prefix(err, "log entry %" PRIu64, e->pos.index);
-		}
 		progress_set(&p, at - log->base.index - 1);
 	}
 	(void)progress_end(&p);
 	return rc;
 }
 
-static int check_log(const char *dir, struct finding *f, struct rfs_err *err)
+static int check_log(const struct legacy_view *data, struct finding *f, struct rfs_err *err)
 {
 	const struct wal_opts opts = {.ops = &file_ops_readonly, .segment_bytes = SEGMENT_BYTES};
-	char path[CONFIG_PATH_MAX + 16];
 	struct wal *w;
-	int rc;
+	int rc = wal_open(&w, data->wal, &opts, &f->log, err);
 
-	(void)snprintf(path, sizeof(path), "%s/wal", dir);
-	rc = wal_open(&w, path, &opts, &f->log, err);
 	if (rc != 0)
 		return rc;
-	rc = check_entries(w, &f->log, err);
+	if (data->copy[0] == '\0')
+		rc = check_entries(w, &f->log, err);
 	wal_close(w);
 	return rc;
 }
@@ -96,14 +110,13 @@ static int check_open_store(struct store *s, struct finding *f, struct rfs_err *
 	return rc;
 }
 
-static int check_store(const char *dir, struct finding *f, struct rfs_err *err)
+static int check_store(const char *own, struct finding *f, struct rfs_err *err)
 {
 	const struct store_opts opts = {.read_only = true};
-	char own[CONFIG_PATH_MAX + 16], from[STORE_PATH_MAX];
+	char from[STORE_PATH_MAX];
 	struct store *s = NULL;
 	int rc;
 
-	(void)snprintf(own, sizeof(own), "%s/store", dir);
 	rc = store_locate(own, &f->source, from, err);
 	if (rc != 0 || f->source == STORE_MISSING)
 		return rc;
@@ -148,13 +161,17 @@ static int lock_dir(const char *dir, int *fd, struct rfs_err *err)
 static int check_dir(const char *dir, struct finding *f, struct rfs_err *err)
 {
 	char identity[CONFIG_PATH_MAX + 16];
+	struct legacy_view data = {0};
 	struct rfs_err no_log;
 	int fd = -1, rc = lock_dir(dir, &fd, err);
 
 	if (rc == 0)
-		rc = check_store(dir, f, err);
+		rc = legacy_view_open(&data, dir, err);
 	if (rc == 0)
-		rc = check_log(dir, f, err);
+		rc = check_store(data.store, f, err);
+	if (rc == 0)
+		rc = check_log(&data, f, err);
+	legacy_view_close(&data);
 	if (rc == 0)
 		rc = check_log_fits_state(f, err);
 	if (rc == -ENOENT) {
@@ -178,24 +195,18 @@ static int check_dir(const char *dir, struct finding *f, struct rfs_err *err)
 /* Check a backup by importing it into a temporary store. */
 static int check_backup(const char *path, struct finding *f, struct rfs_err *err)
 {
-	const char *above = getenv("TMPDIR");
-	char tmp[CONFIG_PATH_MAX], store_dir[CONFIG_PATH_MAX + 16];
-	struct store_import *im;
+	char tmp[PATH_MAX], store_dir[PATH_MAX + 16];
 	FILE *backup = backup_open(path, err);
 	int rc;
 
 	if (backup == NULL)
 		return err->code;
-	(void)snprintf(tmp, sizeof(tmp), "%s/raftctl-check-XXXXXX",
-	               above != NULL && above[0] == '/' ? above : "/tmp");
-	if (mkdtemp(tmp) == NULL) {
+	if (fsdir_make_temporary("raftctl-check", tmp, err) != 0) {
 		(void)fclose(backup);
-		return rfs_err_set(err, -errno, "%s: %s", tmp, rfs_strerror(-errno));
+		return err->code;
 	}
 	(void)snprintf(store_dir, sizeof(store_dir), "%s/store", tmp);
-	rc = backup_import(backup, path, "backup", store_dir, &im, &f->state, err);
-	if (rc == 0)
-		store_import_abandon(im);
+	rc = backup_import(backup, path, "backup", store_dir, &f->state, err);
 	(void)fclose(backup);
 	(void)fsdir_remove_tree(tmp);
 	return rc;

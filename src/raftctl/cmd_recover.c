@@ -7,6 +7,7 @@
 #include <sys/file.h>
 #include <time.h>
 #include <unistd.h>
+#include "../legacy/legacy.h"
 #include "../raft/raft.h"
 #include "../store/store.h"
 #include "../wal/wal.h"
@@ -25,6 +26,7 @@
 struct survivor {
 	char dir[CONFIG_PATH_MAX];
 	int lock_fd;
+	struct legacy_view data;
 	struct wal *wal;
 	struct wal_recovered log;
 	struct store *store;
@@ -53,20 +55,18 @@ static int lock_directory(struct survivor *s, struct rfs_err *err)
 static int open_data(struct survivor *s, const struct config *file, struct rfs_err *err)
 {
 	const struct wal_opts opts = {.segment_bytes = SEGMENT_BYTES};
-	char path[CONFIG_PATH_MAX + 8];
 	struct raft_pos applied;
 	struct raft_entry e;
-	int rc;
+	int rc = legacy_view_open(&s->data, s->dir, err);
 
-	(void)snprintf(path, sizeof(path), "%s/wal", s->dir);
-	rc = wal_open(&s->wal, path, &opts, &s->log, err);
+	if (rc == 0)
+		rc = wal_open(&s->wal, s->data.wal, &opts, &s->log, err);
 	if (rc == 0 && file != NULL && strcmp(file->name, s->log.identity.cluster) != 0)
 		rc = rfs_err_set(err, RFS_EIDENTITY,
 		                 "%s belongs to cluster %s, but %s is the file of cluster %s",
 		                 s->dir, s->log.identity.cluster, file->path, file->name);
-	(void)snprintf(path, sizeof(path), "%s/store", s->dir);
 	if (rc == 0)
-		rc = store_open(&s->store, path, &(struct store_opts){0}, err);
+		rc = store_open(&s->store, s->data.store, &(struct store_opts){0}, err);
 	if (rc != 0)
 		return rc;
 	applied = store_applied(s->store);
@@ -331,6 +331,7 @@ static int recover_run(struct ctl *ctl)
 	status = rc == 0 ? recover_data(ctl, &s) : ctl_error(ctl, exit_of(&err), "%s", err.msg);
 	store_close(s.store);
 	wal_close(s.wal);
+	legacy_view_close(&s.data);
 	if (s.lock_fd >= 0)
 		(void)close(s.lock_fd);
 	return status;

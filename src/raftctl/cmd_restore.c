@@ -1,7 +1,7 @@
 /* restore FILE: create a data directory from a backup.
  *
- * The state is exactly that of the backup, with the same digest. New log entries then change what
- * must differ: the first one sets the membership to one voter, and the others end the old sessions.
+ * The state is exactly that of the backup. New log entries then change what must differ: the first
+ * one sets the membership to one voter, and the others end the old sessions.
  * Their term is one above that of the backup. The new cluster has one voter instead of all nodes in
  * the cluster file. Otherwise two directories that were restored from different backups could form
  * one cluster. */
@@ -125,36 +125,21 @@ static int write_log(const struct restoring *r, const char *dir, struct store *s
 
 /* ---- the data directory ---- */
 
-static int import_state(struct restoring *r, FILE *backup, const char *dir, struct rfs_err *err)
-{
-	struct store_import *im;
-	int rc = backup_import(backup, r->backup, "restore", dir, &im, &r->info, err);
-
-	if (rc == 0)
-		rc = store_import_finish(im, err);
-	return rc == 0 ? store_switch(dir, err) : rc;
-}
-
 static int fill_directory(struct restoring *r, FILE *backup, const char *dir, struct rfs_err *err)
 {
 	const struct store_opts opts = {0};
 	char store_dir[CONFIG_PATH_MAX + 32], wal_dir[CONFIG_PATH_MAX + 32];
-	struct store_digest digest;
 	struct store *s = NULL;
 	int rc;
 
 	(void)snprintf(store_dir, sizeof(store_dir), "%s/store", dir);
 	(void)snprintf(wal_dir, sizeof(wal_dir), "%s/wal", dir);
-	rc = import_state(r, backup, store_dir, err);
+	rc = backup_import(backup, r->backup, "restore", store_dir, &r->info, err);
 	if (rc == 0)
 		rc = store_open(&s, store_dir, &opts, err);
 	if (rc != 0)
 		return rc;
-	store_get_digest(s, &digest);
-	if (digest.value != r->info.digest || digest.pos.index != r->info.pos.index)
-		rc = rfs_err_set(err, RFS_ECORRUPT, "the restored state differs from the backup");
-	else
-		rc = write_log(r, wal_dir, s, err);
+	rc = write_log(r, wal_dir, s, err);
 	store_close(s);
 	return rc;
 }

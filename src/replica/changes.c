@@ -199,6 +199,7 @@ void changes_add_own(struct changes *ch, const struct fs_op *op)
 	const struct store_cmd cmd = {.time_ns = core_date_ns(ch->core), .op = op};
 	size_t start = ch->bytes.len;
 
+	rfs_check(fs_op_version(op) <= store_version(core_store(ch->core)));
 	wire_put_command(&ch->bytes, &cmd);
 	add_or_wait(ch, start, new_change(ch), op);
 }

@@ -233,12 +233,13 @@ static int recover(struct replica *r, struct rfs_err *err)
 {
 	struct raft_recovered *state = mem_zalloc(sizeof(*state));
 	struct wal_recovered rec = {0};
-	int rc = incarnations_load(r->incarnations, err);
+	int rc = core_open_log(r->core, &r->opts, &rec, err);
 
 	if (rc == 0)
-		rc = core_open_log(r->core, &r->opts, &rec, err);
-	if (rc == 0)
 		rc = core_open_store(r->core, err);
+	/* Only log and store have format numbers, which show that a newer release wrote them. */
+	if (rc == 0)
+		rc = incarnations_load(r->incarnations, err);
 	if (rc == 0)
 		rc = check_log(r, &rec, err);
 	if (rc == 0)

@@ -117,13 +117,17 @@ static int propose_change(struct replica *r, struct replica_client *c, const str
 
 	if (!core_leads(r->core))
 		return RFS_ENOTLEADER;
-	if (!fs_op_is_known(&q->op)) {
-		if (log_limit_allows(&r->unknown_ops, "messages about unknown operations"))
-			log_warn("%s: refused operation %u with flags %x, which this node does not "
-			         "know; the client may have a newer version",
-			         client_name(c), (unsigned)q->op.kind, q->op.flags);
-		return -EOPNOTSUPP;
-	}
+	rc = settings_check_version(r->settings, fs_op_version(&q->op));
+	if (rc == -EOPNOTSUPP &&
+	    log_limit_allows(&r->unknown_ops, "messages about unknown operations"))
+		log_warn("%s: refused operation %u with flags %x, which the cluster's protocol "
+		         "version "
+		         "%u does not have; the client is newer than a node, or "
+		         "protocol_version_max is set",
+		         client_name(c), (unsigned)q->op.kind, q->op.flags,
+		         store_version(core_store(r->core)));
+	if (rc != 0)
+		return rc;
 	/* A change that is rejected because of full disks also keeps the session open. */
 	sessions_heard(r->sessions, q->session);
 	rc = space_check_change(r->space, q);

@@ -2,6 +2,7 @@
  * the leader. */
 #include "settings.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include "../base/mem.h"
 #include "../raft/conf.h"
@@ -57,6 +58,22 @@ static uint32_t common_version(const struct settings *st)
 			lowest = version;
 	}
 	return lowest;
+}
+
+int settings_check_version(const struct settings *st, uint32_t needed)
+{
+	uint32_t common;
+
+	if (needed <= store_version(core_store(st->core)))
+		return 0;
+	if (needed > st->opts->protocol_version_max)
+		return -EOPNOTSUPP;
+	common = common_version(st);
+	/* The version is about to be raised, or this new leader does not know yet whether it is. */
+	if (common >= needed || core_applied(st->core) < core_term_start(st->core) ||
+	    (common == 0 && core_now_ms(st->core) - core_led_since_ms(st->core) < WAIT_MS))
+		return RFS_EBUSYLIMIT;
+	return -EOPNOTSUPP;
 }
 
 static bool propose_version(struct settings *st)

@@ -25,4 +25,8 @@ struct settings *settings_new(struct core *core, struct changes *changes,
 /* In each turn of a leader: propose a new protocol version or quota if one is needed. */
 void settings_propose(struct settings *st);
 
+/* Whether this leader may propose a change of the protocol version `needed`. RFS_EBUSYLIMIT: not yet;
+ * -EOPNOTSUPP: a member does not support the version, or may not. */
+int settings_check_version(const struct settings *st, uint32_t needed);
+
 #endif

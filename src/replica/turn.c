@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include "../base/mem.h"
+#include "../legacy/legacy.h"
 
 /* One call of replica_apply() applies at most this many log entries and bytes. */
 #define APPLY_ENTRIES STORE_PREFETCH_MAX
@@ -149,6 +150,7 @@ static int apply_to_store(struct replica *r, const struct raft_entry *e,
 	case RAFT_ENTRY_VERSION:
 		rc = wire_get_version(e->data, e->len, &version, err);
 		return rc == 0 ? store_set_version(store, e->pos, version, err) : rc;
+	case RAFT_ENTRY_MIGRATED: return legacy_apply(store, e, err);
 	}
 	return rfs_err_set(err, RFS_ECORRUPT, "unknown kind of log entry: %d", (int)e->kind);
 }

@@ -122,16 +122,13 @@ static void subtract_blocks(struct store *s, uint64_t content, uint64_t ino, uin
 	store_inode_save(s, &n);
 }
 
-/* Delete up to `most` chunks of the first content in the queue of contents to be deleted. If no
- * chunk is left, remove the content from the queue. */
-static void free_first(struct store *s, uint64_t most)
+void store_content_free_part(struct store *s, uint64_t content, uint64_t most)
 {
 	struct store_dropped gone;
 	struct record_freeing f;
 	struct record_key k;
-	uint64_t content;
 
-	if (store_queue_first(s, &s->freeing, &content) != 0 || find_queued(s, content, &f) != 1)
+	if (find_queued(s, content, &f) != 1)
 		return;
 	store_content_drop(s, content, f.next, UINT64_MAX, most, &gone);
 	if (f.ino != 0)
@@ -148,7 +145,9 @@ static void free_first(struct store *s, uint64_t most)
 void store_content_free_some(struct store *s, uint64_t most)
 {
 	uint64_t upto = s->freed + most < s->freed_max ? s->freed + most : s->freed_max;
+	uint64_t content;
 
-	while (s->freeing.n > 0 && s->freed < upto && s->fail.code == 0)
-		free_first(s, upto - s->freed);
+	while (s->freeing.n > 0 && s->freed < upto &&
+	       store_queue_first(s, &s->freeing, &content) == 0)
+		store_content_free_part(s, content, upto - s->freed);
 }

@@ -59,10 +59,10 @@ static int load_meta(struct store *s)
 	if (bad != NULL)
 		return store_fail_record(s, record_key_bytes(&k), bad);
 	if (s->m.version != STORE_FORMAT)
-		return store_fail(
-		        s, RFS_EVERSION,
-		        "the store's format version is %llu, but this program supports only %u",
-		        (unsigned long long)s->m.version, STORE_FORMAT);
+		return store_fail(s, RFS_EVERSION,
+		                  "the store has the newer or unknown format %llu; this program "
+		                  "reads format %u",
+		                  (unsigned long long)s->m.version, STORE_FORMAT);
 	s->committed = s->m.applied;
 	if (!s->engine_borrowed) /* the caller's engine can contain commits that are not flushed */
 		s->durable = s->committed;
@@ -206,6 +206,7 @@ struct store *store_reader_open(struct store *s)
 	reader->e = engine_reader_open(s->e);
 	reader->dir = s->dir != NULL ? mem_strdup(s->dir) : NULL;
 	reader->m = s->m;
+	reader->opts.version_max = s->opts.version_max;
 	reader->dentry_hash_mask = s->dentry_hash_mask;
 	reader->read_budget = STORE_READER_BUDGET;
 	return reader;
@@ -294,9 +295,10 @@ static store_op_fn *const operations[] = {
         [FS_OP_ETCD_LEASES] = store_op_etcd_leases,
 };
 
-static int execute(struct store *s, const struct fs_op *op, bool changes, struct fs_result *res)
+int store_execute(struct store *s, const struct fs_op *op, bool changes, struct fs_result *res)
 {
-	if (!fs_op_is_known(op) || fs_op_is_write(op->kind) != changes)
+	if (fs_op_is_write(op->kind) != changes ||
+	    fs_op_version(op) > (changes ? s->version : s->opts.version_max))
 		return -EINVAL;
 	if ((op->flags & FS_F_FENCED) != 0 && changes && !store_lock_stands(s, op))
 		return -ESTALE;
@@ -329,7 +331,7 @@ static void apply_command(struct store *s, const struct store_cmd *cmd, struct f
 	if (res->err == RFS_EBUSYLIMIT) /* the client sends the command again, so store no reply */
 		return;
 	if (res->err == 0)
-		res->err = execute(s, cmd->op, true, res);
+		res->err = store_execute(s, cmd->op, true, res);
 	if (s->fail.code == 0)
 		store_session_leave(s, cmd, res, &ticket);
 }
@@ -467,7 +469,7 @@ int store_read(struct store *s, const struct fs_op *op, struct fs_result *res, s
 	if (s->fail.code != 0)
 		return store_give_failure(s, err);
 	buf_clear(&s->out);
-	res->err = execute(s, op, false, res);
+	res->err = store_execute(s, op, false, res);
 	if (s->fail.code != 0)
 		return store_give_failure(s, err);
 	if (res->err == 0) {

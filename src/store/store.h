@@ -149,9 +149,9 @@ void store_get_membership(const struct store *s, struct raft_pos *pos, const voi
  * already. `pos` and errors are as for store_apply(); RFS_EVERSION: the version is above
  * version_max, so this node cannot apply any further entry.
  *
- * If a later version adds an operation, store_apply() must reply -EINVAL to this operation until
- * the cluster has reached that version, because older nodes do the same. If a later version changes
- * what an existing operation does, that must depend on store_version() too. */
+ * store_apply() replies -EINVAL to an operation of a later version, as older nodes do. If a version
+ * changes what an existing operation does, that must depend on store_version() too;
+ * tests/unit/test_released_logs.c fails otherwise. */
 int store_set_version(struct store *s, struct raft_pos pos, uint32_t version, struct rfs_err *err);
 uint32_t store_version(const struct store *s); /* the cluster's protocol version */
 

@@ -245,6 +245,9 @@ void store_report(struct store *s, enum store_change_kind kind, const struct sto
 /* Begin and end the changes of a log entry. Both return 0 or the error in s->fail. */
 int store_begin(struct store *s, struct raft_pos pos, struct rfs_err *err);
 int store_end(struct store *s, struct rfs_err *err);
+/* Execute a change or a read, and return its outcome. -EINVAL: the operation is unknown, or newer
+ * than the cluster's protocol version. */
+int store_execute(struct store *s, const struct fs_op *op, bool changes, struct fs_result *res);
 /* Copy the store's error from s->fail to `err`, and return its code. */
 int store_give_failure(const struct store *s, struct rfs_err *err);
 
@@ -344,6 +347,8 @@ uint64_t store_content_number(struct store *s, uint64_t ino);
 /* Delete up to `most` file chunks that no file uses any more, but not more than a single command is
  * allowed to delete. */
 void store_content_free_some(struct store *s, uint64_t most);
+/* Delete up to `most` chunks of a content in the queue. If none is left, it leaves the queue. */
+void store_content_free_part(struct store *s, uint64_t content, uint64_t most);
 
 /* ---- tree.c: remove a directory with everything below it ---- */
 

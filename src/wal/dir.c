@@ -164,10 +164,10 @@ static int head_error(const struct wal *w, const char *name, uint64_t offset, in
                       struct rfs_err *err)
 {
 	if (rc == RFS_EVERSION)
-		return rfs_err_set(
-		        err, rc,
-		        "%s/%s: the file has another format version; this program reads version %u",
-		        w->dir, name, WAL_FORMAT_VERSION);
+		return rfs_err_set(err, rc,
+		                   "%s/%s: the file has a newer or unknown format; this program "
+		                   "reads format %u",
+		                   w->dir, name, WAL_FORMAT_VERSION);
 	return rfs_err_set(err, rc, "%s/%s offset %llu: the checksum does not match", w->dir, name,
 	                   ull(offset));
 }

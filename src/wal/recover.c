@@ -87,10 +87,10 @@ static int load_segment(struct replay *p, uint64_t seq)
 		return rc;
 	rc = wal_segment_get(head, &h);
 	if (rc == RFS_EVERSION)
-		return rfs_err_set(
-		        p->err, rc,
-		        "%s/%s: the file has another format version; this program reads version %u",
-		        w->dir, p->name, WAL_FORMAT_VERSION);
+		return rfs_err_set(p->err, rc,
+		                   "%s/%s: the file has a newer or unknown format; this program "
+		                   "reads format %u",
+		                   w->dir, p->name, WAL_FORMAT_VERSION);
 	if (rc != 0)
 		return report_damage(p, 0, "the checksum of the segment's head does not match");
 	rc = check_segment_head(p, &h, seq);
@@ -126,8 +126,6 @@ static const char *find_record_fault(const struct replay *p, uint64_t offset,
 
 	if (r->len > RAFT_ENTRY_BYTES_MAX || offset + wal_record_bytes(r->len) > p->segment->size)
 		return "a record's length is out of range";
-	if (r->kind > RAFT_ENTRY_KIND_MAX)
-		return "a record's kind is unknown to this version of the program";
 	if (r->link != w->link)
 		return "a record does not continue the one before it";
 	if (r->batch != offset && (r->batch == 0 || r->batch != p->batch))
@@ -164,6 +162,11 @@ static int add_valid_records(struct replay *p)
 		wrong = find_record_fault(p, p->offset, &r);
 		if (wrong != NULL)
 			return report_damage(p, p->offset, wrong);
+		if (r.kind > RAFT_ENTRY_KIND_MAX)
+			return rfs_err_set(p->err, RFS_EVERSION,
+			                   "%s/%s: log entry %llu has the unknown kind %u: a newer "
+			                   "release of raftfs wrote it",
+			                   p->w->dir, p->name, ull(r.pos.index), r.kind);
 		if (!wal_record_payload_ok(p->data + p->offset, &r))
 			break;
 		add_record(p, &r);

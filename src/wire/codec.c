@@ -14,14 +14,14 @@
 static const struct field hello[] = {
 	[1] = FIELD(version_min), FIELD(version_max), FIELD(cluster), FIELD(node_id),
 	[5] = FIELD(incarnation), FIELD(to_node), FIELD(address), FIELD(forward),
-	[9] = FIELD(client_role), FIELD(client_name), FIELD(api_address),
+	[9] = FIELD(client_role), FIELD(client_name), FIELD(api_address), FIELD(version_known),
 };
 #undef STRUCT
 
 #define STRUCT wire_hello_reply
 static const struct field hello_reply[] = {
 	[1] = FIELD(version), FIELD(cluster), FIELD(node_id), FIELD(incarnation), FIELD(code),
-	[6] = FIELD(text),
+	[6] = FIELD(text), FIELD(version_known),
 };
 #undef STRUCT
 

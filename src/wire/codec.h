@@ -38,6 +38,9 @@ struct wire_hello {
 	uint32_t client_role;
 	char client_name[WIRE_TEXT_MAX];
 	char api_address[WIRE_TEXT_MAX]; /* "host:port" where the sender serves etcd's API, or "" */
+	/* The newest protocol version of the sender's program, whatever protocol_version_max says.
+	 * 0: the program is older than version 3. */
+	uint32_t version_known;
 };
 
 /* Answers the first message of a connection. `code` not 0: the node closes the connection. */
@@ -47,6 +50,7 @@ struct wire_hello_reply {
 	uint64_t node_id, incarnation;
 	int code;
 	char text[WIRE_TEXT_MAX];
+	uint32_t version_known; /* as in struct wire_hello */
 };
 
 /* What a mount reports about its cache (docs/leases.md), in a request or alone. */

@@ -1,6 +1,6 @@
-"""A running cluster switches to a newer protocol version. So far there is only version 1. With RAFTFS_TEST_NEXT_VERSION in their
-environment, nodes also support a version 2, which is the same as version 1. protocol_version_max = 1 in a node's cluster file makes
-that node behave like an older program."""
+"""A running cluster switches to a newer protocol version. With RAFTFS_TEST_NEXT_VERSION in their environment, nodes also support a
+version 4, which adds only a flag that does nothing. protocol_version_max = 1 in a node's cluster file makes that node behave like an
+older program."""
 
 import errno
 import os
@@ -9,10 +9,11 @@ from harness import Proc, check, equal, limit, program, wait_for
 from rawpeer import REPLY, REQUEST, Peer, fields, frame, hello, message
 
 SESSION_OPEN, PUT = 1, 12 # src/base/op.h
+FLAG_OF_VERSION_4 = 1 << 30
 
 
 def two_versions(env, **options):
-    """A cluster whose programs support versions 1 and 2. The environment variable affects only this test's process."""
+    """A cluster whose programs support versions 1 to 4. The environment variable affects only this test's process."""
     os.environ["RAFTFS_TEST_NEXT_VERSION"] = "1"
     return env.cluster(**options)
 
@@ -80,9 +81,9 @@ def use(m, text):
     (m / "kept").write_text(text)
 
 
-def unknown_flag(cluster):
-    """The leader's reply to a change with a flag that no version defines."""
-    peer = Peer(cluster.address(cluster.wait_leader()), hello(cluster.name.encode(), high=2))
+def put_with_flag(cluster, flag):
+    """The error in the leader's reply to a change with this flag."""
+    peer = Peer(cluster.address(cluster.wait_leader()), hello(cluster.name.encode(), high=4))
 
     def ask(session, seq, op):
         peer.send(frame(REQUEST, message(f1=1 + seq, f2=session, f3=seq, f4=seq, f7=op)))
@@ -94,7 +95,7 @@ def unknown_flag(cluster):
 
     err, session = ask(0, 0, message(f1=SESSION_OPEN, f8=10000))
     equal(err, 0, "error of opening a session")
-    return ask(session, 1, message(f1=PUT, f2=1 << 31, f41=b"new", f42=b"one"))[0]
+    return ask(session, 1, message(f1=PUT, f2=flag, f41=b"new", f42=b"one"))[0]
 
 
 @limit(90)
@@ -102,23 +103,25 @@ def test_a_mixed_cluster_works_and_switches_when_its_last_node_is_newer(env):
     cluster, held = mixed(env)
     with cluster:
         m = cluster.mount()
-        wait_protocols(cluster, {1: (1, 2), 2: (1, 2), 3: (1, 1)})
-        check("1 of 2" in cluster.ctl("status").stdout.decode(), "raftctl status does not show that two nodes are held back")
+        wait_protocols(cluster, {1: (1, 4), 2: (1, 4), 3: (1, 1)})
+        check("1 of 4" in cluster.ctl("status").stdout.decode(), "raftctl status does not show that two nodes are held back")
         lead(cluster, 3)
         use(m, "old")
         lead(cluster, 1)
         use(m, "new")
+        equal(put_with_flag(cluster, FLAG_OF_VERSION_4), -errno.EOPNOTSUPP, "a change that one member does not know")
         cluster.wait_agreed()
-        equal(protocols(cluster), {1: (1, 2), 2: (1, 2), 3: (1, 1)}, "protocol versions")
+        equal(protocols(cluster), {1: (1, 4), 2: (1, 4), 3: (1, 1)}, "protocol versions")
 
         cluster.kill(3) # the cluster must not switch while a member is down
         (m / "alone").write_text("two of three")
-        equal(protocols(cluster), {1: (1, 2), 2: (1, 2)}, "protocol versions while a member is down")
+        equal(protocols(cluster), {1: (1, 4), 2: (1, 4)}, "protocol versions while a member is down")
         cluster.start(3)
-        wait_protocols(cluster, {1: (2, 2), 2: (2, 2), 3: (2, 2)})
+        wait_protocols(cluster, {1: (4, 4), 2: (4, 4), 3: (4, 4)})
         use(m, "all")
-        equal(unknown_flag(cluster), -errno.EOPNOTSUPP, "a change that these programs do not know")
+        equal(put_with_flag(cluster, 1 << 31), -errno.EOPNOTSUPP, "a change that these programs do not know")
         check(not (m / "new").exists(), "a refused change was made")
+        equal(put_with_flag(cluster, FLAG_OF_VERSION_4), 0, "a change that all members know")
         cluster.wait_agreed()
         equal((m / "alone").read_text(), "two of three", "a file from before")
 
@@ -127,7 +130,7 @@ def test_a_mixed_cluster_works_and_switches_when_its_last_node_is_newer(env):
 def test_an_older_node_is_refused_after_the_switch_with_both_versions_named(env):
     with two_versions(env) as cluster:
         m = cluster.mount()
-        wait_protocols(cluster, {1: (2, 2), 2: (2, 2), 3: (2, 2)})
+        wait_protocols(cluster, {1: (4, 4), 2: (4, 4), 3: (4, 4)})
         m3 = (m / "before")
         m3.write_text("all")
         cluster.wait_agreed()
@@ -136,7 +139,7 @@ def test_an_older_node_is_refused_after_the_switch_with_both_versions_named(env)
         code = cluster.nodes[3].wait(10, "its refusal to start")
         said = cluster.nodes[3].said()
         check(0 < code < 99, f"exit code {code}")
-        check("protocol version 2, but this node supports at most 1" in said, f"versions are not named: {said[-1500:]}")
+        check("protocol version 4, but this node supports at most 1" in said, f"versions are not named: {said[-1500:]}")
         (m / "after").write_text("works")
         cluster.start(3)
         cluster.wait_agreed()
@@ -148,11 +151,11 @@ def test_a_member_that_never_started_neither_delays_the_switch_nor_joins_with_an
     with cluster:
         cluster.start(1, 2)
         cluster.wait_ready()
-        wait_protocols(cluster, {1: (2, 2), 2: (2, 2)})
+        wait_protocols(cluster, {1: (4, 4), 2: (4, 4)})
         start_held(cluster, 3, hold(cluster))
-        wait_for(lambda: "the connecting program 2 to 2" in cluster.nodes[3].said(), 10, "node 3 to log why it cannot connect")
-        wait_for(lambda: "the cluster uses protocol version 2, the connecting program supports 1 to 1" in cluster.nodes[1].said()
-                 or "the cluster uses protocol version 2, the connecting program supports 1 to 1" in cluster.nodes[2].said(), 10,
+        wait_for(lambda: "the connecting program 4 to 4" in cluster.nodes[3].said(), 10, "node 3 to log why it cannot connect")
+        wait_for(lambda: "the cluster uses protocol version 4, the connecting program supports 1 to 1" in cluster.nodes[1].said()
+                 or "the cluster uses protocol version 4, the connecting program supports 1 to 1" in cluster.nodes[2].said(), 10,
                  "another node to log why it is refused")
         m = cluster.mount()
         (m / "a").write_text("two of three")

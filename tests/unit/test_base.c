@@ -152,13 +152,15 @@ START_TEST(test_operations_with_an_unknown_kind_or_flag_are_not_known)
 {
 	struct fs_op op = {.kind = FS_OP_WRITE, .flags = FS_F_APPEND | FS_F_KILL_SUID};
 
-	ck_assert(fs_op_is_known(&op));
+	ck_assert_uint_eq(fs_op_version(&op), 1);
+	op.flags |= FS_F_TEST;
+	ck_assert_uint_eq(fs_op_version(&op), FS_VERSION_TEST);
 	op.flags |= 1u << 31;
-	ck_assert(!fs_op_is_known(&op));
+	ck_assert_uint_eq(fs_op_version(&op), UINT32_MAX);
 	op = (struct fs_op){.kind = FS_OP_NONE};
-	ck_assert(!fs_op_is_known(&op));
+	ck_assert_uint_eq(fs_op_version(&op), UINT32_MAX);
 	op.kind = (enum fs_op_kind)60000;
-	ck_assert(!fs_op_is_known(&op));
+	ck_assert_uint_eq(fs_op_version(&op), UINT32_MAX);
 }
 END_TEST
 

@@ -209,7 +209,7 @@ START_TEST(test_without_a_common_version_the_connection_is_refused_with_a_reason
 	raw_send_buf(fd, &b);
 	r = read_refusal(fd);
 	ck_assert_int_eq(r.code, RFS_EVERSION);
-	ck_assert_ptr_nonnull(strstr(r.text, "versions 1 to 1, the connecting program 2 to 3"));
+	ck_assert_ptr_nonnull(strstr(r.text, "versions 1 to 3, the connecting program 4 to 5"));
 	close(fd);
 }
 END_TEST
@@ -244,11 +244,11 @@ static void expect_version(uint32_t version)
 START_TEST(test_each_side_can_be_limited_to_an_older_version)
 {
 	expect_version(WIRE_VERSION_MAX);
-	bed.dialler.version_max = bed.node.version_max = 2;
-	expect_version(2);
+	bed.dialler.version_max = bed.node.version_max = 3;
+	expect_version(3);
 	bed.dialler.version_max = 1;
 	expect_version(1);
-	bed.dialler.version_max = 2;
+	bed.dialler.version_max = 3;
 	bed.node.version_max = 1;
 	expect_version(1);
 	bed.dialler.version_max = 1;
@@ -258,14 +258,14 @@ END_TEST
 
 START_TEST(test_a_node_that_does_not_support_the_clusters_version_is_refused)
 {
-	bed.node.peer_version_min = bed.node.version_max = 2;
+	bed.node.peer_version_min = bed.node.version_max = 3;
 	bed.dialler.version_max = 1;
 	bed.dialler.node_id = 2;
 	expect_refusal(
 	        0, RFS_EVERSION,
-	        "the cluster uses protocol version 2, the connecting program supports 1 to 1");
-	bed.dialler.version_max = 2;
-	expect_version(2);
+	        "the cluster uses protocol version 3, the connecting program supports 1 to 1");
+	bed.dialler.version_max = 3;
+	expect_version(3);
 	bed.dialler.version_max = 1;
 	bed.dialler.node_id = 0;
 	expect_version(1); /* a client need not speak it */
@@ -276,10 +276,39 @@ START_TEST(test_a_node_refuses_peers_that_do_not_support_its_clusters_version)
 {
 	bed.node.version_max = 1;
 	bed.dialler.node_id = 2;
-	bed.dialler.peer_version_min = bed.dialler.version_max = 2;
+	bed.dialler.peer_version_min = bed.dialler.version_max = 3;
 	expect_refusal(
 	        1, RFS_EVERSION,
-	        "this node supports protocol versions 1 to 1, the connecting program 2 to 2");
+	        "this node supports protocol versions 1 to 1, the connecting program 3 to 3");
+}
+END_TEST
+
+/* Send a hello as the first release does, and return the code of the answer. */
+static int greet_as_old_program(uint64_t node_id, uint32_t version_max)
+{
+	struct wire_hello h = {1, version_max, "demo", node_id, .incarnation = node_id};
+	struct wire_hello_reply r;
+	int fd = raw_connect();
+
+	buf_clear(&b);
+	wire_put(&b, FRAME_HELLO, &h);
+	raw_send_buf(fd, &b);
+	(void)raw_read(fd, &b, FRAME_HEADER_BYTES + 1);
+	r = decode_reply(&(struct frame){FRAME_HELLO_REPLY, b.data + FRAME_HEADER_BYTES,
+	                                 (uint32_t)b.len - FRAME_HEADER_BYTES});
+	ck_assert(r.code == 0 || strstr(r.text, "upgrade all nodes, mounts and raftctl") != NULL);
+	close(fd);
+	return r.code;
+}
+
+START_TEST(test_programs_of_the_first_release_are_told_to_upgrade)
+{
+	ck_assert_int_eq(greet_as_old_program(0, 2), RFS_EVERSION);
+	ck_assert_int_eq(greet_as_old_program(2, 2), RFS_EVERSION);
+	ck_assert_int_eq(greet_as_old_program(2, 1), 0);
+	bed.node.was_migrated = true;
+	ck_assert_int_eq(greet_as_old_program(2, 1), RFS_EVERSION);
+	ck_assert_int_eq(greet_as_old_program(0, 1), 0);
 }
 END_TEST
 
@@ -306,7 +335,7 @@ static void expect_judgement(const struct wire_hello_reply *r, uint64_t to_node,
 
 START_TEST(test_the_connecting_side_checks_the_hello_reply)
 {
-	struct wire_hello_reply good = {1, "demo", 3, 33, 0, ""}, r = good;
+	struct wire_hello_reply good = {1, "demo", 3, 33, 0, "", 0}, r = good;
 
 	expect_judgement(&r, 3, 0, "");
 	expect_judgement(&r, 0, 0, "");
@@ -831,6 +860,7 @@ int main(void)
 	tcase_add_test(t, test_a_second_node_of_the_same_id_is_refused);
 	tcase_add_test(t, test_without_a_common_version_the_connection_is_refused_with_a_reason);
 	tcase_add_test(t, test_the_highest_common_version_is_chosen);
+	tcase_add_test(t, test_programs_of_the_first_release_are_told_to_upgrade);
 	tcase_add_test(t, test_each_side_can_be_limited_to_an_older_version);
 	tcase_add_test(t, test_a_node_that_does_not_support_the_clusters_version_is_refused);
 	tcase_add_test(t, test_a_node_refuses_peers_that_do_not_support_its_clusters_version);

@@ -34,11 +34,25 @@ START_TEST(test_a_new_store_has_version_1_and_an_entry_raises_it)
 	before = kit_digest(&k);
 	ck_assert_int_eq(raise_to(&k, 1), 0);
 	ck_assert_uint_eq(kit_digest(&k), before);
-	ck_assert_int_eq(raise_to(&k, 2), 0);
-	ck_assert_uint_eq(store_version(k.s), 2);
+	ck_assert_int_eq(raise_to(&k, FS_VERSION_TEST), 0);
+	ck_assert_uint_eq(store_version(k.s), FS_VERSION_TEST);
 	ck_assert_uint_eq(store_applied(k.s).index, 2);
 	ck_assert_msg(kit_digest(&k) != before,
 	              "a new protocol version must change the digest of the store");
+	kit_close(&k);
+}
+END_TEST
+
+START_TEST(test_a_flag_of_a_later_version_is_refused_until_the_cluster_has_that_version)
+{
+	const struct fs_op put = {FS_OP_PUT, FS_F_TEST, .put.path = FS_STR("a")};
+	struct kit k;
+
+	open_memory(&k);
+	ck_assert_int_eq(raise_to(&k, FS_VERSION_MAX), 0);
+	ck_assert_int_eq(kit_do(&k, &put), -EINVAL);
+	ck_assert_int_eq(raise_to(&k, FS_VERSION_TEST), 0);
+	ck_assert_int_eq(kit_do(&k, &put), 0);
 	kit_close(&k);
 }
 END_TEST
@@ -49,11 +63,11 @@ START_TEST(test_the_version_never_falls)
 	struct kit k;
 
 	open_memory(&k);
-	ck_assert_int_eq(raise_to(&k, 2), 0);
+	ck_assert_int_eq(raise_to(&k, FS_VERSION_TEST), 0);
 	digest = kit_digest(&k);
 	for (uint32_t version = 2; version > 0; version--) {
 		ck_assert_int_eq(raise_to(&k, version), 0);
-		ck_assert_uint_eq(store_version(k.s), 2);
+		ck_assert_uint_eq(store_version(k.s), FS_VERSION_TEST);
 		ck_assert_uint_eq(kit_digest(&k), digest);
 	}
 	kit_close(&k);
@@ -72,11 +86,11 @@ START_TEST(test_a_reopened_store_keeps_its_raised_version)
 	store_close(k.s);
 	kit_open_opts(&k, &newer);
 	ck_assert_uint_eq(store_version(k.s), 1);
-	ck_assert_int_eq(raise_to(&k, 2), 0);
+	ck_assert_int_eq(raise_to(&k, FS_VERSION_TEST), 0);
 	kit_commit(&k);
 	store_close(k.s);
 	kit_open_opts(&k, &newer);
-	ck_assert_uint_eq(store_version(k.s), 2);
+	ck_assert_uint_eq(store_version(k.s), FS_VERSION_TEST);
 	ck_assert_int_eq(kit_read(&k, &(struct fs_op){.kind = FS_OP_LOOKUP,
 	                                              .entry = {.parent = FS_ROOT_INO,
 	                                                        .name = kit_str("old")}}),
@@ -92,21 +106,21 @@ START_TEST(test_a_node_that_does_not_support_the_version_neither_raises_nor_open
 
 	held.engine = engine_mem_open();
 	kit_open_opts(&k, &held);
-	ck_assert_int_eq(raise_to(&k, 2), RFS_EVERSION);
+	ck_assert_int_eq(raise_to(&k, FS_VERSION_TEST), RFS_EVERSION);
 	ck_assert_ptr_nonnull(
-	        strstr(k.err.msg, "protocol version 2, but this node supports at most 1"));
+	        strstr(k.err.msg, "protocol version 4, but this node supports at most 1"));
 	ck_assert_int_eq(store_apply(k.s, k.pos, NULL, &k.res, &k.err), RFS_EVERSION);
 	store_abandon(k.s);
 
 	kit_open_opts(&k,
 	              &(struct store_opts){.engine = held.engine, .version_max = FS_VERSION_TEST});
 	ck_assert_uint_eq(store_version(k.s), 1);
-	ck_assert_int_eq(raise_to(&k, 2), 0);
+	ck_assert_int_eq(raise_to(&k, FS_VERSION_TEST), 0);
 	kit_commit(&k);
 	store_abandon(k.s);
 	ck_assert_int_eq(store_open(&k.s, k.dir, &held, &k.err), RFS_EVERSION);
 	ck_assert_ptr_nonnull(
-	        strstr(k.err.msg, "protocol version 2, but this node supports at most 1"));
+	        strstr(k.err.msg, "protocol version 4, but this node supports at most 1"));
 	engine_close(held.engine);
 }
 END_TEST
@@ -159,14 +173,14 @@ START_TEST(test_a_snapshot_carries_the_version)
 
 	open_memory(&k);
 	if (_i > 0)
-		ck_assert_int_eq(raise_to(&k, 2), 0);
+		ck_assert_int_eq(raise_to(&k, FS_VERSION_TEST), 0);
 	else
 		ck_assert_int_eq(kit_mknod(&k, FS_ROOT_INO, "a", S_IFREG | 0644), 0);
 	kit_commit(&k);
 	opts.engine = engine_mem_open();
 	ck_assert_msg(carry(&k, &opts, &k.err) == 0, "%s", k.err.msg);
 	kit_open_opts(&copy, &opts);
-	ck_assert_uint_eq(store_version(copy.s), _i > 0 ? 2 : 1);
+	ck_assert_uint_eq(store_version(copy.s), _i > 0 ? FS_VERSION_TEST : 1);
 	ck_assert_uint_eq(kit_digest(&copy), kit_digest(&k));
 	kit_close(&copy);
 	engine_close(opts.engine);
@@ -180,12 +194,12 @@ START_TEST(test_a_snapshot_of_a_newer_cluster_is_refused)
 	struct kit k;
 
 	open_memory(&k);
-	ck_assert_int_eq(raise_to(&k, 2), 0);
+	ck_assert_int_eq(raise_to(&k, FS_VERSION_TEST), 0);
 	kit_commit(&k);
 	held.engine = engine_mem_open();
 	ck_assert_int_eq(carry(&k, &held, &k.err), RFS_EVERSION);
 	ck_assert_ptr_nonnull(
-	        strstr(k.err.msg, "protocol version 2, but this node supports at most 1"));
+	        strstr(k.err.msg, "protocol version 4, but this node supports at most 1"));
 	engine_close(held.engine);
 	kit_close(&k);
 }
@@ -199,6 +213,8 @@ int main(void)
 	int failed;
 
 	tcase_add_test(t, test_a_new_store_has_version_1_and_an_entry_raises_it);
+	tcase_add_test(
+	        t, test_a_flag_of_a_later_version_is_refused_until_the_cluster_has_that_version);
 	tcase_add_test(t, test_the_version_never_falls);
 	tcase_add_test(t, test_a_reopened_store_keeps_its_raised_version);
 	tcase_add_test(t,

@@ -479,8 +479,6 @@ START_TEST(test_invalid_records_with_correct_checksums_are_refused)
 	        {16, 5, 8, "higher than"},
 	        {24, 0, 8, "batch"},
 	        {24, UINT64_MAX, 8, "batch"},
-	        {32, RAFT_ENTRY_KIND_MAX + 1, 4, "kind"},
-	        {32, UINT32_MAX, 4, "kind"},
 	        {40, 1, 4, "continue"},
 	};
 	uint64_t last = 0, seq = newest();
@@ -492,6 +490,18 @@ START_TEST(test_invalid_records_with_correct_checksums_are_refused)
 		expect_corrupt(walkit_segment(seq));
 		ck_assert_msg(strstr(k.err.msg, cases[i].says) != NULL, "%s", k.err.msg);
 	}
+}
+END_TEST
+
+START_TEST(test_a_record_of_an_unknown_kind_is_called_newer_and_not_damaged)
+{
+	uint64_t last = 0, seq = newest();
+
+	(void)end_of(seq, &last);
+	again();
+	reseal_record(seq, last, 32, _i == 0 ? RAFT_ENTRY_KIND_MAX + 1 : UINT32_MAX, 4);
+	ck_assert_int_eq(walkit_open(&k), RFS_EVERSION);
+	ck_assert_msg(strstr(k.err.msg, "newer release") != NULL, "%s", k.err.msg);
 }
 END_TEST
 
@@ -740,6 +750,8 @@ int main(void)
 	tcase_add_test(c, test_segments_of_another_log_or_place_are_refused);
 	tcase_add_test(c, test_another_format_version_is_distinguished_from_damage);
 	tcase_add_test(c, test_invalid_records_with_correct_checksums_are_refused);
+	tcase_add_loop_test(c, test_a_record_of_an_unknown_kind_is_called_newer_and_not_damaged, 0,
+	                    2);
 	tcase_add_test(c, test_invalid_segment_headers_with_correct_checksums_are_refused);
 	tcase_add_test(c, test_the_hard_state_survives_the_loss_of_either_copy);
 	tcase_add_test(c, test_a_lost_sector_in_the_last_batch_is_a_torn_tail);

@@ -1,0 +1,45 @@
+/* The commands in the log of the first release. */
+#ifndef RFS_LEGACY_COMMAND_H
+#define RFS_LEGACY_COMMAND_H
+
+#include "../store/store.h"
+
+#define OLD_OP_ADOPT 26u /* an unnamed file gives its bytes to another file */
+
+enum old_flag {
+	OLD_F_WRITTEN_BEFORE = 1u << 17, /* the data was written at mtime_ns */
+	OLD_F_ACL = 1u << 18,
+	OLD_F_KILL_SGID = 1u << 19,
+};
+
+/* All kinds of operations shared these fields. Kinds below 26 and flags below 1 << 17 have today's
+ * numbers. */
+struct old_op {
+	uint32_t kind, flags, valid;
+	uint64_t ino, parent, parent2, keep_ino, ino2;
+	struct fs_str name, name2, data;
+	uint32_t mode, uid, gid, umask, pid;
+	uint64_t rdev, offset, size, offset2, version;
+	int64_t atime_ns, mtime_ns, ctime_ns;
+	uint64_t lock_owner, lock_token, lock_session, lock_seq;
+};
+
+struct old_command {
+	uint64_t session, seq, lowest, time_ns;
+	const void *op_bytes;
+	uint32_t op_len;
+	struct old_op op;
+};
+
+/* Decode the payload of an old log entry. *c then points into `p`. Errors: RFS_ECORRUPT; also for
+ * every command of a later release. */
+int old_command_get(const void *p, size_t n, struct old_command *c, struct rfs_err *err);
+
+/* Today's form of an old operation. Its kind is FS_OP_NONE if today has no such change. */
+struct fs_op old_op_translate(const struct old_op *old);
+
+/* The payload of an entry of kind RAFT_ENTRY_MIGRATED is one byte, the protocol version that the old
+ * cluster had at this entry, and the old command. */
+#define MIGRATED_HEAD_BYTES 1u
+
+#endif

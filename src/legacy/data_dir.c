@@ -1,0 +1,158 @@
+/* Replaces the files of an old data directory, so that a crash leaves the old or the new ones.
+ *
+ *   1. Write the new files into `migration.tmp`, and sync them. The next start removes this
+ *      directory and begins again.
+ *   2. Rename it to `migration.done`. From here on the new files are valid.
+ *   3. Replace each old file by the new one, and remove `migration.done`. The next start continues
+ *      with the files that are still there. */
+#include "legacy.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include "../base/fsdir.h"
+#include "../base/log.h"
+#include "../wal/file.h"
+#include "convert_dir.h"
+
+#define MAKING   "migration.tmp"
+#define DONE     "migration.done"
+#define MIGRATED "migrated" /* an empty file: see legacy_is_hello() */
+
+#define LONGEST_NAME_BYTES 64u /* below the data directory */
+
+static bool has_file(const char *dir, const char *name)
+{
+	char path[PATH_MAX];
+
+	convert_path(path, dir, name);
+	return access(path, F_OK) == 0;
+}
+
+static int set_file_error(int rc, const char *path, struct rfs_err *err)
+{
+	return rc == 0 ? 0 : rfs_err_set(err, rc, "%s: %s", path, rfs_strerror(rc));
+}
+
+static int remove_file(const char *dir, const char *name, struct rfs_err *err)
+{
+	char path[PATH_MAX];
+
+	convert_path(path, dir, name);
+	return set_file_error(fsdir_remove_tree(path), path, err);
+}
+
+static int rename_durably(const char *from, const char *to, struct rfs_err *err)
+{
+	int rc = set_file_error(rename(from, to) == 0 ? 0 : -errno, from, err);
+
+	return rc == 0 ? fsdir_sync_parent(to, err) : rc;
+}
+
+static int write_new_files(const char *dir, struct rfs_err *err)
+{
+	char making[PATH_MAX], done[PATH_MAX];
+	int rc = remove_file(dir, MAKING, err);
+
+	convert_path(making, dir, MAKING);
+	convert_path(done, dir, DONE);
+	if (rc == 0)
+		rc = fsdir_make_one(making, err);
+	if (rc == 0)
+		rc = convert_dir(dir, making, err);
+	if (rc == 0) /* this also syncs the names of the other files */
+		rc = file_replace(&file_ops_posix, making, MIGRATED, "", 0, err);
+	if (rc == 0)
+		return rename_durably(making, done, err);
+	(void)remove_file(dir, MAKING, NULL);
+	return rfs_err_prefix(err, "cannot migrate %s from the first release of raftfs%s", dir,
+	                      rc == -ENOSPC || rc == -EDQUOT
+	                              ? ". Nothing was changed. Free space for a second copy of "
+	                                "the data, and start again"
+	                              : ". Nothing was changed");
+}
+
+static int replace_old_files(const char *dir, struct rfs_err *err)
+{
+	static const char *const unused[] = {"store.import", "store.new", "store.old"};
+	static const char *const replaced[] = {MIGRATED, "peers", "wal", "store"};
+	char done[PATH_MAX], from[PATH_MAX], to[PATH_MAX];
+	/* The process that renamed the directory may have died before it synced the new name. */
+	int rc = set_file_error(fsdir_sync(dir), dir, err);
+
+	convert_path(done, dir, DONE);
+	for (size_t i = 0; rc == 0 && i < sizeof(unused) / sizeof(unused[0]); i++)
+		rc = remove_file(dir, unused[i], err);
+	for (size_t i = 0; rc == 0 && i < sizeof(replaced) / sizeof(replaced[0]); i++) {
+		convert_path(from, done, replaced[i]);
+		convert_path(to, dir, replaced[i]);
+		if (access(from, F_OK) != 0)
+			rc = set_file_error(errno == ENOENT ? 0 : -errno, from, err);
+		else if ((rc = remove_file(dir, replaced[i], err)) == 0)
+			rc = rename_durably(from, to, err);
+	}
+	return rc == 0 ? set_file_error(rmdir(done) == 0 ? fsdir_sync(dir) : -errno, done, err)
+	               : rc;
+}
+
+static bool is_old(const char *dir)
+{
+	return !has_file(dir, DONE) && has_file(dir, "wal/identity") && convert_dir_is_needed(dir);
+}
+
+static int check_length(const char *dir, struct rfs_err *err)
+{
+	return set_file_error(strlen(dir) < PATH_MAX - LONGEST_NAME_BYTES ? 0 : -ENAMETOOLONG, dir,
+	                      err);
+}
+
+int legacy_migrate(const char *dir, bool *was_migrated, struct rfs_err *err)
+{
+	int rc = check_length(dir, err);
+
+	if (rc == 0 && is_old(dir)) {
+		log_info("migrating %s from the first release of raftfs", dir);
+		rc = write_new_files(dir, err);
+	}
+	if (rc == 0 && has_file(dir, DONE) && (rc = replace_old_files(dir, err)) == 0)
+		log_info("the migration of %s is complete", dir);
+	*was_migrated = has_file(dir, MIGRATED);
+	return rc;
+}
+
+/* ---- tools ---- */
+
+static void find_part(char *path, const char *dir, const char *name)
+{
+	char done[PATH_MAX];
+
+	convert_path(done, dir, DONE);
+	convert_path(path, has_file(done, name) ? done : dir, name);
+}
+
+int legacy_view_open(struct legacy_view *v, const char *dir, struct rfs_err *err)
+{
+	int rc = check_length(dir, err);
+
+	v->copy[0] = '\0';
+	if (rc != 0)
+		return rc;
+	find_part(v->wal, dir, "wal");
+	find_part(v->store, dir, "store");
+	if (!is_old(dir))
+		return 0;
+	rc = fsdir_make_temporary("raftctl-convert", v->copy, err);
+	if (rc != 0)
+		return rc;
+	convert_path(v->store, v->copy, "store");
+	return convert_dir(dir, v->copy, err) == 0 ? 0 : rfs_err_prefix(err, "%s", dir);
+}
+
+void legacy_view_close(struct legacy_view *v)
+{
+	if (v->copy[0] != '\0')
+		(void)fsdir_remove_tree(v->copy);
+}

@@ -1,0 +1,28 @@
+/* Recognizes a program of the first release at the other end of a connection. Its hello looks like
+ * today's, but its requests and log entries do not. */
+#ifndef RFS_LEGACY_HELLO_H
+#define RFS_LEGACY_HELLO_H
+
+#include <stdbool.h>
+#include "../wire/codec.h"
+
+#define LEGACY_UPGRADE_ADVICE                                                                      \
+	"is from the first release of raftfs, which cannot work with later ones: upgrade all "     \
+	"nodes, mounts and raftctl together"
+
+/* Only the first release offers the retired version as its highest. But with protocol_version_max =
+ * 1, its nodes look like those of the second release. `was_migrated`: this node has migrated its
+ * data, so no node of the second release can be in its cluster. */
+static inline bool legacy_is_hello(const struct wire_hello *h, bool was_migrated)
+{
+	if (h->node_id == 0) /* its clients have no incarnation */
+		return h->version_max == FS_VERSION_RETIRED && h->incarnation == 0;
+	return h->version_known == 0 && (h->version_max == FS_VERSION_RETIRED || was_migrated);
+}
+
+static inline bool legacy_is_hello_reply(const struct wire_hello_reply *r, bool was_migrated)
+{
+	return r->version_known == 0 && (r->version == FS_VERSION_RETIRED || was_migrated);
+}
+
+#endif

@@ -1,0 +1,119 @@
+/* The fields of inodes and names that the first release did not have. */
+#include "inodes.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include "../base/mem.h"
+#include "../store/keys.h"
+
+struct name_list {
+	struct inode_name *at;
+	size_t n, cap;
+};
+
+static int compare_numbers(uint64_t a, uint64_t b)
+{
+	return (a > b) - (a < b);
+}
+
+static int compare_names(const void *left, const void *right)
+{
+	const struct inode_name *a = left, *b = right;
+
+	if (a->ino != b->ino)
+		return compare_numbers(a->ino, b->ino);
+	return a->at.dir != b->at.dir ? compare_numbers(a->at.dir, b->at.dir)
+	                              : compare_numbers(a->at.cookie, b->at.cookie);
+}
+
+void inodes_sort_names(struct inode_name *names, size_t n)
+{
+	if (n > 1)
+		qsort(names, n, sizeof(*names), compare_names);
+}
+
+static void set_name_revision(struct store *s, struct record_name at, uint64_t revision)
+{
+	struct record_dentry d;
+
+	if (store_dir_get(s, at.dir, at.cookie, &d) == 1 && d.since != revision) {
+		d.since = revision;
+		store_dir_put(s, at.dir, at.cookie, &d);
+	}
+}
+
+void inodes_save(struct store *s, struct store_inode *n, const struct inode_name *names,
+                 size_t count)
+{
+	if (count > 0)
+		n->parent = 0;
+	for (size_t i = 0; i < count; i++) {
+		const struct store_name name = {.dir = names[i].at.dir,
+		                                .cookie = names[i].at.cookie,
+		                                .since = INODES_FIRST_REVISION + i};
+
+		set_name_revision(s, names[i].at, name.since);
+		store_name_link(s, n, &name);
+	}
+	n->value_revision = n->attr.version;
+	n->value_version = 1;
+	if (!S_ISREG(n->attr.mode) || n->attr.size <= STORE_INLINE_BYTES)
+		n->content = n->attr.ino;
+	store_inode_save(s, n);
+}
+
+static void add_name(struct name_list *list, uint64_t ino, struct record_name at)
+{
+	list->at = mem_grow(list->at, &list->cap, list->n + 1, sizeof(*list->at));
+	list->at[list->n++] = (struct inode_name){ino, at};
+}
+
+/* Add the further name in an N record to the list `ctx`, and delete the record. */
+static const char *take_further_name(struct store *s, const struct store_walk *w, void *ctx)
+{
+	const struct record_key k = record_key(RECORD_NAME, w->key.first, w->key.second);
+	struct record_name at;
+	const char *bad = record_get_numbers(w->value, &at, sizeof(at));
+
+	if (bad == NULL) {
+		add_name(ctx, w->key.first, at);
+		store_state_del(s, &k);
+	}
+	return bad;
+}
+
+static void rewrite_inode(struct store *s, uint64_t ino, bool names_changed)
+{
+	const struct record_key further = record_prefix_of(RECORD_NAME, ino);
+	struct name_list names = {0};
+	struct store_inode n;
+
+	if (store_inode_load(s, ino, -ENOENT, &n) != 0)
+		return;
+	if (names_changed && n.parent != 0 && ino != FS_ROOT_INO) {
+		add_name(&names, ino, (struct record_name){n.parent, n.cookie});
+		if (!S_ISDIR(n.attr.mode) && n.attr.nlink > 1)
+			(void)store_each_record(s, &further, take_further_name, &names);
+		inodes_sort_names(names.at, names.n);
+	}
+	inodes_save(s, &n, names.at, names.n);
+	free(names.at);
+}
+
+void inodes_rewrite_changed(struct store *s, size_t n_batch, bool names_changed)
+{
+	struct name_list changed = {0};
+	struct record_key_parts key;
+
+	for (size_t i = n_batch; i < s->e->n_batch; i++)
+		if (record_key_parse(engine_record_key(s->e->batch[i].record), &key) == NULL &&
+		    key.kind == RECORD_INODE)
+			add_name(&changed, key.first, (struct record_name){0});
+	inodes_sort_names(changed.at, changed.n);
+	for (size_t i = 0; i < changed.n; i++)
+		if (i == 0 || changed.at[i].ino != changed.at[i - 1].ino)
+			rewrite_inode(s, changed.at[i].ino, names_changed);
+	free(changed.at);
+	store_paths_forget(s);
+}

@@ -1,0 +1,29 @@
+/* Builds a store of today's format from the records of a store of the first release. */
+#ifndef RFS_LEGACY_RECORDS_H
+#define RFS_LEGACY_RECORDS_H
+
+#include "../store/record.h"
+
+struct conversion;
+
+/* Create a store in `dir`, which must not exist. */
+int conversion_begin(struct conversion **out, const char *dir, struct rfs_err *err);
+
+/* Convert the next old record. The records must come in the order of their keys, and without the
+ * main record (M). Errors: RFS_ECORRUPT, -ENOSPC, -EIO. */
+int conversion_add(struct conversion *c, struct engine_bytes key, struct engine_bytes value,
+                   struct rfs_err *err);
+
+/* Compare the old records with the digest in `old`, their main record. Then write the new store to
+ * disk, and check all its records. *old_version: the protocol version in the old records. Takes `c`. */
+int conversion_finish(struct conversion *c, const struct record_meta *old, uint32_t *old_version,
+                      struct rfs_err *err);
+void conversion_abandon(struct conversion *c);
+
+/* Whether the first release wrote stores with this format number. */
+static inline bool conversion_reads_format(uint64_t format)
+{
+	return format == 2 || format == 3;
+}
+
+#endif

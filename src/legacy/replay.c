@@ -1,0 +1,257 @@
+/* Applies a command of the first release to a converted store.
+ *
+ * Most operations did what they do in protocol version 1 today, which never changes. This file has
+ * the differences. Even the order in which leftovers are freed matters: it decides which content
+ * numbers are used up, and so which inode numbers later commands mean. */
+#include "legacy.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include "../base/mem.h"
+#include "../base/txn.h"
+#include "../store/keys.h"
+#include "adopt.h"
+#include "inodes.h"
+
+/* ---- leftovers ---- */
+
+static const char *note_content(struct store *s, const struct store_walk *w, void *highest)
+{
+	(void)s;
+	*(uint64_t *)highest = w->key.second;
+	return NULL;
+}
+
+/* Like store_content_free_some(), but the content with the highest number is first. */
+static void free_chunks(struct store *s, uint64_t most)
+{
+	const struct record_key queue = record_prefix(RECORD_FREEING);
+	uint64_t upto = s->freed + most < STORE_FREED_MAX ? s->freed + most : STORE_FREED_MAX;
+	uint64_t highest = 0;
+
+	while (s->freeing.n > 0 && s->freed < upto &&
+	       store_each_record(s, &queue, note_content, &highest) == 0)
+		store_content_free_part(s, highest, upto - s->freed);
+}
+
+static bool oldest_has_lingered(struct store *s, uint64_t age_ns)
+{
+	const struct record_key queue = record_prefix(RECORD_LINGER);
+	struct record_linger l;
+	struct store_walk w;
+	bool found;
+
+	store_walk_open(s, &w, &queue, NULL);
+	found = store_walk_next(s, &w) == 1 && record_get_numbers(w.value, &l, sizeof(l)) == NULL;
+	store_walk_close(&w);
+	return found && s->now_ns > l.since_ns &&
+	       (uint64_t)s->now_ns - (uint64_t)l.since_ns >= age_ns;
+}
+
+/* TRIM freed lingering files only by their age, and more chunks than today. */
+static void trim_leftovers(struct store *s, uint64_t age_ms)
+{
+	uint64_t age_ns = age_ms < UINT64_MAX / 1000000 ? age_ms * 1000000 : UINT64_MAX;
+
+	for (unsigned i = 0; i < STORE_LINGER_TRIMMED_MAX && oldest_has_lingered(s, age_ns); i++)
+		store_linger_trim(s, age_ns, 1);
+	free_chunks(s, STORE_FREED_MAX);
+}
+
+/* ---- DELETE removed a whole tree at once ---- */
+
+struct dir_stack {
+	uint64_t *at;
+	size_t n, cap;
+};
+
+static void push_dir(struct dir_stack *dirs, uint64_t ino)
+{
+	dirs->at = mem_grow(dirs->at, &dirs->cap, dirs->n + 1, sizeof(*dirs->at));
+	dirs->at[dirs->n++] = ino;
+}
+
+static const char *remove_tree_name(struct store *s, const struct store_walk *w, void *dirs)
+{
+	const struct record_key k = record_key(RECORD_DENTRY, w->key.first, w->key.second);
+	struct record_dentry d;
+	struct store_inode n;
+	const char *bad = record_get_dentry(w->value, &d);
+
+	if (bad != NULL)
+		return bad;
+	if (d.ino != 0 && store_inode_load(s, d.ino, STORE_FAILED, &n) == 0) {
+		store_name_unlink(
+		        s, &n, &(struct store_name){w->key.first, w->key.second, d.since, d.name});
+		if (S_ISDIR(n.attr.mode)) {
+			push_dir(dirs, d.ino);
+			store_inode_free(s, &n);
+		} else {
+			(void)store_drop_link(s, &n, 0);
+		}
+	}
+	store_state_del(s, &k);
+	return NULL;
+}
+
+/* If `op` removes a directory with everything in it, remove the latter now. */
+static void empty_tree(struct store *s, const struct fs_op *op)
+{
+	struct dir_stack dirs = {0};
+	struct store_inode top;
+
+	if ((op->flags & FS_F_RECURSIVE) == 0 || store_path_load(s, op->path, &top) != 0 ||
+	    top.entries == 0 ||
+	    ((op->flags & FS_F_IF_VERSION) != 0 && op->version != top.attr.version))
+		return;
+	push_dir(&dirs, top.attr.ino);
+	while (dirs.n > 0) {
+		const struct record_key names = record_prefix_of(RECORD_DENTRY, dirs.at[--dirs.n]);
+
+		(void)store_each_record(s, &names, remove_tree_name, &dirs);
+	}
+	free(dirs.at);
+	top.entries = 0;
+	store_inode_save(s, &top);
+}
+
+/* ---- TXN checked each change by itself, against the state before the transaction ---- */
+
+struct lone_change {
+	const struct fs_op *txn;
+	struct fs_txn_step step;
+};
+
+static int make_lone_change(struct store *s, void *ctx)
+{
+	const struct lone_change *c = ctx;
+	const struct fs_op op = {
+	        .path = c->step.key,
+	        .put = {c->step.key, c->step.data, c->step.data_len, c->txn->txn.mode, 0, 0},
+	};
+	struct fs_result res;
+
+	return c->step.kind == FS_TXN_SET ? store_op_put(s, &op, &res)
+	                                  : store_op_delete(s, &op, &res);
+}
+
+static bool is_same_or_above(struct fs_str a, struct fs_str b)
+{
+	return b.len >= a.len && memcmp(a.p, b.p, a.len) == 0 &&
+	       (b.len == a.len || b.p[a.len] == '/');
+}
+
+/* Whether each change is possible by itself, and none is of another one's key or directory. */
+static bool are_changes_independent(struct store *s, const struct fs_op *op)
+{
+	struct reader r = reader_of(op->txn.steps, op->txn.steps_len);
+	struct fs_str keys[FS_TXN_STEPS_MAX];
+	struct lone_change c = {.txn = op};
+	size_t n = 0;
+
+	while (fs_txn_next(&r, &c.step)) {
+		struct fs_str key = c.step.key;
+
+		if (c.step.kind != FS_TXN_SET && c.step.kind != FS_TXN_DELETE)
+			continue;
+		if (n == FS_TXN_STEPS_MAX || store_try(s, make_lone_change, &c) != 0)
+			return false;
+		if (key.p[0] == '/')
+			key = (struct fs_str){key.p + 1, key.len - 1};
+		for (size_t i = 0; i < n; i++)
+			if (is_same_or_above(keys[i], key) || is_same_or_above(key, keys[i]))
+				return false;
+		keys[n++] = key;
+	}
+	return true;
+}
+
+/* ---- a command ---- */
+
+/* PUT always freed the old chunks first. Today it does so only while the queue of chunks to be
+ * deleted is not empty. */
+static void execute_put(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	s->freeing.n++;
+	(void)store_execute(s, op, true, res);
+	s->freeing.n--;
+}
+
+static void execute_old(struct store *s, const struct old_op *old, const struct fs_op *op)
+{
+	struct fs_result res = {0};
+
+	if ((op->flags & FS_F_FENCED) != 0 && !store_lock_stands(s, op))
+		return;
+	if ((old->flags & OLD_F_WRITTEN_BEFORE) != 0 && old->mtime_ns < s->now_ns &&
+	    (old->kind == FS_OP_WRITE || old->kind == OLD_OP_ADOPT))
+		s->now_ns = old->mtime_ns;
+	if (op->kind == FS_OP_DELETE)
+		empty_tree(s, op);
+
+	if (old->kind == OLD_OP_ADOPT) {
+		adopt_file(s, old);
+	} else if (op->kind == FS_OP_TRIM) {
+		if (s->session == 0)
+			trim_leftovers(s, op->age_ms);
+	} else if (op->kind == FS_OP_PUT || op->kind == FS_OP_TXN) {
+		if (op->kind == FS_OP_PUT || are_changes_independent(s, op))
+			execute_put(s, op, &res);
+	} else if (op->kind != FS_OP_SETXATTR || !store_is_owner_xattr(op->xattr.name)) {
+		(void)store_execute(s, op, true, &res);
+	}
+}
+
+static bool may_change_names(enum fs_op_kind kind)
+{
+	return kind == FS_OP_MKNOD || kind == FS_OP_LINK || kind == FS_OP_UNLINK ||
+	       kind == FS_OP_RENAME || kind == FS_OP_PUT || kind == FS_OP_DELETE ||
+	       kind == FS_OP_TXN;
+}
+
+static void apply_old_command(struct store *s, const struct old_command *old)
+{
+	const struct fs_op op = old_op_translate(&old->op);
+	const struct store_cmd cmd = {old->session, old->seq, old->lowest, old->time_ns, &op};
+	const size_t n_batch = s->e->n_batch;
+	struct store_entry_ticket ticket;
+	struct fs_result res = {0};
+
+	s->now_ns = cmd.time_ns <= INT64_MAX ? (int64_t)cmd.time_ns : INT64_MAX;
+	s->session = cmd.session;
+	s->seq = cmd.seq;
+	store_linger_trim(s, STORE_LINGER_NS + 1, STORE_LINGER_FREED_MAX);
+	free_chunks(s, STORE_FREED_BESIDE +
+	                       STORE_FREED_BESIDE_A_CHUNK * (old->op.data.len / STORE_CHUNK_BYTES));
+	if (store_session_enter(s, &cmd, &res, &ticket) == 1) {
+		execute_old(s, &old->op, &op);
+		store_session_leave(s, &cmd, &(struct fs_result){0},
+		                    &ticket); /* see convert_reply() */
+	}
+	inodes_rewrite_changed(s, n_batch, may_change_names(op.kind));
+}
+
+int legacy_apply(struct store *s, const struct raft_entry *e, struct rfs_err *err)
+{
+	const uint32_t freed_max = s->freed_max, freed_at_once = s->freed_at_once;
+	const uint8_t *bytes = e->data;
+	struct old_command old;
+	int rc;
+
+	if (e->len < MIGRATED_HEAD_BYTES)
+		return rfs_err_set(err, RFS_ECORRUPT, "a migrated log entry is empty");
+	rc = old_command_get(bytes + MIGRATED_HEAD_BYTES, e->len - MIGRATED_HEAD_BYTES, &old, err);
+	if (rc == 0)
+		rc = store_begin(s, e->pos, err);
+	if (rc != 0)
+		return rc;
+	if (bytes[0] ==
+	    1) /* in its protocol version 1, the first release freed all chunks at once */
+		s->freed_max = s->freed_at_once = UINT32_MAX;
+	apply_old_command(s, &old);
+	s->freed_max = freed_max;
+	s->freed_at_once = freed_at_once;
+	return store_end(s, err);
+}

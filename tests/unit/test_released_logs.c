@@ -1,0 +1,231 @@
+/* Applies logs of random commands that the releases have recorded, and compares the states.
+ * tests/samples/README.md says how they were made. RELEASED_LOG=FILE tests another log.
+ *
+ * A log is a sequence of items: a letter, a length of 4 bytes, and this many bytes.
+ *
+ *   C  a command, the next entry of the log
+ *   D  908e144: the digest of the store after the last entry
+ *   B  5a7681b: a backup after the last entry
+ *   V  5a7681b: the next entry raises the protocol version to 2 */
+#include <archive.h>
+#include <check.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include "../../src/base/fsdir.h"
+#include "../../src/legacy/legacy.h"
+#include "../../src/store/chunk.h"
+#include "../../src/store/snapshot.h"
+#include "../../src/wire/codec.h"
+
+#define READ_BYTES (1u << 20)
+
+static struct rfs_err err;
+static char dir[PATH_MAX];
+
+static void make_dir(void)
+{
+	ck_assert_int_eq(fsdir_make_temporary("test-released-logs", dir, &err), 0);
+}
+
+static void remove_dir(void)
+{
+	ck_assert_int_eq(fsdir_remove_tree(dir), 0);
+}
+
+static struct buf read_log(const char *path)
+{
+	struct archive *a = archive_read_new();
+	struct archive_entry *entry;
+	struct buf all = {0};
+	ssize_t got;
+
+	if (getenv("RELEASED_LOG") != NULL)
+		path = getenv("RELEASED_LOG");
+	archive_read_support_filter_xz(a);
+	archive_read_support_format_raw(a);
+	ck_assert_msg(archive_read_open_filename(a, path, READ_BYTES) == ARCHIVE_OK, "%s", path);
+	ck_assert_int_eq(archive_read_next_header(a, &entry), ARCHIVE_OK);
+	while ((got = archive_read_data(a, buf_reserve(&all, READ_BYTES), READ_BYTES)) > 0)
+		all.len += (size_t)got;
+	ck_assert_int_eq(got, 0);
+	archive_read_free(a);
+	return all;
+}
+
+/* Returns the letter of the next item; 0 at the end. */
+static uint8_t next_item(struct reader *log, struct engine_bytes *item)
+{
+	uint8_t letter = reader_u8(log);
+
+	item->len = reader_u32(log);
+	item->p = reader_bytes(log, item->len);
+	return letter;
+}
+
+static struct store *open_empty_store(void)
+{
+	struct store *s;
+
+	ck_assert_int_eq(store_open(&s, NULL, &(struct store_opts){.memory = true}, &err), 0);
+	return s;
+}
+
+static struct raft_pos next_pos(const struct store *s)
+{
+	return (struct raft_pos){store_applied(s).index + 1, 1};
+}
+
+static void expect_digest(struct store *s, uint64_t wanted)
+{
+	struct store_digest d;
+
+	ck_assert_int_eq(store_commit(s, &err), 0);
+	store_get_digest(s, &d);
+	ck_assert_msg(d.value == wanted, "the state after entry %llu differs from the release's",
+	              (unsigned long long)d.pos.index);
+}
+
+/* If this fails, nodes of two releases would reach different states. Make the change depend on the
+ * cluster's protocol version. */
+START_TEST(test_entries_of_protocol_version_1_do_what_they_did_in_908e144)
+{
+	struct buf all = read_log("tests/samples/908e144/log.xz");
+	struct reader log = reader_of(all.data, all.len);
+	struct store *s = open_empty_store();
+	struct engine_bytes item;
+	unsigned compared = 0;
+
+	for (uint8_t letter; (letter = next_item(&log, &item)) != 0;) {
+		struct fs_result res;
+		struct store_cmd cmd;
+		struct fs_op op;
+
+		if (letter == 'D') {
+			expect_digest(s, get_le64(item.p));
+			compared++;
+			continue;
+		}
+		ck_assert_int_eq(wire_get_command(item.p, item.len, &cmd, &op, &err), 0);
+		ck_assert_int_eq(store_apply(s, next_pos(s), &cmd, &res, &err), 0);
+	}
+	ck_assert_uint_gt(compared, 0);
+	store_close(s);
+	buf_free(&all);
+}
+END_TEST
+
+static int read_backup_chunk(void *backup, struct buf *chunk, struct rfs_err *error)
+{
+	struct reader *r = backup;
+	size_t n;
+
+	(void)error;
+	if (reader_left(r) < CHUNK_HEAD_BYTES)
+		return 0;
+	n = get_le32(r->p + 4) + CHUNK_FRAME_BYTES;
+	if (n > reader_left(r))
+		return 0;
+	buf_clear(chunk);
+	buf_put(chunk, reader_bytes(r, n), n);
+	return 1;
+}
+
+static int convert_backup(struct engine_bytes backup, struct store **s)
+{
+	static unsigned number;
+	struct reader r = reader_of(backup.p, backup.len);
+	struct store_snapshot_info info;
+	char path[PATH_MAX + 16];
+	struct buf chunk = {0};
+	int rc;
+
+	(void)snprintf(path, sizeof(path), "%s/%u", dir, number++);
+	ck_assert_int_eq(read_backup_chunk(&r, &chunk, &err), 1);
+	ck_assert(legacy_is_backup(chunk.data, chunk.len));
+	rc = legacy_convert_backup(&chunk, path, &info, read_backup_chunk, &r, &err);
+	buf_free(&chunk);
+	return rc == 0 ? store_open(s, path, &(struct store_opts){0}, &err) : rc;
+}
+
+static void apply_old_command(struct store *s, uint8_t version, struct engine_bytes command)
+{
+	struct buf payload = {0};
+	struct raft_entry e = {next_pos(s), RAFT_ENTRY_MIGRATED, 0, NULL};
+
+	buf_put_u8(&payload, version);
+	buf_put(&payload, command.p, command.len);
+	e.data = payload.data;
+	e.len = (uint32_t)payload.len;
+	ck_assert_msg(legacy_apply(s, &e, &err) == 0, "%s", err.msg);
+	buf_free(&payload);
+}
+
+/* One node has flushed before these commands, and another one after them. */
+START_TEST(test_replaying_commands_of_5a7681b_gives_the_same_state_as_converting_their_result)
+{
+	struct buf all = read_log("tests/samples/5a7681b/log.xz");
+	struct reader log = reader_of(all.data, all.len);
+	struct store *s = open_empty_store(), *converted = NULL;
+	struct engine_bytes item;
+	struct store_digest d;
+	struct fs_result res;
+	uint8_t version = 1;
+
+	for (uint8_t letter; (letter = next_item(&log, &item)) != 0;) {
+		if (letter == 'V') {
+			version = 2;
+			ck_assert_int_eq(store_apply(s, next_pos(s), NULL, &res, &err), 0);
+		} else if (letter == 'C') {
+			apply_old_command(s, version, item);
+		} else {
+			ck_assert_msg(convert_backup(item, &converted) == 0, "%s", err.msg);
+			store_get_digest(converted, &d);
+			expect_digest(s, d.value);
+			store_close(s);
+			s = converted;
+		}
+	}
+	ck_assert_ptr_nonnull(converted);
+	store_close(s);
+	buf_free(&all);
+}
+END_TEST
+
+START_TEST(test_a_cut_or_changed_backup_of_5a7681b_is_refused)
+{
+	struct buf all = read_log("tests/samples/5a7681b/log.xz");
+	struct reader log = reader_of(all.data, all.len);
+	struct engine_bytes backup;
+	struct store *s;
+
+	while (next_item(&log, &backup) != 'B')
+		ck_assert(!log.bad);
+	if (_i == 0)
+		backup.len--;
+	else
+		all.data[(size_t)(backup.p - all.data) + backup.len / 2] ^= 1;
+	ck_assert_int_eq(convert_backup(backup, &s), RFS_ECORRUPT);
+	buf_free(&all);
+}
+END_TEST
+
+int main(void)
+{
+	Suite *s = suite_create("released_logs");
+	TCase *second = tcase_create("908e144"), *first = tcase_create("5a7681b");
+	SRunner *sr = srunner_create(s);
+	int failed;
+
+	tcase_add_test(second, test_entries_of_protocol_version_1_do_what_they_did_in_908e144);
+	tcase_add_checked_fixture(first, make_dir, remove_dir);
+	tcase_add_test(
+	        first,
+	        test_replaying_commands_of_5a7681b_gives_the_same_state_as_converting_their_result);
+	tcase_add_loop_test(first, test_a_cut_or_changed_backup_of_5a7681b_is_refused, 0, 2);
+	suite_add_tcase(s, second);
+	suite_add_tcase(s, first);
+	srunner_run_all(sr, CK_ENV);
+	failed = srunner_ntests_failed(sr);
+	srunner_free(sr);
+	return failed == 0 ? 0 : 1;
+}
