@@ -14,9 +14,7 @@ shift
 mount_system() {
 	mount --bind "$root" "$root"
 	mount -t sysfs -o ro sysfs "$root/sys"
-	mount -t tmpfs tmpfs "$root/dev/shm"
-	mount -t devpts -o newinstance,ptmxmode=0666 devpts "$root/dev/pts"
-	ln -sf pts/ptmx "$root/dev/ptmx"
+	mount --rbind /dev "$root/dev" # tests need loop devices and terminals
 	mount -t proc proc "$root/proc"
 	printf '127.0.0.1 localhost %s\n::1 localhost\n' "$(uname -n)" >"$root/etc/hosts"
 	printf '#!/bin/sh\nexit 101\n' >"$root/usr/sbin/policy-rc.d" # packages must not start servers
