@@ -3,6 +3,7 @@
 import os
 import tomllib
 from concurrent.futures import ThreadPoolExecutor
+from inspect import signature
 
 from etcd_api import api_cluster
 from harness import check, equal, free_ports, limit, slow, wait_for
@@ -45,17 +46,26 @@ def test_each_call_of_etcd3gw(env):
         equal((second.acquire(), first.is_acquired(), second.release()), (True, False, True), "a released lock")
 
 
+def patroni_client(settings):
+    from patroni.dcs import get_dcs
+
+    return get_dcs({"etcd3": settings})
+
+
+def patroni_cluster(dcs):
+    """Patroni's view of the cluster. Patroni 3.0 needs force=True, and Patroni 4 does not accept it."""
+    return dcs.get_cluster(**({"force": True} if "force" in signature(dcs.get_cluster).parameters else {}))
+
+
 @limit(60)
 def test_patronis_client_keeps_its_lock_during_an_election_and_loses_it_after_the_ttl(env):
-    from patroni.dcs.etcd3 import Etcd3
-
     def leader_seen_by(dcs):
-        leader = dcs.get_cluster(force=True).leader
+        leader = patroni_cluster(dcs).leader
         return leader and leader.name
 
     with api_cluster(env) as cluster:
-        a, b = (Etcd3({"name": name, "scope": "pg", "namespace": "/service/", "ttl": ttl, "loop_wait": 0, "retry_timeout": 10,
-                       "hosts": cluster.api_hosts()[:1]}) for name, ttl in (("a", int(slow(3))), ("b", 60)))
+        a, b = (patroni_client({"name": name, "scope": "pg", "namespace": "/service/", "ttl": ttl, "loop_wait": 0, "retry_timeout": 10,
+                                "hosts": cluster.api_hosts()[:1]}) for name, ttl in (("a", int(slow(3))), ("b", 60)))
         equal(len(a._client.machines), 3, "nodes that Patroni has discovered")
         check(a.initialize(sysid="1") and not b.initialize(sysid="2"), "not exactly one instance could initialize")
         check(a.set_config_value("{}") and a.attempt_to_acquire_leader() and not b.attempt_to_acquire_leader(), "a must get the lock")
@@ -63,8 +73,9 @@ def test_patronis_client_keeps_its_lock_during_an_election_and_loses_it_after_th
             wait_for(lambda: leader_seen_by(dcs) == "a", 10, "the watch to report the leader")
             check(dcs.touch_member({"state": "running"}), "touch_member has failed")
         lease = a._lease
+        known = [patroni_cluster(a)] if "cluster" in signature(a.update_leader).parameters else [] # Patroni 4 needs it
         cluster.kill(cluster.wait_leader())
-        check(a.update_leader(None) and a._lease == lease, "a has lost its lease in the election")
+        check(a.update_leader(*known, None) and a._lease == lease, "a has lost its lease in the election")
         check(not b.attempt_to_acquire_leader(), "b got the lock of a")
         wait_for(lambda: leader_seen_by(b) is None, 15, "the lease of a to end")
         check(b.attempt_to_acquire_leader(), "b did not get the free lock")
@@ -74,12 +85,10 @@ def test_patronis_client_keeps_its_lock_during_an_election_and_loses_it_after_th
 
 @limit(60)
 def test_patronis_client_works_with_the_certificate_of_a_host(env):
-    from patroni.dcs.etcd3 import Etcd3
-
     with ManagedCluster(env.dir, quick_end=True) as cluster:
         host = cluster.host("a").init("--listen", f"127.0.0.2:{free_ports(1)[0]}")
         node = tomllib.loads(host.toml.read_text())["node"][0]
-        dcs = Etcd3({"name": "a", "scope": "pg", "ttl": 60, "retry_timeout": 10, "hosts": f"{node['api_host']}:{node['api_port']}",
-                     "protocol": "https", "cacert": f"{host.tls}/ca.pem", "cert": f"{host.tls}/host.pem", "key": f"{host.tls}/host.key"})
+        dcs = patroni_client({"name": "a", "scope": "pg", "ttl": 60, "retry_timeout": 10, "hosts": f"{node['api_host']}:{node['api_port']}",
+                              "protocol": "https", "cacert": f"{host.tls}/ca.pem", "cert": f"{host.tls}/host.pem", "key": f"{host.tls}/host.key"})
         check(dcs.attempt_to_acquire_leader(), "Patroni did not get the lock")
-        wait_for(lambda: dcs.get_cluster(force=True).leader, 10, "the watch to report the leader")
+        wait_for(lambda: patroni_cluster(dcs).leader, 10, "the watch to report the leader")

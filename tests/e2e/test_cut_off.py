@@ -37,10 +37,11 @@ def test_followers_forward_requests_of_a_client_that_cannot_reach_the_leader(env
         equal((mount / "log").read_bytes(), b"through the other one", "the file")
 
 
+# Without -I, Python 3.13 searches the mount for modules when it prints an exception.
 APPENDS = { # each needs several requests: it first reads the attributes, or repeats a write that failed
     "bash": ["bash", "-c", "exec 9>>file; echo ready; read go; echo x >&9"],
-    "python": [sys.executable, "-c", "f = open('file', 'a'); print('ready', flush=True); input(); f.write('x'); f.close()"],
-    "truncate": [sys.executable, "-c", "import os; f = os.open('file', os.O_WRONLY); print('ready', flush=True); input(); os.ftruncate(f, 1)"],
+    "python": [sys.executable, "-I", "-c", "f = open('file', 'a'); print('ready', flush=True); input(); f.write('x'); f.close()"],
+    "truncate": [sys.executable, "-I", "-c", "import os; f = os.open('file', os.O_WRONLY); print('ready', flush=True); input(); os.ftruncate(f, 1)"],
 }
 
 
