@@ -127,8 +127,7 @@ static int parse_read(struct mount_options *o, const char *text, struct rfs_err 
 	                   text);
 }
 
-/* commit=close allows a mount to delay writes until close(2). Committing each write at once also
- * keeps that promise, so both values behave alike. */
+/* Both values commit each write at once. The option exists because released scripts name it. */
 static int parse_commit(struct mount_options *o, const char *text, struct rfs_err *err)
 {
 	o->commit_close = strcmp(text, "close") == 0;
