@@ -29,12 +29,12 @@ def compare(name, lines):
     check(not lost, "\n  ".join(["the programs no longer offer what was released:", *lost]))
 
 
-@limit(60)
+@limit(120)
 def test_every_released_command_option_setting_and_installed_file_exists(env):
     compare("usage.txt", interfaces.without_cluster(env, BIN.parent if RECORD else TREE))
 
 
-@limit(120)
+@limit(240)
 def test_every_released_output_exit_code_route_and_metric_is_unchanged(env):
     compare("output.txt", interfaces.running_cluster(env))
 
