@@ -218,6 +218,14 @@ test-web: deps-test
 	@$(MAKE) --no-print-directory $(PROGRAMS) $(HELPER)
 	@RAFTFS_BIN='$(abspath $(BIN))' python3 tests/e2e/run.py -k test_metrics
 
+.PHONY: test-upgrade
+## test-upgrade: build the released commits from git, and upgrade real clusters of them (long)
+test-upgrade: deps-test
+	@scripts/build-release.sh 5a7681b 908e144
+	@$(MAKE) --no-print-directory $(PROGRAMS) $(HELPER)
+	@E2E_FULL=1 MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' \
+		/usr/bin/python3 tests/e2e/run.py -v -j 2 upgrade_clusters.py test_migration.py
+
 ## sim: the cluster simulator over SEEDS=a..b
 sim: deps-test
 	@$(MAKE) --no-print-directory $(SIM)

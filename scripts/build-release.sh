@@ -25,12 +25,12 @@ for commit in "$@"; do
 	echo "building $commit in $tree"
 	mkdir -p "$tree"
 	git archive "$commit" | tar -x -C "$tree"
+	(cd "$tree" && scripts/deps.sh build) # each release installs its own packages
 	# The first releases include private headers of toml++, which its version 3.4 has renamed.
-	if ! grep -q 'toml++/impl' vendor/toml/toml.cc && [ ! -e /usr/include/toml++/impl/preprocessor.h ]; then
-		cp vendor/toml/toml.cc "$tree/vendor/toml/"
+	if [ -e /usr/include/toml++/impl/preprocessor.hpp ]; then
+		sed -i 's|\(<toml++/impl/[a-z_]*\)\.h>|\1.hpp>|' "$tree/vendor/toml/toml.cc"
 	fi
-	# Each release installs its own packages. A newer compiler may warn about its code.
-	(cd "$tree" && scripts/deps.sh build)
+	# A newer compiler may warn about the old code.
 	env -u MAKEFLAGS -u MFLAGS make -s -C "$tree" -j"$(nproc)" MODE=release EXTRA_FLAGS=-Wno-error programs >"$tree/build.log" 2>&1 || {
 		tail -20 "$tree/build.log" >&2
 		fail "$commit does not build; $tree/build.log has all messages"

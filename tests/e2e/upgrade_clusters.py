@@ -1,0 +1,427 @@
+"""Upgrades real clusters of the released commits to today's programs. `make test-upgrade` builds them and runs this file."""
+
+import json
+import os
+import shutil
+import signal
+from contextlib import contextmanager
+
+import harness
+from harness import Cluster, check, equal, limit, program, run, text_of, wait_for
+from etcd_api import ApiCluster
+from load import Load
+from managed import ManagedCluster
+from releases import programs_in, programs_of, release
+from sample_files import MIB, commit_at_close, create_files, create_vanishing, hold_files, pattern
+from samples import Embedded, compare, describe, describe_tree, own_network
+
+FIRST, ROLLING = "5a7681b", "908e144"  # from ROLLING on, nodes are upgraded one at a time
+OLD_PROTOCOL = 1  # of ROLLING
+TODAY = harness.BIN
+SHORT_LOG = "\n[log]\nkeep_entries = 20\n"
+
+
+def output_of(cluster, folder=TODAY):
+    """A function that runs the raftctl of `folder` on the cluster, and returns its output."""
+    def ctl(*args, **more):
+        with programs_in(folder):
+            return cluster.ctl(*args, **more).stdout.decode()
+    return ctl
+
+
+def words(env, text):
+    """A message in lower case. It loses the test's directory, whose name could contain the word that the test expects."""
+    return text.replace(str(env.dir), "").lower()
+
+
+def protocols(cluster):
+    return {n["protocol_version"] for n in cluster.status().values()}
+
+
+def wait_newest_protocol(status):
+    def switched():
+        return all(n.get("protocol_version", 0) == n.get("protocol_version_max") > OLD_PROTOCOL for n in status())
+    wait_for(switched, 15, "all nodes to use the newest protocol version")
+
+
+def lead(cluster, id):
+    def leads():
+        if cluster.leader_now() != id:
+            cluster.ctl("transfer", id, code=None)
+        return cluster.leader_now() == id
+    wait_for(leads, 20, f"node {id} to lead")
+
+
+def replace_node(cluster, id, folder=TODAY, kill=False):
+    """Restart a node with the raftd of `folder`, and wait until it has caught up."""
+    cluster.kill(id) if kill else cluster.stop(id)
+    with programs_in(folder):
+        cluster.start(id)
+    wait_caught_up(cluster, id)
+    equal(os.readlink(f"/proc/{cluster.nodes[id].pid}/exe"), str((folder / "raftd").resolve()), f"program of node {id}")
+
+
+def wait_caught_up(cluster, id):
+    cluster.wait_ready(30)
+    last = max(n["last"] for n in cluster.status().values())
+    wait_for(lambda: cluster.status()[id]["applied"] >= last, 60, f"node {id} to catch up")
+
+
+class Writers:
+    """Processes that write through a mount all the time. No operation may fail, and none may be lost."""
+
+    def __init__(self, env, root):
+        self.root = root / "load"
+        self.root.mkdir()
+        self.load = Load(env.dir, [self.root], 3)
+        self.load.start()
+        self.progress()
+
+    def progress(self):
+        before = self.load.done()
+        wait_for(lambda: self.load.done() > before + 60, 30, "more operations")
+
+    @contextmanager
+    def paused(self):
+        for pid in self.load.pids:
+            os.kill(pid, signal.SIGSTOP)
+        yield
+        for pid in self.load.pids:
+            os.kill(pid, signal.SIGCONT)
+
+    def finish(self):
+        self.progress()
+        self.load.stop()
+        equal(self.load.failures(), [], "operations that failed")
+        self.load.verify(self.root)
+
+
+def old_cluster(env, settings="", more=""):
+    """Three nodes of ROLLING with etcd's API, and a mount of that release. `settings` are lines of [cluster]."""
+    with release(ROLLING):
+        cluster = ApiCluster(env.dir / "cluster", 3, more)
+        cluster.toml.write_text(cluster.toml.read_text().replace("[cluster]\n", f"[cluster]\n{settings}"))
+        return cluster, cluster.mount("old", "acl")
+
+
+def use_everything(cluster, mount, name, folder):
+    """Create files of every kind through the mount, and with the raftctl of `folder`."""
+    create_files(mount / name, output_of(cluster, folder))
+    for file in [create_vanishing(mount / name, cluster.api(cluster.follower())), *hold_files(mount / name)]:
+        file.close()
+    wait_for(lambda: not (mount / name / "owner").exists(), 10, "the owned file to vanish")
+
+
+def same_trees(*mounts):
+    first, *others = ({"tree": describe_tree(mount.path)} for mount in mounts)
+    for other in others:
+        compare(other, first, "mounts of two releases")
+
+
+# All nodes at once
+
+def upgrade_after_kill(env, commit):
+    with release(commit):
+        cluster = Cluster(env.dir / "cluster")
+        if commit == FIRST:
+            wait_for(lambda: protocols(cluster) == {2}, 10, "protocol version 2")
+        ctl, mount = output_of(cluster, programs_of(commit)), cluster.mount("old", "acl")
+        create_files(mount / "flushed", ctl)
+        (mount / "random").write_bytes(os.urandom(70 * MIB))  # more than a node keeps without a flush
+        create_files(mount / "logged", ctl)
+        if commit == FIRST:
+            commit_at_close(cluster.mount("closing", "commit=close") / "logged")
+        ctl("quota", "set", "/", "--inodes", 100_000)
+        shown = describe(mount.path, ctl)
+        ctl("backup", env.dir / "backup", seconds=60)
+        load = Load(env.dir, [mount.path], 3)
+        load.start()
+        wait_for(lambda: load.done() > 300, 30, "operations")
+        cluster.kill(*cluster.ids)
+        load.words[0] = 1
+        for old in cluster.mounts.values():
+            old.kill()
+        load.stop()
+
+    with cluster:
+        for id in cluster.ids:
+            cluster.ctl("check", cluster.data(id), seconds=60)
+        cluster.start()
+        cluster.wait_ready(60)
+        mount = cluster.mount("new", "acl")
+        load.verify(mount.path)
+        for name in ("w0", "w1", "w2"):
+            cluster.ctl("delete", "--recursive", name)
+        (mount / "appended").unlink()
+        found = describe(mount.path, output_of(cluster))
+        compare({**found, "tree": {**found["tree"], "/": shown["tree"]["/"]}}, shown, "the upgraded cluster")  # the load changed /
+        cluster.wait_agreed()
+        wait_newest_protocol(lambda: cluster.status().values())
+
+    with Cluster(env.dir / "restored", 1, start=False) as restored:
+        restored.ctl("check", env.dir / "backup", seconds=60)
+        restored.ctl("restore", env.dir / "backup", "--id", 1, seconds=60)
+        restored.start()
+        restored.wait_ready()
+        compare(describe(restored.mount("new", "acl").path, output_of(restored)), shown, "the restored backup")
+
+
+@limit(300)
+def test_nodes_of_5a7681b_are_killed_under_load_and_upgraded(env):
+    upgrade_after_kill(env, FIRST)
+
+
+@limit(300)
+def test_nodes_of_908e144_are_killed_under_load_and_upgraded(env):
+    upgrade_after_kill(env, ROLLING)
+
+
+@limit(120)
+def test_a_tls_cluster_of_5a7681b_with_a_joined_node_is_stopped_and_upgraded(env):
+    with release(FIRST):
+        cluster = Cluster(env.dir / "cluster", 2, start=False)
+        cluster.certify()
+        cluster.start()
+        cluster.wait_ready()
+        wait_for(lambda: protocols(cluster) == {2}, 10, "protocol version 2")
+        ctl, mount = output_of(cluster, programs_of(FIRST)), cluster.mount("old", "acl")
+        cluster.join(3)
+        ctl("member", "add", 3, cluster.address(3))
+        wait_for(lambda: cluster.members()[3][0] == "voter", 20, "node 3 to vote")
+        create_files(mount / "files", ctl)
+        shown = describe(mount.path, ctl)
+        cluster.close()
+    with cluster:
+        cluster.start()
+        cluster.wait_ready(30)
+        lead(cluster, 3)
+        compare(describe(cluster.mount("new", "acl").path, output_of(cluster)), shown, "the upgraded cluster")
+        cluster.ctl("set", "color", "blue")
+        cluster.wait_agreed()
+
+
+@limit(120)
+def test_programs_of_5a7681b_are_told_to_upgrade(env):
+    with release(FIRST):
+        cluster = Cluster(env.dir / "cluster")
+        cluster.ctl("set", "color", "blue")
+        cluster.stop()
+    with cluster:
+        del cluster.nodes[3]
+        cluster.start(1, 2)
+        cluster.wait_ready(30)
+        (env.dir / "mnt").mkdir()
+        with release(FIRST):
+            for argv in ([program("raftctl"), "--cluster", cluster.toml, "--timeout", 2, "get", "color"],
+                         [program("raftfs"), env.dir / "mnt", "--cluster", cluster.toml, "-f", "-o", "timeout=2"]):
+                done = run(argv, env.dir)
+                check(done.returncode != 0, f"{argv[0]} has succeeded")
+                check("upgrade" in words(env, text_of(done)), f"{argv[0]} does not ask for an upgrade: {text_of(done)}")
+            cluster.log(3).write_text("")
+            cluster.start(3)
+        wait_for(lambda: "upgrade" in words(env, cluster.nodes[3].said()), 10, "the old raftd to log that it needs an upgrade")
+        cluster.ctl("set", "color", "green")
+        cluster.kill(3)
+        cluster.start(3)
+        cluster.wait_ready(30)
+        cluster.wait_agreed()
+        equal(cluster.ctl("get", "color").stdout, b"green", "the key")
+
+
+def upgrade_embedded(env, commit):
+    own_network()
+    store = Embedded(env.dir)
+    with release(commit):
+        mount = store.mount()
+        create_files(mount / "files", store.output)
+        shown = describe(mount.path, store.output)
+        mount.stop()
+    mount.start()
+    compare(describe(mount.path, store.output), shown, "the upgraded store")
+    create_files(mount / "more", store.output)
+    shown = describe(mount.path, store.output)
+    mount.stop()
+    with release(commit):  # the old program must refuse the new data, and leave it alone
+        done = run([program("raftfs"), mount.path, "-f"], env.dir, env=store.env, cwd=env.dir)
+    check(done.returncode > 0, f"exit code {done.returncode} of the old raftfs: {text_of(done)}")
+    mount.start()
+    compare(describe(mount.path, store.output), shown, "the store after a start of the old raftfs")
+    mount.stop()
+
+
+@limit(120)
+def test_an_embedded_store_of_5a7681b_is_upgraded(env):
+    upgrade_embedded(env, FIRST)
+
+
+@limit(120)
+def test_an_embedded_store_of_908e144_is_upgraded(env):
+    upgrade_embedded(env, ROLLING)
+
+
+# One node at a time
+
+@limit(300)
+def test_nodes_of_908e144_are_upgraded_one_by_one_while_an_old_mount_writes(env):
+    cluster, mount = old_cluster(env)
+    with cluster:
+        old = programs_of(ROLLING)
+        (mount / "held").mkdir()
+        held = hold_files(mount / "held")
+        locks = output_of(cluster, old)("lock", "list", "--json")
+        writers = Writers(env, mount.path)
+        for id in cluster.ids:
+            equal(protocols(cluster), {OLD_PROTOCOL}, "protocol versions while an old node is a member")
+            lead(cluster, id)
+            replace_node(cluster, id, kill=id == 2)
+            for leader in sorted({id, 3}):  # a new leader, and an old one while there is one
+                lead(cluster, leader)
+                use_everything(cluster, mount, f"node-{id}-leader-{leader}", old)
+                writers.progress()
+            with writers.paused():
+                cluster.wait_agreed()
+        wait_newest_protocol(lambda: cluster.status().values())
+        use_everything(cluster, mount, "switched", old)
+        writers.finish()
+        equal(output_of(cluster, old)("lock", "list", "--json"), locks, "locks from before the upgrade")
+        equal(os.pread(held[3].fileno(), 40_000, 0), pattern("unlinked", 40_000), "a file that was removed before the upgrade")
+        for file in held:
+            file.close()
+        for args in (["status"], ["member", "list"], ["ls", "-l"], ["monitor", "--once"], ["backup", env.dir / "backup"]):
+            output_of(cluster, old)(*args)
+        cluster.ctl("check", env.dir / "backup")
+        same_trees(mount, cluster.mount("new", "acl"))
+        cluster.wait_agreed()
+
+
+@limit(300)
+def test_nodes_of_both_releases_send_each_other_snapshots(env):
+    cluster, mount = old_cluster(env, f"memory_bytes = {8 * MIB}\n", SHORT_LOG)
+    with cluster:
+        old = programs_of(ROLLING)
+        for id, folder in ((1, TODAY), (2, old), (3, old)):
+            replace_node(cluster, id, folder)
+        for sender, receiver, folder in ((2, 1, TODAY), (1, 3, old)):
+            lead(cluster, sender)
+            cluster.stop(receiver)
+            use_everything(cluster, mount, f"from-{sender}", old)
+            (mount / f"large-{sender}").write_bytes(os.urandom(40 * MIB))  # the nodes flush, and cut their logs
+            lead(cluster, sender)
+            cluster.log(receiver).write_text("")
+            with programs_in(folder):
+                cluster.start(receiver)
+            wait_caught_up(cluster, receiver)
+            check(f"from node {sender} is complete" in cluster.nodes[receiver].said(), f"node {receiver} has received no snapshot")
+            equal(cluster.wait_leader(), sender, "the leader")
+            cluster.wait_agreed()
+            shown = {"tree": describe_tree(mount.path)}
+            lead(cluster, receiver)
+            fresh = cluster.mount(f"after-{receiver}", "acl")
+            compare({"tree": describe_tree(fresh.path)}, shown, f"the files of node {receiver}")
+
+
+@limit(300)
+def test_protocol_version_max_allows_the_way_back_to_908e144(env):
+    cluster, mount = old_cluster(env, f"protocol_version_max = {OLD_PROTOCOL}\n")
+    with cluster:
+        old, writers = programs_of(ROLLING), Writers(env, mount.path)
+        for id in cluster.ids:
+            replace_node(cluster, id)
+        new = cluster.mount("new", "acl")
+        use_everything(cluster, new, "flushed", TODAY)
+        for id in cluster.ids:  # so the old programs must read stores that the new ones have written
+            replace_node(cluster, id)
+        use_everything(cluster, new, "logged", TODAY)
+        equal(protocols(cluster), {OLD_PROTOCOL}, "protocol versions of the new nodes")
+        cluster.ctl("backup", env.dir / "backup")
+        output_of(cluster, old)("check", env.dir / "backup")
+        for id in cluster.ids:
+            replace_node(cluster, id, old, kill=id != 1)
+            writers.progress()
+        writers.finish()
+        same_trees(mount, new)
+        cluster.wait_agreed()
+
+
+@limit(120)
+def test_a_node_of_908e144_refuses_the_data_of_a_newer_protocol_and_leaves_it_alone(env):
+    cluster, mount = old_cluster(env)
+    with cluster:
+        (mount / "color").write_text("blue")
+        for id in cluster.ids:
+            replace_node(cluster, id)
+        wait_newest_protocol(lambda: cluster.status().values())
+        cluster.stop(3)
+        with release(ROLLING):
+            done = run([program("raftd"), "--cluster", cluster.toml, "--id", 3], env.dir)
+        check(done.returncode > 0 and "version" in words(env, text_of(done)), f"the old raftd: {done.returncode}: {text_of(done)}")
+        check("damaged" not in text_of(done), f"the old raftd calls newer data damaged: {text_of(done)}")
+        cluster.start(3)
+        (mount / "color").write_text("green")
+        cluster.wait_agreed()
+
+
+@limit(180)
+def test_a_new_mount_and_a_new_raftctl_work_with_nodes_of_908e144(env):
+    cluster, mount = old_cluster(env)
+    with cluster:
+        new = cluster.mount("new", "acl")
+        writers = Writers(env, new.path)
+        use_everything(cluster, new, "files", TODAY)
+        replace_node(cluster, cluster.wait_leader(), programs_of(ROLLING), kill=True)
+        writers.finish()
+        same_trees(mount, new)
+        for args in (["status"], ["member", "list"], ["ls", "-l"], ["monitor", "--once"], ["quota", "list"],
+                     ["backup", env.dir / "backup"], ["check", env.dir / "backup"], ["export", env.dir / "keys.tar", "files/keys"]):
+            cluster.ctl(*args)
+        cluster.wait_agreed()
+
+
+# Hosts of `raftctl init`
+
+def install(folder, target):
+    """Replace the programs in `target`, as a package does: running programs keep their old files."""
+    target.mkdir(exist_ok=True)
+    for name in ("raftd", "raftctl", "raftfs"):
+        shutil.copy(folder / name, target / f"{name}.new")
+        os.rename(target / f"{name}.new", target / name)
+
+
+@limit(300)
+def test_hosts_of_raftctl_init_are_upgraded_one_by_one(env):
+    with ManagedCluster(env.dir) as cluster:
+        a, b, c, web = hosts = [cluster.host(name) for name in ("a", "b", "c", "web")]
+        installed = {host: env.dir / f"bin-{host.name}" for host in hosts}
+        for host in hosts:
+            install(programs_of(ROLLING), installed[host])
+            with programs_in(installed[host]):
+                host.init() if host is a else host.join(a.invite(), *(["--mount-only"] if host is web else []))
+
+        def nodes():
+            return json.loads(a.ctl("status", "--json"))["nodes"]
+
+        def upgrade(host):
+            install(TODAY, installed[host])
+            with programs_in(installed[host]):
+                host.ctl("upgrade")
+            for name, pid in host.processes().items():
+                if name in ("raftd", "raftfs"):
+                    check(os.path.samefile(f"/proc/{pid}/exe", installed[host] / name), f"host {host.name} runs the old {name}")
+
+        with release(ROLLING):
+            create_files(web / "files", a.ctl, acls=False)
+            invitation = a.invite()
+        shown = {"tree": describe_tree(web / "files")}
+        writers = Writers(env, web.mount)
+        for host in (a, b, c):
+            upgrade(host)
+            writers.progress()
+            compare({"tree": describe_tree(host / "files")}, shown, f"the mount of host {host.name}")
+        wait_newest_protocol(nodes)
+        writers.finish()
+        upgrade(web)
+        d = cluster.host("d").join(invitation)  # with a token of the old release
+        for host in (web, d):
+            compare({"tree": describe_tree(host / "files")}, shown, f"the mount of host {host.name}")
+        equal(a.members(), dict.fromkeys((1, 2, 3, 4), "voter"), "members")
+        wait_for(lambda: len({(n["applied"], n["digest"]) for n in nodes()}) == 1, 15, "all nodes to have the same digest")
