@@ -5,13 +5,22 @@ of changes of keys up to it."""
 
 import bisect
 import itertools
+import re
 
 from etcd_api import Api, api_cluster, prefix
-from harness import Proc, check, equal, free_ports, limit, wait_for
+from harness import Proc, check, equal, free_ports, limit, run, text_of, wait_for
 
 ALL = prefix(b"/")
 IDS = {"cluster_id", "member_id", "raft_term"}
 REVISIONS = {"revision", "create_revision", "mod_revision"}
+# raftfs answers as etcd 3.4 does. These requests are not sent to a later etcd.
+CHANGED_AFTER_3_4 = [
+    ("watch", "{"), ("lease/keepalive", "{"), # etcd 3.5 can hang on a stream that is cut off
+    *((f"kv/{method}", {"key": "YQ"}) for method in ("put", "range", "deleterange")), # it accepts base64 without padding
+    ("kv/range", {**ALL, "sort_order": "UP"}), # it ignores an unknown value
+    ("kv/nothing", {}), ("kv/range", "", "GET"), ("/health", "", "GET"), # it answers with other JSON
+    {"progress_request": {}}, # its answer overtakes earlier ones
+]
 
 
 def put(key, value=b"v", **more):
@@ -129,11 +138,13 @@ def ranked(value, changes):
             for name, item in value.items() if name not in IDS}
 
 
-def conversation(api):
+def conversation(api, left_out):
     """[(request, answer with ranks)]"""
     said = []
 
     def ask(*request):
+        if request in left_out:
+            return None
         status, answer = api.send(*request)
         said.append((request, [status, answer]))
         return answer
@@ -145,6 +156,7 @@ def conversation(api):
         said += [(("event", options), event) for event in past_events(api, last, **options)]
     requests = [{"create_request": fields} for fields in [{}, {**ALL, "watch_id": 1}, ALL, {**ALL, "watch_id": 2}, {"key": b"b", "range_end": b"a"}]]
     requests += [{"cancel_request": {"watch_id": 1}}, {"progress_request": {}}]
+    requests = [request for request in requests if request not in left_out]
     for count in range(1, len(requests) + 1):
         stream = api.stream(requests[:count])
         said.append((requests[:count], [stream.next() for _ in range(count)]))
@@ -154,19 +166,31 @@ def conversation(api):
     return [(request, ranked(answer, changes)) for request, answer in said]
 
 
+def as_in_3_5(got, wanted):
+    """raftfs's answer `got`, with the changes that etcd 3.5 has made to errors. `wanted` is etcd's answer."""
+    if not (isinstance(got, list) and isinstance(got[-1], dict) and "code" in got[-1]):
+        return got
+    status, error = got
+    message = wanted[1].get("message", "")
+    is_from_parser = message.startswith("proto:") # another JSON parser, with other words
+    return [400 if status == 412 else status, {"code": error["code"], "message": message if is_from_parser else error["message"]}]
+
+
 @limit(60)
 def test_etcd_and_raftfs_give_the_same_answers(env):
     port, peer_port = free_ports(2)
     url = f"http://127.0.0.1:{port}"
     etcd = Proc("etcd", ["etcd", "--data-dir", env.dir / "data-etcd", "--listen-client-urls", url, "--advertise-client-urls", url,
                          "--listen-peer-urls", f"http://127.0.0.1:{peer_port}"], env.dir / "etcd.log")
+    is_3_4 = "etcd Version: 3.4." in text_of(run(["etcd", "--version"], env.dir))
+    left_out = [] if is_3_4 else CHANGED_AFTER_3_4
     with api_cluster(env) as cluster:
-        ours = conversation(cluster.api(cluster.follower()))
-    wait_for(lambda: "serving insecure client requests" in etcd.said(), 20, "etcd to start")
-    theirs = conversation(Api(port))
+        ours = conversation(cluster.api(cluster.follower()), left_out)
+    wait_for(lambda: re.search("serving (insecure client requests|client traffic insecurely)", etcd.said()), 20, "etcd to start")
+    theirs = conversation(Api(port), left_out)
     etcd.kill()
     differences = [f"{request!s:.400}\n  raftfs {got!s:.700}\n  etcd   {wanted!s:.700}"
-                   for (request, got), (_, wanted) in zip(ours, theirs) if got != wanted]
+                   for (request, got), (_, wanted) in zip(ours, theirs) if (got if is_3_4 else as_in_3_5(got, wanted)) != wanted]
     check(not differences, "\n".join([f"{len(differences)} answers differ:", *differences[:8]]))
     equal(len(ours), len(theirs), "number of answers and events")
     env.note(f"{sum(request[0] != 'event' for request, _ in ours)} requests had equal answers")

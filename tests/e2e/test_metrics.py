@@ -33,10 +33,10 @@ def observed_cluster(env, n=3, start=True):
     return cluster, ports
 
 
-def get(port, path, **headers):
+def get(port, path, host="127.0.0.1", **headers):
     """Send a GET request; return (status, headers, body)."""
     try:
-        with urllib.request.urlopen(urllib.request.Request(f"http://127.0.0.1:{port}{path}", headers=headers), timeout=slow(5)) as r:
+        with urllib.request.urlopen(urllib.request.Request(f"http://{host}:{port}{path}", headers=headers), timeout=slow(5)) as r:
             return r.status, r.headers, r.read().decode()
     except urllib.error.HTTPError as e:
         return e.code, e.headers, e.read().decode()
@@ -180,7 +180,7 @@ def test_a_node_that_is_not_in_the_cluster_file_serves_metrics_with_an_option(en
         cluster.stop(1) # --metrics also works for a node in the cluster file
         cluster.nodes[1] = Proc("raftd 1", [program("raftd"), "--cluster", cluster.toml, "--id", 1, "--metrics", f"localhost:{other}"], cluster.log(1))
         wait_for(lambda: "metrics and a web page at" in cluster.nodes[1].said(), 10, "node 1 to serve metrics")
-        equal(get(other, "/health")[0], 200, "/health of node 1")
+        equal(get(other, "/health", "localhost")[0], 200, "/health of node 1")
         for wrong in ("9001", "127.0.0.1", "127.0.0.1:0", "127.0.0.1:70000", ":9001", "::1:9001", ""):
             done = run([program("raftd"), "--cluster", cluster.toml, "--id", "1", "--metrics", wrong], env.dir)
             equal(done.returncode, 2, f"exit code with --metrics {wrong!r}: {text_of(done)}")

@@ -65,7 +65,11 @@ def test_how_many_requests_programs_send(env, shared):
     equal(count.during(tool("cat", top / "f2")), {"lookup": 2, "getattr": 1, "read": 2}, "cat")
     # first the directory itself, then the path and the attributes of each entry; ls also looks up the first entry once more to read
     # its access control list, and stops asking when it gets ENOTSUP
-    equal(count.during(tool("ls", "-l", top)), {"lookup": 2 + 2 * 10 + 2, "getattr": 2 + 10, "readdir": 1}, "ls -l of ten files")
+    found = count.during(tool("ls", "-l", top))
+    wanted = {"lookup": 2 + 2 * 10 + 2, "getattr": 2 + 10, "readdir": 1}
+    if "listxattr" in found: # the ls of Debian 13 instead lists the extended attributes of the directory and of each entry
+        wanted.update(lookup=2 + 2 * 10 + 1 + 2 * 10, listxattr=1 + 10)
+    equal(found, wanted, "ls -l of ten files")
     found = count.during(tool("cp", top / "f2", top / "copy"))
     equal({k: found.get(k, 0) for k in ("create", "copy", "read", "write")}, {"create": 1, "copy": 1, "read": 0, "write": 0}, "cp")
     os.close(here)
