@@ -108,7 +108,6 @@ COMMANDS = """
       frobnicate
     = --cert cluster/tls/reader-r.pem --key cluster/tls/reader-r.key set color green
     = --timeout 5 quota get /
-      bench put --seconds 1 --keys 1 --concurrency 1
       suspend 1 0.001
 """
 
@@ -274,6 +273,11 @@ def running_cluster(env):
         yield from events_and_attributes(mount)
         yield from mount_files(mount)
         yield from http_routes(port)
+        row = "bench put --seconds 1 --keys 1 --concurrency 1"  # not earlier: its changes push the others out of .raft/events
+        done = cluster.ctl(*row.split(), "--json", code=None)
+        if done.returncode == 0:
+            yield f"exit {row}: 0"
+            yield from (f"json {row}: {field}" for field in fields_of(json.loads(done.stdout)))
         other = cluster.mount("b", "notify,subdir=deep,read=local")
         yield from mount_files(other)
         mount.stop()
