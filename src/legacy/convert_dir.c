@@ -292,7 +292,7 @@ static int read_peers(const char *dir, struct buf *text, struct rfs_err *err)
 
 static bool has_checksum(const struct buf *text)
 {
-	return memmem(text->data, text->len, "sum ", 4) != NULL;
+	return text->len > 0 && memmem(text->data, text->len, "sum ", 4) != NULL;
 }
 
 /* The old file has the same lines, but no checksum after them. */

@@ -247,8 +247,8 @@ int legacy_apply(struct store *s, const struct raft_entry *e, struct rfs_err *er
 		rc = store_begin(s, e->pos, err);
 	if (rc != 0)
 		return rc;
-	if (bytes[0] ==
-	    1) /* in its protocol version 1, the first release freed all chunks at once */
+	/* In its protocol version 1, the first release freed all chunks at once. */
+	if (bytes[0] == 1)
 		s->freed_max = s->freed_at_once = UINT32_MAX;
 	apply_old_command(s, &old);
 	s->freed_max = freed_max;
