@@ -20,5 +20,5 @@ record() { # COMMIT COMMANDS CHECK_EVERY [MORE TO LINK...]
 	xz <"$work/log" >"tests/samples/$commit/log.xz"
 }
 
-record 5a7681b 4000 400 build/release/libraftfs.a -lprotobuf-c
+record 5a7681b 4000 200 build/release/libraftfs.a -lprotobuf-c
 record 908e144 8000 50 tests/support/any_op.c build/release/libraftfs.a
