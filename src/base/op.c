@@ -206,7 +206,7 @@ static const struct {
 	uint16_t fields_end;
 } additions[] = {
         {1, (FS_F_OWNED << 1) - 1, 68},
-        {3, 0, 68},
+        {FS_VERSION_0_2, 0, 68},
         {FS_VERSION_TEST, FS_F_TEST, 68},
 };
 _Static_assert(FS_F_END == FS_F_OWNED << 1 && sizeof(fields) / sizeof(fields[0]) == 68,

@@ -248,7 +248,8 @@ enum fs_attr_valid {
  * asks store_version(). docs/formats.md lists the versions. */
 #define FS_VERSION_MIN     1u
 #define FS_VERSION_RETIRED 2u /* the first release used this number; it is never negotiated */
-#define FS_VERSION_MAX     3u
+#define FS_VERSION_0_2     3u /* of raftfs 0.2.0 */
+#define FS_VERSION_MAX     FS_VERSION_0_2
 /* A protocol version that adds only the flag FS_F_TEST, which does nothing. Tests use them to move a
  * running cluster to a newer version (src/config/config.c). */
 #define FS_VERSION_TEST (FS_VERSION_MAX + 1u)

@@ -253,6 +253,11 @@ void client_set_fails_refused(struct client *c, bool on)
 
 /* ---- information ---- */
 
+uint32_t client_protocol_version(const struct client *c)
+{
+	return c->protocol_version > FS_VERSION_MIN ? c->protocol_version : FS_VERSION_MIN;
+}
+
 uint64_t client_session(const struct client *c)
 {
 	return c->session_state == SESSION_OPEN ? c->session : 0;

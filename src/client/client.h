@@ -122,6 +122,10 @@ void client_expire(struct client_req *r);
 void client_interrupt_lock(struct client_req *r);
 void client_abandon_lock(struct client_req *r);
 
+/* The cluster's protocol version according to the latest reply; FS_VERSION_MIN before the first
+ * one. Submit only operations that it has (fs_op_version()). */
+uint32_t client_protocol_version(const struct client *c);
+
 /* Returns the id of the client's session, or 0 if no session is open. */
 uint64_t client_session(const struct client *c);
 /* Change client_opts.session_timeout_ms. False: too late, because the client has a session. */

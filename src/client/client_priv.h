@@ -234,6 +234,7 @@ struct client {
 	struct link *chosen; /* client_choose() */
 	uint64_t passed_on;  /* struct client_info */
 	char passed_on_why[80];
+	uint32_t protocol_version; /* in the latest reply */
 	uint64_t index_seen; /* highest applied index in any reply; local reads must not be older */
 	uint64_t leader_term;
 	uint64_t targets; /* how often a target was chosen */

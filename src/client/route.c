@@ -359,6 +359,7 @@ void route_take_reply(struct link *l, const struct wire_reply *reply)
 		route_refused(l, reply->leader_id, reply->leader_address);
 		return;
 	}
+	c->protocol_version = reply->protocol_version;
 	HASH_FIND(hh, c->by_id, &reply->id, sizeof(reply->id), r);
 	if (c->lease != NULL)
 		lease_take_reply(c->lease, r != NULL ? r->op : NULL, reply);

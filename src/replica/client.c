@@ -168,11 +168,20 @@ void client_send(struct replica_client *c, const struct wire_message *m)
 		sh->answer(sh->ctx, c->link, m);
 }
 
+/* A replica has no store after it has failed to install a snapshot. */
+static uint32_t version_to_report(const struct replica_client *c)
+{
+	const struct store *s = core_store(c->all->core);
+
+	return s != NULL ? store_version(s) : 0;
+}
+
 void client_send_result(struct replica_client *c, uint64_t request, const struct fs_result *res,
                         bool hint)
 {
 	struct wire_reply reply = {.id = request, .result = *res};
 
+	reply.protocol_version = version_to_report(c);
 	if (hint) {
 		reply.leader_id = core_status(c->all->core).leader;
 		if (reply.leader_id != 0)
@@ -201,8 +210,9 @@ void client_answer(struct replica_client *c, uint64_t request, const struct fs_r
 	client_end_request(c);
 }
 
-void client_reply_with(struct replica_client *c, const struct wire_reply *reply)
+void client_reply_with(struct replica_client *c, struct wire_reply *reply)
 {
+	reply->protocol_version = version_to_report(c);
 	client_send(c, &(struct wire_message){.type = FRAME_REPLY, .reply = reply});
 	client_end_request(c);
 }

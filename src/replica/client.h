@@ -37,7 +37,7 @@ void client_add_waiting_bytes(struct replica_client *c, int64_t bytes);
 /* Begin a request. It ends with client_answer(), client_refuse() or client_end_request(). */
 void client_begin_request(struct replica_client *c);
 void client_answer(struct replica_client *c, uint64_t request, const struct fs_result *res);
-void client_reply_with(struct replica_client *c, const struct wire_reply *reply); /* with a grant */
+void client_reply_with(struct replica_client *c, struct wire_reply *reply); /* with a grant */
 /* End a request with the error `code`. The answer also names the leader, if it is known. */
 void client_refuse(struct replica_client *c, uint64_t request, int code);
 /* End a request whose answer the caller has sent with client_send(). */

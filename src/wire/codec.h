@@ -117,6 +117,7 @@ struct wire_reply {
 	/* With RFS_ENOTLEADER: the leader that this node knows; 0 and "": none. */
 	uint64_t leader_id;
 	char leader_address[WIRE_TEXT_MAX];
+	uint32_t protocol_version; /* the cluster's; 0: the node is older than version 3 */
 };
 
 /* The leader's answer to FRAME_KEEP_ALIVE, with which a client keeps its session alive. Other nodes

@@ -90,6 +90,7 @@ def put_with_flag(cluster, flag):
         kind, payload = peer.receive()
         equal(kind, REPLY, "type of the answer")
         reply = fields(payload)
+        equal(reply[29], cluster.status()[cluster.wait_leader()]["protocol_version"], "protocol version in a reply")
         zigzag = reply.get(2, 0)
         return zigzag >> 1 ^ -(zigzag & 1), reply.get(4, 0)
 
