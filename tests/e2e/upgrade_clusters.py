@@ -210,13 +210,7 @@ def test_programs_of_5a7681b_are_told_to_upgrade(env):
         del cluster.nodes[3]
         cluster.start(1, 2)
         cluster.wait_ready(30)
-        (env.dir / "mnt").mkdir()
         with release(FIRST):
-            for argv in ([program("raftctl"), "--cluster", cluster.toml, "--timeout", 2, "get", "color"],
-                         [program("raftfs"), env.dir / "mnt", "--cluster", cluster.toml, "-f", "-o", "timeout=2"]):
-                done = run(argv, env.dir)
-                check(done.returncode != 0, f"{argv[0]} has succeeded")
-                check("upgrade" in words(env, text_of(done)), f"{argv[0]} does not ask for an upgrade: {text_of(done)}")
             cluster.log(3).write_text("")
             cluster.start(3)
         wait_for(lambda: "upgrade" in words(env, cluster.nodes[3].said()), 10, "the old raftd to log that it needs an upgrade")
@@ -226,6 +220,15 @@ def test_programs_of_5a7681b_are_told_to_upgrade(env):
         cluster.wait_ready(30)
         cluster.wait_agreed()
         equal(cluster.ctl("get", "color").stdout, b"green", "the key")
+
+        # All nodes must run now, because an old client prints only the error of the node that it tried last.
+        (env.dir / "mnt").mkdir()
+        with release(FIRST):
+            for argv in ([program("raftctl"), "--cluster", cluster.toml, "--timeout", 2, "get", "color"],
+                         [program("raftfs"), env.dir / "mnt", "--cluster", cluster.toml, "-f", "-o", "timeout=2"]):
+                done = run(argv, env.dir)
+                check(done.returncode != 0, f"{argv[0]} has succeeded")
+                check("upgrade" in words(env, text_of(done)), f"{argv[0]} does not ask for an upgrade: {text_of(done)}")
 
 
 def upgrade_embedded(env, commit):
