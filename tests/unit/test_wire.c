@@ -957,11 +957,11 @@ static void put_sample(int which)
 	switch (which) {
 	case 0:
 		wire_put(&b, FRAME_HELLO,
-		         &(struct wire_hello){1, 2, "demo", 3, 4, 5, "host:6", true, 2, "x", ""});
+		         &(struct wire_hello){1, 2, "demo", 3, 4, 5, "host:6", true, 2, "x", "", 0});
 		return;
 	case 1:
 		wire_put(&b, FRAME_HELLO_REPLY,
-		         &(struct wire_hello_reply){1, "demo", 2, 3, RFS_EIDENTITY, "because"});
+		         &(struct wire_hello_reply){1, "demo", 2, 3, RFS_EIDENTITY, "because", 0});
 		return;
 	case 2:
 		append.pos.index = 7;
