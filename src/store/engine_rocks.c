@@ -376,7 +376,6 @@ static void set_small(rocksdb_options_t *o, size_t write_buffer)
 	rocksdb_options_set_max_bytes_for_level_base(o, 2 * write_buffer);
 	rocksdb_options_set_manifest_preallocation_size(o, MANIFEST_BYTES_SMALL / 16);
 	rocksdb_options_set_max_manifest_file_size(o, MANIFEST_BYTES_SMALL);
-	rocksdb_options_set_max_log_file_size(o, MANIFEST_BYTES_SMALL / 4);
 }
 
 /* Compactions rewrite the first two levels often, and these levels hold only about 300 MiB. So
@@ -411,6 +410,8 @@ static void set_options(struct engine_rocks *r)
 	rocksdb_options_set_max_open_files(r->options, (int)files_of_store());
 	/* When an iterator is closed, let a background thread delete the obsolete table files. */
 	rocksdb_options_set_avoid_unnecessary_blocking_io(r->options, 1);
+	/* The file LOG stays empty. With a limit for its size, RocksDB 7.8 would write headers to
+	 * it, and abort if the disk is full. */
 	rocksdb_options_set_info_log_level(r->options, INFO_LOG_HEADER);
 	rocksdb_options_set_keep_log_file_num(r->options, INFO_LOG_FILES);
 	rocksdb_options_set_stats_dump_period_sec(r->options, 0);
