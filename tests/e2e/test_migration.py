@@ -124,7 +124,8 @@ def test_a_migration_that_fills_the_disk_continues(env):
             if not status:
                 failures += 1
                 equal(node.popen.returncode, 1, f"exit code with {room} bytes free, after {node.said()[-1500:]}")
-                check("No space left" in node.said(), f"the full disk is not named: {node.said()[-1500:]}")
+                check(re.search("No space left|no disk space left", node.said()),
+                      f"the full disk is not named: {node.said()[-1500:]}")
                 check(not re.search("damaged|--rebuild", node.said()), f"a full disk is called damage: {node.said()[-1500:]}")
             migration.verify(f"a start with {room} bytes free", files=FULL)
             if status:
