@@ -7,7 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <utlist.h>
-#include <xxhash.h>
 #include "available/available.h"
 #include "caller.h"
 #include "handle.h"
@@ -15,6 +14,7 @@
 #include "locks.h"
 #include "owned.h"
 #include "reply.h"
+#include "timeouts.h"
 #include "truncation.h"
 #include "../src/base/clock.h"
 #include "../src/base/log.h"
@@ -133,46 +133,6 @@ static void report_failure(const struct request *r, int code)
 	}
 }
 
-/* ---- timeouts of the same thread; see REQUEST_RETRY_TIMEOUT_MS ---- */
-
-/* Returns the inode number in the request, or else a hash of its directory and name; 0: neither. */
-static uint64_t target_of(const struct request *r)
-{
-	if (r->args.op.ino != 0 || r->name[0] == '\0')
-		return r->args.op.ino;
-	return XXH3_64bits_withSeed(r->name, strlen(r->name), r->parent);
-}
-
-static struct last_timeout *timeout_slot(const struct request *r)
-{
-	return &r->mount->timeouts[(unsigned)r->caller % MOUNT_TIMEOUTS];
-}
-
-static void note_timeout(const struct request *r, int code)
-{
-	/* Requests that a stale mount ends early have not used up the timeout. */
-	if (r->mount->stale && (r->args.has_default || clock_mono_ms() < r->deadline_ms))
-		return;
-	if (!r->short_deadline && (code == RFS_ENOQUORUM || code == RFS_EUNKNOWN))
-		*timeout_slot(r) = (struct last_timeout){r->caller, target_of(r), clock_mono_ms()};
-}
-
-static void shorten_deadline(struct request *r)
-{
-	struct last_timeout *t = timeout_slot(r);
-	uint64_t now = clock_mono_ms();
-
-	r->short_deadline = r->caller != 0 && t->pid == r->caller && t->target != 0 &&
-	                    t->target == target_of(r) && now - t->at_ms < REQUEST_RETRY_PERIOD_MS &&
-	                    !has_no_deadline(r);
-	if (r->short_deadline && r->args.op.kind == FS_OP_LOOKUP) {
-		r->deadline_ms = now;
-		t->pid = 0; /* a third lookup is a new system call */
-	} else if (r->short_deadline && r->deadline_ms > now + REQUEST_RETRY_TIMEOUT_MS) {
-		r->deadline_ms = now + REQUEST_RETRY_TIMEOUT_MS;
-	}
-}
-
 /* ---- waiting for other requests ---- */
 
 static void send_or_wait(struct request *r, struct fs_op *op);
@@ -269,7 +229,7 @@ static void request_end(struct request *r, const struct fs_result *res)
 	leave_lists(r);
 	if (must_report(r, code))
 		report_failure(r, code);
-	note_timeout(r, code);
+	timeouts_note_end(r, code);
 	if (shown.has_attr)
 		view_attr(&m->view, &shown.attr);
 	if (r->args.done != NULL && (code == 0 || r->args.handles_errors))
@@ -666,7 +626,8 @@ static struct request *request_new(struct mount *m, fuse_req_t req, const struct
 	        clock_mono_ms() + (has_no_deadline(r) ? NO_DEADLINE_MS : m->options->timeout_ms);
 	if (name.len > 0 && name.len <= FS_NAME_BYTES_MAX)
 		memcpy(r->name, name.p, name.len);
-	shorten_deadline(r);
+	if (!has_no_deadline(r))
+		timeouts_shorten_deadline(r);
 	DL_APPEND(m->requests, r);
 	return r;
 }
