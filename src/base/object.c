@@ -28,11 +28,16 @@ uint64_t object_of_lock(uint64_t ino)
 	return KIND_LOCK | (ino & REST);
 }
 
+bool object_read_insists(const struct fs_op *op)
+{
+	return op->flags == FS_F_LEASED && (op->kind == FS_OP_READ || op->kind == FS_OP_GETATTR);
+}
+
 bool object_read_is_cacheable(const struct fs_op *op)
 {
 	if (op->kind == FS_OP_READDIR) /* with attributes, a listing depends on all its inodes */
 		return op->flags == FS_F_NAMES;
-	if (op->flags != 0)
+	if (op->flags != 0 && !object_read_insists(op))
 		return false;
 	if (op->kind == FS_OP_LOOKUP)
 		return fs_name_check(op->entry.name) == 0;

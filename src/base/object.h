@@ -20,6 +20,8 @@ uint64_t object_of_lock(uint64_t ino);
 /* Whether the result of a read depends only on the inode op->ino, or for a LOOKUP only on the name
  * and on the inode that it refers to. */
 bool object_read_is_cacheable(const struct fs_op *op);
+/* Whether the mount needs the read's inode as an object even while others keep changing it. */
+bool object_read_insists(const struct fs_op *op);
 bool object_op_is_flock(const struct fs_op *op); /* LOCK or UNLOCK of a whole file */
 /* Whether `op` enters a lock into the log that a mount has already given to a process. */
 bool object_op_is_claim(const struct fs_op *op);

@@ -182,7 +182,9 @@ enum fs_op_flag {
 	FS_F_EXCHANGE = 1u << 2,
 	/* Append to the file: write at the end that it has when the log entry is applied. */
 	FS_F_APPEND = 1u << 3,
-	FS_F_TRUNC = 1u << 4, /* before the write, truncate the file to 0 */
+	/* Before the write, truncate the file to 0. From FS_VERSION_0_2 on also for FALLOCATE, COPY
+	 * from another file, and SETATTR of the size. */
+	FS_F_TRUNC = 1u << 4,
 	FS_F_RECURSIVE = 1u << 5,
 	/* Clear set-user-ID and set-group-ID, as Linux does after a write by a normal user. */
 	FS_F_KILL_SUID = 1u << 6,
@@ -210,13 +212,35 @@ enum fs_op_flag {
 	/* SESSION_OPEN: the client may get leases. UNLOCK of a whole file: the lock may stay with
 	 * the client, and the index of this entry is its token. LOCK of a whole file: the client
 	 * has already taken the lock that stayed with it under lock_token; -ESTALE if others have
-	 * used it since. */
+	 * used it since. READ, GETATTR, from FS_VERSION_0_2 on: grant the inode even if others have
+	 * changed it lately. */
 	FS_F_LEASED = 1u << 19,
 	/* PUT: the client's session becomes the owner of the file, as with FS_XATTR_OWNER.
 	 * SESSION_EXPIRE: the session ends for its client; its files stay for one more timeout. */
 	FS_F_OWNED = 1u << 20,
-	FS_F_END = 1u << 21, /* larger than every flag */
+	/* SETATTR: empty the file as if that had happened when it had the version fs_op.version,
+	 * attr.size and attr.mtime_ns. Up to FS_COPY_BYTES_MAX bytes that were appended since then
+	 * stay, and so do new attributes; with FS_SET_MTIME, the mtime always stays. After any other
+	 * change of the content, the operation does nothing. */
+	FS_F_DEFERRED = 1u << 21,
+	/* WRITE: the data consists of groups (FS_GROUP_SIZE), and the file does not grow. Returns
+	 * the file's previous version. LOCK of bytes: the client has a writable mapping of the file.
+	 * While it has such locks there, other sessions get -ENOLCK from LOCK and LOCK_TEST. */
+	FS_F_MAPPED = 1u << 22,
+	FS_F_END = 1u << 23, /* larger than every flag */
 };
+
+/* A group is a mask and FS_GROUP_BYTES bytes. Byte n is written only if bit n of the mask is set. */
+#define FS_GROUP_BYTES 8u
+#define FS_GROUP_SIZE  (1u + FS_GROUP_BYTES)
+
+/* The byte at offset `at` after `groups` were written over the byte `old`. */
+static inline uint8_t fs_groups_byte(const uint8_t *groups, size_t at, uint8_t old)
+{
+	const uint8_t *group = groups + at / FS_GROUP_BYTES * FS_GROUP_SIZE;
+
+	return (group[0] >> at % FS_GROUP_BYTES & 1) != 0 ? group[1 + at % FS_GROUP_BYTES] : old;
+}
 
 /* What FS_OP_FALLOCATE does with a range of a file. It never reserves disk space. */
 enum fs_falloc {

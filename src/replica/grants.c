@@ -46,16 +46,22 @@ static bool grant_object(struct grants *gr, struct lease *l, uint64_t session, u
 }
 
 /* Read the attributes from the state machine: a retried change returns an outdated result. */
-static bool grant_inode(struct grants *gr, struct lease *l, uint64_t session, uint64_t ino)
+static bool grant_unless_pinned(struct grants *gr, struct lease *l, uint64_t ino)
 {
 	struct object_inode n;
 
-	if (!may_grant(gr, object_of_inode(ino), session) ||
+	if (gate_is_pinned(gr->gate, object_of_inode(ino)) ||
 	    !store_get_cacheable(core_store(gr->core), ino, &n) ||
 	    !leases_add_holder(gr->leases, l, object_of_inode(ino)))
 		return false;
 	object_inode_put(&gr->inodes, &n);
 	return true;
+}
+
+static bool grant_inode(struct grants *gr, struct lease *l, uint64_t session, uint64_t ino)
+{
+	return !gate_is_contended(gr->gate, object_of_inode(ino), session) &&
+	       grant_unless_pinned(gr, l, ino);
 }
 
 static void finish_grant(struct grants *gr, struct lease *l, struct wire_grant *grant)
@@ -95,7 +101,9 @@ void grants_for_read(struct grants *gr, struct replica_client *c, const struct w
 	if (l == NULL || !object_read_is_cacheable(op))
 		return;
 	buf_clear(&gr->inodes);
-	if (op->kind != FS_OP_LOOKUP) {
+	if (object_read_insists(op)) {
+		grant->result = grant_unless_pinned(gr, l, op->ino);
+	} else if (op->kind != FS_OP_LOOKUP) {
 		grant->result = grant_inode(gr, l, report->session, op->ino);
 	} else if (res->err == 0 || res->err == -ENOENT) {
 		grant->result = grant_object(gr, l, report->session,

@@ -13,6 +13,12 @@ static bool is_small(uint64_t size)
 	return size <= STORE_INLINE_BYTES;
 }
 
+static void mark_rewritten(const struct store *s, struct store_inode *n)
+{
+	if (s->version >= FS_VERSION_0_2)
+		n->rewritten_at = s->pos.index;
+}
+
 /* ---- chunks ---- */
 
 static int chunk_get(struct store *s, uint64_t content, uint64_t chunk, struct engine_bytes *v)
@@ -143,6 +149,8 @@ static uint64_t end_after(const struct fs_op *op, const struct store_inode *n)
 {
 	uint64_t from = op->range.offset, len = op->range.size;
 
+	if ((op->flags & (FS_F_DEFERRED | FS_F_MAPPED)) != 0)
+		return 0;
 	if (op->kind == FS_OP_SETATTR)
 		return (op->attr.valid & FS_SET_SIZE) != 0 ? op->attr.size : 0;
 	if (op->kind == FS_OP_WRITE) {
@@ -196,6 +204,7 @@ void store_file_resize(struct store *s, struct store_inode *n, uint64_t size)
 	uint64_t old = n->attr.size;
 
 	rfs_check(size <= FS_FILE_BYTES_MAX);
+	mark_rewritten(s, n);
 	if (is_small(size) && is_small(old)) {
 		if (size > old)
 			memset(n->data + old, 0, (size_t)(size - old));
@@ -268,6 +277,7 @@ void store_file_write(struct store *s, struct store_inode *n, uint64_t offset, c
 	rfs_check(end <= FS_FILE_BYTES_MAX);
 	if (len == 0)
 		return;
+	mark_rewritten(s, n);
 	if (!is_small(end) || !is_small(n->attr.size)) {
 		write_large(s, n, offset, data, len);
 		return;
@@ -327,6 +337,7 @@ uint64_t store_file_zero(struct store *s, struct store_inode *n, uint64_t offset
 	struct store_dropped gone;
 
 	rfs_check(end >= offset && end <= n->attr.size);
+	mark_rewritten(s, n);
 	if (is_small(n->attr.size)) {
 		memset(n->data + offset, 0, (size_t)len);
 		return end;

@@ -47,6 +47,34 @@ static void let_lock_stay(struct store *s, const struct lock_file *f)
 	store_inode_save(s, &n);
 }
 
+/* ---- locks that protect a shared mapping: see FS_F_MAPPED ---- */
+
+/* Whether a session other than the one of `ask` has locked bytes while it maps the file. */
+static bool is_mapped_by_other(const struct lock_file *f, const struct store_inode *n,
+                               const struct record_lock *ask)
+{
+	const struct lock *l;
+
+	if (n->mapped_by == 0 || n->mapped_by == ask->session ||
+	    (ask->flags & RECORD_LOCK_BYTES) == 0)
+		return false;
+	DL_FOREACH (f->held, l) {
+		if (l->r.session == n->mapped_by && (l->r.flags & RECORD_LOCK_BYTES) != 0)
+			return true;
+	}
+	return false;
+}
+
+static void note_mapping(struct store *s, const struct fs_op *op, struct store_inode *n)
+{
+	uint64_t mapped_by = (op->flags & FS_F_MAPPED) != 0 ? s->session : 0;
+
+	if ((op->flags & FS_F_LOCK_BYTES) == 0 || n->mapped_by == mapped_by)
+		return;
+	n->mapped_by = mapped_by;
+	store_inode_save(s, n);
+}
+
 /* ---- changes ---- */
 
 int store_op_lock(struct store *s, const struct fs_op *op, struct fs_result *res)
@@ -74,7 +102,11 @@ int store_op_lock(struct store *s, const struct fs_op *op, struct fs_result *res
 	ask.asked = s->pos.index;
 	ask.seq = s->seq;
 	f = lock_file_get(s, op->ino);
+	if (is_mapped_by_other(f, &n, &ask) && lock_blocker(f, &ask) == NULL)
+		return -ENOLCK;
 	rc = lock_ask(s, f, &ask, (op->flags & FS_F_LOCK_WAIT) != 0, res);
+	if (rc == 0)
+		note_mapping(s, op, &n);
 	lock_file_trim(s, f);
 	return rc;
 }
@@ -204,11 +236,14 @@ int store_op_lock_test(struct store *s, const struct fs_op *op, struct fs_result
 	const struct lock_file *f = lock_file_find(s, op->ino);
 	const struct lock *l;
 	struct record_lock ask;
+	struct store_inode n;
 	int rc = decode_lock(op, op->lock_session, &ask);
 
 	(void)res;
 	if (rc != 0 || f == NULL)
 		return rc;
+	if (store_inode_load(s, op->ino, -ESTALE, &n) == 0 && is_mapped_by_other(f, &n, &ask))
+		return -ENOLCK;
 	l = lock_blocker(f, &ask);
 	if (l != NULL)
 		put_lock(s, l->ino, l->id, &l->r);

@@ -25,6 +25,7 @@ int store_op_fallocate(struct store *s, const struct fs_op *op, struct fs_result
 {
 	enum fs_falloc mode = (enum fs_falloc)op->range.how;
 	uint64_t end = op->range.offset + op->range.size, old_size, upto, done;
+	bool truncates = store_truncates_first(s, op);
 	struct store_inode n;
 	int rc;
 
@@ -43,6 +44,10 @@ int store_op_fallocate(struct store *s, const struct fs_op *op, struct fs_result
 	    (rc = store_quota_check(s, n.quota, 0, end - old_size)) != 0)
 		return rc;
 	store_value_begin(s, &n);
+	if (truncates) {
+		store_file_resize(s, &n, 0);
+		old_size = 0;
+	}
 	upto = end < op->range.offset || end > old_size ? old_size : end;
 	if (makes_zeros(mode) && op->range.offset < upto) {
 		done = store_file_zero(s, &n, op->range.offset, upto - op->range.offset);
@@ -50,7 +55,7 @@ int store_op_fallocate(struct store *s, const struct fs_op *op, struct fs_result
 	}
 	if (!keeps_size(mode) && end > old_size)
 		store_file_resize(s, &n, end);
-	store_end_write(s, op, &n, makes_zeros(mode) || n.attr.size != old_size);
+	store_end_write(s, op, &n, truncates || makes_zeros(mode) || n.attr.size != old_size);
 	return store_result_attr(res, &n);
 }
 
@@ -79,12 +84,15 @@ static uint64_t bytes_to_copy(const struct fs_op *op, const struct store_inode *
 
 int store_op_copy(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
+	bool truncates = store_truncates_first(s, op);
 	struct store_inode from, to;
 	uint64_t len;
 	int rc = load_both(s, op, &from, &to);
 
 	if (rc != 0)
 		return rc;
+	if (truncates && op->ino == op->range.from_ino)
+		return -EINVAL;
 	len = bytes_to_copy(op, &from);
 	if ((rc = check_range(op->range.offset, len)) != 0)
 		return rc;
@@ -95,12 +103,14 @@ int store_op_copy(struct store *s, const struct fs_op *op, struct fs_result *res
 	    (rc = store_quota_check(s, to.quota, 0, op->range.offset + len - to.attr.size)) != 0)
 		return rc;
 	res->value = len;
-	if (len > 0) {
+	if (len > 0 || truncates) {
 		buf_clear(&s->out);
 		store_file_read(s, &from, op->range.from_offset, len, &s->out);
 		if (s->fail.code != 0)
 			return STORE_FAILED;
 		store_value_begin(s, &to);
+		if (truncates)
+			store_file_resize(s, &to, 0);
 		store_file_write(s, &to, op->range.offset, s->out.data, (size_t)len);
 		store_end_write(s, op, &to, true);
 	}

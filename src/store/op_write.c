@@ -101,11 +101,15 @@ int store_op_setattr(struct store *s, const struct fs_op *op, struct fs_result *
 
 	if ((op->attr.valid & ~VALID_ALL) != 0)
 		return -EINVAL;
+	if ((op->flags & FS_F_DEFERRED) != 0)
+		return store_op_truncate_deferred(s, op, res);
 	if ((rc = store_inode_load(s, op->ino, -ESTALE, &n)) != 0 ||
 	    (rc = check_setattr(s, op, &n)) != 0)
 		return rc;
 	if ((op->attr.valid & FS_SET_SIZE) != 0) {
 		store_value_begin(s, &n);
+		if (store_truncates_first(s, op))
+			store_file_resize(s, &n, 0);
 		store_file_resize(s, &n, op->attr.size);
 	}
 	if ((op->attr.valid & (FS_SET_SIZE | FS_SET_UID | FS_SET_GID)) != 0)
@@ -118,11 +122,16 @@ int store_op_setattr(struct store *s, const struct fs_op *op, struct fs_result *
 	return store_result_attr(res, &n);
 }
 
-void store_end_write(struct store *s, const struct fs_op *op, struct store_inode *n, bool content)
+void store_drop_privileges(struct store *s, const struct fs_op *op, struct store_inode *n)
 {
 	if ((op->flags & FS_F_KILL_SUID) != 0)
 		kill_set_id(n);
 	store_xattr_drop_privileges(s, n);
+}
+
+void store_end_write(struct store *s, const struct fs_op *op, struct store_inode *n, bool content)
+{
+	store_drop_privileges(s, op, n);
 	store_inode_touch(s, n, content);
 	store_end_change(s, n, content);
 }
@@ -137,9 +146,11 @@ static uint64_t offset_of(const struct fs_op *op, const struct store_inode *n)
 int store_op_write(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
 	struct store_inode n;
-	uint64_t offset;
+	uint64_t offset, rewritten_at;
 	int rc;
 
+	if ((op->flags & FS_F_MAPPED) != 0)
+		return store_op_write_mapped(s, op, res);
 	if (op->write.data_len > FS_WRITE_BYTES_MAX)
 		return -EINVAL;
 	if ((rc = store_inode_load(s, op->ino, -ESTALE, &n)) != 0 ||
@@ -152,10 +163,13 @@ int store_op_write(struct store *s, const struct fs_op *op, struct fs_result *re
 	    0)
 		return rc;
 	res->value = offset;
+	rewritten_at = n.rewritten_at;
 	store_value_begin(s, &n);
 	if ((op->flags & FS_F_TRUNC) != 0)
 		store_file_resize(s, &n, 0);
 	store_file_write(s, &n, offset, op->write.data, op->write.data_len);
+	if ((op->flags & (FS_F_APPEND | FS_F_TRUNC)) == FS_F_APPEND)
+		n.rewritten_at = rewritten_at;
 	if (op->write.data_len > 0 || (op->flags & FS_F_TRUNC) != 0)
 		store_end_write(s, op, &n, true);
 	return store_result_attr(res, &n);

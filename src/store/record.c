@@ -162,6 +162,8 @@ enum inode_number {
 	INODE_UNLOCKED_AT,
 	INODE_VANISHES_IF_EMPTY,
 	INODE_PUT_WITH_SLASH,
+	INODE_REWRITTEN_AT, /* unless 0: XOR version, plus 1 */
+	INODE_MAPPED_BY,
 	INODE_NUMBERS,
 };
 
@@ -198,6 +200,8 @@ void record_put_inode(struct buf *b, const struct store_inode *n)
 	        [INODE_EXPIRES] = n->expires_ns,
 	        [INODE_XATTRS] = n->xattrs,
 	        [INODE_QUOTA] = n->quota,
+	        [INODE_REWRITTEN_AT] = n->rewritten_at != 0 ? (n->rewritten_at ^ a->version) + 1 : 0,
+	        [INODE_MAPPED_BY] = n->mapped_by,
 	        [INODE_UNLOCKED_AT] = n->unlocked_at,
 	        [INODE_VANISHES_IF_EMPTY] = n->vanishes_if_empty,
 	        [INODE_PUT_WITH_SLASH] = n->put_with_slash,
@@ -236,6 +240,9 @@ static bool set_inode_numbers(struct store_inode *n, uint64_t ino, const uint64_
 	n->value_revision = v[INODE_VALUE_REVISION] ^ v[INODE_VERSION];
 	n->value_version = v[INODE_VALUE_VERSION];
 	n->expires_ns = v[INODE_EXPIRES];
+	n->rewritten_at =
+	        v[INODE_REWRITTEN_AT] != 0 ? (v[INODE_REWRITTEN_AT] - 1) ^ v[INODE_VERSION] : 0;
+	n->mapped_by = v[INODE_MAPPED_BY];
 	n->vanishes_if_empty = v[INODE_VANISHES_IF_EMPTY] != 0;
 	n->put_with_slash = v[INODE_PUT_WITH_SLASH] != 0;
 	return (v[INODE_MODE] | v[INODE_NLINK] | v[INODE_UID] | v[INODE_GID] | v[INODE_XATTRS] |

@@ -519,6 +519,17 @@ int store_try(struct store *s, int (*run)(struct store *s, void *ctx), void *ctx
  * content or the owning session has changed since. */
 void store_end_change(struct store *s, struct store_inode *n, bool new_value);
 
+/* SETATTR with FS_F_DEFERRED, and WRITE with FS_F_MAPPED. */
+store_op_fn store_op_truncate_deferred, store_op_write_mapped;
+
+/* Whether a SETATTR, FALLOCATE or COPY empties the file first. */
+static inline bool store_truncates_first(const struct store *s, const struct fs_op *op)
+{
+	return (op->flags & FS_F_TRUNC) != 0 && s->version >= FS_VERSION_0_2;
+}
+
+/* Remove the capabilities of a changed file, and its set-id bits if `op` says so. */
+void store_drop_privileges(struct store *s, const struct fs_op *op, struct store_inode *n);
 /* Return 0 if `n` is a regular file, otherwise -EISDIR or -EINVAL. */
 int store_check_regular(const struct store_inode *n);
 /* Call this after a change of a file's content. It removes capabilities, and set-id bits if `op`
