@@ -22,6 +22,13 @@
 /* Since Linux 6.1. */
 #define FUSE_TMPFILE_OPCODE 51u
 
+/* Since Linux 6.18: FUSE_NOTIFY_PRUNE and struct fuse_notify_prune_out. */
+#define NOTIFY_PRUNE_CODE 9
+struct prune_header {
+	uint32_t count, padding;
+	uint64_t spare;
+};
+
 #define PAGE_LIMIT_FILE "/proc/sys/fs/fuse/max_pages_limit"
 #define PAGES_DEFAULT   256u
 #define BACKGROUND_MAX  256u
@@ -187,4 +194,15 @@ int protocol_install(struct fuse_session *se)
 	static const struct fuse_custom_io io = {.writev = session_writev, .read = session_read};
 
 	return fuse_session_custom_io(se, &io, fuse_session_fd(se));
+}
+
+bool protocol_prune(struct fuse_session *se, const struct buf *inos)
+{
+	struct prune_header prune = {.count = (uint32_t)(inos->len / sizeof(uint64_t))};
+	struct fuse_out_header head = {.len = (uint32_t)(sizeof(head) + sizeof(prune) + inos->len),
+	                               .error = NOTIFY_PRUNE_CODE};
+	const struct iovec iov[] = {
+	        {&head, sizeof(head)}, {&prune, sizeof(prune)}, {inos->data, inos->len}};
+
+	return writev(fuse_session_fd(se), iov, 3) >= 0;
 }

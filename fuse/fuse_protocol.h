@@ -26,4 +26,12 @@ void protocol_choose_features(struct fuse_protocol *p, struct fuse_conn_info *co
 /* Called after mounting: from now on, convert the FUSE messages that libfuse does not know. */
 int protocol_install(struct fuse_session *se);
 
+/* Ask the kernel to drop the inodes `inos` (an array of uint64_t) from its cache, with their names,
+ * unless processes use them. False: the kernel is older than Linux 6.18.
+ *
+ * This never waits for other requests. Rejected: invalidating names, which also works with older
+ * kernels. That call waits for the directory's lock, and if raftfs is killed meanwhile, it can never
+ * end. It can also hit a newer file of the same name, and detach what is mounted there. */
+bool protocol_prune(struct fuse_session *se, const struct buf *inos);
+
 #endif

@@ -4,13 +4,12 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include "../src/base/check.h"
 #include "../src/base/mem.h"
 
 /* The result of a lookup, in the hash table by_name. The key is the parent and the name. */
 struct known_name {
-	struct fs_attr attr;
+	uint64_t ino;
 	UT_hash_handle hh; /* in the order of the last lookups */
 	size_t key_len;
 	uint8_t key[]; /* parent (8 bytes), name */
@@ -47,7 +46,7 @@ static const struct known_name *find_latest_name(const struct inode_table *t, ui
 
 	if (t->by_name != NULL)
 		n = ELMT_FROM_HH(t->by_name->hh.tbl, t->by_name->hh.tbl->tail);
-	while (n != NULL && n->attr.ino != ino)
+	while (n != NULL && n->ino != ino)
 		n = n->hh.prev;
 	return n;
 }
@@ -91,7 +90,7 @@ void inode_add_name(struct inode_table *t, const struct fs_attr *attr, uint64_t 
 		n->key_len = k.len;
 		memcpy(n->key, k.bytes, k.len);
 	}
-	n->attr = *attr;
+	n->ino = attr->ino;
 	HASH_ADD_KEYPTR(hh, t->by_name, n->key, n->key_len, n);
 	if (HASH_COUNT(t->by_name) > INODE_NAMES_MAX)
 		name_drop(t, t->by_name); /* the oldest */
@@ -106,35 +105,12 @@ void inode_remove_name(struct inode_table *t, uint64_t parent, struct fs_str nam
 		name_drop(t, n);
 }
 
-void inode_forget(struct inode_table *t, uint64_t ino)
-{
-	struct inode *i = inode_find(t, ino);
-
-	if (i == NULL)
-		return;
-	i->removed = false;
-	inode_free_if_unused(t, i);
-}
-
-void inode_mark_removed(struct inode_table *t, uint64_t ino)
-{
-	const struct known_name *n = ino != 0 ? find_latest_name(t, ino) : NULL;
-	struct inode *i;
-
-	if (n == NULL || !S_ISDIR(n->attr.mode))
-		return;
-	i = inode_find_or_add(t, ino);
-	i->removed = true;
-	i->attr = n->attr;
-	i->attr.nlink = 0;
-}
-
 uint64_t inode_number_of(const struct inode_table *t, uint64_t parent, struct fs_str name)
 {
 	struct name_key k = make_key(parent, name);
 	const struct known_name *n = name_find(t, &k);
 
-	return n != NULL ? n->attr.ino : 0;
+	return n != NULL ? n->ino : 0;
 }
 
 struct inode *inode_find_open(struct inode_table *t, uint64_t parent, struct fs_str name)
@@ -157,7 +133,7 @@ bool inode_get_name(const struct inode_table *t, uint64_t ino, char name[FS_NAME
 
 void inode_free_if_unused(struct inode_table *t, struct inode *i)
 {
-	if (i->n_users > 0 || i->removed || i->files != NULL || i->truncation != NULL ||
+	if (i->n_users > 0 || i->files != NULL || i->truncation != NULL ||
 	    i->truncation_waiters != NULL || i->changes != NULL || i->lock_requests != NULL ||
 	    i->waiters != NULL || i->locks != NULL)
 		return;
@@ -172,7 +148,6 @@ void inode_table_free(struct inode_table *t)
 	while (t->by_name != NULL)
 		name_drop(t, t->by_name);
 	HASH_ITER (hh, t->by_ino, i, next) {
-		i->removed = false;
 		inode_free_if_unused(t, i);
 	}
 	rfs_check(t->by_ino == NULL);

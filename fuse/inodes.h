@@ -1,12 +1,11 @@
 /* The inodes that are open on this mount or used by requests, and the latest results of lookups.
- * They are needed for four purposes:
+ * They are needed for three purposes:
  *   - When this mount unlinks or replaces an inode that is open here, it asks the nodes to keep
  *     the inode. The kernel looks a name up before it removes or replaces it, so only the latest
  *     names must be known.
  *   - Truncations that are sent with a first write are ordered with other changes of the same inode
  *     (truncation.h).
  *   - fsync(2) waits for the changes of the inode that have not ended.
- *   - A directory that was removed here still has attributes, because processes may be in it.
  *
  * The node ids of FUSE are the cluster's inode numbers, which are never reused. */
 #ifndef RFS_FUSE_INODES_H
@@ -26,8 +25,6 @@ struct known_name;
 
 struct inode {
 	uint64_t ino;
-	bool removed;             /* the inode is a directory that this mount has removed */
-	struct fs_attr attr;      /* attributes of a removed directory */
 	bool nameless;            /* created with O_TMPFILE, and not linked yet */
 	bool kept;                /* unlinked or unnamed, but open: FS_OP_RELEASE must follow */
 	bool may_be_owned;        /* a process has set user.raft.owner since the inode was opened */
@@ -57,10 +54,6 @@ void inode_add_name(struct inode_table *t, const struct fs_attr *attr, uint64_t 
                     struct fs_str name);
 /* Forget a name that was removed, or that now belongs to another inode. */
 void inode_remove_name(struct inode_table *t, uint64_t parent, struct fs_str name);
-/* Called when the kernel has dropped the inode from its cache. */
-void inode_forget(struct inode_table *t, uint64_t ino);
-/* Record that this mount has removed the directory `ino`. Ignores unknown inodes and files. */
-void inode_mark_removed(struct inode_table *t, uint64_t ino);
 /* Returns the inode that the last lookup of this name has found; 0: unknown. */
 uint64_t inode_number_of(const struct inode_table *t, uint64_t parent, struct fs_str name);
 /* Returns the inode with this name if it is open on this mount; otherwise NULL. */

@@ -10,6 +10,7 @@
 #include "available/available.h"
 #include "device.h"
 #include "fuse_protocol.h"
+#include "in_use.h"
 #include "mountpoint.h"
 #include "notify/notify.h"
 #include "ops.h"
@@ -120,6 +121,7 @@ static void free_if_stopped(struct mount *m)
 		return;
 	files_drop_all(m);
 	inode_table_free(&m->inodes);
+	kernel_inodes_free(&m->kernel_inodes);
 	end_fuse_session(m);
 	m->magic = 0;
 	buf_free(&m->last_error);
@@ -151,6 +153,7 @@ static void close_mount(struct mount *m)
 	requests_abandon(m);
 	virtual_abandon(m);
 	device_close(m, on_handle_closed);
+	in_use_close(m, on_handle_closed);
 	uv_close((uv_handle_t *)&m->check_timer, on_handle_closed);
 	uv_close((uv_handle_t *)&m->stop_timer, on_handle_closed);
 	if (m->notify != NULL)
@@ -352,6 +355,8 @@ int mount_start(struct mount **out, uv_loop_t *loop, struct client *c,
 	(void)uv_timer_init(loop, &m->stop_timer);
 	m->check_timer.data = m->stop_timer.data = m->unmount_work.data = m;
 	m->n_handles = 2 + DEVICE_HANDLES;
+	in_use_start(m);
+	m->n_handles++;
 	if (m->options->notify) {
 		m->notify = notify_start(m);
 		m->n_handles++;

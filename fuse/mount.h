@@ -11,6 +11,7 @@
  *                      ops_name.c creating, removing and renaming, ops_data.c files, ops_range.c,
  *                      ops_dir.c listings, ops_xattr.c, ops_lock.c
  *   virtual.c          the files in .raft/; virtual_text.c writes their contents
+ *   in_use.c           reports to the leader which removed files are still in use
  *   request.c          the life of a request to the cluster: waiting, sending, signals, timeouts
  *   available/         `-o read=available`: answers reads while there is no quorum
  *   truncation.c       decides when a request must wait for the truncation of open(O_TRUNC)
@@ -21,6 +22,8 @@
  *   fuse_protocol.c    what libfuse does not know of the kernel's protocol
  *   device.c           reads requests from /dev/fuse, and writes replies
  *   mount_state.h      struct mount and struct request
+ *   removed_files.c    decides which removed files are in use
+ *   kernel_inodes.c    the inodes that the kernel holds, and answers for removed directories
  *   inodes.c           open inodes, and the latest names
  *   reply.c            errors and attributes in the kernel's form
  *   view.c             subtrees as roots, and other owners and modes

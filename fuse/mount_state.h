@@ -7,7 +7,9 @@
 #include <uv.h>
 #include "fuse_api.h"
 #include "inodes.h"
+#include "kernel_inodes.h"
 #include "options.h"
+#include "removed_files.h"
 #include "view.h"
 #include "../src/base/acl.h"
 #include "../src/base/buf.h"
@@ -134,6 +136,17 @@ struct last_timeout {
 struct last_lookup {
 	pid_t pid;
 	uint64_t ino;
+	bool is_removed; /* this mount has removed the inode since; see owned.h */
+};
+
+/* The reports of removed files that are in use; see in_use.h. */
+struct in_use {
+	uv_timer_t timer;
+	uint64_t id, seen; /* see fs_op.linger */
+	struct removed_files files;
+	bool is_pruned;          /* the kernel was able to drop the unused ones among them */
+	struct client_req *sent; /* NULL: no request is unanswered */
+	bool is_report;          /* false: the request only asks for the protocol version */
 };
 
 /* Counters of -o notify since the mount began, as .raft/status shows them. */
@@ -161,6 +174,9 @@ struct mount {
 	struct fuse_protocol protocol;
 	struct fuse_device device;
 	bool session_ended; /* the kernel has ended the session */
+
+	struct kernel_inodes kernel_inodes;
+	struct in_use in_use;
 
 	struct inode_table inodes;
 	struct file *plain_files; /* open directories, and open files of .raft/ */

@@ -67,7 +67,7 @@ void op_removexattr(fuse_req_t req, fuse_ino_t ino, const char *name);
 
 static inline void ops_note_lookup(struct mount *m, pid_t pid, uint64_t ino)
 {
-	m->lookups[(unsigned)pid % MOUNT_LOOKUPS] = (struct last_lookup){pid, ino};
+	m->lookups[(unsigned)pid % MOUNT_LOOKUPS] = (struct last_lookup){.pid = pid, .ino = ino};
 }
 
 /* Whether `ino` is the inode that thread `pid` looked up last. */
@@ -75,7 +75,7 @@ static inline bool ops_was_looked_up(const struct mount *m, pid_t pid, uint64_t 
 {
 	const struct last_lookup *l = &m->lookups[(unsigned)pid % MOUNT_LOOKUPS];
 
-	return l->pid == pid && l->ino == ino;
+	return l->pid == pid && l->ino == ino && !l->is_removed;
 }
 
 /* ops_meta.c: reply with the entry that a lookup has found, or that was created. */

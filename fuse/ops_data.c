@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <utlist.h>
 #include "handle.h"
+#include "in_use.h"
 #include "locks.h"
 #include "owned.h"
 #include "reply.h"
@@ -28,7 +29,7 @@ static void reply_with_handle(struct mount *m, fuse_req_t req, uint64_t ino, int
 
 static void open_checked_done(struct request *r, const struct fs_result *res)
 {
-	if (file_is_gone(r->mount, &res->attr))
+	if (!in_use_may_open(r->mount, r->caller, &res->attr))
 		request_reply_code(r, ESTALE);
 	else
 		reply_with_handle(r->mount, request_take(r), res->attr.ino, r->args.open_flags);
@@ -68,7 +69,7 @@ static void removal_done(struct request *r, const struct fs_result *res)
 	(void)res;
 	for (size_t k = 0; k < MOUNT_LOOKUPS; k++)
 		if (r->mount->lookups[k].ino == r->args.ino)
-			r->mount->lookups[k].ino = 0;
+			r->mount->lookups[k].is_removed = true;
 }
 
 /* The nodes check whether this mount's session really owns the file. See owned.h. */

@@ -26,7 +26,10 @@ void ops_reply_entry(struct request *r, const struct fs_attr *attr)
 
 	ops_note_lookup(m, fuse_req_ctx(r->req)->pid, attr->ino);
 	reply_entry(&e, &m->view, attr);
-	if (fuse_reply_entry(request_take(r), &e) == 0 && r->name[0] != '\0')
+	if (fuse_reply_entry(request_take(r), &e) != 0)
+		return;
+	kernel_inodes_add(&m->kernel_inodes, attr);
+	if (r->name[0] != '\0')
 		inode_add_name(&m->inodes, attr, r->parent, fs_str_of(r->name));
 }
 
@@ -35,8 +38,8 @@ void ops_entry_done(struct request *r, const struct fs_result *res)
 	ops_reply_entry(r, &res->attr);
 }
 
-/* Reply with ESTALE if the inode was removed: the nodes keep it for a while, but only for mounts
- * that have it open. If only a subtree is mounted, the cluster's root is also ESTALE. */
+/* Reply with ESTALE if the inode was removed: the nodes keep it, but only for processes that
+ * already use it. If only a subtree is mounted, the cluster's root is also ESTALE. */
 static void lookup_dots_done(struct request *r, const struct fs_result *res)
 {
 	if (res->attr.ino == 0 || file_is_gone(r->mount, &res->attr))
@@ -79,8 +82,7 @@ void op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 
 void op_forget(fuse_req_t req, fuse_ino_t ino, uint64_t nlookup)
 {
-	(void)nlookup;
-	inode_forget(&mount_of(req)->inodes, ino);
+	kernel_inodes_forget(&mount_of(req)->kernel_inodes, ino, nlookup);
 	fuse_reply_none(req);
 }
 
@@ -89,7 +91,7 @@ void op_forget_multi(fuse_req_t req, size_t count, struct fuse_forget_data *forg
 	struct mount *m = mount_of(req);
 
 	for (size_t i = 0; i < count; i++)
-		inode_forget(&m->inodes, forgets[i].ino);
+		kernel_inodes_forget(&m->kernel_inodes, forgets[i].ino, forgets[i].nlookup);
 	fuse_reply_none(req);
 }
 
@@ -105,6 +107,7 @@ static void reply_attr_done(struct request *r, const struct fs_result *res)
 		m->root = res->attr;
 		m->root_known = true;
 	}
+	kernel_inodes_update(&m->kernel_inodes, &res->attr);
 	reply_stat(&st, &res->attr);
 	i = inode_find(&m->inodes, res->attr.ino);
 	if (i != NULL && i->n_must_truncate > 0 &&
@@ -113,20 +116,6 @@ static void reply_attr_done(struct request *r, const struct fs_result *res)
 		st.st_blocks = 0;
 	}
 	(void)fuse_reply_attr(request_take(r), &st, 0.0);
-}
-
-/* Reply with the old attributes of a directory that this mount has removed, because it may still be
- * the working directory of a process. */
-static bool reply_removed_dir(struct mount *m, fuse_req_t req, fuse_ino_t ino)
-{
-	const struct inode *i = inode_find(&m->inodes, ino);
-	struct stat st;
-
-	if (i == NULL || !i->removed)
-		return false;
-	reply_stat(&st, &i->attr);
-	(void)fuse_reply_attr(req, &st, 0.0);
-	return true;
 }
 
 /* With read=available the mount exists even if nothing can answer reads. The mount's owner and the
@@ -173,7 +162,7 @@ void op_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	(void)fi;
 	if (virtual_is(ino))
 		virtual_getattr(m, req, ino);
-	else if (!reply_removed_dir(m, req, ino))
+	else
 		request_start(m, req, &a);
 }
 

@@ -114,9 +114,12 @@ static void file_created_done(struct request *r, const struct fs_result *res)
 		f->inode->kept = f->inode->nameless = true;
 	file_fill_reply(m, f, &fi);
 	reply_entry(&e, &m->view, &res->attr);
-	if (fuse_reply_create(request_take(r), &e, &fi) != 0)
+	if (fuse_reply_create(request_take(r), &e, &fi) != 0) {
 		file_release(m, f);
-	else if (r->name[0] != '\0')
+		return;
+	}
+	kernel_inodes_add(&m->kernel_inodes, &res->attr);
+	if (r->name[0] != '\0')
 		inode_add_name(&m->inodes, &res->attr, r->parent, fs_str_of(r->name));
 }
 
@@ -183,8 +186,7 @@ static uint64_t keep_open_inode(struct mount *m, fuse_ino_t parent, const char *
 /* Forget a removed or renamed name. The kernel looks up both names of a rename(2) again. */
 static void name_removed_done(struct request *r, const struct fs_result *res)
 {
-	if (r->args.op.kind != FS_OP_UNLINK)
-		inode_mark_removed(&r->mount->inodes, res->value);
+	(void)res;
 	inode_remove_name(&r->mount->inodes, r->parent, fs_str_of(r->name));
 	request_reply_code(r, 0);
 }

@@ -48,12 +48,12 @@ static bool is_barrier(const struct request *r)
 }
 
 /* Returns the errno for `code`. If an inode does not exist, it is ESTALE, and the kernel looks the
- * path up again. If a name or a listed directory does not exist, it is ENOENT. */
+ * path up again. If a name or a directory does not exist, it is ENOENT. */
 static int errno_of(const struct request *r, int code)
 {
 	bool is_change = r->is_change || is_barrier(r);
 
-	return r->parent != 0 || r->args.op.kind == FS_OP_READDIR
+	return r->parent != 0 || kernel_inodes_has_dir(&r->mount->kernel_inodes, r->args.op.ino)
 	               ? reply_errno(code, is_change)
 	               : reply_errno_ino(code, is_change);
 }
@@ -220,9 +220,13 @@ static void request_end(struct request *r, const struct fs_result *res)
 	struct file *f = r->args.file;
 	bool truncates = r->truncates, was_alone = r->args.kind == REQUEST_TRUNCATION;
 	struct fs_result shown = *res;
-	int code = res->err;
+	int code;
 
-	if (code == 0 && returns_attr(r->args.op.kind) && !res->has_attr)
+	if (res->err == -ESTALE && r->args.kind != REQUEST_QUIET && !r->is_stale)
+		kernel_inodes_answer_removed(&m->kernel_inodes, &r->args.op,
+		                             (int64_t)clock_real_ns(), &shown);
+	code = shown.err;
+	if (code == 0 && returns_attr(r->args.op.kind) && !shown.has_attr)
 		code = shown.err = RFS_EPROTO;
 
 	RFS_MAGIC_CHECK(r, REQUEST_MAGIC);

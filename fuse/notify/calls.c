@@ -84,17 +84,12 @@ static void answer_with_inode(fuse_req_t req, uint64_t ino, uint32_t mode, reque
 	request_start(mount_of(req), req, &a);
 }
 
-/* Build a lookup reply as if a removed directory still existed. The notifier process needs the
+/* Make attributes as if a removed directory still existed. The notifier process needs the
  * directory to repeat an earlier change in it for inotify. */
-static struct fuse_entry_param removed_dir_entry(fuse_req_t req,
-                                                 const struct notify_message *removal)
+static struct fs_attr removed_dir_attr(const struct notify_message *removal)
 {
-	const struct fs_attr attr = {
+	return (struct fs_attr){
 	        .ino = removal->ino, .mode = S_IFDIR | 0700, .nlink = 2, .uid = geteuid()};
-	struct fuse_entry_param entry;
-
-	reply_entry(&entry, &mount_of(req)->view, &attr);
-	return entry;
 }
 
 /* Answer the notifier's lookup of `name`, or its GETATTR request if `name` is NULL. False: the
@@ -104,12 +99,18 @@ static bool answer_removed_dir(fuse_req_t req, fuse_ino_t ino, const char *name)
 	const struct notify_message *removal =
 	        notify_find_removed_dir(notifier_change(req), ino, name);
 	struct fuse_entry_param entry;
+	struct fs_attr attr;
 
 	if (removal == NULL)
 		return false;
-	entry = removed_dir_entry(req, removal);
-	(void)(name != NULL ? fuse_reply_entry(req, &entry)
-	                    : fuse_reply_attr(req, &entry.attr, 0.0));
+	attr = removed_dir_attr(removal);
+	reply_entry(&entry, &mount_of(req)->view, &attr);
+	if (name == NULL) {
+		(void)fuse_reply_attr(req, &entry.attr, 0.0);
+		return true;
+	}
+	kernel_inodes_add(&mount_of(req)->kernel_inodes, &attr);
+	(void)fuse_reply_entry(req, &entry);
 	return true;
 }
 

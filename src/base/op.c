@@ -103,6 +103,7 @@ static const struct field fields[] = {
 	[62] = FIELD_DATA(etcd.steps, etcd.steps_len), FIELD(etcd.uid), FIELD(etcd.gid),
 	[65] = FIELD(etcd.bytes_max),
 	[66] = FIELD(lease.id), FIELD(lease.ttl_s),
+	[68] = FIELD(linger.mount), FIELD(linger.seen), FIELD_DATA(linger.inos, linger.inos_len),
 };
 #undef STRUCT
 /* clang-format on */
@@ -150,6 +151,7 @@ static const struct op_info {
 	[FS_OP_ETCD_CHANGE] = {"etcd-change", 1, FS_BY_SESSION, true, ARGS(etcd)},
 	[FS_OP_ETCD_GRANT] = {"etcd-grant", 1, FS_BY_SESSION, false, ARGS(lease)},
 	[FS_OP_ETCD_REVOKE] = {"etcd-revoke", 1, FS_BY_SESSION, false, ARGS(lease)},
+	[FS_OP_FREE] = {"free", FS_VERSION_0_2, FS_BY_SERVER, false, ARGS(linger)},
 	[FS_OP_LOOKUP] = {"lookup", 1, FS_BY_ANYONE, false, ARGS(entry)},
 	[FS_OP_GETATTR] = {"getattr", 1, FS_BY_ANYONE, false, 0, 0},
 	[FS_OP_READ] = {"read", 1, FS_BY_ANYONE, false, ARGS(range)},
@@ -170,6 +172,7 @@ static const struct op_info {
 	[FS_OP_ETCD_LEASE] = {"etcd-lease", 1, FS_BY_ANYONE, false, ARGS(lease)},
 	[FS_OP_ETCD_KEEP_ALIVE] = {"etcd-keep-alive", 1, FS_BY_ANYONE, false, ARGS(lease)},
 	[FS_OP_ETCD_LEASES] = {"etcd-leases", 1, FS_BY_ANYONE, false, 0, 0},
+	[FS_OP_IN_USE] = {"in-use", FS_VERSION_0_2, FS_BY_ANYONE, false, ARGS(linger)},
         /* clang-format on */
 };
 
@@ -206,10 +209,10 @@ static const struct {
 	uint16_t fields_end;
 } additions[] = {
         {1, (FS_F_OWNED << 1) - 1, 68},
-        {FS_VERSION_0_2, FS_F_DEFERRED | FS_F_MAPPED, 68},
-        {FS_VERSION_TEST, FS_F_TEST, 68},
+        {FS_VERSION_0_2, FS_F_DEFERRED | FS_F_MAPPED, 71},
+        {FS_VERSION_TEST, FS_F_TEST, 71},
 };
-_Static_assert(FS_F_END == FS_F_MAPPED << 1 && sizeof(fields) / sizeof(fields[0]) == 68,
+_Static_assert(FS_F_END == FS_F_MAPPED << 1 && sizeof(fields) / sizeof(fields[0]) == 71,
                "additions[] must name the version of a new flag or field");
 
 uint32_t fs_op_version(const struct fs_op *op)

@@ -135,6 +135,8 @@ enum fs_op_kind {
 	 * -EEXIST: the lease's id is in use; -EUSERS: there are ETCD_LEASES_MAX leases. */
 	FS_OP_ETCD_GRANT = 30,
 	FS_OP_ETCD_REVOKE = 31, /* end a lease and remove its keys; -ESRCH: it does not exist */
+	/* Free the lingering files in linger.inos, at most FS_FREE_MAX. Other inodes are ignored. */
+	FS_OP_FREE = 33,
 
 	/* ---- reads ---- */
 
@@ -174,7 +176,18 @@ enum fs_op_kind {
 	FS_OP_ETCD_LEASE = 81,
 	FS_OP_ETCD_KEEP_ALIVE = 82, /* like ETCD_LEASE, but the time to live begins again */
 	FS_OP_ETCD_LEASES = 83,     /* returns the ids of all leases, 8 bytes each */
+
+	/* A mount reports the lingering files that it uses, and asks for new ones. Only the leader
+	 * answers. Returns the log index for linger.seen of the next report. The returned bytes are
+	 * 1 byte, which is 1 if the disks are nearly full, and then the number and the size (8 bytes
+	 * each) of each file that began to linger after linger.seen. If these are
+	 * FS_IN_USE_PAGE files or more, further ones may follow. */
+	FS_OP_IN_USE = 85,
 };
+
+#define FS_FREE_MAX    512u
+#define FS_IN_USE_PAGE 32768u
+#define FS_IN_USE_MAX  (FS_WRITE_BYTES_MAX / 8) /* files in one report */
 
 enum fs_op_flag {
 	FS_F_EXCL = 1u << 0,
@@ -377,6 +390,13 @@ struct fs_op {
 		uint64_t id;    /* not 0 */
 		uint64_t ttl_s; /* ETCD_GRANT: 1 to ETCD_TTL_S_MAX */
 	} lease;
+	struct {                /* for FREE IN_USE */
+		uint64_t mount; /* IN_USE: a random number that identifies the mount */
+		/* IN_USE: the mount has checked all files that began to linger up to this index. */
+		uint64_t seen;
+		const void *inos; /* inode numbers, 8 bytes each */
+		uint32_t inos_len;
+	} linger;
 };
 
 /* The kinds of changes that nodes report to watching clients. Their numbers are in the protocol. */

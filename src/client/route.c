@@ -91,7 +91,8 @@ static bool is_local(const struct client *c, const struct client_req *r)
 {
 	bool of_locks = r->op->kind == FS_OP_LOCK_TEST || r->op->kind == FS_OP_LOCK_LIST;
 
-	return c->opts.read_local && !fs_op_is_write(r->op->kind) && !of_locks;
+	return c->opts.read_local && !fs_op_is_write(r->op->kind) && !of_locks &&
+	       r->op->kind != FS_OP_IN_USE;
 }
 
 /* Returns the node for local reads: the one that answered a status request fastest. The client

@@ -53,6 +53,7 @@ static void on_step(void *ctx, const struct raft_out *out, enum raft_role was)
 		changes_fail_all(r->changes, RFS_EUNKNOWN);
 		gate_close(r->gate);
 		leases_clear(r->leases);
+		lingering_clear(r->lingering);
 		lock_waits_fail_all(r->lock_waits, RFS_ENOTLEADER);
 		members_fail_all(r->members, RFS_ENOTLEADER);
 	}
@@ -219,6 +220,7 @@ static void make_parts(struct replica *r, const struct replica_shell *shell)
 	r->reads = reads_new(core, r->grants, r->sessions, r->long_reads, o->raft.seed);
 	r->lock_waits = lock_waits_new(core);
 	r->space = space_new(core, r->changes, r->sessions, &r->opts);
+	r->lingering = lingering_new(core, r->changes, r->space);
 	r->snapshots = snapshots_new(core, r->changes, o->chunk_bytes);
 	r->receiver = receiver_new(core, &r->store_opts, on_installed, r);
 	r->backups = backups_new(core, r->changes);
@@ -323,6 +325,7 @@ void replica_free(struct replica *r, struct store **store)
 	free(r->backups);
 	receiver_free(r->receiver);
 	free(r->snapshots);
+	lingering_free(r->lingering);
 	free(r->space);
 	free(r->lock_waits);
 	sessions_free(r->sessions);

@@ -10,6 +10,7 @@
 #include "compaction.h"
 #include "events.h"
 #include "incarnations.h"
+#include "lingering.h"
 #include "lock_waits.h"
 #include "members.h"
 #include "reads.h"
@@ -37,6 +38,7 @@ struct replica {
 	struct lock_waits *lock_waits;
 	struct settings *settings;
 	struct space *space;
+	struct lingering *lingering;
 	struct snapshots *snapshots;
 	struct receiver *receiver;
 	struct backups *backups;

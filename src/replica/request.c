@@ -165,6 +165,8 @@ static void handle_request(struct replica *r, struct replica_client *c,
 		rc = client_check_right(c, fs_op_right(q->op.kind), fs_op_name(q->op.kind));
 	if (rc == 0 && q->op.kind == FS_OP_LOCK_AWAIT) {
 		lock_waits_await(r->lock_waits, c, q);
+	} else if (rc == 0 && q->op.kind == FS_OP_IN_USE) {
+		lingering_handle_report(r->lingering, c, q);
 	} else if (rc == 0 && !fs_op_is_write(q->op.kind)) {
 		if (!q->local)
 			reads_add(r->reads, c, q);

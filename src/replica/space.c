@@ -241,6 +241,11 @@ static bool quorum_has_room(struct space *s, enum room least)
 	return raft_conf_quorum(core_conf(s->core), has_room_value, &q) > 0;
 }
 
+bool space_is_needed(struct space *s)
+{
+	return is_tight(s) || (quorum_has_room(s, ROOM_NONE) && !quorum_has_room(s, ROOM_ENOUGH));
+}
+
 /* ---- rejecting changes ---- */
 
 /* Whether the log certainly contains no earlier copy of this request. If it may contain one, do not
@@ -319,7 +324,7 @@ static bool has_to_free(const struct space *s)
 	store_get_freeing(store, &f);
 	return f.contents > 0 || f.trees > 0 ||
 	       (quiet && store_has_to_free(store, core_date_ns(s->core))) ||
-	       (is_tight(s) && store_lingering(store) > 0);
+	       (is_tight(s) && store_lingering(store) > 0 && store_version(store) < FS_VERSION_0_2);
 }
 
 /* Propose an entry that frees some deleted files, unless one is in the log already. */

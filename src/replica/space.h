@@ -50,4 +50,7 @@ uint64_t space_wake_ms(const struct space *s);
 
 void space_get_status(const struct space *s, struct wire_status *st);
 
+/* Whether this node's disk is nearly full, or so many others are full that changes are rejected. */
+bool space_is_needed(struct space *s);
+
 #endif

@@ -95,6 +95,7 @@ void replica_propose(struct replica *r)
 	work_periodically(r);
 	sessions_expire_files(r->sessions);
 	space_work(r->space);
+	lingering_work(r->lingering);
 	settings_propose(r->settings);
 	leases_expire(r->leases);
 	changes_propose(r->changes);
@@ -184,6 +185,7 @@ static int apply_entry(struct replica *r, const struct raft_entry *e, const stru
 		replica_report_version(r);
 	if (e->kind == RAFT_ENTRY_COMMAND) {
 		space_note_applied(r->space, cmd->op);
+		lingering_note_applied(r->lingering, cmd->op);
 		sessions_applied(r->sessions, cmd, &res);
 	}
 	answer_client(r, e, cmd, &res);
@@ -277,6 +279,7 @@ void replica_end_turn(struct replica *r)
 	wake = earlier(wake, snapshots_wake_ms(r->snapshots));
 	wake = earlier(wake, changes_wake_ms(r->changes));
 	wake = earlier(wake, space_wake_ms(r->space));
+	wake = earlier(wake, lingering_wake_ms(r->lingering));
 	wake = earlier(wake, reads_save_commit(r->reads, false));
 	wake = earlier(wake, gate_has_news(r->gate) ? 0 : leases_wake_ms(r->leases));
 	wake = earlier(wake, r->period_ms);

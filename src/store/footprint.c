@@ -298,6 +298,7 @@ static void touch_change(struct store *s, uint64_t session, const struct fs_op *
 	case FS_OP_RELEASE:
 	case FS_OP_LOCK_CANCEL:
 	case FS_OP_TRIM:
+	case FS_OP_FREE:
 	case FS_OP_QUOTA_SET:
 	case FS_OP_ROSTER_SET:
 	/* These change nothing. */
@@ -321,6 +322,7 @@ static void touch_change(struct store *s, uint64_t session, const struct fs_op *
 	case FS_OP_ETCD_LEASE:
 	case FS_OP_ETCD_KEEP_ALIVE:
 	case FS_OP_ETCD_LEASES:
+	case FS_OP_IN_USE:
 	case FS_OP_RENEW: break;
 	}
 }

@@ -233,7 +233,7 @@ static int execute_trim(struct store *s, const struct fs_op *op, struct fs_resul
 	return 0;
 }
 
-/* Leases are not part of the state machine. */
+/* Leases and the reports of mounts are not part of the state machine. */
 static int execute_renew(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
 	(void)s;
@@ -273,6 +273,7 @@ static store_op_fn *const operations[] = {
         [FS_OP_ETCD_CHANGE] = store_op_etcd_change,
         [FS_OP_ETCD_GRANT] = store_op_etcd_grant,
         [FS_OP_ETCD_REVOKE] = store_op_etcd_revoke,
+        [FS_OP_FREE] = store_op_free,
         [FS_OP_LOOKUP] = store_op_lookup,
         [FS_OP_GETATTR] = store_op_getattr,
         [FS_OP_READ] = store_op_read,
@@ -293,6 +294,7 @@ static store_op_fn *const operations[] = {
         [FS_OP_ETCD_LEASE] = store_op_etcd_lease,
         [FS_OP_ETCD_KEEP_ALIVE] = store_op_etcd_lease,
         [FS_OP_ETCD_LEASES] = store_op_etcd_leases,
+        [FS_OP_IN_USE] = execute_renew,
 };
 
 int store_execute(struct store *s, const struct fs_op *op, bool changes, struct fs_result *res)

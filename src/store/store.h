@@ -216,6 +216,15 @@ bool store_session_is_new(const struct store *s, uint64_t session, uint64_t seq)
 /* The number of lingering files: files without a name that are kept for a while, because a program
  * on some host may still read them. */
 uint64_t store_lingering(const struct store *s);
+/* A file lingers for at least this time; less if more files or bytes than these linger. */
+#define STORE_LINGER_NS         (30ll * 1000 * 1000 * 1000)
+#define STORE_LINGER_INODES_MAX 65536u
+#define STORE_LINGER_BYTES_MAX  (64ull << 20)
+/* Call `each` for the files that began to linger after log entry `after`, the oldest first. After
+ * `most` files, stop at the end of an entry. Returns the index of the last entry that is covered. */
+typedef void store_lingering_fn(void *ctx, uint64_t ino, uint64_t index, uint64_t bytes);
+uint64_t store_each_lingering(const struct store *s, uint64_t after, uint64_t most,
+                              store_lingering_fn *each, void *ctx);
 
 /* Whether a TRIM command would delete something at the time `time_ns`: lingering files that are too
  * old or too many, or remains of large files and directories that were removed. */

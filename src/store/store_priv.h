@@ -29,10 +29,6 @@
 #define STORE_DENTRY_HASH_MASK ((1ull << 55) - 1)
 #define STORE_REPLIES_MAX      4096u /* maximum number of stored replies of a session */
 #define STORE_SEEK_CHUNKS_MAX  8192u /* a search for a hole reads at most this many chunks */
-/* Removed files are kept for this time, as programs may read them; less if there are too many. */
-#define STORE_LINGER_NS          (30ll * 1000 * 1000 * 1000)
-#define STORE_LINGER_INODES_MAX  65536u
-#define STORE_LINGER_BYTES_MAX   (64ull << 20)
 #define STORE_LINGER_FREED_MAX   64u   /* a command frees at most this many removed files */
 #define STORE_LINGER_TRIMMED_MAX 1024u /* a TRIM command can free this many more removed files */
 #define STORE_FREED_MAX          256u  /* one command deletes at most this many file chunks */
@@ -107,6 +103,7 @@ struct store {
 	size_t snapshots;          /* number of open snapshots */
 	struct store_session *sessions, *etcd_leases; /* by id; by the id of the lease */
 	struct store_lingering *lingering;            /* the oldest is first */
+	struct store_lingering *lingering_by_ino;
 	uint64_t n_lingering, lingering_bytes;
 	struct store_queue freeing; /* queue of the file contents whose chunks must be deleted */
 	struct record_quota quotas[STORE_QUOTAS_MAX + 1];
@@ -447,8 +444,8 @@ uint64_t store_dir_cookie(const struct store *s, struct fs_str name);
 
 /* ---- linger.c: lingering files ---- */
 
-/* Call this when the inode `n` has no name, and no session needs it. A regular file becomes a
- * lingering file: it is freed later, as programs may read it. Other inodes are freed at once. */
+/* Call this when the inode `n` has no name, and no session needs it. It becomes a lingering
+ * file: it is freed later, as programs may use it. `n` must not be a directory. */
 void store_linger(struct store *s, struct store_inode *n);
 /* Whether the oldest lingering file must be freed at the time `now_ns`, because it has lingered for
  * `age_ns` nanoseconds, or because there are too many lingering files. */
@@ -458,6 +455,7 @@ void store_linger_trim(struct store *s, uint64_t age_ns, unsigned most);
 /* Shorten the list of lingering files in memory to its `n` oldest files, to undo a trial run of a
  * transaction or to free the list. */
 void store_linger_undo(struct store *s, uint64_t n);
+int store_op_free(struct store *s, const struct fs_op *op, struct fs_result *res);
 
 /* ---- lock_table.c, lock.c ---- */
 

@@ -641,15 +641,6 @@ def test_a_removed_directory_that_is_still_in_use(env, shared):
     side_by_side(script, env, shared)
 
 
-def test_a_directory_removed_by_another_mount_gives_estale(shared):
-    a, b = shared.fresh()
-    os.mkdir(a / "dir")
-    fd = os.open(a / "dir", os.O_RDONLY | os.O_DIRECTORY)
-    os.rmdir(b / "dir")
-    equal(errno_of(os.fstat, fd), "ESTALE", "fstat of a directory that the other mount removed")
-    os.close(fd)
-
-
 # Handles
 
 class file_handle(ctypes.Structure):

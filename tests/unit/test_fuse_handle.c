@@ -459,21 +459,6 @@ START_TEST(test_a_million_names_cost_no_more_than_the_latest_of_them)
 }
 END_TEST
 
-START_TEST(test_a_removed_directory_is_remembered_until_the_kernel_forgets_it)
-{
-	const struct fs_attr dir = {.ino = INO, .mode = S_IFDIR | 0750, .nlink = 2, .uid = 7};
-
-	inode_add_name(&m.inodes, &dir, 1, FS_STR("d"));
-	inode_mark_removed(&m.inodes, INO);
-	inode_remove_name(&m.inodes, 1, FS_STR("d"));
-	ck_assert(inode_find(&m.inodes, INO)->removed);
-	ck_assert_uint_eq(inode_find(&m.inodes, INO)->attr.nlink, 0);
-	ck_assert_uint_eq(inode_find(&m.inodes, INO)->attr.uid, 7);
-	inode_forget(&m.inodes, INO);
-	ck_assert_ptr_null(inode_find(&m.inodes, INO));
-}
-END_TEST
-
 int main(void)
 {
 	Suite *s = suite_create("fuse_handle");
@@ -504,7 +489,6 @@ int main(void)
 	tcase_add_test(t, test_an_inode_is_found_by_each_of_its_names_while_it_is_open);
 	tcase_add_test(t, test_a_name_belongs_to_the_inode_that_it_was_found_for_last);
 	tcase_add_test(t, test_a_million_names_cost_no_more_than_the_latest_of_them);
-	tcase_add_test(t, test_a_removed_directory_is_remembered_until_the_kernel_forgets_it);
 	suite_add_tcase(s, t);
 	r = srunner_create(s);
 	srunner_run_all(r, CK_ENV);

@@ -1,0 +1,107 @@
+/* Reports to the leader which removed files this mount uses. */
+#include "in_use.h"
+
+#include <stdlib.h>
+#include <sys/syscall.h>
+#include "caller.h"
+#include "fuse_protocol.h"
+#include "handle.h"
+#include "../src/base/clock.h"
+
+#define REPORT_EVERY_MS   1000u
+#define NEXT_PAGE_MS      50u /* time for the kernel to forget the files of a page */
+#define REPORT_TIMEOUT_MS 60000u
+
+/* ---- reports ---- */
+
+static void on_report_timer(uv_timer_t *timer);
+
+static void ask_kernel_to_drop_unused(struct mount *m)
+{
+	struct buf inos = {0};
+
+	removed_files_get_held(&m->in_use.files, &m->kernel_inodes, &inos);
+	m->in_use.is_pruned = inos.len == 0 || protocol_prune(m->session, &inos);
+	buf_free(&inos);
+}
+
+static void on_answer(void *ctx, const struct fs_result *res)
+{
+	struct mount *m = mount_of_session(ctx);
+	struct in_use *u = &m->in_use;
+	bool has_more = false;
+
+	u->sent = NULL;
+	if (res->err == 0 && u->is_report) {
+		has_more = removed_files_add(&u->files, res) >= FS_IN_USE_PAGE;
+		u->seen = res->value;
+		ask_kernel_to_drop_unused(m);
+	}
+	(void)uv_timer_start(&u->timer, on_report_timer, has_more ? NEXT_PAGE_MS : REPORT_EVERY_MS,
+	                     0);
+}
+
+static void on_report_timer(uv_timer_t *timer)
+{
+	struct mount *m = mount_of_session(timer->data);
+	struct in_use *u = &m->in_use;
+	struct fs_op op = {.kind = FS_OP_IN_USE, .linger = {.mount = u->id, .seen = u->seen}};
+	struct buf inos = {0};
+
+	removed_files_report(&u->files, &m->kernel_inodes, &m->inodes, u->is_pruned, &inos);
+	op.linger.inos = inos.data;
+	op.linger.inos_len = (uint32_t)inos.len;
+	u->is_report = client_protocol_version(m->client) >= fs_op_version(&op);
+	if (!u->is_report) /* any reply says whether the cluster has been upgraded */
+		op = (struct fs_op){.kind = FS_OP_GETATTR, .ino = FS_ROOT_INO};
+	u->sent = client_submit(m->client, &op, REPORT_TIMEOUT_MS, on_answer, m);
+	buf_free(&inos);
+}
+
+void in_use_start(struct mount *m)
+{
+	struct in_use *u = &m->in_use;
+
+	u->id = clock_random_u64();
+	(void)uv_timer_init(m->loop, &u->timer);
+	u->timer.data = m;
+	(void)uv_timer_start(&u->timer, on_report_timer, 0, 0);
+}
+
+void in_use_close(struct mount *m, uv_close_cb closed)
+{
+	struct in_use *u = &m->in_use;
+
+	if (u->sent != NULL)
+		client_cancel(u->sent);
+	u->sent = NULL;
+	removed_files_free(&u->files);
+	uv_close((uv_handle_t *)&u->timer, closed);
+}
+
+/* ---- opening a removed file ---- */
+
+static bool opens_by_handle(pid_t tid)
+{
+	char text[16];
+
+	return proc_read_file(tid, "syscall", text, sizeof(text)) &&
+	       strtol(text, NULL, 10) == SYS_open_by_handle_at;
+}
+
+/* A bind mount, or /proc/PID/fd of an O_PATH descriptor, still leads to a removed file. A file
+ * handle does not, and neither does the name of an owned file that this mount has removed. */
+bool in_use_may_open(struct mount *m, pid_t tid, const struct fs_attr *attr)
+{
+	struct last_lookup *last = &m->lookups[(unsigned)tid % MOUNT_LOOKUPS];
+	struct kernel_inode *k = kernel_inodes_find(&m->kernel_inodes, attr->ino);
+	bool by_name = last->pid == tid && last->ino == attr->ino;
+
+	if (by_name)
+		last->ino = 0; /* if the kernel opens the inode again, it has not needed the name */
+	if (file_is_gone(m, attr) && (by_name || opens_by_handle(tid)))
+		return false;
+	if (k != NULL && !by_name)
+		k->opened_without_name = true;
+	return true;
+}

@@ -1,0 +1,19 @@
+/* Keeps files alive that have lost their last name while a process on this host uses them.
+ *
+ * About once a second, the mount sends FS_OP_IN_USE to the leader. The request lists the lingering
+ * files that the mount uses (removed_files.h). The answer lists the files that have begun to linger
+ * since the last one. src/replica/linger_table.h says when the leader frees a file. */
+#ifndef RFS_FUSE_IN_USE_H
+#define RFS_FUSE_IN_USE_H
+
+#include "mount_state.h"
+
+void in_use_start(struct mount *m);
+/* Stop reporting. `closed` is called once, later, with a handle whose data is the mount. */
+void in_use_close(struct mount *m, uv_close_cb closed);
+
+/* Thread `tid` opens an inode, and the mount has asked the cluster for its attributes. Returns
+ * whether the open may succeed; if not, the reply must be ESTALE. */
+bool in_use_may_open(struct mount *m, pid_t tid, const struct fs_attr *attr);
+
+#endif

@@ -1,0 +1,45 @@
+/* The inodes that the kernel holds: a reply has given them to the kernel, and the kernel has not
+ * forgotten them since. Every inode that a process uses is among them, whether it is open, mapped,
+ * bind-mounted or a working directory. The others are only in the kernel's cache.
+ *
+ * The nodes free a removed directory at once, because it has no contents. So the mount remembers the
+ * attributes of directories, and answers for a removed one as a local file system does. */
+#ifndef RFS_FUSE_KERNEL_INODES_H
+#define RFS_FUSE_KERNEL_INODES_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include "../src/base/hash.h"
+#include "../src/base/op.h"
+
+struct kernel_inode {
+	uint64_t ino;
+	uint64_t n_lookups; /* replies with this inode that the kernel has not forgotten */
+	/* A process has opened the inode without looking up a name, as through a bind mount. */
+	bool opened_without_name;
+	struct fs_attr *dir; /* the last known attributes of a directory; otherwise NULL */
+	UT_hash_handle hh;
+};
+
+/* All zeros is an empty table. It never contains the root. */
+struct kernel_inodes {
+	struct kernel_inode *by_ino;
+};
+
+/* NULL: the kernel does not hold the inode. */
+struct kernel_inode *kernel_inodes_find(const struct kernel_inodes *t, uint64_t ino);
+/* Count a reply that gives an inode to the kernel. */
+void kernel_inodes_add(struct kernel_inodes *t, const struct fs_attr *attr);
+/* Remember newer attributes. */
+void kernel_inodes_update(struct kernel_inodes *t, const struct fs_attr *attr);
+/* The kernel has forgotten `n_lookups` replies with this inode. */
+void kernel_inodes_forget(struct kernel_inodes *t, uint64_t ino, uint64_t n_lookups);
+void kernel_inodes_free(struct kernel_inodes *t);
+
+bool kernel_inodes_has_dir(const struct kernel_inodes *t, uint64_t ino);
+/* If `op` has failed because its directory does not exist any more, replace `res` by the result for
+ * an empty directory without links. `now_ns` is the time since the epoch. */
+void kernel_inodes_answer_removed(struct kernel_inodes *t, const struct fs_op *op, int64_t now_ns,
+                                  struct fs_result *res);
+
+#endif

@@ -1,0 +1,76 @@
+/* Decides which lingering files this mount uses. */
+#include "removed_files.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include "../src/base/mem.h"
+
+size_t removed_files_add(struct removed_files *l, const struct fs_result *res)
+{
+	struct reader r = reader_of(res->data, res->data_len);
+	size_t before = l->n;
+
+	l->disks_full = reader_u8(&r) != 0;
+	while (reader_left(&r) >= 16) {
+		l->at = mem_grow(l->at, &l->cap, l->n + 1, sizeof(*l->at));
+		l->at[l->n].ino = reader_u64(&r);
+		l->at[l->n++].bytes = reader_u64(&r);
+	}
+	return l->n - before;
+}
+
+void removed_files_get_held(const struct removed_files *l, const struct kernel_inodes *held,
+                            struct buf *inos)
+{
+	for (size_t i = 0; i < l->n; i++)
+		if (kernel_inodes_find(held, l->at[i].ino) != NULL)
+			buf_put(inos, &l->at[i].ino, sizeof(l->at[i].ino));
+}
+
+/* How many more doubtful files the mount may report. */
+struct allowance {
+	uint64_t files, bytes;
+};
+
+static bool take_allowance(struct allowance *left, const struct removed_file *f)
+{
+	if (left->files == 0 || f->bytes > left->bytes)
+		return false;
+	left->files--;
+	left->bytes -= f->bytes;
+	return true;
+}
+
+static bool is_certainly_used(const struct kernel_inode *k, struct inode_table *open)
+{
+	const struct inode *i = inode_find(open, k->ino);
+
+	return k->opened_without_name || (i != NULL && i->files != NULL);
+}
+
+void removed_files_report(struct removed_files *l, const struct kernel_inodes *held,
+                          struct inode_table *open, bool is_pruned, struct buf *inos)
+{
+	struct allowance left = {l->disks_full ? 0 : DOUBTFUL_FILES_MAX, DOUBTFUL_BYTES_MAX};
+	size_t first = l->n; /* the files that stay are collected from here to the end */
+
+	for (size_t i = l->n; i-- > 0 && l->n - first < FS_IN_USE_MAX;) {
+		const struct removed_file f = l->at[i];
+		const struct kernel_inode *k = kernel_inodes_find(held, f.ino);
+
+		if (k != NULL &&
+		    (is_pruned || is_certainly_used(k, open) || take_allowance(&left, &f))) {
+			buf_put_u64(inos, f.ino);
+			l->at[--first] = f;
+		}
+	}
+	l->n -= first;
+	if (l->n > 0)
+		memmove(l->at, l->at + first, l->n * sizeof(*l->at));
+}
+
+void removed_files_free(struct removed_files *l)
+{
+	free(l->at);
+	*l = (struct removed_files){0};
+}

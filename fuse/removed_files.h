@@ -1,0 +1,45 @@
+/* The lingering files that the kernel of this host still holds. It decides which of them the mount
+ * reports as used (in_use.h), and has no I/O.
+ *
+ * When another host removes a file, the kernel keeps its name and inode in the cache. Since Linux
+ * 6.18, the mount can ask the kernel to drop them unless they are used. So a file that the kernel
+ * still holds afterwards is in use.
+ *
+ * With an older kernel, a file is certainly in use only if it is open, or was opened without a name.
+ * The other files are *doubtful*. The mount reports them too, the newest first, within the limits
+ * below and unless the disks are nearly full. */
+#ifndef RFS_FUSE_REMOVED_FILES_H
+#define RFS_FUSE_REMOVED_FILES_H
+
+#include "inodes.h"
+#include "kernel_inodes.h"
+
+#define DOUBTFUL_FILES_MAX 4096u
+#define DOUBTFUL_BYTES_MAX (16u << 20)
+
+struct removed_file {
+	uint64_t ino, bytes;
+};
+
+/* All zeros is an empty list. */
+struct removed_files {
+	struct removed_file *at; /* the oldest is first */
+	size_t n, cap;
+	bool disks_full;
+};
+
+/* Add the files in the result of FS_OP_IN_USE. Returns their number. */
+size_t removed_files_add(struct removed_files *l, const struct fs_result *res);
+
+/* Append the numbers of the files that the kernel holds to `inos`, in this machine's byte order. */
+void removed_files_get_held(const struct removed_files *l, const struct kernel_inodes *held,
+                            struct buf *inos);
+
+/* Append the files in use to the report `inos`, and forget all others. `is_pruned`: the kernel has
+ * dropped the files that nobody uses. */
+void removed_files_report(struct removed_files *l, const struct kernel_inodes *held,
+                          struct inode_table *open, bool is_pruned, struct buf *inos);
+
+void removed_files_free(struct removed_files *l);
+
+#endif
