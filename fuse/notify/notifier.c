@@ -208,6 +208,22 @@ static bool repeat_change(struct notifier *n, const struct notify_message *chang
 	return notified;
 }
 
+/* The kernel answers getcwd(2) and ".." from its cache of names. A lookup of a directory's new name
+ * moves the directory in this cache, and a lookup of a removed name drops it. */
+static void look_up_directory(struct notifier *n, const struct notify_message *change,
+                              const uint8_t *path)
+{
+	struct stat st;
+	int dir;
+
+	(void)announce_change(n, 0); /* the mount must answer with the true state */
+	dir = open_parent(n, path, change->path_len, change->parent, n->name);
+	if (dir < 0)
+		return;
+	(void)fstatat(dir, n->name, &st, AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT);
+	(void)close(dir);
+}
+
 /* ---- a round ---- */
 
 static void scan_for_watchers(struct notifier *n)
@@ -238,6 +254,8 @@ static bool run_round(struct notifier *n)
 	while (ok && (paths = read_message(n, at, &change)) != NULL) {
 		if (n->root >= 0 && is_watched(&n->watched, &change))
 			ok = confirm_changes(change.serial, repeat_change(n, &change, paths));
+		else if (n->root >= 0 && change.moves_held_dir != 0)
+			look_up_directory(n, &change, paths);
 		last = change.serial;
 		at += change.bytes;
 	}

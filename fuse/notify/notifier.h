@@ -29,6 +29,8 @@ struct notify_message {
 	/* Lengths of the two paths (below the mount's root) that follow this message. */
 	uint32_t path_len, old_path_len;
 	uint32_t n_notified;
+	/* Not 0: the change moves or removes a directory that the kernel holds. */
+	uint64_t moves_held_dir;
 };
 
 /* The notifier process reads an extended attribute of the mount's root to announce to raftfs which
