@@ -139,6 +139,14 @@ struct last_lookup {
 	bool is_removed; /* this mount has removed the inode since; see owned.h */
 };
 
+/* The file that a thread's open(2) with O_CREAT has found; see ops_name.c. */
+#define MOUNT_FOUND_FILES 32u
+struct found_file {
+	pid_t pid;
+	uint64_t name; /* object_of_name() */
+	uint64_t ino, at_ms;
+};
+
 /* The reports of removed files that are in use; see in_use.h. */
 struct in_use {
 	uv_timer_t timer;
@@ -194,6 +202,7 @@ struct mount {
 
 	struct last_timeout timeouts[MOUNT_TIMEOUTS]; /* by pid */
 	struct last_lookup lookups[MOUNT_LOOKUPS];    /* by pid */
+	struct found_file found[MOUNT_FOUND_FILES];   /* by pid */
 
 	uint64_t n_sent[MOUNT_OP_KINDS_MAX]; /* number of sent requests, by enum fs_op_kind */
 

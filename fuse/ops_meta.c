@@ -64,12 +64,15 @@ void op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
 	struct mount *m = mount_of(req);
 	struct fs_str n = fs_str_of(name);
-	const struct request_args a = {
+	uint64_t found = ops_take_found_file(m, fuse_req_ctx(req)->pid, parent, n);
+	struct request_args a = {
 	        .op = {.kind = FS_OP_LOOKUP, .entry = {.parent = parent, .name = n}},
 	        .done = ops_entry_done,
 	        .ino = owned_find_removing(m, parent, n),
 	};
 
+	if (found != 0)
+		a.op = (struct fs_op){.kind = FS_OP_GETATTR, .ino = found};
 	if (virtual_has(parent, name))
 		virtual_lookup(m, req, parent, name);
 	else if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0)

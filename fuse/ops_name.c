@@ -11,6 +11,10 @@
 #include "reply.h"
 #include "request.h"
 #include "virtual.h"
+#include "../src/base/clock.h"
+#include "../src/base/object.h"
+
+#define REPEATED_OPEN_MS 1000u /* the kernel repeats an open(2) within this time after ESTALE */
 
 /* Refuse to create, remove or rename `name` if it belongs to .raft/ or is too long. True: the mount
  * has replied with an error. */
@@ -90,6 +94,24 @@ static bool needs_permission_check(const struct request *r, const struct fs_resu
 	       who->uid != 0 && who->uid != res->attr.uid;
 }
 
+/* The kernel repeats an open(2) only once. So its second lookup must find the same file, even if
+ * another host has removed the name again. */
+static void remember_found_file(const struct request *r, uint64_t ino)
+{
+	r->mount->found[(unsigned)r->caller % MOUNT_FOUND_FILES] = (struct found_file){
+	        r->caller, object_of_name(r->parent, fs_str_of(r->name)), ino, clock_mono_ms()};
+}
+
+uint64_t ops_take_found_file(struct mount *m, pid_t pid, uint64_t parent, struct fs_str name)
+{
+	struct found_file *f = &m->found[(unsigned)pid % MOUNT_FOUND_FILES];
+
+	if (pid == 0 || f->pid != pid || f->name != object_of_name(parent, name))
+		return 0;
+	f->pid = 0;
+	return clock_mono_ms() - f->at_ms < REPEATED_OPEN_MS ? f->ino : 0;
+}
+
 static bool has_tmpfile_flag(const struct request *r)
 {
 	return (r->args.op.flags & FS_F_TMPFILE) != 0;
@@ -104,6 +126,7 @@ static void file_created_done(struct request *r, const struct fs_result *res)
 	bool truncate;
 
 	if (needs_permission_check(r, res)) {
+		remember_found_file(r, res->attr.ino);
 		request_reply_code(r, ESTALE);
 		return;
 	}

@@ -9,9 +9,10 @@ import mmap
 import os
 import threading
 
-from harness import LIBC, check, equal, errno_of, limit, wait_for
+from harness import LIBC, Mount, check, equal, errno_of, limit, wait_for
 from test_freeing import freed
 from test_metrics import observed_cluster
+from test_notify import settle
 from test_posix import get, outcome, put
 from test_syscalls import called, opened
 
@@ -144,3 +145,49 @@ def test_paths_never_give_estale_while_another_host_replaces_their_parts(shared)
         user.join()
     check(results, "no path was used")
     equal(results, {(call[0].__name__, "ENOENT" if call[0] is os.rmdir else "ok") for call in calls}, "the results of the calls")
+
+
+@limit(90)
+def test_another_user_can_open_with_o_creat_while_another_host_creates_and_removes_the_file(env, shared):
+    b = shared.fresh()[1]
+    os.chmod(b, 0o777)
+    mount = Mount(env.dir, "users", ["--cluster", shared.cluster.toml], "allow_other")
+    done, results = threading.Event(), set()
+
+    def open_as_another_user(top):
+        LIBC.setfsuid(1234)  # only for this thread
+        while not done.is_set():
+            results.add(errno_of(lambda: os.close(os.open("f", os.O_RDONLY | os.O_CREAT, 0o644, dir_fd=top))))
+
+    with opened(mount / b.name, os.O_PATH) as top:
+        user = threading.Thread(target=open_as_another_user, args=(top,))
+        user.start()
+        try:
+            for _ in range(400):
+                errno_of(os.mknod, b / "f", 0o644)
+                errno_of(os.unlink, b / "f")
+        finally:
+            done.set()
+            user.join()
+    mount.stop()
+    equal(results, {"ok"}, "the results of open(2)")
+
+
+def test_with_notify_the_working_directory_follows_a_move_by_another_host(env, shared):
+    b = shared.fresh()[1]
+    os.makedirs(b / "old" / "here")
+    os.mkdir(b / "new")
+    mount = Mount(env.dir, "notified", ["--cluster", shared.cluster.toml], "notify")
+    a = mount / b.name
+    settle(shared.cluster, mount)
+    with opened(".", os.O_PATH) as back:
+        os.chdir(a / "old" / "here")
+        try:
+            os.rename(b / "old" / "here", b / "new" / "there")
+            wait_for(lambda: os.getcwd() == str(a / "new" / "there"), 10, "getcwd to return the new path")
+            equal(os.listdir(".."), ["there"], "the names in the directory above")
+            os.rmdir(b / "new" / "there")
+            wait_for(lambda: errno_of(os.getcwd) == "ENOENT", 10, "getcwd to fail")
+        finally:
+            os.chdir(back)
+    mount.stop()
