@@ -214,7 +214,7 @@ static bool may_change_names(enum fs_op_kind kind)
 static void apply_old_command(struct store *s, const struct old_command *old)
 {
 	const struct fs_op op = old_op_translate(&old->op);
-	const struct store_cmd cmd = {old->session, old->seq, old->lowest, old->time_ns, &op};
+	const struct store_cmd cmd = {old->session, old->seq, old->lowest, old->time_ns, .op = &op};
 	const size_t n_batch = s->e->n_batch;
 	struct store_entry_ticket ticket;
 	struct fs_result res = {0};

@@ -21,8 +21,9 @@ struct change {
 	uint64_t request, arrived_ns;
 	struct wire_lease report; /* in the request */
 	struct gate_ticket ticket;
-	/* While the change waits: the payload of its entry, and the operation in it. */
+	/* While the change waits: the payload of its entry, and the command and operation in it. */
 	struct buf payload;
+	struct store_cmd cmd;
 	struct fs_op *op;
 	struct change *prev, *next;
 };
@@ -117,6 +118,16 @@ static void add_entry(struct changes *ch, enum raft_entry_kind kind, size_t star
 	ch->taken_bytes += len;
 }
 
+/* Like add_entry() for a command. A new leader knows the steady time only when it has applied the
+ * entries of earlier terms. */
+static void add_command(struct changes *ch, size_t start, struct change *c)
+{
+	if (store_version(core_store(ch->core)) >= FS_VERSION_0_2 &&
+	    core_applied(ch->core) >= core_term_start(ch->core))
+		wire_put_steady_time(&ch->bytes, core_steady_ns(ch->core));
+	add_entry(ch, RAFT_ENTRY_COMMAND, start, c);
+}
+
 static bool has_room_for(const struct changes *ch, const struct replica_client *c)
 {
 	bool is_modest = client_waiting_bytes(c) < MODEST_CLIENT_BYTES;
@@ -134,19 +145,17 @@ static void count_waiting(struct changes *ch, const struct change *c, int sign)
 		client_add_waiting_bytes(c->client, bytes);
 }
 
-/* Like add_entry() for a command. If it has to wait, move its payload out of the next proposal. */
+/* Like add_command(). If the command has to wait, move its payload out of the next proposal. */
 static void add_or_wait(struct changes *ch, size_t start, struct change *c, const struct fs_op *op)
 {
-	struct store_cmd cmd;
-
 	if (gate_admit(ch->gate, &c->ticket, op)) {
-		add_entry(ch, RAFT_ENTRY_COMMAND, start, c);
+		add_command(ch, start, c);
 		return;
 	}
 	buf_put(&c->payload, ch->bytes.data + start, ch->bytes.len - start);
 	ch->bytes.len = start;
 	c->op = mem_alloc(sizeof(*c->op));
-	rfs_check(wire_get_command(c->payload.data, c->payload.len, &cmd, c->op, NULL) == 0);
+	rfs_check(wire_get_command(c->payload.data, c->payload.len, &c->cmd, c->op, NULL) == 0);
 	count_waiting(ch, c, 1);
 	DL_APPEND(ch->waiting, c);
 }
@@ -166,9 +175,10 @@ static void admit_waiting(struct changes *ch)
 			ch->wait_us_max = waited_us;
 		count_waiting(ch, c, -1);
 		DL_DELETE(ch->waiting, c);
-		buf_put(&ch->bytes, c->payload.data, c->payload.len);
+		c->cmd.time_ns = core_date_ns(ch->core); /* keep the dates in the log in order */
+		wire_put_command(&ch->bytes, &c->cmd);
 		buf_free(&c->payload);
-		add_entry(ch, RAFT_ENTRY_COMMAND, start, c);
+		add_command(ch, start, c);
 	}
 }
 
@@ -180,7 +190,7 @@ int changes_add(struct changes *ch, struct replica_client *c, const struct wire_
 	if (!has_room_for(ch, c) && !object_op_is_claim(&r->op))
 		return RFS_EBUSYLIMIT;
 	wire_put_command_of(&ch->bytes, r, core_date_ns(ch->core));
-	if (ch->bytes.len - start > RAFT_ENTRY_BYTES_MAX) {
+	if (ch->bytes.len - start > RAFT_ENTRY_BYTES_MAX - WIRE_STEADY_BYTES_MAX) {
 		ch->bytes.len = start;
 		return -EFBIG;
 	}

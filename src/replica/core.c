@@ -28,6 +28,9 @@ struct core {
 	uint64_t led_since_ms;
 
 	uint64_t mono_ns, date_ns;
+	struct { /* the steady clock showed `ns` at the time `mono_ns`; `ns` 0: it does not run yet */
+		uint64_t ns, mono_ns;
+	} steady;
 	struct raft_clock clock; /* the time for raft_step() */
 	uint32_t election_max_ms;
 	bool failed, suspended, stopped;
@@ -118,9 +121,19 @@ int core_start(struct core *c, const struct replica_opts *opts, const struct wal
 
 /* ---- the state machine ---- */
 
+static void read_steady_clock(struct core *c)
+{
+	c->steady.ns = store_steady_ns(c->store);
+	c->steady.mono_ns = c->mono_ns;
+}
+
 int core_open_store(struct core *c, struct rfs_err *err)
 {
-	return c->shell.store_open(c->shell.ctx, c->store_opts, &c->store, err);
+	int rc = c->shell.store_open(c->shell.ctx, c->store_opts, &c->store, err);
+
+	if (rc == 0)
+		read_steady_clock(c);
+	return rc;
 }
 
 int core_replace_store(struct core *c, struct rfs_err *err)
@@ -187,6 +200,20 @@ uint64_t core_now_ns(const struct core *c)
 uint64_t core_date_ns(const struct core *c)
 {
 	return c->date_ns;
+}
+
+uint64_t core_steady_ns(const struct core *c)
+{
+	return c->steady.ns != 0 ? c->steady.ns + (c->mono_ns - c->steady.mono_ns) : c->date_ns;
+}
+
+/* A node applies a command later than the leader has proposed it. So this node's steady clock is
+ * never ahead of the leader's, and no file expires early if this node becomes the leader. The
+ * leader ignores its own commands, because it would lose the duration of each commit. */
+void core_follow_steady_clock(struct core *c)
+{
+	if (c->steady.ns == 0 || !core_leads(c) || core_applied(c) < c->term_start)
+		read_steady_clock(c);
 }
 
 /* Call this when all input has been read. RAFT_EV_TICK is sent only if it was due before the turn

@@ -145,8 +145,8 @@ void sessions_expire_files(struct sessions *ss)
 	if (!core_leads(ss->core) || !ss->complete ||
 	    (ss->expiring > 0 && now - ss->expiring_ms < EXPIRING_MS))
 		return;
-	ss->expiring =
-	        store_get_expired(core_store(ss->core), core_date_ns(ss->core), inos, EXPIRING_MAX);
+	ss->expiring = store_get_expired(core_store(ss->core), core_steady_ns(ss->core), inos,
+	                                 EXPIRING_MAX);
 	ss->expiring_ms = now;
 	for (size_t i = 0; i < ss->expiring; i++)
 		changes_add_own(ss->changes, &(struct fs_op){FS_OP_REMOVE_EXPIRED, .ino = inos[i]});

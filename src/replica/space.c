@@ -327,6 +327,12 @@ static bool has_to_free(const struct space *s)
 	       (is_tight(s) && store_lingering(store) > 0 && store_version(store) < FS_VERSION_0_2);
 }
 
+/* Whether the log needs an entry only to record the time. That is not worth scarce space. */
+static bool has_to_record_time(const struct space *s)
+{
+	return !is_tight(s) && store_steady_is_behind(core_store(s->core), core_steady_ns(s->core));
+}
+
 /* Propose an entry that frees some deleted files, unless one is in the log already. */
 static void propose_trim(struct space *s)
 {
@@ -334,7 +340,7 @@ static void propose_trim(struct space *s)
 	                         .age_ms = is_tight(s) ? LINGER_SHORT_MS : UINT64_MAX};
 	uint64_t now = core_now_ms(s->core);
 
-	if (!core_leads(s->core) || !has_to_free(s) ||
+	if (!core_leads(s->core) || !(has_to_free(s) || has_to_record_time(s)) ||
 	    (s->trim_proposed && now - s->trim_ms < TRIM_LOST_MS))
 		return;
 	changes_add_own(s->changes, &op);

@@ -184,6 +184,7 @@ static int apply_entry(struct replica *r, const struct raft_entry *e, const stru
 	if (e->kind == RAFT_ENTRY_VERSION)
 		replica_report_version(r);
 	if (e->kind == RAFT_ENTRY_COMMAND) {
+		core_follow_steady_clock(r->core);
 		space_note_applied(r->space, cmd->op);
 		lingering_note_applied(r->lingering, cmd->op);
 		sessions_applied(r->sessions, cmd, &res);

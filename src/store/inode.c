@@ -8,6 +8,9 @@
 /* Size and blocks that stat(2) shows for every directory. */
 #define DIR_BYTES  4096u
 #define DIR_BLOCKS 8u
+/* A time is in the future if it is further ahead than this. Less is normal: many commands can have
+ * the same date, and the dates of two leaders differ a little. */
+#define AHEAD_NS_MAX (100ll * 1000 * 1000)
 
 int store_inode_load(struct store *s, uint64_t ino, int absent, struct store_inode *n)
 {
@@ -120,20 +123,21 @@ void store_inode_free(struct store *s, struct store_inode *n)
 	store_state_del(s, &k);
 }
 
-/* The new time of a changed inode. It is always later than the old one, even if the clock went
- * back, because kernels and programs recognize a change by the new mtime. */
-static int64_t increase_time(int64_t now, int64_t old)
+/* The new time of a changed inode. It differs from the old one, because kernels and programs
+ * recognize a change by the new mtime. It is later than the old one, unless that is in the future.
+ * Protocol version 1 keeps a time in the future. */
+static int64_t next_time(const struct store *s, int64_t old)
 {
-	if (now > old)
-		return now;
+	if (s->now_ns > old || (s->version >= FS_VERSION_0_2 && old - s->now_ns > AHEAD_NS_MAX))
+		return s->now_ns;
 	return old < INT64_MAX ? old + 1 : old;
 }
 
 void store_inode_touch(struct store *s, struct store_inode *n, bool content)
 {
-	n->attr.ctime_ns = increase_time(s->now_ns, n->attr.ctime_ns);
+	n->attr.ctime_ns = next_time(s, n->attr.ctime_ns);
 	if (content)
-		n->attr.mtime_ns = increase_time(s->now_ns, n->attr.mtime_ns);
+		n->attr.mtime_ns = next_time(s, n->attr.mtime_ns);
 	n->attr.version = s->pos.index;
 }
 

@@ -70,7 +70,7 @@ static void set_owner_and_mode(const struct fs_op *op, struct store_inode *n)
 static void set_times(struct store *s, const struct fs_op *op, struct store_inode *n)
 {
 	int64_t old_ctime = n->attr.ctime_ns;
-	/* if true, store_inode_touch() also sets mtime, always to a later time than before */
+	/* if true, store_inode_touch() also sets mtime */
 	bool now = (op->attr.valid & (FS_SET_SIZE | FS_SET_MTIME_NOW)) != 0;
 
 	store_inode_touch(s, n, now);

@@ -120,7 +120,7 @@ int store_op_remove_owned(struct store *s, const struct fs_op *op, struct fs_res
 
 void store_ttl_set(struct store *s, struct store_inode *n, uint64_t ttl_s)
 {
-	uint64_t expires_ns = ttl_s != 0 ? (uint64_t)s->now_ns + ttl_s * NS_PER_S : 0;
+	uint64_t expires_ns = ttl_s != 0 ? (uint64_t)store_timer_ns(s) + ttl_s * NS_PER_S : 0;
 
 	if (expires_ns != n->expires_ns)
 		move_record(s, RECORD_TTL, n->attr.ino, n->expires_ns, expires_ns);
@@ -155,7 +155,7 @@ int store_op_remove_expired(struct store *s, const struct fs_op *op, struct fs_r
 
 	(void)res;
 	if (store_inode_load(s, op->ino, -ENOENT, &n) != 0 || n.expires_ns == 0 ||
-	    n.expires_ns > (uint64_t)s->now_ns)
+	    n.expires_ns > (uint64_t)store_timer_ns(s))
 		return -ENOENT;
 	(void)remove_file(s, &n, NULL);
 	return 0;

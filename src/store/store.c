@@ -80,6 +80,7 @@ static int load_tables(struct store *s)
 	        {RECORD_REPLY, store_reply_load},           {RECORD_QUOTA, store_quota_load},
 	        {RECORD_LINGER, store_linger_load},         {RECORD_LOCK, store_lock_load},
 	        {RECORD_MEMBERSHIP, store_membership_load}, {RECORD_ROSTER, store_roster_load},
+	        {RECORD_STEADY, store_steady_load},
 	};
 
 	for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++) {
@@ -323,6 +324,7 @@ static void apply_command(struct store *s, const struct store_cmd *cmd, struct f
 	struct store_entry_ticket ticket;
 
 	s->now_ns = cmd->time_ns <= INT64_MAX ? (int64_t)cmd->time_ns : INT64_MAX;
+	store_steady_advance(s, cmd->steady_ns);
 	s->session = cmd->session;
 	s->seq = cmd->seq;
 	delete_leftovers(s, cmd->op);

@@ -37,6 +37,7 @@ struct store_cmd {
 	uint64_t lowest;
 	uint64_t time_ns; /* when the leader proposed the command, in ns since the epoch */
 	const struct fs_op *op;
+	uint64_t steady_ns; /* the same moment on the cluster's steady clock (steady.c); 0: unknown */
 };
 
 /* A change of a file or directory by a command. Events for clients are made from this. */
@@ -207,7 +208,15 @@ bool store_session_has_client(const struct store *s, uint64_t id);
 uint64_t store_session_of_lease(const struct store *s, uint64_t lease); /* 0: there is none */
 uint64_t store_session_timeout_ms(const struct store *s, uint64_t id);  /* 0: it is not open */
 
-/* Get up to `most` files whose time to live has passed at `time_ns`. Returns their number. */
+/* The time of the last command on the cluster's steady clock (steady.c); after store_open(), up to
+ * a second less. 0: that clock does not run yet, and the date takes its place. */
+uint64_t store_steady_ns(const struct store *s);
+/* Whether the leader must propose a command, so that a restart does not set the steady clock back
+ * by much. `steady_ns`: the present time. */
+bool store_steady_is_behind(struct store *s, uint64_t steady_ns);
+
+/* Get up to `most` files whose time to live has passed at the steady time `time_ns`. Returns their
+ * number. */
 size_t store_get_expired(struct store *s, uint64_t time_ns, uint64_t *inos, size_t most);
 
 /* Whether `session` is open and its command with number `seq` has not been applied yet. */

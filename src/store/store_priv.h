@@ -133,6 +133,10 @@ struct store {
 		bool has_value;
 	} old;
 
+	struct { /* the steady clock: at the last command, and in the E record */
+		uint64_t now_ns, stored_ns;
+	} steady;
+
 	struct store_history *history; /* NULL: this is a reader */
 	struct store_dir_path *dir_paths[STORE_DIR_PATHS];
 	uint64_t expires_ns_min; /* no file's time to live ends earlier */
@@ -251,6 +255,14 @@ int store_give_failure(const struct store *s, struct rfs_err *err);
 /* store_open() calls each of these for all records of one kind, to build the tables in memory. */
 store_record_fn store_version_load, store_session_load, store_reply_load, store_quota_load,
         store_linger_load, store_lock_load, store_membership_load, store_roster_load;
+
+/* ---- steady.c: the cluster's steady clock ---- */
+
+/* Call this first for each command. `steady_ns`: see struct store_cmd. */
+void store_steady_advance(struct store *s, uint64_t steady_ns);
+/* The time of the current command for measuring durations. s->now_ns is only for timestamps. */
+int64_t store_timer_ns(const struct store *s);
+store_record_fn store_steady_load;
 
 /* ---- store_dirs.c: the store's directory `dir`, and those beside it that are used to install a
  * snapshot. Functions return 0 or a negative error, with a message in `err`. ---- */

@@ -379,6 +379,16 @@ static const char *check_version_record(struct verify *v, const struct store_wal
 	               : "the stored protocol version differs from the one in memory";
 }
 
+static const char *check_steady_record(struct verify *v, const struct store_walk *w)
+{
+	uint64_t steady_ns;
+	const char *bad = record_get_numbers(w->value, &steady_ns, sizeof(steady_ns));
+
+	return bad != NULL || steady_ns == v->s->steady.stored_ns
+	               ? bad
+	               : "the stored time of the steady clock differs from the one in memory";
+}
+
 static const char *check_roster_record(struct verify *v, const struct store_walk *w)
 {
 	const struct buf *roster = &v->s->roster;
@@ -395,6 +405,7 @@ static const char *check_record(struct store *s, const struct store_walk *w, voi
 	static const char *(*const checks[])(struct verify * v, const struct store_walk *w) = {
 	        [RECORD_CHUNK] = check_chunk_record,
 	        [RECORD_DENTRY] = check_dentry_record,
+	        [RECORD_STEADY] = check_steady_record,
 	        [RECORD_FREEING] = check_freeing_record,
 	        [RECORD_INODE] = check_inode_record,
 	        [RECORD_MEMBERSHIP] = check_membership_record,

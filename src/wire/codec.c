@@ -71,12 +71,13 @@ struct command {
 	uint64_t session, seq, lowest, time_ns;
 	const void *op_bytes;
 	uint32_t op_len;
+	uint64_t steady_ns; /* since FS_VERSION_0_2 */
 };
 
 #define STRUCT command
 static const struct field command[] = {
 	[1] = FIELD(session), FIELD(seq), FIELD(lowest), FIELD(time_ns),
-	[OP] = FIELD_ENCODED(op_bytes, op_len),
+	[OP] = FIELD_ENCODED(op_bytes, op_len), FIELD(steady_ns),
 };
 #undef STRUCT
 static const struct fields command_fields = FIELDS(command, struct command, .exact = true);
@@ -276,6 +277,12 @@ void wire_put_command(struct buf *b, const struct store_cmd *cmd)
 
 	fields_put(b, &command_fields, &c);
 	put_op(b, cmd->op);
+	wire_put_steady_time(b, cmd->steady_ns);
+}
+
+void wire_put_steady_time(struct buf *b, uint64_t steady_ns)
+{
+	fields_put(b, &command_fields, &(const struct command){.steady_ns = steady_ns});
 }
 
 void wire_put_command_of(struct buf *b, const struct wire_request *r, uint64_t time_ns)
@@ -311,6 +318,7 @@ int wire_get_command(const void *p, size_t n, struct store_cmd *c, struct fs_op 
 	        .lowest = got.lowest,
 	        .time_ns = got.time_ns,
 	        .op = op,
+	        .steady_ns = got.steady_ns,
 	};
 	return get_op(got.op_bytes, got.op_len, op, err);
 }

@@ -368,6 +368,9 @@ void wire_put_command(struct buf *b, const struct store_cmd *c);
 /* Encode the change that a client requests as the payload of a log entry. The operation in the
  * request is copied unchanged. */
 void wire_put_command_of(struct buf *b, const struct wire_request *r, uint64_t time_ns);
+/* Append store_cmd.steady_ns to the payload of a log entry that lacks it. 0 appends nothing. */
+#define WIRE_STEADY_BYTES_MAX 11u
+void wire_put_steady_time(struct buf *b, uint64_t steady_ns);
 /* Decode the payload of a log entry. c->op then points to `op`, whose names and data point into
  * `p`. Errors: RFS_ECORRUPT. */
 int wire_get_command(const void *p, size_t n, struct store_cmd *c, struct fs_op *op,

@@ -103,7 +103,7 @@ static void retry(struct kit *k, uint64_t session, uint64_t *first_index)
 	                   .ino = 2,
 	                   .flags = FS_F_APPEND,
 	                   .write = {.data = "once", .data_len = 4}};
-	struct store_cmd cmd = {session, 1, 1, 5, &op};
+	struct store_cmd cmd = {session, 1, 1, 5, .op = &op};
 
 	ck_assert_int_eq(kit_apply(k, &cmd), 0);
 	ck_assert_uint_eq(k->res.value, 0); /* the offset of the append */

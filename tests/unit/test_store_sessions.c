@@ -17,7 +17,7 @@ static void teardown(void)
 
 static int send_cmd(uint64_t session, uint64_t seq, uint64_t lowest, const struct fs_op *op)
 {
-	struct store_cmd cmd = {session, seq, lowest, ++k.time_ns, op};
+	struct store_cmd cmd = {session, seq, lowest, ++k.time_ns, .op = op};
 
 	return kit_apply(&k, &cmd);
 }

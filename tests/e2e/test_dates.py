@@ -1,0 +1,95 @@
+"""A node with a wrong date leads for a while. Times to live keep their length, and later changes get the right time."""
+
+import glob
+import os
+import time
+
+from harness import Proc, check, equal, limit, program, sanitizer_env, slow, wait_for
+
+TTL = "user.raft.ttl"
+
+
+def start_with_date(cluster, id, offset_file):
+    """Start a node whose date is off by the seconds in `offset_file`. The node reads that file for each date."""
+    libraries = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
+    check(libraries, "libfaketime is not installed")
+    fake = {"LD_PRELOAD": libraries[0], "FAKETIME_TIMESTAMP_FILE": str(offset_file), "FAKETIME_NO_CACHE": "1",
+            "FAKETIME_DONT_FAKE_MONOTONIC": "1",
+            "ASAN_OPTIONS": sanitizer_env(cluster.directory)["ASAN_OPTIONS"] + ":verify_asan_link_order=0"}
+    argv = [program("raftd"), "--cluster", cluster.toml, "--id", id]
+    cluster.nodes[id] = Proc(f"raftd {id}", argv, cluster.log(id), env=fake)
+
+
+def set_offset(offset_file, seconds):
+    new = offset_file.with_suffix(".new")
+    new.write_text(f"{seconds:+d}\n")
+    new.rename(offset_file)
+
+
+def make_leader(cluster, id):
+    if cluster.wait_leader() != id:
+        cluster.ctl("transfer", id)
+    wait_for(lambda: cluster.leader_now() == id, 10, f"node {id} to lead")
+
+
+def write_with_ttl(path, seconds):
+    """Returns a time at which the file cannot have expired."""
+    path.write_text("x")
+    end = time.monotonic() + seconds
+    os.setxattr(path, TTL, b"%d" % seconds)
+    return end
+
+
+def wait_expired(path, end):
+    wait_for(lambda: not path.exists(), 10, f"{path.name} to expire")
+    check(time.monotonic() >= end, f"{path.name} has expired {end - time.monotonic():.2f} s early")
+
+
+def minutes_ahead(path):
+    return round((path.stat().st_mtime - time.time()) / 60)
+
+
+@limit(60)
+def test_a_leader_with_a_wrong_date_does_no_lasting_harm(env):
+    offset = env.dir / "offset"
+    set_offset(offset, 3600)
+    with env.cluster(3, start=False) as cluster:
+        cluster.start(1, 2)
+        start_with_date(cluster, 3, offset)
+        cluster.wait_ready()
+        make_leader(cluster, 1)
+        a = cluster.mount("a")
+        write_with_ttl(a / "alive", 600)
+
+        make_leader(cluster, 3)
+        (a / "plain").write_text("1")
+        equal(minutes_ahead(a / "plain"), 60, "minutes by which the wrong leader's mtime is ahead")
+        end = write_with_ttl(a / "before the jump", 1)
+        set_offset(offset, -3600)
+        wait_expired(a / "before the jump", end)
+        set_offset(offset, 7200)
+        end = write_with_ttl(a / "before the transfer", 1)
+
+        make_leader(cluster, 1)
+        wait_expired(a / "before the transfer", end)
+        check((a / "alive").exists(), "a file with a time to live of 600 s has expired")
+        os.utime(a / "plain")
+        equal([minutes_ahead(a / "plain"), minutes_ahead(a.path)], [0, 0], "minutes by which the file and its directory are ahead")
+
+
+@limit(60)
+def test_restarts_of_all_nodes_do_not_renew_a_time_to_live(env):
+    with env.cluster(1) as cluster:
+        a = cluster.mount("a")
+        end = write_with_ttl(a / "key", 2)
+        a.stop()
+
+        def has_expired_after_a_short_run():
+            last = cluster.last()
+            wait_for(lambda: cluster.last() > last, 5, "the idle leader to record the time", every=0.1)
+            cluster.stop(1)
+            cluster.start(1)
+            cluster.wait_ready()
+            return b"key" not in cluster.ctl("ls").stdout
+        wait_for(has_expired_after_a_short_run, slow(15), "the key to expire")
+        check(time.monotonic() >= end, "the key has expired early")
