@@ -191,11 +191,13 @@ void virtual_put_status(const struct mount *m, const struct survey *s, struct bu
 
 static void put_event(const struct mount *m, struct wire_event e, struct buf *b)
 {
+	bool is_unknown = e.path.len == 0; /* so the file may be in this mount */
+
 	if (e.path.len > 0 && !view_path(m->options->subdir, &e.path))
 		e.path.len = 0;
 	if (e.old_path.len > 0 && !view_path(m->options->subdir, &e.old_path))
 		e.old_path.len = 0;
-	if (e.path.len > 0 || e.old_path.len > 0)
+	if (is_unknown || e.path.len > 0 || e.old_path.len > 0)
 		client_put_event(b, &e);
 }
 

@@ -125,7 +125,7 @@ static void on_changes(void *ctx, const struct wire_events *ev)
 
 void saver_follow(struct saver *s, uint64_t root)
 {
-	const struct client_watch_opts everything = {.prefix = {"", 0}};
+	const struct client_watch_opts everything = {.prefix = {"", 0}, .with_silent = true};
 
 	if (s->watch != NULL)
 		client_watch_end(s->watch);

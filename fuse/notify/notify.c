@@ -255,6 +255,9 @@ static void add_change(struct notify *n, const struct wire_event *e, uint64_t re
 	bool has_old = old.len > 0 && view_path(n->mount->options->subdir, &old);
 	struct change *ch;
 
+	if (e->path.len == 0)
+		log_unreported(n, "a path is too long, or a file has too many names", e->index,
+		               e->index);
 	if (!has_path && !has_old)
 		return;
 	if (n->mount->notify_counts.waiting == NOTIFY_QUEUE_MAX) {

@@ -21,6 +21,7 @@
  *   - changes in directories renamed since, or whose removal has not reached the mount yet;
  *   - changes that the nodes had deleted before the mount could connect to them again, or that
  *     arrived while the notifier's queue was full (both are logged);
+ *   - changes that the nodes report without a path (logged too);
  *   - whether the contents or the attributes of a file changed: both are IN_MODIFY and
  *     IN_CLOSE_WRITE.
  *

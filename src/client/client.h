@@ -167,6 +167,7 @@ struct client_watch_opts {
 	 * both cases the callback must end the watch. */
 	uint32_t recent;
 	uint64_t timeout_ms;
+	bool with_silent; /* see struct wire_watch */
 };
 struct client_watch *client_watch(struct client *c, const struct client_watch_opts *opts,
                                   client_watch_cb cb, void *ctx);

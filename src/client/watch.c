@@ -32,6 +32,7 @@ struct client_watch {
 	uint32_t next_sub;
 	uint32_t recent;      /* client_watch_opts.recent */
 	uint64_t deadline_ms; /* only if `recent` is not 0 */
+	bool with_silent;
 
 	uint64_t id;       /* id of the open request; 0: none */
 	struct link *link; /* the node that sends the events; NULL: none */
@@ -84,6 +85,7 @@ struct client_watch *client_watch(struct client *c, const struct client_watch_op
 	w->next_index = opts->from_index;
 	w->next_sub = (uint32_t)opts->from_sub;
 	w->recent = opts->recent;
+	w->with_silent = opts->with_silent;
 	w->deadline_ms = opts->recent != 0 ? client_now(c) + opts->timeout_ms : CLIENT_NEVER;
 	w->prefix_len = opts->prefix.len;
 	if (opts->prefix.len > 0)
@@ -127,6 +129,7 @@ static void request_events(struct client_watch *w, struct link *l)
 	                       .from_index = w->next_index,
 	                       .from_sub = w->next_sub,
 	                       .recent = w->recent,
+	                       .with_silent = w->with_silent,
 	                       .prefix = {w->prefix, w->prefix_len}};
 
 	w->id = q.id;

@@ -21,6 +21,7 @@ struct event {
 	struct event *prev, *next;
 	raft_index index;
 	uint16_t len;
+	bool is_silent;
 	uint8_t bytes[]; /* its other numbers (base/sparse.h), then its path and its old path */
 };
 _Static_assert(2 * FS_PATH_BYTES_MAX < UINT16_MAX / 2, "the length of an event fits into `len`");
@@ -44,6 +45,7 @@ struct watch {
 	uint64_t id;           /* chosen by the client */
 	raft_index next_index; /* this and next_sub: position of the next event to send */
 	uint32_t next_sub;
+	bool with_silent;
 	uint64_t sent_ms; /* when the last message was sent to the client; 0: none yet */
 	struct watch *prev, *next;
 	uint32_t prefix_len;
@@ -146,6 +148,7 @@ void events_add(struct events *ev, const struct store_change *c)
 	encode_event(&ev->encoded, c, ev->sub++);
 	e = fifo_alloc(&ev->memory, offsetof(struct event, bytes) + ev->encoded.len);
 	e->index = c->index;
+	e->is_silent = c->is_silent;
 	e->len = (uint16_t)ev->encoded.len;
 	memcpy(e->bytes, ev->encoded.data, e->len);
 	while (ev->n == EVENTS_MAX || (ev->n > 0 && ev->bytes + event_bytes(e) > EVENTS_BYTES_MAX))
@@ -267,7 +270,7 @@ static bool send_new(struct events *ev, struct watch *w)
 	for (size_t bytes = 0; e != NULL && m.n < FRAME_EVENTS_MAX && bytes < FRAME_BYTES_MAX;
 	     e = e->next) {
 		events[m.n] = decode_event(e);
-		if (!is_wanted(&events[m.n], w))
+		if ((e->is_silent && !w->with_silent) || !is_wanted(&events[m.n], w))
 			continue;
 		bytes += event_bytes(e);
 		m.n++;
@@ -319,6 +322,8 @@ static void send_latest(struct events *ev, struct replica_client *c, const struc
 	const struct event *e = NULL;
 
 	while (m.n < most && bytes < FRAME_BYTES_MAX && (e = event_before(ev, e)) != NULL) {
+		if (e->is_silent)
+			continue;
 		bytes += event_bytes(e);
 		*--m.events = decode_event(e);
 		m.n++;
@@ -349,6 +354,7 @@ static void begin_watch(struct events *ev, struct replica_client *c, const struc
 	w->id = q->id;
 	w->next_index = q->from_index != 0 ? q->from_index : core_applied(ev->core) + 1;
 	w->next_sub = q->from_index != 0 ? q->from_sub : 0;
+	w->with_silent = q->with_silent;
 	w->prefix_len = q->prefix.len;
 	if (q->prefix.len > 0)
 		memcpy(w->prefix, q->prefix.p, q->prefix.len);

@@ -91,7 +91,7 @@ void store_end_change(struct store *s, struct store_inode *n, bool new_value)
 		return;
 	}
 	store_inode_save(s, n);
-	store_report(s, STORE_CHANGE_MODIFY, n, NULL);
+	store_report_modified(s, n, NULL);
 }
 
 int store_op_setattr(struct store *s, const struct fs_op *op, struct fs_result *res)

@@ -95,7 +95,7 @@ void store_value_end(struct store *s, struct store_inode *n, const struct store_
 	store_ttl_set(s, n, n->attr.ttl_s);
 	store_inode_save(s, n);
 	if (n_names > 0)
-		store_report(s, STORE_CHANGE_MODIFY, n, name != NULL ? name : &names[0].name);
+		store_report_modified(s, n, name != NULL ? name : &names[0].name);
 }
 
 void store_key_replace(struct store *s, const struct store_inode *old, struct store_inode *n,

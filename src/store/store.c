@@ -347,6 +347,7 @@ int store_begin(struct store *s, struct raft_pos pos, struct rfs_err *err)
 		return store_give_failure(s, err);
 	s->pos = pos;
 	s->freed = 0;
+	s->reported = (struct store_reported){0};
 	return 0;
 }
 

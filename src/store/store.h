@@ -45,13 +45,14 @@ struct store_change {
 	raft_index index; /* index of the log entry */
 	enum store_change_kind kind;
 	uint64_t ino, parent;   /* parent: the directory that contains the file */
-	struct fs_str path;     /* empty if the path is longer than FS_PATH_BYTES_MAX */
+	struct fs_str path;     /* empty: it is too long, or the file has too many names */
 	uint64_t old_parent;    /* RENAME: the directory before the change; otherwise 0 */
 	struct fs_str old_path; /* RENAME: the path before the change; otherwise empty */
 	uint64_t owner;         /* the session that owns the file; 0: none */
 	uint64_t version;       /* of the file, after the change */
 	uint64_t session;       /* session of the command that made the change; 0: none */
 	uint32_t mode;          /* permissions and file type */
+	bool is_silent;         /* see wire_watch.with_silent */
 };
 
 /* The end of the wait for a lock. `asked`, or `session` and `seq`, identify the request. */

@@ -127,6 +127,10 @@ struct store {
 	uint64_t freed;   /* file chunks that this log entry has deleted so far */
 	/* Files are being removed automatically, so their events name no session as the author. */
 	bool removes_owned;
+	struct store_reported { /* by this log entry: see report.c */
+		uint64_t names; /* of files that have several */
+		uint64_t ino;   /* the last file that has lost a name in a removed tree */
+	} reported;
 	struct { /* a key before its change: see store_value_begin() */
 		struct etcd_key key;
 		struct buf value;
@@ -240,6 +244,17 @@ void store_emit(struct store *s, const struct store_inode *n, struct store_chang
 /* Report a change of the inode `n` under one of its names; NULL: under its oldest one, if any. */
 void store_report(struct store *s, enum store_change_kind kind, const struct store_inode *n,
                   const struct store_name *name);
+
+/* ---- report.c ---- */
+
+/* One log entry reports at most this many names of files that have several. */
+#define STORE_REPORTED_NAMES_MAX 256u
+/* Report new content or attributes of `n` under all its names. If they are too many, report `name`
+ * (NULL: the oldest one) and an unknown path. */
+void store_report_modified(struct store *s, const struct store_inode *n,
+                           const struct store_name *name);
+/* Report that the file `n` has lost a name in a tree whose removal was reported earlier. */
+void store_report_freed_name(struct store *s, const struct store_inode *n);
 
 /* ---- store.c ---- */
 

@@ -136,6 +136,7 @@ static void free_named(struct store *s, struct store_inode *dir, struct store_in
 	dir->entries--;
 	if (!S_ISDIR(n->attr.mode)) {
 		(void)store_drop_link(s, n, 0);
+		store_report_freed_name(s, n);
 		return;
 	}
 	dir->attr.nlink--;

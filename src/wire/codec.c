@@ -181,7 +181,7 @@ static const struct field snapshot_ack[] = {
 #define STRUCT wire_watch
 static const struct field watch[] = {
 	[1] = FIELD(id), FIELD(from_index), FIELD(from_sub), FIELD_STR(prefix), FIELD(stop),
-	[6] = FIELD(recent),
+	[6] = FIELD(recent), FIELD(with_silent),
 };
 #undef STRUCT
 

@@ -273,6 +273,9 @@ struct wire_watch {
 	bool stop;       /* end the watch with this id */
 	/* Only changes of paths with this prefix, of directories above it, and of unknown paths. */
 	struct fs_str prefix;
+	/* Also send silent changes, which have no path: the number of a file's links falls while the
+	 * nodes free a large removed directory. */
+	bool with_silent;
 };
 
 /* One change that a watch reports. `sub` numbers the changes of one log entry; it is the same on
