@@ -3,9 +3,15 @@
 
 #include <errno.h>
 #include <stdlib.h>
-#include <string.h>
+#include <utlist.h>
 #include "../../src/base/err.h"
 #include "../../src/base/mem.h"
+
+/* See struct copy_inode for these members. */
+struct copy_missing {
+	uint64_t ino, names, parent;
+	UT_hash_handle hh;
+};
 
 /* ---- one inode ---- */
 
@@ -15,13 +21,14 @@ void copy_inode_free(struct copy_inode *n)
 		return;
 	buf_free(&n->xattrs);
 	buf_free(&n->content);
-	free(n->by_name);
+	buf_free(&n->patch);
+	copy_listing_free(&n->listing);
 	free(n);
 }
 
 uint64_t copy_inode_bytes(const struct copy_inode *n)
 {
-	return COPY_INODE_BYTES + n->xattrs.len + n->content.len;
+	return COPY_INODE_BYTES + n->xattrs.len + n->content.len + n->listing.bytes;
 }
 
 void copy_put_xattr(struct copy_inode *n, struct fs_str name, struct fs_str value)
@@ -43,9 +50,25 @@ static bool next_xattr(struct reader *r, struct fs_str *name, struct fs_str *val
 	return !r->bad;
 }
 
-static struct reader entries_of(const struct copy_inode *n)
+void copy_put_group(struct copy_inode *n, uint64_t group, const struct buf *entries)
 {
-	return reader_of(n->content.data, S_ISDIR(n->attr.mode) ? n->content.len : 0);
+	buf_put_u64(&n->patch, group);
+	buf_put_u32(&n->patch, (uint32_t)entries->len);
+	buf_put(&n->patch, entries->data, entries->len);
+}
+
+bool copy_next_group(struct reader *patch, uint64_t *group, struct reader *entries)
+{
+	const uint8_t *p;
+	uint32_t len;
+
+	if (reader_left(patch) == 0)
+		return false;
+	*group = reader_u64(patch);
+	len = reader_u32(patch);
+	p = reader_bytes(patch, len);
+	*entries = reader_of(p, patch->bad ? 0 : len);
+	return !patch->bad;
 }
 
 static bool has_content(const struct copy_inode *n)
@@ -53,23 +76,135 @@ static bool has_content(const struct copy_inode *n)
 	return (n->flags & COPY_NO_CONTENT) == 0;
 }
 
+/* Whether entries are well-formed, and their cookies rise from `lowest` to at most `highest`. */
+static bool are_valid_entries(struct reader entries, uint64_t lowest, uint64_t highest)
+{
+	struct fs_dirent d;
+
+	for (; fs_dirent_next(&entries, &d); lowest = d.cookie + 1)
+		if (fs_name_check(d.name) != 0 || d.cookie < lowest || d.cookie > highest)
+			return false;
+	return !entries.bad;
+}
+
+static bool is_valid_patch(const struct copy_inode *n)
+{
+	struct reader patch = reader_of(n->patch.data, n->patch.len), entries;
+	uint64_t group;
+
+	while (copy_next_group(&patch, &group, &entries))
+		if (group == 0 || group > INT64_MAX || group != copy_listing_group_of(group) ||
+		    !are_valid_entries(entries, group, group + FS_COOKIE_ORDINALS - 1))
+			return false;
+	return !patch.bad && S_ISDIR(n->attr.mode) && has_content(n) && n->content.len == 0;
+}
+
 bool copy_inode_is_valid(const struct copy_inode *n)
 {
-	struct reader xattrs = reader_of(n->xattrs.data, n->xattrs.len), entries = entries_of(n);
+	struct reader xattrs = reader_of(n->xattrs.data, n->xattrs.len);
 	struct fs_str name, value;
-	struct fs_dirent d;
 
 	while (next_xattr(&xattrs, &name, &value))
 		if (fs_xattr_name_check(name) != 0)
 			return false;
-	while (fs_dirent_next(&entries, &d))
-		if (fs_name_check(d.name) != 0)
-			return false;
-	if (xattrs.bad || entries.bad || n->attr.ino == 0)
+	if (xattrs.bad || n->attr.ino == 0)
 		return false;
+	if (n->has_patch)
+		return is_valid_patch(n);
 	if (!has_content(n))
 		return n->content.len == 0;
-	return S_ISDIR(n->attr.mode) || n->content.len == n->attr.size;
+	if (S_ISDIR(n->attr.mode))
+		return are_valid_entries(reader_of(n->content.data, n->content.len), 1, INT64_MAX);
+	return n->content.len == n->attr.size;
+}
+
+/* ---- counting names ---- */
+
+static struct copy_missing *find_missing(const struct copy *c, uint64_t ino)
+{
+	struct copy_missing *m;
+
+	HASH_FIND(hh, c->missing, &ino, sizeof(ino), m);
+	return m;
+}
+
+static void forget_missing(struct copy *c, struct copy_missing *m)
+{
+	HASH_DEL(c->missing, m);
+	free(m);
+}
+
+static void count_name(struct copy *c, uint64_t ino, uint64_t dir)
+{
+	struct copy_inode *n = copy_find(c, ino);
+	struct copy_missing *m;
+
+	c->lacking += n == NULL || !has_content(n);
+	if (n != NULL) {
+		n->names++;
+		n->parent = dir;
+		return;
+	}
+	m = find_missing(c, ino);
+	if (m == NULL) {
+		m = mem_zalloc(sizeof(*m));
+		m->ino = ino;
+		HASH_ADD(hh, c->missing, ino, sizeof(m->ino), m);
+	}
+	m->names++;
+	m->parent = dir;
+}
+
+static void uncount_name(struct copy *c, uint64_t ino)
+{
+	struct copy_inode *n = copy_find(c, ino);
+	struct copy_missing *m = n == NULL ? find_missing(c, ino) : NULL;
+
+	c->lacking -= n == NULL || !has_content(n);
+	if (n != NULL && --n->names == 0)
+		buf_put_u64(&c->unnamed, ino);
+	if (m != NULL && --m->names == 0)
+		forget_missing(c, m);
+}
+
+static void count_names(struct copy *c, struct reader entries, uint64_t dir)
+{
+	struct fs_dirent d;
+
+	while (fs_dirent_next(&entries, &d))
+		count_name(c, d.attr.ino, dir);
+}
+
+/* Free an inode that is no longer in the table, and stop counting the names in it. */
+static void discard_inode(struct copy *c, struct copy_inode *n)
+{
+	struct copy_listing_cursor at = copy_listing_seek(&n->listing, 0);
+	struct fs_dirent d;
+
+	while (copy_listing_next(&at, &d))
+		uncount_name(c, d.attr.ino);
+	copy_inode_free(n);
+}
+
+/* The new inode `n` gets the names of its number. `old`: the inode that it replaces, or NULL. */
+static void inherit_names(struct copy *c, struct copy_inode *n, const struct copy_inode *old)
+{
+	struct copy_missing *m = find_missing(c, n->attr.ino);
+
+	if (old != NULL) {
+		n->names = old->names;
+		n->parent = old->parent;
+	} else if (m != NULL) {
+		n->names = m->names;
+		n->parent = m->parent;
+		forget_missing(c, m);
+	}
+	if (old == NULL || !has_content(old))
+		c->lacking -= n->names;
+	if (!has_content(n))
+		c->lacking += n->names;
+	if (n->names == 0)
+		buf_put_u64(&c->unnamed, n->attr.ino);
 }
 
 /* ---- the table ---- */
@@ -100,127 +235,109 @@ static void shrink_buffer(struct buf *b)
 	}
 }
 
+/* Give the directory `n` the listing of `old`, with the changes in its patch. */
+static void apply_patch(struct copy *c, struct copy_inode *n, struct copy_inode *old)
+{
+	struct reader patch = reader_of(n->patch.data, n->patch.len), entries;
+	struct buf removed = {0};
+	struct fs_dirent d;
+	uint64_t group;
+
+	n->listing = old->listing;
+	old->listing = (struct copy_listing){0};
+	while (copy_next_group(&patch, &group, &entries)) {
+		count_names(c, entries, n->attr.ino);
+		copy_listing_replace(&n->listing, group, entries, &removed);
+	}
+	for (entries = reader_of(removed.data, removed.len); fs_dirent_next(&entries, &d);)
+		uncount_name(c, d.attr.ino);
+	buf_free(&removed);
+}
+
 void copy_put(struct copy *c, struct copy_inode *n)
 {
 	struct copy_inode *old = copy_find(c, n->attr.ino);
 
-	if (old != NULL)
-		copy_inode_free(take_inode(c, old));
+	if (n->has_patch && (old == NULL || !S_ISDIR(old->attr.mode) || !has_content(old))) {
+		n->has_patch = false;
+		n->flags |= COPY_NO_CONTENT;
+	}
+	inherit_names(c, n, old != NULL ? take_inode(c, old) : NULL);
+	HASH_ADD(hh, c->inodes, attr.ino, sizeof(n->attr.ino), n);
+	if (n->has_patch) {
+		apply_patch(c, n, old);
+	} else if (S_ISDIR(n->attr.mode)) {
+		count_names(c, reader_of(n->content.data, n->content.len), n->attr.ino);
+		copy_listing_fill(&n->listing, reader_of(n->content.data, n->content.len));
+		buf_clear(&n->content);
+	}
 	shrink_buffer(&n->xattrs);
 	shrink_buffer(&n->content);
-	HASH_ADD(hh, c->inodes, attr.ino, sizeof(n->attr.ino), n);
 	c->bytes += copy_inode_bytes(n);
+	if (old != NULL)
+		discard_inode(c, old);
 }
 
-void copy_merge(struct copy *c, struct copy *update)
+void copy_prune(struct copy *c)
 {
-	while (update->inodes != NULL)
-		copy_put(c, take_inode(update, update->inodes));
-	c->root = update->root;
-	c->index = update->index;
+	if (c->root != c->named_root) {
+		if (c->root != 0)
+			count_name(c, c->root, c->root);
+		if (c->named_root != 0)
+			uncount_name(c, c->named_root);
+		c->named_root = c->root;
+	}
+	for (size_t at = 0; at < c->unnamed.len; at += sizeof(uint64_t)) {
+		struct copy_inode *n = copy_find(c, get_le64(c->unnamed.data + at));
+
+		if (n != NULL && n->names == 0)
+			discard_inode(c, take_inode(c, n));
+	}
+	buf_free(&c->unnamed);
 }
 
 void copy_clear(struct copy *c)
 {
 	while (c->inodes != NULL)
 		copy_inode_free(take_inode(c, c->inodes));
+	while (c->missing != NULL)
+		forget_missing(c, c->missing);
+	buf_free(&c->unnamed);
 	buf_free(&c->out);
 	*c = (struct copy){0};
 }
 
-/* Mark inode `ino` as reachable. The first time, also add it to the list `to_visit`. */
-static void mark_reachable(struct copy *c, uint64_t ino, uint64_t parent,
-                           struct copy_inode **to_visit)
-{
-	struct copy_inode *n = copy_find(c, ino);
+/* ---- updates ---- */
 
-	c->lacking += n == NULL || !has_content(n);
-	if (n == NULL || n->parent != 0)
-		return;
-	n->parent = parent;
-	n->next_to_visit = *to_visit;
-	*to_visit = n;
+void copy_update_add(struct copy_update *update, struct copy_inode *n)
+{
+	shrink_buffer(&n->content);
+	LL_PREPEND(update->inodes, n);
+	update->n_inodes++;
 }
 
-void copy_prune(struct copy *c)
+static struct copy_inode *take_from_update(struct copy_update *update)
 {
-	struct copy_inode *n, *next, *to_visit = NULL;
+	struct copy_inode *n = update->inodes;
 
-	HASH_ITER (hh, c->inodes, n, next)
-		n->parent = 0;
-	c->lacking = 0;
-	mark_reachable(c, c->root, c->root, &to_visit);
-	while ((n = to_visit) != NULL) {
-		struct reader entries = entries_of(n);
-		struct fs_dirent d;
-
-		to_visit = n->next_to_visit;
-		while (fs_dirent_next(&entries, &d))
-			mark_reachable(c, d.attr.ino, n->attr.ino, &to_visit);
-	}
-	HASH_ITER (hh, c->inodes, n, next)
-		if (n->parent == 0)
-			copy_inode_free(take_inode(c, n));
+	update->inodes = n->next;
+	update->n_inodes--;
+	return n;
 }
 
-/* ---- names ---- */
-
-static int compare_names(struct fs_str a, struct fs_str b)
+void copy_update_clear(struct copy_update *update)
 {
-	if (a.len != b.len)
-		return a.len < b.len ? -1 : 1;
-	return memcmp(a.p, b.p, a.len);
+	while (update->inodes != NULL)
+		copy_inode_free(take_from_update(update));
 }
 
-static struct fs_dirent entry_at(const struct copy_inode *dir, uint32_t offset)
+void copy_merge(struct copy *c, struct copy_update *update)
 {
-	struct reader r = reader_of(dir->content.data + offset, dir->content.len - offset);
-	struct fs_dirent d;
-
-	(void)fs_dirent_next(&r, &d);
-	return d;
-}
-
-static int compare_entries(const void *a, const void *b, void *dir)
-{
-	return compare_names(entry_at(dir, *(const uint32_t *)a).name,
-	                     entry_at(dir, *(const uint32_t *)b).name);
-}
-
-static void sort_entries(struct copy_inode *dir)
-{
-	struct reader r = entries_of(dir);
-	struct fs_dirent d;
-	size_t cap = 0;
-
-	for (size_t at = 0; fs_dirent_next(&r, &d); at = dir->content.len - reader_left(&r)) {
-		dir->by_name = mem_grow(dir->by_name, &cap, dir->n_names + 1, sizeof(uint32_t));
-		dir->by_name[dir->n_names++] = (uint32_t)at;
-	}
-	if (dir->by_name != NULL)
-		qsort_r(dir->by_name, dir->n_names, sizeof(uint32_t), compare_entries, dir);
-}
-
-/* Returns the inode that has this name in `dir`; 0: none. */
-static uint64_t find_entry(struct copy_inode *dir, struct fs_str name)
-{
-	if (compare_names(name, FS_STR("..")) == 0)
-		return dir->parent;
-	if (dir->by_name == NULL)
-		sort_entries(dir);
-	for (size_t low = 0, high = dir->n_names; dir->by_name != NULL && low < high;) {
-		size_t middle = low + (high - low) / 2;
-		struct fs_dirent d = entry_at(dir, dir->by_name[middle]);
-		int order = compare_names(name, d.name);
-
-		if (order == 0)
-			return d.attr.ino;
-		if (order < 0)
-			high = middle;
-		else
-			low = middle + 1;
-	}
-	return 0;
+	while (update->inodes != NULL)
+		copy_put(c, take_from_update(update));
+	c->root = update->root;
+	c->index = update->index;
+	copy_prune(c);
 }
 
 /* ---- reads; they append their data to c->out ---- */
@@ -228,7 +345,8 @@ static uint64_t find_entry(struct copy_inode *dir, struct fs_str name)
 static int read_name(const struct copy *c, struct copy_inode *dir, struct fs_str name,
                      struct fs_result *res)
 {
-	uint64_t ino = find_entry(dir, name);
+	uint64_t ino = fs_str_cmp(name, FS_STR("..")) == 0 ? dir->parent
+	                                                   : copy_listing_find(&dir->listing, name);
 	const struct copy_inode *n = copy_find(c, ino);
 
 	if (n == NULL)
@@ -240,13 +358,19 @@ static int read_name(const struct copy *c, struct copy_inode *dir, struct fs_str
 static int read_listing(struct copy *c, const struct copy_inode *dir, const struct fs_op *op,
                         struct fs_result *res)
 {
-	struct reader r = entries_of(dir);
+	struct copy_listing_cursor at = copy_listing_seek(&dir->listing, op->list.after);
 	struct fs_dirent d;
 
-	while (c->out.len <= op->list.bytes_max && fs_dirent_next(&r, &d))
-		if (d.cookie > op->list.after)
-			fs_dirent_put(&c->out, &d);
-	res->value = reader_left(&r) == 0;
+	while (copy_listing_next(&at, &d)) {
+		const struct copy_inode *n = copy_find(c, d.attr.ino);
+
+		if (c->out.len > op->list.bytes_max)
+			return 0;
+		if (n != NULL) /* the entry has the attributes from the time when it was fetched */
+			d.attr = n->attr;
+		fs_dirent_put(&c->out, &d);
+	}
+	res->value = 1;
 	return 0;
 }
 
@@ -281,7 +405,7 @@ static int read_xattrs(struct copy *c, const struct copy_inode *n, const struct 
 		if (op->kind == FS_OP_LISTXATTR && is_listed_xattr(name)) {
 			buf_put(&c->out, name.p, name.len);
 			buf_put_u8(&c->out, 0);
-		} else if (compare_names(name, op->xattr.name) == 0) {
+		} else if (fs_str_cmp(name, op->xattr.name) == 0) {
 			buf_put(&c->out, value.p, value.len);
 			return 0;
 		}

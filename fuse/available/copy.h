@@ -6,6 +6,7 @@
 #ifndef RFS_FUSE_AVAILABLE_COPY_H
 #define RFS_FUSE_AVAILABLE_COPY_H
 
+#include "copy_listing.h"
 #include "../../src/base/op.h"
 #include "../../src/base/hash.h"
 
@@ -24,16 +25,26 @@ struct copy_inode {
 	uint32_t flags;    /* enum copy_flag */
 	struct buf xattrs; /* see copy_put_xattr() */
 	/* A file's data, a symbolic link's target, or a directory's entries as READDIR returns
-	 * them. */
+	 * them. copy_put() moves the entries to `listing`. */
 	struct buf content;
+	struct copy_listing listing;
+	/* A directory can have a patch instead of content: the changes to the listing that is in the
+	 * copy. See copy_put_group(). copy_put() applies the patch, and keeps it for copy_file.h. */
+	bool has_patch;
+	struct buf patch;
 
 	/* Only for copy.c: */
-	uint64_t parent; /* 0: not reachable from the root */
-	uint32_t *
-	        by_name; /* offsets of a directory's entries, sorted by name; NULL: not built yet */
-	size_t n_names;
-	struct copy_inode *next_to_visit;
+	uint64_t names;          /* number of entries in the copy that refer to this inode */
+	uint64_t parent;         /* the directory with the latest of these entries */
+	struct copy_inode *next; /* in an update */
 	UT_hash_handle hh;
+};
+
+/* Inodes that become part of the copy together. All zeros is an empty update. */
+struct copy_update {
+	struct copy_inode *inodes;
+	size_t n_inodes;
+	uint64_t root, index; /* see struct copy */
 };
 
 /* All zeros is an empty copy. */
@@ -42,19 +53,26 @@ struct copy {
 	uint64_t root;    /* inode of the mounted directory; 0: the copy is empty */
 	uint64_t index;   /* no inode in the copy is older than this log index */
 	uint64_t bytes;   /* sum of copy_inode_bytes() */
-	uint64_t lacking; /* files and directories that are not saved; set by copy_prune() */
-	struct buf out;   /* data of the last result */
+	uint64_t lacking; /* entries whose inode or content is not saved */
+
+	/* Only for copy.c: */
+	struct copy_missing *missing; /* inodes that entries refer to, but that are not saved */
+	uint64_t named_root;          /* the root, as copy_prune() has counted it in `names` */
+	struct buf unnamed;           /* numbers of inodes that may have no name, 8 bytes each */
+	struct buf out;               /* data of the last result */
 };
 
 void copy_clear(struct copy *c);
 struct copy_inode *copy_find(const struct copy *c, uint64_t ino);
 /* Add an inode, or replace the one with the same number. Takes `n`. */
 void copy_put(struct copy *c, struct copy_inode *n);
-/* Move all inodes of `update` into `c`, and take over its root and index. */
-void copy_merge(struct copy *c, struct copy *update);
-/* Free the inodes that no path reaches any more. Set c->lacking to the number of files and
- * directories whose inode or content is missing from the copy. */
+/* Free the inodes that no path reaches any more. Call this after copy_put(). */
 void copy_prune(struct copy *c);
+
+void copy_update_add(struct copy_update *update, struct copy_inode *n); /* takes `n` */
+void copy_update_clear(struct copy_update *update);
+/* Move all inodes of `update` into `c`, take over its root and index, and prune `c`. */
+void copy_merge(struct copy *c, struct copy_update *update);
 
 /* Execute a read. res->data is borrowed until the next call of a function with `c`. res->err is
  * RFS_ENOQUORUM if the copy does not contain the answer. */
@@ -67,5 +85,9 @@ uint64_t copy_inode_bytes(const struct copy_inode *n);
 bool copy_inode_is_valid(const struct copy_inode *n);
 /* Append an extended attribute: the lengths of name and value (u32 each), the name, the value. */
 void copy_put_xattr(struct copy_inode *n, struct fs_str name, struct fs_str value);
+/* Append the new entries of a group (copy_listing.h) to the patch: the group's number (u64), the
+ * length of the entries (u32), the entries. copy_next_group() reads that; false: end or error. */
+void copy_put_group(struct copy_inode *n, uint64_t group, const struct buf *entries);
+bool copy_next_group(struct reader *patch, uint64_t *group, struct reader *entries);
 
 #endif

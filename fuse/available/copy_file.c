@@ -14,11 +14,12 @@
 
 #define FILE_NAME     "copy"
 #define NEW_FILE_NAME "copy.new"
-#define FORMAT        2u
+#define FORMAT        3u
+#define FORMAT_MIN    2u
 #define HEAD_BYTES    8u         /* of a record */
 #define SLACK_BYTES   (1u << 20) /* extra growth allowed before the file is rewritten */
 
-enum { RECORD_HEADER = 'H', RECORD_INODE = 'I', RECORD_COMMIT = 'C' };
+enum { RECORD_HEADER = 'H', RECORD_INODE = 'I', RECORD_PATCH = 'P', RECORD_COMMIT = 'C' };
 
 struct copy_file {
 	char *path; /* of the directory, for messages */
@@ -182,9 +183,12 @@ static bool have_common_address(struct fs_str ours, struct fs_str theirs)
 
 static int check_header(const struct copy_file *f, struct reader *r)
 {
+	uint32_t format;
+
 	if (reader_u8(r) != RECORD_HEADER)
 		return RFS_ECORRUPT;
-	if (reader_u32(r) != FORMAT)
+	format = reader_u32(r);
+	if (format < FORMAT_MIN || format > FORMAT)
 		return RFS_EVERSION;
 	if (!is_same_string(fs_str_of(f->cluster), read_string(r)) ||
 	    !is_same_string(fs_str_of(f->subdir), read_string(r)) ||
@@ -193,7 +197,7 @@ static int check_header(const struct copy_file *f, struct reader *r)
 	return 0;
 }
 
-static int load_inode(struct reader *r, struct copy *update)
+static int load_inode(struct reader *r, bool has_patch, struct copy_update *update)
 {
 	struct copy_inode *n = mem_zalloc(sizeof(*n));
 	struct fs_str xattrs;
@@ -202,21 +206,22 @@ static int load_inode(struct reader *r, struct copy *update)
 	n->flags = reader_u32(r);
 	xattrs = read_string(r);
 	buf_put(&n->xattrs, xattrs.p, xattrs.len);
-	buf_put(&n->content, r->p, reader_left(r));
+	n->has_patch = has_patch;
+	buf_put(has_patch ? &n->patch : &n->content, r->p, reader_left(r));
 	if (r->bad || !copy_inode_is_valid(n)) {
 		copy_inode_free(n);
 		return RFS_ECORRUPT;
 	}
-	copy_put(update, n);
+	copy_update_add(update, n);
 	return 0;
 }
 
-static int load_record(struct reader *r, struct copy *update, struct copy *c)
+static int load_record(struct reader *r, struct copy_update *update, struct copy *c)
 {
 	uint8_t kind = reader_u8(r);
 
-	if (kind == RECORD_INODE)
-		return load_inode(r, update);
+	if (kind == RECORD_INODE || kind == RECORD_PATCH)
+		return load_inode(r, kind == RECORD_PATCH, update);
 	update->root = reader_u64(r);
 	update->index = reader_u64(r);
 	if (kind != RECORD_COMMIT || r->bad)
@@ -227,7 +232,7 @@ static int load_record(struct reader *r, struct copy *update, struct copy *c)
 
 static int load_records(struct copy_file *f, FILE *in, uint64_t size, struct copy *c)
 {
-	struct copy update = {0};
+	struct copy_update update = {0};
 	int rc = 0;
 
 	for (uint64_t at = 0; rc == 0 && at < size; at += HEAD_BYTES + f->body.len) {
@@ -240,8 +245,7 @@ static int load_records(struct copy_file *f, FILE *in, uint64_t size, struct cop
 			rc = at == 0 ? check_header(f, &r) : load_record(&r, &update, c);
 	}
 	buf_free(&f->body);
-	copy_clear(&update);
-	copy_prune(c);
+	copy_update_clear(&update);
 	return rc;
 }
 
@@ -311,13 +315,30 @@ static void write_header(struct copy_file *f)
 	write_record(f);
 }
 
-static void write_inode(struct copy_file *f, const struct copy_inode *n)
+static void begin_inode(struct copy_file *f, uint8_t kind, const struct copy_inode *n)
 {
-	buf_put_u8(&f->body, RECORD_INODE);
+	buf_put_u8(&f->body, kind);
 	fs_attr_put(&f->body, &n->attr);
 	buf_put_u32(&f->body, n->flags);
 	put_string(&f->body, n->xattrs.data, n->xattrs.len);
+}
+
+static void write_inode(struct copy_file *f, const struct copy_inode *n)
+{
+	struct copy_listing_cursor at = copy_listing_seek(&n->listing, 0);
+	struct fs_dirent d;
+
+	begin_inode(f, RECORD_INODE, n);
 	buf_put(&f->body, n->content.data, n->content.len);
+	while (copy_listing_next(&at, &d))
+		fs_dirent_put(&f->body, &d);
+	write_record(f);
+}
+
+static void write_patch(struct copy_file *f, const struct copy_inode *n)
+{
+	begin_inode(f, RECORD_PATCH, n);
+	buf_put(&f->body, n->patch.data, n->patch.len);
 	write_record(f);
 }
 
@@ -360,7 +381,9 @@ static int append_update(struct copy_file *f, const struct copy *c, const uint64
 	for (size_t i = 0; i < n; i++) {
 		const struct copy_inode *inode = copy_find(c, changed[i]);
 
-		if (inode != NULL)
+		if (inode != NULL && inode->has_patch)
+			write_patch(f, inode);
+		else if (inode != NULL)
 			write_inode(f, inode);
 	}
 	return write_commit(f, c);

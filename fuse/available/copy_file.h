@@ -3,14 +3,16 @@
  * The file is a sequence of records. Integers are little-endian.
  *
  *   record   u32 length of the body, u32 CRC32C of the body, body
- *   body     'H', u32 format (2), three strings with a u32 length each: see struct copy_origin
+ *   body     'H', u32 format (3), three strings with a u32 length each: see struct copy_origin
  *            'I', attributes (fs_attr_put()), u32 flags, u32 length of the extended attributes, the
  *                 extended attributes, the content
+ *            'P', like 'I', but with the patch of a directory instead of its content (copy.h)
  *            'C', u64 root, u64 index
  *
- * The first record is the header 'H'. Each update appends its inodes 'I' and one commit 'C', and
- * syncs the file. Inodes count only if their commit follows. So after a crash the file contains
- * each update completely or not at all. Loading stops at the first damaged record.
+ * The first record is the header 'H'. Each update appends its inodes 'I' or 'P' and one commit 'C',
+ * and syncs the file. Inodes count only if their commit follows. So after a crash the file contains
+ * each update completely or not at all. Loading stops at the first damaged record. Format 2 is the
+ * same, but has no 'P'.
  *
  * A new file replaces the old one with rename(2): for the first update of each process, after an
  * error, and when more than half of the file is obsolete.
@@ -44,7 +46,7 @@ void copy_file_close(struct copy_file *f);
  * the copy has another origin; -EFBIG: the file is too large for a copy of `bytes_max`; -errno. */
 int copy_file_load(struct copy_file *f, struct copy *c, uint64_t bytes_max, struct rfs_err *err);
 
-/* Store `c`, in which the `n` inodes in `changed` have changed since the last call. Meanwhile
+/* Store `c`, in which the `n` inodes in `changed` have changed once since the last call. Meanwhile
  * another thread may call copy_read(). After an error (-errno), the file keeps its older
  * updates. */
 int copy_file_store(struct copy_file *f, const struct copy *c, const uint64_t *changed, size_t n,

@@ -8,6 +8,8 @@
 
 /* Larger files may fill only three quarters of the copy, so that they leave room for small ones. */
 #define SMALL_FILE_BYTES 65536u
+/* Room for the entry of a name, and for the next entry, which shows that the group has ended. */
+#define GROUP_READ_BYTES 768u
 
 static void on_fetch_result(void *ctx, const struct fs_result *res);
 
@@ -48,7 +50,7 @@ static void end_fetch(struct fetch *f, int code)
 
 	if (code == 0 && (n->attr.ino != f->ino || !copy_inode_is_valid(n)))
 		code = RFS_EPROTO;
-	set_reserved(f, code == 0 ? copy_inode_bytes(n) : f->old_bytes);
+	set_reserved(f, code == 0 ? copy_inode_bytes(n) + f->listing_bytes : f->old_bytes);
 	buf_free(&f->xattr_names);
 	if (code != 0)
 		copy_inode_free(n);
@@ -60,14 +62,51 @@ static void end_fetch(struct fetch *f, int code)
 static void end_without_content(struct fetch *f)
 {
 	buf_free(&f->inode->content);
+	buf_free(&f->inode->patch);
+	f->inode->has_patch = false;
+	f->listing_bytes = 0;
 	f->inode->flags |= COPY_NO_CONTENT;
 	end_fetch(f, 0);
 }
 
 static void request_entries(struct fetch *f, uint64_t after)
 {
-	send_read(f, (struct fs_op){.kind = FS_OP_READDIR,
-	                            .list = {.after = after, .bytes_max = FS_READ_BYTES_MAX}});
+	uint64_t bytes_max = f->inode->has_patch ? GROUP_READ_BYTES : FS_READ_BYTES_MAX;
+
+	send_read(f, (struct fs_op){.kind = FS_OP_READDIR, .list = {after, bytes_max}});
+}
+
+static void request_next_group(struct fetch *f)
+{
+	if (!reserve_room(f, f->listing_bytes))
+		end_without_content(f);
+	else if (f->n_groups == 0)
+		end_fetch(f, 0);
+	else
+		request_entries(f, f->groups[0] - 1);
+}
+
+/* The inode's content collects the entries until their group is complete. */
+static void receive_group(struct fetch *f, const struct fs_result *res)
+{
+	struct reader r = reader_of(res->data, res->data_len);
+	struct copy_inode *n = f->inode;
+	struct fs_dirent d = {0};
+
+	while (fs_dirent_next(&r, &d) && copy_listing_group_of(d.cookie) == f->groups[0])
+		fs_dirent_put(&n->content, &d);
+	if (r.bad || (res->value != 1 && d.cookie == 0)) {
+		end_fetch(f, RFS_EPROTO);
+	} else if (res->value != 1 && copy_listing_group_of(d.cookie) == f->groups[0]) {
+		request_entries(f, d.cookie);
+	} else {
+		copy_put_group(n, f->groups[0], &n->content);
+		f->listing_bytes += n->content.len; /* too much if the entries replace others */
+		buf_clear(&n->content);
+		f->groups++;
+		f->n_groups--;
+		request_next_group(f);
+	}
 }
 
 static void receive_entries(struct fetch *f, const struct fs_result *res)
@@ -134,6 +173,8 @@ static void request_xattr_or_content(struct fetch *f)
 	else if (f->xattr_names.len > 0)
 		send_read(f, (struct fs_op){.kind = FS_OP_GETXATTR,
 		                            .xattr = {.name = next_xattr_name(f)}});
+	else if (f->inode->has_patch)
+		request_next_group(f);
 	else if (S_ISDIR(f->inode->attr.mode))
 		request_entries(f, 0);
 	else
@@ -143,6 +184,7 @@ static void request_xattr_or_content(struct fetch *f)
 static void receive_xattr_names(struct fetch *f, const struct fs_result *res)
 {
 	f->inode->attr = res->attr;
+	f->inode->has_patch = f->listing_bytes != 0 && S_ISDIR(res->attr.mode);
 	/* The nodes do not list user.raft.owner and user.raft.ttl, so add these names here. */
 	if (res->attr.owner != 0)
 		buf_put(&f->xattr_names, FS_XATTR_OWNER, sizeof(FS_XATTR_OWNER));
@@ -181,6 +223,8 @@ static void on_fetch_result(void *ctx, const struct fs_result *res)
 		receive_xattr_names(f, res);
 	else if (f->kind == FS_OP_GETXATTR)
 		receive_xattr(f, res);
+	else if (f->kind == FS_OP_READDIR && f->inode->has_patch)
+		receive_group(f, res);
 	else if (f->kind == FS_OP_READDIR)
 		receive_entries(f, res);
 	else

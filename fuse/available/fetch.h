@@ -29,6 +29,10 @@ struct fetch {
 	struct fetch_budget *budget;
 	uint64_t ino;
 	uint64_t old_bytes; /* size of the version that is in the copy; 0: there is none */
+	/* Not 0: the copy has a listing of this size, so fetch only a patch with these groups. */
+	uint64_t listing_bytes;
+	const uint64_t *groups; /* borrowed; the fetch advances these two members */
+	size_t n_groups;
 	fetch_cb done;
 	void *ctx;
 

@@ -3,7 +3,9 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 #include "fetch.h"
+#include "inode_set.h"
 #include "../../src/base/log.h"
 #include "../../src/base/mem.h"
 
@@ -12,12 +14,10 @@
 /* The pause before an update is twice as long as the last update took, within these limits. */
 #define PAUSE_MS_MIN 100u
 #define PAUSE_MS_MAX 1000u
-
-/* A member of a set of inode numbers. The set keeps the order in which they were added. */
-struct ino_item {
-	uint64_t ino;
-	UT_hash_handle hh;
-};
+/* A listing is fetched whole if it is small, or if it has less than NAME_COST_BYTES for each changed
+ * name, because each name needs a read of its own. */
+#define SMALL_LISTING_BYTES 16384u
+#define NAME_COST_BYTES     4096u
 
 enum saver_state { SAVER_IDLE, SAVER_FETCHING, SAVER_STORING };
 
@@ -36,16 +36,17 @@ struct saver {
 	/* For the next update: */
 	struct client_watch *watch;
 	uint64_t watched_index; /* all changes up to this log index are reported; 0: none yet */
-	struct ino_item *changed;
+	struct inode_item *changed;
+	size_t n_changed_names;
 	bool wants_update, wants_full;
 
 	/* The running update: */
-	struct copy update;
+	struct copy_update update;
 	bool is_full;
 	uint64_t began_ms;
 	struct client_req *root_check;
-	struct ino_item *wanted;
-	struct ino_item *last_started; /* in `wanted`; NULL: none */
+	struct inode_item *wanted;
+	struct inode_item *last_started; /* in `wanted`; NULL: none */
 	struct fetch fetches[FETCHES_MAX];
 	struct fetch_budget budget;
 
@@ -60,29 +61,6 @@ struct saver {
 	uint64_t stored_index;   /* copy.index of the copy on disk */
 };
 
-static void add_ino(struct ino_item **set, uint64_t ino)
-{
-	struct ino_item *item;
-
-	HASH_FIND(hh, *set, &ino, sizeof(ino), item);
-	if (item != NULL)
-		return;
-	item = mem_zalloc(sizeof(*item));
-	item->ino = ino;
-	HASH_ADD(hh, *set, ino, sizeof(item->ino), item);
-}
-
-static void clear_inos(struct ino_item **set)
-{
-	struct ino_item *item = *set, *next;
-
-	HASH_CLEAR(hh, *set);
-	for (; item != NULL; item = next) {
-		next = item->hh.next;
-		free(item);
-	}
-}
-
 /* ---- planning the next update ---- */
 
 static void begin_update(uv_timer_t *timer);
@@ -95,13 +73,29 @@ static void schedule_update(struct saver *s)
 		(void)uv_timer_start(&s->timer, begin_update, s->pause_ms, 0);
 }
 
-static void note_changed(struct saver *s, uint64_t ino)
+/* Returns NULL if too many inodes have changed. */
+static struct inode_item *note_changed(struct saver *s, uint64_t ino)
 {
 	s->wants_update = true;
-	if (HASH_COUNT(s->changed) >= CHANGED_MAX)
-		s->wants_full = true;
+	if (HASH_COUNT(s->changed) < CHANGED_MAX)
+		return inode_set_add(&s->changed, ino);
+	s->wants_full = true;
+	return NULL;
+}
+
+/* The last name of `path` has changed in the directory `dir`. An empty path stands for any name. */
+static void note_changed_name(struct saver *s, uint64_t dir, struct fs_str path)
+{
+	struct inode_item *item = note_changed(s, dir);
+	const char *slash = path.len > 0 ? memrchr(path.p, '/', path.len) : NULL;
+	uint32_t skip = slash != NULL ? (uint32_t)(slash - path.p) + 1 : 0;
+
+	if (item == NULL)
+		return;
+	if (path.len == 0 || s->n_changed_names++ >= CHANGED_MAX)
+		item->all_names = true;
 	else
-		add_ino(&s->changed, ino);
+		inode_item_add_name(item, (struct fs_str){path.p + skip, path.len - skip});
 }
 
 static void on_changes(void *ctx, const struct wire_events *ev)
@@ -111,11 +105,13 @@ static void on_changes(void *ctx, const struct wire_events *ev)
 	uint64_t index = ev->next_index > 0 ? ev->next_index - 1 : 0;
 
 	for (size_t i = 0; i < ev->n; i++) {
-		note_changed(s, ev->events[i].ino);
-		if (ev->events[i].kind != STORE_CHANGE_MODIFY) {
-			note_changed(s, ev->events[i].parent);
-			note_changed(s, ev->events[i].old_parent);
-		}
+		const struct wire_event *e = &ev->events[i];
+
+		(void)note_changed(s, e->ino);
+		if (e->kind != STORE_CHANGE_MODIFY)
+			note_changed_name(s, e->parent, e->path);
+		if (e->old_parent != 0)
+			note_changed_name(s, e->old_parent, e->old_path);
 	}
 	s->wants_full |= ev->lost_to != 0;
 	s->wants_update |= index != s->watched_index; /* see on_root_checked() */
@@ -144,9 +140,9 @@ static void free_saver(uv_handle_t *timer)
 
 	copy_file_close(s->file);
 	copy_clear(&s->copy);
-	copy_clear(&s->update);
-	clear_inos(&s->changed);
-	clear_inos(&s->wanted);
+	copy_update_clear(&s->update);
+	inode_set_clear(&s->changed);
+	inode_set_clear(&s->wanted);
 	free(s->dir);
 	free(s);
 }
@@ -206,7 +202,7 @@ static void commit_update(struct saver *s)
 {
 	uint64_t bytes_before = s->copy.bytes;
 
-	clear_inos(&s->wanted);
+	inode_set_clear(&s->wanted);
 	s->last_started = NULL;
 	if (s->update.inodes == NULL && s->disk_err.code == 0) {
 		s->copy.index = s->update.index;
@@ -214,12 +210,11 @@ static void commit_update(struct saver *s)
 		end_update(s);
 		return;
 	}
-	s->updated = mem_calloc(HASH_COUNT(s->update.inodes), sizeof(*s->updated));
+	s->updated = mem_calloc(s->update.n_inodes, sizeof(*s->updated));
 	s->n_updated = 0;
-	for (const struct copy_inode *n = s->update.inodes; n != NULL; n = n->hh.next)
+	for (const struct copy_inode *n = s->update.inodes; n != NULL; n = n->next)
 		s->updated[s->n_updated++] = n->attr.ino;
 	copy_merge(&s->copy, &s->update);
-	copy_prune(&s->copy);
 	check_room(s, bytes_before);
 	s->state = SAVER_STORING;
 	(void)uv_queue_work(s->timer.loop, &s->work, store_update_work, on_update_stored);
@@ -235,30 +230,40 @@ static void want_if_outdated(struct saver *s, const struct fs_attr *attr)
 
 	if (n == NULL || n->attr.version != attr->version || n->attr.ctime_ns != attr->ctime_ns ||
 	    (s->is_full && (n->flags != 0 || S_ISDIR(attr->mode))))
-		add_ino(&s->wanted, attr->ino);
+		(void)inode_set_add(&s->wanted, attr->ino);
 }
 
 /* The update lacks the latest version of an inode, so the index of the copy does not advance. */
 static void fetch_again_later(struct saver *s, uint64_t ino)
 {
-	note_changed(s, ino);
+	note_changed_name(s, ino, FS_STR(""));
 	s->update.index = s->copy.index;
+}
+
+static void want_outdated_entries(struct saver *s, struct reader entries)
+{
+	struct fs_dirent d;
+
+	while (fs_dirent_next(&entries, &d))
+		want_if_outdated(s, &d.attr);
 }
 
 static void add_to_update(struct saver *s, struct copy_inode *n, bool is_new)
 {
-	struct reader r = reader_of(n->content.data, n->content.len);
-	struct fs_dirent d;
+	struct reader patch = reader_of(n->patch.data, n->patch.len), entries;
+	uint64_t group;
 
-	while (S_ISDIR(n->attr.mode) && fs_dirent_next(&r, &d))
-		want_if_outdated(s, &d.attr);
+	if (S_ISDIR(n->attr.mode))
+		want_outdated_entries(s, reader_of(n->content.data, n->content.len));
+	while (copy_next_group(&patch, &group, &entries))
+		want_outdated_entries(s, entries);
 	/* A new, empty file is probably about to be written, so fetch its content later. If the
 	 * quorum is lost before then, reads fail instead of returning an empty file. */
 	if (is_new && !s->is_full && S_ISREG(n->attr.mode) && n->attr.size == 0) {
 		n->flags |= COPY_NO_CONTENT;
 		fetch_again_later(s, n->attr.ino);
 	}
-	copy_put(&s->update, n);
+	copy_update_add(&s->update, n);
 }
 
 static void continue_update(struct saver *s);
@@ -277,9 +282,17 @@ static void on_fetched(struct fetch *f, int code, struct copy_inode *n)
 	continue_update(s);
 }
 
+/* Whether to fetch only the changed names of the directory `old`. */
+static bool needs_only_patch(const struct saver *s, const struct inode_item *item,
+                             const struct copy_inode *old)
+{
+	return !s->is_full && !item->all_names && old->listing.bytes > SMALL_LISTING_BYTES &&
+	       old->listing.bytes / NAME_COST_BYTES >= item->n_groups;
+}
+
 static void start_next_fetch(struct saver *s, struct fetch *f)
 {
-	struct ino_item *item = s->last_started != NULL ? s->last_started->hh.next : s->wanted;
+	struct inode_item *item = s->last_started != NULL ? s->last_started->hh.next : s->wanted;
 	const struct copy_inode *old;
 
 	if (item == NULL)
@@ -292,6 +305,12 @@ static void start_next_fetch(struct saver *s, struct fetch *f)
 	                    .old_bytes = old != NULL ? copy_inode_bytes(old) : 0,
 	                    .done = on_fetched,
 	                    .ctx = s};
+	inode_item_sort(item);
+	if (old != NULL && needs_only_patch(s, item, old)) {
+		f->listing_bytes = old->listing.bytes;
+		f->groups = item->groups;
+		f->n_groups = item->n_groups;
+	}
 	fetch_start(f);
 }
 
@@ -323,6 +342,7 @@ static void begin_update(uv_timer_t *timer)
 {
 	struct saver *s = timer->data;
 	const struct fs_op op = {.kind = FS_OP_GETATTR, .ino = s->root};
+	struct inode_item *item, *next;
 
 	s->state = SAVER_FETCHING;
 	s->began_ms = uv_now(timer->loop);
@@ -334,10 +354,12 @@ static void begin_update(uv_timer_t *timer)
 	s->budget.exceeded = false;
 	/* Skip changed inodes that are not in the copy. They are outside of the mounted directory,
 	 * or they are new and will be found in their parent's listing. */
-	for (const struct ino_item *item = s->changed; item != NULL; item = item->hh.next)
-		if (copy_find(&s->copy, item->ino) != NULL)
-			add_ino(&s->wanted, item->ino);
-	clear_inos(&s->changed);
+	HASH_ITER (hh, s->changed, item, next)
+		if (copy_find(&s->copy, item->ino) == NULL)
+			inode_set_remove(&s->changed, item);
+	s->wanted = s->changed;
+	s->changed = NULL;
+	s->n_changed_names = 0;
 	s->root_check = client_submit(s->client, &op, UINT64_MAX, on_root_checked, s);
 }
 

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include <xxhash.h>
 #include "check.h"
 #include "etcd.h"
 #include "fields.h"
@@ -393,6 +394,13 @@ void fs_attr_get(struct reader *r, struct fs_attr *a)
 	a->ctime_ns = (int64_t)reader_u64(r);
 	a->owner = reader_u64(r);
 	a->ttl_s = reader_u64(r);
+}
+
+uint64_t fs_name_cookie(struct fs_str name)
+{
+	uint64_t cookie = XXH3_64bits(name.p, name.len) * FS_COOKIE_ORDINALS & INT64_MAX;
+
+	return cookie != 0 ? cookie : FS_COOKIE_ORDINALS;
 }
 
 void fs_dirent_put(struct buf *b, const struct fs_dirent *d)

@@ -495,6 +495,10 @@ struct fs_dirent {
 	struct fs_str name;
 };
 
+/* The cookie of a name is one of FS_COOKIE_ORDINALS numbers from fs_name_cookie() on. */
+#define FS_COOKIE_ORDINALS 256u
+uint64_t fs_name_cookie(struct fs_str name);
+
 void fs_dirent_put(struct buf *b, const struct fs_dirent *d);
 /* Read the next directory entry; its name points into the source. Returns false at the end or on an
  * error (r->bad). */

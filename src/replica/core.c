@@ -28,7 +28,8 @@ struct core {
 	uint64_t led_since_ms;
 
 	uint64_t mono_ns, date_ns;
-	struct { /* the steady clock showed `ns` at the time `mono_ns`; `ns` 0: it does not run yet */
+	struct
+	{ /* the steady clock showed `ns` at the time `mono_ns`; `ns` 0: it does not run yet */
 		uint64_t ns, mono_ns;
 	} steady;
 	struct raft_clock clock; /* the time for raft_step() */

@@ -4,12 +4,11 @@
 #include "keys.h"
 
 #include <sys/stat.h>
-#include <xxhash.h>
 #include "../base/check.h"
 
 uint64_t store_dir_cookie(const struct store *s, struct fs_str name)
 {
-	uint64_t hash = XXH3_64bits(name.p, name.len) & s->dentry_hash_mask;
+	uint64_t hash = fs_name_cookie(name) / FS_COOKIE_ORDINALS & s->dentry_hash_mask;
 
 	return (hash != 0 ? hash : 1) << 8;
 }

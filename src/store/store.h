@@ -37,7 +37,8 @@ struct store_cmd {
 	uint64_t lowest;
 	uint64_t time_ns; /* when the leader proposed the command, in ns since the epoch */
 	const struct fs_op *op;
-	uint64_t steady_ns; /* the same moment on the cluster's steady clock (steady.c); 0: unknown */
+	uint64_t
+	        steady_ns; /* the same moment on the cluster's steady clock (steady.c); 0: unknown */
 };
 
 /* A change of a file or directory by a command. Events for clients are made from this. */

@@ -70,7 +70,7 @@ START_TEST(test_changes_with_the_same_date_get_rising_times)
 {
 	raise_version();
 	for (uint64_t i = 0; i < 4; i++)
-		ck_assert_int_eq(kit_attr(&k, put("f")).mtime_ns, TODAY + i);
+		ck_assert_int_eq(kit_attr(&k, put("f")).mtime_ns, (int64_t)(TODAY + i));
 }
 END_TEST
 

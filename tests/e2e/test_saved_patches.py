@@ -1,0 +1,49 @@
+"""After a change in a large directory, a saved copy fetches and stores only the changed names."""
+
+import os
+from pathlib import Path
+
+from harness import check, equal, limit
+from test_available import IMPATIENT, describe, wait_saved
+
+NAMES = 1000
+
+
+def long_name(i):
+    return f"{i:0200}"
+
+
+def received_bytes(mount):
+    return int(Path(f"/proc/{mount.proc.pid}/io").read_text().split()[1])
+
+
+@limit(60)
+def test_a_saved_copy_fetches_only_changed_names(env):
+    with env.cluster(1) as cluster:
+        a = cluster.mount("a")
+        cluster.ctl("txn", data="".join(f"set d/{long_name(i)} {i}\n" for i in range(NAMES)).encode())
+        cluster.ctl("set", "other/tree/file", "x")
+        b = cluster.mount("b", f"{IMPATIENT},saved={env.dir}/saved")
+        wait_saved(cluster, b)
+        d, stored = a / "d", env.dir / "saved/copy"
+        before = received_bytes(b), stored.stat().st_size
+
+        (d / "new").write_text("new")
+        (d / long_name(0)).unlink()
+        (d / long_name(1)).rename(d / long_name(2))
+        (d / long_name(3)).rename(a / "other/moved")
+        (a / "other/tree").rename(d / "tree")
+        os.link(d / long_name(4), d / "link")
+        d.chmod(0o700)
+        wait_saved(cluster, b)
+        received, written = received_bytes(b) - before[0], stored.stat().st_size - before[1]
+        check(received < NAMES * 200 and 0 < written < NAMES * 20, f"the mount has received {received} bytes, and stored {written}")
+
+        wanted = sorted(os.listdir(d)), [describe(path) for path in (a / "other", d / "tree", d / "new", d / "link", d / long_name(2))]
+        cluster.kill(1)
+        b.proc.kill()
+        b.start()
+        d = b / "d"
+        got = sorted(os.listdir(d)), [describe(path) for path in (b / "other", d / "tree", d / "new", d / "link", d / long_name(2))]
+        equal(got, wanted, "the saved copy")
+        equal(d.stat().st_mode & 0o777, 0o700, "the mode of the directory")
