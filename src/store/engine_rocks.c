@@ -11,6 +11,7 @@
 #include <time.h>
 #include <unistd.h>
 #include <rocksdb/c.h>
+#include "../../vendor/rocksdb/guard.h"
 #include "../../vendor/rocksdb/table_file.h"
 #include "../base/files.h"
 #include "../base/fsdir.h"
@@ -48,6 +49,7 @@ struct engine_rocks {
 	struct store_engine base;
 	char *dir;
 	rocksdb_options_t *options;
+	struct db_guard *guard;
 	rocksdb_block_based_table_options_t *table;
 	rocksdb_cache_t *cache;
 	rocksdb_readoptions_t *read;
@@ -80,7 +82,7 @@ static int error_code_of(const char *text)
 {
 	if (strstr(text, "Corruption") != NULL)
 		return RFS_ECORRUPT;
-	if (strstr(text, "No space left") != NULL)
+	if (strstr(text, "No space left") != NULL || strstr(text, strerror(EDQUOT)) != NULL)
 		return -ENOSPC;
 	if (strstr(text, "lock hold by current") != NULL ||
 	    strstr(text, "LOCK: Resource temporarily unavailable") != NULL)
@@ -149,8 +151,8 @@ static int remove_flush_files(const struct engine_rocks *r, struct rfs_err *err)
 		char *path = new_flush_path(r, i);
 
 		if (unlink(path) != 0 && errno != ENOENT)
-			rc = rfs_err_set(err, -errno, "cannot remove %s: %s", path,
-			                 rfs_strerror(-errno));
+			rc = rfs_err_set(err, errno == EDQUOT ? -ENOSPC : -errno,
+			                 "cannot remove %s: %s", path, rfs_strerror(-errno));
 		free(path);
 	}
 	return rc;
@@ -206,6 +208,8 @@ static int ingest_tables(const struct engine_rocks *r, char *const *paths, size_
 	rocksdb_ingestexternalfileoptions_set_move_files(o, 1);
 	rocksdb_ingest_external_file(r->db, (const char *const *)paths, n, o, &text);
 	rocksdb_ingestexternalfileoptions_destroy(o);
+	if (text != NULL)
+		db_guard_note_failed_ingestion(r->guard);
 	return take_error(r, text, err);
 }
 
@@ -323,6 +327,7 @@ static void free_all(struct engine_rocks *r)
 	rocksdb_block_based_options_destroy(r->table);
 	rocksdb_options_destroy(r->options);
 	rocksdb_cache_destroy(r->cache);
+	db_guard_free(r->guard);
 	free(r->dir);
 	free(r);
 }
@@ -474,8 +479,10 @@ int engine_rocks_open(struct store_engine **out, const char *dir, bool read_only
 		return rc;
 	r = rocks_new(dir);
 	r->read_only = read_only;
-	r->db = read_only ? rocksdb_open_for_read_only(r->options, dir, 0, &text)
-	                  : rocksdb_open(r->options, dir, &text);
+	r->guard = db_guard_new(r->options, &text);
+	if (text == NULL)
+		r->db = read_only ? rocksdb_open_for_read_only(r->options, dir, 0, &text)
+		                  : rocksdb_open(r->options, dir, &text);
 	if (text != NULL && strstr(text, "not linked") != NULL) { /* a RocksDB built without LZ4 */
 		rocksdb_free(text);
 		text = NULL;
