@@ -171,14 +171,20 @@ static struct client *connect_to_local_nodes(uv_loop_t *loop, const struct avail
 {
 	struct client_opts opts = *s->client_opts;
 	raft_id own = s->options->id;
+	const char *hosts[CONFIG_NODES_MAX] = {NULL};
+	bool here[CONFIG_NODES_MAX] = {false};
 
+	for (size_t i = 0; i < opts.n_nodes; i++)
+		hosts[i] = opts.nodes[i].host;
+	if (own == 0)
+		local_hosts_find(hosts, opts.n_nodes, here, NULL);
 	opts.read_local = opts.only_given_nodes = true;
 	opts.fails_refused = false;
 	opts.n_nodes = 0;
 	for (size_t i = 0; i < s->client_opts->n_nodes; i++) {
 		const struct config_node *node = &s->client_opts->nodes[i];
 
-		if (own != 0 ? node->id == own : local_host_is(node->host, NULL))
+		if (own != 0 ? node->id == own : here[i])
 			opts.nodes[opts.n_nodes++] = *node;
 	}
 	return opts.n_nodes > 0 ? client_new(loop, &opts) : NULL;

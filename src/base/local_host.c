@@ -5,7 +5,15 @@
 #include <ifaddrs.h>
 #include <netdb.h>
 #include <netinet/in.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
+#include "clock.h"
+#include "mem.h"
+#include "resolver.h"
+
+#define POLL_US  1000u
+#define GRACE_MS 250u /* how long to wait for other names when one means this machine */
 
 /* Convert an IP address to text, such as "10.0.0.1". Any other address becomes "". */
 static void format_ip(const struct sockaddr *a, char text[NI_MAXHOST])
@@ -31,22 +39,57 @@ static bool is_here(const struct sockaddr *a, const struct ifaddrs *interfaces)
 	return found;
 }
 
+/* Set *here if the lookup has found an address of this machine. Errors: as lookup_result(). */
+static int check_lookup(const struct lookup *l, bool *here, struct rfs_err *err)
+{
+	struct ifaddrs *interfaces = NULL;
+	struct host_addresses addresses;
+	int rc = lookup_result(l, &addresses, err);
+
+	if (rc != 0)
+		return rc;
+	(void)getifaddrs(&interfaces);
+	for (size_t i = 0; i < addresses.n && !*here; i++)
+		*here = is_here((const struct sockaddr *)&addresses.at[i], interfaces);
+	freeifaddrs(interfaces);
+	free(addresses.at);
+	return 0;
+}
+
+void local_hosts_find(const char *const *hosts, size_t n, bool *here, struct rfs_err *err)
+{
+	struct lookup **lookups = mem_zalloc((n + 1) * sizeof(struct lookup *));
+	uint64_t end_ms = clock_mono_ms() + LOOKUP_WAIT_MS;
+	size_t pending = n;
+
+	for (size_t i = 0; i < n; i++) {
+		lookups[i] = lookup_begin(hosts[i]);
+		here[i] = false;
+	}
+	while (pending > 0 && clock_mono_ms() < end_ms) {
+		(void)usleep(POLL_US);
+		for (size_t i = 0; i < n; i++) {
+			if (lookups[i] == NULL ||
+			    check_lookup(lookups[i], &here[i], err) == -EINPROGRESS)
+				continue;
+			lookup_end(lookups[i]);
+			lookups[i] = NULL;
+			pending--;
+			if (here[i] && end_ms > clock_mono_ms() + GRACE_MS)
+				end_ms = clock_mono_ms() + GRACE_MS;
+		}
+	}
+	if (pending > 0)
+		(void)rfs_err_set(err, -EHOSTUNREACH, "the lookup of the name has timed out");
+	for (size_t i = 0; i < n; i++)
+		lookup_end(lookups[i]);
+	free(lookups);
+}
+
 bool local_host_is(const char *host, struct rfs_err *err)
 {
-	const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
-	struct addrinfo *addresses = NULL;
-	struct ifaddrs *interfaces = NULL;
-	bool here = false;
-	int rc = getaddrinfo(host, NULL, &hints, &addresses);
+	bool here;
 
-	if (rc != 0) {
-		(void)rfs_err_set(err, -EHOSTUNREACH, "%s", gai_strerror(rc));
-		return false;
-	}
-	(void)getifaddrs(&interfaces);
-	for (const struct addrinfo *a = addresses; a != NULL && !here; a = a->ai_next)
-		here = is_here(a->ai_addr, interfaces);
-	freeifaddrs(interfaces);
-	freeaddrinfo(addresses);
+	local_hosts_find(&host, 1, &here, err);
 	return here;
 }

@@ -253,6 +253,7 @@ struct survey *survey_start(struct client *c, const struct config_node *nodes, s
 	s->client = c;
 	s->id = ++c->last_id;
 	s->began_ms = client_now(c);
+	s->timeout_ms = timeout_ms;
 	s->deadline_ms = s->began_ms + timeout_ms;
 	s->grace_ms = grace_ms;
 	s->done = done;
@@ -296,6 +297,19 @@ static void fail_silent_nodes(struct survey *s)
 	}
 }
 
+/* While no node has answered, the time for looking up host names does not count. */
+static void extend_for_lookups(struct survey *s)
+{
+	for (size_t i = 0; i < s->n && !s->answered; i++) {
+		const struct net_conn *conn = s->nodes[i].conn;
+		uint64_t ms = s->timeout_ms + (conn != NULL ? net_conn_lookup_ms(conn) : 0);
+
+		ms = client_earlier(ms, s->timeout_ms_max);
+		if (s->began_ms + ms > s->deadline_ms)
+			s->deadline_ms = s->began_ms + ms;
+	}
+}
+
 void survey_work(struct client *c)
 {
 	struct survey *s;
@@ -303,6 +317,7 @@ void survey_work(struct client *c)
 	DL_FOREACH (c->surveys, s) {
 		void (*done)(void *ctx) = s->done;
 
+		extend_for_lookups(s);
 		if (s->pending > 0 && s->deadline_ms <= client_now(c))
 			fail_silent_nodes(s);
 		if (s->pending > 0 || done == NULL)

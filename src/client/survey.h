@@ -29,7 +29,9 @@ struct survey_node {
 struct survey {
 	struct client *client;
 	uint64_t id;
-	uint64_t began_ms, deadline_ms, grace_ms;
+	uint64_t began_ms, deadline_ms, grace_ms, timeout_ms;
+	/* The caller may set this. Slow lookups of host names then extend timeout_ms up to it. */
+	uint64_t timeout_ms_max;
 	bool answered;           /* at least one node has answered */
 	bool ended;              /* survey_end() was called */
 	void (*done)(void *ctx); /* NULL: none, or already called */

@@ -52,25 +52,31 @@ struct net_conn *conn_new(uv_loop_t *loop, const struct net_identity *self,
 	c->tcp.data = c;
 	c->timer.data = c;
 	c->handles = 2;
+	conn_start_timeout(c);
+	return c;
+}
+
+void conn_start_timeout(struct net_conn *c)
+{
 	/* Update libuv's clock before starting the timer. Otherwise the time that earlier work took
 	 * would count towards the connection's timeout. */
-	uv_update_time(loop);
-	rfs_check(uv_timer_start(&c->timer, conn_on_timer, limits->connect_timeout_ms, 0) == 0);
-	return c;
+	uv_update_time(c->loop);
+	rfs_check(uv_timer_start(&c->timer, conn_on_timer, c->limits->connect_timeout_ms, 0) == 0);
 }
 
 static void conn_on_timer(uv_timer_t *timer)
 {
 	struct net_conn *c = conn_of(timer->data);
 	static const char *const doing[] = {
-	        [CONN_LOOKUP] = "looking up its host name",
 	        [CONN_CONNECTING] = "connecting",
 	        [CONN_HANDSHAKE] = "waiting for the TLS handshake",
 	        [CONN_HELLO] = "waiting for its hello",
 	        [CONN_REFUSING] = "sending a rejection",
 	};
 
-	rfs_check(c->state <= CONN_REFUSING);
+	rfs_check(c->state >= CONN_CONNECTING && c->state <= CONN_REFUSING);
+	if (c->state == CONN_CONNECTING && dial_next_address(c))
+		return;
 	conn_fail(c, -ETIMEDOUT, "no connection within %u ms (while %s)",
 	          c->limits->connect_timeout_ms, doing[c->state]);
 }

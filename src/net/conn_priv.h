@@ -13,12 +13,12 @@
 
 #include <sys/socket.h>
 #include "../base/log.h"
+#include "../base/resolver.h"
 #include "../tls/stream.h"
 #include "net.h"
 
 #define CONN_MAGIC     0x636f6e6eu
 #define LISTENER_MAGIC 0x6c697374u
-#define LOOKUP_MAGIC   0x6c6f6f6bu
 
 enum conn_state {
 	CONN_LOOKUP,
@@ -51,8 +51,8 @@ struct net_conn {
 	uint64_t to_node;
 	struct rfs_err why; /* error that has ended the connection */
 
-	/* `timer` limits the time until on_ready. After that, it continues reading when a pause
-	 * (net_conn_pause()) ends. */
+	/* `timer` polls the lookup, and then limits the time until on_ready. After that, it
+	 * continues reading when a pause (net_conn_pause()) ends. */
 	uv_tcp_t tcp;
 	uv_timer_t timer;
 	unsigned handles; /* number of libuv handles that are not closed yet */
@@ -65,8 +65,10 @@ struct net_conn {
 	bool queued; /* the TLS handshake must wait: see listener_may_shake() */
 
 	/* Dialling. */
-	struct lookup *lookup;            /* host name lookup in progress, or NULL */
-	struct addrinfo *addrs, *address; /* addresses of the host; the one being tried */
+	struct lookup *lookup;          /* of the host name, or NULL */
+	uint64_t dialled_ms, lookup_ms; /* when the lookup began, and how long it has taken */
+	struct host_addresses addrs;
+	size_t address; /* the index of the one that is being tried */
 	uint16_t port;
 	uv_connect_t connect;
 	struct sockaddr_storage again; /* address for the next attempt */
@@ -140,6 +142,8 @@ struct net_listener {
 struct net_conn *conn_new(uv_loop_t *loop, const struct net_identity *self,
                           const struct net_limits *limits, const struct net_handler *handler,
                           void *ctx);
+/* Give the connection connect_timeout_ms from now to become ready. */
+void conn_start_timeout(struct net_conn *c);
 /* Begin to use a connected socket: set its options, and start the TLS handshake or the hello. */
 void conn_start(struct net_conn *c);
 void conn_expect_hello(struct net_conn *c);
@@ -187,6 +191,8 @@ bool handshake_again(struct net_conn *c);
 /* ---- dial.c ---- */
 
 void dial_again(struct net_conn *c); /* connect to the same address again */
+/* Give up the current address of the host, and connect to the next one. False: there is none. */
+bool dial_next_address(struct net_conn *c);
 /* Cancel the host name lookup of a connection, and free its addresses. */
 void dial_release(struct net_conn *c);
 

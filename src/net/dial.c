@@ -1,32 +1,21 @@
 /* Connects to a server: looks up the host name and tries its addresses one after the other. */
 #include <errno.h>
-#include <netdb.h>
 #include <stdlib.h>
 #include <string.h>
 #include "../base/check.h"
 #include "../base/clock.h"
-#include "../base/mem.h"
 #include "conn_priv.h"
 
-/* A host name lookup. It runs in the thread pool and cannot always be cancelled, so it may end
- * after its connection. */
-struct lookup {
-	uint32_t magic;
-	uv_getaddrinfo_t req;
-	struct net_conn *conn; /* NULL: cancelled */
-};
+#define POLL_MS_MAX 20u /* longest pause between two checks whether a lookup has ended */
 
 static void dial_try(struct net_conn *c, const struct sockaddr *addr);
 
 void dial_release(struct net_conn *c)
 {
-	if (c->lookup != NULL) {
-		c->lookup->conn = NULL;
-		(void)uv_cancel((uv_req_t *)&c->lookup->req);
-		c->lookup = NULL;
-	}
-	uv_freeaddrinfo(c->addrs);
-	c->addrs = c->address = NULL;
+	lookup_end(c->lookup);
+	c->lookup = NULL;
+	free(c->addrs.at);
+	c->addrs = (struct host_addresses){0};
 }
 
 /* Called when the socket of a failed attempt is closed. Connects to the address `again` with a new
@@ -64,15 +53,21 @@ void dial_again(struct net_conn *c)
 		conn_fail(c, -ECONNRESET, "%s", rfs_strerror(-ECONNRESET));
 }
 
+bool dial_next_address(struct net_conn *c)
+{
+	if (c->address + 1 >= c->addrs.n)
+		return false;
+	c->again = c->addrs.at[++c->address];
+	conn_start_timeout(c);
+	if (!c->tcp_closing)
+		dial_with_new_socket(c);
+	return true;
+}
+
 static void dial_failed(struct net_conn *c, int code)
 {
-	if (c->address != NULL && c->address->ai_next != NULL) {
-		c->address = c->address->ai_next;
-		memcpy(&c->again, c->address->ai_addr, c->address->ai_addrlen);
-		dial_with_new_socket(c);
-	} else {
+	if (!dial_next_address(c))
 		conn_fail(c, code, "%s", rfs_strerror(code));
-	}
 }
 
 static void dial_on_connect(uv_connect_t *req, int status)
@@ -80,7 +75,7 @@ static void dial_on_connect(uv_connect_t *req, int status)
 	struct net_conn *c = req->data;
 
 	RFS_MAGIC_CHECK(c, CONN_MAGIC);
-	if (c->state != CONN_CONNECTING)
+	if (c->state != CONN_CONNECTING || c->tcp_closing)
 		return;
 	if (status < 0) {
 		dial_failed(c, status);
@@ -101,48 +96,42 @@ static void dial_try(struct net_conn *c, const struct sockaddr *addr)
 		dial_failed(c, rc);
 }
 
-static void dial_on_lookup(uv_getaddrinfo_t *req, int status, struct addrinfo *addrs)
+static void dial_on_lookup_timer(uv_timer_t *timer)
 {
-	struct lookup *l = req->data;
-	struct net_conn *c;
+	struct net_conn *c = timer->data;
+	struct rfs_err err = {0};
+	int rc;
 
-	RFS_MAGIC_CHECK(l, LOOKUP_MAGIC);
-	c = l->conn;
-	free(l);
-	if (c == NULL) {
-		uv_freeaddrinfo(addrs);
-		return;
+	RFS_MAGIC_CHECK(c, CONN_MAGIC);
+	c->lookup_ms = clock_mono_ms() - c->dialled_ms;
+	rc = lookup_result(c->lookup, &c->addrs, &err);
+	if (rc == 0) {
+		for (size_t i = 0; i < c->addrs.n; i++)
+			addr_set_port((struct sockaddr *)&c->addrs.at[i], c->port);
+		conn_start_timeout(c);
+		dial_try(c, (const struct sockaddr *)c->addrs.at);
+	} else if (rc != -EINPROGRESS) {
+		conn_fail(c, rc, "cannot look up the host name: %s", err.msg);
+	} else if (c->lookup_ms >= LOOKUP_WAIT_MS) {
+		conn_fail(c, -ETIMEDOUT, "cannot look up the host name: no answer within %u ms",
+		          LOOKUP_WAIT_MS);
+	} else {
+		(void)uv_timer_start(timer, dial_on_lookup_timer,
+		                     c->lookup_ms < POLL_MS_MAX ? 1 : POLL_MS_MAX, 0);
 	}
-	c->lookup = NULL;
-	if (status < 0 || addrs == NULL) {
-		/* -EHOSTUNREACH for all errors, because getaddrinfo(3) returns no errno values. */
-		conn_fail(c, -EHOSTUNREACH, "cannot look up the host name: %s",
-		          uv_strerror(status));
-		return;
-	}
-	c->addrs = c->address = addrs;
-	for (struct addrinfo *a = addrs; a != NULL; a = a->ai_next)
-		addr_set_port(a->ai_addr, c->port);
-	dial_try(c, addrs->ai_addr);
 }
 
 static void dial_look_up(struct net_conn *c, const char *host)
 {
-	struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_family = AF_UNSPEC};
-	struct lookup *l = mem_zalloc(sizeof(*l));
-	int rc;
-
-	RFS_MAGIC_SET(l, LOOKUP_MAGIC);
-	l->conn = c;
-	l->req.data = l;
 	c->state = CONN_LOOKUP;
-	rc = uv_getaddrinfo(c->loop, &l->req, dial_on_lookup, host, NULL, &hints);
-	if (rc < 0) {
-		free(l);
-		conn_fail(c, -EHOSTUNREACH, "cannot look up the host name: %s", uv_strerror(rc));
-		return;
-	}
-	c->lookup = l;
+	c->dialled_ms = clock_mono_ms();
+	c->lookup = lookup_begin(host);
+	(void)uv_timer_start(&c->timer, dial_on_lookup_timer, 0, 0);
+}
+
+uint64_t net_conn_lookup_ms(const struct net_conn *c)
+{
+	return c->lookup_ms;
 }
 
 struct net_conn *net_dial(uv_loop_t *loop, const struct net_identity *self,

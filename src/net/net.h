@@ -151,7 +151,7 @@ struct net_limits {
 	                     .frames_bytes_max = 256u << 20})
 
 /* Connect to a server. `to_node`: the node that must answer; 0: any node. The host name is looked
- * up asynchronously, and all its addresses are tried.
+ * up asynchronously (base/resolver.h). Then each of its addresses has connect_timeout_ms.
  *
  * The returned connection is valid until on_close. Errors are reported by on_close, never by this
  * call. `handler`, `self` and `limits` must be valid until then. */
@@ -159,6 +159,8 @@ struct net_conn *net_dial(uv_loop_t *loop, const struct net_identity *self,
                           const struct net_limits *limits, const char *host, uint16_t port,
                           uint64_t to_node, const struct net_handler *handler, void *ctx);
 
+/* How long the connection has waited for the lookup of its host name. */
+uint64_t net_conn_lookup_ms(const struct net_conn *c);
 void *net_conn_ctx(const struct net_conn *c);
 void net_conn_set_ctx(struct net_conn *c, void *ctx);
 bool net_conn_is_ready(const struct net_conn *c);

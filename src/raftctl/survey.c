@@ -8,9 +8,12 @@
 
 struct survey *ctl_survey_start(struct ctl *ctl, uint64_t timeout_ms, uint64_t grace_ms)
 {
+	struct survey *s;
+
 	uv_update_time(ctl->loop); /* the timeout starts now */
-	return survey_start(ctl->client, ctl->nodes, ctl->n_nodes, timeout_ms, grace_ms, NULL,
-	                    NULL);
+	s = survey_start(ctl->client, ctl->nodes, ctl->n_nodes, timeout_ms, grace_ms, NULL, NULL);
+	s->timeout_ms_max = ctl->timeout_ms;
+	return s;
 }
 
 struct survey *ctl_survey(struct ctl *ctl, uint64_t timeout_ms, uint64_t grace_ms)

@@ -1,0 +1,173 @@
+/* Implements resolver.h. */
+#include "resolver.h"
+
+#include <errno.h>
+#include <netdb.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
+#include <utlist.h>
+#include "clock.h"
+#include "mem.h"
+
+#define SLOW_MS    250u /* a resolver that takes this long is slow */
+#define NAMES_KEPT 64u
+
+struct name {
+	char *host;
+	struct host_addresses addresses; /* from the last successful query */
+	int error;                       /* of the last query: EAI_*, or 0 */
+	bool is_querying, was_slow;
+	uint64_t began_ms, n_answers;
+	unsigned n_lookups;
+	struct name *prev, *next;
+};
+
+struct lookup {
+	struct name *name;
+	uint64_t n_answers; /* of the name, when the lookup began */
+};
+
+static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER; /* for all names */
+static struct name *names;                                /* the last used one first */
+
+/* ---- queries ---- */
+
+static struct host_addresses copy_addresses(const struct addrinfo *list)
+{
+	struct host_addresses copy = {0};
+
+	for (const struct addrinfo *a = list; a != NULL; a = a->ai_next)
+		copy.n++;
+	if (copy.n > 0)
+		copy.at = mem_zalloc(copy.n * sizeof(*copy.at));
+	for (size_t i = 0; list != NULL; list = list->ai_next)
+		memcpy(&copy.at[i++], list->ai_addr, list->ai_addrlen);
+	return copy;
+}
+
+static void store_answer(struct name *n, int error, const struct addrinfo *list)
+{
+	if (error != EAI_AGAIN && error != EAI_SYSTEM && error != EAI_MEMORY) {
+		free(n->addresses.at);
+		n->addresses = copy_addresses(list);
+	}
+	n->error = error;
+	n->was_slow = clock_mono_ms() - n->began_ms >= SLOW_MS;
+	n->is_querying = false;
+	n->n_answers++;
+}
+
+static void *query_work(void *arg)
+{
+	const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
+	struct addrinfo *list = NULL;
+	struct name *n = arg;
+	int error = getaddrinfo(n->host, NULL, &hints, &list);
+
+	(void)pthread_mutex_lock(&mutex);
+	store_answer(n, error, error == 0 ? list : NULL);
+	if (error == 0)
+		freeaddrinfo(list);
+	(void)pthread_mutex_unlock(&mutex);
+	return NULL;
+}
+
+/* The thread blocks all signals, because programs expect them in their own threads. */
+static void start_query(struct name *n)
+{
+	sigset_t all, before;
+	pthread_t thread;
+
+	n->is_querying = true;
+	n->began_ms = clock_mono_ms();
+	(void)sigfillset(&all);
+	(void)pthread_sigmask(SIG_SETMASK, &all, &before);
+	if (pthread_create(&thread, NULL, query_work, n) == 0)
+		(void)pthread_detach(thread);
+	else
+		store_answer(n, EAI_MEMORY, NULL);
+	(void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+}
+
+/* ---- names ---- */
+
+static void drop_old_names(void)
+{
+	struct name *n, *next;
+	unsigned count = 0;
+
+	DL_FOREACH_SAFE (names, n, next) {
+		if (++count <= NAMES_KEPT || n->is_querying || n->n_lookups > 0)
+			continue;
+		DL_DELETE(names, n);
+		free(n->addresses.at);
+		free(n->host);
+		free(n);
+	}
+}
+
+static struct name *use_name(const char *host)
+{
+	struct name *n = names;
+
+	while (n != NULL && strcmp(n->host, host) != 0)
+		n = n->next;
+	if (n != NULL) {
+		DL_DELETE(names, n);
+	} else {
+		n = mem_zalloc(sizeof(*n));
+		n->host = mem_strdup(host);
+	}
+	DL_PREPEND(names, n);
+	n->n_lookups++;
+	return n;
+}
+
+/* ---- lookups ---- */
+
+struct lookup *lookup_begin(const char *host)
+{
+	struct lookup *l = mem_zalloc(sizeof(*l));
+
+	(void)pthread_mutex_lock(&mutex);
+	l->name = use_name(host);
+	l->n_answers = l->name->n_answers;
+	if (!l->name->is_querying)
+		start_query(l->name);
+	drop_old_names();
+	(void)pthread_mutex_unlock(&mutex);
+	return l;
+}
+
+int lookup_result(const struct lookup *l, struct host_addresses *out, struct rfs_err *err)
+{
+	const struct name *n = l->name;
+	int rc = -EINPROGRESS;
+	bool is_answered;
+
+	(void)pthread_mutex_lock(&mutex);
+	is_answered = n->n_answers != l->n_answers;
+	if (n->addresses.n > 0 &&
+	    (is_answered || n->was_slow || clock_mono_ms() - n->began_ms >= SLOW_MS)) {
+		out->n = n->addresses.n;
+		out->at = mem_dup(n->addresses.at, out->n * sizeof(*out->at));
+		rc = 0;
+	} else if (is_answered) {
+		rc = rfs_err_set(err, -EHOSTUNREACH, "%s", gai_strerror(n->error));
+	}
+	(void)pthread_mutex_unlock(&mutex);
+	return rc;
+}
+
+void lookup_end(struct lookup *l)
+{
+	if (l == NULL)
+		return;
+	(void)pthread_mutex_lock(&mutex);
+	l->name->n_lookups--;
+	(void)pthread_mutex_unlock(&mutex);
+	free(l);
+}

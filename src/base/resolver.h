@@ -1,0 +1,33 @@
+/* Looks up host names without blocking.
+ *
+ * getaddrinfo(3) cannot be cancelled, and waits 5 seconds for each name server that is down. So each
+ * name has its own thread, which all lookups of that name share, and which nobody waits for at
+ * exit. libuv's pool would run only two lookups at a time.
+ *
+ * Each lookup asks the resolver again. If the resolver is slow or fails for the moment, the result is
+ * the addresses that the name had last. Thread: any. */
+#ifndef RFS_BASE_RESOLVER_H
+#define RFS_BASE_RESOLVER_H
+
+#include <stddef.h>
+#include <sys/socket.h>
+#include "err.h"
+
+/* How long a caller should wait: more than for one dead name server, and less than the default
+ * timeout of requests, so that their error names the cause. The thread continues after that. */
+#define LOOKUP_WAIT_MS 8000u
+
+struct lookup;
+
+struct host_addresses {
+	struct sockaddr_storage *at; /* with port 0; the caller frees the array */
+	size_t n;
+};
+
+struct lookup *lookup_begin(const char *host);
+/* Get at least one address. Errors: -EINPROGRESS, without a message: call again later;
+ * -EHOSTUNREACH, with the resolver's message. */
+int lookup_result(const struct lookup *l, struct host_addresses *out, struct rfs_err *err);
+void lookup_end(struct lookup *l); /* at any time; `l` may be NULL */
+
+#endif
