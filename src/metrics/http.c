@@ -19,6 +19,7 @@ struct http {
 	struct MHD_Daemon *daemon;
 	uv_poll_t poll;
 	uv_timer_t timer;
+	bool has_closed; /* the last run has closed a connection */
 	struct log_limit failures;
 	http_serve serve;
 	void *ctx;
@@ -103,14 +104,31 @@ static enum MHD_Result on_request(void *ctx, struct MHD_Connection *c, const cha
 
 static void on_http_timer(uv_timer_t *t);
 
+static void on_connection_change(void *ctx, struct MHD_Connection *c, void **state,
+                                 enum MHD_ConnectionNotificationCode change)
+{
+	struct http *h = ctx;
+
+	(void)c;
+	(void)state;
+	RFS_MAGIC_CHECK(h, HTTP_MAGIC);
+	if (change == MHD_CONNECTION_NOTIFY_CLOSED)
+		h->has_closed = true;
+}
+
+/* At its limit of connections, libmicrohttpd stops polling the listening socket. It resumes only in
+ * the run after the one that has closed a connection, and does not ask for that run. */
 static void run_daemon(struct http *h)
 {
 	unsigned MHD_LONG_LONG ms;
 
+	h->has_closed = false;
 	if (MHD_run(h->daemon) != MHD_YES &&
 	    log_limit_allows(&h->failures, "log messages that say that the HTTP server has failed"))
 		log_warn("metrics: the HTTP server has failed to process its connections");
-	if (MHD_get_timeout(h->daemon, &ms) == MHD_YES)
+	if (h->has_closed)
+		(void)uv_timer_start(&h->timer, on_http_timer, 1, 0);
+	else if (MHD_get_timeout(h->daemon, &ms) == MHD_YES)
 		(void)uv_timer_start(&h->timer, on_http_timer, ms, 0);
 	else
 		(void)uv_timer_stop(&h->timer);
@@ -149,7 +167,8 @@ static int start_daemon(struct http *h, int fd)
 	                             h, MHD_OPTION_EXTERNAL_LOGGER, on_library_log, NULL,
 	                             MHD_OPTION_LISTEN_SOCKET, fd, MHD_OPTION_CONNECTION_LIMIT,
 	                             HTTP_CONNECTIONS_MAX, MHD_OPTION_CONNECTION_TIMEOUT,
-	                             HTTP_IDLE_SECONDS, MHD_OPTION_END);
+	                             HTTP_IDLE_SECONDS, MHD_OPTION_NOTIFY_CONNECTION,
+	                             on_connection_change, h, MHD_OPTION_END);
 	if (h->daemon == NULL)
 		return -1;
 	info = MHD_get_daemon_info(h->daemon, MHD_DAEMON_INFO_EPOLL_FD);
