@@ -124,6 +124,7 @@ unit -q enable raftd@{1,2,3} mnt-raft.mount
 since=$(booted date +%T)
 shut_down
 boot --private-network
+until_true "the mount to start" is mnt-raft.mount ActiveState active
 [ "$(booted cat /mnt/raft/color)" = green ] || fail "the written value is lost after a reboot"
 order() { # FIRST THEN JOURNALCTL-ARGUMENT...: whether all lines with FIRST precede those with THEN
 	local first=$1 then=$2
