@@ -14,6 +14,7 @@
 #include "available/available.h"
 #include "daemon.h"
 #include "embedded.h"
+#include "kernel_mount.h"
 #include "locks.h"
 #include "mount.h"
 #include "mountpoint.h"
@@ -539,8 +540,12 @@ static int find_cluster(struct program *p)
 static int prepare_mount(struct program *p)
 {
 	struct rfs_err err = {0};
-	int status = find_cluster(p);
+	const char *namespace = p->options.mount_namespace;
+	int status;
 
+	if (namespace != NULL && kernel_mount_enter_namespace(namespace, &err) != 0)
+		return print_error(&err, EXIT_MOUNT);
+	status = find_cluster(p);
 	if (status != 0)
 		return status;
 	if (p->config.core_dumps)

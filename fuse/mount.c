@@ -11,6 +11,7 @@
 #include "device.h"
 #include "fuse_protocol.h"
 #include "in_use.h"
+#include "kernel_mount.h"
 #include "mountpoint.h"
 #include "notify/notify.h"
 #include "ops.h"
@@ -236,62 +237,14 @@ void mount_update_available(struct mount *m)
 
 /* ---- starting ---- */
 
-/* Write the device name for /proc/mounts. If the mount comes from fstab, it must be the name in
- * fstab, because `mount -a` compares the two. */
-static void format_source(const struct mount_settings *s, char *out, size_t size)
-{
-	const struct mount_options *o = s->options;
-
-	if (o->source != NULL)
-		(void)snprintf(out, size, "%s", o->source);
-	else
-		(void)snprintf(out, size, "raftfs:%s%s%s", s->cluster, o->subdir != NULL ? "/" : "",
-		               o->subdir != NULL ? o->subdir : "");
-	/* Commas and backslashes have a special meaning in mount options. */
-	for (; *out != '\0'; out++)
-		*out = *out == ',' || *out == '\\' ? '_' : *out;
-}
-
-/* Append the options for mount(2). libfuse 3.17 rejects atime, which only cancels an earlier
- * noatime. So libfuse gets noatime if that is the last of the two, and otherwise neither. */
-static void format_kernel_options(const struct mount_options *o, struct buf *out)
-{
-	char *copy = mem_strdup((const char *)o->kernel.data), *rest = copy, *word;
-	bool noatime = false;
-
-	while ((word = strsep(&rest, ",")) != NULL) {
-		if (strcmp(word, "atime") == 0 || strcmp(word, "noatime") == 0)
-			noatime = word[0] == 'n';
-		else if (*word != '\0')
-			buf_printf(out, ",%s", word);
-	}
-	if (noatime)
-		buf_printf(out, ",noatime");
-	free(copy);
-}
-
-/* Returns the options for libfuse. The caller frees them. */
-static char *format_options(const struct mount_settings *s)
-{
-	const struct mount_options *o = s->options;
-	struct buf out = {0};
-	char source[256];
-
-	format_source(s, source, sizeof(source));
-	buf_printf(&out, "fsname=%s,subtype=raftfs,max_read=%u%s%s%s", source, FS_READ_BYTES_MAX,
-	           o->check_permission ? ",default_permissions" : "",
-	           o->allow_other ? ",allow_other" : "", o->debug ? ",debug" : "");
-	format_kernel_options(o, &out);
-	*buf_reserve(&out, 1) = '\0';
-	return (char *)out.data;
-}
-
 static int session_start(struct mount *m, const struct mount_settings *s, struct rfs_err *err)
 {
-	char *options = format_options(s);
+	const struct kernel_mount kernel = {s->options, s->cluster, s->mountpoint};
+	char *options = kernel_mount_options(&kernel, kernel_has_selinux());
 	struct fuse_lowlevel_ops ops = operations;
 	char *argv[] = {"raftfs", "-o", options, NULL};
 	struct fuse_args args = FUSE_ARGS_INIT(3, argv);
+	struct rfs_err why = {0};
 	int rc = 0;
 
 	fuse_set_log_func(on_libfuse_log);
@@ -307,11 +260,12 @@ static int session_start(struct mount *m, const struct mount_settings *s, struct
 	if (rc != 0)
 		return rc;
 	protocol_raise_page_limit(&m->protocol);
-	errno = 0;
-	if (fuse_session_mount(m->session, m->mountpoint) != 0) {
-		rc = rfs_err_set(err, errno != 0 ? -errno : -EIO, "cannot mount at %s%s%s",
-		                 m->mountpoint, libfuse_message[0] != '\0' ? ": " : "",
-		                 libfuse_message);
+	rc = kernel_mount(m->session, &kernel, &why);
+	if (rc != 0) {
+		const char *reason = why.code != 0 ? why.msg : libfuse_message;
+
+		(void)rfs_err_set(err, rc, "cannot mount at %s%s%s", m->mountpoint,
+		                  reason[0] != '\0' ? ": " : "", reason);
 		fuse_session_destroy(m->session);
 		return rc;
 	}
@@ -320,8 +274,8 @@ static int session_start(struct mount *m, const struct mount_settings *s, struct
 	if (rc == 0)
 		rc = device_open(m, on_session_ended);
 	if (rc != 0) {
-		fuse_session_unmount(m->session);
-		fuse_session_destroy(m->session);
+		(void)mountpoint_detach(m->mountpoint, m->mount_id);
+		end_fuse_session(m);
 		return rfs_err_set(err, rc, "cannot use /dev/fuse: %s", rfs_strerror(rc));
 	}
 	return 0;

@@ -31,7 +31,8 @@
  *   caller.c           signals of the process that waits for a reply
  *
  * Only main.c and mount.c use the rest: options.c (the command line), option_list.c (the list after
- * -o) and mount_helper.c (mount.raftfs), mountpoint.c, daemon.c, probe.c and embedded.c.
+ * -o) and mount_helper.c (mount.raftfs), kernel_mount.c, mountpoint.c, daemon.c, probe.c and
+ * embedded.c.
  *
  * All functions must be called in the event loop's thread. */
 #ifndef RFS_FUSE_MOUNT_H

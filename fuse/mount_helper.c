@@ -37,10 +37,11 @@ int options_parse_helper(struct mount_options *o, int argc, char *const argv[], 
 	opterr = 0;
 	optind = 0;
 	while (rc == 0 &&
-	       (letter = getopt_long(argc, argv, ":fnsvo:t:", long_options, NULL)) != -1) {
+	       (letter = getopt_long(argc, argv, ":fnsvN:o:t:", long_options, NULL)) != -1) {
 		switch (letter) {
 		case 'f': o->fake = true; break;
 		case 's': o->sloppy = true; break;
+		case 'N': o->mount_namespace = optarg; break;
 		case 'n': /* "do not write /etc/mtab": raftfs never writes it */
 		case 'v':
 		case 't': break;

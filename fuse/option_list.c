@@ -15,23 +15,41 @@
 
 /* Mount options that raftfs passes to mount(2) unchanged. */
 static const char *const kernel_options[] = {
-        "ro",    "rw",    "exec",    "noexec", "suid",  "nosuid",  "dev",
-        "nodev", "atime", "noatime", "sync",   "async", "dirsync", NULL,
+        "ro",    "rw",      "exec", "noexec", "suid",    "nosuid",      "dev",       "nodev",
+        "atime", "noatime", "sync", "async",  "dirsync", "nosymfollow", "symfollow", NULL,
 };
+
+/* Labels for SELinux. */
+static const char *const label_prefixes[] = {
+        "context=", "fscontext=", "defcontext=", "rootcontext=", NULL};
 
 /* Options that raftfs ignores: those for mount(8), systemd and boot scripts, and those about access
  * times, which the kernel does not store for FUSE. */
 static const char *const ignored_options[] = {
-        "defaults", "auto",       "noauto",        "nofail",      "_netdev",  "user",
-        "nouser",   "users",      "nousers",       "owner",       "noowner",  "group",
-        "nogroup",  "relatime",   "norelatime",    "strictatime", "diratime", "nodiratime",
-        "lazytime", "nolazytime", "nostrictatime", "silent",      "loud",     NULL,
+        "defaults",   "auto",       "noauto",        "nofail",      "_netdev",  "user",
+        "nouser",     "users",      "nousers",       "owner",       "noowner",  "group",
+        "nogroup",    "relatime",   "norelatime",    "strictatime", "diratime", "nodiratime",
+        "lazytime",   "nolazytime", "nostrictatime", "silent",      "loud",     "iversion",
+        "noiversion", "nomand",     "seclabel",      NULL,
 };
+
+/* More of them. mount(8) turns the option user into user=NAME. */
+static const char *const ignored_prefixes[] = {
+        "x-", "X-", "comment=", "user=", "helper=", "uhelper=", NULL};
 
 static bool is_one_of(const char *const *list, const char *word)
 {
 	for (; *list != NULL; list++) {
 		if (strcmp(*list, word) == 0)
+			return true;
+	}
+	return false;
+}
+
+static bool begins_with_one_of(const char *const *list, const char *word)
+{
+	for (; *list != NULL; list++) {
+		if (strncmp(*list, word, strlen(*list)) == 0)
 			return true;
 	}
 	return false;
@@ -204,6 +222,18 @@ static int set_path(char **path, const char *word, const char *text, struct rfs_
 	return 0;
 }
 
+static int parse_label(struct mount_options *o, const char *word, struct rfs_err *err)
+{
+	const char *value = strchr(word, '=') + 1, *label = value + (value[0] == '"');
+	size_t len = strcspn(label, "\"");
+
+	if (len == 0 || strcmp(label + len, label != value ? "\"" : "") != 0)
+		return rfs_err_set(err, -EINVAL, "-o %s: must be a label, or a label in quotes",
+		                   word);
+	buf_printf(&o->labels, ",%s", word);
+	return 0;
+}
+
 /* ---- one option ---- */
 
 static int parse_word(struct mount_options *o, const char *word, struct rfs_err *err)
@@ -251,9 +281,10 @@ static int parse_word(struct mount_options *o, const char *word, struct rfs_err 
 			return 0;
 		}
 	}
-	if (is_one_of(ignored_options, word) || strncmp(word, "x-", 2) == 0 ||
-	    strncmp(word, "comment=", 8) == 0)
+	if (is_one_of(ignored_options, word) || begins_with_one_of(ignored_prefixes, word))
 		return 0;
+	if (begins_with_one_of(label_prefixes, word))
+		return parse_label(o, word, err);
 	if (is_one_of(kernel_options, word)) {
 		if (strcmp(word, "ro") == 0 || strcmp(word, "rw") == 0)
 			o->ro = word[1] == 'o';
@@ -267,12 +298,29 @@ static int parse_word(struct mount_options *o, const char *word, struct rfs_err 
 	return o->sloppy ? 0 : rfs_err_set(err, -EINVAL, "-o %s: unknown option", word);
 }
 
+/* Like strsep(rest, ","), but a comma in the quoted value of a label or an ignored option does not
+ * end the option. In the options of raftfs itself, quotes are ordinary characters. */
+static char *cut_word(char **rest)
+{
+	char *word = *rest, *end;
+
+	if (word == NULL)
+		return NULL;
+	end = word + strcspn(word, "=,");
+	if (strncmp(end, "=\"", 2) == 0 && strchr(end + 2, '"') != NULL &&
+	    (begins_with_one_of(label_prefixes, word) ||
+	     begins_with_one_of(ignored_prefixes, word)))
+		*rest = strchr(end + 2, '"');
+	(void)strsep(rest, ",");
+	return word;
+}
+
 int options_parse_list(struct mount_options *o, const char *list, struct rfs_err *err)
 {
 	char *copy = mem_strdup(list), *rest = copy, *word;
 	int rc = 0;
 
-	while (rc == 0 && (word = strsep(&rest, ",")) != NULL) {
+	while (rc == 0 && (word = cut_word(&rest)) != NULL) {
 		if (*word != '\0')
 			rc = parse_word(o, word, err);
 	}

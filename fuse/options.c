@@ -57,7 +57,8 @@ const char options_help[] =
         "  -o allow_other         let other users enter; the kernel checks modes\n"
         "  -o default_permissions the kernel checks modes; default, unless only root can\n"
         "                         enter\n"
-        "  -o rw, exec, noexec, suid, nosuid, dev, nodev, noatime, sync, dirsync …\n"
+        "  -o rw, exec, noexec, suid, nosuid, dev, nodev, noatime, sync, dirsync,\n"
+        "     nosymfollow, context=LABEL …\n"
         "                         as in mount(8)\n"
         "  -o _netdev, nofail, noauto, user, x-…\n"
         "                         ignored: they are for other readers of fstab\n"
@@ -153,6 +154,7 @@ int options_finish(struct mount_options *o, bool is_root, struct rfs_err *err)
 	if (o->debug && !o->level_given)
 		o->level = LOG_LEVEL_DEBUG;
 	*buf_reserve(&o->kernel, 1) = '\0';
+	*buf_reserve(&o->labels, 1) = '\0';
 	if (o->notify && o->ro)
 		return rfs_err_set(err, -EINVAL,
 		                   "-o ro and notify cannot be used together: the kernel does "
@@ -194,5 +196,6 @@ void options_free(struct mount_options *o)
 	free(o->tls_key);
 	o->tls_ca = o->tls_cert = o->tls_key = NULL;
 	buf_free(&o->kernel);
+	buf_free(&o->labels);
 	o->logfile = o->subdir = o->saved = NULL;
 }

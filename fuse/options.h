@@ -26,6 +26,7 @@ struct mount_options {
 	bool fake;          /* mount.raftfs -f: check options and cluster file, do not mount */
 	bool sloppy;        /* mount.raftfs -s: ignore unknown mount options */
 	const char *source; /* mount.raftfs: the device in fstab; otherwise NULL */
+	const char *mount_namespace; /* mount.raftfs -N: its file; NULL: not given */
 	enum log_level level;
 	bool level_given; /* --log-level */
 
@@ -44,6 +45,7 @@ struct mount_options {
 	struct view view;                  /* shown owners and modes (-o uid=, gid=, umask=) */
 	uint64_t cache_bytes;              /* -o cache=; 0: off */
 	struct buf kernel; /* options for mount(2): ",ro,nosuid", or empty; ends with a NUL */
+	struct buf labels; /* the same for SELinux: ",context=…", with the user's quotes */
 
 	/* Only for read=available. options_finish() replaces 0 by the default. */
 	uint64_t patience_ms;   /* -o patience= */
@@ -65,8 +67,9 @@ int options_parse(struct mount_options *o, int argc, char *const argv[], bool is
                   struct rfs_err *err);
 void options_free(struct mount_options *o);
 
-/* Parse the command line of mount.raftfs, which mount(8) calls: CLUSTER-FILE MOUNTPOINT [-fnsv] [-o
- * OPTIONS] [-t TYPE]. If CLUSTER-FILE is "none" or "raftfs", raftfs searches the usual places. */
+/* Parse the command line of mount.raftfs, which mount(8) calls: CLUSTER-FILE MOUNTPOINT [-fnsv] [-N
+ * NAMESPACE] [-o OPTIONS] [-t TYPE]. If CLUSTER-FILE is "none" or "raftfs", raftfs searches the
+ * usual places. */
 int options_parse_helper(struct mount_options *o, int argc, char *const argv[], bool is_root,
                          struct rfs_err *err);
 

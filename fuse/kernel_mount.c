@@ -1,0 +1,186 @@
+/* Implements kernel_mount.h. libfuse mounts, unless an option is too new for it. */
+#include "kernel_mount.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sched.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include "mountpoint.h"
+#include "../src/base/mem.h"
+#include "../src/base/op.h"
+
+#define SOURCE_BYTES        256
+#define LIBFUSE_NOSYMFOLLOW 317 /* the first fuse_version() that knows this option */
+
+int kernel_mount_enter_namespace(const char *path, struct rfs_err *err)
+{
+	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK), rc = 0;
+
+	if (fd < 0 || setns(fd, CLONE_NEWNS) != 0)
+		rc = rfs_err_set(err, -errno, "-N %s: cannot enter this mount namespace: %s", path,
+		                 rfs_strerror(-errno));
+	if (fd >= 0)
+		(void)close(fd);
+	return rc;
+}
+
+bool kernel_has_selinux(void)
+{
+	return access("/sys/fs/selinux/enforce", F_OK) == 0;
+}
+
+/* ---- options ---- */
+
+/* Each flag of mount(2), with the options that set and clear it. */
+static const struct {
+	unsigned long flag;
+	const char *on, *off;
+} flag_names[] = {
+        {MS_RDONLY, "ro", "rw"},           {MS_NOSUID, "nosuid", "suid"},
+        {MS_NODEV, "nodev", "dev"},        {MS_NOEXEC, "noexec", "exec"},
+        {MS_SYNCHRONOUS, "sync", "async"}, {MS_NOATIME, "noatime", "atime"},
+        {MS_DIRSYNC, "dirsync", ""},       {MS_NOSYMFOLLOW, "nosymfollow", "symfollow"},
+};
+
+#define FLAG_NAMES    (sizeof(flag_names) / sizeof(flag_names[0]))
+#define FLAGS_DEFAULT ((unsigned long)(MS_NOSUID | MS_NODEV)) /* as in libfuse */
+
+static unsigned long mount_flags(const struct mount_options *o)
+{
+	char *copy = mem_strdup((const char *)o->kernel.data), *rest = NULL;
+	unsigned long flags = FLAGS_DEFAULT;
+
+	for (char *word = strtok_r(copy, ",", &rest); word != NULL;
+	     word = strtok_r(NULL, ",", &rest)) {
+		for (size_t i = 0; i < FLAG_NAMES; i++) {
+			if (strcmp(word, flag_names[i].on) == 0)
+				flags |= flag_names[i].flag;
+			if (strcmp(word, flag_names[i].off) == 0)
+				flags &= ~flag_names[i].flag;
+		}
+	}
+	free(copy);
+	return flags;
+}
+
+static bool can_libfuse_mount(const struct mount_options *o)
+{
+	return (mount_flags(o) & MS_NOSYMFOLLOW) == 0 || fuse_version() >= LIBFUSE_NOSYMFOLLOW;
+}
+
+/* Write the device name for /proc/mounts. If the mount comes from fstab, it must be the name in
+ * fstab, because `mount -a` compares the two. */
+static void format_source(const struct kernel_mount *s, char *out, size_t size)
+{
+	const struct mount_options *o = s->options;
+
+	if (o->source != NULL)
+		(void)snprintf(out, size, "%s", o->source);
+	else
+		(void)snprintf(out, size, "raftfs:%s%s%s", s->cluster, o->subdir != NULL ? "/" : "",
+		               o->subdir != NULL ? o->subdir : "");
+	/* Commas and backslashes have a special meaning in mount options. */
+	for (; *out != '\0'; out++)
+		*out = *out == ',' || *out == '\\' ? '_' : *out;
+}
+
+/* Append the options that the kernel's FUSE parses. */
+static void put_fuse_options(struct buf *out, const struct mount_options *o)
+{
+	buf_printf(out, ",max_read=%u%s%s", FS_READ_BYTES_MAX,
+	           o->check_permission ? ",default_permissions" : "",
+	           o->allow_other ? ",allow_other" : "");
+}
+
+/* Append the SELinux labels. libfuse ignores quotes, so escape the commas between them. */
+static void put_escaped_labels(struct buf *out, const struct mount_options *o)
+{
+	bool is_quoted = false;
+
+	for (const uint8_t *p = o->labels.data; *p != '\0'; p++) {
+		is_quoted = is_quoted != (*p == '"');
+		if (*p == '\\' || (*p == ',' && is_quoted))
+			buf_put_u8(out, '\\');
+		buf_put_u8(out, *p);
+	}
+}
+
+char *kernel_mount_options(const struct kernel_mount *s, bool has_selinux)
+{
+	const struct mount_options *o = s->options;
+	const unsigned long flags = can_libfuse_mount(o) ? mount_flags(o) : FLAGS_DEFAULT;
+	char source[SOURCE_BYTES];
+	struct buf out = {0};
+
+	format_source(s, source, sizeof(source));
+	buf_printf(&out, "fsname=%s,subtype=raftfs%s", source, o->debug ? ",debug" : "");
+	put_fuse_options(&out, o);
+	/* Name only what differs from the default: libfuse 3.17 rejects atime. */
+	for (size_t i = 0; i < FLAG_NAMES; i++) {
+		const unsigned long flag = flag_names[i].flag;
+
+		if (((flags ^ FLAGS_DEFAULT) & flag) != 0)
+			buf_printf(&out, ",%s",
+			           (flags & flag) != 0 ? flag_names[i].on : flag_names[i].off);
+	}
+	if (has_selinux)
+		put_escaped_labels(&out, o);
+	buf_put_u8(&out, 0);
+	return (char *)out.data;
+}
+
+/* ---- mounting ---- */
+
+static int call_mount(int fd, const struct kernel_mount *s, struct rfs_err *err)
+{
+	char source[SOURCE_BYTES];
+	struct buf data = {0};
+	int rc = 0;
+
+	format_source(s, source, sizeof(source));
+	buf_printf(&data, "fd=%d,rootmode=%o,user_id=%u,group_id=%u%s", fd, S_IFDIR, getuid(),
+	           getgid(), kernel_has_selinux() ? (const char *)s->options->labels.data : "");
+	put_fuse_options(&data, s->options);
+	buf_put_u8(&data, 0);
+	if (mount(source, s->mountpoint, "fuse.raftfs", mount_flags(s->options), data.data) != 0)
+		rc = rfs_err_set(err, -errno, "%s",
+		                 errno == EPERM ? "-o nosymfollow needs root, or libfuse 3.17"
+		                                : rfs_strerror(-errno));
+	buf_free(&data);
+	return rc;
+}
+
+/* Setting a flag after libfuse has mounted would miss the copies in other mount namespaces. */
+static int mount_without_libfuse(struct fuse_session *session, const struct kernel_mount *s,
+                                 struct rfs_err *err)
+{
+	int fd = open("/dev/fuse", O_RDWR | O_CLOEXEC), rc;
+	char mounted[32];
+
+	if (fd < 0)
+		return rfs_err_set(err, -errno, "cannot open /dev/fuse: %s", rfs_strerror(-errno));
+	rc = call_mount(fd, s, err);
+	(void)snprintf(mounted, sizeof(mounted), "/dev/fd/%d", fd); /* libfuse takes `fd` */
+	if (rc == 0 && fuse_session_mount(session, mounted) != 0) {
+		(void)mountpoint_detach(s->mountpoint, -1);
+		rc = -EIO;
+	}
+	if (rc != 0)
+		(void)close(fd);
+	return rc;
+}
+
+int kernel_mount(struct fuse_session *session, const struct kernel_mount *s, struct rfs_err *err)
+{
+	if (!can_libfuse_mount(s->options))
+		return mount_without_libfuse(session, s, err);
+	errno = 0;
+	if (fuse_session_mount(session, s->mountpoint) == 0)
+		return 0;
+	return errno != 0 ? -errno : -EIO;
+}

@@ -1,0 +1,26 @@
+/* Mounts a FUSE session in the kernel, with the options of the command line. */
+#ifndef RFS_FUSE_KERNEL_MOUNT_H
+#define RFS_FUSE_KERNEL_MOUNT_H
+
+#include "fuse_api.h"
+#include "options.h"
+
+struct kernel_mount {
+	const struct mount_options *options;
+	const char *cluster; /* its name */
+	const char *mountpoint;
+};
+
+/* Move this process into a mount namespace, such as /proc/PID/ns/mnt. It must have no threads. */
+int kernel_mount_enter_namespace(const char *path, struct rfs_err *err);
+
+/* Returns the options for fuse_session_new(). The caller frees them. Like mount(8), it drops
+ * context= and the other labels unless `has_selinux` is set, because the kernel would reject them. */
+char *kernel_mount_options(const struct kernel_mount *s, bool has_selinux);
+bool kernel_has_selinux(void);
+
+/* Mount a session that was created with these options. Returns 0, or -errno; after an error of
+ * libfuse, `err` is empty and libfuse has logged the reason. */
+int kernel_mount(struct fuse_session *session, const struct kernel_mount *s, struct rfs_err *err);
+
+#endif
