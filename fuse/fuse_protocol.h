@@ -6,9 +6,9 @@
 
 #include "mount_state.h"
 
-/* The highest number of pages in one request. A write of 1 MiB needs 257 pages if its buffer does
- * not begin at a page boundary. It must be one request, to be one log entry. */
-#define PROTOCOL_PAGES_MAX 257u
+/* The highest number of pages in one request. A write of 1 MiB must be one request, to be one log
+ * entry. It has 256 pages, and each of the 1,024 buffers of a writev(2) may touch two more. */
+#define PROTOCOL_PAGES_MAX (256u + 2u * 1024u)
 
 /* open(2) with O_TMPFILE arrives as op_create() of this name, which no file can have. */
 #define PROTOCOL_TMPFILE_NAME "/"

@@ -25,12 +25,13 @@ struct known_name;
 
 struct inode {
 	uint64_t ino;
-	bool nameless;            /* created with O_TMPFILE, and not linked yet */
-	bool kept;                /* unlinked or unnamed, but open: FS_OP_RELEASE must follow */
-	bool may_be_owned;        /* a process has set user.raft.owner since the inode was opened */
-	struct file *files;       /* that have it open */
-	struct held_lock *locks;  /* locks of local processes */
-	unsigned n_must_truncate; /* open files with a pending truncation (truncation.h) */
+	bool nameless;           /* created with O_TMPFILE, and not linked yet */
+	bool kept;               /* unlinked or unnamed, but open: FS_OP_RELEASE must follow */
+	bool may_be_owned;       /* a process has set user.raft.owner since the inode was opened */
+	struct file *files;      /* that have it open */
+	struct held_lock *locks; /* locks of local processes */
+	struct pages *pages;     /* NULL: the kernel has read none */
+	uint64_t kernel_size;    /* while the inode is open: the size that the kernel knows */
 	struct request *truncation; /* the unanswered request that truncates the inode */
 	/* Requests, in order of arrival: */
 	struct request *truncation_waiters; /* wait until `truncation` has ended */

@@ -9,6 +9,9 @@
 #include "../src/base/log.h"
 #include "../src/base/mem.h"
 
+#define LOCKS_ASKED_MAX                                                                            \
+	16u /* for one change, search /proc for the holders of so many shared locks */
+
 struct held_lock *held_lock_find(const struct inode *i, uint64_t owner, bool bytes)
 {
 	struct held_lock *l;
@@ -125,6 +128,30 @@ static const struct held_lock *find_lock_of_change(const struct file *f, uint64_
 	return found;
 }
 
+static bool may_act_for(const struct mount *m, pid_t tid, const struct held_lock *l)
+{
+	return process_descends_from(tid, l->pid) != PROCESS_NO ||
+	       process_descends_from(tid, l->file->pid) != PROCESS_NO ||
+	       (!l->bytes && file_is_held_by(m, l->file, tid) == PROCESS_YES);
+}
+
+/* Returns a lock under which thread `tid` may believe to act. Prefers one that is not lost. */
+static const struct held_lock *find_lock_of_thread(const struct request *r, pid_t tid)
+{
+	const struct held_lock *l, *lost = NULL;
+	unsigned n = 0;
+
+	DL_FOREACH (r->inode->locks, l) {
+		if (l->is_given_up || (!l->lost && ++n > LOCKS_ASKED_MAX) ||
+		    !may_act_for(r->mount, tid, l))
+			continue;
+		if (!l->lost)
+			return l;
+		lost = l;
+	}
+	return lost;
+}
+
 /* Whether an unanswered request unlocks or converts the lock, which makes its token invalid. */
 static bool is_token_ending(const struct inode *i, const struct held_lock *l)
 {
@@ -145,17 +172,19 @@ int locks_add_token(struct request *r, struct fs_op *op)
 	const struct file *f = r->args.file;
 	const struct held_lock *l;
 
-	if (f == NULL || f->inode == NULL || f->inode->locks == NULL ||
-	    !file_op_changes_contents(op))
+	if (r->inode == NULL || r->inode->locks == NULL || !r->is_change || r->args.ino == 0 ||
+	    (r->own && f == NULL))
 		return 0;
-	l = find_lock_of_change(f, r->args.lock_owner);
+	l = f != NULL ? find_lock_of_change(f, r->args.lock_owner) : NULL;
+	if (l == NULL && (!r->own || r->args.kind == REQUEST_TRUNCATION))
+		l = find_lock_of_thread(r, r->own ? f->pid : r->caller);
 	if (l == NULL)
 		return 0;
 	if (l->lost)
 		return -ESTALE;
 	op->flags |= FS_F_FENCED | (l->bytes ? FS_F_LOCK_BYTES : 0u);
 	op->lock_owner = l->owner;
-	if (l->token == 0 || is_token_ending(f->inode, l)) {
+	if (l->token == 0 || is_token_ending(r->inode, l)) {
 		op->lock_session = client_session(r->mount->client);
 		return 0;
 	}

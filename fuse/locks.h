@@ -1,10 +1,11 @@
 /* The locks that processes hold through this mount. The nodes grant locks. The mount remembers
  * them, because changes of locked files depend on them:
  *
- * A change through an open file with a lock carries the lock's token. The nodes apply it only if
- * the lock is still held. When the mount loses its session, it loses all its locks. An open file
- * through which a lost lock was taken, or whose process had a lost lock on the inode, cannot change
- * the inode any more (ESTALE).
+ * A change through an open file with a lock carries the lock's token. So does every other change of
+ * that file by a process that took or opened the lock, or by its descendants, as in `flock FILE
+ * COMMAND`. The nodes apply the change only if the lock is still held. When the mount loses its
+ * session, it loses all its locks. Changes that depend on a lost lock fail with ESTALE: through its
+ * open file for good, and in other ways until the lock is released or closed, or a new one is taken.
  *
  * A process may unlock while another thread or child still writes. Such a write must not fail, so
  * tokens and unlocking never overlap:
@@ -28,6 +29,8 @@ struct held_lock {
 	uint64_t owner;    /* the kernel's id for the process or open file that has the lock */
 	bool bytes;        /* fcntl(2); otherwise flock(2) */
 	bool lost;         /* with the session */
+	bool is_given_up;  /* it was lost, and its owner has unlocked it since */
+	pid_t pid;         /* the thread that last took the lock */
 	struct file *file; /* the open file through which the lock was last taken */
 	uint64_t token;    /* token of the lock; 0: unknown, because the reply was lost */
 	struct held_lock *prev, *next; /* in inode->locks */

@@ -15,6 +15,7 @@
 #include "mountpoint.h"
 #include "notify/notify.h"
 #include "ops.h"
+#include "pages.h"
 #include "request.h"
 #include "virtual.h"
 #include "../src/base/clock.h"
@@ -155,6 +156,7 @@ static void close_mount(struct mount *m)
 	virtual_abandon(m);
 	device_close(m, on_handle_closed);
 	in_use_close(m, on_handle_closed);
+	pages_stop(m, on_handle_closed);
 	uv_close((uv_handle_t *)&m->check_timer, on_handle_closed);
 	uv_close((uv_handle_t *)&m->stop_timer, on_handle_closed);
 	if (m->notify != NULL)
@@ -164,7 +166,7 @@ static void close_mount(struct mount *m)
 /* Close a stopping mount as soon as it has no unanswered request. */
 static void close_if_idle(struct mount *m)
 {
-	if (!m->closing && !m->unmounting && m->requests == NULL)
+	if (!m->closing && !m->unmounting && m->requests == NULL && m->pages.removing == 0)
 		close_mount(m);
 }
 
@@ -308,9 +310,9 @@ int mount_start(struct mount **out, uv_loop_t *loop, struct client *c,
 	(void)uv_timer_init(loop, &m->check_timer);
 	(void)uv_timer_init(loop, &m->stop_timer);
 	m->check_timer.data = m->stop_timer.data = m->unmount_work.data = m;
-	m->n_handles = 2 + DEVICE_HANDLES;
+	m->n_handles = 4 + DEVICE_HANDLES;
 	in_use_start(m);
-	m->n_handles++;
+	pages_start(m);
 	if (m->options->notify) {
 		m->notify = notify_start(m);
 		m->n_handles++;

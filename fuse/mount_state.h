@@ -55,6 +55,8 @@ struct request_args {
 	uint64_t ino;        /* the inode that the request reads, changes or syncs; or 0 */
 	uint64_t lock_owner; /* kernel's id of the process whose locks protect the change; or 0 */
 	/* Only for `done`: */
+	void *ctx;
+	unsigned tries;
 	uint64_t size, offset;
 	int open_flags;
 	int close_errno; /* REQUEST_CLOSE: the errno with which close(2) ends */
@@ -69,6 +71,7 @@ struct request {
 	bool own;                 /* sent by the mount itself, without a caller */
 	bool is_change;           /* it changes the cluster's state */
 	bool truncates;           /* the request also truncates args.file (truncation.h) */
+	bool needs_truncation;    /* it carries that truncation, or waits for it */
 	struct request_args args; /* pointers in args.op are valid only in request_start() */
 	/* Directory and name of the entry that the request concerns; otherwise 0 and "". */
 	uint64_t parent;
@@ -136,6 +139,8 @@ struct last_timeout {
 struct last_lookup {
 	pid_t pid;
 	uint64_t ino;
+	uint64_t at_ms;
+	struct fs_attr attr;
 	bool is_removed; /* this mount has removed the inode since; see owned.h */
 };
 
@@ -155,6 +160,24 @@ struct in_use {
 	bool is_pruned;          /* the kernel was able to drop the unused ones among them */
 	struct client_req *sent; /* NULL: no request is unanswered */
 	bool is_report;          /* false: the request only asks for the protocol version */
+};
+
+/* The last lock that a thread has taken; see reading.h. */
+#define MOUNT_LOCKERS 256u
+struct last_lock {
+	pid_t pid;
+	uint64_t seq;
+};
+
+/* The files of which the kernel has pages; see pages.h. */
+struct mount_pages {
+	struct pages *all;
+	uv_timer_t timer;
+	uv_work_t work;
+	uint64_t removing;      /* the inode whose pages `work` removes now; 0: none */
+	uint64_t hold_until_ms; /* the client confirms no revocation before then; 0: it does */
+	uint64_t twin_bytes;
+	uv_close_cb closed;
 };
 
 /* Counters of -o notify since the mount began, as .raft/status shows them. */
@@ -203,6 +226,10 @@ struct mount {
 	struct last_timeout timeouts[MOUNT_TIMEOUTS]; /* by pid */
 	struct last_lookup lookups[MOUNT_LOOKUPS];    /* by pid */
 	struct found_file found[MOUNT_FOUND_FILES];   /* by pid */
+	struct last_lock lockers[MOUNT_LOCKERS];      /* by pid */
+	uint64_t locks_seq;                           /* counts the locks that were granted */
+	uint64_t reading_bytes;                       /* that open files keep; see reading.h */
+	struct mount_pages pages;
 
 	uint64_t n_sent[MOUNT_OP_KINDS_MAX]; /* number of sent requests, by enum fs_op_kind */
 

@@ -29,12 +29,14 @@ void op_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_ino_t n
 
 /* ops_data.c: open files */
 void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
-void op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_file_info *fi);
 void op_write(fuse_req_t req, fuse_ino_t ino, const char *bytes, size_t size, off_t off,
               struct fuse_file_info *fi);
 void op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
 void op_fsync(fuse_req_t req, fuse_ino_t ino, int datasync, struct fuse_file_info *fi);
 void op_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
+
+/* ops_read.c */
+void op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_file_info *fi);
 
 /* ops_lock.c: flock(2) and fcntl(2) locks */
 void op_flock(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, int how);
@@ -65,18 +67,8 @@ void op_removexattr(fuse_req_t req, fuse_ino_t ino, const char *name);
 
 /* ---- what the operations share ---- */
 
-static inline void ops_note_lookup(struct mount *m, pid_t pid, uint64_t ino)
-{
-	m->lookups[(unsigned)pid % MOUNT_LOOKUPS] = (struct last_lookup){.pid = pid, .ino = ino};
-}
-
-/* Whether `ino` is the inode that thread `pid` looked up last. */
-static inline bool ops_was_looked_up(const struct mount *m, pid_t pid, uint64_t ino)
-{
-	const struct last_lookup *l = &m->lookups[(unsigned)pid % MOUNT_LOOKUPS];
-
-	return l->pid == pid && l->ino == ino && !l->is_removed;
-}
+/* ops_meta.c: the lookup that thread `pid` has made last, if it found `ino`; otherwise NULL. */
+const struct last_lookup *ops_last_lookup(const struct mount *m, pid_t pid, uint64_t ino);
 
 /* ops_meta.c: reply with the entry that a lookup has found, or that was created. */
 void ops_reply_entry(struct request *r, const struct fs_attr *attr);
@@ -93,6 +85,9 @@ void ops_learn_root_acl(struct mount *m);
 void file_release(struct mount *m, struct file *f);
 /* ops_data.c: free all open files when the mount ends, because the kernel does not release them. */
 void files_drop_all(struct mount *m);
+
+/* write_back.c: start the WRITE of mapped pages `whole`, but only for their changed bytes. */
+void write_back_start(fuse_req_t req, const struct request_args *whole);
 
 /* ops_lock.c: process `owner` closes a descriptor of `f`. Release the fcntl(2) locks that it has on
  * this inode, then reply with `errnum`. */

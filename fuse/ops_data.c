@@ -1,4 +1,4 @@
-/* Opening, reading, writing and closing files. Files are opened for direct I/O. So each read(2) or
+/* Opening, writing and closing files. Files are opened for direct I/O. So each read(2) or
  * write(2) of up to 1 MiB is one request, and atomic. With the page cache, pages and size could
  * come from different versions of the file. */
 #include "ops.h"
@@ -10,17 +10,28 @@
 #include "in_use.h"
 #include "locks.h"
 #include "owned.h"
+#include "pages.h"
 #include "reply.h"
 #include "request.h"
 #include "virtual.h"
+#include "../src/base/clock.h"
+
+#define LOOKUP_CURRENT_MS 20u /* an older lookup may belong to an earlier system call */
 
 /* ---- open and close ---- */
 
-static void reply_with_handle(struct mount *m, fuse_req_t req, uint64_t ino, int flags)
+static void reply_with_handle(struct mount *m, fuse_req_t req, const struct fs_attr *attr,
+                              int flags)
 {
 	struct fuse_file_info reply = {.flags = flags};
-	struct file *f = file_new(m, ino, flags, fuse_req_ctx(req)->pid, (flags & O_TRUNC) != 0);
+	struct file *f = file_new(m, attr->ino, flags, fuse_req_ctx(req)->pid);
 
+	if ((flags & O_TRUNC) != 0) {
+		truncation_begin(f, attr);
+		f->inode->kernel_size = 0;
+	} else if (f->inode->files == f) {
+		f->inode->kernel_size = attr->size;
+	}
 	f->uid = fuse_req_ctx(req)->uid;
 	file_fill_reply(m, f, &reply);
 	if (fuse_reply_open(req, &reply) != 0) /* open(2) was interrupted, so free `f` */
@@ -32,7 +43,15 @@ static void open_checked_done(struct request *r, const struct fs_result *res)
 	if (!in_use_may_open(r->mount, r->caller, &res->attr))
 		request_reply_code(r, ESTALE);
 	else
-		reply_with_handle(r->mount, request_take(r), res->attr.ino, r->args.open_flags);
+		reply_with_handle(r->mount, request_take(r), &res->attr, r->args.open_flags);
+}
+
+/* A truncation needs the attributes at the time of open(2). */
+static bool is_good_for_truncation(struct mount *m, const struct last_lookup *l)
+{
+	const struct inode *i = inode_find(&m->inodes, l->ino);
+
+	return (i == NULL || i->files == NULL) && clock_mono_ms() - l->at_ms <= LOOKUP_CURRENT_MS;
 }
 
 /* An open(2) by name sends no request, because the kernel has just looked the name up. By a file
@@ -47,13 +66,15 @@ void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	        .open_flags = fi->flags,
 	};
 	struct mount *m = mount_of(req);
+	const struct last_lookup *l = ops_last_lookup(m, fuse_req_ctx(req)->pid, ino);
 
 	if (virtual_is(ino))
 		virtual_open(m, req, ino, fi);
 	else if (m->stale && ((fi->flags & O_ACCMODE) != O_RDONLY || (fi->flags & O_TRUNC) != 0))
 		(void)fuse_reply_err(req, EROFS);
-	else if (ops_was_looked_up(m, fuse_req_ctx(req)->pid, ino) && !owned_is_removing(m, ino))
-		reply_with_handle(m, req, ino, fi->flags);
+	else if (l != NULL && !owned_is_removing(m, ino) &&
+	         ((fi->flags & O_TRUNC) == 0 || is_good_for_truncation(m, l)))
+		reply_with_handle(m, req, &l->attr, fi->flags);
 	else
 		request_start(m, req, &a);
 }
@@ -86,30 +107,19 @@ static void remove_if_owned(struct mount *m, struct inode *i)
 	request_start(m, NULL, &a);
 }
 
-void file_release(struct mount *m, struct file *f)
+static void end_file(struct mount *m, struct file *f)
 {
 	struct inode *i = f->inode;
 
-	RFS_MAGIC_CHECK(f, FILE_MAGIC);
-	if (i == NULL) {
-		file_free_plain(m, f);
-		return;
-	}
 	i->n_users++;
 	DL_DELETE(i->files, f);
 	if (i->truncation != NULL && i->truncation->args.file == f)
 		i->truncation->args.file = NULL;
-	if (f->must_truncate) {
-		i->n_must_truncate--;
-		/* close(2) did not truncate if the file seemed to have another descriptor. */
-		if (!f->superseded && !f->write_unanswered && !i->kept && i->truncation == NULL)
-			start_own(m, &(struct fs_op){.kind = FS_OP_WRITE,
-			                             .ino = i->ino,
-			                             .flags = FS_F_TRUNC | file_kill_suid(f->uid)});
-	}
+	reading_end(m, &f->reading);
+	if (i->files == NULL)
+		pages_end(m, i);
 	if (i->files == NULL && i->may_be_owned)
 		remove_if_owned(m, i);
-	/* Unlock after truncating, or the truncation could remove the next lock holder's data. */
 	lock_end_file(m, f);
 	if (i->files == NULL && i->kept) {
 		i->kept = false;
@@ -118,6 +128,31 @@ void file_release(struct mount *m, struct file *f)
 	file_free(f);
 	i->n_users--;
 	inode_free_if_unused(&m->inodes, i);
+}
+
+static void release_done(struct request *r, const struct fs_result *res)
+{
+	(void)res;
+	end_file(r->mount, r->args.file);
+}
+
+/* close(2) did not truncate if the file seemed to have another descriptor. That must happen before
+ * the file's locks end. */
+void file_release(struct mount *m, struct file *f)
+{
+	struct request_args a = {
+	        .kind = REQUEST_QUIET, .done = release_done, .handles_errors = true, .file = f};
+
+	RFS_MAGIC_CHECK(f, FILE_MAGIC);
+	if (f->inode == NULL) {
+		file_free_plain(m, f);
+	} else if (f->truncation.state == TRUNCATION_PENDING) {
+		a.ino = f->inode->ino;
+		f->is_released = true;
+		request_start(m, NULL, &a);
+	} else {
+		end_file(m, f);
+	}
 }
 
 void files_drop_all(struct mount *m)
@@ -132,7 +167,7 @@ void files_drop_all(struct mount *m)
 			file_free(f);
 		}
 		held_locks_remove_all(i);
-		i->n_must_truncate = 0;
+		pages_end(m, i);
 		i->kept = false;
 		i->n_users--;
 		inode_free_if_unused(&m->inodes, i);
@@ -148,36 +183,12 @@ void op_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	(void)fuse_reply_err(req, 0);
 }
 
-/* ---- read and write ---- */
-
-static void read_done(struct request *r, const struct fs_result *res)
-{
-	(void)fuse_reply_buf(request_take(r), res->data,
-	                     res->data_len < r->args.size ? res->data_len : r->args.size);
-}
-
-void op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_file_info *fi)
-{
-	struct file *f = file_of(fi);
-	const struct request_args a = {
-	        .op = {.kind = FS_OP_READ,
-	               .ino = ino,
-	               .range = {.offset = (uint64_t)off,
-	                         .size = size < FS_READ_BYTES_MAX ? size : FS_READ_BYTES_MAX}},
-	        .done = read_done,
-	        .file = f,
-	        .ino = ino,
-	        .size = size,
-	};
-
-	if (virtual_is(ino))
-		virtual_read(req, size, off, fi);
-	else
-		request_start(mount_of(req), req, &a);
-}
+/* ---- write ---- */
 
 static void write_done(struct request *r, const struct fs_result *res)
 {
+	if (r->args.op.write.offset + r->args.size > r->inode->kernel_size)
+		r->inode->kernel_size = r->args.op.write.offset + r->args.size;
 	(void)res;
 	(void)fuse_reply_write(request_take(r), r->args.size);
 }
@@ -207,6 +218,8 @@ void op_write(fuse_req_t req, fuse_ino_t ino, const char *bytes, size_t size, of
 		(void)fuse_reply_err(req, EACCES);
 	else if (size > FS_WRITE_BYTES_MAX) /* never: the kernel knows this limit (max_write) */
 		(void)fuse_reply_err(req, EIO);
+	else if (fi->writepage != 0)
+		write_back_start(req, &a);
 	else
 		request_start(mount_of(req), req, &a);
 }
@@ -234,8 +247,7 @@ void op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 
 	if (virtual_is(ino))
 		(void)fuse_reply_err(req, 0);
-	else if (!a.file->must_truncate || a.file->write_unanswered ||
-	         file_is_held_by(m, a.file, fuse_req_ctx(req)->pid))
+	else if (!truncation_note_close(m, a.file, fuse_req_ctx(req)->pid))
 		lock_end_process(m, req, a.file, a.lock_owner, 0);
 	else
 		request_start(m, req, &a);

@@ -8,6 +8,7 @@
 #include <utlist.h>
 #include "handle.h"
 #include "locks.h"
+#include "pages.h"
 #include "reply.h"
 #include "request.h"
 #include "virtual.h"
@@ -39,6 +40,9 @@ static void lock_done(struct request *r, const struct fs_result *res)
 	} else if (res->err == 0 || !is_outcome_known(res->err)) {
 		l = held_lock_find_or_add(r->args.file, op->lock_owner, bytes);
 		l->token = res->err == 0 ? res->value : bytes ? l->token : 0;
+		l->pid = r->caller;
+		reading_end(r->mount, &r->args.file->reading);
+		reading_note_lock(r->mount, r->caller);
 	} else if (l != NULL && !bytes && res->err == -EAGAIN) {
 		/* As in Linux, a failed conversion of a flock(2) lock releases the lock. */
 		held_lock_remove(i, l);
@@ -132,9 +136,10 @@ static void start_lock_op(fuse_req_t req, struct file *f, const struct fs_op *op
 	                               .done = unlocks ? unlock_done : lock_done,
 	                               .handles_errors = true,
 	                               .file = f};
-	const struct held_lock *l =
-	        held_lock_find(f->inode, op->lock_owner, lock_op_is_of_bytes(op));
+	struct held_lock *l = held_lock_find(f->inode, op->lock_owner, lock_op_is_of_bytes(op));
 
+	if (unlocks && l != NULL && l->lost && op->lock.offset == 0 && op->lock.size == 0)
+		l->is_given_up = true;
 	if (!unlocks && l != NULL && l->lost)
 		(void)fuse_reply_err(req, ESTALE);
 	else if (unlocks && (l == NULL || l->lost) && f->inode->lock_requests == NULL)
@@ -169,6 +174,13 @@ static void set_range(struct fs_op *op, const struct flock *lock)
 		op->flags |= FS_F_LOCK_SHARED;
 }
 
+/* Whether processes may share memory through the file. Other hosts would not see it in time. */
+static bool is_mapped(const struct mount *m, const struct inode *i)
+{
+	return i->pages != NULL && i->pages->is_writable &&
+	       client_protocol_version(m->client) >= FS_VERSION_0_2;
+}
+
 void op_setlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct flock *lock,
               int sleep)
 {
@@ -184,6 +196,8 @@ void op_setlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct 
 	set_range(&op, lock);
 	if (sleep != 0 && op.kind == FS_OP_LOCK)
 		op.flags |= FS_F_LOCK_WAIT;
+	if (op.kind == FS_OP_LOCK && is_mapped(mount_of(req), file_of(fi)->inode))
+		op.flags |= FS_F_MAPPED;
 	start_lock_op(req, file_of(fi), &op);
 }
 

@@ -18,13 +18,26 @@
 #include "request.h"
 #include "truncation.h"
 #include "virtual.h"
+#include "../src/base/clock.h"
+
+const struct last_lookup *ops_last_lookup(const struct mount *m, pid_t pid, uint64_t ino)
+{
+	const struct last_lookup *l = &m->lookups[(unsigned)pid % MOUNT_LOOKUPS];
+
+	return l->pid == pid && l->ino == ino && !l->is_removed ? l : NULL;
+}
 
 void ops_reply_entry(struct request *r, const struct fs_attr *attr)
 {
 	struct mount *m = r->mount;
+	struct inode *i = inode_find(&m->inodes, attr->ino);
+	pid_t pid = fuse_req_ctx(r->req)->pid;
 	struct fuse_entry_param e;
 
-	ops_note_lookup(m, fuse_req_ctx(r->req)->pid, attr->ino);
+	m->lookups[(unsigned)pid % MOUNT_LOOKUPS] =
+	        (struct last_lookup){pid, attr->ino, clock_mono_ms(), *attr, false};
+	if (i != NULL)
+		i->kernel_size = attr->size;
 	reply_entry(&e, &m->view, attr);
 	if (fuse_reply_entry(request_take(r), &e) != 0)
 		return;
@@ -113,11 +126,12 @@ static void reply_attr_done(struct request *r, const struct fs_result *res)
 	kernel_inodes_update(&m->kernel_inodes, &res->attr);
 	reply_stat(&st, &res->attr);
 	i = inode_find(&m->inodes, res->attr.ino);
-	if (i != NULL && i->n_must_truncate > 0 &&
-	    truncation_is_pending_for(i, fuse_req_ctx(r->req)->pid)) {
+	if (i != NULL && truncation_is_pending_for(i, fuse_req_ctx(r->req)->pid)) {
 		st.st_size = 0;
 		st.st_blocks = 0;
 	}
+	if (i != NULL)
+		i->kernel_size = (uint64_t)st.st_size;
 	(void)fuse_reply_attr(request_take(r), &st, 0.0);
 }
 

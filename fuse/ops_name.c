@@ -123,15 +123,16 @@ static void file_created_done(struct request *r, const struct fs_result *res)
 	struct mount *m = r->mount;
 	struct fuse_entry_param e;
 	struct file *f;
-	bool truncate;
 
 	if (needs_permission_check(r, res)) {
 		remember_found_file(r, res->attr.ino);
 		request_reply_code(r, ESTALE);
 		return;
 	}
-	truncate = (fi.flags & O_TRUNC) != 0 && res->attr.size > 0;
-	f = file_new(m, res->attr.ino, fi.flags, fuse_req_ctx(r->req)->pid, truncate);
+	f = file_new(m, res->attr.ino, fi.flags, fuse_req_ctx(r->req)->pid);
+	f->inode->kernel_size = res->attr.size;
+	if ((fi.flags & O_TRUNC) != 0 && res->attr.size > 0)
+		truncation_begin(f, &res->attr);
 	f->uid = fuse_req_ctx(r->req)->uid;
 	if (has_tmpfile_flag(r))
 		f->inode->kept = f->inode->nameless = true;
@@ -206,6 +207,16 @@ static uint64_t keep_open_inode(struct mount *m, fuse_ino_t parent, const char *
 	return i->ino;
 }
 
+/* If `name` is locked on this mount, removing or replacing it may depend on that lock. */
+static void depend_on_locks(struct mount *m, struct request_args *a, fuse_ino_t parent,
+                            const char *name)
+{
+	const struct inode *i = inode_find_open(&m->inodes, parent, fs_str_of(name));
+
+	if (i != NULL && i->locks != NULL)
+		a->ino = a->op.ino = i->ino;
+}
+
 /* Forget a removed or renamed name. The kernel looks up both names of a rename(2) again. */
 static void name_removed_done(struct request *r, const struct fs_result *res)
 {
@@ -224,6 +235,7 @@ static void remove_name(fuse_req_t req, fuse_ino_t parent, const char *name, enu
 	if (refuse_name(req, parent, name, EACCES))
 		return;
 	a.op.entry.keep_ino = keep_open_inode(mount_of(req), parent, name);
+	depend_on_locks(mount_of(req), &a, parent, name);
 	request_start(mount_of(req), req, &a);
 }
 
@@ -261,5 +273,7 @@ void op_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_ino_t n
 	}
 	if ((flags & RENAME_EXCHANGE) == 0)
 		a.op.entry.keep_ino = keep_open_inode(mount_of(req), newparent, newname);
+	depend_on_locks(mount_of(req), &a, parent, name);
+	depend_on_locks(mount_of(req), &a, newparent, newname);
 	request_start(mount_of(req), req, &a);
 }

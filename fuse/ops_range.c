@@ -111,7 +111,8 @@ void op_copy_file_range(fuse_req_t req, fuse_ino_t from, off_t from_off,
 	 * a pending truncation, the first read request sends it. */
 	if (flags != 0)
 		(void)fuse_reply_err(req, EINVAL);
-	else if (virtual_is(from) || virtual_is(to) || file_of(from_fi)->must_truncate)
+	else if (virtual_is(from) || virtual_is(to) ||
+	         file_of(from_fi)->truncation.state == TRUNCATION_PENDING)
 		(void)fuse_reply_err(req, EOPNOTSUPP);
 	else
 		request_start(mount_of(req), req, &a);

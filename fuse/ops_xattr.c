@@ -193,7 +193,7 @@ static void get_version(fuse_req_t req, fuse_ino_t ino, size_t size)
 	                                     .size = size});
 }
 
-/* See file_answers_capability(). */
+/* See truncation_answers_capability(). */
 static bool is_capability_check(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 {
 	const struct inode *i;
@@ -201,7 +201,7 @@ static bool is_capability_check(fuse_req_t req, fuse_ino_t ino, const char *name
 	if (size != 0 || strcmp(name, "security.capability") != 0)
 		return false;
 	i = inode_find(&mount_of(req)->inodes, ino);
-	return i != NULL && file_answers_capability(i, fuse_req_ctx(req)->pid);
+	return i != NULL && truncation_answers_capability(i, fuse_req_ctx(req)->pid);
 }
 
 void op_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)

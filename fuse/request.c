@@ -162,13 +162,14 @@ static void resume_request(struct request *r)
 
 /* A truncation of inode `i` has ended with `code`. Continue the requests that waited for it, until
  * one of them truncates the inode again. `was_alone`: the mount sent the truncation only because of
- * these requests, and if it failed, they fail with the same code. */
-static void resume_after_truncation(struct inode *i, int code, bool was_alone)
+ * these requests, and if it failed, they fail with the same code. But a lost lock concerns only the
+ * requests of the open file `f`. */
+static void resume_after_truncation(struct inode *i, const struct file *f, int code, bool was_alone)
 {
 	struct request *r;
 
 	while (i->truncation == NULL && (r = i->truncation_waiters) != NULL && !r->mount->closing) {
-		if (was_alone && code != 0)
+		if (was_alone && code != 0 && (code != -ESTALE || r->args.file == f))
 			request_fail(r, code);
 		else
 			resume_request(r);
@@ -234,6 +235,10 @@ static void request_end(struct request *r, const struct fs_result *res)
 	if (must_report(r, code))
 		report_failure(r, code);
 	timeouts_note_end(r, code);
+	if (i != NULL)
+		truncation_note_end(r, &shown);
+	if (f != NULL && file_op_changes_contents(&r->args.op))
+		reading_end(m, &f->reading);
 	if (shown.has_attr)
 		view_attr(&m->view, &shown.attr);
 	if (r->args.done != NULL && (code == 0 || r->args.handles_errors))
@@ -245,12 +250,8 @@ static void request_end(struct request *r, const struct fs_result *res)
 	free(r->waiting_op);
 	free(r);
 	if (i != NULL) {
-		if (truncates && code == 0)
-			truncation_applied(i, f);
-		else if (truncates && !was_alone && f != NULL && last_error_is_for(code))
-			f->write_unanswered = true;
 		if (truncates)
-			resume_after_truncation(i, code, was_alone);
+			resume_after_truncation(i, f, code, was_alone);
 		end_fsyncs(i);
 		resume_waiters(i);
 		i->n_users--;
@@ -567,12 +568,12 @@ static void on_result(void *ctx, const struct fs_result *res)
 		request_end(r, res);
 }
 
-/* Send the pending truncation of `f` without data, as an empty write. */
+/* Send the pending truncation of `f` alone. */
 static void start_truncation(struct mount *m, struct file *f)
 {
 	const struct request_args a = {
 	        .kind = REQUEST_TRUNCATION,
-	        .op = {.kind = FS_OP_WRITE, .ino = f->inode->ino, .flags = file_kill_suid(f->uid)},
+	        .op = truncation_op(m, f),
 	        .file = f,
 	        .ino = f->inode->ino,
 	};
@@ -598,8 +599,7 @@ static void send_or_wait(struct request *r, struct fs_op *op)
 
 	if ((locks_must_wait(r) || owned_must_wait(r)) && route_of(r) != AVAILABLE_REFUSE) {
 		wait_for_others(r, op);
-	} else if (r->inode != NULL && r->args.ino != 0 &&
-	           truncation_must_wait(r, op, &truncate_first)) {
+	} else if (r->inode != NULL && truncation_must_wait(r, op, &truncate_first)) {
 		enter_queue(r, op, &r->inode->truncation_waiters);
 		if (truncate_first != NULL)
 			start_truncation(r->mount, truncate_first);
@@ -659,6 +659,8 @@ void request_start(struct mount *m, fuse_req_t req, const struct request_args *a
 	struct request *r;
 
 	if (req != NULL && (m->closing || fuse_req_interrupted(req))) {
+		if (a->file != NULL && file_op_changes_contents(&op))
+			truncation_fail(a->file);
 		/* For an interrupted request, fuse_req_interrupt_func() would call on_interrupt()
 		 * while libfuse holds a mutex. So reply without calling it. */
 		(void)fuse_reply_err(req, m->closing ? ENOTCONN : EINTR);

@@ -1,61 +1,71 @@
-/* Decides when a file that was opened with O_TRUNC is emptied: if possible, together with the first
- * write. */
+/* Decides when a file that was opened with O_TRUNC is emptied. */
 #include "truncation.h"
 
+#include <errno.h>
 #include <utlist.h>
 #include "handle.h"
 
-static void drop_truncation(struct file *f)
+static bool is_pending(const struct file *f)
 {
-	f->must_truncate = f->superseded = false;
-	f->inode->n_must_truncate--;
+	return f != NULL && f->truncation.state == TRUNCATION_PENDING;
 }
 
-static bool reads_contents(const struct fs_op *op)
+static void drop_if_overtaken(struct file *f)
 {
-	return op->kind == FS_OP_READ || op->kind == FS_OP_SEEK;
+	if (f != NULL && f->truncation.state == TRUNCATION_OVERTAKEN)
+		f->truncation.state = TRUNCATION_NONE;
 }
 
-/* Returns the file that `pid` opened with O_TRUNC, if it is not truncated yet. `pid` is 0 if the
- * process belongs to another PID namespace. */
-static struct file *find_opened_by(const struct inode *i, pid_t pid)
+static bool has_new_operations(const struct mount *m)
+{
+	return client_protocol_version(m->client) >= FS_VERSION_0_2;
+}
+
+void truncation_begin(struct file *f, const struct fs_attr *attr)
+{
+	f->truncation = (struct truncation){.state = TRUNCATION_PENDING,
+	                                    .version = attr->version,
+	                                    .size = attr->size,
+	                                    .mtime_ns = attr->mtime_ns,
+	                                    .newest_pid = process_newest()};
+}
+
+/* ---- before a request ---- */
+
+static bool can_carry(const struct request *r, const struct fs_op *op)
+{
+	if (op->kind == FS_OP_WRITE)
+		return r->args.kind != REQUEST_WRITE_BACK;
+	return file_op_changes_contents(op) && has_new_operations(r->mount) &&
+	       (op->kind != FS_OP_COPY || op->range.from_ino != op->ino);
+}
+
+static struct file *find_opened_by(const struct inode *i, pid_t tid)
 {
 	struct file *f;
 
 	DL_FOREACH (i->files, f) {
-		if (f->must_truncate && !f->superseded && f->pid == pid && pid != 0)
+		if (is_pending(f) && f->pid == tid && tid != 0)
 			return f;
 	}
 	return NULL;
 }
 
-/* Returns a file that the caller of `r` opened or inherited, and that is not truncated yet. */
-static struct file *find_held_by_caller(const struct request *r)
+/* Returns the open file whose pending truncation must be applied before `op`; NULL: none. */
+static struct file *find_pending_before(const struct request *r, const struct fs_op *op)
 {
-	struct file *f = find_opened_by(r->inode, r->caller);
+	bool changes = file_op_changes_contents(op);
+	struct file *f;
 
-	if (f != NULL || r->caller == 0)
-		return f;
-	DL_FOREACH (r->inode->files, f) {
-		if (f->must_truncate && !f->superseded && file_is_held_by(r->mount, f, r->caller))
-			return f;
-	}
-	return NULL;
-}
-
-/* Returns the open file whose truncation must be applied before `op`; NULL: none. */
-static struct file *find_truncation_before(const struct request *r, const struct fs_op *op)
-{
-	struct file *f = r->args.file;
-
-	if (f != NULL && f->must_truncate)
-		return f;
-	if (!file_op_changes_contents(op))
+	if (is_pending(r->args.file))
+		return r->args.file;
+	if (!changes && op->kind != FS_OP_READ && op->kind != FS_OP_SEEK &&
+	    op->kind != FS_OP_UNLOCK)
 		return NULL;
 	DL_FOREACH (r->inode->files, f) {
-		if (f->superseded)
-			drop_truncation(f);
-		if (f->must_truncate)
+		if (is_pending(f) &&
+		    (changes || f->is_released || (r->caller != 0 && f->pid == r->caller) ||
+		     file_is_held_by(r->mount, f, r->caller) == PROCESS_YES))
 			return f;
 	}
 	return NULL;
@@ -63,43 +73,127 @@ static struct file *find_truncation_before(const struct request *r, const struct
 
 bool truncation_must_wait(struct request *r, struct fs_op *op, struct file **send_first)
 {
+	struct file *f = r->args.file, *other;
+	bool changes = file_op_changes_contents(op);
 	struct inode *i = r->inode;
-	struct file *f = r->args.file, *first = NULL;
 
 	*send_first = NULL;
-	if (f != NULL && f->superseded && op->kind != FS_OP_WRITE)
-		drop_truncation(f);
-	if (i->n_must_truncate > 0 && reads_contents(op))
-		first = find_held_by_caller(r);
-	if (first == NULL && !file_op_changes_contents(op) && (f == NULL || !f->must_truncate))
+	if (r->args.ino == 0 && op->kind != FS_OP_UNLOCK)
 		return false;
-	if (i->truncation != NULL)
-		return true;
-	if (first == NULL && i->n_must_truncate > 0)
-		first = find_truncation_before(r, op);
-	if (first == NULL)
-		return false;
-	if (first == f && op->kind == FS_OP_WRITE) {
-		op->flags |= FS_F_TRUNC;
-		r->truncates = true;
+	if (!can_carry(r, op))
+		drop_if_overtaken(f);
+	if (i->truncation != NULL) {
+		r->needs_truncation = is_pending(f);
+		return changes || find_pending_before(r, op) != NULL;
+	}
+	if (r->args.kind == REQUEST_TRUNCATION ||
+	    (f != NULL && f->truncation.state != TRUNCATION_NONE && can_carry(r, op))) {
+		op->flags |= r->args.kind == REQUEST_TRUNCATION ? 0 : FS_F_TRUNC;
+		r->truncates = r->needs_truncation = true;
 		i->truncation = r;
 		return false;
 	}
-	*send_first = first;
-	return true;
+	DL_FOREACH (changes ? i->files : NULL, other)
+		drop_if_overtaken(other);
+	*send_first = find_pending_before(r, op);
+	if (changes && f != NULL && f->truncation.state == TRUNCATION_FAILED)
+		*send_first = f;
+	r->needs_truncation = f != NULL && *send_first == f;
+	return *send_first != NULL;
 }
 
-void truncation_applied(struct inode *i, struct file *f)
+struct fs_op truncation_op(const struct mount *m, const struct file *f)
+{
+	const struct truncation *t = &f->truncation;
+	struct fs_op op = {.kind = FS_OP_SETATTR,
+	                   .ino = f->inode->ino,
+	                   .flags = file_kill_suid(f->uid),
+	                   .attr = {.valid = FS_SET_SIZE | (t->mtime_was_set ? FS_SET_MTIME : 0),
+	                            .mtime_ns = t->mtime_ns}};
+
+	/* With read=local, the attributes at open(2) may already have been old. */
+	if (has_new_operations(m) && m->options->read != READ_LOCAL) {
+		op.flags |= FS_F_DEFERRED;
+		op.version = t->version;
+		op.attr.size = t->size;
+	}
+	return op;
+}
+
+/* ---- after a request ---- */
+
+static void note_applied(struct inode *i, struct file *f)
 {
 	struct file *other;
 
-	if (f != NULL && f->must_truncate)
-		drop_truncation(f);
-	DL_FOREACH (i->files, other)
-		other->superseded = other->must_truncate;
+	if (f != NULL)
+		f->truncation.state = TRUNCATION_NONE;
+	DL_FOREACH (i->files, other) {
+		if (is_pending(other))
+			other->truncation.state = TRUNCATION_OVERTAKEN;
+	}
 }
 
-bool truncation_is_pending_for(const struct inode *i, pid_t pid)
+static void note_mtime_set(struct inode *i, int64_t mtime_ns)
 {
-	return find_opened_by(i, pid) != NULL;
+	struct file *f;
+
+	DL_FOREACH (i->files, f) {
+		f->truncation.mtime_ns = mtime_ns;
+		f->truncation.mtime_was_set = true;
+	}
+}
+
+void truncation_fail(struct file *f)
+{
+	if (f->truncation.state != TRUNCATION_NONE)
+		f->truncation.state = TRUNCATION_FAILED;
+}
+
+void truncation_note_end(const struct request *r, const struct fs_result *res)
+{
+	struct file *f = r->args.file;
+	/* A truncation alone may fail for the sake of another file's request. It then stays
+	 * pending, unless its lock is lost. */
+	bool has_failed = r->args.kind == REQUEST_TRUNCATION ? res->err == -ESTALE : res->err != 0;
+
+	if (r->truncates && res->err == 0)
+		note_applied(r->inode, f);
+	else if (res->err == 0 && (r->args.op.attr.valid & (FS_SET_MTIME | FS_SET_MTIME_NOW)) != 0)
+		note_mtime_set(r->inode, res->attr.mtime_ns);
+	else if (has_failed && f != NULL &&
+	         (r->needs_truncation || file_op_changes_contents(&r->args.op)))
+		truncation_fail(f);
+}
+
+bool truncation_note_close(const struct mount *m, struct file *f, pid_t tid)
+{
+	bool was_closed = f->truncation.was_closed;
+	enum process_answer held;
+
+	if (!is_pending(f))
+		return false;
+	f->truncation.was_closed = true;
+	held = file_is_held_after_close(m, f, tid, f->truncation.newest_pid);
+	return held == PROCESS_NO || (held == PROCESS_UNKNOWN && was_closed);
+}
+
+/* ---- questions of the kernel ---- */
+
+bool truncation_is_pending_for(const struct inode *i, pid_t tid)
+{
+	return find_opened_by(i, tid) != NULL;
+}
+
+bool truncation_answers_capability(const struct inode *i, pid_t tid)
+{
+	struct file *f;
+
+	DL_FOREACH (i->files, f) {
+		if (f->pid == tid && is_pending(f) && !f->truncation.capability_asked) {
+			f->truncation.capability_asked = true;
+			return true;
+		}
+	}
+	return false;
 }

@@ -1,26 +1,24 @@
-/* Pending truncations. open(O_TRUNC) does not truncate at once: the mount sends the truncation
- * together with the first write. So `echo x > file` is one entry of the log, and no reader sees the
- * file empty.
+/* open(O_TRUNC) does not truncate at once. The truncation travels with the first change through the
+ * open file. So `echo x > file` is one entry of the log, which happens completely or not at all.
  *
- * An open file keeps its truncation pending until one of these sends it:
- *   - its first write, together with the data;
- *   - another operation through the same open file that depends on it: read, ftruncate, fsync;
- *   - a change of the inode through another open file of this mount;
- *   - a read of the inode by a process that holds the open file;
- *   - close(2).
- * An inode has one truncation under way at a time, and requests that depend on it wait for its
- * reply. If it fails, it stays pending. But if the first write fails for lack of a quorum, close(2)
- * does not send the truncation: a failed `echo x > file` must not leave the file empty.
+ *                                     PENDING          OVERTAKEN        FAILED
+ *   a change through this file        carries it       carries it       carries it
+ *   read, fsync, unlock, last close   send it first    -> NONE          -
+ *   a change through another file     sends it first   -> NONE          -
+ *   another open file truncates       -> OVERTAKEN     -                -
+ *   the truncation is applied         -> NONE          -> NONE          -> NONE
+ *   a request that needed it fails    -> FAILED        -> FAILED        -
  *
- * Suppose that a file is opened twice with O_TRUNC, and that the first of the two truncates it and
- * writes. The truncation of the second is then superseded: it would remove contents that are newer
- * than its open(2). Only its first write still sends it, so that after two `echo x > file` the file
- * contains one complete result. Any other operation drops a superseded truncation.
+ * So a program that was told of a failure never loses the old contents by closing the file. Of two
+ * concurrent `echo x > file`, the later write replaces the whole file.
  *
- * For `echo x > file`, a shell opens the file, duplicates the descriptor, and closes the first one
- * before the command writes. The kernel reports each close(2), but not which one is the last. So
- * close(2) leaves the truncation pending while /proc/PID/fdinfo shows that the process still has a
- * descriptor of the file. If the mount cannot find out, close(2) sends the truncation.
+ * A truncation that is sent alone has the token of the file's lock, and FS_F_DEFERRED: it spares
+ * whatever any host has done to the file since open(2). An inode has one truncation under way at a
+ * time, and requests that depend on it wait for the reply.
+ *
+ * The kernel reports each close(2), but not which one is the last. So the mount searches /proc for
+ * another descriptor. If that fails, it assumes that only the first close(2) is not the last, as in
+ * a shell. If it was the last after all, the truncation follows a moment after close(2).
  *
  * These functions only decide. request.c sends the requests. */
 #ifndef RFS_FUSE_TRUNCATION_H
@@ -28,16 +26,50 @@
 
 #include "mount_state.h"
 
+enum truncation_state {
+	TRUNCATION_NONE,
+	TRUNCATION_PENDING,
+	TRUNCATION_OVERTAKEN,
+	TRUNCATION_FAILED,
+};
+
+struct truncation {
+	enum truncation_state state;
+	uint64_t version, size; /* of the inode at open(2) */
+	int64_t mtime_ns;       /* the same, or as a process on this host has set it since */
+	bool mtime_was_set;
+	bool was_closed;       /* at least one descriptor */
+	bool capability_asked; /* see truncation_answers_capability() */
+	pid_t newest_pid;      /* at open(2); only later processes can have inherited the file */
+};
+
+/* `f` was opened with O_TRUNC while its inode had the attributes `attr`. */
+void truncation_begin(struct file *f, const struct fs_attr *attr);
+
 /* Whether `r` must wait for a truncation before `op` is sent. Then *send_first is the open file
  * whose truncation has to be sent now, or NULL if one is under way. If `r` need not wait, `op` may
  * now contain FS_F_TRUNC. */
 bool truncation_must_wait(struct request *r, struct fs_op *op, struct file **send_first);
 
-/* Record that inode `i` was truncated through the open file `f`; NULL: this file is closed. */
-void truncation_applied(struct inode *i, struct file *f);
+/* The operation that sends the truncation of `f` alone. */
+struct fs_op truncation_op(const struct mount *m, const struct file *f);
 
-/* Whether process `pid` opened the inode with O_TRUNC and has not written yet. Only that process
- * must see size 0. (The kernel does not say which descriptor an fstat(2) used.) */
-bool truncation_is_pending_for(const struct inode *i, pid_t pid);
+/* Called for each request with an inode, before the reply. */
+void truncation_note_end(const struct request *r, const struct fs_result *res);
+
+/* A request that needed the truncation of `f` has failed. */
+void truncation_fail(struct file *f);
+
+/* Thread `tid` closes a descriptor of `f`. Returns whether the truncation must be sent now. */
+bool truncation_note_close(const struct mount *m, struct file *f, pid_t tid);
+
+/* Whether thread `tid` opened the inode with O_TRUNC and has not written yet. Only that thread must
+ * see size 0. (The kernel does not say which descriptor an fstat(2) used.) */
+bool truncation_is_pending_for(const struct inode *i, pid_t tid);
+
+/* Whether to answer the kernel that inode `i` has no security.capability attribute. In an open(2)
+ * with O_TRUNC, the kernel asks for it in order to remove it, but the truncation removes it anyway.
+ * True once for each file that thread `tid` opened in this way. */
+bool truncation_answers_capability(const struct inode *i, pid_t tid);
 
 #endif

@@ -43,6 +43,20 @@ void client_allow_caching(struct client_req *r)
 	r->may_cache = true;
 }
 
+void client_on_drop(struct client *c, client_drop_cb cb, void *ctx)
+{
+	if (c->lease != NULL)
+		lease_on_drop(c->lease, cb, ctx);
+}
+
+void client_hold_confirmations(struct client *c, bool hold)
+{
+	if (c->lease == NULL)
+		return;
+	lease_hold_reports(c->lease, hold);
+	client_schedule(c);
+}
+
 void caching_prepare(struct client_req *r, const struct link *l, struct wire_request *q)
 {
 	struct client *c = r->client;

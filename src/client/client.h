@@ -105,6 +105,13 @@ bool client_answer_cached(struct client *c, const struct fs_op *op, struct fs_re
  * prove that the cluster still has a quorum. */
 void client_allow_caching(struct client_req *r);
 
+/* Call `cb` whenever the cache drops an object (base/object.h). `is_revoked`: a change of the object
+ * waits until the client has confirmed that. Of the client's functions, `cb` may call only the next. */
+typedef void (*client_drop_cb)(void *ctx, uint64_t object, bool is_revoked);
+void client_on_drop(struct client *c, client_drop_cb cb, void *ctx);
+/* Confirm no revocation for a moment, because copies of the object exist outside the cache. */
+void client_hold_confirmations(struct client *c, bool hold);
+
 /* Free a request without calling its callback. A change may still take effect. */
 void client_cancel(struct client_req *r);
 /* End a request as if its deadline had passed. The next turn of the loop calls its callback. */

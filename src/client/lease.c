@@ -26,7 +26,9 @@ struct client_lease {
 	uint64_t epoch; /* grows whenever the mount gives up its lease */
 	uint64_t seen;  /* serial number of the leader's last message in this epoch */
 	uint64_t until_ms, renew_at_ms;
-	bool must_report;
+	bool must_report, holds_reports;
+	void (*on_drop)(void *ctx, uint64_t object, bool is_revoked);
+	void *on_drop_ctx;
 	struct buf dropped;
 	struct local_lock *locks;
 	struct lease_counts counts, reported;
@@ -63,6 +65,18 @@ struct lease_counts lease_get_counts(const struct client_lease *l, uint64_t now_
 	counts.objects = cache_objects(l->cache);
 	counts.bytes = cache_bytes(l->cache);
 	return counts;
+}
+
+void lease_on_drop(struct client_lease *l, void (*cb)(void *ctx, uint64_t object, bool is_revoked),
+                   void *ctx)
+{
+	l->on_drop = cb;
+	l->on_drop_ctx = ctx;
+}
+
+void lease_hold_reports(struct client_lease *l, bool hold)
+{
+	l->holds_reports = hold;
 }
 
 /* ---- locks that the leader has delegated to the mount ---- */
@@ -145,6 +159,8 @@ static void drop_object(struct client_lease *l, uint64_t object)
 	struct local_lock *k;
 
 	cache_drop(l->cache, object);
+	if (l->on_drop != NULL)
+		l->on_drop(l->on_drop_ctx, object, false);
 	DL_FOREACH (l->locks, k)
 		if (object == OBJECT_ALL || object == object_of_lock(k->claim.ino))
 			k->claim_at_ms = 0;
@@ -159,7 +175,7 @@ static bool may_report(const struct client_lease *l)
 	DL_FOREACH (l->locks, k)
 		if (k->claim_at_ms == 0)
 			return false;
-	return l->leader.session != 0 && l->leader.connection != 0;
+	return !l->holds_reports && l->leader.session != 0 && l->leader.connection != 0;
 }
 
 /* ---- answering ---- */
@@ -218,6 +234,8 @@ void lease_take_revoke(struct client_lease *l, const struct wire_revoke *m)
 	if (!accept_message(l, m->epoch, m->serial))
 		return;
 	drop_object(l, m->object);
+	if (l->on_drop != NULL)
+		l->on_drop(l->on_drop_ctx, m->object, true);
 	l->must_report = true;
 	l->counts.revocations++;
 }

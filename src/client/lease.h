@@ -32,6 +32,11 @@ void lease_follow(struct client_lease *l, const struct lease_leader *leader);
 bool lease_answer(struct client_lease *l, const struct fs_op *op, uint64_t now_ms,
                   struct fs_result *res);
 
+/* See client_on_drop() and client_hold_confirmations(). */
+void lease_on_drop(struct client_lease *l, void (*cb)(void *ctx, uint64_t object, bool is_revoked),
+                   void *ctx);
+void lease_hold_reports(struct client_lease *l, bool hold);
+
 /* ---- sending ---- */
 
 /* Whether `op` may be sent now. If not, ask again after lease_claim_ended(). */

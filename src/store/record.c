@@ -200,7 +200,8 @@ void record_put_inode(struct buf *b, const struct store_inode *n)
 	        [INODE_EXPIRES] = n->expires_ns,
 	        [INODE_XATTRS] = n->xattrs,
 	        [INODE_QUOTA] = n->quota,
-	        [INODE_REWRITTEN_AT] = n->rewritten_at != 0 ? (n->rewritten_at ^ a->version) + 1 : 0,
+	        [INODE_REWRITTEN_AT] =
+	                n->rewritten_at != 0 ? (n->rewritten_at ^ a->version) + 1 : 0,
 	        [INODE_MAPPED_BY] = n->mapped_by,
 	        [INODE_UNLOCKED_AT] = n->unlocked_at,
 	        [INODE_VANISHES_IF_EMPTY] = n->vanishes_if_empty,

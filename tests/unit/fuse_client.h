@@ -1,5 +1,5 @@
 /* Replaces functions of the client library (src/client/), so that tests of fuse/ do not need it.
- * All are empty, except client_session(). */
+ * All are empty, except client_protocol_version() and client_session(). */
 #ifndef RFS_TESTS_FUSE_CLIENT_H
 #define RFS_TESTS_FUSE_CLIENT_H
 
@@ -94,6 +94,27 @@ void client_close(struct client *c, void (*closed)(void *ctx), void *ctx)
 	(void)c;
 	(void)closed;
 	(void)ctx;
+}
+
+void client_on_drop(struct client *c, client_drop_cb cb, void *ctx)
+{
+	(void)c;
+	(void)cb;
+	(void)ctx;
+}
+
+void client_hold_confirmations(struct client *c, bool hold)
+{
+	(void)c;
+	(void)hold;
+}
+
+static uint32_t protocol_version = FS_VERSION_MAX;
+
+uint32_t client_protocol_version(const struct client *c)
+{
+	(void)c;
+	return protocol_version;
 }
 
 uint64_t client_session(const struct client *c)

@@ -66,7 +66,7 @@ void client_get_info(const struct client *c, struct client_info *info)
 
 static void answer(size_t i, int code)
 {
-	const struct fs_result res = {.err = code};
+	const struct fs_result res = {.err = code, .has_attr = true};
 
 	ck_assert(i < n_sent && sent[i].used);
 	sent[i].used = false;
@@ -131,18 +131,22 @@ static void start_fsync(struct file *f, size_t mark)
 
 static struct file *open_truncating(void)
 {
-	return file_new(&m, INO, O_WRONLY | O_TRUNC, 100, true);
+	struct file *f = file_new(&m, INO, O_WRONLY | O_TRUNC, 100);
+
+	truncation_begin(f, &(struct fs_attr){.version = 7, .size = 5});
+	return f;
 }
 
 static struct file *open_plain(void)
 {
-	return file_new(&m, INO, O_RDWR, 200, false);
+	return file_new(&m, INO, O_RDWR, 200);
 }
 
 static void setup(void)
 {
 	m = (struct mount){.magic = MOUNT_MAGIC, .options = &options, .mount_id = -1};
 	n_sent = 0;
+	protocol_version = FS_VERSION_MAX;
 }
 
 static void teardown(void)
@@ -203,8 +207,8 @@ START_TEST(test_a_read_through_the_handle_truncates_first)
 	struct file *f = open_truncating();
 
 	start_read(f, 0);
-	expect_sent(0, FS_OP_WRITE, FS_F_TRUNC);
-	ck_assert_uint_eq(sent[0].op.write.data_len, 0);
+	expect_sent(0, FS_OP_SETATTR, FS_F_DEFERRED);
+	ck_assert(sent[0].op.version == 7 && sent[0].op.attr.size == 5);
 	answer(0, 0);
 	expect_sent(1, FS_OP_READ, 0);
 	answer(1, 0);
@@ -230,8 +234,8 @@ START_TEST(test_a_write_through_another_handle_comes_after_the_truncation)
 	(void)open_truncating();
 	other = open_plain();
 	start_write(other, 0);
-	expect_sent(0, FS_OP_WRITE, FS_F_TRUNC);
-	ck_assert_uint_eq(sent[0].op.write.data_len, 0);
+	expect_sent(0, FS_OP_SETATTR, FS_F_DEFERRED);
+	ck_assert(sent[0].op.version == 7 && sent[0].op.attr.size == 5);
 	answer(0, 0);
 	expect_sent(1, FS_OP_WRITE, 0);
 	ck_assert_uint_eq(sent[1].op.write.data_len, 1);
@@ -255,7 +259,7 @@ END_TEST
 START_TEST(test_a_superseded_truncation_is_sent_only_with_a_first_write)
 {
 	struct file *a = open_truncating(), *b = open_truncating(), *c = open_truncating(),
-	            *d = file_new(&m, INO, O_WRONLY, 100, false);
+	            *d = file_new(&m, INO, O_WRONLY, 100);
 
 	start_write(b, 0);
 	answer(0, 0);
@@ -284,7 +288,7 @@ START_TEST(test_a_close_without_a_write_truncates_and_waits)
 	struct file *f = open_truncating();
 
 	start_flush(f, 0);
-	expect_sent(0, FS_OP_WRITE, FS_F_TRUNC);
+	expect_sent(0, FS_OP_SETATTR, FS_F_DEFERRED);
 	ck_assert_int_eq(ended[0], 1);
 	answer(0, 0);
 	ck_assert_int_eq(ended[0], 0);
@@ -303,14 +307,54 @@ START_TEST(test_requests_that_wait_for_a_truncation_fail_with_it)
 	answer(0, -EIO);
 	ck_assert(ended[0] == -EIO && ended[1] == -EIO);
 	ck_assert_uint_eq(n_sent, 1);
-	ck_assert(f->must_truncate);
+	ck_assert_int_eq(f->truncation.state, TRUNCATION_FAILED);
+}
+END_TEST
+
+START_TEST(test_nothing_but_a_change_sends_a_truncation_that_has_failed)
+{
+	struct file *f = open_truncating();
+
+	start_write(f, 0);
+	answer(0, -EDQUOT);
+	start_fsync(f, 1);
+	start_flush(f, 2);
+	start_write(open_plain(), 3);
+	expect_sent(1, FS_OP_WRITE, 0);
+	answer(1, 0);
+	file_release(&m, f);
+	ck_assert_uint_eq(n_sent, 2);
+}
+END_TEST
+
+START_TEST(test_a_lost_lock_of_a_truncation_does_not_fail_the_write_of_another_file)
+{
+	struct file *f = open_truncating();
+
+	start_write(open_plain(), 0);
+	answer(0, -ESTALE);
+	expect_sent(1, FS_OP_WRITE, 0);
+	ck_assert_int_eq(f->truncation.state, TRUNCATION_FAILED);
+}
+END_TEST
+
+START_TEST(test_protocol_version_1_gets_a_plain_truncation_before_a_copy)
+{
+	struct file *f = open_truncating();
+
+	protocol_version = 1;
+	start(f, 0, &(struct fs_op){.kind = FS_OP_COPY, .ino = INO, .range.from_ino = 3}, false);
+	expect_sent(0, FS_OP_SETATTR, 0);
+	ck_assert(sent[0].op.attr.valid == FS_SET_SIZE && sent[0].op.attr.size == 0);
+	answer(0, 0);
+	expect_sent(1, FS_OP_COPY, 0);
 }
 END_TEST
 
 START_TEST(test_releasing_a_file_without_close_sends_its_truncation)
 {
 	file_release(&m, open_truncating());
-	expect_sent(0, FS_OP_WRITE, FS_F_TRUNC);
+	expect_sent(0, FS_OP_SETATTR, FS_F_DEFERRED);
 	answer(0, 0);
 }
 END_TEST
@@ -370,7 +414,7 @@ START_TEST(test_an_fsync_sends_the_truncation)
 	struct file *f = open_truncating();
 
 	start_fsync(f, 0);
-	expect_sent(0, FS_OP_WRITE, FS_F_TRUNC);
+	expect_sent(0, FS_OP_SETATTR, FS_F_DEFERRED);
 	ck_assert_int_eq(ended[0], 1);
 	answer(0, 0);
 	ck_assert_int_eq(ended[0], 0);
@@ -384,7 +428,7 @@ START_TEST(test_an_fsync_waits_for_its_truncation_when_a_change_before_it_has_en
 	start(other, 0, &(struct fs_op){.kind = FS_OP_SETATTR, .ino = INO}, false);
 	f = open_truncating();
 	start_fsync(f, 1);
-	expect_sent(1, FS_OP_WRITE, FS_F_TRUNC);
+	expect_sent(1, FS_OP_SETATTR, FS_F_DEFERRED);
 	answer(0, 0);
 	ck_assert_int_eq(ended[1], 1);
 	answer(1, 0);
@@ -478,6 +522,9 @@ int main(void)
 	tcase_add_test(t, test_a_superseded_truncation_is_sent_only_with_a_first_write);
 	tcase_add_test(t, test_a_close_without_a_write_truncates_and_waits);
 	tcase_add_test(t, test_requests_that_wait_for_a_truncation_fail_with_it);
+	tcase_add_test(t, test_nothing_but_a_change_sends_a_truncation_that_has_failed);
+	tcase_add_test(t, test_a_lost_lock_of_a_truncation_does_not_fail_the_write_of_another_file);
+	tcase_add_test(t, test_protocol_version_1_gets_a_plain_truncation_before_a_copy);
 	tcase_add_test(t, test_releasing_a_file_without_close_sends_its_truncation);
 	tcase_add_test(t, test_a_file_can_be_released_during_its_truncation);
 	tcase_add_test(t, test_only_the_process_that_truncates_sees_the_size_it_made);

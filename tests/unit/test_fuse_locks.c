@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <unistd.h>
 #include "fuse_client.h"
 #include "../../fuse/handle.h"
 #include "../../fuse/locks.h"
@@ -93,7 +94,8 @@ struct call {
 	struct flock lock;
 };
 
-static const struct fuse_ctx context = {.pid = 300, .uid = 1000};
+#define PID (1 << 30) /* no process has this id */
+static struct fuse_ctx context = {.pid = PID, .uid = 1000};
 static void (*on_interrupt)(fuse_req_t req, void *data);
 static void *on_interrupt_data;
 
@@ -184,7 +186,7 @@ static struct call *start_flock(struct file *f, uint64_t owner, int how)
 static struct call *start_range(struct file *f, uint64_t owner, short type, bool wait)
 {
 	struct call *c = new_call();
-	struct flock l = {.l_type = type, .l_start = 10, .l_len = 5, .l_pid = 300};
+	struct flock l = {.l_type = type, .l_start = 10, .l_len = 5, .l_pid = PID};
 	struct fuse_file_info fi = info_of(f, owner);
 
 	op_setlk(req_of(c), INO, &fi, &l, wait);
@@ -211,7 +213,7 @@ static struct call *start_close(struct file *f, uint64_t owner)
 
 static struct file *open_file(void)
 {
-	return file_new(&m, INO, O_RDWR, 300, false);
+	return file_new(&m, INO, O_RDWR, PID);
 }
 
 /* Open a file, and lock it with flock(2). This sends request number 0, which returns the token
@@ -242,6 +244,7 @@ static void setup(void)
 	m.view.root = FS_ROOT_INO;
 	(void)uv_timer_init(uv_default_loop(), &m.check_timer);
 	n_sent = n_calls = 0;
+	context.pid = PID;
 }
 
 static void teardown(void)
@@ -270,6 +273,7 @@ START_TEST(test_a_write_through_a_locked_handle_carries_its_token)
 	ck_assert_uint_eq(op->lock_token, 50);
 	answer(1, 0, 0);
 	ck_assert_int_eq(c->err, 0);
+	context.pid = getpid(); /* a process that has nothing to do with the lock */
 	c = start_write(other, BOB);
 	ck_assert_uint_eq(expect_sent(2, FS_OP_WRITE)->flags & FS_F_FENCED, 0);
 	c = start_flock(f, ALICE, LOCK_UN);
@@ -286,12 +290,13 @@ START_TEST(test_a_write_of_a_process_with_a_range_carries_that_token)
 
 	(void)start_range(f, ALICE, F_WRLCK, false);
 	op = expect_sent(0, FS_OP_LOCK);
-	ck_assert(op->lock.offset == 10 && op->lock.size == 5 && op->lock.pid == 300);
+	ck_assert(op->lock.offset == 10 && op->lock.size == 5 && op->lock.pid == PID);
 	answer(0, 0, 60);
 	(void)start_write(other, ALICE);
 	op = expect_sent(1, FS_OP_WRITE);
 	ck_assert_uint_ne(op->flags & FS_F_LOCK_BYTES, 0);
 	ck_assert_uint_eq(op->lock_token, 60);
+	context.pid = getpid();
 	(void)start_write(other, BOB);
 	ck_assert_uint_eq(expect_sent(2, FS_OP_WRITE)->flags & FS_F_FENCED, 0);
 }

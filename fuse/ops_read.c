@@ -1,0 +1,93 @@
+/* Reading files: for read(2), and for the kernel's pages. */
+#include "ops.h"
+
+#include "handle.h"
+#include "pages.h"
+#include "request.h"
+#include "virtual.h"
+
+#define PAGE_TRIES_MAX 8u
+
+static struct fs_op read_op(uint64_t ino, uint64_t offset, uint64_t size)
+{
+	return (struct fs_op){
+	        .kind = FS_OP_READ,
+	        .ino = ino,
+	        .range = {.offset = offset,
+	                  .size = size < FS_READ_BYTES_MAX ? size : FS_READ_BYTES_MAX}};
+}
+
+/* ---- read(2) ---- */
+
+static void part_done(struct request *r, const struct fs_result *res);
+static void whole_done(struct request *r, const struct fs_result *res);
+
+static struct read_call call_of(fuse_req_t req, const struct request_args *a)
+{
+	return (struct read_call){mount_of(req), &a->file->reading, fuse_req_ctx(req)->pid,
+	                          a->offset, a->size};
+}
+
+static void take_step(fuse_req_t req, struct request_args a, enum read_step step,
+                      const struct read_reply *reply)
+{
+	if (step == READ_REPLY) {
+		(void)fuse_reply_buf(req, reply->data, reply->len);
+		return;
+	}
+	a.op = step == READ_WHOLE ? read_op(a.ino, 0, FS_READ_BYTES_MAX)
+	                          : read_op(a.ino, a.offset, a.size);
+	a.done = step == READ_WHOLE ? whole_done : part_done;
+	request_start(mount_of(req), req, &a);
+}
+
+static void part_done(struct request *r, const struct fs_result *res)
+{
+	const struct read_call c = call_of(r->req, &r->args);
+	struct read_reply reply = {0};
+
+	take_step(request_take(r), r->args, reading_take_part(&c, res, &reply), &reply);
+}
+
+static void whole_done(struct request *r, const struct fs_result *res)
+{
+	const struct read_call c = call_of(r->req, &r->args);
+	struct read_reply reply = {0};
+
+	take_step(request_take(r), r->args, reading_take_whole(&c, res, &reply), &reply);
+}
+
+/* ---- pages ---- */
+
+static void pages_done(struct request *r, const struct fs_result *res)
+{
+	struct request_args again = r->args;
+
+	if (++again.tries < PAGE_TRIES_MAX && pages_expect_change(r->mount, r->inode)) {
+		request_start(r->mount, request_take(r), &again);
+		return;
+	}
+	pages_note_read(r->mount, r->inode, r->args.offset, r->args.size, res);
+	(void)fuse_reply_buf(request_take(r), res->data,
+	                     res->data_len < r->args.size ? res->data_len : r->args.size);
+}
+
+/* The kernel names a lock owner only in the requests of direct I/O. */
+void op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_file_info *fi)
+{
+	struct request_args a = {
+	        .file = file_of(fi), .ino = ino, .offset = (uint64_t)off, .size = size};
+	const struct read_call c = call_of(req, &a);
+	struct read_reply reply = {0};
+
+	if (virtual_is(ino)) {
+		virtual_read(req, size, off, fi);
+	} else if (fi->lock_owner != 0) {
+		take_step(req, a, reading_begin(&c, a.file->inode->kernel_size, &reply), &reply);
+	} else {
+		a.op = read_op(ino, a.offset, size);
+		a.op.flags = pages_read_flags(c.mount);
+		a.done = pages_done;
+		request_start(c.mount, req, &a);
+	}
+}

@@ -1,0 +1,63 @@
+/* Writes notifications to /dev/fuse. Those of libfuse would pass through device.c, which belongs to
+ * the event loop. */
+#include "page_cache.h"
+
+#include <linux/fuse.h>
+#include <pthread.h>
+#include <sys/uio.h>
+#include <unistd.h>
+#include <uv.h>
+#include "processes.h"
+
+/* `missing`: so many more bytes belong to the message, but the kernel cannot read them. */
+static void notify(int fd, enum fuse_notify_code code, void *body, size_t len, size_t missing)
+{
+	struct fuse_out_header head = {.len = (uint32_t)(sizeof(head) + len + missing),
+	                               .error = (int)code};
+	const struct iovec iov[] = {{&head, sizeof(head)}, {body, len}, {NULL, missing}};
+
+	(void)!writev(fd, iov, 3);
+}
+
+void page_cache_remove(int fd, uint64_t ino)
+{
+	struct fuse_notify_inval_inode_out inval = {.ino = ino};
+
+	notify(fd, FUSE_NOTIFY_INVAL_INODE, &inval, sizeof(inval), 0);
+}
+
+struct growth {
+	int fd;
+	struct fuse_notify_store_out last_byte;
+	pid_t tid;
+	uv_sem_t started;
+};
+
+/* FUSE has no message for the size. But to store a byte, the kernel first extends the file, then
+ * waits for the page, and then copies the byte. Only the first is wanted, so the byte is missing. */
+static void *store_last_byte(void *arg)
+{
+	struct growth *g = arg;
+	struct fuse_notify_store_out last_byte = g->last_byte;
+	int fd = g->fd;
+
+	g->tid = gettid();
+	uv_sem_post(&g->started);
+	notify(fd, FUSE_NOTIFY_STORE, &last_byte, sizeof(last_byte), 1);
+	return NULL;
+}
+
+void page_cache_grow(int fd, uint64_t ino, uint64_t size)
+{
+	struct growth g = {.fd = fd, .last_byte = {.nodeid = ino, .offset = size - 1, .size = 1}};
+	pthread_t thread;
+
+	if (uv_sem_init(&g.started, 0) != 0)
+		return;
+	if (pthread_create(&thread, NULL, store_last_byte, &g) == 0) {
+		(void)pthread_detach(thread);
+		uv_sem_wait(&g.started);
+		(void)process_await_sleep(g.tid);
+	}
+	uv_sem_destroy(&g.started);
+}

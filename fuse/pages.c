@@ -1,0 +1,238 @@
+/* Keeps the kernel's pages of files current. */
+#include "pages.h"
+
+#include <fcntl.h>
+#include <stdlib.h>
+#include <utlist.h>
+#include "handle.h"
+#include "page_cache.h"
+#include "request.h"
+#include "../src/base/clock.h"
+#include "../src/base/mem.h"
+#include "../src/base/object.h"
+
+#define CHECK_MS_MIN 1u
+/* The longest delay of another host's change. Removing a changed page needs a write, which the
+ * leader puts behind that change. */
+#define HOLD_MS_MAX 100u
+
+static void on_timer(uv_timer_t *t);
+
+static void wake_up(struct mount *m)
+{
+	if (!m->closing)
+		(void)uv_timer_start(&m->pages.timer, on_timer, 0, 0);
+}
+
+static void check_soon(struct mount *m, struct pages *p)
+{
+	p->check_every_ms = CHECK_MS_MIN;
+	p->check_at_ms = clock_mono_ms() + CHECK_MS_MIN;
+	wake_up(m);
+}
+
+/* ---- messages to the kernel ---- */
+
+static void tell_size(struct mount *m, struct inode *i, uint64_t size)
+{
+	if (size <= i->kernel_size)
+		return;
+	page_cache_grow(fuse_session_fd(m->session), i->ino, size);
+	i->kernel_size = size;
+}
+
+static void remove_work(uv_work_t *work)
+{
+	const struct mount *m = work->data;
+
+	page_cache_remove(fuse_session_fd(m->session), m->pages.removing);
+}
+
+static void remove_done(uv_work_t *work, int status)
+{
+	struct mount *m = work->data;
+
+	(void)status;
+	m->pages.removing = 0;
+	if (m->closing)
+		uv_close((uv_handle_t *)&m->pages.timer, m->pages.closed);
+	else if (m->on_request_ended != NULL)
+		m->on_request_ended(m);
+	wake_up(m);
+}
+
+static void start_removing(struct mount *m, struct pages *p)
+{
+	p->must_remove = false;
+	p->version = 0;
+	m->pages.removing = p->inode->ino;
+	(void)uv_queue_work(m->loop, &m->pages.work, remove_work, remove_done);
+}
+
+/* ---- finding changes ---- */
+
+static void check_done(struct request *r, const struct fs_result *res)
+{
+	struct pages *p = r->inode->pages;
+	struct mount *m = r->mount;
+
+	if (p == NULL)
+		return;
+	p->is_checking = false;
+	if (res->err == 0 && p->version != 0 && p->version < res->attr.version) {
+		p->must_remove = true;
+		check_soon(m, p);
+	} else if (res->err == 0 && !p->must_remove && m->pages.removing != p->inode->ino) {
+		tell_size(m, p->inode, res->attr.size);
+	}
+	wake_up(m);
+}
+
+static void start_check(struct mount *m, struct pages *p, uint64_t now)
+{
+	const struct request_args a = {
+	        .kind = REQUEST_QUIET,
+	        .op = {.kind = FS_OP_GETATTR, .ino = p->inode->ino, .flags = pages_read_flags(m)},
+	        .done = check_done,
+	        .handles_errors = true,
+	        .ino = p->inode->ino,
+	};
+
+	p->is_checking = true;
+	p->check_at_ms = now + p->check_every_ms;
+	p->check_every_ms = p->check_every_ms < PAGES_CHECK_MS_MAX / 2 ? 2 * p->check_every_ms
+	                                                               : PAGES_CHECK_MS_MAX;
+	request_start(m, NULL, &a);
+}
+
+static void on_timer(uv_timer_t *t)
+{
+	struct mount *m = mount_of_session(t->data);
+	uint64_t now = clock_mono_ms(), next = UINT64_MAX;
+	struct pages *p;
+
+	DL_FOREACH (m->stopped == NULL ? m->pages.all : NULL, p) {
+		if (p->must_remove && m->pages.removing == 0)
+			start_removing(m, p);
+		if (!p->is_checking && now >= p->check_at_ms)
+			start_check(m, p, now);
+		if (!p->is_checking && p->check_at_ms < next)
+			next = p->check_at_ms;
+	}
+	if (m->pages.hold_until_ms != 0 &&
+	    (m->pages.removing == 0 || now >= m->pages.hold_until_ms)) {
+		m->pages.hold_until_ms = 0;
+		client_hold_confirmations(m->client, false);
+	}
+	if (m->pages.hold_until_ms != 0 && m->pages.hold_until_ms < next)
+		next = m->pages.hold_until_ms;
+	if (next != UINT64_MAX && !uv_is_active((uv_handle_t *)t))
+		(void)uv_timer_start(t, on_timer, next > now ? next - now : 1, 0);
+}
+
+static void on_object_dropped(void *ctx, uint64_t object, bool is_revoked)
+{
+	struct mount *m = mount_of_session(ctx);
+	struct inode *i = object_is_inode(object) ? inode_find(&m->inodes, object) : NULL;
+	struct pages *p;
+
+	DL_FOREACH (object == OBJECT_ALL ? m->pages.all : NULL, p)
+		check_soon(m, p);
+	if (i == NULL || (p = i->pages) == NULL)
+		return;
+	check_soon(m, p);
+	if (!is_revoked)
+		return;
+	p->revoked_ms = clock_mono_ms();
+	p->must_remove = p->version != 0;
+	if (m->pages.hold_until_ms == 0 && (p->must_remove || m->pages.removing == i->ino)) {
+		m->pages.hold_until_ms = p->revoked_ms + HOLD_MS_MAX;
+		client_hold_confirmations(m->client, true);
+	}
+}
+
+/* ---- requests of the kernel ---- */
+
+uint32_t pages_read_flags(const struct mount *m)
+{
+	return client_protocol_version(m->client) >= FS_VERSION_0_2 ? FS_F_LEASED : 0;
+}
+
+static bool has_object(struct mount *m, const struct inode *i)
+{
+	const struct fs_op getattr = {.kind = FS_OP_GETATTR, .ino = i->ino};
+	struct fs_result res;
+
+	return client_answer_cached(m->client, &getattr, &res);
+}
+
+bool pages_expect_change(struct mount *m, const struct inode *i)
+{
+	return i->pages != NULL && clock_mono_ms() - i->pages->revoked_ms < HOLD_MS_MAX &&
+	       !has_object(m, i);
+}
+
+void pages_note_read(struct mount *m, struct inode *i, uint64_t offset, size_t size,
+                     const struct fs_result *res)
+{
+	struct pages *p = i->pages;
+	const struct file *f;
+
+	if (p == NULL) {
+		p = i->pages = mem_zalloc(sizeof(*p));
+		p->inode = i;
+		p->twins.total_bytes = &m->pages.twin_bytes;
+		DL_APPEND(m->pages.all, p);
+	}
+	DL_FOREACH (i->files, f)
+		p->is_writable = p->is_writable || (f->flags & O_ACCMODE) == O_RDWR;
+	if (p->is_writable)
+		twins_add(&p->twins, offset, size, res->data, res->data_len);
+	if (p->version == 0 || res->attr.version < p->version)
+		p->version = res->attr.version;
+	if (p->version == res->attr.version && !p->must_remove)
+		tell_size(m, i, res->attr.size);
+	if (res->data_len < size && res->attr.size < i->kernel_size)
+		i->kernel_size = res->attr.size;
+	check_soon(m, p);
+}
+
+void pages_note_written(const struct mount *m, struct inode *i, const struct fs_result *res)
+{
+	struct pages *p = i->pages;
+
+	if (p->version == res->value)
+		p->version = res->attr.version;
+	else if (p->version == 0 && m->pages.removing != i->ino)
+		p->version =
+		        1; /* the kernel has kept a page, because a program went on changing it */
+}
+
+/* ---- start and end ---- */
+
+void pages_end(struct mount *m, struct inode *i)
+{
+	if (i->pages == NULL)
+		return;
+	DL_DELETE(m->pages.all, i->pages);
+	twins_free(&i->pages->twins);
+	free(i->pages);
+	i->pages = NULL;
+}
+
+void pages_start(struct mount *m)
+{
+	(void)uv_timer_init(m->loop, &m->pages.timer);
+	m->pages.timer.data = m->pages.work.data = m;
+	client_on_drop(m->client, on_object_dropped, m);
+}
+
+void pages_stop(struct mount *m, uv_close_cb closed)
+{
+	client_on_drop(m->client, NULL, NULL);
+	client_hold_confirmations(m->client, false);
+	(void)uv_timer_stop(&m->pages.timer);
+	m->pages.closed = closed;
+	if (m->pages.removing == 0)
+		uv_close((uv_handle_t *)&m->pages.timer, closed);
+}

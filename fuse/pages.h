@@ -1,0 +1,44 @@
+/* mmap(2), sendfile(2) and splice(2) use the kernel's pages even with direct I/O, and the kernel
+ * never asks whether a page is still current. So the mount removes the pages of a file that changes:
+ *   - It holds the file's inode as an object of its lease. When the leader revokes it, the mount
+ *     removes the pages first, and then confirms. So no change is acknowledged before that.
+ *   - It also asks for the file's version again and again, less often the longer it stays the same.
+ *     That costs nothing while the mount has the object, and covers the times when it has not.
+ * The kernel cuts a page at the size that it knows, so the mount also tells it when a file grows. */
+#ifndef RFS_FUSE_PAGES_H
+#define RFS_FUSE_PAGES_H
+
+#include "mount_state.h"
+#include "twins.h"
+
+#define PAGES_CHECK_MS_MAX 500u /* the longest time for which pages can be old without a lease */
+
+/* Exists from the first page that the kernel reads until the inode's last open file ends. */
+struct pages {
+	struct inode *inode;
+	uint64_t version; /* of the oldest page in the kernel; 0: it has none */
+	bool is_writable; /* the file was open for reading and writing: a mapping may change it */
+	bool must_remove;
+	bool is_checking;
+	uint64_t revoked_ms; /* when the leader last revoked the inode */
+	uint64_t check_at_ms, check_every_ms;
+	struct twins twins;
+	struct pages *prev, *next; /* in mount->pages.all */
+};
+
+void pages_start(struct mount *m); /* opens one handle, and calls `closed` for it in pages_stop() */
+void pages_stop(struct mount *m, uv_close_cb closed);
+
+/* The flags for a READ of pages. */
+uint32_t pages_read_flags(const struct mount *m);
+/* Whether the result of a READ of pages is about to become old, so that a new READ is better. */
+bool pages_expect_change(struct mount *m, const struct inode *i);
+/* The kernel is about to get `size` bytes at `offset` as pages, with the data of `res`. */
+void pages_note_read(struct mount *m, struct inode *i, uint64_t offset, size_t size,
+                     const struct fs_result *res);
+/* Pages were written back, and `res` is the result of a WRITE with FS_F_MAPPED. */
+void pages_note_written(const struct mount *m, struct inode *i, const struct fs_result *res);
+/* The inode has no open file any more. */
+void pages_end(struct mount *m, struct inode *i);
+
+#endif

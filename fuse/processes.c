@@ -1,0 +1,170 @@
+/* Reads /proc. It avoids /proc/PID/stat: some kernels lock that file while the process closes its
+ * descriptors in execve(2), where it waits for this mount. */
+#include "processes.h"
+
+#include <ctype.h>
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <time.h>
+#include <unistd.h>
+#include "caller.h"
+
+#define ANCESTORS_MAX 64u
+/* A thread needs a moment to fall asleep after it has sent a request. */
+#define RUNNING_TRIES    200u
+#define RUNNING_PAUSE_NS 50000
+
+/* ---- descriptors ---- */
+
+/* Get "major:minor" of a mount in the namespace of `tid`. */
+static bool find_device(pid_t tid, uint64_t mount_id, char device[32])
+{
+	char path[48], *line = NULL, *rest;
+	bool found = false;
+	size_t cap = 0;
+	FILE *f;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/mountinfo", (int)tid);
+	f = fopen(path, "re");
+	if (f == NULL)
+		return false;
+	while (!found && getline(&line, &cap, f) > 0)
+		found = strtoull(line, &rest, 10) == mount_id &&
+		        sscanf(rest, "%*s %31s", device) == 1;
+	free(line);
+	(void)fclose(f);
+	return found;
+}
+
+static bool is_same_file_system(pid_t tid, uint64_t mount_id, uint64_t our_id)
+{
+	char theirs[32], ours[32];
+
+	return mount_id == our_id ||
+	       (find_device(tid, mount_id, theirs) && find_device(getpid(), our_id, ours) &&
+	        strcmp(theirs, ours) == 0);
+}
+
+/* The line "ino:" exists since Linux 5.14. */
+static enum process_answer matches(pid_t tid, const char *name, const struct descriptor *d)
+{
+	const uint64_t compared = O_ACCMODE | O_APPEND | O_PATH;
+	char path[32], text[512];
+
+	(void)snprintf(path, sizeof(path), "fdinfo/%.20s", name);
+	if (!proc_read_file(tid, path, text, sizeof(text)))
+		return errno == EACCES || errno == EPERM ? PROCESS_UNKNOWN : PROCESS_NO;
+	if (strstr(text, "ino:") == NULL)
+		return PROCESS_UNKNOWN;
+	if (proc_number(text, "ino:", 10) != d->ino ||
+	    ((proc_number(text, "flags:", 8) ^ (uint64_t)d->flags) & compared) != 0)
+		return PROCESS_NO;
+	return is_same_file_system(tid, proc_number(text, "mnt_id:", 10), (uint64_t)d->mount_id)
+	               ? PROCESS_YES
+	               : PROCESS_NO;
+}
+
+enum process_answer process_has_descriptor(pid_t tid, const struct descriptor *d, unsigned *budget)
+{
+	enum process_answer answer = PROCESS_NO;
+	const struct dirent *entry;
+	char path[48];
+	DIR *dir;
+
+	if (tid <= 0 || d->mount_id < 0)
+		return PROCESS_UNKNOWN;
+	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo", (int)tid);
+	dir = opendir(path);
+	if (dir == NULL)
+		return errno == ENOENT || errno == ESRCH ? PROCESS_NO : PROCESS_UNKNOWN;
+	while (answer == PROCESS_NO && (entry = readdir(dir)) != NULL) {
+		if (*budget == 0) {
+			answer = PROCESS_UNKNOWN;
+		} else if (isdigit((unsigned char)entry->d_name[0])) {
+			answer = matches(tid, entry->d_name, d);
+			--*budget;
+		}
+	}
+	(void)closedir(dir);
+	return answer;
+}
+
+/* ---- relatives ---- */
+
+/* Get the process of a thread, and the parent of this process. */
+static bool read_ids(pid_t tid, pid_t *process, pid_t *parent)
+{
+	char text[512];
+
+	if (tid <= 0 || !proc_read_file(tid, "status", text, sizeof(text)))
+		return false;
+	*process = (pid_t)proc_number(text, "\nTgid:", 10);
+	*parent = (pid_t)proc_number(text, "\nPPid:", 10);
+	return true;
+}
+
+pid_t process_parent(pid_t tid)
+{
+	pid_t process, parent;
+
+	return read_ids(tid, &process, &parent) ? parent : 0;
+}
+
+enum process_answer process_descends_from(pid_t tid, pid_t other)
+{
+	pid_t ancestor = other, process, parent;
+
+	if (tid <= 0)
+		return PROCESS_UNKNOWN;
+	(void)read_ids(other, &ancestor, &parent);
+	for (unsigned i = 0; i < ANCESTORS_MAX && read_ids(tid, &process, &parent); i++) {
+		if (process == ancestor)
+			return PROCESS_YES;
+		if (parent == 0)
+			return PROCESS_NO;
+		tid = parent;
+	}
+	return PROCESS_UNKNOWN;
+}
+
+pid_t process_newest(void)
+{
+	int fd = open("/proc/loadavg", O_RDONLY | O_CLOEXEC);
+	char text[128] = "";
+	const char *last;
+
+	if (fd < 0)
+		return 0;
+	last = read(fd, text, sizeof(text) - 1) > 0 ? strrchr(text, ' ') : NULL;
+	(void)close(fd);
+	return last != NULL ? (pid_t)strtol(last, NULL, 10) : 0;
+}
+
+/* ---- system calls ---- */
+
+long process_await_sleep(pid_t tid)
+{
+	const struct timespec pause = {.tv_nsec = RUNNING_PAUSE_NS};
+	char text[32];
+
+	for (unsigned i = 0; i < RUNNING_TRIES; i++) {
+		if (tid <= 0 || !proc_read_file(tid, "syscall", text, sizeof(text)))
+			break;
+		if (strncmp(text, "running", strlen("running")) != 0)
+			return strtol(text, NULL, 10);
+		(void)nanosleep(&pause, NULL);
+	}
+	return -1;
+}
+
+bool process_reads_at_offset(pid_t tid)
+{
+	long number = process_await_sleep(tid);
+
+	return number == SYS_pread64 || number == SYS_preadv || number == SYS_preadv2;
+}

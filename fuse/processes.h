@@ -1,0 +1,39 @@
+/* What /proc shows about the processes that use the mount: their descriptors, their ancestors and
+ * their system calls. Nothing here sends a request to a file system. A thread's id is 0 if it
+ * belongs to another PID namespace. */
+#ifndef RFS_FUSE_PROCESSES_H
+#define RFS_FUSE_PROCESSES_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+enum process_answer { PROCESS_NO, PROCESS_YES, PROCESS_UNKNOWN };
+
+/* All that /proc shows about the open file behind a descriptor. */
+struct descriptor {
+	int mount_id; /* of raftfs; a bind mount of it also matches */
+	uint64_t ino;
+	int flags; /* of open(2); only the access mode and O_APPEND are compared */
+};
+
+/* Whether `tid` has such a descriptor. Checks at most *budget descriptors, and subtracts them. */
+enum process_answer process_has_descriptor(pid_t tid, const struct descriptor *d, unsigned *budget);
+
+/* Whether `tid` is a thread of the same process as `other`, or of one of its descendants. */
+enum process_answer process_descends_from(pid_t tid, pid_t other);
+
+/* The parent of the process of `tid`; 0: unknown. */
+pid_t process_parent(pid_t tid);
+
+/* The id of the newest thread; 0: unknown. Ids grow, until they begin again with small ones. */
+pid_t process_newest(void);
+
+/* Wait some milliseconds at most, until `tid` sleeps or has ended. Returns the number of the system
+ * call in which it sleeps; -1: none, or unknown. */
+long process_await_sleep(pid_t tid);
+
+/* Whether `tid`, which waits for a reply, has called pread(2) or one of its relatives. */
+bool process_reads_at_offset(pid_t tid);
+
+#endif

@@ -1,0 +1,124 @@
+/* Decides which version of a file a read(2) gets. */
+#include "reading.h"
+
+#include <string.h>
+#include "processes.h"
+
+#define CHEAP_BYTES 65536u /* fetching so much costs less than finding out whether it is needed */
+
+void reading_end(struct mount *m, struct reading *r)
+{
+	m->reading_bytes -= r->bytes.len;
+	buf_free(&r->bytes);
+	*r = (struct reading){0};
+}
+
+void reading_note_lock(struct mount *m, pid_t tid)
+{
+	m->lockers[(unsigned)tid % MOUNT_LOCKERS] = (struct last_lock){tid, ++m->locks_seq};
+}
+
+static bool has_locked_since(const struct read_call *c)
+{
+	const struct last_lock *l = &c->mount->lockers[(unsigned)c->tid % MOUNT_LOCKERS];
+
+	return l->pid == c->tid && l->seq > c->reading->locks_seq;
+}
+
+static bool continues(const struct read_call *c)
+{
+	const struct reading *r = c->reading;
+
+	return r->version != 0 && c->offset > 0 && c->offset <= r->next &&
+	       (c->offset == r->next || r->bytes.data[c->offset - 1] == '\n') &&
+	       !has_locked_since(c);
+}
+
+/* The part of `data`, which begins at offset 0, that the call asks for. */
+static struct read_reply part_of(const struct read_call *c, const uint8_t *data, size_t len)
+{
+	if (c->offset >= len)
+		return (struct read_reply){0};
+	len -= c->offset;
+	return (struct read_reply){data + c->offset, len < c->size ? len : c->size};
+}
+
+static enum read_step reply_with_kept(const struct read_call *c, struct read_reply *reply)
+{
+	struct reading *r = c->reading;
+
+	*reply = part_of(c, r->bytes.data, r->bytes.len);
+	r->next = c->offset + reply->len;
+	if (reply->len == 0)
+		reading_end(c->mount, r);
+	return READ_REPLY;
+}
+
+/* Reply from `res`, which begins at offset 0, and keep it if it is the whole file. */
+static enum read_step reply_with_new(const struct read_call *c, const struct fs_result *res,
+                                     struct read_reply *reply)
+{
+	struct reading *r = c->reading;
+	struct mount *m = c->mount;
+
+	reading_end(m, r);
+	*reply = part_of(c, res->data, res->data_len);
+	if (reply->len > 0 && res->data_len == res->attr.size &&
+	    m->reading_bytes + res->data_len <= READING_TOTAL_BYTES_MAX) {
+		*r = (struct reading){.version = res->attr.version,
+		                      .next = c->offset + reply->len,
+		                      .locks_seq = m->locks_seq};
+		buf_put(&r->bytes, res->data, res->data_len);
+		m->reading_bytes += res->data_len;
+	}
+	return READ_REPLY;
+}
+
+/* Whether the call needs more of a file of this size than it asks for. */
+static bool needs_whole(const struct read_call *c, uint64_t file_size)
+{
+	return c->offset == 0 && file_size <= FS_READ_BYTES_MAX &&
+	       (file_size <= CHEAP_BYTES || file_size <= c->size ||
+	        !process_reads_at_offset(c->tid));
+}
+
+enum read_step reading_begin(const struct read_call *c, uint64_t file_size,
+                             struct read_reply *reply)
+{
+	if (c->reading->is_outdated && continues(c) && !process_reads_at_offset(c->tid))
+		return reply_with_kept(c, reply);
+	return needs_whole(c, file_size) ? READ_WHOLE : READ_PART;
+}
+
+enum read_step reading_take_part(const struct read_call *c, const struct fs_result *res,
+                                 struct read_reply *reply)
+{
+	if (continues(c) && res->attr.version == c->reading->version)
+		return reply_with_kept(c, reply);
+	if (continues(c) ? !process_reads_at_offset(c->tid) : needs_whole(c, res->attr.size))
+		return READ_WHOLE;
+	if (c->offset == 0)
+		reading_end(c->mount, c->reading);
+	*reply = (struct read_reply){res->data, res->data_len < c->size ? res->data_len : c->size};
+	return READ_REPLY;
+}
+
+static bool has_same_beginning(const struct read_call *c, const struct fs_result *res)
+{
+	return res->data_len >= c->offset &&
+	       memcmp(res->data, c->reading->bytes.data, c->offset) == 0;
+}
+
+enum read_step reading_take_whole(const struct read_call *c, const struct fs_result *res,
+                                  struct read_reply *reply)
+{
+	if (continues(c) && !has_same_beginning(c, res)) {
+		c->reading->is_outdated = true;
+		return reply_with_kept(c, reply);
+	}
+	if (c->offset > 0 && res->data_len < res->attr.size) {
+		reading_end(c->mount, c->reading);
+		return READ_PART;
+	}
+	return reply_with_new(c, res, reply);
+}

@@ -1,0 +1,60 @@
+/* A program that reads a file from its start to its end gets one version, whatever its buffer size.
+ *
+ * A read at offset 0 fetches the whole file, up to FS_READ_BYTES_MAX, and the open file keeps it. A
+ * read that continues there asks the cluster like any other. If the file has changed:
+ *   - The new version begins with the bytes that were read so far, as for `tail -f`: go on with it.
+ *   - Otherwise serve the kept version, including its end. Reads after that are current again.
+ * pread(2), reads after a lock was taken, and reads after a change through the same open file always
+ * get the new version. A shell's `read` moves back to the start of a line; that also continues.
+ *
+ * These functions only decide. ops_read.c sends the requests. */
+#ifndef RFS_FUSE_READING_H
+#define RFS_FUSE_READING_H
+
+#include "mount_state.h"
+
+#define READING_TOTAL_BYTES_MAX (256u << 20) /* of a mount; further readers keep nothing */
+
+struct reading {
+	uint64_t version; /* 0: nothing is kept */
+	struct buf bytes;
+	uint64_t next;      /* offset after the last read */
+	uint64_t locks_seq; /* mount->locks_seq when the version was fetched */
+	bool is_outdated;
+};
+
+/* One read(2). */
+struct read_call {
+	struct mount *mount;
+	struct reading *reading;
+	pid_t tid;
+	uint64_t offset, size;
+};
+
+enum read_step {
+	READ_PART,  /* request the range of the call */
+	READ_WHOLE, /* request FS_READ_BYTES_MAX from offset 0 */
+	READ_REPLY,
+};
+
+struct read_reply {
+	const void *data;
+	size_t len;
+};
+
+/* Each function returns the next step. With READ_REPLY, *reply is valid until the next call, and
+ * may point into `res`. `file_size`: the size that the file probably has. */
+enum read_step reading_begin(const struct read_call *c, uint64_t file_size,
+                             struct read_reply *reply);
+enum read_step reading_take_part(const struct read_call *c, const struct fs_result *res,
+                                 struct read_reply *reply);
+enum read_step reading_take_whole(const struct read_call *c, const struct fs_result *res,
+                                  struct read_reply *reply);
+
+/* Drop the kept version. */
+void reading_end(struct mount *m, struct reading *r);
+
+/* Thread `tid` has taken a lock of any file. */
+void reading_note_lock(struct mount *m, pid_t tid);
+
+#endif

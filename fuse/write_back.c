@@ -1,0 +1,88 @@
+/* Writes the bytes that programs have changed in the pages of a shared mapping; see twins.h. */
+#include "ops.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include "handle.h"
+#include "pages.h"
+#include "reply.h"
+#include "request.h"
+#include "../src/base/mem.h"
+
+#define GROUPS_MAX (FS_WRITE_BYTES_MAX / FS_GROUP_SIZE) /* in one operation */
+
+struct write_back {
+	struct buf groups;
+	size_t next, end; /* the groups that still have to be written */
+};
+
+static bool is_unchanged(const struct write_back *w, size_t group)
+{
+	return w->groups.data[group * FS_GROUP_SIZE] == 0;
+}
+
+static void end_write_back(fuse_req_t req, const struct request_args *a, int errnum)
+{
+	struct pages *p = a->file->inode->pages;
+	struct write_back *w = a->ctx;
+
+	if (errnum == 0)
+		twins_update(&p->twins, a->offset, &w->groups);
+	buf_free(&w->groups);
+	free(w);
+	if (errnum == 0)
+		(void)fuse_reply_write(req, a->size);
+	else
+		(void)fuse_reply_err(req, errnum);
+}
+
+static void write_next(fuse_req_t req, struct request_args a)
+{
+	struct write_back *w = a.ctx;
+	size_t n;
+
+	while (w->next < w->end && is_unchanged(w, w->next))
+		w->next++;
+	n = w->end - w->next < GROUPS_MAX ? w->end - w->next : GROUPS_MAX;
+	if (n == 0 || mount_of(req)->closing) {
+		end_write_back(req, &a, n == 0 ? 0 : ENOTCONN);
+		return;
+	}
+	a.op.write.offset = a.offset + w->next * FS_GROUP_BYTES;
+	a.op.write.data = w->groups.data + w->next * FS_GROUP_SIZE;
+	a.op.write.data_len = (uint32_t)(n * FS_GROUP_SIZE);
+	w->next += n;
+	request_start(mount_of(req), req, &a);
+}
+
+static void part_done(struct request *r, const struct fs_result *res)
+{
+	if (res->err != 0) {
+		end_write_back(request_take(r), &r->args, reply_errno_ino(res->err, true));
+		return;
+	}
+	pages_note_written(r->mount, r->inode, res);
+	write_next(request_take(r), r->args);
+}
+
+void write_back_start(fuse_req_t req, const struct request_args *whole)
+{
+	const struct pages *p = whole->file->inode->pages;
+	struct request_args a = *whole;
+	struct write_back *w;
+
+	if (p == NULL || client_protocol_version(mount_of(req)->client) < FS_VERSION_0_2) {
+		request_start(mount_of(req), req, whole);
+		return;
+	}
+	a.ctx = w = mem_zalloc(sizeof(*w));
+	a.offset = a.op.write.offset;
+	a.op.flags |= FS_F_MAPPED;
+	a.done = part_done;
+	a.handles_errors = true;
+	twins_compare(&p->twins, a.offset, a.op.write.data, a.op.write.data_len, &w->groups);
+	w->end = w->groups.len / FS_GROUP_SIZE;
+	while (w->end > 0 && is_unchanged(w, w->end - 1))
+		w->end--;
+	write_next(req, a);
+}

@@ -1,0 +1,83 @@
+"""A program whose lock is lost cannot change the locked file in any way."""
+
+import fcntl
+import os
+import signal
+import subprocess
+
+from harness import equal, errno_of, limit, slow, wait_for
+
+CHANGES = ("echo x > f", "echo x >> f", ": > f", "truncate -s 1 f", "chmod 600 f", "touch f", "rm f", "mv f g",
+           "echo x > new; mv new f", "sed -i s/old/x/ f")
+
+
+def start_under_lock(place, script):
+    job = subprocess.Popen(["flock", "f", "sh", "-c", f"echo ready; read go; {script}"], cwd=place,
+                           stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    job.stdout.readline()
+    wait_for(lambda: is_locked(place / "f"), 10, "the lock")
+    return job
+
+
+def is_locked(path):
+    with open(path) as f:
+        return errno_of(fcntl.flock, f, fcntl.LOCK_EX | fcntl.LOCK_NB) == "EAGAIN"
+
+
+def state_of(path):
+    st = os.stat(path)
+    return path.read_text(), st.st_ino, st.st_mode, st.st_mtime_ns
+
+
+def test_a_command_under_a_broken_lock_changes_nothing(shared):
+    a, b = shared.fresh()
+    (a / "f").write_text("old\n")
+    before = state_of(b / "f")
+    for script in CHANGES:
+        job = start_under_lock(a, script)
+        shared.cluster.ctl("lock", "break", f"{a.name}/f")
+        job.communicate(b"go\n", timeout=slow(20))
+        equal(state_of(b / "f"), before, f"the file after {script}")
+
+
+def test_a_command_under_a_held_lock_changes_the_file(shared):
+    a, b = shared.fresh()
+    for script in CHANGES:
+        (a / "f").write_text("old\n")
+        job = start_under_lock(a, script)
+        said = job.communicate(b"go\n", timeout=slow(20))[0]
+        equal((job.returncode, said), (0, b""), script)
+
+
+def test_the_broken_lock_of_one_program_does_not_stop_another(shared):
+    a, b = shared.fresh()
+    (a / "f").write_text("old\n")
+    job = start_under_lock(a, "true")
+    shared.cluster.ctl("lock", "break", f"{a.name}/f")
+    (a / "f").write_text("new\n")
+    job.communicate(b"go\n", timeout=slow(20))
+    equal((b / "f").read_text(), "new\n", "the file")
+
+
+@limit(60)
+def test_a_process_whose_session_has_ended_must_lock_again(env):
+    with env.cluster(1, more="\n[client]\nsession_timeout_ms = 1000\n") as cluster:
+        a, b = cluster.mount("a"), cluster.mount("b")
+        (a / "f").write_text("old\n")
+        with open(a / "f") as lost:
+            fcntl.flock(lost, fcntl.LOCK_EX)
+            with open(b / "f") as other:
+                a.proc.signal(signal.SIGSTOP)
+                try:
+                    fcntl.flock(other, fcntl.LOCK_EX)
+                finally:
+                    a.proc.signal(signal.SIGCONT)
+            wait_for(lambda: "were lost" in a.proc.said(), 10, "the mount to learn of the loss")
+            equal(errno_of(os.truncate, a / "f", 1), "ESTALE", "truncate(2)")
+            equal(errno_of(os.setxattr, a / "f", "user.x", b"1"), "ESTALE", "setxattr(2)")
+            equal(errno_of((a / "f").write_text, "x"), "ESTALE", "a write through another descriptor")
+            equal((b / "f").read_text(), "old\n", "the file")
+            with open(a / "f") as again:
+                fcntl.flock(again, fcntl.LOCK_EX)
+                (a / "f").write_text("new\n")
+        equal((b / "f").read_text(), "new\n", "the file after a new lock")

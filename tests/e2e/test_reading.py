@@ -1,0 +1,157 @@
+"""Every way of reading gets one whole, current version; mappings of two hosts lose nothing."""
+
+import contextlib
+import fcntl
+import mmap
+import os
+import socket
+import sqlite3
+import subprocess
+import sys
+
+from harness import check, equal, limit, slow, wait_for
+
+MIB = 1 << 20
+
+
+def read_rest(f, size):
+    return b"".join(iter(lambda: f.read(size), b""))
+
+
+def sent(f, size=200):
+    ours, theirs = socket.socketpair()
+    with ours, theirs:
+        n = os.sendfile(ours.fileno(), f.fileno(), 0, size)
+        return theirs.recv(size) if n else b""
+
+
+def test_a_reader_from_start_to_end_gets_one_version(shared):
+    a, b = shared.fresh()
+    for writer in (a, b):
+        for old_size, new_size, buffer in ((8, 13, 4096), (13, 8, 3), (70000, 10, 4096), (MIB, MIB, 65536)):
+            (writer / "f").write_bytes(b"o" * old_size)
+            with open(a / "f", "rb", 0) as f:
+                first = f.read(buffer)
+                (writer / "f").write_bytes(b"n" * new_size)
+                check(first + read_rest(f, buffer) == b"o" * old_size, f"a mixture of {old_size} and {new_size} bytes")
+                f.seek(0)
+                check(read_rest(f, buffer) == b"n" * new_size, "the next reading is not current")
+
+
+def test_the_read_command_of_a_shell_gets_one_version(shared):
+    a, b = shared.fresh()
+    (a / "f").write_text("old 1\nold 2\n")
+    script = f"while read line; do echo $line; printf 'new 1\\nnew 2\\nnew 3\\n' > {b}/f; done < {a}/f"
+    equal(subprocess.check_output(["bash", "-c", script], timeout=slow(20)), b"old 1\nold 2\n", "the lines")
+
+
+def test_appends_pread_and_reads_under_a_lock_are_current(shared):
+    a, b = shared.fresh()
+    (a / "lock").touch()
+
+    def after_overwrite(read):
+        (b / "f").write_bytes(b"aaaa")
+        with open(a / "f", "r+b", 0) as f:
+            f.read(2)
+            (b / "f").write_bytes(b"bbbb")
+            return read(f)
+
+    def under_lock(f):
+        with open(a / "lock") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            return f.read(2)
+
+    equal(after_overwrite(lambda f: os.pread(f.fileno(), 2, 2)), b"bb", "pread")
+    equal(after_overwrite(under_lock), b"bb", "a read under a lock")
+    equal(after_overwrite(lambda f: os.pwrite(f.fileno(), b"c", 3) and f.read(2)), b"bc", "a read after a write")
+    with open(a / "f", "rb", 0) as f, open(b / "f", "ab", 0) as log:
+        f.read(100)
+        for line in (b"1\n", b"2" * MIB, b"3\n"):
+            log.write(line)
+            check(f.read(MIB) == line, "an appended line is missing")
+
+
+def test_sendfile_and_mappings_follow_each_change_at_once(shared):
+    a, b = shared.fresh()
+    (a / "f").write_bytes(b"old")
+    with open(a / "f", "rb", 0) as f, mmap.mmap(f.fileno(), 1, prot=mmap.PROT_READ) as mapping:
+        equal(sent(f), b"old", "the first version")
+        for i, size in enumerate((3, 90, 5, 5, 150, 1)):
+            value = bytes([65 + i]) * size
+            (b / "f").write_bytes(value)
+            wait_for(lambda: mapping[0] == value[0], 10, "the mapping to change")
+            equal(sent(f), value, "what sendfile sends")
+
+
+def test_sendfile_follows_a_change_without_a_lease(shared):
+    a, b = shared.fresh()
+    (a / "f").write_bytes(b"old")
+    with open(a / "f", "rb", 0) as f, open(b / "f", "r+b", 0) as writer:
+        os.unlink(b / "f")  # the leader grants no file without a name
+        equal(sent(f), b"old", "the first version")
+        writer.write(b"new and longer")
+        wait_for(lambda: sent(f) == b"new and longer", 10, "sendfile to send the new version")
+
+
+def test_msync_writes_only_the_bytes_that_were_changed(shared):
+    a, b = shared.fresh()
+    (a / "f").write_bytes(b"." * 2 * MIB)
+    with open(a / "f", "r+b", 0) as f, open(b / "f", "r+b", 0) as other, mmap.mmap(f.fileno(), 0) as mapping:
+        wanted = bytearray(mapping)
+        for at in range(3, 2 * MIB, 4096):
+            mapping[at] = wanted[at] = ord("a")
+        os.pwrite(other.fileno(), b"b", 4)
+        wanted[4] = ord("b")
+        mapping.flush()
+        check((b / "f").read_bytes() == wanted, "a write was lost")
+
+
+def test_writev_of_many_buffers_is_one_change(shared):
+    a, _ = shared.fresh()
+    buffers = 1024 if os.path.exists("/proc/sys/fs/fuse/max_pages_limit") else 128  # before Linux 6.13: 256 pages
+    with open(a / "f", "wb", 0) as f:
+        def writes():
+            return (a.parent / ".raft/status").read_text().split(" write=")[1].split()[0]
+
+        f.write(b"x")
+        before = int(writes())
+        equal(os.writev(f.fileno(), [bytearray(1000) for _ in range(buffers)]), 1000 * buffers, "bytes written")
+        equal(int(writes()) - before, 1, "requests")
+
+
+WRITER = """
+import sqlite3, sys
+db = sqlite3.connect(sys.argv[1], timeout=0.3, isolation_level=None)
+for line in sys.stdin:
+    try:
+        db.execute("insert into t values (?)", (line.strip(),))
+        print("ok", flush=True)
+    except sqlite3.Error as e:
+        print(e, flush=True)
+"""
+
+
+def insert_in_turn(first, second):
+    """Returns the rows whose commits have succeeded."""
+    with contextlib.closing(sqlite3.connect(first, isolation_level=None)) as db:
+        db.execute("pragma journal_mode=wal")
+        db.execute("create table t (v text)")
+    writers = [subprocess.Popen([sys.executable, "-c", WRITER, path], text=True, bufsize=1, stdin=subprocess.PIPE,
+                                stdout=subprocess.PIPE) for path in (first, second)]
+    committed = set()
+    for i in range(12):
+        writers[i % 2].stdin.write(f"{i}\n")
+        if writers[i % 2].stdout.readline() == "ok\n":
+            committed.add(i)
+    for writer in writers:
+        writer.communicate(timeout=slow(20))
+    with contextlib.closing(sqlite3.connect(second)) as db:
+        equal({int(v) for v, in db.execute("select v from t")}, committed, "the rows")
+    return committed
+
+
+@limit(60)
+def test_sqlite_in_wal_mode_works_on_one_host_at_a_time(shared):
+    a, b = shared.fresh()
+    equal(insert_in_turn(a / "one.db", a / "one.db"), set(range(12)), "commits of two processes on one host")
+    equal(insert_in_turn(a / "two.db", b / "two.db"), set(range(0, 12, 2)), "commits of two hosts")
