@@ -104,7 +104,8 @@ void locks_lose_all(struct mount *m)
 	if (n > 0)
 		log_warn("%u locks of processes on this mount were lost, because the cluster ended "
 		         "the mount's session; writes "
-		         "to the locked files fail (ESTALE) until the processes open them again",
+		         "to the locked files fail (ESTALE) until the processes close or unlock "
+		         "them",
 		         n);
 }
 

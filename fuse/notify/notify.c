@@ -281,8 +281,9 @@ static void add_change(struct notify *n, const struct wire_event *e, uint64_t re
 	        .mode = e->mode,
 	        .path_len = path.len,
 	        .old_path_len = old.len,
-	        .moves_held_dir = (e->kind == STORE_CHANGE_RENAME || e->kind == STORE_CHANGE_REMOVE) &&
-	                          kernel_inodes_has_dir(&n->mount->kernel_inodes, e->ino),
+	        .moves_held_dir =
+	                (e->kind == STORE_CHANGE_RENAME || e->kind == STORE_CHANGE_REMOVE) &&
+	                kernel_inodes_has_dir(&n->mount->kernel_inodes, e->ino),
 	};
 	if (e->kind == STORE_CHANGE_RENAME && !has_old) { /* moved into the mount */
 		ch->message.kind = STORE_CHANGE_CREATE;

@@ -111,7 +111,7 @@ struct store_inode {
 	uint64_t value_revision, value_version;
 	/* Log index of the last change of the content other than an append; 0: none is known. */
 	uint64_t rewritten_at;
-	uint64_t mapped_by; /* the session whose last lock of bytes had FS_F_MAPPED; 0: none */
+	uint64_t mapped_by;     /* the session whose last lock of bytes had FS_F_MAPPED; 0: none */
 	uint64_t expires_ns;    /* when the file expires, on the steady clock; 0: never */
 	bool vanishes_if_empty; /* a directory that a put of etcd's API has created */
 	bool put_with_slash;    /* the last put of etcd's API had a slash in front of the key */

@@ -23,12 +23,12 @@
 
 #define STORE_FAILED (-9999)
 
-#define STORE_LINKS_MAX        65000u      /* hard links of a file; then -EMLINK */
-#define STORE_DIR_LINKS_MAX    0x7fffffffu /* a directory has 2 links and 1 for each subdirectory */
-#define STORE_DENTRY_ORDINALS  256u /* maximum number of names with the same hash in a directory */
-#define STORE_DENTRY_HASH_MASK ((1ull << 55) - 1)
-#define STORE_REPLIES_MAX      4096u /* maximum number of stored replies of a session */
-#define STORE_SEEK_CHUNKS_MAX  8192u /* a search for a hole reads at most this many chunks */
+#define STORE_LINKS_MAX          65000u      /* hard links of a file; then -EMLINK */
+#define STORE_DIR_LINKS_MAX      0x7fffffffu /* a directory has 2 links and 1 for each subdirectory */
+#define STORE_DENTRY_ORDINALS    256u /* maximum number of names with the same hash in a directory */
+#define STORE_DENTRY_HASH_MASK   ((1ull << 55) - 1)
+#define STORE_REPLIES_MAX        4096u /* maximum number of stored replies of a session */
+#define STORE_SEEK_CHUNKS_MAX    8192u /* a search for a hole reads at most this many chunks */
 #define STORE_LINGER_FREED_MAX   64u   /* a command frees at most this many removed files */
 #define STORE_LINGER_TRIMMED_MAX 1024u /* a TRIM command can free this many more removed files */
 #define STORE_FREED_MAX          256u  /* one command deletes at most this many file chunks */

@@ -8,8 +8,8 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#define WAIT_TICKS         2000
-#define TICK_US            10000
+#define WAIT_TICKS 2000
+#define TICK_US    10000
 
 /* ---- faults ---- */
 
