@@ -337,24 +337,27 @@ bool fs_path_next(struct fs_str *rest, struct fs_str *component)
 
 int fs_path_check(struct fs_str path)
 {
-	struct fs_str rest = path, component;
-	uint32_t expected = 0;
-	int rc;
+	uint32_t begin = path.len > 0 && path.p[0] == '/';
 
 	if (path.len > FS_PATH_BYTES_MAX)
 		return -ENAMETOOLONG;
-	if (path.len > 0 && path.p[0] == '/')
-		expected = 1;
-	while (fs_path_next(&rest, &component)) {
-		/* two slashes in a row are not allowed */
-		if (component.p != path.p + expected)
+	/* One pass without calls, because a transaction can contain 500,000 names. */
+	for (uint32_t end = begin;; end++) {
+		uint32_t len;
+		bool has_nul = false;
+
+		for (; end < path.len && path.p[end] != '/'; end++)
+			has_nul |= path.p[end] == '\0';
+		len = end - begin;
+		if (len > FS_NAME_BYTES_MAX)
+			return -ENAMETOOLONG;
+		if (len == 0 || has_nul ||
+		    (len <= 2 && path.p[begin] == '.' && path.p[end - 1] == '.'))
 			return -EINVAL;
-		rc = fs_name_check(component);
-		if (rc != 0)
-			return rc;
-		expected += component.len + 1;
+		if (end == path.len)
+			return 0;
+		begin = end + 1;
 	}
-	return expected > 1 && expected == path.len + 1 ? 0 : -EINVAL;
 }
 
 void fs_attr_put(struct buf *b, const struct fs_attr *a)

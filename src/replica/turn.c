@@ -6,9 +6,11 @@
 #include "../base/mem.h"
 #include "../legacy/legacy.h"
 
-/* One call of replica_apply() applies at most this many log entries and bytes. */
+/* One call of replica_apply() applies at most this many log entries and bytes. It also ends after the
+ * entry that exceeds APPLY_WORK (store_work()), a few milliseconds. */
 #define APPLY_ENTRIES STORE_PREFETCH_MAX
 #define APPLY_BYTES   (1u << 20)
+#define APPLY_WORK    32768u
 
 #define PERIOD_MS 500u
 /* The disk hangs if a write to the log takes longer than this and than two election timeouts. */
@@ -197,6 +199,7 @@ static int apply_entries(struct replica *r, raft_index first, raft_index last, s
 {
 	uint64_t n = last - first + 1 < APPLY_ENTRIES ? last - first + 1 : APPLY_ENTRIES;
 	struct store *store = core_store(r->core);
+	const uint64_t work_end = store_work(store) + APPLY_WORK;
 	struct apply_group *g = r->group;
 	ssize_t got;
 
@@ -208,7 +211,7 @@ static int apply_entries(struct replica *r, raft_index first, raft_index last, s
 	if (got < 0)
 		return (int)got;
 	store_prefetch(store, g->ops, (size_t)got);
-	for (ssize_t i = 0; i < got && !store_is_full(store); i++) {
+	for (ssize_t i = 0; i < got && !store_is_full(store) && store_work(store) < work_end; i++) {
 		int rc = apply_entry(r, &g->entries[i], &g->cmds[i], err);
 
 		if (rc != 0)

@@ -49,6 +49,8 @@ void store_dir_put(struct store *s, uint64_t dir, uint64_t cookie, const struct 
 {
 	struct record_key k = record_key(RECORD_DENTRY, dir, cookie);
 
+	if (cookie % STORE_DENTRY_ORDINALS != 0)
+		store_paths_forget(s);
 	buf_clear(&s->rec);
 	record_put_dentry(&s->rec, d);
 	store_state_put(s, &k, s->rec.data, s->rec.len);
@@ -110,7 +112,7 @@ void store_dir_remove(struct store *s, struct store_inode *dir, const struct sto
 	if (S_ISDIR(slot->type))
 		dir->attr.nlink--;
 	store_inode_touch(s, dir, true);
-	if ((cookie + 1) % STORE_DENTRY_ORDINALS != 0 &&
+	if ((cookie + 1) % STORE_DENTRY_ORDINALS != 0 && store_paths_may_collide(s, dir) &&
 	    store_dir_get(s, ino, cookie + 1, &d) > 0) {
 		store_dir_put(s, ino, cookie, &placeholder);
 		return;

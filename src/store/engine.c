@@ -14,6 +14,10 @@
 #define RELEASE_AHEAD    16u /* releasing a layer prefetches this many records ahead */
 /* Deletions take little memory, but the disk gets the space of their records back only after a flush. */
 #define DELETIONS_TO_FLUSH 20000u
+/* An iterator that passes this many deleted records in a row has found a gap (gaps.h). Gaps are
+ * remembered only in the database, so layers are flushed when their gaps have cost too much. */
+#define GAP_DELETIONS_MIN 128u
+#define PASSED_TO_FLUSH   32768u
 /* Larger records are file chunks. RocksDB's block cache and the kernel keep those. */
 #define CACHED_VALUE_MAX 8192u
 /* RocksDB's indexes, and its buffers for a flush and a compaction. */
@@ -75,8 +79,6 @@ static void move_to_cache(struct store_engine *e, struct layer *l)
 
 		if (i + RELEASE_AHEAD < l->n)
 			__builtin_prefetch(l->records[i + RELEASE_AHEAD]);
-		if (r == NULL)
-			continue;
 		r->in_layer = false;
 		if (r->replaced ||
 		    (r->value_len > CACHED_VALUE_MAX && record_table_remove(&e->table, r)))
@@ -156,9 +158,13 @@ void engine_rollback(struct store_engine *e, size_t n_batch)
 			(void)record_table_put(&e->table, undo->old);
 		else
 			(void)record_table_remove(&e->table, undo->record);
-		layer_replace(e->current, undo->record, undo->old_was_current ? undo->old : NULL);
+		if (undo->old_was_current)
+			layer_replace(e->current, undo->record, undo->old);
+		else
+			layer_undo_add(e->current, undo->record);
 		free(undo->record);
 	}
+	layer_end_undo(e->current);
 }
 
 /* ---- memory ---- */
@@ -186,7 +192,7 @@ bool engine_wants_flush(const struct store_engine *e)
 {
 	return e->current->bytes >= e->layer_bytes_max / 2 || e->current->n >= RECORDS_TO_FLUSH ||
 	       e->current->deletions >= DELETIONS_TO_FLUSH || e->frozen.n >= LAYERS_TO_FLUSH ||
-	       engine_is_full(e);
+	       e->passed_in_gaps >= PASSED_TO_FLUSH || engine_is_full(e);
 }
 
 /* ---- frozen layers ---- */
@@ -227,6 +233,10 @@ struct engine_layers engine_freeze(struct store_engine *e)
 
 void engine_release(struct store_engine *e, struct engine_layers *layers, bool written)
 {
+	if (written) {
+		gaps_clear(&e->gaps);
+		e->passed_in_gaps = 0;
+	}
 	while (layers->n > 0) {
 		if (written) {
 			rfs_check(e->frozen.n > 0 && e->frozen.at[0] == layers->at[0]);
@@ -258,12 +268,14 @@ static const struct engine_record *first_of(const struct engine_record *older,
 }
 
 const struct engine_record *engine_layers_seek(const struct engine_layers *layers,
-                                               struct engine_bytes from, bool after)
+                                               struct engine_bytes from, bool after,
+                                               uint32_t hints[ENGINE_HINTS])
 {
 	const struct engine_record *first = NULL;
 
 	for (size_t i = 0; i < layers->n; i++)
-		first = first_of(first, layer_seek(layers->at[i], from, after));
+		first = first_of(first,
+		                 layer_seek(layers->at[i], from, after, &hints[i % ENGINE_HINTS]));
 	return first;
 }
 
@@ -282,13 +294,13 @@ void engine_scan_next(struct engine_scan *scan)
 	scan->record = NULL;
 	for (size_t i = 0; i < scan->layers->n; i++) {
 		const struct layer *l = scan->layers->at[i];
-		const struct engine_record *r = layer_record_at(l, &scan->positions[i]);
+		const struct engine_record *r = layer_record_at(l, scan->positions[i]);
 
 		if (r != NULL && last != NULL &&
 		    (r == last ||
 		     engine_bytes_cmp(engine_record_key(r), engine_record_key(last)) == 0)) {
 			scan->positions[i]++;
-			r = layer_record_at(l, &scan->positions[i]);
+			r = layer_record_at(l, scan->positions[i]);
 		}
 		scan->record = first_of(scan->record, r);
 	}
@@ -336,6 +348,7 @@ void engine_drop_memory(struct store_engine *e)
 	while (e->table.n > 0)
 		record_table_sweep(&e->table, evict_always, e);
 	record_table_free(&e->table);
+	gaps_clear(&e->gaps);
 }
 
 /* If writing fails, nothing is lost, because the Raft log contains these changes. */
@@ -379,7 +392,6 @@ void engine_iter_open(struct store_engine *e, struct engine_iter *it, struct eng
 	*it = (struct engine_iter){.e = e, .have = -1};
 	set_end(it, prefix);
 	set_from(it, from);
-	it->c = e->vt->cursor_open(e, NULL, it->from, it->end);
 }
 
 void engine_iter_open_view(const struct engine_view *v, struct engine_iter *it,
@@ -387,38 +399,82 @@ void engine_iter_open_view(const struct engine_view *v, struct engine_iter *it,
 {
 	*it = (struct engine_iter){.e = v->e, .view = v, .have = -1};
 	set_from(it, from);
-	it->c = v->e->vt->cursor_open(v->e, v->snapshot, it->from, it->end);
 }
 
 /* The newest change of the first changed key that the iterator has not returned yet; NULL: none. */
-static const struct engine_record *next_change(const struct engine_iter *it)
+static const struct engine_record *next_change(struct engine_iter *it)
 {
-	const struct engine_record *r = engine_layers_seek(
-	        it->view != NULL ? &it->view->layers : &it->e->frozen, it->from, it->after);
+	const struct engine_layers *frozen = it->view != NULL ? &it->view->layers : &it->e->frozen;
+	const struct engine_record *r =
+	        engine_layers_seek(frozen, it->from, it->after, it->frozen_hints);
 
 	if (it->view == NULL)
-		r = first_of(r, layer_seek(it->e->current, it->from, it->after));
+		r = first_of(r, layer_seek(it->e->current, it->from, it->after, it->hints));
 	return r != NULL && engine_is_before_end(engine_record_key(r), it->end) ? r : NULL;
+}
+
+static int read_cursor(struct engine_iter *it, struct engine_bytes from, struct rfs_err *err)
+{
+	int rc;
+
+	if (it->c == NULL)
+		it->c = it->e->vt->cursor_open(it->e, it->view != NULL ? it->view->snapshot : NULL,
+		                               from, it->end);
+	rc = it->e->vt->cursor_next(it->c, &it->key, &it->value, err);
+	if (rc == 1 && it->key.len > ENGINE_KEY_MAX)
+		return rfs_err_set(err, RFS_ECORRUPT,
+		                   "the store is damaged: it has a key of %zu bytes", it->key.len);
+	return rc;
+}
+
+/* Like read_cursor(), but jump over a known gap, and remember a new one. Only for the owner's
+ * thread. */
+static int read_across_gaps(struct engine_iter *it, struct rfs_err *err)
+{
+	struct store_engine *e = it->e;
+	const struct engine_bytes gap_end = gaps_find_end(&e->gaps, it->from, it->after);
+	uint64_t passed;
+	int rc;
+
+	if (gap_end.len > 0) {
+		if (!engine_is_before_end(gap_end, it->end))
+			return 0;
+		engine_iter_close(it);
+	}
+	e->seeks += it->c == NULL;
+	rc = read_cursor(it, gap_end.len > 0 ? gap_end : it->from, err);
+	passed = e->vt->cursor_passed != NULL ? e->vt->cursor_passed(it->c) : 0;
+	e->passed += passed;
+	if (rc >= 0 && passed >= GAP_DELETIONS_MIN)
+		gaps_add(&e->gaps, it->from, it->after, rc == 1 ? it->key : it->end);
+	return rc;
+}
+
+static void count_passed(const struct engine_iter *it, uint64_t deletions)
+{
+	if (it->view != NULL)
+		return;
+	it->e->passed += 1 + deletions;
+	if (deletions >= GAP_DELETIONS_MIN)
+		it->e->passed_in_gaps += deletions;
 }
 
 int engine_iter_next(struct engine_iter *it, struct engine_bytes *key, struct engine_bytes *value,
                      struct rfs_err *err)
 {
 	const struct engine_record *change;
+	uint64_t deletions = 0;
 	int order;
 
-	do {
+	for (;; deletions++) {
 		if (it->have < 0)
-			it->have = it->e->vt->cursor_next(it->c, &it->key, &it->value, err);
+			it->have = it->view != NULL ? read_cursor(it, it->from, err)
+			                            : read_across_gaps(it, err);
 		if (it->have < 0)
 			return it->have;
-		if (it->have == 1 && it->key.len > ENGINE_KEY_MAX)
-			return rfs_err_set(err, RFS_ECORRUPT,
-			                   "the store is damaged: it has a key of %zu bytes",
-			                   it->key.len);
 		change = next_change(it);
 		if (change == NULL && it->have == 0)
-			return 0;
+			break;
 		order = change == NULL  ? 1
 		        : it->have == 0 ? -1
 		                        : engine_bytes_cmp(engine_record_key(change), it->key);
@@ -428,13 +484,18 @@ int engine_iter_next(struct engine_iter *it, struct engine_bytes *key, struct en
 			it->have = -1;
 		set_from(it, *key);
 		it->after = true;
-	} while (order <= 0 && !change->exists);
-	return 1;
+		if (order > 0 || change->exists)
+			break;
+	}
+	count_passed(it, deletions);
+	return change != NULL || it->have != 0;
 }
 
 void engine_iter_close(struct engine_iter *it)
 {
-	it->e->vt->cursor_close(it->c);
+	if (it->c != NULL)
+		it->e->vt->cursor_close(it->c);
+	it->c = NULL;
 }
 
 int engine_is_empty(struct store_engine *e, struct rfs_err *err)

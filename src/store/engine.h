@@ -19,9 +19,11 @@
 #define RFS_STORE_ENGINE_H
 
 #include "../base/err.h"
+#include "gaps.h"
 #include "layer.h"
 
 #define ENGINE_MEMORY_DEFAULT (64u << 20)
+#define ENGINE_HINTS          8u
 
 struct engine_cursor;
 struct engine_snapshot;
@@ -52,6 +54,11 @@ struct store_engine {
 	size_t n_batch, cap_batch;
 
 	uint64_t gets, puts; /* number of reads and writes so far; a deletion is a write */
+	/* Iterators have opened this many cursors, and passed this many records, also deleted ones. */
+	uint64_t seeks, passed;
+
+	struct gaps gaps;
+	uint64_t passed_in_gaps; /* deleted records in gaps of the layers, since the last flush */
 };
 
 /* The database. */
@@ -75,8 +82,9 @@ struct engine_vtable {
 	void (*snapshot_close)(struct engine_snapshot *v);
 
 	/* Read the records from the key `from` up to, but not including, the key `end` (empty: to
-	 * the last key). Both keys are borrowed until cursor_close(). `v` NULL: read the current
-	 * database. Otherwise read a snapshot; any thread may do this, one at a time.
+	 * the last key). `from` is borrowed until the first cursor_next() has returned, and `end`
+	 * until cursor_close(). `v` NULL: read the current database. Otherwise read a snapshot; any
+	 * thread may do this, one at a time.
 	 * cursor_next(): 1: *key and *value are borrowed until the next call; 0: no more
 	 * records. */
 	struct engine_cursor *(*cursor_open)(struct store_engine *e,
@@ -84,6 +92,8 @@ struct engine_vtable {
 	                                     struct engine_bytes from, struct engine_bytes end);
 	int (*cursor_next)(struct engine_cursor *c, struct engine_bytes *key,
 	                   struct engine_bytes *value, struct rfs_err *err);
+	/* How many deleted records the last cursor_next() has passed. May be NULL. */
+	uint64_t (*cursor_passed)(const struct engine_cursor *c);
 	void (*cursor_close)(struct engine_cursor *c);
 
 	void (*close)(struct store_engine *e); /* frees `e` */
@@ -118,9 +128,10 @@ struct engine_layers engine_freeze(struct store_engine *e);
 /* Give back the result of engine_freeze(). `written`: the database now has these changes. */
 void engine_release(struct store_engine *e, struct engine_layers *layers, bool written);
 /* Find the lowest key in `layers` that is at least `from`, or above `from` if `after` is set. Returns
- * its newest version, or NULL if there is no such key. Thread: any. */
+ * its newest version, or NULL if there is no such key. `hints`: see layer_seek(). Thread: any. */
 const struct engine_record *engine_layers_seek(const struct engine_layers *layers,
-                                               struct engine_bytes from, bool after);
+                                               struct engine_bytes from, bool after,
+                                               uint32_t hints[ENGINE_HINTS]);
 
 /* Read the newest version of each key in `layers`, in the order of the keys. `layers` is borrowed
  * until engine_scan_close(). Thread: any. */
@@ -159,13 +170,14 @@ void engine_reader_close(struct store_engine *reader);
  * this iterator or a change of this record; 0: no more keys. */
 struct engine_iter {
 	struct store_engine *e;
-	struct engine_cursor *c;
+	struct engine_cursor *c;        /* NULL: not opened yet */
 	const struct engine_view *view; /* NULL: the current records */
 	struct engine_bytes key, value; /* the next record of the database */
 	int have; /* 1: `key` and `value` are set; 0: no record is left; -1: read the next one */
 	struct engine_bytes from, end; /* the range of keys that are not returned yet */
 	bool after;                    /* `from` itself was returned */
 	uint8_t from_bytes[ENGINE_KEY_MAX], end_bytes[ENGINE_KEY_MAX];
+	uint32_t hints[LAYER_RUNS_MAX], frozen_hints[ENGINE_HINTS]; /* for layer_seek() */
 };
 void engine_iter_open(struct store_engine *e, struct engine_iter *it, struct engine_bytes prefix,
                       struct engine_bytes from);

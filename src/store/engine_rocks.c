@@ -69,6 +69,9 @@ struct engine_cursor {
 	rocksdb_readoptions_t *read;
 	rocksdb_iterator_t *it;
 	bool started; /* cursor_next() has already returned the current record of `it` */
+	struct engine_bytes from;
+	rocksdb_perfcontext_t *counters; /* of the owner's thread; NULL: this reads a snapshot */
+	uint64_t passed;
 };
 
 static struct engine_rocks *rocks_of(struct store_engine *e)
@@ -286,20 +289,33 @@ static struct engine_cursor *rocks_cursor_open(struct store_engine *e,
 	if (v != NULL) {
 		rocksdb_readoptions_set_snapshot(c->read, v->snapshot);
 		rocksdb_readoptions_set_fill_cache(c->read, 0); /* leave the cache to clients */
+	} else {
+		c->counters = rocksdb_perfcontext_create();
 	}
 	c->it = rocksdb_create_iterator(c->r->db, c->read);
-	rocksdb_iter_seek(c->it, (const char *)from.p, from.len);
+	c->from = from;
 	return c;
+}
+
+static uint64_t count_passed_deletions(const struct engine_cursor *c)
+{
+	return c->counters != NULL
+	               ? rocksdb_perfcontext_metric(c->counters, rocksdb_internal_delete_skipped_count)
+	               : 0;
 }
 
 static int rocks_cursor_next(struct engine_cursor *c, struct engine_bytes *key,
                              struct engine_bytes *value, struct rfs_err *err)
 {
+	const uint64_t passed_before = count_passed_deletions(c);
 	char *text = NULL;
 
 	if (c->started)
 		rocksdb_iter_next(c->it);
+	else
+		rocksdb_iter_seek(c->it, (const char *)c->from.p, c->from.len);
 	c->started = true;
+	c->passed = count_passed_deletions(c) - passed_before;
 	if (!rocksdb_iter_valid(c->it)) {
 		rocksdb_iter_get_error(c->it, &text);
 		return take_error(c->r, text, err);
@@ -309,8 +325,15 @@ static int rocks_cursor_next(struct engine_cursor *c, struct engine_bytes *key,
 	return 1;
 }
 
+static uint64_t rocks_cursor_passed(const struct engine_cursor *c)
+{
+	return c->passed;
+}
+
 static void rocks_cursor_close(struct engine_cursor *c)
 {
+	if (c->counters != NULL)
+		rocksdb_perfcontext_destroy(c->counters);
 	rocksdb_iter_destroy(c->it);
 	rocksdb_readoptions_destroy(c->read);
 	free(c);
@@ -347,6 +370,7 @@ static const struct engine_vtable rocks_vtable = {
         .snapshot_close = rocks_snapshot_close,
         .cursor_open = rocks_cursor_open,
         .cursor_next = rocks_cursor_next,
+        .cursor_passed = rocks_cursor_passed,
         .cursor_close = rocks_cursor_close,
         .close = rocks_close,
 };

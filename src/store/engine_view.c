@@ -27,7 +27,8 @@ static int view_get(struct store_engine *e, struct engine_bytes key, struct engi
                     struct rfs_err *err)
 {
 	struct view_engine *v = (struct view_engine *)e;
-	const struct engine_record *r = engine_layers_seek(&v->view.layers, key, false);
+	uint32_t hints[ENGINE_HINTS] = {0};
+	const struct engine_record *r = engine_layers_seek(&v->view.layers, key, false, hints);
 
 	if (r != NULL && engine_bytes_cmp(engine_record_key(r), key) == 0) {
 		*value = engine_record_value(r);

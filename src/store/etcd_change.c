@@ -11,6 +11,34 @@ static int delete_path(struct store *s, struct fs_str path)
 	                       &res);
 }
 
+static void prefetch_keys(struct store *s, const struct store_found_list *keys, size_t first)
+{
+	uint64_t inos[STORE_PREFETCH_MAX];
+	size_t n = 0;
+
+	for (; n < STORE_PREFETCH_MAX && first + n < keys->n; n++)
+		inos[n] = keys->at[first + n].ino;
+	store_prefetch_inodes(s, inos, n, true);
+}
+
+static int delete_found_keys(struct store *s, const struct store_search *q)
+{
+	struct fs_op op = {.kind = FS_OP_DELETE};
+	struct store_removal r;
+	struct fs_result res;
+	int rc = 0;
+
+	store_removal_begin(&r);
+	for (size_t i = 0; rc == 0 && i < q->keys.n; i++) {
+		if (i % STORE_PREFETCH_MAX == 0)
+			prefetch_keys(s, &q->keys, i);
+		op.path = store_found_path(q, &q->keys.at[i]);
+		rc = store_delete_key(s, &r, &op, &res);
+	}
+	store_removal_end(s, &r);
+	return rc;
+}
+
 /* Whether the last search has found a whole tree that would vanish together with its keys. */
 static bool found_vanishing_tree(struct store *s, const struct store_search *q)
 {
@@ -82,7 +110,5 @@ int store_etcd_delete(struct store *s, struct store_request *rq, const struct et
 	if (!one_by_one) /* later log entries free the tree */
 		return delete_path(s, store_found_path(q, &q->dirs.at[0]));
 	rq->deleted += q->keys.n;
-	for (size_t i = 0; rc == 0 && i < q->keys.n; i++)
-		rc = delete_path(s, store_found_path(q, &q->keys.at[i]));
-	return rc;
+	return delete_found_keys(s, q);
 }

@@ -1,5 +1,5 @@
 /* Read, write, create and free inodes. */
-#include "store_priv.h"
+#include "keys.h"
 
 #include <errno.h>
 #include <string.h>
@@ -117,6 +117,8 @@ void store_inode_free(struct store *s, struct store_inode *n)
 
 	if (S_ISREG(n->attr.mode))
 		store_file_clear(s, n);
+	else if (S_ISDIR(n->attr.mode))
+		store_paths_remove_dir(s, n->attr.ino);
 	store_xattr_clear(s, n);
 	store_quota_root_gone(s, n);
 	store_quota_count(s, n->quota, -1, -bytes);

@@ -6,7 +6,7 @@
 #include "history.h"
 #include "store_priv.h"
 
-/* ---- names.c: from an inode to its names and paths ---- */
+/* ---- names.c: from an inode to its names ---- */
 
 /* Record that the inode `n` has gained or lost a name. The caller saves the inode. Call
  * store_name_unlink() while n->attr.nlink still counts the name. */
@@ -22,6 +22,8 @@ struct store_name_copy {
 unsigned store_names_load(struct store *s, const struct store_inode *n,
                           struct store_name_copy *names, unsigned most);
 
+/* ---- dir_paths.c: the cached paths of directories ---- */
+
 struct store_full_path {
 	struct fs_str text; /* points to `bytes`; empty if the path is too long */
 	uint64_t since;     /* the log index since which the whole path has existed */
@@ -31,8 +33,21 @@ struct store_full_path {
 bool store_path_of(struct store *s, const struct store_name *name, struct store_full_path *path);
 /* Append a name to the path of a directory other than the root. */
 void store_path_append(struct store_full_path *path, struct fs_str name);
+/* Whether the directory `ino` is in a removed tree. True also if the store has failed. */
+bool store_paths_is_removed(struct store *s, uint64_t ino);
 /* The store caches the paths of directories. Call this when one of them may have changed. */
 void store_paths_forget(struct store *s);
+void store_paths_remove_dir(struct store *s, uint64_t ino); /* call this when it is freed */
+void store_paths_trim(struct store *s); /* limit the cache; call this between operations */
+void store_paths_free(struct store *s);
+/* Begin the search for a path behind its first directories, as far as they are cached. Sets `dir`,
+ * `since` and `rest`, which then begins with a slash. */
+struct store_path store_paths_skip_known(struct store *s, struct fs_str path);
+/* Call this for each name that is removed from `dir`. Returns false if it is certain that no two of
+ * its names have the same hash. Call store_paths_forget() when that changes. */
+bool store_paths_may_collide(struct store *s, const struct store_inode *dir);
+/* Cache the directory that the search `p` has just found. */
+void store_paths_enter(struct store *s, const struct store_path *p);
 
 /* ---- search.c: find the keys in a range ---- */
 
@@ -119,6 +134,28 @@ store_op_fn store_change_owner_xattr, store_get_owner_xattr;
 /* The lease that the keys of a session have in etcd's API; 0 for session 0. */
 uint64_t store_lease_of(struct store *s, uint64_t session);
 
+/* ---- prefetch.c ---- */
+
+/* Load the records of up to STORE_PREFETCH_MAX inodes into the processor's cache. With `to_remove`,
+ * also those that their removal changes. Like store_prefetch(), this changes nothing. */
+void store_prefetch_inodes(struct store *s, const uint64_t *inos, size_t n, bool to_remove);
+
+/* ---- removal.c: remove one key or many ---- */
+
+/* Until store_removal_end(), the record of the last key's directory has old times and counts. */
+struct store_removal {
+	bool has_dir;
+	struct store_inode dir;
+};
+void store_removal_begin(struct store_removal *r);
+/* Remove a name of `n`, and then all directories above it that vanish with their last key. Returns
+ * what store_drop_name() returns. */
+uint64_t store_removal_add(struct store *s, struct store_removal *r, struct store_inode *n,
+                           const struct store_name *name);
+void store_removal_end(struct store *s, struct store_removal *r);
+/* Whether a directory vanishes with its last key. One with a quota does not. */
+bool store_dir_vanishes(const struct store *s, const struct store_inode *dir);
+
 /* ---- op_path.c ---- */
 
 /* Options of store_put_file(), which writes the value of a key. */
@@ -130,11 +167,9 @@ struct store_put {
 };
 int store_put_file(struct store *s, const struct fs_op *op, const struct store_put *how,
                    struct fs_result *res);
-/* Whether a directory vanishes with its last key. One with a quota does not. */
-bool store_dir_vanishes(const struct store *s, const struct store_inode *dir);
-/* Remove a name of `n`, and then all directories above it that vanish with their last key. Returns
- * what store_drop_name() returns. */
-uint64_t store_remove_key(struct store *s, struct store_inode *n, const struct store_name *name);
+/* Execute a DELETE as a part of the removal `r`. */
+int store_delete_key(struct store *s, struct store_removal *r, const struct fs_op *op,
+                     struct fs_result *res);
 
 /* ---- etcd_range.c: the steps of etcd's API that only read. They append to s->out. ---- */
 

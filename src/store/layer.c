@@ -45,17 +45,6 @@ static size_t run_length(const struct layer *l, unsigned run)
 	return (run + 1 < l->n_runs ? l->run_starts[run + 1] : l->n_keys) - l->run_starts[run];
 }
 
-/* Without this, a transaction that fails again and again would make each seek slower. */
-static void drop_undone_from_last_run(struct layer *l)
-{
-	size_t end = l->n_keys;
-
-	l->n_keys = l->run_starts[l->n_runs - 1];
-	for (size_t i = l->n_keys; i < end; i++)
-		if (l->records[l->keys[i].slot] != NULL)
-			l->keys[l->n_keys++] = l->keys[i];
-}
-
 /* Copy the last run behind the end of the array. Then merge from the highest key downwards. */
 static void merge_last_runs(struct layer *l)
 {
@@ -72,8 +61,6 @@ static void merge_last_runs(struct layer *l)
 			l->keys[--to] = last[--n_last];
 	}
 	l->n_runs--;
-	if (l->has_undone)
-		drop_undone_from_last_run(l);
 }
 
 /* ---- changing ---- */
@@ -102,11 +89,29 @@ void layer_add(struct layer *l, struct engine_record *r)
 void layer_replace(struct layer *l, const struct engine_record *old, struct engine_record *r)
 {
 	l->bytes -= engine_record_bytes(old);
-	l->records[old->slot] = NULL;
-	if (r != NULL)
-		set_slot(l, old->slot, r);
-	else
-		l->has_undone = true;
+	set_slot(l, old->slot, r);
+}
+
+void layer_undo_add(struct layer *l, const struct engine_record *r)
+{
+	rfs_check(r->slot + 1u == l->n);
+	l->bytes -= engine_record_bytes(r) + SLOT_BYTES;
+	l->n--;
+}
+
+/* Each run has the keys of consecutive slots, so only one run can lose just some of its keys. */
+void layer_end_undo(struct layer *l)
+{
+	size_t end = l->n_keys;
+
+	if (l->n == l->n_keys)
+		return;
+	while (l->n_runs > 0 && l->run_starts[l->n_runs - 1] >= l->n)
+		end = l->run_starts[--l->n_runs];
+	l->n_keys = end > l->n ? l->run_starts[l->n_runs - 1] : end;
+	for (size_t i = l->n_keys; i < end; i++)
+		if (l->keys[i].slot < l->n)
+			l->keys[l->n_keys++] = l->keys[i];
 }
 
 void layer_freeze(struct layer *l)
@@ -122,45 +127,47 @@ bool layer_has(const struct layer *l, const struct engine_record *r)
 	return r->in_layer && r->slot < l->n && l->records[r->slot] == r;
 }
 
+static bool is_passed(const struct layer_key *k, const struct layer_key *from, bool after)
+{
+	return after ? !is_lower(from, k) : is_lower(k, from);
+}
+
 static const struct layer_key *seek_in_run(const struct layer *l, unsigned run,
-                                           const struct layer_key *from, bool after)
+                                           const struct layer_key *from, bool after, uint32_t *hint)
 {
 	size_t low = l->run_starts[run], end = low + run_length(l, run), high = end;
 
-	while (low < high) {
-		size_t middle = low + (high - low) / 2;
+	if (*hint > low && *hint <= end && is_passed(&l->keys[*hint - 1], from, after))
+		low = *hint;
+	for (unsigned tries = 0; low < high; tries++) {
+		size_t middle = tries < 2 ? low : low + (high - low) / 2;
 
-		if (after ? !is_lower(from, &l->keys[middle]) : is_lower(&l->keys[middle], from))
+		if (is_passed(&l->keys[middle], from, after))
 			low = middle + 1;
 		else
 			high = middle;
 	}
-	while (low < end && l->has_undone && l->records[l->keys[low].slot] == NULL)
-		low++;
+	*hint = (uint32_t)low;
 	return low < end ? &l->keys[low] : NULL;
 }
 
-const struct engine_record *layer_seek(const struct layer *l, struct engine_bytes from, bool after)
+const struct engine_record *layer_seek(const struct layer *l, struct engine_bytes from, bool after,
+                                       uint32_t *hints)
 {
 	const struct layer_key packed = pack_key(from, 0), *first = NULL;
 
 	for (unsigned run = 0; run < l->n_runs; run++) {
-		const struct layer_key *k = seek_in_run(l, run, &packed, after);
+		const struct layer_key *k = seek_in_run(l, run, &packed, after, &hints[run]);
 
 		if (k != NULL && (first == NULL || is_lower(k, first)))
 			first = k;
 	}
-	return first != NULL ? l->records[first->slot] : NULL;
+	return first != NULL ? layer_record_at(l, (size_t)(first - l->keys)) : NULL;
 }
 
 /* Records with neighbouring keys are far apart in memory, so the following ones are prefetched. */
-const struct engine_record *layer_record_at(const struct layer *l, size_t *position)
+const struct engine_record *layer_record_at(const struct layer *l, size_t i)
 {
-	size_t i = *position;
-
-	while (i < l->n_keys && l->records[l->keys[i].slot] == NULL)
-		i++;
-	*position = i;
 	if (i + 2 * PREFETCH_DISTANCE < l->n_keys) {
 		__builtin_prefetch(&l->records[l->keys[i + 2 * PREFETCH_DISTANCE].slot]);
 		engine_record_prefetch(l->records[l->keys[i + PREFETCH_DISTANCE].slot]);

@@ -14,10 +14,8 @@
 #define LAYER_RUNS_MAX 32u
 
 struct layer {
-	/* By engine_record.slot. NULL: the change was undone, so layer_seek() skips its key. */
-	struct engine_record **records;
+	struct engine_record **records; /* by engine_record.slot */
 	size_t n, cap;
-	bool has_undone;
 
 	struct layer_key *keys;
 	size_t n_keys, cap_keys;
@@ -35,15 +33,19 @@ void layer_free(struct layer *l); /* the caller must first free or keep each rec
 bool layer_has(const struct layer *l, const struct engine_record *r);
 /* Add a record whose key the layer does not have. */
 void layer_add(struct layer *l, struct engine_record *r);
-/* Put `r` in the place of `old`, which has the same key; NULL: undo layer_add(). */
+/* Put `r` in the place of `old`, which has the same key. */
 void layer_replace(struct layer *l, const struct engine_record *old, struct engine_record *r);
+/* Remove the record that was added last. Call layer_end_undo() before the next search or addition. */
+void layer_undo_add(struct layer *l, const struct engine_record *r);
+void layer_end_undo(struct layer *l);
 void layer_freeze(struct layer *l);
 
 /* Returns the record with the lowest key that is at least `from`, or above `from` if `after` is set.
- * NULL: there is none. */
-const struct engine_record *layer_seek(const struct layer *l, struct engine_bytes from, bool after);
-/* Read a frozen layer in the order of its keys, beginning with *position 0. Returns the record at
- * *position, after skipping undone changes. NULL: no record is left. */
-const struct engine_record *layer_record_at(const struct layer *l, size_t *position);
+ * NULL: there is none. `hints` has a number for each run; a frozen layer has one run. The search
+ * notes its positions there, so that the next key is found quickly. Any numbers are allowed. */
+const struct engine_record *layer_seek(const struct layer *l, struct engine_bytes from, bool after,
+                                       uint32_t *hints);
+/* Record number `i` of a frozen layer, in the order of the keys. NULL: there are fewer records. */
+const struct engine_record *layer_record_at(const struct layer *l, size_t i);
 
 #endif

@@ -1,4 +1,4 @@
-/* Finds the names and paths of an inode. The inode says where its oldest name is. Each further name
+/* Finds the names of an inode. The inode says where its oldest name is. Each further name
  * (a hard link) has an N record. */
 #include "keys.h"
 
@@ -94,88 +94,6 @@ unsigned store_names_load(struct store *s, const struct store_inode *n,
 	       load_next_name(s, n->attr.ino, names[i - 1].name.since, &names[i]))
 		i++;
 	return i;
-}
-
-/* ---- paths ---- */
-
-/* The cached path of a directory. */
-struct store_dir_path {
-	uint64_t ino, since;
-	bool is_removed, is_too_long;
-	uint32_t len;
-	char text[]; /* the directory's path; ends with a slash unless it is the root directory */
-};
-
-void store_paths_forget(struct store *s)
-{
-	for (unsigned i = 0; i < STORE_DIR_PATHS; i++) {
-		free(s->dir_paths[i]);
-		s->dir_paths[i] = NULL;
-	}
-}
-
-static struct store_dir_path *read_dir_path(struct store *s, uint64_t ino)
-{
-	struct store_dir_path found = {.ino = ino}, *copy;
-	char text[FS_PATH_BYTES_MAX], *begin = text + sizeof(text);
-	struct store_name_copy up;
-	struct store_inode n;
-
-	while (ino != FS_ROOT_INO) {
-		found.is_removed = ino == STORE_ASIDE ||
-		                   store_inode_load(s, ino, STORE_FAILED, &n) != 0 ||
-		                   store_names_load(s, &n, &up, 1) == 0;
-		found.is_too_long =
-		        !found.is_removed && found.len + up.name.text.len >= sizeof(text);
-		if (found.is_removed || found.is_too_long)
-			break;
-		*--begin = '/';
-		begin = memcpy(begin - up.name.text.len, up.text, up.name.text.len);
-		found.len += up.name.text.len + 1;
-		if (up.name.since > found.since)
-			found.since = up.name.since;
-		ino = n.parent;
-	}
-	copy = mem_alloc(sizeof(found) + found.len);
-	*copy = found;
-	memcpy(copy->text, begin, found.len);
-	return copy;
-}
-
-static const struct store_dir_path *find_dir_path(struct store *s, uint64_t ino)
-{
-	struct store_dir_path **cached = &s->dir_paths[ino % STORE_DIR_PATHS];
-
-	if (*cached == NULL || (*cached)->ino != ino) {
-		free(*cached);
-		*cached = read_dir_path(s, ino);
-	}
-	return *cached;
-}
-
-bool store_path_of(struct store *s, const struct store_name *name, struct store_full_path *path)
-{
-	const struct store_dir_path *dir = find_dir_path(s, name->dir);
-
-	path->text = (struct fs_str){path->bytes, 0};
-	path->since = name->since > dir->since ? name->since : dir->since;
-	if (dir->is_removed || dir->is_too_long || dir->len + name->text.len > sizeof(path->bytes))
-		return !dir->is_removed;
-	memcpy(path->bytes, dir->text, dir->len);
-	memcpy(path->bytes + dir->len, name->text.p, name->text.len);
-	path->text.len = dir->len + name->text.len;
-	return true;
-}
-
-void store_path_append(struct store_full_path *path, struct fs_str name)
-{
-	if (path->text.len == 0 || path->text.len + name.len >= sizeof(path->bytes)) {
-		path->text.len = 0;
-		return;
-	}
-	path->bytes[path->text.len++] = '/';
-	memcpy(path->bytes + path->text.len, name.p, name.len);
-	path->text.len += name.len;
 }
 
 /* ---- events for opts.on_change ---- */

@@ -133,31 +133,8 @@ int store_op_put(struct store *s, const struct fs_op *op, struct fs_result *res)
 
 /* ---- DELETE ---- */
 
-bool store_dir_vanishes(const struct store *s, const struct store_inode *dir)
-{
-	return dir->vanishes_if_empty && dir->parent != STORE_ASIDE &&
-	       s->quotas[dir->quota].root != dir->attr.ino;
-}
-
-uint64_t store_remove_key(struct store *s, struct store_inode *n, const struct store_name *name)
-{
-	struct store_inode dir, above;
-	struct store_name_copy dir_name;
-	uint64_t lost;
-
-	if (store_inode_load(s, name->dir, STORE_FAILED, &dir) != 0)
-		return 0;
-	lost = store_remove_name(s, &dir, n, name, 0);
-	while (dir.entries == 0 && store_dir_vanishes(s, &dir) &&
-	       store_names_load(s, &dir, &dir_name, 1) == 1 &&
-	       store_inode_load(s, dir.parent, STORE_FAILED, &above) == 0) {
-		(void)store_remove_name(s, &above, &dir, &dir_name.name, 0);
-		dir = above;
-	}
-	return lost;
-}
-
-int store_op_delete(struct store *s, const struct fs_op *op, struct fs_result *res)
+int store_delete_key(struct store *s, struct store_removal *r, const struct fs_op *op,
+                     struct fs_result *res)
 {
 	struct store_name name;
 	struct store_inode n;
@@ -171,6 +148,17 @@ int store_op_delete(struct store *s, const struct fs_op *op, struct fs_result *r
 	if (n.entries != 0 && (op->flags & FS_F_RECURSIVE) == 0)
 		return -ENOTEMPTY;
 	name = store_name_at(p.dir, &p.slot, p.name);
-	res->value = store_remove_key(s, &n, &name);
+	res->value = store_removal_add(s, r, &n, &name);
 	return 0;
+}
+
+int store_op_delete(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	struct store_removal r;
+	int rc;
+
+	store_removal_begin(&r);
+	rc = store_delete_key(s, &r, op, res);
+	store_removal_end(s, &r);
+	return rc;
 }

@@ -116,7 +116,7 @@ static int run_steps(struct store *s, const struct fs_op *op, bool changes, uint
 			return -EINVAL;
 		if (t.key.len > 0 && t.key.p[0] == '/')
 			t.key = (struct fs_str){t.key.p + 1, t.key.len - 1};
-		rc = fs_path_check(t.key);
+		rc = changes ? 0 : fs_path_check(t.key); /* the conditions are run first */
 		if (rc != 0 || (t.kind >= FS_TXN_SET) != changes)
 			continue;
 		rc = changes ? make_change(s, op, &t) : check_condition(s, &t, res);

@@ -22,11 +22,10 @@ static void move_record(struct store *s, enum record_kind kind, uint64_t ino, ui
 		(void)store_state_add(s, &new, NULL, 0);
 }
 
-static bool remove_file(struct store *s, struct store_inode *n, void *ctx)
+static bool remove_names(struct store *s, struct store_inode *n, void *removal)
 {
 	struct store_name_copy oldest;
 
-	(void)ctx;
 	if (n->attr.nlink == 0) { /* it is only open */
 		store_owner_set(s, n, 0);
 		store_ttl_set(s, n, 0);
@@ -34,9 +33,18 @@ static bool remove_file(struct store *s, struct store_inode *n, void *ctx)
 	}
 	s->removes_owned = true;
 	while (store_names_load(s, n, &oldest, 1) == 1)
-		(void)store_remove_key(s, n, &oldest.name);
+		(void)store_removal_add(s, removal, n, &oldest.name);
 	s->removes_owned = false;
 	return true;
+}
+
+static void remove_file(struct store *s, struct store_inode *n)
+{
+	struct store_removal r;
+
+	store_removal_begin(&r);
+	(void)remove_names(s, n, &r);
+	store_removal_end(s, &r);
 }
 
 /* ---- owners ---- */
@@ -74,7 +82,7 @@ void store_owner_set(struct store *s, struct store_inode *n, uint64_t session)
 {
 	if (n->attr.owner == session)
 		return;
-	if (n->attr.owner != 0)
+	if (n->attr.owner != 0 && n->attr.owner != s->uncounted_owner)
 		add_to_count(s, n->attr.owner, -1);
 	if (session != 0)
 		add_to_count(s, session, 1);
@@ -82,26 +90,48 @@ void store_owner_set(struct store *s, struct store_inode *n, uint64_t session)
 	n->attr.owner = session;
 }
 
+/* Read the next files of a session into `inos`. Returns their number. */
+static size_t read_owned(struct store *s, struct store_walk *w, uint64_t inos[STORE_PREFETCH_MAX])
+{
+	size_t n = 0;
+
+	while (n < STORE_PREFETCH_MAX && store_walk_next(s, w) > 0)
+		inos[n++] = w->key.second;
+	store_prefetch_inodes(s, inos, n, true);
+	return n;
+}
+
 void store_each_owned(struct store *s, uint64_t session,
                       bool (*each)(struct store *s, struct store_inode *n, void *ctx), void *ctx)
 {
 	const struct record_key prefix = record_prefix_of(RECORD_OWNED, session),
 	                        from = record_key(RECORD_OWNED, session, 1);
+	uint64_t inos[STORE_PREFETCH_MAX];
+	bool goes_on = true;
 	struct store_inode n;
 	struct store_walk w;
 
 	if (store_owned_count(s, session) == 0)
 		return;
 	store_walk_open(s, &w, &prefix, &from);
-	while (store_walk_next(s, &w) > 0)
-		if (store_inode_load(s, w.key.second, STORE_FAILED, &n) != 0 || !each(s, &n, ctx))
-			break;
+	for (size_t count; goes_on && (count = read_owned(s, &w, inos)) > 0;)
+		for (size_t i = 0; goes_on && i < count; i++)
+			goes_on = store_inode_load(s, inos[i], STORE_FAILED, &n) == 0 &&
+			          each(s, &n, ctx);
 	store_walk_close(&w);
 }
 
 void store_remove_owned(struct store *s, uint64_t session)
 {
-	store_each_owned(s, session, remove_file, NULL);
+	const struct record_key count = record_key(RECORD_OWNED, session, 0);
+	struct store_removal r;
+
+	store_removal_begin(&r);
+	s->uncounted_owner = session;
+	store_each_owned(s, session, remove_names, &r);
+	s->uncounted_owner = 0;
+	store_removal_end(s, &r);
+	store_state_del(s, &count);
 }
 
 int store_op_remove_owned(struct store *s, const struct fs_op *op, struct fs_result *res)
@@ -112,7 +142,7 @@ int store_op_remove_owned(struct store *s, const struct fs_op *op, struct fs_res
 	if (store_inode_load(s, op->ino, -ENOENT, &n) != 0 || n.attr.owner == 0 ||
 	    n.attr.owner != s->session)
 		return -ENOENT;
-	(void)remove_file(s, &n, NULL);
+	remove_file(s, &n);
 	return 0;
 }
 
@@ -157,7 +187,7 @@ int store_op_remove_expired(struct store *s, const struct fs_op *op, struct fs_r
 	if (store_inode_load(s, op->ino, -ENOENT, &n) != 0 || n.expires_ns == 0 ||
 	    n.expires_ns > (uint64_t)store_timer_ns(s))
 		return -ENOENT;
-	(void)remove_file(s, &n, NULL);
+	remove_file(s, &n);
 	return 0;
 }
 

@@ -1,6 +1,6 @@
 /* Find a file by its path: names separated by slashes, from the root of the mount. The keys of
  * raftctl are such paths. Symlinks are not followed. */
-#include "store_priv.h"
+#include "keys.h"
 
 #include <errno.h>
 #include <sys/stat.h>
@@ -14,11 +14,12 @@ static int check_directory(const struct store_slot *slot)
 
 int store_path_walk(struct store *s, struct fs_str path, struct store_path *out)
 {
-	int rc = fs_path_check(path);
+	int rc;
 
+	*out = store_paths_skip_known(s, path);
+	rc = path.len <= FS_PATH_BYTES_MAX ? fs_path_check(out->rest) : -ENAMETOOLONG;
 	if (rc != 0)
 		return rc;
-	*out = (struct store_path){.dir = FS_ROOT_INO, .rest = path};
 	for (;;) {
 		struct fs_str after;
 
@@ -32,6 +33,7 @@ int store_path_walk(struct store *s, struct fs_str path, struct store_path *out)
 			return 0;
 		if ((rc = check_directory(&out->slot)) != 0)
 			return rc;
+		store_paths_enter(s, out);
 		out->dir = out->slot.ino;
 	}
 }

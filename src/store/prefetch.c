@@ -3,7 +3,7 @@
  * In a large store, applying a small change mostly waits for the main memory: first for the record
  * of a name, then for its inode. The processor can wait for many records at once. So this file
  * follows the paths of a group of operations side by side, one name at a time. */
-#include "store_priv.h"
+#include "keys.h"
 
 #include "../base/check.h"
 
@@ -71,4 +71,43 @@ void store_prefetch(struct store *s, const struct fs_op *ops, size_t n)
 	}
 	while (left > 1)
 		left = advance_paths(s, paths, left);
+}
+
+/* ---- the files of one large operation ---- */
+
+static void find_group(struct store *s, const struct record_key *keys, size_t n,
+                       const struct engine_record **found)
+{
+	struct engine_bytes key_bytes[STORE_PREFETCH_MAX];
+
+	for (size_t i = 0; i < n; i++)
+		key_bytes[i] = record_key_bytes(&keys[i]);
+	record_table_find_group(&s->e->table, key_bytes, n, found);
+}
+
+void store_prefetch_inodes(struct store *s, const uint64_t *inos, size_t n, bool to_remove)
+{
+	struct record_key keys[STORE_PREFETCH_MAX], owned[STORE_PREFETCH_MAX];
+	const struct engine_record *found[STORE_PREFETCH_MAX];
+	size_t n_names = 0, n_owned = 0;
+	struct store_inode inode;
+
+	rfs_check(n <= STORE_PREFETCH_MAX);
+	if (n < 2 || s->e->table.n < RECORDS_MIN)
+		return;
+	for (size_t i = 0; i < n; i++)
+		keys[i] = record_key(RECORD_INODE, inos[i], 0);
+	find_group(s, keys, n, found);
+	if (!to_remove)
+		return;
+	for (size_t i = 0; i < n; i++) {
+		if (found[i] == NULL || !found[i]->exists ||
+		    record_get_inode(engine_record_value(found[i]), inos[i], &inode) != NULL)
+			continue;
+		keys[n_names++] = record_key(RECORD_DENTRY, inode.parent, inode.cookie);
+		if (inode.attr.owner != 0)
+			owned[n_owned++] = record_key(RECORD_OWNED, inode.attr.owner, inos[i]);
+	}
+	find_group(s, keys, n_names, found);
+	find_group(s, owned, n_owned, found);
 }

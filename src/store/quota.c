@@ -101,39 +101,55 @@ struct member {
 	uint64_t ino;
 	uint32_t names; /* number of names that the inode has in the directory tree */
 	bool is_dir;
-	UT_hash_handle hh;
 };
 
+/* All inodes of a tree, in the order in which they were found. */
 struct members {
-	struct member *by_ino; /* all inodes of the tree, in the order in which they were found */
-	uint32_t n;
+	struct member *at;
+	size_t n, cap;
+	/* A hash table with linear probing: 1 + the position in `at`; 0: free. It is small enough for
+	 * the processor's cache, which makes it several times faster than uthash. */
+	uint16_t *by_ino;
 };
+
+#define MEMBER_SLOT_BITS 17u
+_Static_assert(STORE_QUOTA_TAGGED_MAX < UINT16_MAX, "a position fits into a slot");
 
 static void free_members(struct members *all)
 {
-	struct member *m, *next;
-
-	HASH_ITER (hh, all->by_ino, m, next) {
-		HASH_DELETE(hh, all->by_ino, m);
-		free(m);
-	}
+	free(all->at);
+	free(all->by_ino);
 }
 
 static int add_member(struct members *all, uint64_t ino, bool is_dir)
 {
-	struct member *m;
+	size_t slot = XXH3_64bits(&ino, sizeof(ino)) >> (64 - MEMBER_SLOT_BITS);
 
-	HASH_FIND(hh, all->by_ino, &ino, sizeof(ino), m);
-	if (m == NULL) {
-		if (all->n++ == STORE_QUOTA_TAGGED_MAX)
+	while (all->by_ino[slot] != 0 && all->at[all->by_ino[slot] - 1].ino != ino)
+		slot = (slot + 1) % (1u << MEMBER_SLOT_BITS);
+	if (all->by_ino[slot] == 0) {
+		if (all->n == STORE_QUOTA_TAGGED_MAX)
 			return -E2BIG;
-		m = mem_zalloc(sizeof(*m));
-		m->ino = ino;
-		m->is_dir = is_dir;
-		HASH_ADD(hh, all->by_ino, ino, sizeof(m->ino), m);
+		all->at = mem_grow(all->at, &all->cap, all->n + 1, sizeof(*all->at));
+		all->at[all->n++] = (struct member){ino, 0, is_dir};
+		all->by_ino[slot] = (uint16_t)all->n;
 	}
-	m->names++;
+	all->at[all->by_ino[slot] - 1].names++;
 	return 0;
+}
+
+/* Read the inode of member `i`. The members must be read in their order. */
+static int load_member(struct store *s, const struct members *all, size_t i, struct store_inode *n)
+{
+	uint64_t inos[STORE_PREFETCH_MAX];
+	size_t count = 0;
+
+	if (i % STORE_PREFETCH_MAX == 0) {
+		for (; count < STORE_PREFETCH_MAX && i + count < all->n; count++)
+			inos[count] = all->at[i + count].ino;
+		store_prefetch_inodes(s, inos, count, false);
+	}
+	return store_inode_load(s, all->at[i].ino, STORE_FAILED, n);
 }
 
 static int add_names(struct store *s, struct members *all, uint64_t dir)
@@ -157,51 +173,62 @@ static int add_names(struct store *s, struct members *all, uint64_t dir)
 	return rc;
 }
 
+/* -E2BIG: the tree has too many inodes. The numbers of links tell how many directories are still to
+ * be found, so most trees with too many directories are refused before these are listed. */
 static int find_members(struct store *s, uint64_t top, struct members *all)
 {
-	int rc = add_member(all, top, true);
+	struct store_inode dir;
+	uint64_t dirs = 1;
+	int rc;
 
+	all->by_ino = mem_calloc(1u << MEMBER_SLOT_BITS, sizeof(*all->by_ino));
+	rc = add_member(all, top, true);
 	/* add_names() appends the inodes that it finds, so this loop reaches them too */
-	for (struct member *m = all->by_ino; m != NULL && rc == 0; m = m->hh.next)
-		if (m->is_dir)
-			rc = add_names(s, all, m->ino);
+	for (size_t i = 0; i < all->n && rc == 0; i++) {
+		if (!all->at[i].is_dir)
+			continue;
+		if (store_inode_load(s, all->at[i].ino, STORE_FAILED, &dir) != 0)
+			return STORE_FAILED;
+		dirs += dir.attr.nlink - 2;
+		if (dirs > STORE_QUOTA_TAGGED_MAX)
+			return -E2BIG;
+		if (dir.entries > 0)
+			rc = add_names(s, all, dir.attr.ino);
+	}
 	return rc;
 }
 
-/* Check whether all inodes of a directory tree can get another quota. -EBUSY: an inode does not
- * have the quota `from`; -EXDEV: an inode has a name outside the tree. */
-static int check_members(struct store *s, const struct members *all, uint32_t from)
+/* Check whether all inodes of a directory tree can get a quota. -EBUSY: an inode has one already;
+ * -EXDEV: an inode has a name outside the tree. */
+static int check_members(struct store *s, const struct members *all)
 {
-	const struct member *m;
 	struct store_inode n;
 
-	for (m = all->by_ino; m != NULL; m = m->hh.next) {
-		if (store_inode_load(s, m->ino, STORE_FAILED, &n) != 0)
+	for (size_t i = 0; i < all->n; i++) {
+		if (load_member(s, all, i, &n) != 0)
 			return STORE_FAILED;
-		if (n.quota != from)
+		if (n.quota != 0)
 			return -EBUSY;
-		if (!m->is_dir && n.attr.nlink != m->names)
+		if (!all->at[i].is_dir && n.attr.nlink != all->at[i].names)
 			return -EXDEV;
 	}
 	return 0;
 }
 
-static int set_quota_of_members(struct store *s, const struct members *all, uint32_t to)
+static int move_members(struct store *s, const struct members *all, uint32_t from, uint32_t to)
 {
-	const struct member *m;
 	struct store_inode n;
+	int64_t bytes = 0;
 
-	for (m = all->by_ino; m != NULL; m = m->hh.next) {
-		int64_t bytes;
-
-		if (store_inode_load(s, m->ino, STORE_FAILED, &n) != 0)
+	for (size_t i = 0; i < all->n; i++) {
+		if (load_member(s, all, i, &n) != 0)
 			return STORE_FAILED;
-		bytes = S_ISREG(n.attr.mode) ? (int64_t)n.attr.size : 0;
-		store_quota_count(s, n.quota, -1, -bytes);
+		bytes += S_ISREG(n.attr.mode) ? (int64_t)n.attr.size : 0;
 		n.quota = to;
-		store_quota_count(s, n.quota, 1, bytes);
 		store_inode_save(s, &n);
 	}
+	store_quota_count(s, from, -(int64_t)all->n, -bytes);
+	store_quota_count(s, to, (int64_t)all->n, bytes);
 	return 0;
 }
 
@@ -222,10 +249,10 @@ static int make_tree(struct store *s, uint64_t top, uint32_t *id)
 	*id = find_free_id(s);
 	rc = *id == 0 ? -EUSERS : find_members(s, top, &all);
 	if (rc == 0)
-		rc = check_members(s, &all, 0);
+		rc = check_members(s, &all);
 	if (rc == 0) {
 		s->quotas[*id].root = top;
-		rc = set_quota_of_members(s, &all, *id);
+		rc = move_members(s, &all, 0, *id);
 	}
 	free_members(&all);
 	return rc;
@@ -241,7 +268,7 @@ static int unmake_tree(struct store *s, uint32_t id)
 
 	if (rc == 0 && all.n == q->inodes) {
 		q->root = 0;
-		rc = set_quota_of_members(s, &all, 0);
+		rc = move_members(s, &all, id, 0);
 	}
 	free_members(&all);
 	return rc == -E2BIG ? 0 : rc;

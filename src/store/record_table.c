@@ -7,6 +7,8 @@
 #include <xxhash.h>
 #include "../base/check.h"
 
+#define SPLIT_AHEAD 8u
+
 struct engine_record *engine_record_new(struct engine_bytes key, const struct engine_bytes *value)
 {
 	size_t len = value != NULL ? value->len : 0;
@@ -56,6 +58,11 @@ static void add_bucket(struct record_table *t)
 	split = &t->buckets[t->n_buckets - t->round];
 	r = *split;
 	*split = NULL;
+	if (t->n_buckets + SPLIT_AHEAD < 2 * t->round) { /* these buckets are split soon */
+		__builtin_prefetch(split[SPLIT_AHEAD]);
+		if (split[SPLIT_AHEAD / 2] != NULL)
+			__builtin_prefetch(split[SPLIT_AHEAD / 2]->same_bucket);
+	}
 	if (++t->n_buckets >= 2 * t->round)
 		t->round = t->n_buckets;
 	while (r != NULL) {

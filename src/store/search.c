@@ -63,6 +63,7 @@ static int list_dir(struct store *s, struct store_search *q, const struct etcd_r
 	const struct record_key prefix = record_prefix_of(RECORD_DENTRY, dir.ino);
 	struct record_dentry d;
 	struct store_walk w;
+	const size_t paths_before = q->paths.len;
 	int rc = spend(q, COST_OF_DIR);
 
 	store_walk_open(s, &w, &prefix, NULL);
@@ -75,6 +76,7 @@ static int list_dir(struct store *s, struct store_search *q, const struct etcd_r
 			rc = d.ino != 0 ? add_entry(q, range, &dir, &d) : 0;
 	}
 	store_walk_close(&w);
+	s->path_bytes += q->paths.len - paths_before;
 	return rc;
 }
 

@@ -354,16 +354,22 @@ uint64_t store_session_of_lease(const struct store *s, uint64_t lease)
 	return found != NULL ? found->id : 0;
 }
 
-/* This reads the record, because a store from store_reader_open() has no table of sessions. */
+/* This may have to read the record: a store from store_reader_open() has no table of sessions. */
 uint64_t store_lease_of(struct store *s, uint64_t session)
 {
+	const struct store_session *known;
 	struct record_session r = {0};
-	struct record_key k;
 
 	if (session == 0)
 		return 0;
-	k = record_key(RECORD_SESSION, session, 0);
-	(void)store_state_get_numbers(s, &k, &r, sizeof(r));
+	known = find_session(s, session);
+	if (known != NULL) {
+		r = known->r;
+	} else {
+		const struct record_key k = record_key(RECORD_SESSION, session, 0);
+
+		(void)store_state_get_numbers(s, &k, &r, sizeof(r));
+	}
 	return r.etcd_lease != 0 ? r.etcd_lease : ETCD_SESSION_LEASES + session;
 }
 

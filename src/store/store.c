@@ -132,7 +132,7 @@ static void free_store(struct store *s)
 	store_linger_undo(s, 0);
 	store_locks_free_all(s);
 	store_history_free(s);
-	store_paths_forget(s);
+	store_paths_free(s);
 	buf_free(&s->old.value);
 	buf_free(&s->value);
 	buf_free(&s->rec);
@@ -348,6 +348,7 @@ int store_begin(struct store *s, struct raft_pos pos, struct rfs_err *err)
 	s->pos = pos;
 	s->freed = 0;
 	s->reported = (struct store_reported){0};
+	store_paths_trim(s);
 	return 0;
 }
 
@@ -474,6 +475,7 @@ int store_read(struct store *s, const struct fs_op *op, struct fs_result *res, s
 	if (s->fail.code != 0)
 		return store_give_failure(s, err);
 	buf_clear(&s->out);
+	store_paths_trim(s);
 	res->err = store_execute(s, op, false, res);
 	if (s->fail.code != 0)
 		return store_give_failure(s, err);
@@ -498,6 +500,14 @@ void store_get_digest(const struct store *s, struct store_digest *d)
 void store_get_counts(const struct store *s, struct store_counts *c)
 {
 	*c = s->m.counts;
+}
+
+uint64_t store_work(const struct store *s)
+{
+	const struct store_engine *e = s->e;
+
+	return e->gets + 2 * e->puts + 16 * e->seeks + e->passed + s->path_steps / 16 +
+	       s->path_bytes / 256;
 }
 
 void store_get_freeing(const struct store *s, struct store_freeing *f)

@@ -257,6 +257,11 @@ struct store_counts {
 };
 void store_get_counts(const struct store *s, struct store_counts *c);
 
+/* The work that the store has done since it was opened: records that it has read, written and
+ * skipped, and paths that it has built. The unit is about the time to read a record that is in
+ * memory. The number depends on caches, so it differs between nodes. */
+uint64_t store_work(const struct store *s);
+
 /* ---- flushing, disk space ---- */
 
 /* The last position that is flushed to disk. However this process ends, the next store_open() finds

@@ -52,7 +52,6 @@
 #define STORE_LOCKS_SEARCHED_MAX     65536u
 #define STORE_QUOTA_TAGGED_MAX       50000u /* a tree with more inodes cannot get a quota */
 #define STORE_SESSION_TIMEOUT_MS_MAX (7ull * 24 * 3600 * 1000)
-#define STORE_DIR_PATHS              127u /* directories whose paths are cached */
 /* The budget (struct store_search) of a read of keys, in the store and in a reader. */
 #define STORE_READ_BUDGET   8192u
 #define STORE_READER_BUDGET (4u << 20)
@@ -131,6 +130,7 @@ struct store {
 		uint64_t names; /* of files that have several */
 		uint64_t ino;   /* the last file that has lost a name in a removed tree */
 	} reported;
+	uint64_t uncounted_owner; /* this session loses all its files, so nothing counts them down */
 	struct { /* a key before its change: see store_value_begin() */
 		struct etcd_key key;
 		struct buf value;
@@ -142,7 +142,8 @@ struct store {
 	} steady;
 
 	struct store_history *history; /* NULL: this is a reader */
-	struct store_dir_path *dir_paths[STORE_DIR_PATHS];
+	struct store_dir_paths *dir_paths;
+	uint64_t path_steps, path_bytes; /* for store_work(): cached names used, bytes copied */
 	uint64_t expires_ns_min; /* no file's time to live ends earlier */
 	uint64_t read_budget;
 

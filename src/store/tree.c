@@ -117,16 +117,7 @@ void store_tree_remove(struct store *s, struct store_inode *top, const struct st
 
 bool store_tree_is_aside(struct store *s, uint64_t parent)
 {
-	struct store_inode n;
-
-	if (s->aside.n == 0)
-		return false;
-	while (parent != FS_ROOT_INO && parent != STORE_ASIDE)
-		if (store_inode_load(s, parent, STORE_FAILED, &n) != 0)
-			return true; /* the caller must check s->fail */
-		else
-			parent = n.parent;
-	return parent == STORE_ASIDE;
+	return s->aside.n > 0 && store_paths_is_removed(s, parent);
 }
 
 /* The inode `n` has lost its name in the removed directory `dir`: correct the counts in `dir`, and

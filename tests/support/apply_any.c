@@ -14,8 +14,14 @@
 #include "../../src/wire/codec.h"
 #include "any_op.h"
 #include "flush.h"
+#include "large_op.h"
 
-#define ENTRIES_MAX 400u
+#define ENTRIES_MAX       400u
+#define LARGE_ENTRIES_MAX 20000u
+/* The work (store_work()) that any operation may take: a few searches of the deepest path. */
+#define WORK_OF_ANY 32768u
+/* The further work for each unit of an operation's size: see check_work(). */
+#define WORK_OF_UNIT 96u
 
 /* ---- two stores ---- */
 
@@ -25,6 +31,7 @@ struct side {
 	/* hash of the changes that the store has reported for the current log entry */
 	uint64_t seen;
 	uint64_t news;
+	uint64_t changes; /* number of changes that the store has reported so far */
 };
 
 struct applied {
@@ -35,12 +42,13 @@ struct applied {
 
 struct pair {
 	struct side a, b;
-	struct applied entries[ENTRIES_MAX];
-	size_t n;
+	struct applied *entries;
+	size_t n, cap;
 	struct buf log;
 	struct buf scratch;
 	uint32_t tuning;
 	uint64_t time_ns;
+	bool is_large; /* the input may contain large changes */
 	bool trace;
 };
 
@@ -48,6 +56,7 @@ static void on_change(void *ctx, const struct store_change *c)
 {
 	struct side *side = ctx;
 
+	side->changes++;
 	side->seen = XXH3_64bits_withSeed(&c->ino, sizeof(c->ino), side->seen + c->kind);
 	side->seen = XXH3_64bits_withSeed(c->path.p, c->path.len, side->seen + c->parent);
 	side->seen = XXH3_64bits_withSeed(c->old_path.p, c->old_path.len,
@@ -72,7 +81,7 @@ static void open_side(const struct pair *p, struct side *side)
 		rfs_die("store_open: %s", err.msg);
 	/* With some inputs, all names in directories have one of two hashes, or the contents of
 	 * removed files are deleted in very small steps. */
-	if ((p->tuning & 1) != 0)
+	if ((p->tuning & 1) != 0 && !p->is_large)
 		side->s->dentry_hash_mask = 1;
 	if ((p->tuning & 2) != 0) {
 		side->s->freed_max = 3;
@@ -115,6 +124,49 @@ static uint64_t outcome_of(const struct side *side, const struct fs_result *res)
 	return h + (uint64_t)(int64_t)res->err * 31 + side->seen + side->news + digest_of(side);
 }
 
+/* ---- the work of an operation ---- */
+
+struct meter {
+	uint64_t work, changes, locks, lingering, inodes;
+};
+
+static struct meter read_meter(const struct side *side)
+{
+	return (struct meter){store_work(side->s), side->changes, store_locks_count(side->s),
+	                      store_lingering(side->s), side->s->m.counts.inodes};
+}
+
+static uint64_t distance(uint64_t a, uint64_t b)
+{
+	return a > b ? a - b : b - a;
+}
+
+static bool may_list_trees(enum fs_op_kind kind)
+{
+	return kind == FS_OP_ETCD_CHANGE || kind == FS_OP_ETCD_READ || kind == FS_OP_ETCD_LEASE ||
+	       kind == FS_OP_ETCD_KEEP_ALIVE || kind == FS_OP_QUOTA_SET || kind == FS_OP_READDIR;
+}
+
+/* Abort if an operation has taken more work than its size justifies. Its size is that of its request
+ * and of what it has changed. If it lists directories, all names in the store count too; each hard
+ * link has taken a log entry. */
+static void check_work(const struct pair *p, const struct side *side, const struct fs_op *op,
+                       struct meter before)
+{
+	const struct meter after = read_meter(side);
+	const uint64_t size = fs_op_size(op) / 16 + after.changes - before.changes +
+	                      distance(before.locks, after.locks) +
+	                      distance(before.lingering, after.lingering) +
+	                      (may_list_trees(op->kind) ? before.inodes + p->n : 0),
+	               work = after.work - before.work;
+
+	if (work > WORK_OF_ANY + WORK_OF_UNIT * size)
+		rfs_die("%s of size %llu has taken %llu units of work", fs_op_name(op->kind),
+		        (unsigned long long)size, (unsigned long long)work);
+}
+
+/* ---- log entries ---- */
+
 /* Apply entry number `i` of the log to one store. Returns a hash of the result and of the store's
  * new state. */
 static uint64_t apply_to(struct pair *p, struct side *side, size_t i, struct fs_result *res)
@@ -122,9 +174,10 @@ static uint64_t apply_to(struct pair *p, struct side *side, size_t i, struct fs_
 	const struct applied *e = &p->entries[i];
 	const uint8_t *bytes = e->len > 0 ? p->log.data + e->at : NULL;
 	struct raft_pos pos = {store_applied(side->s).index + 1, 1 + i / 16};
+	const struct meter before = read_meter(side);
 	struct store_cmd cmd;
 	struct rfs_err err = {0};
-	struct fs_op op;
+	struct fs_op op = {0};
 	uint32_t version;
 	int rc;
 
@@ -146,6 +199,7 @@ static uint64_t apply_to(struct pair *p, struct side *side, size_t i, struct fs_
 	}
 	if (rc != 0)
 		rfs_die("entry %zu: %d %s", i + 1, rc, err.msg);
+	check_work(p, side, &op, before);
 	return outcome_of(side, res);
 }
 
@@ -164,10 +218,12 @@ static void trace_entry(const struct pair *p, const struct applied *e)
 static void apply(struct pair *p, enum raft_entry_kind kind, const void *bytes, size_t len,
                   struct fs_result *res)
 {
-	struct applied *e = &p->entries[p->n];
+	struct applied *e;
 	struct fs_result other;
 	struct rfs_err err = {0};
 
+	p->entries = mem_grow(p->entries, &p->cap, p->n + 1, sizeof(*e));
+	e = &p->entries[p->n];
 	*e = (struct applied){.kind = kind, .at = p->log.len, .len = len};
 	buf_put(&p->log, bytes, len);
 	if (p->trace)
@@ -239,10 +295,12 @@ static void import(struct pair *p)
 
 static void read_both(struct pair *p, const struct fs_op *op)
 {
+	const struct meter before = read_meter(&p->a);
 	struct fs_result a, b;
 	struct rfs_err err = {0};
 
 	rfs_check(store_read(p->a.s, op, &a, &err) == 0 && store_read(p->b.s, op, &b, &err) == 0);
+	check_work(p, &p->a, op, before);
 	rfs_check(a.err == b.err && a.value == b.value && a.data_len == b.data_len);
 	if (op->kind != FS_OP_QUOTA_LIST) /* in any order */
 		rfs_check(a.data_len == 0 || memcmp(a.data, b.data, a.data_len) == 0);
@@ -280,6 +338,25 @@ static void do_command(struct pair *p, struct any_known *st, struct any_input *i
 		any_forget_session(st, cmd.session);
 }
 
+static void do_large_change(struct pair *p, struct any_known *st, struct any_input *in)
+{
+	struct any_client *client = &st->clients[any_byte(in) % ANY_SESSIONS];
+	const struct large_change c = large_change_of(st, in);
+	struct fs_result res;
+	struct fs_op op;
+
+	for (uint32_t i = 0; large_op(st, &c, i, &op); i++) {
+		const uint64_t seq = ++client->seq;
+
+		buf_clear(&p->scratch);
+		wire_put_command(&p->scratch, &(struct store_cmd){client->session, seq, seq,
+		                                                  p->time_ns += 1000, .op = &op});
+		apply(p, RAFT_ENTRY_COMMAND, p->scratch.data, p->scratch.len, &res);
+		if (i == 0)
+			any_note_result(st, op.kind, &res);
+	}
+}
+
 static void do_read(struct pair *p, struct any_known *st, struct any_input *in)
 {
 	struct fs_op op = any_op(st, (enum fs_op_kind)(FS_OP_LOOKUP + any_byte(in) % 32), in);
@@ -309,7 +386,9 @@ static void do_record(struct pair *p, struct any_known *st, struct any_input *in
 		return;
 	default: break;
 	}
-	if (what >= 232) {
+	if (p->is_large && what >= 192 && what < 224) {
+		do_large_change(p, st, in);
+	} else if (what >= 232) {
 		do_read(p, st, in);
 	} else if (what >= 224) {
 		arg = any_u16(in);
@@ -327,6 +406,7 @@ static void begin(struct pair *p, struct any_known *known, uint32_t tuning)
 	struct fs_result res;
 
 	p->tuning = tuning;
+	p->is_large = tuning >= 0xf8;
 	p->time_ns = 1000000;
 	p->trace = getenv("APPLY_TRACE") != NULL;
 	new_engine(&p->a);
@@ -355,7 +435,8 @@ void apply_any(const uint8_t *data, size_t size)
 	struct any_known st = {0};
 
 	begin(p, &st, size > 0 ? data[0] : 0);
-	for (size_t at = 1; at < size && p->n < ENTRIES_MAX; at += ANY_RECORD_BYTES) {
+	for (size_t at = 1; at < size && p->n < (p->is_large ? LARGE_ENTRIES_MAX : ENTRIES_MAX);
+	     at += ANY_RECORD_BYTES) {
 		struct any_input in = {data + at,
 		                       size - at < ANY_RECORD_BYTES ? size - at : ANY_RECORD_BYTES};
 
@@ -363,6 +444,7 @@ void apply_any(const uint8_t *data, size_t size)
 	}
 	end_side(&p->a, "first");
 	end_side(&p->b, "second");
+	free(p->entries);
 	buf_free(&p->log);
 	buf_free(&p->scratch);
 	buf_free(&st.data);

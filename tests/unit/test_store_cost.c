@@ -29,9 +29,9 @@ static const struct {
 	uint64_t gets, puts, allocations;
 	struct fs_op op;
 } changes[] = {
-	{4, 2, 2, {FS_OP_PUT, .put = {STR("d/f"), "x", 1}}},
-	{4, 4, 5, {FS_OP_PUT, .put = {STR("d/new"), "x", 1}}},
-	{6, 5, 7, {FS_OP_DELETE, .path = STR("d/f")}},
+	{3, 2, 2, {FS_OP_PUT, .put = {STR("d/f"), "x", 1}}},
+	{3, 4, 5, {FS_OP_PUT, .put = {STR("d/new"), "x", 1}}},
+	{5, 5, 7, {FS_OP_DELETE, .path = STR("d/f")}},
 	{3, 2, 2, {FS_OP_WRITE, FS_F_TRUNC, FILE_INO, .write = {0, "x", 1}}},
 	{3, 2, 2, {FS_OP_WRITE, FS_F_APPEND, FILE_INO, .write = {0, "x", 1}}},
 	{3, 6, 7, {FS_OP_WRITE, 0, FILE_INO, .write = {100000, "x", 1}}},

@@ -1,0 +1,38 @@
+/* Turns a few bytes of a fuzzer into large changes: deep keys, transactions with many steps, and long
+ * series of links, locks and open files. They use the directories, files and leases of any_op.h, so
+ * ordinary operations then rename, remove and revoke what they have built. */
+#ifndef RFS_TESTS_SUPPORT_LARGE_OP_H
+#define RFS_TESTS_SUPPORT_LARGE_OP_H
+
+#include "any_op.h"
+
+enum large_kind {
+	/* one operation */
+	LARGE_PUT,
+	LARGE_DELETE,
+	LARGE_TXN_SET,
+	LARGE_TXN_DELETE,
+	LARGE_ETCD_PUT,
+	LARGE_ETCD_DELETE,
+	/* a series of operations */
+	LARGE_OWNED,
+	LARGE_LINKS,
+	LARGE_UNLINKS,
+	LARGE_ORPHANS,
+	LARGE_LOCKS,
+	LARGE_KINDS,
+};
+
+struct large_change {
+	enum large_kind kind;
+	char top;              /* the name of the first directory of all keys */
+	uint32_t depth;        /* of the directories below it */
+	uint32_t first, count; /* the numbers that are the last names of the keys */
+	uint64_t ino, lease;
+};
+
+struct large_change large_change_of(const struct any_known *known, struct any_input *in);
+/* Make operation number `i` of a change; false: it has fewer. `op` borrows from known->data. */
+bool large_op(struct any_known *known, const struct large_change *c, uint32_t i, struct fs_op *op);
+
+#endif
