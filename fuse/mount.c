@@ -17,6 +17,7 @@
 #include "ops.h"
 #include "pages.h"
 #include "request.h"
+#include "submounts.h"
 #include "virtual.h"
 #include "../src/base/clock.h"
 #include "../src/base/log.h"
@@ -127,6 +128,7 @@ static void free_if_stopped(struct mount *m)
 	end_fuse_session(m);
 	m->magic = 0;
 	buf_free(&m->last_error);
+	buf_free(&m->submounts.paths);
 	device_free(m);
 	free(m);
 	stopped(ctx);
@@ -294,6 +296,7 @@ int mount_start(struct mount **out, uv_loop_t *loop, struct client *c,
 	m->client = c;
 	m->available = s->available;
 	m->options = s->options;
+	m->kernel_drops_names = submounts_kernel_drops_names();
 	m->protocol.acl = s->options->acl;
 	m->view = s->options->view;
 	m->view.root = s->root;

@@ -13,6 +13,8 @@
  *   virtual.c          the files in .raft/; virtual_text.c writes their contents
  *   in_use.c           reports to the leader which removed files are still in use
  *   request.c          the life of a request to the cluster: waiting, sending, signals, timeouts
+ *   timeouts.c         how long a request waits after another one has timed out
+ *   submounts.c        finds file systems that are mounted inside the mount
  *   available/         `-o read=available`: answers reads while there is no quorum
  *   truncation.c       decides when a request must wait for the truncation of open(O_TRUNC)
  *   locks.c            remembers the locks of local processes, and decides when a request must wait

@@ -89,7 +89,8 @@ struct request {
 	uint64_t deadline_ms;
 	uint64_t check_at_ms;        /* time of the next check_request(); 0: never */
 	bool interrupted;            /* a signal has reached the caller */
-	bool short_deadline;         /* see REQUEST_RETRY_TIMEOUT_MS */
+	bool is_second_call;         /* its system call follows a timeout; see timeouts.h */
+	bool failure_is_ignored;     /* the system call continues if the request fails */
 	pid_t caller;                /* the thread that waits for the reply; 0: none, or unknown */
 	struct request *prev, *next; /* in mount->requests */
 	struct request *wait_prev, *wait_next; /* in *waits_in */
@@ -126,12 +127,20 @@ struct fuse_device {
 	unsigned polls_skipped;
 };
 
-/* The last request of a thread that timed out; see REQUEST_RETRY_TIMEOUT_MS. */
+/* The last request of a thread that timed out; see timeouts.h. */
 #define MOUNT_TIMEOUTS 64u
 struct last_timeout {
 	pid_t pid;
 	uint64_t target; /* the inode, or a hash of the name */
 	uint64_t at_ms;
+	bool call_continues, was_second_call;
+};
+
+/* The file systems that are mounted inside this mount; see submounts.h. */
+struct submounts {
+	struct buf paths; /* from the top of this mount, each with a NUL at its end */
+	uint64_t scanned_ms;
+	char device[24]; /* of this mount, as "MAJOR:MINOR"; empty: not known yet */
 };
 
 /* The inode that a thread looked up last: if the thread opens it, its existence is not checked. */
@@ -222,6 +231,9 @@ struct mount {
 	bool root_acl_known;
 
 	bool has_byte_locks; /* a process has used fcntl(2) locks since the mount began */
+
+	bool kernel_drops_names; /* see submounts.h */
+	struct submounts submounts;
 
 	struct last_timeout timeouts[MOUNT_TIMEOUTS]; /* by pid */
 	struct last_lookup lookups[MOUNT_LOOKUPS];    /* by pid */

@@ -13,9 +13,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "handle.h"
+#include "last_error.h"
 #include "owned.h"
 #include "reply.h"
 #include "request.h"
+#include "submounts.h"
+#include "timeouts.h"
 #include "truncation.h"
 #include "virtual.h"
 #include "../src/base/clock.h"
@@ -73,6 +76,41 @@ static void lookup_dots(struct mount *m, fuse_req_t req, fuse_ino_t ino, bool pa
 	request_start(m, req, &a);
 }
 
+/* The cluster has not answered the lookup of a name that leads to another mount; see submounts.h.
+ * A directory keeps its name, and the next request of the system call fails instead. */
+static void keep_submounts(struct request *r)
+{
+	struct mount *m = r->mount;
+	const struct kernel_inode *k = kernel_inodes_find(
+	        &m->kernel_inodes, inode_number_of(&m->inodes, r->parent, fs_str_of(r->name)));
+
+	if (k == NULL || k->dir == NULL) {
+		timeouts_note_answer(r, 0);
+		request_reply_code(r, ENOMEM);
+		return;
+	}
+	timeouts_note_answer(r, k->ino);
+	ops_reply_entry(r, k->dir);
+	m->lookups[(unsigned)r->caller % MOUNT_LOOKUPS].ino = 0; /* open(2) must ask the cluster */
+}
+
+static void lookup_done(struct request *r, const struct fs_result *res)
+{
+	struct mount *m = r->mount;
+	bool drops_name = m->kernel_drops_names && res->err != -EINTR;
+
+	if (res->err == 0) {
+		ops_entry_done(r, res);
+	} else if (drops_name && last_error_is_for(res->err) &&
+	           submounts_are_below(m, r->parent, r->name)) {
+		keep_submounts(r);
+	} else {
+		if (drops_name)
+			inode_remove_name(&m->inodes, r->parent, fs_str_of(r->name));
+		request_reply_code(r, reply_errno(res->err, false));
+	}
+}
+
 void op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
 	struct mount *m = mount_of(req);
@@ -80,7 +118,8 @@ void op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 	uint64_t found = ops_take_found_file(m, fuse_req_ctx(req)->pid, parent, n);
 	struct request_args a = {
 	        .op = {.kind = FS_OP_LOOKUP, .entry = {.parent = parent, .name = n}},
-	        .done = ops_entry_done,
+	        .done = lookup_done,
+	        .handles_errors = found == 0,
 	        .ino = owned_find_removing(m, parent, n),
 	};
 

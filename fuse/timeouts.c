@@ -5,6 +5,9 @@
 #include <xxhash.h>
 #include "../src/base/clock.h"
 
+#define PERIOD_MS    500u /* a later request has nothing to do with the one that timed out */
+#define SAME_CALL_MS 100u
+
 /* Returns the inode number in the request, or else a hash of its directory and name; 0: neither. */
 static uint64_t target_of(const struct request *r)
 {
@@ -18,26 +21,63 @@ static struct last_timeout *timeout_slot(const struct request *r)
 	return &r->mount->timeouts[(unsigned)r->caller % MOUNT_TIMEOUTS];
 }
 
-void timeouts_note_end(const struct request *r, int code)
+static bool kernel_ignores_failure(const struct request *r)
 {
-	/* Requests that a stale mount ends early have not used up the timeout. */
-	if (r->mount->stale && (r->args.has_default || clock_mono_ms() < r->deadline_ms))
-		return;
-	if (!r->short_deadline && (code == RFS_ENOQUORUM || code == RFS_EUNKNOWN))
-		*timeout_slot(r) = (struct last_timeout){r->caller, target_of(r), clock_mono_ms()};
+	const struct fs_op *op = &r->args.op;
+
+	if (op->kind == FS_OP_LOOKUP)
+		return r->mount->kernel_drops_names &&
+		       inode_number_of(&r->mount->inodes, r->parent, fs_str_of(r->name)) != 0;
+	return op->kind == FS_OP_GETXATTR && r->args.size == 0 &&
+	       fs_str_cmp(op->xattr.name, FS_STR("security.capability")) == 0;
+}
+
+static bool follows_timeout(const struct request *r, const struct last_timeout *t, uint64_t now)
+{
+	return r->caller != 0 && t->pid == r->caller && now - t->at_ms < PERIOD_MS &&
+	       t->target != 0 &&
+	       (t->target == target_of(r) || (t->call_continues && t->target == r->parent));
 }
 
 void timeouts_shorten_deadline(struct request *r)
 {
 	struct last_timeout *t = timeout_slot(r);
-	uint64_t now = clock_mono_ms();
+	uint64_t now = clock_mono_ms(), wait_ms = r->mount->options->timeout_ms;
 
-	r->short_deadline = r->caller != 0 && t->pid == r->caller && t->target != 0 &&
-	                    t->target == target_of(r) && now - t->at_ms < REQUEST_RETRY_PERIOD_MS;
-	if (r->short_deadline && r->args.op.kind == FS_OP_LOOKUP) {
-		r->deadline_ms = now;
-		t->pid = 0; /* a third lookup is a new system call */
-	} else if (r->short_deadline && r->deadline_ms > now + REQUEST_RETRY_TIMEOUT_MS) {
-		r->deadline_ms = now + REQUEST_RETRY_TIMEOUT_MS;
+	if (follows_timeout(r, t, now)) {
+		if (t->call_continues) {
+			r->is_second_call = t->was_second_call;
+			wait_ms = wait_ms < SAME_CALL_MS ? wait_ms : SAME_CALL_MS;
+		} else if (!t->was_second_call && r->args.op.kind != FS_OP_LOOKUP) {
+			r->is_second_call = true;
+			wait_ms -= wait_ms / 2;
+		}
+		r->deadline_ms = now + wait_ms;
+		t->pid = 0;
 	}
+	r->failure_is_ignored = kernel_ignores_failure(r);
+}
+
+static void note_timeout(const struct request *r, uint64_t target, bool call_continues)
+{
+	*timeout_slot(r) = (struct last_timeout){.pid = r->caller,
+	                                         .target = target,
+	                                         .at_ms = clock_mono_ms(),
+	                                         .call_continues = call_continues,
+	                                         .was_second_call = r->is_second_call};
+}
+
+void timeouts_note_end(const struct request *r, int code)
+{
+	if (code != RFS_ENOQUORUM && code != RFS_EUNKNOWN)
+		return;
+	/* Requests that a stale mount ends early have not used up the timeout. */
+	if (r->mount->stale && (r->args.has_default || clock_mono_ms() < r->deadline_ms))
+		return;
+	note_timeout(r, target_of(r), r->failure_is_ignored);
+}
+
+void timeouts_note_answer(const struct request *r, uint64_t ino)
+{
+	note_timeout(r, ino, true);
 }

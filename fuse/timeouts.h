@@ -1,25 +1,26 @@
-/* Lets a system call that consists of several requests wait for -o timeout= only once. */
+/* Decides how long a request may wait if the previous request of its thread has just timed out, and
+ * concerned the same inode or name.
+ *
+ * A system call waits for -o timeout= once. The kernel continues a system call in three cases, and
+ * then its next request has only a moment:
+ *   - Before a write or a truncation it asks for security.capability, and ignores an error.
+ *   - If the lookup of a cached name fails, older kernels drop the name and look it up again.
+ *   - The mount has answered a failed lookup with the last known directory; see submounts.h.
+ *
+ * Any other request belongs to a new system call, which must succeed if a majority is back. But
+ * libraries repeat calls by themselves: the C library writes after a failed fstat(2), and Python
+ * writes again before it closes. So every second call in a row has half the time. */
 #ifndef RFS_FUSE_TIMEOUTS_H
 #define RFS_FUSE_TIMEOUTS_H
 
 #include "mount_state.h"
 
-/* A program's write(2) can cause several requests, one after the other: the kernel asks for
- * capabilities before it truncates, the C library asks for attributes, and Python writes again
- * before it closes. If each request waited for the full time of -o timeout=, the program would wait
- * several times as long. So after a request has timed out, requests of the same thread for the same
- * inode or name have only REQUEST_RETRY_TIMEOUT_MS each, during the next REQUEST_RETRY_PERIOD_MS.
- * Later requests have the full time again, or a program that repeats a write in a loop would never
- * pause.
- *
- * If the lookup of a cached name fails, the kernel drops the name and looks it up once more, with a
- * lock on the directory. That second lookup fails at once. */
-#define REQUEST_RETRY_TIMEOUT_MS 100u
-#define REQUEST_RETRY_PERIOD_MS  500u
-
 /* Called for a new request that has a deadline. */
 void timeouts_shorten_deadline(struct request *r);
 /* Called when request `r` ends with `code`. */
 void timeouts_note_end(const struct request *r, int code);
+/* After the lookup `r` has timed out: the kernel continues with the directory `ino`; 0: the system
+ * call fails. */
+void timeouts_note_answer(const struct request *r, uint64_t ino);
 
 #endif

@@ -1,0 +1,197 @@
+/* Implements submounts.h with /proc/PID/mountinfo; see proc(5). */
+#include "submounts.h"
+
+#include <dirent.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/utsname.h>
+#include "../src/base/clock.h"
+
+#define SCAN_VALID_MS 100u /* many lookups fail together, and need only one scan */
+
+bool submounts_kernel_drops_names(void)
+{
+	struct utsname kernel;
+
+	return uname(&kernel) != 0 || strverscmp(kernel.release, "7.3") < 0;
+}
+
+/* ---- mount tables ---- */
+
+/* The first fields of a line of mountinfo. */
+struct table_row {
+	char *line; /* owned; the other fields point into it */
+	char *id, *parent_id, *device, *root, *path;
+};
+
+/* The kernel writes spaces and a few other bytes as \ooo. */
+static void unescape(char *text)
+{
+	char *out = text;
+
+	while (*text != '\0') {
+		if (text[0] == '\\' && strspn(text + 1, "01234567") >= 3) {
+			*out++ = (char)((text[1] - '0') * 64 + (text[2] - '0') * 8 + text[3] - '0');
+			text += 4;
+		} else {
+			*out++ = *text++;
+		}
+	}
+	*out = '\0';
+}
+
+static bool read_row(FILE *f, struct table_row *row)
+{
+	char **fields[] = {&row->id, &row->parent_id, &row->device, &row->root, &row->path};
+	size_t size = 0;
+	char *rest;
+
+	row->line = NULL;
+	rest = getline(&row->line, &size, f) > 0 ? row->line : NULL;
+	for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]) && rest != NULL; i++) {
+		*fields[i] = strsep(&rest, " ");
+		unescape(*fields[i]);
+	}
+	if (rest == NULL)
+		free(row->line);
+	return rest != NULL;
+}
+
+/* Returns the rows of a process's mount table, and their number in *n. */
+static struct table_row *read_table(const char *pid, size_t *n)
+{
+	struct buf rows = {0};
+	struct table_row row;
+	char path[64];
+	FILE *f;
+
+	(void)snprintf(path, sizeof(path), "/proc/%.20s/mountinfo", pid);
+	f = fopen(path, "re");
+	while (f != NULL && read_row(f, &row))
+		buf_put(&rows, &row, sizeof(row));
+	if (f != NULL)
+		(void)fclose(f);
+	*n = rows.len / sizeof(row);
+	return (struct table_row *)rows.data;
+}
+
+static void free_table(struct table_row *rows, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		free(rows[i].line);
+	free(rows);
+}
+
+/* ---- scanning ---- */
+
+/* Append the path of each mount whose parent is `ours`, from the top of this file system. */
+static void add_children(struct buf *paths, const struct table_row *ours,
+                         const struct table_row *rows, size_t n)
+{
+	const size_t len = strlen(ours->path);
+
+	for (size_t i = 0; i < n; i++) {
+		if (strcmp(rows[i].parent_id, ours->id) != 0 ||
+		    strncmp(rows[i].path, ours->path, len) != 0)
+			continue;
+		buf_printf(paths, "%s/%s", ours->root, rows[i].path + len);
+		buf_put_u8(paths, 0);
+	}
+}
+
+static void scan_process(struct mount *m, const char *pid)
+{
+	size_t n;
+	struct table_row *rows = read_table(pid, &n);
+
+	for (size_t i = 0; i < n; i++) {
+		if (strcmp(rows[i].device, m->submounts.device) == 0)
+			add_children(&m->submounts.paths, &rows[i], rows, n);
+	}
+	free_table(rows, n);
+}
+
+/* Whether the process is in a mount namespace that is not in `seen` yet. Adds the namespace. */
+static bool has_new_namespace(const char *pid, struct buf *seen)
+{
+	char path[64];
+	struct stat st;
+
+	(void)snprintf(path, sizeof(path), "/proc/%.20s/ns/mnt", pid);
+	if (pid[0] < '1' || pid[0] > '9' || stat(path, &st) != 0)
+		return false;
+	for (size_t at = 0; at < seen->len; at += sizeof(st.st_ino)) {
+		if (memcmp(seen->data + at, &st.st_ino, sizeof(st.st_ino)) == 0)
+			return false;
+	}
+	buf_put(seen, &st.st_ino, sizeof(st.st_ino));
+	return true;
+}
+
+static void find_own_device(struct mount *m)
+{
+	size_t n;
+	struct table_row *rows = read_table("self", &n);
+
+	for (size_t i = 0; i < n; i++) {
+		if (strtol(rows[i].id, NULL, 10) == m->mount_id)
+			(void)snprintf(m->submounts.device, sizeof(m->submounts.device), "%s",
+			               rows[i].device);
+	}
+	free_table(rows, n);
+}
+
+static void scan_all_namespaces(struct mount *m)
+{
+	DIR *processes = opendir("/proc");
+	const struct dirent *process;
+	struct buf seen = {0};
+
+	if (m->submounts.device[0] == '\0')
+		find_own_device(m);
+	buf_clear(&m->submounts.paths);
+	while (processes != NULL && (process = readdir(processes)) != NULL) {
+		if (has_new_namespace(process->d_name, &seen))
+			scan_process(m, process->d_name);
+	}
+	if (processes != NULL)
+		(void)closedir(processes);
+	buf_free(&seen);
+	m->submounts.scanned_ms = clock_mono_ms();
+}
+
+/* ---- names ---- */
+
+/* Whether `path` passes the name. If the inode of a directory is unknown, the name decides alone. */
+static bool passes_name(const struct mount *m, const char *path, uint64_t parent, const char *name)
+{
+	uint64_t dir = FS_ROOT_INO;
+
+	for (path += strspn(path, "/"); *path != '\0'; path += strspn(path, "/")) {
+		const struct fs_str part = {.p = path, .len = (uint32_t)strcspn(path, "/")};
+
+		if (part.len > FS_NAME_BYTES_MAX)
+			return false;
+		if ((dir == parent || dir == 0) && strlen(name) == part.len &&
+		    memcmp(name, path, part.len) == 0)
+			return true;
+		dir = inode_number_of(&m->inodes, dir, part);
+		path += part.len;
+	}
+	return false;
+}
+
+bool submounts_are_below(struct mount *m, uint64_t parent, const char *name)
+{
+	const struct buf *paths = &m->submounts.paths;
+
+	if (clock_mono_ms() - m->submounts.scanned_ms >= SCAN_VALID_MS)
+		scan_all_namespaces(m);
+	for (size_t at = 0; at < paths->len; at += strlen((const char *)paths->data + at) + 1) {
+		if (passes_name(m, (const char *)paths->data + at, parent, name))
+			return true;
+	}
+	return false;
+}
