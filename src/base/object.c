@@ -28,6 +28,11 @@ uint64_t object_of_lock(uint64_t ino)
 	return KIND_LOCK | (ino & REST);
 }
 
+uint64_t object_locked_ino(uint64_t object)
+{
+	return (object & ~REST) == KIND_LOCK ? object & REST : 0;
+}
+
 bool object_read_insists(const struct fs_op *op)
 {
 	return op->flags == FS_F_LEASED && (op->kind == FS_OP_READ || op->kind == FS_OP_GETATTR);

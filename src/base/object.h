@@ -16,6 +16,7 @@ bool object_is_inode(uint64_t object); /* an inode's object number is its inode 
 uint64_t object_of_name(uint64_t dir, struct fs_str name);
 /* The right to take the flock(2) lock of a file without asking the leader. */
 uint64_t object_of_lock(uint64_t ino);
+uint64_t object_locked_ino(uint64_t object); /* the reverse; 0: the object is of another kind */
 
 /* Whether the result of a read depends only on the inode op->ino, or for a LOOKUP only on the name
  * and on the inode that it refers to. */

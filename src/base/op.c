@@ -152,6 +152,7 @@ static const struct op_info {
 	[FS_OP_ETCD_CHANGE] = {"etcd-change", 1, FS_BY_SESSION, true, ARGS(etcd)},
 	[FS_OP_ETCD_GRANT] = {"etcd-grant", 1, FS_BY_SESSION, false, ARGS(lease)},
 	[FS_OP_ETCD_REVOKE] = {"etcd-revoke", 1, FS_BY_SESSION, false, ARGS(lease)},
+	[FS_OP_LOCK_RESERVE] = {"lock-reserve", FS_VERSION_0_2, FS_BY_SERVER, false, ARGS(session)},
 	[FS_OP_FREE] = {"free", FS_VERSION_0_2, FS_BY_SERVER, false, ARGS(linger)},
 	[FS_OP_LOOKUP] = {"lookup", 1, FS_BY_ANYONE, false, ARGS(entry)},
 	[FS_OP_GETATTR] = {"getattr", 1, FS_BY_ANYONE, false, 0, 0},

@@ -135,6 +135,10 @@ enum fs_op_kind {
 	 * -EEXIST: the lease's id is in use; -EUSERS: there are ETCD_LEASES_MAX leases. */
 	FS_OP_ETCD_GRANT = 30,
 	FS_OP_ETCD_REVOKE = 31, /* end a lease and remove its keys; -ESRCH: it does not exist */
+	/* If the flock(2) lock of `ino` still stays with a mount under lock_token, lock the file in
+	 * the name of this mount. The mount's next LOCK of the file replaces this reservation. With
+	 * the flag LOCK_UNDO: end all reservations of `session`. */
+	FS_OP_LOCK_RESERVE = 32,
 	/* Free the lingering files in linger.inos, at most FS_FREE_MAX. Other inodes are ignored. */
 	FS_OP_FREE = 33,
 

@@ -9,7 +9,7 @@
 
 #define RENEW_AGAIN_MS 50u /* pause before a renewal that was not granted is repeated */
 /* After a process has held a locally granted lock for this long, the mount enters the lock into the
- * log. The lock then lasts as long as the session, even if the mount's lease expires. */
+ * log. Other hosts then see who holds it. */
 #define CLAIM_MS 5u
 
 /* A lock that the mount has granted to a process without asking the leader. */
@@ -277,6 +277,11 @@ bool lease_next_report(struct client_lease *l, struct wire_lease *report)
 		return false;
 	*report = make_report(l);
 	return true;
+}
+
+void lease_repeat_report(struct client_lease *l)
+{
+	l->must_report |= !l->leader.wants_lease;
 }
 
 uint64_t lease_renew_at_ms(const struct client_lease *l)

@@ -46,6 +46,9 @@ bool lease_may_send(struct client_lease *l, const struct fs_op *op);
 void lease_prepare(struct client_lease *l, struct wire_request *q, uint64_t now_ms);
 /* If the leader waits for a report, get it. The caller sends it as FRAME_LEASE. */
 bool lease_next_report(struct client_lease *l, struct wire_lease *report);
+/* Call this regularly. A mount without a lease sends no renewals, and the leader may have missed
+ * its last report. */
+void lease_repeat_report(struct client_lease *l);
 /* When to send FS_OP_RENEW; UINT64_MAX: not now. */
 uint64_t lease_renew_at_ms(const struct client_lease *l);
 

@@ -179,6 +179,8 @@ static void send_keep_alive(struct client *c)
 	uint64_t again_ms = client_earlier(keep_alive_period(c), CLIENT_KEEP_ALIVE_RETRY_MS);
 
 	wire_put(link_out(c->target), FRAME_KEEP_ALIVE, &c->session);
+	if (c->lease != NULL)
+		lease_repeat_report(c->lease);
 	if (!c->keep_alive_open)
 		c->keep_alive_sent_ms = client_now(c);
 	c->keep_alive_open = true;

@@ -30,24 +30,27 @@ struct recent {
 struct gate {
 	struct core *core;
 	struct leases *leases;
+	struct keepers *keepers;
 	struct pin *pins;
 	uint64_t unexamined; /* number of such tickets */
 	bool is_open;        /* the leases of earlier leaders have ended */
 	uint64_t pass;
 	uint64_t waited_in; /* the last pass in which a change had to wait */
 	bool has_news;
-	uint64_t progress; /* leases_progress() at the beginning of the pass */
+	uint64_t progress; /* count_progress() at the beginning of the pass */
 	uint64_t quiet_ms;
 	size_t n_recent;
 	struct recent *recent;
 };
 
-struct gate *gate_new(struct core *core, struct leases *leases, const struct replica_opts *opts)
+struct gate *gate_new(struct core *core, struct leases *leases, struct keepers *keepers,
+                      const struct replica_opts *opts)
 {
 	struct gate *g = mem_zalloc(sizeof(*g));
 
 	g->core = core;
 	g->leases = leases;
+	g->keepers = keepers;
 	g->pass = 1;
 	g->quiet_ms = opts->lease_quiet_ms;
 	g->n_recent = opts->lease_holds_max / 16 + 1;
@@ -207,6 +210,18 @@ static bool clear_way(struct gate *g, const struct gate_ticket *t, const struct 
 	return clear;
 }
 
+/* Whether no mount may still hold a lock that the change would take or break. */
+static bool keepers_agree(struct gate *g, const struct gate_ticket *t, const struct fs_op *op)
+{
+	for (size_t i = 0; keepers_have_doubts(g->keepers) && i < t->footprint.n; i++) {
+		uint64_t ino = object_locked_ino(t->footprint.items[i].object);
+
+		if (ino != 0 && !keepers_allow(g->keepers, t->session, op->kind, ino))
+			return false;
+	}
+	return true;
+}
+
 static void record_outcome(struct gate *g, const struct gate_ticket *t)
 {
 	for (size_t i = 0; i < t->footprint.n; i++) {
@@ -226,13 +241,13 @@ bool gate_admit(struct gate *g, struct gate_ticket *t, const struct fs_op *op)
 {
 	/* Admit a claim (a request to log a lock that a mount has granted locally) at once. Waiting
 	 * could deadlock: the mount confirms a revocation or a new leader only after its claims are
-	 * answered. */
-	if (object_op_is_claim(op))
+	 * answered. A reservation stands for a claim. */
+	if (object_op_is_claim(op) || op->kind == FS_OP_LOCK_RESERVE)
 		return t->admitted = true;
 	if (!g->is_open)
 		return false;
 	if (!leases_exist(g->leases) && g->waited_in != g->pass && t->footprint.n == 0 &&
-	    ended_session(t, op) == 0) {
+	    ended_session(t, op) == 0 && !keepers_have_doubts(g->keepers)) {
 		g->unexamined++;
 		return t->admitted = t->unexamined = true;
 	}
@@ -242,10 +257,16 @@ bool gate_admit(struct gate *g, struct gate_ticket *t, const struct fs_op *op)
 		compute_footprint(g, t, op);
 		t->admitted = clear_way(g, t, op);
 	}
+	t->admitted = t->admitted && keepers_agree(g, t, op);
 	if (!t->admitted)
 		g->waited_in = g->pass;
 	record_outcome(g, t);
 	return t->admitted;
+}
+
+static uint64_t count_progress(const struct gate *g)
+{
+	return leases_progress(g->leases) + keepers_progress(g->keepers);
 }
 
 bool gate_has_news(struct gate *g)
@@ -254,8 +275,7 @@ bool gate_has_news(struct gate *g)
 		return false;
 	if (!g->is_open)
 		return leases_of_others_ended(g->leases);
-	return g->waited_in == g->pass &&
-	       (g->has_news || g->progress != leases_progress(g->leases));
+	return g->waited_in == g->pass && (g->has_news || g->progress != count_progress(g));
 }
 
 void gate_begin_pass(struct gate *g)
@@ -263,7 +283,7 @@ void gate_begin_pass(struct gate *g)
 	g->is_open = true;
 	g->pass++;
 	g->has_news = false;
-	g->progress = leases_progress(g->leases);
+	g->progress = count_progress(g);
 }
 
 void gate_close(struct gate *g)

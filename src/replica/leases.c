@@ -36,6 +36,7 @@ struct lease {
 	uint64_t until_ms;
 	struct hold *granted, *revoked; /* `revoked` is in the order of the revocations */
 	struct hold *all;               /* a mount that holds any object also holds OBJECT_ALL */
+	uint64_t n_locks;               /* holds of locks, granted or revoked */
 	UT_hash_handle hh;
 };
 
@@ -47,6 +48,7 @@ struct confirmed {
 
 struct leases {
 	struct core *core;
+	struct keepers *keepers;
 	uint64_t hold_ms; /* how long the leader respects a lease */
 	uint64_t holds_max;
 	struct lease *by_session;
@@ -61,7 +63,8 @@ struct leases {
 	struct confirmed *confirmed;
 };
 
-struct leases *leases_new(struct core *core, const struct replica_opts *opts)
+struct leases *leases_new(struct core *core, struct keepers *keepers,
+                          const struct replica_opts *opts)
 {
 	struct leases *ls = mem_zalloc(sizeof(*ls));
 
@@ -70,6 +73,7 @@ struct leases *leases_new(struct core *core, const struct replica_opts *opts)
 	ls->hold_ms = opts->lease_ms + opts->lease_ms / 10 + 1;
 	ls->holds_max = opts->lease_holds_max;
 	ls->wake_ms = UINT64_MAX;
+	ls->keepers = keepers;
 	return ls;
 }
 
@@ -99,6 +103,11 @@ static struct hold *find_hold(const struct leases *ls, const struct lease *l, ui
 	return h;
 }
 
+static bool is_lock(uint64_t object)
+{
+	return object_locked_ino(object) != 0;
+}
+
 static struct hold *new_hold(struct leases *ls, struct lease *l, uint64_t number)
 {
 	struct object *o = find_object(ls, number);
@@ -114,6 +123,7 @@ static struct hold *new_hold(struct leases *ls, struct lease *l, uint64_t number
 	DL_PREPEND2(o->holds, h, object_prev, object_next);
 	DL_APPEND(l->granted, h);
 	ls->n_holds++;
+	l->n_locks += is_lock(number);
 	return h;
 }
 
@@ -137,6 +147,7 @@ static void free_hold(struct leases *ls, struct hold *h)
 	else
 		DL_DELETE(l->granted, h);
 	DL_DELETE2(o->holds, h, object_prev, object_next);
+	l->n_locks -= is_lock(o->number);
 	if (o->holds == NULL) {
 		ls->progress += h->until_ms != 0;
 		HASH_DEL(ls->objects, o);
@@ -194,6 +205,10 @@ static void end_revocations(struct leases *ls, struct lease *l, uint64_t seen)
 	struct hold *h;
 
 	while ((h = l->revoked) != NULL && (h->serial <= seen || h->until_ms <= now)) {
+		bool ends_lock = h == l->all ? l->n_locks > 0 : is_lock(h->object->number);
+
+		if (ends_lock && h->serial > seen)
+			keepers_doubt(ls->keepers, l->session, l->epoch, h->serial);
 		if (h == l->all)
 			free_all_holds(ls, l);
 		else
@@ -317,6 +332,15 @@ static void check_session(void *ctx, uint64_t id, uint64_t timeout_ms)
 		ls->others_ended = false;
 }
 
+static void doubt_silent_session(void *ctx, uint64_t id, uint64_t timeout_ms)
+{
+	struct leases *ls = ctx;
+
+	(void)timeout_ms;
+	if (store_session_caches(core_store(ls->core), id) && !has_confirmed(ls, id))
+		keepers_doubt(ls->keepers, id, 0, 0);
+}
+
 /* An earlier leader renewed a lease only after a quorum had confirmed its term. So the mount asked
  * for the renewal before this node was elected, and counts the lease from that moment. */
 bool leases_of_others_ended(struct leases *ls)
@@ -330,6 +354,10 @@ bool leases_of_others_ended(struct leases *ls)
 		store_each_session(core_store(ls->core), check_session, ls);
 	if (!ls->others_ended)
 		wake_by(ls, ended_ms);
+	if (ls->others_ended) {
+		store_each_session(core_store(ls->core), doubt_silent_session, ls);
+		keepers_begin(ls->keepers);
+	}
 	return ls->others_ended;
 }
 
@@ -366,6 +394,7 @@ bool leases_take_report(struct leases *ls, const struct wire_lease *report)
 		end_revocations(ls, l, report->seen);
 		forget_dropped(ls, l, report);
 	}
+	keepers_take_report(ls->keepers, report);
 	return true;
 }
 
@@ -384,6 +413,9 @@ void leases_expire(struct leases *ls)
 	ls->wake_ms = UINT64_MAX;
 	HASH_ITER (hh, ls->by_session, l, next) {
 		end_revocations(ls, l, 0);
+		/* The mount drops its locks when it sees the gap before its next lease. */
+		if (l->until_ms <= now && l->n_locks > 0)
+			keepers_doubt(ls->keepers, l->session, l->epoch, l->serial + 1);
 		if (l->until_ms <= now)
 			end_lease(ls, l);
 		else

@@ -1,5 +1,6 @@
 /* The leader's table of leases, and of the objects that each mount may have in its cache.
  * docs/leases.md describes the protocol. gate.h delays changes, and grants.h decides what to grant.
+ * If a lock leaves the table without the mount's confirmation, keepers.h protects the lock.
  *
  * The table exists only in the leader's memory. A new leader begins with an empty one, and waits
  * until the leases of earlier leaders have ended: see leases_of_others_ended(). */
@@ -7,11 +8,13 @@
 #define RFS_REPLICA_LEASES_H
 
 #include "client.h"
+#include "keepers.h"
 
 struct leases;
 struct lease; /* valid until the next leases_take_report(), leases_expire() or leases_clear() */
 
-struct leases *leases_new(struct core *core, const struct replica_opts *opts);
+struct leases *leases_new(struct core *core, struct keepers *keepers,
+                          const struct replica_opts *opts);
 void leases_free(struct leases *ls);
 void leases_clear(struct leases *ls); /* this node no longer leads */
 

@@ -53,6 +53,7 @@ static void on_step(void *ctx, const struct raft_out *out, enum raft_role was)
 		changes_fail_all(r->changes, RFS_EUNKNOWN);
 		gate_close(r->gate);
 		leases_clear(r->leases);
+		keepers_clear(r->keepers);
 		lingering_clear(r->lingering);
 		lock_waits_fail_all(r->lock_waits, RFS_ENOTLEADER);
 		members_fail_all(r->members, RFS_ENOTLEADER);
@@ -211,8 +212,9 @@ static void make_parts(struct replica *r, const struct replica_shell *shell)
 	                                    .on_lock = on_lock,
 	                                    .ctx = r};
 	r->clients = clients_new(core);
-	r->leases = leases_new(core, o);
-	r->gate = gate_new(core, r->leases, o);
+	r->keepers = keepers_new(core, o);
+	r->leases = leases_new(core, r->keepers, o);
+	r->gate = gate_new(core, r->leases, r->keepers, o);
 	r->grants = grants_new(core, r->leases, r->gate, o);
 	r->changes = changes_new(core, r->gate, r->grants);
 	r->sessions = sessions_new(core, r->changes, o->session_timeout_ms);
@@ -335,6 +337,7 @@ void replica_free(struct replica *r, struct store **store)
 	grants_free(r->grants);
 	gate_free(r->gate);
 	leases_free(r->leases);
+	keepers_free(r->keepers);
 	clients_free(r->clients);
 	core_free(r->core, r->killed ? store : NULL);
 	free(r->group);

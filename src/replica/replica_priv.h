@@ -28,6 +28,7 @@ struct replica {
 	struct incarnations *incarnations;
 	struct members *members;
 	struct clients *clients;
+	struct keepers *keepers;
 	struct leases *leases;
 	struct gate *gate;
 	struct grants *grants;

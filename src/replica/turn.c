@@ -85,7 +85,16 @@ static void work_periodically(struct replica *r)
 		return;
 	r->period_ms = now + PERIOD_MS;
 	sessions_expire(r->sessions);
+	keepers_check(r->keepers);
 	reads_probe(r->reads);
+}
+
+static void add_reservations(struct replica *r)
+{
+	struct fs_op op;
+
+	while (keepers_next_change(r->keepers, &op))
+		changes_add_own(r->changes, &op);
 }
 
 void replica_propose(struct replica *r)
@@ -100,6 +109,7 @@ void replica_propose(struct replica *r)
 	lingering_work(r->lingering);
 	settings_propose(r->settings);
 	leases_expire(r->leases);
+	add_reservations(r);
 	changes_propose(r->changes);
 	reads_start_round(r->reads);
 	members_promote(r->members);
@@ -190,6 +200,7 @@ static int apply_entry(struct replica *r, const struct raft_entry *e, const stru
 		space_note_applied(r->space, cmd->op);
 		lingering_note_applied(r->lingering, cmd->op);
 		sessions_applied(r->sessions, cmd, &res);
+		keepers_note_applied(r->keepers, cmd->op);
 	}
 	answer_client(r, e, cmd, &res);
 	return 0;
@@ -286,7 +297,7 @@ void replica_end_turn(struct replica *r)
 	wake = earlier(wake, lingering_wake_ms(r->lingering));
 	wake = earlier(wake, reads_save_commit(r->reads, false));
 	wake = earlier(wake, gate_has_news(r->gate) ? 0 : leases_wake_ms(r->leases));
-	wake = earlier(wake, r->period_ms);
+	wake = earlier(wake, keepers_have_work(r->keepers) ? 0 : r->period_ms);
 	r->wake_ms = earlier(wake, core_end_turn(r->core));
 }
 

@@ -33,6 +33,16 @@ bool store_get_cacheable(struct store *s, uint64_t ino, struct object_inode *out
 /* Whether log entry `index` has released the file's flock(2) lock so that the lock may stay with
  * the mount, and nobody has asked for the lock since. */
 bool store_lock_stays(struct store *s, uint64_t ino, raft_index index);
+/* A flock(2) lock for which store_lock_stays() is true. */
+struct store_staying_lock {
+	raft_index token;
+	uint64_t
+	        keeper; /* the session with which it stays; 0: an UNLOCK of version 1 has left it */
+};
+bool store_get_staying_lock(struct store *s, uint64_t ino, struct store_staying_lock *out);
+/* Call `each` for every session that has locks from FS_OP_LOCK_RESERVE. */
+void store_each_session_with_reservations(const struct store *s,
+                                          void (*each)(void *ctx, uint64_t id), void *ctx);
 /* Whether the session is open, and its client may have a lease. */
 bool store_session_caches(const struct store *s, uint64_t id);
 

@@ -34,7 +34,7 @@
 bool lock_same_owner(const struct record_lock *a, const struct record_lock *b)
 {
 	return a->session == b->session && a->owner == b->owner &&
-	       ((a->flags ^ b->flags) & SPACE) == 0;
+	       ((a->flags ^ b->flags) & (SPACE | RECORD_LOCK_RESERVED)) == 0;
 }
 
 static bool same_mode(const struct record_lock *a, const struct record_lock *b)
@@ -333,13 +333,16 @@ int lock_ask(struct store *s, struct lock_file *f, struct record_lock *ask, bool
 {
 	const struct lock *covering = find_covering(f, ask);
 	const struct lock_holder *h = lock_holder_find(s, ask->session);
+	/* A process already holds a claimed lock, so the limits do not apply to it. */
+	bool is_claim = ask->since != 0 && s->version >= FS_VERSION_0_2;
 	struct lock *own;
 
 	if (covering != NULL) {
 		res->value = covering->r.token;
 		return 0;
 	}
-	if ((h != NULL && h->n >= STORE_LOCKS_SESSION_MAX) || f->n_held >= STORE_LOCKS_INODE_MAX)
+	if (!is_claim &&
+	    ((h != NULL && h->n >= STORE_LOCKS_SESSION_MAX) || f->n_held >= STORE_LOCKS_INODE_MAX))
 		return -ENOLCK;
 	if (lock_blocker(f, ask) == NULL &&
 	    (!wait || !is_queued_behind(f, ask, NULL) || owner_holds_locks(s, ask))) {

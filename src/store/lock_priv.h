@@ -34,6 +34,7 @@ struct lock_holder {
 	uint64_t session;
 	struct lock *held, *waiting;
 	size_t n, n_waiting; /* n: held locks and waiting requests */
+	size_t n_reserved;
 	UT_hash_handle hh;
 };
 
@@ -56,6 +57,11 @@ void lock_remove(struct store *s, struct lock_file *f, struct lock *l); /* takes
 static inline bool lock_waits(const struct record_lock *r)
 {
 	return (r->flags & RECORD_LOCK_WAITS) != 0;
+}
+
+static inline bool lock_is_reserved(const struct record_lock *r)
+{
+	return (r->flags & RECORD_LOCK_RESERVED) != 0;
 }
 
 /* Whether two locks have the same owner, and are both on byte ranges or both on whole files. */

@@ -81,6 +81,7 @@ static void link_lock(struct store *s, struct lock_file *f, struct lock *l)
 		f->n_held++;
 	}
 	h->n++;
+	h->n_reserved += lock_is_reserved(&l->r);
 	s->locks.n++;
 }
 
@@ -99,6 +100,7 @@ static void unlink_lock(struct store *s, struct lock_file *f, struct lock *l)
 		f->n_held--;
 	}
 	h->n--;
+	h->n_reserved -= lock_is_reserved(&l->r);
 	s->locks.n--;
 }
 

@@ -1,4 +1,5 @@
-/* The operations LOCK, UNLOCK, LOCK_CANCEL, LOCK_BREAK, LOCK_TEST, LOCK_AWAIT and LOCK_LIST. */
+/* The operations LOCK, UNLOCK, LOCK_CANCEL, LOCK_BREAK, LOCK_RESERVE, LOCK_TEST, LOCK_AWAIT and
+ * LOCK_LIST. */
 #include "lock_priv.h"
 
 #include <errno.h>
@@ -37,6 +38,16 @@ bool store_lock_stays(struct store *s, uint64_t ino, raft_index index)
 	return index != 0 && store_inode_load(s, ino, -ESTALE, &n) == 0 && n.unlocked_at == index;
 }
 
+bool store_get_staying_lock(struct store *s, uint64_t ino, struct store_staying_lock *out)
+{
+	struct store_inode n;
+
+	if (store_inode_load(s, ino, -ESTALE, &n) != 0)
+		return false;
+	*out = (struct store_staying_lock){n.unlocked_at, n.lock_keeper};
+	return n.unlocked_at != 0;
+}
+
 static void let_lock_stay(struct store *s, const struct lock_file *f)
 {
 	struct store_inode n;
@@ -44,7 +55,93 @@ static void let_lock_stay(struct store *s, const struct lock_file *f)
 	if (f->held != NULL || f->waiting != NULL || store_inode_load(s, f->ino, -ESTALE, &n) != 0)
 		return;
 	n.unlocked_at = s->pos.index;
+	n.lock_keeper = s->version >= FS_VERSION_0_2 ? s->session : 0;
 	store_inode_save(s, &n);
+}
+
+static void end_stay(struct store *s, struct store_inode *n)
+{
+	if (n->unlocked_at == 0)
+		return;
+	n->unlocked_at = n->lock_keeper = 0;
+	store_inode_save(s, n);
+}
+
+/* ---- reservations: see FS_OP_LOCK_RESERVE ---- */
+
+/* The reservation of the file `ino` for the session of the current command; NULL: none. */
+static struct lock *find_own_reservation(const struct store *s, uint64_t ino)
+{
+	const struct lock_holder *h = lock_holder_find(s, s->session);
+	const struct lock_file *f = h != NULL && h->n_reserved > 0 ? lock_file_find(s, ino) : NULL;
+	struct lock *l = f != NULL ? f->held : NULL;
+
+	while (l != NULL && (l->holder != h || !lock_is_reserved(&l->r)))
+		l = l->next;
+	return l;
+}
+
+static void end_reservation(struct store *s, const struct lock *l)
+{
+	struct lock_file *f = lock_file_find(s, l->ino);
+	const struct record_lock range = l->r;
+
+	lock_give_up(s, f, &range);
+	lock_file_trim(s, f);
+}
+
+static void end_reservations_of(struct store *s, uint64_t session)
+{
+	const struct lock_holder *h = lock_holder_find(s, session);
+	struct lock *l, *next;
+
+	/* Ending a reservation removes no other held lock: only flock(2) requests are granted, and
+	 * their owners had no lock on this file. */
+	for (l = h != NULL ? h->held : NULL; l != NULL && h->n_reserved > 0; l = next) {
+		next = l->holder_next;
+		if (lock_is_reserved(&l->r))
+			end_reservation(s, l);
+	}
+}
+
+static int reserve_lock(struct store *s, uint64_t ino, raft_index token)
+{
+	struct record_lock r = {.last = RECORD_LOCK_LAST_MAX,
+	                        .asked = s->pos.index,
+	                        .token = s->pos.index,
+	                        .since = token,
+	                        .flags = RECORD_LOCK_RESERVED};
+	struct store_inode n;
+	int rc = store_inode_load(s, ino, -ESTALE, &n);
+
+	if (rc != 0)
+		return rc;
+	if (n.unlocked_at != token || n.lock_keeper == 0)
+		return -ESTALE;
+	r.session = n.lock_keeper;
+	end_stay(s, &n);
+	if (store_session_has_client(s, r.session))
+		lock_add(s, lock_file_get(s, ino), r.asked, &r);
+	return 0;
+}
+
+int store_op_lock_reserve(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	(void)res;
+	if (s->session != 0)
+		return -EINVAL;
+	if ((op->flags & FS_F_LOCK_UNDO) == 0)
+		return reserve_lock(s, op->ino, op->lock_token);
+	end_reservations_of(s, op->session);
+	return 0;
+}
+
+void store_each_session_with_reservations(const struct store *s,
+                                          void (*each)(void *ctx, uint64_t id), void *ctx)
+{
+	for (const struct lock_holder *h = s->locks.holders; h != NULL; h = h->hh.next)
+		if (h->n_reserved > 0)
+			each(ctx, h->session);
 }
 
 /* ---- locks that protect a shared mapping: see FS_F_MAPPED ---- */
@@ -82,6 +179,8 @@ int store_op_lock(struct store *s, const struct fs_op *op, struct fs_result *res
 	struct record_lock ask;
 	struct store_inode n;
 	struct lock_file *f;
+	struct lock *reserved;
+	bool replaces;
 	int rc;
 
 	if (s->session == 0)
@@ -89,22 +188,28 @@ int store_op_lock(struct store *s, const struct fs_op *op, struct fs_result *res
 	if ((rc = decode_lock(op, s->session, &ask)) != 0 ||
 	    (rc = store_inode_load(s, op->ino, -ESTALE, &n)) != 0)
 		return rc;
+	reserved = object_op_is_flock(op) ? find_own_reservation(s, op->ino) : NULL;
+	replaces =
+	        reserved != NULL && object_op_is_claim(op) && reserved->r.since == op->lock_token;
 	if (object_op_is_claim(op)) {
-		if (!store_lock_stays(s, op->ino, op->lock_token))
+		if (replaces)
+			lock_remove(s, lock_file_find(s, op->ino), reserved);
+		else if (!store_lock_stays(s, op->ino, op->lock_token))
 			return -ESTALE;
 		/* Keep the lock's fencing token, so that changes that carry it remain valid. */
 		ask.since = op->lock_token;
+	} else if (reserved != NULL) {
+		end_reservation(s, reserved); /* a mount that held the lock would have claimed it */
 	}
-	if (object_op_is_flock(op) && n.unlocked_at != 0) {
-		n.unlocked_at = 0;
-		store_inode_save(s, &n);
-	}
+	if (object_op_is_flock(op))
+		end_stay(s, &n);
 	ask.asked = s->pos.index;
 	ask.seq = s->seq;
 	f = lock_file_get(s, op->ino);
 	if (is_mapped_by_other(f, &n, &ask) && lock_blocker(f, &ask) == NULL)
 		return -ENOLCK;
-	rc = lock_ask(s, f, &ask, (op->flags & FS_F_LOCK_WAIT) != 0, res);
+	/* A claim does not wait behind the requests that have waited for its reservation. */
+	rc = lock_ask(s, f, &ask, (op->flags & FS_F_LOCK_WAIT) != 0 && !replaces, res);
 	if (rc == 0)
 		note_mapping(s, op, &n);
 	lock_file_trim(s, f);
@@ -199,7 +304,8 @@ bool store_lock_stands(struct store *s, const struct fs_op *op)
 	if (s->session == 0)
 		return false;
 	for (l = f != NULL ? f->held : NULL; l != NULL; l = l->next) {
-		if (l->r.session == s->session && l->r.owner == op->lock_owner &&
+		if (l->r.session == s->session &&
+		    (l->r.owner == op->lock_owner || lock_is_reserved(&l->r)) &&
 		    (l->r.flags & RECORD_LOCK_BYTES) == space && l->r.since <= op->lock_token)
 			return true;
 	}

@@ -164,6 +164,7 @@ enum inode_number {
 	INODE_PUT_WITH_SLASH,
 	INODE_REWRITTEN_AT, /* unless 0: XOR version, plus 1 */
 	INODE_MAPPED_BY,
+	INODE_LOCK_KEEPER,
 	INODE_NUMBERS,
 };
 
@@ -206,6 +207,7 @@ void record_put_inode(struct buf *b, const struct store_inode *n)
 	        [INODE_UNLOCKED_AT] = n->unlocked_at,
 	        [INODE_VANISHES_IF_EMPTY] = n->vanishes_if_empty,
 	        [INODE_PUT_WITH_SLASH] = n->put_with_slash,
+	        [INODE_LOCK_KEEPER] = n->lock_keeper,
 	};
 
 	sparse_put(b, v, INODE_NUMBERS);
@@ -246,6 +248,7 @@ static bool set_inode_numbers(struct store_inode *n, uint64_t ino, const uint64_
 	n->mapped_by = v[INODE_MAPPED_BY];
 	n->vanishes_if_empty = v[INODE_VANISHES_IF_EMPTY] != 0;
 	n->put_with_slash = v[INODE_PUT_WITH_SLASH] != 0;
+	n->lock_keeper = v[INODE_LOCK_KEEPER];
 	return (v[INODE_MODE] | v[INODE_NLINK] | v[INODE_UID] | v[INODE_GID] | v[INODE_XATTRS] |
 	        v[INODE_QUOTA]) <= UINT32_MAX;
 }
@@ -375,7 +378,7 @@ static const char *check_lock(uint64_t id, const struct record_lock *l)
 	bool whole = l->first == 0 && l->last == RECORD_LOCK_LAST_MAX;
 
 	if ((l->flags & ~(uint64_t)(RECORD_LOCK_BYTES | RECORD_LOCK_SHARED | RECORD_LOCK_WAITS |
-	                            RECORD_LOCK_JUMPS)) != 0)
+	                            RECORD_LOCK_JUMPS | RECORD_LOCK_RESERVED)) != 0)
 		return "unknown flags";
 	if (l->first > l->last || l->last > RECORD_LOCK_LAST_MAX ||
 	    ((l->flags & RECORD_LOCK_BYTES) == 0 && !whole))

@@ -107,6 +107,7 @@ struct store_inode {
 	/* After an UNLOCK, a mount may keep the right to take the file's flock(2) lock without
 	 * asking the leader. This is the log index of that UNLOCK; 0: no mount has the right. */
 	uint64_t unlocked_at;
+	uint64_t lock_keeper; /* the session of that mount; 0 before FS_VERSION_0_2 */
 	/* Log index of the last change of the content or owner, and the number of such changes. */
 	uint64_t value_revision, value_version;
 	/* Log index of the last change of the content other than an append; 0: none is known. */
@@ -193,6 +194,8 @@ enum record_lock_flag {
 	RECORD_LOCK_SHARED = 1u << 1, /* a shared lock; otherwise an exclusive one */
 	RECORD_LOCK_WAITS = 1u << 2,  /* this is a waiting request; otherwise a held lock */
 	RECORD_LOCK_JUMPS = 1u << 3,  /* waits only for held locks, not for earlier requests */
+	/* made by FS_OP_LOCK_RESERVE; `since` is the token under which the lock stayed */
+	RECORD_LOCK_RESERVED = 1u << 4,
 };
 
 /* A lock that was split off from another lock of the same owner has this bit in its id. */

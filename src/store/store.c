@@ -262,6 +262,7 @@ static store_op_fn *const operations[] = {
         [FS_OP_UNLOCK] = store_op_unlock,
         [FS_OP_LOCK_CANCEL] = store_op_lock_cancel,
         [FS_OP_LOCK_BREAK] = store_op_lock_break,
+        [FS_OP_LOCK_RESERVE] = store_op_lock_reserve,
         [FS_OP_SETXATTR] = store_op_setxattr,
         [FS_OP_REMOVEXATTR] = store_op_removexattr,
         [FS_OP_FALLOCATE] = store_op_fallocate,

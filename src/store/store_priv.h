@@ -530,9 +530,9 @@ store_op_fn store_op_session_open, store_op_session_close, store_op_session_expi
         store_op_link, store_op_unlink, store_op_rmdir, store_op_rename, store_op_setattr,
         store_op_write, store_op_release, store_op_put, store_op_delete, store_op_txn,
         store_op_lock, store_op_unlock, store_op_lock_cancel, store_op_lock_break,
-        store_op_setxattr, store_op_removexattr, store_op_fallocate, store_op_copy,
-        store_op_quota_set, store_op_roster_set, store_op_remove_owned, store_op_remove_expired,
-        store_op_etcd_change, store_op_etcd_grant, store_op_etcd_revoke;
+        store_op_lock_reserve, store_op_setxattr, store_op_removexattr, store_op_fallocate,
+        store_op_copy, store_op_quota_set, store_op_roster_set, store_op_remove_owned,
+        store_op_remove_expired, store_op_etcd_change, store_op_etcd_grant, store_op_etcd_revoke;
 /* Operations that only read. They append the data of their result to s->out. */
 store_op_fn store_op_lookup, store_op_getattr, store_op_read, store_op_readlink, store_op_readdir,
         store_op_statfs, store_op_get, store_op_resolve, store_op_lock_test, store_op_lock_await,

@@ -209,10 +209,9 @@ def test_a_lock_stays_with_its_mount_until_another_mount_asks(env):
             equal(errno_of(fcntl.flock, second, fcntl.LOCK_SH | fcntl.LOCK_NB), "EAGAIN", "the lock for another file of this mount")
         fcntl.flock(mine, fcntl.LOCK_UN)
 
-        # An idle lock does not wait for the end of the session, even if the leader dies with the mount.
+        # The idle lock of a living mount is free, even for a new leader.
         wait_cached(a, lock_and_unlock)
         os.close(mine)
-        a.kill()
         cluster.kill(1)
         cluster.start()
         fcntl.flock(theirs, fcntl.LOCK_EX | fcntl.LOCK_NB)

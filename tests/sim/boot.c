@@ -59,7 +59,7 @@ static struct replica_opts make_options(const struct sim_node *v)
 	                .segment_bytes = p->segment_bytes,
 	                .cache_bytes = 16384},
 	        .session_timeout_ms = (uint32_t)p->session_ms,
-	        .protocol_version_max = p->raise != 0 ? FS_VERSION_TEST : FS_VERSION_MAX,
+	        .protocol_version_max = plan_version(p),
 	        .keep_bytes = 32u << 20,
 	        .memory_bytes = rng_permille(r, 300) ? rng_between(r, 8192, 65536) : 8u << 20,
 	        .keep_entries = p->keep_entries,

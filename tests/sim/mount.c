@@ -30,7 +30,9 @@ static void restart_mount(struct sim *s, struct sim_mount *m)
 
 void mounts_start(struct sim *s)
 {
-	rfs_check(store_open(&s->newest, "", &(struct store_opts){.memory = true}, NULL) == 0);
+	const struct store_opts opts = {.memory = true, .version_max = plan_version(&s->plan)};
+
+	rfs_check(store_open(&s->newest, "", &opts, NULL) == 0);
 	place_set_limits(s->newest);
 	s->mounts = mem_calloc(SIM_MOUNTS_MAX, sizeof(*s->mounts));
 	for (unsigned i = 0; i < s->plan.mounts; i++) {
@@ -200,14 +202,12 @@ static void lock_or_unlock(struct sim *s, struct sim_mount *m)
 	uint64_t now_ms = mount_now_ms(s, m);
 	struct fs_result res;
 
-	m->locked = m->lock_lost = false;
-	m->lock_safe_until_ms = 0;
+	m->locked = false;
 	if (!lease_answer(m->lease, &op, now_ms, &res)) {
 		begin_request(s, m, SLOT_LOCK, op);
 	} else if (op.kind == FS_OP_LOCK) {
 		s->totals.local_locks++;
 		m->locked = true;
-		m->lock_safe_until_ms = now_ms + lease_get_counts(m->lease, now_ms).left_ms;
 		if (!store_lock_stays(s->newest, FS_ROOT_INO, res.value))
 			sim_fail(s, "mount %td takes a lock that does not stay with it",
 			         m - s->mounts);
@@ -246,7 +246,7 @@ static void look_for_leader(struct sim *s, struct sim_mount *m)
 
 static void cause_fault(struct sim *s, struct sim_mount *m)
 {
-	uint64_t us = rng_below(&s->rng, 3000 * s->plan.lease_ms), kind = rng_below(&s->rng, 6);
+	uint64_t us = rng_below(&s->rng, 3000 * s->plan.lease_ms), kind = rng_below(&s->rng, 7);
 
 	sim_trace(s, "mount %td: fault of kind %llu for %llu ms", m - s->mounts, ull(kind),
 	          ull(us / 1000));
@@ -258,6 +258,8 @@ static void cause_fault(struct sim *s, struct sim_mount *m)
 		m->jumped_us += us;
 	else if (kind == 4)
 		m->leader.connection = 0;
+	else if (kind == 5)
+		m->leader.wants_lease = !m->leader.wants_lease; /* as behind a follower */
 	else
 		restart_mount(s, m);
 }

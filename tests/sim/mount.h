@@ -36,10 +36,7 @@ struct sim_mount {
 	uint64_t jumped_us, rate; /* of its clock; `rate` in permille */
 	uint64_t frozen_until_us, cut_until_us;
 
-	bool locked;
-	/* until when a lock that the mount took without asking the leader is safe; otherwise 0 */
-	uint64_t lock_safe_until_ms;
-	bool lock_lost; /* another mount got the lock after this mount took it */
+	bool locked; /* a process believes that it holds the lock */
 };
 
 /* mount.c */
@@ -51,7 +48,7 @@ void mount_take(struct sim *s, struct sim_event *e); /* takes `e` */
 void mount_post(struct sim *s, enum sim_event_kind kind, unsigned at, const struct wire_message *m);
 
 /* watch_cache.c compares the mounts with a state machine that has the newest applied entry. */
-void watch_cache_applied(struct sim *s, struct raft_pos pos, const struct store_cmd *cmd);
+void watch_cache_applied(struct sim *s, const struct raft_entry *e, const struct store_cmd *cmd);
 void watch_cache(struct sim *s, struct sim_mount *m);
 void watch_read_asked(struct sim *s, struct mount_request *r);
 void watch_read_answered(struct sim *s, const struct mount_request *r, const struct fs_result *res);

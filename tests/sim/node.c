@@ -123,7 +123,7 @@ static uint32_t version_of(void *ctx, raft_id id)
 
 	if (id > s->plan.nodes || !s->nodes[id - 1].up || s->blocked[v->at][id - 1])
 		return 0;
-	return s->plan.raise != 0 ? FS_VERSION_TEST : FS_VERSION_MAX;
+	return plan_version(&s->plan);
 }
 
 /* A former leader cannot know whether a newer one has made the change that it refuses because of
@@ -326,7 +326,7 @@ static void applied(void *ctx, const struct raft_entry *e, const struct store_cm
 	if (cmd != NULL)
 		watch_command(v->sim, e->pos.index, cmd, res);
 	watch_applied(v);
-	watch_cache_applied(v->sim, e->pos, cmd);
+	watch_cache_applied(v->sim, e, cmd);
 }
 
 const struct replica_shell node_shell = {

@@ -71,6 +71,14 @@ void plan_draw(struct sim_plan *p, struct rng *r)
 	draw_disks(p, r);
 	draw_faults(p, r);
 	draw_mounts(p, r);
+	p->first_version = rng_permille(r, 150);
+}
+
+uint32_t plan_version(const struct sim_plan *p)
+{
+	if (p->first_version != 0)
+		return FS_VERSION_MIN;
+	return p->raise != 0 ? FS_VERSION_TEST : FS_VERSION_MAX;
 }
 
 /* ---- by name ---- */
@@ -108,6 +116,7 @@ static const char *const names[] = {"nodes",
                                     "large",
                                     "mount_fault",
                                     "raise",
+                                    "first_version",
                                     "fault_every_us",
                                     "without"};
 

@@ -95,6 +95,7 @@ struct sim_plan {
 	uint64_t large;         /* probability that a write has SIM_NUMBERS numbers */
 	uint64_t mount_fault;   /* probability that a mount has a fault after one of its steps */
 	uint64_t raise; /* 1: the cluster changes to a newer protocol version during the run */
+	uint64_t first_version;  /* 1: the cluster stays at its first protocol version instead */
 	uint64_t fault_every_us; /* average time between two faults */
 
 	uint64_t without; /* if bit i is set, the faults i, i + 64, i + 128, … are skipped */
@@ -103,6 +104,7 @@ struct sim_plan {
 
 /* plan.c */
 void plan_draw(struct sim_plan *p, struct rng *r);
+uint32_t plan_version(const struct sim_plan *p); /* the newest one that the nodes support */
 /* Change the fields that `text` names, such as "drop=0,clients=1,crash=0". Returns false if the
  * text or a resulting setting is not valid. */
 bool plan_set(struct sim_plan *p, const char *text);

@@ -1,7 +1,9 @@
 /* Checks the rule of leases after every applied entry and every message: whatever a mount could
  * answer from its cache now is equal to the newest state that any node has applied. */
+#include <errno.h>
 #include <xxhash.h>
 #include "../../src/base/check.h"
+#include "../../src/base/object.h"
 #include "../../src/store/store.h"
 #include "mount.h"
 
@@ -38,32 +40,39 @@ void watch_cache(struct sim *s, struct sim_mount *m)
 			         ull(store_applied(s->newest).index));
 }
 
-/* `cmd` is a successful LOCK, from any mount. Check that it does not conflict with a lock that `m`
- * took without asking the leader. */
-static void check_lock(struct sim *s, struct sim_mount *m, const struct store_cmd *cmd)
+/* `cmd` is a LOCK of the mounts' lock, with the result `err`. While the session of `m` lives, its
+ * process keeps the lock, even if the mount gave it out without asking the leader. */
+static void check_lock(struct sim *s, struct sim_mount *m, const struct store_cmd *cmd, int err)
 {
-	if (m->lock_safe_until_ms == 0 || !store_session_known(s->newest, m->leader.session))
+	if (!m->locked || !store_session_known(s->newest, m->leader.session))
 		return;
-	if (cmd->session == m->leader.session && m->lock_lost)
-		sim_fail(s, "mount %td keeps a lock that another mount has had meanwhile",
+	if (cmd->session != m->leader.session && err == 0)
+		sim_fail(s, "session %llu gets the lock that a process on mount %td still holds",
+		         ull(cmd->session), m - s->mounts);
+	if (cmd->session == m->leader.session && object_op_is_claim(cmd->op) &&
+	    (err == -ESTALE || err == -EAGAIN))
+		sim_fail(s, "mount %td cannot claim the lock that its process holds",
 		         m - s->mounts);
-	if (cmd->session != m->leader.session && mount_now_ms(s, m) < m->lock_safe_until_ms)
-		sim_fail(s, "mount %td loses a lock within its lease", m - s->mounts);
-	m->lock_lost = cmd->session != m->leader.session;
 }
 
-void watch_cache_applied(struct sim *s, struct raft_pos pos, const struct store_cmd *cmd)
+void watch_cache_applied(struct sim *s, const struct raft_entry *e, const struct store_cmd *cmd)
 {
 	struct fs_result res;
+	uint32_t version;
 
-	if (pos.index <= store_applied(s->newest).index || s->calm)
+	if (e->pos.index <= store_applied(s->newest).index || s->calm)
 		return;
-	rfs_check(store_apply(s->newest, pos, cmd, &res, NULL) == 0);
+	if (e->kind == RAFT_ENTRY_VERSION) {
+		rfs_check(wire_get_version(e->data, e->len, &version, NULL) == 0);
+		rfs_check(store_set_version(s->newest, e->pos, version, NULL) == 0);
+		return;
+	}
+	rfs_check(store_apply(s->newest, e->pos, cmd, &res, NULL) == 0);
 	for (unsigned i = 0; i < s->plan.mounts && cmd != NULL; i++) {
 		watch_cache(s, &s->mounts[i]);
-		if (cmd->op->kind == FS_OP_LOCK && cmd->op->ino == FS_ROOT_INO && res.err == 0 &&
-		    res.index == pos.index)
-			check_lock(s, &s->mounts[i], cmd);
+		if (cmd->op->kind == FS_OP_LOCK && cmd->op->ino == FS_ROOT_INO &&
+		    res.index == e->pos.index)
+			check_lock(s, &s->mounts[i], cmd, res.err);
 	}
 }
 

@@ -266,6 +266,7 @@ START_TEST(test_the_record_of_an_inode_keeps_every_field_and_is_small)
 	                                           .quota = 10,
 	                                           .content = 11,
 	                                           .unlocked_at = 12,
+	                                           .lock_keeper = 16,
 	                                           .value_revision = 13,
 	                                           .value_version = 14,
 	                                           .expires_ns = 15,
