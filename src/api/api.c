@@ -35,9 +35,11 @@ void api_emit_header(const struct api *a, struct buf *b, raft_index revision)
 {
 	const struct raft_status st = raft_get_status(replica_raft(a->opts.replica));
 	const char *cluster = a->opts.config->name;
+	/* A restored cluster is another one for clients, which would refuse its lower term. */
+	uint64_t id = XXH3_64bits_withSeed(cluster, strlen(cluster), store_epoch(api_store(a)));
 
 	emit_raw(b, "header", "{");
-	emit_number(b, "cluster_id", XXH3_64bits(cluster, strlen(cluster)) & INT64_MAX);
+	emit_number(b, "cluster_id", id & INT64_MAX);
 	emit_number(b, "member_id", st.id);
 	emit_number(b, "revision", revision);
 	emit_number(b, "raft_term", st.term);

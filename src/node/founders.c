@@ -6,7 +6,7 @@
  * term could have two leaders. The addresses are still read from cluster.toml, so that all nodes
  * can be moved to other ports. After the first membership change, the log contains the
  * configuration, and this file is not used any more. */
-#include "node_priv.h"
+#include "founders.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -15,6 +15,7 @@
 #include "../base/fsdir.h"
 #include "../base/log.h"
 #include "../tls/managed.h"
+#include "node_priv.h"
 
 static int write_ids(const struct node *n, const char *path, struct rfs_err *err)
 {
@@ -29,10 +30,10 @@ static int write_ids(const struct node *n, const char *path, struct rfs_err *err
 }
 
 /* If cluster.toml does not name the founder, its address stays empty: see founders_check(). */
-static int add_founder(const struct node *n, raft_id id, struct raft_conf *conf,
+static int add_founder(const struct config *config, raft_id id, struct raft_conf *conf,
                        struct rfs_err *err)
 {
-	const struct config_node *cn = config_node_by_id(&n->config, id);
+	const struct config_node *cn = config_node_by_id(config, id);
 	char address[CONFIG_HOST_MAX + 16] = "";
 
 	if (cn != NULL)
@@ -40,13 +41,13 @@ static int add_founder(const struct node *n, raft_id id, struct raft_conf *conf,
 	if (conf->n_voters == RAFT_MEMBERS_MAX || !raft_conf_set_member(conf, id, address, false))
 		return rfs_err_set(err, RFS_ECONFIG,
 		                   "%s: the address of node %llu has more than %u bytes",
-		                   n->config.path, ull(id), RAFT_ADDRESS_MAX);
+		                   config->path, ull(id), RAFT_ADDRESS_MAX);
 	conf->voters[conf->n_voters++] = id;
 	return 0;
 }
 
-static int read_ids(const struct node *n, const char *path, struct raft_conf *conf,
-                    struct rfs_err *err)
+int founders_read(const struct config *config, const char *path, struct raft_conf *conf,
+                  struct rfs_err *err)
 {
 	FILE *f = fopen(path, "re");
 	char line[32];
@@ -59,7 +60,7 @@ static int read_ids(const struct node *n, const char *path, struct raft_conf *co
 		raft_id id = strtoull(line, &end, 10);
 
 		rc = id != 0 && *end == '\n'
-		             ? add_founder(n, id, conf, err)
+		             ? add_founder(config, id, conf, err)
 		             : rfs_err_set(err, RFS_ECORRUPT, "%s: a line is not the id of a node",
 		                           path);
 	}
@@ -87,7 +88,7 @@ int founders_conf(void *node, struct raft_conf *conf, struct rfs_err *err)
 		rc = write_ids(n, path, err);
 	}
 	if (rc == 0)
-		rc = read_ids(n, path, conf, err);
+		rc = founders_read(&n->config, path, conf, err);
 	return rc;
 }
 

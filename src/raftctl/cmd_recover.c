@@ -1,5 +1,5 @@
-/* recover DATA-DIR: change the membership in the data directory of a stopped node, after a majority
- * was lost (docs/recover.md). */
+/* recover DATA-DIR: begin a new epoch with fewer members in the data directory of a stopped node,
+ * after a majority was lost (docs/recover.md). */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -8,30 +8,32 @@
 #include <time.h>
 #include <unistd.h>
 #include "../legacy/legacy.h"
-#include "../raft/raft.h"
-#include "../store/store.h"
-#include "../wal/wal.h"
+#include "../node/founders.h"
 #include "../wire/codec.h"
 #include "commands.h"
+#include "new_epoch.h"
 
 #define YES "yes-i-may-lose-data"
 
 #define SEGMENT_BYTES     (1u << 20) /* size of the log file to add if the last one is full */
 #define LOOK_BACK_ENTRIES 1000u      /* how many log entries to search for the newest change */
 
-/* The lost nodes may have entries with the same indexes in terms that this node does not know. A
- * much higher term makes sure that those entries never match the new ones. */
+/* The other nodes may have reached terms that this node does not know. The new one is higher. */
 #define TERM_STEP 1000000u
 
 struct survivor {
 	char dir[CONFIG_PATH_MAX];
+	char lock_path[CONFIG_PATH_MAX + 8];
 	int lock_fd;
+	const struct config *file; /* the cluster file; NULL: there is none */
 	struct legacy_view data;
 	struct wal *wal;
 	struct wal_recovered log;
 	struct store *store;
 	struct raft_conf conf; /* the newest membership in the log or in the state */
 	raft_index conf_index;
+	struct raft_conf next; /* the membership after the recovery */
+	raft_index applied;    /* before the recovery */
 	uint64_t last_change_ns; /* time of the newest change in the log; 0: unknown */
 };
 
@@ -39,22 +41,21 @@ struct survivor {
 
 static int lock_directory(struct survivor *s, struct rfs_err *err)
 {
-	char path[CONFIG_PATH_MAX + 8];
-
-	(void)snprintf(path, sizeof(path), "%s/LOCK", s->dir);
-	s->lock_fd = open(path, O_RDWR | O_CLOEXEC);
+	(void)snprintf(s->lock_path, sizeof(s->lock_path), "%s/LOCK", s->dir);
+	s->lock_fd = open(s->lock_path, O_RDWR | O_CLOEXEC);
 	if (s->lock_fd < 0)
 		return rfs_err_set(err, -errno, "%s: %s. Is this the data directory of a node?",
-		                   path, rfs_strerror(-errno));
+		                   s->lock_path, rfs_strerror(-errno));
 	if (flock(s->lock_fd, LOCK_EX | LOCK_NB) != 0)
 		return rfs_err_set(err, -EBUSY, "a node uses %s. Stop that node first", s->dir);
 	return 0;
 }
 
 /* Open the log and the state of the node. Like raftd, remove an incomplete last write. */
-static int open_data(struct survivor *s, const struct config *file, struct rfs_err *err)
+static int open_data(struct survivor *s, struct rfs_err *err)
 {
 	const struct wal_opts opts = {.segment_bytes = SEGMENT_BYTES};
+	const struct config *file = s->file;
 	struct raft_pos applied;
 	struct raft_entry e;
 	int rc = legacy_view_open(&s->data, s->dir, err);
@@ -70,6 +71,7 @@ static int open_data(struct survivor *s, const struct config *file, struct rfs_e
 	if (rc != 0)
 		return rc;
 	applied = store_applied(s->store);
+	s->applied = applied.index;
 	e.pos = s->log.base;
 	if (applied.index == e.pos.index || wal_entry_at(s->wal, applied.index, &e))
 		if (e.pos.index == applied.index && e.pos.term == applied.term)
@@ -81,17 +83,32 @@ static int open_data(struct survivor *s, const struct config *file, struct rfs_e
 	                   s->dir, applied.index, s->log.base.index + 1, s->log.last.index);
 }
 
+static void close_data(struct survivor *s)
+{
+	store_close(s->store);
+	wal_close(s->wal);
+	legacy_view_close(&s->data);
+	s->store = NULL;
+	s->wal = NULL;
+	s->data.copy[0] = '\0';
+}
+
 /* ---- the present members ---- */
 
-/* Get the members from the cluster file. A node's data lists them only once they have changed. */
-static int read_founders(struct survivor *s, const struct config *file, struct rfs_err *err)
+/* Get the first members, as raftd does: their ids from the data directory, and their addresses from
+ * the cluster file. Only if the data directory has no ids, these come from the cluster file too. */
+static int read_founders(struct survivor *s, struct rfs_err *err)
 {
-	char address[CTL_ADDRESS_BYTES];
+	const struct config *file = s->file;
+	char address[CTL_ADDRESS_BYTES], path[CONFIG_PATH_MAX + 16];
 
 	if (file == NULL)
 		return rfs_err_set(err, RFS_ECONFIG,
 		                   "--cluster FILE is needed, because the data of this node does "
-		                   "not list the members");
+		                   "not list the addresses of the members");
+	(void)snprintf(path, sizeof(path), "%s/founders", s->dir);
+	if (access(path, F_OK) == 0 || errno != ENOENT)
+		return founders_read(file, path, &s->conf, err);
 	for (size_t i = 0; i < file->n_nodes; i++) {
 		const struct config_node *n = &file->nodes[i];
 
@@ -105,7 +122,7 @@ static int read_founders(struct survivor *s, const struct config *file, struct r
 	return 0;
 }
 
-static int read_state(struct survivor *s, const struct config *file, struct rfs_err *err)
+static int read_state(struct survivor *s, struct rfs_err *err)
 {
 	struct raft_pos pos;
 	const void *bytes;
@@ -113,9 +130,7 @@ static int read_state(struct survivor *s, const struct config *file, struct rfs_
 
 	store_get_membership(s->store, &pos, &bytes, &len);
 	s->conf_index = pos.index;
-	if (pos.index == 0)
-		return read_founders(s, file, err);
-	if (!raft_conf_decode(&s->conf, bytes, len))
+	if (pos.index != 0 && !raft_conf_decode(&s->conf, bytes, len))
 		return rfs_err_set(err, RFS_ECORRUPT, "%s: the list of members is damaged", s->dir);
 	return 0;
 }
@@ -183,25 +198,72 @@ static int choose_voters(const struct ctl *ctl, const struct survivor *s, struct
 	for (unsigned i = 0; i < next->n_voters; i++) {
 		const struct raft_member *m = raft_conf_member(&s->conf, next->voters[i]);
 
-		if (m != NULL && raft_conf_set_member(next, m->id, m->address, false))
+		if (m == NULL || m->address[0] == '\0')
+			return rfs_err_set(err, RFS_ECONFIG,
+			                   "the address of node %" PRIu64 " is unknown. It must be a "
+			                   "member of the cluster, and be named in the cluster file",
+			                   next->voters[i]);
+		if (raft_conf_set_member(next, m->id, m->address, false))
 			(void)raft_conf_set_incarnation(next, m->id, m->incarnation);
 	}
 	return 0;
 }
 
-/* Append the new membership to the log with a new term, and write it to disk. */
-static int append_membership(struct survivor *s, const struct raft_conf *conf, struct rfs_err *err)
-{
-	struct raft_pos pos = {s->log.last.index + 1, s->log.term + TERM_STEP};
-	uint8_t bytes[RAFT_CONF_BYTES_MAX];
-	const struct raft_entry e = {.pos = pos,
-	                             .kind = RAFT_ENTRY_CONFIG,
-	                             .data = bytes,
-	                             .len = (uint32_t)raft_conf_encode(conf, bytes)};
+/* ---- the change ---- */
 
-	wal_set_state(s->wal, pos.term, 0, 1);
-	wal_append(s->wal, &e, 1, 1);
-	return wal_write_queue(s->wal, err);
+static int apply_entry(struct store *store, const struct raft_entry *e, struct rfs_err *err)
+{
+	struct fs_result result;
+	struct store_cmd cmd;
+	struct fs_op op;
+	uint32_t version;
+	int rc;
+
+	switch (e->kind) {
+	case RAFT_ENTRY_NOOP: return store_apply(store, e->pos, NULL, &result, err);
+	case RAFT_ENTRY_CONFIG: return store_set_membership(store, e->pos, e->data, e->len, err);
+	case RAFT_ENTRY_COMMAND:
+		rc = wire_get_command(e->data, e->len, &cmd, &op, err);
+		return rc == 0 ? store_apply(store, e->pos, &cmd, &result, err) : rc;
+	case RAFT_ENTRY_VERSION:
+		rc = wire_get_version(e->data, e->len, &version, err);
+		return rc == 0 ? store_set_version(store, e->pos, version, err) : rc;
+	case RAFT_ENTRY_MIGRATED: return legacy_apply(store, e, err);
+	}
+	return rfs_err_set(err, RFS_ECORRUPT, "unknown kind of log entry: %d", (int)e->kind);
+}
+
+/* Apply the rest of the log. Nothing is committed, so the store on disk does not change yet. */
+static int apply_log(struct survivor *s, struct rfs_err *err)
+{
+	for (raft_index i = s->applied + 1; i <= s->log.last.index; i++) {
+		struct raft_entry e;
+
+		if (wal_read(s->wal, i, 1, UINT64_MAX, &e, err) != 1)
+			return err->code != 0 ? err->code : RFS_ECORRUPT;
+		if (apply_entry(s->store, &e, err) != 0)
+			return rfs_err_prefix(err, "%s: log entry %" PRIu64, s->dir, i);
+	}
+	return 0;
+}
+
+static int change_data(void *survivor, struct rfs_err *err)
+{
+	struct survivor *s = survivor;
+	bool was_migrated;
+	int rc;
+
+	/* For data of the first release, the open store is only a converted copy. */
+	close_data(s);
+	rc = legacy_migrate(s->dir, &was_migrated, err);
+	if (rc == 0)
+		rc = open_data(s, err);
+	if (rc == 0)
+		rc = apply_log(s, err);
+	if (rc == 0)
+		rc = new_epoch_write(s->store, s->wal, s->log.term + TERM_STEP, &s->next, err);
+	close_data(s);
+	return rc;
 }
 
 /* ---- output ---- */
@@ -230,7 +292,7 @@ static void print_ids(const char *label, json_t *ids)
 
 static void print_plan(const struct survivor *s, const struct raft_conf *next)
 {
-	uint64_t last = s->log.last.index, applied = store_applied(s->store).index;
+	uint64_t last = s->log.last.index;
 	time_t seconds = (time_t)(s->last_change_ns / 1000000000);
 	char when[64];
 	struct tm tm;
@@ -238,7 +300,7 @@ static void print_plan(const struct survivor *s, const struct raft_conf *next)
 	(void)printf("node %" PRIu64 " of cluster %s, %s\n", s->log.identity.node_id,
 	             s->log.identity.cluster, s->dir);
 	(void)printf("  last log entry: %" PRIu64 ", term %" PRIu64 "; applied: %" PRIu64 "\n",
-	             last, s->log.last.term, applied);
+	             last, s->log.last.term, s->applied);
 	if (seconds != 0 && gmtime_r(&seconds, &tm) != NULL) {
 		(void)strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S UTC", &tm);
 		(void)printf("  newest change: %s\n", when);
@@ -262,7 +324,7 @@ static void print_result_json(const struct survivor *s, const struct raft_conf *
 	                      (json_int_t)s->log.identity.node_id, "cluster",
 	                      s->log.identity.cluster, "last", (json_int_t)s->log.last.index,
 	                      "term", (json_int_t)s->log.last.term, "applied",
-	                      (json_int_t)store_applied(s->store).index, "voters_before",
+	                      (json_int_t)s->applied, "voters_before",
 	                      json_ids(&s->conf, NULL), "voters", json_ids(next, NULL), "given_up",
 	                      json_ids(&s->conf, next));
 
@@ -280,27 +342,38 @@ static enum ctl_exit exit_of(const struct rfs_err *err)
 static int recover_data(struct ctl *ctl, struct survivor *s)
 {
 	bool sure = ctl_args_option(&ctl->args, YES) != NULL;
-	struct raft_conf next;
 	struct rfs_err err = {0};
 
-	if (choose_voters(ctl, s, &next, &err) != 0)
+	if (choose_voters(ctl, s, &s->next, &err) != 0)
 		return ctl_error(ctl, CTL_USAGE, "%s", err.msg);
 	if (!ctl->args.json)
-		print_plan(s, &next);
+		print_plan(s, &s->next);
 	else if (!sure)
-		print_result_json(s, &next, false);
+		print_result_json(s, &s->next, false);
 	if (!sure)
 		return ctl_error(ctl, CTL_NO,
 		                 "nothing was changed. To make this change, add --" YES);
-	if (append_membership(s, &next, &err) != 0)
+	if (new_epoch_as_owner(s->lock_path, change_data, s, &err) != 0)
 		return ctl_error(ctl, exit_of(&err), "%s", err.msg);
 	if (ctl->args.json)
-		print_result_json(s, &next, true);
+		print_result_json(s, &s->next, true);
 	else
 		(void)printf("\nDone. Now start node %llu. When it runs, you can add other nodes "
 		             "with 'raftctl member add'\n",
 		             (unsigned long long)s->log.identity.node_id);
 	return CTL_DONE;
+}
+
+static int read_data(void *survivor, struct rfs_err *err)
+{
+	struct survivor *s = survivor;
+	int rc = open_data(s, err);
+
+	if (rc == 0)
+		rc = read_state(s, err);
+	if (rc == 0)
+		rc = search_log(s, err);
+	return rc == 0 && s->conf_index == 0 ? read_founders(s, err) : rc;
 }
 
 static int recover_run(struct ctl *ctl)
@@ -318,20 +391,14 @@ static int recover_run(struct ctl *ctl)
 	}
 	if (rc != 0 && rc != -ENOENT) /* the file is only needed if the data lacks the members */
 		return ctl_error(ctl, CTL_USAGE, "%s", err.msg);
-	s = (struct survivor){.lock_fd = -1};
+	s = (struct survivor){.lock_fd = -1, .file = file};
 	rc = config_absolute(ctl->args.operands[0], s.dir, &err);
 	if (rc == 0)
 		rc = lock_directory(&s, &err);
 	if (rc == 0)
-		rc = open_data(&s, file, &err);
-	if (rc == 0)
-		rc = read_state(&s, file, &err);
-	if (rc == 0)
-		rc = search_log(&s, &err);
+		rc = new_epoch_as_owner(s.lock_path, read_data, &s, &err);
 	status = rc == 0 ? recover_data(ctl, &s) : ctl_error(ctl, exit_of(&err), "%s", err.msg);
-	store_close(s.store);
-	wal_close(s.wal);
-	legacy_view_close(&s.data);
+	close_data(&s);
 	if (s.lock_fd >= 0)
 		(void)close(s.lock_fd);
 	return status;

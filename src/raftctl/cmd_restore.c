@@ -1,12 +1,9 @@
 /* restore FILE: create a data directory from a backup.
  *
- * The state is exactly that of the backup. New log entries then change what must differ: the first
- * one sets the membership to one voter, and the others end the old sessions.
- * Their term is one above that of the backup. The new cluster has one voter instead of all nodes in
- * the cluster file. Otherwise two directories that were restored from different backups could form
- * one cluster. */
+ * The files are exactly those of the backup, in a new epoch (new_epoch.h). The new cluster has one
+ * voter instead of all nodes in the cluster file. Otherwise two directories that were restored from
+ * different backups could form one cluster. */
 #include <errno.h>
-#include <grp.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,17 +11,16 @@
 #include <unistd.h>
 #include "../base/clock.h"
 #include "../base/fsdir.h"
-#include "../raft/raft.h"
 #include "../store/snapshot.h"
-#include "../wal/wal.h"
-#include "../wire/codec.h"
 #include "backup_file.h"
 #include "commands.h"
+#include "new_epoch.h"
 
 #define SEGMENT_BYTES (16u << 20)
 
 struct restoring {
 	const char *backup;
+	FILE *file; /* the open backup */
 	struct config config;
 	const struct config_node *node; /* the node to create */
 	char dir[CONFIG_PATH_MAX];      /* data directory of that node */
@@ -33,99 +29,54 @@ struct restoring {
 
 /* ---- the log ---- */
 
-struct new_log {
-	struct wal *wal;
-	struct raft_pos last;
-};
-
-static void append_entry(struct new_log *log, enum raft_entry_kind kind, const void *data, size_t n)
-{
-	struct raft_entry e = {.kind = kind, .len = (uint32_t)n, .data = data};
-
-	log->last.index++;
-	e.pos = log->last;
-	wal_append(log->wal, &e, 1, 1);
-}
-
-static void append_command(struct new_log *log, const struct fs_op *op)
-{
-	const struct store_cmd cmd = {.time_ns = clock_real_ns(), .op = op};
-	struct buf bytes = {0};
-
-	wire_put_command(&bytes, &cmd);
-	append_entry(log, RAFT_ENTRY_COMMAND, bytes.data, bytes.len);
-	buf_free(&bytes);
-}
-
-/* The session's files stay for one more timeout, so that their owner can register again. */
-static void end_restored_session(void *ctx, uint64_t id, uint64_t timeout_ms)
-{
-	(void)timeout_ms;
-	append_command(ctx, &(struct fs_op){FS_OP_SESSION_EXPIRE, FS_F_OWNED, .session = id});
-}
-
 /* The backup may list hosts that were revoked later. So delete its roster. The new leader then
  * begins with the roster on its own disk, and with a new authority. */
-static void delete_restored_roster(struct new_log *log, const struct store *s)
+static int delete_restored_roster(struct store *s, struct rfs_err *err)
 {
 	const struct store_roster roster = store_get_roster(s);
+	const struct fs_op op = {.kind = FS_OP_ROSTER_SET, .roster.old_hash = roster.hash};
+	const struct store_cmd cmd = {.time_ns = clock_real_ns(), .op = &op};
+	struct raft_pos pos = store_applied(s);
+	struct fs_result result;
 
-	if (roster.len > 0)
-		append_command(log, &(struct fs_op){.kind = FS_OP_ROSTER_SET,
-		                                    .roster.old_hash = roster.hash});
+	pos.index++;
+	return roster.len > 0 ? store_apply(s, pos, &cmd, &result, err) : 0;
 }
 
-static int append_membership(struct new_log *log, const struct config_node *node,
-                             uint64_t incarnation, struct rfs_err *err)
-{
-	struct raft_conf conf = {.n_voters = 1, .voters = {node->id}};
-	char address[CTL_ADDRESS_BYTES];
-	uint8_t bytes[RAFT_CONF_BYTES_MAX];
-
-	config_format_endpoint(node->host, node->port, address, sizeof(address));
-	if (!raft_conf_set_member(&conf, node->id, address, false) ||
-	    !raft_conf_set_incarnation(&conf, node->id, incarnation))
-		return rfs_err_set(err, -EINVAL, "the address %s is too long", address);
-	append_entry(log, RAFT_ENTRY_CONFIG, bytes, raft_conf_encode(&conf, bytes));
-	return 0;
-}
-
-/* Create the log of the new node. It begins where the state `s` ends. */
+/* Create the log of the new node, which is the only voter, and let the state `s` continue there. */
 static int write_log(const struct restoring *r, const char *dir, struct store *s,
                      struct rfs_err *err)
 {
-	uint64_t incarnation = clock_random_u64();
+	raft_id id = r->node->id;
 	struct wal_opts opts = {
-	        .identity = {.node_id = r->node->id, .incarnation = incarnation},
+	        .identity = {.node_id = id, .incarnation = clock_random_u64()},
 	        .segment_bytes = SEGMENT_BYTES,
 	};
-	struct new_log log = {.last = {r->info.pos.index, r->info.pos.term + 1}};
+	struct raft_conf conf = {.n_voters = 1, .voters = {id}};
+	char address[CTL_ADDRESS_BYTES];
 	struct wal_recovered rec;
+	struct wal *wal;
 	int rc;
 
+	config_format_endpoint(r->node->host, r->node->port, address, sizeof(address));
+	if (!raft_conf_set_member(&conf, id, address, false) ||
+	    !raft_conf_set_incarnation(&conf, id, opts.identity.incarnation))
+		return rfs_err_set(err, -EINVAL, "the address %s is too long", address);
 	_Static_assert(sizeof(opts.identity.cluster) >= sizeof(r->config.name), "cluster name");
 	memcpy(opts.identity.cluster, r->config.name, sizeof(r->config.name));
-	rc = wal_open(&log.wal, dir, &opts, &rec, err);
+	rc = wal_open(&wal, dir, &opts, &rec, err);
 	if (rc != 0)
 		return rc;
-	wal_set_state(log.wal, log.last.term, 0, 1);
-	rc = wal_write_queue(log.wal, err);
+	rc = delete_restored_roster(s, err);
 	if (rc == 0)
-		rc = wal_reset(log.wal, r->info.pos, err);
-	if (rc == 0)
-		rc = append_membership(&log, r->node, incarnation, err);
-	if (rc == 0) {
-		store_each_session(s, end_restored_session, &log);
-		delete_restored_roster(&log, s);
-		rc = wal_write_queue(log.wal, err);
-	}
-	wal_close(log.wal);
+		rc = new_epoch_write(s, wal, r->info.pos.term + 1, &conf, err);
+	wal_close(wal);
 	return rc;
 }
 
 /* ---- the data directory ---- */
 
-static int fill_directory(struct restoring *r, FILE *backup, const char *dir, struct rfs_err *err)
+static int fill_directory(struct restoring *r, const char *dir, struct rfs_err *err)
 {
 	const struct store_opts opts = {0};
 	char store_dir[CONFIG_PATH_MAX + 32], wal_dir[CONFIG_PATH_MAX + 32];
@@ -134,7 +85,7 @@ static int fill_directory(struct restoring *r, FILE *backup, const char *dir, st
 
 	(void)snprintf(store_dir, sizeof(store_dir), "%s/store", dir);
 	(void)snprintf(wal_dir, sizeof(wal_dir), "%s/wal", dir);
-	rc = backup_import(backup, r->backup, "restore", store_dir, &r->info, err);
+	rc = backup_import(r->file, r->backup, "restore", store_dir, &r->info, err);
 	if (rc == 0)
 		rc = store_open(&s, store_dir, &opts, err);
 	if (rc != 0)
@@ -145,8 +96,9 @@ static int fill_directory(struct restoring *r, FILE *backup, const char *dir, st
 }
 
 /* Create the data directory under another name, and rename it when it is complete. */
-static int make_directory(struct restoring *r, FILE *backup, struct rfs_err *err)
+static int make_directory(void *restoring, struct rfs_err *err)
 {
+	struct restoring *r = restoring;
 	char making[CONFIG_PATH_MAX + 16], parent[PATH_MAX];
 	int rc;
 
@@ -166,7 +118,7 @@ static int make_directory(struct restoring *r, FILE *backup, struct rfs_err *err
 		rc = rfs_err_set(err, rc, "%s: %s", making, rfs_strerror(rc));
 	if (rc != 0)
 		return rc;
-	rc = fill_directory(r, backup, making, err);
+	rc = fill_directory(r, making, err);
 	if (rc == 0 && ((rc = fsdir_sync(making)) != 0 ||
 	                (rc = rename(making, r->dir) == 0 ? fsdir_sync(parent) : -errno) != 0))
 		rc = rfs_err_set(err, rc, "%s: %s", r->dir, rfs_strerror(rc));
@@ -175,45 +127,16 @@ static int make_directory(struct restoring *r, FILE *backup, struct rfs_err *err
 	return rc;
 }
 
-/* raftd usually runs as a special user, which owns the parent directory of `dir`. If root restores,
- * become that user, so that raftd can read the files. The backup must already be open, because that
- * user may not be allowed to read it. */
-static int become_owner(const char *dir, struct rfs_err *err)
-{
-	char folder[CONFIG_PATH_MAX];
-	struct stat st = {0};
-
-	if (geteuid() != 0)
-		return 0;
-	(void)snprintf(folder, sizeof(folder), "%s", dir);
-	do { /* find the nearest parent that exists */
-		char *slash = strrchr(folder, '/');
-
-		slash[slash == folder] = '\0';
-	} while (stat(folder, &st) != 0 && errno == ENOENT && folder[1] != '\0');
-	if (st.st_uid == 0)
-		return 0;
-	if (setgroups(0, NULL) != 0 || setegid(st.st_gid) != 0 || seteuid(st.st_uid) != 0)
-		return rfs_err_set(err, -errno, "cannot create files as the owner of %s: %s",
-		                   folder, rfs_strerror(-errno));
-	return 0;
-}
-
+/* The backup is opened first, because the user of raftd may not be allowed to read it. */
 static int restore_backup(struct restoring *r, struct rfs_err *err)
 {
-	uid_t uid = geteuid();
-	gid_t gid = getegid();
-	FILE *f = backup_open(r->backup, err);
-	int rc = f != NULL ? become_owner(r->dir, err) : err->code;
+	int rc;
 
-	if (rc == 0)
-		rc = make_directory(r, f, err);
-	if (f != NULL)
-		(void)fclose(f);
-	/* Become the original user again, because the shell of raftctl may run more commands. */
-	if (seteuid(uid) != 0 || setegid(gid) != 0)
-		return rfs_err_set(err, -errno, "cannot become user %u again: %s", (unsigned)uid,
-		                   rfs_strerror(-errno));
+	r->file = backup_open(r->backup, err);
+	if (r->file == NULL)
+		return err->code;
+	rc = new_epoch_as_owner(r->dir, make_directory, r, err);
+	(void)fclose(r->file);
 	return rc;
 }
 

@@ -373,14 +373,22 @@ uint64_t store_lease_of(struct store *s, uint64_t session)
 	return r.etcd_lease != 0 ? r.etcd_lease : ETCD_SESSION_LEASES + session;
 }
 
+/* Whether the id of a lease is reserved for the session of a client, now or in the future. */
+static bool is_reserved_lease(struct store *s, uint64_t id)
+{
+	uint64_t session = id - ETCD_SESSION_LEASES;
+
+	return session < ETCD_SESSION_IDS ||
+	       (s->version >= FS_VERSION_0_2 && session - store_epoch(s) < ETCD_SESSION_IDS);
+}
+
 int store_op_etcd_grant(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
 	const struct record_session r = {op->lease.ttl_s * 1000, .etcd_lease = op->lease.id};
 
 	if (op->lease.id == 0 || op->lease.ttl_s == 0 || op->lease.ttl_s > ETCD_TTL_S_MAX)
 		return -EINVAL;
-	if (store_session_of_lease(s, op->lease.id) != 0 ||
-	    op->lease.id - ETCD_SESSION_LEASES < ETCD_SESSION_IDS)
+	if (store_session_of_lease(s, op->lease.id) != 0 || is_reserved_lease(s, op->lease.id))
 		return -EEXIST;
 	if (HASH_CNT(by_lease, s->etcd_leases) >= ETCD_LEASES_MAX)
 		return -EUSERS;

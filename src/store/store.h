@@ -158,6 +158,19 @@ void store_get_membership(const struct store *s, struct raft_pos *pos, const voi
 int store_set_version(struct store *s, struct raft_pos pos, uint32_t version, struct rfs_err *err);
 uint32_t store_version(const struct store *s); /* the cluster's protocol version */
 
+/* The log index at which the last restore or recovery has continued; 0: there was none. */
+uint64_t store_epoch(struct store *s);
+/* A number for a new epoch: the date in microseconds. A cluster uses less than one log index and
+ * one inode number in a microsecond, so no cluster has used this number or a higher one, whether it
+ * is the original or was restored from the same backup. If the date is certainly wrong, returns a
+ * number that is far above those of `s`, and depends on `random`. */
+uint64_t store_choose_epoch(const struct store *s, uint64_t date_ns, uint64_t random);
+/* Begin a new epoch in the store of a stopped node. Log indexes and inode numbers continue at
+ * start.index, all sessions of clients end, and `conf` becomes the membership configuration. The
+ * store then counts as an installed snapshot. Does not commit. Errors: as store_apply(). */
+int store_begin_epoch(struct store *s, struct raft_pos start, const void *conf, size_t len,
+                      uint64_t date_ns, struct rfs_err *err);
+
 /* The bytes of the last FS_OP_ROSTER_SET; borrowed until the next store_apply(). */
 struct store_roster {
 	const void *data;

@@ -172,6 +172,8 @@ struct store {
 	struct buf roster;
 	uint64_t roster_hash;
 	uint64_t version; /* the cluster's protocol version */
+
+	uint64_t root_content; /* see epoch.c; 0: not read yet */
 };
 
 /* ---- state.c: read and write records, and keep the digest up to date ---- */

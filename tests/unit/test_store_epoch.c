@@ -1,0 +1,92 @@
+/* Tests the epochs that a restore or a recovery begins in the state machine. */
+#include "store_kit.h"
+
+#define DATE_US 1800000000000000ull
+
+static uint64_t put_file(struct kit *k, const char *path)
+{
+	ck_assert_int_eq(kit_do(k, &(struct fs_op){FS_OP_PUT, .put.path = kit_str(path)}), 0);
+	return k->res.attr.ino;
+}
+
+static uint64_t open_session(struct kit *k)
+{
+	ck_assert_int_eq(kit_do(k, &(struct fs_op){FS_OP_SESSION_OPEN, .timeout_ms = 1000}), 0);
+	return k->res.value;
+}
+
+static void begin_epoch(struct kit *k, uint64_t date_us)
+{
+	const struct raft_pos start = {store_choose_epoch(k->s, date_us * 1000, 7), 5};
+
+	ck_assert_int_eq(store_begin_epoch(k->s, start, "members", 7, date_us * 1000, &k->err), 0);
+	k->pos = store_applied(k->s);
+}
+
+START_TEST(test_an_epoch_keeps_the_files_ends_the_sessions_and_skips_the_numbers)
+{
+	uint64_t old_ino, old_session;
+	struct kit k;
+
+	kit_open_memory(&k);
+	old_ino = put_file(&k, "old");
+	old_session = open_session(&k);
+	ck_assert_uint_eq(store_epoch(k.s), 0);
+	begin_epoch(&k, DATE_US);
+	ck_assert_uint_eq(store_epoch(k.s), DATE_US);
+	ck_assert_uint_eq(store_installed(k.s).index, store_applied(k.s).index);
+	ck_assert(!store_session_known(k.s, old_session));
+	ck_assert_uint_eq(put_file(&k, "old"), old_ino);
+	ck_assert_uint_gt(put_file(&k, "new"), DATE_US);
+	ck_assert_uint_gt(open_session(&k), DATE_US);
+	ck_assert_int_eq(store_commit(k.s, &k.err), 0);
+	ck_assert_msg(store_verify(k.s, NULL, NULL, &k.err) == 0, "%s", k.err.msg);
+	kit_close(&k);
+}
+END_TEST
+
+START_TEST(test_a_wrong_date_gives_a_random_epoch_far_above_the_used_numbers)
+{
+	const uint64_t wrong_ns[] = {0, 60000000000ull, (DATE_US - 1) * 1000, UINT64_MAX};
+	struct kit k;
+
+	kit_open_memory(&k);
+	ck_assert_uint_gt(store_choose_epoch(k.s, wrong_ns[1], 0), 1ull << 40);
+	begin_epoch(&k, DATE_US);
+	for (size_t i = 0; i < sizeof(wrong_ns) / sizeof(wrong_ns[0]); i++) {
+		uint64_t epoch = store_choose_epoch(k.s, wrong_ns[i], UINT64_MAX);
+
+		ck_assert_uint_gt(epoch, DATE_US + (1ull << 40));
+		ck_assert_uint_lt(epoch, 1ull << 53);
+		ck_assert_uint_ne(epoch, store_choose_epoch(k.s, wrong_ns[i], 1));
+	}
+	kit_close(&k);
+}
+END_TEST
+
+START_TEST(test_no_lease_gets_the_id_of_a_session_of_the_new_epoch)
+{
+	const struct fs_op grant = {FS_OP_ETCD_GRANT,
+	                            .lease = {ETCD_SESSION_LEASES + DATE_US + 100, 10}};
+	struct kit k;
+
+	kit_open_memory(&k);
+	begin_epoch(&k, DATE_US);
+	k.pos.index++;
+	ck_assert_int_eq(store_set_version(k.s, k.pos, FS_VERSION_0_2, &k.err), 0);
+	ck_assert_int_eq(kit_do(&k, &grant), -EEXIST);
+	kit_close(&k);
+}
+END_TEST
+
+int main(void)
+{
+	Suite *s = suite_create("store_epoch");
+	TCase *t = tcase_create("store_epoch");
+
+	tcase_add_test(t, test_an_epoch_keeps_the_files_ends_the_sessions_and_skips_the_numbers);
+	tcase_add_test(t, test_a_wrong_date_gives_a_random_epoch_far_above_the_used_numbers);
+	tcase_add_test(t, test_no_lease_gets_the_id_of_a_session_of_the_new_epoch);
+	suite_add_tcase(s, t);
+	return kit_run(s);
+}
