@@ -24,6 +24,7 @@
 #include "../src/base/inherited.h"
 #include "../src/base/log.h"
 #include "../src/base/service_manager.h"
+#include "../src/base/text.h"
 #include "../src/client/client.h"
 #include "../src/config/config.h"
 #include "../src/node/node.h"
@@ -57,7 +58,7 @@ struct program {
 
 static int print_error(const struct rfs_err *err, int status)
 {
-	(void)fprintf(stderr, "raftfs: %s\n", err->msg);
+	text_print(stderr, "raftfs: %s\n", err->msg);
 	return status;
 }
 
@@ -156,7 +157,7 @@ static void report_no_quorum(const struct program *p)
 	struct client_info info;
 
 	client_get_info(p->client, &info);
-	(void)fprintf(
+	text_print(
 	        stderr,
 	        "raftfs: cluster %s did not answer within %g s: no quorum of its %zu nodes can be "
 	        "reached%s%s\n",
@@ -167,7 +168,7 @@ static void report_no_quorum(const struct program *p)
 		            "is a quorum\n",
 		            stderr);
 	else
-		(void)fprintf(
+		text_print(
 		        stderr,
 		        "raftfs: nothing is mounted; to see the nodes, run: raftctl%s%s status\n",
 		        cluster != NULL ? " --cluster " : "", cluster != NULL ? cluster : "");
@@ -179,10 +180,10 @@ static void report_refusal(struct program *p)
 	struct client_info info;
 
 	client_get_info(p->client, &info);
-	(void)fprintf(stderr,
-	              "raftfs: cluster %s rejects this program, or is rejected by it: %s; nothing "
-	              "is mounted\n",
-	              p->config.name, info.last_error);
+	text_print(stderr,
+	           "raftfs: cluster %s rejects this program, or is rejected by it: %s; nothing "
+	           "is mounted\n",
+	           p->config.name, info.last_error);
 	stop_program(p, EXIT_REFUSED);
 }
 
@@ -191,10 +192,10 @@ static void report_bad_root(void *ctx, const struct fs_result *res)
 {
 	struct program *p = ctx;
 
-	(void)fprintf(stderr, "raftfs: cannot mount %s%s: %s in cluster %s\n",
-	              p->options.subdir != NULL ? "-o subdir=" : "/",
-	              p->options.subdir != NULL ? p->options.subdir : "",
-	              res->err != 0 ? rfs_strerror(res->err) : "not a directory", p->config.name);
+	text_print(stderr, "raftfs: cannot mount %s%s: %s in cluster %s\n",
+	           p->options.subdir != NULL ? "-o subdir=" : "/",
+	           p->options.subdir != NULL ? p->options.subdir : "",
+	           res->err != 0 ? rfs_strerror(res->err) : "not a directory", p->config.name);
 	stop_program(p, EXIT_MOUNT);
 }
 
@@ -268,8 +269,8 @@ static void on_probe(void *ctx, int result)
 		return;
 	}
 	if (result != 0) {
-		(void)fprintf(stderr, "raftfs: the mount at %s does not answer: %s\n",
-		              p->mountpoint, rfs_strerror(result));
+		text_print(stderr, "raftfs: the mount at %s does not answer: %s\n", p->mountpoint,
+		           rfs_strerror(result));
 		stop_program(p, EXIT_MOUNT);
 		return;
 	}

@@ -12,6 +12,7 @@
 #include <time.h>
 #include <unistd.h>
 #include "clock.h"
+#include "text.h"
 
 static _Atomic(enum log_level) level_now = LOG_LEVEL_INFO;
 static char name_now[64];
@@ -82,6 +83,24 @@ static int put_stamp(char *line, size_t size, enum log_level level)
 	return snprintf(line, size, "%s.%03ld %c ", when, ts.tv_nsec / 1000000, letters[level]);
 }
 
+/* Escape what a terminal would execute in the message `text`, which has room for `size` bytes.
+ * Returns the new length. */
+static size_t escape_message(char *text, size_t size)
+{
+	struct buf shown = {0};
+	size_t len;
+
+	text_put_printable(&shown, text, strlen(text));
+	len = shown.len < size ? shown.len : size - 1;
+	while (len < shown.len && (shown.data[len] & 0xc0) == 0x80) /* cut no character in two */
+		len--;
+	if (len > 0)
+		memcpy(text, shown.data, len);
+	text[len] = '\0';
+	buf_free(&shown);
+	return len;
+}
+
 /* Writes each log line with one write(2), so that lines of different threads and processes do not
  * mix. */
 void log_line(enum log_level level, const char *fmt, ...)
@@ -109,6 +128,12 @@ void log_line(enum log_level level, const char *fmt, ...)
 		if (line[i] == '\n')
 			line[i] = ' ';
 	line[len] = '\0';
+	/* Plain ASCII needs no memory here, so that running out of memory can be logged. */
+	for (size_t i = text; i < len; i++)
+		if (line[i] < ' ' || line[i] > '~') {
+			len = text + escape_message(line + text, room - text);
+			break;
+		}
 	if (tap != NULL)
 		tap(level, line + text);
 	line[len++] = '\n';

@@ -3,7 +3,8 @@
  *   2026-11-20 12:00:01.123 I node 2: follower -> leader, term 7, 2 of 3 votes
  *
  * If journald reads stderr (JOURNAL_STREAM names it), a line begins with its priority, such as
- * "<6>", and has no time, because journald adds it. Thread: any. */
+ * "<6>", and has no time, because journald adds it. Control characters in a message are escaped.
+ * Thread: any. */
 #ifndef RFS_BASE_LOG_H
 #define RFS_BASE_LOG_H
 

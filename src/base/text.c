@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include "mem.h"
 
 /* Get the length and the code point of the UTF-8 sequence at `p`. Returns 0 if it is not valid (RFC
  * 3629: no overlong forms, no surrogates, nothing above U+10FFFF). */
@@ -54,7 +55,7 @@ static bool is_plain(uint32_t code)
 	       !(code >= 0x202a && code <= 0x202e) && !(code >= 0x2066 && code <= 0x2069);
 }
 
-void text_put_escaped(struct buf *b, const void *p, size_t n)
+static void put_escaped(struct buf *b, const void *p, size_t n, bool keeps_backslashes)
 {
 	const uint8_t *at = p, *end = n > 0 ? at + n : at;
 
@@ -62,7 +63,7 @@ void text_put_escaped(struct buf *b, const void *p, size_t n)
 		uint32_t code = 0;
 		size_t len = utf8_next(at, (size_t)(end - at), &code);
 
-		if (len > 0 && is_plain(code) && code != '\\') {
+		if (len > 0 && is_plain(code) && (code != '\\' || keeps_backslashes)) {
 			buf_put(b, at, len);
 			at += len;
 			continue;
@@ -76,6 +77,81 @@ void text_put_escaped(struct buf *b, const void *p, size_t n)
 		}
 		at++;
 	}
+}
+
+void text_put_escaped(struct buf *b, const void *p, size_t n)
+{
+	put_escaped(b, p, n, false);
+}
+
+void text_put_printable(struct buf *b, const void *p, size_t n)
+{
+	put_escaped(b, p, n, true);
+}
+
+bool text_is_printable(const char *text)
+{
+	struct buf shown = {0};
+	bool is_same;
+
+	text_put_printable(&shown, text, strlen(text));
+	is_same = shown.len == strlen(text); /* every escape is longer than its byte */
+	buf_free(&shown);
+	return is_same;
+}
+
+/* Append the result of a format, without escapes. */
+__attribute__((format(printf, 2, 0))) static void put_formatted(struct buf *b, const char *fmt,
+                                                                va_list ap)
+{
+	va_list measured, written;
+	int n;
+
+	va_copy(measured, ap);
+	va_copy(written, ap);
+	n = vsnprintf(NULL, 0, fmt, measured);
+	if (n > 0 &&
+	    vsnprintf((char *)buf_reserve(b, (size_t)n + 1), (size_t)n + 1, fmt, written) == n)
+		b->len += (size_t)n;
+	va_end(written);
+	va_end(measured);
+}
+
+/* To tell the newlines of the format from those of the arguments, this function formats ever longer
+ * beginnings of `fmt`, each up to the next newline, and prints what each one adds. */
+void text_vprint(FILE *f, const char *fmt, va_list ap)
+{
+	struct buf raw = {0}, shown = {0};
+	size_t fmt_done = 0, raw_done = 0;
+
+	while (fmt[fmt_done] != '\0') {
+		size_t end = fmt_done + strcspn(fmt + fmt_done, "\n");
+		char *beginning = mem_strndup(fmt, end);
+
+		buf_clear(&raw);
+		put_formatted(&raw, beginning, ap);
+		free(beginning);
+		if (raw.len > raw_done)
+			text_put_printable(&shown, raw.data + raw_done, raw.len - raw_done);
+		if (fmt[end] == '\0')
+			break;
+		buf_put_u8(&shown, '\n');
+		fmt_done = end + 1;
+		raw_done = raw.len + 1;
+	}
+	if (shown.len > 0)
+		(void)fwrite(shown.data, 1, shown.len, f);
+	buf_free(&raw);
+	buf_free(&shown);
+}
+
+void text_print(FILE *f, const char *fmt, ...)
+{
+	va_list ap;
+
+	va_start(ap, fmt);
+	text_vprint(f, fmt, ap);
+	va_end(ap);
 }
 
 bool text_to_number(const char *text, uint64_t *n)

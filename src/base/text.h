@@ -3,14 +3,24 @@
 #ifndef RFS_BASE_TEXT_H
 #define RFS_BASE_TEXT_H
 
+#include <stdarg.h>
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdio.h>
 #include "buf.h"
 
 bool text_is_utf8(const void *p, size_t n);
 /* Append bytes as one line of text that is safe for a terminal. Printable UTF-8 characters are not
  * changed. Backslashes and all other bytes are written as \\, \n, \t, \r or \xNN. */
 void text_put_escaped(struct buf *b, const void *p, size_t n);
+/* The same for messages: backslashes stay, so that text that is escaped already does not change. */
+void text_put_printable(struct buf *b, const void *p, size_t n);
+bool text_is_printable(const char *text); /* whether text_put_printable() would not change it */
+
+/* Like fprintf(3), but everything except the newlines of `fmt` itself is written as by
+ * text_put_printable(). Use this for every message that contains a name. */
+void text_print(FILE *f, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+void text_vprint(FILE *f, const char *fmt, va_list ap) __attribute__((format(printf, 2, 0)));
 
 /* Parse a decimal number without a sign and with at most 19 digits. */
 bool text_to_number(const char *text, uint64_t *n);

@@ -48,7 +48,7 @@ static int print_done(const struct ctl *ctl, const char *text)
 	if (ctl->args.json)
 		ctl_json_print(json_pack("{s:b, s:s}", "done", 1, "text", text));
 	else
-		(void)puts(text);
+		text_print(stdout, "%s\n", text);
 	return CTL_DONE;
 }
 

@@ -254,9 +254,11 @@ static void print_cluster_up(const struct start *s, const struct survey_leader *
 	(void)printf("the cluster '%s' is up: %zu nodes", c->cfg.name, s->choice.n);
 	if (leader->id != 0)
 		(void)printf(", node %" PRIu64 " at %s leads", leader->id, leader->address);
-	(void)printf("\nlogs: %s; to stop all: raftctl cluster stop\n", c->cfg.data_directory);
+	text_print(stdout, "\nlogs: %s; to stop all: raftctl cluster stop\n",
+	           c->cfg.data_directory);
 	if (!c->cfg.tls.on)
-		(void)printf("etcd's API: %s/ID/" CONFIG_API_SOCKET "\n", c->cfg.data_directory);
+		text_print(stdout, "etcd's API: %s/ID/" CONFIG_API_SOCKET "\n",
+		           c->cfg.data_directory);
 }
 
 static int start_in_background(const struct start *s, bool supervised)

@@ -76,8 +76,9 @@ static void print_backup(const struct ctl *ctl, const struct making *m, uint64_t
 	}
 	progress_format_bytes(m->bytes, size, sizeof(size));
 	progress_format_bytes(m->bytes * 1000 / (ms > 0 ? ms : 1), rate, sizeof(rate));
-	(void)printf("%s: state of index %" PRIu64 ", digest %s, %" PRIu64 " inodes, %s (%s/s)\n",
-	             m->path, m->info.pos.index, digest, m->info.counts.inodes, size, rate);
+	text_print(stdout,
+	           "%s: state of index %" PRIu64 ", digest %s, %" PRIu64 " inodes, %s (%s/s)\n",
+	           m->path, m->info.pos.index, digest, m->info.counts.inodes, size, rate);
 }
 
 /* Get a log index for the backup. The state at this index contains every change that was

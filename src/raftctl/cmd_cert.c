@@ -40,8 +40,8 @@ static int issue_and_print(struct ctl *ctl, const char *dir, struct cert_name *w
 		                         ctl_format_date(facts.ends_s, date)));
 	} else {
 		cert_name_describe(who, text);
-		(void)printf("%s: %s, until %.10s\n", made->cert, text,
-		             ctl_format_date(facts.ends_s, date));
+		text_print(stdout, "%s: %s, until %.10s\n", made->cert, text,
+		           ctl_format_date(facts.ends_s, date));
 	}
 	free(made);
 	return status;
@@ -92,13 +92,14 @@ static void print_config_example(const struct config *cfg, const char *dir)
 	char path[CONFIG_PATH_MAX];
 
 	path_for_file(cfg, dir, path);
-	(void)printf("The certificate authority of cluster %s is in %s. Its file ca.key can issue "
-	             "certificates for\nall nodes and clients, so keep it on this machine only. "
-	             "Add this to the cluster file:\n\n[tls]\nca = \"%s/ca.pem\"\ncert = "
-	             "\"%s/node-{id}.pem\"\nkey "
-	             "= \"%s/node-{id}.key\"\nclient_cert = \"%s/client-main.pem\"\nclient_key = "
-	             "\"%s/client-main.key\"\n",
-	             cfg->name, dir, path, path, path, path, path);
+	text_print(stdout,
+	           "The certificate authority of cluster %s is in %s. Its file ca.key can issue "
+	           "certificates for\nall nodes and clients, so keep it on this machine only. "
+	           "Add this to the cluster file:\n\n[tls]\nca = \"%s/ca.pem\"\ncert = "
+	           "\"%s/node-{id}.pem\"\nkey "
+	           "= \"%s/node-{id}.key\"\nclient_cert = \"%s/client-main.pem\"\nclient_key = "
+	           "\"%s/client-main.key\"\n",
+	           cfg->name, dir, path, path, path, path, path);
 }
 
 /* Issue a certificate for each node, one for raftctl and mounts, and one for administrators. */

@@ -182,7 +182,7 @@ static int check_dir(const char *dir, struct finding *f, struct rfs_err *err)
 		no_log = *err;
 		rc = f->unmade ? 0
 		               : rfs_err_set(err, rc,
-		                             "%s\nIs this the data directory of a node? That of "
+		                             "%s. Is this the data directory of a node? That of "
 		                             "node 1 is data_directory/1, with data_directory "
 		                             "from the cluster file.",
 		                             no_log.msg);
@@ -245,16 +245,18 @@ static void print_dir(const char *dir, const struct finding *f, const char *dige
 	char size[32];
 
 	if (f->unmade) {
-		(void)printf("%s: new and empty: the node was stopped before it created its log. "
-		             "It will create the log when it starts.\n",
-		             dir);
+		text_print(stdout,
+		           "%s: new and empty: the node was stopped before it created its log. "
+		           "It will create the log when it starts.\n",
+		           dir);
 		return;
 	}
 	progress_format_bytes(l->bytes, size, sizeof(size));
-	(void)printf("%s: cluster %s, node %" PRIu64 "\nlog: good, entries %" PRIu64 " to %" PRIu64
-	             ", term %" PRIu64 ", %" PRIu64 " segments, %s\n",
-	             dir, l->identity.cluster, l->identity.node_id, l->base.index + 1,
-	             l->last.index, l->term, l->segments, size);
+	text_print(stdout,
+	           "%s: cluster %s, node %" PRIu64 "\nlog: good, entries %" PRIu64 " to %" PRIu64
+	           ", term %" PRIu64 ", %" PRIu64 " segments, %s\n",
+	           dir, l->identity.cluster, l->identity.node_id, l->base.index + 1, l->last.index,
+	           l->term, l->segments, size);
 	if (l->torn)
 		(void)printf("  the last write is incomplete, as after a power failure. It was "
 		             "never acknowledged, and the node removes it when it starts: %s\n",
@@ -279,9 +281,10 @@ static void print_backup(const struct ctl *ctl, const char *path,
 		                         (json_int_t)i->pos.term, "digest", digest, "inodes",
 		                         (json_int_t)i->counts.inodes));
 	else
-		(void)printf("%s: a good backup of the state at log index %" PRIu64
-		             ", digest %s, %" PRIu64 " inodes\n",
-		             path, i->pos.index, digest, i->counts.inodes);
+		text_print(stdout,
+		           "%s: a good backup of the state at log index %" PRIu64
+		           ", digest %s, %" PRIu64 " inodes\n",
+		           path, i->pos.index, digest, i->counts.inodes);
 }
 
 static int check_run(struct ctl *ctl)
@@ -298,13 +301,14 @@ static int check_run(struct ctl *ctl)
 		return ctl_error(ctl, CTL_USAGE, "check: %s: %s", ctl->args.operands[0],
 		                 rfs_strerror(-errno));
 	rc = S_ISDIR(st.st_mode) ? check_dir(path, &f, &err) : check_backup(path, &f, &err);
+	if (rc == RFS_ECORRUPT && S_ISDIR(st.st_mode))
+		return ctl_error(ctl, CTL_NO,
+		                 "check: %s\nTo replace this data with a copy from the other "
+		                 "nodes: raftd --cluster FILE --id N --rebuild",
+		                 err.msg);
 	if (rc != 0)
 		return ctl_error(ctl, rc == -EBUSY || rc == -EACCES ? CTL_REFUSED : CTL_NO,
-		                 "check: %s%s", err.msg,
-		                 rc == RFS_ECORRUPT && S_ISDIR(st.st_mode)
-		                         ? "\nTo replace this data with a copy from the other "
-		                           "nodes: raftd --cluster FILE --id N --rebuild"
-		                         : "");
+		                 "check: %s", err.msg);
 	(void)snprintf(digest, sizeof(digest), "%016" PRIx64, f.state.digest);
 	if (!S_ISDIR(st.st_mode))
 		print_backup(ctl, path, &f.state, digest);

@@ -19,7 +19,8 @@ static int stop_cluster(const struct cluster *c)
 		ctl_json_print(
 		        json_pack("{s:s, s:I}", "cluster", c->cfg.name, "stopped", (json_int_t)n));
 	else if (n > 0)
-		(void)printf("stopped %zu nodes; the data stays in %s\n", n, c->cfg.data_directory);
+		text_print(stdout, "stopped %zu nodes; the data stays in %s\n", n,
+		           c->cfg.data_directory);
 	else
 		(void)printf("no node of the cluster '%s' runs here\n", c->cfg.name);
 	return CTL_DONE;
@@ -93,8 +94,8 @@ static int show_cluster_status(const struct cluster *c)
 		return CTL_NO;
 	s = ctl_survey(ask, STATUS_MS, STATUS_MS);
 	if (!c->ctl->args.json)
-		(void)printf("cluster %s, data in %s\n%-4s %-22s %-8s %s\n", c->cfg.name,
-		             c->cfg.data_directory, "id", "address", "pid", "role");
+		text_print(stdout, "cluster %s, data in %s\n%-4s %-22s %-8s %s\n", c->cfg.name,
+		           c->cfg.data_directory, "id", "address", "pid", "role");
 	for (size_t i = 0; i < c->cfg.n_nodes; i++)
 		all = show_node(c, s, &c->cfg.nodes[i], nodes) && all;
 	if (c->ctl->args.json)

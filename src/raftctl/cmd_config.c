@@ -11,7 +11,8 @@ static void print_config(const struct ctl *ctl, const struct config *cfg)
 	json_t *o = json_object(), *nodes = json_array();
 
 	if (!ctl->args.json)
-		(void)printf("cluster %s\ndata_directory %s\n", cfg->name, cfg->data_directory);
+		text_print(stdout, "cluster %s\ndata_directory %s\n", cfg->name,
+		           cfg->data_directory);
 	for (size_t i = 0; i < cfg->n_nodes; i++) {
 		const struct config_node *n = &cfg->nodes[i];
 		char address[CTL_ADDRESS_BYTES];
@@ -78,7 +79,7 @@ static void print_import(const struct ctl *ctl, const char *out, const struct bu
 			ctl_json_set_bytes(o, "toml", toml->data, toml->len);
 		ctl_json_print(o);
 	} else if (out != NULL) {
-		(void)printf("%s: %zu nodes\n", out, n);
+		text_print(stdout, "%s: %zu nodes\n", out, n);
 	} else {
 		(void)fwrite(toml->data, 1, toml->len, stdout);
 	}

@@ -94,9 +94,10 @@ static void print_counts(const struct copying *x)
 		return;
 	}
 	progress_format_bytes(x->bytes, size, sizeof(size));
-	(void)printf("%s: %" PRIu64 " files, %" PRIu64 " directories, %" PRIu64 " links, %" PRIu64
-	             " others, %s\n",
-	             x->path, x->files, x->directories, x->links, x->others, size);
+	text_print(stdout,
+	           "%s: %" PRIu64 " files, %" PRIu64 " directories, %" PRIu64 " links, %" PRIu64
+	           " others, %s\n",
+	           x->path, x->files, x->directories, x->links, x->others, size);
 	if (x->skipped > 0)
 		(void)printf("skipped %" PRIu64 " sockets, which raftctl does not copy\n",
 		             x->skipped);

@@ -13,7 +13,7 @@ static void print_leader(const struct ctl *ctl, const struct survey_leader *lead
 		ctl_json_print(json_pack("{s:I, s:s, s:I}", "id", (json_int_t)leader->id, "address",
 		                         leader->address, "term", (json_int_t)leader->term));
 	else
-		(void)printf("%" PRIu64 " %s\n", leader->id, leader->address);
+		text_print(stdout, "%" PRIu64 " %s\n", leader->id, leader->address);
 }
 
 struct search {

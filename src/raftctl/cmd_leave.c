@@ -72,7 +72,7 @@ static int begin_leaving(struct host *h, struct rfs_err *err)
 	else
 		return rfs_err_set(
 		        err, rc,
-		        "%s.\nTo leave anyway, and keep a copy of the data: raftctl leave --force",
+		        "%s. To leave anyway, and keep a copy of the data: raftctl leave --force",
 		        why.msg);
 	h->state = rc == 0 ? HOST_REMOVED : HOST_ABANDONED;
 	return host_save(h, err);

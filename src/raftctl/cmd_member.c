@@ -20,7 +20,7 @@ static void print_member(const struct survey *s, const struct wire_member *m, js
 	const char *kind = m->learner ? "learner" : "voter", *role = role_of(s, m->id);
 
 	if (list == NULL)
-		(void)printf("%" PRIu64 " %s %s %s\n", m->id, m->address, kind, role);
+		text_print(stdout, "%" PRIu64 " %s %s %s\n", m->id, m->address, kind, role);
 	else
 		(void)json_array_append_new(list, json_pack("{s:I, s:s, s:s, s:s, s:b}", "id",
 		                                            (json_int_t)m->id, "address",

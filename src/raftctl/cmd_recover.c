@@ -297,8 +297,8 @@ static void print_plan(const struct survivor *s, const struct raft_conf *next)
 	char when[64];
 	struct tm tm;
 
-	(void)printf("node %" PRIu64 " of cluster %s, %s\n", s->log.identity.node_id,
-	             s->log.identity.cluster, s->dir);
+	text_print(stdout, "node %" PRIu64 " of cluster %s, %s\n", s->log.identity.node_id,
+	           s->log.identity.cluster, s->dir);
 	(void)printf("  last log entry: %" PRIu64 ", term %" PRIu64 "; applied: %" PRIu64 "\n",
 	             last, s->log.last.term, s->applied);
 	if (seconds != 0 && gmtime_r(&seconds, &tm) != NULL) {

@@ -205,13 +205,15 @@ static void print_restored(const struct ctl *ctl, const struct restoring *r)
 		                         (json_int_t)info->counts.inodes));
 		return;
 	}
-	(void)printf("%s: cluster %s, node %" PRIu64 ", state of index %" PRIu64
-	             ", digest %s, %" PRIu64 " inodes\n",
-	             r->dir, r->config.name, id, info->pos.index, digest, info->counts.inodes);
-	(void)printf("The new cluster has only this node. Start it, then start each other node "
-	             "with --rebuild:\n  raftd --cluster %s --id %" PRIu64
-	             "\n  raftd --cluster %s --id N --rebuild\n",
-	             r->config.path, id, r->config.path);
+	text_print(stdout,
+	           "%s: cluster %s, node %" PRIu64 ", state of index %" PRIu64
+	           ", digest %s, %" PRIu64 " inodes\n",
+	           r->dir, r->config.name, id, info->pos.index, digest, info->counts.inodes);
+	text_print(stdout,
+	           "The new cluster has only this node. Start it, then start each other node "
+	           "with --rebuild:\n  raftd --cluster %s --id %" PRIu64
+	           "\n  raftd --cluster %s --id N --rebuild\n",
+	           r->config.path, id, r->config.path);
 }
 
 static int restore_run(struct ctl *ctl)

@@ -199,10 +199,10 @@ static int print_all(struct listing *l, struct rfs_err *err)
 	if (l->ctl->args.json)
 		(void)puts(l->printed > 0 ? "\n]" : "[]");
 	else if (l->printed == 0 && isatty(STDERR_FILENO) && rc == 0)
-		(void)fprintf(stderr,
-		              l->prefix[0] != '\0' ? "no key starts with %s\n"
-		                                   : "there are no keys yet%s\n",
-		              l->prefix);
+		text_print(stderr,
+		           l->prefix[0] != '\0' ? "no key starts with %s\n"
+		                                : "there are no keys yet%s\n",
+		           l->prefix);
 	return rc;
 }
 

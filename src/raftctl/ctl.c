@@ -22,9 +22,9 @@ int ctl_error(const struct ctl *ctl, enum ctl_exit status, const char *fmt, ...)
 	(void)fflush(stdout);
 	(void)fputs("raftctl: ", stderr);
 	if (ctl->place != NULL)
-		(void)fprintf(stderr, "%s: ", ctl->place);
+		text_print(stderr, "%s: ", ctl->place);
 	va_start(ap, fmt);
-	(void)vfprintf(stderr, fmt, ap);
+	text_vprint(stderr, fmt, ap);
 	va_end(ap);
 	(void)fputc('\n', stderr);
 	return (int)status;
@@ -46,7 +46,7 @@ static int find_embedded(struct ctl *ctl, const struct rfs_err *none, struct rfs
 	if (f == NULL && errno == ENOENT)
 		return rfs_err_set(err, RFS_ECONFIG,
 		                   "%s, and no raftfs runs a node of its own on this machine "
-		                   "(there is no %s).\nName the cluster: raftctl --cluster FILE "
+		                   "(there is no %s). Name the cluster: raftctl --cluster FILE "
 		                   "..., or raftctl --endpoint HOST:PORT ...",
 		                   none->msg, path);
 	if (f == NULL)

@@ -138,7 +138,8 @@ bool ctl_interrupted(void);
 void ctl_interrupt(void); /* has the effect of Ctrl-C; a signal handler may call it */
 void ctl_forget_interrupt(void);
 
-/* Print "raftctl: message" on stderr. Returns `status`, so that a command can return the result. */
+/* Print "raftctl: message" on stderr, with names escaped as by text_print(). Returns `status`, so
+ * that a command can return the result. */
 int ctl_error(const struct ctl *ctl, enum ctl_exit status, const char *fmt, ...)
         __attribute__((format(printf, 3, 4)));
 

@@ -15,13 +15,16 @@ static const char *const result_names[] = {[DOCTOR_OK] = "ok",
 __attribute__((format(printf, 1, 0))) static json_t *format_line(const char *fmt, va_list ap)
 {
 	char text[TEXT_BYTES];
-	bool is_utf8;
+	bool is_printable;
 
 	(void)vsnprintf(text, sizeof(text), fmt, ap);
-	is_utf8 = text_is_utf8(text, strlen(text));
 	for (unsigned char *c = (unsigned char *)text; *c != '\0'; c++)
-		if (*c < ' ' || (*c > '~' && !is_utf8))
+		if (*c < ' ')
 			*c = *c == '\n' ? ' ' : '?';
+	is_printable = text_is_printable(text);
+	for (unsigned char *c = (unsigned char *)text; *c != '\0' && !is_printable; c++)
+		if (*c > '~')
+			*c = '?';
 	return json_string(text);
 }
 

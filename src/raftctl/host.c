@@ -53,7 +53,7 @@ void host_print_step(const char *fmt, ...)
 	va_list ap;
 
 	va_start(ap, fmt);
-	(void)vprintf(fmt, ap);
+	text_vprint(stdout, fmt, ap);
 	va_end(ap);
 	(void)putchar('\n');
 }

@@ -124,7 +124,7 @@ static void add_keys(struct shell *sh, struct names *all, const char *word)
 		const char *name = dir.at[i].name;
 
 		/* Skip names that could send commands to the terminal. */
-		if (text_is_utf8(name, strlen(name)) && strchr(name, '\x1b') == NULL)
+		if (text_is_printable(name))
 			add_name(all,
 			         mem_printf("%s%s", name, S_ISDIR(dir.at[i].attr.mode) ? "/" : ""));
 	}

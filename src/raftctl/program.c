@@ -78,7 +78,7 @@ static _Noreturn void execute_program(char *const argv[])
 
 	(void)execvp(argv[0], argv);
 	rc = -errno;
-	(void)dprintf(STDERR_FILENO, "raftctl: cannot run %s: %s\n", argv[0], rfs_strerror(rc));
+	text_print(stderr, "raftctl: cannot run %s: %s\n", argv[0], rfs_strerror(rc));
 	_exit(rc == -ENOENT ? 127 : 126);
 }
 

@@ -69,8 +69,8 @@ static const char usage_text[] =
 
 static int usage_error(const char *what, const char *arg)
 {
-	(void)fprintf(stderr, "raftd: %s%s%s\nTry 'raftd --help'.\n", what, arg != NULL ? ": " : "",
-	              arg != NULL ? arg : "");
+	text_print(stderr, "raftd: %s%s%s\nTry 'raftd --help'.\n", what, arg != NULL ? ": " : "",
+	           arg != NULL ? arg : "");
 	return EXIT_USAGE;
 }
 
