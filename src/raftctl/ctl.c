@@ -270,22 +270,27 @@ int ctl_poll(struct ctl *ctl, int fd, int ms)
 	/* Do not use uv_poll: it would make `fd` non-blocking, also for other processes that use
 	 * it. */
 	struct pollfd fds[2] = {{.fd = fd, .events = POLLIN}, {.fd = -1, .events = POLLIN}};
+	int n;
 
+	/* Wait first, and run the loop afterwards: the caller must see an answer before the next
+	 * wait. The loop's timeout is 0 while it has work that poll(2) would not notice. */
 	if (ctl->loop != NULL) {
 		int due_ms;
 
-		(void)uv_run(ctl->loop, UV_RUN_NOWAIT);
+		uv_update_time(ctl->loop);
 		due_ms = uv_backend_timeout(ctl->loop);
 		fds[1].fd = uv_backend_fd(ctl->loop);
 		ms = due_ms >= 0 && due_ms < ms ? due_ms : ms;
 	}
-	return poll(fds, 2, ms) > 0 ? fds[0].revents : 0;
+	n = poll(fds, 2, ms);
+	if (ctl->loop != NULL)
+		(void)uv_run(ctl->loop, UV_RUN_NOWAIT);
+	return n > 0 ? fds[0].revents : 0;
 }
 
 void ctl_turn(struct ctl *ctl, uint64_t ms)
 {
 	(void)ctl_poll(ctl, -1, ms < INTERRUPT_TURN_MS ? (int)ms : INTERRUPT_TURN_MS);
-	(void)uv_run(ctl->loop, UV_RUN_NOWAIT);
 }
 
 void ctl_wait_readable(struct ctl *ctl, int fd)
