@@ -211,10 +211,10 @@ static const struct {
 	uint16_t fields_end;
 } additions[] = {
         {1, (FS_F_OWNED << 1) - 1, 68},
-        {FS_VERSION_0_2, FS_F_DEFERRED | FS_F_MAPPED, 71},
+        {FS_VERSION_0_2, FS_F_DEFERRED | FS_F_MAPPED | FS_F_KEEP_OWNER, 71},
         {FS_VERSION_TEST, FS_F_TEST, 71},
 };
-_Static_assert(FS_F_END == FS_F_MAPPED << 1 && sizeof(fields) / sizeof(fields[0]) == 71,
+_Static_assert(FS_F_END == FS_F_KEEP_OWNER << 1 && sizeof(fields) / sizeof(fields[0]) == 71,
                "additions[] must name the version of a new flag or field");
 
 uint32_t fs_op_version(const struct fs_op *op)

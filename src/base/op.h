@@ -244,7 +244,10 @@ enum fs_op_flag {
 	 * the file's previous version. LOCK of bytes: the client has a writable mapping of the file.
 	 * While it has such locks there, other sessions get -ENOLCK from LOCK and LOCK_TEST. */
 	FS_F_MAPPED = 1u << 22,
-	FS_F_END = 1u << 23, /* larger than every flag */
+	/* RENAME: the session that owns the replaced file becomes the owner of the moved one, which
+	 * must then be a regular file with one name. */
+	FS_F_KEEP_OWNER = 1u << 28,
+	FS_F_END = 1u << 29, /* larger than every flag */
 };
 
 /* A group is a mask and FS_GROUP_BYTES bytes. Byte n is written only if bit n of the mask is set. */

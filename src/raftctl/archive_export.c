@@ -5,9 +5,19 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "tree_walk.h"
+#include "xattrs.h"
 
 #define COPY_BYTES     65536u
 #define REPLACED_TRIES 10u
+
+/* A file that was read from the cluster. */
+struct exported {
+	struct archive_entry *entry;
+	struct ctl_value value;
+	bool with_privileges;
+	bool stripped; /* it has lost set-ID bits or file capabilities */
+};
 
 static bool with_privileges(const struct copying *x)
 {
@@ -16,97 +26,74 @@ static bool with_privileges(const struct copying *x)
 
 /* ---- attributes ---- */
 
-static struct archive_entry *entry_of(struct copying *x, const struct fs_attr *a)
+static int add_xattr(void *exported, const char *name, const void *value, size_t len)
 {
-	struct archive_entry *e = archive_entry_new();
-	struct stat st = fs_stat_of(a);
+	struct exported *f = exported;
 
-	if (!with_privileges(x) && !S_ISDIR(a->mode))
-		st.st_mode &= ~(mode_t)(S_ISUID | S_ISGID);
-	x->stripped = st.st_mode != a->mode;
-	archive_entry_copy_stat(e, &st);
-	archive_entry_set_pathname(e, archive_key(x) + x->root_len + (x->root_len > 0));
-	return e;
+	if (strcmp(name, "security.capability") == 0 && !f->with_privileges)
+		f->stripped = true;
+	else
+		archive_entry_xattr_add_entry(f->entry, name, value, len);
+	return 0;
 }
 
-static int add_xattr(struct copying *x, uint64_t ino, const char *name, struct archive_entry *e)
+static int add_target(struct copying *x, struct exported *f)
 {
-	const struct fs_op op = {
-	        .kind = FS_OP_GETXATTR, .ino = ino, .xattr = {.name = fs_str_of(name)}};
+	const struct fs_op op = {.kind = FS_OP_READLINK, .ino = f->value.attr.ino};
 	struct ctl_call call = {0};
 	int rc = ctl_do(x->ctl, &call, &op);
-
-	if (rc == 0)
-		archive_entry_xattr_add_entry(e, name, call.data.data, call.data.len);
-	ctl_call_end(&call);
-	return rc == -ENODATA ? 0 : rc;
-}
-
-/* Add to the archive entry `e`: the target of a symbolic link, or else extended attributes. */
-static int add_details(struct copying *x, const struct fs_attr *a, struct archive_entry *e)
-{
-	const struct fs_op op = {.kind = S_ISLNK(a->mode) ? FS_OP_READLINK : FS_OP_LISTXATTR,
-	                         .ino = a->ino};
-	struct ctl_call call = {0};
-	int rc = ctl_do(x->ctl, &call, &op);
-	const char *text, *end;
 
 	buf_put_u8(&call.data, 0);
-	text = (const char *)call.data.data;
-	end = text + call.data.len - 1;
-	if (rc == 0 && S_ISLNK(a->mode))
-		archive_entry_set_symlink(e, text);
-	for (; rc == 0 && !S_ISLNK(a->mode) && text < end; text += strlen(text) + 1) {
-		if (strcmp(text, "security.capability") == 0 && !with_privileges(x))
-			x->stripped = true;
-		else if (strcmp(text, FS_XATTR_VERSION) != 0)
-			rc = add_xattr(x, a->ino, text, e);
-	}
+	if (rc == 0)
+		archive_entry_set_symlink(f->entry, (const char *)call.data.data);
 	ctl_call_end(&call);
 	return rc;
 }
 
-/* ---- files ---- */
-
-/* Record in the archive entry where the file has holes. */
-static void add_holes(struct archive_entry *e, int fd)
+/* Create f->entry for the current file, whose attributes are in f->value. */
+static int describe_file(struct copying *x, struct exported *f)
 {
-	struct archive *disk = archive_read_disk_new();
+	const struct fs_attr *a = &f->value.attr;
+	const char *path = archive_key(x) + x->root_len;
+	struct stat st = fs_stat_of(a);
+	int rc;
 
-	(void)archive_read_disk_set_behavior(disk, ARCHIVE_READDISK_NO_ACL |
-	                                                   ARCHIVE_READDISK_NO_XATTR |
-	                                                   ARCHIVE_READDISK_NO_FFLAGS);
-	(void)archive_read_disk_entry_from_file(disk, e, fd, archive_entry_stat(e));
-	(void)archive_read_free(disk);
+	f->with_privileges = with_privileges(x);
+	if (!f->with_privileges && !S_ISDIR(a->mode))
+		st.st_mode &= ~(mode_t)(S_ISUID | S_ISGID);
+	f->stripped = st.st_mode != a->mode;
+	f->entry = archive_entry_new();
+	archive_entry_copy_stat(f->entry, &st);
+	archive_entry_set_pathname(f->entry, *path == '\0' ? "." : path + (x->root_len > 0));
+	rc = S_ISLNK(a->mode) ? add_target(x, f) : 0;
+	return rc == 0 ? xattrs_each(x->ctl, a->ino, add_xattr, f) : rc;
 }
 
-/* Write a file's contents. A directory keeps holes; for a tar file, libarchive needs all bytes. */
-static int write_value(struct copying *x, const struct ctl_value *v)
+/* ---- files ---- */
+
+int archive_each_piece(struct copying *x, const struct ctl_value *v, bool skips_holes,
+                       archive_write_fn *write, void *ctx)
 {
 	char bytes[COPY_BYTES];
 	off_t at = 0;
 
 	if (v->file == NULL)
-		return archive_write_data(x->archive, v->data.data, v->data.len) < 0
-		               ? archive_failed(x)
-		               : CTL_DONE;
+		return v->data.len > 0 ? write(x, ctx, v->data.data, v->data.len, 0) : CTL_DONE;
 	while (!ctl_interrupted()) {
-		ssize_t n = 0;
-		la_ssize_t rc;
+		ssize_t n;
+		int status;
 
-		if (!x->is_tar)
+		if (skips_holes)
 			at = lseek(fileno(v->file), at, SEEK_DATA);
-		if (at >= 0)
-			n = pread(fileno(v->file), bytes, sizeof(bytes), at);
+		n = at >= 0 ? pread(fileno(v->file), bytes, sizeof(bytes), at) : -1;
+		if (n == 0 || (at < 0 && errno == ENXIO))
+			return CTL_DONE;
 		if (n < 0)
 			return ctl_error(x->ctl, CTL_NO, "cannot read the temporary copy of %s: %s",
 			                 archive_key(x), rfs_strerror(-errno));
-		if (n == 0)
-			return CTL_DONE;
-		rc = x->is_tar ? archive_write_data(x->archive, bytes, (size_t)n)
-		               : archive_write_data_block(x->archive, bytes, (size_t)n, at);
-		if (rc < 0)
-			return archive_failed(x);
+		status = write(x, ctx, bytes, (size_t)n, at);
+		if (status != CTL_DONE)
+			return status;
 		at += n;
 		/* Writing can take long, so let the event loop keep the session alive. */
 		(void)uv_run(x->ctl->loop, UV_RUN_NOWAIT);
@@ -121,148 +108,117 @@ static bool is_gone(int rc)
 	       rc == -EINVAL;
 }
 
-/* Read the contents, attributes and extended attributes of a file. Sets `v` and `e` on success. */
-static int read_file(struct copying *x, const struct fs_attr *a, struct ctl_value *v,
-                     struct archive_entry **e, struct rfs_err *err)
+static void free_exported(struct exported *f)
 {
-	int rc = 0;
-
-	*v = (struct ctl_value){.attr = *a};
-	if (S_ISREG(a->mode))
-		rc = ctl_value_get(x->ctl, archive_key(x), v, err);
-	if (rc != 0)
-		return rc;
-	*e = entry_of(x, &v->attr);
-	rc = add_details(x, &v->attr, *e);
-	if (rc != 0) {
-		archive_entry_free(*e);
-		ctl_value_free(v);
-	}
-	return rc;
+	archive_entry_free(f->entry);
+	ctl_value_free(&f->value);
+	*f = (struct exported){0};
 }
 
-static int write_file(struct copying *x, const struct ctl_value *v, struct archive_entry *e)
+/* Read the contents and all attributes of a file. If a client replaces it, read the new one. */
+static int read_file(struct copying *x, uint64_t parent, const struct ctl_entry *listed,
+                     struct exported *f, struct rfs_err *err)
 {
-	bool has_value = S_ISREG(v->attr.mode) && archive_entry_hardlink(e) == NULL;
-
-	if (has_value && v->file != NULL)
-		add_holes(e, fileno(v->file));
-	x->unprivileged += x->stripped && archive_entry_hardlink(e) == NULL;
-	archive_count(x, e);
-	if (archive_write_header(x->archive, e) < ARCHIVE_WARN)
-		return archive_failed(x);
-	return has_value ? write_value(x, v) : CTL_DONE;
-}
-
-/* Export one file, or a directory without its files. Skips a file that was removed meanwhile. */
-static int export_file(struct copying *x, const struct fs_attr *a)
-{
-	struct archive_entry *e, *none;
-	struct ctl_value v;
-	struct rfs_err err = {0};
+	bool is_regular = S_ISREG(listed->attr.mode);
 	unsigned tries = 0;
+	int rc;
+
+	do {
+		free_exported(f);
+		f->value.attr = listed->attr;
+		rc = is_regular ? ctl_value_get_at(x->ctl, parent, listed->name, &f->value, err)
+		                : 0;
+		if (rc != 0)
+			return rc;
+		rc = describe_file(x, f);
+	} while (is_regular && is_gone(rc) && ++tries < REPLACED_TRIES);
+	return tries == REPLACED_TRIES ? -EAGAIN : rc;
+}
+
+static int write_file(struct copying *x, const struct archive_sink *sink, struct exported *f)
+{
+	archive_link(x, f->entry);
+	if (archive_entry_hardlink(f->entry) == NULL) {
+		x->unprivileged += f->stripped;
+		x->vanishing += f->value.attr.owner != 0 || f->value.attr.ttl_s != 0;
+	}
+	archive_count(x, f->entry);
+	return sink->add(x, f->entry, &f->value);
+}
+
+/* Let the walk continue in the directory `f`. The walk takes f->entry. */
+static int enter_directory(struct copying *x, struct tree_walk *w, struct exported *f)
+{
+	int rc = tree_walk_list(w, x->ctl, f->value.attr.ino, f->entry);
+
+	f->entry = NULL;
+	return rc == 0 ? CTL_DONE : ctl_failed(x->ctl, archive_key(x), rc, false);
+}
+
+/* Export the current file of the walk. Skips a file that was removed meanwhile. */
+static int export_file(struct copying *x, const struct archive_sink *sink, struct tree_walk *w,
+                       const struct ctl_entry *listed)
+{
+	uint32_t mode = listed->attr.mode;
+	struct exported f = {0};
+	struct rfs_err err = {0};
 	int rc, status;
 
-	if (S_ISSOCK(a->mode)) { /* archives cannot contain sockets */
+	if (S_ISSOCK(mode)) { /* archives cannot contain sockets */
 		x->skipped++;
 		return CTL_DONE;
 	}
-	if ((S_ISCHR(a->mode) || S_ISBLK(a->mode)) && !with_privileges(x)) {
+	if ((S_ISCHR(mode) || S_ISBLK(mode)) && !with_privileges(x)) {
 		x->devices++;
 		return CTL_DONE;
 	}
-	do /* if a client replaces the file meanwhile, read the new one */
-		rc = read_file(x, a, &v, &e, &err);
-	while (S_ISREG(a->mode) && is_gone(rc) && ++tries < REPLACED_TRIES);
+	rc = read_file(x, tree_walk_parent(w), listed, &f, &err);
 	if (rc != 0 && err.code != 0)
-		return ctl_error(x->ctl, CTL_NO, "%s: %s", archive_key(x), err.msg);
-	if (rc != 0)
-		return is_gone(rc) ? CTL_DONE : ctl_failed(x->ctl, archive_key(x), rc, false);
-	archive_entry_linkify(x->names, &e, &none);
-	status = write_file(x, &v, e);
-	archive_entry_free(e);
-	ctl_value_free(&v);
+		status = ctl_error(x->ctl, CTL_NO, "%s: %s", archive_key(x), err.msg);
+	else if (rc != 0)
+		status = is_gone(rc) ? CTL_DONE : ctl_failed(x->ctl, archive_key(x), rc, false);
+	else if ((status = write_file(x, sink, &f)) == CTL_DONE && S_ISDIR(mode))
+		status = enter_directory(x, w, &f);
+	free_exported(&f);
 	return status;
 }
 
-static int export_directory(struct copying *x, uint64_t ino)
+static int export_tree(struct copying *x, const struct archive_sink *sink, struct exported *top)
 {
-	size_t len = x->key.len;
-	struct ctl_dir d = {0};
-	int rc = ctl_list_dir(x->ctl, ino, &d), status = CTL_DONE;
+	struct tree_walk w = {.path = &x->key};
+	int status = enter_directory(x, &w, top);
 
-	if (rc != 0 && !is_gone(rc))
-		status = ctl_failed(x->ctl, archive_key(x), rc, false);
-	for (size_t i = 0; i < d.n && status == CTL_DONE; i++) {
-		const struct fs_attr *a = &d.at[i].attr;
+	while (w.depth > 0) {
+		const struct ctl_entry *listed = status == CTL_DONE ? tree_walk_next(&w) : NULL;
+		struct archive_entry *dir;
 
-		buf_printf(&x->key, "%s%s", len > 0 ? "/" : "", d.at[i].name);
-		status = ctl_interrupted() ? ctl_error(x->ctl, CTL_NO, "interrupted")
-		                           : export_file(x, a);
-		if (status == CTL_DONE && S_ISDIR(a->mode))
-			status = export_directory(x, a->ino);
-		x->key.len = len;
+		if (listed != NULL) {
+			status = ctl_interrupted() ? ctl_error(x->ctl, CTL_NO, "interrupted")
+			                           : export_file(x, sink, &w, listed);
+			continue;
+		}
+		dir = tree_walk_leave(&w);
+		if (status == CTL_DONE)
+			status = w.depth > 0 ? sink->leave(x, dir) : sink->close(x, dir);
+		archive_entry_free(dir);
 	}
-	ctl_dir_free(&d);
 	return status;
-}
-
-/* ---- the archive ---- */
-
-static int open_tar(struct copying *x)
-{
-	size_t n = strlen(x->path);
-
-	x->archive = archive_write_new();
-	if (n > 4 && strcmp(x->path + n - 4, ".tar") != 0 &&
-	    archive_write_set_format_filter_by_ext(x->archive, x->path) < ARCHIVE_WARN)
-		return archive_failed(x);
-	/* Always use the pax format, which keeps fractions of seconds in the times of files. */
-	(void)archive_write_set_format_pax(x->archive);
-	(void)archive_write_set_bytes_in_last_block(x->archive, 1);
-	return archive_write_open_filename(x->archive,
-	                                   strcmp(x->path, "-") == 0 ? NULL : x->path) == ARCHIVE_OK
-	               ? CTL_DONE
-	               : archive_failed(x);
-}
-
-/* libarchive creates files in the working directory, so change to the target directory x->path. */
-static int open_directory(struct copying *x)
-{
-	int flags = ARCHIVE_EXTRACT_TIME | ARCHIVE_EXTRACT_PERM | ARCHIVE_EXTRACT_XATTR |
-	            ARCHIVE_EXTRACT_SPARSE | ARCHIVE_EXTRACT_SECURE_NODOTDOT |
-	            ARCHIVE_EXTRACT_SECURE_SYMLINKS;
-	uv_fs_t list;
-	int n = uv_fs_scandir(NULL, &list, x->path, 0, NULL);
-
-	uv_fs_req_cleanup(&list);
-	if (n > 0)
-		return ctl_error(x->ctl, CTL_NO,
-		                 "%s is not an empty directory. Choose another directory", x->path);
-	if (n == 0 || n == UV_ENOENT)
-		n = (mkdir(x->path, 0777) != 0 && errno != EEXIST) || chdir(x->path) != 0 ? -errno
-		                                                                          : 0;
-	if (n != 0)
-		return ctl_error(x->ctl, CTL_NO, "export: %s: %s", x->path, rfs_strerror(n));
-	x->archive = archive_write_disk_new();
-	flags |= geteuid() == 0 ? ARCHIVE_EXTRACT_OWNER : 0;
-	(void)archive_write_disk_set_options(x->archive, flags);
-	return CTL_DONE;
 }
 
 int archive_export(struct copying *x)
 {
-	struct fs_attr root;
-	int rc = ctl_resolve(x->ctl, archive_key(x), x->key.len, &root), status;
+	const struct archive_sink *sink = x->is_tar ? &archive_to_tar : &archive_to_dir;
+	struct exported top = {0};
+	int rc = ctl_resolve(x->ctl, archive_key(x), x->key.len, &top.value.attr), status;
 
-	if (rc == 0 && !S_ISDIR(root.mode))
-		rc = -ENOTDIR;
-	if (rc != 0)
-		return ctl_failed(x->ctl, archive_key(x), rc, false);
-	status = x->is_tar ? open_tar(x) : open_directory(x);
+	if (rc == 0)
+		rc = S_ISDIR(top.value.attr.mode) ? describe_file(x, &top) : -ENOTDIR;
+	status = rc == 0 ? sink->open(x, top.entry) : ctl_failed(x->ctl, archive_key(x), rc, false);
 	if (status == CTL_DONE)
-		status = export_directory(x, root.ino);
-	if (status == CTL_DONE && archive_write_close(x->archive) < ARCHIVE_WARN)
-		status = archive_failed(x);
+		status = export_tree(x, sink, &top);
+	/* An incomplete tar file must not get the end marker, which would make it look complete. */
+	if (status != CTL_DONE && x->archive != NULL)
+		(void)archive_write_fail(x->archive);
+	free_exported(&top);
 	return status;
 }

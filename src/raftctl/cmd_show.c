@@ -6,11 +6,13 @@
 #include <unistd.h>
 #include "../base/mem.h"
 #include "commands.h"
+#include "tree_walk.h"
 
 #define VALUES_WINDOW 32u /* values requested at a time */
 
 struct key {
 	char *path;
+	uint64_t parent;
 	struct fs_attr attr;
 };
 
@@ -30,29 +32,29 @@ static bool starts_with(const char *text, const char *prefix)
 }
 
 /* Add the keys below the directory `ino` that start with l->prefix to `l`. `path` is the path of
- * the directory: it ends with a slash, or is "". */
-static int list_tree(struct listing *l, const char *path, uint64_t ino)
+ * the directory. It contains all of the prefix up to its last slash, so a file or directory either
+ * matches the prefix with all below it, or not at all. */
+static int list_tree(struct listing *l, struct buf *path, uint64_t ino)
 {
-	struct ctl_dir dir = {0};
-	int rc = ctl_list_dir(l->ctl, ino, &dir);
+	struct tree_walk w = {.path = path};
+	int rc = tree_walk_list(&w, l->ctl, ino, NULL);
 
-	if (rc == -ENOENT || rc == -ESTALE)
-		rc = 0; /* another client has removed the directory */
-	for (size_t i = 0; i < dir.n && rc == 0; i++) {
-		const struct ctl_entry *e = &dir.at[i];
-		bool is_dir = S_ISDIR(e->attr.mode);
-		char *key = mem_printf("%s%s%s", path, e->name, is_dir ? "/" : "");
+	while (w.depth > 0) {
+		const struct ctl_entry *e = rc == 0 ? tree_walk_next(&w) : NULL;
+		const char *key = (const char *)path->data;
 
-		if (!is_dir && starts_with(key, l->prefix)) {
-			l->keys = mem_grow(l->keys, &l->cap, l->n + 1, sizeof(*l->keys));
-			l->keys[l->n++] = (struct key){key, e->attr};
+		if (e == NULL) {
+			(void)tree_walk_leave(&w);
+		} else if (!starts_with(key, l->prefix)) {
 			continue;
+		} else if (S_ISDIR(e->attr.mode)) {
+			rc = tree_walk_list(&w, l->ctl, e->attr.ino, NULL);
+		} else {
+			l->keys = mem_grow(l->keys, &l->cap, l->n + 1, sizeof(*l->keys));
+			l->keys[l->n++] =
+			        (struct key){mem_strdup(key), tree_walk_parent(&w), e->attr};
 		}
-		if (is_dir && (starts_with(key, l->prefix) || starts_with(l->prefix, key)))
-			rc = list_tree(l, key, e->attr.ino);
-		free(key);
 	}
-	ctl_dir_free(&dir);
 	return rc;
 }
 
@@ -66,13 +68,14 @@ static int list_keys(struct listing *l)
 {
 	const char *slash = strrchr(l->prefix, '/');
 	size_t n = slash != NULL ? (size_t)(slash - l->prefix) : 0;
-	char *path = mem_strndup(l->prefix, slash != NULL ? n + 1 : 0);
+	struct buf path = {0};
 	struct fs_attr attr;
-	int rc = ctl_resolve(l->ctl, path, n, &attr);
+	int rc = ctl_resolve(l->ctl, l->prefix, n, &attr);
 
+	buf_put(&path, l->prefix, n);
 	if (rc == 0 && S_ISDIR(attr.mode))
-		rc = list_tree(l, path, attr.ino);
-	free(path);
+		rc = list_tree(l, &path, attr.ino);
+	buf_free(&path);
 	if (l->n > 0)
 		qsort(l->keys, l->n, sizeof(*l->keys), by_path);
 	return rc == -ENOENT || rc == -ENOTDIR || rc == -ELOOP ? 0 : rc;
@@ -126,12 +129,18 @@ static const char *type_of(uint32_t mode)
 	return S_ISCHR(mode) ? "character device" : "block device";
 }
 
+/* Whether the key is too long for a request. Its value is then read by directory and name. */
+static bool is_too_long(const struct key *k)
+{
+	return strlen(k->path) > FS_PATH_BYTES_MAX;
+}
+
 static void start_value(struct ctl *ctl, struct ctl_call *call, const struct key *k)
 {
 	const struct fs_op get = {.kind = FS_OP_GET, .path = fs_str_of(k->path)};
 	const struct fs_op link = {.kind = FS_OP_READLINK, .ino = k->attr.ino};
 
-	if (S_ISREG(k->attr.mode) || S_ISLNK(k->attr.mode))
+	if ((S_ISREG(k->attr.mode) && !is_too_long(k)) || S_ISLNK(k->attr.mode))
 		ctl_start(ctl, call, S_ISLNK(k->attr.mode) ? &link : &get);
 }
 
@@ -139,7 +148,7 @@ static void start_value(struct ctl *ctl, struct ctl_call *call, const struct key
 static int finish_value(struct listing *l, struct ctl_call *call, const struct key *k,
                         struct rfs_err *err)
 {
-	const char *type = type_of(k->attr.mode);
+	const char *type = type_of(k->attr.mode), *slash = strrchr(k->path, '/');
 	struct ctl_value v = {0};
 	int rc;
 
@@ -147,7 +156,7 @@ static int finish_value(struct listing *l, struct ctl_call *call, const struct k
 		print_key(l, k->path, "type", type, strlen(type));
 		return 0;
 	}
-	rc = ctl_wait(l->ctl, call);
+	rc = S_ISREG(k->attr.mode) && is_too_long(k) ? -EAGAIN : ctl_wait(l->ctl, call);
 	if (rc == 0 && S_ISLNK(k->attr.mode)) {
 		print_key(l, k->path, "target", call->data.data, call->data.len);
 		return 0;
@@ -155,7 +164,8 @@ static int finish_value(struct listing *l, struct ctl_call *call, const struct k
 	if (rc == 0)
 		rc = ctl_value_finish(l->ctl, call, &v, err);
 	if (rc == -EAGAIN)
-		rc = ctl_value_get(l->ctl, k->path, &v, err);
+		rc = ctl_value_get_at(l->ctl, k->parent, slash != NULL ? slash + 1 : k->path, &v,
+		                      err);
 	if (rc == 0)
 		rc = ctl_value_load(&v, err);
 	if (rc == 0)

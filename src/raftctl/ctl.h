@@ -212,6 +212,7 @@ int ctl_take_folder(const struct ctl *ctl, size_t operand, char key[FS_PATH_BYTE
 /* Get the attributes of the file whose path is the first `n` bytes of `path`; "" and "/" are the
  * top directory. Errors: those of ctl_wait(). */
 int ctl_resolve(struct ctl *ctl, const char *path, size_t n, struct fs_attr *attr);
+int ctl_lookup(struct ctl *ctl, uint64_t dir, struct fs_str name, struct fs_attr *attr);
 
 struct ctl_dir {
 	struct ctl_entry {
@@ -283,6 +284,9 @@ struct ctl_value {
 /* Read the value of a key. Errors: those of client_cb; -EISDIR; -EAGAIN if the value kept changing.
  * `err` is only set for errors of this machine, such as a full disk. */
 int ctl_value_get(struct ctl *ctl, const char *key, struct ctl_value *v, struct rfs_err *err);
+/* Like ctl_value_get(), for the file `name` in the directory `dir`, however long its key is. */
+int ctl_value_get_at(struct ctl *ctl, uint64_t dir, const char *name, struct ctl_value *v,
+                     struct rfs_err *err);
 /* Like ctl_value_get(), but `get` already has the answer to FS_OP_GET. Takes get->data. */
 int ctl_value_finish(struct ctl *ctl, struct ctl_call *get, struct ctl_value *v,
                      struct rfs_err *err);
@@ -301,6 +305,8 @@ int ctl_value_put(struct ctl *ctl, const char *key, const void *p, size_t n,
  * for errors of this machine. */
 int ctl_value_put_fd(struct ctl *ctl, const char *key, int fd, const struct ctl_condition *only_if,
                      struct fs_result *result, struct rfs_err *err);
+/* Copy `fd` to the empty file `ino`, in several steps. `err`: as above. */
+int ctl_value_write_fd(struct ctl *ctl, uint64_t ino, int fd, struct rfs_err *err);
 
 /* ---- output.c: tables, JSON and base64 ---- */
 

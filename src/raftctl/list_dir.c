@@ -23,6 +23,17 @@ int ctl_resolve(struct ctl *ctl, const char *path, size_t n, struct fs_attr *att
 	return rc;
 }
 
+int ctl_lookup(struct ctl *ctl, uint64_t dir, struct fs_str name, struct fs_attr *attr)
+{
+	const struct fs_op op = {.kind = FS_OP_LOOKUP, .entry = {.parent = dir, .name = name}};
+	struct ctl_call call = {0};
+	int rc = ctl_do(ctl, &call, &op);
+
+	*attr = call.result.attr;
+	ctl_call_end(&call);
+	return rc;
+}
+
 int ctl_take_folder(const struct ctl *ctl, size_t operand, char key[FS_PATH_BYTES_MAX + 1])
 {
 	const char *text = ctl->args.n_operands > operand ? ctl->args.operands[operand] : "";

@@ -10,6 +10,7 @@
 #include "../base/clock.h"
 #include "../base/mem.h"
 #include "ctl.h"
+#include "xattrs.h"
 
 #define SPARSE_BYTES_MIN 65536 /* smaller files are stored without looking for holes */
 #define DISCARD_MS       1000u /* timeout for deleting a temporary file in the cluster */
@@ -140,6 +141,37 @@ int ctl_value_get(struct ctl *ctl, const char *key, struct ctl_value *v, struct 
 			rc = ctl_value_finish(ctl, &get, v, err);
 		ctl_call_end(&get);
 	} while (rc == -EAGAIN && clock_mono_ms() < give_up_ms);
+	return rc;
+}
+
+static int get_by_name(struct ctl *ctl, uint64_t dir, const char *name, struct ctl_value *v,
+                       struct rfs_err *err)
+{
+	struct fs_op op = {.kind = FS_OP_READ, .range.size = FS_READ_BYTES_MAX};
+	struct ctl_call read = {0};
+	struct fs_attr attr;
+	int rc = ctl_lookup(ctl, dir, fs_str_of(name), &attr);
+
+	if (rc != 0)
+		return rc;
+	op.ino = attr.ino;
+	rc = ctl_do(ctl, &read, &op);
+	if (rc == 0)
+		rc = ctl_value_finish(ctl, &read, v, err);
+	ctl_call_end(&read);
+	return rc == -ESTALE ? -EAGAIN : rc; /* the name may belong to another file now */
+}
+
+int ctl_value_get_at(struct ctl *ctl, uint64_t dir, const char *name, struct ctl_value *v,
+                     struct rfs_err *err)
+{
+	uint64_t give_up_ms = clock_mono_ms() + ctl->timeout_ms;
+	int rc;
+
+	*v = (struct ctl_value){0};
+	do
+		rc = get_by_name(ctl, dir, name, v, err);
+	while (rc == -EAGAIN && clock_mono_ms() < give_up_ms);
 	return rc;
 }
 
@@ -298,8 +330,16 @@ static int write_rest(struct ctl *ctl, uint64_t ino, int fd, uint64_t at, bool s
 	return ctl_change(ctl, op, NULL, &result);
 }
 
-/* Get the attributes of the file that will be replaced, because the new file gets its owner and
- * mode. old->mode 0: there is no such file. */
+int ctl_value_write_fd(struct ctl *ctl, uint64_t ino, int fd, struct rfs_err *err)
+{
+	uint8_t *piece = mem_alloc(FS_WRITE_BYTES_MAX);
+	int rc = write_rest(ctl, ino, fd, 0, is_sparse(fd), piece, err);
+
+	free(piece);
+	return rc;
+}
+
+/* Get the attributes of the file that will be replaced. old->mode 0: there is no such file. */
 static int look_at_old(struct ctl *ctl, const char *key, struct fs_attr *old)
 {
 	int rc = ctl_resolve(ctl, key, strlen(key), old);
@@ -311,6 +351,32 @@ static int look_at_old(struct ctl *ctl, const char *key, struct fs_attr *old)
 	return S_ISDIR(old->mode) ? -EISDIR : S_ISLNK(old->mode) ? -ELOOP : -EINVAL;
 }
 
+/* Give the file `ino` everything that `key` would keep if it were overwritten, or add a flag for it
+ * to `rename`. `first` is the key's file from before the upload; mode 0: there was none. */
+static int inherit_from_key(struct ctl *ctl, const char *key, const struct fs_attr *first,
+                            uint64_t ino, struct fs_op *rename, struct rfs_err *err)
+{
+	struct fs_attr old;
+	int rc = look_at_old(ctl, key, &old);
+
+	if (rc != 0)
+		return rc;
+	if (client_protocol_version(ctl->client) >= FS_VERSION_0_2)
+		rename->flags |= FS_F_KEEP_OWNER;
+	else if (old.owner != 0)
+		return rfs_err_set(
+		        err, -EOPNOTSUPP,
+		        "nothing was stored: a value of 1 MiB or more would end the key's "
+		        "ownership, because the cluster has an older protocol version");
+	if (old.mode != 0)
+		return xattrs_copy_all(ctl, &old, ino);
+	if (first->mode == 0)
+		return 0;
+	/* The key was removed meanwhile. Its extended attributes may be gone too. */
+	rc = xattrs_copy_all(ctl, first, ino);
+	return rc == -ESTALE ? 0 : rc;
+}
+
 /* Write a value to the file `temporary`, then rename it to `key`. `piece` has the first `n` bytes
  * of the value, and `fd` has the rest. */
 static int write_and_rename(struct ctl *ctl, const char *key, const char *temporary, int fd,
@@ -319,27 +385,24 @@ static int write_and_rename(struct ctl *ctl, const char *key, const char *tempor
                             struct rfs_err *err)
 {
 	const char *key_slash = strrchr(key, '/'), *slash = strrchr(temporary, '/');
-	struct fs_op owner = {.kind = FS_OP_SETATTR,
-	                      .attr = {.valid = FS_SET_MODE | FS_SET_UID | FS_SET_GID}};
 	struct fs_op rename = {
 	        .kind = FS_OP_RENAME,
 	        .entry = {.name = fs_str_of(slash != NULL ? slash + 1 : temporary),
 	                  .new_name = fs_str_of(key_slash != NULL ? key_slash + 1 : key)}};
 	struct fs_attr old, dir;
+	uint64_t ino;
 	int rc = look_at_old(ctl, key, &old);
 
 	if (rc != 0)
 		return rc;
-	rc = ctl_change(ctl, ctl_put_op(temporary, old.mode & 07777, piece, n), NULL, result);
-	owner.ino = result->attr.ino;
-	owner.attr.mode = old.mode;
-	owner.attr.uid = old.uid;
-	owner.attr.gid = old.gid;
+	/* Until the new file has the rights of the old one, nobody else may open it. */
+	rc = ctl_change(ctl, ctl_put_op(temporary, old.mode != 0 ? 0600 : 0, piece, n), NULL,
+	                result);
+	ino = result->attr.ino;
 	if (rc == 0)
-		rc = result->has_attr ? write_rest(ctl, owner.ino, fd, n, sparse, piece, err)
-		                      : -EIO;
-	if (rc == 0 && old.mode != 0)
-		rc = ctl_change(ctl, owner, NULL, result);
+		rc = result->has_attr ? write_rest(ctl, ino, fd, n, sparse, piece, err) : -EIO;
+	if (rc == 0)
+		rc = inherit_from_key(ctl, key, &old, ino, &rename, err);
 	if (rc == 0)
 		rc = ctl_resolve(ctl, key, key_slash != NULL ? (size_t)(key_slash - key) : 0, &dir);
 	if (rc == -EINTR)

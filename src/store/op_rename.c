@@ -225,6 +225,22 @@ static bool is_other_version(const struct fs_op *op, const struct move *m, struc
 	return true;
 }
 
+/* FS_F_KEEP_OWNER: the session that owns the replaced file becomes the owner of the moved one. */
+static int pass_on_owner(struct store *s, const struct fs_op *op, struct move *m)
+{
+	int rc;
+
+	if ((op->flags & FS_F_KEEP_OWNER) == 0 || !m->to.found || m->target.attr.owner == 0)
+		return 0;
+	if ((op->flags & FS_F_EXCHANGE) != 0 || !S_ISREG(m->moved.attr.mode) ||
+	    m->moved.attr.nlink != 1)
+		return -EINVAL;
+	rc = store_owner_check(s, &m->moved, m->target.attr.owner);
+	if (rc == 0)
+		store_owner_set(s, &m->moved, m->target.attr.owner);
+	return rc;
+}
+
 int store_op_rename(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
 	struct move m;
@@ -239,7 +255,7 @@ int store_op_rename(struct store *s, const struct fs_op *op, struct fs_result *r
 		store_result_attr(res, &m.moved); /* both names mean the same file, and stay */
 		return 0;
 	}
-	if ((rc = check_move(s, op, &m)) != 0)
+	if ((rc = check_move(s, op, &m)) != 0 || (rc = pass_on_owner(s, op, &m)) != 0)
 		return rc;
 	moving.from = store_name_at(op->entry.parent, &m.from, op->entry.name);
 	moving.to = store_name_at(op->entry.new_parent, &m.to, op->entry.new_name);

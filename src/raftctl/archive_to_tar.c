@@ -1,0 +1,99 @@
+/* Writes the files of an export to a tar file. */
+#include "archive.h"
+
+#include <string.h>
+#include <sys/stat.h>
+
+static int add_compression(struct copying *x)
+{
+	static const struct {
+		const char *ending;
+		int filter;
+	} filters[] = {{".gz", ARCHIVE_FILTER_GZIP},
+	               {".tgz", ARCHIVE_FILTER_GZIP},
+	               {".xz", ARCHIVE_FILTER_XZ},
+	               {".zst", ARCHIVE_FILTER_ZSTD},
+	               {".bz2", ARCHIVE_FILTER_BZIP2}};
+	const char *ending = strrchr(x->path, '.');
+
+	for (size_t i = 0; ending != NULL && i < sizeof(filters) / sizeof(filters[0]); i++)
+		if (strcmp(ending, filters[i].ending) == 0)
+			return archive_write_add_filter(x->archive, filters[i].filter);
+	return ARCHIVE_OK;
+}
+
+static int write_header(struct copying *x, struct archive_entry *e)
+{
+	archive_acl_to_tar(e);
+	return archive_is_fine(x, archive_write_header(x->archive, e)) ? CTL_DONE
+	                                                               : archive_failed(x);
+}
+
+/* Whether a directory is as `raftctl import` creates one that the tar file does not describe. */
+static bool is_plain_directory(struct archive_entry *e)
+{
+	return archive_entry_perm(e) == 0755 && archive_entry_uid(e) == 0 &&
+	       archive_entry_gid(e) == 0 && archive_entry_xattr_count(e) == 0;
+}
+
+static int open_tar(struct copying *x, struct archive_entry *top)
+{
+	x->archive = archive_write_new();
+	if (add_compression(x) < ARCHIVE_WARN)
+		return archive_failed(x);
+	/* Always use the pax format, which keeps fractions of seconds in the times of files. */
+	(void)archive_write_set_format_pax(x->archive);
+	(void)archive_write_set_bytes_in_last_block(x->archive, 1);
+	if (archive_write_open_filename(x->archive, strcmp(x->path, "-") == 0 ? NULL : x->path) !=
+	    ARCHIVE_OK)
+		return archive_failed(x);
+	/* tar applies an entry "." to the directory in which it unpacks, so write none needlessly. */
+	return is_plain_directory(top) ? CTL_DONE : write_header(x, top);
+}
+
+/* Record in the archive entry where the file has holes. */
+static void add_holes(struct archive_entry *e, int fd)
+{
+	struct archive *disk = archive_read_disk_new();
+
+	(void)archive_read_disk_set_behavior(disk, ARCHIVE_READDISK_NO_ACL |
+	                                                   ARCHIVE_READDISK_NO_XATTR |
+	                                                   ARCHIVE_READDISK_NO_FFLAGS);
+	(void)archive_read_disk_entry_from_file(disk, e, fd, archive_entry_stat(e));
+	(void)archive_read_free(disk);
+}
+
+static int write_to_tar(struct copying *x, void *ctx, const void *p, size_t n, off_t at)
+{
+	(void)ctx;
+	(void)at;
+	return archive_write_data(x->archive, p, n) < 0 ? archive_failed(x) : CTL_DONE;
+}
+
+static int add_to_tar(struct copying *x, struct archive_entry *e, const struct ctl_value *v)
+{
+	bool has_value = S_ISREG(v->attr.mode) && archive_entry_hardlink(e) == NULL;
+	int status;
+
+	if (has_value && v->file != NULL)
+		add_holes(e, fileno(v->file));
+	status = write_header(x, e);
+	/* libarchive needs the bytes of holes too. */
+	return status == CTL_DONE && has_value ? archive_each_piece(x, v, false, write_to_tar, NULL)
+	                                       : status;
+}
+
+static int leave_in_tar(struct copying *x, struct archive_entry *dir)
+{
+	(void)x;
+	(void)dir;
+	return CTL_DONE;
+}
+
+static int close_tar(struct copying *x, struct archive_entry *top)
+{
+	(void)top;
+	return archive_write_close(x->archive) == ARCHIVE_OK ? CTL_DONE : archive_failed(x);
+}
+
+const struct archive_sink archive_to_tar = {open_tar, add_to_tar, leave_in_tar, close_tar};
