@@ -23,9 +23,16 @@ static int read_list(struct store *s, const struct store_inode *n, const char *n
 
 static int write_list(struct store *s, struct store_inode *n, const char *name, const struct acl *a)
 {
-	buf_clear(&s->out);
-	acl_put(&s->out, a);
-	return store_xattr_put(s, n, fs_str_of(name), s->out.data, (uint32_t)s->out.len);
+	/* Protocol version 1 overwrites the result of a request of etcd's API here. Results are
+	 * stored, so all its nodes must do that. */
+	struct buf own = {0}, *list = s->version >= FS_VERSION_0_2 ? &own : &s->out;
+	int rc;
+
+	buf_clear(list);
+	acl_put(list, a);
+	rc = store_xattr_put(s, n, fs_str_of(name), list->data, (uint32_t)list->len);
+	buf_free(&own);
+	return rc;
 }
 
 /* Set the mode and the access control list of an inode from `a`. If `a` is empty, or contains no
