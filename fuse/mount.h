@@ -8,8 +8,10 @@
  *   mount.c            mounts and unmounts
  *   notify/            `-o notify`: inotify and fanotify report changes by other mounts
  *   ops_*.c            the operations of the file system: ops_meta.c lookups and attributes,
- *                      ops_name.c creating, removing and renaming, ops_data.c files, ops_range.c,
- *                      ops_dir.c listings, ops_xattr.c, ops_lock.c
+ *                      ops_name.c creating, removing and renaming, ops_data.c files, ops_read.c,
+ *                      ops_range.c, ops_dir.c listings, ops_xattr.c, ops_lock.c
+ *   write_back.c       writes the changed bytes of mapped pages; twins.c finds them
+ *   pages.c            keeps the kernel's pages current; page_cache.c sends the messages
  *   virtual.c          the files in .raft/; virtual_text.c writes their contents
  *   in_use.c           reports to the leader which removed files are still in use
  *   request.c          the life of a request to the cluster: waiting, sending, signals, timeouts
@@ -17,6 +19,7 @@
  *   submounts.c        finds file systems that are mounted inside the mount
  *   available/         `-o read=available`: answers reads while there is no quorum
  *   truncation.c       decides when a request must wait for the truncation of open(O_TRUNC)
+ *   reading.c          decides which version of a file a read(2) gets
  *   locks.c            remembers the locks of local processes, and decides when a request must wait
  *                      for others
  *   owned.c            decides when a request must wait for the removal of an owned file
@@ -30,6 +33,7 @@
  *   reply.c            errors and attributes in the kernel's form
  *   view.c             subtrees as roots, and other owners and modes
  *   last_error.c       the text of .raft/last_error
+ *   processes.c        descriptors, ancestors and system calls of other processes
  *   caller.c           signals of the process that waits for a reply
  *
  * Only main.c and mount.c use the rest: options.c (the command line), option_list.c (the list after
