@@ -4,9 +4,27 @@
 
 #include "processes.h"
 #include "reading.h"
-#include "truncation.h"
 
 #define FILE_MAGIC 0x66696c65u
+
+/* The truncation of open(O_TRUNC); see truncation.h. */
+enum truncation_state {
+	TRUNCATION_NONE,
+	TRUNCATION_PENDING,
+	TRUNCATION_OVERTAKEN,
+	TRUNCATION_FAILED,
+};
+
+struct truncation {
+	enum truncation_state state;
+	uint64_t version, size; /* of the inode at open(2) */
+	int64_t mtime_ns;       /* the same, or as a process on this host has set it since */
+	bool mtime_was_set;
+	bool lock_is_lost;     /* it depended on a lock that was lost, and has been closed since */
+	bool was_closed;       /* at least one descriptor */
+	bool capability_asked; /* see truncation_answers_capability() */
+	pid_t newest_pid;      /* at open(2); only later processes can have inherited the file */
+};
 
 struct file {
 	uint32_t magic;

@@ -153,7 +153,19 @@ static const struct held_lock *find_lock_of_thread(const struct request *r, pid_
 	return lost;
 }
 
-/* Whether an unanswered request unlocks or converts the lock, which makes its token invalid. */
+void held_lock_give_up(const struct mount *m, struct held_lock *l)
+{
+	struct file *f;
+
+	DL_FOREACH (l->is_given_up ? NULL : l->file->inode->files, f) {
+		if (f->truncation.state == TRUNCATION_PENDING && may_act_for(m, f->pid, l))
+			f->truncation.lock_is_lost = true;
+	}
+	l->is_given_up = true;
+}
+
+/* Whether an unanswered request unlocks or converts the lock, which makes its token invalid. An
+ * UNLOCK that waits for a truncation does not count: that truncation needs the token. */
 static bool is_token_ending(const struct inode *i, const struct held_lock *l)
 {
 	const struct request *r;
@@ -162,7 +174,9 @@ static bool is_token_ending(const struct inode *i, const struct held_lock *l)
 	{
 		const struct fs_op *op = &r->args.op;
 
-		if (op_has_owner(op, l->owner, l->bytes) && (op->kind == FS_OP_UNLOCK || !l->bytes))
+		if (op_has_owner(op, l->owner, l->bytes) &&
+		    (op->kind == FS_OP_UNLOCK || !l->bytes) &&
+		    r->waits_in != &i->truncation_waiters)
 			return true;
 	}
 	return false;
@@ -173,6 +187,8 @@ int locks_add_token(struct request *r, struct fs_op *op)
 	const struct file *f = r->args.file;
 	const struct held_lock *l;
 
+	if (r->args.kind == REQUEST_TRUNCATION && f != NULL && f->truncation.lock_is_lost)
+		return -ESTALE;
 	if (r->inode == NULL || r->inode->locks == NULL || !r->is_change || r->args.ino == 0 ||
 	    (r->own && f == NULL))
 		return 0;

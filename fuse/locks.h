@@ -52,6 +52,9 @@ void held_lock_note_unlocked(struct inode *i, const struct fs_op *op, uint64_t i
 /* Mark all locks of the mount as lost, because the cluster has ended the client's session. */
 void locks_lose_all(struct mount *m);
 
+/* The lost lock `l` is unlocked or closed. Only pending truncations still depend on it. */
+void held_lock_give_up(const struct mount *m, struct held_lock *l);
+
 /* Add the token of the lock on which `op` depends to `op`. 0, or -ESTALE: the lock is lost. */
 int locks_add_token(struct request *r, struct fs_op *op);
 

@@ -13,6 +13,7 @@
 #include "pages.h"
 #include "reply.h"
 #include "request.h"
+#include "truncation.h"
 #include "virtual.h"
 #include "../src/base/clock.h"
 
@@ -32,6 +33,8 @@ static void reply_with_handle(struct mount *m, fuse_req_t req, const struct fs_a
 	} else if (f->inode->files == f) {
 		f->inode->kernel_size = attr->size;
 	}
+	if (attr->size == 0 && (flags & O_ACCMODE) != O_WRONLY)
+		pages_note_empty(m, f->inode);
 	f->uid = fuse_req_ctx(req)->uid;
 	file_fill_reply(m, f, &reply);
 	if (fuse_reply_open(req, &reply) != 0) /* open(2) was interrupted, so free `f` */

@@ -95,8 +95,10 @@ void lock_end_process(struct mount *m, fuse_req_t req, struct file *f, uint64_t 
 	                         .close_errno = errnum};
 
 	if (l == NULL || l->lost) {
-		if (l != NULL)
+		if (l != NULL) {
+			held_lock_give_up(m, l);
 			held_lock_remove(f->inode, l);
+		}
 		(void)fuse_reply_err(req, errnum);
 		return;
 	}
@@ -119,6 +121,8 @@ void lock_end_file(struct mount *m, struct file *f)
 
 		if (l->file != f)
 			continue;
+		if (lost)
+			held_lock_give_up(m, l);
 		held_lock_remove(f->inode, l);
 		if (!lost)
 			start_own_unlock(m, &op);
@@ -139,7 +143,7 @@ static void start_lock_op(fuse_req_t req, struct file *f, const struct fs_op *op
 	struct held_lock *l = held_lock_find(f->inode, op->lock_owner, lock_op_is_of_bytes(op));
 
 	if (unlocks && l != NULL && l->lost && op->lock.offset == 0 && op->lock.size == 0)
-		l->is_given_up = true;
+		held_lock_give_up(mount_of(req), l);
 	if (!unlocks && l != NULL && l->lost)
 		(void)fuse_reply_err(req, ESTALE);
 	else if (unlocks && (l == NULL || l->lost) && f->inode->lock_requests == NULL)

@@ -10,6 +10,7 @@
 #include "handle.h"
 #include "reply.h"
 #include "request.h"
+#include "truncation.h"
 #include "virtual.h"
 #include "../src/base/clock.h"
 #include "../src/base/object.h"

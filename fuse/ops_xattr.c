@@ -25,6 +25,7 @@
 #include "owned.h"
 #include "reply.h"
 #include "request.h"
+#include "truncation.h"
 #include "virtual.h"
 #include "virtual_text.h"
 #include "../src/base/acl.h"

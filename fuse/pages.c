@@ -92,7 +92,9 @@ static void start_check(struct mount *m, struct pages *p, uint64_t now)
 {
 	const struct request_args a = {
 	        .kind = REQUEST_QUIET,
-	        .op = {.kind = FS_OP_GETATTR, .ino = p->inode->ino, .flags = pages_read_flags(m)},
+	        .op = {.kind = FS_OP_GETATTR,
+	               .ino = p->inode->ino,
+	               .flags = p->was_read ? pages_read_flags(m) : 0},
 	        .done = check_done,
 	        .handles_errors = true,
 	        .ino = p->inode->ino,
@@ -138,7 +140,7 @@ static void on_object_dropped(void *ctx, uint64_t object, bool is_revoked)
 
 	DL_FOREACH (object == OBJECT_ALL ? m->pages.all : NULL, p)
 		check_soon(m, p);
-	if (i == NULL || (p = i->pages) == NULL)
+	if (i == NULL || (p = i->pages) == NULL || !p->was_read)
 		return;
 	check_soon(m, p);
 	if (!is_revoked)
@@ -172,18 +174,34 @@ bool pages_expect_change(struct mount *m, const struct inode *i)
 	       !has_object(m, i);
 }
 
+static struct pages *find_or_add(struct mount *m, struct inode *i)
+{
+	if (i->pages == NULL) {
+		i->pages = mem_zalloc(sizeof(*i->pages));
+		i->pages->inode = i;
+		i->pages->twins.total_bytes = &m->pages.twin_bytes;
+		DL_APPEND(m->pages.all, i->pages);
+	}
+	return i->pages;
+}
+
+void pages_note_empty(struct mount *m, struct inode *i)
+{
+	if (i->pages != NULL)
+		return;
+	find_or_add(m, i)->check_every_ms = PAGES_CHECK_MS_MAX;
+	i->pages->check_at_ms = clock_mono_ms() + PAGES_CHECK_MS_MAX / 2;
+	if (!uv_is_active((uv_handle_t *)&m->pages.timer))
+		wake_up(m);
+}
+
 void pages_note_read(struct mount *m, struct inode *i, uint64_t offset, size_t size,
                      const struct fs_result *res)
 {
-	struct pages *p = i->pages;
+	struct pages *p = find_or_add(m, i);
 	const struct file *f;
 
-	if (p == NULL) {
-		p = i->pages = mem_zalloc(sizeof(*p));
-		p->inode = i;
-		p->twins.total_bytes = &m->pages.twin_bytes;
-		DL_APPEND(m->pages.all, p);
-	}
+	p->was_read = true;
 	DL_FOREACH (i->files, f)
 		p->is_writable = p->is_writable || (f->flags & O_ACCMODE) == O_RDWR;
 	if (p->is_writable)

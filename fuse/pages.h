@@ -18,6 +18,7 @@ struct pages {
 	struct inode *inode;
 	uint64_t version; /* of the oldest page in the kernel; 0: it has none */
 	bool is_writable; /* the file was open for reading and writing: a mapping may change it */
+	bool was_read;    /* false: see pages_note_empty() */
 	bool must_remove;
 	bool is_checking;
 	uint64_t revoked_ms; /* when the leader last revoked the inode */
@@ -33,6 +34,8 @@ void pages_stop(struct mount *m, uv_close_cb closed);
 uint32_t pages_read_flags(const struct mount *m);
 /* Whether the result of a READ of pages is about to become old, so that a new READ is better. */
 bool pages_expect_change(struct mount *m, const struct inode *i);
+/* An empty file was opened for reading. The kernel will ask for no page until it learns of more. */
+void pages_note_empty(struct mount *m, struct inode *i);
 /* The kernel is about to get `size` bytes at `offset` as pages, with the data of `res`. */
 void pages_note_read(struct mount *m, struct inode *i, uint64_t offset, size_t size,
                      const struct fs_result *res);

@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <utlist.h>
-#include "handle.h"
 
 static bool is_pending(const struct file *f)
 {

@@ -24,24 +24,7 @@
 #ifndef RFS_FUSE_TRUNCATION_H
 #define RFS_FUSE_TRUNCATION_H
 
-#include "mount_state.h"
-
-enum truncation_state {
-	TRUNCATION_NONE,
-	TRUNCATION_PENDING,
-	TRUNCATION_OVERTAKEN,
-	TRUNCATION_FAILED,
-};
-
-struct truncation {
-	enum truncation_state state;
-	uint64_t version, size; /* of the inode at open(2) */
-	int64_t mtime_ns;       /* the same, or as a process on this host has set it since */
-	bool mtime_was_set;
-	bool was_closed;       /* at least one descriptor */
-	bool capability_asked; /* see truncation_answers_capability() */
-	pid_t newest_pid;      /* at open(2); only later processes can have inherited the file */
-};
+#include "handle.h"
 
 /* `f` was opened with O_TRUNC while its inode had the attributes `attr`. */
 void truncation_begin(struct file *f, const struct fs_attr *attr);

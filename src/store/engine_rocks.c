@@ -299,9 +299,9 @@ static struct engine_cursor *rocks_cursor_open(struct store_engine *e,
 
 static uint64_t count_passed_deletions(const struct engine_cursor *c)
 {
-	return c->counters != NULL
-	               ? rocksdb_perfcontext_metric(c->counters, rocksdb_internal_delete_skipped_count)
-	               : 0;
+	return c->counters != NULL ? rocksdb_perfcontext_metric(
+	                                     c->counters, rocksdb_internal_delete_skipped_count)
+	                           : 0;
 }
 
 static int rocks_cursor_next(struct engine_cursor *c, struct engine_bytes *key,

@@ -130,8 +130,9 @@ struct store {
 		uint64_t names; /* of files that have several */
 		uint64_t ino;   /* the last file that has lost a name in a removed tree */
 	} reported;
-	uint64_t uncounted_owner; /* this session loses all its files, so nothing counts them down */
-	struct { /* a key before its change: see store_value_begin() */
+	uint64_t
+	        uncounted_owner; /* this session loses all its files, so nothing counts them down */
+	struct {                 /* a key before its change: see store_value_begin() */
 		struct etcd_key key;
 		struct buf value;
 		bool has_value;
@@ -144,7 +145,7 @@ struct store {
 	struct store_history *history; /* NULL: this is a reader */
 	struct store_dir_paths *dir_paths;
 	uint64_t path_steps, path_bytes; /* for store_work(): cached names used, bytes copied */
-	uint64_t expires_ns_min; /* no file's time to live ends earlier */
+	uint64_t expires_ns_min;         /* no file's time to live ends earlier */
 	uint64_t read_budget;
 
 	uint64_t freed_most;  /* highest value of `freed` since the store was opened */

@@ -40,6 +40,17 @@ def test_a_command_under_a_broken_lock_changes_nothing(shared):
         equal(state_of(b / "f"), before, f"the file after {script}")
 
 
+def test_a_truncation_under_a_broken_lock_does_not_outlive_the_lock(shared):
+    a, b = shared.fresh()
+    (a / "f").write_text("old\n")
+    with open(a / "f", "r+") as locked:
+        fcntl.lockf(locked, fcntl.LOCK_EX)
+        shared.cluster.ctl("lock", "break", f"{a.name}/f")
+        fd = os.open(a / "f", os.O_WRONLY | os.O_TRUNC)
+    os.close(fd)
+    equal((b / "f").read_text(), "old\n", "the file")
+
+
 def test_a_command_under_a_held_lock_changes_the_file(shared):
     a, b = shared.fresh()
     for script in CHANGES:

@@ -93,6 +93,15 @@ def test_sendfile_follows_a_change_without_a_lease(shared):
         wait_for(lambda: sent(f) == b"new and longer", 10, "sendfile to send the new version")
 
 
+def test_sendfile_follows_a_file_that_was_empty(shared):
+    a, b = shared.fresh()
+    (a / "f").touch()
+    with open(a / "f", "rb", 0) as f:
+        equal(sent(f), b"", "the first version")
+        (b / "f").write_bytes(b"new")
+        wait_for(lambda: sent(f) == b"new", 10, "sendfile to send the new version")
+
+
 def test_msync_writes_only_the_bytes_that_were_changed(shared):
     a, b = shared.fresh()
     (a / "f").write_bytes(b"." * 2 * MIB)
