@@ -280,7 +280,7 @@ static uint32_t take_flags(enum fs_op_kind kind, struct any_input *in)
 	        [FS_OP_MKNOD] = FS_F_EXCL | FS_F_TMPFILE | FS_F_ACL,
 	        [FS_OP_LINK] = FS_F_TMPFILE,
 	        [FS_OP_RENAME] = FS_F_NOREPLACE | FS_F_EXCHANGE,
-	        [FS_OP_SETATTR] = FS_F_KILL_SUID,
+	        [FS_OP_SETATTR] = FS_F_KILL_SUID | FS_F_TRUNC | FS_F_DEFERRED,
 	        [FS_OP_WRITE] = FS_F_APPEND | FS_F_TRUNC | FS_F_KILL_SUID,
 	        [FS_OP_SESSION_EXPIRE] = FS_F_OWNED,
 	        [FS_OP_PUT] = FS_F_OWNED,
@@ -289,8 +289,8 @@ static uint32_t take_flags(enum fs_op_kind kind, struct any_input *in)
 	        [FS_OP_UNLOCK] = FS_F_LOCK_BYTES,
 	        [FS_OP_LOCK_CANCEL] = FS_F_LOCK_BYTES | FS_F_LOCK_UNDO,
 	        [FS_OP_SETXATTR] = FS_F_KILL_SGID,
-	        [FS_OP_FALLOCATE] = FS_F_KILL_SUID,
-	        [FS_OP_COPY] = FS_F_KILL_SUID,
+	        [FS_OP_FALLOCATE] = FS_F_KILL_SUID | FS_F_TRUNC,
+	        [FS_OP_COPY] = FS_F_KILL_SUID | FS_F_TRUNC,
 	};
 	uint32_t raw = any_byte(in) | any_byte(in) << 8 | any_byte(in) << 16;
 
@@ -298,6 +298,8 @@ static uint32_t take_flags(enum fs_op_kind kind, struct any_input *in)
 		return raw;
 	if ((raw & 0x400000) != 0)
 		return raw & 0x0fffff;
+	if ((raw & 0x380000) == 0x380000 && (kind == FS_OP_WRITE || kind == FS_OP_LOCK))
+		return (raw & useful[kind]) | FS_F_MAPPED;
 	return (uint32_t)kind < 32 ? raw & useful[kind] : 0;
 }
 
