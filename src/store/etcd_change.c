@@ -28,7 +28,7 @@ static int delete_found_keys(struct store *s, const struct store_search *q)
 	struct fs_result res;
 	int rc = 0;
 
-	store_removal_begin(&r);
+	store_removal_begin(&r, 0);
 	for (size_t i = 0; rc == 0 && i < q->keys.n; i++) {
 		if (i % STORE_PREFETCH_MAX == 0)
 			prefetch_keys(s, &q->keys, i);

@@ -28,6 +28,9 @@ int store_inode_load(struct store *s, uint64_t ino, int absent, struct store_ino
 	bad = record_get_inode(v, ino, n);
 	if (bad != NULL)
 		return store_fail_record(s, record_key_bytes(&k), bad);
+	if (s->departing != NULL && store_departing_correct(s, n) &&
+	    s->pos.index > s->m.applied.index)
+		store_departing_finish(s, n); /* a log entry is being applied */
 	if (absent != STORE_FAILED && S_ISDIR(n->attr.mode) && store_tree_is_aside(s, n->parent))
 		return s->fail.code != 0 ? STORE_FAILED : absent;
 	return 0;

@@ -140,14 +140,30 @@ uint64_t store_lease_of(struct store *s, uint64_t session);
  * also those that their removal changes. Like store_prefetch(), this changes nothing. */
 void store_prefetch_inodes(struct store *s, const uint64_t *inos, size_t n, bool to_remove);
 
+/* ---- departing.c: files without a name whose records still show their name ---- */
+
+/* Add `n` regular files that have just lost their only name. Sorts `inos`. */
+void store_departing_add(struct store *s, uint64_t *inos, size_t n);
+/* If the stored inode `n` is a departing file, remove its name from `n`, and return true. */
+bool store_departing_correct(const struct store *s, struct store_inode *n);
+/* Make a departing file a lingering file: the corrected inode `n`, or the files of one P record. */
+void store_departing_finish(struct store *s, struct store_inode *n);
+void store_departing_finish_some(struct store *s);
+void store_departing_free_all(struct store *s);
+store_record_fn store_departing_load;
+
 /* ---- removal.c: remove one key or many ---- */
 
 /* Until store_removal_end(), the record of the last key's directory has old times and counts. */
 struct store_removal {
 	bool has_dir;
 	struct store_inode dir;
+	uint64_t ending; /* the session whose end causes the removal; 0: none */
+	uint64_t removed;
+	uint64_t *departing; /* inode numbers */
+	size_t n_departing, cap_departing;
 };
-void store_removal_begin(struct store_removal *r);
+void store_removal_begin(struct store_removal *r, uint64_t ending);
 /* Remove a name of `n`, and then all directories above it that vanish with their last key. Returns
  * what store_drop_name() returns. */
 uint64_t store_removal_add(struct store *s, struct store_removal *r, struct store_inode *n,

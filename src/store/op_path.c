@@ -157,7 +157,7 @@ int store_op_delete(struct store *s, const struct fs_op *op, struct fs_result *r
 	struct store_removal r;
 	int rc;
 
-	store_removal_begin(&r);
+	store_removal_begin(&r, 0);
 	rc = store_delete_key(s, &r, op, res);
 	store_removal_end(s, &r);
 	return rc;

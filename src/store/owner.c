@@ -42,7 +42,7 @@ static void remove_file(struct store *s, struct store_inode *n)
 {
 	struct store_removal r;
 
-	store_removal_begin(&r);
+	store_removal_begin(&r, 0);
 	(void)remove_names(s, n, &r);
 	store_removal_end(s, &r);
 }
@@ -125,13 +125,18 @@ void store_remove_owned(struct store *s, uint64_t session)
 {
 	const struct record_key count = record_key(RECORD_OWNED, session, 0);
 	struct store_removal r;
+	uint64_t left;
 
-	store_removal_begin(&r);
+	store_removal_begin(&r, session);
 	s->uncounted_owner = session;
 	store_each_owned(s, session, remove_names, &r);
 	s->uncounted_owner = 0;
+	left = r.n_departing;
 	store_removal_end(s, &r);
-	store_state_del(s, &count);
+	if (left > 0)
+		store_state_put_numbers(s, &count, &left, sizeof(left));
+	else
+		store_state_del(s, &count);
 }
 
 int store_op_remove_owned(struct store *s, const struct fs_op *op, struct fs_result *res)

@@ -41,6 +41,7 @@ enum record_kind {
 	RECORD_META = 'M',
 	RECORD_NAME = 'N',
 	RECORD_ORPHAN = 'O',
+	RECORD_DEPARTING = 'P',
 	RECORD_QUOTA = 'Q',
 	RECORD_REPLY = 'R',
 	RECORD_SESSION = 'S',
@@ -180,6 +181,9 @@ struct record_linger {
 	int64_t since_ns; /* time of the command that made it a lingering file */
 	uint64_t bytes;   /* size of the file at that time */
 };
+
+/* Record P: up to this many inode numbers of departing files (departing.c). */
+#define RECORD_DEPARTING_MAX 512u
 
 /* Record F: file chunks that no file uses any more and that must still be deleted. */
 struct record_freeing {

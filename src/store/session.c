@@ -298,6 +298,8 @@ static int end_store_session(struct store *s, uint64_t id)
 
 static int end_with_files(struct store *s, uint64_t id)
 {
+	if (!store_session_known(s, id))
+		return -ENOENT;
 	store_remove_owned(s, id);
 	return end_store_session(s, id);
 }

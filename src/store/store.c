@@ -80,6 +80,7 @@ static int load_tables(struct store *s)
 	        {RECORD_REPLY, store_reply_load},           {RECORD_QUOTA, store_quota_load},
 	        {RECORD_LINGER, store_linger_load},         {RECORD_LOCK, store_lock_load},
 	        {RECORD_MEMBERSHIP, store_membership_load}, {RECORD_ROSTER, store_roster_load},
+	        {RECORD_DEPARTING, store_departing_load},
 	        {RECORD_STEADY, store_steady_load},
 	};
 
@@ -130,6 +131,7 @@ static void free_store(struct store *s)
 {
 	store_session_free_all(s);
 	store_linger_undo(s, 0);
+	store_departing_free_all(s);
 	store_locks_free_all(s);
 	store_history_free(s);
 	store_paths_free(s);
@@ -162,6 +164,7 @@ int store_open(struct store **out, const char *dir, const struct store_opts *opt
 	s->tree_at_once = STORE_TREE_AT_ONCE;
 	s->tree_freed_max = STORE_TREE_FREED_MAX;
 	s->tree_beside = STORE_TREE_BESIDE;
+	s->keys_at_once = STORE_KEYS_AT_ONCE;
 	rc = open_engine(s, dir, err);
 	if (rc == 0 && opts->memory_bytes != 0)
 		engine_set_memory(s->e, opts->memory_bytes);
@@ -229,6 +232,7 @@ static int execute_trim(struct store *s, const struct fs_op *op, struct fs_resul
 		return -EINVAL;
 	store_linger_trim(s, op->age_ms < UINT64_MAX / 1000000 ? op->age_ms * 1000000 : UINT64_MAX,
 	                  STORE_LINGER_TRIMMED_MAX);
+	store_departing_finish_some(s);
 	store_tree_free_some(s, s->tree_freed_max);
 	store_content_free_some(s, STORE_FREED_TRIMMED);
 	return 0;
@@ -516,6 +520,7 @@ void store_get_freeing(const struct store *s, struct store_freeing *f)
 	*f = (struct store_freeing){
 	        .contents = s->freeing.n,
 	        .trees = s->aside.n,
+	        .has_departing = s->departing != NULL,
 	        .chunks = s->freed_total,
 	        .chunks_most = s->freed_most,
 	};
@@ -523,7 +528,7 @@ void store_get_freeing(const struct store *s, struct store_freeing *f)
 
 bool store_has_to_free(const struct store *s, uint64_t time_ns)
 {
-	return s->freeing.n > 0 || s->aside.n > 0 ||
+	return s->freeing.n > 0 || s->aside.n > 0 || s->departing != NULL ||
 	       store_linger_is_due(s, time_ns <= INT64_MAX ? (int64_t)time_ns : INT64_MAX,
 	                           STORE_LINGER_NS);
 }

@@ -43,6 +43,7 @@
 /* How many names in large removed directories a TRIM command deletes, and any other command. */
 #define STORE_TREE_FREED_MAX 256u
 #define STORE_TREE_BESIDE    8u
+#define STORE_KEYS_AT_ONCE   1024u /* further keys of a removal become departing files */
 #define STORE_ASIDE          UINT64_MAX /* inode number of a hidden directory for removed trees */
 /* A request for a lock that would exceed one of these limits fails with -ENOLCK. */
 #define STORE_LOCKS_SESSION_MAX 65536u /* maximum for a session: held locks and waiting requests */
@@ -151,13 +152,15 @@ struct store {
 	uint64_t freed_most;  /* highest value of `freed` since the store was opened */
 	uint64_t freed_total; /* file chunks deleted since the store was opened */
 
+	struct store_departing *departing; /* the oldest is first */
+
 	struct store_queue aside; /* removed directories that still contain names */
 	/* The removed directory that is being emptied, and the cookie of the last deleted name. */
 	uint64_t emptied, emptied_upto;
 
 	/* Copies of the limits STORE_FREED_… and STORE_TREE_…. Tests set lower limits. */
 	uint32_t freed_max, freed_at_once, freed_beside;
-	uint32_t tree_at_once, tree_freed_max, tree_beside;
+	uint32_t tree_at_once, tree_freed_max, tree_beside, keys_at_once;
 	uint64_t dentry_hash_mask; /* the bits of a name's hash that are used; few in tests */
 
 	struct store_recent recent[STORE_RECENT_MAX];

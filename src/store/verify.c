@@ -18,6 +18,7 @@ struct seen {
 
 	/* What the inode's own record (I) says. */
 	bool known; /* the record exists */
+	bool is_departing;
 	uint32_t xattrs, quota;
 	struct fs_attr attr;
 	uint64_t parent, entries, content;
@@ -135,7 +136,8 @@ static const char *check_name_record(struct verify *v, const struct store_walk *
 /* The first U record of a session counts the session's files. One U record per file follows. */
 static const char *check_owned_record(struct verify *v, const struct store_walk *w)
 {
-	if (!store_session_known(v->s, w->key.first))
+	if (!store_session_known(v->s, w->key.first) && w->key.second != 0 &&
+	    !seen_of(v, w->key.second)->is_departing)
 		return "this file belongs to a session that does not exist";
 	if (w->key.second != 0) {
 		v->owned_left--;
@@ -164,6 +166,8 @@ static const char *check_inode_record(struct verify *v, const struct store_walk 
 
 	if (bad != NULL)
 		return bad;
+	n->is_departing = store_departing_correct(v->s, &r);
+	n->orphans += n->is_departing;
 	expect_derived_from_inode(v, &r);
 	n->known = true;
 	n->attr = r.attr;
@@ -325,6 +329,13 @@ static const char *check_linger_record(struct verify *v, const struct store_walk
 	return NULL;
 }
 
+static const char *check_departing_record(struct verify *v, const struct store_walk *w)
+{
+	return v->s->departing != NULL && w->key.first <= v->s->m.applied.index
+	               ? NULL
+	               : "no applied log entry has removed these files";
+}
+
 static const char *check_reply_record(struct verify *v, const struct store_walk *w)
 {
 	struct record_reply r;
@@ -416,6 +427,7 @@ static const char *check_record(struct store *s, const struct store_walk *w, voi
 	        [RECORD_OWNED] = check_owned_record,
 	        [RECORD_TTL] = check_derived_record,
 	        [RECORD_ORPHAN] = check_orphan_record,
+	        [RECORD_DEPARTING] = check_departing_record,
 	        [RECORD_QUOTA] = check_quota_record,
 	        [RECORD_REPLY] = check_reply_record,
 	        [RECORD_SESSION] = check_session_record,

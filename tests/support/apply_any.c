@@ -88,6 +88,7 @@ static void open_side(const struct pair *p, struct side *side)
 		side->s->freed_at_once = 1;
 		side->s->freed_beside = 1;
 		side->s->tree_at_once = side->s->tree_beside = 1;
+		side->s->keys_at_once = 0;
 	}
 }
 

@@ -226,6 +226,92 @@ START_TEST(test_a_failed_transaction_leaves_nothing_in_memory)
 }
 END_TEST
 
+/* ---- many keys ---- */
+
+#define KEYS 3000u
+
+static void trim_all(struct kit *k)
+{
+	struct store_freeing f;
+
+	for (store_get_freeing(k->s, &f); f.has_departing; store_get_freeing(k->s, &f))
+		CHECK_WORK(k, kit_do(k, &(struct fs_op){FS_OP_TRIM, .age_ms = UINT64_MAX}), 10000);
+}
+
+static void count_removal(void *ctx, const struct store_change *c)
+{
+	*(unsigned *)ctx += c->kind == STORE_CHANGE_REMOVE;
+}
+
+/* _i: 0: the keys' lease is revoked; 1: they have none, and are deleted. */
+START_TEST(test_many_keys_vanish_in_one_entry_and_later_entries_finish_their_files)
+{
+	struct store_opts opts = {.on_change = count_removal};
+	unsigned removals = 0;
+	uint64_t puts, last;
+	struct kit k = {.time_ns = 1000};
+
+	opts.ctx = &removals;
+	kit_temp_dir(k.dir);
+	kit_open_opts(&k, &opts);
+	k.pos = (struct raft_pos){1, 1};
+	ck_assert_int_eq(store_set_version(k.s, k.pos, FS_VERSION_0_2, &k.err), 0);
+	ck_assert_int_eq(kit_lease(&k, FS_OP_ETCD_GRANT), 0);
+	kit_put_keys(&k, "d/", "", KEYS, _i == 0 ? KIT_LEASE : 0);
+	ck_assert_int_eq(kit_get(&k, "d/2999"), 0);
+	last = k.res.attr.ino;
+	puts = k.s->e->puts;
+	ck_assert_int_eq(
+	        _i == 0 ? kit_lease(&k, FS_OP_ETCD_REVOKE) : kit_delete_range(&k, "d/", "d0"), 0);
+	ck_assert_uint_le(k.s->e->puts - puts, KEYS + 3 * STORE_KEYS_AT_ONCE + 20);
+	ck_assert_uint_eq(removals, KEYS + 1);
+	ck_assert_int_eq(kit_lookup(&k, FS_ROOT_INO, "d"), -ENOENT);
+	kit_commit(&k);
+	kit_reopen_disk(&k);
+	kit_verify(&k);
+	/* A program that has a file open sees that it is removed, and can still use it. */
+	ck_assert_uint_eq(kit_attr(&k, last).nlink, 0);
+	ck_assert_int_eq(kit_link(&k, last - 1, FS_ROOT_INO, "back"), -ENOENT);
+	ck_assert_int_eq(kit_write(&k, last, 5, "s", 1), 0);
+	kit_verify(&k);
+	trim_all(&k);
+	ck_assert_int_eq(kit_pread(&k, last, 0, 100), 0);
+	ck_assert(kit_data_is(&k, "values"));
+	ck_assert_uint_eq(store_lingering(k.s), KEYS);
+	ck_assert_uint_eq(k.s->m.counts.inodes, 1);
+	kit_close(&k);
+}
+END_TEST
+
+START_TEST(test_a_quota_writes_each_inode_once)
+{
+	uint64_t puts;
+	struct kit k;
+
+	kit_open_memory(&k);
+	kit_put_keys(&k, "d/", "", KEYS, 0);
+	puts = k.s->e->puts;
+	ck_assert_int_eq(kit_set_quota(&k, "d", KEYS + 1), 0);
+	ck_assert_uint_le(k.s->e->puts - puts, KEYS + 5);
+	ck_assert_int_eq(kit_put(&k, "d/more", ""), -EDQUOT);
+	kit_close(&k);
+}
+END_TEST
+
+/* All names have one of three hashes. */
+START_TEST(test_removing_many_names_keeps_others_with_the_same_hash)
+{
+	struct kit k;
+
+	kit_open_memory(&k);
+	k.s->dentry_hash_mask = 3;
+	ck_assert_int_eq(kit_change_keys(&k, FS_TXN_SET, "d", 100), 0);
+	ck_assert_int_eq(kit_change_keys(&k, FS_TXN_DELETE, "d", 99), 0);
+	ck_assert_int_eq(kit_get(&k, "d/99"), 0);
+	kit_close(&k);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("store_work");
@@ -243,6 +329,10 @@ int main(void)
 	tcase_add_loop_test(
 	        tc, test_a_file_and_a_directory_that_once_had_many_names_become_fast_again, 0, 2);
 	tcase_add_test(tc, test_a_failed_transaction_leaves_nothing_in_memory);
+	tcase_add_loop_test(
+	        tc, test_many_keys_vanish_in_one_entry_and_later_entries_finish_their_files, 0, 2);
+	tcase_add_test(tc, test_a_quota_writes_each_inode_once);
+	tcase_add_test(tc, test_removing_many_names_keeps_others_with_the_same_hash);
 	suite_add_tcase(s, tc);
 	return kit_run(s);
 }
