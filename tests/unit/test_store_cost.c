@@ -31,7 +31,7 @@ static const struct {
 } changes[] = {
 	{3, 2, 2, {FS_OP_PUT, .put = {STR("d/f"), "x", 1}}},
 	{3, 4, 5, {FS_OP_PUT, .put = {STR("d/new"), "x", 1}}},
-	{5, 5, 7, {FS_OP_DELETE, .path = STR("d/f")}},
+	{5, 5, 9, {FS_OP_DELETE, .path = STR("d/f")}},
 	{3, 2, 2, {FS_OP_WRITE, FS_F_TRUNC, FILE_INO, .write = {0, "x", 1}}},
 	{3, 2, 2, {FS_OP_WRITE, FS_F_APPEND, FILE_INO, .write = {0, "x", 1}}},
 	{3, 6, 7, {FS_OP_WRITE, 0, FILE_INO, .write = {100000, "x", 1}}},
@@ -40,7 +40,7 @@ static const struct {
 	{3, 4, 5, {FS_OP_MKNOD, .create = {.parent = DIR_INO, .name = STR("n"), .mode = S_IFREG}}},
 	{3, 4, 5, {FS_OP_MKNOD, .create = {.parent = DIR_INO, .name = STR("n"), .mode = S_IFDIR}}},
 	{5, 5, 7, {FS_OP_LINK, 0, FILE_INO, .entry = {.parent = DIR_INO, .name = STR("n")}}},
-	{5, 5, 7, {FS_OP_UNLINK, .entry = {.parent = DIR_INO, .name = STR("f")}}},
+	{5, 5, 9, {FS_OP_UNLINK, .entry = {.parent = DIR_INO, .name = STR("f")}}},
 	{5, 4, 5, {FS_OP_RMDIR, .entry = {.parent = DIR_INO, .name = STR("e")}}},
 	{6, 5, 7, {FS_OP_RENAME, .entry = {.parent = DIR_INO, .name = STR("f"),
 	                                   .new_parent = DIR_INO, .new_name = STR("n")}}},
