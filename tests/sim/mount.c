@@ -12,6 +12,7 @@
 
 #define PICK(s, array) (array)[rng_below(&(s)->rng, sizeof(array) / sizeof((array)[0]))]
 #define RETRY_US       60000u
+#define LONG_LOCK_US   2000000u
 
 uint64_t mount_now_ms(const struct sim *s, const struct sim_mount *m)
 {
@@ -196,6 +197,8 @@ static void read_something(struct sim *s, struct sim_mount *m)
 	}
 }
 
+static void cause_fault(struct sim *s, struct sim_mount *m);
+
 static void lock_or_unlock(struct sim *s, struct sim_mount *m)
 {
 	const struct fs_op op = {m->locked ? FS_OP_UNLOCK : FS_OP_LOCK, .ino = FS_ROOT_INO};
@@ -211,6 +214,11 @@ static void lock_or_unlock(struct sim *s, struct sim_mount *m)
 		if (!store_lock_stays(s->newest, FS_ROOT_INO, res.value))
 			sim_fail(s, "mount %td takes a lock that does not stay with it",
 			         m - s->mounts);
+		/* The worst moment for a fault is before the claim of a lock that is held long. */
+		if (sim_chance(s, 20 * s->plan.mount_fault)) {
+			m->unlock_at_us = s->now_us + rng_below(&s->rng, LONG_LOCK_US);
+			cause_fault(s, m);
+		}
 	}
 }
 
@@ -224,7 +232,8 @@ static void work(struct sim *s, struct sim_mount *m)
 	read_something(s, m);
 	if (m->requests[SLOT_CHANGE].id == 0 && rng_permille(&s->rng, 150))
 		begin_request(s, m, SLOT_CHANGE, choose_operation(s, m, PICK(s, changes)));
-	if (m->requests[SLOT_LOCK].id == 0 && rng_permille(&s->rng, m->locked ? 500 : 60))
+	if (m->requests[SLOT_LOCK].id == 0 && s->now_us >= m->unlock_at_us &&
+	    rng_permille(&s->rng, m->locked ? 500 : 60))
 		lock_or_unlock(s, m);
 }
 

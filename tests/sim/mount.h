@@ -36,7 +36,8 @@ struct sim_mount {
 	uint64_t jumped_us, rate; /* of its clock; `rate` in permille */
 	uint64_t frozen_until_us, cut_until_us;
 
-	bool locked; /* a process believes that it holds the lock */
+	bool locked;           /* a process believes that it holds the lock */
+	uint64_t unlock_at_us; /* it keeps the lock at least until then */
 };
 
 /* mount.c */
