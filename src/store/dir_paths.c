@@ -12,8 +12,8 @@
 #include "../base/mem.h"
 
 #define DIRS_KEPT 16384u /* between two operations */
-/* Listing this many names takes as long as searching for one name that the database lacks. */
-#define LISTED_PER_SEARCH 8u
+/* Listing this many names takes about as long as the searches for one name in the database. */
+#define LISTED_PER_SEARCH 16u
 #define DEPTH_MAX         (FS_PATH_BYTES_MAX / 2)
 
 enum place {
@@ -33,6 +33,7 @@ struct cached_dir {
 	uint64_t path_since, name_since;
 	raft_index removed_in; /* this log entry has removed `removed` names from the directory */
 	uint64_t removed;
+	uint64_t misses_before; /* of the engine, at the first of these removals */
 	enum { HASHES_UNKNOWN, HASHES_DIFFER, HASHES_COLLIDE } hashes;
 	UT_hash_handle hh;
 	uint32_t name_len;
@@ -315,10 +316,17 @@ bool store_paths_may_collide(struct store *s, const struct store_inode *dir)
 
 	if (dir->entries == 0 || cached == NULL)
 		return dir->entries != 0;
-	cached->removed = cached->removed_in == s->pos.index ? cached->removed + 1 : 1;
-	cached->removed_in = s->pos.index;
-	if (cached->hashes == HASHES_UNKNOWN && cached->removed >= LISTED_PER_SEARCH &&
-	    cached->removed * LISTED_PER_SEARCH >= dir->entries)
+	if (cached->removed_in != s->pos.index) {
+		cached->removed_in = s->pos.index;
+		cached->removed = 0;
+		cached->misses_before = s->e->misses;
+	}
+	if (cached->hashes == HASHES_UNKNOWN && ++cached->removed >= LISTED_PER_SEARCH &&
+	    cached->removed * LISTED_PER_SEARCH >= dir->entries) {
+		/* Each search is one miss. If there were many more, the names are not in memory. */
+		if (s->e->misses - cached->misses_before > cached->removed * 3 / 2)
+			store_read_ahead_names(s, dir);
 		cached->hashes = has_collision(s, dir->attr.ino) ? HASHES_COLLIDE : HASHES_DIFFER;
+	}
 	return cached->hashes != HASHES_DIFFER;
 }

@@ -103,10 +103,27 @@ int engine_get(struct store_engine *e, struct engine_bytes key, struct engine_by
 		*value = engine_record_value(r);
 		return r->exists;
 	}
+	e->misses++;
 	rc = e->vt->get(e, key, value, err);
 	if (rc >= 0)
 		add_to_cache(e, key, rc == 1 ? value : NULL);
 	return rc;
+}
+
+void engine_read_ahead(struct store_engine *e, struct engine_bytes from, struct engine_bytes end,
+                       uint64_t most)
+{
+	struct engine_cursor *c = e->vt->cursor_open(e, NULL, from, end);
+	struct engine_bytes key, value;
+	struct rfs_err err = {0};
+
+	e->seeks++;
+	for (; most > 0 && e->vt->cursor_next(c, &key, &value, &err) == 1; most--) {
+		if (key.len <= ENGINE_KEY_MAX && record_table_find(&e->table, key) == NULL)
+			add_to_cache(e, key, &value);
+		e->passed++;
+	}
+	e->vt->cursor_close(c);
 }
 
 static void change_record(struct store_engine *e, struct engine_record *r)

@@ -54,6 +54,7 @@ struct store_engine {
 	size_t n_batch, cap_batch;
 
 	uint64_t gets, puts; /* number of reads and writes so far; a deletion is a write */
+	uint64_t misses;     /* reads that had to ask the database */
 	/* Iterators have opened this many cursors, and passed this many records, also deleted ones. */
 	uint64_t seeks, passed;
 
@@ -103,6 +104,10 @@ struct engine_vtable {
  * engine. 0: there is no such key. */
 int engine_get(struct store_engine *e, struct engine_bytes key, struct engine_bytes *value,
                struct rfs_err *err);
+/* Read up to `most` records from the key `from` up to `end` into the cache. That is several times
+ * faster than a get of each. An error is left to these gets. Not for a reader. */
+void engine_read_ahead(struct store_engine *e, struct engine_bytes from, struct engine_bytes end,
+                       uint64_t most);
 /* A key has at most ENGINE_KEY_MAX bytes. Key and value are copied. */
 void engine_put(struct store_engine *e, struct engine_bytes key, struct engine_bytes value);
 void engine_del(struct store_engine *e, struct engine_bytes key);

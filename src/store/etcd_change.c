@@ -21,6 +21,17 @@ static void prefetch_keys(struct store *s, const struct store_found_list *keys, 
 	store_prefetch_inodes(s, inos, n, true);
 }
 
+static void read_keys_ahead(struct store *s, const struct store_found_list *keys)
+{
+	uint64_t lowest = UINT64_MAX, highest = 0;
+
+	for (size_t i = 0; i < keys->n; i++) {
+		lowest = keys->at[i].ino < lowest ? keys->at[i].ino : lowest;
+		highest = keys->at[i].ino > highest ? keys->at[i].ino : highest;
+	}
+	store_read_ahead_inodes(s, lowest, highest, keys->n);
+}
+
 static int delete_found_keys(struct store *s, const struct store_search *q)
 {
 	struct fs_op op = {.kind = FS_OP_DELETE};
@@ -103,8 +114,10 @@ int store_etcd_delete(struct store *s, struct store_request *rq, const struct et
 		return rc;
 	if (!one_by_one && (q->dirs.n == 0 || !found_vanishing_tree(s, q)))
 		return -E2BIG;
-	if (one_by_one || step->prev_kv)
+	if (one_by_one || step->prev_kv) {
 		store_search_sort(q);
+		read_keys_ahead(s, &q->keys);
+	}
 	if ((rc = store_etcd_answer(s, rq, &result, true)) != 0)
 		return rc;
 	if (!one_by_one) /* later log entries free the tree */

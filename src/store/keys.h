@@ -140,6 +140,11 @@ uint64_t store_lease_of(struct store *s, uint64_t session);
  * also those that their removal changes. Like store_prefetch(), this changes nothing. */
 void store_prefetch_inodes(struct store *s, const uint64_t *inos, size_t n, bool to_remove);
 
+/* An operation will read `n` inodes, of which `lowest` and `highest` have the extreme numbers. If
+ * they are not in memory, and few other inodes are between them, read them all in sequence. */
+void store_read_ahead_inodes(struct store *s, uint64_t lowest, uint64_t highest, uint64_t n);
+void store_read_ahead_names(struct store *s, const struct store_inode *dir);
+
 /* ---- departing.c: files without a name whose records still show their name ---- */
 
 /* Add `n` regular files that have just lost their only name. Sorts `inos`. */

@@ -97,6 +97,8 @@ static size_t read_owned(struct store *s, struct store_walk *w, uint64_t inos[ST
 
 	while (n < STORE_PREFETCH_MAX && store_walk_next(s, w) > 0)
 		inos[n++] = w->key.second;
+	if (n > 0)
+		store_read_ahead_inodes(s, inos[0], inos[n - 1], n);
 	store_prefetch_inodes(s, inos, n, true);
 	return n;
 }

@@ -2,12 +2,16 @@
  *
  * In a large store, applying a small change mostly waits for the main memory: first for the record
  * of a name, then for its inode. The processor can wait for many records at once. So this file
- * follows the paths of a group of operations side by side, one name at a time. */
+ * follows the paths of a group of operations side by side, one name at a time.
+ *
+ * A large operation also reads its records from the database in sequence before it needs them. */
 #include "keys.h"
 
 #include "../base/check.h"
 
 #define RECORDS_MIN 16384u /* fewer records stay in the processor's cache anyway */
+#define READ_AHEAD_MIN     16u /* records */
+#define READ_AHEAD_PER_GET 4u  /* reading this many records in sequence is faster than one get */
 _Static_assert(STORE_PREFETCH_MAX <= RECORD_GROUP_MAX, "the table finds a whole group at once");
 
 /* The remaining part of one operation's path. */
@@ -83,6 +87,30 @@ static void find_group(struct store *s, const struct record_key *keys, size_t n,
 	for (size_t i = 0; i < n; i++)
 		key_bytes[i] = record_key_bytes(&keys[i]);
 	record_table_find_group(&s->e->table, key_bytes, n, found);
+}
+
+static bool is_in_memory(const struct store *s, const struct record_key *k)
+{
+	return record_table_find(&s->e->table, record_key_bytes(k)) != NULL;
+}
+
+void store_read_ahead_inodes(struct store *s, uint64_t lowest, uint64_t highest, uint64_t n)
+{
+	const struct record_key from = record_key(RECORD_INODE, lowest, 0),
+	                        last = record_key(RECORD_INODE, highest, 0),
+	                        end = record_key(RECORD_INODE, highest, 1);
+
+	if (n >= READ_AHEAD_MIN && highest - lowest < n * READ_AHEAD_PER_GET &&
+	    !is_in_memory(s, &last))
+		engine_read_ahead(s->e, record_key_bytes(&from), record_key_bytes(&end), UINT64_MAX);
+}
+
+void store_read_ahead_names(struct store *s, const struct store_inode *dir)
+{
+	const struct record_key from = record_key(RECORD_DENTRY, dir->attr.ino, 0),
+	                        end = record_key(RECORD_DENTRY, dir->attr.ino + 1, 0);
+
+	engine_read_ahead(s->e, record_key_bytes(&from), record_key_bytes(&end), 2 * dir->entries);
 }
 
 void store_prefetch_inodes(struct store *s, const uint64_t *inos, size_t n, bool to_remove)

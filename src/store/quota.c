@@ -173,6 +173,18 @@ static int add_names(struct store *s, struct members *all, uint64_t dir)
 	return rc;
 }
 
+/* The top directory does not count, because it may be much older than the others. */
+static void read_members_ahead(struct store *s, const struct members *all)
+{
+	uint64_t lowest = UINT64_MAX, highest = 0;
+
+	for (size_t i = 1; i < all->n; i++) {
+		lowest = all->at[i].ino < lowest ? all->at[i].ino : lowest;
+		highest = all->at[i].ino > highest ? all->at[i].ino : highest;
+	}
+	store_read_ahead_inodes(s, lowest, highest, all->n - 1);
+}
+
 /* -E2BIG: the tree has too many inodes. The numbers of links tell how many directories are still to
  * be found, so most trees with too many directories are refused before these are listed. */
 static int find_members(struct store *s, uint64_t top, struct members *all)
@@ -195,6 +207,8 @@ static int find_members(struct store *s, uint64_t top, struct members *all)
 		if (dir.entries > 0)
 			rc = add_names(s, all, dir.attr.ino);
 	}
+	if (rc == 0)
+		read_members_ahead(s, all);
 	return rc;
 }
 

@@ -283,6 +283,25 @@ START_TEST(test_many_keys_vanish_in_one_entry_and_later_entries_finish_their_fil
 }
 END_TEST
 
+/* _i: 0: revoke a lease; 1: delete a range; 2: set a quota. */
+START_TEST(test_large_changes_read_the_database_in_sequence)
+{
+	struct kit k;
+
+	kit_open_disk(&k);
+	ck_assert_int_eq(kit_lease(&k, FS_OP_ETCD_GRANT), 0);
+	kit_put_keys(&k, "d/", "", KEYS, KIT_LEASE);
+	kit_reopen_disk(&k);
+	ck_assert_int_eq(kit_put(&k, "d/1000", "newer than the database"), 0);
+	ck_assert_int_eq(_i == 0   ? kit_lease(&k, FS_OP_ETCD_REVOKE)
+	                 : _i == 1 ? kit_delete_range(&k, "d/", "d0")
+	                           : kit_set_quota(&k, "d", KEYS + 1),
+	                 0);
+	ck_assert_uint_le(k.s->e->misses, KEYS / 4);
+	kit_close(&k);
+}
+END_TEST
+
 START_TEST(test_a_quota_writes_each_inode_once)
 {
 	uint64_t puts;
@@ -331,6 +350,7 @@ int main(void)
 	tcase_add_test(tc, test_a_failed_transaction_leaves_nothing_in_memory);
 	tcase_add_loop_test(
 	        tc, test_many_keys_vanish_in_one_entry_and_later_entries_finish_their_files, 0, 2);
+	tcase_add_loop_test(tc, test_large_changes_read_the_database_in_sequence, 0, 3);
 	tcase_add_test(tc, test_a_quota_writes_each_inode_once);
 	tcase_add_test(tc, test_removing_many_names_keeps_others_with_the_same_hash);
 	suite_add_tcase(s, tc);
