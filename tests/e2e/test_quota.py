@@ -14,7 +14,7 @@ def test_a_tree_over_its_quota_gives_edquot_and_files_can_be_removed(shared):
     ctl("quota", "set", key, "--bytes", "10K", "--inodes", "5")
     put(a / "one", b"1" * 10_000)
     equal(errno_of(put, b / "one", b"1" * 10_200), "EDQUOT", "a write beyond the quota, through the other mount")
-    equal(get(a / "one"), b"", "what `> file` left of it: the truncation, as on ext4")
+    equal(get(a / "one"), b"1" * 10_000, "the file after a refused `> file`")
     put(b / "one", b"1" * 10_000)
     put(b / "one", b"2" * 5_000, os.O_WRONLY)
     equal(errno_of(os.truncate, a / "before", 10_000), "EDQUOT", "truncate beyond the quota")
