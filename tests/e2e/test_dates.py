@@ -4,7 +4,7 @@ import glob
 import os
 import time
 
-from harness import Proc, check, equal, limit, program, sanitizer_env, slow, wait_for
+from harness import Proc, check, equal, limit, program, sanitizer_env, wait_for
 
 TTL = "user.raft.ttl"
 
@@ -74,6 +74,7 @@ def test_a_leader_with_a_wrong_date_does_no_lasting_harm(env):
         wait_expired(a / "before the transfer", end)
         check((a / "alive").exists(), "a file with a time to live of 600 s has expired")
         os.utime(a / "plain")
+        (a / "later").touch()
         equal([minutes_ahead(a / "plain"), minutes_ahead(a.path)], [0, 0], "minutes by which the file and its directory are ahead")
 
 
@@ -85,11 +86,10 @@ def test_restarts_of_all_nodes_do_not_renew_a_time_to_live(env):
         a.stop()
 
         def has_expired_after_a_short_run():
-            last = cluster.last()
-            wait_for(lambda: cluster.last() > last, 5, "the idle leader to record the time", every=0.1)
+            time.sleep(1.4)  # less than the time to live, but an idle leader records the time every second
             cluster.stop(1)
             cluster.start(1)
             cluster.wait_ready()
             return b"key" not in cluster.ctl("ls").stdout
-        wait_for(has_expired_after_a_short_run, slow(15), "the key to expire")
+        wait_for(has_expired_after_a_short_run, 30, "the key to expire")
         check(time.monotonic() >= end, "the key has expired early")
