@@ -4,6 +4,7 @@
 
 #include <fcntl.h>
 #include <glob.h>
+#include <limits.h>
 #include <stdatomic.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -72,7 +73,7 @@ int link(const char *from, const char *to)
 struct database {
 	struct store_engine *e;
 	char top[256], dir[300];
-	uint8_t tried, flushed;
+	uint32_t tried, flushed;
 };
 
 static const int errnos[] = {EIO, ENOSPC, EDQUOT};
@@ -87,11 +88,12 @@ static void open_database(struct database *d)
 
 static int flush_next(struct database *d)
 {
+	const struct engine_bytes value = {(const uint8_t *)&d->tried, sizeof(d->tried)};
 	int rc;
 
 	d->tried++;
-	engine_put(d->e, keys[0], (struct engine_bytes){&d->tried, 1});
-	engine_put(d->e, keys[1], (struct engine_bytes){&d->tried, 1});
+	engine_put(d->e, keys[0], value);
+	engine_put(d->e, keys[1], value);
 	engine_commit(d->e);
 	rc = engine_flush(d->e, NULL);
 	if (rc == 0)
@@ -124,7 +126,11 @@ static size_t count_tables(const struct database *d)
 
 static void check_that_it_goes_on(struct database *d)
 {
-	for (int i = 0; i < 3; i++)
+	for (int tick = 0; flush_next(d) == -ENOSPC; tick++) { /* RocksDB 9 resumes in a thread */
+		ck_assert_msg(tick < WAIT_TICKS, "flushes do not resume");
+		(void)usleep(TICK_US);
+	}
+	for (int i = 0; i < 2; i++)
 		ck_assert_int_eq(flush_next(d), 0);
 	for (int tick = 0; count_tables(d) > 1; tick++) {
 		ck_assert_msg(tick < WAIT_TICKS, "obsolete tables are not deleted");
@@ -136,16 +142,16 @@ static void check_that_it_goes_on(struct database *d)
 static void check_restart_and_remove(struct database *d)
 {
 	struct engine_bytes value;
-	uint8_t first;
+	uint32_t first;
 
 	engine_drop_memory(d->e);
 	engine_close(d->e);
 	open_database(d);
 	ck_assert_int_eq(engine_get(d->e, keys[0], &value, NULL), 1);
-	first = value.p[0];
+	memcpy(&first, value.p, sizeof(first));
 	ck_assert(first >= d->flushed && first <= d->tried);
 	ck_assert_int_eq(engine_get(d->e, keys[1], &value, NULL), 1);
-	ck_assert_uint_eq(value.p[0], first);
+	ck_assert_mem_eq(value.p, &first, sizeof(first));
 	engine_close(d->e);
 	kit_remove_dir(d->top);
 }
@@ -194,21 +200,24 @@ START_TEST(test_flushes_go_on_after_any_call_has_found_no_room)
 }
 END_TEST
 
-/* After a failed write of the MANIFEST, the next flush switches to a new one. */
+static int count_calls_of_a_flush(struct database *d)
+{
+	calls_left = INT_MAX;
+	ck_assert_int_eq(flush_next(d), 0);
+	return INT_MAX - atomic_exchange(&calls_left, 0);
+}
+
+/* The last call of a flush syncs the MANIFEST. If it fails, RocksDB switches to a new MANIFEST. */
 START_TEST(test_database_opens_after_two_failed_flushes)
 {
 	struct database d;
-	bool first = true;
+	bool failed = true;
 
-	for (int i = 1; first; i++) {
-		bool second = true;
-
-		for (int k = 1; first && second; k++) {
-			create_database(&d, ENOSPC);
-			first = flush_with_fault(&d, i);
-			second = flush_with_fault(&d, k);
-			check_restart_and_remove(&d);
-		}
+	for (int nth = 1; failed; nth++) {
+		create_database(&d, EDQUOT);
+		ck_assert(flush_with_fault(&d, count_calls_of_a_flush(&d)));
+		failed = flush_with_fault(&d, nth);
+		check_restart_and_remove(&d);
 	}
 }
 END_TEST
