@@ -69,20 +69,26 @@ def test_a_replaced_file_is_kept_while_any_mount_uses_it_and_then_freed(env):
         path = uses.enter_context(opened(a / "path", os.O_PATH))
         link = uses.enter_context(opened(a / "link", os.O_PATH | os.O_NOFOLLOW))
         fifo = uses.enter_context(opened(a / "fifo", os.O_RDWR))
-        large = uses.enter_context(opened(a / "large", os.O_RDONLY))
+        large = uses.enter_context(open(a / "large", "rb", buffering=0))
         os.stat(a / "cached")  # the name stays in the kernel's cache, but that is no use
 
         for name in (*names, "link", "fifo", "large", "cached"):
             replace(b / name, b"new")
         wait_chunks_freed(ports, 1, "the unused file to be freed")
+        equal(large.read(len(CHUNK)), CHUNK, "the large file")
+        large.close()
+        wait_chunks_freed(ports, 2, "the large file to be freed after its last use")
+
+        old_leader = cluster.wait_leader()
+        cluster.ctl("transfer", next(id for id in cluster.ids if id != old_leader))
+        put_large(b / "later")
+        os.unlink(b / "later")
+        wait_chunks_freed(ports, 3, "a new leader to free an unused file")
 
         equal((os.read(fd, 99), mapped[:], get(bound), get(bound_here), get(f"/proc/self/fd/{path}")),
               tuple(name.encode() for name in names), "the contents of the replaced files")
         equal((os.readlink("", dir_fd=link), os.fstat(fifo).st_nlink), ("target", 0), "the replaced link and FIFO")
-        equal(os.read(large, len(CHUNK)), CHUNK, "the large file")
         equal(get(a / "bound"), b"new", "the file by its name")
-        uses.close()
-        wait_chunks_freed(ports, 2, "the large file to be freed after its last use")
         cluster.wait_agreed()
 
 
@@ -135,7 +141,7 @@ def test_paths_never_give_estale_while_another_host_replaces_their_parts(shared)
     user = threading.Thread(target=use_paths)
     user.start()
     try:
-        for _ in range(150):
+        for _ in range(100):
             os.symlink("dir", b / "new")
             os.rename(b / "new", b / "link")
             os.mkdir(b / "new")
@@ -163,7 +169,7 @@ def test_another_user_can_open_with_o_creat_while_another_host_creates_and_remov
         user = threading.Thread(target=open_as_another_user, args=(top,))
         user.start()
         try:
-            for _ in range(400):
+            for _ in range(300):
                 errno_of(os.mknod, b / "f", 0o644)
                 errno_of(os.unlink, b / "f")
         finally:

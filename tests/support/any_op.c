@@ -240,6 +240,8 @@ static void make_data(struct any_known *st, const struct fs_op *op, uint32_t how
 	buf_clear(&st->data);
 	if (op->kind == FS_OP_TXN)
 		put_steps(&st->data, in);
+	else if ((op->kind == FS_OP_FREE || op->kind == FS_OP_IN_USE) && (how & 0x80) == 0)
+		buf_put_u64(&st->data, take_ino(st, in));
 	else if (op->kind == FS_OP_SETXATTR &&
 	         fs_str_cmp(op->xattr.name, FS_STR(FS_XATTR_OWNER)) == 0)
 		buf_put(&st->data, "open", 4);
@@ -314,8 +316,8 @@ void any_set_data(struct fs_op *op, const void *data, uint32_t len)
 	op->write.data = op->put.data = op->txn.steps = op->xattr.value = data;
 	op->write.data_len = op->put.data_len = op->txn.steps_len = op->xattr.value_len = len;
 	op->create.target = (struct fs_str){data, len};
-	op->roster.data = op->etcd.steps = data;
-	op->roster.data_len = op->etcd.steps_len = len;
+	op->roster.data = op->etcd.steps = op->linger.inos = data;
+	op->roster.data_len = op->etcd.steps_len = op->linger.inos_len = len;
 }
 
 /* Fill the fields for the arguments of all kinds of operations. Fields that `kind` does not use are
