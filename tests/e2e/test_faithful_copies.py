@@ -119,6 +119,7 @@ def test_a_refused_attribute_is_named_and_the_rest_is_copied(env):
         check(all(f"out/a: cannot copy {name}" in text_of(done) for name in ("user.note", ACCESS)), text_of(done))
 
 
+@limit(60)
 def test_a_damaged_tar_file_stores_nothing(env):
     tar = tar_of(a=(b"A" * 200_000, {}), b=(b"B" * 512, {}))
     packed, second = gzip.compress(tar, 0), tar.index(b"B" * 512) - 512
@@ -137,6 +138,7 @@ def test_a_damaged_tar_file_stores_nothing(env):
         equal(c.ctl("get", "b").stdout, b"B" * 512, "a file from a gzip file with two members")
 
 
+@limit(60)
 def test_a_path_of_any_length_is_copied_and_shown_as_text(env):
     name, folder = "\x1b[2J\nraftctl: done", "d" * 255
     (env.dir / "source").mkdir()
