@@ -198,8 +198,8 @@ $(B)/simulator: $(SIM_OBJ) $(SUPPORT) $(LIB)
 	@mkdir -p $(@D)
 	$(if $(V),,@echo '  LD   $@';) $(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(SUPPORT) $(LIB) $(LDLIBS)
 
-$(EXERCISE): $(B)/tests/exercise/exercise.o
-	$(if $(V),,@echo '  LD   $@';) $(CC) $(LDFLAGS) -o $@ $<
+$(EXERCISE): $(patsubst %.c,$(B)/%.o,$(wildcard tests/exercise/*.c))
+	$(if $(V),,@echo '  LD   $@';) $(CC) $(LDFLAGS) -o $@ $^
 
 $(B)/holders: $(B)/tests/bench/holders.o $(LIB)
 	$(if $(V),,@echo '  LD   $@';) $(CC) $(LDFLAGS) -o $@ $< $(LIB) $(LDLIBS)

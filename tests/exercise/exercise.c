@@ -1,18 +1,22 @@
 /* Tests a file system through one or two mounts. Each random operation uses one of the mounts, and
  * its result must equal that of a model in memory. Operations: read, write, append, truncate, mmap,
- * punch holes, copy, link, rename, unlink, name a temporary file, set attributes, and list.
+ * punch holes, copy, link, rename, unlink, name a temporary file, set attributes, and list. Between
+ * them run the longer operations of scenarios.h.
  *
- * usage: exercise [--seed N] [--ops N] DIR [DIR2]
+ * usage: exercise [--seed N] [--ops N] [--raftctl PROGRAM --key KEY] [--only SCENARIO] DIR [DIR2]
  *
- * DIR is an empty directory in a mount, and DIR2 is the same directory in another mount. If an
- * operation has a wrong result, the program prints the seed, the number of the operation, the
- * difference and the last operations, and ends with exit code 1. */
+ * DIR is an empty directory in a mount, and DIR2 is the same directory in another mount. If it is in
+ * raftfs, KEY is its key, and $RAFTFS_CLUSTER names the cluster file. Without --raftctl, only those
+ * scenarios run that also hold on a local disk. --only leaves out all scenarios but one.
+ *
+ * If an operation has a wrong result, the program prints the seed, the number of the operation, the
+ * difference and the last calls, and ends with exit code 1. Otherwise it prints how often each
+ * variant of the scenarios ran. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/falloc.h>
 #include <linux/fs.h>
-#include <stdarg.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -22,238 +26,10 @@
 #include <sys/stat.h>
 #include <sys/xattr.h>
 #include <unistd.h>
-#include "../support/rng.h"
-
-#define FILES     12
-#define NAMES     18
-#define DIRS      3 /* number of directories; directory 0 contains the others */
-#define BYTES_MAX (200u << 10)
-#define HISTORY   24
-#define PAGE      4096u
-
-struct file {
-	bool used;
-	uint32_t size;
-	unsigned links;
-	int fd[2]; /* a handle on each mount, or -1 */
-	bool appends[2];
-	bool has_value;
-	uint32_t value; /* of user.x */
-	uint8_t data[BYTES_MAX];
-};
-
-static struct file files[FILES];
-static struct file *names[NAMES];
-/* whether a directory now has its second name, for example "moved1" instead of "d1" */
-static bool moved[DIRS];
-static const char *tops[2];
-static int mounts;
-static struct rng rng;
-static uint64_t seed = 1, op_number;
-static char history[HISTORY][160];
-static uint8_t scratch[BYTES_MAX + PAGE];
-
-/* ---- reporting differences ---- */
-
-__attribute__((format(printf, 1, 2), noreturn)) static void differs(const char *fmt, ...)
-{
-	va_list ap;
-
-	printf("exercise: seed %llu, operation %llu: ", (unsigned long long)seed,
-	       (unsigned long long)op_number);
-	va_start(ap, fmt);
-	(void)vprintf(fmt, ap);
-	va_end(ap);
-	printf("\nthe last operations:\n");
-	for (unsigned i = 0; i < HISTORY; i++)
-		if (history[(op_number + 1 + i) % HISTORY][0] != '\0')
-			printf("  %s\n", history[(op_number + 1 + i) % HISTORY]);
-	(void)fflush(stdout);
-	exit(1);
-}
-
-__attribute__((format(printf, 1, 2))) static void note(const char *fmt, ...)
-{
-	char *line = history[op_number % HISTORY];
-	int n = snprintf(line, sizeof(history[0]), "%llu ", (unsigned long long)op_number);
-	va_list ap;
-
-	va_start(ap, fmt);
-	(void)vsnprintf(line + n, sizeof(history[0]) - (size_t)n, fmt, ap);
-	va_end(ap);
-}
-
-/* Compare the result of a system call with the expected one, which can be a negative errno. */
-static void expect(const char *what, int64_t got, int64_t wanted)
-{
-	int64_t found = got < 0 ? -errno : got;
-
-	if (found != wanted)
-		differs("%s returned %lld%s%s%s instead of %lld", what, (long long)found,
-		        found < 0 ? " (" : "", found < 0 ? strerror((int)-found) : "",
-		        found < 0 ? ")" : "", (long long)wanted);
-}
-
-static void expect_bytes(const char *what, const uint8_t *got, const struct file *f, uint32_t at,
-                         uint32_t n)
-{
-	for (uint32_t i = 0; i < n; i++)
-		if (got[i] != f->data[at + i])
-			differs("%s: byte %u of %u is %02x instead of %02x", what, at + i, f->size,
-			        got[i], f->data[at + i]);
-}
-
-/* ---- random choices ---- */
-
-static uint32_t below(uint32_t n)
-{
-	return (uint32_t)rng_below(&rng, n);
-}
-
-static int any_mount(void)
-{
-	return (int)below((uint32_t)mounts);
-}
-
-static int file_number(const struct file *f)
-{
-	return (int)(f - files);
-}
-
-static const char *path_of(int mount, int name)
-{
-	static char paths[4][512];
-	static unsigned turn;
-	char *path = paths[turn++ % 4];
-	int dir = name % DIRS;
-
-	if (dir == 0)
-		(void)snprintf(path, sizeof(paths[0]), "%s/n%d", tops[mount], name);
-	else
-		(void)snprintf(path, sizeof(paths[0]), "%s/%s%d/n%d", tops[mount],
-		               moved[dir] ? "moved" : "d", dir, name);
-	return path;
-}
-
-static int any_name(bool taken)
-{
-	for (int tries = 0; tries < 4 * NAMES; tries++) {
-		int name = (int)below(NAMES);
-
-		if ((names[name] != NULL) == taken)
-			return name;
-	}
-	return -1;
-}
-
-static struct file *free_file(void)
-{
-	for (int i = 0; i < FILES; i++)
-		if (!files[i].used)
-			return &files[i];
-	return NULL;
-}
-
-/* Choose how many bytes to read, write, copy or allocate, at most `max`: often few, sometimes about
- * as many as a page or a chunk of a file has. */
-static uint32_t any_length(uint32_t max)
-{
-	static const uint32_t borders[] = {1, 4095, 4096, 4097, 16383, 16384, 16385, 65536};
-	uint32_t n;
-
-	switch (below(4)) {
-	case 0: n = below(300) + 1; break;
-	case 1: n = borders[below(sizeof(borders) / sizeof(borders[0]))]; break;
-	default: n = below(max) + 1; break;
-	}
-	return n < max ? n : max;
-}
-
-static uint32_t any_offset(const struct file *f, uint32_t room)
-{
-	uint32_t max = f->size + 20000 < BYTES_MAX - room ? f->size + 20000 : BYTES_MAX - room;
-
-	return below(2) == 0 ? below(max + 1) : below(max + 1) / PAGE * PAGE;
-}
-
-static void fill(uint8_t *p, uint32_t n)
-{
-	uint8_t with = (uint8_t)below(256);
-
-	for (uint32_t i = 0; i < n; i++)
-		p[i] = (uint8_t)(with + i * 7);
-	if (below(4) == 0)
-		memset(p, 0, n);
-}
-
-/* ---- the model ---- */
-
-static void model_write(struct file *f, uint32_t at, const uint8_t *p, uint32_t n)
-{
-	memcpy(f->data + at, p, n);
-	if (at + n > f->size)
-		f->size = at + n;
-}
-
-static void model_resize(struct file *f, uint32_t size)
-{
-	if (size < f->size)
-		memset(f->data + size, 0, f->size - size);
-	f->size = size;
-}
-
-static void close_fd(struct file *f, int mount)
-{
-	if (f->fd[mount] < 0)
-		return;
-	expect("close", close(f->fd[mount]), 0);
-	f->fd[mount] = -1;
-}
-
-static void drop_if_gone(struct file *f)
-{
-	if (f->links == 0 && f->fd[0] < 0 && f->fd[1] < 0)
-		f->used = false;
-}
-
-static struct file *model_new(int mount, int fd, bool appends)
-{
-	struct file *f = free_file();
-
-	memset(f, 0, sizeof(*f));
-	f->used = true;
-	f->fd[0] = f->fd[1] = -1;
-	f->fd[mount] = fd;
-	f->appends[mount] = appends;
-	return f;
-}
-
-/* Call this before a name of a file is removed through `mount`. If it is the last name, close the
- * file on the other mount, which could read the removed file only for a limited time. */
-static void before_losing(struct file *f, int mount)
-{
-	if (f->links == 1)
-		close_fd(f, 1 - mount);
-}
-
-static void lose_link(struct file *f)
-{
-	f->links--;
-	drop_if_gone(f);
-}
-
-/* Choose a random file that is open on one of the mounts. Returns NULL if it finds none. */
-static struct file *any_open(int *mount)
-{
-	for (int tries = 0; tries < 4 * FILES; tries++) {
-		struct file *f = &files[below(FILES)];
-
-		*mount = any_mount();
-		if (f->used && f->fd[*mount] >= 0)
-			return f;
-	}
-	return NULL;
-}
+#include "model.h"
+#include "raftctl.h"
+#include "report.h"
+#include "scenarios.h"
 
 /* ---- operations on open files ---- */
 
@@ -462,7 +238,7 @@ static void do_attribute(void)
 	if (f == NULL)
 		return;
 	if (below(2) == 0) {
-		f->value = (uint32_t)rng_next(&rng);
+		f->value = below(UINT32_MAX);
 		n = snprintf(text, sizeof(text), "%u", f->value);
 		note("set user.x of file %d mount %d to %s", file_number(f), m, text);
 		expect("fsetxattr",
@@ -572,8 +348,6 @@ static void do_unlink(void)
 	struct file *f = names[name];
 
 	note("unlink name %d (file %d) mount %d", name, f != NULL ? file_number(f) : -1, m);
-	if (f != NULL)
-		before_losing(f, m);
 	expect("unlink", unlink(path_of(m, name)), f != NULL ? 0 : -ENOENT);
 	names[name] = NULL;
 	if (f != NULL)
@@ -612,8 +386,6 @@ static void do_rename(void)
 	int outcome = rename_outcome(a, b, flags);
 
 	note("rename name %d to %d, flags %u, mount %d", from, to, flags, m);
-	if (outcome == 0 && flags != RENAME_EXCHANGE && a != b && b != NULL)
-		before_losing(b, m);
 	expect("rename", renameat2(AT_FDCWD, path_of(m, from), AT_FDCWD, path_of(m, to), flags),
 	       outcome);
 	if (outcome != 0 || a == b)
@@ -679,6 +451,36 @@ static void do_list(void)
 
 /* ---- main loop ---- */
 
+static const char *only; /* the value of --only, or NULL */
+
+static const struct scenario {
+	const char *name;
+	unsigned permille; /* of all operations */
+	bool needs_raftfs;
+	void (*act)(void);
+} scenarios[] = {
+        {"refused", 15, true, do_refused_write},     {"lost-lock", 8, true, do_lost_lock},
+        {"inherited", 12, true, do_inherited},       {"pages", 30, false, do_read_pages},
+        {"sequential", 15, true, do_read_in_pieces}, {"replaced", 15, false, do_replace_in_use},
+};
+#define SCENARIOS (sizeof(scenarios) / sizeof(scenarios[0]))
+
+static bool scenario_exists(const char *name)
+{
+	for (size_t i = 0; i < SCENARIOS; i++)
+		if (strcmp(scenarios[i].name, name) == 0)
+			return true;
+	return false;
+}
+
+static void maybe_run_scenario(void)
+{
+	for (const struct scenario *s = scenarios; s < scenarios + SCENARIOS; s++)
+		if (below(1000) < s->permille && (raftctl_program != NULL || !s->needs_raftfs) &&
+		    (only == NULL || strcmp(only, s->name) == 0))
+			s->act();
+}
+
 static void step(void)
 {
 	static const struct {
@@ -705,59 +507,59 @@ static void step(void)
 	}
 }
 
-/* Compare the contents of all files that have a name with the model, through each mount. */
-static void check_all(void)
-{
-	for (int name = 0; name < NAMES; name++) {
-		for (int m = 0; m < mounts && names[name] != NULL; m++) {
-			int fd = open(path_of(m, name), O_RDONLY);
-
-			note("check name %d mount %d", name, m);
-			if (fd < 0)
-				differs("open failed: %s", strerror(errno));
-			expect("read", pread(fd, scratch, sizeof(scratch), 0), names[name]->size);
-			expect_bytes("content", scratch, names[name], 0, names[name]->size);
-			(void)close(fd);
-		}
-	}
-}
-
 static void start(void)
 {
 	char path[512];
 
-	for (int i = 0; i < FILES; i++)
-		files[i].fd[0] = files[i].fd[1] = -1;
 	for (int dir = 1; dir < DIRS; dir++) {
 		(void)snprintf(path, sizeof(path), "%s/d%d", tops[0], dir);
 		expect("mkdir", mkdir(path, 0755), 0);
 	}
+	if (raftctl_program != NULL)
+		raftctl_set_quota(QUOTA_BYTES);
 }
 
 int main(int argc, char **argv)
 {
-	uint64_t ops = 1000;
+	uint64_t ops = 1000, seed = 1;
 
 	for (int i = 1; i < argc; i++) {
 		if (strcmp(argv[i], "--seed") == 0 && i + 1 < argc)
 			seed = strtoull(argv[++i], NULL, 10);
 		else if (strcmp(argv[i], "--ops") == 0 && i + 1 < argc)
 			ops = strtoull(argv[++i], NULL, 10);
+		else if (strcmp(argv[i], "--raftctl") == 0 && i + 1 < argc)
+			raftctl_program = argv[++i];
+		else if (strcmp(argv[i], "--key") == 0 && i + 1 < argc)
+			raftctl_key = argv[++i];
+		else if (strcmp(argv[i], "--only") == 0 && i + 1 < argc)
+			only = argv[++i];
 		else if (argv[i][0] != '-' && mounts < 2)
 			tops[mounts++] = argv[i];
 		else
 			mounts = 3;
 	}
-	if (mounts < 1 || mounts > 2) {
-		(void)fprintf(stderr, "usage: exercise [--seed N] [--ops N] DIR [DIR2]\n");
+	if (mounts < 1 || mounts > 2 || (raftctl_program == NULL) != (raftctl_key == NULL) ||
+	    (only != NULL && !scenario_exists(only))) {
+		(void)fprintf(stderr, "usage: exercise [--seed N] [--ops N] [--raftctl PROGRAM "
+		                      "--key KEY] [--only SCENARIO] DIR [DIR2]\nscenarios:");
+		for (size_t i = 0; i < SCENARIOS; i++)
+			(void)fprintf(stderr, " %s", scenarios[i].name);
+		(void)fprintf(stderr, "\n");
 		return 2;
 	}
-	rng.s = seed;
+	report_start(seed);
+	model_start(seed);
 	start();
-	for (op_number = 1; op_number <= ops; op_number++)
+	for (op_number = 1; op_number <= ops; op_number++) {
 		step();
-	check_all();
+		maybe_run_scenario();
+	}
+	for (int name = 0; name < NAMES; name++)
+		if (names[name] != NULL)
+			check_name(name);
 	printf("exercise: %llu operations, seed %llu, no difference\n", (unsigned long long)ops,
 	       (unsigned long long)seed);
+	print_counts();
 	return 0;
 }

@@ -1,0 +1,24 @@
+/* Child processes. They inherit all descriptors, and end with _exit(0). */
+#ifndef RFS_EXERCISE_CHILDREN_H
+#define RFS_EXERCISE_CHILDREN_H
+
+#include <sys/types.h>
+
+/* fork(2), which must succeed. */
+pid_t child_start(void);
+
+/* Wait until the child has ended. Its exit code must be 0. */
+void child_wait(pid_t pid);
+
+/* Run a program until it ends, and discard its standard output. `argv` ends with NULL. */
+void child_run_program(const char *const *argv);
+
+/* Call script(name) in a child. Wait until the child and all its descendants have ended, and then
+ * compare the name with the model. */
+void child_run_observed(void (*script)(int name), int name);
+
+/* For a script and its descendants: wait while the main process compares the name with the model.
+ * The main process has none of the script's descriptors and locks. */
+void child_let_observe(void);
+
+#endif

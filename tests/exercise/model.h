@@ -1,0 +1,95 @@
+/* The model: what each file must contain, and which names it has. Also the random choices.
+ *
+ * The files and the state of the random numbers are in shared memory, so child processes update
+ * them too. Only one process acts at a time, so a seed always gives the same calls. */
+#ifndef RFS_EXERCISE_MODEL_H
+#define RFS_EXERCISE_MODEL_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define FILES     12
+#define NAMES     18
+#define DIRS      3 /* number of directories; directory 0 contains the others */
+#define BYTES_MAX (200u << 10)
+#define PAGE      4096u
+
+struct file {
+	bool used;
+	uint32_t size;
+	unsigned links;
+	int fd[2]; /* a descriptor of the main process on each mount, or -1 */
+	bool appends[2];
+	uint32_t known_size[2]; /* the kernel of each mount knows at least this size */
+	bool has_value;
+	uint32_t value; /* of user.x */
+	uint8_t data[BYTES_MAX];
+};
+
+extern struct file *files; /* FILES of them */
+extern struct file *names[NAMES];
+/* whether a directory now has its second name, for example "moved1" instead of "d1" */
+extern bool moved[DIRS];
+extern const char *tops[2];
+extern int mounts;
+extern uint8_t scratch[BYTES_MAX + PAGE]; /* any function may overwrite it */
+
+void model_start(uint64_t seed);
+int file_number(const struct file *f);
+/* The result stays valid during the next three calls. */
+const char *path_of(int mount, int name);
+/* A name that the model does not have. An operation that creates it must remove it again. */
+const char *spare_path(int mount);
+
+static inline int other_mount(int mount)
+{
+	return mounts - 1 - mount;
+}
+
+/* ---- random choices; -1 or NULL if they find nothing ---- */
+
+uint32_t below(uint32_t n);
+int any_mount(void);
+int any_name(bool taken);
+/* Choose a name of a file. If the file is empty, write to it first. */
+int any_name_with_contents(void);
+/* Choose a file that is open on one of the mounts. */
+struct file *any_open(int *mount);
+struct file *free_file(void);
+/* Choose how many bytes to read, write, copy or allocate, at most `max`: often few, sometimes about
+ * as many as a page or a chunk of a file has. */
+uint32_t any_length(uint32_t max);
+/* Choose an offset in the file or a little beyond its end, with `room` bytes up to BYTES_MAX. */
+uint32_t any_offset(const struct file *f, uint32_t room);
+void fill(uint8_t *p, uint32_t n);
+
+/* ---- changing the model ---- */
+
+/* Requires a free_file(). The new file has no name. */
+struct file *model_new(int mount, int fd, bool appends);
+void model_write(struct file *f, uint32_t at, const uint8_t *p, uint32_t n);
+void model_resize(struct file *f, uint32_t size);
+void close_fd(struct file *f, int mount);
+void drop_if_gone(struct file *f);
+void lose_link(struct file *f);
+
+/* ---- comparing files with the model ---- */
+
+void expect_bytes(const char *what, const uint8_t *got, const struct file *f, uint32_t at,
+                  uint32_t n);
+void expect_contents(int fd, const struct file *f);
+/* Open the name on each mount, and compare the contents. */
+void check_name(int name);
+
+/* ---- calls that must succeed; they update the model ---- */
+
+int open_path(const char *path, int flags);
+int open_name(int mount, int name, int flags);
+/* Create a file outside the model that has no name, and `n` random bytes. */
+int open_nameless(int mount, uint32_t n);
+/* Write random bytes. `truncates`: this is the first write after open(O_TRUNC). */
+void write_some(int fd, struct file *f, bool truncates);
+/* Open the name, make one change that leaves the file not empty, and close it. */
+void change_somehow(int mount, int name);
+
+#endif

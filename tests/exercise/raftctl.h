@@ -1,0 +1,16 @@
+/* Runs raftctl for what a program cannot do through a mount. Each command must succeed. */
+#ifndef RFS_EXERCISE_RAFTCTL_H
+#define RFS_EXERCISE_RAFTCTL_H
+
+#include <stdint.h>
+
+/* The usual quota of the directory. Only the writes that must be refused reach it. */
+#define QUOTA_BYTES ((int64_t)1 << 30)
+
+/* The program, and the key of the directory. Both are NULL if the directory is not in raftfs. */
+extern const char *raftctl_program, *raftctl_key;
+
+void raftctl_set_quota(int64_t bytes);
+void raftctl_break_lock(int name);
+
+#endif
