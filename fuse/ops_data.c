@@ -29,7 +29,7 @@ static void reply_with_handle(struct mount *m, fuse_req_t req, const struct fs_a
 
 	if ((flags & O_TRUNC) != 0) {
 		truncation_begin(f, attr);
-		f->inode->kernel_size = 0;
+		pages_note_truncated(f->inode);
 	} else if (f->inode->files == f) {
 		f->inode->kernel_size = attr->size;
 	}

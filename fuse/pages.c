@@ -195,6 +195,15 @@ void pages_note_empty(struct mount *m, struct inode *i)
 		wake_up(m);
 }
 
+void pages_note_truncated(struct inode *i)
+{
+	i->kernel_size = 0;
+	if (i->pages != NULL) {
+		i->pages->version = 0;
+		i->pages->must_remove = false;
+	}
+}
+
 void pages_note_read(struct mount *m, struct inode *i, uint64_t offset, size_t size,
                      const struct fs_result *res)
 {

@@ -36,6 +36,9 @@ uint32_t pages_read_flags(const struct mount *m);
 bool pages_expect_change(struct mount *m, const struct inode *i);
 /* An empty file was opened for reading. The kernel will ask for no page until it learns of more. */
 void pages_note_empty(struct mount *m, struct inode *i);
+/* The file is opened with O_TRUNC, so the kernel drops its size and its pages. Removing them again
+ * would do harm: that makes the kernel ignore the size in the reply to a concurrent READ. */
+void pages_note_truncated(struct inode *i);
 /* The kernel is about to get `size` bytes at `offset` as pages, with the data of `res`. */
 void pages_note_read(struct mount *m, struct inode *i, uint64_t offset, size_t size,
                      const struct fs_result *res);
