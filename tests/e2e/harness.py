@@ -211,10 +211,20 @@ class Proc:
         self.signal(signal.SIGKILL)
         return self.wait(5, "its end after SIGKILL")
 
+    def ask_to_end(self):
+        """Send SIGTERM. A process that has just started first gets the time to install its handler."""
+        def handles_it():
+            caught = Path(f"/proc/{self.popen.pid}/status").read_text().split("SigCgt:")[1].split()[0]
+            return int(caught, 16) >> (signal.SIGTERM - 1) & 1
+        deadline = time.monotonic() + slow(2)
+        while self.running() and not handles_it() and time.monotonic() < deadline:
+            time.sleep(0.005)
+        self.signal(signal.SIGTERM)
+
     def terminate(self, seconds=10, again=True):
         """Send SIGTERM; the process must exit with 0. `again` false: only wait, because the signal was already sent."""
         if again:
-            self.signal(signal.SIGTERM)
+            self.ask_to_end()
         code = self.wait(seconds, "its end after SIGTERM")
         equal(code, 0, f"exit code of {self.name} after SIGTERM")
 
@@ -389,7 +399,7 @@ client_key = "tls/{client}.key"
     def stop(self, *ids):
         ids = ids or self.running()
         for id in ids:
-            self.nodes[id].signal(signal.SIGTERM)
+            self.nodes[id].ask_to_end()
         for id in ids:
             self.nodes[id].terminate(again=False)
 

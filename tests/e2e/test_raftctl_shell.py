@@ -431,7 +431,6 @@ member list --json
 """)
         check(out.count("k/1: one\nk/3: three\n") == 1 and '"value": "one"' in out, f"what the session printed: {out} {err}")
         equal({m["id"] for m in json.loads(out[out.rindex('{\n  "members"'):])["members"]}, set(c.ids) - {gone} | {4}, "members")
-        wait_for(lambda: "listens on" in new.said(), 10, "node 4 to run")
         new.terminate()
 
 
