@@ -26,7 +26,7 @@ may_include() { # FILE
 	src/raftd/*) echo "base wire legacy tls config client node raftd" ;;
 	# These commands open the data directory of a node, or a backup.
 	src/raftctl/backup_file.[ch] | src/raftctl/cmd_backup.c | src/raftctl/cmd_check.c | src/raftctl/cmd_recover.c | \
-		src/raftctl/cmd_restore.c)
+		src/raftctl/cmd_restore.c | src/raftctl/new_epoch.[ch])
 		echo "base metrics raft wal store wire legacy tls config client raftctl" ;;
 	src/raftctl/*) echo "base metrics wire tls config client raftctl" ;;
 	fuse/main.c) echo "base wire tls config client node fuse" ;; # may also start a node

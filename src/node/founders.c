@@ -6,14 +6,13 @@
  * term could have two leaders. The addresses are still read from cluster.toml, so that all nodes
  * can be moved to other ports. After the first membership change, the log contains the
  * configuration, and this file is not used any more. */
-#include "founders.h"
-
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 #include "../base/fsdir.h"
 #include "../base/log.h"
+#include "../config/founder_ids.h"
 #include "../tls/managed.h"
 #include "node_priv.h"
 
@@ -46,27 +45,14 @@ static int add_founder(const struct config *config, raft_id id, struct raft_conf
 	return 0;
 }
 
-int founders_read(const struct config *config, const char *path, struct raft_conf *conf,
-                  struct rfs_err *err)
+static int read_founders(const struct config *config, const char *path, struct raft_conf *conf,
+                         struct rfs_err *err)
 {
-	FILE *f = fopen(path, "re");
-	char line[32];
-	int rc = 0;
+	struct founder_ids founders;
+	int rc = founder_ids_read(path, &founders, err);
 
-	if (f == NULL)
-		return rfs_err_set(err, -errno, "%s: %s", path, rfs_strerror(-errno));
-	while (rc == 0 && fgets(line, sizeof(line), f) != NULL) {
-		char *end;
-		raft_id id = strtoull(line, &end, 10);
-
-		rc = id != 0 && *end == '\n'
-		             ? add_founder(config, id, conf, err)
-		             : rfs_err_set(err, RFS_ECORRUPT, "%s: a line is not the id of a node",
-		                           path);
-	}
-	if (rc == 0 && (ferror(f) != 0 || conf->n_voters == 0))
-		rc = rfs_err_set(err, RFS_ECORRUPT, "%s: names no node", path);
-	(void)fclose(f);
+	for (size_t i = 0; rc == 0 && i < founders.n; i++)
+		rc = add_founder(config, founders.ids[i], conf, err);
 	return rc;
 }
 
@@ -88,7 +74,7 @@ int founders_conf(void *node, struct raft_conf *conf, struct rfs_err *err)
 		rc = write_ids(n, path, err);
 	}
 	if (rc == 0)
-		rc = founders_read(&n->config, path, conf, err);
+		rc = read_founders(&n->config, path, conf, err);
 	return rc;
 }
 

@@ -7,8 +7,8 @@
 #include <sys/file.h>
 #include <time.h>
 #include <unistd.h>
+#include "../config/founder_ids.h"
 #include "../legacy/legacy.h"
-#include "../node/founders.h"
 #include "../wire/codec.h"
 #include "commands.h"
 #include "new_epoch.h"
@@ -100,24 +100,30 @@ static void close_data(struct survivor *s)
 static int read_founders(struct survivor *s, struct rfs_err *err)
 {
 	const struct config *file = s->file;
-	char address[CTL_ADDRESS_BYTES], path[CONFIG_PATH_MAX + 16];
+	char path[CONFIG_PATH_MAX + 16];
+	struct founder_ids founders;
 
 	if (file == NULL)
 		return rfs_err_set(err, RFS_ECONFIG,
 		                   "--cluster FILE is needed, because the data of this node does "
 		                   "not list the addresses of the members");
 	(void)snprintf(path, sizeof(path), "%s/founders", s->dir);
-	if (access(path, F_OK) == 0 || errno != ENOENT)
-		return founders_read(file, path, &s->conf, err);
-	for (size_t i = 0; i < file->n_nodes; i++) {
-		const struct config_node *n = &file->nodes[i];
+	for (founders.n = 0; founders.n < file->n_nodes; founders.n++)
+		founders.ids[founders.n] = file->nodes[founders.n].id;
+	if ((access(path, F_OK) == 0 || errno != ENOENT) &&
+	    founder_ids_read(path, &founders, err) != 0)
+		return err->code;
+	for (size_t i = 0; i < founders.n; i++) {
+		const struct config_node *n = config_node_by_id(file, founders.ids[i]);
+		char address[CTL_ADDRESS_BYTES] = "";
 
-		s->conf.voters[s->conf.n_voters++] = n->id;
-		config_format_endpoint(n->host, n->port, address, sizeof(address));
-		if (!raft_conf_set_member(&s->conf, n->id, address, false))
+		s->conf.voters[s->conf.n_voters++] = founders.ids[i];
+		if (n != NULL)
+			config_format_endpoint(n->host, n->port, address, sizeof(address));
+		if (!raft_conf_set_member(&s->conf, founders.ids[i], address, false))
 			return rfs_err_set(err, RFS_ECONFIG,
 			                   "%s: the address of node %llu is too long", file->path,
-			                   (unsigned long long)n->id);
+			                   (unsigned long long)founders.ids[i]);
 	}
 	return 0;
 }
