@@ -145,6 +145,12 @@ exec setpriv --reuid 65534 --regid 65534 --clear-groups sh -ec '
     cd; ./raftfs notes; mkdir notes/dir; echo hello >notes/dir/file; cat notes/dir/file; stat -c %u:%g notes/dir; fusermount3 -u notes'"""
         done = run(["unshare", "--mount", "sh", "-ec", script], env.dir, env={"HOME": home, "XDG_DATA_HOME": f"{home}/data"}, cwd=home)
         equal((done.returncode, text_of(done)), (0, "hello\n65534:65534\n"), "output of the commands")
+        wait_for(lambda: not is_running(f"{home}/raftfs"), 10, "raftfs to end")
+
+
+def is_running(executable):
+    """Linux refuses to open a running program for writing."""
+    return errno_of(lambda: os.close(os.open(executable, os.O_WRONLY))) == "ETXTBSY"
 
 
 def test_wrong_values_of_options_are_refused_by_name(env, shared):

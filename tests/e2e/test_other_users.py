@@ -3,6 +3,7 @@ shows them the data."""
 
 import os
 import resource
+import shutil
 import socket
 import struct
 import threading
@@ -54,12 +55,14 @@ def test_another_user_neither_reads_nor_changes_anything(env):
         mountpoint = env.dir / "mnt-nobody"
         mountpoint.mkdir()
         os.chown(mountpoint, NOBODY, NOBODY)
+        for copied in ("raftctl", "raftfs"): # this user may not enter the source tree
+            shutil.copy(program(copied), env.dir)
         address, name = cluster.address(1), cluster.name.encode()
 
         def tries():
             for which in (["--endpoint", address], ["--cluster", cluster.toml]):
                 for command in (["get", "secret"], ["set", "secret", "red"], ["status"], ["member", "list"]):
-                    done = run([program("raftctl"), *which, *command], env.dir, 5, cwd="/")
+                    done = run([env.dir / "raftctl", *which, *command], env.dir, 5, cwd="/")
                     equal(done.returncode, 4, f"exit code of raftctl {' '.join(command)}: {text_of(done)}")
                     check("only root may connect" in text_of(done), f"the reason is missing: {text_of(done)}")
                     check("blue" not in text_of(done), "the value was read")
@@ -75,7 +78,7 @@ def test_another_user_neither_reads_nor_changes_anything(env):
 
 
 def refused_mount(env, cluster, mountpoint):
-    done = run([program("raftfs"), mountpoint, "--cluster", cluster.toml], env.dir, 20, cwd="/")
+    done = run([env.dir / "raftfs", mountpoint, "--cluster", cluster.toml], env.dir, 20, cwd="/")
     check(done.returncode != 0, "raftfs mounts the cluster of another user")
     check("only root may connect" in text_of(done), f"the reason is missing: {text_of(done)}")
 
