@@ -21,10 +21,13 @@ mount_system() {
 	chmod +x "$root/usr/sbin/policy-rc.d"
 }
 
-# Run a command in the clone. All processes and mounts that it leaves end with it.
+# Run a command in the clone. All processes and mounts that it leaves end with it. With chroot, a program
+# that enters a mount namespace would find itself in this machine's files.
 step() { # COMMAND [UNSHARE-OPTION...]
 	say "$1"
-	unshare --pid --fork --kill-child --mount-proc="$root/proc" "${@:2}" chroot "$root" \
+	# shellcheck disable=SC2016 # the inner shell expands them
+	unshare --pid --fork --kill-child --mount-proc="$root/proc" "${@:2}" \
+		sh -ec 'cd "$0"; pivot_root . .; umount -l .; cd /; exec "$@"' "$root" \
 		/usr/bin/env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin HOME=/root LANG=C.UTF-8 \
 		DEBIAN_FRONTEND=noninteractive E2E_JOBS="${E2E_JOBS:-}" \
 		bash -ec "cd /root/raftfs; $1; exit" </dev/null || fail "$1"
