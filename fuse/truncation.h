@@ -9,7 +9,7 @@
  *   the truncation is applied         -> NONE          -> NONE          -> NONE
  *   a request that needed it fails    -> FAILED        -> FAILED        -
  *
- * So a program that was told of a failure never loses the old contents by closing the file. Of two
+ * So after a program has got an error, closing the file never removes the old contents. Of two
  * concurrent `echo x > file`, the later write replaces the whole file.
  *
  * A truncation that is sent alone has the token of the file's lock, and FS_F_DEFERRED: it spares

@@ -10,7 +10,7 @@ cd "$(dirname "$0")/.."
 suite=${1:?usage: scripts/test-debian.sh SUITE [TEST...]}
 shift
 
-# Give the system what it has after a boot. Its root must be a mount, so that tests can create mount namespaces.
+# Mount /sys, /dev and /proc, as a boot does. Its root must be a mount, so that tests can create mount namespaces.
 mount_system() {
 	mount --bind "$root" "$root"
 	mount -t sysfs -o ro sysfs "$root/sys"

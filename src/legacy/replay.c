@@ -1,6 +1,6 @@
 /* Applies a command of the first release to a converted store.
  *
- * Most operations did what they do in protocol version 1 today, which never changes. This file has
+ * Most operations had the same effect as in protocol version 1, which never changes. This file has
  * the differences. Even the order in which leftovers are freed matters: it decides which content
  * numbers are used up, and so which inode numbers later commands mean. */
 #include "legacy.h"

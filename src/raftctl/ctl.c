@@ -91,7 +91,7 @@ static int find_nodes(struct ctl *ctl, struct config *cfg, struct rfs_err *err)
 			*err = none;
 			return rc;
 		}
-		/* --endpoint needs no cluster file, so a file that nobody asked for is no error. */
+		/* --endpoint needs no cluster file, so a broken default file is no error. */
 		(void)ctl_error(ctl, CTL_DONE, "the cluster file is ignored: %s", none.msg);
 	}
 	if (!has_endpoints || ctl->args.cluster != NULL)

@@ -20,7 +20,7 @@ SAMPLE = "5a7681b/cluster"
 
 
 class Migration:
-    """Node 1 of the sample, which alone has the whole log. The other nodes cannot make up for what it loses."""
+    """Node 1 of the sample, which alone has the whole log. The other nodes cannot replace data that it loses."""
 
     def __init__(self, env):
         own_network()
