@@ -47,7 +47,7 @@ TESTLIBS := -lcheck -lsubunit -lm -lrt
 # ---- what is built from what ----
 
 MAINS    := src/raftd/main.c src/raftctl/main.c fuse/main.c
-LIB_SRC  := $(filter-out $(MAINS),$(wildcard src/*/*.c fuse/*.c fuse/*/*.c))
+LIB_SRC  := $(filter-out $(MAINS),$(wildcard src/*/*.c src/*/*/*.c fuse/*.c fuse/*/*.c))
 LIB_OBJ  := $(LIB_SRC:%.c=$(B)/%.o) $(patsubst %.cc,$(B)/%.o,$(wildcard vendor/*/*.cc)) $(B)/src/metrics/page.o
 LIB      := $(B)/libraftfs.a
 PROGRAMS := $(BIN)/raftd $(BIN)/raftctl $(BIN)/raftfs

@@ -14,7 +14,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include "../src/base/hash.h"
-#include "../src/base/op.h"
+#include "../src/model/op.h"
 
 struct file;
 struct held_lock;

@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include "../src/base/hash.h"
-#include "../src/base/op.h"
+#include "../src/model/op.h"
 
 struct kernel_inode {
 	uint64_t ino;

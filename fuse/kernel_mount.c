@@ -12,7 +12,7 @@
 #include <unistd.h>
 #include "mountpoint.h"
 #include "../src/base/mem.h"
-#include "../src/base/op.h"
+#include "../src/model/op.h"
 
 #define SOURCE_BYTES        256
 #define LIBFUSE_NOSYMFOLLOW 317 /* the first fuse_version() that knows this option */

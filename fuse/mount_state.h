@@ -11,7 +11,7 @@
 #include "options.h"
 #include "removed_files.h"
 #include "view.h"
-#include "../src/base/acl.h"
+#include "../src/model/acl.h"
 #include "../src/base/buf.h"
 #include "../src/base/check.h"
 #include "../src/client/client.h"

@@ -13,7 +13,7 @@
 #include "truncation.h"
 #include "virtual.h"
 #include "../src/base/clock.h"
-#include "../src/base/object.h"
+#include "../src/model/object.h"
 
 #define REPEATED_OPEN_MS 1000u /* the kernel repeats an open(2) within this time after ESTALE */
 

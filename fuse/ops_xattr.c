@@ -28,7 +28,7 @@
 #include "truncation.h"
 #include "virtual.h"
 #include "virtual_text.h"
-#include "../src/base/acl.h"
+#include "../src/model/acl.h"
 #include "../src/base/mem.h"
 
 #define TRUSTED "trusted."

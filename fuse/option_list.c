@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../src/base/mem.h"
-#include "../src/base/op.h"
+#include "../src/model/op.h"
 #include "../src/base/text.h"
 
 #define ID_TEXT_MAX 4294967294u /* the highest uid or gid; the next number means "none" */

@@ -9,7 +9,7 @@
 #include "request.h"
 #include "../src/base/clock.h"
 #include "../src/base/mem.h"
-#include "../src/base/object.h"
+#include "../src/model/object.h"
 
 #define CHECK_MS_MIN 1u
 /* The longest delay of another host's change. Removing a changed page needs a write, which the

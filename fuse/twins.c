@@ -5,7 +5,7 @@
 #include <string.h>
 #include "../src/base/hash.h"
 #include "../src/base/mem.h"
-#include "../src/base/op.h"
+#include "../src/model/op.h"
 
 struct twin {
 	uint64_t offset;

@@ -13,24 +13,27 @@ may_include() { # FILE
 	src/metrics/*) echo "base metrics" ;;
 	src/raft/*) echo "base raft" ;;
 	src/wal/*) echo "base metrics wal" ;;
-	src/store/*) echo "base store rocksdb" ;;
-	src/wire/*) echo "base raft store wire" ;;
-	src/legacy/*) echo "base metrics raft wal store wire legacy" ;;
-	src/replica/*) echo "base metrics raft wal store wire legacy replica" ;;
-	src/tls/*) echo "base tls" ;;
-	src/net/*) echo "base wire legacy tls net" ;;
-	src/config/*) echo "base tls config toml" ;;
-	src/client/*) echo "base wire tls net config client" ;;
-	src/api/*) echo "base metrics raft wal store wire replica tls config client api" ;;
-	src/node/*) echo "base metrics raft wal store wire legacy replica tls net config api node" ;;
-	src/raftd/*) echo "base wire legacy tls config client node raftd" ;;
+	src/model/*) echo "base model" ;;
+	src/engine/*) echo "base engine rocksdb" ;;
+	src/store/*) echo "base model engine store" ;;
+	src/roster/*) echo "base roster" ;;
+	src/wire/*) echo "base model raft store wire" ;;
+	src/legacy/*) echo "base model metrics raft wal engine store wire legacy" ;;
+	src/replica/*) echo "base model metrics raft wal engine store roster wire legacy replica" ;;
+	src/tls/*) echo "base roster tls" ;;
+	src/net/*) echo "base model roster wire legacy tls net" ;;
+	src/config/*) echo "base model roster tls config toml" ;;
+	src/client/*) echo "base model roster wire tls net config client" ;;
+	src/api/*) echo "base model metrics raft wal engine store roster wire replica tls config client api" ;;
+	src/node/*) echo "base model metrics raft wal engine store roster wire legacy replica tls net config api node" ;;
+	src/raftd/*) echo "base model roster wire legacy tls config client node raftd" ;;
 	# These commands open the data directory of a node, or a backup.
 	src/raftctl/backup_file.[ch] | src/raftctl/cmd_backup.c | src/raftctl/cmd_check.c | src/raftctl/cmd_recover.c | \
 		src/raftctl/cmd_restore.c | src/raftctl/new_epoch.[ch])
-		echo "base metrics raft wal store wire legacy tls config client raftctl" ;;
-	src/raftctl/*) echo "base metrics wire tls config client raftctl" ;;
-	fuse/main.c) echo "base wire tls config client node fuse" ;; # may also start a node
-	fuse/*) echo "base wire tls config client fuse" ;;
+		echo "base model metrics raft wal engine store roster wire legacy tls config client raftctl" ;;
+	src/raftctl/*) echo "base model metrics roster wire tls config client raftctl" ;;
+	fuse/main.c) echo "base model roster wire tls config client node fuse" ;; # may also start a node
+	fuse/*) echo "base model roster wire tls config client fuse" ;;
 	esac
 }
 

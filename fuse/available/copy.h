@@ -7,7 +7,7 @@
 #define RFS_FUSE_AVAILABLE_COPY_H
 
 #include "copy_listing.h"
-#include "../../src/base/op.h"
+#include "../../src/model/op.h"
 #include "../../src/base/hash.h"
 
 /* What an inode adds to the size of the copy, besides its extended attributes and its content. */

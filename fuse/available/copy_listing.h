@@ -6,7 +6,7 @@
 #ifndef RFS_FUSE_AVAILABLE_COPY_LISTING_H
 #define RFS_FUSE_AVAILABLE_COPY_LISTING_H
 
-#include "../../src/base/op.h"
+#include "../../src/model/op.h"
 
 /* All zeros is an empty listing. */
 struct copy_listing {

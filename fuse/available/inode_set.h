@@ -4,7 +4,7 @@
 #define RFS_FUSE_AVAILABLE_INODE_SET_H
 
 #include "../../src/base/hash.h"
-#include "../../src/base/op.h"
+#include "../../src/model/op.h"
 
 struct inode_item {
 	uint64_t ino;

@@ -3,7 +3,7 @@
 #define RFS_FUSE_NOTIFY_NOTIFIER_H
 
 #include <stdint.h>
-#include "../../src/base/op.h" /* enum store_change_kind */
+#include "../../src/model/op.h" /* enum store_change_kind */
 
 #define NOTIFIER_NAME "raftfs-notifier"
 /* The longest pause between two searches for watched files while changes wait to be reported. */

@@ -4,7 +4,7 @@
 #ifndef RFS_API_ANSWER_H
 #define RFS_API_ANSWER_H
 
-#include "../base/etcd.h"
+#include "../model/etcd.h"
 
 struct answer {
 	struct buf text; /* append to it with emit.h */

@@ -11,7 +11,7 @@
  * They use these parts, which do no I/O:
  *
  *   body.h         reads the fields of JSON requests
- *   kv_request.h   checks a request about keys, and converts it to steps (base/etcd.h)
+ *   kv_request.h   checks a request about keys, and converts it to steps (model/etcd.h)
  *   emit.h         writes JSON in etcd's style
  *   answer.h       converts a result to JSON, piece by piece
  *   watch.h        finds the events of one watch in the store's history

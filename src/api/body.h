@@ -7,7 +7,7 @@
 #define RFS_API_BODY_H
 
 #include <jansson.h>
-#include "../base/op.h"
+#include "../model/op.h"
 #include "error.h"
 
 struct body {

@@ -29,7 +29,7 @@ struct call {
 	struct body body;   /* its parsed JSON is freed each time a call_fn returns */
 
 	/* for the method */
-	struct buf steps;  /* see base/etcd.h */
+	struct buf steps;  /* see model/etcd.h */
 	bool serializable; /* call_read() may return an old state */
 	uint64_t lease_id, lease_ttl_s;
 	uint64_t timeout_ms;     /* of each operation */

@@ -6,7 +6,7 @@
 #ifndef RFS_API_EMIT_H
 #define RFS_API_EMIT_H
 
-#include "../base/etcd.h"
+#include "../model/etcd.h"
 
 /* Write `json` unchanged as the value, or as its beginning, such as "{". */
 void emit_raw(struct buf *b, const char *name, const char *json);

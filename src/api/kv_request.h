@@ -1,8 +1,8 @@
-/* Converts a range, put, deleterange or txn from JSON to steps (base/etcd.h). */
+/* Converts a range, put, deleterange or txn from JSON to steps (model/etcd.h). */
 #ifndef RFS_API_KV_REQUEST_H
 #define RFS_API_KV_REQUEST_H
 
-#include "../base/etcd.h"
+#include "../model/etcd.h"
 #include "body.h"
 
 /* The access that a request needs. Each level includes the levels before it. */

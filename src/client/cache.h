@@ -1,11 +1,11 @@
-/* A mount's cache of read results, with one entry per object (base/object.h). When the cache is
+/* A mount's cache of read results, with one entry per object (model/object.h). When the cache is
  * full, it evicts the least recently used object.
  *
  * The cache does not know whether its contents are still valid. lease.h decides that. */
 #ifndef RFS_CLIENT_CACHE_H
 #define RFS_CLIENT_CACHE_H
 
-#include "../base/object.h"
+#include "../model/object.h"
 
 struct cache;
 

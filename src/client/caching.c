@@ -1,6 +1,6 @@
 /* Connects the lease protocol (lease.h) to the client's session, requests and clock. */
 #include "../base/clock.h"
-#include "../base/object.h"
+#include "../model/object.h"
 #include "client_priv.h"
 
 static bool has_open_change(const struct client *c, uint64_t ino)

@@ -24,7 +24,7 @@
 #include <stdint.h>
 #include <uv.h>
 #include "../base/err.h"
-#include "../base/op.h"
+#include "../model/op.h"
 #include "../config/config.h"
 #include "../wire/codec.h"
 #include "lease.h"
@@ -105,7 +105,7 @@ bool client_answer_cached(struct client *c, const struct fs_op *op, struct fs_re
  * prove that the cluster still has a quorum. */
 void client_allow_caching(struct client_req *r);
 
-/* Call `cb` whenever the cache drops an object (base/object.h). `is_revoked`: a change of the object
+/* Call `cb` whenever the cache drops an object (model/object.h). `is_revoked`: a change of the object
  * waits until the client has confirmed that. Of the client's functions, `cb` may call only the next. */
 typedef void (*client_drop_cb)(void *ctx, uint64_t object, bool is_revoked);
 void client_on_drop(struct client *c, client_drop_cb cb, void *ctx);

@@ -1,4 +1,4 @@
-/* Adds this host to the roster of a cluster (src/tls/roster.h), or removes it.
+/* Adds this host to the roster of a cluster (src/roster/roster.h), or removes it.
  *
  * These functions need no certificate of the cluster: the host proves that it has its own key. They
  * block, find the leader, and repeat their request until `timeout_ms` has passed. Errors:

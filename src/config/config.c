@@ -13,7 +13,7 @@
 #include "../base/buf.h"
 #include "../base/check.h"
 #include "../base/mem.h"
-#include "../base/op.h"
+#include "../model/op.h"
 
 #define FILE_BYTES_MAX  (1u << 20)
 #define ELECTION_MS_MAX 60000

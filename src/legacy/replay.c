@@ -10,7 +10,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include "../base/mem.h"
-#include "../base/txn.h"
+#include "../model/txn.h"
 #include "../store/keys.h"
 #include "adopt.h"
 #include "inodes.h"

@@ -18,7 +18,7 @@
 #include "../base/buf.h"
 #include "../base/err.h"
 #include "../tls/context.h"
-#include "../tls/roster.h"
+#include "../roster/roster.h"
 #include "../wire/codec.h"
 #include "../wire/frame.h"
 

@@ -1,4 +1,4 @@
-/* What a node does in a cluster that manages its own certificates (src/tls/roster.h).
+/* What a node does in a cluster that manages its own certificates (src/roster/roster.h).
  *
  *   trust.c      every node: uses the newest roster, passes it on, and renews certificates
  *   registrar.c  the leader: changes the roster when hosts join or leave, and answers requests

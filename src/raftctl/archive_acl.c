@@ -1,4 +1,4 @@
-/* Converts access control lists between extended attributes (base/acl.h) and libarchive's form,
+/* Converts access control lists between extended attributes (model/acl.h) and libarchive's form,
  * which tar files store as text. */
 #include "archive.h"
 
@@ -6,7 +6,7 @@
 #include <pwd.h>
 #include <stdlib.h>
 #include <string.h>
-#include "../base/acl.h"
+#include "../model/acl.h"
 
 #define N_KINDS 2
 #define N_TAGS  6

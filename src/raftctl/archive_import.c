@@ -9,7 +9,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include "../base/acl.h"
+#include "../model/acl.h"
 #include "../base/clock.h"
 #include "../base/mem.h"
 #include "xattrs.h"

@@ -11,7 +11,7 @@
 #include <sys/stat.h>
 #include <sys/xattr.h>
 #include <unistd.h>
-#include "../base/acl.h"
+#include "../model/acl.h"
 #include "../base/mem.h"
 
 static const char *name_of(struct archive_entry *e)

@@ -7,7 +7,7 @@
 #include <unistd.h>
 #include "../base/text.h"
 #include "../base/mem.h"
-#include "../base/txn.h"
+#include "../model/txn.h"
 #include "commands.h"
 #include "shell.h"
 

@@ -15,12 +15,12 @@
 #include <uv.h>
 #include "../base/buf.h"
 #include "../base/err.h"
-#include "../base/op.h"
+#include "../model/op.h"
 #include "../base/text.h"
 #include "../client/client.h"
 #include "../client/survey.h"
 #include "../config/config.h"
-#include "../tls/roster.h"
+#include "../roster/roster.h"
 
 enum ctl_exit {
 	CTL_DONE = 0,

@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>
-#include "../base/acl.h"
+#include "../model/acl.h"
 
 static int visit_xattr(struct ctl *ctl, uint64_t ino, const char *name, xattrs_each_fn *each,
                        void *ctx)

@@ -3,7 +3,7 @@
 
 #include <errno.h>
 #include "../base/check.h"
-#include "../base/etcd.h"
+#include "../model/etcd.h"
 
 #define SUSPEND_MS_MAX 3600000u
 

@@ -1,11 +1,11 @@
 /* Access control lists (ACLs). They are extended attributes, but the mode contains a part of the
- * same information, so the store changes both together. base/acl.h describes the format. The store
+ * same information, so the store changes both together. model/acl.h describes the format. The store
  * does not enforce the lists: the kernel of the host with the mount does. */
 #include "store_priv.h"
 
 #include <errno.h>
 #include <sys/stat.h>
-#include "../base/acl.h"
+#include "../model/acl.h"
 
 /* Read an access control list of an inode. 1: *a is the list; 0: the inode has none. */
 static int read_list(struct store *s, const struct store_inode *n, const char *name, struct acl *a)

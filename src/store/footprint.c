@@ -3,7 +3,7 @@
 
 #include <sys/stat.h>
 #include "../base/mem.h"
-#include "../base/txn.h"
+#include "../model/txn.h"
 #include "keys.h"
 
 /* A change with a larger footprint touches OBJECT_ALL instead. */

@@ -1,9 +1,9 @@
-/* What the leader must know about the state machine to grant and revoke objects (base/object.h). If
+/* What the leader must know about the state machine to grant and revoke objects (model/object.h). If
  * the engine fails in one of these functions, the next store_apply() or store_read() reports it. */
 #ifndef RFS_STORE_FOOTPRINT_H
 #define RFS_STORE_FOOTPRINT_H
 
-#include "../base/object.h"
+#include "../model/object.h"
 #include "store.h"
 
 enum footprint_use {

@@ -1,11 +1,11 @@
-/* The latest changes of keys with their values, for watches of etcd's API (base/etcd.h).
+/* The latest changes of keys with their values, for watches of etcd's API (model/etcd.h).
  *
  * The history belongs to one node: it is not in the digest or in snapshots. Each flush saves its
  * newest part, so that a watch can continue after a restart. Thread: the store's owner. */
 #ifndef RFS_STORE_HISTORY_H
 #define RFS_STORE_HISTORY_H
 
-#include "../base/etcd.h"
+#include "../model/etcd.h"
 #include "store.h"
 
 enum history_kind {

@@ -8,7 +8,7 @@
 #include "../base/check.h"
 #include "../base/mem.h"
 #include "chunk.h"
-#include "kvmap.h"
+#include "../engine/kvmap.h"
 #include "store_priv.h"
 
 struct store_import {

@@ -7,7 +7,7 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
-#include "../base/txn.h"
+#include "../model/txn.h"
 
 /* A copy of everything that a PUT or a DELETE can change, to undo these operations. */
 struct before {

@@ -11,8 +11,8 @@
 #include <stddef.h>
 #include <stdint.h>
 #include "../base/buf.h"
-#include "../base/op.h"
-#include "engine.h"
+#include "../model/op.h"
+#include "../engine/engine.h"
 #include "store.h"
 
 #define STORE_FORMAT         3u     /* version of the record format */

@@ -1,4 +1,4 @@
-/* The roster of the cluster (src/tls/roster.h): bytes that the store keeps, but does not interpret.
+/* The roster of the cluster (src/roster/roster.h): bytes that the store keeps, but does not interpret.
  * They are divided into records that fit into a snapshot chunk. */
 #include "store_priv.h"
 

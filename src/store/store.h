@@ -18,7 +18,7 @@
 #include <stdint.h>
 #include "../base/entry.h"
 #include "../base/err.h"
-#include "../base/op.h"
+#include "../model/op.h"
 
 struct store;
 struct store_engine;
@@ -262,7 +262,7 @@ struct store_freeing {
 	uint64_t trees;       /* directories that were removed and still contain names */
 	uint64_t chunks;      /* file chunks deleted since the store was opened */
 	uint64_t chunks_most; /* highest number of file chunks that one log entry has deleted */
-	bool has_departing;    /* some files of a large removal are not lingering files yet */
+	bool has_departing;   /* some files of a large removal are not lingering files yet */
 };
 void store_get_freeing(const struct store *s, struct store_freeing *f);
 

@@ -15,9 +15,9 @@
 #define RFS_STORE_STORE_PRIV_H
 
 #include "../base/buf.h"
-#include "../base/etcd.h"
+#include "../model/etcd.h"
 #include "../base/hash.h"
-#include "engine.h"
+#include "../engine/engine.h"
 #include "record.h"
 #include "store.h"
 
@@ -43,7 +43,7 @@
 /* How many names in large removed directories a TRIM command deletes, and any other command. */
 #define STORE_TREE_FREED_MAX 256u
 #define STORE_TREE_BESIDE    8u
-#define STORE_KEYS_AT_ONCE   1024u /* further keys of a removal become departing files */
+#define STORE_KEYS_AT_ONCE   1024u      /* further keys of a removal become departing files */
 #define STORE_ASIDE          UINT64_MAX /* inode number of a hidden directory for removed trees */
 /* A request for a lock that would exceed one of these limits fails with -ENOLCK. */
 #define STORE_LOCKS_SESSION_MAX 65536u /* maximum for a session: held locks and waiting requests */
@@ -404,7 +404,7 @@ int store_xattr_put(struct store *s, struct store_inode *n, struct fs_str name, 
 /* Remove an extended attribute. Returns whether it existed. */
 bool store_xattr_remove(struct store *s, struct store_inode *n, struct fs_str name);
 
-/* ---- acl.c: access control lists (base/acl.h). The caller saves the inode. ---- */
+/* ---- acl.c: access control lists (model/acl.h). The caller saves the inode. ---- */
 
 /* Execute a SETXATTR that sets an access control list. *changed: the caller must save the inode. */
 int store_acl_set(struct store *s, const struct fs_op *op, struct store_inode *n, bool *changed);
@@ -529,7 +529,7 @@ int store_orphan_is_ours(struct store *s, uint64_t ino);
 void store_orphan_forget(struct store *s, uint64_t ino);
 void store_session_free_all(struct store *s);
 
-/* ---- the operations of base/op.h. They return their outcome. ---- */
+/* ---- the operations of model/op.h. They return their outcome. ---- */
 
 typedef int store_op_fn(struct store *s, const struct fs_op *op, struct fs_result *res);
 store_op_fn store_op_session_open, store_op_session_close, store_op_session_expire, store_op_mknod,

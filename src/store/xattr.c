@@ -10,7 +10,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include "../base/acl.h"
+#include "../model/acl.h"
 
 #define OWN_PREFIX "user.raft."
 

@@ -4,7 +4,7 @@
 #ifndef RFS_TLS_AUTHORITY_H
 #define RFS_TLS_AUTHORITY_H
 
-#include "roster.h"
+#include "../roster/roster.h"
 
 #define AUTHORITY_CERT_DAYS  90 /* how long the certificate of a host is valid */
 #define AUTHORITY_RENEW_DAYS 60 /* a certificate is renewed when fewer days remain */

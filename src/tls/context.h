@@ -7,7 +7,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
-#include "name.h"
+#include "../roster/name.h"
 
 #define TLS_PATH_MAX 4096
 

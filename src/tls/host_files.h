@@ -13,7 +13,7 @@
 #define RFS_TLS_HOST_FILES_H
 
 #include "context.h"
-#include "roster.h"
+#include "../roster/roster.h"
 
 #define HOST_KEY_FILE    "host.key"
 #define HOST_CERT_FILE   "host.pem"

@@ -13,7 +13,7 @@
 #define RFS_TLS_MANAGED_H
 
 #include "context.h"
-#include "roster.h"
+#include "../roster/roster.h"
 
 /* Create the TLS settings of a host that asks to join or to leave. It shows a self-signed
  * certificate with `name` and the key in `dir`. It accepts only servers whose certificate is signed

@@ -6,7 +6,7 @@
 #include <openssl/x509.h>
 #include "../base/log.h"
 #include "context.h"
-#include "roster.h"
+#include "../roster/roster.h"
 
 #define TLS_DAY_S          86400L
 #define TLS_FILE_BYTES_MAX (1u << 20)

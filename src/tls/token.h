@@ -6,7 +6,7 @@
 #ifndef RFS_TLS_TOKEN_H
 #define RFS_TLS_TOKEN_H
 
-#include "roster.h"
+#include "../roster/roster.h"
 
 #define TOKEN_TEXT_BYTES (8 + 2 * ROSTER_HASH_BYTES)
 

@@ -12,7 +12,7 @@
 #include "../base/buf.h"
 #include "../base/entry.h"
 #include "../base/err.h"
-#include "../base/op.h"
+#include "../model/op.h"
 #include "frame.h"
 
 struct raft_msg;  /* raft/raft.h */
@@ -176,7 +176,7 @@ enum wire_admin_kind {
 	WIRE_ADMIN_TRANSFER = 4, /* member: next leader; 0: the present leader chooses */
 	WIRE_ADMIN_SUSPEND = 5,  /* period_ms: how long the receiving node pauses, for tests */
 
-	/* For clusters that manage their certificates (src/tls/roster.h): */
+	/* For clusters that manage their certificates (src/roster/roster.h): */
 	WIRE_ADMIN_ROSTER = 6, /* nothing: only get the roster */
 	/* Add a join token with `role`, valid for `period_ms`. `name` is the hash of its secret. */
 	WIRE_ADMIN_TOKEN_ADD = 7,

@@ -8,7 +8,7 @@ import os
 from harness import Proc, check, equal, limit, program, wait_for
 from rawpeer import REPLY, REQUEST, Peer, fields, frame, hello, message
 
-SESSION_OPEN, PUT = 1, 12 # src/base/op.h
+SESSION_OPEN, PUT = 1, 12 # src/model/op.h
 FLAG_OF_VERSION_4 = 1 << 30
 
 

@@ -7,7 +7,7 @@
 #include "../../fuse/options.h"
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
-#include "../../src/base/op.h"
+#include "../../src/model/op.h"
 #include "../../src/config/config.h"
 #include "../../src/raftctl/shell.h"
 

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../src/base/check.h"
-#include "../../src/base/etcd.h"
+#include "../../src/model/etcd.h"
 #include "../../src/base/mem.h"
 #include "../../src/store/footprint.h"
 #include "node.h"

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
-#include "../../src/store/engine.h"
+#include "../../src/engine/engine.h"
 #include "../../src/store/store_priv.h"
 #include "../support/flush.h"
 #include "node.h"

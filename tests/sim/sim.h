@@ -22,7 +22,7 @@
 #include <stdint.h>
 #include "../../src/base/buf.h"
 #include "../../src/base/log.h"
-#include "../../src/base/op.h"
+#include "../../src/model/op.h"
 #include "../../src/raft/raft.h"
 #include "../../src/wire/codec.h"
 #include "../support/linear.h"

@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <xxhash.h>
 #include "../../src/base/check.h"
-#include "../../src/base/object.h"
+#include "../../src/model/object.h"
 #include "../../src/store/store.h"
 #include "mount.h"
 

@@ -4,9 +4,9 @@
 
 #include <string.h>
 #include <sys/stat.h>
-#include "../../src/base/acl.h"
+#include "../../src/model/acl.h"
 #include "../../src/base/err.h"
-#include "../../src/base/txn.h"
+#include "../../src/model/txn.h"
 #include "../../src/store/store_priv.h"
 #include "rng.h"
 

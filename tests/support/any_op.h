@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include "../../src/base/buf.h"
-#include "../../src/base/op.h"
+#include "../../src/model/op.h"
 
 #define ANY_SESSIONS     4u
 #define ANY_RECORD_BYTES 48u /* bytes of input from which one log entry or one frame is made */

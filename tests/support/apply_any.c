@@ -8,7 +8,7 @@
 #include <xxhash.h>
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
-#include "../../src/store/engine.h"
+#include "../../src/engine/engine.h"
 #include "../../src/store/snapshot.h"
 #include "../../src/store/store_priv.h"
 #include "../../src/wire/codec.h"

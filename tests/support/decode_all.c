@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../src/base/check.h"
-#include "../../src/tls/roster.h"
+#include "../../src/roster/roster.h"
 #include "../../src/raft/raft.h"
 #include "../../src/store/store.h"
 

@@ -1,8 +1,8 @@
 /* Makes the operations of large_op.h. */
 #include "large_op.h"
 
-#include "../../src/base/etcd.h"
-#include "../../src/base/txn.h"
+#include "../../src/model/etcd.h"
+#include "../../src/model/txn.h"
 
 #define STEPS_MAX 128u
 

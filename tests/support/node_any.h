@@ -14,7 +14,7 @@
 
 #include <stddef.h>
 #include <stdint.h>
-#include "../../src/base/op.h"
+#include "../../src/model/op.h"
 
 /* Turn these bytes into frames, and send them as the hostile client. Aborts if the node fails, or
  * if the second client gets a wrong or late answer. Most calls use the same node; from time to

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include "../../src/base/acl.h"
+#include "../../src/model/acl.h"
 
 static inline uint16_t acl_kit_tag(char letter, bool named)
 {

@@ -2,8 +2,8 @@
 #ifndef RFS_TESTS_LARGE_KIT_H
 #define RFS_TESTS_LARGE_KIT_H
 
-#include "../../src/base/etcd.h"
-#include "../../src/base/txn.h"
+#include "../../src/model/etcd.h"
+#include "../../src/model/txn.h"
 #include "store_kit.h"
 
 #define KIT_LEASE 7u

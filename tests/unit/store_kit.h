@@ -14,7 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "../../src/base/mem.h"
-#include "../../src/store/engine.h"
+#include "../../src/engine/engine.h"
 #include "../../src/store/store.h"
 #include "../../src/store/store_priv.h"
 #include "../support/flush.h"

@@ -1,4 +1,4 @@
-/* Tests access control lists (src/base/acl.h): which lists are valid, and how a list and the
+/* Tests access control lists (src/model/acl.h): which lists are valid, and how a list and the
  * permission bits of a file determine each other. */
 #include <errno.h>
 #include "acl_kit.h"

@@ -9,7 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "../../src/base/buf.h"
-#include "../../src/base/op.h"
+#include "../../src/model/op.h"
 #include "../../src/config/config.h"
 
 #define NAMED "[cluster]\nname = \"demo\"\n" /* two lines */

@@ -1,7 +1,7 @@
 /* Tests how the state machine deletes the contents of removed, truncated and replaced files. Each
  * log entry deletes a limited part of them, and the tests check which records remain. */
 #include "store_kit.h"
-#include "../../src/base/txn.h"
+#include "../../src/model/txn.h"
 #include "../../src/store/snapshot.h"
 
 #define ROOT    FS_ROOT_INO

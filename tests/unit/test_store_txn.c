@@ -1,5 +1,5 @@
 /* Tests transactions: if a condition is not met or one change is impossible, nothing is changed. */
-#include "../../src/base/txn.h"
+#include "../../src/model/txn.h"
 #include "store_kit.h"
 
 static struct kit k;

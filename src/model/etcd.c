@@ -2,7 +2,7 @@
 #include "etcd.h"
 
 #include <string.h>
-#include "fields.h"
+#include "../base/fields.h"
 
 /* ---- ranges ---- */
 

@@ -4,10 +4,10 @@
 #include <errno.h>
 #include <string.h>
 #include <xxhash.h>
-#include "check.h"
+#include "../base/check.h"
 #include "etcd.h"
-#include "fields.h"
-#include "mem.h"
+#include "../base/fields.h"
+#include "../base/mem.h"
 
 #define NS_PER_S 1000000000
 

@@ -9,7 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/stat.h>
-#include "buf.h"
+#include "../base/buf.h"
 
 #define FS_ROOT_INO        1u
 #define FS_NAME_BYTES_MAX  255u

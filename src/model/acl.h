@@ -17,7 +17,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
-#include "buf.h"
+#include "../base/buf.h"
 #include "op.h"
 
 #define ACL_XATTR_ACCESS  "system.posix_acl_access"

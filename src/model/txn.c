@@ -2,7 +2,7 @@
  * all. */
 #include "txn.h"
 
-#include "check.h"
+#include "../base/check.h"
 
 void fs_txn_put(struct buf *b, const struct fs_txn_step *step)
 {

@@ -3,7 +3,7 @@
 #ifndef RFS_BASE_TXN_H
 #define RFS_BASE_TXN_H
 
-#include "buf.h"
+#include "../base/buf.h"
 #include "op.h"
 
 #define FS_TXN_STEPS_MAX 1024u

@@ -4,7 +4,7 @@
 
 #include <errno.h>
 #include <string.h>
-#include "check.h"
+#include "../base/check.h"
 
 #define VERSION     2u
 #define ENTRY_BYTES 8u
