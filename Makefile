@@ -146,7 +146,7 @@ INSTALL_DATA := install -m 0644
 install: all install-files
 install-files:
 	install -d $(foreach d,$(BINDIR) $(HELPERDIR) $(MANDIR)/man1 $(MANDIR)/man5 $(MANDIR)/man8 $(DOCDIR)/examples \
-		$(COMPDIR) $(UNITDIR) $(USERSDIR) $(TMPDIR_D),'$(DESTDIR)$(d)')
+		$(DOCDIR)/internals $(COMPDIR) $(UNITDIR) $(USERSDIR) $(TMPDIR_D),'$(DESTDIR)$(d)')
 	install -m 0755 $(PROGRAMS) '$(DESTDIR)$(BINDIR)/'
 	ln -sfr '$(DESTDIR)$(BINDIR)/raftfs' '$(DESTDIR)$(HELPERDIR)/mount.raftfs'
 	$(INSTALL_DATA) docs/man/*.1 '$(DESTDIR)$(MANDIR)/man1/'
@@ -158,7 +158,8 @@ install-files:
 		chmod 0644 "$(DESTDIR)$(UNITDIR)/$$u" || exit 1; done
 	$(INSTALL_DATA) contrib/systemd/raftfs.sysusers '$(DESTDIR)$(USERSDIR)/raftfs.conf'
 	$(INSTALL_DATA) contrib/systemd/raftfs.tmpfiles '$(DESTDIR)$(TMPDIR_D)/raftfs.conf'
-	$(INSTALL_DATA) README.md ARCHITECTURE.md CHANGELOG.md $(wildcard docs/*.md) '$(DESTDIR)$(DOCDIR)/'
+	$(INSTALL_DATA) README.md ARCHITECTURE.md CHANGELOG.md $(wildcard docs/*.md docs/*.svg) '$(DESTDIR)$(DOCDIR)/'
+	$(INSTALL_DATA) docs/internals/*.md '$(DESTDIR)$(DOCDIR)/internals/'
 	$(INSTALL_DATA) cluster.toml examples/*.toml contrib/systemd/mnt-raft.mount contrib/grafana.json \
 		'$(DESTDIR)$(DOCDIR)/examples/'
 
@@ -249,7 +250,7 @@ mutants sim-mutants: deps-test
 	@$(MAKE) --no-print-directory $(SIM)
 	@B='$(B)' tests/mutants/run.sh $(MUTANTS)
 
-## known-bugs: does each scenario of docs/known-bugs.md fail with the bug that it is named after?
+## known-bugs: does each scenario of docs/internals/known-bugs.md fail with the bug that it is named after?
 known-bugs: deps-test
 	@$(MAKE) --no-print-directory check-programs
 	@B='$(B)' tests/mutants/known-bugs.sh $(BUG)
@@ -267,7 +268,7 @@ soak: deps-test
 	@$(MAKE) --no-print-directory $(PROGRAMS)
 	@SOAK_SECONDS='$(SOAK_SECONDS)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -v -k test_soak
 
-## bench: compare with etcd and local FUSE (installs etcd and Go), and write the results to docs/bench/
+## bench: compare with etcd and local FUSE (installs etcd and Go), and write the table of docs/performance.md
 bench: all
 	-@scripts/deps.sh bench
 	@$(MAKE) --no-print-directory $(B)/holders

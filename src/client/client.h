@@ -52,7 +52,7 @@ struct client_opts {
 	 * reply that this client has received before. So the client always sees its own changes. */
 	bool read_local;
 	/* Size of the cache for client_answer_cached(); 0: none. With a cache, the client opens its
-	 * session at once, and keeps a lease (docs/leases.md). */
+	 * session at once, and keeps a lease (docs/internals/leases.md). */
 	uint64_t cache_bytes;
 	/* Connect only to `nodes`: not to other members, and not through a node to the leader. */
 	bool only_given_nodes;
@@ -187,7 +187,7 @@ const char *client_event_kind(const struct wire_event *e);
 void client_put_event(struct buf *b, const struct wire_event *e);
 
 /* Receive a backup: the complete state of one node, as snapshot chunks in order
- * (docs/snapshot-format.md). It contains at least all entries up to `min_index`. The node of
+ * (docs/internals/snapshot-format.md). It contains at least all entries up to `min_index`. The node of
  * client_choose() sends it, or else the leader, or any node if there is no leader.
  *
  * `cb` is called with each chunk: `n` bytes at `p`. A call with `p` NULL reports, in err->code:

@@ -1,4 +1,4 @@
-/* A mount's half of the lease protocol (docs/leases.md): when it may answer from its cache, and
+/* A mount's half of the lease protocol (docs/internals/leases.md): when it may answer from its cache, and
  * what it must report to the leader.
  *
  * This code has no sockets and reads no clock, so the simulator runs it, too. caching.c connects it

@@ -14,7 +14,7 @@
  *   replay.c    applies an old command as the first release did; adopt.c is a part of it
  *   hello.h     recognizes a program of the first release
  *
- * docs/formats.md describes the old formats. */
+ * docs/internals/formats.md describes the old formats. */
 #ifndef RFS_LEGACY_LEGACY_H
 #define RFS_LEGACY_LEGACY_H
 

@@ -1,4 +1,4 @@
-/* Converts the records of a store of the first release: docs/formats.md. */
+/* Converts the records of a store of the first release: docs/internals/formats.md. */
 #include "records.h"
 
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* An object is the unit in which the leader grants and revokes what mounts may cache
- * (docs/leases.md). Each object has a number. Two objects with the same number are revoked
+ * (docs/internals/leases.md). Each object has a number. Two objects with the same number are revoked
  * together, which is harmless. */
 #ifndef RFS_BASE_OBJECT_H
 #define RFS_BASE_OBJECT_H

@@ -289,7 +289,7 @@ enum fs_attr_valid {
  * state would differ from the others'. So an operation, flag or frame of a later version may be
  * used only after the cluster has reached that version (src/replica/settings.c). fs_op_version()
  * names the version of each operation, flag and field. A change of what an existing log entry does
- * asks store_version(). docs/formats.md lists the versions. */
+ * asks store_version(). docs/internals/formats.md lists the versions. */
 #define FS_VERSION_MIN     1u
 #define FS_VERSION_RETIRED 2u /* the first release used this number; it is never negotiated */
 #define FS_VERSION_0_2     3u /* of raftfs 0.2.0 */

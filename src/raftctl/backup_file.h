@@ -1,4 +1,4 @@
-/* Read backup files. A backup file is a sequence of snapshot chunks (docs/snapshot-format.md). */
+/* Read backup files. A backup file is a sequence of snapshot chunks (docs/internals/snapshot-format.md). */
 #ifndef RFS_RAFTCTL_BACKUP_FILE_H
 #define RFS_RAFTCTL_BACKUP_FILE_H
 

@@ -1,5 +1,5 @@
 /* The leader's table of leases, and of the objects that each mount may have in its cache.
- * docs/leases.md describes the protocol. gate.h delays changes, and grants.h decides what to grant.
+ * docs/internals/leases.md describes the protocol. gate.h delays changes, and grants.h decides what to grant.
  * If a lock leaves the table without the mount's confirmation, keepers.h protects the lock.
  *
  * The table exists only in the leader's memory. A new leader begins with an empty one, and waits

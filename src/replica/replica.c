@@ -104,7 +104,7 @@ static void on_installed(void *ctx, const struct raft_conf *conf)
 
 /* Check that the log contains the entries after the state machine's last one. If the node crashed
  * after a snapshot had replaced the state machine and before the log was reset, reset it now
- * (docs/snapshot-format.md, "The log"). */
+ * (docs/internals/snapshot-format.md, "The log"). */
 static int check_log(struct replica *r, struct wal_recovered *rec, struct rfs_err *err)
 {
 	struct raft_pos applied = store_applied(core_store(r->core)),

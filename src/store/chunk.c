@@ -1,4 +1,4 @@
-/* Encode and decode snapshot chunks: docs/snapshot-format.md. */
+/* Encode and decode snapshot chunks: docs/internals/snapshot-format.md. */
 #include "chunk.h"
 
 #include <string.h>

@@ -1,4 +1,4 @@
-/* Encode and decode snapshot chunks. docs/snapshot-format.md specifies the format.
+/* Encode and decode snapshot chunks. docs/internals/snapshot-format.md specifies the format.
  *
  * Decoders that return a string return NULL if the input is valid, and otherwise say what is wrong.
  * Decoded bytes are borrowed from the input. */

@@ -1,4 +1,4 @@
-/* Encode and decode the store's records: docs/store-format.md. */
+/* Encode and decode the store's records: docs/internals/store-format.md. */
 #include "record.h"
 
 #include <string.h>

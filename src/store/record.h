@@ -1,4 +1,4 @@
-/* Encode and decode the keys and values of the store's records. docs/store-format.md specifies
+/* Encode and decode the keys and values of the store's records. docs/internals/store-format.md specifies
  * them.
  *
  * record_put_…() appends an encoded value to a buffer. record_get_…() decodes a value and checks
@@ -59,7 +59,7 @@ static inline bool record_is_replicated(enum record_kind kind)
 	return kind != RECORD_META && kind != RECORD_HISTORY;
 }
 
-/* Make the key of a record. docs/store-format.md says what its two numbers are. */
+/* Make the key of a record. docs/internals/store-format.md says what its two numbers are. */
 struct record_key record_key(enum record_kind kind, uint64_t first, uint64_t second);
 /* The common beginning of the keys of all records of one kind, or of those with the same first
  * number, such as the names in one directory. */

@@ -3,7 +3,7 @@
  * repeated commands.
  *
  * Each session has slots for replies. A new reply overwrites an acknowledged one, so nothing has to
- * be deleted. store_open() builds the table below from the records. docs/store-format.md (R)
+ * be deleted. store_open() builds the table below from the records. docs/internals/store-format.md (R)
  * describes the slots. */
 #include "keys.h"
 

@@ -1,6 +1,6 @@
 /* Snapshots: copy a whole store to another node. The sender reads its store as a sequence of
  * snapshot chunks; the receiver imports them into a new store beside its own, and then replaces its
- * own store by the new one. docs/snapshot-format.md specifies the chunks and the steps of the
+ * own store by the new one. docs/internals/snapshot-format.md specifies the chunks and the steps of the
  * replacement.
  *
  * A node that installs a snapshot does this, in this order:

@@ -8,7 +8,7 @@
  * The engine writes everything that a batch of commands changed, and the applied position, in one
  * atomic step.
  *
- * Record formats: docs/store-format.md. Thread: all functions are for the thread that opened the
+ * Record formats: docs/internals/store-format.md. Thread: all functions are for the thread that opened the
  * store (the "owner"), unless their comment names another one. */
 #ifndef RFS_STORE_STORE_H
 #define RFS_STORE_STORE_H

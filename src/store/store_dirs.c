@@ -1,5 +1,5 @@
 /* The directories of a store on disk, and how an imported store replaces the old one.
- * docs/snapshot-format.md explains why a crash at any point leaves either the old store or the new
+ * docs/internals/snapshot-format.md explains why a crash at any point leaves either the old store or the new
  * one. */
 #include "store_priv.h"
 

@@ -139,7 +139,7 @@ static void free_named(struct store *s, struct store_inode *dir, struct store_in
 
 /* Remove names from the removed directory `dir`: `most` of them, and all further ones with the same
  * hash as the last one. Names with the same hash must be removed together, because their ordinals
- * must have no gap at the beginning (docs/store-format.md, D). */
+ * must have no gap at the beginning (docs/internals/store-format.md, D). */
 static void remove_names(struct store *s, struct store_inode *dir, uint64_t most, uint64_t *removed)
 {
 	uint64_t ino = dir->attr.ino;

@@ -1,5 +1,5 @@
 /* Reads and repairs the log when it is opened, perhaps after a power failure. The algorithm and its
- * proof are in docs/wal-format.md, "Recovery". Step 5 there has the conditions (a) and (c). */
+ * proof are in docs/internals/wal-format.md, "Recovery". Step 5 there has the conditions (a) and (c). */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -194,7 +194,7 @@ static uint64_t find_dirt_end(const struct replay *p)
 	return end;
 }
 
-/* Condition (a) of docs/wal-format.md: whether a valid record of a later batch follows. */
+/* Condition (a) of docs/internals/wal-format.md: whether a valid record of a later batch follows. */
 static bool later_batch_follows(const struct replay *p)
 {
 	struct wal_record r;
@@ -208,7 +208,7 @@ static bool later_batch_follows(const struct replay *p)
 	return false;
 }
 
-/* Condition (c) of docs/wal-format.md: whether a sector in [from, to) contains only zeros, and
+/* Condition (c) of docs/internals/wal-format.md: whether a sector in [from, to) contains only zeros, and
  * so was never written. Bytes before `from` do not count. */
 static bool has_unwritten_sector(const struct replay *p, uint64_t from, uint64_t to)
 {

@@ -1,5 +1,5 @@
 /* Begins a new log after a snapshot. The new first segment gets a sequence number after a gap. So
- * it does not belong to the log until the hard state names it (docs/wal-format.md, "Reset"). */
+ * it does not belong to the log until the hard state names it (docs/internals/wal-format.md, "Reset"). */
 #include <utlist.h>
 #include "../base/check.h"
 #include "../base/mem.h"

@@ -1,4 +1,4 @@
-/* The Raft log and the hard state on disk. The format is described in docs/wal-format.md.
+/* The Raft log and the hard state on disk. The format is described in docs/internals/wal-format.md.
  *
  * Appends and hard-state writes go into a queue. One writer thread takes the whole queue, writes
  * it, and syncs all entries together. Requests that arrive meanwhile are written in the next round

@@ -1,4 +1,4 @@
-/* Encodes, decodes and checks the structures described in docs/wal-format.md. */
+/* Encodes, decodes and checks the structures described in docs/internals/wal-format.md. */
 #ifndef RFS_WAL_FORMAT_H
 #define RFS_WAL_FORMAT_H
 

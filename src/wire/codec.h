@@ -53,7 +53,7 @@ struct wire_hello_reply {
 	uint32_t version_known; /* as in struct wire_hello */
 };
 
-/* What a mount reports about its cache (docs/leases.md), in a request or alone. */
+/* What a mount reports about its cache (docs/internals/leases.md), in a request or alone. */
 #define WIRE_DROPPED_MAX 8u
 struct wire_lease {
 	uint64_t session; /* 0: no report */
@@ -321,7 +321,7 @@ struct wire_backup {
 	bool stop;
 };
 
-/* A chunk of a backup, in the format of docs/snapshot-format.md. */
+/* A chunk of a backup, in the format of docs/internals/snapshot-format.md. */
 struct wire_backup_part {
 	uint64_t id, seq; /* `seq`: number of the chunk, from 0; if `last`: number of all chunks */
 	int code;         /* not 0: the backup has failed with this error */

@@ -1,4 +1,4 @@
-"""Mounts answer from their caches, and never with old data (docs/leases.md)."""
+"""Mounts answer from their caches, and never with old data (docs/internals/leases.md)."""
 
 import bisect
 import fcntl

@@ -1,4 +1,4 @@
-"""A flock(2) lock that stays with a mount has one holder, even if this mount does not answer (docs/leases.md, rule 13)."""
+"""A flock(2) lock that stays with a mount has one holder, even if this mount does not answer (docs/internals/leases.md, rule 13)."""
 
 import signal
 from contextlib import contextmanager

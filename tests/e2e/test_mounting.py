@@ -248,7 +248,7 @@ def test_local_reads_need_no_quorum_and_see_what_this_mount_wrote(env):
 
 
 def remembered(cluster, id):
-    """The last log index that a node knows to be committed after a restart (docs/wal-format.md, "state")."""
+    """The last log index that a node knows to be committed after a restart (docs/internals/wal-format.md, "state")."""
     with open(cluster.data(id) / "wal" / "state", "rb") as f:
         return int.from_bytes(f.read(88)[80:], "little")
 

@@ -2,7 +2,7 @@
  *
  * Tests can make any system call fail, shorten a write, or turn the power off at any call. A power
  * loss discards changes that were not synced: all of them, or any subset. That is the worst that
- * docs/wal-format.md expects of a disk. Each of these changes is kept or discarded as a whole: a
+ * docs/internals/wal-format.md expects of a disk. Each of these changes is kept or discarded as a whole: a
  * written sector of 512 bytes, a new size of a file, or a create, rename, unlink or mkdir.
  *
  * A failed sync behaves as on Linux: the data stays readable, but later syncs do not write it, so

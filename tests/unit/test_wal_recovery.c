@@ -1,5 +1,5 @@
 /* Tests how the Raft log is recovered after power losses at any point, and after damage of any
- * kind. docs/wal-format.md has the rules. */
+ * kind. docs/internals/wal-format.md has the rules. */
 #include <check.h>
 #include <errno.h>
 #include <stdio.h>

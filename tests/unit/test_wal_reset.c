@@ -1,6 +1,6 @@
 /* Tests two ways to delete entries of the Raft log: beginning a new log after a snapshot, and
  * deleting old entries again and again. After a power loss at any point, the log must be valid. Its
- * size on disk must stay limited. docs/wal-format.md has the rules. */
+ * size on disk must stay limited. docs/internals/wal-format.md has the rules. */
 #include <check.h>
 #include <errno.h>
 #include <pthread.h>
