@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
-#include "../store/keys.h"
+#include "../store/keys/keys.h"
 
 #define RANGES_MAX       4096u
 #define RANGE_BYTES      16u /* offset and length */

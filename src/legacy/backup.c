@@ -1,7 +1,7 @@
 /* Reads a backup of the first release. Its chunks have today's frame, but other bodies. */
 #include "legacy.h"
 
-#include "../store/chunk.h"
+#include "../store/snapshot/chunk.h"
 #include "../store/snapshot.h"
 #include "records.h"
 

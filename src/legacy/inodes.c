@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 #include "../base/mem.h"
-#include "../store/keys.h"
+#include "../store/keys/keys.h"
 
 struct name_list {
 	struct inode_name *at;

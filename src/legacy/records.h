@@ -2,7 +2,7 @@
 #ifndef RFS_LEGACY_RECORDS_H
 #define RFS_LEGACY_RECORDS_H
 
-#include "../store/record.h"
+#include "../store/records/record.h"
 
 struct conversion;
 

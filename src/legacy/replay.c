@@ -11,7 +11,7 @@
 #include <sys/stat.h>
 #include "../base/mem.h"
 #include "../model/txn.h"
-#include "../store/keys.h"
+#include "../store/keys/keys.h"
 #include "adopt.h"
 #include "inodes.h"
 

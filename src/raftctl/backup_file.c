@@ -5,7 +5,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include "../legacy/legacy.h"
-#include "../store/chunk.h"
+#include "../store/snapshot/chunk.h"
 #include "progress.h"
 
 #define CHUNK_BODY_MAX   (4u << 20) /* limit for a chunk of a backup file, in bytes */

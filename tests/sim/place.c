@@ -6,7 +6,7 @@
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
 #include "../../src/engine/engine.h"
-#include "../../src/store/store_priv.h"
+#include "../../src/store/records/store_priv.h"
 #include "../support/flush.h"
 #include "node.h"
 

@@ -7,7 +7,7 @@
 #include "../../src/model/acl.h"
 #include "../../src/base/err.h"
 #include "../../src/model/txn.h"
-#include "../../src/store/store_priv.h"
+#include "../../src/store/records/store_priv.h"
 #include "rng.h"
 
 #define FILLED_BYTES 70000u

@@ -10,7 +10,7 @@
 #include "../../src/base/mem.h"
 #include "../../src/engine/engine.h"
 #include "../../src/store/snapshot.h"
-#include "../../src/store/store_priv.h"
+#include "../../src/store/records/store_priv.h"
 #include "../../src/wire/codec.h"
 #include "any_op.h"
 #include "flush.h"

@@ -16,7 +16,7 @@
 #include "../../src/base/mem.h"
 #include "../../src/engine/engine.h"
 #include "../../src/store/store.h"
-#include "../../src/store/store_priv.h"
+#include "../../src/store/records/store_priv.h"
 #include "../support/flush.h"
 
 #define KIT_UNUSED __attribute__((unused))

@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include "../../src/base/fsdir.h"
 #include "../../src/legacy/legacy.h"
-#include "../../src/store/chunk.h"
+#include "../../src/store/snapshot/chunk.h"
 #include "../../src/store/snapshot.h"
 #include "../../src/wire/codec.h"
 

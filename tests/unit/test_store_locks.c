@@ -1,7 +1,7 @@
 /* Tests locks in the state machine: granting, waiting, deadlocks, and writes of a client that has
  * lost its lock. */
 #include "lock_kit.h"
-#include "../../src/store/lock_priv.h"
+#include "../../src/store/sessions/lock_priv.h"
 
 #define ALICE 101u /* owners */
 #define BOB   102u

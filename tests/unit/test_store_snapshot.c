@@ -5,7 +5,7 @@
 
 #include <pthread.h>
 #include <stdatomic.h>
-#include "../../src/store/chunk.h"
+#include "../../src/store/snapshot/chunk.h"
 
 /* maximum size of a snapshot chunk in bytes, except if a single record is larger; small, so that
  * small stores have many chunks */

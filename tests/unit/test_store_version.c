@@ -1,7 +1,7 @@
 /* Tests the cluster's protocol version in the state machine. A log entry raises it, and snapshots
  * contain it. A node that does not support the version must not open the store. */
 #include "store_kit.h"
-#include "../../src/store/record.h"
+#include "../../src/store/records/record.h"
 #include "../../src/store/snapshot.h"
 
 static int raise_to(struct kit *k, uint32_t version)

@@ -3,7 +3,7 @@
 #include "large_kit.h"
 
 #include "../../src/store/footprint.h"
-#include "../../src/store/keys.h"
+#include "../../src/store/keys/keys.h"
 #include "../support/rng.h"
 
 #define DEPTH 2000u

@@ -1,0 +1,153 @@
+/* Delete file chunks that no file uses any more: those of removed files, and those beyond the new
+ * end of a truncated file.
+ *
+ * To delete a record, the store must subtract its hash from the digest. A small record (W) has the
+ * hash of each chunk, so that the chunk need not be read from the disk. But a large file has many
+ * chunks, and all other clients would wait while one command deletes them. So that command
+ * only adds the file's content to a queue (F records). Every later command deletes a few chunks of
+ * the queue, and the TRIM commands of the leader delete more. No command deletes more than
+ * STORE_FREED_MAX chunks.
+ *
+ * All nodes must delete the same chunks at the same log entry. So the order of the queue follows
+ * from its records alone: the content with the lowest number is first. */
+#include "../records/store_priv.h"
+
+uint64_t store_content_add_chunk(struct store *s, uint64_t content, uint64_t chunk,
+                                 struct engine_bytes bytes)
+{
+	struct record_key k = record_key(RECORD_CHUNK, content, chunk);
+	const struct record_weight r = {store_state_add(s, &k, bytes.p, bytes.len),
+	                                (bytes.len + 511) / 512};
+
+	k = record_key(RECORD_WEIGHT, content, chunk);
+	store_state_add_numbers(s, &k, &r, sizeof(r));
+	return r.blocks;
+}
+
+uint64_t store_content_delete_chunk(struct store *s, uint64_t content, uint64_t chunk)
+{
+	struct record_key k = record_key(RECORD_WEIGHT, content, chunk);
+	struct record_weight r;
+
+	if (store_state_get_numbers(s, &k, &r, sizeof(r)) != 1)
+		return 0;
+	store_state_del(s, &k);
+	k = record_key(RECORD_CHUNK, content, chunk);
+	store_state_del_unread(s, &k, r.weight);
+	return r.blocks;
+}
+
+void store_content_drop(struct store *s, uint64_t content, uint64_t from, uint64_t end,
+                        uint64_t most, struct store_dropped *gone)
+{
+	struct record_key prefix = record_prefix_of(RECORD_WEIGHT, content),
+	                  k = record_key(RECORD_WEIGHT, content, from);
+	struct store_walk w;
+
+	*gone = (struct store_dropped){.next = from};
+	store_walk_open(s, &w, &prefix, &k);
+	while (gone->chunks < most && store_walk_next(s, &w) > 0 && w.key.second < end) {
+		gone->chunks++;
+		gone->blocks += store_content_delete_chunk(s, content, w.key.second);
+		gone->next = w.key.second + 1;
+	}
+	store_walk_close(&w);
+	s->freed += gone->chunks;
+}
+
+/* ---- the queue ---- */
+
+/* Whether chunks of `content` are in the queue for deletion. 1: yes, *f is the record; 0: no. */
+static int find_queued(struct store *s, uint64_t content, struct record_freeing *f)
+{
+	struct record_key k = record_key(RECORD_FREEING, 0, content);
+
+	return s->freeing.n > 0 ? store_state_get_numbers(s, &k, f, sizeof(*f)) : 0;
+}
+
+uint64_t store_content_tail(struct store *s, uint64_t content)
+{
+	struct record_freeing f;
+
+	return find_queued(s, content, &f) > 0 ? f.next : UINT64_MAX;
+}
+
+void store_content_cut(struct store *s, uint64_t content, uint64_t ino, uint64_t from)
+{
+	const struct record_freeing f = {.next = from, .ino = ino};
+	struct record_key k = record_key(RECORD_FREEING, 0, content);
+
+	if (store_content_tail(s, content) == UINT64_MAX)
+		store_queue_add(&s->freeing, content);
+	store_state_put_numbers(s, &k, &f, sizeof(f));
+}
+
+bool store_content_goes_at_once(const struct store *s, uint64_t chunks)
+{
+	return chunks <= s->freed_at_once && s->freed + chunks <= s->freed_max;
+}
+
+void store_content_free(struct store *s, uint64_t content, uint64_t chunks)
+{
+	struct record_freeing f;
+	struct store_dropped gone;
+	int queued = find_queued(s, content, &f);
+
+	if (queued > 0 && f.ino == 0)
+		store_fail(s, RFS_ECORRUPT, "cannot free file content %llu: it was freed before",
+		           (unsigned long long)content);
+	else if (queued == 0 && store_content_goes_at_once(s, chunks))
+		store_content_drop(s, content, 0, UINT64_MAX, UINT64_MAX, &gone);
+	else
+		store_content_cut(s, content, 0, 0);
+}
+
+uint64_t store_content_number(struct store *s, uint64_t ino)
+{
+	return store_content_tail(s, ino) != UINT64_MAX ? s->m.next_ino++ : ino;
+}
+
+/* Reduce the number of blocks of a truncated file, because old chunks of it were deleted. */
+static void subtract_blocks(struct store *s, uint64_t content, uint64_t ino, uint64_t blocks)
+{
+	struct store_inode n;
+
+	if (store_inode_load(s, ino, STORE_FAILED, &n) != 0)
+		return;
+	if (n.content != content)
+		store_fail(s, RFS_ECORRUPT,
+		           "cannot delete old chunks of file %llu: its content number is not %llu",
+		           (unsigned long long)ino, (unsigned long long)content);
+	n.attr.blocks -= blocks;
+	store_inode_save(s, &n);
+}
+
+void store_content_free_part(struct store *s, uint64_t content, uint64_t most)
+{
+	struct store_dropped gone;
+	struct record_freeing f;
+	struct record_key k;
+
+	if (find_queued(s, content, &f) != 1)
+		return;
+	store_content_drop(s, content, f.next, UINT64_MAX, most, &gone);
+	if (f.ino != 0)
+		subtract_blocks(s, content, f.ino, gone.blocks);
+	if (gone.chunks == most) {
+		store_content_cut(s, content, f.ino, gone.next);
+		return;
+	}
+	k = record_key(RECORD_FREEING, 0, content);
+	s->freeing.n--;
+	store_state_del(s, &k);
+}
+
+void store_content_free_some(struct store *s, uint64_t most)
+{
+	uint64_t upto = s->freed + most < s->freed_max ? s->freed + most : s->freed_max;
+	uint64_t content;
+
+	while (s->freeing.n > 0 && s->freed < upto &&
+	       store_queue_first(s, &s->freeing, &content) == 0)
+		store_content_free_part(s, content, upto - s->freed);
+}

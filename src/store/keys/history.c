@@ -1,0 +1,405 @@
+/* Keeps the latest events of keys in memory, and saves the newest ones in Z records.
+ *
+ * Large values have their own limit, so that a large file that changes often evicts only other
+ * large values, and no events. */
+#include "keys.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include "../../base/check.h"
+#include "../../base/fifo.h"
+#include "../../base/mem.h"
+#include "../../base/sparse.h"
+
+#define EVENTS_MAX      40000u
+#define EVENT_BYTES_MAX (8u << 20)
+#define LARGE_BYTES_MAX (16u << 20)
+#define ENTRY_BYTES_MAX (4u << 20)   /* large values of one log entry */
+#define SAVED_BYTES     (256u << 10) /* save about this much, but always whole log entries */
+#define PART_BYTES      4096u        /* of one record */
+
+/* A struct history_event, encoded, because a node keeps many of them. */
+struct event {
+	raft_index index;
+	/* The new and the previous value if they are large, until they are evicted. */
+	char *large[2];
+	uint16_t len;
+	uint8_t bytes[]; /* its numbers (base/sparse.h), then the path and the small values */
+};
+
+enum key_number {
+	KEY_LEN,
+	KEY_CREATED,
+	KEY_MODIFIED,
+	KEY_VERSION,
+	KEY_LEASE,
+	KEY_LACKS_VALUE,
+	KEY_NUMBERS,
+};
+
+enum event_number {
+	EVENT_KIND,
+	EVENT_PATH_LEN,
+	EVENT_KEY, /* the numbers of the key: enum key_number */
+	EVENT_PREV = EVENT_KEY + KEY_NUMBERS,
+	EVENT_NUMBERS = EVENT_PREV + KEY_NUMBERS,
+};
+
+/* The header of the saved history. It is stored in the database as the record of type Z with
+ * number 0. The Z records with the numbers 1 to `parts` contain the events. */
+struct saved {
+	uint64_t start, applied; /* first and last log index whose events are saved */
+	uint64_t parts;
+	uint64_t keeps_large;
+};
+
+struct store_history {
+	struct fifo memory;
+	struct buf encoded;    /* the event that is being added */
+	struct event **events; /* those from `first` to `end` exist */
+	size_t first, end, cap;
+	size_t first_large; /* no earlier event has a large value */
+	size_t bytes, large_bytes;
+	raft_index start;
+	bool keeps_large;
+
+	raft_index entry; /* the last log entry with large values, and their size */
+	uint64_t entry_bytes;
+
+	struct saved saved;
+	bool has_unsaved;
+};
+
+static bool is_large(uint64_t value_bytes)
+{
+	return value_bytes > STORE_INLINE_BYTES;
+}
+
+static size_t event_bytes(const struct event *e)
+{
+	return offsetof(struct event, bytes) + e->len;
+}
+
+static raft_index index_of(const struct store_history *h, size_t number)
+{
+	return h->events[number]->index;
+}
+
+/* ---- encoding ---- */
+
+static void get_key_numbers(const struct etcd_key *key, bool lacks_value, uint64_t *v)
+{
+	v[KEY_LEN] = key->value.len;
+	v[KEY_CREATED] = key->create_revision;
+	v[KEY_MODIFIED] = key->mod_revision;
+	v[KEY_VERSION] = key->version;
+	v[KEY_LEASE] = key->lease;
+	v[KEY_LACKS_VALUE] = lacks_value;
+}
+
+/* Append a small value to `b`. Returns a copy of a large one instead. */
+static char *encode_value(struct store_history *h, struct buf *b, struct fs_str value)
+{
+	if (!is_large(value.len)) {
+		buf_put(b, value.p, value.len);
+		return NULL;
+	}
+	h->large_bytes += value.len;
+	return mem_dup(value.p, value.len);
+}
+
+static struct event *encode_event(struct store_history *h, const struct history_event *e)
+{
+	uint64_t v[EVENT_NUMBERS] = {[EVENT_KIND] = e->kind, [EVENT_PATH_LEN] = e->key.path.len};
+	struct buf *b = &h->encoded;
+	char *value, *prev_value;
+	struct event *copy;
+
+	get_key_numbers(&e->key, e->lacks_value, v + EVENT_KEY);
+	get_key_numbers(&e->prev, e->lacks_prev_value, v + EVENT_PREV);
+	buf_clear(b);
+	sparse_put(b, v, EVENT_NUMBERS);
+	buf_put(b, e->key.path.p, e->key.path.len);
+	value = encode_value(h, b, e->key.value);
+	prev_value = encode_value(h, b, e->prev.value);
+	rfs_check(b->len <= UINT16_MAX);
+	copy = fifo_alloc(&h->memory, offsetof(struct event, bytes) + b->len);
+	copy->index = e->key.mod_revision;
+	copy->large[0] = value;
+	copy->large[1] = prev_value;
+	copy->len = (uint16_t)b->len;
+	memcpy(copy->bytes, b->data, b->len);
+	return copy;
+}
+
+/* Fill in a key, except for its path. Returns whether it lacks its value. */
+static bool decode_key(struct reader *r, const uint64_t *v, const char *large, struct etcd_key *key)
+{
+	const char *value =
+	        is_large(v[KEY_LEN]) ? large : (const char *)reader_bytes(r, v[KEY_LEN]);
+
+	*key = (struct etcd_key){.value = {value, value != NULL ? (uint32_t)v[KEY_LEN] : 0},
+	                         .create_revision = v[KEY_CREATED],
+	                         .mod_revision = v[KEY_MODIFIED],
+	                         .version = v[KEY_VERSION],
+	                         .lease = v[KEY_LEASE]};
+	return v[KEY_LACKS_VALUE] != 0 || value == NULL;
+}
+
+/* The strings of the result point into `from`. */
+static struct history_event decode_event(const struct event *from)
+{
+	struct reader r = reader_of(from->bytes, from->len);
+	uint64_t v[EVENT_NUMBERS];
+	struct history_event e;
+	const char *path;
+
+	sparse_get(&r, v, EVENT_NUMBERS);
+	path = (const char *)reader_bytes(&r, v[EVENT_PATH_LEN]);
+	e.kind = (enum history_kind)v[EVENT_KIND];
+	e.lacks_value = decode_key(&r, v + EVENT_KEY, from->large[0], &e.key);
+	e.lacks_prev_value = decode_key(&r, v + EVENT_PREV, from->large[1], &e.prev);
+	e.key.path = e.prev.path = (struct fs_str){path, (uint32_t)v[EVENT_PATH_LEN]};
+	return e;
+}
+
+/* ---- evicting ---- */
+
+static void evict_large_values(struct store_history *h)
+{
+	struct event *e = h->events[h->first_large++];
+
+	if (e->large[0] != NULL)
+		h->large_bytes -= decode_event(e).key.value.len;
+	if (e->large[1] != NULL)
+		h->large_bytes -= decode_event(e).prev.value.len;
+	free(e->large[0]);
+	free(e->large[1]);
+	e->large[0] = e->large[1] = NULL;
+}
+
+static void evict_event(struct store_history *h)
+{
+	if (h->first_large == h->first)
+		evict_large_values(h);
+	h->start = index_of(h, h->first) + 1;
+	h->bytes -= event_bytes(h->events[h->first]);
+	h->first++;
+	fifo_free_oldest(&h->memory);
+}
+
+static void evict_over_limits(struct store_history *h)
+{
+	while (h->bytes > EVENT_BYTES_MAX || h->end - h->first > EVENTS_MAX)
+		evict_event(h);
+	while (h->large_bytes > LARGE_BYTES_MAX)
+		evict_large_values(h);
+	if (h->first <= h->end / 2)
+		return;
+	h->end -= h->first;
+	h->first_large -= h->first;
+	memmove(h->events, h->events + h->first, h->end * sizeof(*h->events));
+	h->first = 0;
+}
+
+void store_history_free(struct store *s)
+{
+	struct store_history *h = s->history;
+
+	if (h == NULL)
+		return;
+	while (h->first < h->end)
+		evict_event(h);
+	buf_free(&h->encoded);
+	free(h->events);
+	free(h);
+}
+
+/* ---- adding ---- */
+
+void store_history_keep_large_values(struct store *s)
+{
+	if (s->history != NULL)
+		s->history->keeps_large = true;
+}
+
+bool store_history_wants(struct store *s, uint64_t value_bytes)
+{
+	struct store_history *h = s->history;
+
+	if (s->trial || !is_large(value_bytes))
+		return !s->trial;
+	if (!h->keeps_large || value_bytes > FS_WRITE_BYTES_MAX)
+		return false;
+	h->entry_bytes = (h->entry == s->pos.index ? h->entry_bytes : 0) + value_bytes;
+	h->entry = s->pos.index;
+	return h->entry_bytes <= ENTRY_BYTES_MAX;
+}
+
+void store_history_add(struct store *s, const struct history_event *e)
+{
+	struct store_history *h = s->history;
+
+	if (s->trial)
+		return;
+	h->events = mem_grow(h->events, &h->cap, h->end + 1, sizeof(*h->events));
+	h->events[h->end] = encode_event(h, e);
+	h->bytes += event_bytes(h->events[h->end++]);
+	h->has_unsaved = true;
+	evict_over_limits(h);
+}
+
+/* ---- reading ---- */
+
+raft_index store_history_start(const struct store *s)
+{
+	return s->history->start;
+}
+
+uint64_t store_history_find(const struct store *s, raft_index index)
+{
+	size_t low = s->history->first, high = s->history->end;
+
+	while (low < high) {
+		size_t middle = low + (high - low) / 2;
+
+		if (index_of(s->history, middle) < index)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
+}
+
+bool store_history_get(const struct store *s, uint64_t number, struct history_event *e)
+{
+	if (number < s->history->first || number >= s->history->end)
+		return false;
+	*e = decode_event(s->history->events[number]);
+	return true;
+}
+
+/* ---- saving and loading ---- */
+
+static void put_event(struct buf *b, const struct event *from)
+{
+	const struct history_event e = decode_event(from);
+
+	buf_put_u8(b, (uint8_t)e.kind);
+	buf_put_u8(b, e.lacks_value);
+	buf_put_u8(b, e.lacks_prev_value);
+	etcd_key_put(b, &e.key);
+	etcd_key_put(b, &e.prev);
+}
+
+static bool get_event(struct reader *r, struct history_event *e)
+{
+	e->kind = (enum history_kind)reader_u8(r);
+	e->lacks_value = reader_u8(r) != 0;
+	e->lacks_prev_value = reader_u8(r) != 0;
+	return etcd_key_next(r, &e->key) && etcd_key_next(r, &e->prev) && e->kind >= HISTORY_PUT &&
+	       e->kind <= HISTORY_GAP && e->key.path.len <= FS_PATH_BYTES_MAX;
+}
+
+/* Choose the log index at which the saved history starts, so that the events from there up to event
+ * `end` (exclusive) take about SAVED_BYTES at most. */
+static raft_index choose_saved_start(const struct store_history *h, size_t end)
+{
+	size_t bytes = 0;
+
+	while (end-- > h->first && index_of(h, end) > h->start) {
+		const struct history_event e = decode_event(h->events[end]);
+
+		bytes += sizeof(e) + e.key.path.len + e.key.value.len + e.prev.value.len;
+		if (bytes >= SAVED_BYTES)
+			return index_of(h, end);
+	}
+	return h->start;
+}
+
+/* These records are not part of the digest, so they go directly to the engine. */
+static void write_part(struct store *s, uint64_t part, const uint8_t *p, size_t len)
+{
+	const struct record_key k = record_key(RECORD_HISTORY, 0, part);
+
+	if (len > 0)
+		engine_put(s->e, record_key_bytes(&k), (struct engine_bytes){p, len});
+	else
+		engine_del(s->e, record_key_bytes(&k));
+}
+
+static void save_events(struct store *s, struct store_history *h)
+{
+	size_t end = store_history_find(s, s->committed.index + 1);
+	uint64_t parts = 0;
+	struct buf b = {0};
+
+	h->saved.start = choose_saved_start(h, end);
+	for (size_t i = store_history_find(s, h->saved.start); i < end; i++)
+		put_event(&b, h->events[i]);
+	for (size_t at = 0; at < b.len; at += PART_BYTES)
+		write_part(s, ++parts, b.data + at,
+		           b.len - at < PART_BYTES ? b.len - at : PART_BYTES);
+	while (h->saved.parts > parts)
+		write_part(s, h->saved.parts--, NULL, 0);
+	h->saved.parts = parts;
+	h->has_unsaved = false;
+	buf_free(&b);
+}
+
+void store_history_save(struct store *s)
+{
+	struct store_history *h = s->history;
+
+	if (h->saved.applied == s->committed.index || s->opts.read_only)
+		return;
+	if (h->has_unsaved)
+		save_events(s, h);
+	h->saved.applied = s->committed.index;
+	h->saved.keeps_large = h->keeps_large;
+	buf_clear(&s->rec);
+	record_put_numbers(&s->rec, &h->saved, sizeof(h->saved));
+	write_part(s, 0, s->rec.data, s->rec.len);
+	engine_commit(s->e);
+}
+
+static const char *load_part(struct store *s, const struct store_walk *w, void *bytes)
+{
+	if (w->key.second == 0)
+		return record_get_numbers(w->value, &s->history->saved, sizeof(struct saved));
+	buf_put(bytes, w->value.p, w->value.len);
+	return NULL;
+}
+
+static int load_events(struct store *s, const struct buf *bytes)
+{
+	struct reader r = reader_of(bytes->data, bytes->len);
+	struct history_event e;
+
+	s->history->start = s->history->saved.start;
+	while (reader_left(&r) > 0) {
+		if (!get_event(&r, &e))
+			return store_fail(s, RFS_ECORRUPT,
+			                  "the saved history of key changes is damaged");
+		store_history_add(s, &e);
+	}
+	return 0;
+}
+
+int store_history_load(struct store *s)
+{
+	const struct record_key prefix = record_prefix(RECORD_HISTORY);
+	struct store_history *h = s->history = mem_zalloc(sizeof(*h));
+	struct buf bytes = {0};
+	int rc = store_each_record(s, &prefix, load_part, &bytes);
+
+	h->start = s->m.applied.index + 1;
+	h->keeps_large = h->saved.keeps_large != 0;
+	h->has_unsaved = true;
+	if (rc == 0 && h->saved.parts != (bytes.len + PART_BYTES - 1) / PART_BYTES)
+		rc = store_fail(s, RFS_ECORRUPT, "the saved history of key changes is incomplete");
+	if (rc == 0 && h->saved.start != 0 && h->saved.applied == s->m.applied.index)
+		rc = load_events(s, &bytes);
+	buf_free(&bytes);
+	return rc;
+}

@@ -1,0 +1,96 @@
+/* Removes keys, and the directories that vanish with their last key.
+ *
+ * One log entry can remove thousands of keys, and all other clients wait meanwhile. So a directory is
+ * written once for all keys that follow one another in it, and most files become departing files. */
+#include "keys.h"
+
+#include <stdlib.h>
+#include <sys/stat.h>
+#include "../../base/mem.h"
+
+bool store_dir_vanishes(const struct store *s, const struct store_inode *dir)
+{
+	return dir->vanishes_if_empty && dir->parent != STORE_ASIDE &&
+	       s->quotas[dir->quota].root != dir->attr.ino;
+}
+
+void store_removal_begin(struct store_removal *r, uint64_t ending)
+{
+	r->has_dir = false;
+	r->ending = ending;
+	r->departing = NULL;
+	r->removed = r->n_departing = r->cap_departing = 0;
+}
+
+static void save_dir(struct store *s, struct store_removal *r)
+{
+	if (r->has_dir)
+		store_inode_save(s, &r->dir);
+	r->has_dir = false;
+}
+
+void store_removal_end(struct store *s, struct store_removal *r)
+{
+	save_dir(s, r);
+	store_departing_add(s, r->departing, r->n_departing);
+	free(r->departing);
+}
+
+/* A session that goes on must not list a departing file as its own. */
+static bool may_depart(const struct store *s, const struct store_removal *r,
+                       const struct store_inode *n)
+{
+	return s->version >= FS_VERSION_0_2 && r->removed > s->keys_at_once &&
+	       S_ISREG(n->attr.mode) && n->attr.nlink == 1 && n->attr.owner == r->ending;
+}
+
+static uint64_t let_file_depart(struct store *s, struct store_removal *r, struct store_inode *n,
+                                const struct store_name *name)
+{
+	store_report(s, STORE_CHANGE_REMOVE, n, name);
+	store_name_unlink(s, n, name);
+	r->departing =
+	        mem_grow(r->departing, &r->cap_departing, r->n_departing + 1, sizeof(uint64_t));
+	r->departing[r->n_departing++] = n->attr.ino;
+	return n->attr.ino;
+}
+
+static void remove_empty_dirs(struct store *s, struct store_inode *dir)
+{
+	struct store_inode other, *above = &other, *removed;
+	struct store_name_copy name;
+
+	while (dir->entries == 0 && store_dir_vanishes(s, dir) &&
+	       store_names_load(s, dir, &name, 1) == 1 &&
+	       store_inode_load(s, dir->parent, STORE_FAILED, above) == 0) {
+		(void)store_remove_name(s, above, dir, &name.name, 0);
+		removed = dir;
+		dir = above;
+		above = removed;
+	}
+}
+
+uint64_t store_removal_add(struct store *s, struct store_removal *r, struct store_inode *n,
+                           const struct store_name *name)
+{
+	const struct store_slot slot = {
+	        .found = true, .type = n->attr.mode & S_IFMT, .cookie = name->cookie};
+	uint64_t lost;
+
+	if (!r->has_dir || r->dir.attr.ino != name->dir) {
+		save_dir(s, r);
+		r->has_dir = store_inode_load(s, name->dir, STORE_FAILED, &r->dir) == 0;
+	}
+	if (!r->has_dir)
+		return 0;
+	store_keys_report(s, HISTORY_DELETE, n, name);
+	store_dir_remove(s, &r->dir, &slot);
+	r->removed++;
+	lost = may_depart(s, r, n) ? let_file_depart(s, r, n, name)
+	                           : store_drop_name(s, n, name, 0);
+	if (r->dir.entries == 0) {
+		save_dir(s, r);
+		remove_empty_dirs(s, &r->dir);
+	}
+	return lost;
+}

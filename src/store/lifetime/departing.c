@@ -1,0 +1,139 @@
+/* Departing files: files that have lost their only name, but whose own records are not changed yet.
+ *
+ * A log entry that removes thousands of keys must remove all their names, so that nobody sees only
+ * some of the keys. But making each file a lingering file would double the time for which the other
+ * clients wait. So the entry only lists the files in P records, and later TRIM entries do the rest.
+ *
+ * Meanwhile reads get the inode of such a file without its name. A change that reads the inode first
+ * makes it a lingering file, so no operation has to know about departing files. Until then the file
+ * counts for quotas, like the files in a large removed tree (tree.c).
+ *
+ * s->departing contains a copy of all P records. */
+#include "../keys/keys.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <utlist.h>
+#include "../../base/mem.h"
+
+/* The files of one P record, sorted by inode number. */
+struct store_departing {
+	uint64_t index, part; /* the numbers in the record's key */
+	struct store_departing *prev, *next;
+	size_t n;
+	uint64_t inos[];
+};
+
+static int compare_inos(const void *left, const void *right)
+{
+	const uint64_t *a = left, *b = right;
+
+	return (*a > *b) - (*a < *b);
+}
+
+static struct store_departing *add_part(struct store *s, uint64_t index, uint64_t part, size_t n)
+{
+	struct store_departing *d = mem_zalloc(sizeof(*d) + n * sizeof(d->inos[0]));
+
+	d->index = index;
+	d->part = part;
+	d->n = n;
+	DL_APPEND(s->departing, d);
+	return d;
+}
+
+static void remove_first_part(struct store *s)
+{
+	struct store_departing *first = s->departing;
+
+	DL_DELETE(s->departing, first);
+	free(first);
+}
+
+void store_departing_free_all(struct store *s)
+{
+	while (s->departing != NULL)
+		remove_first_part(s);
+}
+
+/* ---- adding ---- */
+
+void store_departing_add(struct store *s, uint64_t *inos, size_t n)
+{
+	if (n == 0 || s->trial) /* a trial reaches files only by their names */
+		return;
+	qsort(inos, n, sizeof(*inos), compare_inos);
+	for (size_t at = 0; at < n; at += RECORD_DEPARTING_MAX) {
+		const struct store_departing *last =
+		        s->departing != NULL ? s->departing->prev : NULL;
+		const uint64_t part =
+		        last != NULL && last->index == s->pos.index ? last->part + 1 : 0;
+		const struct record_key k = record_key(RECORD_DEPARTING, s->pos.index, part);
+		const size_t count = n - at < RECORD_DEPARTING_MAX ? n - at : RECORD_DEPARTING_MAX;
+
+		memcpy(add_part(s, s->pos.index, part, count)->inos, inos + at,
+		       count * sizeof(*inos));
+		store_state_add_numbers(s, &k, inos + at, count * sizeof(*inos));
+	}
+}
+
+/* ---- reading a departing file ---- */
+
+bool store_departing_correct(const struct store *s, struct store_inode *n)
+{
+	const uint64_t ino = n->attr.ino;
+	const struct store_departing *d;
+
+	if (n->attr.nlink != 1 || !S_ISREG(n->attr.mode))
+		return false;
+	DL_FOREACH (s->departing, d) {
+		if (ino < d->inos[0] || ino > d->inos[d->n - 1] ||
+		    bsearch(&ino, d->inos, d->n, sizeof(ino), compare_inos) == NULL)
+			continue;
+		n->parent = n->cookie = n->attr.nlink = 0;
+		return true;
+	}
+	return false;
+}
+
+void store_departing_finish(struct store *s, struct store_inode *n)
+{
+	store_inode_touch(s, n, false);
+	store_linger(s, n);
+}
+
+void store_departing_finish_some(struct store *s)
+{
+	const struct store_departing *d = s->departing;
+	struct store_inode n;
+	struct record_key k;
+
+	if (d == NULL)
+		return;
+	/* Reading an inode finishes it. One that was finished earlier may be freed by now. */
+	for (size_t i = 0; i < d->n; i++)
+		(void)store_inode_load(s, d->inos[i], -1, &n);
+	k = record_key(RECORD_DEPARTING, d->index, d->part);
+	store_state_del(s, &k);
+	remove_first_part(s);
+}
+
+/* ---- at open ---- */
+
+const char *store_departing_load(struct store *s, const struct store_walk *w, void *ctx)
+{
+	const size_t n = w->value.len / sizeof(uint64_t);
+	struct store_departing *d;
+	const char *bad;
+
+	(void)ctx;
+	if (n == 0 || n > RECORD_DEPARTING_MAX)
+		return "wrong length";
+	d = add_part(s, w->key.first, w->key.second, n);
+	bad = record_get_numbers(w->value, d->inos, n * sizeof(d->inos[0]));
+	for (size_t i = 1; bad == NULL && i < n; i++)
+		if (d->inos[i - 1] >= d->inos[i])
+			bad = "the removed files are not sorted";
+	return bad;
+}

@@ -1,0 +1,166 @@
+/* Lingering files: a file that has lost its last name is kept for a while before it is freed.
+ *
+ * On a local file system, a program that has a file open can read it after the file was removed or
+ * replaced. Here the program may run on another host, and the store does not know which files the
+ * mounts use. So it keeps every such file, also a symbolic link or a special file, until the leader
+ * frees it with FS_OP_FREE (replica/lingering.h).
+ *
+ * With protocol version 1, only regular files linger, and applying any command frees the oldest
+ * ones: those that are too old by the time in the command, and some if there are too many.
+ *
+ * The files are in a queue, the oldest first. store_open() builds it from the L records. */
+#include "../keys/keys.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <utlist.h>
+#include "../../base/check.h"
+#include "../../base/mem.h"
+
+struct store_lingering {
+	/* Index of the log entry that made this a lingering file, and a number within the entry.
+	 * Both are in the record's key, so the files keep their order after a restart. */
+	uint64_t index, ordinal;
+	struct record_linger r;
+	struct store_lingering *prev, *next;
+	UT_hash_handle hh;
+};
+
+static void enqueue_lingering(struct store *s, const struct store_lingering *l)
+{
+	struct store_lingering *copy = mem_dup(l, sizeof(*l));
+
+	DL_APPEND(s->lingering, copy);
+	HASH_ADD(hh, s->lingering_by_ino, r.ino, sizeof(copy->r.ino), copy);
+	s->n_lingering++;
+	s->lingering_bytes += l->r.bytes;
+}
+
+static void remove_lingering(struct store *s, struct store_lingering *l)
+{
+	DL_DELETE(s->lingering, l);
+	HASH_DELETE(hh, s->lingering_by_ino, l);
+	s->n_lingering--;
+	s->lingering_bytes -= l->r.bytes;
+	free(l);
+}
+
+void store_linger(struct store *s, struct store_inode *n)
+{
+	const struct store_lingering *last = s->lingering != NULL ? s->lingering->prev : NULL;
+	struct store_lingering l = {
+	        .index = s->pos.index,
+	        .ordinal = last != NULL && last->index == s->pos.index ? last->ordinal + 1 : 0,
+	        .r = {.ino = n->attr.ino,
+	              .since_ns = s->now_ns,
+	              .bytes = S_ISREG(n->attr.mode) ? n->attr.size : 0},
+	};
+	struct record_key k = record_key(RECORD_LINGER, l.index, l.ordinal);
+
+	rfs_check(n->attr.nlink == 0);
+	if (!S_ISREG(n->attr.mode) && s->version < FS_VERSION_0_2) {
+		store_inode_free(s, n);
+		return;
+	}
+	/* A lingering file does not count for quotas or in store_get_counts(). */
+	store_quota_count(s, n->quota, -1, -(int64_t)l.r.bytes);
+	n->quota = 0;
+	store_owner_set(s, n, 0);
+	store_ttl_set(s, n, 0);
+	store_inode_save(s, n);
+	store_state_add_numbers(s, &k, &l.r, sizeof(l.r));
+	enqueue_lingering(s, &l);
+}
+
+static void free_lingering(struct store *s, struct store_lingering *l)
+{
+	struct record_key k = record_key(RECORD_LINGER, l->index, l->ordinal);
+	struct store_inode n;
+
+	if (store_inode_load(s, l->r.ino, STORE_FAILED, &n) != 0)
+		return;
+	if (n.attr.nlink != 0)
+		store_fail_record(s, record_key_bytes(&k), "its inode has a name");
+	/* store_inode_free() subtracts the file from the numbers of inodes and bytes in use, but
+	 * store_linger() has already done that. So first add the size that it had then. */
+	store_quota_count(s, 0, 1, (int64_t)l->r.bytes);
+	remove_lingering(s, l);
+	store_inode_free(s, &n);
+	store_state_del(s, &k);
+}
+
+int store_op_free(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	struct reader r = reader_of(op->linger.inos, op->linger.inos_len);
+	struct store_lingering *l;
+
+	(void)res;
+	if (s->session != 0 || reader_left(&r) % 8 != 0 || reader_left(&r) / 8 > FS_FREE_MAX)
+		return -EINVAL;
+	while (reader_left(&r) > 0 && s->fail.code == 0) {
+		uint64_t ino = reader_u64(&r);
+
+		HASH_FIND(hh, s->lingering_by_ino, &ino, sizeof(ino), l);
+		if (l != NULL)
+			free_lingering(s, l);
+	}
+	return store_status(s);
+}
+
+uint64_t store_each_lingering(const struct store *s, uint64_t after, uint64_t most,
+                              store_lingering_fn *each, void *ctx)
+{
+	const struct store_lingering *l = s->lingering;
+
+	if (l == NULL || l->prev->index <= after)
+		return s->m.applied.index;
+	if (l->index <= after) /* search from the end, because most callers want only the newest */
+		for (l = l->prev; l->prev->index > after;)
+			l = l->prev;
+	for (uint64_t n = 0; l != NULL; l = l->next, n++) {
+		if (n >= most && l->prev->index != l->index)
+			return l->index - 1;
+		each(ctx, l->r.ino, l->index, l->r.bytes);
+	}
+	return s->m.applied.index;
+}
+
+bool store_linger_is_due(const struct store *s, int64_t now_ns, uint64_t age_ns)
+{
+	int64_t since_ns = s->lingering != NULL ? s->lingering->r.since_ns : INT64_MAX;
+
+	if (s->version >= FS_VERSION_0_2)
+		return false;
+	return s->n_lingering > STORE_LINGER_INODES_MAX ||
+	       s->lingering_bytes > STORE_LINGER_BYTES_MAX ||
+	       (now_ns > since_ns && (uint64_t)now_ns - (uint64_t)since_ns >= age_ns);
+}
+
+void store_linger_trim(struct store *s, uint64_t age_ns, unsigned most)
+{
+	for (; most > 0 && store_linger_is_due(s, s->now_ns, age_ns) && s->fail.code == 0; most--)
+		free_lingering(s, s->lingering);
+}
+
+void store_linger_undo(struct store *s, uint64_t n)
+{
+	while (s->n_lingering > n)
+		remove_lingering(s, s->lingering->prev);
+}
+
+uint64_t store_lingering(const struct store *s)
+{
+	return s->n_lingering;
+}
+
+const char *store_linger_load(struct store *s, const struct store_walk *w, void *ctx)
+{
+	struct store_lingering l = {.index = w->key.first, .ordinal = w->key.second};
+	const char *bad = record_get_numbers(w->value, &l.r, sizeof(l.r));
+
+	(void)ctx;
+	if (bad == NULL)
+		enqueue_lingering(s, &l);
+	return bad;
+}

@@ -1,0 +1,95 @@
+/* Epochs: `raftctl restore` and `raftctl recover` continue from a state that the old cluster may
+ * have left long ago. Clients can still know inode numbers, session ids, lock tokens and versions
+ * from that lost time. So a new epoch skips these numbers.
+ *
+ * The number of the epoch is stored as the content number of the root directory. That field has no
+ * other use, and nodes of every protocol version keep it and pass it on in snapshots. */
+#include "../keys/keys.h"
+
+/* A date outside these years is certainly wrong. The end keeps all numbers below 2^53, so that
+ * programs that read JSON numbers as doubles get them exactly. */
+#define DATE_US_MIN 1700000000000000ull /* 2023 */
+#define DATE_US_END 7000000000000000ull /* 2191 */
+#define GAP_MIN     (1ull << 40)
+
+uint64_t store_epoch(struct store *s)
+{
+	struct store_inode root;
+
+	if (s->root_content == 0 && store_inode_load(s, FS_ROOT_INO, STORE_FAILED, &root) == 0)
+		s->root_content = root.content;
+	return s->root_content > FS_ROOT_INO ? s->root_content : 0;
+}
+
+uint64_t store_choose_epoch(const struct store *s, uint64_t date_ns, uint64_t random)
+{
+	uint64_t used = s->m.applied.index > s->m.next_ino ? s->m.applied.index : s->m.next_ino;
+	uint64_t date_us = date_ns / 1000;
+
+	if (date_us > used && date_us >= DATE_US_MIN && date_us < DATE_US_END)
+		return date_us;
+	return used + GAP_MIN + random % GAP_MIN;
+}
+
+static struct raft_pos next_pos(const struct store *s)
+{
+	return (struct raft_pos){s->m.applied.index + 1, s->m.applied.term};
+}
+
+static int skip_numbers(struct store *s, struct raft_pos start, struct rfs_err *err)
+{
+	struct store_inode root;
+	int rc;
+
+	s->m.applied.index = start.index - 1;
+	rc = store_begin(s, start, err);
+	if (rc != 0)
+		return rc;
+	s->m.next_ino = start.index + 1;
+	if (store_inode_load(s, FS_ROOT_INO, STORE_FAILED, &root) == 0) {
+		s->root_content = root.content = start.index;
+		store_inode_save(s, &root);
+	}
+	return store_end(s, err);
+}
+
+struct ending {
+	struct store *s;
+	uint64_t date_ns;
+};
+
+static void apply_own(struct store *s, const struct fs_op *op, uint64_t date_ns)
+{
+	const struct store_cmd cmd = {.time_ns = date_ns, .op = op};
+	struct fs_result ignored;
+
+	(void)store_apply(s, next_pos(s), &cmd, &ignored, NULL); /* s->fail keeps an error */
+}
+
+/* The session's files stay for one more timeout, so that their owner can register again. */
+static void end_old_session(void *ctx, uint64_t id, uint64_t timeout_ms)
+{
+	const struct ending *e = ctx;
+
+	(void)timeout_ms;
+	if (store_session_has_client(e->s, id))
+		apply_own(e->s, &(struct fs_op){FS_OP_SESSION_EXPIRE, FS_F_OWNED, .session = id},
+		          e->date_ns);
+}
+
+int store_begin_epoch(struct store *s, struct raft_pos start, const void *conf, size_t len,
+                      uint64_t date_ns, struct rfs_err *err)
+{
+	int rc = skip_numbers(s, start, err);
+
+	if (rc != 0)
+		return rc;
+	store_each_session(s, end_old_session, &(struct ending){s, date_ns});
+	rc = store_set_membership(s, next_pos(s), conf, len, err);
+	if (rc != 0)
+		return rc;
+	s->m.installed = s->m.applied;
+	/* A watch must learn that it has missed changes, so the history begins anew. */
+	store_history_free(s);
+	return store_history_load(s) == 0 ? 0 : store_give_failure(s, err);
+}

@@ -1,0 +1,332 @@
+/* Caches the paths of directories, so that the cost of a change does not grow with its depth.
+ *
+ * Each cached directory has its own name and points to its parent, so the store reads each directory
+ * once, however many paths lead through it. Only one path exists as text: the current path, which was
+ * used last. The next path usually begins like it, and only the remainder is built or searched.
+ *
+ * The results do not depend on what is cached, because all nodes must get the same. */
+#include "../keys/keys.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include "../../base/mem.h"
+
+#define DIRS_KEPT 16384u /* between two operations */
+/* Listing this many names takes about as long as the searches for one name in the database. */
+#define LISTED_PER_SEARCH 16u
+#define DEPTH_MAX         (FS_PATH_BYTES_MAX / 2)
+
+enum place {
+	PLACE_UNKNOWN,
+	PLACE_HAS_PATH,
+	PLACE_TOO_DEEP, /* its path has more than FS_PATH_BYTES_MAX bytes */
+	PLACE_REMOVED,
+};
+
+struct cached_dir {
+	uint64_t ino;
+	uint64_t parent_ino;       /* 0: the directory has no name */
+	struct cached_dir *parent; /* NULL: not searched yet */
+	struct cached_dir *child;  /* through which find_place() has reached this directory */
+	enum place place;
+	uint32_t depth, path_len; /* PLACE_HAS_PATH; the length includes a slash after each name */
+	uint64_t path_since, name_since;
+	raft_index removed_in; /* this log entry has removed `removed` names from the directory */
+	uint64_t removed;
+	uint64_t misses_before; /* of the engine, at the first of these removals */
+	enum { HASHES_UNKNOWN, HASHES_DIFFER, HASHES_COLLIDE } hashes;
+	UT_hash_handle hh;
+	uint32_t name_len;
+	char name[];
+};
+
+struct store_dir_paths {
+	struct cached_dir *by_ino;
+	/* The current path: its directories by their depth, from the root on, and its text. */
+	struct cached_dir *current[DEPTH_MAX + 1];
+	uint32_t depth;
+	char text[FS_PATH_BYTES_MAX];
+};
+
+static uint64_t later(uint64_t a, uint64_t b)
+{
+	return a > b ? a : b;
+}
+
+/* ---- the table ---- */
+
+static struct store_dir_paths *paths_of(struct store *s)
+{
+	if (s->dir_paths == NULL) {
+		struct cached_dir *root = mem_zalloc(sizeof(*root));
+
+		root->ino = FS_ROOT_INO;
+		root->place = PLACE_HAS_PATH;
+		s->dir_paths = mem_zalloc(sizeof(*s->dir_paths));
+		s->dir_paths->current[0] = root;
+	}
+	return s->dir_paths;
+}
+
+static struct cached_dir *find_dir(const struct store_dir_paths *all, uint64_t ino)
+{
+	struct cached_dir *dir = all->current[0];
+
+	if (ino != FS_ROOT_INO)
+		HASH_FIND(hh, all->by_ino, &ino, sizeof(ino), dir);
+	return dir;
+}
+
+static struct cached_dir *add_dir(struct store_dir_paths *all, uint64_t ino,
+                                  const struct store_name *name)
+{
+	struct cached_dir *dir = mem_alloc(sizeof(*dir) + name->text.len);
+
+	*dir = (struct cached_dir){.ino = ino,
+	                           .parent_ino = name->dir,
+	                           .name_since = name->since,
+	                           .name_len = name->text.len};
+	memcpy(dir->name, name->text.p, name->text.len);
+	HASH_ADD(hh, all->by_ino, ino, sizeof(dir->ino), dir);
+	return dir;
+}
+
+static struct cached_dir *load_dir(struct store *s, uint64_t ino)
+{
+	struct cached_dir *dir = find_dir(paths_of(s), ino);
+	struct store_name_copy copy;
+	struct store_inode n;
+
+	if (dir != NULL)
+		return dir;
+	if (ino == STORE_ASIDE || store_inode_load(s, ino, STORE_FAILED, &n) != 0 ||
+	    store_names_load(s, &n, &copy, 1) == 0)
+		copy.name = (struct store_name){.text = FS_STR("")};
+	return add_dir(s->dir_paths, ino, &copy.name);
+}
+
+static struct cached_dir *load_parent(struct store *s, struct cached_dir *dir)
+{
+	if (dir->parent == NULL)
+		dir->parent = load_dir(s, dir->parent_ino);
+	return dir->parent;
+}
+
+void store_paths_forget(struct store *s)
+{
+	struct store_dir_paths *all = s->dir_paths;
+	struct cached_dir *dir;
+
+	if (all == NULL)
+		return;
+	dir = all->by_ino;
+	HASH_CLEAR(hh, all->by_ino);
+	while (dir != NULL) {
+		struct cached_dir *next = dir->hh.next;
+
+		free(dir);
+		dir = next;
+	}
+	all->depth = 0;
+	all->current[0]->hashes = HASHES_UNKNOWN;
+}
+
+void store_paths_trim(struct store *s)
+{
+	if (s->dir_paths != NULL && HASH_COUNT(s->dir_paths->by_ino) > DIRS_KEPT)
+		store_paths_forget(s);
+}
+
+void store_paths_free(struct store *s)
+{
+	store_paths_forget(s);
+	if (s->dir_paths != NULL)
+		free(s->dir_paths->current[0]);
+	free(s->dir_paths);
+	s->dir_paths = NULL;
+}
+
+/* ---- the place of a directory ---- */
+
+static void place_below(struct cached_dir *dir, struct cached_dir *parent)
+{
+	dir->place = PLACE_HAS_PATH;
+	dir->parent = parent;
+	dir->depth = parent->depth + 1;
+	dir->path_len = parent->path_len + dir->name_len + 1;
+	dir->path_since = later(parent->path_since, dir->name_since);
+}
+
+/* Go up to a directory whose path is known, but not further than the longest path. If `dir` has no
+ * path, its path_since is that of the names on this way. */
+static void find_place(struct store *s, struct cached_dir *dir)
+{
+	struct cached_dir *at = dir;
+	uint32_t len = 0;
+
+	while (at->place != PLACE_HAS_PATH || at->path_len + len > FS_PATH_BYTES_MAX) {
+		len += at->name_len + 1;
+		if (at->parent_ino == 0 || len > FS_PATH_BYTES_MAX) {
+			dir->place = at->parent_ino == 0 ? PLACE_REMOVED : PLACE_TOO_DEEP;
+			return;
+		}
+		dir->path_since = later(dir->path_since, at->name_since);
+		load_parent(s, at)->child = at;
+		at = at->parent;
+		s->path_steps++;
+	}
+	for (; at != dir; at = at->child)
+		place_below(at->child, at);
+}
+
+bool store_paths_is_removed(struct store *s, uint64_t ino)
+{
+	struct cached_dir *dir = load_dir(s, ino);
+
+	if (dir->place == PLACE_UNKNOWN)
+		find_place(s, dir);
+	for (; dir->place != PLACE_HAS_PATH && dir->parent_ino != 0; s->path_steps++)
+		dir = load_parent(s, dir);
+	return dir->place != PLACE_HAS_PATH;
+}
+
+/* ---- the current path ---- */
+
+static bool is_current(const struct store_dir_paths *all, const struct cached_dir *dir)
+{
+	return dir->place == PLACE_HAS_PATH && dir->depth <= all->depth &&
+	       all->current[dir->depth] == dir;
+}
+
+/* Make the current path begin with the path of `dir`, which has one. */
+static void make_current(struct store *s, struct cached_dir *dir)
+{
+	struct store_dir_paths *all = s->dir_paths;
+
+	if (is_current(all, dir))
+		return;
+	for (struct cached_dir *at = dir; !is_current(all, at); at = at->parent) {
+		all->current[at->depth] = at;
+		memcpy(all->text + at->parent->path_len, at->name, at->name_len);
+		all->text[at->path_len - 1] = '/';
+		s->path_steps++;
+	}
+	all->depth = dir->depth;
+}
+
+/* Inode numbers are not used again, so the directory may stay in the table. */
+void store_paths_remove_dir(struct store *s, uint64_t ino)
+{
+	const struct cached_dir *dir = find_dir(paths_of(s), ino);
+
+	if (dir != NULL && is_current(s->dir_paths, dir))
+		s->dir_paths->depth = dir->depth - 1;
+}
+
+/* ---- from a name to its path ---- */
+
+bool store_path_of(struct store *s, const struct store_name *name, struct store_full_path *path)
+{
+	struct cached_dir *dir = load_dir(s, name->dir);
+
+	if (dir->place == PLACE_UNKNOWN)
+		find_place(s, dir);
+	path->text = (struct fs_str){path->bytes, 0};
+	path->since = later(name->since, dir->path_since);
+	if (dir->place != PLACE_HAS_PATH || dir->path_len + name->text.len > sizeof(path->bytes))
+		return dir->place != PLACE_REMOVED;
+	make_current(s, dir);
+	memcpy(path->bytes, s->dir_paths->text, dir->path_len);
+	memcpy(path->bytes + dir->path_len, name->text.p, name->text.len);
+	path->text.len = dir->path_len + name->text.len;
+	s->path_bytes += path->text.len;
+	return true;
+}
+
+void store_path_append(struct store_full_path *path, struct fs_str name)
+{
+	if (path->text.len == 0 || path->text.len + name.len >= sizeof(path->bytes)) {
+		path->text.len = 0;
+		return;
+	}
+	path->bytes[path->text.len++] = '/';
+	memcpy(path->bytes + path->text.len, name.p, name.len);
+	path->text.len += name.len;
+}
+
+/* ---- from a path to its directories ---- */
+
+struct store_path store_paths_skip_known(struct store *s, struct fs_str path)
+{
+	const struct store_dir_paths *all = paths_of(s);
+	const uint32_t slash = path.len > 0 && path.p[0] == '/';
+	uint32_t low = 0, high = all->depth;
+	const struct cached_dir *dir;
+
+	while (low < high) {
+		const uint32_t middle = high - (high - low) / 2,
+		               len = all->current[middle]->path_len;
+
+		if (slash + len <= path.len && memcmp(path.p + slash, all->text, len) == 0)
+			low = middle;
+		else
+			high = middle - 1;
+	}
+	dir = all->current[low];
+	if (low > 0)
+		path = (struct fs_str){path.p + slash + dir->path_len - 1,
+		                       path.len - slash - dir->path_len + 1};
+	return (struct store_path){.dir = dir->ino, .rest = path, .since = dir->path_since};
+}
+
+void store_paths_enter(struct store *s, const struct store_path *p)
+{
+	const struct store_name name = store_name_at(p->dir, &p->slot, p->name);
+	struct cached_dir *dir = find_dir(s->dir_paths, p->slot.ino);
+
+	if (dir == NULL)
+		dir = add_dir(s->dir_paths, p->slot.ino, &name);
+	if (dir->place == PLACE_UNKNOWN)
+		find_place(s, dir);
+	if (dir->place == PLACE_HAS_PATH)
+		make_current(s, dir);
+}
+
+/* ---- names with the same hash ---- */
+
+static bool has_collision(struct store *s, uint64_t dir)
+{
+	const struct record_key prefix = record_prefix_of(RECORD_DENTRY, dir);
+	struct store_walk w;
+	int rc;
+
+	store_walk_open(s, &w, &prefix, NULL);
+	do
+		rc = store_walk_next(s, &w);
+	while (rc > 0 && w.key.second % STORE_DENTRY_ORDINALS == 0);
+	store_walk_close(&w);
+	return rc != 0;
+}
+
+/* The removal of a name must search for another one with the same hash, which hardly ever exists.
+ * When these searches of one log entry have cost as much as a listing, list the directory instead. */
+bool store_paths_may_collide(struct store *s, const struct store_inode *dir)
+{
+	struct cached_dir *cached = find_dir(paths_of(s), dir->attr.ino);
+
+	if (dir->entries == 0 || cached == NULL)
+		return dir->entries != 0;
+	if (cached->removed_in != s->pos.index) {
+		cached->removed_in = s->pos.index;
+		cached->removed = 0;
+		cached->misses_before = s->e->misses;
+	}
+	if (cached->hashes == HASHES_UNKNOWN && ++cached->removed >= LISTED_PER_SEARCH &&
+	    cached->removed * LISTED_PER_SEARCH >= dir->entries) {
+		/* Each search is one miss. If there were many more, the names are not in memory. */
+		if (s->e->misses - cached->misses_before > cached->removed * 3 / 2)
+			store_read_ahead_names(s, dir);
+		cached->hashes = has_collision(s, dir->attr.ino) ? HASHES_COLLIDE : HASHES_DIFFER;
+	}
+	return cached->hashes != HASHES_DIFFER;
+}

@@ -1,0 +1,125 @@
+/* Finds the names of an inode. The inode says where its oldest name is. Each further name
+ * (a hard link) has an N record. */
+#include "../keys/keys.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include "../../base/mem.h"
+
+/* ---- names ---- */
+
+void store_name_link(struct store *s, struct store_inode *n, const struct store_name *name)
+{
+	const struct record_key k = record_key(RECORD_NAME, n->attr.ino, name->since);
+	const struct record_name r = {name->dir, name->cookie};
+
+	if (n->parent != 0) {
+		store_state_put_numbers(s, &k, &r, sizeof(r));
+		return;
+	}
+	n->parent = name->dir;
+	n->cookie = name->cookie;
+}
+
+static bool load_name(struct store *s, struct record_name r, struct store_name_copy *copy)
+{
+	struct record_dentry d;
+
+	if (store_dir_get(s, r.dir, r.cookie, &d) != 1 || d.ino == 0) {
+		store_fail(s, RFS_ECORRUPT,
+		           "an inode refers to a name in directory %llu that is missing",
+		           (unsigned long long)r.dir);
+		return false;
+	}
+	memcpy(copy->text, d.name.p, d.name.len);
+	copy->name = (struct store_name){r.dir, r.cookie, d.since, {copy->text, d.name.len}};
+	return true;
+}
+
+/* Read the name of the file `ino` that was created next after log index `since`. It must exist. */
+static bool load_next_name(struct store *s, uint64_t ino, uint64_t since,
+                           struct store_name_copy *copy)
+{
+	const struct record_key prefix = record_prefix_of(RECORD_NAME, ino),
+	                        from = record_key(RECORD_NAME, ino, since + 1);
+	struct record_name r = {0};
+	struct store_walk w;
+
+	store_walk_open(s, &w, &prefix, &from);
+	if (store_walk_next(s, &w) != 1 || record_get_numbers(w.value, &r, sizeof(r)) != NULL)
+		store_fail(s, RFS_ECORRUPT, "inode %llu has more links than names",
+		           (unsigned long long)ino);
+	store_walk_close(&w);
+	return load_name(s, r, copy);
+}
+
+static bool has_several_names(const struct store_inode *n)
+{
+	return !S_ISDIR(n->attr.mode) && n->attr.nlink > 1;
+}
+
+static void delete_name_record(struct store *s, uint64_t ino, const struct store_name *name)
+{
+	const struct record_key k = record_key(RECORD_NAME, ino, name->since);
+
+	store_state_del(s, &k);
+}
+
+void store_name_unlink(struct store *s, struct store_inode *n, const struct store_name *name)
+{
+	struct store_name_copy next;
+
+	if (n->parent != name->dir || n->cookie != name->cookie) {
+		delete_name_record(s, n->attr.ino, name);
+		return;
+	}
+	n->parent = n->cookie = 0;
+	if (S_ISDIR(n->attr.mode))
+		store_paths_forget(s);
+	if (has_several_names(n) && load_next_name(s, n->attr.ino, name->since, &next)) {
+		delete_name_record(s, n->attr.ino, &next.name);
+		store_name_link(s, n, &next.name);
+	}
+}
+
+unsigned store_names_load(struct store *s, const struct store_inode *n,
+                          struct store_name_copy *names, unsigned most)
+{
+	unsigned i = 1;
+
+	if (n->parent == 0 || n->attr.ino == FS_ROOT_INO ||
+	    !load_name(s, (struct record_name){n->parent, n->cookie}, &names[0]))
+		return 0;
+	while (has_several_names(n) && i < most && i < n->attr.nlink &&
+	       load_next_name(s, n->attr.ino, names[i - 1].name.since, &names[i]))
+		i++;
+	return i;
+}
+
+/* ---- events for opts.on_change ---- */
+
+void store_emit(struct store *s, const struct store_inode *n, struct store_change c)
+{
+	if (s->opts.on_change == NULL || s->trial)
+		return;
+	c.index = c.version = s->pos.index;
+	c.session = s->removes_owned ? 0 : s->session;
+	c.ino = n->attr.ino;
+	c.mode = n->attr.mode;
+	c.owner = n->attr.owner;
+	s->opts.on_change(s->opts.ctx, &c);
+}
+
+void store_report(struct store *s, enum store_change_kind kind, const struct store_inode *n,
+                  const struct store_name *name)
+{
+	struct store_name_copy oldest;
+	struct store_full_path path;
+
+	if (name == NULL && store_names_load(s, n, &oldest, 1) == 1)
+		name = &oldest.name;
+	if (name != NULL && store_path_of(s, name, &path))
+		store_emit(s, n,
+		           (struct store_change){
+		                   .kind = kind, .parent = name->dir, .path = path.text});
+}

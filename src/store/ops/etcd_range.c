@@ -1,0 +1,205 @@
+/* The steps RANGE and COMPARE of etcd's API, and the keys of a lease. */
+#include "../keys/keys.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include "../../base/mem.h"
+
+/* Read a key whose value, if it is needed, must fit into `room` bytes. */
+static int load_key(struct store *s, struct store_request *rq, const struct store_found *f,
+                    bool with_value, uint64_t room, struct etcd_key *key)
+{
+	uint64_t size;
+	int rc = store_found_load(s, &rq->search, f, with_value ? room : 0, key, &size);
+
+	return rc == 0 && with_value && size > room ? -EMSGSIZE : rc;
+}
+
+int store_etcd_answer(struct store *s, struct store_request *rq, const struct etcd_result *result,
+                      bool with_values)
+{
+	struct etcd_key key;
+
+	etcd_result_put(&s->out, result);
+	for (size_t i = 0; i < result->n_keys && s->out.len <= rq->bytes_max; i++) {
+		int rc = load_key(s, rq, &rq->search.keys.at[i], with_values,
+		                  rq->bytes_max - s->out.len, &key);
+
+		if (rc != 0)
+			return rc;
+		etcd_key_put(&s->out, &key);
+	}
+	return s->out.len <= rq->bytes_max ? 0 : -EMSGSIZE;
+}
+
+static int compare_numbers(uint64_t a, uint64_t b)
+{
+	return ((int64_t)a > (int64_t)b) - ((int64_t)a < (int64_t)b);
+}
+
+static int compare_keys(const struct etcd_key *a, const struct etcd_key *b, enum etcd_target by)
+{
+	switch (by) {
+	case ETCD_VERSION: return compare_numbers(a->version, b->version);
+	case ETCD_CREATE: return compare_numbers(a->create_revision, b->create_revision);
+	case ETCD_MOD: return compare_numbers(a->mod_revision, b->mod_revision);
+	case ETCD_LEASE: return compare_numbers(a->lease, b->lease);
+	case ETCD_VALUE: return fs_str_cmp(a->value, b->value);
+	case ETCD_KEY: break;
+	}
+	return fs_str_cmp(a->path, b->path);
+}
+
+/* ---- RANGE ---- */
+
+struct sorted_key {
+	struct store_found found;
+	struct etcd_key key; /* owns its value */
+};
+
+static int compare_sorted(const void *left, const void *right, void *ctx)
+{
+	const struct sorted_key *a = left, *b = right;
+	const struct etcd_step *step = ctx;
+	int order = step->descending ? compare_keys(&b->key, &a->key, step->target)
+	                             : compare_keys(&a->key, &b->key, step->target);
+
+	return order != 0 ? order : compare_keys(&a->key, &b->key, ETCD_KEY);
+}
+
+static bool is_within(uint64_t revision, int64_t min, int64_t max)
+{
+	return (int64_t)revision >= min && (max <= 0 || (int64_t)revision <= max);
+}
+
+/* Read all keys that were found, drop those that the step does not want, and sort the others. */
+static int filter_and_sort(struct store *s, struct store_request *rq, struct etcd_step step)
+{
+	struct store_found_list *found = &rq->search.keys;
+	struct sorted_key *keys = NULL;
+	size_t n = 0, cap = 0, room = rq->bytes_max;
+	struct etcd_key key;
+	int rc = 0;
+
+	for (size_t i = 0; rc == 0 && i < found->n; i++) {
+		rc = load_key(s, rq, &found->at[i], step.target == ETCD_VALUE, room, &key);
+		if (rc != 0 || !is_within(key.mod_revision, step.mod_min, step.mod_max) ||
+		    !is_within(key.create_revision, step.create_min, step.create_max))
+			continue;
+		room -= key.value.len;
+		key.value.p = key.value.len > 0 ? mem_dup(key.value.p, key.value.len) : NULL;
+		keys = mem_grow(keys, &cap, n + 1, sizeof(*keys));
+		keys[n++] = (struct sorted_key){found->at[i], key};
+	}
+	if (rc == 0 && n > 1)
+		qsort_r(keys, n, sizeof(*keys), compare_sorted, &step);
+	for (found->n = 0; found->n < n; found->n++) {
+		found->at[found->n] = keys[found->n].found;
+		free((void *)keys[found->n].key.value.p);
+	}
+	free(keys);
+	return rc;
+}
+
+static bool needs_only_paths(const struct etcd_step *step)
+{
+	return step->target == ETCD_KEY && !step->descending && step->mod_min <= 0 &&
+	       step->mod_max <= 0 && step->create_min <= 0 && step->create_max <= 0;
+}
+
+int store_etcd_range(struct store *s, struct store_request *rq, const struct etcd_step *step)
+{
+	struct store_found_list *keys = &rq->search.keys;
+	struct etcd_result result = {0};
+	int rc;
+
+	if (step->revision > 0 && (uint64_t)step->revision != s->m.applied.index)
+		return (uint64_t)step->revision < s->m.applied.index ? -ESTALE : -ERANGE;
+	if ((rc = store_search_range(s, &rq->search, &step->range)) != 0)
+		return rc;
+	result.count = keys->n;
+	if (step->count_only)
+		keys->n = 0;
+	else if (needs_only_paths(step))
+		store_search_sort(&rq->search);
+	else if ((rc = filter_and_sort(s, rq, *step)) != 0)
+		return rc;
+	result.more = step->limit > 0 && (uint64_t)step->limit < keys->n;
+	result.n_keys = result.more ? (uint32_t)step->limit : (uint32_t)keys->n;
+	return store_etcd_answer(s, rq, &result, !step->keys_only);
+}
+
+/* ---- COMPARE ---- */
+
+static bool relation_holds(const struct etcd_step *step, const struct etcd_key *key)
+{
+	const uint64_t number = (uint64_t)step->number;
+	const struct etcd_key expected = {step->value, step->value, number, number, number, number};
+	int order = compare_keys(key, &expected, step->target);
+
+	switch (step->relation) {
+	case ETCD_GREATER: return order > 0;
+	case ETCD_LESS: return order < 0;
+	case ETCD_NOT_EQUAL: return order != 0;
+	case ETCD_EQUAL: break;
+	}
+	return order == 0;
+}
+
+int store_etcd_compare(struct store *s, struct store_request *rq, const struct etcd_step *step)
+{
+	uint64_t value_bytes = step->target == ETCD_VALUE ? step->value.len + 1u : 0, size;
+	struct store_search *q = &rq->search;
+	struct etcd_key key = {0};
+	int rc = store_search_range(s, q, &step->range);
+
+	/* For a missing key, version, revisions and lease compare as 0, and every comparison of the
+	 * value is false. */
+	if (rc == 0 && q->keys.n == 0)
+		return step->target != ETCD_VALUE && relation_holds(step, &key);
+	for (size_t i = 0; rc == 0 && i < q->keys.n; i++) {
+		rc = store_found_load(s, q, &q->keys.at[i], value_bytes, &key, &size);
+		if (rc == 0 && !relation_holds(step, &key))
+			return 0;
+	}
+	return rc == 0 ? 1 : rc;
+}
+
+/* ---- the keys of a lease ---- */
+
+static bool put_lease_keys(struct store *s, struct store_inode *n, void *ctx)
+{
+	struct store_name_copy names[FS_VANISHING_NAMES_MAX];
+	unsigned n_names = store_names_load(s, n, names, FS_VANISHING_NAMES_MAX);
+	struct store_full_path path;
+	struct buf *text = ctx;
+
+	for (unsigned i = 0; i < n_names; i++) {
+		if (!store_path_of(s, &names[i].name, &path) || path.text.len == 0)
+			continue;
+		buf_clear(text);
+		buf_put(text, "/", n->put_with_slash ? 1 : 0);
+		buf_put(text, path.text.p, path.text.len);
+		etcd_key_put(&s->out, &(struct etcd_key){.path = {(const char *)text->data,
+		                                                  (uint32_t)text->len}});
+	}
+	return s->out.len <= ETCD_RESULT_BYTES_MAX;
+}
+
+int store_op_etcd_lease(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	uint64_t session = store_session_of_lease(s, op->lease.id);
+
+	/* The session of a mount can be examined, but only the mount keeps it alive. */
+	if (session == 0 && op->kind == FS_OP_ETCD_LEASE &&
+	    store_session_has_client(s, op->lease.id - ETCD_SESSION_LEASES))
+		session = op->lease.id - ETCD_SESSION_LEASES;
+	if (session == 0)
+		return -ESRCH;
+	/* The leader replaces the session id by the remaining time of the lease. */
+	res->value = session;
+	buf_put_u64(&s->out, store_session_timeout_ms(s, session));
+	if ((op->flags & FS_F_NAMES) != 0)
+		store_each_owned(s, session, put_lease_keys, &s->value);
+	return s->out.len <= ETCD_RESULT_BYTES_MAX ? 0 : -EMSGSIZE;
+}

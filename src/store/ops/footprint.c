@@ -1,0 +1,357 @@
+/* Finds out which cached answers a change can alter, before the change is made. */
+#include "../footprint.h"
+
+#include <sys/stat.h>
+#include "../../base/mem.h"
+#include "../../model/txn.h"
+#include "../keys/keys.h"
+
+/* A change with a larger footprint touches OBJECT_ALL instead. */
+#define ITEMS_MAX 8192u
+
+void footprint_add(struct footprint *f, uint64_t object, enum footprint_use use)
+{
+	f->items = mem_grow(f->items, &f->cap, f->n + 1, sizeof(*f->items));
+	f->items[f->n++] = (struct footprint_item){object, use};
+}
+
+static void touch_inode(struct footprint *f, uint64_t ino)
+{
+	footprint_add(f, object_of_inode(ino), FOOTPRINT_TOUCHES);
+}
+
+/* A new or removed name also changes the listing and the times of its directory. */
+static void touch_name(struct footprint *f, uint64_t dir, struct fs_str name)
+{
+	touch_inode(f, dir);
+	footprint_add(f, object_of_name(dir, name), FOOTPRINT_TOUCHES);
+}
+
+static bool resolve_name(struct store *s, struct footprint *f, uint64_t dir, struct fs_str name,
+                         struct store_slot *slot)
+{
+	footprint_add(f, object_of_name(dir, name), FOOTPRINT_DEPENDS);
+	return fs_name_check(name) == 0 && store_dir_lookup(s, dir, name, slot) == 0 && slot->found;
+}
+
+/* A name is removed, replaced or moved. That also changes the inode that has it now. */
+static void touch_entry(struct store *s, struct footprint *f, uint64_t dir, struct fs_str name)
+{
+	struct store_slot slot;
+
+	touch_name(f, dir, name);
+	if (resolve_name(s, f, dir, name, &slot))
+		touch_inode(f, slot.ino);
+}
+
+static void touch_tree(struct store *s, struct footprint *f, uint64_t dir)
+{
+	struct record_key prefix = record_prefix_of(RECORD_DENTRY, dir);
+	struct record_dentry d;
+	struct store_walk w;
+
+	footprint_add(f, object_of_inode(dir), FOOTPRINT_DEPENDS);
+	store_walk_open(s, &w, &prefix, NULL);
+	while (f->n <= ITEMS_MAX && store_walk_next(s, &w) > 0) {
+		if (record_get_dentry(w.value, &d) != NULL || d.ino == 0)
+			continue;
+		touch_name(f, dir, d.name);
+		touch_inode(f, d.ino);
+		if (S_ISDIR((uint32_t)d.type << 12))
+			touch_tree(s, f, d.ino);
+	}
+	store_walk_close(&w);
+}
+
+/* The names of `n` may be removed. */
+static unsigned touch_names_of(struct store *s, struct footprint *f, const struct store_inode *n,
+                               struct store_name_copy *names)
+{
+	unsigned n_names = store_names_load(s, n, names, FS_VANISHING_NAMES_MAX);
+
+	for (unsigned i = 0; i < n_names; i++) {
+		footprint_add(f, object_of_name(names[i].name.dir, names[i].name.text),
+		              FOOTPRINT_DEPENDS);
+		touch_name(f, names[i].name.dir, names[i].name.text);
+	}
+	return n_names;
+}
+
+/* A key in the directory `ino` is removed. Pending log entries may remove the other keys first, so
+ * assume that the directory becomes empty. */
+static void touch_emptied(struct store *s, struct footprint *f, uint64_t ino)
+{
+	struct store_name_copy names[FS_VANISHING_NAMES_MAX];
+	struct store_inode dir;
+
+	while (f->n <= ITEMS_MAX && store_inode_load(s, ino, -1, &dir) == 0 &&
+	       dir.vanishes_if_empty) {
+		(void)touch_names_of(s, f, &dir, names);
+		ino = dir.parent;
+	}
+}
+
+/* ---- files that vanish ---- */
+
+static bool touch_vanishing(struct store *s, struct store_inode *n, void *footprint)
+{
+	struct store_name_copy names[FS_VANISHING_NAMES_MAX];
+	struct footprint *f = footprint;
+
+	footprint_add(f, object_of_inode(n->attr.ino), FOOTPRINT_DEPENDS); /* it may get a name */
+	touch_inode(f, n->attr.ino);
+	for (unsigned i = touch_names_of(s, f, n, names); i-- > 0;)
+		touch_emptied(s, f, names[i].name.dir);
+	return f->n <= ITEMS_MAX;
+}
+
+static void touch_vanishing_ino(struct store *s, struct footprint *f, uint64_t ino)
+{
+	struct store_inode n;
+
+	/* A pending log entry may create this inode in any directory, so assume that the change
+	 * affects all objects. */
+	if (ino >= s->m.next_ino)
+		footprint_add(f, OBJECT_ALL, FOOTPRINT_TOUCHES);
+	else if (store_inode_load(s, ino, -1, &n) == 0)
+		(void)touch_vanishing(s, &n, f);
+}
+
+/* The set of files with one owner is like an object, but no mount holds it. */
+static void add_owner(struct footprint *f, uint64_t lease, enum footprint_use use)
+{
+	if (lease != 0)
+		footprint_add(f, object_of_name(lease, FS_STR("/")), use);
+}
+
+static void touch_owned(struct store *s, struct footprint *f, uint64_t session, uint64_t lease)
+{
+	add_owner(f, lease, FOOTPRINT_DEPENDS);
+	store_each_owned(s, session, touch_vanishing, f);
+}
+
+/* ---- changes by path ---- */
+
+/* Follow a path until it ends, or reaches something that is not a directory. Returns false if a
+ * name is missing. In both cases `p` describes the last name. */
+static bool resolve_path(struct store *s, struct footprint *f, struct fs_str path,
+                         struct store_path *p)
+{
+	bool found = false;
+
+	*p = (struct store_path){.dir = FS_ROOT_INO};
+	while (fs_path_next(&path, &p->name)) {
+		if (found)
+			p->dir = p->slot.ino;
+		found = resolve_name(s, f, p->dir, p->name, &p->slot);
+		if (!found || !S_ISDIR(p->slot.type))
+			break;
+	}
+	return found;
+}
+
+static void touch_put(struct store *s, struct footprint *f, struct fs_str path)
+{
+	struct store_path p;
+
+	if (resolve_path(s, f, path, &p))
+		touch_inode(f, p.slot.ino);
+	else
+		touch_name(f, p.dir, p.name);
+}
+
+static void touch_delete(struct store *s, struct footprint *f, struct fs_str path, bool recursive)
+{
+	struct store_path p;
+	bool found = resolve_path(s, f, path, &p);
+
+	/* Deleting the key may empty its directory. This is true even if the key is missing now,
+	 * because an earlier step of the same transaction may create the key. */
+	touch_emptied(s, f, p.dir);
+	if (!found)
+		return;
+	touch_name(f, p.dir, p.name);
+	touch_inode(f, p.slot.ino);
+	if (recursive && S_ISDIR(p.slot.type))
+		touch_tree(s, f, p.slot.ino);
+}
+
+/* Compute the footprint of each step from the state before the transaction. That is enough: if an
+ * earlier step alters a later step's path, the earlier step's footprint already contains the
+ * existing objects that are affected. */
+static void touch_txn(struct store *s, struct footprint *f, const struct fs_op *op)
+{
+	struct reader r = reader_of(op->txn.steps, op->txn.steps_len);
+	struct fs_txn_step t;
+
+	while (f->n <= ITEMS_MAX && fs_txn_next(&r, &t)) {
+		if (t.kind == FS_TXN_SET)
+			touch_put(s, f, t.key);
+		else if (t.kind == FS_TXN_DELETE)
+			touch_delete(s, f, t.key, false);
+	}
+}
+
+static void touch_etcd_put(struct store *s, struct footprint *f, const struct etcd_step *step)
+{
+	struct store_path p;
+
+	add_owner(f, step->lease, FOOTPRINT_TOUCHES);
+	touch_put(s, f, step->range.key);
+	if (store_path_walk(s, step->range.key, &p) == 0 && S_ISDIR(p.slot.type))
+		touch_delete(s, f, step->range.key, true); /* the put may replace the directory */
+}
+
+static void touch_etcd_delete(struct store *s, struct footprint *f, const struct etcd_range *range,
+                              struct store_search *q)
+{
+	struct store_path p;
+
+	(void)resolve_path(s, f, range->end.len > 0 ? etcd_range_directory(range) : range->key, &p);
+	if (store_search_range(s, q, range) != 0) {
+		footprint_add(f, OBJECT_ALL, FOOTPRINT_TOUCHES);
+		return;
+	}
+	/* An earlier step may put a key that this step deletes, with the directories above it. */
+	touch_emptied(s, f, p.dir);
+	for (size_t i = 0; i < q->dirs.n; i++) {
+		footprint_add(f, object_of_inode(q->dirs.at[i].ino), FOOTPRINT_DEPENDS);
+		touch_inode(f, q->dirs.at[i].ino);
+		touch_emptied(s, f, q->dirs.at[i].ino);
+	}
+	for (size_t i = 0; i < q->keys.n && f->n <= ITEMS_MAX; i++)
+		touch_delete(s, f, store_found_path(q, &q->keys.at[i]), false);
+}
+
+/* Like touch_txn(). The steps of all branches count. */
+static void touch_etcd(struct store *s, struct footprint *f, const struct fs_op *op)
+{
+	struct reader r = reader_of(op->etcd.steps, op->etcd.steps_len);
+	struct store_search q = {.budget = ITEMS_MAX};
+	struct etcd_step step;
+
+	for (unsigned i = 0; i < ETCD_STEPS_MAX && f->n <= ITEMS_MAX && etcd_step_next(&r, &step);
+	     i++) {
+		if (step.kind == ETCD_PUT)
+			touch_etcd_put(s, f, &step);
+		else if (step.kind == ETCD_DELETE)
+			touch_etcd_delete(s, f, &step.range, &q);
+	}
+	store_search_free(&q);
+}
+
+static void touch_lock(struct store *s, struct footprint *f, const struct fs_op *op)
+{
+	struct store_path p;
+
+	if (object_op_is_flock(op))
+		footprint_add(f, object_of_lock(op->ino), FOOTPRINT_TOUCHES);
+	else if (op->kind == FS_OP_LOCK_BREAK && resolve_path(s, f, op->path, &p))
+		footprint_add(f, object_of_lock(p.slot.ino), FOOTPRINT_TOUCHES);
+}
+
+/* ---- all changes ---- */
+
+static void touch_change(struct store *s, uint64_t session, const struct fs_op *op,
+                         struct footprint *f)
+{
+	switch (op->kind) {
+	case FS_OP_MKNOD:
+		if ((op->flags & FS_F_TMPFILE) == 0)
+			touch_name(f, op->create.parent, op->create.name);
+		break;
+	case FS_OP_LINK:
+		touch_name(f, op->entry.parent, op->entry.name);
+		touch_inode(f, op->ino);
+		break;
+	case FS_OP_RENAME:
+		touch_entry(s, f, op->entry.parent, op->entry.name);
+		touch_entry(s, f, op->entry.new_parent, op->entry.new_name);
+		break;
+	case FS_OP_UNLINK:
+	case FS_OP_RMDIR: touch_entry(s, f, op->entry.parent, op->entry.name); break;
+	case FS_OP_SETATTR:
+	case FS_OP_WRITE:
+	case FS_OP_SETXATTR:
+	case FS_OP_REMOVEXATTR:
+	case FS_OP_FALLOCATE:
+	case FS_OP_COPY: touch_inode(f, op->ino); break;
+	case FS_OP_PUT: touch_put(s, f, op->put.path); break;
+	case FS_OP_DELETE: touch_delete(s, f, op->path, (op->flags & FS_F_RECURSIVE) != 0); break;
+	case FS_OP_TXN: touch_txn(s, f, op); break;
+	case FS_OP_LOCK:
+	case FS_OP_UNLOCK:
+	case FS_OP_LOCK_BREAK: touch_lock(s, f, op); break;
+	case FS_OP_ETCD_CHANGE: touch_etcd(s, f, op); break;
+	case FS_OP_REMOVE_OWNED:
+	case FS_OP_REMOVE_EXPIRED: touch_vanishing_ino(s, f, op->ino); break;
+	case FS_OP_SESSION_CLOSE: touch_owned(s, f, session, store_lease_of(s, session)); break;
+	case FS_OP_SESSION_EXPIRE:
+		touch_owned(s, f, op->session, store_lease_of(s, op->session));
+		break;
+	case FS_OP_ETCD_REVOKE:
+		touch_owned(s, f, store_session_of_lease(s, op->lease.id), op->lease.id);
+		break;
+	/* These operations change only what is never cached, such as files without a name. */
+	case FS_OP_SESSION_OPEN:
+	case FS_OP_ETCD_GRANT:
+	case FS_OP_RELEASE:
+	case FS_OP_LOCK_CANCEL:
+	case FS_OP_LOCK_RESERVE:
+	case FS_OP_TRIM:
+	case FS_OP_FREE:
+	case FS_OP_QUOTA_SET:
+	case FS_OP_ROSTER_SET:
+	/* These change nothing. */
+	case FS_OP_NONE:
+	case FS_OP_LOOKUP:
+	case FS_OP_GETATTR:
+	case FS_OP_READ:
+	case FS_OP_READLINK:
+	case FS_OP_READDIR:
+	case FS_OP_STATFS:
+	case FS_OP_GET:
+	case FS_OP_RESOLVE:
+	case FS_OP_LOCK_TEST:
+	case FS_OP_LOCK_AWAIT:
+	case FS_OP_LOCK_LIST:
+	case FS_OP_GETXATTR:
+	case FS_OP_LISTXATTR:
+	case FS_OP_SEEK:
+	case FS_OP_QUOTA_LIST:
+	case FS_OP_ETCD_READ:
+	case FS_OP_ETCD_LEASE:
+	case FS_OP_ETCD_KEEP_ALIVE:
+	case FS_OP_ETCD_LEASES:
+	case FS_OP_IN_USE:
+	case FS_OP_RENEW: break;
+	}
+}
+
+void store_add_footprint(struct store *s, uint64_t session, const struct fs_op *op,
+                         struct footprint *f)
+{
+	size_t before = f->n;
+
+	touch_change(s, session, op, f);
+	if ((op->flags & FS_F_OWNED) != 0 || store_is_owner_xattr(op->xattr.name))
+		add_owner(f, store_lease_of(s, session), FOOTPRINT_TOUCHES);
+	if (f->n <= ITEMS_MAX)
+		return;
+	f->n = before;
+	footprint_add(f, OBJECT_ALL, FOOTPRINT_TOUCHES);
+}
+
+bool store_get_cacheable(struct store *s, uint64_t ino, struct object_inode *out)
+{
+	struct store_inode n;
+
+	if (store_inode_load(s, ino, -1, &n) != 0 || n.attr.nlink == 0)
+		return false;
+	*out = (struct object_inode){n.attr, n.xattrs > 0 || n.attr.owner != 0 || n.attr.ttl_s != 0,
+	                             n.entries};
+	/* A file does not know its names, so it may be in a removed tree that is still being
+	 * freed. */
+	return S_ISDIR(n.attr.mode) ||
+	       (s->aside.n == 0 && store_content_tail(s, n.content) == UINT64_MAX);
+}

@@ -1,0 +1,164 @@
+/* The operations PUT (write a whole file) and DELETE (remove a file or directory), by path. */
+#include "../keys/keys.h"
+
+#include <errno.h>
+#include <sys/stat.h>
+
+#define MODE_FILE 0644u
+#define MODE_DIR  0755u
+
+/* Read the file at the path into `n`, or else the last directory that exists. FS_F_IF_VERSION: if
+ * the file does not have the expected version, return RFS_EPRECONDITION and its current
+ * attributes. */
+static int load_target(struct store *s, const struct fs_op *op, const struct store_path *p,
+                       struct store_inode *n, struct fs_result *res)
+{
+	if ((p->slot.found ? store_inode_load_entry(s, &p->slot, n)
+	                   : store_inode_load(s, p->dir, STORE_FAILED, n)) != 0)
+		return STORE_FAILED;
+	if ((op->flags & FS_F_IF_VERSION) == 0 ||
+	    op->version == (p->slot.found ? n->attr.version : 0))
+		return 0;
+	if (p->slot.found)
+		store_result_attr(res, n);
+	return RFS_EPRECONDITION;
+}
+
+/* ---- PUT ---- */
+
+/* Check that there can be a file at this path, and that the quota allows the file, its missing
+ * directories, and the bytes by which the file grows. `n`: see load_target(). */
+static int check_put(struct store *s, const struct fs_op *op, const struct store_path *p,
+                     const struct store_inode *n)
+{
+	uint64_t inodes = 0, old_size = 0, size = op->put.data_len;
+	struct fs_str rest = p->rest, next = p->name;
+
+	if (p->slot.found && !S_ISREG(p->slot.type))
+		return S_ISDIR(p->slot.type) ? -EISDIR : S_ISLNK(p->slot.type) ? -ELOOP : -EINVAL;
+	if (p->slot.full)
+		return -ENOSPC;
+	if (p->slot.found)
+		old_size = n->attr.size;
+	else
+		for (inodes = 1; fs_path_next(&rest, &next);)
+			inodes++;
+	if (inodes > 1 && n->attr.nlink >= STORE_DIR_LINKS_MAX)
+		return -EMLINK;
+	return store_quota_check(s, n->quota, inodes, size > old_size ? size - old_size : 0);
+}
+
+static void fill_file(struct store *s, const struct fs_op *op, const struct store_put *how,
+                      struct store_inode *n)
+{
+	if (how->sets_owner)
+		store_owner_set(s, n, how->owner);
+	/* Clear the time to live, so that the file lasts as long as the session that owns it. */
+	if (how->owner != 0)
+		store_ttl_set(s, n, 0);
+	if (how->from_api)
+		n->put_with_slash = op->put.path.p[0] == '/';
+	if (how->keeps_value)
+		return;
+	/* Overwriting a chunk is faster than searching for it and deleting it first. */
+	if (n->attr.size > op->put.data_len || s->freeing.n > 0)
+		store_file_resize(s, n, 0);
+	store_file_write(s, n, 0, op->put.data, op->put.data_len);
+}
+
+static void replace_content(struct store *s, const struct fs_op *op, const struct store_put *how,
+                            const struct store_path *p, struct store_inode *n)
+{
+	const struct store_name name = store_name_at(p->dir, &p->slot, p->name);
+
+	store_value_begin(s, n);
+	fill_file(s, op, how, n);
+	store_inode_touch(s, n, true);
+	store_value_end(s, n, &name);
+}
+
+/* Create the file of a PUT operation, and first the missing directories of its path. */
+static void put_new(struct store *s, const struct fs_op *op, const struct store_put *how,
+                    struct store_path *p, struct store_inode *n)
+{
+	uint32_t mode = (op->put.mode & 07777) != 0 ? op->put.mode & 07777 : MODE_FILE;
+	struct store_inode dir = *n;
+	struct fs_str next;
+
+	while (fs_path_next(&p->rest, &next)) {
+		store_inode_init(s, n, &dir, S_IFDIR | MODE_DIR, op->put.uid, op->put.gid);
+		n->vanishes_if_empty = how->from_api;
+		store_acl_inherit(s, &dir, 0, n);
+		store_add_name(s, &dir, &p->slot, p->name, n);
+		dir = *n;
+		p->name = next;
+		if (store_dir_lookup(s, dir.attr.ino, next, &p->slot) != 0)
+			return;
+	}
+	store_inode_init(s, n, &dir, S_IFREG | mode, op->put.uid, op->put.gid);
+	fill_file(s, op, how, n);
+	store_acl_inherit(s, &dir, 0, n);
+	store_add_name(s, &dir, &p->slot, p->name, n);
+}
+
+int store_put_file(struct store *s, const struct fs_op *op, const struct store_put *how,
+                   struct fs_result *res)
+{
+	struct store_inode n;
+	struct store_path p;
+	int rc;
+
+	if (op->put.data_len > FS_WRITE_BYTES_MAX ||
+	    (op->put.mode & ~(uint32_t)(S_IFMT | 07777)) != 0)
+		return -EINVAL;
+	if ((rc = store_path_walk(s, op->put.path, &p)) != 0 ||
+	    (rc = load_target(s, op, &p, &n, res)) != 0 || (rc = check_put(s, op, &p, &n)) != 0 ||
+	    (rc = store_owner_check(s, p.slot.found ? &n : NULL, how->owner)) != 0)
+		return rc;
+	if (p.slot.found)
+		replace_content(s, op, how, &p, &n);
+	else
+		put_new(s, op, how, &p, &n);
+	return s->fail.code != 0 ? STORE_FAILED : store_result_attr(res, &n);
+}
+
+int store_op_put(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	bool owns = (op->flags & FS_F_OWNED) != 0;
+
+	return store_put_file(
+	        s, op, &(struct store_put){.sets_owner = owns, .owner = owns ? s->session : 0},
+	        res);
+}
+
+/* ---- DELETE ---- */
+
+int store_delete_key(struct store *s, struct store_removal *r, const struct fs_op *op,
+                     struct fs_result *res)
+{
+	struct store_name name;
+	struct store_inode n;
+	struct store_path p;
+	int rc = store_path_walk(s, op->path, &p);
+
+	if (rc != 0 || (rc = load_target(s, op, &p, &n, res)) != 0)
+		return rc;
+	if (!p.slot.found)
+		return -ENOENT;
+	if (n.entries != 0 && (op->flags & FS_F_RECURSIVE) == 0)
+		return -ENOTEMPTY;
+	name = store_name_at(p.dir, &p.slot, p.name);
+	res->value = store_removal_add(s, r, &n, &name);
+	return 0;
+}
+
+int store_op_delete(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	struct store_removal r;
+	int rc;
+
+	store_removal_begin(&r, 0);
+	rc = store_delete_key(s, &r, op, res);
+	store_removal_end(s, &r);
+	return rc;
+}

@@ -1,0 +1,464 @@
+/* Encode and decode the store's records: docs/internals/store-format.md. */
+#include "record.h"
+
+#include <string.h>
+#include <sys/stat.h>
+#include <xxhash.h>
+#include "../../base/check.h"
+#include "../../base/sparse.h"
+
+/* ---- keys ---- */
+
+static const char kinds[] = "CDEFGHIKLMNOPQRSTUVWXZ"; /* enum record_kind */
+
+/* A number below KEY_SMALL_END is one byte. A larger one is the byte KEY_SMALL_END - 1 + n, and then
+ * its n big-endian bytes without leading zeros. So keys sort like their numbers. */
+#define KEY_SMALL_END 248u
+
+static void add_to_key(struct record_key *k, uint64_t number)
+{
+	unsigned zero_bytes;
+
+	if (number < KEY_SMALL_END) {
+		k->p[k->len++] = (uint8_t)number;
+		return;
+	}
+	zero_bytes = (unsigned)__builtin_clzll(number) / 8;
+	k->p[k->len] = (uint8_t)(UINT8_MAX - zero_bytes);
+	put_be64(k->p + k->len + 1, number << 8 * zero_bytes);
+	k->len = (uint8_t)(k->len + 1u + 8u - zero_bytes);
+}
+
+static uint64_t read_key_number(struct reader *r)
+{
+	uint64_t first = reader_u8(r), number = 0;
+
+	for (uint64_t i = KEY_SMALL_END; i <= first; i++)
+		number = number << 8 | reader_u8(r);
+	return first < KEY_SMALL_END ? first : number;
+}
+
+struct record_key record_prefix(enum record_kind kind)
+{
+	return (struct record_key){.p = {(uint8_t)kind}, .len = 1};
+}
+
+struct record_key record_prefix_of(enum record_kind kind, uint64_t first)
+{
+	struct record_key k = record_prefix(kind);
+
+	add_to_key(&k, first);
+	return k;
+}
+
+struct record_key record_key(enum record_kind kind, uint64_t first, uint64_t second)
+{
+	struct record_key k = record_prefix_of(kind, first);
+
+	add_to_key(&k, second);
+	return k;
+}
+
+const char *record_key_parse(struct engine_bytes key, struct record_key_parts *parts)
+{
+	struct reader r = reader_of(key.p, key.len);
+	struct record_key again;
+
+	parts->kind = (enum record_kind)reader_u8(&r);
+	parts->first = read_key_number(&r);
+	parts->second = read_key_number(&r);
+	again = record_key(parts->kind, parts->first, parts->second);
+	if (engine_bytes_cmp(record_key_bytes(&again), key) != 0)
+		return "the key does not consist of a letter and two numbers";
+	return memchr(kinds, key.p[0], sizeof(kinds) - 1) == NULL ? "unknown kind of record" : NULL;
+}
+
+/* ---- numbers ---- */
+
+void record_put_numbers(struct buf *b, const void *numbers, size_t bytes)
+{
+	uint64_t n;
+
+	for (size_t at = 0; at < bytes; at += sizeof(n)) {
+		memcpy(&n, (const uint8_t *)numbers + at, sizeof(n));
+		buf_put_u64(b, n);
+	}
+}
+
+const char *record_get_numbers(struct engine_bytes v, void *numbers, size_t bytes)
+{
+	uint64_t n;
+
+	if (v.len != bytes)
+		return "wrong length";
+	for (size_t at = 0; at < bytes; at += sizeof(n)) {
+		n = get_le64(v.p + at);
+		memcpy((uint8_t *)numbers + at, &n, sizeof(n));
+	}
+	return NULL;
+}
+
+/* ---- M ---- */
+
+void record_put_meta(struct buf *b, const struct record_meta *m)
+{
+	size_t start = b->len;
+
+	record_put_numbers(b, m, sizeof(*m));
+	buf_put_u64(b, XXH3_64bits(b->data + start, sizeof(*m)));
+}
+
+const char *record_get_meta(struct engine_bytes v, struct record_meta *m)
+{
+	*m = (struct record_meta){.version = v.len >= 8 ? get_le64(v.p) : STORE_FORMAT};
+	if (m->version != STORE_FORMAT)
+		return NULL;
+	if (v.len != sizeof(*m) + 8)
+		return "wrong length";
+	if (get_le64(v.p + sizeof(*m)) != XXH3_64bits(v.p, sizeof(*m)))
+		return "wrong checksum";
+	(void)record_get_numbers((struct engine_bytes){v.p, sizeof(*m)}, m, sizeof(*m));
+	return m->next_ino <= FS_ROOT_INO ? "the next inode number is out of range" : NULL;
+}
+
+/* ---- I ---- */
+
+bool record_is_inline(uint32_t mode, uint64_t size)
+{
+	return S_ISLNK(mode) || (S_ISREG(mode) && size <= STORE_INLINE_BYTES);
+}
+
+/* The number of bytes of a file's content that are stored in its inode's record. */
+static size_t inline_bytes(const struct store_inode *n)
+{
+	return record_is_inline(n->attr.mode, n->attr.size) ? (size_t)n->attr.size : 0;
+}
+
+/* The numbers in an inode's record. A number that usually equals another one is stored as their XOR,
+ * so that it is 0 or small. */
+enum inode_number {
+	INODE_VERSION,
+	INODE_SIZE,
+	INODE_MODE,  /* XOR USUAL_MODE */
+	INODE_NLINK, /* XOR 1 */
+	INODE_UID,
+	INODE_GID,
+	INODE_MTIME,
+	INODE_ATIME, /* XOR mtime */
+	INODE_CTIME, /* XOR mtime */
+	INODE_PARENT,
+	INODE_COOKIE,
+	INODE_ENTRIES,
+	INODE_VALUE_REVISION, /* XOR version */
+	INODE_VALUE_VERSION,
+	INODE_BLOCKS,  /* XOR blocks_of(size) */
+	INODE_CONTENT, /* XOR the inode's number */
+	INODE_RDEV,
+	INODE_OWNER,
+	INODE_TTL,
+	INODE_EXPIRES,
+	INODE_XATTRS,
+	INODE_QUOTA,
+	INODE_UNLOCKED_AT,
+	INODE_VANISHES_IF_EMPTY,
+	INODE_PUT_WITH_SLASH,
+	INODE_REWRITTEN_AT, /* unless 0: XOR version, plus 1 */
+	INODE_MAPPED_BY,
+	INODE_LOCK_KEEPER,
+	INODE_NUMBERS,
+};
+
+#define USUAL_MODE (S_IFREG | 0644u)
+
+static uint64_t blocks_of(uint64_t size)
+{
+	return (size + 511) / 512;
+}
+
+void record_put_inode(struct buf *b, const struct store_inode *n)
+{
+	const struct fs_attr *a = &n->attr;
+	const uint64_t v[INODE_NUMBERS] = {
+	        [INODE_VERSION] = a->version,
+	        [INODE_SIZE] = a->size,
+	        [INODE_MODE] = a->mode ^ USUAL_MODE,
+	        [INODE_NLINK] = a->nlink ^ 1,
+	        [INODE_UID] = a->uid,
+	        [INODE_GID] = a->gid,
+	        [INODE_MTIME] = (uint64_t)a->mtime_ns,
+	        [INODE_ATIME] = (uint64_t)(a->atime_ns ^ a->mtime_ns),
+	        [INODE_CTIME] = (uint64_t)(a->ctime_ns ^ a->mtime_ns),
+	        [INODE_PARENT] = n->parent,
+	        [INODE_COOKIE] = n->cookie,
+	        [INODE_ENTRIES] = n->entries,
+	        [INODE_VALUE_REVISION] = n->value_revision ^ a->version,
+	        [INODE_VALUE_VERSION] = n->value_version,
+	        [INODE_BLOCKS] = a->blocks ^ blocks_of(a->size),
+	        [INODE_CONTENT] = n->content ^ a->ino,
+	        [INODE_RDEV] = a->rdev,
+	        [INODE_OWNER] = a->owner,
+	        [INODE_TTL] = a->ttl_s,
+	        [INODE_EXPIRES] = n->expires_ns,
+	        [INODE_XATTRS] = n->xattrs,
+	        [INODE_QUOTA] = n->quota,
+	        [INODE_REWRITTEN_AT] =
+	                n->rewritten_at != 0 ? (n->rewritten_at ^ a->version) + 1 : 0,
+	        [INODE_MAPPED_BY] = n->mapped_by,
+	        [INODE_UNLOCKED_AT] = n->unlocked_at,
+	        [INODE_VANISHES_IF_EMPTY] = n->vanishes_if_empty,
+	        [INODE_PUT_WITH_SLASH] = n->put_with_slash,
+	        [INODE_LOCK_KEEPER] = n->lock_keeper,
+	};
+
+	sparse_put(b, v, INODE_NUMBERS);
+	buf_put(b, n->data, inline_bytes(n));
+}
+
+/* Returns false if a number does not fit into its field. */
+static bool set_inode_numbers(struct store_inode *n, uint64_t ino, const uint64_t *v)
+{
+	n->attr = (struct fs_attr){
+	        .ino = ino,
+	        .version = v[INODE_VERSION],
+	        .size = v[INODE_SIZE],
+	        .blocks = v[INODE_BLOCKS] ^ blocks_of(v[INODE_SIZE]),
+	        .rdev = v[INODE_RDEV],
+	        .mode = (uint32_t)v[INODE_MODE] ^ USUAL_MODE,
+	        .nlink = (uint32_t)v[INODE_NLINK] ^ 1,
+	        .uid = (uint32_t)v[INODE_UID],
+	        .gid = (uint32_t)v[INODE_GID],
+	        .atime_ns = (int64_t)(v[INODE_ATIME] ^ v[INODE_MTIME]),
+	        .mtime_ns = (int64_t)v[INODE_MTIME],
+	        .ctime_ns = (int64_t)(v[INODE_CTIME] ^ v[INODE_MTIME]),
+	        .owner = v[INODE_OWNER],
+	        .ttl_s = v[INODE_TTL],
+	};
+	n->parent = v[INODE_PARENT];
+	n->cookie = v[INODE_COOKIE];
+	n->entries = v[INODE_ENTRIES];
+	n->xattrs = (uint32_t)v[INODE_XATTRS];
+	n->quota = (uint32_t)v[INODE_QUOTA];
+	n->content = v[INODE_CONTENT] ^ ino;
+	n->unlocked_at = v[INODE_UNLOCKED_AT];
+	n->value_revision = v[INODE_VALUE_REVISION] ^ v[INODE_VERSION];
+	n->value_version = v[INODE_VALUE_VERSION];
+	n->expires_ns = v[INODE_EXPIRES];
+	n->rewritten_at =
+	        v[INODE_REWRITTEN_AT] != 0 ? (v[INODE_REWRITTEN_AT] - 1) ^ v[INODE_VERSION] : 0;
+	n->mapped_by = v[INODE_MAPPED_BY];
+	n->vanishes_if_empty = v[INODE_VANISHES_IF_EMPTY] != 0;
+	n->put_with_slash = v[INODE_PUT_WITH_SLASH] != 0;
+	n->lock_keeper = v[INODE_LOCK_KEEPER];
+	return (v[INODE_MODE] | v[INODE_NLINK] | v[INODE_UID] | v[INODE_GID] | v[INODE_XATTRS] |
+	        v[INODE_QUOTA]) <= UINT32_MAX;
+}
+
+static bool type_is_known(uint32_t mode)
+{
+	return S_ISREG(mode) || S_ISDIR(mode) || S_ISLNK(mode) || S_ISFIFO(mode) ||
+	       S_ISSOCK(mode) || S_ISCHR(mode) || S_ISBLK(mode);
+}
+
+static const char *check_inode(const struct store_inode *n, size_t data_len)
+{
+	const struct fs_attr *a = &n->attr;
+	bool dir = S_ISDIR(a->mode);
+
+	if (a->ino == 0)
+		return "an inode cannot have the number 0";
+	if (!type_is_known(a->mode) || (a->mode & ~(uint32_t)(S_IFMT | 07777)) != 0)
+		return "the file has an unknown type or unknown mode bits";
+	if (S_ISREG(a->mode) ? a->size > FS_FILE_BYTES_MAX : a->size > STORE_INLINE_BYTES)
+		return "size out of range";
+	if (dir ? n->parent == 0 || a->nlink < 2 : n->entries != 0)
+		return "the inode's parent, links or entries are impossible for its file type";
+	if (n->quota > STORE_QUOTAS_MAX || n->content == 0)
+		return "the inode has an invalid number for its quota or its content";
+	return data_len != inline_bytes(n) ? "the inode's record has a wrong length" : NULL;
+}
+
+const char *record_get_inode(struct engine_bytes v, uint64_t ino, struct store_inode *n)
+{
+	struct reader r = reader_of(v.p, v.len);
+	uint64_t numbers[INODE_NUMBERS];
+	const char *bad;
+	size_t len;
+
+	sparse_get(&r, numbers, INODE_NUMBERS);
+	if (r.bad || !set_inode_numbers(n, ino, numbers))
+		return "the inode's numbers are incomplete or out of range";
+	len = reader_left(&r);
+	bad = check_inode(n, len);
+	if (bad == NULL && len > 0)
+		memcpy(n->data, reader_bytes(&r, len), len);
+	return bad;
+}
+
+/* ---- C ---- */
+
+const char *record_check_chunk(struct engine_bytes v)
+{
+	if (v.len == 0 || v.len > STORE_CHUNK_BYTES)
+		return "chunk of a wrong length";
+	return v.p[v.len - 1] == 0 ? "a file chunk must not end with zeros" : NULL;
+}
+
+/* ---- X ---- */
+
+void record_put_xattr(struct buf *b, const struct record_xattr *x)
+{
+	buf_put_u8(b, (uint8_t)x->name.len);
+	buf_put_u32(b, x->value_len);
+	buf_put(b, x->name.p, x->name.len);
+	buf_put(b, x->value, x->value_len);
+}
+
+bool record_next_xattr(struct reader *r, struct record_xattr *x)
+{
+	if (reader_left(r) == 0)
+		return false;
+	x->name.len = reader_u8(r);
+	x->value_len = reader_u32(r);
+	x->name.p = (const char *)reader_bytes(r, x->name.len);
+	x->value = reader_bytes(r, x->value_len);
+	return !r->bad;
+}
+
+const char *record_check_xattrs(struct engine_bytes v, uint32_t *count)
+{
+	struct reader r = reader_of(v.p, v.len);
+	struct record_xattr x;
+
+	*count = 0;
+	while (record_next_xattr(&r, &x)) {
+		if (fs_xattr_name_check(x.name) != 0 || x.value_len > FS_XATTR_BYTES_MAX)
+			return "not an extended attribute";
+		(*count)++;
+	}
+	if (r.bad)
+		return "too short";
+	return *count == 0 || *count > RECORD_XATTRS_MAX || v.len > RECORD_XATTRS_BYTES_MAX
+	               ? "the number or the total size of the extended attributes is out of range"
+	               : NULL;
+}
+
+/* ---- D ---- */
+
+void record_put_dentry(struct buf *b, const struct record_dentry *d)
+{
+	buf_put_varint(b, d->ino);
+	if (d->ino == 0)
+		return;
+	buf_put_u8(b, d->type);
+	buf_put_varint(b, d->since);
+	buf_put(b, d->name.p, d->name.len);
+}
+
+const char *record_get_dentry(struct engine_bytes v, struct record_dentry *d)
+{
+	struct reader r = reader_of(v.p, v.len);
+
+	*d = (struct record_dentry){.ino = reader_varint(&r)};
+	if (!r.bad && d->ino == 0)
+		return reader_left(&r) > 0 ? "placeholder with a name" : NULL;
+	d->type = reader_u8(&r);
+	d->since = reader_varint(&r);
+	if (r.bad)
+		return "too short";
+	d->name.len = (uint32_t)(reader_left(&r) <= FS_NAME_BYTES_MAX ? reader_left(&r) : 0);
+	d->name.p = (const char *)reader_bytes(&r, d->name.len);
+	return fs_name_check(d->name) != 0 ? "not a name" : NULL;
+}
+
+/* ---- K ---- */
+
+static const char *check_lock(uint64_t id, const struct record_lock *l)
+{
+	bool waits = (l->flags & RECORD_LOCK_WAITS) != 0;
+	bool whole = l->first == 0 && l->last == RECORD_LOCK_LAST_MAX;
+
+	if ((l->flags & ~(uint64_t)(RECORD_LOCK_BYTES | RECORD_LOCK_SHARED | RECORD_LOCK_WAITS |
+	                            RECORD_LOCK_JUMPS | RECORD_LOCK_RESERVED)) != 0)
+		return "unknown flags";
+	if (l->first > l->last || l->last > RECORD_LOCK_LAST_MAX ||
+	    ((l->flags & RECORD_LOCK_BYTES) == 0 && !whole))
+		return "range out of bounds";
+	if (waits ? l->token != 0 || l->since != 0 || id != l->asked
+	          : l->token < l->asked || l->since == 0 || l->since > l->token)
+		return "the log indexes of a lock's request and of its grant contradict each other";
+	return NULL;
+}
+
+const char *record_get_lock(struct engine_bytes v, uint64_t id, struct record_lock *l)
+{
+	const char *bad = record_get_numbers(v, l, sizeof(*l));
+
+	return bad != NULL ? bad : check_lock(id, l);
+}
+
+/* ---- G ---- */
+
+void record_put_membership(struct buf *b, const struct record_membership *m)
+{
+	buf_put_u64(b, m->pos.index);
+	buf_put_u64(b, m->pos.term);
+	buf_put(b, m->conf.p, m->conf.len);
+}
+
+const char *record_get_membership(struct engine_bytes v, struct record_membership *m)
+{
+	struct reader r = reader_of(v.p, v.len);
+
+	m->pos.index = reader_u64(&r);
+	m->pos.term = reader_u64(&r);
+	if (r.bad)
+		return "too short";
+	m->conf.len = reader_left(&r);
+	if (m->conf.len > STORE_MEMBERSHIP_BYTES_MAX)
+		return "too long";
+	m->conf.p = reader_bytes(&r, m->conf.len);
+	return NULL;
+}
+
+/* ---- R ---- */
+
+void record_put_reply(struct buf *b, const struct record_reply *r)
+{
+	rfs_check(r->res.data_len <= STORE_REPLY_DATA_MAX);
+	buf_put_u64(b, r->seq);
+	buf_put_u64(b, r->lowest);
+	buf_put_u64(b, r->res.index);
+	buf_put_u64(b, r->res.value);
+	buf_put_u32(b, (uint32_t)r->res.err);
+	buf_put_u8(b, r->res.has_attr ? 1 : 0);
+	if (r->res.has_attr)
+		fs_attr_put(b, &r->res.attr);
+	buf_put_u32(b, r->res.data_len);
+	buf_put(b, r->res.data, r->res.data_len);
+}
+
+const char *record_get_reply(struct engine_bytes v, struct record_reply *out)
+{
+	struct reader r = reader_of(v.p, v.len);
+	uint8_t has_attr;
+
+	*out = (struct record_reply){0};
+	out->seq = reader_u64(&r);
+	out->lowest = reader_u64(&r);
+	out->res.index = reader_u64(&r);
+	out->res.value = reader_u64(&r);
+	out->res.err = (int)reader_u32(&r);
+	has_attr = reader_u8(&r);
+	out->res.has_attr = has_attr == 1;
+	if (has_attr == 1)
+		fs_attr_get(&r, &out->res.attr);
+	out->res.data_len = reader_u32(&r);
+	if (r.bad || has_attr > 1 || out->res.data_len != reader_left(&r))
+		return "lengths do not fit";
+	if (out->res.data_len > STORE_REPLY_DATA_MAX)
+		return "too long";
+	out->res.data = reader_bytes(&r, out->res.data_len);
+	if (out->seq == 0 || out->lowest > out->seq)
+		return "the sequence number of the reply is out of range";
+	return NULL;
+}

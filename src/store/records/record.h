@@ -1,0 +1,240 @@
+/* Encode and decode the keys and values of the store's records. docs/internals/store-format.md specifies
+ * them.
+ *
+ * record_put_…() appends an encoded value to a buffer. record_get_…() decodes a value and checks
+ * every field: it returns NULL, or a few words that say what is wrong. Decoded bytes are borrowed
+ * from the value. */
+#ifndef RFS_STORE_RECORD_H
+#define RFS_STORE_RECORD_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include "../../base/buf.h"
+#include "../../model/op.h"
+#include "../../engine/engine.h"
+#include "../store.h"
+
+#define STORE_FORMAT         3u     /* version of the record format */
+#define STORE_REPLY_DATA_MAX 65536u /* bytes of data in a stored reply */
+#define STORE_QUOTAS_MAX     1024u
+
+/* The key of a record consists of the kind of the record and two numbers. The same struct also holds
+ * a prefix that several keys share. */
+#define RECORD_KEY_BYTES_MAX (1 + 9 + 9)
+_Static_assert(RECORD_KEY_BYTES_MAX <= ENGINE_KEY_MAX, "the engine takes every key");
+struct record_key {
+	uint8_t p[RECORD_KEY_BYTES_MAX]; /* zeros follow the key */
+	uint8_t len;
+};
+
+enum record_kind {
+	RECORD_CHUNK = 'C',
+	RECORD_DENTRY = 'D',
+	RECORD_STEADY = 'E',
+	RECORD_FREEING = 'F',
+	RECORD_MEMBERSHIP = 'G',
+	RECORD_ROSTER = 'H',
+	RECORD_INODE = 'I',
+	RECORD_LOCK = 'K',
+	RECORD_LINGER = 'L',
+	RECORD_META = 'M',
+	RECORD_NAME = 'N',
+	RECORD_ORPHAN = 'O',
+	RECORD_DEPARTING = 'P',
+	RECORD_QUOTA = 'Q',
+	RECORD_REPLY = 'R',
+	RECORD_SESSION = 'S',
+	RECORD_TTL = 'T',
+	RECORD_OWNED = 'U',
+	RECORD_VERSION = 'V',
+	RECORD_WEIGHT = 'W',
+	RECORD_XATTRS = 'X',
+	RECORD_HISTORY = 'Z',
+};
+
+/* Whether records of this kind are equal on all nodes, and so are in the digest and snapshots. */
+static inline bool record_is_replicated(enum record_kind kind)
+{
+	return kind != RECORD_META && kind != RECORD_HISTORY;
+}
+
+/* Make the key of a record. docs/internals/store-format.md says what its two numbers are. */
+struct record_key record_key(enum record_kind kind, uint64_t first, uint64_t second);
+/* The common beginning of the keys of all records of one kind, or of those with the same first
+ * number, such as the names in one directory. */
+struct record_key record_prefix(enum record_kind kind);
+struct record_key record_prefix_of(enum record_kind kind, uint64_t first);
+
+static inline struct engine_bytes record_key_bytes(const struct record_key *k)
+{
+	return (struct engine_bytes){k->p, k->len};
+}
+
+struct record_key_parts {
+	enum record_kind kind;
+	uint64_t first, second;
+};
+const char *record_key_parse(struct engine_bytes key, struct record_key_parts *parts);
+
+/* Encode and decode a record that is a struct of 64-bit numbers. `bytes`: size of the struct. */
+void record_put_numbers(struct buf *b, const void *numbers, size_t bytes);
+const char *record_get_numbers(struct engine_bytes v, void *numbers, size_t bytes);
+
+/* Record M: the main record, which describes the whole store. Every commit writes it. */
+struct record_meta {
+	uint64_t version; /* STORE_FORMAT */
+	struct raft_pos applied;
+	uint64_t digest;
+	uint64_t next_ino; /* the number that the next new inode gets */
+	struct store_counts counts;
+	struct raft_pos installed; /* position of the last installed snapshot; 0: none */
+};
+void record_put_meta(struct buf *b, const struct record_meta *m);
+/* Decode the main record (M). If its version is unknown, set only m->version, and return NULL. */
+const char *record_get_meta(struct engine_bytes v, struct record_meta *m);
+
+/* Record I: an inode. */
+struct store_inode {
+	struct fs_attr attr;
+	/* the directory that holds the inode's oldest name, and the name's position in it; 0: no
+	 * name */
+	uint64_t parent, cookie;
+	uint64_t entries; /* directories: number of names; others: 0 */
+	uint32_t xattrs;  /* number of extended attributes; another record contains them */
+	uint32_t quota;   /* number of the quota that counts this inode; 0: none */
+	/* Content number, used in the keys of the file's chunks. Normally the inode number. */
+	uint64_t content;
+	/* After an UNLOCK, a mount may keep the right to take the file's flock(2) lock without
+	 * asking the leader. This is the log index of that UNLOCK; 0: no mount has the right. */
+	uint64_t unlocked_at;
+	uint64_t lock_keeper; /* the session of that mount; 0 before FS_VERSION_0_2 */
+	/* Log index of the last change of the content or owner, and the number of such changes. */
+	uint64_t value_revision, value_version;
+	/* Log index of the last change of the content other than an append; 0: none is known. */
+	uint64_t rewritten_at;
+	uint64_t mapped_by;     /* the session whose last lock of bytes had FS_F_MAPPED; 0: none */
+	uint64_t expires_ns;    /* when the file expires, on the steady clock; 0: never */
+	bool vanishes_if_empty; /* a directory that a put of etcd's API has created */
+	bool put_with_slash;    /* the last put of etcd's API had a slash in front of the key */
+	/* A small file's content, or a symlink's target: attr.size bytes. */
+	uint8_t data[STORE_INLINE_BYTES];
+};
+void record_put_inode(struct buf *b, const struct store_inode *n);
+const char *record_get_inode(struct engine_bytes v, uint64_t ino, struct store_inode *n);
+
+/* Record X: all extended attributes of an inode, in sequence. This struct is one of them. */
+struct record_xattr {
+	struct fs_str name;
+	const uint8_t *value;
+	uint32_t value_len;
+};
+#define RECORD_XATTRS_MAX       255u
+#define RECORD_XATTRS_BYTES_MAX (128u << 10)
+void record_put_xattr(struct buf *b, const struct record_xattr *x);
+/* Read the next extended attribute in a record. false: no more, or the record is bad (r->bad). */
+bool record_next_xattr(struct reader *r, struct record_xattr *x);
+const char *record_check_xattrs(struct engine_bytes v, uint32_t *count);
+
+/* Record Q: a quota. Number 0 is for the whole cluster; all others are for directory trees. */
+struct record_quota {
+	/* Inode number of the tree's top directory; 0: removed, but inodes of the tree remain. */
+	uint64_t root;
+	uint64_t bytes_max, inodes_max; /* 0: no limit */
+	/* In use in the tree; 0 for the whole cluster: the main record has these numbers. */
+	uint64_t bytes, inodes;
+};
+
+/* Record D: a name in a directory. */
+struct record_dentry {
+	uint64_t ino; /* 0: a placeholder, which has no name */
+	uint8_t type; /* mode >> 12 */
+	struct fs_str name;
+	uint64_t since; /* index of the log entry that created the name */
+};
+void record_put_dentry(struct buf *b, const struct record_dentry *d);
+const char *record_get_dentry(struct engine_bytes v, struct record_dentry *d);
+
+/* Record N: the directory and position of a hard link. A file's oldest name has no such record. */
+struct record_name {
+	uint64_t dir, cookie;
+};
+
+/* Record S: a session. */
+struct record_session {
+	uint64_t timeout_ms;
+	uint64_t caches;     /* 1: its client may have a lease */
+	uint64_t etcd_lease; /* not 0: the session has no client, but is this lease of etcd's API */
+};
+
+/* Record R: the reply to a command of a session. */
+struct record_reply {
+	uint64_t seq, lowest; /* see struct store_cmd */
+	struct fs_result res;
+};
+void record_put_reply(struct buf *b, const struct record_reply *r);
+const char *record_get_reply(struct engine_bytes v, struct record_reply *r);
+
+/* Record L: a lingering file: it has no name, and is kept for a while for programs that read it. */
+struct record_linger {
+	uint64_t ino;
+	int64_t since_ns; /* time of the command that made it a lingering file */
+	uint64_t bytes;   /* size of the file at that time */
+};
+
+/* Record P: up to this many inode numbers of departing files (departing.c). */
+#define RECORD_DEPARTING_MAX 512u
+
+/* Record F: file chunks that no file uses any more and that must still be deleted. */
+struct record_freeing {
+	/* Number of the first chunk to be deleted. All later chunks must be deleted too. */
+	uint64_t next;
+	uint64_t ino; /* the truncated file that still uses the chunks before `next`; 0: none */
+};
+
+/* Record K: a lock that is held, or a request that waits for one. */
+enum record_lock_flag {
+	RECORD_LOCK_BYTES = 1u << 0,  /* fcntl(2) lock on a range of bytes; otherwise flock(2) */
+	RECORD_LOCK_SHARED = 1u << 1, /* a shared lock; otherwise an exclusive one */
+	RECORD_LOCK_WAITS = 1u << 2,  /* this is a waiting request; otherwise a held lock */
+	RECORD_LOCK_JUMPS = 1u << 3,  /* waits only for held locks, not for earlier requests */
+	/* made by FS_OP_LOCK_RESERVE; `since` is the token under which the lock stayed */
+	RECORD_LOCK_RESERVED = 1u << 4,
+};
+
+/* A lock that was split off from another lock of the same owner has this bit in its id. */
+#define RECORD_LOCK_ID_REST  (1ull << 63)
+#define RECORD_LOCK_LAST_MAX ((uint64_t)INT64_MAX) /* `last` of a lock without an end */
+struct record_lock {
+	uint64_t session;
+	uint64_t owner;       /* lock owner: a number that the client chooses within its session */
+	uint64_t first, last; /* the first and the last locked byte */
+	uint64_t asked;       /* index of the log entry that requested the lock */
+	uint64_t token;       /* index of the log entry that granted the lock; 0: not granted yet */
+	uint64_t since;       /* the owner has had a lock on the file ever since this log index */
+	uint64_t seq;         /* sequence number of the command that requested the lock */
+	uint64_t pid, flags;  /* flags: enum record_lock_flag */
+};
+const char *record_get_lock(struct engine_bytes v, uint64_t id, struct record_lock *l);
+
+/* Record G: the membership configuration. */
+struct record_membership {
+	struct raft_pos pos; /* position of the log entry that contained `conf` */
+	struct engine_bytes conf;
+};
+void record_put_membership(struct buf *b, const struct record_membership *m);
+const char *record_get_membership(struct engine_bytes v, struct record_membership *m);
+
+/* Record C: a file chunk. Its value is the chunk's bytes, without the zeros at their end. */
+const char *record_check_chunk(struct engine_bytes v);
+
+/* Record W describes one file chunk, so that the store can delete the chunk without reading it. */
+struct record_weight {
+	uint64_t weight; /* the hash of the chunk's record, which is part of the digest */
+	uint64_t blocks; /* of 512 bytes */
+};
+
+/* Whether a file of this mode and size has its content in the inode's record and not in chunks. */
+bool record_is_inline(uint32_t mode, uint64_t size);
+
+#endif

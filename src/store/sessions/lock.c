@@ -1,0 +1,483 @@
+/* The rules for granting locks.
+ *
+ * flock(2) and fcntl(2) locks on an inode do not affect each other, as in Linux.
+ *
+ * A request that does not wait is granted if no held lock conflicts with it. A request that waits
+ * is granted when neither a held lock nor an earlier waiting request conflicts with it. So a writer
+ * gets its turn even if new readers keep arriving.
+ *
+ * There is one exception: an owner that already holds a lock, on any inode, does not wait for
+ * earlier requests, only for held locks. Otherwise an earlier request could wait for a lock of this
+ * owner while the owner waits for that request. Because of this exception, the search for deadlocks
+ * needs to follow held locks only.
+ *
+ * Byte ranges of one owner never overlap, as in Linux (posix_lock_inode()). A new lock is merged
+ * with the owner's locks of the same mode that it overlaps or adjoins, and replaces the overlapping
+ * part of its locks of the other mode. A flock(2) lock is converted as in Linux: at once if no lock
+ * conflicts; otherwise the old lock is released first.
+ *
+ * All nodes must grant the same locks. A decision depends only on the records of one inode, except
+ * for -EDEADLK and the exception above. Those two are decided when the request arrives; its record
+ * keeps the exception. So when a session ends, its inodes can be processed in any order. */
+#include "lock_priv.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <utlist.h>
+#include "../../base/mem.h"
+
+#define MODE  ((uint64_t)RECORD_LOCK_SHARED)
+#define SPACE ((uint64_t)RECORD_LOCK_BYTES)
+
+/* ---- conflicts ---- */
+
+bool lock_same_owner(const struct record_lock *a, const struct record_lock *b)
+{
+	return a->session == b->session && a->owner == b->owner &&
+	       ((a->flags ^ b->flags) & (SPACE | RECORD_LOCK_RESERVED)) == 0;
+}
+
+static bool same_mode(const struct record_lock *a, const struct record_lock *b)
+{
+	return ((a->flags ^ b->flags) & MODE) == 0;
+}
+
+static bool ranges_overlap(const struct record_lock *a, const struct record_lock *b)
+{
+	return a->first <= b->last && b->first <= a->last;
+}
+
+static bool ranges_touch(const struct record_lock *a, const struct record_lock *b)
+{
+	return a->first <= b->last + 1 && b->first <= a->last + 1;
+}
+
+static bool locks_conflict(const struct record_lock *a, const struct record_lock *b)
+{
+	return ((a->flags ^ b->flags) & SPACE) == 0 && ranges_overlap(a, b) &&
+	       (a->flags & b->flags & MODE) == 0 && !lock_same_owner(a, b);
+}
+
+const struct lock *lock_blocker(const struct lock_file *f, const struct record_lock *ask)
+{
+	const struct lock *l, *found = NULL;
+
+	DL_FOREACH (f->held, l) {
+		if (locks_conflict(&l->r, ask) && (found == NULL || l->r.first < found->r.first))
+			found = l;
+	}
+	return found;
+}
+
+/* Whether an earlier waiting request conflicts with the request `ask`. The requests before `end` in
+ * the queue are earlier; NULL: all of them. */
+static bool is_queued_behind(const struct lock_file *f, const struct record_lock *ask,
+                             const struct lock *end)
+{
+	const struct lock *l;
+
+	for (l = f->waiting; l != end; l = l->next)
+		if (locks_conflict(&l->r, ask))
+			return true;
+	return false;
+}
+
+/* Find a lock of the same owner and mode that covers the whole range of the request `ask`. */
+static const struct lock *find_covering(const struct lock_file *f, const struct record_lock *ask)
+{
+	const struct lock *l;
+
+	DL_FOREACH (f->held, l) {
+		if (lock_same_owner(&l->r, ask) && same_mode(&l->r, ask) &&
+		    l->r.first <= ask->first && l->r.last >= ask->last)
+			return l;
+	}
+	return NULL;
+}
+
+static struct lock *find_lock_of_owner(const struct lock_file *f, const struct record_lock *of)
+{
+	struct lock *l;
+
+	DL_FOREACH (f->held, l) {
+		if (lock_same_owner(&l->r, of))
+			return l;
+	}
+	return NULL;
+}
+
+/* Whether the owner of the request `ask`, or its process, holds a lock on any file. */
+static bool owner_holds_locks(const struct store *s, const struct record_lock *ask)
+{
+	const struct lock_holder *h = lock_holder_find(s, ask->session);
+	const struct lock *l;
+
+	if (h == NULL)
+		return false;
+	DL_FOREACH2(h->held, l, holder_next)
+	{
+		if (l->r.owner == ask->owner || (l->r.pid == ask->pid && ask->pid != 0))
+			return true;
+	}
+	return false;
+}
+
+/* ---- deadlocks ---- */
+
+/* A waiting request for a lock, or a new one that would have to wait. */
+struct wait {
+	const struct lock_file *f;
+	const struct record_lock *r;
+};
+
+/* A breadth-first search for a deadlock: from requests to the locks that block them, and from those
+ * locks to the requests of their owners. The search ends when its cost is too high. The cost of a
+ * step depends only on numbers of locks and not on their order in memory, which differs between
+ * nodes, so all nodes end the search at the same step. */
+struct search {
+	struct wait *found; /* requests for the next step */
+	size_t n, cap;
+	uint64_t mark; /* number of this search, which marks the requests that it has found */
+	uint64_t cost;
+};
+
+/* Add all waiting requests of the owner of `held` to the next step of the deadlock search. */
+static void add_requests_of_owner(const struct store *s, struct search *x, const struct lock *held)
+{
+	struct lock *l;
+
+	DL_FOREACH2(held->holder->waiting, l, holder_next)
+	{
+		if (l->mark == x->mark || !lock_same_owner(&l->r, &held->r))
+			continue;
+		l->mark = x->mark;
+		x->found = mem_grow(x->found, &x->cap, x->n + 1, sizeof(*x->found));
+		x->found[x->n++] = (struct wait){lock_file_find(s, l->ino), &l->r};
+	}
+}
+
+/* Find the locks that block the request `r`. True: one of them belongs to the owner of the request
+ * `ask`, which would be a deadlock. */
+static bool leads_back(const struct store *s, struct search *x, const struct lock_file *f,
+                       const struct record_lock *r, const struct record_lock *ask)
+{
+	const struct lock *l;
+
+	DL_FOREACH (f->held, l) {
+		if (!locks_conflict(&l->r, r))
+			continue;
+		if (lock_same_owner(&l->r, ask))
+			return true;
+		add_requests_of_owner(s, x, l);
+	}
+	return false;
+}
+
+static bool may_take_step(struct store *s, struct search *x, const struct wait *step, size_t n)
+{
+	const struct lock *l;
+
+	for (size_t i = 0; i < n; i++)
+		x->cost += step[i].f->n_held;
+	for (size_t i = 0; i < n && x->cost <= STORE_LOCKS_SEARCHED_MAX; i++)
+		DL_FOREACH (step[i].f->held, l)
+			x->cost += locks_conflict(&l->r, step[i].r) ? l->holder->n_waiting : 0;
+	if (x->cost > STORE_LOCKS_SEARCHED_MAX)
+		return false;
+	if (x->cost > s->locks.searched_most)
+		s->locks.searched_most = x->cost;
+	return true;
+}
+
+/* Whether the request `ask` would wait for a lock whose owner waits, directly or indirectly, for
+ * the owner of `ask`. As in Linux, only fcntl(2) locks are checked: the owner of a flock(2) lock is
+ * an open file, and files do not wait. If the search would take too long, it finds no deadlock. */
+static bool is_deadlock(struct store *s, const struct lock_file *f, const struct record_lock *ask)
+{
+	struct search x = {.mark = ++s->locks.marks};
+	struct wait *step;
+	bool found = false;
+	size_t n = 1;
+
+	if ((ask->flags & SPACE) == 0)
+		return false;
+	step = mem_alloc(sizeof(*step));
+	*step = (struct wait){f, ask};
+	while (!found && n > 0 && may_take_step(s, &x, step, n)) {
+		x.found = NULL;
+		x.n = x.cap = 0;
+		for (size_t i = 0; i < n && !found; i++)
+			found = leads_back(s, &x, step[i].f, step[i].r, ask);
+		free(step);
+		step = x.found;
+		n = x.n;
+	}
+	free(step);
+	return found;
+}
+
+/* ---- ranges ---- */
+
+/* Remove the range `piece` from the lock `l`. If a part remains before the piece and another one
+ * after it, the later part becomes a new lock. Its id contains the index of the current log entry;
+ * this is unique, because a log entry splits at most one lock in this way. */
+static void cut_out(struct store *s, struct lock_file *f, struct lock *l,
+                    const struct record_lock *piece)
+{
+	struct record_lock rest = l->r;
+
+	rest.first = piece->last + 1;
+	if (l->r.first >= piece->first && l->r.last <= piece->last) {
+		lock_remove(s, f, l);
+		return;
+	}
+	if (l->r.first >= piece->first)
+		l->r.first = rest.first;
+	else
+		l->r.last = piece->first - 1;
+	lock_save(s, l);
+	if (l->r.last < piece->first && rest.last > piece->last)
+		lock_add(s, f, piece->asked | RECORD_LOCK_ID_REST, &rest);
+}
+
+/* Before the lock `r` is granted: merge the owner's locks of the same mode that overlap or adjoin
+ * into `r`, and remove the range of `r` from the owner's locks of the other mode. */
+static void merge_locks_of_owner(struct store *s, struct lock_file *f, struct record_lock *r)
+{
+	const struct record_lock asked = *r;
+	struct lock *l, *next;
+
+	DL_FOREACH_SAFE (f->held, l, next) {
+		if (!lock_same_owner(&l->r, &asked))
+			continue;
+		if (same_mode(&l->r, &asked) && ranges_touch(&l->r, &asked)) {
+			r->first = l->r.first < r->first ? l->r.first : r->first;
+			r->last = l->r.last > r->last ? l->r.last : r->last;
+			lock_remove(s, f, l);
+		} else if (ranges_overlap(&l->r, &asked)) {
+			cut_out(s, f, l, &asked);
+		}
+	}
+}
+
+static void grant_lock(struct store *s, struct lock_file *f, struct record_lock *r)
+{
+	const struct lock *own = find_lock_of_owner(f, r);
+
+	r->token = s->pos.index;
+	if (r->since == 0)
+		r->since = own != NULL ? own->r.since : s->pos.index;
+	r->flags &= ~(uint64_t)(RECORD_LOCK_WAITS | RECORD_LOCK_JUMPS);
+	merge_locks_of_owner(s, f, r);
+	lock_add(s, f, r->asked, r);
+}
+
+/* ---- the queue ---- */
+
+/* Call opts.on_lock, because the request `r` for a lock no longer waits. */
+static void report_end_of_wait(struct store *s, const struct lock_file *f,
+                               const struct record_lock *r, int err)
+{
+	const struct store_lock_news news = {
+	        .session = r->session,
+	        .seq = r->seq,
+	        .ino = f->ino,
+	        .asked = r->asked,
+	        .err = err,
+	        .token = r->token,
+	};
+
+	if (s->opts.on_lock != NULL)
+		s->opts.on_lock(s->opts.ctx, &news);
+}
+
+static bool can_be_granted(const struct lock_file *f, const struct lock *l)
+{
+	if ((l->r.flags & RECORD_LOCK_JUMPS) == 0 && is_queued_behind(f, &l->r, l))
+		return false;
+	return lock_blocker(f, &l->r) == NULL;
+}
+
+/* A lock or a request in the range from byte `first` to byte `last` has ended or changed. Grant the
+ * waiting requests that have become possible, in their order. Only requests that overlap with this
+ * range need to be checked. A grant can make further requests possible, when it changes a lock of
+ * its owner from exclusive to shared. So the range is extended by the range of each grant, and the
+ * search is repeated until it grants nothing. */
+static void grant_waiting(struct store *s, struct lock_file *f, uint64_t first, uint64_t last)
+{
+	struct lock *l, *next;
+	bool again;
+
+	do {
+		again = false;
+		DL_FOREACH_SAFE (f->waiting, l, next) {
+			struct record_lock r = l->r;
+
+			if (r.first > last || r.last < first)
+				continue;
+			s->locks.settled++;
+			if (!can_be_granted(f, l))
+				continue;
+			lock_remove(s, f, l);
+			grant_lock(s, f, &r);
+			report_end_of_wait(s, f, &r, 0);
+			first = r.first < first ? r.first : first;
+			last = r.last > last ? r.last : last;
+			again = true;
+		}
+	} while (again && f->waiting != NULL);
+}
+
+int lock_ask(struct store *s, struct lock_file *f, struct record_lock *ask, bool wait,
+             struct fs_result *res)
+{
+	const struct lock *covering = find_covering(f, ask);
+	const struct lock_holder *h = lock_holder_find(s, ask->session);
+	/* A process already holds a claimed lock, so the limits do not apply to it. */
+	bool is_claim = ask->since != 0 && s->version >= FS_VERSION_0_2;
+	struct lock *own;
+
+	if (covering != NULL) {
+		res->value = covering->r.token;
+		return 0;
+	}
+	if (!is_claim &&
+	    ((h != NULL && h->n >= STORE_LOCKS_SESSION_MAX) || f->n_held >= STORE_LOCKS_INODE_MAX))
+		return -ENOLCK;
+	if (lock_blocker(f, ask) == NULL &&
+	    (!wait || !is_queued_behind(f, ask, NULL) || owner_holds_locks(s, ask))) {
+		grant_lock(s, f, ask);
+		grant_waiting(s, f, ask->first, ask->last);
+		res->value = ask->token;
+		return 0;
+	}
+	if (wait && f->n_waiting >= STORE_LOCKS_WAITING_MAX)
+		return -ENOLCK;
+	if (wait && is_deadlock(s, f, ask))
+		return -EDEADLK;
+	own = (ask->flags & SPACE) == 0 ? find_lock_of_owner(f, ask) : NULL;
+	if (own != NULL) {
+		lock_remove(s, f, own);
+		grant_waiting(s, f, 0, RECORD_LOCK_LAST_MAX);
+	}
+	if (!wait)
+		return -EAGAIN;
+	ask->flags |= RECORD_LOCK_WAITS;
+	if (owner_holds_locks(s, ask))
+		ask->flags |= RECORD_LOCK_JUMPS;
+	lock_add(s, f, ask->asked, ask);
+	res->value = ask->asked;
+	return RFS_EWAITING;
+}
+
+/* ---- the end of locks ---- */
+
+void lock_give_up(struct store *s, struct lock_file *f, const struct record_lock *range)
+{
+	struct lock *l, *next;
+
+	DL_FOREACH_SAFE (f->held, l, next) {
+		if (lock_same_owner(&l->r, range) && ranges_overlap(&l->r, range))
+			cut_out(s, f, l, range);
+	}
+	grant_waiting(s, f, range->first, range->last);
+}
+
+void lock_cancel(struct store *s, struct lock_file *f, struct lock *l)
+{
+	const uint64_t first = l->r.first, last = l->r.last;
+
+	report_end_of_wait(s, f, &l->r, -EINTR);
+	lock_remove(s, f, l);
+	grant_waiting(s, f, first, last);
+}
+
+uint64_t lock_break(struct store *s, struct lock_file *f)
+{
+	const uint64_t n = f->n_held;
+
+	while (f->held != NULL)
+		lock_remove(s, f, f->held);
+	grant_waiting(s, f, 0, RECORD_LOCK_LAST_MAX);
+	return n;
+}
+
+/* Remove a lock or a request of a session that ends, and add its file to the list *touched. */
+static void remove_lock_of_session(struct store *s, struct lock *l, struct lock_file **touched)
+{
+	struct lock_file *f = lock_file_find(s, l->ino);
+
+	if (!f->touched) {
+		LL_PREPEND2(*touched, f, touched_next);
+		f->touched = true;
+		f->touched_first = l->r.first;
+		f->touched_last = l->r.last;
+	}
+	if (l->r.first < f->touched_first)
+		f->touched_first = l->r.first;
+	if (l->r.last > f->touched_last)
+		f->touched_last = l->r.last;
+	if (lock_waits(&l->r))
+		report_end_of_wait(s, f, &l->r, RFS_ESESSION);
+	lock_remove(s, f, l);
+}
+
+/* When a session ends, remove all its locks and requests first, and only then grant other requests.
+ * Otherwise a request of this session could be granted. */
+void store_locks_end_session(struct store *s, uint64_t session)
+{
+	struct lock_holder *h = lock_holder_find(s, session);
+	struct lock_file *touched = NULL, *f, *next;
+
+	if (h == NULL)
+		return;
+	while (h->n > 0)
+		remove_lock_of_session(s, h->waiting != NULL ? h->waiting : h->held, &touched);
+	lock_holder_free(s, h);
+	LL_FOREACH_SAFE2(touched, f, next, touched_next)
+	{
+		f->touched = false;
+		grant_waiting(s, f, f->touched_first, f->touched_last);
+		lock_file_trim(s, f);
+	}
+}
+
+/* ---- checks for store_verify() ---- */
+
+static const char *check_held(const struct lock *l)
+{
+	const struct lock *other;
+
+	for (other = l->next; other != NULL; other = other->next) {
+		if (locks_conflict(&other->r, &l->r))
+			return "two conflicting locks are held";
+		if (lock_same_owner(&other->r, &l->r) && ranges_overlap(&other->r, &l->r))
+			return "two locks of one owner overlap";
+		if (lock_same_owner(&other->r, &l->r) && other->r.since != l->r.since)
+			return "two locks disagree about when their owner got its first lock";
+	}
+	return NULL;
+}
+
+int store_locks_verify(struct store *s)
+{
+	struct lock_file *f, *next;
+	const char *bad = NULL;
+	const struct lock *l;
+
+	HASH_ITER (hh, s->locks.files, f, next) {
+		DL_FOREACH (f->held, l) {
+			if (bad == NULL)
+				bad = check_held(l);
+		}
+		DL_FOREACH (f->waiting, l) {
+			if (bad == NULL && can_be_granted(f, l))
+				bad = "a request for a lock waits, although nothing conflicts with "
+				      "it";
+		}
+		if (bad != NULL)
+			return store_fail(s, RFS_ECORRUPT, "inode %llu: %s",
+			                  (unsigned long long)f->ino, bad);
+	}
+	return 0;
+}

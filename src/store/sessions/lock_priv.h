@@ -1,0 +1,84 @@
+/* The store's locks. Every lock is a record in the engine; store_open() builds the tables below
+ * from the records. lock_table.c changes a lock in the tables and in its record together. lock.c
+ * decides which lock is granted when. op_lock.c implements the operations. */
+#ifndef RFS_STORE_LOCK_PRIV_H
+#define RFS_STORE_LOCK_PRIV_H
+
+#include "../records/store_priv.h"
+
+/* A lock that is held, or a request that waits for one. */
+struct lock {
+	uint64_t ino, id;     /* the numbers in the record's key */
+	struct record_lock r; /* call lock_save() after a change */
+	uint64_t mark;        /* number of the last search for deadlocks that found this request */
+	struct lock_holder *holder;
+	/* Neighbours of this lock in the file's list of held locks, or of waiting requests. */
+	struct lock *prev, *next;
+	struct lock *holder_prev, *holder_next;
+};
+
+/* A file with locks or waiting requests. lock_file_trim() frees this if the file has none left. */
+struct lock_file {
+	uint64_t ino;
+	struct lock *held, *waiting;
+	size_t n_held, n_waiting;
+	/* While a session ends: whether it had locks or requests here, and in which range. */
+	bool touched;
+	uint64_t touched_first, touched_last;
+	struct lock_file *touched_next;
+	UT_hash_handle hh;
+};
+
+/* The held locks and waiting requests of a session. Both lists may be empty. */
+struct lock_holder {
+	uint64_t session;
+	struct lock *held, *waiting;
+	size_t n, n_waiting; /* n: held locks and waiting requests */
+	size_t n_reserved;
+	UT_hash_handle hh;
+};
+
+/* ---- lock_table.c ---- */
+
+struct lock_file *lock_file_find(const struct store *s, uint64_t ino); /* NULL: none */
+struct lock_file *lock_file_get(struct store *s, uint64_t ino);        /* created if missing */
+/* Free `f` if the file has neither locks nor waiting requests. */
+void lock_file_trim(struct store *s, struct lock_file *f);
+struct lock_holder *lock_holder_find(const struct store *s, uint64_t session); /* NULL: none */
+void lock_holder_free(struct store *s, struct lock_holder *h); /* which must have no locks */
+
+/* Add, save or remove a lock, both in memory and as a record. */
+void lock_add(struct store *s, struct lock_file *f, uint64_t id, const struct record_lock *r);
+void lock_save(struct store *s, struct lock *l);
+void lock_remove(struct store *s, struct lock_file *f, struct lock *l); /* takes `l` */
+
+/* ---- lock.c ---- */
+
+static inline bool lock_waits(const struct record_lock *r)
+{
+	return (r->flags & RECORD_LOCK_WAITS) != 0;
+}
+
+static inline bool lock_is_reserved(const struct record_lock *r)
+{
+	return (r->flags & RECORD_LOCK_RESERVED) != 0;
+}
+
+/* Whether two locks have the same owner, and are both on byte ranges or both on whole files. */
+bool lock_same_owner(const struct record_lock *a, const struct record_lock *b);
+/* The held lock that conflicts with the request `ask`; of several, the one with the lowest offset.
+ * NULL: there is none. */
+const struct lock *lock_blocker(const struct lock_file *f, const struct record_lock *ask);
+
+/* Grant the request `ask`. If that is impossible and `wait` is set, let the request wait. Returns
+ * 0, RFS_EWAITING, -EAGAIN, -EDEADLK or -ENOLCK, as the operation LOCK does. If a flock(2) lock
+ * cannot be converted at once, the old lock is released, even if the result is -EAGAIN. */
+int lock_ask(struct store *s, struct lock_file *f, struct record_lock *ask, bool wait,
+             struct fs_result *res);
+/* Unlock a range of a file, cancel the waiting request `l`, or remove all locks on a file and
+ * return their number. Then grant the waiting requests that have become possible. */
+void lock_give_up(struct store *s, struct lock_file *f, const struct record_lock *range);
+void lock_cancel(struct store *s, struct lock_file *f, struct lock *l);
+uint64_t lock_break(struct store *s, struct lock_file *f);
+
+#endif

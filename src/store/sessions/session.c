@@ -1,0 +1,451 @@
+/* Sessions: a client may send the same command several times, but it takes effect only once. The
+ * store keeps the reply of each command until the client has acknowledged it, and returns it for
+ * repeated commands.
+ *
+ * Each session has slots for replies. A new reply overwrites an acknowledged one, so nothing has to
+ * be deleted. store_open() builds the table below from the records. docs/internals/store-format.md (R)
+ * describes the slots. */
+#include "../keys/keys.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include "../../base/mem.h"
+#include "../footprint.h"
+
+struct store_session {
+	uint64_t id;
+	struct record_session r;
+	uint64_t lowest;  /* the client needs no replies to commands below this number any more */
+	uint64_t highest; /* no slot has a higher number */
+	/* For each slot, the number of the command whose reply it contains. If the number is below
+	 * `lowest`, the slot is free. */
+	uint64_t *slots;
+	size_t n, cap;
+	UT_hash_handle hh, by_lease;
+};
+
+static struct store_session *find_session(const struct store *s, uint64_t id)
+{
+	struct store_session *found;
+
+	HASH_FIND(hh, s->sessions, &id, sizeof(id), found);
+	return found;
+}
+
+bool store_session_known(const struct store *s, uint64_t id)
+{
+	return find_session(s, id) != NULL;
+}
+
+bool store_session_has_client(const struct store *s, uint64_t id)
+{
+	const struct store_session *ses = find_session(s, id);
+
+	return ses != NULL && ses->r.etcd_lease == 0;
+}
+
+uint64_t store_session_timeout_ms(const struct store *s, uint64_t id)
+{
+	const struct store_session *ses = find_session(s, id);
+
+	return ses != NULL ? ses->r.timeout_ms : 0;
+}
+
+bool store_session_caches(const struct store *s, uint64_t id)
+{
+	const struct store_session *ses = find_session(s, id);
+
+	return ses != NULL && ses->r.caches != 0;
+}
+
+/* The slot with the reply to command `seq`; ses->n: there is none. */
+static size_t find_reply(const struct store_session *ses, uint64_t seq)
+{
+	size_t i = seq > ses->highest ? ses->n : 0;
+
+	while (i < ses->n && ses->slots[i] != seq)
+		i++;
+	return i;
+}
+
+bool store_session_is_new(const struct store *s, uint64_t session, uint64_t seq)
+{
+	const struct store_session *ses = find_session(s, session);
+
+	return ses != NULL && seq >= ses->lowest && find_reply(ses, seq) == ses->n;
+}
+
+static void add_session(struct store *s, uint64_t id, const struct record_session *r)
+{
+	struct store_session *n = mem_zalloc(sizeof(*n));
+
+	n->id = id;
+	n->r = *r;
+	HASH_ADD(hh, s->sessions, id, sizeof(n->id), n);
+	if (r->etcd_lease != 0)
+		HASH_ADD(by_lease, s->etcd_leases, r.etcd_lease, sizeof(r->etcd_lease), n);
+}
+
+static void remove_session(struct store *s, struct store_session *ses)
+{
+	HASH_DELETE(hh, s->sessions, ses);
+	if (ses->r.etcd_lease != 0)
+		HASH_DELETE(by_lease, s->etcd_leases, ses);
+	free(ses->slots);
+	free(ses);
+}
+
+void store_session_free_all(struct store *s)
+{
+	while (s->sessions != NULL)
+		remove_session(s, s->sessions);
+}
+
+void store_each_session(struct store *s, void (*each)(void *ctx, uint64_t id, uint64_t timeout_ms),
+                        void *ctx)
+{
+	struct store_session *at, *next;
+
+	HASH_ITER (hh, s->sessions, at, next) {
+		each(ctx, at->id, at->r.timeout_ms);
+	}
+}
+
+/* ---- a command ---- */
+
+static int return_stored_reply(struct store *s, const struct store_session *ses, uint32_t slot,
+                               uint64_t seq, struct fs_result *res)
+{
+	struct record_key k = record_key(RECORD_REPLY, ses->id, slot);
+	struct record_reply r;
+	struct engine_bytes v;
+	const char *bad;
+	int rc = store_state_get(s, &k, &v);
+
+	if (rc < 0)
+		return rc;
+	bad = rc == 0 ? "the stored reply to this command is missing" : record_get_reply(v, &r);
+	if (bad == NULL && r.seq != seq)
+		bad = "this record contains the reply to another command";
+	if (bad != NULL)
+		return store_fail_record(s, record_key_bytes(&k), bad);
+	buf_clear(&s->out);
+	buf_put(&s->out, r.res.data, r.res.data_len);
+	*res = r.res;
+	res->data = s->out.data;
+	return res->err;
+}
+
+/* Choose a slot for a new reply: the first one whose old reply has a number below `lowest`, or else
+ * a new slot. STORE_REPLIES_MAX or more: the session has no free slot. */
+static uint32_t pick_slot(const struct store_session *ses, uint64_t lowest)
+{
+	for (size_t i = 0; i < ses->n; i++)
+		if (ses->slots[i] < lowest)
+			return (uint32_t)i;
+	return (uint32_t)ses->n;
+}
+
+int store_session_enter(struct store *s, const struct store_cmd *cmd, struct fs_result *res,
+                        struct store_entry_ticket *t)
+{
+	struct store_session *ses;
+	size_t stored;
+
+	*t = (struct store_entry_ticket){0};
+	if (cmd->session == 0)
+		return 1;
+	ses = find_session(s, cmd->session);
+	if (ses == NULL || ses->r.etcd_lease != 0)
+		return RFS_ESESSION;
+	if (cmd->seq == 0 || cmd->lowest > cmd->seq)
+		return -EINVAL;
+	if (cmd->seq < ses->lowest) /* the client has received this reply; it may be deleted */
+		return RFS_EUNKNOWN;
+	stored = find_reply(ses, cmd->seq);
+	if (stored < ses->n)
+		return return_stored_reply(s, ses, (uint32_t)stored, cmd->seq, res);
+	t->lowest = cmd->lowest > ses->lowest ? cmd->lowest : ses->lowest;
+	t->slot = pick_slot(ses, t->lowest);
+	if (t->slot >= STORE_REPLIES_MAX)
+		return RFS_EBUSYLIMIT;
+	t->session = ses;
+	return 1;
+}
+
+/* Note in the session's table in memory that a slot, old or new, has the reply to command `seq`. */
+static void fill_slot(struct store_session *ses, size_t slot, uint64_t seq, uint64_t lowest)
+{
+	if (slot == ses->n) {
+		ses->slots = mem_grow(ses->slots, &ses->cap, slot + 1, sizeof(*ses->slots));
+		ses->n++;
+	}
+	ses->slots[slot] = seq;
+	if (seq > ses->highest)
+		ses->highest = seq;
+	if (lowest > ses->lowest)
+		ses->lowest = lowest;
+}
+
+void store_session_leave(struct store *s, const struct store_cmd *cmd, const struct fs_result *res,
+                         const struct store_entry_ticket *t)
+{
+	struct record_reply r = {cmd->seq, t->lowest, *res};
+	struct record_key k = record_key(RECORD_REPLY, cmd->session, t->slot);
+
+	/* store no reply if the command had no session, or has closed its session */
+	if (t->session == NULL || find_session(s, cmd->session) == NULL)
+		return;
+	if (r.res.data_len > STORE_REPLY_DATA_MAX) /* see FS_OP_ETCD_CHANGE */
+		r.res.data_len = 0;
+	fill_slot(t->session, t->slot, cmd->seq, t->lowest);
+	buf_clear(&s->rec);
+	record_put_reply(&s->rec, &r);
+	store_state_put(s, &k, s->rec.data, s->rec.len);
+}
+
+/* ---- opening ---- */
+
+static void open_session(struct store *s, uint64_t id, const struct record_session *r)
+{
+	const struct record_key k = record_key(RECORD_SESSION, id, 0);
+
+	store_state_put_numbers(s, &k, r, sizeof(*r));
+	add_session(s, id, r);
+	s->m.counts.sessions++;
+}
+
+int store_op_session_open(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	const struct record_session r = {op->timeout_ms, .caches = (op->flags & FS_F_LEASED) != 0};
+
+	if (s->session != 0 || r.timeout_ms == 0 || r.timeout_ms > STORE_SESSION_TIMEOUT_MS_MAX)
+		return -EINVAL;
+	res->value = s->pos.index;
+	open_session(s, res->value, &r);
+	return 0;
+}
+
+/* ---- orphans: files without a name that a session has open ---- */
+
+void store_orphan_add(struct store *s, struct store_inode *n)
+{
+	struct record_key k = record_key(RECORD_ORPHAN, s->session, n->attr.ino);
+
+	store_state_put(s, &k, NULL, 0);
+	store_inode_save(s, n);
+}
+
+int store_orphan_is_ours(struct store *s, uint64_t ino)
+{
+	struct record_key k = record_key(RECORD_ORPHAN, s->session, ino);
+	struct engine_bytes v;
+
+	return s->session != 0 ? store_state_get(s, &k, &v) : 0;
+}
+
+void store_orphan_forget(struct store *s, uint64_t ino)
+{
+	struct record_key k = record_key(RECORD_ORPHAN, s->session, ino);
+
+	store_state_del(s, &k);
+}
+
+static void free_orphan(struct store *s, uint64_t id, uint64_t ino)
+{
+	struct record_key k = record_key(RECORD_ORPHAN, id, ino);
+	struct store_inode n;
+
+	if (store_inode_load(s, ino, STORE_FAILED, &n) != 0)
+		return;
+	if (n.attr.nlink != 0)
+		store_fail_record(s, record_key_bytes(&k), "its inode has a name");
+	else
+		store_linger(s, &n); /* free the file later: another mount may still have it open */
+	store_state_del(s, &k);
+}
+
+static void free_orphans(struct store *s, uint64_t id)
+{
+	struct record_key prefix = record_prefix_of(RECORD_ORPHAN, id);
+	struct store_walk w;
+
+	store_walk_open(s, &w, &prefix, NULL);
+	while (store_walk_next(s, &w) > 0)
+		free_orphan(s, id, w.key.second);
+	store_walk_close(&w);
+}
+
+/* End a session, but leave the files that it owns. */
+static int end_store_session(struct store *s, uint64_t id)
+{
+	struct store_session *ses = find_session(s, id);
+	struct record_key k = record_key(RECORD_SESSION, id, 0);
+
+	if (ses == NULL)
+		return -ENOENT;
+	store_locks_end_session(s, id);
+	free_orphans(s, id);
+	store_state_del(s, &k);
+	for (size_t i = 0; i < ses->n; i++) {
+		k = record_key(RECORD_REPLY, id, i);
+		store_state_del(s, &k);
+	}
+	remove_session(s, ses);
+	s->m.counts.sessions--;
+	return 0;
+}
+
+static int end_with_files(struct store *s, uint64_t id)
+{
+	if (!store_session_known(s, id))
+		return -ENOENT;
+	store_remove_owned(s, id);
+	return end_store_session(s, id);
+}
+
+/* Replace a session by a lease of etcd's API, so that its files stay for one more timeout. */
+static int end_but_keep_files(struct store *s, uint64_t id)
+{
+	const struct record_session r = {store_session_timeout_ms(s, id),
+	                                 .etcd_lease = ETCD_SESSION_LEASES + id};
+
+	if (!store_session_has_client(s, id))
+		return -ENOENT;
+	(void)end_store_session(s, id);
+	if (store_owned_count(s, id) > 0)
+		open_session(s, id, &r);
+	return 0;
+}
+
+int store_op_session_close(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	(void)op;
+	(void)res;
+	return s->session != 0 ? end_with_files(s, s->session) : -EINVAL;
+}
+
+int store_op_session_expire(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	(void)res;
+	if (s->session != 0)
+		return -EINVAL;
+	return (op->flags & FS_F_OWNED) != 0 ? end_but_keep_files(s, op->session)
+	                                     : end_with_files(s, op->session);
+}
+
+int store_op_release(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	int rc = store_orphan_is_ours(s, op->ino);
+
+	(void)res;
+	if (s->session == 0)
+		return -EINVAL;
+	if (rc > 0)
+		free_orphan(s, s->session, op->ino);
+	return rc > 0 ? 0 : -ENOENT;
+}
+
+/* ---- leases of etcd's API ---- */
+
+uint64_t store_session_of_lease(const struct store *s, uint64_t lease)
+{
+	const struct store_session *found;
+
+	HASH_FIND(by_lease, s->etcd_leases, &lease, sizeof(lease), found);
+	return found != NULL ? found->id : 0;
+}
+
+/* This may have to read the record: a store from store_reader_open() has no table of sessions. */
+uint64_t store_lease_of(struct store *s, uint64_t session)
+{
+	const struct store_session *known;
+	struct record_session r = {0};
+
+	if (session == 0)
+		return 0;
+	known = find_session(s, session);
+	if (known != NULL) {
+		r = known->r;
+	} else {
+		const struct record_key k = record_key(RECORD_SESSION, session, 0);
+
+		(void)store_state_get_numbers(s, &k, &r, sizeof(r));
+	}
+	return r.etcd_lease != 0 ? r.etcd_lease : ETCD_SESSION_LEASES + session;
+}
+
+/* Whether the id of a lease is reserved for the session of a client, now or in the future. */
+static bool is_reserved_lease(struct store *s, uint64_t id)
+{
+	uint64_t session = id - ETCD_SESSION_LEASES;
+
+	return session < ETCD_SESSION_IDS ||
+	       (s->version >= FS_VERSION_0_2 && session - store_epoch(s) < ETCD_SESSION_IDS);
+}
+
+int store_op_etcd_grant(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	const struct record_session r = {op->lease.ttl_s * 1000, .etcd_lease = op->lease.id};
+
+	if (op->lease.id == 0 || op->lease.ttl_s == 0 || op->lease.ttl_s > ETCD_TTL_S_MAX)
+		return -EINVAL;
+	if (store_session_of_lease(s, op->lease.id) != 0 || is_reserved_lease(s, op->lease.id))
+		return -EEXIST;
+	if (HASH_CNT(by_lease, s->etcd_leases) >= ETCD_LEASES_MAX)
+		return -EUSERS;
+	res->value = s->pos.index;
+	open_session(s, res->value, &r);
+	return 0;
+}
+
+int store_op_etcd_revoke(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	res->value = store_session_of_lease(s, op->lease.id);
+	return res->value != 0 ? end_with_files(s, res->value) : -ESRCH;
+}
+
+static int compare_ids(const void *a, const void *b)
+{
+	return (get_le64(a) > get_le64(b)) - (get_le64(a) < get_le64(b));
+}
+
+int store_op_etcd_leases(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	(void)op;
+	(void)res;
+	for (const struct store_session *at = s->etcd_leases; at != NULL; at = at->by_lease.next)
+		buf_put_u64(&s->out, at->r.etcd_lease);
+	if (s->out.len > 0)
+		qsort(s->out.data, s->out.len / 8, 8, compare_ids);
+	return 0;
+}
+
+/* ---- at open ---- */
+
+const char *store_session_load(struct store *s, const struct store_walk *w, void *ctx)
+{
+	struct record_session r = {0};
+	const char *bad = record_get_numbers(w->value, &r, sizeof(r));
+
+	(void)ctx;
+	add_session(s, w->key.first, &r);
+	return bad;
+}
+
+const char *store_reply_load(struct store *s, const struct store_walk *w, void *ctx)
+{
+	struct store_session *ses = find_session(s, w->key.first);
+	struct record_reply r;
+	const char *bad = record_get_reply(w->value, &r);
+
+	(void)ctx;
+	if (bad != NULL)
+		return bad;
+	if (ses == NULL)
+		return "this reply belongs to a session that does not exist";
+	if (w->key.second != ses->n || ses->n >= STORE_REPLIES_MAX)
+		return "the session's stored replies have a gap, or too high slot numbers";
+	fill_slot(ses, ses->n, r.seq, r.lowest);
+	return NULL;
+}

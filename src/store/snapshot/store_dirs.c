@@ -1,0 +1,126 @@
+/* The directories of a store on disk, and how an imported store replaces the old one.
+ * docs/internals/snapshot-format.md explains why a crash at any point leaves either the old store or the new
+ * one. */
+#include "../records/store_priv.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include "../../base/fsdir.h"
+#include "../snapshot.h"
+
+#define NEW ".new" /* suffix of a complete new store, which will replace the old one */
+
+int store_place_path(const char *dir, const char *suffix, char out[STORE_PATH_MAX],
+                     struct rfs_err *err)
+{
+	size_t n = strlen(dir);
+
+	while (n > 1 && dir[n - 1] == '/')
+		n--;
+	if (n == 0 || n >= STORE_PATH_MAX ||
+	    snprintf(out, STORE_PATH_MAX, "%.*s%s", (int)n, dir, suffix) >= STORE_PATH_MAX)
+		return rfs_err_set(err, -ENAMETOOLONG,
+		                   "the path of a store must have 1 to %d bytes, not %zu",
+		                   STORE_PATH_MAX - 16, n);
+	return 0;
+}
+
+static int set_error(const char *path, const char *call, int rc, struct rfs_err *err)
+{
+	return rc == 0 ? 0
+	               : rfs_err_set(err, rc, "cannot %s store %s: %s", call, path,
+	                             rfs_strerror(rc));
+}
+
+int store_place_remove(const char *dir, const char *suffix, struct rfs_err *err)
+{
+	char path[STORE_PATH_MAX];
+	int rc = store_place_path(dir, suffix, path, err);
+
+	return rc == 0 ? set_error(path, "remove", fsdir_remove_tree(path), err) : rc;
+}
+
+/* Rename a store's directory, and wait until the new name is on disk. */
+static int rename_place(const char *dir, const char *from, const char *to, struct rfs_err *err)
+{
+	char a[STORE_PATH_MAX], b[STORE_PATH_MAX];
+	int rc = store_place_path(dir, from, a, err);
+
+	if (rc == 0)
+		rc = store_place_path(dir, to, b, err);
+	if (rc == 0)
+		rc = set_error(a, "rename", rename(a, b) == 0 ? 0 : -errno, err);
+	return rc == 0 ? fsdir_sync_parent(b, err) : rc;
+}
+
+static int finish_switch(const char *dir, struct rfs_err *err)
+{
+	int rc = store_place_remove(dir, "", err);
+
+	return rc == 0 ? rename_place(dir, NEW, "", err) : rc;
+}
+
+int store_switch(const char *dir, struct rfs_err *err)
+{
+	int rc = rename_place(dir, STORE_IMPORT_SUFFIX, NEW, err);
+
+	return rc == 0 ? finish_switch(dir, err) : rc;
+}
+
+int store_locate(const char *dir, enum store_source *source, char path[STORE_PATH_MAX],
+                 struct rfs_err *err)
+{
+	static const struct {
+		const char *suffix;
+		enum store_source source;
+	} places[] = {{NEW, STORE_RECEIVED}, {"", STORE_IN_PLACE}};
+
+	for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++) {
+		int rc = store_place_path(dir, places[i].suffix, path, err);
+
+		*source = places[i].source;
+		if (rc != 0 || access(path, F_OK) == 0)
+			return rc;
+		if (errno != ENOENT)
+			return set_error(path, "access", -errno, err);
+	}
+	*source = STORE_MISSING;
+	return 0;
+}
+
+int store_place_recover(const char *dir, struct rfs_err *err)
+{
+	char path[STORE_PATH_MAX];
+	enum store_source source;
+	int rc = store_locate(dir, &source, path, err);
+
+	return rc == 0 && source == STORE_RECEIVED ? finish_switch(dir, err) : rc;
+}
+
+static uint64_t bytes_in(const char *dir, const char *suffix)
+{
+	char path[STORE_PATH_MAX];
+	uint64_t bytes = 0;
+	struct dirent *d;
+	struct stat st;
+	DIR *dp;
+
+	if (store_place_path(dir, suffix, path, NULL) != 0 || (dp = opendir(path)) == NULL)
+		return 0;
+	while ((d = readdir(dp)) != NULL)
+		if (fstatat(dirfd(dp), d->d_name, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+		    S_ISREG(st.st_mode))
+			bytes += (uint64_t)st.st_blocks * 512;
+	(void)closedir(dp);
+	return bytes;
+}
+
+uint64_t store_disk_bytes(const struct store *s)
+{
+	return s->dir != NULL ? bytes_in(s->dir, "") + bytes_in(s->dir, STORE_IMPORT_SUFFIX) : 0;
+}
