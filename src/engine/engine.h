@@ -1,5 +1,5 @@
-/* The ordered key-value engine under the store. There are two: RocksDB (engine_rocks.c), and one in
- * memory for tests and the simulator (engine_mem.c).
+/* The ordered key-value engine under the store. Its database is RocksDB (engine_rocks.c). Tests and
+ * the simulator use a database in memory instead (tests/support/engine_mem.h).
  *
  * The Raft log is the write-ahead log, so the database needs no change before the next flush. Until
  * then engine.c keeps all changes in memory, and a record that is overwritten many times is written
@@ -15,8 +15,8 @@
  *
  * Functions that can fail return 0 or a negative error and fill in `err`. Thread: the store's
  * owner, unless a comment names another one. */
-#ifndef RFS_STORE_ENGINE_H
-#define RFS_STORE_ENGINE_H
+#ifndef RFS_ENGINE_ENGINE_H
+#define RFS_ENGINE_ENGINE_H
 
 #include "../base/err.h"
 #include "gaps.h"
@@ -67,8 +67,7 @@ struct engine_vtable {
 	int (*get)(struct store_engine *e, struct engine_bytes key, struct engine_bytes *value,
 	           struct rfs_err *err);
 	/* Add the layers to the database in one atomic and durable step. After an error, the database
-	 * has all of their changes or none. Blocks. Thread: any; the owner may go on using the engine.
-	 * With the memory engine: only the owner's thread. */
+	 * has all of their changes or none. Blocks. Thread: any; the owner may go on using the engine. */
 	int (*write)(struct store_engine *e, const struct engine_layers *layers,
 	             struct rfs_err *err);
 	void (*set_cache_bytes)(struct store_engine *e, size_t bytes); /* may be NULL */
@@ -193,7 +192,7 @@ int engine_iter_next(struct engine_iter *it, struct engine_bytes *key, struct en
                      struct rfs_err *err);
 void engine_iter_close(struct engine_iter *it);
 
-/* ---- the two engines ---- */
+/* ---- for the databases ---- */
 
 void engine_init(struct store_engine *e, const struct engine_vtable *vt);
 void engine_drop_memory(struct store_engine *e); /* forget what is not flushed, as in a crash */
@@ -202,6 +201,5 @@ void engine_drop_memory(struct store_engine *e); /* forget what is not flushed, 
  * Errors: RFS_ECORRUPT, -EBUSY (another process has the database open), -ENOSPC, -EACCES, -EIO. */
 int engine_rocks_open(struct store_engine **out, const char *dir, bool read_only,
                       struct rfs_err *err);
-struct store_engine *engine_mem_open(void);
 
 #endif

@@ -16,7 +16,6 @@
 #include "../base/files.h"
 #include "../base/fsdir.h"
 #include "../base/mem.h"
-#include "kvmap.h"
 
 #define WRITE_BUFFER_BYTES_MAX  (16u << 20)
 #define WRITE_BUFFER_BYTES_MIN  (512u << 10)

@@ -3,8 +3,8 @@
  * RocksDB only marks deleted records, and each cursor passes over these marks until a compaction
  * removes them, which may take days. So the engine remembers where a cursor has passed many of them,
  * and later cursors begin behind them. Thread: one. */
-#ifndef RFS_STORE_GAPS_H
-#define RFS_STORE_GAPS_H
+#ifndef RFS_ENGINE_GAPS_H
+#define RFS_ENGINE_GAPS_H
 
 #include "record_table.h"
 

@@ -6,8 +6,8 @@
  * Problems I", 1980). Merging reads memory in sequence, so it is much faster than a tree.
  *
  * Thread: one may change a layer. After layer_freeze(), any thread may read it. */
-#ifndef RFS_STORE_LAYER_H
-#define RFS_STORE_LAYER_H
+#ifndef RFS_ENGINE_LAYER_H
+#define RFS_ENGINE_LAYER_H
 
 #include "record_table.h"
 

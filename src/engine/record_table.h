@@ -3,14 +3,12 @@
  *
  * The table grows by one bucket at a time, so no call takes long (linear hashing; Litwin, 1980).
  * It does not own its records. Thread: one. */
-#ifndef RFS_STORE_RECORD_TABLE_H
-#define RFS_STORE_RECORD_TABLE_H
+#ifndef RFS_ENGINE_RECORD_TABLE_H
+#define RFS_ENGINE_RECORD_TABLE_H
 
 #include "../base/mem.h"
-#include "kvmap.h"
+#include "bytes.h"
 
-#define ENGINE_KEY_MAX   19u
-#define ENGINE_VALUE_MAX ((1u << 26) - 1)
 #define RECORD_GROUP_MAX 64u
 
 /* One version of a record, in one allocation. */

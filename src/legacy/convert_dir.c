@@ -9,6 +9,7 @@
 #include <xxhash.h>
 #include "../base/check.h"
 #include "../base/crc.h"
+#include "../engine/engine.h"
 #include "../wal/wal.h"
 #include "command.h"
 #include "records.h"

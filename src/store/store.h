@@ -66,7 +66,9 @@ struct store_lock_news {
 };
 
 struct store_opts {
-	bool memory; /* keep everything in memory (tests, simulator); `dir` is ignored */
+	/* Open the engine with this function and ignore `dir`; NULL: open RocksDB in `dir`. Tests
+	 * use this to keep everything in memory. */
+	struct store_engine *(*open_engine)(void);
 	/* Only read the store. `dir` must be the path that store_locate() has found. */
 	bool read_only;
 	/* Use this engine and ignore `dir`. The caller keeps the engine: store_close() does not

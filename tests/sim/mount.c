@@ -8,6 +8,7 @@
 #include "../../src/model/etcd.h"
 #include "../../src/base/mem.h"
 #include "../../src/store/footprint.h"
+#include "../support/engine_mem.h"
 #include "node.h"
 
 #define PICK(s, array) (array)[rng_below(&(s)->rng, sizeof(array) / sizeof((array)[0]))]
@@ -31,7 +32,8 @@ static void restart_mount(struct sim *s, struct sim_mount *m)
 
 void mounts_start(struct sim *s)
 {
-	const struct store_opts opts = {.memory = true, .version_max = plan_version(&s->plan)};
+	const struct store_opts opts = {.open_engine = engine_mem_open,
+	                                .version_max = plan_version(&s->plan)};
 
 	rfs_check(store_open(&s->newest, "", &opts, NULL) == 0);
 	place_set_limits(s->newest);

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
-#include "../../src/engine/engine.h"
 #include "../../src/store/records/store_priv.h"
+#include "../support/engine_mem.h"
 #include "../support/flush.h"
 #include "node.h"
 

@@ -8,11 +8,11 @@
 #include <xxhash.h>
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
-#include "../../src/engine/engine.h"
 #include "../../src/store/snapshot.h"
 #include "../../src/store/records/store_priv.h"
 #include "../../src/wire/codec.h"
 #include "any_op.h"
+#include "engine_mem.h"
 #include "flush.h"
 #include "large_op.h"
 

@@ -14,9 +14,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "../../src/base/mem.h"
-#include "../../src/engine/engine.h"
 #include "../../src/store/store.h"
 #include "../../src/store/records/store_priv.h"
+#include "../support/engine_mem.h"
 #include "../support/flush.h"
 
 #define KIT_UNUSED __attribute__((unused))
@@ -60,7 +60,7 @@ static inline void kit_open_opts(struct kit *k, const struct store_opts *opts)
 static inline void kit_open_memory(struct kit *k)
 {
 	*k = (struct kit){.time_ns = 1000};
-	kit_open_opts(k, &(struct store_opts){.memory = true});
+	kit_open_opts(k, &(struct store_opts){.open_engine = engine_mem_open});
 }
 
 static inline void kit_temp_dir(char dir[256])

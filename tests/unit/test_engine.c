@@ -8,7 +8,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 #include <rocksdb/c.h>
-#include "../../src/engine/kvmap.h"
+#include "../support/kvmap.h"
 
 struct fixture {
 	struct store_engine *e;

@@ -16,6 +16,7 @@
 #include "../../src/store/snapshot/chunk.h"
 #include "../../src/store/snapshot.h"
 #include "../../src/wire/codec.h"
+#include "../support/engine_mem.h"
 
 #define READ_BYTES (1u << 20)
 
@@ -66,7 +67,9 @@ static struct store *open_empty_store(void)
 {
 	struct store *s;
 
-	ck_assert_int_eq(store_open(&s, NULL, &(struct store_opts){.memory = true}, &err), 0);
+	ck_assert_int_eq(
+	        store_open(&s, NULL, &(struct store_opts){.open_engine = engine_mem_open}, &err),
+	        0);
 	return s;
 }
 

@@ -398,7 +398,8 @@ START_TEST(test_every_change_is_reported)
 	struct heard h = {.n = 0};
 	uint64_t ino;
 
-	kit_open_opts(&k, &(struct store_opts){.memory = true, .on_change = hear, .ctx = &h});
+	kit_open_opts(&k, &(struct store_opts){
+	                          .open_engine = engine_mem_open, .on_change = hear, .ctx = &h});
 	kit_put(&k, "d/f", "x");
 	kit_put(&k, "d/f", "y");
 	ino = kit_file(&k, 1, "g");

@@ -21,7 +21,7 @@ static void lower_limits(struct store *s)
 static void setup(void)
 {
 	k = (struct kit){.time_ns = 1000};
-	kit_open_opts(&k, &(struct store_opts){.memory = true});
+	kit_open_opts(&k, &(struct store_opts){.open_engine = engine_mem_open});
 	lower_limits(k.s);
 	kit_open_session(&k);
 }

@@ -2,6 +2,7 @@
  * lost its lock. */
 #include "lock_kit.h"
 #include "../../src/store/sessions/lock_priv.h"
+#include "../support/engine_mem.h"
 
 #define ALICE 101u /* owners */
 #define BOB   102u
@@ -12,7 +13,8 @@ static uint64_t file;
 static void setup(void)
 {
 	k = (struct kit){.time_ns = 1000};
-	kit_open_opts(&k, &(struct store_opts){.memory = true, .on_lock = note_news});
+	kit_open_opts(&k,
+	              &(struct store_opts){.open_engine = engine_mem_open, .on_lock = note_news});
 	open_sessions();
 	file = kit_file(&k, FS_ROOT_INO, "f");
 	n_news = 0;

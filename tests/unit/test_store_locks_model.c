@@ -2,6 +2,7 @@
  * stores the lock of each owner for each single byte. */
 #include "lock_kit.h"
 
+#include "../support/engine_mem.h"
 #include "../support/rng.h"
 
 #define M_FILES  2u

@@ -36,7 +36,8 @@ static void raise_version(void)
 static void set_up(void)
 {
 	k = (struct kit){.time_ns = 1000};
-	kit_open_opts(&k, &(struct store_opts){.memory = true, .on_change = on_change});
+	kit_open_opts(&k,
+	              &(struct store_opts){.open_engine = engine_mem_open, .on_change = on_change});
 }
 
 static void tear_down(void)

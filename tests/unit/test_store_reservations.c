@@ -2,6 +2,7 @@
 #include "lock_kit.h"
 #include "../../src/store/footprint.h"
 #include "../../src/store/sessions/lock_priv.h"
+#include "../support/engine_mem.h"
 
 #define KEEPER 0u /* sessions */
 #define OTHER  1u
@@ -76,7 +77,8 @@ static void raise_version(void)
 static void setup(void)
 {
 	k = (struct kit){.time_ns = 1000};
-	kit_open_opts(&k, &(struct store_opts){.memory = true, .on_lock = note_news});
+	kit_open_opts(&k,
+	              &(struct store_opts){.open_engine = engine_mem_open, .on_lock = note_news});
 	open_sessions();
 	file = kit_file(&k, FS_ROOT_INO, "f");
 	n_news = 0;

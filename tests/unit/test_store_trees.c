@@ -29,7 +29,8 @@ static void lower_limits(struct store *s)
 static void setup(void)
 {
 	k = (struct kit){.time_ns = 1000};
-	kit_open_opts(&k, &(struct store_opts){.memory = true, .on_change = on_change});
+	kit_open_opts(&k,
+	              &(struct store_opts){.open_engine = engine_mem_open, .on_change = on_change});
 	kit_open_disk(&twin);
 	lower_limits(k.s);
 	lower_limits(twin.s);

@@ -20,7 +20,7 @@ static void open_memory(struct kit *k)
 	struct store_opts opts = newer;
 
 	*k = (struct kit){.time_ns = 1000};
-	opts.memory = true;
+	opts.open_engine = engine_mem_open;
 	kit_open_opts(k, &opts);
 }
 

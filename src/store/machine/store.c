@@ -113,8 +113,8 @@ static int open_engine(struct store *s, const char *dir, struct rfs_err *err)
 		s->e = s->opts.engine;
 		return 0;
 	}
-	if (s->opts.memory) {
-		s->e = engine_mem_open();
+	if (s->opts.open_engine != NULL) {
+		s->e = s->opts.open_engine();
 		return 0;
 	}
 	s->dir = mem_strdup(dir);

@@ -12,7 +12,7 @@
 #include <stdint.h>
 #include "../../base/buf.h"
 #include "../../model/op.h"
-#include "../../engine/engine.h"
+#include "../../engine/bytes.h"
 #include "../store.h"
 
 #define STORE_FORMAT         3u     /* version of the record format */

@@ -8,7 +8,6 @@
 #include "../../base/check.h"
 #include "../../base/mem.h"
 #include "chunk.h"
-#include "../../engine/kvmap.h"
 #include "../records/store_priv.h"
 
 struct store_import {
@@ -70,7 +69,7 @@ int store_import_begin(struct store_import **out, const char *dir, const struct 
 	struct store_import *im = mem_zalloc(sizeof(*im));
 	int rc;
 
-	rfs_check(!opts->memory || opts->engine != NULL);
+	rfs_check(opts->open_engine == NULL || opts->engine != NULL);
 	im->version = FS_VERSION_MIN;
 	im->version_max = opts->version_max != 0 ? opts->version_max : FS_VERSION_MAX;
 	im->e = opts->engine;

@@ -1,10 +1,11 @@
 /* The engine in memory, for tests and the simulator. Its state is a map. A snapshot is a copy of
  * the map. */
-#include "engine.h"
+#include "engine_mem.h"
 
 #include <stdlib.h>
-#include "../base/check.h"
-#include "../base/mem.h"
+#include "../../src/base/check.h"
+#include "../../src/base/mem.h"
+#include "kvmap.h"
 
 struct engine_mem {
 	struct store_engine base;

@@ -5,17 +5,10 @@
  * that it needs. The map is a treap: a binary search tree in which the parent of an entry always
  * has a higher priority, and the priorities are hashes of the keys (Seidel and Aragon, "Randomized
  * Search Trees", 1996). Thread: one at a time; others may read copies. */
-#ifndef RFS_STORE_KVMAP_H
-#define RFS_STORE_KVMAP_H
+#ifndef RFS_TESTS_KVMAP_H
+#define RFS_TESTS_KVMAP_H
 
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-
-struct engine_bytes {
-	const uint8_t *p;
-	size_t len;
-};
+#include "../../src/engine/bytes.h"
 
 struct kvmap_entry {
 	struct engine_bytes key, value;
@@ -43,10 +36,5 @@ struct kvmap kvmap_copy(const struct kvmap *m);
 const struct kvmap_entry *kvmap_seek(const struct kvmap *m, struct engine_bytes key);
 const struct kvmap_entry *kvmap_after(const struct kvmap *m, struct engine_bytes key);
 const struct kvmap_entry *kvmap_find(const struct kvmap *m, struct engine_bytes key);
-
-/* Compare keys bytewise, as memcmp(); if one key is the beginning of the other, it comes first. */
-int engine_bytes_cmp(struct engine_bytes a, struct engine_bytes b);
-/* Whether `key` is less than `end`; an empty `end` is greater than every key. */
-bool engine_is_before_end(struct engine_bytes key, struct engine_bytes end);
 
 #endif
