@@ -10,9 +10,10 @@ fail() { echo "layers: $*" >&2; bad=1; }
 may_include() { # FILE
 	case $1 in
 	src/base/*) echo base ;;
+	src/entry/*) echo entry ;;
 	src/metrics/*) echo "base metrics" ;;
-	src/raft/*) echo "base raft" ;;
-	src/wal/*) echo "base metrics wal" ;;
+	src/raft/*) echo "base entry raft" ;;
+	src/wal/*) echo "base entry metrics wal" ;;
 	src/model/*) echo "base model" ;;
 	src/engine/*) echo "base engine rocksdb" ;;
 	src/store/*) echo "base model engine store" ;;
@@ -51,6 +52,7 @@ find_forbidden_includes() { # FILE...
 		if [ -z "$file" ]; then
 			file=$word
 			allowed=$(may_include "$file")
+			allowed=${allowed/model/entry model} # the model builds on src/entry/
 		fi
 		[[ -z $allowed || " $allowed " == *" ${layer%%/*} "* ]] || echo "$file includes $word"
 	done

@@ -22,7 +22,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include "../base/buf.h"
-#include "../base/entry.h"
+#include "../entry/entry.h"
 #include "../base/err.h"
 
 struct store;

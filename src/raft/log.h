@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
-#include "../base/entry.h"
+#include "../entry/entry.h"
 
 struct raft_log_item {
 	raft_term term;

@@ -32,7 +32,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
-#include "../base/entry.h"
+#include "../entry/entry.h"
 
 /* Limit of members in a configuration: voters, learners, and in a joint one the old voters. */
 #define RAFT_MEMBERS_MAX 15

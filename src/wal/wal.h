@@ -18,7 +18,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
-#include "../base/entry.h"
+#include "../entry/entry.h"
 #include "../base/err.h"
 #include "../metrics/histogram.h"
 #include "file.h"

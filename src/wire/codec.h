@@ -10,7 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include "../base/buf.h"
-#include "../base/entry.h"
+#include "../entry/entry.h"
 #include "../base/err.h"
 #include "../model/op.h"
 #include "frame.h"

@@ -1,6 +1,6 @@
 /* Types for entries of the Raft log. The consensus core, the log and the state machine use them. */
-#ifndef RFS_BASE_ENTRY_H
-#define RFS_BASE_ENTRY_H
+#ifndef RFS_ENTRY_ENTRY_H
+#define RFS_ENTRY_ENTRY_H
 
 #include <stddef.h>
 #include <stdint.h>
