@@ -10,7 +10,7 @@
 #define RFS_FUSE_DEVICE_H
 
 #include <sys/uio.h>
-#include "mount_state.h"
+#include "core/mount_state.h"
 
 #define DEVICE_HANDLES 2u /* the number of libuv handles that device_close() closes */
 

@@ -4,7 +4,7 @@
 #ifndef RFS_FUSE_FUSE_PROTOCOL_H
 #define RFS_FUSE_FUSE_PROTOCOL_H
 
-#include "mount_state.h"
+#include "core/mount_state.h"
 
 /* The highest number of pages in one request. A write of 1 MiB must be one request, to be one log
  * entry. It has 256 pages, and each of the 1,024 buffers of a writev(2) may touch two more. */

@@ -15,7 +15,7 @@
 #include "daemon.h"
 #include "embedded.h"
 #include "kernel_mount.h"
-#include "locks.h"
+#include "core/locks.h"
 #include "mount.h"
 #include "mountpoint.h"
 #include "notify/notifier.h"

@@ -7,7 +7,7 @@
 #include "../src/base/buf.h"
 #include "../src/base/err.h"
 #include "../src/base/log.h"
-#include "view.h"
+#include "core/view.h"
 
 /* The values of -o read=. */
 enum read_mode {

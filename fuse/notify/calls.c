@@ -9,9 +9,9 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include "../ops.h"
-#include "../reply.h"
-#include "../request.h"
+#include "../core/ops.h"
+#include "../core/reply.h"
+#include "../core/request.h"
 
 /* The change that the notifier is repeating; NULL: another process has sent `req`. */
 static struct expected_change *notifier_change(fuse_req_t req)

@@ -7,10 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include "fuse_client.h"
-#include "../../fuse/handle.h"
-#include "../../fuse/ops.h"
-#include "../../fuse/request.h"
-#include "../../fuse/truncation.h"
+#include "../../fuse/core/handle.h"
+#include "../../fuse/core/ops.h"
+#include "../../fuse/core/request.h"
+#include "../../fuse/core/truncation.h"
 #include "../../src/base/mem.h"
 
 #define INO  12u

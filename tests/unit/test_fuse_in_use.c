@@ -3,8 +3,8 @@
 #include <check.h>
 #include <errno.h>
 #include <stdlib.h>
-#include "../../fuse/handle.h"
-#include "../../fuse/removed_files.h"
+#include "../../fuse/core/handle.h"
+#include "../../fuse/core/removed_files.h"
 
 #define INO 7u
 

@@ -2,7 +2,7 @@
 #include <check.h>
 #include <stdlib.h>
 #include <string.h>
-#include "../../fuse/last_error.h"
+#include "../../fuse/core/last_error.h"
 #include "../../src/base/err.h"
 
 static struct buf text;

@@ -8,10 +8,10 @@
 #include <sys/file.h>
 #include <unistd.h>
 #include "fuse_client.h"
-#include "../../fuse/handle.h"
-#include "../../fuse/locks.h"
-#include "../../fuse/ops.h"
-#include "../../fuse/request.h"
+#include "../../fuse/core/handle.h"
+#include "../../fuse/core/locks.h"
+#include "../../fuse/core/ops.h"
+#include "../../fuse/core/request.h"
 #include "../../src/base/log.h"
 
 #define INO   12u

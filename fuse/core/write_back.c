@@ -7,7 +7,7 @@
 #include "pages.h"
 #include "reply.h"
 #include "request.h"
-#include "../src/base/mem.h"
+#include "../../src/base/mem.h"
 
 #define GROUPS_MAX (FS_WRITE_BYTES_MAX / FS_GROUP_SIZE) /* in one operation */
 

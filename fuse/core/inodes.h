@@ -13,8 +13,8 @@
 
 #include <stdbool.h>
 #include <stdint.h>
-#include "../src/base/hash.h"
-#include "../src/model/op.h"
+#include "../../src/base/hash.h"
+#include "../../src/model/op.h"
 
 struct file;
 struct held_lock;

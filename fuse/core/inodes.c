@@ -4,8 +4,8 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include "../src/base/check.h"
-#include "../src/base/mem.h"
+#include "../../src/base/check.h"
+#include "../../src/base/mem.h"
 
 /* The result of a lookup, in the hash table by_name. The key is the parent and the name. */
 struct known_name {

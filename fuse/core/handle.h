@@ -2,7 +2,7 @@
 #ifndef RFS_FUSE_HANDLE_H
 #define RFS_FUSE_HANDLE_H
 
-#include "processes.h"
+#include "../processes.h"
 #include "reading.h"
 
 #define FILE_MAGIC 0x66696c65u

@@ -2,8 +2,8 @@
 #ifndef RFS_FUSE_LAST_ERROR_H
 #define RFS_FUSE_LAST_ERROR_H
 
-#include "../src/base/buf.h"
-#include "../src/client/client.h"
+#include "../../src/base/buf.h"
+#include "../../src/client/client.h"
 
 struct failed_request {
 	const char *op;   /* "write" */

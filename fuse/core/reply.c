@@ -2,7 +2,7 @@
 #include "reply.h"
 
 #include <errno.h>
-#include "../src/base/err.h"
+#include "../../src/base/err.h"
 
 int reply_errno(int code, bool is_change)
 {

@@ -3,7 +3,7 @@
 
 #include <string.h>
 #include <xxhash.h>
-#include "../src/base/clock.h"
+#include "../../src/base/clock.h"
 
 #define PERIOD_MS    500u /* a later request has nothing to do with the one that timed out */
 #define SAME_CALL_MS 100u

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <utlist.h>
-#include "available/available.h"
-#include "caller.h"
+#include "../available/available.h"
+#include "../caller.h"
 #include "handle.h"
 #include "last_error.h"
 #include "locks.h"
@@ -16,9 +16,9 @@
 #include "reply.h"
 #include "timeouts.h"
 #include "truncation.h"
-#include "../src/base/clock.h"
-#include "../src/base/log.h"
-#include "../src/base/mem.h"
+#include "../../src/base/clock.h"
+#include "../../src/base/log.h"
+#include "../../src/base/mem.h"
 
 #define LOG_EVERY_MS           1000u /* log failed requests at most once in this time */
 #define CHECK_TICK_MS          10u

@@ -3,7 +3,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
-#include "../src/base/mem.h"
+#include "../../src/base/mem.h"
 
 struct kernel_inode *kernel_inodes_find(const struct kernel_inodes *t, uint64_t ino)
 {

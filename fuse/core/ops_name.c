@@ -6,14 +6,14 @@
 #include <linux/fs.h>
 #include <string.h>
 #include <sys/stat.h>
-#include "fuse_protocol.h"
+#include "../fuse_protocol.h"
 #include "handle.h"
 #include "reply.h"
 #include "request.h"
 #include "truncation.h"
 #include "virtual.h"
-#include "../src/base/clock.h"
-#include "../src/model/object.h"
+#include "../../src/base/clock.h"
+#include "../../src/model/object.h"
 
 #define REPEATED_OPEN_MS 1000u /* the kernel repeats an open(2) within this time after ESTALE */
 

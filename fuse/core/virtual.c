@@ -11,7 +11,7 @@
 #include <utlist.h>
 #include "handle.h"
 #include "virtual_text.h"
-#include "../src/base/mem.h"
+#include "../../src/base/mem.h"
 
 #define EVENTS_SHOWN 1000u /* in .raft/events */
 

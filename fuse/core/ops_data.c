@@ -15,7 +15,7 @@
 #include "request.h"
 #include "truncation.h"
 #include "virtual.h"
-#include "../src/base/clock.h"
+#include "../../src/base/clock.h"
 
 #define LOOKUP_CURRENT_MS 20u /* an older lookup may belong to an earlier system call */
 

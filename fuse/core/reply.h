@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 #include "fuse_api.h"
 #include "view.h"
-#include "../src/model/op.h"
+#include "../../src/model/op.h"
 
 /* The preferred size of reads and writes, as stat(2) reports it. */
 #define REPLY_BLOCK_BYTES 65536

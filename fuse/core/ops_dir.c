@@ -13,7 +13,7 @@
 #include "reply.h"
 #include "request.h"
 #include "virtual.h"
-#include "../src/base/mem.h"
+#include "../../src/base/mem.h"
 
 #define COOKIE_DOT    1
 #define COOKIE_DOTDOT 2

@@ -3,9 +3,9 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include "../src/base/hash.h"
-#include "../src/base/mem.h"
-#include "../src/model/op.h"
+#include "../../src/base/hash.h"
+#include "../../src/base/mem.h"
+#include "../../src/model/op.h"
 
 struct twin {
 	uint64_t offset;

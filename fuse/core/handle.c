@@ -4,7 +4,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <utlist.h>
-#include "../src/base/mem.h"
+#include "../../src/base/mem.h"
 
 /* The limits of one search in /proc. */
 #define DESCRIPTORS_MAX 4096u

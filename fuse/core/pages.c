@@ -5,11 +5,11 @@
 #include <stdlib.h>
 #include <utlist.h>
 #include "handle.h"
-#include "page_cache.h"
+#include "../page_cache.h"
 #include "request.h"
-#include "../src/base/clock.h"
-#include "../src/base/mem.h"
-#include "../src/model/object.h"
+#include "../../src/base/clock.h"
+#include "../../src/base/mem.h"
+#include "../../src/model/object.h"
 
 #define CHECK_MS_MIN 1u
 /* The longest delay of another host's change. Removing a changed page needs a write, which the

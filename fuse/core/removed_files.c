@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include "../src/base/mem.h"
+#include "../../src/base/mem.h"
 
 size_t removed_files_add(struct removed_files *l, const struct fs_result *res)
 {

@@ -9,8 +9,8 @@
 
 #include <stdbool.h>
 #include <stdint.h>
-#include "../src/base/hash.h"
-#include "../src/model/op.h"
+#include "../../src/base/hash.h"
+#include "../../src/model/op.h"
 
 struct kernel_inode {
 	uint64_t ino;

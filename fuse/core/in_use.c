@@ -3,10 +3,10 @@
 
 #include <stdlib.h>
 #include <sys/syscall.h>
-#include "caller.h"
-#include "fuse_protocol.h"
+#include "../caller.h"
+#include "../fuse_protocol.h"
 #include "handle.h"
-#include "../src/base/clock.h"
+#include "../../src/base/clock.h"
 
 #define REPORT_EVERY_MS   1000u
 #define NEXT_PAGE_MS      50u /* time for the kernel to forget the files of a page */

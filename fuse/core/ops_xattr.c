@@ -20,7 +20,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/xattr.h>
-#include "fuse_protocol.h"
+#include "../fuse_protocol.h"
 #include "handle.h"
 #include "owned.h"
 #include "reply.h"
@@ -28,8 +28,8 @@
 #include "truncation.h"
 #include "virtual.h"
 #include "virtual_text.h"
-#include "../src/model/acl.h"
-#include "../src/base/mem.h"
+#include "../../src/model/acl.h"
+#include "../../src/base/mem.h"
 
 #define TRUSTED "trusted."
 #define STALE   "user.raft.stale"

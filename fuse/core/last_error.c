@@ -3,7 +3,7 @@
 #include "last_error.h"
 
 #include <string.h>
-#include "../src/base/text.h"
+#include "../../src/base/text.h"
 
 bool last_error_is_for(int code)
 {

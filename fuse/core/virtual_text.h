@@ -3,7 +3,7 @@
 #define RFS_FUSE_VIRTUAL_TEXT_H
 
 #include "mount_state.h"
-#include "../src/client/survey.h"
+#include "../../src/client/survey.h"
 
 /* Write the leader as "ID HOST:PORT", or "none". `s` contains the answers of all nodes. */
 void virtual_put_leader(const struct survey *s, struct buf *b);

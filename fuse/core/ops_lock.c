@@ -12,7 +12,7 @@
 #include "reply.h"
 #include "request.h"
 #include "virtual.h"
-#include "../src/base/mem.h"
+#include "../../src/base/mem.h"
 
 /* ---- locking ---- */
 

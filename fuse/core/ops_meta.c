@@ -17,11 +17,11 @@
 #include "owned.h"
 #include "reply.h"
 #include "request.h"
-#include "submounts.h"
+#include "../submounts.h"
 #include "timeouts.h"
 #include "truncation.h"
 #include "virtual.h"
-#include "../src/base/clock.h"
+#include "../../src/base/clock.h"
 
 const struct last_lookup *ops_last_lookup(const struct mount *m, pid_t pid, uint64_t ino)
 {

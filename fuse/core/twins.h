@@ -6,7 +6,7 @@
 
 #include <stddef.h>
 #include <stdint.h>
-#include "../src/base/buf.h"
+#include "../../src/base/buf.h"
 
 #define TWIN_BYTES            4096u
 #define TWINS_TOTAL_BYTES_MAX (256u << 20) /* of a mount; further pages are written whole */

@@ -3,8 +3,8 @@
 
 #include <time.h>
 #include <unistd.h>
-#include "available/available.h"
-#include "../src/base/log.h"
+#include "../available/available.h"
+#include "../../src/base/log.h"
 
 void virtual_put_leader(const struct survey *s, struct buf *b)
 {

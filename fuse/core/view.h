@@ -6,7 +6,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
-#include "../src/model/op.h"
+#include "../../src/model/op.h"
 
 struct view {
 	/* The inode that the kernel knows as FS_ROOT_INO. All other inodes have the same number in

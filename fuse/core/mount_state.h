@@ -8,13 +8,13 @@
 #include "fuse_api.h"
 #include "inodes.h"
 #include "kernel_inodes.h"
-#include "options.h"
+#include "../options.h"
 #include "removed_files.h"
 #include "view.h"
-#include "../src/model/acl.h"
-#include "../src/base/buf.h"
-#include "../src/base/check.h"
-#include "../src/client/client.h"
+#include "../../src/model/acl.h"
+#include "../../src/base/buf.h"
+#include "../../src/base/check.h"
+#include "../../src/client/client.h"
 
 struct available;
 struct file;

@@ -2,7 +2,7 @@
 #include "reading.h"
 
 #include <string.h>
-#include "processes.h"
+#include "../processes.h"
 
 #define CHEAP_BYTES 65536u /* fetching so much costs less than finding out whether it is needed */
 

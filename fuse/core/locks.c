@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <utlist.h>
 #include "handle.h"
-#include "../src/base/log.h"
-#include "../src/base/mem.h"
+#include "../../src/base/log.h"
+#include "../../src/base/mem.h"
 
 #define LOCKS_ASKED_MAX                                                                            \
 	16u /* for one change, search /proc for the holders of so many shared locks */
