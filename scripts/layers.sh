@@ -58,14 +58,16 @@ find_forbidden_includes() { # FILE...
 	done
 }
 
-# Print pairs of files of fuse/ without their suffix: the one that includes, and the included one.
-fuse_includes() {
-	local file included
-	grep -rHo --include='*.[ch]' '^#include "[^"]*' fuse | while IFS='"' read -r file included; do
-		file=${file%:*}
-		included=$(realpath -m --relative-to=. "${file%/*}/$included")
-		case $included in fuse/*) echo "${file%.*} ${included%.*}" ;; esac
-	done
+# Print "A B" for each #include line, both without their suffix: a .c file and its header are one part.
+list_includes() { # FILE...
+	grep -Ho '^#include "[^"]*' "$@" |
+		sed -E 's|^(.*/)([^/]*)\.[ch]:#include "(.*)\.h$|\1\2 \1\3|; :again; s|[^/ ]+/\.\./||; t again'
+}
+
+# Read pairs of files, and print the circles that they form outside the given folders.
+find_circles() { # FOLDER...
+	local IFS='|'
+	{ grep -vE "^($*)/" | tsort >/dev/null; } 2>&1
 }
 
 mapfile -t files < <(find src fuse -name '*.[ch]' | sort)
@@ -76,9 +78,17 @@ out=$(for file in "${files[@]}"; do [ -n "$(may_include "$file")" ] || echo "${f
 out=$(find_forbidden_includes "${files[@]}" | sort -u) || fail "gcc could not follow the includes: see its message above"
 [ -z "$out" ] || fail "includes that the layers forbid (to see through which header: gcc -H -fsyntax-only FILE):"$'\n'"$out"
 
-# Within fuse/ the #include lines must not form a circle (fuse/mount.h lists the layers).
-out=$(fuse_includes | tsort 2>&1 >/dev/null)
-[ -z "$out" ] || fail "fuse/ includes itself in a circle:"$'\n'"$out"
+# No folder has a circle of calls or of includes, except for those that are named here. In most of them, the files
+# share one header or one struct. The calls are read from the text: calls through a pointer or a macro are not seen.
+out=$(awk -f scripts/calls.awk "${files[@]}" |
+	find_circles fuse src/{api,client,model,net,node,raft,raftctl,store,tls,wal})
+[ -z "$out" ] || fail "these files call each other in a circle:"$'\n'"$out"
+out=$(list_includes "${files[@]}" | find_circles src/{api,base,client,model,node,raft,replica,tls,wal})
+[ -z "$out" ] || fail "these files include each other in a circle:"$'\n'"$out"
+
+# Only the engine uses RocksDB.
+out=$(grep -rn --include='*.[ch]' '#include <rocksdb/' src fuse | grep -v '^src/engine/')
+[ -z "$out" ] || fail "only src/engine/ may use RocksDB:"$'\n'"$out"
 
 # The consensus core is a pure function.
 out=$(grep -rnE --include='*.[ch]' '#include <(uv|time|pthread|unistd|stdio|sys/|rocksdb|fuse)' src/raft 2>&1)

@@ -10,8 +10,8 @@ import unittest
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-TOOLS = [".ci/run", ".clang-format", ".clang-tidy", ".flake8", ".gitignore", "scripts/layers.sh", "scripts/lint.py",
-         "scripts/new_files.py"]
+TOOLS = [".ci/run", ".clang-format", ".clang-tidy", ".flake8", ".gitignore", "scripts/calls.awk", "scripts/layers.sh",
+         "scripts/lint.py", "scripts/new_files.py"]
 ENVIRONMENT = {**{name: value for name, value in os.environ.items() if not name.startswith(("GIT_", "MAKE"))},
                "GIT_CONFIG_GLOBAL": os.devnull, "GIT_CONFIG_SYSTEM": os.devnull}
 
@@ -24,6 +24,10 @@ UNTYPED = "def same(x):\n    return x\n"
 
 def badly_formatted(names):
     return "".join(f"int   variable_{name}  =  {name};\n" for name in names)
+
+
+def function(head, statement):
+    return f"{head}\n{{\n\t{statement}\n}}\n"
 
 
 class Repository(unittest.TestCase):
@@ -144,11 +148,17 @@ class NewFiles(Repository):
 
 
 class Layers(Repository):
-    def test_each_breach_of_the_layers_fails(self):
+    def setUp(self):
+        super().setUp()
         for path in ("src/raft/raft.h", "src/replica/replica.h", "src/legacy/legacy.h", "fuse/mount.h"):
             self.write(path, "#pragma once\n")
+
+    def test_each_breach_of_the_layers_fails(self):
         self.write("src/node/deep/er/node.c", '#include "../../../legacy/legacy.h"\n')
         self.write("fuse/handle.h", '#pragma once\n#include "mount.h"\n')
+        self.write("src/roster/low.h", "#pragma once\n")
+        self.write("src/roster/deep/high.h", '#pragma once\n#include "../low.h"\n')
+        self.write("src/roster/deep/high.c", function("void high(void)", "low();"))
         self.assertEqual(self.call("scripts/layers.sh")[0], 0)
         for path, text, message in [
             ("src/store/deep/er/a.c", '#include "../../../legacy/legacy.h"\n', "src/store/deep/er/a.c includes src/legacy/legacy.h"),
@@ -157,7 +167,10 @@ class Layers(Repository):
             ("src/base/a.c", '#include "missing.h"\n', "could not follow the includes"),
             ("src/raft/deep/a.c", "#include <stdio.h>\n", "must stay pure"),
             ("src/replica/a.c", "#include <time.h>\n", "must not know the machine"),
-            ("fuse/mount.c", '#include "handle.h"\n', "in a circle"),
+            ("src/node/a.c", "/*\n#include <rocksdb/c.h>\n*/\n", "only src/engine/ may use RocksDB"),
+            ("fuse/mount.c", '#include "handle.h"\n', "include each other in a circle"),
+            ("src/roster/low.c", '#include "deep/high.h"\n', "include each other in a circle"),
+            ("src/roster/more.c", function("void low(void)", "high();"), "call each other in a circle"),
         ]:
             with self.subTest(path):
                 self.write(path, text)
@@ -165,6 +178,19 @@ class Layers(Repository):
                 (self.root / path).unlink()
                 self.assertEqual(status, 1, output)
                 self.assertIn(message, output)
+
+    def test_only_real_calls_count(self):
+        self.write("src/roster/high.c", function("void high(int a,\n          int b)", "low();"))
+        for text, status in [
+            (function("void low(void)", "/* high(1, 2)\n\t * high(3, 4) */"), 0),
+            (function("void low(void)", 'puts("\\" high(1, 2)");'), 0),
+            (function("void low(void)", "p->high(1, 2), s.high(3, 4);"), 0),
+            (function("static void high(void)", "") + function("void low(void)", "high();"), 0),
+            (function("void low(void)", 'puts("/*"), putchar(\'"\'), /* */ high(1, 2), puts("");'), 1),
+        ]:
+            with self.subTest(text):
+                self.write("src/roster/low.c", text)
+                self.assertEqual(self.call("scripts/layers.sh")[0], status)
 
 
 class Ci(Repository):
