@@ -46,7 +46,7 @@ TESTLIBS := -lcheck -lsubunit -lm -lrt
 
 # ---- what is built from what ----
 
-MAINS    := src/raftd/main.c src/raftctl/main.c fuse/main.c
+MAINS    := src/raftd/main.c src/raftctl/main.c fuse/start/main.c
 LIB_SRC  := $(filter-out $(MAINS),$(wildcard src/*/*.c src/*/*/*.c fuse/*.c fuse/*/*.c))
 LIB_OBJ  := $(LIB_SRC:%.c=$(B)/%.o) $(patsubst %.cc,$(B)/%.o,$(wildcard vendor/*/*.cc)) $(B)/src/metrics/page.o
 LIB      := $(B)/libraftfs.a
@@ -88,7 +88,7 @@ $(BIN)/mount.raftfs: $(BIN)/raftfs
 
 $(BIN)/raftd: $(B)/src/raftd/main.o $(LIB)
 $(BIN)/raftctl: $(B)/src/raftctl/main.o $(LIB)
-$(BIN)/raftfs: $(B)/fuse/main.o $(LIB)
+$(BIN)/raftfs: $(B)/fuse/start/main.o $(LIB)
 $(PROGRAMS):
 	@mkdir -p $(@D)
 	$(if $(V),,@echo '  LD   $@';) $(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(LIB) $(LDLIBS)

@@ -4,7 +4,7 @@
  * The files in fuse/ form layers. A file includes only headers of lower layers (`make tidy` finds
  * circles):
  *
- *   main.c             the program raftfs: starts a node, the client and the mount
+ *   start/main.c       the program raftfs: starts a node, the client and the mount
  *   mount.c            mounts and unmounts
  *   notify/            `-o notify`: inotify and fanotify report changes by other mounts
  *   ops_*.c            the operations of the file system: ops_meta.c lookups and attributes,
@@ -36,7 +36,7 @@
  *   processes.c        descriptors, ancestors and system calls of other processes
  *   caller.c           signals of the process that waits for a reply
  *
- * Only main.c and mount.c use the rest: options.c (the command line), option_list.c (the list after
+ * Only start/ and mount.c use the rest: options.c (the command line), option_list.c (the list after
  * -o) and mount_helper.c (mount.raftfs), kernel_mount.c, mountpoint.c, daemon.c, probe.c and
  * embedded.c.
  *

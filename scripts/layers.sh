@@ -29,11 +29,9 @@ may_include() { # FILE
 	src/node/*) echo "base model metrics raft wal engine store roster wire legacy replica tls net config api node" ;;
 	src/raftd/*) echo "base model roster wire legacy tls config client node raftd" ;;
 	# These commands open the data directory of a node, or a backup.
-	src/raftctl/backup_file.[ch] | src/raftctl/cmd_backup.c | src/raftctl/cmd_check.c | src/raftctl/cmd_recover.c | \
-		src/raftctl/cmd_restore.c | src/raftctl/new_epoch.[ch])
-		echo "base model metrics raft wal engine store roster wire legacy tls config client raftctl" ;;
+	src/raftctl/data/*) echo "base model metrics raft wal engine store roster wire legacy tls config client raftctl" ;;
 	src/raftctl/*) echo "base model metrics roster wire tls config client raftctl" ;;
-	fuse/main.c) echo "base model roster wire tls config client node fuse" ;; # may also start a node
+	fuse/start/*) echo "base model roster wire tls config client node fuse" ;; # may also start a node
 	fuse/*) echo "base model roster wire tls config client fuse" ;;
 	esac
 }

@@ -2,7 +2,7 @@
 #ifndef RFS_RAFTCTL_COMMANDS_H
 #define RFS_RAFTCTL_COMMANDS_H
 
-#include "ctl.h"
+#include "core/ctl.h"
 
 extern const struct ctl_command cmd_set, cmd_get, cmd_delete, cmd_show, cmd_ls, cmd_watch, cmd_txn,
         cmd_hold, cmd_lock, cmd_quota, cmd_leader, cmd_status, cmd_doctor, cmd_getleader,

@@ -6,7 +6,7 @@
 #include <unistd.h>
 #include "../base/inherited.h"
 #include "../base/log.h"
-#include "ctl.h"
+#include "core/ctl.h"
 
 /* Flush standard output. Returns `status`, or an error if the output is incomplete. */
 static int flush_stdout(const struct ctl *ctl, int status)

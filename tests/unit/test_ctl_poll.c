@@ -1,7 +1,7 @@
 /* Tests that raftctl does not wait any longer when its event loop has received an answer. */
 #include <check.h>
 #include <unistd.h>
-#include "../../src/raftctl/ctl.h"
+#include "../../src/raftctl/core/ctl.h"
 
 static void on_answer(uv_poll_t *h, int status, int events)
 {

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../src/base/mem.h"
-#include "../../src/raftctl/ctl.h"
-#include "../../src/raftctl/shell.h"
+#include "../../src/raftctl/core/ctl.h"
+#include "../../src/raftctl/shell/shell.h"
 
 /* ---- command line ---- */
 

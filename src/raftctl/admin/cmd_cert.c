@@ -1,0 +1,345 @@
+/* cert init|node|client|reader|admin|show|list|revoke: create, show and revoke TLS certificates */
+#include <errno.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include "../../base/mem.h"
+#include "../../tls/issue.h"
+#include "../commands.h"
+
+#define DAY_S     86400
+#define WARN_DAYS 30
+#define DAYS_MAX  36500
+
+static int report_tls_error(const struct ctl *ctl, const struct rfs_err *err)
+{
+	return ctl_error(ctl, err->code == -EINVAL ? CTL_USAGE : ctl_exit_of(err->code), "%s",
+	                 err->msg);
+}
+
+/* ---- issuing ---- */
+
+static int issue_and_print(struct ctl *ctl, const char *dir, struct cert_name *who, int days)
+{
+	struct tls_files *made = mem_zalloc(sizeof(*made));
+	struct issue_facts facts = {0};
+	char text[CERT_URI_MAX], date[CTL_DATE_BYTES];
+	struct rfs_err err = {0};
+	int status = CTL_DONE;
+
+	if (issue_cert(dir, who, days, made, &err) != 0 ||
+	    issue_show(made->cert, &facts, &err) != 0) {
+		status = report_tls_error(ctl, &err);
+	} else if (ctl->args.json) {
+		cert_name_uri(who, text);
+		ctl_json_print(json_pack("{s:s, s:s, s:s, s:s, s:s}", "uri", text, "role",
+		                         cert_role_name(who->role), "cert", made->cert, "key",
+		                         made->key, "expires",
+		                         ctl_format_date(facts.ends_s, date)));
+	} else {
+		cert_name_describe(who, text);
+		text_print(stdout, "%s: %s, until %.10s\n", made->cert, text,
+		           ctl_format_date(facts.ends_s, date));
+	}
+	free(made);
+	return status;
+}
+
+static int issue_run(struct ctl *ctl, enum cert_role role, int days)
+{
+	const char *name = ctl->args.operands[2], *host = ctl_args_option(&ctl->args, "host");
+	struct cert_name who = {.role = role};
+
+	if (role == CERT_NODE && !ctl_parse_id(name, &who.node_id))
+		return ctl_error(ctl, CTL_USAGE,
+		                 "cert node: ID must be a whole number above 0, not '%s'", name);
+	if (role != CERT_NODE && !cert_word_ok(name))
+		return ctl_error(ctl, CTL_USAGE,
+		                 "'%s' is not a valid name. Use letters, digits, '.', '_' and '-', "
+		                 "at most %u of them",
+		                 name, CERT_WORD_MAX);
+	if (host != NULL && (role != CERT_NODE || !config_host_ok(host)))
+		return ctl_error(ctl, CTL_USAGE,
+		                 "--host is only for 'cert node', and must be a valid host name "
+		                 "or address");
+	if (host != NULL)
+		(void)snprintf(who.host, sizeof(who.host), "%s", host);
+	if (role != CERT_NODE)
+		(void)snprintf(who.name, sizeof(who.name), "%s", name);
+	return issue_and_print(ctl, ctl->args.operands[1], &who, days);
+}
+
+/* ---- init ---- */
+
+/* Make the path `dir` relative to the directory of the cluster file, if it is below that. */
+static void path_for_file(const struct config *cfg, const char *dir, char out[CONFIG_PATH_MAX])
+{
+	const char *slash = strrchr(cfg->path, '/');
+	size_t folder = slash != NULL ? (size_t)(slash - cfg->path) + 1 : 0;
+	char *real = realpath(dir, NULL);
+	const char *path = real != NULL ? real : dir;
+
+	if (folder > 0 && strncmp(path, cfg->path, folder) == 0 && path[folder] != '\0')
+		path += folder;
+	(void)snprintf(out, CONFIG_PATH_MAX, "%s", path);
+	free(real);
+}
+
+static void print_config_example(const struct config *cfg, const char *dir)
+{
+	char path[CONFIG_PATH_MAX];
+
+	path_for_file(cfg, dir, path);
+	text_print(stdout,
+	           "The certificate authority of cluster %s is in %s. Its file ca.key can issue "
+	           "certificates for\nall nodes and clients, so keep it on this machine only. "
+	           "Add this to the cluster file:\n\n[tls]\nca = \"%s/ca.pem\"\ncert = "
+	           "\"%s/node-{id}.pem\"\nkey "
+	           "= \"%s/node-{id}.key\"\nclient_cert = \"%s/client-main.pem\"\nclient_key = "
+	           "\"%s/client-main.key\"\n",
+	           cfg->name, dir, path, path, path, path, path);
+}
+
+/* Issue a certificate for each node, one for raftctl and mounts, and one for administrators. */
+static int issue_all(struct ctl *ctl, const struct config *cfg, const char *dir, int days)
+{
+	struct cert_name others[] = {{.role = CERT_CLIENT, .name = "main"},
+	                             {.role = CERT_ADMIN, .name = "main"}};
+	int status = CTL_DONE;
+
+	for (size_t i = 0; i < cfg->n_nodes + 2 && status == CTL_DONE; i++) {
+		struct cert_name node = {.role = CERT_NODE};
+
+		if (i < cfg->n_nodes) {
+			node.node_id = cfg->nodes[i].id;
+			(void)snprintf(node.host, sizeof(node.host), "%s", cfg->nodes[i].host);
+		}
+		status = issue_and_print(
+		        ctl, dir, i < cfg->n_nodes ? &node : &others[i - cfg->n_nodes], days);
+	}
+	return status;
+}
+
+/* Get the name of the cluster from --name or from the cluster file. */
+static int find_cluster(const struct ctl *ctl, struct config *cfg, struct rfs_err *err)
+{
+	const char *name = ctl_args_option(&ctl->args, "name");
+	char path[CONFIG_PATH_MAX];
+	int rc;
+
+	if (name != NULL && !cert_word_ok(name))
+		return rfs_err_set(err, -EINVAL,
+		                   "--name %s: must be 1 to %u letters, digits, '.', '_' or '-'",
+		                   name, CERT_WORD_MAX);
+	if (name != NULL) {
+		(void)snprintf(cfg->name, sizeof(cfg->name), "%s", name);
+		return 0;
+	}
+	rc = config_find(ctl->args.cluster, path, err);
+	if (rc == 0)
+		rc = config_load(cfg, path, err);
+	if (rc == -ENOENT)
+		return rfs_err_set(err, -EINVAL,
+		                   "there is no cluster file here. Give --cluster FILE, or the "
+		                   "name of the cluster with --name NAME");
+	if (rc != 0)
+		err->code = -EINVAL;
+	return rc;
+}
+
+static int init_run(struct ctl *ctl, int days)
+{
+	const char *dir = ctl->args.operands[1];
+	bool all = ctl_args_option(&ctl->args, "all") != NULL;
+	struct config *cfg = mem_zalloc(sizeof(*cfg));
+	struct rfs_err err = {0};
+	int status = CTL_DONE;
+
+	if (find_cluster(ctl, cfg, &err) != 0 || issue_ca(dir, cfg->name, &err) != 0)
+		status = report_tls_error(ctl, &err);
+	else if (all)
+		status = issue_all(ctl, cfg, dir, days);
+	if (status == CTL_DONE && ctl->args.json && !all)
+		ctl_json_print(json_pack("{s:s, s:s}", "cluster", cfg->name, "directory", dir));
+	else if (status == CTL_DONE && !ctl->args.json)
+		print_config_example(cfg, dir);
+	free(cfg);
+	return status;
+}
+
+/* ---- show ---- */
+
+static void print_certificate_json(const struct issue_facts *f, const char *begins,
+                                   const char *ends, int64_t left_s)
+{
+	const char *role = f->is_ca ? "authority" : f->named ? cert_role_name(f->name.role) : NULL;
+	char uri[CERT_URI_MAX] = "";
+
+	if (f->named && !f->is_ca)
+		cert_name_uri(&f->name, uri);
+	ctl_json_print(json_pack("{s:s, s:s, s:s, s:s?, s:s?, s:s?, s:s, s:s, s:I}", "subject",
+	                         f->subject, "issuer", f->issuer, "serial", f->serial, "cluster",
+	                         f->named ? f->name.cluster : NULL, "role", role, "uri",
+	                         uri[0] != '\0' ? uri : NULL, "begins", begins, "expires", ends,
+	                         "expires_in_days", (json_int_t)(left_s / DAY_S)));
+}
+
+static void print_certificate_text(const struct issue_facts *f, const char *begins,
+                                   const char *ends, int64_t left_s)
+{
+	char text[CERT_URI_MAX] = "not a certificate for raftfs";
+
+	if (f->named && f->is_ca)
+		(void)snprintf(text, sizeof(text), "the certificate authority of cluster %s",
+		               f->name.cluster);
+	else if (f->named)
+		cert_name_describe(&f->name, text);
+	(void)printf(
+	        "subject  %s\nissuer   %s\nserial   %s\nis       %s\nbegins   %s\nexpires  %s, ",
+	        f->subject, f->issuer, f->serial, text, begins, ends);
+	if (left_s <= 0)
+		(void)printf("HAS EXPIRED\n");
+	else
+		(void)printf("in %" PRId64 " days%s\n", left_s / DAY_S,
+		             left_s < WARN_DAYS * DAY_S ? ": RENEW IT" : "");
+}
+
+static int show_run(struct ctl *ctl)
+{
+	struct issue_facts facts;
+	struct rfs_err err = {0};
+	char begins[CTL_DATE_BYTES], ends[CTL_DATE_BYTES];
+	int64_t left_s;
+
+	if (issue_show(ctl->args.operands[1], &facts, &err) != 0)
+		return ctl_error(ctl, err.code == -EACCES ? CTL_REFUSED : CTL_NO, "%s", err.msg);
+	left_s = facts.ends_s - (int64_t)time(NULL);
+	(ctl->args.json ? print_certificate_json
+	                : print_certificate_text)(&facts, ctl_format_date(facts.begins_s, begins),
+	                                          ctl_format_date(facts.ends_s, ends), left_s);
+	return left_s > 0 ? CTL_DONE : CTL_NO;
+}
+
+/* ---- list and revoke, in a cluster that manages its certificates ---- */
+
+static int list_hosts(struct ctl *ctl)
+{
+	const struct wire_admin what = {.kind = WIRE_ADMIN_ROSTER};
+	struct buf cells = {0};
+	json_t *list;
+	struct roster r;
+	int status = ctl_admin_roster(ctl, &what, &r);
+
+	if (status != CTL_DONE)
+		return status;
+	list = json_array();
+	buf_printf(&cells, "name\trole\tnode\taddress\n");
+	for (size_t i = 0; i < r.n_hosts; i++) {
+		const struct roster_host *h = &r.hosts[i];
+
+		buf_printf(&cells, "%s\t%s\t", h->name, cert_role_name(h->role));
+		if (h->role == CERT_NODE)
+			buf_printf(&cells, "%" PRIu64 "\t%s\n", h->node_id, h->address);
+		else
+			buf_printf(&cells, "-\t-\n");
+		json_array_append_new(list, json_pack("{s:s, s:s, s:o, s:s?, s:s}", "name", h->name,
+		                                      "role", cert_role_name(h->role), "node",
+		                                      ctl_json_id(h->node_id), "address",
+		                                      h->role == CERT_NODE ? h->address : NULL,
+		                                      "public_key", h->key));
+	}
+	ctl_print_list(ctl, "certificates", list, &cells);
+	roster_free(&r);
+	return CTL_DONE;
+}
+
+/* List the hosts, or revoke the certificate of the host `name` if that is not NULL. */
+static int roster_run(struct ctl *ctl, const char *name)
+{
+	struct rfs_err err = {0};
+
+	if ((name != NULL && cert_word_check(name, "name for a host", &err) != 0) ||
+	    (ctl->client == NULL && ctl_open(ctl, &err) != 0))
+		return report_tls_error(ctl, &err);
+	return name != NULL ? ctl_revoke(ctl, WIRE_ADMIN_CERT_REVOKE, name) : list_hosts(ctl);
+}
+
+/* ---- the command ---- */
+
+static int cert_run(struct ctl *ctl)
+{
+	const char *sub = ctl->args.operands[0], *text = ctl_args_option(&ctl->args, "days");
+	size_t n = ctl->args.n_operands;
+	uint64_t days = ISSUE_CERT_DAYS;
+
+	if (text != NULL && (!ctl_parse_id(text, &days) || days > DAYS_MAX))
+		return ctl_error(ctl, CTL_USAGE, "--days: must be a number from 1 to %d", DAYS_MAX);
+	if (strcmp(sub, "init") == 0)
+		return n == 2 ? init_run(ctl, (int)days)
+		              : ctl_error(ctl, CTL_USAGE, "usage: cert init DIR");
+	if (strcmp(sub, "show") == 0)
+		return n == 2 ? show_run(ctl) : ctl_error(ctl, CTL_USAGE, "usage: cert show FILE");
+	if (strcmp(sub, "list") == 0)
+		return n == 1 ? roster_run(ctl, NULL)
+		              : ctl_error(ctl, CTL_USAGE, "usage: cert list");
+	if (strcmp(sub, "revoke") == 0)
+		return n == 2 ? roster_run(ctl, ctl->args.operands[1])
+		              : ctl_error(ctl, CTL_USAGE, "usage: cert revoke NAME");
+	for (enum cert_role r = CERT_READER; r <= CERT_NODE; r++) {
+		if (strcmp(sub, cert_role_name(r)) != 0)
+			continue;
+		if (n == 3)
+			return issue_run(ctl, r, (int)days);
+		return ctl_error(ctl, CTL_USAGE, "usage: cert %s DIR %s", sub,
+		                 r == CERT_NODE ? "ID" : "NAME");
+	}
+	return ctl_error(ctl, CTL_USAGE,
+	                 "cert %s: unknown subcommand. Use list, revoke, init, node, client, "
+	                 "reader, admin or show",
+	                 sub);
+}
+
+static const struct ctl_option options[] = {
+        {"all", NULL, "init: also issue certificates for all nodes, a client and an administrator"},
+        {"days", "N", "how many days the certificates are valid (default: 730)"},
+        {"host", "HOST", "node: the node's host name or address, as etcd clients use it"},
+        {"name", "NAME", "init: the name of the cluster, if there is no cluster file"},
+        {0},
+};
+
+static const char details[] =
+        "  raftctl cert list                         the hosts that may connect\n"
+        "  raftctl cert revoke web1                  also closes the connections of web1\n"
+        "\n"
+        "list and revoke are for clusters that 'raftctl init' has created. Such a cluster\n"
+        "issues and renews certificates itself. For a cluster that is set up by hand:\n"
+        "\n"
+        "  raftctl --cluster cluster.toml cert init --all tls\n"
+        "  raftctl cert node tls 4                   for raftd --id 4\n"
+        "  raftctl cert client tls web1              may read and change keys, and take locks\n"
+        "  raftctl cert reader tls backup            may only read keys\n"
+        "  raftctl cert admin tls alice              may also change members, quotas and so on\n"
+        "  raftctl cert show tls/node-1.pem\n"
+        "\n"
+        "init creates a certificate authority in DIR: ca.pem, which every host needs, and\n"
+        "ca.key, which issues certificates and must stay on this machine. node, client,\n"
+        "reader and admin issue a certificate DIR/ROLE-NAME.pem with its key\n"
+        "DIR/ROLE-NAME.key. Existing files are never overwritten.\n"
+        "\n"
+        "Exit codes: 0 done, and the shown certificate is valid; 1 the file exists, cannot be\n"
+        "read or written, or the certificate has expired; 2 wrong usage or configuration; 4\n"
+        "permission denied. list and revoke: 1 no such host; 3 no answer from a majority.\n";
+
+const struct ctl_command cmd_cert = {
+        .name = "cert",
+        .operands = "list|revoke NAME|show FILE|init DIR|ROLE DIR NAME",
+        .summary = "list, revoke, show and create TLS certificates",
+        .details = details,
+        .operands_min = 1,
+        .operands_max = 3,
+        .options = options,
+        .offline = true,
+        .run = cert_run,
+};

@@ -1,0 +1,154 @@
+/* The command 'raftctl config': checks a cluster file, or makes one from that of another system. */
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+#include <unistd.h>
+#include "../commands.h"
+#include "foreign_config.h"
+
+static void print_config(const struct ctl *ctl, const struct config *cfg)
+{
+	json_t *o = json_object(), *nodes = json_array();
+
+	if (!ctl->args.json)
+		text_print(stdout, "cluster %s\ndata_directory %s\n", cfg->name,
+		           cfg->data_directory);
+	for (size_t i = 0; i < cfg->n_nodes; i++) {
+		const struct config_node *n = &cfg->nodes[i];
+		char address[CTL_ADDRESS_BYTES];
+
+		config_format_endpoint(n->host, n->port, address, sizeof(address));
+		if (!ctl->args.json)
+			(void)printf("node %" PRIu64 " %s\n", n->id, address);
+		(void)json_array_append_new(nodes, json_pack("{s:I, s:s}", "id", (json_int_t)n->id,
+		                                             "address", address));
+	}
+	ctl_json_set_bytes(o, "file", cfg->path, strlen(cfg->path));
+	(void)json_object_set_new(o, "cluster", json_string(cfg->name));
+	ctl_json_set_bytes(o, "data_directory", cfg->data_directory, strlen(cfg->data_directory));
+	(void)json_object_set_new(o, "nodes", nodes);
+	if (ctl->args.json)
+		ctl_json_print(o);
+	else
+		json_decref(o);
+}
+
+static int check_config(const struct ctl *ctl)
+{
+	static struct config cfg;
+	const char *given = ctl->args.n_operands > 1 ? ctl->args.operands[1] : ctl->args.cluster;
+	char path[CONFIG_PATH_MAX];
+	struct rfs_err err = {0};
+
+	if (config_find(given, path, &err) != 0 || config_load(&cfg, path, &err) != 0)
+		return ctl_error(ctl, CTL_USAGE, "%s", err.msg);
+	print_config(ctl, &cfg);
+	return CTL_DONE;
+}
+
+/* Never replaces a file, because a running cluster may use it. */
+static int write_new_file(const struct ctl *ctl, const char *path, const struct buf *text)
+{
+	FILE *f = fopen(path, "wxe");
+	int rc = 0;
+
+	if (f == NULL && errno == EEXIST)
+		return ctl_error(ctl, CTL_NO,
+		                 "%s is there already. Remove it, or name another file", path);
+	if (f == NULL)
+		return ctl_error(ctl, CTL_NO, "%s: %s", path, rfs_strerror(-errno));
+	if (fwrite(text->data, 1, text->len, f) != text->len || fflush(f) != 0 ||
+	    fsync(fileno(f)) != 0)
+		rc = -errno;
+	if (fclose(f) != 0 && rc == 0)
+		rc = -errno;
+	if (rc == 0)
+		return CTL_DONE;
+	(void)unlink(path);
+	return ctl_error(ctl, CTL_NO, "%s: %s", path, rfs_strerror(rc));
+}
+
+static void print_import(const struct ctl *ctl, const char *out, const struct buf *toml, size_t n)
+{
+	if (ctl->args.json) {
+		json_t *o = json_pack("{s:n, s:I}", "file", "nodes", (json_int_t)n);
+
+		if (out != NULL)
+			ctl_json_set_bytes(o, "file", out, strlen(out));
+		else
+			ctl_json_set_bytes(o, "toml", toml->data, toml->len);
+		ctl_json_print(o);
+	} else if (out != NULL) {
+		text_print(stdout, "%s: %zu nodes\n", out, n);
+	} else {
+		(void)fwrite(toml->data, 1, toml->len, stdout);
+	}
+}
+
+static int import_config(const struct ctl *ctl)
+{
+	const char *out = ctl_args_option(&ctl->args, "out");
+	struct rfs_err err = {0};
+	struct buf toml = {0};
+	size_t n_nodes = 0;
+	int status;
+
+	if (ctl->args.n_operands < 2)
+		return ctl_usage_error(ctl, "config import: say which FILE to import", NULL);
+	if (foreign_config_convert(ctl->args.operands[1], &toml, &n_nodes, &err) != 0)
+		return ctl_error(ctl, CTL_USAGE, "%s", err.msg);
+	status = out != NULL ? write_new_file(ctl, out, &toml) : CTL_DONE;
+	if (status == CTL_DONE)
+		print_import(ctl, out, &toml, n_nodes);
+	buf_free(&toml);
+	return status;
+}
+
+static int config_run(struct ctl *ctl)
+{
+	const char *sub = ctl->args.operands[0];
+
+	if (strcmp(sub, "check") == 0)
+		return check_config(ctl);
+	if (strcmp(sub, "import") == 0)
+		return import_config(ctl);
+	return ctl_error(ctl, CTL_USAGE,
+	                 "config %s: unknown subcommand. Use 'config check' or 'config import'",
+	                 sub);
+}
+
+static const struct ctl_option options[] = {
+        {"out", "FILE", "import: create FILE instead of printing; it must not exist"},
+        {0},
+};
+
+static const char details[] =
+        "check reads the cluster file as raftd does, and reports the first error with its line\n"
+        "and key. If the file is correct, it prints the cluster's name, data directory and nodes:\n"
+        "\n"
+        "  cluster demo\n"
+        "  data_directory /srv/raftfs/data\n"
+        "  node 1 127.0.0.1:7001\n"
+        "\n"
+        "import converts the cluster file of another Raft system to a cluster.toml:\n"
+        "\n"
+        "  raftctl config import servers.conf --out cluster.toml\n"
+        "\n"
+        "That file has lines of ID HOST PORT, or is a JSON object with nodes (id, host and port,\n"
+        "or id and address). The object may also have election_timeout_ms (a number, [min, max]\n"
+        "or {min, max}), heartbeat_interval_ms, data_directory and name.\n"
+        "\n"
+        "Exit codes: 0 the file is correct; 1 the file of --out exists or cannot be written;\n"
+        "2 the file has an error, or there is no file.\n";
+
+const struct ctl_command cmd_config = {
+        .name = "config",
+        .operands = "check [FILE] | import FILE",
+        .summary = "check a cluster file, or convert that of another system",
+        .details = details,
+        .operands_min = 1,
+        .operands_max = 2,
+        .options = options,
+        .offline = true,
+        .run = config_run,
+};

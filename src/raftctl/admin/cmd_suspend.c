@@ -1,0 +1,116 @@
+/* The command 'raftctl suspend': stops a node for some seconds, to practise failures. */
+#include <inttypes.h>
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../base/clock.h"
+#include "../commands.h"
+#include "../shell/shell.h"
+
+#define SUSPEND_SECONDS_MAX 3600
+#define ROUND_MS            300u
+#define GRACE_MS            100u
+#define ANOTHER_MS          3000u /* how long to wait for the election of a new leader */
+
+static bool parse_seconds(const char *text, uint64_t *ms)
+{
+	char *end;
+	double v = strtod(text, &end);
+
+	if (end == text || *end != '\0' || !isfinite(v) || v <= 0 || v > SUSPEND_SECONDS_MAX)
+		return false;
+	*ms = (uint64_t)ceil(v * 1000);
+	return true;
+}
+
+/* Get the address of node `id`, if it has answered. Prints errors and returns an exit code. */
+static int find_node(const struct ctl *ctl, const struct survey *s, raft_id id,
+                     const struct config_node **node)
+{
+	bool known = !s->answered;
+
+	for (size_t i = 0; i < s->n; i++) {
+		*node = &s->nodes[i].at;
+		if (s->nodes[i].reachable && s->nodes[i].at.id == id)
+			return CTL_DONE;
+		known = known || s->nodes[i].at.id == id;
+	}
+	if (!known)
+		return ctl_error(ctl, CTL_NO, "node %" PRIu64 " is not a member of this cluster",
+		                 id);
+	return ctl_error(
+	        ctl, CTL_NO_ANSWER,
+	        "node %" PRIu64 " does not answer\n'raftctl status' shows which nodes are up.", id);
+}
+
+/* Wait until the other nodes have elected a new leader, so that the next command finds it. Give
+ * up after a while, because the others may be no majority. */
+static void wait_for_new_leader(struct ctl *ctl, raft_id id, uint64_t period_ms)
+{
+	uint64_t most_ms = period_ms < ANOTHER_MS ? period_ms : ANOTHER_MS;
+	uint64_t give_up_ms = clock_mono_ms() + most_ms;
+	struct survey_leader leader;
+
+	do {
+		survey_get_leader(ctl_survey(ctl, ROUND_MS, GRACE_MS), &leader);
+	} while ((!leader.confirmed || leader.id == id) && clock_mono_ms() < give_up_ms &&
+	         !ctl_interrupted());
+}
+
+static int suspend_run(struct ctl *ctl)
+{
+	struct wire_admin what = {.kind = WIRE_ADMIN_SUSPEND};
+	const char *period = ctl->args.operands[ctl->args.n_operands - 1];
+	const struct config_node *node = NULL;
+	struct survey_leader leader;
+	struct survey *s;
+	raft_id id = 0;
+	int rc;
+
+	if (ctl->args.n_operands == 2 && !ctl_parse_id(ctl->args.operands[0], &id))
+		return ctl_error(ctl, CTL_USAGE, "suspend: ID must be a number above 0, not %s",
+		                 ctl->args.operands[0]);
+	if (!parse_seconds(period, &what.period_ms))
+		return ctl_error(ctl, CTL_USAGE,
+		                 "suspend: SECONDS must be a number above 0, at most %d, not %s",
+		                 SUSPEND_SECONDS_MAX, period);
+	s = ctl_survey(ctl, ctl->timeout_ms, 500);
+	survey_get_leader(s, &leader);
+	if (id == 0 && ctl->shell != NULL && ctl->shell->chosen.port != 0)
+		id = ctl->shell->chosen.id;
+	id = id != 0 ? id : leader.id;
+	if (id == 0)
+		return ctl_error(ctl, CTL_NO_ANSWER,
+		                 "suspend: there is no leader to suspend. Name a node: suspend ID "
+		                 "SECONDS\n'raftctl status' shows which nodes are up.");
+	rc = find_node(ctl, s, id, &node);
+	if (rc != CTL_DONE)
+		return rc;
+	rc = ctl_admin(ctl, node, &what);
+	if (rc == CTL_DONE && id == leader.id)
+		wait_for_new_leader(ctl, id, what.period_ms);
+	return rc;
+}
+
+static const char details[] =
+        "  raftctl suspend 1 2.5\n"
+        "\n"
+        "Stops node ID for the given time, as if its machine had stopped, to practise\n"
+        "failures. Without ID, stops the node that 'connect' has chosen in the shell, else\n"
+        "the leader. If the node is the leader, the command waits for a new leader.\n"
+        "\n"
+        "Works only if the node was started with allow_suspend = true in [debug] of its\n"
+        "cluster file.\n"
+        "\n"
+        "Exit codes: 0 suspended; 2 wrong usage or configuration; 3 the node does not answer;\n"
+        "4 permission denied.\n";
+
+const struct ctl_command cmd_suspend = {
+        .name = "suspend",
+        .operands = "[ID] SECONDS",
+        .summary = "stop a node for some seconds, to practise failures",
+        .details = details,
+        .operands_min = 1,
+        .operands_max = 2,
+        .run = suspend_run,
+};

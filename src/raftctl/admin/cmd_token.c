@@ -1,0 +1,194 @@
+/* token create|list|revoke: the tokens with which hosts join the cluster */
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include "../../tls/authority.h"
+#include "../../tls/token.h"
+#include "../commands.h"
+
+#define TTL_S_DEFAULT 86400u
+#define TTL_S_MAX     (365u * 86400u)
+
+/* ---- create ---- */
+
+static void print_new_token(struct ctl *ctl, const struct token *token,
+                            const struct roster_token *listed)
+{
+	char text[TOKEN_TEXT_BYTES], date[CTL_DATE_BYTES], command[1024];
+	struct client_info info;
+
+	client_get_info(ctl->client, &info);
+	token_format(token, text);
+	(void)snprintf(command, sizeof(command), "raftctl join %s %s%s", info.leader_address, text,
+	               listed->role == CERT_NODE ? "" : " --mount-only");
+	if (ctl->args.json)
+		ctl_json_print(json_pack("{s:s#, s:s, s:s, s:s, s:s, s:s}", "id", listed->hash,
+		                         ROSTER_TOKEN_ID_CHARS, "token", text, "role",
+		                         cert_role_name(listed->role), "expires",
+		                         ctl_format_date(listed->expires_s, date), "address",
+		                         info.leader_address, "command", command));
+	else
+		(void)puts(command);
+}
+
+/* The secret is created here, and the cluster receives only its hash. */
+static int create_token(struct ctl *ctl, enum cert_role role, uint64_t ttl_s)
+{
+	struct wire_admin what = {
+	        .kind = WIRE_ADMIN_TOKEN_ADD, .role = role, .period_ms = ttl_s * 1000};
+	const struct roster_token *listed;
+	struct rfs_err err = {0};
+	struct token token;
+	struct roster r;
+	int status;
+
+	if (token_create_secret(&token, &err) != 0)
+		return ctl_error(ctl, CTL_NO, "%s", err.msg);
+	token_hash_secret(token.secret, what.name);
+	status = ctl_admin_roster(ctl, &what, &r);
+	if (status != CTL_DONE)
+		return status;
+	authority_fingerprint(r.authority, token.fingerprint);
+	listed = roster_find_token(&r, what.name);
+	if (listed != NULL)
+		print_new_token(ctl, &token, listed);
+	else
+		status = ctl_error(ctl, CTL_NO, "the leader's answer does not list the new token");
+	roster_free(&r);
+	return status;
+}
+
+int ctl_print_join_command(struct ctl *ctl)
+{
+	return create_token(ctl, CERT_NODE, TTL_S_DEFAULT);
+}
+
+/* Parse "90", "90s", "15m", "2h" or "7d". */
+static bool parse_ttl(const char *text, uint64_t *seconds)
+{
+	static const struct {
+		const char *name;
+		uint64_t seconds;
+	} units[] = {{"", 1}, {"s", 1}, {"m", 60}, {"h", 3600}, {"d", 86400}};
+	char *unit;
+	uint64_t n = strtoull(text, &unit, 10);
+
+	for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++) {
+		if (strcmp(unit, units[i].name) != 0)
+			continue;
+		*seconds = n * units[i].seconds;
+		return n > 0 && n <= TTL_S_MAX / units[i].seconds;
+	}
+	return false;
+}
+
+static int create_run(struct ctl *ctl)
+{
+	const char *role_name = ctl_args_option(&ctl->args, "role");
+	const char *ttl = ctl_args_option(&ctl->args, "ttl");
+	enum cert_role role = CERT_NODE;
+	uint64_t ttl_s = TTL_S_DEFAULT;
+
+	if (role_name != NULL && !cert_role_parse(role_name, &role))
+		return ctl_usage_error(ctl, "--role must be node, admin, client or reader",
+		                       role_name);
+	if (ttl != NULL && !parse_ttl(ttl, &ttl_s))
+		return ctl_usage_error(ctl, "--ttl must be a time from 1s to 365d, such as 15m",
+		                       ttl);
+	return create_token(ctl, role, ttl_s);
+}
+
+/* ---- list and revoke ---- */
+
+static int list_tokens(struct ctl *ctl)
+{
+	const struct wire_admin what = {.kind = WIRE_ADMIN_ROSTER};
+	struct buf cells = {0};
+	json_t *list;
+	struct roster r;
+	int status = ctl_admin_roster(ctl, &what, &r);
+
+	if (status != CTL_DONE)
+		return status;
+	list = json_array();
+	buf_printf(&cells, "id\trole\texpires\tused by\n");
+	for (size_t i = 0; i < r.n_tokens; i++) {
+		const struct roster_token *t = &r.tokens[i];
+		const struct roster_host *h = roster_find_key(&r, t->key);
+		char date[CTL_DATE_BYTES];
+
+		if (t->expires_s <= (int64_t)time(NULL))
+			continue;
+		buf_printf(&cells, "%.*s\t%s\t%s\t%s\n", ROSTER_TOKEN_ID_CHARS, t->hash,
+		           cert_role_name(t->role), ctl_format_date(t->expires_s, date),
+		           h != NULL ? h->name : "-");
+		json_array_append_new(list, json_pack("{s:s#, s:s, s:s, s:s?}", "id", t->hash,
+		                                      ROSTER_TOKEN_ID_CHARS, "role",
+		                                      cert_role_name(t->role), "expires", date,
+		                                      "used_by", h != NULL ? h->name : NULL));
+	}
+	ctl_print_list(ctl, "tokens", list, &cells);
+	roster_free(&r);
+	return CTL_DONE;
+}
+
+static int revoke_token(struct ctl *ctl, const char *id)
+{
+	char hash[ROSTER_HASH_BYTES];
+	struct token token;
+
+	if (token_parse(&token, id, NULL) == 0) {
+		token_hash_secret(token.secret, hash);
+		hash[ROSTER_TOKEN_ID_CHARS] = '\0';
+		id = hash;
+	}
+	if (!cert_word_ok(id))
+		return ctl_usage_error(ctl, "give a whole token, or an id from 'token list'", NULL);
+	return ctl_revoke(ctl, WIRE_ADMIN_TOKEN_REVOKE, id);
+}
+
+static int token_run(struct ctl *ctl)
+{
+	size_t n = ctl->args.n_operands;
+	const char *verb = n > 0 ? ctl->args.operands[0] : "create";
+
+	if (strcmp(verb, "create") == 0 && n <= 1)
+		return create_run(ctl);
+	if (strcmp(verb, "list") == 0 && n == 1)
+		return list_tokens(ctl);
+	if (strcmp(verb, "revoke") == 0 && n == 2)
+		return revoke_token(ctl, ctl->args.operands[1]);
+	return ctl_usage_error(ctl, "the subcommand must be create, list or revoke ID", NULL);
+}
+
+static const struct ctl_option options[] = {
+        {"role", "ROLE", "create: node (default), admin, client or reader"},
+        {"ttl", "TIME", "create: how long the token is valid, such as 15m (default: 1d)"},
+        {0},
+};
+
+static const char details[] =
+        "  raftctl token create                 prints the command for the next host\n"
+        "  raftctl token create --role reader   for a host that mounts and only reads\n"
+        "  raftctl token list\n"
+        "  raftctl token revoke 3fa9c01b\n"
+        "\n"
+        "A token lets one host join a cluster that 'raftctl init' has created. Keep it\n"
+        "secret until it is used. The cluster stores only a hash, so it cannot print a token\n"
+        "again. All tokens become invalid when a voting node is removed.\n"
+        "\n"
+        "Revoking a token does not remove a host that has already used it. For that, use\n"
+        "'raftctl cert revoke NAME' or 'raftctl member remove ID'.\n"
+        "\n"
+        "Exit codes: 0 done; 1 no such token, or the cluster has no tokens; 2 wrong usage or\n"
+        "configuration; 3 no answer from a majority in time; 4 permission denied.\n";
+
+const struct ctl_command cmd_token = {
+        .name = "token",
+        .operands = "[create | list | revoke ID]",
+        .summary = "create, list and revoke the tokens with which hosts join",
+        .details = details,
+        .operands_max = 2,
+        .options = options,
+        .run = token_run,
+};

@@ -1,0 +1,369 @@
+/* Converts the cluster file of another Raft system to a cluster.toml. */
+#include "foreign_config.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include "../../base/mem.h"
+#include "../../base/text.h"
+#include "../../config/config.h"
+
+#define FILE_BYTES_MAX (1u << 20)
+#define ID_MAX         (INT32_MAX - 1) /* leaves room to raise the ids by one */
+#define TIMEOUT_MS_MAX 60000
+
+struct reading {
+	struct config cfg; /* its data_directory is the text of the file, not an absolute path */
+	bool has_id_zero;
+	const char *path;
+	char place[64]; /* for error messages: "line 3", "nodes[2]" */
+	struct rfs_err *err;
+};
+
+__attribute__((format(printf, 2, 3))) static void set_place(struct reading *r, const char *fmt, ...)
+{
+	va_list ap;
+
+	va_start(ap, fmt);
+	(void)vsnprintf(r->place, sizeof(r->place), fmt, ap);
+	va_end(ap);
+}
+
+/* Set an error about the current place. The reason may quote the file, so it is escaped. */
+__attribute__((format(printf, 2, 3))) static int report(struct reading *r, const char *fmt, ...)
+{
+	char reason[sizeof(r->err->msg)];
+	struct buf shown = {0};
+	va_list ap;
+
+	va_start(ap, fmt);
+	(void)vsnprintf(reason, sizeof(reason), fmt, ap);
+	va_end(ap);
+	text_put_escaped(&shown, reason, strlen(reason));
+	(void)rfs_err_set(r->err, RFS_ECONFIG, "%s: %s: %.*s", r->path, r->place, (int)shown.len,
+	                  (const char *)shown.data);
+	buf_free(&shown);
+	return RFS_ECONFIG;
+}
+
+/* Returns the decimal number in `text`, or -1 if it is none or too large for an id. */
+static int64_t parse_number(const char *text)
+{
+	uint64_t n;
+
+	return text_to_number(text, &n) && n <= INT32_MAX ? (int64_t)n : -1;
+}
+
+static int add_node(struct reading *r, int64_t id, const char *host, int64_t port)
+{
+	struct config *cfg = &r->cfg;
+	struct config_node *added = &cfg->nodes[cfg->n_nodes];
+
+	if (cfg->n_nodes == CONFIG_NODES_MAX)
+		return report(r, "more than %d nodes", CONFIG_NODES_MAX);
+	if (id < 0 || id > ID_MAX)
+		return report(r, "the id must be a number from 0 to %d", ID_MAX);
+	if (!config_host_ok(host))
+		return report(
+		        r, "\"%s\" is not a host name or address to which other nodes can connect",
+		        host);
+	if (port < 1 || port > UINT16_MAX)
+		return report(r, "the port must be a number from 1 to %d", UINT16_MAX);
+	for (const struct config_node *n = cfg->nodes; n < added; n++) {
+		if (n->id == (raft_id)id)
+			return report(r, "the id %" PRId64 " is used twice", id);
+		if (n->port == port && strcasecmp(n->host, host) == 0)
+			return report(r, "the host and the port are already those of node %" PRIu64,
+			              n->id);
+	}
+	*added = (struct config_node){.id = (raft_id)id, .port = (uint16_t)port};
+	(void)snprintf(added->host, sizeof(added->host), "%s", host);
+	cfg->n_nodes++;
+	r->has_id_zero = r->has_id_zero || id == 0;
+	return 0;
+}
+
+/* ---- lines ---- */
+
+static int parse_line(struct reading *r, char *line)
+{
+	static const char blanks[] = " \t\r,;";
+	char *words[3], *rest = NULL, host[CONFIG_HOST_MAX + 1];
+	size_t n = 0;
+	uint16_t port;
+
+	line[strcspn(line, "#")] = '\0';
+	for (char *w = strtok_r(line, blanks, &rest); w != NULL;
+	     w = strtok_r(NULL, blanks, &rest)) {
+		if (n == 3)
+			return report(r, "the line has more than ID HOST PORT");
+		words[n++] = w;
+	}
+	if (n == 0)
+		return 0;
+	if (n == 3)
+		return add_node(r, parse_number(words[0]), words[1], parse_number(words[2]));
+	if (n == 2 && config_parse_endpoint(words[1], host, &port) == 0)
+		return add_node(r, parse_number(words[0]), host, port);
+	return report(r, "the line must be ID HOST PORT, such as: 1 127.0.0.1 7001");
+}
+
+static int parse_lines(struct reading *r, char *text)
+{
+	int rc = 0;
+
+	for (unsigned number = 1; text != NULL && rc == 0; number++) {
+		set_place(r, "line %u", number);
+		rc = parse_line(r, strsep(&text, "\n"));
+	}
+	return rc;
+}
+
+/* ---- JSON ---- */
+
+/* `known` is a list such as "id, host". */
+static int check_keys(struct reading *r, json_t *object, const char *known)
+{
+	for (void *i = json_object_iter(object); i != NULL; i = json_object_iter_next(object, i)) {
+		const char *key = json_object_iter_key(i), *word = known;
+		size_t n;
+
+		while ((n = strcspn(word, ",")) > 0 &&
+		       (strlen(key) != n || memcmp(word, key, n) != 0))
+			word += n + strspn(word + n, ", ");
+		if (n == 0)
+			return report(r, "unknown key \"%s\"; keys known here: %s", key, known);
+	}
+	return 0;
+}
+
+/* Returns a whole number, which may be written as a string, or -1. */
+static int64_t get_number(const json_t *v)
+{
+	if (json_is_integer(v))
+		return json_integer_value(v);
+	return json_is_string(v) ? parse_number(json_string_value(v)) : -1;
+}
+
+static int load_node(struct reading *r, json_t *node)
+{
+	const json_t *id = json_object_get(node, "id"), *port = json_object_get(node, "port");
+	const char *host = json_string_value(json_object_get(node, "host"));
+	const char *address = json_string_value(json_object_get(node, "address"));
+	char address_host[CONFIG_HOST_MAX + 1];
+	uint16_t address_port;
+
+	if (check_keys(r, node, "id, host, port, address") != 0)
+		return RFS_ECONFIG;
+	if (id != NULL && host != NULL && port != NULL && address == NULL)
+		return add_node(r, get_number(id), host, get_number(port));
+	if (id == NULL || host != NULL || port != NULL || address == NULL)
+		return report(r, "a node must be an object with id, host and port, or with id and "
+		                 "address");
+	if (config_parse_endpoint(address, address_host, &address_port) != 0)
+		return report(r, "the address \"%s\" is not HOST:PORT", address);
+	return add_node(r, get_number(id), address_host, address_port);
+}
+
+static int load_ms(struct reading *r, const json_t *v, int max, uint32_t *ms)
+{
+	double number = json_number_value(v); /* 0 if it is no number */
+
+	if (number < 1 || number > max)
+		return report(r, "must be a number of milliseconds from 1 to %d", max);
+	*ms = (uint32_t)number;
+	return 0;
+}
+
+/* A single number is the shortest timeout, and the longest is twice as long. */
+static int load_election_timeout(struct reading *r, const json_t *v)
+{
+	struct config *cfg = &r->cfg;
+	const json_t *min = json_is_array(v) ? json_array_get(v, 0) : json_object_get(v, "min");
+	const json_t *max = json_is_array(v) ? json_array_get(v, 1) : json_object_get(v, "max");
+	int rc;
+
+	set_place(r, "election_timeout_ms");
+	if (json_is_number(v)) {
+		rc = load_ms(r, v, TIMEOUT_MS_MAX / 2, &cfg->election_min_ms);
+		cfg->election_max_ms = cfg->election_min_ms * 2;
+		return rc;
+	}
+	if (min == NULL || max == NULL || json_array_size(v) + json_object_size(v) != 2)
+		return report(r, "must be a number, [min, max] or {\"min\": N, \"max\": N}");
+	rc = load_ms(r, min, TIMEOUT_MS_MAX, &cfg->election_min_ms);
+	if (rc == 0)
+		rc = load_ms(r, max, TIMEOUT_MS_MAX, &cfg->election_max_ms);
+	if (rc == 0 && cfg->election_min_ms > cfg->election_max_ms)
+		rc = report(r, "min (%u) must not be above max (%u)", cfg->election_min_ms,
+		            cfg->election_max_ms);
+	return rc;
+}
+
+/* `v` NULL: the file has no interval. If the default is too long then, a third of the election
+ * timeout replaces it. */
+static int load_heartbeat(struct reading *r, const json_t *v)
+{
+	struct config *cfg = &r->cfg;
+
+	set_place(r, "heartbeat_interval_ms");
+	if (v != NULL && load_ms(r, v, TIMEOUT_MS_MAX, &cfg->heartbeat_ms) != 0)
+		return RFS_ECONFIG;
+	if (v == NULL && cfg->heartbeat_ms >= cfg->election_min_ms)
+		cfg->heartbeat_ms = (cfg->election_min_ms + 2) / 3;
+	if (cfg->heartbeat_ms >= cfg->election_min_ms)
+		return report(r, "%u ms must be below the shortest election timeout, %u ms",
+		              cfg->heartbeat_ms, cfg->election_min_ms);
+	return 0;
+}
+
+/* Whether `text` can be written between the quotes of a TOML string as it is. */
+static bool needs_no_escapes(const char *text)
+{
+	for (; *text != '\0'; text++)
+		if ((unsigned char)*text < ' ' || *text == 0x7f || *text == '"' || *text == '\\')
+			return false;
+	return true;
+}
+
+/* Leaves `out` unchanged if the object does not have the key. */
+static int load_text(struct reading *r, const json_t *root, const char *key, char *out, size_t size)
+{
+	const json_t *v = json_object_get(root, key);
+	const char *text = json_string_value(v);
+
+	set_place(r, "%s", key);
+	if (v == NULL)
+		return 0;
+	if (text == NULL || text[0] == '\0' || strlen(text) >= size || !needs_no_escapes(text))
+		return report(r,
+		              "must be a string of 1 to %zu bytes, without quotes, backslashes and "
+		              "control characters",
+		              size - 1);
+	memcpy(out, text, strlen(text) + 1);
+	return 0;
+}
+
+static int load_cluster(struct reading *r, json_t *root)
+{
+	const json_t *nodes = json_object_get(root, "nodes");
+	const json_t *election = json_object_get(root, "election_timeout_ms");
+	struct config *cfg = &r->cfg;
+	int rc;
+
+	set_place(r, "the JSON text");
+	if (!json_is_object(root))
+		return report(r, "must be an object");
+	rc = check_keys(r, root,
+	                "nodes, election_timeout_ms, heartbeat_interval_ms, data_directory, name");
+	if (rc == 0 && !json_is_array(nodes))
+		rc = report(r, "must have \"nodes\", an array of objects with id, host and port");
+	for (size_t i = 0; rc == 0 && i < json_array_size(nodes); i++) {
+		set_place(r, "nodes[%zu]", i);
+		rc = load_node(r, json_array_get(nodes, i));
+	}
+	if (rc == 0 && election != NULL)
+		rc = load_election_timeout(r, election);
+	if (rc == 0)
+		rc = load_heartbeat(r, json_object_get(root, "heartbeat_interval_ms"));
+	if (rc == 0)
+		rc = load_text(r, root, "data_directory", cfg->data_directory,
+		               sizeof(cfg->data_directory));
+	if (rc == 0)
+		rc = load_text(r, root, "name", cfg->name, sizeof(cfg->name));
+	if (rc == 0 && !cert_word_ok(cfg->name))
+		rc = report(r, "may contain only letters, digits, '.', '_' and '-'");
+	return rc;
+}
+
+static int parse_json(struct reading *r, const char *text)
+{
+	json_error_t why;
+	json_t *root = json_loads(text, JSON_REJECT_DUPLICATES, &why);
+	int rc;
+
+	if (root == NULL) {
+		set_place(r, "line %d", why.line);
+		return report(r, "%s", why.text);
+	}
+	rc = load_cluster(r, root);
+	json_decref(root);
+	return rc;
+}
+
+/* ---- the two files ---- */
+
+/* Read the file into `text`, which has room for FILE_BYTES_MAX + 1 bytes, and end it with a NUL. */
+static int read_text(const char *path, char *text, struct rfs_err *err)
+{
+	FILE *f = fopen(path, "re");
+	size_t len = f != NULL ? fread(text, 1, FILE_BYTES_MAX + 1, f) : 0;
+	int rc = 0;
+
+	if (f == NULL || ferror(f) != 0)
+		rc = rfs_err_set(err, RFS_ECONFIG, "%s: %s", path, rfs_strerror(-errno));
+	else if (len > FILE_BYTES_MAX || memchr(text, '\0', len) != NULL)
+		rc = rfs_err_set(err, RFS_ECONFIG,
+		                 "%s: not a cluster file: it has NUL bytes, or more than %u bytes",
+		                 path, FILE_BYTES_MAX);
+	text[rc == 0 ? len : 0] = '\0';
+	if (f != NULL)
+		(void)fclose(f);
+	return rc;
+}
+
+static void put_toml(const struct reading *r, struct buf *b)
+{
+	const struct config *cfg = &r->cfg;
+	const char *slash = strrchr(r->path, '/'), *name = slash != NULL ? slash + 1 : r->path;
+
+	buf_printf(b, "# From ");
+	text_put_escaped(b, name, strlen(name));
+	buf_printf(b, ", by 'raftctl config import'. cluster.toml(5) explains the settings.\n");
+	if (r->has_id_zero)
+		buf_printf(b, "# The ids in that file began with 0. Here they are one higher.\n");
+	buf_printf(b, "\n[cluster]\nname = \"%s\"\ndata_directory = \"%s\"\n", cfg->name,
+	           cfg->data_directory);
+	buf_printf(b,
+	           "\n[raft]\nelection_timeout_ms = { min = %u, max = %u }\n"
+	           "heartbeat_interval_ms = %u\n",
+	           cfg->election_min_ms, cfg->election_max_ms, cfg->heartbeat_ms);
+	for (const struct config_node *n = cfg->nodes; n < cfg->nodes + cfg->n_nodes; n++)
+		buf_printf(b, "\n[[node]]\nid = %" PRIu64 "\nhost = \"%s\"\nport = %u\n",
+		           n->id + r->has_id_zero, n->host, n->port);
+}
+
+int foreign_config_convert(const char *path, struct buf *toml, size_t *n_nodes, struct rfs_err *err)
+{
+	struct reading *r = mem_zalloc(sizeof(*r));
+	char *text = mem_alloc(FILE_BYTES_MAX + 1);
+	int rc = read_text(path, text, err);
+	char first = text[strspn(text, " \t\r\n")];
+
+	/* These timeouts are not the defaults of a node, which may change: the same input must
+	 * give the same settings in every release. */
+	r->cfg = (struct config){.name = "imported",
+	                         .data_directory = "./data",
+	                         .election_min_ms = 150,
+	                         .election_max_ms = 300,
+	                         .heartbeat_ms = 50};
+	r->path = path;
+	r->err = err;
+	if (rc == 0)
+		rc = first == '{' || first == '[' ? parse_json(r, text) : parse_lines(r, text);
+	set_place(r, "nodes");
+	if (rc == 0 && r->cfg.n_nodes == 0)
+		rc = report(r, "there is none. A node is a line such as: 1 127.0.0.1 7001");
+	if (rc == 0) {
+		put_toml(r, toml);
+		*n_nodes = r->cfg.n_nodes;
+	}
+	free(text);
+	free(r);
+	return rc;
+}

@@ -1,0 +1,319 @@
+/* Connect raftctl to a cluster, run the event loop, and handle Ctrl-C. */
+#include "ctl.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+#include "../../base/inherited.h"
+#include "../../base/mem.h"
+
+/* How often to check for Ctrl-C: poll(2) does not notice a signal that arrives just before it. */
+#define INTERRUPT_TURN_MS 100
+
+int ctl_error(const struct ctl *ctl, enum ctl_exit status, const char *fmt, ...)
+{
+	va_list ap;
+
+	(void)fflush(stdout);
+	(void)fputs("raftctl: ", stderr);
+	if (ctl->place != NULL)
+		text_print(stderr, "%s: ", ctl->place);
+	va_start(ap, fmt);
+	text_vprint(stderr, fmt, ap);
+	va_end(ap);
+	(void)fputc('\n', stderr);
+	return (int)status;
+}
+
+/* ---- which cluster ---- */
+
+/* Find the single node that a raftfs without a cluster file runs on this machine. The file
+ * `endpoint` has its address. `none` says why there is no cluster file, for the error message. */
+static int find_embedded(struct ctl *ctl, const struct rfs_err *none, struct rfs_err *err)
+{
+	char dir[CONFIG_PATH_MAX], path[CONFIG_PATH_MAX + 16], line[CONFIG_HOST_MAX + 16] = "";
+	FILE *f;
+
+	if (config_embedded_dir(dir, err) != 0)
+		return err->code;
+	(void)snprintf(path, sizeof(path), "%s/endpoint", dir);
+	f = fopen(path, "re");
+	if (f == NULL && errno == ENOENT)
+		return rfs_err_set(err, RFS_ECONFIG,
+		                   "%s, and no raftfs runs a node of its own on this machine "
+		                   "(there is no %s). Name the cluster: raftctl --cluster FILE "
+		                   "..., or raftctl --endpoint HOST:PORT ...",
+		                   none->msg, path);
+	if (f == NULL)
+		return rfs_err_set(err, -errno, "%s: %s", path, rfs_strerror(-errno));
+	if (fgets(line, sizeof(line), f) == NULL)
+		line[0] = '\0';
+	(void)fclose(f);
+	line[strcspn(line, "\n")] = '\0';
+	if (config_parse_endpoint(line, ctl->nodes[0].host, &ctl->nodes[0].port) != 0)
+		return rfs_err_set(
+		        err, RFS_ECONFIG,
+		        "%s: does not contain HOST:PORT. Restart raftfs, which writes this file",
+		        path);
+	ctl->nodes[0].id = 0;
+	ctl->n_nodes = 1;
+	return 0;
+}
+
+static void use_nodes(struct ctl *ctl, const struct config_node *nodes, size_t n)
+{
+	memcpy(ctl->nodes, nodes, n * sizeof(*nodes));
+	ctl->n_nodes = n;
+}
+
+static int find_nodes(struct ctl *ctl, struct config *cfg, struct rfs_err *err)
+{
+	bool has_endpoints = ctl->args.n_endpoints > 0;
+	char path[CONFIG_PATH_MAX];
+	struct rfs_err none = {0};
+	int rc = config_find(ctl->args.cluster, path, &none);
+
+	if (rc == -ENOENT && !has_endpoints)
+		return find_embedded(ctl, &none, err);
+	if (rc == 0)
+		rc = config_load(cfg, path, &none);
+	if (rc == -EISDIR && ctl->args.data_dir != NULL)
+		return rfs_err_set(err, RFS_ECONFIG,
+		                   "--data-dir %s: no cluster.toml can be read there",
+		                   ctl->args.data_dir);
+	if (rc != 0 && rc != -ENOENT) {
+		if (!has_endpoints || ctl->args.cluster != NULL) {
+			*err = none;
+			return rc;
+		}
+		/* --endpoint needs no cluster file, so a broken default file is no error. */
+		(void)ctl_error(ctl, CTL_DONE, "the cluster file is ignored: %s", none.msg);
+	}
+	if (!has_endpoints || ctl->args.cluster != NULL)
+		memcpy(ctl->cluster, cfg->name, sizeof(ctl->cluster));
+	if (!has_endpoints) {
+		use_nodes(ctl, cfg->nodes, cfg->n_nodes);
+		return 0;
+	}
+	/* The nodes of --endpoint may belong to another cluster than the cluster file. */
+	use_nodes(ctl, ctl->args.endpoints, ctl->args.n_endpoints);
+	cfg->name[0] = '\0';
+	cfg->session_timeout_ms = 0; /* the default */
+	/* With the path of a file without [tls], config_tls_override() would ignore $RAFTFS_CA. */
+	if (!cfg->tls.on)
+		cfg->path[0] = '\0';
+	return 0;
+}
+
+/* ---- the loop ---- */
+
+/* Load the TLS files, and get the name of the cluster from the certificate. */
+static int load_certificate(struct ctl *ctl, struct config *cfg, struct rfs_err *err)
+{
+	int rc = 0;
+
+	if (ctl->tls_settled)
+		cfg->tls = ctl->tls_files;
+	else
+		rc = config_tls_override(cfg, &ctl->args.tls, err);
+	if (rc == 0)
+		rc = config_tls_client(cfg, &ctl->tls, err);
+	if (rc != 0)
+		return rc;
+	ctl->tls_files = cfg->tls;
+	ctl->tls_settled = true;
+	if (ctl->tls != NULL)
+		memcpy(ctl->cluster, tls_context_name(ctl->tls)->cluster, sizeof(ctl->cluster));
+	return 0;
+}
+
+int ctl_open(struct ctl *ctl, struct rfs_err *err)
+{
+	static struct config cfg;
+	struct client_opts opts = {0};
+	int rc;
+
+	cfg = (struct config){0};
+	rc = find_nodes(ctl, &cfg, err);
+	if (cfg.core_dumps)
+		inherited_allow_core_dumps();
+	if (rc == 0)
+		rc = load_certificate(ctl, &cfg, err);
+	if (rc != 0)
+		return rc;
+	ctl->loop = mem_zalloc(sizeof(*ctl->loop));
+	rc = uv_loop_init(ctl->loop);
+	if (rc != 0) {
+		free(ctl->loop);
+		tls_context_free(ctl->tls);
+		ctl->tls = NULL;
+		return rfs_err_set(err, rc, "cannot create an event loop: %s", uv_strerror(rc));
+	}
+	opts.session_timeout_ms = cfg.session_timeout_ms;
+	opts.tls = ctl->tls;
+	opts.owner = cfg.owner;
+	memcpy(opts.nodes, ctl->nodes, sizeof(opts.nodes));
+	memcpy(opts.cluster, ctl->cluster, sizeof(opts.cluster));
+	opts.n_nodes = ctl->n_nodes;
+	opts.fails_refused = true;
+	ctl->client = client_new(ctl->loop, &opts);
+	return 0;
+}
+
+static void on_client_closed(void *ctx)
+{
+	((struct ctl *)ctx)->client = NULL;
+}
+
+void ctl_close(struct ctl *ctl)
+{
+	client_close(ctl->client, on_client_closed, ctl);
+	while (ctl->client != NULL)
+		(void)uv_run(ctl->loop, UV_RUN_ONCE);
+	/* Do not free the event loop while a thread that resolves a host name needs it. */
+	if (uv_loop_close(ctl->loop) == 0)
+		free(ctl->loop);
+	else
+		ctl->has_lookup = true;
+	ctl->loop = NULL;
+	tls_context_free(ctl->tls);
+	ctl->tls = NULL;
+	ctl->n_nodes = 0;
+	ctl->cluster[0] = '\0';
+}
+
+struct ctl *ctl_new_second(const struct ctl *ctl)
+{
+	struct ctl *second = mem_zalloc(sizeof(*second));
+
+	second->place = ctl->place;
+	second->catches_interrupts = ctl->catches_interrupts;
+	return second;
+}
+
+void ctl_free_second(struct ctl *ctl, struct ctl *second)
+{
+	if (second->client != NULL)
+		ctl_close(second);
+	ctl->has_lookup |= second->has_lookup;
+	if (ctl->stdout_error == 0)
+		ctl->stdout_error = second->stdout_error;
+	free(second);
+}
+
+int ctl_run(struct ctl *ctl)
+{
+	const struct ctl_command *command = ctl->args.command;
+	struct rfs_err err = {0};
+	int status;
+
+	ctl->timeout_ms = ctl->args.timeout_ms != 0 ? ctl->args.timeout_ms : CTL_TIMEOUT_MS_DEFAULT;
+	if (!command->offline && ctl->client == NULL && ctl_open(ctl, &err) != 0)
+		return ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
+	status = command->run(ctl);
+	if (ctl->client != NULL && ctl->shell == NULL)
+		ctl_close(ctl);
+	return status;
+}
+
+/* ---- interrupts ---- */
+
+/* Global, because a signal handler gets no pointer to data of the program. */
+static volatile sig_atomic_t interrupted;
+
+static void on_interrupt(int signum)
+{
+	(void)signum;
+	interrupted = 1;
+}
+
+bool ctl_catch_interrupts(struct ctl *ctl)
+{
+	struct sigaction act = {.sa_handler = on_interrupt};
+	bool already = ctl->catches_interrupts;
+
+	ctl->catches_interrupts = true;
+	(void)sigaction(SIGINT, &act, NULL);
+	return !already;
+}
+
+void ctl_release_interrupts(struct ctl *ctl)
+{
+	ctl->catches_interrupts = false;
+	(void)signal(SIGINT, SIG_DFL);
+}
+
+bool ctl_interrupted(void)
+{
+	return interrupted != 0;
+}
+
+void ctl_interrupt(void)
+{
+	interrupted = 1;
+}
+
+void ctl_forget_interrupt(void)
+{
+	interrupted = 0;
+}
+
+/* ---- turns ---- */
+
+int ctl_poll(struct ctl *ctl, int fd, int ms)
+{
+	/* Do not use uv_poll: it would make `fd` non-blocking, also for other processes that use
+	 * it. */
+	struct pollfd fds[2] = {{.fd = fd, .events = POLLIN}, {.fd = -1, .events = POLLIN}};
+	int n;
+
+	/* Wait first, and run the loop afterwards: the caller must see an answer before the next
+	 * wait. The loop's timeout is 0 while it has work that poll(2) would not notice. */
+	if (ctl->loop != NULL) {
+		int due_ms;
+
+		uv_update_time(ctl->loop);
+		due_ms = uv_backend_timeout(ctl->loop);
+		fds[1].fd = uv_backend_fd(ctl->loop);
+		ms = due_ms >= 0 && due_ms < ms ? due_ms : ms;
+	}
+	n = poll(fds, 2, ms);
+	if (ctl->loop != NULL)
+		(void)uv_run(ctl->loop, UV_RUN_NOWAIT);
+	return n > 0 ? fds[0].revents : 0;
+}
+
+void ctl_turn(struct ctl *ctl, uint64_t ms)
+{
+	(void)ctl_poll(ctl, -1, ms < INTERRUPT_TURN_MS ? (int)ms : INTERRUPT_TURN_MS);
+}
+
+void ctl_wait_readable(struct ctl *ctl, int fd)
+{
+	while (!ctl_interrupted() && ctl_poll(ctl, fd, INTERRUPT_TURN_MS) == 0)
+		;
+}
+
+ssize_t ctl_read(struct ctl *ctl, int fd, void *to, size_t n)
+{
+	ssize_t got;
+
+	do {
+		ctl_wait_readable(ctl, fd);
+		if (ctl_interrupted())
+			return -EINTR;
+		got = read(fd, to, n);
+	} while (got < 0 && (errno == EINTR || errno == EAGAIN));
+	return got < 0 ? -errno : got;
+}
+
+void ctl_note_stdout_error(struct ctl *ctl)
+{
+	if (ctl->stdout_error == 0)
+		ctl->stdout_error = errno;
+}

@@ -1,0 +1,96 @@
+/* Formats the output of raftctl's commands as tables and as JSON. */
+#include <openssl/evp.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../base/check.h"
+#include "../../base/mem.h"
+#include "ctl.h"
+
+#define TABLE_COLUMNS_MAX 16u
+
+void ctl_put_table(struct buf *out, const char *cells)
+{
+	int widths[TABLE_COLUMNS_MAX] = {0};
+	size_t column = 0, n;
+
+	for (const char *at = cells; *at != '\0'; at += n + 1) {
+		n = strcspn(at, "\t\n");
+		if (at[n] == '\t' && (int)n > widths[column])
+			widths[column] = (int)n;
+		column = at[n] == '\t' && column + 1 < TABLE_COLUMNS_MAX ? column + 1 : 0;
+	}
+	column = 0;
+	for (const char *at = cells; *at != '\0'; at += n + 1) {
+		n = strcspn(at, "\t\n");
+		buf_printf(out, "%-*.*s%s", at[n] == '\t' ? widths[column] : 0, (int)n, at,
+		           at[n] == '\t' ? "  " : "\n");
+		column = at[n] == '\t' && column + 1 < TABLE_COLUMNS_MAX ? column + 1 : 0;
+	}
+}
+
+void ctl_put_base64(struct buf *b, const void *p, size_t n)
+{
+	const size_t most = 3u << 20; /* EVP_EncodeBlock() needs a length that fits into an int */
+
+	for (const uint8_t *at = p, *end = at + n; at < end; at += most) {
+		size_t left = (size_t)(end - at), take = left < most ? left : most;
+
+		b->len += (size_t)EVP_EncodeBlock(buf_reserve(b, take * 4 / 3 + 5), at, (int)take);
+	}
+}
+
+void ctl_json_set_bytes(json_t *object, const char *name, const void *p, size_t n)
+{
+	struct buf text = {0};
+	char *key;
+
+	if (text_is_utf8(p, n)) {
+		rfs_check(json_object_set_new(object, name, json_stringn(n > 0 ? p : "", n)) == 0);
+		return;
+	}
+	key = mem_printf("%s_base64", name);
+	ctl_put_base64(&text, p, n);
+	rfs_check(json_object_set_new(object, key, json_stringn((char *)text.data, text.len)) == 0);
+	free(key);
+	buf_free(&text);
+}
+
+void ctl_json_set_nonzero(json_t *object, const char *name, uint64_t n)
+{
+	if (n != 0)
+		(void)json_object_set_new(object, name, json_integer((json_int_t)n));
+}
+
+void ctl_json_print(json_t *value)
+{
+	(void)json_dumpf(value, stdout, JSON_INDENT(2));
+	(void)fputc('\n', stdout);
+	json_decref(value);
+}
+
+const char *ctl_format_date(int64_t at_s, char out[CTL_DATE_BYTES])
+{
+	time_t t = (time_t)at_s;
+	struct tm tm;
+
+	if (gmtime_r(&t, &tm) == NULL ||
+	    strftime(out, CTL_DATE_BYTES, "%Y-%m-%dT%H:%M:%SZ", &tm) == 0)
+		out[0] = '\0';
+	return out;
+}
+
+void ctl_print_list(const struct ctl *ctl, const char *name, json_t *list, struct buf *cells)
+{
+	struct buf table = {0};
+
+	if (ctl->args.json) {
+		ctl_json_print(json_pack("{s:O}", name, list));
+	} else {
+		buf_put_u8(cells, 0);
+		ctl_put_table(&table, (const char *)cells->data);
+		(void)fwrite(table.data, 1, table.len, stdout);
+	}
+	json_decref(list);
+	buf_free(&table);
+	buf_free(cells);
+}

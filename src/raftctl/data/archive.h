@@ -1,0 +1,104 @@
+/* Copy files between the cluster and a directory or a tar file. "-" is a tar file on standard input
+ * or output.
+ *
+ * A struct archive_entry of libarchive describes each file. Its path is relative to the copied
+ * directory, which itself has the path ".". Access control lists are extended attributes in it, as
+ * they are in the cluster. Functions that return int print their errors and return an exit code.
+ *
+ *   archive_export.c      reads the cluster, and passes each file to a struct archive_sink:
+ *   archive_to_dir.c        a directory
+ *   archive_to_tar.c        a tar file
+ *   archive_import.c      stores in the cluster each file that one of these reads:
+ *   archive_from_dir.c      a directory
+ *   archive_from_tar.c      a tar file
+ *   archive_acl.c         converts access control lists to and from those of tar files */
+#ifndef RFS_RAFTCTL_ARCHIVE_H
+#define RFS_RAFTCTL_ARCHIVE_H
+
+#include <archive.h>
+#include <archive_entry.h>
+#include "../core/ctl.h"
+#include "../../base/progress.h"
+
+/* One run of `raftctl export` or `raftctl import`. */
+struct copying {
+	struct ctl *ctl;
+	const char *path; /* of the directory or the tar file */
+	bool is_tar;
+	struct archive *archive;          /* the open tar file */
+	struct archive_name *first_names; /* see archive_link() */
+	struct buf key;                   /* of the file that is being copied */
+	size_t root_len; /* length of the key of the copied directory; 0: the top directory */
+	int top_fd;      /* export: the directory x->path; -1: not open */
+	bool made_top;   /* this run has created the directory that it copies to */
+	struct progress progress;
+	/* How much was copied. */
+	uint64_t files, directories, links, others, bytes, skipped;
+	uint64_t missing; /* see archive_missing() */
+	/* What export leaves out on purpose: numbers of files. */
+	uint64_t unprivileged, devices, vanishing, other_owners;
+};
+
+/* ---- export ---- */
+
+/* Export all files below the key x->key to the directory or tar file x->path. An existing directory
+ * must be empty. Other clients may change files meanwhile.
+ *
+ * Any client of the cluster can create a set-user-ID file that belongs to root. If root exported
+ * it, every user of this host could become root. So set-user-ID and set-group-ID bits of files,
+ * file capabilities and device nodes are exported only with --privileges. */
+int archive_export(struct copying *x);
+
+/* Where an export goes. The files of a directory come between its `add` and its `leave`. `open` and
+ * `close` do the same for the copied directory itself. */
+struct archive_sink {
+	int (*open)(struct copying *x, struct archive_entry *top);
+	int (*add)(struct copying *x, struct archive_entry *e, const struct ctl_value *v);
+	int (*leave)(struct copying *x, struct archive_entry *dir);
+	int (*close)(struct copying *x, struct archive_entry *top);
+};
+extern const struct archive_sink archive_to_dir, archive_to_tar;
+
+/* Pass a value to `write` in pieces; with `skips_holes`, only the parts that have data. */
+typedef int archive_write_fn(struct copying *x, void *ctx, const void *p, size_t n, off_t at);
+int archive_each_piece(struct copying *x, const struct ctl_value *v, bool skips_holes,
+                       archive_write_fn *write, void *ctx);
+
+/* ---- import ---- */
+
+/* Import all files of the directory or tar file x->path below the key x->key. Replaces existing
+ * files, but not directories. */
+int archive_import(struct copying *x);
+
+struct importing;
+/* Store one file. `fd` has the contents of a regular file that is no hard link, from offset 0. */
+int archive_import_entry(struct importing *im, struct archive_entry *e, int fd);
+/* Call archive_import_entry() for each file of the open directory or tar file `fd`. A tar file is
+ * checked completely before the first call. */
+int archive_from_dir(struct copying *x, struct importing *im, int fd);
+int archive_from_tar(struct copying *x, struct importing *im, int fd);
+
+/* ---- archive_acl.c ---- */
+
+/* Add the access control lists in the extended attributes of `e` in the form that tar programs
+ * know. The group bits of the mode become the rights that the group really has. */
+void archive_acl_to_tar(struct archive_entry *e);
+/* Add the lists of a tar file as extended attributes, unless `e` has these. Returns NULL, or why
+ * that is impossible. */
+const char *archive_acl_from_tar(struct archive_entry *e);
+/* Find an extended attribute of `e`; NULL: it has none. Restarts archive_entry_xattr_next(). */
+const void *archive_find_xattr(struct archive_entry *e, const char *name, size_t *len);
+
+/* ---- cmd_export.c: functions for export and import ---- */
+
+int archive_failed(const struct copying *x); /* print x->archive's error */
+/* Whether the result `rc` of libarchive means that nothing was lost. */
+bool archive_is_fine(const struct copying *x, int rc);
+/* Print that the copy of the file `name` lacks something. The command continues, but fails. */
+void archive_missing(struct copying *x, const char *name, const char *what, const char *why);
+const char *archive_key(struct copying *x); /* the key of the current file as a string */
+void archive_count(struct copying *x, struct archive_entry *e); /* count a copied file */
+/* If an earlier entry was the same file as `e`, make `e` a hard link to it. */
+void archive_link(struct copying *x, struct archive_entry *e);
+
+#endif

@@ -1,0 +1,224 @@
+/* Copy files from the cluster to a directory or a tar file. */
+#include "archive.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include "../keys/tree_walk.h"
+#include "../keys/xattrs.h"
+
+#define COPY_BYTES     65536u
+#define REPLACED_TRIES 10u
+
+/* A file that was read from the cluster. */
+struct exported {
+	struct archive_entry *entry;
+	struct ctl_value value;
+	bool with_privileges;
+	bool stripped; /* it has lost set-ID bits or file capabilities */
+};
+
+static bool with_privileges(const struct copying *x)
+{
+	return ctl_args_option(&x->ctl->args, "privileges") != NULL;
+}
+
+/* ---- attributes ---- */
+
+static int add_xattr(void *exported, const char *name, const void *value, size_t len)
+{
+	struct exported *f = exported;
+
+	if (strcmp(name, "security.capability") == 0 && !f->with_privileges)
+		f->stripped = true;
+	else
+		archive_entry_xattr_add_entry(f->entry, name, value, len);
+	return 0;
+}
+
+static int add_target(struct copying *x, struct exported *f)
+{
+	const struct fs_op op = {.kind = FS_OP_READLINK, .ino = f->value.attr.ino};
+	struct ctl_call call = {0};
+	int rc = ctl_do(x->ctl, &call, &op);
+
+	buf_put_u8(&call.data, 0);
+	if (rc == 0)
+		archive_entry_set_symlink(f->entry, (const char *)call.data.data);
+	ctl_call_end(&call);
+	return rc;
+}
+
+/* Create f->entry for the current file, whose attributes are in f->value. */
+static int describe_file(struct copying *x, struct exported *f)
+{
+	const struct fs_attr *a = &f->value.attr;
+	const char *path = archive_key(x) + x->root_len;
+	struct stat st = fs_stat_of(a);
+	int rc;
+
+	f->with_privileges = with_privileges(x);
+	if (!f->with_privileges && !S_ISDIR(a->mode))
+		st.st_mode &= ~(mode_t)(S_ISUID | S_ISGID);
+	f->stripped = st.st_mode != a->mode;
+	f->entry = archive_entry_new();
+	archive_entry_copy_stat(f->entry, &st);
+	archive_entry_set_pathname(f->entry, *path == '\0' ? "." : path + (x->root_len > 0));
+	rc = S_ISLNK(a->mode) ? add_target(x, f) : 0;
+	return rc == 0 ? xattrs_each(x->ctl, a->ino, add_xattr, f) : rc;
+}
+
+/* ---- files ---- */
+
+int archive_each_piece(struct copying *x, const struct ctl_value *v, bool skips_holes,
+                       archive_write_fn *write, void *ctx)
+{
+	char bytes[COPY_BYTES];
+	off_t at = 0;
+
+	if (v->file == NULL)
+		return v->data.len > 0 ? write(x, ctx, v->data.data, v->data.len, 0) : CTL_DONE;
+	while (!ctl_interrupted()) {
+		ssize_t n;
+		int status;
+
+		if (skips_holes)
+			at = lseek(fileno(v->file), at, SEEK_DATA);
+		n = at >= 0 ? pread(fileno(v->file), bytes, sizeof(bytes), at) : -1;
+		if (n == 0 || (at < 0 && errno == ENXIO))
+			return CTL_DONE;
+		if (n < 0)
+			return ctl_error(x->ctl, CTL_NO, "cannot read the temporary copy of %s: %s",
+			                 archive_key(x), rfs_strerror(-errno));
+		status = write(x, ctx, bytes, (size_t)n, at);
+		if (status != CTL_DONE)
+			return status;
+		at += n;
+		/* Writing can take long, so let the event loop keep the session alive. */
+		(void)uv_run(x->ctl->loop, UV_RUN_NOWAIT);
+	}
+	return ctl_error(x->ctl, CTL_NO, "interrupted");
+}
+
+/* Whether the error means that a file or its directory was removed or replaced meanwhile. */
+static bool is_gone(int rc)
+{
+	return rc == -ENOENT || rc == -ESTALE || rc == -EISDIR || rc == -ENOTDIR || rc == -ELOOP ||
+	       rc == -EINVAL;
+}
+
+static void free_exported(struct exported *f)
+{
+	archive_entry_free(f->entry);
+	ctl_value_free(&f->value);
+	*f = (struct exported){0};
+}
+
+/* Read the contents and all attributes of a file. If a client replaces it, read the new one. */
+static int read_file(struct copying *x, uint64_t parent, const struct ctl_entry *listed,
+                     struct exported *f, struct rfs_err *err)
+{
+	bool is_regular = S_ISREG(listed->attr.mode);
+	unsigned tries = 0;
+	int rc;
+
+	do {
+		free_exported(f);
+		f->value.attr = listed->attr;
+		rc = is_regular ? ctl_value_get_at(x->ctl, parent, listed->name, &f->value, err)
+		                : 0;
+		if (rc != 0)
+			return rc;
+		rc = describe_file(x, f);
+	} while (is_regular && is_gone(rc) && ++tries < REPLACED_TRIES);
+	return tries == REPLACED_TRIES ? -EAGAIN : rc;
+}
+
+static int write_file(struct copying *x, const struct archive_sink *sink, struct exported *f)
+{
+	archive_link(x, f->entry);
+	if (archive_entry_hardlink(f->entry) == NULL) {
+		x->unprivileged += f->stripped;
+		x->vanishing += f->value.attr.owner != 0 || f->value.attr.ttl_s != 0;
+	}
+	archive_count(x, f->entry);
+	return sink->add(x, f->entry, &f->value);
+}
+
+/* Let the walk continue in the directory `f`. The walk takes f->entry. */
+static int enter_directory(struct copying *x, struct tree_walk *w, struct exported *f)
+{
+	int rc = tree_walk_list(w, x->ctl, f->value.attr.ino, f->entry);
+
+	f->entry = NULL;
+	return rc == 0 ? CTL_DONE : ctl_failed(x->ctl, archive_key(x), rc, false);
+}
+
+/* Export the current file of the walk. Skips a file that was removed meanwhile. */
+static int export_file(struct copying *x, const struct archive_sink *sink, struct tree_walk *w,
+                       const struct ctl_entry *listed)
+{
+	uint32_t mode = listed->attr.mode;
+	struct exported f = {0};
+	struct rfs_err err = {0};
+	int rc, status;
+
+	if (S_ISSOCK(mode)) { /* archives cannot contain sockets */
+		x->skipped++;
+		return CTL_DONE;
+	}
+	if ((S_ISCHR(mode) || S_ISBLK(mode)) && !with_privileges(x)) {
+		x->devices++;
+		return CTL_DONE;
+	}
+	rc = read_file(x, tree_walk_parent(w), listed, &f, &err);
+	if (rc != 0 && err.code != 0)
+		status = ctl_error(x->ctl, CTL_NO, "%s: %s", archive_key(x), err.msg);
+	else if (rc != 0)
+		status = is_gone(rc) ? CTL_DONE : ctl_failed(x->ctl, archive_key(x), rc, false);
+	else if ((status = write_file(x, sink, &f)) == CTL_DONE && S_ISDIR(mode))
+		status = enter_directory(x, w, &f);
+	free_exported(&f);
+	return status;
+}
+
+static int export_tree(struct copying *x, const struct archive_sink *sink, struct exported *top)
+{
+	struct tree_walk w = {.path = &x->key};
+	int status = enter_directory(x, &w, top);
+
+	while (w.depth > 0) {
+		const struct ctl_entry *listed = status == CTL_DONE ? tree_walk_next(&w) : NULL;
+		struct archive_entry *dir;
+
+		if (listed != NULL) {
+			status = ctl_interrupted() ? ctl_error(x->ctl, CTL_NO, "interrupted")
+			                           : export_file(x, sink, &w, listed);
+			continue;
+		}
+		dir = tree_walk_leave(&w);
+		if (status == CTL_DONE)
+			status = w.depth > 0 ? sink->leave(x, dir) : sink->close(x, dir);
+		archive_entry_free(dir);
+	}
+	return status;
+}
+
+int archive_export(struct copying *x)
+{
+	const struct archive_sink *sink = x->is_tar ? &archive_to_tar : &archive_to_dir;
+	struct exported top = {0};
+	int rc = ctl_resolve(x->ctl, archive_key(x), x->key.len, &top.value.attr), status;
+
+	if (rc == 0)
+		rc = S_ISDIR(top.value.attr.mode) ? describe_file(x, &top) : -ENOTDIR;
+	status = rc == 0 ? sink->open(x, top.entry) : ctl_failed(x->ctl, archive_key(x), rc, false);
+	if (status == CTL_DONE)
+		status = export_tree(x, sink, &top);
+	/* An incomplete tar file must not get the end marker, which would make it look complete. */
+	if (status != CTL_DONE && x->archive != NULL)
+		(void)archive_write_fail(x->archive);
+	free_exported(&top);
+	return status;
+}

@@ -1,0 +1,151 @@
+/* Reads backups, and checks every record for damage while it copies them into a new database. */
+#include "backup_file.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+#include "../../legacy/legacy.h"
+#include "../../store/snapshot/chunk.h"
+#include "../../base/progress.h"
+
+#define CHUNK_BODY_MAX   (4u << 20) /* limit for a chunk of a backup file, in bytes */
+#define RECORD_BYTES_AVG 200u
+
+uint64_t backup_estimate(const struct store_snapshot_info *info)
+{
+	return info->counts.bytes + info->counts.inodes * RECORD_BYTES_AVG;
+}
+
+int backup_check_chunk(const void *chunk, size_t n, struct store_snapshot_info *info,
+                       struct rfs_err *err)
+{
+	struct record_meta m = {0};
+	struct chunk c;
+	const char *bad = chunk_get(chunk, n, &c);
+
+	if (info == NULL)
+		return bad == NULL ? 0 : rfs_err_set(err, RFS_ECORRUPT, "damaged chunk: %s", bad);
+	if (bad == NULL && (c.seq != 0 || c.kind != CHUNK_HEAD))
+		bad = "the header is missing";
+	if (bad == NULL)
+		bad = record_get_meta(c.body, &m);
+	if (bad != NULL)
+		return rfs_err_set(err, RFS_ECORRUPT, "not a backup: %s", bad);
+	if (m.version != STORE_FORMAT)
+		return rfs_err_set(err, RFS_EVERSION,
+		                   "the backup has the newer or unknown format %llu; this raftctl "
+		                   "reads format %u. Use the version that made the backup",
+		                   (unsigned long long)m.version, STORE_FORMAT);
+	*info = (struct store_snapshot_info){m.applied, m.digest, m.counts};
+	return 0;
+}
+
+/* Read the next chunk of a backup. Returns 1, 0 at the end of the file, RFS_ECORRUPT or -errno. */
+static int read_chunk(FILE *f, struct buf *out, struct rfs_err *err)
+{
+	size_t wanted = CHUNK_HEAD_BYTES;
+
+	buf_clear(out);
+	for (;;) { /* read the header of the chunk first: it contains the length of the rest */
+		uint32_t body;
+
+		errno = EIO;
+		out->len += fread(buf_reserve(out, wanted - out->len), 1, wanted - out->len, f);
+		if (ferror(f))
+			return rfs_err_set(err, -errno, "cannot be read: %s", rfs_strerror(-errno));
+		if (out->len == 0)
+			return 0;
+		if (out->len < wanted)
+			return rfs_err_set(err, RFS_ECORRUPT, "the end of the backup is missing");
+		if (wanted > CHUNK_HEAD_BYTES)
+			return 1;
+		body = get_le32(out->data + 4);
+		if (memcmp(out->data, "RFSC", 4) != 0 || body > CHUNK_BODY_MAX)
+			return rfs_err_set(err, RFS_ECORRUPT,
+			                   "this file is not a backup, or it is damaged");
+		wanted = (size_t)body + CHUNK_FRAME_BYTES;
+	}
+}
+
+static uint64_t size_of(FILE *f)
+{
+	struct stat st;
+
+	return fstat(fileno(f), &st) == 0 && S_ISREG(st.st_mode) ? (uint64_t)st.st_size : 0;
+}
+
+struct source {
+	FILE *f;
+	struct progress progress;
+	uint64_t bytes; /* read so far */
+};
+
+static int read_and_count_chunk(void *source, struct buf *chunk, struct rfs_err *err)
+{
+	struct source *from = source;
+	int rc = read_chunk(from->f, chunk, err);
+
+	from->bytes += chunk->len;
+	progress_set(&from->progress, from->bytes);
+	return rc;
+}
+
+static int read_needed_chunk(struct source *from, struct buf *chunk, struct rfs_err *err)
+{
+	int rc = read_and_count_chunk(from, chunk, err);
+
+	if (rc == 0)
+		return rfs_err_set(err, RFS_ECORRUPT, "the end of the backup is missing");
+	return rc < 0 ? rc : 0;
+}
+
+/* `chunk` contains the first chunk. */
+static int import_chunks(struct source *from, struct buf *chunk, const char *store_dir,
+                         struct store_snapshot_info *info, struct rfs_err *err)
+{
+	struct store_import *im;
+	int rc = backup_check_chunk(chunk->data, chunk->len, info, err);
+
+	if (rc == 0)
+		rc = store_import_begin(&im, store_dir, &(struct store_opts){0}, err);
+	if (rc != 0)
+		return rc;
+	while (rc == 0 && (rc = store_import_chunk(im, chunk->data, chunk->len, err)) == 0)
+		rc = read_needed_chunk(from, chunk, err);
+	if (rc < 0) {
+		store_import_abandon(im);
+		return rc;
+	}
+	rc = store_import_finish(im, err);
+	return rc == 0 ? store_switch(store_dir, err) : rc;
+}
+
+FILE *backup_open(const char *path, struct rfs_err *err)
+{
+	FILE *f = fopen(path, "re");
+
+	if (f == NULL)
+		(void)rfs_err_set(err, -errno, "%s: %s", path, rfs_strerror(-errno));
+	return f;
+}
+
+int backup_import(FILE *f, const char *path, const char *what, const char *store_dir,
+                  struct store_snapshot_info *info, struct rfs_err *err)
+{
+	struct source from = {.f = f};
+	struct buf chunk = {0};
+	int rc;
+
+	progress_begin(&from.progress, what, size_of(f), true);
+	rc = read_needed_chunk(&from, &chunk, err);
+	if (rc == 0 && legacy_is_backup(chunk.data, chunk.len))
+		rc = legacy_convert_backup(&chunk, store_dir, info, read_and_count_chunk, &from,
+		                           err);
+	else if (rc == 0)
+		rc = import_chunks(&from, &chunk, store_dir, info, err);
+	if (rc == 0 && getc(f) != EOF)
+		rc = rfs_err_set(err, RFS_ECORRUPT, "the backup has extra bytes after its end");
+	(void)progress_end(&from.progress);
+	buf_free(&chunk);
+	return rc == 0 ? 0 : rfs_err_prefix(err, "%s", path);
+}

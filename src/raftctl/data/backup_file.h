@@ -1,0 +1,26 @@
+/* Read backup files. A backup file is a sequence of snapshot chunks (docs/internals/snapshot-format.md). */
+#ifndef RFS_RAFTCTL_BACKUP_FILE_H
+#define RFS_RAFTCTL_BACKUP_FILE_H
+
+#include <stdio.h>
+#include "../../base/buf.h"
+#include "../../store/snapshot.h"
+
+/* Estimate the size of a backup in bytes, to show the progress of an operation. */
+uint64_t backup_estimate(const struct store_snapshot_info *info);
+
+/* Verify the checksum of one chunk of a backup. `info` must be NULL, except for the first chunk,
+ * which this function decodes into `info`. Errors: RFS_ECORRUPT, RFS_EVERSION. */
+int backup_check_chunk(const void *chunk, size_t n, struct store_snapshot_info *info,
+                       struct rfs_err *err);
+
+/* Open a backup file for reading. Returns NULL and sets `err` after an error. */
+FILE *backup_open(const char *path, struct rfs_err *err);
+/* Read the backup file `f`, check every record, and create a store in `store_dir`. `what` is the
+ * name of the progress line, and `path` is the file's name for errors. After an error, the caller
+ * removes the parent of `store_dir`. Errors: those of store_import_chunk(), and RFS_ECORRUPT if the
+ * file ends too early. */
+int backup_import(FILE *f, const char *path, const char *what, const char *store_dir,
+                  struct store_snapshot_info *info, struct rfs_err *err);
+
+#endif

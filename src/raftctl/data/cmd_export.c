@@ -1,0 +1,286 @@
+/* The commands 'raftctl export' and 'raftctl import': copy files from the cluster to a local
+ * directory or tar file, and back. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <locale.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+#include "../../base/hash.h"
+#include "../../base/mem.h"
+#include "archive.h"
+#include "../commands.h"
+
+/* The first path of a file with several names. */
+struct archive_name {
+	uint64_t id[2]; /* device and inode */
+	char *path;
+	UT_hash_handle hh;
+};
+
+int archive_failed(const struct copying *x)
+{
+	const char *what = archive_error_string(x->archive);
+	int no = archive_errno(x->archive); /* error code: an errno, or EILSEQ for a wrong format */
+	const char *why = no > 0 && no != EILSEQ ? rfs_strerror(-no) : "";
+	bool more = why[0] != '\0' && (what == NULL || strstr(what, why) == NULL);
+
+	return ctl_error(x->ctl, CTL_NO, "%s: %s%s%s", x->path, what != NULL ? what : "failed",
+	                 more ? ": " : "", more ? why : "");
+}
+
+/* libarchive warns about a name that is not in the character set of the locale, but keeps its bytes.
+ * These warnings differ from the others only in their text. */
+bool archive_is_fine(const struct copying *x, int rc)
+{
+	const char *what = archive_error_string(x->archive);
+
+	return rc == ARCHIVE_OK || (rc == ARCHIVE_WARN && what != NULL &&
+	                            (strstr(what, "Can't translate") != NULL ||
+	                             strstr(what, "current locale") != NULL));
+}
+
+void archive_missing(struct copying *x, const char *name, const char *what, const char *why)
+{
+	x->missing++;
+	(void)ctl_error(x->ctl, CTL_NO, "%s: cannot copy %s: %s", name[0] != '\0' ? name : "/",
+	                what, why);
+}
+
+void archive_link(struct copying *x, struct archive_entry *e)
+{
+	const uint64_t id[2] = {archive_entry_dev(e), (uint64_t)archive_entry_ino64(e)};
+	mode_t type = archive_entry_filetype(e);
+	struct archive_name *first;
+
+	if (type == AE_IFDIR || type == AE_IFSOCK || archive_entry_nlink(e) < 2)
+		return;
+	HASH_FIND(hh, x->first_names, id, sizeof(id), first);
+	if (first != NULL) {
+		archive_entry_set_hardlink(e, first->path);
+		archive_entry_unset_size(e);
+		return;
+	}
+	first = mem_alloc(sizeof(*first));
+	*first = (struct archive_name){{id[0], id[1]},
+	                               .path = mem_strdup(archive_entry_pathname(e))};
+	HASH_ADD(hh, x->first_names, id, sizeof(id), first);
+}
+
+static void forget_names(struct copying *x)
+{
+	struct archive_name *at = x->first_names, *next;
+
+	HASH_CLEAR(hh, x->first_names);
+	for (; at != NULL; at = next) {
+		next = at->hh.next;
+		free(at->path);
+		free(at);
+	}
+}
+
+const char *archive_key(struct copying *x)
+{
+	*buf_reserve(&x->key, 1) = '\0';
+	return (const char *)x->key.data;
+}
+
+void archive_count(struct copying *x, struct archive_entry *e)
+{
+	mode_t type = archive_entry_filetype(e);
+	bool is_link = type == AE_IFLNK || archive_entry_hardlink(e) != NULL;
+
+	x->links += is_link;
+	x->files += !is_link && type == AE_IFREG;
+	x->directories += !is_link && type == AE_IFDIR;
+	x->others += !is_link && type != AE_IFREG && type != AE_IFDIR;
+	if (!is_link && type == AE_IFREG)
+		x->bytes += (uint64_t)archive_entry_size(e);
+	progress_set(&x->progress, x->bytes);
+}
+
+/* Whether `path` names a tar file, such as "a.tar.gz" or "-". Otherwise it is a directory. */
+static bool is_tar(const char *path)
+{
+	static const char *const ends[] = {".tar",    ".tgz",     ".tar.gz",
+	                                   ".tar.xz", ".tar.zst", ".tar.bz2"};
+	size_t len = strlen(path);
+
+	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++)
+		if (len > strlen(ends[i]) && strcmp(path + len - strlen(ends[i]), ends[i]) == 0)
+			return true;
+	return strcmp(path, "-") == 0;
+}
+
+/* Run an export or import. Both may change the working directory, so change it back afterwards. */
+static int copy_files(struct ctl *ctl, struct copying *x, int (*copy)(struct copying *))
+{
+	char key[FS_PATH_BYTES_MAX + 1], *locale;
+	int status = ctl_take_folder(ctl, 1, key), here;
+
+	if (status != CTL_DONE)
+		return status;
+	*x = (struct copying){.ctl = ctl, .path = ctl->args.operands[0], .top_fd = -1};
+	x->is_tar = is_tar(x->path);
+	buf_printf(&x->key, "%s", key);
+	x->root_len = x->key.len;
+	here = open(".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	locale = mem_strdup(setlocale(LC_CTYPE, NULL));
+	progress_begin(&x->progress, ctl->args.command->name, 0, true);
+	/* In the locale that the shell has set, libarchive would normalize the accents in names. */
+	(void)setlocale(LC_CTYPE, "C");
+	status = copy(x);
+	(void)setlocale(LC_CTYPE, locale);
+	free(locale);
+	(void)progress_end(&x->progress);
+	if (here >= 0 && fchdir(here) != 0)
+		(void)ctl_error(ctl, CTL_NO, "cannot return to the working directory: %s",
+		                rfs_strerror(-errno));
+	(void)close(here);
+	(void)close(x->top_fd);
+	(void)archive_free(x->archive);
+	forget_names(x);
+	buf_free(&x->key);
+	if (status == CTL_DONE && x->missing > 0)
+		return ctl_error(ctl, CTL_NO, "%s: the copy lacks the %" PRIu64 " attributes above",
+		                 ctl->args.command->name, x->missing);
+	return status;
+}
+
+static void print_counts(const struct copying *x)
+{
+	char size[32];
+
+	if (x->ctl->args.json) {
+		json_t *o = json_object();
+
+		ctl_json_set_bytes(o, "path", x->path, strlen(x->path));
+		(void)json_object_update_new(
+		        o,
+		        json_pack("{s:I, s:I, s:I, s:I, s:I, s:I}", "files", (json_int_t)x->files,
+		                  "directories", (json_int_t)x->directories, "links",
+		                  (json_int_t)x->links, "others", (json_int_t)x->others, "bytes",
+		                  (json_int_t)x->bytes, "skipped", (json_int_t)x->skipped));
+		ctl_json_print(o);
+		return;
+	}
+	progress_format_bytes(x->bytes, size, sizeof(size));
+	text_print(stdout,
+	           "%s: %" PRIu64 " files, %" PRIu64 " directories, %" PRIu64 " links, %" PRIu64
+	           " others, %s\n",
+	           x->path, x->files, x->directories, x->links, x->others, size);
+	if (x->skipped > 0)
+		(void)printf("skipped %" PRIu64 " sockets, which raftctl does not copy\n",
+		             x->skipped);
+}
+
+static int export_run(struct ctl *ctl)
+{
+	struct copying x;
+	int status = copy_files(ctl, &x, archive_export);
+
+	if (status != CTL_DONE)
+		return status;
+	if (x.unprivileged > 0)
+		(void)ctl_error(ctl, CTL_DONE,
+		                "export: %" PRIu64
+		                " files were exported without their set-user-ID bit, set-group-ID "
+		                "bit or capabilities. To keep them: --privileges",
+		                x.unprivileged);
+	if (x.devices > 0)
+		(void)ctl_error(ctl, CTL_DONE,
+		                "export: %" PRIu64
+		                " device files were not exported. To export them: --privileges",
+		                x.devices);
+	if (x.vanishing > 0)
+		(void)ctl_error(ctl, CTL_DONE,
+		                "export: %" PRIu64 " files have a time to live or an owning "
+		                                   "session. Their copies do not vanish",
+		                x.vanishing);
+	if (x.other_owners > 0)
+		(void)ctl_error(ctl, CTL_DONE,
+		                "export: %" PRIu64 " files have lost their user or group. To keep "
+		                                   "them, export as root or to a tar file",
+		                x.other_owners);
+	if (strcmp(x.path, "-") != 0)
+		print_counts(&x);
+	else if (x.skipped > 0)
+		(void)ctl_error(ctl, CTL_DONE, "export: %" PRIu64 " sockets were not exported",
+		                x.skipped);
+	return CTL_DONE;
+}
+
+static int import_run(struct ctl *ctl)
+{
+	struct copying x;
+	int status = copy_files(ctl, &x, archive_import);
+
+	if (status == CTL_DONE)
+		print_counts(&x);
+	return status;
+}
+
+static const char export_details[] =
+        "  raftctl export /srv/copy\n"
+        "  raftctl export app.tar.gz app\n"
+        "\n"
+        "Copies everything below KEY to the directory DIR, which must be empty or not exist,\n"
+        "or to a tar file (.tar, .tar.gz, .tar.xz, .tar.zst, or - for standard output).\n"
+        "Without KEY, copies everything. The copy includes modes, times, links, extended\n"
+        "attributes, ACLs and holes. In a directory, only root can set the owners. If the\n"
+        "directory refuses an attribute, the command names it, copies the rest, and fails.\n"
+        "\n"
+        "Any client of the cluster can create a set-user-ID file that belongs to root. So\n"
+        "set-user-ID and set-group-ID bits, file capabilities and devices are copied only with\n"
+        "--privileges.\n"
+        "\n"
+        "Clients can continue meanwhile, so the files are not from one moment: a file that is\n"
+        "renamed during the export may be missing or appear twice. For a copy of one moment,\n"
+        "use 'raftctl backup'.\n"
+        "\n"
+        "Exit codes: 0 done; 1 no such KEY, or cannot write; 2 wrong usage; 3 no answer from\n"
+        "a majority in time; 4 permission denied.\n";
+
+static const char import_details[] =
+        "  raftctl import /srv/copy\n"
+        "  raftctl import app.tar.gz app\n"
+        "\n"
+        "Copies a directory or a tar file (also compressed, or - for standard input) to KEY,\n"
+        "which is created. Without KEY, copies to the top directory. The copy includes modes,\n"
+        "owners, times, links, devices, extended attributes, ACLs and holes. If the cluster\n"
+        "refuses an attribute, the command names it, copies the rest, and fails. A damaged tar\n"
+        "file changes nothing; to check it first, a pipe is copied to /tmp.\n"
+        "\n"
+        "Existing files are replaced; a directory is never replaced by a file. Each file\n"
+        "appears complete, but the whole tree is not copied in one step. After an\n"
+        "interruption, run the command again.\n"
+        "\n"
+        "Exit codes: 0 done; 1 cannot read, or cannot create a file; 2 wrong usage; 3 no\n"
+        "answer from a majority in time; 4 permission denied.\n";
+
+static const struct ctl_option export_options[] = {
+        {"privileges", NULL, "also copy set-user-ID/set-group-ID bits, capabilities and devices"},
+        {0},
+};
+
+const struct ctl_command cmd_export = {
+        .name = "export",
+        .operands = "DIR|TAR [KEY]",
+        .summary = "copy files to a directory or a tar file",
+        .details = export_details,
+        .options = export_options,
+        .operands_min = 1,
+        .operands_max = 2,
+        .run = export_run,
+};
+
+const struct ctl_command cmd_import = {
+        .name = "import",
+        .operands = "DIR|TAR [KEY]",
+        .summary = "copy files from a directory or a tar file",
+        .details = import_details,
+        .operands_min = 1,
+        .operands_max = 2,
+        .run = import_run,
+};

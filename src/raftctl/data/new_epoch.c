@@ -1,0 +1,87 @@
+/* Writes a new epoch to the store and the log of a stopped node. */
+#include "new_epoch.h"
+
+#include <errno.h>
+#include <grp.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include "../../base/clock.h"
+
+static int flush_store(struct store *s, struct rfs_err *err)
+{
+	struct store_flush *flush = store_flush_begin(s);
+	struct raft_pos durable;
+
+	if (flush == NULL)
+		return store_commit(s, err); /* returns the store's error */
+	store_flush_work(flush);
+	return store_flush_end(flush, &durable, err);
+}
+
+int new_epoch_write(struct store *s, struct wal *wal, raft_term term, const struct raft_conf *conf,
+                    struct rfs_err *err)
+{
+	uint64_t date_ns = clock_real_ns();
+	const struct raft_pos start = {store_choose_epoch(s, date_ns, clock_random_u64()), term};
+	uint8_t bytes[RAFT_CONF_BYTES_MAX];
+	struct raft_entry members = {.kind = RAFT_ENTRY_CONFIG,
+	                             .data = bytes,
+	                             .len = (uint32_t)raft_conf_encode(conf, bytes)};
+	int rc = store_begin_epoch(s, start, bytes, members.len, date_ns, err);
+
+	if (rc == 0)
+		rc = flush_store(s, err);
+	if (rc != 0)
+		return rc;
+	wal_set_state(wal, term, 0, 1);
+	rc = wal_write_queue(wal, err);
+	if (rc == 0)
+		rc = wal_reset(wal, store_applied(s), err);
+	if (rc != 0)
+		return rc;
+	/* The log repeats the members, because a node forgets the incarnations of former members
+	 * only when it commits a configuration. */
+	members.pos = (struct raft_pos){store_applied(s).index + 1, term};
+	wal_append(wal, &members, 1, 1);
+	return wal_write_queue(wal, err);
+}
+
+static int become_owner(const char *path, struct rfs_err *err)
+{
+	char folder[PATH_MAX];
+	struct stat st = {0};
+
+	if (geteuid() != 0)
+		return 0;
+	(void)snprintf(folder, sizeof(folder), "%s", path);
+	do { /* find the nearest parent that exists */
+		char *slash = strrchr(folder, '/');
+
+		slash[slash == folder] = '\0';
+	} while (stat(folder, &st) != 0 && errno == ENOENT && folder[1] != '\0');
+	if (st.st_uid == 0)
+		return 0;
+	if (setgroups(0, NULL) != 0 || setegid(st.st_gid) != 0 || seteuid(st.st_uid) != 0)
+		return rfs_err_set(err, -errno, "cannot create files as the owner of %s: %s",
+		                   folder, rfs_strerror(-errno));
+	return 0;
+}
+
+int new_epoch_as_owner(const char *path, int (*work)(void *ctx, struct rfs_err *err), void *ctx,
+                       struct rfs_err *err)
+{
+	uid_t uid = geteuid();
+	gid_t gid = getegid();
+	int rc = become_owner(path, err);
+
+	if (rc == 0)
+		rc = work(ctx, err);
+	/* Become the original user again, because the shell of raftctl may run more commands. */
+	if (seteuid(uid) != 0 || setegid(gid) != 0)
+		return rfs_err_set(err, -errno, "cannot become user %u again: %s", (unsigned)uid,
+		                   rfs_strerror(-errno));
+	return rc;
+}

@@ -1,0 +1,100 @@
+/* The command 'raftctl init': makes this host the first one of a new cluster. */
+#include <inttypes.h>
+#include <string.h>
+#include <unistd.h>
+#include "../../base/clock.h"
+#include "../../base/fsdir.h"
+#include "../../tls/host_files.h"
+#include "../commands.h"
+#include "host.h"
+
+static int create_authority(struct host *h, void *ctx, struct rfs_err *err)
+{
+	struct roster_host first = {.node_id = h->id != 0 ? h->id : 1};
+	char dir[PATH_MAX];
+
+	(void)ctx;
+	h->id = first.node_id;
+	memcpy(first.name, h->name, sizeof(first.name));
+	if (snprintf(first.address, sizeof(first.address), "%s", h->address) >=
+	    (int)sizeof(first.address))
+		return rfs_err_set(err, RFS_ECONFIG, "--listen: the address is too long");
+	/* A run that was killed may have left keys. No node has used them. */
+	(void)fsdir_remove_tree(host_data_path(h, HOST_TLS_DIR, dir));
+	if (host_files_create_cluster(dir, h->cluster, &first, err) != 0)
+		return err->code;
+	host_print_step("created the certificate authority of cluster %s, and a certificate for %s",
+	                h->cluster, h->name);
+	return 0;
+}
+
+static int restore_data(const struct host *h, struct rfs_err *err)
+{
+	const char *backup = host_option(h, "restore");
+	char file[PATH_MAX], dir[PATH_MAX];
+
+	if (backup == NULL || access(host_node_path(h, dir), F_OK) == 0)
+		return 0;
+	if (ctl_restore_node(backup, host_config_path(h, HOST_CLUSTER_FILE, file), h->id, dir,
+	                     err) != 0)
+		return err->code;
+	host_print_step("restored the files of %s", backup);
+	return 0;
+}
+
+static int init_host(struct host *h, struct rfs_err *err)
+{
+	const struct host_setup setup = {.create_keys = create_authority,
+	                                 .create_data = restore_data};
+	const char *name = host_option(h, "cluster-name"), *backup = host_option(h, "restore");
+
+	if (name == NULL)
+		(void)snprintf(h->cluster, sizeof(h->cluster), "raftfs-%06" PRIx64,
+		               clock_random_u64() & 0xffffff);
+	else if (cert_word_ok(name))
+		(void)snprintf(h->cluster, sizeof(h->cluster), "%s", name);
+	else
+		return rfs_err_set(
+		        err, RFS_ECONFIG,
+		        "--cluster-name %s: use 1 to %u letters, digits, '.', '_' and '-'", name,
+		        CERT_WORD_MAX);
+	(void)snprintf(h->origin, sizeof(h->origin), "init%s%s",
+	               backup != NULL ? " --restore " : "", backup != NULL ? backup : "");
+	return host_set_up(h, &setup, err);
+}
+
+static int init_run(struct ctl *ctl)
+{
+	return host_run_command(ctl, init_host);
+}
+
+static const struct ctl_option options[] = {
+        HOST_SETUP_OPTIONS,
+        {"cluster-name", "NAME", "the name of the cluster (default: raftfs- and a random number)"},
+        {"restore", "BACKUP", "begin with the files of a backup"},
+        {0},
+};
+
+static const char details[] =
+        "  raftctl init\n"
+        "  raftctl init --listen 10.0.0.1 --mount /etc/shared\n"
+        "\n"
+        "Creates the certificates and the cluster file, starts a node and a mount as systemd\n"
+        "services, and prints the command for the next host. The node listens on the address\n"
+        "of the interface with the default route. The data is in " HOST_DEFAULT_DATA_DIR ".\n"
+        "\n"
+        "If a step fails, the steps before it are undone. Repeating the command is safe: on a\n"
+        "host that is set up, it only starts the node and the mount.\n"
+        "\n"
+        "Exit codes: 0 done; 1 failed; 2 wrong usage; 3 the node or the mount did not answer\n"
+        "in time; 4 permission denied.\n";
+
+const struct ctl_command cmd_init = {
+        .name = "init",
+        .operands = "",
+        .summary = "make this host the first one of a new cluster",
+        .details = details,
+        .options = options,
+        .offline = true,
+        .run = init_run,
+};

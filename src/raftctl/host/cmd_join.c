@@ -1,0 +1,161 @@
+/* The command 'raftctl join': adds this host to a cluster. */
+#include <errno.h>
+#include <string.h>
+#include "../../base/log.h"
+#include "../../client/enroll.h"
+#include "../commands.h"
+#include "host.h"
+
+#define TOKEN_LINE_BYTES 512
+
+struct joining {
+	char contact[CTL_ADDRESS_BYTES], tls_dir[PATH_MAX], line[TOKEN_LINE_BYTES];
+	struct enroll_opts enroll;
+	raft_id replaced; /* 0: no --replace */
+};
+
+static int read_token(struct joining *j, struct rfs_err *err)
+{
+	char *rest;
+
+	j->enroll.token = fgets(j->line, sizeof(j->line), stdin) != NULL
+	                          ? strtok_r(j->line, " \t\r\n", &rest)
+	                          : NULL;
+	if (j->enroll.token == NULL)
+		return rfs_err_set(err, RFS_ECONFIG, "standard input contains no token");
+	return 0;
+}
+
+static int request_certificate(struct host *h, void *ctx, struct rfs_err *err)
+{
+	struct joining *j = ctx;
+	struct cert_name me;
+
+	j->enroll = (struct enroll_opts){
+	        .dir = host_data_path(h, HOST_TLS_DIR, j->tls_dir),
+	        .contact = j->contact,
+	        .token = h->ctl->args.operands[1],
+	        .name = h->name,
+	        .address = host_has_node(h) ? h->address : NULL,
+	        .node_id = h->id,
+	        .timeout_ms = h->ctl->timeout_ms,
+	};
+	if (h->id != 0 && h->id == j->replaced)
+		return rfs_err_set(
+		        err, RFS_ECONFIG,
+		        "the new node needs another id than the node that it replaces. Omit --id");
+	if ((strcmp(j->enroll.token, "-") == 0 && read_token(j, err) != 0) ||
+	    enroll_join(&j->enroll, &me, err) != 0)
+		return err->code;
+	h->id = host_has_node(h) ? me.node_id : 0;
+	memcpy(h->name, me.name, sizeof(h->name));
+	memcpy(h->cluster, me.cluster, sizeof(h->cluster));
+	host_print_step("received a certificate for %s from cluster %s", h->name, h->cluster);
+	return 0;
+}
+
+static int return_certificate(const struct host *h, void *ctx, struct rfs_err *err)
+{
+	const struct joining *j = ctx;
+
+	(void)h;
+	return enroll_undo(&j->enroll, err);
+}
+
+static int remove_dead_node(const struct host *h, raft_id id, struct rfs_err *err)
+{
+	struct host_view view;
+
+	if (host_view_node(h, id, &view, err) != 0)
+		return err->code;
+	if (view.answers && (view.is_member || id == h->id))
+		return rfs_err_set(err, -EBUSY,
+		                   "node %llu still runs, so it is not replaced. Join without "
+		                   "--replace, and then type 'raftctl leave' on the old host",
+		                   ull(id));
+	if (host_admin(h, WIRE_ADMIN_REMOVE, id, err) != 0)
+		return err->code;
+	host_print_step(view.is_member ? "removed node %llu from the cluster"
+	                               : "node %llu is not a member; nothing was removed",
+	                ull(id));
+	return 0;
+}
+
+static int add_node(const struct host *h, void *ctx, struct rfs_err *err)
+{
+	const struct joining *j = ctx;
+
+	if ((j->replaced != 0 && remove_dead_node(h, j->replaced, err) != 0) ||
+	    host_admin(h, WIRE_ADMIN_ADD, h->id, err) != 0)
+		return err->code;
+	host_print_step("added node %llu to the cluster; it now receives the data", ull(h->id));
+	return 0;
+}
+
+static int join_host(struct host *h, struct rfs_err *err)
+{
+	const char *replace = host_option(h, "replace");
+	struct joining j = {0};
+	const struct host_setup setup = {
+	        .contact = j.contact,
+	        .create_keys = request_certificate,
+	        .withdraw = return_certificate,
+	        .add_node = add_node,
+	        .ctx = &j,
+	};
+
+	if (host_option(h, "mount-only") != NULL &&
+	    (replace != NULL || host_option(h, "id") != NULL || host_option(h, "listen") != NULL))
+		return rfs_err_set(err, RFS_ECONFIG,
+		                   "--mount-only runs no node, so it cannot be used with --listen, "
+		                   "--id or --replace");
+	if (replace != NULL && !ctl_parse_id(replace, &j.replaced))
+		return rfs_err_set(err, RFS_ECONFIG, "--replace %s: must be the id of a node",
+		                   replace);
+	if (host_parse_address(h->ctl->args.operands[0], j.contact, err) != 0)
+		return err->code;
+	(void)snprintf(h->origin, sizeof(h->origin), "join %s", j.contact);
+	return host_set_up(h, &setup, err);
+}
+
+static int join_run(struct ctl *ctl)
+{
+	return host_run_command(ctl, join_host);
+}
+
+static const struct ctl_option options[] = {
+        HOST_SETUP_OPTIONS,
+        {"mount-only", NULL, "mount the directory, but run no node"},
+        {"replace", "ID", "first remove this dead node from the cluster"},
+        {0},
+};
+
+static const char details[] =
+        "  raftctl join 10.0.0.1 TOKEN\n"
+        "  raftctl join 10.0.0.1 - --mount-only < token-file\n"
+        "\n"
+        "ADDRESS is any node of the cluster. 'raftctl token' on that node's host prints the\n"
+        "whole command. Other users of this host can see arguments; with -, the token is read\n"
+        "from standard input.\n"
+        "\n"
+        "Gets a certificate, and starts a node and a mount as systemd services. Returns when\n"
+        "the node votes and the mount answers. The node listens on the address from which this\n"
+        "host reaches ADDRESS. The data is in " HOST_DEFAULT_DATA_DIR ".\n"
+        "\n"
+        "If a step fails, the steps before it are undone. Repeating the command is safe: on a\n"
+        "host that is set up, it only starts the node and the mount.\n"
+        "\n"
+        "Exit codes: 0 done; 1 failed; 2 wrong usage; 3 no answer in time; 4 the token was\n"
+        "refused, or permission denied.\n";
+
+const struct ctl_command cmd_join = {
+        .name = "join",
+        .operands = "ADDRESS TOKEN|-",
+        .summary = "add this host to a cluster",
+        .details = details,
+        .operands_min = 2,
+        .operands_max = 2,
+        .options = options,
+        .offline = true,
+        .run = join_run,
+};

@@ -1,0 +1,93 @@
+/* The command 'raftctl rebuild': replaces the data of this host's node with a copy from the others.
+ * A node without its data could vote twice in a term, so it is removed and added again. */
+#include <errno.h>
+#include <inttypes.h>
+#include "../../base/fsdir.h"
+#include "../commands.h"
+#include "host.h"
+
+static int check_other_nodes(const struct host *h, struct rfs_err *err)
+{
+	struct host_view view;
+
+	if (!host_has_node(h))
+		return rfs_err_set(err, RFS_ECONFIG, "this host has no node to rebuild");
+	if (host_view_node(h, h->id, &view, err) != 0)
+		return err->code;
+	if (view.is_refused)
+		return rfs_err_set(
+		        err, RFS_EIDENTITY,
+		        "the other nodes refuse this host. Type 'raftctl leave', and join again");
+	if (!host_others_have_quorum(&view))
+		return rfs_err_set(err, RFS_ENOQUORUM,
+		                   "nothing was changed, because the other nodes have no majority "
+		                   "without this one. 'raftctl status' shows which nodes are up");
+	return 0;
+}
+
+static int remove_stopped_node(const struct host *h, struct rfs_err *err)
+{
+	if (h->runner->stop(h, HOST_NODE, err) != 0)
+		return err->code;
+	host_print_step("stopped node %" PRIu64, h->id);
+	/* WIRE_ADMIN_EXPECT keeps the certificate valid while the node is no member. */
+	if (host_admin(h, WIRE_ADMIN_EXPECT, h->id, err) != 0 ||
+	    host_admin(h, WIRE_ADMIN_REMOVE, h->id, err) != 0)
+		return err->code;
+	host_print_step("removed node %" PRIu64 " from the cluster", h->id);
+	return 0;
+}
+
+static int move_data_aside(const struct host *h, struct rfs_err *err)
+{
+	char dir[PATH_MAX], kept[PATH_MAX];
+	int rc = host_begin_node_user(h, err);
+
+	if (rc == 0)
+		rc = fsdir_rename_aside(host_node_path(h, dir), "damaged", kept, err);
+	host_end_node_user();
+	if (rc == 0)
+		host_print_step("kept the old data as %s; delete it when the node is a voter again",
+		                kept);
+	return rc == -ENOENT ? 0 : rc;
+}
+
+static int rebuild_node(struct host *h, struct rfs_err *err)
+{
+	struct rfs_err ignored = {0};
+
+	if (host_open_ready(h, err) != 0 || check_other_nodes(h, err) != 0)
+		return err->code;
+	if (remove_stopped_node(h, err) != 0 || move_data_aside(h, err) != 0 ||
+	    host_admin(h, WIRE_ADMIN_ADD, h->id, err) != 0) {
+		(void)h->runner->start(h, HOST_NODE, &ignored); /* it may still be a voter */
+		return rfs_err_prefix(err, "the rebuild is not finished, so repeat the command");
+	}
+	host_print_step("added node %" PRIu64 " to the cluster again", h->id);
+	return host_start(h, HOST_NODE, err) != 0 ? err->code : host_wait_for_vote(h, err);
+}
+
+static int rebuild_run(struct ctl *ctl)
+{
+	return host_run_command(ctl, rebuild_node);
+}
+
+static const char details[] =
+        "  raftctl rebuild\n"
+        "\n"
+        "Use this if the data of this host's node is damaged or lost. The node keeps its id\n"
+        "and its certificate, and receives all data from the other nodes. These must have a\n"
+        "majority without it. The old data is kept as nodes/ID.damaged-TIME. The directory\n"
+        "stays mounted. Repeating the command is safe.\n"
+        "\n"
+        "Exit codes: 0 the node votes again; 1 failed; 2 wrong usage, or the host is not set\n"
+        "up; 3 too few nodes answer; 4 permission denied.\n";
+
+const struct ctl_command cmd_rebuild = {
+        .name = "rebuild",
+        .operands = "",
+        .summary = "replace the data of this host's node with a fresh copy",
+        .details = details,
+        .offline = true,
+        .run = rebuild_run,
+};

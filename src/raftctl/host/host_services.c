@@ -1,0 +1,240 @@
+/* Runs the node and the mount as systemd services. The packages contain the units
+ * (contrib/systemd). A drop-in file for each unit adds what depends on the host. */
+#include <ctype.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
+#include "../../base/fsdir.h"
+#include "../local/cluster.h"
+#include "host.h"
+
+#define OUTPUT_BYTES 300
+
+/* ---- systemctl ---- */
+
+/* Run `systemctl VERB [UNIT [OPTION]]`. `output` returns the first line that it has printed. */
+static int read_systemctl(const char *verb, const char *unit, const char *option,
+                          char output[OUTPUT_BYTES], struct rfs_err *err)
+{
+	char *argv[] = {"systemctl", "--quiet", (char *)verb, (char *)unit, (char *)option, NULL};
+	int fd = memfd_create("systemctl", MFD_CLOEXEC), status = 0, rc;
+	ssize_t n;
+	pid_t pid;
+
+	output[0] = '\0';
+	if (fd < 0)
+		return host_errno(err, "run", "systemctl");
+	rc = cluster_spawn(argv, fd, &pid, err);
+	while (rc == 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR)
+		continue;
+	n = pread(fd, output, OUTPUT_BYTES - 1, 0);
+	(void)close(fd);
+	output[n > 0 ? n : 0] = '\0';
+	output[strcspn(output, "\n")] = '\0';
+	if (rc == 0 && status != 0)
+		return rfs_err_set(err, -EIO, "'systemctl %s' failed: %s", verb, output);
+	return rc;
+}
+
+static int run_systemctl(const char *verb, const char *unit, struct rfs_err *err)
+{
+	char output[OUTPUT_BYTES];
+
+	return read_systemctl(verb, unit, NULL, output, err);
+}
+
+int host_get_unit_property(const char *unit, const char *name, char value[HOST_PROPERTY_BYTES],
+                           struct rfs_err *err)
+{
+	char option[64], output[OUTPUT_BYTES];
+	const char *equals;
+	int rc;
+
+	(void)snprintf(option, sizeof(option), "--property=%s", name);
+	rc = read_systemctl("show", unit, option, output, err);
+	equals = strchr(output, '=');
+	(void)snprintf(value, HOST_PROPERTY_BYTES, "%s", equals != NULL ? equals + 1 : "");
+	return rc;
+}
+
+bool host_name_unit(const struct host *h, enum host_program program, char unit[HOST_UNIT_BYTES])
+{
+	struct buf name = {0};
+	int n;
+
+	if (program == HOST_NODE)
+		return snprintf(unit, HOST_UNIT_BYTES, HOST_NODE_UNIT "%" PRIu64 ".service",
+		                h->id) > 0;
+	for (const char *p = h->mount + 1; *p != '\0'; p++) {
+		uint8_t c = (uint8_t)*p;
+
+		if (c == '/')
+			buf_put_u8(&name, '-');
+		else if (isalnum(c) || c == '_' || (c == '.' && name.len > 0))
+			buf_put_u8(&name, c);
+		else
+			buf_printf(&name, "\\x%02x", c);
+	}
+	buf_put_u8(&name, 0);
+	n = snprintf(unit, HOST_UNIT_BYTES, HOST_MOUNT_UNIT "%s.service", (const char *)name.data);
+	buf_free(&name);
+	return n < HOST_UNIT_BYTES;
+}
+
+/* ---- installing ---- */
+
+/* Whether ProtectHome= or PrivateTmp= in raftd@.service hides `dir` from the node. */
+static bool is_hidden_from_node(const char *dir)
+{
+	static const char *const hidden[] = {"/home/", "/root/", "/run/user/", "/tmp/",
+	                                     "/var/tmp/"};
+
+	for (size_t i = 0; i < sizeof(hidden) / sizeof(hidden[0]); i++)
+		if (strncmp(dir, hidden[i], strlen(hidden[i])) == 0)
+			return true;
+	return false;
+}
+
+int host_check_services(const struct host *h, struct rfs_err *err)
+{
+	char unit[HOST_UNIT_BYTES];
+
+	if (access("/run/systemd/system", F_OK) != 0)
+		return rfs_err_set(
+		        err, RFS_ECONFIG,
+		        "systemd does not run on this host. Add the option --foreground");
+	if (!host_name_unit(h, HOST_MOUNT, unit))
+		return rfs_err_set(err, RFS_ECONFIG, "--mount: the path is too long for systemd");
+	if (run_systemctl("cat", HOST_MOUNT_UNIT ".service", err) != 0 ||
+	    (host_has_node(h) && run_systemctl("cat", HOST_NODE_UNIT ".service", err) != 0))
+		return rfs_err_set(err, RFS_ECONFIG,
+		                   "the systemd units are missing. Install the packages raftfs and "
+		                   "raftd, or type 'make install'");
+	if (host_has_node(h) && is_hidden_from_node(h->data_dir))
+		return rfs_err_set(err, RFS_ECONFIG,
+		                   "--data-dir %s: the service of the node cannot use home "
+		                   "directories and temporary directories",
+		                   h->data_dir);
+	return 0;
+}
+
+static void put_drop_in(const struct host *h, enum host_program program, struct buf *text)
+{
+	char options[HOST_OPTIONS_BYTES];
+
+	buf_printf(text,
+	           "# Written by raftctl. For your own settings, use 'systemctl edit'.\n"
+	           "[Unit]\nRequiresMountsFor=%s\n",
+	           h->data_dir);
+	if (program == HOST_NODE) {
+		buf_printf(text,
+		           "StartLimitIntervalSec=0\n\n[Service]\n"
+		           "# Neither the boot nor the mount waits until the node knows a leader.\n"
+		           "Type=exec\nReadWritePaths=%s\n",
+		           h->data_dir);
+		return;
+	}
+	if (host_has_node(h))
+		buf_printf(text, "After=" HOST_NODE_UNIT "%" PRIu64 ".service\n", h->id);
+	host_mount_options(h, options);
+	buf_printf(text, "\n[Service]\nEnvironment=OPTIONS=%s\n", options);
+}
+
+static void name_drop_in(const char *unit, char dir[PATH_MAX], char path[PATH_MAX])
+{
+	(void)snprintf(dir, PATH_MAX, HOST_UNITS_DIR "/%s.d", unit);
+	(void)snprintf(path, PATH_MAX, HOST_UNITS_DIR "/%s.d/" HOST_DROP_IN, unit);
+}
+
+static int install_service(const struct host *h, enum host_program program, struct rfs_err *err)
+{
+	char unit[HOST_UNIT_BYTES], dir[PATH_MAX], path[PATH_MAX];
+	struct buf text = {0};
+	int rc;
+
+	(void)host_name_unit(h, program, unit);
+	name_drop_in(unit, dir, path);
+	if (host_make_dir(dir, err) != 0)
+		return err->code;
+	put_drop_in(h, program, &text);
+	buf_put_u8(&text, 0);
+	rc = host_write_file(path, (const char *)text.data, err);
+	buf_free(&text);
+	if (rc != 0 || run_systemctl("enable", unit, err) != 0) /* also reloads all units */
+		return err->code;
+	(void)fsdir_sync(HOST_UNITS_DIR "/multi-user.target.wants");
+	host_print_step("enabled %s", unit);
+	return 0;
+}
+
+int host_install_services(const struct host *h, struct rfs_err *err)
+{
+	if (host_has_node(h) && install_service(h, HOST_NODE, err) != 0)
+		return err->code;
+	return install_service(h, HOST_MOUNT, err);
+}
+
+/* ---- the runner ---- */
+
+static int start_service(const struct host *h, enum host_program program, struct rfs_err *err)
+{
+	char unit[HOST_UNIT_BYTES], output[OUTPUT_BYTES];
+
+	(void)host_name_unit(h, program, unit);
+	(void)run_systemctl("reset-failed", unit, NULL);
+	return read_systemctl("start", unit, "--no-block", output, err);
+}
+
+static int stop_service(const struct host *h, enum host_program program, struct rfs_err *err)
+{
+	char unit[HOST_UNIT_BYTES];
+
+	(void)host_name_unit(h, program, unit);
+	/* `systemctl stop` also fails if the package with the unit was removed. */
+	if (run_systemctl("stop", unit, err) != 0 && run_systemctl("cat", unit, NULL) == 0)
+		return err->code;
+	return 0;
+}
+
+static int check_service(const struct host *h, enum host_program program, struct rfs_err *err)
+{
+	char unit[HOST_UNIT_BYTES], output[OUTPUT_BYTES];
+
+	(void)host_name_unit(h, program, unit);
+	if (read_systemctl("show", unit, "--property=Result", output, err) != 0)
+		return err->code;
+	if (strcmp(output, "Result=success") != 0)
+		return rfs_err_set(err, -EIO, "%s has failed. To see why: journalctl -u '%s'", unit,
+		                   unit);
+	return 0;
+}
+
+static int remove_service(const struct host *h, enum host_program program, struct rfs_err *err)
+{
+	char unit[HOST_UNIT_BYTES], dir[PATH_MAX], path[PATH_MAX];
+
+	(void)host_name_unit(h, program, unit);
+	name_drop_in(unit, dir, path);
+	if (stop_service(h, program, err) != 0)
+		return err->code;
+	(void)run_systemctl("reset-failed", unit, NULL);
+	(void)unlink(path);
+	(void)rmdir(dir);
+	/* Ignore errors: even an enabled unit does not start without the cluster file. */
+	(void)run_systemctl("disable", unit, NULL);
+	return 0;
+}
+
+static int remove_services(const struct host *h, struct rfs_err *err)
+{
+	if (remove_service(h, HOST_MOUNT, err) != 0)
+		return err->code;
+	return h->id != 0 ? remove_service(h, HOST_NODE, err) : 0;
+}
+
+const struct host_runner host_services = {start_service, stop_service, check_service,
+                                          remove_services};

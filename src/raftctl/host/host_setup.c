@@ -1,0 +1,244 @@
+/* The steps of init and join, and how they are undone.
+ *
+ * Two files show how far an earlier run has come:
+ *
+ *   no record              Nothing exists. Begin, and undo everything after a failure.
+ *   no cluster file        At most keys exist. The same, but use the key again.
+ *   HOST_UNFINISHED        The node may vote, or have data. Continue, and never undo.
+ *   HOST_READY             Only start the programs. */
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+#include "../../tls/host_files.h"
+#include "host.h"
+
+struct attempt {
+	struct host *host;
+	const struct host_setup *setup;
+	bool has_record;      /* an earlier run has written the host's record */
+	bool is_continued;    /* an earlier run has also written the cluster file */
+	bool has_certificate; /* `create_keys` has succeeded */
+	bool may_be_member;   /* `add_node` has begun */
+	int listener;         /* the control socket, with --foreground */
+};
+
+/* ---- before anything is changed ---- */
+
+static int find_earlier_run(struct attempt *a, struct rfs_err *err)
+{
+	struct host *h = a->host, saved = *h;
+	char path[PATH_MAX];
+	int rc = host_load(&saved, h->foreground ? h->data_dir : HOST_ETC_DIR, err);
+
+	if (rc != 0)
+		return rc == -ENOENT ? 0 : rc;
+	if (host_lock(&saved, err) != 0)
+		return err->code;
+	if (saved.state == HOST_REMOVED || saved.state == HOST_ABANDONED)
+		return rfs_err_set(err, -EBUSY,
+		                   "'raftctl leave' has not finished. Repeat it first");
+	if (h->foreground && host_is_supervised(h))
+		return rfs_err_set(err, -EBUSY, "another raftctl already runs the host in %s",
+		                   h->data_dir);
+	a->is_continued = saved.state == HOST_READY ||
+	                  access(host_config_path(h, HOST_CLUSTER_FILE, path), F_OK) == 0;
+	if (a->is_continued) {
+		rc = host_compare_options(h, &saved, err);
+		*h = saved;
+		return rc;
+	}
+	a->has_record = strcmp(h->data_dir, saved.data_dir) == 0;
+	h->created_data_dir = a->has_record && saved.created_data_dir;
+	return 0;
+}
+
+static int check_new_host(const struct attempt *a, struct rfs_err *err)
+{
+	struct host *h = a->host;
+
+	if (!host_has_node(h) && host_option(h, "mount-only") == NULL &&
+	    host_choose_address(a->setup->contact, h->address, err) != 0)
+		return err->code;
+	if ((!h->foreground && host_check_services(h, err) != 0) ||
+	    (!a->has_record && host_check_data_dir(h, err) != 0) ||
+	    (host_has_node(h) &&
+	     (host_check_address(h->address, err) != 0 || host_choose_api_port(h, err) != 0)))
+		return err->code;
+	return host_check_mount_point(h, err);
+}
+
+/* ---- the steps ---- */
+
+static int create_record(const struct attempt *a, struct rfs_err *err)
+{
+	struct host *h = a->host;
+
+	if (check_new_host(a, err) != 0 || host_create_data_dir(h, err) != 0 ||
+	    host_lock(h, err) != 0)
+		return err->code;
+	/* Another raftctl may have set up the host before this one got the lock. */
+	if (!a->has_record && host_check_data_dir(h, err) != 0)
+		return err->code;
+	h->created_mount = access(h->mount, F_OK) != 0;
+	return host_save(h, err);
+}
+
+static int create_files(struct attempt *a, struct rfs_err *err)
+{
+	struct host *h = a->host;
+	char path[PATH_MAX];
+	int rc = host_begin_node_user(h, err);
+
+	if (rc == 0)
+		rc = a->setup->create_keys(h, a->setup->ctx, err);
+	host_end_node_user();
+	a->has_certificate = rc == 0;
+	if (rc != 0 || host_save(h, err) != 0 || host_write_cluster_file(h, err) != 0)
+		return err->code;
+	host_print_step("wrote %s", host_config_path(h, HOST_CLUSTER_FILE, path));
+	if (h->api_port != 0)
+		host_print_step("the node serves etcd's API on port %u", h->api_port);
+	return host_check_interrupt(err);
+}
+
+static int prepare_runner(struct attempt *a, struct rfs_err *err)
+{
+	if (!a->host->foreground)
+		return host_install_services(a->host, err);
+	a->listener = host_control_listen(a->host, err);
+	return a->listener < 0 ? a->listener : 0;
+}
+
+static int run_steps(struct attempt *a, struct rfs_err *err)
+{
+	const struct host_setup *setup = a->setup;
+	struct host *h = a->host;
+
+	if (host_create_mount_point(h, err) != 0 ||
+	    (!a->is_continued && create_files(a, err) != 0) ||
+	    (setup->create_data != NULL && setup->create_data(h, err) != 0) ||
+	    prepare_runner(a, err) != 0 ||
+	    (host_has_node(h) && host_start(h, HOST_NODE, err) != 0) ||
+	    host_start(h, HOST_MOUNT, err) != 0)
+		return err->code;
+	/* Adding the node comes last, because the cluster depends on a node that votes. */
+	a->may_be_member = host_has_node(h) && setup->add_node != NULL;
+	if ((a->may_be_member && setup->add_node(h, setup->ctx, err) != 0) ||
+	    (host_has_node(h) && host_wait_for_vote(h, err) != 0) ||
+	    host_wait_for_fresh_mount(h, err) != 0)
+		return err->code;
+	h->state = HOST_READY;
+	return host_save(h, err);
+}
+
+/* Print the join command for the next host. An error here does not fail the setup. */
+static void print_next_command(const struct host *h)
+{
+	struct rfs_err err = {0};
+	struct ctl *client = host_connect(h, &err);
+
+	host_print_step("to add another host, run this command on that host within a day:");
+	if (client == NULL || ctl_print_join_command(client) != CTL_DONE)
+		host_print_step("no token was created. To create one, type: raftctl token");
+	if (client != NULL)
+		ctl_free_second(h->ctl, client);
+}
+
+/* ---- undoing ---- */
+
+/* Make sure that the cluster does not know this host. */
+static int withdraw_host(const struct attempt *a, struct rfs_err *err)
+{
+	char key[PATH_MAX];
+	int rc;
+
+	if (a->setup->withdraw == NULL ||
+	    access(host_data_path(a->host, HOST_TLS_DIR "/" HOST_KEY_FILE, key), F_OK) != 0)
+		return 0;
+	if (!a->has_certificate)
+		return rfs_err_set(err, RFS_EUNKNOWN,
+		                   "the token may already be marked as used, and then works only "
+		                   "with this host's key");
+	rc = host_begin_node_user(a->host, err);
+	if (rc == 0)
+		rc = a->setup->withdraw(a->host, a->setup->ctx, err);
+	host_end_node_user();
+	return rc;
+}
+
+static void undo_steps(const struct attempt *a)
+{
+	const struct host *h = a->host;
+	struct rfs_err why = {0}, err = {0};
+	bool is_withdrawn = !a->is_continued && withdraw_host(a, &why) == 0;
+
+	if (a->is_continued || (a->may_be_member && !is_withdrawn)) {
+		if (h->foreground)
+			(void)h->runner->remove(h, &err);
+		host_print_step(
+		        "undid nothing, because the cluster may depend on this host. Repeat "
+		        "the command to finish it, or type: raftctl leave");
+	} else if (h->runner->remove(h, &err) != 0 ||
+	           (is_withdrawn ? host_delete_files(h, &err) : host_delete_data(h, &err)) != 0) {
+		host_print_step("cannot undo the setup of this host: %s. To try again: raftctl "
+		                "leave --force",
+		                err.msg);
+	} else if (is_withdrawn) {
+		host_print_step("undid all steps on this host; the command can be repeated");
+	} else {
+		host_print_step(
+		        "undid all steps, but kept this host's key for the next attempt: %s",
+		        why.msg);
+	}
+}
+
+/* ---- the whole command ---- */
+
+static int finish_setup(struct attempt *a, struct rfs_err *err)
+{
+	const struct host *h = a->host;
+
+	if (a->is_continued)
+		host_print_step("continuing an unfinished 'raftctl %s'", h->origin);
+	else if (create_record(a, err) != 0)
+		return err->code;
+	if (run_steps(a, err) != 0) {
+		undo_steps(a);
+		return err->code;
+	}
+	host_unlock();
+	host_print_step("ready: %s is the directory of cluster %s", h->mount, h->cluster);
+	if (host_has_node(h))
+		print_next_command(h);
+	return 0;
+}
+
+/* Waits for nothing: the other hosts may be down, and may need this node for a quorum. */
+static int start_again(struct attempt *a, struct rfs_err *err)
+{
+	const struct host *h = a->host;
+
+	if (host_create_mount_point(h, err) != 0 || prepare_runner(a, err) != 0 ||
+	    (host_has_node(h) && h->runner->start(h, HOST_NODE, err) != 0) ||
+	    h->runner->start(h, HOST_MOUNT, err) != 0)
+		return err->code;
+	host_unlock();
+	host_print_step("this host already belongs to cluster %s; starting it with the mount at %s",
+	                h->cluster, h->mount);
+	return 0;
+}
+
+int host_set_up(struct host *h, const struct host_setup *setup, struct rfs_err *err)
+{
+	struct attempt a = {.host = h, .setup = setup, .listener = -1};
+
+	if (host_parse_options(h, err) != 0)
+		return err->code;
+	if (!h->foreground && geteuid() != 0)
+		return rfs_err_set(err, -EACCES,
+		                   "only root can set up services. Use sudo, or add --foreground");
+	if (find_earlier_run(&a, err) != 0 ||
+	    (h->state == HOST_READY ? start_again(&a, err) : finish_setup(&a, err)) != 0)
+		return err->code;
+	return h->foreground ? host_supervise(h, a.listener, err) : 0;
+}

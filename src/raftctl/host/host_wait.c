@@ -1,0 +1,106 @@
+/* The steps that wait for the node or the mount of this host. */
+#include <errno.h>
+#include <sys/xattr.h>
+#include "../../base/clock.h"
+#include "../../base/log.h"
+#include "host.h"
+
+#define POLL_MS           50u
+#define TIMEOUTS_PER_STEP 3u /* a step may take this many times --timeout */
+
+static uint64_t step_deadline_ms(const struct host *h)
+{
+	return clock_mono_ms() + TIMEOUTS_PER_STEP * h->ctl->timeout_ms;
+}
+
+/* Wait before the next attempt. Returns an error if there must be no next attempt. */
+static int pause_step(const struct host *h, enum host_program program, uint64_t deadline_ms,
+                      struct rfs_err *err)
+{
+	uv_sleep(POLL_MS);
+	if (host_check_interrupt(err) != 0 || h->runner->check(h, program, err) != 0)
+		return err->code;
+	if (clock_mono_ms() >= deadline_ms)
+		return rfs_err_set(err, RFS_ENOQUORUM, "the %s at %s did not get ready in time",
+		                   program == HOST_NODE ? "node" : "mount",
+		                   program == HOST_NODE ? h->address : h->mount);
+	return 0;
+}
+
+/* Asks only this host's node, so that a dead member does not delay the answer. */
+static bool node_answers(const struct host *h)
+{
+	struct rfs_err ignored = {0};
+	struct ctl *client = host_connect(h, &ignored);
+	bool answers;
+
+	if (client == NULL)
+		return false;
+	client->n_nodes = 1;
+	client->nodes[0].id = h->id;
+	(void)config_parse_endpoint(h->address, client->nodes[0].host, &client->nodes[0].port);
+	answers = survey_answer_of(ctl_survey(client, client->timeout_ms, 0), h->id) != NULL;
+	ctl_free_second(h->ctl, client);
+	return answers;
+}
+
+int host_start(const struct host *h, enum host_program program, struct rfs_err *err)
+{
+	uint64_t deadline_ms = step_deadline_ms(h);
+
+	if (h->runner->start(h, program, err) != 0)
+		return err->code;
+	do {
+		if (pause_step(h, program, deadline_ms, err) != 0)
+			return err->code;
+	} while (program == HOST_NODE ? !node_answers(h) : host_probe_mount(h) != 0);
+	if (program == HOST_NODE)
+		host_print_step("started node %llu at %s", ull(h->id), h->address);
+	else
+		host_print_step("mounted %s", h->mount);
+	return 0;
+}
+
+int host_wait_for_vote(const struct host *h, struct rfs_err *err)
+{
+	uint64_t deadline_ms = step_deadline_ms(h), applied = 0, goal = 0;
+	struct host_view view;
+
+	do {
+		if (host_view_node(h, h->id, &view, err) != 0)
+			return err->code;
+		if (goal == 0 && view.has_leader && view.is_voter && view.is_settled)
+			goal = view.leader_commit;
+		if (goal != 0 && view.applied >= goal) {
+			host_print_step("node %llu votes; voters in the cluster: %u", ull(h->id),
+			                view.other_voters + 1);
+			return 0;
+		}
+		if (view.receives_snapshot || view.applied > applied) {
+			applied = view.applied;
+			deadline_ms = step_deadline_ms(h);
+		}
+	} while (pause_step(h, HOST_NODE, deadline_ms, err) == 0);
+	if (err->code != RFS_ENOQUORUM)
+		return err->code;
+	return rfs_err_set(err, RFS_ENOQUORUM,
+	                   "node %llu receives no data from a leader. Check that the other "
+	                   "nodes run, and that no firewall blocks their connections to %s",
+	                   ull(h->id), h->address);
+}
+
+static bool is_mount_fresh(const struct host *h)
+{
+	return host_probe_mount(h) == 0 && getxattr(h->mount, "user.raft.stale", NULL, 0) < 0 &&
+	       errno == ENODATA;
+}
+
+int host_wait_for_fresh_mount(const struct host *h, struct rfs_err *err)
+{
+	uint64_t deadline_ms = step_deadline_ms(h);
+
+	while (!is_mount_fresh(h))
+		if (pause_step(h, HOST_MOUNT, deadline_ms, err) != 0)
+			return err->code;
+	return 0;
+}

@@ -1,0 +1,49 @@
+/* The command 'raftctl delete': removes a key, or a directory with everything in it. */
+#include <errno.h>
+#include "../commands.h"
+
+static int delete_run(struct ctl *ctl)
+{
+	const char *key = ctl->args.operands[0];
+	struct fs_op op = {.kind = FS_OP_DELETE, .path = fs_str_of(key)};
+	struct ctl_condition only_if;
+	struct fs_result result;
+	int rc = ctl_check_key(ctl, key);
+
+	if (rc == 0)
+		rc = ctl_condition_take(ctl, key, &only_if);
+	if (rc != 0)
+		return rc;
+	if (ctl_args_option(&ctl->args, "recursive") != NULL)
+		op.flags |= FS_F_RECURSIVE;
+	rc = ctl_change(ctl, op, &only_if, &result);
+	return ctl_finish_change(ctl, key, rc == -ENOTDIR ? -ENOENT : rc, &result, &only_if);
+}
+
+static const struct ctl_option options[] = {
+        {"recursive", NULL, "delete a directory and everything in it, in one step"},
+        {"if-version", "N", "only delete KEY if its version is N ('raftctl get --json' shows it)"},
+        {0},
+};
+
+static const char details[] =
+        "  raftctl delete color\n"
+        "  raftctl delete --recursive app\n"
+        "\n"
+        "The command returns when a majority of the nodes has the change on disk. KEY may be\n"
+        "an empty directory.\n"
+        "\n"
+        "Exit codes: 0 deleted; 1 no such key, another version, or the directory is not\n"
+        "empty; 2 wrong usage; 3 no answer from a majority in time, and the message says\n"
+        "whether the key may have been deleted; 4 permission denied.\n";
+
+const struct ctl_command cmd_delete = {
+        .name = "delete",
+        .operands = "KEY",
+        .summary = "remove a key",
+        .details = details,
+        .operands_min = 1,
+        .operands_max = 1,
+        .options = options,
+        .run = delete_run,
+};

@@ -1,0 +1,183 @@
+/* The command 'raftctl hold': stores a key that exists as long as a program runs. */
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+#include "../../base/clock.h"
+#include "../commands.h"
+#include "program.h"
+
+#define SESSION_TIMEOUT_S_MAX 3600u
+#define RETRY_MS              1000u
+
+struct holding {
+	struct ctl *ctl;
+	const char *key, *value;
+	uint64_t ino, session; /* the file and its owner, when the key was last stored */
+	uint64_t retry_at_ms;  /* after the session has ended: when to try again; otherwise 0 */
+};
+
+static int store_key(struct holding *h, const struct ctl_condition *only_if)
+{
+	struct fs_op op = ctl_put_op(h->key, 0, h->value, strlen(h->value));
+	struct fs_result result;
+	int rc;
+
+	op.flags |= FS_F_OWNED;
+	rc = ctl_change(h->ctl, op, only_if, &result);
+	if (rc != 0)
+		return rc;
+	h->ino = result.attr.ino;
+	h->session = result.attr.owner;
+	h->retry_at_ms = 0;
+	return 0;
+}
+
+/* Store the key in a new session, unless another client owns the key now. The key can still belong
+ * to the old session after a restore, and to the new one if an earlier attempt got no answer. */
+static int store_key_again(struct holding *h)
+{
+	struct ctl_condition only_if = {.is_set = true};
+	struct fs_attr attr;
+	int rc = ctl_resolve(h->ctl, h->key, strlen(h->key), &attr);
+
+	if (rc != 0)
+		return rc == -ENOENT ? store_key(h, &only_if) : rc;
+	if (attr.owner == 0 ||
+	    (attr.owner != h->session && attr.owner != client_session(h->ctl->client)))
+		return -EEXIST;
+	only_if.version = attr.version;
+	return store_key(h, &only_if);
+}
+
+/* Run the event loop for a moment, which keeps the session alive. If the session has ended
+ * anyway, try to store the key again. */
+static void keep_key(struct holding *h)
+{
+	ctl_turn(h->ctl, RETRY_MS);
+	if (client_session(h->ctl->client) == h->session || clock_mono_ms() < h->retry_at_ms)
+		return;
+	if (h->retry_at_ms == 0)
+		(void)ctl_error(h->ctl, CTL_NO,
+		                "%s: the nodes have ended the session. The key will be stored "
+		                "again when no other client has it",
+		                h->key);
+	if (store_key_again(h) == 0)
+		(void)ctl_error(h->ctl, CTL_DONE,
+		                "%s: raftctl hold has a new session, and this key is stored again",
+		                h->key);
+	else
+		h->retry_at_ms = clock_mono_ms() + RETRY_MS;
+}
+
+/* Remove the key explicitly. Closing the session would also remove it, but the close is not retried
+ * during an election, and raftctl's shell keeps its session open. */
+static void remove_key(struct holding *h)
+{
+	const struct fs_op op = {.kind = FS_OP_REMOVE_OWNED, .ino = h->ino};
+	struct fs_result result;
+	int rc;
+
+	ctl_forget_interrupt(); /* only another signal interrupts the removal */
+	rc = ctl_change(h->ctl, op, NULL, &result);
+	if (rc != 0 && rc != -ENOENT && rc != RFS_ESESSION)
+		(void)ctl_error(h->ctl, CTL_NO,
+		                "%s: cannot remove the key: %s. It vanishes when the session ends",
+		                h->key, rfs_strerror(rc));
+}
+
+static int hold_during_program(struct holding *h, char *const argv[])
+{
+	int rc = program_start(PROGRAM_FOREGROUND, argv, STDIN_FILENO), status;
+
+	if (rc != 0)
+		return ctl_error(h->ctl, CTL_NO, "cannot run %s: %s", argv[0], rfs_strerror(rc));
+	while (!program_has_ended(&status))
+		keep_key(h);
+	return status;
+}
+
+static int hold_until_signal(struct holding *h)
+{
+	while (!ctl_interrupted())
+		keep_key(h);
+	return CTL_DONE;
+}
+
+static int hold_key(struct holding *h, char *const argv[])
+{
+	int rc = store_key(h, NULL), status;
+
+	if (rc != 0)
+		return ctl_failed(h->ctl, h->key, rc, true);
+	status = argv != NULL ? hold_during_program(h, argv) : hold_until_signal(h);
+	remove_key(h);
+	return status;
+}
+
+static int set_session_timeout(struct ctl *ctl)
+{
+	const char *text = ctl_args_option(&ctl->args, "session-timeout");
+	uint64_t s;
+
+	if (text == NULL)
+		return CTL_DONE;
+	if (!text_to_number(text, &s) || s == 0 || s > SESSION_TIMEOUT_S_MAX)
+		return ctl_error(ctl, CTL_USAGE,
+		                 "hold: --session-timeout %s: must be a whole number from 1 to %u",
+		                 text, SESSION_TIMEOUT_S_MAX);
+	if (!client_set_session_timeout(ctl->client, (uint32_t)s * 1000))
+		return ctl_error(ctl, CTL_USAGE,
+		                 "hold: --session-timeout cannot be used, because this shell "
+		                 "already has a session");
+	return CTL_DONE;
+}
+
+static int hold_run(struct ctl *ctl)
+{
+	struct holding h = {
+	        .ctl = ctl, .key = ctl->args.operands[0], .value = ctl->args.operands[1]};
+	int status;
+
+	if (ctl->args.program != NULL && ctl->args.program[0] == NULL)
+		return ctl_usage_error(ctl, "hold: missing COMMAND after --", NULL);
+	if (ctl_check_new_key(ctl, h.key) != CTL_DONE || set_session_timeout(ctl) != CTL_DONE)
+		return CTL_USAGE;
+	program_catch_signals();
+	status = hold_key(&h, ctl->args.program);
+	(void)program_release_signals();
+	return status;
+}
+
+static const struct ctl_option options[] = {
+        {"session-timeout", "SECONDS", "how long the key stays if this host dies"},
+        {0},
+};
+
+static const char details[] =
+        "  raftctl hold svc/web/host1 10.0.0.5:80 -- nginx -g 'daemon off;'\n"
+        "  raftctl hold --session-timeout 3 hosts/host1 up\n"
+        "\n"
+        "Stores the key, runs COMMAND, and removes the key when COMMAND ends. Signals are\n"
+        "forwarded to COMMAND. Without COMMAND, holds the key until a signal such as Ctrl-C.\n"
+        "If the key exists, it is taken over in one step. So hold is not a lock.\n"
+        "\n"
+        "If this host dies or is cut off, the nodes remove the key after the timeout of the\n"
+        "session: session_timeout_ms in the cluster file, by default 10 seconds. When the\n"
+        "nodes answer again, the key is stored again, unless another client has it.\n"
+        "\n"
+        "Exit codes: that of COMMAND, or 128 plus the signal that ended it; 126 COMMAND cannot\n"
+        "be executed; 127 it does not exist; 0 without COMMAND. If the key is not stored,\n"
+        "COMMAND does not run: 1 KEY is a directory, no space, ...; 2 wrong usage; 3 no answer\n"
+        "from a majority in time; 4 permission denied.\n";
+
+const struct ctl_command cmd_hold = {
+        .name = "hold",
+        .operands = "KEY VALUE [-- COMMAND...]",
+        .summary = "keep a key while a command runs",
+        .details = details,
+        .operands_min = 2,
+        .operands_max = 2,
+        .options = options,
+        .takes_program = true,
+        .run = hold_run,
+};

@@ -1,0 +1,264 @@
+/* The command 'raftctl lock': lists the file locks of programs, or removes those of one file. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include "../../base/mem.h"
+#include "../commands.h"
+
+#define PAGE_BYTES 262144u
+
+/* All file locks of the cluster, sorted by inode, with one key of each locked file. */
+struct locks {
+	struct ctl *ctl;
+	struct named_lock {
+		struct fs_lock lock;
+		char *key; /* NULL: not found yet */
+	} * at;
+	size_t n, cap, nameless;
+};
+
+static int get_all_locks(struct locks *all)
+{
+	struct fs_op op = {.kind = FS_OP_LOCK_LIST, .list = {.bytes_max = PAGE_BYTES}};
+	size_t before;
+	int rc;
+
+	do {
+		struct ctl_call call = {0};
+		struct named_lock l = {0};
+		struct reader r;
+
+		before = all->n;
+		rc = ctl_do(all->ctl, &call, &op);
+		r = reader_of(call.data.data, call.data.len);
+		while (rc == 0 && fs_lock_next(&r, &l.lock)) {
+			all->at = mem_grow(all->at, &all->cap, all->n + 1, sizeof(*all->at));
+			all->at[all->n++] = l;
+			op.ino = l.lock.ino;
+			op.list.after = l.lock.id;
+		}
+		rc = r.bad ? RFS_EPROTO : rc;
+		ctl_call_end(&call);
+	} while (rc == 0 && all->n > before);
+	all->nameless = all->n;
+	return rc;
+}
+
+/* ---- their keys ---- */
+
+static int compare_inode(const void *ino, const void *l)
+{
+	uint64_t a = *(const uint64_t *)ino, b = ((const struct named_lock *)l)->lock.ino;
+
+	return (a > b) - (a < b);
+}
+
+static void record_key(struct locks *all, uint64_t ino, const char *key)
+{
+	struct named_lock *l =
+	        all->n > 0 ? bsearch(&ino, all->at, all->n, sizeof(*l), compare_inode) : NULL;
+
+	while (l != NULL && l > all->at && l[-1].lock.ino == ino)
+		l--;
+	for (; l != NULL && l < all->at + all->n && l->lock.ino == ino && l->key == NULL; l++) {
+		l->key = mem_strdup(key);
+		all->nameless--;
+	}
+}
+
+/* Find the names of the locked files below a directory. Skips directories that were removed. */
+static int search_tree(struct locks *all, uint64_t ino, const char *path)
+{
+	struct ctl_dir d = {0};
+	int rc = ctl_list_dir(all->ctl, ino, &d);
+
+	for (size_t i = 0; i < d.n && rc == 0 && all->nameless > 0; i++) {
+		const struct ctl_entry *e = &d.at[i];
+		char *key = mem_printf("%s%s%s", path, path[0] != '\0' ? "/" : "", e->name);
+
+		record_key(all, e->attr.ino, key);
+		if (S_ISDIR(e->attr.mode))
+			rc = search_tree(all, e->attr.ino, key);
+		free(key);
+	}
+	ctl_dir_free(&d);
+	return rc == -ENOENT || rc == -ESTALE || rc == -ENOTDIR ? 0 : rc;
+}
+
+static int find_keys(struct locks *all, const char *prefix)
+{
+	struct fs_attr attr;
+	int rc = ctl_resolve(all->ctl, prefix, strlen(prefix), &attr);
+
+	if (rc != 0)
+		return rc;
+	if (prefix[0] != '\0')
+		record_key(all, attr.ino, prefix);
+	return S_ISDIR(attr.mode) ? search_tree(all, attr.ino, prefix) : 0;
+}
+
+/* ---- list ---- */
+
+static const char *kind_of(const struct fs_lock *l)
+{
+	return (l->flags & FS_F_LOCK_BYTES) != 0 ? "fcntl" : "flock";
+}
+
+static const char *mode_of(const struct fs_lock *l)
+{
+	return (l->flags & FS_F_LOCK_SHARED) != 0 ? "shared" : "exclusive";
+}
+
+static bool is_waiting(const struct fs_lock *l)
+{
+	return (l->flags & FS_F_LOCK_WAIT) != 0;
+}
+
+static void print_locks_text(const struct fs_lock *l, const char *key)
+{
+	struct buf b;
+
+	buf_init(&b);
+	if (key != NULL)
+		text_put_escaped(&b, key, strlen(key));
+	else
+		buf_printf(&b, "(inode %" PRIu64 ", no name)", l->ino);
+	buf_printf(&b, "  %s %s", kind_of(l), mode_of(l));
+	if ((l->flags & FS_F_LOCK_BYTES) != 0)
+		buf_printf(&b, " %" PRIu64 "-", l->offset);
+	if (l->size != 0)
+		buf_printf(&b, "%" PRIu64, l->offset + l->size - 1);
+	buf_printf(&b, "  %s %" PRIu64 "  session %" PRIu64 " pid %" PRIu32 "\n",
+	           is_waiting(l) ? "waiting since" : "token", l->token, l->session, l->pid);
+	(void)fwrite(b.data, 1, b.len, stdout);
+	buf_free(&b);
+}
+
+static void add_json(json_t *list, const struct fs_lock *l, const char *key)
+{
+	json_t *o = json_object();
+	char owner[20];
+
+	(void)snprintf(owner, sizeof(owner), "%016" PRIx64, l->owner);
+	if (key != NULL)
+		ctl_json_set_bytes(o, "key", key, strlen(key));
+	(void)json_object_update_new(
+	        o, json_pack("{s:I, s:s, s:s, s:I, s:o, s:s, s:I, s:I, s:s, s:I}", "inode",
+	                     (json_int_t)l->ino, "kind", kind_of(l), "mode", mode_of(l), "first",
+	                     (json_int_t)l->offset, "last",
+	                     l->size != 0 ? json_integer((json_int_t)(l->offset + l->size - 1))
+	                                  : json_null(),
+	                     "state", is_waiting(l) ? "waiting" : "held",
+	                     is_waiting(l) ? "asked" : "token", (json_int_t)l->token, "session",
+	                     (json_int_t)l->session, "owner", owner, "pid", (json_int_t)l->pid));
+	(void)json_array_append_new(list, o);
+}
+
+/* Print all locks. `with_nameless`: also those of deleted files, which have no key. */
+static void print_all(const struct locks *all, bool with_nameless)
+{
+	json_t *list = all->ctl->args.json ? json_array() : NULL;
+
+	for (const struct named_lock *l = all->at; l < all->at + all->n; l++) {
+		if (l->key == NULL && !with_nameless)
+			continue;
+		if (list != NULL)
+			add_json(list, &l->lock, l->key);
+		else
+			print_locks_text(&l->lock, l->key);
+	}
+	if (list != NULL)
+		ctl_json_print(list);
+}
+
+static int list_locks(struct ctl *ctl)
+{
+	char prefix[FS_PATH_BYTES_MAX + 1];
+	struct locks all = {.ctl = ctl};
+	int status = ctl_take_folder(ctl, 1, prefix), rc;
+
+	if (status != CTL_DONE)
+		return status;
+	rc = get_all_locks(&all);
+	if (rc == 0)
+		rc = find_keys(&all, prefix);
+	if (rc == 0)
+		print_all(&all, prefix[0] == '\0');
+	while (all.n > 0)
+		free(all.at[--all.n].key);
+	free(all.at);
+	return rc == 0 ? CTL_DONE : ctl_failed(ctl, prefix, rc, false);
+}
+
+/* ---- break ---- */
+
+static int break_locks(struct ctl *ctl)
+{
+	const char *key = ctl->args.operands[1];
+	struct fs_op op = {.kind = FS_OP_LOCK_BREAK, .path = fs_str_of(key)};
+	struct ctl_call call = {0};
+	uint64_t n, index;
+	int rc = ctl_check_key(ctl, key);
+
+	if (rc != 0)
+		return rc;
+	rc = ctl_do(ctl, &call, &op);
+	n = call.result.value;
+	index = call.result.index;
+	ctl_call_end(&call);
+	if (rc != 0)
+		return ctl_failed(ctl, key, rc == -ENOTDIR ? -ENOENT : rc, true);
+	if (n == 0)
+		return ctl_error(ctl, CTL_NO, "%s: not locked", key);
+	if (ctl->args.json) {
+		json_t *o = json_object();
+
+		ctl_json_set_bytes(o, "key", key, strlen(key));
+		(void)json_object_update_new(o, json_pack("{s:I, s:I}", "broken", (json_int_t)n,
+		                                          "index", (json_int_t)index));
+		ctl_json_print(o);
+	} else {
+		(void)printf("%" PRIu64 " locks removed\n", n);
+	}
+	return CTL_DONE;
+}
+
+static int lock_run(struct ctl *ctl)
+{
+	const char *what = ctl->args.operands[0];
+
+	if (strcmp(what, "list") == 0)
+		return list_locks(ctl);
+	if (strcmp(what, "break") != 0)
+		return ctl_usage_error(ctl, "the subcommand of lock must be list or break", what);
+	return ctl->args.n_operands == 2 ? break_locks(ctl)
+	                                 : ctl_usage_error(ctl, "lock break: missing KEY", NULL);
+}
+
+static const char details[] =
+        "  raftctl lock list app\n"
+        "  raftctl lock break app/db/lock\n"
+        "\n"
+        "list shows every flock(2) and fcntl(2) lock that a program on any mount holds or\n"
+        "waits for. PREFIX limits the list to that key and the keys below it. The token of a\n"
+        "lock is the log index at which it was granted, so a later lock of the same file has\n"
+        "a higher token. With --json: key, inode, kind, mode, first and last byte, state,\n"
+        "token (or asked, for a waiting lock), session, owner, pid.\n"
+        "\n"
+        "break removes all locks of KEY. The next waiting program gets the lock. A program\n"
+        "that lost its lock gets the error ESTALE when it writes through the locked file.\n"
+        "\n"
+        "Exit codes: 0 done; 1 no such key, or not locked; 2 wrong usage; 3 no answer from a\n"
+        "majority in time; 4 permission denied.\n";
+
+const struct ctl_command cmd_lock = {
+        .name = "lock",
+        .operands = "list [PREFIX] | break KEY",
+        .summary = "list or remove file locks",
+        .details = details,
+        .operands_min = 1,
+        .operands_max = 2,
+        .run = lock_run,
+};

@@ -1,0 +1,204 @@
+/* The command 'raftctl quota': limits how much a directory or the whole cluster can store. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../base/mem.h"
+#include "../commands.h"
+
+static bool is_root(const char *key)
+{
+	return strcmp(key, "/") == 0;
+}
+
+/* ---- list and get ---- */
+
+static int by_path(const void *a, const void *b)
+{
+	const struct fs_quota *x = a, *y = b;
+	uint32_t n = x->path.len < y->path.len ? x->path.len : y->path.len;
+	int order = n > 0 ? memcmp(x->path.p, y->path.p, n) : 0;
+
+	return order != 0 ? order : (x->path.len > y->path.len) - (x->path.len < y->path.len);
+}
+
+static void print_use(const char *what, uint64_t used, uint64_t max)
+{
+	(void)printf("  %s %" PRIu64, what, used);
+	if (max != 0)
+		(void)printf(" of %" PRIu64, max);
+}
+
+static void print_quotas_text(const struct fs_quota *q)
+{
+	struct buf path = {0};
+
+	text_put_escaped(&path, q->path.p, q->path.len);
+	(void)printf("/%.*s", (int)path.len, (const char *)path.data);
+	print_use("bytes", q->bytes, q->bytes_max);
+	print_use("inodes", q->inodes, q->inodes_max);
+	(void)printf("\n");
+	buf_free(&path);
+}
+
+static json_t *json_of(const struct fs_quota *q)
+{
+	json_t *o = json_pack("{s:I, s:I}", "bytes", (json_int_t)q->bytes, "inodes",
+	                      (json_int_t)q->inodes);
+
+	ctl_json_set_bytes(o, "key", q->path.len > 0 ? q->path.p : "/",
+	                   q->path.len > 0 ? q->path.len : 1);
+	if (q->bytes_max != 0)
+		(void)json_object_set_new(o, "bytes_max", json_integer((json_int_t)q->bytes_max));
+	if (q->inodes_max != 0)
+		(void)json_object_set_new(o, "inodes_max", json_integer((json_int_t)q->inodes_max));
+	return o;
+}
+
+/* Print the quota of `key`, or all quotas if that is NULL. */
+static int print_quotas(const struct ctl *ctl, const struct ctl_call *call, const char *key)
+{
+	struct fs_str path = fs_str_of(key != NULL ? key + (key[0] == '/') : "");
+	struct reader r = reader_of(call->data.data, call->data.len);
+	struct fs_quota *all = NULL, q;
+	json_t *list = json_array();
+	size_t n = 0, cap = 0;
+
+	while (fs_quota_next(&r, &q)) {
+		if (key != NULL &&
+		    (q.path.len != path.len || memcmp(q.path.p, path.p, path.len) != 0))
+			continue;
+		all = mem_grow(all, &cap, n + 1, sizeof(*all));
+		all[n++] = q;
+	}
+	if (n > 0)
+		qsort(all, n, sizeof(*all), by_path);
+	for (size_t i = 0; i < n; i++) {
+		if (ctl->args.json)
+			(void)json_array_append_new(list, json_of(&all[i]));
+		else
+			print_quotas_text(&all[i]);
+	}
+	if (ctl->args.json && (key == NULL || n > 0))
+		ctl_json_print(json_incref(key == NULL ? list : json_array_get(list, 0)));
+	json_decref(list);
+	free(all);
+	return key == NULL || n > 0 ? CTL_DONE : ctl_error(ctl, CTL_NO, "%s: has no quota", key);
+}
+
+static int show_quotas(struct ctl *ctl, const char *key)
+{
+	const struct fs_op op = {.kind = FS_OP_QUOTA_LIST};
+	struct ctl_call call = {0};
+	int rc = key == NULL || is_root(key) ? 0 : ctl_check_key(ctl, key);
+
+	if (rc != 0)
+		return rc;
+	rc = ctl_do(ctl, &call, &op);
+	rc = rc == 0 ? print_quotas(ctl, &call, key)
+	             : ctl_failed(ctl, key != NULL ? key : "/", rc, false);
+	ctl_call_end(&call);
+	return rc;
+}
+
+/* ---- set and remove ---- */
+
+static int change_quota(struct ctl *ctl, const char *key, uint64_t bytes, uint64_t inodes)
+{
+	static const struct {
+		int code;
+		const char *text;
+	} reasons[] = {
+	        {-EBUSY, "a directory with a quota cannot be within another one with a quota"},
+	        {-EXDEV, "cannot have a quota: a file in it has a hard link outside of it"},
+	        {-E2BIG, "contains too many files to add a quota (more than 50,000). Set the quota "
+	                 "on an empty directory, and move the files into it"},
+	        {-ENOTDIR, "not a directory, so it cannot have a quota"},
+	        {-EUSERS, "there are already 1,024 directories with a quota, which is the limit"},
+	};
+	const struct fs_op op = {
+	        .kind = FS_OP_QUOTA_SET,
+	        .quota = {.path = fs_str_of(key), .bytes_max = bytes, .inodes_max = inodes}};
+	struct fs_result result;
+	int rc = is_root(key) ? 0 : ctl_check_key(ctl, key);
+
+	if (rc != 0)
+		return rc;
+	rc = ctl_change(ctl, op, NULL, &result);
+	for (size_t i = 0; i < sizeof(reasons) / sizeof(reasons[0]); i++)
+		if (reasons[i].code == rc)
+			return ctl_error(ctl, CTL_NO, "%s: %s", key, reasons[i].text);
+	return ctl_finish_change(ctl, key, rc, &result, NULL);
+}
+
+static int set_quota(struct ctl *ctl, const char *key)
+{
+	static const char *const names[] = {"bytes", "inodes"};
+	uint64_t limits[2] = {0, 0};
+
+	for (size_t i = 0; i < 2; i++) {
+		const char *text = ctl_args_option(&ctl->args, names[i]);
+
+		if (text != NULL && !text_to_amount(text, &limits[i]))
+			return ctl_usage_error(
+			        ctl,
+			        "the quota limit must be a number above 0, such as 4096, "
+			        "64K, 10M, 2G or 1T",
+			        text);
+	}
+	if (limits[0] == 0 && limits[1] == 0)
+		return ctl_usage_error(ctl, "quota set needs --bytes, --inodes or both", NULL);
+	return change_quota(ctl, key, limits[0], limits[1]);
+}
+
+static int quota_run(struct ctl *ctl)
+{
+	const char *verb = ctl->args.operands[0], *key = ctl->args.operands[1];
+	bool is_set = strcmp(verb, "set") == 0, is_list = strcmp(verb, "list") == 0;
+
+	if (!is_set && (ctl_args_option(&ctl->args, "bytes") != NULL ||
+	                ctl_args_option(&ctl->args, "inodes") != NULL))
+		return ctl_usage_error(ctl, "--bytes and --inodes only work with 'quota set'",
+		                       NULL);
+	if (!is_set && !is_list && strcmp(verb, "get") != 0 && strcmp(verb, "remove") != 0)
+		return ctl_usage_error(
+		        ctl, "the subcommand of quota must be list, get, set or remove", verb);
+	if (is_list != (key == NULL))
+		return ctl_usage_error(ctl, is_list ? "too many arguments" : "missing KEY", NULL);
+	if (is_set)
+		return set_quota(ctl, key);
+	return strcmp(verb, "remove") == 0 ? change_quota(ctl, key, 0, 0) : show_quotas(ctl, key);
+}
+
+static const struct ctl_option options[] = {
+        {"bytes", "N", "limit for the sizes of all files: 4096, 64K, 10M, 2G, 1T"},
+        {"inodes", "N", "limit for the number of files and directories, including KEY"},
+        {0},
+};
+
+static const char details[] =
+        "  raftctl quota set app --bytes 100M --inodes 10000\n"
+        "  raftctl quota set / --bytes 10G\n"
+        "  raftctl quota list\n"
+        "  raftctl quota remove app\n"
+        "\n"
+        "Limits the size of a directory. KEY \"/\" is the whole cluster. When a directory's\n"
+        "quota is used up, writing fails with EDQUOT; when the cluster's is used up, with\n"
+        "ENOSPC. Changes that need no more space still work.\n"
+        "\n"
+        "A directory with a quota cannot be within another one. Files cannot be renamed or\n"
+        "linked across its border (EXDEV); mv copies them instead.\n"
+        "\n"
+        "Exit codes: 0 done; 1 no such directory, no quota, or not possible; 2 wrong usage; 3\n"
+        "no answer from a majority in time; 4 permission denied.\n";
+
+const struct ctl_command cmd_quota = {
+        .name = "quota",
+        .operands = "list|get|set|remove [KEY]",
+        .summary = "limit the size of a directory or the cluster",
+        .details = details,
+        .operands_min = 1,
+        .operands_max = 2,
+        .options = options,
+        .run = quota_run,
+};

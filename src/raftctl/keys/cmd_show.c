@@ -1,0 +1,289 @@
+/* show [PREFIX]: list all keys, then read their values in order, several at a time. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include "../../base/mem.h"
+#include "../commands.h"
+#include "tree_walk.h"
+
+#define VALUES_WINDOW 32u /* values requested at a time */
+
+struct key {
+	char *path;
+	uint64_t parent;
+	struct fs_attr attr;
+};
+
+struct listing {
+	struct ctl *ctl;
+	const char *prefix;
+	struct key *keys;
+	size_t n, cap;
+	size_t printed;
+};
+
+/* ---- listing ---- */
+
+static bool starts_with(const char *text, const char *prefix)
+{
+	return strncmp(text, prefix, strlen(prefix)) == 0;
+}
+
+/* Add the keys below the directory `ino` that start with l->prefix to `l`. `path` is the path of
+ * the directory. It contains all of the prefix up to its last slash, so a file or directory either
+ * matches the prefix with all below it, or not at all. */
+static int list_tree(struct listing *l, struct buf *path, uint64_t ino)
+{
+	struct tree_walk w = {.path = path};
+	int rc = tree_walk_list(&w, l->ctl, ino, NULL);
+
+	while (w.depth > 0) {
+		const struct ctl_entry *e = rc == 0 ? tree_walk_next(&w) : NULL;
+		const char *key = (const char *)path->data;
+
+		if (e == NULL) {
+			(void)tree_walk_leave(&w);
+		} else if (!starts_with(key, l->prefix)) {
+			continue;
+		} else if (S_ISDIR(e->attr.mode)) {
+			rc = tree_walk_list(&w, l->ctl, e->attr.ino, NULL);
+		} else {
+			l->keys = mem_grow(l->keys, &l->cap, l->n + 1, sizeof(*l->keys));
+			l->keys[l->n++] =
+			        (struct key){mem_strdup(key), tree_walk_parent(&w), e->attr};
+		}
+	}
+	return rc;
+}
+
+static int by_path(const void *a, const void *b)
+{
+	return strcmp(((const struct key *)a)->path, ((const struct key *)b)->path);
+}
+
+/* List the keys that start with the prefix. Skips directories that cannot have any. */
+static int list_keys(struct listing *l)
+{
+	const char *slash = strrchr(l->prefix, '/');
+	size_t n = slash != NULL ? (size_t)(slash - l->prefix) : 0;
+	struct buf path = {0};
+	struct fs_attr attr;
+	int rc = ctl_resolve(l->ctl, l->prefix, n, &attr);
+
+	buf_put(&path, l->prefix, n);
+	if (rc == 0 && S_ISDIR(attr.mode))
+		rc = list_tree(l, &path, attr.ino);
+	buf_free(&path);
+	if (l->n > 0)
+		qsort(l->keys, l->n, sizeof(*l->keys), by_path);
+	return rc == -ENOENT || rc == -ENOTDIR || rc == -ELOOP ? 0 : rc;
+}
+
+/* ---- printing ---- */
+
+/* Print one key. `kind` names the bytes: "value", "target" of a symbolic link, or "type"; NULL:
+ * print only the key. */
+static void print_key(struct listing *l, const char *key, const char *kind, const void *bytes,
+                      size_t n)
+{
+	struct buf line = {0};
+
+	l->printed++;
+	if (l->ctl->args.json) {
+		json_t *o = json_object();
+
+		ctl_json_set_bytes(o, "key", key, strlen(key));
+		if (kind != NULL)
+			ctl_json_set_bytes(o, kind, bytes, n);
+		(void)fputs(l->printed == 1 ? "[\n " : ",\n ", stdout);
+		(void)json_dumpf(o, stdout, JSON_COMPACT);
+		json_decref(o);
+		return;
+	}
+	text_put_escaped(&line, key, strlen(key));
+	if (kind != NULL) {
+		bool is_value = strcmp(kind, "value") == 0;
+
+		buf_printf(&line, "%s",
+		           is_value                      ? ": "
+		           : strcmp(kind, "target") == 0 ? " -> "
+		                                         : ": a ");
+		/* print the value without a newline at its end */
+		n -= is_value && n > 0 && ((const char *)bytes)[n - 1] == '\n';
+		text_put_escaped(&line, bytes, n);
+	}
+	buf_put_u8(&line, '\n');
+	if (fwrite(line.data, 1, line.len, stdout) != line.len)
+		ctl_note_stdout_error(l->ctl);
+	buf_free(&line);
+}
+
+static const char *type_of(uint32_t mode)
+{
+	if (S_ISFIFO(mode))
+		return "fifo";
+	if (S_ISSOCK(mode))
+		return "socket";
+	return S_ISCHR(mode) ? "character device" : "block device";
+}
+
+/* Whether the key is too long for a request. Its value is then read by directory and name. */
+static bool is_too_long(const struct key *k)
+{
+	return strlen(k->path) > FS_PATH_BYTES_MAX;
+}
+
+static void start_value(struct ctl *ctl, struct ctl_call *call, const struct key *k)
+{
+	const struct fs_op get = {.kind = FS_OP_GET, .path = fs_str_of(k->path)};
+	const struct fs_op link = {.kind = FS_OP_READLINK, .ino = k->attr.ino};
+
+	if ((S_ISREG(k->attr.mode) && !is_too_long(k)) || S_ISLNK(k->attr.mode))
+		ctl_start(ctl, call, S_ISLNK(k->attr.mode) ? &link : &get);
+}
+
+/* Print a key and its value, which start_value() has requested. */
+static int finish_value(struct listing *l, struct ctl_call *call, const struct key *k,
+                        struct rfs_err *err)
+{
+	const char *type = type_of(k->attr.mode), *slash = strrchr(k->path, '/');
+	struct ctl_value v = {0};
+	int rc;
+
+	if (!S_ISREG(k->attr.mode) && !S_ISLNK(k->attr.mode)) {
+		print_key(l, k->path, "type", type, strlen(type));
+		return 0;
+	}
+	rc = S_ISREG(k->attr.mode) && is_too_long(k) ? -EAGAIN : ctl_wait(l->ctl, call);
+	if (rc == 0 && S_ISLNK(k->attr.mode)) {
+		print_key(l, k->path, "target", call->data.data, call->data.len);
+		return 0;
+	}
+	if (rc == 0)
+		rc = ctl_value_finish(l->ctl, call, &v, err);
+	if (rc == -EAGAIN)
+		rc = ctl_value_get_at(l->ctl, k->parent, slash != NULL ? slash + 1 : k->path, &v,
+		                      err);
+	if (rc == 0)
+		rc = ctl_value_load(&v, err);
+	if (rc == 0)
+		print_key(l, k->path, "value", v.data.data, v.data.len);
+	ctl_value_free(&v);
+	/* Skip a key that was removed or replaced since it was listed. */
+	return rc == -ENOENT || rc == -ESTALE || rc == -EISDIR || rc == -ELOOP || rc == -ENOTDIR ||
+	                       rc == -EINVAL
+	               ? 0
+	               : rc;
+}
+
+static int print_values(struct listing *l, struct rfs_err *err)
+{
+	static struct ctl_call calls[VALUES_WINDOW];
+	size_t started = 0;
+	int rc = 0;
+
+	for (size_t i = 0; i < l->n && rc == 0 && l->ctl->stdout_error == 0; i++) {
+		struct ctl_call *call = &calls[i % VALUES_WINDOW];
+
+		for (; started < l->n && started - i < VALUES_WINDOW; started++)
+			start_value(l->ctl, &calls[started % VALUES_WINDOW], &l->keys[started]);
+		rc = finish_value(l, call, &l->keys[i], err);
+		ctl_call_end(call);
+	}
+	for (size_t i = 0; i < VALUES_WINDOW; i++)
+		ctl_call_end(&calls[i]);
+	return rc;
+}
+
+static int print_all(struct listing *l, struct rfs_err *err)
+{
+	int rc = 0;
+
+	if (ctl_args_option(&l->ctl->args, "keys") == NULL)
+		rc = print_values(l, err);
+	else
+		for (size_t i = 0; i < l->n; i++)
+			print_key(l, l->keys[i].path, NULL, NULL, 0);
+	if (l->ctl->args.json)
+		(void)puts(l->printed > 0 ? "\n]" : "[]");
+	else if (l->printed == 0 && isatty(STDERR_FILENO) && rc == 0)
+		text_print(stderr,
+		           l->prefix[0] != '\0' ? "no key starts with %s\n"
+		                                : "there are no keys yet%s\n",
+		           l->prefix);
+	return rc;
+}
+
+/* ---- the command ---- */
+
+/* Check that the part of the prefix before its last slash is a valid key. */
+static int check_prefix(const struct ctl *ctl, const char *prefix)
+{
+	const char *slash = strrchr(prefix, '/');
+	char *folder = mem_strndup(prefix, slash != NULL ? (size_t)(slash - prefix) : 0);
+	int rc = slash != NULL ? ctl_check_key(ctl, folder) : 0;
+
+	free(folder);
+	return rc;
+}
+
+static int show_run(struct ctl *ctl)
+{
+	const char *option = ctl_args_option(&ctl->args, "prefix");
+	struct listing l = {.ctl = ctl, .prefix = option != NULL ? option : ""};
+	struct rfs_err err = {0};
+	int rc;
+
+	if (ctl->args.n_operands > 0 && option != NULL)
+		return ctl_error(ctl, CTL_USAGE,
+		                 "show: PREFIX and --prefix PREFIX mean the same; give only one");
+	if (ctl->args.n_operands > 0)
+		l.prefix = ctl->args.operands[0];
+	l.prefix += l.prefix[0] == '/';
+	rc = check_prefix(ctl, l.prefix);
+	if (rc != 0)
+		return rc;
+	rc = list_keys(&l);
+	if (rc == 0)
+		rc = print_all(&l, &err);
+	if (err.code != 0)
+		rc = ctl_error(ctl, CTL_NO, "show: %s", err.msg);
+	else if (rc != 0)
+		rc = ctl_failed(ctl, l.prefix[0] != '\0' ? l.prefix : "show", rc, false);
+	for (size_t i = 0; i < l.n; i++)
+		free(l.keys[i].path);
+	free(l.keys);
+	return rc;
+}
+
+static const struct ctl_option options[] = {
+        {"keys", NULL, "only print the keys, not their values"},
+        {"prefix", "PREFIX", "the same as the argument PREFIX"},
+        {0},
+};
+
+static const char details[] =
+        "  raftctl show\n"
+        "  raftctl show --keys app/\n"
+        "\n"
+        "Prints one line for each key, sorted: KEY: VALUE. PREFIX is the start of a key:\n"
+        "app/d matches app/db/url and app/data. A newline at the end of a value is not shown.\n"
+        "Special characters are shown as \\n, \\xNN and so on; 'raftctl get' and --json are\n"
+        "exact. Each value is read separately, so the list is not a snapshot of one moment.\n"
+        "With --json: an array of objects with key and value (key_base64, value_base64 if not\n"
+        "UTF-8).\n"
+        "\n"
+        "Exit codes: 0 shown, even if there is no such key; 2 wrong usage; 3 no answer from a\n"
+        "majority in time; 4 permission denied.\n";
+
+const struct ctl_command cmd_show = {
+        .name = "show",
+        .operands = "[PREFIX]",
+        .summary = "list keys and their values",
+        .details = details,
+        .operands_max = 1,
+        .options = options,
+        .run = show_run,
+};

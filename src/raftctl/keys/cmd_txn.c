@@ -1,0 +1,261 @@
+/* The command 'raftctl txn': makes several changes in one step, if all given conditions hold. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+#include "../../base/text.h"
+#include "../../base/mem.h"
+#include "../../model/txn.h"
+#include "../commands.h"
+#include "../shell/shell.h"
+
+#define TEXT_BYTES_MAX (8u << 20)
+
+struct transaction {
+	struct ctl *ctl;
+	const char *file; /* its name in messages */
+	struct buf steps;
+	struct {
+		unsigned line;
+		const char *text; /* the text of this line */
+	} at[FS_TXN_STEPS_MAX];
+	size_t n, changes;
+};
+
+/* ---- parsing ---- */
+
+static int parse_compare(const struct words *w, struct fs_txn_step *step, struct rfs_err *err)
+{
+	const char *what = w->n > 2 ? w->at[2] : "";
+	bool has_value = w->n == 5 && strcmp(w->at[3], "=") == 0;
+
+	if (w->n == 3 && strcmp(what, "exists") == 0) {
+		step->kind = FS_TXN_IF_EXISTS;
+	} else if (w->n == 3 && strcmp(what, "absent") == 0) {
+		step->kind = FS_TXN_IF_ABSENT;
+	} else if (has_value && strcmp(what, "version") == 0) {
+		step->kind = FS_TXN_IF_VERSION;
+		if (!text_to_number(w->at[4], &step->version))
+			return rfs_err_set(err, -EINVAL,
+			                   "the version must be a whole number, not %s", w->at[4]);
+	} else if (has_value && strcmp(what, "value") == 0) {
+		step->kind = FS_TXN_IF_VALUE;
+		step->data = w->at[4];
+	} else {
+		return rfs_err_set(err, -EINVAL,
+		                   "invalid comparison. Use compare KEY exists, compare KEY "
+		                   "absent, compare KEY version = N, or compare KEY value = "
+		                   "\"...\"");
+	}
+	return 0;
+}
+
+static int parse_step(const struct words *w, struct fs_txn_step *step, struct rfs_err *err)
+{
+	int rc = 0;
+
+	if (strcmp(w->at[0], "compare") == 0 && w->n >= 2) {
+		rc = parse_compare(w, step, err);
+	} else if (strcmp(w->at[0], "set") == 0 && w->n == 3) {
+		step->kind = FS_TXN_SET;
+		step->data = w->at[2];
+	} else if (strcmp(w->at[0], "delete") == 0 && w->n == 2) {
+		step->kind = FS_TXN_DELETE;
+	} else {
+		return rfs_err_set(err, -EINVAL,
+		                   "invalid step of a transaction. Use compare KEY ..., set KEY "
+		                   "VALUE, or delete KEY");
+	}
+	step->data_len = step->data != NULL ? (uint32_t)strlen(step->data) : 0;
+	step->key = fs_str_of(w->at[1]);
+	if (rc == 0 && (step->key.len > FS_PATH_BYTES_MAX || fs_path_check(step->key) != 0))
+		rc = rfs_err_set(err, -EINVAL,
+		                 "'%s' is not a valid key: it is too long, or a name in it is "
+		                 "empty, '.' or '..'",
+		                 w->at[1]);
+	return rc;
+}
+
+static int parse_line(struct transaction *t, unsigned line, const char *text, struct rfs_err *err)
+{
+	struct fs_txn_step step = {0};
+	struct words w;
+	int rc = words_split(&w, text, err);
+
+	if (rc != 0 || w.n == 0)
+		return rc;
+	rc = parse_step(&w, &step, err);
+	if (rc == 0 && t->n == FS_TXN_STEPS_MAX)
+		rc = rfs_err_set(err, -EINVAL, "too many steps: a transaction can have at most %u",
+		                 FS_TXN_STEPS_MAX);
+	if (rc == 0) {
+		fs_txn_put(&t->steps, &step);
+		t->changes += step.kind == FS_TXN_SET || step.kind == FS_TXN_DELETE;
+		t->at[t->n].line = line;
+		t->at[t->n++].text = text;
+	}
+	if (t->steps.len > FS_WRITE_BYTES_MAX)
+		rc = rfs_err_set(err, -EINVAL, "the transaction is larger than %u bytes",
+		                 FS_WRITE_BYTES_MAX);
+	words_free(&w);
+	return rc;
+}
+
+/* Parse the steps of a transaction, one on each line. Replaces each newline in `text` by NUL. */
+static int parse_text(struct transaction *t, char *text)
+{
+	struct rfs_err err = {0};
+	const char *line;
+
+	for (unsigned n = 1; (line = strsep(&text, "\n")) != NULL; n++)
+		if (parse_line(t, n, line, &err) != 0)
+			return ctl_error(t->ctl, CTL_USAGE, "%s:%u: %s", t->file, n, err.msg);
+	if (t->n == 0)
+		return ctl_error(t->ctl, CTL_USAGE,
+		                 "%s: empty transaction. Each line is compare KEY ..., set KEY "
+		                 "VALUE, or delete KEY",
+		                 t->file);
+	return CTL_DONE;
+}
+
+/* ---- reading ---- */
+
+/* Read the whole file `fd`, and append a NUL byte. */
+static int read_all(struct ctl *ctl, int fd, struct buf *b, struct rfs_err *err)
+{
+	ssize_t n = 1;
+
+	while (b->len <= TEXT_BYTES_MAX &&
+	       (n = ctl_read(ctl, fd, buf_reserve(b, 65536), 65536)) > 0)
+		b->len += (size_t)n;
+	if (n < 0)
+		return rfs_err_set(err, (int)n, "%s",
+		                   n == -EINTR ? "interrupted; nothing was changed"
+		                               : rfs_strerror((int)n));
+	if (n > 0)
+		return rfs_err_set(err, -EFBIG, "larger than %u bytes", TEXT_BYTES_MAX);
+	if (b->len > 0 && memchr(b->data, '\0', b->len) != NULL)
+		return rfs_err_set(err, -EINVAL, "contains NUL bytes, so it is not a transaction");
+	buf_put_u8(b, '\0');
+	return 0;
+}
+
+static int read_text(struct transaction *t, struct buf *text)
+{
+	struct ctl *ctl = t->ctl;
+	const char *file = ctl->args.n_operands > 0 ? ctl->args.operands[0] : "-";
+	bool from_stdin = strcmp(file, "-") == 0;
+	int fd = from_stdin ? STDIN_FILENO : open(file, O_RDONLY | O_CLOEXEC);
+	struct rfs_err err = {0};
+
+	t->file = from_stdin ? "standard input" : file;
+	if (from_stdin && ctl->shell != NULL && !ctl->shell->person)
+		return ctl_error(
+		        ctl, CTL_USAGE,
+		        "txn: standard input is already used for the commands. Use txn FILE");
+	if (fd < 0)
+		return ctl_error(ctl, CTL_NO, "%s: %s", file, rfs_strerror(-errno));
+	(void)read_all(ctl, fd, text, &err);
+	if (!from_stdin)
+		(void)close(fd);
+	return err.code == 0 ? CTL_DONE : ctl_error(ctl, CTL_NO, "%s: %s", t->file, err.msg);
+}
+
+/* ---- running it ---- */
+
+static int report_failed_step(const struct transaction *t, const struct fs_result *res)
+{
+	size_t k = res->value <= t->n ? (size_t)res->value - 1 : 0;
+	const char *text = t->at[k].text, *why = rfs_strerror(res->err);
+	char is[64] = "";
+
+	if (res->err == RFS_EPRECONDITION && res->has_attr)
+		(void)snprintf(is, sizeof(is), " (its version is %" PRIu64 ")", res->attr.version);
+	else if (res->err == RFS_EPRECONDITION)
+		(void)snprintf(is, sizeof(is), " (the key does not exist)");
+	if (res->err == RFS_EPRECONDITION)
+		why = "this condition does not hold";
+	else if (res->err == -ENOENT)
+		why = "no such key";
+	if (t->ctl->args.json)
+		ctl_json_print(json_pack("{s:b, s:I, s:s, s:s}", "done", 0, "line",
+		                         (json_int_t)t->at[k].line, "step", text, "error", why));
+	return ctl_error(t->ctl, CTL_NO, "%s:%u: %s: %s%s; nothing was changed", t->file,
+	                 t->at[k].line, text, why, is);
+}
+
+static int run_transaction(const struct transaction *t)
+{
+	const struct fs_op op = {.kind = FS_OP_TXN,
+	                         .txn = {.uid = geteuid(),
+	                                 .gid = getegid(),
+	                                 .steps = t->steps.data,
+	                                 .steps_len = (uint32_t)t->steps.len}};
+	struct ctl_call call = {0};
+	int rc = ctl_do(t->ctl, &call, &op), status = CTL_DONE;
+
+	if (rc != 0 && ctl_exit_of(rc) == CTL_NO && call.result.value != 0)
+		status = report_failed_step(t, &call.result);
+	else if (rc != 0)
+		status = ctl_failed(t->ctl, "txn", rc, true);
+	else if (t->ctl->args.json)
+		ctl_json_print(json_pack("{s:b, s:I, s:I}", "done", 1, "index",
+		                         (json_int_t)call.result.index, "changes",
+		                         (json_int_t)t->changes));
+	else
+		(void)printf("done at index %" PRIu64 ": %zu changes\n", call.result.index,
+		             t->changes);
+	ctl_call_end(&call);
+	return status;
+}
+
+static int txn_run(struct ctl *ctl)
+{
+	struct transaction *t = mem_zalloc(sizeof(*t));
+	struct buf text = {0};
+	int status;
+
+	t->ctl = ctl;
+	status = read_text(t, &text);
+	if (status == CTL_DONE)
+		status = parse_text(t, (char *)text.data);
+	if (status == CTL_DONE)
+		status = run_transaction(t);
+	buf_free(&t->steps);
+	buf_free(&text);
+	free(t);
+	return status;
+}
+
+static const char details[] =
+        "  printf 'compare lock absent\\nset lock me\\nset owner/me now\\n' | raftctl txn\n"
+        "\n"
+        "Reads steps from FILE or standard input, one on each line. If every condition holds,\n"
+        "all changes are made at once; otherwise nothing is changed.\n"
+        "\n"
+        "  compare KEY version = N      N as in 'raftctl get --json'; 0: no such key\n"
+        "  compare KEY value = \"text\"\n"
+        "  compare KEY exists\n"
+        "  compare KEY absent\n"
+        "  set KEY VALUE\n"
+        "  delete KEY\n"
+        "\n"
+        "Quote words as in the shell ('raftctl shell --help'). # starts a comment. The\n"
+        "conditions are checked first, and then the changes are made in their order. A\n"
+        "transaction has at most 1,024 steps and 1 MiB.\n"
+        "\n"
+        "With --json: done, index and changes; or done, line, step and error.\n"
+        "Exit codes: 0 done; 1 a condition does not hold or a change is impossible, so\n"
+        "nothing was changed; 2 wrong usage; 3 no answer from a majority in time; 4\n"
+        "permission denied.\n";
+
+const struct ctl_command cmd_txn = {
+        .name = "txn",
+        .operands = "[FILE|-]",
+        .summary = "make several changes in one step, if conditions hold",
+        .details = details,
+        .operands_max = 1,
+        .run = txn_run,
+};

@@ -1,0 +1,289 @@
+/* The command 'raftctl watch': prints each change of the cluster's files when it happens. */
+#include <errno.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../base/log.h"
+#include "../../base/text.h"
+#include "../../base/clock.h"
+#include "../commands.h"
+#include "program.h"
+#include "watch_exec.h"
+#include "watch_state.h"
+
+#define IDLE_SAVE_MS 5000u /* how often to save the position while only other keys change */
+
+struct watching {
+	struct ctl *ctl;
+	struct fs_str prefix;
+	uint64_t left;            /* how many more changes to handle; UINT64_MAX: no limit */
+	struct watch_pos next;    /* all earlier changes were printed, or added to `exec` */
+	struct watch_exec exec;   /* exec.command NULL: print the changes */
+	struct watch_state state; /* state.path NULL: there is no --state */
+	bool has_printed;         /* since the position was saved */
+	bool allow_loss;
+	bool heard, ended;
+	int status;
+};
+
+static void print_change_text(const struct wire_event *e)
+{
+	struct buf b = {0};
+
+	client_put_event(&b, e);
+	(void)fwrite(b.data, 1, b.len, stdout);
+	buf_free(&b);
+}
+
+static void print_json_line(json_t *o)
+{
+	(void)json_dumpf(o, stdout, JSON_COMPACT);
+	(void)fputc('\n', stdout);
+	json_decref(o);
+}
+
+static void print_change_json(const struct wire_event *e)
+{
+	json_t *o = json_pack("{s:I, s:s, s:I, s:I}", "index", (json_int_t)e->index, "kind",
+	                      client_event_kind(e), "version", (json_int_t)e->version, "inode",
+	                      (json_int_t)e->ino);
+
+	if (e->path.len > 0)
+		ctl_json_set_bytes(o, "key", e->path.p, e->path.len);
+	if (e->old_path.len > 0)
+		ctl_json_set_bytes(o, "old_key", e->old_path.p, e->old_path.len);
+	ctl_json_set_nonzero(o, "owner", e->owner);
+	print_json_line(o);
+}
+
+/* The watch has missed changes before w->next. With --exec, schedule the command as if any key may
+ * have changed. Otherwise end the watch with an error, unless --allow-loss is set. */
+static void handle_loss(struct watching *w)
+{
+	if (w->exec.command != NULL) {
+		watch_exec_add_unknown(&w->exec);
+	} else if (!w->allow_loss) {
+		w->status = ctl_error(w->ctl, CTL_NO,
+		                      "%sread the current values with 'raftctl show', then "
+		                      "continue with: raftctl "
+		                      "watch --from %llu",
+		                      w->state.path != NULL ? "delete the state file, " : "",
+		                      ull(w->next.index));
+		w->ended = true;
+	}
+}
+
+static void report_lost_changes(struct watching *w, const struct wire_events *ev)
+{
+	if (w->ctl->args.json)
+		print_json_line(json_pack("{s:I, s:I}", "lost_from", (json_int_t)ev->lost_from,
+		                          "lost_to", (json_int_t)ev->lost_to));
+	(void)ctl_error(w->ctl, CTL_NO,
+	                "watch: the nodes no longer keep the changes with log index %llu"
+	                " to %llu",
+	                ull(ev->lost_from), ull(ev->lost_to));
+	handle_loss(w);
+}
+
+static void handle_change(struct watching *w, const struct wire_event *e)
+{
+	if (w->exec.command != NULL)
+		watch_exec_add(&w->exec, e);
+	else if (w->ctl->args.json)
+		print_change_json(e);
+	else
+		print_change_text(e);
+	w->has_printed = w->exec.command == NULL;
+	if (w->left != UINT64_MAX && --w->left == 0) {
+		w->next = (struct watch_pos){e->index, e->sub + 1ull};
+		w->ended = true;
+	}
+}
+
+static void on_events(void *ctx, const struct wire_events *ev)
+{
+	struct watching *w = ctx;
+
+	w->heard = true;
+	if (w->ended || ctl_interrupted())
+		return;
+	w->next = (struct watch_pos){ev->next_index, ev->next_sub};
+	if (ev->lost_to != 0)
+		report_lost_changes(w, ev);
+	for (size_t i = 0; i < ev->n && !w->ended && ferror(stdout) == 0; i++)
+		handle_change(w, &ev->events[i]);
+	if (ferror(stdout) != 0 ||
+	    fflush(stdout) != 0) { /* such as EPIPE in `raftctl watch | head` */
+		ctl_note_stdout_error(w->ctl);
+		w->status = CTL_NO;
+		w->ended = true;
+	}
+}
+
+static void save_position(struct watching *w, struct watch_pos next)
+{
+	w->has_printed = false;
+	if (w->state.path != NULL && w->status == CTL_DONE)
+		w->status = watch_state_save(&w->state, w->ctl, next);
+}
+
+/* Run the command if it is due. Save a position only when all changes before it are handled. */
+static void finish_changes(struct watching *w)
+{
+	struct watch_pos next = w->next; /* w->next advances while the command runs */
+
+	if (w->exec.keys == NULL) {
+		if (w->has_printed || clock_mono_ms() >= w->state.saved_ms + IDLE_SAVE_MS)
+			save_position(w, next);
+	} else if (watch_exec_is_due(&w->exec) && !ctl_interrupted()) {
+		if (watch_exec_run(&w->exec, w->ctl))
+			save_position(w, next);
+		else if (w->ended)
+			w->status = CTL_NO;
+	}
+}
+
+static bool is_finished(const struct watching *w)
+{
+	return w->status != CTL_DONE || ctl_interrupted() || (w->ended && w->exec.keys == NULL);
+}
+
+static int parse_number_option(const struct ctl *ctl, const char *name, uint64_t *out)
+{
+	const char *text = ctl_args_option(&ctl->args, name);
+
+	if (text == NULL || (text_to_number(text, out) && *out > 0))
+		return CTL_DONE;
+	return ctl_error(ctl, CTL_USAGE, "watch: --%s %s: must be a number above 0", name, text);
+}
+
+/* Handle changes until Ctrl-C or --count. Fails if the watch does not start within --timeout. */
+static int watch_changes(struct ctl *ctl, struct watching *w)
+{
+	const struct client_watch_opts opts = {
+	        .prefix = w->prefix, .from_index = w->next.index, .from_sub = w->next.sub};
+	uint64_t give_up_ms = clock_mono_ms() + ctl->timeout_ms;
+	struct client_watch *watch = client_watch(ctl->client, &opts, on_events, w);
+	struct client_info info;
+
+	do {
+		ctl_turn(ctl, 1000);
+		finish_changes(w);
+		client_get_info(ctl->client, &info);
+	} while (!is_finished(w) &&
+	         (w->heard || (clock_mono_ms() < give_up_ms && info.refused == 0)));
+	client_watch_end(watch);
+	if (w->heard || is_finished(w))
+		return w->status;
+	if (info.refused != 0)
+		return ctl_error(ctl, CTL_REFUSED, "watch: %s", info.last_error);
+	return ctl_error(ctl, CTL_NO_ANSWER,
+	                 "no node has answered within %g s%s%s%s\n'raftctl status' shows which "
+	                 "nodes are up.",
+	                 (double)ctl->timeout_ms / 1000, info.last_error[0] != '\0' ? " (" : "",
+	                 info.last_error, info.last_error[0] != '\0' ? ")" : "");
+}
+
+static int open_state(struct watching *w)
+{
+	int status = watch_state_open(&w->state, w->ctl, w->prefix, &w->next);
+
+	if (status != CTL_DONE || w->state.saved.index != 0)
+		return status;
+	(void)ctl_error(w->ctl, CTL_NO,
+	                "watch: earlier changes are unknown, because %s was written for another "
+	                "prefix, for another cluster, or before a restore",
+	                w->state.path);
+	handle_loss(w);
+	return w->status;
+}
+
+/* With --exec or --state, a signal ends raftctl only after the command has ended and the position
+ * is saved. */
+static int watch_with_clean_end(struct ctl *ctl, struct watching *w)
+{
+	int status = w->state.path != NULL ? open_state(w) : CTL_DONE, signum;
+
+	program_catch_signals();
+	if (status == CTL_DONE)
+		status = watch_changes(ctl, w);
+	watch_exec_free(&w->exec);
+	watch_state_close(&w->state);
+	signum = program_release_signals();
+	if (signum != 0)
+		(void)raise(signum);
+	return status;
+}
+
+static int watch_run(struct ctl *ctl)
+{
+	const char *prefix = ctl->args.n_operands > 0 ? ctl->args.operands[0] : "";
+	struct watching w = {
+	        .ctl = ctl,
+	        .left = UINT64_MAX,
+	        .exec = {.command = ctl_args_option(&ctl->args, "exec")},
+	        .state = {.path = ctl_args_option(&ctl->args, "state")},
+	        .allow_loss = ctl_args_option(&ctl->args, "allow-loss") != NULL,
+	};
+
+	prefix += prefix[0] == '/';
+	if (strlen(prefix) > FS_PATH_BYTES_MAX)
+		return ctl_error(ctl, CTL_USAGE, "watch: the prefix is longer than %u bytes",
+		                 FS_PATH_BYTES_MAX);
+	w.prefix = fs_str_of(prefix);
+	if (parse_number_option(ctl, "from", &w.next.index) != CTL_DONE ||
+	    parse_number_option(ctl, "count", &w.left) != CTL_DONE)
+		return CTL_USAGE;
+	if (w.exec.command != NULL || w.state.path != NULL)
+		return watch_with_clean_end(ctl, &w);
+	return watch_changes(ctl, &w);
+}
+
+static const struct ctl_option options[] = {
+        {"from", "INDEX", "start with the changes of this log index (default: now)"},
+        {"exec", "COMMAND", "run this shell command after changes, instead of printing them"},
+        {"state", "FILE", "save the position in FILE, and continue there after a restart"},
+        {"count", "N", "stop after N changes"},
+        {"allow-loss", NULL, "if the nodes have deleted old changes, print an error and continue"},
+        {0},
+};
+
+static const char details[] =
+        "  raftctl watch app/ --json\n"
+        "  raftctl watch --from 1200\n"
+        "  raftctl watch svc/ --exec 'systemctl reload haproxy' --state /var/lib/svc.state\n"
+        "\n"
+        "Prints a line for each change when it is committed, in order, until Ctrl-C:\n"
+        "\n"
+        "  INDEX create|modify|remove KEY vVERSION\n"
+        "  INDEX rename OLD -> NEW vVERSION\n"
+        "\n"
+        "PREFIX is the start of a key. INDEX is the log index of the change; the changes of\n"
+        "one transaction have the same index. VERSION is the version of the key after the\n"
+        "change. Renaming a directory is one line. If a node fails, the command continues at\n"
+        "another one. If a session owns the key, the line ends with owner=SESSION.\n"
+        "\n"
+        "To continue later, use --from with the last index plus one. The nodes keep about ten\n"
+        "thousand changes, and those that are still in their logs. If older changes are\n"
+        "needed, the command says which are lost, and ends. With --json: one object on each\n"
+        "line with index, kind, key, old_key (for a rename), version, inode and owner, or\n"
+        "lost_from and lost_to.\n"
+        "\n"
+        "COMMAND runs once for a burst of changes, and never twice at the same time. Its\n"
+        "standard input has one line for each changed key. The line / means that any key may\n"
+        "have changed. If COMMAND fails, it runs again after a pause. FILE is updated only\n"
+        "after COMMAND has succeeded. If FILE exists, --from is ignored.\n"
+        "\n"
+        "Exit codes: 0 ended by --count, or by Ctrl-C in the shell; 1 changes are lost, FILE\n"
+        "cannot be written, or COMMAND has failed after --count changes; 2 wrong usage, or\n"
+        "FILE is damaged; 3 no node answers.\n";
+
+const struct ctl_command cmd_watch = {
+        .name = "watch",
+        .operands = "[PREFIX]",
+        .summary = "print changes as they happen",
+        .details = details,
+        .operands_max = 1,
+        .options = options,
+        .run = watch_run,
+};

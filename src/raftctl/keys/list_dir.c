@@ -1,0 +1,90 @@
+/* Resolve a path and list a directory. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../base/mem.h"
+#include "../core/ctl.h"
+
+#define PAGE_BYTES 262144u
+
+int ctl_resolve(struct ctl *ctl, const char *path, size_t n, struct fs_attr *attr)
+{
+	struct fs_op by_path = {.kind = FS_OP_RESOLVE, .path = {path, (uint32_t)n}};
+	struct fs_op root = {.kind = FS_OP_GETATTR, .ino = FS_ROOT_INO};
+	struct ctl_call call = {0};
+	bool is_root = n == 0 || (n == 1 && path[0] == '/');
+	int rc = ctl_do(ctl, &call, is_root ? &root : &by_path);
+
+	if (rc == 0 && !call.result.has_attr)
+		rc = -EIO;
+	*attr = call.result.attr;
+	ctl_call_end(&call);
+	return rc;
+}
+
+int ctl_lookup(struct ctl *ctl, uint64_t dir, struct fs_str name, struct fs_attr *attr)
+{
+	const struct fs_op op = {.kind = FS_OP_LOOKUP, .entry = {.parent = dir, .name = name}};
+	struct ctl_call call = {0};
+	int rc = ctl_do(ctl, &call, &op);
+
+	*attr = call.result.attr;
+	ctl_call_end(&call);
+	return rc;
+}
+
+int ctl_take_folder(const struct ctl *ctl, size_t operand, char key[FS_PATH_BYTES_MAX + 1])
+{
+	const char *text = ctl->args.n_operands > operand ? ctl->args.operands[operand] : "";
+	size_t n;
+
+	text += text[0] == '/';
+	n = strlen(text);
+	n -= n > 0 && text[n - 1] == '/'; /* app/ means app */
+	(void)snprintf(key, FS_PATH_BYTES_MAX + 1, "%.*s", (int)n, text);
+	return n == 0 ? CTL_DONE : ctl_check_key(ctl, n > FS_PATH_BYTES_MAX ? text : key);
+}
+
+void ctl_dir_add(struct ctl_dir *dir, struct fs_str name, const struct fs_attr *attr)
+{
+	dir->at = mem_grow(dir->at, &dir->cap, dir->n + 1, sizeof(*dir->at));
+	dir->at[dir->n++] = (struct ctl_entry){mem_strndup(name.p, name.len), *attr};
+}
+
+static int by_name(const void *a, const void *b)
+{
+	return strcmp(((const struct ctl_entry *)a)->name, ((const struct ctl_entry *)b)->name);
+}
+
+int ctl_list_dir(struct ctl *ctl, uint64_t ino, struct ctl_dir *dir)
+{
+	struct fs_op op = {.kind = FS_OP_READDIR, .ino = ino, .list = {.bytes_max = PAGE_BYTES}};
+	int rc;
+
+	do {
+		struct ctl_call call = {0};
+		struct fs_dirent e;
+		struct reader r;
+
+		rc = ctl_do(ctl, &call, &op);
+		r = reader_of(call.data.data, call.data.len);
+		op.list.after = 0;
+		while (rc == 0 && fs_dirent_next(&r, &e)) {
+			ctl_dir_add(dir, e.name, &e.attr);
+			op.list.after = e.cookie;
+		}
+		rc = r.bad ? RFS_EPROTO : rc;
+		ctl_call_end(&call);
+	} while (rc == 0 && op.list.after != 0);
+	if (dir->n > 0)
+		qsort(dir->at, dir->n, sizeof(*dir->at), by_name);
+	return rc;
+}
+
+void ctl_dir_free(struct ctl_dir *dir)
+{
+	while (dir->n > 0)
+		free(dir->at[--dir->n].name);
+	free(dir->at);
+}

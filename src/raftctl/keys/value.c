@@ -1,0 +1,461 @@
+/* Read and write values of any size. One operation carries at most 1 MiB. Larger values are read
+ * in pieces that must have the same version. They are written to a temporary key, which is then
+ * renamed, so that readers never see an incomplete value. Holes in files are kept. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include "../../base/clock.h"
+#include "../../base/mem.h"
+#include "../core/ctl.h"
+#include "xattrs.h"
+
+#define SPARSE_BYTES_MIN 65536 /* smaller files are stored without looking for holes */
+#define DISCARD_MS       1000u /* timeout for deleting a temporary file in the cluster */
+
+static int set_local_error(struct rfs_err *err, const char *what)
+{
+	int code = errno != 0 ? -errno : -EIO;
+
+	return rfs_err_set(err, code, "%s: %s", what, rfs_strerror(code));
+}
+
+/* Size of the next operation, which starts at `from`: all bytes up to `end`, or the limit. */
+static uint32_t piece_of(uint64_t from, uint64_t end)
+{
+	return end - from < FS_WRITE_BYTES_MAX ? (uint32_t)(end - from) : FS_WRITE_BYTES_MAX;
+}
+
+/* ---- getting ---- */
+
+/* Run `op`, which reads a file. Error: -EAGAIN if the file has changed since `attr` was read. */
+static int read_file(struct ctl *ctl, struct ctl_call *call, const struct fs_op *op,
+                     const struct fs_attr *attr)
+{
+	int rc = ctl_do(ctl, call, op);
+
+	/* The file was removed. The key may name another file now, so the caller tries again. */
+	if (rc == -ENOENT || rc == -ESTALE)
+		return -EAGAIN;
+	if (rc == 0 && (!call->result.has_attr || call->result.attr.version != attr->version))
+		return -EAGAIN;
+	return rc;
+}
+
+/* Find the next data of a file at or after the offset *at, or with FS_F_HOLE the next hole. Sets
+ * *at to its offset, or to the file's size if there is none. */
+static int find_data(struct ctl *ctl, const struct fs_attr *attr, uint32_t flags, uint64_t *at)
+{
+	const struct fs_op op = {
+	        .kind = FS_OP_SEEK, .ino = attr->ino, .range = {.offset = *at}, .flags = flags};
+	struct ctl_call call = {0};
+	int rc = read_file(ctl, &call, &op, attr);
+
+	*at = rc == 0 ? call.result.value : attr->size;
+	ctl_call_end(&call);
+	return rc == -ENXIO ? 0 : rc;
+}
+
+/* Copy the data of a value from the offset `at` on to a temporary file, which keeps the holes. */
+static int read_rest(struct ctl *ctl, struct ctl_value *v, uint64_t at, struct rfs_err *err)
+{
+	const struct fs_op look = {.kind = FS_OP_GETATTR, .ino = v->attr.ino};
+	struct fs_op op = {.kind = FS_OP_READ, .ino = v->attr.ino};
+	struct ctl_call call = {0};
+	uint64_t end = at; /* offset of the next hole */
+	int rc = 0;
+
+	while (rc == 0 && at < v->attr.size) {
+		if (at == end) {
+			rc = find_data(ctl, &v->attr, 0, &at);
+			end = at;
+			if (rc == 0 && at < v->attr.size)
+				rc = find_data(ctl, &v->attr, FS_F_HOLE, &end);
+			if (fseeko(v->file, (off_t)at, SEEK_SET) != 0)
+				return set_local_error(err, "temporary file");
+			continue;
+		}
+		op.range.offset = at;
+		op.range.size = piece_of(at, end);
+		rc = read_file(ctl, &call, &op, &v->attr);
+		if (rc == 0 && call.data.len != op.range.size)
+			rc = -EAGAIN;
+		if (rc == 0 && fwrite(call.data.data, 1, call.data.len, v->file) != op.range.size)
+			rc = set_local_error(err, "temporary file");
+		ctl_call_end(&call);
+		at += op.range.size;
+	}
+	if (rc == 0 &&
+	    (fflush(v->file) != 0 || ftruncate(fileno(v->file), (off_t)v->attr.size) != 0))
+		return set_local_error(err, "temporary file");
+	if (rc == 0)
+		rc = read_file(ctl, &call, &look, &v->attr); /* fails if the file has changed */
+	ctl_call_end(&call);
+	return rc;
+}
+
+int ctl_value_finish(struct ctl *ctl, struct ctl_call *get, struct ctl_value *v,
+                     struct rfs_err *err)
+{
+	int rc;
+
+	*v = (struct ctl_value){.attr = get->result.attr};
+	if (!get->result.has_attr)
+		return -EIO;
+	if (S_ISDIR(v->attr.mode))
+		return -EISDIR;
+	if (S_ISLNK(v->attr.mode))
+		return -ELOOP;
+	if (v->attr.size <= get->data.len) {
+		v->data = get->data;
+		get->data = (struct buf){0};
+		return 0;
+	}
+	if (get->data.len != FS_READ_BYTES_MAX)
+		return RFS_EPROTO;
+	errno = 0;
+	v->file = tmpfile();
+	if (v->file == NULL || fwrite(get->data.data, 1, get->data.len, v->file) != get->data.len)
+		rc = set_local_error(err, "temporary file");
+	else
+		rc = read_rest(ctl, v, get->data.len, err);
+	if (rc != 0)
+		ctl_value_free(v);
+	return rc;
+}
+
+int ctl_value_get(struct ctl *ctl, const char *key, struct ctl_value *v, struct rfs_err *err)
+{
+	const struct fs_op op = {.kind = FS_OP_GET, .path = fs_str_of(key)};
+	uint64_t give_up_ms = clock_mono_ms() + ctl->timeout_ms;
+	int rc;
+
+	*v = (struct ctl_value){0};
+	do {
+		struct ctl_call get = {0};
+
+		rc = ctl_do(ctl, &get, &op);
+		if (rc == 0)
+			rc = ctl_value_finish(ctl, &get, v, err);
+		ctl_call_end(&get);
+	} while (rc == -EAGAIN && clock_mono_ms() < give_up_ms);
+	return rc;
+}
+
+static int get_by_name(struct ctl *ctl, uint64_t dir, const char *name, struct ctl_value *v,
+                       struct rfs_err *err)
+{
+	struct fs_op op = {.kind = FS_OP_READ, .range.size = FS_READ_BYTES_MAX};
+	struct ctl_call read = {0};
+	struct fs_attr attr;
+	int rc = ctl_lookup(ctl, dir, fs_str_of(name), &attr);
+
+	if (rc != 0)
+		return rc;
+	op.ino = attr.ino;
+	rc = ctl_do(ctl, &read, &op);
+	if (rc == 0)
+		rc = ctl_value_finish(ctl, &read, v, err);
+	ctl_call_end(&read);
+	return rc == -ESTALE ? -EAGAIN : rc; /* the name may belong to another file now */
+}
+
+int ctl_value_get_at(struct ctl *ctl, uint64_t dir, const char *name, struct ctl_value *v,
+                     struct rfs_err *err)
+{
+	uint64_t give_up_ms = clock_mono_ms() + ctl->timeout_ms;
+	int rc;
+
+	*v = (struct ctl_value){0};
+	do
+		rc = get_by_name(ctl, dir, name, v, err);
+	while (rc == -EAGAIN && clock_mono_ms() < give_up_ms);
+	return rc;
+}
+
+int ctl_value_load(struct ctl_value *v, struct rfs_err *err)
+{
+	uint8_t *to;
+
+	if (v->file == NULL)
+		return 0;
+	if (v->attr.size > SIZE_MAX / 2)
+		return rfs_err_set(err, -EFBIG,
+		                   "the value is too large: use raftctl get --out FILE");
+	to = buf_reserve(&v->data, (size_t)v->attr.size);
+	errno = 0;
+	rewind(v->file);
+	if (fread(to, 1, (size_t)v->attr.size, v->file) != v->attr.size)
+		return set_local_error(err, "temporary file");
+	v->data.len = (size_t)v->attr.size;
+	(void)fclose(v->file);
+	v->file = NULL;
+	return 0;
+}
+
+/* Write a part of a value. An error of standard output is not returned: main() reports it. */
+static int write_piece(struct ctl *ctl, FILE *to, const void *p, size_t n, struct rfs_err *err)
+{
+	errno = 0;
+	if (n == 0 || fwrite(p, 1, n, to) == n)
+		return 0;
+	if (to != stdout)
+		return set_local_error(err, "cannot write the value");
+	ctl_note_stdout_error(ctl);
+	return 0;
+}
+
+int ctl_value_write(struct ctl *ctl, const struct ctl_value *v, FILE *to, struct rfs_err *err)
+{
+	char piece[65536];
+	size_t n;
+	int rc = 0;
+
+	if (v->file == NULL)
+		return write_piece(ctl, to, v->data.data, v->data.len, err);
+	rewind(v->file);
+	while (rc == 0 && ctl->stdout_error == 0 &&
+	       (n = fread(piece, 1, sizeof(piece), v->file)) > 0)
+		rc = write_piece(ctl, to, piece, n, err);
+	if (rc == 0 && ferror(v->file) != 0)
+		rc = set_local_error(err, "temporary file");
+	return rc;
+}
+
+void ctl_value_free(struct ctl_value *v)
+{
+	if (v->file != NULL)
+		(void)fclose(v->file);
+	buf_free(&v->data);
+	*v = (struct ctl_value){0};
+}
+
+/* ---- putting ---- */
+
+struct fs_op ctl_put_op(const char *key, uint32_t mode, const void *p, size_t n)
+{
+	return (struct fs_op){.kind = FS_OP_PUT,
+	                      .put = {.path = fs_str_of(key),
+	                              .mode = mode,
+	                              .uid = geteuid(),
+	                              .gid = getegid(),
+	                              .data = p,
+	                              .data_len = (uint32_t)n}};
+}
+
+int ctl_value_put(struct ctl *ctl, const char *key, const void *p, size_t n,
+                  const struct ctl_condition *only_if, struct fs_result *result)
+{
+	return ctl_change(ctl, ctl_put_op(key, 0, p, n), only_if, result);
+}
+
+/* Read `n` bytes, or less if the input ends. Returns their number, or -errno. */
+static ssize_t read_full(struct ctl *ctl, int fd, uint8_t *to, size_t n, struct rfs_err *err)
+{
+	size_t have = 0;
+	ssize_t got = 1;
+
+	while (have < n && (got = ctl_read(ctl, fd, to + have, n - have)) > 0)
+		have += (size_t)got;
+	if (got == -EINTR)
+		return rfs_err_set(err, -EINTR, "interrupted; nothing was stored");
+	if (got < 0)
+		return rfs_err_set(err, (int)got, "%s: %s",
+		                   fd == STDIN_FILENO ? "standard input" : "the file",
+		                   rfs_strerror((int)got));
+	return (ssize_t)have;
+}
+
+/* Whether `fd` is a large file with holes, and its offset is still 0. */
+static bool is_sparse(int fd)
+{
+	struct stat st;
+	off_t hole;
+
+	if (fstat(fd, &st) != 0 || !S_ISREG(st.st_mode) || st.st_size < SPARSE_BYTES_MIN ||
+	    lseek(fd, 0, SEEK_CUR) != 0)
+		return false;
+	hole = lseek(fd, 0, SEEK_HOLE);
+	(void)lseek(fd, 0, SEEK_SET);
+	return hole >= 0 && hole < st.st_size;
+}
+
+/* Go to the next data of a sparse file at or after the offset *at. Sets *at and *end to its begin
+ * and end. Returns -ENXIO if there is no more data. */
+static int next_data(int fd, uint64_t *at, uint64_t *end, struct rfs_err *err)
+{
+	off_t data = lseek(fd, (off_t)*at, SEEK_DATA);
+	off_t hole = data >= 0 ? lseek(fd, data, SEEK_HOLE) : -1;
+
+	if (data < 0 && errno == ENXIO)
+		return -ENXIO;
+	if (hole < 0 || lseek(fd, data, SEEK_SET) < 0)
+		return set_local_error(err, "the file");
+	*at = (uint64_t)data;
+	*end = (uint64_t)hole;
+	return 0;
+}
+
+/* Copy the rest of `fd` to the inode `ino` of the cluster, from the offset `at` on. Skips holes. */
+static int write_rest(struct ctl *ctl, uint64_t ino, int fd, uint64_t at, bool sparse,
+                      uint8_t *piece, struct rfs_err *err)
+{
+	struct fs_op op = {.kind = FS_OP_WRITE, .ino = ino, .write = {.offset = at, .data = piece}};
+	uint64_t end = sparse ? at : UINT64_MAX; /* offset of the next hole in `fd` */
+	struct fs_result result;
+	int rc = 0;
+
+	while (rc == 0) {
+		ssize_t n;
+
+		if (op.write.offset == end) {
+			rc = next_data(fd, &op.write.offset, &end, err);
+			continue;
+		}
+		n = read_full(ctl, fd, piece, piece_of(op.write.offset, end), err);
+		if (n <= 0)
+			return (int)n;
+		op.write.data_len = (uint32_t)n;
+		rc = ctl_change(ctl, op, NULL, &result);
+		op.write.offset += op.write.data_len;
+	}
+	if (rc != -ENXIO)
+		return rc;
+	op = (struct fs_op){
+	        .kind = FS_OP_SETATTR,
+	        .ino = ino,
+	        .attr = {.valid = FS_SET_SIZE, .size = (uint64_t)lseek(fd, 0, SEEK_END)}};
+	return ctl_change(ctl, op, NULL, &result);
+}
+
+int ctl_value_write_fd(struct ctl *ctl, uint64_t ino, int fd, struct rfs_err *err)
+{
+	uint8_t *piece = mem_alloc(FS_WRITE_BYTES_MAX);
+	int rc = write_rest(ctl, ino, fd, 0, is_sparse(fd), piece, err);
+
+	free(piece);
+	return rc;
+}
+
+/* Get the attributes of the file that will be replaced. old->mode 0: there is no such file. */
+static int look_at_old(struct ctl *ctl, const char *key, struct fs_attr *old)
+{
+	int rc = ctl_resolve(ctl, key, strlen(key), old);
+
+	if (rc == -ENOENT)
+		*old = (struct fs_attr){0};
+	if (rc != 0 || S_ISREG(old->mode))
+		return rc == -ENOENT ? 0 : rc;
+	return S_ISDIR(old->mode) ? -EISDIR : S_ISLNK(old->mode) ? -ELOOP : -EINVAL;
+}
+
+/* Give the file `ino` everything that `key` would keep if it were overwritten, or add a flag for it
+ * to `rename`. `first` is the key's file from before the upload; mode 0: there was none. */
+static int inherit_from_key(struct ctl *ctl, const char *key, const struct fs_attr *first,
+                            uint64_t ino, struct fs_op *rename, struct rfs_err *err)
+{
+	struct fs_attr old;
+	int rc = look_at_old(ctl, key, &old);
+
+	if (rc != 0)
+		return rc;
+	if (client_protocol_version(ctl->client) >= FS_VERSION_0_2)
+		rename->flags |= FS_F_KEEP_OWNER;
+	else if (old.owner != 0)
+		return rfs_err_set(
+		        err, -EOPNOTSUPP,
+		        "nothing was stored: a value of 1 MiB or more would end the key's "
+		        "ownership, because the cluster has an older protocol version");
+	if (old.mode != 0)
+		return xattrs_copy_all(ctl, &old, ino);
+	if (first->mode == 0)
+		return 0;
+	/* The key was removed meanwhile. Its extended attributes may be gone too. */
+	rc = xattrs_copy_all(ctl, first, ino);
+	return rc == -ESTALE ? 0 : rc;
+}
+
+/* Write a value to the file `temporary`, then rename it to `key`. `piece` has the first `n` bytes
+ * of the value, and `fd` has the rest. */
+static int write_and_rename(struct ctl *ctl, const char *key, const char *temporary, int fd,
+                            bool sparse, uint8_t *piece, size_t n,
+                            const struct ctl_condition *only_if, struct fs_result *result,
+                            struct rfs_err *err)
+{
+	const char *key_slash = strrchr(key, '/'), *slash = strrchr(temporary, '/');
+	struct fs_op rename = {
+	        .kind = FS_OP_RENAME,
+	        .entry = {.name = fs_str_of(slash != NULL ? slash + 1 : temporary),
+	                  .new_name = fs_str_of(key_slash != NULL ? key_slash + 1 : key)}};
+	struct fs_attr old, dir;
+	uint64_t ino;
+	int rc = look_at_old(ctl, key, &old);
+
+	if (rc != 0)
+		return rc;
+	/* Until the new file has the rights of the old one, nobody else may open it. */
+	rc = ctl_change(ctl, ctl_put_op(temporary, old.mode != 0 ? 0600 : 0, piece, n), NULL,
+	                result);
+	ino = result->attr.ino;
+	if (rc == 0)
+		rc = result->has_attr ? write_rest(ctl, ino, fd, n, sparse, piece, err) : -EIO;
+	if (rc == 0)
+		rc = inherit_from_key(ctl, key, &old, ino, &rename, err);
+	if (rc == 0)
+		rc = ctl_resolve(ctl, key, key_slash != NULL ? (size_t)(key_slash - key) : 0, &dir);
+	if (rc == -EINTR)
+		return rfs_err_set(err, -EINTR, "interrupted; nothing was stored");
+	/* It is unknown whether the temporary file has changed, but `key` has certainly not. */
+	if (rc == RFS_EUNKNOWN || rc == RFS_ESESSION)
+		return RFS_ENOQUORUM;
+	if (rc != 0)
+		return rc;
+	rename.entry.parent = rename.entry.new_parent = dir.ino;
+	return ctl_change(ctl, rename, only_if, result);
+}
+
+/* Store a large value through a temporary file next to the key, with a unique name. */
+static int upload(struct ctl *ctl, const char *key, int fd, bool sparse, uint8_t *piece, size_t n,
+                  const struct ctl_condition *only_if, struct fs_result *result,
+                  struct rfs_err *err)
+{
+	const char *slash = strrchr(key, '/');
+	char *temporary =
+	        mem_printf("%.*s.raftctl-%016" PRIx64, slash != NULL ? (int)(slash + 1 - key) : 0,
+	                   key, clock_random_u64());
+	const struct fs_op discard = {.kind = FS_OP_DELETE, .path = fs_str_of(temporary)};
+	bool caught = ctl_catch_interrupts(ctl); /* delete the temporary file also after Ctrl-C */
+	int rc = write_and_rename(ctl, key, temporary, fd, sparse, piece, n, only_if, result, err);
+
+	if (rc != 0 && rc != RFS_EUNKNOWN && rc != RFS_ESESSION) {
+		uint64_t timeout_ms = ctl->timeout_ms;
+		struct fs_result ignored;
+
+		ctl_forget_interrupt();
+		ctl->timeout_ms = timeout_ms < DISCARD_MS ? timeout_ms : DISCARD_MS;
+		(void)ctl_change(ctl, discard, NULL, &ignored);
+		ctl->timeout_ms = timeout_ms;
+	}
+	if (caught)
+		ctl_release_interrupts(ctl);
+	free(temporary);
+	return rc;
+}
+
+int ctl_value_put_fd(struct ctl *ctl, const char *key, int fd, const struct ctl_condition *only_if,
+                     struct fs_result *result, struct rfs_err *err)
+{
+	uint8_t *piece = mem_alloc(FS_WRITE_BYTES_MAX);
+	bool sparse = is_sparse(fd);
+	ssize_t n = sparse ? 0 : read_full(ctl, fd, piece, FS_WRITE_BYTES_MAX, err);
+	int rc = (int)n;
+
+	if (sparse || n == FS_WRITE_BYTES_MAX) /* `fd` may have more bytes */
+		rc = upload(ctl, key, fd, sparse, piece, (size_t)n, only_if, result, err);
+	else if (n >= 0)
+		rc = ctl_value_put(ctl, key, piece, (size_t)n, only_if, result);
+	free(piece);
+	return rc;
+}

@@ -1,0 +1,151 @@
+/* Collects changed keys, and runs the command of 'raftctl watch --exec' with them. */
+#include "watch_exec.h"
+
+#include <errno.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include "../../base/clock.h"
+#include "../../base/hash.h"
+#include "../../base/mem.h"
+#include "program.h"
+
+#define QUIET_MS       250u  /* a burst has ended if nothing has changed for this time */
+#define DELAY_MS_MAX   2000u /* the command does not wait longer for the end of a burst */
+#define PAUSE_MS_MIN   1000u /* the pause after a failed run; each further failure doubles it */
+#define PAUSE_MS_MAX   32000u
+#define KEYS_BYTES_MAX (16u << 20)
+#define ANY_KEY        FS_STR("/") /* no real key begins with a slash */
+
+struct changed_key {
+	UT_hash_handle hh; /* in the order of the first changes */
+	bool is_new;       /* the key has changed since the latest run began */
+	uint32_t len;
+	char name[];
+};
+
+/* ---- the keys ---- */
+
+static void add_key(struct watch_exec *x, struct fs_str name)
+{
+	struct changed_key *k;
+
+	if (name.len == 0 || x->bytes >= KEYS_BYTES_MAX)
+		name = ANY_KEY;
+	HASH_FIND(hh, x->keys, name.p, name.len, k);
+	if (k == NULL) {
+		k = mem_zalloc(sizeof(*k) + name.len);
+		k->len = name.len;
+		memcpy(k->name, name.p, name.len);
+		HASH_ADD_KEYPTR(hh, x->keys, k->name, k->len, k);
+		x->bytes += sizeof(*k) + k->len;
+	}
+	k->is_new = true;
+	x->last_ms = clock_mono_ms();
+	if (x->first_ms == 0)
+		x->first_ms = x->last_ms;
+}
+
+void watch_exec_add(struct watch_exec *x, const struct wire_event *e)
+{
+	/* Only the removal or the rename of a directory changes the keys below it. */
+	if (S_ISDIR(e->mode) && (e->kind == STORE_CHANGE_CREATE || e->kind == STORE_CHANGE_MODIFY))
+		return;
+	if (e->old_path.len > 0)
+		add_key(x, e->old_path);
+	add_key(x, e->path);
+}
+
+void watch_exec_add_unknown(struct watch_exec *x)
+{
+	add_key(x, ANY_KEY);
+}
+
+static void drop_keys(struct watch_exec *x, bool also_new)
+{
+	struct changed_key *k, *next;
+
+	HASH_ITER (hh, x->keys, k, next) {
+		if (k->is_new && !also_new)
+			continue;
+		HASH_DELETE(hh, x->keys, k);
+		x->bytes -= sizeof(*k) + k->len;
+		free(k);
+	}
+}
+
+void watch_exec_free(struct watch_exec *x)
+{
+	drop_keys(x, true);
+}
+
+/* ---- the command ---- */
+
+static int write_keys(struct watch_exec *x, int fd)
+{
+	struct buf line = {0};
+	int rc = 0;
+
+	for (struct changed_key *k = x->keys; k != NULL && rc == 0; k = k->hh.next) {
+		k->is_new = false;
+		buf_clear(&line);
+		text_put_escaped(&line, k->name, k->len);
+		if (dprintf(fd, "%.*s\n", (int)line.len, (const char *)line.data) < 0)
+			rc = -errno;
+	}
+	buf_free(&line);
+	(void)lseek(fd, 0, SEEK_SET);
+	return rc;
+}
+
+/* Pass the keys in a file: a pipe could block raftctl if the command does not read them. */
+static int start_command(struct watch_exec *x)
+{
+	char *argv[] = {"/bin/sh", "-c", (char *)x->command, NULL};
+	int fd = memfd_create("keys", MFD_CLOEXEC), rc;
+
+	if (fd < 0)
+		return -errno;
+	rc = write_keys(x, fd);
+	if (rc == 0)
+		rc = program_start(PROGRAM_BACKGROUND, argv, fd);
+	(void)close(fd);
+	return rc;
+}
+
+static int run_command(struct watch_exec *x, struct ctl *ctl)
+{
+	int rc = start_command(x), status;
+
+	if (rc != 0)
+		return ctl_error(ctl, CTL_NO, "watch: cannot start the command: %s",
+		                 rfs_strerror(rc));
+	while (!program_has_ended(&status))
+		ctl_turn(ctl, 1000);
+	if (status != 0)
+		return ctl_error(ctl, CTL_NO, "watch: the command has failed with exit code %d",
+		                 status);
+	return CTL_DONE;
+}
+
+bool watch_exec_is_due(const struct watch_exec *x)
+{
+	uint64_t now = clock_mono_ms();
+
+	return x->keys != NULL && now >= x->retry_at_ms &&
+	       (now >= x->last_ms + QUIET_MS || now >= x->first_ms + DELAY_MS_MAX);
+}
+
+bool watch_exec_run(struct watch_exec *x, struct ctl *ctl)
+{
+	x->first_ms = x->last_ms = 0;
+	if (run_command(x, ctl) == CTL_DONE) {
+		drop_keys(x, false);
+		x->pause_ms = 0;
+		return true;
+	}
+	if (x->pause_ms < PAUSE_MS_MAX)
+		x->pause_ms = x->pause_ms == 0 ? PAUSE_MS_MIN : 2 * x->pause_ms;
+	x->retry_at_ms = clock_mono_ms() + x->pause_ms;
+	return false;
+}

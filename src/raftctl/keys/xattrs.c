@@ -1,0 +1,100 @@
+/* Reads and writes the extended attributes of files in the cluster. */
+#include "xattrs.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+#include "../../model/acl.h"
+
+static int visit_xattr(struct ctl *ctl, uint64_t ino, const char *name, xattrs_each_fn *each,
+                       void *ctx)
+{
+	const struct fs_op op = {.kind = FS_OP_GETXATTR, .ino = ino, .xattr.name = fs_str_of(name)};
+	struct ctl_call call = {0};
+	int rc = ctl_do(ctl, &call, &op);
+
+	if (rc == 0)
+		rc = each(ctx, name, call.data.len > 0 ? (void *)call.data.data : "",
+		          call.data.len);
+	else if (rc == -ENODATA) /* another client has removed it */
+		rc = 0;
+	ctl_call_end(&call);
+	return rc;
+}
+
+int xattrs_each(struct ctl *ctl, uint64_t ino, xattrs_each_fn *each, void *ctx)
+{
+	struct ctl_call list = {0};
+	int rc = ctl_do(ctl, &list, &(struct fs_op){.kind = FS_OP_LISTXATTR, .ino = ino});
+	size_t len = list.data.len;
+
+	buf_put_u8(&list.data, 0);
+	for (size_t at = 0; rc == 0 && at < len;) {
+		const char *name = (const char *)list.data.data + at;
+
+		rc = visit_xattr(ctl, ino, name, each, ctx);
+		at += strlen(name) + 1;
+	}
+	ctl_call_end(&list);
+	return rc;
+}
+
+int xattrs_set(struct ctl *ctl, uint64_t ino, const char *name, const void *value, size_t len)
+{
+	const struct fs_op op = {
+	        .kind = FS_OP_SETXATTR,
+	        .ino = ino,
+	        .xattr = {.name = fs_str_of(name), .value = value, .value_len = (uint32_t)len}};
+	struct fs_result result;
+
+	return len <= FS_XATTR_BYTES_MAX ? ctl_change(ctl, op, NULL, &result) : -E2BIG;
+}
+
+int xattrs_remove(struct ctl *ctl, uint64_t ino, const char *name)
+{
+	const struct fs_op op = {
+	        .kind = FS_OP_REMOVEXATTR, .ino = ino, .xattr.name = fs_str_of(name)};
+	struct fs_result result;
+	int rc = ctl_change(ctl, op, NULL, &result);
+
+	return rc == -ENODATA ? 0 : rc;
+}
+
+struct target {
+	struct ctl *ctl;
+	uint64_t ino;
+};
+
+static int copy_xattr(void *target, const char *name, const void *value, size_t len)
+{
+	const struct target *to = target;
+
+	return xattrs_set(to->ctl, to->ino, name, value, len);
+}
+
+/* A change of the owner removes capabilities, so it comes first. The mode comes after the access
+ * control list, because without the list it would give the group too many rights. */
+int xattrs_copy_all(struct ctl *ctl, const struct fs_attr *old, uint64_t ino)
+{
+	struct fs_op op = {.kind = FS_OP_SETATTR,
+	                   .ino = ino,
+	                   .attr = {.valid = FS_SET_UID | FS_SET_GID,
+	                            .mode = old->mode,
+	                            .uid = old->uid,
+	                            .gid = old->gid}};
+	struct fs_result result;
+	char ttl[24];
+	int rc = ctl_change(ctl, op, NULL, &result);
+
+	if (rc == 0) /* the file may have inherited a list from its directory */
+		rc = xattrs_remove(ctl, ino, ACL_XATTR_ACCESS);
+	if (rc == 0)
+		rc = xattrs_each(ctl, old->ino, copy_xattr, &(struct target){ctl, ino});
+	op.attr.valid = FS_SET_MODE;
+	if (rc == 0)
+		rc = ctl_change(ctl, op, NULL, &result);
+	if (rc != 0 || old->ttl_s == 0)
+		return rc;
+	(void)snprintf(ttl, sizeof(ttl), "%" PRIu64, old->ttl_s);
+	return xattrs_set(ctl, ino, FS_XATTR_TTL, ttl, strlen(ttl));
+}

@@ -1,0 +1,339 @@
+/* cluster start: choose the nodes to start, start them, and wait until they are up. */
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/wait.h>
+#include <unistd.h>
+#include "../../base/clock.h"
+#include "../../base/fsdir.h"
+#include "cluster.h"
+
+#define READY_MS   15000u
+#define ROUND_MS   300u
+#define PAUSE_MS   20u
+#define TAIL_BYTES 700
+
+struct start {
+	const struct cluster *c;
+	FILE *notes;                  /* where to print notes: stdout, or with --json stderr */
+	struct cluster_choice choice; /* the nodes to start */
+	bool incomplete;              /* a node was not started, because it is not yet a member */
+};
+
+/* ---- waiting ---- */
+
+/* Whether all chosen nodes answer and, if they are a majority of the cluster, have a leader. */
+static bool is_ready(struct ctl *ask, const struct cluster_choice *choice, size_t of,
+                     struct survey_leader *leader, bool *up)
+{
+	struct survey *s = ctl_survey(ask, ROUND_MS, ROUND_MS);
+	size_t n = 0;
+
+	for (size_t i = 0; i < choice->n; i++) {
+		up[i] = survey_answer_of(s, choice->nodes[i]->id) != NULL;
+		n += up[i];
+	}
+	survey_get_leader(s, leader);
+	ctl_surveys_end(ask);
+	return n == choice->n && (leader->confirmed || n <= of / 2);
+}
+
+/* Print the last log lines of the nodes that do not answer. */
+static void show_logs(const struct cluster *c, const struct cluster_choice *choice, const bool *up)
+{
+	char path[CLUSTER_PATH_MAX], text[TAIL_BYTES + 1];
+
+	for (size_t i = 0; i < choice->n; i++) {
+		size_t n;
+		FILE *f;
+
+		if (up[i])
+			continue;
+		cluster_path(c, "raftd", choice->nodes[i]->id, "log", path);
+		f = fopen(path, "re");
+		if (f == NULL)
+			continue;
+		if (fseek(f, -TAIL_BYTES, SEEK_END) == 0)
+			while (!feof(f) && !ferror(f) && fgetc(f) != '\n')
+				continue; /* skip the incomplete first line */
+		n = fread(text, 1, TAIL_BYTES, f);
+		(void)fclose(f);
+		(void)fprintf(stderr, "--- last lines of %s\n%.*s---\n", path, (int)n, text);
+	}
+}
+
+/* Whether the start has failed: the supervisor has ended or, if `supervisor` is 0, a node has. */
+static bool has_failed(const struct cluster *c, const struct cluster_choice *choice,
+                       pid_t supervisor)
+{
+	if (supervisor != 0)
+		return waitpid(supervisor, NULL, WNOHANG) == supervisor;
+	for (size_t i = 0; i < choice->n; i++)
+		if (cluster_node_pid(c, choice->nodes[i]->id) == 0)
+			return true;
+	return false;
+}
+
+static int wait_ready(const struct cluster *c, const struct cluster_choice *choice,
+                      pid_t supervisor, struct survey_leader *leader)
+{
+	uint64_t give_up_ms = clock_mono_ms() + READY_MS;
+	struct ctl *ask = cluster_client_open(c);
+	bool ready = false, up[CONFIG_NODES_MAX] = {false};
+
+	if (ask == NULL)
+		return CTL_NO;
+	while (!(ready = is_ready(ask, choice, c->cfg.n_nodes, leader, up)) &&
+	       clock_mono_ms() < give_up_ms && !ctl_interrupted() &&
+	       !has_failed(c, choice, supervisor))
+		ctl_turn(ask, PAUSE_MS);
+	ctl_free_second(c->ctl, ask);
+	if (ready)
+		return CTL_DONE;
+	show_logs(c, choice, up);
+	return ctl_error(c->ctl, CTL_NO_ANSWER,
+	                 "the cluster is not ready: some nodes do not answer, or have no leader. "
+	                 "The reason is in %s/raftd-*.log or supervisor.log. To stop the nodes: "
+	                 "raftctl cluster stop",
+	                 c->cfg.data_directory);
+}
+
+/* ---- which nodes ---- */
+
+static int restart_changed(struct start *s, const struct config_node *node, const char *changed)
+{
+	const struct cluster_choice one = {.nodes = {node}, .n = 1};
+	struct survey_leader leader;
+	pid_t pid;
+	int status;
+
+	if (strstr(changed, "cluster.name") != NULL || strstr(changed, "tls.mode") != NULL ||
+	    strstr(changed, "node.address") != NULL)
+		return ctl_error(s->c->ctl, CTL_NO,
+		                 "node %" PRIu64
+		                 ": a setting in %s has changed that must be the same on all "
+		                 "nodes: %s. Stop all nodes, then start them again. To stop them: "
+		                 "raftctl --cluster %s cluster stop",
+		                 node->id, s->c->file, changed, s->c->file);
+	(void)fprintf(s->notes, "node %" PRIu64 " is restarted, because %s has changed: %s\n",
+	              node->id, s->c->file, changed);
+	(void)fflush(s->notes);
+	status = cluster_restart_node(s->c, node, &pid);
+	return status != CTL_DONE ? status
+	                          : wait_ready(s->c, &one, cluster_supervisor_pid(s->c), &leader);
+}
+
+/* Find out whether the node runs. If its settings are outdated, restart it or print an error. */
+static int update_running(struct start *s, const struct config_node *node, bool *runs)
+{
+	pid_t pid = cluster_node_pid(s->c, node->id);
+	struct buf changed = {0};
+	bool elsewhere = false;
+	int status = CTL_DONE;
+
+	if (pid == 0)
+		pid = cluster_find_node(s->c, node->id, &elsewhere);
+	*runs = pid != 0;
+	if (pid == 0)
+		return CTL_DONE;
+	if (elsewhere)
+		return ctl_error(s->c->ctl, CTL_NO,
+		                 "node %" PRIu64
+		                 ": the node still runs (pid %ld) with its old data directory, "
+		                 "because data_directory in %s was changed. Change that setting "
+		                 "back, or stop the node: kill %ld",
+		                 node->id, (long)pid, s->c->file, (long)pid);
+	settings_changed(s->c, node->id, &changed);
+	buf_put_u8(&changed, 0);
+	if (changed.len > 1)
+		status = restart_changed(s, node, (const char *)changed.data);
+	else
+		(void)fprintf(s->notes, "node %" PRIu64 " already runs, pid %ld\n", node->id,
+		              (long)pid);
+	buf_free(&changed);
+	return status;
+}
+
+/* Whether the node was added to the cluster file after the cluster was created, and has no data.
+ * Such nodes are not started here, because several of them could form a second cluster. */
+static bool is_stranger(const struct cluster *c, raft_id id)
+{
+	char path[CLUSTER_PATH_MAX], founders[CONFIG_NODES_MAX * 12 + 2] = "\n", line[32];
+
+	(void)snprintf(path, sizeof(path), "%s/%" PRIu64, c->cfg.data_directory, id);
+	if (access(path, F_OK) == 0)
+		return false;
+	for (size_t i = 0; i < c->cfg.n_nodes && founders[1] == '\0'; i++) {
+		(void)snprintf(path, sizeof(path), "%s/%" PRIu64 "/founders", c->cfg.data_directory,
+		               c->cfg.nodes[i].id);
+		(void)cluster_read_file(path, founders + 1, sizeof(founders) - 1);
+	}
+	(void)snprintf(line, sizeof(line), "\n%" PRIu64 "\n", id);
+	return founders[1] != '\0' && strstr(founders, line) == NULL;
+}
+
+/* Remove nodes from s->choice that already run, belong to other machines, or are not yet members.
+ * `named`: the user gave --nodes, so a node of another machine is an error. */
+static int select_nodes(struct start *s, bool named)
+{
+	size_t n = 0, here = 0;
+	int status = CTL_DONE;
+
+	for (size_t i = 0; i < s->choice.n && status == CTL_DONE; i++) {
+		const struct config_node *node = s->choice.nodes[i];
+		char why[CLUSTER_WHY_BYTES];
+		bool runs;
+
+		if (!cluster_is_here(node, why)) {
+			if (named)
+				return ctl_error(s->c->ctl, CTL_USAGE,
+				                 "cluster start: node %" PRIu64
+				                 " cannot run here: %s",
+				                 node->id, why);
+			(void)fprintf(s->notes, "node %" PRIu64 " is not started here: %s\n",
+			              node->id, why);
+			continue;
+		}
+		here++;
+		status = update_running(s, node, &runs);
+		if (runs)
+			continue;
+		if (!is_stranger(s->c, node->id)) {
+			s->choice.nodes[n++] = node;
+			continue;
+		}
+		s->incomplete = true;
+		(void)ctl_error(s->c->ctl, CTL_NO,
+		                "node %" PRIu64
+		                " is new in %s, and not yet a member of the cluster. To add it "
+		                "while the other nodes run:\n  raftd --cluster %s --id %" PRIu64
+		                " --rebuild",
+		                node->id, s->c->file, s->c->file, node->id);
+	}
+	s->choice.n = n;
+	return here > 0 ? status
+	                : ctl_error(s->c->ctl, CTL_NO,
+	                            "cluster file %s lists no node of this machine", s->c->file);
+}
+
+/* ---- the command ---- */
+
+/* Start the supervisor: another raftctl, which runs the nodes and restarts them after a crash. */
+static int spawn_supervisor(const struct start *s, pid_t *pid, struct rfs_err *err)
+{
+	char raftctl[CLUSTER_PATH_MAX], ids[CONFIG_NODES_MAX * 12] = "";
+	char *argv[] = {raftctl,   "--cluster", (char *)s->c->file,
+	                "cluster", "start",     "--to-logs",
+	                "--nodes", ids,         NULL};
+	int log = cluster_open_log(s->c, "supervisor", 0, err), rc;
+
+	if (log < 0)
+		return log;
+	for (size_t i = 0, n = 0; i < s->choice.n; i++)
+		n += (size_t)snprintf(ids + n, sizeof(ids) - n, "%s%" PRIu64, i > 0 ? "," : "",
+		                      s->choice.nodes[i]->id);
+	cluster_find_program("raftctl", raftctl);
+	rc = cluster_spawn(argv, log, pid, err);
+	(void)close(log);
+	return rc;
+}
+
+static void print_cluster_up(const struct start *s, const struct survey_leader *leader)
+{
+	const struct cluster *c = s->c;
+
+	if (c->ctl->args.json) {
+		ctl_json_print(json_pack("{s:s, s:I, s:o, s:s}", "cluster", c->cfg.name, "nodes",
+		                         (json_int_t)s->choice.n, "leader", ctl_json_id(leader->id),
+		                         "logs", c->cfg.data_directory));
+		return;
+	}
+	(void)printf("the cluster '%s' is up: %zu nodes", c->cfg.name, s->choice.n);
+	if (leader->id != 0)
+		(void)printf(", node %" PRIu64 " at %s leads", leader->id, leader->address);
+	text_print(stdout, "\nlogs: %s; to stop all: raftctl cluster stop\n",
+	           c->cfg.data_directory);
+	if (!c->cfg.tls.on)
+		text_print(stdout, "etcd's API: %s/ID/" CONFIG_API_SOCKET "\n",
+		           c->cfg.data_directory);
+}
+
+static int start_in_background(const struct start *s, bool supervised)
+{
+	struct survey_leader leader = {0};
+	struct rfs_err err = {0};
+	pid_t supervisor = 0, pid;
+	int rc = supervised ? spawn_supervisor(s, &supervisor, &err) : 0, status;
+
+	for (size_t i = 0; i < s->choice.n && !supervised && rc == 0; i++)
+		rc = cluster_spawn_node(s->c, s->choice.nodes[i]->id, -1, &pid, &err);
+	if (rc != 0)
+		return ctl_error(s->c->ctl, CTL_NO, "%s", err.msg);
+	status = wait_ready(s->c, &s->choice, supervisor, &leader);
+	if (status == CTL_DONE)
+		print_cluster_up(s, &leader);
+	return status;
+}
+
+/* Two `raftctl cluster start` at the same time would start each node twice. So the second one waits
+ * for a lock, and then finds that the nodes already run. */
+int cluster_take_turn(const struct cluster *c, int *lock, struct rfs_err *err)
+{
+	char path[CLUSTER_PATH_MAX];
+	int rc = fsdir_make(c->cfg.data_directory, err);
+
+	if (rc != 0)
+		return rc;
+	cluster_path(c, "start", 0, "lock", path);
+	*lock = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	if (*lock < 0 || flock(*lock, LOCK_EX) != 0)
+		return rfs_err_set(err, -errno, "cannot lock %s: %s", path, rfs_strerror(-errno));
+	return 0;
+}
+
+int cluster_start(const struct cluster *c)
+{
+	const struct ctl *ctl = c->ctl;
+	const char *nodes = ctl_args_option(&ctl->args, "nodes");
+	bool in_background = ctl_args_option(&ctl->args, "d") != NULL;
+	bool supervised = !in_background || ctl_args_option(&ctl->args, "no-auto-restart") == NULL;
+	struct start s = {.c = c, .notes = ctl->args.json ? stderr : stdout};
+	struct rfs_err err = {0};
+	int status = CTL_DONE, lock = -1;
+	pid_t pid = 0;
+
+	if (ctl->shell != NULL && !in_background)
+		return ctl_error(ctl, CTL_USAGE,
+		                 "cluster start: in the shell, this command needs the option -d. "
+		                 "Without -d, it would run until Ctrl-C");
+	if (cluster_choose(c, nodes != NULL ? nodes : "all", &s.choice, &err) != 0)
+		return ctl_error(ctl, CTL_USAGE, "%s", err.msg);
+	/* With --to-logs, the `raftctl cluster start` that started this process holds the lock. */
+	if (ctl_args_option(&ctl->args, "to-logs") == NULL &&
+	    cluster_take_turn(c, &lock, &err) != 0)
+		return ctl_error(ctl, CTL_NO, "%s", err.msg);
+	if (supervised && (pid = cluster_supervisor_pid(c)) != 0)
+		status = ctl_error(ctl, CTL_NO,
+		                   "'raftctl cluster start' already runs for this cluster, pid "
+		                   "%ld. To restart one node: raftctl cluster restart ID. To stop "
+		                   "all nodes: raftctl cluster stop",
+		                   (long)pid);
+	if (status == CTL_DONE)
+		status = select_nodes(&s, nodes != NULL);
+	(void)fflush(s.notes);
+	if (status == CTL_DONE && s.choice.n > 0 && in_background) {
+		status = start_in_background(&s, supervised);
+	} else if (status == CTL_DONE && s.choice.n > 0) {
+		(void)printf("starting %zu nodes of the cluster '%s'; Ctrl-C stops them\n",
+		             s.choice.n, c->cfg.name);
+		(void)fflush(stdout);
+		status = supervise(c, &s.choice, lock);
+		lock = -1;
+	}
+	if (lock >= 0)
+		(void)close(lock);
+	return status == CTL_DONE && s.incomplete ? CTL_NO : status;
+}

@@ -1,0 +1,193 @@
+/* cluster start|stop|restart ID|status: run the nodes of a cluster file on this machine */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../base/mem.h"
+#include "cluster.h"
+#include "../commands.h"
+
+#define STATUS_MS 1000u
+
+static int stop_cluster(const struct cluster *c)
+{
+	size_t n;
+	int status = cluster_stop_all(c, &n);
+
+	if (status != CTL_DONE)
+		return status;
+	if (c->ctl->args.json)
+		ctl_json_print(
+		        json_pack("{s:s, s:I}", "cluster", c->cfg.name, "stopped", (json_int_t)n));
+	else if (n > 0)
+		text_print(stdout, "stopped %zu nodes; the data stays in %s\n", n,
+		           c->cfg.data_directory);
+	else
+		(void)printf("no node of the cluster '%s' runs here\n", c->cfg.name);
+	return CTL_DONE;
+}
+
+static int restart_node(const struct cluster *c)
+{
+	const struct ctl *ctl = c->ctl;
+	struct cluster_choice choice;
+	struct rfs_err err = {0};
+	char why[CLUSTER_WHY_BYTES];
+	raft_id id;
+	pid_t pid;
+	int status;
+
+	if (ctl->args.n_operands != 2)
+		return ctl_error(ctl, CTL_USAGE, "cluster restart: the ID of the node is missing");
+	if (cluster_choose(c, ctl->args.operands[1], &choice, &err) != 0 || choice.n != 1)
+		return ctl_error(ctl, CTL_USAGE, "cluster restart: %s has no node '%s'", c->file,
+		                 ctl->args.operands[1]);
+	id = choice.nodes[0]->id;
+	if (!cluster_is_here(choice.nodes[0], why))
+		return ctl_error(ctl, CTL_USAGE,
+		                 "cluster restart: node %" PRIu64 " does not run here: %s", id,
+		                 why);
+	status = cluster_restart_node(c, choice.nodes[0], &pid);
+	if (status != CTL_DONE)
+		return status;
+	if (ctl->args.json)
+		ctl_json_print(
+		        json_pack("{s:I, s:I}", "id", (json_int_t)id, "pid", (json_int_t)pid));
+	else
+		(void)printf("node %" PRIu64 " restarted, pid %ld\n", id, (long)pid);
+	return CTL_DONE;
+}
+
+/* Print the state of a node, or add it to the list `json`. Returns whether the node answers. */
+static bool show_node(const struct cluster *c, const struct survey *s,
+                      const struct config_node *node, json_t *json)
+{
+	const struct survey_node *up = survey_answer_of(s, node->id);
+	pid_t pid = cluster_node_pid(c, node->id);
+	char address[CONFIG_HOST_MAX + 16], number[32] = "-";
+
+	config_format_endpoint(node->host, node->port, address, sizeof(address));
+	if (pid != 0)
+		(void)snprintf(number, sizeof(number), "%ld", (long)pid);
+	if (c->ctl->args.json)
+		(void)json_array_append_new(
+		        json,
+		        json_pack("{s:I, s:s, s:o, s:b, s:s?}", "id", (json_int_t)node->id,
+		                  "address", address, "pid", ctl_json_id((raft_id)pid), "reachable",
+		                  up != NULL, "role", up != NULL ? up->status.role : NULL));
+	else
+		(void)printf("%-4" PRIu64 " %-22s %-8s %s\n", node->id, address, number,
+		             up != NULL ? up->status.role
+		             : pid != 0 ? "running, but does not answer"
+		                        : "not running here");
+	return up != NULL;
+}
+
+static int show_cluster_status(const struct cluster *c)
+{
+	pid_t supervisor = cluster_supervisor_pid(c);
+	struct ctl *ask = cluster_client_open(c);
+	struct survey *s;
+	json_t *nodes = json_array();
+	bool all = true;
+
+	if (ask == NULL)
+		return CTL_NO;
+	s = ctl_survey(ask, STATUS_MS, STATUS_MS);
+	if (!c->ctl->args.json)
+		text_print(stdout, "cluster %s, data in %s\n%-4s %-22s %-8s %s\n", c->cfg.name,
+		           c->cfg.data_directory, "id", "address", "pid", "role");
+	for (size_t i = 0; i < c->cfg.n_nodes; i++)
+		all = show_node(c, s, &c->cfg.nodes[i], nodes) && all;
+	if (c->ctl->args.json)
+		ctl_json_print(json_pack("{s:s, s:s, s:o, s:O}", "cluster", c->cfg.name,
+		                         "data_directory", c->cfg.data_directory, "supervisor",
+		                         ctl_json_id((raft_id)supervisor), "nodes", nodes));
+	else if (supervisor != 0)
+		(void)printf("supervised by 'raftctl cluster start', pid %ld\n", (long)supervisor);
+	json_decref(nodes);
+	ctl_free_second(c->ctl, ask);
+	return all ? CTL_DONE : CTL_NO;
+}
+
+/* ---- the command ---- */
+
+static int cluster_run(struct ctl *ctl)
+{
+	static const struct {
+		const char *name;
+		int (*run)(const struct cluster *c);
+	} subs[] = {{"start", cluster_start},
+	            {"stop", stop_cluster},
+	            {"status", show_cluster_status},
+	            {"restart", restart_node}};
+	const char *sub = ctl->args.operands[0];
+	struct rfs_err err = {0};
+	struct cluster *c;
+	size_t k = 0;
+	int status;
+
+	while (k < 4 && strcmp(subs[k].name, sub) != 0)
+		k++;
+	if (k == 4)
+		return ctl_error(
+		        ctl, CTL_USAGE,
+		        "cluster %s: unknown subcommand. Use start, stop, restart ID or status",
+		        sub);
+	if (ctl->args.n_operands > 1 && subs[k].run != restart_node)
+		return ctl_error(ctl, CTL_USAGE, "cluster %s: unexpected argument '%s'", sub,
+		                 ctl->args.operands[1]);
+	if (ctl->args.n_endpoints > 0)
+		return ctl_error(
+		        ctl, CTL_USAGE,
+		        "cluster %s: needs a cluster file (--cluster FILE), not --endpoint", sub);
+	c = mem_zalloc(sizeof(*c));
+	c->ctl = ctl;
+	status = cluster_load(c, ctl->args.cluster, &err) == 0
+	                 ? subs[k].run(c)
+	                 : ctl_error(ctl, CTL_USAGE, "%s", err.msg);
+	free(c);
+	return status;
+}
+
+static const struct ctl_option options[] = {
+        {"nodes", "LIST", "start: nodes to start, such as 1,2,3 (default: all of this machine)"},
+        {"no-auto-restart", NULL, "start: do not start crashed nodes again"},
+        {"d", NULL, "start: run the nodes in the background; return when they are up"},
+        {"to-logs", NULL, "start: write the messages of the nodes to their log files"},
+        {0},
+};
+
+static const char details[] =
+        "  raftctl cluster start --cluster examples/five-nodes.toml --nodes 1,2,3 -d\n"
+        "  raftctl cluster restart 2\n"
+        "\n"
+        "Runs nodes of the cluster file on this machine, for tests and development. In\n"
+        "production, let systemd run one node on each host.\n"
+        "\n"
+        "  start       starts the nodes and prints their messages until Ctrl-C, which stops\n"
+        "              them. A node that crashes is started again after 0.25 s, then after twice\n"
+        "              as long each time, up to 10 s. A node whose configuration or data is\n"
+        "              invalid is not started again. Nodes that run with outdated settings are\n"
+        "              restarted\n"
+        "  stop        stops the nodes, also those that 'make up' started\n"
+        "  restart ID  stops one node and starts it again\n"
+        "  status      shows which nodes run, and their roles\n"
+        "\n"
+        "The process ids and logs are in data_directory: raftd-N.pid, raftd-N.log,\n"
+        "supervisor.log.\n"
+        "\n"
+        "Exit codes: 0 done, or status: every node answers; 1 failed, or status: some nodes\n"
+        "do not answer; 2 wrong usage or configuration; 3 the nodes did not start in time; 4\n"
+        "permission denied.\n";
+
+const struct ctl_command cmd_cluster = {
+        .name = "cluster",
+        .operands = "start|stop|restart ID|status",
+        .summary = "run the nodes of a cluster on this machine",
+        .details = details,
+        .operands_min = 1,
+        .operands_max = 2,
+        .options = options,
+        .offline = true,
+        .run = cluster_run,
+};

@@ -1,0 +1,83 @@
+/* Record the settings with which a node was started, to notice later changes of the cluster
+ * file. raftd-N.settings has a line "key = value" for each setting. It does not contain the
+ * members, because those are in the log. */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../base/fsdir.h"
+#include "../../base/log.h"
+#include "../../base/mem.h"
+#include "cluster.h"
+
+static void put_settings(const struct config *c, raft_id id, struct buf *b)
+{
+	const struct config_node *node = config_node_by_id(c, id);
+
+	buf_printf(b, "cluster.name = %s\n", c->name);
+	if (node != NULL)
+		buf_printf(b, "node.address = %s port %u\n", node->host, node->port);
+	buf_printf(b, "cluster.protocol_version_max = %" PRIu32 "\n", c->protocol_version_max);
+	buf_printf(b, "cluster.quota_bytes = %" PRIu64 "\n", c->quota_bytes);
+	buf_printf(b, "raft.election_timeout_ms = %" PRIu32 " to %" PRIu32 "\n", c->election_min_ms,
+	           c->election_max_ms);
+	buf_printf(b, "raft.heartbeat_interval_ms = %" PRIu32 "\n", c->heartbeat_ms);
+	buf_printf(b, "client.session_timeout_ms = %" PRIu32 "\n", c->session_timeout_ms);
+	buf_printf(b, "log.keep_bytes = %" PRIu64 "\n", c->keep_bytes);
+	buf_printf(b, "log.keep_entries = %" PRIu64 "\n", c->keep_entries);
+	buf_printf(b, "debug.allow_suspend = %s\n", c->allow_suspend ? "true" : "false");
+	if (node != NULL && node->metrics_port != 0)
+		buf_printf(b, "node.metrics = %s:%u\n", node->metrics_host, node->metrics_port);
+	else
+		buf_printf(b, "node.metrics = none\n");
+	if (node != NULL && node->api_port != 0)
+		buf_printf(b, "node.api = %s:%u\n", node->api_host, node->api_port);
+	else
+		buf_printf(b, "node.api = none\n");
+	buf_printf(b, "tls.mode = %s\n",
+	           !c->tls.on        ? "none"
+	           : c->tls.optional ? "optional"
+	                             : "required");
+	buf_printf(b, "tls.ca = %s\ntls.cert = %s\ntls.key = %s\n", c->tls.ca, c->tls.cert,
+	           c->tls.key);
+	*buf_reserve(b, 1) = '\0';
+}
+
+/* This does not use c->cfg: the cluster file may have changed since this process read it, and the
+ * node that is being started reads it now. */
+void settings_record(const struct cluster *c, raft_id id)
+{
+	struct config *now = mem_zalloc(sizeof(*now));
+	char path[CLUSTER_PATH_MAX], temporary[PATH_MAX];
+	struct rfs_err err = {0};
+	struct buf text = {0};
+	FILE *f;
+
+	cluster_path(c, "raftd", id, "settings", path);
+	if (config_load(now, c->file, &err) == 0)
+		put_settings(now, id, &text);
+	f = fsdir_new_file(path, temporary, &err);
+	if (f != NULL)
+		(void)fwrite(text.data, 1, text.len, f);
+	if (f == NULL || fsdir_finish_file(f, temporary, path, 0, &err) != 0)
+		log_warn("%s", err.msg);
+	buf_free(&text);
+	free(now);
+}
+
+void settings_changed(const struct cluster *c, raft_id id, struct buf *changed)
+{
+	char path[CLUSTER_PATH_MAX], was[CONFIG_PATH_MAX * 4] = "\n", *line, *end;
+	struct buf now = {0};
+
+	cluster_path(c, "raftd", id, "settings", path);
+	if (cluster_read_file(path, was + 1, sizeof(was) - 1) == 0)
+		return; /* the node was not started by raftctl */
+	buf_put_u8(&now, '\n');
+	put_settings(&c->cfg, id, &now);
+	/* Search for each setting with the newlines around it, to match only whole lines. */
+	for (line = (char *)now.data; (end = strchr(line + 1, '\n')) != NULL; line = end)
+		if (memmem(was, strlen(was), line, (size_t)(end + 1 - line)) == NULL)
+			buf_printf(changed, "%s%.*s", changed->len > 0 ? ", " : "",
+			           (int)(end - line - 1), line + 1);
+	buf_free(&now);
+}

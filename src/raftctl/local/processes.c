@@ -1,0 +1,293 @@
+/* Find, start and stop the processes of a cluster on this machine. */
+#include "cluster.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <spawn.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+#include "../../base/clock.h"
+#include "../../base/fsdir.h"
+#include "../../base/log.h"
+
+#define POLL_MS       20u
+#define CMDLINE_BYTES 16384u
+
+/* ---- finding ---- */
+
+/* Whether the process runs the program `name`, even if a newer build has replaced its file. */
+static bool runs_program(pid_t pid, const char *name)
+{
+	char link[64], exe[CONFIG_PATH_MAX], *deleted, *slash;
+	ssize_t n;
+
+	(void)snprintf(link, sizeof(link), "/proc/%ld/exe", (long)pid);
+	n = pid > 0 ? readlink(link, exe, sizeof(exe) - 1) : 0;
+	exe[n > 0 ? n : 0] = '\0';
+	deleted = strstr(exe, " (deleted)");
+	if (deleted != NULL)
+		*deleted = '\0';
+	slash = strrchr(exe, '/');
+	return slash != NULL && strcmp(slash + 1, name) == 0;
+}
+
+static bool has_word(pid_t pid, const char *word)
+{
+	char path[64], line[CMDLINE_BYTES];
+	size_t n;
+
+	(void)snprintf(path, sizeof(path), "/proc/%ld/cmdline", (long)pid);
+	n = cluster_read_file(path, line, sizeof(line));
+	for (size_t at = 0; at < n; at += strlen(line + at) + 1)
+		if (strcmp(line + at, word) == 0)
+			return true;
+	return false;
+}
+
+static bool is_node(const struct cluster *c, pid_t pid, raft_id id)
+{
+	char word[32];
+
+	(void)snprintf(word, sizeof(word), "%" PRIu64, id);
+	return runs_program(pid, "raftd") && has_word(pid, c->file) && has_word(pid, word);
+}
+
+static pid_t read_pid(const struct cluster *c, const char *name, raft_id id)
+{
+	char path[CLUSTER_PATH_MAX], text[32];
+
+	cluster_path(c, name, id, "pid", path);
+	(void)cluster_read_file(path, text, sizeof(text));
+	return (pid_t)strtol(text, NULL, 10);
+}
+
+pid_t cluster_node_pid(const struct cluster *c, raft_id id)
+{
+	pid_t pid = read_pid(c, "raftd", id);
+
+	return is_node(c, pid, id) ? pid : 0;
+}
+
+pid_t cluster_find_node(const struct cluster *c, raft_id id, bool *elsewhere)
+{
+	char data[CLUSTER_PATH_MAX];
+	DIR *dir = opendir("/proc");
+	const struct dirent *entry;
+	pid_t found = 0;
+
+	(void)snprintf(data, sizeof(data), "%s/%" PRIu64, c->cfg.data_directory, id);
+	while (dir != NULL && found == 0 && (entry = readdir(dir)) != NULL) {
+		pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
+
+		found = is_node(c, pid, id) ? pid : 0;
+	}
+	if (dir != NULL)
+		(void)closedir(dir);
+	*elsewhere = found != 0 && has_word(found, "--data-dir") && !has_word(found, data);
+	return found;
+}
+
+pid_t cluster_supervisor_pid(const struct cluster *c)
+{
+	pid_t pid = read_pid(c, "supervisor", 0);
+
+	return runs_program(pid, "raftctl") && has_word(pid, "start") ? pid : 0;
+}
+
+/* ---- starting ---- */
+
+int cluster_write_pid(const char *path, pid_t pid, struct rfs_err *err)
+{
+	char temporary[PATH_MAX];
+	FILE *f = fsdir_new_file(path, temporary, err);
+
+	if (f == NULL)
+		return err->code;
+	(void)fprintf(f, "%ld\n", (long)pid);
+	return fsdir_finish_file(f, temporary, path, 0, err);
+}
+
+void cluster_find_program(const char *name, char path[CLUSTER_PATH_MAX])
+{
+	ssize_t n = readlink("/proc/self/exe", path, CONFIG_PATH_MAX - 1);
+	char *slash;
+
+	path[n > 0 ? n : 0] = '\0';
+	slash = strrchr(path, '/');
+	if (slash != NULL)
+		(void)snprintf(slash + 1, 64, "%s", name);
+	if (slash == NULL || access(path, X_OK) != 0)
+		(void)snprintf(path, CLUSTER_PATH_MAX, "%s", name);
+}
+
+int cluster_spawn(char *const argv[], int output, pid_t *pid, struct rfs_err *err)
+{
+	posix_spawn_file_actions_t files;
+	posix_spawnattr_t attributes;
+	int rc;
+
+	(void)posix_spawn_file_actions_init(&files);
+	(void)posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+	(void)posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO);
+	(void)posix_spawn_file_actions_adddup2(&files, output, STDERR_FILENO);
+	(void)posix_spawn_file_actions_addchdir_np(&files, "/");
+	(void)posix_spawnattr_init(&attributes);
+	(void)posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSID);
+	rc = -posix_spawnp(pid, argv[0], &files, &attributes, argv, environ);
+	(void)posix_spawn_file_actions_destroy(&files);
+	(void)posix_spawnattr_destroy(&attributes);
+	return rc == 0 ? 0 : rfs_err_set(err, rc, "cannot start %s: %s", argv[0], rfs_strerror(rc));
+}
+
+int cluster_open_log(const struct cluster *c, const char *name, raft_id id, struct rfs_err *err)
+{
+	char path[CLUSTER_PATH_MAX];
+	int fd;
+
+	cluster_path(c, name, id, "log", path);
+	fd = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+	return fd >= 0 ? fd : rfs_err_set(err, -errno, "%s: %s", path, rfs_strerror(-errno));
+}
+
+int cluster_spawn_node(const struct cluster *c, raft_id id, int output, pid_t *pid,
+                       struct rfs_err *err)
+{
+	char raftd[CLUSTER_PATH_MAX], number[32], data[CLUSTER_PATH_MAX], path[CLUSTER_PATH_MAX];
+	/* raftd does not need --data-dir, but cluster_find_node() reads it from the process. */
+	char *argv[] = {raftd, "--cluster", (char *)c->file, "--id", number, "--data-dir",
+	                data,  NULL};
+	int log = output >= 0 ? output : cluster_open_log(c, "raftd", id, err), rc;
+	struct rfs_err unwritten = {0};
+
+	if (log < 0)
+		return log;
+	cluster_find_program("raftd", raftd);
+	(void)snprintf(number, sizeof(number), "%" PRIu64, id);
+	(void)snprintf(data, sizeof(data), "%s/%s", c->cfg.data_directory, number);
+	rc = cluster_spawn(argv, log, pid, err);
+	if (output < 0)
+		(void)close(log);
+	if (rc != 0)
+		return rfs_err_prefix(err, "node %" PRIu64, id);
+	cluster_path(c, "raftd", id, "pid", path);
+	if (cluster_write_pid(path, *pid, &unwritten) != 0)
+		log_warn("node %llu runs, but its process ID was not saved: %s. So 'raftctl "
+		         "cluster stop' will not find it",
+		         (unsigned long long)id, unwritten.msg);
+	settings_record(c, id);
+	return 0;
+}
+
+/* ---- stopping ---- */
+
+int cluster_terminate(const struct cluster *c, pid_t pid, const char *what)
+{
+	if (kill(pid, SIGTERM) != 0 && errno != ESRCH)
+		return ctl_error(c->ctl, CTL_REFUSED,
+		                 "cannot stop %s, pid %ld: %s. Try as the user that started it",
+		                 what, (long)pid, rfs_strerror(-errno));
+	(void)kill(pid, SIGCONT); /* resume a suspended process, so that it handles SIGTERM */
+	return CTL_DONE;
+}
+
+static bool ends_in_time(int pidfd, uint64_t ms)
+{
+	struct pollfd end = {.fd = pidfd, .events = POLLIN};
+	int n;
+
+	do
+		n = poll(&end, 1, (int)ms);
+	while (n < 0 && errno == EINTR);
+	return n != 0;
+}
+
+void cluster_wait_end(pid_t pid, uint64_t ms)
+{
+	int pidfd = (int)syscall(SYS_pidfd_open, pid, 0);
+
+	if (pidfd < 0)
+		return;
+	if (!ends_in_time(pidfd, ms)) {
+		(void)kill(pid, SIGKILL);
+		(void)ends_in_time(pidfd, CLUSTER_STOP_MS);
+	}
+	(void)close(pidfd);
+	(void)waitpid(pid, NULL, WNOHANG); /* otherwise a child would remain as a zombie */
+}
+
+int cluster_stop_all(const struct cluster *c, size_t *n)
+{
+	const struct config_node *nodes = c->cfg.nodes;
+	pid_t pids[CONFIG_NODES_MAX], supervisor;
+	struct rfs_err err = {0};
+	int status = CTL_DONE, lock = -1;
+
+	/* A `raftctl cluster start` may just be starting nodes. Wait until it has done that. */
+	if (access(c->cfg.data_directory, F_OK) == 0)
+		(void)cluster_take_turn(c, &lock, &err);
+	*n = 0;
+	for (size_t i = 0; i < c->cfg.n_nodes; i++) {
+		pids[i] = cluster_node_pid(c, nodes[i].id);
+		*n += pids[i] != 0;
+	}
+	supervisor = cluster_supervisor_pid(c);
+	if (supervisor != 0)
+		status = cluster_terminate(c, supervisor, "'raftctl cluster start'");
+	if (supervisor != 0 && status == CTL_DONE) /* the supervisor stops its nodes */
+		cluster_wait_end(supervisor, CLUSTER_STOP_MS + 2000);
+	for (size_t i = 0; i < c->cfg.n_nodes && status == CTL_DONE; i++)
+		if (pids[i] != 0 && cluster_node_pid(c, nodes[i].id) == pids[i])
+			status = cluster_terminate(c, pids[i], "a node");
+	for (size_t i = 0; i < c->cfg.n_nodes && status == CTL_DONE; i++) {
+		char path[CLUSTER_PATH_MAX];
+
+		if (pids[i] == 0)
+			continue;
+		cluster_wait_end(pids[i], CLUSTER_STOP_MS);
+		cluster_path(c, "raftd", nodes[i].id, "pid", path);
+		(void)unlink(path);
+	}
+	if (lock >= 0)
+		(void)close(lock);
+	return status;
+}
+
+int cluster_restart_node(const struct cluster *c, const struct config_node *node, pid_t *pid)
+{
+	uint64_t give_up_ms = clock_mono_ms() + CLUSTER_STOP_MS;
+	pid_t old = cluster_node_pid(c, node->id), supervisor = cluster_supervisor_pid(c);
+	struct rfs_err err = {0};
+
+	if (old != 0 && cluster_terminate(c, old, "the node") != CTL_DONE)
+		return CTL_REFUSED;
+	if (old != 0)
+		cluster_wait_end(old, CLUSTER_STOP_MS);
+	if (supervisor == 0) {
+		if (fsdir_make(c->cfg.data_directory, &err) != 0 ||
+		    cluster_spawn_node(c, node->id, -1, pid, &err) != 0)
+			return ctl_error(c->ctl, CTL_NO, "%s", err.msg);
+		return CTL_DONE;
+	}
+	if (sigqueue(supervisor, SUPERVISE_START, (union sigval){.sival_int = (int)node->id}) != 0)
+		return ctl_error(c->ctl, CTL_REFUSED,
+		                 "cannot ask 'raftctl cluster start' (pid %ld) to start node %llu: "
+		                 "%s. Try as the user that started that process",
+		                 (long)supervisor, (unsigned long long)node->id,
+		                 rfs_strerror(-errno));
+	while ((*pid = cluster_node_pid(c, node->id)) == 0 || *pid == old) {
+		if (clock_mono_ms() >= give_up_ms)
+			return ctl_error(c->ctl, CTL_NO,
+			                 "node %" PRIu64
+			                 " did not start again. See the log %s/raftd-%" PRIu64
+			                 ".log",
+			                 node->id, c->cfg.data_directory, node->id);
+		uv_sleep(POLL_MS);
+	}
+	return CTL_DONE;
+}

@@ -1,0 +1,97 @@
+/* The command 'raftctl monitor': shows the state of the cluster, and updates it continuously. */
+#include <inttypes.h>
+#include <string.h>
+#include <unistd.h>
+#include "../../base/clock.h"
+#include "../commands.h"
+#include "monitor.h"
+
+static void print_status_text(const struct monitor *m)
+{
+	struct buf text = {0};
+	char p50[24], p99[24];
+
+	buf_printf(&text, "cluster %s: %zu of %zu nodes answer, ", m->cluster, m->up, m->n);
+	if (m->leader != 0)
+		buf_printf(&text, "node %" PRIu64 " leads in term %" PRIu64 "\n", m->leader,
+		           m->term);
+	else
+		buf_printf(&text, "no leader\n");
+	monitor_put_table(m, &text);
+	monitor_time(m->p50_us[0], p50, sizeof(p50));
+	monitor_time(m->p99_us[0], p99, sizeof(p99));
+	buf_printf(&text, "writes %.0f/s, reads %.0f/s, duration of changes: p50 %s, p99 %s\n",
+	           m->writes[0], m->reads[0], p50, p99);
+	(void)fwrite(text.data, 1, text.len, stdout);
+	buf_free(&text);
+}
+
+/* Print the state of the cluster once. Ask the nodes twice, to get the changes per second. */
+static int print_monitor_once(struct monitor *m)
+{
+	uint64_t give_up_ms = clock_mono_ms() + m->ctl->timeout_ms;
+
+	while (m->before == NULL && !ctl_interrupted() && clock_mono_ms() < give_up_ms) {
+		(void)monitor_work(m);
+		ctl_turn(m->ctl, 20);
+	}
+	if (m->up == 0)
+		return ctl_error(
+		        m->ctl, CTL_NO_ANSWER,
+		        "no node answers. Are they running, and is this the right cluster file?");
+	if (m->ctl->args.json)
+		monitor_print_json(m);
+	else
+		print_status_text(m);
+	return CTL_DONE;
+}
+
+static int monitor_run(struct ctl *ctl)
+{
+	static struct monitor m; /* static: late answers of nodes are still written to it */
+	bool text = ctl->args.json || ctl_args_option(&ctl->args, "once") != NULL;
+	int status;
+
+	if (!text && (!isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO)))
+		return ctl_error(ctl, CTL_USAGE,
+		                 "monitor: standard input and output must be a terminal. To print "
+		                 "text: raftctl monitor --once");
+	m = (struct monitor){.ctl = ctl};
+	memcpy(m.cluster, ctl->cluster, sizeof(m.cluster));
+	status = text ? print_monitor_once(&m) : monitor_screen(&m);
+	monitor_end(&m);
+	return status;
+}
+
+static const struct ctl_option options[] = {
+        {"once", NULL, "print the state once as text (with --json: as JSON)"},
+        {0},
+};
+
+static const char details[] =
+        "  raftctl monitor\n"
+        "  raftctl monitor --once\n"
+        "\n"
+        "Shows the state of each node, the rate and duration of changes and reads, and recent\n"
+        "events such as elections. The screen is updated twice a second.\n"
+        "\n"
+        "  last, commit, applied   log indexes; lag: entries that are committed but not applied\n"
+        "  disk                    size of log and state\n"
+        "  conn                    connected clients\n"
+        "  p50/p99                 50 or 99 of 100 changes took at most this long at the leader\n"
+        "\n"
+        "Keys: up and down choose a node; t makes it the leader; s suspends it for some\n"
+        "seconds, if its configuration allows that; p pauses; q quits. t and s ask for\n"
+        "confirmation.\n"
+        "\n"
+        "Exit codes: 0 ended by q, or printed; 2 wrong usage, or no terminal; 3 with --once:\n"
+        "no node answers.\n";
+
+const struct ctl_command cmd_monitor = {
+        .name = "monitor",
+        .operands = "",
+        .summary = "show the live state of the cluster",
+        .details = details,
+        .options = options,
+        .run = monitor_run,
+};

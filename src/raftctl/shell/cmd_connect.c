@@ -1,0 +1,152 @@
+/* The command 'connect' of raftctl's shell: chooses the node that receives the next commands. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../base/mem.h"
+#include "../commands.h"
+#include "shell.h"
+
+#define CONNECT_MS 2000u
+
+/* Parse "HOST PORT" or "HOST:PORT". */
+static int parse_node(const struct ctl_args *a, struct config_node *at)
+{
+	const char *host = a->operands[0];
+	char text[CONFIG_HOST_MAX + 32];
+	bool v6 = strchr(host, ':') != NULL && host[0] != '[';
+
+	if (a->n_operands == 1)
+		return config_parse_endpoint(host, at->host, &at->port);
+	if (snprintf(text, sizeof(text), v6 ? "[%s]:%s" : "%s:%s", host, a->operands[1]) >=
+	    (int)sizeof(text))
+		return -EINVAL;
+	return config_parse_endpoint(text, at->host, &at->port);
+}
+
+/* Set the TLS files of the client `trial`: those of the shell, else those of the cluster file. */
+static void copy_tls_files(struct ctl *trial, const struct ctl *ctl)
+{
+	char path[CONFIG_PATH_MAX];
+	struct config *cfg;
+	struct rfs_err none;
+
+	trial->args.tls = ctl->args.tls;
+	trial->tls_files = ctl->tls_files;
+	trial->tls_settled = ctl->tls_settled;
+	if (ctl->tls_settled || config_find(ctl->args.cluster, path, &none) != 0)
+		return;
+	cfg = mem_zalloc(sizeof(*cfg));
+	if (config_load(cfg, path, &none) == 0 &&
+	    config_tls_override(cfg, &ctl->args.tls, &none) == 0) {
+		trial->tls_files = cfg->tls;
+		trial->tls_settled = true;
+	}
+	free(cfg);
+}
+
+/* Ask a node for its status. This uses a second client: if the node does not answer, the shell
+ * continues with its first client. */
+static int request_status(struct ctl *ctl, struct config_node *at, struct wire_status *st,
+                          struct rfs_err *err)
+{
+	struct ctl *trial = ctl_new_second(ctl);
+	char text[CONFIG_HOST_MAX + 16];
+	uint64_t given_ms = ctl->args.timeout_ms;
+	struct survey *s;
+	int rc;
+
+	config_format_endpoint(at->host, at->port, text, sizeof(text));
+	trial->args.endpoints[0] = *at;
+	trial->args.n_endpoints = 1;
+	copy_tls_files(trial, ctl);
+	rc = ctl_open(trial, err);
+	if (rc == 0) {
+		s = ctl_survey_start(trial, given_ms != 0 ? given_ms : CONNECT_MS, 0);
+		while (!s->nodes[0].done && !ctl_interrupted())
+			ctl_turn(trial, CONNECT_MS);
+		if (!s->nodes[0].done)
+			(void)rfs_err_set(&s->nodes[0].err, -EINTR, "%s: interrupted", text);
+		*st = s->nodes[0].status;
+		*err = s->nodes[0].err;
+		at->id = st->node_id;
+		rc = err->code;
+	}
+	/* Keep the TLS settings: after 'connect', raftctl's shell does not use the cluster file. */
+	if (rc == 0 && trial->tls != NULL) {
+		ctl->tls_files = trial->tls_files;
+		ctl->tls_settled = true;
+	}
+	ctl_free_second(ctl, trial);
+	return rc;
+}
+
+static void print_connected(const struct ctl *ctl, const struct config_node *at,
+                            const struct wire_status *st)
+{
+	char text[CONFIG_HOST_MAX + 16];
+
+	config_format_endpoint(at->host, at->port, text, sizeof(text));
+	if (ctl->args.json)
+		ctl_json_print(json_pack("{s:I, s:s, s:s, s:s}", "id", (json_int_t)st->node_id,
+		                         "address", text, "cluster", st->cluster, "role",
+		                         st->role));
+	else
+		(void)printf("connected to node %" PRIu64 " at %s. Its role in cluster %s: %s\n",
+		             st->node_id, text, st->cluster, st->role);
+}
+
+static int connect_run(struct ctl *ctl)
+{
+	struct wire_status *st = mem_zalloc(sizeof(*st));
+	struct config_node at = {0};
+	struct rfs_err err = {0};
+	int rc = parse_node(&ctl->args, &at);
+
+	if (rc != 0) {
+		free(st);
+		return ctl_error(ctl, CTL_USAGE,
+		                 "connect: invalid address. Use HOST PORT, for example: connect "
+		                 "127.0.0.1 7001");
+	}
+	rc = request_status(ctl, &at, st, &err);
+	if (rc == 0 && ctl->shell != NULL)
+		rc = shell_choose(ctl->shell, &at, &err);
+	if (rc == 0)
+		print_connected(ctl, &at, st);
+	free(st);
+	if (rc == RFS_ECONFIG)
+		return ctl_error(ctl, CTL_USAGE, "%s", err.msg);
+	if (rc == RFS_EIDENTITY || rc == RFS_EVERSION)
+		return ctl_error(ctl, CTL_REFUSED, "%s", err.msg);
+	if (rc != 0)
+		return ctl_error(
+		        ctl, CTL_NO_ANSWER,
+		        "%s\nIs a raftd running there? 'raftctl status' shows which nodes of "
+		        "a cluster are up.",
+		        err.msg);
+	return CTL_DONE;
+}
+
+static const char details[] =
+        "  connect 127.0.0.1 7001\n"
+        "  connect db1.example.com:7001\n"
+        "\n"
+        "In the shell, the following commands go to this node. It answers reads itself, and\n"
+        "its answers are as current as the leader's. Changes go to the leader. If the node\n"
+        "does not answer, commands go to the other nodes again, and the shell says so.\n"
+        "\n"
+        "On the command line, only shows which node answers at this address.\n"
+        "\n"
+        "Exit codes: 0 connected; 2 wrong usage; 3 no answer; 4 permission denied.\n";
+
+const struct ctl_command cmd_connect = {
+        .name = "connect",
+        .operands = "HOST PORT",
+        .summary = "choose the node that receives the commands of the shell",
+        .details = details,
+        .operands_min = 1,
+        .operands_max = 2,
+        .offline = true,
+        .run = connect_run,
+};

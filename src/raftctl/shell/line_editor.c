@@ -1,0 +1,312 @@
+/* Read lines from a terminal with libedit. The event loop runs while libedit waits for keys, so
+ * the session stays alive. */
+#include <histedit.h>
+#include <locale.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include <wchar.h>
+#include "../../base/mem.h"
+#include "shell.h"
+
+#define HISTORY_LINES   1000
+#define COMPLETE_MS     700u /* timeout for completing keys */
+#define NAMES_MAX       2000u
+#define NAMES_SHOWN     200u
+#define COLUMNS_DEFAULT 80u
+
+struct edit {
+	struct shell *sh;
+	EditLine *el;
+	History *history;
+	HistEvent event;
+	char *history_path; /* NULL: the history is not saved */
+	char *line;
+};
+
+/* Read a character from the terminal. Returns 1, 0 at the end, below 0 after Ctrl-C or an error. */
+static int get_char(EditLine *el, wchar_t *to)
+{
+	struct edit *e = NULL;
+	mbstate_t state = {0};
+	ssize_t n;
+	char c;
+
+	(void)el_get(el, EL_CLIENTDATA, &e);
+	while ((n = ctl_read(e->sh->ctl, STDIN_FILENO, &c, 1)) == 1) {
+		size_t used = mbrtowc(to, &c, 1, &state);
+
+		if (used == (size_t)-1)
+			state = (mbstate_t){0};
+		else if (used != (size_t)-2) /* -2: the character has more bytes */
+			return 1;
+	}
+	return (int)n;
+}
+
+/* ---- completion ---- */
+
+/* The names that can complete the word before the cursor. */
+struct names {
+	const char *prefix; /* what the user has typed of the name */
+	char **at;
+	size_t n, cap;
+};
+
+/* Add `name` to the possible completions if it begins with the prefix, or else free it. */
+static void add_name(struct names *all, char *name)
+{
+	if (strncmp(name, all->prefix, strlen(all->prefix)) != 0) {
+		free(name);
+		return;
+	}
+	all->at = mem_grow(all->at, &all->cap, all->n + 1, sizeof(*all->at));
+	all->at[all->n++] = name;
+}
+
+static void add_commands(struct names *all)
+{
+	for (size_t i = 0; ctl_commands[i] != NULL; i++)
+		add_name(all, mem_strdup(ctl_commands[i]->name));
+	add_name(all, mem_strdup("help"));
+	add_name(all, mem_strdup("quit"));
+	add_name(all, mem_strdup("exit"));
+}
+
+static void add_options(struct names *all, const struct ctl_option *o)
+{
+	for (; o != NULL && o->name != NULL; o++)
+		if (o->name[1] != '\0')
+			add_name(all, mem_printf("--%s", o->name));
+}
+
+/* Add the subcommands in `usage`, such as "start|stop|restart ID|status", to the possible
+ * completions. Returns false if there are none. */
+static bool add_subcommands(struct names *all, const char *usage)
+{
+	bool any = false;
+
+	while (*usage != '\0') {
+		size_t n;
+
+		usage += strspn(usage, " |");
+		n = strspn(usage, "abcdefghijklmnopqrstuvwxyz-");
+		if (n > 1)
+			add_name(all, mem_strndup(usage, n));
+		any = any || n > 1;
+		usage += strcspn(usage, "|");
+	}
+	return any;
+}
+
+/* Add the completions of the key `word`: for app/co, the names in app/ that begin with co. */
+static void add_keys(struct shell *sh, struct names *all, const char *word)
+{
+	struct ctl *ctl = sh->ctl;
+	uint64_t timeout_ms = ctl->timeout_ms;
+	const char *slash = strrchr(word, '/');
+	struct ctl_dir dir = {0};
+	struct fs_attr attr;
+	struct rfs_err err = {0};
+
+	if (ctl->client == NULL) {
+		ctl->args = sh->base;
+		if (ctl_open(ctl, &err) != 0)
+			return;
+	}
+	ctl->timeout_ms = COMPLETE_MS;
+	all->prefix = slash != NULL ? slash + 1 : word;
+	if (ctl_resolve(ctl, word, slash != NULL ? (size_t)(slash - word) : 0, &attr) == 0 &&
+	    S_ISDIR(attr.mode))
+		(void)ctl_list_dir(ctl, attr.ino, &dir);
+	for (size_t i = 0; i < dir.n && all->n < NAMES_MAX; i++) {
+		const char *name = dir.at[i].name;
+
+		/* Skip names that could send commands to the terminal. */
+		if (text_is_printable(name))
+			add_name(all,
+			         mem_printf("%s%s", name, S_ISDIR(dir.at[i].attr.mode) ? "/" : ""));
+	}
+	ctl_dir_free(&dir);
+	ctl->timeout_ms = timeout_ms;
+}
+
+/* Find the names that can complete the last word of a line. */
+static void find_names(struct shell *sh, struct names *all, const struct words *w)
+{
+	const char *word = w->at[w->n - 1];
+	const struct ctl_command *command = ctl_command_by_name(w->at[0]);
+
+	all->prefix = word;
+	if (w->n == 1 || strcmp(w->at[0], "help") == 0) {
+		add_commands(all);
+	} else if (word[0] == '-') {
+		add_options(all, ctl_common_options);
+		add_options(all, command != NULL ? command->options : NULL);
+	} else if (command == NULL || !add_subcommands(all, command->operands)) {
+		add_keys(sh, all, word);
+	}
+}
+
+static int by_name(const void *a, const void *b)
+{
+	return strcmp(*(char *const *)a, *(char *const *)b);
+}
+
+static void print_names(const struct names *all)
+{
+	size_t width = 0, columns, shown = all->n < NAMES_SHOWN ? all->n : NAMES_SHOWN;
+
+	for (size_t i = 0; i < shown; i++)
+		width = strlen(all->at[i]) > width ? strlen(all->at[i]) : width;
+	columns = width + 2 < COLUMNS_DEFAULT ? COLUMNS_DEFAULT / (width + 2) : 1;
+	for (size_t i = 0; i < shown; i++)
+		(void)printf("%s%-*s", i % columns == 0 ? "\n" : "", (int)width + 2, all->at[i]);
+	if (shown < all->n)
+		(void)printf("\n… and %zu more", all->n - shown);
+	(void)printf("\n");
+	(void)fflush(stdout);
+}
+
+/* Complete the word before the cursor with the beginning that all names have in common. If that
+ * adds nothing to the word, print the names. */
+static unsigned char insert_or_print(EditLine *el, const struct names *all)
+{
+	const char *first = all->at[0], *last = all->at[all->n - 1]; /* in alphabetical order */
+	size_t at = strlen(all->prefix), end = at;
+	struct buf b = {0};
+
+	while (first[end] != '\0' && first[end] == last[end])
+		end++;
+	while (end > at && ((unsigned char)first[end] & 0xc0) == 0x80) /* do not cut a character */
+		end--;
+	if (all->n > 1 && end == at) {
+		print_names(all);
+		return CC_REDISPLAY;
+	}
+	for (; at < end; at++)
+		buf_printf(&b, "%s%c", strchr(" \t\"'\\#", first[at]) != NULL ? "\\" : "",
+		           first[at]);
+	buf_printf(&b, "%s", all->n == 1 && first[end - 1] != '/' ? " " : "");
+	buf_put_u8(&b, '\0');
+	(void)el_insertstr(el, (const char *)b.data);
+	buf_free(&b);
+	return CC_REFRESH;
+}
+
+static unsigned char on_tab(EditLine *el, int ch)
+{
+	const LineInfo *line = el_line(el);
+	struct names all = {0};
+	struct edit *e = NULL;
+	struct words w;
+	char *text;
+	unsigned char result = CC_REFRESH_BEEP;
+
+	(void)ch;
+	(void)el_get(el, EL_CLIENTDATA, &e);
+	/* Append "": if the line ends with a blank, this adds an empty word, to be completed. */
+	text = mem_printf("%.*s\"\"", (int)(line->cursor - line->buffer), line->buffer);
+	if (words_split(&w, text, NULL) == 0) {
+		if (w.n > 0)
+			find_names(e->sh, &all, &w);
+		if (all.n > 0) {
+			qsort(all.at, all.n, sizeof(*all.at), by_name);
+			result = insert_or_print(el, &all);
+		}
+		words_free(&w);
+	}
+	for (size_t i = 0; i < all.n; i++)
+		free(all.at[i]);
+	free(all.at);
+	free(text);
+	return result;
+}
+
+/* ---- creating, reading, freeing ---- */
+
+/* Find the history file: $XDG_STATE_HOME/raftctl_history or ~/.raftctl_history. Returns NULL if
+ * neither $XDG_STATE_HOME nor $HOME is an absolute path. The caller frees the result. */
+static char *find_history(void)
+{
+	const char *state = getenv("XDG_STATE_HOME"), *home = getenv("HOME");
+	bool has_state = state != NULL && state[0] == '/';
+
+	if (!has_state && (home == NULL || home[0] != '/'))
+		return NULL;
+	return mem_printf("%s/%sraftctl_history", has_state ? state : home, has_state ? "" : ".");
+}
+
+static char *get_prompt(EditLine *el)
+{
+	static char text[CONFIG_HOST_MAX + 40];
+	struct edit *e = NULL;
+
+	(void)el_get(el, EL_CLIENTDATA, &e);
+	(void)snprintf(text, sizeof(text), "raftctl%s%s> ", e->sh->chosen.port != 0 ? " " : "",
+	               e->sh->chosen.port != 0 ? e->sh->chosen_text : "");
+	return text;
+}
+
+struct edit *edit_new(struct shell *sh)
+{
+	struct edit *e = mem_zalloc(sizeof(*e));
+
+	(void)setlocale(LC_CTYPE, "");
+	e->sh = sh;
+	e->el = el_init("raftctl", stdin, stdout, stderr);
+	e->history = history_init();
+	e->history_path = find_history();
+	(void)history(e->history, &e->event, H_SETSIZE, HISTORY_LINES);
+	(void)history(e->history, &e->event, H_SETUNIQUE, 1);
+	if (e->history_path != NULL)
+		(void)history(e->history, &e->event, H_LOAD, e->history_path);
+	(void)el_set(e->el, EL_CLIENTDATA, e);
+	(void)el_set(e->el, EL_PROMPT, get_prompt);
+	(void)el_set(e->el, EL_EDITOR, "emacs");
+	(void)el_set(e->el, EL_HIST, history, e->history);
+	(void)el_set(e->el, EL_GETCFN, get_char);
+	/* el_set() would leak memory here */
+	(void)el_wset(e->el, EL_ADDFN, L"raftctl-complete", L"complete a command or a key", on_tab);
+	(void)el_set(e->el, EL_BIND, "^I", "raftctl-complete", NULL);
+	(void)el_set(e->el, EL_BIND, "^R", "em-inc-search-prev", NULL);
+	(void)el_source(e->el, NULL); /* read ~/.editrc */
+	return e;
+}
+
+const char *edit_line(struct edit *e)
+{
+	const char *got;
+	int n = 0;
+
+	free(e->line);
+	e->line = NULL;
+	got = el_gets(e->el, &n);
+	if (ctl_interrupted()) {
+		ctl_forget_interrupt();
+		el_reset(e->el);
+		(void)puts("^C");
+		return "";
+	}
+	if (got == NULL || n <= 0) {
+		(void)putchar('\n');
+		return NULL;
+	}
+	e->line = mem_strndup(got, strcspn(got, "\n"));
+	/* As in other shells, a line that starts with a blank is not added to the history. */
+	if (e->line[0] != '\0' && e->line[0] != ' ')
+		(void)history(e->history, &e->event, H_ENTER, e->line);
+	return e->line;
+}
+
+void edit_free(struct edit *e)
+{
+	if (e->history_path != NULL) /* H_SAVE creates a file that only its owner can read */
+		(void)history(e->history, &e->event, H_SAVE, e->history_path);
+	history_end(e->history);
+	el_end(e->el);
+	free(e->history_path);
+	free(e->line);
+	free(e);
+}
