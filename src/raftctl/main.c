@@ -7,6 +7,7 @@
 #include "../base/inherited.h"
 #include "../base/log.h"
 #include "core/ctl.h"
+#include "core/help.h"
 
 /* Flush standard output. Returns `status`, or an error if the output is incomplete. */
 static int flush_stdout(const struct ctl *ctl, int status)

@@ -9,7 +9,7 @@
 #include "../../src/base/mem.h"
 #include "../../src/model/op.h"
 #include "../../src/config/config.h"
-#include "../../src/raftctl/shell/shell.h"
+#include "../../src/raftctl/core/shell_words.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

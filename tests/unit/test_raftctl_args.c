@@ -5,8 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../src/base/mem.h"
+#include "../../src/client/survey.h"
 #include "../../src/raftctl/core/ctl.h"
-#include "../../src/raftctl/shell/shell.h"
+#include "../../src/raftctl/core/output.h"
+#include "../../src/raftctl/core/shell_words.h"
 
 /* ---- command line ---- */
 

@@ -1,6 +1,8 @@
 /* Send an administrative request, such as adding a member, and print the answer. */
+#include "admin.h"
+
 #include <stdio.h>
-#include "../core/ctl.h"
+#include "../core/output.h"
 
 struct answer {
 	bool done;

@@ -7,7 +7,9 @@
 #include <time.h>
 #include "../../base/mem.h"
 #include "../../tls/issue.h"
-#include "../commands.h"
+#include "../core/output.h"
+#include "../core/survey.h"
+#include "admin.h"
 
 #define DAY_S     86400
 #define WARN_DAYS 30

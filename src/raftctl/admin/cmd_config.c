@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 #include <unistd.h>
-#include "../commands.h"
+#include "../core/output.h"
 #include "foreign_config.h"
 
 static void print_config(const struct ctl *ctl, const struct config *cfg)

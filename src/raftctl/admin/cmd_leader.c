@@ -1,7 +1,8 @@
 /* The command 'raftctl leader': finds the node that leads the cluster, and prints its address. */
 #include <inttypes.h>
 #include "../../base/clock.h"
-#include "../commands.h"
+#include "../core/output.h"
+#include "../core/survey.h"
 
 #define ROUND_MS 500u /* how long to wait for the answers of all nodes before asking them again */
 #define PAUSE_MS 20u

@@ -1,7 +1,9 @@
 /* The command 'raftctl member': lists, adds, promotes and removes nodes of the cluster. */
 #include <inttypes.h>
 #include <string.h>
-#include "../commands.h"
+#include "../core/output.h"
+#include "../core/survey.h"
+#include "admin.h"
 
 #define LIST_GRACE_MS 500u
 

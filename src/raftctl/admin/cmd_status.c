@@ -2,7 +2,8 @@
 #include <inttypes.h>
 #include <string.h>
 #include "../../client/tolerance.h"
-#include "../commands.h"
+#include "../core/output.h"
+#include "../core/survey.h"
 
 #define STATUS_TIMEOUT_MS 2000u
 #define STATUS_GRACE_MS   700u /* how long to wait for other nodes after the first answer */

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/clock.h"
-#include "../commands.h"
-#include "../shell/shell.h"
+#include "../core/survey.h"
+#include "admin.h"
 
 #define SUSPEND_SECONDS_MAX 3600
 #define ROUND_MS            300u
@@ -76,8 +76,8 @@ static int suspend_run(struct ctl *ctl)
 		                 SUSPEND_SECONDS_MAX, period);
 	s = ctl_survey(ctl, ctl->timeout_ms, 500);
 	survey_get_leader(s, &leader);
-	if (id == 0 && ctl->shell != NULL && ctl->shell->chosen.port != 0)
-		id = ctl->shell->chosen.id;
+	if (id == 0 && ctl->chosen.port != 0)
+		id = ctl->chosen.id;
 	id = id != 0 ? id : leader.id;
 	if (id == 0)
 		return ctl_error(ctl, CTL_NO_ANSWER,

@@ -1,10 +1,13 @@
 /* token create|list|revoke: the tokens with which hosts join the cluster */
+#include "cmd_token.h"
+
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include "../../tls/authority.h"
 #include "../../tls/token.h"
-#include "../commands.h"
+#include "../core/output.h"
+#include "admin.h"
 
 #define TTL_S_DEFAULT 86400u
 #define TTL_S_MAX     (365u * 86400u)

@@ -1,5 +1,5 @@
 /* The command 'raftctl transfer': makes another node the leader of the cluster. */
-#include "../commands.h"
+#include "admin.h"
 
 static int transfer_run(struct ctl *ctl)
 {

@@ -1,6 +1,6 @@
 /* Converts the cluster file of another Raft system to a cluster.toml. */
-#ifndef RFS_RAFTCTL_FOREIGN_CONFIG_H
-#define RFS_RAFTCTL_FOREIGN_CONFIG_H
+#ifndef RFS_RAFTCTL_ADMIN_FOREIGN_CONFIG_H
+#define RFS_RAFTCTL_ADMIN_FOREIGN_CONFIG_H
 
 #include <stddef.h>
 #include "../../base/buf.h"

@@ -1,9 +1,11 @@
 /* Parse the command line. getopt cannot be used, because `raftctl set temperature -5` must store
  * "-5". */
+#include "args.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include "../commands.h"
+#include "../../base/text.h"
 
 #define TIMEOUT_S_MAX 86400
 
@@ -235,7 +237,7 @@ int ctl_args_parse(struct ctl_args *a, int argc, char **argv, struct rfs_err *er
 	*a = (struct ctl_args){0};
 	at = find_command(&p);
 	p.implied = at == 0;
-	a->command = p.implied ? &cmd_shell : ctl_command_by_name(argv[at]);
+	a->command = p.implied ? ctl_default_command : ctl_command_by_name(argv[at]);
 	if (a->command == NULL && strcmp(argv[at], "help") != 0)
 		return rfs_err_set(err, -EINVAL, "unknown command %s", argv[at]);
 	rc = parse_arguments(&p, at);
@@ -261,11 +263,4 @@ const char *ctl_args_option(const struct ctl_args *a, const char *name)
 bool ctl_parse_id(const char *text, raft_id *id)
 {
 	return text_to_number(text, id) && *id > 0 && *id <= INT32_MAX;
-}
-
-int ctl_usage_error(const struct ctl *ctl, const char *why, const char *found)
-{
-	return ctl_error(ctl, CTL_USAGE, "%s%s%s\nusage: raftctl %s %s", why,
-	                 found != NULL ? ", not " : "", found != NULL ? found : "",
-	                 ctl->args.command->name, ctl->args.command->operands);
 }

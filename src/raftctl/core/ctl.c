@@ -30,6 +30,32 @@ int ctl_error(const struct ctl *ctl, enum ctl_exit status, const char *fmt, ...)
 	return (int)status;
 }
 
+int ctl_usage_error(const struct ctl *ctl, const char *why, const char *found)
+{
+	return ctl_error(ctl, CTL_USAGE, "%s%s%s\nusage: raftctl %s %s", why,
+	                 found != NULL ? ", not " : "", found != NULL ? found : "",
+	                 ctl->args.command->name, ctl->args.command->operands);
+}
+
+enum ctl_exit ctl_exit_of(int code)
+{
+	switch (code) {
+	case 0: return CTL_DONE;
+	case RFS_ECONFIG: return CTL_USAGE;
+	case RFS_EIDENTITY:
+	case RFS_EVERSION:
+	case -EACCES:
+	case -EPERM: return CTL_REFUSED;
+	case RFS_ENOQUORUM:
+	case RFS_ENOTLEADER:
+	case RFS_EUNKNOWN:
+	case RFS_ESESSION:
+	case RFS_ESHUTDOWN:
+	case RFS_EBUSYLIMIT: return CTL_NO_ANSWER;
+	default: return CTL_NO;
+	}
+}
+
 /* ---- which cluster ---- */
 
 /* Find the single node that a raftfs without a cluster file runs on this machine. The file

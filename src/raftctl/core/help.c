@@ -1,8 +1,10 @@
 /* Print the --help text of raftctl and of each command. */
+#include "help.h"
+
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
-#include "ctl.h"
+#include "args.h"
 
 #define HELP_COLUMN 24 /* column of the descriptions */
 

@@ -1,10 +1,11 @@
 /* Formats the output of raftctl's commands as tables and as JSON. */
+#include "output.h"
+
 #include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/check.h"
 #include "../../base/mem.h"
-#include "ctl.h"
 
 #define TABLE_COLUMNS_MAX 16u
 

@@ -1,10 +1,11 @@
 /* Splits a line that was typed into raftctl's shell into words, and handles quotes and escapes. */
+#include "shell_words.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/mem.h"
-#include "../shell/shell.h"
 
 struct split {
 	const char *at; /* rest of the line */

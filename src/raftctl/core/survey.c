@@ -1,10 +1,11 @@
 /* Ask all nodes for their status, and format the answers. */
-#include "ctl.h"
+#include "survey.h"
 
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include "output.h"
 
 struct survey *ctl_survey_start(struct ctl *ctl, uint64_t timeout_ms, uint64_t grace_ms)
 {

@@ -12,13 +12,14 @@
  *   archive_from_dir.c      a directory
  *   archive_from_tar.c      a tar file
  *   archive_acl.c         converts access control lists to and from those of tar files */
-#ifndef RFS_RAFTCTL_ARCHIVE_H
-#define RFS_RAFTCTL_ARCHIVE_H
+#ifndef RFS_RAFTCTL_DATA_ARCHIVE_H
+#define RFS_RAFTCTL_DATA_ARCHIVE_H
 
 #include <archive.h>
 #include <archive_entry.h>
 #include "../core/ctl.h"
 #include "../../base/progress.h"
+#include "../keys/value.h"
 
 /* One run of `raftctl export` or `raftctl import`. */
 struct copying {
@@ -89,7 +90,7 @@ const char *archive_acl_from_tar(struct archive_entry *e);
 /* Find an extended attribute of `e`; NULL: it has none. Restarts archive_entry_xattr_next(). */
 const void *archive_find_xattr(struct archive_entry *e, const char *name, size_t *len);
 
-/* ---- cmd_export.c: functions for export and import ---- */
+/* ---- archive.c: functions for export and import ---- */
 
 int archive_failed(const struct copying *x); /* print x->archive's error */
 /* Whether the result `rc` of libarchive means that nothing was lost. */
@@ -100,5 +101,6 @@ const char *archive_key(struct copying *x); /* the key of the current file as a 
 void archive_count(struct copying *x, struct archive_entry *e); /* count a copied file */
 /* If an earlier entry was the same file as `e`, make `e` a hard link to it. */
 void archive_link(struct copying *x, struct archive_entry *e);
+void archive_forget_names(struct copying *x); /* free what archive_link() has stored */
 
 #endif

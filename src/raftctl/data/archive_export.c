@@ -5,7 +5,11 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "../keys/call.h"
+#include "../keys/failure.h"
+#include "../keys/list_dir.h"
 #include "../keys/tree_walk.h"
+#include "../keys/value.h"
 #include "../keys/xattrs.h"
 
 #define COPY_BYTES     65536u

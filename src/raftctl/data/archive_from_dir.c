@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <sys/xattr.h>
 #include <unistd.h>
+#include "../keys/list_dir.h"
 #include "../keys/tree_walk.h"
 
 struct dir_source {

@@ -12,6 +12,10 @@
 #include "../../model/acl.h"
 #include "../../base/clock.h"
 #include "../../base/mem.h"
+#include "../keys/condition.h"
+#include "../keys/failure.h"
+#include "../keys/list_dir.h"
+#include "../keys/value.h"
 #include "../keys/xattrs.h"
 
 #define TEMPORARY_BYTES 32u /* enough for the name of a temporary file */

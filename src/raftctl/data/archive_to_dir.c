@@ -13,6 +13,7 @@
 #include <unistd.h>
 #include "../../model/acl.h"
 #include "../../base/mem.h"
+#include "../keys/value.h"
 
 static const char *name_of(struct archive_entry *e)
 {

@@ -3,6 +3,7 @@
 
 #include <string.h>
 #include <sys/stat.h>
+#include "../keys/value.h"
 
 static int add_compression(struct copying *x)
 {

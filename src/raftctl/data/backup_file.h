@@ -1,6 +1,6 @@
 /* Read backup files. A backup file is a sequence of snapshot chunks (docs/internals/snapshot-format.md). */
-#ifndef RFS_RAFTCTL_BACKUP_FILE_H
-#define RFS_RAFTCTL_BACKUP_FILE_H
+#ifndef RFS_RAFTCTL_DATA_BACKUP_FILE_H
+#define RFS_RAFTCTL_DATA_BACKUP_FILE_H
 
 #include <stdio.h>
 #include "../../base/buf.h"

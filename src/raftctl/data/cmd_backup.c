@@ -5,8 +5,10 @@
 #include <string.h>
 #include <unistd.h>
 #include "../../base/fsdir.h"
+#include "../core/output.h"
+#include "../keys/call.h"
+#include "../keys/failure.h"
 #include "backup_file.h"
-#include "../commands.h"
 #include "../../base/progress.h"
 
 struct making {

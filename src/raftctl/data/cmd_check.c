@@ -12,8 +12,8 @@
 #include "../../wal/file.h"
 #include "../../wal/wal.h"
 #include "../../wire/codec.h"
+#include "../core/output.h"
 #include "backup_file.h"
-#include "../commands.h"
 #include "../../base/progress.h"
 
 #define READ_ENTRIES  256u

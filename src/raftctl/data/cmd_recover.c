@@ -10,7 +10,7 @@
 #include "../../config/founder_ids.h"
 #include "../../legacy/legacy.h"
 #include "../../wire/codec.h"
-#include "../commands.h"
+#include "../core/output.h"
 #include "new_epoch.h"
 
 #define YES "yes-i-may-lose-data"
@@ -32,8 +32,8 @@ struct survivor {
 	struct store *store;
 	struct raft_conf conf; /* the newest membership in the log or in the state */
 	raft_index conf_index;
-	struct raft_conf next; /* the membership after the recovery */
-	raft_index applied;    /* before the recovery */
+	struct raft_conf next;   /* the membership after the recovery */
+	raft_index applied;      /* before the recovery */
 	uint64_t last_change_ns; /* time of the newest change in the log; 0: unknown */
 };
 
@@ -205,10 +205,11 @@ static int choose_voters(const struct ctl *ctl, const struct survivor *s, struct
 		const struct raft_member *m = raft_conf_member(&s->conf, next->voters[i]);
 
 		if (m == NULL || m->address[0] == '\0')
-			return rfs_err_set(err, RFS_ECONFIG,
-			                   "the address of node %" PRIu64 " is unknown. It must be a "
-			                   "member of the cluster, and be named in the cluster file",
-			                   next->voters[i]);
+			return rfs_err_set(
+			        err, RFS_ECONFIG,
+			        "the address of node %" PRIu64 " is unknown. It must be a "
+			        "member of the cluster, and be named in the cluster file",
+			        next->voters[i]);
 		if (raft_conf_set_member(next, m->id, m->address, false))
 			(void)raft_conf_set_incarnation(next, m->id, m->incarnation);
 	}
@@ -330,9 +331,8 @@ static void print_result_json(const struct survivor *s, const struct raft_conf *
 	                      (json_int_t)s->log.identity.node_id, "cluster",
 	                      s->log.identity.cluster, "last", (json_int_t)s->log.last.index,
 	                      "term", (json_int_t)s->log.last.term, "applied",
-	                      (json_int_t)s->applied, "voters_before",
-	                      json_ids(&s->conf, NULL), "voters", json_ids(next, NULL), "given_up",
-	                      json_ids(&s->conf, next));
+	                      (json_int_t)s->applied, "voters_before", json_ids(&s->conf, NULL),
+	                      "voters", json_ids(next, NULL), "given_up", json_ids(&s->conf, next));
 
 	ctl_json_set_bytes(o, "data_dir", s->dir, strlen(s->dir));
 	ctl_json_print(o);

@@ -12,8 +12,8 @@
 #include "../../base/clock.h"
 #include "../../base/fsdir.h"
 #include "../../store/snapshot.h"
+#include "../core/output.h"
 #include "backup_file.h"
-#include "../commands.h"
 #include "new_epoch.h"
 
 #define SEGMENT_BYTES (16u << 20)

@@ -1,7 +1,6 @@
 /* The command 'raftctl doctor': runs all checks of this host (doctor.h). */
 #include <stdlib.h>
 #include "../../base/mem.h"
-#include "../commands.h"
 #include "doctor.h"
 
 #define DOCTOR_TIMEOUT_MS 5000u

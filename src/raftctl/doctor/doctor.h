@@ -1,15 +1,17 @@
 /* The checks of `raftctl doctor`. Each check adds findings to a report. No check repairs anything,
  * and no check needs another one to have succeeded. */
-#ifndef RFS_RAFTCTL_DOCTOR_H
-#define RFS_RAFTCTL_DOCTOR_H
+#ifndef RFS_RAFTCTL_DOCTOR_DOCTOR_H
+#define RFS_RAFTCTL_DOCTOR_DOCTOR_H
 
-#include "../local/cluster.h"
+#include "../core/survey.h"
 #include "../host/host.h"
+
+#define DOCTOR_PATH_MAX (CONFIG_PATH_MAX + 64)
 
 /* A node that belongs to this host. */
 struct doctor_node {
 	raft_id id;
-	char data_dir[CLUSTER_PATH_MAX];
+	char data_dir[DOCTOR_PATH_MAX];
 	uid_t user; /* the user that runs the node */
 };
 
@@ -51,7 +53,7 @@ void doctor_finish_report(const struct doctor *d);
 
 /* A path, quoted for a shell if necessary. Use doctor_quote(path).text as an argument of a call. */
 struct doctor_word {
-	char text[CLUSTER_PATH_MAX];
+	char text[DOCTOR_PATH_MAX];
 };
 struct doctor_word doctor_quote(const char *path);
 

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "../../base/fsdir.h"
+#include "../../base/local_host.h"
 #include "doctor.h"
 
 /* Load the record that `raftctl init` and `raftctl join` write beside the cluster file. */
@@ -37,7 +38,7 @@ static void check_record(struct doctor *d, const char *dir)
 /* Whether a raftfs without a cluster file runs a node of its own. */
 static bool has_embedded_node(void)
 {
-	char dir[CONFIG_PATH_MAX], path[CLUSTER_PATH_MAX];
+	char dir[CONFIG_PATH_MAX], path[DOCTOR_PATH_MAX];
 
 	if (config_embedded_dir(dir, NULL) != 0)
 		return false;
@@ -117,7 +118,6 @@ static bool is_outdated(const struct doctor *d, const struct config_node *node)
 void doctor_find_own_nodes(struct doctor *d)
 {
 	raft_id own_id = d->has_record ? d->host.id : d->cfg.own_id;
-	char why[CLUSTER_WHY_BYTES];
 
 	if (d->has_record || d->cfg.tls.managed[0] != '\0') {
 		if (own_id != 0)
@@ -125,7 +125,7 @@ void doctor_find_own_nodes(struct doctor *d)
 		return;
 	}
 	for (size_t i = 0; i < d->cfg.n_nodes; i++)
-		if (!is_outdated(d, &d->cfg.nodes[i]) && cluster_is_here(&d->cfg.nodes[i], why))
+		if (!is_outdated(d, &d->cfg.nodes[i]) && local_host_is(d->cfg.nodes[i].host, NULL))
 			add_own_node(d, d->cfg.nodes[i].id);
 }
 

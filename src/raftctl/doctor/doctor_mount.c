@@ -19,7 +19,7 @@
 
 static int probe_mount_status(const char *mount, void *status)
 {
-	char path[CLUSTER_PATH_MAX];
+	char path[DOCTOR_PATH_MAX];
 	int fd;
 
 	memset(status, 0, STATUS_BYTES);
@@ -104,7 +104,7 @@ static void advise_new_mount(struct doctor *d, const char *mount, bool unmount_f
 {
 	const struct doctor_word quoted = doctor_quote(mount);
 	bool has_file = d->cfg.path[0] != '\0';
-	char unit[HOST_UNIT_BYTES], unmount[CLUSTER_PATH_MAX + 32] = "";
+	char unit[HOST_UNIT_BYTES], unmount[DOCTOR_PATH_MAX + 32] = "";
 
 	if (unmount_first)
 		(void)snprintf(unmount, sizeof(unmount), "umount -cfl %s && ", quoted.text);

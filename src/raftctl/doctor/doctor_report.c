@@ -2,9 +2,10 @@
  * check may have to wait. */
 #include <stdarg.h>
 #include <string.h>
+#include "../core/output.h"
 #include "doctor.h"
 
-#define TEXT_BYTES (2 * CLUSTER_PATH_MAX)
+#define TEXT_BYTES (2 * DOCTOR_PATH_MAX)
 
 static const char *const result_names[] = {[DOCTOR_OK] = "ok",
                                            [DOCTOR_SKIPPED] = "skipped",

@@ -5,7 +5,6 @@
 #include "../../base/clock.h"
 #include "../../base/fsdir.h"
 #include "../../tls/host_files.h"
-#include "../commands.h"
 #include "host.h"
 
 static int create_authority(struct host *h, void *ctx, struct rfs_err *err)

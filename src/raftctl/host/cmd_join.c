@@ -3,7 +3,6 @@
 #include <string.h>
 #include "../../base/log.h"
 #include "../../client/enroll.h"
-#include "../commands.h"
 #include "host.h"
 
 #define TOKEN_LINE_BYTES 512

@@ -6,7 +6,6 @@
 #include <unistd.h>
 #include "../../base/log.h"
 #include "../../client/enroll.h"
-#include "../commands.h"
 #include "host.h"
 
 /* Error: RFS_EIDENTITY if the cluster has removed this host earlier, or refuses it. */

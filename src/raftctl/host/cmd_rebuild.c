@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <inttypes.h>
 #include "../../base/fsdir.h"
-#include "../commands.h"
 #include "host.h"
 
 static int check_other_nodes(const struct host *h, struct rfs_err *err)

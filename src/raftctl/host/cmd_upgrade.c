@@ -1,5 +1,4 @@
 /* The command 'raftctl upgrade': restarts the node and the mount with the installed programs. */
-#include "../commands.h"
 #include "host.h"
 
 static int restart_program(const struct host *h, enum host_program program, struct rfs_err *err)

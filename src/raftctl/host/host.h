@@ -4,8 +4,8 @@
  * Each command is a series of steps, and each step can be repeated. So a command that was killed
  * continues when it is typed again. All functions block. Those with `err` return 0 or a negative
  * code: RFS_ECONFIG for wrong options, and -EINTR after Ctrl-C. */
-#ifndef RFS_RAFTCTL_HOST_H
-#define RFS_RAFTCTL_HOST_H
+#ifndef RFS_RAFTCTL_HOST_HOST_H
+#define RFS_RAFTCTL_HOST_HOST_H
 
 #include <limits.h>
 #include "../core/ctl.h"

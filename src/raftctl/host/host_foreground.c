@@ -10,7 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 #include "../../base/clock.h"
-#include "../local/cluster.h"
+#include "../process/process.h"
 #include "host.h"
 
 #define TICK_MS          100
@@ -65,7 +65,7 @@ static _Noreturn void execute_child(char *const argv[], pid_t parent)
 
 static int start_child(const struct host *h, enum host_program program, struct rfs_err *err)
 {
-	char path[CLUSTER_PATH_MAX], file[PATH_MAX], id[32], options[HOST_OPTIONS_BYTES];
+	char path[PROCESS_PATH_MAX], file[PATH_MAX], id[32], options[HOST_OPTIONS_BYTES];
 	char *node_argv[] = {path, "--cluster", file, "--id", id, NULL};
 	char *mount_argv[] = {path, (char *)h->mount, "-f", "--cluster", file, "-o", options, NULL};
 	struct child *c = &children[program];
@@ -74,7 +74,7 @@ static int start_child(const struct host *h, enum host_program program, struct r
 	c->is_wanted = true;
 	if (c->pid != 0)
 		return 0;
-	cluster_find_program(c->program, path);
+	process_find_program(c->program, path);
 	(void)host_config_path(h, HOST_CLUSTER_FILE, file);
 	(void)snprintf(id, sizeof(id), "%" PRIu64, h->id);
 	host_mount_options(h, options);
@@ -117,7 +117,7 @@ static int stop_child(const struct host *h, enum host_program program, struct rf
 	if (c->pid != 0) {
 		(void)kill(c->pid, SIGTERM);
 		(void)kill(c->pid, SIGCONT);
-		cluster_wait_end(c->pid, CLUSTER_STOP_MS);
+		process_wait_end(c->pid, PROCESS_STOP_MS);
 		(void)waitpid(c->pid, NULL, 0); /* a container may forbid pidfd_open(2) */
 		c->pid = 0;
 	}

@@ -1,6 +1,6 @@
 /* The files and systemd units of a host that `raftctl init` or `raftctl join` has set up. */
-#ifndef RFS_RAFTCTL_HOST_LAYOUT_H
-#define RFS_RAFTCTL_HOST_LAYOUT_H
+#ifndef RFS_RAFTCTL_HOST_HOST_LAYOUT_H
+#define RFS_RAFTCTL_HOST_HOST_LAYOUT_H
 
 #define HOST_DEFAULT_DATA_DIR "/var/lib/raftfs"
 #define HOST_DEFAULT_MOUNT    "/mnt/raft"

@@ -9,7 +9,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 #include "../../base/fsdir.h"
-#include "../local/cluster.h"
+#include "../process/process.h"
 #include "host.h"
 
 #define OUTPUT_BYTES 300
@@ -28,7 +28,7 @@ static int read_systemctl(const char *verb, const char *unit, const char *option
 	output[0] = '\0';
 	if (fd < 0)
 		return host_errno(err, "run", "systemctl");
-	rc = cluster_spawn(argv, fd, &pid, err);
+	rc = process_spawn(argv, fd, &pid, err);
 	while (rc == 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR)
 		continue;
 	n = pread(fd, output, OUTPUT_BYTES - 1, 0);

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "../../tls/host_files.h"
+#include "../admin/cmd_token.h"
 #include "host.h"
 
 struct attempt {

@@ -3,6 +3,7 @@
 #include <sys/xattr.h>
 #include "../../base/clock.h"
 #include "../../base/log.h"
+#include "../core/survey.h"
 #include "host.h"
 
 #define POLL_MS           50u

@@ -1,8 +1,8 @@
-/* Send operations to the cluster, wait for their results, and explain errors. */
+/* Send operations to the cluster, wait for their results, and check keys. */
+#include "call.h"
+
 #include <errno.h>
 #include <string.h>
-#include <sys/stat.h>
-#include "../core/ctl.h"
 
 #define TURN_MS 1000u
 
@@ -54,114 +54,7 @@ void ctl_call_end(struct ctl_call *call)
 	*call = (struct ctl_call){0};
 }
 
-/* ---- errors ---- */
-
-enum ctl_exit ctl_exit_of(int code)
-{
-	switch (code) {
-	case 0: return CTL_DONE;
-	case RFS_ECONFIG: return CTL_USAGE;
-	case RFS_EIDENTITY:
-	case RFS_EVERSION:
-	case -EACCES:
-	case -EPERM: return CTL_REFUSED;
-	case RFS_ENOQUORUM:
-	case RFS_ENOTLEADER:
-	case RFS_EUNKNOWN:
-	case RFS_ESESSION:
-	case RFS_ESHUTDOWN:
-	case RFS_EBUSYLIMIT: return CTL_NO_ANSWER;
-	default: return CTL_NO;
-	}
-}
-
-static int failed_in_time(struct ctl *ctl, const char *key, int code, bool change)
-{
-	struct client_info info;
-	const char *outcome = "";
-
-	client_get_info(ctl->client, &info);
-	if (change)
-		outcome = code == RFS_ENOQUORUM ? "; nothing was changed"
-		                                : "; the change may or may not have happened: "
-		                                  "check with 'raftctl get' once the nodes answer";
-	return ctl_error(ctl, CTL_NO_ANSWER,
-	                 "%s: no answer from a majority of the nodes within %g s%s%s%s%s\n"
-	                 "'raftctl status' shows which nodes are up.",
-	                 key, (double)ctl->timeout_ms / 1000, outcome,
-	                 info.last_error[0] != '\0' ? " (" : "", info.last_error,
-	                 info.last_error[0] != '\0' ? ")" : "");
-}
-
-/* Print which part of the path `key` is a file instead of a directory. */
-static int explain_not_directory(struct ctl *ctl, const char *key, bool change)
-{
-	for (const char *end = key; *end != '\0'; end++) {
-		size_t n = (size_t)(end - key);
-		struct fs_attr attr;
-
-		if (*end == '/' && n > 0 && ctl_resolve(ctl, key, n, &attr) == 0 &&
-		    !S_ISDIR(attr.mode))
-			return ctl_error(ctl, CTL_NO, "cannot %s \"%s\": \"%.*s\" is a file",
-			                 change ? "create" : "find", key, (int)n, key);
-	}
-	return ctl_error(ctl, CTL_NO, "%s: not a directory", key);
-}
-
-/* Error messages for operations on a key. The key is appended to a text that ends with a blank. */
-static const struct {
-	int code;
-	const char *text;
-} reasons[] = {
-        {-ENOENT, "no such key"},
-        {-EISDIR, "this is a directory, not a file. To list it: raftctl ls "},
-        {-ENOTEMPTY, "the directory is not empty. To delete it with everything in it: raftctl "
-                     "delete --recursive "},
-        {-ELOOP, "the path contains a symbolic link, and raftctl does not follow links"},
-        {-EINVAL, "this is a fifo, a socket or a device, which has no value"},
-        {-EAGAIN, "the value kept changing while it was read. Try again, or raise --timeout"},
-        {-EFBIG, "the value is too large"},
-        {-EOPNOTSUPP, "the leader runs an older version, which does not support this command. "
-                      "'raftctl status --json' shows the versions"},
-        {-ENOSPC, "no space left: the disks of the nodes are full ('raftctl status'), or the "
-                  "cluster's quota is used up ('raftctl quota list')"},
-        {-EDQUOT, "the quota of a parent directory is used up. 'raftctl quota list' shows the "
-                  "quotas"},
-};
-
-int ctl_failed(struct ctl *ctl, const char *key, int code, bool change)
-{
-	enum ctl_exit status = ctl_exit_of(code);
-	const char *text = rfs_strerror(code);
-	struct client_info info;
-
-	key = key[0] != '\0' ? key : "/";
-	if (code == -EINTR)
-		return ctl_error(ctl, CTL_NO_ANSWER, "%s: interrupted%s", key,
-		                 change ? "; the change may or may not have happened" : "");
-	if (status == CTL_NO_ANSWER)
-		return failed_in_time(ctl, key, code, change);
-	if (code == -ENOTDIR)
-		return explain_not_directory(ctl, key, change);
-	if (code == -EACCES && ctl->tls != NULL)
-		return ctl_error(ctl, status,
-		                 "%s: permission denied: this needs %s certificate (--cert FILE "
-		                 "--key FILE), and yours is a %s certificate",
-		                 key,
-		                 tls_context_name(ctl->tls)->role == CERT_READER
-		                         ? "a client or admin"
-		                         : "an admin",
-		                 cert_role_name(tls_context_name(ctl->tls)->role));
-	if (code == RFS_EIDENTITY || code == RFS_EVERSION) {
-		client_get_info(ctl->client, &info);
-		text = info.last_error;
-	}
-	for (size_t i = 0; i < sizeof(reasons) / sizeof(reasons[0]); i++)
-		if (reasons[i].code == code)
-			text = reasons[i].text;
-	return ctl_error(ctl, code == -EAGAIN ? CTL_NO_ANSWER : status, "%s: %s%s", key, text,
-	                 text[strlen(text) - 1] == ' ' ? key : "");
-}
+/* ---- keys ---- */
 
 int ctl_check_key(const struct ctl *ctl, const char *text)
 {

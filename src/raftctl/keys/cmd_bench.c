@@ -7,7 +7,10 @@
 #include "../../base/clock.h"
 #include "../../base/log.h"
 #include "../../base/mem.h"
-#include "../commands.h"
+#include "../core/output.h"
+#include "condition.h"
+#include "failure.h"
+#include "list_dir.h"
 
 #define CONCURRENCY_MAX 4096u
 #define CONNECTIONS_MAX 256u

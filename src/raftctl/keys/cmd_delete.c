@@ -1,6 +1,7 @@
 /* The command 'raftctl delete': removes a key, or a directory with everything in it. */
 #include <errno.h>
-#include "../commands.h"
+#include "call.h"
+#include "condition.h"
 
 static int delete_run(struct ctl *ctl)
 {

@@ -5,7 +5,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "../../base/fsdir.h"
-#include "../commands.h"
+#include "../core/output.h"
+#include "call.h"
+#include "failure.h"
+#include "value.h"
 
 static bool ends_with_newline(const struct ctl_value *v)
 {
@@ -104,7 +107,7 @@ static int print_line(struct ctl *ctl, const char *key, struct ctl_value *v, str
 
 static int get_run(struct ctl *ctl)
 {
-	bool is_getval = ctl->args.command == &cmd_getval;
+	bool is_getval = strcmp(ctl->args.command->name, "getval") == 0;
 	const char *key = ctl->args.operands[0];
 	struct rfs_err err = {0};
 	struct ctl_value v;

@@ -3,8 +3,12 @@
 #include <string.h>
 #include <unistd.h>
 #include "../../base/clock.h"
-#include "../commands.h"
+#include "call.h"
+#include "condition.h"
+#include "failure.h"
+#include "list_dir.h"
 #include "program.h"
+#include "value.h"
 
 #define SESSION_TIMEOUT_S_MAX 3600u
 #define RETRY_MS              1000u

@@ -5,7 +5,10 @@
 #include <string.h>
 #include <sys/stat.h>
 #include "../../base/mem.h"
-#include "../commands.h"
+#include "../core/output.h"
+#include "call.h"
+#include "failure.h"
+#include "list_dir.h"
 
 #define PAGE_BYTES 262144u
 

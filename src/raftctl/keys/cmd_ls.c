@@ -3,7 +3,9 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
-#include "../commands.h"
+#include "../core/output.h"
+#include "failure.h"
+#include "list_dir.h"
 
 /* The types of files. The index is the file type in the mode (S_IFMT), shifted by 12 bits. */
 static const struct {

@@ -4,7 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/mem.h"
-#include "../commands.h"
+#include "../core/output.h"
+#include "call.h"
+#include "condition.h"
+#include "failure.h"
 
 static bool is_root(const char *key)
 {

@@ -4,8 +4,9 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include "../commands.h"
-#include "../shell/shell.h"
+#include "call.h"
+#include "condition.h"
+#include "value.h"
 
 static int store_file(struct ctl *ctl, const char *key, const char *file,
                       const struct ctl_condition *only_if, struct fs_result *result,
@@ -24,12 +25,6 @@ static int store_file(struct ctl *ctl, const char *key, const char *file,
 	return rc;
 }
 
-/* Whether standard input contains the commands of the shell, and so cannot be a value. */
-static bool stdin_is_taken(const struct ctl *ctl)
-{
-	return ctl->shell != NULL && !ctl->shell->person;
-}
-
 /* Check that exactly one of VALUE and --file is given. VALUE "-" is standard input. */
 static int check_source(const struct ctl *ctl, const char *key, const char *value, const char *file)
 {
@@ -40,7 +35,7 @@ static int check_source(const struct ctl *ctl, const char *key, const char *valu
 	if (value != NULL && file != NULL)
 		return ctl_error(ctl, CTL_USAGE,
 		                 "set: VALUE and --file FILE cannot be used together");
-	if (value != NULL && strcmp(value, "-") == 0 && stdin_is_taken(ctl))
+	if (value != NULL && strcmp(value, "-") == 0 && ctl->reads_script)
 		return ctl_error(ctl, CTL_USAGE,
 		                 "set %s -: standard input is already used for the commands. Use "
 		                 "--file FILE",

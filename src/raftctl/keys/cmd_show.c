@@ -5,8 +5,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "../../base/mem.h"
-#include "../commands.h"
+#include "../core/output.h"
+#include "call.h"
+#include "failure.h"
+#include "list_dir.h"
 #include "tree_walk.h"
+#include "value.h"
 
 #define VALUES_WINDOW 32u /* values requested at a time */
 

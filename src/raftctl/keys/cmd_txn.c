@@ -8,8 +8,10 @@
 #include "../../base/text.h"
 #include "../../base/mem.h"
 #include "../../model/txn.h"
-#include "../commands.h"
-#include "../shell/shell.h"
+#include "../core/output.h"
+#include "../core/shell_words.h"
+#include "call.h"
+#include "failure.h"
 
 #define TEXT_BYTES_MAX (8u << 20)
 
@@ -151,7 +153,7 @@ static int read_text(struct transaction *t, struct buf *text)
 	struct rfs_err err = {0};
 
 	t->file = from_stdin ? "standard input" : file;
-	if (from_stdin && ctl->shell != NULL && !ctl->shell->person)
+	if (from_stdin && ctl->reads_script)
 		return ctl_error(
 		        ctl, CTL_USAGE,
 		        "txn: standard input is already used for the commands. Use txn FILE");

@@ -6,7 +6,7 @@
 #include "../../base/log.h"
 #include "../../base/text.h"
 #include "../../base/clock.h"
-#include "../commands.h"
+#include "../core/output.h"
 #include "program.h"
 #include "watch_exec.h"
 #include "watch_state.h"

@@ -1,8 +1,12 @@
 /* Change a key, if the condition --if-version N or --create allows it. */
+#include "condition.h"
+
 #include <inttypes.h>
 #include <string.h>
 #include "../../base/text.h"
-#include "../core/ctl.h"
+#include "../core/output.h"
+#include "call.h"
+#include "failure.h"
 
 int ctl_condition_take(struct ctl *ctl, const char *key, struct ctl_condition *c)
 {

@@ -1,10 +1,12 @@
 /* Resolve a path and list a directory. */
+#include "list_dir.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/mem.h"
-#include "../core/ctl.h"
+#include "call.h"
 
 #define PAGE_BYTES 262144u
 

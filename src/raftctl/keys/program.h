@@ -1,7 +1,7 @@
 /* Runs a program of the user, for 'raftctl hold' and 'raftctl watch --exec'. One program runs at a
  * time. If raftctl is killed, the program receives SIGTERM. */
-#ifndef RFS_RAFTCTL_PROGRAM_H
-#define RFS_RAFTCTL_PROGRAM_H
+#ifndef RFS_RAFTCTL_KEYS_PROGRAM_H
+#define RFS_RAFTCTL_KEYS_PROGRAM_H
 
 #include "../core/ctl.h"
 

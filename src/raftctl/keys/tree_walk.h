@@ -1,9 +1,10 @@
 /* Visits the files of a directory tree, depth first. It uses neither recursion nor paths, because
  * a tree can be deeper than a stack and than the longest path allow. */
-#ifndef RFS_RAFTCTL_TREE_WALK_H
-#define RFS_RAFTCTL_TREE_WALK_H
+#ifndef RFS_RAFTCTL_KEYS_TREE_WALK_H
+#define RFS_RAFTCTL_KEYS_TREE_WALK_H
 
 #include "../core/ctl.h"
+#include "list_dir.h"
 
 /* A directory whose files are being visited. */
 struct tree_level {

@@ -1,6 +1,8 @@
 /* Read and write values of any size. One operation carries at most 1 MiB. Larger values are read
  * in pieces that must have the same version. They are written to a temporary key, which is then
  * renamed, so that readers never see an incomplete value. Holes in files are kept. */
+#include "value.h"
+
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -9,7 +11,9 @@
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/mem.h"
-#include "../core/ctl.h"
+#include "call.h"
+#include "condition.h"
+#include "list_dir.h"
 #include "xattrs.h"
 
 #define SPARSE_BYTES_MIN 65536 /* smaller files are stored without looking for holes */

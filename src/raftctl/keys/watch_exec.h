@@ -1,6 +1,6 @@
 /* 'raftctl watch --exec': collects changed keys, and runs a command once for a burst of changes. */
-#ifndef RFS_RAFTCTL_WATCH_EXEC_H
-#define RFS_RAFTCTL_WATCH_EXEC_H
+#ifndef RFS_RAFTCTL_KEYS_WATCH_EXEC_H
+#define RFS_RAFTCTL_KEYS_WATCH_EXEC_H
 
 #include "../core/ctl.h"
 

@@ -6,6 +6,9 @@
 #include <sys/stat.h>
 #include "../../base/clock.h"
 #include "../../base/fsdir.h"
+#include "../core/survey.h"
+#include "call.h"
+#include "failure.h"
 
 #define GRACE_MS 500u /* how long to wait for the other nodes when one has answered */
 

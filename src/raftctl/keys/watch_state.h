@@ -5,9 +5,10 @@
  * `nodes` contains the incarnation and the id of each node. The position is valid only
  * if one of these nodes still answers. The cluster's name would not prove that: a cluster that was
  * restored or created again has the same name, but other changes at the same log indexes. */
-#ifndef RFS_RAFTCTL_WATCH_STATE_H
-#define RFS_RAFTCTL_WATCH_STATE_H
+#ifndef RFS_RAFTCTL_KEYS_WATCH_STATE_H
+#define RFS_RAFTCTL_KEYS_WATCH_STATE_H
 
+#include <jansson.h>
 #include "../core/ctl.h"
 
 /* The position of a change: its log index, and its number within that entry. */

@@ -5,6 +5,8 @@
 #include <inttypes.h>
 #include <string.h>
 #include "../../model/acl.h"
+#include "call.h"
+#include "condition.h"
 
 static int visit_xattr(struct ctl *ctl, uint64_t ino, const char *name, xattrs_each_fn *each,
                        void *ctx)

@@ -1,6 +1,6 @@
 /* Read and write the extended attributes of files in the cluster. Errors: those of ctl_wait(). */
-#ifndef RFS_RAFTCTL_XATTRS_H
-#define RFS_RAFTCTL_XATTRS_H
+#ifndef RFS_RAFTCTL_KEYS_XATTRS_H
+#define RFS_RAFTCTL_KEYS_XATTRS_H
 
 #include "../core/ctl.h"
 

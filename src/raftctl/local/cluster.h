@@ -4,15 +4,14 @@
  * supervisor.pid and supervisor.log for the supervisor, a raftctl that restarts crashed nodes. A
  * pid file may be out of date. So a process only counts if it is the right program, and a node only
  * if it was started for this cluster file, too. */
-#ifndef RFS_RAFTCTL_CLUSTER_H
-#define RFS_RAFTCTL_CLUSTER_H
+#ifndef RFS_RAFTCTL_LOCAL_CLUSTER_H
+#define RFS_RAFTCTL_LOCAL_CLUSTER_H
 
 #include <signal.h>
 #include <sys/types.h>
 #include "../core/ctl.h"
 
 #define CLUSTER_PATH_MAX (CONFIG_PATH_MAX + 64)
-#define CLUSTER_STOP_MS  10000u /* time between SIGTERM and SIGKILL */
 
 struct cluster {
 	struct ctl *ctl; /* used to print messages */
@@ -48,12 +47,10 @@ pid_t cluster_node_pid(const struct cluster *c, raft_id id);
  * *elsewhere if the node uses another data directory than the one in the cluster file. */
 pid_t cluster_find_node(const struct cluster *c, raft_id id, bool *elsewhere);
 pid_t cluster_supervisor_pid(const struct cluster *c);
+/* Take the lock of `raftctl cluster start` and `stop`; may block. Close *lock to release it. */
+int cluster_take_turn(const struct cluster *c, int *lock, struct rfs_err *err);
 int cluster_write_pid(const char *path, pid_t pid, struct rfs_err *err);
 
-/* Find another program of raftfs: first in the directory of this raftctl, then in $PATH. */
-void cluster_find_program(const char *name, char path[CLUSTER_PATH_MAX]);
-/* Start a program that Ctrl-C does not end. Its messages go to the file descriptor `output`. */
-int cluster_spawn(char *const argv[], int output, pid_t *pid, struct rfs_err *err);
 /* Start a node, and write its pid file. Its messages go to `output`, or if -1, to its log file. */
 int cluster_spawn_node(const struct cluster *c, raft_id id, int output, pid_t *pid,
                        struct rfs_err *err);
@@ -62,8 +59,6 @@ int cluster_open_log(const struct cluster *c, const char *name, raft_id id, stru
 
 /* Send SIGTERM to a process. If that fails, print an error about `what`; returns CTL_REFUSED. */
 int cluster_terminate(const struct cluster *c, pid_t pid, const char *what);
-/* Wait until the process has ended. Kill it after `ms` milliseconds. */
-void cluster_wait_end(pid_t pid, uint64_t ms);
 /* Stop the supervisor and nodes of this machine. *n: how many nodes ran. Returns an exit code. */
 int cluster_stop_all(const struct cluster *c, size_t *n);
 /* Start a node, after stopping it if it runs. Sets *pid. Prints errors; returns an exit code. */
@@ -72,8 +67,6 @@ int cluster_restart_node(const struct cluster *c, const struct config_node *node
 /* ---- cluster_start.c ---- */
 
 int cluster_start(const struct cluster *c);
-/* Take the lock of `raftctl cluster start` and `stop`; may block. Close *lock to release it. */
-int cluster_take_turn(const struct cluster *c, int *lock, struct rfs_err *err);
 
 /* ---- local_host.c ---- */
 

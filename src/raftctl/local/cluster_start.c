@@ -1,14 +1,14 @@
 /* cluster start: choose the nodes to start, start them, and wait until they are up. */
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include "../../base/clock.h"
-#include "../../base/fsdir.h"
+#include "../core/output.h"
+#include "../core/survey.h"
+#include "../process/process.h"
 #include "cluster.h"
 
 #define READY_MS   15000u
@@ -224,7 +224,7 @@ static int select_nodes(struct start *s, bool named)
 /* Start the supervisor: another raftctl, which runs the nodes and restarts them after a crash. */
 static int spawn_supervisor(const struct start *s, pid_t *pid, struct rfs_err *err)
 {
-	char raftctl[CLUSTER_PATH_MAX], ids[CONFIG_NODES_MAX * 12] = "";
+	char raftctl[PROCESS_PATH_MAX], ids[CONFIG_NODES_MAX * 12] = "";
 	char *argv[] = {raftctl,   "--cluster", (char *)s->c->file,
 	                "cluster", "start",     "--to-logs",
 	                "--nodes", ids,         NULL};
@@ -235,8 +235,8 @@ static int spawn_supervisor(const struct start *s, pid_t *pid, struct rfs_err *e
 	for (size_t i = 0, n = 0; i < s->choice.n; i++)
 		n += (size_t)snprintf(ids + n, sizeof(ids) - n, "%s%" PRIu64, i > 0 ? "," : "",
 		                      s->choice.nodes[i]->id);
-	cluster_find_program("raftctl", raftctl);
-	rc = cluster_spawn(argv, log, pid, err);
+	process_find_program("raftctl", raftctl);
+	rc = process_spawn(argv, log, pid, err);
 	(void)close(log);
 	return rc;
 }
@@ -276,22 +276,6 @@ static int start_in_background(const struct start *s, bool supervised)
 	if (status == CTL_DONE)
 		print_cluster_up(s, &leader);
 	return status;
-}
-
-/* Two `raftctl cluster start` at the same time would start each node twice. So the second one waits
- * for a lock, and then finds that the nodes already run. */
-int cluster_take_turn(const struct cluster *c, int *lock, struct rfs_err *err)
-{
-	char path[CLUSTER_PATH_MAX];
-	int rc = fsdir_make(c->cfg.data_directory, err);
-
-	if (rc != 0)
-		return rc;
-	cluster_path(c, "start", 0, "lock", path);
-	*lock = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-	if (*lock < 0 || flock(*lock, LOCK_EX) != 0)
-		return rfs_err_set(err, -errno, "cannot lock %s: %s", path, rfs_strerror(-errno));
-	return 0;
 }
 
 int cluster_start(const struct cluster *c)

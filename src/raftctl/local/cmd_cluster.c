@@ -3,8 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/mem.h"
+#include "../core/output.h"
+#include "../core/survey.h"
 #include "cluster.h"
-#include "../commands.h"
 
 #define STATUS_MS 1000u
 

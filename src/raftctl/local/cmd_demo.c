@@ -15,8 +15,11 @@
 #include "../../base/clock.h"
 #include "../../base/fsdir.h"
 #include "../../base/mem.h"
+#include "../core/output.h"
+#include "../core/survey.h"
+#include "../keys/value.h"
+#include "../process/process.h"
 #include "cluster.h"
-#include "../commands.h"
 
 #define NODES        3u
 #define KEYS         60u /* written while the leader is killed */
@@ -170,7 +173,7 @@ static bool run_program(char *const argv[])
 	struct rfs_err err = {0};
 	pid_t pid;
 
-	if (cluster_spawn(argv, nowhere, &pid, &err) == 0)
+	if (process_spawn(argv, nowhere, &pid, &err) == 0)
 		while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
 			continue;
 	(void)close(nowhere);
@@ -180,10 +183,10 @@ static bool run_program(char *const argv[])
 /* Mount the temporary cluster. If that is not possible, the demo writes keys without a mount. */
 static void try_mount(struct demo *d)
 {
-	char raftfs[CLUSTER_PATH_MAX], options[160];
+	char raftfs[PROCESS_PATH_MAX], options[160];
 	char *argv[] = {raftfs, d->mount, "--cluster", d->toml, "-o", options, NULL};
 
-	cluster_find_program("raftfs", raftfs);
+	process_find_program("raftfs", raftfs);
 	/* The top directory belongs to root, so let the mount show it as the user's (uid=). */
 	(void)snprintf(options, sizeof(options), "uid=%u,gid=%u,logfile=%s/raftfs.log",
 	               (unsigned)geteuid(), (unsigned)getegid(), d->dir);

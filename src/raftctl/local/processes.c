@@ -5,16 +5,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <poll.h>
-#include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/syscall.h>
-#include <sys/wait.h>
+#include <sys/file.h>
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/fsdir.h"
 #include "../../base/log.h"
+#include "../process/process.h"
 
 #define POLL_MS       20u
 #define CMDLINE_BYTES 16384u
@@ -102,6 +100,22 @@ pid_t cluster_supervisor_pid(const struct cluster *c)
 
 /* ---- starting ---- */
 
+/* Two `raftctl cluster start` at the same time would start each node twice. So the second one waits
+ * for a lock, and then finds that the nodes already run. */
+int cluster_take_turn(const struct cluster *c, int *lock, struct rfs_err *err)
+{
+	char path[CLUSTER_PATH_MAX];
+	int rc = fsdir_make(c->cfg.data_directory, err);
+
+	if (rc != 0)
+		return rc;
+	cluster_path(c, "start", 0, "lock", path);
+	*lock = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	if (*lock < 0 || flock(*lock, LOCK_EX) != 0)
+		return rfs_err_set(err, -errno, "cannot lock %s: %s", path, rfs_strerror(-errno));
+	return 0;
+}
+
 int cluster_write_pid(const char *path, pid_t pid, struct rfs_err *err)
 {
 	char temporary[PATH_MAX];
@@ -111,38 +125,6 @@ int cluster_write_pid(const char *path, pid_t pid, struct rfs_err *err)
 		return err->code;
 	(void)fprintf(f, "%ld\n", (long)pid);
 	return fsdir_finish_file(f, temporary, path, 0, err);
-}
-
-void cluster_find_program(const char *name, char path[CLUSTER_PATH_MAX])
-{
-	ssize_t n = readlink("/proc/self/exe", path, CONFIG_PATH_MAX - 1);
-	char *slash;
-
-	path[n > 0 ? n : 0] = '\0';
-	slash = strrchr(path, '/');
-	if (slash != NULL)
-		(void)snprintf(slash + 1, 64, "%s", name);
-	if (slash == NULL || access(path, X_OK) != 0)
-		(void)snprintf(path, CLUSTER_PATH_MAX, "%s", name);
-}
-
-int cluster_spawn(char *const argv[], int output, pid_t *pid, struct rfs_err *err)
-{
-	posix_spawn_file_actions_t files;
-	posix_spawnattr_t attributes;
-	int rc;
-
-	(void)posix_spawn_file_actions_init(&files);
-	(void)posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-	(void)posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO);
-	(void)posix_spawn_file_actions_adddup2(&files, output, STDERR_FILENO);
-	(void)posix_spawn_file_actions_addchdir_np(&files, "/");
-	(void)posix_spawnattr_init(&attributes);
-	(void)posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSID);
-	rc = -posix_spawnp(pid, argv[0], &files, &attributes, argv, environ);
-	(void)posix_spawn_file_actions_destroy(&files);
-	(void)posix_spawnattr_destroy(&attributes);
-	return rc == 0 ? 0 : rfs_err_set(err, rc, "cannot start %s: %s", argv[0], rfs_strerror(rc));
 }
 
 int cluster_open_log(const struct cluster *c, const char *name, raft_id id, struct rfs_err *err)
@@ -158,7 +140,7 @@ int cluster_open_log(const struct cluster *c, const char *name, raft_id id, stru
 int cluster_spawn_node(const struct cluster *c, raft_id id, int output, pid_t *pid,
                        struct rfs_err *err)
 {
-	char raftd[CLUSTER_PATH_MAX], number[32], data[CLUSTER_PATH_MAX], path[CLUSTER_PATH_MAX];
+	char raftd[PROCESS_PATH_MAX], number[32], data[CLUSTER_PATH_MAX], path[CLUSTER_PATH_MAX];
 	/* raftd does not need --data-dir, but cluster_find_node() reads it from the process. */
 	char *argv[] = {raftd, "--cluster", (char *)c->file, "--id", number, "--data-dir",
 	                data,  NULL};
@@ -167,10 +149,10 @@ int cluster_spawn_node(const struct cluster *c, raft_id id, int output, pid_t *p
 
 	if (log < 0)
 		return log;
-	cluster_find_program("raftd", raftd);
+	process_find_program("raftd", raftd);
 	(void)snprintf(number, sizeof(number), "%" PRIu64, id);
 	(void)snprintf(data, sizeof(data), "%s/%s", c->cfg.data_directory, number);
-	rc = cluster_spawn(argv, log, pid, err);
+	rc = process_spawn(argv, log, pid, err);
 	if (output < 0)
 		(void)close(log);
 	if (rc != 0)
@@ -196,31 +178,6 @@ int cluster_terminate(const struct cluster *c, pid_t pid, const char *what)
 	return CTL_DONE;
 }
 
-static bool ends_in_time(int pidfd, uint64_t ms)
-{
-	struct pollfd end = {.fd = pidfd, .events = POLLIN};
-	int n;
-
-	do
-		n = poll(&end, 1, (int)ms);
-	while (n < 0 && errno == EINTR);
-	return n != 0;
-}
-
-void cluster_wait_end(pid_t pid, uint64_t ms)
-{
-	int pidfd = (int)syscall(SYS_pidfd_open, pid, 0);
-
-	if (pidfd < 0)
-		return;
-	if (!ends_in_time(pidfd, ms)) {
-		(void)kill(pid, SIGKILL);
-		(void)ends_in_time(pidfd, CLUSTER_STOP_MS);
-	}
-	(void)close(pidfd);
-	(void)waitpid(pid, NULL, WNOHANG); /* otherwise a child would remain as a zombie */
-}
-
 int cluster_stop_all(const struct cluster *c, size_t *n)
 {
 	const struct config_node *nodes = c->cfg.nodes;
@@ -240,7 +197,7 @@ int cluster_stop_all(const struct cluster *c, size_t *n)
 	if (supervisor != 0)
 		status = cluster_terminate(c, supervisor, "'raftctl cluster start'");
 	if (supervisor != 0 && status == CTL_DONE) /* the supervisor stops its nodes */
-		cluster_wait_end(supervisor, CLUSTER_STOP_MS + 2000);
+		process_wait_end(supervisor, PROCESS_STOP_MS + 2000);
 	for (size_t i = 0; i < c->cfg.n_nodes && status == CTL_DONE; i++)
 		if (pids[i] != 0 && cluster_node_pid(c, nodes[i].id) == pids[i])
 			status = cluster_terminate(c, pids[i], "a node");
@@ -249,7 +206,7 @@ int cluster_stop_all(const struct cluster *c, size_t *n)
 
 		if (pids[i] == 0)
 			continue;
-		cluster_wait_end(pids[i], CLUSTER_STOP_MS);
+		process_wait_end(pids[i], PROCESS_STOP_MS);
 		cluster_path(c, "raftd", nodes[i].id, "pid", path);
 		(void)unlink(path);
 	}
@@ -260,14 +217,14 @@ int cluster_stop_all(const struct cluster *c, size_t *n)
 
 int cluster_restart_node(const struct cluster *c, const struct config_node *node, pid_t *pid)
 {
-	uint64_t give_up_ms = clock_mono_ms() + CLUSTER_STOP_MS;
+	uint64_t give_up_ms = clock_mono_ms() + PROCESS_STOP_MS;
 	pid_t old = cluster_node_pid(c, node->id), supervisor = cluster_supervisor_pid(c);
 	struct rfs_err err = {0};
 
 	if (old != 0 && cluster_terminate(c, old, "the node") != CTL_DONE)
 		return CTL_REFUSED;
 	if (old != 0)
-		cluster_wait_end(old, CLUSTER_STOP_MS);
+		process_wait_end(old, PROCESS_STOP_MS);
 	if (supervisor == 0) {
 		if (fsdir_make(c->cfg.data_directory, &err) != 0 ||
 		    cluster_spawn_node(c, node->id, -1, pid, &err) != 0)

@@ -12,6 +12,7 @@
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/log.h"
+#include "../process/process.h"
 #include "cluster.h"
 
 #define BACKOFF_MIN_MS 250u
@@ -191,7 +192,7 @@ static void handle_signal(struct supervisor *s, const struct signalfd_siginfo *i
 	} else if (s->kill_ms == 0) {
 		log_info("stopping the nodes (press Ctrl-C again to kill them)");
 		signal_all(s, SIGTERM);
-		s->kill_ms = clock_mono_ms() + CLUSTER_STOP_MS;
+		s->kill_ms = clock_mono_ms() + PROCESS_STOP_MS;
 	} else {
 		s->kill_ms = clock_mono_ms();
 	}

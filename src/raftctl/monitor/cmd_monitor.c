@@ -3,7 +3,6 @@
 #include <string.h>
 #include <unistd.h>
 #include "../../base/clock.h"
-#include "../commands.h"
 #include "monitor.h"
 
 static void print_status_text(const struct monitor *m)

@@ -7,6 +7,7 @@
 #include <time.h>
 #include "../../base/clock.h"
 #include "../../metrics/histogram.h"
+#include "../core/output.h"
 
 #define PERIOD_MS 500u  /* how often to ask all nodes for their status */
 #define ANSWER_MS 1000u /* timeout for the answer of a node */

@@ -1,9 +1,10 @@
 /* raftctl monitor. monitor.c asks all nodes for their status again and again, and formats it as a
  * table or JSON. monitor_screen.c draws it. */
-#ifndef RFS_RAFTCTL_MONITOR_H
-#define RFS_RAFTCTL_MONITOR_H
+#ifndef RFS_RAFTCTL_MONITOR_MONITOR_H
+#define RFS_RAFTCTL_MONITOR_MONITOR_H
 
 #include "../core/ctl.h"
+#include "../core/survey.h"
 
 #define MONITOR_SAMPLES     512u
 #define MONITOR_EVENTS      200u

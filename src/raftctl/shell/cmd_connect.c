@@ -4,7 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/mem.h"
-#include "../commands.h"
+#include "../core/output.h"
+#include "../core/survey.h"
 #include "shell.h"
 
 #define CONNECT_MS 2000u

@@ -6,7 +6,10 @@
 #include <unistd.h>
 #include "../../base/check.h"
 #include "../../base/clock.h"
-#include "../commands.h"
+#include "../core/help.h"
+#include "../core/shell_words.h"
+#include "../core/survey.h"
+#include "line_editor.h"
 #include "shell.h"
 
 #define CHOSEN_UP_MS 2000u
@@ -42,7 +45,7 @@ int shell_choose(struct shell *sh, const struct config_node *at, struct rfs_err 
 	sh->base.cluster = ctl->args.cluster = NULL;
 	sh->base.endpoints[0] = ctl->args.endpoints[0] = *at;
 	sh->base.n_endpoints = ctl->args.n_endpoints = 1;
-	sh->chosen.port = 0;
+	ctl->chosen.port = 0;
 	sh->passed_on_text[0] = '\0';
 	config_format_endpoint(at->host, at->port, sh->chosen_text, sizeof(sh->chosen_text));
 	if (ctl_open(ctl, err) != 0)
@@ -58,7 +61,7 @@ int shell_choose(struct shell *sh, const struct config_node *at, struct rfs_err 
 		return rfs_err_set(err, -ETIMEDOUT, "%s: no connection within 2 s",
 		                   sh->chosen_text);
 	}
-	sh->chosen = *at;
+	ctl->chosen = *at;
 	copy_known_nodes(ctl, &info);
 	return 0;
 }
@@ -76,7 +79,7 @@ static void report_passed_on(struct shell *sh)
 	sh->passed_on = info.passed_on;
 	(void)snprintf(text, sizeof(text), "%s, so node %" PRIu64 " at %s was asked",
 	               info.passed_on_why, info.leader, info.leader_address);
-	if (info.leader == 0 || info.leader == sh->chosen.id ||
+	if (info.leader == 0 || info.leader == sh->ctl->chosen.id ||
 	    strcmp(text, sh->passed_on_text) == 0)
 		return;
 	memcpy(sh->passed_on_text, text, sizeof(text));
@@ -90,7 +93,7 @@ static void report_chosen_node(struct shell *sh)
 	struct ctl *ctl = sh->ctl;
 	struct client_info info;
 
-	if (sh->chosen.port == 0 || ctl->client == NULL)
+	if (ctl->chosen.port == 0 || ctl->client == NULL)
 		return;
 	(void)uv_run(ctl->loop, UV_RUN_NOWAIT);
 	report_passed_on(sh);
@@ -101,7 +104,7 @@ static void report_chosen_node(struct shell *sh)
 	                "the connection to %s is lost; commands now go to the other nodes "
 	                "('connect HOST PORT' chooses one)",
 	                sh->chosen_text);
-	sh->chosen.port = 0;
+	ctl->chosen.port = 0;
 	copy_known_nodes(ctl, &info);
 }
 
@@ -186,7 +189,7 @@ static int run_words(struct shell *sh, struct words *w)
 		(void)puts("raftctl " RAFTFS_VERSION);
 		return CTL_DONE;
 	}
-	if (args.command == &cmd_shell)
+	if (args.command == ctl_default_command)
 		return ctl_error(
 		        sh->ctl, CTL_USAGE,
 		        "missing command, or 'shell' within the shell ('help' lists the commands)");
@@ -202,7 +205,7 @@ static int run_line(struct shell *sh, const char *line)
 
 	sh->line++;
 	(void)snprintf(place, sizeof(place), "line %u", sh->line);
-	sh->ctl->place = sh->person ? NULL : place;
+	sh->ctl->place = sh->ctl->reads_script ? place : NULL;
 	if (words_split(&w, line, &err) != 0) {
 		status = ctl_error(sh->ctl, CTL_USAGE, "%s", err.msg);
 	} else {
@@ -279,16 +282,16 @@ static int shell_run(struct ctl *ctl)
 	        .ctl = ctl,
 	        .given = ctl->args,
 	        .base = ctl->args,
-	        .person = isatty(STDIN_FILENO) && isatty(STDOUT_FILENO),
 	        .keep_going = ctl_args_option(&ctl->args, "k") != NULL,
 	};
 	int status = CTL_DONE;
 
 	ctl->shell = &sh;
-	if (sh.person)
-		read_terminal(&sh);
-	else
+	ctl->reads_script = !isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO);
+	if (ctl->reads_script)
 		status = run_script(&sh);
+	else
+		read_terminal(&sh);
 	if (ctl->client != NULL)
 		ctl_close(ctl);
 	ctl->shell = NULL;

@@ -1,5 +1,7 @@
 /* Read lines from a terminal with libedit. The event loop runs while libedit waits for keys, so
  * the session stays alive. */
+#include "line_editor.h"
+
 #include <histedit.h>
 #include <locale.h>
 #include <stdlib.h>
@@ -8,6 +10,8 @@
 #include <unistd.h>
 #include <wchar.h>
 #include "../../base/mem.h"
+#include "../core/shell_words.h"
+#include "../keys/list_dir.h"
 #include "shell.h"
 
 #define HISTORY_LINES   1000
@@ -244,8 +248,8 @@ static char *get_prompt(EditLine *el)
 	struct edit *e = NULL;
 
 	(void)el_get(el, EL_CLIENTDATA, &e);
-	(void)snprintf(text, sizeof(text), "raftctl%s%s> ", e->sh->chosen.port != 0 ? " " : "",
-	               e->sh->chosen.port != 0 ? e->sh->chosen_text : "");
+	(void)snprintf(text, sizeof(text), "raftctl%s%s> ", e->sh->ctl->chosen.port != 0 ? " " : "",
+	               e->sh->ctl->chosen.port != 0 ? e->sh->chosen_text : "");
 	return text;
 }
 

@@ -1,0 +1,21 @@
+/* Administrative requests, such as adding a member. */
+#ifndef RFS_RAFTCTL_ADMIN_ADMIN_H
+#define RFS_RAFTCTL_ADMIN_ADMIN_H
+
+#include "../../roster/roster.h"
+#include "../core/ctl.h"
+
+/* Like ctl_admin(), but prints nothing. Returns the code of client_admin_cb, and its `text`. */
+int ctl_admin_request(struct ctl *ctl, const struct config_node *node,
+                      const struct wire_admin *what, char text[WIRE_TEXT_MAX]);
+/* Send a request to `node`, or to the leader if that is NULL, wait for the answer and print it.
+ * Returns an exit code. */
+int ctl_admin(struct ctl *ctl, const struct config_node *node, const struct wire_admin *what);
+
+/* Send a request that concerns the roster, and get the roster after it. Prints only errors. Returns
+ * an exit code; after CTL_DONE the caller frees `r` with roster_free(). */
+int ctl_admin_roster(struct ctl *ctl, const struct wire_admin *what, struct roster *r);
+/* Revoke a token or the certificate of a host, and print the outcome. Returns an exit code. */
+int ctl_revoke(struct ctl *ctl, enum wire_admin_kind kind, const char *name);
+
+#endif

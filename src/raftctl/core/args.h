@@ -1,0 +1,39 @@
+/* The command line. */
+#ifndef RFS_RAFTCTL_CORE_ARGS_H
+#define RFS_RAFTCTL_CORE_ARGS_H
+
+#include "../../base/err.h"
+#include "../../config/config.h"
+#include "command.h"
+
+#define CTL_OPERANDS_MAX 16
+#define CTL_OPTIONS_MAX  16
+
+struct ctl_args {
+	const char *cluster;                            /* path of the cluster file; NULL: search */
+	const char *data_dir;                           /* --data-dir, or NULL */
+	struct config_tls_given tls;                    /* --ca, --cert, --key */
+	struct config_node endpoints[CONFIG_NODES_MAX]; /* --endpoint; id 0 */
+	size_t n_endpoints;
+	uint64_t timeout_ms; /* 0: not given */
+	bool json, help, version;
+	const struct ctl_command *command; /* NULL: print the --help text of raftctl */
+	const char *operands[CTL_OPERANDS_MAX];
+	size_t n_operands;
+	char **program; /* a program and its arguments, up to the NULL of argv; NULL: none */
+	/* Values of command->options: "" if an option has no value, NULL if it was not given. */
+	const char *options[CTL_OPTIONS_MAX];
+};
+
+extern const struct ctl_option ctl_common_options[]; /* options of every command */
+
+/* Parse the command line. Options may precede or follow the command, and "--" ends them. "-" and
+ * "-5" are no options. Borrows from argv. Error: -EINVAL. */
+int ctl_args_parse(struct ctl_args *a, int argc, char **argv, struct rfs_err *err);
+
+/* Get the value of a command's option: "" if it has none, NULL if the option was not given. */
+const char *ctl_args_option(const struct ctl_args *a, const char *name);
+
+bool ctl_parse_id(const char *text, raft_id *id);
+
+#endif

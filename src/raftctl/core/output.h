@@ -1,0 +1,27 @@
+/* Tables, JSON and base64. */
+#ifndef RFS_RAFTCTL_CORE_OUTPUT_H
+#define RFS_RAFTCTL_CORE_OUTPUT_H
+
+#include <jansson.h>
+#include "ctl.h"
+
+/* Format `cells` as a table, and append it to `out`. Tabs separate the cells of a row, and a
+ * newline ends each row. Each column becomes as wide as its widest cell. */
+void ctl_put_table(struct buf *out, const char *cells);
+
+/* Print `cells` as a table, or with --json an object whose member `name` is `list`. Frees both. */
+void ctl_print_list(const struct ctl *ctl, const char *name, json_t *list, struct buf *cells);
+
+#define CTL_DATE_BYTES 32
+/* Write a time in seconds since 1970 as "2026-11-20T12:00:00Z". Returns `out`. */
+const char *ctl_format_date(int64_t at_s, char out[CTL_DATE_BYTES]);
+
+void ctl_put_base64(struct buf *b, const void *p, size_t n);
+/* Add bytes to a JSON object as the member `name`, or as `name`_base64 if they are not UTF-8. */
+void ctl_json_set_bytes(json_t *object, const char *name, const void *p, size_t n);
+/* Add a number to a JSON object, unless it is 0. */
+void ctl_json_set_nonzero(json_t *object, const char *name, uint64_t n);
+/* Print a JSON value and a newline, and free the value. */
+void ctl_json_print(json_t *value);
+
+#endif

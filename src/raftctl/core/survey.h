@@ -1,0 +1,25 @@
+/* The status of all nodes. */
+#ifndef RFS_RAFTCTL_CORE_SURVEY_H
+#define RFS_RAFTCTL_CORE_SURVEY_H
+
+#include <jansson.h>
+#include "../../client/survey.h"
+#include "ctl.h"
+
+/* Ask all nodes for their status. After the first answer, the other nodes have `grace_ms`
+ * milliseconds left. The result is complete when `pending` is 0; run the event loop until then.
+ * ctl_surveys_end() frees the result. */
+struct survey *ctl_survey_start(struct ctl *ctl, uint64_t timeout_ms, uint64_t grace_ms);
+/* Ask all nodes for their status, and wait until the result is complete or for Ctrl-C. */
+struct survey *ctl_survey(struct ctl *ctl, uint64_t timeout_ms, uint64_t grace_ms);
+void ctl_surveys_end(struct ctl *ctl); /* free all surveys */
+
+/* Get the nodes of `s` that raftctl shows, sorted by id. Returns their number. Borrows `s`. */
+size_t ctl_sort_nodes(const struct survey *s, const struct survey_node *nodes[SURVEY_NODES_MAX]);
+/* Get the address of a node: the one that it reports, or else the one where it was asked. */
+const char *ctl_node_address(const struct survey_node *n);
+bool ctl_disk_is_full(const struct wire_status *st);
+json_t *ctl_node_json(const struct survey_node *n);
+json_t *ctl_json_id(raft_id id); /* null for id 0 */
+
+#endif

@@ -1,0 +1,96 @@
+/* What export and import share: errors, counts and hard links. */
+#include "archive.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../base/hash.h"
+#include "../../base/mem.h"
+
+/* The first path of a file with several names. */
+struct archive_name {
+	uint64_t id[2]; /* device and inode */
+	char *path;
+	UT_hash_handle hh;
+};
+
+int archive_failed(const struct copying *x)
+{
+	const char *what = archive_error_string(x->archive);
+	int no = archive_errno(x->archive); /* error code: an errno, or EILSEQ for a wrong format */
+	const char *why = no > 0 && no != EILSEQ ? rfs_strerror(-no) : "";
+	bool more = why[0] != '\0' && (what == NULL || strstr(what, why) == NULL);
+
+	return ctl_error(x->ctl, CTL_NO, "%s: %s%s%s", x->path, what != NULL ? what : "failed",
+	                 more ? ": " : "", more ? why : "");
+}
+
+/* libarchive warns about a name that is not in the character set of the locale, but keeps its bytes.
+ * These warnings differ from the others only in their text. */
+bool archive_is_fine(const struct copying *x, int rc)
+{
+	const char *what = archive_error_string(x->archive);
+
+	return rc == ARCHIVE_OK || (rc == ARCHIVE_WARN && what != NULL &&
+	                            (strstr(what, "Can't translate") != NULL ||
+	                             strstr(what, "current locale") != NULL));
+}
+
+void archive_missing(struct copying *x, const char *name, const char *what, const char *why)
+{
+	x->missing++;
+	(void)ctl_error(x->ctl, CTL_NO, "%s: cannot copy %s: %s", name[0] != '\0' ? name : "/",
+	                what, why);
+}
+
+void archive_link(struct copying *x, struct archive_entry *e)
+{
+	const uint64_t id[2] = {archive_entry_dev(e), (uint64_t)archive_entry_ino64(e)};
+	mode_t type = archive_entry_filetype(e);
+	struct archive_name *first;
+
+	if (type == AE_IFDIR || type == AE_IFSOCK || archive_entry_nlink(e) < 2)
+		return;
+	HASH_FIND(hh, x->first_names, id, sizeof(id), first);
+	if (first != NULL) {
+		archive_entry_set_hardlink(e, first->path);
+		archive_entry_unset_size(e);
+		return;
+	}
+	first = mem_alloc(sizeof(*first));
+	*first = (struct archive_name){{id[0], id[1]},
+	                               .path = mem_strdup(archive_entry_pathname(e))};
+	HASH_ADD(hh, x->first_names, id, sizeof(id), first);
+}
+
+void archive_forget_names(struct copying *x)
+{
+	struct archive_name *at = x->first_names, *next;
+
+	HASH_CLEAR(hh, x->first_names);
+	for (; at != NULL; at = next) {
+		next = at->hh.next;
+		free(at->path);
+		free(at);
+	}
+}
+
+const char *archive_key(struct copying *x)
+{
+	*buf_reserve(&x->key, 1) = '\0';
+	return (const char *)x->key.data;
+}
+
+void archive_count(struct copying *x, struct archive_entry *e)
+{
+	mode_t type = archive_entry_filetype(e);
+	bool is_link = type == AE_IFLNK || archive_entry_hardlink(e) != NULL;
+
+	x->links += is_link;
+	x->files += !is_link && type == AE_IFREG;
+	x->directories += !is_link && type == AE_IFDIR;
+	x->others += !is_link && type != AE_IFREG && type != AE_IFDIR;
+	if (!is_link && type == AE_IFREG)
+		x->bytes += (uint64_t)archive_entry_size(e);
+	progress_set(&x->progress, x->bytes);
+}

@@ -1,0 +1,11 @@
+/* Error messages for operations that have failed. */
+#ifndef RFS_RAFTCTL_KEYS_FAILURE_H
+#define RFS_RAFTCTL_KEYS_FAILURE_H
+
+#include "../core/ctl.h"
+
+/* Print why the operation on `key` failed with `code`, and what the user can do. Returns the
+ * exit code. `change`: the operation was a change, whose outcome may be unknown. */
+int ctl_failed(struct ctl *ctl, const char *key, int code, bool change);
+
+#endif

@@ -1,0 +1,28 @@
+/* Paths and directories. */
+#ifndef RFS_RAFTCTL_KEYS_LIST_DIR_H
+#define RFS_RAFTCTL_KEYS_LIST_DIR_H
+
+#include "../core/ctl.h"
+
+/* Get the directory that the argument number `operand` of the command names, and remove slashes at
+ * both ends. Without this argument, `key` is "", the top directory. Returns 0, or an exit code
+ * after printing an error. */
+int ctl_take_folder(const struct ctl *ctl, size_t operand, char key[FS_PATH_BYTES_MAX + 1]);
+/* Get the attributes of the file whose path is the first `n` bytes of `path`; "" and "/" are the
+ * top directory. Errors: those of ctl_wait(). */
+int ctl_resolve(struct ctl *ctl, const char *path, size_t n, struct fs_attr *attr);
+int ctl_lookup(struct ctl *ctl, uint64_t dir, struct fs_str name, struct fs_attr *attr);
+
+struct ctl_dir {
+	struct ctl_entry {
+		char *name;
+		struct fs_attr attr;
+	} * at; /* sorted by name */
+	size_t n, cap;
+};
+/* Add the files in a directory to `dir`, which is all zero at first. Errors: as ctl_wait(). */
+int ctl_list_dir(struct ctl *ctl, uint64_t ino, struct ctl_dir *dir);
+void ctl_dir_add(struct ctl_dir *dir, struct fs_str name, const struct fs_attr *attr);
+void ctl_dir_free(struct ctl_dir *dir);
+
+#endif

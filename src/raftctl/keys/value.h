@@ -1,0 +1,43 @@
+/* Values of any size. */
+#ifndef RFS_RAFTCTL_KEYS_VALUE_H
+#define RFS_RAFTCTL_KEYS_VALUE_H
+
+#include <stdio.h>
+#include "call.h"
+#include "condition.h"
+
+/* One version of the value of a key. Large values are in a temporary file without a name. */
+struct ctl_value {
+	struct fs_attr attr;
+	struct buf data; /* the whole value, unless `file` is set */
+	FILE *file;
+};
+
+/* Read the value of a key. Errors: those of client_cb; -EISDIR; -EAGAIN if the value kept changing.
+ * `err` is only set for errors of this machine, such as a full disk. */
+int ctl_value_get(struct ctl *ctl, const char *key, struct ctl_value *v, struct rfs_err *err);
+/* Like ctl_value_get(), for the file `name` in the directory `dir`, however long its key is. */
+int ctl_value_get_at(struct ctl *ctl, uint64_t dir, const char *name, struct ctl_value *v,
+                     struct rfs_err *err);
+/* Like ctl_value_get(), but `get` already has the answer to FS_OP_GET. Takes get->data. */
+int ctl_value_finish(struct ctl *ctl, struct ctl_call *get, struct ctl_value *v,
+                     struct rfs_err *err);
+/* Load the whole value into memory. */
+int ctl_value_load(struct ctl_value *v, struct rfs_err *err);
+/* Write a value to a file. An error of standard output is not returned: main() reports it. */
+int ctl_value_write(struct ctl *ctl, const struct ctl_value *v, FILE *to, struct rfs_err *err);
+void ctl_value_free(struct ctl_value *v);
+
+/* Returns the operation that stores a value as the present user. `mode` 0: the default. */
+struct fs_op ctl_put_op(const char *key, uint32_t mode, const void *p, size_t n);
+/* Store a value of at most FS_WRITE_BYTES_MAX bytes. `only_if`, `result`: see ctl_change(). */
+int ctl_value_put(struct ctl *ctl, const char *key, const void *p, size_t n,
+                  const struct ctl_condition *only_if, struct fs_result *result);
+/* Store everything that can be read from `fd` as the value of a key, in one step. `err` is only set
+ * for errors of this machine. */
+int ctl_value_put_fd(struct ctl *ctl, const char *key, int fd, const struct ctl_condition *only_if,
+                     struct fs_result *result, struct rfs_err *err);
+/* Copy `fd` to the empty file `ino`, in several steps. `err`: as above. */
+int ctl_value_write_fd(struct ctl *ctl, uint64_t ino, int fd, struct rfs_err *err);
+
+#endif

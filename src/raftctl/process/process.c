@@ -1,0 +1,71 @@
+/* Starts other programs, and waits for their end. */
+#include "process.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <spawn.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+void process_find_program(const char *name, char path[PROCESS_PATH_MAX])
+{
+	ssize_t n = readlink("/proc/self/exe", path, PATH_MAX - 1);
+	char *slash;
+
+	path[n > 0 ? n : 0] = '\0';
+	slash = strrchr(path, '/');
+	if (slash != NULL)
+		(void)snprintf(slash + 1, 64, "%s", name);
+	if (slash == NULL || access(path, X_OK) != 0)
+		(void)snprintf(path, PROCESS_PATH_MAX, "%s", name);
+}
+
+int process_spawn(char *const argv[], int output, pid_t *pid, struct rfs_err *err)
+{
+	posix_spawn_file_actions_t files;
+	posix_spawnattr_t attributes;
+	int rc;
+
+	(void)posix_spawn_file_actions_init(&files);
+	(void)posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+	(void)posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO);
+	(void)posix_spawn_file_actions_adddup2(&files, output, STDERR_FILENO);
+	(void)posix_spawn_file_actions_addchdir_np(&files, "/");
+	(void)posix_spawnattr_init(&attributes);
+	(void)posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSID);
+	rc = -posix_spawnp(pid, argv[0], &files, &attributes, argv, environ);
+	(void)posix_spawn_file_actions_destroy(&files);
+	(void)posix_spawnattr_destroy(&attributes);
+	return rc == 0 ? 0 : rfs_err_set(err, rc, "cannot start %s: %s", argv[0], rfs_strerror(rc));
+}
+
+static bool ends_in_time(int pidfd, uint64_t ms)
+{
+	struct pollfd end = {.fd = pidfd, .events = POLLIN};
+	int n;
+
+	do
+		n = poll(&end, 1, (int)ms);
+	while (n < 0 && errno == EINTR);
+	return n != 0;
+}
+
+void process_wait_end(pid_t pid, uint64_t ms)
+{
+	int pidfd = (int)syscall(SYS_pidfd_open, pid, 0);
+
+	if (pidfd < 0)
+		return;
+	if (!ends_in_time(pidfd, ms)) {
+		(void)kill(pid, SIGKILL);
+		(void)ends_in_time(pidfd, PROCESS_STOP_MS);
+	}
+	(void)close(pidfd);
+	(void)waitpid(pid, NULL, WNOHANG); /* otherwise a child would remain as a zombie */
+}

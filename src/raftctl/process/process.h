@@ -1,0 +1,20 @@
+/* Starts other programs, and waits for their end. */
+#ifndef RFS_RAFTCTL_PROCESS_PROCESS_H
+#define RFS_RAFTCTL_PROCESS_PROCESS_H
+
+#include <limits.h>
+#include <stdint.h>
+#include <sys/types.h>
+#include "../../base/err.h"
+
+#define PROCESS_PATH_MAX (PATH_MAX + 64)
+#define PROCESS_STOP_MS  10000u /* time between SIGTERM and SIGKILL */
+
+/* Find another program of raftfs: first in the directory of this raftctl, then in $PATH. */
+void process_find_program(const char *name, char path[PROCESS_PATH_MAX]);
+/* Start a program that Ctrl-C does not end. Its messages go to the file descriptor `output`. */
+int process_spawn(char *const argv[], int output, pid_t *pid, struct rfs_err *err);
+/* Wait until the process has ended. Kill it after `ms` milliseconds. */
+void process_wait_end(pid_t pid, uint64_t ms);
+
+#endif
