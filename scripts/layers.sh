@@ -5,6 +5,9 @@ cd "$(dirname "$0")/.." || exit 1
 bad=0
 fail() { echo "layers: $*" >&2; bad=1; }
 
+# What each folder of commands in src/raftctl/ may include.
+RAFTCTL="base model metrics roster wire tls config client raftctl/core"
+
 # Print the layers that a file may include, directly or through other headers. A layer is fuse/, or a folder
 # of src/ or vendor/, with all folders below it.
 may_include() { # FILE
@@ -28,9 +31,18 @@ may_include() { # FILE
 	src/api/*) echo "base model metrics raft wal engine store roster wire replica tls config client api" ;;
 	src/node/*) echo "base model metrics raft wal engine store roster wire legacy replica tls net config api node" ;;
 	src/raftd/*) echo "base model roster wire legacy tls config client node raftd" ;;
-	# These commands open the data directory of a node, or a backup.
-	src/raftctl/data/*) echo "base model metrics raft wal engine store roster wire legacy tls config client raftctl" ;;
-	src/raftctl/*) echo "base model metrics roster wire tls config client raftctl" ;;
+	src/raftctl/core/*) echo "$RAFTCTL" ;;
+	src/raftctl/process/*) echo "base raftctl/process" ;;
+	src/raftctl/keys/*) echo "$RAFTCTL raftctl/keys" ;;
+	src/raftctl/admin/*) echo "$RAFTCTL raftctl/admin" ;;
+	src/raftctl/data/*) echo "$RAFTCTL raft wal engine store legacy raftctl/keys raftctl/data" ;;
+	src/raftctl/local/*) echo "$RAFTCTL raftctl/process raftctl/keys raftctl/local" ;;
+	src/raftctl/host/*) echo "$RAFTCTL raftctl/process raftctl/admin raftctl/host" ;;
+	src/raftctl/doctor/*) echo "$RAFTCTL raftctl/host raftctl/doctor" ;;
+	src/raftctl/shell/*) echo "$RAFTCTL raftctl/keys raftctl/shell" ;;
+	src/raftctl/monitor/*) echo "$RAFTCTL raftctl/monitor" ;;
+	src/raftctl/*/*) ;; # a new folder needs a row
+	src/raftctl/*) echo "$RAFTCTL" ;;
 	fuse/start/*) echo "base model roster wire tls config client node fuse" ;; # may also start a node
 	fuse/*) echo "base model roster wire tls config client fuse" ;;
 	esac
@@ -52,7 +64,8 @@ find_forbidden_includes() { # FILE...
 			allowed=$(may_include "$file")
 			allowed=${allowed/model/entry model} # the model builds on src/entry/
 		fi
-		[[ -z $allowed || " $allowed " == *" ${layer%%/*} "* ]] || echo "$file includes $word"
+		while [[ $layer == */* && " $allowed " != *" $layer "* ]]; do layer=${layer%/*}; done
+		[[ -z $allowed || $word == "$file" || " $allowed " == *" $layer "* ]] || echo "$file includes $word"
 	done
 }
 

@@ -150,7 +150,7 @@ class NewFiles(Repository):
 class Layers(Repository):
     def setUp(self):
         super().setUp()
-        for path in ("src/raft/raft.h", "src/replica/replica.h", "src/legacy/legacy.h", "fuse/mount.h"):
+        for path in ("src/raft/raft.h", "src/replica/replica.h", "src/legacy/legacy.h", "src/raftctl/keys/call.h", "fuse/mount.h"):
             self.write(path, "#pragma once\n")
 
     def test_each_breach_of_the_layers_fails(self):
@@ -163,7 +163,9 @@ class Layers(Repository):
         for path, text, message in [
             ("src/store/deep/er/a.c", '#include "../../../legacy/legacy.h"\n', "src/store/deep/er/a.c includes src/legacy/legacy.h"),
             ("src/base/a.h", '#include "../raft/raft.h"\n', "src/base/a.h includes src/raft/raft.h"),
+            ("src/raftctl/core/a.c", '#include "../keys/call.h"\n', "src/raftctl/core/a.c includes src/raftctl/keys/call.h"),
             ("src/unknown/a.c", "", "belong to no layer"),
+            ("src/raftctl/unknown/a.c", "", "belong to no layer"),
             ("src/base/a.c", '#include "missing.h"\n', "could not follow the includes"),
             ("src/raft/deep/a.c", "#include <stdio.h>\n", "must stay pure"),
             ("src/replica/a.c", "#include <time.h>\n", "must not know the machine"),
