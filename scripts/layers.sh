@@ -105,9 +105,9 @@ out=$(grep -rn --include='*.[ch]' '#include <rocksdb/' src fuse | grep -v '^src/
 out=$(grep -rnE --include='*.[ch]' '#include <(uv|time|pthread|unistd|stdio|sys/|rocksdb|fuse)' src/raft 2>&1)
 [ -z "$out" ] || fail "src/raft/ must stay pure:"$'\n'"$out"
 
-# A replica has no threads, sockets, clocks or randomness of its own.
-out=$(grep -rnE --include='*.[ch]' '#include (<(uv|time|pthread|sys/|unistd)|".*base/clock)' src/replica 2>&1)
-[ -z "$out" ] || fail "src/replica/ must not know the machine it runs on:"$'\n'"$out"
+# A replica and the rules of the roster have no threads, sockets, clocks or randomness of their own.
+out=$(grep -rnE --include='*.[ch]' '#include (<(uv|time|pthread|sys/|unistd|openssl)|".*base/clock)' src/replica src/roster 2>&1)
+[ -z "$out" ] || fail "src/replica/ and src/roster/ must not know the machine that they run on:"$'\n'"$out"
 
 [ "$bad" -eq 0 ] && echo "layers: ${#files[@]} files keep to their layers"
 exit "$bad"

@@ -8,7 +8,6 @@
 #include <stdlib.h>
 #include "../base/check.h"
 #include "../base/mem.h"
-#include "trust.h"
 
 static struct node_conn *conn_of(struct net_conn *net)
 {
@@ -51,8 +50,10 @@ static void accept_on_ready(struct net_conn *net)
 		peer_retry_now(n, peer->id);
 	else if (peer->wants_leader)
 		forward_begin(n, c);
-	if (peer->id == 0 && c->forward == NULL)
+	if (peer->id == 0 && c->forward == NULL) {
 		c->client = replica_add_client(n->replica, c, right_of(peer->role), peer->who);
+		replica_set_client_key(c->client, peer->key);
+	}
 }
 
 static void accept_on_close(struct net_conn *net, const struct rfs_err *err)
@@ -78,22 +79,6 @@ static void accept_on_close(struct net_conn *net, const struct rfs_err *err)
 	free(c);
 }
 
-static int take_from_client(struct node_conn *c, const struct wire_message *m, struct rfs_err *err)
-{
-	if (m->type == FRAME_RENEWAL && c->node->trust != NULL)
-		trust_answer_renewal(c, m->renewal);
-	else if (m->type != FRAME_ADMIN || !registrar_answer_admin(c, m->admin))
-		return replica_receive_request(c->client, m, err);
-	return 0;
-}
-
-static int take_from_node(struct node_conn *c, const struct wire_message *m, struct rfs_err *err)
-{
-	if (m->type == FRAME_ROSTER && c->node->trust != NULL)
-		return trust_take_roster(c->node, m->roster, err);
-	return replica_receive(c->node->replica, c->peer_id, c->incarnation, m, err);
-}
-
 static int handle_frame(struct node_conn *c, const struct frame *f, struct rfs_err *err)
 {
 	struct node *n = c->node;
@@ -104,7 +89,8 @@ static int handle_frame(struct node_conn *c, const struct frame *f, struct rfs_e
 	if (message == NULL)
 		return err->code;
 	node_set_time(n);
-	rc = c->client != NULL ? take_from_client(c, &m, err) : take_from_node(c, &m, err);
+	rc = c->client != NULL ? replica_receive_request(c->client, &m, err)
+	                       : replica_receive(n->replica, c->peer_id, c->incarnation, &m, err);
 	free(message);
 	return rc;
 }

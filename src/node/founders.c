@@ -69,7 +69,7 @@ int founders_conf(void *node, struct raft_conf *conf, struct rfs_err *err)
 	(void)snprintf(path, sizeof(path), "%s/founders", n->data_dir);
 	if (access(path, F_OK) != 0) {
 		/* With a roster, only the first start after `raftctl init` founds a cluster. */
-		if (n->trust != NULL && tls_managed_roster(n->tls)->version != 0)
+		if (n->has_roster && tls_managed_roster(n->tls)->version != 0)
 			return 0;
 		rc = write_ids(n, path, err);
 	}
@@ -92,7 +92,7 @@ int founders_check(const struct node *n, struct rfs_err *err)
 			                   "from the cluster, use 'raftctl member remove %llu'",
 			                   n->config.path, ull(m->id), ull(m->id));
 	}
-	for (size_t i = 0; n->trust == NULL && conf->n_voters > 0 && i < n->config.n_nodes; i++)
+	for (size_t i = 0; !n->has_roster && conf->n_voters > 0 && i < n->config.n_nodes; i++)
 		if (!raft_conf_is_member(conf, n->config.nodes[i].id))
 			log_warn("%s names node %llu, which is no member of the cluster. 'raftctl "
 			         "member add' adds a node",

@@ -10,7 +10,7 @@
 #include "../base/check.h"
 #include "../base/clock.h"
 #include "../base/mem.h"
-#include "trust.h"
+#include "../tls/managed.h"
 
 /* ---- turns ---- */
 
@@ -83,10 +83,6 @@ static void on_end_of_turn(uv_prepare_t *p)
 	replica_end_turn(n->replica);
 	conns_flush(n);
 	conns_resume(n);
-	if (n->trust != NULL && !n->failed) {
-		trust_work(n);
-		registrar_work(n);
-	}
 	peers_flush(n);
 	if (!n->failed)
 		api_work(n->api);
@@ -112,7 +108,6 @@ static void free_node(struct node *n)
 		replica_free(n->replica, NULL);
 	if (data_dir_close(n) != 0)
 		log_warn("cannot close the lock file of %s", n->data_dir);
-	trust_free(n);
 	free(n);
 }
 
@@ -238,7 +233,7 @@ static int listen_and_identify(struct node *n, struct rfs_err *err)
 	self->version_max = n->config.protocol_version_max;
 	self->judge = accept_node;
 	self->judge_ctx = n;
-	self->answer_enrollment = n->trust != NULL ? registrar_answer_enrollment : NULL;
+	self->answer_enrollment = n->has_roster ? node_answer_enrollment : NULL;
 	self->tls = n->tls;
 	self->owner = n->config.owner;
 	rc = net_listen(&n->listener, n->loop, self, &n->limits, n->self.host, n->self.port,
@@ -265,7 +260,7 @@ static void log_membership(const struct node *n)
 {
 	const struct raft_conf *conf = raft_get_conf(replica_raft(n->replica));
 
-	if (conf->n_voters == 0 && n->trust != NULL)
+	if (conf->n_voters == 0 && n->has_roster)
 		log_info("this node waits until the cluster adds it");
 	else if (conf->n_voters == 0)
 		log_info("this node waits to be added: run 'raftctl member add %llu %s'",
@@ -289,6 +284,7 @@ static struct node *new_node(uv_loop_t *loop, const struct node_opts *opts)
 	n->on_fatal = opts->on_fatal;
 	n->on_leader = opts->on_leader;
 	n->tls = opts->tls;
+	n->has_roster = tls_managed_roster(n->tls) != NULL;
 	n->ctx = opts->ctx;
 	if (opts->data_dir != NULL)
 		(void)snprintf(n->data_dir, sizeof(n->data_dir), "%s", opts->data_dir);
@@ -298,7 +294,6 @@ static struct node *new_node(uv_loop_t *loop, const struct node_opts *opts)
 	(void)snprintf(n->store_dir, sizeof(n->store_dir), "%s/store", n->data_dir);
 	n->limits = NET_LIMITS_DEFAULT;
 	n->limits.traffic = &n->traffic;
-	trust_start(n);
 	init_handles(n);
 	return n;
 }

@@ -1,8 +1,9 @@
 /* Runs a replica (src/replica/replica.h) on libuv, with connections, files and time. All decisions
- * of a node, except those about certificates, are in src/replica/.
+ * of a node are in src/replica/.
  *
  *   node.c       start, stop, and the turns of the event loop
  *   host.c       the functions in struct replica_shell
+ *   keyring.c    the functions in struct replica_keyring: keys and certificates
  *   data_dir.c   the data directory and its lock
  *   founders.c   the first configuration of a cluster
  *   peer.c       connections to other nodes
@@ -11,7 +12,6 @@
  *   files.c      limits for file descriptors
  *   event_log.c  log messages about elections, the membership and so on
  *   etcd_api.c   starts etcd's API (src/api/)
- *   trust.h      certificates and tokens, if the cluster manages them
  *   web.h        metrics and the web page */
 #ifndef RFS_NODE_NODE_PRIV_H
 #define RFS_NODE_NODE_PRIV_H
@@ -49,8 +49,6 @@ struct node_conn {
 	struct node_forward *forward;  /* not NULL: a forwarded client */
 	bool paused;                   /* not reading from this client, which is over a limit */
 	bool dirty;                    /* the connection has bytes to send when the turn ends */
-	uint64_t roster_request;       /* id of the client's last request to change the roster */
-	uint64_t renewal_at_ms;        /* earliest time to renew the client's certificate */
 	struct node_conn *prev, *next; /* node->conns */
 	struct node_conn *dirty_prev, *dirty_next;   /* node->dirty */
 	struct node_conn *paused_prev, *paused_next; /* node->paused */
@@ -102,7 +100,7 @@ struct node {
 	uv_prepare_t end_of_turn;
 
 	struct tls_context *tls;
-	struct node_trust *trust; /* NULL: the cluster does not manage certificates */
+	bool has_roster; /* the cluster manages its certificates */
 	struct net_identity identity;
 	struct net_limits limits;
 	struct net_listener *listener;
@@ -154,6 +152,12 @@ int founders_conf(void *node, struct raft_conf *conf, struct rfs_err *err);
 /* Warn about nodes in cluster.toml that are not members. Call this after the log was read, as it
  * has the latest configuration. Error: RFS_ECONFIG: a member has no address. */
 int founders_check(const struct node *n, struct rfs_err *err);
+
+/* keyring.c */
+extern const struct replica_keyring node_keyring;
+/* See net_identity.answer_enrollment. */
+void node_answer_enrollment(void *node, const struct net_peer *peer,
+                            const struct wire_enrollment *ask, struct buf *out);
 
 /* files.c */
 /* Raise the process's limit of open files, and set n->limits. Errors: -EMFILE: it is too low. */

@@ -14,7 +14,6 @@
 #include "../base/clock.h"
 #include "../base/log.h"
 #include "../base/mem.h"
-#include "trust.h"
 
 #define PEER_MAGIC 0x70656572u
 /* How long to wait before connecting again, in milliseconds. */
@@ -147,8 +146,7 @@ static void peer_on_ready(struct net_conn *c)
 	p->up = true;
 	p->logged_error = 0;
 	p->retry_span_ms = 0;
-	if (n->trust != NULL)
-		trust_send_roster(n, p);
+	replica_reached_node(n->replica, p->id);
 	if (log_limit_allows(&p->changes, log_changes))
 		log_info("connected to node %llu at %s, protocol version %u%s", ull(p->id),
 		         p->address, net_conn_peer(c)->version,

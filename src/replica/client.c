@@ -18,6 +18,7 @@ struct replica_client {
 	char name[128];
 	unsigned refs, unanswered;
 	uint64_t waiting_bytes;
+	struct client_host host;
 	struct replica_client *prev, *next;
 };
 
@@ -106,6 +107,16 @@ bool client_is_connected(const struct replica_client *c)
 const char *client_name(const struct replica_client *c)
 {
 	return c->name;
+}
+
+struct client_host *client_host(struct replica_client *c)
+{
+	return &c->host;
+}
+
+void replica_set_client_key(struct replica_client *c, const char *key)
+{
+	(void)snprintf(c->host.key, sizeof(c->host.key), "%s", key);
 }
 
 uint64_t client_waiting_bytes(const struct replica_client *c)

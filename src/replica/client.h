@@ -9,6 +9,13 @@
 
 struct clients;
 
+/* What the parts for certificates know about the host of a client. */
+struct client_host {
+	char key[ROSTER_KEY_BYTES]; /* the host's public key */
+	uint64_t roster_request;    /* id of the client's last request to change the roster */
+	uint64_t renewal_at_ms;     /* earliest time to renew the host's certificate */
+};
+
 struct clients *clients_new(struct core *core);
 void clients_disconnect(struct clients *cs); /* send no answers any more */
 /* Free all clients, even those that are still referenced. */
@@ -20,6 +27,7 @@ struct replica *client_replica(const struct replica_client *c);
 void client_lost(struct replica_client *c); /* it has disconnected */
 bool client_is_connected(const struct replica_client *c);
 const char *client_name(const struct replica_client *c); /* for log lines */
+struct client_host *client_host(struct replica_client *c);
 
 void client_ref(struct replica_client *c);
 void client_unref(struct replica_client *c);

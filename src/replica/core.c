@@ -203,6 +203,11 @@ uint64_t core_date_ns(const struct core *c)
 	return c->date_ns;
 }
 
+int64_t core_date_s(const struct core *c)
+{
+	return (int64_t)(c->date_ns / 1000000000u);
+}
+
 uint64_t core_steady_ns(const struct core *c)
 {
 	return c->steady.ns != 0 ? c->steady.ns + (c->mono_ns - c->steady.mono_ns) : c->date_ns;

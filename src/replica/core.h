@@ -61,6 +61,7 @@ uint64_t core_now_ns(const struct core *c);
 /* The time in ms on the clock of the Raft algorithm, which can be behind core_now_ms(). */
 uint64_t core_raft_ms(const struct core *c);
 uint64_t core_date_ns(const struct core *c); /* since 1970 */
+int64_t core_date_s(const struct core *c);
 /* The time on the cluster's steady clock (src/store/records/steady.c), or the date until that clock runs. */
 uint64_t core_steady_ns(const struct core *c);
 void core_follow_steady_clock(struct core *c); /* call this after each applied command */

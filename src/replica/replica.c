@@ -231,6 +231,11 @@ static void make_parts(struct replica *r, const struct replica_shell *shell)
 	r->incarnations = incarnations_new(core, o->log.ops);
 	r->members = members_new(core, r->incarnations);
 	r->settings = settings_new(core, r->changes, r->incarnations, &r->opts);
+	if (shell->keyring != NULL) {
+		r->trust = trust_new(core);
+		r->registrar = registrar_new(core, r->changes, r->members, r->trust);
+	}
+	r->roster_requests = roster_requests_new(core, r->trust, r->registrar);
 }
 
 static int recover(struct replica *r, struct rfs_err *err)
@@ -319,6 +324,9 @@ void replica_free(struct replica *r, struct store **store)
 {
 	clients_disconnect(r->clients);
 	end_requests(r);
+	free(r->roster_requests);
+	free(r->registrar);
+	trust_free(r->trust);
 	free(r->settings);
 	free(r->members);
 	free(r->incarnations);

@@ -3,7 +3,7 @@
  * A replica connects the Raft algorithm (src/raft), the log (src/wal) and the state machine
  * (src/store). It proposes the changes that clients request, applies committed entries, and answers
  * the clients. It also ends sessions of silent clients, changes the membership, sends and receives
- * snapshots, and compacts the log.
+ * snapshots, compacts the log, and decides which hosts get certificates.
  *
  * A replica has no sockets, threads, timers, clocks or random source. The program around it, the
  * shell, passes it the time and all events, and provides the functions in `struct replica_shell`.
@@ -35,6 +35,7 @@
 #include "../store/store.h"
 #include "../wal/wal.h"
 #include "../wire/codec.h"
+#include "keyring.h"
 
 struct replica;
 struct replica_client;
@@ -70,6 +71,8 @@ struct replica_job {
 /* The functions that a replica calls. Messages and configurations are borrowed during the call. */
 struct replica_shell {
 	void *ctx;
+	/* NULL: the cluster does not manage its certificates. Borrowed until replica_free(). */
+	const struct replica_keyring *keyring;
 
 	/* Send a message to another node. The message may get lost. */
 	void (*send)(void *ctx, raft_id to, const struct wire_message *m);
@@ -170,6 +173,8 @@ int replica_accept_node(struct replica *r, raft_id id, uint64_t incarnation, str
 /* Handle a message (borrowed) of node `from`. On an error, the caller must close the connection. */
 int replica_receive(struct replica *r, raft_id from, uint64_t incarnation,
                     const struct wire_message *m, struct rfs_err *err);
+/* This node has opened a connection to node `id`. */
+void replica_reached_node(struct replica *r, raft_id id);
 /* The connection to node `id` was lost, perhaps with messages that Raft must send again. */
 void replica_lost_node(struct replica *r, raft_id id);
 
@@ -177,6 +182,8 @@ void replica_lost_node(struct replica *r, raft_id id);
  * appears in log lines. */
 struct replica_client *replica_add_client(struct replica *r, void *link, enum fs_right right,
                                           const char *name);
+/* Set the public key in the certificate of a client. Without it, the certificate is not renewed. */
+void replica_set_client_key(struct replica_client *c, const char *key);
 void replica_lost_client(struct replica_client *c);
 /* Handle a message (borrowed) of a client. On an error, the caller must close the connection. */
 int replica_receive_request(struct replica_client *c, const struct wire_message *m,
@@ -184,6 +191,18 @@ int replica_receive_request(struct replica_client *c, const struct wire_message 
 /* The number of this client's requests without an answer. If it is too high, the caller should stop
  * reading from the client. */
 unsigned replica_unanswered(const struct replica_client *c);
+
+/* The request of a host to join or to leave, and what the shell has found out about it. */
+struct replica_enrollment {
+	const struct wire_enrollment *ask;
+	const char *key;                    /* the public key that the host has shown */
+	const char *from;                   /* the host's address, for log lines */
+	char token_hash[ROSTER_HASH_BYTES]; /* of ask->secret */
+	bool is_address_valid;              /* ask->address has the form HOST:PORT */
+};
+
+/* Append the answer to `e` (borrowed) to `out`, as a frame. The shell must have a keyring. */
+void replica_enroll(struct replica *r, const struct replica_enrollment *e, struct buf *out);
 
 /* Ask the log which entries are on disk. Call this soon after the log has called notify(). */
 void replica_poll_log(struct replica *r);

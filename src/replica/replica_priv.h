@@ -15,6 +15,7 @@
 #include "members.h"
 #include "reads.h"
 #include "receiver.h"
+#include "roster_requests.h"
 #include "sessions.h"
 #include "settings.h"
 #include "snapshots.h"
@@ -45,6 +46,9 @@ struct replica {
 	struct backups *backups;
 	struct compaction *compaction;
 	struct events *events;
+	struct trust *trust;         /* NULL: the cluster does not manage its certificates */
+	struct registrar *registrar; /* NULL if `trust` is */
+	struct roster_requests *roster_requests;
 
 	struct store_opts store_opts;
 	struct replica_opts opts; /* `dir` is not valid */

@@ -33,6 +33,9 @@ int replica_receive(struct replica *r, raft_id from, uint64_t incarnation,
 	enum raft_msg_kind like = RAFT_MSG_APPEND;
 	int rc;
 
+	/* A suspended node takes a roster too, because the sender does not repeat it soon. */
+	if (m->type == FRAME_ROSTER && r->trust != NULL)
+		return trust_receive_roster(r->trust, m->roster, err);
 	if (core_is_inactive(r->core))
 		return 0;
 	if (m->type == FRAME_RAFT) {
@@ -63,6 +66,12 @@ int replica_receive(struct replica *r, raft_id from, uint64_t incarnation,
 	else
 		space_receive_room(r->space, from, m->room);
 	return 0;
+}
+
+void replica_reached_node(struct replica *r, raft_id id)
+{
+	if (r->trust != NULL)
+		trust_greet_node(r->trust, id);
 }
 
 void replica_lost_node(struct replica *r, raft_id id)
@@ -248,13 +257,26 @@ static void send_status(struct replica *r, struct replica_client *c, uint64_t re
 	client_send(c, &(struct wire_message){.type = FRAME_STATUS, .status = &st});
 }
 
+/* Answer a request about certificates, even while this node is suspended. Returns false if `m` is
+ * another message. */
+static bool answer_about_certs(struct replica *r, struct replica_client *c,
+                               const struct wire_message *m)
+{
+	if (m->type == FRAME_ADMIN)
+		return roster_requests_answer_admin(r->roster_requests, c, m->admin);
+	if (m->type != FRAME_RENEWAL || r->trust == NULL)
+		return false;
+	trust_answer_renewal(r->trust, c, m->renewal);
+	return true;
+}
+
 int replica_receive_request(struct replica_client *c, const struct wire_message *m,
                             struct rfs_err *err)
 {
 	struct replica *r = client_replica(c);
 
 	RFS_MAGIC_CHECK(r, REPLICA_MAGIC);
-	if (core_is_inactive(r->core))
+	if (answer_about_certs(r, c, m) || core_is_inactive(r->core))
 		return 0;
 	switch (m->type) {
 	case FRAME_REQUEST: handle_request(r, c, m->request); return 0;
@@ -287,6 +309,11 @@ int replica_receive_request(struct replica_client *c, const struct wire_message 
 	return rfs_err_set(err, RFS_EPROTO,
 	                   "a client sent a message of type %u, which nodes do not accept",
 	                   m->type);
+}
+
+void replica_enroll(struct replica *r, const struct replica_enrollment *e, struct buf *out)
+{
+	roster_requests_enroll(r->roster_requests, e, out);
 }
 
 /* ---- administration ---- */

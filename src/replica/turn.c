@@ -274,6 +274,15 @@ static void send_status_to_all(struct replica *r)
 	clients_send_all(r->clients, &(struct wire_message){.type = FRAME_STATUS, .status = &st});
 }
 
+/* Returns true if the next turn must begin at once. */
+static bool manage_certs(struct replica *r)
+{
+	if (r->trust == NULL)
+		return false;
+	trust_work(r->trust);
+	return registrar_work(r->registrar);
+}
+
 void replica_end_turn(struct replica *r)
 {
 	uint64_t wake;
@@ -291,6 +300,8 @@ void replica_end_turn(struct replica *r)
 	compaction_work(r->compaction);
 	send_status_to_all(r);
 	wake = events_send(r->events) ? 0 : events_wake_ms(r->events);
+	if (manage_certs(r))
+		wake = 0;
 	wake = earlier(wake, snapshots_wake_ms(r->snapshots));
 	wake = earlier(wake, changes_wake_ms(r->changes));
 	wake = earlier(wake, space_wake_ms(r->space));

@@ -7,8 +7,8 @@
  *
  * raftfs checks no host or address in a certificate, because nodes may move to other hosts. Clients
  * of etcd's API do check it, so the certificate of a node also names its host, and localhost. */
-#ifndef RFS_TLS_NAME_H
-#define RFS_TLS_NAME_H
+#ifndef RFS_ROSTER_NAME_H
+#define RFS_ROSTER_NAME_H
 
 #include <stdbool.h>
 #include <stddef.h>

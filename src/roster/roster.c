@@ -11,6 +11,7 @@
 
 /* The roster keeps an expired token for this time, so that a refusal can give the exact reason. */
 #define EXPIRED_KEPT_S 3600
+#define REBUILD_S      300 /* how long a removed node stays in the roster for its rebuild */
 
 /* ---- encoding ---- */
 
@@ -119,6 +120,19 @@ bool roster_is_newer(const struct roster *r, uint64_t generation, uint64_t versi
 	return r->generation != generation ? r->generation > generation : r->version > version;
 }
 
+bool roster_equal(const struct roster *a, const struct roster *b)
+{
+	struct buf x = {0}, y = {0};
+	bool same;
+
+	roster_encode(a, &x);
+	roster_encode(b, &y);
+	same = x.len == y.len && (x.len == 0 || memcmp(x.data, y.data, x.len) == 0);
+	buf_free(&x);
+	buf_free(&y);
+	return same;
+}
+
 struct roster_host *roster_find_key(const struct roster *r, const char *key)
 {
 	for (size_t i = 0; i < r->n_hosts; i++)
@@ -181,9 +195,44 @@ struct cert_name roster_cert_name(const struct roster_host *h, const char *clust
 	return name;
 }
 
-/* ---- tokens ---- */
+int roster_check_node(const struct roster *r, uint64_t node_id, struct rfs_err *err)
+{
+	if (roster_find_node(r, node_id) != NULL)
+		return 0;
+	return rfs_err_set(
+	        err, -EINVAL,
+	        "node %llu has no certificate of this cluster. Run 'raftctl token create', "
+	        "and then the printed command on the node's host",
+	        ull(node_id));
+}
 
-void roster_remove_token(struct roster *r, struct roster_token *t)
+void roster_for_each_revoked(const struct roster *old, const struct roster *r,
+                             void (*fn)(void *ctx, const struct roster_host *h), void *ctx)
+{
+	size_t next = 0; /* both rosters have the same order, so try this index before searching */
+
+	for (size_t i = 0; i < old->n_hosts; i++) {
+		const struct roster_host *h = &old->hosts[i];
+		const struct roster_host *now =
+		        next < r->n_hosts && strcmp(r->hosts[next].key, h->key) == 0
+		                ? &r->hosts[next++]
+		                : roster_find_key(r, h->key);
+
+		if (now == NULL || now->role != h->role || now->node_id != h->node_id)
+			fn(ctx, h);
+	}
+}
+
+/* ---- the authority and its tokens ---- */
+
+void roster_set_authority(struct roster *r, const char cert[ROSTER_PEM_BYTES], uint64_t now_ns)
+{
+	memcpy(r->authority, cert, sizeof(r->authority));
+	r->generation = now_ns > r->generation ? now_ns : r->generation + 1;
+	r->n_tokens = 0;
+}
+
+static void remove_token(struct roster *r, struct roster_token *t)
 {
 	r->n_tokens--;
 	memmove(t, t + 1, (size_t)(&r->tokens[r->n_tokens] - t) * sizeof(*t));
@@ -195,10 +244,10 @@ static void remove_old_tokens(struct roster *r, int64_t now_s)
 {
 	for (size_t i = r->n_tokens; i-- > 0;)
 		if (r->tokens[i].expires_s <= now_s - EXPIRED_KEPT_S)
-			roster_remove_token(r, &r->tokens[i]);
+			remove_token(r, &r->tokens[i]);
 	for (size_t i = 0; i < r->n_tokens && r->n_tokens == ROSTER_TOKENS_MAX; i++)
 		if (r->tokens[i].key[0] != '\0' || r->tokens[i].expires_s <= now_s)
-			roster_remove_token(r, &r->tokens[i]);
+			remove_token(r, &r->tokens[i]);
 }
 
 int roster_add_token(struct roster *r, const struct roster_token *t, int64_t now_s,
@@ -216,6 +265,18 @@ int roster_add_token(struct roster *r, const struct roster_token *t, int64_t now
 	return 0;
 }
 
+int roster_revoke_token(struct roster *r, const char *id, struct rfs_err *err)
+{
+	struct roster_token *t = roster_find_token(r, id);
+
+	if (t == NULL)
+		return rfs_err_set(err, -ENOENT,
+		                   "there is no token %s. 'raftctl token list' shows the tokens",
+		                   id);
+	remove_token(r, t);
+	return 0;
+}
+
 /* ---- hosts ---- */
 
 void roster_add_host(struct roster *r, const struct roster_host *h)
@@ -230,7 +291,7 @@ void roster_remove_host(struct roster *r, struct roster_host *h)
 {
 	for (size_t i = r->n_tokens; i-- > 0;)
 		if (strcmp(r->tokens[i].key, h->key) == 0)
-			roster_remove_token(r, &r->tokens[i]);
+			remove_token(r, &r->tokens[i]);
 	if (h->has_voted)
 		r->authority[0] = '\0';
 	r->n_hosts--;
@@ -310,4 +371,34 @@ int roster_join(struct roster *r, const char *hash, const struct roster_host *wi
 		return err->code;
 	memcpy(t->key, wish->key, sizeof(t->key));
 	return 0;
+}
+
+int roster_leave(struct roster *r, const char *hash, const char *key, struct rfs_err *err)
+{
+	struct roster_host *h = roster_find_key(r, key);
+	struct roster_token *t = roster_find_token(r, hash);
+
+	if (h == NULL)
+		return 0;
+	if (h->has_voted)
+		return rfs_err_set(err, -EBUSY,
+		                   "cannot undo the join, because node %llu is already a voter. "
+		                   "Run 'raftctl leave'",
+		                   ull(h->node_id));
+	if (t != NULL && strcmp(t->key, h->key) == 0)
+		t->key[0] = '\0';
+	roster_remove_host(r, h);
+	return 0;
+}
+
+int roster_expect_node(struct roster *r, uint64_t node_id, uint64_t conf_index, int64_t now_s,
+                       struct rfs_err *err)
+{
+	struct roster_host *h = roster_find_node(r, node_id);
+
+	if (h != NULL && h->expected_until_s < now_s + REBUILD_S / 2) {
+		h->expected_until_s = now_s + REBUILD_S;
+		h->expected_after = conf_index;
+	}
+	return roster_check_node(r, node_id, err);
 }

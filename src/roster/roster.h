@@ -2,15 +2,15 @@
  * that may connect, and the tokens with which more hosts may join.
  *
  * The roster is part of the replicated state, and only the leader changes it. It contains no
- * secret. Each host also keeps a copy in a file (host_files.h), because a host must decide whom it
- * trusts before it can receive the log.
+ * secret. Each host also keeps a copy in a file (src/tls/host_files.h), because a host must decide
+ * whom it trusts before it can receive the log.
  *
  * The roster identifies a certificate by its public key, which stays the same when the certificate
  * is renewed. So a host that was switched off during a renewal still recognizes the others.
  *
  * No function here does I/O or reads a clock. Times are seconds since 1970. */
-#ifndef RFS_TLS_ROSTER_H
-#define RFS_TLS_ROSTER_H
+#ifndef RFS_ROSTER_ROSTER_H
+#define RFS_ROSTER_ROSTER_H
 
 #include "../base/buf.h"
 #include "name.h"
@@ -80,6 +80,7 @@ void roster_free(struct roster *r);
 /* ---- questions; returned pointers are valid until the roster changes; NULL: not found ---- */
 
 bool roster_is_newer(const struct roster *r, uint64_t generation, uint64_t version);
+bool roster_equal(const struct roster *a, const struct roster *b);
 struct roster_host *roster_find_key(const struct roster *r, const char *key);
 struct roster_host *roster_find_name(const struct roster *r, const char *name);
 struct roster_host *roster_find_node(const struct roster *r, uint64_t node_id);
@@ -88,13 +89,23 @@ struct roster_token *roster_find_token(struct roster *r, const char *hash);
 /* Whether the roster lists a certificate with this name, role and key. */
 bool roster_lists(const struct roster *r, const struct cert_name *name, const char *key);
 struct cert_name roster_cert_name(const struct roster_host *h, const char *cluster);
+/* Check that the roster lists node `node_id`. Error: -EINVAL. */
+int roster_check_node(const struct roster *r, uint64_t node_id, struct rfs_err *err);
+/* Call `fn` for each host of `old` that `r` does not list with the same key, role and node id. */
+void roster_for_each_revoked(const struct roster *old, const struct roster *r,
+                             void (*fn)(void *ctx, const struct roster_host *h), void *ctx);
 
 /* ---- changes; after an error, the roster is as before ---- */
+
+/* Begin a new generation with the authority `cert`. This removes all tokens, because they name the
+ * old authority. `now_ns` is the date. */
+void roster_set_authority(struct roster *r, const char cert[ROSTER_PEM_BYTES], uint64_t now_ns);
 
 /* Errors: -EINVAL, -E2BIG. */
 int roster_add_token(struct roster *r, const struct roster_token *t, int64_t now_s,
                      struct rfs_err *err);
-void roster_remove_token(struct roster *r, struct roster_token *t);
+/* `id`: as in roster_find_token(). Error: -ENOENT. */
+int roster_revoke_token(struct roster *r, const char *id, struct rfs_err *err);
 
 /* Add a host that shows the token with this hash. `wish` has its key, and the name, node id and
  * address that it asks for; without an address, the host runs no node. The role comes from the
@@ -102,6 +113,13 @@ void roster_remove_token(struct roster *r, struct roster_token *t);
  * Errors: -EACCES (the token is not valid for this), -EEXIST (node id), -EINVAL, -E2BIG. */
 int roster_join(struct roster *r, const char *hash, const struct roster_host *wish, int64_t now_s,
                 struct rfs_err *err);
+/* Undo the join of the host with this key, if it is listed. If the host has used the token with this
+ * hash, the token can be used again. Error: -EBUSY: the host's node has been a voter. */
+int roster_leave(struct roster *r, const char *hash, const char *key, struct rfs_err *err);
+/* Keep a node listed for a few minutes, while it is removed from the members and added again.
+ * `conf_index` is the log index of the present members. Errors: those of roster_check_node(). */
+int roster_expect_node(struct roster *r, uint64_t node_id, uint64_t conf_index, int64_t now_s,
+                       struct rfs_err *err);
 /* Add a host without any check. */
 void roster_add_host(struct roster *r, const struct roster_host *h);
 /* Remove a host and the token that it has used. If the host may know the authority's key, also

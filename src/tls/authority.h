@@ -4,14 +4,7 @@
 #ifndef RFS_TLS_AUTHORITY_H
 #define RFS_TLS_AUTHORITY_H
 
-#include "../roster/roster.h"
-
-#define AUTHORITY_CERT_DAYS  90 /* how long the certificate of a host is valid */
-#define AUTHORITY_RENEW_DAYS 60 /* a certificate is renewed when fewer days remain */
-
-struct authority {
-	char cert[ROSTER_PEM_BYTES], key[ROSTER_PEM_BYTES];
-};
+#include "../roster/cert.h"
 
 /* Error: -EIO. */
 int authority_create(struct authority *a, const char *cluster, struct rfs_err *err);

@@ -6,13 +6,8 @@
 #include <sys/stat.h>
 #include <time.h>
 #include "../base/clock.h"
-#include "authority.h"
 #include "host_files.h"
 #include "tls_priv.h"
-
-/* If a new certificate does not help, because the clock is wrong or the disk is full, the host asks
- * for the next one only after this time. */
-#define RENEW_AGAIN_MS 60000u
 
 const struct roster *tls_managed_roster(const struct tls_context *t)
 {
@@ -107,7 +102,7 @@ bool tls_managed_take_roster(struct tls_context *t, const struct roster *r)
 {
 	if (!keep_if_newer(t->managed, r))
 		return false;
-	t->managed->renew_at_ms = 0;
+	t->managed->renewal = (struct cert_renewal){0};
 	save_roster(t);
 	reload_files(t);
 	return true;
@@ -117,8 +112,7 @@ bool tls_managed_take_roster(struct tls_context *t, const struct roster *r)
 
 bool tls_managed_needs_cert(const struct tls_context *t)
 {
-	return clock_mono_ms() >= t->managed->renew_at_ms &&
-	       t->expiry_s - (int64_t)time(NULL) < AUTHORITY_RENEW_DAYS * TLS_DAY_S;
+	return cert_renewal_is_due(&t->managed->renewal, t->expiry_s, time(NULL), clock_mono_ms());
 }
 
 /* Whether the present authority has signed `pem` for this host's key. */
@@ -145,6 +139,5 @@ void tls_managed_take_cert(struct tls_context *t, const char *pem)
 		log_info("renewed the certificate %s", t->opts.files.cert);
 	else
 		log_error("cannot renew the certificate of this host: %s", err.msg);
-	if (tls_managed_needs_cert(t))
-		t->managed->renew_at_ms = clock_mono_ms() + RENEW_AGAIN_MS;
+	cert_renewal_note_received(&t->managed->renewal, t->expiry_s, time(NULL), clock_mono_ms());
 }

@@ -6,7 +6,7 @@
 #include <openssl/x509.h>
 #include "../base/log.h"
 #include "context.h"
-#include "../roster/roster.h"
+#include "../roster/cert.h"
 
 #define TLS_DAY_S          86400L
 #define TLS_FILE_BYTES_MAX (1u << 20)
@@ -14,9 +14,9 @@
 /* The part of managed TLS settings (managed.h) that stays when the files are loaded again. */
 struct tls_managed {
 	struct roster roster;
-	bool unsaved;         /* writing the roster to its file has failed */
-	uint64_t stamp;       /* identifies the files that were loaded last */
-	uint64_t renew_at_ms; /* ask for no new certificate before this time */
+	bool unsaved;   /* writing the roster to its file has failed */
+	uint64_t stamp; /* identifies the files that were loaded last */
+	struct cert_renewal renewal;
 };
 
 struct tls_context {

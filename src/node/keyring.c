@@ -1,0 +1,132 @@
+/* Implements struct replica_keyring with OpenSSL and the files of the host (src/tls/). */
+#include "node_priv.h"
+
+#include <errno.h>
+#include <string.h>
+#include "../tls/authority.h"
+#include "../tls/host_files.h"
+#include "../tls/managed.h"
+#include "../tls/token.h"
+
+/* ---- the roster and the connections ---- */
+
+static const struct roster *get_roster(void *ctx)
+{
+	return tls_managed_roster(((const struct node *)ctx)->tls);
+}
+
+static void use_roster(void *ctx, const struct roster *r)
+{
+	struct node *n = ctx;
+	const struct node_peer *p;
+
+	(void)tls_managed_take_roster(n->tls, r);
+	DL_FOREACH (n->peers, p)
+		peer_retry_now(n, p->id); /* the new roster may list its key */
+}
+
+static bool is_connected(void *ctx, const struct roster_host *h)
+{
+	const struct node_peer *p = peer_by_id(ctx, h->node_id);
+
+	return p != NULL && p->up && strcmp(net_conn_peer(p->net)->key, h->key) == 0;
+}
+
+static void disconnect(void *ctx, const struct roster_host *h)
+{
+	struct node *n = ctx;
+	struct node_peer *p = peer_by_id(n, h->node_id);
+	struct node_conn *c;
+
+	DL_FOREACH (n->conns, c) {
+		if (strcmp(net_conn_peer(c->net)->key, h->key) != 0)
+			continue;
+		/* If the host has asked to leave, send the buffered answer before closing. */
+		net_conn_flush(c->net);
+		net_conn_close(c->net);
+	}
+	api_close_revoked(n->api, h->key);
+	if (p != NULL && p->net != NULL)
+		net_conn_close(p->net);
+}
+
+/* ---- the certificate of this host ---- */
+
+static const char *get_own_key(void *ctx)
+{
+	return tls_managed_key(((const struct node *)ctx)->tls);
+}
+
+static bool needs_cert(void *ctx)
+{
+	return tls_managed_needs_cert(((const struct node *)ctx)->tls);
+}
+
+static void use_cert(void *ctx, const char *cert)
+{
+	tls_managed_take_cert(((struct node *)ctx)->tls, cert);
+}
+
+/* ---- the authority ---- */
+
+static int create_authority(void *ctx, struct authority *a, struct rfs_err *err)
+{
+	return authority_create(a, ((const struct node *)ctx)->config.name, err);
+}
+
+static int sign_cert(void *ctx, const struct authority *a, const struct roster_host *h,
+                     char cert[ROSTER_PEM_BYTES], struct rfs_err *err)
+{
+	return authority_sign(a, ((const struct node *)ctx)->config.name, h, cert, err);
+}
+
+static void load_authority_key(void *ctx, char key[ROSTER_PEM_BYTES])
+{
+	const struct node *n = ctx;
+	struct rfs_err err = {0};
+	int rc = host_files_read_ca_key(n->config.tls.managed, key, &err);
+
+	if (rc != 0 && rc != -ENOENT)
+		log_warn("this node cannot sign certificates yet: %s", err.msg);
+}
+
+static void save_authority_key(void *ctx, const char *key)
+{
+	const struct node *n = ctx;
+	struct rfs_err err = {0};
+
+	if (host_files_write(n->config.tls.managed, HOST_CA_KEY_FILE, key, &err) != 0)
+		log_error("cannot save the key of the authority: %s", err.msg);
+}
+
+const struct replica_keyring node_keyring = {
+        .roster = get_roster,
+        .use_roster = use_roster,
+        .is_connected = is_connected,
+        .disconnect = disconnect,
+        .own_key = get_own_key,
+        .needs_cert = needs_cert,
+        .use_cert = use_cert,
+        .create_authority = create_authority,
+        .authority_can_sign = authority_can_sign,
+        .authority_expiry_s = authority_expiry_s,
+        .sign = sign_cert,
+        .load_authority_key = load_authority_key,
+        .save_authority_key = save_authority_key,
+};
+
+/* ---- hosts that join or leave ---- */
+
+void node_answer_enrollment(void *node, const struct net_peer *peer,
+                            const struct wire_enrollment *ask, struct buf *out)
+{
+	struct replica_enrollment e = {.ask = ask, .key = peer->key, .from = peer->name};
+	char host[CONFIG_HOST_MAX + 1];
+	struct node *n = node;
+	uint16_t port;
+
+	token_hash_secret(ask->secret, e.token_hash);
+	e.is_address_valid = config_parse_endpoint(ask->address, host, &port) == 0;
+	node_set_time(n);
+	replica_enroll(n->replica, &e, out);
+}

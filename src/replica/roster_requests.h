@@ -1,0 +1,27 @@
+/* Requests that change the roster: those of hosts that join or leave, and those of administrators.
+ *
+ * Every request is handled in the same way. The leader carries it out on a copy of the applied
+ * roster. If the copy then differs, the leader proposes it and answers "try again". The repeated
+ * request changes nothing, and gets the final answer. So no request waits in the leader, and a new
+ * leader can complete any request. */
+#ifndef RFS_REPLICA_ROSTER_REQUESTS_H
+#define RFS_REPLICA_ROSTER_REQUESTS_H
+
+#include "registrar.h"
+
+struct roster_requests;
+
+/* Free the returned struct with free(). `trust` and `registrar` are NULL if the cluster does not
+ * manage its certificates. */
+struct roster_requests *roster_requests_new(struct core *core, struct trust *trust,
+                                            struct registrar *registrar);
+
+/* See replica_enroll(). */
+void roster_requests_enroll(struct roster_requests *rr, const struct replica_enrollment *e,
+                            struct buf *out);
+/* Answer an administrative request that concerns the roster. Returns false, and sends nothing, if
+ * the caller must handle the request. */
+bool roster_requests_answer_admin(struct roster_requests *rr, struct replica_client *c,
+                                  const struct wire_admin *ask);
+
+#endif
