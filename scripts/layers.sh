@@ -21,7 +21,7 @@ may_include() { # FILE
 	src/engine/*) echo "base engine rocksdb" ;;
 	src/store/*) echo "base model engine store" ;;
 	src/roster/*) echo "base roster" ;;
-	src/wire/*) echo "base model raft store wire" ;;
+	src/wire/*) echo "base model raft wire" ;;
 	src/legacy/*) echo "base model metrics raft wal engine store wire legacy" ;;
 	src/replica/*) echo "base model metrics raft wal engine store roster wire legacy replica" ;;
 	src/tls/*) echo "base roster tls" ;;

@@ -11,8 +11,8 @@
  * The byte format is that of the kernel's extended attributes, version 2, little-endian: version (4
  * bytes), then entries of tag (2), permissions (2) and id (4). acl_put() writes the entries in the
  * order of their tags, with the id ACL_ID_NONE where the tag needs no id. */
-#ifndef RFS_BASE_ACL_H
-#define RFS_BASE_ACL_H
+#ifndef RFS_MODEL_ACL_H
+#define RFS_MODEL_ACL_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -6,8 +6,8 @@
  * step that is no comparison, in the same order. Each is followed by its keys.
  *
  * Decoded strings point into the encoded bytes. */
-#ifndef RFS_BASE_ETCD_H
-#define RFS_BASE_ETCD_H
+#ifndef RFS_MODEL_ETCD_H
+#define RFS_MODEL_ETCD_H
 
 #include "op.h"
 

@@ -2,6 +2,7 @@
 #include "object.h"
 
 #include <xxhash.h>
+#include "op_table.h"
 
 /* The two highest bits of an object's number say what kind of object it is. */
 #define KIND_NAME (1ull << 62)
@@ -35,11 +36,14 @@ uint64_t object_locked_ino(uint64_t object)
 
 bool object_read_insists(const struct fs_op *op)
 {
-	return op->flags == FS_F_LEASED && (op->kind == FS_OP_READ || op->kind == FS_OP_GETATTR);
+	return op->flags == FS_F_LEASED && fs_op_has(op->kind, FS_CACHEABLE) &&
+	       (fs_op_row(op->kind)->flags & FS_F_LEASED) != 0;
 }
 
 bool object_read_is_cacheable(const struct fs_op *op)
 {
+	if (!fs_op_has(op->kind, FS_CACHEABLE))
+		return false;
 	if (op->kind == FS_OP_READDIR) /* with attributes, a listing depends on all its inodes */
 		return op->flags == FS_F_NAMES;
 	if (op->flags != 0 && !object_read_insists(op))
@@ -48,16 +52,12 @@ bool object_read_is_cacheable(const struct fs_op *op)
 		return fs_name_check(op->entry.name) == 0;
 	if (op->kind == FS_OP_GETXATTR)
 		return fs_xattr_name_check(op->xattr.name) == 0;
-	if (op->kind == FS_OP_READ)
-		return op->range.size <= FS_READ_BYTES_MAX;
-	return op->kind == FS_OP_GETATTR || op->kind == FS_OP_READLINK ||
-	       op->kind == FS_OP_LISTXATTR;
+	return op->kind != FS_OP_READ || op->range.size <= FS_READ_BYTES_MAX;
 }
 
 bool object_op_is_flock(const struct fs_op *op)
 {
-	return (op->kind == FS_OP_LOCK || op->kind == FS_OP_UNLOCK) &&
-	       (op->flags & FS_F_LOCK_BYTES) == 0;
+	return fs_op_has(op->kind, FS_SETS_LOCK) && (op->flags & FS_F_LOCK_BYTES) == 0;
 }
 
 bool object_op_is_claim(const struct fs_op *op)

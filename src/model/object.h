@@ -1,8 +1,8 @@
 /* An object is the unit in which the leader grants and revokes what mounts may cache
  * (docs/internals/leases.md). Each object has a number. Two objects with the same number are revoked
  * together, which is harmless. */
-#ifndef RFS_BASE_OBJECT_H
-#define RFS_BASE_OBJECT_H
+#ifndef RFS_MODEL_OBJECT_H
+#define RFS_MODEL_OBJECT_H
 
 #include "op.h"
 

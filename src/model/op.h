@@ -1,19 +1,20 @@
 /* The operations of the file system. The mount and raftctl create a `struct fs_op` and send it to a
  * node; the leader creates a few itself. If an operation changes something, it is stored in the
  * Raft log. The state machine executes it and returns a `struct fs_result`. All these parts use the
- * same structs and one codec (src/wire/codec.h). */
-#ifndef RFS_BASE_OP_H
-#define RFS_BASE_OP_H
+ * same structs and one codec (src/wire/codec.h). op_table.c has a row for each operation, with its
+ * properties and arguments. */
+#ifndef RFS_MODEL_OP_H
+#define RFS_MODEL_OP_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
-#include <sys/stat.h>
 #include "../base/buf.h"
+#include "../base/err.h"
+#include "name.h"
+#include "result.h"
 
 #define FS_ROOT_INO        1u
-#define FS_NAME_BYTES_MAX  255u
-#define FS_PATH_BYTES_MAX  4095u      /* longest path, or target of a symbolic link */
 #define FS_WRITE_BYTES_MAX (1u << 20) /* largest atomic write */
 #define FS_READ_BYTES_MAX  (1u << 20)
 #define FS_FILE_BYTES_MAX  (1ull << 40)        /* largest file; above it: -EFBIG */
@@ -31,17 +32,6 @@
 #define FS_XATTR_TTL           "user.raft.ttl"
 #define FS_OWNED_MAX           16384u
 #define FS_VANISHING_NAMES_MAX 2u
-
-/* A string without a terminating NUL. The struct does not own the bytes. A file name may contain
- * all bytes except '/' and NUL. */
-struct fs_str {
-	const char *p;
-	uint32_t len;
-};
-
-#define FS_STR(literal) ((struct fs_str){(literal), (uint32_t)(sizeof(literal) - 1)})
-struct fs_str fs_str_of(const char *terminated);
-int fs_str_cmp(struct fs_str a, struct fs_str b); /* in byte order, as memcmp() */
 
 /* The kinds of operations. The numbers are part of the protocol and of the log: never change or
  * reuse one. struct fs_op contains the arguments. A returned number is fs_result.value, and
@@ -188,6 +178,8 @@ enum fs_op_kind {
 	 * FS_IN_USE_PAGE files or more, further ones may follow. */
 	FS_OP_IN_USE = 85,
 };
+
+#define FS_OP_KINDS_END 128u /* above every kind, so that a kind is encoded as one byte */
 
 #define FS_FREE_MAX    512u
 #define FS_IN_USE_PAGE 32768u
@@ -414,33 +406,33 @@ enum store_change_kind {
 	STORE_CHANGE_RENAME = 4, /* a renamed file: one change with both names */
 };
 
-struct fs_attr {
-	uint64_t ino;
-	uint64_t version;      /* index of the log entry that changed the file last */
-	uint64_t size, blocks; /* size in bytes; blocks of 512 bytes */
-	uint64_t rdev;
-	uint32_t mode, nlink, uid, gid;
-	int64_t atime_ns, mtime_ns, ctime_ns;
-	uint64_t owner; /* the file is removed when this session ends; 0: none */
-	uint64_t ttl_s; /* the file is removed if it is not written for this time; 0: never */
+/* Properties that several kinds of operations share. Code that treats a class of operations alike
+ * asks for a trait, and does not list the kinds. */
+enum fs_op_trait {
+	FS_CHANGES = 1u << 0, /* goes through the log; all other operations are reads */
+	FS_GROWS = 1u << 1,   /* may need more disk space: see fs_op_grows() */
+	/* Accepted even if the disks are full: it is small, and other clients may wait for it. */
+	FS_URGENT = 1u << 2,
+	/* Only the leader answers this read, because it needs the leader's memory. */
+	FS_NEEDS_LEADER = 1u << 3,
+	/* A client never lets a stale state answer this read, whatever its read mode is. */
+	FS_NEVER_STALE = 1u << 4,
+	/* A mount may cache the result: see object_read_is_cacheable(). */
+	FS_CACHEABLE = 1u << 5,
+	FS_READS_CONTENTS = 1u << 6, /* of the file `ino` */
+	/* May change the contents of the file `ino`: see fs_op_changes_contents(). */
+	FS_WRITES_CONTENTS = 1u << 7,
+	FS_SETS_LOCK = 1u << 8,        /* takes or releases a lock of lock_owner */
+	FS_TESTS_LOCKS = 1u << 9,      /* searches for a lock that conflicts with the given one */
+	FS_RETURNS_ATTR = 1u << 10,    /* the attributes of an inode are the whole result */
+	FS_RETURNS_SESSION = 1u << 11, /* returns the session that it has opened or ended */
+	/* The state machine returns a session, and the leader replaces it with the time left. */
+	FS_RETURNS_TIME_LEFT = 1u << 12,
 };
+bool fs_op_has(enum fs_op_kind kind, enum fs_op_trait trait); /* false for an unknown operation */
 
-struct stat fs_stat_of(const struct fs_attr *a);
-/* Nanoseconds since the epoch. Times before 1678 or after 2262 become the nearest possible time. */
-int64_t fs_time_ns(struct timespec t);
-
-/* The result of an operation. `err`: 0, a negative errno, or a code of err.h. */
-struct fs_result {
-	int err;
-	bool has_attr;
-	struct fs_attr attr;
-	uint64_t value;   /* a returned number: see enum fs_op_kind */
-	uint64_t index;   /* log index of the change, or of the state that was read */
-	const void *data; /* returned bytes, valid during the callback that gets the result */
-	uint32_t data_len;
-};
-
-bool fs_op_is_write(enum fs_op_kind kind);
+bool fs_op_is_write(enum fs_op_kind kind);           /* whether it has the trait FS_CHANGES */
+bool fs_op_changes_contents(const struct fs_op *op); /* of the file op->ino, or its size */
 /* Whether an operation may increase the used disk space. If so, it is rejected earlier than others
  * when the nodes' disks become full. */
 bool fs_op_grows(const struct fs_op *op);
@@ -468,8 +460,27 @@ enum fs_right fs_op_right(enum fs_op_kind kind);
  * does not know the kind or a flag. */
 uint32_t fs_op_version(const struct fs_op *op);
 
+/* The path that an operation names, or the first of them; empty: none. */
+struct fs_str fs_op_path(const struct fs_op *op);
+
+/* A name in a directory. */
+struct fs_place {
+	uint64_t dir;
+	struct fs_str name;
+};
+#define FS_OP_PLACES_MAX 2u
+/* Get the names in directories that are arguments of an operation. Returns their number. */
+size_t fs_op_places(const struct fs_op *op, struct fs_place places[FS_OP_PLACES_MAX]);
+
 struct fields;
 struct fields fs_op_fields(enum fs_op_kind kind);
+
+/* Append `op` to `b`, encoded as the field FS_OP_FIELD of a request or of a log entry. */
+#define FS_OP_FIELD 7
+void fs_op_put(struct buf *b, const struct fs_op *op);
+/* Decode the content of that field; `p` NULL: the field is missing. The names and data of `op` then
+ * point into `p`. Errors: RFS_ECORRUPT. */
+int fs_op_get(const uint8_t *p, size_t n, struct fs_op *op, struct rfs_err *err);
 
 size_t fs_op_size(const struct fs_op *op); /* length of all names and data */
 
@@ -479,81 +490,5 @@ struct fs_op *fs_op_dup(const struct fs_op *op);
 /* Check the lengths of names and data in an operation: 0, -ENAMETOOLONG or -EFBIG. If they are
  * valid, the operation fits into a log entry. */
 int fs_op_check_lengths(const struct fs_op *op);
-
-/* Check the name of a directory entry: 0, -ENAMETOOLONG, or -EINVAL: it is empty, "." or "..", or
- * contains '/' or NUL. */
-int fs_name_check(struct fs_str name);
-
-/* Check the name of an extended attribute: 0, -EINVAL, -ERANGE. */
-int fs_xattr_name_check(struct fs_str name);
-
-/* Check the path of a key: names that are valid for fs_name_check(), separated by single slashes.
- * One leading slash is allowed and ignored. Returns 0, -EINVAL or -ENAMETOOLONG. */
-int fs_path_check(struct fs_str path);
-
-/* Move the first name of the path `rest` to `component`. Returns false if `rest` has none. */
-bool fs_path_next(struct fs_str *rest, struct fs_str *component);
-
-/* A directory entry in the result of READDIR. A further READDIR with its `cookie` returns the
- * entries after it, even if entries were added or removed in between. 3 <= cookie < 2^63. */
-struct fs_dirent {
-	uint64_t cookie;
-	struct fs_attr attr;
-	struct fs_str name;
-};
-
-/* The cookie of a name is one of FS_COOKIE_ORDINALS numbers from fs_name_cookie() on. */
-#define FS_COOKIE_ORDINALS 256u
-uint64_t fs_name_cookie(struct fs_str name);
-
-void fs_dirent_put(struct buf *b, const struct fs_dirent *d);
-/* Read the next directory entry; its name points into the source. Returns false at the end or on an
- * error (r->bad). */
-bool fs_dirent_next(struct reader *r, struct fs_dirent *d);
-
-/* Write and read attributes as they are stored in directory entries and in the store's records. */
-#define FS_ATTR_BYTES 96u
-void fs_attr_put(struct buf *b, const struct fs_attr *a);
-void fs_attr_get(struct reader *r, struct fs_attr *a);
-
-/* A lock, or a waiting request (flag LOCK_WAIT), in the results of LOCK_TEST and LOCK_LIST. */
-struct fs_lock {
-	uint64_t ino, id;
-	uint64_t session, owner;
-	uint64_t offset, size; /* size 0: to the end of the file */
-	/* Index of the log entry that granted the lock, or that contains the waiting request. */
-	uint64_t token;
-	uint32_t flags; /* any of FS_F_LOCK_BYTES, FS_F_LOCK_SHARED and FS_F_LOCK_WAIT */
-	uint32_t pid;
-};
-
-#define FS_LOCK_BYTES 64u
-void fs_lock_put(struct buf *b, const struct fs_lock *l);
-/* Read the next lock of a list. Returns false at its end or on an error (r->bad). */
-bool fs_lock_next(struct reader *r, struct fs_lock *l);
-
-/* The limit of a directory tree, in the result of QUOTA_LIST. `path` has no leading slash; "": the
- * whole file system. */
-struct fs_quota {
-	uint64_t bytes_max, inodes_max; /* 0: no limit */
-	uint64_t bytes, inodes;         /* in use now */
-	struct fs_str path;
-};
-
-void fs_quota_put(struct buf *b, const struct fs_quota *q);
-/* Read the next struct fs_quota of a list; its path points into the source. Returns false at the
- * end or on an error (r->bad). */
-bool fs_quota_next(struct reader *r, struct fs_quota *q);
-
-struct fs_statfs {
-	/* Size and free space of the disk with the answering node's data directory, or less if the
-	 * whole raftfs file system has a limit (QUOTA_SET). */
-	uint64_t bytes_total, bytes_free;
-	uint64_t inodes_used;
-	uint64_t bytes_used; /* sum of the sizes of all files */
-};
-
-void fs_statfs_put(struct buf *b, const struct fs_statfs *s);
-bool fs_statfs_get(struct reader *r, struct fs_statfs *s);
 
 #endif

@@ -1,7 +1,7 @@
 /* A transaction: several conditions on keys and several changes, applied as one log entry. Either
  * all changes are made, or none. The steps are the data of an operation of kind FS_OP_TXN. */
-#ifndef RFS_BASE_TXN_H
-#define RFS_BASE_TXN_H
+#ifndef RFS_MODEL_TXN_H
+#define RFS_MODEL_TXN_H
 
 #include "../base/buf.h"
 #include "op.h"

@@ -18,6 +18,7 @@
 #include <stdint.h>
 #include "../entry/entry.h"
 #include "../base/err.h"
+#include "../model/command.h"
 #include "../model/op.h"
 
 struct store;
@@ -28,18 +29,6 @@ struct store_engine;
 #define STORE_CHUNK_BYTES          16384u
 #define STORE_INLINE_BYTES         4096u /* a file up to this size is stored in its inode's record */
 #define STORE_MEMBERSHIP_BYTES_MAX 65536u
-
-/* A command, as a log entry contains it. */
-struct store_cmd {
-	uint64_t session; /* the client's session; 0: none, so a command sent twice runs twice */
-	uint64_t seq;     /* sequence number within the session: 1, 2, … */
-	/* The client has received the replies to all commands with a `seq` below this number. */
-	uint64_t lowest;
-	uint64_t time_ns; /* when the leader proposed the command, in ns since the epoch */
-	const struct fs_op *op;
-	uint64_t
-	        steady_ns; /* the same moment on the cluster's steady clock (steady.c); 0: unknown */
-};
 
 /* A change of a file or directory by a command. Events for clients are made from this. */
 struct store_change {

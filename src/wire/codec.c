@@ -1,12 +1,9 @@
-/* Encodes and decodes the messages between nodes and clients, and the entries of the Raft log. */
+/* Encodes and decodes the messages between nodes and clients. */
 #include "codec.h"
 
 #include <stdlib.h>
 #include "../base/fields.h"
 #include "../raft/raft.h"
-#include "../store/store.h"
-
-#define OP 7 /* field number of the operation in a request and in a log entry */
 
 /* clang-format off */
 
@@ -47,7 +44,7 @@ static const struct field raft[] = {
 #define STRUCT wire_request
 static const struct field request[] = {
 	[1] = FIELD(id), FIELD(session), FIELD(seq), FIELD(lowest), FIELD(local), FIELD(min_index),
-	[OP] = FIELD_ENCODED(op_bytes, op_len),
+	[FS_OP_FIELD] = FIELD_ENCODED(op_bytes, op_len),
 	[8] = FIELD(lease.session), FIELD(lease.term), FIELD(lease.epoch), FIELD(lease.seen),
 	[12] = FIELD(lease.is_valid), FIELD_DATA(lease.dropped, lease.dropped_len),
 	[14] = FIELD(lease.asked_ms), FIELD(lease.hits), FIELD(lease.misses),
@@ -65,22 +62,6 @@ static const struct field revocation[] = {
 	[1] = FIELD(epoch), FIELD(serial), FIELD(object),
 };
 #undef STRUCT
-
-/* The payload of a log entry. */
-struct command {
-	uint64_t session, seq, lowest, time_ns;
-	const void *op_bytes;
-	uint32_t op_len;
-	uint64_t steady_ns; /* since FS_VERSION_0_2 */
-};
-
-#define STRUCT command
-static const struct field command[] = {
-	[1] = FIELD(session), FIELD(seq), FIELD(lowest), FIELD(time_ns),
-	[OP] = FIELD_ENCODED(op_bytes, op_len), FIELD(steady_ns),
-};
-#undef STRUCT
-static const struct fields command_fields = FIELDS(command, struct command, .exact = true);
 
 #define STRUCT wire_reply
 static const struct field reply[] = {
@@ -246,114 +227,18 @@ static const struct fields messages[] = {
 };
 /* clang-format on */
 
-/* ---- operations ---- */
-
-static void put_op(struct buf *b, const struct fs_op *op)
-{
-	const struct fields f = fs_op_fields(op->kind);
-
-	fields_put_inner(b, OP, &f, op);
-}
-
-/* The first field of an operation is its kind, which determines what other fields it may have. */
-static int get_op(const uint8_t *p, size_t n, struct fs_op *op, struct rfs_err *err)
-{
-	struct fields f = fs_op_fields(n >= 2 && p[0] == 1 << 3 ? p[1] : FS_OP_NONE);
-
-	if (p == NULL)
-		return rfs_err_set(err, RFS_ECORRUPT, "a message contains no operation");
-	*op = (struct fs_op){0};
-	return fields_get(p, n, &f, op, err);
-}
-
-void wire_put_command(struct buf *b, const struct store_cmd *cmd)
-{
-	const struct command c = {
-	        .session = cmd->session,
-	        .seq = cmd->seq,
-	        .lowest = cmd->lowest,
-	        .time_ns = cmd->time_ns,
-	};
-
-	fields_put(b, &command_fields, &c);
-	put_op(b, cmd->op);
-	wire_put_steady_time(b, cmd->steady_ns);
-}
-
-void wire_put_steady_time(struct buf *b, uint64_t steady_ns)
-{
-	fields_put(b, &command_fields, &(const struct command){.steady_ns = steady_ns});
-}
-
-void wire_put_command_of(struct buf *b, const struct wire_request *r, uint64_t time_ns)
-{
-	const struct command c = {
-	        .session = r->session,
-	        .seq = r->seq,
-	        .lowest = r->lowest,
-	        .time_ns = time_ns,
-	        .op_bytes = r->op_bytes,
-	        .op_len = r->op_len,
-	};
-
-	fields_put(b, &command_fields, &c);
-}
-
-int wire_get_command(const void *p, size_t n, struct store_cmd *c, struct fs_op *op,
-                     struct rfs_err *err)
-{
-	struct command got = {0};
-	int rc;
-
-	if (n > RAFT_ENTRY_BYTES_MAX)
-		return rfs_err_set(err, RFS_ECORRUPT,
-		                   "log entry of %zu bytes exceeds the limit of %u", n,
-		                   RAFT_ENTRY_BYTES_MAX);
-	rc = fields_get(p, n, &command_fields, &got, err);
-	if (rc != 0)
-		return rc;
-	*c = (struct store_cmd){
-	        .session = got.session,
-	        .seq = got.seq,
-	        .lowest = got.lowest,
-	        .time_ns = got.time_ns,
-	        .op = op,
-	        .steady_ns = got.steady_ns,
-	};
-	return get_op(got.op_bytes, got.op_len, op, err);
-}
-
-void wire_put_version(struct buf *b, uint32_t version)
-{
-	buf_put_u32(b, version);
-}
-
-int wire_get_version(const void *p, size_t n, uint32_t *version, struct rfs_err *err)
-{
-	struct reader r = reader_of(p, n);
-
-	*version = reader_u32(&r);
-	if (r.bad || reader_left(&r) != 0 || *version == 0)
-		return rfs_err_set(
-		        err, RFS_ECORRUPT,
-		        "a log entry of %zu bytes does not contain a valid protocol version", n);
-	return 0;
-}
-
-/* ---- messages ---- */
-
 /* Encode a request. Its operation is encoded from a separate field table, between the other
  * fields. */
 static void put_request(struct buf *b, const struct wire_request *r)
 {
 	struct fields before = messages[FRAME_REQUEST], after = before;
 
-	before.n = OP;
+	before.n = FS_OP_FIELD;
 	after.common = 0;
 	after.begin = offsetof(struct wire_request, lease);
 	after.end = sizeof(*r);
 	fields_put(b, &before, r);
-	put_op(b, &r->op);
+	fs_op_put(b, &r->op);
 	fields_put(b, &after, r);
 }
 
@@ -407,8 +292,8 @@ static int check(enum frame_type type, void *message, struct rfs_err *err)
 	if (type == FRAME_RAFT)
 		return check_raft(message, err);
 	if (type == FRAME_REQUEST)
-		return get_op(m.request->op_bytes, m.request->op_len,
-		              &((struct wire_request *)message)->op, err);
+		return fs_op_get(m.request->op_bytes, m.request->op_len,
+		                 &((struct wire_request *)message)->op, err);
 	if (type == FRAME_SNAPSHOT && (m.snapshot->pos.index == 0 || m.snapshot->pos.term == 0))
 		return rfs_err_set(err, RFS_ECORRUPT, "a snapshot message without a log position");
 	if (type == FRAME_SNAPSHOT_ACK && m.snapshot_ack->state > WIRE_SNAPSHOT_BUSY)
@@ -436,4 +321,12 @@ void *wire_get(const struct frame *f, struct rfs_err *err)
 		return m;
 	free(m);
 	return NULL;
+}
+
+void wire_put_command_of(struct buf *b, const struct wire_request *r, uint64_t time_ns)
+{
+	const struct store_cmd c = {
+	        .session = r->session, .seq = r->seq, .lowest = r->lowest, .time_ns = time_ns};
+
+	wire_put_encoded_command(b, &c, r->op_bytes, r->op_len);
 }

@@ -1,8 +1,8 @@
-/* The messages between nodes and clients, and the payload of log entries.
+/* The messages between nodes and clients.
  *
  * Each message is a frame (frame.h) with one struct, encoded as a protobuf message. The tables in
- * codec.c number the fields. An older program ignores unknown fields, but refuses requests and
- * log entries with them. There, a new field needs a new protocol version (FS_VERSION_MAX, op.h). */
+ * codec.c number the fields. An older program ignores unknown fields, but refuses requests with
+ * them. There, a new field needs a new protocol version (FS_VERSION_MAX, op.h). */
 #ifndef RFS_WIRE_CODEC_H
 #define RFS_WIRE_CODEC_H
 
@@ -12,11 +12,11 @@
 #include "../base/buf.h"
 #include "../entry/entry.h"
 #include "../base/err.h"
+#include "../model/command.h"
 #include "../model/op.h"
 #include "frame.h"
 
-struct raft_msg;  /* raft/raft.h */
-struct store_cmd; /* store/store.h */
+struct raft_msg; /* raft/raft.h */
 
 #define WIRE_VERSION_MIN FS_VERSION_MIN
 #define WIRE_VERSION_MAX FS_VERSION_MAX
@@ -366,21 +366,8 @@ void wire_put(struct buf *b, enum frame_type type, const void *message);
  * point into the frame. On error, returns NULL: RFS_EPROTO (unknown type) or RFS_ECORRUPT. */
 void *wire_get(const struct frame *f, struct rfs_err *err);
 
-/* Encode the change `c` of the state machine as the payload of a log entry. */
-void wire_put_command(struct buf *b, const struct store_cmd *c);
 /* Encode the change that a client requests as the payload of a log entry. The operation in the
  * request is copied unchanged. */
 void wire_put_command_of(struct buf *b, const struct wire_request *r, uint64_t time_ns);
-/* Append store_cmd.steady_ns to the payload of a log entry that lacks it. 0 appends nothing. */
-#define WIRE_STEADY_BYTES_MAX 11u
-void wire_put_steady_time(struct buf *b, uint64_t steady_ns);
-/* Decode the payload of a log entry. c->op then points to `op`, whose names and data point into
- * `p`. Errors: RFS_ECORRUPT. */
-int wire_get_command(const void *p, size_t n, struct store_cmd *c, struct fs_op *op,
-                     struct rfs_err *err);
-
-/* Encode and decode a protocol version as the payload of a log entry of kind RAFT_ENTRY_VERSION. */
-void wire_put_version(struct buf *b, uint32_t version);
-int wire_get_version(const void *p, size_t n, uint32_t *version, struct rfs_err *err);
 
 #endif

@@ -1,0 +1,36 @@
+/* Names and paths of files, and names of extended attributes. */
+#ifndef RFS_MODEL_NAME_H
+#define RFS_MODEL_NAME_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define FS_NAME_BYTES_MAX 255u
+#define FS_PATH_BYTES_MAX 4095u /* longest path, or target of a symbolic link */
+
+/* A string without a terminating NUL. The struct does not own the bytes. A file name may contain
+ * all bytes except '/' and NUL. */
+struct fs_str {
+	const char *p;
+	uint32_t len;
+};
+
+#define FS_STR(literal) ((struct fs_str){(literal), (uint32_t)(sizeof(literal) - 1)})
+struct fs_str fs_str_of(const char *terminated);
+int fs_str_cmp(struct fs_str a, struct fs_str b); /* in byte order, as memcmp() */
+
+/* Check the name of a directory entry: 0, -ENAMETOOLONG, or -EINVAL: it is empty, "." or "..", or
+ * contains '/' or NUL. */
+int fs_name_check(struct fs_str name);
+
+/* Check the name of an extended attribute: 0, -EINVAL, -ERANGE. */
+int fs_xattr_name_check(struct fs_str name);
+
+/* Check the path of a key: names that are valid for fs_name_check(), separated by single slashes.
+ * One leading slash is allowed and ignored. Returns 0, -EINVAL or -ENAMETOOLONG. */
+int fs_path_check(struct fs_str path);
+
+/* Move the first name of the path `rest` to `component`. Returns false if `rest` has none. */
+bool fs_path_next(struct fs_str *rest, struct fs_str *component);
+
+#endif

@@ -1,0 +1,366 @@
+/* The table of operations: one row for each kind in op.h. op_table.h explains the columns.
+ *
+ * The table is a switch, so that the compiler names a kind that has no row, or two. */
+#include "op_table.h"
+
+#include <stddef.h>
+#include <string.h>
+#include "../base/check.h"
+#include "etcd.h"
+
+static bool writes_bytes(const struct fs_op *op)
+{
+	return op->write.data_len > 0;
+}
+
+static bool punches_no_hole(const struct fs_op *op)
+{
+	return op->range.how != FS_FALLOC_PUNCH;
+}
+
+static bool has_etcd_put(const struct fs_op *op)
+{
+	struct reader r = reader_of(op->etcd.steps, op->etcd.steps_len);
+	struct etcd_step step;
+
+	while (etcd_step_next(&r, &step))
+		if (step.kind == ETCD_PUT)
+			return true;
+	return false;
+}
+
+/* clang-format off */
+/* NOLINTBEGIN(bugprone-macro-parentheses): the parameters are names of members */
+
+#define AT(m)   offsetof(struct fs_op, m)
+#define SIZE(m) sizeof(((struct fs_op *)NULL)->m)
+
+#define NUMBER(m)      {FS_ARG_NUMBER, #m, AT(m), SIZE(m), 0}
+#define INODE(m)       {FS_ARG_INODE, #m, AT(m), SIZE(m), 0}
+#define STRING(as, m)  {FS_ARG_##as, #m, AT(m.p), 0, AT(m.len)}
+#define BYTES(as, m)   {FS_ARG_##as, #m, AT(m), 0, AT(m##_len)}
+#define PLACE(dir, m)  {FS_ARG_DIR, #dir, AT(dir), SIZE(dir), 0}, STRING(NAME, m)
+#define END            {FS_ARG_END, NULL, 0, 0, 0}
+
+/* The operation's own member of struct fs_op, and then all its arguments. */
+#define ARGS(m, ...)     (AT(m), AT(m) + SIZE(m)), (__VA_ARGS__, END)
+#define COMMON_ARGS(...) (0, 0), (__VA_ARGS__, END)
+#define NO_ARGS          (0, 0), (END)
+
+#define LIST(...) {__VA_ARGS__}
+#define ROW(kind, name_, version_, by_, right_, traits_, flags_, member_, args_, ...)              \
+	case kind: {                                                                               \
+		_Static_assert((kind) < FS_OP_KINDS_END, "the number of " #kind " is too large");  \
+		static const struct fs_arg args[] = LIST args_;                                    \
+		static const struct fs_op_row row = {                                              \
+			.name = name_, .version = version_, .by = by_, .right = right_,            \
+			.traits = traits_, .flags = flags_, .args = args, .member = LIST member_,  \
+			__VA_ARGS__};                                                              \
+		return &row;                                                                       \
+	}
+#define OP(...) ROW(__VA_ARGS__, )
+
+/* NOLINTEND(bugprone-macro-parentheses) */
+
+const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
+{
+	static const struct fs_arg no_args[] = {END};
+	static const struct fs_op_row unknown = {.name = "?", .version = UINT32_MAX, .args = no_args};
+
+	/* OP(kind, name, protocol version, who may send it, right,
+	 *    traits,
+	 *    flags,
+	 *    arguments) */
+	switch (kind) {
+	OP(FS_OP_NONE, "none", UINT32_MAX, FS_BY_SERVER, FS_RIGHT_READ,
+	   0,
+	   0,
+	   NO_ARGS)
+
+	/* ---- sessions ---- */
+
+	OP(FS_OP_SESSION_OPEN, "session-open", 1, FS_BY_STRANGER, FS_RIGHT_CHANGE,
+	   FS_CHANGES | FS_RETURNS_SESSION,
+	   FS_F_LEASED,
+	   ARGS(timeout_ms, NUMBER(timeout_ms)))
+	OP(FS_OP_SESSION_CLOSE, "session-close", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	   FS_CHANGES | FS_URGENT,
+	   0,
+	   NO_ARGS)
+	OP(FS_OP_SESSION_EXPIRE, "session-expire", 1, FS_BY_SERVER, FS_RIGHT_CHANGE,
+	   FS_CHANGES,
+	   FS_F_OWNED,
+	   ARGS(session, NUMBER(session)))
+	OP(FS_OP_RENEW, "renew", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	   FS_NEEDS_LEADER,
+	   0,
+	   NO_ARGS)
+
+	/* ---- names ---- */
+
+	OP(FS_OP_LOOKUP, "lookup", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	   FS_CACHEABLE | FS_RETURNS_ATTR,
+	   0,
+	   ARGS(entry, PLACE(entry.parent, entry.name)))
+	OP(FS_OP_READDIR, "readdir", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	   FS_CACHEABLE,
+	   FS_F_NAMES,
+	   ARGS(list, INODE(ino), NUMBER(list.after), NUMBER(list.bytes_max)))
+	OP(FS_OP_MKNOD, "create", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	   FS_CHANGES | FS_GROWS | FS_RETURNS_ATTR,
+	   FS_F_EXCL | FS_F_TMPFILE | FS_F_ACL,
+	   ARGS(create, PLACE(create.parent, create.name), NUMBER(create.mode), NUMBER(create.uid),
+	        NUMBER(create.gid), NUMBER(create.umask), NUMBER(create.rdev),
+	        STRING(DATA, create.target)))
+	OP(FS_OP_LINK, "link", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	   FS_CHANGES | FS_GROWS | FS_RETURNS_ATTR,
+	   FS_F_TMPFILE,
+	   ARGS(entry, INODE(ino), PLACE(entry.parent, entry.name)))
+	OP(FS_OP_UNLINK, "unlink", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	   FS_CHANGES,
+	   0,
+	   ARGS(entry, PLACE(entry.parent, entry.name), INODE(entry.keep_ino)))
+	OP(FS_OP_RMDIR, "rmdir", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	   FS_CHANGES,
+	   0,
+	   ARGS(entry, PLACE(entry.parent, entry.name)))
+	OP(FS_OP_RENAME, "rename", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	   FS_CHANGES,
+	   FS_F_NOREPLACE | FS_F_EXCHANGE | FS_F_IF_VERSION | FS_F_KEEP_OWNER,
+	   ARGS(entry, PLACE(entry.parent, entry.name), PLACE(entry.new_parent, entry.new_name),
+	        INODE(entry.keep_ino), NUMBER(version)))
+
+	/* ---- attributes ---- */
+
+	OP(FS_OP_GETATTR, "getattr", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	   FS_CACHEABLE | FS_RETURNS_ATTR,
+	   FS_F_LEASED,
+	   COMMON_ARGS(INODE(ino)))
+	OP(FS_OP_SETATTR, "setattr", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	   FS_CHANGES | FS_WRITES_CONTENTS | FS_RETURNS_ATTR,
+	   FS_F_TRUNC | FS_F_KILL_SUID | FS_F_DEFERRED,
+	   ARGS(attr, INODE(ino), NUMBER(attr.valid), NUMBER(attr.mode), NUMBER(attr.uid),
+	        NUMBER(attr.gid), NUMBER(attr.size), NUMBER(attr.atime_ns), NUMBER(attr.mtime_ns),
+	        NUMBER(attr.ctime_ns), NUMBER(version)))
+	OP(FS_OP_GETXATTR, "getxattr", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	   FS_CACHEABLE,
+	   0,
+	   ARGS(xattr, INODE(ino), STRING(XATTR, xattr.name)))
+	OP(FS_OP_LISTXATTR, "listxattr", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	   FS_CACHEABLE,
+	   0,
+	   COMMON_ARGS(INODE(ino)))
+	OP(FS_OP_SETXATTR, "setxattr", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	   FS_CHANGES | FS_GROWS,
+	   FS_F_EXCL | FS_F_MUST_EXIST | FS_F_KILL_SGID,
+	   ARGS(xattr, INODE(ino), STRING(XATTR, xattr.name), BYTES(DATA, xattr.value)))
+	OP(FS_OP_REMOVEXATTR, "removexattr", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	   FS_CHANGES,
+	   0,
+	   ARGS(xattr, INODE(ino), STRING(XATTR, xattr.name)))
+
+	/* ---- contents ---- */
+
+	OP(FS_OP_READ, "read", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	   FS_CACHEABLE | FS_READS_CONTENTS,
+	   FS_F_LEASED,
+	   ARGS(range, INODE(ino), NUMBER(range.offset), NUMBER(range.size)))
+	OP(FS_OP_READLINK, "readlink", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	   FS_CACHEABLE,
+	   0,
+	   COMMON_ARGS(INODE(ino)))
+	OP(FS_OP_SEEK, "seek", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	   FS_READS_CONTENTS,
+	   FS_F_HOLE,
+	   ARGS(range, INODE(ino), NUMBER(range.offset)))
+	OP(FS_OP_WRITE, "write", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	   FS_CHANGES | FS_GROWS | FS_WRITES_CONTENTS,
+	   FS_F_APPEND | FS_F_TRUNC | FS_F_KILL_SUID | FS_F_MAPPED,
+	   ARGS(write, INODE(ino), NUMBER(write.offset), BYTES(DATA, write.data)),
+	   .grows_if = writes_bytes)
+	OP(FS_OP_FALLOCATE, "fallocate", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	   FS_CHANGES | FS_GROWS | FS_WRITES_CONTENTS,
+	   FS_F_TRUNC | FS_F_KILL_SUID,
+	   ARGS(range, INODE(ino), NUMBER(range.offset), NUMBER(range.size), NUMBER(range.how)),
+	   .grows_if = punches_no_hole)
+	OP(FS_OP_COPY, "copy", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	   FS_CHANGES | FS_GROWS | FS_WRITES_CONTENTS,
+	   FS_F_TRUNC | FS_F_KILL_SUID,
+	   ARGS(range, INODE(ino), NUMBER(range.offset), NUMBER(range.size), INODE(range.from_ino),
+	        NUMBER(range.from_offset)))
+
+	/* ---- keys: files that are named by their paths ---- */
+
+	OP(FS_OP_GET, "get", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	   0,
+	   0,
+	   ARGS(path, STRING(PATH, path)))
+	OP(FS_OP_RESOLVE, "resolve", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	   FS_RETURNS_ATTR,
+	   0,
+	   ARGS(path, STRING(PATH, path)))
+	OP(FS_OP_PUT, "put", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	   FS_CHANGES | FS_GROWS,
+	   FS_F_IF_VERSION | FS_F_OWNED | FS_F_KILL_SUID,
+	   ARGS(put, STRING(PATH, put.path), BYTES(DATA, put.data), NUMBER(put.mode),
+	        NUMBER(put.uid), NUMBER(put.gid), NUMBER(version)))
+	OP(FS_OP_DELETE, "delete", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	   FS_CHANGES,
+	   FS_F_IF_VERSION | FS_F_RECURSIVE,
+	   ARGS(path, STRING(PATH, path), NUMBER(version)))
+	OP(FS_OP_TXN, "transaction", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	   FS_CHANGES | FS_GROWS,
+	   0,
+	   ARGS(txn, BYTES(TXN_STEPS, txn.steps), NUMBER(txn.mode), NUMBER(txn.uid),
+	        NUMBER(txn.gid)))
+
+	/* ---- locks ---- */
+
+	OP(FS_OP_LOCK, "lock", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	   FS_CHANGES | FS_SETS_LOCK | FS_TESTS_LOCKS,
+	   FS_F_LOCK_BYTES | FS_F_LOCK_SHARED | FS_F_LOCK_WAIT | FS_F_LEASED | FS_F_MAPPED,
+	   ARGS(lock, INODE(ino), NUMBER(lock_owner), NUMBER(lock_token), NUMBER(lock.offset),
+	        NUMBER(lock.size), NUMBER(lock.pid)))
+	OP(FS_OP_UNLOCK, "unlock", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	   FS_CHANGES | FS_URGENT | FS_SETS_LOCK,
+	   FS_F_LOCK_BYTES | FS_F_LEASED,
+	   ARGS(lock, INODE(ino), NUMBER(lock_owner), NUMBER(lock.offset), NUMBER(lock.size)))
+	OP(FS_OP_LOCK_CANCEL, "lock-cancel", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	   FS_CHANGES | FS_URGENT,
+	   FS_F_LOCK_UNDO,
+	   ARGS(lock_seq, INODE(ino), NUMBER(lock_seq)))
+	OP(FS_OP_LOCK_BREAK, "lock-break", 1, FS_BY_SESSION, FS_RIGHT_ADMIN,
+	   FS_CHANGES,
+	   0,
+	   ARGS(path, STRING(PATH, path)))
+	OP(FS_OP_LOCK_RESERVE, "lock-reserve", FS_VERSION_0_2, FS_BY_SERVER, FS_RIGHT_CHANGE,
+	   FS_CHANGES,
+	   FS_F_LOCK_UNDO,
+	   ARGS(session, INODE(ino), NUMBER(lock_token), NUMBER(session)))
+	OP(FS_OP_LOCK_TEST, "lock-test", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	   FS_NEVER_STALE | FS_TESTS_LOCKS,
+	   FS_F_LOCK_BYTES | FS_F_LOCK_SHARED,
+	   ARGS(lock, INODE(ino), NUMBER(lock_owner), NUMBER(lock_session), NUMBER(lock.offset),
+	        NUMBER(lock.size)))
+	OP(FS_OP_LOCK_AWAIT, "lock-await", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	   0,
+	   FS_F_LOCK_BYTES,
+	   COMMON_ARGS(INODE(ino), NUMBER(lock_owner), NUMBER(lock_token), NUMBER(lock_session)))
+	OP(FS_OP_LOCK_LIST, "lock-list", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	   FS_NEVER_STALE,
+	   0,
+	   ARGS(list, INODE(ino), NUMBER(list.after), NUMBER(list.bytes_max)))
+
+	/* ---- the end of files that vanish, or that have no name ---- */
+
+	OP(FS_OP_REMOVE_OWNED, "remove-owned", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	   FS_CHANGES,
+	   0,
+	   COMMON_ARGS(INODE(ino)))
+	OP(FS_OP_REMOVE_EXPIRED, "remove-expired", 1, FS_BY_SERVER, FS_RIGHT_CHANGE,
+	   FS_CHANGES,
+	   0,
+	   COMMON_ARGS(INODE(ino)))
+	OP(FS_OP_RELEASE, "release", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	   FS_CHANGES,
+	   0,
+	   COMMON_ARGS(INODE(ino)))
+	OP(FS_OP_IN_USE, "in-use", FS_VERSION_0_2, FS_BY_ANYONE, FS_RIGHT_READ,
+	   FS_NEEDS_LEADER | FS_NEVER_STALE,
+	   0,
+	   ARGS(linger, NUMBER(linger.mount), NUMBER(linger.seen), BYTES(INODES, linger.inos)))
+	OP(FS_OP_FREE, "free", FS_VERSION_0_2, FS_BY_SERVER, FS_RIGHT_CHANGE,
+	   FS_CHANGES,
+	   0,
+	   ARGS(linger, BYTES(INODES, linger.inos)))
+	OP(FS_OP_TRIM, "trim", 1, FS_BY_SERVER, FS_RIGHT_CHANGE,
+	   FS_CHANGES,
+	   0,
+	   ARGS(age_ms, NUMBER(age_ms)))
+
+	/* ---- the cluster and its space ---- */
+
+	OP(FS_OP_STATFS, "statfs", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	   0,
+	   0,
+	   NO_ARGS)
+	OP(FS_OP_QUOTA_LIST, "quota-list", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	   0,
+	   0,
+	   NO_ARGS)
+	OP(FS_OP_QUOTA_SET, "quota-set", 1, FS_BY_SESSION, FS_RIGHT_ADMIN,
+	   FS_CHANGES,
+	   0,
+	   ARGS(quota, STRING(PATH, quota.path), NUMBER(quota.bytes_max), NUMBER(quota.inodes_max)))
+	OP(FS_OP_ROSTER_SET, "roster-set", 1, FS_BY_SERVER, FS_RIGHT_CHANGE,
+	   FS_CHANGES,
+	   0,
+	   ARGS(roster, NUMBER(roster.old_hash), BYTES(DATA, roster.data)))
+
+	/* ---- etcd's API ---- */
+
+	OP(FS_OP_ETCD_READ, "etcd-read", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	   0,
+	   0,
+	   ARGS(etcd, BYTES(ETCD_STEPS, etcd.steps), NUMBER(etcd.bytes_max)))
+	OP(FS_OP_ETCD_CHANGE, "etcd-change", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	   FS_CHANGES | FS_GROWS,
+	   0,
+	   ARGS(etcd, BYTES(ETCD_STEPS, etcd.steps), NUMBER(etcd.uid), NUMBER(etcd.gid)),
+	   .grows_if = has_etcd_put)
+	OP(FS_OP_ETCD_GRANT, "etcd-grant", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	   FS_CHANGES | FS_RETURNS_SESSION,
+	   0,
+	   ARGS(lease, NUMBER(lease.id), NUMBER(lease.ttl_s)))
+	OP(FS_OP_ETCD_REVOKE, "etcd-revoke", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	   FS_CHANGES | FS_RETURNS_SESSION,
+	   0,
+	   ARGS(lease, NUMBER(lease.id)))
+	OP(FS_OP_ETCD_LEASE, "etcd-lease", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	   FS_NEEDS_LEADER | FS_RETURNS_TIME_LEFT,
+	   FS_F_NAMES,
+	   ARGS(lease, NUMBER(lease.id)))
+	OP(FS_OP_ETCD_KEEP_ALIVE, "etcd-keep-alive", 1, FS_BY_ANYONE, FS_RIGHT_CHANGE,
+	   FS_NEEDS_LEADER | FS_RETURNS_TIME_LEFT,
+	   FS_F_NAMES,
+	   ARGS(lease, NUMBER(lease.id)))
+	OP(FS_OP_ETCD_LEASES, "etcd-leases", 1, FS_BY_ANYONE, FS_RIGHT_READ,
+	   0,
+	   0,
+	   NO_ARGS)
+	}
+	return &unknown;
+}
+
+/* clang-format on */
+
+bool fs_op_is_known(enum fs_op_kind kind)
+{
+	return fs_op_row(kind)->version != UINT32_MAX;
+}
+
+const struct fs_arg *fs_op_find_arg(enum fs_op_kind kind, enum fs_arg_role role)
+{
+	for (const struct fs_arg *a = fs_op_row(kind)->args; a->role != FS_ARG_END; a++)
+		if (a->role == role)
+			return a;
+	return NULL;
+}
+
+uint64_t fs_arg_number(const struct fs_arg *arg, const struct fs_op *op)
+{
+	const void *at = (const char *)op + arg->at;
+
+	rfs_check(arg->size != 0);
+	return arg->size == sizeof(uint32_t) ? *(const uint32_t *)at : *(const uint64_t *)at;
+}
+
+struct fs_str fs_arg_string(const struct fs_arg *arg, const struct fs_op *op)
+{
+	struct fs_str s;
+
+	rfs_check(arg->size == 0);
+	memcpy(&s.p, (const char *)op + arg->at, sizeof(s.p));
+	memcpy(&s.len, (const char *)op + arg->len_at, sizeof(s.len));
+	return s;
+}

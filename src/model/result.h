@@ -1,0 +1,100 @@
+/* The result of an operation (op.h), and the formats of the bytes that it can contain. */
+#ifndef RFS_MODEL_RESULT_H
+#define RFS_MODEL_RESULT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/stat.h>
+#include <time.h>
+#include "../base/buf.h"
+#include "name.h"
+
+struct fs_attr {
+	uint64_t ino;
+	uint64_t version;      /* index of the log entry that changed the file last */
+	uint64_t size, blocks; /* size in bytes; blocks of 512 bytes */
+	uint64_t rdev;
+	uint32_t mode, nlink, uid, gid;
+	int64_t atime_ns, mtime_ns, ctime_ns;
+	uint64_t owner; /* the file is removed when this session ends; 0: none */
+	uint64_t ttl_s; /* the file is removed if it is not written for this time; 0: never */
+};
+
+struct stat fs_stat_of(const struct fs_attr *a);
+/* Nanoseconds since the epoch. Times before 1678 or after 2262 become the nearest possible time. */
+int64_t fs_time_ns(struct timespec t);
+
+/* The result of an operation. `err`: 0, a negative errno, or a code of err.h. */
+struct fs_result {
+	int err;
+	bool has_attr;
+	struct fs_attr attr;
+	uint64_t value;   /* a returned number: see enum fs_op_kind */
+	uint64_t index;   /* log index of the change, or of the state that was read */
+	const void *data; /* returned bytes, valid during the callback that gets the result */
+	uint32_t data_len;
+};
+
+/* A directory entry in the result of READDIR. A further READDIR with its `cookie` returns the
+ * entries after it, even if entries were added or removed in between. 3 <= cookie < 2^63. */
+struct fs_dirent {
+	uint64_t cookie;
+	struct fs_attr attr;
+	struct fs_str name;
+};
+
+/* The cookie of a name is one of FS_COOKIE_ORDINALS numbers from fs_name_cookie() on. */
+#define FS_COOKIE_ORDINALS 256u
+uint64_t fs_name_cookie(struct fs_str name);
+
+void fs_dirent_put(struct buf *b, const struct fs_dirent *d);
+/* Read the next directory entry; its name points into the source. Returns false at the end or on an
+ * error (r->bad). */
+bool fs_dirent_next(struct reader *r, struct fs_dirent *d);
+
+/* Write and read attributes as they are stored in directory entries and in the store's records. */
+#define FS_ATTR_BYTES 96u
+void fs_attr_put(struct buf *b, const struct fs_attr *a);
+void fs_attr_get(struct reader *r, struct fs_attr *a);
+
+/* A lock, or a waiting request (flag LOCK_WAIT), in the results of LOCK_TEST and LOCK_LIST. */
+struct fs_lock {
+	uint64_t ino, id;
+	uint64_t session, owner;
+	uint64_t offset, size; /* size 0: to the end of the file */
+	/* Index of the log entry that granted the lock, or that contains the waiting request. */
+	uint64_t token;
+	uint32_t flags; /* any of FS_F_LOCK_BYTES, FS_F_LOCK_SHARED and FS_F_LOCK_WAIT */
+	uint32_t pid;
+};
+
+#define FS_LOCK_BYTES 64u
+void fs_lock_put(struct buf *b, const struct fs_lock *l);
+/* Read the next lock of a list. Returns false at its end or on an error (r->bad). */
+bool fs_lock_next(struct reader *r, struct fs_lock *l);
+
+/* The limit of a directory tree, in the result of QUOTA_LIST. `path` has no leading slash; "": the
+ * whole file system. */
+struct fs_quota {
+	uint64_t bytes_max, inodes_max; /* 0: no limit */
+	uint64_t bytes, inodes;         /* in use now */
+	struct fs_str path;
+};
+
+void fs_quota_put(struct buf *b, const struct fs_quota *q);
+/* Read the next struct fs_quota of a list; its path points into the source. Returns false at the
+ * end or on an error (r->bad). */
+bool fs_quota_next(struct reader *r, struct fs_quota *q);
+
+struct fs_statfs {
+	/* Size and free space of the disk with the answering node's data directory, or less if the
+	 * whole raftfs file system has a limit (QUOTA_SET). */
+	uint64_t bytes_total, bytes_free;
+	uint64_t inodes_used;
+	uint64_t bytes_used; /* sum of the sizes of all files */
+};
+
+void fs_statfs_put(struct buf *b, const struct fs_statfs *s);
+bool fs_statfs_get(struct reader *r, struct fs_statfs *s);
+
+#endif
