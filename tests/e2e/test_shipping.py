@@ -40,9 +40,10 @@ def test_every_option_is_in_the_manual(env):
     text = manual("raftfs.1")
     for option in helped:
         check(re.search(rf"(?<!\w){option}(?!\w)" if option[-1] != "=" else option, text), f"raftfs.1 does not have the mount option {option}")
-    known = re.findall(r'^ {8}\{"([a-z]+=)"|\{"([a-z]+=)", parse', (TREE / "fuse" / "option_list.c").read_text(), flags=re.M)
-    for option in {a or b for a, b in known}:
-        check(option in text, f"raftfs.1 does not have the mount option {option}")
+    known = re.findall(r'\{"([a-z_]+)", (?:parse_|NULL, &|&o->)', (TREE / "fuse" / "option_list.c").read_text())
+    check(len(known) > 20, f"only these mount options were found: {known}")
+    for option in known:
+        check(re.search(rf"\b{option}\b", text), f"raftfs.1 does not have the mount option {option}")
 
 
 def test_every_command_of_raftctl_and_its_options_are_in_the_manual(env):
@@ -58,7 +59,8 @@ def test_every_command_of_raftctl_and_its_options_are_in_the_manual(env):
 
 def test_every_key_of_the_cluster_file_is_in_its_manual():
     source = (TREE / "src" / "config" / "config.c").read_text()
-    keys = {k for block in re.findall(r"known\[\] = \{(.*?)\}", source, flags=re.S) for k in re.findall(r'"([a-z_]+)"', block)}
+    keys = re.findall(r'^\t(?:TEXT|PATH|INTEGER|SWITCH)\("\w+\.(\w+)', source, flags=re.M)
+    check(len(keys) > 20, f"only these keys were found: {keys}")
     text = manual("cluster.toml.5")
     for key in keys:
         check(re.search(rf"\b{key}\b", text), f"cluster.toml.5 does not have {key}")
@@ -81,6 +83,7 @@ def test_make_install_puts_everything_in_its_place(env):
                        ("usr/lib/systemd/system/raftfs@.service", 0o644),
                        ("usr/lib/sysusers.d/raftfs.conf", 0o644), ("usr/lib/tmpfiles.d/raftfs.conf", 0o644), ("usr/share/man/man8/mount.raftfs.8", 0o644),
                        ("usr/share/man/man5/cluster.toml.5", 0o644), ("usr/share/bash-completion/completions/raftctl", 0o644),
+                       ("usr/share/doc/raftfs/internals/leases.md", 0o644),
                        ("usr/share/doc/raftfs/operations.md", 0o644), ("usr/share/doc/raftfs/examples/three-hosts.toml", 0o644)):
         check((root / path).is_file(), f"{path} is not installed")
         equal((root / path).stat().st_mode & 0o777, mode, f"mode of {path}")
@@ -93,7 +96,7 @@ def test_the_packages_have_every_document():
     for package in ("raftd", "raftfs"):
         patterns = (TREE / "debian" / f"{package}.docs").read_text().split()
         packaged = {path for pattern in patterns for path in TREE.glob(pattern)}
-        equal(set((TREE / "docs").glob("*.md")) - packaged, set(), f"documents that {package} lacks")
+        equal(set((TREE / "docs").iterdir()) - packaged, {MANUALS}, f"what {package}.docs lacks of docs/")
 
 
 def test_the_units_pass_systemd_analyze_verify(env):
