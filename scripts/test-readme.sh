@@ -1,5 +1,5 @@
 #!/bin/bash
-# Run the commands on the first screen of README.md in a fresh Debian, and check their output.
+# Run the commands of the first two examples in README.md in a fresh Debian, and check their output.
 # usage: scripts/test-readme.sh [USER]      (needs root, the network, /dev/fuse; ports 7001 to 7003 free)
 # Runs the commands as root, or as an ordinary USER with sudo. They clone the last commit of this tree.
 set -euo pipefail
@@ -8,22 +8,21 @@ cd "$(dirname "$0")/.."
 . scripts/fresh.sh
 user=${1:-root}
 
-# Print the first two code blocks without their comments.
+# Print the first two code blocks without their comments. `make test` is left to scripts/test-debian.sh.
 commands() {
 	awk '/^    / { if (!code) n++; code = 1; if (n <= 2) print substr($0, 5); next } /./ { code = 0 }' README.md |
-		sed 's/[[:space:]]*#.*//'
+		sed 's/[[:space:]]*#.*//; /^make test$/d'
 }
 
 # Print the expected output of a command as an extended regular expression. Fails for an unknown command.
 wanted() { # COMMAND
 	case $1 in
-	"git clone "*) echo '.*' ;;
-	"make && bin/raftctl demo") echo '.*60 of 60 keys have the right values.*' ;;
+	"git clone "* | "make down") echo '.*' ;;
+	"bin/raftctl demo") echo '.*60 of 60 keys have the right values.*' ;;
 	"make up") echo '.*The cluster .demo. is up.*' ;;
 	"echo blue > mnt/color") ;;
-	"ls mnt") echo 'color' ;;
 	"cat mnt/color" | "bin/raftctl get color") echo 'blue' ;;
-	"bin/raftctl status") echo '(.*yes){3}' ;;
+	"bin/raftctl status") echo '(.*yes){3} .*3 of 3 voters work' ;;
 	"leader="*) echo '[123] 127.0.0.1:700[123]' ;;
 	"kill -9 "*) ;;
 	"echo green > mnt/color && cat mnt/color") echo 'green' ;;

@@ -1,28 +1,30 @@
 #!/usr/bin/env python3
 """Compares raftfs with etcd, and a mount with local FUSE. This is `make bench`.
 
-usage: tests/bench/compare.py [DIR]      writes README.md and latency.svg to DIR (default: docs/bench)
+Each measurement is repeated, for both systems in turn, and the table shows the medians. The machine should be idle.
+Without arguments, this program writes the table into docs/performance.md and README.md, and draws docs/latency.svg.
+With arguments, or if a measurement fails, it only prints."""
 
-Each measurement is repeated, for both systems in turn, and the table shows the medians. The machine should be idle."""
-
+import argparse
 import os
 import subprocess
 import sys
 import tempfile
-import time
 import urllib.request
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, nullcontext
 from functools import partial
 from pathlib import Path
 from statistics import median
 
 import plot
+import report
 from kit import HERE, bare_commit, caching_clients, compiled, fsbench, harness, local_fuse, new_cluster, result_of, seconds_of
+from report import Row
 
 ROUNDS, SECONDS = 3, 2
 CLIENTS = (1, 16, 32, 64, 256)
 FAILURES = (OSError, subprocess.CalledProcessError, harness.Failure)
-rows, problems, curves = [], [], {}
+problems, curves = [], {}
 
 
 def connections(clients):
@@ -79,13 +81,17 @@ def etcd():
             "-concurrency", clients, "-clients", connections(clients), "-keys", keys, "-maxsec", SECONDS, "-total", 10 ** 9)
 
 
+def nothing(*_):
+    return {}
+
+
 @contextmanager
 def if_possible(system):
     with ExitStack() as stack:
         try:
             started = stack.enter_context(system())
         except FAILURES as error:
-            started = lambda *_: {}  # noqa: E731
+            started = nothing
             problems.append(f"{system.__name__}: {error}")
         yield started
 
@@ -97,71 +103,58 @@ def in_turn(*measurements, rounds=ROUNDS):
             for results in zip(*runs)]
 
 
-def add_row(name, unit, ours, other="", theirs=None, least=None, most=None):
-    """The goal, `least` or `most`, is for the ratio. Without `other`, it is for `ours` itself."""
-    value = ours if not other else theirs and ours / theirs
-    goal = f"≥ {least}" if least else f"≤ {most}" if most else ""
-    if goal and value:
-        goal += ": reached" if (value >= least if least else value <= most) else ": **missed**"
-    compared = f"{other}: {theirs:,.0f} {unit} | {value:.2f}" if theirs else f"{other and 'not measured'} |"
-    rows.append(f"| {name} | {ours:,.0f} {unit} | {compared} | {goal} |")
-    print(rows[-1], flush=True)
+# Each part yields rows of the table. rival() starts the system that raftfs is compared with.
 
-
-def small_puts():
-    with raftfs() as ours, if_possible(etcd) as theirs:
+def small_puts(rival):
+    with raftfs() as ours, rival() as theirs:
         for clients in CLIENTS:
             a, b = in_turn(*(partial(load, "put", 16, clients, 1000) for load in (ours, theirs)))
-            add_row(f"put 16 B, clients: {clients}", "/s", a["ops_s"], "etcd", b.get("ops_s"), least=4 if clients >= 64 else None)
+            yield Row(f"put 16 B, {clients} {'client' if clients == 1 else 'clients'}", "/s", a["ops_s"], "etcd", b.get("ops_s"),
+                      headline=clients == CLIENTS[-1])
             for system, result in (("raftfs", a), ("etcd", b)):
                 if result:
                     curves.setdefault(system, {})[clients] = result
-    add_row("processor time of all servers for a put, clients: 256", "µs", a["cpu_us"], "etcd", b.get("cpu_us"), most=0.2)
+    yield Row("put 16 B, 256 clients: processor time of all nodes for one put", "µs", a["cpu_us"], "etcd", b.get("cpu_us"))
 
 
-def slow_puts():
+def slow_puts(_):
     """A percentile needs longer runs than a rate. These also include flushes and the deletion of old log files."""
-    curve = curves.get("raftfs", {})
-    harness.check(CLIENTS[-1] in curve, "the highest rate is not known")
-    highest = curve[CLIENTS[-1]]["ops_s"]
-    clients = min(curve, key=lambda n: abs(curve[n]["ops_s"] - highest / 2))
     with raftfs(8) as load:
-        half, = in_turn(partial(load, "put", 16, clients, 1000))
-    add_row(f"99th percentile at {half['ops_s'] / highest:.0%} of the highest rate", "µs", half["p99_us"], "median", half["p50_us"], most=3)
+        result, = in_turn(partial(load, "put", 16, 32, 1000))
+    yield Row("put 16 B, 32 clients: 99th percentile", "µs", result["p99_us"], "median", result["p50_us"])
 
 
-def other_requests():
-    for name, goal, *args in (("linearizable get 16 B, clients: 256", 12, "get", 16, 256, 1000),
-                              ("put 1 KiB, clients: 64", 4, "put", 1024, 64, 1000),
-                              ("put 64 KiB, clients: 16, 200 keys", 2.5, "put", 65536, 16, 200)):
-        with raftfs() as ours, if_possible(etcd) as theirs:
-            a, b = in_turn(partial(ours, *args), partial(theirs, *args))
-        add_row(name, "/s", a["ops_s"], "etcd", b.get("ops_s"), least=goal)
+def other_requests(rival):
+    for name, workload, *args in (("put 1 KiB, 64 clients", "put", 1024, 64, 1000),
+                                  ("put 64 KiB, 16 clients, 200 keys", "put", 65536, 16, 200),
+                                  ("linearizable get 16 B, 256 clients", "get", 16, 256, 1000)):
+        with raftfs() as ours, rival() as theirs:
+            a, b = in_turn(partial(ours, workload, *args), partial(theirs, workload, *args))
+        yield Row(name, "/s", a["ops_s"], "etcd", b.get("ops_s"), headline=workload == "get")
 
 
-def many_keys():
+def many_keys(_):
     def put(keys, seconds):
         with raftfs(seconds) as load:
             return load("put", 16, 256, keys)
     many, few, many_long, few_long = in_turn(*(partial(put, keys, seconds) for seconds in (SECONDS, 12) for keys in (300000, 1000)))
-    add_row("put with 300,000 keys", "/s", many["ops_s"], "1,000 keys", few["ops_s"], least=0.85)
-    add_row("the same for 12 s, which includes compactions", "/s", many_long["ops_s"], "1,000 keys", few_long["ops_s"], least=0.85)
-    add_row("memory of three nodes with 300,000 keys", "MiB", max(many["mib"], many_long["mib"]), most=300)
+    for how_long, a, b in ((f"{SECONDS} s", many, few), ("12 s, which includes compactions", many_long, few_long)):
+        yield Row(f"300,000 keys: rate of puts for {how_long}", "/s", a["ops_s"], "1,000 keys", b["ops_s"], ratio_only=True)
+    yield Row("300,000 keys: memory of all three nodes", "MiB", max(many["mib"], many_long["mib"]))
 
 
-def mount_and_disk():
+def mount_and_disk(_):
     with new_cluster() as cluster:
         mount, disk = cluster.mount().path, cluster.directory
         floor, *changes = in_turn(partial(bare_commit, disk), partial(fsbench, mount, "overwrite"), partial(fsbench, mount, "create"), rounds=7)
-        for name, result, goal in zip(("overwrite", "create"), changes, (2, 3.3)):
-            add_row(f"mount: {name} 100 B", "µs", result["p50_us"], "bare commit", floor["p50_us"], most=goal)
-        add_row("mount: flock and unlock", "/s", in_turn(partial(fsbench, mount, "flock"))[0]["ops_s"], least=10000)
+        for name, result in zip(("overwrite", "create"), changes):
+            yield Row(f"mount: {name} a file of 100 B", "µs", result["p50_us"], "bare commit", floor["p50_us"], headline=name == "overwrite")
+        yield Row("mount: flock and unlock, repeated on one host", "/s", in_turn(partial(fsbench, mount, "flock"))[0]["ops_s"])
         a, b = in_turn(partial(fsbench, mount, "seq"), partial(bare_commit, disk, 128 << 10, 512))
-        add_row("mount: write 64 MiB in pieces of 128 KiB, then fsync", "MB/s", a["MB_s"], least=150)
-        add_row("the same", "MB/s", a["MB_s"], "bare commits of 128 KiB", b["rounds_s"] * (128 << 10) / 1e6)
+        yield Row("mount: write 64 MiB in pieces of 128 KiB", "MB/s", a["MB_s"], "bare commits", b["rounds_s"] * (128 << 10) / 1e6)
 
 
-def many_holders():
+def many_holders(_):
     with new_cluster() as cluster:
         popular, other = (cluster.mount(name) / name for name in ("popular", "other"))
         popular.touch()
@@ -171,36 +164,67 @@ def many_holders():
                 cache()
                 return {"us": 1e6 * seconds_of(lambda: file.write_text("x"))}
             a, b = in_turn(partial(write, popular), partial(write, other), rounds=7)
-        add_row("mount: extra time to write a file that 200 clients in one process have cached", "µs", a["us"] - b["us"], most=5000)
+        yield Row("mount: extra time to write a file that 200 clients in one process have cached", "µs", a["us"] - b["us"])
 
 
-def mount_and_local_fuse():
+def mount_and_local_fuse(_):
     with new_cluster() as cluster, local_fuse() as local:
         both = cluster.mount().path, local
         for workload in ("stat", "read"):
             a, b = in_turn(*(partial(fsbench, where, workload) for where in both))
-            add_row(f"mount: {workload}, one thread", "µs", a["p50_us"], "local FUSE", b["p50_us"], most=1.2)
+            yield Row(f"mount: {workload} a file, 1 thread", "µs", a["p50_us"], "local FUSE", b["p50_us"], headline=workload == "read")
             a, b = in_turn(*(partial(fsbench, where, workload, 16) for where in both), rounds=7)
-            add_row(f"mount: {workload}, 16 threads", "/s", a["ops_s"], "local FUSE", b["ops_s"], least=1.5)
+            yield Row(f"mount: {workload} a file, 16 threads", "/s", a["ops_s"], "local FUSE", b["ops_s"])
+
+
+PARTS = {part.__name__: part for part in (mount_and_local_fuse, mount_and_disk, many_holders, small_puts, slow_puts, other_requests, many_keys)}
+
+
+def measure_parts(names):
+    """Print the rows of these parts, and return them. A part that fails is added to `problems`."""
+    rows = []
+    for name in names:
+        try:
+            for row in PARTS[name](partial(if_possible, etcd)):
+                rows.append(row)
+                print(row.markdown(), flush=True)
+        except FAILURES as error:
+            problems.append(f"{name}: {error}")
+    return rows
+
+
+def compare_builds(names, old, repeats):
+    """Run each part with the programs in `old` and with today's, without etcd. The two builds take turns to go first."""
+    builds = old, harness.BIN
+    print(report.line("", *map(str, builds), "the second is") + "\n|---|---|---|---|")
+    for name in names:
+        runs = [], []
+        for repeat in range(repeats):
+            for i in (1, 0) if repeat % 2 else (0, 1):
+                harness.BIN = builds[i]
+                runs[i].append(list(PARTS[name](partial(nullcontext, nothing))))
+        for old_runs, new_runs in zip(zip(*runs[0]), zip(*runs[1])):
+            print(report.change(old_runs, new_runs), flush=True)
 
 
 def main():
-    out = Path(sys.argv[1]) if sys.argv[1:] else harness.TREE / "docs/bench"
-    for part in (mount_and_local_fuse, small_puts, slow_puts, other_requests, many_keys, mount_and_disk, many_holders):
-        try:
-            part()
-        except FAILURES as error:
-            problems.append(f"{part.__name__.replace('_', ' ')}: {error}")
-    commit = subprocess.getoutput(f"git -C '{HERE}' rev-parse --short HEAD 2>/dev/null") or "unknown"
-    missing = "".join(f"\nNot measured: {problem}\n" for problem in sorted(set(problems)))
-    out.mkdir(parents=True, exist_ok=True)
-    (out / "latency.svg").write_text(plot.svg(curves))
-    (out / "README.md").write_text(
-        f"# raftfs beside etcd and local FUSE\n\n`make bench` wrote this page on {time.strftime('%F')}, at commit {commit}, on {os.cpu_count()} cores.\n"
-        f"Each number is the median of at least {ROUNDS} runs. [performance.md](../performance.md) explains the results.\n\n"
-        "| | raftfs | compared with | ratio | goal |\n|---|---|---|---|---|\n" + "\n".join(rows) +
-        "\n\n![latency against throughput](latency.svg)\n" + missing)
-    print(f"{missing}\nThe table and the plot are in {out}")
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("parts", metavar="PART", nargs="*", help="measure only these: " + ", ".join(PARTS))
+    parser.add_argument("--against", metavar="DIR", type=Path, help="compare the programs in bin/ (or RAFTFS_BIN) with those in DIR")
+    parser.add_argument("--repeats", metavar="N", type=int, default=2, help="with --against: how often each build runs each part (2)")
+    args = parser.parse_args()
+    if unknown := set(args.parts) - set(PARTS):
+        parser.error(f"no such part: {', '.join(sorted(unknown))}")
+    if args.against:
+        compare_builds(args.parts or PARTS, args.against.resolve(), args.repeats)
+        return 0
+    rows = measure_parts(args.parts or PARTS)
+    if problems:
+        print("".join(f"Not measured: {problem}\n" for problem in sorted(set(problems))) + "The documentation was not changed.")
+    elif not args.parts:
+        report.write_pages(harness.TREE, rows)
+        (harness.TREE / "docs/latency.svg").write_text(plot.svg(curves))
+        print("The table is in docs/performance.md")
     return 0 if rows else 1
 
 

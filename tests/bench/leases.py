@@ -3,7 +3,7 @@
 
 usage: tests/bench/leases.py [PART…]      parts: kernel contention holders frozen
 
-Needs the programs in bin/ and an idle machine. Prints rows for docs/results.md."""
+Needs the programs in bin/ and an idle machine. Prints rows for docs/performance.md."""
 
 import multiprocessing
 import random

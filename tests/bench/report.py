@@ -1,0 +1,71 @@
+"""Turns the measurements of compare.py into tables, and writes them into the pages that show them."""
+
+import os
+import platform
+import re
+import subprocess
+import tempfile
+import time
+from statistics import median
+from typing import NamedTuple
+
+BEGIN, END = "<!-- `make bench` writes from here -->", "<!-- to here -->"
+
+
+class Row(NamedTuple):
+    name: str
+    unit: str
+    ours: float
+    other: str = ""  # what `ours` is compared with
+    theirs: float | None = None  # None: not measured
+    headline: bool = False  # the README shows this row, too
+    ratio_only: bool = False  # another row has the same measurement as `theirs`, and the page shows each figure once
+
+    def amount(self, value):
+        return f"{value:,.0f} {self.unit}"
+
+    def markdown(self):
+        if self.ratio_only:
+            return line(self.name, "", self.other, f"{self.ours / self.theirs:.2f}")
+        if not self.theirs:
+            return line(self.name, self.amount(self.ours), self.other and f"{self.other}: not measured", "")
+        return line(self.name, self.amount(self.ours), f"{self.other}: {self.amount(self.theirs)}", f"{self.ours / self.theirs:.2f}")
+
+
+def line(*cells):
+    return "| " + " | ".join(cells) + " |"
+
+
+def table(rows):
+    return "\n".join([line("", "raftfs", "compared with", "ratio"), "|---|---|---|---|", *(row.markdown() for row in rows)])
+
+
+def change(old_runs, new_runs):
+    """A line that compares the runs of one row on two builds: their medians, their ranges, and how much worse the new build is."""
+    row = new_runs[0]
+    old, new = ([run.ours for run in runs] for runs in (old_runs, new_runs))
+    growth = median(new) / median(old) - 1
+    worse = -growth if row.unit.endswith("/s") else growth
+    return line(row.name, *(f"{row.amount(median(values))} ({min(values):,.0f} to {max(values):,.0f})" for values in (old, new)),
+                f"{abs(worse):.1%} {'worse' if worse > 0 else 'better'}")
+
+
+def this_machine():
+    gib = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") / 2 ** 30
+    file_system = subprocess.check_output(["df", "--output=fstype", tempfile.gettempdir()], text=True).split()[-1]
+    return f"{os.cpu_count()} cores, {gib:.0f} GiB of memory, {file_system}, {platform.freedesktop_os_release()['PRETTY_NAME']}"
+
+
+def replace_marked(page, text):
+    """Replace what the page has between BEGIN and END."""
+    new, count = re.subn(f"{re.escape(BEGIN)}.*?{re.escape(END)}", lambda _: f"{BEGIN}\n\n{text}\n\n{END}", page.read_text(), flags=re.S)
+    if count != 1:
+        raise ValueError(f"{page} must have the lines {BEGIN} and {END} once")
+    page.write_text(new)
+
+
+def write_pages(tree, rows):
+    """Write all rows into docs/performance.md, and the headlines into README.md."""
+    machine = this_machine()
+    replace_marked(tree / "docs/performance.md", f"Measured on {time.strftime('%F')} with {machine}.\n\n{table(rows)}")
+    replace_marked(tree / "README.md", table(row for row in rows if row.headline) + f"\n\nThe machine: {machine}.")
