@@ -158,7 +158,7 @@ install-files:
 		chmod 0644 "$(DESTDIR)$(UNITDIR)/$$u" || exit 1; done
 	$(INSTALL_DATA) contrib/systemd/raftfs.sysusers '$(DESTDIR)$(USERSDIR)/raftfs.conf'
 	$(INSTALL_DATA) contrib/systemd/raftfs.tmpfiles '$(DESTDIR)$(TMPDIR_D)/raftfs.conf'
-	$(INSTALL_DATA) README.md ARCHITECTURE.md CHANGELOG.md $(wildcard docs/*.md docs/*.svg) '$(DESTDIR)$(DOCDIR)/'
+	$(INSTALL_DATA) README.md ARCHITECTURE.md CHANGELOG.md SECURITY.md $(wildcard docs/*.md docs/*.svg) '$(DESTDIR)$(DOCDIR)/'
 	$(INSTALL_DATA) docs/internals/*.md '$(DESTDIR)$(DOCDIR)/internals/'
 	$(INSTALL_DATA) cluster.toml examples/*.toml contrib/systemd/mnt-raft.mount contrib/grafana.json \
 		'$(DESTDIR)$(DOCDIR)/examples/'
@@ -284,10 +284,11 @@ $(B)/fuzz_%: $(B)/tests/fuzz/fuzz_%.o $(SUPPORT) $(LIB)
 	$(if $(V),,@echo '  LD   $@';) $(CXX) $(LDFLAGS) -fsanitize=fuzzer -o $@ $(filter %.o,$^) $(SUPPORT) $(LIB) $(LDLIBS)
 
 .PHONY: lint
-## lint: the layers; clang-format, clang-tidy, flake8, mypy and shellcheck for files added after 908e144
+## lint: the layers; the links of the docs; clang-format, clang-tidy, flake8, mypy and shellcheck for files added after 908e144
 lint:
 	@scripts/deps.sh build lint
-	@status=0; for check in scripts/layers.sh scripts/lint.py tests/lint/test_lint.py; do $$check || status=1; done; exit $$status
+	@status=0; for check in scripts/layers.sh scripts/check_docs.py scripts/lint.py tests/lint/test_*.py; do \
+		$$check || status=1; done; exit $$status
 
 ## tidy: layers, banned calls, formatting, clang-tidy, cppcheck
 tidy: deps-dev

@@ -1,0 +1,77 @@
+#!/usr/bin/python3
+"""Tests of scripts/check_docs.py, and of how `make bench` writes into the documentation. `make lint` runs them."""
+
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(ROOT / "tests/bench"))
+
+import report  # noqa: E402
+from report import Row  # noqa: E402
+
+
+class Tree(unittest.TestCase):
+    def setUp(self):
+        self.root = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="raftfs-docs-")))
+        (self.root / "docs").mkdir()
+
+
+class CheckDocs(Tree):
+    def check(self, name, text):
+        """The exit code and the first line of the check, in a small tree that also has this file."""
+        (self.root / "src").mkdir(exist_ok=True)
+        (self.root / "src/a.c").write_text("/* replaces old_name() */\nint wal_open(void);\n")
+        (self.root / "docs/mount.md").write_text("# Mount\n\n## With `read=local`, and more\n")
+        (self.root / name).write_text(text)
+        subprocess.run(["git", "init", "--quiet", self.root], check=True)
+        done = subprocess.run([ROOT / "scripts/check_docs.py"], cwd=self.root, capture_output=True, text=True)
+        return done.returncode, done.stdout.split("\n")[0]
+
+    def test_what_exists_passes(self):
+        text = "# Top\n[a](mount.md#with-readlocal-and-more) [b](#top) [c](../src/a.c) [d](https://x.invalid/y)\n"
+        text += "`src/*.c` `wal_open()` src/a.c."
+        self.assertEqual(self.check("docs/page.md", text), (0, "docs: 2 pages, 0 faults"))
+
+    def test_each_kind_of_fault_in_a_page_is_named(self):
+        for text, fault in (("[a](docs/mount.md)", "the link to docs/mount.md leads nowhere"),
+                            ("[a](mount.md#locks)", "mount.md has no heading for #locks"),
+                            ("[a](#mount)", "page.md has no heading for #mount"),
+                            ("see `src/b.c`.", "src/b.c does not exist"),
+                            ("`old_name()`", "the code has no function old_name()")):
+            with self.subTest(text):
+                self.assertEqual(self.check("docs/page.md", f"# Top\n{text}\n"), (1, f"docs/page.md:2: {fault}"))
+
+    def test_a_comment_must_not_name_a_missing_page(self):
+        self.assertEqual(self.check("src/b.c", "/* docs/mount.md, docs/gone.md. */\n"), (1, "src/b.c:1: docs/gone.md does not exist"))
+
+
+class Report(Tree):
+    def test_a_run_replaces_the_tables_of_the_real_pages_and_nothing_else(self):
+        names = "docs/performance.md", "README.md"
+        for name in names:
+            shutil.copy(ROOT / name, self.root / name)
+        report.write_pages(self.root, [Row("earlier", "/s", 1, headline=True)])
+        report.write_pages(self.root, [Row("put", "/s", 3000, "etcd", 1500, headline=True), Row("get", "µs", 7)])
+        page, readme = ((self.root / name).read_text() for name in names)
+        for name, text in zip(names, (page, readme)):
+            old = (ROOT / name).read_text()
+            self.assertEqual(text.split(report.BEGIN)[0], old.split(report.BEGIN)[0])
+            self.assertEqual(text.split(report.END)[1], old.split(report.END)[1])
+            self.assertIn("| put | 3,000 /s | etcd: 1,500 /s | 2.00 |", text)
+            self.assertNotIn("| earlier |", text)
+        self.assertIn("| get | 7 µs |  |  |", page)
+        self.assertNotIn("| get |", readme)
+
+    def test_a_lower_rate_and_a_longer_time_are_worse(self):
+        for unit, new, verdict in (("/s", 90, "10.0% worse"), ("MB/s", 110, "10.0% better"), ("µs", 110, "10.0% worse")):
+            self.assertIn(verdict, report.change([Row("x", unit, 100)], [Row("x", unit, new)]))
+
+
+if __name__ == "__main__":
+    unittest.main()
