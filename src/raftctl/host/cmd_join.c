@@ -2,7 +2,7 @@
 #include <errno.h>
 #include <string.h>
 #include "../../base/log.h"
-#include "../../client/enroll.h"
+#include "../../client/uv/enroll.h"
 #include "host.h"
 
 #define TOKEN_LINE_BYTES 512

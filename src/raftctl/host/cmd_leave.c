@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <unistd.h>
 #include "../../base/log.h"
-#include "../../client/enroll.h"
+#include "../../client/uv/enroll.h"
 #include "host.h"
 
 /* Error: RFS_EIDENTITY if the cluster has removed this host earlier, or refuses it. */

@@ -7,12 +7,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-#include "../base/clock.h"
-#include "../net/net.h"
-#include "../tls/host_files.h"
-#include "../tls/issue.h"
-#include "../tls/managed.h"
-#include "../tls/token.h"
+#include "../../base/clock.h"
+#include "../../net/net.h"
+#include "../../tls/host_files.h"
+#include "../../tls/issue.h"
+#include "../../tls/managed.h"
+#include "../../tls/token.h"
 
 #define RETRY_MS 50u
 

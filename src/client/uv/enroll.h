@@ -11,7 +11,7 @@
 #ifndef RFS_CLIENT_ENROLL_H
 #define RFS_CLIENT_ENROLL_H
 
-#include "../config/config.h"
+#include "../../config/config.h"
 
 struct enroll_opts {
 	const char *dir;     /* directory for this host's keys (src/tls/host_files.h) */
