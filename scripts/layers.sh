@@ -27,7 +27,8 @@ may_include() { # FILE
 	src/tls/*) echo "base roster tls" ;;
 	src/net/*) echo "base model roster wire legacy tls net" ;;
 	src/config/*) echo "base model roster tls config toml" ;;
-	src/client/*) echo "base model roster wire tls net config client" ;;
+	src/client/uv/*) echo "base model roster wire tls net config client" ;;
+	src/client/*) echo "base model wire config client" ;;
 	src/api/*) echo "base model metrics raft wal engine store roster wire replica tls config client api" ;;
 	src/node/*) echo "base model metrics raft wal engine store roster wire legacy replica tls net config api node" ;;
 	src/raftd/*) echo "base model roster wire legacy tls config client node raftd" ;;
@@ -92,9 +93,9 @@ out=$(find_forbidden_includes "${files[@]}" | sort -u) || fail "gcc could not fo
 # No folder has a circle of calls or of includes, except for those that are named here. In most of them, the files
 # share one header or one struct. The calls are read from the text: calls through a pointer or a macro are not seen.
 out=$(awk -f scripts/calls.awk "${files[@]}" |
-	find_circles fuse src/{api,client,model,net,node,raft,raftctl,store,tls,wal})
+	find_circles fuse src/{api,model,net,node,raft,raftctl,store,tls,wal})
 [ -z "$out" ] || fail "these files call each other in a circle:"$'\n'"$out"
-out=$(list_includes "${files[@]}" | find_circles src/{api,base,client,model,node,raft,replica,tls,wal})
+out=$(list_includes "${files[@]}" | find_circles src/{api,base,model,node,raft,replica,tls,wal})
 [ -z "$out" ] || fail "these files include each other in a circle:"$'\n'"$out"
 
 # Only the engine uses RocksDB.
@@ -105,9 +106,10 @@ out=$(grep -rn --include='*.[ch]' '#include <rocksdb/' src fuse | grep -v '^src/
 out=$(grep -rnE --include='*.[ch]' '#include <(uv|time|pthread|unistd|stdio|sys/|rocksdb|fuse)' src/raft 2>&1)
 [ -z "$out" ] || fail "src/raft/ must stay pure:"$'\n'"$out"
 
-# A replica and the rules of the roster have no threads, sockets, clocks or randomness of their own.
-out=$(grep -rnE --include='*.[ch]' '#include (<(uv|time|pthread|sys/|unistd|openssl)|".*base/clock)' src/replica src/roster 2>&1)
-[ -z "$out" ] || fail "src/replica/ and src/roster/ must not know the machine that they run on:"$'\n'"$out"
+# A replica, a client and the rules of the roster have no threads, sockets, clocks or randomness of their own.
+out=$(grep -rnE --include='*.[ch]' --exclude-dir=uv '#include (<(uv|time|pthread|sys/|unistd|openssl)|"(.*base/clock|uv/))' \
+	src/replica src/client src/roster 2>&1)
+[ -z "$out" ] || fail "src/replica/, src/client/ and src/roster/ must not know the machine that they run on:"$'\n'"$out"
 
 [ "$bad" -eq 0 ] && echo "layers: ${#files[@]} files keep to their layers"
 exit "$bad"

@@ -10,6 +10,8 @@
 #include "../../src/base/clock.h"
 #include "../../src/base/local_host.h"
 #include "../../src/base/mem.h"
+#include "../../src/client/uv/client_uv.h"
+#include "../../src/config/config.h"
 
 struct available {
 	struct available_settings settings;

@@ -12,6 +12,7 @@
 #define RFS_FUSE_AVAILABLE_AVAILABLE_H
 
 #include <time.h>
+#include <uv.h>
 #include "../options.h"
 #include "../../src/client/client.h"
 

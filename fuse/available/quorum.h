@@ -9,6 +9,7 @@
 #ifndef RFS_FUSE_AVAILABLE_QUORUM_H
 #define RFS_FUSE_AVAILABLE_QUORUM_H
 
+#include <uv.h>
 #include "../../src/client/client.h"
 
 #define QUORUM_ELECTIONS 4u

@@ -12,6 +12,7 @@
 #ifndef RFS_FUSE_AVAILABLE_SAVER_H
 #define RFS_FUSE_AVAILABLE_SAVER_H
 
+#include <uv.h>
 #include "copy_file.h"
 #include "../../src/client/client.h"
 

@@ -25,7 +25,7 @@
 #include "../../src/base/log.h"
 #include "../../src/base/service_manager.h"
 #include "../../src/base/text.h"
-#include "../../src/client/client.h"
+#include "../../src/client/uv/client_uv.h"
 #include "../../src/config/config.h"
 #include "../../src/node/node.h"
 #include "../../src/tls/keeper.h"

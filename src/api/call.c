@@ -11,7 +11,7 @@
 #include <sys/param.h>
 #include "../base/check.h"
 #include "../base/mem.h"
-#include "../client/client.h"
+#include "../client/uv/client_uv.h"
 #include "conn.h"
 
 #define RETRY_MS          20u

@@ -1,16 +1,32 @@
-/* client_admin(): administrative requests, such as "add a member". A request is sent again until a
- * node that can execute it has answered. This is safe, because almost every request names the state
- * to reach: see src/replica/members.h. */
+/* Sends administrative requests, and repeats them. */
+#include "admin.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include "../base/check.h"
 #include "../base/mem.h"
-#include "client_priv.h"
+
+#define CLIENT_ADMIN_AGAIN_MS 40u /* time until an administrative request is repeated */
+
+/* A call of client_admin(). */
+struct admin_wait {
+	struct admins *admins;
+	struct wire_admin what;
+	bool of_leader;       /* send the request to the leader, not to `node` */
+	bool sent;            /* at least once */
+	struct link *node;    /* unless of_leader */
+	struct link *sent_to; /* the node that must answer; NULL: send the request at again_ms */
+	uint64_t again_ms, deadline_ms;
+	char why[WIRE_TEXT_MAX]; /* why the last attempt failed */
+	struct buf *roster;      /* gets the roster in the answer; may be NULL */
+	client_admin_cb cb;
+	void *ctx;
+	struct admin_wait *prev, *next;
+};
 
 static void admin_free(struct admin_wait *w)
 {
-	DL_DELETE(w->client->admins, w);
-	w->magic = 0;
+	DL_DELETE(w->admins->list, w);
 	free(w);
 }
 
@@ -25,11 +41,11 @@ static void admin_finish(struct admin_wait *w, int code, const char *text)
 	cb(ctx, code, sentence);
 }
 
-static struct admin_wait *admin_find(struct client *c, uint64_t id)
+static struct admin_wait *admin_find(struct admins *as, uint64_t id)
 {
 	struct admin_wait *w;
 
-	DL_FOREACH (c->admins, w) {
+	DL_FOREACH (as->list, w) {
 		if (w->what.id == id)
 			return w;
 	}
@@ -39,23 +55,23 @@ static struct admin_wait *admin_find(struct client *c, uint64_t id)
 static void retry_later(struct admin_wait *w, const char *why)
 {
 	w->sent_to = NULL;
-	w->again_ms = client_now(w->client) + CLIENT_ADMIN_AGAIN_MS;
+	w->again_ms = client_now(w->admins->core) + CLIENT_ADMIN_AGAIN_MS;
 	if (why[0] != '\0')
 		(void)snprintf(w->why, sizeof(w->why), "%s", why);
-	client_schedule(w->client);
+	client_schedule(w->admins->core);
 }
 
 /* ---- answers ---- */
 
-void admin_take_reply(struct link *l, const struct wire_admin_reply *reply)
+void admin_take_reply(struct admins *as, struct link *l, const struct wire_admin_reply *reply)
 {
-	struct admin_wait *w = admin_find(l->client, reply->id);
+	struct admin_wait *w = admin_find(as, reply->id);
 
 	if (w == NULL || w->sent_to != l)
 		return;
 	if (reply->code == RFS_ENOTLEADER || reply->code == RFS_ESHUTDOWN) {
 		retry_later(w, reply->text);
-		route_refused(l, reply->leader_id, reply->leader_address);
+		leader_refused(as->leader, l, reply->leader_id, reply->leader_address);
 	} else if (reply->code == RFS_EBUSYLIMIT) {
 		retry_later(w, reply->text);
 	} else {
@@ -65,11 +81,11 @@ void admin_take_reply(struct link *l, const struct wire_admin_reply *reply)
 	}
 }
 
-void admin_link_lost(struct link *l)
+void admin_link_lost(struct admins *as, const struct link *l)
 {
 	struct admin_wait *w;
 
-	DL_FOREACH (l->client->admins, w) {
+	DL_FOREACH (as->list, w) {
 		if (w->sent_to == l)
 			retry_later(w, "");
 	}
@@ -77,81 +93,80 @@ void admin_link_lost(struct link *l)
 
 /* ---- requests ---- */
 
-void client_admin(struct client *c, const struct config_node *node, const struct wire_admin *what,
-                  uint64_t timeout_ms, client_admin_cb cb, void *ctx)
+void admin_start(struct admins *as, const struct config_node *node, const struct wire_admin *what,
+                 uint64_t timeout_ms, struct buf *roster, client_admin_cb cb, void *ctx)
 {
 	struct admin_wait *w = mem_zalloc(sizeof(*w));
 
-	RFS_MAGIC_CHECK(c, CLIENT_MAGIC);
-	rfs_check(c->closing == CLOSE_NOT);
-	RFS_MAGIC_SET(w, CLIENT_ADMIN_MAGIC);
-	w->client = c;
+	rfs_check(as->core->closing == CLOSE_NOT);
+	w->admins = as;
+	w->roster = roster;
 	w->what = *what;
-	w->what.id = ++c->last_id;
+	w->what.id = ++as->core->last_id;
 	w->cb = cb;
 	w->ctx = ctx;
-	w->deadline_ms = client_now(c) +
+	w->deadline_ms = client_now(as->core) +
 	                 (timeout_ms < CLIENT_TIMEOUT_MS_MAX ? timeout_ms : CLIENT_TIMEOUT_MS_MAX);
 	w->of_leader = node == NULL;
 	if (node != NULL)
-		w->node = link_of_node(c, node);
-	DL_APPEND(c->admins, w);
-	client_schedule(c);
-}
-
-void client_admin_roster(struct client *c, const struct wire_admin *what, uint64_t timeout_ms,
-                         struct buf *roster, client_admin_cb cb, void *ctx)
-{
-	client_admin(c, NULL, what, timeout_ms, cb, ctx);
-	admin_find(c, c->last_id)->roster = roster;
+		w->node = link_of_node(as->links, node);
+	DL_APPEND(as->list, w);
+	client_schedule(as->core);
 }
 
 /* ---- the turn ---- */
 
 static void send_if_possible(struct admin_wait *w)
 {
-	struct link *l = w->of_leader ? w->client->target : w->node;
+	struct link *l = w->of_leader ? w->admins->leader->target : w->node;
 
-	if (w->sent_to != NULL || w->again_ms > client_now(w->client) || l == NULL || !l->up)
+	if (w->sent_to != NULL || w->again_ms > client_now(w->admins->core) || l == NULL || !l->up)
 		return;
-	wire_put(link_out(l), FRAME_ADMIN, &w->what);
+	link_send(l, FRAME_ADMIN, &w->what);
 	w->sent_to = l;
 	w->sent = true;
 }
 
-void admin_work(struct client *c)
+void admin_work(struct admins *as)
 {
 	struct admin_wait *w;
 
-	DL_FOREACH (c->admins, w) {
-		if (w->deadline_ms > client_now(c)) {
+	DL_FOREACH (as->list, w) {
+		if (w->deadline_ms > client_now(as->core)) {
 			send_if_possible(w);
 			continue;
 		}
-		client_schedule(c); /* the callback may add or end requests: continue next turn */
+		client_schedule(
+		        as->core); /* the callback may add or end requests: continue next turn */
 		admin_finish(w, w->sent ? RFS_EUNKNOWN : RFS_ENOQUORUM,
-		             w->why[0] != '\0' ? w->why : c->conn_error);
+		             w->why[0] != '\0' ? w->why : as->links->conn_error);
 		return;
 	}
 }
 
-void admin_end_all(struct client *c, int code)
+void admin_end_all(struct admins *as, int code)
 {
-	const char *text = code == RFS_ESHUTDOWN ? rfs_strerror(code) : c->refusal;
+	const char *text = code == RFS_ESHUTDOWN ? rfs_strerror(code) : as->links->refusal;
 	struct admin_wait *w;
 
-	while ((w = c->admins) != NULL)
+	while ((w = as->list) != NULL)
 		admin_finish(w, code, text);
 }
 
-uint64_t admin_due(const struct client *c)
+void admin_free_all(struct admins *as)
+{
+	while (as->list != NULL)
+		admin_free(as->list);
+}
+
+uint64_t admin_due(const struct admins *as)
 {
 	uint64_t due = CLIENT_NEVER;
 	const struct admin_wait *w;
 
-	DL_FOREACH (c->admins, w) {
+	DL_FOREACH (as->list, w) {
 		due = client_earlier(due, w->deadline_ms);
-		if (w->sent_to == NULL && w->again_ms > client_now(c))
+		if (w->sent_to == NULL && w->again_ms > client_now(as->core))
 			due = client_earlier(due, w->again_ms);
 	}
 	return due;

@@ -1,9 +1,10 @@
 /* client_backup(): receive the complete state of one node as snapshot chunks. */
+#include "backup.h"
+
 #include <errno.h>
 #include <stdlib.h>
 #include "../base/check.h"
 #include "../base/mem.h"
-#include "client_priv.h"
 
 #define BACKUP_MAGIC 0x6261636bu
 #define SILENT_MS    10000u /* a node that sends no chunk of a backup for this time has failed */
@@ -12,7 +13,7 @@
 
 struct client_backup {
 	uint32_t magic;
-	struct client *client;
+	struct client_backups *all;
 	client_backup_cb cb;
 	void *ctx;
 	uint64_t min_index, timeout_ms, deadline_ms;
@@ -28,21 +29,20 @@ struct client_backup {
 	struct client_backup *prev, *next;
 };
 
-struct client_backup *client_backup(struct client *c, uint64_t min_index, uint64_t timeout_ms,
-                                    client_backup_cb cb, void *ctx)
+struct client_backup *backup_start(struct client_backups *all, uint64_t min_index,
+                                   uint64_t timeout_ms, client_backup_cb cb, void *ctx)
 {
 	struct client_backup *b = mem_zalloc(sizeof(*b));
 
-	RFS_MAGIC_CHECK(c, CLIENT_MAGIC);
 	RFS_MAGIC_SET(b, BACKUP_MAGIC);
-	b->client = c;
+	b->all = all;
 	b->cb = cb;
 	b->ctx = ctx;
 	b->min_index = min_index;
 	b->timeout_ms = timeout_ms;
-	b->deadline_ms = client_now(c) + timeout_ms;
-	DL_APPEND(c->backups, b);
-	client_schedule(c);
+	b->deadline_ms = client_now(all->core) + timeout_ms;
+	DL_APPEND(all->list, b);
+	client_schedule(all->core);
 	return b;
 }
 
@@ -51,7 +51,7 @@ static void stop_node(struct client_backup *b)
 	const struct wire_backup stop = {.id = b->id, .stop = true};
 
 	if (b->link != NULL && b->link->up && !b->over)
-		wire_put(link_out(b->link), FRAME_BACKUP, &stop);
+		link_send(b->link, FRAME_BACKUP, &stop);
 	b->link = NULL;
 }
 
@@ -60,7 +60,7 @@ void client_backup_end(struct client_backup *b)
 	RFS_MAGIC_CHECK(b, BACKUP_MAGIC);
 	stop_node(b);
 	b->over = b->ended = true;
-	client_schedule(b->client);
+	client_schedule(b->all->core);
 }
 
 static void finish_backup(struct client_backup *b, const struct rfs_err *err)
@@ -82,12 +82,12 @@ static void fail_backup(struct client_backup *b, int code, const char *why)
  * the node sends a snapshot of its state at one moment, and no other node has the same one. */
 static void retry_backup(struct client_backup *b, const char *why)
 {
-	struct client *c = b->client;
+	struct client_backups *all = b->all;
 
 	stop_node(b);
 	(void)rfs_err_set(&b->not_now, -EAGAIN, "%s", why);
-	b->again_ms = client_now(c) + AGAIN_MS;
-	client_schedule(c);
+	b->again_ms = client_now(all->core) + AGAIN_MS;
+	client_schedule(all->core);
 	if (b->next_chunk == 0)
 		return;
 	if (++b->tries >= TRIES_MAX) {
@@ -95,7 +95,7 @@ static void retry_backup(struct client_backup *b, const char *why)
 		return;
 	}
 	b->next_chunk = 0;
-	b->deadline_ms = client_now(c) + b->timeout_ms;
+	b->deadline_ms = client_now(all->core) + b->timeout_ms;
 	b->cb(b->ctx, NULL, 0, &b->not_now);
 }
 
@@ -110,37 +110,37 @@ static bool can_send_backup(const struct link *l)
  * which has all committed entries. Without a leader, any node may have a state recent enough. */
 static struct link *choose_node(const struct client_backup *b)
 {
-	const struct client *c = b->client;
+	const struct client_backups *all = b->all;
 
-	if (can_send_backup(c->chosen) && b->not_now.code == 0)
-		return c->chosen;
-	for (size_t i = 0; c->target == NULL && i < c->n_links; i++)
-		if (can_send_backup(c->links[i]))
-			return c->links[i];
-	return can_send_backup(c->target) ? c->target : NULL;
+	if (can_send_backup(all->chosen->link) && b->not_now.code == 0)
+		return all->chosen->link;
+	for (size_t i = 0; all->leader->target == NULL && i < all->links->n; i++)
+		if (can_send_backup(all->links->nodes[i]))
+			return all->links->nodes[i];
+	return can_send_backup(all->leader->target) ? all->leader->target : NULL;
 }
 
 static void request_backup(struct client_backup *b)
 {
-	struct client *c = b->client;
+	struct client_backups *all = b->all;
 	struct link *l = choose_node(b);
-	const struct wire_backup ask = {.id = c->last_id + 1, .min_index = b->min_index};
+	const struct wire_backup ask = {.id = all->core->last_id + 1, .min_index = b->min_index};
 
 	if (l == NULL)
 		return;
-	b->id = ++c->last_id;
+	b->id = ++all->core->last_id;
 	b->link = l;
-	b->heard_ms = client_now(c);
-	wire_put(link_out(l), FRAME_BACKUP, &ask);
+	b->heard_ms = client_now(all->core);
+	link_send(l, FRAME_BACKUP, &ask);
 }
 
 static void continue_backup(struct client_backup *b)
 {
-	uint64_t now = client_now(b->client);
-	int refused = b->client->opts.fails_refused ? links_refused(b->client) : 0;
+	uint64_t now = client_now(b->all->core);
+	int refused = b->all->core->opts.fails_refused ? links_refused(b->all->links) : 0;
 
 	if (refused != 0)
-		fail_backup(b, refused, b->client->refusal);
+		fail_backup(b, refused, b->all->links->refusal);
 	else if (b->link != NULL && b->heard_ms + SILENT_MS <= now)
 		retry_backup(b, "the node has stopped sending the backup");
 	else if (b->link == NULL && b->deadline_ms <= now)
@@ -151,13 +151,13 @@ static void continue_backup(struct client_backup *b)
 		request_backup(b);
 }
 
-void backup_work(struct client *c)
+void backup_work(struct client_backups *all)
 {
 	struct client_backup *b, *next;
 
-	DL_FOREACH_SAFE (c->backups, b, next) {
+	DL_FOREACH_SAFE (all->list, b, next) {
 		if (b->ended) {
-			DL_DELETE(c->backups, b);
+			DL_DELETE(all->list, b);
 			b->magic = 0;
 			free(b);
 		} else if (!b->over) {
@@ -166,19 +166,20 @@ void backup_work(struct client *c)
 	}
 }
 
-uint64_t backup_due(const struct client *c)
+uint64_t backup_due(const struct client_backups *all)
 {
 	uint64_t due = CLIENT_NEVER;
 	const struct client_backup *b;
 
-	DL_FOREACH (c->backups, b) {
+	DL_FOREACH (all->list, b) {
 		if (b->over)
 			continue;
 		if (b->link != NULL)
 			due = client_earlier(due, b->heard_ms + SILENT_MS);
 		else
-			due = client_earlier(due, b->again_ms > client_now(c) ? b->again_ms
-			                                                      : b->deadline_ms);
+			due = client_earlier(due, b->again_ms > client_now(all->core)
+			                                  ? b->again_ms
+			                                  : b->deadline_ms);
 	}
 	return due;
 }
@@ -191,23 +192,23 @@ static void take_chunk(struct client_backup *b, const struct wire_backup_part *p
 	struct wire_backup ack = {.id = b->id, .next = ++b->next_chunk};
 	struct link *l = b->link;
 
-	wire_put(link_out(l), FRAME_BACKUP, &ack);
+	link_send(l, FRAME_BACKUP, &ack);
 	b->cb(b->ctx, part->data, part->len, &none);
 }
 
-void backup_take_part(struct link *l, const struct wire_backup_part *part)
+void backup_take_part(struct client_backups *all, struct link *l,
+                      const struct wire_backup_part *part)
 {
 	const struct rfs_err none = {0};
-	struct client *c = l->client;
 	struct client_backup *b;
 
-	DL_FOREACH (c->backups, b) {
+	DL_FOREACH (all->list, b) {
 		if (b->link == l && b->id == part->id && !b->over)
 			break;
 	}
 	if (b == NULL)
 		return;
-	b->heard_ms = client_now(c);
+	b->heard_ms = client_now(all->core);
 	if (part->code == RFS_EBUSYLIMIT || part->code == -ETIMEDOUT) {
 		b->link = NULL;
 		retry_backup(b, part->text);
@@ -224,11 +225,11 @@ void backup_take_part(struct link *l, const struct wire_backup_part *part)
 	}
 }
 
-void backup_link_lost(struct link *l, const struct rfs_err *why)
+void backup_link_lost(struct client_backups *all, const struct link *l, const struct rfs_err *why)
 {
 	struct client_backup *b;
 
-	DL_FOREACH (l->client->backups, b) {
+	DL_FOREACH (all->list, b) {
 		if (b->link != l || b->over)
 			continue;
 		b->link = NULL;
@@ -236,10 +237,10 @@ void backup_link_lost(struct link *l, const struct rfs_err *why)
 	}
 }
 
-void backup_end_all(struct client *c)
+void backup_end_all(struct client_backups *all)
 {
 	struct client_backup *b;
 
-	DL_FOREACH (c->backups, b)
+	DL_FOREACH (all->list, b)
 		client_backup_end(b);
 }

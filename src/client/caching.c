@@ -1,116 +1,110 @@
-/* Connects the lease protocol (lease.h) to the client's session, requests and clock. */
-#include "../base/clock.h"
-#include "../model/object.h"
-#include "client_priv.h"
+/* Asks the cache, and sends the reports, claims and renewals of the lease. */
+#include "caching.h"
 
-static bool has_open_change(const struct client *c, uint64_t ino)
+#include "../base/log.h"
+#include "../model/object.h"
+
+static bool has_open_change(const struct caching *ca, uint64_t ino)
 {
-	for (const struct client_req *r = c->by_id; r != NULL; r = r->hh.next)
+	for (const struct client_req *r = ca->requests->by_id; r != NULL; r = r->hh.next)
 		if (r->op->ino == ino && req_is_change(r))
 			return true;
 	return false;
 }
 
-static void follow_leader(struct client *c)
+static void follow_leader(struct caching *ca)
 {
 	const struct lease_leader leader = {
-	        .session = client_session(c),
-	        .term = c->leader_term,
-	        .connection = c->target != NULL ? c->targets : 0,
-	        .wants_lease = c->target != &c->forward && c->closing == CLOSE_NOT,
+	        .session = ca->session->id,
+	        .term = ca->leader->term,
+	        .connection = ca->leader->target != NULL ? ca->leader->targets : 0,
+	        .wants_lease = ca->leader->target != &ca->leader->links->forward &&
+	                       ca->core->closing == CLOSE_NOT,
 	};
 
-	lease_follow(c->lease, &leader);
+	lease_follow(ca->lease, &leader);
 }
 
-bool client_answer_cached(struct client *c, const struct fs_op *op, struct fs_result *res)
+bool caching_answer(struct caching *ca, const struct fs_op *op, struct fs_result *res)
 {
 	/* An UNLOCK must not overtake a change of the file that was made under the lock. */
-	if (c->lease == NULL || (object_op_is_flock(op) && has_open_change(c, op->ino)))
+	if (ca->lease == NULL || (object_op_is_flock(op) && has_open_change(ca, op->ino)))
 		return false;
-	follow_leader(c);
+	follow_leader(ca);
 	/* Not the loop's time: the process may have been stopped since the loop has read the
 	 * clock. */
-	if (!lease_answer(c->lease, op, clock_mono_ms(), res))
+	if (!lease_answer(ca->lease, op, client_exact_us(ca->core) / 1000, res))
 		return false;
 	if (object_op_is_flock(op))
-		client_schedule(c);
+		client_schedule(ca->core);
 	return true;
 }
 
-void client_allow_caching(struct client_req *r)
+void caching_prepare(struct caching *ca, const struct client_req *r, const struct link *l,
+                     struct wire_request *q)
 {
-	r->may_cache = true;
+	if (ca->lease != NULL && l == ca->leader->target &&
+	    (r->may_cache || r->owner != REQ_OF_CALLER))
+		lease_prepare(ca->lease, q, client_exact_us(ca->core) / 1000);
 }
 
-void client_on_drop(struct client *c, client_drop_cb cb, void *ctx)
+void caching_take_revoke(struct caching *ca, const struct wire_revoke *m)
 {
-	if (c->lease != NULL)
-		lease_on_drop(c->lease, cb, ctx);
-}
-
-void client_hold_confirmations(struct client *c, bool hold)
-{
-	if (c->lease == NULL)
+	if (ca->lease == NULL)
 		return;
-	lease_hold_reports(c->lease, hold);
-	client_schedule(c);
+	lease_take_revoke(ca->lease, m);
+	client_schedule(ca->core);
 }
 
-void caching_prepare(struct client_req *r, const struct link *l, struct wire_request *q)
+void caching_claim_ended(struct caching *ca, uint64_t ino, int err)
 {
-	struct client *c = r->client;
-
-	if (c->lease != NULL && l == c->target && (r->may_cache || r->owner != REQ_OF_CALLER))
-		lease_prepare(c->lease, q, clock_mono_ms());
-}
-
-void caching_take_revoke(struct client *c, const struct wire_revoke *m)
-{
-	if (c->lease == NULL)
-		return;
-	lease_take_revoke(c->lease, m);
-	client_schedule(c);
+	if (err != 0)
+		log_warn("a process has lost its lock of inode %llu, because this mount did not "
+		         "reach "
+		         "the leader in time; its writes to the file fail (ESTALE)",
+		         ull(ino));
+	lease_claim_ended(ca->lease, ino);
 }
 
 /* ---- the turn ---- */
 
-static uint64_t renew_at_ms(const struct client *c)
+static uint64_t renew_at_ms(const struct caching *ca)
 {
-	return c->renewing ? CLIENT_NEVER : lease_renew_at_ms(c->lease);
+	return ca->renewing ? CLIENT_NEVER : lease_renew_at_ms(ca->lease);
 }
 
-void caching_work(struct client *c)
+void caching_work(struct caching *ca)
 {
-	uint64_t now_ms = clock_mono_ms();
+	uint64_t now_ms = client_exact_us(ca->core) / 1000;
 	struct wire_lease report;
 	struct fs_op claim;
 
-	if (c->lease == NULL)
+	if (ca->lease == NULL)
 		return;
-	follow_leader(c);
-	if (lease_next_report(c->lease, &report))
-		wire_put(link_out_in_turn(c->target), FRAME_LEASE, &report);
-	if (c->closing != CLOSE_NOT)
+	follow_leader(ca);
+	if (lease_next_report(ca->lease, &report))
+		link_send_in_turn(ca->leader->target, FRAME_LEASE, &report);
+	if (ca->core->closing != CLOSE_NOT)
 		return;
-	while (lease_next_claim(c->lease, now_ms, &claim))
-		req_move(req_new(c, &claim, REQ_CLAIMS_LOCK), REQ_OUTBOX);
-	if (renew_at_ms(c) <= now_ms) {
-		c->renewing = true;
-		req_move(req_new(c, &(struct fs_op){.kind = FS_OP_RENEW}, REQ_RENEWS_LEASE),
+	while (lease_next_claim(ca->lease, now_ms, &claim))
+		req_move(req_new(ca->requests, &claim, REQ_CLAIMS_LOCK), REQ_OUTBOX);
+	if (renew_at_ms(ca) <= now_ms) {
+		ca->renewing = true;
+		req_move(req_new(ca->requests, &(struct fs_op){.kind = FS_OP_RENEW},
+		                 REQ_RENEWS_LEASE),
 		         REQ_OUTBOX);
 	}
 }
 
-uint64_t caching_due(const struct client *c)
+uint64_t caching_due(const struct caching *ca)
 {
 	uint64_t at_ms, now_ms;
 
-	if (c->lease == NULL || c->closing != CLOSE_NOT)
+	if (ca->lease == NULL || ca->core->closing != CLOSE_NOT)
 		return CLIENT_NEVER;
-	at_ms = client_earlier(renew_at_ms(c), lease_claim_at_ms(c->lease));
-	now_ms = clock_mono_ms();
+	at_ms = client_earlier(renew_at_ms(ca), lease_claim_at_ms(ca->lease));
+	now_ms = client_exact_us(ca->core) / 1000;
 	if (at_ms == CLIENT_NEVER)
 		return CLIENT_NEVER;
-	return client_now(c) + (at_ms > now_ms ? at_ms - now_ms : 0);
+	return client_now(ca->core) + (at_ms > now_ms ? at_ms - now_ms : 0);
 }

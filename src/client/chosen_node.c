@@ -1,30 +1,26 @@
-/* client_choose(): send every request to one node first.
- *
- * The chosen node asks the leader for the current commit index, and then answers reads from its own
- * state. It refuses changes, unless it leads. A request that the node refuses or does not answer is
- * sent to the leader, and counted in client_info.passed_on. */
+/* Decides which requests go to the chosen node, and which are passed on to the leader. */
+#include "chosen_node.h"
+
 #include <stdio.h>
-#include "../base/check.h"
-#include "client_priv.h"
 
 /* ---- choosing between this node and the leader ---- */
 
-struct link *chosen_for(const struct client *c, const struct client_req *r)
+struct link *chosen_for(const struct chosen *ch, const struct client_req *r)
 {
 	/* LOCK requests, and requests of the client itself, always go to the leader */
 	bool asks = r->owner == REQ_OF_CALLER && r->op->kind != FS_OP_LOCK && !r->passed_on;
 
-	return asks && c->chosen != NULL && c->chosen->usable ? c->chosen : NULL;
+	return asks && ch->link != NULL && ch->link->usable ? ch->link : NULL;
 }
 
 /* ---- passing requests on to the leader ---- */
 
-static void count_passed_on(struct client *c, const char *why)
+static void count_passed_on(struct chosen *ch, const char *why)
 {
-	c->passed_on++;
-	(void)snprintf(c->passed_on_why, sizeof(c->passed_on_why), "node %llu %s",
-	               (unsigned long long)c->chosen->id, why);
-	client_schedule(c);
+	ch->passed_on++;
+	(void)snprintf(ch->passed_on_why, sizeof(ch->passed_on_why), "node %llu %s",
+	               (unsigned long long)ch->link->id, why);
+	client_schedule(ch->core);
 }
 
 static const char *why_refused(bool change, raft_id leader)
@@ -34,28 +30,28 @@ static const char *why_refused(bool change, raft_id leader)
 	return change ? "is not the leader" : "cannot confirm that it has all committed changes";
 }
 
-void chosen_refused(struct client_req *r, raft_id leader)
+void chosen_refused(struct chosen *ch, struct client_req *r, raft_id leader)
 {
 	if (r->passed_on || r->owner != REQ_OF_CALLER)
 		return;
 	r->passed_on = true;
 	req_move(r, REQ_OUTBOX);
-	count_passed_on(r->client, why_refused(req_is_change(r), leader));
+	count_passed_on(ch, why_refused(req_is_change(r), leader));
 }
 
 /* Send all requests of the chosen node to the leader as well, because the chosen node is silent. If
  * both answer a request, the first answer counts. */
-static void pass_all_on(struct client *c)
+static void pass_all_on(struct chosen *ch)
 {
 	struct client_req *r, *next;
 
-	HASH_ITER (hh, c->by_id, r, next) {
-		if (chosen_for(c, r) == NULL ||
-		    (r->where != REQ_OUTBOX && (r->open_mask & (1u << c->chosen->slot)) == 0))
+	HASH_ITER (hh, ch->requests->by_id, r, next) {
+		if (chosen_for(ch, r) == NULL ||
+		    (r->where != REQ_OUTBOX && !req_is_open(r, ch->link)))
 			continue;
 		r->passed_on = true;
 		req_move(r, REQ_OUTBOX);
-		count_passed_on(c, "does not answer");
+		count_passed_on(ch, "does not answer");
 	}
 }
 
@@ -69,46 +65,44 @@ static uint64_t status_check_at(const struct link *l)
 	return since_ms + CLIENT_DOUBT_MS;
 }
 
-void chosen_work(struct client *c)
+void chosen_work(struct chosen *ch)
 {
-	struct link *l = c->chosen;
+	struct link *l = ch->link;
 
 	if (l == NULL || !l->up)
 		return;
-	if (link_silent_at(l) <= client_now(c))
-		pass_all_on(c);
-	else if (l->n_open > 0 && status_check_at(l) <= client_now(c))
-		route_ask(l);
+	if (link_silent_at(l) <= client_now(ch->core))
+		pass_all_on(ch);
+	else if (l->n_open > 0 && status_check_at(l) <= client_now(ch->core))
+		link_ask(l);
 }
 
-uint64_t chosen_due(const struct client *c)
+uint64_t chosen_due(const struct chosen *ch)
 {
-	const struct link *l = c->chosen;
+	const struct link *l = ch->link;
 	uint64_t due;
 
 	if (l == NULL || !l->up || l->n_open == 0)
 		return CLIENT_NEVER;
 	due = l->asked_ms != CLIENT_NEVER ? link_silent_at(l) : status_check_at(l);
 	/* If this time has passed, chosen_work() has already handled the silent node. */
-	return due > client_now(c) ? due : CLIENT_NEVER;
+	return due > client_now(ch->core) ? due : CLIENT_NEVER;
 }
 
 /* ---- choosing ---- */
 
-void client_choose(struct client *c, const struct config_node *node)
+void chosen_set(struct chosen *ch, struct link *l)
 {
 	struct client_req *r, *next;
-	struct link *l = node != NULL ? link_of_node(c, node) : NULL;
 
-	RFS_MAGIC_CHECK(c, CLIENT_MAGIC);
-	if (l == c->chosen)
+	if (l == ch->link)
 		return;
-	HASH_ITER (hh, c->by_id, r, next) {
-		if (chosen_for(c, r) != NULL && (r->open_mask & (1u << c->chosen->slot)) != 0)
+	HASH_ITER (hh, ch->requests->by_id, r, next) {
+		if (chosen_for(ch, r) != NULL && req_is_open(r, ch->link))
 			req_move(r, REQ_OUTBOX);
 	}
-	c->chosen = l;
+	ch->link = l;
 	if (l != NULL)
 		link_dial_soon(l);
-	client_schedule(c);
+	client_schedule(ch->core);
 }

@@ -4,7 +4,7 @@
  *
  * A change is sent in a session, with a sequence number that stays the same when it is repeated, so
  * it takes effect only once. A read is simply sent again. If the client cannot reach the leader
- * directly, it sends its requests through another node (forward.c).
+ * directly, it sends its requests through another node (forward.h).
  *
  * client_opts names at least one node; the client learns the other members from the nodes. If the
  * leader does not answer for a while, the client asks all nodes who leads, and sends the unanswered
@@ -12,6 +12,9 @@
  *
  * Any number of requests can be sent without waiting for replies. Requests that do not fit into the
  * send buffer of the connection wait in the client.
+ *
+ * This folder only decides. Its shell (shell.h) has the connections and clocks; client_priv.h lists
+ * the parts.
  *
  * Thread: the loop's thread. A client keeps its loop running until client_close() has finished. A
  * callback is never called by the function that starts the request, nor by client_close().
@@ -22,15 +25,15 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
-#include <uv.h>
 #include "../base/err.h"
 #include "../model/op.h"
-#include "../config/config.h"
+#include "../config/endpoint.h"
 #include "../wire/codec.h"
 #include "lease.h"
 
 struct client;
 struct client_req;
+struct tls_context;
 
 struct client_opts {
 	/* The first nodes to connect to; they name the other members. Node id 0: not known. */
@@ -40,7 +43,7 @@ struct client_opts {
 	char cluster[CONFIG_NAME_MAX + 1];
 	/* The nodes end a session if its client is silent for this time; 0: 10 seconds. */
 	uint32_t session_timeout_ms;
-	/* Certificate and key; NULL: no TLS. Borrowed until the client is closed. */
+	/* The next three are for the shell. Certificate and key; NULL: no TLS. Borrowed until the client is closed. */
 	struct tls_context *tls;
 	/* `tls` belongs to a node, so the client must not update its roster and certificate. */
 	bool shares_tls_with_node;
@@ -69,10 +72,8 @@ struct client_opts {
 	void *ctx;
 };
 
-/* Create a client, which starts to connect at once. */
-struct client *client_new(uv_loop_t *loop, const struct client_opts *opts);
-/* Create another client with the same loop and options, but its own connections and session. */
-struct client *client_new_like(const struct client *c);
+/* client_new() in uv/client_uv.h creates a client. */
+const struct client_opts *client_get_opts(const struct client *c);
 
 /* Close the client. Unanswered requests end with RFS_ESHUTDOWN. The client tries to close its
  * session, for at most one second. Then it calls `closed`, which may be NULL. After client_close(),

@@ -1,14 +1,23 @@
-/* The connection to one node: open it, dispatch its messages, and open it again after a failure. */
+/* The connection to one node: open it, and open it again after a failure. */
+#include "link.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include "../base/check.h"
 #include "../base/log.h"
 #include "../base/mem.h"
-#include "client_priv.h"
+#include "../base/retry.h"
 
-static const struct net_handler link_handler;
+/* The client connects to a node again after a random time from MIN to MAX; after ALIEN if the node
+ * refuses this client permanently; after HINT if another node says that this node leads. */
+#define CLIENT_REDIAL_MIN_MS   20u
+#define CLIENT_REDIAL_MAX_MS   500u
+#define CLIENT_REDIAL_ALIEN_MS 2000u
+#define CLIENT_REDIAL_HINT_MS  100u
+
+/* If a node sends nothing for this time after a status request, the client connects to it again. */
+#define CLIENT_SILENT_MS 3000u
 
 static void link_describe(const struct link *l, char *out, size_t size)
 {
@@ -23,8 +32,9 @@ static void link_describe(const struct link *l, char *out, size_t size)
 
 /* Store the error `what` of a connection, with the name of the node. If the error already begins
  * with the node's address, do not repeat the address. */
-static void link_note_error(struct client *c, const struct link *l, const char *what)
+static void link_note_error(const struct link *l, const char *what)
 {
+	struct links *ls = l->links;
 	char name[CLIENT_NAME_BYTES + 64], text[sizeof(name) + 512];
 	size_t n = strlen(l->address);
 
@@ -32,8 +42,8 @@ static void link_note_error(struct client *c, const struct link *l, const char *
 		what += n + 2;
 	link_describe(l, name, sizeof(name));
 	(void)snprintf(text, sizeof(text), "%s: %s", name, what);
-	(void)snprintf(c->conn_error, sizeof(c->conn_error), "%.255s", text);
-	memcpy(c->last_error, c->conn_error, sizeof(c->last_error));
+	(void)snprintf(ls->conn_error, sizeof(ls->conn_error), "%.255s", text);
+	memcpy(ls->core->last_error, ls->conn_error, sizeof(ls->conn_error));
 }
 
 /* ---- the table of nodes ---- */
@@ -45,56 +55,55 @@ static void set_address(struct link *l, const char *host, uint16_t port)
 	config_format_endpoint(l->host, l->port, l->address, sizeof(l->address));
 }
 
-void link_init(struct link *l, struct client *c, unsigned slot, raft_id id, const char *host,
-               uint16_t port)
+static void link_init(struct link *l, struct links *ls, unsigned slot, raft_id id, const char *host,
+                      uint16_t port)
 {
 	memset(l, 0, sizeof(*l));
-	RFS_MAGIC_SET(l, CLIENT_LINK_MAGIC);
-	l->client = c;
+	l->links = ls;
 	l->slot = slot;
 	l->id = id;
 	l->asked_ms = CLIENT_NEVER;
-	l->down_ms = client_now(c);
+	l->down_ms = client_now(ls->core);
 	set_address(l, host, port);
 }
 
 /* Returns an unused link, or the link of an unconnected node that the caller has not named. */
-static struct link *find_free_link(struct client *c)
+static struct link *find_free_link(struct links *ls)
 {
-	if (c->n_links < CONFIG_NODES_MAX) {
+	if (ls->n < CONFIG_NODES_MAX) {
 		struct link *l = mem_zalloc(sizeof(*l));
 
-		l->slot = (unsigned)c->n_links;
-		c->links[c->n_links++] = l;
+		l->slot = (unsigned)ls->n;
+		ls->nodes[ls->n++] = l;
 		return l;
 	}
-	for (size_t i = 0; i < c->n_links; i++) {
-		struct link *l = c->links[i];
+	for (size_t i = 0; i < ls->n; i++) {
+		struct link *l = ls->nodes[i];
 
-		if (!l->given && l->conn == NULL && l != c->hinted && l != c->chosen)
+		if (!l->given && l->conn == NULL && l != ls->hinted)
 			return l;
 	}
 	return NULL;
 }
 
-static struct link *link_add(struct client *c, raft_id id, const char *host, uint16_t port)
+static struct link *link_add(struct links *ls, raft_id id, const char *host, uint16_t port)
 {
-	struct link *l = find_free_link(c);
+	struct link *l = find_free_link(ls);
 
 	if (l == NULL)
 		return NULL;
-	link_init(l, c, l->slot, id, host, port);
-	client_schedule(c);
+	link_init(l, ls, l->slot, id, host, port);
+	client_schedule(ls->core);
 	return l;
 }
 
-struct link *link_find(const struct client *c, raft_id id, const char *host, uint16_t port)
+struct link *link_find(const struct links *ls, raft_id id, const char *host, uint16_t port)
 {
-	for (size_t i = 0; i < c->n_links && id != 0; i++)
-		if (c->links[i]->id == id)
-			return c->links[i];
-	for (size_t i = 0; i < c->n_links; i++) {
-		struct link *l = c->links[i];
+	for (size_t i = 0; i < ls->n && id != 0; i++)
+		if (ls->nodes[i]->id == id)
+			return ls->nodes[i];
+	for (size_t i = 0; i < ls->n; i++) {
+		struct link *l = ls->nodes[i];
 
 		if (l->port == port && strcmp(l->host, host) == 0 && (id == 0 || l->id == 0))
 			return l;
@@ -102,28 +111,29 @@ struct link *link_find(const struct client *c, raft_id id, const char *host, uin
 	return NULL;
 }
 
-struct link *link_of_node(struct client *c, const struct config_node *node)
+struct link *link_of_node(struct links *ls, const struct config_node *node)
 {
-	struct link *l = link_find(c, node->id, node->host, node->port);
+	struct link *l = link_find(ls, node->id, node->host, node->port);
 
 	if (l == NULL)
-		l = link_add(c, node->id, node->host, node->port);
+		l = link_add(ls, node->id, node->host, node->port);
 	if (l != NULL)
 		l->given = true;
 	return l;
 }
 
-struct link *link_learn(struct client *c, raft_id id, const char *address)
+struct link *link_learn(struct links *ls, raft_id id, const char *address)
 {
 	char host[CONFIG_HOST_MAX + 1];
 	struct link *l;
 	uint16_t port;
 
-	if (id == 0 || c->opts.only_given_nodes || config_parse_endpoint(address, host, &port) != 0)
+	if (id == 0 || ls->core->opts.only_given_nodes ||
+	    config_parse_endpoint(address, host, &port) != 0)
 		return NULL;
-	l = link_find(c, id, host, port);
+	l = link_find(ls, id, host, port);
 	if (l == NULL)
-		return link_add(c, id, host, port);
+		return link_add(ls, id, host, port);
 	if (l->id == 0)
 		l->id = id;
 	if (!l->up && (l->port != port || strcmp(l->host, host) != 0)) {
@@ -133,17 +143,43 @@ struct link *link_learn(struct client *c, raft_id id, const char *address)
 	return l;
 }
 
+struct link *link_of_conn(struct links *ls, const struct client_conn *conn)
+{
+	for (size_t i = 0; i < ls->n; i++)
+		if (ls->nodes[i]->conn == conn)
+			return ls->nodes[i];
+	return ls->forward.conn == conn ? &ls->forward : NULL;
+}
+
+void links_init(struct links *ls, struct client_core *core)
+{
+	*ls = (struct links){.core = core};
+	(void)snprintf(ls->cluster, sizeof(ls->cluster), "%s", core->opts.cluster);
+	link_init(&ls->forward, ls, CONFIG_NODES_MAX, 0, "", 0);
+	for (size_t i = 0; i < core->opts.n_nodes; i++)
+		(void)link_of_node(ls, &core->opts.nodes[i]);
+}
+
+void links_free(struct links *ls)
+{
+	for (size_t i = 0; i < ls->n; i++)
+		free(ls->nodes[i]);
+}
+
 /* ---- connecting ---- */
 
 void link_dial(struct link *l)
 {
-	struct client *c = l->client;
-	bool forwarded = link_is_forwarded(l);
+	const struct client_core *core = l->links->core;
+	const struct client_dial to = {.host = l->host,
+	                               .port = l->port,
+	                               .node = link_is_forwarded(l) ? l->through : l->id,
+	                               .cluster = l->links->cluster,
+	                               .forward = link_is_forwarded(l)};
 
-	l->dialed_ms = client_now(c);
-	l->conn = net_dial(c->loop, forwarded ? &c->forward_identity : &c->identity, &c->limits,
-	                   l->host, l->port, forwarded ? l->through : l->id, &link_handler, l);
-	c->n_conns++;
+	l->dialed_ms = client_now(core);
+	l->named_cluster = to.cluster[0] != '\0';
+	l->conn = core->shell.dial(core->shell.ctx, &to);
 }
 
 void link_dial_soon(struct link *l)
@@ -152,7 +188,7 @@ void link_dial_soon(struct link *l)
 
 	if (l->conn == NULL && l->dial_at_ms > soon) {
 		l->dial_at_ms = soon;
-		client_schedule(l->client);
+		client_schedule(l->links->core);
 	}
 }
 
@@ -169,65 +205,46 @@ static void swap_addresses(struct link *l)
 	l->other_port = port;
 }
 
-/* Mark a connection as lost, and let all parts of the client handle the requests that they have
- * sent on it. The connection itself may be closed later. */
-static void set_link_down(struct link *l, const struct rfs_err *why)
+/* Mark a connection as lost. The connection itself may be closed later. */
+static bool set_link_down(struct link *l)
 {
 	if (!l->up)
-		return;
-	l->up = l->usable = l->dirty = false;
+		return false;
+	l->up = l->usable = false;
 	l->asked_ms = CLIENT_NEVER;
-	l->down_ms = client_now(l->client);
+	l->down_ms = client_now(l->links->core);
 	l->leader_id = 0;
-	route_link_lost(l);
-	survey_link_lost(l, why);
-	admin_link_lost(l);
-	watch_link_lost(l);
-	backup_link_lost(l, why);
+	l->round_trip_us = 0;
+	return true;
 }
 
-void link_restart(struct link *l, const struct rfs_err *why)
+bool link_close(struct link *l, const struct rfs_err *why)
 {
 	if (why->code != 0)
-		link_note_error(l->client, l, why->msg);
-	set_link_down(l, why);
+		link_note_error(l, why->msg);
 	if (l->conn != NULL)
-		net_conn_close(l->conn);
+		l->links->core->shell.close(l->conn);
+	return set_link_down(l);
 }
 
 /* ---- events of the connection ---- */
 
-static struct link *link_of(struct net_conn *conn)
+void link_connected(struct link *l, raft_id node)
 {
-	struct link *l = net_conn_ctx(conn);
-
-	RFS_MAGIC_CHECK(l, CLIENT_LINK_MAGIC);
-	return l;
-}
-
-static void link_on_ready(struct net_conn *conn)
-{
-	struct link *l = link_of(conn);
-	struct client *c = l->client;
-
-	if (c->closing == CLOSE_SHUT)
-		return;
 	if (l->was_up)
-		c->reconnects++;
+		l->links->reconnects++;
 	l->up = l->was_up = true;
 	l->complained = l->tried = false;
 	l->refused = 0;
 	/* The peer of a forwarded connection is the node that forwards. The leader's id will be in
 	 * its status message. */
 	if (!link_is_forwarded(l)) {
-		l->id = net_conn_peer(conn)->id;
+		l->id = node;
 		l->retry_span_ms = 0;
 	}
 	/* If the caller has not named the cluster, the node's status shows to which cluster it
-	 * belongs: check_cluster() in route.c. */
-	l->usable = c->identity.cluster[0] != '\0';
-	renewal_ask(l);
-	route_ask(l);
+	 * belongs: check_cluster(). */
+	l->usable = l->named_cluster;
 }
 
 /* Whether connecting again is useless until somebody changes a configuration or a program. */
@@ -238,12 +255,12 @@ static bool is_permanent_refusal(int code)
 
 /* Returns the error code if every node that answers refuses this client, otherwise 0. If the client
  * has not tried a node yet, the result is 0, because that node may accept the client. */
-int links_refused(const struct client *c)
+int links_refused(const struct links *ls)
 {
 	int code = 0;
 
-	for (size_t i = 0; i < c->n_links; i++) {
-		const struct link *l = c->links[i];
+	for (size_t i = 0; i < ls->n; i++) {
+		const struct link *l = ls->nodes[i];
 
 		if (l->up || !l->tried)
 			return 0;
@@ -264,92 +281,94 @@ static void log_refusal(struct link *l, const struct rfs_err *err)
 	log_warn("%s rejects this program, or is rejected by it: %s", name, err->msg);
 }
 
-static void link_on_close(struct net_conn *conn, const struct rfs_err *err)
+bool link_disconnected(struct link *l, const struct rfs_err *why)
 {
-	struct link *l = link_of(conn);
-	struct client *c = l->client;
-	uint64_t wait_ms =
-	        net_retry_ms(&l->retry_span_ms, CLIENT_REDIAL_MIN_MS, CLIENT_REDIAL_MAX_MS);
+	struct links *ls = l->links;
+	const struct client_shell *sh = &ls->core->shell;
+	uint64_t wait_ms = retry_ms(&l->retry_span_ms, CLIENT_REDIAL_MIN_MS, CLIENT_REDIAL_MAX_MS,
+	                            sh->random(sh->ctx));
 
-	if (c->closing != CLOSE_SHUT) {
-		if (err->code != 0) {
-			link_note_error(c, l, err->msg);
-			log_refusal(l, err);
-		}
-		l->tried = true;
-		l->refused = is_permanent_refusal(err->code) ? err->code : 0;
-		if (l->refused != 0)
-			memcpy(c->refusal, c->conn_error, sizeof(c->refusal));
-		set_link_down(l, err);
-		if (l->refused != 0)
-			wait_ms = CLIENT_REDIAL_ALIEN_MS;
-		l->dial_at_ms = client_now(c) + wait_ms;
-		swap_addresses(l);
+	if (why->code != 0) {
+		link_note_error(l, why->msg);
+		log_refusal(l, why);
 	}
+	l->tried = true;
+	l->refused = is_permanent_refusal(why->code) ? why->code : 0;
+	if (l->refused != 0) {
+		memcpy(ls->refusal, ls->conn_error, sizeof(ls->refusal));
+		wait_ms = CLIENT_REDIAL_ALIEN_MS;
+	}
+	l->dial_at_ms = client_now(ls->core) + wait_ms;
+	swap_addresses(l);
 	l->conn = NULL;
-	client_conn_gone(c);
+	return set_link_down(l);
 }
 
-static int dispatch(struct link *l, const struct frame *f, struct rfs_err *err)
-{
-	void *m = wire_get(f, err);
+/* ---- messages ---- */
 
-	if (m == NULL)
-		return err->code;
-	switch (f->type) {
-	case FRAME_REPLY: route_take_reply(l, m); break;
-	case FRAME_KEEP_ALIVE_REPLY: session_take_keep_alive(l->client, m); break;
-	case FRAME_STATUS:
-		route_take_status(l, m);
-		survey_take_status(l, m);
-		break;
-	case FRAME_ADMIN_REPLY: admin_take_reply(l, m); break;
-	case FRAME_ROSTER: renewal_take_roster(l->client, m, err); break;
-	case FRAME_REVOKE: caching_take_revoke(l->client, m); break;
-	case FRAME_EVENTS: watch_take_events(l, m); break;
-	case FRAME_BACKUP_PART: backup_take_part(l, m); break;
-	default:
-		(void)rfs_err_set(err, RFS_EPROTO,
-		                  "received a frame of type %u, which is not for clients", f->type);
-	}
-	free(m);
-	return err->code;
+void link_send_in_turn(struct link *l, enum frame_type type, const void *message)
+{
+	l->links->core->shell.send(l->conn, type, message);
 }
 
-static void link_on_frame(struct net_conn *conn, const struct frame *f)
+void link_send(struct link *l, enum frame_type type, const void *message)
 {
-	struct link *l = link_of(conn);
-	struct client *c = l->client;
-	struct rfs_err err = {0};
+	client_schedule(l->links->core);
+	link_send_in_turn(l, type, message);
+}
 
-	if (!l->up || c->closing == CLOSE_SHUT)
+void link_ask(struct link *l)
+{
+	struct client_core *core = l->links->core;
+
+	if (!l->up || l->asked_ms != CLIENT_NEVER)
 		return;
-	l->heard_ms = client_now(c);
-	if (l == c->target)
-		c->leader_heard_ms = client_now(c);
-	if (dispatch(l, f, &err) != 0)
-		link_restart(l, &err);
+	l->asked_ms = l->last_asked_ms = client_now(core);
+	l->asked_us = client_exact_us(core);
+	core->last_id++;
+	link_send(l, FRAME_STATUS_REQUEST, &core->last_id);
 }
 
-static const struct net_handler link_handler = {
-        .on_ready = link_on_ready,
-        .on_frame = link_on_frame,
-        .on_close = link_on_close,
-};
+/* Check that a node belongs to the client's cluster. If the caller has not named a cluster, this is
+ * the cluster of the first node that answers. The caller's list of nodes may mix two clusters. */
+static int check_cluster(struct link *l, const struct wire_status *st, struct rfs_err *err)
+{
+	struct links *ls = l->links;
+
+	if (l->usable)
+		return 0;
+	if (ls->cluster[0] == '\0')
+		(void)snprintf(ls->cluster, sizeof(ls->cluster), "%s", st->cluster);
+	if (strcmp(ls->cluster, st->cluster) != 0)
+		return rfs_err_set(err, RFS_EIDENTITY,
+		                   "the node belongs to cluster \"%s\", not to \"%s\"", st->cluster,
+		                   ls->cluster);
+	l->usable = true;
+	return 0;
+}
+
+int link_take_status(struct link *l, const struct wire_status *st, struct rfs_err *err)
+{
+	l->asked_ms = CLIENT_NEVER;
+	if (check_cluster(l, st, err) != 0)
+		return err->code;
+	l->round_trip_us = client_exact_us(l->links->core) - l->asked_us + 1;
+	l->leader_id = st->leader_id;
+	if (link_is_forwarded(l))
+		l->id = st->node_id;
+	for (size_t i = 0; i < st->n_members; i++)
+		(void)link_learn(l->links, st->members[i].id, st->members[i].address);
+	return 0;
+}
+
+uint64_t link_silent_at(const struct link *l)
+{
+	uint64_t since_ms = l->asked_ms > l->heard_ms ? l->asked_ms : l->heard_ms;
+
+	return l->asked_ms == CLIENT_NEVER ? CLIENT_NEVER : since_ms + CLIENT_DOUBT_MS;
+}
 
 /* ---- the turn ---- */
-
-struct buf *link_out_in_turn(struct link *l)
-{
-	l->dirty = true;
-	return net_conn_out(l->conn);
-}
-
-struct buf *link_out(struct link *l)
-{
-	client_schedule(l->client);
-	return link_out_in_turn(l);
-}
 
 /* The time at which the node must have answered the status request. While a connection transfers
  * much data, the answer can be late, so every message from the node extends this time. */
@@ -360,36 +379,24 @@ static uint64_t status_due_at(const struct link *l)
 	return (l->asked_ms > l->heard_ms ? l->asked_ms : l->heard_ms) + CLIENT_SILENT_MS;
 }
 
-static bool is_silent_too_long(const struct link *l, uint64_t now)
+int link_work(struct link *l, struct rfs_err *err)
 {
-	return l->up && status_due_at(l) <= now;
+	uint64_t now = client_now(l->links->core);
+
+	if (l->conn == NULL && l->dial_at_ms <= now)
+		link_dial(l);
+	if (!l->up || status_due_at(l) > now)
+		return 0;
+	return rfs_err_set(err, -ETIMEDOUT, "the node has not answered for %u ms; connecting again",
+	                   CLIENT_SILENT_MS);
 }
 
-void links_work(struct client *c)
-{
-	uint64_t now = client_now(c);
-
-	for (size_t i = 0; i < c->n_links; i++) {
-		struct link *l = c->links[i];
-		struct rfs_err err = {0};
-
-		if (l->conn == NULL && l->dial_at_ms <= now)
-			link_dial(l);
-		if (!is_silent_too_long(l, now))
-			continue;
-		(void)rfs_err_set(&err, -ETIMEDOUT,
-		                  "the node has not answered for %u ms; connecting again",
-		                  CLIENT_SILENT_MS);
-		link_restart(l, &err);
-	}
-}
-
-uint64_t links_due(const struct client *c)
+uint64_t links_due(const struct links *ls)
 {
 	uint64_t due = CLIENT_NEVER;
 
-	for (size_t i = 0; i < c->n_links && c->closing == CLOSE_NOT; i++) {
-		const struct link *l = c->links[i];
+	for (size_t i = 0; i < ls->n && ls->core->closing == CLOSE_NOT; i++) {
+		const struct link *l = ls->nodes[i];
 
 		if (l->conn == NULL)
 			due = client_earlier(due, l->dial_at_ms);
@@ -397,19 +404,4 @@ uint64_t links_due(const struct client *c)
 			due = client_earlier(due, status_due_at(l));
 	}
 	return due;
-}
-
-static void link_flush(struct link *l)
-{
-	if (!l->dirty)
-		return;
-	l->dirty = false;
-	net_conn_flush(l->conn);
-}
-
-void links_flush(struct client *c)
-{
-	for (size_t i = 0; i < c->n_links; i++)
-		link_flush(c->links[i]);
-	link_flush(&c->forward);
 }

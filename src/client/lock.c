@@ -1,15 +1,8 @@
-/* Requests that wait for a lock.
- *
- * If a lock is not free, the leader replies RFS_EWAITING at once, and sends the result on the same
- * connection when the wait ends. Until then, the request has no deadline, its missing result does
- * not mean that the leader has failed, and the nodes need not store its reply. After a change of
- * leader or a lost connection, the client sends LOCK_AWAIT to ask for the result (route.c).
- *
- * To stop waiting, the client sends LOCK_CANCEL, which is a log entry. The reply to it shows
- * whether the lock was granted first. */
+/* Waits for a lock, and stops waiting. */
+#include "lock.h"
+
 #include <errno.h>
 #include "../base/check.h"
-#include "client_priv.h"
 
 static bool is_lock(const struct client_req *r)
 {
@@ -18,20 +11,20 @@ static bool is_lock(const struct client_req *r)
 
 /* Whether the client must send LOCK_CANCEL to remove a lock request from the queue. If the session
  * has ended, the nodes have already removed the request. */
-static bool can_cancel(const struct client_req *r)
+static bool can_cancel(const struct session *s, const struct client_req *r)
 {
-	return r->sent && r->client->session_state == SESSION_OPEN &&
-	       r->session == r->client->session && r->client->closing == CLOSE_NOT;
+	return r->sent && s->state == SESSION_OPEN && r->session == s->id &&
+	       s->core->closing == CLOSE_NOT;
 }
 
 static struct client_req *send_cancel(const struct client_req *r, uint32_t flags)
 {
 	struct fs_op op = {
 	        .kind = FS_OP_LOCK_CANCEL, .ino = r->op->ino, .lock_seq = r->seq, .flags = flags};
-	struct client_req *cancel = req_new(r->client, &op, REQ_CANCELS_LOCK);
+	struct client_req *cancel = req_new(r->requests, &op, REQ_CANCELS_LOCK);
 
 	req_move(cancel, REQ_OUTBOX);
-	client_schedule(r->client);
+	client_schedule(r->requests->core);
 	return cancel;
 }
 
@@ -41,7 +34,7 @@ static void cancel_lock(struct client_req *r)
 	r->cancel->cancels = r;
 }
 
-void lock_queued(struct client_req *r, struct link *l, uint64_t asked)
+void lock_queued(struct session *s, struct client_req *r, struct link *l, uint64_t asked)
 {
 	if (!is_lock(r) || asked == 0) {
 		req_end(r, RFS_EPROTO);
@@ -51,9 +44,9 @@ void lock_queued(struct client_req *r, struct link *l, uint64_t asked)
 		r->waits_for = asked;
 		req_acknowledge(r, true);
 	}
-	if (l == r->client->target || r->waits_at == NULL)
+	if (l == s->leader->target || r->waits_at == NULL)
 		r->waits_at = l;
-	if (r->interrupted && r->cancel == NULL && can_cancel(r))
+	if (r->interrupted && r->cancel == NULL && can_cancel(s, r))
 		cancel_lock(r);
 }
 
@@ -80,24 +73,22 @@ void lock_cancel_ended(struct client_req *r, int err)
 		req_move(r, REQ_OUTBOX); /* the lock was granted first: ask for its token */
 }
 
-void client_interrupt_lock(struct client_req *r)
+void lock_interrupt(struct session *s, struct client_req *r)
 {
-	RFS_MAGIC_CHECK(r, CLIENT_REQ_MAGIC);
 	if (r->where == REQ_DONE || r->interrupted)
 		return;
 	rfs_check(is_lock(r));
 	r->interrupted = true;
-	if (can_cancel(r))
+	if (can_cancel(s, r))
 		cancel_lock(r);
 	else
 		req_end(r, -EINTR);
 }
 
-void client_abandon_lock(struct client_req *r)
+void lock_abandon(struct session *s, struct client_req *r)
 {
-	RFS_MAGIC_CHECK(r, CLIENT_REQ_MAGIC);
 	rfs_check(is_lock(r));
-	if (r->where != REQ_DONE && can_cancel(r))
+	if (r->where != REQ_DONE && can_cancel(s, r))
 		(void)send_cancel(r, FS_F_LOCK_UNDO);
 	req_drop(r);
 }

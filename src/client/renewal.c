@@ -1,51 +1,41 @@
-/* On a host without a node, the client keeps the host's roster and certificate up to date
- * (src/tls/managed.h). It asks all nodes regularly, and a node answers only if it has news. */
-#include "../tls/managed.h"
-#include "client_priv.h"
+/* Asks the nodes for news about the roster, and passes it to the shell. */
+#include "renewal.h"
 
 #define ASK_MS 2000u
 
-static bool must_renew(const struct client *c)
+static bool must_renew(const struct renewal *rn)
 {
-	return tls_managed_writes_files(c->opts.tls) && !c->opts.shares_tls_with_node;
+	return rn->core->shell.describe_roster != NULL;
 }
 
-void renewal_ask(struct link *l)
+void renewal_ask(const struct renewal *rn, struct link *l)
 {
-	const struct tls_context *tls = l->client->opts.tls;
-	const struct roster *r = tls_managed_roster(tls);
+	struct wire_renewal ask;
 
-	if (!must_renew(l->client) || !l->up || link_is_forwarded(l))
+	if (!must_renew(rn) || !l->up || link_is_forwarded(l))
 		return;
-	wire_put(link_out(l), FRAME_RENEWAL,
-	         &(struct wire_renewal){.generation = r->generation,
-	                                .version = r->version,
-	                                .needs_cert = tls_managed_needs_cert(tls)});
+	ask = rn->core->shell.describe_roster(rn->core->shell.ctx);
+	link_send(l, FRAME_RENEWAL, &ask);
 }
 
-void renewal_take_roster(struct client *c, const struct wire_roster *m, struct rfs_err *err)
+void renewal_take_roster(const struct renewal *rn, const struct wire_roster *m, struct rfs_err *err)
 {
-	struct roster r;
-
-	if (!must_renew(c) || roster_decode(&r, m->roster, m->roster_len, err) != 0)
+	if (!must_renew(rn) || !rn->core->shell.take_roster(rn->core->shell.ctx, m, err))
 		return;
-	if (tls_managed_take_roster(c->opts.tls, &r))
-		for (size_t i = 0; i < c->n_links; i++)
-			link_dial_soon(c->links[i]); /* the new roster may list its key */
-	roster_free(&r);
-	tls_managed_take_cert(c->opts.tls, m->cert);
+	for (size_t i = 0; i < rn->links->n; i++)
+		link_dial_soon(rn->links->nodes[i]); /* the new roster may list its key */
 }
 
-uint64_t renewal_due(const struct client *c)
+uint64_t renewal_due(const struct renewal *rn)
 {
-	return c->closing == CLOSE_NOT && must_renew(c) ? c->renewal_at_ms : CLIENT_NEVER;
+	return rn->core->closing == CLOSE_NOT && must_renew(rn) ? rn->at_ms : CLIENT_NEVER;
 }
 
-void renewal_work(struct client *c)
+void renewal_work(struct renewal *rn)
 {
-	if (renewal_due(c) > client_now(c))
+	if (renewal_due(rn) > client_now(rn->core))
 		return;
-	c->renewal_at_ms = client_now(c) + ASK_MS;
-	for (size_t i = 0; i < c->n_links; i++)
-		renewal_ask(c->links[i]);
+	rn->at_ms = client_now(rn->core) + ASK_MS;
+	for (size_t i = 0; i < rn->links->n; i++)
+		renewal_ask(rn, rn->links->nodes[i]);
 }

@@ -1,58 +1,58 @@
 /* Requests: their lists, their deadlines, and how they end. */
+#include "request.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include "../base/check.h"
-#include "../base/log.h"
 #include "../base/mem.h"
-#include "client_priv.h"
 
 /* ---- deadlines ---- */
 
 void req_set_deadline(struct client_req *r, uint64_t timeout_ms)
 {
-	struct client *c = r->client;
-	struct client_req *before = c->deadlines != NULL ? c->deadlines->due_prev : NULL;
+	struct requests *rs = r->requests;
+	struct client_req *before = rs->deadlines != NULL ? rs->deadlines->due_prev : NULL;
 
 	if (timeout_ms < 1)
 		timeout_ms = 1;
 	if (timeout_ms > CLIENT_TIMEOUT_MS_MAX)
 		timeout_ms = CLIENT_TIMEOUT_MS_MAX;
 	r->timeout_ms = timeout_ms;
-	r->deadline_ms = client_now(c) + timeout_ms;
+	r->deadline_ms = client_now(rs->core) + timeout_ms;
 	/* Search the sorted list from its end: a new request usually has the latest deadline. */
 	while (before != NULL && before->deadline_ms > r->deadline_ms)
-		before = before != c->deadlines ? before->due_prev : NULL;
-	DL_APPEND_ELEM2(c->deadlines, before, r, due_prev, due_next);
+		before = before != rs->deadlines ? before->due_prev : NULL;
+	DL_APPEND_ELEM2(rs->deadlines, before, r, due_prev, due_next);
 }
 
 static void clear_deadline(struct client_req *r)
 {
 	if (r->deadline_ms != 0)
-		DL_DELETE2(r->client->deadlines, r, due_prev, due_next);
+		DL_DELETE2(r->requests->deadlines, r, due_prev, due_next);
 	r->deadline_ms = 0;
 }
 
-uint64_t req_due(const struct client *c)
+uint64_t req_due(const struct requests *rs)
 {
-	return c->deadlines != NULL ? c->deadlines->deadline_ms : CLIENT_NEVER;
+	return rs->deadlines != NULL ? rs->deadlines->deadline_ms : CLIENT_NEVER;
 }
 
 /* ---- creating ---- */
 
-struct client_req *req_new(struct client *c, const struct fs_op *op, enum req_owner owner)
+struct client_req *req_new(struct requests *rs, const struct fs_op *op, enum req_owner owner)
 {
 	struct client_req *r = mem_zalloc(sizeof(*r));
 
 	RFS_MAGIC_SET(r, CLIENT_REQ_MAGIC);
-	r->client = c;
+	r->requests = rs;
 	r->owner = owner;
 	r->where = REQ_NOWHERE;
-	r->id = ++c->last_id;
+	r->id = ++rs->core->last_id;
 	r->op = fs_op_dup(op);
-	HASH_ADD(hh, c->by_id, id, sizeof(r->id), r);
+	HASH_ADD(hh, rs->by_id, id, sizeof(r->id), r);
 	if (owner == REQ_OF_CALLER && fs_op_is_write(op->kind))
-		c->n_changes++;
+		rs->n_changes++;
 	return r;
 }
 
@@ -63,28 +63,33 @@ bool req_is_change(const struct client_req *r)
 
 void req_move(struct client_req *r, enum req_where where)
 {
-	struct client *c = r->client;
+	struct requests *rs = r->requests;
 
 	if (r->where != REQ_NOWHERE)
-		DL_DELETE(c->lists[r->where], r);
+		DL_DELETE(rs->lists[r->where], r);
 	r->where = where;
 	if (where != REQ_NOWHERE)
-		DL_APPEND(c->lists[where], r);
+		DL_APPEND(rs->lists[where], r);
 }
 
 /* ---- which nodes have the request ---- */
 
+bool req_is_open(const struct client_req *r, const struct link *l)
+{
+	return (r->open_mask & (1u << l->slot)) != 0;
+}
+
 void req_set_open(struct client_req *r, struct link *l)
 {
-	rfs_check((r->open_mask & (1u << l->slot)) == 0);
+	rfs_check(!req_is_open(r, l));
 	r->open_mask |= 1u << l->slot;
 	if (l->n_open++ == 0)
-		l->progress_ms = client_now(r->client);
+		l->progress_ms = client_now(r->requests->core);
 }
 
 bool req_clear_open(struct client_req *r, struct link *l)
 {
-	if ((r->open_mask & (1u << l->slot)) == 0)
+	if (!req_is_open(r, l))
 		return false;
 	r->open_mask &= ~(1u << l->slot);
 	rfs_check(l->n_open > 0);
@@ -92,10 +97,28 @@ bool req_clear_open(struct client_req *r, struct link *l)
 	return true;
 }
 
+/* ---- sequence numbers ---- */
+
+void req_number(struct client_req *r, uint64_t session)
+{
+	if (r->seq != 0)
+		return;
+	rfs_check(session != 0);
+	r->session = session;
+	r->seq = ++r->requests->last_seq;
+	r->is_outstanding = true;
+	DL_APPEND2(r->requests->by_seq, r, seq_prev, seq_next);
+}
+
+uint64_t req_lowest(const struct requests *rs)
+{
+	return rs->by_seq != NULL ? rs->by_seq->seq : rs->last_seq + 1;
+}
+
 static void remove_from_outstanding(struct client_req *r)
 {
 	if (r->is_outstanding)
-		DL_DELETE2(r->client->by_seq, r, seq_prev, seq_next);
+		DL_DELETE2(r->requests->by_seq, r, seq_prev, seq_next);
 	r->is_outstanding = false;
 }
 
@@ -118,21 +141,21 @@ void req_renew(struct client_req *r)
 /* Remove a request from all tables, so that no reply or lost connection affects it any more. */
 static void req_detach(struct client_req *r)
 {
-	struct client *c = r->client;
+	struct requests *rs = r->requests;
 
-	for (size_t i = 0; i < c->n_links; i++)
-		(void)req_clear_open(r, c->links[i]);
-	(void)req_clear_open(r, &c->forward);
+	for (size_t i = 0; i < rs->links->n; i++)
+		(void)req_clear_open(r, rs->links->nodes[i]);
+	(void)req_clear_open(r, &rs->links->forward);
 	clear_deadline(r);
 	remove_from_outstanding(r);
-	HASH_DEL(c->by_id, r);
+	HASH_DEL(rs->by_id, r);
 	if (r->cancel != NULL)
 		r->cancel->cancels = NULL;
 	if (r->cancels != NULL)
 		r->cancels->cancel = NULL;
 	if (r->owner == REQ_OF_CALLER && fs_op_is_write(r->op->kind)) {
-		rfs_check(c->n_changes > 0);
-		c->n_changes--;
+		rfs_check(rs->n_changes > 0);
+		rs->n_changes--;
 	}
 }
 
@@ -149,46 +172,17 @@ void req_end(struct client_req *r, int err)
 	req_detach(r);
 	r->err = err;
 	req_move(r, REQ_DONE);
-	client_schedule(r->client);
+	client_schedule(r->requests->core);
 }
 
 void req_answer(struct client_req *r, const struct fs_result *res)
 {
-	struct client *c = r->client;
-	enum req_owner owner = r->owner;
-	struct client_req *lock = r->cancels;
-	uint64_t ino = r->op->ino;
 	client_cb cb = r->cb;
 	void *ctx = r->ctx;
 
-	req_detach(r);
-	req_move(r, REQ_NOWHERE);
-	req_free(r);
-	switch (owner) {
-	case REQ_OF_CALLER: cb(ctx, res); break;
-	case REQ_OPENS_SESSION: session_opened(c, res); break;
-	case REQ_CLOSES_SESSION:
-		c->bye = NULL;
-		client_schedule(c);
-		break;
-	case REQ_CLAIMS_LOCK:
-		if (res->err != 0)
-			log_warn("a process has lost its lock of inode %llu, because this mount "
-			         "did not reach the leader in time; its writes to the file fail "
-			         "(ESTALE)",
-			         ull(ino));
-		lease_claim_ended(c->lease, ino);
-		client_schedule(c);
-		break;
-	case REQ_RENEWS_LEASE:
-		c->renewing = false;
-		client_schedule(c);
-		break;
-	case REQ_CANCELS_LOCK:
-		if (lock != NULL)
-			lock_cancel_ended(lock, res->err);
-		break;
-	}
+	rfs_check(r->owner == REQ_OF_CALLER);
+	req_drop(r);
+	cb(ctx, res);
 }
 
 void req_drop(struct client_req *r)
@@ -199,26 +193,27 @@ void req_drop(struct client_req *r)
 	req_free(r);
 }
 
-void req_call_done(struct client *c)
+void req_drop_all(struct requests *rs)
+{
+	while (rs->by_id != NULL)
+		req_drop(rs->by_id);
+	while (rs->lists[REQ_DONE] != NULL)
+		req_drop(rs->lists[REQ_DONE]);
+}
+
+void req_call_done(struct requests *rs)
 {
 	struct client_req *r;
 
-	while ((r = c->lists[REQ_DONE]) != NULL) {
-		struct fs_result res = {.err = r->err};
-		client_cb cb = r->cb;
-		void *ctx = r->ctx;
-
-		rfs_check(r->owner == REQ_OF_CALLER);
-		req_drop(r);
-		cb(ctx, &res);
-	}
+	while ((r = rs->lists[REQ_DONE]) != NULL)
+		req_answer(r, &(struct fs_result){.err = r->err});
 }
 
-void req_end_all(struct client *c, int err)
+void req_end_all(struct requests *rs, int err)
 {
 	struct client_req *r, *next;
 
-	HASH_ITER (hh, c->by_id, r, next) {
+	HASH_ITER (hh, rs->by_id, r, next) {
 		if (r->owner == REQ_OF_CALLER)
 			req_end(r, req_is_change(r) && r->maybe ? RFS_EUNKNOWN : err);
 	}
@@ -234,35 +229,33 @@ static int outcome_at_deadline(const struct client_req *r)
 }
 
 /* Store why a request timed out. An error of the connection explains more than the timeout. */
-static void set_timeout_error(struct client *c, const struct client_req *r)
+static void set_timeout_error(struct requests *rs, const struct client_req *r)
 {
-	if (c->conn_error[0] != '\0')
-		memcpy(c->last_error, c->conn_error, sizeof(c->last_error));
+	if (rs->links->conn_error[0] != '\0')
+		memcpy(rs->core->last_error, rs->links->conn_error, sizeof(rs->core->last_error));
 	else
-		(void)snprintf(c->last_error, sizeof(c->last_error), "%s: no answer within %llu ms",
-		               fs_op_name(r->op->kind), (unsigned long long)r->timeout_ms);
+		(void)snprintf(rs->core->last_error, sizeof(rs->core->last_error),
+		               "%s: no answer within %llu ms", fs_op_name(r->op->kind),
+		               (unsigned long long)r->timeout_ms);
 }
 
-void client_expire(struct client_req *r)
+void req_time_out(struct client_req *r)
 {
-	RFS_MAGIC_CHECK(r, CLIENT_REQ_MAGIC);
-	if (r->where != REQ_DONE)
-		req_end(r, outcome_at_deadline(r));
+	req_end(r, outcome_at_deadline(r));
 }
 
-void req_expire(struct client *c)
+void req_expire(struct requests *rs)
 {
-	uint64_t now = client_now(c);
+	uint64_t now = client_now(rs->core);
 
-	while (req_due(c) <= now) {
-		struct client_req *r = c->deadlines;
+	while (req_due(rs) <= now) {
+		struct client_req *r = rs->deadlines;
 
 		if (r->owner == REQ_CLOSES_SESSION) {
 			req_drop(r);
-			c->bye = NULL;
 			continue;
 		}
-		set_timeout_error(c, r);
-		req_end(r, outcome_at_deadline(r));
+		set_timeout_error(rs, r);
+		req_time_out(r);
 	}
 }

@@ -1,69 +1,65 @@
-/* The session, in which changes take effect exactly once. The client opens it before the first
- * change, and keeps it open with keep-alives to the leader. The nodes can end it. */
+/* Opens the session, keeps it open, and decides what happens to changes when it has ended. */
+#include "session.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include "../base/check.h"
 #include "../base/log.h"
-#include "client_priv.h"
 
-static uint64_t keep_alive_period(const struct client *c)
+#define CLIENT_KEEP_ALIVE_RETRY_MS 1000u /* time until an unanswered keep-alive is repeated */
+#define CLIENT_BYE_MS              1000u /* time limit for closing the session in client_close() */
+
+static uint64_t keep_alive_period(const struct session *s)
 {
-	uint64_t third = c->opts.session_timeout_ms / 3;
+	uint64_t third = s->core->opts.session_timeout_ms / 3;
 
 	return third > 0 ? third : 1;
 }
 
 /* ---- opening ---- */
 
-bool client_set_session_timeout(struct client *c, uint32_t timeout_ms)
+static void session_open(struct session *s)
 {
-	if (c->session_state != SESSION_NONE)
-		return false;
-	c->opts.session_timeout_ms = timeout_ms;
-	return true;
-}
+	struct fs_op op = {.kind = FS_OP_SESSION_OPEN,
+	                   .timeout_ms = s->core->opts.session_timeout_ms};
 
-static void session_open(struct client *c)
-{
-	struct fs_op op = {.kind = FS_OP_SESSION_OPEN, .timeout_ms = c->opts.session_timeout_ms};
-
-	if (c->lease != NULL)
+	if (s->lease != NULL)
 		op.flags = FS_F_LEASED;
-	c->session_state = SESSION_OPENING;
-	req_move(req_new(c, &op, REQ_OPENS_SESSION), REQ_OUTBOX);
+	s->state = SESSION_OPENING;
+	req_move(req_new(s->requests, &op, REQ_OPENS_SESSION), REQ_OUTBOX);
 }
 
 /* The client could not open a session. End the changes that waited for it: none took effect. */
-static void open_failed(struct client *c, int err)
+static void open_failed(struct session *s, int err)
 {
 	struct client_req *r;
 
-	c->session_state = SESSION_NONE;
-	c->session_refused = true;
-	(void)snprintf(c->last_error, sizeof(c->last_error), "cannot open a session: %s",
-	               rfs_strerror(err));
-	while ((r = c->lists[REQ_PARKED]) != NULL)
+	s->state = SESSION_NONE;
+	s->refused = true;
+	(void)snprintf(s->core->last_error, sizeof(s->core->last_error),
+	               "cannot open a session: %s", rfs_strerror(err));
+	while ((r = s->requests->lists[REQ_PARKED]) != NULL)
 		req_end(r, err);
 }
 
-void session_opened(struct client *c, const struct fs_result *res)
+void session_opened(struct session *s, const struct fs_result *res)
 {
 	struct client_req *r;
 
-	rfs_check(c->session_state == SESSION_OPENING);
+	rfs_check(s->state == SESSION_OPENING);
 	if (res->err != 0 || res->value == 0) {
-		open_failed(c, res->err != 0 ? res->err : RFS_EPROTO);
+		open_failed(s, res->err != 0 ? res->err : RFS_EPROTO);
 		return;
 	}
-	c->session_state = SESSION_OPEN;
-	c->session = res->value;
-	c->last_seq = 0;
-	rfs_check(c->by_seq == NULL);
-	c->keep_alive_open = false;
-	c->keep_alive_at_ms = client_now(c) + keep_alive_period(c);
-	while ((r = c->lists[REQ_PARKED]) != NULL)
+	s->state = SESSION_OPEN;
+	s->id = res->value;
+	s->requests->last_seq = 0;
+	rfs_check(s->requests->by_seq == NULL);
+	s->keep_alive_open = false;
+	s->keep_alive_at_ms = client_now(s->core) + keep_alive_period(s);
+	while ((r = s->requests->lists[REQ_PARKED]) != NULL)
 		req_move(r, REQ_OUTBOX);
-	client_schedule(c);
+	client_schedule(s->core);
 }
 
 /* ---- losing ---- */
@@ -83,157 +79,149 @@ static bool may_still_be_answered(const struct client_req *r)
 	return r->op->kind != FS_OP_LOCK && r->open_mask != 0;
 }
 
-static void send_in_new_session(struct client_req *r)
+static void send_in_new_session(struct session *s, struct client_req *r)
 {
-	struct client *c = r->client;
-
 	req_renew(r);
-	req_move(r, c->session_state == SESSION_OPEN ? REQ_OUTBOX : REQ_PARKED);
-	client_schedule(c);
+	req_move(r, s->state == SESSION_OPEN ? REQ_OUTBOX : REQ_PARKED);
+	client_schedule(s->core);
 }
 
-static void handle_ended_session(struct client_req *r)
+static void handle_ended_session(struct session *s, struct client_req *r)
 {
 	if (r->owner != REQ_OF_CALLER)
 		req_drop(r);
 	else if (can_use_new_session(r))
-		send_in_new_session(r);
+		send_in_new_session(s, r);
 	else if (may_still_be_answered(r))
 		req_acknowledge(r, false);
 	else
 		req_end(r, RFS_ESESSION);
 }
 
-static void session_lost(struct client *c)
+static void session_lost(struct session *s)
 {
 	struct client_req *r, *next;
-	uint64_t lost = c->session;
+	uint64_t lost = s->id;
 
-	rfs_check(c->session_state == SESSION_OPEN);
+	rfs_check(s->state == SESSION_OPEN);
 	log_warn("session %llu has ended, so its locks are lost; the next change opens a new "
 	         "session",
 	         (unsigned long long)lost);
-	(void)snprintf(c->last_error, sizeof(c->last_error), "session %llu has ended",
+	(void)snprintf(s->core->last_error, sizeof(s->core->last_error), "session %llu has ended",
 	               (unsigned long long)lost);
-	rfs_check(c->closing == CLOSE_NOT);
-	c->session_state = SESSION_NONE;
-	c->session = 0;
-	c->keep_alive_open = false;
-	HASH_ITER (hh, c->by_id, r, next) {
+	rfs_check(s->core->closing == CLOSE_NOT);
+	s->state = SESSION_NONE;
+	s->id = 0;
+	s->keep_alive_open = false;
+	HASH_ITER (hh, s->requests->by_id, r, next) {
 		if (req_is_change(r) && r->where != REQ_PARKED)
-			handle_ended_session(r);
+			handle_ended_session(s, r);
 	}
-	client_schedule(c);
-	if (c->opts.on_session_lost != NULL)
-		c->opts.on_session_lost(c->opts.ctx, lost);
+	client_schedule(s->core);
+	if (s->core->opts.on_session_lost != NULL)
+		s->core->opts.on_session_lost(s->core->opts.ctx, lost);
 }
 
-bool session_is_over(const struct client_req *r)
+bool session_is_over(const struct session *s, const struct client_req *r)
 {
-	return req_is_change(r) && r->seq != 0 && r->session != r->client->session;
+	return req_is_change(r) && r->seq != 0 && r->session != s->id;
 }
 
-void session_refused(struct client_req *r)
+void session_refused(struct session *s, struct client_req *r)
 {
-	struct client *c = r->client;
-
-	if (c->session_state == SESSION_OPEN && r->session == c->session)
-		session_lost(c); /* also decides what happens to `r` */
+	if (s->state == SESSION_OPEN && r->session == s->id)
+		session_lost(s); /* also decides what happens to `r` */
 	else
-		handle_ended_session(r);
+		handle_ended_session(s, r);
 }
 
 /* ---- keeping ---- */
 
-void session_take_keep_alive(struct client *c, const struct wire_keep_alive_reply *reply)
+void session_take_keep_alive(struct session *s, const struct wire_keep_alive_reply *reply)
 {
-	if (c->session_state != SESSION_OPEN || reply->session != c->session ||
-	    c->closing != CLOSE_NOT)
+	if (s->state != SESSION_OPEN || reply->session != s->id || s->core->closing != CLOSE_NOT)
 		return;
 	if (reply->expired) {
-		session_lost(c);
+		session_lost(s);
 		return;
 	}
-	c->keep_alive_open = false;
-	c->keep_alive_at_ms = client_now(c) + keep_alive_period(c);
-	if (c->target != NULL)
-		route_ask(c->target); /* learn of new members regularly */
+	s->keep_alive_open = false;
+	s->keep_alive_at_ms = client_now(s->core) + keep_alive_period(s);
+	if (s->leader->target != NULL)
+		link_ask(s->leader->target); /* learn of new members regularly */
 }
 
 /* If the old leader has not answered a keep-alive, send one to the new leader at once. */
-void session_new_target(struct client *c)
+static void follow_target(struct session *s)
 {
-	if (c->session_state != SESSION_OPEN || !c->keep_alive_open)
+	if (s->targets == s->leader->targets)
 		return;
-	c->keep_alive_open = false;
-	c->keep_alive_at_ms = client_now(c);
-}
-
-bool session_in_doubt(const struct client *c)
-{
-	return c->keep_alive_open && c->keep_alive_sent_ms + CLIENT_DOUBT_MS <= client_now(c);
-}
-
-static void send_keep_alive(struct client *c)
-{
-	uint64_t again_ms = client_earlier(keep_alive_period(c), CLIENT_KEEP_ALIVE_RETRY_MS);
-
-	wire_put(link_out(c->target), FRAME_KEEP_ALIVE, &c->session);
-	if (c->lease != NULL)
-		lease_repeat_report(c->lease);
-	if (!c->keep_alive_open)
-		c->keep_alive_sent_ms = client_now(c);
-	c->keep_alive_open = true;
-	c->keep_alive_at_ms = client_now(c) + again_ms;
-}
-
-void session_work(struct client *c)
-{
-	if (c->closing != CLOSE_NOT)
+	s->targets = s->leader->targets;
+	if (s->state != SESSION_OPEN || !s->keep_alive_open)
 		return;
-	if (c->session_state == SESSION_NONE &&
-	    (c->lists[REQ_PARKED] != NULL ||
-	     (c->lease != NULL && c->target != NULL && !c->session_refused)))
-		session_open(c);
-	if (c->session_state == SESSION_OPEN && c->target != NULL &&
-	    c->keep_alive_at_ms <= client_now(c))
-		send_keep_alive(c);
+	s->keep_alive_open = false;
+	s->keep_alive_at_ms = client_now(s->core);
 }
 
-uint64_t session_due(const struct client *c)
+bool session_in_doubt(const struct session *s)
+{
+	return s->keep_alive_open && s->keep_alive_sent_ms + CLIENT_DOUBT_MS <= client_now(s->core);
+}
+
+static void send_keep_alive(struct session *s)
+{
+	uint64_t again_ms = client_earlier(keep_alive_period(s), CLIENT_KEEP_ALIVE_RETRY_MS);
+
+	link_send(s->leader->target, FRAME_KEEP_ALIVE, &s->id);
+	if (s->lease != NULL)
+		lease_repeat_report(s->lease);
+	if (!s->keep_alive_open)
+		s->keep_alive_sent_ms = client_now(s->core);
+	s->keep_alive_open = true;
+	s->keep_alive_at_ms = client_now(s->core) + again_ms;
+}
+
+void session_work(struct session *s)
+{
+	/* While the client closes: do not wait for the end of the session if no leader is known that
+	 * could end it. The nodes end the session after its timeout. */
+	if (s->core->closing != CLOSE_NOT && s->leader->target == NULL &&
+	    s->requests->by_id != NULL)
+		req_drop(s->requests->by_id);
+	if (s->core->closing != CLOSE_NOT)
+		return;
+	follow_target(s);
+	if (s->state == SESSION_NONE &&
+	    (s->requests->lists[REQ_PARKED] != NULL ||
+	     (s->lease != NULL && s->leader->target != NULL && !s->refused)))
+		session_open(s);
+	if (s->state == SESSION_OPEN && s->leader->target != NULL &&
+	    s->keep_alive_at_ms <= client_now(s->core))
+		send_keep_alive(s);
+}
+
+uint64_t session_due(const struct session *s)
 {
 	uint64_t due;
 
-	if (c->session_state != SESSION_OPEN || c->target == NULL || c->closing != CLOSE_NOT)
+	if (s->state != SESSION_OPEN || s->leader->target == NULL || s->core->closing != CLOSE_NOT)
 		return CLIENT_NEVER;
-	due = c->keep_alive_at_ms;
-	if (c->keep_alive_open && !session_in_doubt(c))
-		due = client_earlier(due, c->keep_alive_sent_ms + CLIENT_DOUBT_MS);
+	due = s->keep_alive_at_ms;
+	if (s->keep_alive_open && !session_in_doubt(s))
+		due = client_earlier(due, s->keep_alive_sent_ms + CLIENT_DOUBT_MS);
 	return due;
 }
 
 /* ---- closing ---- */
 
-void session_close(struct client *c)
+void session_close(struct session *s)
 {
 	struct fs_op op = {.kind = FS_OP_SESSION_CLOSE};
+	struct client_req *bye;
 
-	if (c->session_state != SESSION_OPEN || c->target == NULL)
+	if (s->state != SESSION_OPEN || s->leader->target == NULL)
 		return;
-	c->bye = req_new(c, &op, REQ_CLOSES_SESSION);
-	req_set_deadline(c->bye, CLIENT_BYE_MS);
-	req_move(c->bye, REQ_OUTBOX);
-}
-
-/* While the client closes: do not wait for the end of the session, because no leader is known that
- * could end it. The nodes end the session after its timeout. */
-void session_forget_bye(struct client *c)
-{
-	struct client_req *bye = c->bye;
-
-	if (bye == NULL)
-		return;
-	c->bye = NULL;
-	req_drop(bye);
-	client_schedule(c);
+	bye = req_new(s->requests, &op, REQ_CLOSES_SESSION);
+	req_set_deadline(bye, CLIENT_BYE_MS);
+	req_move(bye, REQ_OUTBOX);
 }

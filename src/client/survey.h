@@ -21,22 +21,21 @@ struct survey_node {
 	struct wire_status status; /* if `reachable` */
 	struct rfs_err err;        /* if `done` and not `reachable` */
 	struct link *link;         /* existing connection on which the node was asked, or NULL */
-	struct net_conn *conn;     /* connection that was opened for the survey, or NULL */
+	struct client_conn *conn;  /* connection that was opened for the survey, or NULL */
 	/* When the node was asked and when it answered, on the clock of this host, since 1970. */
 	uint64_t asked_date_ms, answered_date_ms;
 };
 
 struct survey {
-	struct client *client;
+	struct surveys *all;
 	uint64_t id;
 	uint64_t began_ms, deadline_ms, grace_ms, timeout_ms;
 	/* The caller may set this. Slow lookups of host names then extend timeout_ms up to it. */
 	uint64_t timeout_ms_max;
 	bool answered;           /* at least one node has answered */
-	bool ended;              /* survey_end() was called */
 	void (*done)(void *ctx); /* NULL: none, or already called */
 	void *ctx;
-	struct survey *prev, *next; /* in client->surveys */
+	struct survey *prev, *next; /* in all->list */
 	size_t n, pending;          /* `n` nodes were asked; `pending` of them have no result yet */
 	struct survey_node nodes[SURVEY_NODES_MAX];
 };
@@ -53,6 +52,8 @@ void survey_end_all(struct client *c);
 /* Returns the status with the newest list of members; a committed list is preferred. NULL: no
  * answer contains a list. Borrowed until survey_end(). */
 const struct wire_status *survey_membership(const struct survey *s);
+/* Returns member `id` of that list; NULL: it is no member, or `st` is NULL. */
+const struct wire_member *survey_member_of(const struct wire_status *st, raft_id id);
 
 /* The leader of the highest term, according to the nodes that have answered. */
 struct survey_leader {

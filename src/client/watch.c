@@ -3,13 +3,14 @@
  * One node at a time sends the events of a watch. Each request for events has a new id, so the
  * client ignores late replies to earlier requests. next_index and next_sub are the position after
  * the last reported event, where the next node must continue. */
+#include "watch.h"
+
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include "../base/check.h"
 #include "../base/mem.h"
 #include "../base/text.h"
-#include "client_priv.h"
 
 #define WATCH_MAGIC 0x77617463u
 
@@ -25,7 +26,7 @@
 
 struct client_watch {
 	uint32_t magic;
-	struct client *client;
+	struct client_watches *all;
 	client_watch_cb cb;
 	void *ctx;
 	uint64_t next_index;
@@ -60,38 +61,38 @@ static bool can_send_events(const struct link *l, uint32_t not_these)
 
 /* Select the node that sends the events: the chosen node (client_choose()), or else the leader, or
  * else any node. `not_these`: nodes that must not be used; one bit (1 << link.slot) each. */
-static struct link *choose_link(const struct client *c, uint32_t not_these)
+static struct link *choose_link(const struct client_watches *all, uint32_t not_these)
 {
-	if (can_send_events(c->chosen, not_these))
-		return c->chosen;
-	if (can_send_events(c->target, not_these))
-		return c->target;
-	for (size_t i = 0; i < c->n_links; i++)
-		if (can_send_events(c->links[i], not_these))
-			return c->links[i];
+	if (can_send_events(all->chosen->link, not_these))
+		return all->chosen->link;
+	if (can_send_events(all->leader->target, not_these))
+		return all->leader->target;
+	for (size_t i = 0; i < all->links->n; i++)
+		if (can_send_events(all->links->nodes[i], not_these))
+			return all->links->nodes[i];
 	return NULL;
 }
 
-struct client_watch *client_watch(struct client *c, const struct client_watch_opts *opts,
-                                  client_watch_cb cb, void *ctx)
+struct client_watch *watch_start(struct client_watches *all, const struct client_watch_opts *opts,
+                                 client_watch_cb cb, void *ctx)
 {
 	struct client_watch *w = mem_zalloc(sizeof(*w) + opts->prefix.len);
 
-	RFS_MAGIC_CHECK(c, CLIENT_MAGIC);
 	RFS_MAGIC_SET(w, WATCH_MAGIC);
-	w->client = c;
+	w->all = all;
 	w->cb = cb;
 	w->ctx = ctx;
 	w->next_index = opts->from_index;
 	w->next_sub = (uint32_t)opts->from_sub;
 	w->recent = opts->recent;
 	w->with_silent = opts->with_silent;
-	w->deadline_ms = opts->recent != 0 ? client_now(c) + opts->timeout_ms : CLIENT_NEVER;
+	w->deadline_ms =
+	        opts->recent != 0 ? client_now(all->core) + opts->timeout_ms : CLIENT_NEVER;
 	w->prefix_len = opts->prefix.len;
 	if (opts->prefix.len > 0)
 		memcpy(w->prefix, opts->prefix.p, opts->prefix.len);
-	DL_APPEND(c->watches, w);
-	client_schedule(c);
+	DL_APPEND(all->list, w);
+	client_schedule(all->core);
 	return w;
 }
 
@@ -100,10 +101,10 @@ static void stop_node(struct client_watch *w)
 	struct wire_watch q = {.id = w->id, .stop = true};
 
 	if (w->link != NULL && w->link->up)
-		wire_put(link_out(w->link), FRAME_WATCH, &q);
+		link_send(w->link, FRAME_WATCH, &q);
 	w->link = NULL;
 	w->id = 0;
-	client_schedule(w->client);
+	client_schedule(w->all->core);
 }
 
 void client_watch_end(struct client_watch *w)
@@ -116,7 +117,7 @@ void client_watch_end(struct client_watch *w)
 static void avoid_node(struct client_watch *w, const struct link *l)
 {
 	w->avoid |= 1u << l->slot;
-	w->avoid_until_ms = client_now(w->client) + AVOID_MS;
+	w->avoid_until_ms = client_now(w->all->core) + AVOID_MS;
 	stop_node(w);
 }
 
@@ -124,8 +125,8 @@ static void avoid_node(struct client_watch *w, const struct link *l)
 
 static void request_events(struct client_watch *w, struct link *l)
 {
-	struct client *c = w->client;
-	struct wire_watch q = {.id = ++c->last_id,
+	struct client_watches *all = w->all;
+	struct wire_watch q = {.id = ++all->core->last_id,
 	                       .from_index = w->next_index,
 	                       .from_sub = w->next_sub,
 	                       .recent = w->recent,
@@ -134,8 +135,8 @@ static void request_events(struct client_watch *w, struct link *l)
 
 	w->id = q.id;
 	w->link = l;
-	w->heard_ms = w->led_ms = client_now(c);
-	wire_put(link_out(l), FRAME_WATCH, &q);
+	w->heard_ms = w->led_ms = client_now(all->core);
+	link_send(l, FRAME_WATCH, &q);
 }
 
 /* No reachable node has the next events any more. Report this to `cb`, and continue after them. */
@@ -147,31 +148,31 @@ static void skip_lost_events(struct client_watch *w)
 	w->next_index = w->earliest;
 	w->next_sub = 0;
 	w->refused = 0;
-	client_schedule(w->client);
+	client_schedule(w->all->core);
 	w->cb(w->ctx, &ev);
 }
 
 /* Whether a node that has not answered yet might still have the events that others have deleted. */
 static bool may_find_lost_events(const struct client_watch *w)
 {
-	if (client_now(w->client) - w->refused_since_ms >= LOST_MS)
+	if (client_now(w->all->core) - w->refused_since_ms >= LOST_MS)
 		return false;
-	for (size_t i = 0; i < w->client->n_links; i++)
-		if ((w->refused & 1u << w->client->links[i]->slot) == 0)
+	for (size_t i = 0; i < w->all->links->n; i++)
+		if ((w->refused & 1u << w->all->links->nodes[i]->slot) == 0)
 			return true;
 	return false;
 }
 
 static void start_at_some_node(struct client_watch *w)
 {
-	struct client *c = w->client;
+	struct client_watches *all = w->all;
 	struct link *l;
 
-	if (w->avoid_until_ms <= client_now(c))
+	if (w->avoid_until_ms <= client_now(all->core))
 		w->avoid = 0;
-	l = choose_link(c, w->refused | w->avoid);
+	l = choose_link(all, w->refused | w->avoid);
 	if (l == NULL && w->avoid != 0) /* no other node can send events */
-		l = choose_link(c, w->refused);
+		l = choose_link(all, w->refused);
 	if (l != NULL)
 		request_events(w, l);
 	else if (w->refused != 0 && !may_find_lost_events(w))
@@ -180,22 +181,22 @@ static void start_at_some_node(struct client_watch *w)
 
 static void leave_failed_node(struct client_watch *w)
 {
-	uint64_t now = client_now(w->client);
+	uint64_t now = client_now(w->all->core);
 
 	if (w->link != NULL && (now - w->heard_ms >= SILENT_MS || now - w->led_ms >= LEADERLESS_MS))
 		avoid_node(w, w->link);
 }
 
-void watch_work(struct client *c)
+void watch_work(struct client_watches *all)
 {
 	struct client_watch *w, *next;
 
-	DL_FOREACH_SAFE (c->watches, w, next) {
+	DL_FOREACH_SAFE (all->list, w, next) {
 		if (w->ended) {
-			DL_DELETE(c->watches, w);
+			DL_DELETE(all->list, w);
 			w->magic = 0;
 			free(w);
-		} else if (w->deadline_ms <= client_now(c)) {
+		} else if (w->deadline_ms <= client_now(all->core)) {
 			w->cb(w->ctx, NULL);
 		} else {
 			leave_failed_node(w);
@@ -205,12 +206,12 @@ void watch_work(struct client *c)
 	}
 }
 
-uint64_t watch_due(const struct client *c)
+uint64_t watch_due(const struct client_watches *all)
 {
 	uint64_t due = CLIENT_NEVER;
 	const struct client_watch *w;
 
-	DL_FOREACH (c->watches, w) {
+	DL_FOREACH (all->list, w) {
 		due = client_earlier(due, w->deadline_ms);
 		if (w->link != NULL)
 			due = client_earlier(due, client_earlier(w->heard_ms + SILENT_MS,
@@ -227,7 +228,7 @@ uint64_t watch_due(const struct client *c)
 static void handle_lost_events(struct client_watch *w, const struct wire_events *ev)
 {
 	if (w->refused == 0) {
-		w->refused_since_ms = client_now(w->client);
+		w->refused_since_ms = client_now(w->all->core);
 		w->earliest = ev->next_index;
 	}
 	if (ev->next_index < w->earliest)
@@ -235,21 +236,20 @@ static void handle_lost_events(struct client_watch *w, const struct wire_events 
 	w->refused |= 1u << w->link->slot;
 	w->link = NULL; /* the node has ended the watch itself */
 	w->id = 0;
-	client_schedule(w->client);
+	client_schedule(w->all->core);
 }
 
-void watch_take_events(struct link *l, const struct wire_events *ev)
+void watch_take_events(struct client_watches *all, struct link *l, const struct wire_events *ev)
 {
-	struct client *c = l->client;
 	struct client_watch *w;
 
-	DL_FOREACH (c->watches, w) {
+	DL_FOREACH (all->list, w) {
 		if (w->id == ev->id && w->link == l)
 			break;
 	}
 	if (w == NULL)
 		return;
-	w->heard_ms = client_now(c);
+	w->heard_ms = client_now(all->core);
 	if (ev->has_leader)
 		w->led_ms = w->heard_ms;
 	if (ev->lost_to != 0) {
@@ -262,24 +262,24 @@ void watch_take_events(struct link *l, const struct wire_events *ev)
 	w->cb(w->ctx, ev);
 }
 
-void watch_link_lost(struct link *l)
+void watch_link_lost(struct client_watches *all, const struct link *l)
 {
 	struct client_watch *w;
 
-	DL_FOREACH (l->client->watches, w) {
+	DL_FOREACH (all->list, w) {
 		if (w->link == l) {
 			w->link = NULL;
 			w->id = 0;
 		}
 	}
-	client_schedule(l->client);
+	client_schedule(all->core);
 }
 
-void watch_end_all(struct client *c)
+void watch_end_all(struct client_watches *all)
 {
 	struct client_watch *w;
 
-	DL_FOREACH (c->watches, w)
+	DL_FOREACH (all->list, w)
 		client_watch_end(w);
 }
 

@@ -1,5 +1,5 @@
 /* Parses and formats addresses of the form "host:port". */
-#include "config.h"
+#include "endpoint.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

@@ -4,6 +4,7 @@
 #include <string.h>
 #include "../base/check.h"
 #include "../base/clock.h"
+#include "../base/retry.h"
 #include "conn_priv.h"
 
 #define POLL_MS_MAX 20u /* longest pause between two checks whether a lookup has ended */
@@ -154,9 +155,5 @@ struct net_conn *net_dial(uv_loop_t *loop, const struct net_identity *self,
 
 uint32_t net_retry_ms(uint32_t *span_ms, uint32_t min_ms, uint32_t max_ms)
 {
-	uint32_t was = *span_ms, span = was == 0 ? min_ms : was > max_ms / 2 ? max_ms : was * 2;
-	uint32_t least = span / 2 > min_ms ? span / 2 : min_ms;
-
-	*span_ms = span;
-	return least + (uint32_t)(clock_random_u64() % ((uint64_t)(span - least) + 1));
+	return retry_ms(span_ms, min_ms, max_ms, clock_random_u64());
 }

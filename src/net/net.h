@@ -199,9 +199,7 @@ void net_listener_close(struct net_listener *l, void (*done)(void *ctx), void *c
  * connection could end the process. net_dial() and net_listen() call this. */
 void net_ignore_sigpipe(void);
 
-/* Get a random time to wait before the next attempt to connect. It is between half of *span_ms and
- * *span_ms, but at least min_ms. Each call first doubles *span_ms, from min_ms up to max_ms. The
- * caller sets it to 0 before the first attempt. */
+/* retry_ms() of base/retry.h, with a random number from the kernel. */
 uint32_t net_retry_ms(uint32_t *span_ms, uint32_t min_ms, uint32_t max_ms);
 
 #endif

@@ -12,6 +12,7 @@
 #include "../base/fsdir.h"
 #include "../base/log.h"
 #include "../client/survey.h"
+#include "../client/uv/client_uv.h"
 
 #define ASK_MS   1000u
 #define ADMIN_MS 30000u

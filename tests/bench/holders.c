@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "../../src/base/mem.h"
-#include "../../src/client/client.h"
+#include "../../src/client/uv/client_uv.h"
 
 static struct client **clients;
 static size_t n_clients, n_reading;

@@ -150,7 +150,8 @@ class NewFiles(Repository):
 class Layers(Repository):
     def setUp(self):
         super().setUp()
-        for path in ("src/raft/raft.h", "src/replica/replica.h", "src/legacy/legacy.h", "src/raftctl/keys/call.h", "fuse/mount.h"):
+        for path in ("src/raft/raft.h", "src/replica/replica.h", "src/client/client.h",
+                     "src/legacy/legacy.h", "src/raftctl/keys/call.h", "fuse/mount.h"):
             self.write(path, "#pragma once\n")
 
     def test_each_breach_of_the_layers_fails(self):
@@ -169,6 +170,7 @@ class Layers(Repository):
             ("src/base/a.c", '#include "missing.h"\n', "could not follow the includes"),
             ("src/raft/deep/a.c", "#include <stdio.h>\n", "must stay pure"),
             ("src/replica/a.c", "#include <time.h>\n", "must not know the machine"),
+            ("src/client/a.c", "#include <uv.h>\n", "must not know the machine"),
             ("src/node/a.c", "/*\n#include <rocksdb/c.h>\n*/\n", "only src/engine/ may use RocksDB"),
             ("fuse/mount.c", '#include "handle.h"\n', "include each other in a circle"),
             ("src/roster/low.c", '#include "deep/high.h"\n', "include each other in a circle"),

@@ -10,6 +10,7 @@
 #include "../../src/base/log.h"
 #include "../../src/client/survey.h"
 #include "../support/fake_cluster.h"
+#include "../../src/client/uv/client_uv.h"
 
 #define LONG_MS 20000u
 

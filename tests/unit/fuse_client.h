@@ -4,6 +4,7 @@
 #define RFS_TESTS_FUSE_CLIENT_H
 
 #include "../../src/client/survey.h"
+#include "../../src/client/uv/client_uv.h"
 
 struct survey *survey_start(struct client *c, const struct config_node *nodes, size_t n,
                             uint64_t timeout_ms, uint64_t grace_ms, void (*done)(void *ctx),

@@ -11,6 +11,7 @@
 #include <unistd.h>
 #include "../../base/inherited.h"
 #include "../../base/mem.h"
+#include "../../client/uv/client_uv.h"
 
 /* How often to check for Ctrl-C: poll(2) does not notice a signal that arrives just before it. */
 #define INTERRUPT_TURN_MS 100

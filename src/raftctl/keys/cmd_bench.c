@@ -8,6 +8,7 @@
 #include "../../base/log.h"
 #include "../../base/mem.h"
 #include "../core/output.h"
+#include "../../client/uv/client_uv.h"
 #include "condition.h"
 #include "failure.h"
 #include "list_dir.h"
@@ -267,7 +268,7 @@ static int connect_and_measure(struct bench *b)
 	int status;
 
 	for (uint64_t i = 0; i < b->connections; i++)
-		clients[i] = client_new_like(b->ctl->client);
+		clients[i] = client_new(b->ctl->loop, client_get_opts(b->ctl->client));
 	status = measure(b, clients);
 	for (uint64_t i = 0; i < b->connections; i++)
 		client_close(clients[i], on_connection_closed, b);

@@ -1,0 +1,310 @@
+/* Creates and closes a client, and passes each call of the program to a part of the client. */
+#include "client.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include "../base/check.h"
+#include "../base/mem.h"
+#include "client_priv.h"
+#include "lock.h"
+
+#define CLIENT_SESSION_MS_DEFAULT 10000u /* client_opts.session_timeout_ms */
+
+/* ---- creating and closing ---- */
+
+static void connect_parts(struct client *c, struct client_lease *lease)
+{
+	struct client_core *core = &c->core;
+	struct requests *requests = &c->requests;
+	struct leader *leader = &c->leader;
+	struct links *links = &c->links;
+
+	links_init(links, core);
+	*requests = (struct requests){.core = core, .links = links};
+	c->nearest = (struct nearest){core, links, .requests = requests};
+	c->chosen = (struct chosen){core, .requests = requests};
+	*leader = (struct leader){core, links, requests, .heard_ms = CLIENT_NEVER,
+	                          .no_target_since_ms = client_now(core)};
+	c->session = (struct session){core, requests, leader, .lease = lease};
+	c->caching = (struct caching){core, requests, leader, &c->session, .lease = lease};
+	c->renewal = (struct renewal){core, .links = links};
+	c->admins = (struct admins){core, links, .leader = leader};
+	c->watches = (struct client_watches){core, links, leader, .chosen = &c->chosen};
+	c->backups = (struct client_backups){core, links, leader, .chosen = &c->chosen};
+	c->surveys = (struct surveys){core, .links = links};
+	c->route = (struct route){core,
+	                          requests,
+	                          leader,
+	                          &c->nearest,
+	                          &c->chosen,
+	                          &c->session,
+	                          .caching = &c->caching};
+}
+
+struct client *client_open(const struct client_shell *shell, const struct client_opts *opts)
+{
+	struct client *c = mem_zalloc(sizeof(*c));
+	bool caches = opts->cache_bytes > 0 && !opts->read_local;
+
+	rfs_check(opts->n_nodes <= CONFIG_NODES_MAX);
+	RFS_MAGIC_SET(c, CLIENT_MAGIC);
+	c->core.shell = *shell;
+	c->core.opts = *opts;
+	if (opts->session_timeout_ms == 0)
+		c->core.opts.session_timeout_ms = CLIENT_SESSION_MS_DEFAULT;
+	connect_parts(c, caches ? lease_new(opts->cache_bytes) : NULL);
+	client_schedule(&c->core);
+	return c;
+}
+
+void client_close(struct client *c, void (*closed)(void *ctx), void *ctx)
+{
+	struct client_req *r, *next;
+
+	RFS_MAGIC_CHECK(c, CLIENT_MAGIC);
+	rfs_check(c->core.closing == CLOSE_NOT);
+	c->core.closing = CLOSE_ASKED;
+	c->closed = closed;
+	c->closed_ctx = ctx;
+	HASH_ITER (hh, c->requests.by_id, r, next) {
+		if (r->owner == REQ_OF_CALLER)
+			req_end(r, RFS_ESHUTDOWN);
+		else
+			req_drop(r);
+	}
+	surveys_end_all(&c->surveys);
+	watch_end_all(&c->watches);
+	backup_end_all(&c->backups);
+	session_close(&c->session);
+	client_schedule(&c->core);
+}
+
+void client_free(struct client *c)
+{
+	void (*closed)(void *ctx) = c->closed;
+	void *ctx = c->closed_ctx;
+
+	RFS_MAGIC_CHECK(c, CLIENT_MAGIC);
+	c->core.closing = CLOSE_SHUT;
+	req_drop_all(&c->requests);
+	admin_free_all(&c->admins);
+	surveys_end_all(&c->surveys);
+	watch_end_all(&c->watches);
+	watch_work(&c->watches);
+	backup_end_all(&c->backups);
+	backup_work(&c->backups);
+	links_free(&c->links);
+	if (c->caching.lease != NULL)
+		lease_free(c->caching.lease);
+	c->magic = 0;
+	free(c);
+	if (closed != NULL)
+		closed(ctx);
+}
+
+/* ---- requests ---- */
+
+struct client_req *client_submit(struct client *c, const struct fs_op *op, uint64_t timeout_ms,
+                                 client_cb cb, void *ctx)
+{
+	struct client_req *r;
+	int rc;
+
+	RFS_MAGIC_CHECK(c, CLIENT_MAGIC);
+	rfs_check(c->core.closing != CLOSE_SHUT);
+	r = req_new(&c->requests, op, REQ_OF_CALLER);
+	r->client = c;
+	r->cb = cb;
+	r->ctx = ctx;
+	rc = c->core.closing != CLOSE_NOT ? RFS_ESHUTDOWN : fs_op_check_lengths(op);
+	if (rc != 0) {
+		req_end(r, rc);
+		return r;
+	}
+	req_set_deadline(r, timeout_ms);
+	req_move(r, req_is_change(r) && c->session.state != SESSION_OPEN ? REQ_PARKED : REQ_OUTBOX);
+	client_schedule(&c->core);
+	return r;
+}
+
+void client_cancel(struct client_req *r)
+{
+	RFS_MAGIC_CHECK(r, CLIENT_REQ_MAGIC);
+	req_drop(r);
+}
+
+void client_expire(struct client_req *r)
+{
+	RFS_MAGIC_CHECK(r, CLIENT_REQ_MAGIC);
+	if (r->where != REQ_DONE)
+		req_time_out(r);
+}
+
+void client_interrupt_lock(struct client_req *r)
+{
+	RFS_MAGIC_CHECK(r, CLIENT_REQ_MAGIC);
+	lock_interrupt(&r->client->session, r);
+}
+
+void client_abandon_lock(struct client_req *r)
+{
+	RFS_MAGIC_CHECK(r, CLIENT_REQ_MAGIC);
+	lock_abandon(&r->client->session, r);
+}
+
+/* ---- the cache ---- */
+
+bool client_answer_cached(struct client *c, const struct fs_op *op, struct fs_result *res)
+{
+	return caching_answer(&c->caching, op, res);
+}
+
+void client_allow_caching(struct client_req *r)
+{
+	r->may_cache = true;
+}
+
+void client_on_drop(struct client *c, client_drop_cb cb, void *ctx)
+{
+	if (c->caching.lease != NULL)
+		lease_on_drop(c->caching.lease, cb, ctx);
+}
+
+void client_hold_confirmations(struct client *c, bool hold)
+{
+	if (c->caching.lease == NULL)
+		return;
+	lease_hold_reports(c->caching.lease, hold);
+	client_schedule(&c->core);
+}
+
+/* ---- other messages than operations ---- */
+
+void client_admin(struct client *c, const struct config_node *node, const struct wire_admin *what,
+                  uint64_t timeout_ms, client_admin_cb cb, void *ctx)
+{
+	admin_start(&c->admins, node, what, timeout_ms, NULL, cb, ctx);
+}
+
+void client_admin_roster(struct client *c, const struct wire_admin *what, uint64_t timeout_ms,
+                         struct buf *roster, client_admin_cb cb, void *ctx)
+{
+	admin_start(&c->admins, NULL, what, timeout_ms, roster, cb, ctx);
+}
+
+struct client_watch *client_watch(struct client *c, const struct client_watch_opts *opts,
+                                  client_watch_cb cb, void *ctx)
+{
+	return watch_start(&c->watches, opts, cb, ctx);
+}
+
+struct client_backup *client_backup(struct client *c, uint64_t min_index, uint64_t timeout_ms,
+                                    client_backup_cb cb, void *ctx)
+{
+	return backup_start(&c->backups, min_index, timeout_ms, cb, ctx);
+}
+
+struct survey *survey_start(struct client *c, const struct config_node *nodes, size_t n,
+                            uint64_t timeout_ms, uint64_t grace_ms, void (*done)(void *ctx),
+                            void *ctx)
+{
+	return surveys_start(&c->surveys, nodes, n, timeout_ms, grace_ms, done, ctx);
+}
+
+void survey_end_all(struct client *c)
+{
+	surveys_end_all(&c->surveys);
+}
+
+/* ---- settings ---- */
+
+void client_choose(struct client *c, const struct config_node *node)
+{
+	chosen_set(&c->chosen, node != NULL ? link_of_node(&c->links, node) : NULL);
+}
+
+void client_set_fails_refused(struct client *c, bool on)
+{
+	c->core.opts.fails_refused = on;
+	client_schedule(&c->core);
+}
+
+bool client_set_session_timeout(struct client *c, uint32_t timeout_ms)
+{
+	if (c->session.state != SESSION_NONE)
+		return false;
+	c->core.opts.session_timeout_ms = timeout_ms;
+	return true;
+}
+
+/* ---- information ---- */
+
+const struct client_opts *client_get_opts(const struct client *c)
+{
+	return &c->core.opts;
+}
+
+uint32_t client_protocol_version(const struct client *c)
+{
+	uint32_t version = c->route.protocol_version;
+
+	return version > FS_VERSION_MIN ? version : FS_VERSION_MIN;
+}
+
+uint64_t client_session(const struct client *c)
+{
+	return c->session.id;
+}
+
+static void put_node(struct client_info *info, const struct link *l)
+{
+	struct config_node *n;
+
+	/* Show a node only once, even if the caller has given two addresses of it. */
+	for (size_t i = 0; i < info->n_nodes && l->id != 0; i++) {
+		if (info->nodes[i].id == l->id) {
+			info->node_up[i] = info->node_up[i] || l->up;
+			return;
+		}
+	}
+	n = &info->nodes[info->n_nodes];
+	n->id = l->id;
+	n->port = l->port;
+	memcpy(n->host, l->host, sizeof(n->host));
+	info->node_up[info->n_nodes++] = l->up;
+}
+
+void client_get_info(const struct client *c, struct client_info *info)
+{
+	const struct link *leader = c->leader.target != NULL ? c->leader.target : c->links.hinted;
+
+	memset(info, 0, sizeof(*info));
+	info->session = client_session(c);
+	if (c->leader.target == &c->links.forward) {
+		info->leader_through = c->links.forward.through;
+		leader = link_find(&c->links, c->links.forward.id, "", 0);
+	}
+	if (leader != NULL) {
+		info->leader = leader->id;
+		memcpy(info->leader_address, leader->address, sizeof(info->leader_address));
+	}
+	info->leader_seen_ms = c->leader.heard_ms == CLIENT_NEVER
+	                               ? UINT64_MAX
+	                               : client_now(&c->core) - c->leader.heard_ms;
+	info->connected = c->leader.target != NULL;
+	info->inflight = c->requests.n_changes;
+	info->caches = c->caching.lease != NULL;
+	if (info->caches)
+		info->cache = lease_get_counts(c->caching.lease, client_exact_us(&c->core) / 1000);
+	info->retries = c->route.retries;
+	info->reconnects = c->links.reconnects;
+	for (size_t i = 0; i < c->links.n; i++)
+		put_node(info, c->links.nodes[i]);
+	info->chosen = c->chosen.link != NULL ? c->chosen.link->id : 0;
+	info->chosen_ready = c->chosen.link != NULL && c->chosen.link->usable;
+	info->passed_on = c->chosen.passed_on;
+	memcpy(info->passed_on_why, c->chosen.passed_on_why, sizeof(info->passed_on_why));
+	info->refused = links_refused(&c->links);
+	memcpy(info->last_error, info->refused != 0 ? c->links.refusal : c->core.last_error,
+	       sizeof(info->last_error));
+}

@@ -1,0 +1,50 @@
+/* What all parts of a client share: the shell, the options, and the request for the next turn. */
+#ifndef RFS_CLIENT_CORE_H
+#define RFS_CLIENT_CORE_H
+
+#include "client.h"
+#include "shell.h"
+
+#define CLIENT_NEVER          UINT64_MAX
+#define CLIENT_TIMEOUT_MS_MAX (1ull << 40) /* the longest timeout of a request */
+/* If the leader answers no request for this time, the client asks all nodes who leads. */
+#define CLIENT_DOUBT_MS 400u
+
+/* CLOSE_ASKED: client_close() was called, and the session is being closed. CLOSE_SHUT: the shell
+ * closes the connections. */
+enum close_state { CLOSE_NOT, CLOSE_ASKED, CLOSE_SHUT };
+
+struct client_core {
+	struct client_shell shell;
+	struct client_opts opts;
+	bool scheduled; /* the shell was asked for a turn at once */
+	enum close_state closing;
+	uint64_t last_id;     /* the highest request id so far */
+	char last_error[256]; /* struct client_info */
+};
+
+static inline uint64_t client_now(const struct client_core *core)
+{
+	return core->shell.now_ms(core->shell.ctx);
+}
+
+static inline uint64_t client_exact_us(const struct client_core *core)
+{
+	return core->shell.exact_us(core->shell.ctx);
+}
+
+static inline uint64_t client_earlier(uint64_t a, uint64_t b)
+{
+	return a < b ? a : b;
+}
+
+/* Do the work of a turn soon. */
+static inline void client_schedule(struct client_core *core)
+{
+	if (core->scheduled || core->closing == CLOSE_SHUT)
+		return;
+	core->scheduled = true;
+	core->shell.wake(core->shell.ctx, 0);
+}
+
+#endif

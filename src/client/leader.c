@@ -1,0 +1,201 @@
+/* Find the leader. leader.h explains how. */
+#include "leader.h"
+
+#include "../base/log.h"
+
+/* The interval at which the client asks all nodes who leads. While no leader is known, it is
+ * CLIENT_ASK_MS for the first CLIENT_ASK_FAST_MS, then CLIENT_ASK_SLOW_MS, and CLIENT_ASK_IDLE_MS
+ * if no request is waiting. While the known leader does not answer, it is CLIENT_ASK_DOUBT_MS. */
+#define CLIENT_ASK_MS       25u
+#define CLIENT_ASK_SLOW_MS  250u
+#define CLIENT_ASK_IDLE_MS  1000u
+#define CLIENT_ASK_DOUBT_MS 100u
+#define CLIENT_ASK_FAST_MS  2000u
+
+/* If no leader is known for this time, the client accepts a leader of an older term, because the
+ * cluster may have been created anew. */
+#define CLIENT_OLD_CLAIM_MS 500u
+
+/* ---- asking nodes for the leader ---- */
+
+static void ask_all_now(struct leader *ld)
+{
+	ld->ask_at_ms = client_now(ld->core);
+	client_schedule(ld->core);
+}
+
+/* Returns the time from which on the leader counts as silent if it does not answer any request. */
+static uint64_t target_silent_at(const struct leader *ld)
+{
+	return ld->target != NULL && ld->target->n_open > 0
+	               ? ld->target->progress_ms + CLIENT_DOUBT_MS
+	               : CLIENT_NEVER;
+}
+
+static bool is_target_silent(const struct leader *ld, struct leader_need need)
+{
+	return target_silent_at(ld) <= client_now(ld->core) || need.in_doubt;
+}
+
+static uint64_t ask_interval_ms(const struct leader *ld, struct leader_need need)
+{
+	if (ld->target != NULL)
+		return CLIENT_ASK_DOUBT_MS;
+	if (ld->requests->by_id == NULL && !need.is_waiting)
+		return CLIENT_ASK_IDLE_MS;
+	return client_now(ld->core) - ld->no_target_since_ms < CLIENT_ASK_FAST_MS
+	               ? CLIENT_ASK_MS
+	               : CLIENT_ASK_SLOW_MS;
+}
+
+void leader_work(struct leader *ld, struct leader_need need)
+{
+	uint64_t now = client_now(ld->core), next_ms = now + ask_interval_ms(ld, need);
+
+	if (ld->core->closing != CLOSE_NOT || (ld->target != NULL && !is_target_silent(ld, need)))
+		return;
+	/* Ask for the leader earlier than planned if a new request has shortened the interval. */
+	if (ld->ask_at_ms > next_ms)
+		ld->ask_at_ms = next_ms;
+	if (ld->ask_at_ms > now)
+		return;
+	for (size_t i = 0; i < ld->links->n; i++)
+		link_ask(ld->links->nodes[i]);
+	link_ask(&ld->links->forward);
+	ld->ask_at_ms = next_ms;
+}
+
+uint64_t leader_due(const struct leader *ld, struct leader_need need)
+{
+	if (ld->core->closing != CLOSE_NOT)
+		return CLIENT_NEVER;
+	return ld->target == NULL || is_target_silent(ld, need) ? ld->ask_at_ms
+	                                                        : target_silent_at(ld);
+}
+
+/* Another node says that node `id` leads. Connect to node `id` and ask for its status. */
+static void follow_hint(struct leader *ld, raft_id id, const char *address)
+{
+	struct link *l = link_learn(ld->links, id, address);
+
+	if (l == NULL || ld->target != NULL)
+		return;
+	ld->links->hinted = l;
+	if (!l->up)
+		link_dial_soon(l);
+	else if (l->last_asked_ms + CLIENT_ASK_MS <= client_now(ld->core))
+		link_ask(l);
+}
+
+/* ---- the target ---- */
+
+/* Send all requests that the new leader does not have yet, in their original order. */
+static void resend_all(struct leader *ld, const struct link *l)
+{
+	struct client_req *r, *next;
+
+	HASH_ITER (hh, ld->requests->by_id, r, next) {
+		if (r->where == REQ_PARKED)
+			continue;
+		if (req_is_open(r, l) || r->waits_at == l)
+			req_move(r, REQ_NOWHERE);
+		else
+			req_move(r, REQ_OUTBOX);
+	}
+}
+
+static void set_target(struct leader *ld, struct link *l, uint64_t term)
+{
+	log_debug("node %llu %s leads in term %llu", (unsigned long long)l->id, l->address,
+	          (unsigned long long)term);
+	ld->target = l;
+	ld->targets++;
+	ld->links->hinted = NULL;
+	ld->term = term;
+	ld->heard_ms = client_now(ld->core);
+	ld->links->conn_error[0] = '\0';
+	l->progress_ms = client_now(ld->core);
+	l->retry_span_ms = 0;
+	resend_all(ld, l);
+	client_schedule(ld->core);
+}
+
+static void drop_target(struct leader *ld)
+{
+	ld->target = NULL;
+	ld->no_target_since_ms = client_now(ld->core);
+}
+
+/* Whether to replace the current connection to the leader by `l`, which reaches the same leader. A
+ * direct connection is better than a forwarded one, as long as it works. */
+static bool is_better_link(const struct leader *ld, const struct link *l)
+{
+	return link_is_forwarded(l) ? link_silent_at(ld->target) <= client_now(ld->core)
+	                            : link_is_forwarded(ld->target);
+}
+
+/* Decide whether a node that says that it leads in `term` becomes the target (leader.h). */
+static void handle_leader_claim(struct leader *ld, struct link *l, uint64_t term)
+{
+	uint64_t now = client_now(ld->core);
+
+	if (l == ld->target) {
+		ld->term = term > ld->term ? term : ld->term;
+		client_schedule(ld->core); /* a new term ends the lease */
+		return;
+	}
+	if (!l->usable || ld->core->closing != CLOSE_NOT)
+		return;
+	/* The node that should forward to the leader is now the leader itself. Ignore its messages
+	 * on the forwarding connection: the client also has a direct one. */
+	if (link_is_forwarded(l) && l->id == l->through)
+		return;
+	/* A term has only one leader. So a node that claims the known term is the known leader,
+	 * which can be reached again. A node that claims an older term is a former leader, which
+	 * has not heard of the new one. But if no newer leader appears for a while, the cluster has
+	 * been created anew, and its terms have begun again. */
+	if (term > ld->term ||
+	    (ld->target == NULL &&
+	     (term == ld->term || now - ld->no_target_since_ms >= CLIENT_OLD_CLAIM_MS)) ||
+	    (ld->target != NULL && term == ld->term && is_better_link(ld, l)))
+		set_target(ld, l, term);
+}
+
+void leader_refused(struct leader *ld, struct link *l, raft_id leader, const char *leader_address)
+{
+	if (ld->target == l) {
+		drop_target(ld);
+		ld->ask_at_ms = client_now(ld->core) + CLIENT_ASK_MS;
+	}
+	ld->links->hinted = NULL;
+	if (leader != 0 && leader != l->id)
+		follow_hint(ld, leader, leader_address);
+	client_schedule(ld->core);
+}
+
+/* ---- events of links ---- */
+
+void leader_link_lost(struct leader *ld, const struct link *l)
+{
+	if (ld->target != l)
+		return;
+	drop_target(ld);
+	ask_all_now(ld);
+}
+
+void leader_take_status(struct leader *ld, struct link *l, const struct wire_status *st)
+{
+	if (st->leader_id != 0 && st->leader_id == l->id) {
+		handle_leader_claim(ld, l, st->term);
+		return;
+	}
+	if (ld->target == l && st->term >= ld->term) {
+		drop_target(ld);
+		ask_all_now(ld);
+	}
+	if (st->term < ld->term)
+		return;
+	ld->links->hinted = NULL;
+	if (st->leader_id != 0)
+		follow_hint(ld, st->leader_id, st->leader_address);
+}

@@ -1,0 +1,39 @@
+/* Finds the leader.
+ *
+ * The `target` is the node that the client regards as the leader. A node
+ * becomes the target only when its own status says that it leads, with its term. What other nodes
+ * say about the leader only decides which node is asked first. While there is no target, or the
+ * target does not answer, the client repeatedly asks all nodes for their status, which is a small
+ * message. Requests can be large, so each one is sent only once to each target. */
+#ifndef RFS_CLIENT_LEADER_H
+#define RFS_CLIENT_LEADER_H
+
+#include "request.h"
+
+struct leader {
+	struct client_core *core;
+	struct links *links;
+	struct requests *requests;
+	struct link *target; /* the node that says that it leads; NULL: no node says so */
+	uint64_t term;
+	uint64_t targets;  /* how often a target was chosen */
+	uint64_t heard_ms; /* time of the target's last message */
+	uint64_t no_target_since_ms;
+	uint64_t ask_at_ms; /* time when the client will ask all nodes who leads */
+};
+
+/* What other parts than request.c expect of the leader. */
+struct leader_need {
+	bool is_waiting; /* a keep-alive or an administrative request has no answer yet */
+	bool in_doubt;   /* the leader is late to answer a keep-alive */
+};
+
+void leader_take_status(struct leader *ld, struct link *l, const struct wire_status *st);
+/* Look for the leader after node `l` has refused a request because it does not lead. `leader`: the
+ * leader that this node names; 0: none. */
+void leader_refused(struct leader *ld, struct link *l, raft_id leader, const char *leader_address);
+void leader_link_lost(struct leader *ld, const struct link *l);
+void leader_work(struct leader *ld, struct leader_need need);
+uint64_t leader_due(const struct leader *ld, struct leader_need need);
+
+#endif

@@ -1,0 +1,54 @@
+/* Chooses the node for local reads, and leaves it when it is silent. */
+#include "nearest.h"
+
+bool nearest_answers(const struct nearest *n, const struct client_req *r)
+{
+	bool of_locks = r->op->kind == FS_OP_LOCK_TEST || r->op->kind == FS_OP_LOCK_LIST;
+
+	return n->core->opts.read_local && !fs_op_is_write(r->op->kind) && !of_locks &&
+	       r->op->kind != FS_OP_IN_USE;
+}
+
+struct link *nearest_choose(struct nearest *n)
+{
+	if (n->link != NULL)
+		return n->link;
+	for (size_t i = 0; i < n->links->n; i++) {
+		struct link *l = n->links->nodes[i];
+
+		if (l->usable && l->round_trip_us != 0 &&
+		    (n->link == NULL || l->round_trip_us < n->link->round_trip_us))
+			n->link = l;
+	}
+	return n->link;
+}
+
+uint64_t nearest_due(const struct nearest *n)
+{
+	return n->link != NULL && n->link->n_open > 0 ? n->link->progress_ms + CLIENT_DOUBT_MS
+	                                              : CLIENT_NEVER;
+}
+
+void nearest_leave(struct nearest *n)
+{
+	struct link *l = n->link;
+
+	n->link = NULL;
+	l->round_trip_us = 0;
+	link_ask(l);
+}
+
+/* If the nearest node is silent, send its unanswered reads to another one. */
+void nearest_work(struct nearest *n)
+{
+	struct link *l = n->link;
+	struct client_req *r, *next;
+
+	if (nearest_due(n) > client_now(n->core))
+		return;
+	HASH_ITER (hh, n->requests->by_id, r, next) {
+		if (nearest_answers(n, r) && req_clear_open(r, l))
+			req_move(r, REQ_OUTBOX);
+	}
+	nearest_leave(n);
+}

@@ -1,0 +1,25 @@
+/* client_opts.read_local: reads that need no leader go to the node that answers fastest. */
+#ifndef RFS_CLIENT_NEAREST_H
+#define RFS_CLIENT_NEAREST_H
+
+#include "request.h"
+
+struct nearest {
+	struct client_core *core;
+	struct links *links;
+	struct requests *requests;
+	struct link *link;   /* the node that answers these reads; NULL: not chosen yet */
+	uint64_t index_seen; /* highest applied index in any reply; local reads must not be older */
+};
+
+bool nearest_answers(const struct nearest *n, const struct client_req *r);
+/* Returns the node for local reads: the one that answered a status request fastest. The client
+ * keeps it until it fails: another node may lack changes that the client has already seen, and
+ * refuses its reads until it has them. */
+struct link *nearest_choose(struct nearest *n);
+/* Stop sending local reads to the nearest node, until it has answered a status request. */
+void nearest_leave(struct nearest *n);
+void nearest_work(struct nearest *n);
+uint64_t nearest_due(const struct nearest *n);
+
+#endif

@@ -1,0 +1,116 @@
+/* Requests: their lists, their deadlines, and how they end.
+ *
+ * Public functions only put their request into a list, and ask for a turn. So all requests that arise
+ * until that turn are sent in one write. A request that cannot be sent yet waits in one of the lists
+ * of `enum req_where`. */
+#ifndef RFS_CLIENT_REQUEST_H
+#define RFS_CLIENT_REQUEST_H
+
+#include <utlist.h>
+#include "../base/hash.h"
+#include "link.h"
+
+#define CLIENT_REQ_MAGIC 0x72657175u
+
+enum req_where {
+	REQ_NOWHERE, /* the request was sent; it is sent again after a change of leader */
+	REQ_OUTBOX,  /* must be sent */
+	REQ_PARKED,  /* a change that waits for a session */
+	REQ_BUSY,    /* the node was too busy for the request; sent again at route.busy_at_ms */
+	REQ_DONE,    /* the request has ended; the loop's next turn calls its callback */
+	REQ_LISTS
+};
+
+/* The purpose of a request: an operation of the caller, or a task of the client itself. */
+enum req_owner {
+	REQ_OF_CALLER,
+	REQ_OPENS_SESSION,
+	REQ_CLOSES_SESSION,
+	REQ_CANCELS_LOCK,
+	REQ_CLAIMS_LOCK,
+	REQ_RENEWS_LEASE,
+};
+
+struct client_req {
+	uint32_t magic;
+	enum req_owner owner;
+	enum req_where where;
+	struct requests *requests;
+	struct client *client; /* only in requests of the caller */
+	uint64_t id;
+	struct fs_op *op; /* a copy that belongs to the request */
+	client_cb cb;
+	void *ctx;
+
+	uint64_t deadline_ms, timeout_ms; /* deadline_ms 0: none */
+
+	/* Session and sequence number of a change. Both stay the same when it is sent again. */
+	uint64_t session, seq;
+	bool is_outstanding; /* a change without a reply; listed in requests.by_seq */
+	bool sent;           /* at least once */
+	/* The nodes that have this request and have not answered it, as bits (1 << link.slot). */
+	uint32_t open_mask;
+	bool may_cache; /* client_allow_caching() */
+	bool passed_on; /* sent to the leader, because the chosen node refused it or is silent */
+	bool maybe;     /* the change may have taken effect: a node had it and sent no result */
+
+	/* For a lock request that waits: the index of its log entry; otherwise 0. */
+	uint64_t waits_for;
+	/* The node that will report when the lock is granted; NULL: ask a node (LOCK_AWAIT). */
+	struct link *waits_at;
+	bool interrupted; /* client_interrupt_lock() was called */
+	/* A lock request and the LOCK_CANCEL that cancels it point to each other. */
+	struct client_req *cancel, *cancels;
+
+	int err;                                /* REQ_DONE: the result */
+	UT_hash_handle hh;                      /* in requests.by_id, in the order of ids */
+	struct client_req *prev, *next;         /* in requests.lists[where] */
+	struct client_req *seq_prev, *seq_next; /* in requests.by_seq */
+	struct client_req *due_prev, *due_next; /* in requests.deadlines */
+};
+
+struct requests {
+	struct client_core *core;
+	struct links *links;
+	struct client_req *by_id;
+	struct client_req *lists[REQ_LISTS];
+	/* all requests with a deadline, the earliest deadline first */
+	struct client_req *deadlines;
+	struct client_req *by_seq; /* changes without a reply, sorted by sequence number */
+	uint64_t last_seq;         /* in the present session */
+	size_t n_changes;          /* client_info.inflight */
+};
+
+struct client_req *req_new(struct requests *rs, const struct fs_op *op, enum req_owner owner);
+bool req_is_change(const struct client_req *r); /* whether it needs a session */
+void req_set_deadline(struct client_req *r, uint64_t timeout_ms);
+void req_move(struct client_req *r, enum req_where where);
+/* Allow the nodes to delete their stored reply to this change, because the client has received one,
+ * or because the session has ended. `patient`: remove the deadline of the request as well. */
+void req_acknowledge(struct client_req *r, bool patient);
+/* Give a change the next sequence number of `session`, unless it has a number. */
+void req_number(struct client_req *r, uint64_t session);
+/* The client needs no stored replies to changes with lower numbers any more. */
+uint64_t req_lowest(const struct requests *rs);
+void req_renew(struct client_req *r);                    /* mark a request as never sent */
+void req_set_open(struct client_req *r, struct link *l); /* record that `r` was sent to node `l` */
+/* Record that node `l` has answered the request, or will not answer it any more. Returns false if
+ * this node did not have the request. */
+bool req_clear_open(struct client_req *r, struct link *l);
+bool req_is_open(const struct client_req *r, const struct link *l);
+
+/* ---- ending. Only requests of the caller have a callback. ---- */
+
+void req_end(struct client_req *r, int err); /* the next turn calls the callback */
+void req_time_out(struct client_req *r);     /* req_end() with the error for a deadline */
+/* Takes `r`; calls the callback at once. */
+void req_answer(struct client_req *r, const struct fs_result *res);
+void req_drop(struct client_req *r);     /* takes `r`; no callback */
+void req_call_done(struct requests *rs); /* call the callbacks of ended requests */
+void req_expire(struct requests *rs);    /* end requests whose deadline has passed */
+/* End all requests with `err`. Changes that may have taken effect end with RFS_EUNKNOWN instead. */
+void req_end_all(struct requests *rs, int err);
+void req_drop_all(struct requests *rs);
+uint64_t req_due(const struct requests *rs);
+
+#endif

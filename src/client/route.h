@@ -1,0 +1,30 @@
+/* Sends each request to a node, and decides from the reply whether the request has ended or must be
+ * sent again. */
+#ifndef RFS_CLIENT_ROUTE_H
+#define RFS_CLIENT_ROUTE_H
+
+#include "caching.h"
+#include "chosen_node.h"
+#include "nearest.h"
+
+struct route {
+	struct client_core *core;
+	struct requests *requests;
+	struct leader *leader;
+	struct nearest *nearest;
+	struct chosen *chosen;
+	struct session *session;
+	struct caching *caching;
+	uint64_t busy_at_ms;
+	bool stalled; /* requests wait, because the send buffer of a connection is full */
+	uint32_t protocol_version; /* in the latest reply */
+	uint64_t retries;
+};
+
+void route_take_reply(struct route *rt, struct link *l, const struct wire_reply *reply);
+void route_link_lost(struct route *rt, struct link *l);
+/* Send the waiting requests, until the send buffer of a connection is full. */
+void route_work(struct route *rt);
+uint64_t route_due(const struct route *rt);
+
+#endif

@@ -1,0 +1,38 @@
+/* The session, in which changes take effect exactly once. The client opens it before the first
+ * change, and keeps it open with keep-alives to the leader. The nodes can end it. */
+#ifndef RFS_CLIENT_SESSION_H
+#define RFS_CLIENT_SESSION_H
+
+#include "leader.h"
+
+enum session_state { SESSION_NONE, SESSION_OPENING, SESSION_OPEN };
+
+struct session {
+	struct client_core *core;
+	struct requests *requests;
+	const struct leader *leader;
+	struct client_lease *lease; /* NULL: no cache */
+	enum session_state state;
+	uint64_t id; /* 0 unless the session is open */
+	/* The cluster has refused to open a session. From then on, the client requests a session
+	 * only when a change needs it, and no longer just to get a lease. */
+	bool refused;
+	/* Time of the next keep-alive, and time of the first keep-alive without an answer. */
+	uint64_t keep_alive_at_ms, keep_alive_sent_ms;
+	bool keep_alive_open; /* a keep-alive has no answer yet */
+	uint64_t targets;     /* leader.targets in the last turn */
+};
+
+void session_opened(struct session *s, const struct fs_result *res);
+/* Whether the change's session has ended. */
+bool session_is_over(const struct session *s, const struct client_req *r);
+/* Handle a change that a node has refused because the change's session has ended. */
+void session_refused(struct session *s, struct client_req *r);
+void session_take_keep_alive(struct session *s, const struct wire_keep_alive_reply *reply);
+bool session_in_doubt(const struct session *s); /* the leader is late to answer a keep-alive */
+void session_work(struct session *s);
+uint64_t session_due(const struct session *s);
+/* Ask the leader to end the session. This is the client's last request. */
+void session_close(struct session *s);
+
+#endif

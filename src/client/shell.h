@@ -1,0 +1,84 @@
+/* What a client needs of the machine that it runs on.
+ *
+ * The client has no sockets, timers, clocks or random source. The program around it, the shell,
+ * provides the functions in `struct client_shell`, and passes all events to the client. There are two
+ * shells: uv/ runs a client on libuv, and tests/sim/host.c runs clients in virtual time. So the
+ * simulator tests the code that runs in production.
+ *
+ * Thread: all functions are called from one thread. The functions in `struct client_shell` must not
+ * call the client. */
+#ifndef RFS_CLIENT_SHELL_H
+#define RFS_CLIENT_SHELL_H
+
+#include "../wire/codec.h"
+
+struct client;
+struct client_conn; /* a connection to a node; the shell defines it */
+struct client_opts;
+
+/* While a connection has more unsent bytes than this, further requests wait in the client. */
+#define CLIENT_QUEUED_BYTES_MAX (32u << 20)
+
+/* A connection that the client asks for. */
+struct client_dial {
+	const char *host;
+	uint16_t port;
+	raft_id node;        /* the node that must answer; 0: any node */
+	const char *cluster; /* the cluster to which the node must belong; "": any cluster */
+	bool forward;        /* the node must forward all messages to the leader */
+};
+
+/* Arguments are borrowed during the call. */
+struct client_shell {
+	void *ctx;
+
+	/* The monotonic time of the present event. It need not advance until the next event. */
+	uint64_t (*now_ms)(void *ctx);
+	/* The exact time of a monotonic clock that continues while the process is stopped or the host
+	 * sleeps. Leases depend on it. */
+	uint64_t (*exact_us)(void *ctx);
+	uint64_t (*date_ms)(void *ctx); /* since 1970 */
+	uint64_t (*random)(void *ctx);
+	/* Call client_turn() when now_ms() has reached `at_ms`. 0: after the events that are ready. A
+	 * turn may come earlier; it then asks for the next one again. */
+	void (*wake)(void *ctx, uint64_t at_ms);
+
+	/* Begin to connect. client_connected() follows on success, and client_disconnected() always. */
+	struct client_conn *(*dial)(void *ctx, const struct client_dial *to);
+	/* Send a message, at the end of the next turn at the latest. Messages arrive in order, until the
+	 * connection ends. */
+	void (*send)(struct client_conn *conn, enum frame_type type, const void *message);
+	size_t (*unsent_bytes)(const struct client_conn *conn);
+	/* How long the connection has waited for the lookup of its host name. */
+	uint64_t (*lookup_ms)(const struct client_conn *conn);
+	/* End the connection. No further frames arrive. May be called several times. */
+	void (*close)(struct client_conn *conn);
+
+	/* If the cluster manages the certificate of this host, and no node of this host renews it:
+	 * describe the host's roster, and store a node's news. take_roster() returns whether the roster
+	 * has changed, and sets `err` if the message is damaged. Otherwise both are NULL. */
+	struct wire_renewal (*describe_roster)(void *ctx);
+	bool (*take_roster)(void *ctx, const struct wire_roster *m, struct rfs_err *err);
+
+	/* client_close() has done its work, and has closed all connections. Call client_free() in a
+	 * later event. */
+	void (*stopped)(void *ctx);
+};
+
+/* Create a client, which starts to connect in its first turn. `shell` and `opts` are copied. */
+struct client *client_open(const struct client_shell *shell, const struct client_opts *opts);
+/* Free the client, and call the callback of client_close(). The simulator also frees running clients,
+ * like a killed process: their other callbacks are never called. */
+void client_free(struct client *c);
+
+/* ---- events ---- */
+
+void client_turn(struct client *c);
+/* The connection is ready. `node`: the id of the node at its other end. */
+void client_connected(struct client *c, struct client_conn *conn, raft_id node);
+void client_receive(struct client *c, struct client_conn *conn, const struct frame *f);
+/* The connection has ended or failed. err->code is 0 after close(). Otherwise it is one of those of
+ * net_handler.on_close. The client does not use `conn` any more. */
+void client_disconnected(struct client *c, struct client_conn *conn, const struct rfs_err *err);
+
+#endif

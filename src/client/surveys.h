@@ -1,0 +1,33 @@
+/* The surveys that are in progress (survey.h). A survey uses the client's links where they are up, and
+ * opens connections of its own to the other nodes. */
+#ifndef RFS_CLIENT_SURVEYS_H
+#define RFS_CLIENT_SURVEYS_H
+
+#include "link.h"
+#include "survey.h"
+
+struct surveys {
+	struct client_core *core;
+	const struct links *links;
+	struct survey *list;
+};
+
+/* survey_start() and survey_end_all() */
+struct survey *surveys_start(struct surveys *all, const struct config_node *nodes, size_t n,
+                             uint64_t timeout_ms, uint64_t grace_ms, void (*done)(void *ctx),
+                             void *ctx);
+void surveys_end_all(struct surveys *all);
+
+void surveys_take_status(struct surveys *all, const struct link *l, const struct wire_status *st);
+void surveys_link_lost(struct surveys *all, const struct link *l, const struct rfs_err *why);
+
+/* The events of connections that belong to no link. */
+void surveys_connected(struct surveys *all, struct client_conn *conn);
+void surveys_receive(struct surveys *all, const struct client_conn *conn, const struct frame *f);
+void surveys_disconnected(struct surveys *all, const struct client_conn *conn,
+                          const struct rfs_err *why);
+
+void surveys_work(struct surveys *all);
+uint64_t surveys_due(const struct surveys *all);
+
+#endif

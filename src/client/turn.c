@@ -1,0 +1,202 @@
+/* Passes the shell's events to the parts of the client, and does the work of each turn. */
+#include <stdlib.h>
+#include "../base/check.h"
+#include "client_priv.h"
+#include "forward.h"
+
+/* ---- connections ---- */
+
+/* Let all parts handle the requests that they have sent on a link that is down now. */
+static void handle_lost_link(struct client *c, struct link *l, const struct rfs_err *why)
+{
+	route_link_lost(&c->route, l);
+	leader_link_lost(&c->leader, l);
+	surveys_link_lost(&c->surveys, l, why);
+	admin_link_lost(&c->admins, l);
+	watch_link_lost(&c->watches, l);
+	backup_link_lost(&c->backups, l, why);
+}
+
+/* Close the connection, and connect again. why->code 0: there was no error. */
+static void restart_link(struct client *c, struct link *l, const struct rfs_err *why)
+{
+	if (link_close(l, why))
+		handle_lost_link(c, l, why);
+}
+
+void client_connected(struct client *c, struct client_conn *conn, raft_id node)
+{
+	struct link *l = link_of_conn(&c->links, conn);
+
+	if (c->core.closing == CLOSE_SHUT)
+		return;
+	if (l == NULL) {
+		surveys_connected(&c->surveys, conn);
+		return;
+	}
+	link_connected(l, node);
+	renewal_ask(&c->renewal, l);
+	link_ask(l);
+}
+
+void client_disconnected(struct client *c, struct client_conn *conn, const struct rfs_err *err)
+{
+	struct link *l = link_of_conn(&c->links, conn);
+
+	if (c->core.closing == CLOSE_SHUT)
+		return;
+	if (l == NULL)
+		surveys_disconnected(&c->surveys, conn, err);
+	else if (link_disconnected(l, err))
+		handle_lost_link(c, l, err);
+	client_schedule(&c->core);
+}
+
+/* ---- messages ---- */
+
+static void take_status(struct client *c, struct link *l, const struct wire_status *st,
+                        struct rfs_err *err)
+{
+	if (link_take_status(l, st, err) != 0)
+		return;
+	if (c->nearest.link == NULL && c->requests.lists[REQ_OUTBOX] != NULL)
+		client_schedule(&c->core); /* this node may become the nearest one */
+	leader_take_status(&c->leader, l, st);
+	surveys_take_status(&c->surveys, l, st);
+}
+
+static int dispatch(struct client *c, struct link *l, const struct frame *f, struct rfs_err *err)
+{
+	void *m = wire_get(f, err);
+
+	if (m == NULL)
+		return err->code;
+	switch (f->type) {
+	case FRAME_REPLY: route_take_reply(&c->route, l, m); break;
+	case FRAME_KEEP_ALIVE_REPLY: session_take_keep_alive(&c->session, m); break;
+	case FRAME_STATUS: take_status(c, l, m, err); break;
+	case FRAME_ADMIN_REPLY: admin_take_reply(&c->admins, l, m); break;
+	case FRAME_ROSTER: renewal_take_roster(&c->renewal, m, err); break;
+	case FRAME_REVOKE: caching_take_revoke(&c->caching, m); break;
+	case FRAME_EVENTS: watch_take_events(&c->watches, l, m); break;
+	case FRAME_BACKUP_PART: backup_take_part(&c->backups, l, m); break;
+	default:
+		(void)rfs_err_set(err, RFS_EPROTO,
+		                  "received a frame of type %u, which is not for clients", f->type);
+	}
+	free(m);
+	return err->code;
+}
+
+void client_receive(struct client *c, struct client_conn *conn, const struct frame *f)
+{
+	struct link *l = link_of_conn(&c->links, conn);
+	struct rfs_err err = {0};
+
+	if (l == NULL) {
+		surveys_receive(&c->surveys, conn, f);
+		return;
+	}
+	if (!l->up || c->core.closing == CLOSE_SHUT)
+		return;
+	l->heard_ms = client_now(&c->core);
+	if (l == c->leader.target)
+		c->leader.heard_ms = l->heard_ms;
+	if (dispatch(c, l, f, &err) != 0)
+		restart_link(c, l, &err);
+}
+
+/* ---- the turn ---- */
+
+static struct leader_need need_of_leader(const struct client *c)
+{
+	return (struct leader_need){.is_waiting =
+	                                    c->session.keep_alive_open || c->admins.list != NULL,
+	                            .in_doubt = session_in_doubt(&c->session)};
+}
+
+static uint64_t next_turn_ms(const struct client *c)
+{
+	uint64_t due = req_due(&c->requests);
+
+	due = client_earlier(due, links_due(&c->links));
+	due = client_earlier(due, nearest_due(&c->nearest));
+	due = client_earlier(due, chosen_due(&c->chosen));
+	due = client_earlier(due, leader_due(&c->leader, need_of_leader(c)));
+	due = client_earlier(due, route_due(&c->route));
+	due = client_earlier(due, forward_due(&c->leader));
+	due = client_earlier(due, session_due(&c->session));
+	due = client_earlier(due, caching_due(&c->caching));
+	due = client_earlier(due, surveys_due(&c->surveys));
+	due = client_earlier(due, admin_due(&c->admins));
+	due = client_earlier(due, watch_due(&c->watches));
+	due = client_earlier(due, backup_due(&c->backups));
+	return client_earlier(due, renewal_due(&c->renewal));
+}
+
+/* End all requests if every node refuses this client and client_opts.fails_refused is set. */
+static void end_requests_if_refused(struct client *c)
+{
+	bool may_fail = c->core.opts.fails_refused && c->core.closing == CLOSE_NOT;
+	int code = may_fail ? links_refused(&c->links) : 0;
+
+	if (code == 0)
+		return;
+	req_end_all(&c->requests, code);
+	admin_end_all(&c->admins, code);
+}
+
+static void maintain_links(struct client *c)
+{
+	struct rfs_err err = {0};
+
+	for (size_t i = 0; i < c->links.n && c->core.closing == CLOSE_NOT; i++)
+		if (link_work(c->links.nodes[i], &err) != 0)
+			restart_link(c, c->links.nodes[i], &err);
+	err.code = 0;
+	if (forward_work(&c->leader, &err))
+		restart_link(c, &c->links.forward, &err);
+}
+
+static void client_shut(struct client *c)
+{
+	const struct rfs_err none = {0};
+
+	c->core.closing = CLOSE_SHUT;
+	for (size_t i = 0; i < c->links.n; i++)
+		(void)link_close(c->links.nodes[i], &none);
+	(void)link_close(&c->links.forward, &none);
+	c->core.shell.stopped(c->core.shell.ctx);
+}
+
+void client_turn(struct client *c)
+{
+	struct client_core *core = &c->core;
+	uint64_t due_ms;
+
+	RFS_MAGIC_CHECK(c, CLIENT_MAGIC);
+	if (core->closing == CLOSE_SHUT)
+		return;
+	core->scheduled = false;
+	end_requests_if_refused(c);
+	req_expire(&c->requests);
+	req_call_done(&c->requests);
+	surveys_work(&c->surveys);
+	if (core->closing != CLOSE_NOT)
+		admin_end_all(&c->admins, RFS_ESHUTDOWN);
+	maintain_links(c);
+	session_work(&c->session);
+	caching_work(&c->caching);
+	nearest_work(&c->nearest);
+	chosen_work(&c->chosen);
+	leader_work(&c->leader, need_of_leader(c));
+	route_work(&c->route);
+	admin_work(&c->admins);
+	watch_work(&c->watches);
+	backup_work(&c->backups);
+	renewal_work(&c->renewal);
+	if (core->closing == CLOSE_ASKED && c->requests.by_id == NULL && !core->scheduled)
+		client_shut(c);
+	else if ((due_ms = next_turn_ms(c)) != CLIENT_NEVER)
+		core->shell.wake(core->shell.ctx, due_ms);
+}

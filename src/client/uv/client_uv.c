@@ -1,0 +1,294 @@
+/* The shell of a client in the programs: libuv's timers, the machine's clocks, TCP and TLS. */
+#include "client_uv.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <utlist.h>
+#include "../../base/check.h"
+#include "../../base/clock.h"
+#include "../../base/mem.h"
+#include "../../net/net.h"
+#include "../../tls/managed.h"
+#include "../shell.h"
+
+#define SHELL_MAGIC 0x7368656cu
+#define CONN_MAGIC  0x636f6e6eu
+/* Messages are sent at the end of the client's turn, or as soon as this many bytes are waiting. */
+#define FLUSH_BYTES (1u << 20)
+
+struct shell {
+	uint32_t magic;
+	uv_loop_t *loop;
+	struct client *client;
+	struct tls_context *tls;
+	uint32_t owner;
+	struct net_limits limits;
+	/* An active idle handle keeps the loop from blocking, so the turn begins at once. */
+	uv_idle_t work;
+	uv_timer_t timer;
+	uint64_t timer_at_ms; /* UINT64_MAX: the timer is stopped */
+	struct client_conn *conns;
+	unsigned n_handles; /* that are not closed yet */
+};
+
+struct client_conn {
+	uint32_t magic;
+	struct shell *shell;
+	struct net_conn *net;
+	struct net_identity identity;
+	bool dirty; /* the connection has data to flush at the end of the turn */
+	struct client_conn *prev, *next;
+};
+
+static struct shell *shell_of(void *ctx)
+{
+	struct shell *sh = ctx;
+
+	RFS_MAGIC_CHECK(sh, SHELL_MAGIC);
+	return sh;
+}
+
+/* ---- stopping ---- */
+
+static void free_if_gone(struct shell *sh)
+{
+	struct client *c = sh->client;
+
+	if (sh->n_handles > 0 || sh->conns != NULL)
+		return;
+	sh->magic = 0;
+	free(sh);
+	client_free(c);
+}
+
+static void shell_on_handle_closed(uv_handle_t *h)
+{
+	struct shell *sh = shell_of(h->data);
+
+	sh->n_handles--;
+	free_if_gone(sh);
+}
+
+static void close_handles(void *ctx)
+{
+	struct shell *sh = shell_of(ctx);
+
+	uv_close((uv_handle_t *)&sh->work, shell_on_handle_closed);
+	uv_close((uv_handle_t *)&sh->timer, shell_on_handle_closed);
+}
+
+/* ---- time ---- */
+
+static uint64_t read_loop_ms(void *ctx)
+{
+	return uv_now(shell_of(ctx)->loop);
+}
+
+static uint64_t read_exact_us(void *ctx)
+{
+	(void)ctx;
+	return clock_mono_ns() / 1000;
+}
+
+static uint64_t read_date_ms(void *ctx)
+{
+	(void)ctx;
+	return clock_real_ns() / 1000000;
+}
+
+static uint64_t draw_random(void *ctx)
+{
+	(void)ctx;
+	return clock_random_u64();
+}
+
+static void shell_on_idle(uv_idle_t *h)
+{
+	struct shell *sh = shell_of(h->data);
+	struct client_conn *conn;
+
+	(void)uv_idle_stop(&sh->work);
+	client_turn(sh->client);
+	DL_FOREACH (sh->conns, conn) {
+		if (conn->dirty)
+			net_conn_flush(conn->net);
+		conn->dirty = false;
+	}
+}
+
+static void shell_on_timer(uv_timer_t *h)
+{
+	struct shell *sh = shell_of(h->data);
+
+	sh->timer_at_ms = UINT64_MAX;
+	rfs_check(uv_idle_start(&sh->work, shell_on_idle) == 0);
+}
+
+/* If the timer already runs and fires earlier, leave it: it then starts a turn without work, which
+ * sets it again. So most turns need not change the timer. */
+static void wake_at(void *ctx, uint64_t at_ms)
+{
+	struct shell *sh = shell_of(ctx);
+	uint64_t now = uv_now(sh->loop);
+
+	if (at_ms == 0) {
+		rfs_check(uv_idle_start(&sh->work, shell_on_idle) == 0);
+	} else if (at_ms < sh->timer_at_ms) {
+		sh->timer_at_ms = at_ms;
+		rfs_check(uv_timer_start(&sh->timer, shell_on_timer, at_ms > now ? at_ms - now : 0,
+		                         0) == 0);
+	}
+}
+
+/* ---- connections ---- */
+
+static struct client_conn *conn_of(struct net_conn *net)
+{
+	struct client_conn *conn = net_conn_ctx(net);
+
+	RFS_MAGIC_CHECK(conn, CONN_MAGIC);
+	return conn;
+}
+
+static void conn_on_ready(struct net_conn *net)
+{
+	struct client_conn *conn = conn_of(net);
+
+	client_connected(conn->shell->client, conn, net_conn_peer(net)->id);
+}
+
+static void conn_on_frame(struct net_conn *net, const struct frame *f)
+{
+	struct client_conn *conn = conn_of(net);
+
+	client_receive(conn->shell->client, conn, f);
+}
+
+static void conn_on_close(struct net_conn *net, const struct rfs_err *err)
+{
+	struct client_conn *conn = conn_of(net);
+	struct shell *sh = conn->shell;
+
+	client_disconnected(sh->client, conn, err);
+	DL_DELETE(sh->conns, conn);
+	conn->magic = 0;
+	free(conn);
+	free_if_gone(sh);
+}
+
+static struct client_conn *dial_node(void *ctx, const struct client_dial *to)
+{
+	static const struct net_handler handler = {
+	        .on_ready = conn_on_ready, .on_frame = conn_on_frame, .on_close = conn_on_close};
+	struct client_conn *conn = mem_zalloc(sizeof(*conn));
+	struct shell *sh = shell_of(ctx);
+
+	RFS_MAGIC_SET(conn, CONN_MAGIC);
+	conn->shell = sh;
+	conn->identity =
+	        (struct net_identity){.forward = to->forward, .tls = sh->tls, .owner = sh->owner};
+	(void)snprintf(conn->identity.cluster, sizeof(conn->identity.cluster), "%s", to->cluster);
+	conn->net = net_dial(sh->loop, &conn->identity, &sh->limits, to->host, to->port, to->node,
+	                     &handler, conn);
+	DL_APPEND(sh->conns, conn);
+	return conn;
+}
+
+static void send_message(struct client_conn *conn, enum frame_type type, const void *message)
+{
+	struct buf *out = net_conn_out(conn->net);
+
+	wire_put(out, type, message);
+	conn->dirty = true;
+	if (out->len >= FLUSH_BYTES)
+		net_conn_flush(conn->net);
+}
+
+static size_t count_unsent_bytes(const struct client_conn *conn)
+{
+	return net_conn_queued(conn->net);
+}
+
+static uint64_t measure_lookup_ms(const struct client_conn *conn)
+{
+	return net_conn_lookup_ms(conn->net);
+}
+
+static void close_conn(struct client_conn *conn)
+{
+	net_conn_close(conn->net);
+}
+
+/* ---- managed certificates ---- */
+
+static struct wire_renewal describe_roster(void *ctx)
+{
+	const struct tls_context *tls = shell_of(ctx)->tls;
+	const struct roster *r = tls_managed_roster(tls);
+
+	return (struct wire_renewal){.generation = r->generation,
+	                             .version = r->version,
+	                             .needs_cert = tls_managed_needs_cert(tls)};
+}
+
+static bool take_roster(void *ctx, const struct wire_roster *m, struct rfs_err *err)
+{
+	struct tls_context *tls = shell_of(ctx)->tls;
+	struct roster r;
+	bool is_new;
+
+	if (roster_decode(&r, m->roster, m->roster_len, err) != 0)
+		return false;
+	is_new = tls_managed_take_roster(tls, &r);
+	roster_free(&r);
+	tls_managed_take_cert(tls, m->cert);
+	return is_new;
+}
+
+/* ---- creating ---- */
+
+static struct shell *shell_new(uv_loop_t *loop, const struct client_opts *opts)
+{
+	struct shell *sh = mem_alloc(sizeof(*sh));
+
+	*sh = (struct shell){.loop = loop,
+	                     .tls = opts->tls,
+	                     .owner = opts->owner,
+	                     .limits = NET_LIMITS_DEFAULT,
+	                     .timer_at_ms = UINT64_MAX,
+	                     .n_handles = 2};
+	RFS_MAGIC_SET(sh, SHELL_MAGIC);
+	rfs_check(sh->limits.queue_bytes_max >= CLIENT_QUEUED_BYTES_MAX + RAFT_ENTRY_BYTES_MAX);
+	rfs_check(uv_idle_init(loop, &sh->work) == 0);
+	rfs_check(uv_timer_init(loop, &sh->timer) == 0);
+	sh->work.data = sh->timer.data = sh;
+	return sh;
+}
+
+struct client *client_new(uv_loop_t *loop, const struct client_opts *opts)
+{
+	struct shell *sh = shell_new(loop, opts);
+	bool renews = tls_managed_writes_files(opts->tls) && !opts->shares_tls_with_node;
+	const struct client_shell functions = {.ctx = sh,
+	                                       .now_ms = read_loop_ms,
+	                                       .exact_us = read_exact_us,
+	                                       .date_ms = read_date_ms,
+	                                       .random = draw_random,
+	                                       .wake = wake_at,
+	                                       .dial = dial_node,
+	                                       .send = send_message,
+	                                       .unsent_bytes = count_unsent_bytes,
+	                                       .lookup_ms = measure_lookup_ms,
+	                                       .close = close_conn,
+	                                       .describe_roster = renews ? describe_roster : NULL,
+	                                       .take_roster = renews ? take_roster : NULL,
+	                                       .stopped = close_handles};
+	struct client_opts allowed = *opts;
+
+	/* A client that may only read cannot open a session, which a lease needs. */
+	if (opts->tls != NULL && tls_context_name(opts->tls)->role == CERT_READER)
+		allowed.cache_bytes = 0;
+	uv_update_time(loop);
+	sh->client = client_open(&functions, &allowed);
+	return sh->client;
+}

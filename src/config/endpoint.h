@@ -1,0 +1,41 @@
+/* A node's id and addresses, and addresses of the form "host:port". */
+#ifndef RFS_CONFIG_ENDPOINT_H
+#define RFS_CONFIG_ENDPOINT_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include "../entry/entry.h"
+
+#define CONFIG_NODES_MAX 15
+#define CONFIG_NAME_MAX  63
+#define CONFIG_HOST_MAX  255
+
+struct config_node {
+	raft_id id;                     /* 1 … 2^31-1 */
+	char host[CONFIG_HOST_MAX + 1]; /* host name, IPv4 or IPv6 address */
+	uint16_t port;
+	/* Where the node serves its metrics and its web page; port 0: nowhere. The host is
+	 * "127.0.0.1" if the cluster file names none. */
+	char metrics_host[CONFIG_HOST_MAX + 1];
+	uint16_t metrics_port;
+	/* The same for etcd's API. */
+	char api_host[CONFIG_HOST_MAX + 1];
+	uint16_t api_port;
+};
+
+/* Whether `host` has the form of an address to connect to: a host name, an IPv4 or an IPv6 address,
+ * also a loopback address, but not 0.0.0.0 or ::. */
+bool config_host_ok(const char *host);
+
+/* Whether `host` means all addresses of this machine: 0.0.0.0 or ::. */
+bool config_host_is_any(const char *host);
+
+/* Parse "host:port" or "[IPv6 address]:port". Error: -EINVAL. */
+int config_parse_endpoint(const char *text, char host[CONFIG_HOST_MAX + 1], uint16_t *port);
+/* Parse an address to listen on. The host may also be 0.0.0.0 or ::. */
+int config_parse_listen(const char *text, char host[CONFIG_HOST_MAX + 1], uint16_t *port);
+/* Write "host:port", with brackets around an IPv6 address. */
+void config_format_endpoint(const char *host, uint16_t port, char *out, size_t out_size);
+
+#endif
