@@ -138,9 +138,13 @@ START_TEST(test_results_and_events_do_not_depend_on_the_cached_paths)
 	struct rng rng = {(uint64_t)_i + 1};
 	struct kit k = {.time_ns = 1000};
 
-	kit_open_opts(&k, &(struct store_opts){true, .on_change = hash_change, .ctx = &twin_hash});
+	kit_open_opts(&k, &(struct store_opts){.open_engine = engine_mem_open,
+	                                       .on_change = hash_change,
+	                                       .ctx = &twin_hash});
 	k.twin = k.s;
-	kit_open_opts(&k, &(struct store_opts){true, .on_change = hash_change, .ctx = &hash});
+	kit_open_opts(&k, &(struct store_opts){.open_engine = engine_mem_open,
+	                                       .on_change = hash_change,
+	                                       .ctx = &hash});
 	k.s->tree_at_once = k.twin->tree_at_once = 4;
 	k.s->tree_beside = k.twin->tree_beside = 1;
 	for (unsigned i = 0; i < 1500; i++) {
