@@ -135,7 +135,7 @@ enum available_route available_route(const struct available *a, const struct fs_
 	/* RELEASE only frees a closed file, and no process waits for it. */
 	if (!a->state.stale || op->kind == FS_OP_RELEASE)
 		return a->state.root != 0 ? AVAILABLE_CLUSTER : AVAILABLE_WAIT;
-	if (fs_op_is_write(op->kind) || op->kind == FS_OP_LOCK_TEST)
+	if (fs_op_is_write(op->kind) || fs_op_has(op->kind, FS_NEVER_STALE))
 		return AVAILABLE_REFUSE;
 	if (a->state.root != 0)
 		return AVAILABLE_SOURCE;

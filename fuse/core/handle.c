@@ -73,12 +73,6 @@ bool file_is_gone(struct mount *m, const struct fs_attr *attr)
 	return attr->nlink == 0 && (i == NULL || i->files == NULL);
 }
 
-bool file_op_changes_contents(const struct fs_op *op)
-{
-	return op->kind == FS_OP_WRITE || op->kind == FS_OP_FALLOCATE || op->kind == FS_OP_COPY ||
-	       (op->kind == FS_OP_SETATTR && (op->attr.valid & FS_SET_SIZE) != 0);
-}
-
 uint32_t file_kill_suid(uid_t uid)
 {
 	return uid != 0 ? FS_F_KILL_SUID : 0;

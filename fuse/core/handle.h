@@ -53,9 +53,6 @@ void file_fill_reply(const struct mount *m, struct file *f, struct fuse_file_inf
 /* Whether the file has lost its last name, and is not open on this mount. */
 bool file_is_gone(struct mount *m, const struct fs_attr *attr);
 
-/* Whether `op` changes the bytes or the size of its inode. */
-bool file_op_changes_contents(const struct fs_op *op);
-
 /* FS_F_KILL_SUID if a write by `uid` must clear the set-id bits: only root's writes keep them. */
 uint32_t file_kill_suid(uid_t uid);
 

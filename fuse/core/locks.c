@@ -246,7 +246,7 @@ static bool is_token_in_use(const struct inode *i, uint64_t owner, bool bytes)
 bool locks_must_wait(const struct request *r)
 {
 	const struct fs_op *op = &r->args.op;
-	bool asks = op->kind == FS_OP_LOCK || op->kind == FS_OP_LOCK_TEST;
+	bool asks = fs_op_has(op->kind, FS_TESTS_LOCKS);
 	/* A flock(2) request can convert a lock that is already held. The old token is then
 	 * invalid. An fcntl(2) request only adds a range to the locks of a process. */
 	bool ends_token =

@@ -99,8 +99,7 @@ struct request {
 
 /* ---- the mount ---- */
 
-#define MOUNT_MAGIC        0x6d6e7421u
-#define MOUNT_OP_KINDS_MAX 128u /* above every enum fs_op_kind */
+#define MOUNT_MAGIC 0x6d6e7421u
 
 /* What the mount has agreed on with the kernel's FUSE; see fuse_protocol.h. */
 struct fuse_protocol {
@@ -243,7 +242,7 @@ struct mount {
 	uint64_t reading_bytes;                       /* that open files keep; see reading.h */
 	struct mount_pages pages;
 
-	uint64_t n_sent[MOUNT_OP_KINDS_MAX]; /* number of sent requests, by enum fs_op_kind */
+	uint64_t n_sent[FS_OP_KINDS_END]; /* number of sent requests, by enum fs_op_kind */
 
 	struct buf last_error; /* for .raft/last_error; empty: none */
 	uint64_t last_error_ns, last_error_logged_ms;

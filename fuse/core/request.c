@@ -58,12 +58,6 @@ static int errno_of(const struct request *r, int code)
 	               : reply_errno_ino(code, is_change);
 }
 
-static bool returns_attr(enum fs_op_kind kind)
-{
-	return kind == FS_OP_LOOKUP || kind == FS_OP_GETATTR || kind == FS_OP_SETATTR ||
-	       kind == FS_OP_MKNOD || kind == FS_OP_LINK;
-}
-
 static bool waits_for_lock(const struct request *r)
 {
 	return r->args.op.kind == FS_OP_LOCK && (r->args.op.flags & FS_F_LOCK_WAIT) != 0;
@@ -227,7 +221,7 @@ static void request_end(struct request *r, const struct fs_result *res)
 		kernel_inodes_answer_removed(&m->kernel_inodes, &r->args.op,
 		                             (int64_t)clock_real_ns(), &shown);
 	code = shown.err;
-	if (code == 0 && returns_attr(r->args.op.kind) && !shown.has_attr)
+	if (code == 0 && fs_op_has(r->args.op.kind, FS_RETURNS_ATTR) && !shown.has_attr)
 		code = shown.err = RFS_EPROTO;
 
 	RFS_MAGIC_CHECK(r, REQUEST_MAGIC);
@@ -237,7 +231,7 @@ static void request_end(struct request *r, const struct fs_result *res)
 	timeouts_note_end(r, code);
 	if (i != NULL)
 		truncation_note_end(r, &shown);
-	if (f != NULL && file_op_changes_contents(&r->args.op))
+	if (f != NULL && fs_op_changes_contents(&r->args.op))
 		reading_end(m, &f->reading);
 	if (shown.has_attr)
 		view_attr(&m->view, &shown.attr);
@@ -547,7 +541,7 @@ static void send_request(struct request *r, const struct fs_op *op)
 		request_end(r, &cached);
 		return;
 	}
-	r->mount->n_sent[op->kind % MOUNT_OP_KINDS_MAX]++;
+	r->mount->n_sent[op->kind % FS_OP_KINDS_END]++;
 	r->sent = client_submit(r->mount->client, &with_token, r->deadline_ms - now, on_result, r);
 	client_allow_caching(r->sent);
 	if (r->args.kind == REQUEST_ROOT)
@@ -614,8 +608,7 @@ static void send_or_wait(struct request *r, struct fs_op *op)
 
 static struct request *request_new(struct mount *m, fuse_req_t req, const struct request_args *a)
 {
-	bool creates = a->op.kind == FS_OP_MKNOD;
-	struct fs_str name = creates ? a->op.create.name : a->op.entry.name;
+	struct fs_place places[FS_OP_PLACES_MAX] = {0};
 	struct request *r = mem_zalloc(sizeof(*r));
 
 	RFS_MAGIC_SET(r, REQUEST_MAGIC);
@@ -624,21 +617,17 @@ static struct request *request_new(struct mount *m, fuse_req_t req, const struct
 	r->own = req == NULL;
 	r->caller = req != NULL ? fuse_req_ctx(req)->pid : 0;
 	r->args = *a;
-	r->parent = creates ? a->op.create.parent : a->op.entry.parent;
+	(void)fs_op_places(&a->op, places);
+	r->parent = places[0].dir;
 	r->is_change = fs_op_is_write(a->op.kind);
 	r->deadline_ms =
 	        clock_mono_ms() + (has_no_deadline(r) ? NO_DEADLINE_MS : m->options->timeout_ms);
-	if (name.len > 0 && name.len <= FS_NAME_BYTES_MAX)
-		memcpy(r->name, name.p, name.len);
+	if (places[0].name.len > 0 && places[0].name.len <= FS_NAME_BYTES_MAX)
+		memcpy(r->name, places[0].name.p, places[0].name.len);
 	if (!has_no_deadline(r))
 		timeouts_shorten_deadline(r);
 	DL_APPEND(m->requests, r);
 	return r;
-}
-
-static bool is_lock_op(enum fs_op_kind kind)
-{
-	return kind == FS_OP_LOCK || kind == FS_OP_UNLOCK;
 }
 
 /* Returns the list in `r->inode` to which `r` must be added; NULL: none. */
@@ -646,7 +635,7 @@ static struct request **find_list(const struct request *r)
 {
 	if (r->inode == NULL)
 		return NULL;
-	if (is_lock_op(r->args.op.kind))
+	if (fs_op_has(r->args.op.kind, FS_SETS_LOCK))
 		return &r->inode->lock_requests;
 	return r->args.ino != 0 && (r->is_change || r->args.kind == REQUEST_FSYNC)
 	               ? &r->inode->changes
@@ -659,7 +648,7 @@ void request_start(struct mount *m, fuse_req_t req, const struct request_args *a
 	struct request *r;
 
 	if (req != NULL && (m->closing || fuse_req_interrupted(req))) {
-		if (a->file != NULL && file_op_changes_contents(&op))
+		if (a->file != NULL && fs_op_changes_contents(&op))
 			truncation_fail(a->file);
 		/* For an interrupted request, fuse_req_interrupt_func() would call on_interrupt()
 		 * while libfuse holds a mutex. So reply without calling it. */
@@ -670,7 +659,7 @@ void request_start(struct mount *m, fuse_req_t req, const struct request_args *a
 	r = request_new(m, req, a);
 	if (a->file != NULL)
 		r->inode = a->file->inode;
-	else if (a->ino != 0 || is_lock_op(op.kind))
+	else if (a->ino != 0 || fs_op_has(op.kind, FS_SETS_LOCK))
 		r->inode = inode_find(&m->inodes, a->ino != 0 ? a->ino : op.ino);
 	if (r->inode != NULL)
 		r->inode->n_users++; /* until the request has ended */

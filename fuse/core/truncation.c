@@ -35,7 +35,7 @@ static bool can_carry(const struct request *r, const struct fs_op *op)
 {
 	if (op->kind == FS_OP_WRITE)
 		return r->args.kind != REQUEST_WRITE_BACK;
-	return file_op_changes_contents(op) && has_new_operations(r->mount) &&
+	return fs_op_changes_contents(op) && has_new_operations(r->mount) &&
 	       (op->kind != FS_OP_COPY || op->range.from_ino != op->ino);
 }
 
@@ -53,13 +53,12 @@ static struct file *find_opened_by(const struct inode *i, pid_t tid)
 /* Returns the open file whose pending truncation must be applied before `op`; NULL: none. */
 static struct file *find_pending_before(const struct request *r, const struct fs_op *op)
 {
-	bool changes = file_op_changes_contents(op);
+	bool changes = fs_op_changes_contents(op);
 	struct file *f;
 
 	if (is_pending(r->args.file))
 		return r->args.file;
-	if (!changes && op->kind != FS_OP_READ && op->kind != FS_OP_SEEK &&
-	    op->kind != FS_OP_UNLOCK)
+	if (!changes && !fs_op_has(op->kind, FS_READS_CONTENTS) && op->kind != FS_OP_UNLOCK)
 		return NULL;
 	DL_FOREACH (r->inode->files, f) {
 		if (is_pending(f) &&
@@ -73,7 +72,7 @@ static struct file *find_pending_before(const struct request *r, const struct fs
 bool truncation_must_wait(struct request *r, struct fs_op *op, struct file **send_first)
 {
 	struct file *f = r->args.file, *other;
-	bool changes = file_op_changes_contents(op);
+	bool changes = fs_op_changes_contents(op);
 	struct inode *i = r->inode;
 
 	*send_first = NULL;
@@ -161,7 +160,7 @@ void truncation_note_end(const struct request *r, const struct fs_result *res)
 	else if (res->err == 0 && (r->args.op.attr.valid & (FS_SET_MTIME | FS_SET_MTIME_NOW)) != 0)
 		note_mtime_set(r->inode, res->attr.mtime_ns);
 	else if (has_failed && f != NULL &&
-	         (r->needs_truncation || file_op_changes_contents(&r->args.op)))
+	         (r->needs_truncation || fs_op_changes_contents(&r->args.op)))
 		truncation_fail(f);
 }
 

@@ -95,7 +95,7 @@ static void put_client(const struct mount *m, struct buf *b)
 static void put_sent_requests(const struct mount *m, struct buf *b)
 {
 	buf_printf(b, "asked:");
-	for (size_t i = 0; i < MOUNT_OP_KINDS_MAX; i++) {
+	for (size_t i = 0; i < FS_OP_KINDS_END; i++) {
 		if (m->n_sent[i] > 0)
 			buf_printf(b, " %s=%llu", fs_op_name((enum fs_op_kind)i),
 			           (unsigned long long)m->n_sent[i]);

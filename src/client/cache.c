@@ -5,8 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <utlist.h>
+#include "../base/check.h"
 #include "../base/hash.h"
 #include "../base/mem.h"
+#include "../model/op_table.h"
 
 #define OVERHEAD_BYTES 24u   /* bytes that malloc and the hash table add per allocation */
 #define ANSWERS_MAX    1024u /* most cached answers per object, such as pages of a listing */
@@ -183,17 +185,23 @@ void cache_drop(struct cache *c, uint64_t object)
 
 static struct question question_of(const struct fs_op *op)
 {
-	if (op->kind == FS_OP_LOOKUP)
-		return (struct question){op->kind, op->entry.parent, 0, op->entry.name};
+	struct question q = {.kind = op->kind};
+	unsigned numbers = 0, names = 0;
+
 	if (op->kind == FS_OP_MKNOD) /* its result also answers a lookup of the new name */
 		return (struct question){FS_OP_LOOKUP, op->create.parent, 0, op->create.name};
-	if (op->kind == FS_OP_READ)
-		return (struct question){op->kind, op->range.offset, op->range.size, {0}};
-	if (op->kind == FS_OP_READDIR)
-		return (struct question){op->kind, op->list.after, op->list.bytes_max, {0}};
-	if (op->kind == FS_OP_GETXATTR)
-		return (struct question){.kind = op->kind, .name = op->xattr.name};
-	return (struct question){.kind = op->kind};
+	if (!fs_op_has(op->kind, FS_CACHEABLE))
+		return q;
+	for (const struct fs_arg *a = fs_op_row(op->kind)->args; a->role != FS_ARG_END; a++) {
+		if (a->size == 0) {
+			q.name = fs_arg_string(a, op);
+			names++;
+		} else if (a->role != FS_ARG_INODE) { /* the answer is stored with its inode */
+			*(numbers++ == 0 ? &q.first : &q.second) = fs_arg_number(a, op);
+		}
+	}
+	rfs_check(numbers <= 2 && names <= 1);
+	return q;
 }
 
 static bool is_same_name(struct fs_str a, struct fs_str b)

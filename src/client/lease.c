@@ -318,15 +318,16 @@ static void give_back_name(struct client_lease *l, uint64_t dir, struct fs_str n
 /* Drop what a change will probably touch. This only saves time: the leader revokes the rest. */
 static void give_back_touched(struct client_lease *l, const struct fs_op *op)
 {
+	struct fs_place places[FS_OP_PLACES_MAX];
+
 	if (object_op_is_flock(op) && !object_op_is_claim(op))
 		give_back(l, object_of_lock(op->ino));
-	if (op->kind == FS_OP_LOCK || op->kind == FS_OP_UNLOCK)
+	if (fs_op_has(op->kind, FS_SETS_LOCK))
 		return;
 	if (op->ino != 0)
 		give_back(l, object_of_inode(op->ino));
-	give_back_name(l, op->create.parent, op->create.name);
-	give_back_name(l, op->entry.parent, op->entry.name);
-	give_back_name(l, op->entry.new_parent, op->entry.new_name);
+	for (size_t i = 0, n = fs_op_places(op, places); i < n; i++)
+		give_back_name(l, places[i].dir, places[i].name);
 }
 
 void lease_prepare(struct client_lease *l, struct wire_request *q, uint64_t now_ms)

@@ -3,10 +3,8 @@
 
 bool nearest_answers(const struct nearest *n, const struct client_req *r)
 {
-	bool of_locks = r->op->kind == FS_OP_LOCK_TEST || r->op->kind == FS_OP_LOCK_LIST;
-
-	return n->core->opts.read_local && !fs_op_is_write(r->op->kind) && !of_locks &&
-	       r->op->kind != FS_OP_IN_USE;
+	return n->core->opts.read_local && !fs_op_is_write(r->op->kind) &&
+	       !fs_op_has(r->op->kind, FS_NEVER_STALE);
 }
 
 struct link *nearest_choose(struct nearest *n)

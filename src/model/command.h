@@ -9,7 +9,7 @@
 #include <stdint.h>
 #include "../base/buf.h"
 #include "../base/err.h"
-#include "op.h"
+#include "op_codec.h"
 
 /* A command, as a log entry contains it. */
 struct store_cmd {

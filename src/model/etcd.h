@@ -9,7 +9,8 @@
 #ifndef RFS_MODEL_ETCD_H
 #define RFS_MODEL_ETCD_H
 
-#include "op.h"
+#include "../base/buf.h"
+#include "name.h"
 
 #define ETCD_REQUEST_BYTES_MAX (3u << 19) /* largest size of an encoded request */
 #define ETCD_STEPS_MAX         4096u

@@ -1,7 +1,7 @@
 /* The operations of the file system. The mount and raftctl create a `struct fs_op` and send it to a
  * node; the leader creates a few itself. If an operation changes something, it is stored in the
  * Raft log. The state machine executes it and returns a `struct fs_result`. All these parts use the
- * same structs and one codec (src/wire/codec.h). op_table.c has a row for each operation, with its
+ * same structs and one codec (op_codec.h). op_table.c has a row for each operation, with its
  * properties and arguments. */
 #ifndef RFS_MODEL_OP_H
 #define RFS_MODEL_OP_H
@@ -9,8 +9,6 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
-#include "../base/buf.h"
-#include "../base/err.h"
 #include "name.h"
 #include "result.h"
 
@@ -405,90 +403,5 @@ enum store_change_kind {
 	STORE_CHANGE_REMOVE = 3,
 	STORE_CHANGE_RENAME = 4, /* a renamed file: one change with both names */
 };
-
-/* Properties that several kinds of operations share. Code that treats a class of operations alike
- * asks for a trait, and does not list the kinds. */
-enum fs_op_trait {
-	FS_CHANGES = 1u << 0, /* goes through the log; all other operations are reads */
-	FS_GROWS = 1u << 1,   /* may need more disk space: see fs_op_grows() */
-	/* Accepted even if the disks are full: it is small, and other clients may wait for it. */
-	FS_URGENT = 1u << 2,
-	/* Only the leader answers this read, because it needs the leader's memory. */
-	FS_NEEDS_LEADER = 1u << 3,
-	/* A client never lets a stale state answer this read, whatever its read mode is. */
-	FS_NEVER_STALE = 1u << 4,
-	/* A mount may cache the result: see object_read_is_cacheable(). */
-	FS_CACHEABLE = 1u << 5,
-	FS_READS_CONTENTS = 1u << 6, /* of the file `ino` */
-	/* May change the contents of the file `ino`: see fs_op_changes_contents(). */
-	FS_WRITES_CONTENTS = 1u << 7,
-	FS_SETS_LOCK = 1u << 8,        /* takes or releases a lock of lock_owner */
-	FS_TESTS_LOCKS = 1u << 9,      /* searches for a lock that conflicts with the given one */
-	FS_RETURNS_ATTR = 1u << 10,    /* the attributes of an inode are the whole result */
-	FS_RETURNS_SESSION = 1u << 11, /* returns the session that it has opened or ended */
-	/* The state machine returns a session, and the leader replaces it with the time left. */
-	FS_RETURNS_TIME_LEFT = 1u << 12,
-};
-bool fs_op_has(enum fs_op_kind kind, enum fs_op_trait trait); /* false for an unknown operation */
-
-bool fs_op_is_write(enum fs_op_kind kind);           /* whether it has the trait FS_CHANGES */
-bool fs_op_changes_contents(const struct fs_op *op); /* of the file op->ino, or its size */
-/* Whether an operation may increase the used disk space. If so, it is rejected earlier than others
- * when the nodes' disks become full. */
-bool fs_op_grows(const struct fs_op *op);
-const char *fs_op_name(enum fs_op_kind kind); /* "?" for an unknown operation */
-
-/* Which clients may send an operation. */
-enum fs_op_by {
-	FS_BY_SERVER,   /* only the leader may create the operation, and no client */
-	FS_BY_STRANGER, /* a client that has no session yet */
-	/* A client with a session. A sequence number in the request shows whether it is a retry. */
-	FS_BY_SESSION,
-	FS_BY_ANYONE, /* every client may send the operation, with or without a session */
-};
-enum fs_op_by fs_op_by(enum fs_op_kind kind);
-
-/* The right that a client needs for an operation, if clients have certificates. */
-enum fs_right {
-	FS_RIGHT_READ,
-	FS_RIGHT_CHANGE,
-	FS_RIGHT_ADMIN, /* administer and back up the cluster, set quotas, break locks */
-};
-enum fs_right fs_op_right(enum fs_op_kind kind);
-
-/* The protocol version that the operation's kind, flags and fields need. UINT32_MAX: this program
- * does not know the kind or a flag. */
-uint32_t fs_op_version(const struct fs_op *op);
-
-/* The path that an operation names, or the first of them; empty: none. */
-struct fs_str fs_op_path(const struct fs_op *op);
-
-/* A name in a directory. */
-struct fs_place {
-	uint64_t dir;
-	struct fs_str name;
-};
-#define FS_OP_PLACES_MAX 2u
-/* Get the names in directories that are arguments of an operation. Returns their number. */
-size_t fs_op_places(const struct fs_op *op, struct fs_place places[FS_OP_PLACES_MAX]);
-
-struct fields;
-struct fields fs_op_fields(enum fs_op_kind kind);
-
-/* Append `op` to `b`, encoded as the field FS_OP_FIELD of a request or of a log entry. */
-#define FS_OP_FIELD 7
-void fs_op_put(struct buf *b, const struct fs_op *op);
-/* Decode the content of that field; `p` NULL: the field is missing. The names and data of `op` then
- * point into `p`. Errors: RFS_ECORRUPT. */
-int fs_op_get(const uint8_t *p, size_t n, struct fs_op *op, struct rfs_err *err);
-
-size_t fs_op_size(const struct fs_op *op); /* length of all names and data */
-
-/* Copy `op` with its names and data into one allocation, which the caller frees with free(). */
-struct fs_op *fs_op_dup(const struct fs_op *op);
-
-/* Check the lengths of names and data in an operation: 0, -ENAMETOOLONG or -EFBIG. If they are
- * valid, the operation fits into a log entry. */
-int fs_op_check_lengths(const struct fs_op *op);
 
 #endif

@@ -1,11 +1,79 @@
-/* What a row of the table of operations (op_table.c) says. Most callers need only the functions of
- * op.h. This header is for code that walks through the arguments of any operation. */
+/* What each kind of operation is: its traits, who may send it, and its arguments. The answers come
+ * from the table in op_table.c. */
 #ifndef RFS_MODEL_OP_TABLE_H
 #define RFS_MODEL_OP_TABLE_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 #include "op.h"
+
+/* ---- properties ---- */
+
+/* Properties that several kinds of operations share. Code that treats a class of operations alike
+ * asks for a trait, and does not list the kinds. */
+enum fs_op_trait {
+	FS_CHANGES = 1u << 0, /* goes through the log; all other operations are reads */
+	FS_GROWS = 1u << 1,   /* may need more disk space: see fs_op_grows() */
+	/* Accepted even if the disks are full: it is small, and other clients may wait for it. */
+	FS_URGENT = 1u << 2,
+	/* Only the leader answers this read, because it needs the leader's memory. */
+	FS_NEEDS_LEADER = 1u << 3,
+	/* A client never lets a stale state answer this read, whatever its read mode is. */
+	FS_NEVER_STALE = 1u << 4,
+	/* A mount may cache the result: see object_read_is_cacheable(). */
+	FS_CACHEABLE = 1u << 5,
+	FS_READS_CONTENTS = 1u << 6, /* of the file `ino` */
+	/* May change the contents of the file `ino`: see fs_op_changes_contents(). */
+	FS_WRITES_CONTENTS = 1u << 7,
+	FS_SETS_LOCK = 1u << 8,        /* takes or releases a lock of lock_owner */
+	FS_TESTS_LOCKS = 1u << 9,      /* searches for a lock that conflicts with the given one */
+	FS_RETURNS_ATTR = 1u << 10,    /* the attributes of an inode are the whole result */
+	FS_RETURNS_SESSION = 1u << 11, /* returns the session that it has opened or ended */
+	/* The state machine returns a session, and the leader replaces it with the time left. */
+	FS_RETURNS_TIME_LEFT = 1u << 12,
+};
+bool fs_op_has(enum fs_op_kind kind, enum fs_op_trait trait); /* false for an unknown operation */
+
+bool fs_op_is_write(enum fs_op_kind kind); /* whether it has the trait FS_CHANGES */
+/* Whether `op` changes the bytes or the size of the file op->ino. */
+bool fs_op_changes_contents(const struct fs_op *op);
+/* Whether an operation may increase the used disk space. If so, it is rejected earlier than others
+ * when the nodes' disks become full. */
+bool fs_op_grows(const struct fs_op *op);
+const char *fs_op_name(enum fs_op_kind kind); /* "?" for an unknown operation */
+
+/* Which clients may send an operation. */
+enum fs_op_by {
+	FS_BY_SERVER,   /* only the leader may create the operation, and no client */
+	FS_BY_STRANGER, /* a client that has no session yet */
+	/* A client with a session. A sequence number in the request shows whether it is a retry. */
+	FS_BY_SESSION,
+	FS_BY_ANYONE, /* every client may send the operation, with or without a session */
+};
+enum fs_op_by fs_op_by(enum fs_op_kind kind);
+
+/* The right that a client needs for an operation, if clients have certificates. */
+enum fs_right {
+	FS_RIGHT_READ,
+	FS_RIGHT_CHANGE,
+	FS_RIGHT_ADMIN, /* administer and back up the cluster, set quotas, break locks */
+};
+enum fs_right fs_op_right(enum fs_op_kind kind);
+
+/* ---- arguments ---- */
+
+/* The path that an operation names, or the first of them; empty: none. */
+struct fs_str fs_op_path(const struct fs_op *op);
+
+/* A name in a directory. */
+struct fs_place {
+	uint64_t dir;
+	struct fs_str name;
+};
+#define FS_OP_PLACES_MAX 2u
+/* Get the names in directories that are arguments of an operation. Returns their number. */
+size_t fs_op_places(const struct fs_op *op, struct fs_place places[FS_OP_PLACES_MAX]);
 
 /* What an argument means. */
 enum fs_arg_role {
@@ -35,6 +103,15 @@ struct fs_arg {
 	uint16_t len_at;  /* offset of a byte string's uint32_t length */
 };
 
+/* The first argument with the given role; NULL: none. */
+const struct fs_arg *fs_op_find_arg(enum fs_op_kind kind, enum fs_arg_role role);
+
+/* The value of an argument in `op`. */
+uint64_t fs_arg_number(const struct fs_arg *arg, const struct fs_op *op);
+struct fs_str fs_arg_string(const struct fs_arg *arg, const struct fs_op *op);
+
+/* ---- rows ---- */
+
 struct fs_op_row {
 	const char *name; /* for messages and statistics */
 	uint32_t version; /* the protocol version that added the operation */
@@ -63,11 +140,4 @@ struct fs_op_row {
 const struct fs_op_row *fs_op_row(enum fs_op_kind kind);
 /* Whether this program can execute operations of this kind. FS_OP_NONE is not such a kind. */
 bool fs_op_is_known(enum fs_op_kind kind);
-/* The first argument with the given role; NULL: none. */
-const struct fs_arg *fs_op_find_arg(enum fs_op_kind kind, enum fs_arg_role role);
-
-/* The value of an argument in `op`. */
-uint64_t fs_arg_number(const struct fs_arg *arg, const struct fs_op *op);
-struct fs_str fs_arg_string(const struct fs_arg *arg, const struct fs_op *op);
-
 #endif

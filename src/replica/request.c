@@ -111,9 +111,9 @@ static bool fits_session(const struct wire_request *q)
 
 static int check_request(const struct replica *r, const struct wire_request *q)
 {
-	if ((q->op.kind == FS_OP_RENEW || sessions_must_answer(&q->op)) && !core_leads(r->core))
+	if (fs_op_has(q->op.kind, FS_NEEDS_LEADER) && !core_leads(r->core))
 		return RFS_ENOTLEADER;
-	if (!fits_session(q) || (q->local && sessions_must_answer(&q->op)) ||
+	if (!fits_session(q) || (q->local && fs_op_has(q->op.kind, FS_RETURNS_TIME_LEFT)) ||
 	    (q->op.etcd.bytes_max > ETCD_RESULT_BYTES_MAX && !q->in_process))
 		return -EINVAL;
 	return fs_op_check_lengths(&q->op);

@@ -76,7 +76,7 @@ static uint64_t changed_session(const struct store_cmd *cmd, const struct fs_res
 {
 	enum fs_op_kind kind = cmd->op->kind;
 
-	if (kind == FS_OP_SESSION_OPEN || kind == FS_OP_ETCD_GRANT || kind == FS_OP_ETCD_REVOKE)
+	if (fs_op_has(kind, FS_RETURNS_SESSION))
 		return res->value;
 	return kind == FS_OP_SESSION_CLOSE ? cmd->session : cmd->op->session;
 }
@@ -154,16 +154,11 @@ void sessions_expire_files(struct sessions *ss)
 
 /* ---- leases of etcd's API ---- */
 
-bool sessions_must_answer(const struct fs_op *op)
-{
-	return op->kind == FS_OP_ETCD_LEASE || op->kind == FS_OP_ETCD_KEEP_ALIVE;
-}
-
 void sessions_finish_read(struct sessions *ss, const struct fs_op *op, struct fs_result *res)
 {
 	uint64_t id = res->value;
 
-	if (!sessions_must_answer(op) || res->err != 0)
+	if (!fs_op_has(op->kind, FS_RETURNS_TIME_LEFT) || res->err != 0)
 		return;
 	if (!core_leads(ss->core) || !complete_table(ss)) {
 		*res = (struct fs_result){.err = RFS_ENOTLEADER};

@@ -29,8 +29,6 @@ void sessions_expire(struct sessions *ss);
 /* Propose the removal of files whose time to live has passed. Call this in every turn. */
 void sessions_expire_files(struct sessions *ss);
 
-/* Whether a read needs the time that a lease of etcd's API has left. Only the leader knows it. */
-bool sessions_must_answer(const struct fs_op *op);
 /* If `op` asks how long an etcd lease has left, put that time into `res`. Call this after the read
  * round. */
 void sessions_finish_read(struct sessions *ss, const struct fs_op *op, struct fs_result *res);

@@ -257,17 +257,11 @@ static bool is_new(const struct space *s, const struct wire_request *r)
 	       store_session_is_new(core_store(s->core), r->session, r->seq);
 }
 
-/* Changes to accept even if disks are full: they are small, and other clients may wait for them. */
-static bool always_allowed(enum fs_op_kind kind)
-{
-	return kind == FS_OP_SESSION_CLOSE || kind == FS_OP_UNLOCK || kind == FS_OP_LOCK_CANCEL;
-}
-
 int space_check_change(struct space *s, const struct wire_request *r)
 {
 	enum room least = fs_op_grows(&r->op) ? ROOM_ENOUGH : ROOM_SHORT;
 
-	if (r->session == 0 || always_allowed(r->op.kind) || object_op_is_claim(&r->op) ||
+	if (r->session == 0 || fs_op_has(r->op.kind, FS_URGENT) || object_op_is_claim(&r->op) ||
 	    quorum_has_room(s, least))
 		return 0;
 	/* If no quorum is connected, accept the change. It waits for a quorum. */

@@ -7,7 +7,7 @@
 #include "../../src/base/crc.h"
 #include "../../src/base/err.h"
 #include "../../src/base/log.h"
-#include "../../src/model/op.h"
+#include "../../src/model/op_codec.h"
 
 START_TEST(test_operations_that_need_space_are_distinguished_from_those_that_free_it)
 {

@@ -149,15 +149,13 @@ static uint64_t end_after(const struct fs_op *op, const struct store_inode *n)
 {
 	uint64_t from = op->range.offset, len = op->range.size;
 
-	if ((op->flags & (FS_F_DEFERRED | FS_F_MAPPED)) != 0)
+	if (!fs_op_changes_contents(op) || (op->flags & (FS_F_DEFERRED | FS_F_MAPPED)) != 0)
 		return 0;
 	if (op->kind == FS_OP_SETATTR)
-		return (op->attr.valid & FS_SET_SIZE) != 0 ? op->attr.size : 0;
+		return op->attr.size;
 	if (op->kind == FS_OP_WRITE) {
 		from = (op->flags & FS_F_APPEND) != 0 ? n->attr.size : op->write.offset;
 		len = (op->flags & FS_F_TRUNC) == 0 ? op->write.data_len : 0;
-	} else if (op->kind != FS_OP_COPY && op->kind != FS_OP_FALLOCATE) {
-		return 0;
 	}
 	return len > 0 && from <= FS_FILE_BYTES_MAX && len <= FS_FILE_BYTES_MAX - from ? from + len
 	                                                                               : 0;

@@ -80,8 +80,7 @@ static int load_tables(struct store *s)
 	        {RECORD_REPLY, store_reply_load},           {RECORD_QUOTA, store_quota_load},
 	        {RECORD_LINGER, store_linger_load},         {RECORD_LOCK, store_lock_load},
 	        {RECORD_MEMBERSHIP, store_membership_load}, {RECORD_ROSTER, store_roster_load},
-	        {RECORD_DEPARTING, store_departing_load},
-	        {RECORD_STEADY, store_steady_load},
+	        {RECORD_DEPARTING, store_departing_load},   {RECORD_STEADY, store_steady_load},
 	};
 
 	for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++) {
@@ -247,61 +246,66 @@ static int execute_renew(struct store *s, const struct fs_op *op, struct fs_resu
 	return 0;
 }
 
-static store_op_fn *const operations[] = {
-        [FS_OP_SESSION_OPEN] = store_op_session_open,
-        [FS_OP_SESSION_CLOSE] = store_op_session_close,
-        [FS_OP_SESSION_EXPIRE] = store_op_session_expire,
-        [FS_OP_MKNOD] = store_op_mknod,
-        [FS_OP_LINK] = store_op_link,
-        [FS_OP_UNLINK] = store_op_unlink,
-        [FS_OP_RMDIR] = store_op_rmdir,
-        [FS_OP_RENAME] = store_op_rename,
-        [FS_OP_SETATTR] = store_op_setattr,
-        [FS_OP_WRITE] = store_op_write,
-        [FS_OP_RELEASE] = store_op_release,
-        [FS_OP_PUT] = store_op_put,
-        [FS_OP_DELETE] = store_op_delete,
-        [FS_OP_TXN] = store_op_txn,
-        [FS_OP_LOCK] = store_op_lock,
-        [FS_OP_UNLOCK] = store_op_unlock,
-        [FS_OP_LOCK_CANCEL] = store_op_lock_cancel,
-        [FS_OP_LOCK_BREAK] = store_op_lock_break,
-        [FS_OP_LOCK_RESERVE] = store_op_lock_reserve,
-        [FS_OP_SETXATTR] = store_op_setxattr,
-        [FS_OP_REMOVEXATTR] = store_op_removexattr,
-        [FS_OP_FALLOCATE] = store_op_fallocate,
-        [FS_OP_COPY] = store_op_copy,
-        [FS_OP_TRIM] = execute_trim,
-        [FS_OP_QUOTA_SET] = store_op_quota_set,
-        [FS_OP_ROSTER_SET] = store_op_roster_set,
-        [FS_OP_REMOVE_OWNED] = store_op_remove_owned,
-        [FS_OP_REMOVE_EXPIRED] = store_op_remove_expired,
-        [FS_OP_ETCD_CHANGE] = store_op_etcd_change,
-        [FS_OP_ETCD_GRANT] = store_op_etcd_grant,
-        [FS_OP_ETCD_REVOKE] = store_op_etcd_revoke,
-        [FS_OP_FREE] = store_op_free,
-        [FS_OP_LOOKUP] = store_op_lookup,
-        [FS_OP_GETATTR] = store_op_getattr,
-        [FS_OP_READ] = store_op_read,
-        [FS_OP_READLINK] = store_op_readlink,
-        [FS_OP_READDIR] = store_op_readdir,
-        [FS_OP_STATFS] = store_op_statfs,
-        [FS_OP_GET] = store_op_get,
-        [FS_OP_RESOLVE] = store_op_resolve,
-        [FS_OP_LOCK_TEST] = store_op_lock_test,
-        [FS_OP_LOCK_AWAIT] = store_op_lock_await,
-        [FS_OP_LOCK_LIST] = store_op_lock_list,
-        [FS_OP_GETXATTR] = store_op_getxattr,
-        [FS_OP_LISTXATTR] = store_op_listxattr,
-        [FS_OP_SEEK] = store_op_seek,
-        [FS_OP_QUOTA_LIST] = store_op_quota_list,
-        [FS_OP_RENEW] = execute_renew,
-        [FS_OP_ETCD_READ] = store_op_etcd_read,
-        [FS_OP_ETCD_LEASE] = store_op_etcd_lease,
-        [FS_OP_ETCD_KEEP_ALIVE] = store_op_etcd_lease,
-        [FS_OP_ETCD_LEASES] = store_op_etcd_leases,
-        [FS_OP_IN_USE] = execute_renew,
-};
+static int execute(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	switch (op->kind) {
+	case FS_OP_SESSION_OPEN: return store_op_session_open(s, op, res);
+	case FS_OP_SESSION_CLOSE: return store_op_session_close(s, op, res);
+	case FS_OP_SESSION_EXPIRE: return store_op_session_expire(s, op, res);
+	case FS_OP_MKNOD: return store_op_mknod(s, op, res);
+	case FS_OP_LINK: return store_op_link(s, op, res);
+	case FS_OP_UNLINK: return store_op_unlink(s, op, res);
+	case FS_OP_RMDIR: return store_op_rmdir(s, op, res);
+	case FS_OP_RENAME: return store_op_rename(s, op, res);
+	case FS_OP_SETATTR: return store_op_setattr(s, op, res);
+	case FS_OP_WRITE: return store_op_write(s, op, res);
+	case FS_OP_RELEASE: return store_op_release(s, op, res);
+	case FS_OP_PUT: return store_op_put(s, op, res);
+	case FS_OP_DELETE: return store_op_delete(s, op, res);
+	case FS_OP_TXN: return store_op_txn(s, op, res);
+	case FS_OP_LOCK: return store_op_lock(s, op, res);
+	case FS_OP_UNLOCK: return store_op_unlock(s, op, res);
+	case FS_OP_LOCK_CANCEL: return store_op_lock_cancel(s, op, res);
+	case FS_OP_LOCK_BREAK: return store_op_lock_break(s, op, res);
+	case FS_OP_LOCK_RESERVE: return store_op_lock_reserve(s, op, res);
+	case FS_OP_SETXATTR: return store_op_setxattr(s, op, res);
+	case FS_OP_REMOVEXATTR: return store_op_removexattr(s, op, res);
+	case FS_OP_FALLOCATE: return store_op_fallocate(s, op, res);
+	case FS_OP_COPY: return store_op_copy(s, op, res);
+	case FS_OP_TRIM: return execute_trim(s, op, res);
+	case FS_OP_QUOTA_SET: return store_op_quota_set(s, op, res);
+	case FS_OP_ROSTER_SET: return store_op_roster_set(s, op, res);
+	case FS_OP_REMOVE_OWNED: return store_op_remove_owned(s, op, res);
+	case FS_OP_REMOVE_EXPIRED: return store_op_remove_expired(s, op, res);
+	case FS_OP_ETCD_CHANGE: return store_op_etcd_change(s, op, res);
+	case FS_OP_ETCD_GRANT: return store_op_etcd_grant(s, op, res);
+	case FS_OP_ETCD_REVOKE: return store_op_etcd_revoke(s, op, res);
+	case FS_OP_FREE: return store_op_free(s, op, res);
+	case FS_OP_LOOKUP: return store_op_lookup(s, op, res);
+	case FS_OP_GETATTR: return store_op_getattr(s, op, res);
+	case FS_OP_READ: return store_op_read(s, op, res);
+	case FS_OP_READLINK: return store_op_readlink(s, op, res);
+	case FS_OP_READDIR: return store_op_readdir(s, op, res);
+	case FS_OP_STATFS: return store_op_statfs(s, op, res);
+	case FS_OP_GET: return store_op_get(s, op, res);
+	case FS_OP_RESOLVE: return store_op_resolve(s, op, res);
+	case FS_OP_LOCK_TEST: return store_op_lock_test(s, op, res);
+	case FS_OP_LOCK_AWAIT: return store_op_lock_await(s, op, res);
+	case FS_OP_LOCK_LIST: return store_op_lock_list(s, op, res);
+	case FS_OP_GETXATTR: return store_op_getxattr(s, op, res);
+	case FS_OP_LISTXATTR: return store_op_listxattr(s, op, res);
+	case FS_OP_SEEK: return store_op_seek(s, op, res);
+	case FS_OP_QUOTA_LIST: return store_op_quota_list(s, op, res);
+	case FS_OP_RENEW: return execute_renew(s, op, res);
+	case FS_OP_ETCD_READ: return store_op_etcd_read(s, op, res);
+	case FS_OP_ETCD_LEASE: return store_op_etcd_lease(s, op, res);
+	case FS_OP_ETCD_KEEP_ALIVE: return store_op_etcd_lease(s, op, res);
+	case FS_OP_ETCD_LEASES: return store_op_etcd_leases(s, op, res);
+	case FS_OP_IN_USE: return execute_renew(s, op, res);
+	case FS_OP_NONE: break;
+	}
+	return -EINVAL;
+}
 
 int store_execute(struct store *s, const struct fs_op *op, bool changes, struct fs_result *res)
 {
@@ -310,7 +314,7 @@ int store_execute(struct store *s, const struct fs_op *op, bool changes, struct 
 		return -EINVAL;
 	if ((op->flags & FS_F_FENCED) != 0 && changes && !store_lock_stands(s, op))
 		return -ESTALE;
-	return operations[op->kind](s, op, res);
+	return execute(s, op, res);
 }
 
 /* Every command also deletes some remains of removed files and directories. A command that contains

@@ -9,9 +9,9 @@
 
 #include "../../base/check.h"
 
-#define RECORDS_MIN 16384u /* fewer records stay in the processor's cache anyway */
-#define READ_AHEAD_MIN     16u /* records */
-#define READ_AHEAD_PER_GET 4u  /* reading this many records in sequence is faster than one get */
+#define RECORDS_MIN        16384u /* fewer records stay in the processor's cache anyway */
+#define READ_AHEAD_MIN     16u    /* records */
+#define READ_AHEAD_PER_GET 4u     /* reading this many records in sequence is faster than one get */
 _Static_assert(STORE_PREFETCH_MAX <= RECORD_GROUP_MAX, "the table finds a whole group at once");
 
 /* The remaining part of one operation's path. */
@@ -22,7 +22,7 @@ struct path_rest {
 
 static struct path_rest path_rest_of(const struct fs_op *op)
 {
-	struct fs_str path = op->kind == FS_OP_PUT ? op->put.path : op->path;
+	struct fs_str path = fs_op_path(op);
 
 	return (struct path_rest){path.len > 0 ? FS_ROOT_INO : op->ino, path};
 }
@@ -102,7 +102,8 @@ void store_read_ahead_inodes(struct store *s, uint64_t lowest, uint64_t highest,
 
 	if (n >= READ_AHEAD_MIN && highest - lowest < n * READ_AHEAD_PER_GET &&
 	    !is_in_memory(s, &last))
-		engine_read_ahead(s->e, record_key_bytes(&from), record_key_bytes(&end), UINT64_MAX);
+		engine_read_ahead(s->e, record_key_bytes(&from), record_key_bytes(&end),
+		                  UINT64_MAX);
 }
 
 void store_read_ahead_names(struct store *s, const struct store_inode *dir)

@@ -1,77 +1,11 @@
-/* Answers questions about an operation from its row in op_table.c, and encodes, copies and checks
- * operations. */
-#include "op.h"
+/* Numbers the fields of struct fs_op, and names the protocol version of each field and flag. */
+#include "op_codec.h"
 
 #include <errno.h>
 #include "../base/check.h"
 #include "../base/fields.h"
 #include "../base/mem.h"
 #include "etcd.h"
-#include "op_table.h"
-
-/* ---- properties ---- */
-
-const char *fs_op_name(enum fs_op_kind kind)
-{
-	return fs_op_row(kind)->name;
-}
-
-enum fs_op_by fs_op_by(enum fs_op_kind kind)
-{
-	return fs_op_row(kind)->by;
-}
-
-enum fs_right fs_op_right(enum fs_op_kind kind)
-{
-	return fs_op_row(kind)->right;
-}
-
-bool fs_op_has(enum fs_op_kind kind, enum fs_op_trait trait)
-{
-	return (fs_op_row(kind)->traits & trait) != 0;
-}
-
-bool fs_op_is_write(enum fs_op_kind kind)
-{
-	return fs_op_has(kind, FS_CHANGES);
-}
-
-bool fs_op_changes_contents(const struct fs_op *op)
-{
-	return fs_op_has(op->kind, FS_WRITES_CONTENTS) &&
-	       (op->kind != FS_OP_SETATTR || (op->attr.valid & FS_SET_SIZE) != 0);
-}
-
-bool fs_op_grows(const struct fs_op *op)
-{
-	const struct fs_op_row *row = fs_op_row(op->kind);
-
-	return (row->traits & FS_GROWS) != 0 && (row->grows_if == NULL || row->grows_if(op));
-}
-
-/* ---- arguments ---- */
-
-struct fs_str fs_op_path(const struct fs_op *op)
-{
-	const struct fs_arg *path = fs_op_find_arg(op->kind, FS_ARG_PATH);
-
-	return path != NULL ? fs_arg_string(path, op) : (struct fs_str){0};
-}
-
-size_t fs_op_places(const struct fs_op *op, struct fs_place places[FS_OP_PLACES_MAX])
-{
-	size_t n = 0;
-
-	for (const struct fs_arg *a = fs_op_row(op->kind)->args; a->role != FS_ARG_END; a++) {
-		if (a->role != FS_ARG_DIR)
-			continue;
-		rfs_check(n < FS_OP_PLACES_MAX && a[1].role == FS_ARG_NAME);
-		places[n++] = (struct fs_place){fs_arg_number(a, op), fs_arg_string(a + 1, op)};
-	}
-	return n;
-}
-
-/* ---- encoding ---- */
 
 /* clang-format off */
 #define STRUCT fs_op
