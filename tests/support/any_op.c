@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include "../../src/model/acl.h"
 #include "../../src/base/err.h"
+#include "../../src/model/op_table.h"
 #include "../../src/model/txn.h"
 #include "../../src/store/records/store_priv.h"
 #include "rng.h"
@@ -55,6 +56,31 @@ uint64_t any_number(struct any_input *in)
 	uint32_t b = any_byte(in);
 
 	return b < 64 ? b : odd[b % (sizeof(odd) / sizeof(odd[0]))];
+}
+
+static bool is_kind_of(uint32_t number, bool changes)
+{
+	return fs_op_is_known(number) && fs_op_is_write(number) == changes;
+}
+
+/* The change or read with the given place among them. After the last one, the count starts again. */
+static enum fs_op_kind nth_kind(uint32_t n, bool changes)
+{
+	for (uint32_t number = 0;; number = (number + 1) % FS_OP_KINDS_END)
+		if (is_kind_of(number, changes) && n-- == 0)
+			return number;
+}
+
+enum fs_op_kind any_kind(struct any_input *in, bool changes)
+{
+	uint32_t b = any_byte(in), number = changes ? b : b + FS_OP_LOOKUP;
+
+	return b < 32 || is_kind_of(number, changes) ? number : nth_kind(b, changes);
+}
+
+static bool has_arg(enum fs_op_kind kind, enum fs_arg_role role)
+{
+	return fs_op_find_arg(kind, role) != NULL;
 }
 
 /* Choose an inode number: mostly one that an earlier operation has returned. */
@@ -238,9 +264,9 @@ static void make_data(struct any_known *st, const struct fs_op *op, uint32_t how
 	struct engine_bytes plain = data_of(how);
 
 	buf_clear(&st->data);
-	if (op->kind == FS_OP_TXN)
+	if (has_arg(op->kind, FS_ARG_TXN_STEPS))
 		put_steps(&st->data, in);
-	else if ((op->kind == FS_OP_FREE || op->kind == FS_OP_IN_USE) && (how & 0x80) == 0)
+	else if (has_arg(op->kind, FS_ARG_INODES) && (how & 0x80) == 0)
 		buf_put_u64(&st->data, take_ino(st, in));
 	else if (op->kind == FS_OP_SETXATTR &&
 	         fs_str_cmp(op->xattr.name, FS_STR(FS_XATTR_OWNER)) == 0)
@@ -257,10 +283,9 @@ static void make_data(struct any_known *st, const struct fs_op *op, uint32_t how
 
 static struct fs_str name_for(enum fs_op_kind kind, struct any_input *in)
 {
-	if (kind == FS_OP_PUT || kind == FS_OP_DELETE || kind == FS_OP_LOCK_BREAK ||
-	    kind == FS_OP_QUOTA_SET || kind == FS_OP_GET || kind == FS_OP_RESOLVE)
+	if (has_arg(kind, FS_ARG_PATH))
 		return path_of(any_byte(in));
-	if (kind == FS_OP_SETXATTR || kind == FS_OP_REMOVEXATTR || kind == FS_OP_GETXATTR)
+	if (has_arg(kind, FS_ARG_XATTR))
 		return take_xattr_name(in);
 	return take_component(in);
 }
@@ -274,54 +299,92 @@ static uint32_t take_mode(struct any_input *in)
 	return types[(b >> 12) % 11] | (b & 07777);
 }
 
+/* One of the bits of `flags`, which is not 0. */
+static uint32_t nth_flag(uint32_t flags, uint32_t n)
+{
+	for (n %= (uint32_t)__builtin_popcount(flags); n > 0; n--)
+		flags &= flags - 1;
+	return flags & -flags;
+}
+
 /* Choose flags for an operation: mostly those that this kind of operation supports, sometimes
  * any. */
 static uint32_t take_flags(enum fs_op_kind kind, struct any_input *in)
 {
-	static const uint32_t useful[32] = {
-	        [FS_OP_MKNOD] = FS_F_EXCL | FS_F_TMPFILE | FS_F_ACL,
-	        [FS_OP_LINK] = FS_F_TMPFILE,
-	        [FS_OP_RENAME] = FS_F_NOREPLACE | FS_F_EXCHANGE,
-	        [FS_OP_SETATTR] = FS_F_KILL_SUID | FS_F_TRUNC | FS_F_DEFERRED,
-	        [FS_OP_WRITE] = FS_F_APPEND | FS_F_TRUNC | FS_F_KILL_SUID,
-	        [FS_OP_SESSION_EXPIRE] = FS_F_OWNED,
-	        [FS_OP_PUT] = FS_F_OWNED,
-	        [FS_OP_DELETE] = FS_F_RECURSIVE,
-	        [FS_OP_LOCK] = FS_F_LOCK_BYTES | FS_F_LOCK_SHARED | FS_F_LOCK_WAIT,
-	        [FS_OP_UNLOCK] = FS_F_LOCK_BYTES,
-	        [FS_OP_LOCK_CANCEL] = FS_F_LOCK_BYTES | FS_F_LOCK_UNDO,
-	        [FS_OP_SETXATTR] = FS_F_KILL_SGID,
-	        [FS_OP_FALLOCATE] = FS_F_KILL_SUID | FS_F_TRUNC,
-	        [FS_OP_COPY] = FS_F_KILL_SUID | FS_F_TRUNC,
-	};
-	uint32_t raw = any_byte(in) | any_byte(in) << 8 | any_byte(in) << 16;
+	const uint32_t supported = fs_op_row(kind)->flags;
+	const uint32_t raw = any_byte(in) | any_byte(in) << 8 | any_byte(in) << 16;
+	/* The input has no bits for the flags from 1 << 22 on, so it chooses one of them. */
+	const uint32_t high = supported & ~0x3fffffu;
 
 	if ((raw & 0xc00000) == 0xc00000)
 		return raw;
 	if ((raw & 0x400000) != 0)
 		return raw & 0x0fffff;
-	if ((raw & 0x380000) == 0x380000 && (kind == FS_OP_WRITE || kind == FS_OP_LOCK))
-		return (raw & useful[kind]) | FS_F_MAPPED;
-	return (uint32_t)kind < 32 ? raw & useful[kind] : 0;
+	if ((raw & 0x380000) == 0x380000 && high != 0)
+		return (raw & supported & ~0x380000u) | nth_flag(high, raw >> 16 & 7);
+	return raw & supported & ~high;
+}
+
+void any_set_number(struct fs_op *op, const struct fs_arg *arg, uint64_t number)
+{
+	void *at = (char *)op + arg->at;
+
+	if (arg->size == sizeof(uint32_t))
+		*(uint32_t *)at = (uint32_t)number;
+	else
+		*(uint64_t *)at = number;
+}
+
+void any_set_string(struct fs_op *op, const struct fs_arg *arg, struct fs_str s)
+{
+	memcpy((char *)op + arg->at, &s.p, sizeof(s.p));
+	memcpy((char *)op + arg->len_at, &s.len, sizeof(s.len));
+}
+
+static bool is_name(const struct fs_arg *arg)
+{
+	return arg->role == FS_ARG_NAME || arg->role == FS_ARG_PATH || arg->role == FS_ARG_XATTR;
 }
 
 void any_set_name(struct fs_op *op, struct fs_str name)
 {
-	op->entry.name = op->create.name = op->xattr.name = name;
-	op->path = op->put.path = op->quota.path = name;
+	const struct fs_arg *a = fs_op_row(op->kind)->args;
+
+	while (a->role != FS_ARG_END && !is_name(a))
+		a++;
+	if (a->role != FS_ARG_END)
+		any_set_string(op, a, name);
 }
 
 void any_set_data(struct fs_op *op, const void *data, uint32_t len)
 {
-	op->write.data = op->put.data = op->txn.steps = op->xattr.value = data;
-	op->write.data_len = op->put.data_len = op->txn.steps_len = op->xattr.value_len = len;
-	op->create.target = (struct fs_str){data, len};
-	op->roster.data = op->etcd.steps = op->linger.inos = data;
-	op->roster.data_len = op->etcd.steps_len = op->linger.inos_len = len;
+	for (const struct fs_arg *a = fs_op_row(op->kind)->args; a->role != FS_ARG_END; a++)
+		if (a->size == 0 && !is_name(a))
+			any_set_string(op, a, (struct fs_str){data, len});
 }
 
-/* Fill the fields for the arguments of all kinds of operations. Fields that `kind` does not use are
- * ignored later. */
+/* Give each argument in the operation's row a value that suits its role. */
+static void fill_by_role(const struct any_known *known, struct fs_op *op, struct any_input in)
+{
+	for (const struct fs_arg *a = fs_op_row(op->kind)->args; a->role != FS_ARG_END; a++) {
+		switch (a->role) {
+		case FS_ARG_NUMBER: any_set_number(op, a, any_number(&in)); break;
+		case FS_ARG_INODE: any_set_number(op, a, take_ino(known, &in)); break;
+		case FS_ARG_DIR: any_set_number(op, a, take_dir(known, &in)); break;
+		case FS_ARG_NAME: any_set_string(op, a, take_component(&in)); break;
+		case FS_ARG_PATH: any_set_string(op, a, path_of(any_byte(&in))); break;
+		case FS_ARG_XATTR: any_set_string(op, a, take_xattr_name(&in)); break;
+		case FS_ARG_DATA: /* make_data() makes these */
+		case FS_ARG_INODES:
+		case FS_ARG_TXN_STEPS:
+		case FS_ARG_ETCD_STEPS:
+		case FS_ARG_END: break;
+		}
+	}
+}
+
+/* The roles in the table fill every argument, also those of a new operation. Then the well-known
+ * fields get values that succeed more often. Fields that `kind` does not use are ignored later. */
 struct fs_op any_op(struct any_known *st, enum fs_op_kind kind, struct any_input *in)
 {
 	struct fs_op op = {.kind = kind};
@@ -329,13 +392,14 @@ struct fs_op any_op(struct any_known *st, enum fs_op_kind kind, struct any_input
 
 	if (long_text[0] == '\0')
 		fill_long_text();
-	if (kind == FS_OP_ETCD_CHANGE || kind == FS_OP_ETCD_READ) {
+	if (has_arg(kind, FS_ARG_ETCD_STEPS)) {
 		buf_clear(&st->data);
-		put_etcd_step(&st->data, in, kind == FS_OP_ETCD_CHANGE, false);
+		put_etcd_step(&st->data, in, fs_op_is_write(kind), false);
 		any_set_data(&op, st->data.data, (uint32_t)st->data.len);
 		return op;
 	}
 	op.flags = take_flags(kind, in);
+	fill_by_role(st, &op, *in);
 	op.attr.valid = any_u16(in) & 0x3ff;
 	op.ino = op.session = take_ino(st, in);
 	op.entry.parent = op.create.parent = take_dir(st, in);
@@ -355,6 +419,7 @@ struct fs_op any_op(struct any_known *st, enum fs_op_kind kind, struct any_input
 	op.range.size = op.attr.size = op.list.bytes_max = op.quota.bytes_max = any_number(in);
 	op.timeout_ms = op.age_ms = op.range.size;
 	op.range.from_offset = any_number(in);
+	op.lock.offset = op.lock.size = 0;
 	if ((op.flags & FS_F_LOCK_BYTES) != 0 || kind == FS_OP_LOCK_TEST) {
 		op.lock.offset = op.range.offset;
 		op.lock.size = op.range.size;
@@ -379,7 +444,7 @@ struct fs_op any_random_op(struct any_known *known, enum fs_op_kind kind, struct
 
 	for (size_t i = 0; i < sizeof(bytes); i++)
 		bytes[i] = (uint8_t)rng_next(rng);
-	if (kind != FS_OP_ETCD_CHANGE)
+	if (!has_arg(kind, FS_ARG_ETCD_STEPS))
 		bytes[2] &= 0x3f;
 	return any_op(known, kind, &(struct any_input){bytes, sizeof(bytes)});
 }
@@ -390,9 +455,8 @@ enum fs_op_kind any_random_change(struct rng *rng)
 	        FS_OP_RENAME, FS_OP_RENAME,   FS_OP_LINK,        FS_OP_UNLINK,     FS_OP_PUT,
 	        FS_OP_DELETE, FS_OP_SETXATTR, FS_OP_ETCD_CHANGE, FS_OP_ETCD_CHANGE};
 
-	return rng_permille(rng, 600)
-	               ? common[rng_below(rng, 9)]
-	               : (enum fs_op_kind)rng_between(rng, FS_OP_SESSION_CLOSE, FS_OP_ETCD_REVOKE);
+	return rng_permille(rng, 600) ? common[rng_below(rng, 9)]
+	                              : nth_kind((uint32_t)rng_below(rng, 1024), true);
 }
 
 void any_seq(struct any_known *known, struct any_input *in, uint64_t *session, uint64_t *seq,

@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include "../../src/base/buf.h"
-#include "../../src/model/op.h"
+#include "../../src/model/op_table.h"
 
 #define ANY_SESSIONS     4u
 #define ANY_RECORD_BYTES 48u /* bytes of input from which one log entry or one frame is made */
@@ -21,6 +21,12 @@ struct any_input {
 uint32_t any_byte(struct any_input *in);
 uint32_t any_u16(struct any_input *in);
 uint64_t any_number(struct any_input *in); /* a small number, or one near a limit */
+/* Any change or any read of the table of operations; rarely a number that is no operation.
+ *
+ * The number of a change always selects this change, and the distance of a read from FS_OP_LOOKUP
+ * selects this read. Other bytes change their meaning when an operation is added, so the inputs in
+ * tests/fuzz/corpus/ must not use them. */
+enum fs_op_kind any_kind(struct any_input *in, bool changes);
 
 struct any_client {
 	uint64_t session, seq;
@@ -43,6 +49,8 @@ struct fs_op any_op(struct any_known *known, enum fs_op_kind kind, struct any_in
 /* Set the name or path of an operation of any kind, or its data. */
 void any_set_name(struct fs_op *op, struct fs_str name);
 void any_set_data(struct fs_op *op, const void *data, uint32_t len);
+void any_set_number(struct fs_op *op, const struct fs_arg *arg, uint64_t number);
+void any_set_string(struct fs_op *op, const struct fs_arg *arg, struct fs_str s);
 void any_note_result(struct any_known *known, enum fs_op_kind kind, const struct fs_result *res);
 void any_forget_session(struct any_known *known, uint64_t session); /* the session was closed */
 /* Choose the session and the sequence numbers of a request. Mostly it is the next request of a

@@ -313,7 +313,7 @@ static void read_both(struct pair *p, const struct fs_op *op)
  * change one byte of the encoded command first. */
 static void do_command(struct pair *p, struct any_known *st, struct any_input *in, uint32_t damage)
 {
-	enum fs_op_kind kind = (enum fs_op_kind)(any_byte(in) % 32);
+	enum fs_op_kind kind = any_kind(in, true);
 	struct store_cmd cmd = {.time_ns = p->time_ns += 1000};
 	struct fs_result res;
 	struct rfs_err err = {0};
@@ -360,7 +360,7 @@ static void do_large_change(struct pair *p, struct any_known *st, struct any_inp
 
 static void do_read(struct pair *p, struct any_known *st, struct any_input *in)
 {
-	struct fs_op op = any_op(st, (enum fs_op_kind)(FS_OP_LOOKUP + any_byte(in) % 32), in);
+	struct fs_op op = any_op(st, any_kind(in, false), in);
 
 	read_both(p, &op);
 }

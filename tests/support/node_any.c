@@ -370,15 +370,11 @@ void node_any_end(void)
 
 static void put_any_request(struct any_input *in, bool read)
 {
-	uint32_t kind = any_byte(in);
+	const enum fs_op_kind kind = any_kind(in, !read);
 	struct wire_request r = {.id = kind};
 
-	if (read)
-		r.id = kind = FS_OP_LOOKUP + kind % 21;
-	else
-		r.id = kind %= 32;
 	any_seq(&t.known, in, &r.session, &r.seq, &r.lowest);
-	r.op = any_op(&t.known, (enum fs_op_kind)kind, in);
+	r.op = any_op(&t.known, kind, in);
 	r.local = read && (any_byte(in) & 1) != 0;
 	if (kind == FS_OP_SESSION_OPEN)
 		r.session = r.seq = 0;
