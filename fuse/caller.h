@@ -6,13 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>
-
-enum caller_signals {
-	CALLER_CONTINUES, /* no signal asks the process to end, so it needs the reply */
-	CALLER_STOPS,     /* the process catches a pending SIGINT, SIGQUIT, SIGTERM or SIGHUP */
-	CALLER_KILLED,    /* a signal kills the process, so it never sees the reply */
-	CALLER_UNKNOWN,   /* the process has ended, or /proc does not show it */
-};
+#include "core/shell.h"
 
 /* Find out which unblocked signals are pending for thread `tid`, which waits for a reply. */
 enum caller_signals caller_read_signals(pid_t tid);

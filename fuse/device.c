@@ -23,7 +23,7 @@
 /* While an idle handle is active, libuv checks all descriptors without sleeping. */
 static void on_poll_turn(uv_idle_t *handle)
 {
-	struct fuse_device *d = &mount_of_session(handle->data)->device;
+	struct fuse_device *d = &linux_mount_of(handle->data)->device;
 
 	if (clock_mono_ns() < d->poll_until_ns)
 		return;
@@ -32,11 +32,11 @@ static void on_poll_turn(uv_idle_t *handle)
 }
 
 /* While requests wait for the cluster, the mount leaves the processor to other programs. */
-static void start_polling(struct mount *m)
+static void start_polling(struct linux_mount *m)
 {
 	struct fuse_device *d = &m->device;
 
-	if (m->requests != NULL || m->closing ||
+	if (m->core.requests != NULL || m->core.closing ||
 	    (d->poll_failures >= POLL_FAILURES_MAX && ++d->polls_skipped % POLL_RETRY != 0))
 		return;
 	d->poll_until_ns = clock_mono_ns() + POLL_NS;
@@ -53,7 +53,7 @@ static void end_polling_with_success(struct fuse_device *d)
 /* ---- replies ---- */
 
 /* The kernel takes one reply with each write(2). ENOENT and ENODEV: the session has ended. */
-static void write_collected(struct mount *m)
+static void write_collected(struct linux_mount *m)
 {
 	static struct log_limit limit;
 	struct fuse_device *d = &m->device;
@@ -64,14 +64,14 @@ static void write_collected(struct mount *m)
 		if (write(fuse_session_fd(m->session), d->collected.data + at, head.len) < 0 &&
 		    errno != ENOENT && errno != ENODEV &&
 		    log_limit_allows(&limit, "failed replies"))
-			log_warn("%s: cannot write a reply to /dev/fuse: %s", m->mountpoint,
+			log_warn("%s: cannot write a reply to /dev/fuse: %s", m->core.mountpoint,
 			         rfs_strerror(-errno));
 	}
 	buf_clear(&d->collected);
 	d->n_collected = 0;
 }
 
-ssize_t device_write_reply(struct mount *m, const struct iovec *iov, int count)
+ssize_t device_write_reply(struct linux_mount *m, const struct iovec *iov, int count)
 {
 	const struct fuse_out_header *head = iov[0].iov_base;
 	struct fuse_device *d = &m->device;
@@ -92,15 +92,15 @@ ssize_t device_write_reply(struct mount *m, const struct iovec *iov, int count)
 /* ---- requests ---- */
 
 /* Process the requests that are ready. Returns false if the session has ended. */
-static bool read_requests(struct mount *m)
+static bool read_requests(struct linux_mount *m)
 {
-	for (unsigned i = 0; i < TURN_REQUESTS_MAX && !m->closing; i++) {
+	for (unsigned i = 0; i < TURN_REQUESTS_MAX && !m->core.closing; i++) {
 		int n = fuse_session_receive_buf(m->session, &m->device.request);
 
 		if (n == -EAGAIN)
 			break;
 		if (n < 0 && n != -EINTR)
-			log_warn("%s: cannot read requests from /dev/fuse: %s", m->mountpoint,
+			log_warn("%s: cannot read requests from /dev/fuse: %s", m->core.mountpoint,
 			         rfs_strerror(n));
 		if (n > 0)
 			fuse_session_process_buf(m->session, &m->device.request);
@@ -112,7 +112,7 @@ static bool read_requests(struct mount *m)
 
 static void on_readable(uv_poll_t *handle, int status, int events)
 {
-	struct mount *m = mount_of_session(handle->data);
+	struct linux_mount *m = linux_mount_of(handle->data);
 	struct fuse_device *d = &m->device;
 
 	(void)status; /* ignored: fuse_session_receive_buf() returns the same error */
@@ -132,7 +132,7 @@ static void on_readable(uv_poll_t *handle, int status, int events)
 
 /* ---- open and close ---- */
 
-int device_open(struct mount *m, void (*on_ended)(struct mount *m))
+int device_open(struct linux_mount *m, void (*on_ended)(struct linux_mount *m))
 {
 	struct fuse_device *d = &m->device;
 	int fd = fuse_session_fd(m->session), rc;
@@ -149,13 +149,13 @@ int device_open(struct mount *m, void (*on_ended)(struct mount *m))
 	return 0;
 }
 
-void device_close(struct mount *m, uv_close_cb closed)
+void device_close(struct linux_mount *m, uv_close_cb closed)
 {
 	uv_close((uv_handle_t *)&m->device.readable, closed);
 	uv_close((uv_handle_t *)&m->device.polling, closed);
 }
 
-void device_free(struct mount *m)
+void device_free(struct linux_mount *m)
 {
 	free(m->device.request.mem);
 	buf_free(&m->device.collected);

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/uio.h>
 #include <unistd.h>
+#include "core/ops.h"
 #include "device.h"
 #include "../src/base/log.h"
 
@@ -146,7 +147,7 @@ static size_t shorten_setxattr(struct fuse_in_header *head, size_t n)
 
 static ssize_t session_read(int fd, void *buf, size_t size, void *userdata)
 {
-	struct fuse_protocol *p = &mount_of_session(userdata)->protocol;
+	struct fuse_protocol *p = &linux_mount_of(userdata)->protocol;
 	struct fuse_in_header *head = buf;
 	ssize_t n = read(fd, buf, size);
 
@@ -172,7 +173,7 @@ static ssize_t refuse_init(int fd, struct fuse_out_header *head)
 /* iov[0] is the header of the reply. */
 static ssize_t session_writev(int fd, struct iovec *iov, int count, void *userdata)
 {
-	struct mount *m = mount_of_session(userdata);
+	struct linux_mount *m = linux_mount_of(userdata);
 	struct fuse_protocol *p = &m->protocol;
 	struct fuse_out_header *head = iov[0].iov_base;
 

@@ -4,18 +4,11 @@
 #ifndef RFS_FUSE_FUSE_PROTOCOL_H
 #define RFS_FUSE_FUSE_PROTOCOL_H
 
-#include "core/mount_state.h"
+#include "linux_mount.h"
 
 /* The highest number of pages in one request. A write of 1 MiB must be one request, to be one log
  * entry. It has 256 pages, and each of the 1,024 buffers of a writev(2) may touch two more. */
 #define PROTOCOL_PAGES_MAX (256u + 2u * 1024u)
-
-/* open(2) with O_TMPFILE arrives as op_create() of this name, which no file can have. */
-#define PROTOCOL_TMPFILE_NAME "/"
-
-/* With -o acl, op_setxattr() gets this flag besides those of setxattr(2) if it must clear the
- * set-group-id bit: the caller is neither in the file's group nor privileged. */
-#define PROTOCOL_SETXATTR_KILL_SGID (1 << 30)
 
 /* Before mounting: raise the system's limit for the size of FUSE requests if it is too low. */
 void protocol_raise_page_limit(struct fuse_protocol *p);

@@ -1,4 +1,4 @@
-/* Mounts the shared directory, lists its operations for libfuse, and unmounts the directory. */
+/* Mounts the shared directory, and unmounts it. */
 #include "mount.h"
 
 #include <errno.h>
@@ -8,17 +8,16 @@
 #include <string.h>
 #include <unistd.h>
 #include "available/available.h"
+#include "core/core.h"
+#include "core/ops.h"
+#include "core/request.h"
 #include "device.h"
 #include "fuse_protocol.h"
-#include "core/in_use.h"
 #include "kernel_mount.h"
 #include "mountpoint.h"
 #include "notify/notify.h"
-#include "core/ops.h"
-#include "core/pages.h"
-#include "core/request.h"
+#include "shell.h"
 #include "submounts.h"
-#include "core/virtual.h"
 #include "../src/base/clock.h"
 #include "../src/base/log.h"
 #include "../src/base/mem.h"
@@ -50,59 +49,19 @@ __attribute__((format(printf, 2, 0))) static void on_libfuse_log(enum fuse_log_l
 
 static void op_init(void *userdata, struct fuse_conn_info *conn)
 {
-	struct mount *m = mount_of_session(userdata);
+	struct linux_mount *m = linux_mount_of(userdata);
 
 	protocol_choose_features(&m->protocol, conn);
-	if (m->options->acl)
-		ops_learn_root_acl(m);
+	if (m->core.options->acl)
+		ops_learn_root_acl(&m->core);
 }
-
-static const struct fuse_lowlevel_ops operations = {
-        .init = op_init,
-        .lookup = op_lookup,
-        .forget = op_forget,
-        .forget_multi = op_forget_multi,
-        .getattr = op_getattr,
-        .setattr = op_setattr,
-        .readlink = op_readlink,
-        .statfs = op_statfs,
-        .access = op_access,
-        .mknod = op_mknod,
-        .mkdir = op_mkdir,
-        .symlink = op_symlink,
-        .create = op_create,
-        .link = op_link,
-        .unlink = op_unlink,
-        .rmdir = op_rmdir,
-        .rename = op_rename,
-        .open = op_open,
-        .read = op_read,
-        .write = op_write,
-        .flush = op_flush,
-        .fsync = op_fsync,
-        .release = op_release,
-        .flock = op_flock,
-        .setlk = op_setlk,
-        .getlk = op_getlk,
-        .opendir = op_opendir,
-        .readdir = op_readdir,
-        .releasedir = op_releasedir,
-        .fsyncdir = op_fsyncdir,
-        .fallocate = op_fallocate,
-        .lseek = op_lseek,
-        .copy_file_range = op_copy_file_range,
-        .setxattr = op_setxattr,
-        .getxattr = op_getxattr,
-        .listxattr = op_listxattr,
-        .removexattr = op_removexattr,
-};
 
 /* ---- stopping ---- */
 
 /* The mountpoint is already unmounted. fuse_session_unmount() must not unmount another file system
  * that may be mounted there now. It does nothing if poll(2) of the session's descriptor returns
  * POLLERR, so replace the descriptor by a pipe without a reader. */
-static void end_fuse_session(struct mount *m)
+static void end_fuse_session(struct linux_mount *m)
 {
 	int fd = fuse_session_fd(m->session), ends[2];
 
@@ -115,19 +74,15 @@ static void end_fuse_session(struct mount *m)
 	fuse_session_destroy(m->session);
 }
 
-static void free_if_stopped(struct mount *m)
+static void free_if_stopped(struct linux_mount *m)
 {
 	void (*stopped)(void *ctx) = m->stopped;
 	void *ctx = m->stopped_ctx;
 
 	if (m->n_handles > 0)
 		return;
-	files_drop_all(m);
-	inode_table_free(&m->inodes);
-	kernel_inodes_free(&m->kernel_inodes);
 	end_fuse_session(m);
-	m->magic = 0;
-	buf_free(&m->last_error);
+	mount_free(&m->core);
 	buf_free(&m->submounts.paths);
 	device_free(m);
 	free(m);
@@ -136,39 +91,38 @@ static void free_if_stopped(struct mount *m)
 
 static void on_handle_closed(uv_handle_t *h)
 {
-	struct mount *m = h->data;
+	struct linux_mount *m = linux_mount_of(h->data);
 
-	RFS_MAGIC_CHECK(m, MOUNT_MAGIC);
 	m->n_handles--;
 	free_if_stopped(m);
 }
 
-static void on_notify_stopped(struct mount *m)
+static void on_notify_stopped(struct mount *core)
 {
+	struct linux_mount *m = linux_mount_of(core);
+
 	free(m->notify);
 	m->notify = NULL;
 	m->n_handles--;
 	free_if_stopped(m);
 }
 
-static void close_mount(struct mount *m)
+static void close_mount(struct linux_mount *m)
 {
-	m->closing = true;
-	requests_abandon(m);
-	virtual_abandon(m);
+	mount_close(&m->core);
 	device_close(m, on_handle_closed);
-	in_use_close(m, on_handle_closed);
-	pages_stop(m, on_handle_closed);
-	uv_close((uv_handle_t *)&m->check_timer, on_handle_closed);
+	shell_close(m, on_handle_closed);
 	uv_close((uv_handle_t *)&m->stop_timer, on_handle_closed);
 	if (m->notify != NULL)
 		notify_stop(m->notify, on_notify_stopped);
 }
 
 /* Close a stopping mount as soon as it has no unanswered request. */
-static void close_if_idle(struct mount *m)
+static void close_if_idle(struct mount *core)
 {
-	if (!m->closing && !m->unmounting && m->requests == NULL && m->pages.removing == 0)
+	struct linux_mount *m = linux_mount_of(core);
+
+	if (!core->closing && !m->unmounting && core->requests == NULL && core->pages.removing == 0)
 		close_mount(m);
 }
 
@@ -180,30 +134,30 @@ static void on_stop_timer(uv_timer_t *t)
 /* Unmount in the thread pool, because the event loop must answer the kernel's last requests. */
 static void unmount_work(uv_work_t *work)
 {
-	struct mount *m = work->data;
-	int rc = mountpoint_detach(m->mountpoint, m->mount_id);
+	struct linux_mount *m = work->data;
+	int rc = mountpoint_detach(m->core.mountpoint, m->mount_id);
 
 	if (rc != 0)
-		log_warn("cannot unmount %s: %s", m->mountpoint, rfs_strerror(rc));
+		log_warn("cannot unmount %s: %s", m->core.mountpoint, rfs_strerror(rc));
 }
 
 static void unmount_done(uv_work_t *work, int status)
 {
-	struct mount *m = work->data;
+	struct linux_mount *m = linux_mount_of(work->data);
 
 	(void)status;
-	RFS_MAGIC_CHECK(m, MOUNT_MAGIC);
 	m->unmounting = false;
 	(void)uv_timer_start(&m->stop_timer, on_stop_timer, STOP_GRACE_MS, 0);
-	close_if_idle(m);
+	close_if_idle(&m->core);
 }
 
-void mount_stop(struct mount *m, void (*stopped)(void *ctx), void *ctx)
+void mount_stop(struct mount *core, void (*stopped)(void *ctx), void *ctx)
 {
-	RFS_MAGIC_CHECK(m, MOUNT_MAGIC);
+	struct linux_mount *m = linux_mount_of(core);
+
 	m->stopped = stopped;
 	m->stopped_ctx = ctx;
-	m->on_request_ended = close_if_idle;
+	core->on_request_ended = close_if_idle;
 	if (m->session_ended) {
 		close_mount(m);
 		return;
@@ -212,24 +166,25 @@ void mount_stop(struct mount *m, void (*stopped)(void *ctx), void *ctx)
 	(void)uv_queue_work(m->loop, &m->unmount_work, unmount_work, unmount_done);
 }
 
-static void on_session_ended(struct mount *m)
+static void on_session_ended(struct linux_mount *m)
 {
 	if (m->stopped == NULL)
 		m->on_ended(m->ctx);
 	else
-		close_if_idle(m);
+		close_if_idle(&m->core);
 }
 
 /* ---- read=available ---- */
 
 void mount_update_available(struct mount *m)
 {
-	struct available_state state = available_state(m->available);
+	struct available_state state = available_state(linux_mount_of(m)->available);
+	struct notify *notify = linux_mount_of(m)->notify;
 
-	if (m->notify != NULL && state.stale && !m->stale)
-		notify_pause(m->notify);
-	if (m->notify != NULL && !state.stale && m->stale)
-		notify_resume(m->notify, m->first_stale_index);
+	if (notify != NULL && state.stale && !m->stale)
+		notify_pause(notify);
+	if (notify != NULL && !state.stale && m->stale)
+		notify_resume(notify, m->first_stale_index);
 	if (!state.stale)
 		m->first_stale_index = 0;
 	m->stale = state.stale;
@@ -241,11 +196,11 @@ void mount_update_available(struct mount *m)
 
 /* ---- starting ---- */
 
-static int session_start(struct mount *m, const struct mount_settings *s, struct rfs_err *err)
+static int session_start(struct linux_mount *m, const struct mount_settings *s, struct rfs_err *err)
 {
 	const struct kernel_mount kernel = {s->options, s->cluster, s->mountpoint};
 	char *options = kernel_mount_options(&kernel, kernel_has_selinux());
-	struct fuse_lowlevel_ops ops = operations;
+	struct fuse_lowlevel_ops ops = mount_operations;
 	char *argv[] = {"raftfs", "-o", options, NULL};
 	struct fuse_args args = FUSE_ARGS_INIT(3, argv);
 	struct rfs_err why = {0};
@@ -253,6 +208,7 @@ static int session_start(struct mount *m, const struct mount_settings *s, struct
 
 	fuse_set_log_func(on_libfuse_log);
 	libfuse_message[0] = '\0';
+	ops.init = op_init;
 	if (s->options->notify)
 		notify_wrap_operations(&ops);
 	m->session = fuse_session_new(&args, &ops, sizeof(ops), m);
@@ -268,17 +224,17 @@ static int session_start(struct mount *m, const struct mount_settings *s, struct
 	if (rc != 0) {
 		const char *reason = why.code != 0 ? why.msg : libfuse_message;
 
-		(void)rfs_err_set(err, rc, "cannot mount at %s%s%s", m->mountpoint,
+		(void)rfs_err_set(err, rc, "cannot mount at %s%s%s", s->mountpoint,
 		                  reason[0] != '\0' ? ": " : "", reason);
 		fuse_session_destroy(m->session);
 		return rc;
 	}
-	m->mount_id = mountpoint_id(m->mountpoint);
+	m->mount_id = mountpoint_id(s->mountpoint);
 	rc = protocol_install(m->session);
 	if (rc == 0)
 		rc = device_open(m, on_session_ended);
 	if (rc != 0) {
-		(void)mountpoint_detach(m->mountpoint, m->mount_id);
+		(void)mountpoint_detach(s->mountpoint, m->mount_id);
 		end_fuse_session(m);
 		return rfs_err_set(err, rc, "cannot use /dev/fuse: %s", rfs_strerror(rc));
 	}
@@ -288,21 +244,23 @@ static int session_start(struct mount *m, const struct mount_settings *s, struct
 int mount_start(struct mount **out, uv_loop_t *loop, struct client *c,
                 const struct mount_settings *s, struct rfs_err *err)
 {
-	struct mount *m = mem_zalloc(sizeof(*m));
+	struct linux_mount *m = mem_zalloc(sizeof(*m));
+	const struct mount_setup setup = {.shell = &linux_shell,
+	                                  .client = c,
+	                                  .options = s->options,
+	                                  .mountpoint = s->mountpoint,
+	                                  .cluster = s->cluster,
+	                                  .root = s->root,
+	                                  .id = clock_random_u64(),
+	                                  .pid = getpid(),
+	                                  .uid = geteuid(),
+	                                  .gid = getegid(),
+	                                  .kernel_drops_names = submounts_kernel_drops_names()};
 	int rc;
 
-	RFS_MAGIC_SET(m, MOUNT_MAGIC);
 	m->loop = loop;
-	m->client = c;
 	m->available = s->available;
-	m->options = s->options;
-	m->kernel_drops_names = submounts_kernel_drops_names();
 	m->protocol.acl = s->options->acl;
-	m->view = s->options->view;
-	m->view.root = s->root;
-	m->mountpoint = s->mountpoint;
-	m->cluster = s->cluster;
-	m->started_s = (time_t)(clock_real_ns() / 1000000000u);
 	m->on_ended = s->on_ended;
 	m->ctx = s->ctx;
 	rc = session_start(m, s, err);
@@ -310,16 +268,15 @@ int mount_start(struct mount **out, uv_loop_t *loop, struct client *c,
 		free(m);
 		return rc;
 	}
-	(void)uv_timer_init(loop, &m->check_timer);
 	(void)uv_timer_init(loop, &m->stop_timer);
-	m->check_timer.data = m->stop_timer.data = m->unmount_work.data = m;
-	m->n_handles = 4 + DEVICE_HANDLES;
-	in_use_start(m);
-	pages_start(m);
-	if (m->options->notify) {
-		m->notify = notify_start(m);
+	m->stop_timer.data = m->unmount_work.data = m;
+	m->n_handles = 1 + SHELL_HANDLES + DEVICE_HANDLES;
+	shell_open(m);
+	mount_init(&m->core, &setup);
+	if (s->options->notify) {
+		m->notify = notify_start(&m->core);
 		m->n_handles++;
 	}
-	*out = m;
+	*out = &m->core;
 	return 0;
 }

@@ -1,31 +1,46 @@
 /* A mount. It reads the kernel's file system requests from /dev/fuse, and sends requests to the
  * cluster through a client.
  *
- * The files in fuse/ form layers. A file includes only headers of lower layers (`make tidy` finds
- * circles):
+ * fuse/core/ decides, without I/O (core/core.h). The other files are its shell. Both form layers: a
+ * file includes only headers of lower layers (`make lint` finds circles).
+ *
+ * The shell:
  *
  *   start/main.c       the program raftfs: starts a node, the client and the mount
  *   mount.c            mounts and unmounts
+ *   shell.c            gives the core its clocks and timers, and passes on its questions
  *   notify/            `-o notify`: inotify and fanotify report changes by other mounts
+ *   available/         `-o read=available`: answers reads while there is no quorum
+ *   fuse_protocol.c    what libfuse does not know of the kernel's protocol
+ *   device.c           reads requests from /dev/fuse, and writes replies
+ *   page_cache.c       sends the messages that change the kernel's pages
+ *   submounts.c        finds file systems that are mounted inside the mount
+ *   processes.c        descriptors, ancestors and system calls of other processes
+ *   caller.c           signals of the process that waits for a reply
+ *   linux_mount.h      the state of the shell
+ *
+ * Only start/ and mount.c use the rest: options.c (the command line), option_list.c (the list after
+ * -o) and mount_helper.c (mount.raftfs), kernel_mount.c, mountpoint.c, daemon.c, probe.c and
+ * embedded.c.
+ *
+ * The core:
+ *
+ *   core.c             starts and ends the core, and lists its operations for libfuse
  *   ops_*.c            the operations of the file system: ops_meta.c lookups and attributes,
  *                      ops_name.c creating, removing and renaming, ops_data.c files, ops_read.c,
  *                      ops_range.c, ops_dir.c listings, ops_xattr.c, ops_lock.c
  *   write_back.c       writes the changed bytes of mapped pages; twins.c finds them
- *   pages.c            keeps the kernel's pages current; page_cache.c sends the messages
+ *   pages.c            keeps the kernel's pages current
  *   virtual.c          the files in .raft/; virtual_text.c writes their contents
  *   in_use.c           reports to the leader which removed files are still in use
  *   request.c          the life of a request to the cluster: waiting, sending, signals, timeouts
  *   timeouts.c         how long a request waits after another one has timed out
- *   submounts.c        finds file systems that are mounted inside the mount
- *   available/         `-o read=available`: answers reads while there is no quorum
  *   truncation.c       decides when a request must wait for the truncation of open(O_TRUNC)
  *   reading.c          decides which version of a file a read(2) gets
  *   locks.c            remembers the locks of local processes, and decides when a request must wait
  *                      for others
  *   owned.c            decides when a request must wait for the removal of an owned file
  *   handle.c           open files
- *   fuse_protocol.c    what libfuse does not know of the kernel's protocol
- *   device.c           reads requests from /dev/fuse, and writes replies
  *   mount_state.h      struct mount and struct request
  *   removed_files.c    decides which removed files are in use
  *   kernel_inodes.c    the inodes that the kernel holds, and answers for removed directories
@@ -33,12 +48,8 @@
  *   reply.c            errors and attributes in the kernel's form
  *   view.c             subtrees as roots, and other owners and modes
  *   last_error.c       the text of .raft/last_error
- *   processes.c        descriptors, ancestors and system calls of other processes
- *   caller.c           signals of the process that waits for a reply
- *
- * Only start/ and mount.c use the rest: options.c (the command line), option_list.c (the list after
- * -o) and mount_helper.c (mount.raftfs), kernel_mount.c, mountpoint.c, daemon.c, probe.c and
- * embedded.c.
+ *   mount_options.h    the mount options
+ *   shell.h            what the core needs from its shell
  *
  * All functions must be called in the event loop's thread. */
 #ifndef RFS_FUSE_MOUNT_H

@@ -127,12 +127,6 @@ static int parse_saved_max(struct mount_options *o, const char *text, struct rfs
 	                   text, MOUNT_SAVED_MIB_MAX);
 }
 
-const char *const options_read_modes[] = {
-        [READ_LINEARIZABLE] = "linearizable",
-        [READ_AVAILABLE] = "available",
-        [READ_LOCAL] = "local",
-};
-
 static int parse_read(struct mount_options *o, const char *text, struct rfs_err *err)
 {
 	for (enum read_mode mode = READ_LINEARIZABLE; mode <= READ_LOCAL; mode++) {

@@ -168,3 +168,11 @@ bool process_reads_at_offset(pid_t tid)
 
 	return number == SYS_pread64 || number == SYS_preadv || number == SYS_preadv2;
 }
+
+bool process_opens_by_handle(pid_t tid)
+{
+	char text[16];
+
+	return proc_read_file(tid, "syscall", text, sizeof(text)) &&
+	       strtol(text, NULL, 10) == SYS_open_by_handle_at;
+}

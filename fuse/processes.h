@@ -7,8 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
-
-enum process_answer { PROCESS_NO, PROCESS_YES, PROCESS_UNKNOWN };
+#include "core/shell.h"
 
 /* All that /proc shows about the open file behind a descriptor. */
 struct descriptor {
@@ -35,5 +34,8 @@ long process_await_sleep(pid_t tid);
 
 /* Whether `tid`, which waits for a reply, has called pread(2) or one of its relatives. */
 bool process_reads_at_offset(pid_t tid);
+
+/* Whether `tid`, which waits for a reply, has called open_by_handle_at(2). */
+bool process_opens_by_handle(pid_t tid);
 
 #endif

@@ -101,7 +101,7 @@ static void add_children(struct buf *paths, const struct table_row *ours,
 	}
 }
 
-static void scan_process(struct mount *m, const char *pid)
+static void scan_process(struct linux_mount *m, const char *pid)
 {
 	size_t n;
 	struct table_row *rows = read_table(pid, &n);
@@ -130,7 +130,7 @@ static bool has_new_namespace(const char *pid, struct buf *seen)
 	return true;
 }
 
-static void find_own_device(struct mount *m)
+static void find_own_device(struct linux_mount *m)
 {
 	size_t n;
 	struct table_row *rows = read_table("self", &n);
@@ -143,7 +143,7 @@ static void find_own_device(struct mount *m)
 	free_table(rows, n);
 }
 
-static void scan_all_namespaces(struct mount *m)
+static void scan_all_namespaces(struct linux_mount *m)
 {
 	DIR *processes = opendir("/proc");
 	const struct dirent *process;
@@ -165,7 +165,8 @@ static void scan_all_namespaces(struct mount *m)
 /* ---- names ---- */
 
 /* Whether `path` passes the name. If the inode of a directory is unknown, the name decides alone. */
-static bool passes_name(const struct mount *m, const char *path, uint64_t parent, const char *name)
+static bool passes_name(const struct linux_mount *m, const char *path, uint64_t parent,
+                        const char *name)
 {
 	uint64_t dir = FS_ROOT_INO;
 
@@ -177,13 +178,13 @@ static bool passes_name(const struct mount *m, const char *path, uint64_t parent
 		if ((dir == parent || dir == 0) && strlen(name) == part.len &&
 		    memcmp(name, path, part.len) == 0)
 			return true;
-		dir = inode_number_of(&m->inodes, dir, part);
+		dir = inode_number_of(&m->core.inodes, dir, part);
 		path += part.len;
 	}
 	return false;
 }
 
-bool submounts_are_below(struct mount *m, uint64_t parent, const char *name)
+bool submounts_are_below(struct linux_mount *m, uint64_t parent, const char *name)
 {
 	const struct buf *paths = &m->submounts.paths;
 

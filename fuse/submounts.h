@@ -6,12 +6,12 @@
 #ifndef RFS_FUSE_SUBMOUNTS_H
 #define RFS_FUSE_SUBMOUNTS_H
 
-#include "core/mount_state.h"
+#include "linux_mount.h"
 
 /* Whether this kernel may drop names. Linux 6.12 does, and Linux 7.3 does not. */
 bool submounts_kernel_drops_names(void);
 
 /* Whether something is mounted at or below `name` in the directory `parent`. Reads /proc. */
-bool submounts_are_below(struct mount *m, uint64_t parent, const char *name);
+bool submounts_are_below(struct linux_mount *m, uint64_t parent, const char *name);
 
 #endif

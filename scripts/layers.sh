@@ -111,5 +111,9 @@ out=$(grep -rnE --include='*.[ch]' --exclude-dir=uv '#include (<(uv|time|pthread
 	src/replica src/client src/roster 2>&1)
 [ -z "$out" ] || fail "src/replica/, src/client/ and src/roster/ must not know the machine that they run on:"$'\n'"$out"
 
+# The core of a mount reaches the machine only through core/shell.h, and knows no file of its shell.
+out=$(grep -rnE --include='*.[ch]' '#include (<(uv|pthread|unistd|dirent|signal|sys/(syscall|ioctl|uio))|".*base/clock|"\.\./[^.])' fuse/core 2>&1)
+[ -z "$out" ] || fail "fuse/core/ must not know the machine it runs on:"$'\n'"$out"
+
 [ "$bad" -eq 0 ] && echo "layers: ${#files[@]} files keep to their layers"
 exit "$bad"

@@ -13,6 +13,7 @@
 
 #include <time.h>
 #include <uv.h>
+#include "../core/shell.h"
 #include "../options.h"
 #include "../../src/client/client.h"
 
@@ -50,12 +51,6 @@ struct available_state {
 };
 struct available_state available_state(const struct available *a);
 
-enum available_route {
-	AVAILABLE_CLUSTER, /* send the operation to the cluster, as usual */
-	AVAILABLE_SOURCE,  /* call available_read() */
-	AVAILABLE_REFUSE,  /* fail with RFS_ENOQUORUM */
-	AVAILABLE_WAIT,    /* the mounted directory's inode is unknown: wait for on_change() */
-};
 enum available_route available_route(const struct available *a, const struct fs_op *op);
 
 /* Execute a stale read. With a local node, this returns the request, as client_submit() does. With

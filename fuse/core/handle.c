@@ -98,8 +98,8 @@ static bool has_similar_file(const struct file *f, pid_t tid)
 static enum process_answer ask_process(const struct mount *m, const struct file *f, pid_t tid,
                                        unsigned *budget)
 {
-	const struct descriptor d = {m->mount_id, f->inode->ino, f->flags};
-	enum process_answer answer = process_has_descriptor(tid, &d, budget);
+	enum process_answer answer =
+	        m->shell->processes.has_descriptor(m, tid, f->inode->ino, f->flags, budget);
 
 	return answer == PROCESS_YES && has_similar_file(f, tid) ? PROCESS_UNKNOWN : answer;
 }
@@ -119,11 +119,12 @@ enum process_answer file_is_held_after_close(const struct mount *m, const struct
 	pid_t last;
 
 	if (closer == PROCESS_YES ||
-	    (tid != f->pid && (ask_process(m, f, f->pid, &budget) == PROCESS_YES ||
-	                       ask_process(m, f, process_parent(tid), &budget) == PROCESS_YES)))
+	    (tid != f->pid &&
+	     (ask_process(m, f, f->pid, &budget) == PROCESS_YES ||
+	      ask_process(m, f, m->shell->processes.parent(m, tid), &budget) == PROCESS_YES)))
 		return PROCESS_YES;
 	/* A process that has inherited the file is younger than the file. */
-	last = newest_pid > 0 ? process_newest() : 0;
+	last = newest_pid > 0 ? m->shell->processes.newest(m) : 0;
 	if (last < newest_pid || last - newest_pid > PROCESSES_MAX)
 		last = newest_pid + PROCESSES_MAX;
 	for (pid_t pid = newest_pid + 1; pid <= last && budget > 0; pid++) {

@@ -2,7 +2,6 @@
 #ifndef RFS_FUSE_HANDLE_H
 #define RFS_FUSE_HANDLE_H
 
-#include "../processes.h"
 #include "reading.h"
 
 #define FILE_MAGIC 0x66696c65u
@@ -58,7 +57,7 @@ uint32_t file_kill_suid(uid_t uid);
 
 /* Whether thread `tid` has a descriptor of `f`. */
 enum process_answer file_is_held_by(const struct mount *m, const struct file *f, pid_t tid);
-/* Whether any process has one after `tid` has closed its own. `newest_pid`: process_newest() at
+/* Whether any process has one after `tid` has closed its own. `newest_pid`: the newest thread at
  * the time of open(2). */
 enum process_answer file_is_held_after_close(const struct mount *m, const struct file *f, pid_t tid,
                                              pid_t newest_pid);

@@ -2,11 +2,7 @@
 #include "in_use.h"
 
 #include <stdlib.h>
-#include <sys/syscall.h>
-#include "../caller.h"
-#include "../fuse_protocol.h"
 #include "handle.h"
-#include "../../src/base/clock.h"
 
 #define REPORT_EVERY_MS   1000u
 #define NEXT_PAGE_MS      50u /* time for the kernel to forget the files of a page */
@@ -14,14 +10,12 @@
 
 /* ---- reports ---- */
 
-static void on_report_timer(uv_timer_t *timer);
-
 static void ask_kernel_to_drop_unused(struct mount *m)
 {
 	struct buf inos = {0};
 
 	removed_files_get_held(&m->in_use.files, &m->kernel_inodes, &inos);
-	m->in_use.is_pruned = inos.len == 0 || protocol_prune(m->session, &inos);
+	m->in_use.is_pruned = inos.len == 0 || m->shell->kernel.prune(m, &inos);
 	buf_free(&inos);
 }
 
@@ -37,13 +31,11 @@ static void on_answer(void *ctx, const struct fs_result *res)
 		u->seen = res->value;
 		ask_kernel_to_drop_unused(m);
 	}
-	(void)uv_timer_start(&u->timer, on_report_timer, has_more ? NEXT_PAGE_MS : REPORT_EVERY_MS,
-	                     0);
+	mount_set_timer(m, MOUNT_TIMER_IN_USE, has_more ? NEXT_PAGE_MS : REPORT_EVERY_MS);
 }
 
-static void on_report_timer(uv_timer_t *timer)
+void in_use_report(struct mount *m)
 {
-	struct mount *m = mount_of_session(timer->data);
 	struct in_use *u = &m->in_use;
 	struct fs_op op = {.kind = FS_OP_IN_USE, .linger = {.mount = u->id, .seen = u->seen}};
 	struct buf inos = {0};
@@ -58,17 +50,13 @@ static void on_report_timer(uv_timer_t *timer)
 	buf_free(&inos);
 }
 
-void in_use_start(struct mount *m)
+void in_use_start(struct mount *m, uint64_t id)
 {
-	struct in_use *u = &m->in_use;
-
-	u->id = clock_random_u64();
-	(void)uv_timer_init(m->loop, &u->timer);
-	u->timer.data = m;
-	(void)uv_timer_start(&u->timer, on_report_timer, 0, 0);
+	m->in_use.id = id;
+	mount_set_timer(m, MOUNT_TIMER_IN_USE, 0);
 }
 
-void in_use_close(struct mount *m, uv_close_cb closed)
+void in_use_close(struct mount *m)
 {
 	struct in_use *u = &m->in_use;
 
@@ -76,18 +64,9 @@ void in_use_close(struct mount *m, uv_close_cb closed)
 		client_cancel(u->sent);
 	u->sent = NULL;
 	removed_files_free(&u->files);
-	uv_close((uv_handle_t *)&u->timer, closed);
 }
 
 /* ---- opening a removed file ---- */
-
-static bool opens_by_handle(pid_t tid)
-{
-	char text[16];
-
-	return proc_read_file(tid, "syscall", text, sizeof(text)) &&
-	       strtol(text, NULL, 10) == SYS_open_by_handle_at;
-}
 
 /* A bind mount, or /proc/PID/fd of an O_PATH descriptor, still leads to a removed file. A file
  * handle does not, and neither does the name of an owned file that this mount has removed. */
@@ -99,7 +78,7 @@ bool in_use_may_open(struct mount *m, pid_t tid, const struct fs_attr *attr)
 
 	if (by_name)
 		last->ino = 0; /* if the kernel opens the inode again, it has not needed the name */
-	if (file_is_gone(m, attr) && (by_name || opens_by_handle(tid)))
+	if (file_is_gone(m, attr) && (by_name || m->shell->processes.opens_by_handle(m, tid)))
 		return false;
 	if (k != NULL && !by_name)
 		k->opened_without_name = true;

@@ -8,9 +8,10 @@
 
 #include "mount_state.h"
 
-void in_use_start(struct mount *m);
-/* Stop reporting. `closed` is called once, later, with a handle whose data is the mount. */
-void in_use_close(struct mount *m, uv_close_cb closed);
+/* `id`: a random number, by which the leader knows this mount. */
+void in_use_start(struct mount *m, uint64_t id);
+void in_use_report(struct mount *m); /* MOUNT_TIMER_IN_USE is due */
+void in_use_close(struct mount *m);
 
 /* Thread `tid` opens an inode, and the mount has asked the cluster for its attributes. Returns
  * whether the open may succeed; if not, the reply must be ESTALE. */

@@ -131,8 +131,8 @@ static const struct held_lock *find_lock_of_change(const struct file *f, uint64_
 
 static bool may_act_for(const struct mount *m, pid_t tid, const struct held_lock *l)
 {
-	return process_descends_from(tid, l->pid) != PROCESS_NO ||
-	       process_descends_from(tid, l->file->pid) != PROCESS_NO ||
+	return m->shell->processes.descends_from(m, tid, l->pid) != PROCESS_NO ||
+	       m->shell->processes.descends_from(m, tid, l->file->pid) != PROCESS_NO ||
 	       (!l->bytes && file_is_held_by(m, l->file, tid) == PROCESS_YES);
 }
 

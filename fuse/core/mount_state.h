@@ -4,19 +4,18 @@
 #define RFS_FUSE_MOUNT_STATE_H
 
 #include <time.h>
-#include <uv.h>
 #include "fuse_api.h"
 #include "inodes.h"
 #include "kernel_inodes.h"
-#include "../options.h"
+#include "mount_options.h"
 #include "removed_files.h"
+#include "shell.h"
 #include "view.h"
 #include "../../src/model/acl.h"
 #include "../../src/base/buf.h"
 #include "../../src/base/check.h"
 #include "../../src/client/client.h"
 
-struct available;
 struct file;
 struct request;
 
@@ -101,31 +100,6 @@ struct request {
 
 #define MOUNT_MAGIC 0x6d6e7421u
 
-/* What the mount has agreed on with the kernel's FUSE; see fuse_protocol.h. */
-struct fuse_protocol {
-	bool acl;     /* -o acl: the kernel checks access control lists, and sends the umask */
-	bool too_old; /* the kernel does not support -o acl */
-	uint64_t init_unique; /* id of the unanswered INIT request; 0: none */
-	uint64_t offered;     /* the kernel's feature flags; flags2 in the upper half */
-	unsigned pages;       /* the largest request that the kernel allows, in pages */
-};
-
-/* /dev/fuse; see device.h. */
-struct fuse_device {
-	uv_poll_t readable;
-	void (*on_ended)(struct mount *m);
-	struct fuse_buf request; /* libfuse reads each request into it */
-
-	bool is_reading;      /* more requests may be ready, so replies are collected */
-	struct buf collected; /* replies that are not written yet, each with its header */
-	unsigned n_collected;
-
-	uv_idle_t polling; /* active while the event loop must not sleep */
-	uint64_t poll_until_ns;
-	uint64_t poll_failures; /* polls in a row that have ended without a request */
-	unsigned polls_skipped;
-};
-
 /* The last request of a thread that timed out; see timeouts.h. */
 #define MOUNT_TIMEOUTS 64u
 struct last_timeout {
@@ -133,13 +107,6 @@ struct last_timeout {
 	uint64_t target; /* the inode, or a hash of the name */
 	uint64_t at_ms;
 	bool call_continues, was_second_call;
-};
-
-/* The file systems that are mounted inside this mount; see submounts.h. */
-struct submounts {
-	struct buf paths; /* from the top of this mount, each with a NUL at its end */
-	uint64_t scanned_ms;
-	char device[24]; /* of this mount, as "MAJOR:MINOR"; empty: not known yet */
 };
 
 /* The inode that a thread looked up last: if the thread opens it, its existence is not checked. */
@@ -162,7 +129,6 @@ struct found_file {
 
 /* The reports of removed files that are in use; see in_use.h. */
 struct in_use {
-	uv_timer_t timer;
 	uint64_t id, seen; /* see fs_op.linger */
 	struct removed_files files;
 	bool is_pruned;          /* the kernel was able to drop the unused ones among them */
@@ -180,12 +146,9 @@ struct last_lock {
 /* The files of which the kernel has pages; see pages.h. */
 struct mount_pages {
 	struct pages *all;
-	uv_timer_t timer;
-	uv_work_t work;
-	uint64_t removing;      /* the inode whose pages `work` removes now; 0: none */
+	uint64_t removing;      /* the inode whose pages the shell removes now; 0: none */
 	uint64_t hold_until_ms; /* the client confirms no revocation before then; 0: it does */
 	uint64_t twin_bytes;
-	uv_close_cb closed;
 };
 
 /* Counters of -o notify since the mount began, as .raft/status shows them. */
@@ -198,21 +161,17 @@ struct notify_counts {
 
 struct mount {
 	uint32_t magic;
-	uv_loop_t *loop;
+	const struct mount_shell *shell;
 	struct client *client;
 	const struct mount_options *options;
 	struct view view;
 	const char *mountpoint;
-	int mount_id; /* the mount's id in /proc/self/mountinfo; -1: unknown */
 	const char *cluster;
 	time_t started_s;
-	void (*on_ended)(void *ctx); /* see struct mount_settings */
-	void *ctx;
-
-	struct fuse_session *session;
-	struct fuse_protocol protocol;
-	struct fuse_device device;
-	bool session_ended; /* the kernel has ended the session */
+	pid_t pid; /* of raftfs itself, and its user and group */
+	uid_t uid;
+	gid_t gid;
+	bool timer_is_set[MOUNT_TIMERS];
 
 	struct kernel_inodes kernel_inodes;
 	struct in_use in_use;
@@ -220,7 +179,6 @@ struct mount {
 	struct inode_table inodes;
 	struct file *plain_files; /* open directories, and open files of .raft/ */
 	struct request *requests; /* requests that have not ended */
-	uv_timer_t check_timer;   /* checks whether a signal or a timeout must end a request */
 
 	/* Last known attributes and access control list of the root directory; see ops_meta.c. */
 	struct fs_attr root;
@@ -232,7 +190,6 @@ struct mount {
 	bool has_byte_locks; /* a process has used fcntl(2) locks since the mount began */
 
 	bool kernel_drops_names; /* see submounts.h */
-	struct submounts submounts;
 
 	struct last_timeout timeouts[MOUNT_TIMEOUTS]; /* by pid */
 	struct last_lookup lookups[MOUNT_LOOKUPS];    /* by pid */
@@ -248,26 +205,19 @@ struct mount {
 	uint64_t last_error_ns, last_error_logged_ms;
 
 	/* -o read=available; see available/available.h. */
-	struct available *available; /* NULL: another read mode */
 	bool stale;
 	time_t stale_since_s;
 	struct request *root_waiters; /* requests that wait until the inode of subdir= is known */
 	uint64_t changed_index;       /* log index of this mount's latest change or lock */
 	uint64_t first_stale_index;   /* log index of the first stale answer; 0: none */
 
-	struct notify *notify; /* NULL: without -o notify */
 	struct notify_counts notify_counts;
 
 	struct waiting_open *waiting_opens; /* of files in .raft/; see virtual.c */
 
 	/* While the mount stops: called after each request that has ended. Otherwise NULL. */
 	void (*on_request_ended)(struct mount *m);
-	uv_timer_t stop_timer;
-	uv_work_t unmount_work;
-	bool unmounting, closing;
-	unsigned n_handles; /* at 0 the mount is freed: open libuv handles, plus 1 for -o notify */
-	void (*stopped)(void *ctx);
-	void *stopped_ctx;
+	bool closing; /* mount_close() was called */
 };
 
 static inline struct mount *mount_of_session(void *userdata)
@@ -281,6 +231,27 @@ static inline struct mount *mount_of_session(void *userdata)
 static inline struct mount *mount_of(fuse_req_t req)
 {
 	return mount_of_session(fuse_req_userdata(req));
+}
+
+static inline uint64_t mount_now_ms(const struct mount *m)
+{
+	return m->shell->now_ms(m);
+}
+
+static inline void mount_set_timer(struct mount *m, enum mount_timer timer, uint64_t after_ms)
+{
+	m->timer_is_set[timer] = true;
+	m->shell->set_timer(m, timer, after_ms);
+}
+
+static inline bool mount_is_stopping(const struct mount *m)
+{
+	return m->on_request_ended != NULL;
+}
+
+static inline bool mount_reads_available(const struct mount *m)
+{
+	return m->options->read == READ_AVAILABLE;
 }
 
 #endif

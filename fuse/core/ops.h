@@ -4,6 +4,13 @@
 
 #include "mount_state.h"
 
+/* open(2) with O_TMPFILE arrives as op_create() of this name, which no file can have. */
+#define PROTOCOL_TMPFILE_NAME "/"
+
+/* With -o acl, op_setxattr() gets this flag besides those of setxattr(2) if it must clear the
+ * set-group-id bit: the caller is neither in the file's group nor privileged. */
+#define PROTOCOL_SETXATTR_KILL_SGID (1 << 30)
+
 /* ops_meta.c: names and attributes */
 void op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name);
 void op_forget(fuse_req_t req, fuse_ino_t ino, uint64_t nlookup);

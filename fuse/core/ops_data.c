@@ -15,7 +15,6 @@
 #include "request.h"
 #include "truncation.h"
 #include "virtual.h"
-#include "../../src/base/clock.h"
 
 #define LOOKUP_CURRENT_MS 20u /* an older lookup may belong to an earlier system call */
 
@@ -28,7 +27,7 @@ static void reply_with_handle(struct mount *m, fuse_req_t req, const struct fs_a
 	struct file *f = file_new(m, attr->ino, flags, fuse_req_ctx(req)->pid);
 
 	if ((flags & O_TRUNC) != 0) {
-		truncation_begin(f, attr);
+		truncation_begin(m, f, attr);
 		pages_note_truncated(f->inode);
 	} else if (f->inode->files == f) {
 		f->inode->kernel_size = attr->size;
@@ -54,7 +53,7 @@ static bool is_good_for_truncation(struct mount *m, const struct last_lookup *l)
 {
 	const struct inode *i = inode_find(&m->inodes, l->ino);
 
-	return (i == NULL || i->files == NULL) && clock_mono_ms() - l->at_ms <= LOOKUP_CURRENT_MS;
+	return (i == NULL || i->files == NULL) && mount_now_ms(m) - l->at_ms <= LOOKUP_CURRENT_MS;
 }
 
 /* An open(2) by name sends no request, because the kernel has just looked the name up. By a file

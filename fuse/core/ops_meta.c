@@ -11,17 +11,14 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 #include "handle.h"
 #include "last_error.h"
 #include "owned.h"
 #include "reply.h"
 #include "request.h"
-#include "../submounts.h"
 #include "timeouts.h"
 #include "truncation.h"
 #include "virtual.h"
-#include "../../src/base/clock.h"
 
 const struct last_lookup *ops_last_lookup(const struct mount *m, pid_t pid, uint64_t ino)
 {
@@ -38,7 +35,7 @@ void ops_reply_entry(struct request *r, const struct fs_attr *attr)
 	struct fuse_entry_param e;
 
 	m->lookups[(unsigned)pid % MOUNT_LOOKUPS] =
-	        (struct last_lookup){pid, attr->ino, clock_mono_ms(), *attr, false};
+	        (struct last_lookup){pid, attr->ino, mount_now_ms(m), *attr, false};
 	if (i != NULL)
 		i->kernel_size = attr->size;
 	reply_entry(&e, &m->view, attr);
@@ -102,7 +99,7 @@ static void lookup_done(struct request *r, const struct fs_result *res)
 	if (res->err == 0) {
 		ops_entry_done(r, res);
 	} else if (drops_name && last_error_is_for(res->err) &&
-	           submounts_are_below(m, r->parent, r->name)) {
+	           m->shell->kernel.has_submounts(m, r->parent, r->name)) {
 		keep_submounts(r);
 	} else {
 		if (drops_name)
@@ -180,7 +177,7 @@ static bool has_default_attr(const struct mount *m, fuse_req_t req, fuse_ino_t i
 {
 	uid_t caller = fuse_req_ctx(req)->uid;
 
-	return m->available != NULL && ino == FS_ROOT_INO && (caller == 0 || caller == geteuid());
+	return mount_reads_available(m) && ino == FS_ROOT_INO && (caller == 0 || caller == m->uid);
 }
 
 static void root_attr_done(struct request *r, const struct fs_result *res)
@@ -188,8 +185,8 @@ static void root_attr_done(struct request *r, const struct fs_result *res)
 	const struct fs_attr unknown = {.ino = FS_ROOT_INO,
 	                                .mode = S_IFDIR | 0700,
 	                                .nlink = 2,
-	                                .uid = geteuid(),
-	                                .gid = getegid()};
+	                                .uid = r->mount->uid,
+	                                .gid = r->mount->gid};
 	struct stat st;
 
 	if (res->err == 0) {

@@ -6,13 +6,11 @@
 #include <linux/fs.h>
 #include <string.h>
 #include <sys/stat.h>
-#include "../fuse_protocol.h"
 #include "handle.h"
 #include "reply.h"
 #include "request.h"
 #include "truncation.h"
 #include "virtual.h"
-#include "../../src/base/clock.h"
 #include "../../src/model/object.h"
 
 #define REPEATED_OPEN_MS 1000u /* the kernel repeats an open(2) within this time after ESTALE */
@@ -99,8 +97,9 @@ static bool needs_permission_check(const struct request *r, const struct fs_resu
  * another host has removed the name again. */
 static void remember_found_file(const struct request *r, uint64_t ino)
 {
-	r->mount->found[(unsigned)r->caller % MOUNT_FOUND_FILES] = (struct found_file){
-	        r->caller, object_of_name(r->parent, fs_str_of(r->name)), ino, clock_mono_ms()};
+	r->mount->found[(unsigned)r->caller % MOUNT_FOUND_FILES] =
+	        (struct found_file){r->caller, object_of_name(r->parent, fs_str_of(r->name)), ino,
+	                            mount_now_ms(r->mount)};
 }
 
 uint64_t ops_take_found_file(struct mount *m, pid_t pid, uint64_t parent, struct fs_str name)
@@ -110,7 +109,7 @@ uint64_t ops_take_found_file(struct mount *m, pid_t pid, uint64_t parent, struct
 	if (pid == 0 || f->pid != pid || f->name != object_of_name(parent, name))
 		return 0;
 	f->pid = 0;
-	return clock_mono_ms() - f->at_ms < REPEATED_OPEN_MS ? f->ino : 0;
+	return mount_now_ms(m) - f->at_ms < REPEATED_OPEN_MS ? f->ino : 0;
 }
 
 static bool has_tmpfile_flag(const struct request *r)
@@ -133,7 +132,7 @@ static void file_created_done(struct request *r, const struct fs_result *res)
 	f = file_new(m, res->attr.ino, fi.flags, fuse_req_ctx(r->req)->pid);
 	f->inode->kernel_size = res->attr.size;
 	if ((fi.flags & O_TRUNC) != 0 && res->attr.size > 0)
-		truncation_begin(f, &res->attr);
+		truncation_begin(m, f, &res->attr);
 	f->uid = fuse_req_ctx(r->req)->uid;
 	if (has_tmpfile_flag(r))
 		f->inode->kept = f->inode->nameless = true;

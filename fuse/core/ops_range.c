@@ -3,7 +3,7 @@
 
 #include <errno.h>
 #include <linux/falloc.h>
-#include <unistd.h>
+#include <stdio.h>
 #include "handle.h"
 #include "reply.h"
 #include "request.h"

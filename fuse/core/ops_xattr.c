@@ -20,7 +20,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/xattr.h>
-#include "../fuse_protocol.h"
 #include "handle.h"
 #include "owned.h"
 #include "reply.h"

@@ -5,9 +5,7 @@
 #include <stdlib.h>
 #include <utlist.h>
 #include "handle.h"
-#include "../page_cache.h"
 #include "request.h"
-#include "../../src/base/clock.h"
 #include "../../src/base/mem.h"
 #include "../../src/model/object.h"
 
@@ -16,18 +14,16 @@
  * leader puts behind that change. */
 #define HOLD_MS_MAX 100u
 
-static void on_timer(uv_timer_t *t);
-
 static void wake_up(struct mount *m)
 {
 	if (!m->closing)
-		(void)uv_timer_start(&m->pages.timer, on_timer, 0, 0);
+		mount_set_timer(m, MOUNT_TIMER_PAGES, 0);
 }
 
 static void check_soon(struct mount *m, struct pages *p)
 {
 	p->check_every_ms = CHECK_MS_MIN;
-	p->check_at_ms = clock_mono_ms() + CHECK_MS_MIN;
+	p->check_at_ms = mount_now_ms(m) + CHECK_MS_MIN;
 	wake_up(m);
 }
 
@@ -37,26 +33,14 @@ static void tell_size(struct mount *m, struct inode *i, uint64_t size)
 {
 	if (size <= i->kernel_size)
 		return;
-	page_cache_grow(fuse_session_fd(m->session), i->ino, size);
+	m->shell->kernel.grow_file(m, i->ino, size);
 	i->kernel_size = size;
 }
 
-static void remove_work(uv_work_t *work)
+void pages_note_removed(struct mount *m)
 {
-	const struct mount *m = work->data;
-
-	page_cache_remove(fuse_session_fd(m->session), m->pages.removing);
-}
-
-static void remove_done(uv_work_t *work, int status)
-{
-	struct mount *m = work->data;
-
-	(void)status;
 	m->pages.removing = 0;
-	if (m->closing)
-		uv_close((uv_handle_t *)&m->pages.timer, m->pages.closed);
-	else if (m->on_request_ended != NULL)
+	if (!m->closing && mount_is_stopping(m))
 		m->on_request_ended(m);
 	wake_up(m);
 }
@@ -66,7 +50,7 @@ static void start_removing(struct mount *m, struct pages *p)
 	p->must_remove = false;
 	p->version = 0;
 	m->pages.removing = p->inode->ino;
-	(void)uv_queue_work(m->loop, &m->pages.work, remove_work, remove_done);
+	m->shell->kernel.remove_pages(m);
 }
 
 /* ---- finding changes ---- */
@@ -107,13 +91,12 @@ static void start_check(struct mount *m, struct pages *p, uint64_t now)
 	request_start(m, NULL, &a);
 }
 
-static void on_timer(uv_timer_t *t)
+void pages_check(struct mount *m)
 {
-	struct mount *m = mount_of_session(t->data);
-	uint64_t now = clock_mono_ms(), next = UINT64_MAX;
+	uint64_t now = mount_now_ms(m), next = UINT64_MAX;
 	struct pages *p;
 
-	DL_FOREACH (m->stopped == NULL ? m->pages.all : NULL, p) {
+	DL_FOREACH (!mount_is_stopping(m) ? m->pages.all : NULL, p) {
 		if (p->must_remove && m->pages.removing == 0)
 			start_removing(m, p);
 		if (!p->is_checking && now >= p->check_at_ms)
@@ -128,8 +111,8 @@ static void on_timer(uv_timer_t *t)
 	}
 	if (m->pages.hold_until_ms != 0 && m->pages.hold_until_ms < next)
 		next = m->pages.hold_until_ms;
-	if (next != UINT64_MAX && !uv_is_active((uv_handle_t *)t))
-		(void)uv_timer_start(t, on_timer, next > now ? next - now : 1, 0);
+	if (next != UINT64_MAX && !m->timer_is_set[MOUNT_TIMER_PAGES])
+		mount_set_timer(m, MOUNT_TIMER_PAGES, next > now ? next - now : 1);
 }
 
 static void on_object_dropped(void *ctx, uint64_t object, bool is_revoked)
@@ -145,7 +128,7 @@ static void on_object_dropped(void *ctx, uint64_t object, bool is_revoked)
 	check_soon(m, p);
 	if (!is_revoked)
 		return;
-	p->revoked_ms = clock_mono_ms();
+	p->revoked_ms = mount_now_ms(m);
 	p->must_remove = p->version != 0;
 	if (m->pages.hold_until_ms == 0 && (p->must_remove || m->pages.removing == i->ino)) {
 		m->pages.hold_until_ms = p->revoked_ms + HOLD_MS_MAX;
@@ -170,7 +153,7 @@ static bool has_object(struct mount *m, const struct inode *i)
 
 bool pages_expect_change(struct mount *m, const struct inode *i)
 {
-	return i->pages != NULL && clock_mono_ms() - i->pages->revoked_ms < HOLD_MS_MAX &&
+	return i->pages != NULL && mount_now_ms(m) - i->pages->revoked_ms < HOLD_MS_MAX &&
 	       !has_object(m, i);
 }
 
@@ -190,8 +173,8 @@ void pages_note_empty(struct mount *m, struct inode *i)
 	if (i->pages != NULL)
 		return;
 	find_or_add(m, i)->check_every_ms = PAGES_CHECK_MS_MAX;
-	i->pages->check_at_ms = clock_mono_ms() + PAGES_CHECK_MS_MAX / 2;
-	if (!uv_is_active((uv_handle_t *)&m->pages.timer))
+	i->pages->check_at_ms = mount_now_ms(m) + PAGES_CHECK_MS_MAX / 2;
+	if (!m->timer_is_set[MOUNT_TIMER_PAGES])
 		wake_up(m);
 }
 
@@ -249,17 +232,11 @@ void pages_end(struct mount *m, struct inode *i)
 
 void pages_start(struct mount *m)
 {
-	(void)uv_timer_init(m->loop, &m->pages.timer);
-	m->pages.timer.data = m->pages.work.data = m;
 	client_on_drop(m->client, on_object_dropped, m);
 }
 
-void pages_stop(struct mount *m, uv_close_cb closed)
+void pages_stop(struct mount *m)
 {
 	client_on_drop(m->client, NULL, NULL);
 	client_hold_confirmations(m->client, false);
-	(void)uv_timer_stop(&m->pages.timer);
-	m->pages.closed = closed;
-	if (m->pages.removing == 0)
-		uv_close((uv_handle_t *)&m->pages.timer, closed);
 }

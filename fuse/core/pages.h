@@ -27,8 +27,11 @@ struct pages {
 	struct pages *prev, *next; /* in mount->pages.all */
 };
 
-void pages_start(struct mount *m); /* opens one handle, and calls `closed` for it in pages_stop() */
-void pages_stop(struct mount *m, uv_close_cb closed);
+void pages_start(struct mount *m);
+void pages_stop(struct mount *m);
+void pages_check(struct mount *m); /* MOUNT_TIMER_PAGES is due */
+/* The shell has finished mount_kernel.remove_pages(). */
+void pages_note_removed(struct mount *m);
 
 /* The flags for a READ of pages. */
 uint32_t pages_read_flags(const struct mount *m);

@@ -2,7 +2,6 @@
 #include "reading.h"
 
 #include <string.h>
-#include "../processes.h"
 
 #define CHEAP_BYTES 65536u /* fetching so much costs less than finding out whether it is needed */
 
@@ -23,6 +22,11 @@ static bool has_locked_since(const struct read_call *c)
 	const struct last_lock *l = &c->mount->lockers[(unsigned)c->tid % MOUNT_LOCKERS];
 
 	return l->pid == c->tid && l->seq > c->reading->locks_seq;
+}
+
+static bool reads_at_offset(const struct read_call *c)
+{
+	return c->mount->shell->processes.reads_at_offset(c->mount, c->tid);
 }
 
 static bool continues(const struct read_call *c)
@@ -78,14 +82,13 @@ static enum read_step reply_with_new(const struct read_call *c, const struct fs_
 static bool needs_whole(const struct read_call *c, uint64_t file_size)
 {
 	return c->offset == 0 && file_size <= FS_READ_BYTES_MAX &&
-	       (file_size <= CHEAP_BYTES || file_size <= c->size ||
-	        !process_reads_at_offset(c->tid));
+	       (file_size <= CHEAP_BYTES || file_size <= c->size || !reads_at_offset(c));
 }
 
 enum read_step reading_begin(const struct read_call *c, uint64_t file_size,
                              struct read_reply *reply)
 {
-	if (c->reading->is_outdated && continues(c) && !process_reads_at_offset(c->tid))
+	if (c->reading->is_outdated && continues(c) && !reads_at_offset(c))
 		return reply_with_kept(c, reply);
 	return needs_whole(c, file_size) ? READ_WHOLE : READ_PART;
 }
@@ -95,7 +98,7 @@ enum read_step reading_take_part(const struct read_call *c, const struct fs_resu
 {
 	if (continues(c) && res->attr.version == c->reading->version)
 		return reply_with_kept(c, reply);
-	if (continues(c) ? !process_reads_at_offset(c->tid) : needs_whole(c, res->attr.size))
+	if (continues(c) ? !reads_at_offset(c) : needs_whole(c, res->attr.size))
 		return READ_WHOLE;
 	if (c->offset == 0)
 		reading_end(c->mount, c->reading);

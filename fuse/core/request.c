@@ -7,8 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <utlist.h>
-#include "../available/available.h"
-#include "../caller.h"
 #include "handle.h"
 #include "last_error.h"
 #include "locks.h"
@@ -16,7 +14,6 @@
 #include "reply.h"
 #include "timeouts.h"
 #include "truncation.h"
-#include "../../src/base/clock.h"
 #include "../../src/base/log.h"
 #include "../../src/base/mem.h"
 
@@ -119,10 +116,10 @@ static void report_failure(const struct request *r, int code)
 	struct client_info info;
 
 	client_get_info(m->client, &info);
-	m->last_error_ns = clock_real_ns();
+	m->last_error_ns = m->shell->date_ns(m);
 	last_error_format(&m->last_error, &f, &info);
-	if (!m->stale && clock_mono_ms() - m->last_error_logged_ms >= LOG_EVERY_MS) {
-		m->last_error_logged_ms = clock_mono_ms();
+	if (!m->stale && mount_now_ms(m) - m->last_error_logged_ms >= LOG_EVERY_MS) {
+		m->last_error_logged_ms = mount_now_ms(m);
 		log_warn("%.*s", (int)m->last_error.len, (const char *)m->last_error.data);
 	}
 }
@@ -219,7 +216,7 @@ static void request_end(struct request *r, const struct fs_result *res)
 
 	if (res->err == -ESTALE && r->args.kind != REQUEST_QUIET && !r->is_stale)
 		kernel_inodes_answer_removed(&m->kernel_inodes, &r->args.op,
-		                             (int64_t)clock_real_ns(), &shown);
+		                             (int64_t)m->shell->date_ns(m), &shown);
 	code = shown.err;
 	if (code == 0 && fs_op_has(r->args.op.kind, FS_RETURNS_ATTR) && !shown.has_attr)
 		code = shown.err = RFS_EPROTO;
@@ -251,7 +248,7 @@ static void request_end(struct request *r, const struct fs_result *res)
 		i->n_users--;
 		inode_free_if_unused(&m->inodes, i);
 	}
-	if (m->on_request_ended != NULL)
+	if (mount_is_stopping(m))
 		m->on_request_ended(m);
 }
 
@@ -275,16 +272,22 @@ void requests_abandon(struct mount *m)
 
 /* ---- checks of requests that take long: signals, an unreachable cluster ---- */
 
-static void on_check_timer(uv_timer_t *t);
+static void start_check_timer(struct mount *m)
+{
+	if (!m->timer_is_set[MOUNT_TIMER_REQUESTS])
+		mount_set_timer(m, MOUNT_TIMER_REQUESTS, CHECK_TICK_MS);
+}
 
 /* Call check_request() in `ms`. */
 static void schedule_check(struct request *r, uint64_t ms)
 {
-	struct mount *m = r->mount;
+	start_check_timer(r->mount);
+	r->check_at_ms = mount_now_ms(r->mount) + ms;
+}
 
-	if (!uv_is_active((uv_handle_t *)&m->check_timer))
-		(void)uv_timer_start(&m->check_timer, on_check_timer, CHECK_TICK_MS, CHECK_TICK_MS);
-	r->check_at_ms = clock_mono_ms() + ms;
+static enum caller_signals read_signals(const struct mount *m, pid_t tid)
+{
+	return m->shell->processes.signals(m, tid);
 }
 
 /* Answer a request about the root directory from memory, if no leader is connected. */
@@ -317,7 +320,7 @@ static bool end_if_interrupted(struct request *r)
 		request_fail(r, -EINTR);
 		return true;
 	}
-	switch (caller_read_signals(r->caller)) {
+	switch (read_signals(r->mount, r->caller)) {
 	case CALLER_CONTINUES: return false;
 	case CALLER_STOPS:
 	case CALLER_UNKNOWN: request_fail(r, sent ? RFS_EUNKNOWN : -EINTR); return true;
@@ -326,9 +329,9 @@ static bool end_if_interrupted(struct request *r)
 	return false;
 }
 
-static bool is_stopping(pid_t tid)
+static bool is_stopping(const struct mount *m, pid_t tid)
 {
-	enum caller_signals signals = caller_read_signals(tid);
+	enum caller_signals signals = read_signals(m, tid);
 
 	return signals == CALLER_STOPS || signals == CALLER_KILLED;
 }
@@ -337,12 +340,13 @@ static bool is_stopping(pid_t tid)
  * it does not say which process waits. So check every process that opened the file. */
 static bool is_caller_stopping(const struct request *r)
 {
+	const struct mount *m = r->mount;
 	const struct file *f;
 
 	if (r->caller > 0 || r->inode == NULL)
-		return is_stopping(r->caller) || caller_is_exiting(r->caller);
+		return is_stopping(m, r->caller) || m->shell->processes.is_exiting(m, r->caller);
 	DL_FOREACH (r->inode->files, f) {
-		if (is_stopping(f->pid))
+		if (is_stopping(m, f->pid))
 			return true;
 	}
 	return false;
@@ -371,14 +375,12 @@ static bool check_request(struct request *r, uint64_t now)
 	return false;
 }
 
-static void on_check_timer(uv_timer_t *t)
+void requests_check(struct mount *m)
 {
-	struct mount *m = t->data;
-	uint64_t now = clock_mono_ms();
+	uint64_t now = mount_now_ms(m);
 	bool ended, needed;
 	struct request *r;
 
-	RFS_MAGIC_CHECK(m, MOUNT_MAGIC);
 	do { /* Ending a request can end other requests, so restart the scan each time. */
 		ended = needed = false;
 		DL_FOREACH (m->requests, r) {
@@ -388,8 +390,8 @@ static void on_check_timer(uv_timer_t *t)
 			needed = needed || r->check_at_ms != 0;
 		}
 	} while (ended);
-	if (!needed)
-		(void)uv_timer_stop(t);
+	if (needed)
+		start_check_timer(m);
 }
 
 static void on_interrupt(fuse_req_t req, void *data)
@@ -403,7 +405,7 @@ static void on_interrupt(fuse_req_t req, void *data)
 	r->interrupted = true;
 	if (waits_for_lock(r) && r->sent != NULL)
 		client_interrupt_lock(r->sent);
-	schedule_check(r, caller_read_signals(r->caller) == CALLER_KILLED
+	schedule_check(r, read_signals(r->mount, r->caller) == CALLER_KILLED
 	                          ? 0
 	                          : REQUEST_INTERRUPT_GRACE_MS);
 }
@@ -415,9 +417,9 @@ static void on_result(void *ctx, const struct fs_result *res);
 /* Requests without a deadline wait for a quorum in every read mode. */
 static enum available_route route_of(const struct request *r)
 {
-	if (r->mount->available == NULL || has_no_deadline(r))
+	if (!mount_reads_available(r->mount) || has_no_deadline(r))
 		return AVAILABLE_CLUSTER;
-	return available_route(r->mount->available, &r->args.op);
+	return r->mount->shell->available.route(r->mount, &r->args.op);
 }
 
 /* A program that holds a lock relies on current data, and may write it back when the quorum has
@@ -454,8 +456,7 @@ static bool divert_request(struct request *r, const struct fs_op *op, uint64_t n
 		schedule_check(r, 0);
 		break;
 	case AVAILABLE_SOURCE:
-		r->sent =
-		        available_read(m->available, op, r->deadline_ms - now, &res, on_result, r);
+		r->sent = m->shell->available.read(m, op, r->deadline_ms - now, &res, on_result, r);
 		if (r->sent == NULL)
 			end_stale_read(r, &res);
 		break;
@@ -479,7 +480,7 @@ static bool handle_available_result(struct request *r, const struct fs_result *r
 		return true;
 	}
 	if (res->index != 0 && r->is_change) /* a read's reply does not prove a quorum */
-		available_note_answer(m->available);
+		m->shell->available.note_answer(m);
 	if (r->is_change && res->index > m->changed_index)
 		m->changed_index = res->index;
 	return false;
@@ -526,7 +527,7 @@ void requests_reroute(struct mount *m)
 
 static void send_request(struct request *r, const struct fs_op *op)
 {
-	uint64_t now = clock_mono_ms();
+	uint64_t now = mount_now_ms(r->mount);
 	struct fs_op with_token = *op;
 	struct fs_result cached;
 	int rc = now >= r->deadline_ms ? RFS_ENOQUORUM : locks_add_token(r, &with_token);
@@ -535,7 +536,7 @@ static void send_request(struct request *r, const struct fs_op *op)
 		request_fail(r, rc);
 		return;
 	}
-	if (r->mount->available != NULL && divert_request(r, op, now))
+	if (mount_reads_available(r->mount) && divert_request(r, op, now))
 		return;
 	if (client_answer_cached(r->mount->client, op, &cached)) {
 		request_end(r, &cached);
@@ -554,7 +555,7 @@ static void on_result(void *ctx, const struct fs_result *res)
 
 	RFS_MAGIC_CHECK(r, REQUEST_MAGIC);
 	r->sent = NULL;
-	if (r->mount->available != NULL && handle_available_result(r, res))
+	if (mount_reads_available(r->mount) && handle_available_result(r, res))
 		return;
 	if (res->err == RFS_ESESSION && locks_can_retry(r))
 		send_request(r, &r->args.op);
@@ -575,10 +576,10 @@ static void start_truncation(struct mount *m, struct file *f)
 	request_start(m, NULL, &a);
 }
 
-/* Let request `r` wait for other requests. If its deadline passes, check_timer ends it. */
+/* Let request `r` wait for other requests. If its deadline passes, requests_check() ends it. */
 static void wait_for_others(struct request *r, const struct fs_op *op)
 {
-	uint64_t now = clock_mono_ms();
+	uint64_t now = mount_now_ms(r->mount);
 
 	enter_queue(r, op, &r->inode->waiters);
 	if (!has_no_deadline(r) && r->check_at_ms == 0)
@@ -621,7 +622,7 @@ static struct request *request_new(struct mount *m, fuse_req_t req, const struct
 	r->parent = places[0].dir;
 	r->is_change = fs_op_is_write(a->op.kind);
 	r->deadline_ms =
-	        clock_mono_ms() + (has_no_deadline(r) ? NO_DEADLINE_MS : m->options->timeout_ms);
+	        mount_now_ms(m) + (has_no_deadline(r) ? NO_DEADLINE_MS : m->options->timeout_ms);
 	if (places[0].name.len > 0 && places[0].name.len <= FS_NAME_BYTES_MAX)
 		memcpy(r->name, places[0].name.p, places[0].name.len);
 	if (!has_no_deadline(r))

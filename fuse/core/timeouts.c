@@ -3,7 +3,6 @@
 
 #include <string.h>
 #include <xxhash.h>
-#include "../../src/base/clock.h"
 
 #define PERIOD_MS    500u /* a later request has nothing to do with the one that timed out */
 #define SAME_CALL_MS 100u
@@ -42,7 +41,7 @@ static bool follows_timeout(const struct request *r, const struct last_timeout *
 void timeouts_shorten_deadline(struct request *r)
 {
 	struct last_timeout *t = timeout_slot(r);
-	uint64_t now = clock_mono_ms(), wait_ms = r->mount->options->timeout_ms;
+	uint64_t now = mount_now_ms(r->mount), wait_ms = r->mount->options->timeout_ms;
 
 	if (follows_timeout(r, t, now)) {
 		if (t->call_continues) {
@@ -62,7 +61,7 @@ static void note_timeout(const struct request *r, uint64_t target, bool call_con
 {
 	*timeout_slot(r) = (struct last_timeout){.pid = r->caller,
 	                                         .target = target,
-	                                         .at_ms = clock_mono_ms(),
+	                                         .at_ms = mount_now_ms(r->mount),
 	                                         .call_continues = call_continues,
 	                                         .was_second_call = r->is_second_call};
 }
@@ -72,7 +71,7 @@ void timeouts_note_end(const struct request *r, int code)
 	if (code != RFS_ENOQUORUM && code != RFS_EUNKNOWN)
 		return;
 	/* Requests that a stale mount ends early have not used up the timeout. */
-	if (r->mount->stale && (r->args.has_default || clock_mono_ms() < r->deadline_ms))
+	if (r->mount->stale && (r->args.has_default || mount_now_ms(r->mount) < r->deadline_ms))
 		return;
 	note_timeout(r, target_of(r), r->failure_is_ignored);
 }

@@ -20,13 +20,13 @@ static bool has_new_operations(const struct mount *m)
 	return client_protocol_version(m->client) >= FS_VERSION_0_2;
 }
 
-void truncation_begin(struct file *f, const struct fs_attr *attr)
+void truncation_begin(const struct mount *m, struct file *f, const struct fs_attr *attr)
 {
 	f->truncation = (struct truncation){.state = TRUNCATION_PENDING,
 	                                    .version = attr->version,
 	                                    .size = attr->size,
 	                                    .mtime_ns = attr->mtime_ns,
-	                                    .newest_pid = process_newest()};
+	                                    .newest_pid = m->shell->processes.newest(m)};
 }
 
 /* ---- before a request ---- */

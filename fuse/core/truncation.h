@@ -27,7 +27,7 @@
 #include "handle.h"
 
 /* `f` was opened with O_TRUNC while its inode had the attributes `attr`. */
-void truncation_begin(struct file *f, const struct fs_attr *attr);
+void truncation_begin(const struct mount *m, struct file *f, const struct fs_attr *attr);
 
 /* Whether `r` must wait for a truncation before `op` is sent. Then *send_first is the open file
  * whose truncation has to be sent now, or NULL if one is under way. If `r` need not wait, `op` may

@@ -7,7 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 #include <utlist.h>
 #include "handle.h"
 #include "virtual_text.h"
@@ -57,8 +56,8 @@ static void fill_virtual_stat(const struct mount *m, struct stat *st, fuse_ino_t
 	        .st_ino = ino,
 	        .st_mode = dir ? S_IFDIR | 0555 : S_IFREG | 0444,
 	        .st_nlink = dir ? 2 : 1,
-	        .st_uid = getuid(),
-	        .st_gid = getgid(),
+	        .st_uid = m->uid,
+	        .st_gid = m->gid,
 	        .st_blksize = 4096,
 	        .st_mtim = {.tv_sec = m->started_s},
 	        .st_ctim = {.tv_sec = m->started_s},

@@ -2,8 +2,6 @@
 #include "virtual_text.h"
 
 #include <time.h>
-#include <unistd.h>
-#include "../available/available.h"
 #include "../../src/base/log.h"
 
 void virtual_put_leader(const struct survey *s, struct buf *b)
@@ -157,8 +155,8 @@ static void put_read_mode(const struct mount *m, struct buf *b)
 	if (virtual_put_stale_since(m, &since))
 		buf_printf(b, "stale: since %.*s\n", (int)since.len, (const char *)since.data);
 	buf_free(&since);
-	if (m->available != NULL)
-		available_put_status(m->available, b);
+	if (mount_reads_available(m))
+		m->shell->available.put_status(m, b);
 }
 
 void virtual_put_status(const struct mount *m, const struct survey *s, struct buf *b)
@@ -170,7 +168,7 @@ void virtual_put_status(const struct mount *m, const struct survey *s, struct bu
 		shown += !s->nodes[i].hidden;
 	}
 	buf_printf(b, "cluster: %s\nmountpoint: %s\nversion: %s\npid: %d\ntimeout_ms: %llu\n",
-	           m->cluster, m->mountpoint, RAFTFS_VERSION, (int)getpid(),
+	           m->cluster, m->mountpoint, RAFTFS_VERSION, (int)m->pid,
 	           (unsigned long long)m->options->timeout_ms);
 	put_read_mode(m, b);
 	buf_printf(b, "commits: %s\n", m->options->commit_close ? "close" : "write");

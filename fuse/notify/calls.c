@@ -16,7 +16,7 @@
 /* The change that the notifier is repeating; NULL: another process has sent `req`. */
 static struct expected_change *notifier_change(fuse_req_t req)
 {
-	struct notify *n = mount_of(req)->notify;
+	struct notify *n = linux_mount_of(mount_of(req))->notify;
 
 	return n != NULL && notify_is_caller(n, fuse_req_ctx(req)->pid) ? notify_expected(n) : NULL;
 }
@@ -226,7 +226,8 @@ static void wrap_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size
 
 	if (notifier_change(req) != NULL && ino == FS_ROOT_INO &&
 	    strncmp(name, NOTIFY_EXPECT_XATTR, n) == 0)
-		notify_expect(mount_of(req)->notify, req, strtoull(name + n, NULL, 10), size);
+		notify_expect(linux_mount_of(mount_of(req))->notify, req,
+		              strtoull(name + n, NULL, 10), size);
 	else
 		op_getxattr(req, ino, name, size);
 }

@@ -214,9 +214,9 @@ static void start_child(struct notify *n)
 	int rc;
 
 	c->notify = n;
-	(void)uv_pipe_init(n->mount->loop, &c->pipe, 0);
+	(void)uv_pipe_init(linux_mount_of(n->mount)->loop, &c->pipe, 0);
 	c->pipe.data = c->process.data = c;
-	rc = uv_spawn(n->mount->loop, &c->process, &options);
+	rc = uv_spawn(linux_mount_of(n->mount)->loop, &c->process, &options);
 	if (rc == 0)
 		files_restore_limit(c->process.pid);
 	c->n_handles = 2;
@@ -428,7 +428,7 @@ struct notify *notify_start(struct mount *m)
 	struct notify *n = mem_zalloc(sizeof(*n));
 
 	n->mount = m;
-	(void)uv_timer_init(m->loop, &n->timer);
+	(void)uv_timer_init(linux_mount_of(m)->loop, &n->timer);
 	n->timer.data = n;
 	n->n_handles = 1;
 	notify_resume(n, 0);

@@ -31,7 +31,7 @@
 #define RFS_FUSE_NOTIFY_NOTIFY_H
 
 #include "notifier.h"
-#include "../core/mount_state.h"
+#include "../linux_mount.h"
 
 /* So many changes can wait to be reported to inotify. Further ones are not reported, but logged. */
 #define NOTIFY_QUEUE_MAX 16384u

@@ -151,7 +151,7 @@ class Layers(Repository):
     def setUp(self):
         super().setUp()
         for path in ("src/raft/raft.h", "src/replica/replica.h", "src/client/client.h",
-                     "src/legacy/legacy.h", "src/raftctl/keys/call.h", "fuse/mount.h"):
+                     "src/legacy/legacy.h", "src/raftctl/keys/call.h", "fuse/mount.h", "fuse/core/core.h"):
             self.write(path, "#pragma once\n")
 
     def test_each_breach_of_the_layers_fails(self):
@@ -172,6 +172,8 @@ class Layers(Repository):
             ("src/replica/a.c", "#include <time.h>\n", "must not know the machine"),
             ("src/client/a.c", "#include <uv.h>\n", "must not know the machine"),
             ("src/node/a.c", "/*\n#include <rocksdb/c.h>\n*/\n", "only src/engine/ may use RocksDB"),
+            ("fuse/core/a.c", "#include <uv.h>\n", "must not know the machine"),
+            ("fuse/core/a.c", '#include "../mount.h"\n', "must not know the machine"),
             ("fuse/mount.c", '#include "handle.h"\n', "include each other in a circle"),
             ("src/roster/low.c", '#include "deep/high.h"\n', "include each other in a circle"),
             ("src/roster/more.c", function("void low(void)", "high();"), "call each other in a circle"),

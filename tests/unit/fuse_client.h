@@ -83,20 +83,6 @@ void client_expire(struct client_req *r)
 	(void)r;
 }
 
-struct client *client_new(uv_loop_t *loop, const struct client_opts *opts)
-{
-	(void)loop;
-	(void)opts;
-	return NULL;
-}
-
-void client_close(struct client *c, void (*closed)(void *ctx), void *ctx)
-{
-	(void)c;
-	(void)closed;
-	(void)ctx;
-}
-
 void client_on_drop(struct client *c, client_drop_cb cb, void *ctx)
 {
 	(void)c;

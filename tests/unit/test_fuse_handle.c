@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "fuse_client.h"
+#include "fuse_shell.h"
 #include "../../fuse/core/handle.h"
 #include "../../fuse/core/ops.h"
 #include "../../fuse/core/request.h"
@@ -133,7 +134,7 @@ static struct file *open_truncating(void)
 {
 	struct file *f = file_new(&m, INO, O_WRONLY | O_TRUNC, 100);
 
-	truncation_begin(f, &(struct fs_attr){.version = 7, .size = 5});
+	truncation_begin(&m, f, &(struct fs_attr){.version = 7, .size = 5});
 	return f;
 }
 
@@ -144,7 +145,7 @@ static struct file *open_plain(void)
 
 static void setup(void)
 {
-	m = (struct mount){.magic = MOUNT_MAGIC, .options = &options, .mount_id = -1};
+	m = (struct mount){.magic = MOUNT_MAGIC, .options = &options, .shell = &test_shell};
 	n_sent = 0;
 	protocol_version = FS_VERSION_MAX;
 }

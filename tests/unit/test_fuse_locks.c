@@ -8,6 +8,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 #include "fuse_client.h"
+#include "fuse_shell.h"
 #include "../../fuse/core/handle.h"
 #include "../../fuse/core/locks.h"
 #include "../../fuse/core/ops.h"
@@ -240,9 +241,8 @@ static void expect_session_alone(size_t i)
 static void setup(void)
 {
 	log_set_level(LOG_LEVEL_ERROR);
-	m = (struct mount){.magic = MOUNT_MAGIC, .options = &options, .mount_id = -1};
+	m = (struct mount){.magic = MOUNT_MAGIC, .options = &options, .shell = &test_shell};
 	m.view.root = FS_ROOT_INO;
-	(void)uv_timer_init(uv_default_loop(), &m.check_timer);
 	n_sent = n_calls = 0;
 	context.pid = PID;
 }
@@ -253,8 +253,6 @@ static void teardown(void)
 	files_drop_all(&m);
 	inode_table_free(&m.inodes);
 	ck_assert_ptr_null(m.inodes.by_ino);
-	uv_close((uv_handle_t *)&m.check_timer, NULL);
-	(void)uv_run(uv_default_loop(), UV_RUN_DEFAULT);
 }
 
 /* ---- tokens ---- */
@@ -559,11 +557,10 @@ START_TEST(test_waiting_for_an_unlock_ends_with_the_timeout)
 	struct call *c;
 
 	options.timeout_ms = 30;
-	m.check_timer.data = &m;
 	file_release(&m, f);
 	c = start_flock(other, BOB, LOCK_EX | LOCK_NB);
 	while (c->err == 1)
-		(void)uv_run(uv_default_loop(), UV_RUN_ONCE);
+		run_timer(&m, MOUNT_TIMER_REQUESTS);
 	options.timeout_ms = 10000;
 	ck_assert_int_eq(c->err, EROFS);
 	ck_assert_uint_eq(n_sent, 2);
@@ -577,8 +574,6 @@ START_TEST(test_any_signal_ends_the_wait_for_a_lock)
 	struct file *f = open_file();
 	struct call *c;
 
-	ck_assert_int_eq(uv_timer_init(uv_default_loop(), &m.check_timer), 0);
-	m.check_timer.data = &m;
 	c = start_range(f, ALICE, F_WRLCK, true);
 	on_interrupt(req_of(c), on_interrupt_data);
 	ck_assert(sent[0].interrupted);
@@ -590,7 +585,7 @@ START_TEST(test_any_signal_ends_the_wait_for_a_lock)
 	c = start_range(f, ALICE, F_WRLCK, true);
 	on_interrupt(req_of(c), on_interrupt_data);
 	while (c->err == 1) /* if the nodes do not answer, fcntl(2) ends after a time limit */
-		(void)uv_run(uv_default_loop(), UV_RUN_ONCE);
+		run_timer(&m, MOUNT_TIMER_REQUESTS);
 	ck_assert_int_eq(c->err, EINTR);
 	ck_assert(sent[1].abandoned);
 }

@@ -1,0 +1,94 @@
+/* Starts and ends the core of a mount, and lists its operations for libfuse. */
+#include "core.h"
+
+#include "in_use.h"
+#include "ops.h"
+#include "pages.h"
+#include "request.h"
+#include "virtual.h"
+
+const struct fuse_lowlevel_ops mount_operations = {
+        .lookup = op_lookup,
+        .forget = op_forget,
+        .forget_multi = op_forget_multi,
+        .getattr = op_getattr,
+        .setattr = op_setattr,
+        .readlink = op_readlink,
+        .statfs = op_statfs,
+        .access = op_access,
+        .mknod = op_mknod,
+        .mkdir = op_mkdir,
+        .symlink = op_symlink,
+        .create = op_create,
+        .link = op_link,
+        .unlink = op_unlink,
+        .rmdir = op_rmdir,
+        .rename = op_rename,
+        .open = op_open,
+        .read = op_read,
+        .write = op_write,
+        .flush = op_flush,
+        .fsync = op_fsync,
+        .release = op_release,
+        .flock = op_flock,
+        .setlk = op_setlk,
+        .getlk = op_getlk,
+        .opendir = op_opendir,
+        .readdir = op_readdir,
+        .releasedir = op_releasedir,
+        .fsyncdir = op_fsyncdir,
+        .fallocate = op_fallocate,
+        .lseek = op_lseek,
+        .copy_file_range = op_copy_file_range,
+        .setxattr = op_setxattr,
+        .getxattr = op_getxattr,
+        .listxattr = op_listxattr,
+        .removexattr = op_removexattr,
+};
+
+void mount_init(struct mount *m, const struct mount_setup *s)
+{
+	*m = (struct mount){.magic = MOUNT_MAGIC,
+	                    .shell = s->shell,
+	                    .client = s->client,
+	                    .options = s->options,
+	                    .view = s->options->view,
+	                    .mountpoint = s->mountpoint,
+	                    .cluster = s->cluster,
+	                    .pid = s->pid,
+	                    .uid = s->uid,
+	                    .gid = s->gid,
+	                    .kernel_drops_names = s->kernel_drops_names};
+	m->view.root = s->root;
+	m->started_s = (time_t)(m->shell->date_ns(m) / 1000000000u);
+	in_use_start(m, s->id);
+	pages_start(m);
+}
+
+void mount_on_timer(struct mount *m, enum mount_timer timer)
+{
+	m->timer_is_set[timer] = false;
+	switch (timer) {
+	case MOUNT_TIMER_REQUESTS: requests_check(m); break;
+	case MOUNT_TIMER_PAGES: pages_check(m); break;
+	case MOUNT_TIMER_IN_USE: in_use_report(m); break;
+	}
+}
+
+void mount_close(struct mount *m)
+{
+	m->closing = true;
+	requests_abandon(m);
+	virtual_abandon(m);
+	in_use_close(m);
+	pages_stop(m);
+}
+
+void mount_free(struct mount *m)
+{
+	files_drop_all(m);
+	inode_table_free(&m->inodes);
+	kernel_inodes_free(&m->kernel_inodes);
+	buf_free(&m->last_error);
+	m->magic = 0;
+}

@@ -1,0 +1,57 @@
+/* What the user has chosen for a mount. options.h parses it from the command line. */
+#ifndef RFS_FUSE_CORE_MOUNT_OPTIONS_H
+#define RFS_FUSE_CORE_MOUNT_OPTIONS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include "view.h"
+#include "../../src/base/buf.h"
+#include "../../src/base/log.h"
+
+/* The values of -o read=. */
+enum read_mode {
+	READ_LINEARIZABLE,
+	READ_AVAILABLE, /* see available/available.h */
+	READ_LOCAL,     /* see client_opts.read_local */
+};
+
+struct mount_options {
+	const char *mountpoint; /* borrowed from argv */
+	const char *cluster;    /* --cluster; NULL: not given */
+	uint64_t id;            /* --id: the node that also runs in this process; 0: none */
+	bool check;             /* --check */
+	bool foreground;        /* -f */
+	bool help, version;
+	bool fake;          /* mount.raftfs -f: check options and cluster file, do not mount */
+	bool sloppy;        /* mount.raftfs -s: ignore unknown mount options */
+	const char *source; /* mount.raftfs: the device in fstab; otherwise NULL */
+	const char *mount_namespace; /* mount.raftfs -N: its file; NULL: not given */
+	enum log_level level;
+	bool level_given; /* --log-level */
+
+	uint64_t timeout_ms;   /* -o timeout=: how long a request may wait for the cluster */
+	bool allow_other;      /* -o allow_other */
+	bool check_permission; /* the kernel checks permissions; see options_finish() */
+	bool debug;            /* -o debug: log every request */
+	enum read_mode read;   /* -o read= */
+	bool commit_close;     /* -o commit=close; only .raft/status depends on it */
+	bool ro;               /* -o ro */
+	bool notify;           /* -o notify: see notify/notify.h */
+	bool acl;              /* -o acl: the kernel checks access control lists */
+	char *logfile;         /* -o logfile=; NULL: not given; owned */
+	char *tls_ca, *tls_cert, *tls_key; /* paths of -o ca=, cert= and key=; NULL: not given */
+	char *subdir;                      /* -o subdir=: the key to mount; NULL: all; owned */
+	struct view view;                  /* shown owners and modes (-o uid=, gid=, umask=) */
+	uint64_t cache_bytes;              /* -o cache=; 0: off */
+	struct buf kernel; /* options for mount(2): ",ro,nosuid", or empty; ends with a NUL */
+	struct buf labels; /* the same for SELinux: ",context=…", with the user's quotes */
+
+	/* Only for read=available. options_finish() replaces 0 by the default. */
+	uint64_t patience_ms;   /* -o patience= */
+	char *saved;            /* -o saved=; NULL: not given; owned */
+	uint32_t saved_max_mib; /* -o saved_max= */
+};
+
+extern const char *const options_read_modes[]; /* the name of each enum read_mode */
+
+#endif

@@ -1,0 +1,95 @@
+/* All that the core of a mount (core.h) needs from its machine. raftfs implements it with libuv,
+ * /dev/fuse and /proc (fuse/shell.c), and the simulator with a model of the kernel. */
+#ifndef RFS_FUSE_CORE_SHELL_H
+#define RFS_FUSE_CORE_SHELL_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+#include "../../src/base/buf.h"
+#include "../../src/client/client.h"
+
+struct mount;
+
+enum mount_timer {
+	MOUNT_TIMER_REQUESTS, /* checks whether a signal or a timeout must end a request */
+	MOUNT_TIMER_PAGES,    /* see pages.h */
+	MOUNT_TIMER_IN_USE,   /* see in_use.h */
+};
+#define MOUNT_TIMERS 3u
+
+enum process_answer { PROCESS_NO, PROCESS_YES, PROCESS_UNKNOWN };
+
+enum caller_signals {
+	CALLER_CONTINUES, /* no signal asks the process to end, so it needs the reply */
+	CALLER_STOPS,     /* the process catches a pending SIGINT, SIGQUIT, SIGTERM or SIGHUP */
+	CALLER_KILLED,    /* a signal kills the process, so it never sees the reply */
+	CALLER_UNKNOWN,   /* the process has ended, or /proc does not show it */
+};
+
+enum available_route {
+	AVAILABLE_CLUSTER, /* send the operation to the cluster, as usual */
+	AVAILABLE_SOURCE,  /* call available_read() */
+	AVAILABLE_REFUSE,  /* fail with RFS_ENOQUORUM */
+	AVAILABLE_WAIT,    /* the mounted directory's inode is unknown: wait for on_change() */
+};
+
+/* Questions about the processes that use the mount. A thread's id is 0 if it belongs to another PID
+ * namespace. */
+struct mount_processes {
+	/* Whether `tid` has a descriptor of the inode, with the access mode and the O_APPEND of
+	 * `flags`. Checks at most *budget descriptors, and subtracts them. */
+	enum process_answer (*has_descriptor)(const struct mount *m, pid_t tid, uint64_t ino,
+	                                      int flags, unsigned *budget);
+	/* Whether `tid` is a thread of the same process as `other`, or of one of its descendants. */
+	enum process_answer (*descends_from)(const struct mount *m, pid_t tid, pid_t other);
+	/* The parent of the process of `tid`; 0: unknown. */
+	pid_t (*parent)(const struct mount *m, pid_t tid);
+	/* The id of the newest thread; 0: unknown. Ids grow, until they begin again with small ones. */
+	pid_t (*newest)(const struct mount *m);
+
+	/* The others concern a thread that waits for a reply. */
+	enum caller_signals (*signals)(const struct mount *m, pid_t tid);
+	bool (*is_exiting)(const struct mount *m, pid_t tid);      /* it is inside exit(2) */
+	bool (*reads_at_offset)(const struct mount *m, pid_t tid); /* in pread(2) or a relative */
+	bool (*opens_by_handle)(const struct mount *m, pid_t tid); /* in open_by_handle_at(2) */
+};
+
+/* What the kernel does or knows apart from its requests. */
+struct mount_kernel {
+	/* Begin to remove all pages of the inode m->pages.removing, and call pages_note_removed()
+	 * later. The kernel may need replies meanwhile. */
+	void (*remove_pages)(struct mount *m);
+	/* Make the kernel believe that a file is at least `size` bytes long. */
+	void (*grow_file)(struct mount *m, uint64_t ino, uint64_t size);
+	/* Drop the inodes `inos` (an array of uint64_t) from the kernel's cache, unless processes use
+	 * them. False: this kernel cannot do that. */
+	bool (*prune)(struct mount *m, const struct buf *inos);
+	/* Whether something is mounted at or below `name` in the directory `parent`. Called only if
+	 * mount.kernel_drops_names is set. */
+	bool (*has_submounts)(struct mount *m, uint64_t parent, const char *name);
+};
+
+/* The source of stale reads. Called only with -o read=available; see available/available.h, which
+ * has a function for each of these. */
+struct mount_available {
+	enum available_route (*route)(const struct mount *m, const struct fs_op *op);
+	struct client_req *(*read)(struct mount *m, const struct fs_op *op, uint64_t timeout_ms,
+	                           struct fs_result *res, client_cb cb, void *ctx);
+	void (*note_answer)(struct mount *m);
+	void (*put_status)(const struct mount *m, struct buf *b);
+};
+
+/* None of these functions calls the core before it returns. */
+struct mount_shell {
+	uint64_t (*now_ms)(const struct mount *m);  /* monotonic */
+	uint64_t (*date_ns)(const struct mount *m); /* since the epoch */
+	/* Call mount_on_timer() once, in `after_ms`. This replaces the timer's earlier time. */
+	void (*set_timer)(struct mount *m, enum mount_timer timer, uint64_t after_ms);
+
+	struct mount_processes processes;
+	struct mount_kernel kernel;
+	struct mount_available available;
+};
+
+#endif

@@ -1,0 +1,197 @@
+/* Connects the core of a mount to the clocks, timers, kernel and processes of this host. */
+#include "shell.h"
+
+#include "available/available.h"
+#include "caller.h"
+#include "core/core.h"
+#include "core/pages.h"
+#include "fuse_protocol.h"
+#include "page_cache.h"
+#include "processes.h"
+#include "submounts.h"
+#include "../src/base/clock.h"
+
+/* ---- time ---- */
+
+static uint64_t now_ms(const struct mount *m)
+{
+	(void)m;
+	return clock_mono_ms();
+}
+
+static uint64_t date_ns(const struct mount *m)
+{
+	(void)m;
+	return clock_real_ns();
+}
+
+static void on_timer(uv_timer_t *t)
+{
+	struct linux_mount *m = linux_mount_of(t->data);
+
+	mount_on_timer(&m->core, (enum mount_timer)(t - m->timers));
+}
+
+static void set_timer(struct mount *m, enum mount_timer timer, uint64_t after_ms)
+{
+	(void)uv_timer_start(&linux_mount_of(m)->timers[timer], on_timer, after_ms, 0);
+}
+
+/* ---- processes ---- */
+
+static enum process_answer has_descriptor(const struct mount *m, pid_t tid, uint64_t ino, int flags,
+                                          unsigned *budget)
+{
+	const struct descriptor d = {linux_mount_of(m)->mount_id, ino, flags};
+
+	return process_has_descriptor(tid, &d, budget);
+}
+
+static enum process_answer descends_from(const struct mount *m, pid_t tid, pid_t other)
+{
+	(void)m;
+	return process_descends_from(tid, other);
+}
+
+static pid_t find_parent(const struct mount *m, pid_t tid)
+{
+	(void)m;
+	return process_parent(tid);
+}
+
+static pid_t find_newest(const struct mount *m)
+{
+	(void)m;
+	return process_newest();
+}
+
+static enum caller_signals read_signals(const struct mount *m, pid_t tid)
+{
+	(void)m;
+	return caller_read_signals(tid);
+}
+
+static bool is_exiting(const struct mount *m, pid_t tid)
+{
+	(void)m;
+	return caller_is_exiting(tid);
+}
+
+static bool reads_at_offset(const struct mount *m, pid_t tid)
+{
+	(void)m;
+	return process_reads_at_offset(tid);
+}
+
+static bool opens_by_handle(const struct mount *m, pid_t tid)
+{
+	(void)m;
+	return process_opens_by_handle(tid);
+}
+
+/* ---- the kernel ---- */
+
+static void remove_pages_work(uv_work_t *work)
+{
+	const struct linux_mount *m = work->data;
+
+	page_cache_remove(fuse_session_fd(m->session), m->core.pages.removing);
+}
+
+static void remove_pages_done(uv_work_t *work, int status)
+{
+	struct linux_mount *m = linux_mount_of(work->data);
+
+	(void)status;
+	if (m->core.closing)
+		uv_close((uv_handle_t *)&m->timers[MOUNT_TIMER_PAGES], m->pages_closed);
+	pages_note_removed(&m->core);
+}
+
+static void remove_pages(struct mount *core)
+{
+	struct linux_mount *m = linux_mount_of(core);
+
+	(void)uv_queue_work(m->loop, &m->pages_work, remove_pages_work, remove_pages_done);
+}
+
+static void grow_file(struct mount *m, uint64_t ino, uint64_t size)
+{
+	page_cache_grow(fuse_session_fd(linux_mount_of(m)->session), ino, size);
+}
+
+static bool prune_inodes(struct mount *m, const struct buf *inos)
+{
+	return protocol_prune(linux_mount_of(m)->session, inos);
+}
+
+static bool has_submounts(struct mount *m, uint64_t parent, const char *name)
+{
+	return submounts_are_below(linux_mount_of(m), parent, name);
+}
+
+/* ---- read=available ---- */
+
+static enum available_route find_route(const struct mount *m, const struct fs_op *op)
+{
+	return available_route(linux_mount_of(m)->available, op);
+}
+
+static struct client_req *read_stale(struct mount *m, const struct fs_op *op, uint64_t timeout_ms,
+                                     struct fs_result *res, client_cb cb, void *ctx)
+{
+	return available_read(linux_mount_of(m)->available, op, timeout_ms, res, cb, ctx);
+}
+
+static void note_answer(struct mount *m)
+{
+	available_note_answer(linux_mount_of(m)->available);
+}
+
+static void put_source_status(const struct mount *m, struct buf *b)
+{
+	available_put_status(linux_mount_of(m)->available, b);
+}
+
+/* ---- the shell ---- */
+
+const struct mount_shell linux_shell = {
+        .now_ms = now_ms,
+        .date_ns = date_ns,
+        .set_timer = set_timer,
+        .processes = {.has_descriptor = has_descriptor,
+                      .descends_from = descends_from,
+                      .parent = find_parent,
+                      .newest = find_newest,
+                      .signals = read_signals,
+                      .is_exiting = is_exiting,
+                      .reads_at_offset = reads_at_offset,
+                      .opens_by_handle = opens_by_handle},
+        .kernel = {.remove_pages = remove_pages,
+                   .grow_file = grow_file,
+                   .prune = prune_inodes,
+                   .has_submounts = has_submounts},
+        .available = {.route = find_route,
+                      .read = read_stale,
+                      .note_answer = note_answer,
+                      .put_status = put_source_status},
+};
+
+void shell_open(struct linux_mount *m)
+{
+	for (unsigned i = 0; i < MOUNT_TIMERS; i++) {
+		(void)uv_timer_init(m->loop, &m->timers[i]);
+		m->timers[i].data = m;
+	}
+	m->pages_work.data = m;
+}
+
+void shell_close(struct linux_mount *m, uv_close_cb closed)
+{
+	m->pages_closed = closed;
+	for (unsigned i = 0; i < MOUNT_TIMERS; i++) {
+		(void)uv_timer_stop(&m->timers[i]);
+		if (i != MOUNT_TIMER_PAGES || m->core.pages.removing == 0)
+			uv_close((uv_handle_t *)&m->timers[i], closed);
+	}
+}

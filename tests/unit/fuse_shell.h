@@ -1,0 +1,76 @@
+/* The shell of a mount for tests of fuse/core/. Time passes only in run_timer(). No process has a
+ * relative, and the shell cannot see descriptors or signals. */
+#ifndef RFS_TESTS_FUSE_SHELL_H
+#define RFS_TESTS_FUSE_SHELL_H
+
+#include <check.h>
+#include "../../fuse/core/core.h"
+
+static uint64_t shell_ms = 1000000, timer_due_ms[MOUNT_TIMERS];
+
+static uint64_t now_ms(const struct mount *m)
+{
+	(void)m;
+	return shell_ms;
+}
+
+static uint64_t date_ns(const struct mount *m)
+{
+	(void)m;
+	return shell_ms * 1000000;
+}
+
+static void set_timer(struct mount *m, enum mount_timer timer, uint64_t after_ms)
+{
+	(void)m;
+	timer_due_ms[timer] = shell_ms + after_ms;
+}
+
+static inline void run_timer(struct mount *m, enum mount_timer timer)
+{
+	ck_assert(m->timer_is_set[timer]);
+	shell_ms = timer_due_ms[timer];
+	mount_on_timer(m, timer);
+}
+
+static enum process_answer has_descriptor(const struct mount *m, pid_t tid, uint64_t ino, int flags,
+                                          unsigned *budget)
+{
+	(void)m;
+	(void)tid;
+	(void)ino;
+	(void)flags;
+	(void)budget;
+	return PROCESS_UNKNOWN;
+}
+
+static enum process_answer descends_from(const struct mount *m, pid_t tid, pid_t other)
+{
+	(void)m;
+	return tid == other ? PROCESS_YES : PROCESS_NO;
+}
+
+static pid_t find_newest(const struct mount *m)
+{
+	(void)m;
+	return 0;
+}
+
+static enum caller_signals read_signals(const struct mount *m, pid_t tid)
+{
+	(void)m;
+	(void)tid;
+	return CALLER_UNKNOWN;
+}
+
+static const struct mount_shell test_shell = {
+        .now_ms = now_ms,
+        .date_ns = date_ns,
+        .set_timer = set_timer,
+        .processes = {.has_descriptor = has_descriptor,
+                      .descends_from = descends_from,
+                      .newest = find_newest,
+                      .signals = read_signals},
+};
+
+#endif
