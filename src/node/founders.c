@@ -12,7 +12,7 @@
 #include <unistd.h>
 #include "../base/fsdir.h"
 #include "../base/log.h"
-#include "../config/founder_ids.h"
+#include "../datadir/founder_ids.h"
 #include "../tls/managed.h"
 #include "node_priv.h"
 

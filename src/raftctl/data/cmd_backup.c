@@ -8,7 +8,7 @@
 #include "../core/output.h"
 #include "../keys/call.h"
 #include "../keys/failure.h"
-#include "backup_file.h"
+#include "../../datadir/backup_file.h"
 #include "../../base/progress.h"
 
 struct making {

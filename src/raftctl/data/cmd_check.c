@@ -13,7 +13,7 @@
 #include "../../wal/wal.h"
 #include "../../wire/codec.h"
 #include "../core/output.h"
-#include "backup_file.h"
+#include "../../datadir/backup_file.h"
 #include "../../base/progress.h"
 
 #define READ_ENTRIES  256u

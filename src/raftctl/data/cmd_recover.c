@@ -7,11 +7,11 @@
 #include <sys/file.h>
 #include <time.h>
 #include <unistd.h>
-#include "../../config/founder_ids.h"
+#include "../../datadir/founder_ids.h"
 #include "../../legacy/legacy.h"
 #include "../../wire/codec.h"
 #include "../core/output.h"
-#include "new_epoch.h"
+#include "../../datadir/new_epoch.h"
 
 #define YES "yes-i-may-lose-data"
 

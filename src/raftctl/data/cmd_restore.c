@@ -13,8 +13,8 @@
 #include "../../base/fsdir.h"
 #include "../../store/snapshot.h"
 #include "../core/output.h"
-#include "backup_file.h"
-#include "new_epoch.h"
+#include "../../datadir/backup_file.h"
+#include "../../datadir/new_epoch.h"
 
 #define SEGMENT_BYTES (16u << 20)
 

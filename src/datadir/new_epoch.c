@@ -8,7 +8,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include "../../base/clock.h"
+#include "../base/clock.h"
 
 static int flush_store(struct store *s, struct rfs_err *err)
 {

@@ -2,7 +2,7 @@
 #ifndef RFS_CONFIG_FOUNDER_IDS_H
 #define RFS_CONFIG_FOUNDER_IDS_H
 
-#include "config.h"
+#include "../config/config.h"
 
 struct founder_ids {
 	raft_id ids[CONFIG_NODES_MAX];

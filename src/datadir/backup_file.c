@@ -4,9 +4,9 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
-#include "../../legacy/legacy.h"
-#include "../../store/snapshot/chunk.h"
-#include "../../base/progress.h"
+#include "../legacy/legacy.h"
+#include "../store/snapshot/chunk.h"
+#include "../base/progress.h"
 
 #define CHUNK_BODY_MAX   (4u << 20) /* limit for a chunk of a backup file, in bytes */
 #define RECORD_BYTES_AVG 200u

@@ -2,9 +2,9 @@
 #ifndef RFS_RAFTCTL_DATA_NEW_EPOCH_H
 #define RFS_RAFTCTL_DATA_NEW_EPOCH_H
 
-#include "../../raft/raft.h"
-#include "../../store/store.h"
-#include "../../wal/wal.h"
+#include "../raft/raft.h"
+#include "../store/store.h"
+#include "../wal/wal.h"
 
 /* Begin a new epoch (store_begin_epoch()) with the members `conf`, in a `term` above all that the
  * log and the store know. Writes the store to disk, and replaces the log by one that follows it.

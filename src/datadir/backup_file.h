@@ -3,8 +3,8 @@
 #define RFS_RAFTCTL_DATA_BACKUP_FILE_H
 
 #include <stdio.h>
-#include "../../base/buf.h"
-#include "../../store/snapshot.h"
+#include "../base/buf.h"
+#include "../store/snapshot.h"
 
 /* Estimate the size of a backup in bytes, to show the progress of an operation. */
 uint64_t backup_estimate(const struct store_snapshot_info *info);

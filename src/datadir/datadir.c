@@ -1,5 +1,5 @@
 /* The data directory and its lock. */
-#include "node_priv.h"
+#include "../node/node_priv.h"
 
 #include <errno.h>
 #include <fcntl.h>

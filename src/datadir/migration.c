@@ -5,7 +5,7 @@
  *   2. Rename it to `migration.done`. From here on the new files are valid.
  *   3. Replace each old file by the new one, and remove `migration.done`. The next start continues
  *      with the files that are still there. */
-#include "legacy.h"
+#include "../legacy/legacy.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -16,7 +16,7 @@
 #include "../base/fsdir.h"
 #include "../base/log.h"
 #include "../wal/file.h"
-#include "convert_dir.h"
+#include "../legacy/convert_dir.h"
 
 #define MAKING   "migration.tmp"
 #define DONE     "migration.done"
