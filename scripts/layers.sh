@@ -6,7 +6,7 @@ bad=0
 fail() { echo "layers: $*" >&2; bad=1; }
 
 # What each folder of commands in src/raftctl/ may include.
-RAFTCTL="base model metrics roster wire tls config client raftctl/core"
+RAFTCTL="base model metrics roster wire tls config datadir client raftctl/core"
 
 # Print the layers that a file may include, directly or through other headers. A layer is fuse/, or a folder
 # of src/ or vendor/, with all folders below it.
@@ -27,16 +27,17 @@ may_include() { # FILE
 	src/tls/*) echo "base roster tls" ;;
 	src/net/*) echo "base model roster wire legacy tls net" ;;
 	src/config/*) echo "base model roster tls config toml" ;;
+	src/datadir/*) echo "base model metrics raft wal engine store roster wire legacy tls config datadir" ;;
 	src/client/uv/*) echo "base model roster wire tls net config client" ;;
 	src/client/*) echo "base model wire config client" ;;
-	src/api/*) echo "base model metrics raft wal engine store roster wire replica tls config client api" ;;
-	src/node/*) echo "base model metrics raft wal engine store roster wire legacy replica tls net config api node" ;;
-	src/raftd/*) echo "base model roster wire legacy tls config client node raftd" ;;
+	src/api/*) echo "base model metrics raft wal engine store roster wire replica tls config datadir client api" ;;
+	src/node/*) echo "base model metrics raft wal engine store roster wire legacy replica tls net config datadir api node" ;;
+	src/raftd/*) echo "base model roster wire legacy tls config datadir client node raftd" ;;
 	src/raftctl/core/*) echo "$RAFTCTL" ;;
 	src/raftctl/process/*) echo "base raftctl/process" ;;
 	src/raftctl/keys/*) echo "$RAFTCTL raftctl/keys" ;;
 	src/raftctl/admin/*) echo "$RAFTCTL raftctl/admin" ;;
-	src/raftctl/data/*) echo "$RAFTCTL raft wal engine store legacy raftctl/keys raftctl/data" ;;
+	src/raftctl/data/*) echo "$RAFTCTL raftctl/keys raftctl/data" ;;
 	src/raftctl/local/*) echo "$RAFTCTL raftctl/process raftctl/keys raftctl/local" ;;
 	src/raftctl/host/*) echo "$RAFTCTL raftctl/process raftctl/admin raftctl/host" ;;
 	src/raftctl/doctor/*) echo "$RAFTCTL raftctl/host raftctl/doctor" ;;

@@ -9,6 +9,7 @@
 #include "../base/listen.h"
 #include "../base/log.h"
 #include "../base/mem.h"
+#include "../datadir/paths.h"
 #include "conn.h"
 
 #define ACCEPTS_PER_TURN 64u
@@ -110,16 +111,16 @@ int api_listener_open_tcp(struct api_listener **out, struct api *a, struct rfs_e
 
 struct api_listener *api_listener_open_local(struct api *a)
 {
-	int fd = listen_in_directory(a->opts.data_dir, CONFIG_API_SOCKET);
+	int fd = listen_in_directory(a->opts.data_dir, DATADIR_API_SOCKET);
 	struct api_listener *l;
 
 	if (fd < 0) {
 		log_warn("cannot create the socket %s/%s for etcd's API: %s", a->opts.data_dir,
-		         CONFIG_API_SOCKET, rfs_strerror(fd));
+		         DATADIR_API_SOCKET, rfs_strerror(fd));
 		return NULL;
 	}
 	l = new_listener(a, fd);
-	l->path = mem_printf("%s/%s", a->opts.data_dir, CONFIG_API_SOCKET);
+	l->path = mem_printf("%s/%s", a->opts.data_dir, DATADIR_API_SOCKET);
 	log_info("serving etcd's API on %s", l->path);
 	return l;
 }

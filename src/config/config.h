@@ -11,8 +11,6 @@
 #include "endpoint.h"
 
 #define CONFIG_PATH_MAX 4096
-/* Without TLS, a node serves etcd's API on this Unix socket in its data directory. */
-#define CONFIG_API_SOCKET "api.sock"
 
 /* The section [tls] of the cluster file. Paths are absolute; "": not given. In `cert` and `key`,
  * "{id}" stands for the node's id. */

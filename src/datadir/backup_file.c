@@ -5,19 +5,19 @@
 #include <string.h>
 #include <sys/stat.h>
 #include "../legacy/legacy.h"
+#include "../store/snapshot.h"
 #include "../store/snapshot/chunk.h"
 #include "../base/progress.h"
 
 #define CHUNK_BODY_MAX   (4u << 20) /* limit for a chunk of a backup file, in bytes */
 #define RECORD_BYTES_AVG 200u
 
-uint64_t backup_estimate(const struct store_snapshot_info *info)
+uint64_t backup_estimate(const struct backup_info *info)
 {
-	return info->counts.bytes + info->counts.inodes * RECORD_BYTES_AVG;
+	return info->bytes + info->inodes * RECORD_BYTES_AVG;
 }
 
-int backup_check_chunk(const void *chunk, size_t n, struct store_snapshot_info *info,
-                       struct rfs_err *err)
+int backup_check_chunk(const void *chunk, size_t n, struct backup_info *info, struct rfs_err *err)
 {
 	struct record_meta m = {0};
 	struct chunk c;
@@ -36,7 +36,7 @@ int backup_check_chunk(const void *chunk, size_t n, struct store_snapshot_info *
 		                   "the backup has the newer or unknown format %llu; this raftctl "
 		                   "reads format %u. Use the version that made the backup",
 		                   (unsigned long long)m.version, STORE_FORMAT);
-	*info = (struct store_snapshot_info){m.applied, m.digest, m.counts};
+	*info = (struct backup_info){m.applied, m.digest, m.counts.inodes, m.counts.bytes};
 	return 0;
 }
 
@@ -101,7 +101,7 @@ static int read_needed_chunk(struct source *from, struct buf *chunk, struct rfs_
 
 /* `chunk` contains the first chunk. */
 static int import_chunks(struct source *from, struct buf *chunk, const char *store_dir,
-                         struct store_snapshot_info *info, struct rfs_err *err)
+                         struct backup_info *info, struct rfs_err *err)
 {
 	struct store_import *im;
 	int rc = backup_check_chunk(chunk->data, chunk->len, info, err);
@@ -120,6 +120,17 @@ static int import_chunks(struct source *from, struct buf *chunk, const char *sto
 	return rc == 0 ? store_switch(store_dir, err) : rc;
 }
 
+/* The same for a backup of the first release. */
+static int import_old_chunks(struct source *from, struct buf *chunk, const char *store_dir,
+                             struct backup_info *info, struct rfs_err *err)
+{
+	struct store_snapshot_info old = {0};
+	int rc = legacy_convert_backup(chunk, store_dir, &old, read_and_count_chunk, from, err);
+
+	*info = (struct backup_info){old.pos, old.digest, old.counts.inodes, old.counts.bytes};
+	return rc;
+}
+
 FILE *backup_open(const char *path, struct rfs_err *err)
 {
 	FILE *f = fopen(path, "re");
@@ -130,7 +141,7 @@ FILE *backup_open(const char *path, struct rfs_err *err)
 }
 
 int backup_import(FILE *f, const char *path, const char *what, const char *store_dir,
-                  struct store_snapshot_info *info, struct rfs_err *err)
+                  struct backup_info *info, struct rfs_err *err)
 {
 	struct source from = {.f = f};
 	struct buf chunk = {0};
@@ -139,8 +150,7 @@ int backup_import(FILE *f, const char *path, const char *what, const char *store
 	progress_begin(&from.progress, what, size_of(f), true);
 	rc = read_needed_chunk(&from, &chunk, err);
 	if (rc == 0 && legacy_is_backup(chunk.data, chunk.len))
-		rc = legacy_convert_backup(&chunk, store_dir, info, read_and_count_chunk, &from,
-		                           err);
+		rc = import_old_chunks(&from, &chunk, store_dir, info, err);
 	else if (rc == 0)
 		rc = import_chunks(&from, &chunk, store_dir, info, err);
 	if (rc == 0 && getc(f) != EOF)

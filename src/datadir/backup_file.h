@@ -1,18 +1,24 @@
 /* Read backup files. A backup file is a sequence of snapshot chunks (docs/internals/snapshot-format.md). */
-#ifndef RFS_RAFTCTL_DATA_BACKUP_FILE_H
-#define RFS_RAFTCTL_DATA_BACKUP_FILE_H
+#ifndef RFS_DATADIR_BACKUP_FILE_H
+#define RFS_DATADIR_BACKUP_FILE_H
 
 #include <stdio.h>
-#include "../base/buf.h"
-#include "../store/snapshot.h"
+#include "../base/err.h"
+#include "../entry/entry.h"
+
+/* What a backup says about the state that it contains. */
+struct backup_info {
+	struct raft_pos pos; /* of the last log entry that the state contains */
+	uint64_t digest;
+	uint64_t inodes, bytes; /* bytes: sum of the file sizes */
+};
 
 /* Estimate the size of a backup in bytes, to show the progress of an operation. */
-uint64_t backup_estimate(const struct store_snapshot_info *info);
+uint64_t backup_estimate(const struct backup_info *info);
 
 /* Verify the checksum of one chunk of a backup. `info` must be NULL, except for the first chunk,
  * which this function decodes into `info`. Errors: RFS_ECORRUPT, RFS_EVERSION. */
-int backup_check_chunk(const void *chunk, size_t n, struct store_snapshot_info *info,
-                       struct rfs_err *err);
+int backup_check_chunk(const void *chunk, size_t n, struct backup_info *info, struct rfs_err *err);
 
 /* Open a backup file for reading. Returns NULL and sets `err` after an error. */
 FILE *backup_open(const char *path, struct rfs_err *err);
@@ -21,6 +27,6 @@ FILE *backup_open(const char *path, struct rfs_err *err);
  * removes the parent of `store_dir`. Errors: those of store_import_chunk(), and RFS_ECORRUPT if the
  * file ends too early. */
 int backup_import(FILE *f, const char *path, const char *what, const char *store_dir,
-                  struct store_snapshot_info *info, struct rfs_err *err);
+                  struct backup_info *info, struct rfs_err *err);
 
 #endif

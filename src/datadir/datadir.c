@@ -1,86 +1,57 @@
-/* The data directory and its lock. */
-#include "../node/node_priv.h"
+/* Opens the data directory for a node, or sets it aside. */
+#include "datadir.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
-#include <string.h>
-#include <sys/file.h>
 #include <unistd.h>
-#include "../base/clock.h"
 #include "../base/fsdir.h"
-#include "../legacy/legacy.h"
+#include "lock.h"
+#include "migration.h"
 
-#define LOCK_WAIT_MS  500u
-#define LOCK_EVERY_MS 10u
-
-/* Take the lock of the data directory. A killed process may hold it until it has ended, so wait a
- * moment for that. */
-static int take_lock(int fd)
+void datadir_init(struct datadir *d, const char *given, const char *parent, raft_id id, bool join)
 {
-	uint64_t until = clock_mono_ms() + LOCK_WAIT_MS;
-
-	while (flock(fd, LOCK_EX | LOCK_NB) != 0) {
-		if (errno != EWOULDBLOCK || clock_mono_ms() >= until)
-			return -1;
-		uv_sleep(LOCK_EVERY_MS);
-	}
-	return 0;
-}
-
-static int lock_dir(struct node *n, struct rfs_err *err)
-{
-	char path[CONFIG_PATH_MAX + 8];
-	char holder[32] = "";
-	ssize_t got;
-
-	(void)snprintf(path, sizeof(path), "%s/LOCK", n->data_dir);
-	n->lock_fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-	if (n->lock_fd < 0)
-		return rfs_err_set(err, -errno, "%s: %s", path, rfs_strerror(-errno));
-	if (take_lock(n->lock_fd) != 0) {
-		got = pread(n->lock_fd, holder, sizeof(holder) - 1, 0);
-		return rfs_err_set(err, -EBUSY,
-		                   "data directory %s is in use by another process%s%s",
-		                   n->data_dir, got > 0 ? ", pid " : "", holder);
-	}
-	/* Write this process's pid for the error message of other processes. The text has a fixed
-	 * length, so it replaces an older pid without using new disk space. */
-	(void)snprintf(holder, sizeof(holder), "%-10ld", (long)getpid());
-	if (pwrite(n->lock_fd, holder, strlen(holder), 0) < 0)
-		return rfs_err_set(err, -errno, "%s: %s", path, rfs_strerror(-errno));
-	return 0;
+	*d = (struct datadir){.lock_fd = -1, .joins = join};
+	if (given != NULL)
+		(void)snprintf(d->path, sizeof(d->path), "%s", given);
+	else if (!datadir_of_node(d->path, sizeof(d->path), parent, id))
+		d->path[0] = '\0'; /* too long: refused like an empty one */
+	(void)datadir_path(d->store, d->path, DATADIR_STORE);
 }
 
 /* A node that was started with `join` has an empty log, and must not vote before it is added. So
  * remember `join` in the file `joins`, in case the next start lacks the option. */
-static int mark_joining(struct node *n, struct rfs_err *err)
+static int mark_joining(struct datadir *d, struct rfs_err *err)
 {
-	char path[CONFIG_PATH_MAX + 16], temporary[PATH_MAX];
+	char path[DATADIR_PATH_MAX], temporary[PATH_MAX];
 	FILE *f;
 
-	(void)snprintf(path, sizeof(path), "%s/joins", n->data_dir);
-	if (access(path, F_OK) == 0)
-		n->joins = true;
-	else if (n->joins)
+	if (access(datadir_path(path, d->path, DATADIR_JOINS), F_OK) == 0)
+		d->joins = true;
+	else if (d->joins)
 		return (f = fsdir_new_file(path, temporary, err)) != NULL
 		               ? fsdir_finish_file(f, temporary, path, 0, err)
 		               : err->code;
 	return 0;
 }
 
-int data_dir_open(struct node *n, struct rfs_err *err)
+int datadir_open(struct datadir *d, struct rfs_err *err)
 {
-	int rc = fsdir_make(n->data_dir, err);
+	int rc = fsdir_make(d->path, err);
 
 	if (rc == 0)
-		rc = lock_dir(n, err);
+		rc = datadir_lock_for_node(d->path, &d->lock_fd, err);
 	if (rc == 0)
-		rc = legacy_migrate(n->data_dir, &n->identity.was_migrated, err);
-	return rc == 0 ? mark_joining(n, err) : rc;
+		rc = migration_run(d->path, err);
+	d->was_migrated = datadir_has(d->path, DATADIR_MIGRATED);
+	return rc == 0 ? mark_joining(d, err) : rc;
 }
 
-int data_dir_close(struct node *n)
+int datadir_close(struct datadir *d)
 {
-	return n->lock_fd >= 0 && close(n->lock_fd) != 0 ? -errno : 0;
+	return d->lock_fd >= 0 && close(d->lock_fd) != 0 ? -errno : 0;
+}
+
+int datadir_set_aside(const char *dir, char kept[PATH_MAX], struct rfs_err *err)
+{
+	return fsdir_rename_aside(dir, "damaged", kept, err);
 }

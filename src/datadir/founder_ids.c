@@ -1,14 +1,22 @@
-/* Reads the ids of a cluster's first members, one in each line. */
+/* Reads and writes the ids of a cluster's first members, one in each line. */
 #include "founder_ids.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
+#include "../base/fsdir.h"
+#include "../raft/raft.h"
+#include "paths.h"
 
-int founder_ids_read(const char *path, struct founder_ids *out, struct rfs_err *err)
+_Static_assert(CONFIG_NODES_MAX <= RAFT_MEMBERS_MAX,
+               "the limit of voters must not be below the limit of nodes in cluster.toml");
+
+int founder_ids_read(const char *dir, struct founder_ids *out, struct rfs_err *err)
 {
-	FILE *f = fopen(path, "re");
-	char line[32];
+	char path[DATADIR_PATH_MAX], line[32];
+	FILE *f = fopen(datadir_path(path, dir, DATADIR_FOUNDERS), "re");
 	int rc = 0;
 
 	out->n = 0;
@@ -30,4 +38,50 @@ int founder_ids_read(const char *path, struct founder_ids *out, struct rfs_err *
 		rc = rfs_err_set(err, RFS_ECORRUPT, "%s: names no node", path);
 	(void)fclose(f);
 	return rc;
+}
+
+int founder_ids_write(const char *dir, const struct config *cfg, struct rfs_err *err)
+{
+	char path[DATADIR_PATH_MAX], temporary[PATH_MAX];
+	FILE *f = fsdir_new_file(datadir_path(path, dir, DATADIR_FOUNDERS), temporary, err);
+
+	if (f == NULL)
+		return err->code;
+	for (size_t i = 0; i < cfg->n_nodes; i++)
+		(void)fprintf(f, "%" PRIu64 "\n", cfg->nodes[i].id);
+	return fsdir_finish_file(f, temporary, path, 0, err);
+}
+
+raft_id founder_ids_to_conf(const struct founder_ids *founders, const struct config *cfg,
+                            struct raft_conf *conf)
+{
+	for (const raft_id *id = founders->ids; id < founders->ids + founders->n; id++) {
+		const struct config_node *node = config_node_by_id(cfg, *id);
+		char address[CONFIG_HOST_MAX + 16] = "";
+
+		if (node != NULL)
+			config_format_endpoint(node->host, node->port, address, sizeof(address));
+		if (!raft_conf_set_member(conf, *id, address, false))
+			return *id;
+		conf->voters[conf->n_voters++] = *id;
+	}
+	return 0;
+}
+
+bool founder_ids_is_stranger(const struct config *cfg, raft_id id)
+{
+	struct founder_ids founders = {0};
+	char dir[DATADIR_PATH_MAX];
+
+	(void)datadir_of_node(dir, sizeof(dir), cfg->data_directory, id);
+	if (access(dir, F_OK) == 0)
+		return false;
+	for (size_t i = 0; i < cfg->n_nodes && founders.n == 0; i++) {
+		(void)datadir_of_node(dir, sizeof(dir), cfg->data_directory, cfg->nodes[i].id);
+		(void)founder_ids_read(dir, &founders, NULL);
+	}
+	for (size_t i = 0; i < founders.n; i++)
+		if (founders.ids[i] == id)
+			return false;
+	return founders.n > 0;
 }

@@ -1,15 +1,35 @@
-/* The file `founders` of a data directory: the ids of the cluster's first members. */
-#ifndef RFS_CONFIG_FOUNDER_IDS_H
-#define RFS_CONFIG_FOUNDER_IDS_H
+/* The first members of a cluster: the nodes that cluster.toml names when a node is started for the
+ * first time.
+ *
+ * The file `founders` in the data directory stores their ids. If each start read them from
+ * cluster.toml instead, a change of that file could make nodes count different majorities, and a
+ * term could have two leaders. The addresses are still read from cluster.toml, so that all nodes
+ * can be moved to other ports. After the first membership change, the log contains the
+ * configuration, and this file is not used any more. */
+#ifndef RFS_DATADIR_FOUNDER_IDS_H
+#define RFS_DATADIR_FOUNDER_IDS_H
 
 #include "../config/config.h"
+
+struct raft_conf;
 
 struct founder_ids {
 	raft_id ids[CONFIG_NODES_MAX];
 	size_t n;
 };
 
-/* Errors: RFS_ECORRUPT, -errno. */
-int founder_ids_read(const char *path, struct founder_ids *out, struct rfs_err *err);
+/* Errors: -ENOENT: the directory has no such file; RFS_ECORRUPT; -errno. */
+int founder_ids_read(const char *dir, struct founder_ids *out, struct rfs_err *err);
+/* Store the ids of all nodes of `cfg`, atomically. Error: -errno. */
+int founder_ids_write(const char *dir, const struct config *cfg, struct rfs_err *err);
+
+/* Make the founders the voters of the empty `conf`. If `cfg` does not name a founder, its address
+ * stays empty. Returns 0, or the id of a founder whose address is too long. */
+raft_id founder_ids_to_conf(const struct founder_ids *founders, const struct config *cfg,
+                            struct raft_conf *conf);
+
+/* Whether node `id` has no directory in cfg->data_directory, and another node's directory there
+ * says that it is no founder. */
+bool founder_ids_is_stranger(const struct config *cfg, raft_id id);
 
 #endif

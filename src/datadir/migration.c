@@ -5,7 +5,7 @@
  *   2. Rename it to `migration.done`. From here on the new files are valid.
  *   3. Replace each old file by the new one, and remove `migration.done`. The next start continues
  *      with the files that are still there. */
-#include "../legacy/legacy.h"
+#include "migration.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -18,19 +18,7 @@
 #include "../wal/file.h"
 #include "../legacy/convert_dir.h"
 
-#define MAKING   "migration.tmp"
-#define DONE     "migration.done"
-#define MIGRATED "migrated" /* an empty file: see legacy_is_hello() */
-
 #define LONGEST_NAME_BYTES 64u /* below the data directory */
-
-static bool has_file(const char *dir, const char *name)
-{
-	char path[PATH_MAX];
-
-	convert_path(path, dir, name);
-	return access(path, F_OK) == 0;
-}
 
 static int set_file_error(int rc, const char *path, struct rfs_err *err)
 {
@@ -39,9 +27,9 @@ static int set_file_error(int rc, const char *path, struct rfs_err *err)
 
 static int remove_file(const char *dir, const char *name, struct rfs_err *err)
 {
-	char path[PATH_MAX];
+	char path[DATADIR_PATH_MAX];
 
-	convert_path(path, dir, name);
+	(void)datadir_path(path, dir, name);
 	return set_file_error(fsdir_remove_tree(path), path, err);
 }
 
@@ -52,22 +40,29 @@ static int rename_durably(const char *from, const char *to, struct rfs_err *err)
 	return rc == 0 ? fsdir_sync_parent(to, err) : rc;
 }
 
+static int convert_into(const char *dir, const char *to, struct rfs_err *err)
+{
+	const struct convert_target target = {to, DATADIR_STORE, DATADIR_LOG, DATADIR_INCARNATIONS};
+
+	return convert_dir(dir, &target, err);
+}
+
 static int write_new_files(const char *dir, struct rfs_err *err)
 {
-	char making[PATH_MAX], done[PATH_MAX];
-	int rc = remove_file(dir, MAKING, err);
+	char making[DATADIR_PATH_MAX], done[DATADIR_PATH_MAX];
+	int rc = remove_file(dir, DATADIR_MIGRATION_TMP, err);
 
-	convert_path(making, dir, MAKING);
-	convert_path(done, dir, DONE);
+	(void)datadir_path(making, dir, DATADIR_MIGRATION_TMP);
+	(void)datadir_path(done, dir, DATADIR_MIGRATION_DONE);
 	if (rc == 0)
 		rc = fsdir_make_one(making, err);
 	if (rc == 0)
-		rc = convert_dir(dir, making, err);
+		rc = convert_into(dir, making, err);
 	if (rc == 0) /* this also syncs the names of the other files */
-		rc = file_replace(&file_ops_posix, making, MIGRATED, "", 0, err);
+		rc = file_replace(&file_ops_posix, making, DATADIR_MIGRATED, "", 0, err);
 	if (rc == 0)
 		return rename_durably(making, done, err);
-	(void)remove_file(dir, MAKING, NULL);
+	(void)remove_file(dir, DATADIR_MIGRATION_TMP, NULL);
 	return rfs_err_prefix(err, "cannot migrate %s from the first release of raftfs%s", dir,
 	                      rc == -ENOSPC || rc == -EDQUOT
 	                              ? ". Nothing was changed. Free space for a second copy of "
@@ -77,18 +72,18 @@ static int write_new_files(const char *dir, struct rfs_err *err)
 
 static int replace_old_files(const char *dir, struct rfs_err *err)
 {
-	static const char *const unused[] = {"store.import", "store.new", "store.old"};
-	static const char *const replaced[] = {MIGRATED, "peers", "wal", "store"};
-	char done[PATH_MAX], from[PATH_MAX], to[PATH_MAX];
+	static const char *const replaced[] = {DATADIR_MIGRATED, DATADIR_INCARNATIONS, DATADIR_LOG,
+	                                       DATADIR_STORE};
+	char done[DATADIR_PATH_MAX], from[DATADIR_PATH_MAX], to[DATADIR_PATH_MAX];
 	/* The process that renamed the directory may have died before it synced the new name. */
 	int rc = set_file_error(fsdir_sync(dir), dir, err);
 
-	convert_path(done, dir, DONE);
-	for (size_t i = 0; rc == 0 && i < sizeof(unused) / sizeof(unused[0]); i++)
-		rc = remove_file(dir, unused[i], err);
+	(void)datadir_path(done, dir, DATADIR_MIGRATION_DONE);
+	for (size_t i = 0; rc == 0 && convert_dir_leftovers[i] != NULL; i++)
+		rc = remove_file(dir, convert_dir_leftovers[i], err);
 	for (size_t i = 0; rc == 0 && i < sizeof(replaced) / sizeof(replaced[0]); i++) {
-		convert_path(from, done, replaced[i]);
-		convert_path(to, dir, replaced[i]);
+		(void)datadir_path(from, done, replaced[i]);
+		(void)datadir_path(to, dir, replaced[i]);
 		if (access(from, F_OK) != 0)
 			rc = set_file_error(errno == ENOENT ? 0 : -errno, from, err);
 		else if ((rc = remove_file(dir, replaced[i], err)) == 0)
@@ -100,7 +95,7 @@ static int replace_old_files(const char *dir, struct rfs_err *err)
 
 static bool is_old(const char *dir)
 {
-	return !has_file(dir, DONE) && has_file(dir, "wal/identity") && convert_dir_is_needed(dir);
+	return !datadir_has(dir, DATADIR_MIGRATION_DONE) && convert_dir_is_needed(dir);
 }
 
 static int check_length(const char *dir, struct rfs_err *err)
@@ -109,7 +104,7 @@ static int check_length(const char *dir, struct rfs_err *err)
 	                      err);
 }
 
-int legacy_migrate(const char *dir, bool *was_migrated, struct rfs_err *err)
+int migration_run(const char *dir, struct rfs_err *err)
 {
 	int rc = check_length(dir, err);
 
@@ -117,9 +112,9 @@ int legacy_migrate(const char *dir, bool *was_migrated, struct rfs_err *err)
 		log_info("migrating %s from the first release of raftfs", dir);
 		rc = write_new_files(dir, err);
 	}
-	if (rc == 0 && has_file(dir, DONE) && (rc = replace_old_files(dir, err)) == 0)
+	if (rc == 0 && datadir_has(dir, DATADIR_MIGRATION_DONE) &&
+	    (rc = replace_old_files(dir, err)) == 0)
 		log_info("the migration of %s is complete", dir);
-	*was_migrated = has_file(dir, MIGRATED);
 	return rc;
 }
 
@@ -127,31 +122,31 @@ int legacy_migrate(const char *dir, bool *was_migrated, struct rfs_err *err)
 
 static void find_part(char *path, const char *dir, const char *name)
 {
-	char done[PATH_MAX];
+	char done[DATADIR_PATH_MAX];
 
-	convert_path(done, dir, DONE);
-	convert_path(path, has_file(done, name) ? done : dir, name);
+	(void)datadir_path(done, dir, DATADIR_MIGRATION_DONE);
+	(void)datadir_path(path, datadir_has(done, name) ? done : dir, name);
 }
 
-int legacy_view_open(struct legacy_view *v, const char *dir, struct rfs_err *err)
+int migration_view_open(struct migration_view *v, const char *dir, struct rfs_err *err)
 {
 	int rc = check_length(dir, err);
 
 	v->copy[0] = '\0';
 	if (rc != 0)
 		return rc;
-	find_part(v->wal, dir, "wal");
-	find_part(v->store, dir, "store");
+	find_part(v->wal, dir, DATADIR_LOG);
+	find_part(v->store, dir, DATADIR_STORE);
 	if (!is_old(dir))
 		return 0;
 	rc = fsdir_make_temporary("raftctl-convert", v->copy, err);
 	if (rc != 0)
 		return rc;
-	convert_path(v->store, v->copy, "store");
-	return convert_dir(dir, v->copy, err) == 0 ? 0 : rfs_err_prefix(err, "%s", dir);
+	(void)datadir_path(v->store, v->copy, DATADIR_STORE);
+	return convert_into(dir, v->copy, err) == 0 ? 0 : rfs_err_prefix(err, "%s", dir);
 }
 
-void legacy_view_close(struct legacy_view *v)
+void migration_view_close(struct migration_view *v)
 {
 	if (v->copy[0] != '\0')
 		(void)fsdir_remove_tree(v->copy);

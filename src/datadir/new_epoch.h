@@ -1,6 +1,6 @@
 /* What `raftctl restore` and `raftctl recover` do to the data directory of a stopped node. */
-#ifndef RFS_RAFTCTL_DATA_NEW_EPOCH_H
-#define RFS_RAFTCTL_DATA_NEW_EPOCH_H
+#ifndef RFS_DATADIR_NEW_EPOCH_H
+#define RFS_DATADIR_NEW_EPOCH_H
 
 #include "../raft/raft.h"
 #include "../store/store.h"

@@ -25,7 +25,9 @@ struct old_state {
 	uint32_t version; /* the old cluster's protocol version */
 };
 
-void convert_path(char *path, const char *dir, const char *name)
+const char *const convert_dir_leftovers[] = {"store.import", "store.new", "store.old", NULL};
+
+static void convert_path(char *path, const char *dir, const char *name)
 {
 	rfs_check(snprintf(path, PATH_MAX, "%s/%s", dir, name) < PATH_MAX);
 }
@@ -105,7 +107,7 @@ static int convert_open_store(struct store_engine *e, const char *to, struct old
 	return rc;
 }
 
-static int convert_store(const char *dir, const char *to, struct old_state *state,
+static int convert_store(const char *dir, const struct convert_target *to, struct old_state *state,
                          struct rfs_err *err)
 {
 	struct store_engine *e;
@@ -113,7 +115,7 @@ static int convert_store(const char *dir, const char *to, struct old_state *stat
 	char path[PATH_MAX];
 	int rc = open_old_store(dir, &e, err);
 
-	convert_path(path, to, "store");
+	convert_path(path, to->dir, to->store);
 	if (rc == 0)
 		rc = convert_open_store(e, path, state, err);
 	if (e != NULL)
@@ -230,8 +232,9 @@ static int fit_log(const struct wal *w, const struct record_meta *m, struct wal_
 }
 
 /* The new log has the old identity, term and vote, and begins where the store ends. */
-static int write_new_log(struct wal *old, const struct wal_recovered *rec, const char *to,
-                         const struct old_state *state, struct rfs_err *err)
+static int write_new_log(struct wal *old, const struct wal_recovered *rec,
+                         const struct convert_target *to, const struct old_state *state,
+                         struct rfs_err *err)
 {
 	const struct wal_opts opts = {.identity = rec->identity, .segment_bytes = SEGMENT_BYTES};
 	struct wal_recovered created;
@@ -239,7 +242,7 @@ static int write_new_log(struct wal *old, const struct wal_recovered *rec, const
 	struct wal *w;
 	int rc;
 
-	convert_path(path, to, "wal");
+	convert_path(path, to->dir, to->log);
 	rc = wal_open(&w, path, &opts, &created, err);
 	if (rc != 0)
 		return rc;
@@ -253,8 +256,8 @@ static int write_new_log(struct wal *old, const struct wal_recovered *rec, const
 	return rc;
 }
 
-static int convert_log(const char *dir, const char *to, const struct old_state *state,
-                       struct rfs_err *err)
+static int convert_log(const char *dir, const struct convert_target *to,
+                       const struct old_state *state, struct rfs_err *err)
 {
 	struct wal_recovered rec;
 	struct wal *old;
@@ -297,7 +300,7 @@ static bool has_checksum(const struct buf *text)
 }
 
 /* The old file has the same lines, but no checksum after them. */
-static int convert_peers(const char *dir, const char *to, struct rfs_err *err)
+static int convert_peers(const char *dir, const struct convert_target *to, struct rfs_err *err)
 {
 	struct buf text = {0};
 	int rc = read_peers(dir, &text, err);
@@ -305,12 +308,13 @@ static int convert_peers(const char *dir, const char *to, struct rfs_err *err)
 	if (rc == 1 && !has_checksum(&text))
 		buf_printf(&text, "sum %08x\n", crc32c(0, text.data, text.len));
 	if (rc == 1)
-		rc = file_replace(&file_ops_posix, to, "peers", text.data, text.len, err);
+		rc = file_replace(&file_ops_posix, to->dir, to->incarnations, text.data, text.len,
+		                  err);
 	buf_free(&text);
 	return rc;
 }
 
-int convert_dir(const char *dir, const char *to, struct rfs_err *err)
+int convert_dir(const char *dir, const struct convert_target *to, struct rfs_err *err)
 {
 	struct old_state state = {.version = 1};
 	int rc = convert_store(dir, to, &state, err);
@@ -397,7 +401,11 @@ bool convert_dir_is_needed(const char *dir)
 	static int (*const finders[])(const char *dir, struct rfs_err *err) = {
 	        find_store_writer, find_log_writer, find_peers_writer};
 	struct rfs_err ignored = {0};
+	char identity[PATH_MAX];
 
+	convert_path(identity, dir, "wal/identity");
+	if (access(identity, F_OK) != 0)
+		return false;
 	for (size_t i = 0; i < sizeof(finders) / sizeof(finders[0]); i++) {
 		int writer = finders[i](dir, &ignored);
 

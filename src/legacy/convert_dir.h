@@ -1,5 +1,5 @@
 /* Reads a data directory of the first release, and writes its contents in today's formats. Nothing
- * here changes the old directory. */
+ * here changes the old directory. The caller has checked that the paths fit into PATH_MAX. */
 #ifndef RFS_LEGACY_CONVERT_DIR_H
 #define RFS_LEGACY_CONVERT_DIR_H
 
@@ -10,10 +10,16 @@
  * damaged to say: opening it then reports the damage. */
 bool convert_dir_is_needed(const char *dir);
 
-/* Write `store`, `wal` and, if `dir` has it, `peers` into the empty directory `to`, and sync them. */
-int convert_dir(const char *dir, const char *to, struct rfs_err *err);
+/* An empty directory, and the names that today's release uses in it. */
+struct convert_target {
+	const char *dir;
+	const char *store, *log, *incarnations;
+};
 
-/* Set `path` to "DIR/NAME". The caller has checked that this fits. */
-void convert_path(char *path, const char *dir, const char *name);
+/* Write the store, the log and, if `dir` has them, the incarnations to `to`, and sync them. */
+int convert_dir(const char *dir, const struct convert_target *to, struct rfs_err *err);
+
+/* What else the first release may have left in `dir`. Ends with NULL. */
+extern const char *const convert_dir_leftovers[];
 
 #endif

@@ -6,19 +6,18 @@
  * like any others. Applying such an entry to a converted store gives exactly the records that
  * converting the old store after this entry would give. So all nodes reach the same digest.
  *
- *   data_dir.c  replaces the files of an old data directory; convert_dir.c reads them
- *   backup.c    reads an old backup
- *   records.c   converts the records of an old store
- *   inodes.c    fills in what today's inodes have and the old ones lacked
- *   command.c   decodes an old command
- *   replay.c    applies an old command as the first release did; adopt.c is a part of it
- *   hello.h     recognizes a program of the first release
+ *   convert_dir.c  reads an old data directory; src/datadir/migration.c replaces its files
+ *   backup.c       reads an old backup
+ *   records.c      converts the records of an old store
+ *   inodes.c       fills in what today's inodes have and the old ones lacked
+ *   command.c      decodes an old command
+ *   replay.c       applies an old command as the first release did; adopt.c is a part of it
+ *   hello.h        recognizes a program of the first release
  *
  * docs/internals/formats.md describes the old formats. */
 #ifndef RFS_LEGACY_LEGACY_H
 #define RFS_LEGACY_LEGACY_H
 
-#include <limits.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include "../base/buf.h"
@@ -27,23 +26,6 @@
 
 struct store;
 struct store_snapshot_info;
-
-/* Migrate the data directory `dir` if the first release wrote it, or finish an interrupted
- * migration. The caller holds the directory's lock. *was_migrated: now or at an earlier start.
- * After an error or a crash, the old data or the new data is complete. Blocks.
- * Errors: RFS_ECORRUPT, RFS_EVERSION, -ENOSPC, -errno. */
-int legacy_migrate(const char *dir, bool *was_migrated, struct rfs_err *err);
-
-/* Where a tool finds the log and the store of a data directory, without migrating it. */
-struct legacy_view {
-	char wal[PATH_MAX], store[PATH_MAX];
-	/* Not "": the log has commands of the first release, which were checked. `store` is then a
-	 * converted copy in this temporary directory. */
-	char copy[PATH_MAX];
-};
-/* Changes nothing in `dir`. The caller closes the view, also after an error. */
-int legacy_view_open(struct legacy_view *v, const char *dir, struct rfs_err *err);
-void legacy_view_close(struct legacy_view *v);
 
 /* Apply a log entry of kind RAFT_ENTRY_MIGRATED. Errors: as store_apply(); RFS_ECORRUPT. */
 int legacy_apply(struct store *s, const struct raft_entry *e, struct rfs_err *err);

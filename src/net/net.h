@@ -39,7 +39,7 @@ struct net_identity {
 	 * 0: WIRE_VERSION_MIN. A node raises `peer_version_min` with the cluster's version. New
 	 * connections then use the new value. */
 	uint32_t version_max, peer_version_min;
-	bool was_migrated;               /* of a node: see legacy_migrate() */
+	bool was_migrated;               /* of a node: see struct datadir */
 	char address[WIRE_TEXT_MAX];     /* where this node accepts connections */
 	char api_address[WIRE_TEXT_MAX]; /* address of this node's etcd API; "": none */
 	/* Set by a client that cannot reach the leader: the node at the other end must forward all

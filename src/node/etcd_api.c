@@ -49,7 +49,7 @@ int node_api_start(struct node *n, struct rfs_err *err)
 	const struct api_opts opts = {.replica = n->replica,
 	                              .config = &n->config,
 	                              .self = &n->self,
-	                              .data_dir = n->data_dir,
+	                              .data_dir = n->dir.path,
 	                              .tls = n->tls,
 	                              .files_max = n->api_files_max,
 	                              .get_address = get_api_address,

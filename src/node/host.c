@@ -89,19 +89,19 @@ static void start_job(void *ctx, struct replica_job *job)
 static int open_store(void *ctx, const struct store_opts *opts, struct store **out,
                       struct rfs_err *err)
 {
-	return store_open(out, ((struct node *)ctx)->store_dir, opts, err);
+	return store_open(out, ((struct node *)ctx)->dir.store, opts, err);
 }
 
 static int import_store(void *ctx, const struct store_opts *opts, struct store_import **out,
                         struct rfs_err *err)
 {
-	return store_import_begin(out, ((struct node *)ctx)->store_dir, opts, err);
+	return store_import_begin(out, ((struct node *)ctx)->dir.store, opts, err);
 }
 
 static int replace_store(void *ctx, struct store *old, struct rfs_err *err)
 {
 	store_close(old);
-	return store_switch(((struct node *)ctx)->store_dir, err);
+	return store_switch(((struct node *)ctx)->dir.store, err);
 }
 
 bool node_disk_room(void *node, uint64_t *total_bytes, uint64_t *free_bytes)
@@ -109,7 +109,7 @@ bool node_disk_room(void *node, uint64_t *total_bytes, uint64_t *free_bytes)
 	const struct node *n = node;
 	struct statvfs st;
 
-	if (statvfs(n->data_dir, &st) != 0)
+	if (statvfs(n->dir.path, &st) != 0)
 		return false;
 	*total_bytes = (uint64_t)st.f_blocks * st.f_frsize;
 	*free_bytes = (uint64_t)st.f_bavail * st.f_frsize;

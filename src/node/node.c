@@ -106,8 +106,8 @@ static void free_node(struct node *n)
 {
 	if (n->replica != NULL)
 		replica_free(n->replica, NULL);
-	if (data_dir_close(n) != 0)
-		log_warn("cannot close the lock file of %s", n->data_dir);
+	if (datadir_close(&n->dir) != 0)
+		log_warn("cannot close the lock file of %s", n->dir.path);
 	free(n);
 }
 
@@ -156,7 +156,9 @@ static int open_replica(struct node *n, struct rfs_err *err)
 	const struct config *c = &n->config;
 	const struct replica_shell shell = node_shell(n);
 	struct replica_opts opts = {
-	        .dir = n->data_dir,
+	        .dir = n->dir.path,
+	        .log_name = DATADIR_LOG,
+	        .incarnations_name = DATADIR_INCARNATIONS,
 	        .raft = {.id = n->id,
 	                 .seed = clock_random_u64(),
 	                 .election_min_ms = c->election_min_ms,
@@ -229,6 +231,7 @@ static int listen_and_identify(struct node *n, struct rfs_err *err)
 
 	memcpy(self->cluster, n->config.name, sizeof(n->config.name));
 	self->node_id = n->id;
+	self->was_migrated = n->dir.was_migrated;
 	self->incarnation = replica_incarnation(n->replica);
 	self->version_max = n->config.protocol_version_max;
 	self->judge = accept_node;
@@ -245,15 +248,6 @@ static int listen_and_identify(struct node *n, struct rfs_err *err)
 	(void)snprintf(self->address, sizeof(self->address), "%s", n->address);
 	replica_set_address(n->replica, n->address);
 	return 0;
-}
-
-/* Whether the node has a log, which names its address. Then cluster.toml need not name the node. */
-static bool has_log(const struct node *n)
-{
-	char path[CONFIG_PATH_MAX + 8];
-
-	(void)snprintf(path, sizeof(path), "%s/wal", n->data_dir);
-	return access(path, F_OK) == 0;
 }
 
 static void log_membership(const struct node *n)
@@ -276,22 +270,15 @@ static struct node *new_node(uv_loop_t *loop, const struct node_opts *opts)
 
 	RFS_MAGIC_SET(n, NODE_MAGIC);
 	n->closing = 1;
-	n->joins = opts->join;
 	n->loop = loop;
 	n->config = *opts->config;
 	n->id = opts->id;
-	n->lock_fd = -1;
 	n->on_fatal = opts->on_fatal;
 	n->on_leader = opts->on_leader;
 	n->tls = opts->tls;
 	n->has_roster = tls_managed_roster(n->tls) != NULL;
 	n->ctx = opts->ctx;
-	if (opts->data_dir != NULL)
-		(void)snprintf(n->data_dir, sizeof(n->data_dir), "%s", opts->data_dir);
-	else if ((size_t)snprintf(n->data_dir, sizeof(n->data_dir), "%s/%llu",
-	                          n->config.data_directory, ull(n->id)) >= sizeof(n->data_dir))
-		n->data_dir[0] = '\0'; /* too long: refused like an empty one */
-	(void)snprintf(n->store_dir, sizeof(n->store_dir), "%s/store", n->data_dir);
+	datadir_init(&n->dir, opts->data_dir, n->config.data_directory, n->id, opts->join);
 	n->limits = NET_LIMITS_DEFAULT;
 	n->limits.traffic = &n->traffic;
 	init_handles(n);
@@ -314,13 +301,15 @@ int node_start(struct node **out, uv_loop_t *loop, const struct node_opts *opts,
 	int rc = 0;
 
 	configure_malloc();
-	if (!n->joins && config_node_by_id(&n->config, n->id) == NULL && !has_log(n))
+	/* The cluster file need not name a node that has a log, because the log has its address. */
+	if (!n->dir.joins && config_node_by_id(&n->config, n->id) == NULL &&
+	    !datadir_has(n->dir.path, DATADIR_LOG))
 		rc = rfs_err_set(err, RFS_ECONFIG, "%s: no [[node]] has id %llu", n->config.path,
 		                 ull(n->id));
 	if (rc == 0)
 		rc = node_share_files(n, err);
 	if (rc == 0)
-		rc = data_dir_open(n, err);
+		rc = datadir_open(&n->dir, err);
 	if (rc == 0)
 		rc = open_replica(n, err);
 	if (rc == 0)

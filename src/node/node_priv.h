@@ -4,7 +4,6 @@
  *   node.c       start, stop, and the turns of the event loop
  *   host.c       the functions in struct replica_shell
  *   keyring.c    the functions in struct replica_keyring: keys and certificates
- *   data_dir.c   the data directory and its lock
  *   founders.c   the first configuration of a cluster
  *   peer.c       connections to other nodes
  *   conn.c       accepted connections, from clients and other nodes
@@ -17,6 +16,7 @@
 #define RFS_NODE_NODE_PRIV_H
 
 #include <utlist.h>
+#include "../datadir/datadir.h"
 #include "node.h"
 #include "../api/api.h"
 #include "../base/log.h"
@@ -86,9 +86,7 @@ struct node {
 	uv_loop_t *loop;
 	struct config config;
 	raft_id id;
-	char data_dir[CONFIG_PATH_MAX], store_dir[CONFIG_PATH_MAX + 8];
-	int lock_fd;
-	bool joins; /* no founder: the node must be added to the cluster, or was added */
+	struct datadir dir;
 	void (*on_fatal)(void *ctx, const struct rfs_err *err);
 	void (*on_leader)(void *ctx, raft_id leader);
 	void *ctx;
@@ -139,11 +137,6 @@ void node_set_time(struct node *n);
 struct replica_shell node_shell(struct node *n);
 /* The size and the free space of the disk. Returns false, and sets nothing, on an error. */
 bool node_disk_room(void *node, uint64_t *total_bytes, uint64_t *free_bytes);
-
-/* data_dir.c */
-/* Create the data directory if necessary, and lock it. Errors: -EBUSY: another process uses it. */
-int data_dir_open(struct node *n, struct rfs_err *err);
-int data_dir_close(struct node *n);
 
 /* founders.c */
 /* Get the members that the cluster was founded with; none if this node was or must be added later.

@@ -2,17 +2,17 @@
 #include "join.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/file.h>
 #include <unistd.h>
 #include <uv.h>
 #include "../base/fsdir.h"
 #include "../base/log.h"
 #include "../client/survey.h"
 #include "../client/uv/client_uv.h"
+#include "../datadir/datadir.h"
+#include "../datadir/lock.h"
 
 #define ASK_MS   1000u
 #define ADMIN_MS 30000u
@@ -127,11 +127,10 @@ int join_config(struct config *cfg, const char *endpoint, raft_id id, const char
 	static struct asker a;
 	struct client_opts opts = {.n_nodes = 1};
 	struct tls_context *tls = NULL;
-	char path[CONFIG_PATH_MAX + 16];
+	char path[DATADIR_PATH_MAX];
 	int rc;
 
-	(void)snprintf(path, sizeof(path), "%s/cluster.toml", dir);
-	if (access(path, F_OK) == 0)
+	if (access(datadir_path(path, dir, DATADIR_CLUSTER_FILE), F_OK) == 0)
 		return config_load(cfg, path, err);
 	if (config_parse_endpoint(endpoint, opts.nodes[0].host, &opts.nodes[0].port) != 0)
 		return rfs_err_set(err, RFS_ECONFIG,
@@ -158,22 +157,6 @@ int join_config(struct config *cfg, const char *endpoint, raft_id id, const char
 
 /* ---- rebuild ---- */
 
-static int check_not_running(const char *dir, struct rfs_err *err)
-{
-	char path[CONFIG_PATH_MAX + 8];
-	int fd, rc = 0;
-
-	(void)snprintf(path, sizeof(path), "%s/LOCK", dir);
-	fd = open(path, O_RDWR | O_CLOEXEC);
-	if (fd < 0)
-		return 0; /* no node has run there */
-	if (flock(fd, LOCK_EX | LOCK_NB) != 0)
-		rc = rfs_err_set(err, -EBUSY,
-		                 "the data directory %s is in use. Stop the node first", dir);
-	(void)close(fd);
-	return rc;
-}
-
 static int ask_cluster(struct asker *a, enum wire_admin_kind kind, raft_id id, const char *address)
 {
 	struct wire_admin what = {.kind = kind, .member = id};
@@ -191,7 +174,7 @@ static int ask_cluster(struct asker *a, enum wire_admin_kind kind, raft_id id, c
 static int rename_damaged_data(const char *dir, struct rfs_err *err)
 {
 	char to[PATH_MAX];
-	int rc = fsdir_rename_aside(dir, "damaged", to, err);
+	int rc = datadir_set_aside(dir, to, err);
 
 	if (rc == 0)
 		log_info("the old data is in %s. Delete it when the node has caught up", to);
@@ -203,7 +186,7 @@ int join_rebuild(const struct config *cfg, raft_id id, const char *address, cons
 {
 	static struct asker a;
 	struct client_opts opts = {.tls = tls, .owner = cfg->owner};
-	int rc = check_not_running(dir, err);
+	int rc = datadir_check_unused(dir, err);
 
 	if (rc != 0)
 		return rc;

@@ -12,6 +12,7 @@
 #include "../base/service_manager.h"
 #include "../base/text.h"
 #include "../config/config.h"
+#include "../datadir/paths.h"
 #include "../node/node.h"
 #include "../tls/keeper.h"
 #include "join.h"
@@ -338,8 +339,7 @@ static int rebuild(const struct config *config, const struct args *a, struct tls
 	if (a->data_dir != NULL)
 		(void)snprintf(dir, sizeof(dir), "%s", a->data_dir);
 	else
-		(void)snprintf(dir, sizeof(dir), "%s/%llu", config->data_directory,
-		               (unsigned long long)a->id);
+		(void)datadir_of_node(dir, sizeof(dir), config->data_directory, a->id);
 	return join_rebuild(config, a->id, a->listen != NULL ? a->listen : address, dir, tls, err);
 }
 

@@ -70,9 +70,9 @@ void core_free(struct core *c, struct store **store)
 int core_open_log(struct core *c, const struct replica_opts *opts, struct wal_recovered *rec,
                   struct rfs_err *err)
 {
-	char dir[CORE_DIR_MAX + 4];
+	char dir[CORE_DIR_MAX + 64];
 
-	(void)snprintf(dir, sizeof(dir), "%s/wal", c->dir);
+	(void)snprintf(dir, sizeof(dir), "%s/%s", c->dir, opts->log_name);
 	return wal_open(&c->wal, dir, &opts->log, rec, err);
 }
 

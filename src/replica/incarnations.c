@@ -24,6 +24,7 @@ struct record {
 struct incarnations {
 	struct core *core;
 	const struct file_ops *files;
+	const char *name; /* of the file */
 	uint64_t own;
 	struct record records[RAFT_MEMBERS_MAX];
 	size_t n;
@@ -31,11 +32,13 @@ struct incarnations {
 	uint64_t refused_until_ms;
 };
 
-struct incarnations *incarnations_new(struct core *core, const struct file_ops *files)
+struct incarnations *incarnations_new(struct core *core, const struct file_ops *files,
+                                      const char *name)
 {
 	struct incarnations *in = mem_zalloc(sizeof(*in));
 
 	in->core = core;
+	in->name = name;
 	in->files = files != NULL ? files : &file_ops_posix;
 	return in;
 }
@@ -85,12 +88,12 @@ static bool parse_records(struct incarnations *in, const char *text, size_t len)
 
 int incarnations_load(struct incarnations *in, struct rfs_err *err)
 {
-	char path[CORE_DIR_MAX + 8], text[FILE_BYTES_MAX];
+	char path[CORE_DIR_MAX + 64], text[FILE_BYTES_MAX];
 	const struct file_ops *f = in->files;
 	ssize_t got;
 	int fd, rc;
 
-	(void)snprintf(path, sizeof(path), "%s/peers", core_dir(in->core));
+	(void)snprintf(path, sizeof(path), "%s/%s", core_dir(in->core), in->name);
 	rc = f->open(f->ctx, path, false, &fd);
 	if (rc == -ENOENT)
 		return 0;
@@ -119,7 +122,7 @@ static int write_records(const struct incarnations *in, struct rfs_err *err)
 		len += (size_t)snprintf(text + len, sizeof(text) - len, "%llu %016llx\n",
 		                        ull(in->records[i].id), ull(in->records[i].incarnation));
 	put_checksum(text, len, text + len);
-	rc = file_replace(in->files, core_dir(in->core), "peers", text, len + CHECKSUM_BYTES, err);
+	rc = file_replace(in->files, core_dir(in->core), in->name, text, len + CHECKSUM_BYTES, err);
 	if (rc != 0)
 		log_error("%s", err->msg);
 	return rc;

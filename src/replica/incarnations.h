@@ -6,7 +6,7 @@
  * incarnation. Each node records those of the others, and accepts no votes or acknowledgements from
  * a node with a new one until that node has been removed from the cluster and added again.
  *
- * The records are in the file `peers` of the data directory: a line for each node with its id and,
+ * The records are in a file of the data directory: a line for each node with its id and,
  * in hexadecimal, its incarnation; the last line is a checksum. The configuration in the log
  * contains the incarnations too, for nodes that have not been connected yet. */
 #ifndef RFS_REPLICA_INCARNATIONS_H
@@ -16,9 +16,10 @@
 
 struct incarnations;
 
-/* Free the returned struct with free(). */
-struct incarnations *incarnations_new(struct core *core, const struct file_ops *files);
-/* Read the file `peers` if it exists. Errors: RFS_ECORRUPT, -errno. */
+/* Borrows the `name` of the file. Free the returned struct with free(). */
+struct incarnations *incarnations_new(struct core *core, const struct file_ops *files,
+                                      const char *name);
+/* Read the file if it exists. Errors: RFS_ECORRUPT, -errno. */
 int incarnations_load(struct incarnations *in, struct rfs_err *err);
 void incarnations_set_own(struct incarnations *in, uint64_t incarnation);
 

@@ -228,7 +228,7 @@ static void make_parts(struct replica *r, const struct replica_shell *shell)
 	r->backups = backups_new(core, r->changes);
 	r->compaction = compaction_new(core, r->space, r->snapshots, &r->opts);
 	r->events = events_new(core);
-	r->incarnations = incarnations_new(core, o->log.ops);
+	r->incarnations = incarnations_new(core, o->log.ops, o->incarnations_name);
 	r->members = members_new(core, r->incarnations);
 	r->settings = settings_new(core, r->changes, r->incarnations, &r->opts);
 	if (shell->keyring != NULL) {

@@ -120,7 +120,8 @@ struct replica_shell {
 /* ---- start and stop ---- */
 
 struct replica_opts {
-	const char *dir; /* data directory; it must exist */
+	const char *dir;                          /* data directory; it must exist */
+	const char *log_name, *incarnations_name; /* in `dir`; string constants */
 	/* If `append_bytes_max` or an option after it is 0, replica_open() chooses a value. */
 	struct raft_opts raft;
 	/* `identity` has the name of the cluster and a random incarnation. A new data directory

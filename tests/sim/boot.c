@@ -4,6 +4,7 @@
 #include <string.h>
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
+#include "../../src/datadir/paths.h"
 #include "node.h"
 #include "watch.h"
 
@@ -40,6 +41,8 @@ static struct replica_opts make_options(const struct sim_node *v)
 
 	return (struct replica_opts){
 	        .dir = DIR,
+	        .log_name = DATADIR_LOG,
+	        .incarnations_name = DATADIR_INCARNATIONS,
 	        .raft = {.id = v->id,
 	                 .seed = rng_next(r),
 	                 .election_min_ms = 150,

@@ -50,7 +50,7 @@ START_TEST(test_a_new_incarnation_is_accepted_once_its_removal_is_in_the_log)
 {
 	struct core core = {.conf = {.voters = {1, 2, 3}, .n_voters = 3},
 	                    .dir = "/tmp/raftfs-incarnations-XXXXXX"};
-	struct incarnations *in = incarnations_new(&core, NULL);
+	struct incarnations *in = incarnations_new(&core, NULL, "peers");
 
 	ck_assert_ptr_nonnull(mkdtemp(core.dir));
 	ck_assert_int_eq(request_vote(in, 100), 0);

@@ -94,10 +94,4 @@ ssize_t ctl_read(struct ctl *ctl, int fd, void *to, size_t n);
 /* Remember errno after a failed write to standard output. main() reports it at the end. */
 void ctl_note_stdout_error(struct ctl *ctl);
 
-/* ---- cmd_restore.c ---- */
-
-/* Create `dir` from a backup, as the data directory of node `id` of the cluster file. */
-int ctl_restore_node(const char *backup, const char *cluster_file, raft_id id, const char *dir,
-                     struct rfs_err *err);
-
 #endif

@@ -17,7 +17,7 @@ struct making {
 	FILE *file;
 	bool done;
 	struct rfs_err err;
-	struct store_snapshot_info info;
+	struct backup_info info;
 	uint64_t chunks, bytes;
 	struct progress progress;
 };
@@ -72,7 +72,7 @@ static void print_backup(const struct ctl *ctl, const struct making *m, uint64_t
 		ctl_json_print(json_pack(
 		        "{s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:s}", "file", m->path, "index",
 		        (json_int_t)m->info.pos.index, "term", (json_int_t)m->info.pos.term,
-		        "inodes", (json_int_t)m->info.counts.inodes, "bytes", (json_int_t)m->bytes,
+		        "inodes", (json_int_t)m->info.inodes, "bytes", (json_int_t)m->bytes,
 		        "chunks", (json_int_t)m->chunks, "ms", (json_int_t)ms, "digest", digest));
 		return;
 	}
@@ -80,7 +80,7 @@ static void print_backup(const struct ctl *ctl, const struct making *m, uint64_t
 	progress_format_bytes(m->bytes * 1000 / (ms > 0 ? ms : 1), rate, sizeof(rate));
 	text_print(stdout,
 	           "%s: state of index %" PRIu64 ", digest %s, %" PRIu64 " inodes, %s (%s/s)\n",
-	           m->path, m->info.pos.index, digest, m->info.counts.inodes, size, rate);
+	           m->path, m->info.pos.index, digest, m->info.inodes, size, rate);
 }
 
 /* Get a log index for the backup. The state at this index contains every change that was

@@ -6,6 +6,7 @@
 #include <unistd.h>
 #include "../../base/fsdir.h"
 #include "../../base/local_host.h"
+#include "../../datadir/paths.h"
 #include "doctor.h"
 
 /* Load the record that `raftctl init` and `raftctl join` write beside the cluster file. */
@@ -101,8 +102,8 @@ static void add_own_node(struct doctor *d, raft_id id)
 	if (d->cfg.path[0] == '\0')
 		(void)host_node_path(&d->host, node->data_dir);
 	else
-		(void)snprintf(node->data_dir, sizeof(node->data_dir), "%s/%" PRIu64,
-		               d->cfg.data_directory, id);
+		(void)datadir_of_node(node->data_dir, sizeof(node->data_dir), d->cfg.data_directory,
+		                      id);
 	node->user = doctor_find_node_user(d, node);
 }
 

@@ -1,15 +1,13 @@
 /* `raftctl doctor` checks that the nodes of this host run and are members, and that systemd or
  * `raftctl --foreground` keeps the programs running. */
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <pwd.h>
 #include <string.h>
-#include <sys/file.h>
-#include <sys/stat.h>
 #include <unistd.h>
 #include "../../base/log.h"
 #include "../../client/tolerance.h"
+#include "../../datadir/lock.h"
 #include "doctor.h"
 
 /* ---- systemd ---- */
@@ -47,17 +45,9 @@ static void check_unit(struct doctor *d, const char *unit, enum doctor_result if
 
 /* ---- nodes ---- */
 
-/* Get the owner of the lock file in a data directory. Returns -EWOULDBLOCK if a node has the lock.
- * A node that starts at this moment is not disturbed, because it waits for the lock. */
 static int probe_lock_file(const char *dir, void *owner)
 {
-	struct stat st;
-	int fd = chdir(dir) == 0 ? open("LOCK", O_RDONLY | O_NOFOLLOW | O_CLOEXEC) : -1;
-
-	if (fd < 0 || fstat(fd, &st) != 0)
-		return -errno;
-	*(uid_t *)owner = st.st_uid;
-	return flock(fd, LOCK_SH | LOCK_NB) == 0 ? 0 : -errno;
+	return datadir_probe_lock(dir, owner);
 }
 
 uid_t doctor_find_node_user(const struct doctor *d, const struct doctor_node *node)

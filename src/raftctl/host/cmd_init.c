@@ -4,6 +4,7 @@
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/fsdir.h"
+#include "../../datadir/restore.h"
 #include "../../tls/host_files.h"
 #include "host.h"
 
@@ -29,13 +30,15 @@ static int create_authority(struct host *h, void *ctx, struct rfs_err *err)
 
 static int restore_data(const struct host *h, struct rfs_err *err)
 {
+	static struct config cfg;
 	const char *backup = host_option(h, "restore");
 	char file[PATH_MAX], dir[PATH_MAX];
+	struct backup_info info;
 
 	if (backup == NULL || access(host_node_path(h, dir), F_OK) == 0)
 		return 0;
-	if (ctl_restore_node(backup, host_config_path(h, HOST_CLUSTER_FILE, file), h->id, dir,
-	                     err) != 0)
+	if (config_load(&cfg, host_config_path(h, HOST_CLUSTER_FILE, file), err) != 0 ||
+	    datadir_restore(dir, backup, &cfg, h->id, &info, err) != 0)
 		return err->code;
 	host_print_step("restored the files of %s", backup);
 	return 0;

@@ -2,7 +2,7 @@
  * A node without its data could vote twice in a term, so it is removed and added again. */
 #include <errno.h>
 #include <inttypes.h>
-#include "../../base/fsdir.h"
+#include "../../datadir/datadir.h"
 #include "host.h"
 
 static int check_other_nodes(const struct host *h, struct rfs_err *err)
@@ -43,7 +43,7 @@ static int move_data_aside(const struct host *h, struct rfs_err *err)
 	int rc = host_begin_node_user(h, err);
 
 	if (rc == 0)
-		rc = fsdir_rename_aside(host_node_path(h, dir), "damaged", kept, err);
+		rc = datadir_set_aside(host_node_path(h, dir), kept, err);
 	host_end_node_user();
 	if (rc == 0)
 		host_print_step("kept the old data as %s; delete it when the node is a voter again",

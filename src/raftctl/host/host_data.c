@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "../../base/fsdir.h"
+#include "../../datadir/paths.h"
 #include "host.h"
 
 /* ---- paths and files ---- */
@@ -27,7 +28,9 @@ char *host_config_path(const struct host *h, const char *name, char path[PATH_MA
 
 char *host_node_path(const struct host *h, char path[PATH_MAX])
 {
-	(void)snprintf(path, PATH_MAX, "%s/" HOST_NODES_DIR "/%" PRIu64, h->data_dir, h->id);
+	char nodes[PATH_MAX];
+
+	(void)datadir_of_node(path, PATH_MAX, host_data_path(h, HOST_NODES_DIR, nodes), h->id);
 	return path;
 }
 

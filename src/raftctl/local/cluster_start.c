@@ -6,6 +6,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 #include "../../base/clock.h"
+#include "../../datadir/founder_ids.h"
+#include "../../datadir/paths.h"
 #include "../core/output.h"
 #include "../core/survey.h"
 #include "../process/process.h"
@@ -157,24 +159,6 @@ static int update_running(struct start *s, const struct config_node *node, bool 
 	return status;
 }
 
-/* Whether the node was added to the cluster file after the cluster was created, and has no data.
- * Such nodes are not started here, because several of them could form a second cluster. */
-static bool is_stranger(const struct cluster *c, raft_id id)
-{
-	char path[CLUSTER_PATH_MAX], founders[CONFIG_NODES_MAX * 12 + 2] = "\n", line[32];
-
-	(void)snprintf(path, sizeof(path), "%s/%" PRIu64, c->cfg.data_directory, id);
-	if (access(path, F_OK) == 0)
-		return false;
-	for (size_t i = 0; i < c->cfg.n_nodes && founders[1] == '\0'; i++) {
-		(void)snprintf(path, sizeof(path), "%s/%" PRIu64 "/founders", c->cfg.data_directory,
-		               c->cfg.nodes[i].id);
-		(void)cluster_read_file(path, founders + 1, sizeof(founders) - 1);
-	}
-	(void)snprintf(line, sizeof(line), "\n%" PRIu64 "\n", id);
-	return founders[1] != '\0' && strstr(founders, line) == NULL;
-}
-
 /* Remove nodes from s->choice that already run, belong to other machines, or are not yet members.
  * `named`: the user gave --nodes, so a node of another machine is an error. */
 static int select_nodes(struct start *s, bool named)
@@ -201,7 +185,8 @@ static int select_nodes(struct start *s, bool named)
 		status = update_running(s, node, &runs);
 		if (runs)
 			continue;
-		if (!is_stranger(s->c, node->id)) {
+		/* Several nodes that were added to the file later could form a second cluster. */
+		if (!founder_ids_is_stranger(&s->c->cfg, node->id)) {
 			s->choice.nodes[n++] = node;
 			continue;
 		}
@@ -257,7 +242,7 @@ static void print_cluster_up(const struct start *s, const struct survey_leader *
 	text_print(stdout, "\nlogs: %s; to stop all: raftctl cluster stop\n",
 	           c->cfg.data_directory);
 	if (!c->cfg.tls.on)
-		text_print(stdout, "etcd's API: %s/ID/" CONFIG_API_SOCKET "\n",
+		text_print(stdout, "etcd's API: %s/ID/" DATADIR_API_SOCKET "\n",
 		           c->cfg.data_directory);
 }
 

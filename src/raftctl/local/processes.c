@@ -12,6 +12,7 @@
 #include "../../base/clock.h"
 #include "../../base/fsdir.h"
 #include "../../base/log.h"
+#include "../../datadir/paths.h"
 #include "../process/process.h"
 
 #define POLL_MS       20u
@@ -79,7 +80,7 @@ pid_t cluster_find_node(const struct cluster *c, raft_id id, bool *elsewhere)
 	const struct dirent *entry;
 	pid_t found = 0;
 
-	(void)snprintf(data, sizeof(data), "%s/%" PRIu64, c->cfg.data_directory, id);
+	(void)datadir_of_node(data, sizeof(data), c->cfg.data_directory, id);
 	while (dir != NULL && found == 0 && (entry = readdir(dir)) != NULL) {
 		pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
 
@@ -151,7 +152,7 @@ int cluster_spawn_node(const struct cluster *c, raft_id id, int output, pid_t *p
 		return log;
 	process_find_program("raftd", raftd);
 	(void)snprintf(number, sizeof(number), "%" PRIu64, id);
-	(void)snprintf(data, sizeof(data), "%s/%s", c->cfg.data_directory, number);
+	(void)datadir_of_node(data, sizeof(data), c->cfg.data_directory, id);
 	rc = process_spawn(argv, log, pid, err);
 	if (output < 0)
 		(void)close(log);

@@ -1,0 +1,35 @@
+/* Looks for damage in the directory of a stopped node, or in a backup. Changes nothing. Shows its
+ * progress if standard error is a terminal. */
+#ifndef RFS_DATADIR_CHECK_H
+#define RFS_DATADIR_CHECK_H
+
+#include "../config/config.h"
+#include "backup_file.h"
+
+enum datadir_state {
+	DATADIR_STATE_IN_PLACE,
+	DATADIR_STATE_RECEIVED, /* a complete snapshot, to which the node switches when it starts */
+	DATADIR_STATE_MISSING,  /* the node builds the state from the log when it starts */
+};
+
+/* What an undamaged directory contains. */
+struct datadir_finding {
+	bool unmade; /* there is no data yet: raftd was stopped before it created the log */
+	char cluster[CONFIG_NAME_MAX + 1];
+	raft_id node_id;
+	raft_term term;
+	raft_index log_first, log_last;
+	uint64_t segments, log_bytes;
+	bool torn;           /* the last write to the log is incomplete */
+	char torn_text[160]; /* its file and offset */
+	enum datadir_state state;
+	raft_index applied;
+	uint64_t digest, inodes;
+};
+
+/* Errors: RFS_ECORRUPT; RFS_EVERSION; -EBUSY: a node uses the directory; -errno. */
+int datadir_check(const char *dir, struct datadir_finding *f, struct rfs_err *err);
+/* Needs space for a store in $TMPDIR. Errors: those of backup_import(). */
+int datadir_check_backup(const char *path, struct backup_info *info, struct rfs_err *err);
+
+#endif

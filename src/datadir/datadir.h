@@ -1,0 +1,46 @@
+/* The data directory of a node. Only this folder knows which files it contains.
+ *
+ *   paths.h         the names of the files
+ *   lock.h          keeps a second process out
+ *   founder_ids.h   the first members of the cluster
+ *   migration.h     replaces the files of the first release; src/legacy/ converts them
+ *   datadir.h       opens the directory for a node, or sets it aside
+ *
+ * For tools, while the node is stopped:
+ *
+ *   check.h         looks for damage
+ *   recover.h       continues with fewer voters, after a majority was lost
+ *   restore.h       creates the directory from a backup (backup_file.h)
+ *   new_epoch.h     the last step of both; private
+ *
+ * The headers need nothing of src/raft/, src/wal/ and src/store/, so that a tool need not know
+ * these. All functions block. */
+#ifndef RFS_DATADIR_DATADIR_H
+#define RFS_DATADIR_DATADIR_H
+
+#include "../base/err.h"
+#include "paths.h"
+
+/* The directory of a running node. */
+struct datadir {
+	char path[PATH_MAX];
+	char store[DATADIR_PATH_MAX];
+	int lock_fd;
+	bool joins;        /* no founder: the node must be added to the cluster, or was added */
+	bool was_migrated; /* at this start or at an earlier one */
+};
+
+/* Fill in `d` without using the disk. `given`: the directory; NULL: that of node `id` in `parent`.
+ * `join`: the node is started to join a cluster. */
+void datadir_init(struct datadir *d, const char *given, const char *parent, raft_id id, bool join);
+/* Create the directory if necessary, lock it, and migrate it. Errors: -EBUSY: another process uses
+ * it; those of migration_run(). */
+int datadir_open(struct datadir *d, struct rfs_err *err);
+/* Release the lock. Call this after datadir_init(), whether datadir_open() has succeeded or not. */
+int datadir_close(struct datadir *d);
+
+/* Rename the directory of a stopped node to DIR.damaged-TIME, which `kept` returns. The node then
+ * starts without data. Errors: -ENOENT: there is no directory; -errno. */
+int datadir_set_aside(const char *dir, char kept[PATH_MAX], struct rfs_err *err);
+
+#endif

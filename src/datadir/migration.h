@@ -1,0 +1,25 @@
+/* Migrates a data directory of the first release. src/legacy/ knows its formats. */
+#ifndef RFS_DATADIR_MIGRATION_H
+#define RFS_DATADIR_MIGRATION_H
+
+#include "../base/err.h"
+#include "paths.h"
+
+/* Migrate the data directory `dir` if the first release wrote it, or finish an interrupted
+ * migration. The caller holds the directory's lock.
+ * After an error or a crash, the old data or the new data is complete. Blocks.
+ * Errors: RFS_ECORRUPT, RFS_EVERSION, -ENOSPC, -errno. */
+int migration_run(const char *dir, struct rfs_err *err);
+
+/* Where a tool finds the log and the store of a data directory, without migrating it. */
+struct migration_view {
+	char wal[DATADIR_PATH_MAX], store[DATADIR_PATH_MAX];
+	/* Not "": the log has commands of the first release, which were checked. `store` is then a
+	 * converted copy in this temporary directory. */
+	char copy[PATH_MAX];
+};
+/* Changes nothing in `dir`. The caller closes the view, also after an error. */
+int migration_view_open(struct migration_view *v, const char *dir, struct rfs_err *err);
+void migration_view_close(struct migration_view *v);
+
+#endif

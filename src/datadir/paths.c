@@ -1,0 +1,24 @@
+/* Builds the paths of a data directory and of its files. */
+#include "paths.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <unistd.h>
+
+char *datadir_path(char path[DATADIR_PATH_MAX], const char *dir, const char *name)
+{
+	(void)snprintf(path, DATADIR_PATH_MAX, "%s/%s", dir, name);
+	return path;
+}
+
+bool datadir_has(const char *dir, const char *name)
+{
+	char path[DATADIR_PATH_MAX];
+
+	return access(datadir_path(path, dir, name), F_OK) == 0;
+}
+
+bool datadir_of_node(char *dir, size_t size, const char *parent, raft_id id)
+{
+	return (size_t)snprintf(dir, size, "%s/%" PRIu64, parent, id) < size;
+}

@@ -1,0 +1,33 @@
+/* The files in the data directory of a node. The other parts get these names from here. */
+#ifndef RFS_DATADIR_PATHS_H
+#define RFS_DATADIR_PATHS_H
+
+#include <limits.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include "../entry/entry.h"
+
+#define DATADIR_LOCK           "LOCK"  /* lock.h */
+#define DATADIR_LOG            "wal"   /* the log, the term and the vote (src/wal/) */
+#define DATADIR_STORE          "store" /* the state machine; the store's own siblings are store.* */
+#define DATADIR_INCARNATIONS   "peers" /* src/replica/incarnations.h */
+#define DATADIR_FOUNDERS       "founders"     /* founder_ids.h */
+#define DATADIR_JOINS          "joins"        /* empty; the node was started to join a cluster */
+#define DATADIR_CLUSTER_FILE   "cluster.toml" /* written by `raftd --join` */
+#define DATADIR_API_SOCKET     "api.sock"     /* etcd's API, if the cluster has no TLS */
+#define DATADIR_MIGRATED       "migrated" /* empty; the first release has created the directory */
+#define DATADIR_MIGRATION_TMP  "migration.tmp"  /* migration.c */
+#define DATADIR_MIGRATION_DONE "migration.done" /* migration.c */
+
+/* Enough for a directory of PATH_MAX bytes and a name in it, so a path is never cut short. */
+#define DATADIR_PATH_MAX (PATH_MAX + 64)
+
+/* Write "DIR/NAME" to `path`, and return `path`. */
+char *datadir_path(char path[DATADIR_PATH_MAX], const char *dir, const char *name);
+bool datadir_has(const char *dir, const char *name);
+
+/* Write the default directory of node `id` to the `size` bytes of `dir`. `parent` is the setting
+ * data_directory. Returns false if the path does not fit. */
+bool datadir_of_node(char *dir, size_t size, const char *parent, raft_id id);
+
+#endif

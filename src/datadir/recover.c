@@ -1,0 +1,312 @@
+/* Begins a new epoch with fewer members in the directory of a stopped node. */
+#include "recover.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+#include "../base/mem.h"
+#include "../legacy/legacy.h"
+#include "../wire/codec.h"
+#include "founder_ids.h"
+#include "lock.h"
+#include "migration.h"
+#include "new_epoch.h"
+
+#define SEGMENT_BYTES     (1u << 20) /* size of the log file to add if the last one is full */
+#define LOOK_BACK_ENTRIES 1000u      /* how many log entries to search for the newest change */
+
+/* The other nodes may have reached terms that this node does not know. The new one is higher. */
+#define TERM_STEP 1000000u
+
+struct survivor {
+	char dir[CONFIG_PATH_MAX];
+	char lock_path[DATADIR_PATH_MAX];
+	int lock_fd;
+	const struct config *file; /* the cluster file; NULL: there is none */
+	struct migration_view data;
+	struct wal *wal;
+	struct wal_recovered log;
+	struct store *store;
+	struct raft_conf conf; /* the newest membership in the log or in the state */
+	raft_index conf_index;
+	struct raft_conf next;   /* the membership after the recovery */
+	raft_index applied;      /* before the recovery */
+	uint64_t last_change_ns; /* time of the newest change in the log; 0: unknown */
+};
+
+/* ---- opening ---- */
+
+/* Open the log and the state of the node. Like raftd, remove an incomplete last write. */
+static int open_data(struct survivor *s, struct rfs_err *err)
+{
+	const struct wal_opts opts = {.segment_bytes = SEGMENT_BYTES};
+	const struct config *file = s->file;
+	struct raft_pos applied;
+	struct raft_entry e;
+	int rc = migration_view_open(&s->data, s->dir, err);
+
+	if (rc == 0)
+		rc = wal_open(&s->wal, s->data.wal, &opts, &s->log, err);
+	if (rc == 0 && file != NULL && strcmp(file->name, s->log.identity.cluster) != 0)
+		rc = rfs_err_set(err, RFS_EIDENTITY,
+		                 "%s belongs to cluster %s, but %s is the file of cluster %s",
+		                 s->dir, s->log.identity.cluster, file->path, file->name);
+	if (rc == 0)
+		rc = store_open(&s->store, s->data.store, &(struct store_opts){0}, err);
+	if (rc != 0)
+		return rc;
+	applied = store_applied(s->store);
+	s->applied = applied.index;
+	e.pos = s->log.base;
+	if (applied.index == e.pos.index || wal_entry_at(s->wal, applied.index, &e))
+		if (e.pos.index == applied.index && e.pos.term == applied.term)
+			return 0;
+	return rfs_err_set(err, RFS_ECORRUPT,
+	                   "%s: the log does not continue where the state ends. Start and stop the "
+	                   "node once to repair this. State: %" PRIu64 "; log: %" PRIu64
+	                   " to %" PRIu64,
+	                   s->dir, applied.index, s->log.base.index + 1, s->log.last.index);
+}
+
+static void close_data(struct survivor *s)
+{
+	store_close(s->store);
+	wal_close(s->wal);
+	migration_view_close(&s->data);
+	s->store = NULL;
+	s->wal = NULL;
+	s->data.copy[0] = '\0';
+}
+
+/* ---- the present members ---- */
+
+/* Get the first members, as raftd does: their ids from the data directory, and their addresses from
+ * the cluster file. Only if the data directory has no ids, these come from the cluster file too. */
+static int read_founders(struct survivor *s, struct rfs_err *err)
+{
+	const struct config *file = s->file;
+	struct founder_ids founders;
+	raft_id too_long;
+	int rc;
+
+	if (file == NULL)
+		return rfs_err_set(err, RFS_ECONFIG,
+		                   "--cluster FILE is needed, because the data of this node does "
+		                   "not list the addresses of the members");
+	rc = founder_ids_read(s->dir, &founders, err);
+	if (rc != 0 && rc != -ENOENT)
+		return rc;
+	for (; rc == -ENOENT && founders.n < file->n_nodes; founders.n++)
+		founders.ids[founders.n] = file->nodes[founders.n].id;
+	too_long = founder_ids_to_conf(&founders, file, &s->conf);
+	if (too_long != 0)
+		return rfs_err_set(err, RFS_ECONFIG,
+		                   "%s: the address of node %" PRIu64 " is too long", file->path,
+		                   too_long);
+	return 0;
+}
+
+static int read_state(struct survivor *s, struct rfs_err *err)
+{
+	struct raft_pos pos;
+	const void *bytes;
+	size_t len;
+
+	store_get_membership(s->store, &pos, &bytes, &len);
+	s->conf_index = pos.index;
+	if (pos.index != 0 && !raft_conf_decode(&s->conf, bytes, len))
+		return rfs_err_set(err, RFS_ECORRUPT, "%s: the list of members is damaged", s->dir);
+	return 0;
+}
+
+/* Search the log backwards for a newer membership, and for the time of the newest change. */
+static int search_log(struct survivor *s, struct rfs_err *err)
+{
+	raft_index last = s->log.last.index;
+
+	for (raft_index i = last; i > s->log.base.index; i--) {
+		bool wants_time = s->last_change_ns == 0 && last - i < LOOK_BACK_ENTRIES;
+		bool wants_members = i > s->conf_index;
+		struct store_cmd cmd;
+		struct raft_entry e;
+		struct rfs_err ignored;
+		struct fs_op op;
+
+		if (!wants_time && !wants_members)
+			break;
+		if (!wal_entry_at(s->wal, i, &e) ||
+		    !((wants_time && e.kind == RAFT_ENTRY_COMMAND) ||
+		      (wants_members && e.kind == RAFT_ENTRY_CONFIG)))
+			continue;
+		if (wal_read(s->wal, i, 1, UINT64_MAX, &e, err) != 1)
+			return err->code != 0 ? err->code : RFS_ECORRUPT;
+		if (e.kind == RAFT_ENTRY_COMMAND) {
+			if (wire_get_command(e.data, e.len, &cmd, &op, &ignored) == 0)
+				s->last_change_ns = cmd.time_ns;
+			continue;
+		}
+		if (!raft_conf_decode(&s->conf, e.data, e.len))
+			return rfs_err_set(err, RFS_ECORRUPT,
+			                   "%s: damaged list of members in log entry %" PRIu64,
+			                   s->dir, i);
+		s->conf_index = i;
+	}
+	return 0;
+}
+
+static int read_data(void *survivor, struct rfs_err *err)
+{
+	struct survivor *s = survivor;
+	int rc = open_data(s, err);
+
+	if (rc == 0)
+		rc = read_state(s, err);
+	if (rc == 0)
+		rc = search_log(s, err);
+	return rc == 0 && s->conf_index == 0 ? read_founders(s, err) : rc;
+}
+
+int survivor_open(struct survivor **out, const char *dir, const struct config *file,
+                  struct rfs_err *err)
+{
+	struct survivor *s = mem_zalloc(sizeof(*s));
+	int rc = datadir_lock_for_change(dir, &s->lock_fd, err);
+
+	s->file = file;
+	(void)snprintf(s->dir, sizeof(s->dir), "%s", dir);
+	(void)datadir_path(s->lock_path, dir, DATADIR_LOCK);
+	if (rc == 0)
+		rc = new_epoch_as_owner(s->lock_path, read_data, s, err);
+	if (rc != 0) {
+		survivor_close(s);
+		return rc;
+	}
+	s->next = (struct raft_conf){.n_voters = 1, .voters = {s->log.identity.node_id}};
+	*out = s;
+	return 0;
+}
+
+void survivor_close(struct survivor *s)
+{
+	close_data(s);
+	if (s->lock_fd >= 0)
+		(void)close(s->lock_fd);
+	free(s);
+}
+
+/* ---- the new voters ---- */
+
+bool survivor_keep_voter(struct survivor *s, raft_id id)
+{
+	if (raft_conf_is_voter(&s->next, id))
+		return raft_conf_is_voter(&s->conf, id);
+	if (!raft_conf_is_voter(&s->conf, id) || s->next.n_voters == RAFT_MEMBERS_MAX)
+		return false;
+	s->next.voters[s->next.n_voters++] = id;
+	return true;
+}
+
+int survivor_find_addresses(struct survivor *s, struct rfs_err *err)
+{
+	struct raft_conf *next = &s->next;
+
+	for (unsigned i = 0; i < next->n_voters; i++) {
+		const struct raft_member *m = raft_conf_member(&s->conf, next->voters[i]);
+
+		if (m == NULL || m->address[0] == '\0')
+			return rfs_err_set(
+			        err, RFS_ECONFIG,
+			        "the address of node %" PRIu64 " is unknown. It must be a "
+			        "member of the cluster, and be named in the cluster file",
+			        next->voters[i]);
+		if (raft_conf_set_member(next, m->id, m->address, false))
+			(void)raft_conf_set_incarnation(next, m->id, m->incarnation);
+	}
+	return 0;
+}
+
+/* List the voters of the configuration `of`, except those of `without`, which may be NULL. */
+static void list_voters(const struct raft_conf *of, const struct raft_conf *without,
+                        struct survivor_voters *list)
+{
+	_Static_assert(RAFT_MEMBERS_MAX <= CONFIG_NODES_MAX, "the list must hold all voters");
+	for (unsigned i = 0; i < of->n_voters; i++)
+		if (without == NULL || !raft_conf_is_voter(without, of->voters[i]))
+			list->ids[list->n++] = of->voters[i];
+}
+
+void survivor_get_plan(const struct survivor *s, struct survivor_plan *plan)
+{
+	*plan = (struct survivor_plan){.cluster = s->log.identity.cluster,
+	                               .node_id = s->log.identity.node_id,
+	                               .last = s->log.last,
+	                               .applied = s->applied,
+	                               .last_change_ns = s->last_change_ns};
+	list_voters(&s->conf, NULL, &plan->before);
+	list_voters(&s->next, NULL, &plan->after);
+	list_voters(&s->conf, &s->next, &plan->removed);
+}
+
+/* ---- the change ---- */
+
+static int apply_entry(struct store *store, const struct raft_entry *e, struct rfs_err *err)
+{
+	struct fs_result result;
+	struct store_cmd cmd;
+	struct fs_op op;
+	uint32_t version;
+	int rc;
+
+	switch (e->kind) {
+	case RAFT_ENTRY_NOOP: return store_apply(store, e->pos, NULL, &result, err);
+	case RAFT_ENTRY_CONFIG: return store_set_membership(store, e->pos, e->data, e->len, err);
+	case RAFT_ENTRY_COMMAND:
+		rc = wire_get_command(e->data, e->len, &cmd, &op, err);
+		return rc == 0 ? store_apply(store, e->pos, &cmd, &result, err) : rc;
+	case RAFT_ENTRY_VERSION:
+		rc = wire_get_version(e->data, e->len, &version, err);
+		return rc == 0 ? store_set_version(store, e->pos, version, err) : rc;
+	case RAFT_ENTRY_MIGRATED: return legacy_apply(store, e, err);
+	}
+	return rfs_err_set(err, RFS_ECORRUPT, "unknown kind of log entry: %d", (int)e->kind);
+}
+
+/* Apply the rest of the log. Nothing is committed, so the store on disk does not change yet. */
+static int apply_log(struct survivor *s, struct rfs_err *err)
+{
+	for (raft_index i = s->applied + 1; i <= s->log.last.index; i++) {
+		struct raft_entry e;
+
+		if (wal_read(s->wal, i, 1, UINT64_MAX, &e, err) != 1)
+			return err->code != 0 ? err->code : RFS_ECORRUPT;
+		if (apply_entry(s->store, &e, err) != 0)
+			return rfs_err_prefix(err, "%s: log entry %" PRIu64, s->dir, i);
+	}
+	return 0;
+}
+
+static int change_data(void *survivor, struct rfs_err *err)
+{
+	struct survivor *s = survivor;
+	int rc;
+
+	/* For data of the first release, the open store is only a converted copy. */
+	close_data(s);
+	rc = migration_run(s->dir, err);
+	if (rc == 0)
+		rc = open_data(s, err);
+	if (rc == 0)
+		rc = apply_log(s, err);
+	if (rc == 0)
+		rc = new_epoch_write(s->store, s->wal, s->log.term + TERM_STEP, &s->next, err);
+	close_data(s);
+	return rc;
+}
+
+int survivor_recover(struct survivor *s, struct rfs_err *err)
+{
+	return new_epoch_as_owner(s->lock_path, change_data, s, err);
+}

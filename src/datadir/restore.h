@@ -1,0 +1,20 @@
+/* Creates a data directory from a backup.
+ *
+ * The files are exactly those of the backup, in a new epoch (new_epoch.h). The new cluster has one
+ * voter instead of all nodes in the cluster file. Otherwise two directories that were restored from
+ * different backups could form one cluster. */
+#ifndef RFS_DATADIR_RESTORE_H
+#define RFS_DATADIR_RESTORE_H
+
+#include "../config/config.h"
+#include "backup_file.h"
+
+/* Create `dir` for node `id` of `cfg` from the file `backup`, and describe the backup in *info. `dir`
+ * is absolute, has no slash at its end, and is empty or does not exist. It appears only when it is
+ * complete. If root calls this, the files belong to the owner of the parent directory. Shows its
+ * progress if standard error is a terminal.
+ * Errors: RFS_ECONFIG: no such node; -EEXIST; those of backup_import(); -errno. */
+int datadir_restore(const char *dir, const char *backup, const struct config *cfg, raft_id id,
+                    struct backup_info *info, struct rfs_err *err);
+
+#endif
