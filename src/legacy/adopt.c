@@ -5,7 +5,14 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
-#include "../store/keys/keys.h"
+#include "../store/inodes/content.h"
+#include "../store/inodes/file.h"
+#include "../store/inodes/quota.h"
+#include "../store/keys/revisions.h"
+#include "../store/lifetime/free.h"
+#include "../store/lifetime/load.h"
+#include "../store/lifetime/orphan.h"
+#include "../store/ops/writing.h"
 
 #define RANGES_MAX       4096u
 #define RANGE_BYTES      16u /* offset and length */
@@ -44,7 +51,7 @@ static bool measure_ranges(const struct old_op *old, uint64_t size, uint64_t *en
 /* The bytes of the source are freed in the same step, so they count only once. */
 static bool quotas_allow(const struct store *s, const struct adoption *a)
 {
-	const struct record_quota *q = &s->quotas[a->to.quota];
+	const struct record_quota *q = &s->quotas->at[a->to.quota];
 	uint64_t growth = larger(a->size, a->to.attr.size) - a->to.attr.size;
 	uint64_t net = larger(growth, a->from.attr.size) - a->from.attr.size;
 

@@ -5,7 +5,11 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 #include "../base/mem.h"
-#include "../store/keys/keys.h"
+#include "../store/inodes/inode.h"
+#include "../store/lifetime/load.h"
+#include "../store/names/dir.h"
+#include "../store/names/dir_paths.h"
+#include "../store/names/names.h"
 
 struct name_list {
 	struct inode_name *at;

@@ -4,7 +4,7 @@
 #ifndef RFS_LEGACY_INODES_H
 #define RFS_LEGACY_INODES_H
 
-#include "../store/records/store_priv.h"
+#include "../store/records/state.h"
 
 /* The revision of a file's first name. The names of one file must have different revisions, so the
  * others get the next numbers. */

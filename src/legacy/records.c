@@ -5,6 +5,8 @@
 #include <string.h>
 #include <sys/stat.h>
 #include "../base/mem.h"
+#include "../store/inodes/content.h"
+#include "../store/names/dir.h"
 #include "inodes.h"
 
 #define OLD_LOCK_NUMBERS 8u /* of 8 bytes each; the pid and the flags follow */

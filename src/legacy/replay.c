@@ -11,7 +11,22 @@
 #include <sys/stat.h>
 #include "../base/mem.h"
 #include "../model/txn.h"
-#include "../store/keys/keys.h"
+#include "../store/inodes/content.h"
+#include "../store/inodes/inode.h"
+#include "../store/keys/path.h"
+#include "../store/lifetime/free.h"
+#include "../store/lifetime/freeing.h"
+#include "../store/lifetime/linger.h"
+#include "../store/lifetime/load.h"
+#include "../store/lifetime/orphan.h"
+#include "../store/machine/apply.h"
+#include "../store/names/names.h"
+#include "../store/ops/execute.h"
+#include "../store/ops/op_lock.h"
+#include "../store/ops/op_owner.h"
+#include "../store/ops/op_path.h"
+#include "../store/ops/trial.h"
+#include "../store/sessions/session.h"
 #include "adopt.h"
 #include "inodes.h"
 
@@ -28,12 +43,13 @@ static const char *note_content(struct store *s, const struct store_walk *w, voi
 static void free_chunks(struct store *s, uint64_t most)
 {
 	const struct record_key queue = record_prefix(RECORD_FREEING);
-	uint64_t upto = s->freed + most < STORE_FREED_MAX ? s->freed + most : STORE_FREED_MAX;
+	uint64_t upto = s->contents->freed + most < STORE_FREED_MAX ? s->contents->freed + most
+	                                                            : STORE_FREED_MAX;
 	uint64_t highest = 0;
 
-	while (s->freeing.n > 0 && s->freed < upto &&
+	while (s->contents->freeing.n > 0 && s->contents->freed < upto &&
 	       store_each_record(s, &queue, note_content, &highest) == 0)
-		store_content_free_part(s, highest, upto - s->freed);
+		store_content_free_part(s, highest, upto - s->contents->freed);
 }
 
 static bool oldest_has_lingered(struct store *s, uint64_t age_ns)
@@ -174,9 +190,9 @@ static bool are_changes_independent(struct store *s, const struct fs_op *op)
  * deleted is not empty. */
 static void execute_put(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
-	s->freeing.n++;
+	s->contents->freeing.n++;
 	(void)store_execute(s, op, true, res);
-	s->freeing.n--;
+	s->contents->freeing.n--;
 }
 
 static void execute_old(struct store *s, const struct old_op *old, const struct fs_op *op)
@@ -235,7 +251,7 @@ static void apply_old_command(struct store *s, const struct old_command *old)
 
 int legacy_apply(struct store *s, const struct raft_entry *e, struct rfs_err *err)
 {
-	const uint32_t freed_max = s->freed_max, freed_at_once = s->freed_at_once;
+	const uint32_t freed_max = s->limits.freed_max, freed_at_once = s->limits.freed_at_once;
 	const uint8_t *bytes = e->data;
 	struct old_command old;
 	int rc;
@@ -249,9 +265,9 @@ int legacy_apply(struct store *s, const struct raft_entry *e, struct rfs_err *er
 		return rc;
 	/* In its protocol version 1, the first release freed all chunks at once. */
 	if (bytes[0] == 1)
-		s->freed_max = s->freed_at_once = UINT32_MAX;
+		s->limits.freed_max = s->limits.freed_at_once = UINT32_MAX;
 	apply_old_command(s, &old);
-	s->freed_max = freed_max;
-	s->freed_at_once = freed_at_once;
+	s->limits.freed_max = freed_max;
+	s->limits.freed_at_once = freed_at_once;
 	return store_end(s, err);
 }

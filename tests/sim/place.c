@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
-#include "../../src/store/records/store_priv.h"
+#include "../../src/store/records/state.h"
 #include "../support/engine_mem.h"
 #include "../support/flush.h"
 #include "node.h"
@@ -93,8 +93,8 @@ int place_open(struct sim_place *p, const struct store_opts *given, struct store
 
 void place_set_limits(struct store *store)
 {
-	store->freed_max = store->tree_at_once = store->tree_beside = 1;
-	store->freed_at_once = store->freed_beside = 0;
+	store->limits.freed_max = store->limits.tree_at_once = store->limits.tree_beside = 1;
+	store->limits.freed_at_once = store->limits.freed_beside = 0;
 }
 
 raft_index place_written(struct sim_place *p)

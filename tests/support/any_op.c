@@ -6,9 +6,10 @@
 #include <sys/stat.h>
 #include "../../src/model/acl.h"
 #include "../../src/base/err.h"
+#include "../../src/model/etcd.h"
 #include "../../src/model/op_table.h"
 #include "../../src/model/txn.h"
-#include "../../src/store/records/store_priv.h"
+#include "../../src/store/records/state.h"
 #include "rng.h"
 
 #define FILLED_BYTES 70000u

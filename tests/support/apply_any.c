@@ -9,7 +9,7 @@
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
 #include "../../src/store/snapshot.h"
-#include "../../src/store/records/store_priv.h"
+#include "../../src/store/sessions/lock_table.h"
 #include "../../src/wire/codec.h"
 #include "any_op.h"
 #include "engine_mem.h"
@@ -82,13 +82,13 @@ static void open_side(const struct pair *p, struct side *side)
 	/* With some inputs, all names in directories have one of two hashes, or the contents of
 	 * removed files are deleted in very small steps. */
 	if ((p->tuning & 1) != 0 && !p->is_large)
-		side->s->dentry_hash_mask = 1;
+		side->s->limits.dentry_hash_mask = 1;
 	if ((p->tuning & 2) != 0) {
-		side->s->freed_max = 3;
-		side->s->freed_at_once = 1;
-		side->s->freed_beside = 1;
-		side->s->tree_at_once = side->s->tree_beside = 1;
-		side->s->keys_at_once = 0;
+		side->s->limits.freed_max = 3;
+		side->s->limits.freed_at_once = 1;
+		side->s->limits.freed_beside = 1;
+		side->s->limits.tree_at_once = side->s->limits.tree_beside = 1;
+		side->s->limits.keys_at_once = 0;
 	}
 }
 

@@ -15,7 +15,7 @@
 #include <unistd.h>
 #include "../../src/base/mem.h"
 #include "../../src/store/store.h"
-#include "../../src/store/records/store_priv.h"
+#include "../../src/store/records/state.h"
 #include "../support/engine_mem.h"
 #include "../support/flush.h"
 

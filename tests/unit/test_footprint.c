@@ -83,7 +83,8 @@ START_TEST(test_a_change_alters_no_cached_answer_outside_its_footprint)
 	rng.s = (uint64_t)_i;
 	known = (struct any_known){.dirs = {FS_ROOT_INO}};
 	kit_open_memory(&k);
-	k.s->tree_at_once = k.s->tree_beside = k.s->freed_at_once = k.s->freed_beside = 1;
+	k.s->limits.tree_at_once = k.s->limits.tree_beside = k.s->limits.freed_at_once =
+	        k.s->limits.freed_beside = 1;
 	for (unsigned step = 0; step < 2000; step++) {
 		free(reads[step % READS]);
 		reads[step % READS] = random_read();

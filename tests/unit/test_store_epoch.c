@@ -1,4 +1,5 @@
 /* Tests the epochs that a restore or a recovery begins in the state machine. */
+#include "../../src/model/etcd.h"
 #include "store_kit.h"
 
 #define DATE_US 1800000000000000ull

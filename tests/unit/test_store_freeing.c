@@ -2,6 +2,8 @@
  * log entry deletes a limited part of them, and the tests check which records remain. */
 #include "store_kit.h"
 #include "../../src/model/txn.h"
+#include "../../src/store/inodes/content.h"
+#include "../../src/store/lifetime/load.h"
 #include "../../src/store/snapshot.h"
 
 #define ROOT    FS_ROOT_INO
@@ -14,8 +16,8 @@ static struct kit k;
 
 static void lower_limits(struct store *s)
 {
-	s->freed_max = MAX;
-	s->freed_at_once = AT_ONCE;
+	s->limits.freed_max = MAX;
+	s->limits.freed_at_once = AT_ONCE;
 }
 
 static void setup(void)
@@ -363,7 +365,7 @@ START_TEST(test_a_file_can_be_truncated_again_before_its_chunks_are_freed)
 {
 	uint64_t f = filled("f", 'o', LARGE);
 
-	k.s->freed_max = 1;
+	k.s->limits.freed_max = 1;
 	ck_assert_int_eq(kit_resize(&k, f, 8 * STORE_CHUNK_BYTES), 0);
 	ck_assert_int_eq(kit_resize(&k, f, 5 * STORE_CHUNK_BYTES + 1), 0);
 	ck_assert_int_eq(kit_resize(&k, f, 2 * STORE_CHUNK_BYTES), 0);
@@ -487,24 +489,25 @@ START_TEST(test_a_larger_write_frees_more)
 	static char data[FS_WRITE_BYTES_MAX];
 	uint64_t f, g = kit_file(&k, ROOT, "g"), was;
 
-	k.s->freed_max = STORE_FREED_MAX;
+	k.s->limits.freed_max = STORE_FREED_MAX;
 	memset(data, 'o', sizeof(data));
 	f = filled("f", 'o', sizeof(data));
 	for (unsigned i = 1; i < 8; i++)
 		ck_assert_int_eq(kit_write(&k, f, (uint64_t)i * sizeof(data), data, sizeof(data)),
 		                 0);
 	ck_assert_int_eq(kit_resize(&k, f, 0), 0);
-	was = k.s->freed_total;
+	was = k.s->contents->freed_total;
 	other_command();
-	ck_assert_uint_eq(k.s->freed_total - was, STORE_FREED_BESIDE);
-	was = k.s->freed_total;
+	ck_assert_uint_eq(k.s->contents->freed_total - was, STORE_FREED_BESIDE);
+	was = k.s->contents->freed_total;
 	ck_assert_int_eq(kit_write(&k, g, 0, data, sizeof(data)), 0);
-	ck_assert_uint_gt(k.s->freed_total - was, sizeof(data) / STORE_CHUNK_BYTES);
-	was = k.s->freed_total;
+	ck_assert_uint_gt(k.s->contents->freed_total - was, sizeof(data) / STORE_CHUNK_BYTES);
+	was = k.s->contents->freed_total;
 	trim(UINT64_MAX);
-	ck_assert_uint_eq(k.s->freed_total - was, STORE_FREED_BESIDE + STORE_FREED_TRIMMED);
-	k.s->freed_most = 0;
-	k.s->freed_max = MAX;
+	ck_assert_uint_eq(k.s->contents->freed_total - was,
+	                  STORE_FREED_BESIDE + STORE_FREED_TRIMMED);
+	k.s->contents->freed_most = 0;
+	k.s->limits.freed_max = MAX;
 	free_all();
 }
 END_TEST
@@ -563,7 +566,7 @@ START_TEST(test_a_node_that_got_a_snapshot_meanwhile_frees_the_same)
 	ck_assert_int_eq(store_open(&k.twin, NULL, &(struct store_opts){.engine = engine}, &k.err),
 	                 0);
 	lower_limits(k.twin);
-	ck_assert_uint_eq(k.twin->freeing.n, 2);
+	ck_assert_uint_eq(k.twin->contents->freeing.n, 2);
 	ck_assert_int_eq(store_verify(k.twin, NULL, NULL, &k.err), 0);
 	/* both stores must use the same keys for the chunks of the new contents */
 	fill(g, 'n', LARGE);
@@ -571,7 +574,7 @@ START_TEST(test_a_node_that_got_a_snapshot_meanwhile_frees_the_same)
 	for (unsigned i = 0; i < CHUNKS; i++)
 		other_command();
 	free_all();
-	ck_assert_uint_eq(k.twin->freeing.n, 0);
+	ck_assert_uint_eq(k.twin->contents->freeing.n, 0);
 	store_close(k.twin);
 	k.twin = NULL;
 	engine_close(engine);

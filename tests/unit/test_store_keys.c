@@ -366,7 +366,7 @@ START_TEST(test_a_client_that_watches_knows_what_ranges_return)
 	for (unsigned step = 1; step <= 3000; step++) {
 		const struct fs_op op = any_random_op(&known, any_random_change(&rng), &rng);
 
-		k.s->tree_at_once = k.s->tree_beside = 1 + (unsigned)_i % 2 * 60;
+		k.s->limits.tree_at_once = k.s->limits.tree_beside = 1 + (unsigned)_i % 2 * 60;
 		if (!store_session_known(k.s, k.session))
 			kit_open_session(&k);
 		k.time_ns += SECOND / 10;

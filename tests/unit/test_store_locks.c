@@ -1,7 +1,7 @@
 /* Tests locks in the state machine: granting, waiting, deadlocks, and writes of a client that has
  * lost its lock. */
 #include "lock_kit.h"
-#include "../../src/store/sessions/lock_priv.h"
+#include "../../src/store/sessions/lock_table.h"
 #include "../support/engine_mem.h"
 
 #define ALICE 101u /* owners */
@@ -323,8 +323,8 @@ START_TEST(test_the_search_for_deadlocks_is_bounded)
 		op.lock.size = 1000;
 		ck_assert_int_eq(kit_do(&k, &op), RFS_EWAITING);
 	}
-	ck_assert_uint_gt(k.s->locks.searched_most, 400);
-	ck_assert_uint_le(k.s->locks.searched_most, STORE_LOCKS_SEARCHED_MAX);
+	ck_assert_uint_gt(k.s->locks->searched_most, 400);
+	ck_assert_uint_le(k.s->locks->searched_most, STORE_LOCKS_SEARCHED_MAX);
 	k.session = 0;
 }
 END_TEST
@@ -343,7 +343,7 @@ START_TEST(test_an_unlock_checks_only_requests_for_its_range)
 		op.flags = FS_F_LOCK_BYTES | (i < 100 ? 0 : FS_F_LOCK_WAIT);
 		ck_assert_int_eq(kit_do(&k, &op), i < 100 ? 0 : RFS_EWAITING);
 	}
-	before = k.s->locks.settled;
+	before = k.s->locks->settled;
 	op = (struct fs_op){.kind = FS_OP_UNLOCK,
 	                    .ino = file,
 	                    .flags = FS_F_LOCK_BYTES,
@@ -351,7 +351,7 @@ START_TEST(test_an_unlock_checks_only_requests_for_its_range)
 	                    .lock = {.offset = 100, .size = 1}};
 	ck_assert_int_eq(kit_do(&k, &op), 0);
 	ck_assert_uint_eq(n_news, 1);
-	ck_assert_uint_eq(k.s->locks.settled - before, 1);
+	ck_assert_uint_eq(k.s->locks->settled - before, 1);
 	k.session = 0;
 }
 END_TEST

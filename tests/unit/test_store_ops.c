@@ -521,7 +521,7 @@ START_TEST(test_names_with_the_same_hash_work)
 	uint64_t ino[256], d;
 	char name[16];
 
-	k.s->dentry_hash_mask = 0; /* all names get the same hash */
+	k.s->limits.dentry_hash_mask = 0; /* all names get the same hash */
 	for (int i = 0; i < 256; i++) {
 		(void)snprintf(name, sizeof(name), "n%d", i);
 		ino[i] = kit_file(&k, ROOT, name);
@@ -557,7 +557,7 @@ START_TEST(test_names_with_the_same_hash_work)
 	ck_assert_int_eq(kit_unlink(&k, ROOT, "n1"), 0);
 	ck_assert_uint_eq(kit_attr(&k, ROOT).nlink, 2);
 	kit_verify(&k);
-	k.s->dentry_hash_mask = STORE_DENTRY_HASH_MASK;
+	k.s->limits.dentry_hash_mask = STORE_DENTRY_HASH_MASK;
 }
 END_TEST
 

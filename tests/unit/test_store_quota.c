@@ -1,5 +1,6 @@
 /* Tests the quotas of the whole cluster and of directories. Files can be removed even if a quota is
  * used up. */
+#include "../../src/store/inodes/quota.h"
 #include "store_kit.h"
 
 #define ROOT FS_ROOT_INO

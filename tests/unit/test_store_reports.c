@@ -1,4 +1,5 @@
 /* Tests that the change of a file with several names is reported under each of them. */
+#include "../../src/store/names/report.h"
 #include "store_kit.h"
 
 #define OK(x) ck_assert_int_eq((x), 0)
@@ -98,7 +99,7 @@ START_TEST(test_a_name_in_a_removed_tree_hides_no_change)
 	const uint64_t ino = linked_file();
 
 	raise_version();
-	k.s->tree_at_once = k.s->tree_beside = 0;
+	k.s->limits.tree_at_once = k.s->limits.tree_beside = 0;
 	OK(kit_delete(&k, "old", FS_F_RECURSIVE));
 	OK(kit_write(&k, ino, 0, "x", 1));
 	ck_assert_uint_eq(k.res.attr.nlink, 2);

@@ -1,7 +1,7 @@
 /* Tests the reservation of a flock(2) lock for the mount with which the lock stays. */
 #include "lock_kit.h"
 #include "../../src/store/footprint.h"
-#include "../../src/store/sessions/lock_priv.h"
+#include "../../src/store/sessions/lock_table.h"
 #include "../support/engine_mem.h"
 
 #define KEEPER 0u /* sessions */

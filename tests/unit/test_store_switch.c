@@ -5,6 +5,7 @@
 
 #include <pthread.h>
 #include "../../src/store/snapshot.h"
+#include "../../src/store/snapshot/store_dirs.h"
 
 static void put_number(struct kit *k, int i)
 {

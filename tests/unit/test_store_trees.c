@@ -20,9 +20,9 @@ static void on_change(void *ctx, const struct store_change *c)
 
 static void lower_limits(struct store *s)
 {
-	s->tree_at_once = AT_ONCE;
-	s->tree_freed_max = PIECE;
-	s->tree_beside = 1;
+	s->limits.tree_at_once = AT_ONCE;
+	s->limits.tree_freed_max = PIECE;
+	s->limits.tree_beside = 1;
 }
 
 /* Create the stores of two nodes. One is on disk, and is closed and opened from time to time. */
@@ -194,7 +194,7 @@ END_TEST
  * are removed, the store must still find the others. */
 START_TEST(test_names_with_the_same_hash_can_be_removed_in_steps)
 {
-	k.s->dentry_hash_mask = twin.s->dentry_hash_mask = 1;
+	k.s->limits.dentry_hash_mask = twin.s->limits.dentry_hash_mask = 1;
 	make_tree("top");
 	ck_assert_int_eq(kit_delete(&k, "top/d0/sub/f0", 0), 0);
 	ck_assert_int_eq(kit_delete(&k, "top", FS_F_RECURSIVE), 0);

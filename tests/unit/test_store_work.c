@@ -2,8 +2,10 @@
  * the depth of a key, or with what was deleted before. */
 #include "large_kit.h"
 
+#include <xxhash.h>
 #include "../../src/store/footprint.h"
-#include "../../src/store/keys/keys.h"
+#include "../../src/store/lifetime/tree.h"
+#include "../../src/store/names/dir_paths.h"
 #include "../support/rng.h"
 
 #define DEPTH 2000u
@@ -91,7 +93,7 @@ START_TEST(test_a_removed_tree_does_not_make_deep_footprints_expensive)
 	kit_put_keys(&k, dir, "", 1, 0);
 	kit_put_keys(&k, "large/", "", 200, 0);
 	ck_assert_int_eq(kit_delete(&k, "large", FS_F_RECURSIVE), 0);
-	ck_assert_uint_gt(k.s->aside.n, 0);
+	ck_assert_uint_gt(k.s->trees->aside.n, 0);
 	CHECK_WORK(&k, compute_footprint(&k, &(struct fs_op){FS_OP_DELETE, .path = kit_str(key)}),
 	           DEPTH * 8);
 	free(dir);
@@ -145,8 +147,8 @@ START_TEST(test_results_and_events_do_not_depend_on_the_cached_paths)
 	kit_open_opts(&k, &(struct store_opts){.open_engine = engine_mem_open,
 	                                       .on_change = hash_change,
 	                                       .ctx = &hash});
-	k.s->tree_at_once = k.twin->tree_at_once = 4;
-	k.s->tree_beside = k.twin->tree_beside = 1;
+	k.s->limits.tree_at_once = k.twin->limits.tree_at_once = 4;
+	k.s->limits.tree_beside = k.twin->limits.tree_beside = 1;
 	for (unsigned i = 0; i < 1500; i++) {
 		const struct fs_op op = random_tree_change(&rng, k.s->m.next_ino, path);
 
@@ -327,7 +329,7 @@ START_TEST(test_removing_many_names_keeps_others_with_the_same_hash)
 	struct kit k;
 
 	kit_open_memory(&k);
-	k.s->dentry_hash_mask = 3;
+	k.s->limits.dentry_hash_mask = 3;
 	ck_assert_int_eq(kit_change_keys(&k, FS_TXN_SET, "d", 100), 0);
 	ck_assert_int_eq(kit_change_keys(&k, FS_TXN_DELETE, "d", 99), 0);
 	ck_assert_int_eq(kit_get(&k, "d/99"), 0);

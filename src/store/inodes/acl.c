@@ -1,11 +1,12 @@
 /* Access control lists (ACLs). They are extended attributes, but the mode contains a part of the
  * same information, so the store changes both together. model/acl.h describes the format. The store
  * does not enforce the lists: the kernel of the host with the mount does. */
-#include "../records/store_priv.h"
+#include "acl.h"
 
 #include <errno.h>
 #include <sys/stat.h>
 #include "../../model/acl.h"
+#include "xattr.h"
 
 /* Read an access control list of an inode. 1: *a is the list; 0: the inode has none. */
 static int read_list(struct store *s, const struct store_inode *n, const char *name, struct acl *a)
@@ -30,7 +31,8 @@ static int write_list(struct store *s, struct store_inode *n, const char *name, 
 
 	buf_clear(list);
 	acl_put(list, a);
-	rc = store_xattr_put(s, n, fs_str_of(name), list->data, (uint32_t)list->len);
+	rc = store_xattr_put(
+	        s, n, &(struct record_xattr){fs_str_of(name), list->data, (uint32_t)list->len}, 0);
 	buf_free(&own);
 	return rc;
 }

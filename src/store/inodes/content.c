@@ -10,7 +10,7 @@
  *
  * All nodes must delete the same chunks at the same log entry. So the order of the queue follows
  * from its records alone: the content with the lowest number is first. */
-#include "../records/store_priv.h"
+#include "content.h"
 
 uint64_t store_content_add_chunk(struct store *s, uint64_t content, uint64_t chunk,
                                  struct engine_bytes bytes)
@@ -52,24 +52,23 @@ void store_content_drop(struct store *s, uint64_t content, uint64_t from, uint64
 		gone->next = w.key.second + 1;
 	}
 	store_walk_close(&w);
-	s->freed += gone->chunks;
+	s->contents->freed += gone->chunks;
 }
 
 /* ---- the queue ---- */
 
-/* Whether chunks of `content` are in the queue for deletion. 1: yes, *f is the record; 0: no. */
-static int find_queued(struct store *s, uint64_t content, struct record_freeing *f)
+int store_content_find_queued(struct store *s, uint64_t content, struct record_freeing *f)
 {
 	struct record_key k = record_key(RECORD_FREEING, 0, content);
 
-	return s->freeing.n > 0 ? store_state_get_numbers(s, &k, f, sizeof(*f)) : 0;
+	return s->contents->freeing.n > 0 ? store_state_get_numbers(s, &k, f, sizeof(*f)) : 0;
 }
 
 uint64_t store_content_tail(struct store *s, uint64_t content)
 {
 	struct record_freeing f;
 
-	return find_queued(s, content, &f) > 0 ? f.next : UINT64_MAX;
+	return store_content_find_queued(s, content, &f) > 0 ? f.next : UINT64_MAX;
 }
 
 void store_content_cut(struct store *s, uint64_t content, uint64_t ino, uint64_t from)
@@ -78,20 +77,29 @@ void store_content_cut(struct store *s, uint64_t content, uint64_t ino, uint64_t
 	struct record_key k = record_key(RECORD_FREEING, 0, content);
 
 	if (store_content_tail(s, content) == UINT64_MAX)
-		store_queue_add(&s->freeing, content);
+		store_queue_add(&s->contents->freeing, content);
 	store_state_put_numbers(s, &k, &f, sizeof(f));
+}
+
+void store_content_dequeue(struct store *s, uint64_t content)
+{
+	const struct record_key k = record_key(RECORD_FREEING, 0, content);
+
+	s->contents->freeing.n--;
+	store_state_del(s, &k);
 }
 
 bool store_content_goes_at_once(const struct store *s, uint64_t chunks)
 {
-	return chunks <= s->freed_at_once && s->freed + chunks <= s->freed_max;
+	return chunks <= s->limits.freed_at_once &&
+	       s->contents->freed + chunks <= s->limits.freed_max;
 }
 
 void store_content_free(struct store *s, uint64_t content, uint64_t chunks)
 {
 	struct record_freeing f;
 	struct store_dropped gone;
-	int queued = find_queued(s, content, &f);
+	int queued = store_content_find_queued(s, content, &f);
 
 	if (queued > 0 && f.ino == 0)
 		store_fail(s, RFS_ECORRUPT, "cannot free file content %llu: it was freed before",
@@ -105,49 +113,4 @@ void store_content_free(struct store *s, uint64_t content, uint64_t chunks)
 uint64_t store_content_number(struct store *s, uint64_t ino)
 {
 	return store_content_tail(s, ino) != UINT64_MAX ? s->m.next_ino++ : ino;
-}
-
-/* Reduce the number of blocks of a truncated file, because old chunks of it were deleted. */
-static void subtract_blocks(struct store *s, uint64_t content, uint64_t ino, uint64_t blocks)
-{
-	struct store_inode n;
-
-	if (store_inode_load(s, ino, STORE_FAILED, &n) != 0)
-		return;
-	if (n.content != content)
-		store_fail(s, RFS_ECORRUPT,
-		           "cannot delete old chunks of file %llu: its content number is not %llu",
-		           (unsigned long long)ino, (unsigned long long)content);
-	n.attr.blocks -= blocks;
-	store_inode_save(s, &n);
-}
-
-void store_content_free_part(struct store *s, uint64_t content, uint64_t most)
-{
-	struct store_dropped gone;
-	struct record_freeing f;
-	struct record_key k;
-
-	if (find_queued(s, content, &f) != 1)
-		return;
-	store_content_drop(s, content, f.next, UINT64_MAX, most, &gone);
-	if (f.ino != 0)
-		subtract_blocks(s, content, f.ino, gone.blocks);
-	if (gone.chunks == most) {
-		store_content_cut(s, content, f.ino, gone.next);
-		return;
-	}
-	k = record_key(RECORD_FREEING, 0, content);
-	s->freeing.n--;
-	store_state_del(s, &k);
-}
-
-void store_content_free_some(struct store *s, uint64_t most)
-{
-	uint64_t upto = s->freed + most < s->freed_max ? s->freed + most : s->freed_max;
-	uint64_t content;
-
-	while (s->freeing.n > 0 && s->freed < upto &&
-	       store_queue_first(s, &s->freeing, &content) == 0)
-		store_content_free_part(s, content, upto - s->freed);
 }

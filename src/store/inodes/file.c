@@ -1,12 +1,15 @@
 /* The content of regular files. A small file (up to STORE_INLINE_BYTES) has its content in the
  * inode's record, a large file in chunks. When the size of a file crosses this limit, the same
  * operation moves the content. */
-#include "../records/store_priv.h"
+#include "file.h"
 
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
 #include "../../base/check.h"
+#include "content.h"
+#include "inode.h"
+#include "quota.h"
 
 static bool is_small(uint64_t size)
 {
@@ -30,15 +33,15 @@ static int chunk_get(struct store *s, uint64_t content, uint64_t chunk, struct e
 	return bad != NULL ? store_fail_record(s, record_key_bytes(&k), bad) : rc;
 }
 
-/* Read a file chunk into s->chunk. If it does not exist, s->chunk is empty. */
+/* Read a file chunk into s->contents->chunk. If it does not exist, s->contents->chunk is empty. */
 static void chunk_load(struct store *s, uint64_t content, uint64_t chunk)
 {
 	struct engine_bytes v;
 	int rc = chunk_get(s, content, chunk, &v);
 
-	buf_clear(&s->chunk);
+	buf_clear(&s->contents->chunk);
 	if (rc > 0)
-		buf_put(&s->chunk, v.p, v.len);
+		buf_put(&s->contents->chunk, v.p, v.len);
 }
 
 /* Store `len` bytes as a file chunk, without the zeros at their end, and update the number of
@@ -104,8 +107,9 @@ static void move_to_inode(struct store *s, struct store_inode *n, size_t size)
 	if (size > 0)
 		chunk_load(s, n->content, 0);
 	memset(n->data, 0, size);
-	if (size > 0 && s->chunk.len > 0)
-		memcpy(n->data, s->chunk.data, s->chunk.len < size ? s->chunk.len : size);
+	if (size > 0 && s->contents->chunk.len > 0)
+		memcpy(n->data, s->contents->chunk.data,
+		       s->contents->chunk.len < size ? s->contents->chunk.len : size);
 	free_chunks(s, n);
 }
 
@@ -119,7 +123,7 @@ static void cut_by_copying(struct store *s, struct store_inode *n, uint64_t keep
 	n->attr.blocks = 0;
 	for (uint64_t i = 0; i < keep; i++) {
 		chunk_load(s, old, i);
-		chunk_store(s, n, i, s->chunk.data, s->chunk.len, true);
+		chunk_store(s, n, i, s->contents->chunk.data, s->contents->chunk.len, true);
 	}
 	store_content_free(s, old, old_chunks);
 }
@@ -132,56 +136,33 @@ static void shorten_large(struct store *s, struct store_inode *n, uint64_t size)
 
 	if (store_content_goes_at_once(s, chunks_at_most(n, keep)))
 		drop_chunks(s, n, keep, chunks_of(n->attr.size));
-	else if (keep <= s->freed_max)
+	else if (keep <= s->limits.freed_max)
 		cut_by_copying(s, n, keep);
 	else
 		store_content_cut(s, n->content, n->attr.ino, keep);
 	if (rest == 0)
 		return;
 	chunk_load(s, n->content, chunk);
-	if (s->chunk.len > rest)
-		chunk_store(s, n, chunk, s->chunk.data, rest, false);
+	if (s->contents->chunk.len > rest)
+		chunk_store(s, n, chunk, s->contents->chunk.data, rest, false);
 }
 
-/* The size that the file `n` will have at least after the operation; 0: the operation does not make
- * files longer. */
-static uint64_t end_after(const struct fs_op *op, const struct store_inode *n)
-{
-	uint64_t from = op->range.offset, len = op->range.size;
-
-	if (!fs_op_changes_contents(op) || (op->flags & (FS_F_DEFERRED | FS_F_MAPPED)) != 0)
-		return 0;
-	if (op->kind == FS_OP_SETATTR)
-		return op->attr.size;
-	if (op->kind == FS_OP_WRITE) {
-		from = (op->flags & FS_F_APPEND) != 0 ? n->attr.size : op->write.offset;
-		len = (op->flags & FS_F_TRUNC) == 0 ? op->write.data_len : 0;
-	}
-	return len > 0 && from <= FS_FILE_BYTES_MAX && len <= FS_FILE_BYTES_MAX - from ? from + len
-	                                                                               : 0;
-}
-
-int store_file_make_way(struct store *s, const struct fs_op *op)
+int store_file_make_way(struct store *s, struct store_inode *n, uint64_t size)
 {
 	struct store_dropped gone;
-	struct store_inode n;
-	uint64_t from, upto, most;
-	int rc;
+	uint64_t from, upto = chunks_of(size), most;
 
-	if (s->freeing.n == 0 || end_after(op, &(struct store_inode){0}) == 0)
+	if (is_small(n->attr.size))
 		return 0;
-	rc = store_inode_load(s, op->ino, -ESTALE, &n);
-	if (rc != 0 || !S_ISREG(n.attr.mode) || is_small(n.attr.size))
-		return rc == STORE_FAILED ? rc : 0;
-	from = store_content_tail(s, n.content);
-	upto = chunks_of(end_after(op, &n));
+	from = store_content_tail(s, n->content);
 	if (from >= upto || upto > chunks_of(FS_FILE_BYTES_MAX))
 		return 0;
-	most = s->freed < s->freed_max ? s->freed_max - s->freed : 0;
-	store_content_drop(s, n.content, from, upto, most, &gone);
-	n.attr.blocks -= gone.blocks;
-	store_inode_save(s, &n);
-	store_content_cut(s, n.content, n.attr.ino, gone.chunks < most ? upto : gone.next);
+	most = s->contents->freed < s->limits.freed_max ? s->limits.freed_max - s->contents->freed
+	                                                : 0;
+	store_content_drop(s, n->content, from, upto, most, &gone);
+	n->attr.blocks -= gone.blocks;
+	store_inode_save(s, n);
+	store_content_cut(s, n->content, n->attr.ino, gone.chunks < most ? upto : gone.next);
 	return gone.chunks < most ? 0 : RFS_EBUSYLIMIT;
 }
 
@@ -232,14 +213,14 @@ static void write_chunk(struct store *s, struct store_inode *n, uint64_t chunk, 
                         const uint8_t *p, size_t len, bool fresh)
 {
 	if (len < STORE_CHUNK_BYTES) {
-		buf_clear(&s->chunk);
+		buf_clear(&s->contents->chunk);
 		if (!fresh)
 			chunk_load(s, n->content, chunk);
-		if (at + len > s->chunk.len)
-			put_zeros(&s->chunk, at + len - s->chunk.len);
-		memcpy(s->chunk.data + at, p, len);
-		p = s->chunk.data;
-		len = s->chunk.len;
+		if (at + len > s->contents->chunk.len)
+			put_zeros(&s->contents->chunk, at + len - s->contents->chunk.len);
+		memcpy(s->contents->chunk.data + at, p, len);
+		p = s->contents->chunk.data;
+		len = s->contents->chunk.len;
 	}
 	chunk_store(s, n, chunk, p, len, fresh);
 }
@@ -320,17 +301,20 @@ static void zero_chunk(struct store *s, struct store_inode *n, uint64_t chunk, s
                        size_t end)
 {
 	chunk_load(s, n->content, chunk);
-	if (s->chunk.len <= at)
+	if (s->contents->chunk.len <= at)
 		return;
-	memset(s->chunk.data + at, 0, (end < s->chunk.len ? end : s->chunk.len) - at);
-	chunk_store(s, n, chunk, s->chunk.data, s->chunk.len, false);
+	memset(s->contents->chunk.data + at, 0,
+	       (end < s->contents->chunk.len ? end : s->contents->chunk.len) - at);
+	chunk_store(s, n, chunk, s->contents->chunk.data, s->contents->chunk.len, false);
 }
 
 uint64_t store_file_zero(struct store *s, struct store_inode *n, uint64_t offset, uint64_t len)
 {
 	uint64_t end = offset + len, first = offset / STORE_CHUNK_BYTES,
 	         last = end / STORE_CHUNK_BYTES,
-	         most = s->freed < s->freed_max ? s->freed_max - s->freed : 1;
+	         most = s->contents->freed < s->limits.freed_max
+	                        ? s->limits.freed_max - s->contents->freed
+	                        : 1;
 	size_t at = offset % STORE_CHUNK_BYTES, tail = end % STORE_CHUNK_BYTES;
 	struct store_dropped gone;
 

@@ -1,9 +1,10 @@
-/* Read, write, create and free inodes. */
-#include "../keys/keys.h"
+/* Read, write and create inodes. */
+#include "inode.h"
 
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
+#include "quota.h"
 
 /* Size and blocks that stat(2) shows for every directory. */
 #define DIR_BYTES  4096u
@@ -12,7 +13,7 @@
  * the same date, and the dates of two leaders differ a little. */
 #define AHEAD_NS_MAX (100ll * 1000 * 1000)
 
-int store_inode_load(struct store *s, uint64_t ino, int absent, struct store_inode *n)
+int store_inode_read(struct store *s, uint64_t ino, int absent, struct store_inode *n)
 {
 	struct record_key k = record_key(RECORD_INODE, ino, 0);
 	struct engine_bytes v;
@@ -26,34 +27,7 @@ int store_inode_load(struct store *s, uint64_t ino, int absent, struct store_ino
 	if (rc <= 0)
 		return rc == 0 ? absent : rc;
 	bad = record_get_inode(v, ino, n);
-	if (bad != NULL)
-		return store_fail_record(s, record_key_bytes(&k), bad);
-	if (s->departing != NULL && store_departing_correct(s, n) &&
-	    s->pos.index > s->m.applied.index)
-		store_departing_finish(s, n); /* a log entry is being applied */
-	if (absent != STORE_FAILED && S_ISDIR(n->attr.mode) && store_tree_is_aside(s, n->parent))
-		return s->fail.code != 0 ? STORE_FAILED : absent;
-	return 0;
-}
-
-int store_inode_load_dir(struct store *s, uint64_t ino, struct store_inode *n)
-{
-	int rc = store_inode_load(s, ino, -ENOENT, n);
-
-	if (rc != 0)
-		return rc;
-	return S_ISDIR(n->attr.mode) ? 0 : -ENOTDIR;
-}
-
-int store_inode_load_entry(struct store *s, const struct store_slot *slot, struct store_inode *n)
-{
-	if (store_inode_load(s, slot->ino, STORE_FAILED, n) != 0)
-		return STORE_FAILED;
-	return (n->attr.mode & S_IFMT) == slot->type
-	               ? 0
-	               : store_fail(s, RFS_ECORRUPT,
-	                            "inode %llu and its name have different file types",
-	                            (unsigned long long)slot->ino);
+	return bad != NULL ? store_fail_record(s, record_key_bytes(&k), bad) : 0;
 }
 
 void store_inode_save(struct store *s, struct store_inode *n)
@@ -113,19 +87,13 @@ void store_inode_make_root(struct store *s)
 	store_inode_save(s, &root);
 }
 
-void store_inode_free(struct store *s, struct store_inode *n)
+uint64_t store_epoch(struct store *s)
 {
-	struct record_key k = record_key(RECORD_INODE, n->attr.ino, 0);
-	int64_t bytes = S_ISREG(n->attr.mode) ? (int64_t)n->attr.size : 0;
+	struct store_inode root;
 
-	if (S_ISREG(n->attr.mode))
-		store_file_clear(s, n);
-	else if (S_ISDIR(n->attr.mode))
-		store_paths_remove_dir(s, n->attr.ino);
-	store_xattr_clear(s, n);
-	store_quota_root_gone(s, n);
-	store_quota_count(s, n->quota, -1, -bytes);
-	store_state_del(s, &k);
+	if (s->root_content == 0 && store_inode_read(s, FS_ROOT_INO, STORE_FAILED, &root) == 0)
+		s->root_content = root.content;
+	return s->root_content > FS_ROOT_INO ? s->root_content : 0;
 }
 
 /* The new time of a changed inode. It differs from the old one, because kernels and programs
@@ -144,6 +112,13 @@ void store_inode_touch(struct store *s, struct store_inode *n, bool content)
 	if (content)
 		n->attr.mtime_ns = next_time(s, n->attr.mtime_ns);
 	n->attr.version = s->pos.index;
+}
+
+int store_check_regular(const struct store_inode *n)
+{
+	if (S_ISDIR(n->attr.mode))
+		return -EISDIR;
+	return S_ISREG(n->attr.mode) ? 0 : -EINVAL;
 }
 
 int store_result_attr(struct fs_result *res, const struct store_inode *n)

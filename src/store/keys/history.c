@@ -2,7 +2,7 @@
  *
  * Large values have their own limit, so that a large file that changes often evicts only other
  * large values, and no events. */
-#include "keys.h"
+#include "history.h"
 
 #include <stdlib.h>
 #include <string.h>

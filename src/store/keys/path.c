@@ -1,9 +1,10 @@
 /* Find a file by its path: names separated by slashes, from the root of the mount. The keys of
  * raftctl are such paths. Symlinks are not followed. */
-#include "keys.h"
+#include "path.h"
 
 #include <errno.h>
 #include <sys/stat.h>
+#include "../lifetime/load.h"
 
 static int check_directory(const struct store_slot *slot)
 {

@@ -2,16 +2,25 @@
  *
  * One log entry can remove thousands of keys, and all other clients wait meanwhile. So a directory is
  * written once for all keys that follow one another in it, and most files become departing files. */
-#include "keys.h"
+#include "removal.h"
 
 #include <stdlib.h>
 #include <sys/stat.h>
 #include "../../base/mem.h"
+#include "../inodes/inode.h"
+#include "../inodes/quota.h"
+#include "../lifetime/departing.h"
+#include "../lifetime/load.h"
+#include "../names/dir.h"
+#include "../names/names.h"
+#include "../names/report.h"
+#include "naming.h"
+#include "revisions.h"
 
 bool store_dir_vanishes(const struct store *s, const struct store_inode *dir)
 {
 	return dir->vanishes_if_empty && dir->parent != STORE_ASIDE &&
-	       s->quotas[dir->quota].root != dir->attr.ino;
+	       s->quotas->at[dir->quota].root != dir->attr.ino;
 }
 
 void store_removal_begin(struct store_removal *r, uint64_t ending)
@@ -40,7 +49,7 @@ void store_removal_end(struct store *s, struct store_removal *r)
 static bool may_depart(const struct store *s, const struct store_removal *r,
                        const struct store_inode *n)
 {
-	return s->version >= FS_VERSION_0_2 && r->removed > s->keys_at_once &&
+	return s->version >= FS_VERSION_0_2 && r->removed > s->limits.keys_at_once &&
 	       S_ISREG(n->attr.mode) && n->attr.nlink == 1 && n->attr.owner == r->ending;
 }
 

@@ -3,7 +3,19 @@
  * An inode has the revision and the version of its value. Each name has the index of the log entry
  * that created it. A key is as old as the newest name in its path. So the rename of a directory
  * makes all keys below it new, although it changes none of their records. */
-#include "keys.h"
+#include "revisions.h"
+
+#include <sys/stat.h>
+#include "../inodes/file.h"
+#include "../inodes/inode.h"
+#include "../inodes/owner.h"
+#include "../lifetime/load.h"
+#include "../names/dir_paths.h"
+#include "../names/names.h"
+#include "../names/report.h"
+#include "../sessions/session.h"
+#include "history.h"
+#include "search.h"
 
 /* Beyond these limits, a change adds one HISTORY_GAP instead of an event for each key. */
 #define NAMES_MAX   16u   /* of one file */
@@ -55,19 +67,19 @@ static void add_gap(struct store *s, struct fs_str prefix)
 
 void store_value_begin(struct store *s, const struct store_inode *n)
 {
-	s->old.key = key_without_path(s, n);
-	s->old.has_value = read_value(s, n, &s->old.value, &s->old.key);
+	s->old->key = key_without_path(s, n);
+	s->old->has_value = read_value(s, n, &s->old->value, &s->old->key);
 }
 
 /* Add the event of a new value under one name. The version counts for the file's oldest name. */
 static void add_new_value(struct store *s, struct store_inode *n, const struct store_name *name,
                           bool is_oldest)
 {
-	struct history_event e = {HISTORY_PUT, .lacks_prev_value = !s->old.has_value};
+	struct history_event e = {HISTORY_PUT, .lacks_prev_value = !s->old->has_value};
 	struct store_full_path path;
 
 	(void)store_path_of(s, name, &path);
-	e.prev = add_path(s->old.key, path.text, path.since);
+	e.prev = add_path(s->old->key, path.text, path.since);
 	if (is_oldest) {
 		n->value_revision = s->pos.index;
 		n->value_version = e.prev.version + 1;
@@ -96,6 +108,16 @@ void store_value_end(struct store *s, struct store_inode *n, const struct store_
 	store_inode_save(s, n);
 	if (n_names > 0)
 		store_report_modified(s, n, name != NULL ? name : &names[0].name);
+}
+
+void store_end_change(struct store *s, struct store_inode *n, bool new_value)
+{
+	if (new_value) {
+		store_value_end(s, n, NULL);
+		return;
+	}
+	store_inode_save(s, n);
+	store_report_modified(s, n, NULL);
 }
 
 void store_key_replace(struct store *s, const struct store_inode *old, struct store_inode *n,

@@ -1,12 +1,15 @@
 /* Finds the keys in a range. Names are stored in the order of their hashes, so a search lists each
  * directory that can contain a key of the range. A budget limits this work. The costs are the same
  * on all nodes, so all nodes refuse the same requests. */
-#include "keys.h"
+#include "search.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include "../../base/mem.h"
+#include "../names/dir_paths.h"
+#include "path.h"
 
 #define COST_OF_DIR          8u
 #define COST_OF_INODE        4u
@@ -128,22 +131,9 @@ void store_search_sort(struct store_search *q)
 		qsort_r(q->keys.at, q->keys.n, sizeof(*q->keys.at), compare_paths, q);
 }
 
-int store_found_load(struct store *s, struct store_search *q, const struct store_found *f,
-                     uint64_t bytes_max, struct etcd_key *key, uint64_t *size)
+int store_search_spend_on_key(struct store_search *q, uint64_t value_bytes)
 {
-	struct store_inode n;
-
-	if (store_inode_load(s, f->ino, STORE_FAILED, &n) != 0)
-		return STORE_FAILED;
-	*size = n.attr.size;
-	if (spend(q, COST_OF_INODE +
-	                     (*size < bytes_max ? *size : bytes_max) / VALUE_BYTES_PER_COST) != 0)
-		return -E2BIG;
-	*key = store_key_of(s, &n, store_found_path(q, f), f->since);
-	buf_clear(&s->value);
-	store_file_read(s, &n, 0, bytes_max, &s->value);
-	key->value = (struct fs_str){(const char *)s->value.data, (uint32_t)s->value.len};
-	return store_status(s);
+	return spend(q, COST_OF_INODE + value_bytes / VALUE_BYTES_PER_COST);
 }
 
 void store_search_free(struct store_search *q)

@@ -6,16 +6,16 @@
  *
  * Meanwhile reads get the inode of such a file without its name. A change that reads the inode first
  * makes it a lingering file, so no operation has to know about departing files. Until then the file
- * counts for quotas, like the files in a large removed tree (tree.c).
- *
- * s->departing contains a copy of all P records. */
-#include "../keys/keys.h"
+ * counts for quotas, like the files in a large removed tree (tree.c). */
+#include "departing.h"
 
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <utlist.h>
 #include "../../base/mem.h"
+#include "../inodes/inode.h"
+#include "linger.h"
 
 /* The files of one P record, sorted by inode number. */
 struct store_departing {
@@ -39,21 +39,21 @@ static struct store_departing *add_part(struct store *s, uint64_t index, uint64_
 	d->index = index;
 	d->part = part;
 	d->n = n;
-	DL_APPEND(s->departing, d);
+	DL_APPEND(s->departing->parts, d);
 	return d;
 }
 
 static void remove_first_part(struct store *s)
 {
-	struct store_departing *first = s->departing;
+	struct store_departing *first = s->departing->parts;
 
-	DL_DELETE(s->departing, first);
+	DL_DELETE(s->departing->parts, first);
 	free(first);
 }
 
 void store_departing_free_all(struct store *s)
 {
-	while (s->departing != NULL)
+	while (s->departing->parts != NULL)
 		remove_first_part(s);
 }
 
@@ -66,7 +66,7 @@ void store_departing_add(struct store *s, uint64_t *inos, size_t n)
 	qsort(inos, n, sizeof(*inos), compare_inos);
 	for (size_t at = 0; at < n; at += RECORD_DEPARTING_MAX) {
 		const struct store_departing *last =
-		        s->departing != NULL ? s->departing->prev : NULL;
+		        s->departing->parts != NULL ? s->departing->parts->prev : NULL;
 		const uint64_t part =
 		        last != NULL && last->index == s->pos.index ? last->part + 1 : 0;
 		const struct record_key k = record_key(RECORD_DEPARTING, s->pos.index, part);
@@ -87,7 +87,7 @@ bool store_departing_correct(const struct store *s, struct store_inode *n)
 
 	if (n->attr.nlink != 1 || !S_ISREG(n->attr.mode))
 		return false;
-	DL_FOREACH (s->departing, d) {
+	DL_FOREACH (s->departing->parts, d) {
 		if (ino < d->inos[0] || ino > d->inos[d->n - 1] ||
 		    bsearch(&ino, d->inos, d->n, sizeof(ino), compare_inos) == NULL)
 			continue;
@@ -97,23 +97,26 @@ bool store_departing_correct(const struct store *s, struct store_inode *n)
 	return false;
 }
 
-void store_departing_finish(struct store *s, struct store_inode *n)
+void store_departing_settle(struct store *s, struct store_inode *n)
 {
-	store_inode_touch(s, n, false);
-	store_linger(s, n);
+	if (store_departing_correct(s, n) && s->pos.index > s->m.applied.index) {
+		store_inode_touch(s, n, false);
+		store_linger(s, n);
+	}
 }
 
 void store_departing_finish_some(struct store *s)
 {
-	const struct store_departing *d = s->departing;
+	const struct store_departing *d = s->departing->parts;
 	struct store_inode n;
 	struct record_key k;
 
 	if (d == NULL)
 		return;
-	/* Reading an inode finishes it. One that was finished earlier may be freed by now. */
+	/* A file that was finished earlier may be freed by now. */
 	for (size_t i = 0; i < d->n; i++)
-		(void)store_inode_load(s, d->inos[i], -1, &n);
+		if (store_inode_read(s, d->inos[i], -1, &n) == 0)
+			store_departing_settle(s, &n);
 	k = record_key(RECORD_DEPARTING, d->index, d->part);
 	store_state_del(s, &k);
 	remove_first_part(s);

@@ -9,14 +9,18 @@
  * ones: those that are too old by the time in the command, and some if there are too many.
  *
  * The files are in a queue, the oldest first. store_open() builds it from the L records. */
-#include "../keys/keys.h"
+#include "linger.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <utlist.h>
 #include "../../base/check.h"
+#include "../../base/hash.h"
 #include "../../base/mem.h"
+#include "../inodes/inode.h"
+#include "../inodes/owner.h"
+#include "../inodes/quota.h"
+#include "free.h"
 
 struct store_lingering {
 	/* Index of the log entry that made this a lingering file, and a number within the entry.
@@ -31,24 +35,25 @@ static void enqueue_lingering(struct store *s, const struct store_lingering *l)
 {
 	struct store_lingering *copy = mem_dup(l, sizeof(*l));
 
-	DL_APPEND(s->lingering, copy);
-	HASH_ADD(hh, s->lingering_by_ino, r.ino, sizeof(copy->r.ino), copy);
-	s->n_lingering++;
-	s->lingering_bytes += l->r.bytes;
+	DL_APPEND(s->lingering->files, copy);
+	HASH_ADD(hh, s->lingering->by_ino, r.ino, sizeof(copy->r.ino), copy);
+	s->lingering->n++;
+	s->lingering->bytes += l->r.bytes;
 }
 
 static void remove_lingering(struct store *s, struct store_lingering *l)
 {
-	DL_DELETE(s->lingering, l);
-	HASH_DELETE(hh, s->lingering_by_ino, l);
-	s->n_lingering--;
-	s->lingering_bytes -= l->r.bytes;
+	DL_DELETE(s->lingering->files, l);
+	HASH_DELETE(hh, s->lingering->by_ino, l);
+	s->lingering->n--;
+	s->lingering->bytes -= l->r.bytes;
 	free(l);
 }
 
 void store_linger(struct store *s, struct store_inode *n)
 {
-	const struct store_lingering *last = s->lingering != NULL ? s->lingering->prev : NULL;
+	const struct store_lingering *last =
+	        s->lingering->files != NULL ? s->lingering->files->prev : NULL;
 	struct store_lingering l = {
 	        .index = s->pos.index,
 	        .ordinal = last != NULL && last->index == s->pos.index ? last->ordinal + 1 : 0,
@@ -78,7 +83,7 @@ static void free_lingering(struct store *s, struct store_lingering *l)
 	struct record_key k = record_key(RECORD_LINGER, l->index, l->ordinal);
 	struct store_inode n;
 
-	if (store_inode_load(s, l->r.ino, STORE_FAILED, &n) != 0)
+	if (store_inode_read(s, l->r.ino, STORE_FAILED, &n) != 0)
 		return;
 	if (n.attr.nlink != 0)
 		store_fail_record(s, record_key_bytes(&k), "its inode has a name");
@@ -90,28 +95,19 @@ static void free_lingering(struct store *s, struct store_lingering *l)
 	store_state_del(s, &k);
 }
 
-int store_op_free(struct store *s, const struct fs_op *op, struct fs_result *res)
+void store_linger_free(struct store *s, uint64_t ino)
 {
-	struct reader r = reader_of(op->linger.inos, op->linger.inos_len);
 	struct store_lingering *l;
 
-	(void)res;
-	if (s->session != 0 || reader_left(&r) % 8 != 0 || reader_left(&r) / 8 > FS_FREE_MAX)
-		return -EINVAL;
-	while (reader_left(&r) > 0 && s->fail.code == 0) {
-		uint64_t ino = reader_u64(&r);
-
-		HASH_FIND(hh, s->lingering_by_ino, &ino, sizeof(ino), l);
-		if (l != NULL)
-			free_lingering(s, l);
-	}
-	return store_status(s);
+	HASH_FIND(hh, s->lingering->by_ino, &ino, sizeof(ino), l);
+	if (l != NULL)
+		free_lingering(s, l);
 }
 
 uint64_t store_each_lingering(const struct store *s, uint64_t after, uint64_t most,
                               store_lingering_fn *each, void *ctx)
 {
-	const struct store_lingering *l = s->lingering;
+	const struct store_lingering *l = s->lingering->files;
 
 	if (l == NULL || l->prev->index <= after)
 		return s->m.applied.index;
@@ -128,30 +124,31 @@ uint64_t store_each_lingering(const struct store *s, uint64_t after, uint64_t mo
 
 bool store_linger_is_due(const struct store *s, int64_t now_ns, uint64_t age_ns)
 {
-	int64_t since_ns = s->lingering != NULL ? s->lingering->r.since_ns : INT64_MAX;
+	int64_t since_ns =
+	        s->lingering->files != NULL ? s->lingering->files->r.since_ns : INT64_MAX;
 
 	if (s->version >= FS_VERSION_0_2)
 		return false;
-	return s->n_lingering > STORE_LINGER_INODES_MAX ||
-	       s->lingering_bytes > STORE_LINGER_BYTES_MAX ||
+	return s->lingering->n > STORE_LINGER_INODES_MAX ||
+	       s->lingering->bytes > STORE_LINGER_BYTES_MAX ||
 	       (now_ns > since_ns && (uint64_t)now_ns - (uint64_t)since_ns >= age_ns);
 }
 
 void store_linger_trim(struct store *s, uint64_t age_ns, unsigned most)
 {
 	for (; most > 0 && store_linger_is_due(s, s->now_ns, age_ns) && s->fail.code == 0; most--)
-		free_lingering(s, s->lingering);
+		free_lingering(s, s->lingering->files);
 }
 
 void store_linger_undo(struct store *s, uint64_t n)
 {
-	while (s->n_lingering > n)
-		remove_lingering(s, s->lingering->prev);
+	while (s->lingering->n > n)
+		remove_lingering(s, s->lingering->files->prev);
 }
 
 uint64_t store_lingering(const struct store *s)
 {
-	return s->n_lingering;
+	return s->lingering->n;
 }
 
 const char *store_linger_load(struct store *s, const struct store_walk *w, void *ctx)

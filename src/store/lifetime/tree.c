@@ -10,9 +10,17 @@
  * All nodes must remove the same names at the same log entry. So the order follows from the records
  * alone: the directory with the lowest inode number is first, and its names in the order of their
  * keys. */
-#include "../keys/keys.h"
+#include "tree.h"
 
 #include <sys/stat.h>
+#include "../inodes/inode.h"
+#include "../inodes/quota.h"
+#include "../names/dir.h"
+#include "../names/dir_paths.h"
+#include "../names/names.h"
+#include "../names/report.h"
+#include "free.h"
+#include "orphan.h"
 
 /* Remove the name in the current record from its directory. If `path` is not NULL, it is that of the
  * directory: then append the name to it, and report the change. 1: *n is the inode that had the name;
@@ -26,7 +34,7 @@ static int remove_name(struct store *s, const struct store_walk *w, struct store
 
 	if (bad != NULL)
 		return store_fail_record(s, record_key_bytes(&k), bad);
-	if (d.ino != 0 && store_inode_load(s, d.ino, STORE_FAILED, n) != 0)
+	if (d.ino != 0 && store_inode_read(s, d.ino, STORE_FAILED, n) != 0)
 		return STORE_FAILED;
 	if (d.ino != 0 && path != NULL) {
 		store_path_append(path, d.name);
@@ -45,7 +53,7 @@ static int remove_name(struct store *s, const struct store_walk *w, struct store
 /* ---- small trees ---- */
 
 /* Add the number of names below a directory to *names. Stop counting when *names exceeds
- * s->tree_at_once. */
+ * s->limits.tree_at_once. */
 static int count_names(struct store *s, uint64_t dir, uint64_t *names)
 {
 	struct record_key prefix = record_prefix_of(RECORD_DENTRY, dir);
@@ -54,7 +62,7 @@ static int count_names(struct store *s, uint64_t dir, uint64_t *names)
 	int rc = 0;
 
 	store_walk_open(s, &w, &prefix, NULL);
-	while (rc >= 0 && *names <= s->tree_at_once && (rc = store_walk_next(s, &w)) > 0) {
+	while (rc >= 0 && *names <= s->limits.tree_at_once && (rc = store_walk_next(s, &w)) > 0) {
 		(*names)++;
 		if (record_get_dentry(w.value, &d) == NULL && d.ino != 0 &&
 		    S_ISDIR((uint32_t)d.type << 12))
@@ -95,7 +103,7 @@ static void set_aside(struct store *s, struct store_inode *n)
 	n->cookie = n->attr.ino;
 	store_paths_forget(s);
 	store_dir_put(s, STORE_ASIDE, n->attr.ino, &d);
-	store_queue_add(&s->aside, n->attr.ino);
+	store_queue_add(&s->trees->aside, n->attr.ino);
 	store_inode_save(s, n);
 }
 
@@ -109,7 +117,7 @@ void store_tree_remove(struct store *s, struct store_inode *top, const struct st
 		return;
 	if (top->entries == 0)
 		store_inode_free(s, top);
-	else if (names <= s->tree_at_once)
+	else if (names <= s->limits.tree_at_once)
 		remove_tree_now(s, top, &path);
 	else
 		set_aside(s, top);
@@ -117,7 +125,7 @@ void store_tree_remove(struct store *s, struct store_inode *top, const struct st
 
 bool store_tree_is_aside(struct store *s, uint64_t parent)
 {
-	return s->aside.n > 0 && store_paths_is_removed(s, parent);
+	return s->trees->aside.n > 0 && store_paths_is_removed(s, parent);
 }
 
 /* The inode `n` has lost its name in the removed directory `dir`: correct the counts in `dir`, and
@@ -145,16 +153,16 @@ static void remove_names(struct store *s, struct store_inode *dir, uint64_t most
 	uint64_t ino = dir->attr.ino;
 	struct record_key prefix = record_prefix_of(RECORD_DENTRY, ino),
 	                  from = record_key(RECORD_DENTRY, ino,
-	                                    s->emptied == ino ? s->emptied_upto : 0);
+	                                    s->trees->emptied == ino ? s->trees->emptied_upto : 0);
 	struct store_inode n = {0};
 	struct store_walk w;
 
-	s->emptied = ino;
+	s->trees->emptied = ino;
 	store_walk_open(s, &w, &prefix, &from);
 	while (store_walk_next(s, &w) > 0 &&
 	       (*removed < most || w.key.second % STORE_DENTRY_ORDINALS != 0)) {
 		(*removed)++;
-		s->emptied_upto = w.key.second;
+		s->trees->emptied_upto = w.key.second;
 		if (remove_name(s, &w, NULL, &n) == 1)
 			free_named(s, dir, &n);
 	}
@@ -168,8 +176,8 @@ static void empty_next_dir(struct store *s, uint64_t most, uint64_t *removed)
 	struct record_key k;
 	uint64_t ino;
 
-	if (store_queue_first(s, &s->aside, &ino) != 0 ||
-	    store_inode_load(s, ino, STORE_FAILED, &dir) != 0)
+	if (store_queue_first(s, &s->trees->aside, &ino) != 0 ||
+	    store_inode_read(s, ino, STORE_FAILED, &dir) != 0)
 		return;
 	remove_names(s, &dir, most, removed);
 	(*removed)++;
@@ -178,7 +186,7 @@ static void empty_next_dir(struct store *s, uint64_t most, uint64_t *removed)
 		return;
 	}
 	k = record_key(RECORD_DENTRY, STORE_ASIDE, ino);
-	s->aside.n--;
+	s->trees->aside.n--;
 	store_state_del(s, &k);
 	store_inode_free(s, &dir);
 }
@@ -187,6 +195,6 @@ void store_tree_free_some(struct store *s, uint64_t most)
 {
 	uint64_t removed = 0;
 
-	while (s->aside.n > 0 && removed < most && s->fail.code == 0)
+	while (s->trees->aside.n > 0 && removed < most && s->fail.code == 0)
 		empty_next_dir(s, most, &removed);
 }

@@ -4,22 +4,18 @@
  *
  * The number of the epoch is stored as the content number of the root directory. That field has no
  * other use, and nodes of every protocol version keep it and pass it on in snapshots. */
-#include "../keys/keys.h"
+#include "../store.h"
+
+#include "../inodes/inode.h"
+#include "../keys/history.h"
+#include "../lifetime/load.h"
+#include "apply.h"
 
 /* A date outside these years is certainly wrong. The end keeps all numbers below 2^53, so that
  * programs that read JSON numbers as doubles get them exactly. */
 #define DATE_US_MIN 1700000000000000ull /* 2023 */
 #define DATE_US_END 7000000000000000ull /* 2191 */
 #define GAP_MIN     (1ull << 40)
-
-uint64_t store_epoch(struct store *s)
-{
-	struct store_inode root;
-
-	if (s->root_content == 0 && store_inode_load(s, FS_ROOT_INO, STORE_FAILED, &root) == 0)
-		s->root_content = root.content;
-	return s->root_content > FS_ROOT_INO ? s->root_content : 0;
-}
 
 uint64_t store_choose_epoch(const struct store *s, uint64_t date_ns, uint64_t random)
 {

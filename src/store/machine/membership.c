@@ -1,7 +1,8 @@
 /* The latest membership configuration: bytes that the store keeps, but does not interpret. */
-#include "../records/store_priv.h"
+#include "membership.h"
 
 #include <errno.h>
+#include "apply.h"
 
 int store_set_membership(struct store *s, struct raft_pos pos, const void *conf, size_t len,
                          struct rfs_err *err)
@@ -20,18 +21,18 @@ int store_set_membership(struct store *s, struct raft_pos pos, const void *conf,
 	buf_clear(&s->rec);
 	record_put_membership(&s->rec, &m);
 	store_state_put(s, &k, s->rec.data, s->rec.len);
-	s->membership_pos = pos;
-	buf_clear(&s->membership);
-	buf_put(&s->membership, conf, len);
+	s->membership->pos = pos;
+	buf_clear(&s->membership->conf);
+	buf_put(&s->membership->conf, conf, len);
 	return store_end(s, err);
 }
 
 void store_get_membership(const struct store *s, struct raft_pos *pos, const void **conf,
                           size_t *len)
 {
-	*pos = s->membership_pos;
-	*conf = s->membership.data;
-	*len = s->membership.len;
+	*pos = s->membership->pos;
+	*conf = s->membership->conf.data;
+	*len = s->membership->conf.len;
 }
 
 const char *store_membership_load(struct store *s, const struct store_walk *w, void *ctx)
@@ -42,7 +43,7 @@ const char *store_membership_load(struct store *s, const struct store_walk *w, v
 	(void)ctx;
 	if (bad != NULL)
 		return bad;
-	s->membership_pos = m.pos;
-	buf_put(&s->membership, m.conf.p, m.conf.len);
+	s->membership->pos = m.pos;
+	buf_put(&s->membership->conf, m.conf.p, m.conf.len);
 	return NULL;
 }

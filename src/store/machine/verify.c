@@ -3,11 +3,21 @@
  * The first pass checks each record by itself, and collects in a table what the records say about
  * each inode: its own record, its names, its chunks and so on. The second pass looks for
  * contradictions in this table. */
-#include "../keys/keys.h"
+#include "../store.h"
 
 #include <stdlib.h>
 #include <sys/stat.h>
 #include "../../base/mem.h"
+#include "../inodes/acl.h"
+#include "../inodes/content.h"
+#include "../inodes/quota.h"
+#include "../lifetime/departing.h"
+#include "../lifetime/tree.h"
+#include "../ops/roster.h"
+#include "../records/steady.h"
+#include "../sessions/lock.h"
+#include "../sessions/lock_table.h"
+#include "membership.h"
 
 #define PROGRESS_EVERY 1024u
 
@@ -194,7 +204,7 @@ static const char *check_inode_record(struct verify *v, const struct store_walk 
 
 static const char *check_quota_record(struct verify *v, const struct store_walk *w)
 {
-	return w->key.first <= STORE_QUOTAS_MAX && w->value.len == sizeof(v->s->quotas[0]) &&
+	return w->key.first <= STORE_QUOTAS_MAX && w->value.len == sizeof(v->s->quotas->at[0]) &&
 	                       store_quota_exists(v->s, (uint32_t)w->key.first)
 	               ? NULL
 	               : "the table of quotas in memory does not contain this quota";
@@ -331,7 +341,7 @@ static const char *check_linger_record(struct verify *v, const struct store_walk
 
 static const char *check_departing_record(struct verify *v, const struct store_walk *w)
 {
-	return v->s->departing != NULL && w->key.first <= v->s->m.applied.index
+	return v->s->departing->parts != NULL && w->key.first <= v->s->m.applied.index
 	               ? NULL
 	               : "no applied log entry has removed these files";
 }
@@ -360,7 +370,7 @@ static const char *check_membership_record(struct verify *v, const struct store_
 
 	if (bad != NULL)
 		return bad;
-	return m.pos.index == v->s->membership_pos.index && m.pos.index <= v->s->m.applied.index
+	return m.pos.index == v->s->membership->pos.index && m.pos.index <= v->s->m.applied.index
 	               ? NULL
 	               : "the stored membership configuration differs from the one in memory";
 }
@@ -395,14 +405,14 @@ static const char *check_steady_record(struct verify *v, const struct store_walk
 	uint64_t steady_ns;
 	const char *bad = record_get_numbers(w->value, &steady_ns, sizeof(steady_ns));
 
-	return bad != NULL || steady_ns == v->s->steady.stored_ns
+	return bad != NULL || steady_ns == v->s->steady->stored_ns
 	               ? bad
 	               : "the stored time of the steady clock differs from the one in memory";
 }
 
 static const char *check_roster_record(struct verify *v, const struct store_walk *w)
 {
-	const struct buf *roster = &v->s->roster;
+	const struct buf *roster = &v->s->roster->bytes;
 	uint64_t at = w->key.second;
 
 	return at < roster->len && w->value.len <= roster->len - at &&
@@ -620,14 +630,14 @@ static int check_totals(struct verify *v)
 	check_equal(v->s, "sum of the file sizes", m->counts.bytes, v->counts.bytes);
 	check_equal(v->s, "number of sessions", m->counts.sessions, v->counts.sessions);
 	check_equal(v->s, "number of locks", store_locks_count(v->s), v->locks);
-	check_equal(v->s, "number of files whose chunks must be deleted", v->s->freeing.n,
+	check_equal(v->s, "number of files whose chunks must be deleted", v->s->contents->freeing.n,
 	            v->freeings);
-	check_equal(v->s, "number of removed directories that are not empty yet", v->s->aside.n,
-	            seen_of(v, STORE_ASIDE)->names_in);
+	check_equal(v->s, "number of removed directories that are not empty yet",
+	            v->s->trees->aside.n, seen_of(v, STORE_ASIDE)->names_in);
 	for (uint32_t id = 1; id <= STORE_QUOTAS_MAX; id++) {
-		check_equal(v->s, "inodes of a quota", v->s->quotas[id].inodes,
+		check_equal(v->s, "inodes of a quota", v->s->quotas->at[id].inodes,
 		            v->quota_used[id].inodes);
-		check_equal(v->s, "bytes of a quota", v->s->quotas[id].bytes,
+		check_equal(v->s, "bytes of a quota", v->s->quotas->at[id].bytes,
 		            v->quota_used[id].bytes);
 	}
 	if (v->owned_left != 0)

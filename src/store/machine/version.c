@@ -1,6 +1,8 @@
 /* The cluster's protocol version. A log entry raises it, so that all nodes support the operations
  * of a new version from the same position on. */
-#include "../records/store_priv.h"
+#include "version.h"
+
+#include "apply.h"
 
 static void check_supported(struct store *s, uint64_t version)
 {

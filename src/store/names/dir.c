@@ -1,49 +1,10 @@
-/* Names in directories. The key of a name's record contains a cookie: a hash of the name and an
- * ordinal, which distinguishes names with the same hash. So a name keeps its place in a listing
- * while other names are added and removed. docs/internals/store-format.md (D) describes the ordinals. */
-#include "../keys/keys.h"
+/* Add and remove the names in directories. dentry.c explains their cookies and ordinals. */
+#include "dir.h"
 
 #include <sys/stat.h>
 #include "../../base/check.h"
-
-uint64_t store_dir_cookie(const struct store *s, struct fs_str name)
-{
-	uint64_t hash = fs_name_cookie(name) / FS_COOKIE_ORDINALS & s->dentry_hash_mask;
-
-	return (hash != 0 ? hash : 1) << 8;
-}
-
-int store_dir_get(struct store *s, uint64_t dir, uint64_t cookie, struct record_dentry *d)
-{
-	struct record_key k = record_key(RECORD_DENTRY, dir, cookie);
-	struct engine_bytes v;
-	int rc = store_state_get(s, &k, &v);
-	const char *bad = rc > 0 ? record_get_dentry(v, d) : NULL;
-
-	return bad != NULL ? store_fail_record(s, record_key_bytes(&k), bad) : rc;
-}
-
-int store_dir_lookup(struct store *s, uint64_t dir, struct fs_str name, struct store_slot *slot)
-{
-	uint64_t cookie = store_dir_cookie(s, name), end = cookie + STORE_DENTRY_ORDINALS;
-	struct record_dentry d;
-	int rc = 1;
-
-	*slot = (struct store_slot){.full = true};
-	for (; cookie < end && rc > 0; cookie++) {
-		rc = store_dir_get(s, dir, cookie, &d);
-		if (rc < 0)
-			return rc;
-		if (rc > 0 && d.ino != 0 && fs_str_cmp(d.name, name) == 0) {
-			*slot = (struct store_slot){true,   d.ino, (uint32_t)d.type << 12,
-			                            cookie, false, d.since};
-			return 0;
-		}
-		if (slot->full && (rc == 0 || d.ino == 0))
-			*slot = (struct store_slot){.cookie = cookie, .since = s->pos.index};
-	}
-	return 0;
-}
+#include "../inodes/inode.h"
+#include "dir_paths.h"
 
 void store_dir_put(struct store *s, uint64_t dir, uint64_t cookie, const struct record_dentry *d)
 {
@@ -83,19 +44,6 @@ void store_dir_replace(struct store *s, struct store_inode *dir, const struct st
 	if (S_ISDIR(slot->type))
 		dir->attr.nlink--;
 	put_name(s, dir, slot, name, n);
-}
-
-void store_add_name(struct store *s, struct store_inode *dir, const struct store_slot *slot,
-                    struct fs_str name, struct store_inode *n)
-{
-	const struct store_name added = store_name_at(dir->attr.ino, slot, name);
-
-	store_dir_add(s, dir, slot, name, n);
-	store_name_link(s, n, &added);
-	store_inode_save(s, dir);
-	store_inode_save(s, n);
-	store_report(s, STORE_CHANGE_CREATE, n, &added);
-	store_keys_report(s, HISTORY_PUT, n, &added);
 }
 
 /* Remove a name. The ordinals of names with the same hash have no gap, so if the next one exists, a

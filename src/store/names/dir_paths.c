@@ -5,11 +5,14 @@
  * used last. The next path usually begins like it, and only the remainder is built or searched.
  *
  * The results do not depend on what is cached, because all nodes must get the same. */
-#include "../keys/keys.h"
+#include "dir_paths.h"
 
 #include <stdlib.h>
 #include <string.h>
+#include "../../base/hash.h"
 #include "../../base/mem.h"
+#include "../inodes/inode.h"
+#include "prefetch.h"
 
 #define DIRS_KEPT 16384u /* between two operations */
 /* Listing this many names takes about as long as the searches for one name in the database. */
@@ -99,8 +102,8 @@ static struct cached_dir *load_dir(struct store *s, uint64_t ino)
 
 	if (dir != NULL)
 		return dir;
-	if (ino == STORE_ASIDE || store_inode_load(s, ino, STORE_FAILED, &n) != 0 ||
-	    store_names_load(s, &n, &copy, 1) == 0)
+	if (ino == STORE_ASIDE || store_inode_read(s, ino, STORE_FAILED, &n) != 0 ||
+	    n.parent == 0 || !store_name_load(s, (struct record_name){n.parent, n.cookie}, &copy))
 		copy.name = (struct store_name){.text = FS_STR("")};
 	return add_dir(s->dir_paths, ino, &copy.name);
 }

@@ -1,12 +1,9 @@
 /* Finds the names of an inode. The inode says where its oldest name is. Each further name
  * (a hard link) has an N record. */
-#include "../keys/keys.h"
+#include "names.h"
 
-#include <stdlib.h>
-#include <string.h>
-#include "../../base/mem.h"
-
-/* ---- names ---- */
+#include <sys/stat.h>
+#include "dir_paths.h"
 
 void store_name_link(struct store *s, struct store_inode *n, const struct store_name *name)
 {
@@ -19,21 +16,6 @@ void store_name_link(struct store *s, struct store_inode *n, const struct store_
 	}
 	n->parent = name->dir;
 	n->cookie = name->cookie;
-}
-
-static bool load_name(struct store *s, struct record_name r, struct store_name_copy *copy)
-{
-	struct record_dentry d;
-
-	if (store_dir_get(s, r.dir, r.cookie, &d) != 1 || d.ino == 0) {
-		store_fail(s, RFS_ECORRUPT,
-		           "an inode refers to a name in directory %llu that is missing",
-		           (unsigned long long)r.dir);
-		return false;
-	}
-	memcpy(copy->text, d.name.p, d.name.len);
-	copy->name = (struct store_name){r.dir, r.cookie, d.since, {copy->text, d.name.len}};
-	return true;
 }
 
 /* Read the name of the file `ino` that was created next after log index `since`. It must exist. */
@@ -50,7 +32,7 @@ static bool load_next_name(struct store *s, uint64_t ino, uint64_t since,
 		store_fail(s, RFS_ECORRUPT, "inode %llu has more links than names",
 		           (unsigned long long)ino);
 	store_walk_close(&w);
-	return load_name(s, r, copy);
+	return store_name_load(s, r, copy);
 }
 
 static bool has_several_names(const struct store_inode *n)
@@ -88,38 +70,10 @@ unsigned store_names_load(struct store *s, const struct store_inode *n,
 	unsigned i = 1;
 
 	if (n->parent == 0 || n->attr.ino == FS_ROOT_INO ||
-	    !load_name(s, (struct record_name){n->parent, n->cookie}, &names[0]))
+	    !store_name_load(s, (struct record_name){n->parent, n->cookie}, &names[0]))
 		return 0;
 	while (has_several_names(n) && i < most && i < n->attr.nlink &&
 	       load_next_name(s, n->attr.ino, names[i - 1].name.since, &names[i]))
 		i++;
 	return i;
-}
-
-/* ---- events for opts.on_change ---- */
-
-void store_emit(struct store *s, const struct store_inode *n, struct store_change c)
-{
-	if (s->opts.on_change == NULL || s->trial)
-		return;
-	c.index = c.version = s->pos.index;
-	c.session = s->removes_owned ? 0 : s->session;
-	c.ino = n->attr.ino;
-	c.mode = n->attr.mode;
-	c.owner = n->attr.owner;
-	s->opts.on_change(s->opts.ctx, &c);
-}
-
-void store_report(struct store *s, enum store_change_kind kind, const struct store_inode *n,
-                  const struct store_name *name)
-{
-	struct store_name_copy oldest;
-	struct store_full_path path;
-
-	if (name == NULL && store_names_load(s, n, &oldest, 1) == 1)
-		name = &oldest.name;
-	if (name != NULL && store_path_of(s, name, &path))
-		store_emit(s, n,
-		           (struct store_change){
-		                   .kind = kind, .parent = name->dir, .path = path.text});
 }

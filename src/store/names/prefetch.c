@@ -5,9 +5,10 @@
  * follows the paths of a group of operations side by side, one name at a time.
  *
  * A large operation also reads its records from the database in sequence before it needs them. */
-#include "../keys/keys.h"
+#include "prefetch.h"
 
 #include "../../base/check.h"
+#include "dentry.h"
 
 #define RECORDS_MIN        16384u /* fewer records stay in the processor's cache anyway */
 #define READ_AHEAD_MIN     16u    /* records */

@@ -1,10 +1,43 @@
-/* Reports the change of a file's content or attributes under each of its names, so that a watch of
- * any name sees it. The number of events in a log entry must be the same on all nodes, so protocol
+/* Reports changes to opts.on_change.
+ *
+ * The change of a file's content or attributes is reported under each of its names, so that a watch
+ * of any name sees it. The number of events in a log entry must be the same on all nodes, so protocol
  * version 1 reports only one name. */
-#include "../keys/keys.h"
+#include "report.h"
 
 #include <stdlib.h>
+#include <sys/stat.h>
 #include "../../base/mem.h"
+#include "dir_paths.h"
+#include "names.h"
+
+void store_emit(struct store *s, const struct store_inode *n, struct store_change c)
+{
+	if (s->opts.on_change == NULL || s->trial)
+		return;
+	c.index = c.version = s->pos.index;
+	c.session = s->reports->removes_owned ? 0 : s->session;
+	c.ino = n->attr.ino;
+	c.mode = n->attr.mode;
+	c.owner = n->attr.owner;
+	s->opts.on_change(s->opts.ctx, &c);
+}
+
+void store_report(struct store *s, enum store_change_kind kind, const struct store_inode *n,
+                  const struct store_name *name)
+{
+	struct store_name_copy oldest;
+	struct store_full_path path;
+
+	if (name == NULL && store_names_load(s, n, &oldest, 1) == 1)
+		name = &oldest.name;
+	if (name != NULL && store_path_of(s, name, &path))
+		store_emit(s, n,
+		           (struct store_change){
+		                   .kind = kind, .parent = name->dir, .path = path.text});
+}
+
+/* ---- files with several names ---- */
 
 static bool reports_all_names(const struct store *s)
 {
@@ -26,8 +59,8 @@ void store_report_modified(struct store *s, const struct store_inode *n,
 {
 	if (S_ISDIR(n->attr.mode) || n->attr.nlink <= 1 || !reports_all_names(s)) {
 		store_report(s, STORE_CHANGE_MODIFY, n, name);
-	} else if (s->reported.names + n->attr.nlink <= STORE_REPORTED_NAMES_MAX) {
-		s->reported.names += n->attr.nlink;
+	} else if (s->reports->names + n->attr.nlink <= STORE_REPORTED_NAMES_MAX) {
+		s->reports->names += n->attr.nlink;
 		report_each_name(s, n);
 	} else { /* every watch receives an event without a path */
 		store_report(s, STORE_CHANGE_MODIFY, n, name);
@@ -37,8 +70,8 @@ void store_report_modified(struct store *s, const struct store_inode *n,
 
 void store_report_freed_name(struct store *s, const struct store_inode *n)
 {
-	if (n->attr.nlink == 0 || !reports_all_names(s) || s->reported.ino == n->attr.ino)
+	if (n->attr.nlink == 0 || !reports_all_names(s) || s->reports->ino == n->attr.ino)
 		return;
-	s->reported.ino = n->attr.ino;
+	s->reports->ino = n->attr.ino;
 	store_emit(s, n, (struct store_change){.kind = STORE_CHANGE_MODIFY, .is_silent = true});
 }

@@ -1,7 +1,13 @@
 /* The steps PUT and DELETE of etcd's API. */
-#include "../keys/keys.h"
+#include "etcd_change.h"
 
 #include <errno.h>
+#include "../keys/path.h"
+#include "../keys/removal.h"
+#include "../lifetime/load.h"
+#include "../names/dir_paths.h"
+#include "../names/prefetch.h"
+#include "op_path.h"
 
 static int delete_path(struct store *s, struct fs_str path)
 {

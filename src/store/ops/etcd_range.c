@@ -1,16 +1,41 @@
 /* The steps RANGE and COMPARE of etcd's API, and the keys of a lease. */
-#include "../keys/keys.h"
+#include "etcd_range.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include "../../base/mem.h"
+#include "../inodes/file.h"
+#include "../keys/revisions.h"
+#include "../keys/vanishing.h"
+#include "../lifetime/load.h"
+#include "../names/dir_paths.h"
+#include "../names/names.h"
+
+/* Read a key that was found, with at most `bytes_max` bytes of its value. The value is borrowed
+ * until the next call. *size is its whole length. -E2BIG: the budget is spent. */
+static int load_found(struct store *s, struct store_search *q, const struct store_found *f,
+                      uint64_t bytes_max, struct etcd_key *key, uint64_t *size)
+{
+	struct store_inode n;
+
+	if (store_inode_load(s, f->ino, STORE_FAILED, &n) != 0)
+		return STORE_FAILED;
+	*size = n.attr.size;
+	if (store_search_spend_on_key(q, *size < bytes_max ? *size : bytes_max) != 0)
+		return -E2BIG;
+	*key = store_key_of(s, &n, store_found_path(q, f), f->since);
+	buf_clear(&s->value);
+	store_file_read(s, &n, 0, bytes_max, &s->value);
+	key->value = (struct fs_str){(const char *)s->value.data, (uint32_t)s->value.len};
+	return store_status(s);
+}
 
 /* Read a key whose value, if it is needed, must fit into `room` bytes. */
 static int load_key(struct store *s, struct store_request *rq, const struct store_found *f,
                     bool with_value, uint64_t room, struct etcd_key *key)
 {
 	uint64_t size;
-	int rc = store_found_load(s, &rq->search, f, with_value ? room : 0, key, &size);
+	int rc = load_found(s, &rq->search, f, with_value ? room : 0, key, &size);
 
 	return rc == 0 && with_value && size > room ? -EMSGSIZE : rc;
 }
@@ -158,7 +183,7 @@ int store_etcd_compare(struct store *s, struct store_request *rq, const struct e
 	if (rc == 0 && q->keys.n == 0)
 		return step->target != ETCD_VALUE && relation_holds(step, &key);
 	for (size_t i = 0; rc == 0 && i < q->keys.n; i++) {
-		rc = store_found_load(s, q, &q->keys.at[i], value_bytes, &key, &size);
+		rc = load_found(s, q, &q->keys.at[i], value_bytes, &key, &size);
 		if (rc == 0 && !relation_holds(step, &key))
 			return 0;
 	}

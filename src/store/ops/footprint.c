@@ -4,7 +4,16 @@
 #include <sys/stat.h>
 #include "../../base/mem.h"
 #include "../../model/txn.h"
-#include "../keys/keys.h"
+#include "../inodes/content.h"
+#include "../keys/path.h"
+#include "../keys/search.h"
+#include "../keys/vanishing.h"
+#include "../lifetime/load.h"
+#include "../lifetime/tree.h"
+#include "../names/dir_paths.h"
+#include "../names/names.h"
+#include "../sessions/session.h"
+#include "op_owner.h"
 
 /* A change with a larger footprint touches OBJECT_ALL instead. */
 #define ITEMS_MAX 8192u
@@ -353,5 +362,5 @@ bool store_get_cacheable(struct store *s, uint64_t ino, struct object_inode *out
 	/* A file does not know its names, so it may be in a removed tree that is still being
 	 * freed. */
 	return S_ISDIR(n.attr.mode) ||
-	       (s->aside.n == 0 && store_content_tail(s, n.content) == UINT64_MAX);
+	       (s->trees->aside.n == 0 && store_content_tail(s, n.content) == UINT64_MAX);
 }

@@ -1,9 +1,15 @@
 /* The operations MKNOD (create a file, directory, symlink, device, FIFO or socket) and LINK. */
-#include "../records/store_priv.h"
+#include "op_create.h"
 
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
+#include "../inodes/acl.h"
+#include "../inodes/inode.h"
+#include "../inodes/quota.h"
+#include "../keys/naming.h"
+#include "../lifetime/load.h"
+#include "../lifetime/orphan.h"
 
 /* Check everything in a MKNOD operation that does not depend on the state of the store. */
 static int check_mknod(const struct fs_op *op)

@@ -1,8 +1,13 @@
 /* Changes that a mount sends later than the program made them: the truncation of open(O_TRUNC), and
  * bytes that were changed through a mapping. They must not undo what others have done meanwhile. */
-#include "../keys/keys.h"
+#include "op_deferred.h"
 
 #include <errno.h>
+#include "../inodes/file.h"
+#include "../inodes/inode.h"
+#include "../keys/revisions.h"
+#include "../lifetime/load.h"
+#include "writing.h"
 
 static int load_regular(struct store *s, uint64_t ino, struct store_inode *n)
 {

@@ -2,11 +2,16 @@
  *
  * As in etcd, all comparisons see the state before the request, also those of nested transactions.
  * So the first pass chooses the steps, and the second one executes them. */
-#include "../keys/keys.h"
+#include "op_etcd.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include "../../base/mem.h"
+#include "../history.h"
+#include "../keys/search.h"
+#include "etcd_change.h"
+#include "etcd_range.h"
+#include "trial.h"
 
 struct chosen_step {
 	struct etcd_step step;
@@ -152,8 +157,8 @@ int store_op_etcd_read(struct store *s, const struct fs_op *op, struct fs_result
 
 	if (bytes_max > ETCD_READ_BYTES_MAX)
 		return -EINVAL;
-	return execute_request(
-	        s,
-	        (struct store_request){op, .search.budget = s->read_budget, .bytes_max = bytes_max},
-	        res);
+	return execute_request(s,
+	                       (struct store_request){op, .search.budget = s->limits.read_budget,
+	                                              .bytes_max = bytes_max},
+	                       res);
 }

@@ -1,10 +1,15 @@
 /* The operations LOCK, UNLOCK, LOCK_CANCEL, LOCK_BREAK, LOCK_RESERVE, LOCK_TEST, LOCK_AWAIT and
  * LOCK_LIST. */
-#include "../sessions/lock_priv.h"
+#include "op_lock.h"
 
 #include <errno.h>
 #include <utlist.h>
 #include "../footprint.h"
+#include "../inodes/inode.h"
+#include "../keys/path.h"
+#include "../lifetime/load.h"
+#include "../sessions/lock.h"
+#include "../sessions/lock_table.h"
 
 /* Decode the owner, range and mode of a lock from an operation. Returns 0 or -EINVAL. */
 static int decode_lock(const struct fs_op *op, uint64_t session, struct record_lock *r)
@@ -139,7 +144,7 @@ int store_op_lock_reserve(struct store *s, const struct fs_op *op, struct fs_res
 void store_each_session_with_reservations(const struct store *s,
                                           void (*each)(void *ctx, uint64_t id), void *ctx)
 {
-	for (const struct lock_holder *h = s->locks.holders; h != NULL; h = h->hh.next)
+	for (const struct lock_holder *h = s->locks->holders; h != NULL; h = h->hh.next)
 		if (h->n_reserved > 0)
 			each(ctx, h->session);
 }

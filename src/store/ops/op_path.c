@@ -1,8 +1,19 @@
 /* The operations PUT (write a whole file) and DELETE (remove a file or directory), by path. */
-#include "../keys/keys.h"
+#include "op_path.h"
 
 #include <errno.h>
 #include <sys/stat.h>
+#include "../inodes/acl.h"
+#include "../inodes/content.h"
+#include "../inodes/file.h"
+#include "../inodes/inode.h"
+#include "../inodes/owner.h"
+#include "../inodes/quota.h"
+#include "../keys/naming.h"
+#include "../keys/path.h"
+#include "../keys/revisions.h"
+#include "../lifetime/load.h"
+#include "../names/dir_paths.h"
 
 #define MODE_FILE 0644u
 #define MODE_DIR  0755u
@@ -61,7 +72,7 @@ static void fill_file(struct store *s, const struct fs_op *op, const struct stor
 	if (how->keeps_value)
 		return;
 	/* Overwriting a chunk is faster than searching for it and deleting it first. */
-	if (n->attr.size > op->put.data_len || s->freeing.n > 0)
+	if (n->attr.size > op->put.data_len || s->contents->freeing.n > 0)
 		store_file_resize(s, n, 0);
 	store_file_write(s, n, 0, op->put.data, op->put.data_len);
 }

@@ -1,7 +1,13 @@
 /* The operations FALLOCATE and COPY. They change a range of a file, but contain no data. */
-#include "../keys/keys.h"
+#include "op_range.h"
 
 #include <errno.h>
+#include "../inodes/file.h"
+#include "../inodes/inode.h"
+#include "../inodes/quota.h"
+#include "../keys/revisions.h"
+#include "../lifetime/load.h"
+#include "writing.h"
 
 static bool keeps_size(enum fs_falloc mode)
 {

@@ -1,10 +1,15 @@
 /* Operations that only read files, directories and attributes. They append their data to s->out. */
-#include "../records/store_priv.h"
+#include "op_read.h"
 
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include "../inodes/file.h"
+#include "../inodes/inode.h"
+#include "../keys/path.h"
+#include "../lifetime/load.h"
+#include "../lifetime/tree.h"
 
 /* The size of the file system that STATFS reports for a store in memory. */
 #define MEMORY_BYTES_TOTAL (1ull << 30)
@@ -35,7 +40,7 @@ int store_op_lookup(struct store *s, const struct fs_op *op, struct fs_result *r
 	if ((rc = fs_name_check(name)) != 0 ||
 	    (rc = store_dir_lookup(s, op->entry.parent, name, &slot)) != 0)
 		return rc;
-	if (!slot.found || s->aside.n > 0)
+	if (!slot.found || s->trees->aside.n > 0)
 		rc = store_inode_load_dir(s, op->entry.parent, &n);
 	if (rc == 0)
 		rc = slot.found ? store_inode_load_entry(s, &slot, &n) : -ENOENT;

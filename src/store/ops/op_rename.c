@@ -1,8 +1,18 @@
 /* The operation RENAME: rename(2), and renameat2(2) with RENAME_NOREPLACE and RENAME_EXCHANGE. */
-#include "../keys/keys.h"
+#include "op_rename.h"
 
 #include <errno.h>
 #include <sys/stat.h>
+#include "../inodes/inode.h"
+#include "../inodes/owner.h"
+#include "../inodes/quota.h"
+#include "../keys/naming.h"
+#include "../keys/revisions.h"
+#include "../lifetime/load.h"
+#include "../names/dir.h"
+#include "../names/dir_paths.h"
+#include "../names/names.h"
+#include "../names/report.h"
 
 struct move {
 	/* The directories of the old and the new name in a rename. If they are the same, `b` equals
@@ -184,7 +194,7 @@ static uint64_t move_name(struct store *s, struct move *m, struct moving moving,
 	store_keys_report(s, HISTORY_DELETE, &m->moved, &moving.from);
 	begin_move(s, &moving, &m->to, m->to.found ? &m->target : NULL);
 	/* Add the new name before the old one is removed. If both have the same hash, their records
-	 * depend on each other (dir.c), and `m->to` is valid only until another name is removed. */
+	 * depend on each other (names/dir.c), and `m->to` is valid only until another name is removed. */
 	if (m->to.found)
 		store_dir_replace(s, m->b, &m->to, moving.to.text, &m->moved);
 	else

@@ -2,58 +2,17 @@
  *
  * The conditions are checked first. Then the changes are made as a trial, without calls of
  * opts.on_change, and undone. If all of them were possible, they are made again, and stay. */
-#include "../keys/keys.h"
+#include "op_txn.h"
 
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
 #include "../../model/txn.h"
-
-/* A copy of everything that a PUT or a DELETE can change, to undo these operations. */
-struct before {
-	size_t n_batch;
-	struct record_meta m;
-	struct record_quota quotas[STORE_QUOTAS_MAX + 1];
-	struct store_queue freeing, aside;
-	uint64_t n_lingering, freed;
-};
-
-static void begin_trial(struct store *s, struct before *b)
-{
-	s->trial = true;
-	b->n_batch = s->e->n_batch;
-	b->m = s->m;
-	memcpy(b->quotas, s->quotas, sizeof(b->quotas));
-	b->freeing = s->freeing;
-	b->aside = s->aside;
-	b->n_lingering = s->n_lingering;
-	b->freed = s->freed;
-}
-
-static void undo_trial(struct store *s, const struct before *b)
-{
-	engine_rollback(s->e, b->n_batch);
-	store_state_forget(s);
-	store_paths_forget(s);
-	s->m = b->m;
-	memcpy(s->quotas, b->quotas, sizeof(b->quotas));
-	s->freeing = b->freeing;
-	s->aside = b->aside;
-	store_linger_undo(s, b->n_lingering);
-	s->freed = b->freed;
-	s->trial = false;
-}
-
-int store_try(struct store *s, int (*run)(struct store *s, void *ctx), void *ctx)
-{
-	struct before b;
-	int rc;
-
-	begin_trial(s, &b);
-	rc = run(s, ctx);
-	undo_trial(s, &b);
-	return rc;
-}
+#include "../inodes/file.h"
+#include "../inodes/inode.h"
+#include "../keys/path.h"
+#include "op_path.h"
+#include "trial.h"
 
 static bool has_value(struct store *s, const struct store_inode *n, const struct fs_txn_step *t)
 {
@@ -125,9 +84,21 @@ static int run_steps(struct store *s, const struct fs_op *op, bool changes, uint
 	return rc == 0 && (r.bad || res->value == 0) ? -EINVAL : rc;
 }
 
+struct txn_trial {
+	const struct fs_op *op;
+	struct fs_result *res;
+};
+
+static int try_changes(struct store *s, void *ctx)
+{
+	const struct txn_trial *t = ctx;
+	uint64_t n;
+
+	return run_steps(s, t->op, true, &n, t->res);
+}
+
 int store_op_txn(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
-	struct before b;
 	uint64_t n;
 	int rc;
 
@@ -135,11 +106,8 @@ int store_op_txn(struct store *s, const struct fs_op *op, struct fs_result *res)
 	    (op->txn.mode & ~(uint32_t)(S_IFMT | 07777)) != 0)
 		return -EINVAL;
 	rc = run_steps(s, op, false, &n, res);
-	if (rc != 0)
-		return rc;
-	begin_trial(s, &b);
-	rc = run_steps(s, op, true, &n, res);
-	undo_trial(s, &b);
+	if (rc == 0)
+		rc = store_try(s, try_changes, &(struct txn_trial){op, res});
 	if (rc != 0)
 		return rc;
 	(void)run_steps(s, op, true, &n, res);

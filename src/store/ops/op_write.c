@@ -1,28 +1,21 @@
 /* SETATTR and WRITE. */
-#include "../keys/keys.h"
+#include "op_write.h"
 
 #include <errno.h>
 #include <sys/stat.h>
+#include "../inodes/acl.h"
+#include "../inodes/file.h"
+#include "../inodes/inode.h"
+#include "../inodes/quota.h"
+#include "../inodes/xattr.h"
+#include "../keys/revisions.h"
+#include "../lifetime/load.h"
+#include "op_deferred.h"
+#include "writing.h"
 
 #define VALID_ALL                                                                                  \
 	((uint32_t)(FS_SET_MODE | FS_SET_UID | FS_SET_GID | FS_SET_SIZE | FS_SET_ATIME |           \
 	            FS_SET_MTIME | FS_SET_ATIME_NOW | FS_SET_MTIME_NOW | FS_SET_CTIME))
-
-/* Clear the set-id bits as Linux does. If the group may not execute the file, the set-group-id bit
- * does not give any rights (it once meant mandatory locking), so it stays. */
-static void kill_set_id(struct store_inode *n)
-{
-	n->attr.mode &= ~(uint32_t)S_ISUID;
-	if ((n->attr.mode & S_IXGRP) != 0)
-		n->attr.mode &= ~(uint32_t)S_ISGID;
-}
-
-int store_check_regular(const struct store_inode *n)
-{
-	if (S_ISDIR(n->attr.mode))
-		return -EISDIR;
-	return S_ISREG(n->attr.mode) ? 0 : -EINVAL;
-}
 
 static int check_growth(const struct store *s, const struct store_inode *n, uint64_t end)
 {
@@ -64,7 +57,7 @@ static void set_owner_and_mode(const struct fs_op *op, struct store_inode *n)
 	if ((op->attr.valid & FS_SET_MODE) != 0)
 		n->attr.mode = (n->attr.mode & S_IFMT) | (op->attr.mode & bits);
 	else if (!S_ISDIR(n->attr.mode) && (chown || (op->flags & FS_F_KILL_SUID) != 0))
-		kill_set_id(n);
+		store_kill_set_id(n);
 }
 
 static void set_times(struct store *s, const struct fs_op *op, struct store_inode *n)
@@ -82,16 +75,6 @@ static void set_times(struct store *s, const struct fs_op *op, struct store_inod
 		n->attr.atime_ns = op->attr.atime_ns;
 	if ((op->attr.valid & FS_SET_MTIME) != 0 && (op->attr.valid & FS_SET_MTIME_NOW) == 0)
 		n->attr.mtime_ns = op->attr.mtime_ns;
-}
-
-void store_end_change(struct store *s, struct store_inode *n, bool new_value)
-{
-	if (new_value) {
-		store_value_end(s, n, NULL);
-		return;
-	}
-	store_inode_save(s, n);
-	store_report_modified(s, n, NULL);
 }
 
 int store_op_setattr(struct store *s, const struct fs_op *op, struct fs_result *res)
@@ -120,20 +103,6 @@ int store_op_setattr(struct store *s, const struct fs_op *op, struct fs_result *
 	set_times(s, op, &n);
 	store_end_change(s, &n, (op->attr.valid & FS_SET_SIZE) != 0);
 	return store_result_attr(res, &n);
-}
-
-void store_drop_privileges(struct store *s, const struct fs_op *op, struct store_inode *n)
-{
-	if ((op->flags & FS_F_KILL_SUID) != 0)
-		kill_set_id(n);
-	store_xattr_drop_privileges(s, n);
-}
-
-void store_end_write(struct store *s, const struct fs_op *op, struct store_inode *n, bool content)
-{
-	store_drop_privileges(s, op, n);
-	store_inode_touch(s, n, content);
-	store_end_change(s, n, content);
 }
 
 static uint64_t offset_of(const struct fs_op *op, const struct store_inode *n)

@@ -1,6 +1,6 @@
 /* Read and write the state machine's records, and update the digest with each change. Nearly all
  * access to the engine goes through these functions. */
-#include "store_priv.h"
+#include "state.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -29,6 +29,13 @@ int store_fail_record(struct store *s, struct engine_bytes key, const char *what
 	for (size_t i = 0; i < key.len && i < 32; i++)
 		(void)snprintf(hex + 2 * i, 3, "%02x", (unsigned int)key.p[i]);
 	return store_fail(s, RFS_ECORRUPT, "record %s: %s", hex, what);
+}
+
+int store_give_failure(const struct store *s, struct rfs_err *err)
+{
+	if (err != NULL)
+		*err = s->fail;
+	return s->fail.code;
 }
 
 uint64_t store_weight(struct engine_bytes key, struct engine_bytes value)
@@ -202,43 +209,42 @@ int store_each_record(struct store *s, const struct record_key *prefix, store_re
 	return rc;
 }
 
-/* ---- queues ---- */
+/* ---- the main record ---- */
 
-void store_queue_add(struct store_queue *q, uint64_t number)
+int store_commit(struct store *s, struct rfs_err *err)
 {
-	q->n++;
-	if (number < q->lowest)
-		q->lowest = number;
+	struct record_key k = record_key(RECORD_META, 0, 0);
+
+	if (s->fail.code != 0)
+		return store_give_failure(s, err);
+	/* If nothing was applied since the last commit, there is nothing to write. Only a new store
+	 * must write its root directory. */
+	if (s->m.applied.index == s->committed.index && s->m.applied.index != 0)
+		return 0;
+	buf_clear(&s->rec);
+	record_put_meta(&s->rec, &s->m);
+	engine_put(s->e, record_key_bytes(&k), (struct engine_bytes){s->rec.data, s->rec.len});
+	engine_commit(s->e);
+	s->committed = s->m.applied;
+	return 0;
 }
 
-int store_queue_first(struct store *s, struct store_queue *q, uint64_t *number)
+struct raft_pos store_applied(const struct store *s)
 {
-	struct record_key prefix = record_prefix_of(q->kind, q->first),
-	                  from = record_key(q->kind, q->first, q->lowest);
-	struct store_walk w;
-	int rc;
-
-	store_walk_open(s, &w, &prefix, &from);
-	rc = store_walk_next(s, &w);
-	store_walk_close(&w);
-	if (rc == 0)
-		return store_fail(s, RFS_ECORRUPT, "the store lacks a record of kind %c", q->kind);
-	*number = q->lowest = rc > 0 ? w.key.second : 0;
-	return rc < 0 ? rc : 0;
+	return s->m.applied;
 }
 
-static const char *count_queued(struct store *s, const struct store_walk *w, void *ctx)
+struct raft_pos store_installed(const struct store *s)
 {
-	(void)s;
-	(void)w;
-	((struct store_queue *)ctx)->n++;
-	return NULL;
+	return s->m.installed;
 }
 
-int store_queue_load(struct store *s, struct store_queue *q, enum record_kind kind, uint64_t first)
+void store_get_digest(const struct store *s, struct store_digest *d)
 {
-	struct record_key prefix = record_prefix_of(kind, first);
+	*d = (struct store_digest){s->m.applied, s->m.digest};
+}
 
-	*q = (struct store_queue){.kind = kind, .first = first};
-	return store_each_record(s, &prefix, count_queued, q);
+void store_get_counts(const struct store *s, struct store_counts *c)
+{
+	*c = s->m.counts;
 }

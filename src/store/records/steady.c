@@ -7,16 +7,7 @@
  * Commands of protocol version 1 have only the leader's date, and their T records contain
  * dates. So the date takes the place of the steady clock until a command has a steady time, and the
  * steady clock begins at the date of that command's leader. */
-#include "store_priv.h"
-
-#define NS_PER_S 1000000000ull
-
-/* A command writes the E record if the record is this far behind. */
-#define STORED_LAG_NS NS_PER_S
-/* While a file has a time to live, the leader adds a command to an idle log after STORED_LAG_NS.
- * If no file expires within SOON_NS, it waits for IDLE_NS instead. */
-#define SOON_NS (60 * NS_PER_S)
-#define IDLE_NS (10 * NS_PER_S)
+#include "steady.h"
 
 void store_steady_advance(struct store *s, uint64_t steady_ns)
 {
@@ -26,41 +17,30 @@ void store_steady_advance(struct store *s, uint64_t steady_ns)
 		return;
 	if (steady_ns > INT64_MAX)
 		steady_ns = INT64_MAX;
-	/* The result must not depend on s->steady.now_ns, because a restart loses that. */
-	s->steady.now_ns = steady_ns > s->steady.stored_ns ? steady_ns : s->steady.stored_ns;
-	if (s->steady.now_ns - s->steady.stored_ns < STORED_LAG_NS)
+	/* The result must not depend on s->steady->now_ns, because a restart loses that. */
+	s->steady->now_ns = steady_ns > s->steady->stored_ns ? steady_ns : s->steady->stored_ns;
+	if (s->steady->now_ns - s->steady->stored_ns < STORED_LAG_NS)
 		return;
-	s->steady.stored_ns = s->steady.now_ns;
-	store_state_put_numbers(s, &k, &s->steady.stored_ns, sizeof(s->steady.stored_ns));
+	s->steady->stored_ns = s->steady->now_ns;
+	store_state_put_numbers(s, &k, &s->steady->stored_ns, sizeof(s->steady->stored_ns));
 }
 
 int64_t store_timer_ns(const struct store *s)
 {
-	return s->steady.now_ns != 0 ? (int64_t)s->steady.now_ns : s->now_ns;
+	return s->steady->now_ns != 0 ? (int64_t)s->steady->now_ns : s->now_ns;
 }
 
 uint64_t store_steady_ns(const struct store *s)
 {
-	return s->steady.now_ns;
-}
-
-bool store_steady_is_behind(struct store *s, uint64_t steady_ns)
-{
-	uint64_t lag_ns = steady_ns > s->steady.stored_ns ? steady_ns - s->steady.stored_ns : 0,
-	         ino;
-
-	if (s->version < FS_VERSION_0_2 || lag_ns < STORED_LAG_NS)
-		return false;
-	return store_get_expired(s, lag_ns < IDLE_NS ? steady_ns + SOON_NS : UINT64_MAX - 1, &ino,
-	                         1) > 0;
+	return s->steady->now_ns;
 }
 
 const char *store_steady_load(struct store *s, const struct store_walk *w, void *ctx)
 {
 	const char *bad =
-	        record_get_numbers(w->value, &s->steady.stored_ns, sizeof(s->steady.stored_ns));
+	        record_get_numbers(w->value, &s->steady->stored_ns, sizeof(s->steady->stored_ns));
 
 	(void)ctx;
-	s->steady.now_ns = s->steady.stored_ns;
-	return bad == NULL && s->steady.stored_ns > INT64_MAX ? "the time is out of range" : bad;
+	s->steady->now_ns = s->steady->stored_ns;
+	return bad == NULL && s->steady->stored_ns > INT64_MAX ? "the time is out of range" : bad;
 }

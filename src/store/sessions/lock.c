@@ -19,7 +19,7 @@
  * All nodes must grant the same locks. A decision depends only on the records of one inode, except
  * for -EDEADLK and the exception above. Those two are decided when the request arrives; its record
  * keeps the exception. So when a session ends, its inodes can be processed in any order. */
-#include "lock_priv.h"
+#include "lock.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -184,8 +184,8 @@ static bool may_take_step(struct store *s, struct search *x, const struct wait *
 			x->cost += locks_conflict(&l->r, step[i].r) ? l->holder->n_waiting : 0;
 	if (x->cost > STORE_LOCKS_SEARCHED_MAX)
 		return false;
-	if (x->cost > s->locks.searched_most)
-		s->locks.searched_most = x->cost;
+	if (x->cost > s->locks->searched_most)
+		s->locks->searched_most = x->cost;
 	return true;
 }
 
@@ -194,7 +194,7 @@ static bool may_take_step(struct store *s, struct search *x, const struct wait *
  * an open file, and files do not wait. If the search would take too long, it finds no deadlock. */
 static bool is_deadlock(struct store *s, const struct lock_file *f, const struct record_lock *ask)
 {
-	struct search x = {.mark = ++s->locks.marks};
+	struct search x = {.mark = ++s->locks->marks};
 	struct wait *step;
 	bool found = false;
 	size_t n = 1;
@@ -315,7 +315,7 @@ static void grant_waiting(struct store *s, struct lock_file *f, uint64_t first, 
 
 			if (r.first > last || r.last < first)
 				continue;
-			s->locks.settled++;
+			s->locks->settled++;
 			if (!can_be_granted(f, l))
 				continue;
 			lock_remove(s, f, l);
@@ -465,7 +465,7 @@ int store_locks_verify(struct store *s)
 	const char *bad = NULL;
 	const struct lock *l;
 
-	HASH_ITER (hh, s->locks.files, f, next) {
+	HASH_ITER (hh, s->locks->files, f, next) {
 		DL_FOREACH (f->held, l) {
 			if (bad == NULL)
 				bad = check_held(l);

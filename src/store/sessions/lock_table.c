@@ -1,5 +1,5 @@
 /* The tables of locks in memory, and the record (K) of each lock. Each change is made in both. */
-#include "lock_priv.h"
+#include "lock_table.h"
 
 #include <stdlib.h>
 #include <utlist.h>
@@ -12,7 +12,7 @@ struct lock_file *lock_file_find(const struct store *s, uint64_t ino)
 {
 	struct lock_file *f;
 
-	HASH_FIND(hh, s->locks.files, &ino, sizeof(ino), f);
+	HASH_FIND(hh, s->locks->files, &ino, sizeof(ino), f);
 	return f;
 }
 
@@ -23,7 +23,7 @@ struct lock_file *lock_file_get(struct store *s, uint64_t ino)
 	if (f == NULL) {
 		f = mem_zalloc(sizeof(*f));
 		f->ino = ino;
-		HASH_ADD(hh, s->locks.files, ino, sizeof(f->ino), f);
+		HASH_ADD(hh, s->locks->files, ino, sizeof(f->ino), f);
 	}
 	return f;
 }
@@ -32,7 +32,7 @@ void lock_file_trim(struct store *s, struct lock_file *f)
 {
 	if (f->n_held + f->n_waiting > 0)
 		return;
-	HASH_DELETE(hh, s->locks.files, f);
+	HASH_DELETE(hh, s->locks->files, f);
 	free(f);
 }
 
@@ -40,7 +40,7 @@ struct lock_holder *lock_holder_find(const struct store *s, uint64_t session)
 {
 	struct lock_holder *h;
 
-	HASH_FIND(hh, s->locks.holders, &session, sizeof(session), h);
+	HASH_FIND(hh, s->locks->holders, &session, sizeof(session), h);
 	return h;
 }
 
@@ -51,7 +51,7 @@ static struct lock_holder *holder_get(struct store *s, uint64_t session)
 	if (h == NULL) {
 		h = mem_zalloc(sizeof(*h));
 		h->session = session;
-		HASH_ADD(hh, s->locks.holders, session, sizeof(h->session), h);
+		HASH_ADD(hh, s->locks->holders, session, sizeof(h->session), h);
 	}
 	return h;
 }
@@ -59,7 +59,7 @@ static struct lock_holder *holder_get(struct store *s, uint64_t session)
 void lock_holder_free(struct store *s, struct lock_holder *h)
 {
 	rfs_check(h->n == 0);
-	HASH_DELETE(hh, s->locks.holders, h);
+	HASH_DELETE(hh, s->locks->holders, h);
 	free(h);
 }
 
@@ -82,7 +82,7 @@ static void link_lock(struct store *s, struct lock_file *f, struct lock *l)
 	}
 	h->n++;
 	h->n_reserved += lock_is_reserved(&l->r);
-	s->locks.n++;
+	s->locks->n++;
 }
 
 static void unlink_lock(struct store *s, struct lock_file *f, struct lock *l)
@@ -101,7 +101,7 @@ static void unlink_lock(struct store *s, struct lock_file *f, struct lock *l)
 	}
 	h->n--;
 	h->n_reserved -= lock_is_reserved(&l->r);
-	s->locks.n--;
+	s->locks->n--;
 }
 
 void lock_save(struct store *s, struct lock *l)
@@ -139,7 +139,7 @@ void lock_remove(struct store *s, struct lock_file *f, struct lock *l)
 
 uint64_t store_locks_count(const struct store *s)
 {
-	return s->locks.n;
+	return s->locks->n;
 }
 
 /* ---- at open ---- */
@@ -175,14 +175,14 @@ void store_locks_free_all(struct store *s)
 	struct lock_holder *h, *next_holder;
 	struct lock_file *f, *next_file;
 
-	HASH_ITER (hh, s->locks.files, f, next_file) {
+	HASH_ITER (hh, s->locks->files, f, next_file) {
 		free_list(f->held);
 		free_list(f->waiting);
-		HASH_DELETE(hh, s->locks.files, f);
+		HASH_DELETE(hh, s->locks->files, f);
 		free(f);
 	}
-	HASH_ITER (hh, s->locks.holders, h, next_holder) {
-		HASH_DELETE(hh, s->locks.holders, h);
+	HASH_ITER (hh, s->locks->holders, h, next_holder) {
+		HASH_DELETE(hh, s->locks->holders, h);
 		free(h);
 	}
 }

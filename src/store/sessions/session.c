@@ -5,11 +5,13 @@
  * Each session has slots for replies. A new reply overwrites an acknowledged one, so nothing has to
  * be deleted. store_open() builds the table below from the records. docs/internals/store-format.md (R)
  * describes the slots. */
-#include "../keys/keys.h"
+#include "session.h"
 
 #include <errno.h>
 #include <stdlib.h>
+#include "../../base/hash.h"
 #include "../../base/mem.h"
+#include "../../model/etcd.h"
 #include "../footprint.h"
 
 struct store_session {
@@ -28,7 +30,7 @@ static struct store_session *find_session(const struct store *s, uint64_t id)
 {
 	struct store_session *found;
 
-	HASH_FIND(hh, s->sessions, &id, sizeof(id), found);
+	HASH_FIND(hh, s->sessions->by_id, &id, sizeof(id), found);
 	return found;
 }
 
@@ -81,24 +83,24 @@ static void add_session(struct store *s, uint64_t id, const struct record_sessio
 
 	n->id = id;
 	n->r = *r;
-	HASH_ADD(hh, s->sessions, id, sizeof(n->id), n);
+	HASH_ADD(hh, s->sessions->by_id, id, sizeof(n->id), n);
 	if (r->etcd_lease != 0)
-		HASH_ADD(by_lease, s->etcd_leases, r.etcd_lease, sizeof(r->etcd_lease), n);
+		HASH_ADD(by_lease, s->sessions->by_lease, r.etcd_lease, sizeof(r->etcd_lease), n);
 }
 
 static void remove_session(struct store *s, struct store_session *ses)
 {
-	HASH_DELETE(hh, s->sessions, ses);
+	HASH_DELETE(hh, s->sessions->by_id, ses);
 	if (ses->r.etcd_lease != 0)
-		HASH_DELETE(by_lease, s->etcd_leases, ses);
+		HASH_DELETE(by_lease, s->sessions->by_lease, ses);
 	free(ses->slots);
 	free(ses);
 }
 
 void store_session_free_all(struct store *s)
 {
-	while (s->sessions != NULL)
-		remove_session(s, s->sessions);
+	while (s->sessions->by_id != NULL)
+		remove_session(s, s->sessions->by_id);
 }
 
 void store_each_session(struct store *s, void (*each)(void *ctx, uint64_t id, uint64_t timeout_ms),
@@ -106,7 +108,7 @@ void store_each_session(struct store *s, void (*each)(void *ctx, uint64_t id, ui
 {
 	struct store_session *at, *next;
 
-	HASH_ITER (hh, s->sessions, at, next) {
+	HASH_ITER (hh, s->sessions->by_id, at, next) {
 		each(ctx, at->id, at->r.timeout_ms);
 	}
 }
@@ -204,9 +206,9 @@ void store_session_leave(struct store *s, const struct store_cmd *cmd, const str
 	store_state_put(s, &k, s->rec.data, s->rec.len);
 }
 
-/* ---- opening ---- */
+/* ---- opening and ending ---- */
 
-static void open_session(struct store *s, uint64_t id, const struct record_session *r)
+void store_session_add(struct store *s, uint64_t id, const struct record_session *r)
 {
 	const struct record_key k = record_key(RECORD_SESSION, id, 0);
 
@@ -215,77 +217,11 @@ static void open_session(struct store *s, uint64_t id, const struct record_sessi
 	s->m.counts.sessions++;
 }
 
-int store_op_session_open(struct store *s, const struct fs_op *op, struct fs_result *res)
-{
-	const struct record_session r = {op->timeout_ms, .caches = (op->flags & FS_F_LEASED) != 0};
-
-	if (s->session != 0 || r.timeout_ms == 0 || r.timeout_ms > STORE_SESSION_TIMEOUT_MS_MAX)
-		return -EINVAL;
-	res->value = s->pos.index;
-	open_session(s, res->value, &r);
-	return 0;
-}
-
-/* ---- orphans: files without a name that a session has open ---- */
-
-void store_orphan_add(struct store *s, struct store_inode *n)
-{
-	struct record_key k = record_key(RECORD_ORPHAN, s->session, n->attr.ino);
-
-	store_state_put(s, &k, NULL, 0);
-	store_inode_save(s, n);
-}
-
-int store_orphan_is_ours(struct store *s, uint64_t ino)
-{
-	struct record_key k = record_key(RECORD_ORPHAN, s->session, ino);
-	struct engine_bytes v;
-
-	return s->session != 0 ? store_state_get(s, &k, &v) : 0;
-}
-
-void store_orphan_forget(struct store *s, uint64_t ino)
-{
-	struct record_key k = record_key(RECORD_ORPHAN, s->session, ino);
-
-	store_state_del(s, &k);
-}
-
-static void free_orphan(struct store *s, uint64_t id, uint64_t ino)
-{
-	struct record_key k = record_key(RECORD_ORPHAN, id, ino);
-	struct store_inode n;
-
-	if (store_inode_load(s, ino, STORE_FAILED, &n) != 0)
-		return;
-	if (n.attr.nlink != 0)
-		store_fail_record(s, record_key_bytes(&k), "its inode has a name");
-	else
-		store_linger(s, &n); /* free the file later: another mount may still have it open */
-	store_state_del(s, &k);
-}
-
-static void free_orphans(struct store *s, uint64_t id)
-{
-	struct record_key prefix = record_prefix_of(RECORD_ORPHAN, id);
-	struct store_walk w;
-
-	store_walk_open(s, &w, &prefix, NULL);
-	while (store_walk_next(s, &w) > 0)
-		free_orphan(s, id, w.key.second);
-	store_walk_close(&w);
-}
-
-/* End a session, but leave the files that it owns. */
-static int end_store_session(struct store *s, uint64_t id)
+void store_session_remove(struct store *s, uint64_t id)
 {
 	struct store_session *ses = find_session(s, id);
 	struct record_key k = record_key(RECORD_SESSION, id, 0);
 
-	if (ses == NULL)
-		return -ENOENT;
-	store_locks_end_session(s, id);
-	free_orphans(s, id);
 	store_state_del(s, &k);
 	for (size_t i = 0; i < ses->n; i++) {
 		k = record_key(RECORD_REPLY, id, i);
@@ -293,57 +229,6 @@ static int end_store_session(struct store *s, uint64_t id)
 	}
 	remove_session(s, ses);
 	s->m.counts.sessions--;
-	return 0;
-}
-
-static int end_with_files(struct store *s, uint64_t id)
-{
-	if (!store_session_known(s, id))
-		return -ENOENT;
-	store_remove_owned(s, id);
-	return end_store_session(s, id);
-}
-
-/* Replace a session by a lease of etcd's API, so that its files stay for one more timeout. */
-static int end_but_keep_files(struct store *s, uint64_t id)
-{
-	const struct record_session r = {store_session_timeout_ms(s, id),
-	                                 .etcd_lease = ETCD_SESSION_LEASES + id};
-
-	if (!store_session_has_client(s, id))
-		return -ENOENT;
-	(void)end_store_session(s, id);
-	if (store_owned_count(s, id) > 0)
-		open_session(s, id, &r);
-	return 0;
-}
-
-int store_op_session_close(struct store *s, const struct fs_op *op, struct fs_result *res)
-{
-	(void)op;
-	(void)res;
-	return s->session != 0 ? end_with_files(s, s->session) : -EINVAL;
-}
-
-int store_op_session_expire(struct store *s, const struct fs_op *op, struct fs_result *res)
-{
-	(void)res;
-	if (s->session != 0)
-		return -EINVAL;
-	return (op->flags & FS_F_OWNED) != 0 ? end_but_keep_files(s, op->session)
-	                                     : end_with_files(s, op->session);
-}
-
-int store_op_release(struct store *s, const struct fs_op *op, struct fs_result *res)
-{
-	int rc = store_orphan_is_ours(s, op->ino);
-
-	(void)res;
-	if (s->session == 0)
-		return -EINVAL;
-	if (rc > 0)
-		free_orphan(s, s->session, op->ino);
-	return rc > 0 ? 0 : -ENOENT;
 }
 
 /* ---- leases of etcd's API ---- */
@@ -352,7 +237,7 @@ uint64_t store_session_of_lease(const struct store *s, uint64_t lease)
 {
 	const struct store_session *found;
 
-	HASH_FIND(by_lease, s->etcd_leases, &lease, sizeof(lease), found);
+	HASH_FIND(by_lease, s->sessions->by_lease, &lease, sizeof(lease), found);
 	return found != NULL ? found->id : 0;
 }
 
@@ -375,50 +260,16 @@ uint64_t store_lease_of(struct store *s, uint64_t session)
 	return r.etcd_lease != 0 ? r.etcd_lease : ETCD_SESSION_LEASES + session;
 }
 
-/* Whether the id of a lease is reserved for the session of a client, now or in the future. */
-static bool is_reserved_lease(struct store *s, uint64_t id)
+size_t store_leases_count(const struct store *s)
 {
-	uint64_t session = id - ETCD_SESSION_LEASES;
-
-	return session < ETCD_SESSION_IDS ||
-	       (s->version >= FS_VERSION_0_2 && session - store_epoch(s) < ETCD_SESSION_IDS);
+	return HASH_CNT(by_lease, s->sessions->by_lease);
 }
 
-int store_op_etcd_grant(struct store *s, const struct fs_op *op, struct fs_result *res)
+void store_leases_list(const struct store *s, struct buf *out)
 {
-	const struct record_session r = {op->lease.ttl_s * 1000, .etcd_lease = op->lease.id};
-
-	if (op->lease.id == 0 || op->lease.ttl_s == 0 || op->lease.ttl_s > ETCD_TTL_S_MAX)
-		return -EINVAL;
-	if (store_session_of_lease(s, op->lease.id) != 0 || is_reserved_lease(s, op->lease.id))
-		return -EEXIST;
-	if (HASH_CNT(by_lease, s->etcd_leases) >= ETCD_LEASES_MAX)
-		return -EUSERS;
-	res->value = s->pos.index;
-	open_session(s, res->value, &r);
-	return 0;
-}
-
-int store_op_etcd_revoke(struct store *s, const struct fs_op *op, struct fs_result *res)
-{
-	res->value = store_session_of_lease(s, op->lease.id);
-	return res->value != 0 ? end_with_files(s, res->value) : -ESRCH;
-}
-
-static int compare_ids(const void *a, const void *b)
-{
-	return (get_le64(a) > get_le64(b)) - (get_le64(a) < get_le64(b));
-}
-
-int store_op_etcd_leases(struct store *s, const struct fs_op *op, struct fs_result *res)
-{
-	(void)op;
-	(void)res;
-	for (const struct store_session *at = s->etcd_leases; at != NULL; at = at->by_lease.next)
-		buf_put_u64(&s->out, at->r.etcd_lease);
-	if (s->out.len > 0)
-		qsort(s->out.data, s->out.len / 8, 8, compare_ids);
-	return 0;
+	for (const struct store_session *at = s->sessions->by_lease; at != NULL;
+	     at = at->by_lease.next)
+		buf_put_u64(out, at->r.etcd_lease);
 }
 
 /* ---- at open ---- */

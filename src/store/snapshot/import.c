@@ -7,8 +7,9 @@
 #include <sys/stat.h>
 #include "../../base/check.h"
 #include "../../base/mem.h"
+#include "../records/state.h"
 #include "chunk.h"
-#include "../records/store_priv.h"
+#include "store_dirs.h"
 
 struct store_import {
 	char *dir; /* directory of the store to be replaced; NULL: the new store is in memory */

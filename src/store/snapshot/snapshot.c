@@ -7,8 +7,8 @@
 #include <string.h>
 #include "../../base/check.h"
 #include "../../base/mem.h"
+#include "../records/state.h"
 #include "chunk.h"
-#include "../records/store_priv.h"
 
 /* Where a snapshot chunk begins in the store. */
 struct mark {

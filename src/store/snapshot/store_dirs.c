@@ -1,16 +1,17 @@
 /* The directories of a store on disk, and how an imported store replaces the old one.
  * docs/internals/snapshot-format.md explains why a crash at any point leaves either the old store or the new
  * one. */
-#include "../records/store_priv.h"
+#include "store_dirs.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
+#include <sys/stat.h>
 #include "../../base/fsdir.h"
+#include "../records/state.h"
 #include "../snapshot.h"
 
 #define NEW ".new" /* suffix of a complete new store, which will replace the old one */

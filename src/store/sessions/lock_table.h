@@ -1,10 +1,11 @@
 /* The store's locks. Every lock is a record in the engine; store_open() builds the tables below
- * from the records. lock_table.c changes a lock in the tables and in its record together. lock.c
- * decides which lock is granted when. op_lock.c implements the operations. */
-#ifndef RFS_STORE_LOCK_PRIV_H
-#define RFS_STORE_LOCK_PRIV_H
+ * from the records. This part changes a lock in the tables and in its record together. lock.h
+ * decides which lock is granted when. */
+#ifndef RFS_STORE_SESSIONS_LOCK_TABLE_H
+#define RFS_STORE_SESSIONS_LOCK_TABLE_H
 
-#include "../records/store_priv.h"
+#include "../../base/hash.h"
+#include "../records/state.h"
 
 /* A lock that is held, or a request that waits for one. */
 struct lock {
@@ -38,7 +39,25 @@ struct lock_holder {
 	UT_hash_handle hh;
 };
 
-/* ---- lock_table.c ---- */
+struct store_locks {
+	struct lock_file *files;
+	struct lock_holder *holders;
+	uint64_t n;     /* locks and requests */
+	uint64_t marks; /* number of searches for deadlocks so far */
+	/* For tests: how often a waiting request for a lock was checked again, and the largest cost
+	 * of a search for deadlocks. */
+	uint64_t settled, searched_most;
+};
+
+static inline bool lock_waits(const struct record_lock *r)
+{
+	return (r->flags & RECORD_LOCK_WAITS) != 0;
+}
+
+static inline bool lock_is_reserved(const struct record_lock *r)
+{
+	return (r->flags & RECORD_LOCK_RESERVED) != 0;
+}
 
 struct lock_file *lock_file_find(const struct store *s, uint64_t ino); /* NULL: none */
 struct lock_file *lock_file_get(struct store *s, uint64_t ino);        /* created if missing */
@@ -52,33 +71,8 @@ void lock_add(struct store *s, struct lock_file *f, uint64_t id, const struct re
 void lock_save(struct store *s, struct lock *l);
 void lock_remove(struct store *s, struct lock_file *f, struct lock *l); /* takes `l` */
 
-/* ---- lock.c ---- */
-
-static inline bool lock_waits(const struct record_lock *r)
-{
-	return (r->flags & RECORD_LOCK_WAITS) != 0;
-}
-
-static inline bool lock_is_reserved(const struct record_lock *r)
-{
-	return (r->flags & RECORD_LOCK_RESERVED) != 0;
-}
-
-/* Whether two locks have the same owner, and are both on byte ranges or both on whole files. */
-bool lock_same_owner(const struct record_lock *a, const struct record_lock *b);
-/* The held lock that conflicts with the request `ask`; of several, the one with the lowest offset.
- * NULL: there is none. */
-const struct lock *lock_blocker(const struct lock_file *f, const struct record_lock *ask);
-
-/* Grant the request `ask`. If that is impossible and `wait` is set, let the request wait. Returns
- * 0, RFS_EWAITING, -EAGAIN, -EDEADLK or -ENOLCK, as the operation LOCK does. If a flock(2) lock
- * cannot be converted at once, the old lock is released, even if the result is -EAGAIN. */
-int lock_ask(struct store *s, struct lock_file *f, struct record_lock *ask, bool wait,
-             struct fs_result *res);
-/* Unlock a range of a file, cancel the waiting request `l`, or remove all locks on a file and
- * return their number. Then grant the waiting requests that have become possible. */
-void lock_give_up(struct store *s, struct lock_file *f, const struct record_lock *range);
-void lock_cancel(struct store *s, struct lock_file *f, struct lock *l);
-uint64_t lock_break(struct store *s, struct lock_file *f);
+store_record_fn store_lock_load;
+void store_locks_free_all(struct store *s);
+uint64_t store_locks_count(const struct store *s); /* locks and waiting requests */
 
 #endif

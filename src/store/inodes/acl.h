@@ -1,0 +1,23 @@
+/* The access control lists (model/acl.h) of an inode. The caller saves the inode. */
+#ifndef RFS_STORE_INODES_ACL_H
+#define RFS_STORE_INODES_ACL_H
+
+#include "../records/state.h"
+
+/* Execute a SETXATTR that sets an access control list. *changed: the caller must save the inode. */
+int store_acl_set(struct store *s, const struct fs_op *op, struct store_inode *n, bool *changed);
+/* Change the access control list of `n` after a change of its mode, so that both agree. */
+void store_acl_chmod(struct store *s, struct store_inode *n);
+/* Set the mode and the access control lists of the new inode `n` from the default list of its
+ * directory `dir`. If `dir` has no default list, clear the bits of `umask` in the mode. */
+void store_acl_inherit(struct store *s, const struct store_inode *dir, uint32_t umask,
+                       struct store_inode *n);
+/* For store_verify(): check the extended attribute `x` if it is an access control list, and store
+ * in `f` what the list says. Returns NULL, or a text that says what is wrong. */
+struct store_acl_facts {
+	bool has_access, has_default;
+	uint32_t mode; /* permission bits that follow from the access control list */
+};
+const char *store_acl_check(const struct record_xattr *x, struct store_acl_facts *f);
+
+#endif

@@ -1,0 +1,27 @@
+/* The content of regular files. The caller saves the inode. */
+#ifndef RFS_STORE_INODES_FILE_H
+#define RFS_STORE_INODES_FILE_H
+
+#include "../records/state.h"
+
+void store_file_resize(struct store *s, struct store_inode *n, uint64_t size);
+void store_file_write(struct store *s, struct store_inode *n, uint64_t offset, const void *data,
+                      size_t len);
+/* Read up to `len` bytes of a file from `offset` on, and append them to `out`. */
+void store_file_read(struct store *s, const struct store_inode *n, uint64_t offset, uint64_t len,
+                     struct buf *out);
+/* Before a file grows to `size` bytes: delete the old chunks that a truncation has left in that range.
+ * Saves the inode itself. RFS_EBUSYLIMIT: they are too many for one command, and some remain. */
+int store_file_make_way(struct store *s, struct store_inode *n, uint64_t size);
+/* Delete all chunks of a file that is being removed; if there are many, later commands do it. */
+void store_file_clear(struct store *s, struct store_inode *n);
+/* Fill `len` bytes of a file with zeros, from `offset` on. The range must be within the file.
+ * Chunks that are completely in the range are deleted, but only as many as one command may delete.
+ * Returns the offset up to which the range is filled. */
+uint64_t store_file_zero(struct store *s, struct store_inode *n, uint64_t offset, uint64_t len);
+/* Find the first hole of a file, or without `hole` the first data, at or after `offset`, which must
+ * be within the file. The end of the file counts as a hole. -ENXIO: there is no more data. */
+int store_file_seek(struct store *s, const struct store_inode *n, uint64_t offset, bool hole,
+                    uint64_t *found);
+
+#endif

@@ -1,0 +1,26 @@
+/* The record of an inode. */
+#ifndef RFS_STORE_INODES_INODE_H
+#define RFS_STORE_INODES_INODE_H
+
+#include "../records/state.h"
+
+/* Read the record of an inode as it is stored. Operations use store_inode_load() instead, which also
+ * knows the removals that are under way. If the inode does not exist, return the error `absent`;
+ * STORE_FAILED means that the store is damaged then. */
+int store_inode_read(struct store *s, uint64_t ino, int absent, struct store_inode *n);
+void store_inode_save(struct store *s, struct store_inode *n);
+/* Initialize a new inode, and count it for the quota of the directory `dir`. The caller saves the
+ * inode and adds its name to `dir`. If `dir` has the set-group-id bit, the inode inherits the group
+ * of `dir`. */
+void store_inode_init(struct store *s, struct store_inode *n, const struct store_inode *dir,
+                      uint32_t mode, uint32_t uid, uint32_t gid);
+void store_inode_make_root(struct store *s); /* create the root directory */
+/* Give an inode a new version and a later ctime, and if `content` is set, also a later mtime. */
+void store_inode_touch(struct store *s, struct store_inode *n, bool content);
+
+/* Return 0 if `n` is a regular file, otherwise -EISDIR or -EINVAL. */
+int store_check_regular(const struct store_inode *n);
+/* Copy the attributes of the inode `n` to the result of an operation. Returns 0. */
+int store_result_attr(struct fs_result *res, const struct store_inode *n);
+
+#endif

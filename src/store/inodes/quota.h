@@ -1,0 +1,29 @@
+/* Quotas: limits for the whole cluster (number 0) and for directory trees. `id` is the number of a
+ * quota. */
+#ifndef RFS_STORE_INODES_QUOTA_H
+#define RFS_STORE_INODES_QUOTA_H
+
+#include "../records/state.h"
+
+/* A copy of all Q records. Call store_quota_save() after a change. */
+struct store_quotas {
+	struct record_quota at[STORE_QUOTAS_MAX + 1];
+};
+
+/* Add to the numbers of inodes and bytes in use, in the whole cluster and in quota `id`. */
+void store_quota_count(struct store *s, uint32_t id, int64_t inodes, int64_t bytes);
+/* Check whether the quotas allow this many more inodes and bytes. -ENOSPC: the quota of the cluster
+ * does not; -EDQUOT: quota `id` does not. A change that adds nothing is always allowed. */
+int store_quota_check(const struct store *s, uint32_t id, uint64_t inodes, uint64_t bytes);
+/* Whether the quotas allow the inode `n` to get a name in the directory `to`. Returns 0 or
+ * -EXDEV. */
+int store_quota_check_move(const struct store *s, const struct store_inode *n,
+                           const struct store_inode *to);
+/* If the removed inode `n` is the top directory of a quota, remove the limits of the quota. */
+void store_quota_root_gone(struct store *s, const struct store_inode *n);
+bool store_quota_exists(const struct store *s, uint32_t id);
+
+void store_quota_save(struct store *s, uint32_t id);
+store_record_fn store_quota_load;
+
+#endif

@@ -1,0 +1,15 @@
+/* Add events to the history of keys, and keep it across a restart. ../history.h reads it. */
+#ifndef RFS_STORE_KEYS_HISTORY_H
+#define RFS_STORE_KEYS_HISTORY_H
+
+#include "../history.h"
+#include "../records/state.h"
+
+/* Whether the history would keep a value of this size. If so, the caller must add it. */
+bool store_history_wants(struct store *s, uint64_t value_bytes);
+void store_history_add(struct store *s, const struct history_event *e);
+int store_history_load(struct store *s);
+void store_history_save(struct store *s); /* the engine must have no uncommitted changes */
+void store_history_free(struct store *s);
+
+#endif

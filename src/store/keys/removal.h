@@ -1,0 +1,25 @@
+/* Remove one key or many. */
+#ifndef RFS_STORE_KEYS_REMOVAL_H
+#define RFS_STORE_KEYS_REMOVAL_H
+
+#include "../names/dentry.h"
+
+/* Until store_removal_end(), the record of the last key's directory has old times and counts. */
+struct store_removal {
+	bool has_dir;
+	struct store_inode dir;
+	uint64_t ending; /* the session whose end causes the removal; 0: none */
+	uint64_t removed;
+	uint64_t *departing; /* inode numbers */
+	size_t n_departing, cap_departing;
+};
+void store_removal_begin(struct store_removal *r, uint64_t ending);
+/* Remove a name of `n`, and then all directories above it that vanish with their last key. Returns
+ * what store_drop_name() returns. */
+uint64_t store_removal_add(struct store *s, struct store_removal *r, struct store_inode *n,
+                           const struct store_name *name);
+void store_removal_end(struct store *s, struct store_removal *r);
+/* Whether a directory vanishes with its last key. One with a quota does not. */
+bool store_dir_vanishes(const struct store *s, const struct store_inode *dir);
+
+#endif

@@ -1,0 +1,37 @@
+/* The revisions of keys, and their events in the history. */
+#ifndef RFS_STORE_KEYS_REVISIONS_H
+#define RFS_STORE_KEYS_REVISIONS_H
+
+#include "../history.h"
+#include "../names/dentry.h"
+
+/* A key before its change: see store_value_begin(). */
+struct store_old_key {
+	struct etcd_key key;
+	struct buf value;
+	bool has_value;
+};
+
+/* Describe the file `n` as an etcd key with the name `path`. The value is not read. */
+struct etcd_key store_key_of(struct store *s, const struct store_inode *n, struct fs_str path,
+                             uint64_t since);
+
+/* Call these before and after a change of the content or owner of a regular file. The second one
+ * gives the file a new revision, restarts its time to live, saves it and reports the change. `name`
+ * is any name of the file, or NULL. */
+void store_value_begin(struct store *s, const struct store_inode *n);
+void store_value_end(struct store *s, struct store_inode *n, const struct store_name *name);
+/* Save a changed inode and report the change. `new_value`: store_value_begin() was called, and the
+ * content or the owning session has changed since. */
+void store_end_change(struct store *s, struct store_inode *n, bool new_value);
+
+/* Add the events for a new (HISTORY_PUT) or removed name. For a directory, these are the events of
+ * all keys below it. */
+void store_keys_report(struct store *s, enum history_kind kind, const struct store_inode *n,
+                       const struct store_name *name);
+/* A rename has replaced the file `old` by `n`, which has no other name. The key continues with the
+ * next version. The caller saves `n`. */
+void store_key_replace(struct store *s, const struct store_inode *old, struct store_inode *n,
+                       const struct store_name *name);
+
+#endif

@@ -1,0 +1,37 @@
+/* Find the keys in a range. */
+#ifndef RFS_STORE_KEYS_SEARCH_H
+#define RFS_STORE_KEYS_SEARCH_H
+
+#include "../../model/etcd.h"
+#include "../records/state.h"
+
+struct store_found {
+	uint64_t ino, since;        /* see struct store_full_path */
+	uint32_t path_at, path_len; /* in store_search.paths */
+};
+
+struct store_found_list {
+	struct store_found *at;
+	size_t n, cap;
+};
+
+/* The caller zeroes this and sets `budget`. Each search replaces the results of the previous one. */
+struct store_search {
+	uint64_t budget; /* the work that is still allowed; reading one short name costs 1 */
+	struct store_found_list keys, dirs; /* `dirs`: all directories that were listed */
+	/* the search saw entries other than keys and directories, such as symlinks */
+	bool has_others;
+	struct buf paths;
+};
+
+/* Find the keys in a range, or all below a directory, in any order. -E2BIG: the budget is spent. */
+int store_search_range(struct store *s, struct store_search *q, const struct etcd_range *range);
+int store_search_dir(struct store *s, struct store_search *q, uint64_t dir, struct fs_str path,
+                     uint64_t since);
+void store_search_sort(struct store_search *q); /* sort the keys by path */
+struct fs_str store_found_path(const struct store_search *q, const struct store_found *f);
+/* Charge the budget for reading one key with this many bytes of its value. -E2BIG: it is spent. */
+int store_search_spend_on_key(struct store_search *q, uint64_t value_bytes);
+void store_search_free(struct store_search *q);
+
+#endif

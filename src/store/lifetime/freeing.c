@@ -1,0 +1,49 @@
+/* Works through the queue of chunks to be deleted, which inodes/content.c describes. */
+#include "freeing.h"
+
+#include "../inodes/content.h"
+#include "../inodes/inode.h"
+#include "../records/queue.h"
+#include "load.h"
+
+/* Reduce the number of blocks of a truncated file, because old chunks of it were deleted. */
+static void subtract_blocks(struct store *s, uint64_t content, uint64_t ino, uint64_t blocks)
+{
+	struct store_inode n;
+
+	if (store_inode_load(s, ino, STORE_FAILED, &n) != 0)
+		return;
+	if (n.content != content)
+		store_fail(s, RFS_ECORRUPT,
+		           "cannot delete old chunks of file %llu: its content number is not %llu",
+		           (unsigned long long)ino, (unsigned long long)content);
+	n.attr.blocks -= blocks;
+	store_inode_save(s, &n);
+}
+
+void store_content_free_part(struct store *s, uint64_t content, uint64_t most)
+{
+	struct store_dropped gone;
+	struct record_freeing f;
+
+	if (store_content_find_queued(s, content, &f) != 1)
+		return;
+	store_content_drop(s, content, f.next, UINT64_MAX, most, &gone);
+	if (f.ino != 0)
+		subtract_blocks(s, content, f.ino, gone.blocks);
+	if (gone.chunks == most)
+		store_content_cut(s, content, f.ino, gone.next);
+	else
+		store_content_dequeue(s, content);
+}
+
+void store_content_free_some(struct store *s, uint64_t most)
+{
+	uint64_t upto = s->contents->freed + most < s->limits.freed_max ? s->contents->freed + most
+	                                                                : s->limits.freed_max;
+	uint64_t content;
+
+	while (s->contents->freeing.n > 0 && s->contents->freed < upto &&
+	       store_queue_first(s, &s->contents->freeing, &content) == 0)
+		store_content_free_part(s, content, upto - s->contents->freed);
+}

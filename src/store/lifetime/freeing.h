@@ -1,0 +1,13 @@
+/* Delete the chunks of removed and truncated files, a few with each log entry. */
+#ifndef RFS_STORE_LIFETIME_FREEING_H
+#define RFS_STORE_LIFETIME_FREEING_H
+
+#include "../records/state.h"
+
+/* Delete up to `most` file chunks that no file uses any more, but not more than a single command is
+ * allowed to delete. */
+void store_content_free_some(struct store *s, uint64_t most);
+/* Delete up to `most` chunks of a content in the queue. If none is left, it leaves the queue. */
+void store_content_free_part(struct store *s, uint64_t content, uint64_t most);
+
+#endif

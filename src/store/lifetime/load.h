@@ -1,0 +1,17 @@
+/* Read inodes as operations must see them. A large removal takes many log entries, so the record of
+ * an inode can be out of date: see departing.h and tree.h. */
+#ifndef RFS_STORE_LIFETIME_LOAD_H
+#define RFS_STORE_LIFETIME_LOAD_H
+
+#include "../names/dentry.h"
+
+/* Read an inode. If it does not exist, or is a directory in a tree that was removed, return the
+ * error `absent`. With `absent` STORE_FAILED, directories of removed trees are read too, and an
+ * inode that does not exist means that the store is damaged. */
+int store_inode_load(struct store *s, uint64_t ino, int absent, struct store_inode *n);
+/* Read the inode of a directory. Errors: -ENOENT, -ENOTDIR. */
+int store_inode_load_dir(struct store *s, uint64_t ino, struct store_inode *n);
+/* Read the inode of a name that store_dir_lookup() has found. */
+int store_inode_load_entry(struct store *s, const struct store_slot *slot, struct store_inode *n);
+
+#endif

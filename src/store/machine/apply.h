@@ -1,0 +1,11 @@
+/* The frame around the changes of every kind of log entry. */
+#ifndef RFS_STORE_MACHINE_APPLY_H
+#define RFS_STORE_MACHINE_APPLY_H
+
+#include "../records/state.h"
+
+/* Begin and end the changes of a log entry. Both return 0 or the error in s->fail. */
+int store_begin(struct store *s, struct raft_pos pos, struct rfs_err *err);
+int store_end(struct store *s, struct rfs_err *err);
+
+#endif

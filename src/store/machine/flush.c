@@ -1,0 +1,91 @@
+/* Flush the committed changes to disk, and reclaim disk space. */
+#include "flush.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include "../../base/mem.h"
+#include "../keys/history.h"
+
+struct store_flush {
+	struct store *s;
+	struct engine_layers layers;
+	struct raft_pos pos; /* of the last entry in them */
+	bool written;
+	struct rfs_err err;
+};
+
+void store_flush_drop(struct store *s)
+{
+	if (s->flusher->flush != NULL)
+		engine_release(s->e, &s->flusher->flush->layers, s->flusher->flush->written);
+	free(s->flusher->flush);
+	s->flusher->flush = NULL;
+}
+
+bool store_wants_flush(const struct store *s, uint64_t bytes)
+{
+	return s->flusher->flush != NULL || s->e->current->bytes >= bytes ||
+	       engine_wants_flush(s->e);
+}
+
+bool store_is_full(const struct store *s)
+{
+	return engine_is_full(s->e);
+}
+
+struct store_flush *store_flush_begin(struct store *s)
+{
+	if (s->flusher->flushing || store_commit(s, NULL) != 0 ||
+	    s->committed.index == s->flusher->durable.index)
+		return NULL;
+	if (s->flusher->flush == NULL) {
+		store_history_save(s);
+		s->flusher->flush = mem_zalloc(sizeof(*s->flusher->flush));
+		s->flusher->flush->s = s;
+		s->flusher->flush->layers = engine_freeze(s->e);
+		s->flusher->flush->pos = s->committed;
+	}
+	s->flusher->flush->err = (struct rfs_err){0};
+	s->flusher->flushing = true;
+	return s->flusher->flush;
+}
+
+void store_flush_work(struct store_flush *f)
+{
+	struct store_engine *e = f->s->e;
+
+	f->written = e->vt->write(e, &f->layers, &f->err) == 0;
+}
+
+int store_flush_end(struct store_flush *f, struct raft_pos *durable, struct rfs_err *err)
+{
+	struct store *s = f->s;
+	int rc = f->err.code;
+
+	s->flusher->flushing = false;
+	if (rc != 0 && rc != -ENOSPC)
+		s->fail = f->err;
+	if (rc != 0 && err != NULL)
+		*err = f->err;
+	if (f->written) {
+		s->flusher->durable = f->pos;
+		store_flush_drop(s);
+	}
+	*durable = s->flusher->durable;
+	return rc;
+}
+
+void store_reclaim(struct store *s)
+{
+	s->e->vt->reclaim(s->e);
+}
+
+void store_reclaim_stop(struct store *s)
+{
+	s->e->vt->reclaim_stop(s->e);
+}
+
+struct raft_pos store_durable(const struct store *s)
+{
+	return s->flusher->durable;
+}

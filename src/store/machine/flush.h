@@ -1,0 +1,16 @@
+/* Writing the store to disk. store.h describes the steps of a flush. */
+#ifndef RFS_STORE_MACHINE_FLUSH_H
+#define RFS_STORE_MACHINE_FLUSH_H
+
+#include "../records/state.h"
+
+struct store_flusher {
+	struct raft_pos durable;   /* position of the last log entry that is flushed to disk */
+	struct store_flush *flush; /* the flush that runs or must be retried; NULL: none */
+	bool flushing;             /* a flush to disk is running */
+};
+
+/* Free the current flush, if there is one. Changes that it has not written stay in the engine. */
+void store_flush_drop(struct store *s);
+
+#endif

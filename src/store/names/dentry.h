@@ -1,0 +1,48 @@
+/* Find and read the names in directories (D records). */
+#ifndef RFS_STORE_NAMES_DENTRY_H
+#define RFS_STORE_NAMES_DENTRY_H
+
+#include "../records/state.h"
+
+#define STORE_DENTRY_ORDINALS 256u /* maximum number of names with the same hash in a directory */
+#define STORE_ASIDE           UINT64_MAX /* inode number of a hidden directory for removed trees */
+
+/* A name in a directory. `cookie` identifies its record. `since`: see struct record_dentry. */
+struct store_name {
+	uint64_t dir, cookie, since;
+	struct fs_str text;
+};
+
+/* A name together with the memory for its text. */
+struct store_name_copy {
+	struct store_name name;
+	char text[FS_NAME_BYTES_MAX];
+};
+
+/* The result of a search for a name in a directory. */
+struct store_slot {
+	bool found;
+	uint64_t ino;    /* if found */
+	uint32_t type;   /* if found: mode & S_IFMT */
+	uint64_t cookie; /* identifies the name's record, or the one that it would get */
+	bool full;       /* the name cannot be added: too many names have the same hash */
+	/* log index that created the name; the current index if the name is missing */
+	uint64_t since;
+};
+
+static inline struct store_name store_name_at(uint64_t dir, const struct store_slot *slot,
+                                              struct fs_str text)
+{
+	return (struct store_name){dir, slot->cookie, slot->since, text};
+}
+
+int store_dir_lookup(struct store *s, uint64_t dir, struct fs_str name, struct store_slot *slot);
+/* Read the record of a name; `cookie` identifies it. 1: found, and d->name is borrowed until the
+ * next record is read. 0: there is no such record. */
+int store_dir_get(struct store *s, uint64_t dir, uint64_t cookie, struct record_dentry *d);
+/* Read a name that an inode refers to. Returns false if it is missing; then the store has failed. */
+bool store_name_load(struct store *s, struct record_name r, struct store_name_copy *copy);
+/* The lowest cookie that a name with the same hash as `name` can have. */
+uint64_t store_dir_cookie(const struct store *s, struct fs_str name);
+
+#endif

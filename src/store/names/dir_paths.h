@@ -1,0 +1,41 @@
+/* The cached paths of directories. */
+#ifndef RFS_STORE_NAMES_DIR_PATHS_H
+#define RFS_STORE_NAMES_DIR_PATHS_H
+
+#include "dentry.h"
+
+/* The last component of a path, or the first component that does not exist. */
+struct store_path {
+	uint64_t dir;           /* the directory that contains `name`, or would contain it */
+	struct fs_str name;     /* the component */
+	struct fs_str rest;     /* the part of the path after `name`; empty if `name` exists */
+	struct store_slot slot; /* the result of the search for `name` in `dir` */
+	uint64_t since;         /* log index that created the newest name in the path */
+};
+
+struct store_full_path {
+	struct fs_str text; /* points to `bytes`; empty if the path is too long */
+	uint64_t since;     /* the log index since which the whole path has existed */
+	char bytes[FS_PATH_BYTES_MAX];
+};
+/* Get the path of a name. Returns false, and an empty path, if the name is in a removed tree. */
+bool store_path_of(struct store *s, const struct store_name *name, struct store_full_path *path);
+/* Append a name to the path of a directory other than the root. */
+void store_path_append(struct store_full_path *path, struct fs_str name);
+/* Whether the directory `ino` is in a removed tree. True also if the store has failed. */
+bool store_paths_is_removed(struct store *s, uint64_t ino);
+/* The store caches the paths of directories. Call this when one of them may have changed. */
+void store_paths_forget(struct store *s);
+void store_paths_remove_dir(struct store *s, uint64_t ino); /* call this when it is freed */
+void store_paths_trim(struct store *s); /* limit the cache; call this between operations */
+void store_paths_free(struct store *s);
+/* Begin the search for a path behind its first directories, as far as they are cached. Sets `dir`,
+ * `since` and `rest`, which then begins with a slash. */
+struct store_path store_paths_skip_known(struct store *s, struct fs_str path);
+/* Call this for each name that is removed from `dir`. Returns false if it is certain that no two of
+ * its names have the same hash. Call store_paths_forget() when that changes. */
+bool store_paths_may_collide(struct store *s, const struct store_inode *dir);
+/* Cache the directory that the search `p` has just found. */
+void store_paths_enter(struct store *s, const struct store_path *p);
+
+#endif

@@ -1,0 +1,16 @@
+/* From an inode to its names. */
+#ifndef RFS_STORE_NAMES_NAMES_H
+#define RFS_STORE_NAMES_NAMES_H
+
+#include "dentry.h"
+
+/* Record that the inode `n` has gained or lost a name. The caller saves the inode. Call
+ * store_name_unlink() while n->attr.nlink still counts the name. */
+void store_name_link(struct store *s, struct store_inode *n, const struct store_name *name);
+void store_name_unlink(struct store *s, struct store_inode *n, const struct store_name *name);
+
+/* Read up to `most` names of an inode, the oldest first. Returns their number. */
+unsigned store_names_load(struct store *s, const struct store_inode *n,
+                          struct store_name_copy *names, unsigned most);
+
+#endif

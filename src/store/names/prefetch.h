@@ -1,0 +1,16 @@
+/* Load the records of a large operation before it needs them. */
+#ifndef RFS_STORE_NAMES_PREFETCH_H
+#define RFS_STORE_NAMES_PREFETCH_H
+
+#include "../records/state.h"
+
+/* Load the records of up to STORE_PREFETCH_MAX inodes into the processor's cache. With `to_remove`,
+ * also those that their removal changes. Like store_prefetch(), this changes nothing. */
+void store_prefetch_inodes(struct store *s, const uint64_t *inos, size_t n, bool to_remove);
+
+/* An operation will read `n` inodes, of which `lowest` and `highest` have the extreme numbers. If
+ * they are not in memory, and few other inodes are between them, read them all in sequence. */
+void store_read_ahead_inodes(struct store *s, uint64_t lowest, uint64_t highest, uint64_t n);
+void store_read_ahead_names(struct store *s, const struct store_inode *dir);
+
+#endif

@@ -1,0 +1,30 @@
+/* Report changes of files and directories to opts.on_change. */
+#ifndef RFS_STORE_NAMES_REPORT_H
+#define RFS_STORE_NAMES_REPORT_H
+
+#include "dentry.h"
+
+/* One log entry reports at most this many names of files that have several. */
+#define STORE_REPORTED_NAMES_MAX 256u
+
+/* What the current log entry has reported. */
+struct store_reports {
+	uint64_t names; /* of files that have several */
+	uint64_t ino;   /* the last file that has lost a name in a removed tree */
+	/* Files are being removed automatically, so their events name no session as the author. */
+	bool removes_owned;
+};
+
+/* Report a change of the inode `n` to opts.on_change. `c` must have its kind, paths and parents. */
+void store_emit(struct store *s, const struct store_inode *n, struct store_change c);
+/* Report a change of the inode `n` under one of its names; NULL: under its oldest one, if any. */
+void store_report(struct store *s, enum store_change_kind kind, const struct store_inode *n,
+                  const struct store_name *name);
+/* Report new content or attributes of `n` under all its names. If they are too many, report `name`
+ * (NULL: the oldest one) and an unknown path. */
+void store_report_modified(struct store *s, const struct store_inode *n,
+                           const struct store_name *name);
+/* Report that the file `n` has lost a name in a tree whose removal was reported earlier. */
+void store_report_freed_name(struct store *s, const struct store_inode *n);
+
+#endif

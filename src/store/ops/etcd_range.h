@@ -1,0 +1,24 @@
+/* The steps of etcd's API that only read. They append to s->out. */
+#ifndef RFS_STORE_OPS_ETCD_RANGE_H
+#define RFS_STORE_OPS_ETCD_RANGE_H
+
+#include "../keys/search.h"
+#include "op_fn.h"
+
+struct store_request {
+	const struct fs_op *op;
+	struct store_search search;
+	uint64_t bytes_max; /* of the result */
+	uint64_t deleted;   /* number of keys deleted so far, except in trees removed whole */
+};
+
+/* Append a result, followed by the first result->n_keys keys of the last search. -EMSGSIZE. */
+int store_etcd_answer(struct store *s, struct store_request *rq, const struct etcd_result *result,
+                      bool with_values);
+int store_etcd_range(struct store *s, struct store_request *rq, const struct etcd_step *step);
+/* 1: the comparison holds for all keys in its range; 0: it does not. */
+int store_etcd_compare(struct store *s, struct store_request *rq, const struct etcd_step *step);
+
+store_op_fn store_op_etcd_lease;
+
+#endif

@@ -1,0 +1,94 @@
+/* Calls the function of an operation. */
+#include "execute.h"
+
+#include <errno.h>
+#include "etcd_range.h"
+#include "op_create.h"
+#include "op_etcd.h"
+#include "op_lock.h"
+#include "op_owner.h"
+#include "op_path.h"
+#include "op_quota.h"
+#include "op_range.h"
+#include "op_read.h"
+#include "op_remove.h"
+#include "op_rename.h"
+#include "op_session.h"
+#include "op_trim.h"
+#include "op_txn.h"
+#include "op_write.h"
+#include "op_xattr.h"
+#include "roster.h"
+
+/* The switch has no default, so the compiler rejects a new operation until it has a case here. */
+static int dispatch(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	switch (op->kind) {
+	case FS_OP_SESSION_OPEN: return store_op_session_open(s, op, res);
+	case FS_OP_SESSION_CLOSE: return store_op_session_close(s, op, res);
+	case FS_OP_SESSION_EXPIRE: return store_op_session_expire(s, op, res);
+	case FS_OP_MKNOD: return store_op_mknod(s, op, res);
+	case FS_OP_LINK: return store_op_link(s, op, res);
+	case FS_OP_UNLINK: return store_op_unlink(s, op, res);
+	case FS_OP_RMDIR: return store_op_rmdir(s, op, res);
+	case FS_OP_RENAME: return store_op_rename(s, op, res);
+	case FS_OP_SETATTR: return store_op_setattr(s, op, res);
+	case FS_OP_WRITE: return store_op_write(s, op, res);
+	case FS_OP_RELEASE: return store_op_release(s, op, res);
+	case FS_OP_PUT: return store_op_put(s, op, res);
+	case FS_OP_DELETE: return store_op_delete(s, op, res);
+	case FS_OP_TXN: return store_op_txn(s, op, res);
+	case FS_OP_LOCK: return store_op_lock(s, op, res);
+	case FS_OP_UNLOCK: return store_op_unlock(s, op, res);
+	case FS_OP_LOCK_CANCEL: return store_op_lock_cancel(s, op, res);
+	case FS_OP_LOCK_BREAK: return store_op_lock_break(s, op, res);
+	case FS_OP_LOCK_RESERVE: return store_op_lock_reserve(s, op, res);
+	case FS_OP_SETXATTR: return store_op_setxattr(s, op, res);
+	case FS_OP_REMOVEXATTR: return store_op_removexattr(s, op, res);
+	case FS_OP_FALLOCATE: return store_op_fallocate(s, op, res);
+	case FS_OP_COPY: return store_op_copy(s, op, res);
+	case FS_OP_TRIM: return store_op_trim(s, op, res);
+	case FS_OP_QUOTA_SET: return store_op_quota_set(s, op, res);
+	case FS_OP_ROSTER_SET: return store_op_roster_set(s, op, res);
+	case FS_OP_REMOVE_OWNED: return store_op_remove_owned(s, op, res);
+	case FS_OP_REMOVE_EXPIRED: return store_op_remove_expired(s, op, res);
+	case FS_OP_ETCD_CHANGE: return store_op_etcd_change(s, op, res);
+	case FS_OP_ETCD_GRANT: return store_op_etcd_grant(s, op, res);
+	case FS_OP_ETCD_REVOKE: return store_op_etcd_revoke(s, op, res);
+	case FS_OP_FREE: return store_op_free(s, op, res);
+	case FS_OP_LOOKUP: return store_op_lookup(s, op, res);
+	case FS_OP_GETATTR: return store_op_getattr(s, op, res);
+	case FS_OP_READ: return store_op_read(s, op, res);
+	case FS_OP_READLINK: return store_op_readlink(s, op, res);
+	case FS_OP_READDIR: return store_op_readdir(s, op, res);
+	case FS_OP_STATFS: return store_op_statfs(s, op, res);
+	case FS_OP_GET: return store_op_get(s, op, res);
+	case FS_OP_RESOLVE: return store_op_resolve(s, op, res);
+	case FS_OP_LOCK_TEST: return store_op_lock_test(s, op, res);
+	case FS_OP_LOCK_AWAIT: return store_op_lock_await(s, op, res);
+	case FS_OP_LOCK_LIST: return store_op_lock_list(s, op, res);
+	case FS_OP_GETXATTR: return store_op_getxattr(s, op, res);
+	case FS_OP_LISTXATTR: return store_op_listxattr(s, op, res);
+	case FS_OP_SEEK: return store_op_seek(s, op, res);
+	case FS_OP_QUOTA_LIST: return store_op_quota_list(s, op, res);
+	case FS_OP_ETCD_READ: return store_op_etcd_read(s, op, res);
+	case FS_OP_ETCD_LEASE:
+	case FS_OP_ETCD_KEEP_ALIVE: return store_op_etcd_lease(s, op, res);
+	case FS_OP_ETCD_LEASES: return store_op_etcd_leases(s, op, res);
+	/* Leases and the reports of mounts are not part of the state machine. */
+	case FS_OP_RENEW:
+	case FS_OP_IN_USE: return 0;
+	case FS_OP_NONE: break;
+	}
+	return -EINVAL;
+}
+
+int store_execute(struct store *s, const struct fs_op *op, bool changes, struct fs_result *res)
+{
+	if (fs_op_is_write(op->kind) != changes ||
+	    fs_op_version(op) > (changes ? s->version : s->opts.version_max))
+		return -EINVAL;
+	if ((op->flags & FS_F_FENCED) != 0 && changes && !store_lock_stands(s, op))
+		return -ESTALE;
+	return dispatch(s, op, res);
+}

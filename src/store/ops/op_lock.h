@@ -1,0 +1,14 @@
+/* Take, release and examine locks. */
+#ifndef RFS_STORE_OPS_OP_LOCK_H
+#define RFS_STORE_OPS_OP_LOCK_H
+
+#include "op_fn.h"
+
+store_op_fn store_op_lock_reserve, store_op_lock, store_op_unlock, store_op_lock_cancel,
+        store_op_lock_break, store_op_lock_test, store_op_lock_await, store_op_lock_list;
+
+/* For a command with the flag FS_F_FENCED: whether its session still has the lock that the command
+ * names; if it names none, whether its session is op->lock_session. */
+bool store_lock_stands(struct store *s, const struct fs_op *op);
+
+#endif

@@ -1,0 +1,23 @@
+/* Write and remove files by their paths. */
+#ifndef RFS_STORE_OPS_OP_PATH_H
+#define RFS_STORE_OPS_OP_PATH_H
+
+#include "../keys/removal.h"
+#include "op_fn.h"
+
+store_op_fn store_op_put, store_op_delete;
+
+/* Options of store_put_file(), which writes the value of a key. */
+struct store_put {
+	bool from_api; /* new directories vanish with their last key */
+	bool keeps_value;
+	bool sets_owner;
+	uint64_t owner;
+};
+int store_put_file(struct store *s, const struct fs_op *op, const struct store_put *how,
+                   struct fs_result *res);
+/* Execute a DELETE as a part of the removal `r`. */
+int store_delete_key(struct store *s, struct store_removal *r, const struct fs_op *op,
+                     struct fs_result *res);
+
+#endif

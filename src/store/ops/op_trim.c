@@ -1,0 +1,34 @@
+/* The operations TRIM and FREE, which the leader adds to the log when it is time to free removed
+ * files. */
+#include "op_trim.h"
+
+#include <errno.h>
+#include "../lifetime/departing.h"
+#include "../lifetime/freeing.h"
+#include "../lifetime/linger.h"
+#include "../lifetime/tree.h"
+
+int store_op_trim(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	(void)res;
+	if (s->session != 0)
+		return -EINVAL;
+	store_linger_trim(s, op->age_ms < UINT64_MAX / 1000000 ? op->age_ms * 1000000 : UINT64_MAX,
+	                  STORE_LINGER_TRIMMED_MAX);
+	store_departing_finish_some(s);
+	store_tree_free_some(s, s->limits.tree_freed_max);
+	store_content_free_some(s, STORE_FREED_TRIMMED);
+	return 0;
+}
+
+int store_op_free(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	struct reader r = reader_of(op->linger.inos, op->linger.inos_len);
+
+	(void)res;
+	if (s->session != 0 || reader_left(&r) % 8 != 0 || reader_left(&r) / 8 > FS_FREE_MAX)
+		return -EINVAL;
+	while (reader_left(&r) > 0 && s->fail.code == 0)
+		store_linger_free(s, reader_u64(&r));
+	return store_status(s);
+}

@@ -1,0 +1,126 @@
+/* The operations SETXATTR, REMOVEXATTR, GETXATTR and LISTXATTR. */
+#include "op_xattr.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+#include "../../model/acl.h"
+#include "../inodes/acl.h"
+#include "../inodes/inode.h"
+#include "../inodes/xattr.h"
+#include "../keys/revisions.h"
+#include "../lifetime/load.h"
+#include "op_owner.h"
+
+#define OWN_PREFIX "user.raft."
+
+static bool is_read_only(struct fs_str name)
+{
+	return name.len >= sizeof(OWN_PREFIX) - 1 &&
+	       memcmp(name.p, OWN_PREFIX, sizeof(OWN_PREFIX) - 1) == 0;
+}
+
+/* ---- changes ---- */
+
+static int end_change(struct store *s, struct store_inode *n, struct fs_result *res)
+{
+	store_inode_touch(s, n, false);
+	/* Keep the directory even when empty, or its extended attributes would be lost. */
+	n->vanishes_if_empty = false;
+	store_end_change(s, n, false);
+	return store_result_attr(res, n);
+}
+
+static int check_set(const struct fs_op *op)
+{
+	int rc = fs_xattr_name_check(op->xattr.name);
+
+	if (rc != 0)
+		return rc;
+	if (is_read_only(op->xattr.name))
+		return -EPERM;
+	if ((op->flags & FS_F_EXCL) != 0 && (op->flags & FS_F_MUST_EXIST) != 0)
+		return -EINVAL;
+	return op->xattr.value_len > FS_XATTR_BYTES_MAX ? -E2BIG : 0;
+}
+
+static int set_acl(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	struct store_inode n;
+	bool changed;
+	int rc;
+
+	if ((rc = store_inode_load(s, op->ino, -ESTALE, &n)) != 0 ||
+	    (rc = store_acl_set(s, op, &n, &changed)) != 0)
+		return rc;
+	if (changed)
+		return end_change(s, &n, res);
+	return store_result_attr(res, &n);
+}
+
+int store_op_setxattr(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	const struct record_xattr x = {op->xattr.name, op->xattr.value, op->xattr.value_len};
+	struct store_inode n;
+	int rc = check_set(op);
+
+	if (store_is_owner_xattr(op->xattr.name))
+		return store_change_owner_xattr(s, op, res);
+	if (rc == 0 && acl_kind_of(op->xattr.name) != ACL_NONE)
+		return set_acl(s, op, res);
+	if (rc != 0 || (rc = store_inode_load(s, op->ino, -ESTALE, &n)) != 0)
+		return rc;
+	rc = store_xattr_put(s, &n, &x, op->flags);
+	return rc != 0 ? rc : end_change(s, &n, res);
+}
+
+int store_op_removexattr(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	struct store_inode n;
+	int rc = fs_xattr_name_check(op->xattr.name);
+
+	if (store_is_owner_xattr(op->xattr.name))
+		return store_change_owner_xattr(s, op, res);
+	if (rc == 0 && is_read_only(op->xattr.name))
+		rc = -EPERM;
+	if (rc != 0 || (rc = store_inode_load(s, op->ino, -ESTALE, &n)) != 0)
+		return rc;
+	if (store_xattr_remove(s, &n, op->xattr.name))
+		return end_change(s, &n, res);
+	if (acl_kind_of(op->xattr.name) == ACL_NONE)
+		return -ENODATA;
+	return store_result_attr(res, &n);
+}
+
+/* ---- reads ---- */
+
+int store_op_getxattr(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	struct store_inode n;
+	struct engine_bytes v;
+	int rc = fs_xattr_name_check(op->xattr.name);
+
+	if (store_is_owner_xattr(op->xattr.name))
+		return store_get_owner_xattr(s, op, res);
+	if (rc != 0 || (rc = store_inode_load(s, op->ino, -ESTALE, &n)) != 0)
+		return rc;
+	if (fs_str_cmp(op->xattr.name, FS_STR(FS_XATTR_VERSION)) == 0) {
+		buf_printf(&s->out, "%" PRIu64, n.attr.version);
+		return store_result_attr(res, &n);
+	}
+	rc = store_xattr_find(s, &n, op->xattr.name, &v);
+	if (rc != 1)
+		return rc == 0 ? -ENODATA : rc;
+	buf_put(&s->out, v.p, v.len);
+	return store_result_attr(res, &n);
+}
+
+int store_op_listxattr(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	struct store_inode n;
+	int rc = store_inode_load(s, op->ino, -ESTALE, &n);
+
+	if (rc != 0 || (rc = store_xattr_list(s, &n, &s->out)) != 0)
+		return rc;
+	return store_result_attr(res, &n);
+}

@@ -1,0 +1,16 @@
+/* Keep the roster of the cluster. */
+#ifndef RFS_STORE_OPS_ROSTER_H
+#define RFS_STORE_OPS_ROSTER_H
+
+#include "op_fn.h"
+
+/* A copy of all H records. */
+struct store_roster_copy {
+	struct buf bytes;
+	uint64_t hash;
+};
+
+store_op_fn store_op_roster_set;
+store_record_fn store_roster_load;
+
+#endif

@@ -1,0 +1,140 @@
+/* The core of the store: its records, its position in the log, and the error that made it
+ * unusable. Every other part of the store builds on this one.
+ *
+ * Most functions within the store return int. There are two kinds of errors:
+ *
+ *   outcome       0 or a negative errno: the result of an operation, such as -ENOENT. It depends
+ *                 only on the state, so it is the same on every node.
+ *   STORE_FAILED  the engine failed, or a record is damaged. The reason is in s->fail and stays
+ *                 there, and the store can no longer be used.
+ *
+ * An operation makes every check that can lead to a negative outcome before it changes the first
+ * record, so an operation with such an outcome has changed nothing, except LOCK with RFS_EWAITING
+ * or -EAGAIN. Functions that only change records return no error, because they can fail only with
+ * STORE_FAILED. */
+#ifndef RFS_STORE_RECORDS_STATE_H
+#define RFS_STORE_RECORDS_STATE_H
+
+#include "../../engine/engine.h"
+#include "record.h"
+#include "store_limits.h"
+
+#define STORE_FAILED (-9999)
+
+/* A record that log entries have read or written lately: see store_state_forget(). */
+struct store_recent {
+	struct record_key key;
+	bool exists;
+	uint64_t weight; /* the record's hash; 0: there is no such record */
+};
+
+#define STORE_RECENT_MAX 9u
+
+struct store {
+	struct store_engine *e;
+	char *dir; /* NULL: in memory */
+	struct store_opts opts;
+	struct store_limits limits;
+
+	struct record_meta m;      /* the main record; each commit writes it to the engine */
+	struct raft_pos committed; /* last log entry whose changes are committed to the engine */
+	uint64_t version;          /* the cluster's protocol version */
+	uint64_t root_content;     /* see machine/epoch.c; 0: not read yet */
+	size_t snapshots;          /* number of open snapshots */
+	struct rfs_err fail;       /* the error that made the store unusable; code 0: none */
+
+	/* The log entry that is being applied, and its command. */
+	struct raft_pos pos;
+	int64_t now_ns;   /* time of the command, in ns since the epoch */
+	uint64_t session; /* session of the command; 0: none */
+	uint64_t seq;     /* sequence number of the command in its session */
+	bool trial; /* trial run of a transaction (ops/trial.h): opts.on_change is not called */
+
+	struct store_recent recent[STORE_RECENT_MAX];
+	unsigned next_recent;            /* the place for the next one */
+	uint64_t path_steps, path_bytes; /* for store_work(): cached names used, bytes copied */
+
+	struct buf rec;   /* a record that is being written */
+	struct buf out;   /* the data of a result */
+	struct buf value; /* the value of a key */
+
+	/* The state of the parts. Each part defines its own struct, so no part can use the state of one
+	 * above it. */
+	struct store_steady *steady;
+	struct store_sessions *sessions;
+	struct store_locks *locks;
+	struct store_quotas *quotas;
+	struct store_contents *contents;
+	struct store_owners *owners;
+	struct store_dir_paths *dir_paths; /* NULL: not needed yet */
+	struct store_reports *reports;
+	struct store_linger_queue *lingering;
+	struct store_departures *departing;
+	struct store_trees *trees;
+	struct store_history *history; /* NULL: this is a reader */
+	struct store_old_key *old;
+	struct store_roster_copy *roster;
+	struct store_membership *membership;
+	struct store_flusher *flusher;
+};
+
+/* Store an error in s->fail, unless there was an earlier one. Returns STORE_FAILED. */
+int store_fail(struct store *s, int code, const char *fmt, ...)
+        __attribute__((format(printf, 3, 4)));
+/* Report a damaged record: s->fail then names its key, and says `what` is wrong. */
+int store_fail_record(struct store *s, struct engine_bytes key, const char *what);
+/* Copy the store's error from s->fail to `err`, and return its code. */
+int store_give_failure(const struct store *s, struct rfs_err *err);
+
+/* The hash of a record. The digest is the sum of the hashes of all records but the main one (M). */
+uint64_t store_weight(struct engine_bytes key, struct engine_bytes value);
+
+/* Read a record. 1: it exists; *value is borrowed until the next store_state_…() call. 0: none. */
+int store_state_get(struct store *s, const struct record_key *k, struct engine_bytes *value);
+/* Write a record, or delete it. `p` must not point to a value that was read from the store. Errors
+ * are stored in s->fail. */
+void store_state_put(struct store *s, const struct record_key *k, const void *p, size_t len);
+void store_state_del(struct store *s, const struct record_key *k);
+/* Write a record whose key is new. Returns its hash. */
+uint64_t store_state_add(struct store *s, const struct record_key *k, const void *p, size_t len);
+/* Delete a record that exists and has the hash `weight`, without reading it. */
+void store_state_del_unread(struct store *s, const struct record_key *k, uint64_t weight);
+/* The store remembers the hashes of the latest records, because a change of a record subtracts the
+ * old hash from the digest, and most changes have just read the record. Call this after changes
+ * were rolled back. */
+void store_state_forget(struct store *s);
+/* Call this for a key that was never used. The next store_state_put() then need not search for it. */
+void store_state_assume_absent(struct store *s, const struct record_key *k);
+/* Read and write a record that is a struct of 64-bit numbers. Reading returns 1, or 0: no record. */
+int store_state_get_numbers(struct store *s, const struct record_key *k, void *numbers,
+                            size_t bytes);
+void store_state_add_numbers(struct store *s, const struct record_key *k, const void *numbers,
+                             size_t bytes);
+void store_state_put_numbers(struct store *s, const struct record_key *k, const void *numbers,
+                             size_t bytes);
+/* STORE_FAILED if s->fail contains an error, otherwise 0. */
+static inline int store_status(const struct store *s)
+{
+	return s->fail.code != 0 ? STORE_FAILED : 0;
+}
+
+/* Read the records whose keys start with `prefix`, from the first key >= `from` on (NULL: all).
+ * Records may be changed meanwhile. store_walk_next() returns 1 for each record, and 0 after the
+ * last one. Key and value are borrowed until the next call, or until this record is changed. */
+struct store_walk {
+	struct engine_iter it;
+	struct record_key_parts key;
+	struct engine_bytes key_bytes, value;
+};
+void store_walk_open(struct store *s, struct store_walk *w, const struct record_key *prefix,
+                     const struct record_key *from);
+int store_walk_next(struct store *s, struct store_walk *w);
+void store_walk_close(struct store_walk *w);
+/* Call `each` for all records whose keys start with `prefix`. `each` returns NULL, or a text that
+ * says what is wrong with the record; then the walk ends with an error. store_open() builds the
+ * tables in memory in this way, with the store_…_load() function of each part. */
+typedef const char *store_record_fn(struct store *s, const struct store_walk *w, void *ctx);
+int store_each_record(struct store *s, const struct record_key *prefix, store_record_fn *each,
+                      void *ctx);
+
+#endif

@@ -1,0 +1,29 @@
+/* Decides which lock is granted when. lock.c states the rules. */
+#ifndef RFS_STORE_SESSIONS_LOCK_H
+#define RFS_STORE_SESSIONS_LOCK_H
+
+#include "lock_table.h"
+
+/* Whether two locks have the same owner, and are both on byte ranges or both on whole files. */
+bool lock_same_owner(const struct record_lock *a, const struct record_lock *b);
+/* The held lock that conflicts with the request `ask`; of several, the one with the lowest offset.
+ * NULL: there is none. */
+const struct lock *lock_blocker(const struct lock_file *f, const struct record_lock *ask);
+
+/* Grant the request `ask`. If that is impossible and `wait` is set, let the request wait. Returns
+ * 0, RFS_EWAITING, -EAGAIN, -EDEADLK or -ENOLCK, as the operation LOCK does. If a flock(2) lock
+ * cannot be converted at once, the old lock is released, even if the result is -EAGAIN. */
+int lock_ask(struct store *s, struct lock_file *f, struct record_lock *ask, bool wait,
+             struct fs_result *res);
+/* Unlock a range of a file, cancel the waiting request `l`, or remove all locks on a file and
+ * return their number. Then grant the waiting requests that have become possible. */
+void lock_give_up(struct store *s, struct lock_file *f, const struct record_lock *range);
+void lock_cancel(struct store *s, struct lock_file *f, struct lock *l);
+uint64_t lock_break(struct store *s, struct lock_file *f);
+/* Remove all locks and lock requests of a session. Then grant requests that waited for them. */
+void store_locks_end_session(struct store *s, uint64_t session);
+
+/* For store_verify(): check that no locks conflict, and that no request waits without a reason. */
+int store_locks_verify(struct store *s);
+
+#endif

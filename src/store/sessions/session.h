@@ -1,0 +1,41 @@
+/* Sessions and their stored replies. A lease of etcd's API is a session without a client. */
+#ifndef RFS_STORE_SESSIONS_SESSION_H
+#define RFS_STORE_SESSIONS_SESSION_H
+
+#include "../records/state.h"
+
+struct store_sessions {
+	struct store_session *by_id;
+	struct store_session *by_lease; /* the leases of etcd's API, by the id of the lease */
+};
+
+/* Where to store the reply to the current command: a slot of the client's session. If the client
+ * repeats the command, it gets this reply. */
+struct store_entry_ticket {
+	struct store_session *session; /* NULL: the command has no session */
+	uint32_t slot;
+	uint64_t lowest; /* the client needs no replies to commands below this number any more */
+};
+
+/* Call this before a command is executed. If it returns 1, execute the command, and then call
+ * store_session_leave(), which stores the reply. Otherwise do not execute the command: the return
+ * value is its outcome, and *res is its reply. */
+int store_session_enter(struct store *s, const struct store_cmd *cmd, struct fs_result *res,
+                        struct store_entry_ticket *t);
+void store_session_leave(struct store *s, const struct store_cmd *cmd, const struct fs_result *res,
+                         const struct store_entry_ticket *t);
+
+void store_session_add(struct store *s, uint64_t id, const struct record_session *r);
+/* Remove an open session with its replies. It must have no locks and no orphans. */
+void store_session_remove(struct store *s, uint64_t id);
+
+/* The lease that the keys of a session have in etcd's API; 0 for session 0. */
+uint64_t store_lease_of(struct store *s, uint64_t session);
+size_t store_leases_count(const struct store *s);
+/* Append the id of each lease of etcd's API to `out` with buf_put_u64(), in any order. */
+void store_leases_list(const struct store *s, struct buf *out);
+
+store_record_fn store_session_load, store_reply_load;
+void store_session_free_all(struct store *s);
+
+#endif
