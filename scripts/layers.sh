@@ -5,6 +5,8 @@ cd "$(dirname "$0")/.." || exit 1
 bad=0
 fail() { echo "layers: $*" >&2; bad=1; }
 
+# What each folder of src/store/ may include. The layer store/interface is the headers directly in src/store/.
+STORE="base model engine store/interface store/records"
 # What each folder of commands in src/raftctl/ may include.
 RAFTCTL="base model metrics roster wire tls config datadir client raftctl/core"
 
@@ -19,19 +21,29 @@ may_include() { # FILE
 	src/wal/*) echo "base entry metrics wal" ;;
 	src/model/*) echo "base model" ;;
 	src/engine/*) echo "base engine rocksdb" ;;
-	src/store/*) echo "base model engine store" ;;
+	src/store/records/*) echo "$STORE" ;;
+	src/store/snapshot/*) echo "$STORE store/snapshot" ;;
+	src/store/sessions/*) echo "$STORE store/sessions" ;;
+	src/store/inodes/*) echo "$STORE store/inodes" ;;
+	src/store/names/*) echo "$STORE" store/{inodes,names} ;;
+	src/store/lifetime/*) echo "$STORE" store/{inodes,names,lifetime} ;;
+	src/store/keys/*) echo "$STORE" store/{sessions,inodes,names,lifetime,keys} ;;
+	src/store/ops/*) echo "$STORE" store/{sessions,inodes,names,lifetime,keys,ops} ;;
+	src/store/machine/*) echo "$STORE store" ;;
+	src/store/*/*) ;; # a new folder needs a row
+	src/store/*) echo "base model store/interface" ;;
 	src/roster/*) echo "base roster" ;;
 	src/wire/*) echo "base model raft wire" ;;
 	src/legacy/*) echo "base model metrics raft wal engine store wire legacy" ;;
-	src/replica/*) echo "base model metrics raft wal engine store roster wire legacy replica" ;;
+	src/replica/*) echo "base model metrics raft wal store/interface roster wire legacy replica" ;;
 	src/tls/*) echo "base roster tls" ;;
 	src/net/*) echo "base model roster wire legacy tls net" ;;
 	src/config/*) echo "base model roster tls config toml" ;;
 	src/datadir/*) echo "base model metrics raft wal engine store roster wire legacy tls config datadir" ;;
 	src/client/uv/*) echo "base model roster wire tls net config client" ;;
 	src/client/*) echo "base model wire config client" ;;
-	src/api/*) echo "base model metrics raft wal engine store roster wire replica tls config datadir client api" ;;
-	src/node/*) echo "base model metrics raft wal engine store roster wire legacy replica tls net config datadir api node" ;;
+	src/api/*) echo "base model metrics raft wal store/interface roster wire replica tls config datadir client api" ;;
+	src/node/*) echo "base model metrics raft wal store/interface roster wire legacy replica tls net config datadir api node" ;;
 	src/raftd/*) echo "base model roster wire legacy tls config datadir client node raftd" ;;
 	src/raftctl/core/*) echo "$RAFTCTL" ;;
 	src/raftctl/process/*) echo "base raftctl/process" ;;
@@ -50,24 +62,30 @@ may_include() { # FILE
 	esac
 }
 
-# Print each header that a file includes and may not know. The preprocessor follows the headers' own includes.
-find_forbidden_includes() { # FILE...
-	local word file='' allowed layer
+# Print "A B" for each header B that a file A includes, directly or through other headers.
+list_headers() { # FILE...
 	gcc -MM -std=c11 -D_GNU_SOURCE "$@" | tr -s ' \\\n' '\n' |
-		sed -E ':again; s|/\./|/|; t again; s|[^/]+/\.\./||; t again' | while read -r word; do # a/../b is b
-		case $word in
-		'') continue ;;
-		*.o:) file='' && continue ;;
-		src/* | vendor/*) layer=${word#*/} ;;
-		*) layer=$word ;;
-		esac
-		if [ -z "$file" ]; then
-			file=$word
+		sed -E ':again; s|/\./|/|; t again; s|[^/]+/\.\./||; t again' | # a/../b is b
+		awk '/:$/ { getline file; next } NF { print file, $0 }'
+}
+
+# Read pairs of files, and print those in which the first file may not know the second one.
+find_forbidden() { # VERB
+	local file other last='' allowed layer
+	while read -r file other; do
+		if [ "$file" != "$last" ]; then
+			last=$file
 			allowed=$(may_include "$file")
 			allowed=${allowed/model/entry model} # the model builds on src/entry/
 		fi
+		case $other in
+		src/store/*/*) layer=${other#*/} ;;
+		src/store/*) layer=store/interface ;;
+		src/* | vendor/*) layer=${other#*/} ;;
+		*) layer=$other ;;
+		esac
 		while [[ $layer == */* && " $allowed " != *" $layer "* ]]; do layer=${layer%/*}; done
-		[[ -z $allowed || $word == "$file" || " $allowed " == *" $layer "* ]] || echo "$file includes $word"
+		[[ -z $allowed || " $allowed " == *" $layer "* ]] || echo "$file $1 $other"
 	done
 }
 
@@ -88,13 +106,17 @@ mapfile -t files < <(find src fuse -name '*.[ch]' | sort)
 out=$(for file in "${files[@]}"; do [ -n "$(may_include "$file")" ] || echo "${file%/*}/"; done | sort -u)
 [ -z "$out" ] || fail "these folders belong to no layer. Add them to may_include() in scripts/layers.sh and to ARCHITECTURE.md:"$'\n'"$out"
 
-out=$(find_forbidden_includes "${files[@]}" | sort -u) || fail "gcc could not follow the includes: see its message above"
+out=$(list_headers "${files[@]}" | find_forbidden includes | sort -u) || fail "gcc could not follow the includes: see its message above"
 [ -z "$out" ] || fail "includes that the layers forbid (to see through which header: gcc -H -fsyntax-only FILE):"$'\n'"$out"
+
+# The store's interface declares functions of all its folders, so there a call can break the layers without an include.
+out=$(find src/store -name '*.c' -exec awk -f scripts/calls.awk {} + | sort | find_forbidden calls)
+[ -z "$out" ] || fail "calls that the layers forbid:"$'\n'"$out"
 
 # No folder has a circle of calls or of includes, except for those that are named here. In most of them, the files
 # share one header or one struct. The calls are read from the text: calls through a pointer or a macro are not seen.
 out=$(awk -f scripts/calls.awk "${files[@]}" |
-	find_circles fuse src/{api,net,node,raft,raftctl,store,tls,wal})
+	find_circles fuse src/{api,net,node,raft,raftctl,tls,wal})
 [ -z "$out" ] || fail "these files call each other in a circle:"$'\n'"$out"
 out=$(list_includes "${files[@]}" | find_circles src/{api,base,node,raft,replica,tls,wal})
 [ -z "$out" ] || fail "these files include each other in a circle:"$'\n'"$out"

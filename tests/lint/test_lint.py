@@ -151,8 +151,11 @@ class Layers(Repository):
     def setUp(self):
         super().setUp()
         for path in ("src/raft/raft.h", "src/replica/replica.h", "src/client/client.h",
-                     "src/legacy/legacy.h", "src/raftctl/keys/call.h", "fuse/mount.h", "fuse/core/core.h"):
+                     "src/legacy/legacy.h", "src/raftctl/keys/call.h", "fuse/mount.h", "fuse/core/core.h",
+                     "src/store/store.h", "src/store/ops/op.h"):
             self.write(path, "#pragma once\n")
+        self.write("src/store/ops/op.c", '#include "../store.h"\n' + function("void op(void)", ""))
+        self.write("src/replica/turn.c", '#include "../store/store.h"\n')
 
     def test_each_breach_of_the_layers_fails(self):
         self.write("src/node/deep/er/node.c", '#include "../../../legacy/legacy.h"\n')
@@ -162,7 +165,12 @@ class Layers(Repository):
         self.write("src/roster/deep/high.c", function("void high(void)", "low();"))
         self.assertEqual(self.call("scripts/layers.sh")[0], 0)
         for path, text, message in [
-            ("src/store/deep/er/a.c", '#include "../../../legacy/legacy.h"\n', "src/store/deep/er/a.c includes src/legacy/legacy.h"),
+            ("src/wal/deep/er/a.c", '#include "../../../legacy/legacy.h"\n', "src/wal/deep/er/a.c includes src/legacy/legacy.h"),
+            ("src/store/inodes/a.c", '#include "../ops/op.h"\n', "src/store/inodes/a.c includes src/store/ops/op.h"),
+            ("src/store/a.h", '#include "ops/op.h"\n', "src/store/a.h includes src/store/ops/op.h"),
+            ("src/replica/a.c", '#include "../store/ops/op.h"\n', "src/replica/a.c includes src/store/ops/op.h"),
+            ("src/store/inodes/a.c", function("void a(void)", "op();"), "src/store/inodes/a.c calls src/store/ops/op.c"),
+            ("src/store/unknown/a.c", "", "belong to no layer"),
             ("src/base/a.h", '#include "../raft/raft.h"\n', "src/base/a.h includes src/raft/raft.h"),
             ("src/raftctl/core/a.c", '#include "../keys/call.h"\n', "src/raftctl/core/a.c includes src/raftctl/keys/call.h"),
             ("src/unknown/a.c", "", "belong to no layer"),
