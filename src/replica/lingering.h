@@ -2,7 +2,7 @@
  * report only to the leader, so that opening a file needs no log entry. The leader proposes
  * FS_OP_FREE, and nothing else frees such a file. So an outage or a wrong date frees nothing.
  *
- * With protocol version 1, this part does nothing: see store/linger.c. */
+ * With protocol version 1, this part does nothing: see store/lifetime/linger.c. */
 #ifndef RFS_REPLICA_LINGERING_H
 #define RFS_REPLICA_LINGERING_H
 

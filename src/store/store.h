@@ -8,6 +8,25 @@
  * The engine writes everything that a batch of commands changed, and the applied position, in one
  * atomic step.
  *
+ * Other layers use this header, footprint.h, history.h and snapshot.h. The folders implement them.
+ * Each folder builds only on those before it in this list, and no files call each other in a circle:
+ *
+ *   records/   record: the format; state: get, put and the digest; queue: work in small steps;
+ *              steady: the cluster's clock; store_limits.h
+ *   snapshot/  chunk: the format; store_dirs: the directories on disk; snapshot: send; import: receive
+ *   sessions/  session: sessions and their replies; lock_table, lock: locks and their rules
+ *   inodes/    quota; inode; content, file: a file's bytes; xattr, acl: extended attributes;
+ *              owner: the owning session and the time to live
+ *   names/     dentry: find a name; prefetch; dir_paths: cached paths; dir: change a directory;
+ *              names: from an inode to its names; report: events
+ *   lifetime/  what happens to an inode without a name: free, linger, departing, orphan, tree;
+ *              load: an inode as operations see it; freeing: delete old chunks
+ *   keys/      files as keys: path, search, history, revisions; naming: add or remove a name;
+ *              removal: remove many keys; vanishing: remove the files of a session
+ *   ops/       op_*, etcd_*, roster: the operations, with their shared steps in writing and trial;
+ *              execute: calls them; make_way, footprint: what precedes them
+ *   machine/   apply, version, membership, epoch: log entries; flush; verify; store: open and close
+ *
  * Record formats: docs/internals/store-format.md. Thread: all functions are for the thread that opened the
  * store (the "owner"), unless their comment names another one. */
 #ifndef RFS_STORE_STORE_H
