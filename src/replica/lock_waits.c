@@ -1,6 +1,7 @@
 /* Remembers which clients wait for a file lock, and notifies them when they get it. */
 #include "lock_waits.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <utlist.h>
 #include "../base/hash.h"
@@ -71,8 +72,9 @@ static void add_waiting(struct lock_waits *lw, uint64_t asked, struct replica_cl
 	w->request = request; /* only the client's latest request is answered when the wait ends */
 }
 
+/* `is_lock`: the request is the LOCK itself, so the client may not know yet that it had to wait. */
 static void answer_or_wait(struct lock_waits *lw, struct replica_client *c, uint64_t request,
-                           const struct fs_op *await)
+                           const struct fs_op *await, bool is_lock)
 {
 	struct fs_result res = {0};
 	struct rfs_err err = {0};
@@ -87,6 +89,12 @@ static void answer_or_wait(struct lock_waits *lw, struct replica_client *c, uint
 		if (client_is_connected(c) && core_leads(lw->core))
 			add_waiting(lw, await->lock_token, c, request);
 	}
+	/* A repeated LOCK can find its wait over. Alone, -ENOENT would mean that the file is missing. */
+	if (is_lock && res.err == -ENOENT)
+		client_send_result(
+		        c, request,
+		        &(struct fs_result){.err = RFS_EWAITING, .value = await->lock_token},
+		        false);
 	client_answer(c, request, &res);
 }
 
@@ -98,7 +106,7 @@ void lock_waits_add(struct lock_waits *lw, struct replica_client *c, uint64_t re
 	await.kind = FS_OP_LOCK_AWAIT;
 	await.lock_session = cmd->session;
 	await.lock_token = res->value;
-	answer_or_wait(lw, c, request, &await);
+	answer_or_wait(lw, c, request, &await, true);
 }
 
 void lock_waits_await(struct lock_waits *lw, struct replica_client *c, const struct wire_request *r)
@@ -109,7 +117,7 @@ void lock_waits_await(struct lock_waits *lw, struct replica_client *c, const str
 		/* This new leader has not applied the LOCK request yet. The client tries again. */
 		client_refuse(c, r->id, RFS_EBUSYLIMIT);
 	else
-		answer_or_wait(lw, c, r->id, &r->op);
+		answer_or_wait(lw, c, r->id, &r->op, false);
 }
 
 /* ---- the end of waiting ---- */
