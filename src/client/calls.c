@@ -137,7 +137,7 @@ void client_expire(struct client_req *r)
 {
 	RFS_MAGIC_CHECK(r, CLIENT_REQ_MAGIC);
 	if (r->where != REQ_DONE)
-		req_time_out(r);
+		route_time_out(&r->client->route, r);
 }
 
 void client_interrupt_lock(struct client_req *r)

@@ -83,7 +83,8 @@ void client_close(struct client *c, void (*closed)(void *ctx), void *ctx);
 /* Called once when a request has ended. r->err is 0, a negative errno from the state machine, or
  *
  *   RFS_ENOQUORUM  deadline passed: a change has certainly not taken effect; a read has no answer
- *   RFS_EUNKNOWN   deadline passed: the change may have taken effect, or may still do so
+ *   RFS_EUNKNOWN   deadline passed, or the disks are full and a former leader has not answered:
+ *                  the change may have taken effect, or may still do so
  *   RFS_ESESSION   the session has ended: the change may have taken effect
  *   RFS_ESHUTDOWN  client_close() was called
  *   RFS_EIDENTITY, RFS_EVERSION  see client_opts.fails_refused

@@ -85,6 +85,12 @@ void lock_interrupt(struct session *s, struct client_req *r)
 		req_end(r, -EINTR);
 }
 
+void lock_withdraw(struct session *s, const struct client_req *r)
+{
+	if (is_lock(r) && (r->op->flags & FS_F_LOCK_WAIT) != 0 && can_cancel(s, r))
+		(void)send_cancel(r, FS_F_LOCK_UNDO);
+}
+
 void lock_abandon(struct session *s, struct client_req *r)
 {
 	rfs_check(is_lock(r));

@@ -15,6 +15,9 @@
 /* client_interrupt_lock() and client_abandon_lock() */
 void lock_interrupt(struct session *s, struct client_req *r);
 void lock_abandon(struct session *s, struct client_req *r);
+/* Call this before any request ends without a result. A lock request may have reached the queue, where
+ * it would later get a lock that nobody releases. */
+void lock_withdraw(struct session *s, const struct client_req *r);
 
 /* Handle the reply that a lock is not free. `asked`: log index of the lock request. */
 void lock_queued(struct session *s, struct client_req *r, struct link *l, uint64_t asked);

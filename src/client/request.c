@@ -97,6 +97,12 @@ bool req_clear_open(struct client_req *r, struct link *l)
 	return true;
 }
 
+void req_set_maybe(struct client_req *r, const struct link *l)
+{
+	r->maybe_at = !r->maybe || r->maybe_at == l->id ? l->id : 0;
+	r->maybe = true;
+}
+
 /* ---- sequence numbers ---- */
 
 void req_number(struct client_req *r, uint64_t session)
@@ -244,18 +250,11 @@ void req_time_out(struct client_req *r)
 	req_end(r, outcome_at_deadline(r));
 }
 
-void req_expire(struct requests *rs)
+struct client_req *req_next_expired(struct requests *rs)
 {
-	uint64_t now = client_now(rs->core);
+	struct client_req *r = req_due(rs) <= client_now(rs->core) ? rs->deadlines : NULL;
 
-	while (req_due(rs) <= now) {
-		struct client_req *r = rs->deadlines;
-
-		if (r->owner == REQ_CLOSES_SESSION) {
-			req_drop(r);
-			continue;
-		}
+	if (r != NULL && r->owner == REQ_OF_CALLER)
 		set_timeout_error(rs, r);
-		req_time_out(r);
-	}
+	return r;
 }

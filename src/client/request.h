@@ -50,9 +50,10 @@ struct client_req {
 	bool sent;           /* at least once */
 	/* The nodes that have this request and have not answered it, as bits (1 << link.slot). */
 	uint32_t open_mask;
-	bool may_cache; /* client_allow_caching() */
-	bool passed_on; /* sent to the leader, because the chosen node refused it or is silent */
-	bool maybe;     /* the change may have taken effect: a node had it and sent no result */
+	bool may_cache;   /* client_allow_caching() */
+	bool passed_on;   /* sent to the leader, because the chosen node refused it or is silent */
+	bool maybe;       /* the change may have taken effect: a node had it and sent no result */
+	raft_id maybe_at; /* that node; 0: there are several */
 
 	/* For a lock request that waits: the index of its log entry; otherwise 0. */
 	uint64_t waits_for;
@@ -97,6 +98,8 @@ void req_set_open(struct client_req *r, struct link *l); /* record that `r` was 
 /* Record that node `l` has answered the request, or will not answer it any more. Returns false if
  * this node did not have the request. */
 bool req_clear_open(struct client_req *r, struct link *l);
+/* Record that node `l` had the request, and will send no result. */
+void req_set_maybe(struct client_req *r, const struct link *l);
 bool req_is_open(const struct client_req *r, const struct link *l);
 
 /* ---- ending. Only requests of the caller have a callback. ---- */
@@ -107,7 +110,8 @@ void req_time_out(struct client_req *r);     /* req_end() with the error for a d
 void req_answer(struct client_req *r, const struct fs_result *res);
 void req_drop(struct client_req *r);     /* takes `r`; no callback */
 void req_call_done(struct requests *rs); /* call the callbacks of ended requests */
-void req_expire(struct requests *rs);    /* end requests whose deadline has passed */
+/* Returns a request whose deadline has passed, or NULL. The caller must end it. */
+struct client_req *req_next_expired(struct requests *rs);
 /* End all requests with `err`. Changes that may have taken effect end with RFS_EUNKNOWN instead. */
 void req_end_all(struct requests *rs, int err);
 void req_drop_all(struct requests *rs);

@@ -16,7 +16,7 @@ void route_link_lost(struct route *rt, struct link *l)
 			r->waits_at = NULL;
 		if (!req_clear_open(r, l))
 			continue;
-		r->maybe = true;
+		req_set_maybe(r, l);
 		if (nearest_answers(rt->nearest, r))
 			req_move(r, REQ_OUTBOX);
 		else if (session_is_over(rt->session, r) && r->open_mask == 0)
@@ -31,6 +31,26 @@ void route_link_lost(struct route *rt, struct link *l)
 	client_schedule(rt->core);
 }
 
+/* ---- deadlines ---- */
+
+void route_time_out(struct route *rt, struct client_req *r)
+{
+	lock_withdraw(rt->session, r);
+	req_time_out(r);
+}
+
+void route_expire(struct route *rt)
+{
+	struct client_req *r;
+
+	while ((r = req_next_expired(rt->requests)) != NULL) {
+		if (r->owner == REQ_CLOSES_SESSION)
+			req_drop(r);
+		else
+			route_time_out(rt, r);
+	}
+}
+
 /* ---- replies ---- */
 
 /* The node is too busy: send the request again after CLIENT_BUSY_MS. */
@@ -40,14 +60,6 @@ static void retry_busy_later(struct route *rt, struct client_req *r)
 		rt->busy_at_ms = client_now(rt->core) + CLIENT_BUSY_MS;
 	req_move(r, REQ_BUSY);
 	client_schedule(rt->core);
-}
-
-/* A leader refuses a change with ENOSPC only if its own log has no copy of the change. But a newer
- * leader may have a copy. So the client waits for the answer of the newest leader that it knows. */
-static bool is_outdated_refusal(const struct route *rt, const struct link *l,
-                                const struct client_req *r, int err)
-{
-	return err == -ENOSPC && l != rt->leader->target && l != chosen_for(rt->chosen, r);
 }
 
 /* Pass the result of a request to the part that has made it. Takes `r`. */
@@ -74,6 +86,21 @@ static void finish_request(struct route *rt, struct client_req *r, const struct 
 	}
 }
 
+/* A leader has refused a change because disks are full. So its own log has no copy of the change, and
+ * it will make none. But the caller may get ENOSPC only if no other node can make the change. */
+static void take_refusal(struct route *rt, struct link *l, struct client_req *r,
+                         const struct fs_result *res)
+{
+	bool is_outdated = l != rt->leader->target && l != chosen_for(rt->chosen, r);
+
+	if (is_outdated || r->open_mask != 0)
+		retry_busy_later(rt, r);
+	else if (r->maybe && r->maybe_at != l->id)
+		route_time_out(rt, r);
+	else
+		finish_request(rt, r, res);
+}
+
 void route_take_reply(struct route *rt, struct link *l, const struct wire_reply *reply)
 {
 	struct client_req *r;
@@ -98,7 +125,8 @@ void route_take_reply(struct route *rt, struct link *l, const struct wire_reply 
 			nearest_leave(rt->nearest);
 		retry_busy_later(rt, r);
 	} else if (err == RFS_ENOTLEADER || err == RFS_ESHUTDOWN || err == RFS_EUNKNOWN) {
-		r->maybe = r->maybe || err == RFS_EUNKNOWN;
+		if (err == RFS_EUNKNOWN)
+			req_set_maybe(r, l);
 		if (r->waits_at == l)
 			r->waits_at = NULL;
 		if (l == rt->chosen->link)
@@ -116,8 +144,8 @@ void route_take_reply(struct route *rt, struct link *l, const struct wire_reply 
 		lock_queued(rt->session, r, l, reply->result.value);
 	} else if (err == -ENOENT && r->waits_for != 0) {
 		lock_gone(r);
-	} else if (is_outdated_refusal(rt, l, r, err)) {
-		retry_busy_later(rt, r);
+	} else if (err == -ENOSPC && reply->result.index == 0) {
+		take_refusal(rt, l, r, &reply->result);
 	} else {
 		if (reply->result.index > rt->nearest->index_seen)
 			rt->nearest->index_seen = reply->result.index;

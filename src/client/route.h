@@ -23,6 +23,8 @@ struct route {
 
 void route_take_reply(struct route *rt, struct link *l, const struct wire_reply *reply);
 void route_link_lost(struct route *rt, struct link *l);
+void route_time_out(struct route *rt, struct client_req *r); /* as if its deadline had passed */
+void route_expire(struct route *rt); /* end requests whose deadline has passed */
 /* Send the waiting requests, until the send buffer of a connection is full. */
 void route_work(struct route *rt);
 uint64_t route_due(const struct route *rt);

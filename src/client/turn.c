@@ -179,7 +179,7 @@ void client_turn(struct client *c)
 		return;
 	core->scheduled = false;
 	end_requests_if_refused(c);
-	req_expire(&c->requests);
+	route_expire(&c->route);
 	req_call_done(&c->requests);
 	surveys_work(&c->surveys);
 	if (core->closing != CLOSE_NOT)

@@ -336,7 +336,7 @@ void replica_free(struct replica *r, struct store **store)
 	receiver_free(r->receiver);
 	free(r->snapshots);
 	lingering_free(r->lingering);
-	free(r->space);
+	space_free(r->space);
 	free(r->lock_waits);
 	sessions_free(r->sessions);
 	free(r->reads);

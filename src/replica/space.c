@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include "../base/mem.h"
 #include "../raft/conf.h"
+#include "refusals.h"
 
 #define MEASURE_MS       200u        /* how often to measure the free disk space */
 #define MEASURE_BYTES    (64u << 10) /* log growth after which to measure the free space */
@@ -46,6 +47,7 @@ struct space {
 	struct core *core;
 	struct changes *changes;
 	const struct sessions *sessions;
+	struct refusals refusals;
 
 	uint64_t keep_bytes, hold_bytes, reserve_bytes, total_bytes, free_bytes;
 	enum room room;
@@ -107,6 +109,12 @@ struct space *space_new(struct core *core, struct changes *changes, const struct
 	s->hold_bytes = clamp(SEGMENT_BYTES_MIN, total / KEEP_PART, HOLD_BYTES_MAX);
 	s->reserve_bytes = clamp(0, total / RESERVE_PART, RESERVE_BYTES_MAX);
 	return s;
+}
+
+void space_free(struct space *s)
+{
+	refusals_forget(&s->refusals, NULL, NULL);
+	free(s);
 }
 
 void space_stop(struct space *s)
@@ -257,17 +265,31 @@ static bool is_new(const struct space *s, const struct wire_request *r)
 	       store_session_is_new(core_store(s->core), r->session, r->seq);
 }
 
+/* Answer another copy of a request that this node has refused. If the client has missed the refusal,
+ * another leader may have made the change since. Then the log entry only fetches the stored reply. */
+static int refuse_again(const struct space *s, const struct wire_request *r)
+{
+	if (core_applied(s->core) < core_term_start(s->core))
+		return RFS_EBUSYLIMIT;
+	return store_session_is_new(core_store(s->core), r->session, r->seq) ? -ENOSPC : 0;
+}
+
 int space_check_change(struct space *s, const struct wire_request *r)
 {
 	enum room least = fs_op_grows(&r->op) ? ROOM_ENOUGH : ROOM_SHORT;
 
-	if (r->session == 0 || fs_op_has(r->op.kind, FS_URGENT) || object_op_is_claim(&r->op) ||
-	    quorum_has_room(s, least))
+	if (r->session == 0 || fs_op_has(r->op.kind, FS_URGENT) || object_op_is_claim(&r->op))
+		return 0;
+	if (refusals_has(&s->refusals, r))
+		return refuse_again(s, r);
+	if (quorum_has_room(s, least))
 		return 0;
 	/* If no quorum is connected, accept the change. It waits for a quorum. */
 	if (!quorum_has_room(s, ROOM_NONE))
 		return 0;
-	return is_new(s, r) ? -ENOSPC : 0;
+	if (!is_new(s, r))
+		return 0;
+	return refusals_add(&s->refusals, r) ? -ENOSPC : RFS_EBUSYLIMIT;
 }
 
 static raft_id voter_with_room(struct space *s)
@@ -412,9 +434,15 @@ bool space_wants_flush(const struct space *s)
 
 /* ---- time ---- */
 
+static bool is_session_open(void *core, uint64_t session)
+{
+	return store_session_known(core_store(core), session);
+}
+
 static void work_regularly(struct space *s)
 {
 	s->measured_ms = core_now_ms(s->core);
+	refusals_forget(&s->refusals, is_session_open, s->core);
 	update_room(s);
 	if (is_tight(s))
 		start_reclaim(s);

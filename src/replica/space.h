@@ -18,9 +18,10 @@
 
 struct space;
 
-/* Replaces sizes of 0 in `opts` by values that fit the disk. Free the result with free(). */
+/* Replaces sizes of 0 in `opts` by values that fit the disk. */
 struct space *space_new(struct core *core, struct changes *changes, const struct sessions *sessions,
                         struct replica_opts *opts);
+void space_free(struct space *s);
 /* Before the replica stops: interrupt the job that frees disk space, which could take long. */
 void space_stop(struct space *s);
 
@@ -29,8 +30,8 @@ void space_stop(struct space *s);
 uint64_t space_keep_bytes(const struct space *s);
 uint64_t space_hold_bytes(const struct space *s);
 
-/* Whether the leader may propose a client's change. Returns 0, or -ENOSPC; then the change has not
- * been made, and never will be. */
+/* Whether the leader may propose a client's change. Returns 0, RFS_EBUSYLIMIT or -ENOSPC.
+ * After -ENOSPC the change has not been made, and this node never makes it (refusals.h). */
 int space_check_change(struct space *s, const struct wire_request *r);
 
 /* Handle another node's report of how much disk space it has. */
