@@ -6,6 +6,7 @@
 #include "../../src/base/mem.h"
 #include "../../src/datadir/paths.h"
 #include "node.h"
+#include "host.h"
 #include "watch.h"
 
 #define DIR "/node"
@@ -21,6 +22,14 @@ static void make_disk(struct sim_node *v)
 	v->place = place_new();
 	f = memfs_ops(v->disk);
 	rfs_check(f->mkdir(f->ctx, DIR) == 0 && f->sync_dir(f->ctx, "/") == 0);
+}
+
+const char *node_address(const struct sim_node *v)
+{
+	static const char *const addresses[SIM_NODES_MAX] = {"node:1", "node:2", "node:3", "node:4",
+	                                                     "node:5", "node:6", "node:7"};
+
+	return addresses[v->at];
 }
 
 void node_init(struct sim_node *v, struct sim *s, unsigned at)
@@ -116,8 +125,6 @@ static void begin_life(struct sim_node *v)
 	v->dying = v->disk_busy = v->rotten = v->disk_faulty = v->failed = false;
 	v->hung_until = v->wake_at_us = v->disk_since_us = 0;
 	memset(v->connected, 0, sizeof(v->connected));
-	memset(v->clients, 0, sizeof(v->clients));
-	memset(v->mounts, 0, sizeof(v->mounts));
 	watch_started(v);
 	v->up = v->conf_changed = true;
 	v->conf_now = *raft_get_conf(v->raft);
@@ -140,6 +147,7 @@ void node_start(struct sim_node *v)
 		take_refusal(v, &err);
 		return;
 	}
+	replica_set_address(v->replica, node_address(v));
 	begin_life(v);
 	disk_start(v); /* write to disk what the node has added to its log while it recovered */
 	node_begin_turn(v);
@@ -173,6 +181,8 @@ void node_crash(struct sim_node *v, enum node_end end)
 	sim_trace(v->sim, "node %u: %s", v->at + 1, names[end]);
 	v->sim->totals.crashes++;
 	v->end = end;
+	if (end == END_KILL)
+		tcp_node_killed(v);
 	memfs_power_off(v->disk);
 	/* If the node does not end because of an error, some of its threads still finish their work
 	 * just before the crash. */

@@ -3,8 +3,8 @@
  * others stay the same. */
 #include <errno.h>
 #include <string.h>
-#include "mount.h"
 #include "node.h"
+#include "programs.h"
 
 /* Choose how long a fault lasts, in µs. */
 static uint64_t draw_us(struct rng *r)
@@ -135,28 +135,39 @@ static void change(struct sim *s, struct sim_node *v, struct rng *r)
 	operator_shuffle(s, r);
 }
 
+static void propose_at_leaders(struct sim *s, const struct fs_op *op)
+{
+	for (unsigned i = 0; i < s->plan.nodes; i++)
+		if (node_leads(&s->nodes[i]))
+			node_propose(&s->nodes[i], op);
+}
+
 static void expire(struct sim *s, struct sim_node *v, struct rng *r)
 {
-	const struct sim_client *c = &s->clients[rng_below(r, s->plan.clients)];
-	struct fs_op op = {.kind = FS_OP_SESSION_EXPIRE, .session = c->session};
+	uint64_t session = client_session(s->programs[rng_below(r, s->plan.clients)].host->client);
 
 	(void)v;
 	s->expires = true;
-	for (unsigned i = 0; i < s->plan.nodes && c->session != 0; i++)
-		if (node_leads(&s->nodes[i]))
-			node_propose(&s->nodes[i], &op);
+	if (session != 0)
+		propose_at_leaders(s, &(struct fs_op){FS_OP_SESSION_EXPIRE, .session = session});
 }
 
 static void break_lock(struct sim *s, struct sim_node *v, struct rng *r)
 {
-	char name[] = "key0";
-	struct fs_op op = {.kind = FS_OP_LOCK_BREAK, .path = {name, sizeof(name) - 1}};
+	const char *path = sim_key_paths[rng_below(r, SIM_KEYS)];
 
 	(void)v;
-	name[3] = (char)('0' + rng_below(r, SIM_KEYS));
-	for (unsigned i = 0; i < s->plan.nodes; i++)
-		if (node_leads(&s->nodes[i]))
-			node_propose(&s->nodes[i], &op);
+	propose_at_leaders(s, &(struct fs_op){FS_OP_LOCK_BREAK, .path = fs_str_of(path)});
+}
+
+/* The limit leaves room for one number in each key, so a put always succeeds in the end. */
+static void set_quota(struct sim *s, struct sim_node *v, struct rng *r)
+{
+	uint64_t bytes = rng_permille(r, 700) ? 8 * rng_between(r, SIM_KEYS, 2 * SIM_NUMBERS) : 0;
+
+	(void)v;
+	propose_at_leaders(s,
+	                   &(struct fs_op){FS_OP_QUOTA_SET, .quota = {FS_STR(SIM_KEY_DIR), bytes}});
 }
 
 /* ---- clocks ---- */
@@ -170,9 +181,9 @@ static void clock_jump(struct sim *s, struct sim_node *v, struct rng *r)
 	          ull(us) / 1000, (long long)v->clock.date_us / 1000);
 	node_set_clock(v, us, v->clock.rate);
 	/* A monotonic clock jumps only if this time has really passed, for example in a suspend.
-	 * Leases rely on that, so the time passes for the mounts, too. */
-	for (unsigned i = 0; i < s->plan.mounts; i++)
-		s->mounts[i].jumped_us += us;
+	 * Leases rely on that, so the time passes for the hosts, too. */
+	for (struct sim_host *h = s->hosts; h != NULL; h = h->next)
+		host_jump(h, us);
 }
 
 static void clock_drift(struct sim *s, struct sim_node *v, struct rng *r)
@@ -225,6 +236,16 @@ static void full_disk(struct sim *s, struct sim_node *v, struct rng *r)
 	sim_post(s, draw_us(r), SIM_ROOM, v->at);
 }
 
+/* Nodes store the same data, so their disks often fill up together. */
+static void full_disks(struct sim *s, struct sim_node *v, struct rng *r)
+{
+	bool all = rng_permille(r, 400);
+
+	for (unsigned i = 0; i < s->plan.nodes; i++)
+		if (all || i == v->at)
+			full_disk(s, &s->nodes[i], r);
+}
+
 static void hanging_disk(struct sim *s, struct sim_node *v, struct rng *r)
 {
 	uint64_t us = rng_between(r, 300000, 3000000);
@@ -267,12 +288,13 @@ const struct sim_fault_kind sim_fault_kinds[SIM_FAULTS] = {
         [FAULT_EIO] = {"eio", 250, 5, io_error},
         [FAULT_FSYNC] = {"fsync", 250, 5, sync_error},
         [FAULT_SHORT_WRITE] = {"short_write", 250, 9, short_write},
-        [FAULT_FULL] = {"full", 250, 5, full_disk},
+        [FAULT_FULL] = {"full", 250, 9, full_disks},
         [FAULT_HANG] = {"hang", 250, 5, hanging_disk},
         [FAULT_ROT] = {"rot", 250, 4, rot},
         [FAULT_WIPE] = {"wipe", 250, 4, wipe},
         [FAULT_EXPIRE] = {"expire", 250, 9, expire},
         [FAULT_BREAK] = {"break", 250, 20, break_lock},
+        [FAULT_QUOTA] = {"quota", 150, 9, set_quota},
 };
 
 static const struct sim_fault_kind *draw_kind(const struct sim_plan *p, struct rng *r)

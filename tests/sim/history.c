@@ -1,9 +1,89 @@
 /* Records the requests of all clients and the answers to them, with one history for each key. Each
- * history must be linearizable (support/linear.h). */
+ * history must be linearizable (support/linear.h). The log must agree with the answers: it makes a
+ * change at most once, and never if the client has returned EROFS, ENOSPC or EDQUOT. */
+#include <string.h>
 #include "../../src/base/check.h"
-#include "sim.h"
+#include "../../src/base/mem.h"
+#include "programs.h"
 
-void history_asked(struct sim *s, struct sim_client *c, enum linear_kind kind, uint64_t value,
+/* ---- what has become of each change ---- */
+
+/* The fate of the change that writes the number `value`. No two changes write the same number. */
+static struct sim_fate *find_fate(struct sim *s, uint64_t value)
+{
+	s->fates = mem_grow(s->fates, &s->cap_fates, value + 1, sizeof(*s->fates));
+	while (s->n_fates <= value)
+		s->fates[s->n_fates++] = (struct sim_fate){0};
+	return &s->fates[value];
+}
+
+static void check_fate(struct sim *s, uint64_t value)
+{
+	const struct sim_fate *f = find_fate(s, value);
+
+	if (f->made_at != 0 && f->refused != 0)
+		sim_fail(s,
+		         "entry %llu makes the change with value %llu, which has failed with: %s",
+		         ull(f->made_at), ull(value), rfs_strerror(f->refused));
+}
+
+static bool is_text(struct fs_str a, const char *b)
+{
+	return a.len == strlen(b) && memcmp(a.p, b, a.len) == 0;
+}
+
+/* The first number that `op` writes to a key; 0: none. */
+static uint64_t value_of(const struct sim *s, const struct fs_op *op)
+{
+	for (unsigned i = 0; i < SIM_KEYS; i++) {
+		if (op->kind == FS_OP_WRITE && op->ino == s->keys[i].ino)
+			return get_le64(op->write.data);
+		if (op->kind == FS_OP_PUT && is_text(op->put.path, sim_key_paths[i]))
+			return get_le64(op->put.data);
+	}
+	return 0;
+}
+
+/* The programs learn the inodes of the keys from the log, which saves them the lookups. */
+static void note_created(struct sim *s, const struct fs_op *op, uint64_t ino)
+{
+	if (op->create.parent == FS_ROOT_INO && is_text(op->create.name, SIM_KEY_DIR))
+		s->key_dir = ino;
+	else if (s->key_dir != 0 && op->create.parent == s->key_dir)
+		s->keys[op->create.name.p[0] - '0'].ino = ino;
+}
+
+void history_executed(struct sim *s, raft_index index, const struct fs_op *op,
+                      const struct fs_result *r)
+{
+	uint64_t value = r->err == 0 ? value_of(s, op) : 0;
+	struct sim_fate *f = find_fate(s, value);
+
+	if (op->kind == FS_OP_MKNOD && r->err == 0)
+		note_created(s, op, r->attr.ino);
+	if (value == 0)
+		return;
+	if (f->made_at != 0)
+		sim_fail(s, "entries %llu and %llu both make the change with value %llu",
+		         ull(f->made_at), ull(index), ull(value));
+	f->made_at = index;
+	check_fate(s, value);
+}
+
+void history_refused(struct sim *s, struct sim_worker *c, int err)
+{
+	uint64_t value = value_of(s, &c->op);
+
+	if (value == 0)
+		return;
+	s->totals.not_made++;
+	find_fate(s, value)->refused = err;
+	check_fate(s, value);
+}
+
+/* ---- the histories ---- */
+
+void history_asked(struct sim *s, struct sim_worker *c, enum linear_kind kind, uint64_t value,
                    uint64_t more)
 {
 	struct sim_key *k = &s->keys[c->key];
@@ -32,14 +112,13 @@ static uint64_t fold(struct sim *s, const struct fs_result *r)
 	return state.hash;
 }
 
-void history_answered(struct sim *s, struct sim_client *c, const struct fs_result *r)
+void history_answered(struct sim *s, struct sim_worker *c, const struct fs_result *r)
 {
 	struct linear_op *op = &s->keys[c->key].ops[c->history];
 	uint64_t seen;
 
 	if (!c->recorded)
 		return;
-	c->recorded = false;
 	op->answered = s->now_us;
 	s->totals.answered++;
 	if (op->kind == LINEAR_APPEND)
@@ -63,7 +142,7 @@ void history_add_read(struct sim *s, const struct fs_op *op, uint64_t called_us,
 		struct sim_key *k = &s->keys[i];
 
 		rfs_check(k->n < SIM_HISTORY_MAX);
-		if (op->ino == s->clients[0].inos[i])
+		if (op->ino == k->ino)
 			k->ops[k->n++] = (struct linear_op){.kind = LINEAR_READ,
 			                                    .called = called_us,
 			                                    .answered = s->now_us,
@@ -71,12 +150,10 @@ void history_add_read(struct sim *s, const struct fs_op *op, uint64_t called_us,
 	}
 }
 
-/* Turn the request into a read without an answer, because history_judge() ignores those. */
-void history_forget(struct sim *s, struct sim_client *c)
+/* A request without an answer matters only if the log has made its change. */
+static bool has_effect(struct sim *s, const struct linear_op *op)
 {
-	if (c->recorded)
-		s->keys[c->key].ops[c->history].kind = LINEAR_READ;
-	c->recorded = false;
+	return op->answered != LINEAR_NEVER || find_fate(s, op->value)->made_at != 0;
 }
 
 void history_judge(struct sim *s)
@@ -86,7 +163,7 @@ void history_judge(struct sim *s)
 		size_t n = 0;
 
 		for (size_t i = 0; i < key->n; i++)
-			if (key->ops[i].kind != LINEAR_READ || key->ops[i].answered != LINEAR_NEVER)
+			if (has_effect(s, &key->ops[i]))
 				key->ops[n++] = key->ops[i];
 		if (!linear_check(key->ops, n))
 			sim_fail(s, "the history of key %u (%zu operations) is not linearizable", k,

@@ -47,7 +47,9 @@ static const char *const total_names[] = {"steps",
                                           "lock requests that had to wait",
                                           "full disks",
                                           "cached reads",
-                                          "locks taken without a commit"};
+                                          "locks taken without a commit",
+                                          "refused changes checked",
+                                          "forwarded connections"};
 
 #define N_TOTALS (sizeof(struct sim_totals) / sizeof(uint64_t))
 _Static_assert(sizeof(total_names) / sizeof(total_names[0]) == N_TOTALS, "each total has a name");

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
+#include "../../src/raft/conf.h"
 #include "mount.h"
 #include "watch.h"
 
@@ -111,8 +112,7 @@ static void send(void *ctx, raft_id to, const struct wire_message *m)
 static void members_changed(void *ctx, const struct raft_conf *conf)
 {
 	(void)ctx;
-	/* a real node finds the addresses of the members in `conf`; simulated nodes have no
-	 * addresses */
+	/* a real node connects to the addresses in `conf`; simulated nodes need no connections */
 	(void)conf;
 }
 
@@ -124,30 +124,6 @@ static uint32_t version_of(void *ctx, raft_id id)
 	if (id > s->plan.nodes || !s->nodes[id - 1].up || s->blocked[v->at][id - 1])
 		return 0;
 	return plan_version(&s->plan);
-}
-
-/* A former leader cannot know whether a newer one has made the change that it refuses because of
- * full disks. A real client ignores such a refusal (src/client/route.c). */
-static void answer_client(struct sim_node *v, struct sim_client *c, const struct wire_reply *reply)
-{
-	if (reply->result.err != -ENOSPC ||
-	    raft_get_status(replica_raft(v->replica)).term >= c->leader_term)
-		client_reply(v->sim, c, reply);
-}
-
-static void answer(void *ctx, void *link, const struct wire_message *m)
-{
-	struct sim_node *v = ctx;
-	unsigned at = 0;
-
-	while (at < SIM_MOUNTS_MAX && link != &v->mounts[at])
-		at++;
-	if (m->type != FRAME_REPLY && m->type != FRAME_REVOKE)
-		return;
-	if (at == SIM_MOUNTS_MAX)
-		answer_client(v, link, m->reply);
-	else if (v->mounts[at].life == v->sim->mounts[at].life)
-		mount_post(v->sim, SIM_TO_MOUNT, at, m);
 }
 
 static size_t unsent_bytes(void *ctx, void *link)
@@ -221,8 +197,10 @@ static int founders(void *ctx, struct raft_conf *conf, struct rfs_err *err)
 	const struct sim_plan *p = &v->sim->plan;
 
 	(void)err;
-	for (unsigned i = 0; i < p->founders && !v->joins && v->at < p->founders; i++)
+	for (unsigned i = 0; i < p->founders && !v->joins && v->at < p->founders; i++) {
 		conf->voters[conf->n_voters++] = i + 1;
+		(void)raft_conf_set_member(conf, i + 1, node_address(&v->sim->nodes[i]), false);
+	}
 	return 0;
 }
 
@@ -333,7 +311,7 @@ const struct replica_shell node_shell = {
         .send = send,
         .members_changed = members_changed,
         .version_of = version_of,
-        .answer = answer,
+        .answer = tcp_answer,
         .unsent_bytes = unsent_bytes,
         .start_job = start_job,
         .store_open = open_store,
@@ -400,46 +378,6 @@ static void take_message(struct sim_node *v, const struct sim_message *m)
 		         ull(m->from), err.msg);
 }
 
-static void take_request(struct sim_node *v, const struct sim_event *e)
-{
-	const struct wire_message m = {.type = FRAME_REQUEST, .request = e->request};
-	const struct raft_status st = raft_get_status(replica_raft(v->replica));
-	struct sim_client *sender = &v->sim->clients[e->client];
-	struct replica_client **c = &v->clients[e->client];
-	struct rfs_err err = {0};
-
-	if (st.role == RAFT_LEADER && st.term > sender->leader_term)
-		sender->leader_term = st.term;
-	/* A leader does not remember the requests that it has refused because of a full disk. So it
-	 * could execute another copy of such a request later. A real client has closed its
-	 * connection by then, and does not see the answer. Here, all copies must get the same
-	 * answer. */
-	if (e->request->id <= sender->refused_id) {
-		client_reply(v->sim, sender,
-		             &(struct wire_reply){.id = e->request->id, .result.err = -ENOSPC});
-		return;
-	}
-	if (*c == NULL)
-		*c = replica_add_client(v->replica, sender, FS_RIGHT_ADMIN, "client");
-	if (replica_receive_request(*c, &m, &err) != 0)
-		sim_fail(v->sim, "node %u refuses a request of client %u: %s", v->at + 1, e->client,
-		         err.msg);
-}
-
-static void take_from_mount(struct sim_node *v, const struct sim_event *e)
-{
-	struct sim_mount_link *link = &v->mounts[e->client];
-
-	if (e->number > link->life) {
-		if (link->client != NULL)
-			replica_lost_client(link->client);
-		link->client = replica_add_client(v->replica, link, FS_RIGHT_CHANGE, "mount");
-		link->life = e->number;
-	}
-	if (e->number == link->life)
-		rfs_check(replica_receive_request(link->client, &e->wire, NULL) == 0);
-}
-
 /* Do work that a real node does in another thread. The simulated node learns later that it is
  * done. */
 static void take_job(struct sim_node *v, struct sim_job *job)
@@ -463,10 +401,8 @@ static void give(struct sim_node *v, const struct sim_event *e)
 		node_end_job(e->job);
 	else if (e->kind == SIM_MESSAGE)
 		take_message(v, e->message);
-	else if (e->kind == SIM_REQUEST)
-		take_request(v, e);
-	else if (e->kind == SIM_FROM_MOUNT)
-		take_from_mount(v, e);
+	else if (e->kind == SIM_FROM_HOST)
+		tcp_take(v, e);
 }
 
 /* Pass events to a node, all in the same turn of its event loop, and free them. */
@@ -485,6 +421,8 @@ void node_take(struct sim_node *v, struct sim_event *e)
 {
 	bool is_void = !v->up || (e->kind <= SIM_JOB_DONE && e->number != v->life);
 
+	if (e->kind == SIM_FROM_HOST && !tcp_reaches_node(e))
+		is_void = true;
 	if (e->kind < SIM_RESTART && !is_void && !v->paused) {
 		give_all(v, &e, 1);
 		return;

@@ -81,11 +81,6 @@ struct sim_node {
 	const struct raft *raft; /* the fields raft, wal and store point to parts of `replica` */
 	struct wal *wal;
 	struct store *store;
-	struct replica_client *clients[SIM_CLIENTS_MAX]; /* NULL: not connected */
-	struct sim_mount_link {
-		struct replica_client *client;
-		uint64_t life; /* of the mount when it connected */
-	} mounts[SIM_MOUNTS_MAX];
 	uint64_t connected[SIM_NODES_MAX]; /* incarnations from which it accepts messages */
 	struct sim_job jobs[NODE_JOBS_MAX];
 	enum raft_role role;
@@ -129,6 +124,7 @@ bool node_leads(const struct sim_node *v);      /* up, not paused, and believes 
 void node_propose(struct sim_node *v, const struct fs_op *op);
 
 /* boot.c */
+const char *node_address(const struct sim_node *v); /* that of host_node() */
 void node_init(struct sim_node *v, struct sim *s, unsigned at);
 /* does nothing if the last start failed because of a damaged disk */
 void node_start(struct sim_node *v);

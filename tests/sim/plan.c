@@ -57,8 +57,9 @@ void plan_draw(struct sim_plan *p, struct rng *r)
 	p->nodes = p->founders = sizes[rng_below(r, sizeof(sizes) / sizeof(sizes[0]))];
 	p->clients = rng_between(r, 2, SIM_CLIENTS_MAX);
 	p->run_us = rng_between(r, 2000000, 6000000);
-	p->client_retry_us = rng_between(r, 100000, 600000);
-	p->client_think_us = rng_permille(r, 300) ? 2000 : 20000;
+	p->client_timeout_ms = rng_between(r, 10, 1000);
+	p->host_fault = sometimes(r, 500, 30);
+	p->client_think_us = rng_permille(r, 300) ? 4000 : 35000;
 	p->session_ms = rng_permille(r, 300) ? rng_between(r, 700, 3000) : 10000;
 	p->delay_min_us = rng_between(r, 10, 200);
 	p->delay_max_us = rng_between(r, 200, 10000);
@@ -90,7 +91,7 @@ static const char *const names[] = {"nodes",
                                     "clients",
                                     "mounts",
                                     "run_us",
-                                    "client_retry_us",
+                                    "client_timeout_ms",
                                     "client_think_us",
                                     "delay_min_us",
                                     "delay_max_us",
@@ -115,6 +116,7 @@ static const char *const names[] = {"nodes",
                                     "install_crash",
                                     "large",
                                     "mount_fault",
+                                    "host_fault",
                                     "raise",
                                     "first_version",
                                     "fault_every_us",

@@ -1,6 +1,5 @@
 /* Simulates a whole cluster in one process and in virtual time. The nodes run the code of raftd
- * (src/replica/), on simulated disks, clocks and networks that often fail. Clients write, append,
- * lock and read. One seed decides everything that happens, so each run can be repeated exactly.
+ * (src/replica/), and the clients that of src/client/, on simulated disks, clocks and networks that often fail. One seed decides everything that happens, so each run can be repeated exactly.
  *
  *   plan.c      chooses the settings of a run from its seed
  *   world.c     virtual time, the queue of events, and the end of the run
@@ -8,9 +7,9 @@
  *   faults.c    faults of nodes, disks and network
  *   operator.c  changes the members, and replaces nodes that have lost their disks
  *   node.h      one node, and a list of its files
- *   client.c    the clients
+ *   host.h      a machine that runs the real client, and its connections
+ *   programs.h  programs that write, lock and read keys, and the checks of their answers
  *   mount.h     clients with caches and leases
- *   history.c   records the requests and answers of the clients, and checks them
  *   watch.h     checks the invariants of Raft after every step
  *   main.c      the command line
  *   shrink.c    finds a smaller run that still fails */
@@ -35,7 +34,9 @@
 #define SIM_NUMBERS     520  /* in a large write; too many for the file's inode record */
 #define SIM_HISTORY_MAX 4096 /* operations on one key in a run */
 
+struct client_conn;
 struct sim;
+struct sim_host;
 struct sim_node;
 
 /* ---- the plan ---- */
@@ -62,6 +63,7 @@ enum sim_fault {
 	FAULT_WIPE,   /* a node loses its disk, and starts again under the same id */
 	FAULT_EXPIRE, /* an operator ends a client's session */
 	FAULT_BREAK,  /* an operator releases a client's lock by force */
+	FAULT_QUOTA,  /* an operator limits the size of the keys, or removes that limit */
 	SIM_FAULTS,
 };
 
@@ -71,8 +73,9 @@ enum sim_fault {
 struct sim_plan {
 	uint64_t nodes, founders; /* all nodes, and those with which the cluster starts */
 	uint64_t clients, mounts;
-	uint64_t run_us; /* time with faults and load */
-	uint64_t client_retry_us, client_think_us;
+	uint64_t run_us;            /* time with faults and load */
+	uint64_t client_timeout_ms; /* impatient requests have a timeout of up to this */
+	uint64_t client_think_us;
 	uint64_t delay_min_us, delay_max_us; /* how long a message takes */
 	uint64_t disk_min_us, disk_max_us;   /* how long a write to the log takes */
 	uint64_t job_us;     /* longest delay until a thread begins slow work, such as a flush */
@@ -94,7 +97,8 @@ struct sim_plan {
 	uint64_t install_crash; /* probability that a node crashes while it installs a snapshot */
 	uint64_t large;         /* probability that a write has SIM_NUMBERS numbers */
 	uint64_t mount_fault;   /* probability that a mount has a fault after one of its steps */
-	uint64_t raise; /* 1: the cluster changes to a newer protocol version during the run */
+	uint64_t host_fault; /* probability that a program has a fault after it began a request */
+	uint64_t raise;      /* 1: the cluster changes to a newer protocol version during the run */
 	uint64_t first_version;  /* 1: the cluster stays at its first protocol version instead */
 	uint64_t fault_every_us; /* average time between two faults */
 
@@ -123,18 +127,12 @@ enum sim_event_kind {
 	SIM_JOB_DONE, /* the node is notified that slow work has finished */
 	/* events for a node; dropped if the node is down when they happen */
 	SIM_MESSAGE,
-	SIM_REQUEST, /* from a client */
-	SIM_FROM_MOUNT,
+	SIM_FROM_HOST,
 	/* events for a node; they also happen if the node is down */
 	SIM_RESTART,
-	SIM_RESUME, /* after a pause */
-	SIM_ROOM,   /* its disk is not full any more */
-	/* events for a client */
-	SIM_REPLY,
-	SIM_TIMER,
-	/* events for a mount */
-	SIM_TO_MOUNT,
-	SIM_MOUNT_TIMER,
+	SIM_RESUME,  /* after a pause */
+	SIM_ROOM,    /* its disk is not full any more */
+	SIM_ON_HOST, /* host_after() */
 	/* events for the whole simulation */
 	SIM_FAULT,
 	SIM_HEAL, /* the network */
@@ -154,21 +152,25 @@ struct sim_message {
 	};
 };
 
+struct sim_call {
+	struct sim_host *host;
+	void (*run)(void *ctx);
+	void *ctx;
+};
+
 struct sim_event {
 	enum sim_event_kind kind;
-	unsigned who; /* node or client */
-	/* In an event that a crash of the node cancels: how many times the node had started. In a
-	 * client's timer event: the number of the timer. Events with an old number are ignored. */
+	unsigned who; /* node */
+	/* In an event that the end of a process cancels: the `life` of its node or host. Events with an
+	 * old number are ignored. */
 	uint64_t number;
-	union { /* owned */
-		struct sim_message *message;
-		struct wire_request *request;
-		struct wire_reply *reply;
-		struct wire_message wire; /* from or to a mount */
-		struct sim_job *job;      /* borrowed */
+	union {
+		struct sim_message *message; /* owned */
+		struct client_conn *conn;
+		struct sim_job *job;
+		struct sim_call call;
 	};
-	void *bytes;     /* to which the message, request or reply points; freed with the event */
-	unsigned client; /* the client that sent the request */
+	void *bytes; /* to which the message points; freed with the event */
 };
 
 struct sim_slot { /* in the queue */
@@ -176,48 +178,18 @@ struct sim_slot { /* in the queue */
 	struct sim_event *event;
 };
 
-/* ---- clients ---- */
-
-enum sim_client_phase { CLIENT_OPENING, CLIENT_RESOLVING, CLIENT_WORKING, CLIENT_DONE };
-
-struct sim_client {
-	unsigned at;
-	enum sim_client_phase phase;
-	uint64_t session, seq;
-	unsigned node;     /* the node to which the client sends its next request */
-	uint64_t timer;    /* only its newest timer counts */
-	uint64_t heard_us; /* when it sent the latest change that a leader has answered */
-
-	/* the request to which the client has no answer yet */
-	bool busy;
-	struct fs_op op;
-	uint64_t request_id;
-	uint64_t refused_id;   /* its latest request that was refused because of a full disk */
-	raft_term leader_term; /* of the newest leader that has received one of its requests */
-	uint64_t asked_us;
-	raft_index committed; /* the last committed log entry when the request was first sent */
-	unsigned key;
-	char name[16];
-	uint8_t bytes[SIM_NUMBERS * 8];
-	bool recorded;  /* the answer will be recorded in the key's history … */
-	size_t history; /* … at this index */
-
-	uint64_t inos[SIM_KEYS];
-	struct { /* version and hash of the key's data when the client last read or wrote it */
-		uint64_t version; /* 0: nothing */
-		uint64_t hash;
-	} known[SIM_KEYS];
-	/* number of elections in this run when the client began to wait for its lock; after another
-	 * election, the new leader does not know that the client waits */
-	uint64_t elections;
-	uint64_t token;      /* of its lock; 0: none */
-	unsigned locked_key; /* the key that the client asked to lock last */
-	bool may_hold; /* it may hold a lock, and will release it with its next lock operation */
-};
+/* ---- keys ---- */
 
 struct sim_key {
+	uint64_t ino; /* 0: it does not exist yet */
 	struct linear_op ops[SIM_HISTORY_MAX];
 	size_t n;
+};
+
+/* What has become of a change. */
+struct sim_fate {
+	raft_index made_at; /* 0: no log entry has made it */
+	int refused;        /* the error that says that it is never made, or 0 */
 };
 
 /* ---- the world ---- */
@@ -225,7 +197,8 @@ struct sim_key {
 /* Counters of events in a run. `total_names` in main.c has their names, in the same order. */
 struct sim_totals {
 	uint64_t steps, elections, transfers, changes, committed, answered, crashes, wiped, refused,
-	        cuts, snapshots, former, expired, waits, full, cached, local_locks;
+	        cuts, snapshots, former, expired, waits, full, cached, local_locks, not_made,
+	        forwarded;
 };
 
 struct sim {
@@ -236,8 +209,12 @@ struct sim {
 	struct sim_slot *heap;
 	size_t n_heap, cap_heap;
 	struct sim_node *nodes;
-	struct sim_client clients[SIM_CLIENTS_MAX];
+	struct sim_host *hosts; /* a list */
+	struct sim_program *programs;
+	uint64_t key_dir; /* inode; 0: it does not exist yet */
 	struct sim_key *keys;
+	struct sim_fate *fates; /* by the number that the change writes */
+	size_t n_fates, cap_fates;
 	struct sim_mount *mounts;
 	struct store *newest; /* a reference store with every entry that any node has applied */
 	bool blocked[SIM_NODES_MAX][SIM_NODES_MAX];
@@ -302,25 +279,6 @@ bool operator_may_lose(struct sim *s, const struct sim_node *v);
 bool operator_trusts_file(const struct sim *s, const struct sim_node *v);
 /* Called when a node learns that the configuration `conf` in log entry `index` is committed. */
 void operator_committed(struct sim *s, raft_index index, const struct raft_conf *conf);
-
-/* history.c */
-/* Add a request of a client to the history of its key. A write request writes the number `value`,
- * followed by `more` numbers that linear_number() derives from it. */
-void history_asked(struct sim *s, struct sim_client *c, enum linear_kind kind, uint64_t value,
-                   uint64_t more);
-void history_answered(struct sim *s, struct sim_client *c, const struct fs_result *r);
-/* remove the client's last request from the history, because it was certainly not executed */
-void history_forget(struct sim *s, struct sim_client *c);
-/* Add an answered read of a mount, if it has read the contents of a key. */
-void history_add_read(struct sim *s, const struct fs_op *op, uint64_t called_us,
-                      const struct fs_result *r);
-void history_judge(struct sim *s);
-
-/* client.c */
-void client_take(struct sim *s, const struct sim_event *e);
-bool clients_done(const struct sim *s);
-/* Send a node's reply to a client, through the simulated network, which can lose it. */
-void client_reply(struct sim *s, struct sim_client *c, const struct wire_reply *reply);
 
 /* shrink.c */
 /* Change `plan` into a smaller one with which the seed still fails in the same way. Returns false

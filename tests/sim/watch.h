@@ -42,9 +42,11 @@ struct watch_term {
 #define WATCH_WAITS_MAX 256
 
 struct watch_lock {
-	uint64_t ino, session, token; /* session 0: nobody holds the lock */
-	/* the sessions that wait for the lock, the next one first */
-	uint64_t waiting[WATCH_WAITS_MAX];
+	uint64_t session, token; /* session 0: nobody holds the lock */
+	/* the requests that wait for the lock, the next one first */
+	struct watch_wait {
+		uint64_t session, seq;
+	} waiting[WATCH_WAITS_MAX];
 	unsigned n_waiting;
 };
 

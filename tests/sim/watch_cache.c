@@ -23,33 +23,38 @@ static uint64_t read_newest(struct sim *s, const struct fs_op *op)
 	return hash_result(&res);
 }
 
-void watch_cache(struct sim *s, struct sim_mount *m)
+void watch_cache(void *mount)
 {
-	uint64_t now_ms = mount_now_ms(s, m);
+	const struct sim_mount *m = mount;
+	struct client *c = m->host->client;
+	struct sim *s = m->host->sim;
+	struct client_info info;
 	struct fs_result res;
 
-	if (lease_get_counts(m->lease, now_ms).left_ms > 0 &&
-	    !store_session_known(s->newest, m->leader.session))
-		sim_fail(s, "mount %td has a lease, but its session has ended", m - s->mounts);
 	for (const struct fs_op *op = m->reads; op < m->reads + MOUNT_READS; op++)
-		if (lease_answer(m->lease, op, now_ms, &res) &&
-		    hash_result(&res) != read_newest(s, op))
-			sim_fail(s,
-			         "mount %td has an old result of %s in its cache after entry %llu",
-			         m - s->mounts, fs_op_name(op->kind),
+		if (client_answer_cached(c, op, &res) && hash_result(&res) != read_newest(s, op))
+			sim_fail(s, "%s has an old result of %s in its cache after entry %llu",
+			         m->host->name, fs_op_name(op->kind),
 			         ull(store_applied(s->newest).index));
+	if (client_session(c) == 0 || store_session_known(s->newest, client_session(c)))
+		return;
+	client_get_info(c, &info);
+	if (info.cache.left_ms > 0)
+		sim_fail(s, "%s has a lease, but its session has ended", m->host->name);
 }
 
 /* `cmd` is a LOCK of the mounts' lock, with the result `err`. While the session of `m` lives, its
  * process keeps the lock, even if the mount gave it out without asking the leader. */
 static void check_lock(struct sim *s, struct sim_mount *m, const struct store_cmd *cmd, int err)
 {
-	if (!m->locked || !store_session_known(s->newest, m->leader.session))
+	uint64_t session = client_session(m->host->client);
+
+	if (!m->locked || !store_session_known(s->newest, session))
 		return;
-	if (cmd->session != m->leader.session && err == 0)
+	if (cmd->session != session && err == 0)
 		sim_fail(s, "session %llu gets the lock that a process on mount %td still holds",
 		         ull(cmd->session), m - s->mounts);
-	if (cmd->session == m->leader.session && object_op_is_claim(cmd->op) &&
+	if (cmd->session == session && object_op_is_claim(cmd->op) &&
 	    (err == -ESTALE || err == -EAGAIN))
 		sim_fail(s, "mount %td cannot claim the lock that its process holds",
 		         m - s->mounts);
@@ -69,7 +74,7 @@ void watch_cache_applied(struct sim *s, const struct raft_entry *e, const struct
 	}
 	rfs_check(store_apply(s->newest, e->pos, cmd, &res, NULL) == 0);
 	for (unsigned i = 0; i < s->plan.mounts && cmd != NULL; i++) {
-		watch_cache(s, &s->mounts[i]);
+		watch_cache(&s->mounts[i]);
 		if (cmd->op->kind == FS_OP_LOCK && cmd->op->ino == FS_ROOT_INO &&
 		    res.index == e->pos.index)
 			check_lock(s, &s->mounts[i], cmd, res.err);

@@ -1,6 +1,7 @@
 /* Checks state machines, snapshots, and the answers to clients. */
 #include <stdlib.h>
 #include "../../src/base/mem.h"
+#include "programs.h"
 #include "watch.h"
 
 struct watch_reply {
@@ -162,6 +163,9 @@ static bool check_reply(struct sim *s, uint64_t session, uint64_t seq, const str
 void watch_command(struct sim *s, raft_index index, const struct store_cmd *cmd,
                    const struct fs_result *r)
 {
-	if (cmd->session == 0 || check_reply(s, cmd->session, cmd->seq, r))
-		watch_locks(s, index, cmd, r);
+	if (cmd->session != 0 && !check_reply(s, cmd->session, cmd->seq, r))
+		return;
+	if (cmd->session != 0)
+		history_executed(s, index, cmd->op, r);
+	watch_locks(s, index, cmd, r);
 }

@@ -8,6 +8,7 @@
 #include "../../src/base/mem.h"
 #include "mount.h"
 #include "node.h"
+#include "programs.h"
 #include "watch.h"
 
 /* Time after the last fault within which all clients must have their answers, and all nodes the
@@ -88,12 +89,6 @@ void sim_event_free(struct sim_event *e)
 {
 	if (e->kind == SIM_MESSAGE)
 		free(e->message);
-	if (e->kind == SIM_REQUEST)
-		free(e->request);
-	if (e->kind == SIM_REPLY)
-		free(e->reply);
-	if (e->kind == SIM_FROM_MOUNT || e->kind == SIM_TO_MOUNT)
-		free((void *)e->wire.any);
 	free(e->bytes);
 	free(e);
 }
@@ -106,6 +101,7 @@ struct sim *sim_new(uint64_t seed)
 
 	s->seed = s->rng.s = seed;
 	s->keys = mem_calloc(SIM_KEYS, sizeof(*s->keys));
+	s->programs = mem_calloc(SIM_CLIENTS_MAX, sizeof(*s->programs));
 	s->nodes = mem_calloc(SIM_NODES_MAX, sizeof(*s->nodes));
 	s->watch = watch_new();
 	plan_draw(&s->plan, &s->rng);
@@ -119,10 +115,13 @@ void sim_free(struct sim *s)
 	for (unsigned i = 0; i < s->plan.nodes; i++)
 		node_free(&s->nodes[i]);
 	mounts_free(s);
+	hosts_free(s);
 	watch_free(s->watch);
 	free(s->nodes);
 	free(s->heap);
 	free(s->keys);
+	free(s->programs);
+	free(s->fates);
 	free(s);
 }
 
@@ -134,13 +133,11 @@ static void take(struct sim *s, struct sim_event *e)
 		node_take(&s->nodes[e->who], e);
 		return;
 	}
-	if (e->kind == SIM_TO_MOUNT || e->kind == SIM_MOUNT_TIMER) {
-		mount_take(s, e);
+	if (e->kind == SIM_ON_HOST) {
+		host_take(e);
 		return;
 	}
-	if (e->kind <= SIM_TIMER)
-		client_take(s, e);
-	else if (e->kind == SIM_FAULT)
+	if (e->kind == SIM_FAULT)
 		faults_next(s);
 	else if (e->kind == SIM_HEAL)
 		memset(s->blocked, 0, sizeof(s->blocked));
@@ -180,7 +177,7 @@ static const char *find_any_work(const struct sim *s, unsigned *who)
 	const char *work = NULL;
 
 	*who = 0;
-	if (!s->calm || !clients_done(s))
+	if (!s->calm || !programs_done(s))
 		return "is in a cluster that has not answered all clients";
 	if (s->nodes[0].up)
 		st = raft_get_status(s->nodes[0].raft);
@@ -198,8 +195,7 @@ static void begin(struct sim *s)
 		node_init(&s->nodes[i], s, i);
 	for (unsigned i = 0; i < s->plan.nodes; i++)
 		node_start(&s->nodes[i]);
-	for (unsigned i = 0; i < s->plan.clients; i++)
-		sim_post(s, rng_below(&s->rng, 100000), SIM_TIMER, i);
+	programs_start(s);
 	if (s->plan.fault_every_us > 0)
 		sim_post(s, rng_below(&s->rng, s->plan.fault_every_us), SIM_FAULT, 0);
 }
@@ -217,6 +213,7 @@ static void run(struct sim *s)
 			s->now_us = s->plan.run_us;
 			s->calm = true;
 			sim_trace(s, "the faults are over");
+			mounts_end(s);
 			faults_end(s);
 			continue;
 		}

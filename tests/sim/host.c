@@ -1,0 +1,227 @@
+/* The shell of a client in the simulator, and the faults of its machine. */
+#include "host.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include "../../src/base/check.h"
+#include "../../src/base/mem.h"
+#include "node.h"
+
+struct sim_host *host_new(struct sim *s, const char *kind, unsigned number, uint64_t rate)
+{
+	struct sim_host *h = mem_alloc(sizeof(*h));
+
+	*h = (struct sim_host){.sim = s, .jumped_us = 1000000, .rate = rate, .next = s->hosts};
+	(void)snprintf(h->name, sizeof(h->name), "%s %u", kind, number);
+	s->hosts = h;
+	return h;
+}
+
+void hosts_free(struct sim *s)
+{
+	while (s->hosts != NULL) {
+		struct sim_host *h = s->hosts;
+
+		s->hosts = h->next;
+		rfs_check(h->client == NULL);
+		tcp_free_all(h);
+		free(h);
+	}
+}
+
+/* ---- time ---- */
+
+uint64_t host_now_us(const struct sim_host *h)
+{
+	return h->jumped_us + h->sim->now_us * h->rate / 1000;
+}
+
+void host_after(struct sim_host *h, uint64_t us, void (*run)(void *ctx), void *ctx)
+{
+	struct sim_event *e = sim_post(h->sim, us, SIM_ON_HOST, 0);
+
+	e->number = h->life;
+	e->call = (struct sim_call){h, run, ctx};
+}
+
+void host_take(struct sim_event *e)
+{
+	const struct sim_call call = e->call;
+	struct sim_host *h = call.host;
+	struct sim *s = h->sim;
+	bool is_void = e->number != h->life;
+
+	sim_event_free(e);
+	if (is_void)
+		return;
+	if (s->now_us < h->frozen_until_us) {
+		host_after(h, h->frozen_until_us - s->now_us, call.run, call.ctx);
+		return;
+	}
+	call.run(call.ctx);
+	if (h->after_event != NULL && h->client != NULL)
+		h->after_event(h->ctx);
+}
+
+/* ---- the shell ---- */
+
+static uint64_t read_exact_us(void *ctx)
+{
+	return host_now_us(ctx);
+}
+
+static uint64_t read_now_ms(void *ctx)
+{
+	return host_now_us(ctx) / 1000;
+}
+
+static uint64_t draw_random(void *ctx)
+{
+	return rng_next(&((struct sim_host *)ctx)->sim->rng);
+}
+
+static void run_turn(void *ctx)
+{
+	struct sim_host *h = ctx;
+
+	h->has_turn = false;
+	client_turn(h->client);
+}
+
+static void run_timer(void *ctx)
+{
+	struct sim_host *h = ctx;
+
+	if (h->timer_us == 0 || h->timer_us > h->sim->now_us)
+		return; /* an earlier timer has replaced this one */
+	h->timer_us = 0;
+	client_turn(h->client);
+}
+
+static void wake_at(void *ctx, uint64_t at_ms)
+{
+	struct sim_host *h = ctx;
+	uint64_t now_us = host_now_us(h);
+	uint64_t us = at_ms * 1000 > now_us ? (at_ms * 1000 - now_us) * 1000 / h->rate + 2 : 100;
+
+	if (at_ms == 0 && !h->has_turn) {
+		h->has_turn = true;
+		host_after(h, 1, run_turn, h);
+	} else if (at_ms != 0 && (h->timer_us == 0 || h->sim->now_us + us < h->timer_us)) {
+		h->timer_us = h->sim->now_us + us;
+		host_after(h, us, run_timer, h);
+	}
+}
+
+static size_t count_unsent_bytes(const struct client_conn *c)
+{
+	(void)c;
+	return 0;
+}
+
+static uint64_t measure_lookup_ms(const struct client_conn *c)
+{
+	(void)c;
+	return 0;
+}
+
+static void end_program(struct sim_host *h, bool silently)
+{
+	struct client *c = h->client;
+
+	tcp_end_all(h, silently);
+	h->client = NULL;
+	h->life++;
+	h->has_turn = false;
+	h->timer_us = 0;
+	client_free(c);
+}
+
+static void exit_program(void *ctx)
+{
+	end_program(ctx, false);
+}
+
+static void exit_soon(void *ctx)
+{
+	host_after(ctx, 1, exit_program, ctx);
+}
+
+/* ---- the program's life ---- */
+
+struct config_node host_node(unsigned at)
+{
+	return (struct config_node){.id = at + 1, .host = "node", .port = (uint16_t)(at + 1)};
+}
+
+void host_boot(struct sim_host *h, struct client_opts *opts)
+{
+	const struct client_shell shell = {.ctx = h,
+	                                   .now_ms = read_now_ms,
+	                                   .exact_us = read_exact_us,
+	                                   .date_ms = read_now_ms,
+	                                   .random = draw_random,
+	                                   .wake = wake_at,
+	                                   .dial = tcp_dial,
+	                                   .send = tcp_send,
+	                                   .unsent_bytes = count_unsent_bytes,
+	                                   .lookup_ms = measure_lookup_ms,
+	                                   .close = tcp_close,
+	                                   .stopped = exit_soon};
+	struct sim *s = h->sim;
+
+	rfs_check(h->client == NULL);
+	if (rng_permille(&s->rng, 800))
+		(void)snprintf(opts->cluster, sizeof(opts->cluster), "sim");
+	opts->n_nodes = s->plan.nodes;
+	for (unsigned i = 0; i < s->plan.nodes; i++)
+		opts->nodes[i] = host_node(i);
+	h->client = client_open(&shell, opts);
+}
+
+void host_kill(struct sim_host *h)
+{
+	sim_trace(h->sim, "%s: is killed", h->name);
+	end_program(h, sim_chance(h->sim, 500));
+}
+
+/* ---- faults ---- */
+
+void host_jump(struct sim_host *h, uint64_t us)
+{
+	h->jumped_us += us;
+	if (h->client != NULL)
+		wake_at(h, 0);
+}
+
+/* If only the leader is cut off, the client reaches it through another node. */
+static void cut_off(struct sim_host *h, uint64_t us, bool only_leader)
+{
+	struct sim *s = h->sim;
+	uint64_t directions = rng_permille(&s->rng, 600) ? 3 : rng_between(&s->rng, 1, 2);
+
+	for (unsigned d = 0; d < HOST_DIRECTIONS; d++)
+		for (unsigned i = 0; i < s->plan.nodes; i++)
+			if ((directions >> d & 1) != 0 &&
+			    (!only_leader || node_leads(&s->nodes[i])))
+				h->cut_until_us[d][i] = s->now_us + us;
+}
+
+void host_cause_fault(struct sim_host *h, uint64_t us)
+{
+	static const char *const names[] = {"freezes", "its clock jumps", "is cut off",
+	                                    "is cut off from the leader", "its connections break"};
+	struct sim *s = h->sim;
+	uint64_t kind = rng_below(&s->rng, 5);
+
+	us = rng_below(&s->rng, us);
+	sim_trace(s, "%s: %s (%llu ms)", h->name, names[kind], ull(us / 1000));
+	if (kind == 0)
+		h->frozen_until_us = s->now_us + us;
+	else if (kind == 1)
+		host_jump(h, us);
+	else if (kind <= 3)
+		cut_off(h, us, kind == 3);
+	else
+		tcp_break_all(h);
+}

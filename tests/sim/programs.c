@@ -1,0 +1,337 @@
+/* Simulated programs. Each has a real client on a host of its own, and one or two workers that share
+ * it. A worker has one request at a time: it writes, appends, reads and locks the keys. */
+#include "programs.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+#include "watch.h"
+
+#define PATIENT_MS 4000u    /* the timeout of most requests */
+#define FAULT_US   2000000u /* the longest fault of a host */
+
+const char *const sim_key_paths[SIM_KEYS] = {SIM_KEY_DIR "/0", SIM_KEY_DIR "/1", SIM_KEY_DIR "/2"};
+
+static void go_on(void *ctx);
+static void on_result(void *ctx, const struct fs_result *r);
+
+/* ---- the program's life ---- */
+
+static bool has_clock_faults(const struct sim_plan *p)
+{
+	return p->weights[FAULT_CLOCK_JUMP] + p->weights[FAULT_CLOCK_DRIFT] +
+	               p->weights[FAULT_PAUSE] >
+	       0;
+}
+
+static bool has_faults(const struct sim_plan *p)
+{
+	return p->fault_every_us + p->drop + p->slow_message + p->old_message + p->slow_disk +
+	               p->host_fault >
+	       0;
+}
+
+static void on_session_lost(void *ctx, uint64_t session)
+{
+	struct sim_program *p = ctx;
+	struct sim *s = p->host->sim;
+	uint64_t silent_ms = (s->now_us - p->heard_us) / 1000;
+
+	if (!has_faults(&s->plan))
+		sim_fail(s, "%s: its session %llu has ended, although the run has no faults",
+		         p->host->name, ull(session));
+	if (!s->expires && !has_clock_faults(&s->plan) && p->heard_session == session &&
+	    silent_ms + 1 < s->plan.session_ms)
+		sim_fail(s, "%s: its session has ended only %llu ms after one of its changes",
+		         p->host->name, ull(silent_ms));
+	p->workers[0].token = 0;
+}
+
+static void boot_program(void *ctx)
+{
+	struct sim_program *p = ctx;
+	struct sim *s = p->host->sim;
+	struct client_opts opts = {.session_timeout_ms = (uint32_t)s->plan.session_ms,
+	                           .read_local = rng_permille(&s->rng, 100),
+	                           .on_session_lost = on_session_lost,
+	                           .ctx = p};
+
+	*p = (struct sim_program){.host = p->host, .at = p->at, .reads_local = opts.read_local};
+	p->n_working = rng_permille(&s->rng, 300) ? SIM_WORKERS_MAX : 1;
+	host_boot(p->host, &opts);
+	for (unsigned i = 0; i < p->n_working; i++) {
+		p->workers[i] =
+		        (struct sim_worker){.program = p, .at = p->at * SIM_WORKERS_MAX + i};
+		host_after(p->host, rng_below(&s->rng, 100000), go_on, &p->workers[i]);
+	}
+}
+
+void programs_start(struct sim *s)
+{
+	for (unsigned i = 0; i < s->plan.clients; i++) {
+		/* The timeouts of a client are long, compared with a run. A fast clock shortens them. */
+		uint64_t rate =
+		        rng_permille(&s->rng, 600) ? rng_between(&s->rng, 1000, 5000) : 1000;
+
+		s->programs[i] = (struct sim_program){host_new(s, "client", i, rate), .at = i};
+		boot_program(&s->programs[i]);
+	}
+}
+
+bool programs_done(const struct sim *s)
+{
+	for (unsigned i = 0; i < s->plan.clients; i++)
+		if (s->programs[i].host->client != NULL)
+			return false;
+	return true;
+}
+
+static void cause_fault(struct sim *s, struct sim_program *p)
+{
+	uint64_t kind = rng_below(&s->rng, 10);
+
+	if (kind == 0) {
+		host_kill(p->host);
+		boot_program(p);
+	} else if (kind == 1) {
+		p->is_closing = true;
+		client_close(p->host->client, boot_program, p);
+	} else {
+		host_cause_fault(p->host, FAULT_US);
+	}
+}
+
+/* ---- what to do next ---- */
+
+/* Make a request that replaces a whole file. Sometimes add the condition that nobody has changed
+ * the file since this worker read or wrote it last. */
+static struct fs_op put(struct sim *s, struct sim_worker *c)
+{
+	uint64_t version = rng_permille(&s->rng, 400) ? c->known[c->key].version : 0;
+
+	history_asked(s, c, version != 0 ? LINEAR_SWAP : LINEAR_REPLACE, s->next_value, 0);
+	return (struct fs_op){
+	        .kind = FS_OP_PUT,
+	        .put = {.path = fs_str_of(sim_key_paths[c->key]), .data = c->bytes, .data_len = 8},
+	        .flags = version != 0 ? FS_F_IF_VERSION : 0,
+	        .version = version};
+}
+
+/* Make a request that appends numbers to a file, or replaces its contents. With `many`, the numbers
+ * are too many for the file's inode record. If the worker has locked the file, the request contains
+ * the token of the lock. */
+static struct fs_op write_numbers(struct sim *s, struct sim_worker *c, bool many)
+{
+	bool append = !many || rng_permille(&s->rng, 800);
+	struct fs_op op = {.kind = FS_OP_WRITE,
+	                   .ino = s->keys[c->key].ino,
+	                   .flags = append ? FS_F_APPEND : FS_F_TRUNC,
+	                   .write = {.data = c->bytes, .data_len = many ? sizeof(c->bytes) : 8}};
+
+	for (unsigned i = 1; i < op.write.data_len / 8; i++)
+		put_le64(c->bytes + (size_t)8 * i, linear_number(s->next_value, i));
+	history_asked(s, c, append ? LINEAR_APPEND : LINEAR_REPLACE, s->next_value,
+	              op.write.data_len / 8 - 1);
+	if (c->token != 0 && c->locked_key == c->key) {
+		op.flags |= FS_F_FENCED;
+		op.lock_owner = c->at;
+		op.lock_token = c->token;
+	}
+	return op;
+}
+
+/* Any node answers reads, after the client has chosen it. */
+static struct fs_op read_key(struct sim *s, struct sim_worker *c)
+{
+	const struct config_node node = host_node((unsigned)rng_below(&s->rng, s->plan.nodes));
+
+	if (!c->program->reads_local)
+		history_asked(s, c, LINEAR_READ, 0, 0);
+	if (rng_permille(&s->rng, 300))
+		client_choose(c->program->host->client, rng_permille(&s->rng, 700) ? &node : NULL);
+	return (struct fs_op){.kind = FS_OP_READ,
+	                      .ino = s->keys[c->key].ino,
+	                      .range = {.size = FS_READ_BYTES_MAX}};
+}
+
+/* Stop waiting for a lock, as after a signal. */
+static void stop_waiting(void *ctx)
+{
+	struct sim_worker *c = ctx;
+	struct sim *s = c->program->host->sim;
+
+	if (c->req == NULL || c->op.kind != FS_OP_LOCK || c->program->is_closing)
+		return;
+	if (rng_permille(&s->rng, 700)) {
+		client_interrupt_lock(c->req);
+		return;
+	}
+	client_abandon_lock(c->req);
+	c->req = NULL;
+	c->may_hold = false;
+	host_after(c->program->host, 1, go_on, c);
+}
+
+/* A program has one lock at a time, which belongs to its first worker. */
+static struct fs_op lock_or_unlock(struct sim *s, struct sim_worker *c)
+{
+	bool unlock = c->may_hold, waits = !unlock && rng_permille(&s->rng, 700);
+
+	if (unlock)
+		c->key = c->locked_key;
+	c->locked_key = c->key;
+	c->may_hold = true; /* an answer can set this to false */
+	c->token = 0;
+	if (waits && rng_permille(&s->rng, 400))
+		host_after(c->program->host, rng_below(&s->rng, 5 * s->plan.client_think_us),
+		           stop_waiting, c);
+	return (struct fs_op){.kind = unlock ? FS_OP_UNLOCK : FS_OP_LOCK,
+	                      .ino = s->keys[c->key].ino,
+	                      .flags = waits ? FS_F_LOCK_WAIT : 0,
+	                      .lock_owner = c->at};
+}
+
+/* Create the directory of the keys, or the file of a key. */
+static struct fs_op create_key(const struct sim *s, const struct sim_worker *c)
+{
+	const char *name = sim_key_paths[c->key] + sizeof(SIM_KEY_DIR);
+
+	if (s->key_dir == 0)
+		return (struct fs_op){FS_OP_MKNOD,
+		                      .create = {FS_ROOT_INO, FS_STR(SIM_KEY_DIR), S_IFDIR | 0755}};
+	return (struct fs_op){FS_OP_MKNOD, .create = {s->key_dir, fs_str_of(name), S_IFREG | 0644}};
+}
+
+static struct fs_op choose_operation(struct sim *s, struct sim_worker *c)
+{
+	uint64_t kind = rng_below(&s->rng, 100);
+
+	c->key = (unsigned)rng_below(&s->rng, SIM_KEYS);
+	put_le64(c->bytes, ++s->next_value);
+	if (s->calm && c->may_hold)
+		return lock_or_unlock(s, c);
+	if (s->keys[c->key].ino == 0)
+		return create_key(s, c);
+	if (kind < 12 && !s->calm && c == c->program->workers)
+		return lock_or_unlock(s, c);
+	if (kind < 35 || s->calm)
+		return put(s, c);
+	if (kind < 65)
+		return write_numbers(s, c, rng_below(&s->rng, 1000) < s->plan.large);
+	return read_key(s, c);
+}
+
+/* After the faults, a worker releases its lock and makes one more change. The last worker closes the
+ * client. */
+static void go_on(void *ctx)
+{
+	struct sim_worker *c = ctx;
+	struct sim_program *p = c->program;
+	struct sim *s = p->host->sim;
+	uint64_t timeout_ms = PATIENT_MS;
+
+	if (p->is_closing)
+		return;
+	if (c->is_done && !c->may_hold) {
+		if (--p->n_working == 0)
+			client_close(p->host->client, NULL, NULL);
+		return;
+	}
+	if (sim_chance(s, 200))
+		timeout_ms = rng_below(&s->rng, s->plan.client_timeout_ms);
+	c->op = choose_operation(s, c);
+	c->asked_us = s->now_us;
+	c->asked_session = client_session(p->host->client);
+	c->least_index = p->reads_local ? p->index_seen : s->watch->n_committed;
+	sim_trace(s, "%s: worker %u: %s of key %u, value %llu", p->host->name, c->at,
+	          fs_op_name(c->op.kind), c->key, ull(s->next_value));
+	c->req = client_submit(p->host->client, &c->op, timeout_ms, on_result, c);
+	if (sim_chance(s, s->plan.host_fault))
+		cause_fault(s, p);
+}
+
+/* ---- answers ---- */
+
+/* Whether an error promises that the request was not executed, and never will be. RFS_ENOQUORUM is
+ * EROFS in a mount. */
+static bool is_refusal(const struct sim_worker *c, int err)
+{
+	return err == RFS_ENOQUORUM || err == -ENOSPC || err == -EDQUOT ||
+	       (c->op.kind == FS_OP_LOCK && (err == -EAGAIN || err == -EINTR)) ||
+	       (err == -ESTALE && (c->op.flags & FS_F_FENCED) != 0);
+}
+
+static bool is_unknown(int err)
+{
+	return err == RFS_EUNKNOWN || err == RFS_ESESSION || err == RFS_ESHUTDOWN;
+}
+
+static void take_lock_answer(struct sim_worker *c, const struct fs_result *r)
+{
+	if (r->err == -ESTALE)
+		c->token = 0;
+	if (c->op.kind == FS_OP_UNLOCK)
+		c->may_hold = r->err != 0;
+	if (c->op.kind != FS_OP_LOCK)
+		return;
+	c->token = r->err == 0 ? r->value : 0;
+	c->may_hold = !is_refusal(c, r->err);
+}
+
+/* The answer to a change shows that a leader has received the change, which keeps the client's session
+ * alive. An answer after the timeout proves nothing: the leader may already have decided to end the
+ * session. That entry can be delayed, so a later change may still succeed. */
+static void note_heard(struct sim *s, const struct sim_worker *c)
+{
+	struct sim_program *p = c->program;
+	uint64_t session = client_session(p->host->client);
+
+	if (c->asked_session == 0 || c->asked_session != session) {
+		if (p->heard_session != session)
+			p->heard_us = c->asked_us;
+		p->heard_session = session;
+	} else if (s->now_us - p->heard_us < 1000 * s->plan.session_ms &&
+	           c->asked_us > p->heard_us) {
+		p->heard_us = c->asked_us;
+	}
+}
+
+static void take_answer(struct sim *s, struct sim_worker *c, const struct fs_result *r)
+{
+	struct sim_program *p = c->program;
+
+	if (r->err == -ESTALE && c->op.kind == FS_OP_READ && p->reads_local)
+		return; /* the node has not created the file yet */
+	if (r->err == 0 && c->op.kind == FS_OP_READ && r->index < c->least_index)
+		sim_fail(s, "%s: a read shows the state after entry %llu, but must show entry %llu",
+		         p->host->name, ull(r->index), ull(c->least_index));
+	if (r->err != 0 && (r->err != RFS_EPRECONDITION || (c->op.flags & FS_F_IF_VERSION) == 0) &&
+	    (r->err != -EEXIST || c->op.kind != FS_OP_MKNOD))
+		sim_fail(s, "%s: the operation %s on key %u failed with the unexpected error %d",
+		         p->host->name, fs_op_name(c->op.kind), c->key, r->err);
+	history_answered(s, c, r);
+	if (r->index > p->index_seen && c->op.kind != FS_OP_LOCK)
+		p->index_seen = r->index;
+	if (fs_op_is_write(c->op.kind))
+		note_heard(s, c);
+	c->is_done |= s->calm && c->op.kind == FS_OP_PUT;
+}
+
+static void on_result(void *ctx, const struct fs_result *r)
+{
+	struct sim_worker *c = ctx;
+	struct sim_host *h = c->program->host;
+	struct sim *s = h->sim;
+	/* Rarely, a worker is idle for so long that only keep-alives preserve its session. */
+	uint64_t think_us = sim_chance(s, 3) ? 3000000 : s->plan.client_think_us;
+
+	sim_trace(s, "%s: worker %u: result %d", h->name, c->at, r->err);
+	c->req = NULL;
+	take_lock_answer(c, r);
+	if (is_refusal(c, r->err))
+		history_refused(s, c, r->err);
+	else if (!is_unknown(r->err))
+		take_answer(s, c, r);
+	c->recorded = false;
+	host_after(h, rng_below(&s->rng, think_us), go_on, c);
+}

@@ -1,0 +1,333 @@
+/* Simulates the connections between hosts and nodes. As with TCP, frames arrive once and in order,
+ * until the connection ends. They can be seconds late, and can arrive after their sender has given up
+ * the connection. A node forwards a connection to its leader as src/node/forward.c does. */
+#include <errno.h>
+#include <stdlib.h>
+#include "../../src/base/check.h"
+#include "../../src/base/mem.h"
+#include "host.h"
+#include "node.h"
+
+#define CONNECT_US 2000000u /* net_limits.connect_timeout_ms */
+
+/* One direction of a connection. Each of its events delivers the next of these: the hello, a frame,
+ * or the end. */
+struct stream {
+	struct buf bytes;
+	size_t delivered;   /* bytes */
+	uint64_t latest_us; /* time of its last event */
+	bool greeted;       /* the hello has arrived */
+	bool shut;          /* the sender has sent the end */
+	bool ended;         /* the receiver takes nothing any more */
+};
+
+struct client_conn {
+	struct sim_host *host;
+	struct sim_node *dialed, *node; /* `node` answers; it differs if `dialed` forwards */
+	uint64_t dialed_life, node_life;
+	bool forward;
+	struct replica_client *client; /* in `node`; NULL until the first frame */
+	struct stream streams[HOST_DIRECTIONS];
+	bool closed; /* by the client */
+	struct client_conn *next;
+};
+
+static void deliver_to_host(void *ctx);
+
+/* ---- streams ---- */
+
+static void post_delivery(struct client_conn *c, enum host_direction d)
+{
+	struct sim *s = c->host->sim;
+	struct stream *st = &c->streams[d];
+	uint64_t at_us = c->host->cut_until_us[d][c->dialed->at];
+
+	at_us = (at_us > s->now_us ? at_us : s->now_us) + net_delay(s);
+	/* A late frame delays all later ones, so it is rarer than between nodes. */
+	if (sim_chance(s, s->plan.slow_message / 2))
+		at_us += rng_below(&s->rng, 500000);
+	if (sim_chance(s, s->plan.old_message / 4))
+		at_us += rng_below(&s->rng, 5000000);
+	if (at_us > st->latest_us)
+		st->latest_us = at_us;
+	if (d == TO_NODE)
+		sim_post(s, st->latest_us - s->now_us, SIM_FROM_HOST, c->node->at)->conn = c;
+	else
+		host_after(c->host, st->latest_us - s->now_us, deliver_to_host, c);
+}
+
+static void shut_stream(struct client_conn *c, enum host_direction d)
+{
+	struct stream *st = &c->streams[d];
+
+	if (!st->shut && !st->ended)
+		post_delivery(c, d);
+	st->shut = true;
+}
+
+/* Returns false at the end of the stream. The frame is borrowed until the stream grows. */
+static bool take_frame(struct stream *st, struct frame *f)
+{
+	size_t used;
+
+	if (st->delivered == st->bytes.len)
+		return false;
+	rfs_check(frame_parse(st->bytes.data + st->delivered, st->bytes.len - st->delivered, f,
+	                      &used, NULL) == 1);
+	st->delivered += used;
+	return true;
+}
+
+/* The host notices at once. Its last frames are lost, or they reach the node later. */
+static void break_conn(struct client_conn *c)
+{
+	struct sim *s = c->host->sim;
+
+	for (unsigned d = 0; d < HOST_DIRECTIONS; d++) {
+		if (d == TO_HOST || rng_permille(&s->rng, 300))
+			c->streams[d].bytes.len = c->streams[d].delivered;
+		shut_stream(c, d);
+	}
+}
+
+static void put_frame(struct client_conn *c, enum host_direction d, enum frame_type type,
+                      const void *message)
+{
+	struct sim *s = c->host->sim;
+	struct stream *st = &c->streams[d];
+	bool breaks = sim_chance(s, s->plan.drop / 16);
+
+	if (st->shut || st->ended)
+		return;
+	if (st->delivered == st->bytes.len)
+		st->delivered = st->bytes.len = 0;
+	if (breaks && d == TO_NODE && st->latest_us < s->now_us)
+		st->latest_us = s->now_us + rng_below(&s->rng, 1500000);
+	wire_put(&st->bytes, type, message);
+	post_delivery(c, d);
+	if (breaks)
+		break_conn(c);
+}
+
+/* ---- the host's end ---- */
+
+static void report_end(struct client_conn *c, int code, const char *why)
+{
+	struct rfs_err err = {0};
+
+	if (c->streams[TO_HOST].ended)
+		return;
+	c->streams[TO_HOST].ended = true;
+	shut_stream(c, TO_NODE);
+	if (!c->closed)
+		(void)rfs_err_set(&err, code, "%s", why);
+	sim_trace(c->host->sim, "%s: connection to node %llu: %s", c->host->name,
+	          ull(c->dialed->id), why);
+	client_disconnected(c->host->client, c, &err);
+}
+
+static void deliver_to_host(void *ctx)
+{
+	struct client_conn *c = ctx;
+	struct stream *st = &c->streams[TO_HOST];
+	struct frame f;
+
+	if (st->ended || c->closed)
+		return;
+	if (!st->greeted && c->streams[TO_NODE].greeted) {
+		st->greeted = true;
+		client_connected(c->host->client, c, c->dialed->id);
+	} else if (take_frame(st, &f)) {
+		client_receive(c->host->client, c, &f);
+	} else {
+		report_end(c, st->greeted ? -ECONNRESET : -ECONNREFUSED, "reset");
+	}
+}
+
+static void time_out_hello(void *ctx)
+{
+	struct client_conn *c = ctx;
+
+	if (!c->streams[TO_HOST].greeted)
+		report_end(c, -ETIMEDOUT, "no hello");
+}
+
+struct client_conn *tcp_dial(void *host, const struct client_dial *to)
+{
+	struct client_conn *c = mem_zalloc(sizeof(*c));
+	struct sim_host *h = host;
+
+	rfs_check(to->port >= 1 && to->port <= h->sim->plan.nodes);
+	c->host = h;
+	c->dialed = c->node = &h->sim->nodes[to->port - 1];
+	c->forward = to->forward;
+	c->next = h->conns;
+	h->conns = c;
+	post_delivery(c, TO_NODE);
+	host_after(h, CONNECT_US * 1000 / h->rate, time_out_hello, c);
+	return c;
+}
+
+void tcp_send(struct client_conn *c, enum frame_type type, const void *message)
+{
+	const struct wire_request *q = message;
+
+	rfs_check(c->streams[TO_HOST].greeted && !c->streams[TO_HOST].ended);
+	if (type == FRAME_REQUEST)
+		sim_trace(c->host->sim,
+		          "%s: sends request %llu (%s, session %llu, number %llu) to node %llu",
+		          c->host->name, ull(q->id), fs_op_name(q->op.kind), ull(q->session),
+		          ull(q->seq), ull(c->node->id));
+	put_frame(c, TO_NODE, type, message);
+}
+
+static void finish_close(void *ctx)
+{
+	report_end(ctx, 0, "closed");
+}
+
+void tcp_close(struct client_conn *c)
+{
+	if (!c->closed)
+		host_after(c->host, 1, finish_close, c);
+	c->closed = true;
+	shut_stream(c, TO_NODE);
+}
+
+void tcp_break_all(struct sim_host *h)
+{
+	for (struct client_conn *c = h->conns; c != NULL; c = c->next)
+		if (!c->streams[TO_HOST].ended)
+			break_conn(c);
+}
+
+void tcp_end_all(struct sim_host *h, bool silently)
+{
+	for (struct client_conn *c = h->conns; c != NULL; c = c->next) {
+		c->streams[TO_HOST].ended = true;
+		if (!silently)
+			shut_stream(c, TO_NODE);
+	}
+}
+
+void tcp_free_all(struct sim_host *h)
+{
+	while (h->conns != NULL) {
+		struct client_conn *c = h->conns;
+
+		h->conns = c->next;
+		for (unsigned d = 0; d < HOST_DIRECTIONS; d++)
+			buf_free(&c->streams[d].bytes);
+		free(c);
+	}
+}
+
+/* ---- the node's end ---- */
+
+static void reset_by_node(struct client_conn *c)
+{
+	c->streams[TO_NODE].ended = true;
+	shut_stream(c, TO_HOST);
+}
+
+void tcp_node_killed(struct sim_node *v)
+{
+	for (const struct sim_host *h = v->sim->hosts; h != NULL; h = h->next)
+		for (struct client_conn *c = h->conns; c != NULL; c = c->next)
+			if (c->streams[TO_NODE].greeted && (c->node == v || c->dialed == v))
+				shut_stream(c, TO_HOST);
+}
+
+bool tcp_reaches_node(const struct sim_event *e)
+{
+	struct client_conn *c = e->conn;
+	const struct stream *st = &c->streams[TO_NODE];
+	const struct sim_node *v = c->node;
+
+	if (st->ended)
+		return false;
+	if (v->up && (!st->greeted || v->life == c->node_life))
+		return true;
+	if (v->up || v->end == END_KILL) /* a machine without power is silent */
+		reset_by_node(c);
+	return false;
+}
+
+/* The node to which `v` forwards connections now; NULL: none. */
+static struct sim_node *forwards_to(const struct sim_node *v)
+{
+	struct sim *s = v->sim;
+	raft_id leader = node_takes_part(v) ? raft_get_status(v->raft).leader : 0;
+
+	if (leader == 0 || s->blocked[v->at][leader - 1] || s->blocked[leader - 1][v->at])
+		return NULL;
+	return s->nodes[leader - 1].up ? &s->nodes[leader - 1] : NULL;
+}
+
+static bool has_lost_forwarder(const struct client_conn *c)
+{
+	return c->node != c->dialed &&
+	       (c->dialed->life != c->dialed_life || forwards_to(c->dialed) != c->node);
+}
+
+static void accept_conn(struct client_conn *c)
+{
+	struct sim_node *v = c->forward ? forwards_to(c->dialed) : c->dialed;
+
+	if (v == NULL || c->streams[TO_NODE].shut) {
+		reset_by_node(c);
+		return;
+	}
+	c->host->sim->totals.forwarded += v != c->dialed;
+	c->streams[TO_NODE].greeted = true;
+	c->node = v;
+	c->node_life = v->life;
+	c->dialed_life = c->dialed->life;
+	post_delivery(c, TO_HOST);
+}
+
+static void receive_frame(struct sim_node *v, struct client_conn *c, const struct frame *f)
+{
+	struct rfs_err err = {0};
+	void *m = wire_get(f, &err);
+
+	if (c->client == NULL)
+		c->client = replica_add_client(v->replica, c, FS_RIGHT_ADMIN, c->host->name);
+	if (m == NULL || replica_receive_request(
+	                         c->client, &(struct wire_message){f->type, .any = m}, &err) != 0)
+		sim_fail(v->sim, "node %u refuses a message of %s: %s", v->at + 1, c->host->name,
+		         err.msg);
+	free(m);
+}
+
+void tcp_take(struct sim_node *v, const struct sim_event *e)
+{
+	struct client_conn *c = e->conn;
+	struct stream *st = &c->streams[TO_NODE];
+	struct frame f;
+
+	if (st->ended)
+		return;
+	if (!st->greeted) {
+		accept_conn(c);
+	} else if (!has_lost_forwarder(c) && take_frame(st, &f)) {
+		receive_frame(v, c, &f);
+	} else {
+		reset_by_node(c);
+		if (c->client != NULL)
+			replica_lost_client(c->client);
+	}
+}
+
+void tcp_answer(void *node, void *conn, const struct wire_message *m)
+{
+	const struct sim_node *v = node;
+	struct client_conn *c = conn;
+
+	if (m->type == FRAME_REPLY)
+		sim_trace(v->sim, "node %u: answers request %llu of %s with %d", v->at + 1,
+		          ull(m->reply->id), c->host->name, m->reply->result.err);
+	if (has_lost_forwarder(c))
+		shut_stream(c, TO_HOST);
+	put_frame(c, TO_HOST, m->type, m->any);
+}
