@@ -88,7 +88,7 @@ enum fs_arg_role {
 	FS_ARG_NAME,
 	FS_ARG_PATH,       /* from the root directory */
 	FS_ARG_XATTR,      /* the name of an extended attribute */
-	FS_ARG_DATA,       /* bytes that name no file, or that the state machine does not follow */
+	FS_ARG_DATA,       /* contents, a value, or a link's target, which no node follows */
 	FS_ARG_INODES,     /* inode numbers, 8 bytes each */
 	FS_ARG_TXN_STEPS,  /* contain paths (txn.h) */
 	FS_ARG_ETCD_STEPS, /* contain paths and ranges of paths (etcd.h) */
@@ -140,4 +140,5 @@ struct fs_op_row {
 const struct fs_op_row *fs_op_row(enum fs_op_kind kind);
 /* Whether this program can execute operations of this kind. FS_OP_NONE is not such a kind. */
 bool fs_op_is_known(enum fs_op_kind kind);
+
 #endif
