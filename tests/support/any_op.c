@@ -312,8 +312,11 @@ static uint32_t nth_flag(uint32_t flags, uint32_t n)
  * any. */
 static uint32_t take_flags(enum fs_op_kind kind, struct any_input *in)
 {
-	const uint32_t supported = fs_op_row(kind)->flags;
 	const uint32_t raw = any_byte(in) | any_byte(in) << 8 | any_byte(in) << 16;
+	/* A condition usually makes the operation fail, so few inputs may set one. */
+	const uint32_t conditions = FS_F_IF_VERSION | FS_F_MUST_EXIST;
+	const uint32_t supported =
+	        fs_op_row(kind)->flags & ((raw & 0xe000) == 0xe000 ? ~0u : ~conditions);
 	/* The input has no bits for the flags from 1 << 22 on, so it chooses one of them. */
 	const uint32_t high = supported & ~0x3fffffu;
 
