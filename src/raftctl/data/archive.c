@@ -1,11 +1,14 @@
-/* What export and import share: errors, counts and hard links. */
+/* What export and import share: errors, counts, hard links and pieces of values. */
 #include "archive.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 #include "../../base/hash.h"
 #include "../../base/mem.h"
+
+#define COPY_BYTES 65536u
 
 /* The first path of a file with several names. */
 struct archive_name {
@@ -93,4 +96,34 @@ void archive_count(struct copying *x, struct archive_entry *e)
 	if (!is_link && type == AE_IFREG)
 		x->bytes += (uint64_t)archive_entry_size(e);
 	progress_set(&x->progress, x->bytes);
+}
+
+int archive_each_piece(struct copying *x, const struct ctl_value *v, bool skips_holes,
+                       archive_write_fn *write, void *ctx)
+{
+	char bytes[COPY_BYTES];
+	off_t at = 0;
+
+	if (v->file == NULL)
+		return v->data.len > 0 ? write(x, ctx, v->data.data, v->data.len, 0) : CTL_DONE;
+	while (!ctl_interrupted()) {
+		ssize_t n;
+		int status;
+
+		if (skips_holes)
+			at = lseek(fileno(v->file), at, SEEK_DATA);
+		n = at >= 0 ? pread(fileno(v->file), bytes, sizeof(bytes), at) : -1;
+		if (n == 0 || (at < 0 && errno == ENXIO))
+			return CTL_DONE;
+		if (n < 0)
+			return ctl_error(x->ctl, CTL_NO, "cannot read the temporary copy of %s: %s",
+			                 archive_key(x), rfs_strerror(-errno));
+		status = write(x, ctx, bytes, (size_t)n, at);
+		if (status != CTL_DONE)
+			return status;
+		at += n;
+		/* Writing can take long, so let the event loop keep the session alive. */
+		(void)uv_run(x->ctl->loop, UV_RUN_NOWAIT);
+	}
+	return ctl_error(x->ctl, CTL_NO, "interrupted");
 }

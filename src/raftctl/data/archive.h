@@ -60,24 +60,22 @@ struct archive_sink {
 };
 extern const struct archive_sink archive_to_dir, archive_to_tar;
 
-/* Pass a value to `write` in pieces; with `skips_holes`, only the parts that have data. */
-typedef int archive_write_fn(struct copying *x, void *ctx, const void *p, size_t n, off_t at);
-int archive_each_piece(struct copying *x, const struct ctl_value *v, bool skips_holes,
-                       archive_write_fn *write, void *ctx);
-
 /* ---- import ---- */
 
 /* Import all files of the directory or tar file x->path below the key x->key. Replaces existing
  * files, but not directories. */
 int archive_import(struct copying *x);
 
-struct importing;
-/* Store one file. `fd` has the contents of a regular file that is no hard link, from offset 0. */
-int archive_import_entry(struct importing *im, struct archive_entry *e, int fd);
-/* Call archive_import_entry() for each file of the open directory or tar file `fd`. A tar file is
- * checked completely before the first call. */
-int archive_from_dir(struct copying *x, struct importing *im, int fd);
-int archive_from_tar(struct copying *x, struct importing *im, int fd);
+/* Where the files of an import go. */
+struct archive_importer {
+	/* Store one file. `fd` has the contents of a regular file that is no hard link, from offset 0. */
+	int (*add)(void *ctx, struct archive_entry *e, int fd);
+	void *ctx;
+};
+/* Call im->add() for each file of the open directory or tar file `fd`. A tar file is checked
+ * completely before the first call. */
+int archive_from_dir(struct copying *x, const struct archive_importer *im, int fd);
+int archive_from_tar(struct copying *x, const struct archive_importer *im, int fd);
 
 /* ---- archive_acl.c ---- */
 
@@ -102,5 +100,10 @@ void archive_count(struct copying *x, struct archive_entry *e); /* count a copie
 /* If an earlier entry was the same file as `e`, make `e` a hard link to it. */
 void archive_link(struct copying *x, struct archive_entry *e);
 void archive_forget_names(struct copying *x); /* free what archive_link() has stored */
+
+/* Pass a value to `write` in pieces; with `skips_holes`, only the parts that have data. */
+typedef int archive_write_fn(struct copying *x, void *ctx, const void *p, size_t n, off_t at);
+int archive_each_piece(struct copying *x, const struct ctl_value *v, bool skips_holes,
+                       archive_write_fn *write, void *ctx);
 
 #endif

@@ -15,7 +15,7 @@
 
 struct dir_source {
 	struct copying *x;
-	struct importing *im;
+	const struct archive_importer *im;
 	struct buf path; /* of the current file */
 	struct tree_walk walk;
 };
@@ -104,7 +104,7 @@ static int import_described(struct dir_source *d, const char *name, struct archi
 		if (fd < 0)
 			return cannot_read(d);
 	}
-	status = archive_import_entry(d->im, e, fd);
+	status = d->im->add(d->im->ctx, e, fd);
 	if (fd >= 0)
 		(void)close(fd);
 	return status;
@@ -130,7 +130,7 @@ static int import_file(struct dir_source *d, const char *name)
 	return status == CTL_DONE && S_ISDIR(st.st_mode) ? enter_directory(d, name, &st) : status;
 }
 
-int archive_from_dir(struct copying *x, struct importing *im, int fd)
+int archive_from_dir(struct copying *x, const struct archive_importer *im, int fd)
 {
 	struct dir_source d = {.x = x, .im = im, .walk.path = &d.path};
 	int status;

@@ -215,7 +215,8 @@ static void drop_twin_xattrs(struct archive_entry *e)
 }
 
 /* The contents of a file are first copied to a temporary file, which can have holes. */
-static int import_regular(struct copying *x, struct importing *im, struct archive_entry *e)
+static int import_regular(struct copying *x, const struct archive_importer *im,
+                          struct archive_entry *e)
 {
 	FILE *f = tmpfile();
 	int status;
@@ -228,12 +229,13 @@ static int import_regular(struct copying *x, struct importing *im, struct archiv
 	         lseek(fileno(f), 0, SEEK_SET) != 0)
 		status = cannot_use_tmp(x);
 	else
-		status = archive_import_entry(im, e, fileno(f));
+		status = im->add(im->ctx, e, fileno(f));
 	(void)fclose(f);
 	return status;
 }
 
-static int import_next(struct copying *x, struct importing *im, struct archive_entry *e)
+static int import_next(struct copying *x, const struct archive_importer *im,
+                       struct archive_entry *e)
 {
 	const char *bad;
 
@@ -246,10 +248,10 @@ static int import_next(struct copying *x, struct importing *im, struct archive_e
 	}
 	return archive_entry_filetype(e) == AE_IFREG && archive_entry_hardlink(e) == NULL
 	               ? import_regular(x, im, e)
-	               : archive_import_entry(im, e, -1);
+	               : im->add(im->ctx, e, -1);
 }
 
-static int import_all(struct tar_source *t, struct importing *im)
+static int import_all(struct tar_source *t, const struct archive_importer *im)
 {
 	int status = check_compression(t), rc;
 	struct archive_entry *e;
@@ -265,7 +267,7 @@ static int import_all(struct tar_source *t, struct importing *im)
 	return status;
 }
 
-int archive_from_tar(struct copying *x, struct importing *im, int fd)
+int archive_from_tar(struct copying *x, const struct archive_importer *im, int fd)
 {
 	struct tar_source *t = mem_zalloc(sizeof(*t));
 	FILE *saved = NULL;

@@ -394,8 +394,9 @@ static int report_outcome(struct importing *im, int rc)
 	return rc == 0 ? CTL_DONE : ctl_failed(im->ctl, archive_key(im->x), rc, true);
 }
 
-int archive_import_entry(struct importing *im, struct archive_entry *e, int fd)
+static int import_entry(void *importing, struct archive_entry *e, int fd)
 {
+	struct importing *im = importing;
 	const char *path = archive_entry_pathname(e), *hardlink = archive_entry_hardlink(e), *bad;
 	mode_t type = archive_entry_filetype(e);
 	struct copying *x = im->x;
@@ -427,13 +428,15 @@ int archive_import_entry(struct importing *im, struct archive_entry *e, int fd)
 int archive_import(struct copying *x)
 {
 	struct importing im = {.x = x, .ctl = x->ctl};
+	const struct archive_importer importer = {import_entry, &im};
 	int fd =
 	        strcmp(x->path, "-") == 0 ? dup(STDIN_FILENO) : open(x->path, O_RDONLY | O_CLOEXEC);
 	int status, rc;
 
 	if (fd < 0)
 		return ctl_error(x->ctl, CTL_NO, "import: %s: %s", x->path, rfs_strerror(-errno));
-	status = x->is_tar ? archive_from_tar(x, &im, fd) : archive_from_dir(x, &im, fd);
+	status =
+	        x->is_tar ? archive_from_tar(x, &importer, fd) : archive_from_dir(x, &importer, fd);
 	(void)close(fd);
 	if (status == CTL_DONE)
 		status = report_outcome(&im, make_top(&im)); /* a tar file may be empty */

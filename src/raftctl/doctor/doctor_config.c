@@ -7,6 +7,7 @@
 #include "../../base/fsdir.h"
 #include "../../base/local_host.h"
 #include "../../datadir/paths.h"
+#include "../host/host_record.h"
 #include "doctor.h"
 
 /* Load the record that `raftctl init` and `raftctl join` write beside the cluster file. */

@@ -8,6 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "../../base/clock.h"
+#include "../host/host_control.h"
+#include "../host/host_services.h"
 #include "doctor.h"
 
 #define MOUNT_TYPE    "fuse.raftfs"

@@ -8,6 +8,8 @@
 #include "../../base/log.h"
 #include "../../client/tolerance.h"
 #include "../../datadir/lock.h"
+#include "../host/host_control.h"
+#include "../host/host_services.h"
 #include "doctor.h"
 
 /* ---- systemd ---- */

@@ -6,7 +6,9 @@
 #include "../../base/fsdir.h"
 #include "../../datadir/restore.h"
 #include "../../tls/host_files.h"
-#include "host.h"
+#include "host_command.h"
+#include "host_options.h"
+#include "host_setup.h"
 
 static int create_authority(struct host *h, void *ctx, struct rfs_err *err)
 {

@@ -3,7 +3,11 @@
 #include <string.h>
 #include "../../base/log.h"
 #include "../../client/uv/enroll.h"
-#include "host.h"
+#include "host_address.h"
+#include "host_cluster.h"
+#include "host_command.h"
+#include "host_options.h"
+#include "host_setup.h"
 
 #define TOKEN_LINE_BYTES 512
 

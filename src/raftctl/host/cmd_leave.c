@@ -6,7 +6,10 @@
 #include <unistd.h>
 #include "../../base/log.h"
 #include "../../client/uv/enroll.h"
-#include "host.h"
+#include "host_cluster.h"
+#include "host_command.h"
+#include "host_data.h"
+#include "host_record.h"
 
 /* Error: RFS_EIDENTITY if the cluster has removed this host earlier, or refuses it. */
 static int remove_node(const struct host *h, struct rfs_err *err)

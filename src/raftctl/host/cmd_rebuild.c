@@ -3,7 +3,10 @@
 #include <errno.h>
 #include <inttypes.h>
 #include "../../datadir/datadir.h"
-#include "host.h"
+#include "host_cluster.h"
+#include "host_command.h"
+#include "host_data.h"
+#include "host_wait.h"
 
 static int check_other_nodes(const struct host *h, struct rfs_err *err)
 {

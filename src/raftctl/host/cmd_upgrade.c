@@ -1,5 +1,8 @@
 /* The command 'raftctl upgrade': restarts the node and the mount with the installed programs. */
-#include "host.h"
+#include "host_cluster.h"
+#include "host_command.h"
+#include "host_services.h"
+#include "host_wait.h"
 
 static int restart_program(const struct host *h, enum host_program program, struct rfs_err *err)
 {

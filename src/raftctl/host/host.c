@@ -1,51 +1,31 @@
-/* What all commands for this host do: find and lock the host, handle signals, print steps. */
+/* What all parts of this folder use: options, messages, paths and files. */
 #include "host.h"
 
+#include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
-#include <signal.h>
 #include <stdarg.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "../../base/fsdir.h"
+#include "../../datadir/paths.h"
 
-static int lock_fd = -1;
+/* ---- options and messages ---- */
 
-/* Handle SIGTERM and SIGHUP like Ctrl-C. Under nohup(1), SIGHUP stays ignored. */
-static void catch_signals(struct ctl *ctl)
+const char *host_option(const struct host *h, const char *name)
 {
-	struct sigaction interrupt;
-
-	(void)ctl_catch_interrupts(ctl);
-	(void)sigaction(SIGINT, NULL, &interrupt);
-	(void)sigaction(SIGTERM, &interrupt, NULL);
-	if (signal(SIGHUP, SIG_IGN) != SIG_IGN)
-		(void)sigaction(SIGHUP, &interrupt, NULL);
+	return ctl_args_option(&h->ctl->args, name);
 }
 
-int host_run_command(struct ctl *ctl, int (*command)(struct host *h, struct rfs_err *err))
+void host_mount_options(const struct host *h, char options[HOST_OPTIONS_BYTES])
 {
-	const struct ctl_args *args = &ctl->args;
-	struct host h = {.ctl = ctl};
-	struct rfs_err err = {0};
+	const char *common = geteuid() == 0 ? "allow_other,read=available" : "read=available";
 
-	if (ctl->shell != NULL)
-		return ctl_error(ctl, CTL_USAGE, "%s does not work in the shell of raftctl",
-		                 args->command->name);
-	if (host_option(&h, "foreground") != NULL)
-		(void)dup2(STDOUT_FILENO, STDERR_FILENO);
-	if (args->cluster != args->data_dir || args->n_endpoints > 0 || args->json)
-		return ctl_error(ctl, CTL_USAGE,
-		                 "%s does not work with --cluster, --endpoint or --json. To name "
-		                 "the files of this host, use --data-dir DIR",
-		                 args->command->name);
-	(void)setvbuf(stdout, NULL, _IOLBF, 0);
-	(void)umask(022); /* the node's user must be able to enter directories created here */
-	catch_signals(ctl);
-	if (command(&h, &err) != 0)
-		return ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
-	return CTL_DONE;
+	if (host_has_node(h))
+		(void)snprintf(options, HOST_OPTIONS_BYTES, "%s", common);
+	else
+		(void)snprintf(options, HOST_OPTIONS_BYTES, "%s,saved=%s/" HOST_SAVED_DIR, common,
+		               h->data_dir);
 }
 
 void host_print_step(const char *fmt, ...)
@@ -68,68 +48,70 @@ int host_errno(struct rfs_err *err, const char *verb, const char *path)
 	return rfs_err_set(err, -errno, "cannot %s %s: %s", verb, path, rfs_strerror(-errno));
 }
 
-int host_lock(const struct host *h, struct rfs_err *err)
+/* ---- paths and files ---- */
+
+char *host_data_path(const struct host *h, const char *name, char path[PATH_MAX])
 {
-	if (lock_fd < 0)
-		lock_fd = open(h->data_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (lock_fd < 0)
-		return errno == ENOENT ? 0 : host_errno(err, "open", h->data_dir);
-	if (flock(lock_fd, LOCK_EX | LOCK_NB) != 0)
-		return rfs_err_set(err, -EBUSY,
-		                   "another raftctl is changing %s. Wait until it has finished",
-		                   h->data_dir);
+	(void)snprintf(path, PATH_MAX, "%s/%s", h->data_dir, name);
+	return path;
+}
+
+char *host_config_path(const struct host *h, const char *name, char path[PATH_MAX])
+{
+	(void)snprintf(path, PATH_MAX, "%s/%s", h->foreground ? h->data_dir : HOST_ETC_DIR, name);
+	return path;
+}
+
+char *host_node_path(const struct host *h, char path[PATH_MAX])
+{
+	char nodes[PATH_MAX];
+
+	(void)datadir_of_node(path, PATH_MAX, host_data_path(h, HOST_NODES_DIR, nodes), h->id);
+	return path;
+}
+
+bool host_dir_is_empty(const char *dir)
+{
+	DIR *d = opendir(dir);
+	const struct dirent *entry;
+	bool is_empty = true;
+
+	if (d == NULL)
+		return errno == ENOENT;
+	while (is_empty && (entry = readdir(d)) != NULL)
+		is_empty = strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
+		           strcmp(entry->d_name, "lost+found") == 0;
+	(void)closedir(d);
+	return is_empty;
+}
+
+int host_make_dir(const char *dir, struct rfs_err *err)
+{
+	char part[PATH_MAX];
+
+	for (size_t n = 1; n <= strlen(dir); n++) {
+		if (dir[n] != '/' && dir[n] != '\0')
+			continue;
+		(void)snprintf(part, sizeof(part), "%.*s", (int)n, dir);
+		if (access(part, F_OK) == 0 || errno == ENOTCONN)
+			continue;
+		if (mkdir(part, 0755) != 0 && errno != EEXIST)
+			return host_errno(err, "create the directory", part);
+		if (fsdir_sync_parent(part, err) != 0)
+			return err->code;
+	}
 	return 0;
 }
 
-void host_unlock(void)
+int host_write_file(const char *path, const char *text, struct rfs_err *err)
 {
-	if (lock_fd >= 0)
-		(void)close(lock_fd);
-	lock_fd = -1;
-}
-
-int host_open(struct host *h, struct rfs_err *err)
-{
-	const char *given = h->ctl->args.data_dir;
-	char dir[HOST_DIR_BYTES] = HOST_DEFAULT_DATA_DIR;
+	char temporary[PATH_MAX];
+	FILE *f = fsdir_new_file(path, temporary, err);
 	int rc;
 
-	if (given != NULL && host_resolve_dir("--data-dir", given, dir, err) != 0)
+	if (f == NULL)
 		return err->code;
-	rc = host_load(h, HOST_ETC_DIR, err);
-	if (rc == -ENOENT || (given != NULL && strcmp(h->data_dir, dir) != 0))
-		rc = host_load(h, dir, err);
-	if (rc == -ENOENT)
-		return rfs_err_set(err, RFS_ECONFIG,
-		                   "neither 'raftctl init' nor 'raftctl join' has set up a host in "
-		                   "%s. For another directory, use --data-dir DIR",
-		                   dir);
-	h->runner = h->foreground ? &host_remote : &host_services;
-	return rc == 0 ? host_lock(h, err) : rc;
-}
-
-int host_open_ready(struct host *h, struct rfs_err *err)
-{
-	if (host_open(h, err) != 0)
-		return err->code;
-	if (h->state != HOST_READY)
-		return rfs_err_set(err, -EBUSY, "'raftctl %s' has not finished. Repeat it first",
-		                   h->state == HOST_UNFINISHED ? h->origin : "leave");
-	if (h->foreground && !host_is_supervised(h))
-		return rfs_err_set(err, -ESRCH,
-		                   "raftfs is stopped on this host. First repeat 'raftctl %s' with "
-		                   "--foreground",
-		                   h->origin);
-	return 0;
-}
-
-void host_mount_options(const struct host *h, char options[HOST_OPTIONS_BYTES])
-{
-	const char *common = geteuid() == 0 ? "allow_other,read=available" : "read=available";
-
-	if (host_has_node(h))
-		(void)snprintf(options, HOST_OPTIONS_BYTES, "%s", common);
-	else
-		(void)snprintf(options, HOST_OPTIONS_BYTES, "%s,saved=%s/" HOST_SAVED_DIR, common,
-		               h->data_dir);
+	(void)fputs(text, f);
+	rc = fchmod(fileno(f), 0644) == 0 ? 0 : host_errno(err, "set the mode of", path);
+	return fsdir_finish_file(f, temporary, path, rc, err);
 }

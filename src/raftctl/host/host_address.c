@@ -1,4 +1,6 @@
 /* Chooses and checks the address at which other hosts reach the node of this host. */
+#include "host_address.h"
+
 #include <errno.h>
 #include <ifaddrs.h>
 #include <net/if.h>
@@ -7,7 +9,6 @@
 #include <string.h>
 #include <unistd.h>
 #include "../../base/listen.h"
-#include "host.h"
 
 /* Addresses for documentation (RFC 5737, RFC 3849). Only a default route leads to them. */
 #define FAR_IPV4 "203.0.113.1"

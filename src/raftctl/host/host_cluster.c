@@ -1,9 +1,10 @@
 /* Asks the cluster about its members, and changes them, with the certificate of this host. Each
  * request has a new client, because the node may have renewed the certificate in between. */
+#include "host_cluster.h"
+
 #include <errno.h>
 #include "../admin/admin.h"
 #include "../core/survey.h"
-#include "host.h"
 
 #define GRACE_MS 2000u /* a node that answers this much later than the first one counts as down */
 

@@ -2,6 +2,8 @@
  *
  * Each connection to the socket in the data directory carries one request of two bytes: the action
  * and the program. The reply is "ok" or an error message. */
+#include "host_control.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -9,7 +11,6 @@
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
-#include "host.h"
 
 enum action { ACTION_START = 1, ACTION_STOP, ACTION_CHECK, ACTION_REMOVE };
 

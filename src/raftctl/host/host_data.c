@@ -1,5 +1,6 @@
 /* Creates and deletes the data directory and the cluster file of this host. */
-#include <dirent.h>
+#include "host_data.h"
+
 #include <errno.h>
 #include <grp.h>
 #include <inttypes.h>
@@ -9,76 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "../../base/fsdir.h"
-#include "../../datadir/paths.h"
-#include "host.h"
-
-/* ---- paths and files ---- */
-
-char *host_data_path(const struct host *h, const char *name, char path[PATH_MAX])
-{
-	(void)snprintf(path, PATH_MAX, "%s/%s", h->data_dir, name);
-	return path;
-}
-
-char *host_config_path(const struct host *h, const char *name, char path[PATH_MAX])
-{
-	(void)snprintf(path, PATH_MAX, "%s/%s", h->foreground ? h->data_dir : HOST_ETC_DIR, name);
-	return path;
-}
-
-char *host_node_path(const struct host *h, char path[PATH_MAX])
-{
-	char nodes[PATH_MAX];
-
-	(void)datadir_of_node(path, PATH_MAX, host_data_path(h, HOST_NODES_DIR, nodes), h->id);
-	return path;
-}
-
-bool host_dir_is_empty(const char *dir)
-{
-	DIR *d = opendir(dir);
-	const struct dirent *entry;
-	bool is_empty = true;
-
-	if (d == NULL)
-		return errno == ENOENT;
-	while (is_empty && (entry = readdir(d)) != NULL)
-		is_empty = strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
-		           strcmp(entry->d_name, "lost+found") == 0;
-	(void)closedir(d);
-	return is_empty;
-}
-
-int host_make_dir(const char *dir, struct rfs_err *err)
-{
-	char part[PATH_MAX];
-
-	for (size_t n = 1; n <= strlen(dir); n++) {
-		if (dir[n] != '/' && dir[n] != '\0')
-			continue;
-		(void)snprintf(part, sizeof(part), "%.*s", (int)n, dir);
-		if (access(part, F_OK) == 0 || errno == ENOTCONN)
-			continue;
-		if (mkdir(part, 0755) != 0 && errno != EEXIST)
-			return host_errno(err, "create the directory", part);
-		if (fsdir_sync_parent(part, err) != 0)
-			return err->code;
-	}
-	return 0;
-}
-
-int host_write_file(const char *path, const char *text, struct rfs_err *err)
-{
-	char temporary[PATH_MAX];
-	FILE *f = fsdir_new_file(path, temporary, err);
-	int rc;
-
-	if (f == NULL)
-		return err->code;
-	(void)fputs(text, f);
-	rc = fchmod(fileno(f), 0644) == 0 ? 0 : host_errno(err, "set the mode of", path);
-	return fsdir_finish_file(f, temporary, path, rc, err);
-}
+#include "host_mount_point.h"
 
 /* ---- the user who runs the node ---- */
 

@@ -2,6 +2,8 @@
  *
  * Unlike the nodes of supervise.c, the children stay in this process group, write directly to this
  * standard output, and die with this process. */
+#include "host_foreground.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -11,7 +13,10 @@
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../process/process.h"
-#include "host.h"
+#include "host_control.h"
+#include "host_data.h"
+#include "host_mount_point.h"
+#include "host_record.h"
 
 #define TICK_MS          100
 #define START_SPACING_MS 1000u /* the least time between two starts of one program */

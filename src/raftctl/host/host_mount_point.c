@@ -1,5 +1,7 @@
 /* The local directory under the mount. While nothing is mounted, a program could write into that
  * directory, and would take the write for replicated. So the directory is made immutable. */
+#include "host_mount_point.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/ioctl.h>
@@ -7,7 +9,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include <linux/fs.h>
-#include "host.h"
 
 int host_probe_mount(const struct host *h)
 {

@@ -1,18 +1,17 @@
 /* The options of init and join, and their defaults. */
+#include "host_options.h"
+
 #include <ctype.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-#include "host.h"
+#include "host_address.h"
+#include "host_foreground.h"
+#include "host_services.h"
 
 /* These characters need no quotes in the cluster file, in a unit and in mount options. */
 #define PATH_PUNCTUATION "/._-+@=~"
-
-const char *host_option(const struct host *h, const char *name)
-{
-	return ctl_args_option(&h->ctl->args, name);
-}
 
 static bool is_plain_path(const char *path)
 {

@@ -1,5 +1,7 @@
 /* Runs the node and the mount as systemd services. The packages contain the units
  * (contrib/systemd). A drop-in file for each unit adds what depends on the host. */
+#include "host_services.h"
+
 #include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -10,7 +12,6 @@
 #include <unistd.h>
 #include "../../base/fsdir.h"
 #include "../process/process.h"
-#include "host.h"
 
 #define OUTPUT_BYTES 300
 

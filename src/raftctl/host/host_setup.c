@@ -6,12 +6,24 @@
  *   no cluster file        At most keys exist. The same, but use the key again.
  *   HOST_UNFINISHED        The node may vote, or have data. Continue, and never undo.
  *   HOST_READY             Only start the programs. */
+#include "host_setup.h"
+
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
 #include "../../tls/host_files.h"
 #include "../admin/cmd_token.h"
-#include "host.h"
+#include "host_address.h"
+#include "host_cluster.h"
+#include "host_command.h"
+#include "host_control.h"
+#include "host_data.h"
+#include "host_foreground.h"
+#include "host_mount_point.h"
+#include "host_options.h"
+#include "host_record.h"
+#include "host_services.h"
+#include "host_wait.h"
 
 struct attempt {
 	struct host *host;

@@ -1,10 +1,13 @@
 /* The steps that wait for the node or the mount of this host. */
+#include "host_wait.h"
+
 #include <errno.h>
 #include <sys/xattr.h>
 #include "../../base/clock.h"
 #include "../../base/log.h"
 #include "../core/survey.h"
-#include "host.h"
+#include "host_cluster.h"
+#include "host_mount_point.h"
 
 #define POLL_MS           50u
 #define TIMEOUTS_PER_STEP 3u /* a step may take this many times --timeout */

@@ -1,0 +1,107 @@
+/* What all commands for this host do: find and lock the host, and handle signals. */
+#include "host_command.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include "host_control.h"
+#include "host_options.h"
+#include "host_record.h"
+#include "host_services.h"
+
+static int lock_fd = -1;
+
+/* Handle SIGTERM and SIGHUP like Ctrl-C. Under nohup(1), SIGHUP stays ignored. */
+static void catch_signals(struct ctl *ctl)
+{
+	struct sigaction interrupt;
+
+	(void)ctl_catch_interrupts(ctl);
+	(void)sigaction(SIGINT, NULL, &interrupt);
+	(void)sigaction(SIGTERM, &interrupt, NULL);
+	if (signal(SIGHUP, SIG_IGN) != SIG_IGN)
+		(void)sigaction(SIGHUP, &interrupt, NULL);
+}
+
+int host_run_command(struct ctl *ctl, int (*command)(struct host *h, struct rfs_err *err))
+{
+	const struct ctl_args *args = &ctl->args;
+	struct host h = {.ctl = ctl};
+	struct rfs_err err = {0};
+
+	if (ctl->shell != NULL)
+		return ctl_error(ctl, CTL_USAGE, "%s does not work in the shell of raftctl",
+		                 args->command->name);
+	if (host_option(&h, "foreground") != NULL)
+		(void)dup2(STDOUT_FILENO, STDERR_FILENO);
+	if (args->cluster != args->data_dir || args->n_endpoints > 0 || args->json)
+		return ctl_error(ctl, CTL_USAGE,
+		                 "%s does not work with --cluster, --endpoint or --json. To name "
+		                 "the files of this host, use --data-dir DIR",
+		                 args->command->name);
+	(void)setvbuf(stdout, NULL, _IOLBF, 0);
+	(void)umask(022); /* the node's user must be able to enter directories created here */
+	catch_signals(ctl);
+	if (command(&h, &err) != 0)
+		return ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
+	return CTL_DONE;
+}
+
+int host_lock(const struct host *h, struct rfs_err *err)
+{
+	if (lock_fd < 0)
+		lock_fd = open(h->data_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (lock_fd < 0)
+		return errno == ENOENT ? 0 : host_errno(err, "open", h->data_dir);
+	if (flock(lock_fd, LOCK_EX | LOCK_NB) != 0)
+		return rfs_err_set(err, -EBUSY,
+		                   "another raftctl is changing %s. Wait until it has finished",
+		                   h->data_dir);
+	return 0;
+}
+
+void host_unlock(void)
+{
+	if (lock_fd >= 0)
+		(void)close(lock_fd);
+	lock_fd = -1;
+}
+
+int host_open(struct host *h, struct rfs_err *err)
+{
+	const char *given = h->ctl->args.data_dir;
+	char dir[HOST_DIR_BYTES] = HOST_DEFAULT_DATA_DIR;
+	int rc;
+
+	if (given != NULL && host_resolve_dir("--data-dir", given, dir, err) != 0)
+		return err->code;
+	rc = host_load(h, HOST_ETC_DIR, err);
+	if (rc == -ENOENT || (given != NULL && strcmp(h->data_dir, dir) != 0))
+		rc = host_load(h, dir, err);
+	if (rc == -ENOENT)
+		return rfs_err_set(err, RFS_ECONFIG,
+		                   "neither 'raftctl init' nor 'raftctl join' has set up a host in "
+		                   "%s. For another directory, use --data-dir DIR",
+		                   dir);
+	h->runner = h->foreground ? &host_remote : &host_services;
+	return rc == 0 ? host_lock(h, err) : rc;
+}
+
+int host_open_ready(struct host *h, struct rfs_err *err)
+{
+	if (host_open(h, err) != 0)
+		return err->code;
+	if (h->state != HOST_READY)
+		return rfs_err_set(err, -EBUSY, "'raftctl %s' has not finished. Repeat it first",
+		                   h->state == HOST_UNFINISHED ? h->origin : "leave");
+	if (h->foreground && !host_is_supervised(h))
+		return rfs_err_set(err, -ESRCH,
+		                   "raftfs is stopped on this host. First repeat 'raftctl %s' with "
+		                   "--foreground",
+		                   h->origin);
+	return 0;
+}

@@ -1,0 +1,17 @@
+/* What the commands init, join, leave, rebuild and upgrade do first: find and lock the host. */
+#ifndef RFS_RAFTCTL_HOST_HOST_COMMAND_H
+#define RFS_RAFTCTL_HOST_HOST_COMMAND_H
+
+#include "host.h"
+
+/* Run `command` with a new struct host, and print its error. Returns an exit code. */
+int host_run_command(struct ctl *ctl, int (*command)(struct host *h, struct rfs_err *err));
+/* Lock the data directory against other commands, until host_unlock() or the process ends. */
+int host_lock(const struct host *h, struct rfs_err *err);
+void host_unlock(void);
+/* Load and lock the host that --data-dir names, or else the default one. */
+int host_open(struct host *h, struct rfs_err *err);
+/* Like host_open(), but fails unless the host is HOST_READY. */
+int host_open_ready(struct host *h, struct rfs_err *err);
+
+#endif

@@ -1,0 +1,26 @@
+/* The options of init and join. */
+#ifndef RFS_RAFTCTL_HOST_HOST_OPTIONS_H
+#define RFS_RAFTCTL_HOST_HOST_OPTIONS_H
+
+#include "host.h"
+
+/* The options that init and join share. */
+// clang-format off
+#define HOST_SETUP_OPTIONS \
+	{"listen", "ADDRESS:PORT", "where other hosts reach this node (default port: 7001)"}, \
+	{"api-port", "PORT", "where this node serves etcd's API; 0: nowhere (default: 2379)"}, \
+	{"mount", "DIR", "where to mount the directory (default: " HOST_DEFAULT_MOUNT ")"}, \
+	{"id", "N", "the id of this node (default: the next unused one)"}, \
+	{"name", "NAME", "the name of this host in the cluster (default: its host name)"}, \
+	{"foreground", NULL, "run the node and the mount until SIGTERM, without systemd"}
+// clang-format on
+
+/* Fill in `h` from the options and their defaults. The address is only set by --listen. */
+int host_parse_options(struct host *h, struct rfs_err *err);
+/* Check that the options, parsed into `h`, do not contradict the record `saved`. */
+int host_compare_options(const struct host *h, const struct host *saved, struct rfs_err *err);
+/* Make `path`, which need not exist, absolute and free of links. `option` is for the message. */
+int host_resolve_dir(const char *option, const char *path, char dir[HOST_DIR_BYTES],
+                     struct rfs_err *err);
+
+#endif

@@ -1,0 +1,21 @@
+/* systemd runs the node and the mount. */
+#ifndef RFS_RAFTCTL_HOST_HOST_SERVICES_H
+#define RFS_RAFTCTL_HOST_HOST_SERVICES_H
+
+#include "host.h"
+
+#define HOST_UNIT_BYTES     254 /* "UNIT.d" must be a valid file name */
+#define HOST_PROPERTY_BYTES 300
+
+extern const struct host_runner host_services;
+/* Name the unit of a program. The mount point is escaped as by `systemd-escape --path`. Returns
+ * false if the name is too long. */
+bool host_name_unit(const struct host *h, enum host_program program, char unit[HOST_UNIT_BYTES]);
+/* Ask systemd for a property of a unit, such as "SubState". */
+int host_get_unit_property(const char *unit, const char *name, char value[HOST_PROPERTY_BYTES],
+                           struct rfs_err *err);
+int host_check_services(const struct host *h, struct rfs_err *err);
+/* Configure the units, and enable them for the next boot. */
+int host_install_services(const struct host *h, struct rfs_err *err);
+
+#endif

@@ -1,0 +1,25 @@
+/* The steps of init and join. */
+#ifndef RFS_RAFTCTL_HOST_HOST_SETUP_H
+#define RFS_RAFTCTL_HOST_HOST_SETUP_H
+
+#include "host.h"
+
+/* The steps in which init and join differ. Only `create_keys` is required. */
+struct host_setup {
+	const char *contact; /* see host_choose_address() */
+	/* Fill HOST_TLS_DIR, and set the host's name, id and cluster. Runs as the node's user. */
+	int (*create_keys)(struct host *h, void *ctx, struct rfs_err *err);
+	/* Undo `create_keys` and `add_node` in the cluster. Runs as the node's user. */
+	int (*withdraw)(const struct host *h, void *ctx, struct rfs_err *err);
+	/* Runs before the node starts. */
+	int (*create_data)(const struct host *h, struct rfs_err *err);
+	/* Runs when the node and the mount have started. */
+	int (*add_node)(const struct host *h, void *ctx, struct rfs_err *err);
+	void *ctx;
+};
+
+/* Set up the host. The caller must have set h->origin. With --foreground, this function returns
+ * only when the node and the mount have stopped. */
+int host_set_up(struct host *h, const struct host_setup *setup, struct rfs_err *err);
+
+#endif
