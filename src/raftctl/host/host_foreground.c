@@ -1,6 +1,6 @@
 /* --foreground: runs the node and the mount as children of this process, and restarts them.
  *
- * Unlike the nodes of supervise.c, the children stay in this process group, write directly to this
+ * Unlike the nodes of `raftctl cluster`, the children stay in this process group, write directly to this
  * standard output, and die with this process. */
 #include "host_foreground.h"
 
@@ -8,27 +8,21 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <poll.h>
+#include <signal.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
-#include "../../base/clock.h"
 #include "../process/process.h"
+#include "../process/supervisor.h"
 #include "host_control.h"
 #include "host_data.h"
 #include "host_mount_point.h"
 #include "host_record.h"
 
-#define TICK_MS          100
-#define START_SPACING_MS 1000u /* the least time between two starts of one program */
+#define TICK_MS 100
 
-static struct child {
-	const char *program;
-	bool is_wanted;
-	pid_t pid;  /* 0: the program does not run */
-	int status; /* from waitpid(2) */
-	uint64_t started_ms;
-} children[HOST_PROGRAMS] = {
-        [HOST_NODE] = {.program = "raftd"}, [HOST_MOUNT] = {.program = "raftfs"}};
+static const char *const programs[HOST_PROGRAMS] = {[HOST_NODE] = "raftd", [HOST_MOUNT] = "raftfs"};
+static struct supervisor supervisor = {.rule = {.spacing_ms = 1000}};
 
 /* ---- the local directory under the mount ---- */
 
@@ -73,59 +67,36 @@ static int start_child(const struct host *h, enum host_program program, struct r
 	char path[PROCESS_PATH_MAX], file[PATH_MAX], id[32], options[HOST_OPTIONS_BYTES];
 	char *node_argv[] = {path, "--cluster", file, "--id", id, NULL};
 	char *mount_argv[] = {path, (char *)h->mount, "-f", "--cluster", file, "-o", options, NULL};
-	struct child *c = &children[program];
 	pid_t parent = getpid(), pid;
 
-	c->is_wanted = true;
-	if (c->pid != 0)
+	if (supervisor.children[program].pid != 0)
 		return 0;
-	process_find_program(c->program, path);
+	process_find_program(programs[program], path);
 	(void)host_config_path(h, HOST_CLUSTER_FILE, file);
 	(void)snprintf(id, sizeof(id), "%" PRIu64, h->id);
 	host_mount_options(h, options);
 	if (program == HOST_MOUNT)
 		guard_mount_point(h);
-	c->started_ms = clock_mono_ms();
 	pid = fork();
-	if (pid < 0)
-		return host_errno(err, "start", path);
 	if (pid == 0)
 		execute_child(program == HOST_NODE ? node_argv : mount_argv, parent);
-	c->pid = pid;
-	return 0;
-}
-
-/* Also collects orphans, which this process inherits as the first process of a container. */
-static void collect_children(void)
-{
-	int status;
-	pid_t pid;
-
-	while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
-		for (struct child *c = children; c < children + HOST_PROGRAMS; c++) {
-			if (c->pid == pid) {
-				c->pid = 0;
-				c->status = status;
-			}
-		}
-	}
+	if (pid < 0)
+		(void)host_errno(err, "start", path);
+	supervisor_note_start(&supervisor, program, pid > 0 ? pid : 0);
+	if (pid > 0)
+		return 0;
+	supervisor_plan_restart(&supervisor, program);
+	return err->code;
 }
 
 static int stop_child(const struct host *h, enum host_program program, struct rfs_err *err)
 {
-	struct child *c = &children[program];
+	const struct child *c = &supervisor.children[program];
 
 	(void)err;
-	c->is_wanted = false;
 	if (program == HOST_MOUNT && c->pid != 0) /* `raftctl upgrade` will mount again */
 		is_guarded = host_set_immutable(mount_point_fd, true) == 0;
-	if (c->pid != 0) {
-		(void)kill(c->pid, SIGTERM);
-		(void)kill(c->pid, SIGCONT);
-		process_wait_end(c->pid, PROCESS_STOP_MS);
-		(void)waitpid(c->pid, NULL, 0); /* a container may forbid pidfd_open(2) */
-		c->pid = 0;
-	}
+	supervisor_stop(&supervisor, program);
 	if (program == HOST_MOUNT)
 		(void)host_detach_dead_mount(h);
 	return 0;
@@ -133,17 +104,19 @@ static int stop_child(const struct host *h, enum host_program program, struct rf
 
 static int check_child(const struct host *h, enum host_program program, struct rfs_err *err)
 {
-	const struct child *c = &children[program];
+	const struct child *c = &supervisor.children[program];
+	size_t ended;
 
-	collect_children();
+	while (supervisor_collect(&supervisor, &ended))
+		supervisor_plan_restart(&supervisor, ended);
 	if (is_guarded && host_probe_mount(h) == 0)
 		release_mount_point();
-	if (c->pid != 0 || !c->is_wanted)
+	if (!c->waits)
 		return 0;
 	if (WIFSIGNALED(c->status))
-		return rfs_err_set(err, -EIO, "%s was ended by signal %d", c->program,
+		return rfs_err_set(err, -EIO, "%s was ended by signal %d", programs[program],
 		                   WTERMSIG(c->status));
-	return rfs_err_set(err, -EIO, "%s has ended with exit code %d", c->program,
+	return rfs_err_set(err, -EIO, "%s has ended with exit code %d", programs[program],
 	                   WEXITSTATUS(c->status));
 }
 
@@ -163,7 +136,7 @@ static void restart_if_ended(const struct host *h, enum host_program program)
 	struct rfs_err err = {0};
 
 	if (check_child(h, program, &err) == 0 || ctl_interrupted() ||
-	    clock_mono_ms() < children[program].started_ms + START_SPACING_MS)
+	    !supervisor_is_due(&supervisor, program))
 		return;
 	host_print_step("%s; starting it again", err.msg);
 	if (start_child(h, program, &err) != 0)

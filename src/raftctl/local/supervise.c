@@ -13,50 +13,51 @@
 #include "../../base/clock.h"
 #include "../../base/log.h"
 #include "../process/process.h"
+#include "../process/supervisor.h"
 #include "cluster.h"
 
-#define BACKOFF_MIN_MS 250u
-#define BACKOFF_MAX_MS 10000u
-#define STEADY_MS      10000u /* a node that ran this long is restarted after BACKOFF_MIN_MS */
 #define LINE_BYTES_MAX 65536u
 #define READ_BYTES     16384u
 #define TICK_MS        50 /* how often to check whether to start or kill a node */
 
-struct child {
-	const struct config_node *node;
-	pid_t pid;         /* 0: the node does not run */
-	int output;        /* pipe from which to read what the node prints; -1: none */
-	struct buf line;   /* output that does not yet end with a newline */
-	uint64_t start_ms; /* when the node was or will be started; 0: it is not started again */
-	uint64_t backoff_ms;
-	int status; /* exit code, or 128 plus the signal */
+struct local_node {
+	raft_id id;
+	int output;      /* pipe from which to read what the node prints; -1: none */
+	struct buf line; /* output that does not yet end with a newline */
+	int status;      /* exit code, or 128 plus the signal */
 };
 
-struct supervisor {
+struct local_nodes {
 	const struct cluster *cluster;
-	struct child children[CONFIG_NODES_MAX]; /* all nodes of the cluster file */
+	struct local_node nodes[CONFIG_NODES_MAX]; /* all nodes of the cluster file */
 	size_t n;
+	struct supervisor supervisor; /* its child i is nodes[i] */
 	uint64_t kill_ms; /* when to kill nodes that have not stopped; 0: not stopping them */
 };
 
+_Static_assert(CONFIG_NODES_MAX <= SUPERVISOR_CHILDREN_MAX, "each node is a child");
+
+static const struct restart_rule backoff = {
+        .pause_min_ms = 250, .pause_max_ms = 10000, .steady_ms = 10000};
+
 /* ---- output ---- */
 
-static void print_line(const struct child *c, size_t place, size_t n)
+static void print_line(const struct local_node *c, size_t place, size_t n)
 {
 	static const char *const colours[] = {"36", "33", "35", "32", "34", "31"};
 
 	if (isatty(STDOUT_FILENO) && getenv("NO_COLOR") == NULL)
 		(void)printf("\033[%sm%" PRIu64 " |\033[0m ",
-		             colours[place % (sizeof(colours) / sizeof(colours[0]))], c->node->id);
+		             colours[place % (sizeof(colours) / sizeof(colours[0]))], c->id);
 	else
-		(void)printf("%" PRIu64 " | ", c->node->id);
+		(void)printf("%" PRIu64 " | ", c->id);
 	(void)fwrite(c->line.data, 1, n, stdout);
 	(void)putchar('\n');
 	(void)fflush(stdout);
 }
 
 /* Read what a node has printed, and copy the complete lines to the standard output. */
-static void copy_output(struct child *c, size_t place)
+static void copy_output(struct local_node *c, size_t place)
 {
 	ssize_t n = read(c->output, buf_reserve(&c->line, READ_BYTES), READ_BYTES);
 	const uint8_t *end;
@@ -80,115 +81,102 @@ static void copy_output(struct child *c, size_t place)
 
 /* ---- nodes ---- */
 
-static bool is_waiting(const struct child *c)
+static void start_child(struct local_nodes *s, size_t i)
 {
-	return c->pid == 0 && c->start_ms != 0;
-}
-
-static void start_child(const struct supervisor *s, struct child *c)
-{
+	struct local_node *c = &s->nodes[i];
 	int pipe_ends[2] = {-1, -1}, rc = 0;
 	struct rfs_err err = {0};
+	pid_t pid = 0;
 
 	if (ctl_args_option(&s->cluster->ctl->args, "to-logs") == NULL &&
 	    pipe2(pipe_ends, O_CLOEXEC) != 0)
 		rc = rfs_err_set(&err, -errno, "cannot create a pipe: %s", rfs_strerror(-errno));
 	if (rc == 0)
-		rc = cluster_spawn_node(s->cluster, c->node->id, pipe_ends[1], &c->pid, &err);
+		rc = cluster_spawn_node(s->cluster, c->id, pipe_ends[1], &pid, &err);
 	if (pipe_ends[1] >= 0)
 		(void)close(pipe_ends[1]);
 	c->output = pipe_ends[0];
-	c->start_ms = rc == 0 ? clock_mono_ms() : 0;
+	supervisor_note_start(&s->supervisor, i, rc == 0 ? pid : 0);
 	if (rc == 0) {
-		log_info("node %" PRIu64 ": started, pid %ld", c->node->id, (long)c->pid);
+		log_info("node %" PRIu64 ": started, pid %ld", c->id, (long)pid);
 		return;
 	}
 	log_error("%s", err.msg);
-	c->pid = 0;
 	c->status = CTL_NO;
 }
 
-static void signal_all(struct supervisor *s, int signum)
+static void signal_all(struct local_nodes *s, int signum)
 {
-	for (struct child *c = s->children; c < s->children + s->n; c++) {
-		c->start_ms = 0;
-		if (c->pid == 0)
-			continue;
-		(void)kill(c->pid, signum);
-		(void)kill(c->pid, SIGCONT); /* so that suspended processes handle signum */
-	}
+	for (size_t i = 0; i < s->n; i++)
+		supervisor_signal(&s->supervisor, i, signum);
 }
 
-static void report_end(const struct child *c)
+static void report_end(const struct local_node *c)
 {
 	if (c->status >= 128)
-		log_warn("node %" PRIu64 ": ended by signal %d (%s)", c->node->id, c->status - 128,
+		log_warn("node %" PRIu64 ": ended by signal %d (%s)", c->id, c->status - 128,
 		         strsignal(c->status - 128)); // NOLINT(concurrency-mt-unsafe): one thread
 	else if (c->status == CTL_DONE)
-		log_info("node %" PRIu64 ": stopped", c->node->id);
+		log_info("node %" PRIu64 ": stopped", c->id);
 	else
-		log_warn("node %" PRIu64 ": ended with exit code %d", c->node->id, c->status);
+		log_warn("node %" PRIu64 ": ended with exit code %d", c->id, c->status);
 }
 
 /* After a crash, start the node again, except with --no-auto-restart or if it would fail again. */
-static void restart_or_give_up(const struct supervisor *s, struct child *c)
+static void restart_or_give_up(struct local_nodes *s, size_t i)
 {
-	uint64_t now = clock_mono_ms();
-	bool steady = now - c->start_ms >= STEADY_MS;
+	const struct local_node *c = &s->nodes[i];
 
-	c->start_ms = 0;
 	if (s->kill_ms != 0 || c->status == CTL_DONE)
 		return;
 	if (c->status == CTL_USAGE || c->status == CTL_REFUSED) {
 		log_error("node %" PRIu64 ": the node is not started again, because it would fail "
 		          "again. Its last messages say why",
-		          c->node->id);
+		          c->id);
 		return;
 	}
 	if (ctl_args_option(&s->cluster->ctl->args, "no-auto-restart") != NULL) {
 		log_info("node %" PRIu64 " is not started again (--no-auto-restart). To start it: "
 		         "raftctl cluster restart %" PRIu64,
-		         c->node->id, c->node->id);
+		         c->id, c->id);
 		return;
 	}
-	c->backoff_ms = steady || c->backoff_ms == 0         ? BACKOFF_MIN_MS
-	                : c->backoff_ms * 2 < BACKOFF_MAX_MS ? c->backoff_ms * 2
-	                                                     : BACKOFF_MAX_MS;
-	log_info("node %" PRIu64 " is started again in %g s", c->node->id,
-	         (double)c->backoff_ms / 1000);
-	c->start_ms = now + c->backoff_ms;
+	supervisor_plan_restart(&s->supervisor, i);
+	log_info("node %" PRIu64 " is started again in %g s", c->id,
+	         (double)s->supervisor.children[i].pause_ms / 1000);
 }
 
-static void collect_ended(struct supervisor *s)
+static void collect_ended(struct local_nodes *s)
 {
-	for (struct child *c = s->children; c < s->children + s->n; c++) {
-		char path[CLUSTER_PATH_MAX];
-		int status;
+	size_t i;
 
-		if (c->pid == 0 || waitpid(c->pid, &status, WNOHANG) != c->pid)
-			continue;
+	while (supervisor_collect(&s->supervisor, &i)) {
+		int status = s->supervisor.children[i].status;
+		struct local_node *c = &s->nodes[i];
+		char path[CLUSTER_PATH_MAX];
+
 		while (c->output >= 0)
-			copy_output(c, (size_t)(c - s->children));
-		c->pid = 0;
+			copy_output(c, i);
 		c->status = WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
-		cluster_path(s->cluster, "raftd", c->node->id, "pid", path);
+		cluster_path(s->cluster, "raftd", c->id, "pid", path);
 		(void)unlink(path);
 		report_end(c);
-		restart_or_give_up(s, c);
+		restart_or_give_up(s, i);
 	}
 }
 
 /* ---- events ---- */
 
-static void handle_signal(struct supervisor *s, const struct signalfd_siginfo *info)
+static void handle_signal(struct local_nodes *s, const struct signalfd_siginfo *info)
 {
 	collect_ended(s);
 	if (info->ssi_signo == SIGCHLD)
 		return;
 	if (info->ssi_signo == (uint32_t)SUPERVISE_START) {
-		for (struct child *c = s->children; c < s->children + s->n; c++)
-			if (c->node->id == (raft_id)info->ssi_int && c->pid == 0 && s->kill_ms == 0)
-				c->start_ms = clock_mono_ms();
+		for (size_t i = 0; i < s->n && s->kill_ms == 0; i++)
+			if (s->nodes[i].id == (raft_id)info->ssi_int &&
+			    s->supervisor.children[i].pid == 0)
+				supervisor_plan_start_now(&s->supervisor, i);
 	} else if (s->kill_ms == 0) {
 		log_info("stopping the nodes (press Ctrl-C again to kill them)");
 		signal_all(s, SIGTERM);
@@ -199,14 +187,12 @@ static void handle_signal(struct supervisor *s, const struct signalfd_siginfo *i
 }
 
 /* Start the nodes whose time to start has come, and kill those that have not stopped in time. */
-static void handle_time(struct supervisor *s)
+static void handle_time(struct local_nodes *s)
 {
-	uint64_t now = clock_mono_ms();
-
-	for (struct child *c = s->children; c < s->children + s->n; c++)
-		if (is_waiting(c) && c->start_ms <= now)
-			start_child(s, c);
-	if (s->kill_ms != 0 && s->kill_ms <= now) {
+	for (size_t i = 0; i < s->n; i++)
+		if (supervisor_is_due(&s->supervisor, i))
+			start_child(s, i);
+	if (s->kill_ms != 0 && s->kill_ms <= clock_mono_ms()) {
 		log_warn("killing the nodes that have not stopped");
 		signal_all(s, SIGKILL);
 		s->kill_ms = UINT64_MAX;
@@ -215,23 +201,25 @@ static void handle_time(struct supervisor *s)
 
 /* Wait for output of the nodes and for signals, and handle them. Returns false if no node runs
  * and none will be started again. */
-static bool handle_events(struct supervisor *s, int signals)
+static bool handle_events(struct local_nodes *s, int signals)
 {
 	struct pollfd fds[CONFIG_NODES_MAX + 1] = {{.fd = signals, .events = POLLIN}};
 	struct signalfd_siginfo info;
 	bool busy = false, timed = s->kill_ms != 0;
 
 	for (size_t i = 0; i < s->n; i++) {
-		fds[i + 1] = (struct pollfd){.fd = s->children[i].output, .events = POLLIN};
-		busy |= s->children[i].pid != 0 || is_waiting(&s->children[i]);
-		timed |= is_waiting(&s->children[i]);
+		const struct child *c = &s->supervisor.children[i];
+
+		fds[i + 1] = (struct pollfd){.fd = s->nodes[i].output, .events = POLLIN};
+		busy |= c->pid != 0 || c->waits;
+		timed |= c->waits;
 	}
 	if (!busy)
 		return false;
 	(void)poll(fds, s->n + 1, timed ? TICK_MS : -1);
 	for (size_t i = 0; i < s->n; i++)
 		if (fds[i + 1].revents != 0)
-			copy_output(&s->children[i], i);
+			copy_output(&s->nodes[i], i);
 	while (read(signals, &info, sizeof(info)) == sizeof(info))
 		handle_signal(s, &info);
 	handle_time(s);
@@ -240,7 +228,7 @@ static bool handle_events(struct supervisor *s, int signals)
 
 int supervise(const struct cluster *c, const struct cluster_choice *choice, int lock)
 {
-	struct supervisor s = {.cluster = c, .n = c->cfg.n_nodes};
+	struct local_nodes s = {.cluster = c, .n = c->cfg.n_nodes, .supervisor.rule = backoff};
 	const int signums[] = {SIGINT, SIGTERM, SIGHUP, SIGCHLD, SUPERVISE_START};
 	char path[CLUSTER_PATH_MAX];
 	struct rfs_err err = {0};
@@ -264,15 +252,15 @@ int supervise(const struct cluster *c, const struct cluster_choice *choice, int 
 		return ctl_error(c->ctl, CTL_NO, "%s", err.msg);
 	log_set_level(LOG_LEVEL_INFO);
 	for (size_t i = 0; i < s.n; i++)
-		s.children[i] = (struct child){.node = &c->cfg.nodes[i], .output = -1};
+		s.nodes[i] = (struct local_node){.id = c->cfg.nodes[i].id, .output = -1};
 	for (size_t i = 0; i < choice->n; i++)
-		start_child(&s, &s.children[choice->nodes[i] - c->cfg.nodes]);
+		start_child(&s, (size_t)(choice->nodes[i] - c->cfg.nodes));
 	while (handle_events(&s, signals))
 		continue;
 	for (size_t i = 0; i < s.n; i++) {
-		if (s.children[i].status != CTL_DONE && s.kill_ms == 0)
+		if (s.nodes[i].status != CTL_DONE && s.kill_ms == 0)
 			status = CTL_NO;
-		buf_free(&s.children[i].line);
+		buf_free(&s.nodes[i].line);
 	}
 	(void)close(signals);
 	(void)unlink(path);
