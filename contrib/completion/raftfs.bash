@@ -10,19 +10,21 @@ _raftfs_commands() { # PROGRAM
 	"$1" --help 2>/dev/null | sed -n '/^commands:/,/^$/s/^  \([a-z][a-z-]*\).*/\1/p'
 }
 
+# Print the placeholder for the value of an option, such as FILE. Fails if the option has no value.
+_raftfs_value() { # OPTION PROGRAM [COMMAND]
+	[[ $1 == -* && $("${@:2}" --help 2>/dev/null | sed -n '/^options/,$p') =~ " $1 "([A-Z]+) ]] && echo "${BASH_REMATCH[1]}"
+}
+
 # Print the words before the current one that are neither options nor values of options.
-_raftfs_operands() {
-	local i skip=
+_raftfs_operands() { # PROGRAM
+	local i operands=()
 	for ((i = 1; i < COMP_CWORD; i++)); do
-		if [ -n "$skip" ]; then
-			skip=
-			continue
+		if [[ ${COMP_WORDS[i]} != -* ]]; then
+			operands+=("${COMP_WORDS[i]}")
+			printf '%s\n' "${COMP_WORDS[i]}"
+		elif _raftfs_value "${COMP_WORDS[i]}" "$1" "${operands[@]:0:1}" >/dev/null; then
+			((i += 1))
 		fi
-		case ${COMP_WORDS[i]} in
-		--cluster | --data-dir | --endpoint | --timeout | --session-timeout | --ca | --cert | --key) skip=1 ;;
-		-*) ;;
-		*) printf '%s\n' "${COMP_WORDS[i]}" ;;
-		esac
 	done
 }
 
@@ -35,42 +37,32 @@ _raftfs_keys() { # PROGRAM WORD
 }
 
 _raftctl() {
-	local program=$1 word=$2 before=$3 operands words
-	case $before in
-	--cluster | --data-dir | --mount | --restore | --state | --out | --ca | --cert | --key)
-		compopt -o filenames
-		mapfile -t COMPREPLY < <(compgen -f -- "$word")
-		return
-		;;
-	--endpoint | --timeout | --listen | --id | --name | --cluster-name | --replace | --exec | --session-timeout) return ;;
-	esac
-	mapfile -t operands < <(_raftfs_operands)
-	if [[ $word == -* ]]; then
+	local program=$1 word=$2 before=$3 operands usage value words files=
+	mapfile -t operands < <(_raftfs_operands "$program")
+	if value=$(_raftfs_value "$before" "$program" "${operands[@]:0:1}"); then
+		[[ $value =~ FILE|DIR|BACKUP ]] && files=1
+	elif [[ $word == -* ]]; then
 		words=$(_raftfs_options "$program"; [ ${#operands[@]} -eq 0 ] || _raftfs_options "$program" "${operands[0]}")
 	elif [ ${#operands[@]} -eq 0 ]; then
 		words=$(_raftfs_commands "$program")
 	else
-		case ${operands[0]} in
-		set | get | delete | show | ls | setval | getval | watch | hold)
-			[ ${#operands[@]} -gt 1 ] || { compopt -o nospace; words=$(_raftfs_keys "$program" "$word"); }
-			;;
-		config | cluster | member | lock | quota | cert | token)
-			if [ ${#operands[@]} -eq 1 ]; then
-				words=$("$program" --help | awk -F '  +' -v c="${operands[0]} " 'index($2, c) == 1 { print $2 }' | tr ' |' '\n' | grep -E '^[a-z]+$' | grep -vxF "${operands[0]}")
-			else
-				compopt -o filenames
-				mapfile -t COMPREPLY < <(compgen -f -- "$word")
-				return
-			fi
-			;;
-		backup | restore | export | import | check)
-			compopt -o filenames
-			mapfile -t COMPREPLY < <(compgen -f -- "$word")
-			return
-			;;
-		esac
+		# The operands in the usage line: lowercase words are subcommands, and uppercase words are placeholders.
+		usage=$("$program" "${operands[0]}" --help 2>/dev/null | sed -n '1s/^usage: raftctl [^ ]* [a-z]* //p')
+		if [[ ${#operands[@]} -eq 1 && $usage =~ [[:lower:]] ]]; then
+			words=$(grep -oE '[[:lower:]]+' <<<"$usage")
+		elif [[ ${#operands[@]} -eq 1 && $usage =~ ^.?(KEY|PREFIX) ]]; then
+			compopt -o nospace
+			words=$(_raftfs_keys "$program" "$word")
+		elif [[ $usage =~ FILE|DIR|BACKUP ]]; then
+			files=1
+		fi
 	fi
-	mapfile -t COMPREPLY < <(compgen -W "$words" -- "$word")
+	if [ -n "$files" ]; then
+		compopt -o filenames
+		mapfile -t COMPREPLY < <(compgen -f -- "$word")
+	else
+		mapfile -t COMPREPLY < <(compgen -W "$words" -- "$word")
+	fi
 }
 
 _raftd() {
