@@ -305,6 +305,11 @@ cov: deps-dev
 	lcov --quiet --extract build/cov/all.info '*/src/*' '*/fuse/*' --output-file build/cov/lines.info
 	lcov --list build/cov/lines.info
 
+.PHONY: man
+## man: write the commands in docs/man/raftctl.1 from their --help texts
+man: all
+	scripts/raftctl_man.py $(BIN)/raftctl docs/man/raftctl.1
+
 ## clean: remove build/ and bin/
 clean:
 	rm -rf build bin

@@ -57,6 +57,15 @@ def test_every_command_of_raftctl_and_its_options_are_in_the_manual(env):
         equal(missing, set(), f"options of raftctl {command} that raftctl.1 does not have")
 
 
+def test_the_manual_of_raftctl_is_up_to_date(env):
+    page = env.dir / "raftctl.1"
+    present = (MANUALS / page.name).read_text()
+    page.write_text(present.replace("\n.SS ", "\n.SS outdated "))
+    done = run([TREE / "scripts" / "raftctl_man.py", program("raftctl"), page], env.dir, 60)
+    equal(done.returncode, 0, f"exit code of raftctl_man.py: {text_of(done)}")
+    check(page.read_text() == present, "docs/man/raftctl.1 differs from the --help texts. Type: make man")
+
+
 def test_every_key_of_the_cluster_file_is_in_its_manual():
     source = (TREE / "src" / "config" / "config.c").read_text()
     keys = re.findall(r'^\t(?:TEXT|PATH|INTEGER|SWITCH)\("\w+\.(\w+)', source, flags=re.M)
@@ -180,6 +189,12 @@ def test_bash_completes_commands_options_and_keys(env):
         equal(complete(env, "raftctl get ap", toml), {"app/", "apple"}, "keys")
         equal(complete(env, "raftctl --timeout 5 get app/d", toml), {"app/db/"}, "keys in a directory")
         check({"list", "add", "remove"} <= complete(env, "raftctl member ", toml), "what member can do")
+        equal(complete(env, "raftctl cluster st", toml), {"start", "stop", "status"}, "what cluster can do")
+        equal(complete(env, "raftctl set --if-version 7 ap", toml), {"app/", "apple"}, "keys after an option of the command")
+        equal(complete(env, "raftctl set --if-version ", toml), set(), "the value of an option")
+        equal(complete(env, "raftctl set apple ", toml), set(), "the value of a key")
+        for line in ("raftctl --key", "raftctl set apple --file", "raftctl restore", "raftctl config check"):
+            equal(complete(env, f"{line} {toml}", toml), {str(toml)}, f"files after {line}")
         check({"--id", "--data-dir"} <= complete(env, "raftd --", toml), "options of raftd")
         check("ro,subdir=" in complete(env, "raftfs /mnt -o ro,su", toml), "mount options")
         equal(complete(env, "raftd --log-level w", toml), {"warn"}, "levels")

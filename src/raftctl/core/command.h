@@ -1,5 +1,7 @@
 /* What a command of raftctl consists of. Each command is a `const struct ctl_command` in the file
- * cmd_NAME.c of its folder. */
+ * cmd_NAME.c of its folder. --help, the manual page (`make man`) and the completion of bash all
+ * follow from it. In `details`, an empty line ends a paragraph, and an indented paragraph keeps its
+ * layout. */
 #ifndef RFS_RAFTCTL_CORE_COMMAND_H
 #define RFS_RAFTCTL_CORE_COMMAND_H
 

@@ -101,6 +101,8 @@ static const char details[] =
         "Creates the data directory of a new cluster from a file that 'raftctl backup' wrote.\n"
         "The new cluster has the files of the backup, but not its members and sessions. It\n"
         "starts with one node. The other nodes join it when they are started with --rebuild.\n"
+        "Versions and inode numbers continue at the date in microseconds, so that none is used\n"
+        "twice.\n"
         "\n"
         "If the old cluster still runs, give the new one another name in the cluster file.\n"
         "\n"

@@ -60,6 +60,9 @@ static const char details[] =
         "node, restarts the node, waits until the node has caught up, and restarts the mount.\n"
         "Programs on this host lose their open files and locks in the directory.\n"
         "\n"
+        "If other nodes are down and the cluster needs this one, the command refuses, except\n"
+        "with --force.\n"
+        "\n"
         "Exit codes: 0 done; 1 failed; 2 wrong usage, or the host is not set up; 3 too few\n"
         "nodes answer; 4 permission denied.\n";
 

@@ -1,7 +1,7 @@
 /* --foreground: runs the node and the mount as children of this process, and restarts them.
  *
- * Unlike the nodes of `raftctl cluster`, the children stay in this process group, write directly to this
- * standard output, and die with this process. */
+ * Unlike the nodes of `raftctl cluster`, the children stay in this process group, write directly
+ * to this standard output, and die with this process. */
 #include "host_foreground.h"
 
 #include <errno.h>

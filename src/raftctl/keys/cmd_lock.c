@@ -251,7 +251,8 @@ static const char details[] =
         "token (or asked, for a waiting lock), session, owner, pid.\n"
         "\n"
         "break removes all locks of KEY. The next waiting program gets the lock. A program\n"
-        "that lost its lock gets the error ESTALE when it writes through the locked file.\n"
+        "that lost its lock, and its children, can no longer change the locked file: they get\n"
+        "the error ESTALE.\n"
         "\n"
         "Exit codes: 0 done; 1 no such key, or not locked; 2 wrong usage; 3 no answer from a\n"
         "majority in time; 4 permission denied.\n";
