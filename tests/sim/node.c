@@ -206,8 +206,12 @@ static int founders(void *ctx, struct raft_conf *conf, struct rfs_err *err)
 
 static bool disk_room(void *ctx, uint64_t *total_bytes, uint64_t *free_bytes)
 {
+	const struct sim_node *v = ctx;
+	const struct sim *s = v->sim;
+	bool is_short = s->plan.short_us != 0 && !s->calm && s->now_us / s->plan.short_us % 2 == 1;
+
 	*total_bytes = 64u << 20;
-	*free_bytes = ((const struct sim_node *)ctx)->full ? 0 : 32u << 20;
+	*free_bytes = v->full || is_short ? 0 : 32u << 20;
 	return true;
 }
 

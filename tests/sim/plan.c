@@ -26,6 +26,7 @@ static void draw_disks(struct sim_plan *p, struct rng *r)
 	p->uncommitted_bytes = rng_permille(r, 200) ? rng_between(r, 100, 2000) : 1u << 20;
 	p->chunk_bytes = rng_between(r, 100, rng_permille(r, 700) ? 400 : 4096);
 	p->damage = sometimes(r, 200, 100);
+	p->short_us = rng_permille(r, 120) ? rng_between(r, 200000, 900000) : 0;
 	p->install_crash = sometimes(r, 300, 500);
 }
 
@@ -117,6 +118,7 @@ static const char *const names[] = {"nodes",
                                     "large",
                                     "mount_fault",
                                     "host_fault",
+                                    "short_us",
                                     "raise",
                                     "first_version",
                                     "fault_every_us",

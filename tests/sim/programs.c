@@ -27,7 +27,7 @@ static bool has_clock_faults(const struct sim_plan *p)
 static bool has_faults(const struct sim_plan *p)
 {
 	return p->fault_every_us + p->drop + p->slow_message + p->old_message + p->slow_disk +
-	               p->host_fault >
+	               p->host_fault + p->short_us >
 	       0;
 }
 
@@ -325,6 +325,9 @@ static void on_result(void *ctx, const struct fs_result *r)
 	/* Rarely, a worker is idle for so long that only keep-alives preserve its session. */
 	uint64_t think_us = sim_chance(s, 3) ? 3000000 : s->plan.client_think_us;
 
+	/* The next change makes the nodes ignore late copies of this one, so often it must wait. */
+	if (r->err == -ENOSPC && sim_chance(s, 500))
+		think_us = 2000000;
 	sim_trace(s, "%s: worker %u: result %d", h->name, c->at, r->err);
 	c->req = NULL;
 	take_lock_answer(c, r);

@@ -86,7 +86,7 @@ struct sim_plan {
 	uint64_t lease_ms, lease_quiet_ms, lease_holds;
 
 	/* What a field from `drop` to `fault_every_us` describes does not happen if the field is 0.
-	 * All except the last two are probabilities in permille. */
+	 * Probabilities are in permille. */
 	uint64_t drop, duplicate;
 	uint64_t slow_message; /* probability that a message arrives up to 0.5 s late */
 	uint64_t old_message;  /* probability that a message arrives up to 5 s late */
@@ -98,7 +98,9 @@ struct sim_plan {
 	uint64_t large;         /* probability that a write has SIM_NUMBERS numbers */
 	uint64_t mount_fault;   /* probability that a mount has a fault after one of its steps */
 	uint64_t host_fault; /* probability that a program has a fault after it began a request */
-	uint64_t raise;      /* 1: the cluster changes to a newer protocol version during the run */
+	/* In turn for this time, all disks have only the reserve left, and enough space again. */
+	uint64_t short_us;
+	uint64_t raise; /* 1: the cluster changes to a newer protocol version during the run */
 	uint64_t first_version;  /* 1: the cluster stays at its first protocol version instead */
 	uint64_t fault_every_us; /* average time between two faults */
 

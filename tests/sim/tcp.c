@@ -95,7 +95,8 @@ static void put_frame(struct client_conn *c, enum host_direction d, enum frame_t
 {
 	struct sim *s = c->host->sim;
 	struct stream *st = &c->streams[d];
-	bool breaks = sim_chance(s, s->plan.drop / 16);
+	/* Short disks are only interesting together with late copies of requests. */
+	bool breaks = sim_chance(s, s->plan.drop / (s->plan.short_us != 0 ? 4 : 16));
 
 	if (st->shut || st->ended)
 		return;
