@@ -5,6 +5,7 @@
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
 #include "programs.h"
+#include "watch.h"
 
 /* ---- what has become of each change ---- */
 
@@ -67,6 +68,7 @@ void history_executed(struct sim *s, raft_index index, const struct fs_op *op,
 		sim_fail(s, "entries %llu and %llu both make the change with value %llu",
 		         ull(f->made_at), ull(index), ull(value));
 	f->made_at = index;
+	s->watch->committed[index]->changes_key = true;
 	check_fate(s, value);
 }
 
@@ -79,6 +81,29 @@ void history_refused(struct sim *s, struct sim_worker *c, int err)
 	s->totals.not_made++;
 	find_fate(s, value)->refused = err;
 	check_fate(s, value);
+}
+
+/* ---- watches ---- */
+
+void history_check_events(void *program, const struct wire_events *ev)
+{
+	struct sim_program *p = program;
+	struct sim *s = p->host->sim;
+	raft_index index = p->watched != 0 && ev->lost_to == 0 ? p->watched : ev->next_index;
+	size_t i = 0;
+
+	if (ev->n > 0 && ev->events[0].index < p->watched)
+		sim_fail(s, "%s: its watch reports entry %llu again", p->host->name,
+		         ull(ev->events[0].index));
+	for (; index < ev->next_index; index++) {
+		while (i < ev->n && ev->events[i].index < index)
+			i++;
+		if (s->watch->committed[index]->changes_key &&
+		    (i == ev->n || ev->events[i].index != index))
+			sim_fail(s, "%s: its watch skips the change of entry %llu", p->host->name,
+			         ull(index));
+	}
+	p->watched = ev->next_index;
 }
 
 /* ---- the histories ---- */

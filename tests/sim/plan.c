@@ -26,7 +26,6 @@ static void draw_disks(struct sim_plan *p, struct rng *r)
 	p->uncommitted_bytes = rng_permille(r, 200) ? rng_between(r, 100, 2000) : 1u << 20;
 	p->chunk_bytes = rng_between(r, 100, rng_permille(r, 700) ? 400 : 4096);
 	p->damage = sometimes(r, 200, 100);
-	p->short_us = rng_permille(r, 120) ? rng_between(r, 200000, 900000) : 0;
 	p->install_crash = sometimes(r, 300, 500);
 }
 
@@ -38,6 +37,17 @@ static void draw_faults(struct sim_plan *p, struct rng *r)
 		p->weights[i] = sometimes(r, sim_fault_kinds[i].odds, sim_fault_kinds[i].weight);
 	if (p->weights[FAULT_CHANGE] > 0)
 		p->nodes += rng_below(r, SIM_NODES_MAX - p->founders + 1);
+}
+
+/* A refusal with ENOSPC is at risk when connections break and leaders change meanwhile. */
+static void draw_short_disks(struct sim_plan *p, struct rng *r)
+{
+	if (!rng_permille(r, 80))
+		return;
+	p->short_us = rng_between(r, 200000, 600000);
+	p->fault_every_us = rng_between(r, 100000, 300000);
+	p->weights[FAULT_TRANSFER] += 20;
+	p->drop = rng_between(r, 50, 150);
 }
 
 /* Most leases are short, so that many of them end in a run, and the log does not stand still. */
@@ -72,6 +82,7 @@ void plan_draw(struct sim_plan *p, struct rng *r)
 	p->large = rng_permille(r, 200) ? rng_between(r, 0, 1000) : 130;
 	draw_disks(p, r);
 	draw_faults(p, r);
+	draw_short_disks(p, r);
 	draw_mounts(p, r);
 	p->first_version = rng_permille(r, 150);
 }

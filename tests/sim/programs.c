@@ -59,6 +59,9 @@ static void boot_program(void *ctx)
 	*p = (struct sim_program){.host = p->host, .at = p->at, .reads_local = opts.read_local};
 	p->n_working = rng_permille(&s->rng, 300) ? SIM_WORKERS_MAX : 1;
 	host_boot(p->host, &opts);
+	if (rng_permille(&s->rng, 70))
+		(void)client_watch(p->host->client, &(struct client_watch_opts){0},
+		                   history_check_events, p);
 	for (unsigned i = 0; i < p->n_working; i++) {
 		p->workers[i] =
 		        (struct sim_worker){.program = p, .at = p->at * SIM_WORKERS_MAX + i};

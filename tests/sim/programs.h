@@ -40,6 +40,7 @@ struct sim_program {
 	raft_index index_seen; /* the highest one in an answer */
 	/* When it began the latest change that a leader has answered, and the session of that change. */
 	uint64_t heard_us, heard_session;
+	raft_index watched; /* its watch has reported the entries before this one; 0: none yet */
 	unsigned n_working;
 	struct sim_worker workers[SIM_WORKERS_MAX];
 };
@@ -59,6 +60,8 @@ void history_refused(struct sim *s, struct sim_worker *c, int err);
 /* The first node has executed a command. Compare this with what the clients have answered. */
 void history_executed(struct sim *s, raft_index index, const struct fs_op *op,
                       const struct fs_result *r);
+/* The callback of a watch, which must report each change of the keys once, or say that it is lost. */
+void history_check_events(void *program, const struct wire_events *ev);
 /* Add an answered read of a mount, if it has read the contents of a key. */
 void history_add_read(struct sim *s, const struct fs_op *op, uint64_t called_us,
                       const struct fs_result *r);

@@ -173,6 +173,8 @@ void tcp_send(struct client_conn *c, enum frame_type type, const void *message)
 {
 	const struct wire_request *q = message;
 
+	if (c->host->client == NULL)
+		return; /* host_kill() frees the client */
 	rfs_check(c->streams[TO_HOST].greeted && !c->streams[TO_HOST].ended);
 	if (type == FRAME_REQUEST)
 		sim_trace(c->host->sim,

@@ -24,6 +24,7 @@ struct watch_entry {
 	raft_term committed_in;
 	/* digest of the state machine after this entry; 0: no node has applied the entry */
 	uint64_t digest;
+	bool changes_key; /* the entry has changed the contents of one of the keys */
 	UT_hash_handle hh;
 };
 

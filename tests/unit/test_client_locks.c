@@ -257,6 +257,24 @@ START_TEST(test_a_lock_without_an_answer_ends_with_its_session_too)
 }
 END_TEST
 
+START_TEST(test_a_lock_that_times_out_before_its_first_answer_leaves_the_queue)
+{
+	struct client_req *r;
+	struct got g;
+
+	put_and_wait();
+	fake_node(f, 1)->frozen = true;
+	r = lock(&g, LONG_MS);
+	RUN_UNTIL(fake_node(f, 1)->n_waiting > 0);
+	client_expire(r);
+	RUN_UNTIL(g.calls == 1);
+	fake_thaw(fake_node(f, 1));
+	put_and_wait();
+	ck_assert_uint_eq(f->n_locks, 1);
+	ck_assert_int_eq(f->locks[0].state, FAKE_LOCK_CANCELLED);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("client locks");
@@ -276,5 +294,6 @@ int main(void)
 	tcase_add_test(t, test_an_abandoned_lock_is_cancelled_without_a_callback);
 	tcase_add_test(t, test_a_lock_ends_with_its_session);
 	tcase_add_test(t, test_a_lock_without_an_answer_ends_with_its_session_too);
+	tcase_add_test(t, test_a_lock_that_times_out_before_its_first_answer_leaves_the_queue);
 	return run_suite(s);
 }
