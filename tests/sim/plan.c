@@ -47,6 +47,7 @@ static void draw_short_disks(struct sim_plan *p, struct rng *r)
 	p->short_us = rng_between(r, 200000, 600000);
 	p->fault_every_us = rng_between(r, 100000, 300000);
 	p->weights[FAULT_TRANSFER] += 20;
+	p->weights[FAULT_PAUSE] += 9;
 	p->drop = rng_between(r, 50, 150);
 }
 
