@@ -76,9 +76,6 @@ int store_import_begin(struct store_import **out, const char *dir, const struct 
  * format, or does not support the cluster's protocol version. */
 int store_import_chunk(struct store_import *im, const void *p, size_t n, struct rfs_err *err);
 
-/* Position, digest and counts of the snapshot; NULL before its first chunk is added. */
-const struct store_snapshot_info *store_import_info(const struct store_import *im);
-
 /* Write the new store to disk, so that store_switch() can use it. With opts->engine: store_open()
  * can then open that engine. -EINVAL: the last chunk is missing. Takes `im`; after an error the new
  * store is removed. */

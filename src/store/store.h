@@ -20,7 +20,7 @@
  *   names/     dentry: find a name; prefetch; dir_paths: cached paths; dir: change a directory;
  *              names: from an inode to its names; report: events
  *   lifetime/  what happens to an inode without a name: free, linger, departing, orphan, tree;
- *              load: an inode as operations see it; freeing: delete old chunks
+ *              load: an inode as operations see it; old_chunks: delete them in steps
  *   keys/      files as keys: path, search, history, revisions; naming: add or remove a name;
  *              removal: remove many keys; vanishing: remove the files of a session
  *   ops/       op_*, etcd_*, roster: the operations, with their shared steps in writing and trial;

@@ -89,6 +89,13 @@ void store_content_dequeue(struct store *s, uint64_t content)
 	store_state_del(s, &k);
 }
 
+uint64_t store_content_allowance(const struct store *s)
+{
+	const uint64_t freed = s->contents->freed;
+
+	return freed < s->limits.freed_max ? s->limits.freed_max - freed : 0;
+}
+
 bool store_content_goes_at_once(const struct store *s, uint64_t chunks)
 {
 	return chunks <= s->limits.freed_at_once &&

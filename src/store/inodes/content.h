@@ -31,6 +31,8 @@ void store_content_drop(struct store *s, uint64_t content, uint64_t from, uint64
 /* Delete all chunks of a content that no file uses any more. There are at most `chunks` chunks. If
  * these are too many for one command, add them to the queue of chunks to be deleted. */
 void store_content_free(struct store *s, uint64_t content, uint64_t chunks);
+/* How many more file chunks the current command may delete. */
+uint64_t store_content_allowance(const struct store *s);
 /* Whether the current command may delete `chunks` file chunks at once, and not in steps. */
 bool store_content_goes_at_once(const struct store *s, uint64_t chunks);
 /* Add the chunks from number `from` on to the queue of chunks to be deleted. Until they are

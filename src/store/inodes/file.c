@@ -157,8 +157,7 @@ int store_file_make_way(struct store *s, struct store_inode *n, uint64_t size)
 	from = store_content_tail(s, n->content);
 	if (from >= upto || upto > chunks_of(FS_FILE_BYTES_MAX))
 		return 0;
-	most = s->contents->freed < s->limits.freed_max ? s->limits.freed_max - s->contents->freed
-	                                                : 0;
+	most = store_content_allowance(s);
 	store_content_drop(s, n->content, from, upto, most, &gone);
 	n->attr.blocks -= gone.blocks;
 	store_inode_save(s, n);
@@ -312,9 +311,7 @@ uint64_t store_file_zero(struct store *s, struct store_inode *n, uint64_t offset
 {
 	uint64_t end = offset + len, first = offset / STORE_CHUNK_BYTES,
 	         last = end / STORE_CHUNK_BYTES,
-	         most = s->contents->freed < s->limits.freed_max
-	                        ? s->limits.freed_max - s->contents->freed
-	                        : 1;
+	         most = store_content_allowance(s) > 0 ? store_content_allowance(s) : 1;
 	size_t at = offset % STORE_CHUNK_BYTES, tail = end % STORE_CHUNK_BYTES;
 	struct store_dropped gone;
 

@@ -12,7 +12,8 @@ struct store_departures {
 void store_departing_add(struct store *s, uint64_t *inos, size_t n);
 /* If the stored inode `n` is a departing file, remove its name from `n`, and return true. */
 bool store_departing_correct(const struct store *s, struct store_inode *n);
-/* Like store_departing_correct(). While a log entry is being applied, also make `n` a lingering file. */
+/* Like store_departing_correct(). While a log entry is being applied, a departing file also becomes
+ * a lingering file. */
 void store_departing_settle(struct store *s, struct store_inode *n);
 /* Make the files of the oldest P record lingering files. Call this only from a log entry. */
 void store_departing_finish_some(struct store *s);

@@ -1,4 +1,4 @@
-/* Free an inode. */
+/* Removes the records of an inode, and subtracts it from its quota. */
 #include "free.h"
 
 #include <sys/stat.h>

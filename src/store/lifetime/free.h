@@ -1,4 +1,4 @@
-/* The end of an inode's life. */
+/* Free an inode that nothing refers to any more. */
 #ifndef RFS_STORE_LIFETIME_FREE_H
 #define RFS_STORE_LIFETIME_FREE_H
 

@@ -3,8 +3,8 @@
 
 #include "../../base/check.h"
 #include "../inodes/content.h"
-#include "../lifetime/freeing.h"
 #include "../lifetime/linger.h"
+#include "../lifetime/old_chunks.h"
 #include "../lifetime/tree.h"
 #include "../names/dir_paths.h"
 #include "../names/report.h"

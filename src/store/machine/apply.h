@@ -1,4 +1,4 @@
-/* The frame around the changes of every kind of log entry. */
+/* The steps that every kind of log entry begins and ends with. */
 #ifndef RFS_STORE_MACHINE_APPLY_H
 #define RFS_STORE_MACHINE_APPLY_H
 

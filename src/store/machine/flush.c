@@ -16,9 +16,11 @@ struct store_flush {
 
 void store_flush_drop(struct store *s)
 {
-	if (s->flusher->flush != NULL)
-		engine_release(s->e, &s->flusher->flush->layers, s->flusher->flush->written);
-	free(s->flusher->flush);
+	struct store_flush *f = s->flusher->flush;
+
+	if (f != NULL)
+		engine_release(s->e, &f->layers, f->written);
+	free(f);
 	s->flusher->flush = NULL;
 }
 
@@ -35,19 +37,21 @@ bool store_is_full(const struct store *s)
 
 struct store_flush *store_flush_begin(struct store *s)
 {
+	struct store_flush *f = s->flusher->flush;
+
 	if (s->flusher->flushing || store_commit(s, NULL) != 0 ||
 	    s->committed.index == s->flusher->durable.index)
 		return NULL;
-	if (s->flusher->flush == NULL) {
+	if (f == NULL) {
 		store_history_save(s);
-		s->flusher->flush = mem_zalloc(sizeof(*s->flusher->flush));
-		s->flusher->flush->s = s;
-		s->flusher->flush->layers = engine_freeze(s->e);
-		s->flusher->flush->pos = s->committed;
+		f = s->flusher->flush = mem_zalloc(sizeof(*f));
+		f->s = s;
+		f->layers = engine_freeze(s->e);
+		f->pos = s->committed;
 	}
-	s->flusher->flush->err = (struct rfs_err){0};
+	f->err = (struct rfs_err){0};
 	s->flusher->flushing = true;
-	return s->flusher->flush;
+	return f;
 }
 
 void store_flush_work(struct store_flush *f)

@@ -117,8 +117,8 @@ static int load_meta(struct store *s)
 		                  "reads format %u",
 		                  (unsigned long long)s->m.version, STORE_FORMAT);
 	s->committed = s->m.applied;
-	if (!is_engine_borrowed(
-	            s)) /* the caller's engine can contain commits that are not flushed */
+	/* The caller's engine can contain commits that are not flushed. */
+	if (!is_engine_borrowed(s))
 		s->flusher->durable = s->committed;
 	return 1;
 }
@@ -195,7 +195,7 @@ static void free_store(struct store *s)
 	buf_free(&s->membership->conf);
 	buf_free(&s->roster->bytes);
 	free(s->dir);
-	free(s);
+	free(s); /* the first member of its struct whole_store */
 }
 
 int store_open(struct store **out, const char *dir, const struct store_opts *opts,

@@ -13,8 +13,8 @@
 
 /* Read a key that was found, with at most `bytes_max` bytes of its value. The value is borrowed
  * until the next call. *size is its whole length. -E2BIG: the budget is spent. */
-static int load_found(struct store *s, struct store_search *q, const struct store_found *f,
-                      uint64_t bytes_max, struct etcd_key *key, uint64_t *size)
+static int store_found_load(struct store *s, struct store_search *q, const struct store_found *f,
+                            uint64_t bytes_max, struct etcd_key *key, uint64_t *size)
 {
 	struct store_inode n;
 
@@ -35,7 +35,7 @@ static int load_key(struct store *s, struct store_request *rq, const struct stor
                     bool with_value, uint64_t room, struct etcd_key *key)
 {
 	uint64_t size;
-	int rc = load_found(s, &rq->search, f, with_value ? room : 0, key, &size);
+	int rc = store_found_load(s, &rq->search, f, with_value ? room : 0, key, &size);
 
 	return rc == 0 && with_value && size > room ? -EMSGSIZE : rc;
 }
@@ -183,7 +183,7 @@ int store_etcd_compare(struct store *s, struct store_request *rq, const struct e
 	if (rc == 0 && q->keys.n == 0)
 		return step->target != ETCD_VALUE && relation_holds(step, &key);
 	for (size_t i = 0; rc == 0 && i < q->keys.n; i++) {
-		rc = load_found(s, q, &q->keys.at[i], value_bytes, &key, &size);
+		rc = store_found_load(s, q, &q->keys.at[i], value_bytes, &key, &size);
 		if (rc == 0 && !relation_holds(step, &key))
 			return 0;
 	}

@@ -1,4 +1,5 @@
-/* The operations that open and end sessions, also those that are leases of etcd's API, and RELEASE. */
+/* The operations that open and end sessions and the leases of etcd's API, and RELEASE, which ends a
+ * session's use of an orphan. */
 #include "op_session.h"
 
 #include <errno.h>

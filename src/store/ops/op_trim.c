@@ -4,8 +4,8 @@
 
 #include <errno.h>
 #include "../lifetime/departing.h"
-#include "../lifetime/freeing.h"
 #include "../lifetime/linger.h"
+#include "../lifetime/old_chunks.h"
 #include "../lifetime/tree.h"
 
 int store_op_trim(struct store *s, const struct fs_op *op, struct fs_result *res)

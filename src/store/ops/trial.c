@@ -1,4 +1,4 @@
-/* Undoes the changes of a trial: the records by the engine, and the tables in memory from a copy. */
+/* Undoes a trial. The engine rolls the records back, and a copy restores the tables in memory. */
 #include "trial.h"
 
 #include "../inodes/content.h"

@@ -48,7 +48,7 @@ struct store {
 	int64_t now_ns;   /* time of the command, in ns since the epoch */
 	uint64_t session; /* session of the command; 0: none */
 	uint64_t seq;     /* sequence number of the command in its session */
-	bool trial; /* trial run of a transaction (ops/trial.h): opts.on_change is not called */
+	bool trial;       /* a transaction is being tried (ops/trial.h), so nothing is reported */
 
 	struct store_recent recent[STORE_RECENT_MAX];
 	unsigned next_recent;            /* the place for the next one */

@@ -1,5 +1,5 @@
-/* The limits of the store. All nodes must have the same ones, or they would apply a log entry
- * differently. */
+/* The limits of the store. Except for the budgets of reads, they decide what a log entry does, so all
+ * nodes must have the same ones. */
 #ifndef RFS_STORE_RECORDS_STORE_LIMITS_H
 #define RFS_STORE_RECORDS_STORE_LIMITS_H
 

@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include "../../base/hash.h"
+#include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../model/etcd.h"
 #include "../footprint.h"
@@ -222,6 +223,7 @@ void store_session_remove(struct store *s, uint64_t id)
 	struct store_session *ses = find_session(s, id);
 	struct record_key k = record_key(RECORD_SESSION, id, 0);
 
+	rfs_check(ses != NULL);
 	store_state_del(s, &k);
 	for (size_t i = 0; i < ses->n; i++) {
 		k = record_key(RECORD_REPLY, id, i);

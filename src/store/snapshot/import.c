@@ -16,11 +16,10 @@ struct store_import {
 	struct store_engine *e;
 	struct rfs_err fail; /* the error that ended the import */
 
-	uint64_t next;                   /* number of the next chunk */
-	uint32_t link;                   /* checksum of the last chunk */
-	bool ended;                      /* the last chunk has been imported */
-	struct record_meta meta;         /* the sender's main record, from the first chunk */
-	struct store_snapshot_info info; /* position, digest and counts of the snapshot */
+	uint64_t next;           /* number of the next chunk */
+	uint32_t link;           /* checksum of the last chunk */
+	bool ended;              /* the last chunk has been imported */
+	struct record_meta meta; /* the sender's main record, from the first chunk */
 
 	/* The snapshot's records that were received so far: last key, digest, counts. */
 	struct record_key last; /* the last key; keys must be in order */
@@ -99,11 +98,6 @@ void store_import_abandon(struct store_import *im)
 	free_import(im);
 }
 
-const struct store_snapshot_info *store_import_info(const struct store_import *im)
-{
-	return im->next > 0 ? &im->info : NULL;
-}
-
 /* ---- chunks ---- */
 
 static int set_error(const struct store_import *im, int code, const char *what, struct rfs_err *err)
@@ -128,7 +122,6 @@ static int import_head(struct store_import *im, struct engine_bytes body)
 		return fail_import(im, RFS_EVERSION,
 		                   "unknown version of the record format: this node and the sender "
 		                   "run different versions of raftfs");
-	im->info = (struct store_snapshot_info){im->meta.applied, im->meta.digest, im->meta.counts};
 	return 0;
 }
 

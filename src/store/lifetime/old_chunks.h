@@ -1,6 +1,6 @@
 /* Delete the chunks of removed and truncated files, a few with each log entry. */
-#ifndef RFS_STORE_LIFETIME_FREEING_H
-#define RFS_STORE_LIFETIME_FREEING_H
+#ifndef RFS_STORE_LIFETIME_OLD_CHUNKS_H
+#define RFS_STORE_LIFETIME_OLD_CHUNKS_H
 
 #include "../records/state.h"
 

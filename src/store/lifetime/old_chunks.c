@@ -1,5 +1,5 @@
 /* Works through the queue of chunks to be deleted, which inodes/content.c describes. */
-#include "freeing.h"
+#include "old_chunks.h"
 
 #include "../inodes/content.h"
 #include "../inodes/inode.h"
@@ -39,11 +39,12 @@ void store_content_free_part(struct store *s, uint64_t content, uint64_t most)
 
 void store_content_free_some(struct store *s, uint64_t most)
 {
-	uint64_t upto = s->contents->freed + most < s->limits.freed_max ? s->contents->freed + most
-	                                                                : s->limits.freed_max;
+	struct store_contents *c = s->contents;
+	uint64_t upto =
+	        c->freed + most < s->limits.freed_max ? c->freed + most : s->limits.freed_max;
 	uint64_t content;
 
-	while (s->contents->freeing.n > 0 && s->contents->freed < upto &&
-	       store_queue_first(s, &s->contents->freeing, &content) == 0)
-		store_content_free_part(s, content, upto - s->contents->freed);
+	while (c->freeing.n > 0 && c->freed < upto &&
+	       store_queue_first(s, &c->freeing, &content) == 0)
+		store_content_free_part(s, content, upto - c->freed);
 }
