@@ -27,7 +27,7 @@ code != "{" { head = head " " code }
 code == "{" && match(head, /[ *][a-z][a-z_0-9]*\(/) {
 	name = substr(head, RSTART + 1, RLENGTH - 2)
 	defines[FILENAME, name] = 1
-	if (head !~ /^ static / && name != "main")
+	if (head !~ / static / && name != "main")
 		home[name] = FILENAME
 }
 

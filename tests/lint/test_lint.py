@@ -200,6 +200,7 @@ class Layers(Repository):
             (function("void low(void)", 'puts("\\" high(1, 2)");'), 0),
             (function("void low(void)", "p->high(1, 2), s.high(3, 4);"), 0),
             (function("static void high(void)", "") + function("void low(void)", "high();"), 0),
+            (function("__attribute__((cold)) static void low(void)", "high(1, 2);"), 0),
             (function("void low(void)", 'puts("/*"), putchar(\'"\'), /* */ high(1, 2), puts("");'), 1),
         ]:
             with self.subTest(text):
