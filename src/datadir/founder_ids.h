@@ -18,7 +18,8 @@ struct founder_ids {
 	size_t n;
 };
 
-/* Errors: -ENOENT: the directory has no such file; RFS_ECORRUPT; -errno. */
+/* After an error, `out` has the ids that were read before it.
+ * Errors: -ENOENT: the directory has no such file; RFS_ECORRUPT; -errno. */
 int founder_ids_read(const char *dir, struct founder_ids *out, struct rfs_err *err);
 /* Store the ids of all nodes of `cfg`, atomically. Error: -errno. */
 int founder_ids_write(const char *dir, const struct config *cfg, struct rfs_err *err);

@@ -15,8 +15,8 @@
 #include <unistd.h>
 #include "../base/fsdir.h"
 #include "../base/log.h"
-#include "../wal/file.h"
 #include "../legacy/convert_dir.h"
+#include "../wal/file.h"
 
 #define LONGEST_NAME_BYTES 64u /* below the data directory */
 

@@ -6,8 +6,8 @@
 #include "paths.h"
 
 /* Migrate the data directory `dir` if the first release wrote it, or finish an interrupted
- * migration. The caller holds the directory's lock.
- * After an error or a crash, the old data or the new data is complete. Blocks.
+ * migration. The caller holds the directory's lock. After an error or a crash, the old data or the
+ * new data is complete. Blocks.
  * Errors: RFS_ECORRUPT, RFS_EVERSION, -ENOSPC, -errno. */
 int migration_run(const char *dir, struct rfs_err *err);
 

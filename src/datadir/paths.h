@@ -7,12 +7,12 @@
 #include <stddef.h>
 #include "../entry/entry.h"
 
-#define DATADIR_LOCK           "LOCK"  /* lock.h */
-#define DATADIR_LOG            "wal"   /* the log, the term and the vote (src/wal/) */
-#define DATADIR_STORE          "store" /* the state machine; the store's own siblings are store.* */
-#define DATADIR_INCARNATIONS   "peers" /* src/replica/incarnations.h */
-#define DATADIR_FOUNDERS       "founders"     /* founder_ids.h */
-#define DATADIR_JOINS          "joins"        /* empty; the node was started to join a cluster */
+#define DATADIR_LOCK           "LOCK"     /* lock.h */
+#define DATADIR_LOG            "wal"      /* the log, the term and the vote (src/wal/) */
+#define DATADIR_STORE          "store"    /* the state machine; src/store/ also creates store.* */
+#define DATADIR_INCARNATIONS   "peers"    /* src/replica/incarnations.h */
+#define DATADIR_FOUNDERS       "founders" /* founder_ids.h */
+#define DATADIR_JOINS          "joins"    /* empty; the node was started to join a cluster */
 #define DATADIR_CLUSTER_FILE   "cluster.toml" /* written by `raftd --join` */
 #define DATADIR_API_SOCKET     "api.sock"     /* etcd's API, if the cluster has no TLS */
 #define DATADIR_MIGRATED       "migrated" /* empty; the first release has created the directory */

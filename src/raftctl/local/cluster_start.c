@@ -1,4 +1,6 @@
 /* cluster start: choose the nodes to start, start them, and wait until they are up. */
+#include "cluster_start.h"
+
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -11,7 +13,10 @@
 #include "../core/output.h"
 #include "../core/survey.h"
 #include "../process/process.h"
-#include "cluster.h"
+#include "local_host.h"
+#include "node_settings.h"
+#include "processes.h"
+#include "supervise.h"
 
 #define READY_MS   15000u
 #define ROUND_MS   300u

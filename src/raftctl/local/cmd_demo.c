@@ -20,6 +20,7 @@
 #include "../keys/value.h"
 #include "../process/process.h"
 #include "cluster.h"
+#include "processes.h"
 
 #define NODES        3u
 #define KEYS         60u /* written while the leader is killed */

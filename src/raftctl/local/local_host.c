@@ -1,6 +1,7 @@
 /* Find out whether a node of the cluster file belongs to this machine. */
+#include "local_host.h"
+
 #include "../../base/local_host.h"
-#include "cluster.h"
 
 bool cluster_is_here(const struct config_node *node, char why[CLUSTER_WHY_BYTES])
 {

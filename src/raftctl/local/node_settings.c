@@ -1,13 +1,14 @@
 /* Record the settings with which a node was started, to notice later changes of the cluster
  * file. raftd-N.settings has a line "key = value" for each setting. It does not contain the
  * members, because those are in the log. */
+#include "node_settings.h"
+
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/fsdir.h"
 #include "../../base/log.h"
 #include "../../base/mem.h"
-#include "cluster.h"
 
 static void put_settings(const struct config *c, raft_id id, struct buf *b)
 {

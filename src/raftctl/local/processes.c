@@ -1,10 +1,11 @@
 /* Find, start and stop the processes of a cluster on this machine. */
-#include "cluster.h"
+#include "processes.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
@@ -14,6 +15,7 @@
 #include "../../base/log.h"
 #include "../../datadir/paths.h"
 #include "../process/process.h"
+#include "node_settings.h"
 
 #define POLL_MS       20u
 #define CMDLINE_BYTES 16384u

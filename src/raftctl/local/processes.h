@@ -1,0 +1,35 @@
+/* Finds, starts and stops the processes of a cluster on this machine. */
+#ifndef RFS_RAFTCTL_LOCAL_PROCESSES_H
+#define RFS_RAFTCTL_LOCAL_PROCESSES_H
+
+#include <signal.h>
+#include <sys/types.h>
+#include "cluster.h"
+
+/* This signal asks the supervisor to start a node. Its value (sigqueue(3)) is the node's id. */
+#define SUPERVISE_START SIGRTMIN
+
+/* Find the process id of a node in its pid file. Returns 0 if the node does not run. */
+pid_t cluster_node_pid(const struct cluster *c, raft_id id);
+/* Find the process id of a node without its pid file, by the command lines of all processes. Sets
+ * *elsewhere if the node uses another data directory than the one in the cluster file. */
+pid_t cluster_find_node(const struct cluster *c, raft_id id, bool *elsewhere);
+pid_t cluster_supervisor_pid(const struct cluster *c);
+/* Take the lock of `raftctl cluster start` and `stop`; may block. Close *lock to release it. */
+int cluster_take_turn(const struct cluster *c, int *lock, struct rfs_err *err);
+int cluster_write_pid(const char *path, pid_t pid, struct rfs_err *err);
+
+/* Start a node, and write its pid file. Its messages go to `output`, or if -1, to its log file. */
+int cluster_spawn_node(const struct cluster *c, raft_id id, int output, pid_t *pid,
+                       struct rfs_err *err);
+/* Open the file NAME-ID.log in the data directory, to append messages. Error: -errno. */
+int cluster_open_log(const struct cluster *c, const char *name, raft_id id, struct rfs_err *err);
+
+/* Send SIGTERM to a process. If that fails, print an error about `what`; returns CTL_REFUSED. */
+int cluster_terminate(const struct cluster *c, pid_t pid, const char *what);
+/* Stop the supervisor and nodes of this machine. *n: how many nodes ran. Returns an exit code. */
+int cluster_stop_all(const struct cluster *c, size_t *n);
+/* Start a node, after stopping it if it runs. Sets *pid. Prints errors; returns an exit code. */
+int cluster_restart_node(const struct cluster *c, const struct config_node *node, pid_t *pid);
+
+#endif
