@@ -120,14 +120,17 @@ struct fs_op truncation_op(const struct mount *m, const struct file *f)
 
 /* ---- after a request ---- */
 
-static void note_applied(struct inode *i, struct file *f)
+/* A file that was opened on the resulting version has not been overtaken: the reply was merely late,
+ * or the truncation has spared that version. */
+static void note_applied(struct inode *i, struct file *f, const struct fs_result *res)
 {
 	struct file *other;
 
 	if (f != NULL)
 		f->truncation.state = TRUNCATION_NONE;
 	DL_FOREACH (i->files, other) {
-		if (is_pending(other))
+		if (is_pending(other) &&
+		    (!res->has_attr || other->truncation.version < res->attr.version))
 			other->truncation.state = TRUNCATION_OVERTAKEN;
 	}
 }
@@ -156,7 +159,7 @@ void truncation_note_end(const struct request *r, const struct fs_result *res)
 	bool has_failed = r->args.kind == REQUEST_TRUNCATION ? res->err == -ESTALE : res->err != 0;
 
 	if (r->truncates && res->err == 0)
-		note_applied(r->inode, f);
+		note_applied(r->inode, f, res);
 	else if (res->err == 0 && (r->args.op.attr.valid & (FS_SET_MTIME | FS_SET_MTIME_NOW)) != 0)
 		note_mtime_set(r->inode, res->attr.mtime_ns);
 	else if (has_failed && f != NULL &&

@@ -31,6 +31,7 @@ struct client_req {
 
 static struct client_req sent[SENT];
 static size_t n_sent;
+static uint64_t answered_version;
 
 struct client_req *client_submit(struct client *c, const struct fs_op *op, uint64_t timeout_ms,
                                  client_cb cb, void *ctx)
@@ -67,7 +68,8 @@ void client_get_info(const struct client *c, struct client_info *info)
 
 static void answer(size_t i, int code)
 {
-	const struct fs_result res = {.err = code, .has_attr = true};
+	const struct fs_result res = {
+	        .err = code, .has_attr = true, .attr.version = answered_version};
 
 	ck_assert(i < n_sent && sent[i].used);
 	sent[i].used = false;
@@ -147,6 +149,7 @@ static void setup(void)
 {
 	m = (struct mount){.magic = MOUNT_MAGIC, .options = &options, .shell = &test_shell};
 	n_sent = 0;
+	answered_version = 8;
 	protocol_version = FS_VERSION_MAX;
 }
 
@@ -281,6 +284,19 @@ START_TEST(test_a_superseded_truncation_is_sent_only_with_a_first_write)
 	answer(3, 0);
 	file_release(&m, b);
 	ck_assert_uint_eq(n_sent, 4);
+}
+END_TEST
+
+START_TEST(test_a_truncation_does_not_overtake_a_file_that_was_opened_after_it)
+{
+	struct file *early = open_truncating(), *late;
+
+	start_write(early, 0);
+	late = open_truncating();
+	answered_version = late->truncation.version;
+	answer(0, 0);
+	start_flush(late, 1);
+	expect_sent(1, FS_OP_SETATTR, FS_F_DEFERRED);
 }
 END_TEST
 
@@ -521,6 +537,7 @@ int main(void)
 	tcase_add_test(
 	        t, test_two_truncating_handles_write_one_after_the_other_with_a_truncation_each);
 	tcase_add_test(t, test_a_superseded_truncation_is_sent_only_with_a_first_write);
+	tcase_add_test(t, test_a_truncation_does_not_overtake_a_file_that_was_opened_after_it);
 	tcase_add_test(t, test_a_close_without_a_write_truncates_and_waits);
 	tcase_add_test(t, test_requests_that_wait_for_a_truncation_fail_with_it);
 	tcase_add_test(t, test_nothing_but_a_change_sends_a_truncation_that_has_failed);
