@@ -129,28 +129,49 @@ static const struct held_lock *find_lock_of_change(const struct file *f, uint64_
 	return found;
 }
 
-static bool may_act_for(const struct mount *m, pid_t tid, const struct held_lock *l)
+static bool descends_from_holder(const struct mount *m, pid_t tid, const struct held_lock *l)
 {
 	return m->shell->processes.descends_from(m, tid, l->pid) != PROCESS_NO ||
-	       m->shell->processes.descends_from(m, tid, l->file->pid) != PROCESS_NO ||
-	       (!l->bytes && file_is_held_by(m, l->file, tid) == PROCESS_YES);
+	       m->shell->processes.descends_from(m, tid, l->file->pid) != PROCESS_NO;
 }
 
-/* Returns a lock under which thread `tid` may believe to act. Prefers one that is not lost. */
-static const struct held_lock *find_lock_of_thread(const struct request *r, pid_t tid)
+static bool has_descriptor_of_lock(const struct mount *m, pid_t tid, const struct held_lock *l)
+{
+	return !l->bytes && file_is_held_by(m, l->file, tid) == PROCESS_YES;
+}
+
+static bool may_act_for(const struct mount *m, pid_t tid, const struct held_lock *l)
+{
+	return descends_from_holder(m, tid, l) || has_descriptor_of_lock(m, tid, l);
+}
+
+/* Returns a lock of `i` for which is_of_thread() is true. Prefers one that is not lost. */
+static const struct held_lock *search_locks(const struct mount *m, const struct inode *i, pid_t tid,
+                                            bool (*is_of_thread)(const struct mount *m, pid_t tid,
+                                                                 const struct held_lock *l))
 {
 	const struct held_lock *l, *lost = NULL;
 	unsigned n = 0;
 
-	DL_FOREACH (r->inode->locks, l) {
+	DL_FOREACH (i->locks, l) {
 		if (l->is_given_up || (!l->lost && ++n > LOCKS_ASKED_MAX) ||
-		    !may_act_for(r->mount, tid, l))
+		    !is_of_thread(m, tid, l))
 			continue;
 		if (!l->lost)
 			return l;
 		lost = l;
 	}
 	return lost;
+}
+
+/* Returns a lock under which thread `tid` may believe to act. Ancestors count first: in /proc, the
+ * inherited descriptor of a lost lock looks like that of the next holder. */
+static const struct held_lock *find_lock_of_thread(const struct mount *m, const struct inode *i,
+                                                   pid_t tid)
+{
+	const struct held_lock *l = search_locks(m, i, tid, descends_from_holder);
+
+	return l != NULL ? l : search_locks(m, i, tid, has_descriptor_of_lock);
 }
 
 void held_lock_give_up(const struct mount *m, struct held_lock *l)
@@ -194,7 +215,7 @@ int locks_add_token(struct request *r, struct fs_op *op)
 		return 0;
 	l = f != NULL ? find_lock_of_change(f, r->args.lock_owner) : NULL;
 	if (l == NULL && (!r->own || r->args.kind == REQUEST_TRUNCATION))
-		l = find_lock_of_thread(r, r->own ? f->pid : r->caller);
+		l = find_lock_of_thread(r->mount, r->inode, r->own ? f->pid : r->caller);
 	if (l == NULL)
 		return 0;
 	if (l->lost)

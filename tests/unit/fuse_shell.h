@@ -1,5 +1,5 @@
-/* The shell of a mount for tests of fuse/core/. Time passes only in run_timer(). No process has a
- * relative, and the shell cannot see descriptors or signals. */
+/* The shell of a mount for tests of fuse/core/. Time passes only in run_timer(). The shell cannot see
+ * signals. */
 #ifndef RFS_TESTS_FUSE_SHELL_H
 #define RFS_TESTS_FUSE_SHELL_H
 
@@ -7,6 +7,8 @@
 #include "../../fuse/core/core.h"
 
 static uint64_t shell_ms = 1000000, timer_due_ms[MOUNT_TIMERS];
+static pid_t child_pid, parent_pid;                             /* the only relatives */
+static enum process_answer descriptor_answer = PROCESS_UNKNOWN; /* for every descriptor */
 
 static uint64_t now_ms(const struct mount *m)
 {
@@ -41,13 +43,13 @@ static enum process_answer has_descriptor(const struct mount *m, pid_t tid, uint
 	(void)ino;
 	(void)flags;
 	(void)budget;
-	return PROCESS_UNKNOWN;
+	return descriptor_answer;
 }
 
 static enum process_answer descends_from(const struct mount *m, pid_t tid, pid_t other)
 {
 	(void)m;
-	return tid == other ? PROCESS_YES : PROCESS_NO;
+	return tid == other || (tid == child_pid && other == parent_pid) ? PROCESS_YES : PROCESS_NO;
 }
 
 static pid_t find_newest(const struct mount *m)

@@ -245,6 +245,7 @@ static void setup(void)
 	m.view.root = FS_ROOT_INO;
 	n_sent = n_calls = 0;
 	context.pid = PID;
+	descriptor_answer = PROCESS_UNKNOWN;
 }
 
 static void teardown(void)
@@ -297,6 +298,24 @@ START_TEST(test_a_write_of_a_process_with_a_range_carries_that_token)
 	context.pid = getpid();
 	(void)start_write(other, BOB);
 	ck_assert_uint_eq(expect_sent(2, FS_OP_WRITE)->flags & FS_F_FENCED, 0);
+}
+END_TEST
+
+START_TEST(test_a_child_of_a_lost_lock_does_not_use_the_lock_of_the_next_holder)
+{
+	struct file *next = file_new(&m, INO, O_RDWR, PID + 1);
+	struct call *c;
+
+	(void)locked_file();
+	locks_lose_all(&m);
+	context.pid = next->pid;
+	(void)start_flock(next, BOB, LOCK_EX);
+	answer(1, 0, 60);
+	parent_pid = PID;
+	context.pid = child_pid = PID + 2;
+	descriptor_answer = PROCESS_YES; /* its inherited descriptor looks like one of `next` */
+	c = start_write(file_new(&m, INO, O_WRONLY, child_pid), 0);
+	ck_assert_int_eq(c->err, ESTALE);
 }
 END_TEST
 
@@ -637,6 +656,7 @@ int main(void)
 	tcase_add_checked_fixture(tc, setup, teardown);
 	tcase_add_test(tc, test_a_write_through_a_locked_handle_carries_its_token);
 	tcase_add_test(tc, test_a_write_of_a_process_with_a_range_carries_that_token);
+	tcase_add_test(tc, test_a_child_of_a_lost_lock_does_not_use_the_lock_of_the_next_holder);
 	tcase_add_test(tc, test_a_failed_conversion_drops_the_lock);
 	tcase_add_test(tc, test_a_handle_that_lost_its_lock_changes_nothing_any_more);
 	tcase_add_test(tc, test_a_waiting_lock_request_is_repeated_in_the_next_session);
