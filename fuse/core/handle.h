@@ -23,6 +23,10 @@ struct truncation {
 	bool was_closed;       /* at least one descriptor */
 	bool capability_asked; /* see truncation_answers_capability() */
 	pid_t newest_pid;      /* at open(2); only later processes can have inherited the file */
+	struct {               /* the lock under which the file was opened; see struct held_lock */
+		bool exists, bytes;
+		uint64_t owner, token;
+	} lock;
 };
 
 struct file {

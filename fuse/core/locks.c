@@ -185,6 +185,54 @@ void held_lock_give_up(const struct mount *m, struct held_lock *l)
 	l->is_given_up = true;
 }
 
+void locks_note_truncation(const struct mount *m, struct file *f)
+{
+	const struct held_lock *l = f->pid > 0 ? find_lock_of_thread(m, f->inode, f->pid) : NULL;
+
+	if (l == NULL || l->lost)
+		return;
+	f->truncation.lock.exists = true;
+	f->truncation.lock.bytes = l->bytes;
+	f->truncation.lock.owner = l->owner;
+	f->truncation.lock.token = l->token;
+}
+
+bool locks_ends_lock_of_truncation(const struct fs_op *op, const struct file *f)
+{
+	const struct truncation *t = &f->truncation;
+
+	return op->kind == FS_OP_UNLOCK && t->lock.exists &&
+	       op_has_owner(op, t->lock.owner, t->lock.bytes);
+}
+
+/* Returns the lock under which `f` was opened. If that has been closed since, its UNLOCK waits for the
+ * truncation, and the result is `closed`. */
+static const struct held_lock *find_lock_of_truncation(const struct file *f,
+                                                       struct held_lock *closed)
+{
+	const struct truncation *t = &f->truncation;
+	const struct held_lock *l = held_lock_find(f->inode, t->lock.owner, t->lock.bytes);
+
+	*closed = (struct held_lock){
+	        .owner = t->lock.owner, .bytes = t->lock.bytes, .token = t->lock.token};
+	return l != NULL ? l : closed;
+}
+
+/* Returns the lock on which the change `r` depends, or NULL. */
+static const struct held_lock *find_lock_of_request(const struct request *r,
+                                                    struct held_lock *closed)
+{
+	bool is_truncation = r->args.kind == REQUEST_TRUNCATION;
+	const struct file *f = r->args.file;
+	const struct held_lock *l = f != NULL ? find_lock_of_change(f, r->args.lock_owner) : NULL;
+
+	if (l != NULL || (r->own && (f == NULL || !is_truncation)))
+		return l;
+	if (is_truncation && f->truncation.lock.exists)
+		return find_lock_of_truncation(f, closed);
+	return find_lock_of_thread(r->mount, r->inode, r->own ? f->pid : r->caller);
+}
+
 /* Whether an unanswered request unlocks or converts the lock, which makes its token invalid. An
  * UNLOCK that waits for a truncation does not count: that truncation needs the token. */
 static bool is_token_ending(const struct inode *i, const struct held_lock *l)
@@ -207,15 +255,13 @@ int locks_add_token(struct request *r, struct fs_op *op)
 {
 	const struct file *f = r->args.file;
 	const struct held_lock *l;
+	struct held_lock closed;
 
 	if (r->args.kind == REQUEST_TRUNCATION && f != NULL && f->truncation.lock_is_lost)
 		return -ESTALE;
-	if (r->inode == NULL || r->inode->locks == NULL || !r->is_change || r->args.ino == 0 ||
-	    (r->own && f == NULL))
+	if (r->inode == NULL || !r->is_change || r->args.ino == 0)
 		return 0;
-	l = f != NULL ? find_lock_of_change(f, r->args.lock_owner) : NULL;
-	if (l == NULL && (!r->own || r->args.kind == REQUEST_TRUNCATION))
-		l = find_lock_of_thread(r->mount, r->inode, r->own ? f->pid : r->caller);
+	l = find_lock_of_request(r, &closed);
 	if (l == NULL)
 		return 0;
 	if (l->lost)

@@ -55,6 +55,11 @@ void locks_lose_all(struct mount *m);
 /* The lost lock `l` is unlocked or closed. Only pending truncations still depend on it. */
 void held_lock_give_up(const struct mount *m, struct held_lock *l);
 
+/* `f` was opened with O_TRUNC. Remember the lock on which its truncation depends, if there is one. */
+void locks_note_truncation(const struct mount *m, struct file *f);
+/* Whether `op` is an UNLOCK of that lock. */
+bool locks_ends_lock_of_truncation(const struct fs_op *op, const struct file *f);
+
 /* Add the token of the lock on which `op` depends to `op`. 0, or -ESTALE: the lock is lost. */
 int locks_add_token(struct request *r, struct fs_op *op);
 

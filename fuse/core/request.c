@@ -154,13 +154,14 @@ static void resume_request(struct request *r)
 /* A truncation of inode `i` has ended with `code`. Continue the requests that waited for it, until
  * one of them truncates the inode again. `was_alone`: the mount sent the truncation only because of
  * these requests, and if it failed, they fail with the same code. But a lost lock concerns only the
- * requests of the open file `f`. */
+ * requests of the open file `f`, and an UNLOCK of the mount itself must be sent in any case. */
 static void resume_after_truncation(struct inode *i, const struct file *f, int code, bool was_alone)
 {
 	struct request *r;
 
 	while (i->truncation == NULL && (r = i->truncation_waiters) != NULL && !r->mount->closing) {
-		if (was_alone && code != 0 && (code != -ESTALE || r->args.file == f))
+		if (was_alone && code != 0 && !locks_is_own_unlock(r) &&
+		    (code != -ESTALE || r->args.file == f))
 			request_fail(r, code);
 		else
 			resume_request(r);

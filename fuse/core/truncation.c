@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <utlist.h>
+#include "locks.h"
 
 static bool is_pending(const struct file *f)
 {
@@ -27,6 +28,7 @@ void truncation_begin(const struct mount *m, struct file *f, const struct fs_att
 	                                    .size = attr->size,
 	                                    .mtime_ns = attr->mtime_ns,
 	                                    .newest_pid = m->shell->processes.newest(m)};
+	locks_note_truncation(m, f);
 }
 
 /* ---- before a request ---- */
@@ -62,7 +64,8 @@ static struct file *find_pending_before(const struct request *r, const struct fs
 		return NULL;
 	DL_FOREACH (r->inode->files, f) {
 		if (is_pending(f) &&
-		    (changes || f->is_released || (r->caller != 0 && f->pid == r->caller) ||
+		    (changes || f->is_released || locks_ends_lock_of_truncation(op, f) ||
+		     (r->caller != 0 && f->pid == r->caller) ||
 		     file_is_held_by(r->mount, f, r->caller) == PROCESS_YES))
 			return f;
 	}
@@ -151,18 +154,32 @@ void truncation_fail(struct file *f)
 		f->truncation.state = TRUNCATION_FAILED;
 }
 
+/* A truncation alone may fail for the sake of another file's request. It then stays pending, unless
+ * its lock is lost, or is about to be released. */
+static bool has_failed_for_good(const struct request *r, int code)
+{
+	const struct request *waiter;
+
+	if (code == 0 || code == -ESTALE || r->args.kind != REQUEST_TRUNCATION)
+		return code != 0;
+	DL_FOREACH2(r->inode->truncation_waiters, waiter, wait_next)
+	{
+		if (waiter->args.op.kind == FS_OP_UNLOCK &&
+		    find_pending_before(waiter, &waiter->args.op) == r->args.file)
+			return true;
+	}
+	return false;
+}
+
 void truncation_note_end(const struct request *r, const struct fs_result *res)
 {
 	struct file *f = r->args.file;
-	/* A truncation alone may fail for the sake of another file's request. It then stays
-	 * pending, unless its lock is lost. */
-	bool has_failed = r->args.kind == REQUEST_TRUNCATION ? res->err == -ESTALE : res->err != 0;
 
 	if (r->truncates && res->err == 0)
 		note_applied(r->inode, f, res);
 	else if (res->err == 0 && (r->args.op.attr.valid & (FS_SET_MTIME | FS_SET_MTIME_NOW)) != 0)
 		note_mtime_set(r->inode, res->attr.mtime_ns);
-	else if (has_failed && f != NULL &&
+	else if (f != NULL && has_failed_for_good(r, res->err) &&
 	         (r->needs_truncation || fs_op_changes_contents(&r->args.op)))
 		truncation_fail(f);
 }

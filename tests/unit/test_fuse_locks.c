@@ -13,6 +13,7 @@
 #include "../../fuse/core/locks.h"
 #include "../../fuse/core/ops.h"
 #include "../../fuse/core/request.h"
+#include "../../fuse/core/truncation.h"
 #include "../../src/base/log.h"
 
 #define INO   12u
@@ -74,7 +75,8 @@ void client_get_info(const struct client *c, struct client_info *info)
 
 static void answer(size_t i, int code, uint64_t value)
 {
-	const struct fs_result res = {.err = code, .value = value, .index = 1000 + i};
+	const struct fs_result res = {
+	        .err = code, .has_attr = true, .value = value, .index = 1000 + i};
 
 	ck_assert(i < n_sent && sent[i].used);
 	sent[i].used = false;
@@ -316,6 +318,21 @@ START_TEST(test_a_child_of_a_lost_lock_does_not_use_the_lock_of_the_next_holder)
 	descriptor_answer = PROCESS_YES; /* its inherited descriptor looks like one of `next` */
 	c = start_write(file_new(&m, INO, O_WRONLY, child_pid), 0);
 	ck_assert_int_eq(c->err, ESTALE);
+}
+END_TEST
+
+START_TEST(test_a_closed_lock_ends_after_the_truncation_that_began_under_it)
+{
+	struct file *locked = locked_file(), *f = file_new(&m, INO, O_WRONLY | O_TRUNC, PID);
+	bool fails = _i == 1;
+
+	truncation_begin(&m, f, &(struct fs_attr){.version = 7, .size = 5});
+	file_release(&m, locked);
+	ck_assert_uint_eq(expect_sent(1, FS_OP_SETATTR)->lock_token, 50);
+	answer(1, fails ? RFS_EUNKNOWN : 0, 0);
+	(void)expect_sent(2, FS_OP_UNLOCK);
+	file_release(&m, f);
+	ck_assert_uint_eq(n_sent, 3);
 }
 END_TEST
 
@@ -657,6 +674,8 @@ int main(void)
 	tcase_add_test(tc, test_a_write_through_a_locked_handle_carries_its_token);
 	tcase_add_test(tc, test_a_write_of_a_process_with_a_range_carries_that_token);
 	tcase_add_test(tc, test_a_child_of_a_lost_lock_does_not_use_the_lock_of_the_next_holder);
+	tcase_add_loop_test(tc, test_a_closed_lock_ends_after_the_truncation_that_began_under_it, 0,
+	                    2);
 	tcase_add_test(tc, test_a_failed_conversion_drops_the_lock);
 	tcase_add_test(tc, test_a_handle_that_lost_its_lock_changes_nothing_any_more);
 	tcase_add_test(tc, test_a_waiting_lock_request_is_repeated_in_the_next_session);
