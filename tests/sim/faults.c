@@ -135,7 +135,7 @@ static void change(struct sim *s, struct sim_node *v, struct rng *r)
 	operator_shuffle(s, r);
 }
 
-static void propose_at_leaders(struct sim *s, const struct fs_op *op)
+void propose_at_leaders(struct sim *s, const struct fs_op *op)
 {
 	for (unsigned i = 0; i < s->plan.nodes; i++)
 		if (node_leads(&s->nodes[i]))

@@ -32,6 +32,8 @@ static const uint64_t kept_seeds[] = {
 
 /* Names of the counters in struct sim_totals, in the same order. */
 static const char *const total_names[] = {"steps",
+                                          "system calls",
+                                          "system calls that failed with ESTALE",
                                           "elections",
                                           "leadership transfers",
                                           "changes of members",

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include "script.h"
 #include "sim.h"
 
 /* Returns a random value of up to `most` in about `permille` of 1,000 runs, and 0 in the others. So
@@ -61,6 +62,16 @@ static void draw_mounts(struct sim_plan *p, struct rng *r)
 	p->mount_fault = sometimes(r, 700, 30);
 }
 
+/* Workstations make a run slower, so only some runs have them. */
+static void draw_workstations(struct sim_plan *p, struct rng r)
+{
+	r.s = rng_next(&r); /* a sequence of their own */
+	p->workstations = rng_permille(&r, 250) ? rng_between(&r, 2, SIM_WORKSTATIONS_MAX) : 0;
+	p->script_files = 1u << rng_below(&r, SCRIPT_FILES) | 1u << rng_below(&r, SCRIPT_FILES) |
+	                  1u << (rng_permille(&r, 500) ? FILE_FLOCKED : FILE_CONF);
+	p->script_fault = sometimes(&r, 850, 60);
+}
+
 void plan_draw(struct sim_plan *p, struct rng *r)
 {
 	static const unsigned sizes[] = {3, 3, 3, 3, 5, 5, 1, 2, 4};
@@ -85,6 +96,7 @@ void plan_draw(struct sim_plan *p, struct rng *r)
 	draw_faults(p, r);
 	draw_short_disks(p, r);
 	draw_mounts(p, r);
+	draw_workstations(p, *r);
 	p->first_version = rng_permille(r, 150);
 }
 
@@ -103,6 +115,8 @@ static const char *const names[] = {"nodes",
                                     "founders",
                                     "clients",
                                     "mounts",
+                                    "workstations",
+                                    "script_files",
                                     "run_us",
                                     "client_timeout_ms",
                                     "client_think_us",
@@ -131,6 +145,7 @@ static const char *const names[] = {"nodes",
                                     "mount_fault",
                                     "host_fault",
                                     "short_us",
+                                    "script_fault",
                                     "raise",
                                     "first_version",
                                     "fault_every_us",
@@ -164,8 +179,8 @@ bool plan_set(struct sim_plan *p, const char *text)
 	if (p->nodes < p->founders)
 		p->nodes = p->founders;
 	return p->founders > 0 && p->nodes <= SIM_NODES_MAX && p->clients <= SIM_CLIENTS_MAX &&
-	       p->mounts <= SIM_MOUNTS_MAX && p->delay_min_us <= p->delay_max_us &&
-	       p->disk_min_us <= p->disk_max_us;
+	       p->mounts <= SIM_MOUNTS_MAX && p->workstations <= SIM_WORKSTATIONS_MAX &&
+	       p->delay_min_us <= p->delay_max_us && p->disk_min_us <= p->disk_max_us;
 }
 
 void plan_print(const struct sim_plan *p, const struct sim_plan *other, const char *before)

@@ -10,6 +10,7 @@
  *   host.h      a machine that runs the real client, and its connections
  *   programs.h  programs that write, lock and read keys, and the checks of their answers
  *   mount.h     clients with caches and leases
+ *   workstation.h  processes that use files through the real core of a mount
  *   watch.h     checks the invariants of Raft after every step
  *   main.c      the command line
  *   shrink.c    finds a smaller run that still fails */
@@ -27,12 +28,13 @@
 #include "../support/linear.h"
 #include "../support/rng.h"
 
-#define SIM_NODES_MAX   7
-#define SIM_CLIENTS_MAX 6
-#define SIM_MOUNTS_MAX  8
-#define SIM_KEYS        3    /* files that the clients share */
-#define SIM_NUMBERS     520  /* in a large write; too many for the file's inode record */
-#define SIM_HISTORY_MAX 4096 /* operations on one key in a run */
+#define SIM_NODES_MAX        7
+#define SIM_CLIENTS_MAX      6
+#define SIM_MOUNTS_MAX       8
+#define SIM_WORKSTATIONS_MAX 3
+#define SIM_KEYS             3    /* files that the clients share */
+#define SIM_NUMBERS          520  /* in a large write; too many for the file's inode record */
+#define SIM_HISTORY_MAX      4096 /* operations on one key in a run */
 
 struct client_conn;
 struct sim;
@@ -73,6 +75,8 @@ enum sim_fault {
 struct sim_plan {
 	uint64_t nodes, founders; /* all nodes, and those with which the cluster starts */
 	uint64_t clients, mounts;
+	uint64_t workstations;
+	uint64_t script_files;      /* bit i: their scripts use the enum script_file i */
 	uint64_t run_us;            /* time with faults and load */
 	uint64_t client_timeout_ms; /* impatient requests have a timeout of up to this */
 	uint64_t client_think_us;
@@ -100,6 +104,7 @@ struct sim_plan {
 	uint64_t host_fault; /* probability that a program has a fault after it began a request */
 	/* In turn for this time, all disks have only the reserve left, and enough space again. */
 	uint64_t short_us;
+	uint64_t script_fault; /* probability that a system call of a script meets a signal */
 	uint64_t raise; /* 1: the cluster changes to a newer protocol version during the run */
 	uint64_t first_version;  /* 1: the cluster stays at its first protocol version instead */
 	uint64_t fault_every_us; /* average time between two faults */
@@ -198,9 +203,9 @@ struct sim_fate {
 
 /* Counters of events in a run. `total_names` in main.c has their names, in the same order. */
 struct sim_totals {
-	uint64_t steps, elections, transfers, changes, committed, answered, crashes, wiped, refused,
-	        cuts, snapshots, former, expired, waits, full, cached, local_locks, not_made,
-	        forwarded;
+	uint64_t steps, syscalls, stale, elections, transfers, changes, committed, answered,
+	        crashes, wiped, refused, cuts, snapshots, former, expired, waits, full, cached,
+	        local_locks, not_made, forwarded;
 };
 
 struct sim {
@@ -218,6 +223,8 @@ struct sim {
 	struct sim_fate *fates; /* by the number that the change writes */
 	size_t n_fates, cap_fates;
 	struct sim_mount *mounts;
+	struct workstations *workstations;
+	struct files_watch *files;
 	struct store *newest; /* a reference store with every entry that any node has applied */
 	bool blocked[SIM_NODES_MAX][SIM_NODES_MAX];
 	bool calm;     /* the faults are over */
@@ -265,6 +272,7 @@ extern const struct sim_fault_kind {
 	void (*happen)(struct sim *s, struct sim_node *v, struct rng *r);
 } sim_fault_kinds[SIM_FAULTS];
 
+void propose_at_leaders(struct sim *s, const struct fs_op *op); /* as an operator does */
 void faults_next(struct sim *s);
 void faults_end(struct sim *s);
 

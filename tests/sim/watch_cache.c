@@ -6,6 +6,7 @@
 #include "../../src/model/object.h"
 #include "../../src/store/store.h"
 #include "mount.h"
+#include "watch_files.h"
 
 static uint64_t hash_result(const struct fs_result *res)
 {
@@ -65,7 +66,8 @@ void watch_cache_applied(struct sim *s, const struct raft_entry *e, const struct
 	struct fs_result res;
 	uint32_t version;
 
-	if (e->pos.index <= store_applied(s->newest).index || s->calm)
+	if (e->pos.index <= store_applied(s->newest).index ||
+	    (s->calm && s->plan.workstations == 0))
 		return;
 	if (e->kind == RAFT_ENTRY_VERSION) {
 		rfs_check(wire_get_version(e->data, e->len, &version, NULL) == 0);
@@ -73,7 +75,9 @@ void watch_cache_applied(struct sim *s, const struct raft_entry *e, const struct
 		return;
 	}
 	rfs_check(store_apply(s->newest, e->pos, cmd, &res, NULL) == 0);
-	for (unsigned i = 0; i < s->plan.mounts && cmd != NULL; i++) {
+	if (cmd != NULL && res.index == e->pos.index)
+		watch_files_applied(s, cmd, &res);
+	for (unsigned i = 0; i < s->plan.mounts && cmd != NULL && !s->calm; i++) {
 		watch_cache(&s->mounts[i]);
 		if (cmd->op->kind == FS_OP_LOCK && cmd->op->ino == FS_ROOT_INO &&
 		    res.index == e->pos.index)

@@ -10,6 +10,7 @@
 #include "node.h"
 #include "programs.h"
 #include "watch.h"
+#include "workstation.h"
 
 /* Time after the last fault within which all clients must have their answers, and all nodes the
  * same log. */
@@ -114,6 +115,7 @@ void sim_free(struct sim *s)
 		sim_event_free(s->heap[--s->n_heap].event);
 	for (unsigned i = 0; i < s->plan.nodes; i++)
 		node_free(&s->nodes[i]);
+	workstations_free(s);
 	mounts_free(s);
 	hosts_free(s);
 	watch_free(s->watch);
@@ -196,6 +198,7 @@ static void begin(struct sim *s)
 	for (unsigned i = 0; i < s->plan.nodes; i++)
 		node_start(&s->nodes[i]);
 	programs_start(s);
+	workstations_start(s);
 	if (s->plan.fault_every_us > 0)
 		sim_post(s, rng_below(&s->rng, s->plan.fault_every_us), SIM_FAULT, 0);
 }
@@ -206,7 +209,7 @@ static void run(struct sim *s)
 	unsigned who;
 
 	begin(s);
-	while ((work = find_any_work(s, &who)) != NULL) {
+	while ((work = find_any_work(s, &who)) != NULL || workstations_find_work(s) != NULL) {
 		uint64_t next_us = s->heap[0].at_us;
 
 		if (!s->calm && next_us >= s->plan.run_us) {
@@ -217,6 +220,9 @@ static void run(struct sim *s)
 			faults_end(s);
 			continue;
 		}
+		if (next_us > s->plan.run_us + CALM_US && work == NULL)
+			sim_fail(s, "%u s after the last fault, %s", CALM_US / 1000000,
+			         workstations_find_work(s));
 		if (next_us > s->plan.run_us + CALM_US)
 			sim_fail(s, "%u s after the last fault, node %u %s", CALM_US / 1000000,
 			         who + 1, work);

@@ -1,0 +1,298 @@
+/* Runs the core of a mount on a simulated host, and passes it the requests of processes. */
+#include "kernel.h"
+
+#include <fcntl.h>
+#include <limits.h>
+#include <linux/fuse.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/uio.h>
+
+#define MESSAGE_BYTES_MAX 512u
+#define NO_DESCRIPTOR     INT_MAX /* libfuse needs a number, but only closes it */
+
+static struct kernel *kernel_of(const struct mount *m)
+{
+	return (struct kernel *)m;
+}
+
+struct process *kernel_find(const struct kernel *k, pid_t pid)
+{
+	for (const struct process *p = k->processes; p < k->processes + KERNEL_PROCESSES_MAX; p++)
+		if (p->pid == pid && pid != 0)
+			return (struct process *)p;
+	return NULL;
+}
+
+/* ---- requests and replies ---- */
+
+static void pass_to_libfuse(struct kernel *k, pid_t pid, uint64_t unique,
+                            const struct kernel_request *r)
+{
+	struct {
+		struct fuse_in_header header;
+		uint8_t body[MESSAGE_BYTES_MAX];
+	} m = {.header = {.len = (uint32_t)(sizeof(m.header) + r->head_len + r->tail_len),
+	                  .opcode = r->opcode,
+	                  .unique = unique,
+	                  .nodeid = r->ino,
+	                  .pid = (uint32_t)pid}};
+
+	rfs_check(r->head_len + r->tail_len <= sizeof(m.body));
+	if (r->head_len > 0)
+		memcpy(m.body, r->head, r->head_len);
+	if (r->tail_len > 0)
+		memcpy(m.body + r->head_len, r->tail, r->tail_len);
+	fuse_session_process_buf(k->session, &(struct fuse_buf){.size = m.header.len, .mem = &m});
+}
+
+void kernel_send(struct process *p, const struct kernel_request *r, process_on_reply on_reply)
+{
+	rfs_check(p->unique == 0);
+	p->unique = ++p->kernel->last_id;
+	p->on_reply = on_reply;
+	pass_to_libfuse(p->kernel, p->pid, p->unique, r);
+}
+
+/* libfuse writes a reply: its header, and at most one more buffer. Nobody waits for the reply to
+ * INIT, or for those to the processes of a host that dies. */
+static ssize_t take_reply(int fd, struct iovec *iov, int count, void *userdata)
+{
+	const struct fuse_out_header *header = iov[0].iov_base;
+	struct kernel *k = kernel_of(userdata);
+
+	(void)fd;
+	for (struct process *p = k->processes; p < k->processes + KERNEL_PROCESSES_MAX; p++) {
+		if (p->pid == 0 || p->unique != header->unique)
+			continue;
+		p->unique = 0;
+		p->on_reply(p, header->error, count > 1 ? iov[1].iov_base : NULL,
+		            count > 1 ? iov[1].iov_len : 0);
+		break;
+	}
+	return header->len;
+}
+
+static ssize_t refuse_to_read(int fd, void *buf, size_t size, void *userdata)
+{
+	(void)fd;
+	(void)buf;
+	(void)size;
+	sim_fail(kernel_of(userdata)->host->sim, "libfuse reads a request by itself");
+}
+
+/* ---- processes ---- */
+
+static void run_process(void *ctx)
+{
+	struct process *p = ctx;
+
+	p->next(p);
+}
+
+void kernel_schedule(struct process *p, uint64_t after_us, process_step next)
+{
+	p->next = next;
+	host_after(p->kernel->host, after_us, run_process, p);
+}
+
+static void deliver_signal(void *ctx)
+{
+	static const char *const names[] = {[CALLER_CONTINUES] = "a harmless signal",
+	                                    [CALLER_STOPS] = "SIGTERM, which it catches",
+	                                    [CALLER_KILLED] = "SIGKILL"};
+	struct process *p = ctx;
+	const struct fuse_interrupt_in in = {.unique = p->unique};
+	const struct kernel_request r = {FUSE_INTERRUPT, .head = &in, .head_len = sizeof(in)};
+	struct sim *s;
+
+	if (p->unique == 0 || p->call.kind == SYSCALL_CLOSE || p->signal != CALLER_CONTINUES)
+		return;
+	s = p->kernel->host->sim;
+	p->signal = (enum caller_signals)rng_between(&s->rng, CALLER_CONTINUES, CALLER_KILLED);
+	sim_trace(s, "%s: process %d gets %s", p->kernel->host->name, p->pid, names[p->signal]);
+	pass_to_libfuse(p->kernel, 0, ++p->kernel->last_id, &r);
+}
+
+void kernel_signal(struct process *p, uint64_t after_us)
+{
+	host_after(p->kernel->host, after_us, deliver_signal, p);
+}
+
+/* ---- the shell of the mount's core ---- */
+
+static uint64_t now_ms(const struct mount *m)
+{
+	return host_now_us(kernel_of(m)->host) / 1000;
+}
+
+static uint64_t date_ns(const struct mount *m)
+{
+	return host_now_us(kernel_of(m)->host) * 1000;
+}
+
+static void run_timers(void *ctx)
+{
+	struct kernel *k = ctx;
+
+	for (unsigned i = 0; i < MOUNT_TIMERS; i++)
+		if (k->mount.timer_is_set[i] && k->timers_us[i] <= host_now_us(k->host))
+			mount_on_timer(&k->mount, (enum mount_timer)i);
+}
+
+static void set_timer(struct mount *m, enum mount_timer timer, uint64_t after_ms)
+{
+	struct kernel *k = kernel_of(m);
+
+	k->timers_us[timer] = host_now_us(k->host) + after_ms * 1000;
+	/* The host's clock has its own rate. Round up. */
+	host_after(k->host, after_ms * 1000 * 1000 / k->host->rate + 2, run_timers, k);
+}
+
+/* As in Linux, an exiting process shows no descriptors, although it has not closed them yet. */
+static enum process_answer has_descriptor(const struct mount *m, pid_t tid, uint64_t ino, int flags,
+                                          unsigned *budget)
+{
+	const struct process *p = kernel_find(kernel_of(m), tid);
+
+	(void)budget;
+	if (tid == 0)
+		return PROCESS_UNKNOWN;
+	for (unsigned fd = 0; p != NULL && !p->is_exiting && fd < PROCESS_FDS; fd++)
+		if (p->fds[fd] != NULL && p->fds[fd]->ino == ino &&
+		    ((p->fds[fd]->flags ^ flags) & (O_ACCMODE | O_APPEND)) == 0)
+			return PROCESS_YES;
+	return PROCESS_NO;
+}
+
+static pid_t find_parent(const struct mount *m, pid_t tid)
+{
+	const struct process *p = kernel_find(kernel_of(m), tid);
+
+	return p != NULL ? p->parent : 0;
+}
+
+static enum process_answer descends_from(const struct mount *m, pid_t tid, pid_t other)
+{
+	if (kernel_find(kernel_of(m), tid) == NULL)
+		return PROCESS_UNKNOWN;
+	while (tid != 0 && tid != other)
+		tid = find_parent(m, tid);
+	return tid != 0 ? PROCESS_YES : PROCESS_NO;
+}
+
+static pid_t find_newest(const struct mount *m)
+{
+	return kernel_of(m)->newest_pid;
+}
+
+static enum caller_signals read_signals(const struct mount *m, pid_t tid)
+{
+	const struct process *p = kernel_find(kernel_of(m), tid);
+
+	return p != NULL ? p->signal : CALLER_UNKNOWN;
+}
+
+static bool is_exiting(const struct mount *m, pid_t tid)
+{
+	const struct process *p = kernel_find(kernel_of(m), tid);
+
+	return p != NULL && p->is_exiting;
+}
+
+/* No process calls pread(2) or open_by_handle_at(2). */
+static bool is_never_called(const struct mount *m, pid_t tid)
+{
+	(void)m;
+	(void)tid;
+	return false;
+}
+
+/* Without pages, the size that the kernel knows does not matter. */
+static void grow_file(struct mount *m, uint64_t ino, uint64_t size)
+{
+	(void)m;
+	(void)ino;
+	(void)size;
+}
+
+static bool cannot_prune(struct mount *m, const struct buf *inos)
+{
+	(void)m;
+	(void)inos;
+	return false;
+}
+
+static const struct mount_shell shell = {
+        .now_ms = now_ms,
+        .date_ns = date_ns,
+        .set_timer = set_timer,
+        .processes = {.has_descriptor = has_descriptor,
+                      .descends_from = descends_from,
+                      .parent = find_parent,
+                      .newest = find_newest,
+                      .signals = read_signals,
+                      .is_exiting = is_exiting,
+                      .reads_at_offset = is_never_called,
+                      .opens_by_handle = is_never_called},
+        .kernel = {.grow_file = grow_file, .prune = cannot_prune},
+};
+
+/* ---- mounting ---- */
+
+static void start_session(struct kernel *k)
+{
+	static const struct fuse_custom_io io = {.writev = take_reply, .read = refuse_to_read};
+	const struct fuse_init_in in = {.major = FUSE_KERNEL_VERSION,
+	                                .minor = FUSE_KERNEL_MINOR_VERSION,
+	                                .flags = FUSE_POSIX_LOCKS | FUSE_FLOCK_LOCKS};
+	const struct kernel_request init = {
+	        .opcode = FUSE_INIT, .head = &in, .head_len = sizeof(in)};
+	char *argv[] = {"simulator", NULL};
+	struct fuse_args args = FUSE_ARGS_INIT(1, argv);
+
+	k->session =
+	        fuse_session_new(&args, &mount_operations, sizeof(mount_operations), &k->mount);
+	fuse_opt_free_args(&args);
+	rfs_check(k->session != NULL &&
+	          fuse_session_custom_io(k->session, &io, NO_DESCRIPTOR) == 0);
+	pass_to_libfuse(k, 0, ++k->last_id, &init);
+}
+
+void kernel_mount_dir(struct kernel *k, struct sim_host *host, uint64_t root, uint64_t timeout_ms)
+{
+	const struct mount_setup setup = {.shell = &shell,
+	                                  .client = host->client,
+	                                  .options = &k->options,
+	                                  .mountpoint = "/mnt",
+	                                  .cluster = "sim",
+	                                  .root = root,
+	                                  .id = rng_next(&host->sim->rng)};
+
+	*k = (struct kernel){
+	        .options = {.timeout_ms = timeout_ms}, .host = host, .newest_pid = 100};
+	mount_init(&k->mount, &setup);
+	start_session(k);
+}
+
+static void drop_descriptor(struct open_file *f)
+{
+	if (f != NULL && --f->n_descriptors == 0)
+		free(f);
+}
+
+void kernel_halt(struct kernel *k)
+{
+	if (k->session == NULL)
+		return;
+	for (struct process *p = k->processes; p < k->processes + KERNEL_PROCESSES_MAX; p++) {
+		for (unsigned fd = 0; fd < PROCESS_FDS; fd++)
+			drop_descriptor(p->fds[fd]);
+		drop_descriptor(p->closing);
+		*p = (struct process){0};
+	}
+	mount_close(&k->mount);
+	mount_free(&k->mount);
+	fuse_session_destroy(k->session);
+	k->session = NULL;
+}

@@ -1,0 +1,119 @@
+/* The Linux of a simulated host, as far as a mount notices it: processes, descriptors, signals, and
+ * the FUSE requests that system calls become. The requests pass through libfuse into the real core
+ * of a mount (fuse/core/), which uses the host's client.
+ *
+ *   kernel.c    the libfuse session, the core's shell, timers and signals
+ *   syscalls.c  processes and their system calls
+ *
+ * Each process has one thread, runs as root, and is visible in /proc. All files are in the top
+ * directory of the mount. The kernel has no pages, and forgets no inode. */
+#ifndef RFS_SIM_KERNEL_H
+#define RFS_SIM_KERNEL_H
+
+#include "host.h"
+#include "../../fuse/core/core.h"
+
+#define KERNEL_PROCESSES_MAX 12
+#define PROCESS_FDS          3
+#define SYSCALL_BYTES_MAX    64 /* of one read(2) or write(2) */
+
+/* What open(2) creates, and dup(2) and fork(2) share. */
+struct open_file {
+	uint64_t id; /* also the owner of its flock(2) lock */
+	uint64_t ino, fh;
+	int flags;
+	bool needs_flush; /* the mount wants to know of each close(2) */
+	unsigned n_descriptors;
+};
+
+enum syscall_kind {
+	SYSCALL_OPEN,     /* `name` with the O_* `flags`, as `fd` */
+	SYSCALL_TRUNCATE, /* `name` to size 0 */
+	SYSCALL_READ,     /* `size` bytes at `offset` into `bytes` */
+	SYSCALL_WRITE,    /* `size` of `bytes` at `offset` */
+	SYSCALL_FSYNC,
+	SYSCALL_FLOCK,     /* `flags`: F_RDLCK, F_WRLCK or F_UNLCK, and `waits` */
+	SYSCALL_SETLK,     /* the same for an fcntl(2) lock of the first bytes */
+	SYSCALL_SET_OWNER, /* setxattr(2) of user.raft.owner */
+	SYSCALL_CLOSE,
+};
+
+struct syscall {
+	enum syscall_kind kind;
+	unsigned fd;
+	int flags;
+	bool waits;
+	const char *name;
+	uint32_t offset, size;
+	uint8_t bytes[SYSCALL_BYTES_MAX];
+	int result; /* a number of bytes, 0, or -errno */
+};
+
+struct process;
+typedef void (*process_step)(struct process *p);
+/* `err`: 0 or -errno. Called inside the mount, so it must not send another request. */
+typedef void (*process_on_reply)(struct process *p, int err, const void *body, size_t len);
+
+struct process {
+	struct kernel *kernel;
+	pid_t pid, parent; /* pid 0: this entry of the table is free */
+	struct open_file *fds[PROCESS_FDS];
+	enum caller_signals signal; /* what the signals so far demand */
+	bool is_exiting;
+
+	struct syscall call;       /* the latest one */
+	process_step on_return;    /* see syscall_start() */
+	bool is_repeated;          /* the call has met ESTALE, and looks its name up again */
+	uint64_t ino;              /* that the name of the call has led to */
+	struct open_file *closing; /* during close(2) */
+
+	uint64_t unique; /* of its unanswered FUSE request; 0: none */
+	process_on_reply on_reply;
+	process_step next; /* see kernel_schedule() */
+	void *ctx;
+};
+
+struct kernel {
+	struct mount mount; /* first: the shell's functions get a pointer to it */
+	struct mount_options options;
+	struct sim_host *host;
+	struct fuse_session *session;     /* NULL: nothing is mounted */
+	uint64_t timers_us[MOUNT_TIMERS]; /* on the host's clock */
+	struct process processes[KERNEL_PROCESSES_MAX];
+	pid_t newest_pid;
+	uint64_t last_id; /* of requests and open files */
+};
+
+/* ---- kernel.c ---- */
+
+/* Mount the directory with the inode `root`. The host must have a client. */
+void kernel_mount_dir(struct kernel *k, struct sim_host *host, uint64_t root, uint64_t timeout_ms);
+/* The host dies with all its processes. Call this before its client is freed. */
+void kernel_halt(struct kernel *k);
+
+struct process *kernel_find(const struct kernel *k, pid_t pid); /* NULL: it has ended */
+/* Run `next` in `after_us`. */
+void kernel_schedule(struct process *p, uint64_t after_us, process_step next);
+/* Send a random signal in `after_us`, if the process then waits for a reply, and is not in close(2). */
+void kernel_signal(struct process *p, uint64_t after_us);
+
+struct kernel_request {
+	uint32_t opcode;
+	uint64_t ino;
+	const void *head, *tail; /* the opcode's struct, and the names or data after it */
+	size_t head_len, tail_len;
+};
+void kernel_send(struct process *p, const struct kernel_request *r, process_on_reply on_reply);
+
+/* ---- syscalls.c ---- */
+
+/* Create a process. It inherits the descriptors of `parent`, which may be NULL. */
+struct process *process_fork(struct kernel *k, const struct process *parent);
+void process_dup(struct process *p, unsigned from, unsigned to);
+void process_end(struct process *p); /* it must have closed all its descriptors */
+
+/* Execute p->call. `on_return` is called once, as soon as the result is known. That may be inside
+ * the mount, so the next system call needs kernel_schedule(). */
+void syscall_start(struct process *p, process_step on_return);
+
+#endif

@@ -1,0 +1,55 @@
+/* What simulated programs do: short scripts of system calls, each for one file. */
+#ifndef RFS_SIM_SCRIPT_H
+#define RFS_SIM_SCRIPT_H
+
+#include "kernel.h"
+
+/* Each file has its own rules, which all its scripts follow, and watch_files.c checks. */
+enum script_file {
+	FILE_CONF,    /* is replaced without a lock, as by `echo x > file` */
+	FILE_FLOCKED, /* a counter that is changed only under an exclusive flock(2) lock */
+	FILE_RANGED,  /* the same with fcntl(2) locks */
+	FILE_RACED,   /* a child writes while its parent unlocks */
+	FILE_OWNED,   /* vanishes with its program; each mount has its own */
+};
+#define SCRIPT_FILES 5u
+#define SHARED_FILES FILE_OWNED /* the number of those that all mounts use */
+#define SCRIPT_DIR   "work"     /* the directory that they mount */
+
+extern const char *const script_file_paths[SHARED_FILES];
+
+static inline const char *script_file_name(enum script_file file)
+{
+	return script_file_paths[file] + sizeof(SCRIPT_DIR);
+}
+
+enum step_kind {
+	STEP_EXIT,
+	/* A READ goes on to the end of the file. A WRITE stores a new record at offset 0. */
+	STEP_SYSCALL,
+	STEP_DUP,  /* `fd` becomes a copy of descriptor 0 */
+	STEP_FORK, /* the child runs `child` */
+	STEP_WAIT, /* for the child */
+	STEP_SLEEP,
+};
+
+/* After a step has failed, or a signal has asked for it, all processes of the program exit. */
+struct step {
+	enum step_kind kind;
+	enum syscall_kind call;
+	unsigned fd;
+	int flags;
+	bool is_retry; /* runs only if the step before has failed, and forgives that */
+	const struct step *child;
+};
+
+struct script {
+	const char *name;
+	enum script_file file;
+	const struct step *steps;
+};
+
+/* Choose a script for one of the files in the bit mask `files`, which must not be 0. */
+const struct script *script_choose(struct rng *r, uint64_t files);
+
+#endif

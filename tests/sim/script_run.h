@@ -1,0 +1,35 @@
+/* Executes a script in the processes of a simulated kernel. */
+#ifndef RFS_SIM_SCRIPT_RUN_H
+#define RFS_SIM_SCRIPT_RUN_H
+
+#include "watch_files.h"
+
+struct script_run;
+
+/* One of the processes of a script. */
+struct script_process {
+	struct script_run *run;
+	struct process *process; /* NULL: it does not run */
+	const struct step *step; /* the present one */
+	bool waits_for_child, step_has_failed;
+};
+
+struct script_run {
+	/* Set by the caller: */
+	const struct script *script;
+	const char *file_name;
+	/* A process is about to sleep, which is a good moment for a fault. Returns how long, in µs. */
+	uint64_t (*on_sleep)(struct script_run *r);
+	void (*on_end)(struct script_run *r);
+	void *ctx;
+
+	bool is_running, has_failed;
+	struct script_process parent, child;
+	struct script_watch watch;
+};
+
+void script_start(struct script_run *r, struct kernel *k);
+/* The host dies. on_end() is not called. */
+void script_abandon(struct script_run *r);
+
+#endif

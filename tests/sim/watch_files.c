@@ -1,0 +1,510 @@
+/* Implements watch_files.h. */
+#include "watch_files.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <utlist.h>
+#include "../../src/base/mem.h"
+#include "../../src/store/footprint.h"
+
+#define RECORD_BYTES_MIN 16u
+#define ANY_VERSION      SIZE_MAX
+
+/* The data of one write(2). Record 0 stands for an empty file, and record 1 is the first in each. */
+struct record {
+	uint32_t size;
+	uint64_t counter;
+	uint64_t script; /* script_watch.id */
+	bool is_applied;
+	int refusal; /* the -errno that has promised that it is never applied; or 0 */
+};
+
+struct shared_file {
+	uint64_t ino;       /* 0: it does not exist yet */
+	uint64_t *versions; /* the numbers of the records that it has contained */
+	size_t n_versions, cap_versions;
+	/* A script has closed the file without a write after O_TRUNC. That may empty the file while it
+	 * has this many versions. */
+	size_t may_empty_at;
+	uint64_t n_breaks; /* of its locks */
+};
+
+struct owned_file {
+	uint64_t ino;
+	bool must_vanish; /* the latest attempt to set its owner has succeeded */
+};
+
+struct files_watch {
+	struct record *records; /* by number */
+	size_t n_records, cap_records;
+	struct shared_file shared[SHARED_FILES];
+	struct owned_file *owned;
+	size_t n_owned, cap_owned;
+	struct script_watch *scripts; /* that run */
+	uint64_t last_script;
+};
+
+/* ---- records ---- */
+
+static uint64_t add_record(struct files_watch *w, struct record r)
+{
+	w->records = mem_grow(w->records, &w->cap_records, w->n_records + 1, sizeof(r));
+	w->records[w->n_records] = r;
+	return w->n_records++;
+}
+
+/* The number comes first. Each later byte depends on it, so a mixture of two records shows. */
+static void fill_record(uint8_t *bytes, uint64_t number, uint32_t size)
+{
+	struct rng r = {number};
+
+	put_le64(bytes, number);
+	for (uint32_t i = sizeof(number); i < size; i++)
+		bytes[i] = (uint8_t)rng_next(&r);
+}
+
+/* Get the number of the record of which `bytes` consist. False: they are something else. */
+static bool parse_record(const struct files_watch *w, const void *bytes, size_t len,
+                         uint64_t *number)
+{
+	uint8_t expected[SYSCALL_BYTES_MAX];
+
+	*number = len >= sizeof(*number) ? get_le64(bytes) : 0;
+	if (*number >= w->n_records || w->records[*number].size != len)
+		return false;
+	fill_record(expected, *number, (uint32_t)len);
+	return len == 0 || memcmp(bytes, expected, len) == 0;
+}
+
+static uint64_t newest_record(const struct shared_file *f)
+{
+	return f->versions[f->n_versions - 1];
+}
+
+/* ---- life ---- */
+
+struct files_watch *watch_files_new(void)
+{
+	struct files_watch *w = mem_zalloc(sizeof(*w));
+
+	(void)add_record(w, (struct record){0});
+	(void)add_record(w, (struct record){.size = RECORD_BYTES_MIN});
+	return w;
+}
+
+void watch_files_free(struct files_watch *w)
+{
+	for (unsigned i = 0; i < SHARED_FILES; i++)
+		free(w->shared[i].versions);
+	free(w->records);
+	free(w->owned);
+	free(w);
+}
+
+struct fs_op watch_files_creation(enum script_file file, uint8_t bytes[SYSCALL_BYTES_MAX])
+{
+	fill_record(bytes, 1, RECORD_BYTES_MIN);
+	return (struct fs_op){FS_OP_PUT, FS_F_IF_VERSION,
+	                      .put = {fs_str_of(script_file_paths[file]), bytes, RECORD_BYTES_MIN}};
+}
+
+bool watch_files_exist(const struct sim *s)
+{
+	for (unsigned i = 0; i < SHARED_FILES; i++)
+		if (s->files->shared[i].ino == 0)
+			return false;
+	return true;
+}
+
+void watch_script_begin(struct script_watch *sw, const struct sim_host *h, enum script_file file)
+{
+	struct files_watch *w = h->sim->files;
+
+	*sw = (struct script_watch){.sim = h->sim, .host = h, .file = file, .id = ++w->last_script};
+	DL_APPEND(w->scripts, sw);
+}
+
+void watch_script_end(struct script_watch *sw)
+{
+	DL_DELETE(sw->sim->files->scripts, sw);
+}
+
+/* ---- the reference store ---- */
+
+static struct fs_result read_reference(struct sim *s, struct fs_op op)
+{
+	struct fs_result res;
+
+	rfs_check(store_read(s->newest, &op, &res, NULL) == 0);
+	return res;
+}
+
+/* Whether `session` holds an exclusive lock of the file. Session 0: whether there is any lock or
+ * waiting request. */
+static bool has_lock(struct sim *s, uint64_t ino, uint64_t session)
+{
+	const struct fs_result res =
+	        read_reference(s, (struct fs_op){FS_OP_LOCK_LIST, .ino = ino,
+	                                         .list.bytes_max = FS_READ_BYTES_MAX});
+	struct reader rd = reader_of(res.data, res.data_len);
+	struct fs_lock l;
+
+	while (fs_lock_next(&rd, &l) && l.ino == ino)
+		if (session == 0 ||
+		    (l.session == session && (l.flags & (FS_F_LOCK_SHARED | FS_F_LOCK_WAIT)) == 0))
+			return true;
+	return false;
+}
+
+static bool keeps_lock(struct sim *s, uint64_t ino, uint64_t session)
+{
+	struct store_staying_lock staying;
+
+	return store_get_staying_lock(s->newest, ino, &staying) && staying.keeper == session;
+}
+
+static struct owned_file *find_owned(const struct files_watch *w, uint64_t ino)
+{
+	for (size_t i = w->n_owned; i-- > 0;)
+		if (w->owned[i].ino == ino)
+			return &w->owned[i];
+	return NULL;
+}
+
+const char *watch_files_find_leftover(struct sim *s)
+{
+	const struct files_watch *w = s->files;
+
+	for (unsigned i = 0; i < SHARED_FILES; i++)
+		if (w->shared[i].ino != 0 && has_lock(s, w->shared[i].ino, 0))
+			return "a file is still locked, although all processes have ended";
+	for (const struct owned_file *o = w->owned; o < w->owned + w->n_owned; o++) {
+		const struct fs_result res =
+		        read_reference(s, (struct fs_op){FS_OP_GETATTR, .ino = o->ino});
+
+		if (o->must_vanish && res.err == 0 && res.attr.nlink > 0)
+			return "an owned file still exists, although its process has ended";
+	}
+	return NULL;
+}
+
+/* ---- log entries ---- */
+
+static void add_version(struct shared_file *f, uint64_t number)
+{
+	f->versions = mem_grow(f->versions, &f->cap_versions, f->n_versions + 1, sizeof(number));
+	f->versions[f->n_versions++] = number;
+}
+
+static void check_write_applied(struct sim *s, const struct fs_op *op)
+{
+	uint64_t number;
+	struct record *r;
+
+	if (!parse_record(s->files, op->write.data, op->write.data_len, &number))
+		sim_fail(s, "the log contains a write that no process has made");
+	r = &s->files->records[number];
+	if (r->is_applied)
+		sim_fail(s, "write %llu takes effect twice", ull(number));
+	if (r->refusal != 0)
+		sim_fail(s, "write %llu takes effect, but has failed with error %d", ull(number),
+		         r->refusal);
+	r->is_applied = true;
+}
+
+/* A script that repeats a write after ETIMEDOUT stores the same counter twice. */
+static void check_counter(struct sim *s, enum script_file file, uint64_t session, uint64_t number)
+{
+	const struct shared_file *f = &s->files->shared[file];
+	const struct record *old = &s->files->records[newest_record(f)];
+	const struct record *new = &s->files->records[number];
+
+	if (!has_lock(s, f->ino, session) && !keeps_lock(s, f->ino, session))
+		sim_fail(s, "session %llu changes the file \"%s\" without its lock", ull(session),
+		         script_file_name(file));
+	if (number != 0 && new->counter != old->counter + 1 &&
+	    (new->counter != old->counter || new->script != old->script))
+		sim_fail(s, "the counter in the file \"%s\" goes from %llu to %llu",
+		         script_file_name(file), ull(old->counter), ull(new->counter));
+}
+
+static void check_contents(struct sim *s, enum script_file file, uint64_t session)
+{
+	struct shared_file *f = &s->files->shared[file];
+	const struct fs_result res = read_reference(
+	        s, (struct fs_op){FS_OP_READ, .ino = f->ino, .range.size = FS_READ_BYTES_MAX});
+	uint64_t number;
+
+	if (res.err != 0 || !parse_record(s->files, res.data, res.data_len, &number))
+		sim_fail(s, "the file \"%s\" is not one whole record", script_file_name(file));
+	if (number == newest_record(f))
+		return;
+	sim_trace(s, "the file \"%s\" now has record %llu, from session %llu",
+	          script_file_name(file), ull(number), ull(session));
+	if (file == FILE_FLOCKED || file == FILE_RANGED)
+		check_counter(s, file, session, number);
+	else if (number == 0 && f->may_empty_at < f->n_versions)
+		sim_fail(s,
+		         "the file \"%s\" becomes empty, but no script has left this version empty",
+		         script_file_name(file));
+	add_version(f, number);
+}
+
+static void check_owned_removed(struct sim *s, uint64_t ino)
+{
+	const struct script_watch *sw;
+
+	DL_FOREACH (s->files->scripts, sw)
+		if (sw->owned_ino == ino)
+			sim_fail(s, "%s removes an owned file that is open there", sw->host->name);
+}
+
+static void check_shared_file(struct sim *s, enum script_file file, const struct store_cmd *cmd,
+                              const struct fs_result *res)
+{
+	struct shared_file *f = &s->files->shared[file];
+	const struct fs_op *op = cmd->op;
+
+	if (op->kind == FS_OP_PUT &&
+	    fs_str_cmp(op->put.path, fs_str_of(script_file_paths[file])) == 0) {
+		f->ino = res->attr.ino;
+		add_version(f, 1);
+	}
+	if (op->kind == FS_OP_LOCK_BREAK && res->attr.ino == f->ino)
+		f->n_breaks++;
+	if (f->ino == 0 || op->ino != f->ino)
+		return;
+	if (op->kind == FS_OP_WRITE)
+		check_write_applied(s, op);
+	if (op->kind == FS_OP_WRITE || op->kind == FS_OP_SETATTR)
+		check_contents(s, file, cmd->session);
+}
+
+void watch_files_applied(struct sim *s, const struct store_cmd *cmd, const struct fs_result *res)
+{
+	if (res->err != 0)
+		return;
+	for (unsigned i = 0; i < SHARED_FILES; i++)
+		check_shared_file(s, (enum script_file)i, cmd, res);
+	if (cmd->op->kind == FS_OP_WRITE && find_owned(s->files, cmd->op->ino) != NULL)
+		check_write_applied(s, cmd->op);
+	if (cmd->op->kind == FS_OP_REMOVE_OWNED && cmd->op->ino != 0)
+		check_owned_removed(s, cmd->op->ino);
+}
+
+/* ---- system calls: locks ---- */
+
+static struct shared_file *file_of_script(const struct script_watch *sw)
+{
+	rfs_check(sw->file < SHARED_FILES);
+	return &sw->sim->files->shared[sw->file];
+}
+
+static bool has_lost_lock(const struct script_watch *sw)
+{
+	return sw->lock.session != 0 && (sw->lock.n_breaks != file_of_script(sw)->n_breaks ||
+	                                 !store_session_known(sw->sim->newest, sw->lock.session));
+}
+
+/* A conversion, too, may release the lock first. */
+static void begin_lock(struct script_watch *sw, const struct process *p)
+{
+	bool is_flock = p->call.kind == SYSCALL_FLOCK;
+
+	if (p->call.flags != F_UNLCK && !sw->lock.is_held)
+		sw->lock.n_breaks = file_of_script(sw)->n_breaks;
+	sw->lock.is_held = false;
+	sw->lock.file_id = is_flock ? p->fds[p->call.fd]->id : 0;
+	sw->lock.pid = is_flock ? 0 : p->pid;
+}
+
+static void end_lock(struct script_watch *sw, const struct process *p)
+{
+	const struct script_watch *other;
+
+	if (p->call.result != 0 || p->call.flags == F_UNLCK)
+		return;
+	sw->lock.is_held = true;
+	sw->lock.is_exclusive = p->call.flags == F_WRLCK;
+	sw->lock.session = client_session(sw->host->client);
+	DL_FOREACH (has_lost_lock(sw) ? NULL : sw->sim->files->scripts, other)
+		if (other != sw && other->file == sw->file && other->lock.is_held &&
+		    (other->lock.is_exclusive || sw->lock.is_exclusive) && !has_lost_lock(other))
+			sim_fail(sw->sim,
+			         "processes on %s and on %s hold conflicting locks of \"%s\"",
+			         sw->host->name, other->host->name, script_file_name(sw->file));
+}
+
+/* ---- system calls: open and close ---- */
+
+static void end_open(struct script_watch *sw, const struct process *p)
+{
+	const struct open_file *opened = p->fds[p->call.fd];
+	struct files_watch *w = sw->sim->files;
+
+	if (p->call.result != 0)
+		return;
+	if (sw->file == FILE_CONF && (opened->flags & O_TRUNC) != 0) {
+		sw->truncation.file_id = opened->id;
+		sw->truncation.version_after = file_of_script(sw)->n_versions;
+	}
+	if (sw->file != FILE_OWNED)
+		return;
+	sw->owned_ino = opened->ino;
+	if (find_owned(w, opened->ino) == NULL) {
+		w->owned = mem_grow(w->owned, &w->cap_owned, w->n_owned + 1, sizeof(*w->owned));
+		w->owned[w->n_owned++] = (struct owned_file){.ino = opened->ino};
+	}
+}
+
+/* Whether /proc shows a descriptor besides the one that `p` is about to close: one of the same open
+ * file, or, with `of_inode`, any of the same inode. */
+static bool shows_other_descriptor(const struct process *p, bool of_inode)
+{
+	const struct open_file *closed = p->fds[p->call.fd];
+	const struct process *all = p->kernel->processes;
+
+	for (const struct process *q = all; q < all + KERNEL_PROCESSES_MAX; q++)
+		for (unsigned fd = 0; !q->is_exiting && fd < PROCESS_FDS; fd++)
+			if (q->fds[fd] != NULL && (q != p || fd != p->call.fd) &&
+			    (of_inode ? q->fds[fd]->ino == closed->ino : q->fds[fd] == closed))
+				return true;
+	return false;
+}
+
+/* Before protocol version 3, a truncation does not spare later changes. If another descriptor looks
+ * like this one, the truncation may follow a moment after close(2). */
+static void allow_emptying(struct script_watch *sw, const struct process *p)
+{
+	struct shared_file *f = file_of_script(sw);
+	size_t at = sw->sim->plan.first_version != 0 ? ANY_VERSION : sw->truncation.version_after;
+
+	if (at > f->may_empty_at)
+		f->may_empty_at = at;
+	sw->truncation.is_due =
+	        p->fds[p->call.fd]->n_descriptors == 1 && !shows_other_descriptor(p, true);
+}
+
+static void begin_close(struct script_watch *sw, const struct process *p)
+{
+	const struct open_file *closed = p->fds[p->call.fd];
+	bool is_last = !shows_other_descriptor(p, false);
+
+	if (sw->lock.pid == p->pid || (sw->lock.file_id == closed->id && is_last))
+		sw->lock.is_held = false;
+	if (is_last)
+		sw->owned_ino = 0;
+	if (is_last && closed->id == sw->truncation.file_id)
+		allow_emptying(sw, p);
+}
+
+static void end_close(struct script_watch *sw, const struct process *p)
+{
+	if (sw->truncation.is_due && p->call.result == 0 &&
+	    file_of_script(sw)->n_versions == sw->truncation.version_before &&
+	    newest_record(file_of_script(sw)) != 0)
+		sim_fail(sw->sim,
+		         "%s: a file that was opened with O_TRUNC is unchanged after close(2)",
+		         sw->host->name);
+	sw->truncation.is_due = false;
+}
+
+/* ---- system calls: read and write ---- */
+
+static void end_read(struct script_watch *sw, const struct syscall *call)
+{
+	const struct shared_file *f = file_of_script(sw);
+	size_t version = sw->read.first_version;
+	uint64_t number;
+
+	if (call->result < 0)
+		return;
+	if (call->offset + (size_t)call->result <= sizeof(sw->read.bytes))
+		memcpy(sw->read.bytes + call->offset, call->bytes, (size_t)call->result);
+	if (call->result > 0 && call->offset <= SYSCALL_BYTES_MAX)
+		return;
+	if (!parse_record(sw->sim->files, sw->read.bytes, call->offset, &number))
+		sim_fail(sw->sim, "%s: a process reads a mixture of versions of \"%s\"",
+		         sw->host->name, script_file_name(sw->file));
+	while (version < f->n_versions && f->versions[version] != number)
+		version++;
+	if (version == f->n_versions)
+		sim_fail(sw->sim, "%s: a process reads record %llu, which \"%s\" had not meanwhile",
+		         sw->host->name, ull(number), script_file_name(sw->file));
+	sw->read.counter = sw->sim->files->records[number].counter;
+}
+
+/* Only the records of FILE_CONF differ in size, because the other files are overwritten in place. */
+static void begin_write(struct script_watch *sw, struct syscall *call)
+{
+	struct record r = {
+	        .size = RECORD_BYTES_MIN, .counter = sw->read.counter + 1, .script = sw->id};
+
+	if (sw->file == FILE_CONF)
+		r.size = (uint32_t)rng_between(&sw->sim->rng, RECORD_BYTES_MIN, SYSCALL_BYTES_MAX);
+	call->size = r.size;
+	fill_record(call->bytes, add_record(sw->sim->files, r), r.size);
+	sw->truncation.file_id = 0;
+}
+
+static void end_write(struct script_watch *sw, const struct process *p)
+{
+	uint64_t number = get_le64(p->call.bytes);
+	struct record *r = &sw->sim->files->records[number];
+	int result = p->call.result;
+
+	if (result == -ETIMEDOUT || p->signal == CALLER_KILLED)
+		return;
+	if (r->is_applied ? result != (int)r->size : result >= 0)
+		sim_fail(sw->sim, "%s: write %llu returns %d, but has %s", sw->host->name,
+		         ull(number), result, r->is_applied ? "taken effect" : "not taken effect");
+	if (result == -ESTALE && sw->file != FILE_OWNED && !has_lost_lock(sw))
+		sim_fail(sw->sim,
+		         "%s: write %llu fails with ESTALE, but its script has lost no lock",
+		         sw->host->name, ull(number));
+	r->refusal = result < 0 ? result : 0;
+}
+
+/* ---- system calls ---- */
+
+void watch_syscall_begin(struct script_watch *sw, struct process *p)
+{
+	switch (p->call.kind) {
+	case SYSCALL_OPEN:
+		if (sw->file == FILE_CONF)
+			sw->truncation.version_before = file_of_script(sw)->n_versions;
+		break;
+	case SYSCALL_READ:
+		if (p->call.offset == 0)
+			sw->read.first_version = file_of_script(sw)->n_versions - 1;
+		break;
+	case SYSCALL_WRITE: begin_write(sw, &p->call); break;
+	case SYSCALL_FLOCK:
+	case SYSCALL_SETLK: begin_lock(sw, p); break;
+	case SYSCALL_SET_OWNER:
+		find_owned(sw->sim->files, sw->owned_ino)->must_vanish = false;
+		break;
+	case SYSCALL_CLOSE: begin_close(sw, p); break;
+	case SYSCALL_TRUNCATE:
+	case SYSCALL_FSYNC: break;
+	}
+}
+
+void watch_syscall_end(struct script_watch *sw, const struct process *p)
+{
+	switch (p->call.kind) {
+	case SYSCALL_OPEN: end_open(sw, p); break;
+	case SYSCALL_READ: end_read(sw, &p->call); break;
+	case SYSCALL_WRITE: end_write(sw, p); break;
+	case SYSCALL_FLOCK:
+	case SYSCALL_SETLK: end_lock(sw, p); break;
+	case SYSCALL_SET_OWNER:
+		find_owned(sw->sim->files, sw->owned_ino)->must_vanish = p->call.result == 0;
+		break;
+	case SYSCALL_CLOSE: end_close(sw, p); break;
+	case SYSCALL_TRUNCATE:
+	case SYSCALL_FSYNC: break;
+	}
+}

@@ -1,0 +1,236 @@
+/* Implements workstation.h. */
+#include "workstation.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include "../../fuse/core/locks.h"
+#include "../../src/base/mem.h"
+#include "../../src/store/store.h"
+#include "script_run.h"
+
+#define TERMINALS         3u /* scripts that run at the same time on one workstation */
+#define TICK_US           50000u
+#define MOUNT_CACHE_BYTES (1u << 20)
+#define SLEEP_US_MAX      20000u
+#define PAUSE_US_MAX      150000u /* between two scripts */
+
+struct workstation {
+	struct sim_host *host;
+	struct kernel kernel;
+	uint32_t session_ms;
+	bool caches;
+	char owned_name[32];
+	struct script_run terminals[TERMINALS];
+};
+
+struct workstations {
+	struct workstation all[SIM_WORKSTATIONS_MAX];
+	const char *work; /* see workstations_find_work() */
+};
+
+/* ---- faults ---- */
+
+/* A quota of this size refuses some writes. Half of the time, it is removed. */
+static void set_quota(struct sim *s)
+{
+	uint64_t bytes = rng_permille(&s->rng, 500) ? rng_between(&s->rng, 64, 160) : 0;
+
+	propose_at_leaders(s,
+	                   &(struct fs_op){FS_OP_QUOTA_SET, .quota = {FS_STR(SCRIPT_DIR), bytes}});
+}
+
+/* Cause a fault while a script sleeps. Returns for how long the script should sleep at most. Only the
+ * leader may end a session with a lease, because it must first wait for the lease's end. */
+static uint64_t disturb_script(struct workstation *w, enum script_file file)
+{
+	uint64_t session = client_session(w->host->client),
+	         long_us = 2000 * (uint64_t)w->session_ms;
+	struct sim *s = w->host->sim;
+	uint64_t kind = rng_below(&s->rng, 6);
+
+	if (kind <= 1 && file != FILE_CONF && file != FILE_OWNED) {
+		propose_at_leaders(s, &(struct fs_op){FS_OP_LOCK_BREAK,
+		                                      .path = fs_str_of(script_file_paths[file])});
+	} else if (kind <= 3 && !w->caches && session != 0) {
+		propose_at_leaders(s, &(struct fs_op){FS_OP_SESSION_EXPIRE, .session = session});
+	} else if (kind == 4) {
+		host_cause_fault(w->host, long_us);
+		return long_us;
+	} else {
+		set_quota(s);
+	}
+	return 10 * SLEEP_US_MAX;
+}
+
+static uint64_t on_script_sleeps(struct script_run *r)
+{
+	struct workstation *w = r->ctx;
+	struct sim *s = w->host->sim;
+	bool has_fault = sim_chance(s, 5 * s->plan.script_fault);
+
+	return rng_below(&s->rng, has_fault ? disturb_script(w, r->script->file) : SLEEP_US_MAX);
+}
+
+/* ---- scripts ---- */
+
+/* Only one terminal runs the script of the owned file, which the next one then opens again. */
+static void start_script(void *ctx)
+{
+	struct script_run *r = ctx;
+	struct workstation *w = r->ctx;
+	struct sim *s = w->host->sim;
+	uint64_t files = s->plan.script_files & ((1u << SCRIPT_FILES) - 1);
+
+	if (r != &w->terminals[0])
+		files &= ~(1u << FILE_OWNED);
+	if (s->calm || files == 0)
+		return;
+	if (r->script == NULL || rng_permille(&s->rng, 600))
+		r->script = script_choose(&s->rng, files);
+	r->file_name =
+	        r->script->file == FILE_OWNED ? w->owned_name : script_file_name(r->script->file);
+	script_start(r, &w->kernel);
+}
+
+static void start_script_soon(struct script_run *r)
+{
+	struct workstation *w = r->ctx;
+	struct rng *rng = &w->host->sim->rng;
+
+	host_after(w->host, rng_permille(rng, 300) ? 1 : rng_below(rng, PAUSE_US_MAX), start_script,
+	           r);
+}
+
+/* ---- life ---- */
+
+static void on_session_lost(void *ctx, uint64_t session)
+{
+	struct workstation *w = ctx;
+
+	(void)session;
+	locks_lose_all(&w->kernel.mount);
+}
+
+/* Before protocol version 3, a lock that stays with a caching mount can have two holders. */
+static void boot(struct workstation *w, uint64_t root)
+{
+	struct sim *s = w->host->sim;
+	struct client_opts opts = {.on_session_lost = on_session_lost, .ctx = w};
+
+	*w = (struct workstation){.host = w->host};
+	w->session_ms = (uint32_t)rng_between(&s->rng, 700, 2000);
+	w->caches = s->plan.first_version == 0 && rng_permille(&s->rng, 600);
+	(void)snprintf(w->owned_name, sizeof(w->owned_name), "owned%llu", ull(s->now_us));
+	opts.session_timeout_ms = w->session_ms;
+	opts.cache_bytes = w->caches ? MOUNT_CACHE_BYTES : 0;
+	host_boot(w->host, &opts);
+	kernel_mount_dir(&w->kernel, w->host, root,
+	                 rng_between(&s->rng, 20, rng_permille(&s->rng, 500) ? 300 : 3000));
+	for (struct script_run *r = w->terminals; r < w->terminals + TERMINALS; r++) {
+		*r = (struct script_run){
+		        .on_sleep = on_script_sleeps, .on_end = start_script_soon, .ctx = w};
+		start_script_soon(r);
+	}
+}
+
+/* Create the shared files, and boot when they exist and the cluster has its protocol version. */
+static void try_to_boot(struct workstation *w)
+{
+	const struct fs_op resolve = {FS_OP_RESOLVE, .path = FS_STR(SCRIPT_DIR)};
+	struct sim *s = w->host->sim;
+	uint8_t bytes[SYSCALL_BYTES_MAX];
+	struct fs_result dir;
+
+	if (!watch_files_exist(s)) {
+		for (unsigned i = 0; w == s->workstations->all && i < SHARED_FILES; i++) {
+			const struct fs_op put = watch_files_creation((enum script_file)i, bytes);
+
+			propose_at_leaders(s, &put);
+		}
+	} else if (s->plan.first_version != 0 || store_version(s->newest) >= FS_VERSION_0_2) {
+		rfs_check(store_read(s->newest, &resolve, &dir, NULL) == 0 && dir.err == 0);
+		boot(w, dir.attr.ino);
+	}
+}
+
+static void power_off(struct workstation *w)
+{
+	if (w->host->client == NULL)
+		return;
+	for (unsigned i = 0; i < TERMINALS; i++)
+		script_abandon(&w->terminals[i]);
+	kernel_halt(&w->kernel);
+	host_kill(w->host);
+}
+
+/* ---- the end ---- */
+
+static const char *find_own_work(const struct workstation *w)
+{
+	const struct mount *m = &w->kernel.mount;
+
+	if (w->host->client == NULL)
+		return NULL;
+	for (unsigned i = 0; i < TERMINALS; i++)
+		if (w->terminals[i].is_running)
+			return "a system call has not returned";
+	if (m->requests != NULL)
+		return "a request of a mount has not ended";
+	if (m->inodes.by_ino != NULL || m->pages.all != NULL || m->reading_bytes != 0)
+		return "a mount keeps the state of a file that no process has open";
+	return NULL;
+}
+
+static void shut_down_if_idle(struct sim *s)
+{
+	struct workstations *all = s->workstations;
+
+	all->work = NULL;
+	for (unsigned i = 0; all->work == NULL && i < s->plan.workstations; i++)
+		all->work = find_own_work(&all->all[i]);
+	if (all->work == NULL)
+		all->work = watch_files_find_leftover(s);
+	for (unsigned i = 0; all->work == NULL && i < s->plan.workstations; i++)
+		power_off(&all->all[i]);
+}
+
+static void tick(void *ctx)
+{
+	struct workstation *w = ctx;
+	struct sim *s = w->host->sim;
+
+	if (s->calm)
+		shut_down_if_idle(s);
+	else if (w->host->client == NULL)
+		try_to_boot(w);
+	else if (sim_chance(s, s->plan.script_fault / 4))
+		power_off(w);
+	else if (sim_chance(s, s->plan.script_fault / 2))
+		host_cause_fault(w->host, 1000 * (uint64_t)w->session_ms);
+	if (s->workstations->work != NULL)
+		host_after(w->host, rng_between(&s->rng, TICK_US / 2, TICK_US), tick, w);
+}
+
+void workstations_start(struct sim *s)
+{
+	s->workstations = mem_zalloc(sizeof(*s->workstations));
+	s->files = watch_files_new();
+	for (unsigned i = 0; i < s->plan.workstations; i++) {
+		struct workstation *w = &s->workstations->all[i];
+
+		w->host = host_new(s, "workstation", i, rng_between(&s->rng, 910, 1200));
+		s->workstations->work = "the workstations have not shut down";
+		host_after(w->host, TICK_US, tick, w);
+	}
+}
+
+const char *workstations_find_work(const struct sim *s)
+{
+	return s->workstations->work;
+}
+
+void workstations_free(struct sim *s)
+{
+	watch_files_free(s->files);
+	free(s->workstations);
+}
