@@ -225,6 +225,8 @@ int survivor_find_addresses(struct survivor *s, struct rfs_err *err)
 		if (raft_conf_set_member(next, m->id, m->address, false))
 			(void)raft_conf_set_incarnation(next, m->id, m->incarnation);
 	}
+	/* A node that was being rebuilt may still have the members from before it lost its data. */
+	(void)raft_conf_set_incarnation(next, s->log.identity.node_id, s->log.identity.incarnation);
 	return 0;
 }
 

@@ -251,11 +251,22 @@ void raft_member_told_removed(struct raft *r, raft_id peer, raft_index index)
 	raft_become_follower(r, r->term, 0);
 }
 
+/* Whether the configuration in force means the node that had this id before it lost its data. A node
+ * passes through such configurations while it catches up. If it were the only voter in one of them,
+ * it could elect itself, although it lacks committed entries. */
+static bool means_former_self(const struct raft *r)
+{
+	const struct raft_member *m = raft_conf_member(&r->conf, r->opts.id);
+
+	return m != NULL && m->incarnation != 0 && r->opts.incarnation != 0 &&
+	       m->incarnation != r->opts.incarnation;
+}
+
 bool raft_may_stand(const struct raft *r)
 {
 	if (r->stalled && raft_transfer_possible(r))
 		return false;
-	if (r->removed_at > raft_conf_index(r))
+	if (r->removed_at > raft_conf_index(r) || means_former_self(r))
 		return false;
 	for (size_t n = r->n_confs; n > 0; n--) {
 		if (raft_conf_is_voter(&r->confs[n - 1].conf, r->opts.id))

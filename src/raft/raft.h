@@ -52,7 +52,7 @@ const char *raft_role_name(enum raft_role role); /* "follower" … */
 
 #define RAFT_ADDRESS_MAX 128 /* bytes of "host:port" */
 
-/* A member's record in the configuration. The Raft algorithm stores it and does not use it. */
+/* A member's record in the configuration. The Raft algorithm uses only its own incarnation. */
 struct raft_member {
 	raft_id id;
 	bool promote; /* learner: the leader makes it a voter as soon as it has caught up */
@@ -345,6 +345,7 @@ struct raft_out {
 
 struct raft_opts {
 	raft_id id;
+	uint64_t incarnation; /* of this node: see struct raft_member; 0: unknown */
 	uint64_t seed;
 	/* The election timeout is random in [min, max). */
 	uint32_t election_min_ms, election_max_ms;

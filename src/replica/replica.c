@@ -257,6 +257,7 @@ static int recover(struct replica *r, struct rfs_err *err)
 		events_begin(r->events);
 		log_recovered(r, &rec);
 		r->incarnation = rec.identity.incarnation;
+		r->opts.raft.incarnation = r->incarnation;
 		incarnations_set_own(r->incarnations, r->incarnation);
 		state->applied = core_applied(r->core);
 		state->commit = rec.commit;

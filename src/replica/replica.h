@@ -122,7 +122,8 @@ struct replica_shell {
 struct replica_opts {
 	const char *dir;                          /* data directory; it must exist */
 	const char *log_name, *incarnations_name; /* in `dir`; string constants */
-	/* If `append_bytes_max` or an option after it is 0, replica_open() chooses a value. */
+	/* If `append_bytes_max` or an option after it is 0, replica_open() chooses a value.
+	 * It also sets `incarnation`. */
 	struct raft_opts raft;
 	/* `identity` has the name of the cluster and a random incarnation. A new data directory
 	 * stores both; an existing one keeps its own. `segment_bytes` and `cache_bytes` may be 0.

@@ -297,6 +297,28 @@ START_TEST(test_raft_reports_entries_committed_before_the_start_at_once)
 }
 END_TEST
 
+/* A rebuilt node catches up through the time in which its id was the only voter. */
+START_TEST(test_raft_node_does_not_elect_itself_as_an_earlier_incarnation)
+{
+	struct raft_opts opts = opts_small;
+	struct raft_recovered rec = {.conf = {.voters = {1}, .n_voters = 1}, .term = 1};
+	struct raft_event tick = {.kind = RAFT_EV_TICK, .now_ms = 1000};
+	struct raft_out out;
+
+	ck_assert(raft_conf_set_member(&rec.conf, 1, "a:1", false));
+	ck_assert(raft_conf_set_incarnation(&rec.conf, 1, 7));
+	opts.id = 1;
+	for (opts.incarnation = 7; opts.incarnation <= 8; opts.incarnation++) {
+		struct raft *r = raft_new(&opts, &rec, 0);
+
+		raft_step(r, &tick, &out);
+		ck_assert_int_eq(raft_get_status(r).role,
+		                 opts.incarnation == 7 ? RAFT_CANDIDATE : RAFT_FOLLOWER);
+		raft_free(r);
+	}
+}
+END_TEST
+
 /* ---- the log's metadata ---- */
 
 static void log_with(struct raft_log *log, raft_index base, const raft_term *terms, size_t n)
@@ -867,6 +889,7 @@ int main(void)
 	tcase_add_test(t, test_raft_new_voters_need_a_joint_configuration);
 	tcase_add_test(t, test_raft_configuration_with_too_many_members_is_refused);
 	tcase_add_test(t, test_raft_reports_entries_committed_before_the_start_at_once);
+	tcase_add_test(t, test_raft_node_does_not_elect_itself_as_an_earlier_incarnation);
 	tcase_add_test(t, test_raft_does_not_start_from_a_log_with_a_configuration_it_cannot_read);
 	tcase_add_test(t, test_raft_log_has_no_terms_outside_its_range);
 	tcase_add_test(t, test_raft_log_search_finds_the_last_place_where_logs_may_agree);
