@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include "../base/mem.h"
 
-#define PROPOSAL_LOST_MS 1000u /* after this time, a proposal that is not applied counts as lost */
+#define PROPOSAL_LOST_MS 1000u /* a proposal that is not in the log after this time is lost */
 #define CHECK_MS         1000u /* interval of the check for expired hosts and authorities */
 #define NO_KEY_MS        3000u /* how long a leader waits for the authority's key */
 #define AUTHORITY_LEFT_S (365 * 86400) /* replace an authority that expires within this time */
@@ -13,7 +13,7 @@
 struct moment {
 	raft_term term;
 	uint64_t roster_hash;
-	raft_index conf_index;
+	raft_index conf_index, last_index;
 	uint64_t at_ms;
 };
 
@@ -46,17 +46,24 @@ static struct moment get_moment(const struct registrar *rg)
 	return (struct moment){.term = st.term,
 	                       .roster_hash = trust_applied_hash(rg->trust),
 	                       .conf_index = st.conf_index,
+	                       .last_index = st.last.index,
 	                       .at_ms = core_now_ms(rg->core)};
 }
 
 /* ---- proposing ---- */
 
+static bool is_proposal_recent(const struct registrar *rg)
+{
+	return core_now_ms(rg->core) - rg->proposed.at_ms < PROPOSAL_LOST_MS;
+}
+
+/* Whether the last proposal may still be applied. */
 static bool is_proposal_pending(const struct registrar *rg)
 {
 	const struct moment now = get_moment(rg);
 
 	return rg->proposed.term == now.term && rg->proposed.roster_hash == now.roster_hash &&
-	       now.at_ms - rg->proposed.at_ms < PROPOSAL_LOST_MS;
+	       (is_proposal_recent(rg) || core_applied(rg->core) < rg->proposed.last_index);
 }
 
 /* Whether this node leads, and no change of the roster or of the members is in progress. */
@@ -78,6 +85,11 @@ static bool is_checked(const struct registrar *rg)
 	       rg->checked.conf_index == now.conf_index;
 }
 
+bool registrar_is_idle(const struct registrar *rg)
+{
+	return can_propose(rg) && is_checked(rg);
+}
+
 int registrar_report_busy(struct rfs_err *err)
 {
 	return rfs_err_set(err, RFS_EBUSYLIMIT,
@@ -89,7 +101,7 @@ int registrar_check_ready(const struct registrar *rg, struct rfs_err *err)
 	if (!core_leads(rg->core))
 		return rfs_err_set(err, RFS_ENOTLEADER, "node %llu is not the leader",
 		                   ull(core_id(rg->core)));
-	if (!can_propose(rg) || !is_checked(rg) || !trust_can_sign(rg->trust))
+	if (!registrar_is_idle(rg) || !trust_can_sign(rg->trust))
 		return registrar_report_busy(err);
 	return 0;
 }
@@ -153,11 +165,13 @@ static void follow_member(const struct registrar *rg, struct roster *next, struc
 	bool expected = h->expected_until_s > core_date_s(rg->core);
 
 	if (!raft_conf_is_member(conf, h->node_id)) {
-		if (!expected)
+		if (expected)
+			h->expected_after = 0;
+		else
 			roster_remove_host(next, h);
 		return;
 	}
-	if (!expected || core_status(rg->core).conf_index > h->expected_after) {
+	if (!expected || h->expected_after == 0) {
 		h->expected_until_s = 0;
 		h->expected_after = 0;
 	}
@@ -166,8 +180,9 @@ static void follow_member(const struct registrar *rg, struct roster *next, struc
 		(void)snprintf(h->address, sizeof(h->address), "%s", m->address);
 }
 
-/* Remove a learner whose host has undone its `raftctl join`. Returns whether it has done so. */
-static bool remove_unlisted_learner(struct registrar *rg)
+/* Remove a learner whose host has undone its `raftctl join`. Without such a learner, the check is
+ * complete. Returns whether it has proposed new members. */
+static bool check_learners(struct registrar *rg)
 {
 	struct raft_conf conf = *core_conf(rg->core);
 
@@ -177,6 +192,7 @@ static bool remove_unlisted_learner(struct registrar *rg)
 		conf.learners[i] = conf.learners[--conf.n_learners];
 		return members_change(rg->members, &conf) == 0;
 	}
+	rg->checked = get_moment(rg);
 	return false;
 }
 
@@ -209,10 +225,8 @@ static bool check_roster(struct registrar *rg)
 		next.authority[0] = '\0';
 	rc = registrar_propose_if_changed(rg, &next, &err);
 	roster_free(&next);
-	if (rc == 0) {
-		rg->checked = get_moment(rg);
-		return remove_unlisted_learner(rg);
-	}
+	if (rc == 0)
+		return check_learners(rg);
 	if (rc != RFS_EBUSYLIMIT)
 		log_error("%s", err.msg);
 	return rc == RFS_EBUSYLIMIT;
@@ -222,6 +236,8 @@ bool registrar_work(struct registrar *rg)
 {
 	uint64_t now_ms = core_now_ms(rg->core);
 
+	if (is_proposal_recent(rg)) /* a proposal reaches the log only in a later turn */
+		rg->proposed.last_index = core_status(rg->core).last.index;
 	if (!core_leads(rg->core) || trust_can_sign(rg->trust))
 		rg->no_key_since_ms = 0;
 	else if (rg->no_key_since_ms == 0)

@@ -18,6 +18,9 @@ struct registrar *registrar_new(struct core *core, struct changes *changes, stru
  * begin at once. */
 bool registrar_work(struct registrar *rg);
 
+/* Whether this node leads, the roster agrees with the members, and neither is being changed. Only
+ * then may a learner become a voter: otherwise the roster might lock the new voter out. */
+bool registrar_is_idle(const struct registrar *rg);
 /* Whether this node may change the roster on request now. Errors: RFS_ENOTLEADER; RFS_EBUSYLIMIT:
  * a change is in progress or due, or this node lacks the authority's key. */
 int registrar_check_ready(const struct registrar *rg, struct rfs_err *err);

@@ -139,8 +139,7 @@ static int change_roster(const struct roster_requests *rr, struct roster *next,
 	case WIRE_ADMIN_TOKEN_REVOKE: return roster_revoke_token(next, ask->name, err);
 	case WIRE_ADMIN_CERT_REVOKE: return revoke_host(rr, next, ask->name, err);
 	case WIRE_ADMIN_EXPECT:
-		return roster_expect_node(next, ask->member, core_status(rr->core).conf_index,
-		                          now_s, err);
+		return roster_expect_node(next, ask->member, core_applied(rr->core), now_s, err);
 	case WIRE_ADMIN_ADD: return roster_check_node(next, ask->member, err);
 	case WIRE_ADMIN_ROSTER:
 	case WIRE_ADMIN_PROMOTE:
@@ -169,9 +168,10 @@ static void administer(struct roster_requests *rr, struct client_host *from,
 bool roster_requests_answer_admin(struct roster_requests *rr, struct replica_client *c,
                                   const struct wire_admin *ask)
 {
-	/* Until the roster matches the current members, reject a request to add or remove a member
+	/* Until the roster matches the current members, reject a request to change the members
 	 * with RFS_EBUSYLIMIT. The client then retries. */
-	bool of_members = ask->kind == WIRE_ADMIN_ADD || ask->kind == WIRE_ADMIN_REMOVE;
+	bool of_members = ask->kind == WIRE_ADMIN_ADD || ask->kind == WIRE_ADMIN_PROMOTE ||
+	                  ask->kind == WIRE_ADMIN_REMOVE;
 	bool of_roster = ask->kind >= WIRE_ADMIN_ROSTER && ask->kind <= WIRE_ADMIN_EXPECT;
 	struct wire_admin_reply reply = {.id = ask->id};
 	struct rfs_err err = {0};

@@ -112,7 +112,8 @@ void replica_propose(struct replica *r)
 	add_reservations(r);
 	changes_propose(r->changes);
 	reads_start_round(r->reads);
-	members_promote(r->members);
+	if (r->registrar == NULL || registrar_is_idle(r->registrar))
+		members_promote(r->members);
 	snapshots_work(r->snapshots);
 	if (core_out(r->core)->want_flush)
 		(void)core_step(r->core, (struct raft_event){.kind = RAFT_EV_FLUSH});

@@ -391,14 +391,14 @@ int roster_leave(struct roster *r, const char *hash, const char *key, struct rfs
 	return 0;
 }
 
-int roster_expect_node(struct roster *r, uint64_t node_id, uint64_t conf_index, int64_t now_s,
+int roster_expect_node(struct roster *r, uint64_t node_id, uint64_t index, int64_t now_s,
                        struct rfs_err *err)
 {
 	struct roster_host *h = roster_find_node(r, node_id);
 
 	if (h != NULL && h->expected_until_s < now_s + REBUILD_S / 2) {
 		h->expected_until_s = now_s + REBUILD_S;
-		h->expected_after = conf_index;
+		h->expected_after = index;
 	}
 	return roster_check_node(r, node_id, err);
 }

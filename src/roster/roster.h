@@ -39,9 +39,9 @@ struct roster_host {
 	char address[ROSTER_ADDRESS_BYTES];
 	bool has_voted; /* the node is or was a voter, so it may know the authority's key */
 	/* Not 0: the node is joining or being rebuilt. Until this time it stays in the roster,
-	 * although it is no member. A configuration after log index `expected_after` will add
-	 * it. */
+	 * although it is no member. */
 	int64_t expected_until_s;
+	/* Not 0: a rebuild has begun at this log index, and has not removed the node yet. */
 	uint64_t expected_after;
 };
 
@@ -117,8 +117,8 @@ int roster_join(struct roster *r, const char *hash, const struct roster_host *wi
  * hash, the token can be used again. Error: -EBUSY: the host's node has been a voter. */
 int roster_leave(struct roster *r, const char *hash, const char *key, struct rfs_err *err);
 /* Keep a node listed for a few minutes, while it is removed from the members and added again.
- * `conf_index` is the log index of the present members. Errors: those of roster_check_node(). */
-int roster_expect_node(struct roster *r, uint64_t node_id, uint64_t conf_index, int64_t now_s,
+ * `index` is the last applied log entry. Errors: those of roster_check_node(). */
+int roster_expect_node(struct roster *r, uint64_t node_id, uint64_t index, int64_t now_s,
                        struct rfs_err *err);
 /* Add a host without any check. */
 void roster_add_host(struct roster *r, const struct roster_host *h);
