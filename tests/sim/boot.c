@@ -5,6 +5,7 @@
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
 #include "../../src/datadir/paths.h"
+#include "certs.h"
 #include "node.h"
 #include "host.h"
 #include "watch.h"
@@ -136,12 +137,14 @@ void node_start(struct sim_node *v)
 	struct replica_opts opts;
 	struct rfs_err err = {0};
 
-	if (v->broken)
+	if (v->broken || v->absent)
 		return;
 	power_on(v);
 	v->inflight_max = (uint32_t)rng_between(&v->sim->rng, 100, 32768);
 	opts = make_options(v);
 	shell.ctx = v;
+	if (v->sim->certs != NULL)
+		certs_adapt_shell(v, &shell);
 	if (replica_open(&v->replica, &opts, &shell, node_now_us(v) * 1000, node_date_us(v) * 1000,
 	                 &err) != 0) {
 		take_refusal(v, &err);

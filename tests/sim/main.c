@@ -51,7 +51,12 @@ static const char *const total_names[] = {"steps",
                                           "cached reads",
                                           "locks taken without a commit",
                                           "refused changes checked",
-                                          "forwarded connections"};
+                                          "forwarded connections",
+                                          "hosts joined",
+                                          "joins refused",
+                                          "hosts removed",
+                                          "certificates renewed",
+                                          "authorities replaced"};
 
 #define N_TOTALS (sizeof(struct sim_totals) / sizeof(uint64_t))
 _Static_assert(sizeof(total_names) / sizeof(total_names[0]) == N_TOTALS, "each total has a name");

@@ -8,6 +8,7 @@
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
 #include "../../src/raft/conf.h"
+#include "certs.h"
 #include "mount.h"
 #include "watch.h"
 
@@ -405,6 +406,8 @@ static void give(struct sim_node *v, const struct sim_event *e)
 		node_end_job(e->job);
 	else if (e->kind == SIM_MESSAGE)
 		take_message(v, e->message);
+	else if (e->kind == SIM_CERTS_TO_NODE)
+		links_deliver(v, e->bytes);
 	else if (e->kind == SIM_FROM_HOST)
 		tcp_take(v, e);
 }

@@ -74,6 +74,7 @@ struct sim_node {
 	bool lost;    /* the node has lost its disk, and is not a member of the cluster again yet */
 	bool lost_before; /* the node has lost its disk at least once */
 	bool joins;       /* it starts without a list of members, and waits until it is added */
+	bool absent;      /* it does not start, because its host has no certificate (certs.h) */
 	bool full;
 
 	/* valid while the node runs */
@@ -126,7 +127,7 @@ void node_propose(struct sim_node *v, const struct fs_op *op);
 /* boot.c */
 const char *node_address(const struct sim_node *v); /* that of host_node() */
 void node_init(struct sim_node *v, struct sim *s, unsigned at);
-/* does nothing if the last start failed because of a damaged disk */
+/* does nothing if the node is absent, or if the last start failed because of a damaged disk */
 void node_start(struct sim_node *v);
 void node_crash(struct sim_node *v, enum node_end end);
 void node_wipe(struct sim_node *v);

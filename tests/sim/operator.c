@@ -73,6 +73,8 @@ void operator_shuffle(struct sim *s, struct rng *r)
 
 void operator_start(struct sim *s)
 {
+	if (s->certs != NULL) /* only the errands of the hosts change the members */
+		return;
 	if (!s->operated)
 		sim_post(s, EVERY_US, SIM_OPERATE, 0);
 	s->operated = true;

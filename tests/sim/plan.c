@@ -72,6 +72,26 @@ static void draw_workstations(struct sim_plan *p, struct rng r)
 	p->script_fault = sometimes(&r, 850, 60);
 }
 
+/* A cluster that manages its certificates grows from one node, and needs no load. */
+static void draw_errands(struct sim_plan *p, struct rng r)
+{
+	r.s = ~rng_next(&r); /* a sequence of its own */
+	if (!rng_permille(&r, 150))
+		return;
+	p->errand_every_us = rng_between(&r, 50000, 200000);
+	p->skip_time = sometimes(&r, 700, 100);
+	p->lose_key = sometimes(&r, 300, 30);
+	p->switch_off = sometimes(&r, 800, 600);
+	p->key_crash = sometimes(&r, 300, 400);
+	p->founders = 1;
+	p->nodes = rng_between(&r, 3, 6);
+	p->clients = p->mounts = p->workstations = 0;
+	p->run_us *= 3;
+	p->fault_every_us *= 2;
+	p->weights[FAULT_CHANGE] = p->weights[FAULT_ROT] = p->weights[FAULT_WIPE] = 0;
+	p->weights[FAULT_EXPIRE] = p->weights[FAULT_BREAK] = p->weights[FAULT_QUOTA] = 0;
+}
+
 void plan_draw(struct sim_plan *p, struct rng *r)
 {
 	static const unsigned sizes[] = {3, 3, 3, 3, 5, 5, 1, 2, 4};
@@ -98,6 +118,7 @@ void plan_draw(struct sim_plan *p, struct rng *r)
 	draw_mounts(p, r);
 	draw_workstations(p, *r);
 	p->first_version = rng_permille(r, 150);
+	draw_errands(p, *r);
 }
 
 uint32_t plan_version(const struct sim_plan *p)
@@ -134,6 +155,7 @@ static const char *const names[] = {"nodes",
                                     "lease_ms",
                                     "lease_quiet_ms",
                                     "lease_holds",
+                                    "errand_every_us",
                                     "drop",
                                     "duplicate",
                                     "slow_message",
@@ -144,6 +166,10 @@ static const char *const names[] = {"nodes",
                                     "large",
                                     "mount_fault",
                                     "host_fault",
+                                    "skip_time",
+                                    "lose_key",
+                                    "switch_off",
+                                    "key_crash",
                                     "short_us",
                                     "script_fault",
                                     "raise",

@@ -11,6 +11,7 @@
  *   programs.h  programs that write, lock and read keys, and the checks of their answers
  *   mount.h     clients with caches and leases
  *   workstation.h  processes that use files through the real core of a mount
+ *   certs.h     hosts that join and leave a cluster which manages its certificates
  *   watch.h     checks the invariants of Raft after every step
  *   main.c      the command line
  *   shrink.c    finds a smaller run that still fails */
@@ -88,6 +89,8 @@ struct sim_plan {
 	uint64_t segment_bytes, uncommitted_bytes, chunk_bytes, flush_entries;
 	uint64_t keep_entries; /* number of old log entries that a node keeps for slow followers */
 	uint64_t lease_ms, lease_quiet_ms, lease_holds;
+	/* average time between two errands (certs.h); 0: the cluster has no certificates */
+	uint64_t errand_every_us;
 
 	/* What a field from `drop` to `fault_every_us` describes does not happen if the field is 0.
 	 * Probabilities are in permille. */
@@ -102,6 +105,10 @@ struct sim_plan {
 	uint64_t large;         /* probability that a write has SIM_NUMBERS numbers */
 	uint64_t mount_fault;   /* probability that a mount has a fault after one of its steps */
 	uint64_t host_fault; /* probability that a program has a fault after it began a request */
+	uint64_t skip_time;  /* probability that hours or years pass instead of an errand */
+	uint64_t lose_key;   /* probability that the authority's key is lost instead */
+	uint64_t switch_off; /* probability that a host is off for seconds instead */
+	uint64_t key_crash;  /* probability that a node ends before it saves the authority's key */
 	/* In turn for this time, all disks have only the reserve left, and enough space again. */
 	uint64_t short_us;
 	uint64_t script_fault; /* probability that a system call of a script meets a signal */
@@ -135,12 +142,15 @@ enum sim_event_kind {
 	/* events for a node; dropped if the node is down when they happen */
 	SIM_MESSAGE,
 	SIM_FROM_HOST,
+	SIM_CERTS_TO_NODE,
 	/* events for a node; they also happen if the node is down */
 	SIM_RESTART,
 	SIM_RESUME,  /* after a pause */
 	SIM_ROOM,    /* its disk is not full any more */
 	SIM_ON_HOST, /* host_after() */
 	/* events for the whole simulation */
+	SIM_CERTS_TO_HOST,
+	SIM_CERTS_TIMER,
 	SIM_FAULT,
 	SIM_HEAL, /* the network */
 	SIM_OPERATE,
@@ -206,6 +216,7 @@ struct sim_totals {
 	uint64_t steps, syscalls, stale, elections, transfers, changes, committed, answered,
 	        crashes, wiped, refused, cuts, snapshots, former, expired, waits, full, cached,
 	        local_locks, not_made, forwarded;
+	uint64_t joined, turned_away, revoked, renewed, authorities;
 };
 
 struct sim {
@@ -223,6 +234,7 @@ struct sim {
 	struct sim_fate *fates; /* by the number that the change writes */
 	size_t n_fates, cap_fates;
 	struct sim_mount *mounts;
+	struct sim_certs *certs; /* NULL: the cluster does not manage certificates */
 	struct workstations *workstations;
 	struct files_watch *files;
 	struct store *newest; /* a reference store with every entry that any node has applied */

@@ -127,6 +127,8 @@ void watch_end(struct sim *s)
 	struct rfs_err err = {0};
 
 	for (unsigned i = 0; i < s->plan.nodes; i++) {
+		if (!s->nodes[i].up) /* its host is outside the cluster */
+			continue;
 		check_state(&s->nodes[i]);
 		if (store_verify(s->nodes[i].store, NULL, NULL, &err) != 0)
 			sim_fail(s, "node %u: its store is damaged: %s", i + 1, err.msg);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
+#include "certs.h"
 #include "mount.h"
 #include "node.h"
 #include "programs.h"
@@ -118,6 +119,7 @@ void sim_free(struct sim *s)
 	workstations_free(s);
 	mounts_free(s);
 	hosts_free(s);
+	certs_free(s);
 	watch_free(s->watch);
 	free(s->nodes);
 	free(s->heap);
@@ -141,6 +143,8 @@ static void take(struct sim *s, struct sim_event *e)
 	}
 	if (e->kind == SIM_FAULT)
 		faults_next(s);
+	else if (e->kind == SIM_CERTS_TO_HOST || e->kind == SIM_CERTS_TIMER)
+		certs_take(s, e);
 	else if (e->kind == SIM_HEAL)
 		memset(s->blocked, 0, sizeof(s->blocked));
 	else
@@ -179,6 +183,8 @@ static const char *find_any_work(const struct sim *s, unsigned *who)
 	const char *work = NULL;
 
 	*who = 0;
+	if (s->certs != NULL)
+		return watch_roster_find_work(s, who);
 	if (!s->calm || !programs_done(s))
 		return "is in a cluster that has not answered all clients";
 	if (s->nodes[0].up)
@@ -195,6 +201,7 @@ static void begin(struct sim *s)
 	mounts_start(s);
 	for (unsigned i = 0; i < s->plan.nodes; i++)
 		node_init(&s->nodes[i], s, i);
+	certs_start(s);
 	for (unsigned i = 0; i < s->plan.nodes; i++)
 		node_start(&s->nodes[i]);
 	programs_start(s);

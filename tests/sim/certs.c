@@ -1,0 +1,227 @@
+/* Starts a cluster that manages its certificates, gives its hosts errands, lets months pass, and
+ * deletes keys of the authority. */
+#include "certs.h"
+
+#include <stdlib.h>
+#include "../../src/base/mem.h"
+
+#define TICK_US 30000u
+#define ASK_US  700000u /* how often a host without a node asks for news */
+/* After the faults, the clocks jump now and then, so that the slow timers of the nodes are due. */
+#define CALM_SKIP_EVERY_US 4000000u
+#define CALM_SKIP_S        120
+
+/* ---- start and end ---- */
+
+void certs_start(struct sim *s)
+{
+	struct sim_certs *all;
+
+	if (s->plan.errand_every_us == 0 || s->plan.founders > 1 || s->plan.clients > 0 ||
+	    s->plan.mounts > 0 || s->plan.workstations > 0)
+		return;
+	all = s->certs = mem_zalloc(sizeof(*all));
+	all->n = (unsigned)s->plan.nodes + CERT_HOSTS_MAX - SIM_NODES_MAX;
+	for (unsigned i = 0; i < all->n; i++) {
+		all->all[i].sim = s;
+		all->all[i].at = i;
+		if (i >= s->plan.nodes)
+			continue;
+		all->all[i].node = &s->nodes[i];
+		s->nodes[i].absent = i > 0;
+	}
+	keyring_found_cluster(&all->all[0]);
+	all->identities[0].is_welcomed = all->identities[0].was_listed = true;
+	all->identities[0].was_voter = true;
+	roster_copy(&all->roster, &all->all[0].roster);
+	all->conf.voters[all->conf.n_voters++] = 1;
+	all->skip_at_us = s->plan.run_us + CALM_SKIP_EVERY_US;
+	sim_post(s, TICK_US, SIM_CERTS_TIMER, 0);
+}
+
+void certs_free(struct sim *s)
+{
+	if (s->certs == NULL)
+		return;
+	for (unsigned i = 0; i < s->certs->n; i++)
+		roster_free(&s->certs->all[i].roster);
+	roster_free(&s->certs->roster);
+	free(s->certs);
+}
+
+/* ---- the shell ---- */
+
+static void note_applied(void *node, const struct raft_entry *e, const struct store_cmd *cmd,
+                         const struct fs_result *res)
+{
+	node_shell.applied(node, e, cmd, res);
+	watch_roster_applied(node, e, cmd, res);
+}
+
+void certs_adapt_shell(struct sim_node *v, struct replica_shell *shell)
+{
+	v->sim->certs->all[v->at].renewal = (struct cert_renewal){0};
+	shell->keyring = &sim_keyring;
+	shell->send = links_send;
+	shell->answer = links_answer;
+	shell->applied = note_applied;
+}
+
+/* ---- time passes, and keys get lost ---- */
+
+/* Move all dates forward. A node that waits to be added may now be too late. */
+static void skip_time(struct sim *s, int64_t seconds)
+{
+	struct sim_certs *all = s->certs;
+
+	sim_trace(s, "%lld s pass", (long long)seconds);
+	all->skipped_s += seconds;
+	for (struct sim_token *t = all->tokens; t < all->tokens + all->n_tokens; t++)
+		t->is_dead = t->is_dead || (t->is_created && seconds > 2 * t->ttl_s);
+	for (struct sim_identity *i = all->identities; i < all->identities + all->n_identities; i++)
+		if (i->node_id != 0 && (all->all[i->node_id - 1].identity != i ||
+		                        all->all[i->node_id - 1].step != NULL ||
+		                        !raft_conf_is_member(&all->conf, i->node_id)))
+			i->may_go = true;
+	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
+		if (s->calm)
+			node_set_clock(v, (uint64_t)seconds * 1000000, v->clock.rate);
+		else
+			v->clock.date_us += seconds * 1000000;
+	}
+}
+
+/* Delete the authority's key on one host, or on all. A running node still has it in memory. */
+static void lose_key(struct sim *s)
+{
+	uint64_t victim = rng_below(&s->rng, 2 * s->plan.nodes);
+
+	for (unsigned i = 0; i < s->plan.nodes; i++) {
+		if (victim < s->plan.nodes && victim != i)
+			continue;
+		sim_trace(s, "node %u: loses the key of the authority", i + 1);
+		s->certs->all[i].authority_key[0] = '\0';
+		if (s->nodes[i].up)
+			node_crash(&s->nodes[i], END_KILL);
+		sim_post(s, rng_between(&s->rng, 1000, 300000), SIM_RESTART, i);
+	}
+}
+
+/* Switch a member off, so that it misses joins and new authorities. */
+static void switch_off(struct sim_node *v)
+{
+	node_crash(v, END_POWER);
+	sim_post(v->sim, rng_between(&v->sim->rng, 1000000, 6000000), SIM_RESTART, v->at);
+}
+
+/* Whether a majority of the voters runs without the node of `h`. */
+static bool can_spare(const struct cert_host *h)
+{
+	const struct sim *s = h->sim;
+	unsigned up = 0;
+
+	for (unsigned i = 0; i < s->plan.nodes; i++)
+		up += i != h->at && s->nodes[i].up && raft_conf_is_voter(&s->certs->conf, i + 1);
+	return watch_is_member(h) && h->node->up && 2 * up > s->certs->conf.n_voters;
+}
+
+static void cause_something(struct sim *s)
+{
+	static const int64_t periods_s[] = {7200, 35 * DAY_S, 35 * DAY_S, 100 * DAY_S,
+	                                    3400 * DAY_S};
+	struct cert_host *h = &s->certs->all[rng_below(&s->rng, s->certs->n)];
+
+	if (sim_chance(s, s->plan.skip_time))
+		skip_time(s, periods_s[rng_below(&s->rng, sizeof(periods_s) / sizeof(*periods_s))]);
+	else if (sim_chance(s, s->plan.lose_key))
+		lose_key(s);
+	else if (can_spare(h) && sim_chance(s, s->plan.switch_off))
+		switch_off(h->node);
+	else if (h->step == NULL)
+		errand_begin(h);
+}
+
+/* ---- after the faults ---- */
+
+/* Whether the member `h` trusts no other member any more, because all that it knew were removed
+ * while it was down. Then its user must remove it (docs/certificates.md). */
+static bool is_stranded(const struct cert_host *h)
+{
+	const struct sim_certs *all = h->sim->certs;
+
+	if (!roster_is_newer(&all->roster, h->roster.generation, h->roster.version))
+		return false;
+	for (const struct cert_host *other = all->all; other < all->all + all->n; other++)
+		if (other != h && watch_is_member(other) && links_trusts(h, other))
+			return false;
+	return all->conf.n_voters > 1 || !raft_conf_is_voter(&all->conf, h->node->id);
+}
+
+static void tidy_up(struct sim *s)
+{
+	struct sim_certs *all = s->certs;
+
+	all->skip_at_us = s->now_us + CALM_SKIP_EVERY_US;
+	skip_time(s, CALM_SKIP_S);
+	for (struct cert_host *h = all->all; h < all->all + all->n; h++)
+		if (h->step == NULL && watch_is_member(h) && is_stranded(h))
+			errand_remove(h);
+}
+
+/* ---- events ---- */
+
+/* As src/client/renewal.c does. Sometimes the host is switched off for a while. */
+static void ask_for_news(struct cert_host *h)
+{
+	struct sim *s = h->sim;
+	const struct wire_renewal ask = {.generation = h->roster.generation,
+	                                 .version = h->roster.version,
+	                                 .needs_cert = keyring_needs_cert(h)};
+
+	h->ask_at_us = s->now_us + (sim_chance(s, 50) ? 5 * ASK_US : ASK_US);
+	for (unsigned i = 0; i < s->plan.nodes; i++)
+		if (s->nodes[i].up)
+			links_ask(h, i, 0,
+			          &(struct wire_message){.type = FRAME_RENEWAL, .renewal = &ask});
+}
+
+static void tick(struct sim *s)
+{
+	struct sim_certs *all = s->certs;
+
+	sim_post(s, TICK_US, SIM_CERTS_TIMER, 0);
+	links_dial(s);
+	if (!s->calm && s->now_us >= all->errand_at_us) {
+		all->errand_at_us = s->now_us + rng_below(&s->rng, 2 * s->plan.errand_every_us);
+		cause_something(s);
+	}
+	if (s->now_us >= all->skip_at_us)
+		tidy_up(s);
+	for (struct cert_host *h = all->all; h < all->all + all->n; h++) {
+		errand_work(h);
+		if (h->node == NULL && h->cert.authority != 0 && s->now_us >= h->ask_at_us)
+			ask_for_news(h);
+	}
+}
+
+static void take_parcel(struct sim *s, const struct sim_parcel *p)
+{
+	struct cert_host *h = &s->certs->all[p->host];
+	const struct wire_message m = links_open_parcel(p);
+
+	if (p->number == 0 && p->identity == h->identity) {
+		keyring_take_roster(h, m.roster);
+	} else if (p->number == h->request) {
+		h->contact = p->node;
+		errand_take_answer(h, &m);
+	}
+	free((void *)m.any);
+}
+
+void certs_take(struct sim *s, const struct sim_event *e)
+{
+	if (e->kind == SIM_CERTS_TO_HOST)
+		take_parcel(s, e->bytes);
+	else
+		tick(s);
+}

@@ -1,0 +1,199 @@
+/* Simulates a cluster that manages its own certificates (docs/certificates.md), in the runs that
+ * have `errand_every_us` in their plan. The cluster begins with one node. Hosts then join with
+ * tokens, are removed and revoked, and renew their certificates while months pass. A node can only
+ * reach nodes that trust it. Such a run has no clients and no mounts.
+ *
+ *   certs.c          the start, the passing of time, and lost keys
+ *   certs_errands.c  the commands that users type on the hosts, as sequences of requests
+ *   certs_links.c    connections, which depend on the rosters at both ends, and their messages
+ *   certs_keyring.c  the files of a host, and certificates without cryptography
+ *   watch_roster.c   checks the invariants */
+#ifndef RFS_SIM_CERTS_H
+#define RFS_SIM_CERTS_H
+
+#include "node.h"
+
+#define CERT_HOSTS_MAX (SIM_NODES_MAX + 3) /* the first `plan.nodes` hosts have a node */
+#define IDENTITIES_MAX 128
+#define TOKENS_MAX     24 /* so that a roster is smaller than the largest write of a client */
+#define DAY_S          ((int64_t)86400)
+
+/* A token, and what users have been told about it. */
+struct sim_token {
+	char hash[ROSTER_HASH_BYTES]; /* the simulator uses it as the secret too */
+	enum cert_role role;
+	int64_t ttl_s;
+	bool is_created; /* the cluster has acknowledged it */
+	bool is_dead;    /* the cluster has acknowledged its revocation, or it has long expired */
+	const struct sim_identity *holder; /* the last host that it has admitted */
+};
+
+/* A key with which a host has asked to join. For each join, a host creates a new one. */
+struct sim_identity {
+	char key[ROSTER_KEY_BYTES]; /* also the name of the host */
+	raft_id node_id;            /* 0: the host has no node */
+	struct sim_token *token;
+	bool is_token_dead; /* already before the host's first request */
+
+	/* what users have done */
+	bool is_welcomed; /* the cluster has acknowledged the join */
+	bool undoes;      /* the host has asked to undo its join */
+	bool may_go;      /* the cluster has a reason to remove it from the roster */
+	bool must_go;     /* the cluster has acknowledged its removal */
+
+	/* what the log says */
+	bool was_listed, was_voter;
+	raft_index removed_at; /* the entry that has removed it from the roster; 0: none */
+
+	uint64_t authority; /* the newest authority whose key it has been sent or has created */
+};
+
+struct sim_cert {
+	uint64_t authority; /* the number of the signer; 0: there is no certificate */
+	int64_t expiry_s;
+	char key[ROSTER_KEY_BYTES];
+	struct cert_name name;
+};
+
+enum errand_step {
+	STEP_END,
+	STEP_CREATE_TOKEN,
+	STEP_REVOKE_TOKEN,
+	STEP_JOIN,
+	STEP_UNDO_JOIN,
+	STEP_ADD,
+	STEP_PROMOTE,
+	STEP_EXPECT,
+	STEP_REMOVE,
+	STEP_WIPE,
+	STEP_REVOKE_HOST,
+};
+
+struct cert_host {
+	struct sim *sim;
+	unsigned at;
+	struct sim_node *node;         /* NULL: the host only mounts */
+	struct sim_identity *identity; /* NULL: it has never asked to join */
+
+	/* on disk */
+	struct roster roster;
+	struct sim_cert cert;
+	char authority_key[ROSTER_PEM_BYTES];
+
+	struct cert_renewal renewal;
+	uint64_t ask_at_us; /* without a node: when it next asks for news */
+
+	/* its present errand */
+	const enum errand_step *step; /* NULL: none */
+	uint64_t request;             /* the id of the request of this step */
+	uint64_t repeat_at_us;
+	unsigned contact; /* the index of the node that gets the request */
+};
+
+/* The connection over which one node sends to another. */
+struct sim_link {
+	uint64_t number;             /* 0: closed */
+	uint64_t from_life, to_life; /* it also closes when one of the nodes ends */
+	bool is_wanted; /* a message could not be sent since the last attempt to connect */
+};
+
+/* The connection of a client on a host to a node. */
+struct sim_visit {
+	struct cert_host *host;
+	const struct sim_identity *identity; /* NULL: an administrator */
+	struct replica_client *client;       /* NULL: closed */
+	uint64_t life;                       /* of the node when the client connected */
+	bool is_cut; /* the node has closed it; `client` is still to be freed */
+};
+
+struct sim_certs {
+	struct cert_host all[CERT_HOSTS_MAX];
+	unsigned n;
+	struct sim_identity identities[IDENTITIES_MAX];
+	unsigned n_identities;
+	struct sim_token tokens[TOKENS_MAX];
+	unsigned n_tokens;
+	uint64_t n_authorities, n_links, n_requests;
+	int64_t skipped_s; /* by how much all dates have jumped forward */
+	uint64_t errand_at_us, skip_at_us;
+
+	struct sim_link links[SIM_NODES_MAX][SIM_NODES_MAX];
+	struct sim_visit admins[SIM_NODES_MAX][CERT_HOSTS_MAX],
+	        mounts[SIM_NODES_MAX][CERT_HOSTS_MAX];
+
+	/* the roster and the members after the last entry that any node has applied */
+	struct roster roster;
+	struct raft_conf conf;
+	raft_index applied;
+};
+
+/* The `bytes` of a SIM_CERTS_TO_NODE or SIM_CERTS_TO_HOST event. */
+struct sim_parcel {
+	unsigned host, node;                 /* the indexes of both ends */
+	const struct sim_identity *identity; /* of the host */
+	/* between nodes: the number of the link; else the host's request, or 0 for a renewal */
+	uint64_t number;
+	size_t len;
+	uint8_t frame[];
+};
+
+/* certs.c; these need s->certs, which certs_start() sets in such a run */
+void certs_start(struct sim *s); /* after node_init(), before node_start() */
+void certs_free(struct sim *s);
+/* Replace the functions of a node's shell that differ in such a run. Call this at each start. */
+void certs_adapt_shell(struct sim_node *v, struct replica_shell *shell);
+void certs_take(struct sim *s,
+                const struct sim_event *e); /* SIM_CERTS_TIMER or SIM_CERTS_TO_HOST */
+
+/* certs_errands.c */
+void errand_begin(struct cert_host *h); /* choose one that suits the idle host */
+void errand_remove(struct cert_host *h);
+void errand_work(struct cert_host *h); /* repeat the request if it is time */
+void errand_take_answer(struct cert_host *h, const struct wire_message *m);
+
+/* certs_links.c */
+/* Let each node connect to the nodes that it needs, as far as both trust each other. */
+void links_dial(struct sim *s);
+bool links_is_open(const struct sim *s, unsigned from, unsigned to);
+/* Whether the roster of `h` lists the certificate of `other`. */
+bool links_trusts(const struct cert_host *h, const struct cert_host *other);
+/* Whether the host `h`, which has no node, and the node `v` accept each other. */
+bool links_can_visit(const struct cert_host *h, const struct sim_node *v);
+void links_disconnect(struct sim_node *v, const struct roster_host *h);
+void links_send(void *node, raft_id to, const struct wire_message *m);   /* of replica_shell */
+void links_answer(void *node, void *link, const struct wire_message *m); /* of replica_shell */
+/* Send a message from a host to a node. `request`: see sim_parcel.number. */
+void links_ask(struct cert_host *h, unsigned node, uint64_t request, const struct wire_message *m);
+void links_deliver(struct sim_node *v, const struct sim_parcel *p); /* in a turn of the node */
+/* Decode a parcel. The caller frees the message's `any`. */
+struct wire_message links_open_parcel(const struct sim_parcel *p);
+
+/* certs_keyring.c */
+extern const struct replica_keyring sim_keyring;
+/* Delete the files of the host, and give it a new key. */
+void keyring_reset(struct cert_host *h);
+void keyring_found_cluster(struct cert_host *h); /* as `raftctl init` does */
+/* Save the roster and the certificate in `m`, which a node has sent to a client on the host. */
+void keyring_take_roster(struct cert_host *h, const struct wire_roster *m);
+bool keyring_needs_cert(const struct cert_host *h);
+/* When the certificate of `h` expires; 0: the authority in its roster has not signed it. */
+int64_t keyring_expiry_s(const struct cert_host *h);
+int64_t keyring_date_s(const struct cert_host *h);
+/* The number of an authority, from its certificate or its key; 0: `text` is empty. */
+uint64_t keyring_authority(const char *text);
+
+/* watch_roster.c */
+struct sim_identity *watch_find_identity(struct sim *s, const char *key);
+bool watch_is_listed(const struct cert_host *h);
+bool watch_is_member(const struct cert_host *h);
+void watch_roster_applied(struct sim_node *v, const struct raft_entry *e,
+                          const struct store_cmd *cmd, const struct fs_result *res);
+void watch_roster_used(const struct cert_host *h, const struct roster *r);
+void watch_signing(const struct cert_host *signer, const struct roster_host *h);
+void watch_authority_key_sent(struct cert_host *to, const char *key);
+/* The cluster has acknowledged the present step of the host's errand. */
+void watch_acknowledged(struct cert_host *h);
+/* Why the hosts are not ready for the end of the run, or NULL. `who` becomes the index of one. */
+const char *watch_roster_find_work(const struct sim *s, unsigned *who);
+
+#endif

@@ -1,0 +1,272 @@
+/* The commands that users type on the hosts. An errand is a sequence of requests, as raftctl sends
+ * them. The host repeats each request until the answer is final. An error ends the errand. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include "certs.h"
+
+#define BUSY_US   50000u  /* the pause after "try again" */
+#define SILENT_US 150000u /* how long a host waits for an answer */
+
+/* Each errand ends with STEP_END. Without STEP_CREATE_TOKEN, a host tries an earlier token. */
+static const enum errand_step join[] = {STEP_CREATE_TOKEN, STEP_JOIN, STEP_ADD, STEP_END};
+static const enum errand_step join_and_undo[] = {STEP_CREATE_TOKEN, STEP_JOIN, STEP_ADD,
+                                                 STEP_UNDO_JOIN, STEP_END};
+static const enum errand_step join_revoked[] = {STEP_CREATE_TOKEN, STEP_REVOKE_TOKEN, STEP_JOIN,
+                                                STEP_END};
+static const enum errand_step join_with_old_token[] = {STEP_JOIN, STEP_END};
+static const enum errand_step create_token[] = {STEP_CREATE_TOKEN, STEP_END};
+static const enum errand_step add[] = {STEP_ADD, STEP_END};
+static const enum errand_step promote[] = {STEP_PROMOTE, STEP_END};
+static const enum errand_step rebuild[] = {STEP_EXPECT, STEP_REMOVE, STEP_WIPE, STEP_ADD, STEP_END};
+static const enum errand_step remove_node[] = {STEP_REMOVE, STEP_END};
+static const enum errand_step revoke_host[] = {STEP_REVOKE_HOST, STEP_END};
+
+static const char *const step_names[] = {
+        [STEP_CREATE_TOKEN] = "create a token",
+        [STEP_REVOKE_TOKEN] = "revoke its token",
+        [STEP_JOIN] = "join",
+        [STEP_UNDO_JOIN] = "undo the join",
+        [STEP_ADD] = "add its node",
+        [STEP_PROMOTE] = "promote its node",
+        [STEP_EXPECT] = "keep its node listed",
+        [STEP_REMOVE] = "remove its node",
+        [STEP_REVOKE_HOST] = "revoke its certificate",
+};
+
+/* ---- requests ---- */
+
+static void send_enrollment(struct cert_host *h)
+{
+	const struct sim_identity *me = h->identity;
+	struct wire_enrollment ask = {.leaves = *h->step == STEP_UNDO_JOIN, .node_id = me->node_id};
+
+	memcpy(ask.secret, me->token->hash, sizeof(ask.secret));
+	(void)snprintf(ask.name, sizeof(ask.name), "%.63s", me->key);
+	if (h->node != NULL)
+		(void)snprintf(ask.address, sizeof(ask.address), "%s", node_address(h->node));
+	links_ask(h, h->contact, h->request,
+	          &(struct wire_message){.type = FRAME_ENROLLMENT, .any = &ask});
+}
+
+static void send_admin(struct cert_host *h, enum wire_admin_kind kind)
+{
+	const struct sim_identity *me = h->identity;
+	struct wire_admin ask = {.id = h->request, .kind = kind, .member = me->node_id};
+
+	if (kind == WIRE_ADMIN_TOKEN_ADD || kind == WIRE_ADMIN_TOKEN_REVOKE) {
+		memcpy(ask.name, me->token->hash, sizeof(ask.name));
+		ask.role = me->token->role;
+		ask.period_ms = (uint64_t)me->token->ttl_s * 1000;
+	} else if (kind == WIRE_ADMIN_CERT_REVOKE) {
+		(void)snprintf(ask.name, sizeof(ask.name), "%.63s", me->key);
+	} else if (kind == WIRE_ADMIN_ADD) {
+		(void)snprintf(ask.address, sizeof(ask.address), "%s", node_address(h->node));
+		ask.learner = h->request % 5 == 0;
+	}
+	links_ask(h, h->contact, h->request,
+	          &(struct wire_message){.type = FRAME_ADMIN, .admin = &ask});
+}
+
+static void send_request(struct cert_host *h)
+{
+	h->repeat_at_us = h->sim->now_us + SILENT_US;
+	switch (*h->step) {
+	case STEP_JOIN:
+	case STEP_UNDO_JOIN: send_enrollment(h); break;
+	case STEP_CREATE_TOKEN: send_admin(h, WIRE_ADMIN_TOKEN_ADD); break;
+	case STEP_REVOKE_TOKEN: send_admin(h, WIRE_ADMIN_TOKEN_REVOKE); break;
+	case STEP_ADD: send_admin(h, WIRE_ADMIN_ADD); break;
+	case STEP_PROMOTE: send_admin(h, WIRE_ADMIN_PROMOTE); break;
+	case STEP_EXPECT: send_admin(h, WIRE_ADMIN_EXPECT); break;
+	case STEP_REMOVE: send_admin(h, WIRE_ADMIN_REMOVE); break;
+	case STEP_REVOKE_HOST: send_admin(h, WIRE_ADMIN_CERT_REVOKE); break;
+	case STEP_WIPE:
+	case STEP_END: break;
+	}
+}
+
+/* Choose any running node, even a removed one. */
+static unsigned draw_contact(struct sim *s)
+{
+	unsigned at = 0;
+
+	for (unsigned tries = 0; tries == 0 || (tries < 8 && !s->nodes[at].up); tries++)
+		at = (unsigned)rng_below(&s->rng, s->plan.nodes);
+	return at;
+}
+
+void errand_work(struct cert_host *h)
+{
+	if (h->step == NULL || h->sim->now_us < h->repeat_at_us)
+		return;
+	send_request(h);
+	h->contact = draw_contact(h->sim); /* an answer changes this again */
+}
+
+/* ---- steps ---- */
+
+/* Delete the data of the host's node, if it is no member and Raft can bear the loss. Returns
+ * whether the node now has no data. */
+static bool wipe_node(struct cert_host *h)
+{
+	struct sim_node *v = h->node;
+
+	if (v->life == 0)
+		return true;
+	if (watch_is_member(h) || !operator_may_lose(h->sim, v))
+		return false;
+	if (v->up)
+		node_crash(v, END_KILL);
+	node_wipe(v);
+	/* Its last messages do not arrive any more. */
+	for (unsigned i = 0; i < h->sim->plan.nodes; i++)
+		h->sim->nodes[i].connected[v->at] = 0;
+	return true;
+}
+
+static void start_node(struct sim_node *v)
+{
+	v->absent = false;
+	if (!v->up)
+		node_start(v);
+}
+
+static void begin_step(struct cert_host *h, const enum errand_step *step)
+{
+	struct sim_identity *me = h->identity;
+
+	if (*step == STEP_WIPE) {
+		(void)wipe_node(h);
+		step++;
+	}
+	if (*step == STEP_ADD && h->node == NULL)
+		step++;
+	h->request = ++h->sim->certs->n_requests;
+	h->step = *step != STEP_END ? step : NULL;
+	if (h->step == NULL)
+		return;
+	if (*step == STEP_ADD)
+		start_node(h->node);
+	if (*step == STEP_JOIN)
+		me->is_token_dead = me->token->is_dead;
+	me->undoes = me->undoes || *step == STEP_UNDO_JOIN;
+	me->may_go = me->may_go || me->undoes || step == remove_node || step == revoke_host;
+	sim_trace(h->sim, "%s: asks to %s", me->key, step_names[*step]);
+	send_request(h);
+}
+
+static void finish_step(struct cert_host *h, int code)
+{
+	static const enum errand_step end = STEP_END;
+	struct sim_identity *me = h->identity;
+
+	sim_trace(h->sim, "%s: the answer to its request to %s: %s", me->key, step_names[*h->step],
+	          code == 0 ? "done" : rfs_strerror(code));
+	if (code == 0) {
+		watch_acknowledged(h);
+		me->must_go = me->must_go || h->step == remove_node || h->step == revoke_host;
+	}
+	h->sim->totals.turned_away += *h->step == STEP_JOIN && code != 0;
+	/* ENOENT: a repeated request finds that the first one has removed the node or the token. */
+	begin_step(h, code == 0 || code == -ENOENT ? h->step + 1 : &end);
+}
+
+void errand_take_answer(struct cert_host *h, const struct wire_message *m)
+{
+	int code = m->type == FRAME_ADMIN_REPLY ? m->admin_reply->code : 0;
+
+	if (m->type == FRAME_ROSTER)
+		keyring_take_roster(h, m->roster);
+	if (code == RFS_ENOTLEADER)
+		h->contact = m->admin_reply->leader_id != 0
+		                     ? (unsigned)m->admin_reply->leader_id - 1
+		                     : draw_contact(h->sim);
+	if (code == RFS_EBUSYLIMIT && rng_permille(&h->sim->rng, 200))
+		h->contact = draw_contact(h->sim);
+	if (code == RFS_ENOTLEADER || code == RFS_EBUSYLIMIT)
+		h->repeat_at_us = h->sim->now_us + (code == RFS_EBUSYLIMIT ? BUSY_US : 0);
+	else
+		finish_step(h, code);
+}
+
+/* ---- choosing an errand ---- */
+
+static struct sim_token *new_token(struct sim *s, enum cert_role role)
+{
+	struct sim_token *t = &s->certs->tokens[s->certs->n_tokens++];
+
+	(void)snprintf(t->hash, sizeof(t->hash), "%08x%056d", s->certs->n_tokens, 0);
+	t->role = role;
+	t->ttl_s = rng_permille(&s->rng, 500) ? DAY_S : 600;
+	return t;
+}
+
+/* Give a host that is outside the cluster a new key and a token. NULL: that is not possible now. */
+static const enum errand_step *prepare_join(struct cert_host *h)
+{
+	static const enum errand_step *const errands[] = {join,
+	                                                  join,
+	                                                  join,
+	                                                  join,
+	                                                  join_and_undo,
+	                                                  join_and_undo,
+	                                                  join_revoked,
+	                                                  create_token,
+	                                                  join_with_old_token,
+	                                                  join_with_old_token};
+	struct sim *s = h->sim;
+	struct sim_certs *all = s->certs;
+	const enum errand_step *errand =
+	        errands[rng_below(&s->rng, sizeof(errands) / sizeof(*errands))];
+	struct sim_token *token = &all->tokens[rng_below(&s->rng, all->n_tokens)];
+	bool is_token_new = errand[0] == STEP_CREATE_TOKEN;
+
+	if (all->n_identities == IDENTITIES_MAX ||
+	    (is_token_new ? all->n_tokens == TOKENS_MAX : !token->is_created) ||
+	    (h->node != NULL && !wipe_node(h)))
+		return NULL;
+	if (is_token_new)
+		token = new_token(s, h->node != NULL
+		                             ? CERT_NODE
+		                             : rng_between(&s->rng, CERT_READER, CERT_NODE));
+	keyring_reset(h);
+	h->identity->token = token;
+	if (h->node != NULL)
+		h->node->absent = true;
+	return errand;
+}
+
+/* NULL: the host stays as it is. */
+static const enum errand_step *choose_errand(struct cert_host *h)
+{
+	static const enum errand_step *const of_members[] = {remove_node, remove_node, rebuild,
+	                                                     promote,     revoke_host, NULL};
+	struct rng *r = &h->sim->rng;
+
+	/* Let a small cluster grow, so that it can go on while a node is down. */
+	if (watch_is_member(h) && h->sim->certs->conf.n_voters <= 3 && rng_permille(r, 600))
+		return NULL;
+	if (watch_is_member(h))
+		return of_members[rng_below(r, sizeof(of_members) / sizeof(*of_members))];
+	if (!watch_is_listed(h))
+		return prepare_join(h);
+	if (h->node != NULL && h->identity->is_welcomed && !h->identity->must_go &&
+	    rng_permille(r, 800))
+		return add;
+	return !h->identity->is_welcomed || rng_permille(r, 400) ? revoke_host : NULL;
+}
+
+void errand_begin(struct cert_host *h)
+{
+	const enum errand_step *errand = choose_errand(h);
+
+	h->contact = draw_contact(h->sim);
+	if (errand != NULL)
+		begin_step(h, errand);
+}
+
+void errand_remove(struct cert_host *h)
+{
+	begin_step(h, remove_node);
+}

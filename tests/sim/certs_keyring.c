@@ -1,0 +1,238 @@
+/* The files of a simulated host, and certificates without cryptography. Authorities have numbers:
+ *
+ *   key of an authority           "AUTHORITY"
+ *   certificate of an authority   "AUTHORITY EXPIRY"
+ *   certificate of a host         "AUTHORITY EXPIRY KEY URI" */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../src/base/check.h"
+#include "../../src/tls/issue.h"
+#include "certs.h"
+
+static struct cert_host *host_of(void *node)
+{
+	const struct sim_node *v = node;
+
+	return &v->sim->certs->all[v->at];
+}
+
+static uint64_t now_ms(const struct cert_host *h)
+{
+	return (h->node != NULL ? node_now_us(h->node) : h->sim->now_us) / 1000;
+}
+
+int64_t keyring_date_s(const struct cert_host *h)
+{
+	if (h->node != NULL)
+		return (int64_t)(node_date_us(h->node) / 1000000);
+	return (int64_t)(h->sim->now_us / 1000000) + h->sim->certs->skipped_s;
+}
+
+/* ---- authorities ---- */
+
+uint64_t keyring_authority(const char *text)
+{
+	return strtoull(text, NULL, 10);
+}
+
+static int64_t get_expiry_s(const char *cert)
+{
+	return strtoll(cert + strcspn(cert, " "), NULL, 10);
+}
+
+static bool can_sign(const struct authority *a)
+{
+	return keyring_authority(a->cert) == keyring_authority(a->key);
+}
+
+static int create_authority(void *node, struct authority *a, struct rfs_err *err)
+{
+	struct cert_host *h = host_of(node);
+	uint64_t number = h->identity->authority = ++h->sim->certs->n_authorities;
+
+	(void)err;
+	(void)snprintf(a->key, sizeof(a->key), "%llu", ull(number));
+	(void)snprintf(a->cert, sizeof(a->cert), "%llu %lld", ull(number),
+	               (long long)keyring_date_s(h) + ISSUE_CA_DAYS * DAY_S);
+	return 0;
+}
+
+static int sign_cert(void *node, const struct authority *a, const struct roster_host *h,
+                     char cert[ROSTER_PEM_BYTES], struct rfs_err *err)
+{
+	const struct cert_name name = roster_cert_name(h, "sim");
+	char uri[CERT_URI_MAX];
+
+	(void)err;
+	rfs_check(can_sign(a));
+	watch_signing(host_of(node), h);
+	cert_name_uri(&name, uri);
+	(void)snprintf(cert, ROSTER_PEM_BYTES, "%llu %lld %s %s", ull(keyring_authority(a->key)),
+	               (long long)keyring_date_s(host_of(node)) + AUTHORITY_CERT_DAYS * DAY_S,
+	               h->key, uri);
+	return 0;
+}
+
+static void load_authority_key(void *node, char key[ROSTER_PEM_BYTES])
+{
+	memcpy(key, host_of(node)->authority_key, ROSTER_PEM_BYTES);
+}
+
+/* Sometimes the node ends before it has saved the key. If it has created the key, the key is
+ * lost. */
+static void save_authority_key(void *node, const char *key)
+{
+	struct sim_node *v = node;
+
+	if (sim_chance(v->sim, v->sim->plan.key_crash))
+		v->failed = true;
+	else
+		(void)snprintf(host_of(v)->authority_key, ROSTER_PEM_BYTES, "%s", key);
+}
+
+/* ---- the certificate of a host ---- */
+
+int64_t keyring_expiry_s(const struct cert_host *h)
+{
+	int64_t authority_s = get_expiry_s(h->roster.authority);
+
+	if (h->cert.authority != keyring_authority(h->roster.authority))
+		return 0;
+	return h->cert.expiry_s < authority_s ? h->cert.expiry_s : authority_s;
+}
+
+bool keyring_needs_cert(const struct cert_host *h)
+{
+	return cert_renewal_is_due(&h->renewal, keyring_expiry_s(h), keyring_date_s(h), now_ms(h));
+}
+
+static void take_cert(struct cert_host *h, const char *text)
+{
+	struct sim_cert cert = {.authority = keyring_authority(text)};
+	char uri[CERT_URI_MAX];
+
+	if (cert.authority != keyring_authority(h->roster.authority) || !keyring_needs_cert(h))
+		return;
+	cert.expiry_s = get_expiry_s(text);
+	rfs_check(sscanf(text, "%*s %*s %127s %159s", cert.key, uri) == 2 &&
+	          cert_name_parse(&cert.name, uri, NULL) == 0);
+	if (strcmp(cert.key, h->identity->key) != 0)
+		return;
+	h->sim->totals.renewed += h->cert.authority != 0;
+	h->cert = cert;
+	cert_renewal_note_received(&h->renewal, keyring_expiry_s(h), keyring_date_s(h), now_ms(h));
+}
+
+static const char *get_own_key(void *node)
+{
+	return host_of(node)->identity->key;
+}
+
+static bool needs_cert(void *node)
+{
+	return keyring_needs_cert(host_of(node));
+}
+
+static void use_cert(void *node, const char *cert)
+{
+	take_cert(host_of(node), cert);
+}
+
+/* ---- the roster and the connections ---- */
+
+static void save_roster(struct cert_host *h, const struct roster *r)
+{
+	watch_roster_used(h, r);
+	roster_free(&h->roster);
+	roster_copy(&h->roster, r);
+	h->renewal = (struct cert_renewal){0};
+}
+
+static const struct roster *get_roster(void *node)
+{
+	return &host_of(node)->roster;
+}
+
+static void use_roster(void *node, const struct roster *r)
+{
+	save_roster(host_of(node), r);
+}
+
+static bool is_connected(void *node, const struct roster_host *h)
+{
+	const struct sim_node *v = node;
+	unsigned to = (unsigned)h->node_id - 1;
+
+	return links_is_open(v->sim, v->at, to) &&
+	       strcmp(v->sim->certs->all[to].cert.key, h->key) == 0;
+}
+
+static void disconnect(void *node, const struct roster_host *h)
+{
+	links_disconnect(node, h);
+}
+
+const struct replica_keyring sim_keyring = {
+        .roster = get_roster,
+        .use_roster = use_roster,
+        .is_connected = is_connected,
+        .disconnect = disconnect,
+        .own_key = get_own_key,
+        .needs_cert = needs_cert,
+        .use_cert = use_cert,
+        .create_authority = create_authority,
+        .authority_can_sign = can_sign,
+        .authority_expiry_s = get_expiry_s,
+        .sign = sign_cert,
+        .load_authority_key = load_authority_key,
+        .save_authority_key = save_authority_key,
+};
+
+/* ---- what raftctl and the client do with the files ---- */
+
+void keyring_take_roster(struct cert_host *h, const struct wire_roster *m)
+{
+	struct roster r;
+
+	if (m->authority_key[0] != '\0')
+		sim_fail(h->sim, "a client on host %u gets the key of the authority", h->at + 1);
+	rfs_check(roster_decode(&r, m->roster, m->roster_len, NULL) == 0);
+	if (roster_is_newer(&r, h->roster.generation, h->roster.version))
+		save_roster(h, &r);
+	roster_free(&r);
+	take_cert(h, m->cert);
+}
+
+void keyring_reset(struct cert_host *h)
+{
+	struct sim_certs *all = h->sim->certs;
+
+	rfs_check(all->n_identities < IDENTITIES_MAX);
+	h->identity = &all->identities[all->n_identities++];
+	h->identity->node_id = h->node != NULL ? h->node->id : 0;
+	(void)snprintf(h->identity->key, sizeof(h->identity->key), "host%u-%u", h->at + 1,
+	               all->n_identities);
+	roster_free(&h->roster);
+	h->cert = (struct sim_cert){0};
+	h->renewal = (struct cert_renewal){0};
+	h->authority_key[0] = '\0';
+}
+
+void keyring_found_cluster(struct cert_host *h)
+{
+	struct roster_host first = {.role = CERT_NODE, .node_id = h->node->id, .has_voted = true};
+	char cert[ROSTER_PEM_BYTES];
+	struct authority a;
+
+	keyring_reset(h);
+	(void)snprintf(first.name, sizeof(first.name), "%.63s", h->identity->key);
+	memcpy(first.key, h->identity->key, sizeof(first.key));
+	(void)snprintf(first.address, sizeof(first.address), "%s", node_address(h->node));
+	roster_add_host(&h->roster, &first);
+	(void)create_authority(h->node, &a, NULL);
+	roster_set_authority(&h->roster, a.cert, node_date_us(h->node) * 1000);
+	memcpy(h->authority_key, a.key, sizeof(a.key));
+	(void)sign_cert(h->node, &a, &first, cert, NULL);
+	take_cert(h, cert);
+}

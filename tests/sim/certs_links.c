@@ -1,0 +1,277 @@
+/* The connections in a cluster that manages its certificates, and the messages about certificates.
+ * As in src/tls/managed.h, a node accepts only the certificates that its roster lists. It checks
+ * that when a connection begins; later the replica must close the connection. */
+#include <stdlib.h>
+#include <string.h>
+#include "../../src/base/check.h"
+#include "../../src/base/mem.h"
+#include "certs.h"
+
+/* ---- parcels ---- */
+
+static void post_parcel(struct sim *s, uint64_t after_us, enum sim_event_kind kind,
+                        const struct sim_parcel *head, const struct buf *frame)
+{
+	struct sim_parcel *p = mem_alloc(sizeof(*p) + frame->len);
+
+	*p = *head;
+	p->len = frame->len;
+	memcpy(p->frame, frame->data, frame->len);
+	sim_post(s, after_us, kind, kind == SIM_CERTS_TO_NODE ? p->node : p->host)->bytes = p;
+}
+
+/* Send a frame between a client and a node. It may be lost, repeated or late. */
+static void send_frame(struct sim *s, enum sim_event_kind kind, const struct sim_parcel *head,
+                       const struct buf *frame)
+{
+	for (unsigned copies = net_copies(s); copies > 0; copies--) {
+		uint64_t us = net_delay(s);
+
+		if (sim_chance(s, s->plan.slow_message))
+			us += rng_below(&s->rng, 500000);
+		post_parcel(s, us, kind, head, frame);
+	}
+}
+
+static void send_message(struct sim *s, enum sim_event_kind kind, const struct sim_parcel *head,
+                         const struct wire_message *m)
+{
+	struct buf frame = {0};
+
+	wire_put(&frame, m->type, m->any);
+	send_frame(s, kind, head, &frame);
+	buf_free(&frame);
+}
+
+struct wire_message links_open_parcel(const struct sim_parcel *p)
+{
+	struct wire_message m;
+	struct frame f;
+	size_t used;
+
+	rfs_check(frame_parse(p->frame, p->len, &f, &used, NULL) == 1 && used == p->len);
+	m = (struct wire_message){.type = (enum frame_type)f.type, .any = wire_get(&f, NULL)};
+	rfs_check(m.any != NULL);
+	return m;
+}
+
+/* ---- between nodes ---- */
+
+bool links_trusts(const struct cert_host *h, const struct cert_host *other)
+{
+	return roster_lists(&h->roster, &other->cert.name, other->cert.key);
+}
+
+bool links_is_open(const struct sim *s, unsigned from, unsigned to)
+{
+	const struct sim_link *l = &s->certs->links[from][to];
+	const struct sim_node *a = &s->nodes[from], *b = &s->nodes[to];
+
+	return l->number != 0 && a->up && b->up && a->life == l->from_life && b->life == l->to_life;
+}
+
+/* As in src/node/peer.c, a node connects to the members, and to other nodes that it must answer. */
+static bool wants_link(const struct sim_node *a, const struct sim_node *b)
+{
+	const struct sim *s = a->sim;
+
+	return raft_conf_is_member(raft_get_conf(a->raft), b->id) ||
+	       (s->certs->links[a->at][b->at].is_wanted && links_is_open(s, b->at, a->at));
+}
+
+static bool can_link(const struct sim_node *a, const struct sim_node *b)
+{
+	const struct sim *s = a->sim;
+	const struct cert_host *from = &s->certs->all[a->at], *to = &s->certs->all[b->at];
+
+	return !s->blocked[a->at][b->at] && links_trusts(from, to) && links_trusts(to, from);
+}
+
+static void dial(struct sim_node *a, struct sim_node *b)
+{
+	struct sim *s = a->sim;
+
+	if (!node_takes_part(a) || !node_takes_part(b) || links_is_open(s, a->at, b->at) ||
+	    !wants_link(a, b) || !can_link(a, b))
+		return;
+	s->certs->links[a->at][b->at] = (struct sim_link){
+	        .number = ++s->certs->n_links, .from_life = a->life, .to_life = b->life};
+	node_begin_turn(a);
+	replica_reached_node(a->replica, b->id);
+	node_end_turn(a);
+}
+
+void links_dial(struct sim *s)
+{
+	for (unsigned a = 0; a < s->plan.nodes; a++)
+		for (unsigned b = 0; b < s->plan.nodes; b++)
+			if (a != b)
+				dial(&s->nodes[a], &s->nodes[b]);
+}
+
+/* Nobody repeats a roster, because TCP loses one only together with the connection. */
+static void send_roster(struct sim_node *v, unsigned to, const struct wire_roster *m)
+{
+	struct sim *s = v->sim;
+	struct sim_link *l = &s->certs->links[v->at][to];
+	struct buf frame = {0};
+
+	if (m->authority_key[0] != '\0')
+		watch_authority_key_sent(&s->certs->all[to], m->authority_key);
+	if (s->blocked[v->at][to] || net_copies(s) == 0) {
+		l->number = 0;
+		return;
+	}
+	wire_put(&frame, FRAME_ROSTER, m);
+	post_parcel(s, net_delay(s), SIM_CERTS_TO_NODE,
+	            &(struct sim_parcel){.host = v->at, .node = to, .number = l->number}, &frame);
+	buf_free(&frame);
+}
+
+void links_send(void *node, raft_id to, const struct wire_message *m)
+{
+	struct sim_node *v = node;
+	unsigned at = (unsigned)to - 1;
+
+	rfs_check(at < v->sim->plan.nodes);
+	if (!links_is_open(v->sim, v->at, at))
+		v->sim->certs->links[v->at][at].is_wanted = true;
+	else if (m->type == FRAME_ROSTER)
+		send_roster(v, at, m->roster);
+	else
+		net_send(v->sim, v, to, m);
+}
+
+static void deliver_roster(struct sim_node *v, const struct sim_parcel *p,
+                           const struct wire_message *m)
+{
+	const struct sim *s = v->sim;
+	const struct sim_node *from = &s->nodes[p->host];
+
+	if (links_is_open(s, p->host, v->at) && s->certs->links[p->host][v->at].number == p->number)
+		rfs_check(replica_receive(v->replica, from->id, from->incarnation, m, NULL) == 0);
+}
+
+void links_disconnect(struct sim_node *v, const struct roster_host *h)
+{
+	struct sim_certs *all = v->sim->certs;
+
+	if (h->role == CERT_NODE)
+		all->links[v->at][h->node_id - 1].number =
+		        all->links[h->node_id - 1][v->at].number = 0;
+	for (struct sim_visit *c = all->mounts[v->at]; c < all->mounts[v->at] + all->n; c++)
+		if (c->identity != NULL && strcmp(c->identity->key, h->key) == 0)
+			c->is_cut = true;
+}
+
+/* ---- between clients and nodes ---- */
+
+bool links_can_visit(const struct cert_host *h, const struct sim_node *v)
+{
+	const struct cert_host *server = &h->sim->certs->all[v->at];
+	bool is_signed = server->cert.authority == keyring_authority(h->roster.authority) &&
+	                 server->cert.expiry_s > keyring_date_s(h);
+
+	return links_trusts(server, h) && (links_trusts(h, server) || is_signed);
+}
+
+void links_ask(struct cert_host *h, unsigned node, uint64_t request, const struct wire_message *m)
+{
+	const struct sim_parcel head = {
+	        .host = h->at, .node = node, .identity = h->identity, .number = request};
+
+	send_message(h->sim, SIM_CERTS_TO_NODE, &head, m);
+}
+
+void links_answer(void *node, void *link, const struct wire_message *m)
+{
+	const struct sim_node *v = node;
+	const struct sim_visit *c = link;
+	struct sim_parcel head = {.host = c->host->at, .node = v->at, .identity = c->identity};
+
+	if (m->type == FRAME_ADMIN_REPLY)
+		head.number = m->admin_reply->id;
+	if (m->type != FRAME_STATUS && !c->is_cut)
+		send_message(v->sim, SIM_CERTS_TO_HOST, &head, m);
+}
+
+static void deliver_enrollment(struct sim_node *v, const struct sim_parcel *p,
+                               const struct wire_enrollment *ask)
+{
+	struct replica_enrollment e = {
+	        .ask = ask, .key = p->identity->key, .from = "a host", .is_address_valid = true};
+	struct buf answer = {0};
+
+	memcpy(e.token_hash, ask->secret, sizeof(e.token_hash));
+	replica_enroll(v->replica, &e, &answer);
+	send_frame(v->sim, SIM_CERTS_TO_HOST, p, &answer);
+	buf_free(&answer);
+}
+
+/* Whether the connection `c` is still open, and belongs to `identity`. If not, forget it. */
+static bool keep_visit(const struct sim_node *v, struct sim_visit *c,
+                       const struct sim_identity *identity)
+{
+	if (c->client == NULL || c->life != v->life)
+		return false;
+	if (!c->is_cut && c->identity == identity)
+		return true;
+	replica_lost_client(c->client);
+	c->client = NULL;
+	return false;
+}
+
+static void open_visit(struct sim_node *v, struct sim_visit *c, struct cert_host *h,
+                       const struct sim_identity *identity)
+{
+	*c = (struct sim_visit){.host = h, .identity = identity, .life = v->life};
+	c->client = replica_add_client(v->replica, c,
+	                               identity == NULL ? FS_RIGHT_ADMIN : FS_RIGHT_CHANGE, "host");
+	if (identity != NULL)
+		replica_set_client_key(c->client, identity->key);
+}
+
+/* When a command has its answer, it closes its connections, and its late requests are lost. */
+static void deliver_admin(struct sim_node *v, const struct sim_parcel *p,
+                          const struct wire_message *m)
+{
+	struct cert_host *h = &v->sim->certs->all[p->host];
+	struct sim_visit *c = &v->sim->certs->admins[v->at][p->host];
+
+	if (p->number != h->request)
+		return;
+	if (!keep_visit(v, c, NULL))
+		open_visit(v, c, h, NULL);
+	rfs_check(replica_receive_request(c->client, m, NULL) == 0);
+}
+
+static void deliver_renewal(struct sim_node *v, const struct sim_parcel *p,
+                            const struct wire_message *m)
+{
+	struct cert_host *h = &v->sim->certs->all[p->host];
+	struct sim_visit *c = &v->sim->certs->mounts[v->at][p->host];
+
+	if (p->identity != h->identity)
+		return;
+	if (!keep_visit(v, c, h->identity)) {
+		if (!links_can_visit(h, v))
+			return;
+		open_visit(v, c, h, h->identity);
+	}
+	rfs_check(replica_receive_request(c->client, m, NULL) == 0);
+}
+
+void links_deliver(struct sim_node *v, const struct sim_parcel *p)
+{
+	const struct wire_message m = links_open_parcel(p);
+
+	if (m.type == FRAME_ROSTER)
+		deliver_roster(v, p, &m);
+	else if (m.type == FRAME_ENROLLMENT)
+		deliver_enrollment(v, p, m.any);
+	else if (m.type == FRAME_ADMIN)
+		deliver_admin(v, p, &m);
+	else
+		deliver_renewal(v, p, &m);
+	free((void *)m.any);
+}

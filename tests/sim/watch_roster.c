@@ -1,0 +1,265 @@
+/* Checks the rules of docs/certificates.md: who gets into the roster, who leaves it, who gets
+ * certificates and the authority's key, and that all hosts agree after the faults. */
+#include <string.h>
+#include "../../src/base/check.h"
+#include "certs.h"
+
+#define DATES_DIFFER_S 3600 /* the dates of two hosts differ by much less */
+
+struct sim_identity *watch_find_identity(struct sim *s, const char *key)
+{
+	for (unsigned i = 0; i < s->certs->n_identities; i++)
+		if (strcmp(s->certs->identities[i].key, key) == 0)
+			return &s->certs->identities[i];
+	sim_fail(s, "a roster lists the key %s, which no host has", key);
+}
+
+static bool is_listed(const struct sim *s, const struct sim_identity *id)
+{
+	return id != NULL && roster_find_key(&s->certs->roster, id->key) != NULL;
+}
+
+bool watch_is_listed(const struct cert_host *h)
+{
+	return is_listed(h->sim, h->identity);
+}
+
+bool watch_is_member(const struct cert_host *h)
+{
+	return h->node != NULL && raft_conf_is_member(&h->sim->certs->conf, h->node->id);
+}
+
+/* ---- committed entries ---- */
+
+static void check_admitted(struct sim *s, struct sim_identity *id, const struct roster_host *h)
+{
+	const struct sim_identity *before = id->token->holder;
+
+	if (id->was_listed && !id->undoes)
+		sim_fail(s, "%s was removed from the roster, and is listed again", id->key);
+	if (id->is_token_dead)
+		sim_fail(s, "%s has joined with a token that had expired or was revoked", id->key);
+	if (before != NULL && before != id && (!before->undoes || is_listed(s, before)))
+		sim_fail(s, "%s has joined with the token that %s has used", id->key, before->key);
+	if (h->role > id->token->role || h->node_id != id->node_id)
+		sim_fail(s, "%s has joined with a role that it may not have", id->key);
+	id->token->holder = id;
+	id->was_listed = true;
+	id->removed_at = 0;
+	s->totals.joined++;
+}
+
+static void check_removed(struct sim *s, struct sim_identity *id, raft_index index)
+{
+	if (!id->may_go)
+		sim_fail(s, "%s is removed from the roster without a reason", id->key);
+	id->removed_at = index;
+	s->totals.revoked++;
+}
+
+static void check_authority(struct sim *s, const struct roster *next)
+{
+	const struct sim_certs *all = s->certs;
+	uint64_t authority = keyring_authority(next->authority);
+
+	if (authority != keyring_authority(all->roster.authority)) {
+		s->totals.authorities++;
+		if (next->n_tokens > 0)
+			sim_fail(s, "a token survives the replacement of the authority");
+	}
+	for (unsigned i = 0; i < all->n_identities; i++)
+		if (all->identities[i].authority == authority &&
+		    roster_find_key(next, all->identities[i].key) == NULL)
+			sim_fail(s, "%s is removed, but knows the key of the present authority",
+			         all->identities[i].key);
+}
+
+static void take_roster(struct sim *s, const struct fs_op *op, raft_index index)
+{
+	struct roster *old = &s->certs->roster, next;
+
+	rfs_check(roster_decode(&next, op->roster.data, op->roster.data_len, NULL) == 0);
+	sim_trace(s, "roster %llu is committed: %zu hosts, %zu tokens, authority %llu", ull(index),
+	          next.n_hosts, next.n_tokens, ull(keyring_authority(next.authority)));
+	if (!roster_is_newer(&next, old->generation, old->version))
+		sim_fail(s, "the roster of entry %llu is not newer than the last one", ull(index));
+	for (const struct roster_host *h = next.hosts; h < next.hosts + next.n_hosts; h++)
+		if (roster_find_key(old, h->key) == NULL)
+			check_admitted(s, watch_find_identity(s, h->key), h);
+	for (const struct roster_host *h = old->hosts; h < old->hosts + old->n_hosts; h++)
+		if (roster_find_key(&next, h->key) == NULL)
+			check_removed(s, watch_find_identity(s, h->key), index);
+	check_authority(s, &next);
+	roster_free(old);
+	*old = next;
+}
+
+/* The other nodes refuse a voter that the roster does not list, and may then lack a majority. */
+static void check_voters(struct sim *s)
+{
+	struct sim_certs *all = s->certs;
+
+	for (struct cert_host *h = all->all; h < all->all + s->plan.nodes; h++) {
+		if (!raft_conf_is_voter(&all->conf, h->node->id))
+			continue;
+		if (!watch_is_listed(h))
+			sim_fail(s, "node %u is a voter, but the roster locks it out", h->at + 1);
+		h->identity->was_voter = true;
+	}
+}
+
+void watch_roster_applied(struct sim_node *v, const struct raft_entry *e,
+                          const struct store_cmd *cmd, const struct fs_result *res)
+{
+	struct sim *s = v->sim;
+
+	if (e->pos.index <= s->certs->applied)
+		return;
+	s->certs->applied = e->pos.index;
+	if (e->kind == RAFT_ENTRY_CONFIG) {
+		rfs_check(raft_conf_decode(&s->certs->conf, e->data, e->len));
+		s->totals.changes += s->certs->conf.n_old == 0;
+	} else if (cmd != NULL && cmd->op->kind == FS_OP_ROSTER_SET && res->err == 0) {
+		take_roster(s, cmd->op, e->pos.index);
+	}
+	check_voters(s);
+}
+
+/* ---- what the nodes do and say ---- */
+
+void watch_roster_used(const struct cert_host *h, const struct roster *r)
+{
+	const struct roster *newest = &h->sim->certs->roster;
+
+	if (!roster_is_newer(r, h->roster.generation, h->roster.version))
+		sim_fail(h->sim, "host %u goes back to an older roster", h->at + 1);
+	if (roster_is_newer(r, newest->generation, newest->version))
+		sim_fail(h->sim, "host %u uses a roster that is not committed", h->at + 1);
+}
+
+/* A node that is cut off, or removed itself, cannot know of a removal. */
+void watch_signing(const struct cert_host *signer, const struct roster_host *h)
+{
+	const struct sim_identity *id = watch_find_identity(signer->sim, h->key);
+
+	if (id->removed_at != 0 && id->removed_at <= signer->node->seen.applied &&
+	    !signer->identity->undoes && watch_is_listed(signer))
+		sim_fail(signer->sim, "node %u signs a certificate for %s after its removal",
+		         signer->at + 1, id->key);
+}
+
+void watch_authority_key_sent(struct cert_host *to, const char *key)
+{
+	struct sim_identity *id = to->identity;
+	uint64_t authority = keyring_authority(key);
+
+	if (!id->was_voter)
+		sim_fail(to->sim, "%s gets the authority's key, but was never a voter", id->key);
+	if (authority != keyring_authority(to->sim->certs->roster.authority))
+		return;
+	if (!watch_is_listed(to))
+		sim_fail(to->sim, "%s gets the authority's key after its removal", id->key);
+	id->authority = authority;
+}
+
+void watch_acknowledged(struct cert_host *h)
+{
+	struct sim_identity *id = h->identity;
+	struct sim *s = h->sim;
+
+	if (*h->step == STEP_CREATE_TOKEN) {
+		id->token->is_created = true;
+	} else if (*h->step == STEP_REVOKE_TOKEN) {
+		id->token->is_dead = true;
+	} else if (*h->step == STEP_JOIN) {
+		if (!id->was_listed || h->cert.authority == 0)
+			sim_fail(s,
+			         "%s is told that it has joined, but is not listed or has no "
+			         "certificate",
+			         id->key);
+		id->is_welcomed = true;
+	} else if (*h->step == STEP_REVOKE_HOST && watch_is_listed(h) && !id->undoes) {
+		sim_fail(s, "the revocation of %s is acknowledged, but not committed", id->key);
+	}
+}
+
+/* ---- the end of the run ---- */
+
+static const char *find_file_work(const struct cert_host *h)
+{
+	const struct roster *newest = &h->sim->certs->roster;
+
+	if (roster_is_newer(newest, h->roster.generation, h->roster.version))
+		return "has an old roster";
+	if (keyring_expiry_s(h) - keyring_date_s(h) < AUTHORITY_RENEW_DAYS * DAY_S - DATES_DIFFER_S)
+		return "has no fresh certificate of the present authority";
+	if (sim_keyring.authority_expiry_s(newest->authority) - keyring_date_s(h) < 364 * DAY_S)
+		return "has an authority that expires within a year";
+	return NULL;
+}
+
+/* Whether the member `v` still has a connection to the host `h`, which is not listed. */
+static bool is_still_connected(const struct sim_node *v, const struct cert_host *h)
+{
+	const struct sim_visit *c = &v->sim->certs->mounts[v->at][h->at];
+
+	if (h->node != NULL)
+		return links_is_open(v->sim, v->at, h->at) || links_is_open(v->sim, h->at, v->at);
+	return c->client != NULL && c->life == v->life && !c->is_cut && c->identity == h->identity;
+}
+
+static const char *find_member_work(const struct cert_host *h)
+{
+	const struct sim_certs *all = h->sim->certs;
+	const struct sim_node *v = h->node;
+
+	if (!v->up || raft_get_status(v->raft).leader == 0)
+		return "is down or knows no leader";
+	if (raft_get_status(v->raft).last.index != all->applied ||
+	    store_applied(v->store).index != all->applied)
+		return "has not applied all log entries";
+	if (!watch_is_listed(h))
+		return "is a member without a certificate";
+	if (raft_conf_is_voter(&all->conf, v->id) &&
+	    keyring_authority(h->authority_key) != keyring_authority(all->roster.authority))
+		return "is a voter without the key of the authority";
+	for (const struct cert_host *other = all->all; other < all->all + all->n; other++)
+		if (!watch_is_listed(other) && is_still_connected(v, other))
+			return "is still connected to a removed host";
+	return find_file_work(h);
+}
+
+/* A host without a node that trusts none of the members cannot learn anything from them. */
+static bool knows_a_member(const struct cert_host *h)
+{
+	const struct sim_certs *all = h->sim->certs;
+
+	for (const struct cert_host *other = all->all; other < all->all + all->n; other++)
+		if (watch_is_member(other) && links_trusts(h, other))
+			return true;
+	return false;
+}
+
+static const char *find_host_work(const struct cert_host *h)
+{
+	if (h->step != NULL)
+		return "has no final answer to its request";
+	if (watch_is_member(h))
+		return find_member_work(h);
+	if (!watch_is_listed(h))
+		return NULL;
+	if (h->identity->must_go && !h->identity->undoes)
+		return "is removed, but still listed";
+	return h->node == NULL && knows_a_member(h) ? find_file_work(h) : NULL;
+}
+
+const char *watch_roster_find_work(const struct sim *s, unsigned *who)
+{
+	const char *work = s->calm ? NULL : "still suffers faults";
+
+	for (unsigned i = 0; work == NULL && i < s->certs->n; i++) {
+		work = find_host_work(&s->certs->all[i]);
+		*who = i;
+	}
+	return work;
+}
