@@ -28,7 +28,8 @@ struct client_conn {
 	bool forward;
 	struct replica_client *client; /* in `node`; NULL until the first frame */
 	struct stream streams[HOST_DIRECTIONS];
-	bool closed; /* by the client */
+	bool closed;      /* by the client */
+	struct buf grant; /* a frame that repeat_grant() will repeat */
 	struct client_conn *next;
 };
 
@@ -221,6 +222,7 @@ void tcp_free_all(struct sim_host *h)
 		h->conns = c->next;
 		for (unsigned d = 0; d < HOST_DIRECTIONS; d++)
 			buf_free(&c->streams[d].bytes);
+		buf_free(&c->grant);
 		free(c);
 	}
 }
@@ -322,6 +324,24 @@ void tcp_take(struct sim_node *v, const struct sim_event *e)
 	}
 }
 
+/* Leases promise to work with repeated messages, although TCP has none. So a reply with a grant
+ * sometimes arrives once more, at the worst moment: after the next revocation. */
+static void repeat_grant(struct client_conn *c, const struct wire_message *m)
+{
+	struct sim *s = c->host->sim;
+	struct stream *st = &c->streams[TO_HOST];
+
+	if (m->type == FRAME_REPLY && m->reply->grant.inodes_len > 0 &&
+	    sim_chance(s, s->plan.duplicate)) {
+		buf_clear(&c->grant);
+		wire_put(&c->grant, m->type, m->any);
+	} else if (m->type == FRAME_REVOKE && c->grant.len > 0 && !st->shut && !st->ended) {
+		buf_put(&st->bytes, c->grant.data, c->grant.len);
+		buf_clear(&c->grant);
+		post_delivery(c, TO_HOST);
+	}
+}
+
 void tcp_answer(void *node, void *conn, const struct wire_message *m)
 {
 	const struct sim_node *v = node;
@@ -333,4 +353,5 @@ void tcp_answer(void *node, void *conn, const struct wire_message *m)
 	if (has_lost_forwarder(c))
 		shut_stream(c, TO_HOST);
 	put_frame(c, TO_HOST, m->type, m->any);
+	repeat_grant(c, m);
 }
