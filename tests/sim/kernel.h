@@ -22,6 +22,7 @@ struct open_file {
 	uint64_t id; /* also the owner of its flock(2) lock */
 	uint64_t ino, fh;
 	int flags;
+	pid_t opener;
 	bool needs_flush; /* the mount wants to know of each close(2) */
 	unsigned n_descriptors;
 };

@@ -67,8 +67,7 @@ static void draw_workstations(struct sim_plan *p, struct rng r)
 {
 	r.s = rng_next(&r); /* a sequence of their own */
 	p->workstations = rng_permille(&r, 250) ? rng_between(&r, 2, SIM_WORKSTATIONS_MAX) : 0;
-	p->script_files = 1u << rng_below(&r, SCRIPT_FILES) | 1u << rng_below(&r, SCRIPT_FILES) |
-	                  1u << (rng_permille(&r, 500) ? FILE_FLOCKED : FILE_CONF);
+	p->scripts = script_draw_mask(&r);
 	p->script_fault = sometimes(&r, 850, 60);
 }
 
@@ -137,7 +136,7 @@ static const char *const names[] = {"nodes",
                                     "clients",
                                     "mounts",
                                     "workstations",
-                                    "script_files",
+                                    "scripts",
                                     "run_us",
                                     "client_timeout_ms",
                                     "client_think_us",

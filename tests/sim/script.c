@@ -36,6 +36,8 @@ static const struct script scripts[] = {
 	 STEPS(REPLACE(0), WRITE(0), RETRY(FSYNC), CLOSE(0))},
 	{"sleep > file", FILE_CONF,
 	 STEPS(REPLACE(0), SLEEP, CLOSE(0))},
+	{": > file", FILE_CONF,
+	 STEPS(REPLACE(0), CLOSE(0))},
 	{"cat file", FILE_CONF,
 	 STEPS(OPEN(0, O_RDONLY), READ(0))},
 
@@ -55,6 +57,8 @@ static const struct script scripts[] = {
 	 STEPS(OPEN(0, O_RDONLY), FLOCK(F_WRLCK), RUN(REPLACE(1), SLEEP))},
 	{"flock 9; exec > file; flock -u 9", FILE_FLOCKED,
 	 STEPS(OPEN(0, O_RDONLY), FLOCK(F_WRLCK), REPLACE(1), SLEEP, FLOCK(F_UNLCK), SLEEP)},
+	{"flock 9; exec > file; exec 9<&-", FILE_FLOCKED,
+	 STEPS(OPEN(0, O_RDONLY), FLOCK(F_WRLCK), REPLACE(1), SLEEP, CLOSE(0), SLEEP)},
 	{"flock file truncate -s 0 file", FILE_FLOCKED,
 	 STEPS(OPEN(0, O_RDONLY), FLOCK(F_WRLCK), RUN(SLEEP, CALL(TRUNCATE, 0, 0)))},
 
@@ -71,15 +75,47 @@ static const struct script scripts[] = {
 
 	{"a service with an owned file", FILE_OWNED,
 	 STEPS(OPEN(0, O_WRONLY | O_CREAT), CALL(SET_OWNER, 0, 0), RUN(SLEEP), WRITE(0))},
+	{"a daemon whose child keeps the owned file", FILE_OWNED,
+	 STEPS(OPEN(0, O_WRONLY | O_CREAT), CALL(SET_OWNER, 0, 0), FORK(SLEEP, WRITE(0)))},
 };
 /* clang-format on */
 
-const struct script *script_choose(struct rng *r, uint64_t files)
-{
-	const struct script *s;
+#define N_SCRIPTS (sizeof(scripts) / sizeof(scripts[0]))
+_Static_assert(N_SCRIPTS < 64, "a mask has a bit for each script");
 
+static uint64_t mask_of_file(enum script_file file)
+{
+	uint64_t mask = 0;
+
+	for (size_t i = 0; i < N_SCRIPTS; i++)
+		mask |= (uint64_t)(scripts[i].file == file) << i;
+	return mask;
+}
+
+uint64_t script_draw_mask(struct rng *r)
+{
+	uint64_t mask = 0;
+
+	for (uint64_t n = rng_between(r, 1, 3); n > 0; n--) {
+		size_t i = rng_below(r, N_SCRIPTS);
+		uint64_t others = rng_next(r);
+
+		if (rng_permille(r, 600))
+			others &= rng_next(r);
+		mask |= 1ull << i | (others & mask_of_file(scripts[i].file));
+	}
+	return mask;
+}
+
+const struct script *script_choose(struct rng *r, uint64_t mask, bool may_own)
+{
+	size_t i;
+
+	mask &= ((1ull << N_SCRIPTS) - 1) & ~(may_own ? 0 : mask_of_file(FILE_OWNED));
+	if (mask == 0)
+		return NULL;
 	do
-		s = &scripts[rng_below(r, sizeof(scripts) / sizeof(scripts[0]))];
-	while ((files >> s->file & 1) == 0);
-	return s;
+		i = rng_below(r, N_SCRIPTS);
+	while ((mask >> i & 1) == 0);
+	return &scripts[i];
 }

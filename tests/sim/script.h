@@ -12,7 +12,6 @@ enum script_file {
 	FILE_RACED,   /* a child writes while its parent unlocks */
 	FILE_OWNED,   /* vanishes with its program; each mount has its own */
 };
-#define SCRIPT_FILES 5u
 #define SHARED_FILES FILE_OWNED /* the number of those that all mounts use */
 #define SCRIPT_DIR   "work"     /* the directory that they mount */
 
@@ -49,7 +48,10 @@ struct script {
 	const struct step *steps;
 };
 
-/* Choose a script for one of the files in the bit mask `files`, which must not be 0. */
-const struct script *script_choose(struct rng *r, uint64_t files);
+/* Choose the scripts of a run; bit i stands for script i. They are few, and share their files, so that
+ * each one often meets the others, and itself. */
+uint64_t script_draw_mask(struct rng *r);
+/* Choose one of the scripts in `mask`, but one of FILE_OWNED only if `may_own`. NULL: there is none. */
+const struct script *script_choose(struct rng *r, uint64_t mask, bool may_own);
 
 #endif

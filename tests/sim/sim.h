@@ -77,7 +77,7 @@ struct sim_plan {
 	uint64_t nodes, founders; /* all nodes, and those with which the cluster starts */
 	uint64_t clients, mounts;
 	uint64_t workstations;
-	uint64_t script_files;      /* bit i: their scripts use the enum script_file i */
+	uint64_t scripts;           /* a mask: those that the workstations run */
 	uint64_t run_us;            /* time with faults and load */
 	uint64_t client_timeout_ms; /* impatient requests have a timeout of up to this */
 	uint64_t client_think_us;
@@ -111,7 +111,8 @@ struct sim_plan {
 	uint64_t key_crash;  /* probability that a node ends before it saves the authority's key */
 	/* In turn for this time, all disks have only the reserve left, and enough space again. */
 	uint64_t short_us;
-	uint64_t script_fault; /* probability that a system call of a script meets a signal */
+	uint64_t
+	        script_fault; /* probability that a system call of a script meets a signal; its other faults are in proportion */
 	uint64_t raise; /* 1: the cluster changes to a newer protocol version during the run */
 	uint64_t first_version;  /* 1: the cluster stays at its first protocol version instead */
 	uint64_t fault_every_us; /* average time between two faults */

@@ -103,6 +103,7 @@ static void install_file(struct process *p, const struct fuse_open_out *out)
 	                        .ino = p->ino,
 	                        .fh = out->fh,
 	                        .flags = p->call.flags,
+	                        .opener = p->pid,
 	                        .needs_flush = (out->open_flags & FOPEN_NOFLUSH) == 0,
 	                        .n_descriptors = 1};
 	rfs_check(p->fds[p->call.fd] == NULL);

@@ -16,7 +16,8 @@
 struct record {
 	uint32_t size;
 	uint64_t counter;
-	uint64_t script; /* script_watch.id */
+	uint64_t script;    /* script_watch.id */
+	bool has_lost_lock; /* the session of its lock had ended before the write began */
 	bool is_applied;
 	int refusal; /* the -errno that has promised that it is never applied; or 0 */
 };
@@ -211,6 +212,8 @@ static void check_write_applied(struct sim *s, const struct fs_op *op)
 	if (r->refusal != 0)
 		sim_fail(s, "write %llu takes effect, but has failed with error %d", ull(number),
 		         r->refusal);
+	if (r->has_lost_lock)
+		sim_fail(s, "write %llu takes effect, but relies on a lost lock", ull(number));
 	r->is_applied = true;
 }
 
@@ -360,17 +363,21 @@ static void end_open(struct script_watch *sw, const struct process *p)
 }
 
 /* Whether /proc shows a descriptor besides the one that `p` is about to close: one of the same open
- * file, or, with `of_inode`, any of the same inode. */
-static bool shows_other_descriptor(const struct process *p, bool of_inode)
+ * file, or, with `or_similar`, an inherited one of the same inode, which the mount cannot tell from it. */
+static bool shows_other_descriptor(const struct process *p, bool or_similar)
 {
 	const struct open_file *closed = p->fds[p->call.fd];
 	const struct process *all = p->kernel->processes;
 
-	for (const struct process *q = all; q < all + KERNEL_PROCESSES_MAX; q++)
-		for (unsigned fd = 0; !q->is_exiting && fd < PROCESS_FDS; fd++)
-			if (q->fds[fd] != NULL && (q != p || fd != p->call.fd) &&
-			    (of_inode ? q->fds[fd]->ino == closed->ino : q->fds[fd] == closed))
+	for (const struct process *q = all; q < all + KERNEL_PROCESSES_MAX; q++) {
+		for (unsigned fd = 0; !q->is_exiting && fd < PROCESS_FDS; fd++) {
+			const struct open_file *f = q == p && fd == p->call.fd ? NULL : q->fds[fd];
+
+			if (f == closed || (or_similar && f != NULL && f->ino == closed->ino &&
+			                    f->opener != q->pid))
 				return true;
+		}
+	}
 	return false;
 }
 
@@ -444,6 +451,9 @@ static void begin_write(struct script_watch *sw, struct syscall *call)
 
 	if (sw->file == FILE_CONF)
 		r.size = (uint32_t)rng_between(&sw->sim->rng, RECORD_BYTES_MIN, SYSCALL_BYTES_MAX);
+	if (sw->lock.is_held && sw->file != FILE_RACED &&
+	    !store_session_known(sw->sim->newest, sw->lock.session))
+		r.has_lost_lock = true;
 	call->size = r.size;
 	fill_record(call->bytes, add_record(sw->sim->files, r), r.size);
 	sw->truncation.file_id = 0;

@@ -66,27 +66,23 @@ static uint64_t on_script_sleeps(struct script_run *r)
 {
 	struct workstation *w = r->ctx;
 	struct sim *s = w->host->sim;
-	bool has_fault = sim_chance(s, 5 * s->plan.script_fault);
+	bool has_fault = sim_chance(s, 8 * s->plan.script_fault);
 
 	return rng_below(&s->rng, has_fault ? disturb_script(w, r->script->file) : SLEEP_US_MAX);
 }
 
 /* ---- scripts ---- */
 
-/* Only one terminal runs the script of the owned file, which the next one then opens again. */
+/* Only the first terminal uses the owned file, like a service that restarts. */
 static void start_script(void *ctx)
 {
 	struct script_run *r = ctx;
 	struct workstation *w = r->ctx;
 	struct sim *s = w->host->sim;
-	uint64_t files = s->plan.script_files & ((1u << SCRIPT_FILES) - 1);
 
-	if (r != &w->terminals[0])
-		files &= ~(1u << FILE_OWNED);
-	if (s->calm || files == 0)
+	r->script = script_choose(&s->rng, s->plan.scripts, r == &w->terminals[0]);
+	if (s->calm || r->script == NULL)
 		return;
-	if (r->script == NULL || rng_permille(&s->rng, 600))
-		r->script = script_choose(&s->rng, files);
 	r->file_name =
 	        r->script->file == FILE_OWNED ? w->owned_name : script_file_name(r->script->file);
 	script_start(r, &w->kernel);
@@ -119,7 +115,7 @@ static void boot(struct workstation *w, uint64_t root)
 
 	*w = (struct workstation){.host = w->host};
 	w->session_ms = (uint32_t)rng_between(&s->rng, 700, 2000);
-	w->caches = s->plan.first_version == 0 && rng_permille(&s->rng, 600);
+	w->caches = s->plan.first_version == 0 && rng_permille(&s->rng, 500);
 	(void)snprintf(w->owned_name, sizeof(w->owned_name), "owned%llu", ull(s->now_us));
 	opts.session_timeout_ms = w->session_ms;
 	opts.cache_bytes = w->caches ? MOUNT_CACHE_BYTES : 0;

@@ -227,7 +227,8 @@ static void run(struct sim *s)
 			faults_end(s);
 			continue;
 		}
-		if (next_us > s->plan.run_us + CALM_US && work == NULL)
+		if (next_us > s->plan.run_us + CALM_US && programs_done(s) &&
+		    workstations_find_work(s) != NULL)
 			sim_fail(s, "%u s after the last fault, %s", CALM_US / 1000000,
 			         workstations_find_work(s));
 		if (next_us > s->plan.run_us + CALM_US)
