@@ -5,7 +5,7 @@
  *   a change through this file        carries it       carries it       carries it
  *   read, fsync, unlock, last close   send it first    -> NONE          -
  *   a change through another file     sends it first   -> NONE          -
- *   another open file truncates       -> OVERTAKEN     -                -
+ *   another open file truncates later -> OVERTAKEN     -                -
  *   the truncation is applied         -> NONE          -> NONE          -> NONE
  *   a request that needed it fails    -> FAILED        -> FAILED        -
  *
