@@ -51,6 +51,17 @@ void certs_free(struct sim *s)
 
 /* ---- the shell ---- */
 
+static void send_to_node(void *node, raft_id to, const struct wire_message *m)
+{
+	const struct sim_node *v = node;
+	struct sim_certs *all = v->sim->certs;
+
+	if (m->type == FRAME_RAFT && m->raft->kind == RAFT_MSG_APPEND_RESP && !m->raft->reject &&
+	    m->raft->pos.index >= all->applied)
+		errand_note_caught_up(&all->all[v->at]);
+	links_send(node, to, m);
+}
+
 static void note_applied(void *node, const struct raft_entry *e, const struct store_cmd *cmd,
                          const struct fs_result *res)
 {
@@ -62,7 +73,7 @@ void certs_adapt_shell(struct sim_node *v, struct replica_shell *shell)
 {
 	v->sim->certs->all[v->at].renewal = (struct cert_renewal){0};
 	shell->keyring = &sim_keyring;
-	shell->send = links_send;
+	shell->send = send_to_node;
 	shell->answer = links_answer;
 	shell->applied = note_applied;
 }

@@ -1,7 +1,7 @@
 /* Simulates a cluster that manages its own certificates (docs/certificates.md), in the runs that
  * have `errand_every_us` in their plan. The cluster begins with one node. Hosts then join with
  * tokens, are removed and revoked, and renew their certificates while months pass. A node can only
- * reach nodes that trust it. Such a run has no clients and no mounts.
+ * reach nodes that trust it. Such a run has no other load.
  *
  *   certs.c          the start, the passing of time, and lost keys
  *   certs_errands.c  the commands that users type on the hosts, as sequences of requests
@@ -63,6 +63,7 @@ enum errand_step {
 	STEP_UNDO_JOIN,
 	STEP_ADD,
 	STEP_PROMOTE,
+	STEP_LEAD,
 	STEP_EXPECT,
 	STEP_REMOVE,
 	STEP_WIPE,
@@ -118,8 +119,8 @@ struct sim_certs {
 	uint64_t errand_at_us, skip_at_us;
 
 	struct sim_link links[SIM_NODES_MAX][SIM_NODES_MAX];
-	struct sim_visit admins[SIM_NODES_MAX][CERT_HOSTS_MAX],
-	        mounts[SIM_NODES_MAX][CERT_HOSTS_MAX];
+	struct sim_visit admins[SIM_NODES_MAX][CERT_HOSTS_MAX];
+	struct sim_visit mounts[SIM_NODES_MAX][CERT_HOSTS_MAX];
 
 	/* the roster and the members after the last entry that any node has applied */
 	struct roster roster;
@@ -131,24 +132,26 @@ struct sim_certs {
 struct sim_parcel {
 	unsigned host, node;                 /* the indexes of both ends */
 	const struct sim_identity *identity; /* of the host */
-	/* between nodes: the number of the link; else the host's request, or 0 for a renewal */
+	/* Between nodes, the number of the link. Otherwise the host's request, or 0 for a renewal. */
 	uint64_t number;
 	size_t len;
 	uint8_t frame[];
 };
 
-/* certs.c; these need s->certs, which certs_start() sets in such a run */
-void certs_start(struct sim *s); /* after node_init(), before node_start() */
+/* certs.c */
+/* Set s->certs if this is such a run. Call this after node_init(), and before node_start(). */
+void certs_start(struct sim *s);
 void certs_free(struct sim *s);
 /* Replace the functions of a node's shell that differ in such a run. Call this at each start. */
 void certs_adapt_shell(struct sim_node *v, struct replica_shell *shell);
-void certs_take(struct sim *s,
-                const struct sim_event *e); /* SIM_CERTS_TIMER or SIM_CERTS_TO_HOST */
+/* Handle SIM_CERTS_TIMER or SIM_CERTS_TO_HOST. */
+void certs_take(struct sim *s, const struct sim_event *e);
 
 /* certs_errands.c */
-void errand_begin(struct cert_host *h); /* choose one that suits the idle host */
-void errand_remove(struct cert_host *h);
-void errand_work(struct cert_host *h); /* repeat the request if it is time */
+void errand_begin(struct cert_host *h);          /* choose one that suits the idle host */
+void errand_remove(struct cert_host *h);         /* begin to remove the node of the idle host */
+void errand_work(struct cert_host *h);           /* repeat the request if it is time */
+void errand_note_caught_up(struct cert_host *h); /* its node acknowledges the last entry */
 void errand_take_answer(struct cert_host *h, const struct wire_message *m);
 
 /* certs_links.c */
@@ -157,8 +160,6 @@ void links_dial(struct sim *s);
 bool links_is_open(const struct sim *s, unsigned from, unsigned to);
 /* Whether the roster of `h` lists the certificate of `other`. */
 bool links_trusts(const struct cert_host *h, const struct cert_host *other);
-/* Whether the host `h`, which has no node, and the node `v` accept each other. */
-bool links_can_visit(const struct cert_host *h, const struct sim_node *v);
 void links_disconnect(struct sim_node *v, const struct roster_host *h);
 void links_send(void *node, raft_id to, const struct wire_message *m);   /* of replica_shell */
 void links_answer(void *node, void *link, const struct wire_message *m); /* of replica_shell */
@@ -183,13 +184,15 @@ int64_t keyring_date_s(const struct cert_host *h);
 uint64_t keyring_authority(const char *text);
 
 /* watch_roster.c */
-struct sim_identity *watch_find_identity(struct sim *s, const char *key);
+/* Whether the newest committed roster lists the host, and whether its node is a member. */
 bool watch_is_listed(const struct cert_host *h);
 bool watch_is_member(const struct cert_host *h);
 void watch_roster_applied(struct sim_node *v, const struct raft_entry *e,
                           const struct store_cmd *cmd, const struct fs_result *res);
+/* Check that `h` may begin to use the roster `r`, and that `signer` may sign for `h`. */
 void watch_roster_used(const struct cert_host *h, const struct roster *r);
 void watch_signing(const struct cert_host *signer, const struct roster_host *h);
+void watch_roster_received(const struct cert_host *h, const struct wire_roster *m);
 void watch_authority_key_sent(struct cert_host *to, const char *key);
 /* The cluster has acknowledged the present step of the host's errand. */
 void watch_acknowledged(struct cert_host *h);

@@ -6,6 +6,7 @@
 #include "certs.h"
 
 #define BUSY_US   50000u  /* the pause after "try again" */
+#define UNDO_US   300000u /* the longest pause before a host undoes its join */
 #define SILENT_US 150000u /* how long a host waits for an answer */
 
 /* Each errand ends with STEP_END. Without STEP_CREATE_TOKEN, a host tries an earlier token. */
@@ -18,6 +19,7 @@ static const enum errand_step join_with_old_token[] = {STEP_JOIN, STEP_END};
 static const enum errand_step create_token[] = {STEP_CREATE_TOKEN, STEP_END};
 static const enum errand_step add[] = {STEP_ADD, STEP_END};
 static const enum errand_step promote[] = {STEP_PROMOTE, STEP_END};
+static const enum errand_step lead[] = {STEP_LEAD, STEP_END};
 static const enum errand_step rebuild[] = {STEP_EXPECT, STEP_REMOVE, STEP_WIPE, STEP_ADD, STEP_END};
 static const enum errand_step remove_node[] = {STEP_REMOVE, STEP_END};
 static const enum errand_step revoke_host[] = {STEP_REVOKE_HOST, STEP_END};
@@ -29,6 +31,7 @@ static const char *const step_names[] = {
         [STEP_UNDO_JOIN] = "undo the join",
         [STEP_ADD] = "add its node",
         [STEP_PROMOTE] = "promote its node",
+        [STEP_LEAD] = "make its node the leader",
         [STEP_EXPECT] = "keep its node listed",
         [STEP_REMOVE] = "remove its node",
         [STEP_REVOKE_HOST] = "revoke its certificate",
@@ -78,6 +81,7 @@ static void send_request(struct cert_host *h)
 	case STEP_REVOKE_TOKEN: send_admin(h, WIRE_ADMIN_TOKEN_REVOKE); break;
 	case STEP_ADD: send_admin(h, WIRE_ADMIN_ADD); break;
 	case STEP_PROMOTE: send_admin(h, WIRE_ADMIN_PROMOTE); break;
+	case STEP_LEAD: send_admin(h, WIRE_ADMIN_TRANSFER); break;
 	case STEP_EXPECT: send_admin(h, WIRE_ADMIN_EXPECT); break;
 	case STEP_REMOVE: send_admin(h, WIRE_ADMIN_REMOVE); break;
 	case STEP_REVOKE_HOST: send_admin(h, WIRE_ADMIN_CERT_REVOKE); break;
@@ -94,6 +98,13 @@ static unsigned draw_contact(struct sim *s)
 	for (unsigned tries = 0; tries == 0 || (tries < 8 && !s->nodes[at].up); tries++)
 		at = (unsigned)rng_below(&s->rng, s->plan.nodes);
 	return at;
+}
+
+/* The worst moment to undo a join is when the leader is about to promote the node. */
+void errand_note_caught_up(struct cert_host *h)
+{
+	if (h->step != NULL && *h->step == STEP_UNDO_JOIN)
+		send_request(h);
 }
 
 void errand_work(struct cert_host *h)
@@ -153,7 +164,10 @@ static void begin_step(struct cert_host *h, const enum errand_step *step)
 	me->undoes = me->undoes || *step == STEP_UNDO_JOIN;
 	me->may_go = me->may_go || me->undoes || step == remove_node || step == revoke_host;
 	sim_trace(h->sim, "%s: asks to %s", me->key, step_names[*step]);
-	send_request(h);
+	if (*step == STEP_UNDO_JOIN && h->node != NULL)
+		h->repeat_at_us = h->sim->now_us + UNDO_US;
+	else
+		send_request(h);
 }
 
 static void finish_step(struct cert_host *h, int code)
@@ -241,12 +255,12 @@ static const enum errand_step *prepare_join(struct cert_host *h)
 static const enum errand_step *choose_errand(struct cert_host *h)
 {
 	static const enum errand_step *const of_members[] = {remove_node, remove_node, rebuild,
-	                                                     promote,     revoke_host, NULL};
+	                                                     promote,     revoke_host, lead};
 	struct rng *r = &h->sim->rng;
 
 	/* Let a small cluster grow, so that it can go on while a node is down. */
 	if (watch_is_member(h) && h->sim->certs->conf.n_voters <= 3 && rng_permille(r, 600))
-		return NULL;
+		return lead;
 	if (watch_is_member(h))
 		return of_members[rng_below(r, sizeof(of_members) / sizeof(*of_members))];
 	if (!watch_is_listed(h))

@@ -109,7 +109,7 @@ void links_dial(struct sim *s)
 				dial(&s->nodes[a], &s->nodes[b]);
 }
 
-/* Nobody repeats a roster, because TCP loses one only together with the connection. */
+/* TCP loses a roster only together with the connection. The next connection sends it again. */
 static void send_roster(struct sim_node *v, unsigned to, const struct wire_roster *m)
 {
 	struct sim *s = v->sim;
@@ -148,8 +148,11 @@ static void deliver_roster(struct sim_node *v, const struct sim_parcel *p,
 	const struct sim *s = v->sim;
 	const struct sim_node *from = &s->nodes[p->host];
 
-	if (links_is_open(s, p->host, v->at) && s->certs->links[p->host][v->at].number == p->number)
-		rfs_check(replica_receive(v->replica, from->id, from->incarnation, m, NULL) == 0);
+	if (!links_is_open(s, p->host, v->at) ||
+	    s->certs->links[p->host][v->at].number != p->number)
+		return;
+	rfs_check(replica_receive(v->replica, from->id, from->incarnation, m, NULL) == 0);
+	watch_roster_received(&s->certs->all[v->at], m->roster);
 }
 
 void links_disconnect(struct sim_node *v, const struct roster_host *h)
@@ -166,7 +169,8 @@ void links_disconnect(struct sim_node *v, const struct roster_host *h)
 
 /* ---- between clients and nodes ---- */
 
-bool links_can_visit(const struct cert_host *h, const struct sim_node *v)
+/* Whether the host `h`, which has no node, and the node `v` accept each other. */
+static bool can_visit(const struct cert_host *h, const struct sim_node *v)
 {
 	const struct cert_host *server = &h->sim->certs->all[v->at];
 	bool is_signed = server->cert.authority == keyring_authority(h->roster.authority) &&
@@ -254,7 +258,7 @@ static void deliver_renewal(struct sim_node *v, const struct sim_parcel *p,
 	if (p->identity != h->identity)
 		return;
 	if (!keep_visit(v, c, h->identity)) {
-		if (!links_can_visit(h, v))
+		if (!can_visit(h, v))
 			return;
 		open_visit(v, c, h, h->identity);
 	}

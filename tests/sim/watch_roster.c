@@ -6,7 +6,7 @@
 
 #define DATES_DIFFER_S 3600 /* the dates of two hosts differ by much less */
 
-struct sim_identity *watch_find_identity(struct sim *s, const char *key)
+static struct sim_identity *find_identity(struct sim *s, const char *key)
 {
 	for (unsigned i = 0; i < s->certs->n_identities; i++)
 		if (strcmp(s->certs->identities[i].key, key) == 0)
@@ -85,10 +85,10 @@ static void take_roster(struct sim *s, const struct fs_op *op, raft_index index)
 		sim_fail(s, "the roster of entry %llu is not newer than the last one", ull(index));
 	for (const struct roster_host *h = next.hosts; h < next.hosts + next.n_hosts; h++)
 		if (roster_find_key(old, h->key) == NULL)
-			check_admitted(s, watch_find_identity(s, h->key), h);
+			check_admitted(s, find_identity(s, h->key), h);
 	for (const struct roster_host *h = old->hosts; h < old->hosts + old->n_hosts; h++)
 		if (roster_find_key(&next, h->key) == NULL)
-			check_removed(s, watch_find_identity(s, h->key), index);
+			check_removed(s, find_identity(s, h->key), index);
 	check_authority(s, &next);
 	roster_free(old);
 	*old = next;
@@ -137,10 +137,21 @@ void watch_roster_used(const struct cert_host *h, const struct roster *r)
 		sim_fail(h->sim, "host %u uses a roster that is not committed", h->at + 1);
 }
 
+/* A node must not wait for the log, because it may refuse the leader until it has the roster. */
+void watch_roster_received(const struct cert_host *h, const struct wire_roster *m)
+{
+	struct roster r;
+
+	rfs_check(roster_decode(&r, m->roster, m->roster_len, NULL) == 0);
+	if (roster_is_newer(&r, h->roster.generation, h->roster.version))
+		sim_fail(h->sim, "node %u ignores the newer roster of another node", h->at + 1);
+	roster_free(&r);
+}
+
 /* A node that is cut off, or removed itself, cannot know of a removal. */
 void watch_signing(const struct cert_host *signer, const struct roster_host *h)
 {
-	const struct sim_identity *id = watch_find_identity(signer->sim, h->key);
+	const struct sim_identity *id = find_identity(signer->sim, h->key);
 
 	if (id->removed_at != 0 && id->removed_at <= signer->node->seen.applied &&
 	    !signer->identity->undoes && watch_is_listed(signer))
