@@ -23,12 +23,15 @@
  * again. 9532, 18894, 77977, 99896: the simulator wrongly expected a late change to save an expired
  * session. 40899: several snapshots in tiny chunks took longer than the simulator allowed. 11438,
  * 50196, 68742: after a restart, a follower took the leader's answer to an old read for a new one.
- * 46542: a former leader with a full disk refused a change that the new leader had made. 119, 124: a repeated lock request got ENOENT. 52, 560: a lock request that had timed out stayed in the queue. */
+ * 46542: a former leader with a full disk refused a change that the new leader had made. 119, 124: a repeated lock request got ENOENT. 52, 560: a lock request that had timed out stayed in the queue.
+ * 17: a learner became a voter while its host left the roster. 237: a node lost its certificate
+ * during its rebuild. 371: a rebuilt node elected itself. */
 static const uint64_t kept_seeds[] = {
         20,    40,    61,    63,    80,    92,    93,    97,    132,   240,   262,   313,   552,
         801,   829,   956,   961,   1102,  1104,  1279,  1450,  1714,  1728,  1993,  3802,  5574,
         5899,  6102,  6588,  9532,  13078, 18894, 23532, 25015, 25523, 25621, 30089, 32737, 40161,
-        40899, 77977, 83673, 94575, 99896, 11438, 50196, 68742, 46542, 119,   124,   52,    560};
+        40899, 77977, 83673, 94575, 99896, 11438, 50196, 68742, 46542, 119,   124,   52,    560,
+        17,    237,   371};
 
 /* Names of the counters in struct sim_totals, in the same order. */
 static const char *const total_names[] = {"steps",
