@@ -1,6 +1,8 @@
 #!/bin/bash
 # Tests the simulator: each patch in this directory puts one error into the code, and the simulator must find it.
-# Prints how many seeds were necessary for each error. Fails if an error was not found.
+# Prints the seed that has found each error. Fails if an error was not found.
+# Some errors need thousands of seeds, so the file `seeds` names a seed for each one that is tried first. When the
+# simulator has changed, the search begins at 1 again. The first two columns of the output can then replace that file.
 #
 # usage: tests/mutants/run.sh [NAME…]     (after `make check-programs`)
 # environment: B (build/release), MUTANT_SEEDS (20000), MUTANT_CFLAGS
@@ -26,7 +28,7 @@ build() { # NAME
 }
 
 missed=0 n=0
-printf '%-44s %7s  %s\n' mutant seeds 'how it was caught'
+printf '%-44s %7s  %s\n' mutant seed 'how it was caught'
 for name; do
 	n=$((n + 1))
 	if ! build "$name" >"$work/$name.log" 2>&1; then
@@ -35,8 +37,10 @@ for name; do
 		missed=$((missed + 1))
 		continue
 	fi
-	"$work/$name" --seeds "1..$cap" --stop >"$work/$name.log" 2>/dev/null
-	line=$(grep -a '^seed .* FAILED' "$work/$name.log")
+	for range in $(awk -v name="$name" '$1 == name { print $2 ".." $2 }' tests/mutants/seeds) "1..$cap"; do
+		"$work/$name" --seeds "$range" --stop >"$work/$name.log" 2>/dev/null
+		line=$(grep -a '^seed .* FAILED' "$work/$name.log") && break
+	done
 	if [ -z "$line" ]; then
 		printf '%-44s %7s  %s\n' "$name" "$cap" 'NOT CAUGHT'
 		missed=$((missed + 1))

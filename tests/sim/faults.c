@@ -3,6 +3,7 @@
  * others stay the same. */
 #include <errno.h>
 #include <string.h>
+#include "mount.h"
 #include "node.h"
 #include "programs.h"
 
@@ -144,7 +145,10 @@ void propose_at_leaders(struct sim *s, const struct fs_op *op)
 
 static void expire(struct sim *s, struct sim_node *v, struct rng *r)
 {
-	uint64_t session = client_session(s->programs[rng_below(r, s->plan.clients)].host->client);
+	const struct sim_host *h = rng_permille(r, 600)
+	                                   ? s->programs[rng_below(r, s->plan.clients)].host
+	                                   : s->mounts[rng_below(r, s->plan.mounts)].host;
+	uint64_t session = client_session(h->client);
 
 	(void)v;
 	s->expires = true;
