@@ -189,7 +189,7 @@ struct mount {
 
 	bool has_byte_locks; /* a process has used fcntl(2) locks since the mount began */
 
-	bool kernel_drops_names; /* see submounts.h */
+	bool kernel_drops_names; /* see fuse/submounts.h */
 
 	struct last_timeout timeouts[MOUNT_TIMEOUTS]; /* by pid */
 	struct last_lookup lookups[MOUNT_LOOKUPS];    /* by pid */

@@ -25,13 +25,15 @@
  * 50196, 68742: after a restart, a follower took the leader's answer to an old read for a new one.
  * 46542: a former leader with a full disk refused a change that the new leader had made. 119, 124: a repeated lock request got ENOENT. 52, 560: a lock request that had timed out stayed in the queue.
  * 17: a learner became a voter while its host left the roster. 237: a node lost its certificate
- * during its rebuild. 371: a rebuilt node elected itself. */
+ * during its rebuild. 371: a rebuilt node elected itself.
+ * 22: a mount emptied a file after its lock was released. 49: an UNLOCK failed with a truncation.
+ * 159: a late reply cancelled a truncation. 177: the child of a lost lock used the next holder's. */
 static const uint64_t kept_seeds[] = {
-        20,    40,    61,    63,    80,    92,    93,    97,    132,   240,   262,   313,   552,
-        801,   829,   956,   961,   1102,  1104,  1279,  1450,  1714,  1728,  1993,  3802,  5574,
-        5899,  6102,  6588,  9532,  13078, 18894, 23532, 25015, 25523, 25621, 30089, 32737, 40161,
-        40899, 77977, 83673, 94575, 99896, 11438, 50196, 68742, 46542, 119,   124,   52,    560,
-        17,    237,   371};
+        20,    40,    61,    63,    80,    92,    93,    97,    132,   240,   262,   313,
+        552,   801,   829,   956,   961,   1102,  1104,  1279,  1450,  1714,  1728,  1993,
+        3802,  5574,  5899,  6102,  6588,  9532,  13078, 18894, 23532, 25015, 25523, 25621,
+        30089, 32737, 40161, 40899, 77977, 83673, 94575, 99896, 11438, 50196, 68742, 46542,
+        119,   124,   52,    560,   17,    237,   371,   22,    49,    159,   177};
 
 /* Names of the counters in struct sim_totals, in the same order. */
 static const char *const total_names[] = {"steps",

@@ -1,4 +1,4 @@
-/* The scripts of the simulated programs. Their names are the shell commands that they resemble. */
+/* The scripts of the workstations. Their names are the shell commands that they resemble. */
 #include "script.h"
 
 #include <fcntl.h>
@@ -51,6 +51,10 @@ static const struct script scripts[] = {
 	{"flock file sh -c 'echo $(($(cat file) + 1)) > file'", FILE_FLOCKED,
 	 STEPS(OPEN(0, O_RDONLY), FLOCK(F_WRLCK),
 	       RUN(OPEN(1, O_RDONLY), READ(1), CLOSE(1), SLEEP, REPLACE(1), WRITE(1)))},
+	{"flock file sh -c 'while sleep; do increment; done'", FILE_FLOCKED,
+	 STEPS(OPEN(0, O_RDONLY), FLOCK(F_WRLCK),
+	       RUN(OPEN(1, O_RDWR), SLEEP, READ(1), WRITE(1), SLEEP, READ(1), WRITE(1),
+	           SLEEP, READ(1), WRITE(1)))},
 	{"exec 9< file; flock 9; increment", FILE_FLOCKED,
 	 STEPS(OPEN(0, O_RDONLY), RUN(FLOCK(F_WRLCK)), OPEN(1, O_RDWR), READ(1), SLEEP, WRITE(1))},
 	{"flock file sh -c 'sleep > file'", FILE_FLOCKED,

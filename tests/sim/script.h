@@ -1,4 +1,4 @@
-/* What simulated programs do: short scripts of system calls, each for one file. */
+/* What the processes of a workstation do: short scripts of system calls, each for one file. */
 #ifndef RFS_SIM_SCRIPT_H
 #define RFS_SIM_SCRIPT_H
 
@@ -10,7 +10,7 @@ enum script_file {
 	FILE_FLOCKED, /* a counter that is changed only under an exclusive flock(2) lock */
 	FILE_RANGED,  /* the same with fcntl(2) locks */
 	FILE_RACED,   /* a child writes while its parent unlocks */
-	FILE_OWNED,   /* vanishes with its program; each mount has its own */
+	FILE_OWNED,   /* vanishes with its script; each mount has its own */
 };
 #define SHARED_FILES FILE_OWNED /* the number of those that all mounts use */
 #define SCRIPT_DIR   "work"     /* the directory that they mount */
@@ -32,7 +32,7 @@ enum step_kind {
 	STEP_SLEEP,
 };
 
-/* After a step has failed, or a signal has asked for it, all processes of the program exit. */
+/* After a step has failed, or a signal has asked for it, all processes of the script exit. */
 struct step {
 	enum step_kind kind;
 	enum syscall_kind call;

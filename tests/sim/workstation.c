@@ -43,22 +43,22 @@ static void set_quota(struct sim *s)
  * leader may end a session with a lease, because it must first wait for the lease's end. */
 static uint64_t disturb_script(struct workstation *w, enum script_file file)
 {
-	uint64_t session = client_session(w->host->client),
-	         long_us = 2000 * (uint64_t)w->session_ms;
+	uint64_t session = client_session(w->host->client);
+	uint64_t two_timeouts_us = 2000 * (uint64_t)w->session_ms;
+	bool uses_locks = file != FILE_CONF && file != FILE_OWNED;
 	struct sim *s = w->host->sim;
-	uint64_t kind = rng_below(&s->rng, 6);
 
-	if (kind <= 1 && file != FILE_CONF && file != FILE_OWNED) {
+	if (rng_permille(&s->rng, 150)) {
+		host_cause_fault(w->host, two_timeouts_us);
+		return two_timeouts_us;
+	}
+	if (!w->caches && session != 0 && rng_permille(&s->rng, 500))
+		propose_at_leaders(s, &(struct fs_op){FS_OP_SESSION_EXPIRE, .session = session});
+	else if (uses_locks && rng_permille(&s->rng, 750))
 		propose_at_leaders(s, &(struct fs_op){FS_OP_LOCK_BREAK,
 		                                      .path = fs_str_of(script_file_paths[file])});
-	} else if (kind <= 3 && !w->caches && session != 0) {
-		propose_at_leaders(s, &(struct fs_op){FS_OP_SESSION_EXPIRE, .session = session});
-	} else if (kind == 4) {
-		host_cause_fault(w->host, long_us);
-		return long_us;
-	} else {
+	else
 		set_quota(s);
-	}
 	return 10 * SLEEP_US_MAX;
 }
 
