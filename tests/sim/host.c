@@ -207,6 +207,18 @@ static void cut_off(struct sim_host *h, uint64_t us, bool only_leader)
 				h->cut_until_us[d][i] = s->now_us + us;
 }
 
+static void break_connections(void *ctx)
+{
+	tcp_break_all(ctx);
+}
+
+void host_lose_replies(struct sim_host *h, uint64_t us)
+{
+	for (unsigned i = 0; i < h->sim->plan.nodes; i++)
+		h->cut_until_us[TO_HOST][i] = h->sim->now_us + us;
+	host_after(h, us, break_connections, h);
+}
+
 void host_cause_fault(struct sim_host *h, uint64_t us)
 {
 	static const char *const names[] = {"freezes", "its clock jumps", "is cut off",

@@ -57,6 +57,8 @@ void host_jump(struct sim_host *h, uint64_t us);
 /* Freeze the host, let its clock jump, cut it off from some nodes, or break its connections. The fault
  * lasts up to `us`. */
 void host_cause_fault(struct sim_host *h, uint64_t us);
+/* For `us`, requests still reach the nodes, but no reply arrives. Then the connections break. */
+void host_lose_replies(struct sim_host *h, uint64_t us);
 
 /* ---- tcp.c ---- */
 

@@ -87,6 +87,9 @@ static void on_result(void *ctx, const struct fs_result *res)
 
 	if (res->has_attr && r->op.kind != FS_OP_READ && r->op.kind != FS_OP_GETATTR)
 		PICK(s, m->inos) = res->attr.ino;
+	if (r->op.kind == FS_OP_MKNOD) /* its result is cached, too */
+		PICK(s, m->reads) = (struct fs_op){
+		        FS_OP_LOOKUP, .entry = {r->op.create.parent, r->op.create.name}};
 	if (r->op.kind == FS_OP_LOCK)
 		m->locked = res->err == 0;
 	if (r == &m->read) {
@@ -192,6 +195,22 @@ static void lock_or_unlock(struct sim *s, struct sim_mount *m)
 	}
 }
 
+/* Lose the reply to the MKNOD of `m`, and let another mount move the new name. The stored reply to the
+ * repeated request is then outdated. */
+static void outdate_reply(struct sim *s, struct sim_mount *m)
+{
+	struct sim_mount *other = &s->mounts[rng_below(&s->rng, s->plan.mounts)];
+	const struct fs_op *op = &m->change.op;
+	struct fs_str to = op->create.name.p[0] == 'a' ? FS_STR("b") : FS_STR("a");
+
+	if (other->change.op.kind != FS_OP_NONE)
+		return;
+	host_lose_replies(m->host, rng_below(&s->rng, 3000 * s->plan.lease_ms));
+	begin_request(other, &other->change,
+	              (struct fs_op){FS_OP_RENAME, .entry = {op->create.parent, op->create.name,
+	                                                     FS_ROOT_INO, to}});
+}
+
 static void work(void *ctx)
 {
 	static const enum fs_op_kind changes[] = {
@@ -205,6 +224,8 @@ static void work(void *ctx)
 	read_something(s, m);
 	if (m->change.op.kind == FS_OP_NONE && rng_permille(&s->rng, 150))
 		begin_request(m, &m->change, choose_operation(s, m, PICK(s, changes)));
+	if (m->change.op.kind == FS_OP_MKNOD && sim_chance(s, 10 * s->plan.mount_fault))
+		outdate_reply(s, m);
 	if (m->lock.op.kind == FS_OP_NONE && s->now_us >= m->unlock_at_us &&
 	    rng_permille(&s->rng, m->locked ? 500 : 60))
 		lock_or_unlock(s, m);
