@@ -81,10 +81,6 @@ const struct last_lookup *ops_last_lookup(const struct mount *m, pid_t pid, uint
 void ops_reply_entry(struct request *r, const struct fs_attr *attr);
 void ops_entry_done(struct request *r, const struct fs_result *res);
 
-/* ops_name.c: if this lookup repeats an open(2) with O_CREAT that has found a file, return the
- * file's inode number, once. Otherwise 0. */
-uint64_t ops_take_found_file(struct mount *m, pid_t pid, uint64_t parent, struct fs_str name);
-
 /* ops_xattr.c: request and store the root's access control list; see ops_meta.c. */
 void ops_learn_root_acl(struct mount *m);
 

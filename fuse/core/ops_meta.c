@@ -11,6 +11,7 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
+#include "../../src/model/object.h"
 #include "handle.h"
 #include "last_error.h"
 #include "owned.h"
@@ -19,6 +20,8 @@
 #include "timeouts.h"
 #include "truncation.h"
 #include "virtual.h"
+
+#define REPEATED_OPEN_MS 1000u /* the kernel repeats an open(2) within this time after ESTALE */
 
 const struct last_lookup *ops_last_lookup(const struct mount *m, pid_t pid, uint64_t ino)
 {
@@ -108,11 +111,23 @@ static void lookup_done(struct request *r, const struct fs_result *res)
 	}
 }
 
+/* If this lookup repeats an open(2) with O_CREAT that has found a file, return the
+ * file's inode number, once. Otherwise 0. */
+static uint64_t take_found_file(struct mount *m, pid_t pid, uint64_t parent, struct fs_str name)
+{
+	struct found_file *f = &m->found[(unsigned)pid % MOUNT_FOUND_FILES];
+
+	if (pid == 0 || f->pid != pid || f->name != object_of_name(parent, name))
+		return 0;
+	f->pid = 0;
+	return mount_now_ms(m) - f->at_ms < REPEATED_OPEN_MS ? f->ino : 0;
+}
+
 void op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
 	struct mount *m = mount_of(req);
 	struct fs_str n = fs_str_of(name);
-	uint64_t found = ops_take_found_file(m, fuse_req_ctx(req)->pid, parent, n);
+	uint64_t found = take_found_file(m, fuse_req_ctx(req)->pid, parent, n);
 	struct request_args a = {
 	        .op = {.kind = FS_OP_LOOKUP, .entry = {.parent = parent, .name = n}},
 	        .done = lookup_done,

@@ -13,8 +13,6 @@
 #include "virtual.h"
 #include "../../src/model/object.h"
 
-#define REPEATED_OPEN_MS 1000u /* the kernel repeats an open(2) within this time after ESTALE */
-
 /* Refuse to create, remove or rename `name` if it belongs to .raft/ or is too long. True: the mount
  * has replied with an error. */
 static bool refuse_name(fuse_req_t req, fuse_ino_t parent, const char *name, int exists_errno)
@@ -100,16 +98,6 @@ static void remember_found_file(const struct request *r, uint64_t ino)
 	r->mount->found[(unsigned)r->caller % MOUNT_FOUND_FILES] =
 	        (struct found_file){r->caller, object_of_name(r->parent, fs_str_of(r->name)), ino,
 	                            mount_now_ms(r->mount)};
-}
-
-uint64_t ops_take_found_file(struct mount *m, pid_t pid, uint64_t parent, struct fs_str name)
-{
-	struct found_file *f = &m->found[(unsigned)pid % MOUNT_FOUND_FILES];
-
-	if (pid == 0 || f->pid != pid || f->name != object_of_name(parent, name))
-		return 0;
-	f->pid = 0;
-	return mount_now_ms(m) - f->at_ms < REPEATED_OPEN_MS ? f->ino : 0;
 }
 
 static bool has_tmpfile_flag(const struct request *r)
