@@ -93,7 +93,7 @@ void locks_lose_all(struct mount *m)
 
 	HASH_ITER (hh, m->inodes.by_ino, i, next) {
 		DL_FOREACH_SAFE (i->locks, l, next_lock) {
-			if (is_being_unlocked(i, l)) {
+			if (!l->lost && is_being_unlocked(i, l)) {
 				held_lock_remove(i, l);
 				continue;
 			}

@@ -14,6 +14,29 @@
 #include "virtual.h"
 #include "../../src/base/mem.h"
 
+/* ---- the mount's own UNLOCK ---- */
+
+static void own_unlock_done(struct request *r, const struct fs_result *res)
+{
+	if (res->value == 0 && r->inode != NULL)
+		held_lock_note_unlocked(r->inode, &r->args.op, res->index);
+}
+
+/* Send an UNLOCK for which no process waits. It has no deadline, because the lock could otherwise
+ * stay held forever. */
+static void start_own_unlock(struct mount *m, const struct fs_op *op)
+{
+	request_start(m, NULL, &(struct request_args){.op = *op, .done = own_unlock_done});
+}
+
+static struct fs_op unlock_all_op(const struct inode *i, const struct held_lock *l)
+{
+	return (struct fs_op){.kind = FS_OP_UNLOCK,
+	                      .ino = i->ino,
+	                      .lock_owner = l->owner,
+	                      .flags = l->bytes ? FS_F_LOCK_BYTES : 0};
+}
+
 /* ---- locking ---- */
 
 /* Whether the result of a LOCK request shows which locks its owner holds now. */
@@ -32,6 +55,11 @@ static void lock_done(struct request *r, const struct fs_result *res)
 	struct held_lock *l = held_lock_find(i, op->lock_owner, bytes);
 
 	if (l != NULL && l->lost) {
+		/* The request may have got a lock in the next session, which no process knows of. */
+		const struct fs_op unlock = unlock_all_op(i, l);
+
+		if (res->err == 0 || !is_outcome_known(res->err))
+			start_own_unlock(r->mount, &unlock);
 		request_reply_code(r, ESTALE);
 		return;
 	}
@@ -52,19 +80,6 @@ static void lock_done(struct request *r, const struct fs_result *res)
 
 /* ---- unlocking ---- */
 
-static void own_unlock_done(struct request *r, const struct fs_result *res)
-{
-	if (res->value == 0 && r->inode != NULL)
-		held_lock_note_unlocked(r->inode, &r->args.op, res->index);
-}
-
-/* Send an UNLOCK for which no process waits. It has no deadline, because the lock could otherwise
- * stay held forever. */
-static void start_own_unlock(struct mount *m, const struct fs_op *op)
-{
-	request_start(m, NULL, &(struct request_args){.op = *op, .done = own_unlock_done});
-}
-
 static void unlock_done(struct request *r, const struct fs_result *res)
 {
 	int code = res->err == RFS_ESESSION ? 0 : res->err; /* The lock ended with the session. */
@@ -75,14 +90,6 @@ static void unlock_done(struct request *r, const struct fs_result *res)
 		start_own_unlock(r->mount, &r->args.op);
 	request_reply_code(r, r->args.kind == REQUEST_CLOSE ? r->args.close_errno
 	                                                    : reply_errno_ino(code, true));
-}
-
-static struct fs_op unlock_all_op(const struct inode *i, const struct held_lock *l)
-{
-	return (struct fs_op){.kind = FS_OP_UNLOCK,
-	                      .ino = i->ino,
-	                      .lock_owner = l->owner,
-	                      .flags = l->bytes ? FS_F_LOCK_BYTES : 0};
 }
 
 void lock_end_process(struct mount *m, fuse_req_t req, struct file *f, uint64_t owner, int errnum)

@@ -336,6 +336,21 @@ START_TEST(test_a_closed_lock_ends_after_the_truncation_that_began_under_it)
 }
 END_TEST
 
+START_TEST(test_a_lock_that_converts_a_lost_one_is_released_at_once)
+{
+	struct file *f = locked_file();
+	struct call *c = start_flock(f, ALICE, LOCK_SH);
+
+	locks_lose_all(&m);
+	answer(1, 0, 60);
+	ck_assert_int_eq(c->err, ESTALE);
+	ck_assert_uint_eq(expect_sent(2, FS_OP_UNLOCK)->lock_owner, ALICE);
+	locks_lose_all(&m);
+	answer(2, 0, 0);
+	ck_assert_int_eq(start_write(f, ALICE)->err, ESTALE);
+}
+END_TEST
+
 START_TEST(test_a_failed_conversion_drops_the_lock)
 {
 	struct file *f = locked_file();
@@ -676,6 +691,7 @@ int main(void)
 	tcase_add_test(tc, test_a_child_of_a_lost_lock_does_not_use_the_lock_of_the_next_holder);
 	tcase_add_loop_test(tc, test_a_closed_lock_ends_after_the_truncation_that_began_under_it, 0,
 	                    2);
+	tcase_add_test(tc, test_a_lock_that_converts_a_lost_one_is_released_at_once);
 	tcase_add_test(tc, test_a_failed_conversion_drops_the_lock);
 	tcase_add_test(tc, test_a_handle_that_lost_its_lock_changes_nothing_any_more);
 	tcase_add_test(tc, test_a_waiting_lock_request_is_repeated_in_the_next_session);
