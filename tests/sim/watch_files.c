@@ -390,8 +390,9 @@ static void allow_emptying(struct script_watch *sw, const struct process *p)
 
 	if (at > f->may_empty_at)
 		f->may_empty_at = at;
-	sw->truncation.is_due =
-	        p->fds[p->call.fd]->n_descriptors == 1 && !shows_other_descriptor(p, true);
+	sw->truncation.is_due = !sw->truncation.has_failed &&
+	                        p->fds[p->call.fd]->n_descriptors == 1 &&
+	                        !shows_other_descriptor(p, true);
 }
 
 static void begin_close(struct script_watch *sw, const struct process *p)
@@ -416,6 +417,7 @@ static void end_close(struct script_watch *sw, const struct process *p)
 		         "%s: a file that was opened with O_TRUNC is unchanged after close(2)",
 		         sw->host->name);
 	sw->truncation.is_due = false;
+	sw->truncation.has_failed |= p->call.result != 0;
 }
 
 /* ---- system calls: read and write ---- */

@@ -31,7 +31,8 @@ struct script_watch {
 	struct {
 		uint64_t file_id; /* opened with O_TRUNC, and not written yet; or 0 */
 		size_t version_before, version_after; /* the newest ones around its open(2) */
-		bool is_due;                          /* the present close(2) must apply it */
+		bool has_failed; /* a close(2) has reported an error, so the contents may stay */
+		bool is_due;     /* the present close(2) must apply it */
 	} truncation;
 	uint64_t owned_ino; /* while it has its owned file open; otherwise 0 */
 	struct script_watch *prev, *next;
