@@ -145,7 +145,7 @@ void propose_at_leaders(struct sim *s, const struct fs_op *op)
 
 static void expire(struct sim *s, struct sim_node *v, struct rng *r)
 {
-	const struct sim_host *h = rng_permille(r, 600)
+	const struct sim_host *h = s->plan.mounts == 0 || rng_permille(r, 600)
 	                                   ? s->programs[rng_below(r, s->plan.clients)].host
 	                                   : s->mounts[rng_below(r, s->plan.mounts)].host;
 	uint64_t session = client_session(h->client);
