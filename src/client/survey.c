@@ -1,4 +1,4 @@
-/* Reads from the answers of a survey who the members and the leader are. */
+/* Finds the members and the leader in the answers of a survey. */
 #include "survey.h"
 
 #include <string.h>

@@ -7,7 +7,7 @@
 #include "programs.h"
 #include "watch.h"
 
-/* ---- what has become of each change ---- */
+/* ---- made and refused changes ---- */
 
 /* The fate of the change that writes the number `value`. No two changes write the same number. */
 static struct sim_fate *find_fate(struct sim *s, uint64_t value)

@@ -28,7 +28,7 @@ struct sim_host {
 	uint64_t cut_until_us[HOST_DIRECTIONS][SIM_NODES_MAX];
 	bool has_turn;     /* a turn of the client follows at once */
 	uint64_t timer_us; /* time of the earliest timer that the client has asked for; 0: none */
-	struct client_conn *conns; /* all that it has ever opened */
+	struct client_conn *conns; /* its connections, also the closed ones */
 	struct sim_host *next;
 };
 

@@ -24,7 +24,7 @@ static inline const char *script_file_name(enum script_file file)
 
 enum step_kind {
 	STEP_EXIT,
-	/* A READ goes on to the end of the file. A WRITE stores a new record at offset 0. */
+	/* A READ continues to the end of the file. A WRITE stores a new record at offset 0. */
 	STEP_SYSCALL,
 	STEP_DUP,  /* `fd` becomes a copy of descriptor 0 */
 	STEP_FORK, /* the child runs `child` */

@@ -204,7 +204,7 @@ struct sim_key {
 	size_t n;
 };
 
-/* What has become of a change. */
+/* Whether a change was made or refused. */
 struct sim_fate {
 	raft_index made_at; /* 0: no log entry has made it */
 	int refused;        /* the error that says that it is never made, or 0 */
