@@ -68,6 +68,8 @@ void history_executed(struct sim *s, raft_index index, const struct fs_op *op,
 		sim_fail(s, "entries %llu and %llu both make the change with value %llu",
 		         ull(f->made_at), ull(index), ull(value));
 	f->made_at = index;
+	f->made_us = s->now_us;
+	f->result = r->value;
 	s->watch->committed[index]->changes_key = true;
 	check_fate(s, value);
 }
@@ -175,10 +177,18 @@ void history_add_read(struct sim *s, const struct fs_op *op, uint64_t called_us,
 	}
 }
 
-/* A request without an answer matters only if the log has made its change. */
-static bool has_effect(struct sim *s, const struct linear_op *op)
+/* Give a change without an answer the result that it had in the log. Otherwise the search for a valid
+ * order could take minutes. Returns false if the request had no effect. */
+static bool complete_from_log(struct sim *s, struct linear_op *op)
 {
-	return op->answered != LINEAR_NEVER || find_fate(s, op->value)->made_at != 0;
+	const struct sim_fate *f;
+
+	if (op->answered != LINEAR_NEVER)
+		return true;
+	f = find_fate(s, op->value);
+	op->answered = f->made_us;
+	op->place = f->result / 8;
+	return f->made_at != 0;
 }
 
 void history_judge(struct sim *s)
@@ -188,7 +198,7 @@ void history_judge(struct sim *s)
 		size_t n = 0;
 
 		for (size_t i = 0; i < key->n; i++)
-			if (has_effect(s, &key->ops[i]))
+			if (complete_from_log(s, &key->ops[i]))
 				key->ops[n++] = key->ops[i];
 		if (!linear_check(key->ops, n))
 			sim_fail(s, "the history of key %u (%zu operations) is not linearizable", k,

@@ -174,6 +174,13 @@ static void read_something(struct sim *s, struct sim_mount *m)
 	}
 }
 
+/* A new leader does not know which locks the mounts have given out. */
+static void replace_leader(struct sim *s)
+{
+	if (s->plan.weights[FAULT_TRANSFER] > 0 && s->plan.fault_every_us > 0 && s->plan.mounts > 1)
+		sim_fault_kinds[FAULT_TRANSFER].happen(s, s->nodes, &s->rng);
+}
+
 static void lock_or_unlock(struct sim *s, struct sim_mount *m)
 {
 	const struct fs_op op = {m->locked ? FS_OP_UNLOCK : FS_OP_LOCK, .ino = FS_ROOT_INO};
@@ -191,6 +198,7 @@ static void lock_or_unlock(struct sim *s, struct sim_mount *m)
 		if (sim_chance(s, 20 * s->plan.mount_fault)) {
 			m->unlock_at_us = s->now_us + rng_below(&s->rng, LONG_LOCK_US);
 			cause_fault(s, m);
+			replace_leader(s);
 		}
 	}
 }

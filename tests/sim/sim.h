@@ -206,8 +206,9 @@ struct sim_key {
 
 /* Whether a change was made or refused. */
 struct sim_fate {
-	raft_index made_at; /* 0: no log entry has made it */
-	int refused;        /* the error that says that it is never made, or 0 */
+	raft_index made_at;       /* 0: no log entry has made it */
+	uint64_t made_us, result; /* when the first node made it, and fs_result.value */
+	int refused;              /* the error that says that it is never made, or 0 */
 };
 
 /* ---- the world ---- */
