@@ -205,7 +205,7 @@ $(EXERCISE): $(patsubst %.c,$(B)/%.o,$(wildcard tests/exercise/*.c))
 $(B)/holders: $(B)/tests/bench/holders.o $(LIB)
 	$(if $(V),,@echo '  LD   $@';) $(CC) $(LDFLAGS) -o $@ $< $(LIB) $(LDLIBS)
 
-check-programs: $(PROGRAMS) $(HELPER) $(UNIT) $(GOLDEN) $(SIM) $(EXERCISE)
+check-programs: $(PROGRAMS) $(HELPER) $(UNIT) $(GOLDEN) $(SIM) $(EXERCISE) $(B)/holders
 
 ## test: everything that fits in ten minutes; the last line counts it
 test: deps-test

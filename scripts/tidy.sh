@@ -11,17 +11,17 @@ scripts/layers.sh || bad=1
 
 # ---- calls that hide an error or a length ----
 out=$(grep -nE '(^|[^_[:alnum:]])(sprintf|vsprintf|strcpy|strcat|gets|atoi|atol|atof|assert)[[:space:]]*\(' \
-	src/*/*.[ch] fuse/*.[ch] fuse/*/*.[ch] vendor/*/*.[ch] | grep -vE '_Static_assert|static_assert')
+	src/*/*.[ch] src/*/*/*.[ch] fuse/*.[ch] fuse/*/*.[ch] vendor/*/*.[ch] | grep -vE '_Static_assert|static_assert')
 [ -z "$out" ] || fail "banned calls:"$'\n'"$out"
 
 # ---- formatting ----
 if command -v clang-format >/dev/null; then
-	out=$(clang-format --dry-run --Werror src/*/*.[ch] fuse/*.[ch] fuse/*/*.[ch] tests/*/*.[ch] 2>&1 | grep -E 'error:' | head -20)
+	out=$(clang-format --dry-run --Werror src/*/*.[ch] src/*/*/*.[ch] fuse/*.[ch] fuse/*/*.[ch] tests/*/*.[ch] 2>&1 | grep -E 'error:' | head -20)
 	[ -z "$out" ] || fail "formatting (make format mends it):"$'\n'"$out"
 fi
 
 if command -v clang-tidy >/dev/null; then
-	out=$(printf '%s\n' src/*/*.c fuse/*.c fuse/*/*.c | xargs -P 2 -n 4 sh -c \
+	out=$(printf '%s\n' src/*/*.c src/*/*/*.c fuse/*.c fuse/*/*.c | xargs -P 2 -n 4 sh -c \
 		'clang-tidy --quiet "$@" -- '"$(printf '%q ' "${flags[@]}")"' 2>/dev/null' sh |
 		grep -E 'warning:|error:' | sort -u)
 	[ -z "$out" ] || fail "clang-tidy:"$'\n'"$out"

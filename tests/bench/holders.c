@@ -11,6 +11,7 @@
 #include <unistd.h>
 #include "../../src/base/mem.h"
 #include "../../src/client/uv/client_uv.h"
+#include "../../src/config/config.h"
 
 static struct client **clients;
 static size_t n_clients, n_reading;
