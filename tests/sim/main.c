@@ -23,7 +23,9 @@
  * again. 9532, 18894, 77977, 99896: the simulator wrongly expected a late change to save an expired
  * session. 40899: several snapshots in tiny chunks took longer than the simulator allowed. 11438,
  * 50196, 68742: after a restart, a follower took the leader's answer to an old read for a new one.
- * 46542: a former leader with a full disk refused a change that the new leader had made. 119, 124: a repeated lock request got ENOENT. 52, 560: a lock request that had timed out stayed in the queue.
+ * 46542: a former leader with a full disk refused a change that the new leader had made.
+ * 119, 124: a repeated lock request got ENOENT.
+ * 52, 560: a lock request that had timed out stayed in the queue.
  * 17: a learner became a voter while its host left the roster. 237: a node lost its certificate
  * during its rebuild. 371: a rebuilt node elected itself.
  * 22: a mount emptied a file after its lock was released. 49: an UNLOCK failed with a truncation.
