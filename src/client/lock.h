@@ -16,7 +16,7 @@
 void lock_interrupt(struct session *s, struct client_req *r);
 void lock_abandon(struct session *s, struct client_req *r);
 /* Call this before any request ends without a result. A lock request may have reached the queue, where
- * it would later get a lock that nobody releases. */
+ * it would later get a lock that is never released. */
 void lock_withdraw(struct session *s, const struct client_req *r);
 
 /* Handle the reply that a lock is not free. `asked`: log index of the lock request. */

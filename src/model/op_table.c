@@ -67,7 +67,7 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	static const struct fs_arg no_args[] = {END};
 	static const struct fs_op_row unknown = {.name = "?", .version = UINT32_MAX, .args = no_args};
 
-	/* OP(kind, name, protocol version, who may send it, right,
+	/* OP(kind, name, protocol version, sender, right,
 	 *    traits,
 	 *    flags,
 	 *    arguments) */

@@ -1,4 +1,4 @@
-/* What each kind of operation is: its traits, who may send it, and its arguments. The answers come
+/* What each kind of operation is: its traits, its sender, and its arguments. The answers come
  * from the table in op_table.c. */
 #ifndef RFS_MODEL_OP_TABLE_H
 #define RFS_MODEL_OP_TABLE_H
