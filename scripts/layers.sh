@@ -32,7 +32,7 @@ may_include() { # FILE
 	src/store/machine/*) echo "$STORE store" ;;
 	src/store/*/*) ;; # a new folder needs a row
 	src/store/*) echo "base model store/interface" ;;
-	src/roster/*) echo "base roster" ;;
+	src/roster/*) echo "base model roster" ;;
 	src/wire/*) echo "base model raft wire" ;;
 	src/legacy/*) echo "base model metrics raft wal engine store wire legacy" ;;
 	src/replica/*) echo "base model metrics raft wal store/interface roster wire legacy replica" ;;

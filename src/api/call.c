@@ -147,7 +147,7 @@ static void send_read(struct calls *all, struct call *c)
 	};
 
 	if (all->replica == NULL)
-		all->replica = replica_add_client(r, all->api, FS_RIGHT_READ, "etcd's API");
+		all->replica = replica_add_client(r, all->api, FS_RIGHT_NODE, 0, "etcd's API");
 	if (c->is_large) {
 		all->large_read_id = c->id;
 		all->large_read_deadline_ms = clock_mono_ms() + CALL_TIMEOUT_MS;

@@ -26,19 +26,19 @@ enum field_type {
 struct field {
 	const char *name;
 	enum field_type type;
-	uint16_t at;                /* offset of the value in the struct */
-	uint16_t size;              /* size of the value, in bytes; 0: the struct points to it */
-	uint16_t len_at;            /* for bytes and lists: offset of their length in the struct */
+	uint32_t at;                /* offset of the value in the struct */
+	uint32_t size;              /* size of the value, in bytes; 0: the struct points to it */
+	uint32_t len_at;            /* for bytes and lists: offset of their length in the struct */
 	const struct fields *items; /* for lists: the fields of each struct in the list */
 };
 
 struct fields {
 	const struct field *list; /* indexed by protobuf's field number; never reuse a number */
 	uint16_t n;
-	uint16_t size; /* bytes of the struct */
+	uint32_t size; /* bytes of the struct */
 	/* Of the struct's members, a message contains only those at offsets below `common` and
 	 * those from `begin` to `end`. */
-	uint16_t common, begin, end;
+	uint32_t common, begin, end;
 	/* Whether to reject a message with an unknown field. If not, the field is ignored, because
 	 * a newer program may have sent it. */
 	bool exact;

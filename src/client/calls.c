@@ -159,6 +159,17 @@ bool client_answer_cached(struct client *c, const struct fs_op *op, struct fs_re
 	return caching_answer(&c->caching, op, res);
 }
 
+void client_set_uid(struct client_req *r, uint32_t uid)
+{
+	r->origin.has_uid = true;
+	r->origin.uid = uid;
+}
+
+void client_act_for(struct client_req *r, struct fs_caller caller)
+{
+	r->origin.caller = caller;
+}
+
 void client_allow_caching(struct client_req *r)
 {
 	r->may_cache = true;

@@ -99,6 +99,11 @@ typedef void (*client_cb)(void *ctx, const struct fs_result *r);
 struct client_req *client_submit(struct client *c, const struct fs_op *op, uint64_t timeout_ms,
                                  client_cb cb, void *ctx);
 
+/* Name the local user who has caused a request that was just submitted. The log entry records it. */
+void client_set_uid(struct client_req *r, uint32_t uid);
+/* Let a request that was just submitted have the rights of `caller`. Only for the client of a node. */
+void client_act_for(struct client_req *r, struct fs_caller caller);
+
 /* Try to answer a read from the cache, or a flock(2) request with a lock that stays with this
  * client. The answer is as current as the leader's. res->data is borrowed until the loop runs
  * again. */

@@ -229,8 +229,9 @@ bool link_close(struct link *l, const struct rfs_err *why)
 
 /* ---- events of the connection ---- */
 
-void link_connected(struct link *l, raft_id node)
+void link_connected(struct link *l, raft_id node, uint32_t version)
 {
+	l->version = version;
 	if (l->was_up)
 		l->links->reconnects++;
 	l->up = l->was_up = true;

@@ -21,6 +21,7 @@ struct link {
 
 	struct client_conn *conn; /* NULL: not connected; the client connects at dial_at_ms */
 	bool up;                  /* the connection is ready: both sides have sent their hello */
+	uint32_t version;         /* the protocol version of the connection */
 	bool usable;              /* the node is connected and belongs to the client's cluster */
 	bool was_up;              /* at least once */
 	bool complained;          /* the log already says that this node refuses the client */
@@ -75,7 +76,7 @@ static inline bool link_is_forwarded(const struct link *l)
 
 void link_dial(struct link *l);
 void link_dial_soon(struct link *l); /* connect within CLIENT_REDIAL_HINT_MS of the last attempt */
-void link_connected(struct link *l, raft_id node);
+void link_connected(struct link *l, raft_id node, uint32_t version);
 /* These two return whether the link was up. Then all parts must handle the requests that they have
  * sent on it. link_close() closes the connection, so that the link connects again; why->code 0: there
  * was no error. */

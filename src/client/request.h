@@ -38,7 +38,8 @@ struct client_req {
 	struct requests *requests;
 	struct client *client; /* only in requests of the caller */
 	uint64_t id;
-	struct fs_op *op; /* a copy that belongs to the request */
+	struct fs_op *op;           /* a copy that belongs to the request */
+	struct store_origin origin; /* client_set_uid(), client_act_for() */
 	client_cb cb;
 	void *ctx;
 

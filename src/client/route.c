@@ -165,6 +165,19 @@ static struct link *choose_link(struct route *rt, const struct client_req *r)
 	return l != NULL ? l : rt->leader->target;
 }
 
+/* An older leader refuses these fields, and a forwarded connection does not show the leader's version.
+ * The uid can wait for a reply that shows it. The caller cannot: without it, the request would have
+ * the rights of the node. */
+static struct store_origin origin_for(const struct route *rt, const struct client_req *r,
+                                      const struct link *l)
+{
+	if (l->version < FS_VERSION_0_2)
+		return (struct store_origin){0};
+	return rt->protocol_version >= FS_VERSION_0_2
+	               ? r->origin
+	               : (struct store_origin){.caller = r->origin.caller};
+}
+
 static void send_copy(struct route *rt, struct client_req *r, struct link *l)
 {
 	struct wire_request w = {.id = r->id, .op = *r->op};
@@ -181,6 +194,7 @@ static void send_copy(struct route *rt, struct client_req *r, struct link *l)
 		w.seq = r->seq;
 		w.lowest = req_lowest(rt->requests);
 	}
+	w.origin = origin_for(rt, r, l);
 	w.local = nearest_answers(rt->nearest, r);
 	w.min_index = w.local ? rt->nearest->index_seen : 0;
 	if (r->sent)

@@ -74,8 +74,9 @@ void client_free(struct client *c);
 /* ---- events ---- */
 
 void client_turn(struct client *c);
-/* The connection is ready. `node`: the id of the node at its other end. */
-void client_connected(struct client *c, struct client_conn *conn, raft_id node);
+/* The connection is ready. `node`: the id of the node at its other end; `version`: its protocol
+ * version. */
+void client_connected(struct client *c, struct client_conn *conn, raft_id node, uint32_t version);
 void client_receive(struct client *c, struct client_conn *conn, const struct frame *f);
 /* The connection has ended or failed. err->code is 0 after close(). Otherwise it is one of those of
  * net_handler.on_close. The client does not use `conn` any more. */

@@ -24,7 +24,7 @@ static void restart_link(struct client *c, struct link *l, const struct rfs_err 
 		handle_lost_link(c, l, why);
 }
 
-void client_connected(struct client *c, struct client_conn *conn, raft_id node)
+void client_connected(struct client *c, struct client_conn *conn, raft_id node, uint32_t version)
 {
 	struct link *l = link_of_conn(&c->links, conn);
 
@@ -34,7 +34,7 @@ void client_connected(struct client *c, struct client_conn *conn, raft_id node)
 		surveys_connected(&c->surveys, conn);
 		return;
 	}
-	link_connected(l, node);
+	link_connected(l, node, version);
 	renewal_ask(&c->renewal, l);
 	link_ask(l);
 }

@@ -182,7 +182,9 @@ static const char *convert_session(struct conversion *c, const struct old_record
 	struct reader r = reader_of(old->value.p, old->value.len);
 	const struct record_session session = {.timeout_ms = reader_u64(&r)};
 
-	store_state_add_numbers(c->s, &k, &session, sizeof(session));
+	buf_clear(&c->s->rec);
+	record_put_session(&c->s->rec, &session);
+	(void)store_state_add(c->s, &k, c->s->rec.data, c->s->rec.len);
 	return check_read_all(&r);
 }
 

@@ -9,7 +9,9 @@ struct command {
 	uint64_t session, seq, lowest, time_ns;
 	const void *op_bytes;
 	uint32_t op_len;
-	uint64_t steady_ns; /* since FS_VERSION_0_2 */
+	/* since FS_VERSION_0_2: */
+	uint64_t steady_ns;
+	struct store_origin origin;
 };
 
 /* clang-format off */
@@ -17,6 +19,8 @@ struct command {
 static const struct field command[] = {
 	[1] = FIELD(session), FIELD(seq), FIELD(lowest), FIELD(time_ns),
 	[FS_OP_FIELD] = FIELD_ENCODED(op_bytes, op_len), FIELD(steady_ns),
+	[9] = FIELD(origin.caller.id), FIELD(origin.caller.is_limited), FIELD(origin.via),
+	[12] = FIELD(origin.has_uid), FIELD(origin.uid), FIELD(origin.is_refused),
 };
 #undef STRUCT
 /* clang-format on */
@@ -41,12 +45,13 @@ void wire_put_command(struct buf *b, const struct store_cmd *cmd)
 {
 	wire_put_encoded_command(b, cmd, NULL, 0); /* the fields before the operation */
 	fs_op_put(b, cmd->op);
-	wire_put_steady_time(b, cmd->steady_ns);
+	wire_put_stamp(b, cmd->steady_ns, &cmd->origin);
 }
 
-void wire_put_steady_time(struct buf *b, uint64_t steady_ns)
+void wire_put_stamp(struct buf *b, uint64_t steady_ns, const struct store_origin *origin)
 {
-	fields_put(b, &command_fields, &(const struct command){.steady_ns = steady_ns});
+	fields_put(b, &command_fields,
+	           &(const struct command){.steady_ns = steady_ns, .origin = *origin});
 }
 
 int wire_get_command(const void *p, size_t n, struct store_cmd *c, struct fs_op *op,
@@ -69,6 +74,7 @@ int wire_get_command(const void *p, size_t n, struct store_cmd *c, struct fs_op 
 	        .time_ns = got.time_ns,
 	        .op = op,
 	        .steady_ns = got.steady_ns,
+	        .origin = got.origin,
 	};
 	return fs_op_get(got.op_bytes, got.op_len, op, err);
 }

@@ -11,6 +11,18 @@
 #include "../base/err.h"
 #include "op_codec.h"
 
+/* Who has caused a command. All 0: the leader itself, a client without TLS, or any client before
+ * FS_VERSION_0_2. */
+struct store_origin {
+	struct fs_caller caller;
+	uint64_t via; /* not 0: the node with this id has sent the command in its own session */
+	bool has_uid;
+	uint32_t uid; /* the user that the caller has reported; nothing proves it */
+	/* The leader has found that the caller lacks a right, and has removed the data. The command
+	 * gets its stored reply if it is a repetition, and otherwise -EACCES. */
+	bool is_refused;
+};
+
 /* A command, as a log entry contains it. */
 struct store_cmd {
 	uint64_t session; /* the client's session; 0: none, so a command sent twice runs twice */
@@ -21,16 +33,17 @@ struct store_cmd {
 	const struct fs_op *op;
 	/* The same moment on the cluster's steady clock (store_steady_ns()); 0: unknown. */
 	uint64_t steady_ns;
+	struct store_origin origin;
 };
 
 /* Encode the change `c` of the state machine as the payload of a log entry. */
 void wire_put_command(struct buf *b, const struct store_cmd *c);
-/* The same for an operation that is encoded already. c->op and c->steady_ns are not used. */
+/* The same for an operation that is encoded already. c->op and the fields after it are not used. */
 void wire_put_encoded_command(struct buf *b, const struct store_cmd *c, const void *op_bytes,
                               uint32_t op_len);
-/* Append store_cmd.steady_ns to the payload of a log entry that lacks it. 0 appends nothing. */
-#define WIRE_STEADY_BYTES_MAX 11u
-void wire_put_steady_time(struct buf *b, uint64_t steady_ns);
+/* Append the fields of FS_VERSION_0_2 to the payload of a log entry that lacks them. */
+#define WIRE_STAMP_BYTES_MAX 48u
+void wire_put_stamp(struct buf *b, uint64_t steady_ns, const struct store_origin *origin);
 /* Decode the payload of a log entry. c->op then points to `op`, whose names and data point into
  * `p`. Errors: RFS_ECORRUPT. */
 int wire_get_command(const void *p, size_t n, struct store_cmd *c, struct fs_op *op,

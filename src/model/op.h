@@ -102,7 +102,8 @@ enum fs_op_kind {
 	 * contains one; -EXDEV: a file in the tree has another name outside; -E2BIG: the tree
 	 * already exceeds the limit; -EUSERS: too many trees have limits. */
 	FS_OP_QUOTA_SET = 25,
-	/* Replace the cluster's list of certificates and tokens (store_get_roster()).
+	/* Replace the cluster's list of certificates and tokens (store_get_roster()), and make the
+	 * changes of groups that follow from that, unless the table of rights has no room for them.
 	 * RFS_EPRECONDITION: the present list does not have the hash roster.old_hash. */
 	FS_OP_ROSTER_SET = 26,
 	/* Remove all names of the file `ino` if the client's session owns it. Otherwise -ENOENT. */
@@ -129,6 +130,14 @@ enum fs_op_kind {
 	FS_OP_LOCK_RESERVE = 32,
 	/* Free the lingering files in linger.inos, at most FS_FREE_MAX. Other inodes are ignored. */
 	FS_OP_FREE = 33,
+	/* Change the rules of a directory (access.h, enum fs_access_how). A missing directory is
+	 * created. Returns 1, or 0 if nothing had to change. -E2BIG: a new zone would have too many
+	 * inodes; -EXDEV: one of them has another name outside; -EUSERS: the table is full; -EPERM:
+	 * the leader accepts connections without TLS. Other errors: see PUT. */
+	FS_OP_ACCESS_SET = 34,
+	/* Add certificates to groups, or remove them, atomically. Returns 1, or 0 if nothing had to
+	 * change. -EUSERS: the table is full. */
+	FS_OP_GROUPS_SET = 35,
 
 	/* ---- reads ---- */
 
@@ -175,6 +184,9 @@ enum fs_op_kind {
 	 * each) of each file that began to linger after linger.seen. If these are
 	 * FS_IN_USE_PAGE files or more, further ones may follow. */
 	FS_OP_IN_USE = 85,
+	/* Returns the caller's id, and the encoded table of rights. A caller that is neither an admin
+	 * nor a node gets only its own part: see access_view_encode(). */
+	FS_OP_ACCESS_GET = 86,
 };
 
 #define FS_OP_KINDS_END 128u /* above every kind, so that a kind is encoded as one byte */
@@ -259,6 +271,18 @@ enum fs_falloc {
 	FS_FALLOC_PUNCH = 2, /* make the range a hole; keep the file's size */
 	FS_FALLOC_ZERO = 3,  /* fill the range with zeros; extend the file if needed */
 	FS_FALLOC_ZERO_KEEP_SIZE = 4,
+};
+
+/* What FS_OP_ACCESS_SET does with the rules of a directory. */
+enum fs_access_how {
+	/* Give the subject the level ACCESS_READ or ACCESS_WRITE. Its rules further down stay, except
+	 * those that have raised it to a level below the new one. */
+	FS_ACCESS_GRANT = 1,
+	/* End the subject's level. With the flag RECURSIVE, also end its rules further down. */
+	FS_ACCESS_REVOKE = 2,
+	/* Remove the rules of all subjects, so that those above count again. The root gets the rule
+	 * of a new cluster. */
+	FS_ACCESS_RESET = 3,
 };
 
 /* The attributes that FS_OP_SETATTR changes. */
@@ -376,7 +400,21 @@ struct fs_op {
 		uint64_t old_hash;
 		const void *data;
 		uint32_t data_len;
+		const void *changes; /* a list of struct access_change */
+		uint32_t changes_len;
 	} roster;
+	struct { /* ACCESS_SET: the path "/" means the root */
+		struct fs_str path;
+		enum fs_access_how how;
+		uint32_t level; /* enum access_level */
+		uint64_t subject;
+		struct fs_str name; /* of the subject */
+		uint32_t uid, gid;  /* of new directories */
+	} access;
+	struct {                     /* for GROUPS_SET */
+		const void *changes; /* a list of struct access_change */
+		uint32_t changes_len;
+	} groups;
 	struct { /* for ETCD_CHANGE ETCD_READ: the steps are encoded as in etcd.h */
 		const void *steps;
 		uint32_t steps_len;
@@ -402,6 +440,7 @@ enum store_change_kind {
 	STORE_CHANGE_MODIFY = 2, /* new content or attributes of a file or directory */
 	STORE_CHANGE_REMOVE = 3,
 	STORE_CHANGE_RENAME = 4, /* a renamed file: one change with both names */
+	STORE_CHANGE_RIGHTS = 5, /* a silent change: there are other rules or groups now */
 };
 
 #endif

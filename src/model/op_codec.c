@@ -38,6 +38,10 @@ static const struct field fields[] = {
 	[65] = FIELD(etcd.bytes_max),
 	[66] = FIELD(lease.id), FIELD(lease.ttl_s),
 	[68] = FIELD(linger.mount), FIELD(linger.seen), FIELD_DATA(linger.inos, linger.inos_len),
+	[71] = FIELD_DATA(roster.changes, roster.changes_len),
+	[72] = FIELD_STR(access.path), FIELD(access.how), FIELD(access.level), FIELD(access.subject),
+	[76] = FIELD_STR(access.name), FIELD(access.uid), FIELD(access.gid),
+	[79] = FIELD_DATA(groups.changes, groups.changes_len),
 };
 #undef STRUCT
 /* clang-format on */
@@ -48,10 +52,10 @@ static const struct {
 	uint16_t fields_end;
 } additions[] = {
         {1, (FS_F_OWNED << 1) - 1, 68},
-        {FS_VERSION_0_2, FS_F_DEFERRED | FS_F_MAPPED | FS_F_KEEP_OWNER, 71},
-        {FS_VERSION_TEST, FS_F_TEST, 71},
+        {FS_VERSION_0_2, FS_F_DEFERRED | FS_F_MAPPED | FS_F_KEEP_OWNER, 80},
+        {FS_VERSION_TEST, FS_F_TEST, 80},
 };
-_Static_assert(FS_F_END == FS_F_KEEP_OWNER << 1 && sizeof(fields) / sizeof(fields[0]) == 71,
+_Static_assert(FS_F_END == FS_F_KEEP_OWNER << 1 && sizeof(fields) / sizeof(fields[0]) == 80,
                "additions[] must name the version of a new flag or field");
 
 uint32_t fs_op_version(const struct fs_op *op)

@@ -35,12 +35,14 @@ static bool has_etcd_put(const struct fs_op *op)
 #define AT(m)   offsetof(struct fs_op, m)
 #define SIZE(m) sizeof(((struct fs_op *)NULL)->m)
 
-#define NUMBER(m)      {FS_ARG_NUMBER, #m, AT(m), SIZE(m), 0}
-#define INODE(m)       {FS_ARG_INODE, #m, AT(m), SIZE(m), 0}
-#define STRING(as, m)  {FS_ARG_##as, #m, AT(m.p), 0, AT(m.len)}
-#define BYTES(as, m)   {FS_ARG_##as, #m, AT(m), 0, AT(m##_len)}
-#define PLACE(dir, m)  {FS_ARG_DIR, #dir, AT(dir), SIZE(dir), 0}, STRING(NAME, m)
-#define END            {FS_ARG_END, NULL, 0, 0, 0}
+#define NUMBER(m)            {FS_ARG_NUMBER, #m, AT(m), SIZE(m), 0, ACCESS_NONE}
+#define LEASE(m)             {FS_ARG_LEASE, #m, AT(m), SIZE(m), 0, ACCESS_NONE}
+#define STRING(as, m)        {FS_ARG_##as, #m, AT(m.p), 0, AT(m.len), ACCESS_NONE}
+#define BYTES(as, m)         {FS_ARG_##as, #m, AT(m), 0, AT(m##_len), ACCESS_NONE}
+#define INODE(needs, m)      {FS_ARG_INODE, #m, AT(m), SIZE(m), 0, ACCESS_##needs}
+#define PATH(needs, m)       {FS_ARG_PATH, #m, AT(m.p), 0, AT(m.len), ACCESS_##needs}
+#define PLACE(needs, dir, m) {FS_ARG_DIR, #dir, AT(dir), SIZE(dir), 0, ACCESS_##needs}, STRING(NAME, m)
+#define END                  {FS_ARG_END, NULL, 0, 0, 0, ACCESS_NONE}
 
 /* The operation's own member of struct fs_op, and then all its arguments. */
 #define ARGS(m, ...)     (AT(m), AT(m) + SIZE(m)), (__VA_ARGS__, END)
@@ -101,113 +103,114 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	OP(FS_OP_LOOKUP, "lookup", 1, FS_BY_ANYONE, FS_RIGHT_READ,
 	   FS_CACHEABLE | FS_RETURNS_ATTR,
 	   0,
-	   ARGS(entry, PLACE(entry.parent, entry.name)))
+	   ARGS(entry, PLACE(STAT, entry.parent, entry.name)))
 	OP(FS_OP_READDIR, "readdir", 1, FS_BY_ANYONE, FS_RIGHT_READ,
 	   FS_CACHEABLE,
 	   FS_F_NAMES,
-	   ARGS(list, INODE(ino), NUMBER(list.after), NUMBER(list.bytes_max)))
+	   ARGS(list, INODE(PASS, ino), NUMBER(list.after), NUMBER(list.bytes_max)))
 	OP(FS_OP_MKNOD, "create", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_GROWS | FS_RETURNS_ATTR,
 	   FS_F_EXCL | FS_F_TMPFILE | FS_F_ACL,
-	   ARGS(create, PLACE(create.parent, create.name), NUMBER(create.mode), NUMBER(create.uid),
+	   ARGS(create, PLACE(WRITE, create.parent, create.name), NUMBER(create.mode), NUMBER(create.uid),
 	        NUMBER(create.gid), NUMBER(create.umask), NUMBER(create.rdev),
 	        STRING(DATA, create.target)))
 	OP(FS_OP_LINK, "link", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_GROWS | FS_RETURNS_ATTR,
 	   FS_F_TMPFILE,
-	   ARGS(entry, INODE(ino), PLACE(entry.parent, entry.name)))
+	   ARGS(entry, INODE(WRITE, ino), PLACE(WRITE, entry.parent, entry.name)))
 	OP(FS_OP_UNLINK, "unlink", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES,
 	   0,
-	   ARGS(entry, PLACE(entry.parent, entry.name), INODE(entry.keep_ino)))
+	   ARGS(entry, PLACE(WRITE, entry.parent, entry.name), INODE(NONE, entry.keep_ino)))
 	OP(FS_OP_RMDIR, "rmdir", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES,
 	   0,
-	   ARGS(entry, PLACE(entry.parent, entry.name)))
+	   ARGS(entry, PLACE(WRITE, entry.parent, entry.name)))
 	OP(FS_OP_RENAME, "rename", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES,
 	   FS_F_NOREPLACE | FS_F_EXCHANGE | FS_F_IF_VERSION | FS_F_KEEP_OWNER,
-	   ARGS(entry, PLACE(entry.parent, entry.name), PLACE(entry.new_parent, entry.new_name),
-	        INODE(entry.keep_ino), NUMBER(version)))
+	   ARGS(entry, PLACE(WRITE, entry.parent, entry.name),
+	        PLACE(WRITE, entry.new_parent, entry.new_name), INODE(NONE, entry.keep_ino),
+	        NUMBER(version)))
 
 	/* ---- attributes ---- */
 
 	OP(FS_OP_GETATTR, "getattr", 1, FS_BY_ANYONE, FS_RIGHT_READ,
 	   FS_CACHEABLE | FS_RETURNS_ATTR,
 	   FS_F_LEASED,
-	   COMMON_ARGS(INODE(ino)))
+	   COMMON_ARGS(INODE(STAT, ino)))
 	OP(FS_OP_SETATTR, "setattr", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_WRITES_CONTENTS | FS_RETURNS_ATTR,
 	   FS_F_TRUNC | FS_F_KILL_SUID | FS_F_DEFERRED,
-	   ARGS(attr, INODE(ino), NUMBER(attr.valid), NUMBER(attr.mode), NUMBER(attr.uid),
+	   ARGS(attr, INODE(WRITE, ino), NUMBER(attr.valid), NUMBER(attr.mode), NUMBER(attr.uid),
 	        NUMBER(attr.gid), NUMBER(attr.size), NUMBER(attr.atime_ns), NUMBER(attr.mtime_ns),
 	        NUMBER(attr.ctime_ns), NUMBER(version)))
 	OP(FS_OP_GETXATTR, "getxattr", 1, FS_BY_ANYONE, FS_RIGHT_READ,
 	   FS_CACHEABLE,
 	   0,
-	   ARGS(xattr, INODE(ino), STRING(XATTR, xattr.name)))
+	   ARGS(xattr, INODE(STAT, ino), STRING(XATTR, xattr.name)))
 	OP(FS_OP_LISTXATTR, "listxattr", 1, FS_BY_ANYONE, FS_RIGHT_READ,
 	   FS_CACHEABLE,
 	   0,
-	   COMMON_ARGS(INODE(ino)))
+	   COMMON_ARGS(INODE(STAT, ino)))
 	OP(FS_OP_SETXATTR, "setxattr", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_GROWS,
 	   FS_F_EXCL | FS_F_MUST_EXIST | FS_F_KILL_SGID,
-	   ARGS(xattr, INODE(ino), STRING(XATTR, xattr.name), BYTES(DATA, xattr.value)))
+	   ARGS(xattr, INODE(WRITE, ino), STRING(XATTR, xattr.name), BYTES(DATA, xattr.value)))
 	OP(FS_OP_REMOVEXATTR, "removexattr", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES,
 	   0,
-	   ARGS(xattr, INODE(ino), STRING(XATTR, xattr.name)))
+	   ARGS(xattr, INODE(WRITE, ino), STRING(XATTR, xattr.name)))
 
 	/* ---- contents ---- */
 
 	OP(FS_OP_READ, "read", 1, FS_BY_ANYONE, FS_RIGHT_READ,
 	   FS_CACHEABLE | FS_READS_CONTENTS,
 	   FS_F_LEASED,
-	   ARGS(range, INODE(ino), NUMBER(range.offset), NUMBER(range.size)))
+	   ARGS(range, INODE(READ, ino), NUMBER(range.offset), NUMBER(range.size)))
 	OP(FS_OP_READLINK, "readlink", 1, FS_BY_ANYONE, FS_RIGHT_READ,
 	   FS_CACHEABLE,
 	   0,
-	   COMMON_ARGS(INODE(ino)))
+	   COMMON_ARGS(INODE(READ, ino)))
 	OP(FS_OP_SEEK, "seek", 1, FS_BY_ANYONE, FS_RIGHT_READ,
 	   FS_READS_CONTENTS,
 	   FS_F_HOLE,
-	   ARGS(range, INODE(ino), NUMBER(range.offset)))
+	   ARGS(range, INODE(READ, ino), NUMBER(range.offset)))
 	OP(FS_OP_WRITE, "write", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_GROWS | FS_WRITES_CONTENTS,
 	   FS_F_APPEND | FS_F_TRUNC | FS_F_KILL_SUID | FS_F_MAPPED,
-	   ARGS(write, INODE(ino), NUMBER(write.offset), BYTES(DATA, write.data)),
+	   ARGS(write, INODE(WRITE, ino), NUMBER(write.offset), BYTES(DATA, write.data)),
 	   .grows_if = writes_bytes)
 	OP(FS_OP_FALLOCATE, "fallocate", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_GROWS | FS_WRITES_CONTENTS,
 	   FS_F_TRUNC | FS_F_KILL_SUID,
-	   ARGS(range, INODE(ino), NUMBER(range.offset), NUMBER(range.size), NUMBER(range.how)),
+	   ARGS(range, INODE(WRITE, ino), NUMBER(range.offset), NUMBER(range.size), NUMBER(range.how)),
 	   .grows_if = punches_no_hole)
 	OP(FS_OP_COPY, "copy", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_GROWS | FS_WRITES_CONTENTS,
 	   FS_F_TRUNC | FS_F_KILL_SUID,
-	   ARGS(range, INODE(ino), NUMBER(range.offset), NUMBER(range.size), INODE(range.from_ino),
-	        NUMBER(range.from_offset)))
+	   ARGS(range, INODE(WRITE, ino), NUMBER(range.offset), NUMBER(range.size),
+	        INODE(READ, range.from_ino), NUMBER(range.from_offset)))
 
 	/* ---- keys: files that are named by their paths ---- */
 
 	OP(FS_OP_GET, "get", 1, FS_BY_ANYONE, FS_RIGHT_READ,
 	   0,
 	   0,
-	   ARGS(path, STRING(PATH, path)))
+	   ARGS(path, PATH(READ, path)))
 	OP(FS_OP_RESOLVE, "resolve", 1, FS_BY_ANYONE, FS_RIGHT_READ,
 	   FS_RETURNS_ATTR,
 	   0,
-	   ARGS(path, STRING(PATH, path)))
+	   ARGS(path, PATH(STAT, path)))
 	OP(FS_OP_PUT, "put", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_GROWS,
 	   FS_F_IF_VERSION | FS_F_OWNED | FS_F_KILL_SUID,
-	   ARGS(put, STRING(PATH, put.path), BYTES(DATA, put.data), NUMBER(put.mode),
+	   ARGS(put, PATH(WRITE, put.path), BYTES(DATA, put.data), NUMBER(put.mode),
 	        NUMBER(put.uid), NUMBER(put.gid), NUMBER(version)))
 	OP(FS_OP_DELETE, "delete", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES,
 	   FS_F_IF_VERSION | FS_F_RECURSIVE,
-	   ARGS(path, STRING(PATH, path), NUMBER(version)))
+	   ARGS(path, PATH(WRITE, path), NUMBER(version)))
 	OP(FS_OP_TXN, "transaction", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_GROWS,
 	   0,
@@ -219,52 +222,52 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	OP(FS_OP_LOCK, "lock", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_SETS_LOCK | FS_TESTS_LOCKS,
 	   FS_F_LOCK_BYTES | FS_F_LOCK_SHARED | FS_F_LOCK_WAIT | FS_F_LEASED | FS_F_MAPPED,
-	   ARGS(lock, INODE(ino), NUMBER(lock_owner), NUMBER(lock_token), NUMBER(lock.offset),
+	   ARGS(lock, INODE(WRITE, ino), NUMBER(lock_owner), NUMBER(lock_token), NUMBER(lock.offset),
 	        NUMBER(lock.size), NUMBER(lock.pid)))
 	OP(FS_OP_UNLOCK, "unlock", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_URGENT | FS_SETS_LOCK,
 	   FS_F_LOCK_BYTES | FS_F_LEASED,
-	   ARGS(lock, INODE(ino), NUMBER(lock_owner), NUMBER(lock.offset), NUMBER(lock.size)))
+	   ARGS(lock, INODE(NONE, ino), NUMBER(lock_owner), NUMBER(lock.offset), NUMBER(lock.size)))
 	OP(FS_OP_LOCK_CANCEL, "lock-cancel", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_URGENT,
 	   FS_F_LOCK_UNDO,
-	   ARGS(lock_seq, INODE(ino), NUMBER(lock_seq)))
+	   ARGS(lock_seq, INODE(NONE, ino), NUMBER(lock_seq)))
 	OP(FS_OP_LOCK_BREAK, "lock-break", 1, FS_BY_SESSION, FS_RIGHT_ADMIN,
 	   FS_CHANGES,
 	   0,
-	   ARGS(path, STRING(PATH, path)))
+	   ARGS(path, PATH(WRITE, path)))
 	OP(FS_OP_LOCK_RESERVE, "lock-reserve", FS_VERSION_0_2, FS_BY_SERVER, FS_RIGHT_CHANGE,
 	   FS_CHANGES,
 	   FS_F_LOCK_UNDO,
-	   ARGS(session, INODE(ino), NUMBER(lock_token), NUMBER(session)))
+	   ARGS(session, INODE(WRITE, ino), NUMBER(lock_token), NUMBER(session)))
 	OP(FS_OP_LOCK_TEST, "lock-test", 1, FS_BY_ANYONE, FS_RIGHT_READ,
 	   FS_NEVER_STALE | FS_TESTS_LOCKS,
 	   FS_F_LOCK_BYTES | FS_F_LOCK_SHARED,
-	   ARGS(lock, INODE(ino), NUMBER(lock_owner), NUMBER(lock_session), NUMBER(lock.offset),
+	   ARGS(lock, INODE(READ, ino), NUMBER(lock_owner), NUMBER(lock_session), NUMBER(lock.offset),
 	        NUMBER(lock.size)))
 	OP(FS_OP_LOCK_AWAIT, "lock-await", 1, FS_BY_ANYONE, FS_RIGHT_READ,
 	   0,
 	   FS_F_LOCK_BYTES,
-	   COMMON_ARGS(INODE(ino), NUMBER(lock_owner), NUMBER(lock_token), NUMBER(lock_session)))
+	   COMMON_ARGS(INODE(NONE, ino), NUMBER(lock_owner), NUMBER(lock_token), NUMBER(lock_session)))
 	OP(FS_OP_LOCK_LIST, "lock-list", 1, FS_BY_ANYONE, FS_RIGHT_READ,
 	   FS_NEVER_STALE,
 	   0,
-	   ARGS(list, INODE(ino), NUMBER(list.after), NUMBER(list.bytes_max)))
+	   ARGS(list, INODE(NONE, ino), NUMBER(list.after), NUMBER(list.bytes_max)))
 
 	/* ---- the end of files that vanish, or that have no name ---- */
 
 	OP(FS_OP_REMOVE_OWNED, "remove-owned", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES,
 	   0,
-	   COMMON_ARGS(INODE(ino)))
+	   COMMON_ARGS(INODE(NONE, ino)))
 	OP(FS_OP_REMOVE_EXPIRED, "remove-expired", 1, FS_BY_SERVER, FS_RIGHT_CHANGE,
 	   FS_CHANGES,
 	   0,
-	   COMMON_ARGS(INODE(ino)))
+	   COMMON_ARGS(INODE(WRITE, ino)))
 	OP(FS_OP_RELEASE, "release", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES,
 	   0,
-	   COMMON_ARGS(INODE(ino)))
+	   COMMON_ARGS(INODE(NONE, ino)))
 	OP(FS_OP_IN_USE, "in-use", FS_VERSION_0_2, FS_BY_ANYONE, FS_RIGHT_READ,
 	   FS_NEEDS_LEADER | FS_NEVER_STALE,
 	   0,
@@ -291,11 +294,29 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	OP(FS_OP_QUOTA_SET, "quota-set", 1, FS_BY_SESSION, FS_RIGHT_ADMIN,
 	   FS_CHANGES,
 	   0,
-	   ARGS(quota, STRING(PATH, quota.path), NUMBER(quota.bytes_max), NUMBER(quota.inodes_max)))
+	   ARGS(quota, PATH(WRITE, quota.path), NUMBER(quota.bytes_max), NUMBER(quota.inodes_max)))
 	OP(FS_OP_ROSTER_SET, "roster-set", 1, FS_BY_SERVER, FS_RIGHT_CHANGE,
 	   FS_CHANGES,
 	   0,
-	   ARGS(roster, NUMBER(roster.old_hash), BYTES(DATA, roster.data)))
+	   ARGS(roster, NUMBER(roster.old_hash), BYTES(DATA, roster.data),
+	        BYTES(DATA, roster.changes)))
+
+	/* ---- rights ---- */
+
+	OP(FS_OP_ACCESS_GET, "access-get", FS_VERSION_0_2, FS_BY_ANYONE, FS_RIGHT_READ,
+	   0,
+	   0,
+	   NO_ARGS)
+	OP(FS_OP_ACCESS_SET, "access-set", FS_VERSION_0_2, FS_BY_SESSION, FS_RIGHT_ADMIN,
+	   FS_CHANGES,
+	   FS_F_RECURSIVE,
+	   ARGS(access, PATH(WRITE, access.path), NUMBER(access.how), NUMBER(access.level),
+	        NUMBER(access.subject), STRING(DATA, access.name), NUMBER(access.uid),
+	        NUMBER(access.gid)))
+	OP(FS_OP_GROUPS_SET, "groups-set", FS_VERSION_0_2, FS_BY_SESSION, FS_RIGHT_ADMIN,
+	   FS_CHANGES,
+	   0,
+	   ARGS(groups, BYTES(DATA, groups.changes)))
 
 	/* ---- etcd's API ---- */
 
@@ -315,15 +336,15 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	OP(FS_OP_ETCD_REVOKE, "etcd-revoke", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_RETURNS_SESSION,
 	   0,
-	   ARGS(lease, NUMBER(lease.id)))
+	   ARGS(lease, LEASE(lease.id)))
 	OP(FS_OP_ETCD_LEASE, "etcd-lease", 1, FS_BY_ANYONE, FS_RIGHT_READ,
 	   FS_NEEDS_LEADER | FS_RETURNS_TIME_LEFT,
 	   FS_F_NAMES,
-	   ARGS(lease, NUMBER(lease.id)))
+	   ARGS(lease, LEASE(lease.id)))
 	OP(FS_OP_ETCD_KEEP_ALIVE, "etcd-keep-alive", 1, FS_BY_ANYONE, FS_RIGHT_CHANGE,
 	   FS_NEEDS_LEADER | FS_RETURNS_TIME_LEFT,
 	   FS_F_NAMES,
-	   ARGS(lease, NUMBER(lease.id)))
+	   ARGS(lease, LEASE(lease.id)))
 	OP(FS_OP_ETCD_LEASES, "etcd-leases", 1, FS_BY_ANYONE, FS_RIGHT_READ,
 	   0,
 	   0,
@@ -405,6 +426,13 @@ struct fs_str fs_arg_string(const struct fs_arg *arg, const struct fs_op *op)
 	memcpy(&s.p, (const char *)op + arg->at, sizeof(s.p));
 	memcpy(&s.len, (const char *)op + arg->len_at, sizeof(s.len));
 	return s;
+}
+
+void fs_op_drop_strings(struct fs_op *op)
+{
+	for (const struct fs_arg *a = fs_op_row(op->kind)->args; a->role != FS_ARG_END; a++)
+		if (a->size == 0)
+			memset((char *)op + a->len_at, 0, sizeof(uint32_t));
 }
 
 struct fs_str fs_op_path(const struct fs_op *op)

@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include "access.h"
 #include "op.h"
 
 /* ---- properties ---- */
@@ -58,6 +59,7 @@ enum fs_right {
 	FS_RIGHT_READ,
 	FS_RIGHT_CHANGE,
 	FS_RIGHT_ADMIN, /* administer and back up the cluster, set quotas, break locks */
+	FS_RIGHT_NODE,  /* send requests for other certificates */
 };
 enum fs_right fs_op_right(enum fs_op_kind kind);
 
@@ -81,6 +83,7 @@ enum fs_arg_role {
 
 	/* Numbers: */
 	FS_ARG_NUMBER, /* names no file: a size, a mode, a session, a token, … */
+	FS_ARG_LEASE,  /* an existing lease of etcd's API */
 	FS_ARG_INODE,
 	FS_ARG_DIR, /* the inode of a directory; the next argument is a name in it */
 
@@ -98,9 +101,12 @@ enum fs_arg_role {
 struct fs_arg {
 	enum fs_arg_role role;
 	const char *name; /* as in C: "entry.parent" */
-	uint16_t at;      /* offset of the number, or of the pointer to the bytes */
-	uint16_t size;    /* of the number: 4 or 8 bytes; 0: the argument is a byte string */
-	uint16_t len_at;  /* offset of a byte string's uint32_t length */
+	uint32_t at;      /* offset of the number, or of the pointer to the bytes */
+	uint32_t size;    /* of the number: 4 or 8 bytes; 0: the argument is a byte string */
+	uint32_t len_at;  /* offset of a byte string's uint32_t length */
+	/* The level that a caller needs (store/ops/permit.c) for an inode, a path, or the directory
+	 * of a name. ACCESS_STAT for a name: the caller must see the name. Steps have their own needs. */
+	enum access_level needs;
 };
 
 /* The first argument with the given role; NULL: none. */
@@ -109,6 +115,8 @@ const struct fs_arg *fs_op_find_arg(enum fs_op_kind kind, enum fs_arg_role role)
 /* The value of an argument in `op`. */
 uint64_t fs_arg_number(const struct fs_arg *arg, const struct fs_op *op);
 struct fs_str fs_arg_string(const struct fs_arg *arg, const struct fs_op *op);
+/* Empty all names and data of `op`. */
+void fs_op_drop_strings(struct fs_op *op);
 
 /* ---- rows ---- */
 

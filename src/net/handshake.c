@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include "../roster/callers.h"
 #include "conn_priv.h"
 
 void handshake_begin(struct net_conn *c)
@@ -77,8 +78,10 @@ static void handshake_done(struct net_conn *c)
 	const struct cert_name *who = tls_stream_peer(c->tls, &err);
 
 	memcpy(c->peer.key, tls_stream_peer_key(c->tls), sizeof(c->peer.key));
-	if (who != NULL)
+	if (who != NULL) {
 		set_peer_description(c, who);
+		c->peer.caller_id = cert_caller(who, c->peer.key).id;
+	}
 	if (c->listener == NULL && (who == NULL || check_server_cert(c, who, &err) != 0))
 		conn_fail(c, err.code, "%s", err.msg);
 	else

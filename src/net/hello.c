@@ -60,6 +60,7 @@ void hello_send(struct net_conn *c)
 	struct wire_hello h = {
 	        .forward = c->self->forward,
 	        .client_role = c->self->client_role,
+	        .client_id = c->self->client_id,
 	        .version_min = own.min,
 	        .version_max = own.max,
 	        .version_known = WIRE_VERSION_MAX,
@@ -252,6 +253,7 @@ static void handle_hello(struct net_conn *c, struct wire_hello *h)
 		memcpy(p->api_address, h->api_address, sizeof(p->api_address));
 	} else { /* a node forwards a client's messages: treat the connection as the client's */
 		p->role = (enum cert_role)h->client_role;
+		p->caller_id = h->client_id;
 		(void)snprintf(p->who, sizeof(p->who), "%s through node %llu at %s", h->client_name,
 		               (unsigned long long)h->node_id, p->name);
 	}

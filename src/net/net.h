@@ -45,9 +45,10 @@ struct net_identity {
 	/* Set by a client that cannot reach the leader: the node at the other end must forward all
 	 * messages of the connection to the leader. */
 	bool forward;
-	/* If this node forwards a client's messages to the leader: the client's role and name. The
+	/* If this node forwards a client's messages to the leader: the client's role, id and name. The
 	 * leader treats the connection as the client's. Role 0: no forwarding. */
 	enum cert_role client_role;
+	uint64_t client_id;
 	char client_name[WIRE_TEXT_MAX];
 	/* The TLS settings. NULL: plain TCP, and the peer's hello is believed. With TLS:
 	 *   - a server must show a certificate of a node of the same cluster, and of the node
@@ -86,6 +87,7 @@ struct net_peer {
 	/* The role in the other end's certificate. Without TLS: CERT_NODE, which allows everything.
 	 * If a node forwards a client's messages: the client's role. */
 	enum cert_role role;
+	uint64_t caller_id;         /* like `role`: see struct fs_caller */
 	char key[ROSTER_KEY_BYTES]; /* the peer's public key, if certificates are managed */
 	/* `address`: where the connecting node accepts connections, according to its hello; "" for
 	 * a client. `wants_leader`: the client wants this node to forward its messages to the

@@ -24,10 +24,10 @@ static enum fs_right right_of(enum cert_role role)
 	switch (role) {
 	case CERT_READER: return FS_RIGHT_READ;
 	case CERT_CLIENT: return FS_RIGHT_CHANGE;
-	case CERT_ADMIN:
+	case CERT_ADMIN: return FS_RIGHT_ADMIN;
 	case CERT_NODE: break;
 	}
-	return FS_RIGHT_ADMIN;
+	return FS_RIGHT_NODE;
 }
 
 static void accept_on_ready(struct net_conn *net)
@@ -51,7 +51,8 @@ static void accept_on_ready(struct net_conn *net)
 	else if (peer->wants_leader)
 		forward_begin(n, c);
 	if (peer->id == 0 && c->forward == NULL) {
-		c->client = replica_add_client(n->replica, c, right_of(peer->role), peer->who);
+		c->client = replica_add_client(n->replica, c, right_of(peer->role), peer->caller_id,
+		                               peer->who);
 		replica_set_client_key(c->client, peer->key);
 	}
 }

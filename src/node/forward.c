@@ -5,7 +5,7 @@
  * directions without reading them. When one connection ends, this node closes the other. The client
  * then connects again and repeats its unanswered requests.
  *
- * The hello to the leader contains the role of the client, so the client has the same rights as
+ * The hello to the leader contains the role and the id of the client, so the client has the same rights as
  * over a direct connection. Messages are forwarded only once: a node that does not lead rejects
  * them, and names the leader.
  *
@@ -81,6 +81,7 @@ void forward_begin(struct node *n, struct node_conn *c)
 	f->identity = n->identity;
 	f->identity.version_max = net_conn_peer(c->net)->version;
 	f->identity.client_role = net_conn_peer(c->net)->role;
+	f->identity.client_id = net_conn_peer(c->net)->caller_id;
 	(void)snprintf(f->identity.client_name, sizeof(f->identity.client_name), "%.*s",
 	               (int)sizeof(f->identity.client_name) - 1, net_conn_peer(c->net)->who);
 	c->forward = f;

@@ -171,6 +171,7 @@ static int open_replica(struct node *n, struct rfs_err *err)
 	        .session_timeout_ms = c->session_timeout_ms,
 	        .protocol_version_max = c->protocol_version_max,
 	        .allow_suspend = c->allow_suspend,
+	        .accepts_plain = n->tls == NULL || tls_context_is_optional(n->tls),
 	        .quota_bytes = c->quota_bytes,
 	        .keep_bytes = c->keep_bytes,
 	        .keep_entries = c->keep_entries,

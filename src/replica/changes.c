@@ -20,7 +20,11 @@ struct change {
 	struct replica_client *client; /* client to answer; NULL: the leader made this change */
 	uint64_t request, arrived_ns;
 	struct wire_lease report; /* in the request */
+	struct store_origin origin;
 	struct gate_ticket ticket;
+	/* With origin.is_refused: the number of the refused step, and the encoded refusal. */
+	uint64_t refused_step;
+	struct buf refusal;
 	/* While the change waits: the payload of its entry, and the command and operation in it. */
 	struct buf payload;
 	struct store_cmd cmd;
@@ -50,6 +54,7 @@ struct changes {
 	struct change *proposed; /* entries that are not applied yet */
 	uint64_t n_proposed;
 	uint64_t applied_ns; /* when the last change was applied */
+	struct buf refusal;  /* of the current reply */
 
 	uint64_t last_ms;
 	uint64_t taken, taken_bytes;
@@ -70,6 +75,7 @@ static void free_change(struct change *c)
 {
 	free(c->ticket.footprint.items);
 	buf_free(&c->payload);
+	buf_free(&c->refusal);
 	free(c->op);
 	free(c);
 }
@@ -91,6 +97,7 @@ static void refuse_all(struct changes *ch, struct change **list, int code)
 void changes_free(struct changes *ch)
 {
 	buf_free(&ch->bytes);
+	buf_free(&ch->refusal);
 	free(ch->entries);
 	free(ch);
 }
@@ -118,13 +125,18 @@ static void add_entry(struct changes *ch, enum raft_entry_kind kind, size_t star
 	ch->taken_bytes += len;
 }
 
+static bool is_up_to_date(const struct changes *ch)
+{
+	return core_applied(ch->core) >= core_term_start(ch->core);
+}
+
 /* Like add_entry() for a command. A new leader knows the steady time only when it has applied the
  * entries of earlier terms. */
 static void add_command(struct changes *ch, size_t start, struct change *c)
 {
-	if (store_version(core_store(ch->core)) >= FS_VERSION_0_2 &&
-	    core_applied(ch->core) >= core_term_start(ch->core))
-		wire_put_steady_time(&ch->bytes, core_steady_ns(ch->core));
+	if (store_version(core_store(ch->core)) >= FS_VERSION_0_2)
+		wire_put_stamp(&ch->bytes, is_up_to_date(ch) ? core_steady_ns(ch->core) : 0,
+		               &c->origin);
 	add_entry(ch, RAFT_ENTRY_COMMAND, start, c);
 }
 
@@ -182,6 +194,29 @@ static void admit_waiting(struct changes *ch)
 	}
 }
 
+/* Every change is checked when it is applied. A change that the present rights forbid does not pass
+ * the gate, so that it cannot empty the caches of other mounts. It still goes through the log, without
+ * its data: it may be the repetition of a change that was made, and must then get that reply. */
+static bool add_if_refused(struct changes *ch, struct change *c, const struct wire_request *r)
+{
+	struct fs_op bare = r->op;
+	const struct store_cmd cmd = {r->session, r->seq, r->lowest, core_date_ns(ch->core),
+	                              .op = &bare};
+	const size_t start = ch->bytes.len;
+	struct fs_result res;
+
+	if (!is_up_to_date(ch) ||
+	    store_check_rights(core_store(ch->core), r->origin.caller, &r->op, &res) == 0)
+		return false;
+	c->origin.is_refused = true;
+	c->refused_step = res.value;
+	buf_put(&c->refusal, res.data, res.data_len);
+	fs_op_drop_strings(&bare);
+	wire_put_command(&ch->bytes, &cmd);
+	add_command(ch, start, c);
+	return true;
+}
+
 int changes_add(struct changes *ch, struct replica_client *c, const struct wire_request *r)
 {
 	size_t start = ch->bytes.len;
@@ -189,16 +224,20 @@ int changes_add(struct changes *ch, struct replica_client *c, const struct wire_
 
 	if (!has_room_for(ch, c) && !object_op_is_claim(&r->op))
 		return RFS_EBUSYLIMIT;
-	wire_put_command_of(&ch->bytes, r, core_date_ns(ch->core));
-	if (ch->bytes.len - start > RAFT_ENTRY_BYTES_MAX - WIRE_STEADY_BYTES_MAX) {
-		ch->bytes.len = start;
-		return -EFBIG;
-	}
 	change = new_change(ch);
 	change->client = c;
 	change->request = r->id;
 	change->report = r->lease;
+	change->origin = r->origin;
 	change->ticket.session = r->session;
+	if (r->origin.caller.is_limited && add_if_refused(ch, change, r))
+		return 0;
+	wire_put_command_of(&ch->bytes, r, core_date_ns(ch->core));
+	if (ch->bytes.len - start > RAFT_ENTRY_BYTES_MAX - WIRE_STAMP_BYTES_MAX) {
+		ch->bytes.len = start;
+		free_change(change);
+		return -EFBIG;
+	}
 	add_or_wait(ch, start, change, &r->op);
 	ch->last_ms = core_now_ms(ch->core);
 	return 0;
@@ -278,6 +317,20 @@ uint64_t changes_wake_ms(const struct changes *ch)
 
 /* ---- proposed entries ---- */
 
+static void explain_refusal(struct changes *ch, const struct change *c, const struct fs_op *op,
+                            struct fs_result *res)
+{
+	if (c->origin.is_refused) {
+		buf_clear(&ch->refusal);
+		buf_put(&ch->refusal, c->refusal.data, c->refusal.len);
+		res->value = c->refused_step;
+		res->data = ch->refusal.data;
+		res->data_len = (uint32_t)ch->refusal.len;
+	}
+	if (res->data_len > 0)
+		client_note_refused(c->client, op->kind);
+}
+
 bool changes_take_request(struct changes *ch, struct raft_pos pos, const struct fs_op *op,
                           struct replica_client **c, struct wire_reply *reply)
 {
@@ -293,6 +346,8 @@ bool changes_take_request(struct changes *ch, struct raft_pos pos, const struct 
 	ch->applied_ns = core_now_ns(ch->core);
 	*c = first->client;
 	reply->id = first->request;
+	if (reply->result.err == -EACCES && first->client != NULL)
+		explain_refusal(ch, first, op, &reply->result);
 	gate_release(ch->gate, &first->ticket);
 	grants_for_change(ch->grants, first->client, &first->report, op, &first->ticket.footprint,
 	                  reply);

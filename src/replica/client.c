@@ -15,6 +15,7 @@ struct replica_client {
 	struct replica *replica;
 	void *link; /* NULL: disconnected */
 	enum fs_right right;
+	uint64_t id;
 	char name[128];
 	unsigned refs, unanswered;
 	uint64_t waiting_bytes;
@@ -58,7 +59,7 @@ void clients_free(struct clients *cs)
 }
 
 struct replica_client *client_add(struct clients *cs, struct replica *r, void *link,
-                                  enum fs_right right, const char *name)
+                                  enum fs_right right, uint64_t id, const char *name)
 {
 	struct replica_client *c = mem_zalloc(sizeof(*c));
 
@@ -66,6 +67,7 @@ struct replica_client *client_add(struct clients *cs, struct replica *r, void *l
 	c->replica = r;
 	c->link = link;
 	c->right = right;
+	c->id = id;
 	c->refs = 1;
 	(void)snprintf(c->name, sizeof(c->name), "%s", name);
 	DL_APPEND(cs->first, c);
@@ -136,9 +138,20 @@ static const char *role_for(enum fs_right right)
 	switch (right) {
 	case FS_RIGHT_READ: return "reader";
 	case FS_RIGHT_CHANGE: return "client";
-	case FS_RIGHT_ADMIN: break;
+	case FS_RIGHT_ADMIN: return "admin";
+	case FS_RIGHT_NODE: break;
 	}
-	return "admin";
+	return "node";
+}
+
+struct fs_caller client_caller(const struct replica_client *c)
+{
+	return (struct fs_caller){c->id, c->right < FS_RIGHT_ADMIN};
+}
+
+const struct access_view *client_view(const struct replica_client *c)
+{
+	return store_view_of(core_store(c->all->core), client_caller(c));
 }
 
 bool client_has_right(const struct replica_client *c, enum fs_right right)
@@ -146,20 +159,33 @@ bool client_has_right(const struct replica_client *c, enum fs_right right)
 	return c->right >= right;
 }
 
-int client_check_right(struct replica_client *c, enum fs_right right, const char *what)
+/* Returns whether the refusal may be logged. */
+static bool count_denied(struct clients *cs)
 {
-	struct clients *cs = c->all;
 	uint64_t now = core_now_ms(cs->core);
 
+	cs->denied++;
+	if (cs->denied_logged_ms != 0 && now - cs->denied_logged_ms < DENIED_LOG_MS)
+		return false;
+	cs->denied_logged_ms = now;
+	return true;
+}
+
+int client_check_right(struct replica_client *c, enum fs_right right, const char *what)
+{
 	if (c->right >= right)
 		return 0;
-	cs->denied++;
-	if (cs->denied_logged_ms == 0 || now - cs->denied_logged_ms >= DENIED_LOG_MS) {
-		cs->denied_logged_ms = now;
+	if (count_denied(c->all))
 		log_warn("%s: refused %s: this needs a certificate with the role \"%s\" or higher",
 		         c->name, what, role_for(right));
-	}
 	return -EACCES;
+}
+
+void client_note_refused(struct replica_client *c, enum fs_op_kind kind)
+{
+	if (count_denied(c->all))
+		log_info("%s: refused %s, because a right is missing; see 'raftctl access list'",
+		         c->name, fs_op_name(kind));
 }
 
 /* ---- answers ---- */

@@ -5,6 +5,7 @@
 #ifndef RFS_REPLICA_CLIENT_H
 #define RFS_REPLICA_CLIENT_H
 
+#include "../store/access.h"
 #include "core.h"
 
 struct clients;
@@ -22,7 +23,7 @@ void clients_disconnect(struct clients *cs); /* send no answers any more */
 void clients_free(struct clients *cs);
 
 struct replica_client *client_add(struct clients *cs, struct replica *r, void *link,
-                                  enum fs_right right, const char *name);
+                                  enum fs_right right, uint64_t id, const char *name);
 struct replica *client_replica(const struct replica_client *c);
 void client_lost(struct replica_client *c); /* it has disconnected */
 bool client_is_connected(const struct replica_client *c);
@@ -32,9 +33,14 @@ struct client_host *client_host(struct replica_client *c);
 void client_ref(struct replica_client *c);
 void client_unref(struct replica_client *c);
 
+struct fs_caller client_caller(const struct replica_client *c);
+/* The client's present levels: see store_view_of(). */
+const struct access_view *client_view(const struct replica_client *c);
 bool client_has_right(const struct replica_client *c, enum fs_right right);
 /* Returns 0, or -EACCES if the client lacks `right`. `what` describes the request in the log. */
 int client_check_right(struct replica_client *c, enum fs_right right, const char *what);
+/* Count and log that the rules of a directory have refused an operation of this kind. */
+void client_note_refused(struct replica_client *c, enum fs_op_kind kind);
 
 /* The number of bytes of answers to this client that are not sent yet. */
 size_t client_unsent_bytes(const struct replica_client *c);

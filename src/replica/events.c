@@ -37,6 +37,7 @@ enum event_number {
 	EVENT_VERSION, /* XOR the index */
 	EVENT_OLD_PARENT,
 	EVENT_OWNER,
+	EVENT_ZONE,
 	EVENT_NUMBERS,
 };
 
@@ -87,6 +88,7 @@ static void encode_event(struct buf *b, const struct store_change *c, uint32_t s
 	        [EVENT_VERSION] = c->version ^ c->index,
 	        [EVENT_OLD_PARENT] = c->old_parent,
 	        [EVENT_OWNER] = c->owner,
+	        [EVENT_ZONE] = c->zone,
 	};
 
 	buf_clear(b);
@@ -119,6 +121,15 @@ static struct wire_event decode_event(const struct event *e)
 	        .path = {path, (uint32_t)v[EVENT_PATH_LEN]},
 	        .old_path = {(const char *)r.p, (uint32_t)reader_left(&r)},
 	};
+}
+
+static uint64_t zone_of(const struct event *e)
+{
+	struct reader r = reader_of(e->bytes, e->len);
+	uint64_t v[EVENT_NUMBERS];
+
+	sparse_get(&r, v, EVENT_NUMBERS);
+	return v[EVENT_ZONE];
 }
 
 static size_t event_bytes(const struct event *e)
@@ -242,6 +253,29 @@ static bool is_wanted(const struct wire_event *e, const struct watch *w)
 	       (e->old_path.len > 0 && includes_path(e->old_path, prefix));
 }
 
+static bool sees_path(const struct access_view *view, struct fs_str path)
+{
+	return path.len == 0 || access_level_of_path(view, path) >= ACCESS_STAT;
+}
+
+/* Paths decide where there are any, because the event may be older than the zone of its file. */
+static bool is_visible(const struct event *e, const struct wire_event *decoded,
+                       const struct access_view *view)
+{
+	if (view == NULL)
+		return true;
+	if (decoded->path.len == 0 &&
+	    access_level_of_inode(view, &(struct access_inode){decoded->ino, .zone = zone_of(e)}) <
+	            ACCESS_STAT)
+		return false;
+	return sees_path(view, decoded->path) && sees_path(view, decoded->old_path);
+}
+
+static bool must_wait(const struct replica_client *c, bool was_current)
+{
+	return !was_current && client_caller(c).is_limited;
+}
+
 static void send_events(struct events *ev, struct replica_client *c, struct wire_events *m)
 {
 	m->has_leader = core_status(ev->core).leader != 0;
@@ -261,16 +295,19 @@ static void send_lost(struct events *ev, struct watch *w)
 }
 
 /* Send new events to one client. Returns true if there are more than fit into one message. */
-static bool send_new(struct events *ev, struct watch *w)
+static bool send_new(struct events *ev, struct watch *w, bool waits)
 {
+	const struct access_view *view = client_view(w->client);
 	struct wire_event events[FRAME_EVENTS_MAX];
 	struct wire_events m = {.id = w->id, .events = events};
 	const struct event *e = find_event(ev, w->next_index, w->next_sub);
 
-	for (size_t bytes = 0; e != NULL && m.n < FRAME_EVENTS_MAX && bytes < FRAME_BYTES_MAX;
+	for (size_t bytes = 0;
+	     !waits && e != NULL && m.n < FRAME_EVENTS_MAX && bytes < FRAME_BYTES_MAX;
 	     e = e->next) {
 		events[m.n] = decode_event(e);
-		if ((e->is_silent && !w->with_silent) || !is_wanted(&events[m.n], w))
+		if ((e->is_silent && !w->with_silent) || !is_wanted(&events[m.n], w) ||
+		    !is_visible(e, &events[m.n], view))
 			continue;
 		bytes += event_bytes(e);
 		m.n++;
@@ -288,10 +325,10 @@ static bool send_new(struct events *ev, struct watch *w)
 	m.next_sub = w->next_sub;
 	w->sent_ms = core_now_ms(ev->core);
 	send_events(ev, w->client, &m);
-	return e != NULL;
+	return e != NULL && !waits;
 }
 
-bool events_send(struct events *ev)
+bool events_send(struct events *ev, bool was_current)
 {
 	struct watch *w, *next;
 	bool more = false;
@@ -300,7 +337,7 @@ bool events_send(struct events *ev)
 		if (w->next_index < ev->start)
 			send_lost(ev, w);
 		else if (client_unsent_bytes(w->client) < UNSENT_BYTES_MAX)
-			more = send_new(ev, w) || more;
+			more = send_new(ev, w, must_wait(w->client, was_current)) || more;
 	}
 	return more;
 }
@@ -312,8 +349,10 @@ uint64_t events_wake_ms(const struct events *ev)
 
 /* ---- requests ---- */
 
-static void send_latest(struct events *ev, struct replica_client *c, const struct wire_watch *q)
+static void send_latest(struct events *ev, struct replica_client *c, const struct wire_watch *q,
+                        bool waits)
 {
+	const struct access_view *view = client_view(c);
 	struct wire_event events[FRAME_EVENTS_MAX]; /* filled from the end */
 	struct wire_events m = {.id = q->id,
 	                        .events = events + FRAME_EVENTS_MAX,
@@ -321,11 +360,14 @@ static void send_latest(struct events *ev, struct replica_client *c, const struc
 	size_t most = q->recent < FRAME_EVENTS_MAX ? q->recent : FRAME_EVENTS_MAX, bytes = 0;
 	const struct event *e = NULL;
 
-	while (m.n < most && bytes < FRAME_BYTES_MAX && (e = event_before(ev, e)) != NULL) {
-		if (e->is_silent)
+	while (!waits && m.n < most && bytes < FRAME_BYTES_MAX &&
+	       (e = event_before(ev, e)) != NULL) {
+		const struct wire_event decoded = decode_event(e);
+
+		if (e->is_silent || !is_visible(e, &decoded, view))
 			continue;
 		bytes += event_bytes(e);
-		*--m.events = decode_event(e);
+		*--m.events = decoded;
 		m.n++;
 	}
 	send_events(ev, c, &m);
@@ -362,13 +404,13 @@ static void begin_watch(struct events *ev, struct replica_client *c, const struc
 }
 
 int events_handle(struct events *ev, struct replica_client *c, const struct wire_watch *q,
-                  struct rfs_err *err)
+                  bool was_current, struct rfs_err *err)
 {
 	size_t of_client;
 	struct watch *w = find_watch(ev, c, q->id, &of_client);
 
 	if (q->recent != 0) {
-		send_latest(ev, c, q);
+		send_latest(ev, c, q, must_wait(c, was_current));
 	} else if (q->stop) {
 		if (w != NULL)
 			end_watch(ev, w);

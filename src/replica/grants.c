@@ -12,7 +12,9 @@ struct grants {
 	struct leases *leases;
 	struct gate *gate;
 	uint32_t lease_ms;
-	struct buf inodes; /* of the current reply */
+	/* Of the current reply: */
+	struct buf inodes;
+	const struct access_view *view;
 };
 
 struct grants *grants_new(struct core *core, struct leases *leases, struct gate *gate,
@@ -45,15 +47,23 @@ static bool grant_object(struct grants *gr, struct lease *l, uint64_t session, u
 	return may_grant(gr, object, session) && leases_add_holder(gr->leases, l, object);
 }
 
+static enum access_level level_of_mount(const struct grants *gr, uint64_t ino)
+{
+	return store_level_of_inode(core_store(gr->core), gr->view, ino);
+}
+
 /* Read the attributes from the state machine: a retried change returns an outdated result. */
 static bool grant_unless_pinned(struct grants *gr, struct lease *l, uint64_t ino)
 {
+	const enum access_level level = level_of_mount(gr, ino);
 	struct object_inode n;
 
-	if (gate_is_pinned(gr->gate, object_of_inode(ino)) ||
+	if (level == ACCESS_NONE || gate_is_pinned(gr->gate, object_of_inode(ino)) ||
 	    !store_get_cacheable(core_store(gr->core), ino, &n) ||
 	    !leases_add_holder(gr->leases, l, object_of_inode(ino)))
 		return false;
+	if (level < ACCESS_READ) /* the mount must not conclude that a hidden name is absent */
+		n.entries = UINT64_MAX;
 	object_inode_put(&gr->inodes, &n);
 	return true;
 }
@@ -62,6 +72,12 @@ static bool grant_inode(struct grants *gr, struct lease *l, uint64_t session, ui
 {
 	return !gate_is_contended(gr->gate, object_of_inode(ino), session) &&
 	       grant_unless_pinned(gr, l, ino);
+}
+
+static void begin_grant(struct grants *gr, const struct replica_client *c)
+{
+	buf_clear(&gr->inodes);
+	gr->view = client_view(c);
 }
 
 static void finish_grant(struct grants *gr, struct lease *l, struct wire_grant *grant)
@@ -98,9 +114,9 @@ void grants_for_read(struct grants *gr, struct replica_client *c, const struct w
 
 	if (op->kind == FS_OP_RENEW)
 		renew_lease(gr, c, report, grant);
-	if (l == NULL || !object_read_is_cacheable(op))
+	if (l == NULL || !object_read_is_cacheable(op) || res->err == -EACCES)
 		return;
-	buf_clear(&gr->inodes);
+	begin_grant(gr, c);
 	if (object_read_insists(op)) {
 		grant->result = grant_unless_pinned(gr, l, op->ino);
 	} else if (op->kind != FS_OP_LOOKUP) {
@@ -160,13 +176,15 @@ void grants_for_change(struct grants *gr, struct replica_client *c, const struct
 
 	if (l == NULL || res->err != 0)
 		return;
-	buf_clear(&gr->inodes);
+	begin_grant(gr, c);
 	for (size_t i = 0; i < f->n && i < CHANGE_ITEMS_MAX; i++)
 		if (object_is_inode(f->items[i].object))
 			(void)grant_inode(gr, l, report->session, f->items[i].object);
 	if (op->kind == FS_OP_MKNOD)
 		grant_created(gr, l, report->session, op, reply);
-	if (op->kind == FS_OP_UNLOCK && store_lock_stays(core_store(gr->core), op->ino, res->index))
+	if (op->kind == FS_OP_UNLOCK &&
+	    store_lock_stays(core_store(gr->core), op->ino, res->index) &&
+	    level_of_mount(gr, op->ino) == ACCESS_WRITE)
 		reply->grant.result = grant_object(gr, l, report->session, object_of_lock(op->ino));
 	finish_grant(gr, l, &reply->grant);
 }

@@ -18,10 +18,11 @@ struct lingering {
 	struct space *space;
 	bool has_begun;
 	struct linger_table table;
-	raft_index added;   /* the table has the files of all entries up to this one */
-	uint64_t worked_ms; /* last call of lingering_work() */
-	uint64_t due_ms;    /* when to search for files to free */
-	struct buf out;     /* an answer, or the files of a FREE entry */
+	raft_index added;               /* the table has the files of all entries up to this one */
+	uint64_t worked_ms;             /* last call of lingering_work() */
+	uint64_t due_ms;                /* when to search for files to free */
+	struct buf out;                 /* an answer, or the files of a FREE entry */
+	const struct access_view *view; /* of the mount whose report is being handled */
 };
 
 struct lingering *lingering_new(struct core *core, struct changes *changes, struct space *space)
@@ -81,11 +82,36 @@ static void add_new_files(struct lingering *l)
 
 /* ---- reports ---- */
 
+static bool is_readable(const struct lingering *l, uint64_t ino)
+{
+	return store_level_of_inode(core_store(l->core), l->view, ino) >= ACCESS_READ;
+}
+
 static void add_to_answer(void *ctx, uint64_t ino, uint64_t index, uint64_t bytes)
 {
+	struct lingering *l = ctx;
+
 	(void)index;
-	buf_put_u64(ctx, ino);
-	buf_put_u64(ctx, bytes);
+	if (!is_readable(l, ino))
+		return;
+	buf_put_u64(&l->out, ino);
+	buf_put_u64(&l->out, bytes);
+}
+
+/* A mount cannot keep files that it may not read. The report then points to l->out. */
+static void drop_unreadable(struct lingering *l, struct fs_op *report)
+{
+	struct reader r = reader_of(report->linger.inos, report->linger.inos_len);
+
+	buf_clear(&l->out);
+	while (reader_left(&r) > 0) {
+		const uint64_t ino = reader_u64(&r);
+
+		if (is_readable(l, ino))
+			buf_put_u64(&l->out, ino);
+	}
+	report->linger.inos = l->out.data;
+	report->linger.inos_len = (uint32_t)l->out.len;
 }
 
 static int check_report(struct lingering *l, const struct fs_op *op)
@@ -115,11 +141,13 @@ void lingering_handle_report(struct lingering *l, struct replica_client *c,
 	if (report.linger.seen > core_applied(l->core)) /* the cluster was restored from a backup */
 		report.linger.seen = 0;
 	add_new_files(l);
+	l->view = client_view(c);
+	drop_unreadable(l, &report);
 	linger_table_report(&l->table, &report, core_now_ms(l->core));
 	buf_clear(&l->out);
 	buf_put_u8(&l->out, space_is_needed(l->space));
 	res.value = store_each_lingering(core_store(l->core), report.linger.seen, FS_IN_USE_PAGE,
-	                                 add_to_answer, &l->out);
+	                                 add_to_answer, l);
 	res.data = l->out.data;
 	res.data_len = (uint32_t)l->out.len;
 	client_answer(c, q->id, &res);

@@ -79,7 +79,7 @@ static void answer_or_wait(struct lock_waits *lw, struct replica_client *c, uint
 	struct fs_result res = {0};
 	struct rfs_err err = {0};
 
-	if (store_read(core_store(lw->core), await, &res, &err) != 0) {
+	if (store_read_as(core_store(lw->core), client_caller(c), await, &res, &err) != 0) {
 		client_refuse(c, request, RFS_ESHUTDOWN);
 		core_fail(lw->core, &err);
 		return;

@@ -12,6 +12,7 @@
 struct long_read {
 	struct replica_client *client;
 	uint64_t request;
+	struct fs_caller caller;
 	struct fs_op *op;
 	struct long_read *prev, *next;
 };
@@ -38,7 +39,8 @@ static void read_work(struct replica_job *job)
 {
 	struct long_reads *lr = (struct long_reads *)job;
 
-	if (store_read(lr->reader, lr->running->op, &lr->result, &lr->err) != 0)
+	if (store_read_as(lr->reader, lr->running->caller, lr->running->op, &lr->result,
+	                  &lr->err) != 0)
 		lr->result = (struct fs_result){.err = RFS_ESHUTDOWN};
 }
 
@@ -64,14 +66,14 @@ struct long_reads *long_reads_new(struct core *core)
 }
 
 bool long_reads_take(struct long_reads *lr, struct replica_client *c, uint64_t request,
-                     const struct fs_op *op, const struct fs_result *res)
+                     struct fs_caller caller, const struct fs_op *op, const struct fs_result *res)
 {
 	struct long_read *r;
 
 	if (op->kind != FS_OP_ETCD_READ || res->err != -E2BIG)
 		return false;
 	r = mem_alloc(sizeof(*r));
-	*r = (struct long_read){c, request, .op = fs_op_dup(op)};
+	*r = (struct long_read){c, request, caller, .op = fs_op_dup(op)};
 	DL_APPEND(lr->waiting, r);
 	return true;
 }

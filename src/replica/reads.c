@@ -20,6 +20,7 @@
 struct read {
 	struct replica_client *client;
 	uint64_t request, arrived_ns;
+	struct fs_caller caller;
 	struct fs_op *op;
 	struct wire_lease report;
 	struct read *next;
@@ -107,8 +108,9 @@ static bool answer_under_lease(struct reads *rd, struct replica_client *c,
 
 	if (!grants_cover_read(rd->grants, c, r, NULL) ||
 	    client_unsent_bytes(c) > UNSENT_BYTES_MAX ||
-	    store_read(core_store(rd->core), &r->op, &reply.result, NULL) != 0 ||
-	    !grants_cover_read(rd->grants, c, r, &reply.result))
+	    store_read_as(core_store(rd->core), r->origin.caller, &r->op, &reply.result, NULL) !=
+	            0 ||
+	    reply.result.err == -EACCES || !grants_cover_read(rd->grants, c, r, &reply.result))
 		return false;
 	histogram_add(&rd->time, 0);
 	grants_for_read(rd->grants, c, &r->lease, &r->op, &reply);
@@ -129,6 +131,7 @@ void reads_add(struct reads *rd, struct replica_client *c, const struct wire_req
 	*read = (struct read){.client = c,
 	                      .request = r->id,
 	                      .report = r->lease,
+	                      .caller = r->origin.caller,
 	                      .arrived_ns = core_now_ns(rd->core),
 	                      .op = fs_op_dup(&r->op)};
 	LL_PREPEND(b->reads, read);
@@ -169,12 +172,16 @@ static bool answer_read(struct reads *rd, struct read *r)
 	struct rfs_err err = {0};
 
 	if (client_is_connected(r->client)) {
-		if (store_read(core_store(rd->core), r->op, &reply.result, &err) != 0) {
+		if (store_read_as(core_store(rd->core), r->caller, r->op, &reply.result, &err) !=
+		    0) {
 			core_fail(rd->core, &err);
 			return false;
 		}
-		if (long_reads_take(rd->long_reads, r->client, r->request, r->op, &reply.result))
+		if (long_reads_take(rd->long_reads, r->client, r->request, r->caller, r->op,
+		                    &reply.result))
 			return true;
+		if (reply.result.err == -EACCES)
+			client_note_refused(r->client, r->op->kind);
 		sessions_finish_read(rd->sessions, r->op, &reply.result);
 		grants_for_read(rd->grants, r->client, &r->report, r->op, &reply);
 	}
@@ -231,10 +238,12 @@ void reads_answer_local(struct reads *rd, struct replica_client *c, const struct
 		client_refuse(c, r->id, RFS_ENOTLEADER);
 	} else if (core_applied(rd->core) < r->min_index) {
 		client_refuse(c, r->id, RFS_EBUSYLIMIT);
-	} else if (store_read(core_store(rd->core), &r->op, &res, &err) != 0) {
+	} else if (store_read_as(core_store(rd->core), r->origin.caller, &r->op, &res, &err) != 0) {
 		client_refuse(c, r->id, RFS_ESHUTDOWN);
 		core_fail(rd->core, &err);
-	} else if (!long_reads_take(rd->long_reads, c, r->id, &r->op, &res)) {
+	} else if (!long_reads_take(rd->long_reads, c, r->id, r->origin.caller, &r->op, &res)) {
+		if (res.err == -EACCES)
+			client_note_refused(c, r->op.kind);
 		rd->local++;
 		res.index = core_applied(rd->core);
 		client_answer(c, r->id, &res);
@@ -278,6 +287,11 @@ uint64_t reads_save_commit(struct reads *rd, bool now)
 	rd->saved_commit = applied;
 	rd->burst_ms = (rd->burst_ms > now_ms ? rd->burst_ms : now_ms) + SAVE_EVERY_MS;
 	return UINT64_MAX;
+}
+
+bool reads_was_current(const struct reads *rd)
+{
+	return rd->was_current;
 }
 
 void reads_probe(struct reads *rd)

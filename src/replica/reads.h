@@ -37,6 +37,7 @@ void reads_set_saved_commit(struct reads *rd, raft_index commit);
  * Without `now`, wait until the log is idle, for at most a second. Call this in every turn. Returns
  * the latest time for the next call. */
 uint64_t reads_save_commit(struct reads *rd, bool now);
+bool reads_was_current(const struct reads *rd); /* whether local reads are allowed */
 /* If local reads are not allowed yet, check with a read round whether this node has caught up. */
 void reads_probe(struct reads *rd);
 

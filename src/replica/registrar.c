@@ -3,6 +3,8 @@
 
 #include <stdio.h>
 #include "../base/mem.h"
+#include "../roster/callers.h"
+#include "../store/access.h"
 
 #define PROPOSAL_LOST_MS 1000u /* a proposal that is not in the log after this time is lost */
 #define CHECK_MS         1000u /* interval of the check for expired hosts and authorities */
@@ -121,7 +123,7 @@ int registrar_propose_if_changed(struct registrar *rg, struct roster *next, stru
 {
 	struct fs_op op = {.kind = FS_OP_ROSTER_SET,
 	                   .roster.old_hash = trust_applied_hash(rg->trust)};
-	struct buf b = {0};
+	struct buf b = {0}, groups = {0};
 
 	if (roster_equal(next, trust_applied(rg->trust)))
 		return 0;
@@ -131,7 +133,13 @@ int registrar_propose_if_changed(struct registrar *rg, struct roster *next, stru
 	roster_encode(next, &b);
 	op.roster.data = b.data;
 	op.roster.data_len = (uint32_t)b.len;
+	if (store_version(core_store(rg->core)) >= FS_VERSION_0_2)
+		roster_put_group_changes(trust_applied(rg->trust), next,
+		                         store_access_table(core_store(rg->core)), &groups);
+	op.roster.changes = groups.data;
+	op.roster.changes_len = (uint32_t)groups.len;
 	changes_add_own(rg->changes, &op);
+	buf_free(&groups);
 	buf_free(&b);
 	rg->proposed = get_moment(rg);
 	return registrar_report_busy(err);

@@ -134,6 +134,7 @@ struct replica_opts {
 	uint32_t session_timeout_ms; /* for sessions whose own timeout is not known yet */
 	uint32_t protocol_version_max;
 	bool allow_suspend;   /* whether WIRE_ADMIN_SUSPEND is allowed */
+	bool accepts_plain;   /* clients without TLS can connect, so no rule would bind them */
 	uint64_t quota_bytes; /* limit for all files of the cluster; 0: leave it as it is */
 	/* How many bytes and entries of the log to keep for followers that are a little behind. */
 	uint64_t keep_bytes, keep_entries;
@@ -180,10 +181,10 @@ void replica_reached_node(struct replica *r, raft_id id);
 /* The connection to node `id` was lost, perhaps with messages that Raft must send again. */
 void replica_lost_node(struct replica *r, raft_id id);
 
-/* Add a client that has connected. `right` is the highest right that its certificate grants; `name`
- * appears in log lines. */
+/* Add a client that has connected. `right` is the highest right that its certificate grants; `id`: see
+ * struct fs_caller; `name` appears in log lines. */
 struct replica_client *replica_add_client(struct replica *r, void *link, enum fs_right right,
-                                          const char *name);
+                                          uint64_t id, const char *name);
 /* Set the public key in the certificate of a client. Without it, the certificate is not renewed. */
 void replica_set_client_key(struct replica_client *c, const char *key);
 void replica_lost_client(struct replica_client *c);
@@ -235,6 +236,9 @@ int replica_propose_op(struct replica *r, const struct fs_op *op);
 const struct raft *replica_raft(const struct replica *r);
 struct wal *replica_wal(const struct replica *r);
 struct store *replica_store(const struct replica *r); /* borrowed until the next event */
+/* Whether this node has once caught up with the cluster. Before that, its rights may be those from
+ * before a restriction, however old that is. */
+bool replica_was_current(const struct replica *r);
 void replica_get_status(struct replica *r, struct wire_status *st);
 void replica_get_counts(const struct replica *r, struct replica_counts *out);
 uint64_t replica_incarnation(const struct replica *r);

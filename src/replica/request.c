@@ -82,9 +82,9 @@ void replica_lost_node(struct replica *r, raft_id id)
 /* ---- clients ---- */
 
 struct replica_client *replica_add_client(struct replica *r, void *link, enum fs_right right,
-                                          const char *name)
+                                          uint64_t id, const char *name)
 {
-	return client_add(r->clients, r, link, right, name);
+	return client_add(r->clients, r, link, right, id, name);
 }
 
 void replica_lost_client(struct replica_client *c)
@@ -119,6 +119,31 @@ static int check_request(const struct replica *r, const struct wire_request *q)
 	return fs_op_check_lengths(&q->op);
 }
 
+/* Complete the origin of a request from the client's certificate. */
+static int identify_caller(struct replica_client *c, struct store_origin *origin)
+{
+	if (origin->caller.id == 0) {
+		origin->caller = client_caller(c);
+		return 0;
+	}
+	origin->via = client_caller(c).id;
+	return client_check_right(c, FS_RIGHT_NODE, "a request for another certificate");
+}
+
+static bool is_foreign_session(const struct replica *r, const struct replica_client *c,
+                               uint64_t session)
+{
+	return store_session_is_foreign(core_store(r->core), session, client_caller(c));
+}
+
+/* Whether a change of rules may leave a directory in which not everyone may write. */
+static bool may_restrict(const struct fs_op *op)
+{
+	return op->kind == FS_OP_ACCESS_SET && op->access.how != FS_ACCESS_RESET &&
+	       !(op->access.how == FS_ACCESS_GRANT && op->access.level == ACCESS_WRITE &&
+	         op->access.subject == access_id_of_name(FS_STR(ACCESS_EVERYONE)));
+}
+
 /* Propose a client's change. Returns 0, or the reason why it was not proposed. */
 static int propose_change(struct replica *r, struct replica_client *c, const struct wire_request *q)
 {
@@ -137,6 +162,10 @@ static int propose_change(struct replica *r, struct replica_client *c, const str
 		         store_version(core_store(r->core)));
 	if (rc != 0)
 		return rc;
+	if (is_foreign_session(r, c, q->session))
+		return RFS_ESESSION;
+	if (r->opts.accepts_plain && may_restrict(&q->op))
+		return -EPERM;
 	/* A change that is rejected because of full disks also keeps the session open. */
 	sessions_heard(r->sessions, q->session);
 	rc = space_check_change(r->space, q);
@@ -148,6 +177,18 @@ static int propose_change(struct replica *r, struct replica_client *c, const str
 	return 0;
 }
 
+/* A report in the name of another mount could make that mount read stale data. A new leader may not
+ * know yet to whom a session belongs. */
+static bool may_report_for(const struct replica *r, const struct replica_client *c,
+                           uint64_t session)
+{
+	if (session == 0 || !client_has_right(c, FS_RIGHT_CHANGE) ||
+	    is_foreign_session(r, c, session))
+		return false;
+	return !client_caller(c).is_limited || store_session_known(core_store(r->core), session) ||
+	       core_applied(r->core) >= core_term_start(r->core);
+}
+
 /* A lease can delay changes, so only a client that may make changes itself can have one. Returns
  * the part of the report that the reply needs; it is empty if this node has ignored the report. */
 static struct wire_lease take_lease_report(struct replica *r, const struct replica_client *c,
@@ -155,7 +196,7 @@ static struct wire_lease take_lease_report(struct replica *r, const struct repli
 {
 	struct wire_lease kept = *report;
 
-	if (!client_has_right(c, FS_RIGHT_CHANGE) || !leases_take_report(r->leases, report))
+	if (!may_report_for(r, c, report->session) || !leases_take_report(r->leases, report))
 		return (struct wire_lease){0};
 	kept.dropped = NULL;
 	kept.dropped_len = 0;
@@ -170,6 +211,8 @@ static void handle_request(struct replica *r, struct replica_client *c,
 
 	q->lease = take_lease_report(r, c, &received->lease);
 	client_begin_request(c);
+	if (rc == 0)
+		rc = identify_caller(c, &q->origin);
 	if (rc == 0)
 		rc = client_check_right(c, fs_op_right(q->op.kind), fs_op_name(q->op.kind));
 	if (rc == 0 && q->op.kind == FS_OP_LOCK_AWAIT) {
@@ -206,8 +249,10 @@ static int handle_keep_alive(struct replica *r, struct replica_client *c, uint64
 	/* Do not answer yet: an entry that this new leader has not applied may open the session. */
 	if (core_applied(r->core) < core_term_start(r->core))
 		return 0;
-	sessions_heard(r->sessions, session);
-	reply.expired = !store_session_has_client(core_store(r->core), session);
+	reply.expired = is_foreign_session(r, c, session) ||
+	                !store_session_has_client(core_store(r->core), session);
+	if (!reply.expired)
+		sessions_heard(r->sessions, session);
 	client_send(c, &(struct wire_message){.type = FRAME_KEEP_ALIVE_REPLY,
 	                                      .keep_alive_reply = &reply});
 	return 0;
@@ -284,7 +329,8 @@ int replica_receive_request(struct replica_client *c, const struct wire_message 
 	case FRAME_KEEP_ALIVE: return handle_keep_alive(r, c, *m->keep_alive, err);
 	case FRAME_STATUS_REQUEST: send_status(r, c, *m->status_request); return 0;
 	case FRAME_ADMIN: handle_admin(r, c, m->admin); return 0;
-	case FRAME_WATCH: return events_handle(r->events, c, m->watch, err);
+	case FRAME_WATCH:
+		return events_handle(r->events, c, m->watch, reads_was_current(r->reads), err);
 	case FRAME_BACKUP:
 		backups_handle(r->backups, c, m->backup, receiver_is_busy(r->receiver));
 		return 0;

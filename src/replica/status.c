@@ -95,6 +95,11 @@ static void fill_load(struct replica *r, struct wire_status *st)
 	space_get_status(r->space, st);
 }
 
+bool replica_was_current(const struct replica *r)
+{
+	return reads_was_current(r->reads);
+}
+
 void replica_get_status(struct replica *r, struct wire_status *st)
 {
 	struct raft_status rs = core_status(r->core);
@@ -130,6 +135,8 @@ void replica_get_status(struct replica *r, struct wire_status *st)
 
 	st->protocol_version = store_version(core_store(r->core));
 	st->protocol_version_max = o->protocol_version_max;
+	st->accepts_plain = o->accepts_plain;
+	st->is_restricted = access_is_restricted(store_access_table(core_store(r->core)));
 	st->election_min_ms = o->raft.election_min_ms;
 	st->election_max_ms = o->raft.election_max_ms;
 	st->heartbeat_ms = o->raft.heartbeat_ms;

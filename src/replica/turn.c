@@ -300,7 +300,7 @@ void replica_end_turn(struct replica *r)
 	backups_work(r->backups);
 	compaction_work(r->compaction);
 	send_status_to_all(r);
-	wake = events_send(r->events) ? 0 : events_wake_ms(r->events);
+	wake = events_send(r->events, reads_was_current(r->reads)) ? 0 : events_wake_ms(r->events);
 	if (manage_certs(r))
 		wake = 0;
 	wake = earlier(wake, snapshots_wake_ms(r->snapshots));

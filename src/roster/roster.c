@@ -8,6 +8,7 @@
 #include "../base/fields.h"
 #include "../base/log.h"
 #include "../base/mem.h"
+#include "../model/access.h"
 
 /* The roster keeps an expired token for this time, so that a refusal can give the exact reason. */
 #define EXPIRED_KEPT_S 3600
@@ -26,7 +27,7 @@ static const struct fields host_fields = FIELDS(host, struct roster_host);
 
 #define STRUCT roster_token
 static const struct field token[] = {
-	[1] = FIELD(hash), FIELD(role), FIELD(expires_s), FIELD(key),
+	[1] = FIELD(hash), FIELD(role), FIELD(expires_s), FIELD(key), FIELD(groups),
 };
 #undef STRUCT
 static const struct fields token_fields = FIELDS(token, struct roster_token);
@@ -321,6 +322,17 @@ static void choose_name(const struct roster *r, const char *wish, char name[CERT
 		(void)snprintf(name, CERT_WORD_MAX + 1, "%.50s-%u", wish, number);
 }
 
+/* Rights belong to a short hash of the key, so two hosts must not have the same one. */
+static bool is_id_taken(const struct roster *r, const char *key)
+{
+	const uint64_t id = access_id_of_key(key);
+
+	for (size_t i = 0; i < r->n_hosts; i++)
+		if (access_id_of_key(r->hosts[i].key) == id)
+			return true;
+	return false;
+}
+
 static int add_new_host(struct roster *r, enum cert_role role, const struct roster_host *wish,
                         int64_t now_s, struct rfs_err *err)
 {
@@ -335,6 +347,10 @@ static int add_new_host(struct roster *r, enum cert_role role, const struct rost
 	}
 	if (!is_valid_host(&h))
 		return rfs_err_set(err, -EINVAL, "the host's name, key or node id is not valid");
+	if (is_id_taken(r, h.key))
+		return rfs_err_set(
+		        err, -EEXIST,
+		        "the key of another host has the same hash. Join with a new key");
 	if (roster_find_node(r, h.node_id) != NULL)
 		return rfs_err_set(err, -EEXIST, "the node id %llu is in use. Join without --id",
 		                   ull(h.node_id));

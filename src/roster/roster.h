@@ -25,6 +25,7 @@
 #define ROSTER_HASH_BYTES    65u   /* a SHA-256 in hexadecimal */
 #define ROSTER_PEM_BYTES     1536u /* a certificate or a private key */
 #define ROSTER_ADDRESS_BYTES 256u
+#define ROSTER_GROUPS_BYTES  256u /* names of groups, with commas between them */
 
 #define ROSTER_JOIN_S         86400 /* a new node must become a member within this time */
 #define ROSTER_TOKEN_ID_CHARS 8     /* people name a token by the beginning of its hash */
@@ -50,6 +51,7 @@ struct roster_token {
 	enum cert_role role;
 	int64_t expires_s;
 	char key[ROSTER_KEY_BYTES]; /* public key of the host that used the token; "": unused */
+	char groups[ROSTER_GROUPS_BYTES]; /* the host joins these groups when it uses the token */
 };
 
 struct roster {

@@ -8,14 +8,15 @@
  * The engine writes everything that a batch of commands changed, and the applied position, in one
  * atomic step.
  *
- * Other layers use this header, footprint.h, history.h and snapshot.h. The folders implement them.
+ * Other layers use this header, access.h, footprint.h, history.h and snapshot.h. The folders implement them.
  * Each folder builds only on those before it in this list, and no files call each other in a circle:
  *
  *   records/   record: the format; state: get, put and the digest; queue: work in small steps;
- *              steady: the cluster's clock; store_limits.h
+ *              parts: long strings; steady: the cluster's clock; store_limits.h
  *   snapshot/  chunk: the format; store_dirs: the directories on disk; snapshot: send; import: receive
  *   sessions/  session: sessions and their replies; lock_table, lock: locks and their rules
- *   inodes/    quota; inode; content, file: a file's bytes; xattr, acl: extended attributes;
+ *   inodes/    quota; inode; zones: the table of rights;
+ *              content, file: a file's bytes; xattr, acl: extended attributes;
  *              owner: the owning session and the time to live
  *   names/     dentry: find a name; prefetch; dir_paths: cached paths; dir: change a directory;
  *              names: from an inode to its names; report: events
@@ -23,8 +24,8 @@
  *              load: an inode as operations see it; old_chunks: delete them in steps
  *   keys/      files as keys: path, search, history, revisions; naming: add or remove a name;
  *              removal: remove many keys; vanishing: remove the files of a session
- *   ops/       op_*, etcd_*, roster: the operations, with their shared steps in writing and trial;
- *              execute: calls them; make_way, footprint: what precedes them
+ *   ops/       op_*, etcd_*, roster: the operations, with their steps in writing, trial, subtree and
+ *              rezone; execute: calls them; permit, make_way, footprint: what precedes them
  *   machine/   apply, version, membership, epoch: log entries; flush; verify; store: open and close
  *
  * Record formats: docs/internals/store-format.md. Thread: all functions are for the thread that opened the
@@ -61,6 +62,7 @@ struct store_change {
 	uint64_t version;       /* of the file, after the change */
 	uint64_t session;       /* session of the command that made the change; 0: none */
 	uint32_t mode;          /* permissions and file type */
+	uint64_t zone;          /* of the file (model/access.h) */
 	bool is_silent;         /* see wire_watch.with_silent */
 };
 
@@ -132,10 +134,10 @@ struct raft_pos store_applied(const struct store *s);
  * session, the reply is stored with it: a repeated command changes nothing and gets the stored
  * reply. With these errors the command has changed nothing:
  *   -EINVAL         the command is malformed or of an unknown kind
- *   RFS_ESESSION    the session does not exist
+ *   RFS_ESESSION    the session does not exist, or belongs to another certificate
  *   RFS_EUNKNOWN    the command was applied before, and its reply has been deleted
  *   RFS_EBUSYLIMIT  the client must send the same command again later: it has not acknowledged 4096
- *                   replies, or chunks that this command needs removed are still being deleted
+ *                   replies, or chunks or trees that this command needs removed are still being deleted
  *
  * Returns 0, or a negative error of the engine; then the store must not be used any more. */
 int store_apply(struct store *s, struct raft_pos pos, const struct store_cmd *cmd,
@@ -200,6 +202,9 @@ int store_commit(struct store *s, struct rfs_err *err);
 
 /* Execute an operation that only reads. res->data is borrowed until the next call. res->err is the
  * outcome, such as -ENOENT or -EINVAL. Returns 0, or a negative error of the engine. */
+int store_read_as(struct store *s, struct fs_caller caller, const struct fs_op *op,
+                  struct fs_result *res, struct rfs_err *err);
+/* The same with all rights, for reads that no client has asked for. */
 int store_read(struct store *s, const struct fs_op *op, struct fs_result *res, struct rfs_err *err);
 
 /* An FS_OP_ETCD_READ of many keys would delay other clients, so store_read() sets res->err to

@@ -12,6 +12,7 @@ static const struct field hello[] = {
 	[1] = FIELD(version_min), FIELD(version_max), FIELD(cluster), FIELD(node_id),
 	[5] = FIELD(incarnation), FIELD(to_node), FIELD(address), FIELD(forward),
 	[9] = FIELD(client_role), FIELD(client_name), FIELD(api_address), FIELD(version_known),
+	[13] = FIELD(client_id),
 };
 #undef STRUCT
 
@@ -48,6 +49,8 @@ static const struct field request[] = {
 	[8] = FIELD(lease.session), FIELD(lease.term), FIELD(lease.epoch), FIELD(lease.seen),
 	[12] = FIELD(lease.is_valid), FIELD_DATA(lease.dropped, lease.dropped_len),
 	[14] = FIELD(lease.asked_ms), FIELD(lease.hits), FIELD(lease.misses),
+	[17] = FIELD(origin.caller.id), FIELD(origin.caller.is_limited), FIELD(origin.has_uid),
+	[20] = FIELD(origin.uid),
 };
 #undef STRUCT
 
@@ -110,13 +113,14 @@ static const struct field status[] = {
 	[35] = FIELD(room), FIELD(date_ms),
 	[40] = FIELD(leases.leases), FIELD(leases.objects), FIELD(leases.revocations),
 	[43] = FIELD(leases.wait_us_max), FIELD(leases.hits), FIELD(leases.misses),
+	[46] = FIELD(accepts_plain), FIELD(is_restricted),
 };
 #undef STRUCT
 
 #define STRUCT wire_admin
 static const struct field admin[] = {
 	[1] = FIELD(id), FIELD(kind), FIELD(member), FIELD(address), FIELD(learner),
-	[6] = FIELD(period_ms), FIELD(name), FIELD(role),
+	[6] = FIELD(period_ms), FIELD(name), FIELD(role), FIELD(groups),
 };
 #undef STRUCT
 

@@ -41,6 +41,7 @@ struct wire_hello {
 	/* The newest protocol version of the sender's program, whatever protocol_version_max says.
 	 * 0: the program is older than version 3. */
 	uint32_t version_known;
+	uint64_t client_id; /* with client_role: see struct fs_caller */
 };
 
 /* Answers the first message of a connection. `code` not 0: the node closes the connection. */
@@ -105,6 +106,9 @@ struct wire_request {
 	const void *op_bytes;
 	uint32_t op_len;
 	struct wire_lease lease;
+	/* Since FS_VERSION_0_2, and only `caller`, `has_uid` and `uid`. Only a node may name a caller;
+	 * otherwise the caller is the certificate of the connection. */
+	struct store_origin origin;
 	/* The client is part of the node's process, so the reply need not fit into a message. This
 	 * member is never sent. */
 	bool in_process;
@@ -165,6 +169,8 @@ struct wire_status {
 	uint64_t commit_classes[WIRE_CLASSES_MAX];
 	size_t n_commit_classes;
 	struct wire_lease_counts leases;
+	bool accepts_plain; /* the node accepts connections without TLS */
+	bool is_restricted; /* see access_is_restricted() */
 };
 
 /* The kinds of administrative requests. The numbers are part of the protocol. Each comment begins
@@ -196,7 +202,8 @@ struct wire_admin {
 	bool learner; /* ADD: the member stays a learner until an operator promotes it */
 	uint64_t period_ms;
 	char name[65];
-	uint32_t role; /* enum cert_role */
+	uint32_t role;              /* enum cert_role */
+	char groups[WIRE_TEXT_MAX]; /* TOKEN_ADD: see struct roster_token */
 };
 
 struct wire_admin_reply {
@@ -274,7 +281,7 @@ struct wire_watch {
 	/* Only changes of paths with this prefix, of directories above it, and of unknown paths. */
 	struct fs_str prefix;
 	/* Also send silent changes, which have no path: the number of a file's links falls while the
-	 * nodes free a large removed directory. */
+	 * nodes free a large removed directory, or the rights have changed. */
 	bool with_silent;
 };
 

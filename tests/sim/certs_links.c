@@ -229,8 +229,8 @@ static void open_visit(struct sim_node *v, struct sim_visit *c, struct cert_host
                        const struct sim_identity *identity)
 {
 	*c = (struct sim_visit){.host = h, .identity = identity, .life = v->life};
-	c->client = replica_add_client(v->replica, c,
-	                               identity == NULL ? FS_RIGHT_ADMIN : FS_RIGHT_CHANGE, "host");
+	c->client = replica_add_client(
+	        v->replica, c, identity == NULL ? FS_RIGHT_ADMIN : FS_RIGHT_CHANGE, 0, "host");
 	if (identity != NULL)
 		replica_set_client_key(c->client, identity->key);
 }

@@ -138,7 +138,7 @@ static void deliver_to_host(void *ctx)
 		return;
 	if (!st->greeted && c->streams[TO_NODE].greeted) {
 		st->greeted = true;
-		client_connected(c->host->client, c, c->dialed->id);
+		client_connected(c->host->client, c, c->dialed->id, FS_VERSION_MAX);
 	} else if (take_frame(st, &f)) {
 		client_receive(c->host->client, c, &f);
 	} else {
@@ -297,7 +297,7 @@ static void receive_frame(struct sim_node *v, struct client_conn *c, const struc
 	void *m = wire_get(f, &err);
 
 	if (c->client == NULL)
-		c->client = replica_add_client(v->replica, c, FS_RIGHT_ADMIN, c->host->name);
+		c->client = replica_add_client(v->replica, c, FS_RIGHT_ADMIN, 0, c->host->name);
 	if (m == NULL || replica_receive_request(
 	                         c->client, &(struct wire_message){f->type, .any = m}, &err) != 0)
 		sim_fail(v->sim, "node %u refuses a message of %s: %s", v->at + 1, c->host->name,

@@ -372,6 +372,7 @@ static void fill_by_role(const struct any_known *known, struct fs_op *op, struct
 {
 	for (const struct fs_arg *a = fs_op_row(op->kind)->args; a->role != FS_ARG_END; a++) {
 		switch (a->role) {
+		case FS_ARG_LEASE:
 		case FS_ARG_NUMBER: any_set_number(op, a, any_number(&in)); break;
 		case FS_ARG_INODE: any_set_number(op, a, take_ino(known, &in)); break;
 		case FS_ARG_DIR: any_set_number(op, a, take_dir(known, &in)); break;

@@ -957,7 +957,8 @@ static void put_sample(int which)
 	switch (which) {
 	case 0:
 		wire_put(&b, FRAME_HELLO,
-		         &(struct wire_hello){1, 2, "demo", 3, 4, 5, "host:6", true, 2, "x", "", 0});
+		         &(struct wire_hello){1, 2, "demo", 3, 4, 5, "host:6", true, 2, "x", "", 0,
+		                              0});
 		return;
 	case 1:
 		wire_put(&b, FRAME_HELLO_REPLY,

@@ -154,7 +154,8 @@ static void conn_on_ready(struct net_conn *net)
 {
 	struct client_conn *conn = conn_of(net);
 
-	client_connected(conn->shell->client, conn, net_conn_peer(net)->id);
+	client_connected(conn->shell->client, conn, net_conn_peer(net)->id,
+	                 net_conn_peer(net)->version);
 }
 
 static void conn_on_frame(struct net_conn *net, const struct frame *f)

@@ -70,6 +70,7 @@ void store_inode_init(struct store *s, struct store_inode *n, const struct store
 	memset(n, 0, offsetof(struct store_inode, data));
 	init_attr(s, &n->attr, dir, mode, uid, gid);
 	n->quota = dir->quota;
+	n->zone = dir->zone;
 	n->content = n->attr.ino;
 	n->value_revision = s->pos.index;
 	n->value_version = 1;

@@ -50,6 +50,8 @@ static int add_entry(struct store_search *q, const struct etcd_range *range,
 	memcpy(text, store_found_path(q, dir).p, prefix_len);
 	memcpy(text + prefix_len, d->name.p, d->name.len);
 	text[path.len] = '/';
+	if (access_level_of_path(q->view, path) < ACCESS_PASS)
+		return spend(q, 1);
 	if (path.len <= FS_PATH_BYTES_MAX && S_ISREG(type) && etcd_range_includes(range, path))
 		add_found(q, &q->keys, d->ino, path, since);
 	else if (path.len < FS_PATH_BYTES_MAX && S_ISDIR(type) &&

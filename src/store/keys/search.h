@@ -2,7 +2,7 @@
 #ifndef RFS_STORE_KEYS_SEARCH_H
 #define RFS_STORE_KEYS_SEARCH_H
 
-#include "../../model/etcd.h"
+#include "../../model/access_view.h"
 #include "../records/state.h"
 
 struct store_found {
@@ -15,9 +15,10 @@ struct store_found_list {
 	size_t n, cap;
 };
 
-/* The caller zeroes this and sets `budget`. Each search replaces the results of the previous one. */
+/* The caller zeroes this and sets `budget` and `view`. Each search replaces the results of the previous one. */
 struct store_search {
 	uint64_t budget; /* the work that is still allowed; reading one short name costs 1 */
+	const struct access_view *view; /* find only what this caller may read; NULL: everything */
 	struct store_found_list keys, dirs; /* `dirs`: all directories that were listed */
 	/* the search saw entries other than keys and directories, such as symlinks */
 	bool has_others;

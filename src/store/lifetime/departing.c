@@ -15,6 +15,7 @@
 #include <utlist.h>
 #include "../../base/mem.h"
 #include "../inodes/inode.h"
+#include "../inodes/zones.h"
 #include "linger.h"
 
 /* The files of one P record, sorted by inode number. */
@@ -101,6 +102,7 @@ void store_departing_settle(struct store *s, struct store_inode *n)
 {
 	if (store_departing_correct(s, n) && s->pos.index > s->m.applied.index) {
 		store_inode_touch(s, n, false);
+		store_zone_note_nameless(s, n);
 		store_linger(s, n);
 	}
 }

@@ -2,6 +2,7 @@
 #include "orphan.h"
 
 #include "../inodes/inode.h"
+#include "../inodes/zones.h"
 #include "linger.h"
 
 void store_orphan_add(struct store *s, struct store_inode *n)
@@ -65,6 +66,7 @@ uint64_t store_drop_link(struct store *s, struct store_inode *n, uint64_t keep_i
 		store_inode_save(s, n);
 		return 0;
 	}
+	store_zone_note_nameless(s, n);
 	if (s->session != 0 && keep_ino == n->attr.ino)
 		store_orphan_add(s, n);
 	else

@@ -3,6 +3,7 @@
 
 #include "../../base/check.h"
 #include "../inodes/content.h"
+#include "../inodes/zones.h"
 #include "../lifetime/linger.h"
 #include "../lifetime/old_chunks.h"
 #include "../lifetime/tree.h"
@@ -32,6 +33,7 @@ static void apply_command(struct store *s, const struct store_cmd *cmd, struct f
 	store_steady_advance(s, cmd->steady_ns);
 	s->session = cmd->session;
 	s->seq = cmd->seq;
+	store_set_origin(s, &cmd->origin);
 	delete_leftovers(s, cmd->op);
 	res->err = store_session_enter(s, cmd, res, &ticket);
 	if (res->err != 1)
@@ -51,6 +53,7 @@ int store_begin(struct store *s, struct raft_pos pos, struct rfs_err *err)
 	if (s->fail.code != 0)
 		return store_give_failure(s, err);
 	s->pos = pos;
+	store_set_origin(s, &(struct store_origin){0});
 	s->contents->freed = 0;
 	*s->reports = (struct store_reports){0};
 	store_paths_trim(s);
@@ -83,11 +86,18 @@ int store_apply(struct store *s, struct raft_pos pos, const struct store_cmd *cm
 
 int store_read(struct store *s, const struct fs_op *op, struct fs_result *res, struct rfs_err *err)
 {
+	return store_read_as(s, (struct fs_caller){0}, op, res, err);
+}
+
+int store_read_as(struct store *s, struct fs_caller caller, const struct fs_op *op,
+                  struct fs_result *res, struct rfs_err *err)
+{
 	*res = (struct fs_result){.index = s->m.applied.index};
 	if (s->fail.code != 0)
 		return store_give_failure(s, err);
 	buf_clear(&s->out);
 	store_paths_trim(s);
+	store_set_origin(s, &(struct store_origin){.caller = caller});
 	res->err = store_execute(s, op, false, res);
 	if (s->fail.code != 0)
 		return store_give_failure(s, err);

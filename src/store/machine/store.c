@@ -8,6 +8,7 @@
 #include "../inodes/inode.h"
 #include "../inodes/owner.h"
 #include "../inodes/quota.h"
+#include "../inodes/zones.h"
 #include "../keys/history.h"
 #include "../keys/revisions.h"
 #include "../lifetime/departing.h"
@@ -32,6 +33,7 @@ struct whole_store {
 	struct store_sessions sessions;
 	struct store_locks locks;
 	struct store_quotas quotas;
+	struct store_zones zones;
 	struct store_contents contents;
 	struct store_owners owners;
 	struct store_reports reports;
@@ -66,6 +68,7 @@ static struct store *new_store(void)
 	all->core.sessions = &all->sessions;
 	all->core.locks = &all->locks;
 	all->core.quotas = &all->quotas;
+	all->core.zones = &all->zones;
 	all->core.contents = &all->contents;
 	all->core.owners = &all->owners;
 	all->core.reports = &all->reports;
@@ -135,6 +138,7 @@ static int load_tables(struct store *s)
 	        {RECORD_LINGER, store_linger_load},         {RECORD_LOCK, store_lock_load},
 	        {RECORD_MEMBERSHIP, store_membership_load}, {RECORD_ROSTER, store_roster_load},
 	        {RECORD_DEPARTING, store_departing_load},   {RECORD_STEADY, store_steady_load},
+	        {RECORD_ACCESS, store_zones_load},
 	};
 
 	for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++) {
@@ -143,7 +147,8 @@ static int load_tables(struct store *s)
 		if (store_each_record(s, &prefix, tables[i].load, NULL) != 0)
 			return STORE_FAILED;
 	}
-	return store_queue_load(s, &s->contents->freeing, RECORD_FREEING, 0) != 0
+	return store_zones_decode(s) != 0 ||
+	                       store_queue_load(s, &s->contents->freeing, RECORD_FREEING, 0) != 0
 	               ? STORE_FAILED
 	               : store_queue_load(s, &s->trees->aside, RECORD_DENTRY, STORE_ASIDE);
 }
@@ -185,6 +190,7 @@ static void free_store(struct store *s)
 	store_linger_undo(s, 0);
 	store_departing_free_all(s);
 	store_locks_free_all(s);
+	store_zones_free(s);
 	store_history_free(s);
 	store_paths_free(s);
 	buf_free(&s->old->value);
@@ -257,6 +263,8 @@ struct store *store_reader_open(struct store *s)
 	reader->opts.version_max = s->opts.version_max;
 	reader->limits = s->limits;
 	reader->limits.read_budget = STORE_READER_BUDGET;
+	buf_put(&reader->zones->bytes, s->zones->bytes.data, s->zones->bytes.len);
+	(void)store_zones_decode(reader);
 	return reader;
 }
 

@@ -11,9 +11,11 @@
 #include "../inodes/acl.h"
 #include "../inodes/content.h"
 #include "../inodes/quota.h"
+#include "../inodes/zones.h"
 #include "../lifetime/departing.h"
 #include "../lifetime/tree.h"
 #include "../ops/roster.h"
+#include "../records/parts.h"
 #include "../records/steady.h"
 #include "../sessions/lock.h"
 #include "../sessions/lock_table.h"
@@ -31,7 +33,7 @@ struct seen {
 	bool is_departing;
 	uint32_t xattrs, quota;
 	struct fs_attr attr;
-	uint64_t parent, entries, content;
+	uint64_t parent, entries, content, zone;
 
 	/* What the records of the inode's names (D) say. */
 	uint64_t names, named_in; /* number of names; directory of the name read last */
@@ -186,6 +188,7 @@ static const char *check_inode_record(struct verify *v, const struct store_walk 
 	n->xattrs = r.xattrs;
 	n->quota = r.quota;
 	n->content = r.content;
+	n->zone = r.zone;
 	if (n->quota != 0) {
 		if (!store_quota_exists(v->s, n->quota))
 			return "the inode belongs to a quota that does not exist";
@@ -357,10 +360,12 @@ static const char *check_reply_record(struct verify *v, const struct store_walk 
 
 static const char *check_session_record(struct verify *v, const struct store_walk *w)
 {
+	struct record_session r;
+
 	v->counts.sessions++;
 	if (!store_session_known(v->s, w->key.first))
 		return "the table of sessions in memory does not contain this session";
-	return w->value.len == sizeof(struct record_session) ? NULL : "wrong length";
+	return record_get_session(w->value, &r);
 }
 
 static const char *check_membership_record(struct verify *v, const struct store_walk *w)
@@ -412,18 +417,22 @@ static const char *check_steady_record(struct verify *v, const struct store_walk
 
 static const char *check_roster_record(struct verify *v, const struct store_walk *w)
 {
-	const struct buf *roster = &v->s->roster->bytes;
-	uint64_t at = w->key.second;
-
-	return at < roster->len && w->value.len <= roster->len - at &&
-	                       memcmp(roster->data + at, w->value.p, w->value.len) == 0
+	return store_parts_match(&v->s->roster->bytes, w)
 	               ? NULL
 	               : "the stored roster differs from the one in memory";
+}
+
+static const char *check_access_record(struct verify *v, const struct store_walk *w)
+{
+	return store_parts_match(&v->s->zones->bytes, w)
+	               ? NULL
+	               : "the stored table of rights differs from the one in memory";
 }
 
 static const char *check_record(struct store *s, const struct store_walk *w, void *ctx)
 {
 	static const char *(*const checks[])(struct verify * v, const struct store_walk *w) = {
+	        [RECORD_ACCESS] = check_access_record,
 	        [RECORD_CHUNK] = check_chunk_record,
 	        [RECORD_DENTRY] = check_dentry_record,
 	        [RECORD_STEADY] = check_steady_record,
@@ -601,6 +610,30 @@ static const char *check_place(struct verify *v, struct seen *n)
 	return S_ISDIR(n->attr.mode) && !reaches_root(v, n) ? "it is not below the root" : NULL;
 }
 
+static bool is_in_removed_tree(struct verify *v, uint64_t dir)
+{
+	while (dir != FS_ROOT_INO && dir != STORE_ASIDE)
+		dir = seen_of(v, dir)->parent;
+	return dir == STORE_ASIDE;
+}
+
+/* A removed tree may keep the number of a zone that has ended. */
+static const char *check_zone(struct verify *v, struct seen *n)
+{
+	const struct access_dir *listed = access_find_ino(v->s->zones->table, n->ino);
+
+	if (listed != NULL && (!S_ISDIR(n->attr.mode) ||
+	                       (listed->parent != NULL && listed->parent->ino != n->parent)))
+		return "the table of rights lists this inode as a directory in another place";
+	if (listed != NULL && (listed->zone != 0 || listed->parent == NULL))
+		return n->zone == listed->zone ? NULL
+		                               : "the top directory of a zone has another zone";
+	if (n->names == 0 || n->zone == seen_of(v, n->named_in)->zone ||
+	    is_in_removed_tree(v, n->named_in))
+		return NULL;
+	return "the inode and its directory are in different zones";
+}
+
 static int each_inode(struct verify *v, const char *(*check)(struct verify *v, struct seen *n))
 {
 	struct seen *n, *next;
@@ -640,6 +673,10 @@ static int check_totals(struct verify *v)
 		check_equal(v->s, "bytes of a quota", v->s->quotas->at[id].bytes,
 		            v->quota_used[id].bytes);
 	}
+	for (size_t i = 0; i < v->s->zones->table->n_dirs; i++)
+		if (!seen_of(v, v->s->zones->table->dirs[i].ino)->known)
+			store_fail(v->s, RFS_ECORRUPT,
+			           "a directory in the table of rights does not exist");
 	if (v->owned_left != 0)
 		store_fail(v->s, RFS_ECORRUPT,
 		           "the stored number of files that a session owns is wrong");
@@ -659,7 +696,8 @@ int store_verify(struct store *s, void (*told)(void *ctx, uint64_t bytes), void 
 	struct verify v = {.s = s, .told = told, .told_ctx = ctx};
 
 	if (s->fail.code == 0 && check_records(&v) == 0 && each_inode(&v, check_chunks) == 0 &&
-	    each_inode(&v, check_inode) == 0 && each_inode(&v, check_place) == 0)
+	    each_inode(&v, check_inode) == 0 && each_inode(&v, check_place) == 0 &&
+	    each_inode(&v, check_zone) == 0)
 		(void)check_totals(&v);
 	free_seen(&v);
 	return store_give_failure(s, err);

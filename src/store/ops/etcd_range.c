@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include "../../base/mem.h"
 #include "../inodes/file.h"
+#include "../inodes/zones.h"
 #include "../keys/revisions.h"
 #include "../keys/vanishing.h"
 #include "../lifetime/load.h"
@@ -200,7 +201,8 @@ static bool put_lease_keys(struct store *s, struct store_inode *n, void *ctx)
 	struct buf *text = ctx;
 
 	for (unsigned i = 0; i < n_names; i++) {
-		if (!store_path_of(s, &names[i].name, &path) || path.text.len == 0)
+		if (!store_path_of(s, &names[i].name, &path) || path.text.len == 0 ||
+		    store_caller_level(s, n) < ACCESS_READ)
 			continue;
 		buf_clear(text);
 		buf_put(text, "/", n->put_with_slash ? 1 : 0);

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include "etcd_range.h"
+#include "op_access.h"
 #include "op_create.h"
 #include "op_etcd.h"
 #include "op_lock.h"
@@ -18,6 +19,7 @@
 #include "op_txn.h"
 #include "op_write.h"
 #include "op_xattr.h"
+#include "permit.h"
 #include "roster.h"
 
 /* The switch has no default, so the compiler rejects a new operation until it has a case here. */
@@ -56,6 +58,8 @@ static int dispatch(struct store *s, const struct fs_op *op, struct fs_result *r
 	case FS_OP_ETCD_GRANT: return store_op_etcd_grant(s, op, res);
 	case FS_OP_ETCD_REVOKE: return store_op_etcd_revoke(s, op, res);
 	case FS_OP_FREE: return store_op_free(s, op, res);
+	case FS_OP_ACCESS_SET: return store_op_access_set(s, op, res);
+	case FS_OP_GROUPS_SET: return store_op_groups_set(s, op, res);
 	case FS_OP_LOOKUP: return store_op_lookup(s, op, res);
 	case FS_OP_GETATTR: return store_op_getattr(s, op, res);
 	case FS_OP_READ: return store_op_read(s, op, res);
@@ -75,6 +79,7 @@ static int dispatch(struct store *s, const struct fs_op *op, struct fs_result *r
 	case FS_OP_ETCD_LEASE:
 	case FS_OP_ETCD_KEEP_ALIVE: return store_op_etcd_lease(s, op, res);
 	case FS_OP_ETCD_LEASES: return store_op_etcd_leases(s, op, res);
+	case FS_OP_ACCESS_GET: return store_op_access_get(s, op, res);
 	/* Leases and the reports of mounts are not part of the state machine. */
 	case FS_OP_RENEW:
 	case FS_OP_IN_USE: return 0;
@@ -85,9 +90,15 @@ static int dispatch(struct store *s, const struct fs_op *op, struct fs_result *r
 
 int store_execute(struct store *s, const struct fs_op *op, bool changes, struct fs_result *res)
 {
+	int rc;
+
 	if (fs_op_is_write(op->kind) != changes ||
 	    fs_op_version(op) > (changes ? s->version : s->opts.version_max))
 		return -EINVAL;
+	if (s->origin.is_refused)
+		return -EACCES;
+	if ((rc = store_permit(s, op, res)) != 0)
+		return rc;
 	if ((op->flags & FS_F_FENCED) != 0 && changes && !store_lock_stands(s, op))
 		return -ESTALE;
 	return dispatch(s, op, res);

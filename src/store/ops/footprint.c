@@ -259,6 +259,17 @@ static void touch_lock(struct store *s, struct footprint *f, const struct fs_op 
 		footprint_add(f, object_of_lock(p.slot.ino), FOOTPRINT_TOUCHES);
 }
 
+/* A host that joins has no cache yet. One that is revoked loses its rights. */
+static void touch_roster(struct footprint *f, const struct fs_op *op)
+{
+	struct reader r = reader_of(op->roster.changes, op->roster.changes_len);
+	struct access_change c;
+
+	while (access_change_next(&r, &c))
+		if (c.kind != ACCESS_JOIN)
+			footprint_add(f, OBJECT_ALL, FOOTPRINT_TOUCHES);
+}
+
 /* ---- all changes ---- */
 
 static void touch_change(struct store *s, uint64_t session, const struct fs_op *op,
@@ -301,6 +312,9 @@ static void touch_change(struct store *s, uint64_t session, const struct fs_op *
 	case FS_OP_ETCD_REVOKE:
 		touch_owned(s, f, store_session_of_lease(s, op->lease.id), op->lease.id);
 		break;
+	case FS_OP_ACCESS_SET:
+	case FS_OP_GROUPS_SET: footprint_add(f, OBJECT_ALL, FOOTPRINT_TOUCHES); break;
+	case FS_OP_ROSTER_SET: touch_roster(f, op); break;
 	/* These operations change only what is never cached, such as files without a name. */
 	case FS_OP_SESSION_OPEN:
 	case FS_OP_ETCD_GRANT:
@@ -310,7 +324,6 @@ static void touch_change(struct store *s, uint64_t session, const struct fs_op *
 	case FS_OP_TRIM:
 	case FS_OP_FREE:
 	case FS_OP_QUOTA_SET:
-	case FS_OP_ROSTER_SET:
 	/* These change nothing. */
 	case FS_OP_NONE:
 	case FS_OP_LOOKUP:
@@ -332,6 +345,7 @@ static void touch_change(struct store *s, uint64_t session, const struct fs_op *
 	case FS_OP_ETCD_LEASE:
 	case FS_OP_ETCD_KEEP_ALIVE:
 	case FS_OP_ETCD_LEASES:
+	case FS_OP_ACCESS_GET:
 	case FS_OP_IN_USE:
 	case FS_OP_RENEW: break;
 	}

@@ -5,7 +5,10 @@
 #include <sys/stat.h>
 #include "../inodes/content.h"
 #include "../inodes/file.h"
+#include "../lifetime/departing.h"
 #include "../lifetime/load.h"
+#include "../lifetime/tree.h"
+#include "op_access.h"
 
 /* The size that the file `n` will have at least after the operation; 0: the operation does not make
  * files longer. */
@@ -30,6 +33,10 @@ int store_make_way(struct store *s, const struct fs_op *op)
 	struct store_inode n;
 	int rc;
 
+	/* A new zone cannot reach the files of a removal that is under way. */
+	if (op->kind == FS_OP_ACCESS_SET &&
+	    (s->trees->aside.n > 0 || s->departing->parts != NULL) && store_may_begin_zone(s, op))
+		return RFS_EBUSYLIMIT;
 	if (s->contents->freeing.n == 0 || end_after(op, &(struct store_inode){0}) == 0)
 		return 0;
 	rc = store_inode_load(s, op->ino, -ESTALE, &n);

@@ -1,4 +1,5 @@
-/* A truncated file may grow again only where its old chunks are deleted. */
+/* A truncated file may grow again only where its old chunks are deleted, and a zone may begin only
+ * when no large removal is under way. */
 #ifndef RFS_STORE_OPS_MAKE_WAY_H
 #define RFS_STORE_OPS_MAKE_WAY_H
 

@@ -7,6 +7,7 @@
 #include "../inodes/acl.h"
 #include "../inodes/inode.h"
 #include "../inodes/quota.h"
+#include "../inodes/zones.h"
 #include "../keys/naming.h"
 #include "../lifetime/load.h"
 #include "../lifetime/orphan.h"
@@ -68,6 +69,7 @@ static int create_tmpfile(struct store *s, const struct fs_op *op, const struct 
 		return rc;
 	init_created(s, op, dir, n);
 	n->attr.nlink = 0;
+	store_zone_note_nameless(s, n);
 	store_orphan_add(s, n);
 	return 0;
 }
@@ -136,7 +138,8 @@ int store_op_link(struct store *s, const struct fs_op *op, struct fs_result *res
 		return -EEXIST;
 	if (slot.full)
 		return -ENOSPC;
-	if ((rc = store_quota_check_move(s, &n, &dir)) != 0)
+	if ((rc = store_zone_check_move(s, &n, &dir)) != 0 ||
+	    (rc = store_quota_check_move(s, &n, &dir)) != 0)
 		return rc;
 	if (n.attr.nlink == 0)
 		store_orphan_forget(s, op->ino);

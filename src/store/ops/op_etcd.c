@@ -123,8 +123,10 @@ static bool needs_trial(const struct plan *p)
 static int execute_request(struct store *s, struct store_request rq, struct fs_result *res)
 {
 	struct plan p = {rq, .steps = reader_of(rq.op->etcd.steps, rq.op->etcd.steps_len)};
-	int rc = choose_steps(s, &p, 1, true, 0);
+	int rc;
 
+	p.rq.search.view = s->view;
+	rc = choose_steps(s, &p, 1, true, 0);
 	store_history_keep_large_values(s);
 	if (rc == 0 && reader_left(&p.steps) > 0)
 		rc = -EINVAL;

@@ -6,6 +6,7 @@
 #include <utlist.h>
 #include "../footprint.h"
 #include "../inodes/inode.h"
+#include "../inodes/zones.h"
 #include "../keys/path.h"
 #include "../lifetime/load.h"
 #include "../sessions/lock.h"
@@ -51,6 +52,15 @@ bool store_get_staying_lock(struct store *s, uint64_t ino, struct store_staying_
 		return false;
 	*out = (struct store_staying_lock){n.unlocked_at, n.lock_keeper};
 	return n.unlocked_at != 0;
+}
+
+/* Like store_lock_stays(), but only the mount with which the lock stays may use it. */
+static bool stays_with_caller(struct store *s, uint64_t ino, raft_index token)
+{
+	struct store_staying_lock l;
+
+	return store_get_staying_lock(s, ino, &l) && l.token == token &&
+	       (l.keeper == 0 || l.keeper == s->session);
 }
 
 static void let_lock_stay(struct store *s, const struct lock_file *f)
@@ -199,7 +209,7 @@ int store_op_lock(struct store *s, const struct fs_op *op, struct fs_result *res
 	if (object_op_is_claim(op)) {
 		if (replaces)
 			lock_remove(s, lock_file_find(s, op->ino), reserved);
-		else if (!store_lock_stays(s, op->ino, op->lock_token))
+		else if (!stays_with_caller(s, op->ino, op->lock_token))
 			return -ESTALE;
 		/* Keep the lock's fencing token, so that changes that carry it remain valid. */
 		ask.since = op->lock_token;
@@ -314,7 +324,7 @@ bool store_lock_stands(struct store *s, const struct fs_op *op)
 		    (l->r.flags & RECORD_LOCK_BYTES) == space && l->r.since <= op->lock_token)
 			return true;
 	}
-	return space == 0 && store_lock_stays(s, op->ino, op->lock_token);
+	return space == 0 && stays_with_caller(s, op->ino, op->lock_token);
 }
 
 /* ---- reads ---- */
@@ -373,7 +383,8 @@ int store_op_lock_await(struct store *s, const struct fs_op *op, struct fs_resul
 	};
 	const struct lock *l;
 
-	if (!store_session_known(s, op->lock_session))
+	if (!store_session_known(s, op->lock_session) ||
+	    store_session_is_foreign(s, op->lock_session, s->origin.caller))
 		return RFS_ESESSION;
 	if (f == NULL)
 		return -ENOENT;
@@ -409,7 +420,8 @@ int store_op_lock_list(struct store *s, const struct fs_op *op, struct fs_result
 			rc = store_fail_record(s, w.key_bytes, bad);
 			break;
 		}
-		put_lock(s, w.key.first, w.key.second, &r);
+		if (store_level_of_inode(s, s->view, w.key.first) >= ACCESS_READ)
+			put_lock(s, w.key.first, w.key.second, &r);
 	}
 	store_walk_close(&w);
 	return rc < 0 ? rc : 0;

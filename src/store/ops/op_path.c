@@ -9,6 +9,7 @@
 #include "../inodes/inode.h"
 #include "../inodes/owner.h"
 #include "../inodes/quota.h"
+#include "../inodes/zones.h"
 #include "../keys/naming.h"
 #include "../keys/path.h"
 #include "../keys/revisions.h"
@@ -88,24 +89,36 @@ static void replace_content(struct store *s, const struct fs_op *op, const struc
 	store_value_end(s, n, &name);
 }
 
+/* Create the directories between the first missing name of a path and its last name. `dir` is the
+ * last directory that exists, before and after the call. */
+static int make_missing_dirs(struct store *s, const struct fs_op *op, bool vanish,
+                             struct store_path *p, struct store_inode *dir)
+{
+	struct store_inode n;
+	struct fs_str next;
+
+	while (fs_path_next(&p->rest, &next)) {
+		store_inode_init(s, &n, dir, S_IFDIR | MODE_DIR, op->put.uid, op->put.gid);
+		n.vanishes_if_empty = vanish;
+		store_acl_inherit(s, dir, 0, &n);
+		store_add_name(s, dir, &p->slot, p->name, &n);
+		*dir = n;
+		p->name = next;
+		if (store_dir_lookup(s, dir->attr.ino, next, &p->slot) != 0)
+			return STORE_FAILED;
+	}
+	return 0;
+}
+
 /* Create the file of a PUT operation, and first the missing directories of its path. */
 static void put_new(struct store *s, const struct fs_op *op, const struct store_put *how,
                     struct store_path *p, struct store_inode *n)
 {
 	uint32_t mode = (op->put.mode & 07777) != 0 ? op->put.mode & 07777 : MODE_FILE;
 	struct store_inode dir = *n;
-	struct fs_str next;
 
-	while (fs_path_next(&p->rest, &next)) {
-		store_inode_init(s, n, &dir, S_IFDIR | MODE_DIR, op->put.uid, op->put.gid);
-		n->vanishes_if_empty = how->from_api;
-		store_acl_inherit(s, &dir, 0, n);
-		store_add_name(s, &dir, &p->slot, p->name, n);
-		dir = *n;
-		p->name = next;
-		if (store_dir_lookup(s, dir.attr.ino, next, &p->slot) != 0)
-			return;
-	}
+	if (make_missing_dirs(s, op, how->from_api, p, &dir) != 0)
+		return;
 	store_inode_init(s, n, &dir, S_IFREG | mode, op->put.uid, op->put.gid);
 	fill_file(s, op, how, n);
 	store_acl_inherit(s, &dir, 0, n);
@@ -142,6 +155,26 @@ int store_op_put(struct store *s, const struct fs_op *op, struct fs_result *res)
 	        res);
 }
 
+int store_make_dirs(struct store *s, struct fs_str path, uint32_t uid, uint32_t gid)
+{
+	const struct fs_op op = {FS_OP_PUT, .put = {.path = path, .uid = uid, .gid = gid}};
+	struct store_inode dir, n;
+	struct store_path p;
+	int rc = store_path_walk(s, path, &p);
+
+	if (rc != 0 || p.slot.found)
+		return rc != 0 || S_ISDIR(p.slot.type) ? rc : -ENOTDIR;
+	if ((rc = load_target(s, &op, &p, &dir, NULL)) != 0 ||
+	    (rc = check_put(s, &op, &p, &dir)) != 0 ||
+	    (rc = dir.attr.nlink < STORE_DIR_LINKS_MAX ? 0 : -EMLINK) != 0 ||
+	    (rc = make_missing_dirs(s, &op, false, &p, &dir)) != 0)
+		return rc;
+	store_inode_init(s, &n, &dir, S_IFDIR | MODE_DIR, uid, gid);
+	store_acl_inherit(s, &dir, 0, &n);
+	store_add_name(s, &dir, &p.slot, p.name, &n);
+	return store_status(s);
+}
+
 /* ---- DELETE ---- */
 
 int store_delete_key(struct store *s, struct store_removal *r, const struct fs_op *op,
@@ -156,6 +189,8 @@ int store_delete_key(struct store *s, struct store_removal *r, const struct fs_o
 		return rc;
 	if (!p.slot.found)
 		return -ENOENT;
+	if ((rc = store_zone_check_remove(s, &n)) != 0)
+		return rc;
 	if (n.entries != 0 && (op->flags & FS_F_RECURSIVE) == 0)
 		return -ENOTEMPTY;
 	name = store_name_at(p.dir, &p.slot, p.name);

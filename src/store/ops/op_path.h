@@ -16,6 +16,8 @@ struct store_put {
 };
 int store_put_file(struct store *s, const struct fs_op *op, const struct store_put *how,
                    struct fs_result *res);
+/* Create a directory and those above it, as far as they are missing. Errors: those of PUT. */
+int store_make_dirs(struct store *s, struct fs_str path, uint32_t uid, uint32_t gid);
 /* Execute a DELETE as a part of the removal `r`. */
 int store_delete_key(struct store *s, struct store_removal *r, const struct fs_op *op,
                      struct fs_result *res);

@@ -2,11 +2,14 @@
 #include "op_read.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include "../../base/mem.h"
 #include "../inodes/file.h"
 #include "../inodes/inode.h"
+#include "../inodes/zones.h"
 #include "../keys/path.h"
 #include "../lifetime/load.h"
 #include "../lifetime/tree.h"
@@ -62,41 +65,89 @@ int store_op_readlink(struct store *s, const struct fs_op *op, struct fs_result 
 
 /* ---- READDIR ---- */
 
-/* Append the name in the current record to the listing of a directory, unless the record is a
- * placeholder. 1: there is no room for the name, so the listing ends before it. */
-static int put_entry(struct store *s, const struct store_walk *w, bool names, uint64_t bytes_max)
+/* Append a name to the listing of a directory. `entry` has only the inode's number and type. 1: there
+ * is no room for the name, so the listing ends before it. */
+static int put_entry(struct store *s, const struct fs_op *op, struct fs_dirent entry)
 {
-	struct fs_dirent out = {.cookie = w->key.second};
-	struct record_dentry d;
+	const size_t before = s->out.len;
 	struct store_inode n;
-	const char *bad = record_get_dentry(w->value, &d);
-	size_t before = s->out.len;
 
-	if (bad != NULL)
-		return store_fail_record(s, w->key_bytes, bad);
-	if (d.ino == 0)
-		return 0;
-	out.name = d.name;
-	out.attr = (struct fs_attr){.ino = d.ino, .mode = (uint32_t)d.type << 12};
-	if (!names) {
-		if (store_inode_load(s, d.ino, STORE_FAILED, &n) != 0)
+	if ((op->flags & FS_F_NAMES) == 0) {
+		if (store_inode_load(s, entry.attr.ino, STORE_FAILED, &n) != 0)
 			return STORE_FAILED;
-		out.attr = n.attr;
+		entry.attr = n.attr;
 	}
-	fs_dirent_put(&s->out, &out);
-	if (before == 0 || s->out.len <= bytes_max)
+	fs_dirent_put(&s->out, &entry);
+	if (before == 0 || (s->out.len <= op->list.bytes_max && s->out.len <= FS_READ_BYTES_MAX))
 		return 0;
 	s->out.len = before;
 	return 1;
 }
 
+static int list_all_names(struct store *s, const struct fs_op *op)
+{
+	const struct record_key prefix = record_prefix_of(RECORD_DENTRY, op->ino),
+	                        from = record_key(RECORD_DENTRY, op->ino, op->list.after + 1);
+	struct record_dentry d;
+	struct store_walk w;
+	int rc = 0;
+
+	store_walk_open(s, &w, &prefix, &from);
+	while (rc == 0 && store_walk_next(s, &w) > 0) {
+		const char *bad = record_get_dentry(w.value, &d);
+
+		if (bad != NULL)
+			rc = store_fail_record(s, w.key_bytes, bad);
+		else if (d.ino != 0)
+			rc = put_entry(
+			        s, op,
+			        (struct fs_dirent){w.key.second,
+			                           {.ino = d.ino, .mode = (uint32_t)d.type << 12},
+			                           d.name});
+	}
+	store_walk_close(&w);
+	return rc != 0 ? rc : store_status(s);
+}
+
+static int compare_cookies(const void *left, const void *right)
+{
+	const struct fs_dirent *a = left, *b = right;
+
+	return (a->cookie > b->cookie) - (a->cookie < b->cookie);
+}
+
+/* List only the names that lead to readable directories. They are all in the table of rights, so the
+ * cost does not depend on the hidden names. */
+static int list_ways(struct store *s, const struct fs_op *op)
+{
+	const struct access_table *t = store_access_table(s);
+	const struct access_dir *parent = access_find_ino(t, op->ino);
+	const uint32_t skipped = parent->path.len > 0 ? parent->path.len + 1 : 0;
+	struct fs_dirent *ways = mem_calloc(t->n_dirs, sizeof(*ways));
+	struct store_slot slot;
+	size_t n = 0;
+	int rc = 0;
+
+	for (const struct access_dir *dir = parent + 1; dir < t->dirs + t->n_dirs; dir++) {
+		struct fs_str name;
+
+		if (dir->parent != parent || access_level_of_dir(s->view, dir) < ACCESS_PASS)
+			continue;
+		name = (struct fs_str){dir->path.p + skipped, dir->path.len - skipped};
+		if (store_dir_lookup(s, op->ino, name, &slot) == 0 && slot.cookie > op->list.after)
+			ways[n++] = (struct fs_dirent){
+			        slot.cookie, {.ino = dir->ino, .mode = S_IFDIR}, name};
+	}
+	qsort(ways, n, sizeof(*ways), compare_cookies);
+	for (size_t i = 0; rc == 0 && i < n; i++)
+		rc = put_entry(s, op, ways[i]);
+	free(ways);
+	return rc != 0 ? rc : store_status(s);
+}
+
 int store_op_readdir(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
-	struct record_key prefix = record_prefix_of(RECORD_DENTRY, op->ino), from;
-	uint64_t bytes_max =
-	        op->list.bytes_max < FS_READ_BYTES_MAX ? op->list.bytes_max : FS_READ_BYTES_MAX;
 	struct store_inode dir;
-	struct store_walk w;
 	int rc = store_inode_load(s, op->ino, -ESTALE, &dir);
 
 	if (rc != 0)
@@ -105,12 +156,7 @@ int store_op_readdir(struct store *s, const struct fs_op *op, struct fs_result *
 		return -ENOTDIR;
 	if (op->list.after > INT64_MAX)
 		return -EINVAL;
-	from = record_key(RECORD_DENTRY, op->ino, op->list.after + 1);
-	store_walk_open(s, &w, &prefix, &from);
-	while ((rc = store_walk_next(s, &w)) > 0)
-		if ((rc = put_entry(s, &w, (op->flags & FS_F_NAMES) != 0, bytes_max)) != 0)
-			break;
-	store_walk_close(&w);
+	rc = store_caller_level(s, &dir) >= ACCESS_READ ? list_all_names(s, op) : list_ways(s, op);
 	res->value = rc == 0 ? 1 : 0;
 	return rc < 0 ? rc : store_result_attr(res, &dir);
 }

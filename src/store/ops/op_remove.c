@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <sys/stat.h>
 #include "../inodes/inode.h"
+#include "../inodes/zones.h"
 #include "../keys/naming.h"
 #include "../lifetime/load.h"
 
@@ -23,6 +24,8 @@ static int remove_entry(struct store *s, const struct fs_op *op, bool is_dir, st
 		return rc;
 	if (S_ISDIR(n.attr.mode) != is_dir)
 		return is_dir ? -ENOTDIR : -EISDIR;
+	if ((rc = store_zone_check_remove(s, &n)) != 0)
+		return rc;
 	if (n.entries != 0)
 		return -ENOTEMPTY;
 	name = store_name_at(op->entry.parent, &slot, op->entry.name);

@@ -6,6 +6,7 @@
 #include "../inodes/inode.h"
 #include "../inodes/owner.h"
 #include "../inodes/quota.h"
+#include "../inodes/zones.h"
 #include "../keys/naming.h"
 #include "../keys/revisions.h"
 #include "../lifetime/load.h"
@@ -104,6 +105,16 @@ static int check_links(const struct store_inode *to, const struct store_inode *c
 	               : 0;
 }
 
+static int check_zones(const struct store *s, const struct move *m, bool exchange)
+{
+	int rc = store_zone_check_move(s, &m->moved, m->b);
+
+	if (rc != 0 || !m->to.found)
+		return rc;
+	return exchange ? store_zone_check_move(s, &m->target, m->a)
+	                : store_zone_check_remove(s, &m->target);
+}
+
 static int check_move(struct store *s, const struct fs_op *op, const struct move *m)
 {
 	bool exchange = (op->flags & FS_F_EXCHANGE) != 0;
@@ -121,7 +132,8 @@ static int check_move(struct store *s, const struct fs_op *op, const struct move
 		return rc;
 	if (m->to.found && !exchange && (rc = check_replace(m)) != 0)
 		return rc;
-	if ((rc = store_quota_check_move(s, &m->moved, m->b)) != 0 ||
+	if ((rc = check_zones(s, m, exchange)) != 0 ||
+	    (rc = store_quota_check_move(s, &m->moved, m->b)) != 0 ||
 	    (exchange && (rc = store_quota_check_move(s, &m->target, m->a)) != 0))
 		return rc;
 	if (m->a == m->b)

@@ -13,7 +13,8 @@
 
 int store_op_session_open(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
-	const struct record_session r = {op->timeout_ms, .caches = (op->flags & FS_F_LEASED) != 0};
+	const struct record_session r = {op->timeout_ms, .caches = (op->flags & FS_F_LEASED) != 0,
+	                                 .caller = store_session_user(s).id};
 
 	if (s->session != 0 || r.timeout_ms == 0 || r.timeout_ms > STORE_SESSION_TIMEOUT_MS_MAX)
 		return -EINVAL;
@@ -43,7 +44,8 @@ static int end_with_files(struct store *s, uint64_t id)
 static int end_but_keep_files(struct store *s, uint64_t id)
 {
 	const struct record_session r = {store_session_timeout_ms(s, id),
-	                                 .etcd_lease = ETCD_SESSION_LEASES + id};
+	                                 .etcd_lease = ETCD_SESSION_LEASES + id,
+	                                 .caller = store_session_caller(s, id)};
 
 	if (!store_session_has_client(s, id))
 		return -ENOENT;
@@ -94,7 +96,8 @@ static bool is_reserved_lease(struct store *s, uint64_t id)
 
 int store_op_etcd_grant(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
-	const struct record_session r = {op->lease.ttl_s * 1000, .etcd_lease = op->lease.id};
+	const struct record_session r = {op->lease.ttl_s * 1000, .etcd_lease = op->lease.id,
+	                                 .caller = s->origin.caller.id};
 
 	if (op->lease.id == 0 || op->lease.ttl_s == 0 || op->lease.ttl_s > ETCD_TTL_S_MAX)
 		return -EINVAL;

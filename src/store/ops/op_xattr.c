@@ -8,6 +8,7 @@
 #include "../inodes/acl.h"
 #include "../inodes/inode.h"
 #include "../inodes/xattr.h"
+#include "../inodes/zones.h"
 #include "../keys/revisions.h"
 #include "../lifetime/load.h"
 #include "op_owner.h"
@@ -94,6 +95,29 @@ int store_op_removexattr(struct store *s, const struct fs_op *op, struct fs_resu
 
 /* ---- reads ---- */
 
+/* In a directory that the caller may not read, it sees only the access control lists, which its
+ * kernel needs. */
+static bool is_hidden(const struct store *s, const struct store_inode *n, struct fs_str name)
+{
+	return store_caller_level(s, n) < ACCESS_READ && acl_kind_of(name) == ACL_NONE;
+}
+
+static void drop_hidden_names(struct store *s, const struct store_inode *n)
+{
+	size_t kept = 0;
+
+	for (size_t at = 0; at < s->out.len;) {
+		const struct fs_str name = fs_str_of((const char *)s->out.data + at);
+
+		at += name.len + 1;
+		if (is_hidden(s, n, name))
+			continue;
+		memmove(s->out.data + kept, name.p, name.len + 1);
+		kept += name.len + 1;
+	}
+	s->out.len = kept;
+}
+
 int store_op_getxattr(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
 	struct store_inode n;
@@ -108,7 +132,7 @@ int store_op_getxattr(struct store *s, const struct fs_op *op, struct fs_result 
 		buf_printf(&s->out, "%" PRIu64, n.attr.version);
 		return store_result_attr(res, &n);
 	}
-	rc = store_xattr_find(s, &n, op->xattr.name, &v);
+	rc = is_hidden(s, &n, op->xattr.name) ? 0 : store_xattr_find(s, &n, op->xattr.name, &v);
 	if (rc != 1)
 		return rc == 0 ? -ENODATA : rc;
 	buf_put(&s->out, v.p, v.len);
@@ -122,5 +146,6 @@ int store_op_listxattr(struct store *s, const struct fs_op *op, struct fs_result
 
 	if (rc != 0 || (rc = store_xattr_list(s, &n, &s->out)) != 0)
 		return rc;
+	drop_hidden_names(s, &n);
 	return store_result_attr(res, &n);
 }

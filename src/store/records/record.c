@@ -9,7 +9,7 @@
 
 /* ---- keys ---- */
 
-static const char kinds[] = "CDEFGHIKLMNOPQRSTUVWXZ"; /* enum record_kind */
+static const char kinds[] = "ACDEFGHIKLMNOPQRSTUVWXZ"; /* enum record_kind */
 
 /* A number below KEY_SMALL_END is one byte. A larger one is the byte KEY_SMALL_END - 1 + n, and then
  * its n big-endian bytes without leading zeros. So keys sort like their numbers. */
@@ -165,6 +165,8 @@ enum inode_number {
 	INODE_REWRITTEN_AT, /* unless 0: XOR version, plus 1 */
 	INODE_MAPPED_BY,
 	INODE_LOCK_KEEPER,
+	INODE_ZONE,
+	INODE_LAST_ZONE,
 	INODE_NUMBERS,
 };
 
@@ -208,6 +210,8 @@ void record_put_inode(struct buf *b, const struct store_inode *n)
 	        [INODE_VANISHES_IF_EMPTY] = n->vanishes_if_empty,
 	        [INODE_PUT_WITH_SLASH] = n->put_with_slash,
 	        [INODE_LOCK_KEEPER] = n->lock_keeper,
+	        [INODE_ZONE] = n->zone,
+	        [INODE_LAST_ZONE] = n->last_zone,
 	};
 
 	sparse_put(b, v, INODE_NUMBERS);
@@ -249,6 +253,8 @@ static bool set_inode_numbers(struct store_inode *n, uint64_t ino, const uint64_
 	n->vanishes_if_empty = v[INODE_VANISHES_IF_EMPTY] != 0;
 	n->put_with_slash = v[INODE_PUT_WITH_SLASH] != 0;
 	n->lock_keeper = v[INODE_LOCK_KEEPER];
+	n->zone = v[INODE_ZONE];
+	n->last_zone = v[INODE_LAST_ZONE];
 	return (v[INODE_MODE] | v[INODE_NLINK] | v[INODE_UID] | v[INODE_GID] | v[INODE_XATTRS] |
 	        v[INODE_QUOTA]) <= UINT32_MAX;
 }
@@ -418,6 +424,21 @@ const char *record_get_membership(struct engine_bytes v, struct record_membershi
 		return "too long";
 	m->conf.p = reader_bytes(&r, m->conf.len);
 	return NULL;
+}
+
+/* ---- S: the last number is left out if it is 0 ---- */
+
+#define SESSION_BYTES_MIN offsetof(struct record_session, caller)
+
+void record_put_session(struct buf *b, const struct record_session *r)
+{
+	record_put_numbers(b, r, r->caller != 0 ? sizeof(*r) : SESSION_BYTES_MIN);
+}
+
+const char *record_get_session(struct engine_bytes v, struct record_session *r)
+{
+	*r = (struct record_session){0};
+	return record_get_numbers(v, r, v.len == SESSION_BYTES_MIN ? v.len : sizeof(*r));
 }
 
 /* ---- R ---- */

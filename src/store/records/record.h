@@ -29,6 +29,7 @@ struct record_key {
 };
 
 enum record_kind {
+	RECORD_ACCESS = 'A',
 	RECORD_CHUNK = 'C',
 	RECORD_DENTRY = 'D',
 	RECORD_STEADY = 'E',
@@ -100,9 +101,11 @@ struct store_inode {
 	/* the directory that holds the inode's oldest name, and the name's position in it; 0: no
 	 * name */
 	uint64_t parent, cookie;
-	uint64_t entries; /* directories: number of names; others: 0 */
-	uint32_t xattrs;  /* number of extended attributes; another record contains them */
-	uint32_t quota;   /* number of the quota that counts this inode; 0: none */
+	uint64_t entries;   /* directories: number of names; others: 0 */
+	uint32_t xattrs;    /* number of extended attributes; another record contains them */
+	uint32_t quota;     /* number of the quota that counts this inode; 0: none */
+	uint64_t zone;      /* model/access.h; it stays when the inode loses its name */
+	uint64_t last_zone; /* see struct access_inode */
 	/* Content number, used in the keys of the file's chunks. Normally the inode number. */
 	uint64_t content;
 	/* After an UNLOCK, a mount may keep the right to take the file's flock(2) lock without
@@ -165,7 +168,10 @@ struct record_session {
 	uint64_t timeout_ms;
 	uint64_t caches;     /* 1: its client may have a lease */
 	uint64_t etcd_lease; /* not 0: the session has no client, but is this lease of etcd's API */
+	uint64_t caller;     /* id of the certificate that the session belongs to; 0: not known */
 };
+void record_put_session(struct buf *b, const struct record_session *r);
+const char *record_get_session(struct engine_bytes v, struct record_session *r);
 
 /* Record R: the reply to a command of a session. */
 struct record_reply {

@@ -48,7 +48,10 @@ struct store {
 	int64_t now_ns;   /* time of the command, in ns since the epoch */
 	uint64_t session; /* session of the command; 0: none */
 	uint64_t seq;     /* sequence number of the command in its session */
-	bool trial;       /* a transaction is being tried (ops/trial.h), so nothing is reported */
+	/* Who has asked for the command or the read, and what this caller may do (NULL: everything). */
+	struct store_origin origin;
+	const struct access_view *view;
+	bool trial; /* a transaction is being tried (ops/trial.h), so nothing is reported */
 
 	struct store_recent recent[STORE_RECENT_MAX];
 	unsigned next_recent;            /* the place for the next one */
@@ -64,6 +67,7 @@ struct store {
 	struct store_sessions *sessions;
 	struct store_locks *locks;
 	struct store_quotas *quotas;
+	struct store_zones *zones;
 	struct store_contents *contents;
 	struct store_owners *owners;
 	struct store_dir_paths *dir_paths; /* NULL: not needed yet */

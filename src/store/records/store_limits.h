@@ -31,7 +31,7 @@
 #define STORE_LOCKS_WAITING_MAX 4096u  /* maximum for an inode: waiting requests for locks */
 /* A search for a deadlock stops before it reads more locks than this, and then reports none. */
 #define STORE_LOCKS_SEARCHED_MAX     65536u
-#define STORE_QUOTA_TAGGED_MAX       50000u /* a tree with more inodes cannot get a quota */
+#define STORE_QUOTA_TAGGED_MAX       50000u /* a tree with more inodes cannot get a quota or a zone */
 #define STORE_SESSION_TIMEOUT_MS_MAX (7ull * 24 * 3600 * 1000)
 /* The budget (struct store_search) of a read of keys, in the store and in a reader. */
 #define STORE_READ_BUDGET   8192u

@@ -13,6 +13,7 @@
 #include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../model/etcd.h"
+#include "../access.h"
 #include "../footprint.h"
 
 struct store_session {
@@ -59,6 +60,41 @@ bool store_session_caches(const struct store *s, uint64_t id)
 	const struct store_session *ses = find_session(s, id);
 
 	return ses != NULL && ses->r.caches != 0;
+}
+
+uint64_t store_session_caller(const struct store *s, uint64_t id)
+{
+	const struct store_session *ses = find_session(s, id);
+
+	return ses != NULL ? ses->r.caller : 0;
+}
+
+/* A client without TLS may do everything. */
+static bool is_foreign(const struct store_session *ses, struct fs_caller caller)
+{
+	return ses->r.caller != 0 && ses->r.caller != caller.id &&
+	       (caller.id != 0 || caller.is_limited);
+}
+
+bool store_session_is_foreign(const struct store *s, uint64_t session, struct fs_caller caller)
+{
+	const struct store_session *ses = find_session(s, session);
+
+	return ses != NULL && is_foreign(ses, caller);
+}
+
+struct fs_caller store_session_user(const struct store *s)
+{
+	return s->origin.via != 0 ? (struct fs_caller){.id = s->origin.via} : s->origin.caller;
+}
+
+static void save_session(struct store *s, uint64_t id, const struct record_session *r)
+{
+	const struct record_key k = record_key(RECORD_SESSION, id, 0);
+
+	buf_clear(&s->rec);
+	record_put_session(&s->rec, r);
+	store_state_put(s, &k, s->rec.data, s->rec.len);
 }
 
 /* The slot with the reply to command `seq`; ses->n: there is none. */
@@ -152,6 +188,7 @@ static uint32_t pick_slot(const struct store_session *ses, uint64_t lowest)
 int store_session_enter(struct store *s, const struct store_cmd *cmd, struct fs_result *res,
                         struct store_entry_ticket *t)
 {
+	const struct fs_caller user = store_session_user(s);
 	struct store_session *ses;
 	size_t stored;
 
@@ -159,8 +196,12 @@ int store_session_enter(struct store *s, const struct store_cmd *cmd, struct fs_
 	if (cmd->session == 0)
 		return 1;
 	ses = find_session(s, cmd->session);
-	if (ses == NULL || ses->r.etcd_lease != 0)
+	if (ses == NULL || ses->r.etcd_lease != 0 || is_foreign(ses, user))
 		return RFS_ESESSION;
+	if (ses->r.caller == 0 && user.id != 0) { /* the session is older than FS_VERSION_0_2 */
+		ses->r.caller = user.id;
+		save_session(s, ses->id, &ses->r);
+	}
 	if (cmd->seq == 0 || cmd->lowest > cmd->seq)
 		return -EINVAL;
 	if (cmd->seq < ses->lowest) /* the client has received this reply; it may be deleted */
@@ -211,9 +252,7 @@ void store_session_leave(struct store *s, const struct store_cmd *cmd, const str
 
 void store_session_add(struct store *s, uint64_t id, const struct record_session *r)
 {
-	const struct record_key k = record_key(RECORD_SESSION, id, 0);
-
-	store_state_put_numbers(s, &k, r, sizeof(*r));
+	save_session(s, id, r);
 	add_session(s, id, r);
 	s->m.counts.sessions++;
 }
@@ -256,8 +295,11 @@ uint64_t store_lease_of(struct store *s, uint64_t session)
 		r = known->r;
 	} else {
 		const struct record_key k = record_key(RECORD_SESSION, session, 0);
+		struct engine_bytes v;
+		const char *bad = store_state_get(s, &k, &v) > 0 ? record_get_session(v, &r) : NULL;
 
-		(void)store_state_get_numbers(s, &k, &r, sizeof(r));
+		if (bad != NULL)
+			store_fail_record(s, record_key_bytes(&k), bad);
 	}
 	return r.etcd_lease != 0 ? r.etcd_lease : ETCD_SESSION_LEASES + session;
 }
@@ -271,15 +313,16 @@ void store_leases_list(const struct store *s, struct buf *out)
 {
 	for (const struct store_session *at = s->sessions->by_lease; at != NULL;
 	     at = at->by_lease.next)
-		buf_put_u64(out, at->r.etcd_lease);
+		if (s->view == NULL || at->r.caller == s->origin.caller.id)
+			buf_put_u64(out, at->r.etcd_lease);
 }
 
 /* ---- at open ---- */
 
 const char *store_session_load(struct store *s, const struct store_walk *w, void *ctx)
 {
-	struct record_session r = {0};
-	const char *bad = record_get_numbers(w->value, &r, sizeof(r));
+	struct record_session r;
+	const char *bad = record_get_session(w->value, &r);
 
 	(void)ctx;
 	add_session(s, w->key.first, &r);

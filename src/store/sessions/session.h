@@ -25,6 +25,10 @@ int store_session_enter(struct store *s, const struct store_cmd *cmd, struct fs_
 void store_session_leave(struct store *s, const struct store_cmd *cmd, const struct fs_result *res,
                          const struct store_entry_ticket *t);
 
+/* The certificate that has sent the present command, and so must own its session. */
+struct fs_caller store_session_user(const struct store *s);
+uint64_t store_session_caller(const struct store *s, uint64_t id); /* see record_session.caller */
+
 void store_session_add(struct store *s, uint64_t id, const struct record_session *r);
 /* Remove an open session with its replies. It must have no locks and no orphans. */
 void store_session_remove(struct store *s, uint64_t id);
@@ -32,7 +36,7 @@ void store_session_remove(struct store *s, uint64_t id);
 /* The lease that the keys of a session have in etcd's API; 0 for session 0. */
 uint64_t store_lease_of(struct store *s, uint64_t session);
 size_t store_leases_count(const struct store *s);
-/* Append the id of each lease of etcd's API to `out` with buf_put_u64(), in any order. */
+/* Append the id of each lease that the caller may see to `out` with buf_put_u64(), in any order. */
 void store_leases_list(const struct store *s, struct buf *out);
 
 store_record_fn store_session_load, store_reply_load;

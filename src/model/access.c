@@ -1,0 +1,445 @@
+/* Encodes, decodes and searches the table of rights. docs/internals/store-format.md (A) has the
+ * format. */
+#include "access.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <xxhash.h>
+#include "../base/mem.h"
+#include "op.h"
+
+#define KEY_BIT (1ull << 63)
+
+struct numbered_dir {
+	uint64_t number;
+	const struct access_dir *dir;
+};
+
+/* What access_decode() adds to a table. */
+struct access_index {
+	struct buf bytes; /* all names point into them */
+	struct numbered_dir *by_ino, *by_zone;
+	size_t n_zones;
+	bool is_restricted;
+};
+
+const char *access_level_name(enum access_level level)
+{
+	if (level == ACCESS_WRITE)
+		return "write";
+	return level == ACCESS_READ ? "read" : "none";
+}
+
+/* ---- subjects ---- */
+
+uint64_t access_id_of_name(struct fs_str name)
+{
+	return XXH3_64bits(name.p, name.len) >> 2 | KEY_BIT >> 1;
+}
+
+uint64_t access_id_of_key(const char *public_key)
+{
+	return XXH3_64bits(public_key, strlen(public_key)) | KEY_BIT;
+}
+
+bool access_id_is_key(uint64_t id)
+{
+	return (id & KEY_BIT) != 0;
+}
+
+/* ---- the order of the lists ---- */
+
+static int compare_numbers(uint64_t a, uint64_t b)
+{
+	return (a > b) - (a < b);
+}
+
+static int compare_dirs(const void *left, const void *right)
+{
+	const struct access_dir *a = left, *b = right;
+
+	return fs_str_cmp(a->path, b->path);
+}
+
+static int compare_rules(const void *left, const void *right)
+{
+	const struct access_rule *a = left, *b = right;
+	int order = fs_str_cmp(a->path, b->path);
+
+	return order != 0 ? order : compare_numbers(a->subject, b->subject);
+}
+
+static int compare_members(const void *left, const void *right)
+{
+	const struct access_member *a = left, *b = right;
+
+	return a->id != b->id ? compare_numbers(a->id, b->id) : fs_str_cmp(a->group, b->group);
+}
+
+static int compare_numbered(const void *left, const void *right)
+{
+	const struct numbered_dir *a = left, *b = right;
+
+	return compare_numbers(a->number, b->number);
+}
+
+typedef int compare_fn(const void *left, const void *right);
+
+static void sort_list(void *list, size_t n, size_t size, compare_fn *compare)
+{
+	if (n > 1)
+		qsort(list, n, size, compare);
+}
+
+/* Whether a list is sorted, and has no item twice. */
+static bool is_ascending(const void *list, size_t n, size_t size, compare_fn *compare)
+{
+	const char *items = list;
+
+	for (size_t i = 1; i < n; i++)
+		if (compare(items + (i - 1) * size, items + i * size) >= 0)
+			return false;
+	return true;
+}
+
+/* ---- questions ---- */
+
+static const struct access_dir *find_numbered(const struct numbered_dir *list, size_t n,
+                                              uint64_t number)
+{
+	const struct numbered_dir *found = bsearch(&(struct numbered_dir){number, NULL}, list, n,
+	                                           sizeof(*list), compare_numbered);
+
+	return found != NULL ? found->dir : NULL;
+}
+
+const struct access_dir *access_find_ino(const struct access_table *t, uint64_t ino)
+{
+	return find_numbered(t->index->by_ino, t->n_dirs, ino);
+}
+
+const struct access_dir *access_find_zone(const struct access_table *t, uint64_t zone)
+{
+	return zone == 0 ? t->dirs : find_numbered(t->index->by_zone, t->index->n_zones, zone);
+}
+
+static const struct access_dir *find_dir(const struct access_table *t, struct fs_str path)
+{
+	return bsearch(&(struct access_dir){.path = path}, t->dirs, t->n_dirs, sizeof(*t->dirs),
+	               compare_dirs);
+}
+
+const struct access_dir *access_find_path(const struct access_table *t, struct fs_str path,
+                                          bool *is_exact)
+{
+	const struct access_dir *deepest = t->dirs, *next;
+	char text[FS_PATH_BYTES_MAX + 1];
+	struct fs_str name;
+	uint32_t len = 0;
+
+	*is_exact = false;
+	while (fs_path_next(&path, &name)) {
+		if (name.len >= sizeof(text) - len)
+			return deepest;
+		memcpy(text + len, name.p, name.len);
+		len += name.len;
+		if ((next = find_dir(t, (struct fs_str){text, len})) == NULL)
+			return deepest;
+		deepest = next;
+		text[len++] = '/';
+	}
+	*is_exact = true;
+	return deepest;
+}
+
+const struct access_rule *access_find_rule(const struct access_dir *dir, uint64_t subject)
+{
+	for (; dir != NULL; dir = dir->parent)
+		for (size_t i = 0; i < dir->n_rules; i++)
+			if (dir->rules[i].subject == subject)
+				return &dir->rules[i];
+	return NULL;
+}
+
+const struct access_member *access_find_groups(const struct access_table *t, uint64_t id, size_t *n)
+{
+	size_t low = 0, high = t->n_members;
+
+	while (low < high) {
+		size_t middle = low + (high - low) / 2;
+
+		if (t->members[middle].id < id)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	for (*n = 0; low + *n < t->n_members && t->members[low + *n].id == id;)
+		(*n)++;
+	return *n > 0 ? &t->members[low] : NULL;
+}
+
+bool access_includes(const struct access_table *t, uint64_t subject, uint64_t id)
+{
+	size_t n;
+	const struct access_member *groups = access_find_groups(t, id, &n);
+
+	for (size_t i = 0; i < n; i++)
+		if (access_id_of_name(groups[i].group) == subject)
+			return true;
+	return subject == id || subject == access_id_of_name(FS_STR(ACCESS_EVERYONE));
+}
+
+bool access_mentions(const struct access_table *t, uint64_t id)
+{
+	size_t n;
+
+	for (size_t i = 0; i < t->n_rules; i++)
+		if (t->rules[i].subject == id)
+			return true;
+	return access_find_groups(t, id, &n) != NULL;
+}
+
+bool access_is_restricted(const struct access_table *t)
+{
+	return t->index->is_restricted;
+}
+
+bool access_path_is_below(struct fs_str path, struct fs_str dir)
+{
+	return path.len > dir.len &&
+	       (dir.len == 0 || (path.p[dir.len] == '/' && memcmp(path.p, dir.p, dir.len) == 0));
+}
+
+/* ---- encoding ---- */
+
+static void put_text(struct buf *b, struct fs_str text)
+{
+	buf_put_varint(b, text.len);
+	buf_put(b, text.p, text.len);
+}
+
+static struct fs_str get_text(struct reader *r, uint32_t len_max)
+{
+	uint64_t len = reader_varint(r);
+	const uint8_t *p;
+
+	r->bad |= len > len_max;
+	p = reader_bytes(r, len);
+	return r->bad ? FS_STR("") : (struct fs_str){(const char *)p, (uint32_t)len};
+}
+
+static void put_member(struct buf *b, const struct access_member *m)
+{
+	buf_put_u64(b, m->id);
+	put_text(b, m->name);
+	put_text(b, m->group);
+}
+
+static void get_member(struct reader *r, struct access_member *m)
+{
+	m->id = reader_u64(r);
+	m->name = get_text(r, ACCESS_NAME_BYTES_MAX);
+	m->group = get_text(r, ACCESS_NAME_BYTES_MAX);
+	r->bad |= m->id == 0;
+}
+
+void access_encode(struct access_table *t, struct buf *out)
+{
+	size_t dir = 0;
+
+	sort_list(t->dirs, t->n_dirs, sizeof(*t->dirs), compare_dirs);
+	sort_list(t->rules, t->n_rules, sizeof(*t->rules), compare_rules);
+	sort_list(t->members, t->n_members, sizeof(*t->members), compare_members);
+	buf_put_u64(out, t->last_zone);
+	buf_put_u32(out, (uint32_t)t->n_dirs);
+	buf_put_u32(out, (uint32_t)t->n_rules);
+	buf_put_u32(out, (uint32_t)t->n_members);
+	for (size_t i = 0; i < t->n_dirs; i++) {
+		put_text(out, t->dirs[i].path);
+		buf_put_u64(out, t->dirs[i].ino);
+		buf_put_u64(out, t->dirs[i].zone);
+	}
+	for (size_t i = 0; i < t->n_rules; i++) {
+		while (dir < t->n_dirs && fs_str_cmp(t->dirs[dir].path, t->rules[i].path) != 0)
+			dir++;
+		buf_put_u32(out, (uint32_t)dir);
+		buf_put_u64(out, t->rules[i].subject);
+		put_text(out, t->rules[i].name);
+		buf_put_u8(out, (uint8_t)t->rules[i].level);
+	}
+	for (size_t i = 0; i < t->n_members; i++)
+		put_member(out, &t->members[i]);
+}
+
+static void encode_default(struct buf *out)
+{
+	const struct fs_str everyone = FS_STR(ACCESS_EVERYONE);
+	struct access_dir root = {.path = FS_STR(""), .ino = FS_ROOT_INO};
+	struct access_rule rule = {root.path, access_id_of_name(everyone), everyone, ACCESS_WRITE};
+
+	access_encode(
+	        &(struct access_table){.dirs = &root, .n_dirs = 1, .rules = &rule, .n_rules = 1},
+	        out);
+}
+
+/* ---- decoding; each function returns false if the table is damaged ---- */
+
+static struct fs_str parent_path(struct fs_str path)
+{
+	const char *slash = memrchr(path.p, '/', path.len);
+
+	return (struct fs_str){path.p, slash != NULL ? (uint32_t)(slash - path.p) : 0};
+}
+
+static bool get_dirs(struct reader *r, struct access_table *t)
+{
+	for (size_t i = 0; i < t->n_dirs; i++) {
+		t->dirs[i].path = get_text(r, FS_PATH_BYTES_MAX);
+		t->dirs[i].ino = reader_u64(r);
+		t->dirs[i].zone = reader_u64(r);
+	}
+	if (r->bad || t->n_dirs == 0 || t->dirs[0].path.len != 0 || t->dirs[0].zone != 0 ||
+	    !is_ascending(t->dirs, t->n_dirs, sizeof(*t->dirs), compare_dirs))
+		return false;
+	for (size_t i = 1; i < t->n_dirs; i++) {
+		struct access_dir *dir = &t->dirs[i];
+
+		dir->parent = find_dir(t, parent_path(dir->path));
+		if (dir->parent == NULL || dir->zone > t->last_zone)
+			return false;
+	}
+	return true;
+}
+
+static bool get_rules(struct reader *r, struct access_table *t)
+{
+	for (size_t i = 0; i < t->n_rules; i++) {
+		struct access_rule *rule = &t->rules[i];
+		uint32_t dir = reader_u32(r);
+
+		rule->subject = reader_u64(r);
+		rule->name = get_text(r, ACCESS_NAME_BYTES_MAX);
+		rule->level = (enum access_level)reader_u8(r);
+		if (dir >= t->n_dirs || (rule->level != ACCESS_NONE && rule->level != ACCESS_READ &&
+		                         rule->level != ACCESS_WRITE))
+			return false;
+		rule->path = t->dirs[dir].path;
+		if (t->dirs[dir].n_rules++ == 0)
+			t->dirs[dir].rules = rule;
+	}
+	return !r->bad && is_ascending(t->rules, t->n_rules, sizeof(*t->rules), compare_rules);
+}
+
+static bool get_members(struct reader *r, struct access_table *t)
+{
+	for (size_t i = 0; i < t->n_members; i++)
+		get_member(r, &t->members[i]);
+	return !r->bad &&
+	       is_ascending(t->members, t->n_members, sizeof(*t->members), compare_members);
+}
+
+static void build_index(struct access_table *t)
+{
+	const uint64_t everyone = access_id_of_name(FS_STR(ACCESS_EVERYONE));
+	struct access_index *x = t->index;
+
+	x->by_ino = mem_calloc(t->n_dirs, sizeof(*x->by_ino));
+	x->by_zone = mem_calloc(t->n_dirs, sizeof(*x->by_zone));
+	for (size_t i = 0; i < t->n_dirs; i++) {
+		x->by_ino[i] = (struct numbered_dir){t->dirs[i].ino, &t->dirs[i]};
+		if (t->dirs[i].zone != 0)
+			x->by_zone[x->n_zones++] =
+			        (struct numbered_dir){t->dirs[i].zone, &t->dirs[i]};
+	}
+	sort_list(x->by_ino, t->n_dirs, sizeof(*x->by_ino), compare_numbered);
+	sort_list(x->by_zone, x->n_zones, sizeof(*x->by_zone), compare_numbered);
+	x->is_restricted = access_find_rule(t->dirs, everyone) == NULL;
+	for (size_t i = 0; i < t->n_rules; i++)
+		x->is_restricted |=
+		        t->rules[i].subject == everyone && t->rules[i].level != ACCESS_WRITE;
+}
+
+static bool get_table(struct reader *r, struct access_table *t)
+{
+	const size_t item_bytes_min = 10;
+
+	t->last_zone = reader_u64(r);
+	t->n_dirs = reader_u32(r);
+	t->n_rules = reader_u32(r);
+	t->n_members = reader_u32(r);
+	if (r->bad || t->n_dirs + t->n_rules + t->n_members > reader_left(r) / item_bytes_min)
+		return false;
+	t->dirs = mem_calloc(t->n_dirs + 1, sizeof(*t->dirs));
+	t->rules = mem_calloc(t->n_rules + 1, sizeof(*t->rules));
+	t->members = mem_calloc(t->n_members + 1, sizeof(*t->members));
+	return get_dirs(r, t) && get_rules(r, t) && get_members(r, t) && reader_left(r) == 0;
+}
+
+struct access_table *access_decode(const void *p, size_t n)
+{
+	struct access_table *t = mem_zalloc(sizeof(*t));
+	struct reader r;
+
+	t->index = mem_zalloc(sizeof(*t->index));
+	if (n > 0)
+		buf_put(&t->index->bytes, p, n);
+	else
+		encode_default(&t->index->bytes);
+	r = reader_of(t->index->bytes.data, t->index->bytes.len);
+	if (!get_table(&r, t)) {
+		access_free(t);
+		return NULL;
+	}
+	build_index(t);
+	return t;
+}
+
+void access_free(struct access_table *t)
+{
+	if (t == NULL)
+		return;
+	buf_free(&t->index->bytes);
+	free(t->index->by_ino);
+	free(t->index->by_zone);
+	free(t->index);
+	free(t->dirs);
+	free(t->rules);
+	free(t->members);
+	free(t);
+}
+
+/* ---- changes of groups, and refusals ---- */
+
+void access_change_put(struct buf *b, const struct access_change *c)
+{
+	buf_put_u8(b, (uint8_t)c->kind);
+	put_member(b, &c->member);
+}
+
+bool access_change_next(struct reader *r, struct access_change *c)
+{
+	if (reader_left(r) == 0)
+		return false;
+	c->kind = (enum access_change_kind)reader_u8(r);
+	get_member(r, &c->member);
+	r->bad |= c->kind < ACCESS_JOIN || c->kind > ACCESS_FORGET ||
+	          (c->kind != ACCESS_FORGET && c->member.group.len == 0);
+	return !r->bad;
+}
+
+void access_refusal_put(struct buf *b, const struct access_refusal *r)
+{
+	buf_put_u8(b, (uint8_t)r->needed);
+	buf_put_u64(b, r->ino);
+	put_text(b, (struct fs_str){r->path.p, r->path.len <= FS_PATH_BYTES_MAX ? r->path.len : 0});
+}
+
+bool access_refusal_get(const void *p, size_t n, struct access_refusal *r)
+{
+	struct reader in = reader_of(p, n);
+
+	r->needed = (enum access_level)reader_u8(&in);
+	r->ino = reader_u64(&in);
+	r->path = get_text(&in, FS_PATH_BYTES_MAX);
+	return !in.bad && r->needed <= ACCESS_WRITE;
+}

@@ -1,0 +1,202 @@
+/* Computes a certificate's level in each directory of the table, and derives the levels of paths,
+ * inodes and ranges from them. */
+#include "access_view.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include "../base/mem.h"
+
+struct access_view {
+	const struct access_table *t;
+	uint64_t id;
+	uint8_t levels[]; /* enum access_level, for each of t->dirs */
+};
+
+static size_t position_of(const struct access_table *t, const struct access_dir *dir)
+{
+	return (size_t)(dir - t->dirs);
+}
+
+static enum access_level lower_level(enum access_level a, enum access_level b)
+{
+	return a < b ? a : b;
+}
+
+static void raise_level(struct access_view *v, size_t dir, enum access_level level)
+{
+	if (v->levels[dir] < level)
+		v->levels[dir] = (uint8_t)level;
+}
+
+/* `own`: room for the subject's level in each directory. A parent precedes its children. */
+static void add_subject(struct access_view *v, uint64_t subject, uint8_t *own)
+{
+	for (size_t i = 0; i < v->t->n_dirs; i++) {
+		const struct access_dir *dir = &v->t->dirs[i];
+
+		own[i] = dir->parent != NULL ? own[position_of(v->t, dir->parent)] : ACCESS_NONE;
+		for (size_t k = 0; k < dir->n_rules; k++)
+			if (dir->rules[k].subject == subject)
+				own[i] = (uint8_t)dir->rules[k].level;
+		raise_level(v, i, (enum access_level)own[i]);
+	}
+}
+
+/* Let the caller pass the directories above readable ones, and see the closed ones in them. */
+static void add_ways(struct access_view *v)
+{
+	raise_level(v, 0, ACCESS_PASS);
+	for (size_t i = v->t->n_dirs; i-- > 1;) {
+		size_t parent = position_of(v->t, v->t->dirs[i].parent);
+
+		if (v->levels[i] >= ACCESS_PASS)
+			raise_level(v, parent, ACCESS_PASS);
+		if (v->levels[parent] >= ACCESS_READ)
+			raise_level(v, i, ACCESS_STAT);
+	}
+}
+
+struct access_view *access_view_new(const struct access_table *t, uint64_t id)
+{
+	struct access_view *v = mem_zalloc(sizeof(*v) + t->n_dirs);
+	uint8_t *own = mem_zalloc(t->n_dirs);
+	size_t n_groups;
+	const struct access_member *groups = access_find_groups(t, id, &n_groups);
+
+	v->t = t;
+	v->id = id;
+	add_subject(v, access_id_of_name(FS_STR(ACCESS_EVERYONE)), own);
+	add_subject(v, id, own);
+	for (size_t i = 0; i < n_groups; i++)
+		add_subject(v, access_id_of_name(groups[i].group), own);
+	add_ways(v);
+	free(own);
+	return v;
+}
+
+/* ---- levels ---- */
+
+enum access_level access_level_of_dir(const struct access_view *v, const struct access_dir *dir)
+{
+	return v != NULL ? (enum access_level)v->levels[position_of(v->t, dir)] : ACCESS_WRITE;
+}
+
+/* The level for what is in `dir`, and is not itself in the table. */
+static enum access_level level_inside(const struct access_view *v, const struct access_dir *dir)
+{
+	enum access_level level = access_level_of_dir(v, dir);
+
+	return level >= ACCESS_READ ? level : ACCESS_NONE;
+}
+
+enum access_level access_level_of_path(const struct access_view *v, struct fs_str path)
+{
+	const struct access_dir *dir;
+	bool is_exact;
+
+	if (v == NULL)
+		return ACCESS_WRITE;
+	dir = access_find_path(v->t, path, &is_exact);
+	return is_exact ? access_level_of_dir(v, dir) : level_inside(v, dir);
+}
+
+static enum access_level level_of_nameless(const struct access_view *v,
+                                           const struct access_dir *top, uint64_t last_zone)
+{
+	enum access_level level = level_inside(v, top);
+
+	for (size_t i = 0; last_zone < v->t->last_zone && i < v->t->n_dirs; i++) {
+		const struct access_dir *dir = &v->t->dirs[i];
+
+		if (dir->zone > last_zone && access_path_is_below(dir->path, top->path))
+			level = lower_level(level, level_inside(v, dir));
+	}
+	return level;
+}
+
+enum access_level access_level_of_inode(const struct access_view *v, const struct access_inode *n)
+{
+	const struct access_dir *dir;
+
+	if (v == NULL)
+		return ACCESS_WRITE;
+	if ((dir = access_find_ino(v->t, n->ino)) != NULL)
+		return access_level_of_dir(v, dir);
+	if ((dir = access_find_zone(v->t, n->zone)) == NULL) /* a removed file of a former zone */
+		return ACCESS_NONE;
+	return n->is_nameless ? level_of_nameless(v, dir, n->last_zone) : level_inside(v, dir);
+}
+
+bool access_sees_name(const struct access_view *v, const struct access_inode *dir,
+                      struct fs_str name)
+{
+	const enum access_level level = access_level_of_inode(v, dir);
+	char path[FS_PATH_BYTES_MAX + 1 + FS_NAME_BYTES_MAX];
+	struct fs_str above;
+
+	if (level >= ACCESS_READ || fs_str_cmp(name, FS_STR("..")) == 0)
+		return level >= ACCESS_STAT;
+	if (level < ACCESS_PASS || fs_name_check(name) != 0)
+		return false;
+	above = access_find_ino(v->t, dir->ino)->path;
+	memcpy(path, above.p, above.len);
+	path[above.len] = '/';
+	memcpy(path + above.len + 1, name.p, name.len);
+	return access_level_of_path(v, (struct fs_str){path, above.len + 1 + name.len}) >=
+	       ACCESS_PASS;
+}
+
+static bool range_meets_dir(const struct etcd_range *range, const struct access_dir *dir)
+{
+	char prefix[FS_PATH_BYTES_MAX + 1];
+
+	memcpy(prefix, dir->path.p, dir->path.len);
+	prefix[dir->path.len] = '/';
+	return etcd_range_overlaps(range, (struct fs_str){prefix, dir->path.len + 1});
+}
+
+enum access_level access_level_of_range(const struct access_view *v, const struct etcd_range *range)
+{
+	enum access_level level;
+	struct fs_str top;
+
+	if (v == NULL || range->end.len == 0)
+		return access_level_of_path(v, range->key);
+	top = etcd_range_directory(range);
+	level = access_level_of_path(v, top);
+	for (size_t i = 0; i < v->t->n_dirs; i++) {
+		const struct access_dir *dir = &v->t->dirs[i];
+
+		if (v->levels[i] < level && dir->path.len > top.len && range_meets_dir(range, dir))
+			level = access_level_of_dir(v, dir);
+	}
+	return level;
+}
+
+/* ---- a certificate's part of the table ---- */
+
+void access_view_encode(const struct access_view *v, struct buf *out)
+{
+	const struct access_table *t = v->t;
+	struct access_table part = {.last_zone = t->last_zone,
+	                            .dirs = mem_calloc(t->n_dirs, sizeof(*t->dirs)),
+	                            .rules = mem_calloc(t->n_rules + 1, sizeof(*t->rules))};
+	const struct access_member *groups = access_find_groups(t, v->id, &part.n_members);
+
+	if (groups != NULL)
+		part.members = mem_dup(groups, part.n_members * sizeof(*groups));
+	for (size_t i = 0; i < t->n_dirs; i++) {
+		const struct access_dir *dir = &t->dirs[i];
+
+		if (v->levels[i] < ACCESS_STAT)
+			continue;
+		part.dirs[part.n_dirs++] = *dir;
+		for (size_t k = 0; k < dir->n_rules; k++)
+			if (access_includes(t, dir->rules[k].subject, v->id))
+				part.rules[part.n_rules++] = dir->rules[k];
+	}
+	access_encode(&part, out);
+	free(part.dirs);
+	free(part.rules);
+	free(part.members);
+}

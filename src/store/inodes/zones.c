@@ -1,0 +1,150 @@
+/* Keeps the table of rights in memory, with the views of the latest callers.
+ *
+ * Each inode contains the number of its zone. A file can get no name in another zone, and keeps the
+ * number when it loses its last name. So a hard link, a rename or a guessed inode number gives no
+ * further right. */
+#include "zones.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include "../../base/hash.h"
+#include "../../base/mem.h"
+#include "../records/parts.h"
+#include "inode.h"
+
+#define VIEWS_MAX 8192u
+
+struct store_view {
+	uint64_t id;
+	struct access_view *view;
+	UT_hash_handle hh;
+};
+
+/* ---- the table ---- */
+
+static void free_views(struct store_zones *z)
+{
+	struct store_view *v = z->views;
+
+	HASH_CLEAR(hh, z->views);
+	while (v != NULL) {
+		struct store_view *next = v->hh.next;
+
+		free(v->view);
+		free(v);
+		v = next;
+	}
+}
+
+int store_zones_decode(struct store *s)
+{
+	struct access_table *t = access_decode(s->zones->bytes.data, s->zones->bytes.len);
+
+	if (t == NULL)
+		return store_fail(s, RFS_ECORRUPT, "the table of rights is damaged");
+	s->view = NULL;
+	free_views(s->zones);
+	access_free(s->zones->table);
+	s->zones->table = t;
+	return 0;
+}
+
+void store_zones_replace(struct store *s, const struct buf *encoded)
+{
+	store_parts_put(s, RECORD_ACCESS, &s->zones->bytes, encoded->data, encoded->len);
+	(void)store_zones_decode(s);
+}
+
+void store_zones_free(struct store *s)
+{
+	free_views(s->zones);
+	access_free(s->zones->table);
+	buf_free(&s->zones->bytes);
+}
+
+const char *store_zones_load(struct store *s, const struct store_walk *w, void *ctx)
+{
+	(void)ctx;
+	return store_parts_load(&s->zones->bytes, w)
+	               ? NULL
+	               : "a part of the table of rights is missing, or has a wrong length";
+}
+
+const struct access_table *store_access_table(const struct store *s)
+{
+	return s->zones->table;
+}
+
+/* ---- callers ---- */
+
+const struct access_view *store_view_of(struct store *s, struct fs_caller caller)
+{
+	struct store_zones *z = s->zones;
+	struct store_view *v;
+
+	if (!caller.is_limited || !access_is_restricted(z->table))
+		return NULL;
+	HASH_FIND(hh, z->views, &caller.id, sizeof(caller.id), v);
+	if (v != NULL)
+		return v->view;
+	if (HASH_COUNT(z->views) >= VIEWS_MAX)
+		free_views(z);
+	v = mem_zalloc(sizeof(*v));
+	v->id = caller.id;
+	v->view = access_view_new(z->table, caller.id);
+	HASH_ADD(hh, z->views, id, sizeof(v->id), v);
+	return v->view;
+}
+
+void store_set_origin(struct store *s, const struct store_origin *origin)
+{
+	s->origin = *origin;
+	s->view = store_view_of(s, origin->caller);
+}
+
+struct access_inode store_access_inode(const struct store_inode *n)
+{
+	return (struct access_inode){n->attr.ino, n->zone, n->attr.nlink == 0, n->last_zone};
+}
+
+static enum access_level level_in_view(const struct access_view *view, const struct store_inode *n)
+{
+	const struct access_inode described = store_access_inode(n);
+
+	return access_level_of_inode(view, &described);
+}
+
+enum access_level store_caller_level(const struct store *s, const struct store_inode *n)
+{
+	return level_in_view(s->view, n);
+}
+
+enum access_level store_level_of_inode(struct store *s, const struct access_view *view,
+                                       uint64_t ino)
+{
+	struct store_inode n;
+
+	if (view == NULL)
+		return ACCESS_WRITE;
+	return store_inode_read(s, ino, -ENOENT, &n) == 0 ? level_in_view(view, &n) : ACCESS_NONE;
+}
+
+/* ---- names ---- */
+
+void store_zone_note_nameless(const struct store *s, struct store_inode *n)
+{
+	n->last_zone = s->zones->table->last_zone;
+}
+
+int store_zone_check_remove(const struct store *s, const struct store_inode *n)
+{
+	return access_find_ino(s->zones->table, n->attr.ino) != NULL ? -EBUSY : 0;
+}
+
+int store_zone_check_move(const struct store *s, const struct store_inode *n,
+                          const struct store_inode *to)
+{
+	int rc = store_zone_check_remove(s, n);
+
+	return rc == 0 && n->zone != to->zone ? -EXDEV : rc;
+}

@@ -1,0 +1,169 @@
+/* Checks each argument of an operation against the caller's rights. The table of operations says what
+ * an argument means and which level it needs, so no operation can forget the check.
+ *
+ * The check comes before the operation looks at any name. So a refusal does not depend on whether a
+ * name exists. Operations that return lists leave out what the caller may not read. */
+#include "permit.h"
+
+#include <errno.h>
+#include "../../model/txn.h"
+#include "../inodes/inode.h"
+#include "../inodes/zones.h"
+#include "../sessions/session.h"
+
+static int refuse_caller(struct store *s, struct access_refusal why)
+{
+	buf_clear(&s->out);
+	access_refusal_put(&s->out, &why);
+	return -EACCES;
+}
+
+/* ---- inodes, names and paths ---- */
+
+/* `name`: the argument is this name in the directory `ino`; NULL: it is the inode. */
+static int permit_inode(struct store *s, uint64_t ino, const struct fs_str *name,
+                        enum access_level needs)
+{
+	struct access_inode described;
+	struct store_inode n;
+	int rc = needs != ACCESS_NONE ? store_inode_read(s, ino, -ENOENT, &n) : -ENOENT;
+
+	if (rc != 0) /* the operation itself reports a missing inode */
+		return rc == STORE_FAILED ? rc : 0;
+	described = store_access_inode(&n);
+	if (name != NULL && needs == ACCESS_STAT
+	            ? access_sees_name(s->view, &described, *name)
+	            : access_level_of_inode(s->view, &described) >= needs)
+		return 0;
+	return refuse_caller(
+	        s, (struct access_refusal){needs, ino, name != NULL ? *name : FS_STR("")});
+}
+
+static int permit_path(struct store *s, struct fs_str path, enum access_level needs)
+{
+	return access_level_of_path(s->view, path) >= needs
+	               ? 0
+	               : refuse_caller(s, (struct access_refusal){needs, .path = path});
+}
+
+static int permit_range(struct store *s, const struct etcd_range *range, enum access_level needs)
+{
+	return access_level_of_range(s->view, range) >= needs
+	               ? 0
+	               : refuse_caller(s, (struct access_refusal){needs, .path = range->key});
+}
+
+/* ---- leases of etcd's API ---- */
+
+/* A lease from before FS_VERSION_0_2 belongs to no known certificate. Every caller may keep it alive,
+ * but none may revoke it, because it may own keys anywhere. */
+static int permit_lease(struct store *s, uint64_t lease, bool revokes)
+{
+	uint64_t session = store_session_of_lease(s, lease), owner;
+
+	if (session == 0)
+		session = lease - ETCD_SESSION_LEASES; /* that of a mount */
+	owner = store_session_caller(s, session);
+	if (lease == 0 || !store_session_known(s, session) ||
+	    (owner != 0 ? owner == s->origin.caller.id : !revokes))
+		return 0;
+	return refuse_caller(s, (struct access_refusal){ACCESS_NONE});
+}
+
+/* ---- steps: those of all branches count, also if they are not executed ---- */
+
+static int permit_txn(struct store *s, struct fs_str steps, struct fs_result *res)
+{
+	struct reader r = reader_of(steps.p, steps.len);
+	struct fs_txn_step t;
+
+	for (uint64_t i = 1; i <= FS_TXN_STEPS_MAX && fs_txn_next(&r, &t); i++) {
+		if (permit_path(s, t.key, t.kind >= FS_TXN_SET ? ACCESS_WRITE : ACCESS_READ) != 0) {
+			res->value = i;
+			return -EACCES;
+		}
+	}
+	return 0;
+}
+
+/* A RANGE must begin at a readable key, and skips the closed directories after it. */
+static int permit_etcd_step(struct store *s, const struct etcd_step *step)
+{
+	switch (step->kind) {
+	case ETCD_RANGE: return permit_path(s, step->range.key, ACCESS_READ);
+	case ETCD_COMPARE: return permit_range(s, &step->range, ACCESS_READ);
+	case ETCD_DELETE: return permit_range(s, &step->range, ACCESS_WRITE);
+	case ETCD_PUT:
+		return permit_path(s, step->range.key, ACCESS_WRITE) != 0
+		               ? -EACCES
+		               : permit_lease(s, step->lease, false);
+	case ETCD_TXN: break;
+	}
+	return 0;
+}
+
+static int permit_etcd(struct store *s, struct fs_str steps, struct fs_result *res)
+{
+	struct reader r = reader_of(steps.p, steps.len);
+	struct etcd_step step;
+
+	for (uint64_t i = 1; i <= ETCD_STEPS_MAX && etcd_step_next(&r, &step); i++) {
+		if (permit_etcd_step(s, &step) != 0) {
+			res->value = i;
+			return -EACCES;
+		}
+	}
+	return 0;
+}
+
+/* ---- operations ---- */
+
+static int permit_arg(struct store *s, const struct fs_op *op, const struct fs_arg *arg,
+                      struct fs_result *res)
+{
+	struct fs_str name;
+
+	switch (arg->role) {
+	case FS_ARG_INODE: return permit_inode(s, fs_arg_number(arg, op), NULL, arg->needs);
+	case FS_ARG_DIR:
+		name = fs_arg_string(arg + 1, op);
+		return permit_inode(s, fs_arg_number(arg, op), &name, arg->needs);
+	case FS_ARG_PATH: return permit_path(s, fs_arg_string(arg, op), arg->needs);
+	case FS_ARG_LEASE:
+		return permit_lease(s, fs_arg_number(arg, op), op->kind == FS_OP_ETCD_REVOKE);
+	case FS_ARG_TXN_STEPS: return permit_txn(s, fs_arg_string(arg, op), res);
+	case FS_ARG_ETCD_STEPS: return permit_etcd(s, fs_arg_string(arg, op), res);
+	case FS_ARG_INODES: /* the leader ignores those that the caller may not read */
+	case FS_ARG_NAME:
+	case FS_ARG_NUMBER:
+	case FS_ARG_XATTR:
+	case FS_ARG_DATA:
+	case FS_ARG_END: break;
+	}
+	return 0;
+}
+
+int store_permit(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	int rc = 0;
+
+	if (s->view == NULL)
+		return 0;
+	for (const struct fs_arg *a = fs_op_row(op->kind)->args; rc == 0 && a->role != FS_ARG_END;
+	     a++)
+		rc = permit_arg(s, op, a, res);
+	if (rc == -EACCES) {
+		res->data = s->out.data;
+		res->data_len = (uint32_t)s->out.len;
+	}
+	return rc;
+}
+
+int store_check_rights(struct store *s, struct fs_caller caller, const struct fs_op *op,
+                       struct fs_result *res)
+{
+	*res = (struct fs_result){0};
+	store_set_origin(s, &(struct store_origin){.caller = caller});
+	res->err = store_permit(s, op, res) == -EACCES ? -EACCES : 0;
+	return res->err;
+}

@@ -1,0 +1,238 @@
+/* A directory becomes the top of a zone with its first rule: all inodes below it get the zone's
+ * number. With its last rule the zone ends, and they get the number of the zone above. A zone that is
+ * too large for that stays without rules, which gives the same rights. */
+#include "rezone.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include "../../base/mem.h"
+#include "../inodes/inode.h"
+#include "../inodes/zones.h"
+#include "../keys/path.h"
+#include "../lifetime/load.h"
+#include "../names/report.h"
+#include "op_path.h"
+#include "subtree.h"
+
+/* ---- the numbers in the inodes ---- */
+
+static int tag_subtree(struct store *s, const struct store_subtree *all, uint64_t zone)
+{
+	struct store_inode n;
+
+	for (size_t i = 0; i < all->n; i++) {
+		if (store_subtree_load(s, all, i, &n) != 0)
+			return STORE_FAILED;
+		n.zone = zone;
+		store_inode_save(s, &n);
+	}
+	return 0;
+}
+
+static int check_links(struct store *s, const struct store_subtree *all)
+{
+	struct store_inode n;
+
+	for (size_t i = 0; i < all->n; i++) {
+		if (store_subtree_load(s, all, i, &n) != 0)
+			return STORE_FAILED;
+		if (store_subtree_has_name_outside(all, i, &n))
+			return -EXDEV;
+	}
+	return 0;
+}
+
+/* Create the directory if it is missing, and give its inodes the number `zone`. */
+static int begin_zone(struct store *s, const struct store_rezoning *at, uint64_t zone)
+{
+	struct store_subtree all = {.within_zone = true};
+	struct store_inode top;
+	int rc = store_make_dirs(s, at->path, at->uid, at->gid);
+
+	if (rc != 0 || (rc = store_path_load(s, at->path, &top)) != 0)
+		return rc;
+	rc = store_subtree_find(s, top.attr.ino, &all);
+	if (rc == 0)
+		rc = check_links(s, &all);
+	if (rc == 0)
+		rc = tag_subtree(s, &all, zone);
+	store_subtree_free(&all);
+	return rc;
+}
+
+/* Give the inodes of a zone to the zone above, and charge `budget` for them. Returns false if they
+ * are too many. */
+static bool end_zone(struct store *s, const struct access_dir *top, uint64_t *budget)
+{
+	struct store_subtree all = {.within_zone = true};
+	struct store_inode above;
+	bool ends = *budget > 0 && store_subtree_find(s, top->ino, &all) == 0 && all.n <= *budget &&
+	            store_inode_load(s, top->parent->ino, STORE_FAILED, &above) == 0 &&
+	            tag_subtree(s, &all, above.zone) == 0;
+
+	*budget = ends ? *budget - all.n : 0;
+	store_subtree_free(&all);
+	return ends;
+}
+
+/* ---- the directories of the draft ---- */
+
+static bool has_rules(const struct access_table *draft, struct fs_str path)
+{
+	for (size_t i = 0; i < draft->n_rules; i++)
+		if (fs_str_cmp(draft->rules[i].path, path) == 0)
+			return true;
+	return false;
+}
+
+/* Add the directories of `path` below `known`, without their inode numbers. Returns the last one. */
+static struct access_dir *add_dirs(struct access_table *draft, const struct access_table *t,
+                                   const struct access_dir *known, struct fs_str path)
+{
+	struct access_dir *last = &draft->dirs[known - t->dirs];
+	struct fs_str rest = {path.p + known->path.len, path.len - known->path.len}, name;
+
+	while (fs_path_next(&rest, &name)) {
+		last = &draft->dirs[draft->n_dirs++];
+		*last = (struct access_dir){.path = {path.p, path.len - rest.len}};
+	}
+	return last;
+}
+
+/* Find the inodes of the added directories. They must stay when they are empty. */
+static int pin_added_dirs(struct store *s, struct access_table *draft)
+{
+	struct store_inode n;
+
+	for (size_t i = 0; i < draft->n_dirs; i++) {
+		if (draft->dirs[i].ino != 0)
+			continue;
+		if (store_path_load(s, draft->dirs[i].path, &n) != 0)
+			return store_fail(s, RFS_ECORRUPT,
+			                  "a directory above a new zone is missing");
+		draft->dirs[i].ino = n.attr.ino;
+		n.vanishes_if_empty = false;
+		store_inode_save(s, &n);
+	}
+	return 0;
+}
+
+/* -EUSERS if the draft exceeds a limit. This sorts its lists. */
+static int check_limits(struct access_table *draft)
+{
+	struct buf encoded = {0};
+	size_t zones = 0, bytes;
+
+	for (size_t i = 0; i < draft->n_dirs; i++)
+		zones += draft->dirs[i].zone != 0;
+	access_encode(draft, &encoded);
+	bytes = encoded.len;
+	buf_free(&encoded);
+	return zones > ACCESS_ZONES_MAX || bytes > ACCESS_TABLE_BYTES_MAX ? -EUSERS : 0;
+}
+
+static int add_zone(struct store *s, struct access_table *draft, const struct store_rezoning *at)
+{
+	const struct access_table *t = store_access_table(s);
+	bool is_exact;
+	const struct access_dir *known = access_find_path(t, at->path, &is_exact);
+	const bool is_new =
+	        at->path.len > 0 && !(is_exact && known->zone != 0) && has_rules(draft, at->path);
+	int rc;
+
+	if (is_new)
+		add_dirs(draft, t, known, at->path)->zone = ++draft->last_zone;
+	if ((rc = check_limits(draft)) != 0 || !is_new ||
+	    (rc = begin_zone(s, at, draft->last_zone)) != 0)
+		return rc;
+	return pin_added_dirs(s, draft);
+}
+
+/* End the zones that have lost their last rule, and that of `path` if it had none before. The
+ * directories and rules of the draft must be sorted. */
+static void end_empty_zones(struct store *s, struct access_table *draft, struct fs_str path)
+{
+	uint64_t budget = STORE_QUOTA_TAGGED_MAX;
+	size_t rule = 0;
+
+	for (size_t i = 0; i < draft->n_dirs; i++) {
+		struct access_dir *dir = &draft->dirs[i];
+		const size_t first = rule;
+
+		while (rule < draft->n_rules && fs_str_cmp(draft->rules[rule].path, dir->path) == 0)
+			rule++;
+		if (dir->zone != 0 && rule == first &&
+		    (dir->n_rules > 0 || fs_str_cmp(dir->path, path) == 0) &&
+		    end_zone(s, dir, &budget))
+			dir->zone = 0;
+	}
+}
+
+static void drop_needless_dirs(const struct access_table *t, struct access_table *draft)
+{
+	bool *is_needed = mem_calloc(t->n_dirs, sizeof(*is_needed));
+	size_t n = 0;
+	bool is_exact;
+
+	for (size_t i = 0; i < draft->n_dirs; i++) {
+		const struct access_dir *dir = &draft->dirs[i];
+
+		if (i > 0 && dir->zone == 0)
+			continue;
+		dir = access_find_path(t, dir->path, &is_exact);
+		for (; dir != NULL && !is_needed[dir - t->dirs]; dir = dir->parent)
+			is_needed[dir - t->dirs] = true;
+	}
+	for (size_t i = 0; i < draft->n_dirs; i++) {
+		const struct access_dir *old = access_find_ino(t, draft->dirs[i].ino);
+
+		if (old == NULL || is_needed[old - t->dirs])
+			draft->dirs[n++] = draft->dirs[i];
+	}
+	draft->n_dirs = n;
+	free(is_needed);
+}
+
+/* ---- the table ---- */
+
+/* Returns whether the draft differs from the present table. */
+static bool install_draft(struct store *s, struct access_table *draft)
+{
+	struct buf before = {0}, after = {0};
+	struct store_inode root;
+	bool differs;
+
+	access_encode(s->zones->table, &before);
+	access_encode(draft, &after);
+	differs = before.len != after.len || memcmp(before.data, after.data, after.len) != 0;
+	if (differs && store_inode_load(s, FS_ROOT_INO, STORE_FAILED, &root) == 0) {
+		store_zones_replace(s, &after);
+		store_emit(s, &root,
+		           (struct store_change){.kind = STORE_CHANGE_RIGHTS, .is_silent = true});
+	}
+	buf_free(&before);
+	buf_free(&after);
+	return differs;
+}
+
+int store_rezone(struct store *s, struct access_table *draft, const struct store_rezoning *at,
+                 uint64_t *changed)
+{
+	const struct access_table *t = store_access_table(s);
+	int rc;
+
+	draft->last_zone = t->last_zone;
+	draft->n_dirs = t->n_dirs;
+	draft->dirs = mem_calloc(t->n_dirs + at->path.len, sizeof(*draft->dirs));
+	memcpy(draft->dirs, t->dirs, t->n_dirs * sizeof(*t->dirs));
+	rc = add_zone(s, draft, at);
+	if (rc == 0) {
+		end_empty_zones(s, draft, at->path);
+		drop_needless_dirs(t, draft);
+		*changed = install_draft(s, draft);
+	}
+	free(draft->dirs);
+	return rc != 0 ? rc : store_status(s);
+}

@@ -1,0 +1,125 @@
+/* Collects the inodes of a directory tree. */
+#include "subtree.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <xxhash.h>
+#include "../../base/mem.h"
+#include "../inodes/zones.h"
+#include "../lifetime/load.h"
+#include "../names/prefetch.h"
+
+#define MEMBER_SLOT_BITS 17u
+_Static_assert(STORE_QUOTA_TAGGED_MAX < UINT16_MAX, "a position fits into a slot");
+
+void store_subtree_free(struct store_subtree *all)
+{
+	free(all->at);
+	free(all->by_ino);
+}
+
+static int add_member(struct store_subtree *all, uint64_t ino, bool is_dir)
+{
+	size_t slot = XXH3_64bits(&ino, sizeof(ino)) >> (64 - MEMBER_SLOT_BITS);
+
+	while (all->by_ino[slot] != 0 && all->at[all->by_ino[slot] - 1].ino != ino)
+		slot = (slot + 1) % (1u << MEMBER_SLOT_BITS);
+	if (all->by_ino[slot] == 0) {
+		if (all->n == STORE_QUOTA_TAGGED_MAX)
+			return -E2BIG;
+		all->at = mem_grow(all->at, &all->cap, all->n + 1, sizeof(*all->at));
+		all->at[all->n++] = (struct store_member){ino, 0, is_dir};
+		all->by_ino[slot] = (uint16_t)all->n;
+	}
+	all->at[all->by_ino[slot] - 1].names++;
+	return 0;
+}
+
+int store_subtree_load(struct store *s, const struct store_subtree *all, size_t i,
+                       struct store_inode *n)
+{
+	uint64_t inos[STORE_PREFETCH_MAX];
+	size_t count = 0;
+
+	if (i % STORE_PREFETCH_MAX == 0) {
+		for (; count < STORE_PREFETCH_MAX && i + count < all->n; count++)
+			inos[count] = all->at[i + count].ino;
+		store_prefetch_inodes(s, inos, count, false);
+	}
+	return store_inode_load(s, all->at[i].ino, STORE_FAILED, n);
+}
+
+static bool is_zone_top(const struct store *s, uint64_t ino)
+{
+	const struct access_dir *dir = access_find_ino(store_access_table(s), ino);
+
+	return dir != NULL && dir->zone != 0;
+}
+
+static int add_names(struct store *s, struct store_subtree *all, uint64_t dir)
+{
+	struct record_key prefix = record_prefix_of(RECORD_DENTRY, dir);
+	struct record_dentry d;
+	struct store_walk w;
+	const char *bad;
+	int rc = 0;
+
+	store_walk_open(s, &w, &prefix, NULL);
+	while (rc == 0 && (rc = store_walk_next(s, &w)) > 0) {
+		bad = record_get_dentry(w.value, &d);
+		if (bad != NULL)
+			rc = store_fail_record(s, w.key_bytes, bad);
+		else if (d.ino != 0 && !(all->within_zone && is_zone_top(s, d.ino)))
+			rc = add_member(all, d.ino, S_ISDIR((uint32_t)d.type << 12));
+		else
+			rc = 0;
+	}
+	store_walk_close(&w);
+	return rc;
+}
+
+/* The top directory does not count, because it may be much older than the others. */
+static void read_members_ahead(struct store *s, const struct store_subtree *all)
+{
+	uint64_t lowest = UINT64_MAX, highest = 0;
+
+	for (size_t i = 1; i < all->n; i++) {
+		lowest = all->at[i].ino < lowest ? all->at[i].ino : lowest;
+		highest = all->at[i].ino > highest ? all->at[i].ino : highest;
+	}
+	store_read_ahead_inodes(s, lowest, highest, all->n - 1);
+}
+
+/* The numbers of links tell how many directories are still to
+ * be found, so most trees with too many directories are refused before these are listed. */
+int store_subtree_find(struct store *s, uint64_t top, struct store_subtree *all)
+{
+	struct store_inode dir;
+	uint64_t dirs = 1;
+	int rc;
+
+	all->by_ino = mem_calloc(1u << MEMBER_SLOT_BITS, sizeof(*all->by_ino));
+	rc = add_member(all, top, true);
+	/* add_names() appends the inodes that it finds, so this loop reaches them too */
+	for (size_t i = 0; i < all->n && rc == 0; i++) {
+		if (!all->at[i].is_dir)
+			continue;
+		if (store_inode_load(s, all->at[i].ino, STORE_FAILED, &dir) != 0)
+			return STORE_FAILED;
+		dirs += dir.attr.nlink - 2;
+		if (dirs > STORE_QUOTA_TAGGED_MAX)
+			return -E2BIG;
+		if (dir.entries > 0)
+			rc = add_names(s, all, dir.attr.ino);
+	}
+	if (rc == 0)
+		read_members_ahead(s, all);
+	return rc;
+}
+
+bool store_subtree_has_name_outside(const struct store_subtree *all, size_t i,
+                                    const struct store_inode *n)
+{
+	return !all->at[i].is_dir && n->attr.nlink != all->at[i].names;
+}
