@@ -259,6 +259,23 @@ static void put_acl(struct buf *b, struct any_input *in)
 
 /* Make the data of an operation: the steps of a transaction, an access control list, or bytes to
  * write. */
+static const char *const subjects[] = {ACCESS_EVERYONE, ACCESS_EVERYONE, "a", "b"};
+
+struct fs_caller any_caller(uint64_t number)
+{
+	return (struct fs_caller){access_id_of_name(fs_str_of(subjects[2 + number % 2])),
+	                          number % 4 < 2};
+}
+
+static void put_group_change(struct buf *b, uint32_t how)
+{
+	const struct access_member m = {any_caller(how).id, FS_STR("name"),
+	                                fs_str_of(subjects[how >> 1 & 3])};
+
+	access_change_put(
+	        b, &(struct access_change){(enum access_change_kind)(1 + (how >> 3) % 3), m});
+}
+
 static void make_data(struct any_known *st, const struct fs_op *op, uint32_t how,
                       struct any_input *in)
 {
@@ -269,6 +286,10 @@ static void make_data(struct any_known *st, const struct fs_op *op, uint32_t how
 		put_steps(&st->data, in);
 	else if (has_arg(op->kind, FS_ARG_INODES) && (how & 0x80) == 0)
 		buf_put_u64(&st->data, take_ino(st, in));
+	else if (op->kind == FS_OP_GROUPS_SET && (how & 0x80) == 0)
+		put_group_change(&st->data, how);
+	else if (op->kind == FS_OP_ACCESS_SET && (how & 0x80) == 0)
+		buf_put(&st->data, "name", 4);
 	else if (op->kind == FS_OP_SETXATTR &&
 	         fs_str_cmp(op->xattr.name, FS_STR(FS_XATTR_OWNER)) == 0)
 		buf_put(&st->data, "open", 4);
@@ -431,6 +452,9 @@ struct fs_op any_op(struct any_known *st, enum fs_op_kind kind, struct any_input
 	}
 	op.attr.atime_ns = op.attr.mtime_ns = op.attr.ctime_ns = (int64_t)any_number(in);
 	how = any_byte(in);
+	op.access.how = (enum fs_access_how)(how % 5);
+	op.access.level = ACCESS_READ + (how >> 5 & 1);
+	op.access.subject = access_id_of_name(fs_str_of(subjects[how >> 6]));
 	op.lease.id = how % 3;
 	op.lease.ttl_s = op.range.size;
 	op.lock_owner = how >> 5 & 1;

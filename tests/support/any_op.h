@@ -28,6 +28,9 @@ uint64_t any_number(struct any_input *in); /* a small number, or one near a limi
  * tests/fuzz/corpus/ must not use them. */
 enum fs_op_kind any_kind(struct any_input *in, bool changes);
 
+/* One of two certificates that the rules of any_op() can name; half of the time as an admin. */
+struct fs_caller any_caller(uint64_t number);
+
 struct any_client {
 	uint64_t session, seq;
 };

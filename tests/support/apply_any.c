@@ -145,7 +145,8 @@ static uint64_t distance(uint64_t a, uint64_t b)
 static bool may_list_trees(enum fs_op_kind kind)
 {
 	return kind == FS_OP_ETCD_CHANGE || kind == FS_OP_ETCD_READ || kind == FS_OP_ETCD_LEASE ||
-	       kind == FS_OP_ETCD_KEEP_ALIVE || kind == FS_OP_QUOTA_SET || kind == FS_OP_READDIR;
+	       kind == FS_OP_ETCD_KEEP_ALIVE || kind == FS_OP_QUOTA_SET || kind == FS_OP_READDIR ||
+	       kind == FS_OP_ACCESS_SET || kind == FS_OP_GROUPS_SET;
 }
 
 /* Abort if an operation has taken more work than its size justifies. Its size is that of its request
@@ -300,7 +301,8 @@ static void read_both(struct pair *p, const struct fs_op *op)
 	struct fs_result a, b;
 	struct rfs_err err = {0};
 
-	rfs_check(store_read(p->a.s, op, &a, &err) == 0 && store_read(p->b.s, op, &b, &err) == 0);
+	rfs_check(store_read_as(p->a.s, any_caller(p->n), op, &a, &err) == 0 &&
+	          store_read_as(p->b.s, any_caller(p->n), op, &b, &err) == 0);
 	check_work(p, &p->a, op, before);
 	rfs_check(a.err == b.err && a.value == b.value && a.data_len == b.data_len);
 	if (op->kind != FS_OP_QUOTA_LIST) /* in any order */
@@ -324,6 +326,8 @@ static void do_command(struct pair *p, struct any_known *st, struct any_input *i
 		cmd.session = cmd.seq = 0;
 	op = any_op(st, kind, in);
 	cmd.op = &op;
+	if (cmd.session != 0 && fs_op_right(kind) < FS_RIGHT_ADMIN)
+		cmd.origin.caller = any_caller(cmd.session);
 	buf_clear(&p->scratch);
 	wire_put_command(&p->scratch, &cmd);
 	if (p->scratch.len > RAFT_ENTRY_BYTES_MAX)
