@@ -3,12 +3,19 @@
 #define RFS_API_API_PRIV_H
 
 #include "../base/clock.h"
+#include "../store/access.h"
 #include "api.h"
 #include "budget.h"
 #include "emit.h"
 
 /* How long each part of api_work() may continue with further connections, calls or watches. */
 #define API_SLICE_NS 2000000u
+
+/* What the certificate of a client allows. All zero without TLS: the client may do everything. */
+struct api_rights {
+	struct fs_caller caller;
+	bool is_reader; /* its role allows no changes */
+};
 
 struct api {
 	uv_loop_t *loop;

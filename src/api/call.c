@@ -12,6 +12,7 @@
 #include "../base/check.h"
 #include "../base/mem.h"
 #include "../client/uv/client_uv.h"
+#include "../model/op_table.h"
 #include "conn.h"
 
 #define RETRY_MS          20u
@@ -49,9 +50,35 @@ static void set_result(struct call *c, const struct fs_result *result)
 	api_wake(c->api, 0);
 }
 
+/* Whether the refused step needs its right for a whole range. */
+static bool is_range_refused(const struct call *c)
+{
+	struct reader steps = reader_of(c->steps.data, c->steps.len);
+	struct etcd_step step;
+
+	for (uint64_t i = 1; etcd_step_next(&steps, &step); i++)
+		if (i == c->result.value)
+			return step.kind != ETCD_RANGE && step.range.end.len > 0;
+	return false;
+}
+
+static void explain_refusal(struct call *c)
+{
+	struct access_refusal why;
+
+	if (!access_refusal_get(c->result.data, c->result.data_len, &why))
+		api_error_deny(&c->error, "the certificate lacks a right for this request");
+	else if (why.needed == ACCESS_NONE)
+		api_error_deny(&c->error, "the lease does not belong to this certificate");
+	else
+		api_error_deny_key(&c->error, why.needed, why.path, is_range_refused(c));
+}
+
 bool call_check_result(struct call *c)
 {
-	if (c->result.err != 0)
+	if (c->result.err == -EACCES)
+		explain_refusal(c);
+	else if (c->result.err != 0)
 		api_error_translate(&c->error, c->result.err);
 	return c->result.err == 0;
 }
@@ -88,7 +115,7 @@ static void on_leader_result(void *call, const struct fs_result *result)
 	set_result(c, result);
 }
 
-void call_leader(struct call *c, const struct fs_op *op, call_fn next)
+static void send_to_leader(struct call *c, const struct fs_op *op, call_fn next)
 {
 	struct calls *all = c->api->calls;
 
@@ -99,14 +126,28 @@ void call_leader(struct call *c, const struct fs_op *op, call_fn next)
 	c->state = CALL_AT_LEADER;
 	c->next = next;
 	c->at_leader = client_submit(all->leader, op, c->timeout_ms, on_leader_result, c);
+	client_act_for(c->at_leader, c->rights.caller);
 }
 
-void call_check_may_change(struct call *c)
+/* The leader sees only the role of this node, so the client's role is checked here. */
+void call_leader(struct call *c, const struct fs_op *op, call_fn next)
 {
-	const struct api_conn *conn = api_conns_find(c->api->conns, c->conn_id);
+	if (c->rights.is_reader && fs_op_right(op->kind) > FS_RIGHT_READ)
+		api_error_deny(&c->error,
+		               "the certificate has the role 'reader', which allows no changes");
+	send_to_leader(c, op, next);
+}
 
-	if (conn == NULL || !api_conn_may_change(conn))
-		api_error_translate(&c->error, -EACCES);
+void call_new_revision(struct call *c, call_fn next)
+{
+	struct fs_op op = {.kind = FS_OP_ETCD_CHANGE};
+	struct buf empty = {0};
+
+	etcd_step_put(&empty, &(struct etcd_step){.kind = ETCD_TXN});
+	op.etcd.steps = empty.data;
+	op.etcd.steps_len = (uint32_t)empty.len;
+	send_to_leader(c, &op, next);
+	buf_free(&empty);
 }
 
 /* ---- reads ---- */
@@ -140,6 +181,7 @@ static void send_read(struct calls *all, struct call *c)
 	        .id = c->id,
 	        .local = c->serializable,
 	        .in_process = true,
+	        .origin.caller = c->rights.caller,
 	        .op.kind = FS_OP_ETCD_READ,
 	        .op.etcd = {.steps = c->steps.data,
 	                    .steps_len = (uint32_t)c->steps.len,
@@ -229,6 +271,8 @@ static void end_call(struct calls *all, struct call *c)
 	rfs_check(all->by_id != NULL);
 	HASH_DEL(all->by_id, c);
 	buf_free(&c->steps);
+	if (c->error.code == API_DENIED)
+		api_conn_log_refusal(api_conns_find(all->api->conns, c->conn_id), c->error.detail);
 	c->ended(c->ctx);
 }
 
@@ -240,8 +284,17 @@ static void cancel_call(struct calls *all, struct call *c)
 	end_call(all, c);
 }
 
+/* A call runs only here, and only while its connection exists. So it never runs without the rights
+ * of that connection. */
 static void advance_call(struct calls *all, struct call *c)
 {
+	struct api_conn *conn = api_conns_find(all->api->conns, c->conn_id);
+
+	if (conn == NULL) {
+		cancel_call(all, c);
+		return;
+	}
+	c->rights = api_conn_rights(conn);
 	if (c->state == CALL_RUNNABLE) {
 		c->state = CALL_ENDED; /* c->next() changes this state if it begins an operation */
 		c->next(c);
@@ -271,10 +324,7 @@ static void advance_calls(struct calls *all, bool with_large_body)
 	HASH_ITER (hh, all->by_id, c, next) {
 		if ((c->request.len > BUDGET_FREE_BYTES) != with_large_body)
 			continue;
-		if (api_conns_find(all->api->conns, c->conn_id) == NULL)
-			cancel_call(all, c);
-		else
-			advance_call(all, c);
+		advance_call(all, c);
 		if (clock_mono_ns() >= end_ns)
 			break;
 	}

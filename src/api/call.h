@@ -1,6 +1,8 @@
 /* A call executes one request. It is a chain of functions, and the first one is the method
  * (methods.h). A function may end with call_read() or call_leader(), which name the function that
- * gets the result. Otherwise the call ends, and the client receives `error` or else `answer`. */
+ * gets the result. Otherwise the call ends, and the client receives `error` or else `answer`.
+ *
+ * Each operation of a call has the rights of the client's certificate, and the store checks them. */
 #ifndef RFS_API_CALL_H
 #define RFS_API_CALL_H
 
@@ -29,6 +31,7 @@ struct call {
 	struct body body;   /* its parsed JSON is freed each time a call_fn returns */
 
 	/* for the method */
+	struct api_rights rights;
 	struct buf steps;  /* see model/etcd.h */
 	bool serializable; /* call_read() may return an old state */
 	uint64_t lease_id, lease_ttl_s;
@@ -61,11 +64,12 @@ struct call {
 /* Let this node's replica execute c->steps, which change nothing. Without steps, only the index of
  * the result is useful. Does nothing if c->error is set. */
 void call_read(struct call *c, call_fn next);
-/* Let the leader execute `op` exactly once. `op` is copied. Does nothing if c->error is set. */
+/* Let the leader execute `op` exactly once. `op` is copied. Does nothing if c->error is set, and
+ * sets it if the client's role does not allow `op`. */
 void call_leader(struct call *c, const struct fs_op *op, call_fn next);
+/* Let the leader create a revision that changes no key. Every role may do this. */
+void call_new_revision(struct call *c, call_fn next);
 
-/* Set c->error if the client's certificate allows no changes. */
-void call_check_may_change(struct call *c);
 /* Whether the last operation has succeeded. If not, this function sets c->error. */
 bool call_check_result(struct call *c);
 /* Write the opening brace and the header of the answer. Returns the answer's text. */

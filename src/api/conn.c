@@ -8,6 +8,7 @@
 #include "../base/hash.h"
 #include "../base/log.h"
 #include "../base/mem.h"
+#include "../roster/callers.h"
 #include "../tls/stream.h"
 #include "channel.h"
 #include "http.h"
@@ -19,6 +20,8 @@
 #define REQUEST_MS 30000u  /* timeout during the TLS handshake or a request */
 #define IDLE_MS    600000u /* after an answer */
 #define SWEEP_MS   1000u
+
+#define REFUSALS "messages about refused clients of the API"
 
 enum conn_state {
 	STATE_HANDSHAKE,
@@ -36,7 +39,8 @@ struct api_conn {
 	struct channel *http;    /* only in STATE_HTTP */
 	struct api_conn **owner; /* only in STATE_TAKEN_OVER */
 	struct tls_stream *tls;  /* NULL: no encryption */
-	bool is_reader, is_busy, input_ended;
+	struct api_rights rights;
+	bool is_busy, input_ended;
 	bool answered; /* bytes were sent since the last bytes were received */
 	uint64_t progress_ms;
 	struct budget_share unsent;
@@ -123,7 +127,8 @@ static int admit_client(struct api_conn *c, struct rfs_err *err)
 		return rfs_err_set(err, RFS_EIDENTITY,
 		                   "the client's certificate is for another cluster, %s",
 		                   who->cluster);
-	c->is_reader = who->role == CERT_READER;
+	c->rights = (struct api_rights){cert_caller(who, tls_stream_peer_key(c->tls)),
+	                                who->role == CERT_READER};
 	begin_http(c);
 	return 0;
 }
@@ -141,8 +146,7 @@ static bool decrypt_input(struct api_conn *c, struct buf *bytes)
 	if (rc == 0 && c->state == STATE_HANDSHAKE && tls_stream_is_ready(c->tls))
 		rc = admit_client(c, &err);
 	if (rc != 0 && rc != -EPIPE) {
-		if (log_limit_allows(&c->all->refusals,
-		                     "messages about refused clients of the API"))
+		if (log_limit_allows(&c->all->refusals, REFUSALS))
 			log_warn("etcd's API: refused a client: %s", err.msg);
 		set_state(c, STATE_FINISHING);
 	}
@@ -392,9 +396,22 @@ struct api_conn *api_conns_find(struct api_conns *all, uint64_t id)
 	return c;
 }
 
-bool api_conn_may_change(const struct api_conn *c)
+struct api_rights api_conn_rights(const struct api_conn *c)
 {
-	return !c->is_reader;
+	return c->rights;
+}
+
+void api_conn_log_refusal(struct api_conn *c, const char *why)
+{
+	struct rfs_err err = {0};
+	const struct cert_name *who =
+	        c != NULL && c->tls != NULL ? tls_stream_peer(c->tls, &err) : NULL;
+	char name[CERT_URI_MAX];
+
+	if (who == NULL || !log_limit_allows(&c->all->refusals, REFUSALS))
+		return;
+	cert_name_describe(who, name);
+	log_info("etcd's API: refused a request of %s: %s", name, why);
 }
 
 void api_conns_close_revoked(struct api_conns *all, const char *key)

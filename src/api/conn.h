@@ -24,8 +24,11 @@ void api_conns_add(struct api_conns *all, int fd); /* takes the socket */
 
 /* A connection can end at any time, so other files keep only its id. NULL: it has ended. */
 struct api_conn *api_conns_find(struct api_conns *all, uint64_t id);
-bool api_conn_may_change(const struct api_conn *c); /* by the role in its certificate */
-void api_conn_close(struct api_conn *c);            /* frees `c`, which may be NULL */
+struct api_rights api_conn_rights(const struct api_conn *c);
+/* Log why a request of this client was refused, unless there are too many such messages.
+ * `c` may be NULL. */
+void api_conn_log_refusal(struct api_conn *c, const char *why);
+void api_conn_close(struct api_conn *c); /* frees `c`, which may be NULL */
 /* Say whether a complete request waits for its answer, or for a part of it. */
 void api_conn_set_busy(struct api_conn *c, bool is_busy);
 

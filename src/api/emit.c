@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <openssl/evp.h>
 #include <string.h>
+#include "../base/text.h"
 
 static void put_string(struct buf *b, const char *s)
 {
@@ -43,13 +44,15 @@ void emit_flag(struct buf *b, const char *name, bool v)
 
 void emit_text(struct buf *b, const char *name, const char *text)
 {
+	const bool is_utf8 = text_is_utf8(text, strlen(text));
+
 	if (text[0] == '\0')
 		return;
 	emit_raw(b, name, "\"");
 	for (const uint8_t *p = (const uint8_t *)text; *p != '\0'; p++) {
 		if (*p == '"' || *p == '\\')
 			buf_printf(b, "\\%c", *p);
-		else if (*p < ' ' || *p > '~')
+		else if (*p < ' ' || (*p > '~' && !is_utf8))
 			buf_printf(b, "\\u%04x", *p);
 		else
 			buf_put_u8(b, *p);

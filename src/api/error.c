@@ -5,8 +5,12 @@
 #include <microhttpd.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <sys/param.h>
 #include "../base/err.h"
+#include "../base/text.h"
 #include "emit.h"
+
+#define SHOWN_KEY_BYTES 200u /* with escapes, this still fits into api_error.detail */
 
 static const struct {
 	int err;
@@ -62,6 +66,27 @@ void api_error_translate(struct api_error *e, int err)
 	api_error_set(e, API_UNKNOWN, "raftfs: %s", rfs_strerror(err));
 }
 
+void api_error_deny(struct api_error *e, const char *why)
+{
+	if (e->code == API_OK)
+		(void)snprintf(e->detail, sizeof(e->detail), "%s", why);
+	api_error_translate(e, -EACCES);
+}
+
+void api_error_deny_key(struct api_error *e, enum access_level needed, struct fs_str key,
+                        bool is_range)
+{
+	struct buf why = {0};
+
+	buf_printf(&why, "the certificate lacks the right '%s' for %s '", access_level_name(needed),
+	           is_range ? "all or part of the range that begins at" : "the key");
+	text_put_escaped(&why, key.p, MIN(key.len, SHOWN_KEY_BYTES));
+	buf_printf(&why, "%s'", key.len > SHOWN_KEY_BYTES ? "..." : "");
+	buf_put_u8(&why, '\0');
+	api_error_deny(e, (const char *)why.data);
+	buf_free(&why);
+}
+
 unsigned api_error_http_status(const struct api_error *e)
 {
 	switch (e->code) {
@@ -78,10 +103,22 @@ unsigned api_error_http_status(const struct api_error *e)
 	return MHD_HTTP_INTERNAL_SERVER_ERROR;
 }
 
+void api_error_emit_details(const struct api_error *e, struct buf *b)
+{
+	if (e->detail[0] == '\0')
+		return;
+	emit_raw(b, "details", "[{");
+	emit_text(b, "@type", "type.googleapis.com/google.protobuf.StringValue");
+	emit_text(b, "value", e->detail);
+	emit_end(b, "}]");
+}
+
 void api_error_emit(const struct api_error *e, struct buf *b)
 {
 	emit_raw(b, NULL, "{");
 	emit_text(b, "error", e->text);
 	emit_text(b, "message", e->text);
-	buf_printf(b, ",\"code\":%d}", (int)e->code);
+	buf_printf(b, ",\"code\":%d", (int)e->code);
+	api_error_emit_details(e, b);
+	emit_end(b, "}");
 }

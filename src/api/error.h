@@ -3,7 +3,7 @@
 #ifndef RFS_API_ERROR_H
 #define RFS_API_ERROR_H
 
-#include "../base/buf.h"
+#include "../model/access.h"
 
 /* The status codes of gRPC. */
 enum api_code {
@@ -22,14 +22,22 @@ enum api_code {
 struct api_error {
 	enum api_code code;
 	char text[256];
+	char detail[1024]; /* why permission was denied, which etcd's text does not say; or "" */
 };
 
 void api_error_set(struct api_error *e, enum api_code code, const char *fmt, ...)
         __attribute__((format(printf, 3, 4)));
 /* Set the error that corresponds to a negative code of an operation FS_OP_ETCD_*. */
 void api_error_translate(struct api_error *e, int err);
+/* Set etcd's error "permission denied", with the reason as its detail. */
+void api_error_deny(struct api_error *e, const char *why);
+/* The same for a missing right. `is_range`: it is needed for all of a range that begins at `key`. */
+void api_error_deny_key(struct api_error *e, enum access_level needed, struct fs_str key,
+                        bool is_range);
 
 unsigned api_error_http_status(const struct api_error *e);
 void api_error_emit(const struct api_error *e, struct buf *b);
+/* Write the field "details" as in gRPC's message google.rpc.Status, if the error has a detail. */
+void api_error_emit_details(const struct api_error *e, struct buf *b);
 
 #endif

@@ -23,11 +23,11 @@ static void answer_result(struct call *c)
 	emit_end(&c->answer.text, "}");
 }
 
-static void send_change(struct call *c, const struct buf *steps, call_fn next)
+static void send_change(struct call *c, call_fn next)
 {
 	const struct fs_op op = {.kind = FS_OP_ETCD_CHANGE,
-	                         .etcd = {.steps = steps->data,
-	                                  .steps_len = (uint32_t)steps->len,
+	                         .etcd = {.steps = c->steps.data,
+	                                  .steps_len = (uint32_t)c->steps.len,
 	                                  .uid = geteuid(),
 	                                  .gid = getegid()}};
 
@@ -46,23 +46,20 @@ static bool can_watch_result(const struct call *c)
 	struct etcd_step step;
 
 	return !etcd_step_next(&steps, &step) || step.revision > 0 ||
-	       watch_can_start_at(api_store(c->api), &step.range, c->result.index);
+	       watch_can_start_at(watch_source_for(api_store(c->api), c->rights.caller),
+	                          &step.range, c->result.index);
 }
 
 /* A watch must be able to start at the revision of a range. If this node lacks the events of that
  * revision, for example after a snapshot, an empty change creates a revision without events. */
 static void answer_range(struct call *c)
 {
-	struct buf empty = {0};
-
 	if (c->result.err != 0 || can_watch_result(c) || !api_knows_leader(c->api)) {
 		answer_result(c);
 		return;
 	}
-	etcd_step_put(&empty, &(struct etcd_step){.kind = ETCD_TXN});
 	c->timeout_ms = EMPTY_CHANGE_TIMEOUT_MS;
-	send_change(c, &empty, read_again);
-	buf_free(&empty);
+	call_new_revision(c, read_again);
 }
 
 static void execute_request(struct call *c, enum etcd_step_kind kind, call_fn next)
@@ -70,8 +67,7 @@ static void execute_request(struct call *c, enum etcd_step_kind kind, call_fn ne
 	enum kv_access access = kv_request_parse(&c->body, kind, &c->steps);
 
 	if (access == KV_CHANGE) {
-		call_check_may_change(c);
-		send_change(c, &c->steps, next);
+		send_change(c, next);
 	} else {
 		c->serializable = access == KV_SERIALIZABLE;
 		call_read(c, next);

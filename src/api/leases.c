@@ -43,7 +43,6 @@ void method_grant(struct call *c)
 {
 	int64_t ttl_s = body_number(&c->body, parse_lease_request(c), "TTL");
 
-	call_check_may_change(c);
 	c->lease_ttl_s = (uint64_t)MAX(ttl_s, TTL_S_MIN);
 	if (c->lease_ttl_s > ETCD_TTL_S_MAX)
 		api_error_set(&c->error, API_OUT_OF_RANGE, "etcdserver: too large lease TTL");
@@ -61,7 +60,6 @@ static void answer_revoke(struct call *c)
 void method_revoke(struct call *c)
 {
 	(void)parse_lease_request(c);
-	call_check_may_change(c);
 	send_lease_op(c, FS_OP_ETCD_REVOKE, 0, answer_revoke);
 }
 
@@ -91,7 +89,6 @@ void method_keep_alive(struct call *c)
 	(void)parse_lease_request(c);
 	if (c->error.code != API_OK)
 		c->error.code = API_UNKNOWN; /* etcd's code for a bad message in a stream */
-	call_check_may_change(c);
 	send_lease_op(c, FS_OP_ETCD_KEEP_ALIVE, 0, answer_keep_alive);
 }
 

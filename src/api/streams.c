@@ -14,10 +14,12 @@
 #define NO_LEADER_MS       5000u /* streams end after this + 2 election timeouts without a leader */
 #define RETRY_MS           20u   /* retry delay if there is no memory for a large message */
 #define NO_WATCH_ID        (-1)
+#define DENIED_REASON      "rpc error: code = PermissionDenied desc = etcdserver: permission denied"
 
 struct stream {
 	struct streams *all;
 	struct api_conn *conn; /* NULL: the stream has ended */
+	struct fs_caller caller;
 	bool is_chunked;
 	struct buf message, out; /* the message being written, and complete chunks */
 	struct watch *watches;
@@ -90,7 +92,23 @@ static void end_without_leader(struct stream *s)
 	end_stream(s);
 }
 
+/* Write the fields of a message that cancels a watch because its key is not readable. */
+static void emit_denial(struct stream *s, const struct watch *w)
+{
+	struct api_error why = {0};
+
+	api_error_deny_key(&why, ACCESS_READ, w->range.key, false);
+	emit_flag(&s->message, "canceled", true);
+	emit_text(&s->message, "cancel_reason", DENIED_REASON);
+	api_error_emit_details(&why, &s->message);
+}
+
 /* ---- the request ---- */
+
+static struct watch_source source_of(const struct stream *s)
+{
+	return watch_source_for(api_store(s->all->api), s->caller);
+}
 
 static struct watch *find_watch(const struct stream *s, int64_t id)
 {
@@ -136,18 +154,23 @@ static const char *check_watch(const struct stream *s, const struct watch *w)
 /* Takes `w`. */
 static void create_watch(struct stream *s, struct watch *w, raft_index now)
 {
+	const bool is_permitted = watch_is_permitted(w, source_of(s).view);
 	const char *refusal = check_watch(s, w);
+	const bool is_added = is_permitted && refusal == NULL;
 
-	if (refusal == NULL)
+	if (is_added)
 		add_watch(s, w);
-	begin_message(s, refusal == NULL ? w->id : NO_WATCH_ID, now);
+	begin_message(s, is_added ? w->id : NO_WATCH_ID, now);
 	emit_flag(&s->message, "created", true);
-	if (refusal != NULL) {
+	if (!is_permitted) {
+		emit_denial(s, w);
+	} else if (refusal != NULL) {
 		emit_flag(&s->message, "canceled", true);
 		emit_text(&s->message, "cancel_reason", refusal);
-		free(w);
 	}
 	end_message(s);
+	if (!is_added)
+		free(w);
 }
 
 static void cancel_watch(struct stream *s, int64_t id, raft_index now)
@@ -177,11 +200,12 @@ static void handle_requests(struct stream *s, struct body *b, raft_index now)
 	}
 }
 
-static struct stream *new_stream(struct streams *all, bool is_chunked)
+static struct stream *new_stream(struct streams *all, struct fs_caller caller, bool is_chunked)
 {
 	struct stream *s = mem_zalloc(sizeof(*s));
 
 	s->all = all;
+	s->caller = caller;
 	s->is_chunked = is_chunked;
 	s->progress_ms = clock_mono_ms() + PROGRESS_MS;
 	buf_printf(
@@ -225,7 +249,7 @@ static void begin_stream(struct call *c)
 	if (!call_check_result(c))
 		return;
 	all->leader_seen_ms = clock_mono_ms();
-	s = new_stream(all, !c->is_http_1_0);
+	s = new_stream(all, c->rights.caller, !c->is_http_1_0);
 	handle_requests(s, &c->body, c->result.index);
 	if (c->error.code != API_OK)
 		c->error.code = API_UNKNOWN; /* etcd's code for a bad message in a stream */
@@ -238,7 +262,8 @@ static void begin_stream(struct call *c)
 }
 
 /* The read finds the latest revision. Without it, a follower that lags behind would report changes
- * that were acknowledged before the watch began. */
+ * that were acknowledged before the watch began. The read also makes sure that the node knows the
+ * present rights, as replica_was_current() demands. */
 void method_watch(struct call *c)
 {
 	store_history_keep_large_values(api_store(c->api));
@@ -250,8 +275,8 @@ void method_watch(struct call *c)
 /* Write the next message of a watch. Returns false if the stream must wait, or has ended. */
 static bool advance_watch(struct stream *s, struct watch *w)
 {
-	const struct store *store = api_store(s->all->api);
-	const struct watch_batch batch = watch_next_batch(w, store);
+	const struct watch_source source = source_of(s);
+	const struct watch_batch batch = watch_next_batch(w, source);
 
 	if (batch.is_lost) {
 		end_as_compacted(s, w, batch.end);
@@ -263,7 +288,7 @@ static bool advance_watch(struct stream *s, struct watch *w)
 	}
 	if (batch.bytes > 0) {
 		begin_message(s, w->id, batch.end - 1);
-		watch_emit_events(w, store, batch.end, &s->message);
+		watch_emit_events(w, source, batch.end, &s->message);
 		end_message(s);
 	}
 	w->index = batch.end;
@@ -326,7 +351,25 @@ static bool serve_stream(struct stream *s)
 
 /* ---- all streams ---- */
 
-static void skip_unaffected_watches(struct streams *all)
+static void cancel_forbidden_watches(struct stream *s)
+{
+	const struct access_view *view = source_of(s).view;
+	struct watch *w, *next;
+
+	if (view == NULL)
+		return;
+	DL_FOREACH_SAFE (s->watches, w, next) {
+		if (watch_is_permitted(w, view))
+			continue;
+		begin_message(s, w->id, api_applied(s->all->api));
+		emit_denial(s, w);
+		end_message(s);
+		remove_watch(s, w);
+	}
+}
+
+/* Any new entry may have changed the rights. Most entries affect few watches. */
+static void examine_new_entries(struct streams *all)
 {
 	struct watch_changes changes;
 	struct stream *s;
@@ -334,9 +377,11 @@ static void skip_unaffected_watches(struct streams *all)
 
 	store_history_keep_large_values(api_store(all->api)); /* a snapshot replaces the store */
 	watch_collect_changes(&changes, api_store(all->api), all->applied + 1);
-	CDL_FOREACH (all->list, s)
+	CDL_FOREACH (all->list, s) {
+		cancel_forbidden_watches(s);
 		DL_FOREACH (s->watches, w)
 			watch_skip_if_unaffected(w, &changes);
+	}
 	all->applied = api_applied(all->api);
 }
 
@@ -355,7 +400,7 @@ void streams_work(struct streams *all)
 	if (all->list == NULL)
 		return;
 	if (all->applied != api_applied(all->api))
-		skip_unaffected_watches(all);
+		examine_new_entries(all);
 	all->now_ms = clock_mono_ms();
 	all->end_ns = clock_mono_ns() + API_SLICE_NS;
 	cut_off = is_cut_off(all);

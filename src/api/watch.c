@@ -52,14 +52,48 @@ size_t watch_bytes(const struct watch *w)
 	return sizeof(*w) + w->range.key.len + w->range.end.len;
 }
 
+/* ---- rights ---- */
+
+static bool may_read(const struct access_view *view, struct fs_str path)
+{
+	return view == NULL || access_level_of_path(view, path) >= ACCESS_READ;
+}
+
+bool watch_is_permitted(const struct watch *w, const struct access_view *view)
+{
+	return may_read(view, w->range.key);
+}
+
+struct watch_source watch_source_for(struct store *s, struct fs_caller caller)
+{
+	return (struct watch_source){s, store_view_of(s, caller)};
+}
+
+/* A gap in a closed directory matters only if a part of that directory has become a readable zone
+ * since then. */
+static bool may_see_gap(struct watch_source from, const struct etcd_key *gap)
+{
+	const struct access_table *t = store_access_table(from.store);
+	const struct fs_str top = {gap->path.p, gap->path.len > 0 ? gap->path.len - 1 : 0};
+
+	if (may_read(from.view, top))
+		return true;
+	for (const struct access_dir *dir = t->dirs; dir < t->dirs + t->n_dirs; dir++)
+		if (dir->zone > gap->version && access_path_is_below(dir->path, top) &&
+		    access_level_of_dir(from.view, dir) >= ACCESS_READ)
+			return true;
+	return false;
+}
+
 /* ---- events ---- */
 
-static bool wants_event(const struct watch *w, const struct history_event *e)
+static bool wants_event(const struct watch *w, struct watch_source from,
+                        const struct history_event *e)
 {
 	if (e->kind == HISTORY_GAP)
-		return etcd_range_overlaps(&w->range, e->key.path);
+		return etcd_range_overlaps(&w->range, e->key.path) && may_see_gap(from, &e->key);
 	return !(e->kind == HISTORY_PUT ? w->no_put : w->no_delete) &&
-	       etcd_range_includes(&w->range, e->key.path);
+	       etcd_range_includes(&w->range, e->key.path) && may_read(from.view, e->key.path);
 }
 
 static bool wants_prev(const struct watch *w, const struct history_event *e)
@@ -78,8 +112,9 @@ static size_t key_bytes(const struct etcd_key *key)
 	return KEY_FIELDS_BYTES + ((size_t)key->path.len + key->value.len) / 3 * 4;
 }
 
-struct watch_batch watch_next_batch(const struct watch *w, const struct store *s)
+struct watch_batch watch_next_batch(const struct watch *w, struct watch_source from)
 {
+	const struct store *s = from.store;
 	struct watch_batch batch = {.end = w->index}; /* without the revision being examined */
 	uint64_t first = store_history_find(s, w->index);
 	struct history_event e;
@@ -93,7 +128,7 @@ struct watch_batch watch_next_batch(const struct watch *w, const struct store *s
 			if (bytes >= BATCH_BYTES || i - first >= BATCH_EVENTS)
 				return batch;
 		}
-		if (!wants_event(w, &e))
+		if (!wants_event(w, from, &e))
 			continue;
 		if (is_incomplete(w, &e) && batch.end > w->index)
 			return batch; /* first send the revisions whose events are complete */
@@ -104,15 +139,16 @@ struct watch_batch watch_next_batch(const struct watch *w, const struct store *s
 	return (struct watch_batch){.end = store_applied(s).index + 1, .bytes = bytes};
 }
 
-void watch_emit_events(const struct watch *w, const struct store *s, raft_index end, struct buf *b)
+void watch_emit_events(const struct watch *w, struct watch_source from, raft_index end,
+                       struct buf *b)
 {
 	bool slash = etcd_range_has_slash(&w->range);
-	uint64_t i = store_history_find(s, w->index);
+	uint64_t i = store_history_find(from.store, w->index);
 	struct history_event e;
 
 	emit_raw(b, "events", "[");
-	while (store_history_get(s, i++, &e) && e.key.mod_revision < end) {
-		if (!wants_event(w, &e))
+	while (store_history_get(from.store, i++, &e) && e.key.mod_revision < end) {
+		if (!wants_event(w, from, &e))
 			continue;
 		emit_raw(b, NULL, "{");
 		emit_text(b, "type", e.kind == HISTORY_DELETE ? "DELETE" : "");
@@ -124,11 +160,11 @@ void watch_emit_events(const struct watch *w, const struct store *s, raft_index 
 	emit_end(b, "]");
 }
 
-bool watch_can_start_at(const struct store *s, const struct etcd_range *range, raft_index index)
+bool watch_can_start_at(struct watch_source from, const struct etcd_range *range, raft_index index)
 {
 	const struct watch w = {.range = *range, .prev_kv = true, .index = index};
 
-	return !watch_next_batch(&w, s).is_lost;
+	return !watch_next_batch(&w, from).is_lost;
 }
 
 /* ---- skipping the changes of other keys ---- */

@@ -1,8 +1,10 @@
 /* One watch: a range of keys, and a position in the store's history (store/history.h). A watch has
- * no queue of its own, so a slow client costs no memory. */
+ * no queue of its own, so a slow client costs no memory. Each event is checked against the rights
+ * that the client has when the event is sent. */
 #ifndef RFS_API_WATCH_H
 #define RFS_API_WATCH_H
 
+#include "../store/access.h"
 #include "../store/history.h"
 #include "body.h"
 
@@ -19,6 +21,15 @@ struct watch {
  * The caller frees the result with free(), also if the body's error is set. */
 struct watch *watch_parse(struct body *b, const json_t *json, raft_index now);
 size_t watch_bytes(const struct watch *w); /* its memory */
+/* Whether the client may have this watch. Like a RANGE, a watch must begin at a readable key. */
+bool watch_is_permitted(const struct watch *w, const struct access_view *view);
+
+/* The history as one client may see it. Valid as long as the result of store_view_of(). */
+struct watch_source {
+	const struct store *store;
+	const struct access_view *view;
+};
+struct watch_source watch_source_for(struct store *s, struct fs_caller caller);
 
 /* The content of the next message of a watch: all its events before the log index `end`. */
 struct watch_batch {
@@ -28,12 +39,13 @@ struct watch_batch {
 };
 
 /* Choose the next batch. It is small, unless a single revision has many or large events. */
-struct watch_batch watch_next_batch(const struct watch *w, const struct store *s);
+struct watch_batch watch_next_batch(const struct watch *w, struct watch_source from);
 /* Write the watch's events before `end` as the JSON field "events". The history must have them
  * all. */
-void watch_emit_events(const struct watch *w, const struct store *s, raft_index end, struct buf *b);
+void watch_emit_events(const struct watch *w, struct watch_source from, raft_index end,
+                       struct buf *b);
 /* Whether the history has everything that a watch of `range` needs at `index`. */
-bool watch_can_start_at(const struct store *s, const struct etcd_range *range, raft_index index);
+bool watch_can_start_at(struct watch_source from, const struct etcd_range *range, raft_index index);
 
 /* The paths that the latest log entries have changed, sorted. With them, a watch that is not
  * affected can skip all these entries after one binary search. */
