@@ -33,6 +33,14 @@ WORKS = [
     ("quota get deep", r"/deep  bytes \d+ of 1048576  inodes \d+\n", "key bytes bytes_max inodes"),
     ("quota list", r"/deep .*\n", []),
     ("quota remove deep", "", "key index"),
+    ("access grant everyone write /", r"everyone may read and write /\n", "who kind right directory changed warnings"),
+    ("access reset /", r"directory +who +right\n/ +everyone +write\n", "changed rules warnings"),
+    ("access list", r"directory +who +right\n/ +everyone +write\n", "rules"),
+    ("access check web color", r"web may read and write /color: the rule for everyone in / says write\n", "who kind right key allowed role rule"),
+    ("group add web web1 web2", r"group +members\nweb +web1 web2\n", "name members changed warnings"),
+    ("group list", r"group +members\nweb +web1 web2\n", "groups"),
+    ("group remove web web2", r"group +members\nweb +web1\n", "name members changed warnings"),
+    ("whoami", r"name +- \(no TLS\)\nrole +admin\ngroups +-\nwrite +/\n", "name role groups rights"),
     ("leader", ID + "\n", "id address term"),
     ("getleader", ID + "\n", "id address term"),
     ("status", r"id +address .*\n1 +127\.0\.0\.1:\d+ +leader .* yes\nthe cluster survives no more failures: .*\n", "cluster leader survives_failures nodes"),
@@ -61,7 +69,7 @@ WORKS = [
 # Commands that need a special setup, and the file that tests them instead.
 ELSEWHERE = {**{command: "test_setup" for command in ("init", "join", "leave", "rebuild", "upgrade")},
              "demo": "test_raftctl_demo", "recover": "test_recover", "lock break": "test_locks", "member promote": "test_member",
-             "hold": "test_raftctl_hold", "doctor": "test_doctor", "bench": "test_raftctl_bench",
+             "access revoke": "test_raftctl_rights", "hold": "test_raftctl_hold", "doctor": "test_doctor", "bench": "test_raftctl_bench",
              **{command: "test_certificates" for command in ("token", "cert list", "cert revoke")},
              "cluster start": "test_raftctl_cluster", "cluster stop": "test_raftctl_cluster", "cluster restart": "test_raftctl_cluster",
              **{f"cert {verb}": "test_tls" for verb in ("init", "node", "client", "reader", "admin", "show")}}
@@ -107,6 +115,28 @@ quota frob | frob
 quota set a | --bytes
 quota set a --bytes 1X | 1X
 quota get a --bytes 1 | only work with 'quota set'
+access | too few
+access frob | frob
+access grant web app | access grant WHO read|write DIR
+access grant web all app | not all
+access grant a/b read app | 'a/b'
+access grant web read a//b | 'a//b'
+access grant web read .raft/a | reserved
+access grant web read app --recursive | only works with 'access revoke'
+access revoke web | access revoke
+access reset | access reset DIR
+access list a b | access list [DIR]
+access check web | access check NAME KEY
+access check web a all | not all
+group | too few
+group frob | frob
+group add web | group add GROUP NAME...
+group add everyone web1 | is no group
+group add web everyone | all certificates
+group add web a,b | 'a,b'
+group remove | group remove GROUP
+group list a b | group list [GROUP]
+whoami x | too many
 leader x | too many
 getleader x | too many
 status x | too many
@@ -203,7 +233,7 @@ def commands(env):
     for line in text.split("commands:\n")[1].split("\n\n")[0].splitlines():
         m = re.match(r"  ([a-z][a-z-]*)(?: (.*?))?(?:  .*)?$", line)
         if m:
-            found[m[1]] = set(re.findall(r"(?:^|\| ?)([a-z]+)\b", m[2] or "")) if m[1] in ("lock", "quota", "member", "cluster", "config", "cert") else set()
+            found[m[1]] = set(re.findall(r"(?:^|\| ?)([a-z]+)\b", m[2] or "")) if m[1] in ("lock", "quota", "member", "cluster", "config", "cert", "access", "group") else set()
     return found
 
 
@@ -249,8 +279,11 @@ def test_what_each_command_prints_and_its_json(env):
                     name = row.split()[-1]
                     again = {"member": ["member", "add", name, "127.0.0.1:1", "--learner"], "quota": ["quota", "set", name, "--inodes", "9"]}
                     cluster.ctl(*again.get(row.split()[0], ["set", name, "x"]))
+                if flag and row.startswith("group remove"):
+                    cluster.ctl("group", "add", *row.split()[2:])
                 done = cluster.ctl(*fill(row), *flag, data=script if row == "shell" else None, code=None)
-                equal((done.returncode, done.stderr.decode()), (0, ""), f"exit code and complaints of raftctl {row} {' '.join(flag)}")
+                complaints = re.sub(r"^raftctl: note: nothing changed.*\n", "", done.stderr.decode()) # changes of rights say that
+                equal((done.returncode, complaints), (0, ""), f"exit code and complaints of raftctl {row} {' '.join(flag)}")
                 if not flag or keys is None:
                     said = done.stdout.decode(errors="replace")
                     check(re.fullmatch(text, said), f"raftctl {row} printed {said[:500]!r}, wanted {text!r}")
@@ -267,7 +300,7 @@ def test_wrong_arguments_are_refused_with_2_and_named(env):
     cluster, fill = prepared(env)
     rows = [line.split(" | ") for line in WRONG.strip().splitlines()]
     rows += [(f"{c} --frobnicate", "--frobnicate") for c in commands(env)] # an unknown option
-    rows += [(f"{c} {' '.join('x' * 17)}", "too many") for c in commands(env)]
+    rows += [(f"{c} {' '.join('x' * 300)}", "too many") for c in commands(env)]
     rows += [("help frob", "frob"), ("help get set", "too many"), ("help --frob", "--frob"), ("quit", "quit"), ("frob", "frob")]
     rows += [(f"{option} leader", option) for option in ("--timeout 0", "--timeout x", "--endpoint x", "--endpoint 127.0.0.1:0", "--frobnicate")]
     with cluster:

@@ -6,7 +6,7 @@
 #include "../../config/config.h"
 #include "command.h"
 
-#define CTL_OPERANDS_MAX 16
+#define CTL_OPERANDS_MAX 256
 #define CTL_OPTIONS_MAX  16
 
 struct ctl_args {

@@ -10,10 +10,12 @@
 #include <uv.h>
 #include "../../base/buf.h"
 #include "../../base/err.h"
+#include "../../model/access.h"
 #include "../../model/op.h"
 #include "../../base/text.h"
 #include "../../client/client.h"
 #include "../../config/config.h"
+#include "../../tls/context.h"
 #include "args.h"
 
 enum ctl_exit {
@@ -28,6 +30,13 @@ enum ctl_exit {
 #define CTL_ADDRESS_BYTES      (CONFIG_HOST_MAX + 16)
 
 struct shell;
+
+/* Why the nodes have answered an operation with -EACCES. */
+struct ctl_refusal {
+	enum access_level needed;        /* ACCESS_NONE: the role is too low */
+	uint64_t step;                   /* of a transaction, from 1; 0: none */
+	char key[FS_PATH_BYTES_MAX + 1]; /* "": the operation has named an inode */
+};
 
 struct ctl {
 	struct ctl_args args;
@@ -47,6 +56,7 @@ struct ctl {
 	struct config_node chosen; /* by the shell's command `connect`; port 0: none */
 	const char *place; /* prefix of error messages, such as "line 3"; NULL: none; borrowed */
 	int stdout_error;  /* errno of the first failed write to standard output; 0: none */
+	struct ctl_refusal refusal; /* the latest one */
 	bool catches_interrupts;
 	bool has_lookup; /* main() must use _exit(2): exit(3) would wait for a host name lookup */
 };
@@ -93,5 +103,21 @@ ssize_t ctl_read(struct ctl *ctl, int fd, void *to, size_t n);
 
 /* Remember errno after a failed write to standard output. main() reports it at the end. */
 void ctl_note_stdout_error(struct ctl *ctl);
+
+/* ---- identity.c: the certificate, and what it may not do ---- */
+
+bool ctl_is_limited(const struct ctl *ctl); /* rules apply to it: it is no admin and no node */
+bool ctl_has_roster(const struct ctl *ctl); /* it is from a cluster that `raftctl init` created */
+/* The functions below need ctl->tls, except ctl_note_result(). */
+const char *ctl_cert_name(const struct ctl *ctl); /* valid until the event loop runs */
+
+/* Print that `what` needs a higher role, or a right for `key`. They return CTL_REFUSED. */
+int ctl_refuse_role(const struct ctl *ctl, const char *what, enum cert_role needed);
+int ctl_refuse_right(const struct ctl *ctl, const char *what, enum access_level needed,
+                     const char *key);
+/* Set ctl->refusal if the result is one. */
+void ctl_note_result(struct ctl *ctl, const struct fs_result *r);
+/* Print ctl->refusal, which an operation on `key` has caused. Returns CTL_REFUSED. */
+int ctl_explain_refusal(const struct ctl *ctl, const char *key);
 
 #endif

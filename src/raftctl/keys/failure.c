@@ -75,14 +75,7 @@ int ctl_failed(struct ctl *ctl, const char *key, int code, bool change)
 	if (code == -ENOTDIR)
 		return explain_not_directory(ctl, key, change);
 	if (code == -EACCES && ctl->tls != NULL)
-		return ctl_error(ctl, status,
-		                 "%s: permission denied: this needs %s certificate (--cert FILE "
-		                 "--key FILE), and yours is a %s certificate",
-		                 key,
-		                 tls_context_name(ctl->tls)->role == CERT_READER
-		                         ? "a client or admin"
-		                         : "an admin",
-		                 cert_role_name(tls_context_name(ctl->tls)->role));
+		return ctl_explain_refusal(ctl, key);
 	if (code == RFS_EIDENTITY || code == RFS_EVERSION) {
 		client_get_info(ctl->client, &info);
 		text = info.last_error;

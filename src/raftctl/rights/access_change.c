@@ -1,0 +1,257 @@
+/* 'raftctl access grant', 'revoke' and 'reset': change the rules of a directory, print what is true
+ * afterwards, and warn where that is not what the command seems to say. */
+#include "access.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+#include <unistd.h>
+#include "../core/output.h"
+#include "../core/survey.h"
+#include "../keys/call.h"
+#include "../keys/list_dir.h"
+
+#define SURVEY_GRACE_MS 2000u /* how long to wait for other nodes after the first answer */
+#define WARNINGS_MAX    10u   /* of one kind */
+
+struct change {
+	enum fs_access_how how;
+	struct subject who;
+	char who_text[SUBJECT_TEXT_BYTES];
+	enum access_level level; /* what `who` should have afterwards */
+	char path[FS_PATH_BYTES_MAX + 1];
+	bool changed;
+};
+
+/* ---- making the change ---- */
+
+/* A client without TLS has all rights, so one node that accepts it defeats every rule. */
+static int check_nodes_require_tls(struct rights *r)
+{
+	const struct survey *s = ctl_survey(r->ctl, r->ctl->timeout_ms, SURVEY_GRACE_MS);
+	const struct survey_node *nodes[SURVEY_NODES_MAX];
+	const size_t n = ctl_sort_nodes(s, nodes);
+	int status = ctl_interrupted() ? ctl_error(r->ctl, CTL_NO, "interrupted") : CTL_DONE;
+
+	for (size_t i = 0; i < n && status == CTL_DONE; i++) {
+		if (!nodes[i]->reachable)
+			rights_warn(r,
+			            "the node at %s does not answer, so it is unknown whether it "
+			            "requires TLS. Run 'raftctl doctor' when it is back",
+			            ctl_node_address(nodes[i]));
+		else if (nodes[i]->status.accepts_plain)
+			status = ctl_error(
+			        r->ctl, CTL_REFUSED,
+			        "nothing was changed: node %" PRIu64 " at %s accepts connections "
+			        "without TLS, and rules cannot limit those. %s, and restart the "
+			        "nodes",
+			        nodes[i]->status.node_id, ctl_node_address(nodes[i]),
+			        r->ctl->tls != NULL
+			                ? "Set mode = \"required\" in [tls] of the cluster files"
+			                : "Set up TLS with mode = \"required\" (raftctl cert "
+			                  "--help)");
+	}
+	ctl_surveys_end(r->ctl);
+	return status;
+}
+
+static bool may_restrict(const struct change *c)
+{
+	return c->how != FS_ACCESS_RESET &&
+	       !(subject_is_everyone(c->who.id) && c->level == ACCESS_WRITE);
+}
+
+static bool is_missing(struct ctl *ctl, const char *path)
+{
+	struct fs_attr attr;
+
+	return ctl_resolve(ctl, path, strlen(path), &attr) == -ENOENT;
+}
+
+/* The last operand is the directory. */
+static int make_change(struct rights *r, struct change *c)
+{
+	struct ctl *ctl = r->ctl;
+	struct fs_op op = {.kind = FS_OP_ACCESS_SET,
+	                   .access = {.how = c->how,
+	                              .level = c->level,
+	                              .subject = c->who.id,
+	                              .name = fs_str_of(c->who.name),
+	                              .uid = geteuid(),
+	                              .gid = getegid()}};
+	int status = access_take_path(ctl, ctl->args.n_operands - 1, c->path);
+	bool was_missing;
+
+	if (status == CTL_DONE && c->path[0] != '\0')
+		status = ctl_check_new_key(ctl, c->path);
+	if (status == CTL_DONE && may_restrict(c))
+		status = check_nodes_require_tls(r);
+	if (status != CTL_DONE)
+		return status;
+	op.access.path = fs_str_of(c->path[0] != '\0' ? c->path : "/");
+	if (ctl_args_option(&ctl->args, "recursive") != NULL)
+		op.flags |= FS_F_RECURSIVE;
+	was_missing = is_missing(ctl, c->path);
+	status = rights_change(r, &op, op.access.path.p, &c->changed);
+	if (status == CTL_DONE && was_missing && c->changed)
+		rights_warn(r, "the directory /%s did not exist, and was created", c->path);
+	return status;
+}
+
+/* ---- warnings ---- */
+
+static bool has_members(const struct access_table *t, const char *group)
+{
+	for (size_t i = 0; i < t->n_members; i++)
+		if (fs_str_cmp(t->members[i].group, fs_str_of(group)) == 0)
+			return true;
+	return false;
+}
+
+static void warn_about_subject(struct rights *r, const struct change *c)
+{
+	const struct subject *s = &c->who;
+
+	if (s->role >= CERT_ADMIN)
+		rights_warn(r, "%s has the role %s, which rules do not limit", s->name,
+		            cert_role_name(s->role));
+	else if (s->role == CERT_READER && c->level == ACCESS_WRITE)
+		rights_warn(r, "%s has the role reader, so it can only read", s->name);
+	else if (s->is_unknown && c->how == FS_ACCESS_REVOKE)
+		rights_warn(r, "no rule and no group has the name %s", s->name);
+	else if (s->is_unknown && !r->has_roster)
+		rights_warn(r,
+		            "the group %s has no members yet, so the rule applies only to "
+		            "certificates with the name %s",
+		            s->name, s->name);
+	else if (c->how == FS_ACCESS_GRANT && r->has_roster && !access_id_is_key(s->id) &&
+	         !subject_is_everyone(s->id) && !has_members(r->own.table, s->name) &&
+	         !rights_token_names_group(r, s->name))
+		rights_warn(
+		        r, "the group %s has no members yet. To add one: raftctl group add %s NAME",
+		        s->name, s->name);
+}
+
+/* Warn if the subject `id` has more than c->level. Returns whether it has. */
+static bool warn_about_kept_right(struct rights *r, const struct change *c, uint64_t id,
+                                  struct fs_str name, const struct access_dir *dir)
+{
+	const struct access_rule *best = rights_best_rule(r->own.table, id, dir);
+	char who[SUBJECT_TEXT_BYTES], through[SUBJECT_TEXT_BYTES];
+
+	if (best == NULL || best->level <= c->level)
+		return false;
+	rights_warn(r, "%s keeps the right %s through the rule for %s in /%.*s",
+	            subject_text(id, name, who), access_level_name(best->level),
+	            subject_text(best->subject, best->name, through), (int)best->path.len,
+	            best->path.p);
+	return true;
+}
+
+static void warn_about_other_rules(struct rights *r, const struct change *c,
+                                   const struct access_dir *dir)
+{
+	const struct access_table *t = r->own.table;
+	const struct access_rule *all =
+	        access_find_rule(dir, access_id_of_name(FS_STR(ACCESS_EVERYONE)));
+	unsigned n = 0;
+
+	if (c->how == FS_ACCESS_GRANT && !subject_is_everyone(c->who.id) && all != NULL &&
+	    all->level >= c->level) {
+		rights_warn(
+		        r,
+		        "the rule has no effect while everyone may %s /%s. To end that: raftctl "
+		        "access revoke everyone /%.*s",
+		        access_level_name(all->level), c->path, (int)all->path.len, all->path.p);
+		return;
+	}
+	if (warn_about_kept_right(r, c, c->who.id, fs_str_of(c->who.name), dir))
+		return;
+	for (size_t i = 0; i < t->n_members && n < WARNINGS_MAX; i++)
+		if (access_id_of_name(t->members[i].group) == c->who.id)
+			n += warn_about_kept_right(r, c, t->members[i].id, t->members[i].name, dir);
+}
+
+static void warn_about_rules_below(struct rights *r, const struct change *c)
+{
+	const struct access_table *t = r->own.table;
+	unsigned n = 0;
+
+	for (const struct access_rule *rule = t->rules; rule < t->rules + t->n_rules; rule++)
+		if (rule->subject == c->who.id && rule->level != c->level &&
+		    access_path_is_below(rule->path, fs_str_of(c->path)) && n++ < WARNINGS_MAX)
+			rights_warn(r, "a rule for %s further down stays: %s in /%.*s%s",
+			            c->who_text, access_level_name(rule->level),
+			            (int)rule->path.len, rule->path.p,
+			            c->how == FS_ACCESS_REVOKE ? ". To remove it too: --recursive"
+			                                       : "");
+	if (n > WARNINGS_MAX)
+		rights_warn(r, "%u more rules stay. 'raftctl access list' shows them",
+		            n - WARNINGS_MAX);
+}
+
+/* ---- the subcommands ---- */
+
+static int change_rule(struct rights *r, struct change *c)
+{
+	const struct access_dir *dir;
+	enum access_level level;
+	int status = rights_find_subject(r, r->ctl->args.operands[1], &c->who);
+	bool is_exact;
+
+	if (status != CTL_DONE || (status = make_change(r, c)) != CTL_DONE)
+		return status;
+	(void)subject_text(c->who.id, fs_str_of(c->who.name), c->who_text);
+	dir = access_find_path(r->own.table, fs_str_of(c->path), &is_exact);
+	level = rights_level_for_role(rights_best_rule(r->own.table, c->who.id, dir), c->who.role);
+	if (!r->ctl->args.json)
+		access_print_level(&c->who, level, c->path, "");
+	if (!c->changed)
+		rights_warn(r, "nothing changed: %s",
+		            c->how == FS_ACCESS_GRANT ? "the rule existed already"
+		                                      : "there was no such rule");
+	warn_about_subject(r, c);
+	warn_about_other_rules(r, c, dir);
+	warn_about_rules_below(r, c);
+	if (r->ctl->args.json) {
+		json_t *o = access_level_json(&c->who, level, "directory", c->path);
+
+		(void)json_object_set_new(o, "changed", json_boolean(c->changed));
+		rights_print_json(r, o);
+	}
+	return CTL_DONE;
+}
+
+int access_run_grant(struct rights *r)
+{
+	struct change c = {.how = FS_ACCESS_GRANT};
+	int status = access_take_level(r->ctl, 2, &c.level);
+
+	return status == CTL_DONE ? change_rule(r, &c) : status;
+}
+
+int access_run_revoke(struct rights *r)
+{
+	return change_rule(r, &(struct change){.how = FS_ACCESS_REVOKE});
+}
+
+int access_run_reset(struct rights *r)
+{
+	struct change c = {.how = FS_ACCESS_RESET};
+	struct buf cells = {0};
+	int status = make_change(r, &c);
+	json_t *rules;
+
+	if (status != CTL_DONE)
+		return status;
+	if (!c.changed)
+		rights_warn(r, "nothing changed: /%s had no rules to remove", c.path);
+	rules = access_list_rules(r->own.table, c.path, &cells);
+	if (r->ctl->args.json) {
+		rights_print_json(r, json_pack("{s:b, s:o}", "changed", c.changed, "rules", rules));
+		buf_free(&cells);
+	} else {
+		ctl_print_list(r->ctl, "rules", rules, &cells);
+	}
+	return CTL_DONE;
+}

@@ -1,0 +1,100 @@
+/* The command 'raftctl access': says who may read and write which directories. */
+#include <string.h>
+#include "../keys/list_dir.h"
+#include "access.h"
+
+int access_take_path(const struct ctl *ctl, size_t operand, char path[FS_PATH_BYTES_MAX + 1])
+{
+	/* An unset variable in a script must not change the rights of the whole cluster. */
+	if (ctl->args.n_operands > operand && ctl->args.operands[operand][0] == '\0')
+		return ctl_usage_error(ctl, "the path is empty. The top directory is /", NULL);
+	return ctl_take_folder(ctl, operand, path);
+}
+
+int access_take_level(const struct ctl *ctl, size_t operand, enum access_level *level)
+{
+	const char *word = ctl->args.operands[operand];
+
+	for (*level = ACCESS_READ; *level <= ACCESS_WRITE; (*level)++)
+		if (strcmp(word, access_level_name(*level)) == 0)
+			return CTL_DONE;
+	return ctl_usage_error(ctl, "the right must be read or write", word);
+}
+
+static const struct {
+	const char *name, *operands;
+	size_t operands_min, operands_max;
+	bool is_change;
+	int (*run)(struct rights *r);
+} subcommands[] = {
+        {"grant", "WHO read|write DIR", 3, 3, true, access_run_grant},
+        {"revoke", "[--recursive] WHO DIR", 2, 2, true, access_run_revoke},
+        {"reset", "DIR", 1, 1, true, access_run_reset},
+        {"list", "[DIR]", 0, 1, false, access_run_list},
+        {"check", "NAME KEY [read|write]", 2, 3, false, access_run_check},
+};
+
+static int access_run(struct ctl *ctl)
+{
+	const char *verb = ctl->args.operands[0];
+	const size_t n = ctl->args.n_operands - 1;
+
+	for (size_t i = 0; i < sizeof(subcommands) / sizeof(subcommands[0]); i++) {
+		if (strcmp(verb, subcommands[i].name) != 0)
+			continue;
+		if (n < subcommands[i].operands_min || n > subcommands[i].operands_max)
+			return ctl_error(ctl, CTL_USAGE, "usage: raftctl access %s %s", verb,
+			                 subcommands[i].operands);
+		if (ctl_args_option(&ctl->args, "recursive") != NULL && strcmp(verb, "revoke") != 0)
+			return ctl_usage_error(ctl, "--recursive only works with 'access revoke'",
+			                       NULL);
+		if (subcommands[i].is_change && ctl_is_limited(ctl))
+			return ctl_refuse_role(ctl, "access", CERT_ADMIN);
+		return rights_run(ctl, subcommands[i].run);
+	}
+	return ctl_usage_error(
+	        ctl, "the subcommand of access must be grant, revoke, reset, list or check", verb);
+}
+
+static const struct ctl_option options[] = {
+        {"recursive", NULL, "revoke: also remove the rules of WHO below DIR"},
+        {0},
+};
+
+static const char details[] =
+        "  raftctl access grant WHO read|write DIR   write includes read\n"
+        "  raftctl access revoke WHO DIR\n"
+        "  raftctl access reset DIR                  remove all rules of DIR\n"
+        "  raftctl access list [DIR]                 the rules that count in DIR and below it\n"
+        "  raftctl access check NAME KEY [read|write]\n"
+        "\n"
+        "A rule gives a right for a directory and all below it. A new cluster has one rule:\n"
+        "everyone may write /. So other rules have an effect only after a command such as\n"
+        "'raftctl access revoke everyone /'. For each WHO, the nearest rule at or above a key\n"
+        "counts. A certificate gets the highest right of itself, its groups and everyone. A\n"
+        "reader never writes, and rules do not limit admins and nodes.\n"
+        "\n"
+        "WHO is everyone, a group, or the name of a certificate. If a name is both, it means\n"
+        "the group; if it is neither, a new group. group:NAME and cert:NAME are explicit.\n"
+        "\n"
+        "grant and revoke create a missing DIR, and need TLS on all nodes. A directory with\n"
+        "rules cannot be renamed or removed (EBUSY), and files cannot be renamed or linked\n"
+        "across its border (EXDEV). After reset, the rules above DIR count again.\n"
+        "\n"
+        "check prints the right of NAME for KEY, and the rule that gives it. Only admins may\n"
+        "change rules, and see those of other certificates.\n"
+        "\n"
+        "Exit codes: 0 done, also if nothing had to change; 1 not possible; 2 wrong usage; 3 no\n"
+        "answer from a majority in time; 4 permission denied, or a node does not require TLS.\n"
+        "check: 0 NAME has the right (default: read); 1 it does not, or there is no such NAME.\n";
+
+const struct ctl_command cmd_access = {
+        .name = "access",
+        .operands = "grant|revoke|reset|list|check ...",
+        .summary = "say who may read and write which directories",
+        .details = details,
+        .operands_min = 1,
+        .operands_max = 4,
+        .options = options,
+        .run = access_run,
+};

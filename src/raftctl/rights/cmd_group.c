@@ -1,0 +1,269 @@
+/* The command 'raftctl group': puts certificates into groups, to which rules give rights. */
+#include <stdlib.h>
+#include <string.h>
+#include "../../base/mem.h"
+#include "../core/output.h"
+#include "rights.h"
+
+static bool is_in_group(const struct access_member *m, const char *group)
+{
+	return fs_str_cmp(m->group, fs_str_of(group)) == 0;
+}
+
+/* ---- list ---- */
+
+static int by_group_and_name(const void *left, const void *right)
+{
+	const struct access_member *a = left, *b = right;
+	int order = fs_str_cmp(a->group, b->group);
+
+	return order != 0 ? order : fs_str_cmp(a->name, b->name);
+}
+
+/* Get all members, sorted. A group that a rule names also has a member without a name. */
+static struct access_member *sort_members(const struct rights *r, size_t *n)
+{
+	const struct access_table *t = r->own.table;
+	struct access_member *all = mem_calloc(t->n_members + t->n_rules + 1, sizeof(*all));
+
+	memcpy(all, t->members, t->n_members * sizeof(*all));
+	*n = t->n_members;
+	for (const struct access_rule *rule = t->rules; rule < t->rules + t->n_rules; rule++)
+		if (r->has_roster && !access_id_is_key(rule->subject) &&
+		    !subject_is_everyone(rule->subject))
+			all[(*n)++] =
+			        (struct access_member){.name = FS_STR(""), .group = rule->name};
+	qsort(all, *n, sizeof(*all), by_group_and_name);
+	return all;
+}
+
+/* Append the names of the `n` members of one group to `text`, and return them as a JSON array. */
+static json_t *list_names(const struct access_member *members, size_t n, struct buf *text)
+{
+	json_t *names = json_array();
+
+	for (const struct access_member *m = members; m < members + n; m++) {
+		if (m->name.len == 0)
+			continue;
+		buf_printf(text, "%s", json_array_size(names) > 0 ? " " : "");
+		text_put_escaped(text, m->name.p, m->name.len);
+		(void)json_array_append_new(names, json_stringn(m->name.p, m->name.len));
+	}
+	buf_printf(text, "%s\n", json_array_size(names) > 0 ? "" : "-");
+	return names;
+}
+
+/* Append a row for each group to `cells`, and return the groups as a JSON array. `only`: list this
+ * group alone, even if it has no members; NULL: all groups. */
+static json_t *list_groups(const struct rights *r, const char *only, struct buf *cells)
+{
+	json_t *list = json_array();
+	size_t n, end;
+	struct access_member *all = sort_members(r, &n);
+
+	buf_printf(cells, "group\tmembers\n");
+	for (size_t i = 0; i < n; i = end) {
+		const struct fs_str group = all[i].group;
+
+		for (end = i; end < n && fs_str_cmp(all[end].group, group) == 0;)
+			end++;
+		if (only != NULL && !is_in_group(&all[i], only))
+			continue;
+		text_put_escaped(cells, group.p, group.len);
+		buf_put_u8(cells, '\t');
+		(void)json_array_append_new(list, json_pack("{s:s%, s:o}", "name", group.p,
+		                                            (size_t)group.len, "members",
+		                                            list_names(&all[i], end - i, cells)));
+	}
+	if (only != NULL && json_array_size(list) == 0) {
+		buf_printf(cells, "%s\t-\n", only);
+		(void)json_array_append_new(list,
+		                            json_pack("{s:s, s:[]}", "name", only, "members"));
+	}
+	free(all);
+	return list;
+}
+
+static int take_group(const struct rights *r, bool must_exist, struct subject *group)
+{
+	int status = rights_find_group(r, r->ctl->args.operands[1], group);
+
+	if (status != CTL_DONE)
+		return status;
+	if (subject_is_everyone(group->id))
+		return ctl_error(
+		        r->ctl, CTL_USAGE,
+		        "everyone means all certificates, and is no group. Choose another name");
+	if (must_exist && group->is_unknown && ctl_is_limited(r->ctl))
+		return ctl_refuse_role(r->ctl, group->name, CERT_ADMIN);
+	if (must_exist && group->is_unknown)
+		return ctl_error(r->ctl, CTL_NO,
+		                 "there is no group %s. 'raftctl group list' shows the groups",
+		                 group->name);
+	return CTL_DONE;
+}
+
+static int list_run(struct rights *r)
+{
+	const bool is_one = r->ctl->args.n_operands > 1;
+	struct buf cells = {0};
+	struct subject group;
+	int status = is_one ? take_group(r, true, &group) : CTL_DONE;
+
+	if (status == CTL_DONE)
+		ctl_print_list(r->ctl, "groups", list_groups(r, is_one ? group.name : NULL, &cells),
+		               &cells);
+	return status;
+}
+
+/* ---- add and remove ---- */
+
+/* Send the list `changes`, and print the group. `is_gone`: the changes remove the whole group. */
+static int change_group(struct rights *r, const char *group, const struct buf *changes,
+                        bool is_gone)
+{
+	const struct fs_op op = {.kind = FS_OP_GROUPS_SET,
+	                         .groups = {changes->data, (uint32_t)changes->len}};
+	struct buf cells = {0};
+	bool changed = false;
+	int status = rights_change(r, &op, group, &changed);
+	json_t *list;
+
+	if (status != CTL_DONE)
+		return status;
+	if (!changed)
+		rights_warn(r, "nothing changed");
+	list = list_groups(r, group, &cells);
+	if (r->ctl->args.json) {
+		(void)json_object_set_new(json_array_get(list, 0), "changed",
+		                          json_boolean(changed));
+		rights_print_json(r, json_incref(json_array_get(list, 0)));
+	} else if (is_gone) {
+		(void)printf("the group %s has no members and no rules now\n", group);
+	} else {
+		ctl_print_list(r->ctl, "groups", json_incref(list), &cells);
+	}
+	json_decref(list);
+	buf_free(&cells);
+	return CTL_DONE;
+}
+
+static int add_run(struct rights *r)
+{
+	const struct ctl_args *args = &r->ctl->args;
+	struct subject group, cert;
+	struct buf changes = {0};
+	int status = take_group(r, false, &group);
+
+	for (size_t i = 2; status == CTL_DONE && i < args->n_operands; i++) {
+		if ((status = rights_find_cert(r, args->operands[i], &cert)) != CTL_DONE)
+			break;
+		if (cert.role >= CERT_ADMIN)
+			rights_warn(r, "%s has the role %s, which rules do not limit", cert.name,
+			            cert_role_name(cert.role));
+		access_change_put(&changes, &(struct access_change){ACCESS_JOIN,
+		                                                    {cert.id, fs_str_of(cert.name),
+		                                                     fs_str_of(group.name)}});
+	}
+	if (status == CTL_DONE)
+		status = change_group(r, group.name, &changes, false);
+	buf_free(&changes);
+	return status;
+}
+
+/* Let the members with this name leave the group; NULL: all members. Returns whether there is one. */
+static bool put_leaving(const struct access_table *t, const char *group, const char *name,
+                        struct buf *changes)
+{
+	const size_t before = changes->len;
+
+	if (name != NULL && strncmp(name, "cert:", 5) == 0)
+		name += 5;
+	for (const struct access_member *m = t->members; m < t->members + t->n_members; m++)
+		if (is_in_group(m, group) &&
+		    (name == NULL || fs_str_cmp(m->name, fs_str_of(name)) == 0))
+			access_change_put(changes, &(struct access_change){ACCESS_LEAVE, *m});
+	return changes->len > before;
+}
+
+static int remove_run(struct rights *r)
+{
+	const struct ctl_args *args = &r->ctl->args;
+	const bool is_whole = args->n_operands == 2;
+	struct buf changes = {0};
+	struct subject group;
+	int status = take_group(r, true, &group);
+
+	if (status != CTL_DONE)
+		return status;
+	for (size_t i = 2; status == CTL_DONE && i < args->n_operands; i++)
+		if (!put_leaving(r->own.table, group.name, args->operands[i], &changes))
+			status = ctl_error(r->ctl, CTL_NO,
+			                   "nothing was changed: the group %s has no member %s. "
+			                   "'raftctl group list' shows the members",
+			                   group.name, args->operands[i]);
+	/* Without a roster, a name without members stands for a certificate, which keeps its rights. */
+	if (is_whole && (put_leaving(r->own.table, group.name, NULL, &changes) || r->has_roster))
+		access_change_put(&changes,
+		                  &(struct access_change){ACCESS_FORGET, {.id = group.id}});
+	else if (is_whole)
+		status =
+		        ctl_error(r->ctl, CTL_NO,
+		                  "the group %s has no members. To remove the rules for this name: "
+		                  "raftctl access revoke --recursive %s /",
+		                  group.name, group.name);
+	if (is_whole && rights_token_names_group(r, group.name))
+		rights_warn(r, "an unused token still names the group. See 'raftctl token list'");
+	if (status == CTL_DONE)
+		status = change_group(r, group.name, &changes, is_whole);
+	buf_free(&changes);
+	return status;
+}
+
+/* ---- the command ---- */
+
+static int group_run(struct ctl *ctl)
+{
+	const char *verb = ctl->args.operands[0];
+	const bool is_add = strcmp(verb, "add") == 0;
+	const size_t n = ctl->args.n_operands;
+
+	if (strcmp(verb, "list") == 0)
+		return n <= 2 ? rights_run(ctl, list_run)
+		              : ctl_error(ctl, CTL_USAGE, "usage: raftctl group list [GROUP]");
+	if (!is_add && strcmp(verb, "remove") != 0)
+		return ctl_usage_error(ctl, "the subcommand of group must be add, remove or list",
+		                       verb);
+	if (n < (is_add ? 3 : 2))
+		return ctl_error(ctl, CTL_USAGE, "usage: raftctl group %s GROUP %s", verb,
+		                 is_add ? "NAME..." : "[NAME...]");
+	if (ctl_is_limited(ctl))
+		return ctl_refuse_role(ctl, "group", CERT_ADMIN);
+	return rights_run(ctl, is_add ? add_run : remove_run);
+}
+
+static const char details[] =
+        "  raftctl group add web web1 web2\n"
+        "  raftctl group remove web web2\n"
+        "  raftctl group remove web                  the whole group, and its rules\n"
+        "  raftctl group list [GROUP]\n"
+        "\n"
+        "The members of a group have the rights that 'raftctl access' gives to the group. NAME\n"
+        "is the name of a certificate, as 'raftctl cert list' or 'raftctl whoami' shows it. A\n"
+        "group needs no creation, and cannot contain groups. A host also becomes a member if it\n"
+        "joins with a token of 'raftctl token create --group GROUP'.\n"
+        "\n"
+        "Only admins may change groups. Other certificates see only their own membership.\n"
+        "\n"
+        "Exit codes: 0 done; 1 no such group, certificate or member; 2 wrong usage; 3 no answer\n"
+        "from a majority in time; 4 permission denied.\n";
+
+const struct ctl_command cmd_group = {
+        .name = "group",
+        .operands = "add|remove|list [GROUP [NAME...]]",
+        .summary = "put certificates into groups",
+        .details = details,
+        .operands_min = 1,
+        .operands_max = CTL_OPERANDS_MAX,
+        .run = group_run,
+};

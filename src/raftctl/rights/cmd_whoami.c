@@ -1,0 +1,94 @@
+/* The command 'raftctl whoami': shows the certificate that raftctl uses, and what it may do. */
+#include <string.h>
+#include "../core/output.h"
+#include "rights.h"
+
+static json_t *list_own_groups(const struct rights *r, struct buf *cells)
+{
+	json_t *list = json_array();
+	size_t n;
+	const struct access_member *groups = access_find_groups(r->own.table, r->own.id, &n);
+
+	buf_printf(cells, "groups\t%s", n > 0 ? "" : "-");
+	for (size_t i = 0; i < n; i++) {
+		buf_printf(cells, "%s", i > 0 ? " " : "");
+		text_put_escaped(cells, groups[i].group.p, groups[i].group.len);
+		(void)json_array_append_new(list,
+		                            json_stringn(groups[i].group.p, groups[i].group.len));
+	}
+	buf_put_u8(cells, '\n');
+	return list;
+}
+
+static enum access_level own_level(const struct rights *r, const struct access_dir *dir,
+                                   enum cert_role role)
+{
+	return rights_level_for_role(rights_best_rule(r->own.table, r->own.id, dir), role);
+}
+
+/* List the top directory, and each directory where the right differs from that of its parent. */
+static json_t *list_own_rights(const struct rights *r, enum cert_role role, struct buf *cells)
+{
+	const struct access_table *t = r->own.table;
+	json_t *list = json_array();
+
+	for (const struct access_dir *dir = t->dirs; dir < t->dirs + t->n_dirs; dir++) {
+		const enum access_level level = own_level(r, dir, role);
+		json_t *o;
+
+		if (dir->parent != NULL && level == own_level(r, dir->parent, role))
+			continue;
+		buf_printf(cells, "%s\t", access_level_name(level));
+		rights_put_path(cells, dir->path);
+		buf_put_u8(cells, '\n');
+		o = json_pack("{s:s}", "right", access_level_name(level));
+		rights_json_set_path(o, "directory", dir->path);
+		(void)json_array_append_new(list, o);
+	}
+	return list;
+}
+
+static int print_identity(struct rights *r)
+{
+	const struct ctl *ctl = r->ctl;
+	const enum cert_role role =
+	        ctl->tls != NULL ? tls_context_name(ctl->tls)->role : CERT_ADMIN;
+	const char *name = ctl->tls != NULL ? ctl_cert_name(ctl) : NULL;
+	json_t *o = json_pack("{s:s?, s:s}", "name", name, "role", cert_role_name(role));
+	struct buf cells = {0};
+
+	buf_printf(&cells, "name\t%s\nrole\t%s\n", name != NULL ? name : "- (no TLS)",
+	           cert_role_name(role));
+	(void)json_object_set_new(o, "groups", list_own_groups(r, &cells));
+	(void)json_object_set_new(o, "rights", list_own_rights(r, role, &cells));
+	if (ctl->args.json)
+		ctl_json_print(o);
+	else
+		ctl_print_list(ctl, "", o, &cells);
+	buf_free(&cells);
+	return CTL_DONE;
+}
+
+static int whoami_run(struct ctl *ctl)
+{
+	return rights_run(ctl, print_identity);
+}
+
+static const char details[] =
+        "  raftctl whoami\n"
+        "  raftctl --cluster /etc/patroni/raftfs/cluster.toml whoami --json\n"
+        "\n"
+        "Prints the name, the role and the groups of the certificate that raftctl uses. Then\n"
+        "follow its rights: write, read or none, each for a directory and all below it, unless\n"
+        "a later line names a directory further down. A client without TLS may do everything.\n"
+        "\n"
+        "Exit codes: 0 shown; 2 wrong usage; 3 no answer from a majority in time; 4 the nodes\n"
+        "refuse the certificate.\n";
+
+const struct ctl_command cmd_whoami = {
+        .name = "whoami",
+        .operands = "",
+        .summary = "show your certificate's name, groups and rights",
+        .details = details,
+        .run = whoami_run,
+};

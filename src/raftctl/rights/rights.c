@@ -1,0 +1,141 @@
+/* Gets and changes the rights of a cluster, and prints what the commands have in common. */
+#include "rights.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../base/mem.h"
+#include "../admin/admin.h"
+#include "../core/output.h"
+#include "../keys/condition.h"
+#include "../keys/failure.h"
+
+int rights_run(struct ctl *ctl, int (*run)(struct rights *r))
+{
+	const struct wire_admin get_roster = {.kind = WIRE_ADMIN_ROSTER};
+	struct rights *r = mem_zalloc(sizeof(*r));
+	int rc = own_rights_get(ctl, &r->own);
+	int status = rc == 0 ? CTL_DONE : ctl_failed(ctl, ctl->args.command->name, rc, false);
+
+	r->ctl = ctl;
+	r->has_roster = ctl_has_roster(ctl);
+	r->warnings = json_array();
+	if (status == CTL_DONE && r->has_roster && !ctl_is_limited(ctl))
+		status = ctl_admin_roster(ctl, &get_roster, &r->roster);
+	if (status == CTL_DONE)
+		status = run(r);
+	json_decref(r->warnings);
+	roster_free(&r->roster);
+	own_rights_free(&r->own);
+	free(r);
+	return status;
+}
+
+/* ---- changes ---- */
+
+static const struct {
+	int code;
+	const char *text;
+} reasons[] = {
+        {-E2BIG, "contains more than 50,000 files and directories, which is too many for its "
+                 "first rule. Set the rule on an empty directory, and move the files into it"},
+        {-EXDEV, "cannot have rules of its own: a file in it has a hard link outside of it. Find "
+                 "the file in a mount with 'find -type f -links +1', and replace it with a copy"},
+        {-EUSERS, "the table of rights is full: 1,024 directories can have rules, and all rules "
+                  "and members can have 2 MiB. Make room with 'raftctl access reset DIR' or "
+                  "'raftctl group remove'"},
+        {-ENOTDIR, "this or a part of its path is a file, and only directories have rules. Move "
+                   "the file into a directory of its own"},
+        {-ELOOP, "the path contains a symbolic link. Name the directory that the link leads to"},
+        {-EPERM, "the leader accepts connections without TLS, and rules cannot limit those. Set "
+                 "mode = \"required\" in [tls] of each node's cluster file, and restart the nodes"},
+        {-EOPNOTSUPP, "the cluster's protocol version has no rights yet. Upgrade all nodes, and "
+                      "remove protocol_version_max from their cluster files. 'raftctl status' "
+                      "shows the versions"},
+        {RFS_EUNKNOWN, "the cluster did not confirm the change in time, but may still make it. "
+                       "Repeat the command, which is safe"},
+};
+
+int rights_change(struct rights *r, const struct fs_op *op, const char *what, bool *changed)
+{
+	struct fs_result result;
+	int rc = ctl_change(r->ctl, *op, NULL, &result);
+
+	for (size_t i = 0; i < sizeof(reasons) / sizeof(reasons[0]); i++)
+		if (reasons[i].code == rc)
+			return ctl_error(r->ctl, ctl_exit_of(rc), "%s: %s", what, reasons[i].text);
+	if (rc != 0)
+		return ctl_failed(r->ctl, what, rc, true);
+	*changed = result.value != 0;
+	own_rights_free(&r->own);
+	rc = own_rights_get(r->ctl, &r->own);
+	return rc == 0 ? CTL_DONE
+	               : ctl_error(r->ctl, ctl_exit_of(rc),
+	                           "%s: the change is made, but the new rights cannot be shown: %s",
+	                           what, rfs_strerror(rc));
+}
+
+/* ---- levels ---- */
+
+static const struct access_rule *better_rule(const struct access_rule *a,
+                                             const struct access_rule *b)
+{
+	return a == NULL || (b != NULL && b->level > a->level) ? b : a;
+}
+
+const struct access_rule *rights_best_rule(const struct access_table *t, uint64_t id,
+                                           const struct access_dir *dir)
+{
+	const struct access_rule *best = access_find_rule(dir, id);
+	size_t n;
+	const struct access_member *groups = access_find_groups(t, id, &n);
+
+	for (size_t i = 0; i < n; i++)
+		best = better_rule(best, access_find_rule(dir, access_id_of_name(groups[i].group)));
+	return better_rule(best, access_find_rule(dir, access_id_of_name(FS_STR(ACCESS_EVERYONE))));
+}
+
+enum access_level rights_level_for_role(const struct access_rule *rule, enum cert_role role)
+{
+	enum access_level level = rule != NULL ? rule->level : ACCESS_NONE;
+
+	if (role >= CERT_ADMIN)
+		return ACCESS_WRITE;
+	return role == CERT_READER && level == ACCESS_WRITE ? ACCESS_READ : level;
+}
+
+/* ---- output ---- */
+
+void rights_warn(struct rights *r, const char *fmt, ...)
+{
+	struct buf printable = {0};
+	char text[2 * FS_PATH_BYTES_MAX + 512];
+	va_list ap;
+
+	va_start(ap, fmt);
+	(void)vsnprintf(text, sizeof(text), fmt, ap);
+	va_end(ap);
+	text_put_printable(&printable, text, strlen(text));
+	(void)ctl_error(r->ctl, CTL_DONE, "note: %s", text);
+	(void)json_array_append_new(r->warnings,
+	                            json_stringn((const char *)printable.data, printable.len));
+	buf_free(&printable);
+}
+
+void rights_print_json(const struct rights *r, json_t *object)
+{
+	(void)json_object_set(object, "warnings", r->warnings);
+	ctl_json_print(object);
+}
+
+void rights_put_path(struct buf *b, struct fs_str path)
+{
+	buf_put_u8(b, '/');
+	text_put_escaped(b, path.p, path.len);
+}
+
+void rights_json_set_path(json_t *object, const char *name, struct fs_str path)
+{
+	path = path.len > 0 ? path : FS_STR("/");
+	ctl_json_set_bytes(object, name, path.p, path.len);
+}

@@ -1,0 +1,147 @@
+/* Finds the group or the certificate that a name on the command line means. */
+#include "rights.h"
+
+#include <string.h>
+#include <time.h>
+
+#define GROUP_PREFIX "group:"
+#define CERT_PREFIX  "cert:"
+
+static bool has_prefix(const char *who, const char *prefix)
+{
+	return strncmp(who, prefix, strlen(prefix)) == 0;
+}
+
+bool subject_is_everyone(uint64_t id)
+{
+	return id == access_id_of_name(FS_STR(ACCESS_EVERYONE));
+}
+
+const char *subject_text(uint64_t id, struct fs_str name, char out[SUBJECT_TEXT_BYTES])
+{
+	(void)snprintf(out, SUBJECT_TEXT_BYTES, "%s%.*s", access_id_is_key(id) ? CERT_PREFIX : "",
+	               (int)name.len, name.p);
+	return out;
+}
+
+enum cert_role rights_role_of(const struct rights *r, uint64_t id)
+{
+	if (id == r->own.id && r->ctl->tls != NULL)
+		return tls_context_name(r->ctl->tls)->role;
+	for (size_t i = 0; access_id_is_key(id) && i < r->roster.n_hosts; i++)
+		if (access_id_of_key(r->roster.hosts[i].key) == id)
+			return r->roster.hosts[i].role;
+	return 0;
+}
+
+/* Begin `s` as the subject with the name `who`, which may have `prefix`. */
+static int take_name(const struct rights *r, const char *who, const char *prefix, struct subject *s)
+{
+	const char *name = who + (has_prefix(who, prefix) ? strlen(prefix) : 0);
+
+	*s = (struct subject){.id = access_id_of_name(fs_str_of(name))};
+	if (!cert_word_ok(name))
+		return ctl_error(r->ctl, CTL_USAGE,
+		                 "'%s' is not a valid name. Use letters, digits, '.', '_' and '-', "
+		                 "at most %u of them",
+		                 name, CERT_WORD_MAX);
+	(void)snprintf(s->name, sizeof(s->name), "%s", name);
+	return CTL_DONE;
+}
+
+/* ---- groups ---- */
+
+bool rights_token_names_group(const struct rights *r, const char *group)
+{
+	for (size_t i = 0; i < r->roster.n_tokens; i++) {
+		const struct roster_token *t = &r->roster.tokens[i];
+		const bool is_usable = t->key[0] == '\0' && t->expires_s > (int64_t)time(NULL);
+
+		for (const char *at = t->groups; is_usable && *at != '\0'; at += strspn(at, ",")) {
+			const struct fs_str name = {at, (uint32_t)strcspn(at, ",")};
+
+			if (fs_str_cmp(name, fs_str_of(group)) == 0)
+				return true;
+			at += name.len;
+		}
+	}
+	return false;
+}
+
+static bool is_known_group(const struct rights *r, const struct subject *s)
+{
+	const struct access_table *t = r->own.table;
+
+	for (size_t i = 0; i < t->n_members; i++)
+		if (fs_str_cmp(t->members[i].group, fs_str_of(s->name)) == 0)
+			return true;
+	return subject_is_everyone(s->id) || access_mentions(t, s->id) ||
+	       rights_token_names_group(r, s->name);
+}
+
+int rights_find_group(const struct rights *r, const char *who, struct subject *s)
+{
+	int status = take_name(r, who, GROUP_PREFIX, s);
+
+	s->is_unknown = status == CTL_DONE && !is_known_group(r, s);
+	return status;
+}
+
+/* ---- certificates ---- */
+
+/* The id of the certificate `name` in a cluster with a roster; 0: there is none. */
+static uint64_t id_in_roster(const struct rights *r, const char *name)
+{
+	const struct roster_host *h = roster_find_name(&r->roster, name);
+	const struct access_table *t = r->own.table;
+
+	if (h != NULL)
+		return access_id_of_key(h->key);
+	if (strcmp(name, ctl_cert_name(r->ctl)) == 0)
+		return r->own.id;
+	/* The rule of a certificate that is gone must remain revocable. */
+	for (size_t i = 0; i < t->n_rules; i++)
+		if (access_id_is_key(t->rules[i].subject) &&
+		    fs_str_cmp(t->rules[i].name, fs_str_of(name)) == 0)
+			return t->rules[i].subject;
+	return 0;
+}
+
+int rights_find_cert(const struct rights *r, const char *who, struct subject *s)
+{
+	int status = take_name(r, who, CERT_PREFIX, s);
+
+	if (status != CTL_DONE)
+		return status;
+	if (r->has_roster)
+		s->id = id_in_roster(r, s->name);
+	if (s->id == 0 && ctl_is_limited(r->ctl))
+		return ctl_refuse_role(r->ctl, who, CERT_ADMIN);
+	if (s->id == 0)
+		return ctl_error(r->ctl, CTL_NO,
+		                 "there is no certificate %s. 'raftctl cert list' shows the names",
+		                 s->name);
+	if (subject_is_everyone(s->id))
+		return ctl_error(r->ctl, CTL_USAGE,
+		                 "the name everyone means all certificates, not one of them");
+	s->role = rights_role_of(r, s->id);
+	return CTL_DONE;
+}
+
+int rights_find_subject(struct rights *r, const char *who, struct subject *s)
+{
+	int status;
+
+	if (has_prefix(who, CERT_PREFIX))
+		return rights_find_cert(r, who, s);
+	status = rights_find_group(r, who, s);
+	s->role = rights_role_of(r, s->id);
+	if (status != CTL_DONE || !r->has_roster || has_prefix(who, GROUP_PREFIX) ||
+	    id_in_roster(r, who) == 0)
+		return status;
+	if (s->is_unknown)
+		return rights_find_cert(r, who, s);
+	rights_warn(r, "%s means the group. For the certificate of that name, write cert:%s", who,
+	            who);
+	return CTL_DONE;
+}
