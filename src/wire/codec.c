@@ -120,7 +120,7 @@ static const struct field status[] = {
 #define STRUCT wire_admin
 static const struct field admin[] = {
 	[1] = FIELD(id), FIELD(kind), FIELD(member), FIELD(address), FIELD(learner),
-	[6] = FIELD(period_ms), FIELD(name), FIELD(role), FIELD(groups),
+	[6] = FIELD(period_ms), FIELD(name), FIELD(role), FIELD(groups), FIELD(service),
 };
 #undef STRUCT
 
@@ -139,7 +139,7 @@ static const struct field enrollment[] = {
 
 #define STRUCT wire_renewal
 static const struct field renewal[] = {
-	[1] = FIELD(generation), FIELD(version), FIELD(needs_cert),
+	[1] = FIELD(generation), FIELD(version), FIELD(needs_cert), FIELD(expiry_s),
 };
 #undef STRUCT
 

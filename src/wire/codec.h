@@ -204,6 +204,7 @@ struct wire_admin {
 	char name[65];
 	uint32_t role;              /* enum cert_role */
 	char groups[WIRE_TEXT_MAX]; /* TOKEN_ADD: see struct roster_token */
+	char service[64];           /* TOKEN_ADD: see struct roster_token */
 };
 
 struct wire_admin_reply {
@@ -232,6 +233,7 @@ struct wire_enrollment {
 struct wire_renewal {
 	uint64_t generation, version;
 	bool needs_cert;
+	int64_t expiry_s; /* of the client's certificate; 0: its roster's authority did not sign it */
 };
 
 struct wire_roster {

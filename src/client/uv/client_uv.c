@@ -229,7 +229,8 @@ static struct wire_renewal describe_roster(void *ctx)
 
 	return (struct wire_renewal){.generation = r->generation,
 	                             .version = r->version,
-	                             .needs_cert = tls_managed_needs_cert(tls)};
+	                             .needs_cert = tls_managed_needs_cert(tls),
+	                             .expiry_s = tls_context_expiry_s(tls, NULL)};
 }
 
 static bool take_roster(void *ctx, const struct wire_roster *m, struct rfs_err *err)

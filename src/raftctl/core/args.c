@@ -161,8 +161,14 @@ static int parse_option(const struct parse *p, int *i)
 		return rc != 0 ? rc : set_common_option(p, o->name, value);
 	}
 	o = find_option(own, arg);
-	if (o != NULL)
-		return get_option_value(p, i, o, &p->a->options[o - own]);
+	if (o != NULL && p->a->n_given == CTL_GIVEN_MAX)
+		return rfs_err_set(p->err, -EINVAL, "too many options");
+	if (o != NULL) {
+		rc = get_option_value(p, i, o, &value);
+		p->a->options[o - own] = value;
+		p->a->given[p->a->n_given++] = (struct ctl_given){o->name, value};
+		return rc;
+	}
 	if (command == NULL || p->implied)
 		return rfs_err_set(p->err, -EINVAL, "unknown option %s", arg);
 	return rfs_err_set(p->err, -EINVAL,
@@ -257,6 +263,14 @@ const char *ctl_args_option(const struct ctl_args *a, const char *name)
 	for (size_t i = 0; o != NULL && o[i].name != NULL; i++)
 		if (strcmp(o[i].name, name) == 0)
 			return a->options[i];
+	return NULL;
+}
+
+const char *ctl_args_repeated(const struct ctl_args *a, const char *name, size_t i)
+{
+	for (size_t k = 0; k < a->n_given; k++)
+		if (strcmp(a->given[k].name, name) == 0 && i-- == 0)
+			return a->given[k].value;
 	return NULL;
 }
 

@@ -8,6 +8,7 @@
 
 #define CTL_OPERANDS_MAX 256
 #define CTL_OPTIONS_MAX  16
+#define CTL_GIVEN_MAX    128
 
 struct ctl_args {
 	const char *cluster;                            /* path of the cluster file; NULL: search */
@@ -23,6 +24,10 @@ struct ctl_args {
 	char **program; /* a program and its arguments, up to the NULL of argv; NULL: none */
 	/* Values of command->options: "" if an option has no value, NULL if it was not given. */
 	const char *options[CTL_OPTIONS_MAX];
+	struct ctl_given {
+		const char *name, *value;
+	} given[CTL_GIVEN_MAX]; /* each use of one of command->options, in order */
+	size_t n_given;
 };
 
 extern const struct ctl_option ctl_common_options[]; /* options of every command */
@@ -33,6 +38,8 @@ int ctl_args_parse(struct ctl_args *a, int argc, char **argv, struct rfs_err *er
 
 /* Get the value of a command's option: "" if it has none, NULL if the option was not given. */
 const char *ctl_args_option(const struct ctl_args *a, const char *name);
+/* Get the value of use number `i`, from 0, of an option that may be repeated; NULL: there is none. */
+const char *ctl_args_repeated(const struct ctl_args *a, const char *name, size_t i);
 
 bool ctl_parse_id(const char *text, raft_id *id);
 
