@@ -49,6 +49,7 @@ may_include() { # FILE
 	src/raftctl/process/*) echo "base raftctl/process" ;;
 	src/raftctl/keys/*) echo "$RAFTCTL raftctl/keys" ;;
 	src/raftctl/admin/*) echo "$RAFTCTL raftctl/admin" ;;
+	src/raftctl/rights/*) echo "$RAFTCTL raftctl/keys raftctl/admin raftctl/rights" ;;
 	src/raftctl/data/*) echo "$RAFTCTL raftctl/keys raftctl/data" ;;
 	src/raftctl/local/*) echo "$RAFTCTL raftctl/process raftctl/keys raftctl/local" ;;
 	src/raftctl/host/*) echo "$RAFTCTL raftctl/process raftctl/admin raftctl/host" ;;

@@ -68,16 +68,21 @@ bool object_op_is_claim(const struct fs_op *op)
 void object_inode_put(struct buf *b, const struct object_inode *n)
 {
 	fs_attr_put(b, &n->attr);
-	buf_put_u8(b, n->has_xattrs);
+	/* An older mount takes every other value than 0 for has_xattrs, which only costs it a request. */
+	buf_put_u8(b, (uint8_t)(n->attr.limit << 1 | n->has_xattrs));
 	buf_put_u64(b, n->entries);
 }
 
 bool object_inode_next(struct reader *r, struct object_inode *n)
 {
+	uint8_t flags;
+
 	if (reader_left(r) == 0)
 		return false;
 	fs_attr_get(r, &n->attr);
-	n->has_xattrs = reader_u8(r) != 0;
+	flags = reader_u8(r);
+	n->has_xattrs = (flags & 1) != 0;
+	n->attr.limit = flags >> 1;
 	n->entries = reader_u64(r);
 	return !r->bad;
 }

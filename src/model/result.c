@@ -67,6 +67,7 @@ void fs_attr_put(struct buf *b, const struct fs_attr *a)
 
 void fs_attr_get(struct reader *r, struct fs_attr *a)
 {
+	a->limit = 0;
 	a->ino = reader_u64(r);
 	a->version = reader_u64(r);
 	a->size = reader_u64(r);

@@ -18,6 +18,9 @@ struct fs_attr {
 	int64_t atime_ns, mtime_ns, ctime_ns;
 	uint64_t owner; /* the file is removed when this session ends; 0: none */
 	uint64_t ttl_s; /* the file is removed if it is not written for this time; 0: never */
+	/* Only in the reply to a read, and in a grant: the caller's enum access_level for this inode, if
+	 * its rights or its role allow less than ACCESS_WRITE. Otherwise 0. */
+	uint64_t limit;
 };
 
 struct stat fs_stat_of(const struct fs_attr *a);

@@ -194,27 +194,62 @@ static void admit_waiting(struct changes *ch)
 	}
 }
 
-/* Every change is checked when it is applied. A change that the present rights forbid does not pass
- * the gate, so that it cannot empty the caches of other mounts. It still goes through the log, without
- * its data: it may be the repetition of a change that was made, and must then get that reply. */
-static bool add_if_refused(struct changes *ch, struct change *c, const struct wire_request *r)
-{
-	struct fs_op bare = r->op;
-	const struct store_cmd cmd = {r->session, r->seq, r->lowest, core_date_ns(ch->core),
-	                              .op = &bare};
-	const size_t start = ch->bytes.len;
-	struct fs_result res;
+/* ---- changes that the caller may not make ---- */
 
-	if (!is_up_to_date(ch) ||
-	    store_check_rights(core_store(ch->core), r->origin.caller, &r->op, &res) == 0)
-		return false;
-	c->origin.is_refused = true;
-	c->refused_step = res.value;
-	buf_put(&c->refusal, res.data, res.data_len);
-	fs_op_drop_strings(&bare);
+/* Every change is checked when it is applied. A change that the present rights forbid must not pass
+ * the gate, or it could empty the caches of other mounts. It still goes through the log, without its
+ * data: it may be the repetition of a change that was made, and must then get that reply. */
+static void add_without_gate(struct changes *ch, struct change *c, const struct wire_request *r,
+                             struct fs_op op)
+{
+	const struct store_cmd cmd = {r->session, r->seq, r->lowest, core_date_ns(ch->core),
+	                              .op = &op};
+	const size_t start = ch->bytes.len;
+
+	fs_op_drop_strings(&op);
 	wire_put_command(&ch->bytes, &cmd);
 	add_command(ch, start, c);
+}
+
+static bool owns_file(struct store *s, const struct wire_request *r)
+{
+	struct fs_result res;
+
+	return store_read(s, &(struct fs_op){FS_OP_GETATTR, .ino = r->op.ino}, &res, NULL) == 0 &&
+	       res.has_attr && res.attr.owner == r->session;
+}
+
+/* Returns false if the change must pass the gate. Without a right, a caller may still release its own
+ * lock, which no other mount can have, and remove its own file. */
+static bool add_if_refused(struct changes *ch, struct change *c, const struct wire_request *r)
+{
+	struct store *s = core_store(ch->core);
+	const bool unlocks = r->op.kind == FS_OP_UNLOCK;
+	struct fs_result res;
+
+	if (store_check_rights(s, r->origin.caller, &r->op, &res) != 0) {
+		c->origin.is_refused = true;
+		c->refused_step = res.value;
+		buf_put(&c->refusal, res.data, res.data_len);
+		add_without_gate(ch, c, r, r->op);
+		return true;
+	}
+	if (!(unlocks || r->op.kind == FS_OP_REMOVE_OWNED) ||
+	    store_level_of_inode(s, store_view_of(s, r->origin.caller), r->op.ino) ==
+	            ACCESS_WRITE ||
+	    (!unlocks && owns_file(s, r)))
+		return false;
+	add_without_gate(ch, c, r, unlocks ? r->op : (struct fs_op){.kind = FS_OP_REMOVE_OWNED});
 	return true;
+}
+
+/* ---- adding ---- */
+
+/* A claim does not wait at the gate. So a new leader must know whether the entry can name the caller. */
+static bool must_retry_claim(const struct changes *ch, const struct wire_request *r)
+{
+	return r->origin.caller.is_limited && !is_up_to_date(ch) &&
+	       store_version(core_store(ch->core)) < FS_VERSION_0_2;
 }
 
 int changes_add(struct changes *ch, struct replica_client *c, const struct wire_request *r)
@@ -222,7 +257,7 @@ int changes_add(struct changes *ch, struct replica_client *c, const struct wire_
 	size_t start = ch->bytes.len;
 	struct change *change;
 
-	if (!has_room_for(ch, c) && !object_op_is_claim(&r->op))
+	if (object_op_is_claim(&r->op) ? must_retry_claim(ch, r) : !has_room_for(ch, c))
 		return RFS_EBUSYLIMIT;
 	change = new_change(ch);
 	change->client = c;
@@ -230,7 +265,7 @@ int changes_add(struct changes *ch, struct replica_client *c, const struct wire_
 	change->report = r->lease;
 	change->origin = r->origin;
 	change->ticket.session = r->session;
-	if (r->origin.caller.is_limited && add_if_refused(ch, change, r))
+	if (r->origin.caller.is_limited && is_up_to_date(ch) && add_if_refused(ch, change, r))
 		return 0;
 	wire_put_command_of(&ch->bytes, r, core_date_ns(ch->core));
 	if (ch->bytes.len - start > RAFT_ENTRY_BYTES_MAX - WIRE_STAMP_BYTES_MAX) {
@@ -251,6 +286,16 @@ void changes_add_own(struct changes *ch, const struct fs_op *op)
 	rfs_check(fs_op_version(op) <= store_version(core_store(ch->core)));
 	wire_put_command(&ch->bytes, &cmd);
 	add_or_wait(ch, start, new_change(ch), op);
+}
+
+/* The command has no sequence number, so it does nothing else. */
+void changes_add_session_owner(struct changes *ch, uint64_t session, struct fs_caller owner)
+{
+	struct change *c = new_change(ch);
+
+	c->origin.caller = owner;
+	add_without_gate(ch, c, &(struct wire_request){.session = session},
+	                 (struct fs_op){.kind = FS_OP_RELEASE});
 }
 
 void changes_add_version(struct changes *ch, uint32_t version)

@@ -37,7 +37,6 @@ enum event_number {
 	EVENT_VERSION, /* XOR the index */
 	EVENT_OLD_PARENT,
 	EVENT_OWNER,
-	EVENT_ZONE,
 	EVENT_NUMBERS,
 };
 
@@ -88,7 +87,6 @@ static void encode_event(struct buf *b, const struct store_change *c, uint32_t s
 	        [EVENT_VERSION] = c->version ^ c->index,
 	        [EVENT_OLD_PARENT] = c->old_parent,
 	        [EVENT_OWNER] = c->owner,
-	        [EVENT_ZONE] = c->zone,
 	};
 
 	buf_clear(b);
@@ -121,15 +119,6 @@ static struct wire_event decode_event(const struct event *e)
 	        .path = {path, (uint32_t)v[EVENT_PATH_LEN]},
 	        .old_path = {(const char *)r.p, (uint32_t)reader_left(&r)},
 	};
-}
-
-static uint64_t zone_of(const struct event *e)
-{
-	struct reader r = reader_of(e->bytes, e->len);
-	uint64_t v[EVENT_NUMBERS];
-
-	sparse_get(&r, v, EVENT_NUMBERS);
-	return v[EVENT_ZONE];
 }
 
 static size_t event_bytes(const struct event *e)
@@ -258,17 +247,13 @@ static bool sees_path(const struct access_view *view, struct fs_str path)
 	return path.len == 0 || access_level_of_path(view, path) >= ACCESS_STAT;
 }
 
-/* Paths decide where there are any, because the event may be older than the zone of its file. */
-static bool is_visible(const struct event *e, const struct wire_event *decoded,
+static bool is_visible(const struct events *ev, const struct wire_event *e,
                        const struct access_view *view)
 {
-	if (view == NULL)
-		return true;
-	if (decoded->path.len == 0 &&
-	    access_level_of_inode(view, &(struct access_inode){decoded->ino, .zone = zone_of(e)}) <
-	            ACCESS_STAT)
+	if (e->path.len == 0 &&
+	    store_level_of_inode(core_store(ev->core), view, e->ino) < ACCESS_STAT)
 		return false;
-	return sees_path(view, decoded->path) && sees_path(view, decoded->old_path);
+	return sees_path(view, e->path) && sees_path(view, e->old_path);
 }
 
 static bool must_wait(const struct replica_client *c, bool was_current)
@@ -307,7 +292,7 @@ static bool send_new(struct events *ev, struct watch *w, bool waits)
 	     e = e->next) {
 		events[m.n] = decode_event(e);
 		if ((e->is_silent && !w->with_silent) || !is_wanted(&events[m.n], w) ||
-		    !is_visible(e, &events[m.n], view))
+		    !is_visible(ev, &events[m.n], view))
 			continue;
 		bytes += event_bytes(e);
 		m.n++;
@@ -364,7 +349,7 @@ static void send_latest(struct events *ev, struct replica_client *c, const struc
 	       (e = event_before(ev, e)) != NULL) {
 		const struct wire_event decoded = decode_event(e);
 
-		if (e->is_silent || !is_visible(e, &decoded, view))
+		if (e->is_silent || !is_visible(ev, &decoded, view))
 			continue;
 		bytes += event_bytes(e);
 		*--m.events = decoded;

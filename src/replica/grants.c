@@ -62,6 +62,7 @@ static bool grant_unless_pinned(struct grants *gr, struct lease *l, uint64_t ino
 	    !store_get_cacheable(core_store(gr->core), ino, &n) ||
 	    !leases_add_holder(gr->leases, l, object_of_inode(ino)))
 		return false;
+	n.attr.limit = level < ACCESS_WRITE ? level : 0;
 	if (level < ACCESS_READ) /* the mount must not conclude that a hidden name is absent */
 		n.entries = UINT64_MAX;
 	object_inode_put(&gr->inodes, &n);

@@ -100,6 +100,24 @@ static struct batch *next_batch(struct reads *rd)
 	return rd->next_batch;
 }
 
+/* Like store_read_as(), but also set fs_attr.limit. */
+static int read_for_client(struct reads *rd, const struct replica_client *c,
+                           struct fs_caller caller, const struct fs_op *op, struct fs_result *res,
+                           struct rfs_err *err)
+{
+	struct store *s = core_store(rd->core);
+	int rc = store_read_as(s, caller, op, res, err);
+	enum access_level level;
+
+	if (rc != 0 || !res->has_attr || !caller.is_limited)
+		return rc;
+	level = store_level_of_inode(s, store_view_of(s, caller), res->attr.ino);
+	if (level == ACCESS_WRITE)
+		level = client_has_right(c, FS_RIGHT_CHANGE) ? ACCESS_NONE : ACCESS_READ;
+	res->attr.limit = level;
+	return 0;
+}
+
 /* Answer a read at once if the client's lease makes a read round unnecessary. */
 static bool answer_under_lease(struct reads *rd, struct replica_client *c,
                                const struct wire_request *r)
@@ -108,8 +126,7 @@ static bool answer_under_lease(struct reads *rd, struct replica_client *c,
 
 	if (!grants_cover_read(rd->grants, c, r, NULL) ||
 	    client_unsent_bytes(c) > UNSENT_BYTES_MAX ||
-	    store_read_as(core_store(rd->core), r->origin.caller, &r->op, &reply.result, NULL) !=
-	            0 ||
+	    read_for_client(rd, c, r->origin.caller, &r->op, &reply.result, NULL) != 0 ||
 	    reply.result.err == -EACCES || !grants_cover_read(rd->grants, c, r, &reply.result))
 		return false;
 	histogram_add(&rd->time, 0);
@@ -172,8 +189,7 @@ static bool answer_read(struct reads *rd, struct read *r)
 	struct rfs_err err = {0};
 
 	if (client_is_connected(r->client)) {
-		if (store_read_as(core_store(rd->core), r->caller, r->op, &reply.result, &err) !=
-		    0) {
+		if (read_for_client(rd, r->client, r->caller, r->op, &reply.result, &err) != 0) {
 			core_fail(rd->core, &err);
 			return false;
 		}
@@ -238,7 +254,7 @@ void reads_answer_local(struct reads *rd, struct replica_client *c, const struct
 		client_refuse(c, r->id, RFS_ENOTLEADER);
 	} else if (core_applied(rd->core) < r->min_index) {
 		client_refuse(c, r->id, RFS_EBUSYLIMIT);
-	} else if (store_read_as(core_store(rd->core), r->origin.caller, &r->op, &res, &err) != 0) {
+	} else if (read_for_client(rd, c, r->origin.caller, &r->op, &res, &err) != 0) {
 		client_refuse(c, r->id, RFS_ESHUTDOWN);
 		core_fail(rd->core, &err);
 	} else if (!long_reads_take(rd->long_reads, c, r->id, r->origin.caller, &r->op, &res)) {

@@ -253,6 +253,10 @@ static int handle_keep_alive(struct replica *r, struct replica_client *c, uint64
 	                !store_session_has_client(core_store(r->core), session);
 	if (!reply.expired)
 		sessions_heard(r->sessions, session);
+	if (!reply.expired && client_caller(c).id != 0 &&
+	    store_version(core_store(r->core)) >= FS_VERSION_0_2 &&
+	    store_session_caller(core_store(r->core), session) == 0)
+		changes_add_session_owner(r->changes, session, client_caller(c));
 	client_send(c, &(struct wire_message){.type = FRAME_KEEP_ALIVE_REPLY,
 	                                      .keep_alive_reply = &reply});
 	return 0;

@@ -19,6 +19,8 @@ enum access_level store_level_of_inode(struct store *s, const struct access_view
  * -EACCES; then *res is the refusal, and its data is borrowed until the next call of the store. */
 int store_check_rights(struct store *s, struct fs_caller caller, const struct fs_op *op,
                        struct fs_result *res);
+/* The id of the certificate that a session belongs to; 0: none, or the session is not open. */
+uint64_t store_session_caller(const struct store *s, uint64_t id);
 /* Whether the session is open and belongs to another certificate than that of `caller`. */
 bool store_session_is_foreign(const struct store *s, uint64_t session, struct fs_caller caller);
 

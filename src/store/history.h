@@ -12,7 +12,8 @@ enum history_kind {
 	HISTORY_PUT = 1,
 	HISTORY_DELETE = 2, /* `key` has only path and mod_revision */
 	/* A large directory was removed or renamed, so events are missing. Any key that begins with
-	 * key.path may have changed. */
+	 * key.path may have changed, except in the zones below it that existed then. key.version is
+	 * access_table.last_zone at that time. */
 	HISTORY_GAP = 3,
 };
 

@@ -62,7 +62,6 @@ struct store_change {
 	uint64_t version;       /* of the file, after the change */
 	uint64_t session;       /* session of the command that made the change; 0: none */
 	uint32_t mode;          /* permissions and file type */
-	uint64_t zone;          /* of the file (model/access.h) */
 	bool is_silent;         /* see wire_watch.with_silent */
 };
 

@@ -77,7 +77,7 @@ static const struct field reply[] = {
 	[20] = FIELD(result.attr.ctime_ns), FIELD(grant.epoch), FIELD(grant.serial),
 	[23] = FIELD(grant.asked_ms), FIELD(grant.lease_ms), FIELD(grant.result),
 	[26] = FIELD_DATA(grant.inodes, grant.inodes_len), FIELD(result.attr.owner),
-	[28] = FIELD(result.attr.ttl_s), FIELD(protocol_version),
+	[28] = FIELD(result.attr.ttl_s), FIELD(protocol_version), FIELD(result.attr.limit),
 };
 #undef STRUCT
 

@@ -37,6 +37,7 @@ int ctl_wait(struct ctl *ctl, struct ctl_call *call)
 		call->done = true;
 		call->result = (struct fs_result){.err = -EINTR};
 	}
+	ctl_note_result(ctl, &call->result);
 	return call->result.err;
 }
 

@@ -65,13 +65,23 @@ int xattrs_remove(struct ctl *ctl, uint64_t ino, const char *name)
 struct target {
 	struct ctl *ctl;
 	uint64_t ino;
+	uint32_t mode;
 };
 
 static int copy_xattr(void *target, const char *name, const void *value, size_t len)
 {
 	const struct target *to = target;
+	struct buf list = {0};
+	struct acl a;
+	int rc;
 
-	return xattrs_set(to->ctl, to->ino, name, value, len);
+	if (strcmp(name, ACL_XATTR_ACCESS) != 0 || acl_get(&a, value, len) != 0 || a.n == 0)
+		return xattrs_set(to->ctl, to->ino, name, value, len);
+	acl_chmod(&a, to->mode); /* a list also sets the mode */
+	acl_put(&list, &a);
+	rc = xattrs_set(to->ctl, to->ino, name, list.data, list.len);
+	buf_free(&list);
+	return rc;
 }
 
 /* A change of the owner removes capabilities, so it comes first. The mode comes after the access
@@ -91,7 +101,7 @@ int xattrs_copy_all(struct ctl *ctl, const struct fs_attr *old, uint64_t ino)
 	if (rc == 0) /* the file may have inherited a list from its directory */
 		rc = xattrs_remove(ctl, ino, ACL_XATTR_ACCESS);
 	if (rc == 0)
-		rc = xattrs_each(ctl, old->ino, copy_xattr, &(struct target){ctl, ino});
+		rc = xattrs_each(ctl, old->ino, copy_xattr, &(struct target){ctl, ino, old->mode});
 	op.attr.valid = FS_SET_MODE;
 	if (rc == 0)
 		rc = ctl_change(ctl, op, NULL, &result);

@@ -5,7 +5,9 @@
  * makes all keys below it new, although it changes none of their records. */
 #include "revisions.h"
 
+#include <string.h>
 #include <sys/stat.h>
+#include "../access.h"
 #include "../inodes/file.h"
 #include "../inodes/inode.h"
 #include "../inodes/owner.h"
@@ -59,8 +61,26 @@ static bool read_value(struct store *s, const struct store_inode *n, struct buf 
 
 static void add_gap(struct store *s, struct fs_str prefix)
 {
-	store_history_add(s, &(struct history_event){
-	                             HISTORY_GAP, .key = {prefix, .mod_revision = s->pos.index}});
+	store_history_add(
+	        s, &(struct history_event){HISTORY_GAP,
+	                                   .key = {prefix, .mod_revision = s->pos.index,
+	                                           .version = store_access_table(s)->last_zone}});
+}
+
+/* All names of a file are in its zone. */
+static void add_gap_for_zone(struct store *s, uint64_t zone)
+{
+	const struct access_dir *top = access_find_zone(store_access_table(s), zone);
+	char prefix[FS_PATH_BYTES_MAX + 1];
+	uint32_t len = top != NULL ? top->path.len : 0;
+
+	if (len > 0 && len < FS_PATH_BYTES_MAX) {
+		memcpy(prefix, top->path.p, len);
+		prefix[len++] = '/';
+		add_gap(s, (struct fs_str){prefix, len});
+	} else {
+		add_gap(s, FS_STR(""));
+	}
 }
 
 /* ---- new values ---- */
@@ -103,7 +123,7 @@ void store_value_end(struct store *s, struct store_inode *n, const struct store_
 	for (unsigned i = 0; i < n_names; i++)
 		add_new_value(s, n, &names[i].name, i == 0);
 	if (n->attr.nlink > NAMES_MAX)
-		add_gap(s, FS_STR(""));
+		add_gap_for_zone(s, n->zone);
 	store_ttl_set(s, n, n->attr.ttl_s);
 	store_inode_save(s, n);
 	if (n_names > 0)

@@ -20,7 +20,6 @@ void store_emit(struct store *s, const struct store_inode *n, struct store_chang
 	c.ino = n->attr.ino;
 	c.mode = n->attr.mode;
 	c.owner = n->attr.owner;
-	c.zone = n->zone;
 	s->opts.on_change(s->opts.ctx, &c);
 }
 

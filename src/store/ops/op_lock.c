@@ -361,7 +361,8 @@ int store_op_lock_test(struct store *s, const struct fs_op *op, struct fs_result
 	int rc = decode_lock(op, op->lock_session, &ask);
 
 	(void)res;
-	if (rc != 0 || f == NULL)
+	/* A lock can exist longer than its file, whose zone is then unknown. */
+	if (rc != 0 || f == NULL || store_level_of_inode(s, s->view, op->ino) < ACCESS_READ)
 		return rc;
 	if (store_inode_load(s, op->ino, -ESTALE, &n) == 0 && is_mapped_by_other(f, &n, &ask))
 		return -ENOLCK;

@@ -13,7 +13,6 @@
 #include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../model/etcd.h"
-#include "../access.h"
 #include "../footprint.h"
 
 struct store_session {

@@ -2,6 +2,7 @@
 #ifndef RFS_STORE_SESSIONS_SESSION_H
 #define RFS_STORE_SESSIONS_SESSION_H
 
+#include "../access.h"
 #include "../records/state.h"
 
 struct store_sessions {
@@ -27,7 +28,6 @@ void store_session_leave(struct store *s, const struct store_cmd *cmd, const str
 
 /* The certificate that has sent the present command, and so must own its session. */
 struct fs_caller store_session_user(const struct store *s);
-uint64_t store_session_caller(const struct store *s, uint64_t id); /* see record_session.caller */
 
 void store_session_add(struct store *s, uint64_t id, const struct record_session *r);
 /* Remove an open session with its replies. It must have no locks and no orphans. */
