@@ -20,10 +20,21 @@ void renewal_ask(const struct renewal *rn, struct link *l)
 
 void renewal_take_roster(const struct renewal *rn, const struct wire_roster *m, struct rfs_err *err)
 {
-	if (!must_renew(rn) || !rn->core->shell.take_roster(rn->core->shell.ctx, m, err))
+	const struct client_shell *shell = &rn->core->shell;
+	int64_t expiry_s;
+	bool is_new, is_renewed;
+
+	if (!must_renew(rn))
 		return;
-	for (size_t i = 0; i < rn->links->n; i++)
-		link_dial_soon(rn->links->nodes[i]); /* the new roster may list its key */
+	expiry_s = shell->describe_roster(shell->ctx).expiry_s;
+	is_new = shell->take_roster(shell->ctx, m, err);
+	is_renewed = shell->describe_roster(shell->ctx).expiry_s != expiry_s;
+	for (size_t i = 0; i < rn->links->n; i++) {
+		if (is_new)
+			link_dial_soon(rn->links->nodes[i]); /* the new roster may list its key */
+		if (is_new || is_renewed) /* the leader records the certificates of services */
+			renewal_ask(rn, rn->links->nodes[i]);
+	}
 }
 
 uint64_t renewal_due(const struct renewal *rn)

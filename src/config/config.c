@@ -198,6 +198,8 @@ static int resolve_path(struct loader *l, const char *key, const char *path,
 		path += 2 + strspn(path + 2, "/");
 	if (path[0] == '/')
 		n = snprintf(out, CONFIG_PATH_MAX, "%s", path);
+	else if (strcmp(path, ".") == 0 && folder > 0)
+		n = snprintf(out, CONFIG_PATH_MAX, "%.*s", folder, l->cfg.path);
 	else
 		n = snprintf(out, CONFIG_PATH_MAX, "%.*s/%s", folder, l->cfg.path, path);
 	return n < CONFIG_PATH_MAX ? 0 : report(l, key, "the path is too long");

@@ -111,6 +111,7 @@ const struct replica_keyring node_keyring = {
         .authority_can_sign = authority_can_sign,
         .authority_expiry_s = authority_expiry_s,
         .sign = sign_cert,
+        .endorse = authority_endorse,
         .load_authority_key = load_authority_key,
         .save_authority_key = save_authority_key,
 };

@@ -36,6 +36,9 @@ struct replica_keyring {
 	/* Issue a certificate for the host `h`. */
 	int (*sign)(void *ctx, const struct authority *a, const struct roster_host *h,
 	            char cert[ROSTER_PEM_BYTES], struct rfs_err *err);
+	/* Sign the key of the authority `next` with `a`, for roster.chain. NULL: no chain is needed. */
+	int (*endorse)(const struct authority *a, const char *next, char cert[ROSTER_PEM_BYTES],
+	               struct rfs_err *err);
 	/* Read the private key that save_authority_key() has saved last. Without one, `key` stays
 	 * as it is. */
 	void (*load_authority_key)(void *ctx, char key[ROSTER_PEM_BYTES]);

@@ -101,13 +101,22 @@ void roster_requests_enroll(struct roster_requests *rr, const struct replica_enr
 
 /* ---- administration ---- */
 
-static int add_token(struct roster *next, const struct wire_admin *ask, int64_t now_s,
-                     struct rfs_err *err)
+_Static_assert(WIRE_TEXT_MAX == ROSTER_GROUPS_BYTES, "a token must hold the groups of a request");
+
+static int add_token(const struct roster_requests *rr, struct roster *next,
+                     const struct wire_admin *ask, struct rfs_err *err)
 {
+	const int64_t now_s = core_date_s(rr->core);
 	struct roster_token t = {.role = (enum cert_role)ask->role,
 	                         .expires_s = now_s + (int64_t)(ask->period_ms / 1000)};
 
+	/* An older node that becomes the leader would drop both from the roster. */
+	if ((ask->groups[0] != '\0' || ask->service[0] != '\0') &&
+	    store_version(core_store(rr->core)) < FS_VERSION_0_2)
+		return rfs_err_set(err, -EOPNOTSUPP, ROSTER_NEEDS_UPGRADE);
 	memcpy(t.hash, ask->name, sizeof(t.hash));
+	memcpy(t.groups, ask->groups, sizeof(t.groups));
+	memcpy(t.service, ask->service, sizeof(t.service));
 	return roster_find_token(next, t.hash) != NULL ? 0 : roster_add_token(next, &t, now_s, err);
 }
 
@@ -117,9 +126,10 @@ static int revoke_host(const struct roster_requests *rr, struct roster *next, co
 	struct roster_host *h = roster_find_name(next, name);
 
 	if (h == NULL)
-		return rfs_err_set(err, -ENOENT,
-		                   "there is no host %s. 'raftctl cert list' shows the hosts",
-		                   name);
+		return rfs_err_set(
+		        err, -ENOENT,
+		        "there is no host %s, and no such service. 'raftctl cert list' shows them",
+		        name);
 	if (h->role == CERT_NODE && raft_conf_is_member(core_conf(rr->core), h->node_id))
 		return rfs_err_set(err, -EBUSY,
 		                   "host %s runs a member of the cluster. To remove the member and "
@@ -135,7 +145,7 @@ static int change_roster(const struct roster_requests *rr, struct roster *next,
 	int64_t now_s = core_date_s(rr->core);
 
 	switch (ask->kind) {
-	case WIRE_ADMIN_TOKEN_ADD: return add_token(next, ask, now_s, err);
+	case WIRE_ADMIN_TOKEN_ADD: return add_token(rr, next, ask, err);
 	case WIRE_ADMIN_TOKEN_REVOKE: return roster_revoke_token(next, ask->name, err);
 	case WIRE_ADMIN_CERT_REVOKE: return revoke_host(rr, next, ask->name, err);
 	case WIRE_ADMIN_EXPECT:

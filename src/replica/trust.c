@@ -8,10 +8,18 @@
 /* The roster is also sent regularly, because the message renews the certificate of a learner. */
 #define SHARE_MS 60000u
 /* Signing takes a millisecond, so a client gets at most one new certificate in this time. */
-#define RENEWAL_MS 1000u
+#define RENEWAL_MS  1000u
+#define REPORTS_MAX 256u /* more are dropped; a service reports again when it next connects */
 
 _Static_assert(WIRE_PEM_MAX == ROSTER_PEM_BYTES,
                "the authority's private key must fit into a message");
+
+/* A service has told the leader which certificate it has. */
+struct cert_report {
+	char key[ROSTER_KEY_BYTES];
+	uint64_t generation;
+	int64_t expiry_s;
+};
 
 struct trust {
 	struct core *core;
@@ -23,6 +31,8 @@ struct trust {
 	struct authority authority; /* the latest authority whose key this node has had */
 	struct authority proposed;  /* see trust_prepare_authority() */
 	uint64_t shared_ms;         /* when this node last sent the roster to the others */
+	struct cert_report reports[REPORTS_MAX];
+	size_t n_reports;
 };
 
 /* ---- rosters ---- */
@@ -77,6 +87,21 @@ int trust_prepare_authority(struct trust *t, char cert[ROSTER_PEM_BYTES], struct
 	return 0;
 }
 
+void trust_extend_chain(const struct trust *t, struct roster *next)
+{
+	char cert[ROSTER_PEM_BYTES];
+	struct rfs_err err = {0};
+
+	if (t->keyring->endorse != NULL && t->authority.key[0] != '\0' &&
+	    t->keyring->endorse(&t->authority, next->authority, cert, &err) == 0) {
+		roster_extend_chain(next, cert);
+		return;
+	}
+	if (err.code != 0)
+		log_error("%s", err.msg);
+	next->chain[0] = '\0'; /* it does not lead to the new authority */
+}
+
 /* Issue a certificate for `h`. `cert` stays empty if this node cannot sign. */
 static void sign_if_possible(struct trust *t, const struct roster_host *h,
                              char cert[ROSTER_PEM_BYTES])
@@ -97,6 +122,31 @@ static void renew_own_cert(struct trust *t)
 	cert[0] = '\0';
 	sign_if_possible(t, roster_find_node(trust_in_use(t), core_id(t->core)), cert);
 	t->keyring->use_cert(t->ctx, cert);
+}
+
+/* ---- the certificates of services ---- */
+
+static void keep_report(struct trust *t, const struct roster_host *h, const struct wire_renewal *m)
+{
+	size_t i = 0;
+
+	if (!h->is_service || m->expiry_s == 0 || !core_leads(t->core))
+		return;
+	while (i < t->n_reports && strcmp(t->reports[i].key, h->key) != 0)
+		i++;
+	if (i == REPORTS_MAX || m->generation != trust_in_use(t)->generation)
+		return;
+	t->reports[i] = (struct cert_report){.generation = m->generation, .expiry_s = m->expiry_s};
+	memcpy(t->reports[i].key, h->key, sizeof(h->key));
+	t->n_reports += i == t->n_reports;
+}
+
+void trust_note_service_certs(struct trust *t, struct roster *next)
+{
+	for (const struct cert_report *r = t->reports; r < t->reports + t->n_reports; r++)
+		if (r->generation == next->generation)
+			roster_note_cert(next, r->key, r->expiry_s, core_date_s(t->core));
+	t->n_reports = 0;
 }
 
 /* ---- start and stop ---- */
@@ -192,14 +242,15 @@ void trust_answer_renewal(struct trust *t, struct replica_client *c, const struc
 {
 	const struct roster *r = trust_in_use(t);
 	struct client_host *from = client_host(c);
-	const struct roster_host *h;
+	const struct roster_host *h = roster_find_key(r, from->key);
 	struct wire_roster answer;
 	struct buf bytes;
 
-	if (!m->needs_cert && !roster_is_newer(r, m->generation, m->version))
+	if (h == NULL)
 		return;
-	h = roster_find_key(r, from->key);
-	if (h == NULL || core_now_ms(t->core) < from->renewal_at_ms)
+	keep_report(t, h, m);
+	if ((!m->needs_cert && !roster_is_newer(r, m->generation, m->version)) ||
+	    core_now_ms(t->core) < from->renewal_at_ms)
 		return;
 	from->renewal_at_ms = core_now_ms(t->core) + RENEWAL_MS;
 	answer = (struct wire_roster){0};
@@ -221,6 +272,18 @@ static void disconnect_revoked(void *trust, const struct roster_host *h)
 	t->keyring->disconnect(t->ctx, h);
 }
 
+static void log_old_certs(const struct roster *r)
+{
+	struct buf names = {0};
+
+	if (roster_name_old_certs(r, &names))
+		log_warn(
+		        "the cluster has a new certificate authority; run 'raftctl cert renew DIR' "
+		        "for these services: %s",
+		        (const char *)names.data);
+	buf_free(&names);
+}
+
 /* Use the roster `r` if it is newer, and the authority's key `key` if this node lacks it. A roster
  * that does not list this node is ignored: it may be from the backup of another cluster. */
 static void adopt_roster(struct trust *t, const struct roster *r, const char key[ROSTER_PEM_BYTES])
@@ -230,6 +293,8 @@ static void adopt_roster(struct trust *t, const struct roster *r, const char key
 	              roster_find_key(r, t->keyring->own_key(t->ctx)) != NULL;
 
 	if (is_new) {
+		if (r->generation != old->generation)
+			log_old_certs(r);
 		roster_for_each_revoked(old, r, disconnect_revoked, t);
 		t->keyring->use_roster(t->ctx, r);
 	}
@@ -252,6 +317,16 @@ int trust_receive_roster(struct trust *t, const struct wire_roster *m, struct rf
 	return 0;
 }
 
+/* After `raftctl init --restore`, the backup's roster is replaced by that of the new cluster. */
+static void log_lost_services(const struct trust *t)
+{
+	for (size_t i = 0; i < t->applied.n_hosts && trust_in_use(t)->version == 0; i++)
+		if (t->applied.hosts[i].is_service && trust_is_applied_old(t))
+			log_warn("the certificate %s from the backup is not valid in this new "
+			         "cluster; make a new one with 'raftctl cert create'",
+			         t->applied.hosts[i].name);
+}
+
 void trust_work(struct trust *t)
 {
 	const struct store_roster stored = store_get_roster(core_store(t->core));
@@ -264,6 +339,7 @@ void trust_work(struct trust *t)
 		if (roster_decode(&t->applied, stored.data, stored.len, &err) != 0)
 			log_error("%s; the leader will restore the roster from its own disk",
 			          err.msg);
+		log_lost_services(t);
 		adopt_roster(t, &t->applied, t->proposed.key);
 		explicit_bzero(&t->proposed, sizeof(t->proposed));
 	}

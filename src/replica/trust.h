@@ -33,6 +33,10 @@ bool trust_can_sign(const struct trust *t); /* whether this node has the authori
 /* Create an authority for a roster that this node will propose, and return its certificate. This
  * node uses the key if that roster is applied next. Errors: those of create_authority(). */
 int trust_prepare_authority(struct trust *t, char cert[ROSTER_PEM_BYTES], struct rfs_err *err);
+/* Let the previous authority sign the new one in `next`, if this node has its key. */
+void trust_extend_chain(const struct trust *t, struct roster *next);
+/* Record in `next` which certificates the services have reported since the last call. */
+void trust_note_service_certs(struct trust *t, struct roster *next);
 
 /* ---- messages ---- */
 

@@ -9,10 +9,14 @@
 #include "../base/log.h"
 #include "../base/mem.h"
 #include "../model/access.h"
+#include "cert.h"
 
 /* The roster keeps an expired token for this time, so that a refusal can give the exact reason. */
 #define EXPIRED_KEPT_S 3600
 #define REBUILD_S      300 /* how long a removed node stays in the roster for its rebuild */
+#define HOUR_S         3600
+#define CERT_S         ((int64_t)AUTHORITY_CERT_DAYS * 24 * HOUR_S)
+#define PEM_BEGIN      "-----BEGIN "
 
 /* ---- encoding ---- */
 
@@ -20,14 +24,15 @@
 #define STRUCT roster_host
 static const struct field host[] = {
 	[1] = FIELD(name), FIELD(role), FIELD(key), FIELD(node_id), FIELD(address),
-	[6] = FIELD(has_voted), FIELD(expected_until_s), FIELD(expected_after),
+	[6] = FIELD(has_voted), FIELD(expected_until_s), FIELD(expected_after), FIELD(is_service),
+	[10] = FIELD(cert_expires_s), FIELD(cert_generation),
 };
 #undef STRUCT
 static const struct fields host_fields = FIELDS(host, struct roster_host);
 
 #define STRUCT roster_token
 static const struct field token[] = {
-	[1] = FIELD(hash), FIELD(role), FIELD(expires_s), FIELD(key), FIELD(groups),
+	[1] = FIELD(hash), FIELD(role), FIELD(expires_s), FIELD(key), FIELD(groups), FIELD(service),
 };
 #undef STRUCT
 static const struct fields token_fields = FIELDS(token, struct roster_token);
@@ -37,6 +42,7 @@ static const struct field roster[] = {
 	[1] = FIELD(generation), FIELD(version), FIELD(authority), FIELD(last_node_id),
 	[5] = FIELD_POINTER(hosts, n_hosts, host_fields),
 	[6] = FIELD_ARRAY(tokens, n_tokens, token_fields),
+	[7] = FIELD(chain),
 };
 #undef STRUCT
 static const struct fields roster_fields = FIELDS(roster, struct roster);
@@ -56,7 +62,9 @@ static bool is_valid_host(const struct roster_host *h)
 static bool is_valid_token(const struct roster_token *t)
 {
 	return is_role(t->role) && t->expires_s > 0 &&
-	       strspn(t->hash, "0123456789abcdef") == ROSTER_HASH_BYTES - 1;
+	       strspn(t->hash, "0123456789abcdef") == ROSTER_HASH_BYTES - 1 &&
+	       roster_check_groups(t->groups, NULL) == 0 &&
+	       (t->service[0] == '\0' || (cert_word_ok(t->service) && t->role != CERT_NODE));
 }
 
 static size_t count_nodes(const struct roster *r)
@@ -207,6 +215,42 @@ int roster_check_node(const struct roster *r, uint64_t node_id, struct rfs_err *
 	        ull(node_id));
 }
 
+int roster_check_groups(const char *groups, struct rfs_err *err)
+{
+	char name[ROSTER_GROUPS_BYTES];
+
+	if (groups[0] == '\0')
+		return 0;
+	for (const char *at = groups;; at++) {
+		size_t n = strcspn(at, ",");
+
+		(void)snprintf(name, sizeof(name), "%.*s", (int)n, at);
+		if (cert_word_check(name, "name for a group", err) != 0)
+			return -EINVAL;
+		if (strcmp(name, ACCESS_EVERYONE) == 0)
+			return rfs_err_set(err, -EINVAL,
+			                   "\"" ACCESS_EVERYONE
+			                   "\" is not a group: it means all certificates");
+		at += n;
+		if (*at == '\0')
+			return 0;
+	}
+}
+
+bool roster_has_old_cert(const struct roster *r, const struct roster_host *h)
+{
+	return h->is_service && h->cert_generation != r->generation;
+}
+
+bool roster_name_old_certs(const struct roster *r, struct buf *names)
+{
+	for (size_t i = 0; i < r->n_hosts; i++)
+		if (roster_has_old_cert(r, &r->hosts[i]))
+			buf_printf(names, "%s%s", names->len > 0 ? ", " : "", r->hosts[i].name);
+	buf_put(names, "", 1);
+	return names->len > 1;
+}
+
 void roster_for_each_revoked(const struct roster *old, const struct roster *r,
                              void (*fn)(void *ctx, const struct roster_host *h), void *ctx)
 {
@@ -233,6 +277,34 @@ void roster_set_authority(struct roster *r, const char cert[ROSTER_PEM_BYTES], u
 	r->n_tokens = 0;
 }
 
+void roster_extend_chain(struct roster *r, const char *cert)
+{
+	char chain[ROSTER_PEM_BYTES + ROSTER_CHAIN_BYTES];
+	size_t len = 0;
+
+	(void)snprintf(chain, sizeof(chain), "%s%s", cert, r->chain);
+	for (unsigned n = 0; n < ROSTER_CHAIN_MAX && chain[len] != '\0'; n++) {
+		const char *next = strstr(chain + len + 1, PEM_BEGIN);
+		size_t end = next != NULL ? (size_t)(next - chain) : strlen(chain);
+
+		if (end >= sizeof(r->chain))
+			break;
+		len = end;
+	}
+	memcpy(r->chain, chain, len);
+	r->chain[len] = '\0';
+}
+
+static int check_service_name(const struct roster *r, const char *name, struct rfs_err *err)
+{
+	if (roster_find_name(r, name) == NULL)
+		return 0;
+	return rfs_err_set(err, -EEXIST,
+	                   "the name %s is in use. Choose another name, or see 'raftctl cert list' "
+	                   "and 'raftctl cert revoke'",
+	                   name);
+}
+
 static void remove_token(struct roster *r, struct roster_token *t)
 {
 	r->n_tokens--;
@@ -254,8 +326,13 @@ static void remove_old_tokens(struct roster *r, int64_t now_s)
 int roster_add_token(struct roster *r, const struct roster_token *t, int64_t now_s,
                      struct rfs_err *err)
 {
+	if (roster_check_groups(t->groups, err) != 0)
+		return -EINVAL;
 	if (!is_valid_token(t))
-		return rfs_err_set(err, -EINVAL, "the role or the hash of the token is not valid");
+		return rfs_err_set(err, -EINVAL,
+		                   "the role, the hash or the service of the token is not valid");
+	if (check_service_name(r, t->service, err) != 0)
+		return -EEXIST;
 	remove_old_tokens(r, now_s);
 	if (r->n_tokens == ROSTER_TOKENS_MAX)
 		return rfs_err_set(err, -E2BIG,
@@ -333,13 +410,19 @@ static bool is_id_taken(const struct roster *r, const char *key)
 	return false;
 }
 
-static int add_new_host(struct roster *r, enum cert_role role, const struct roster_host *wish,
-                        int64_t now_s, struct rfs_err *err)
+static int add_new_host(struct roster *r, enum cert_role role, const char *service,
+                        const struct roster_host *wish, int64_t now_s, struct rfs_err *err)
 {
-	struct roster_host h = {.role = role};
+	struct roster_host h = {.role = role, .is_service = service[0] != '\0'};
 
+	if (check_service_name(r, service, err) != 0)
+		return -EEXIST;
 	memcpy(h.key, wish->key, sizeof(h.key));
-	choose_name(r, wish->name, h.name);
+	choose_name(r, h.is_service ? service : wish->name, h.name);
+	if (h.is_service) {
+		h.cert_expires_s = now_s + CERT_S;
+		h.cert_generation = r->generation;
+	}
 	if (role == CERT_NODE) {
 		h.node_id = wish->node_id != 0 ? wish->node_id : r->last_node_id + 1;
 		h.expected_until_s = now_s + ROSTER_JOIN_S;
@@ -383,7 +466,7 @@ int roster_join(struct roster *r, const char *hash, const struct roster_host *wi
 		        "this host has already joined with the role %s. First run 'raftctl "
 		        "cert revoke %s' on a host with a node",
 		        cert_role_name(known->role), known->name);
-	if (known == NULL && add_new_host(r, role, wish, now_s, err) != 0)
+	if (known == NULL && add_new_host(r, role, t->service, wish, now_s, err) != 0)
 		return err->code;
 	memcpy(t->key, wish->key, sizeof(t->key));
 	return 0;
@@ -405,6 +488,17 @@ int roster_leave(struct roster *r, const char *hash, const char *key, struct rfs
 		t->key[0] = '\0';
 	roster_remove_host(r, h);
 	return 0;
+}
+
+void roster_note_cert(struct roster *r, const char *key, int64_t expires_s, int64_t now_s)
+{
+	struct roster_host *h = roster_find_key(r, key);
+
+	if (h == NULL || !h->is_service || expires_s <= 0 || expires_s > now_s + CERT_S + HOUR_S ||
+	    (!roster_has_old_cert(r, h) && expires_s - HOUR_S < h->cert_expires_s))
+		return;
+	h->cert_expires_s = expires_s;
+	h->cert_generation = r->generation;
 }
 
 int roster_expect_node(struct roster *r, uint64_t node_id, uint64_t index, int64_t now_s,

@@ -26,9 +26,15 @@
 #define ROSTER_PEM_BYTES     1536u /* a certificate or a private key */
 #define ROSTER_ADDRESS_BYTES 256u
 #define ROSTER_GROUPS_BYTES  256u /* names of groups, with commas between them */
+#define ROSTER_CHAIN_MAX     8u   /* certificates in roster.chain */
+#define ROSTER_CHAIN_BYTES   (ROSTER_CHAIN_MAX * 1024u)
 
 #define ROSTER_JOIN_S         86400 /* a new node must become a member within this time */
 #define ROSTER_TOKEN_ID_CHARS 8     /* people name a token by the beginning of its hash */
+
+#define ROSTER_NEEDS_UPGRADE                                                                       \
+	"groups and certificates for services need protocol version 3. Upgrade all nodes; "        \
+	"'raftctl status' shows the cluster's version"
 
 struct roster_host {
 	char name[CERT_WORD_MAX + 1];
@@ -44,6 +50,13 @@ struct roster_host {
 	int64_t expected_until_s;
 	/* Not 0: a rebuild has begun at this log index, and has not removed the node yet. */
 	uint64_t expected_after;
+
+	/* `raftctl cert create` has made this certificate, for a service or a person. Perhaps no
+	 * program renews it, so the roster records the newest one that its owner has saved: when it
+	 * expires, and the generation of its authority. */
+	bool is_service;
+	int64_t cert_expires_s;
+	uint64_t cert_generation;
 };
 
 struct roster_token {
@@ -52,6 +65,7 @@ struct roster_token {
 	int64_t expires_s;
 	char key[ROSTER_KEY_BYTES]; /* public key of the host that used the token; "": unused */
 	char groups[ROSTER_GROUPS_BYTES]; /* the host joins these groups when it uses the token */
+	char service[CERT_WORD_MAX + 1];  /* not "": the token is for the service with this name */
 };
 
 struct roster {
@@ -61,6 +75,9 @@ struct roster {
 	uint64_t generation, version;
 	/* the authority's certificate; "": the leader must create an authority */
 	char authority[ROSTER_PEM_BYTES];
+	/* For clients that trust only an earlier authority: certificates in which each authority
+	 * signs the key of the next one. The newest is first. Nodes send them in the TLS handshake. */
+	char chain[ROSTER_CHAIN_BYTES];
 	uint64_t last_node_id;
 	struct roster_host *hosts;
 	size_t n_hosts;
@@ -93,6 +110,13 @@ bool roster_lists(const struct roster *r, const struct cert_name *name, const ch
 struct cert_name roster_cert_name(const struct roster_host *h, const char *cluster);
 /* Check that the roster lists node `node_id`. Error: -EINVAL. */
 int roster_check_node(const struct roster *r, uint64_t node_id, struct rfs_err *err);
+/* Check a list of groups, with commas between their names. It may be empty. Error: -EINVAL. */
+int roster_check_groups(const char *groups, struct rfs_err *err);
+/* Whether `h` is a service whose saved certificate is from an earlier authority. */
+bool roster_has_old_cert(const struct roster *r, const struct roster_host *h);
+/* Put the names of these services into the empty buffer `names`, as one text with its NUL. Returns
+ * whether there are any. */
+bool roster_name_old_certs(const struct roster *r, struct buf *names);
 /* Call `fn` for each host of `old` that `r` does not list with the same key, role and node id. */
 void roster_for_each_revoked(const struct roster *old, const struct roster *r,
                              void (*fn)(void *ctx, const struct roster_host *h), void *ctx);
@@ -103,7 +127,10 @@ void roster_for_each_revoked(const struct roster *old, const struct roster *r,
  * old authority. `now_ns` is the date. */
 void roster_set_authority(struct roster *r, const char cert[ROSTER_PEM_BYTES], uint64_t now_ns);
 
-/* Errors: -EINVAL, -E2BIG. */
+/* Put `cert` in front of r->chain, and drop the oldest certificates if the chain is full. */
+void roster_extend_chain(struct roster *r, const char *cert);
+
+/* Errors: -EINVAL, -E2BIG, -EEXIST (the name of the service is in use). */
 int roster_add_token(struct roster *r, const struct roster_token *t, int64_t now_s,
                      struct rfs_err *err);
 /* `id`: as in roster_find_token(). Error: -ENOENT. */
@@ -111,8 +138,9 @@ int roster_revoke_token(struct roster *r, const char *id, struct rfs_err *err);
 
 /* Add a host that shows the token with this hash. `wish` has its key, and the name, node id and
  * address that it asks for; without an address, the host runs no node. The role comes from the
- * token. A name that is in use gets a number. If the host repeats its request, nothing changes.
- * Errors: -EACCES (the token is not valid for this), -EEXIST (node id), -EINVAL, -E2BIG. */
+ * token. A name that is in use gets a number; a service gets exactly the name in its token. If the
+ * host repeats its request, nothing changes.
+ * Errors: -EACCES (the token is not valid for this), -EEXIST (node id, service), -EINVAL, -E2BIG. */
 int roster_join(struct roster *r, const char *hash, const struct roster_host *wish, int64_t now_s,
                 struct rfs_err *err);
 /* Undo the join of the host with this key, if it is listed. If the host has used the token with this
@@ -122,6 +150,9 @@ int roster_leave(struct roster *r, const char *hash, const char *key, struct rfs
  * `index` is the last applied log entry. Errors: those of roster_check_node(). */
 int roster_expect_node(struct roster *r, uint64_t node_id, uint64_t index, int64_t now_s,
                        struct rfs_err *err);
+/* Record that the service with this key has saved a certificate of the present authority. The date
+ * only moves forward, and by an hour at least, so a client cannot keep the roster changing. */
+void roster_note_cert(struct roster *r, const char *key, int64_t expires_s, int64_t now_s);
 /* Add a host without any check. */
 void roster_add_host(struct roster *r, const struct roster_host *h);
 /* Remove a host and the token that it has used. If the host may know the authority's key, also

@@ -50,6 +50,34 @@ int authority_sign(const struct authority *a, const char *cluster, const struct 
 	                        tls_reason());
 }
 
+int authority_endorse(const struct authority *a, const char *next, char cert[ROSTER_PEM_BYTES],
+                      struct rfs_err *err)
+{
+	X509 *ca = tls_cert_of_pem(a->cert), *next_ca = tls_cert_of_pem(next);
+	EVP_PKEY *ca_key = tls_key_of_pem(a->key);
+	X509 *made = tls_sign_next_ca(next_ca, ca, ca_key);
+	bool ok = tls_cert_to_pem(made, cert);
+
+	X509_free(made);
+	X509_free(next_ca);
+	X509_free(ca);
+	EVP_PKEY_free(ca_key);
+	return ok ? 0
+	          : rfs_err_set(err, -EIO, "cannot sign the new authority with the old one: %s",
+	                        tls_reason());
+}
+
+int authority_create_key(char pem[ROSTER_PEM_BYTES], char key[ROSTER_KEY_BYTES],
+                         struct rfs_err *err)
+{
+	EVP_PKEY *made = tls_new_key();
+	bool ok = tls_key_to_pem(made, pem);
+
+	tls_public_key_to_text(made, key);
+	EVP_PKEY_free(made);
+	return ok ? 0 : rfs_err_set(err, -EIO, "cannot create a key: %s", tls_reason());
+}
+
 int64_t authority_expiry_s(const char *cert)
 {
 	X509 *ca = tls_cert_of_pem(cert);

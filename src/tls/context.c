@@ -11,7 +11,7 @@
 #include "managed.h"
 #include "tls_priv.h"
 
-#define CHAIN_MAX           4     /* most intermediate certificates in a chain */
+#define CHAIN_MAX           ((int)ROSTER_CHAIN_MAX) /* most intermediate certificates in a chain */
 #define PEER_CERT_BYTES_MAX 16384 /* size limit for all certificates that a peer sends */
 
 static int report_bad_file(struct rfs_err *err, const char *path, const char *why)
@@ -172,6 +172,8 @@ static int load_files(struct tls_context *t, struct rfs_err *err)
 		rc = load_key(t, err);
 	if (rc == 0)
 		rc = verify_own_cert(t, err);
+	if (rc == 0 && t->managed != NULL)
+		rc = tls_managed_add_chain(t, err);
 	return rc != 0 ? rc : check_own_name(t, err);
 }
 
@@ -209,18 +211,19 @@ int tls_context_new(struct tls_context **out, const struct tls_opts *opts, struc
 	return 0;
 }
 
-int tls_context_new_joining(struct tls_context **out, const char *dir, const char *name,
-                            const char *fingerprint, struct rfs_err *err)
+/* Frees `key`. If that is NULL, `err` is set already. */
+static int create_joining(struct tls_context **out, EVP_PKEY *key, const char *name,
+                          const char *fingerprint, struct rfs_err *err)
 {
 	struct cert_name who = {.cluster = "none", .role = CERT_READER};
 	struct tls_context *t;
-	EVP_PKEY *key;
 	X509 *cert;
 	bool ok;
 
-	if (cert_word_check(name, "name for a host", err) != 0 ||
-	    (key = tls_read_host_key(dir, HOST_KEY_FILE, err)) == NULL)
+	if (key == NULL || cert_word_check(name, "name for a host", err) != 0) {
+		EVP_PKEY_free(key);
 		return err->code;
+	}
 	(void)snprintf(who.name, sizeof(who.name), "%s", name);
 	cert = tls_sign_cert(&who, 1, key, NULL, key);
 	t = mem_zalloc(sizeof(*t));
@@ -236,6 +239,23 @@ int tls_context_new_joining(struct tls_context **out, const char *dir, const cha
 	}
 	*out = t;
 	return 0;
+}
+
+int tls_context_new_joining(struct tls_context **out, const char *dir, const char *name,
+                            const char *fingerprint, struct rfs_err *err)
+{
+	return create_joining(out, tls_read_host_key(dir, HOST_KEY_FILE, err), name, fingerprint,
+	                      err);
+}
+
+int tls_context_new_joining_with(struct tls_context **out, const char *key_pem, const char *name,
+                                 const char *fingerprint, struct rfs_err *err)
+{
+	EVP_PKEY *key = tls_key_of_pem(key_pem);
+
+	if (key == NULL)
+		return rfs_err_set(err, -EINVAL, "the private key is not valid: %s", tls_reason());
+	return create_joining(out, key, name, fingerprint, err);
 }
 
 void tls_context_free(struct tls_context *t)

@@ -2,7 +2,9 @@
 #include "host_files.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include "../base/clock.h"
 #include "../base/crc.h"
@@ -19,17 +21,47 @@ int host_files_path(const char *dir, const char *file, char path[TLS_PATH_MAX], 
 	return rfs_err_set(err, -ENAMETOOLONG, "%s: the path is too long", dir);
 }
 
+int host_files_check_writable(const char *dir, struct rfs_err *err)
+{
+	struct stat st;
+
+	if (stat(dir, &st) != 0 || faccessat(AT_FDCWD, dir, W_OK, AT_EACCESS) != 0)
+		return rfs_err_set(err, -errno, "cannot write in %s: %s", dir,
+		                   rfs_strerror(-errno));
+	if (geteuid() != 0 && geteuid() != st.st_uid)
+		return rfs_err_set(err, -EACCES,
+		                   "only root and the owner of %s may replace its files", dir);
+	return 0;
+}
+
+/* Give the new file `fd` the owner of `dir`, so that root does not lock that user out. It keeps the
+ * group and the mode of the file `path` that it replaces, if that belongs to the same user. */
+static int keep_owner(int fd, const char *dir, const char *path, struct rfs_err *err)
+{
+	struct stat st, old;
+
+	if (stat(dir, &st) != 0 ||
+	    (geteuid() == 0 && st.st_uid != 0 && fchown(fd, st.st_uid, st.st_gid) != 0))
+		return rfs_err_set(err, -errno, "%s: %s", path, rfs_strerror(-errno));
+	if (lstat(path, &old) == 0 && S_ISREG(old.st_mode) && old.st_uid == st.st_uid &&
+	    fchown(fd, (uid_t)-1, old.st_gid) == 0)
+		(void)fchmod(fd, old.st_mode & 0644);
+	return 0;
+}
+
 static int replace_file(const char *dir, const char *file, const void *p, size_t n,
                         struct rfs_err *err)
 {
 	char path[TLS_PATH_MAX], temporary[PATH_MAX];
+	bool is_key = strcmp(file, HOST_KEY_FILE) == 0 || strcmp(file, HOST_CA_KEY_FILE) == 0;
 	FILE *f;
 
 	if (host_files_path(dir, file, path, err) != 0 ||
 	    (f = fsdir_new_file(path, temporary, err)) == NULL)
 		return err->code;
 	(void)fwrite(p, 1, n, f);
-	return fsdir_finish_file(f, temporary, path, 0, err);
+	return fsdir_finish_file(f, temporary, path,
+	                         is_key ? 0 : keep_owner(fileno(f), dir, path, err), err);
 }
 
 int host_files_write(const char *dir, const char *file, const char *pem, struct rfs_err *err)
@@ -63,13 +95,18 @@ int host_files_read_roster(const char *dir, struct roster *r, struct rfs_err *er
 	return rc == 0 ? 0 : rfs_err_prefix(err, "%s", path);
 }
 
+void host_files_encode_roster(const struct roster *r, struct buf *out)
+{
+	roster_encode(r, out);
+	buf_put_u32(out, crc32c(0, out->data, out->len));
+}
+
 int host_files_write_roster(const char *dir, const struct roster *r, struct rfs_err *err)
 {
 	struct buf b = {0};
 	int rc = host_files_write(dir, HOST_CA_FILE, r->authority, err);
 
-	roster_encode(r, &b);
-	buf_put_u32(&b, crc32c(0, b.data, b.len));
+	host_files_encode_roster(r, &b);
 	if (rc == 0)
 		rc = replace_file(dir, HOST_ROSTER_FILE, b.data, b.len, err);
 	buf_free(&b);
@@ -97,20 +134,16 @@ int host_files_read_ca_key(const char *dir, char pem[ROSTER_PEM_BYTES], struct r
 
 int host_files_create_key(const char *dir, struct rfs_err *err)
 {
-	char path[TLS_PATH_MAX], pem[ROSTER_PEM_BYTES];
-	EVP_PKEY *key;
-	int rc;
+	char path[TLS_PATH_MAX], pem[ROSTER_PEM_BYTES], key[ROSTER_KEY_BYTES];
 
 	if (host_files_path(dir, HOST_KEY_FILE, path, err) != 0 || fsdir_make(dir, err) != 0)
 		return err->code;
 	if (access(path, F_OK) == 0)
 		return 0;
-	key = tls_new_key();
-	rc = tls_key_to_pem(key, pem)
-	             ? host_files_write(dir, HOST_KEY_FILE, pem, err)
-	             : rfs_err_set(err, -EIO, "cannot create a key: %s", tls_reason());
-	EVP_PKEY_free(key);
-	return rc == 0 ? 1 : rc;
+	if (authority_create_key(pem, key, err) != 0 ||
+	    host_files_write(dir, HOST_KEY_FILE, pem, err) != 0)
+		return err->code;
+	return 1;
 }
 
 /* ---- a new cluster ---- */

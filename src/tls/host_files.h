@@ -1,5 +1,5 @@
 /* The directory with the keys of a host whose certificate the cluster manages. `tls.managed` in
- * cluster.toml names it.
+ * cluster.toml names it. A service from `raftctl cert create` has the same files.
  *
  *   host.key   the host's private key; never changes, and never leaves the host
  *   host.pem   its certificate, which the node, the mount and raftctl on this host all use
@@ -30,13 +30,18 @@ int host_files_create_key(const char *dir, struct rfs_err *err);
 
 int host_files_path(const char *dir, const char *file, char path[TLS_PATH_MAX],
                     struct rfs_err *err);
-/* Replace a file by the text `pem`. Only the owner can read it. */
+/* Check that this process may replace the files: it runs as root or as the owner of `dir`. */
+int host_files_check_writable(const char *dir, struct rfs_err *err);
+/* Replace a file by the text `pem`. Only the owner can read a new file or a key. Other files keep
+ * their mode, and belong to the owner of `dir` even if root writes them. */
 int host_files_write(const char *dir, const char *file, const char *pem, struct rfs_err *err);
 
 int host_files_read_ca_key(const char *dir, char pem[ROSTER_PEM_BYTES], struct rfs_err *err);
 
 /* The caller frees `r` with roster_free(). */
 int host_files_read_roster(const char *dir, struct roster *r, struct rfs_err *err);
+/* Put the contents of the file roster into the empty buffer `out`. */
+void host_files_encode_roster(const struct roster *r, struct buf *out);
 /* Replace the files roster and ca.pem. */
 int host_files_write_roster(const char *dir, const struct roster *r, struct rfs_err *err);
 

@@ -175,9 +175,10 @@ static void ca_uri(const char *cluster, char uri[CERT_URI_MAX])
 	(void)snprintf(uri, CERT_URI_MAX, "raftfs://%s/ca", cluster);
 }
 
-X509 *tls_sign_ca(const char *cluster, EVP_PKEY *key)
+/* An authority has no limit for the length of the path, because it may sign its successor. */
+static X509 *sign_ca(const char *cluster, EVP_PKEY *key, X509 *issuer, EVP_PKEY *issuer_key)
 {
-	struct draft d = {.basic = "critical,CA:TRUE,pathlen:0",
+	struct draft d = {.basic = "critical,CA:TRUE",
 	                  .usage = "critical,keyCertSign,cRLSign",
 	                  .begins_s = -SKEW_S,
 	                  .ends_s = ISSUE_CA_DAYS * TLS_DAY_S};
@@ -185,7 +186,12 @@ X509 *tls_sign_ca(const char *cluster, EVP_PKEY *key)
 	/* A common name has at most 64 characters (X.520). */
 	(void)snprintf(d.subject, sizeof(d.subject), "raftfs cluster %.38s: authority", cluster);
 	ca_uri(cluster, d.uri);
-	return create_signed_cert(&d, key, NULL, key);
+	return create_signed_cert(&d, key, issuer, issuer_key);
+}
+
+X509 *tls_sign_ca(const char *cluster, EVP_PKEY *key)
+{
+	return sign_ca(cluster, key, NULL, key);
 }
 
 int issue_ca(const char *dir, const char *cluster, struct rfs_err *err)
@@ -218,6 +224,18 @@ static int get_ca_cluster(X509 *ca, const char *path, char cluster[CERT_WORD_MAX
 	}
 	return rfs_err_set(err, -EINVAL,
 	                   "%s: this is not an authority created by 'raftctl cert init'", path);
+}
+
+/* Both authorities have the same subject. So the result is "self-issued", and is valid even below
+ * an authority with pathlen:0 (RFC 5280, 4.2.1.9). */
+X509 *tls_sign_next_ca(X509 *next, X509 *ca, EVP_PKEY *ca_key)
+{
+	char cluster[CERT_WORD_MAX + 1];
+
+	if (next == NULL || ca == NULL || ca_key == NULL ||
+	    get_ca_cluster(next, "", cluster, NULL) != 0)
+		return NULL;
+	return sign_ca(cluster, X509_get0_pubkey(next), ca, ca_key);
 }
 
 static X509 *read_ca(const char *dir, char cluster[CERT_WORD_MAX + 1], struct rfs_err *err)
@@ -285,39 +303,150 @@ X509 *tls_sign_cert(const struct cert_name *who, int days, EVP_PKEY *key, X509 *
 	return create_signed_cert(&d, key, ca, ca_key);
 }
 
+/* An authority that was read from its directory. */
+struct issuer {
+	X509 *cert;
+	EVP_PKEY *key;
+	char cluster[CERT_WORD_MAX + 1];
+};
+
+/* Call close_issuer() even after an error. */
+static int open_issuer(struct issuer *ca, const char *dir, struct rfs_err *err)
+{
+	char path[TLS_PATH_MAX];
+
+	*ca = (struct issuer){0};
+	if ((ca->cert = read_ca(dir, ca->cluster, err)) == NULL ||
+	    join_path(dir, CA_KEY, "", path, err) != 0 ||
+	    (ca->key = tls_read_key(path, err)) == NULL)
+		return err->code;
+	if (X509_check_private_key(ca->cert, ca->key) != 1)
+		return rfs_err_set(err, -EINVAL,
+		                   "%s: this key does not belong to the certificate %s/" CA_CERT,
+		                   path, dir);
+	return 0;
+}
+
+static void close_issuer(struct issuer *ca)
+{
+	ERR_clear_error();
+	EVP_PKEY_free(ca->key);
+	X509_free(ca->cert);
+}
+
 int issue_cert(const char *dir, struct cert_name *who, int days, struct tls_files *made,
                struct rfs_err *err)
 {
-	char key_path[TLS_PATH_MAX];
-	EVP_PKEY *ca_key = NULL;
-	X509 *ca;
+	struct issuer ca;
 	int rc;
 
 	if (who->role != CERT_NODE &&
 	    cert_word_check(who->name, "name for a certificate", err) != 0)
 		return err->code;
-	ca = read_ca(dir, who->cluster, err);
-	if (ca == NULL)
-		return err->code;
-	rc = set_paths(dir, who, made, err);
+	rc = open_issuer(&ca, dir, err);
+	memcpy(who->cluster, ca.cluster, sizeof(who->cluster));
 	if (rc == 0)
-		rc = join_path(dir, CA_KEY, "", key_path, err);
-	if (rc == 0) {
-		ca_key = tls_read_key(key_path, err);
-		rc = ca_key != NULL ? 0 : err->code;
-	}
-	if (rc == 0 && X509_check_private_key(ca, ca_key) != 1)
-		rc = rfs_err_set(err, -EINVAL, "%s: this key does not belong to the certificate %s",
-		                 key_path, made->ca);
+		rc = set_paths(dir, who, made, err);
 	if (rc == 0) {
 		EVP_PKEY *key = tls_new_key();
 
-		rc = save_pair(made->cert, tls_sign_cert(who, days, key, ca, ca_key), made->key,
-		               key, err);
+		rc = save_pair(made->cert, tls_sign_cert(who, days, key, ca.cert, ca.key),
+		               made->key, key, err);
 	}
+	close_issuer(&ca);
+	return rc;
+}
+
+/* ---- certificates for services, whose keys are elsewhere ---- */
+
+static int check_name_is_free(const char *dir, struct cert_name who, struct rfs_err *err)
+{
+	struct tls_files files;
+
+	for (who.role = CERT_READER; who.role < CERT_NODE; who.role++) {
+		if (set_paths(dir, &who, &files, err) != 0)
+			return err->code;
+		if (access(files.cert, F_OK) == 0)
+			return rfs_err_set(err, -EEXIST,
+			                   "the name %s is in use by %s. Choose another name",
+			                   who.name, files.cert);
+	}
+	return 0;
+}
+
+int issue_for_key(const char *dir, struct cert_name *who, int days, const char *key_pem,
+                  char pem[ROSTER_PEM_BYTES], char copy[TLS_PATH_MAX], struct rfs_err *err)
+{
+	EVP_PKEY *key = tls_key_of_pem(key_pem);
+	struct tls_files files;
+	X509 *cert = NULL;
+	struct issuer ca;
+	int rc = open_issuer(&ca, dir, err);
+
+	memcpy(who->cluster, ca.cluster, sizeof(who->cluster));
+	if (rc == 0 &&
+	    (check_name_is_free(dir, *who, err) != 0 || set_paths(dir, who, &files, err) != 0))
+		rc = err->code;
+	if (rc == 0) {
+		cert = tls_sign_cert(who, days, key, ca.cert, ca.key);
+		rc = tls_cert_to_pem(cert, pem)
+		             ? write_new_file(files.cert, cert, NULL, err)
+		             : rfs_err_set(err, -EIO, "OpenSSL: %s", tls_reason());
+	}
+	if (rc == 0)
+		memcpy(copy, files.cert, TLS_PATH_MAX);
+	X509_free(cert);
+	EVP_PKEY_free(key);
+	close_issuer(&ca);
+	return rc;
+}
+
+int issue_check_trusted(const char *dir, const char *trusted, struct rfs_err *err)
+{
+	char cluster[CERT_WORD_MAX + 1];
+	X509 *ca = read_ca(dir, cluster, err), *listed;
+	BIO *b = ca != NULL ? tls_read_file(trusted, false, err) : NULL;
+	bool found = false;
+
+	while (b != NULL && !found && (listed = PEM_read_bio_X509(b, NULL, NULL, "")) != NULL) {
+		found = X509_cmp(ca, listed) == 0;
+		X509_free(listed);
+	}
+	if (b != NULL && !found)
+		(void)rfs_err_set(err, -EINVAL,
+		                  "the authority in %s is not the one that the cluster trusts (%s)",
+		                  dir, trusted);
 	ERR_clear_error();
-	EVP_PKEY_free(ca_key);
+	BIO_free(b);
 	X509_free(ca);
+	return found ? 0 : err->code;
+}
+
+int issue_again(const char *dir, const char *file, int days, char pem[ROSTER_PEM_BYTES],
+                struct rfs_err *err)
+{
+	X509 *old = NULL, *cert = NULL;
+	struct cert_name who;
+	struct issuer ca;
+	int rc = open_issuer(&ca, dir, err);
+
+	if (rc == 0 &&
+	    ((old = tls_read_cert(file, err)) == NULL || tls_cert_name(old, &who, err) != 0))
+		rc = err->code;
+	/* The owner of the file could have written any name into it. */
+	if (rc == 0 && (who.role == CERT_NODE || X509_verify(old, ca.key) != 1))
+		rc = rfs_err_set(
+		        err, -EINVAL,
+		        "%s: the authority in %s has not issued this certificate to a client", file,
+		        dir);
+	if (rc == 0) {
+		cert = tls_sign_cert(&who, days, X509_get0_pubkey(old), ca.cert, ca.key);
+		if (!tls_cert_to_pem(cert, pem))
+			rc = rfs_err_set(err, -EIO, "OpenSSL: %s", tls_reason());
+	}
+	X509_free(cert);
+	X509_free(old);
+	close_issuer(&ca);
 	return rc;
 }
 

@@ -6,6 +6,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include "../roster/roster.h"
 #include "context.h"
 
 #define ISSUE_CA_DAYS   3653 /* ten years */
@@ -22,6 +23,18 @@ int issue_ca(const char *dir, const char *cluster, struct rfs_err *err);
  * Errors: -EEXIST, -ENOENT (no authority in `dir`), -EINVAL (not a valid name), -errno. */
 int issue_cert(const char *dir, struct cert_name *who, int days, struct tls_files *made,
                struct rfs_err *err);
+
+/* Like issue_cert(), for a private key that the caller keeps. `pem` returns the certificate. A copy
+ * stays in `dir` to mark the name as used, and `copy` returns its path. -EEXIST: `dir` has a
+ * certificate with this name, of any role. */
+int issue_for_key(const char *dir, struct cert_name *who, int days, const char *key_pem,
+                  char pem[ROSTER_PEM_BYTES], char copy[TLS_PATH_MAX], struct rfs_err *err);
+/* Check that the file `trusted` contains the authority in `dir`. Error: -EINVAL, -errno. */
+int issue_check_trusted(const char *dir, const char *trusted, struct rfs_err *err);
+/* Issue a certificate with the name and the key of the one in `file`, which may have expired.
+ * -EINVAL: the authority in `dir` has not signed that one. */
+int issue_again(const char *dir, const char *file, int days, char pem[ROSTER_PEM_BYTES],
+                struct rfs_err *err);
 
 /* Properties of the first certificate in a file. */
 struct issue_facts {

@@ -1,7 +1,9 @@
 /* Keeps the roster and the certificate of a running program up to date. */
 #include "managed.h"
 
+#include <errno.h>
 #include <openssl/err.h>
+#include <openssl/pem.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
@@ -59,6 +61,8 @@ int tls_managed_load(struct tls_context *t, struct rfs_err *err)
 	bool ok;
 
 	t->managed->stamp = stamp_files(t);
+	t->managed->is_read_only =
+	        t->opts.node_id == 0 && host_files_check_writable(t->opts.managed_dir, NULL) != 0;
 	if (host_files_read_roster(t->opts.managed_dir, &saved, err) != 0)
 		return err->code = RFS_ECONFIG;
 	(void)keep_if_newer(t->managed, &saved);
@@ -69,6 +73,28 @@ int tls_managed_load(struct tls_context *t, struct rfs_err *err)
 	return ok ? 0
 	          : rfs_err_set(err, RFS_ECONFIG, "%s: the roster has no valid authority: %s",
 	                        t->opts.managed_dir, tls_reason());
+}
+
+/* Without a chain, OpenSSL sends the authority's own certificate. A joining host recognizes the
+ * authority by its key, which the first certificate of the chain contains, too. */
+int tls_managed_add_chain(struct tls_context *t, struct rfs_err *err)
+{
+	BIO *b = BIO_new_mem_buf(t->managed->roster.chain, -1);
+	bool ok = true;
+	X509 *cert;
+
+	while (ok && t->opts.node_id != 0 &&
+	       (cert = PEM_read_bio_X509(b, NULL, NULL, "")) != NULL) {
+		ok = SSL_CTX_add1_chain_cert(t->ssl, cert) == 1;
+		X509_free(cert);
+	}
+	BIO_free(b);
+	if (!ok)
+		return rfs_err_set(err, RFS_ECONFIG,
+		                   "%s: the roster's chain of authorities is not valid: %s",
+		                   t->opts.managed_dir, tls_reason());
+	ERR_clear_error();
+	return 0;
 }
 
 static void reload_files(struct tls_context *t)
@@ -85,6 +111,8 @@ static void save_roster(struct tls_context *t)
 	struct rfs_err err = {0};
 	bool failed_before = m->unsaved;
 
+	if (m->is_read_only)
+		return;
 	m->unsaved = host_files_write_roster(t->opts.managed_dir, &m->roster, &err) != 0;
 	if (m->unsaved && !failed_before)
 		log_error("cannot save the roster of the cluster: %s", err.msg);
@@ -112,7 +140,35 @@ bool tls_managed_take_roster(struct tls_context *t, const struct roster *r)
 
 bool tls_managed_needs_cert(const struct tls_context *t)
 {
-	return cert_renewal_is_due(&t->managed->renewal, t->expiry_s, time(NULL), clock_mono_ms());
+	const struct tls_managed *m = t->managed;
+
+	return m->wants_cert ||
+	       (!m->is_read_only &&
+	        cert_renewal_is_due(&m->renewal, t->expiry_s, time(NULL), clock_mono_ms()));
+}
+
+int tls_managed_demand_cert(struct tls_context *t, struct rfs_err *err)
+{
+	int rc = host_files_check_writable(t->opts.managed_dir, err);
+
+	t->managed->wants_cert = rc == 0;
+	return rc;
+}
+
+int tls_managed_get_outcome(const struct tls_context *t, struct rfs_err *err)
+{
+	*err = t->managed->failure;
+	return t->managed->wants_cert ? -EINPROGRESS : err->code;
+}
+
+static void save_demanded_cert(struct tls_context *t, const char *pem)
+{
+	struct tls_managed *m = t->managed;
+
+	m->wants_cert = false;
+	if (host_files_write_roster(t->opts.managed_dir, &m->roster, &m->failure) == 0 &&
+	    host_files_write(t->opts.managed_dir, HOST_CERT_FILE, pem, &m->failure) == 0)
+		(void)tls_context_reload(t, &m->failure);
 }
 
 /* Whether the present authority has signed `pem` for this host's key. */
@@ -134,8 +190,10 @@ void tls_managed_take_cert(struct tls_context *t, const char *pem)
 
 	if (!tls_managed_needs_cert(t) || !is_own_cert(t, pem))
 		return;
-	if (host_files_write(t->opts.managed_dir, HOST_CERT_FILE, pem, &err) == 0 &&
-	    tls_context_reload(t, &err) == 0)
+	if (t->managed->wants_cert)
+		save_demanded_cert(t, pem);
+	else if (host_files_write(t->opts.managed_dir, HOST_CERT_FILE, pem, &err) == 0 &&
+	         tls_context_reload(t, &err) == 0)
 		log_info("renewed the certificate %s", t->opts.files.cert);
 	else
 		log_error("cannot renew the certificate of this host: %s", err.msg);

@@ -20,6 +20,9 @@
  * by the authority with this fingerprint. Errors: -EINVAL, -EIO, -errno. */
 int tls_context_new_joining(struct tls_context **out, const char *dir, const char *name,
                             const char *fingerprint, struct rfs_err *err);
+/* The same, with a private key that is in no file. */
+int tls_context_new_joining_with(struct tls_context **out, const char *key_pem, const char *name,
+                                 const char *fingerprint, struct rfs_err *err);
 
 /* The newest roster that this process knows; NULL: `t` is NULL or not managed. */
 const struct roster *tls_managed_roster(const struct tls_context *t);
@@ -27,14 +30,21 @@ const char *tls_managed_key(const struct tls_context *t); /* this host's public 
 bool tls_managed_writes_files(const struct tls_context *t);
 
 /* Use a copy of `r` from now on, if `r` is newer than the present roster. Returns whether it is. If
- * the file cannot be written, tls_managed_sync() tries again. */
+ * the file cannot be written, tls_managed_sync() tries again. A client that may not replace the
+ * files keeps the roster only in memory. */
 bool tls_managed_take_roster(struct tls_context *t, const struct roster *r);
 
-/* Whether this host's certificate expires soon, or is not signed by the present authority. */
+/* Whether this host's certificate expires soon, or is not signed by the present authority. False
+ * for a client that may not replace the files: the nodes accept its old certificate. */
 bool tls_managed_needs_cert(const struct tls_context *t);
 /* Save and use the certificate `pem`, and log whether that worked. Does nothing if this host needs
  * no new certificate, or if `pem` is not a certificate for this host. */
 void tls_managed_take_cert(struct tls_context *t, const char *pem);
+/* Let tls_managed_needs_cert() be true until a new certificate has arrived. Then
+ * tls_managed_get_outcome() returns 0, or why the files were not saved; before, -EINPROGRESS.
+ * Errors: -EACCES, -EROFS: this process may not replace the files. */
+int tls_managed_demand_cert(struct tls_context *t, struct rfs_err *err);
+int tls_managed_get_outcome(const struct tls_context *t, struct rfs_err *err);
 
 /* Call this regularly. Writes a roster that is not saved yet, and loads the files again if another
  * process has changed them. Logs errors. */

@@ -17,6 +17,9 @@ struct tls_managed {
 	bool unsaved;   /* writing the roster to its file has failed */
 	uint64_t stamp; /* identifies the files that were loaded last */
 	struct cert_renewal renewal;
+	bool is_read_only;      /* this process cannot replace the files */
+	bool wants_cert;        /* see tls_managed_demand_cert() */
+	struct rfs_err failure; /* why the demanded certificate was not saved */
 };
 
 struct tls_context {
@@ -40,12 +43,16 @@ int tls_verify_peer(X509_STORE_CTX *v, void *unused);
 
 /* Read the roster, and let t->ssl trust its authority. Error: RFS_ECONFIG. */
 int tls_managed_load(struct tls_context *t, struct rfs_err *err);
+/* Send the roster's chain with the certificate that is loaded. Error: RFS_ECONFIG. */
+int tls_managed_add_chain(struct tls_context *t, struct rfs_err *err);
 EVP_PKEY *tls_read_host_key(const char *dir, const char *file, struct rfs_err *err);
 
 /* ---- issue.c. These functions return NULL on an error, and if `key` is NULL. ---- */
 
 EVP_PKEY *tls_new_key(void);
 X509 *tls_sign_ca(const char *cluster, EVP_PKEY *key);
+/* A certificate for the authority `next`, signed by the authority `ca`. */
+X509 *tls_sign_next_ca(X509 *next, X509 *ca, EVP_PKEY *ca_key);
 /* `ca` NULL: the certificate is self-signed. */
 X509 *tls_sign_cert(const struct cert_name *who, int days, EVP_PKEY *key, X509 *ca,
                     EVP_PKEY *ca_key);

@@ -19,7 +19,9 @@
 struct enrolling {
 	struct wire_enrollment request;
 	struct tls_context *tls;
-	const char *dir;
+	const char *key_pem; /* NULL: the key is in enroll_opts.dir */
+	char *cert;          /* gets the answer to a join, as does `roster` */
+	struct roster *roster;
 	const struct config_node *contacts;
 	size_t n_contacts;
 	bool may_have_effect; /* a node may have proposed the request */
@@ -32,14 +34,10 @@ struct enrolling {
 
 /* ---- one attempt ---- */
 
-static void save_answer(struct enrolling *e, const struct wire_roster *m)
+static void keep_answer(struct enrolling *e, const struct wire_roster *m)
 {
-	struct roster r;
-
-	if (roster_decode(&r, m->roster, m->roster_len, &e->outcome) == 0 &&
-	    host_files_write(e->dir, HOST_CERT_FILE, m->cert, &e->outcome) == 0)
-		(void)host_files_write_roster(e->dir, &r, &e->outcome);
-	roster_free(&r);
+	(void)roster_decode(e->roster, m->roster, m->roster_len, &e->outcome);
+	memcpy(e->cert, m->cert, ROSTER_PEM_BYTES);
 }
 
 static void enroll_on_frame(struct net_conn *c, const struct frame *f)
@@ -51,7 +49,7 @@ static void enroll_on_frame(struct net_conn *c, const struct frame *f)
 	e->answered = true;
 	if (message != NULL && f->type == FRAME_ROSTER && !e->request.leaves) {
 		e->may_have_effect = true;
-		save_answer(e, message);
+		keep_answer(e, message);
 	} else if (message != NULL && f->type == FRAME_ADMIN_REPLY) {
 		(void)rfs_err_set(&e->outcome, reply->code, "%s refused: %s",
 		                  net_conn_peer(c)->name, reply->text);
@@ -137,12 +135,16 @@ static int ask_with_token(struct enrolling *e, const struct enroll_opts *opts, s
 
 	if (config_parse_endpoint(opts->contact, contact.host, &contact.port) != 0)
 		return rfs_err_set(err, -EINVAL, "the address of the cluster must be HOST:PORT");
-	if (token_parse(&token, opts->token, err) != 0 ||
-	    tls_context_new_joining(&e->tls, opts->dir, opts->name, token.fingerprint, err) != 0)
+	if (token_parse(&token, opts->token, err) != 0)
 		return err->code;
+	rc = e->key_pem != NULL ? tls_context_new_joining_with(&e->tls, e->key_pem, opts->name,
+	                                                       token.fingerprint, err)
+	                        : tls_context_new_joining(&e->tls, opts->dir, opts->name,
+	                                                  token.fingerprint, err);
+	if (rc != 0)
+		return rc;
 	memcpy(e->request.secret, token.secret, sizeof(token.secret));
 	(void)snprintf(e->request.name, sizeof(e->request.name), "%s", opts->name);
-	e->dir = opts->dir;
 	e->contacts = &contact;
 	e->n_contacts = 1;
 	rc = ask_cluster(e, opts->timeout_ms, err);
@@ -168,10 +170,22 @@ static int read_own_name(const char *dir, struct cert_name *me, struct rfs_err *
 	return 0;
 }
 
+/* Frees e->roster. */
+static int save_answer(const struct enrolling *e, const char *dir, struct rfs_err *err)
+{
+	int rc = host_files_write(dir, HOST_CERT_FILE, e->cert, err);
+
+	if (rc == 0)
+		rc = host_files_write_roster(dir, e->roster, err);
+	roster_free(e->roster);
+	return rc;
+}
+
 int enroll_join(const struct enroll_opts *opts, struct cert_name *me, struct rfs_err *err)
 {
-	struct enrolling e = {.request.node_id = opts->node_id};
-	char path[TLS_PATH_MAX];
+	char path[TLS_PATH_MAX], cert[ROSTER_PEM_BYTES];
+	struct roster r;
+	struct enrolling e = {.request.node_id = opts->node_id, .cert = cert, .roster = &r};
 	int new_key;
 
 	if (opts->address != NULL &&
@@ -180,7 +194,7 @@ int enroll_join(const struct enroll_opts *opts, struct cert_name *me, struct rfs
 	new_key = host_files_create_key(opts->dir, err);
 	if (new_key < 0)
 		return new_key;
-	if (ask_with_token(&e, opts, err) == 0)
+	if (ask_with_token(&e, opts, err) == 0 && save_answer(&e, opts->dir, err) == 0)
 		return read_own_name(opts->dir, me, err);
 	if (new_key && (!e.may_have_effect || err->code == -EACCES) &&
 	    host_files_path(opts->dir, HOST_KEY_FILE, path, NULL) == 0) {
@@ -188,6 +202,15 @@ int enroll_join(const struct enroll_opts *opts, struct cert_name *me, struct rfs
 		(void)rmdir(opts->dir);
 	}
 	return err->code;
+}
+
+int enroll_key(const struct enroll_opts *opts, const char *key_pem, char cert[ROSTER_PEM_BYTES],
+               struct roster *r, struct rfs_err *err)
+{
+	struct enrolling e = {.key_pem = key_pem, .cert = cert, .roster = r};
+
+	cert[0] = '\0';
+	return ask_with_token(&e, opts, err);
 }
 
 int enroll_undo(const struct enroll_opts *opts, struct rfs_err *err)

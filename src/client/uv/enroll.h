@@ -12,6 +12,7 @@
 #define RFS_CLIENT_ENROLL_H
 
 #include "../../config/config.h"
+#include "../../roster/roster.h"
 
 struct enroll_opts {
 	const char *dir;     /* directory for this host's keys (src/tls/host_files.h) */
@@ -28,6 +29,11 @@ struct enroll_opts {
  * follow within a day. After an error, the new key stays in `dir` only if the cluster may have
  * bound the token to it, because a second attempt then needs this key. */
 int enroll_join(const struct enroll_opts *opts, struct cert_name *me, struct rfs_err *err);
+
+/* Like enroll_join(), but for a private key in memory, and without any file; opts->dir is not used.
+ * After success, the caller frees `r` with roster_free(). */
+int enroll_key(const struct enroll_opts *opts, const char *key_pem, char cert[ROSTER_PEM_BYTES],
+               struct roster *r, struct rfs_err *err);
 
 /* Undo enroll_join(), so that the token can be used again. If the host's node is a learner, the
  * cluster removes the node, too. -EBUSY: the node already votes. Deletes no file. */

@@ -1,4 +1,6 @@
-/* cert init|node|client|reader|admin|show|list|revoke: create, show and revoke TLS certificates */
+/* The command 'raftctl cert': creates, lists, renews, revokes and shows TLS certificates. */
+#include "cmd_cert.h"
+
 #include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
@@ -8,17 +10,57 @@
 #include "../../base/mem.h"
 #include "../../tls/issue.h"
 #include "../core/output.h"
-#include "../core/survey.h"
 #include "admin.h"
 
 #define DAY_S     86400
 #define WARN_DAYS 30
 #define DAYS_MAX  36500
 
-static int report_tls_error(const struct ctl *ctl, const struct rfs_err *err)
+int cert_report_error(const struct ctl *ctl, const struct rfs_err *err)
 {
 	return ctl_error(ctl, err->code == -EINVAL ? CTL_USAGE : ctl_exit_of(err->code), "%s",
 	                 err->msg);
+}
+
+int cert_check_managed_options(const struct ctl *ctl)
+{
+	if (ctl_args_option(&ctl->args, "days") == NULL &&
+	    ctl_args_option(&ctl->args, "authority") == NULL)
+		return CTL_DONE;
+	return ctl_error(ctl, CTL_USAGE,
+	                 "--days and --authority are only for clusters that are set up by hand");
+}
+
+struct cert_wait {
+	bool done;
+	int code;
+	struct buf *out;
+};
+
+static void on_result(void *ctx, const struct fs_result *r)
+{
+	struct cert_wait *w = ctx;
+
+	w->done = true;
+	w->code = r->err;
+	if (w->out != NULL)
+		buf_put(w->out, r->data, r->data_len);
+}
+
+int cert_call(struct ctl *ctl, const struct fs_op *op, struct buf *out)
+{
+	struct cert_wait w = {.out = out};
+	struct client_info info;
+
+	uv_update_time(ctl->loop);
+	(void)client_submit(ctl->client, op, ctl->timeout_ms, on_result, &w);
+	while (!w.done)
+		ctl_turn(ctl, ctl->timeout_ms);
+	if (w.code == 0)
+		return CTL_DONE;
+	client_get_info(ctl->client, &info);
+	return ctl_error(ctl, ctl_exit_of(w.code), "%s%s%s", rfs_strerror(w.code),
+	                 info.last_error[0] != '\0' ? ": " : "", info.last_error);
 }
 
 /* ---- issuing ---- */
@@ -33,7 +75,7 @@ static int issue_and_print(struct ctl *ctl, const char *dir, struct cert_name *w
 
 	if (issue_cert(dir, who, days, made, &err) != 0 ||
 	    issue_show(made->cert, &facts, &err) != 0) {
-		status = report_tls_error(ctl, &err);
+		status = cert_report_error(ctl, &err);
 	} else if (ctl->args.json) {
 		cert_name_uri(who, text);
 		ctl_json_print(json_pack("{s:s, s:s, s:s, s:s, s:s}", "uri", text, "role",
@@ -160,7 +202,7 @@ static int init_run(struct ctl *ctl, int days)
 	int status = CTL_DONE;
 
 	if (find_cluster(ctl, cfg, &err) != 0 || issue_ca(dir, cfg->name, &err) != 0)
-		status = report_tls_error(ctl, &err);
+		status = cert_report_error(ctl, &err);
 	else if (all)
 		status = issue_all(ctl, cfg, dir, days);
 	if (status == CTL_DONE && ctl->args.json && !all)
@@ -226,37 +268,6 @@ static int show_run(struct ctl *ctl)
 
 /* ---- list and revoke, in a cluster that manages its certificates ---- */
 
-static int list_hosts(struct ctl *ctl)
-{
-	const struct wire_admin what = {.kind = WIRE_ADMIN_ROSTER};
-	struct buf cells = {0};
-	json_t *list;
-	struct roster r;
-	int status = ctl_admin_roster(ctl, &what, &r);
-
-	if (status != CTL_DONE)
-		return status;
-	list = json_array();
-	buf_printf(&cells, "name\trole\tnode\taddress\n");
-	for (size_t i = 0; i < r.n_hosts; i++) {
-		const struct roster_host *h = &r.hosts[i];
-
-		buf_printf(&cells, "%s\t%s\t", h->name, cert_role_name(h->role));
-		if (h->role == CERT_NODE)
-			buf_printf(&cells, "%" PRIu64 "\t%s\n", h->node_id, h->address);
-		else
-			buf_printf(&cells, "-\t-\n");
-		json_array_append_new(list, json_pack("{s:s, s:s, s:o, s:s?, s:s}", "name", h->name,
-		                                      "role", cert_role_name(h->role), "node",
-		                                      ctl_json_id(h->node_id), "address",
-		                                      h->role == CERT_NODE ? h->address : NULL,
-		                                      "public_key", h->key));
-	}
-	ctl_print_list(ctl, "certificates", list, &cells);
-	roster_free(&r);
-	return CTL_DONE;
-}
-
 /* List the hosts, or revoke the certificate of the host `name` if that is not NULL. */
 static int roster_run(struct ctl *ctl, const char *name)
 {
@@ -264,11 +275,27 @@ static int roster_run(struct ctl *ctl, const char *name)
 
 	if ((name != NULL && cert_word_check(name, "name for a host", &err) != 0) ||
 	    (ctl->client == NULL && ctl_open(ctl, &err) != 0))
-		return report_tls_error(ctl, &err);
-	return name != NULL ? ctl_revoke(ctl, WIRE_ADMIN_CERT_REVOKE, name) : list_hosts(ctl);
+		return cert_report_error(ctl, &err);
+	return name != NULL ? ctl_revoke(ctl, WIRE_ADMIN_CERT_REVOKE, name) : cert_list_run(ctl);
 }
 
 /* ---- the command ---- */
+
+/* Refuse an option that would be ignored, although it decides about rights. */
+static int check_options(const struct ctl *ctl, const char *sub)
+{
+	static const char *const of_create[] = {"group", "role", "out", "owner", "authority"};
+
+	for (size_t i = 0; i < sizeof(of_create) / sizeof(of_create[0]); i++) {
+		const char *name = of_create[i];
+
+		if (ctl_args_option(&ctl->args, name) != NULL && strcmp(sub, "create") != 0 &&
+		    !(strcmp(name, "authority") == 0 && strcmp(sub, "renew") == 0))
+			return ctl_error(ctl, CTL_USAGE,
+			                 "--%s is for 'cert create', not for 'cert %s'", name, sub);
+	}
+	return CTL_DONE;
+}
 
 static int cert_run(struct ctl *ctl)
 {
@@ -278,6 +305,14 @@ static int cert_run(struct ctl *ctl)
 
 	if (text != NULL && (!ctl_parse_id(text, &days) || days > DAYS_MAX))
 		return ctl_error(ctl, CTL_USAGE, "--days: must be a number from 1 to %d", DAYS_MAX);
+	if (check_options(ctl, sub) != CTL_DONE)
+		return CTL_USAGE;
+	if (strcmp(sub, "create") == 0)
+		return n == 2 ? cert_create_run(ctl, ctl->args.operands[1], (int)days)
+		              : ctl_error(ctl, CTL_USAGE, "usage: cert create NAME --out DIR");
+	if (strcmp(sub, "renew") == 0)
+		return n == 2 ? cert_renew_run(ctl, ctl->args.operands[1], (int)days)
+		              : ctl_error(ctl, CTL_USAGE, "usage: cert renew DIR");
 	if (strcmp(sub, "init") == 0)
 		return n == 2 ? init_run(ctl, (int)days)
 		              : ctl_error(ctl, CTL_USAGE, "usage: cert init DIR");
@@ -297,26 +332,39 @@ static int cert_run(struct ctl *ctl)
 		return ctl_error(ctl, CTL_USAGE, "usage: cert %s DIR %s", sub,
 		                 r == CERT_NODE ? "ID" : "NAME");
 	}
-	return ctl_error(ctl, CTL_USAGE,
-	                 "cert %s: unknown subcommand. Use list, revoke, init, node, client, "
-	                 "reader, admin or show",
-	                 sub);
+	return ctl_error(
+	        ctl, CTL_USAGE,
+	        "cert %s: unknown subcommand. Use create, list, renew, revoke, init, node, client, "
+	        "reader, admin or show",
+	        sub);
 }
 
 static const struct ctl_option options[] = {
+        {"out", "DIR", "create: the directory for the new files"},
+        {"group", "GROUP", "create: the certificate joins this group; may be repeated"},
+        {"role", "ROLE", "create: client (default), reader or admin"},
+        {"owner", "USER[:GROUP]", "create: the owner of the files (default: the owner of DIR)"},
+        {"authority", "DIR", "create, renew: where ca.key is, in a cluster set up by hand"},
         {"all", NULL, "init: also issue certificates for all nodes, a client and an administrator"},
-        {"days", "N", "how many days the certificates are valid (default: 730)"},
+        {"days", "N", "how long a certificate made by hand is valid (default: 730)"},
         {"host", "HOST", "node: the node's host name or address, as etcd clients use it"},
         {"name", "NAME", "init: the name of the cluster, if there is no cluster file"},
         {0},
 };
 
 static const char details[] =
-        "  raftctl cert list                         the hosts that may connect\n"
+        "  raftctl cert create patroni --group db --owner postgres --out /etc/patroni/raftfs\n"
+        "  raftctl cert list                         the hosts and services that may connect\n"
+        "  raftctl cert renew /etc/patroni/raftfs    as root or as the owner of the directory\n"
         "  raftctl cert revoke web1                  also closes the connections of web1\n"
         "\n"
-        "list and revoke are for clusters that 'raftctl init' has created. Such a cluster\n"
-        "issues and renews certificates itself. revoke is for a host without a node.\n"
+        "create makes a certificate for a service or a person. It writes host.key, host.pem,\n"
+        "ca.pem and cluster.toml into DIR, which can then be moved to any host. The owner of\n"
+        "DIR uses it with 'raftctl --cluster DIR/cluster.toml' or 'raftfs --cluster', and both\n"
+        "renew the certificate when it is due. renew does so at once, even after it has expired.\n"
+        "\n"
+        "list and revoke are for clusters that 'raftctl init' has created. revoke is for a\n"
+        "service or a host without a node, and also ends its groups and rights.\n"
         "\n"
         "For a cluster that is set up by hand:\n"
         "\n"
@@ -336,12 +384,13 @@ static const char details[] =
         "\n"
         "Exit codes: 0 done, and the shown certificate is valid; 1 the file exists, cannot be\n"
         "read or written, or the certificate has expired; 2 wrong usage or configuration; 4\n"
-        "permission denied. list and revoke: 1 no such host; 3 no answer from a majority.\n";
+        "permission denied; 3 no answer from a majority. create: 1 the name is in use. revoke:\n"
+        "1 there is no such name.\n";
 
 const struct ctl_command cmd_cert = {
         .name = "cert",
-        .operands = "list|revoke NAME|show FILE|init DIR|ROLE DIR NAME",
-        .summary = "list, revoke, show and create TLS certificates",
+        .operands = "create NAME|list|renew DIR|revoke NAME|show FILE|init DIR|ROLE DIR NAME",
+        .summary = "create, list, renew, revoke and show TLS certificates",
         .details = details,
         .operands_min = 1,
         .operands_max = 3,

@@ -4,6 +4,7 @@
 #include "../core/output.h"
 #include "../core/survey.h"
 #include "admin.h"
+#include "cmd_cert.h"
 
 #define LIST_GRACE_MS 500u
 
@@ -59,6 +60,19 @@ static int list_members(struct ctl *ctl)
 
 /* ---- changes ---- */
 
+static int remove_member(struct ctl *ctl, const struct wire_admin *what)
+{
+	struct roster after;
+	int status;
+
+	cert_foresee_removal(ctl, what->member, &after);
+	status = ctl_admin(ctl, NULL, what);
+	if (status == CTL_DONE)
+		cert_warn_of_old(ctl, &after);
+	roster_free(&after);
+	return status;
+}
+
 static int change_members(struct ctl *ctl, enum wire_admin_kind kind)
 {
 	struct wire_admin what = {.kind = kind};
@@ -86,7 +100,7 @@ static int change_members(struct ctl *ctl, enum wire_admin_kind kind)
 	} else if (ctl_args_option(&ctl->args, "learner") != NULL) {
 		return ctl_usage_error(ctl, "--learner can only be used with 'member add'", NULL);
 	}
-	return ctl_admin(ctl, NULL, &what);
+	return kind == WIRE_ADMIN_REMOVE ? remove_member(ctl, &what) : ctl_admin(ctl, NULL, &what);
 }
 
 static int member_run(struct ctl *ctl)

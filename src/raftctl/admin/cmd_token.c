@@ -1,12 +1,11 @@
 /* token create|list|revoke: the tokens with which hosts join the cluster */
 #include "cmd_token.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include "../../tls/authority.h"
-#include "../../tls/token.h"
-#include "../core/output.h"
 #include "admin.h"
 
 #define TTL_S_DEFAULT 86400u
@@ -25,45 +24,109 @@ static void print_new_token(struct ctl *ctl, const struct token *token,
 	(void)snprintf(command, sizeof(command), "raftctl join %s %s%s", info.leader_address, text,
 	               listed->role == CERT_NODE ? "" : " --mount-only");
 	if (ctl->args.json)
-		ctl_json_print(json_pack("{s:s#, s:s, s:s, s:s, s:s, s:s}", "id", listed->hash,
+		ctl_json_print(json_pack("{s:s#, s:s, s:s, s:s, s:s, s:s, s:o}", "id", listed->hash,
 		                         ROSTER_TOKEN_ID_CHARS, "token", text, "role",
 		                         cert_role_name(listed->role), "expires",
 		                         ctl_format_date(listed->expires_s, date), "address",
-		                         info.leader_address, "command", command));
+		                         info.leader_address, "command", command, "groups",
+		                         ctl_json_groups(listed->groups)));
 	else
 		(void)puts(command);
 }
 
-/* The secret is created here, and the cluster receives only its hash. */
-static int create_token(struct ctl *ctl, enum cert_role role, uint64_t ttl_s)
+int ctl_get_groups(const struct ctl *ctl, char groups[ROSTER_GROUPS_BYTES])
 {
-	struct wire_admin what = {
-	        .kind = WIRE_ADMIN_TOKEN_ADD, .role = role, .period_ms = ttl_s * 1000};
-	const struct roster_token *listed;
 	struct rfs_err err = {0};
-	struct token token;
+	const char *list;
+	size_t n = 0;
+
+	groups[0] = '\0';
+	for (size_t i = 0; (list = ctl_args_repeated(&ctl->args, "group", i)) != NULL; i++) {
+		if (list[0] == '\0')
+			return ctl_error(ctl, CTL_USAGE, "--group is empty, but must name a group");
+		n += (size_t)snprintf(groups + n, ROSTER_GROUPS_BYTES - n, "%s%s", i > 0 ? "," : "",
+		                      list);
+		if (n >= ROSTER_GROUPS_BYTES)
+			return ctl_error(
+			        ctl, CTL_USAGE,
+			        "--group: the names have more than %u characters in all. Add "
+			        "the other groups later with 'raftctl group add'",
+			        ROSTER_GROUPS_BYTES - 1);
+	}
+	return roster_check_groups(groups, &err) == 0
+	               ? CTL_DONE
+	               : ctl_error(ctl, CTL_USAGE, "--group: %s", err.msg);
+}
+
+json_t *ctl_json_groups(const char *groups)
+{
+	json_t *list = json_array();
+
+	for (const char *at = groups; *at != '\0'; at += strspn(at, ",")) {
+		size_t n = strcspn(at, ",");
+
+		(void)json_array_append_new(list, json_stringn(at, n));
+		at += n;
+	}
+	return list;
+}
+
+int ctl_withdraw_token(struct ctl *ctl, const struct roster_token *listed)
+{
+	struct wire_admin what = {.kind = WIRE_ADMIN_TOKEN_REVOKE};
+	char text[WIRE_TEXT_MAX];
+	int rc;
+
+	memcpy(what.name, listed->hash, sizeof(what.name));
+	rc = ctl_admin_request(ctl, NULL, &what, text);
+	return rc == -ENOENT ? 0 : rc;
+}
+
+int ctl_add_token(struct ctl *ctl, struct wire_admin *what, struct token *token,
+                  struct roster_token *listed)
+{
+	const struct roster_token *found;
+	struct rfs_err err = {0};
 	struct roster r;
 	int status;
 
-	if (token_create_secret(&token, &err) != 0)
+	if (token_create_secret(token, &err) != 0)
 		return ctl_error(ctl, CTL_NO, "%s", err.msg);
-	token_hash_secret(token.secret, what.name);
-	status = ctl_admin_roster(ctl, &what, &r);
+	what->kind = WIRE_ADMIN_TOKEN_ADD;
+	token_hash_secret(token->secret, what->name);
+	status = ctl_admin_roster(ctl, what, &r);
 	if (status != CTL_DONE)
 		return status;
-	authority_fingerprint(r.authority, token.fingerprint);
-	listed = roster_find_token(&r, what.name);
-	if (listed != NULL)
-		print_new_token(ctl, &token, listed);
-	else
+	authority_fingerprint(r.authority, token->fingerprint);
+	found = roster_find_token(&r, what->name);
+	if (found == NULL) {
 		status = ctl_error(ctl, CTL_NO, "the leader's answer does not list the new token");
+	} else if (strcmp(found->groups, what->groups) != 0 ||
+	           strcmp(found->service, what->service) != 0) {
+		(void)ctl_withdraw_token(ctl, found); /* an old leader has ignored these fields */
+		status = ctl_error(ctl, CTL_NO, ROSTER_NEEDS_UPGRADE);
+	} else {
+		*listed = *found;
+	}
 	roster_free(&r);
+	return status;
+}
+
+static int create_token(struct ctl *ctl, struct wire_admin *what)
+{
+	struct roster_token listed = {0};
+	struct token token;
+	int status = ctl_add_token(ctl, what, &token, &listed);
+
+	if (status == CTL_DONE)
+		print_new_token(ctl, &token, &listed);
 	return status;
 }
 
 int ctl_print_join_command(struct ctl *ctl)
 {
-	return create_token(ctl, CERT_NODE, TTL_S_DEFAULT);
+	return create_token(
+	        ctl, &(struct wire_admin){.role = CERT_NODE, .period_ms = TTL_S_DEFAULT * 1000});
 }
 
 /* Parse "90", "90s", "15m", "2h" or "7d". */
@@ -91,6 +154,7 @@ static int create_run(struct ctl *ctl)
 	const char *ttl = ctl_args_option(&ctl->args, "ttl");
 	enum cert_role role = CERT_NODE;
 	uint64_t ttl_s = TTL_S_DEFAULT;
+	struct wire_admin what = {0};
 
 	if (role_name != NULL && !cert_role_parse(role_name, &role))
 		return ctl_usage_error(ctl, "--role must be node, admin, client or reader",
@@ -98,7 +162,11 @@ static int create_run(struct ctl *ctl)
 	if (ttl != NULL && !parse_ttl(ttl, &ttl_s))
 		return ctl_usage_error(ctl, "--ttl must be a time from 1s to 365d, such as 15m",
 		                       ttl);
-	return create_token(ctl, role, ttl_s);
+	if (ctl_get_groups(ctl, what.groups) != CTL_DONE)
+		return CTL_USAGE;
+	what.role = role;
+	what.period_ms = ttl_s * 1000;
+	return create_token(ctl, &what);
 }
 
 /* ---- list and revoke ---- */
@@ -114,7 +182,7 @@ static int list_tokens(struct ctl *ctl)
 	if (status != CTL_DONE)
 		return status;
 	list = json_array();
-	buf_printf(&cells, "id\trole\texpires\tused by\n");
+	buf_printf(&cells, "id\trole\texpires\tused by\tgroups\n");
 	for (size_t i = 0; i < r.n_tokens; i++) {
 		const struct roster_token *t = &r.tokens[i];
 		const struct roster_host *h = roster_find_key(&r, t->key);
@@ -122,13 +190,14 @@ static int list_tokens(struct ctl *ctl)
 
 		if (t->expires_s <= (int64_t)time(NULL))
 			continue;
-		buf_printf(&cells, "%.*s\t%s\t%s\t%s\n", ROSTER_TOKEN_ID_CHARS, t->hash,
+		buf_printf(&cells, "%.*s\t%s\t%s\t%s\t%s\n", ROSTER_TOKEN_ID_CHARS, t->hash,
 		           cert_role_name(t->role), ctl_format_date(t->expires_s, date),
-		           h != NULL ? h->name : "-");
-		json_array_append_new(list, json_pack("{s:s#, s:s, s:s, s:s?}", "id", t->hash,
+		           h != NULL ? h->name : "-", t->groups[0] != '\0' ? t->groups : "-");
+		json_array_append_new(list, json_pack("{s:s#, s:s, s:s, s:s?, s:o}", "id", t->hash,
 		                                      ROSTER_TOKEN_ID_CHARS, "role",
 		                                      cert_role_name(t->role), "expires", date,
-		                                      "used_by", h != NULL ? h->name : NULL));
+		                                      "used_by", h != NULL ? h->name : NULL,
+		                                      "groups", ctl_json_groups(t->groups)));
 	}
 	ctl_print_list(ctl, "tokens", list, &cells);
 	roster_free(&r);
@@ -165,6 +234,7 @@ static int token_run(struct ctl *ctl)
 }
 
 static const struct ctl_option options[] = {
+        {"group", "GROUP", "create: the host joins this group; may be repeated"},
         {"role", "ROLE", "create: node (default), admin, client or reader"},
         {"ttl", "TIME", "create: how long the token is valid, such as 15m (default: 1d)"},
         {0},
@@ -173,6 +243,7 @@ static const struct ctl_option options[] = {
 static const char details[] =
         "  raftctl token create                 prints the command for the next host\n"
         "  raftctl token create --role reader   for a host that mounts and only reads\n"
+        "  raftctl token create --group web     the host gets the rights of the group web\n"
         "  raftctl token list\n"
         "  raftctl token revoke 3fa9c01b\n"
         "\n"

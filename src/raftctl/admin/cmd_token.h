@@ -2,9 +2,21 @@
 #ifndef RFS_RAFTCTL_ADMIN_CMD_TOKEN_H
 #define RFS_RAFTCTL_ADMIN_CMD_TOKEN_H
 
-#include "../core/ctl.h"
+#include "../../tls/token.h"
+#include "../core/output.h"
 
 /* Create a token for a node, and print "raftctl join ADDRESS TOKEN". Returns an exit code. */
 int ctl_print_join_command(struct ctl *ctl);
+
+/* Create a token with the role, period_ms, groups and service in `what`. The secret is created here,
+ * and the cluster receives only its hash. Prints only errors, and returns an exit code. */
+int ctl_add_token(struct ctl *ctl, struct wire_admin *what, struct token *token,
+                  struct roster_token *listed);
+/* Revoke a token if it still exists. Prints nothing. Returns the code of client_admin_cb. */
+int ctl_withdraw_token(struct ctl *ctl, const struct roster_token *listed);
+
+/* Check the values of all options --group, and join them with commas. Returns an exit code. */
+int ctl_get_groups(const struct ctl *ctl, char groups[ROSTER_GROUPS_BYTES]);
+json_t *ctl_json_groups(const char *groups); /* the names in such a list, as an array */
 
 #endif

@@ -37,6 +37,12 @@ static bool is_managed(const struct doctor *d)
 	return d->cfg.tls.managed[0] != '\0';
 }
 
+/* Whether the cluster file is from `raftctl cert create`, in a cluster with a roster. */
+static bool is_service(const struct doctor *d)
+{
+	return is_managed(d) && !d->has_record && d->cfg.own_id == 0;
+}
+
 /* ---- owners and modes ---- */
 
 static void check_public_file(struct doctor *d, const char *path)
@@ -124,6 +130,11 @@ static void advise_new_certificate(struct doctor *d, const struct identity *who)
 	if (issue_show(who->files.cert, &facts, &err) == 0 && facts.begins_s > time(NULL))
 		doctor_advise(
 		        d, "timedatectl set-ntp true  # the clock of this host seems to be behind");
+	else if (is_service(d) && who->err.code == 0)
+		doctor_advise(d, "raftctl cert renew %s", doctor_quote(d->cfg.tls.managed).text);
+	else if (is_service(d))
+		doctor_advise(d, "raftctl cert create --help  # revoke the certificate, and create "
+		                 "a new one");
 	else if (is_managed(d) && who->err.code == 0)
 		doctor_advise(
 		        d, "raftctl status  # the cluster renews certificates only with a quorum");
@@ -150,7 +161,10 @@ static void report_expiry(struct doctor *d, const struct identity *who)
 		              who->files.cert, days);
 		return;
 	}
-	if (who->expiry_s <= time(NULL))
+	if (is_service(d)) /* the nodes accept its key anyway */
+		doctor_report(d, DOCTOR_WARNING,
+		              "%s is due for renewal, or is from an old authority", path);
+	else if (who->expiry_s <= time(NULL))
 		doctor_report(d, DOCTOR_PROBLEM, "%s has expired", path);
 	else
 		doctor_report(d, days < PROBLEM_DAYS ? DOCTOR_PROBLEM : DOCTOR_WARNING,
@@ -190,6 +204,27 @@ static void check_identity(struct doctor *d, raft_id node_id, uid_t user)
 	}
 }
 
+/* Only the roster of a host with a node lists the services. */
+static void check_services(struct doctor *d)
+{
+	struct rfs_err err = {0};
+	struct buf names = {0};
+	struct roster r;
+
+	if (host_files_read_roster(d->cfg.tls.managed, &r, &err) == 0 &&
+	    roster_name_old_certs(&r, &names)) {
+		doctor_report(
+		        d, DOCTOR_WARNING,
+		        "the owners of these certificates still trust an old authority, whose key "
+		        "a removed node may have: %s",
+		        (const char *)names.data);
+		doctor_advise(d, "raftctl cert renew DIR  # on the host of each, with the "
+		                 "directory from 'cert create'");
+	}
+	buf_free(&names);
+	roster_free(&r);
+}
+
 /* All programs of the host use one certificate. To renew it, the node must own the directory. */
 static void check_managed_files(struct doctor *d)
 {
@@ -205,6 +240,7 @@ static void check_managed_files(struct doctor *d)
 	if (host_files_path(dir, HOST_CA_KEY_FILE, authority_key, NULL) == 0)
 		check_key_file(d, authority_key, user);
 	check_identity(d, d->cfg.own_id, user);
+	check_services(d);
 }
 
 void doctor_check_certificates(struct doctor *d)

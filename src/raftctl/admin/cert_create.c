@@ -1,0 +1,354 @@
+/* cert create: a directory with a key, a certificate and a cluster file, for a service or a person.
+ * The files are first created empty, so most failures come before the cluster has changed. */
+#include "cmd_cert.h"
+
+#include <errno.h>
+#include <grp.h>
+#include <inttypes.h>
+#include <pwd.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+#include "../../base/mem.h"
+#include "../../client/uv/enroll.h"
+#include "../../tls/authority.h"
+#include "../../tls/host_files.h"
+#include "../../tls/issue.h"
+#include "../../tls/service_dir.h"
+#include "admin.h"
+#include "cmd_token.h"
+
+#define TOKEN_EXTRA_MS    60000u /* the token is valid this much longer than the timeout */
+#define CA_FILE_BYTES_MAX (1u << 20)
+
+struct creation {
+	struct ctl *ctl;
+	struct config cfg; /* the cluster file of the administrator */
+	struct cert_name who;
+	char groups[ROSTER_GROUPS_BYTES];
+	char path[CONFIG_PATH_MAX]; /* of `dir`; absolute */
+	struct service_dir *dir;
+	char key_pem[ROSTER_PEM_BYTES], key[ROSTER_KEY_BYTES], cert[ROSTER_PEM_BYTES];
+	struct buf authority, cluster_file, roster; /* the contents of the other files */
+};
+
+/* ---- the files ---- */
+
+static bool parse_id(const char *text, uint32_t *id)
+{
+	uint64_t n = 0;
+	bool ok = text_to_number(text, &n) && n < UINT32_MAX;
+
+	*id = (uint32_t)n;
+	return ok;
+}
+
+/* Parse USER[:GROUP]. The default group is that of the user. */
+static int parse_owner(const char *text, struct service_owner *owner, struct rfs_err *err)
+{
+	/* NOLINTBEGIN(concurrency-mt-unsafe): only this thread looks up users */
+	const char *colon = strchr(text, ':');
+	const struct passwd *user;
+	const struct group *group;
+	char name[256];
+
+	(void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(text, ":"), text);
+	user = getpwnam(name);
+	if (user == NULL && !parse_id(name, &owner->uid))
+		return rfs_err_set(err, -EINVAL, "--owner: there is no user '%s'", name);
+	if (user == NULL)
+		user = getpwuid(owner->uid);
+	owner->uid = user != NULL ? user->pw_uid : owner->uid;
+	owner->gid = user != NULL ? user->pw_gid : owner->uid;
+	if (colon == NULL)
+		return 0;
+	group = getgrnam(colon + 1);
+	if (group != NULL)
+		owner->gid = group->gr_gid;
+	else if (!parse_id(colon + 1, &owner->gid))
+		return rfs_err_set(err, -EINVAL, "--owner: there is no group '%s'", colon + 1);
+	return 0;
+	/* NOLINTEND(concurrency-mt-unsafe) */
+}
+
+static int create_empty_files(struct creation *c, const struct service_owner *owner,
+                              bool has_roster, struct rfs_err *err)
+{
+	c->dir = service_dir_open(c->path, owner, err);
+	if (c->dir == NULL || service_dir_create(c->dir, HOST_KEY_FILE, err) != 0 ||
+	    service_dir_create(c->dir, HOST_CERT_FILE, err) != 0 ||
+	    service_dir_create(c->dir, HOST_CA_FILE, err) != 0 ||
+	    service_dir_create(c->dir, CERT_CLUSTER_FILE, err) != 0 ||
+	    (has_roster && service_dir_create(c->dir, HOST_ROSTER_FILE, err) != 0))
+		return err->code;
+	return authority_create_key(c->key_pem, c->key, err);
+}
+
+static int write_files(struct creation *c)
+{
+	struct service_dir *d = c->dir;
+	struct rfs_err err = {0};
+
+	if (service_dir_write(d, HOST_KEY_FILE, c->key_pem, strlen(c->key_pem), &err) != 0 ||
+	    service_dir_write(d, HOST_CERT_FILE, c->cert, strlen(c->cert), &err) != 0 ||
+	    service_dir_write(d, HOST_CA_FILE, c->authority.data, c->authority.len, &err) != 0 ||
+	    (c->roster.len > 0 &&
+	     service_dir_write(d, HOST_ROSTER_FILE, c->roster.data, c->roster.len, &err) != 0) ||
+	    service_dir_write(d, CERT_CLUSTER_FILE, c->cluster_file.data, c->cluster_file.len,
+	                      &err) != 0)
+		return cert_report_error(c->ctl, &err);
+	return CTL_DONE;
+}
+
+static void begin_cluster_file(struct creation *c, uint32_t session_timeout_ms)
+{
+	buf_printf(&c->cluster_file,
+	           "# For raftctl and raftfs with the certificate %s. Paths are relative to this "
+	           "file.\n"
+	           "[cluster]\nname = \"%s\"\n",
+	           c->who.name, c->who.cluster);
+	if (session_timeout_ms != 0)
+		buf_printf(&c->cluster_file, "\n[client]\nsession_timeout_ms = %u\n",
+		           session_timeout_ms);
+}
+
+/* ---- a cluster from `raftctl init` ---- */
+
+static int enroll_service(struct creation *c, const struct token *token)
+{
+	char text[TOKEN_TEXT_BYTES];
+	struct client_info info;
+	struct rfs_err err = {0};
+	struct roster r;
+	const struct enroll_opts opts = {.contact = info.leader_address,
+	                                 .token = text,
+	                                 .name = c->who.name,
+	                                 .timeout_ms = c->ctl->timeout_ms};
+
+	client_get_info(c->ctl->client, &info);
+	token_format(token, text);
+	if (enroll_key(&opts, c->key_pem, c->cert, &r, &err) != 0)
+		return cert_report_error(c->ctl, &err);
+	buf_printf(&c->authority, "%s", r.authority);
+	host_files_encode_roster(&r, &c->roster);
+	roster_free(&r);
+	if (c->cert[0] == '\0')
+		return ctl_error(c->ctl, CTL_NO,
+		                 "the leader could not sign the certificate; see its log");
+	buf_printf(&c->cluster_file,
+	           "\n[tls]\nmanaged = \".\" # the file roster lists the nodes\n");
+	return write_files(c);
+}
+
+/* Remove the new key from the roster. The token must be revoked, so that no late join follows. */
+static bool remove_service(const struct creation *c)
+{
+	struct wire_admin what = {.kind = WIRE_ADMIN_ROSTER};
+	char text[WIRE_TEXT_MAX];
+	struct roster r;
+	bool is_listed;
+
+	if (ctl_admin_roster(c->ctl, &what, &r) != CTL_DONE)
+		return false;
+	is_listed = roster_find_key(&r, c->key) != NULL;
+	roster_free(&r);
+	what.kind = WIRE_ADMIN_CERT_REVOKE;
+	memcpy(what.name, c->who.name, sizeof(c->who.name));
+	return !is_listed || ctl_admin_request(c->ctl, NULL, &what, text) == 0;
+}
+
+/* The token's secret never leaves this process, so nobody can use a token that stays behind. */
+static int create_with_token(struct creation *c)
+{
+	struct wire_admin what = {.role = c->who.role,
+	                          .period_ms = c->ctl->timeout_ms + TOKEN_EXTRA_MS};
+	struct roster_token listed;
+	struct token token;
+	bool is_withdrawn;
+	int status;
+
+	memcpy(what.groups, c->groups, sizeof(what.groups));
+	memcpy(what.service, c->who.name, sizeof(what.service));
+	status = ctl_add_token(c->ctl, &what, &token, &listed);
+	if (status != CTL_DONE)
+		return status;
+	status = ctl_interrupted() ? ctl_error(c->ctl, CTL_NO, "interrupted")
+	                           : enroll_service(c, &token);
+	is_withdrawn = ctl_withdraw_token(c->ctl, &listed) == 0;
+	if (status != CTL_DONE && !(is_withdrawn && remove_service(c)))
+		(void)ctl_error(c->ctl, CTL_NO,
+		                "the key is deleted, but the cluster may still list the name. To "
+		                "free it: raftctl cert revoke %s",
+		                c->who.name);
+	return status;
+}
+
+/* ---- a cluster that is set up by hand ---- */
+
+static int read_authorities(struct creation *c, const char *path, struct rfs_err *err)
+{
+	FILE *f = fopen(path, "re");
+	int rc = f != NULL ? 0 : -errno;
+
+	if (f != NULL) {
+		c->authority.len = fread(buf_reserve(&c->authority, CA_FILE_BYTES_MAX), 1,
+		                         CA_FILE_BYTES_MAX, f);
+		rc = ferror(f) ? -EIO : 0;
+		(void)fclose(f);
+	}
+	return rc == 0 ? 0 : rfs_err_set(err, rc, "%s: %s", path, rfs_strerror(rc));
+}
+
+static void list_files_and_nodes(struct creation *c)
+{
+	buf_printf(&c->cluster_file,
+	           "\n[tls]\nca = \"" HOST_CA_FILE "\"\nclient_cert = \"" HOST_CERT_FILE
+	           "\"\nclient_key = \"" HOST_KEY_FILE "\"\n");
+	for (const struct config_node *n = c->cfg.nodes; n < c->cfg.nodes + c->cfg.n_nodes; n++)
+		buf_printf(&c->cluster_file,
+		           "\n[[node]]\nid = %" PRIu64 "\nhost = \"%s\"\nport = %u\n", n->id,
+		           n->host, n->port);
+}
+
+static int create_by_hand(struct creation *c, const char *authority, int days)
+{
+	char copy[TLS_PATH_MAX];
+	struct rfs_err err = {0};
+	int status;
+
+	if (read_authorities(c, c->cfg.tls.ca, &err) != 0 ||
+	    issue_check_trusted(authority, c->cfg.tls.ca, &err) != 0 ||
+	    issue_for_key(authority, &c->who, days, c->key_pem, c->cert, copy, &err) != 0)
+		return cert_report_error(c->ctl, &err);
+	list_files_and_nodes(c);
+	status = write_files(c);
+	if (status == CTL_DONE && c->groups[0] != '\0')
+		status = cert_join_groups(c->ctl, c->who.name, c->groups);
+	if (status != CTL_DONE)
+		(void)unlink(copy);
+	return status;
+}
+
+/* ---- the command ---- */
+
+static void print_files(const struct creation *c)
+{
+	static const char *const files[][2] = {{"cluster_file", CERT_CLUSTER_FILE},
+	                                       {"ca", HOST_CA_FILE},
+	                                       {"cert", HOST_CERT_FILE},
+	                                       {"key", HOST_KEY_FILE}};
+	char path[CONFIG_PATH_MAX + 16], date[CTL_DATE_BYTES];
+	json_t *object;
+
+	(void)ctl_format_date(authority_expiry_s(c->cert), date);
+	if (!c->ctl->args.json) {
+		text_print(stdout,
+		           "created the certificate %s: role %s, %s%s, valid until %.10s\n"
+		           "for raftctl and raftfs:\n  --cluster %s/" CERT_CLUSTER_FILE "\n"
+		           "for clients of etcd's API:\n  cacert: %s/" HOST_CA_FILE "\n"
+		           "  cert:   %s/" HOST_CERT_FILE "\n  key:    %s/" HOST_KEY_FILE "\n",
+		           c->who.name, cert_role_name(c->who.role),
+		           c->groups[0] != '\0' ? "groups " : "no groups", c->groups, date, c->path,
+		           c->path, c->path, c->path);
+		return;
+	}
+	object = json_pack("{s:s, s:s, s:o, s:s}", "name", c->who.name, "role",
+	                   cert_role_name(c->who.role), "groups", ctl_json_groups(c->groups),
+	                   "expires", date);
+	for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
+		(void)snprintf(path, sizeof(path), "%s/%s", c->path, files[i][1]);
+		ctl_json_set_bytes(object, files[i][0], path, strlen(path));
+	}
+	ctl_json_print(object);
+}
+
+static int parse_request(struct creation *c, const char *name, struct rfs_err *err)
+{
+	const char *role = ctl_args_option(&c->ctl->args, "role");
+	const char *out = ctl_args_option(&c->ctl->args, "out");
+
+	c->who.role = CERT_CLIENT;
+	if (cert_word_check(name, "name for a certificate", err) != 0)
+		return err->code;
+	if (strcmp(name, "everyone") == 0)
+		return rfs_err_set(err, -EINVAL,
+		                   "the name everyone is reserved: it means all certificates");
+	if (role != NULL && (!cert_role_parse(role, &c->who.role) || c->who.role == CERT_NODE))
+		return rfs_err_set(err, -EINVAL, "--role must be client, reader or admin, not %s",
+		                   role);
+	if (out == NULL || out[0] == '\0')
+		return rfs_err_set(err, -EINVAL,
+		                   "cert create needs --out DIR, the directory for the new files");
+	if (config_absolute(out, c->path, err) != 0)
+		return err->code;
+	for (size_t n = strlen(c->path); n > 1 && c->path[n - 1] == '/'; n--)
+		c->path[n - 1] = '\0';
+	(void)snprintf(c->who.name, sizeof(c->who.name), "%s", name);
+	return 0;
+}
+
+static int load_cluster_file(struct creation *c, struct rfs_err *err)
+{
+	char path[CONFIG_PATH_MAX];
+
+	if (config_find(c->ctl->args.cluster, path, err) != 0)
+		return err->code = RFS_ECONFIG;
+	if (config_load(&c->cfg, path, err) != 0)
+		return err->code;
+	if (!c->cfg.tls.on)
+		return rfs_err_set(
+		        err, RFS_ECONFIG,
+		        "%s has no [tls], so the cluster uses no certificates. See 'raftctl "
+		        "cert --help' for 'cert init'",
+		        path);
+	(void)snprintf(c->who.cluster, sizeof(c->who.cluster), "%s", c->cfg.name);
+	begin_cluster_file(c, c->cfg.session_timeout_ms);
+	return 0;
+}
+
+static int create_service(struct creation *c, const char *name, int days)
+{
+	const char *owner_text = ctl_args_option(&c->ctl->args, "owner");
+	char authority[CONFIG_PATH_MAX];
+	struct service_owner owner;
+	struct rfs_err err = {0};
+	bool has_roster;
+
+	if (ctl_get_groups(c->ctl, c->groups) != CTL_DONE)
+		return CTL_USAGE;
+	if (parse_request(c, name, &err) != 0 ||
+	    (owner_text != NULL && parse_owner(owner_text, &owner, &err) != 0) ||
+	    load_cluster_file(c, &err) != 0)
+		return cert_report_error(c->ctl, &err);
+	has_roster = c->cfg.tls.managed[0] != '\0';
+	if ((has_roster ? cert_check_managed_options(c->ctl)
+	                : cert_find_authority(c->ctl, &c->cfg, authority)) != CTL_DONE)
+		return CTL_USAGE;
+	if (((has_roster || c->groups[0] != '\0') && c->ctl->client == NULL &&
+	     ctl_open(c->ctl, &err) != 0) ||
+	    create_empty_files(c, owner_text != NULL ? &owner : NULL, has_roster, &err) != 0)
+		return cert_report_error(c->ctl, &err);
+	return has_roster ? create_with_token(c) : create_by_hand(c, authority, days);
+}
+
+int cert_create_run(struct ctl *ctl, const char *name, int days)
+{
+	struct creation *c = mem_zalloc(sizeof(*c));
+	bool must_release = ctl_catch_interrupts(ctl); /* Ctrl-C must not leave half of the work */
+	int status;
+
+	c->ctl = ctl;
+	status = create_service(c, name, days);
+	if (c->dir != NULL)
+		service_dir_close(c->dir, status == CTL_DONE);
+	if (status == CTL_DONE)
+		print_files(c);
+	if (must_release)
+		ctl_release_interrupts(ctl);
+	buf_free(&c->authority);
+	buf_free(&c->cluster_file);
+	buf_free(&c->roster);
+	explicit_bzero(c->key_pem, sizeof(c->key_pem));
+	free(c);
+	return status;
+}

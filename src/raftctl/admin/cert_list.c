@@ -1,0 +1,144 @@
+/* cert list: the hosts and services in the roster, and which of them need a new certificate. */
+#include "cmd_cert.h"
+
+#include <inttypes.h>
+#include <time.h>
+#include "../../model/access.h"
+#include "../../tls/managed.h"
+#include "../core/survey.h"
+#include "admin.h"
+#include "cmd_token.h"
+
+#define NOTE_MS 3000u /* how long to wait for the roster if it is needed only for a note */
+
+/* Get the groups of all certificates. *rights stays NULL if the cluster has no groups yet. */
+static int get_rights(struct ctl *ctl, struct access_table **rights)
+{
+	struct buf bytes = {0};
+	int status =
+	        cert_call(ctl, &(struct fs_op){.kind = FS_OP_STATFS}, NULL); /* gets the version */
+
+	if (status != CTL_DONE || client_protocol_version(ctl->client) < FS_VERSION_0_2)
+		return status;
+	status = cert_call(ctl, &(struct fs_op){.kind = FS_OP_ACCESS_GET}, &bytes);
+	if (status == CTL_DONE && (*rights = access_decode(bytes.data, bytes.len)) == NULL)
+		status = ctl_error(ctl, CTL_NO,
+		                   "the table of rights in the leader's answer is damaged");
+	buf_free(&bytes);
+	return status;
+}
+
+static void put_groups(const struct access_table *rights, const struct roster_host *h,
+                       struct buf *out)
+{
+	size_t n = 0;
+	const struct access_member *m =
+	        rights != NULL ? access_find_groups(rights, access_id_of_key(h->key), &n) : NULL;
+
+	for (size_t i = 0; i < n; i++)
+		buf_printf(out, "%s%.*s", i > 0 ? "," : "", (int)m[i].group.len, m[i].group.p);
+	buf_put(out, "", 1);
+}
+
+static void put_host(const struct roster *r, const struct roster_host *h, const char *groups,
+                     struct buf *cells, json_t *list)
+{
+	const char *kind = h->is_service ? "service" : "host";
+	bool is_old = roster_has_old_cert(r, h);
+	char date[CTL_DATE_BYTES];
+
+	(void)ctl_format_date(h->cert_expires_s, date);
+	buf_printf(cells, "%s\t%s\t", h->name, cert_role_name(h->role));
+	if (h->role == CERT_NODE)
+		buf_printf(cells, "%" PRIu64 "\t%s\t", h->node_id, h->address);
+	else
+		buf_printf(cells, "-\t-\t");
+	buf_printf(cells, "%s\t%s\t%.10s%s\n", kind, groups[0] != '\0' ? groups : "-",
+	           h->is_service ? date : "-",
+	           is_old                                             ? " (old authority)"
+	           : h->is_service && h->cert_expires_s <= time(NULL) ? " (expired)"
+	                                                              : "");
+	(void)json_array_append_new(
+	        list, json_pack("{s:s, s:s, s:o, s:s?, s:s, s:s, s:o, s:s?, s:b}", "name", h->name,
+	                        "role", cert_role_name(h->role), "node", ctl_json_id(h->node_id),
+	                        "address", h->role == CERT_NODE ? h->address : NULL, "public_key",
+	                        h->key, "kind", kind, "groups", ctl_json_groups(groups), "expires",
+	                        h->is_service ? date : NULL, "old_authority", is_old));
+}
+
+void cert_warn_of_old(const struct ctl *ctl, const struct roster *r)
+{
+	struct buf names = {0};
+
+	if (roster_name_old_certs(r, &names))
+		(void)ctl_error(ctl, CTL_DONE,
+		                "these certificates are from an old authority: %s\nThey keep "
+		                "working, but their owners still trust whoever has the old "
+		                "authority's key, such as a removed node. For each, run 'raftctl "
+		                "cert renew DIR' on its host.",
+		                (const char *)names.data);
+	buf_free(&names);
+}
+
+struct roster_wait {
+	bool done;
+	int code;
+};
+
+static void on_roster(void *ctx, int code, const char *text)
+{
+	(void)text;
+	*(struct roster_wait *)ctx = (struct roster_wait){true, code};
+}
+
+void cert_foresee_removal(struct ctl *ctl, raft_id id, struct roster *r)
+{
+	const struct wire_admin what = {.kind = WIRE_ADMIN_ROSTER};
+	const struct roster_host *node;
+	struct roster_wait w = {0};
+	struct buf bytes = {0};
+
+	*r = (struct roster){0};
+	if (tls_managed_roster(ctl->tls) == NULL)
+		return;
+	client_admin_roster(ctl->client, &what,
+	                    ctl->timeout_ms < NOTE_MS ? ctl->timeout_ms : NOTE_MS, &bytes,
+	                    on_roster, &w);
+	while (!w.done)
+		ctl_turn(ctl, NOTE_MS);
+	if (w.code == 0)
+		(void)roster_decode(r, bytes.data, bytes.len, NULL);
+	buf_free(&bytes);
+	node = roster_find_node(r, id);
+	if (node != NULL && node->has_voted && node->expected_until_s <= time(NULL))
+		r->generation++;
+}
+
+int cert_list_run(struct ctl *ctl)
+{
+	struct access_table *rights = NULL;
+	struct buf cells = {0}, groups = {0};
+	struct roster r;
+	json_t *list;
+	int status = ctl_admin_roster(ctl, &(struct wire_admin){.kind = WIRE_ADMIN_ROSTER}, &r);
+
+	if (status != CTL_DONE)
+		return status;
+	status = get_rights(ctl, &rights);
+	if (status == CTL_DONE) {
+		list = json_array();
+		buf_printf(&cells, "name\trole\tnode\taddress\tkind\tgroups\texpires\n");
+		for (size_t i = 0; i < r.n_hosts; i++) {
+			buf_clear(&groups);
+			put_groups(rights, &r.hosts[i], &groups);
+			put_host(&r, &r.hosts[i], (const char *)groups.data, &cells, list);
+		}
+		ctl_print_list(ctl, "certificates", list, &cells);
+		if (!ctl->args.json)
+			cert_warn_of_old(ctl, &r);
+	}
+	buf_free(&groups);
+	access_free(rights);
+	roster_free(&r);
+	return status;
+}

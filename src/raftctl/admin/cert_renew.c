@@ -1,0 +1,122 @@
+/* cert renew: a new certificate for the key in the directory of a service. */
+#include "cmd_cert.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../base/clock.h"
+#include "../../base/fsdir.h"
+#include "../../base/mem.h"
+#include "../../tls/host_files.h"
+#include "../../tls/issue.h"
+#include "../../tls/managed.h"
+#include "../core/output.h"
+
+static int print_renewed(const struct ctl *ctl, const char *file)
+{
+	char date[CTL_DATE_BYTES];
+	struct issue_facts facts;
+	struct rfs_err err = {0};
+	json_t *object;
+
+	if (issue_show(file, &facts, &err) != 0)
+		return cert_report_error(ctl, &err);
+	(void)ctl_format_date(facts.ends_s, date);
+	if (!ctl->args.json) {
+		text_print(stdout, "renewed %s: valid until %.10s\n", file, date);
+		return CTL_DONE;
+	}
+	object = json_pack("{s:s, s:s}", "name", facts.name.name, "expires", date);
+	ctl_json_set_bytes(object, "cert", file, strlen(file));
+	ctl_json_print(object);
+	return CTL_DONE;
+}
+
+/* The client asks each node for a certificate as soon as it is connected (client/renewal.h). */
+static int await_certificate(struct ctl *own)
+{
+	const struct fs_op ping = {.kind = FS_OP_STATFS};
+	uint64_t deadline_ms = clock_mono_ms() + own->timeout_ms;
+	struct rfs_err err = {0};
+	int status = cert_call(own, &ping, NULL);
+
+	if (status != CTL_DONE)
+		return status;
+	while (tls_managed_get_outcome(own->tls, &err) == -EINPROGRESS) {
+		if (clock_mono_ms() >= deadline_ms || ctl_interrupted())
+			return ctl_error(own, CTL_NO_ANSWER,
+			                 "no node has signed a certificate in time");
+		ctl_turn(own, own->timeout_ms);
+	}
+	if (err.code != 0)
+		return cert_report_error(own, &err);
+	return cert_call(own, &ping,
+	                 NULL); /* the leader then has the report of the new certificate */
+}
+
+static int renew_from_cluster(struct ctl *ctl, const struct config *cfg)
+{
+	struct rfs_err err = {0};
+	struct ctl *own;
+	int status;
+
+	if (cert_check_managed_options(ctl) != CTL_DONE)
+		return CTL_USAGE;
+	if (cfg->own_id != 0)
+		return ctl_error(ctl, CTL_USAGE,
+		                 "%s belongs to a node, which renews its certificate itself",
+		                 cfg->path);
+	own = ctl_new_second(ctl);
+	own->args.command = ctl->args.command;
+	own->args.cluster = cfg->path;
+	own->args.n_endpoints = ctl->args.n_endpoints;
+	memcpy(own->args.endpoints, ctl->args.endpoints, sizeof(own->args.endpoints));
+	own->timeout_ms = ctl->timeout_ms;
+	own->tls_files = cfg->tls; /* ignore $RAFTFS_CERT */
+	own->tls_settled = true;
+	if (ctl_open(own, &err) != 0 || tls_managed_demand_cert(own->tls, &err) != 0)
+		status = cert_report_error(ctl, &err);
+	else
+		status = await_certificate(own);
+	ctl_free_second(ctl, own);
+	return status;
+}
+
+static int renew_by_hand(const struct ctl *ctl, const struct config *cfg, int days)
+{
+	char authority[CONFIG_PATH_MAX], dir[PATH_MAX], file[TLS_PATH_MAX], pem[ROSTER_PEM_BYTES];
+	struct rfs_err err = {0};
+
+	if (fsdir_parent(cfg->path, dir) != 0 ||
+	    host_files_path(dir, HOST_CERT_FILE, file, NULL) != 0 ||
+	    strcmp(file, cfg->tls.client_cert) != 0)
+		return ctl_error(ctl, CTL_USAGE, "%s is not a file from 'raftctl cert create'",
+		                 cfg->path);
+	if (cert_find_authority(ctl, cfg, authority) != CTL_DONE)
+		return CTL_USAGE;
+	if (host_files_check_writable(dir, &err) != 0 ||
+	    issue_again(authority, file, days, pem, &err) != 0 ||
+	    host_files_write(dir, HOST_CERT_FILE, pem, &err) != 0)
+		return cert_report_error(ctl, &err);
+	return CTL_DONE;
+}
+
+int cert_renew_run(struct ctl *ctl, const char *dir, int days)
+{
+	struct config *cfg = mem_zalloc(sizeof(*cfg));
+	char path[TLS_PATH_MAX];
+	struct rfs_err err = {0};
+	int status;
+
+	if (host_files_path(dir, CERT_CLUSTER_FILE, path, &err) != 0 ||
+	    config_load(cfg, path, &err) != 0)
+		status = cert_report_error(ctl, &err);
+	else if (cfg->tls.managed[0] != '\0')
+		status = renew_from_cluster(ctl, cfg);
+	else
+		status = renew_by_hand(ctl, cfg, days);
+	if (status == CTL_DONE)
+		status = print_renewed(ctl, cfg->tls.client_cert);
+	free(cfg);
+	return status;
+}

@@ -1,0 +1,39 @@
+/* The parts of 'raftctl cert' that are not in cmd_cert.c. An int result is an exit code, unless
+ * the comment says otherwise. */
+#ifndef RFS_RAFTCTL_ADMIN_CMD_CERT_H
+#define RFS_RAFTCTL_ADMIN_CMD_CERT_H
+
+#include "../../roster/roster.h"
+#include "../core/ctl.h"
+
+#define CERT_CLUSTER_FILE "cluster.toml" /* in the directory of a service */
+
+/* `days` is for clusters that are set up by hand. */
+int cert_create_run(struct ctl *ctl, const char *name, int days);
+int cert_renew_run(struct ctl *ctl, const char *dir, int days);
+int cert_list_run(struct ctl *ctl); /* needs an open client */
+
+/* ---- cert_list.c: services whose certificates are from an old authority ---- */
+
+void cert_warn_of_old(const struct ctl *ctl, const struct roster *r); /* names them on stderr */
+/* Get the roster with the generation that it will have after node `id` was removed. Afterwards, this
+ * host may be unable to ask. `r` is empty if there is no answer soon; free it with roster_free(). */
+void cert_foresee_removal(struct ctl *ctl, raft_id id, struct roster *r);
+
+/* ---- cert_by_hand.c: clusters that are set up by hand ---- */
+
+/* Get the directory with the authority's key: --authority, or that of the cluster's ca.pem. */
+int cert_find_authority(const struct ctl *ctl, const struct config *cfg, char dir[CONFIG_PATH_MAX]);
+/* Check that the cluster has groups, and add the certificate `name` to those in the list. */
+int cert_join_groups(struct ctl *ctl, const char *name, const char *groups);
+
+/* ---- cmd_cert.c ---- */
+
+int cert_report_error(const struct ctl *ctl, const struct rfs_err *err);
+/* Refuse the options that only a cluster without a roster has. */
+int cert_check_managed_options(const struct ctl *ctl);
+/* Send an operation, wait for its result, and print it if it is an error. `out` gets the returned
+ * bytes, and may be NULL. */
+int cert_call(struct ctl *ctl, const struct fs_op *op, struct buf *out);
+
+#endif

@@ -1,0 +1,35 @@
+/* Fills the directory of `raftctl cert create` with new files, for a user who may be another one than
+ * the caller.
+ *
+ * That user may control the directory and its parents. So the path is resolved once, without
+ * following that user's symbolic links, and no existing file is opened or replaced. All functions
+ * block. Errors: -EEXIST, -ELOOP, -errno. */
+#ifndef RFS_TLS_SERVICE_DIR_H
+#define RFS_TLS_SERVICE_DIR_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <sys/types.h>
+#include "../base/err.h"
+
+struct service_dir;
+
+struct service_owner {
+	uid_t uid;
+	gid_t gid;
+};
+
+/* Open the directory `path`, and create it if it is missing. With an `owner`, a new or empty
+ * directory is given to that user, and any other must belong to that user already. NULL: the files
+ * will belong to the owner of the directory. Borrows `path`. Returns NULL after an error. */
+struct service_dir *service_dir_open(const char *path, const struct service_owner *owner,
+                                     struct rfs_err *err);
+/* Create an empty file that only its owner can read. Borrows `name`. */
+int service_dir_create(struct service_dir *d, const char *name, struct rfs_err *err);
+/* Write and sync the contents of a file from service_dir_create(). */
+int service_dir_write(struct service_dir *d, const char *name, const void *p, size_t n,
+                      struct rfs_err *err);
+/* Free `d`. Unless `keep` is true, first undo all that the other functions have done. */
+void service_dir_close(struct service_dir *d, bool keep);
+
+#endif
