@@ -1,6 +1,7 @@
 /* Creates and closes a client, and passes each call of the program to a part of the client. */
 #include "client.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include "../base/check.h"
@@ -156,7 +157,7 @@ void client_abandon_lock(struct client_req *r)
 
 bool client_answer_cached(struct client *c, const struct fs_op *op, struct fs_result *res)
 {
-	return caching_answer(&c->caching, op, res);
+	return c->core.revoked == NULL && caching_answer(&c->caching, op, res);
 }
 
 void client_set_uid(struct client_req *r, uint32_t uid)
@@ -318,4 +319,7 @@ void client_get_info(const struct client *c, struct client_info *info)
 	info->refused = links_refused(&c->links);
 	memcpy(info->last_error, info->refused != 0 ? c->links.refusal : c->core.last_error,
 	       sizeof(info->last_error));
+	info->is_revoked = c->core.revoked != NULL;
+	if (info->is_revoked)
+		(void)snprintf(info->last_error, sizeof(info->last_error), "%s", c->core.revoked);
 }

@@ -43,8 +43,11 @@ struct client_opts {
 	char cluster[CONFIG_NAME_MAX + 1];
 	/* The nodes end a session if its client is silent for this time; 0: 10 seconds. */
 	uint32_t session_timeout_ms;
-	/* The next three are for the shell. Certificate and key; NULL: no TLS. Borrowed until the client is closed. */
+	/* The next four are for the shell. Certificate and key; NULL: no TLS. Borrowed until the
+	 * client is closed. */
 	struct tls_context *tls;
+	/* The directory with the files of a managed certificate; NULL: do not notice its revocation. */
+	const char *tls_dir;
 	/* `tls` belongs to a node, so the client must not update its roster and certificate. */
 	bool shares_tls_with_node;
 	/* User id. Without TLS, the client accepts a node on a loopback address only if the node
@@ -69,6 +72,10 @@ struct client_opts {
 	 * for too long. After this call, lock requests and changes that may have taken effect end
 	 * with RFS_ESESSION. Other changes are sent again in a new session. May be NULL. */
 	void (*on_session_lost)(void *ctx, uint64_t session);
+	/* Called when client_info.is_revoked has changed (net/revocation.h), and in the first turn if
+	 * it is set. While the certificate is revoked, the client has no connection and no cache, and
+	 * ends each request at once with -EACCES. It keeps trying to connect. May be NULL. */
+	void (*on_revocation)(void *ctx);
 	void *ctx;
 };
 
@@ -88,6 +95,7 @@ void client_close(struct client *c, void (*closed)(void *ctx), void *ctx);
  *   RFS_ESESSION   the session has ended: the change may have taken effect
  *   RFS_ESHUTDOWN  client_close() was called
  *   RFS_EIDENTITY, RFS_EVERSION  see client_opts.fails_refused
+ *   -EACCES        see client_opts.on_revocation
  *   -EFBIG         the operation contains more than FS_WRITE_BYTES_MAX bytes of data
  *
  * `r` and all data in it are borrowed during the call. */
@@ -244,6 +252,7 @@ struct client_info {
 	uint64_t passed_on;
 	/* Why the chosen node last did not answer a request, such as "node 2 is not the leader". */
 	char passed_on_why[80];
+	bool is_revoked;      /* the certificate is revoked; `last_error` says so */
 	int refused;          /* error code if every node that answers refuses this client, or 0 */
 	char last_error[256]; /* the last error of a connection, request or session; "": none */
 };

@@ -46,6 +46,7 @@ struct client {
 	struct client_backups backups;
 	struct surveys surveys;
 	struct route route;
+	bool has_reported_revoked; /* the state at the last call of on_revocation */
 	void (*closed)(void *ctx);
 	void *closed_ctx;
 };

@@ -19,6 +19,7 @@ struct client_core {
 	struct client_opts opts;
 	bool scheduled; /* the shell was asked for a turn at once */
 	enum close_state closing;
+	const char *revoked;  /* see client_set_revoked() */
 	uint64_t last_id;     /* the highest request id so far */
 	char last_error[256]; /* struct client_info */
 };

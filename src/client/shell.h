@@ -81,5 +81,8 @@ void client_receive(struct client *c, struct client_conn *conn, const struct fra
 /* The connection has ended or failed. err->code is 0 after close(). Otherwise it is one of those of
  * net_handler.on_close. The client does not use `conn` any more. */
 void client_disconnected(struct client *c, struct client_conn *conn, const struct rfs_err *err);
+/* The client's certificate is revoked. `why` is a text for the user, and is borrowed until the next
+ * call. NULL: it is not revoked. */
+void client_set_revoked(struct client *c, const char *why);
 
 #endif

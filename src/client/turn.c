@@ -1,4 +1,5 @@
 /* Passes the shell's events to the parts of the client, and does the work of each turn. */
+#include <errno.h>
 #include <stdlib.h>
 #include "../base/check.h"
 #include "client_priv.h"
@@ -49,6 +50,16 @@ void client_disconnected(struct client *c, struct client_conn *conn, const struc
 		surveys_disconnected(&c->surveys, conn, err);
 	else if (link_disconnected(l, err))
 		handle_lost_link(c, l, err);
+	client_schedule(&c->core);
+}
+
+void client_set_revoked(struct client *c, const char *why)
+{
+	if (why == c->core.revoked)
+		return;
+	c->core.revoked = why;
+	for (size_t i = 0; i < c->links.n && why == NULL; i++)
+		link_dial_soon(c->links.nodes[i]);
 	client_schedule(&c->core);
 }
 
@@ -146,6 +157,30 @@ static void end_requests_if_refused(struct client *c)
 	admin_end_all(&c->admins, code);
 }
 
+static void report_revocation(struct client *c)
+{
+	if (c->has_reported_revoked == (c->core.revoked != NULL))
+		return;
+	c->has_reported_revoked = !c->has_reported_revoked;
+	if (c->core.opts.on_revocation != NULL && c->core.closing == CLOSE_NOT)
+		c->core.opts.on_revocation(c->core.opts.ctx);
+}
+
+/* A node that has not heard of the revocation would still answer local reads and send events. */
+static void stop_work_if_revoked(struct client *c)
+{
+	const struct rfs_err none = {0};
+
+	if (c->core.revoked == NULL)
+		return;
+	for (size_t i = 0; i < c->links.n; i++)
+		if (c->links.nodes[i]->up)
+			restart_link(c, c->links.nodes[i], &none);
+	if (c->links.forward.up)
+		restart_link(c, &c->links.forward, &none);
+	req_end_all(&c->requests, -EACCES);
+}
+
 static void maintain_links(struct client *c)
 {
 	struct rfs_err err = {0};
@@ -178,6 +213,8 @@ void client_turn(struct client *c)
 	if (core->closing == CLOSE_SHUT)
 		return;
 	core->scheduled = false;
+	report_revocation(c);
+	stop_work_if_revoked(c);
 	end_requests_if_refused(c);
 	route_expire(&c->route);
 	req_call_done(&c->requests);

@@ -5,8 +5,10 @@
 #include <string.h>
 #include "../base/check.h"
 #include "../legacy/hello.h"
+#include "../tls/managed.h"
 #include "conn_priv.h"
 #include "owner.h"
+#include "revocation.h"
 
 struct versions {
 	uint32_t min, max;
@@ -197,6 +199,19 @@ static int check_hello(const struct net_conn *c, const struct wire_hello *h, uin
 	return check_peer_allowed(self, h->node_id, h->incarnation, err);
 }
 
+static void send_hello_reply(struct net_conn *c, struct wire_hello_reply *r)
+{
+	const struct roster *roster = c->tls != NULL ? tls_managed_roster(c->self->tls) : NULL;
+
+	if (roster != NULL) {
+		r->roster_generation = roster->generation;
+		r->roster_version = roster->version;
+		r->is_unlisted = roster_find_key(roster, c->peer.key) == NULL;
+	}
+	wire_put(&c->out, FRAME_HELLO_REPLY, r);
+	conn_write_out(c);
+}
+
 /* Reject a connection. The other end receives the text `answer`; this node logs `why`. */
 static void reject(struct net_conn *c, int code, const char *answer, const char *why)
 {
@@ -206,8 +221,7 @@ static void reject(struct net_conn *c, int code, const char *answer, const char 
 	(void)snprintf(r.text, sizeof(r.text), "%s", answer);
 	(void)rfs_err_set(&c->why, code, "%s: %s", c->peer.name, why);
 	c->state = CONN_REFUSING; /* end the connection after sending the reply `r` */
-	wire_put(&c->out, FRAME_HELLO_REPLY, &r);
-	conn_write_out(c);
+	send_hello_reply(c, &r);
 }
 
 void hello_refuse_plain(struct net_conn *c)
@@ -242,8 +256,7 @@ static void handle_hello(struct net_conn *c, struct wire_hello *h)
 		return;
 	}
 	memcpy(r.cluster, c->self->cluster, sizeof(r.cluster));
-	wire_put(&c->out, FRAME_HELLO_REPLY, &r);
-	conn_write_out(c);
+	send_hello_reply(c, &r);
 	p->version = r.version;
 	p->wants_leader = h->forward;
 	if (h->client_role == 0) {
@@ -285,7 +298,11 @@ static void handle_hello_reply(struct net_conn *c, struct wire_hello_reply *r)
 
 	make_printable(r->cluster);
 	make_printable(r->text);
-	if (r->code != 0)
+	if (c->tls != NULL) /* handshake.c has checked the node's certificate */
+		revocation_note_reply(c->self->revocation, r);
+	if (revocation_reason(c->self->revocation) != NULL)
+		conn_fail(c, RFS_EIDENTITY, "%s", revocation_reason(c->self->revocation));
+	else if (r->code != 0)
 		conn_fail(c, r->code, "refused: %s", r->text);
 	else if (check_owner(c, &err) != 0)
 		conn_fail(c, err.code, "%s", err.msg);

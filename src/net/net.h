@@ -27,6 +27,7 @@
 struct net_conn;
 struct net_listener;
 struct net_peer;
+struct revocation;
 
 /* How this program describes itself in a hello, the first message on a connection. Must be valid
  * until all connections and listeners that use it are closed. */
@@ -57,6 +58,9 @@ struct net_identity {
 	 *   - a client that says that it is a node must show that node's certificate.
 	 * Otherwise the connection fails with RFS_EIDENTITY. */
 	struct tls_context *tls;
+	/* Gets the answers to this program's hellos (revocation.h); may be NULL. While the certificate
+	 * is revoked, dialled connections fail with RFS_EIDENTITY, even if the node accepts them. */
+	struct revocation *revocation;
 	/* Id of a trusted user. Without TLS, a peer on a loopback address must run as root, as the
 	 * user of this process, or as this trusted user: see owner.h. */
 	uint32_t owner;

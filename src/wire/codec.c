@@ -19,7 +19,8 @@ static const struct field hello[] = {
 #define STRUCT wire_hello_reply
 static const struct field hello_reply[] = {
 	[1] = FIELD(version), FIELD(cluster), FIELD(node_id), FIELD(incarnation), FIELD(code),
-	[6] = FIELD(text), FIELD(version_known),
+	[6] = FIELD(text), FIELD(version_known), FIELD(roster_generation), FIELD(roster_version),
+	[10] = FIELD(is_unlisted),
 };
 #undef STRUCT
 

@@ -52,6 +52,10 @@ struct wire_hello_reply {
 	int code;
 	char text[WIRE_TEXT_MAX];
 	uint32_t version_known; /* as in struct wire_hello */
+	/* The node's roster, and whether it lacks the key of the connecting program: see
+	 * net/revocation.h. Zeros: the node has no roster, or the connection does not use TLS. */
+	uint64_t roster_generation, roster_version;
+	bool is_unlisted;
 };
 
 /* What a mount reports about its cache (docs/internals/leases.md), in a request or alone. */

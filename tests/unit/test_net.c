@@ -335,7 +335,7 @@ static void expect_judgement(const struct wire_hello_reply *r, uint64_t to_node,
 
 START_TEST(test_the_connecting_side_checks_the_hello_reply)
 {
-	struct wire_hello_reply good = {1, "demo", 3, 33, 0, "", 0}, r = good;
+	struct wire_hello_reply good = {1, "demo", 3, .incarnation = 33}, r = good;
 
 	expect_judgement(&r, 3, 0, "");
 	expect_judgement(&r, 0, 0, "");

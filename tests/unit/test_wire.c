@@ -962,7 +962,8 @@ static void put_sample(int which)
 		return;
 	case 1:
 		wire_put(&b, FRAME_HELLO_REPLY,
-		         &(struct wire_hello_reply){1, "demo", 2, 3, RFS_EIDENTITY, "because", 0});
+		         &(struct wire_hello_reply){1, "demo", 2, 3, RFS_EIDENTITY, "because",
+		                                    .version_known = 0});
 		return;
 	case 2:
 		append.pos.index = 7;

@@ -8,6 +8,7 @@
 #include "../../base/clock.h"
 #include "../../base/mem.h"
 #include "../../net/net.h"
+#include "../../net/revocation.h"
 #include "../../tls/managed.h"
 #include "../shell.h"
 
@@ -21,6 +22,7 @@ struct shell {
 	uv_loop_t *loop;
 	struct client *client;
 	struct tls_context *tls;
+	struct revocation *revocation;
 	uint32_t owner;
 	struct net_limits limits;
 	/* An active idle handle keeps the loop from blocking, so the turn begins at once. */
@@ -73,6 +75,9 @@ static void close_handles(void *ctx)
 {
 	struct shell *sh = shell_of(ctx);
 
+	client_set_revoked(sh->client, NULL); /* the text is freed */
+	revocation_stop(sh->revocation);
+	sh->revocation = NULL;
 	uv_close((uv_handle_t *)&sh->work, shell_on_handle_closed);
 	uv_close((uv_handle_t *)&sh->timer, shell_on_handle_closed);
 }
@@ -150,10 +155,18 @@ static struct client_conn *conn_of(struct net_conn *net)
 	return conn;
 }
 
+static void pass_on_revocation(void *ctx)
+{
+	struct shell *sh = shell_of(ctx);
+
+	client_set_revoked(sh->client, revocation_reason(sh->revocation));
+}
+
 static void conn_on_ready(struct net_conn *net)
 {
 	struct client_conn *conn = conn_of(net);
 
+	pass_on_revocation(conn->shell);
 	client_connected(conn->shell->client, conn, net_conn_peer(net)->id,
 	                 net_conn_peer(net)->version);
 }
@@ -170,6 +183,7 @@ static void conn_on_close(struct net_conn *net, const struct rfs_err *err)
 	struct client_conn *conn = conn_of(net);
 	struct shell *sh = conn->shell;
 
+	pass_on_revocation(sh);
 	client_disconnected(sh->client, conn, err);
 	DL_DELETE(sh->conns, conn);
 	conn->magic = 0;
@@ -186,8 +200,10 @@ static struct client_conn *dial_node(void *ctx, const struct client_dial *to)
 
 	RFS_MAGIC_SET(conn, CONN_MAGIC);
 	conn->shell = sh;
-	conn->identity =
-	        (struct net_identity){.forward = to->forward, .tls = sh->tls, .owner = sh->owner};
+	conn->identity = (struct net_identity){.forward = to->forward,
+	                                       .tls = sh->tls,
+	                                       .revocation = sh->revocation,
+	                                       .owner = sh->owner};
 	(void)snprintf(conn->identity.cluster, sizeof(conn->identity.cluster), "%s", to->cluster);
 	conn->net = net_dial(sh->loop, &conn->identity, &sh->limits, to->host, to->port, to->node,
 	                     &handler, conn);
@@ -292,5 +308,9 @@ struct client *client_new(uv_loop_t *loop, const struct client_opts *opts)
 		allowed.cache_bytes = 0;
 	uv_update_time(loop);
 	sh->client = client_open(&functions, &allowed);
+	if (opts->tls_dir != NULL)
+		sh->revocation =
+		        revocation_start(loop, opts->tls, opts->tls_dir, pass_on_revocation, sh);
+	pass_on_revocation(sh);
 	return sh->client;
 }

@@ -1,0 +1,181 @@
+/* Compares the rosters that list this host's certificate with those that lack it. */
+#include "revocation.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include "../base/fsdir.h"
+#include "../base/log.h"
+#include "../base/mem.h"
+#include "../tls/managed.h"
+
+#define CHECK_MS 500u /* another program of this host may write the file, or a new roster */
+
+struct roster_mark {
+	uint64_t generation, version; /* see struct roster; both 0: none */
+};
+
+struct revocation {
+	const struct tls_context *tls;
+	char *path, *reason;
+	struct roster_mark listed;  /* the newest roster that is known to list the certificate */
+	struct roster_mark lacking; /* the proof of the latest revocation */
+	bool was_revoked;           /* at the last call of on_change */
+	uv_timer_t timer;
+	void (*on_change)(void *ctx);
+	void *ctx;
+};
+
+static bool is_newer(struct roster_mark a, struct roster_mark b)
+{
+	return a.generation != b.generation ? a.generation > b.generation : a.version > b.version;
+}
+
+static void keep_newer(struct roster_mark *kept, struct roster_mark other)
+{
+	if (is_newer(other, *kept))
+		*kept = other;
+}
+
+static void note_own_roster(struct revocation *r)
+{
+	const struct roster *own = tls_managed_roster(r->tls);
+
+	keep_newer(&r->listed, (struct roster_mark){own->generation, own->version});
+}
+
+const char *revocation_reason(const struct revocation *r)
+{
+	return r != NULL && is_newer(r->lacking, r->listed) ? r->reason : NULL;
+}
+
+/* ---- the file ---- */
+
+/* Returns zeros if the file is missing, is damaged, or is about another key. */
+static struct roster_mark read_proof(const struct revocation *r)
+{
+	char line[ROSTER_KEY_BYTES + 64] = "", *rest;
+	FILE *f = fopen(r->path, "re");
+	struct roster_mark proof;
+
+	if (f != NULL && fgets(line, sizeof(line), f) == NULL)
+		line[0] = '\0';
+	if (f != NULL)
+		(void)fclose(f);
+	line[strcspn(line, "\n")] = '\0';
+	proof.generation = strtoull(line, &rest, 10);
+	proof.version = strtoull(rest, &rest, 10);
+	if (rest[0] != ' ' || strcmp(rest + 1, tls_managed_key(r->tls)) != 0)
+		return (struct roster_mark){0};
+	return proof;
+}
+
+static int write_proof(const struct revocation *r, struct rfs_err *err)
+{
+	char temporary[PATH_MAX];
+	FILE *f = fsdir_new_file(r->path, temporary, err);
+
+	if (f == NULL)
+		return err->code;
+	(void)fchmod(fileno(f), 0644); /* the node and the mount may run as different users */
+	(void)fprintf(f, "%llu %llu %s\n", ull(r->lacking.generation), ull(r->lacking.version),
+	              tls_managed_key(r->tls));
+	return fsdir_finish_file(f, temporary, r->path, 0, err);
+}
+
+/* Learn what other programs of this host have stored, and delete a proof that is outdated. */
+static void check_files(struct revocation *r)
+{
+	const struct roster_mark stored = read_proof(r);
+
+	note_own_roster(r);
+	keep_newer(&r->lacking, stored);
+	if (stored.version != 0 && !is_newer(stored, r->listed))
+		(void)unlink(r->path);
+}
+
+/* ---- news ---- */
+
+static void on_check_timer(uv_timer_t *timer)
+{
+	struct revocation *r = timer->data;
+
+	check_files(r);
+	if (r->was_revoked == (revocation_reason(r) != NULL))
+		return;
+	r->was_revoked = !r->was_revoked;
+	r->on_change(r->ctx);
+}
+
+/* `raftctl restore` and `recover` begin a new generation from one node's roster, which may be from
+ * before this host joined. So a newer generation is no proof without a higher version. */
+static void note_lacking(struct revocation *r, struct roster_mark roster)
+{
+	struct rfs_err err = {0};
+
+	if (!is_newer(roster, r->listed) || roster.version <= r->listed.version ||
+	    !is_newer(roster, r->lacking))
+		return;
+	r->lacking = roster;
+	if (write_proof(r, &err) != 0)
+		log_warn("a restart will forget that this host's certificate is revoked: %s",
+		         err.msg);
+}
+
+void revocation_note_reply(struct revocation *r, const struct wire_hello_reply *reply)
+{
+	const struct roster_mark roster = {reply->roster_generation, reply->roster_version};
+
+	if (r == NULL)
+		return;
+	note_own_roster(r);
+	if (reply->code == 0)
+		keep_newer(&r->listed, roster);
+	else if (reply->is_unlisted)
+		note_lacking(r, roster);
+	if (r->was_revoked != (revocation_reason(r) != NULL))
+		(void)uv_timer_start(&r->timer, on_check_timer, 0, CHECK_MS);
+}
+
+/* ---- start and stop ---- */
+
+struct revocation *revocation_start(uv_loop_t *loop, const struct tls_context *tls, const char *dir,
+                                    void (*on_change)(void *ctx), void *ctx)
+{
+	char name[CERT_URI_MAX];
+	struct revocation *r;
+
+	if (tls_managed_roster(tls) == NULL)
+		return NULL;
+	cert_name_describe(tls_context_name(tls), name);
+	r = mem_alloc(sizeof(*r));
+	*r = (struct revocation){
+	        .tls = tls,
+	        .path = mem_printf("%s/" REVOCATION_FILE, dir),
+	        .reason = mem_printf("the certificate of this host (%s) was revoked", name),
+	        .on_change = on_change,
+	        .ctx = ctx};
+	check_files(r);
+	r->was_revoked = revocation_reason(r) != NULL;
+	(void)uv_timer_init(loop, &r->timer);
+	r->timer.data = r;
+	(void)uv_timer_start(&r->timer, on_check_timer, CHECK_MS, CHECK_MS);
+	uv_unref((uv_handle_t *)&r->timer);
+	return r;
+}
+
+static void free_revocation(uv_handle_t *timer)
+{
+	struct revocation *r = timer->data;
+
+	free(r->path);
+	free(r->reason);
+	free(r);
+}
+
+void revocation_stop(struct revocation *r)
+{
+	if (r != NULL)
+		uv_close((uv_handle_t *)&r->timer, free_revocation);
+}

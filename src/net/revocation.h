@@ -1,0 +1,38 @@
+/* Finds out whether the cluster has revoked the certificate of this host, and remembers it.
+ *
+ * A refusal alone proves nothing, because the node may not have heard of this host yet. So each node
+ * names the version of its roster (roster/roster.h) in its answer to a hello. A host's own roster
+ * always lists the host. The certificate is revoked if an authenticated node lacks it in a roster
+ * that is later than every roster that is known to list it. A still newer roster that lists it ends
+ * the revocation. No clock takes part.
+ *
+ * The file "revoked" beside the host's key has the proof, for restarts and for the other programs of
+ * the host. It is one line: the roster's generation, its version, and the host's public key.
+ *
+ * Thread: the loop's thread. */
+#ifndef RFS_NET_REVOCATION_H
+#define RFS_NET_REVOCATION_H
+
+#include <uv.h>
+#include "../tls/context.h"
+#include "../wire/codec.h"
+
+#define REVOCATION_FILE "revoked"
+
+struct revocation;
+
+/* Begin to watch the certificate in `tls`, which is borrowed until revocation_stop(). `dir` has its
+ * files. Returns NULL if the cluster does not manage the certificate. `on_change` is called from a
+ * timer when the result of revocation_reason() has changed since this call. */
+struct revocation *revocation_start(uv_loop_t *loop, const struct tls_context *tls, const char *dir,
+                                    void (*on_change)(void *ctx), void *ctx);
+
+/* The other functions accept NULL. */
+
+void revocation_stop(struct revocation *r); /* takes `r` */
+/* A text for the user; NULL: the certificate is not known to be revoked. */
+const char *revocation_reason(const struct revocation *r);
+/* Evaluate the answer to a hello. TLS must have proved that the sender is a node of this cluster. */
+void revocation_note_reply(struct revocation *r, const struct wire_hello_reply *reply);
+
+#endif
