@@ -11,6 +11,7 @@
  *   shell.c            gives the core its clocks and timers, and passes on its questions
  *   notify/            `-o notify`: inotify and fanotify report changes by other mounts
  *   available/         `-o read=available`: answers reads while there is no quorum
+ *   own_rights.c       asks the cluster for the rights of this host
  *   fuse_protocol.c    what libfuse does not know of the kernel's protocol
  *   device.c           reads requests from /dev/fuse, and writes replies
  *   page_cache.c       sends the messages that change the kernel's pages

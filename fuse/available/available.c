@@ -17,7 +17,7 @@ struct available {
 	struct available_settings settings;
 	struct available_state state;
 	struct quorum_monitor *monitor;
-	bool frozen;
+	bool frozen, lacks_quorum, is_revoked;
 	/* Stale reads use the local node or the saved copy: exactly one pointer is not NULL. */
 	struct client *local; /* connects only to the nodes on this host */
 	struct saver *saver;
@@ -108,7 +108,8 @@ static void on_quorum_change(void *ctx, bool lost)
 {
 	struct available *a = ctx;
 
-	if (a->frozen)
+	a->lacks_quorum = lost;
+	if (a->frozen || a->is_revoked)
 		return;
 	a->state.stale = lost;
 	if (lost)
@@ -116,6 +117,29 @@ static void on_quorum_change(void *ctx, bool lost)
 	else
 		end_stale_reads(a);
 	a->settings.on_change(a->settings.ctx);
+}
+
+void available_delete_copy(struct available *a)
+{
+	if (a->saver != NULL)
+		saver_delete(a->saver);
+}
+
+void available_set_revoked(struct available *a, bool is_revoked)
+{
+	a->is_revoked = is_revoked;
+	if (is_revoked)
+		available_delete_copy(a);
+	if (a->frozen)
+		return;
+	if (is_revoked) {
+		a->state.stale = false;
+		a->settings.on_change(a->settings.ctx);
+	} else if (a->lacks_quorum) {
+		on_quorum_change(a, true);
+	} else if (a->saver != NULL && a->state.root != 0) {
+		saver_follow(a->saver, a->state.root);
+	}
 }
 
 struct available_state available_state(const struct available *a)
@@ -149,7 +173,7 @@ struct client_req *available_read(struct available *a, const struct fs_op *op, u
 
 	if (a->local != NULL)
 		return client_submit(a->local, op, timeout_ms, cb, ctx);
-	/* A host that the nodes refuse, for example after a revocation, must not keep reading. */
+	/* A host that all nodes refuse must not keep reading, even if no revocation is proved. */
 	client_get_info(a->settings.client, &info);
 	if (info.refused == RFS_EIDENTITY)
 		*res = (struct fs_result){.err = RFS_ENOQUORUM};
@@ -182,6 +206,7 @@ static struct client *connect_to_local_nodes(uv_loop_t *loop, const struct avail
 		local_hosts_find(hosts, opts.n_nodes, here, NULL);
 	opts.read_local = opts.only_given_nodes = true;
 	opts.fails_refused = false;
+	opts.on_revocation = NULL;
 	opts.n_nodes = 0;
 	for (size_t i = 0; i < s->client_opts->n_nodes; i++) {
 		const struct config_node *node = &s->client_opts->nodes[i];

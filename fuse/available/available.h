@@ -5,6 +5,7 @@
  *   available.c   chooses the source, and says where each request must go; request.c sends it
  *   quorum.c      finds out whether a quorum answers
  *   saver.c       keeps the saved copy current; fetch.c reads one inode from the cluster
+ *   rights_monitor.c  follows the host's rights; copy_rights.c applies them to the saved copy
  *   copy.c        the saved copy in memory; copy_file.c stores it on disk
  *
  * Thread: the event loop's. */
@@ -41,6 +42,12 @@ int available_start(struct available **out, uv_loop_t *loop, const struct availa
 void available_freeze(struct available *a);
 /* Takes `a`. Calls `stopped`, perhaps at once, when `a` has no connection any more. */
 void available_stop(struct available *a, void (*stopped)(void *ctx), void *ctx);
+
+/* While the host's certificate is revoked, the mount is never stale, and has no saved copy. All
+ * requests then go to the client, which refuses them: see client_opts.on_revocation. */
+void available_set_revoked(struct available *a, bool is_revoked);
+/* Delete the saved copy, if there is one. Call this if the host may not read the mounted directory. */
+void available_delete_copy(struct available *a);
 
 struct available_state {
 	bool stale;

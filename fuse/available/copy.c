@@ -6,6 +6,7 @@
 #include <utlist.h>
 #include "../../src/base/err.h"
 #include "../../src/base/mem.h"
+#include "../../src/model/access.h"
 
 /* See struct copy_inode for these members. */
 struct copy_missing {
@@ -413,9 +414,27 @@ static int read_xattrs(struct copy *c, const struct copy_inode *n, const struct 
 	return op->kind == FS_OP_LISTXATTR ? 0 : -ENODATA;
 }
 
+static bool is_hidden_name(struct copy_inode *dir, struct fs_str name)
+{
+	return (dir->flags & (COPY_ONLY_WAY | COPY_CLOSED)) != 0 && has_content(dir) &&
+	       fs_str_cmp(name, FS_STR("..")) != 0 && copy_listing_find(&dir->listing, name) == 0;
+}
+
+static int refuse_read(struct copy *c, struct access_refusal why)
+{
+	access_refusal_put(&c->out, &why);
+	return -EACCES;
+}
+
 static int read_inode(struct copy *c, struct copy_inode *n, const struct fs_op *op,
                       struct fs_result *res)
 {
+	if (op->kind == FS_OP_LOOKUP && is_hidden_name(n, op->entry.name))
+		return refuse_read(
+		        c, (struct access_refusal){ACCESS_STAT, n->attr.ino, op->entry.name});
+	if (op->kind == FS_OP_READDIR && (n->flags & COPY_CLOSED) != 0)
+		return refuse_read(c,
+		                   (struct access_refusal){ACCESS_PASS, n->attr.ino, FS_STR("")});
 	res->has_attr = true;
 	res->attr = n->attr;
 	if (op->kind == FS_OP_GETATTR)

@@ -18,6 +18,10 @@ enum copy_flag {
 	COPY_NO_CONTENT = 1u << 0,
 	/* The inode changed while it was fetched, so `attr` does not show whether it is current. */
 	COPY_FETCH_AGAIN = 1u << 1,
+	/* Directories that this host may not read (model/access.h). The listing of a way has only the
+	 * names that lead to readable directories. A closed directory has no listing. */
+	COPY_ONLY_WAY = 1u << 2,
+	COPY_CLOSED = 1u << 3,
 };
 
 struct copy_inode {
@@ -75,7 +79,7 @@ void copy_update_clear(struct copy_update *update);
 void copy_merge(struct copy *c, struct copy_update *update);
 
 /* Execute a read. res->data is borrowed until the next call of a function with `c`. res->err is
- * RFS_ENOQUORUM if the copy does not contain the answer. */
+ * RFS_ENOQUORUM if the copy does not contain the answer, and -EACCES where a node would refuse. */
 void copy_read(struct copy *c, const struct fs_op *op, struct fs_result *res);
 
 void copy_inode_free(struct copy_inode *n); /* `n` may be NULL */

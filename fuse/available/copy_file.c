@@ -89,6 +89,7 @@ int copy_file_open(struct copy_file **out, const char *dir, const struct copy_or
 		(void)closedir(opened);
 		return rc;
 	}
+	(void)unlinkat(dirfd(opened), NEW_FILE_NAME, 0); /* a crash may have left it */
 	*out = mem_alloc(sizeof(**out));
 	**out = (struct copy_file){.path = mem_strdup(dir),
 	                           .dir = opened,
@@ -408,4 +409,27 @@ int copy_file_store(struct copy_file *f, const struct copy *c, const uint64_t *c
 		return 0;
 	close_output(f);
 	return rfs_err_set(err, rc, "cannot write %s/" FILE_NAME ": %s", f->path, rfs_strerror(rc));
+}
+
+int copy_file_replace(struct copy_file *f, const struct copy *c, struct rfs_err *err)
+{
+	int rc;
+
+	close_output(f);
+	rc = copy_file_store(f, c, NULL, 0, err);
+	if (rc != 0)
+		(void)copy_file_delete(f, err);
+	return rc;
+}
+
+int copy_file_delete(struct copy_file *f, struct rfs_err *err)
+{
+	const int dir = dirfd(f->dir);
+
+	close_output(f);
+	(void)unlinkat(dir, NEW_FILE_NAME, 0);
+	if ((unlinkat(dir, FILE_NAME, 0) == 0 || errno == ENOENT) && fsync(dir) == 0)
+		return 0;
+	return rfs_err_set(err, -errno, "cannot delete %s/" FILE_NAME ": %s", f->path,
+	                   rfs_strerror(-errno));
 }

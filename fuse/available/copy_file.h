@@ -15,7 +15,7 @@
  * same, but has no 'P'.
  *
  * A new file replaces the old one with rename(2): for the first update of each process, after an
- * error, and when more than half of the file is obsolete.
+ * error, when more than half of the file is obsolete, and when the host has lost a right.
  *
  * All functions block. Thread: any, one at a time. */
 #ifndef RFS_FUSE_AVAILABLE_COPY_FILE_H
@@ -51,5 +51,9 @@ int copy_file_load(struct copy_file *f, struct copy *c, uint64_t bytes_max, stru
  * updates. */
 int copy_file_store(struct copy_file *f, const struct copy *c, const uint64_t *changed, size_t n,
                     struct rfs_err *err);
+/* Like copy_file_store(), but nothing of the older updates remains, also after an error. */
+int copy_file_replace(struct copy_file *f, const struct copy *c, struct rfs_err *err);
+/* Delete the stored copy. The directory stays locked. Error: -errno. */
+int copy_file_delete(struct copy_file *f, struct rfs_err *err);
 
 #endif

@@ -173,6 +173,8 @@ static void request_xattr_or_content(struct fetch *f)
 	else if (f->xattr_names.len > 0)
 		send_read(f, (struct fs_op){.kind = FS_OP_GETXATTR,
 		                            .xattr = {.name = next_xattr_name(f)}});
+	else if ((f->flags & COPY_CLOSED) != 0)
+		end_fetch(f, 0);
 	else if (f->inode->has_patch)
 		request_next_group(f);
 	else if (S_ISDIR(f->inode->attr.mode))
@@ -234,6 +236,7 @@ static void on_fetch_result(void *ctx, const struct fs_result *res)
 void fetch_start(struct fetch *f)
 {
 	f->inode = mem_zalloc(sizeof(*f->inode));
+	f->inode->flags = f->flags;
 	f->reserved_bytes = f->old_bytes;
 	send_read(f, (struct fs_op){.kind = FS_OP_LISTXATTR});
 }

@@ -1,6 +1,6 @@
 /* Reads one inode from the cluster, for the saved copy: its attributes, its extended attributes and
- * its content. A fetch uses only ordinary reads, which every certificate allows. Without a quorum
- * it waits. */
+ * its content. A fetch uses only ordinary reads, which every role allows. Without a quorum it
+ * waits. */
 #ifndef RFS_FUSE_AVAILABLE_FETCH_H
 #define RFS_FUSE_AVAILABLE_FETCH_H
 
@@ -19,6 +19,7 @@ struct fetch;
  * content does not fit, `n` has the flag COPY_NO_CONTENT. `n` is NULL if `code` is not 0:
  *   -ENOSPC  the inode does not fit
  *   -ESTALE  the inode does not exist any more
+ *   -EACCES  the host may not read the inode any more
  *   -EAGAIN  the inode has changed between two reads
  *   other errors of the reads */
 typedef void (*fetch_cb)(struct fetch *f, int code, struct copy_inode *n);
@@ -28,6 +29,7 @@ struct fetch {
 	struct client *client;
 	struct fetch_budget *budget;
 	uint64_t ino;
+	uint32_t flags;     /* for the inode: see copy_rights_flags() */
 	uint64_t old_bytes; /* size of the version that is in the copy; 0: there is none */
 	/* Not 0: the copy has a listing of this size, so fetch only a patch with these groups. */
 	uint64_t listing_bytes;

@@ -6,6 +6,7 @@
 #include <string.h>
 #include "fetch.h"
 #include "inode_set.h"
+#include "rights_monitor.h"
 #include "../../src/base/log.h"
 #include "../../src/base/mem.h"
 
@@ -31,7 +32,12 @@ struct saver {
 	uv_timer_t timer; /* starts the next update */
 	uint64_t pause_ms;
 	bool closing;
-	bool too_small; /* an inode exceeded saved_max=, in or after the last full update */
+	bool has_updated; /* since this process has started */
+	struct rights_monitor rights;
+	/* These wait for the end of a write to the disk: */
+	bool wants_restriction, wants_deletion;
+	bool has_closed_data; /* the file may have data that the host may not read any more */
+	bool too_small;       /* an inode exceeded saved_max=, in or after the last full update */
 
 	/* For the next update: */
 	struct client_watch *watch;
@@ -55,6 +61,7 @@ struct saver {
 	uv_work_t work;
 	uint64_t *updated;
 	size_t n_updated;
+	bool replaces_file;
 	struct rfs_err work_err;
 
 	struct rfs_err disk_err; /* why the last update could not be stored */
@@ -65,11 +72,12 @@ struct saver {
 
 static void begin_update(uv_timer_t *timer);
 
-/* The watch must start before an update does. Otherwise a change in between would be missed. */
+/* The watch must start before an update does. Otherwise a change in between would be missed. An
+ * update also needs the present rights. */
 static void schedule_update(struct saver *s)
 {
 	if (s->state == SAVER_IDLE && s->watched_index != 0 && (s->wants_update || s->wants_full) &&
-	    !uv_is_active((uv_handle_t *)&s->timer))
+	    rights_monitor_is_current(&s->rights) && !uv_is_active((uv_handle_t *)&s->timer))
 		(void)uv_timer_start(&s->timer, begin_update, s->pause_ms, 0);
 }
 
@@ -107,27 +115,36 @@ static void on_changes(void *ctx, const struct wire_events *ev)
 	for (size_t i = 0; i < ev->n; i++) {
 		const struct wire_event *e = &ev->events[i];
 
+		if (e->kind == STORE_CHANGE_RIGHTS)
+			continue;
 		(void)note_changed(s, e->ino);
 		if (e->kind != STORE_CHANGE_MODIFY)
 			note_changed_name(s, e->parent, e->path);
 		if (e->old_parent != 0)
 			note_changed_name(s, e->old_parent, e->old_path);
 	}
-	s->wants_full |= ev->lost_to != 0;
+	s->wants_full |= rights_monitor_take_events(&s->rights, ev) || ev->lost_to != 0;
 	s->wants_update |= index != s->watched_index; /* see on_root_checked() */
 	s->watched_index = index;
 	schedule_update(s);
+}
+
+static void stop_watching(struct saver *s)
+{
+	if (s->watch != NULL)
+		client_watch_end(s->watch);
+	s->watch = NULL;
+	s->watched_index = 0;
+	rights_monitor_reset(&s->rights);
+	(void)uv_timer_stop(&s->timer);
 }
 
 void saver_follow(struct saver *s, uint64_t root)
 {
 	const struct client_watch_opts everything = {.prefix = {"", 0}, .with_silent = true};
 
-	if (s->watch != NULL)
-		client_watch_end(s->watch);
-	(void)uv_timer_stop(&s->timer);
+	stop_watching(s);
 	s->root = root;
-	s->watched_index = 0;
 	s->wants_full = true;
 	s->watch = client_watch(s->client, &everything, on_changes, s);
 }
@@ -139,6 +156,7 @@ static void free_saver(uv_handle_t *timer)
 	struct saver *s = timer->data;
 
 	copy_file_close(s->file);
+	rights_monitor_free(&s->rights);
 	copy_clear(&s->copy);
 	copy_update_clear(&s->update);
 	inode_set_clear(&s->changed);
@@ -167,9 +185,15 @@ static void store_update_work(uv_work_t *work)
 	struct saver *s = work->data;
 
 	s->work_err = (struct rfs_err){0};
-	(void)copy_file_store(s->file, &s->copy, s->updated, s->n_updated, &s->work_err);
+	if (s->replaces_file)
+		(void)copy_file_replace(s->file, &s->copy, &s->work_err);
+	else
+		(void)copy_file_store(s->file, &s->copy, s->updated, s->n_updated, &s->work_err);
 	free(s->updated);
+	s->updated = NULL;
 }
+
+static void drop_forbidden_data(struct saver *s);
 
 static void on_update_stored(uv_work_t *work, int status)
 {
@@ -180,10 +204,17 @@ static void on_update_stored(uv_work_t *work, int status)
 		log_warn("%s; the saved copy on disk stays out of date until a write succeeds",
 		         s->work_err.msg);
 	s->disk_err = s->work_err;
-	if (s->closing)
+	end_update(s);
+	drop_forbidden_data(s);
+	if (s->closing && s->state != SAVER_STORING)
 		uv_close((uv_handle_t *)&s->timer, free_saver);
-	else
-		end_update(s);
+}
+
+static void store_update(struct saver *s, bool replaces_file)
+{
+	s->state = SAVER_STORING;
+	s->replaces_file = replaces_file;
+	(void)uv_queue_work(s->timer.loop, &s->work, store_update_work, on_update_stored);
 }
 
 /* Log once that the copy is too small. If the update has freed room, fetch what is lacking. */
@@ -215,9 +246,75 @@ static void commit_update(struct saver *s)
 	for (const struct copy_inode *n = s->update.inodes; n != NULL; n = n->next)
 		s->updated[s->n_updated++] = n->attr.ino;
 	copy_merge(&s->copy, &s->update);
+	s->has_updated = true;
 	check_room(s, bytes_before);
-	s->state = SAVER_STORING;
-	(void)uv_queue_work(s->timer.loop, &s->work, store_update_work, on_update_stored);
+	store_update(s, s->has_closed_data);
+	s->has_closed_data = false;
+}
+
+/* ---- lost rights ---- */
+
+/* Discard the update that is being fetched, if there is one. */
+static void abandon_update(struct saver *s)
+{
+	if (s->root_check != NULL)
+		client_cancel(s->root_check);
+	s->root_check = NULL;
+	for (size_t i = 0; i < FETCHES_MAX; i++)
+		fetch_cancel(&s->fetches[i]);
+	copy_update_clear(&s->update);
+	inode_set_clear(&s->wanted);
+	s->last_started = NULL;
+	s->wants_full = true;
+	if (s->state == SAVER_FETCHING)
+		s->state = SAVER_IDLE;
+	(void)uv_timer_stop(&s->timer);
+}
+
+static void delete_copy(struct saver *s)
+{
+	copy_clear(&s->copy);
+	s->stored_index = 0;
+	s->disk_err = (struct rfs_err){0};
+	if (copy_file_delete(s->file, &s->disk_err) != 0)
+		log_error("%s", s->disk_err.msg);
+}
+
+static void drop_forbidden_data(struct saver *s)
+{
+	const bool restricts = s->wants_restriction;
+
+	if (s->state == SAVER_STORING || !(restricts || s->wants_deletion))
+		return;
+	abandon_update(s);
+	if (s->wants_deletion)
+		delete_copy(s);
+	s->wants_restriction = s->wants_deletion = false;
+	s->began_ms = uv_now(s->timer.loop);
+	if (restricts && copy_rights_restrict(&s->rights.rights, &s->copy)) {
+		s->has_closed_data = true;
+		store_update(s, true);
+	}
+	s->pause_ms = 0;
+	schedule_update(s);
+}
+
+static void on_rights_known(void *ctx, bool has_changed)
+{
+	struct saver *s = ctx;
+
+	s->wants_restriction |= has_changed;
+	/* The first update of a process writes a new file anyway. */
+	s->has_closed_data |= has_changed && s->has_updated;
+	drop_forbidden_data(s);
+	schedule_update(s);
+}
+
+void saver_delete(struct saver *s)
+{
+	stop_watching(s);
+	s->wants_deletion = true;
+	drop_forbidden_data(s);
 }
 
 /* ---- fetching ---- */
@@ -275,7 +372,7 @@ static void on_fetched(struct fetch *f, int code, struct copy_inode *n)
 
 	if (code == 0) {
 		add_to_update(s, n, is_new);
-	} else if (code != -ESTALE && !(code == -ENOSPC && is_new)) {
+	} else if (code != -ESTALE && code != -EACCES && !(code == -ENOSPC && is_new)) {
 		fetch_again_later(s, f->ino);
 		s->wants_full |= is_new; /* an update finds new inodes only in listings */
 	}
@@ -302,6 +399,7 @@ static void start_next_fetch(struct saver *s, struct fetch *f)
 	*f = (struct fetch){.client = s->client,
 	                    .budget = &s->budget,
 	                    .ino = item->ino,
+	                    .flags = copy_rights_flags(&s->rights.rights, item->ino),
 	                    .old_bytes = old != NULL ? copy_inode_bytes(old) : 0,
 	                    .done = on_fetched,
 	                    .ctx = s};
@@ -327,6 +425,18 @@ static void continue_update(struct saver *s)
 		commit_update(s);
 }
 
+/* The host may not even see the directory of subdir=. An empty, closed one takes its place. */
+static void close_root(struct saver *s)
+{
+	struct copy_inode *n = mem_zalloc(sizeof(*n));
+
+	n->attr = (struct fs_attr){.ino = s->update.root, .mode = S_IFDIR | 0555, .nlink = 2};
+	n->flags = COPY_CLOSED;
+	copy_update_add(&s->update, n);
+	inode_set_clear(&s->wanted);
+	s->has_closed_data = true;
+}
+
 /* A watch does not report new attributes of the root directory. So each update reads them. */
 static void on_root_checked(void *ctx, const struct fs_result *res)
 {
@@ -335,6 +445,8 @@ static void on_root_checked(void *ctx, const struct fs_result *res)
 	s->root_check = NULL;
 	if (res->err == 0 && res->has_attr)
 		want_if_outdated(s, &res->attr);
+	else if (res->err == -EACCES && s->is_full)
+		close_root(s);
 	continue_update(s);
 }
 
@@ -380,6 +492,7 @@ int saver_open(struct saver **out, uv_loop_t *loop, struct client *c, const char
 	s->dir = mem_strdup(dir);
 	s->file = file;
 	s->budget.bytes_max = bytes_max;
+	rights_monitor_init(&s->rights, c, on_rights_known, s);
 	if (copy_file_load(file, &s->copy, bytes_max, &load_err) != 0)
 		log_warn("%s; the mount saves a new copy when a quorum answers", load_err.msg);
 	s->stored_index = s->copy.index;
@@ -391,12 +504,8 @@ int saver_open(struct saver **out, uv_loop_t *loop, struct client *c, const char
 void saver_close(struct saver *s)
 {
 	s->closing = true;
-	if (s->watch != NULL)
-		client_watch_end(s->watch);
-	if (s->root_check != NULL)
-		client_cancel(s->root_check);
-	for (size_t i = 0; i < FETCHES_MAX; i++)
-		fetch_cancel(&s->fetches[i]);
+	stop_watching(s);
+	abandon_update(s);
 	if (s->state != SAVER_STORING)
 		uv_close((uv_handle_t *)&s->timer, free_saver);
 }

@@ -8,6 +8,9 @@
  * A *full* update lists all directories, and fetches the files whose attributes differ from the
  * copy. It is needed at the start, and whenever the watch may have missed changes.
  *
+ * When the host's rights change, the saver first removes what the host may not read any more, and
+ * replaces the file on disk. That needs no fetch. A full update follows, which replaces it again.
+ *
  * The copy is not a snapshot: an update reads its inodes at slightly different times. */
 #ifndef RFS_FUSE_AVAILABLE_SAVER_H
 #define RFS_FUSE_AVAILABLE_SAVER_H
@@ -27,6 +30,9 @@ void saver_close(struct saver *s);
 
 /* Make a full update of the directory with inode `root`, and keep it current from then on. */
 void saver_follow(struct saver *s, uint64_t root);
+/* Delete the copy in memory and on disk, and save nothing until the next saver_follow(). If a write
+ * to the disk is running, the deletion follows it, even after saver_close(). */
+void saver_delete(struct saver *s);
 
 struct copy *saver_copy(struct saver *s); /* only for reading */
 /* Append the lines of .raft/status that describe the copy. */

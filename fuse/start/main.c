@@ -20,6 +20,7 @@
 #include "../mountpoint.h"
 #include "../notify/notifier.h"
 #include "../options.h"
+#include "../own_rights.h"
 #include "../probe.h"
 #include "../../src/base/inherited.h"
 #include "../../src/base/log.h"
@@ -32,6 +33,8 @@
 
 enum { EXIT_USAGE = 2, EXIT_NO_QUORUM = 3, EXIT_REFUSED = 4, EXIT_MOUNT = 32 };
 
+#define RIGHTS_QUERY_MS 1000u /* the start does not wait longer to learn the host's rights */
+
 struct program {
 	struct mount_options options;
 	struct config config;
@@ -43,7 +46,8 @@ struct program {
 	uv_loop_t loop;
 	uv_signal_t term, interrupt;
 	struct tls_keeper node_keeper, client_keeper; /* certificates */
-	struct probe *probe;                          /* NULL: no check is running */
+	struct rights_query rights_query;
+	struct probe *probe; /* NULL: no check is running */
 	struct node *node;
 	struct client *client;
 	struct available *available; /* NULL: without read=available */
@@ -106,6 +110,7 @@ static void stop_program(struct program *p, int status)
 	if (p->probe != NULL)
 		probe_end(p->probe);
 	p->probe = NULL;
+	rights_query_cancel(&p->rights_query);
 	if (p->available != NULL)
 		available_freeze(p->available);
 	stop_next(p);
@@ -149,6 +154,49 @@ static void on_session_lost(void *ctx, uint64_t session)
 		locks_lose_all(p->mount);
 }
 
+/* ---- a revoked certificate ---- */
+
+#define REVOKED_ADVICE "To use the cluster again, this host needs a new certificate"
+
+static bool is_revoked(const struct program *p)
+{
+	struct client_info info;
+
+	client_get_info(p->client, &info);
+	return info.is_revoked;
+}
+
+static void stop_because_revoked(struct program *p)
+{
+	struct client_info info;
+
+	client_get_info(p->client, &info);
+	text_print(stderr, "raftfs: %s; nothing is mounted. " REVOKED_ADVICE "\n", info.last_error);
+	if (p->available != NULL)
+		available_delete_copy(p->available);
+	stop_program(p, EXIT_REFUSED);
+}
+
+static void on_revocation(void *ctx)
+{
+	struct program *p = ctx;
+	struct client_info info;
+
+	client_get_info(p->client, &info);
+	if (info.is_revoked && !p->ready && !p->ending) {
+		stop_because_revoked(p);
+		return;
+	}
+	if (p->available != NULL)
+		available_set_revoked(p->available, info.is_revoked);
+	if (info.is_revoked)
+		log_error("%s. All calls in %s now fail with EACCES%s. " REVOKED_ADVICE,
+		          info.last_error, p->mountpoint,
+		          p->available != NULL ? ", and no saved copy is kept" : "");
+	else
+		log_info("the cluster accepts this host's certificate again");
+}
+
 /* ---- starting ---- */
 
 static void report_no_quorum(const struct program *p)
@@ -187,11 +235,36 @@ static void report_refusal(struct program *p)
 	stop_program(p, EXIT_REFUSED);
 }
 
+/* Report that this host may read nothing in the directory of subdir=, and stop. */
+static void report_closed_subdir(struct program *p)
+{
+	char name[CERT_URI_MAX];
+
+	cert_name_describe(tls_context_name(p->client_keeper.tls), name);
+	text_print(
+	        stderr,
+	        "raftfs: cannot mount -o subdir=%s: permission denied: the certificate (%s) has no "
+	        "right to read there. An administrator can run: raftctl access grant NAME read "
+	        "%s\n",
+	        p->options.subdir, name, p->options.subdir);
+	if (p->available != NULL)
+		available_delete_copy(p->available);
+	stop_program(p, EXIT_REFUSED);
+}
+
 /* Report that the path to mount cannot be looked up or is not a directory, and stop. */
 static void report_bad_root(void *ctx, const struct fs_result *res)
 {
 	struct program *p = ctx;
 
+	if (is_revoked(p)) {
+		stop_because_revoked(p);
+		return;
+	}
+	if (res->err == -EACCES && p->options.subdir != NULL && rights_can_limit(p->client)) {
+		report_closed_subdir(p);
+		return;
+	}
 	text_print(stderr, "raftfs: cannot mount %s%s: %s in cluster %s\n",
 	           p->options.subdir != NULL ? "-o subdir=" : "/",
 	           p->options.subdir != NULL ? p->options.subdir : "",
@@ -250,11 +323,61 @@ static bool is_refused_after_mounting(const struct program *p)
 	return p->available != NULL && p->options.id == 0 && info.refused != 0;
 }
 
+static void become_ready(struct program *p)
+{
+	p->ready = true;
+	service_manager_notify("READY=1");
+	log_set_level(p->options.level);
+	if (p->waits_for_quorum || daemon_detach(0, p->options.logfile))
+		log_info("cluster %s%s%s is mounted at %s", p->config.name,
+		         p->options.subdir != NULL ? ", subtree " : "",
+		         p->options.subdir != NULL ? p->options.subdir : "", p->mountpoint);
+	else
+		stop_program(p, EXIT_MOUNT);
+}
+
+/* A host without any right still gets its mount, because it often joins before it gets rights. */
+static void on_rights_at_start(void *ctx, const struct own_rights *rights)
+{
+	struct program *p = ctx;
+	const char *subdir = p->options.subdir != NULL ? p->options.subdir : "";
+	char name[CERT_URI_MAX];
+
+	if (rights != NULL && !rights_allow_reading_in(rights, fs_str_of(subdir))) {
+		if (subdir[strspn(subdir, "/")] != '\0') {
+			report_closed_subdir(p);
+			return;
+		}
+		cert_name_describe(tls_context_name(p->client_keeper.tls), name);
+		log_warn("%s is empty, because the certificate (%s) has no right in any directory. "
+		         "An "
+		         "administrator can run 'raftctl group add' or 'raftctl access grant'",
+		         p->mountpoint, name);
+	}
+	become_ready(p);
+}
+
+/* The protocol version is unknown if no node has answered, so a host that is alone does not wait. */
+static void check_rights_at_start(struct program *p)
+{
+	if (!rights_can_limit(p->client) || client_protocol_version(p->client) < FS_VERSION_0_2) {
+		become_ready(p);
+		return;
+	}
+	p->rights_query =
+	        (struct rights_query){p->client, RIGHTS_QUERY_MS, on_rights_at_start, .ctx = p};
+	rights_query_start(&p->rights_query);
+}
+
 static void on_probe(void *ctx, int result)
 {
 	struct program *p = ctx;
 
 	p->probe = NULL;
+	if (is_revoked(p)) {
+		stop_because_revoked(p);
+		return;
+	}
 	if (is_refused_after_mounting(p)) {
 		report_refusal(p);
 		return;
@@ -274,15 +397,7 @@ static void on_probe(void *ctx, int result)
 		stop_program(p, EXIT_MOUNT);
 		return;
 	}
-	p->ready = true;
-	service_manager_notify("READY=1");
-	log_set_level(p->options.level);
-	if (p->waits_for_quorum || daemon_detach(0, p->options.logfile))
-		log_info("cluster %s%s%s is mounted at %s", p->config.name,
-		         p->options.subdir != NULL ? ", subtree " : "",
-		         p->options.subdir != NULL ? p->options.subdir : "", p->mountpoint);
-	else
-		stop_program(p, EXIT_MOUNT);
+	check_rights_at_start(p);
 }
 
 static int convert_node_error(int rc)
@@ -395,12 +510,14 @@ static int start_client(struct program *p)
 	        .n_nodes = p->config.n_nodes,
 	        .session_timeout_ms = p->config.session_timeout_ms,
 	        .tls = p->client_keeper.tls,
+	        .tls_dir = p->config.tls.managed,
 	        .owner = p->config.owner,
 	        .read_local = p->options.read == READ_LOCAL,
 	        .cache_bytes = p->options.cache_bytes,
 	        /* If every node refuses raftfs before it has mounted, it ends, except with --id. */
 	        .fails_refused = p->options.id == 0,
 	        .on_session_lost = on_session_lost,
+	        .on_revocation = on_revocation,
 	        .ctx = p,
 	};
 
@@ -488,7 +605,9 @@ static int run_loop(struct program *p)
 		status = start_node(p);
 	if (status == 0)
 		status = start_client(p);
-	if (status == 0) {
+	if (status == 0 && is_revoked(p)) {
+		stop_because_revoked(p);
+	} else if (status == 0) {
 		/* Do not wait for a quorum with read=available, or if this process runs a node and
 		 * has no subdir= to look up. */
 		if (p->available != NULL || (p->node != NULL && p->options.subdir == NULL))

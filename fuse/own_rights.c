@@ -1,0 +1,73 @@
+/* Sends ACCESS_GET if the cluster has this operation, and decodes the answer. */
+#include "own_rights.h"
+
+#include <stdlib.h>
+#include "../src/roster/callers.h"
+#include "../src/tls/context.h"
+
+bool rights_can_limit(const struct client *c)
+{
+	const struct tls_context *tls = client_get_opts(c)->tls;
+
+	return tls != NULL && cert_caller(tls_context_name(tls), "").is_limited;
+}
+
+bool rights_allow_reading_in(const struct own_rights *rights, struct fs_str path)
+{
+	const struct access_table *t = rights->table;
+
+	if (access_level_of_path(rights->view, path) < ACCESS_PASS)
+		return false;
+	/* The root is a way even if it leads nowhere. */
+	for (size_t i = 0; t != NULL && i < t->n_dirs; i++)
+		if (access_level_of_dir(rights->view, &t->dirs[i]) >= ACCESS_READ)
+			return true;
+	return t == NULL;
+}
+
+static bool has_table_to_get(const struct client *c)
+{
+	return rights_can_limit(c) && client_protocol_version(c) >= FS_VERSION_0_2;
+}
+
+static void on_rights_table(void *ctx, const struct fs_result *res)
+{
+	struct access_table *t = res->err == 0 ? access_decode(res->data, res->data_len) : NULL;
+	struct access_view *view = t != NULL ? access_view_new(t, res->value) : NULL;
+	const struct own_rights rights = {t, view, res->index};
+	struct rights_query *q = ctx;
+
+	q->req = NULL;
+	q->done(q->ctx, t != NULL ? &rights : NULL);
+	free(view);
+	access_free(t);
+}
+
+/* Every reply names the cluster's protocol version. */
+static void on_version_known(void *ctx, const struct fs_result *res)
+{
+	struct rights_query *q = ctx;
+
+	q->req = NULL;
+	if (res->err == 0 && has_table_to_get(q->client))
+		rights_query_start(q);
+	else
+		q->done(q->ctx, res->err == 0 ? &(struct own_rights){.index = res->index} : NULL);
+}
+
+void rights_query_start(struct rights_query *q)
+{
+	const bool gets_table = has_table_to_get(q->client);
+	const struct fs_op op = {.kind = gets_table ? FS_OP_ACCESS_GET : FS_OP_STATFS};
+
+	rights_query_cancel(q);
+	q->req = client_submit(q->client, &op, q->timeout_ms,
+	                       gets_table ? on_rights_table : on_version_known, q);
+}
+
+void rights_query_cancel(struct rights_query *q)
+{
+	if (q->req != NULL)
+		client_cancel(q->req);
+	q->req = NULL;
+}
