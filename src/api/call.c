@@ -50,28 +50,33 @@ static void set_result(struct call *c, const struct fs_result *result)
 	api_wake(c->api, 0);
 }
 
-/* Whether the refused step needs its right for a whole range. */
-static bool is_range_refused(const struct call *c)
+static bool find_refused_step(const struct call *c, struct etcd_step *step)
 {
 	struct reader steps = reader_of(c->steps.data, c->steps.len);
-	struct etcd_step step;
 
-	for (uint64_t i = 1; etcd_step_next(&steps, &step); i++)
+	for (uint64_t i = 1; etcd_step_next(&steps, step); i++)
 		if (i == c->result.value)
-			return step.kind != ETCD_RANGE && step.range.end.len > 0;
+			return true;
 	return false;
 }
 
+/* The key is taken from the request, because it can be too long for the store's refusal. */
 static void explain_refusal(struct call *c)
 {
 	struct access_refusal why;
+	struct etcd_step step;
 
-	if (!access_refusal_get(c->result.data, c->result.data_len, &why))
-		api_error_deny(&c->error, "the certificate lacks a right for this request");
-	else if (why.needed == ACCESS_NONE)
+	if (access_refusal_get(c->result.data, c->result.data_len, &why) &&
+	    why.needed == ACCESS_NONE)
 		api_error_deny(&c->error, "the lease does not belong to this certificate");
+	else if (find_refused_step(c, &step))
+		api_error_deny_key(&c->error,
+		                   step.kind == ETCD_PUT || step.kind == ETCD_DELETE ? ACCESS_WRITE
+		                                                                     : ACCESS_READ,
+		                   step.range.key,
+		                   step.kind != ETCD_RANGE && step.range.end.len > 0);
 	else
-		api_error_deny_key(&c->error, why.needed, why.path, is_range_refused(c));
+		api_error_deny(&c->error, "the certificate lacks a right for this request");
 }
 
 bool call_check_result(struct call *c)

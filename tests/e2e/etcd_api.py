@@ -11,6 +11,8 @@ import http.client
 import json
 import re
 import socket
+import ssl
+import tomllib
 
 from harness import Cluster, equal, free_ports, slow
 
@@ -129,3 +131,24 @@ class ApiCluster(Cluster):
 
 def api_cluster(env, n=3, more=""):
     return ApiCluster(env.dir / "cluster", n, more)
+
+
+def api_address(host):
+    """(address, port) of the API of a host from managed.py that has a node."""
+    [node] = (node for node in tomllib.loads(host.toml.read_text())["node"] if node["id"] == host.id)
+    return node["api_host"], node["api_port"]
+
+
+def tls_of(directory):
+    """TLS with the certificate in a host's directory tls/, or in one from `raftctl cert create --out`."""
+    tls = ssl.create_default_context(cafile=directory / "ca.pem")
+    tls.load_cert_chain(directory / "host.pem", directory / "host.key")
+    return tls
+
+
+def restrict_to_patroni(host, directory, *options):
+    """Set up the rights as in docs/api.md. Returns Patroni's settings for its certificate."""
+    host.ctl("cert", "create", "patroni", "--group", "db", "--out", directory, *options)
+    host.ctl("access", "grant", "db", "write", "service/pg")
+    host.ctl("access", "revoke", "everyone", "/")
+    return {"protocol": "https", "cacert": f"{directory}/ca.pem", "cert": f"{directory}/host.pem", "key": f"{directory}/host.key"}

@@ -1,11 +1,11 @@
 """Debian's clients for etcd work unchanged: etcd3gw, and the class with which Patroni uses etcd."""
 
+import base64
 import os
-import tomllib
 from concurrent.futures import ThreadPoolExecutor
 from inspect import signature
 
-from etcd_api import api_cluster
+from etcd_api import api_address, api_cluster, restrict_to_patroni
 from harness import check, equal, free_ports, limit, slow, wait_for
 from managed import ManagedCluster
 
@@ -84,11 +84,24 @@ def test_patronis_client_keeps_its_lock_during_an_election_and_loses_it_after_th
 
 
 @limit(60)
-def test_patronis_client_works_with_the_certificate_of_a_host(env):
+def test_patronis_client_works_with_a_certificate_that_can_write_only_its_directory(env):
+    from patroni.dcs.etcd3 import PermissionDenied
+
     with ManagedCluster(env.dir, quick_end=True) as cluster:
         host = cluster.host("a").init("--listen", f"127.0.0.2:{free_ports(1)[0]}")
-        node = tomllib.loads(host.toml.read_text())["node"][0]
-        dcs = patroni_client({"name": "a", "scope": "pg", "ttl": 60, "retry_timeout": 10, "hosts": f"{node['api_host']}:{node['api_port']}",
-                              "protocol": "https", "cacert": f"{host.tls}/ca.pem", "cert": f"{host.tls}/host.pem", "key": f"{host.tls}/host.key"})
-        check(dcs.attempt_to_acquire_leader(), "Patroni did not get the lock")
-        wait_for(lambda: patroni_cluster(dcs).leader, 10, "the watch to report the leader")
+        settings = {"scope": "pg", "ttl": 60, "retry_timeout": 10, "hosts": "%s:%d" % api_address(host),
+                    **restrict_to_patroni(host, env.dir / "patroni")}
+        a, b = (patroni_client({"name": name, **settings}) for name in "ab")
+        check(a.initialize(sysid="1") and a.set_config_value("{}") and a.touch_member({"state": "running"}), "a could not write its keys")
+        check(a.attempt_to_acquire_leader() and not b.attempt_to_acquire_leader(), "a must get the lock")
+        wait_for(lambda: patroni_cluster(b).leader, 10, "the watch to report the leader")
+        a._client.call_rpc("/lease/revoke", {"ID": a._lease})
+        wait_for(lambda: not patroni_cluster(b).leader, 10, "the watch to report the end of the lease")
+        check(b.attempt_to_acquire_leader(), "b did not get the free lock")
+        check(b.delete_cluster(), "delete_cluster has failed")
+        equal(os.listdir(host / "service/pg"), [], "Patroni's directory")
+        try:
+            b._client.call_rpc("/kv/put", {"key": base64.b64encode(b"/service/other/leader").decode()})
+        except PermissionDenied:
+            return
+        check(False, "Patroni could write outside its directory")
