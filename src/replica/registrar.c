@@ -116,6 +116,7 @@ static int create_authority(struct registrar *rg, struct roster *next, struct rf
 		return err->code;
 	log_info("creating a new certificate authority; all tokens become invalid");
 	roster_set_authority(next, cert, core_date_ns(rg->core));
+	trust_extend_chain(rg->trust, next);
 	return 0;
 }
 
@@ -229,6 +230,7 @@ static bool check_roster(struct registrar *rg)
 	for (size_t i = next.n_hosts; i-- > 0;)
 		if (next.hosts[i].role == CERT_NODE)
 			follow_member(rg, &next, &next.hosts[i]);
+	trust_note_service_certs(rg->trust, &next);
 	if (needs_new_authority(rg, &next))
 		next.authority[0] = '\0';
 	rc = registrar_propose_if_changed(rg, &next, &err);
