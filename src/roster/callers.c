@@ -3,7 +3,9 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include "../base/mem.h"
 
 struct fs_caller cert_caller(const struct cert_name *name, const char *key)
 {
@@ -21,18 +23,36 @@ struct fs_caller cert_caller(const struct cert_name *name, const char *key)
 
 /* ---- changes of groups ---- */
 
-struct forgetting {
-	const struct access_table *rights;
-	struct buf *out;
-};
-
-static void forget_host(void *forgetting, const struct roster_host *h)
+static int compare_ids(const void *left, const void *right)
 {
-	const struct forgetting *f = forgetting;
-	const struct access_change c = {ACCESS_FORGET, {.id = access_id_of_key(h->key)}};
+	const uint64_t *a = left, *b = right;
 
-	if (access_mentions(f->rights, c.member.id))
-		access_change_put(f->out, &c);
+	return (*a > *b) - (*a < *b);
+}
+
+/* This does not compare with the old roster, because a restore deletes that one. */
+static void forget_unlisted_keys(const struct roster *next, const struct access_table *rights,
+                                 struct buf *out)
+{
+	uint64_t *listed = mem_calloc(next->n_hosts + 1, sizeof(*listed));
+	uint64_t *named = mem_calloc(rights->n_members + rights->n_rules + 1, sizeof(*named));
+	size_t n = 0;
+
+	for (size_t i = 0; i < next->n_hosts; i++)
+		listed[i] = access_id_of_key(next->hosts[i].key);
+	for (size_t i = 0; i < rights->n_members; i++)
+		named[n++] = rights->members[i].id;
+	for (size_t i = 0; i < rights->n_rules; i++)
+		named[n++] = rights->rules[i].subject;
+	qsort(listed, next->n_hosts, sizeof(*listed), compare_ids);
+	qsort(named, n, sizeof(*named), compare_ids);
+	for (size_t i = 0; i < n; i++)
+		if (access_id_is_key(named[i]) && (i == 0 || named[i] != named[i - 1]) &&
+		    bsearch(&named[i], listed, next->n_hosts, sizeof(*listed), compare_ids) == NULL)
+			access_change_put(out,
+			                  &(struct access_change){ACCESS_FORGET, {.id = named[i]}});
+	free(listed);
+	free(named);
 }
 
 static bool has_used_before(const struct roster *old, const struct roster_token *t)
@@ -58,7 +78,7 @@ static void join_groups(const struct roster_host *h, const char *groups, struct 
 void roster_put_group_changes(const struct roster *old, const struct roster *next,
                               const struct access_table *rights, struct buf *out)
 {
-	roster_for_each_revoked(old, next, forget_host, &(struct forgetting){rights, out});
+	forget_unlisted_keys(next, rights, out);
 	for (size_t i = 0; i < next->n_tokens; i++) {
 		const struct roster_token *t = &next->tokens[i];
 		const struct roster_host *h = roster_find_key(next, t->key);
