@@ -10,6 +10,7 @@
 #include "../base/check.h"
 #include "../base/clock.h"
 #include "../base/mem.h"
+#include "../net/revocation.h"
 #include "../tls/managed.h"
 
 /* ---- turns ---- */
@@ -141,6 +142,7 @@ static void close_handles(struct node *n)
 	}
 	web_stop(n);
 	node_api_stop(n);
+	revocation_stop(n->identity.revocation);
 }
 
 /* ---- start ---- */
@@ -225,6 +227,22 @@ static int accept_node(void *ctx, uint64_t id, uint64_t incarnation, struct rfs_
 	return replica_accept_node(n->replica, id, incarnation, err);
 }
 
+static void on_revocation_change(void *node)
+{
+	struct node *n = node;
+	const char *why = revocation_reason(n->identity.revocation);
+
+	replica_set_revoked(n->replica, why != NULL);
+	if (why == NULL)
+		log_info("the cluster accepts this node's certificate again");
+	else
+		log_error("%s, because node %llu was removed or replaced. It answers no reads any "
+		          "more, but its data is still in %s. To delete the data, run 'raftctl "
+		          "leave', "
+		          "and delete the directories that it names",
+		          why, ull(n->id), n->dir.path);
+}
+
 static int listen_and_identify(struct node *n, struct rfs_err *err)
 {
 	struct net_identity *self = &n->identity;
@@ -239,6 +257,10 @@ static int listen_and_identify(struct node *n, struct rfs_err *err)
 	self->judge_ctx = n;
 	self->answer_enrollment = n->has_roster ? node_answer_enrollment : NULL;
 	self->tls = n->tls;
+	self->revocation =
+	        revocation_start(n->loop, n->tls, n->config.tls.managed, on_revocation_change, n);
+	if (revocation_reason(self->revocation) != NULL)
+		on_revocation_change(n);
 	self->owner = n->config.owner;
 	rc = net_listen(&n->listener, n->loop, self, &n->limits, n->self.host, n->self.port,
 	                &node_accept_handler, n, err);

@@ -23,6 +23,7 @@ struct members {
 	struct core *core;
 	struct incarnations *incarnations;
 	bool removed;
+	bool revoked;    /* see replica_set_revoked() */
 	bool was_member; /* this node has been a member at some time since it started */
 	struct waiting *waiting;
 };
@@ -200,9 +201,14 @@ void members_set_removed(struct members *ms)
 	ms->removed = true;
 }
 
+void members_set_revoked(struct members *ms, bool revoked)
+{
+	ms->revoked = revoked;
+}
+
 bool members_is_removed(const struct members *ms)
 {
-	return ms->removed;
+	return ms->removed || ms->revoked;
 }
 
 bool members_conf_committed(struct members *ms, raft_index index)

@@ -39,6 +39,7 @@ bool members_conf_committed(struct members *ms, raft_index index);
 
 /* Another node has reported that this node is no member any more: reject local reads now. */
 void members_set_removed(struct members *ms);
+void members_set_revoked(struct members *ms, bool revoked); /* see replica_set_revoked() */
 bool members_is_removed(const struct members *ms);
 
 #endif

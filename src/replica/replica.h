@@ -180,6 +180,9 @@ int replica_receive(struct replica *r, raft_id from, uint64_t incarnation,
 void replica_reached_node(struct replica *r, raft_id id);
 /* The connection to node `id` was lost, perhaps with messages that Raft must send again. */
 void replica_lost_node(struct replica *r, raft_id id);
+/* Whether the cluster has revoked this node's certificate. The node then counts as removed, and
+ * rejects local reads. Its log cannot show this if it was down or cut off during its removal. */
+void replica_set_revoked(struct replica *r, bool revoked);
 
 /* Add a client that has connected. `right` is the highest right that its certificate grants; `id`: see
  * struct fs_caller; `name` appears in log lines. */

@@ -79,6 +79,11 @@ void replica_lost_node(struct replica *r, raft_id id)
 	(void)core_step(r->core, (struct raft_event){.kind = RAFT_EV_PEER_DOWN, .peer = id});
 }
 
+void replica_set_revoked(struct replica *r, bool revoked)
+{
+	members_set_revoked(r->members, revoked);
+}
+
 /* ---- clients ---- */
 
 struct replica_client *replica_add_client(struct replica *r, void *link, enum fs_right right,
