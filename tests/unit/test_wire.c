@@ -486,7 +486,8 @@ START_TEST(test_replies_can_be_encoded_and_decoded)
 	                      INT64_MAX,
 	                      -1,
 	                      7,
-	                      8};
+	                      8,
+	                      2};
 	FILL(in.leader_address, 'a');
 	wire_put(&b, FRAME_REPLY, &in);
 	f = frame_of(FRAME_REPLY);
