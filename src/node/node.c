@@ -11,6 +11,7 @@
 #include "../base/clock.h"
 #include "../base/mem.h"
 #include "../net/revocation.h"
+#include "../store/access.h"
 #include "../tls/managed.h"
 
 /* ---- turns ---- */
@@ -57,6 +58,26 @@ static bool apply_entries(struct node *n)
 	return more;
 }
 
+static bool accepts_plain(const struct node *n)
+{
+	return n->tls == NULL || tls_context_is_optional(n->tls);
+}
+
+/* A node can be restarted without TLS after the cluster was restricted, or be down at that time. */
+static void warn_if_rules_are_evadable(struct node *n)
+{
+	bool was_evadable = n->are_rules_evadable;
+
+	n->are_rules_evadable = accepts_plain(n) &&
+	                        access_is_restricted(store_access_table(replica_store(n->replica)));
+	if (n->are_rules_evadable && !was_evadable)
+		log_warn(
+		        "the cluster is restricted, but this node accepts connections without TLS, "
+		        "which may read and change everything. Set mode = \"required\" in [tls] of "
+		        "%s, and restart the node",
+		        n->config.path);
+}
+
 static void sleep_until(struct node *n, uint64_t wake_ms)
 {
 	uint64_t now_ms = clock_mono_ms();
@@ -85,8 +106,10 @@ static void on_end_of_turn(uv_prepare_t *p)
 	conns_flush(n);
 	conns_resume(n);
 	peers_flush(n);
-	if (!n->failed)
+	if (!n->failed) {
+		warn_if_rules_are_evadable(n);
 		api_work(n->api);
+	}
 	sleep_until(n, replica_wake_ms(n->replica));
 }
 
@@ -173,7 +196,7 @@ static int open_replica(struct node *n, struct rfs_err *err)
 	        .session_timeout_ms = c->session_timeout_ms,
 	        .protocol_version_max = c->protocol_version_max,
 	        .allow_suspend = c->allow_suspend,
-	        .accepts_plain = n->tls == NULL || tls_context_is_optional(n->tls),
+	        .accepts_plain = accepts_plain(n),
 	        .quota_bytes = c->quota_bytes,
 	        .keep_bytes = c->keep_bytes,
 	        .keep_entries = c->keep_entries,

@@ -83,6 +83,7 @@ struct node_counts {
 
 struct node {
 	uint32_t magic;
+	bool are_rules_evadable; /* the cluster is restricted, and this node does not require TLS */
 	uv_loop_t *loop;
 	struct config config;
 	raft_id id;

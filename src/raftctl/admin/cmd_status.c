@@ -77,10 +77,11 @@ static void print_status_json(const struct survey *s, const char *cluster,
 		if (cluster[0] == '\0') /* use the cluster name that this node reports */
 			cluster = nodes[i]->status.cluster;
 	}
-	ctl_json_print(
-	        json_pack("{s:s?, s:o, s:o, s:o}", "cluster", cluster[0] != '\0' ? cluster : NULL,
-	                  "leader", ctl_json_id(leader.known ? leader.id : 0), "survives_failures",
-	                  t.has_quorum ? json_integer(t.failures) : json_null(), "nodes", list));
+	ctl_json_print(json_pack("{s:s?, s:o, s:o, s:b, s:o}", "cluster",
+	                         cluster[0] != '\0' ? cluster : NULL, "leader",
+	                         ctl_json_id(leader.known ? leader.id : 0), "survives_failures",
+	                         t.has_quorum ? json_integer(t.failures) : json_null(),
+	                         "restricted", ctl_is_restricted(s), "nodes", list));
 }
 
 static int status_run(struct ctl *ctl)
@@ -96,6 +97,9 @@ static int status_run(struct ctl *ctl)
 		print_status_json(s, ctl->cluster, nodes, n);
 	else
 		print_table(nodes, n);
+	if (ctl_is_restricted(s) && !ctl->args.json)
+		(void)puts("the cluster is restricted: 'raftctl access list' shows who may read "
+		           "and write");
 	if (s->answered && !ctl->args.json)
 		print_tolerance(s);
 	if (s->answered)
@@ -124,7 +128,8 @@ static const char details[] =
         "\n"
         "The last line says how many more voters may fail before the cluster stops. A voter\n"
         "that the leader cannot reach counts as failed. In JSON this is \"survives_failures\",\n"
-        "which is null without a quorum.\n"
+        "which is null without a quorum. The line before it says whether the cluster is\n"
+        "restricted: whether there is a directory in which not everyone may write.\n"
         "\n"
         "Waits up to 2 s for the nodes, or as --timeout says.\n"
         "Exit codes: 0 at least one node answered; 2 wrong usage or configuration; 3 no node\n"

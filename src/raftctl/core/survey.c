@@ -44,6 +44,17 @@ bool ctl_disk_is_full(const struct wire_status *st)
 	return st->room != 0 && st->room < WIRE_ROOM_ENOUGH;
 }
 
+bool ctl_is_restricted(const struct survey *s)
+{
+	const struct wire_status *newest = NULL;
+
+	for (size_t i = 0; i < s->n; i++)
+		if (s->nodes[i].reachable &&
+		    (newest == NULL || s->nodes[i].status.applied > newest->applied))
+			newest = &s->nodes[i].status;
+	return newest != NULL && newest->is_restricted;
+}
+
 static int by_id(const void *a, const void *b)
 {
 	raft_id x = (*(const struct survey_node *const *)a)->at.id;

@@ -19,6 +19,7 @@ static const struct {
         {"mount", doctor_check_mount, false},
         {"clock", doctor_check_clock, true},
         {"versions", doctor_check_versions, true},
+        {"rights", doctor_check_rights, true},
 };
 
 static void run_checks(struct doctor *d, struct ctl *connection)
@@ -88,6 +89,8 @@ static const char details[] =
         "  mount         the directory is mounted, answers, and is not stale\n"
         "  clock         the clocks of this host and of each node differ by at most 2 s\n"
         "  versions      a node with another version than this raftctl causes a warning\n"
+        "  rights        in a restricted cluster, a node that accepts connections without TLS\n"
+        "                causes a warning\n"
         "\n"
         "Waits 5 s for the nodes, for each disk and for each mount, or as --timeout says.\n"
         "Exit codes: 0 no problem, but perhaps warnings; 1 at least one problem; 2 wrong usage.\n";

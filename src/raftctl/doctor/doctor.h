@@ -91,6 +91,10 @@ void doctor_check_quorum(struct doctor *d);
 void doctor_check_clock(struct doctor *d);
 void doctor_check_versions(struct doctor *d);
 
+/* ---- doctor_rights.c: this check needs d->survey ---- */
+
+void doctor_check_rights(struct doctor *d);
+
 /* ---- doctor_services.c ---- */
 
 void doctor_check_services(struct doctor *d);
