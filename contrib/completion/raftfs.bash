@@ -36,6 +36,10 @@ _raftfs_keys() { # PROGRAM WORD
 	done
 }
 
+_raftfs_groups() { # PROGRAM
+	"$1" --timeout 1 group list 2>/dev/null | sed '1d; s/ .*//'
+}
+
 _raftctl() {
 	local program=$1 word=$2 before=$3 operands usage value words files=
 	mapfile -t operands < <(_raftfs_operands "$program")
@@ -45,6 +49,17 @@ _raftctl() {
 		words=$(_raftfs_options "$program"; [ ${#operands[@]} -eq 0 ] || _raftfs_options "$program" "${operands[0]}")
 	elif [ ${#operands[@]} -eq 0 ]; then
 		words=$(_raftfs_commands "$program")
+	elif [[ ${operands[0]} == access && ${#operands[@]} -gt 1 ]]; then
+		case ${operands[1]}:${#operands[@]} in
+		grant:2 | revoke:2 | check:2) words="everyone $(_raftfs_groups "$program")" ;;
+		grant:3 | check:4) words="read write" ;;
+		grant:4 | revoke:3 | check:3 | reset:2 | list:2)
+			compopt -o nospace
+			words=$(_raftfs_keys "$program" "$word")
+			;;
+		esac
+	elif [[ ${operands[0]} == group && ${#operands[@]} -eq 2 ]]; then
+		words=$(_raftfs_groups "$program")
 	else
 		# The operands in the usage line: lowercase words are subcommands, and uppercase words are placeholders.
 		usage=$("$program" "${operands[0]}" --help 2>/dev/null | sed -n '1s/^usage: raftctl [^ ]* [a-z]* //p')

@@ -71,6 +71,7 @@ ELSEWHERE = {**{command: "test_setup" for command in ("init", "join", "leave", "
              "demo": "test_raftctl_demo", "recover": "test_recover", "lock break": "test_locks", "member promote": "test_member",
              "access revoke": "test_raftctl_rights", "hold": "test_raftctl_hold", "doctor": "test_doctor", "bench": "test_raftctl_bench",
              **{command: "test_certificates" for command in ("token", "cert list", "cert revoke")},
+             "cert create": "test_services", "cert renew": "test_services",
              "cluster start": "test_raftctl_cluster", "cluster stop": "test_raftctl_cluster", "cluster restart": "test_raftctl_cluster",
              **{f"cert {verb}": "test_tls" for verb in ("init", "node", "client", "reader", "admin", "show")}}
 
@@ -180,6 +181,9 @@ import a ../b | '../b'
 token frob | create, list or revoke
 token create --role king | king
 token create --ttl 5y | 5y
+cert create a | --out
+cert renew | cert renew DIR
+token create --group a/b | a/b
 cert list x | cert list
 cert revoke a/b | a/b
 cert | too few

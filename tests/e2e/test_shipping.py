@@ -189,6 +189,10 @@ def test_bash_completes_commands_options_and_keys(env):
         equal(complete(env, "raftctl get ap", toml), {"app/", "apple"}, "keys")
         equal(complete(env, "raftctl --timeout 5 get app/d", toml), {"app/db/"}, "keys in a directory")
         check({"list", "add", "remove"} <= complete(env, "raftctl member ", toml), "what member can do")
+        cluster.ctl("group", "add", "web", "web1")
+        for line, words in (("access re", {"revoke", "reset"}), ("access grant ", {"everyone", "web"}), ("access grant web ", {"read", "write"}),
+                            ("access grant web read app/", {"app/db/"}), ("group remove ", {"web"})):
+            equal(complete(env, f"raftctl {line}", toml), words, f"words for {line}")
         equal(complete(env, "raftctl cluster st", toml), {"start", "stop", "status"}, "what cluster can do")
         equal(complete(env, "raftctl set --if-version 7 ap", toml), {"app/", "apple"}, "keys after an option of the command")
         equal(complete(env, "raftctl set --if-version ", toml), set(), "the value of an option")

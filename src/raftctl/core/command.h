@@ -25,7 +25,8 @@ struct ctl_command {
 	const struct ctl_option *options; /* may be NULL */
 	bool offline;                     /* ctl_run() does not connect to a cluster first */
 	bool takes_program;               /* "--" after an operand begins ctl_args.program */
-	int (*run)(struct ctl *ctl);      /* returns an exit code */
+	bool notices_revocation; /* see client_info.is_revoked; other commands end when a node refuses them */
+	int (*run)(struct ctl *ctl); /* returns an exit code */
 };
 
 /* ---- ../commands.c: the list of commands ---- */

@@ -183,6 +183,8 @@ int ctl_open(struct ctl *ctl, struct rfs_err *err)
 	}
 	opts.session_timeout_ms = cfg.session_timeout_ms;
 	opts.tls = ctl->tls;
+	if (ctl->args.command != NULL && ctl->args.command->notices_revocation)
+		opts.tls_dir = ctl->tls_files.managed;
 	opts.owner = cfg.owner;
 	memcpy(opts.nodes, ctl->nodes, sizeof(opts.nodes));
 	memcpy(opts.cluster, ctl->cluster, sizeof(opts.cluster));

@@ -107,7 +107,6 @@ void ctl_note_stdout_error(struct ctl *ctl);
 /* ---- identity.c: the certificate, and what it may not do ---- */
 
 bool ctl_is_limited(const struct ctl *ctl); /* rules apply to it: it is no admin and no node */
-bool ctl_has_roster(const struct ctl *ctl); /* it is from a cluster that `raftctl init` created */
 /* The functions below need ctl->tls, except ctl_note_result(). */
 const char *ctl_cert_name(const struct ctl *ctl); /* valid until the event loop runs */
 
@@ -117,7 +116,8 @@ int ctl_refuse_right(const struct ctl *ctl, const char *what, enum access_level 
                      const char *key);
 /* Set ctl->refusal if the result is one. */
 void ctl_note_result(struct ctl *ctl, const struct fs_result *r);
-/* Print ctl->refusal, which an operation on `key` has caused. Returns CTL_REFUSED. */
-int ctl_explain_refusal(const struct ctl *ctl, const char *key);
+/* Print ctl->refusal, which an operation on `key` has caused. `change`: the command changes `key`, so
+ * it needs the right write, even if a read was refused first. Returns CTL_REFUSED. */
+int ctl_explain_refusal(const struct ctl *ctl, const char *key, bool change);
 
 #endif

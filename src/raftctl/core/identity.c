@@ -3,17 +3,11 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <string.h>
 #include "../../tls/managed.h"
 
 bool ctl_is_limited(const struct ctl *ctl)
 {
 	return ctl->tls != NULL && tls_context_name(ctl->tls)->role < CERT_ADMIN;
-}
-
-bool ctl_has_roster(const struct ctl *ctl)
-{
-	return ctl->tls != NULL && tls_managed_roster(ctl->tls) != NULL;
 }
 
 const char *ctl_cert_name(const struct ctl *ctl)
@@ -24,7 +18,7 @@ const char *ctl_cert_name(const struct ctl *ctl)
 
 	if (name->role != CERT_NODE)
 		return name->name;
-	if (ctl_has_roster(ctl))
+	if (tls_managed_roster(ctl->tls) != NULL)
 		h = roster_find_node(tls_managed_roster(ctl->tls), name->node_id);
 	(void)snprintf(node, sizeof(node), "node/%" PRIu64, name->node_id);
 	return h != NULL ? h->name : node;
@@ -67,7 +61,7 @@ void ctl_note_result(struct ctl *ctl, const struct fs_result *r)
 		               (int)why.path.len, why.path.p);
 }
 
-int ctl_explain_refusal(const struct ctl *ctl, const char *key)
+int ctl_explain_refusal(const struct ctl *ctl, const char *key, bool change)
 {
 	const struct ctl_refusal *r = &ctl->refusal;
 	char step[48];
@@ -76,7 +70,10 @@ int ctl_explain_refusal(const struct ctl *ctl, const char *key)
 		return ctl_refuse_role(
 		        ctl, key,
 		        tls_context_name(ctl->tls)->role == CERT_READER ? CERT_CLIENT : CERT_ADMIN);
+	if (r->step == 0)
+		return change ? ctl_refuse_right(ctl, key, ACCESS_WRITE, key)
+		              : ctl_refuse_right(ctl, key, r->needed,
+		                                 r->key[0] != '\0' ? r->key : key);
 	(void)snprintf(step, sizeof(step), "txn: step %" PRIu64, r->step);
-	return ctl_refuse_right(ctl, r->step != 0 ? step : key, r->needed,
-	                        r->key[0] != '\0' ? r->key : key);
+	return ctl_refuse_right(ctl, step, r->needed, r->key);
 }

@@ -36,6 +36,7 @@ struct copying {
 	/* How much was copied. */
 	uint64_t files, directories, links, others, bytes, skipped;
 	uint64_t missing; /* see archive_missing() */
+	uint64_t closed;  /* directories that export may not read */
 	/* What export leaves out on purpose: numbers of files. */
 	uint64_t unprivileged, devices, vanishing, other_owners;
 };

@@ -2,12 +2,15 @@
 #include "archive.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "../../base/mem.h"
 #include "../keys/call.h"
 #include "../keys/failure.h"
 #include "../keys/list_dir.h"
+#include "../keys/own_rights.h"
 #include "../keys/tree_walk.h"
 #include "../keys/value.h"
 #include "../keys/xattrs.h"
@@ -156,7 +159,8 @@ static int export_file(struct copying *x, const struct archive_sink *sink, struc
 	return status;
 }
 
-static int export_tree(struct copying *x, const struct archive_sink *sink, struct exported *top)
+static int export_tree(struct copying *x, const struct archive_sink *sink, struct exported *top,
+                       const struct access_view *view)
 {
 	struct tree_walk w = {.path = &x->key};
 	int status = enter_directory(x, &w, top);
@@ -165,6 +169,9 @@ static int export_tree(struct copying *x, const struct archive_sink *sink, struc
 		const struct ctl_entry *listed = status == CTL_DONE ? tree_walk_next(&w) : NULL;
 		struct archive_entry *dir;
 
+		if (listed != NULL &&
+		    access_level_of_path(view, fs_str_of(archive_key(x))) < ACCESS_PASS)
+			continue;
 		if (listed != NULL) {
 			status = ctl_interrupted() ? ctl_error(x->ctl, CTL_NO, "interrupted")
 			                           : export_file(x, sink, &w, listed);
@@ -178,7 +185,7 @@ static int export_tree(struct copying *x, const struct archive_sink *sink, struc
 	return status;
 }
 
-int archive_export(struct copying *x)
+static int export_readable(struct copying *x, const struct access_view *view)
 {
 	const struct archive_sink *sink = x->is_tar ? &archive_to_tar : &archive_to_dir;
 	struct exported top = {0};
@@ -188,10 +195,30 @@ int archive_export(struct copying *x)
 		rc = S_ISDIR(top.value.attr.mode) ? describe_file(x, &top) : -ENOTDIR;
 	status = rc == 0 ? sink->open(x, top.entry) : ctl_failed(x->ctl, archive_key(x), rc, false);
 	if (status == CTL_DONE)
-		status = export_tree(x, sink, &top);
+		status = export_tree(x, sink, &top, view);
 	/* An incomplete tar file must not get the end marker, which would make it look complete. */
 	if (status != CTL_DONE && x->archive != NULL)
 		(void)archive_write_fail(x->archive);
 	free_exported(&top);
+	return status;
+}
+
+int archive_export(struct copying *x)
+{
+	char *prefix = mem_printf("%s%s", archive_key(x), x->key.len > 0 ? "/" : "");
+	struct own_rights rights;
+	int status = own_rights_get_for_prefix(x->ctl, &rights, prefix);
+
+	if (status == CTL_DONE)
+		status = export_readable(x, rights.view);
+	if (status == CTL_DONE)
+		x->closed = own_rights_report_gaps(x->ctl, &rights, prefix);
+	own_rights_free(&rights);
+	/* A revocation during the export may have hidden names without an error. */
+	if (status == CTL_DONE && x->closed == 0 &&
+	    (status = own_rights_get_for_prefix(x->ctl, &rights, prefix)) == CTL_DONE)
+		x->closed = own_rights_report_gaps(x->ctl, &rights, prefix);
+	own_rights_free(&rights);
+	free(prefix);
 	return status;
 }

@@ -120,6 +120,11 @@ static int export_run(struct ctl *ctl)
 	else if (x.skipped > 0)
 		(void)ctl_error(ctl, CTL_DONE, "export: %" PRIu64 " sockets were not exported",
 		                x.skipped);
+	if (x.closed > 0)
+		return ctl_error(
+		        ctl, CTL_REFUSED,
+		        "export: the copy is incomplete: it has only what you may read. 'raftctl "
+		        "whoami' shows the directories that you can export as a whole");
 	return CTL_DONE;
 }
 
@@ -150,6 +155,9 @@ static const char export_details[] =
         "Clients can continue meanwhile, so the files are not from one moment: a file that is\n"
         "renamed during the export may be missing or appear twice. For a copy of one moment,\n"
         "use 'raftctl backup'.\n"
+        "\n"
+        "If you may read only a part of KEY, the command copies that part, names the closed\n"
+        "directories, and exits with 4.\n"
         "\n"
         "Exit codes: 0 done; 1 no such KEY, or cannot write; 2 wrong usage; 3 no answer from\n"
         "a majority in time; 4 permission denied.\n";

@@ -84,6 +84,7 @@ static bool count_end(struct bench *b, const struct fs_result *r)
 		return true;
 	b->errors++;
 	b->last_error = r->err;
+	ctl_note_result(b->ctl, r);
 	return false;
 }
 
@@ -285,7 +286,7 @@ static int remove_keys(struct bench *b)
 
 	ctl_forget_interrupt();
 	rc = ctl_change(b->ctl, op, NULL, &result);
-	if (rc == 0 || rc == -ENOENT)
+	if (rc == 0 || rc == -ENOENT || (rc == -EACCES && b->inos[0] == 0)) /* no key was created */
 		return CTL_DONE;
 	return ctl_error(b->ctl, ctl_exit_of(rc),
 	                 "cannot remove the keys: %s. Later, run 'raftctl delete --recursive %s'",

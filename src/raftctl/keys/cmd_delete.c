@@ -35,8 +35,8 @@ static const char details[] =
         "an empty directory.\n"
         "\n"
         "Exit codes: 0 deleted; 1 no such key, another version, or the directory is not\n"
-        "empty; 2 wrong usage; 3 no answer from a majority in time, and the message says\n"
-        "whether the key may have been deleted; 4 permission denied.\n";
+        "empty or has rules ('raftctl access'); 2 wrong usage; 3 no answer from a majority in\n"
+        "time, and the message says whether the key may have been deleted; 4 permission denied.\n";
 
 const struct ctl_command cmd_delete = {
         .name = "delete",

@@ -9,6 +9,7 @@
 #include "call.h"
 #include "failure.h"
 #include "list_dir.h"
+#include "own_rights.h"
 
 #define PAGE_BYTES 262144u
 
@@ -84,6 +85,8 @@ static int search_tree(struct locks *all, uint64_t ino, const char *path)
 		record_key(all, e->attr.ino, key);
 		if (S_ISDIR(e->attr.mode))
 			rc = search_tree(all, e->attr.ino, key);
+		if (rc == -EACCES) /* the list has no locks of a closed directory */
+			rc = 0;
 		free(key);
 	}
 	ctl_dir_free(&d);
@@ -180,8 +183,12 @@ static int list_locks(struct ctl *ctl)
 {
 	char prefix[FS_PATH_BYTES_MAX + 1];
 	struct locks all = {.ctl = ctl};
+	struct own_rights rights = {0};
 	int status = ctl_take_folder(ctl, 1, prefix), rc;
 
+	if (status == CTL_DONE)
+		status = own_rights_get_for_prefix(ctl, &rights, prefix);
+	own_rights_free(&rights);
 	if (status != CTL_DONE)
 		return status;
 	rc = get_all_locks(&all);

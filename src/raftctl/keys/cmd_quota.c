@@ -8,6 +8,7 @@
 #include "call.h"
 #include "condition.h"
 #include "failure.h"
+#include "own_rights.h"
 
 static bool is_root(const char *key)
 {
@@ -89,12 +90,26 @@ static int print_quotas(const struct ctl *ctl, const struct ctl_call *call, cons
 	return key == NULL || n > 0 ? CTL_DONE : ctl_error(ctl, CTL_NO, "%s: has no quota", key);
 }
 
+/* The list lacks the quotas of closed directories, which must not look as if they had none. */
+static int check_readable(struct ctl *ctl, const char *key)
+{
+	struct own_rights r;
+	int status = own_rights_get_for_prefix(ctl, &r, key + (key[0] == '/'));
+
+	if (status == CTL_DONE && access_level_of_path(r.view, fs_str_of(key)) < ACCESS_READ)
+		status = ctl_refuse_right(ctl, "quota", ACCESS_READ, key);
+	own_rights_free(&r);
+	return status;
+}
+
 static int show_quotas(struct ctl *ctl, const char *key)
 {
 	const struct fs_op op = {.kind = FS_OP_QUOTA_LIST};
 	struct ctl_call call = {0};
 	int rc = key == NULL || is_root(key) ? 0 : ctl_check_key(ctl, key);
 
+	if (rc == 0 && key != NULL && !is_root(key))
+		rc = check_readable(ctl, key);
 	if (rc != 0)
 		return rc;
 	rc = ctl_do(ctl, &call, &op);

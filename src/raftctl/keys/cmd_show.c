@@ -9,6 +9,7 @@
 #include "call.h"
 #include "failure.h"
 #include "list_dir.h"
+#include "own_rights.h"
 #include "tree_walk.h"
 #include "value.h"
 
@@ -23,6 +24,7 @@ struct key {
 struct listing {
 	struct ctl *ctl;
 	const char *prefix;
+	struct own_rights rights;
 	struct key *keys;
 	size_t n, cap;
 	size_t printed;
@@ -49,7 +51,8 @@ static int list_tree(struct listing *l, struct buf *path, uint64_t ino)
 
 		if (e == NULL) {
 			(void)tree_walk_leave(&w);
-		} else if (!starts_with(key, l->prefix)) {
+		} else if (!starts_with(key, l->prefix) ||
+		           access_level_of_path(l->rights.view, fs_str_of(key)) < ACCESS_PASS) {
 			continue;
 		} else if (S_ISDIR(e->attr.mode)) {
 			rc = tree_walk_list(&w, l->ctl, e->attr.ino, NULL);
@@ -233,11 +236,25 @@ static int check_prefix(const struct ctl *ctl, const char *prefix)
 	return rc;
 }
 
+static int list_and_print(struct listing *l)
+{
+	struct rfs_err err = {0};
+	int rc = list_keys(l);
+
+	if (rc == 0)
+		rc = print_all(l, &err);
+	if (err.code != 0)
+		return ctl_error(l->ctl, CTL_NO, "show: %s", err.msg);
+	if (rc != 0)
+		return ctl_failed(l->ctl, l->prefix[0] != '\0' ? l->prefix : "show", rc, false);
+	(void)own_rights_report_gaps(l->ctl, &l->rights, l->prefix);
+	return CTL_DONE;
+}
+
 static int show_run(struct ctl *ctl)
 {
 	const char *option = ctl_args_option(&ctl->args, "prefix");
 	struct listing l = {.ctl = ctl, .prefix = option != NULL ? option : ""};
-	struct rfs_err err = {0};
 	int rc;
 
 	if (ctl->args.n_operands > 0 && option != NULL)
@@ -247,15 +264,11 @@ static int show_run(struct ctl *ctl)
 		l.prefix = ctl->args.operands[0];
 	l.prefix += l.prefix[0] == '/';
 	rc = check_prefix(ctl, l.prefix);
-	if (rc != 0)
-		return rc;
-	rc = list_keys(&l);
 	if (rc == 0)
-		rc = print_all(&l, &err);
-	if (err.code != 0)
-		rc = ctl_error(ctl, CTL_NO, "show: %s", err.msg);
-	else if (rc != 0)
-		rc = ctl_failed(ctl, l.prefix[0] != '\0' ? l.prefix : "show", rc, false);
+		rc = own_rights_get_for_prefix(ctl, &l.rights, l.prefix);
+	if (rc == 0)
+		rc = list_and_print(&l);
+	own_rights_free(&l.rights);
 	for (size_t i = 0; i < l.n; i++)
 		free(l.keys[i].path);
 	free(l.keys);
@@ -277,10 +290,10 @@ static const char details[] =
         "Special characters are shown as \\n, \\xNN and so on; 'raftctl get' and --json are\n"
         "exact. Each value is read separately, so the list is not a snapshot of one moment.\n"
         "With --json: an array of objects with key and value (key_base64, value_base64 if not\n"
-        "UTF-8).\n"
+        "UTF-8). Directories that you may not read are skipped, and named on standard error.\n"
         "\n"
         "Exit codes: 0 shown, even if there is no such key; 2 wrong usage; 3 no answer from a\n"
-        "majority in time; 4 permission denied.\n";
+        "majority in time; 4 you may read nothing there.\n";
 
 const struct ctl_command cmd_show = {
         .name = "show",

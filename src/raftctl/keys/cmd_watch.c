@@ -9,6 +9,7 @@
 #include "../core/output.h"
 #include "program.h"
 #include "watch_exec.h"
+#include "watch_rights.h"
 #include "watch_state.h"
 
 #define IDLE_SAVE_MS 5000u /* how often to save the position while only other keys change */
@@ -20,7 +21,8 @@ struct watching {
 	struct watch_pos next;    /* all earlier changes were printed, or added to `exec` */
 	struct watch_exec exec;   /* exec.command NULL: print the changes */
 	struct watch_state state; /* state.path NULL: there is no --state */
-	bool has_printed;         /* since the position was saved */
+	struct watch_rights rights;
+	bool has_printed; /* since the position was saved */
 	bool allow_loss;
 	bool heard, ended;
 	int status;
@@ -143,6 +145,20 @@ static void finish_changes(struct watching *w)
 	}
 }
 
+static void follow_rights(struct watching *w)
+{
+	struct client_info info;
+	bool differ = false;
+
+	client_get_info(w->ctl->client, &info);
+	if (w->status == CTL_DONE && info.is_revoked)
+		w->status = ctl_error(w->ctl, CTL_REFUSED, "watch: %s", info.last_error);
+	if (w->status == CTL_DONE && !w->ended)
+		w->status = watch_rights_poll(&w->rights, &differ);
+	if (differ && w->exec.command != NULL)
+		watch_exec_add_unknown(&w->exec);
+}
+
 static bool is_finished(const struct watching *w)
 {
 	return w->status != CTL_DONE || ctl_interrupted() || (w->ended && w->exec.keys == NULL);
@@ -166,13 +182,17 @@ static int watch_changes(struct ctl *ctl, struct watching *w)
 	struct client_watch *watch = client_watch(ctl->client, &opts, on_events, w);
 	struct client_info info;
 
+	watch_rights_begin(&w->rights, ctl, w->prefix.p);
 	do {
 		ctl_turn(ctl, 1000);
-		finish_changes(w);
+		follow_rights(w);
+		if (w->status != CTL_REFUSED)
+			finish_changes(w);
 		client_get_info(ctl->client, &info);
 	} while (!is_finished(w) &&
 	         (w->heard || (clock_mono_ms() < give_up_ms && info.refused == 0)));
 	client_watch_end(watch);
+	watch_rights_end(&w->rights);
 	if (w->heard || is_finished(w))
 		return w->status;
 	if (info.refused != 0)
@@ -277,9 +297,12 @@ static const char details[] =
         "have changed. If COMMAND fails, it runs again after a pause. FILE is updated only\n"
         "after COMMAND has succeeded. If FILE exists, --from is ignored.\n"
         "\n"
+        "Changes in directories that you may not read are left out, and a note names them. If\n"
+        "your rights for PREFIX change, COMMAND gets the line /.\n"
+        "\n"
         "Exit codes: 0 ended by --count, or by Ctrl-C in the shell; 1 changes are lost, FILE\n"
         "cannot be written, or COMMAND has failed after --count changes; 2 wrong usage, or\n"
-        "FILE is damaged; 3 no node answers.\n";
+        "FILE is damaged; 3 no node answers; 4 you may not read PREFIX, or have lost the right.\n";
 
 const struct ctl_command cmd_watch = {
         .name = "watch",
@@ -288,5 +311,6 @@ const struct ctl_command cmd_watch = {
         .details = details,
         .operands_max = 1,
         .options = options,
+        .notices_revocation = true,
         .run = watch_run,
 };

@@ -51,6 +51,10 @@ static const struct {
         {-ELOOP, "the path contains a symbolic link, and raftctl does not follow links"},
         {-EINVAL, "this is a fifo, a socket or a device, which has no value"},
         {-EAGAIN, "the value kept changing while it was read. Try again, or raise --timeout"},
+        {-EBUSY, "this directory or one below it has rules, so it cannot be removed or replaced. "
+                 "'raftctl access reset DIR' removes the rules of a directory. To see them: "
+                 "raftctl access list "},
+        {-EXDEV, "a hard link cannot cross the border of a directory with a quota or with rules"},
         {-EFBIG, "the value is too large"},
         {-EOPNOTSUPP, "the leader runs an older version, which does not support this command. "
                       "'raftctl status --json' shows the versions"},
@@ -74,12 +78,11 @@ int ctl_failed(struct ctl *ctl, const char *key, int code, bool change)
 		return failed_in_time(ctl, key, code, change);
 	if (code == -ENOTDIR)
 		return explain_not_directory(ctl, key, change);
-	if (code == -EACCES && ctl->tls != NULL)
-		return ctl_explain_refusal(ctl, key);
-	if (code == RFS_EIDENTITY || code == RFS_EVERSION) {
-		client_get_info(ctl->client, &info);
+	client_get_info(ctl->client, &info);
+	if (code == -EACCES && ctl->tls != NULL && !info.is_revoked)
+		return ctl_explain_refusal(ctl, key, change);
+	if (code == RFS_EIDENTITY || code == RFS_EVERSION || info.is_revoked)
 		text = info.last_error;
-	}
 	for (size_t i = 0; i < sizeof(reasons) / sizeof(reasons[0]); i++)
 		if (reasons[i].code == code)
 			text = reasons[i].text;

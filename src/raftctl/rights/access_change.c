@@ -172,6 +172,18 @@ static void warn_about_other_rules(struct rights *r, const struct change *c,
 			n += warn_about_kept_right(r, c, t->members[i].id, t->members[i].name, dir);
 }
 
+/* A revocation from everyone does not end the rights of groups and single certificates. */
+static void warn_about_other_subjects(struct rights *r, const struct change *c,
+                                      const struct access_dir *dir)
+{
+	const struct access_table *t = r->own.table;
+	unsigned n = 0;
+
+	for (const struct access_rule *rule = t->rules; rule < t->rules + t->n_rules; rule++)
+		if (n < WARNINGS_MAX && access_find_rule(dir, rule->subject) == rule)
+			n += warn_about_kept_right(r, c, rule->subject, rule->name, dir);
+}
+
 static void warn_about_rules_below(struct rights *r, const struct change *c)
 {
 	const struct access_table *t = r->own.table;
@@ -211,7 +223,10 @@ static int change_rule(struct rights *r, struct change *c)
 		            c->how == FS_ACCESS_GRANT ? "the rule existed already"
 		                                      : "there was no such rule");
 	warn_about_subject(r, c);
-	warn_about_other_rules(r, c, dir);
+	if (c->how == FS_ACCESS_REVOKE && subject_is_everyone(c->who.id))
+		warn_about_other_subjects(r, c, dir);
+	else
+		warn_about_other_rules(r, c, dir);
 	warn_about_rules_below(r, c);
 	if (r->ctl->args.json) {
 		json_t *o = access_level_json(&c->who, level, "directory", c->path);

@@ -18,7 +18,7 @@ int rights_run(struct ctl *ctl, int (*run)(struct rights *r))
 	int status = rc == 0 ? CTL_DONE : ctl_failed(ctl, ctl->args.command->name, rc, false);
 
 	r->ctl = ctl;
-	r->has_roster = ctl_has_roster(ctl);
+	r->has_roster = access_id_is_key(r->own.id);
 	r->warnings = json_array();
 	if (status == CTL_DONE && r->has_roster && !ctl_is_limited(ctl))
 		status = ctl_admin_roster(ctl, &get_roster, &r->roster);
@@ -59,7 +59,9 @@ static const struct {
 int rights_change(struct rights *r, const struct fs_op *op, const char *what, bool *changed)
 {
 	struct fs_result result;
-	int rc = ctl_change(r->ctl, *op, NULL, &result);
+	int rc = client_protocol_version(r->ctl->client) >= FS_VERSION_0_2
+	                 ? ctl_change(r->ctl, *op, NULL, &result)
+	                 : -EOPNOTSUPP;
 
 	for (size_t i = 0; i < sizeof(reasons) / sizeof(reasons[0]); i++)
 		if (reasons[i].code == rc)
