@@ -298,6 +298,17 @@ enum fs_attr_valid {
 	FS_SET_CTIME = 1u << 8,
 };
 
+/* Further modes and owners for PUT and TXN (modes.h). */
+struct fs_modes {
+	uint32_t dir_mode; /* permissions of new directories; 0: 0755 */
+	/* Limits the permissions of new files and directories, unless a default access control list
+	 * does. As with `mkdir -p`, the owner of a new directory may always write and enter it. */
+	uint32_t umask;
+	/* FS_SET_MODE, FS_SET_UID, FS_SET_GID: the file gets exactly this, even if it exists. */
+	uint32_t valid;
+	uint32_t mode, uid, gid;
+};
+
 /* Protocol versions. Each connection uses one that both ends support (net.h), and the cluster has
  * one that all members support (store_version()). If a node did not understand a log entry, its
  * state would differ from the others'. So an operation, flag or frame of a later version may be
@@ -370,11 +381,13 @@ struct fs_op {
 		uint32_t data_len;
 		uint32_t mode; /* permissions of a new file; 0: 0644 */
 		uint32_t uid, gid;
+		struct fs_modes modes;
 	} put;
 	struct { /* TXN: the steps are encoded as in txn.h */
 		const void *steps;
 		uint32_t steps_len;
 		uint32_t mode, uid, gid; /* of new files, as for PUT */
+		struct fs_modes modes;
 	} txn;
 	struct { /* for LOCK UNLOCK LOCK_TEST */
 		uint64_t offset;

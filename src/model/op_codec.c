@@ -42,6 +42,10 @@ static const struct field fields[] = {
 	[72] = FIELD_STR(access.path), FIELD(access.how), FIELD(access.level), FIELD(access.subject),
 	[76] = FIELD_STR(access.name), FIELD(access.uid), FIELD(access.gid),
 	[79] = FIELD_DATA(groups.changes, groups.changes_len),
+	[80] = FIELD(put.modes.dir_mode), FIELD(put.modes.umask), FIELD(put.modes.valid),
+	[83] = FIELD(put.modes.mode), FIELD(put.modes.uid), FIELD(put.modes.gid),
+	[86] = FIELD(txn.modes.dir_mode), FIELD(txn.modes.umask), FIELD(txn.modes.valid),
+	[89] = FIELD(txn.modes.mode), FIELD(txn.modes.uid), FIELD(txn.modes.gid),
 };
 #undef STRUCT
 /* clang-format on */
@@ -52,10 +56,10 @@ static const struct {
 	uint16_t fields_end;
 } additions[] = {
         {1, (FS_F_OWNED << 1) - 1, 68},
-        {FS_VERSION_0_2, FS_F_DEFERRED | FS_F_MAPPED | FS_F_KEEP_OWNER, 80},
-        {FS_VERSION_TEST, FS_F_TEST, 80},
+        {FS_VERSION_0_2, FS_F_DEFERRED | FS_F_MAPPED | FS_F_KEEP_OWNER, 92},
+        {FS_VERSION_TEST, FS_F_TEST, 92},
 };
-_Static_assert(FS_F_END == FS_F_KEEP_OWNER << 1 && sizeof(fields) / sizeof(fields[0]) == 80,
+_Static_assert(FS_F_END == FS_F_KEEP_OWNER << 1 && sizeof(fields) / sizeof(fields[0]) == 92,
                "additions[] must name the version of a new flag or field");
 
 uint32_t fs_op_version(const struct fs_op *op)

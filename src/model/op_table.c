@@ -42,6 +42,8 @@ static bool has_etcd_put(const struct fs_op *op)
 #define INODE(needs, m)      {FS_ARG_INODE, #m, AT(m), SIZE(m), 0, ACCESS_##needs}
 #define PATH(needs, m)       {FS_ARG_PATH, #m, AT(m.p), 0, AT(m.len), ACCESS_##needs}
 #define PLACE(needs, dir, m) {FS_ARG_DIR, #dir, AT(dir), SIZE(dir), 0, ACCESS_##needs}, STRING(NAME, m)
+#define MODES(m)             NUMBER(m.dir_mode), NUMBER(m.umask), NUMBER(m.valid), NUMBER(m.mode), \
+                             NUMBER(m.uid), NUMBER(m.gid)
 #define END                  {FS_ARG_END, NULL, 0, 0, 0, ACCESS_NONE}
 
 /* The operation's own member of struct fs_op, and then all its arguments. */
@@ -206,7 +208,7 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	   FS_CHANGES | FS_GROWS,
 	   FS_F_IF_VERSION | FS_F_OWNED | FS_F_KILL_SUID,
 	   ARGS(put, PATH(WRITE, put.path), BYTES(DATA, put.data), NUMBER(put.mode),
-	        NUMBER(put.uid), NUMBER(put.gid), NUMBER(version)))
+	        NUMBER(put.uid), NUMBER(put.gid), MODES(put.modes), NUMBER(version)))
 	OP(FS_OP_DELETE, "delete", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES,
 	   FS_F_IF_VERSION | FS_F_RECURSIVE,
@@ -215,7 +217,7 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	   FS_CHANGES | FS_GROWS,
 	   0,
 	   ARGS(txn, BYTES(TXN_STEPS, txn.steps), NUMBER(txn.mode), NUMBER(txn.uid),
-	        NUMBER(txn.gid)))
+	        NUMBER(txn.gid), MODES(txn.modes)))
 
 	/* ---- locks ---- */
 

@@ -326,9 +326,9 @@ def test_two_mounts_agree_at_once_and_a_mount_without_the_option_leaves_lists_ri
         equal(lists(a / "dir" / "plain")[1], "ENODATA", "the list of a file created on a mount without the option")
         check(stat.S_IMODE(os.stat(a / "dir" / "plain").st_mode) & 0o600 == 0o600, "its mode")
 
-        key = f"{a.name}/dir/sub/key" # raftctl knows no umask, and asks for 0644
+        key = f"{a.name}/dir/sub/key" # raftctl asks for 0666, as most programs do
         equal(shared.cluster.ctl("set", key, "x").returncode, 0, "raftctl set")
-        equal(lists(b / "dir" / "sub" / "key")[1], acl(f"u::rw-,u:{ANN}:rwx,g::---,m::r--,o::---"), "the list of a key of raftctl")
+        equal(lists(b / "dir" / "sub" / "key")[1], acl(f"u::rw-,u:{ANN}:rwx,g::---,m::rw-,o::---"), "the list of a key of raftctl")
         equal(lists(b / "dir" / "sub")[2], os.getxattr(a / "dir", DEFAULT), "the default list of a directory that it made")
 
 

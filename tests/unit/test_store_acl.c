@@ -285,6 +285,42 @@ START_TEST(test_lists_are_there_after_the_store_was_reopened)
 }
 END_TEST
 
+static uint64_t put_with(const char *path, struct fs_modes modes)
+{
+	ck_assert_int_eq(kit_do(&k, &(struct fs_op){.kind = FS_OP_PUT,
+	                                            .put = {.path = kit_str(path),
+	                                                    .mode = 0666,
+	                                                    .modes = modes}}),
+	                 0);
+	return k.res.attr.ino;
+}
+
+START_TEST(test_a_put_has_a_umask_and_can_set_mode_and_owner)
+{
+	const struct fs_modes masked = {.dir_mode = 0777, .umask = 027},
+	                      exact = {.valid = FS_SET_MODE | FS_SET_GID,
+	                               .mode = 0640,
+	                               .uid = 5,
+	                               .gid = 6};
+	uint64_t dir, file;
+
+	k.pos = (struct raft_pos){.index = k.pos.index + 1, .term = 1};
+	ck_assert_int_eq(store_set_version(k.s, k.pos, FS_VERSION_0_2, &k.err), 0);
+	ck_assert_int_eq(store_set_version(twin.s, k.pos, FS_VERSION_0_2, &k.err), 0);
+	assert_is(put_with("d/plain", masked), 0640, NULL, NULL);
+	ck_assert_int_eq(kit_lookup(&k, ROOT, "d"), 0);
+	dir = k.res.attr.ino;
+	assert_is(dir, 0750, NULL, NULL);
+	ck_assert_int_eq(set(dir, DEFAULT, FULL), 0);
+	file = put_with("d/listed", masked);
+	assert_is(file, 0664, "u::rw-,u:5:rwx,g::r-x,m::rw-,o::r--", NULL);
+	ck_assert_uint_eq(put_with("d/listed", exact), file);
+	assert_is(file, 0640, "u::rw-,u:5:rwx,g::r-x,m::r--,o::---", NULL);
+	assert_is(put_with("d/new", exact), 0640, "u::rw-,u:5:rwx,g::r-x,m::r--,o::---", NULL);
+	ck_assert(kit_attr(&k, file).uid == 0 && kit_attr(&k, file).gid == 6);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("store_acl");
@@ -300,6 +336,7 @@ int main(void)
 	tcase_add_test(tc, test_a_file_without_a_name_inherits);
 	tcase_add_test(tc, test_lists_are_attributes_with_their_limits);
 	tcase_add_test(tc, test_lists_are_there_after_the_store_was_reopened);
+	tcase_add_test(tc, test_a_put_has_a_umask_and_can_set_mode_and_owner);
 	suite_add_tcase(s, tc);
 	return kit_run(s);
 }

@@ -3,6 +3,8 @@
 
 #include <errno.h>
 #include <string.h>
+#include <unistd.h>
+#include "../../model/op_table.h"
 
 #define TURN_MS 1000u
 
@@ -24,6 +26,8 @@ void ctl_start(struct ctl *ctl, struct ctl_call *call, const struct fs_op *op)
 	call->done = false;
 	uv_update_time(ctl->loop); /* the timeout starts now */
 	call->req = client_submit(ctl->client, op, ctl->timeout_ms, on_result, call);
+	if (fs_op_is_write(op->kind))
+		client_set_uid(call->req, getuid());
 }
 
 int ctl_wait(struct ctl *ctl, struct ctl_call *call)

@@ -16,13 +16,14 @@
 struct holding {
 	struct ctl *ctl;
 	const char *key, *value;
+	struct ctl_modes modes;
 	uint64_t ino, session; /* the file and its owner, when the key was last stored */
 	uint64_t retry_at_ms;  /* after the session has ended: when to try again; otherwise 0 */
 };
 
 static int store_key(struct holding *h, const struct ctl_condition *only_if)
 {
-	struct fs_op op = ctl_put_op(h->key, 0, h->value, strlen(h->value));
+	struct fs_op op = ctl_put_op(h->key, &h->modes, h->value, strlen(h->value));
 	struct fs_result result;
 	int rc;
 
@@ -109,8 +110,11 @@ static int hold_until_signal(struct holding *h)
 
 static int hold_key(struct holding *h, char *const argv[])
 {
-	int rc = store_key(h, NULL), status;
+	int status = ctl_modes_fit_version(h->ctl, h->key, &h->modes), rc;
 
+	if (status != CTL_DONE)
+		return status;
+	rc = store_key(h, NULL);
 	if (rc != 0)
 		return ctl_failed(h->ctl, h->key, rc, true);
 	status = argv != NULL ? hold_during_program(h, argv) : hold_until_signal(h);
@@ -144,7 +148,8 @@ static int hold_run(struct ctl *ctl)
 
 	if (ctl->args.program != NULL && ctl->args.program[0] == NULL)
 		return ctl_usage_error(ctl, "hold: missing COMMAND after --", NULL);
-	if (ctl_check_new_key(ctl, h.key) != CTL_DONE || set_session_timeout(ctl) != CTL_DONE)
+	if (ctl_check_new_key(ctl, h.key) != CTL_DONE || set_session_timeout(ctl) != CTL_DONE ||
+	    ctl_modes_take(ctl, &h.modes) != CTL_DONE)
 		return CTL_USAGE;
 	program_catch_signals();
 	status = hold_key(&h, ctl->args.program);
@@ -154,6 +159,7 @@ static int hold_run(struct ctl *ctl)
 
 static const struct ctl_option options[] = {
         {"session-timeout", "SECONDS", "how long the key stays if this host dies"},
+        CTL_MODES_OPTIONS,
         {0},
 };
 
@@ -164,6 +170,7 @@ static const char details[] =
         "Stores the key, runs COMMAND, and removes the key when COMMAND ends. Signals are\n"
         "forwarded to COMMAND. Without COMMAND, holds the key until a signal such as Ctrl-C.\n"
         "If the key exists, it is taken over in one step. So hold is not a lock.\n"
+        "The umask, --mode and --owner work as with 'raftctl set'.\n"
         "\n"
         "If this host dies or is cut off, the nodes remove the key after the timeout of the\n"
         "session: session_timeout_ms in the cluster file, by default 10 seconds. When the\n"

@@ -8,9 +8,8 @@
 #include "condition.h"
 #include "value.h"
 
-static int store_file(struct ctl *ctl, const char *key, const char *file,
-                      const struct ctl_condition *only_if, struct fs_result *result,
-                      struct rfs_err *err)
+static int store_file(struct ctl *ctl, const struct ctl_put *put, const char *file,
+                      struct fs_result *result, struct rfs_err *err)
 {
 	int fd = open(file, O_RDONLY | O_CLOEXEC), rc;
 	struct stat st;
@@ -20,7 +19,7 @@ static int store_file(struct ctl *ctl, const char *key, const char *file,
 	if (fstat(fd, &st) == 0 && S_ISDIR(st.st_mode))
 		rc = rfs_err_set(err, -EISDIR, "%s: %s", file, rfs_strerror(-EISDIR));
 	else
-		rc = ctl_value_put_fd(ctl, key, fd, only_if, result, err);
+		rc = ctl_value_store_fd(ctl, put, fd, result, err);
 	(void)close(fd);
 	return rc;
 }
@@ -54,6 +53,7 @@ static int set_run(struct ctl *ctl)
 	const char *value = ctl->args.n_operands > 1 ? ctl->args.operands[1] : NULL;
 	const char *file = ctl_args_option(&ctl->args, "file");
 	struct ctl_condition only_if;
+	struct ctl_put put = {.key = key, .only_if = &only_if};
 	struct rfs_err err = {0};
 	struct fs_result result = {0};
 	int rc = ctl_check_new_key(ctl, key);
@@ -62,14 +62,19 @@ static int set_run(struct ctl *ctl)
 		rc = check_source(ctl, key, value, file);
 	if (rc == 0)
 		rc = ctl_condition_take(ctl, key, &only_if);
+	if (rc == 0)
+		rc = ctl_modes_take(ctl, &put.modes);
+	if (rc == 0)
+		rc = ctl_modes_fit_version(ctl, key, &put.modes);
 	if (rc != 0)
 		return rc;
 	if (value == NULL)
-		rc = store_file(ctl, key, file, &only_if, &result, &err);
+		rc = store_file(ctl, &put, file, &result, &err);
 	else if (strcmp(value, "-") == 0)
-		rc = ctl_value_put_fd(ctl, key, STDIN_FILENO, &only_if, &result, &err);
+		rc = ctl_value_store_fd(ctl, &put, STDIN_FILENO, &result, &err);
 	else
-		rc = ctl_value_put(ctl, key, value, strlen(value), &only_if, &result);
+		rc = ctl_change(ctl, ctl_put_op(key, &put.modes, value, strlen(value)), &only_if,
+		                &result);
 	if (err.code != 0)
 		return ctl_error(ctl, CTL_NO, "%s: %s", key, err.msg);
 	return ctl_finish_change(ctl, key, rc, &result, &only_if);
@@ -79,6 +84,7 @@ static const struct ctl_option options[] = {
         {"file", "FILE", "read the value from FILE"},
         {"create", NULL, "store only if KEY does not exist"},
         {"if-version", "N", "store only if KEY still has version N"},
+        CTL_MODES_OPTIONS,
         {0},
 };
 
@@ -87,12 +93,17 @@ static const char details[] =
         "  raftctl set app/db/url postgres://db.example.com/app\n"
         "  raftctl set app/tls/cert --file cert.pem\n"
         "  raftctl set app/tls/cert - < cert.pem\n"
+        "  raftctl set --mode 640 --owner root:postgres app/db/password - < password\n"
         "  raftctl set --create jobs/leader host-7\n"
         "  raftctl set --if-version 1042 app/db/url postgres://db2/app\n"
         "\n"
         "The command returns when a majority of the nodes has the value on disk. Missing\n"
         "directories in KEY are created. VALUE is stored without a newline at its end. With\n"
         "-, the value is read from standard input.\n"
+        "\n"
+        "New files and directories belong to you, and the umask or a default ACL limits their\n"
+        "permissions. --mode and --owner apply only to the file, in the same step as the value.\n"
+        "USER and GROUP are numbers, or names on this host.\n"
         "\n"
         "Readers see the old value or the new one, never a part of it. A value of more than 1\n"
         "MiB is written to a temporary key first and then renamed. The key keeps its attributes,\n"

@@ -12,12 +12,14 @@
 #include "../core/shell_words.h"
 #include "call.h"
 #include "failure.h"
+#include "modes.h"
 
 #define TEXT_BYTES_MAX (8u << 20)
 
 struct transaction {
 	struct ctl *ctl;
 	const char *file; /* its name in messages */
+	struct ctl_modes modes;
 	struct buf steps;
 	struct {
 		unsigned line;
@@ -191,7 +193,9 @@ static int report_failed_step(const struct transaction *t, const struct fs_resul
 static int run_transaction(const struct transaction *t)
 {
 	const struct fs_op op = {.kind = FS_OP_TXN,
-	                         .txn = {.uid = geteuid(),
+	                         .txn = {.mode = t->modes.new_file,
+	                                 .modes = t->modes.more,
+	                                 .uid = geteuid(),
 	                                 .gid = getegid(),
 	                                 .steps = t->steps.data,
 	                                 .steps_len = (uint32_t)t->steps.len}};
@@ -220,9 +224,13 @@ static int txn_run(struct ctl *ctl)
 	int status;
 
 	t->ctl = ctl;
-	status = read_text(t, &text);
+	status = ctl_modes_take(ctl, &t->modes);
+	if (status == CTL_DONE)
+		status = read_text(t, &text);
 	if (status == CTL_DONE)
 		status = parse_text(t, (char *)text.data);
+	if (status == CTL_DONE)
+		status = ctl_modes_fit_version(ctl, "txn", &t->modes);
 	if (status == CTL_DONE)
 		status = run_transaction(t);
 	buf_free(&t->steps);
@@ -230,6 +238,11 @@ static int txn_run(struct ctl *ctl)
 	free(t);
 	return status;
 }
+
+static const struct ctl_option options[] = {
+        CTL_MODES_OPTIONS,
+        {0},
+};
 
 static const char details[] =
         "  printf 'compare lock absent\\nset lock me\\nset owner/me now\\n' | raftctl txn\n"
@@ -246,7 +259,8 @@ static const char details[] =
         "\n"
         "Quote words as in the shell ('raftctl shell --help'). # starts a comment. The\n"
         "conditions are checked first, and then the changes are made in their order. A\n"
-        "transaction has at most 1,024 steps and 1 MiB.\n"
+        "transaction has at most 1,024 steps and 1 MiB. The umask, --mode and --owner apply\n"
+        "to each set, as with 'raftctl set'.\n"
         "\n"
         "With --json: done, index and changes; or done, line, step and error.\n"
         "Exit codes: 0 done; 1 a condition does not hold or a change is impossible, so\n"
@@ -259,5 +273,6 @@ const struct ctl_command cmd_txn = {
         .summary = "make several changes in one step, if conditions hold",
         .details = details,
         .operands_max = 1,
+        .options = options,
         .run = txn_run,
 };

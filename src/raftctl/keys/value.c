@@ -11,6 +11,7 @@
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/mem.h"
+#include "../../model/modes.h"
 #include "call.h"
 #include "condition.h"
 #include "list_dir.h"
@@ -238,11 +239,12 @@ void ctl_value_free(struct ctl_value *v)
 
 /* ---- putting ---- */
 
-struct fs_op ctl_put_op(const char *key, uint32_t mode, const void *p, size_t n)
+struct fs_op ctl_put_op(const char *key, const struct ctl_modes *modes, const void *p, size_t n)
 {
 	return (struct fs_op){.kind = FS_OP_PUT,
 	                      .put = {.path = fs_str_of(key),
-	                              .mode = mode,
+	                              .mode = modes->new_file,
+	                              .modes = modes->more,
 	                              .uid = geteuid(),
 	                              .gid = getegid(),
 	                              .data = p,
@@ -252,7 +254,7 @@ struct fs_op ctl_put_op(const char *key, uint32_t mode, const void *p, size_t n)
 int ctl_value_put(struct ctl *ctl, const char *key, const void *p, size_t n,
                   const struct ctl_condition *only_if, struct fs_result *result)
 {
-	return ctl_change(ctl, ctl_put_op(key, 0, p, n), only_if, result);
+	return ctl_change(ctl, ctl_put_op(key, &(struct ctl_modes){0}, p, n), only_if, result);
 }
 
 /* Read `n` bytes, or less if the input ends. Returns their number, or -errno. */
@@ -355,13 +357,14 @@ static int look_at_old(struct ctl *ctl, const char *key, struct fs_attr *old)
 	return S_ISDIR(old->mode) ? -EISDIR : S_ISLNK(old->mode) ? -ELOOP : -EINVAL;
 }
 
-/* Give the file `ino` everything that `key` would keep if it were overwritten, or add a flag for it
+/* Give the file `ino` everything that the key would keep if it were overwritten, or add a flag for it
  * to `rename`. `first` is the key's file from before the upload; mode 0: there was none. */
-static int inherit_from_key(struct ctl *ctl, const char *key, const struct fs_attr *first,
+static int inherit_from_key(struct ctl *ctl, const struct ctl_put *put, const struct fs_attr *first,
                             uint64_t ino, struct fs_op *rename, struct rfs_err *err)
 {
 	struct fs_attr old;
-	int rc = look_at_old(ctl, key, &old);
+	int rc = look_at_old(ctl, put->key, &old);
+	bool is_removed = rc == 0 && old.mode == 0;
 
 	if (rc != 0)
 		return rc;
@@ -372,23 +375,25 @@ static int inherit_from_key(struct ctl *ctl, const char *key, const struct fs_at
 		        err, -EOPNOTSUPP,
 		        "nothing was stored: a value of 1 MiB or more would end the key's "
 		        "ownership, because the cluster has an older protocol version");
-	if (old.mode != 0)
-		return xattrs_copy_all(ctl, &old, ino);
-	if (first->mode == 0)
+	if (is_removed)
+		old = *first;
+	if (old.mode == 0)
 		return 0;
-	/* The key was removed meanwhile. Its extended attributes may be gone too. */
-	rc = xattrs_copy_all(ctl, first, ino);
-	return rc == -ESTALE ? 0 : rc;
+	fs_modes_apply(&put->modes.more, &old);
+	rc = xattrs_copy_all(ctl, &old, ino);
+	/* If the key was removed meanwhile, its extended attributes may be gone too. */
+	return is_removed && rc == -ESTALE ? 0 : rc;
 }
 
-/* Write a value to the file `temporary`, then rename it to `key`. `piece` has the first `n` bytes
+/* Write a value to the file `temporary`, then rename it to the key. `piece` has the first `n` bytes
  * of the value, and `fd` has the rest. */
-static int write_and_rename(struct ctl *ctl, const char *key, const char *temporary, int fd,
-                            bool sparse, uint8_t *piece, size_t n,
-                            const struct ctl_condition *only_if, struct fs_result *result,
+static int write_and_rename(struct ctl *ctl, const struct ctl_put *put, const char *temporary,
+                            int fd, bool sparse, uint8_t *piece, size_t n, struct fs_result *result,
                             struct rfs_err *err)
 {
-	const char *key_slash = strrchr(key, '/'), *slash = strrchr(temporary, '/');
+	struct ctl_modes modes = put->modes;
+	const char *key = put->key, *key_slash = strrchr(key, '/'),
+	           *slash = strrchr(temporary, '/');
 	struct fs_op rename = {
 	        .kind = FS_OP_RENAME,
 	        .entry = {.name = fs_str_of(slash != NULL ? slash + 1 : temporary),
@@ -400,13 +405,16 @@ static int write_and_rename(struct ctl *ctl, const char *key, const char *tempor
 	if (rc != 0)
 		return rc;
 	/* Until the new file has the rights of the old one, nobody else may open it. */
-	rc = ctl_change(ctl, ctl_put_op(temporary, old.mode != 0 ? 0600 : 0, piece, n), NULL,
-	                result);
+	if (old.mode != 0) {
+		modes.new_file = 0600;
+		modes.more.mode &= 0600;
+	}
+	rc = ctl_change(ctl, ctl_put_op(temporary, &modes, piece, n), NULL, result);
 	ino = result->attr.ino;
 	if (rc == 0)
 		rc = result->has_attr ? write_rest(ctl, ino, fd, n, sparse, piece, err) : -EIO;
 	if (rc == 0)
-		rc = inherit_from_key(ctl, key, &old, ino, &rename, err);
+		rc = inherit_from_key(ctl, put, &old, ino, &rename, err);
 	if (rc == 0)
 		rc = ctl_resolve(ctl, key, key_slash != NULL ? (size_t)(key_slash - key) : 0, &dir);
 	if (rc == -EINTR)
@@ -417,21 +425,20 @@ static int write_and_rename(struct ctl *ctl, const char *key, const char *tempor
 	if (rc != 0)
 		return rc;
 	rename.entry.parent = rename.entry.new_parent = dir.ino;
-	return ctl_change(ctl, rename, only_if, result);
+	return ctl_change(ctl, rename, put->only_if, result);
 }
 
 /* Store a large value through a temporary file next to the key, with a unique name. */
-static int upload(struct ctl *ctl, const char *key, int fd, bool sparse, uint8_t *piece, size_t n,
-                  const struct ctl_condition *only_if, struct fs_result *result,
-                  struct rfs_err *err)
+static int upload(struct ctl *ctl, const struct ctl_put *put, int fd, bool sparse, uint8_t *piece,
+                  size_t n, struct fs_result *result, struct rfs_err *err)
 {
-	const char *slash = strrchr(key, '/');
+	const char *key = put->key, *slash = strrchr(key, '/');
 	char *temporary =
 	        mem_printf("%.*s.raftctl-%016" PRIx64, slash != NULL ? (int)(slash + 1 - key) : 0,
 	                   key, clock_random_u64());
 	const struct fs_op discard = {.kind = FS_OP_DELETE, .path = fs_str_of(temporary)};
 	bool caught = ctl_catch_interrupts(ctl); /* delete the temporary file also after Ctrl-C */
-	int rc = write_and_rename(ctl, key, temporary, fd, sparse, piece, n, only_if, result, err);
+	int rc = write_and_rename(ctl, put, temporary, fd, sparse, piece, n, result, err);
 
 	if (rc != 0 && rc != RFS_EUNKNOWN && rc != RFS_ESESSION) {
 		uint64_t timeout_ms = ctl->timeout_ms;
@@ -448,8 +455,8 @@ static int upload(struct ctl *ctl, const char *key, int fd, bool sparse, uint8_t
 	return rc;
 }
 
-int ctl_value_put_fd(struct ctl *ctl, const char *key, int fd, const struct ctl_condition *only_if,
-                     struct fs_result *result, struct rfs_err *err)
+int ctl_value_store_fd(struct ctl *ctl, const struct ctl_put *put, int fd, struct fs_result *result,
+                       struct rfs_err *err)
 {
 	uint8_t *piece = mem_alloc(FS_WRITE_BYTES_MAX);
 	bool sparse = is_sparse(fd);
@@ -457,9 +464,17 @@ int ctl_value_put_fd(struct ctl *ctl, const char *key, int fd, const struct ctl_
 	int rc = (int)n;
 
 	if (sparse || n == FS_WRITE_BYTES_MAX) /* `fd` may have more bytes */
-		rc = upload(ctl, key, fd, sparse, piece, (size_t)n, only_if, result, err);
+		rc = upload(ctl, put, fd, sparse, piece, (size_t)n, result, err);
 	else if (n >= 0)
-		rc = ctl_value_put(ctl, key, piece, (size_t)n, only_if, result);
+		rc = ctl_change(ctl, ctl_put_op(put->key, &put->modes, piece, (size_t)n),
+		                put->only_if, result);
 	free(piece);
 	return rc;
+}
+
+int ctl_value_put_fd(struct ctl *ctl, const char *key, int fd, const struct ctl_condition *only_if,
+                     struct fs_result *result, struct rfs_err *err)
+{
+	return ctl_value_store_fd(ctl, &(struct ctl_put){.key = key, .only_if = only_if}, fd,
+	                          result, err);
 }

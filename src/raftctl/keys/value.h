@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include "call.h"
 #include "condition.h"
+#include "modes.h"
 
 /* One version of the value of a key. Large values are in a temporary file without a name. */
 struct ctl_value {
@@ -28,13 +29,24 @@ int ctl_value_load(struct ctl_value *v, struct rfs_err *err);
 int ctl_value_write(struct ctl *ctl, const struct ctl_value *v, FILE *to, struct rfs_err *err);
 void ctl_value_free(struct ctl_value *v);
 
-/* Returns the operation that stores a value as the present user. `mode` 0: the default. */
-struct fs_op ctl_put_op(const char *key, uint32_t mode, const void *p, size_t n);
-/* Store a value of at most FS_WRITE_BYTES_MAX bytes. `only_if`, `result`: see ctl_change(). */
+/* Where and how a value is stored. */
+struct ctl_put {
+	const char *key;
+	const struct ctl_condition *only_if; /* see ctl_change() */
+	struct ctl_modes modes;
+};
+
+/* Returns the operation that stores a value as the present user. */
+struct fs_op ctl_put_op(const char *key, const struct ctl_modes *modes, const void *p, size_t n);
+/* Store a value of at most FS_WRITE_BYTES_MAX bytes, with the default modes. `only_if`, `result`:
+ * see ctl_change(). */
 int ctl_value_put(struct ctl *ctl, const char *key, const void *p, size_t n,
                   const struct ctl_condition *only_if, struct fs_result *result);
 /* Store everything that can be read from `fd` as the value of a key, in one step. `err` is only set
  * for errors of this machine. */
+int ctl_value_store_fd(struct ctl *ctl, const struct ctl_put *put, int fd, struct fs_result *result,
+                       struct rfs_err *err);
+/* The same with the default modes. */
 int ctl_value_put_fd(struct ctl *ctl, const char *key, int fd, const struct ctl_condition *only_if,
                      struct fs_result *result, struct rfs_err *err);
 /* Copy `fd` to the empty file `ino`, in several steps. `err`: as above. */

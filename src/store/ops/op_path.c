@@ -3,12 +3,14 @@
 
 #include <errno.h>
 #include <sys/stat.h>
+#include "../../model/modes.h"
 #include "../inodes/acl.h"
 #include "../inodes/content.h"
 #include "../inodes/file.h"
 #include "../inodes/inode.h"
 #include "../inodes/owner.h"
 #include "../inodes/quota.h"
+#include "../inodes/xattr.h"
 #include "../inodes/zones.h"
 #include "../keys/naming.h"
 #include "../keys/path.h"
@@ -78,6 +80,15 @@ static void fill_file(struct store *s, const struct fs_op *op, const struct stor
 	store_file_write(s, n, 0, op->put.data, op->put.data_len);
 }
 
+static void set_modes(struct store *s, const struct fs_modes *modes, struct store_inode *n)
+{
+	fs_modes_apply(modes, &n->attr);
+	if ((modes->valid & (FS_SET_UID | FS_SET_GID)) != 0)
+		store_xattr_drop_privileges(s, n);
+	if ((modes->valid & FS_SET_MODE) != 0)
+		store_acl_chmod(s, n);
+}
+
 static void replace_content(struct store *s, const struct fs_op *op, const struct store_put *how,
                             const struct store_path *p, struct store_inode *n)
 {
@@ -85,6 +96,7 @@ static void replace_content(struct store *s, const struct fs_op *op, const struc
 
 	store_value_begin(s, n);
 	fill_file(s, op, how, n);
+	set_modes(s, &op->put.modes, n);
 	store_inode_touch(s, n, true);
 	store_value_end(s, n, &name);
 }
@@ -94,13 +106,15 @@ static void replace_content(struct store *s, const struct fs_op *op, const struc
 static int make_missing_dirs(struct store *s, const struct fs_op *op, bool vanish,
                              struct store_path *p, struct store_inode *dir)
 {
+	const struct fs_modes *modes = &op->put.modes;
+	const uint32_t mode = S_IFDIR | (modes->dir_mode != 0 ? modes->dir_mode & 0777 : MODE_DIR);
 	struct store_inode n;
 	struct fs_str next;
 
 	while (fs_path_next(&p->rest, &next)) {
-		store_inode_init(s, &n, dir, S_IFDIR | MODE_DIR, op->put.uid, op->put.gid);
+		store_inode_init(s, &n, dir, mode, op->put.uid, op->put.gid);
 		n.vanishes_if_empty = vanish;
-		store_acl_inherit(s, dir, 0, &n);
+		store_acl_inherit(s, dir, modes->umask & ~(uint32_t)(S_IWUSR | S_IXUSR), &n);
 		store_add_name(s, dir, &p->slot, p->name, &n);
 		*dir = n;
 		p->name = next;
@@ -121,7 +135,8 @@ static void put_new(struct store *s, const struct fs_op *op, const struct store_
 		return;
 	store_inode_init(s, n, &dir, S_IFREG | mode, op->put.uid, op->put.gid);
 	fill_file(s, op, how, n);
-	store_acl_inherit(s, &dir, 0, n);
+	store_acl_inherit(s, &dir, op->put.modes.umask, n);
+	set_modes(s, &op->put.modes, n);
 	store_add_name(s, &dir, &p->slot, p->name, n);
 }
 

@@ -51,7 +51,8 @@ static int make_change(struct store *s, const struct fs_op *txn, const struct fs
 	                                  .data_len = t->data_len,
 	                                  .mode = txn->txn.mode,
 	                                  .uid = txn->txn.uid,
-	                                  .gid = txn->txn.gid}},
+	                                  .gid = txn->txn.gid,
+	                                  .modes = txn->txn.modes}},
 	                   delete = {.kind = FS_OP_DELETE, .path = t->key};
 	struct fs_result res;
 

@@ -1,0 +1,11 @@
+/* The modes and owners that PUT and TXN give to files, from protocol version FS_VERSION_0_2 on. */
+#ifndef RFS_MODEL_MODES_H
+#define RFS_MODEL_MODES_H
+
+#include "op.h"
+
+/* Give a file the mode, user and group that `m` sets. As with chown(2), a file that gets another user
+ * or group loses its set-id bits, unless `m` also sets the mode. */
+void fs_modes_apply(const struct fs_modes *m, struct fs_attr *a);
+
+#endif

@@ -1,0 +1,25 @@
+/* The umask, and the options --mode and --owner of the commands that store values. */
+#ifndef RFS_RAFTCTL_KEYS_MODES_H
+#define RFS_RAFTCTL_KEYS_MODES_H
+
+#include "../core/ctl.h"
+
+/* clang-format off */
+#define CTL_MODES_OPTIONS                                                                          \
+	{"mode", "OCTAL", "set these permissions, also if the key exists"},                        \
+	{"owner", "USER[:GROUP]", "set this user and group, also if the key exists"}
+/* clang-format on */
+
+/* The arguments of PUT and TXN. All zeros: their defaults. */
+struct ctl_modes {
+	uint32_t new_file; /* fs_op.put.mode */
+	struct fs_modes more;
+};
+
+/* Read the umask and the options. Returns 0, or an exit code after printing an error. */
+int ctl_modes_take(const struct ctl *ctl, struct ctl_modes *m);
+/* Ask for the cluster's protocol version, and reduce `m` to what this version has. Returns 0, or an
+ * exit code after printing an error about `key`. */
+int ctl_modes_fit_version(struct ctl *ctl, const char *key, struct ctl_modes *m);
+
+#endif
