@@ -48,9 +48,10 @@ static int restore_data(const struct host *h, struct rfs_err *err)
 
 static int init_host(struct host *h, struct rfs_err *err)
 {
-	const struct host_setup setup = {.create_keys = create_authority,
-	                                 .create_data = restore_data};
 	const char *name = host_option(h, "cluster-name"), *backup = host_option(h, "restore");
+	const struct host_setup setup = {.create_keys = create_authority,
+	                                 .create_data = restore_data,
+	                                 .is_empty = backup == NULL};
 
 	if (name == NULL)
 		(void)snprintf(h->cluster, sizeof(h->cluster), "raftfs-%06" PRIx64,
@@ -97,7 +98,8 @@ static const char details[] =
         "\n"
         "With --foreground, the node and the mount run in this process group, and are\n"
         "restarted when they die. All output goes to standard output. Nothing is written\n"
-        "outside the data directory and the mount point.\n"
+        "outside the data directory and the mount point. This also works without root; the top\n"
+        "directory of a new cluster then belongs to the user.\n"
         "\n"
         "If a step fails, the steps before it are undone. Repeating the command is safe: on a\n"
         "host that is set up, it only starts the node and the mount.\n"

@@ -3,6 +3,7 @@
 #include "host_cluster.h"
 
 #include <errno.h>
+#include <unistd.h>
 #include "../admin/admin.h"
 #include "../core/survey.h"
 
@@ -103,4 +104,46 @@ int host_admin(const struct host *h, enum wire_admin_kind kind, raft_id id, stru
 	return rfs_err_set(err, rc, "cannot %s node %llu: %s",
 	                   kind == WIRE_ADMIN_ADD ? "add" : "remove", (unsigned long long)id,
 	                   text[0] != '\0' ? text : rfs_strerror(rc));
+}
+
+/* ---- the top directory ---- */
+
+#define NO_RESULT 1 /* fs_result.err is never positive */
+
+static void keep_result(void *ctx, const struct fs_result *res)
+{
+	*(struct fs_result *)ctx = *res;
+}
+
+static int run_operation(struct ctl *client, const struct fs_op *op, struct fs_result *res)
+{
+	res->err = NO_RESULT;
+	uv_update_time(client->loop);
+	client_set_uid(client_submit(client->client, op, client->timeout_ms, keep_result, res),
+	               getuid());
+	while (res->err == NO_RESULT)
+		ctl_turn(client, client->timeout_ms);
+	return res->err;
+}
+
+int host_take_top_directory(const struct host *h, struct rfs_err *err)
+{
+	const struct fs_op op = {
+	        .kind = FS_OP_SETATTR,
+	        .ino = FS_ROOT_INO,
+	        .attr = {.valid = FS_SET_UID | FS_SET_GID, .uid = geteuid(), .gid = getegid()}};
+	struct ctl *client = host_connect(h, err);
+	struct fs_result top;
+	int rc;
+
+	if (client == NULL)
+		return err->code;
+	rc = run_operation(client, &(struct fs_op){.kind = FS_OP_GETATTR, .ino = FS_ROOT_INO},
+	                   &top);
+	if (rc == 0 && top.attr.uid == 0 && top.attr.gid == 0)
+		rc = run_operation(client, &op, &top);
+	ctl_free_second(h->ctl, client);
+	return rc == 0 ? 0
+	               : rfs_err_set(err, rc, "cannot give the top directory to user %u: %s",
+	                             op.attr.uid, rfs_strerror(rc));
 }

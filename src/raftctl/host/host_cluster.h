@@ -24,5 +24,7 @@ int host_view_node(const struct host *h, raft_id id, struct host_view *view, str
 bool host_others_have_quorum(const struct host_view *view);
 /* Send a request about node `id` to the leader. Removing a node that is no member succeeds. */
 int host_admin(const struct host *h, enum wire_admin_kind kind, raft_id id, struct rfs_err *err);
+/* Give the cluster's top directory to the user of this process, if it still belongs to root. */
+int host_take_top_directory(const struct host *h, struct rfs_err *err);
 
 #endif

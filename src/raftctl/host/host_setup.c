@@ -138,10 +138,20 @@ static int run_steps(struct attempt *a, struct rfs_err *err)
 	a->may_be_member = host_has_node(h) && setup->add_node != NULL;
 	if ((a->may_be_member && setup->add_node(h, setup->ctx, err) != 0) ||
 	    (host_has_node(h) && host_wait_for_vote(h, err) != 0) ||
+	    (setup->is_empty && geteuid() != 0 && host_take_top_directory(h, err) != 0) ||
 	    host_wait_for_fresh_mount(h, err) != 0)
 		return err->code;
 	h->state = HOST_READY;
 	return host_save(h, err);
+}
+
+/* The files of an existing cluster or of a backup keep their owners. */
+static void explain_foreign_top(const struct host *h)
+{
+	if (geteuid() != 0 && access(h->mount, W_OK) != 0 && errno == EACCES)
+		host_print_step("user %u may not create files in the top directory. To get a "
+		                "directory of this user, type: raftctl set DIR/KEY VALUE",
+		                (unsigned)geteuid());
 }
 
 /* Print the join command for the next host. An error here does not fail the setup. */
@@ -221,6 +231,7 @@ static int finish_setup(struct attempt *a, struct rfs_err *err)
 	}
 	host_unlock();
 	host_print_step("ready: %s is the directory of cluster %s", h->mount, h->cluster);
+	explain_foreign_top(h);
 	if (host_has_node(h))
 		print_next_command(h);
 	return 0;

@@ -16,6 +16,7 @@ struct host_setup {
 	/* Runs when the node and the mount have started. */
 	int (*add_node)(const struct host *h, void *ctx, struct rfs_err *err);
 	void *ctx;
+	bool is_empty; /* the setup creates a cluster without files */
 };
 
 /* Set up the host. The caller must have set h->origin. With --foreground, this function returns
