@@ -1,5 +1,4 @@
-/* Finds out from /proc whether a process that waits for a file operation got a signal or is
- * exiting. */
+/* Reads the signals, groups and system call of a thread from /proc. */
 #include "caller.h"
 
 #include <fcntl.h>
@@ -9,9 +8,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/syscall.h>
+#include <time.h>
 #include <unistd.h>
 
 #define PF_EXITING 0x4u /* flag of an exiting thread in /proc/TID/stat */
+/* A thread needs a moment to fall asleep after it has sent a request. */
+#define RUNNING_TRIES    200u
+#define RUNNING_PAUSE_NS 50000
 
 static uint64_t signal_bit(int signal_number)
 {
@@ -71,4 +75,69 @@ enum caller_signals caller_read_signals(pid_t tid)
 	if ((pending & signal_bit(SIGKILL)) != 0)
 		return CALLER_KILLED;
 	return (pending & stop) != 0 ? CALLER_STOPS : CALLER_CONTINUES;
+}
+
+long caller_await_system_call(pid_t tid, uint64_t args[3])
+{
+	const struct timespec pause = {.tv_nsec = RUNNING_PAUSE_NS};
+	char text[128], *at;
+	long number;
+
+	for (unsigned i = 0; i < RUNNING_TRIES; i++) {
+		if (tid <= 0 || !proc_read_file(tid, "syscall", text, sizeof(text)))
+			break;
+		if (strncmp(text, "running", strlen("running")) == 0) {
+			(void)nanosleep(&pause, NULL);
+			continue;
+		}
+		number = strtol(text, &at, 10);
+		for (unsigned k = 0; k < 3; k++)
+			args[k] = strtoull(at, &at, 16);
+		return number;
+	}
+	return -1;
+}
+
+bool caller_tests_writing(pid_t tid)
+{
+	uint64_t args[3] = {0};
+	long number = caller_await_system_call(tid, args);
+
+#ifdef SYS_access
+	if (number == SYS_access)
+		return (args[1] & W_OK) != 0;
+#endif
+	return (number == SYS_faccessat || number == SYS_faccessat2) && (args[2] & W_OK) != 0;
+}
+
+static void parse_groups(const char *text, struct buf *gids)
+{
+	for (char *end;; text = end) {
+		uint32_t gid = (uint32_t)strtoul(text, &end, 10);
+
+		if (end == text)
+			return;
+		buf_put(gids, &gid, sizeof(gid));
+	}
+}
+
+/* The line of the groups can have 700 KB, so proc_read_file() does not fit. */
+bool caller_get_groups(pid_t tid, struct buf *gids)
+{
+	char path[64], *line = NULL;
+	bool is_found = false;
+	size_t size = 0;
+	FILE *f;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/status", (int)tid);
+	f = fopen(path, "re");
+	if (f == NULL)
+		return false;
+	while (!is_found && getline(&line, &size, f) > 0)
+		is_found = strncmp(line, "Groups:", strlen("Groups:")) == 0;
+	if (is_found)
+		parse_groups(line + strlen("Groups:"), gids);
+	free(line);
+	(void)fclose(f);
+	return is_found;
 }

@@ -1,4 +1,4 @@
-/* Find out from /proc which signals have reached a process, and whether the process exits. */
+/* Facts from /proc about a thread that waits for a reply: its signals, groups and system call. */
 #ifndef RFS_FUSE_CALLER_H
 #define RFS_FUSE_CALLER_H
 
@@ -13,6 +13,15 @@ enum caller_signals caller_read_signals(pid_t tid);
 
 /* Whether the thread is inside exit(2), where no signal reaches it. */
 bool caller_is_exiting(pid_t tid);
+
+/* Returns the number of the thread's system call as soon as the thread sleeps, and its first three
+ * arguments. -1: unknown. */
+long caller_await_system_call(pid_t tid, uint64_t args[3]);
+/* Whether the thread is inside access(2) or faccessat(2), with W_OK. */
+bool caller_tests_writing(pid_t tid);
+
+/* Append the thread's supplementary groups as an array of uint32_t. False: they are unknown. */
+bool caller_get_groups(pid_t tid, struct buf *gids);
 
 /* Read the beginning of /proc/PID/`name`. False: the file is empty or cannot be read. */
 bool proc_read_file(pid_t pid, const char *name, char *text, size_t size);

@@ -10,14 +10,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
-#include <time.h>
 #include <unistd.h>
 #include "caller.h"
 
 #define ANCESTORS_MAX 64u
-/* A thread needs a moment to fall asleep after it has sent a request. */
-#define RUNNING_TRIES    200u
-#define RUNNING_PAUSE_NS 50000
 
 /* ---- descriptors ---- */
 
@@ -149,17 +145,9 @@ pid_t process_newest(void)
 
 long process_await_sleep(pid_t tid)
 {
-	const struct timespec pause = {.tv_nsec = RUNNING_PAUSE_NS};
-	char text[32];
+	uint64_t args[3];
 
-	for (unsigned i = 0; i < RUNNING_TRIES; i++) {
-		if (tid <= 0 || !proc_read_file(tid, "syscall", text, sizeof(text)))
-			break;
-		if (strncmp(text, "running", strlen("running")) != 0)
-			return strtol(text, NULL, 10);
-		(void)nanosleep(&pause, NULL);
-	}
-	return -1;
+	return caller_await_system_call(tid, args);
 }
 
 bool process_reads_at_offset(pid_t tid)

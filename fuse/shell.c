@@ -89,6 +89,18 @@ static bool opens_by_handle(const struct mount *m, pid_t tid)
 	return process_opens_by_handle(tid);
 }
 
+static bool tests_writing(const struct mount *m, pid_t tid)
+{
+	(void)m;
+	return caller_tests_writing(tid);
+}
+
+static bool get_groups(const struct mount *m, pid_t tid, struct buf *gids)
+{
+	(void)m;
+	return caller_get_groups(tid, gids);
+}
+
 /* ---- the kernel ---- */
 
 static void remove_pages_work(uv_work_t *work)
@@ -166,7 +178,9 @@ const struct mount_shell linux_shell = {
                       .signals = read_signals,
                       .is_exiting = is_exiting,
                       .reads_at_offset = reads_at_offset,
-                      .opens_by_handle = opens_by_handle},
+                      .opens_by_handle = opens_by_handle,
+                      .tests_writing = tests_writing,
+                      .get_groups = get_groups},
         .kernel = {.remove_pages = remove_pages,
                    .grow_file = grow_file,
                    .prune = prune_inodes,

@@ -90,5 +90,6 @@ void mount_free(struct mount *m)
 	inode_table_free(&m->inodes);
 	kernel_inodes_free(&m->kernel_inodes);
 	buf_free(&m->last_error);
+	buf_free(&m->last_error_nameless);
 	m->magic = 0;
 }

@@ -120,15 +120,17 @@ struct inode *inode_find_open(struct inode_table *t, uint64_t parent, struct fs_
 	return i != NULL && i->files != NULL ? i : NULL;
 }
 
-bool inode_get_name(const struct inode_table *t, uint64_t ino, char name[FS_NAME_BYTES_MAX + 1])
+uint64_t inode_get_name(const struct inode_table *t, uint64_t ino, char name[FS_NAME_BYTES_MAX + 1])
 {
 	const struct known_name *n = find_latest_name(t, ino);
+	uint64_t parent;
 
 	if (n == NULL)
-		return false;
+		return 0;
+	memcpy(&parent, n->key, 8);
 	memcpy(name, n->key + 8, n->key_len - 8);
 	name[n->key_len - 8] = '\0';
-	return true;
+	return parent;
 }
 
 void inode_free_if_unused(struct inode_table *t, struct inode *i)

@@ -28,6 +28,7 @@ struct inode {
 	bool nameless;           /* created with O_TMPFILE, and not linked yet */
 	bool kept;               /* unlinked or unnamed, but open: FS_OP_RELEASE must follow */
 	bool may_be_owned;       /* a process has set user.raft.owner since the inode was opened */
+	uint32_t owning_uid;     /* the user of that process */
 	struct file *files;      /* that have it open */
 	struct held_lock *locks; /* locks of local processes */
 	struct pages *pages;     /* NULL: the kernel has read none */
@@ -60,8 +61,9 @@ uint64_t inode_number_of(const struct inode_table *t, uint64_t parent, struct fs
 /* Returns the inode with this name if it is open on this mount; otherwise NULL. */
 struct inode *inode_find_open(struct inode_table *t, uint64_t parent, struct fs_str name);
 
-/* Get the latest known name of an inode. False: no name is known. */
-bool inode_get_name(const struct inode_table *t, uint64_t ino, char name[FS_NAME_BYTES_MAX + 1]);
+/* Get the latest known name of an inode. Returns its directory; 0: no name is known. */
+uint64_t inode_get_name(const struct inode_table *t, uint64_t ino,
+                        char name[FS_NAME_BYTES_MAX + 1]);
 
 void inode_free_if_unused(struct inode_table *t, struct inode *i);
 void inode_table_free(struct inode_table *t);

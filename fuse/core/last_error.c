@@ -1,7 +1,8 @@
-/* Writes the text of .raft/last_error, which describes the last request that the cluster did not
- * answer. */
+/* Writes the text of .raft/last_error, which describes the last request that the cluster refused
+ * or did not answer. */
 #include "last_error.h"
 
+#include <errno.h>
 #include <string.h>
 #include "../../src/base/text.h"
 
@@ -48,6 +49,23 @@ static void put_outcome(struct buf *b, const struct failed_request *f)
 	}
 }
 
+static void put_refusal(struct buf *b, const struct failed_request *f)
+{
+	if (f->right == NULL) {
+		buf_printf(b, ": permission denied: the role of the mount's certificate does not "
+		              "allow this");
+	} else {
+		buf_printf(b, ": permission denied: the mount's certificate lacks the right %s",
+		           f->right);
+		if (f->where.len > 0) {
+			buf_printf(b, " for \"");
+			text_put_escaped(b, f->where.p, f->where.len);
+			buf_printf(b, "\"");
+		}
+	}
+	buf_printf(b, "; 'raftctl whoami' shows the role and the rights");
+}
+
 static void put_nodes(struct buf *b, const struct client_info *c)
 {
 	char address[CONFIG_HOST_MAX + 10];
@@ -68,6 +86,10 @@ void last_error_format(struct buf *b, const struct failed_request *f, const stru
 {
 	buf_clear(b);
 	put_request(b, f);
+	if (f->code == -EACCES) {
+		put_refusal(b, f);
+		return;
+	}
 	put_outcome(b, f);
 	put_nodes(b, c);
 	if (c->last_error[0] != '\0')

@@ -1,4 +1,4 @@
-/* The text of .raft/last_error: the last request of this mount that the cluster did not answer. */
+/* The text of .raft/last_error: the last request of this mount that the cluster refused or did not answer. */
 #ifndef RFS_FUSE_LAST_ERROR_H
 #define RFS_FUSE_LAST_ERROR_H
 
@@ -11,7 +11,9 @@ struct failed_request {
 	uint64_t ino;     /* 0: none */
 	pid_t pid;        /* the process that made the request; 0: the mount itself */
 	bool is_change;
-	int code; /* RFS_… */
+	int code;            /* RFS_…, or -EACCES */
+	const char *right;   /* that the mount lacks; NULL: none */
+	struct fs_str where; /* the path for which it lacks this right; empty: not shown */
 	uint64_t timeout_ms;
 };
 

@@ -32,6 +32,8 @@ enum request_kind {
 	REQUEST_CLOSE,
 	/* The kernel writes back pages of a shared mapping. It reports no signals meanwhile. */
 	REQUEST_WRITE_BACK,
+	/* The kernel reads pages for its cache. This waits while mount_pages.all_revoked_ms is set. */
+	REQUEST_PAGES,
 	/* The mount itself truncates `file`, because other requests wait for this. */
 	REQUEST_TRUNCATION,
 	/* Like an ordinary request, but .raft/last_error does not report its failure. */
@@ -53,11 +55,13 @@ struct request_args {
 	struct file *file;   /* the open file that the request uses; NULL: none */
 	uint64_t ino;        /* the inode that the request reads, changes or syncs; or 0 */
 	uint64_t lock_owner; /* kernel's id of the process whose locks protect the change; or 0 */
+	uid_t uid;           /* the user behind a request of the mount itself that has no `file` */
+	uint64_t timeout_ms; /* 0: that of -o timeout= */
 	/* Only for `done`: */
 	void *ctx;
 	unsigned tries;
 	uint64_t size, offset;
-	int open_flags;
+	int open_flags;  /* or the mask of access(2) */
 	int close_errno; /* REQUEST_CLOSE: the errno with which close(2) ends */
 };
 
@@ -66,12 +70,13 @@ struct request_args {
 struct request {
 	uint32_t magic;
 	struct mount *mount;
-	fuse_req_t req;           /* the kernel's request; NULL: answered, or sent by the mount */
-	bool own;                 /* sent by the mount itself, without a caller */
-	bool is_change;           /* it changes the cluster's state */
-	bool truncates;           /* the request also truncates args.file (truncation.h) */
-	bool needs_truncation;    /* it carries that truncation, or waits for it */
-	struct request_args args; /* pointers in args.op are valid only in request_start() */
+	fuse_req_t req;        /* the kernel's request; NULL: answered, or sent by the mount */
+	bool own;              /* sent by the mount itself, without a caller */
+	bool is_change;        /* it changes the cluster's state */
+	bool truncates;        /* the request also truncates args.file (truncation.h) */
+	bool needs_truncation; /* it carries that truncation, or waits for it */
+	bool has_failed_with_truncation; /* the truncation that it waited for has failed */
+	struct request_args args;        /* pointers in args.op are valid only in request_start() */
 	/* Directory and name of the entry that the request concerns; otherwise 0 and "". */
 	uint64_t parent;
 	char name[FS_NAME_BYTES_MAX + 1];
@@ -91,10 +96,17 @@ struct request {
 	bool is_second_call;         /* its system call follows a timeout; see timeouts.h */
 	bool failure_is_ignored;     /* the system call continues if the request fails */
 	pid_t caller;                /* the thread that waits for the reply; 0: none, or unknown */
+	uid_t uid;                   /* the user who has caused the request */
 	struct request *prev, *next; /* in mount->requests */
 	struct request *wait_prev, *wait_next; /* in *waits_in */
 	struct request *list_prev, *list_next; /* in *listed_in */
 };
+
+/* Whether the request sends nothing, and only waits for others. */
+static inline bool request_is_barrier(const struct request *r)
+{
+	return r->args.op.kind == FS_OP_NONE;
+}
 
 /* ---- the mount ---- */
 
@@ -149,6 +161,10 @@ struct mount_pages {
 	uint64_t removing;      /* the inode whose pages the shell removes now; 0: none */
 	uint64_t hold_until_ms; /* the client confirms no revocation before then; 0: it does */
 	uint64_t twin_bytes;
+	/* When the leader revoked all objects; 0: the change that needed this has been applied. */
+	uint64_t all_revoked_ms;
+	struct client_req *probe; /* the request that finds this out; NULL: none is unanswered */
+	uint64_t probe_at_ms;
 };
 
 /* Counters of -o notify since the mount began, as .raft/status shows them. */
@@ -202,6 +218,8 @@ struct mount {
 	uint64_t n_sent[FS_OP_KINDS_END]; /* number of sent requests, by enum fs_op_kind */
 
 	struct buf last_error; /* for .raft/last_error; empty: none */
+	uid_t last_error_uid;  /* other users than this one get last_error_nameless */
+	struct buf last_error_nameless;
 	uint64_t last_error_ns, last_error_logged_ms;
 
 	/* -o read=available; see available/available.h. */
@@ -247,6 +265,12 @@ static inline void mount_set_timer(struct mount *m, enum mount_timer timer, uint
 static inline bool mount_is_stopping(const struct mount *m)
 {
 	return m->on_request_ended != NULL;
+}
+
+/* Whether `uid` is root or the user of raftfs. These users can read the mount's certificate. */
+static inline bool mount_is_run_by(const struct mount *m, uid_t uid)
+{
+	return uid == 0 || uid == m->uid;
 }
 
 static inline bool mount_reads_available(const struct mount *m)

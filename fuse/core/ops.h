@@ -3,6 +3,7 @@
 #define RFS_FUSE_OPS_H
 
 #include "mount_state.h"
+#include "../../src/model/access.h"
 
 /* open(2) with O_TMPFILE arrives as op_create() of this name, which no file can have. */
 #define PROTOCOL_TMPFILE_NAME "/"
@@ -76,6 +77,14 @@ void op_removexattr(fuse_req_t req, fuse_ino_t ino, const char *name);
 
 /* ops_meta.c: the lookup that thread `pid` has made last, if it found `ino`; otherwise NULL. */
 const struct last_lookup *ops_last_lookup(const struct mount *m, pid_t pid, uint64_t ino);
+/* ops_meta.c: false if the lookup is so old that it may belong to an earlier system call. */
+bool ops_lookup_is_current(const struct mount *m, const struct last_lookup *l);
+
+/* Whether attributes from the cluster say that the mount's rights for the inode are below `level`. */
+static inline bool ops_lacks_level(const struct fs_attr *attr, enum access_level level)
+{
+	return attr->limit != 0 && attr->limit < level;
+}
 
 /* ops_meta.c: reply with the entry that a lookup has found, or that was created. */
 void ops_reply_entry(struct request *r, const struct fs_attr *attr);

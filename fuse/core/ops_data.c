@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <utlist.h>
+#include "failures.h"
 #include "handle.h"
 #include "in_use.h"
 #include "locks.h"
@@ -15,8 +16,6 @@
 #include "request.h"
 #include "truncation.h"
 #include "virtual.h"
-
-#define LOOKUP_CURRENT_MS 20u /* an older lookup may belong to an earlier system call */
 
 /* ---- open and close ---- */
 
@@ -40,12 +39,26 @@ static void reply_with_handle(struct mount *m, fuse_req_t req, const struct fs_a
 		file_release(m, f);
 }
 
+static bool opens_for_change(int flags)
+{
+	return (flags & O_ACCMODE) != O_RDONLY || (flags & O_TRUNC) != 0;
+}
+
+static bool lacks_right(const struct fs_attr *attr, int flags)
+{
+	return opens_for_change(flags) && ops_lacks_level(attr, ACCESS_WRITE);
+}
+
 static void open_checked_done(struct request *r, const struct fs_result *res)
 {
-	if (!in_use_may_open(r->mount, r->caller, &res->attr))
+	if (!in_use_may_open(r->mount, r->caller, &res->attr)) {
 		request_reply_code(r, ESTALE);
-	else
+	} else if (lacks_right(&res->attr, r->args.open_flags)) {
+		failures_note_refusal(r, "open", ACCESS_WRITE);
+		request_reply_code(r, EACCES);
+	} else {
 		reply_with_handle(r->mount, request_take(r), &res->attr, r->args.open_flags);
+	}
 }
 
 /* A truncation needs the attributes at the time of open(2). */
@@ -53,12 +66,13 @@ static bool is_good_for_truncation(struct mount *m, const struct last_lookup *l)
 {
 	const struct inode *i = inode_find(&m->inodes, l->ino);
 
-	return (i == NULL || i->files == NULL) && mount_now_ms(m) - l->at_ms <= LOOKUP_CURRENT_MS;
+	return (i == NULL || i->files == NULL) && ops_lookup_is_current(m, l);
 }
 
 /* An open(2) by name sends no request, because the kernel has just looked the name up. By a file
  * handle, or through /proc/PID/fd, the kernel can open a cached inode that does not exist any more.
- * So the mount first checks that the inode exists. */
+ * So the mount first checks that the inode exists. It also asks again before it refuses to open a
+ * file for writing, because the lookup may be older than a grant. */
 void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
 	const struct request_args a = {
@@ -72,18 +86,13 @@ void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 
 	if (virtual_is(ino))
 		virtual_open(m, req, ino, fi);
-	else if (m->stale && ((fi->flags & O_ACCMODE) != O_RDONLY || (fi->flags & O_TRUNC) != 0))
+	else if (m->stale && opens_for_change(fi->flags))
 		(void)fuse_reply_err(req, EROFS);
-	else if (l != NULL && !owned_is_removing(m, ino) &&
+	else if (l != NULL && !owned_is_removing(m, ino) && !lacks_right(&l->attr, fi->flags) &&
 	         ((fi->flags & O_TRUNC) == 0 || is_good_for_truncation(m, l)))
 		reply_with_handle(m, req, &l->attr, fi->flags);
 	else
 		request_start(m, req, &a);
-}
-
-static void start_own(struct mount *m, const struct fs_op *op)
-{
-	request_start(m, NULL, &(struct request_args){.op = *op});
 }
 
 /* A thread that has looked the file up before its removal must not open it without a check. */
@@ -103,6 +112,7 @@ static void remove_if_owned(struct mount *m, struct inode *i)
 	        .done = removal_done,
 	        .handles_errors = true,
 	        .ino = i->ino,
+	        .uid = i->owning_uid,
 	};
 
 	i->may_be_owned = false;
@@ -125,7 +135,9 @@ static void end_file(struct mount *m, struct file *f)
 	lock_end_file(m, f);
 	if (i->files == NULL && i->kept) {
 		i->kept = false;
-		start_own(m, &(struct fs_op){.kind = FS_OP_RELEASE, .ino = i->ino});
+		request_start(m, NULL,
+		              &(struct request_args){.op = {.kind = FS_OP_RELEASE, .ino = i->ino},
+		                                     .uid = f->uid});
 	}
 	file_free(f);
 	i->n_users--;

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include "failures.h"
 #include "handle.h"
 #include "reply.h"
 #include "request.h"
@@ -153,16 +154,38 @@ void op_readdir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct f
 		start_listing(m, req, dir, ino, size, (uint64_t)off);
 }
 
+static void reply_with_directory(fuse_req_t req)
+{
+	struct mount *m = mount_of(req);
+	struct file *dir = file_new_plain(m);
+
+	if (fuse_reply_open(req, &(struct fuse_file_info){.fh = (uintptr_t)dir}) != 0)
+		file_free_plain(m, dir);
+}
+
+static void opendir_checked_done(struct request *r, const struct fs_result *res)
+{
+	if (ops_lacks_level(&res->attr, ACCESS_PASS)) {
+		failures_note_refusal(r, "opendir", ACCESS_READ);
+		request_reply_code(r, EACCES);
+	} else {
+		reply_with_directory(request_take(r));
+	}
+}
+
+/* Asks the cluster only if the lookup has found a closed directory: it may be older than a grant. */
 void op_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
 	struct mount *m = mount_of(req);
-	struct fuse_file_info reply = *fi;
-	struct file *dir = file_new_plain(m);
+	const struct last_lookup *l = ops_last_lookup(m, fuse_req_ctx(req)->pid, ino);
 
-	(void)ino;
-	reply.fh = (uintptr_t)dir;
-	if (fuse_reply_open(req, &reply) != 0)
-		file_free_plain(m, dir);
+	(void)fi;
+	if (l != NULL && ops_lacks_level(&l->attr, ACCESS_PASS))
+		request_start(m, req,
+		              &(struct request_args){.op = {.kind = FS_OP_GETATTR, .ino = ino},
+		                                     .done = opendir_checked_done});
+	else
+		reply_with_directory(req);
 }
 
 void op_releasedir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)

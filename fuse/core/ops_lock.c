@@ -24,9 +24,10 @@ static void own_unlock_done(struct request *r, const struct fs_result *res)
 
 /* Send an UNLOCK for which no process waits. It has no deadline, because the lock could otherwise
  * stay held forever. */
-static void start_own_unlock(struct mount *m, const struct fs_op *op)
+static void start_own_unlock(struct mount *m, const struct fs_op *op, uid_t uid)
 {
-	request_start(m, NULL, &(struct request_args){.op = *op, .done = own_unlock_done});
+	request_start(m, NULL,
+	              &(struct request_args){.op = *op, .done = own_unlock_done, .uid = uid});
 }
 
 static struct fs_op unlock_all_op(const struct inode *i, const struct held_lock *l)
@@ -44,7 +45,7 @@ static bool is_outcome_known(int code)
 {
 	return code == 0 || code == -EAGAIN || code == -EDEADLK || code == -ENOLCK ||
 	       code == -ESTALE || code == -EINVAL || code == -EOPNOTSUPP || code == RFS_ENOQUORUM ||
-	       code == RFS_ESESSION;
+	       code == RFS_ESESSION || code == -EACCES;
 }
 
 static void lock_done(struct request *r, const struct fs_result *res)
@@ -59,7 +60,7 @@ static void lock_done(struct request *r, const struct fs_result *res)
 		const struct fs_op unlock = unlock_all_op(i, l);
 
 		if (res->err == 0 || !is_outcome_known(res->err))
-			start_own_unlock(r->mount, &unlock);
+			start_own_unlock(r->mount, &unlock, r->uid);
 		request_reply_code(r, ESTALE);
 		return;
 	}
@@ -87,7 +88,7 @@ static void unlock_done(struct request *r, const struct fs_result *res)
 	if (res->err == 0 && res->value == 0)
 		held_lock_note_unlocked(r->inode, &r->args.op, res->index);
 	if (code != 0 && code != RFS_ESHUTDOWN)
-		start_own_unlock(r->mount, &r->args.op);
+		start_own_unlock(r->mount, &r->args.op, r->uid);
 	request_reply_code(r, r->args.kind == REQUEST_CLOSE ? r->args.close_errno
 	                                                    : reply_errno_ino(code, true));
 }
@@ -111,7 +112,7 @@ void lock_end_process(struct mount *m, fuse_req_t req, struct file *f, uint64_t 
 	}
 	a.op = unlock_all_op(f->inode, l);
 	if (m->closing || fuse_req_interrupted(req)) {
-		start_own_unlock(m, &a.op);
+		start_own_unlock(m, &a.op, fuse_req_ctx(req)->uid);
 		(void)fuse_reply_err(req, errnum);
 	} else {
 		request_start(m, req, &a);
@@ -132,7 +133,7 @@ void lock_end_file(struct mount *m, struct file *f)
 			held_lock_give_up(m, l);
 		held_lock_remove(f->inode, l);
 		if (!lost)
-			start_own_unlock(m, &op);
+			start_own_unlock(m, &op, f->uid);
 	}
 }
 

@@ -21,13 +21,19 @@
 #include "truncation.h"
 #include "virtual.h"
 
-#define REPEATED_OPEN_MS 1000u /* the kernel repeats an open(2) within this time after ESTALE */
+#define LOOKUP_CURRENT_MS 20u
+#define REPEATED_OPEN_MS  1000u /* the kernel repeats an open(2) within this time after ESTALE */
 
 const struct last_lookup *ops_last_lookup(const struct mount *m, pid_t pid, uint64_t ino)
 {
 	const struct last_lookup *l = &m->lookups[(unsigned)pid % MOUNT_LOOKUPS];
 
 	return l->pid == pid && l->ino == ino && !l->is_removed ? l : NULL;
+}
+
+bool ops_lookup_is_current(const struct mount *m, const struct last_lookup *l)
+{
+	return mount_now_ms(m) - l->at_ms <= LOOKUP_CURRENT_MS;
 }
 
 void ops_reply_entry(struct request *r, const struct fs_attr *attr)
@@ -164,12 +170,27 @@ void op_forget_multi(fuse_req_t req, size_t count, struct fuse_forget_data *forg
 
 /* ---- attributes ---- */
 
+/* If the kernel checks modes, it answers access(2) itself, after it has requested the attributes. So
+ * this request must fail. That is impossible for a directory, which may only be a part of the path. */
+static bool must_fail_access(const struct request *r, const struct fs_attr *attr)
+{
+	const struct mount *m = r->mount;
+
+	return ops_lacks_level(attr, ACCESS_WRITE) && S_ISREG(attr->mode) &&
+	       m->options->check_permission && m->shell->processes.tests_writing != NULL &&
+	       m->shell->processes.tests_writing(m, r->caller);
+}
+
 static void reply_attr_done(struct request *r, const struct fs_result *res)
 {
 	struct mount *m = r->mount;
 	struct inode *i;
 	struct stat st;
 
+	if (must_fail_access(r, &res->attr)) {
+		request_reply_code(r, EACCES);
+		return;
+	}
 	if (res->attr.ino == FS_ROOT_INO) {
 		m->root = res->attr;
 		m->root_known = true;
@@ -186,15 +207,9 @@ static void reply_attr_done(struct request *r, const struct fs_result *res)
 	(void)fuse_reply_attr(request_take(r), &st, 0.0);
 }
 
-/* With read=available the mount exists even if nothing can answer reads. The mount's owner and the
- * superuser then get default attributes for the top directory, so that they can enter .raft/. */
-static bool has_default_attr(const struct mount *m, fuse_req_t req, fuse_ino_t ino)
-{
-	uid_t caller = fuse_req_ctx(req)->uid;
-
-	return mount_reads_available(m) && ino == FS_ROOT_INO && (caller == 0 || caller == m->uid);
-}
-
+/* With read=available the mount exists even if nothing can answer reads, and with subdir= it can lose
+ * the right to read its top directory. The mount's owner and the superuser then get default
+ * attributes for this directory, so that they can enter .raft/. */
 static void root_attr_done(struct request *r, const struct fs_result *res)
 {
 	const struct fs_attr unknown = {.ino = FS_ROOT_INO,
@@ -204,9 +219,12 @@ static void root_attr_done(struct request *r, const struct fs_result *res)
 	                                .gid = r->mount->gid};
 	struct stat st;
 
+	if (res->err == -EACCES)
+		r->mount->root_known = r->mount->root_acl_known = false;
 	if (res->err == 0) {
 		reply_attr_done(r, res);
-	} else if (res->err == RFS_ENOQUORUM && r->mount->stale) {
+	} else if (mount_is_run_by(r->mount, r->uid) &&
+	           (res->err == -EACCES || (res->err == RFS_ENOQUORUM && r->mount->stale))) {
 		reply_stat(&st, r->mount->root_known ? &r->mount->root : &unknown);
 		(void)fuse_reply_attr(request_take(r), &st, 0.0);
 	} else {
@@ -217,14 +235,14 @@ static void root_attr_done(struct request *r, const struct fs_result *res)
 void op_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
 	struct mount *m = mount_of(req);
-	bool has_default = has_default_attr(m, req, ino);
+	bool is_root = ino == FS_ROOT_INO;
 	const struct request_args a = {
-	        .kind = ino == FS_ROOT_INO && m->options->check_permission ? REQUEST_ROOT
-	                                                                   : REQUEST_ORDINARY,
+	        .kind = is_root && m->options->check_permission ? REQUEST_ROOT : REQUEST_ORDINARY,
 	        .op = {.kind = FS_OP_GETATTR, .ino = ino},
-	        .done = has_default ? root_attr_done : reply_attr_done,
-	        .handles_errors = has_default,
-	        .has_default = has_default,
+	        .done = is_root ? root_attr_done : reply_attr_done,
+	        .handles_errors = is_root,
+	        .has_default = is_root && mount_reads_available(m) &&
+	                       mount_is_run_by(m, fuse_req_ctx(req)->uid),
 	};
 
 	(void)fi;
@@ -235,25 +253,35 @@ void op_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 }
 
 /* The kernel sends ACCESS only if it does not check modes itself. Then only root can enter the
- * mount. Root may do everything but execute a file without any x bit. */
+ * mount. Within the mount's rights, root may do everything but execute a file without any x bit. */
+static bool allows_access(const struct fs_attr *attr, int mask)
+{
+	if ((mask & X_OK) != 0 && S_ISREG(attr->mode) && (attr->mode & 0111) == 0)
+		return false;
+	return mask == F_OK ||
+	       !ops_lacks_level(attr, (mask & W_OK) != 0 ? ACCESS_WRITE : ACCESS_PASS);
+}
+
 static void access_done(struct request *r, const struct fs_result *res)
 {
-	bool refused = S_ISREG(res->attr.mode) && (res->attr.mode & 0111) == 0;
-
-	request_reply_code(r, refused ? EACCES : 0);
+	request_reply_code(r, allows_access(&res->attr, r->args.open_flags) ? 0 : EACCES);
 }
 
 void op_access(fuse_req_t req, fuse_ino_t ino, int mask)
 {
-	const struct request_args a = {.op = {.kind = FS_OP_GETATTR, .ino = ino},
-	                               .done = access_done};
+	const struct request_args a = {
+	        .op = {.kind = FS_OP_GETATTR, .ino = ino}, .done = access_done, .open_flags = mask};
+	struct mount *m = mount_of(req);
+	const struct last_lookup *l = ops_last_lookup(m, fuse_req_ctx(req)->pid, ino);
 
 	if (virtual_is(ino))
 		(void)fuse_reply_err(req, (mask & W_OK) != 0 ? EACCES : 0);
-	else if ((mask & X_OK) == 0 || ino == FS_ROOT_INO)
+	else if (mask == F_OK || (ino == FS_ROOT_INO && (mask & W_OK) == 0) ||
+	         ((mask & X_OK) == 0 && l != NULL && ops_lookup_is_current(m, l) &&
+	          allows_access(&l->attr, mask)))
 		(void)fuse_reply_err(req, 0);
 	else
-		request_start(mount_of(req), req, &a);
+		request_start(m, req, &a);
 }
 
 void op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,

@@ -21,6 +21,7 @@ static struct fs_op read_op(uint64_t ino, uint64_t offset, uint64_t size)
 
 static void part_done(struct request *r, const struct fs_result *res);
 static void whole_done(struct request *r, const struct fs_result *res);
+static void right_checked_done(struct request *r, const struct fs_result *res);
 
 static struct read_call call_of(fuse_req_t req, const struct request_args *a)
 {
@@ -38,6 +39,10 @@ static void take_step(fuse_req_t req, struct request_args a, enum read_step step
 	a.op = step == READ_WHOLE ? read_op(a.ino, 0, FS_READ_BYTES_MAX)
 	                          : read_op(a.ino, a.offset, a.size);
 	a.done = step == READ_WHOLE ? whole_done : part_done;
+	if (step == READ_CHECK) {
+		a.op = (struct fs_op){.kind = FS_OP_GETATTR, .ino = a.ino};
+		a.done = right_checked_done;
+	}
 	request_start(mount_of(req), req, &a);
 }
 
@@ -57,13 +62,23 @@ static void whole_done(struct request *r, const struct fs_result *res)
 	take_step(request_take(r), r->args, reading_take_whole(&c, res, &reply), &reply);
 }
 
+static void right_checked_done(struct request *r, const struct fs_result *res)
+{
+	const struct read_call c = call_of(r->req, &r->args);
+	struct read_reply reply = {0};
+
+	(void)res;
+	take_step(request_take(r), r->args, reading_take_check(&c, &reply), &reply);
+}
+
 /* ---- pages ---- */
 
 static void pages_done(struct request *r, const struct fs_result *res)
 {
 	struct request_args again = r->args;
 
-	if (++again.tries < PAGE_TRIES_MAX && pages_expect_change(r->mount, r->inode)) {
+	if (r->mount->pages.all_revoked_ms != 0 ||
+	    (++again.tries < PAGE_TRIES_MAX && pages_expect_change(r->mount, r->inode))) {
 		request_start(r->mount, request_take(r), &again);
 		return;
 	}
@@ -83,8 +98,9 @@ void op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse
 	if (virtual_is(ino)) {
 		virtual_read(req, size, off, fi);
 	} else if (fi->lock_owner != 0) {
-		take_step(req, a, reading_begin(&c, a.file->inode->kernel_size, &reply), &reply);
+		take_step(req, a, reading_begin(&c, a.file->inode->kernel_size), &reply);
 	} else {
+		a.kind = REQUEST_PAGES;
 		a.op = read_op(ino, a.offset, size);
 		a.op.flags = pages_read_flags(c.mount);
 		a.done = pages_done;

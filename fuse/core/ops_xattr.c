@@ -90,7 +90,8 @@ void op_setxattr(fuse_req_t req, fuse_ino_t ino, const char *name, const char *v
 		return;
 	if (size > FS_XATTR_BYTES_MAX)
 		(void)fuse_reply_err(req, E2BIG);
-	else if (strcmp(name, FS_XATTR_OWNER) == 0 && !owned_mark(mount_of(req), ino))
+	else if (strcmp(name, FS_XATTR_OWNER) == 0 &&
+	         !owned_mark(mount_of(req), ino, fuse_req_ctx(req)->uid))
 		(void)fuse_reply_err(req, EBADF);
 	else
 		request_start(mount_of(req), req, &a);

@@ -1,13 +1,14 @@
 /* Orders the removal of an owned file with the other requests of this file. */
 #include "owned.h"
 
-bool owned_mark(struct mount *m, uint64_t ino)
+bool owned_mark(struct mount *m, uint64_t ino, uid_t uid)
 {
 	struct inode *i = inode_find(&m->inodes, ino);
 
 	if (i == NULL || i->files == NULL)
 		return false;
 	i->may_be_owned = true;
+	i->owning_uid = uid;
 	return true;
 }
 

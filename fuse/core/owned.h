@@ -11,8 +11,8 @@
 
 #include "mount_state.h"
 
-/* Record that the mount is about to become the owner of `ino`. False: the file is not open. */
-bool owned_mark(struct mount *m, uint64_t ino);
+/* Record that the mount is about to become the owner of `ino`, for the user `uid`. False: the file is not open. */
+bool owned_mark(struct mount *m, uint64_t ino, uid_t uid);
 
 bool owned_is_removal(const struct request *r);
 /* Whether the removal of `ino` has begun and not ended. */

@@ -1,6 +1,7 @@
 /* Keeps the kernel's pages of files current. */
 #include "pages.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <utlist.h>
@@ -12,7 +13,9 @@
 #define CHECK_MS_MIN 1u
 /* The longest delay of another host's change. Removing a changed page needs a write, which the
  * leader puts behind that change. */
-#define HOLD_MS_MAX 100u
+#define HOLD_MS_MAX    100u
+#define PROBE_EVERY_MS 10u
+#define PROBE_MS_MAX   1500u /* longer than a change can wait for the lease of a dead mount */
 
 static void wake_up(struct mount *m)
 {
@@ -63,7 +66,8 @@ static void check_done(struct request *r, const struct fs_result *res)
 	if (p == NULL)
 		return;
 	p->is_checking = false;
-	if (res->err == 0 && p->version != 0 && p->version < res->attr.version) {
+	if (p->version != 0 &&
+	    (res->err == -EACCES || (res->err == 0 && p->version < res->attr.version))) {
 		p->must_remove = true;
 		check_soon(m, p);
 	} else if (res->err == 0 && !p->must_remove && m->pages.removing != p->inode->ino) {
@@ -91,9 +95,48 @@ static void start_check(struct mount *m, struct pages *p, uint64_t now)
 	request_start(m, NULL, &a);
 }
 
+static bool has_object(struct mount *m, uint64_t ino)
+{
+	const struct fs_op getattr = {.kind = FS_OP_GETATTR, .ino = ino};
+	struct fs_result res;
+
+	return client_answer_cached(m->client, &getattr, &res);
+}
+
+/* The leader grants no object until it has applied the change for which it has revoked all. */
+static void on_probe_result(void *ctx, const struct fs_result *res)
+{
+	struct mount *m = mount_of_session(ctx);
+	uint64_t now = mount_now_ms(m);
+
+	m->pages.probe = NULL;
+	m->pages.probe_at_ms = now + PROBE_EVERY_MS;
+	if (res->err != 0 || has_object(m, FS_ROOT_INO) ||
+	    now - m->pages.all_revoked_ms >= PROBE_MS_MAX) {
+		m->pages.all_revoked_ms = 0;
+		requests_resume_waiters(m);
+	}
+	wake_up(m);
+}
+
+/* Every certificate may read the attributes of the cluster's root. Returns when to call again. */
+static uint64_t probe_if_due(struct mount *m, uint64_t now)
+{
+	const struct fs_op op = {
+	        .kind = FS_OP_GETATTR, .ino = FS_ROOT_INO, .flags = pages_read_flags(m)};
+
+	if (m->pages.all_revoked_ms == 0 || m->pages.probe != NULL)
+		return UINT64_MAX;
+	if (now < m->pages.probe_at_ms)
+		return m->pages.probe_at_ms;
+	m->pages.probe = client_submit(m->client, &op, PROBE_MS_MAX, on_probe_result, m);
+	client_allow_caching(m->pages.probe);
+	return UINT64_MAX;
+}
+
 void pages_check(struct mount *m)
 {
-	uint64_t now = mount_now_ms(m), next = UINT64_MAX;
+	uint64_t now = mount_now_ms(m), next = probe_if_due(m, now);
 	struct pages *p;
 
 	DL_FOREACH (!mount_is_stopping(m) ? m->pages.all : NULL, p) {
@@ -115,25 +158,33 @@ void pages_check(struct mount *m)
 		mount_set_timer(m, MOUNT_TIMER_PAGES, next > now ? next - now : 1);
 }
 
+static void note_dropped(struct mount *m, struct pages *p, bool is_revoked)
+{
+	check_soon(m, p);
+	if (!is_revoked || !p->was_read)
+		return;
+	p->revoked_ms = mount_now_ms(m);
+	p->must_remove = p->version != 0;
+	if (m->pages.hold_until_ms == 0 && (p->must_remove || m->pages.removing == p->inode->ino)) {
+		m->pages.hold_until_ms = p->revoked_ms + HOLD_MS_MAX;
+		client_hold_confirmations(m->client, true);
+	}
+}
+
 static void on_object_dropped(void *ctx, uint64_t object, bool is_revoked)
 {
 	struct mount *m = mount_of_session(ctx);
 	struct inode *i = object_is_inode(object) ? inode_find(&m->inodes, object) : NULL;
 	struct pages *p;
 
-	DL_FOREACH (object == OBJECT_ALL ? m->pages.all : NULL, p)
-		check_soon(m, p);
-	if (i == NULL || (p = i->pages) == NULL || !p->was_read)
-		return;
-	check_soon(m, p);
-	if (!is_revoked)
-		return;
-	p->revoked_ms = mount_now_ms(m);
-	p->must_remove = p->version != 0;
-	if (m->pages.hold_until_ms == 0 && (p->must_remove || m->pages.removing == i->ino)) {
-		m->pages.hold_until_ms = p->revoked_ms + HOLD_MS_MAX;
-		client_hold_confirmations(m->client, true);
+	if (object == OBJECT_ALL && is_revoked) {
+		m->pages.all_revoked_ms = mount_now_ms(m);
+		wake_up(m);
 	}
+	DL_FOREACH (object == OBJECT_ALL ? m->pages.all : NULL, p)
+		note_dropped(m, p, is_revoked);
+	if (i != NULL && i->pages != NULL && i->pages->was_read)
+		note_dropped(m, i->pages, is_revoked);
 }
 
 /* ---- requests of the kernel ---- */
@@ -143,18 +194,10 @@ uint32_t pages_read_flags(const struct mount *m)
 	return client_protocol_version(m->client) >= FS_VERSION_0_2 ? FS_F_LEASED : 0;
 }
 
-static bool has_object(struct mount *m, const struct inode *i)
-{
-	const struct fs_op getattr = {.kind = FS_OP_GETATTR, .ino = i->ino};
-	struct fs_result res;
-
-	return client_answer_cached(m->client, &getattr, &res);
-}
-
 bool pages_expect_change(struct mount *m, const struct inode *i)
 {
 	return i->pages != NULL && mount_now_ms(m) - i->pages->revoked_ms < HOLD_MS_MAX &&
-	       !has_object(m, i);
+	       !has_object(m, i->ino);
 }
 
 static struct pages *find_or_add(struct mount *m, struct inode *i)
@@ -237,6 +280,9 @@ void pages_start(struct mount *m)
 
 void pages_stop(struct mount *m)
 {
+	if (m->pages.probe != NULL)
+		client_cancel(m->pages.probe);
+	m->pages.probe = NULL;
 	client_on_drop(m->client, NULL, NULL);
 	client_hold_confirmations(m->client, false);
 }

@@ -4,6 +4,8 @@
  *     removes the pages first, and then confirms. So no change is acknowledged before that.
  *   - It also asks for the file's version again and again, less often the longer it stays the same.
  *     That costs nothing while the mount has the object, and covers the times when it has not.
+ *   - Before a change of rights, the leader revokes all objects. The mount then removes all pages,
+ *     and gives the kernel no new ones until the change is applied.
  * The kernel cuts a page at the size that it knows, so the mount also tells it when a file grows. */
 #ifndef RFS_FUSE_PAGES_H
 #define RFS_FUSE_PAGES_H

@@ -85,12 +85,16 @@ static bool needs_whole(const struct read_call *c, uint64_t file_size)
 	       (file_size <= CHEAP_BYTES || file_size <= c->size || !reads_at_offset(c));
 }
 
-enum read_step reading_begin(const struct read_call *c, uint64_t file_size,
-                             struct read_reply *reply)
+enum read_step reading_begin(const struct read_call *c, uint64_t file_size)
 {
 	if (c->reading->is_outdated && continues(c) && !reads_at_offset(c))
-		return reply_with_kept(c, reply);
+		return READ_CHECK;
 	return needs_whole(c, file_size) ? READ_WHOLE : READ_PART;
+}
+
+enum read_step reading_take_check(const struct read_call *c, struct read_reply *reply)
+{
+	return continues(c) ? reply_with_kept(c, reply) : READ_PART;
 }
 
 enum read_step reading_take_part(const struct read_call *c, const struct fs_result *res,

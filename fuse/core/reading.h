@@ -34,6 +34,7 @@ struct read_call {
 enum read_step {
 	READ_PART,  /* request the range of the call */
 	READ_WHOLE, /* request FS_READ_BYTES_MAX from offset 0 */
+	READ_CHECK, /* request the attributes, which fails if the mount has lost its right to read */
 	READ_REPLY,
 };
 
@@ -44,8 +45,8 @@ struct read_reply {
 
 /* Each function returns the next step. With READ_REPLY, *reply is valid until the next call, and
  * may point into `res`. `file_size`: the size that the file probably has. */
-enum read_step reading_begin(const struct read_call *c, uint64_t file_size,
-                             struct read_reply *reply);
+enum read_step reading_begin(const struct read_call *c, uint64_t file_size);
+enum read_step reading_take_check(const struct read_call *c, struct read_reply *reply);
 enum read_step reading_take_part(const struct read_call *c, const struct fs_result *res,
                                  struct read_reply *reply);
 enum read_step reading_take_whole(const struct read_call *c, const struct fs_result *res,

@@ -3,21 +3,18 @@
 #include "request.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <utlist.h>
+#include "failures.h"
 #include "handle.h"
-#include "last_error.h"
 #include "locks.h"
 #include "owned.h"
 #include "reply.h"
 #include "timeouts.h"
 #include "truncation.h"
-#include "../../src/base/log.h"
 #include "../../src/base/mem.h"
 
-#define LOG_EVERY_MS           1000u /* log failed requests at most once in this time */
 #define CHECK_TICK_MS          10u
 #define CHECK_SIGNALS_EVERY_MS 50u /* FUSE reports only the first signal; /proc shows the others */
 #define ROOT_FROM_MEMORY_MS    25u
@@ -39,16 +36,11 @@ void request_reply_code(struct request *r, int errnum)
 		(void)fuse_reply_err(request_take(r), errnum);
 }
 
-static bool is_barrier(const struct request *r)
-{
-	return r->args.op.kind == FS_OP_NONE;
-}
-
 /* Returns the errno for `code`. If an inode does not exist, it is ESTALE, and the kernel looks the
  * path up again. If a name or a directory does not exist, it is ENOENT. */
 static int errno_of(const struct request *r, int code)
 {
-	bool is_change = r->is_change || is_barrier(r);
+	bool is_change = r->is_change || request_is_barrier(r);
 
 	return r->parent != 0 || kernel_inodes_has_dir(&r->mount->kernel_inodes, r->args.op.ino)
 	               ? reply_errno(code, is_change)
@@ -70,58 +62,6 @@ static bool has_no_deadline(const struct request *r)
 static bool has_no_signals(const struct request *r)
 {
 	return !r->own && (r->args.kind == REQUEST_CLOSE || r->args.kind == REQUEST_WRITE_BACK);
-}
-
-/* ---- reports of failures ---- */
-
-/* Returns the file name in the request, or else a known name of its inode, or NULL. */
-static const char *find_request_name(const struct request *r, char known[FS_NAME_BYTES_MAX + 1])
-{
-	uint64_t ino = r->inode != NULL ? r->inode->ino : r->args.op.ino;
-
-	if (r->name[0] != '\0')
-		return r->name;
-	return inode_get_name(&r->mount->inodes, ino, known) ? known : NULL;
-}
-
-/* Whether the log and .raft/last_error report a request that ends with `code`: the cluster did not
- * answer it, or the mount itself sent it, so that no process learns of its failure. */
-static bool must_report(const struct request *r, int code)
-{
-	if (r->args.op.kind == FS_OP_RELEASE && code == -ENOENT)
-		return false; /* the inode is already free, which is what the request wants */
-	if (owned_is_removal(r) && (code == -ENOENT || code == RFS_ESESSION))
-		return false; /* the file has another owner, or is already removed */
-	return r->args.kind != REQUEST_QUIET &&
-	       (last_error_is_for(code) || (r->own && code != 0 && code != RFS_ESHUTDOWN));
-}
-
-/* Describe a failed request in .raft/last_error, and log this text at most once a second. A stale
- * mount has already logged why its requests fail. */
-static void report_failure(const struct request *r, int code)
-{
-	char known[FS_NAME_BYTES_MAX + 1];
-	struct mount *m = r->mount;
-	const struct failed_request f = {
-	        .op = !is_barrier(r)                  ? fs_op_name(r->args.op.kind)
-	              : r->args.kind == REQUEST_FSYNC ? "fsync"
-	                                              : "close",
-	        .name = find_request_name(r, known),
-	        .ino = is_barrier(r) ? r->args.ino : r->args.op.ino,
-	        .pid = r->caller,
-	        .is_change = r->is_change || is_barrier(r),
-	        .code = code,
-	        .timeout_ms = m->stale ? m->options->patience_ms : m->options->timeout_ms,
-	};
-	struct client_info info;
-
-	client_get_info(m->client, &info);
-	m->last_error_ns = m->shell->date_ns(m);
-	last_error_format(&m->last_error, &f, &info);
-	if (!m->stale && mount_now_ms(m) - m->last_error_logged_ms >= LOG_EVERY_MS) {
-		m->last_error_logged_ms = mount_now_ms(m);
-		log_warn("%.*s", (int)m->last_error.len, (const char *)m->last_error.data);
-	}
 }
 
 /* ---- waiting for other requests ---- */
@@ -154,14 +94,18 @@ static void resume_request(struct request *r)
 /* A truncation of inode `i` has ended with `code`. Continue the requests that waited for it, until
  * one of them truncates the inode again. `was_alone`: the mount sent the truncation only because of
  * these requests, and if it failed, they fail with the same code. But a lost lock concerns only the
- * requests of the open file `f`, and an UNLOCK of the mount itself must be sent in any case. */
+ * requests of the open file `f`, and an UNLOCK of the mount itself must be sent in any case. So
+ * must every UNLOCK after a refusal. */
 static void resume_after_truncation(struct inode *i, const struct file *f, int code, bool was_alone)
 {
 	struct request *r;
 
 	while (i->truncation == NULL && (r = i->truncation_waiters) != NULL && !r->mount->closing) {
-		if (was_alone && code != 0 && !locks_is_own_unlock(r) &&
-		    (code != -ESTALE || r->args.file == f))
+		r->has_failed_with_truncation =
+		        was_alone && code != 0 && !locks_is_own_unlock(r) &&
+		        (code != -ESTALE || r->args.file == f) &&
+		        (code != -EACCES || r->args.op.kind != FS_OP_UNLOCK);
+		if (r->has_failed_with_truncation)
 			request_fail(r, code);
 		else
 			resume_request(r);
@@ -224,12 +168,12 @@ static void request_end(struct request *r, const struct fs_result *res)
 
 	RFS_MAGIC_CHECK(r, REQUEST_MAGIC);
 	leave_lists(r);
-	if (must_report(r, code))
-		report_failure(r, code);
+	failures_note_end(r, &shown);
 	timeouts_note_end(r, code);
 	if (i != NULL)
 		truncation_note_end(r, &shown);
-	if (f != NULL && fs_op_changes_contents(&r->args.op))
+	if (f != NULL &&
+	    (fs_op_changes_contents(&r->args.op) || (code == -EACCES && !r->is_change)))
 		reading_end(m, &f->reading);
 	if (shown.has_attr)
 		view_attr(&m->view, &shown.attr);
@@ -487,8 +431,7 @@ static bool handle_available_result(struct request *r, const struct fs_result *r
 	return false;
 }
 
-/* Reads that waited for the removal of an owned file can continue once the mount is stale. */
-static void resume_all_waiters(struct mount *m)
+void requests_resume_waiters(struct mount *m)
 {
 	struct inode *i, *next;
 
@@ -521,7 +464,8 @@ void requests_reroute(struct mount *m)
 		view_op(&m->view, r->waiting_op);
 		resume_request(r);
 	}
-	resume_all_waiters(m);
+	/* Reads that waited for the removal of an owned file can continue once the mount is stale. */
+	requests_resume_waiters(m);
 }
 
 /* ---- sending ---- */
@@ -546,6 +490,8 @@ static void send_request(struct request *r, const struct fs_op *op)
 	r->mount->n_sent[op->kind % FS_OP_KINDS_END]++;
 	r->sent = client_submit(r->mount->client, &with_token, r->deadline_ms - now, on_result, r);
 	client_allow_caching(r->sent);
+	if (r->is_change)
+		client_set_uid(r->sent, r->uid);
 	if (r->args.kind == REQUEST_ROOT)
 		schedule_check(r, ROOT_FROM_MEMORY_MS);
 }
@@ -587,13 +533,19 @@ static void wait_for_others(struct request *r, const struct fs_op *op)
 		schedule_check(r, r->deadline_ms > now ? r->deadline_ms - now : 0);
 }
 
+static bool waits_for_probe(const struct request *r)
+{
+	return r->args.kind == REQUEST_PAGES && r->mount->pages.all_revoked_ms != 0;
+}
+
 /* Send `op`, or let `r` wait for other requests first. End `r` if there is nothing to send. */
 static void send_or_wait(struct request *r, struct fs_op *op)
 {
 	const struct fs_result ok = {0};
 	struct file *truncate_first;
 
-	if ((locks_must_wait(r) || owned_must_wait(r)) && route_of(r) != AVAILABLE_REFUSE) {
+	if ((locks_must_wait(r) || owned_must_wait(r) || waits_for_probe(r)) &&
+	    route_of(r) != AVAILABLE_REFUSE) {
 		wait_for_others(r, op);
 	} else if (r->inode != NULL && truncation_must_wait(r, op, &truncate_first)) {
 		enter_queue(r, op, &r->inode->truncation_waiters);
@@ -608,22 +560,31 @@ static void send_or_wait(struct request *r, struct fs_op *op)
 
 /* ---- the start of a request ---- */
 
+/* The kernel names no user when it writes back pages. */
+static uid_t find_user(fuse_req_t req, const struct request_args *a)
+{
+	if (req != NULL && a->kind != REQUEST_WRITE_BACK)
+		return fuse_req_ctx(req)->uid;
+	return a->file != NULL ? a->file->uid : a->uid;
+}
+
 static struct request *request_new(struct mount *m, fuse_req_t req, const struct request_args *a)
 {
 	struct fs_place places[FS_OP_PLACES_MAX] = {0};
 	struct request *r = mem_zalloc(sizeof(*r));
+	uint64_t timeout_ms = a->timeout_ms != 0 ? a->timeout_ms : m->options->timeout_ms;
 
 	RFS_MAGIC_SET(r, REQUEST_MAGIC);
 	r->mount = m;
 	r->req = req;
 	r->own = req == NULL;
 	r->caller = req != NULL ? fuse_req_ctx(req)->pid : 0;
+	r->uid = find_user(req, a);
 	r->args = *a;
 	(void)fs_op_places(&a->op, places);
 	r->parent = places[0].dir;
 	r->is_change = fs_op_is_write(a->op.kind);
-	r->deadline_ms =
-	        mount_now_ms(m) + (has_no_deadline(r) ? NO_DEADLINE_MS : m->options->timeout_ms);
+	r->deadline_ms = mount_now_ms(m) + (has_no_deadline(r) ? NO_DEADLINE_MS : timeout_ms);
 	if (places[0].name.len > 0 && places[0].name.len <= FS_NAME_BYTES_MAX)
 		memcpy(r->name, places[0].name.p, places[0].name.len);
 	if (!has_no_deadline(r))

@@ -25,6 +25,9 @@ void request_reply_code(struct request *r, int errnum);
  * the place that can answer them now, and end changes that wait for a lost quorum. */
 void requests_reroute(struct mount *m);
 
+/* Let each request that waits in the queue of an inode check again whether it must wait. */
+void requests_resume_waiters(struct mount *m);
+
 /* MOUNT_TIMER_REQUESTS is due: end the requests that a signal or a timeout concerns. */
 void requests_check(struct mount *m);
 

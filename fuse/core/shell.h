@@ -53,6 +53,10 @@ struct mount_processes {
 	bool (*is_exiting)(const struct mount *m, pid_t tid);      /* it is inside exit(2) */
 	bool (*reads_at_offset)(const struct mount *m, pid_t tid); /* in pread(2) or a relative */
 	bool (*opens_by_handle)(const struct mount *m, pid_t tid); /* in open_by_handle_at(2) */
+	/* These two may be NULL, which is like a function that returns false. */
+	bool (*tests_writing)(const struct mount *m, pid_t tid); /* in access(2), with W_OK */
+	/* Append the supplementary groups as an array of uint32_t. False: they are unknown. */
+	bool (*get_groups)(const struct mount *m, pid_t tid, struct buf *gids);
 };
 
 /* What the kernel does or knows apart from its requests. */

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <utlist.h>
+#include "event_list.h"
 #include "handle.h"
 #include "virtual_text.h"
 #include "../../src/base/mem.h"
@@ -35,6 +36,7 @@ struct waiting_open {
 	struct fuse_file_info fi;
 	struct survey *survey;            /* NULL for VIRTUAL_EVENTS */
 	struct client_watch *watch;       /* only for VIRTUAL_EVENTS */
+	struct local_user user;           /* only for VIRTUAL_EVENTS */
 	struct waiting_open *prev, *next; /* in mount->waiting_opens */
 };
 
@@ -133,6 +135,7 @@ static void end_waiting(struct waiting_open *w)
 		survey_end(w->survey);
 	if (w->watch != NULL)
 		client_watch_end(w->watch);
+	buf_free(&w->user.groups);
 	free(w);
 }
 
@@ -151,18 +154,40 @@ static void on_survey_done(void *ctx)
 	end_waiting(w);
 }
 
+static void on_events_written(void *ctx, struct buf text)
+{
+	struct waiting_open *w = ctx;
+
+	reply_with_text(w->mount, w->req, &w->fi, text);
+	end_waiting(w);
+}
+
+/* Returns NULL if the user who opens the file may see all names. */
+static const struct local_user *find_limited_user(struct waiting_open *w)
+{
+	const struct fuse_ctx *who = fuse_req_ctx(w->req);
+	const struct mount_processes *processes = &w->mount->shell->processes;
+
+	if (mount_is_run_by(w->mount, who->uid))
+		return NULL;
+	w->user = (struct local_user){.uid = who->uid, .gid = who->gid};
+	w->user.has_groups = processes->get_groups != NULL &&
+	                     processes->get_groups(w->mount, who->pid, &w->user.groups);
+	return &w->user;
+}
+
 static void on_events(void *ctx, const struct wire_events *events)
 {
 	struct waiting_open *w = ctx;
-	struct buf text = {0};
 
+	client_watch_end(w->watch);
+	w->watch = NULL;
 	if (events != NULL) {
-		virtual_put_events(w->mount, events, &text);
-		reply_with_text(w->mount, w->req, &w->fi, text);
+		event_list_write(w->mount, events, find_limited_user(w), on_events_written, w);
 	} else {
 		(void)fuse_reply_err(w->req, ETIMEDOUT);
+		end_waiting(w);
 	}
-	end_waiting(w);
 }
 
 static void ask_nodes(struct mount *m, fuse_req_t req, enum virtual_file which,
@@ -208,7 +233,7 @@ void virtual_open(struct mount *m, fuse_req_t req, fuse_ino_t ino, const struct 
 	if (which == VIRTUAL_VERSION)
 		buf_printf(&text, "%s\n", RAFTFS_VERSION);
 	else
-		virtual_put_last_error(m, &text);
+		virtual_put_last_error(m, fuse_req_ctx(req)->uid, &text);
 	reply_with_text(m, req, fi, text);
 }
 

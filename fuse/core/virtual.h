@@ -5,8 +5,8 @@
  *   members     a line for each node: "1 127.0.0.1:7001 voter leader", "… follower", and so on
  *   status      "key: value" lines
  *   version     of this program
- *   events      the latest changes, as `raftctl watch` prints them
- *   last_error  the last request that the cluster did not answer, and when; empty if there was none
+ *   events      the latest changes, as `raftctl watch` prints them; see event_list.h
+ *   last_error  the last request that was refused or not answered, and when; empty if there was none
  *
  * open(2) creates the contents, which stay the same for that open file. Sizes are 0, as in /proc.
  * For leader, members and status open(2) asks all nodes, and waits VIRTUAL_WAIT_MS at most. For

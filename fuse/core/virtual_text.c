@@ -57,8 +57,11 @@ static void put_nodes(const struct survey *s, struct buf *b)
 	}
 }
 
-void virtual_put_last_error(const struct mount *m, struct buf *b)
+void virtual_put_last_error(const struct mount *m, uid_t reader, struct buf *b)
 {
+	const struct buf *text = reader == m->last_error_uid || mount_is_run_by(m, reader)
+	                                 ? &m->last_error
+	                                 : &m->last_error_nameless;
 	time_t s = (time_t)(m->last_error_ns / 1000000000u);
 	char when[32];
 	struct tm tm;
@@ -68,7 +71,7 @@ void virtual_put_last_error(const struct mount *m, struct buf *b)
 	(void)localtime_r(&s, &tm);
 	(void)strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S", &tm);
 	buf_printf(b, "%s.%03u %.*s\n", when, (unsigned)(m->last_error_ns / 1000000u % 1000u),
-	           (int)m->last_error.len, (const char *)m->last_error.data);
+	           (int)text->len, (const char *)text->data);
 }
 
 static void put_client(const struct mount *m, struct buf *b)
@@ -183,24 +186,4 @@ void virtual_put_status(const struct mount *m, const struct survey *s, struct bu
 	put_cache(m, s, b);
 	put_sent_requests(m, b);
 	put_nodes(s, b);
-}
-
-/* ---- events ---- */
-
-static void put_event(const struct mount *m, struct wire_event e, struct buf *b)
-{
-	bool is_unknown = e.path.len == 0; /* so the file may be in this mount */
-
-	if (e.path.len > 0 && !view_path(m->options->subdir, &e.path))
-		e.path.len = 0;
-	if (e.old_path.len > 0 && !view_path(m->options->subdir, &e.old_path))
-		e.old_path.len = 0;
-	if (is_unknown || e.path.len > 0 || e.old_path.len > 0)
-		client_put_event(b, &e);
-}
-
-void virtual_put_events(const struct mount *m, const struct wire_events *events, struct buf *b)
-{
-	for (size_t i = 0; i < events->n; i++)
-		put_event(m, events->events[i], b);
 }

@@ -9,9 +9,8 @@
 void virtual_put_leader(const struct survey *s, struct buf *b);
 void virtual_put_members(const struct survey *s, struct buf *b);
 void virtual_put_status(const struct mount *m, const struct survey *s, struct buf *b);
-void virtual_put_last_error(const struct mount *m, struct buf *b);
-/* Write events as `raftctl watch` prints them. */
-void virtual_put_events(const struct mount *m, const struct wire_events *events, struct buf *b);
+/* A user sees the names of files only in the failures of that user's own requests. */
+void virtual_put_last_error(const struct mount *m, uid_t reader, struct buf *b);
 
 /* Append since when the mount's reads are stale, as "2026-01-31T23:59:59Z". Returns false, and
  * appends nothing, if they are not stale. With read=local they are always stale. */

@@ -5,6 +5,7 @@
 #include "notify.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -220,6 +221,14 @@ static void wrap_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int 
 		(void)fuse_reply_err(req, EPERM);
 }
 
+/* The notifier opens a file for writing only to close it again, so it needs no right to write. */
+static void wrap_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
+{
+	if (notifier_change(req) != NULL)
+		fi->flags = (fi->flags & ~O_ACCMODE) | O_RDONLY;
+	op_open(req, ino, fi);
+}
+
 static void wrap_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 {
 	size_t n = strlen(NOTIFY_EXPECT_XATTR);
@@ -243,5 +252,6 @@ void notify_wrap_operations(struct fuse_lowlevel_ops *ops)
 	ops->rmdir = wrap_rmdir;
 	ops->rename = wrap_rename;
 	ops->setattr = wrap_setattr;
+	ops->open = wrap_open;
 	ops->getxattr = wrap_getxattr;
 }

@@ -1,5 +1,5 @@
 /* Replaces functions of the client library (src/client/), so that tests of fuse/ do not need it.
- * All are empty, except client_protocol_version() and client_session(). */
+ * All are empty, except client_set_uid(), client_protocol_version() and client_session(). */
 #ifndef RFS_TESTS_FUSE_CLIENT_H
 #define RFS_TESTS_FUSE_CLIENT_H
 
@@ -73,9 +73,17 @@ bool client_answer_cached(struct client *c, const struct fs_op *op, struct fs_re
 	return false;
 }
 
+static uint32_t reported_uid; /* of the latest change */
+
 void client_allow_caching(struct client_req *r)
 {
 	(void)r;
+}
+
+void client_set_uid(struct client_req *r, uint32_t uid)
+{
+	(void)r;
+	reported_uid = uid;
 }
 
 void client_expire(struct client_req *r)

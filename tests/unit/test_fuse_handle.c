@@ -220,6 +220,15 @@ START_TEST(test_a_read_through_the_handle_truncates_first)
 }
 END_TEST
 
+START_TEST(test_a_truncation_that_is_sent_alone_names_the_user_who_opened_the_file)
+{
+	open_truncating()->uid = 1000;
+	start_write(open_plain(), 0);
+	expect_sent(0, FS_OP_SETATTR, FS_F_DEFERRED | FS_F_KILL_SUID);
+	ck_assert_uint_eq(reported_uid, 1000);
+}
+END_TEST
+
 START_TEST(test_a_read_through_another_handle_does_not_truncate)
 {
 	struct file *other;
@@ -532,6 +541,7 @@ int main(void)
 	tcase_add_test(t, test_a_write_that_races_the_first_one_waits_for_its_answer);
 	tcase_add_test(t, test_a_failed_first_write_leaves_the_truncation_to_the_next);
 	tcase_add_test(t, test_a_read_through_the_handle_truncates_first);
+	tcase_add_test(t, test_a_truncation_that_is_sent_alone_names_the_user_who_opened_the_file);
 	tcase_add_test(t, test_a_read_through_another_handle_does_not_truncate);
 	tcase_add_test(t, test_a_write_through_another_handle_comes_after_the_truncation);
 	tcase_add_test(

@@ -1,5 +1,6 @@
 /* Tests the text of the file .raft/last_error in a mount. */
 #include <check.h>
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include "../../fuse/core/last_error.h"
@@ -55,6 +56,19 @@ START_TEST(test_the_text_names_the_request_the_outcome_and_the_nodes)
 }
 END_TEST
 
+START_TEST(test_a_refusal_names_the_right_and_the_path_on_one_line)
+{
+	struct failed_request f = {
+	        .op = "open", .code = -EACCES, .right = "write", .where = FS_STR("/a\nb")};
+
+	last_error_format(&text, &f, two_nodes());
+	ck_assert(says("lacks the right write for \"/a\\nb\";") && !says("tried node"));
+	f.right = NULL;
+	last_error_format(&text, &f, two_nodes());
+	ck_assert(says("the role of the mount's certificate"));
+}
+END_TEST
+
 START_TEST(test_any_name_gives_one_line)
 {
 	struct failed_request f = {.op = "lookup", .name = "a\nb\x7f\xff", .code = RFS_ENOQUORUM};
@@ -84,6 +98,7 @@ int main(void)
 	int failed;
 
 	tcase_add_test(t, test_the_text_names_the_request_the_outcome_and_the_nodes);
+	tcase_add_test(t, test_a_refusal_names_the_right_and_the_path_on_one_line);
 	tcase_add_test(t, test_any_name_gives_one_line);
 	tcase_add_test(t, test_only_missing_answers_are_reported);
 	suite_add_tcase(s, t);

@@ -1,0 +1,222 @@
+/* Looks up the directories in the paths of events, and leaves out the names that a user may not see. */
+#include "event_list.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <utlist.h>
+#include "request.h"
+#include "../../src/base/mem.h"
+
+#define LOOKUP_TIMEOUT_MS 1000u
+
+/* A directory in the path of an event. */
+struct event_dir {
+	struct event_list *list;
+	struct fs_attr attr;
+	bool is_open; /* the user may list and enter it, and all directories above it */
+	struct event_dir *children;
+	struct event_dir *next; /* in the parent's `children`, and later in list->unasked */
+	UT_hash_handle hh;
+	struct event_dir *parent; /* this and the name are the key; NULL: the mount's root */
+	char name[];
+};
+
+struct listed_event {
+	struct wire_event event; /* with paths below the mount's root; empty: outside or unknown */
+	bool has_no_path;        /* the node knows none, so the file may be in this mount */
+	struct event_dir *dir, *old_dir;
+	char *paths;
+};
+
+struct event_list {
+	struct mount *mount;
+	const struct local_user *user;
+	event_list_cb cb;
+	void *ctx;
+	struct event_dir *dirs, *root;
+	struct event_dir *unasked; /* their parents are open */
+	size_t n_asked;            /* directories whose requests have not ended */
+	bool is_asking;
+	size_t n;
+	struct listed_event events[];
+};
+
+/* ---- the tree of directories ---- */
+
+static struct event_dir *find_or_add_dir(struct event_list *l, struct event_dir *parent,
+                                         struct fs_str name)
+{
+	const size_t key_len = sizeof(struct event_dir *) + name.len;
+	struct event_dir *d = mem_zalloc(sizeof(*d) + name.len + 1), *known;
+
+	d->list = l;
+	d->parent = parent;
+	memcpy(d->name, name.p, name.len);
+	HASH_FIND(hh, l->dirs, &d->parent, key_len, known);
+	if (known != NULL) {
+		free(d);
+		return known;
+	}
+	HASH_ADD_KEYPTR(hh, l->dirs, &d->parent, key_len, d);
+	if (parent != NULL)
+		LL_PREPEND(parent->children, d);
+	return d;
+}
+
+/* Returns the directory that contains the last name of `path`. */
+static struct event_dir *add_dirs_of(struct event_list *l, struct fs_str path)
+{
+	struct event_dir *d = l->root;
+	struct fs_str name, next;
+
+	if (l->user == NULL || !fs_path_next(&path, &name))
+		return d;
+	for (; fs_path_next(&path, &next); name = next)
+		d = find_or_add_dir(l, d, name);
+	return d;
+}
+
+static struct fs_str copy_path(const struct mount *m, struct fs_str path, char *to)
+{
+	if (path.len == 0 || !view_path(m->options->subdir, &path))
+		return (struct fs_str){to, 0};
+	memcpy(to, path.p, path.len);
+	return (struct fs_str){to, path.len};
+}
+
+static void add_event(struct event_list *l, const struct wire_event *from)
+{
+	struct listed_event *e = &l->events[l->n++];
+
+	e->event = *from;
+	e->has_no_path = from->path.len == 0;
+	e->paths = mem_alloc((size_t)from->path.len + from->old_path.len + 1);
+	e->event.path = copy_path(l->mount, from->path, e->paths);
+	e->event.old_path = copy_path(l->mount, from->old_path, e->paths + from->path.len);
+	e->dir = add_dirs_of(l, e->event.path);
+	e->old_dir = add_dirs_of(l, e->event.old_path);
+}
+
+/* ---- the text ---- */
+
+static bool shows_names(const struct event_list *l, const struct event_dir *d, uint64_t ino)
+{
+	return l->user == NULL || (d->is_open && d->attr.ino == view_ino(&l->mount->view, ino));
+}
+
+static void finish_list(struct event_list *l)
+{
+	struct event_dir *d, *next;
+	struct buf text = {0};
+
+	for (struct listed_event *e = l->events; e < l->events + l->n; e++) {
+		if (!shows_names(l, e->dir, e->event.parent))
+			e->event.path.len = 0;
+		if (!shows_names(l, e->old_dir, e->event.old_parent))
+			e->event.old_path.len = 0;
+		if (e->has_no_path || e->event.path.len > 0 || e->event.old_path.len > 0)
+			client_put_event(&text, &e->event);
+		free(e->paths);
+	}
+	HASH_ITER (hh, l->dirs, d, next) {
+		HASH_DEL(l->dirs, d);
+		free(d);
+	}
+	l->cb(l->ctx, text);
+	free(l);
+}
+
+/* ---- asking the cluster ---- */
+
+static void ask_about_dirs(struct event_list *l);
+
+static void ask_about_dir(struct event_dir *d, struct fs_op op, request_done done)
+{
+	request_start(d->list->mount, NULL,
+	              &(struct request_args){.kind = REQUEST_QUIET,
+	                                     .op = op,
+	                                     .done = done,
+	                                     .handles_errors = true,
+	                                     .timeout_ms = LOOKUP_TIMEOUT_MS,
+	                                     .ctx = d});
+}
+
+static void decide_dir(struct event_dir *d, bool is_known, const struct acl *acl)
+{
+	struct event_list *l = d->list;
+	struct event_dir *child;
+
+	d->is_open = is_known && local_user_may(l->user, &d->attr, acl, R_OK | X_OK);
+	while (d->is_open && (child = d->children) != NULL) {
+		d->children = child->next;
+		LL_PREPEND(l->unasked, child);
+	}
+	l->n_asked--;
+	ask_about_dirs(l);
+}
+
+static void dir_acl_done(struct request *r, const struct fs_result *res)
+{
+	struct acl acl;
+
+	if (res->err == 0)
+		decide_dir(r->args.ctx, acl_get(&acl, res->data, res->data_len) == 0, &acl);
+	else
+		decide_dir(r->args.ctx, res->err == -ENODATA, NULL);
+}
+
+static void dir_attr_done(struct request *r, const struct fs_result *res)
+{
+	struct event_dir *d = r->args.ctx;
+	bool is_dir = res->err == 0 && S_ISDIR(res->attr.mode);
+
+	d->attr = res->attr;
+	if (is_dir && r->mount->options->acl)
+		ask_about_dir(d,
+		              (struct fs_op){.kind = FS_OP_GETXATTR,
+		                             .ino = d->attr.ino,
+		                             .xattr = {.name = FS_STR(ACL_XATTR_ACCESS)}},
+		              dir_acl_done);
+	else
+		decide_dir(d, is_dir, NULL);
+}
+
+/* The cache answers within request_start(). This loop keeps a deep path from causing a deep
+ * recursion. */
+static void ask_about_dirs(struct event_list *l)
+{
+	struct event_dir *d;
+
+	if (l->is_asking)
+		return;
+	l->is_asking = true;
+	while ((d = l->unasked) != NULL) {
+		struct fs_op op = {.kind = FS_OP_GETATTR, .ino = FS_ROOT_INO};
+
+		if (d->parent != NULL)
+			op = (struct fs_op){.kind = FS_OP_LOOKUP,
+			                    .entry = {.parent = d->parent->attr.ino,
+			                              .name = fs_str_of(d->name)}};
+		l->unasked = d->next;
+		l->n_asked++;
+		ask_about_dir(d, op, dir_attr_done);
+	}
+	l->is_asking = false;
+	if (l->n_asked == 0)
+		finish_list(l);
+}
+
+void event_list_write(struct mount *m, const struct wire_events *events,
+                      const struct local_user *user, event_list_cb cb, void *ctx)
+{
+	struct event_list *l = mem_zalloc(sizeof(*l) + events->n * sizeof(l->events[0]));
+
+	*l = (struct event_list){.mount = m, .user = user, .cb = cb, .ctx = ctx};
+	if (user != NULL)
+		l->unasked = l->root = find_or_add_dir(l, NULL, FS_STR(""));
+	for (size_t i = 0; i < events->n; i++)
+		add_event(l, &events->events[i]);
+	ask_about_dirs(l);
+}

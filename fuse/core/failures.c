@@ -1,0 +1,118 @@
+/* Decides which failures are reported, and finds the names that the report needs. */
+#include "failures.h"
+
+#include <errno.h>
+#include <string.h>
+#include "last_error.h"
+#include "owned.h"
+#include "../../src/base/log.h"
+
+#define LOG_EVERY_MS 1000u /* log failed requests at most once in this time */
+#define DEPTH_MAX    32u   /* of a reported path; the known names can be old, and form a circle */
+
+/* Returns the file name in the request, or else a known name of its inode, or NULL. */
+static const char *find_request_name(const struct request *r, char known[FS_NAME_BYTES_MAX + 1])
+{
+	uint64_t ino = r->inode != NULL ? r->inode->ino : r->args.op.ino;
+
+	if (r->name[0] != '\0')
+		return r->name;
+	return inode_get_name(&r->mount->inodes, ino, known) != 0 ? known : NULL;
+}
+
+/* Append the cluster's path of the kernel's inode `ino`, as far as the latest lookups show it. */
+static void put_known_path(const struct mount *m, uint64_t ino, unsigned depth, struct buf *b)
+{
+	const char *subdir = m->options->subdir != NULL ? m->options->subdir : "";
+	char name[FS_NAME_BYTES_MAX + 1];
+	uint64_t parent;
+
+	subdir += strspn(subdir, "/");
+	if (ino == FS_ROOT_INO) {
+		buf_printf(b, "%s%s", subdir[0] != '\0' ? "/" : "", subdir);
+	} else if (depth < DEPTH_MAX && (parent = inode_get_name(&m->inodes, ino, name)) != 0) {
+		put_known_path(m, parent, depth + 1, b);
+		buf_printf(b, "/%s", name);
+	} else {
+		buf_printf(b, "(inode %llu)", ull(ino));
+	}
+}
+
+/* `why`: NULL unless a right is missing. A stale mount has already logged why its requests fail. */
+static void report_failure(const struct request *r, const char *op, int code,
+                           const struct access_refusal *why)
+{
+	char known[FS_NAME_BYTES_MAX + 1];
+	struct mount *m = r->mount;
+	struct failed_request f = {
+	        .op = op,
+	        .name = find_request_name(r, known),
+	        .ino = request_is_barrier(r) ? r->args.ino : r->args.op.ino,
+	        .pid = r->caller,
+	        .is_change = r->is_change || request_is_barrier(r),
+	        .code = code,
+	        .timeout_ms = m->stale ? m->options->patience_ms : m->options->timeout_ms,
+	};
+	struct client_info info;
+	struct buf where = {0};
+
+	if (why != NULL) {
+		put_known_path(m, view_ino(&m->view, why->ino), 0, &where);
+		if (why->path.len > 0 || where.len == 0)
+			buf_put_u8(&where, '/');
+		buf_put(&where, why->path.p, why->path.len);
+		f.right = why->needed == ACCESS_WRITE ? "write" : "read";
+		f.where = (struct fs_str){(const char *)where.data, (uint32_t)where.len};
+	}
+	client_get_info(m->client, &info);
+	m->last_error_ns = m->shell->date_ns(m);
+	m->last_error_uid = r->uid;
+	last_error_format(&m->last_error, &f, &info);
+	f.name = NULL;
+	f.where.len = 0;
+	last_error_format(&m->last_error_nameless, &f, &info);
+	buf_free(&where);
+	if (!m->stale && mount_now_ms(m) - m->last_error_logged_ms >= LOG_EVERY_MS) {
+		m->last_error_logged_ms = mount_now_ms(m);
+		log_warn("%.*s", (int)m->last_error.len, (const char *)m->last_error.data);
+	}
+}
+
+static bool must_report(const struct request *r, int code)
+{
+	if (r->args.op.kind == FS_OP_RELEASE && code == -ENOENT)
+		return false; /* the inode is already free, which is what the request wants */
+	if (owned_is_removal(r) && (code == -ENOENT || code == RFS_ESESSION))
+		return false; /* the file has another owner, or is already removed */
+	return r->args.kind != REQUEST_QUIET && (last_error_is_for(code) || code == -EACCES ||
+	                                         (r->own && code != 0 && code != RFS_ESHUTDOWN));
+}
+
+static const char *name_of_operation(const struct request *r)
+{
+	if (!request_is_barrier(r))
+		return fs_op_name(r->args.op.kind);
+	return r->args.kind == REQUEST_FSYNC ? "fsync" : "close";
+}
+
+void failures_note_end(const struct request *r, const struct fs_result *res)
+{
+	struct access_refusal why;
+	bool has_reason;
+
+	if (!must_report(r, res->err))
+		return;
+	has_reason = res->err == -EACCES && res->data_len > 0 &&
+	             access_refusal_get(res->data, res->data_len, &why);
+	/* A request that has failed with an earlier truncation has no reason of its own. */
+	if (res->err != -EACCES || !r->has_failed_with_truncation)
+		report_failure(r, name_of_operation(r), res->err, has_reason ? &why : NULL);
+}
+
+void failures_note_refusal(const struct request *r, const char *call, enum access_level needed)
+{
+	struct fs_op op = r->args.op;
+
+	view_op(&r->mount->view, &op);
+	report_failure(r, call, -EACCES, &(struct access_refusal){needed, op.ino, FS_STR("")});
+}

@@ -1,0 +1,16 @@
+/* Reports failed requests in .raft/last_error and in the log. */
+#ifndef RFS_FUSE_FAILURES_H
+#define RFS_FUSE_FAILURES_H
+
+#include "mount_state.h"
+#include "../../src/model/access.h"
+
+/* Report the result of `r` if the cluster has not answered or has refused the request. Also report
+ * any other error if the mount itself sent the request, because no process learns of it. */
+void failures_note_end(const struct request *r, const struct fs_result *res);
+
+/* The mount itself refuses the system call `call`, because it lacks the right `needed` for the inode
+ * that `r` has read. */
+void failures_note_refusal(const struct request *r, const char *call, enum access_level needed);
+
+#endif
