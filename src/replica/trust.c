@@ -317,16 +317,6 @@ int trust_receive_roster(struct trust *t, const struct wire_roster *m, struct rf
 	return 0;
 }
 
-/* After `raftctl init --restore`, the backup's roster is replaced by that of the new cluster. */
-static void log_lost_services(const struct trust *t)
-{
-	for (size_t i = 0; i < t->applied.n_hosts && trust_in_use(t)->version == 0; i++)
-		if (t->applied.hosts[i].is_service && trust_is_applied_old(t))
-			log_warn("the certificate %s from the backup is not valid in this new "
-			         "cluster; make a new one with 'raftctl cert create'",
-			         t->applied.hosts[i].name);
-}
-
 void trust_work(struct trust *t)
 {
 	const struct store_roster stored = store_get_roster(core_store(t->core));
@@ -339,7 +329,6 @@ void trust_work(struct trust *t)
 		if (roster_decode(&t->applied, stored.data, stored.len, &err) != 0)
 			log_error("%s; the leader will restore the roster from its own disk",
 			          err.msg);
-		log_lost_services(t);
 		adopt_roster(t, &t->applied, t->proposed.key);
 		explicit_bzero(&t->proposed, sizeof(t->proposed));
 	}

@@ -1,11 +1,10 @@
-/* The authority of a cluster, how long its certificates are valid, and when a host asks for a new
- * one. No function here does I/O or reads a clock. */
+/* The authority of a cluster, and when a host asks for a new certificate.
+ * No function here does I/O or reads a clock. */
 #ifndef RFS_ROSTER_CERT_H
 #define RFS_ROSTER_CERT_H
 
 #include "roster.h"
 
-#define AUTHORITY_CERT_DAYS  90 /* how long the certificate of a host is valid */
 #define AUTHORITY_RENEW_DAYS 60 /* a certificate is renewed when fewer days remain */
 
 /* The certificate and the private key of a certificate authority, as PEM texts. */

@@ -9,7 +9,6 @@
 #include "../base/log.h"
 #include "../base/mem.h"
 #include "../model/access.h"
-#include "cert.h"
 
 /* The roster keeps an expired token for this time, so that a refusal can give the exact reason. */
 #define EXPIRED_KEPT_S 3600

@@ -29,6 +29,7 @@
 #define ROSTER_CHAIN_MAX     8u   /* certificates in roster.chain */
 #define ROSTER_CHAIN_BYTES   (ROSTER_CHAIN_MAX * 1024u)
 
+#define AUTHORITY_CERT_DAYS   90    /* how long the certificate of a host is valid */
 #define ROSTER_JOIN_S         86400 /* a new node must become a member within this time */
 #define ROSTER_TOKEN_ID_CHARS 8     /* people name a token by the beginning of its hash */
 

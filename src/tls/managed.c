@@ -111,10 +111,9 @@ static void save_roster(struct tls_context *t)
 	struct rfs_err err = {0};
 	bool failed_before = m->unsaved;
 
-	if (m->is_read_only)
-		return;
-	m->unsaved = host_files_write_roster(t->opts.managed_dir, &m->roster, &err) != 0;
-	if (m->unsaved && !failed_before)
+	m->unsaved = m->is_read_only ||
+	             host_files_write_roster(t->opts.managed_dir, &m->roster, &err) != 0;
+	if (err.code != 0 && !failed_before)
 		log_error("cannot save the roster of the cluster: %s", err.msg);
 }
 

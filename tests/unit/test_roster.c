@@ -1,4 +1,6 @@
 /* Tests of the roster: which host may join, its limits, and how the store keeps it. */
+#include "../../src/roster/callers.h"
+#include "../../src/store/access.h"
 #include "../../src/tls/token.h"
 #include "store_kit.h"
 
@@ -8,13 +10,17 @@ static struct roster r;
 static struct rfs_err err;
 static char hash[ROSTER_HASH_BYTES]; /* of the latest token */
 
-static int add_token(enum cert_role role)
+static int add_token_like(struct roster_token t)
 {
-	struct roster_token t = {.role = role, .expires_s = NOW + 60};
-
+	t.expires_s = NOW + 60;
 	token_hash_secret(hash, t.hash);
 	memcpy(hash, t.hash, sizeof(hash));
 	return roster_add_token(&r, &t, NOW, &err);
+}
+
+static int add_token(enum cert_role role)
+{
+	return add_token_like((struct roster_token){.role = role});
 }
 
 static int join(const struct roster_host *wish)
@@ -59,6 +65,176 @@ START_TEST(test_the_cluster_chooses_name_role_and_id)
 	ck_assert(roster_lists(&r, &(struct cert_name){.role = CERT_READER, .name = "web"}, "3"));
 	ck_assert(!roster_lists(&r, &(struct cert_name){.role = CERT_ADMIN, .name = "web"}, "3"));
 	ck_assert(!roster_lists(&r, &(struct cert_name){.role = CERT_NODE, .node_id = 1}, "2"));
+}
+END_TEST
+
+START_TEST(test_a_token_has_only_valid_groups)
+{
+	static const char *const wrong[] = {
+	        "everyone", "web,everyone",
+	        ",",        "web,",
+	        ",web",     "a,,b",
+	        "a b",      "a/b",
+	        "\033[2J",  "a123456789b123456789c123456789d123456789e123456789f123456789g123"};
+	struct roster_token t = {.role = CERT_CLIENT, .groups = "web,everyone-else,db.1"};
+
+	ck_assert_int_eq(add_token_like(t), 0);
+	for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
+		(void)snprintf(t.groups, sizeof(t.groups), "%s", wrong[i]);
+		ck_assert_msg(add_token_like(t) == -EINVAL, "the groups \"%s\" are accepted",
+		              wrong[i]);
+	}
+	ck_assert_uint_eq(r.n_tokens, 1);
+}
+END_TEST
+
+static const struct roster_token for_service = {
+        .role = CERT_CLIENT, .groups = "db,web", .service = "pg"};
+static const struct roster_host service = {.name = "other", .key = "7"};
+
+START_TEST(test_a_service_gets_the_name_in_its_token_or_none)
+{
+	char earlier[ROSTER_HASH_BYTES];
+
+	ck_assert_int_eq(add_token_like((struct roster_token){.role = CERT_NODE, .service = "pg"}),
+	                 -EINVAL);
+	ck_assert_int_eq(add_token_like(for_service), 0);
+	memcpy(earlier, hash, sizeof(hash));
+	ck_assert(add_token_like(for_service) == 0 && join(&service) == 0 && join(&service) == 0);
+	ck_assert(roster_find_name(&r, "pg")->is_service);
+	ck_assert_int_eq(roster_join(&r, earlier, &(struct roster_host){.name = "pg", .key = "8"},
+	                             NOW, &err),
+	                 -EEXIST);
+	ck_assert_int_eq(add_token_like(for_service), -EEXIST);
+	ck_assert_uint_eq(r.n_hosts, 1);
+}
+END_TEST
+
+START_TEST(test_the_recorded_certificate_of_a_service_only_becomes_newer)
+{
+	const int64_t valid_s = (int64_t)AUTHORITY_CERT_DAYS * 86400, later = NOW + 86400;
+	const char authority[ROSTER_PEM_BYTES] = "next";
+	const struct roster_host *h;
+
+	ck_assert(add_token_like(for_service) == 0 && join(&service) == 0);
+	h = &r.hosts[0];
+	roster_note_cert(&r, "7", NOW + valid_s + 1, later);
+	roster_note_cert(&r, "7", NOW, later);
+	roster_note_cert(&r, "7", INT64_MIN, later);
+	roster_note_cert(&r, "7", INT64_MAX, later);
+	ck_assert_int_eq(h->cert_expires_s, NOW + valid_s);
+	roster_note_cert(&r, "7", later + valid_s, later);
+	ck_assert_int_eq(h->cert_expires_s, later + valid_s);
+
+	ck_assert(!roster_has_old_cert(&r, h));
+	roster_set_authority(&r, authority, 5);
+	ck_assert(roster_has_old_cert(&r, h));
+	roster_note_cert(&r, "7", later + valid_s, later);
+	ck_assert(!roster_has_old_cert(&r, h));
+}
+END_TEST
+
+START_TEST(test_the_chain_keeps_the_newest_certificates_whole)
+{
+	char cert[ROSTER_PEM_BYTES];
+
+	for (unsigned i = 0; i <= ROSTER_CHAIN_MAX; i++) {
+		(void)snprintf(cert, sizeof(cert), "-----BEGIN %u.", i);
+		roster_extend_chain(&r, cert);
+	}
+	ck_assert_str_eq(r.chain,
+	                 "-----BEGIN 8.-----BEGIN 7.-----BEGIN 6.-----BEGIN 5.-----BEGIN 4."
+	                 "-----BEGIN 3.-----BEGIN 2.-----BEGIN 1.");
+	(void)snprintf(cert, sizeof(cert), "-----BEGIN %1489d", 0);
+	for (unsigned i = 0; i < ROSTER_CHAIN_MAX; i++)
+		roster_extend_chain(&r, cert);
+	ck_assert_uint_eq(strlen(r.chain), 5 * strlen(cert));
+}
+END_TEST
+
+/* Store `r` in place of `old`, as the leader does. Returns how many groups the key "7" then has. */
+static size_t store_with_groups(struct kit *k, struct roster *old)
+{
+	struct buf b = {0}, changes = {0};
+	size_t n;
+
+	roster_encode(&r, &b);
+	roster_put_group_changes(old, &r, store_access_table(k->s), &changes);
+	ck_assert_int_eq(
+	        kit_do(k, &(struct fs_op){.kind = FS_OP_ROSTER_SET,
+	                                  .roster = {.old_hash = store_get_roster(k->s).hash,
+	                                             .data = b.data,
+	                                             .data_len = (uint32_t)b.len,
+	                                             .changes = changes.data,
+	                                             .changes_len = (uint32_t)changes.len}}),
+	        0);
+	buf_free(&b);
+	buf_free(&changes);
+	roster_free(old);
+	roster_copy(old, &r);
+	(void)access_find_groups(store_access_table(k->s), access_id_of_key("7"), &n);
+	return n;
+}
+
+START_TEST(test_a_token_gives_its_groups_once_and_a_revoked_host_is_forgotten)
+{
+	const uint64_t id = access_id_of_key("7");
+	const struct access_change leave = {ACCESS_LEAVE, {id, FS_STR("pg"), FS_STR("web")}};
+	struct roster old = {0};
+	struct buf b = {0};
+	struct kit k;
+
+	kit_open_disk(&k);
+	k.pos.index++;
+	ck_assert_int_eq(store_set_version(k.s, k.pos, FS_VERSION_MAX, &k.err), 0);
+	ck_assert_int_eq(add_token_like(for_service), 0);
+	ck_assert_uint_eq(store_with_groups(&k, &old), 0);
+	ck_assert_int_eq(join(&service), 0);
+	ck_assert_uint_eq(store_with_groups(&k, &old), 2);
+
+	access_change_put(&b, &leave);
+	ck_assert_int_eq(kit_do(&k, &(struct fs_op){.kind = FS_OP_GROUPS_SET,
+	                                            .groups = {b.data, (uint32_t)b.len}}),
+	                 0);
+	ck_assert_int_eq(join(&service), 0);
+	ck_assert_uint_eq(store_with_groups(&k, &old), 1);
+
+	roster_remove_host(&r, &r.hosts[0]);
+	ck_assert_uint_eq(store_with_groups(&k, &old), 0);
+	ck_assert(!access_mentions(store_access_table(k.s), id));
+	kit_close(&k);
+	roster_free(&old);
+	buf_free(&b);
+}
+END_TEST
+
+START_TEST(test_the_largest_roster_of_services_fits_into_an_operation)
+{
+	struct roster_host h = {.role = CERT_CLIENT,
+	                        .is_service = true,
+	                        .cert_expires_s = UINT32_MAX,
+	                        .cert_generation = INT64_MAX};
+	struct roster_token t = {.role = CERT_CLIENT, .expires_s = UINT32_MAX};
+	struct buf b = {0};
+
+	memset(h.name, 'x', sizeof(h.name) - 1);
+	memset(h.key, 'x', 124); /* of P-256 */
+	for (unsigned i = 0; i < ROSTER_HOSTS_MAX; i++) {
+		if (i == ROSTER_HOSTS_MAX - ROSTER_NODES_MAX)
+			memset(h.address, 'x', sizeof(h.address) - 1);
+		roster_add_host(&r, &h);
+	}
+	memset(t.hash, 'x', sizeof(t.hash) - 1);
+	memset(t.groups, 'x', sizeof(t.groups) - 1);
+	memcpy(t.key, h.key, sizeof(t.key));
+	memcpy(t.service, h.name, sizeof(t.service));
+	while (r.n_tokens < ROSTER_TOKENS_MAX)
+		r.tokens[r.n_tokens++] = t;
+	memset(r.authority, 'x', sizeof(r.authority) - 1);
+	memset(r.chain, 'x', sizeof(r.chain) - 1);
+	roster_encode(&r, &b);
+	ck_assert_uint_lt(b.len, FS_WRITE_BYTES_MAX - 4096);
+	buf_free(&b);
 }
 END_TEST
 
@@ -117,6 +293,12 @@ int main(void)
 	        t, test_only_the_first_host_may_repeat_its_request_and_only_until_it_is_removed);
 	tcase_add_test(t, test_the_cluster_chooses_name_role_and_id);
 	tcase_add_test(t, test_the_largest_roster_fits_into_an_entry_and_survives_a_restart);
+	tcase_add_test(t, test_a_token_has_only_valid_groups);
+	tcase_add_test(t, test_a_service_gets_the_name_in_its_token_or_none);
+	tcase_add_test(t, test_the_recorded_certificate_of_a_service_only_becomes_newer);
+	tcase_add_test(t, test_the_chain_keeps_the_newest_certificates_whole);
+	tcase_add_test(t, test_a_token_gives_its_groups_once_and_a_revoked_host_is_forgotten);
+	tcase_add_test(t, test_the_largest_roster_of_services_fits_into_an_operation);
 	suite_add_tcase(s, t);
 	srunner_run_all(sr, CK_ENV);
 	failed = srunner_ntests_failed(sr);

@@ -9,6 +9,8 @@
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
+#include "../../src/tls/authority.h"
+#include "../../src/tls/tls_priv.h"
 #include "../../src/tls/stream.h"
 #include "../support/certs.h"
 
@@ -123,6 +125,45 @@ START_TEST(test_existing_files_are_not_overwritten)
 	ck_assert_int_ne(access(made.key, F_OK), 0);
 	ck_assert_int_eq(issue_show(made.cert, &after, &err), 0);
 	ck_assert_str_eq(before.serial, after.serial);
+}
+END_TEST
+
+/* Whether a client that trusts only `trusted` accepts `cert`, which is sent with `link`. */
+static bool is_accepted(const char *cert, const char *link, const char *trusted)
+{
+	X509 *leaf = tls_cert_of_pem(cert), *root = tls_cert_of_pem(trusted);
+	STACK_OF(X509) *sent = sk_X509_new_null();
+	X509_STORE_CTX *v = X509_STORE_CTX_new();
+	X509_STORE *store = X509_STORE_new();
+	bool ok;
+
+	ck_assert(sk_X509_push(sent, tls_cert_of_pem(link)) == 1 &&
+	          X509_STORE_add_cert(store, root) == 1);
+	ck_assert_int_eq(X509_STORE_CTX_init(v, store, leaf, sent), 1);
+	ok = X509_verify_cert(v) == 1;
+	X509_STORE_CTX_free(v);
+	X509_STORE_free(store);
+	sk_X509_pop_free(sent, X509_free);
+	X509_free(leaf);
+	X509_free(root);
+	return ok;
+}
+
+START_TEST(test_trust_passes_from_an_old_authority_to_the_next_but_not_back)
+{
+	struct roster_host node = {.role = CERT_NODE, .node_id = 1};
+	char key[ROSTER_PEM_BYTES], link[ROSTER_PEM_BYTES], cert[ROSTER_PEM_BYTES];
+	struct authority old, next;
+
+	ck_assert(authority_create(&old, "demo", &err) == 0 &&
+	          authority_create(&next, "demo", &err) == 0);
+	ck_assert_int_eq(authority_create_key(key, node.key, &err), 0);
+	ck_assert_int_eq(authority_endorse(&old, next.cert, link, &err), 0);
+	ck_assert_int_eq(authority_sign(&next, "demo", &node, cert, &err), 0);
+	ck_assert(is_accepted(cert, link, old.cert) && is_accepted(cert, link, next.cert));
+	ck_assert(!is_accepted(cert, next.cert, old.cert));
+	ck_assert_int_eq(authority_sign(&old, "demo", &node, cert, &err), 0);
+	ck_assert(!is_accepted(cert, link, next.cert));
 }
 END_TEST
 
@@ -520,6 +561,7 @@ int main(void)
 	tcase_add_test(t, test_invalid_certificate_names_are_refused);
 	tcase_add_test(t, test_an_authority_issues_certificates_for_its_cluster);
 	tcase_add_test(t, test_existing_files_are_not_overwritten);
+	tcase_add_test(t, test_trust_passes_from_an_old_authority_to_the_next_but_not_back);
 	tcase_add_test(t, test_no_certificates_are_issued_for_invalid_names);
 	tcase_add_test(t, test_missing_and_invalid_files_are_named);
 	tcase_add_test(t, test_a_key_that_others_can_read_is_refused);

@@ -27,7 +27,7 @@ int cert_find_authority(const struct ctl *ctl, const struct config *cfg, char di
 /* Check that the cluster has groups, and add the certificate `name` to those in the list. */
 int cert_join_groups(struct ctl *ctl, const char *name, const char *groups);
 
-/* ---- cmd_cert.c ---- */
+/* ---- cert_common.c ---- */
 
 int cert_report_error(const struct ctl *ctl, const struct rfs_err *err);
 /* Refuse the options that only a cluster without a roster has. */
