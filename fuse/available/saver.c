@@ -34,8 +34,7 @@ struct saver {
 	bool closing;
 	bool has_updated; /* since this process has started */
 	struct rights_monitor rights;
-	/* These wait for the end of a write to the disk: */
-	bool wants_restriction, wants_deletion;
+	bool wants_restriction, wants_deletion; /* both wait until no thread reads the copy */
 	bool has_closed_data; /* the file may have data that the host may not read any more */
 	bool too_small;       /* an inode exceeded saved_max=, in or after the last full update */
 

@@ -241,12 +241,11 @@ static void report_closed_subdir(struct program *p)
 	char name[CERT_URI_MAX];
 
 	cert_name_describe(tls_context_name(p->client_keeper.tls), name);
-	text_print(
-	        stderr,
-	        "raftfs: cannot mount -o subdir=%s: permission denied: the certificate (%s) has no "
-	        "right to read there. An administrator can run: raftctl access grant NAME read "
-	        "%s\n",
-	        p->options.subdir, name, p->options.subdir);
+	text_print(stderr,
+	           "raftfs: cannot mount -o subdir=%s: permission denied: the certificate (%s) "
+	           "has no right to read there. An administrator can run: raftctl access grant "
+	           "NAME read %s\n",
+	           p->options.subdir, name, p->options.subdir);
 	if (p->available != NULL)
 		available_delete_copy(p->available);
 	stop_program(p, EXIT_REFUSED);
@@ -350,8 +349,7 @@ static void on_rights_at_start(void *ctx, const struct own_rights *rights)
 		}
 		cert_name_describe(tls_context_name(p->client_keeper.tls), name);
 		log_warn("%s is empty, because the certificate (%s) has no right in any directory. "
-		         "An "
-		         "administrator can run 'raftctl group add' or 'raftctl access grant'",
+		         "To give it one, run 'raftctl group add' or 'raftctl access grant'",
 		         p->mountpoint, name);
 	}
 	become_ready(p);
