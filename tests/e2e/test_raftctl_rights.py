@@ -38,7 +38,8 @@ class User:
         return json.loads(self.out)
 
     def start(self, name, *args):
-        return Proc(name, [program("raftctl"), "--cluster", self.cluster.toml, *self.options, *args], self.cluster.directory / f"{name}.log")
+        return Proc(name, [program("raftctl"), "--cluster", self.cluster.toml, *self.options, *args],
+                    self.cluster.directory / f"{name}.log")
 
 
 def certified(cluster, mode="required"):
@@ -82,7 +83,8 @@ def test_the_example_of_the_manual_and_its_rights_survive_restart_rebuild_and_re
         contains(shown, "web/index: hello\n", "skips /, except the readable directories")
         check("service" not in shown and "secret" not in shown, f"show on the web host: {shown}")
         patroni = [program("raftctl"), "--cluster", env.dir / "patroni/cluster.toml"]
-        equal([run([*patroni, "set", key, "x"], env.dir).returncode for key in ("service/pg/leader", "web/index")], [0, 4], "exit codes of set")
+        equal([run([*patroni, "set", key, "x"], env.dir).returncode for key in ("service/pg/leader", "web/index")], [0, 4],
+              "exit codes of set")
         contains(a.ctl(*"access check patroni service/pg/leader write".split()), "the rule for db in /service/pg says write")
         equal(a.ctl("group", "list").split(), "group members db patroni web web1".split(), "the groups")
         contains(web.ctl(*"access check patroni web".split(), code=4), "needs an admin certificate")
@@ -144,8 +146,8 @@ def check_changes_of_rules(admin):
     admin("access revoke everyone app/sub", "web1 keeps the right write through the rule for web1 in /app\n")
     admin("access revoke --recursive web app")
     equal(rules(admin.json("access list")), [("app", "web1", "write")], "the rules after a recursive revocation")
-    equal(admin.json("access revoke web1 app"), {"who": "web1", "kind": "group", "right": "none", "directory": "app", "changed": True, "warnings": []},
-          "JSON of revoke")
+    equal(admin.json("access revoke web1 app"),
+          {"who": "web1", "kind": "group", "right": "none", "directory": "app", "changed": True, "warnings": []}, "JSON of revoke")
     admin("access grant old read app")
     admin("group add old web1")
     admin("group remove old nobody", "has no member nobody", code=1)
@@ -173,7 +175,8 @@ def check_refusals(env, admin, web, viewer):
     web("txn", "step 2", lacks("web1", "read", "top"), code=4, data=b"set app/a 1\ncompare top exists\n")
     web("shell", "line 2: ", lacks("web1", "read", "top"), code=4, data=b"get app/name\nget top\n")
     equal(web("bench put --seconds 1", "lacks the right write for /bench-", code=4).count("raftctl: "), 1, "messages of bench")
-    for line in ("quota set app --inodes 9", "lock break app/name", "access grant web1 write db", "group add db web1", "access check db top"):
+    for line in ("quota set app --inodes 9", "lock break app/name", "access grant web1 write db", "group add db web1",
+                 "access check db top"):
         web(line, "needs an admin certificate", code=4)
     viewer("set app/a x", "needs a client or admin certificate", code=4)
     admin("delete --recursive app", "raftctl access reset", code=1)
@@ -188,7 +191,8 @@ def check_partial_rights(env, web, viewer):
         equal(sorted(set(tar.getnames()) - {"."}), ["conf", "conf/port", "name"], "the exported files")
     web(f"export {env.dir}/conf.tar app/conf")
     own = [("/", "none"), ("app", "write"), ("app/conf", "read"), ("app/private", "none")]
-    equal(web.json("whoami"), {"name": "web1", "role": "client", "groups": ["web"], "rights": [{"directory": d, "right": r} for d, r in own]}, "whoami")
+    equal(web.json("whoami"),
+          {"name": "web1", "role": "client", "groups": ["web"], "rights": [{"directory": d, "right": r} for d, r in own]}, "whoami")
     equal(viewer("whoami").split(), "name viewer role reader groups web none / read /app none /app/private".split(), "whoami of a reader")
     equal(rules(web.json("access list")), [(d, "web", r) for d, r in own[1:]], "the rules that a client sees")
     equal(web.json("group list")["groups"], [{"name": "web", "members": ["web1"]}], "the groups that a client sees")
@@ -211,7 +215,8 @@ def check_watches(env, admin, web):
     for watch in (printing, running):
         equal(watch.wait(10), 4, "exit code of a watch that has lost its right")
         contains(watch.said(), lacks("web1", "read", "app/"))
-    equal(set(re.findall(r"^\d+ \w+ (\S+)", printing.said(), re.M)) - {"app/private"}, {"app/private/new"}, "the changes that watch has printed")
+    equal(set(re.findall(r"^\d+ \w+ (\S+)", printing.said(), re.M)) - {"app/private"}, {"app/private/new"},
+          "the changes that watch has printed")
 
 
 @limit(60)
@@ -232,7 +237,7 @@ def test_rules_groups_and_refusals_in_a_cluster_that_is_set_up_by_hand(env):
 
 def test_a_cluster_without_tls_cannot_be_restricted(env):
     with env.cluster(1, start=False) as cluster:
-        cluster.toml.write_text(cluster.toml.read_text().split("\n[tls]\n")[0]) # E2E_TLS adds this section
+        cluster.toml.write_text(cluster.toml.read_text().split("\n[tls]\n")[0])  # E2E_TLS adds this section
         cluster.start()
         admin = User(cluster)
         admin("access revoke everyone /", "node 1 at 127.0.0.1", "accepts connections without TLS", code=4)
@@ -271,7 +276,8 @@ def test_a_forwarded_client_has_its_own_rights(env):
         cluster.hosts.cut("client", cluster.wait_leader())
         (mount / "web/a").write_text("forwarded")
         check(re.search(r"^leader_through: \d+$", (mount / ".raft/status").read_text(), re.M), "no follower forwards the requests")
-        equal([errno_of((mount / "db/a").read_text), errno_of((mount / "new").mkdir)], ["EACCES"] * 2, "a read and a change without the right")
+        equal([errno_of((mount / "db/a").read_text), errno_of((mount / "new").mkdir)], ["EACCES"] * 2,
+              "a read and a change without the right")
         admin("get web/a", "forwarded")
         cluster.hosts.heal()
 
