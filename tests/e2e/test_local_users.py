@@ -12,11 +12,12 @@ import tempfile
 from pathlib import Path
 
 from harness import Mount, Proc, check, equal, free_ports, limit, need_fuse, program, run, text_of, wait_for
+from managed import JOIN_COMMAND
 from rawpeer import fields
 from test_acl import ACCESS, ANN, BEN, CAT, DEFAULT, TEAM, acl, as_user
 from test_other_users import let_in
 
-LARGE = b"s" * (3 << 19) # is stored through a temporary file
+LARGE = b"s" * (3 << 19)  # is stored through a temporary file
 
 
 @contextlib.contextmanager
@@ -118,7 +119,7 @@ def test_a_large_secret_never_has_a_wider_mode_and_lists_work_as_with_open(env):
         cluster.ctl("set", "--mode", "600", "d/sub/key", "-", data=LARGE)
         narrow = acl(f"u::rw-,u:{ANN}:rwx,g::r-x,m::---,o::---")
         equal((rights(m / "d/sub/key")[0], os.getxattr(m / "d/sub/key", ACCESS)), ("0o600", narrow), "mode and list of the secret")
-        ops = [command[5] for command in logged_commands(cluster)[before:]] # the fields are those of src/model/op_codec.c
+        ops = [command[5] for command in logged_commands(cluster)[before:]]  # the fields are those of src/model/op_codec.c
         equal({op[27] & 0o7777 for op in ops if 27 in op}, {0o600}, "modes that the temporary file got")
         equal([op[54] for op in ops if 54 in op], [narrow], "lists that the temporary file got")
 
@@ -144,7 +145,9 @@ def test_protocol_version_1_has_the_umask_of_files_and_refuses_the_options(env):
 
 def events_of(mount, who):
     """The words with `name-` in .raft/events, as the user `who` reads it."""
-    return set(re.findall(r"name-\w+", as_user(mount.path, who, lambda: " ".join(re.findall(r"name-\w+", Path(".raft/events").read_text())))))
+    text = as_user(mount.path, who, lambda: Path(".raft/events").read_text().split())
+    check(text.startswith("["), f"reading .raft/events: {text}")
+    return set(re.findall(r"name-\w+", text))
 
 
 def test_events_show_only_names_in_directories_that_the_user_may_list(env, shared):
@@ -186,7 +189,7 @@ def test_each_log_entry_names_the_certificate_and_the_user(env):
             fcntl.lockf(f, fcntl.LOCK_EX)
             with mmap.mmap(f.fileno(), 10) as pages:
                 pages[0] = 1
-        with open("d/f", "wb"), open("d/f", "rb") as reader: # the mount itself sends this truncation
+        with open("d/f", "wb"), open("d/f", "rb") as reader:  # the mount itself sends this truncation
             reader.read()
         with open("d/owned", "wb") as f:
             os.setxattr(f.fileno(), "user.raft.owner", b"open")
@@ -221,21 +224,25 @@ def test_each_log_entry_names_the_certificate_and_the_user(env):
 @limit(60)
 def test_init_without_root_gives_the_user_the_top_directory_once(env):
     need_fuse()
-    with tempfile.TemporaryDirectory(prefix="raftfs-e2e-home-") as home: # this user may not enter the test's directory
+    with tempfile.TemporaryDirectory(prefix="raftfs-e2e-home-") as home:  # this user may not enter the test's directory
         for name in ("raftfs", "raftctl", "raftd"):
             shutil.copy(program(name), home)
-        os.mknod(f"{home}/fuse", stat.S_IFCHR, os.makedev(10, 229)) # on some hosts, only root may open /dev/fuse
+        os.mknod(f"{home}/fuse", stat.S_IFCHR, os.makedev(10, 229))  # on some hosts, only root may open /dev/fuse
         os.chmod(f"{home}/fuse", 0o666)
         os.chown(home, 65534, 65534)
         user = ["setpriv", "--reuid", "65534", "--regid", "65534", "--clear-groups"]
         init = [f"{home}/raftctl", "init", "--foreground", "--data-dir", f"{home}/data", "--mount", f"{home}/mnt",
                 "--listen", f"127.0.0.1:{free_ports(1)[0]}"]
 
-        def with_host(log, ready, script, meanwhile=lambda: None):
-            host = Proc("host", ["unshare", "--mount", "sh", "-ec", 'mount --bind "$0/fuse" /dev/fuse; exec "$@"', home, *user, *init],
+        def start(argv, log, ready):
+            host = Proc("host", ["unshare", "--mount", "sh", "-ec", 'mount --bind "$0/fuse" /dev/fuse; exec "$@"', home, *user, *argv],
                         env.dir / log, cwd=home)
-            wait_for(lambda: ready in host.said() or not host.running(), 30, "the host to start")
+            wait_for(lambda: ready in host.said() or not host.running(), 30, f"the host to print {ready}")
             check(host.running(), host.said())
+            return host
+
+        def with_host(log, ready, script, meanwhile=lambda: None):
+            host = start(init, log, ready)
             meanwhile()
             done = run(["nsenter", "--mount", "--target", host.popen.pid, *user, "sh", "-ec", script, home], env.dir)
             host.terminate(30)
@@ -245,8 +252,12 @@ def test_init_without_root_gives_the_user_the_top_directory_once(env):
             other = Mount(env.dir, "root", ["--cluster", f"{home}/data/cluster.toml"])
             os.chown(other.path, 0, 0)
             other.stop()
+            invitation = JOIN_COMMAND.search((env.dir / "first.log").read_text()).groups()
+            join = [f"{home}/raftctl", "join", *invitation, "--foreground", "--mount-only", "--name", "joined",
+                    "--data-dir", f"{home}/joined", "--mount", f"{home}/joined-mnt"]
+            start(join, "join.log", "user 65534 may not create files in the top directory").terminate(30)
 
         equal(with_host("first.log", "raftctl join", 'cd "$0/mnt"; echo blue > color; cat color; stat -c %u:%g .'),
               "blue\n65534:65534\n", "output of the user's commands")
-        equal(with_host("second.log", "is mounted at", 'stat -c %u "$0/mnt"', give_to_root), "0\n", "the owner after chown")
+        equal(with_host("second.log", "is mounted at", 'stat -c %u "$0/mnt"', give_to_root), "0\n", "the owner after chown and join")
         equal(with_host("third.log", "is mounted at", 'stat -c %u "$0/mnt"'), "0\n", "the owner after another start")

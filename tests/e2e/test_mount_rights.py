@@ -21,7 +21,8 @@ def restricted(env):
         cluster.wait_ready()
         cluster.ctl("txn", data="".join(f"set {key} text\n" for key in (
             "web/index", "web/sub/page", "web/private/key", "apps/web/state", "apps/db/password", "db/password")).encode())
-        for rule in ("revoke everyone /", "grant web read web", "revoke web web/private", "grant web write apps/web", "grant web write spool"):
+        for rule in ("revoke everyone /", "grant web read web", "revoke web web/private",
+                     "grant web write apps/web", "grant web write spool"):
             cluster.ctl("access", *rule.split())
         yield cluster
 
@@ -85,8 +86,10 @@ def test_refusals_come_at_open_and_are_explained(env):
             equal(done.returncode, code, f"exit code of {script}: {text_of(done)}")
             return text_of(done).splitlines()
 
-        equal(shell("ls -l . apps web >/dev/null; df . web/private >/dev/null; ls . apps"), [".:", "apps", "spool", "web", "", "apps:", "web"], "ls")
-        equal(shell("find . -type f 2>&1 | sort"), ["./apps/web/state", "./web/index", "./web/sub/page", "find: './web/private': Permission denied"], "find")
+        equal(shell("ls -l . apps web >/dev/null; df . web/private >/dev/null; ls . apps"),
+              [".:", "apps", "spool", "web", "", "apps:", "web"], "ls")
+        equal(shell("find . -type f 2>&1 | sort"),
+              ["./apps/web/state", "./web/index", "./web/sub/page", "find: './web/private': Permission denied"], "find")
         equal(shell('cp -r . "$OUT"', 1), ["cp: cannot access './web/private': Permission denied"], "cp")
         equal((env.dir / "copy/web/sub/page").read_text(), "text", "a copied file")
         equal(errno_of(os.rename, m / "apps/web/state", m / "spool/state"), "EXDEV", "rename to another zone")
@@ -95,7 +98,8 @@ def test_refusals_come_at_open_and_are_explained(env):
         with open(m / "web/index") as f:
             equal(errno_of(fcntl.flock, f, fcntl.LOCK_SH), "EACCES", "flock without the right write")
             cluster.ctl("access", "grant", "web", "write", "web")
-            equal([opens(f"/proc/self/fd/{f.fileno()}", os.O_WRONLY), opens(mounts[2] / "web/index", os.O_WRONLY)], ["ok", "ok"], "open after a grant")
+            equal([opens(f"/proc/self/fd/{f.fileno()}", os.O_WRONLY), opens(mounts[2] / "web/index", os.O_WRONLY)],
+                  ["ok", "ok"], "open after a grant")
 
 
 @limit(60)

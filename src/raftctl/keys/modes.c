@@ -8,8 +8,8 @@
 #include <sys/stat.h>
 #include "../../base/mem.h"
 #include "../../base/text.h"
+#include "call.h"
 #include "failure.h"
-#include "list_dir.h"
 
 static int take_mode(const struct ctl *ctl, const char *text, struct fs_modes *m)
 {
@@ -95,11 +95,13 @@ int ctl_modes_take(const struct ctl *ctl, struct ctl_modes *m)
 int ctl_modes_fit_version(struct ctl *ctl, const char *key, struct ctl_modes *m)
 {
 	const uint32_t masked = m->new_file & ~m->more.umask;
-	struct fs_attr root;
+	struct ctl_call call = {0};
 	int rc = 0;
 
+	/* Each reply has the version. RENEW reads nothing, and the leader answers it. */
 	if (client_protocol_version(ctl->client) < FS_VERSION_0_2)
-		rc = ctl_resolve(ctl, "", 0, &root); /* each reply has the version */
+		rc = ctl_do(ctl, &call, &(struct fs_op){.kind = FS_OP_RENEW});
+	ctl_call_end(&call);
 	if (rc != 0)
 		return ctl_failed(ctl, key, rc, true);
 	if (client_protocol_version(ctl->client) >= FS_VERSION_0_2)
