@@ -91,7 +91,7 @@ def check_open_cluster(app, other):
 
 
 def check_ranges(app):
-    for serializable in False, True: # after the first round, the node knows the present rights
+    for serializable in False, True:  # after the first round, the node knows the present rights
         for key in b"secret/pw", b"/secret/pw", b"//secret//pw", b"secret/missing", b"app/private/pw", b"app//private/pw", "grün".encode():
             app.refuses(lacks("read", key), "kv/range", key=key, serializable=serializable)
         for key in b"/", b"secret/", b"app/private/":
@@ -129,13 +129,14 @@ def check_transactions(app):
     for why, step in [(lacks("read", b"secret/pw"), {"request_range": {"key": b"secret/pw"}}),
                       (lacks("write", b"secret/pw"), {"request_put": {"key": b"secret/pw", "prev_kv": True}}),
                       (lacks_range("write", b"conf/"), {"request_delete_range": prefix(b"conf/")}),
-                      (lacks("read", b"secret/pw"), {"request_txn": {"compare": [{"key": b"secret/pw", "target": "VALUE", "value": b"M"}]}}),
+                      (lacks("read", b"secret/pw"), {"request_txn": {"compare": [{"key": b"secret/pw", "target": "VALUE"}]}}),
                       (lacks_range("read", b"app/"), {"request_txn": {"compare": [{**prefix(b"app/"), "result": "GREATER"}]}})]:
         nested = {"request_txn": {"success": [{"request_txn": {"failure": [step]}}]}}
         for txn in {"success": [step]}, {"success": [allowed, nested]}, {"success": [allowed], "failure": [step]}:
             app.refuses(why, "kv/txn", **txn)
     answer = app.call("kv/txn", compare=[{"key": b"conf/c", "target": "VALUE", "value": b"open"}],
-                      success=[{"request_delete_range": {"key": b"app/none"}}, {"request_txn": {"success": [{"request_range": FROM_APP}]}}])
+                      success=[{"request_delete_range": {"key": b"app/none"}},
+                               {"request_txn": {"success": [{"request_range": FROM_APP}]}}])
     equal(keys_of(answer["responses"][1]["response_txn"]["responses"][0]["response_range"]["kvs"]), OPEN, "a range in a change")
 
 
@@ -231,7 +232,7 @@ def check_revocation(apps, admin, host):
 @limit(120)
 def test_a_limited_certificate_gets_nothing_from_closed_directories(env):
     with ManagedCluster(env.dir, quick_end=True) as cluster:
-        hosts = a, _ = cluster.grow("a", "b") # the leader, and a follower
+        hosts = a, _ = cluster.grow("a", "b")  # the leader, and a follower
         for name, *options in ("app", "--group", "app"), ("other",), ("viewer", "--group", "app", "--role", "reader"):
             a.ctl("cert", "create", f"{name}1", *options, "--out", env.dir / name)
 
@@ -253,7 +254,8 @@ def test_a_limited_certificate_gets_nothing_from_closed_directories(env):
             check_changes(app)
             check_transactions(app)
             check_leases(app, admin)
-            equal(dict(admin.get(key=b"\0", range_end=b"\0")), {**dict.fromkeys(CLOSED, MARKER), **dict.fromkeys(OPEN, b"open")}, "all keys")
+            equal(dict(admin.get(key=b"\0", range_end=b"\0")),
+                  {**dict.fromkeys(CLOSED, MARKER), **dict.fromkeys(OPEN, b"open")}, "all keys")
             check_watches(app, admin, start)
         a.wait_said(f"client app1 of .*: {lacks('read', b'secret/pw')}", 5)
         viewer = connect(Limited, a, env.dir / "viewer")

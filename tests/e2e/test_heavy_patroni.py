@@ -63,7 +63,8 @@ if FULL:
         with ManagedCluster(env.dir, quick_end=True) as cluster:
             hosts, certificate = cluster.grow("a", "b", "c"), env.dir / "patroni"
             wait_for(lambda: list(hosts[0].members().values()) == ["voter"] * 3, 30, "three voters")
-            etcd3 = {"hosts": ["%s:%d" % api_address(host) for host in hosts], **restrict_to_patroni(hosts[0], certificate, "--owner", "postgres")}
+            etcd3 = restrict_to_patroni(hosts[0], certificate, "--owner", "postgres")
+            etcd3["hosts"] = ["%s:%d" % api_address(host) for host in hosts]
             instances = {name: Instance(env, name, etcd3) for name in ("pg1", "pg2", "pg3")}
 
             def connect(host):
@@ -101,7 +102,8 @@ if FULL:
 
             [candidate] = set(instances) - {name}
             wait_for(lambda: instances[candidate].sql("select max(n) from t") == "2", 60, "the replica to follow the new primary")
-            for args in ["edit-config", "--force", "-s", "maximum_lag_on_failover=99999999"], ["switchover", "--force", "--candidate", candidate]:
+            for args in (["edit-config", "--force", "-s", "maximum_lag_on_failover=99999999"],
+                         ["switchover", "--force", "--candidate", candidate]):
                 done = instances[name].ctl(*args)
                 equal(done.returncode, 0, f"exit code of patronictl {args}, which printed {text_of(done)}")
             check("99999999" in (keys / "config").read_text(), "patronictl has not changed the configuration")
