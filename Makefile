@@ -225,7 +225,7 @@ test-upgrade: deps-test
 	@scripts/build-release.sh 5a7681b 908e144
 	@$(MAKE) --no-print-directory $(PROGRAMS) $(HELPER)
 	@E2E_FULL=1 MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' \
-		/usr/bin/python3 tests/e2e/run.py -v -j 2 upgrade_clusters.py test_migration.py
+		/usr/bin/python3 tests/e2e/run.py -v -j 2 upgrade_clusters.py upgrade_services.py test_migration.py
 
 ## sim: the cluster simulator over SEEDS=a..b
 sim: deps-test

@@ -43,6 +43,8 @@ static int restore_data(const struct host *h, struct rfs_err *err)
 	    datadir_restore(dir, backup, &cfg, h->id, &info, err) != 0)
 		return err->code;
 	host_print_step("restored the files of %s", backup);
+	host_print_step("certificates of the old cluster are not valid here: join its hosts again, "
+	                "and repeat 'raftctl cert create' for its services");
 	return 0;
 }
 
