@@ -86,6 +86,10 @@ void last_error_format(struct buf *b, const struct failed_request *f, const stru
 {
 	buf_clear(b);
 	put_request(b, f);
+	if (f->code == -EACCES && c->is_revoked) {
+		buf_printf(b, ": permission denied: %s", c->last_error);
+		return;
+	}
 	if (f->code == -EACCES) {
 		put_refusal(b, f);
 		return;

@@ -139,7 +139,10 @@ static void remember_root_acl(struct mount *m, const struct fs_result *res)
 static void root_acl_done(struct request *r, const struct fs_result *res)
 {
 	remember_root_acl(r->mount, res);
-	if (res->err != 0)
+	if (res->err == -EACCES &&
+	    mount_is_run_by(r->mount, r->uid)) /* so that .raft/ stays open */
+		request_reply_code(r, ENODATA);
+	else if (res->err != 0)
 		request_reply_code(r, reply_errno_ino(res->err, false));
 	else if (!r->own)
 		reply_with_value(r, res->data, res->data_len);
