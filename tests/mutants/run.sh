@@ -3,6 +3,7 @@
 # Prints the seed that has found each error. Fails if an error was not found.
 # Some errors need thousands of seeds, so the file `seeds` names a seed for each one that is tried first. When the
 # simulator has changed, the search begins at 1 again. The first two columns of the output can then replace that file.
+# A third column in `seeds` has settings for that seed (--set). For rights_*, the search runs only seeds with users.
 #
 # usage: tests/mutants/run.sh [NAME…]     (after `make check-programs`)
 # environment: B (build/release), MUTANT_SEEDS (20000), MUTANT_CFLAGS
@@ -37,8 +38,12 @@ for name; do
 		missed=$((missed + 1))
 		continue
 	fi
-	for range in $(awk -v name="$name" '$1 == name { print $2 ".." $2 }' tests/mutants/seeds) "1..$cap"; do
-		"$work/$name" --seeds "$range" --stop >"$work/$name.log" 2>/dev/null
+	listed=$(awk -v name="$name" '$1 == name { print "--seeds " $2 ".." $2 ($3 ? " --set " $3 : "") }' tests/mutants/seeds)
+	search="--seeds 1..$cap"
+	[[ $name != rights_* ]] || search+=' --only rights_every_us'
+	for options in ${listed:+"$listed"} "$search"; do
+		# shellcheck disable=SC2086
+		"$work/$name" $options --stop >"$work/$name.log" 2>/dev/null
 		line=$(grep -a '^seed .* FAILED' "$work/$name.log") && break
 	done
 	if [ -z "$line" ]; then

@@ -9,6 +9,7 @@
 
 #include "../../src/client/client.h"
 #include "../../src/client/shell.h"
+#include "../../src/model/op_table.h"
 #include "sim.h"
 
 enum host_direction { TO_NODE, TO_HOST, HOST_DIRECTIONS };
@@ -16,6 +17,8 @@ enum host_direction { TO_NODE, TO_HOST, HOST_DIRECTIONS };
 struct sim_host {
 	struct sim *sim;
 	char name[16];         /* for messages: "mount 2" */
+	uint64_t id;           /* of its certificate (struct fs_caller) */
+	enum fs_right right;   /* that its role gives it */
 	struct client *client; /* NULL: the program does not run */
 	uint64_t life;         /* grows whenever the program ends */
 	/* If not NULL, called after each event of the running program, for checks. */
@@ -64,6 +67,9 @@ void host_lose_replies(struct sim_host *h, uint64_t us);
 
 struct client_conn *tcp_dial(void *host, const struct client_dial *to);
 void tcp_send(struct client_conn *c, enum frame_type type, const void *message);
+/* Send a message that the host's client does not know of: to a node that believes to be the leader, or
+ * to any node. Does nothing if there is no such connection. */
+void tcp_forge(struct sim_host *h, bool to_leader, enum frame_type type, const void *message);
 void tcp_close(struct client_conn *c);
 void tcp_break_all(struct sim_host *h);
 /* The program has ended. Unless `silently`, the nodes notice that. */

@@ -1,9 +1,9 @@
-/* simulator [--seeds A..B] [--set NAME=VALUE,…] [--verbose] [--stop]
+/* simulator [--seeds A..B] [--only NAME] [--set NAME=VALUE,…] [--verbose] [--stop]
  * simulator --shrink SEED [--set NAME=VALUE,…]
  *
  * Simulates a cluster for each seed, and checks it after every step. Without --seeds, it simulates
  * the seeds that failed once, and then the seeds 1 to SIM_QUICK_SEEDS. --set changes settings of
- * the runs (struct sim_plan). --verbose prints everything that happens. --stop ends a range of
+ * the runs (struct sim_plan). --only skips the seeds of a range for which a setting is 0. --verbose prints everything that happens. --stop ends a range of
  * seeds after its first failure. --shrink looks for a smaller run that fails in the same way. */
 #include <getopt.h>
 #include <stdio.h>
@@ -29,13 +29,17 @@
  * 17: a learner became a voter while its host left the roster. 237: a node lost its certificate
  * during its rebuild. 371: a rebuilt node elected itself.
  * 22: a mount emptied a file after its lock was released. 49: an UNLOCK failed with a truncation.
- * 159: a late reply cancelled a truncation. 177: the child of a lost lock used the next holder's. */
+ * 159: a late reply cancelled a truncation. 177: the child of a lost lock used the next holder's.
+ * 88, 204, 231: REMOVE_OWNED of a closed file emptied caches. 863, 4597: an event without a path showed
+ * a closed file. 1583: so did the lock of a freed file. 907, 3293: a user took a session without an owner.
+ * 360, 654, 1635: the simulator wrongly expected revocations to depend on future inodes. */
 static const uint64_t kept_seeds[] = {
         20,    40,    61,    63,    80,    92,    93,    97,    132,   240,   262,   313,
         552,   801,   829,   956,   961,   1102,  1104,  1279,  1450,  1714,  1728,  1993,
         3802,  5574,  5899,  6102,  6588,  9532,  13078, 18894, 23532, 25015, 25523, 25621,
         30089, 32737, 40161, 40899, 77977, 83673, 94575, 99896, 11438, 50196, 68742, 46542,
-        119,   124,   52,    560,   17,    237,   371,   22,    49,    159,   177};
+        119,   124,   52,    560,   17,    237,   371,   22,    49,    159,   177,   88,
+        204,   231,   863,   4597,  1583,  907,   3293,  360,   654,   1635};
 
 /* Names of the counters in struct sim_totals, in the same order. */
 static const char *const total_names[] = {"steps",
@@ -63,12 +67,16 @@ static const char *const total_names[] = {"steps",
                                           "joins refused",
                                           "hosts removed",
                                           "certificates renewed",
-                                          "authorities replaced"};
+                                          "authorities replaced",
+                                          "changes of rights",
+                                          "operations allowed",
+                                          "operations forbidden",
+                                          "events checked"};
 
 #define N_TOTALS (sizeof(struct sim_totals) / sizeof(uint64_t))
 _Static_assert(sizeof(total_names) / sizeof(total_names[0]) == N_TOTALS, "each total has a name");
 
-static const char *set = "";
+static const char *set = "", *only;
 static bool verbose;
 static uint64_t passed, failed, simulated_us, totals[N_TOTALS];
 
@@ -114,11 +122,19 @@ static bool run(uint64_t seed, const struct sim_plan *plan)
 	return false;
 }
 
+static bool is_wanted(uint64_t seed)
+{
+	struct sim_plan plan;
+
+	plan_draw(&plan, &(struct rng){seed});
+	return only == NULL || *plan_find(&plan, only, strlen(only)) != 0;
+}
+
 static void run_range(uint64_t from, uint64_t to, bool stop)
 {
 	(void)printf("seeds %llu..%llu\n", ull(from), ull(to));
 	for (uint64_t seed = from; seed <= to; seed++)
-		if (!run(seed, NULL) && stop)
+		if (is_wanted(seed) && !run(seed, NULL) && stop)
 			return;
 }
 
@@ -158,19 +174,17 @@ static void report(uint64_t wall_ns)
 static int usage(void)
 {
 	(void)fprintf(stderr, "usage: simulator [--seeds A..B | --shrink SEED] "
-	                      "[--set NAME=VALUE,…] [--verbose] [--stop]\n");
+	                      "[--only NAME] [--set NAME=VALUE,…] [--verbose] [--stop]\n");
 	return 2;
 }
 
 int main(int argc, char **argv)
 {
-	static const struct option options[] = {{"seeds", required_argument, NULL, 's'},
-	                                        {"shrink", required_argument, NULL, 'k'},
-	                                        {"set", required_argument, NULL, 'p'},
-	                                        {"verbose", no_argument, NULL, 'v'},
-	                                        {"stop", no_argument, NULL, 'x'},
-	                                        {"quick", no_argument, NULL, 'q'},
-	                                        {NULL, 0, NULL, 0}};
+	static const struct option options[] = {
+	        {"seeds", required_argument, NULL, 's'}, {"shrink", required_argument, NULL, 'k'},
+	        {"set", required_argument, NULL, 'p'},   {"only", required_argument, NULL, 'o'},
+	        {"verbose", no_argument, NULL, 'v'},     {"stop", no_argument, NULL, 'x'},
+	        {"quick", no_argument, NULL, 'q'},       {NULL, 0, NULL, 0}};
 	uint64_t from = 0, to = 0, smaller = 0, began = clock_mono_ns();
 	struct sim_plan plan;
 	bool stop = false;
@@ -186,6 +200,7 @@ int main(int argc, char **argv)
 			smaller = strtoull(optarg, &end, 10);
 		}
 		if (o == '?' || *end != '\0' || (o == 's' && to < from) ||
+		    (o == 'o' && plan_find(&plan, only = optarg, strlen(optarg)) == NULL) ||
 		    (o == 'p' && !plan_set(&plan, set = optarg)))
 			return usage();
 		stop = stop || o == 'x';

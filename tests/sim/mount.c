@@ -54,6 +54,7 @@ void mounts_start(struct sim *s)
 
 	rfs_check(store_open(&s->newest, "", &opts, NULL) == 0);
 	place_set_limits(s->newest);
+	place_set_key_limits(s->newest, &s->plan);
 	s->mounts = mem_calloc(SIM_MOUNTS_MAX, sizeof(*s->mounts));
 	for (unsigned i = 0; i < s->plan.mounts; i++) {
 		struct sim_mount *m = &s->mounts[i];

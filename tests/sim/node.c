@@ -156,6 +156,8 @@ static int open_store(void *ctx, const struct store_opts *opts, struct store **o
 	int rc = place_open(v->place, opts, out, err);
 
 	v->store = *out;
+	if (rc == 0)
+		place_set_key_limits(*out, &v->sim->plan);
 	if (rc == 0 && v->up)
 		watch_installed(v);
 	return rc;

@@ -151,6 +151,8 @@ int place_open(struct sim_place *p, const struct store_opts *opts, struct store 
 /* Files and trees in the simulator are small. Let the store delete them in steps, like large
  * ones. */
 void place_set_limits(struct store *store);
+/* In a run with users, also let a few keys make a long read or a large removal. */
+void place_set_key_limits(struct store *store, const struct sim_plan *p);
 raft_index place_written(struct sim_place *p); /* the last entry that is in the database itself */
 void place_crash(struct sim_place *p, struct store *store); /* `store` is NULL if none is open */
 int place_import(struct sim_place *p, const struct store_opts *opts, struct store_import **im,

@@ -97,6 +97,14 @@ void place_set_limits(struct store *store)
 	store->limits.freed_at_once = store->limits.freed_beside = 0;
 }
 
+void place_set_key_limits(struct store *store, const struct sim_plan *p)
+{
+	if (p->rights_every_us == 0)
+		return;
+	store->limits.read_budget = 8;
+	store->limits.keys_at_once = 1;
+}
+
 raft_index place_written(struct sim_place *p)
 {
 	const struct record_key k = record_key(RECORD_META, 0, 0);

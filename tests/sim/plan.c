@@ -5,6 +5,8 @@
 #include "script.h"
 #include "sim.h"
 
+#define RIGHTS_SALT 5375804ull
+
 /* Returns a random value of up to `most` in about `permille` of 1,000 runs, and 0 in the others. So
  * each run has only a few kinds of faults, but those are frequent. This finds errors that need
  * several rare events. */
@@ -71,6 +73,22 @@ static void draw_workstations(struct sim_plan *p, struct rng r)
 	p->script_fault = sometimes(&r, 850, 60);
 }
 
+/* Users replace the other loads. RIGHTS_SALT is chosen so that they do not take the seeds which are
+ * kept for other errors (main.c, tests/mutants/seeds). */
+static void draw_rights(struct sim_plan *p, uint64_t seed)
+{
+	struct rng r = {seed + (RIGHTS_SALT << 32)};
+	const bool has_users = rng_permille(&r, 125);
+
+	p->anonymous = !has_users && rng_permille(&r, 150);
+	if (!has_users)
+		return;
+	p->rights_every_us = rng_between(&r, 20000, 200000);
+	p->run_us += p->run_us / 2;
+	p->clients = p->mounts = p->workstations = p->first_version = 0;
+	p->weights[FAULT_EXPIRE] = p->weights[FAULT_BREAK] = p->weights[FAULT_QUOTA] = 0;
+}
+
 /* A cluster that manages its certificates grows from one node, and needs no load. */
 static void draw_errands(struct sim_plan *p, struct rng r)
 {
@@ -84,7 +102,7 @@ static void draw_errands(struct sim_plan *p, struct rng r)
 	p->key_crash = sometimes(&r, 300, 400);
 	p->founders = 1;
 	p->nodes = rng_between(&r, 3, 6);
-	p->clients = p->mounts = p->workstations = 0;
+	p->clients = p->mounts = p->workstations = p->rights_every_us = 0;
 	p->run_us *= 3;
 	p->fault_every_us *= 2;
 	p->weights[FAULT_CHANGE] = p->weights[FAULT_ROT] = p->weights[FAULT_WIPE] = 0;
@@ -94,6 +112,7 @@ static void draw_errands(struct sim_plan *p, struct rng r)
 void plan_draw(struct sim_plan *p, struct rng *r)
 {
 	static const unsigned sizes[] = {3, 3, 3, 3, 5, 5, 1, 2, 4};
+	const uint64_t seed = r->s;
 
 	*p = (struct sim_plan){0};
 	p->nodes = p->founders = sizes[rng_below(r, sizeof(sizes) / sizeof(sizes[0]))];
@@ -117,6 +136,7 @@ void plan_draw(struct sim_plan *p, struct rng *r)
 	draw_mounts(p, r);
 	draw_workstations(p, *r);
 	p->first_version = rng_permille(r, 150);
+	draw_rights(p, seed);
 	draw_errands(p, *r);
 }
 
@@ -155,6 +175,8 @@ static const char *const names[] = {"nodes",
                                     "lease_quiet_ms",
                                     "lease_holds",
                                     "errand_every_us",
+                                    "rights_every_us",
+                                    "anonymous",
                                     "drop",
                                     "duplicate",
                                     "slow_message",
@@ -185,24 +207,32 @@ static const char *name_of(size_t field)
 	return field < N_NAMES ? names[field] : sim_fault_kinds[field - N_NAMES].name;
 }
 
+uint64_t *plan_find(struct sim_plan *p, const char *name, size_t len)
+{
+	for (size_t i = 0; i < N_FIELDS; i++)
+		if (strncmp(name_of(i), name, len) == 0 && name_of(i)[len] == '\0')
+			return (uint64_t *)p + i;
+	return NULL;
+}
+
 bool plan_set(struct sim_plan *p, const char *text)
 {
 	while (*text != '\0') {
-		size_t len = strcspn(text, "="), i = 0;
+		const size_t len = strcspn(text, "=");
+		uint64_t *field = plan_find(p, text, len);
 		char *end;
 
-		while (i < N_FIELDS &&
-		       (strncmp(name_of(i), text, len) != 0 || name_of(i)[len] != '\0'))
-			i++;
-		if (i == N_FIELDS || text[len] == '\0')
+		if (field == NULL || text[len] == '\0')
 			return false;
-		((uint64_t *)p)[i] = strtoull(text + len + 1, &end, 10);
+		*field = strtoull(text + len + 1, &end, 10);
 		if (*end != ',' && *end != '\0')
 			return false;
 		text = end + (*end == ',');
 	}
 	if (p->nodes < p->founders)
 		p->nodes = p->founders;
+	if (p->clients + p->mounts + p->workstations + p->errand_every_us > 0)
+		p->rights_every_us = 0; /* the model of rights knows only the users */
 	return p->founders > 0 && p->nodes <= SIM_NODES_MAX && p->clients <= SIM_CLIENTS_MAX &&
 	       p->mounts <= SIM_MOUNTS_MAX && p->workstations <= SIM_WORKSTATIONS_MAX &&
 	       p->delay_min_us <= p->delay_max_us && p->disk_min_us <= p->disk_max_us;

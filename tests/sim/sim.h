@@ -11,6 +11,7 @@
  *   programs.h  programs that write, lock and read keys, and the checks of their answers
  *   mount.h     clients with caches and leases
  *   workstation.h  processes that use files through the real core of a mount
+ *   users.h     clients with limited rights, and an admin who changes these
  *   certs.h     hosts that join and leave a cluster which manages its certificates
  *   watch.h     checks the invariants of Raft after every step
  *   main.c      the command line
@@ -91,6 +92,9 @@ struct sim_plan {
 	uint64_t lease_ms, lease_quiet_ms, lease_holds;
 	/* average time between two errands (certs.h); 0: the cluster has no certificates */
 	uint64_t errand_every_us;
+	/* average time between two changes of rights (users.h); 0: the run has no users */
+	uint64_t rights_every_us;
+	uint64_t anonymous; /* 1: the other clients have no certificates, as without TLS */
 
 	/* What a field from `drop` to `fault_every_us` describes does not happen if the field is 0.
 	 * Probabilities are in permille. */
@@ -122,7 +126,8 @@ struct sim_plan {
 };
 
 /* plan.c */
-void plan_draw(struct sim_plan *p, struct rng *r);
+void plan_draw(struct sim_plan *p, struct rng *r);                     /* r->s is the seed */
+uint64_t *plan_find(struct sim_plan *p, const char *name, size_t len); /* NULL: no such field */
 uint32_t plan_version(const struct sim_plan *p); /* the newest one that the nodes support */
 /* Change the fields that `text` names, such as "drop=0,clients=1,crash=0". Returns false if the
  * text or a resulting setting is not valid. */
@@ -219,6 +224,7 @@ struct sim_totals {
 	        crashes, wiped, refused, cuts, snapshots, former, expired, waits, full, cached,
 	        local_locks, not_made, forwarded;
 	uint64_t joined, turned_away, revoked, renewed, authorities;
+	uint64_t rules, allowed, forbidden, events;
 };
 
 struct sim {
@@ -237,6 +243,7 @@ struct sim {
 	size_t n_fates, cap_fates;
 	struct sim_mount *mounts;
 	struct sim_certs *certs; /* NULL: the cluster does not manage certificates */
+	struct sim_users *users; /* NULL: the run has none */
 	struct workstations *workstations;
 	struct files_watch *files;
 	struct store *newest; /* a reference store with every entry that any node has applied */

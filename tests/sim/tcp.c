@@ -7,6 +7,7 @@
 #include "../../src/base/mem.h"
 #include "host.h"
 #include "node.h"
+#include "users.h"
 
 #define CONNECT_US 2000000u /* net_limits.connect_timeout_ms */
 
@@ -24,7 +25,7 @@ struct stream {
 struct client_conn {
 	struct sim_host *host;
 	struct sim_node *dialed, *node; /* `node` answers; it differs if `dialed` forwards */
-	uint64_t dialed_life, node_life;
+	uint64_t host_life, dialed_life, node_life;
 	bool forward;
 	struct replica_client *client; /* in `node`; NULL until the first frame */
 	struct stream streams[HOST_DIRECTIONS];
@@ -138,7 +139,8 @@ static void deliver_to_host(void *ctx)
 		return;
 	if (!st->greeted && c->streams[TO_NODE].greeted) {
 		st->greeted = true;
-		client_connected(c->host->client, c, c->dialed->id, FS_VERSION_MAX);
+		client_connected(c->host->client, c, c->dialed->id,
+		                 plan_version(&c->host->sim->plan));
 	} else if (take_frame(st, &f)) {
 		client_receive(c->host->client, c, &f);
 	} else {
@@ -161,6 +163,7 @@ struct client_conn *tcp_dial(void *host, const struct client_dial *to)
 
 	rfs_check(to->port >= 1 && to->port <= h->sim->plan.nodes);
 	c->host = h;
+	c->host_life = h->life;
 	c->dialed = c->node = &h->sim->nodes[to->port - 1];
 	c->forward = to->forward;
 	c->next = h->conns;
@@ -182,7 +185,22 @@ void tcp_send(struct client_conn *c, enum frame_type type, const void *message)
 		          "%s: sends request %llu (%s, session %llu, number %llu) to node %llu",
 		          c->host->name, ull(q->id), fs_op_name(q->op.kind), ull(q->session),
 		          ull(q->seq), ull(c->node->id));
+	if (type == FRAME_REQUEST)
+		watch_rights_sent(c->host, q);
 	put_frame(c, TO_NODE, type, message);
+}
+
+void tcp_forge(struct sim_host *h, bool to_leader, enum frame_type type, const void *message)
+{
+	struct client_conn *chosen = NULL;
+	uint64_t n = 0;
+
+	for (struct client_conn *c = h->conns; c != NULL; c = c->next)
+		if (c->streams[TO_HOST].greeted && !c->streams[TO_HOST].ended && !c->closed &&
+		    (!to_leader || node_leads(c->node)) && rng_below(&h->sim->rng, ++n) == 0)
+			chosen = c;
+	if (chosen != NULL)
+		tcp_send(chosen, type, message);
 }
 
 static void finish_close(void *ctx)
@@ -297,11 +315,15 @@ static void receive_frame(struct sim_node *v, struct client_conn *c, const struc
 	void *m = wire_get(f, &err);
 
 	if (c->client == NULL)
-		c->client = replica_add_client(v->replica, c, FS_RIGHT_ADMIN, 0, c->host->name);
+		c->client = replica_add_client(v->replica, c, c->host->right, c->host->id,
+		                               c->host->name);
+	if (m != NULL && f->type == FRAME_REQUEST)
+		watch_rights_received(v, c->host, c->host_life, m);
 	if (m == NULL || replica_receive_request(
 	                         c->client, &(struct wire_message){f->type, .any = m}, &err) != 0)
 		sim_fail(v->sim, "node %u refuses a message of %s: %s", v->at + 1, c->host->name,
 		         err.msg);
+	watch_rights_received(v, c->host, c->host_life, NULL);
 	free(m);
 }
 
@@ -350,6 +372,8 @@ void tcp_answer(void *node, void *conn, const struct wire_message *m)
 	if (m->type == FRAME_REPLY)
 		sim_trace(v->sim, "node %u: answers request %llu of %s with %d", v->at + 1,
 		          ull(m->reply->id), c->host->name, m->reply->result.err);
+	if (!watch_rights_answered(v, c->host, c->host_life, m))
+		return;
 	if (has_lost_forwarder(c))
 		shut_stream(c, TO_HOST);
 	put_frame(c, TO_HOST, m->type, m->any);

@@ -6,6 +6,7 @@
 #include "../../src/model/object.h"
 #include "../../src/store/store.h"
 #include "mount.h"
+#include "users.h"
 #include "watch_files.h"
 
 static uint64_t hash_result(const struct fs_result *res)
@@ -72,10 +73,12 @@ void watch_cache_applied(struct sim *s, const struct raft_entry *e, const struct
 	if (e->kind == RAFT_ENTRY_VERSION) {
 		rfs_check(wire_get_version(e->data, e->len, &version, NULL) == 0);
 		rfs_check(store_set_version(s->newest, e->pos, version, NULL) == 0);
+		watch_rights_applied(s, NULL, NULL);
 		return;
 	}
 	rfs_check(store_apply(s->newest, e->pos, cmd, &res, NULL) == 0);
-	if (cmd != NULL && res.index == e->pos.index)
+	watch_rights_applied(s, cmd, &res);
+	if (cmd != NULL && res.index == e->pos.index && s->users == NULL)
 		watch_files_applied(s, cmd, &res);
 	for (unsigned i = 0; i < s->plan.mounts && cmd != NULL && !s->calm; i++) {
 		watch_cache(&s->mounts[i]);

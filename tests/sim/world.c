@@ -10,6 +10,7 @@
 #include "mount.h"
 #include "node.h"
 #include "programs.h"
+#include "users.h"
 #include "watch.h"
 #include "workstation.h"
 
@@ -117,6 +118,7 @@ void sim_free(struct sim *s)
 	for (unsigned i = 0; i < s->plan.nodes; i++)
 		node_free(&s->nodes[i]);
 	workstations_free(s);
+	users_free(s);
 	mounts_free(s);
 	hosts_free(s);
 	certs_free(s);
@@ -206,6 +208,7 @@ static void begin(struct sim *s)
 		node_start(&s->nodes[i]);
 	programs_start(s);
 	workstations_start(s);
+	users_start(s);
 	if (s->plan.fault_every_us > 0)
 		sim_post(s, rng_below(&s->rng, s->plan.fault_every_us), SIM_FAULT, 0);
 }
@@ -224,6 +227,7 @@ static void run(struct sim *s)
 			s->calm = true;
 			sim_trace(s, "the faults are over");
 			mounts_end(s);
+			users_end(s);
 			faults_end(s);
 			continue;
 		}

@@ -1,0 +1,324 @@
+/* What users do, and what goes wrong with them. */
+#include "users.h"
+
+#include <stdlib.h>
+#include "../../src/base/mem.h"
+#include "../../src/model/op_table.h"
+#include "../../src/store/footprint.h"
+#include "node.h"
+
+#define PICK(s, array) (array)[rng_below(&(s)->rng, sizeof(array) / sizeof((array)[0]))]
+#define TIMEOUT_MS     3000u
+#define SLOW_US        400000u /* the longest time for which a user loses its replies */
+
+static void work(void *ctx);
+
+/* ---- a user's life ---- */
+
+static void boot_user(struct sim *s, struct sim_user *u)
+{
+	struct client_opts opts = {.session_timeout_ms = (uint32_t)s->plan.session_ms};
+
+	for (unsigned i = 0; i < USER_READS; i++)
+		free(u->reads[i]);
+	*u = (struct sim_user){.host = u->host, .at = u->at};
+	u->caches = u->at < USER_READER && rng_permille(&s->rng, 700);
+	opts.cache_bytes = u->caches ? 1u << 20 : 0;
+	opts.read_local = !u->caches && rng_permille(&s->rng, 400);
+	host_boot(u->host, &opts);
+	host_after(u->host, 1, work, u);
+}
+
+static bool names_callers(const struct sim *s)
+{
+	for (unsigned i = 0; i < s->plan.nodes; i++)
+		if (node_leads(&s->nodes[i]) && store_version(s->nodes[i].store) >= FS_VERSION_0_2)
+			return true;
+	return false;
+}
+
+/* The users begin when a leader has the protocol version for rights. Earlier sessions have no owner. */
+static void await_version(void *ctx)
+{
+	struct sim_user *u = ctx;
+	struct sim *s = u->host->sim;
+
+	if (s->calm)
+		return;
+	if (names_callers(s))
+		boot_user(s, u);
+	else
+		host_after(u->host, 20000, await_version, u);
+}
+
+void users_start(struct sim *s)
+{
+	if (s->plan.rights_every_us == 0)
+		return;
+	s->users = mem_zalloc(sizeof(*s->users));
+	past_init(&s->users->history, s);
+	for (unsigned i = 0; i < MODEL_USERS; i++) {
+		struct sim_user *u = &s->users->all[i];
+		struct sim_host *h =
+		        host_new(s, model_subjects[i], i, rng_between(&s->rng, 910, 1200));
+
+		*u = (struct sim_user){.host = h, .at = i};
+		h->id = model_subject_id(i);
+		h->right = i < USER_READER    ? FS_RIGHT_CHANGE
+		           : i == USER_READER ? FS_RIGHT_READ
+		           : i == USER_ADMIN  ? FS_RIGHT_ADMIN
+		                              : FS_RIGHT_NODE;
+		h->after_event = watch_rights_cache;
+		h->ctx = u;
+		host_after(h, 1, await_version, u);
+	}
+}
+
+void users_end(struct sim *s)
+{
+	for (unsigned i = 0; s->users != NULL && i < MODEL_USERS; i++)
+		if (s->users->all[i].host->client != NULL)
+			host_kill(s->users->all[i].host);
+}
+
+void users_free(struct sim *s)
+{
+	if (s->users == NULL)
+		return;
+	for (unsigned i = 0; i < MODEL_USERS; i++)
+		for (unsigned k = 0; k < USER_READS; k++)
+			free(s->users->all[i].reads[k]);
+	watch_rights_free(s->users);
+	past_free(&s->users->history);
+	buf_free(&s->users->steps);
+	free(s->users);
+}
+
+/* ---- requests ---- */
+
+static void on_result(void *ctx, const struct fs_result *res)
+{
+	(void)res; /* it was checked when the node sent it */
+	((struct user_request *)ctx)->is_busy = false;
+}
+
+/* A mount asks only about directories that it has seen. The leader does not revoke the answer about a
+ * name in a future one. */
+static bool is_in_future_dir(const struct sim_users *us, const struct fs_op *op)
+{
+	return op->kind == FS_OP_LOOKUP &&
+	       model_file(past_state(&us->history, us->acknowledged), op->entry.parent).kind ==
+	               MODEL_UNKNOWN;
+}
+
+static void submit_op(struct sim_user *u, struct user_request *r, const struct fs_op *op)
+{
+	struct sim *s = u->host->sim;
+	struct client_req *req = client_submit(u->host->client, op, TIMEOUT_MS, on_result, r);
+
+	r->is_busy = true;
+	client_set_uid(req, 1000 + u->at);
+	if (u->caches && !is_in_future_dir(s->users, op))
+		client_allow_caching(req);
+	/* etcd's API needs no admin's operations, and keeps no removed files. */
+	if (u->at == USER_API && fs_op_right(op->kind) < FS_RIGHT_ADMIN && op->kind != FS_OP_IN_USE)
+		client_act_for(req, (struct fs_caller){model_subject_id((unsigned)rng_below(
+		                                               &s->rng, USER_READER)),
+		                                       true});
+	else if (u->at != USER_API && rng_permille(&s->rng, 10))
+		client_act_for(req, (struct fs_caller){model_subject_id(USER_API), false});
+}
+
+static void read_something(struct sim *s, struct sim_user *u)
+{
+	const struct config_node node = host_node((unsigned)rng_below(&s->rng, s->plan.nodes));
+	struct fs_op **op = &PICK(s, u->reads);
+	struct fs_result res;
+
+	if (*op == NULL || !u->caches || !object_read_is_cacheable(*op) ||
+	    rng_permille(&s->rng, 300)) {
+		const struct fs_op next = user_choose_op(s, u->at, false);
+
+		free(*op);
+		*op = fs_op_dup(&next);
+	}
+	if (!u->caches && rng_permille(&s->rng, 20))
+		client_choose(u->host->client, rng_permille(&s->rng, 500) ? &node : NULL);
+	if (client_answer_cached(u->host->client, *op, &res))
+		s->totals.cached++;
+	else
+		submit_op(u, &u->read, *op);
+}
+
+/* A user locks the same file for a while, so that the lock stays with it. */
+static void lock_or_unlock(struct sim *s, struct sim_user *u)
+{
+	struct fs_op op = user_make_op(s, u->at, u->is_locking ? FS_OP_UNLOCK : FS_OP_LOCK);
+	struct fs_result res;
+
+	if (u->is_locking || (u->locked != 0 && rng_permille(&s->rng, 700)))
+		op.ino = u->locked;
+	u->locked = op.ino;
+	u->is_locking = !u->is_locking;
+	if (!client_answer_cached(u->host->client, &op, &res))
+		submit_op(u, &u->change, &op);
+	else if (model_judge(past_newest(&s->users->history), u->at, &op) == MODEL_FORBIDDEN)
+		sim_fail(s, "%s takes a lock from its cache that is forbidden", u->host->name);
+}
+
+static void change_something(struct sim *s, struct sim_user *u)
+{
+	const struct fs_op op = user_choose_op(s, u->at, true);
+
+	if (op.kind == FS_OP_LOCK || rng_permille(&s->rng, 120))
+		lock_or_unlock(s, u);
+	else
+		submit_op(u, &u->change, &op);
+	/* The user then repeats the change, perhaps after it has lost the right. */
+	if (sim_chance(s, s->plan.host_fault))
+		host_lose_replies(u->host, rng_below(&s->rng, SLOW_US));
+}
+
+static void change_rights(struct sim *s, struct sim_user *admin)
+{
+	static const enum fs_op_kind kinds[] = {
+	        FS_OP_ACCESS_SET, FS_OP_ACCESS_SET, FS_OP_ACCESS_SET, FS_OP_ACCESS_SET,
+	        FS_OP_ACCESS_SET, FS_OP_GROUPS_SET, FS_OP_GROUPS_SET, FS_OP_ROSTER_SET};
+	const struct fs_op op = user_make_op(s, admin->at, PICK(s, kinds));
+
+	if (op.kind == FS_OP_ROSTER_SET)
+		propose_at_leaders(s, &op);
+	else
+		submit_op(admin, &admin->rules, &op);
+}
+
+/* ---- watches ---- */
+
+static void on_events(void *ctx, const struct wire_events *ev)
+{
+	(void)ctx;
+	(void)ev; /* they were checked when the node sent them */
+}
+
+static void restart_watch(struct sim *s, struct sim_user *u)
+{
+	const struct client_watch_opts opts = {
+	        .from_index = rng_below(&s->rng, s->users->history.n_entries),
+	        .with_silent = rng_permille(&s->rng, 700)};
+
+	if (u->watch != NULL)
+		client_watch_end(u->watch);
+	u->watch = client_watch(u->host->client, &opts, on_events, u);
+}
+
+/* ---- messages that the real client never sends ---- */
+
+static void forge_request(struct sim_user *u, uint64_t session, struct fs_op op)
+{
+	const uint64_t number = USER_FORGED + u->host->sim->users->n_forged++;
+
+	tcp_forge(u->host, true, FRAME_REQUEST,
+	          &(struct wire_request){number, session, session != 0 ? number : 0, .op = op});
+}
+
+/* Use the token of a lock that stays with another user. */
+static void forge_token(struct sim *s, struct sim_user *u, const struct sim_user *victim)
+{
+	struct fs_op op = user_make_op(s, u->at, FS_OP_SETATTR);
+	const uint64_t session = client_session(u->host->client);
+	struct store_staying_lock lock;
+
+	if (session == 0 || victim->locked == 0 ||
+	    !store_get_staying_lock(s->newest, victim->locked, &lock) || lock.keeper == session)
+		return;
+	op.flags = FS_F_FENCED;
+	if (rng_permille(&s->rng, 500))
+		op = (struct fs_op){FS_OP_LOCK, .flags = FS_F_LEASED};
+	op.ino = victim->locked;
+	op.lock_owner = USER_NO_LOCK;
+	op.lock_token = lock.token;
+	forge_request(u, session, op);
+}
+
+/* The leader does not know the owner of a session whose entry it has not applied yet. A claim passes
+ * the leader at once. */
+static void forge_new_sessions(struct sim *s, struct sim_user *u)
+{
+	for (unsigned i = 0; i < s->plan.nodes; i++) {
+		const struct sim_node *v = &s->nodes[i];
+
+		for (uint64_t ahead = 0; node_leads(v) && ahead < 4; ahead++)
+			forge_request(u, raft_get_status(v->raft).last.index + ahead,
+			              user_make_op(s, u->at, FS_OP_RELEASE));
+	}
+}
+
+/* If the leader believed this report, it would not revoke the victim's cache any more. */
+static void forge_report(struct sim *s, struct sim_user *u, uint64_t session)
+{
+	const struct wire_lease report = {session, store_applied(s->newest).term,
+	                                  .epoch = UINT64_MAX};
+
+	tcp_forge(u->host, true, FRAME_LEASE, &report);
+}
+
+static void forge_something(struct sim *s, struct sim_user *u)
+{
+	const struct sim_user *victim = &PICK(s, s->users->all);
+	const uint64_t kind = rng_below(&s->rng, 7);
+	uint64_t session;
+
+	if (kind == 0)
+		tcp_forge(u->host, false, FRAME_WATCH,
+		          &(struct wire_watch){.id = USER_FORGED, .recent = 20});
+	if (victim == u || victim->host->client == NULL || u->at == USER_READER)
+		return;
+	session = client_session(victim->host->client);
+	if (session == 0 && victim->at != USER_READER)
+		forge_new_sessions(s, u);
+	else if (session == 0)
+		forge_request(u, 0, user_make_op(s, u->at, FS_OP_TRIM));
+	else if (kind == 1)
+		forge_request(u, session, user_choose_op(s, u->at, true));
+	else if (kind == 2)
+		forge_request(u, 0,
+		              (struct fs_op){FS_OP_LOCK_AWAIT, .ino = victim->locked,
+		                             .lock_token = 1, .lock_session = session});
+	else if (kind == 3)
+		tcp_forge(u->host, true, FRAME_KEEP_ALIVE, &session);
+	else if (kind == 4)
+		forge_report(s, u, session);
+	else
+		forge_token(s, u, victim);
+}
+
+/* ---- steps ---- */
+
+static void work(void *ctx)
+{
+	struct sim_user *u = ctx;
+	struct sim *s = u->host->sim;
+	const uint64_t step_us = rng_between(&s->rng, 1000, 30000);
+
+	host_after(u->host, step_us, work, u);
+	if (u->at == USER_ADMIN && !u->rules.is_busy &&
+	    rng_below(&s->rng, s->plan.rights_every_us) < step_us)
+		change_rights(s, u);
+	if (u->at != USER_ADMIN && !u->read.is_busy)
+		read_something(s, u);
+	if (u->at != USER_READER && !u->change.is_busy &&
+	    rng_permille(&s->rng, u->at == USER_ADMIN ? 800 : 350))
+		change_something(s, u);
+	if (u->at <= USER_READER && rng_permille(&s->rng, 10))
+		restart_watch(s, u);
+	if (u->at <= USER_READER && rng_permille(&s->rng, 200))
+		forge_something(s, u);
+	if (!sim_chance(s, s->plan.mount_fault / 3))
+		return;
+	if (rng_permille(&s->rng, 700)) {
+		host_cause_fault(u->host, 3000 * s->plan.lease_ms);
+		return;
+	}
+	host_kill(u->host);
+	boot_user(s, u);
+}

@@ -1,0 +1,87 @@
+/* Users: real clients with certificates of all roles, whose rights an admin keeps changing. They try
+ * every operation on files that they may not know, and send messages in the name of others. They end
+ * when the faults end.
+ *
+ *   users.c           their lives, the admin's changes, and forged messages
+ *   user_ops.c        chooses operations
+ *   rights_model.h    what each user may do
+ *   rights_history.h  the model after each log entry, and where the markers are
+ *   watch_rights.c    checks requests, log entries and caches against the model
+ *   watch_leaks.c     checks that a message shows nothing that its receiver may not read */
+#ifndef RFS_SIM_USERS_H
+#define RFS_SIM_USERS_H
+
+#include "host.h"
+#include "rights_history.h"
+
+/* The users before these have the role "client". Rules limit them and the reader. */
+enum {
+	USER_READER = MODEL_USERS - 3,
+	USER_ADMIN,
+	USER_API, /* has the role "node", and sends requests for limited users */
+};
+
+#define USER_READS   8u /* a user repeats its latest reads, so that they are often cached */
+#define USER_FORGED  (1ull << 40) /* ids and sequence numbers of forged requests begin here */
+#define USER_NO_LOCK 77u /* a lock_owner that takes no lock, and only uses guessed tokens */
+
+struct user_request {
+	bool is_busy;
+};
+
+struct sim_user {
+	struct sim_host *host;
+	unsigned at; /* in model_subjects */
+	bool caches;
+	struct user_request read, change, rules; /* it has one of each kind at a time */
+	struct fs_op *reads[USER_READS];         /* owned; NULL: none */
+	uint64_t locked;                         /* the inode that it has tried to lock; 0: none */
+	bool is_locking;                         /* it has not unlocked that inode yet */
+	struct client_watch *watch;
+};
+
+struct sim_users {
+	struct sim_user all[MODEL_USERS];
+	struct rights_history history;
+	uint64_t n_forged;
+
+	/* user_ops.c: the strings of the latest operation */
+	char texts[16][PAST_PATH_BYTES + MARKER_BYTES + 1];
+	unsigned n_texts;
+	struct buf steps;
+
+	/* watch_rights.c */
+	struct sent_request *by_id, *by_seq;
+	raft_index acknowledged;         /* the highest index in a reply to a change */
+	const struct sent_request *idle; /* a node is handling this, and must revoke nothing */
+};
+
+/* users.c */
+void users_start(struct sim *s);
+void users_end(struct sim *s); /* when the faults end */
+void users_free(struct sim *s);
+
+/* user_ops.c: the strings in an operation are borrowed until the next call. */
+struct fs_op user_choose_op(struct sim *s, unsigned user, bool changes);
+struct fs_op user_make_op(struct sim *s, unsigned user, enum fs_op_kind kind);
+
+/* watch_rights.c: these do nothing in a run without users, and after the faults. */
+void watch_rights_sent(const struct sim_host *h, const struct wire_request *q);
+/* Node `v` begins to handle a request. `q` NULL: it has finished. `life`: that of the host
+ * when it connected. */
+void watch_rights_received(const struct sim_node *v, const struct sim_host *h, uint64_t life,
+                           const struct wire_request *q);
+/* Returns false if the message answers a forged one, so that the client must not get it. */
+bool watch_rights_answered(const struct sim_node *v, const struct sim_host *h, uint64_t life,
+                           const struct wire_message *m);
+/* sim.newest has applied an entry. `cmd` is NULL if the entry has no command. */
+void watch_rights_applied(struct sim *s, const struct store_cmd *cmd, const struct fs_result *res);
+void watch_rights_cache(void *user);
+void watch_rights_free(struct sim_users *us);
+
+/* watch_leaks.c: check a message that node `v` sends to the limited user `user`. */
+void watch_reply_leaks(const struct sim_node *v, unsigned user, const struct fs_op *op,
+                       const struct wire_reply *reply);
+void watch_event_leaks(const struct sim_node *v, unsigned user, const struct wire_events *ev);
+
+#endif

@@ -1,0 +1,191 @@
+/* Checks that replies and events show a limited user nothing of closed files. A reply is judged by
+ * the state from which it comes; a grant and an event by the present state of the node. */
+#include <errno.h>
+#include "../../src/model/etcd.h"
+#include "../../src/model/object.h"
+#include "../../src/model/op_table.h"
+#include "node.h"
+#include "users.h"
+
+struct viewer {
+	struct sim *sim;
+	unsigned user;
+	const char *what;                         /* the message */
+	const struct model_state *before, *after; /* they differ only for a change */
+};
+
+static struct viewer view_at(const struct sim_node *v, unsigned user, const char *what,
+                             raft_index first, raft_index last)
+{
+	const struct rights_history *h = &v->sim->users->history;
+
+	return (struct viewer){v->sim, user, what, past_state(h, first), past_state(h, last)};
+}
+
+static struct viewer view_now(const struct sim_node *v, unsigned user, const char *what)
+{
+	const raft_index index = store_applied(v->store).index;
+
+	return view_at(v, user, what, index, index);
+}
+
+static void check_file(const struct viewer *w, uint64_t ino, enum access_level level)
+{
+	if (model_file_level(w->before, w->user, ino) < level &&
+	    model_file_level(w->after, w->user, ino) < level)
+		sim_fail(w->sim, "%s shows %s the closed inode %llu", w->what,
+		         model_subjects[w->user], ull(ino));
+}
+
+static void check_path(const struct viewer *w, struct fs_str path, enum access_level level)
+{
+	if (model_path_level(w->after, w->user, path) < level)
+		sim_fail(w->sim, "%s shows %s the closed path %.*s", w->what,
+		         model_subjects[w->user], (int)path.len, path.p);
+}
+
+static void check_markers(const struct viewer *w, struct fs_str bytes)
+{
+	const struct rights_history *h = &w->sim->users->history;
+	size_t marker;
+
+	while ((marker = past_next_marker(h, &bytes)) != 0)
+		if (!past_shows_marker(h, w->before, w->user, marker) &&
+		    !past_shows_marker(h, w->after, w->user, marker))
+			sim_fail(w->sim, "%s shows %s the marker @%06zu of a closed file", w->what,
+			         model_subjects[w->user], marker);
+}
+
+/* ---- replies ---- */
+
+static void check_table(const struct viewer *w, const struct fs_result *res)
+{
+	struct access_table *t = access_decode(res->data, res->data_len);
+
+	if (t == NULL || res->value != model_subject_id(w->user))
+		sim_fail(w->sim, "%s gets a wrong table of rights", model_subjects[w->user]);
+	for (size_t i = 0; i < t->n_dirs; i++)
+		check_path(w, t->dirs[i].path, ACCESS_STAT);
+	for (size_t i = 0; i < t->n_members; i++)
+		if (t->members[i].id != res->value)
+			sim_fail(w->sim, "%s sees the groups of others", model_subjects[w->user]);
+	for (size_t i = 0; i < t->n_rules; i++)
+		for (unsigned other = 0; other < MODEL_USERS; other++)
+			if (other != w->user && t->rules[i].subject == model_subject_id(other))
+				sim_fail(w->sim, "%s sees the rules of others",
+				         model_subjects[w->user]);
+	access_free(t);
+}
+
+static void check_lists(const struct viewer *w, enum fs_op_kind kind, const struct fs_result *res)
+{
+	struct reader r = reader_of(res->data, res->data_len);
+	struct fs_dirent entry;
+	struct fs_quota quota;
+	struct fs_lock lock;
+
+	while (kind == FS_OP_READDIR && fs_dirent_next(&r, &entry))
+		check_file(w, entry.attr.ino, ACCESS_STAT);
+	while ((kind == FS_OP_LOCK_LIST || kind == FS_OP_LOCK_TEST) && fs_lock_next(&r, &lock))
+		check_file(w, lock.ino, ACCESS_READ);
+	while (kind == FS_OP_QUOTA_LIST && fs_quota_next(&r, &quota))
+		check_path(w, quota.path, ACCESS_PASS);
+	while (kind == FS_OP_ETCD_LEASES && reader_left(&r) > 0)
+		if (!model_may_use_lease(w->after, w->user, reader_u64(&r)))
+			sim_fail(w->sim, "%s sees the leases of others", model_subjects[w->user]);
+	if (kind == FS_OP_IN_USE)
+		for ((void)reader_u8(&r); reader_left(&r) > 0; (void)reader_u64(&r))
+			check_file(w, reader_u64(&r), ACCESS_READ);
+	if (kind == FS_OP_ACCESS_GET)
+		check_table(w, res);
+}
+
+/* A mount refuses open(2) by the level in the attributes, so that level must be exact. */
+static void check_limit(const struct viewer *w, const struct fs_attr *attr)
+{
+	enum access_level level = model_file_level(w->after, w->user, attr->ino);
+
+	if (level == ACCESS_WRITE)
+		level = w->user == USER_READER ? ACCESS_READ : ACCESS_NONE;
+	if (model_file(w->after, attr->ino).kind == MODEL_NAMED && attr->limit != level)
+		sim_fail(w->sim, "%s shows %s a wrong level for inode %llu", w->what,
+		         model_subjects[w->user], ull(attr->ino));
+}
+
+static void check_grant(const struct viewer *w, const struct fs_op *op, const struct wire_grant *g)
+{
+	struct reader r = reader_of(g->inodes, g->inodes_len);
+	struct object_inode n;
+
+	while (object_inode_next(&r, &n)) {
+		check_file(w, n.attr.ino, ACCESS_STAT);
+		check_limit(w, &n.attr);
+		if (n.entries != UINT64_MAX)
+			check_file(w, n.attr.ino, ACCESS_READ);
+	}
+	if (g->result && op->kind == FS_OP_UNLOCK)
+		check_file(w, op->ino, ACCESS_WRITE);
+}
+
+/* A refusal may repeat the arguments of the request. */
+static void check_refusal(const struct viewer *w, const struct fs_op *op, struct fs_str bytes)
+{
+	const struct rights_history *h = &w->sim->users->history;
+	const size_t marker = past_next_marker(h, &bytes);
+
+	for (const struct fs_arg *a = fs_op_row(op->kind)->args; a->role != FS_ARG_END; a++)
+		for (struct fs_str rest = a->size == 0 ? fs_arg_string(a, op) : FS_STR("");
+		     marker != 0 && rest.len > 0;) {
+			const size_t asked = past_next_marker(h, &rest);
+
+			if (asked == marker)
+				return;
+			if (asked == 0)
+				break;
+		}
+	if (marker != 0)
+		sim_fail(w->sim, "a refusal shows %s the marker @%06zu", model_subjects[w->user],
+		         marker);
+}
+
+void watch_reply_leaks(const struct sim_node *v, unsigned user, const struct fs_op *op,
+                       const struct wire_reply *reply)
+{
+	const struct fs_result *res = &reply->result;
+	const struct fs_str bytes = {res->data, res->data_len};
+	const struct viewer granted = view_now(v, user, "a grant");
+	const struct viewer w =
+	        res->index == 0 ? view_now(v, user, fs_op_name(op->kind))
+	                        : view_at(v, user, fs_op_name(op->kind),
+	                                  res->index - fs_op_is_write(op->kind), res->index);
+
+	if (res->err == -EACCES)
+		check_refusal(&w, op, bytes);
+	else
+		check_markers(&w, bytes);
+	if (res->has_attr)
+		check_file(&w, res->attr.ino, ACCESS_STAT);
+	if (res->has_attr && !fs_op_is_write(op->kind))
+		check_limit(&w, &res->attr);
+	if (res->err == 0)
+		check_lists(&w, op->kind, res);
+	check_grant(&granted, op, &reply->grant);
+}
+
+/* ---- events ---- */
+
+void watch_event_leaks(const struct sim_node *v, unsigned user, const struct wire_events *ev)
+{
+	const struct viewer w = view_now(v, user, "an event");
+
+	if (ev->n > 0 && !replica_was_current(v->replica))
+		sim_fail(v->sim, "node %u sends events to %s before it knows the present rights",
+		         v->at + 1, model_subjects[user]);
+	for (const struct wire_event *e = ev->events; e < ev->events + ev->n; e++) {
+		if (e->path.len == 0)
+			check_file(&w, e->ino, ACCESS_STAT);
+		check_path(&w, e->path, ACCESS_STAT);
+		check_path(&w, e->old_path, ACCESS_STAT);
+	}
+	v->sim->totals.events += ev->n;
+}
