@@ -108,6 +108,17 @@ COMMANDS = """
       frobnicate
     = --cert cluster/tls/reader-r.pem --key cluster/tls/reader-r.key set color green
     = --timeout 5 quota get /
+      set private 1 --mode 600 --owner 1:1
+      whoami
+      group add web app
+      group list
+      access grant web read web
+      access list
+      access check app web/page
+      access check app web/page write
+      access revoke web web
+      access reset web
+      group remove web
       suspend 1 0.001
 """
 

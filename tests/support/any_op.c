@@ -452,6 +452,8 @@ struct fs_op any_op(struct any_known *st, enum fs_op_kind kind, struct any_input
 	}
 	op.attr.atime_ns = op.attr.mtime_ns = op.attr.ctime_ns = (int64_t)any_number(in);
 	how = any_byte(in);
+	if (how % 8 != 7) /* protocol version 1 refuses these */
+		op.put.modes = op.txn.modes = (struct fs_modes){0};
 	op.access.how = (enum fs_access_how)(how % 5);
 	op.access.level = ACCESS_READ + (how >> 5 & 1);
 	op.access.subject = access_id_of_name(fs_str_of(subjects[how >> 6]));
