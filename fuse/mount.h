@@ -17,7 +17,7 @@
  *   page_cache.c       sends the messages that change the kernel's pages
  *   submounts.c        finds file systems that are mounted inside the mount
  *   processes.c        descriptors, ancestors and system calls of other processes
- *   caller.c           signals of the process that waits for a reply
+ *   caller.c           signals, groups and system call of the process that waits for a reply
  *   linux_mount.h      the state of the shell
  *
  * Only start/ and mount.c use the rest: options.c (the command line), option_list.c (the list after
@@ -33,8 +33,11 @@
  *   write_back.c       writes the changed bytes of mapped pages; twins.c finds them
  *   pages.c            keeps the kernel's pages current
  *   virtual.c          the files in .raft/; virtual_text.c writes their contents
+ *   event_list.c       the text of .raft/events for one user
+ *   local_user.c       what a mode or an access control list allows a user
  *   in_use.c           reports to the leader which removed files are still in use
  *   request.c          the life of a request to the cluster: waiting, sending, signals, timeouts
+ *   failures.c         reports failed requests
  *   timeouts.c         how long a request waits after another one has timed out
  *   truncation.c       decides when a request must wait for the truncation of open(O_TRUNC)
  *   reading.c          decides which version of a file a read(2) gets
