@@ -32,14 +32,15 @@
  * 159: a late reply cancelled a truncation. 177: the child of a lost lock used the next holder's.
  * 88, 204, 231: REMOVE_OWNED of a closed file emptied caches. 863, 4597: an event without a path showed
  * a closed file. 1583: so did the lock of a freed file. 907, 3293: a user took a session without an owner.
- * 360, 654, 1635: the simulator wrongly expected revocations to depend on future inodes. */
+ * 360, 654, 1635: the simulator wrongly expected revocations to depend on future inodes.
+ * 17282: the simulator gave a change of groups to a leader with an old protocol version. */
 static const uint64_t kept_seeds[] = {
         20,    40,    61,    63,    80,    92,    93,    97,    132,   240,   262,   313,
         552,   801,   829,   956,   961,   1102,  1104,  1279,  1450,  1714,  1728,  1993,
         3802,  5574,  5899,  6102,  6588,  9532,  13078, 18894, 23532, 25015, 25523, 25621,
         30089, 32737, 40161, 40899, 77977, 83673, 94575, 99896, 11438, 50196, 68742, 46542,
         119,   124,   52,    560,   17,    237,   371,   22,    49,    159,   177,   88,
-        204,   231,   863,   4597,  1583,  907,   3293,  360,   654,   1635};
+        204,   231,   863,   4597,  1583,  907,   3293,  360,   654,   1635,  17282};
 
 /* Names of the counters in struct sim_totals, in the same order. */
 static const char *const total_names[] = {"steps",

@@ -29,10 +29,15 @@ static void boot_user(struct sim *s, struct sim_user *u)
 	host_after(u->host, 1, work, u);
 }
 
+static bool leads_with_rights(const struct sim_node *v)
+{
+	return node_leads(v) && store_version(v->store) >= FS_VERSION_0_2;
+}
+
 static bool names_callers(const struct sim *s)
 {
 	for (unsigned i = 0; i < s->plan.nodes; i++)
-		if (node_leads(&s->nodes[i]) && store_version(s->nodes[i].store) >= FS_VERSION_0_2)
+		if (leads_with_rights(&s->nodes[i]))
 			return true;
 	return false;
 }
@@ -186,10 +191,11 @@ static void change_rights(struct sim *s, struct sim_user *admin)
 	        FS_OP_ACCESS_SET, FS_OP_GROUPS_SET, FS_OP_GROUPS_SET, FS_OP_ROSTER_SET};
 	const struct fs_op op = user_make_op(s, admin->at, PICK(s, kinds));
 
-	if (op.kind == FS_OP_ROSTER_SET)
-		propose_at_leaders(s, &op);
-	else
+	if (op.kind != FS_OP_ROSTER_SET)
 		submit_op(admin, &admin->rules, &op);
+	for (unsigned i = 0; op.kind == FS_OP_ROSTER_SET && i < s->plan.nodes; i++)
+		if (leads_with_rights(&s->nodes[i]))
+			node_propose(&s->nodes[i], &op);
 }
 
 /* ---- watches ---- */

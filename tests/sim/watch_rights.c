@@ -375,6 +375,10 @@ static void check_command(struct sim *s, const struct store_cmd *cmd, const stru
 	if (res->err != RFS_ESESSION && is_foreign(s, index - 1, cmd->session, r->sender))
 		sim_fail(s, "%s uses another's session in entry %llu", model_subjects[r->sender],
 		         ull(index));
+	if (res->err == RFS_ESESSION && store_session_has_client(s->newest, cmd->session) &&
+	    !is_foreign(s, index - 1, cmd->session, r->sender))
+		sim_fail(s, "%s cannot use its own session in entry %llu",
+		         model_subjects[r->sender], ull(index));
 	if (r->was_executed || res->err == RFS_ESESSION || res->err == RFS_EUNKNOWN ||
 	    res->err == RFS_EBUSYLIMIT)
 		return;
