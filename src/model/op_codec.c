@@ -75,6 +75,18 @@ uint32_t fs_op_version(const struct fs_op *op)
 	return UINT32_MAX;
 }
 
+bool fs_op_fits(const struct fs_op *op, uint64_t version)
+{
+	const struct fields f = fs_op_fields(op->kind);
+	uint32_t flags = op->flags;
+	size_t n = 0;
+
+	while (n < sizeof(additions) / sizeof(additions[0]) && additions[n].version <= version)
+		flags &= ~additions[n++].flags;
+	return n > 0 && flags == 0 && fs_op_row(op->kind)->version <= version &&
+	       !fields_has_from(&f, op, additions[n - 1].fields_end);
+}
+
 struct fields fs_op_fields(enum fs_op_kind kind)
 {
 	const struct fs_op_row *row = fs_op_row(kind);

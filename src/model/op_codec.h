@@ -11,6 +11,8 @@
 /* The protocol version that the operation's kind, flags and fields need. UINT32_MAX: this program
  * does not know the kind or a flag. */
 uint32_t fs_op_version(const struct fs_op *op);
+/* Whether that is at most `version`. This is faster, because it reads only the newer fields. */
+bool fs_op_fits(const struct fs_op *op, uint64_t version);
 
 struct fields;
 struct fields fs_op_fields(enum fs_op_kind kind);

@@ -156,7 +156,9 @@ static int propose_change(struct replica *r, struct replica_client *c, const str
 
 	if (!core_leads(r->core))
 		return RFS_ENOTLEADER;
-	rc = settings_check_version(r->settings, fs_op_version(&q->op));
+	rc = fs_op_fits(&q->op, store_version(core_store(r->core)))
+	             ? 0
+	             : settings_check_version(r->settings, fs_op_version(&q->op));
 	if (rc == -EOPNOTSUPP &&
 	    log_limit_allows(&r->unknown_ops, "messages about unknown operations"))
 		log_warn("%s: refused operation %u with flags %x, which the cluster's protocol "
