@@ -2,6 +2,7 @@
 #include "op_codec.h"
 
 #include <errno.h>
+#include <pthread.h>
 #include "../base/check.h"
 #include "../base/fields.h"
 #include "../base/mem.h"
@@ -120,10 +121,25 @@ int fs_op_get(const uint8_t *p, size_t n, struct fs_op *op, struct rfs_err *err)
 	return fields_get(p, n, &f, op, err);
 }
 
+/* Each node asks for the size of each change, so it searches only the fields that have bytes. */
+static struct field strings[sizeof(fields) / sizeof(fields[0])];
+static uint16_t n_strings = 1;
+
+static void find_strings(void)
+{
+	for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++)
+		if (fields[i].type == FIELD_BYTES)
+			strings[n_strings++] = fields[i];
+}
+
 size_t fs_op_size(const struct fs_op *op)
 {
-	const struct fields f = fs_op_fields(op->kind);
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
+	struct fields f = fs_op_fields(op->kind);
 
+	(void)pthread_once(&once, find_strings);
+	f.list = strings;
+	f.n = n_strings;
 	return fields_bytes(&f, op);
 }
 
