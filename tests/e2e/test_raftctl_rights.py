@@ -9,7 +9,6 @@ import tarfile
 from harness import Proc, check, equal, errno_of, limit, program, run, text_of, wait_for
 from hosts import HostCluster
 from managed import ManagedCluster
-from releases import release
 
 
 def contains(text, *parts):
@@ -280,16 +279,3 @@ def test_a_forwarded_client_has_its_own_rights(env):
               "a read and a change without the right")
         admin("get web/a", "forwarded")
         cluster.hosts.heal()
-
-
-def test_with_an_older_node_clients_work_as_before_and_rules_are_refused(env):
-    with env.cluster(1, start=False) as cluster:
-        with release("908e144"):
-            certified(cluster)
-        admin, web = User(cluster), User(cluster, "client", "web")
-        web("set a 1")
-        equal(web("show"), "a: 1\n", "output of show")
-        web("watch --from 1 --count 1", "create a")
-        equal(web("whoami").split(), "name web role client groups - write /".split(), "whoami")
-        for line in ("access grant web read a", "group add g web"):
-            admin(line, "protocol version has no rights yet", code=1)

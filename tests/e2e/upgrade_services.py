@@ -1,10 +1,11 @@
-"""Groups, services and a new authority in a cluster with hosts of the release 908e144. `make test-upgrade` runs this file."""
+"""Rights, groups, services and a new authority in a cluster with hosts of the release 908e144. `make test-upgrade` runs this file."""
 
 import shutil
 
 from harness import check, equal, free_ports, limit, wait_for
 from managed import ManagedCluster
 from releases import release
+from test_raftctl_rights import User, certified
 from test_services import etcd_health, listed
 
 
@@ -34,3 +35,16 @@ def test_groups_and_services_are_refused_while_an_old_node_leads_or_could_lead(e
         with release("908e144"):
             web.ctl("set", "color", "blue")
             cluster.host("late").join(invitation, "--mount-only")
+
+
+def test_with_an_older_node_clients_work_as_before_and_rules_are_refused(env):
+    with env.cluster(1, start=False) as cluster:
+        with release("908e144"):
+            certified(cluster)
+        admin, web = User(cluster), User(cluster, "client", "web")
+        web("set a 1")
+        equal(web("show"), "a: 1\n", "output of show")
+        web("watch --from 1 --count 1", "create a")
+        equal(web("whoami").split(), "name web role client groups - write /".split(), "whoami")
+        for line in ("access grant web read a", "group add g web"):
+            admin(line, "protocol version has no rights yet", code=1)
