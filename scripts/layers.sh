@@ -27,8 +27,9 @@ may_include() { # FILE
 	src/store/inodes/*) echo "$STORE store/inodes" ;;
 	src/store/names/*) echo "$STORE" store/{inodes,names} ;;
 	src/store/lifetime/*) echo "$STORE" store/{inodes,names,lifetime} ;;
+	src/store/past/*) echo "$STORE" store/{sessions,inodes,names,past} ;;
 	src/store/keys/*) echo "$STORE" store/{sessions,inodes,names,lifetime,keys} ;;
-	src/store/ops/*) echo "$STORE" store/{sessions,inodes,names,lifetime,keys,ops} ;;
+	src/store/ops/*) echo "$STORE" store/{sessions,inodes,names,lifetime,past,keys,ops} ;;
 	src/store/machine/*) echo "$STORE store" ;;
 	src/store/*/*) ;; # a new folder needs a row
 	src/store/*) echo "base model store/interface" ;;

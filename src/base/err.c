@@ -53,6 +53,8 @@ static const char *own_text(enum rfs_code code)
 	case RFS_ESHUTDOWN: return "shutting down";
 	case RFS_EWAITING: return "waiting for a lock";
 	case RFS_EPRECONDITION: return "precondition failed";
+	case RFS_ENOTKEPT: return "not kept in the history";
+	case RFS_EDESTROYED: return "destroyed";
 	}
 	return NULL;
 }

@@ -23,6 +23,8 @@ enum rfs_code {
 	RFS_ESHUTDOWN = -1010,     /* the node or the client library is shutting down */
 	RFS_EWAITING = -1011,      /* another owner has the lock: the request waits for it */
 	RFS_EPRECONDITION = -1012, /* a condition of the request is not met */
+	RFS_ENOTKEPT = -1013,      /* the history does not have this time, directory or content */
+	RFS_EDESTROYED = -1014,    /* the past value was destroyed */
 };
 
 /* An error code and its message. `msg` is "" while `code` is 0. */

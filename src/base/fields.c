@@ -267,3 +267,26 @@ void *fields_get_new(const void *p, size_t len, const struct fields *m, struct r
 	free(to);
 	return NULL;
 }
+
+void fields_put_item(struct buf *b, const struct fields *f, const void *item)
+{
+	size_t start = b->len;
+
+	buf_put_u32(b, 0);
+	fields_put(b, f, item);
+	put_le32(b->data + start, (uint32_t)(b->len - start - 4));
+}
+
+bool fields_next_item(struct reader *r, const struct fields *f, void *item)
+{
+	const uint8_t *bytes;
+	uint32_t len;
+
+	if (reader_left(r) == 0)
+		return false;
+	len = reader_u32(r);
+	bytes = reader_bytes(r, len);
+	memset(item, 0, f->size);
+	r->bad = r->bad || fields_get(bytes, len, f, item, NULL) != 0;
+	return !r->bad;
+}

@@ -85,4 +85,9 @@ int fields_get(const void *p, size_t len, const struct fields *m, void *to, stru
 /* Decode a message into a new struct, which the caller frees with free(). NULL: RFS_ECORRUPT. */
 void *fields_get_new(const void *p, size_t len, const struct fields *m, struct rfs_err *err);
 
+/* A list: each item is its length (4 bytes) and a message. Append a struct to a list, or read the
+ * next one. false: the list has ended or is bad (r->bad). */
+void fields_put_item(struct buf *b, const struct fields *f, const void *item);
+bool fields_next_item(struct reader *r, const struct fields *f, void *item);
+
 #endif

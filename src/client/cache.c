@@ -348,7 +348,8 @@ bool cache_answer(struct cache *c, const struct fs_op *op, struct fs_result *res
 	/* The kernel reads security.capability before each write, and each write drops the cached
 	 * answers. So answer from the inode's flag has_xattrs. */
 	if (op->kind == FS_OP_GETXATTR && !e->inode.has_xattrs &&
-	    !is_same_name(op->xattr.name, FS_STR(FS_XATTR_VERSION)))
+	    !is_same_name(op->xattr.name, FS_STR(FS_XATTR_VERSION)) &&
+	    !is_same_name(op->xattr.name, FS_STR(FS_XATTR_AUTHOR)))
 		return answer_error(res, -ENODATA);
 	a = find_answer(e, question_of(op));
 	if (a == NULL || a->err != 0)

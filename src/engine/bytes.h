@@ -6,7 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define ENGINE_KEY_MAX   19u
+#define ENGINE_KEY_MAX   27u
 #define ENGINE_VALUE_MAX ((1u << 26) - 1)
 
 struct engine_bytes {

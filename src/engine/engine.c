@@ -151,6 +151,21 @@ void engine_del(struct store_engine *e, struct engine_bytes key)
 	e->current->deletions++;
 }
 
+int engine_get_before(struct store_engine *e, size_t change, struct engine_bytes *value,
+                      struct rfs_err *err)
+{
+	const struct engine_undo *undo = &e->batch[change];
+
+	rfs_check(change < e->n_batch);
+	e->gets++;
+	if (undo->old == NULL) {
+		e->misses++;
+		return e->vt->get(e, engine_record_key(undo->record), value, err);
+	}
+	*value = engine_record_value(undo->old);
+	return undo->old->exists;
+}
+
 void engine_commit(struct store_engine *e)
 {
 	while (e->n_batch > 0) {

@@ -110,6 +110,9 @@ void engine_read_ahead(struct store_engine *e, struct engine_bytes from, struct 
 /* A key has at most ENGINE_KEY_MAX bytes. Key and value are copied. */
 void engine_put(struct store_engine *e, struct engine_bytes key, struct engine_bytes value);
 void engine_del(struct store_engine *e, struct engine_bytes key);
+/* Read a record as it was before change number `change` of the open batch. Results: engine_get(). */
+int engine_get_before(struct store_engine *e, size_t change, struct engine_bytes *value,
+                      struct rfs_err *err);
 void engine_commit(struct store_engine *e);
 /* Undo the uncommitted changes since e->n_batch was `n_batch`; 0: all. */
 void engine_rollback(struct store_engine *e, size_t n_batch);

@@ -12,11 +12,11 @@
 
 /* A key as numbers that sort like its bytes: the key, zeros up to ENGINE_KEY_MAX, and its length. */
 struct layer_key {
-	uint64_t high, middle;
+	uint64_t high, middle, lower;
 	uint32_t low;
 	uint32_t slot;
 };
-_Static_assert(ENGINE_KEY_MAX == 8 + 8 + 4 - 1, "a key and its length fill a struct layer_key");
+_Static_assert(ENGINE_KEY_MAX == 8 + 8 + 8 + 4 - 1, "a key and its length fill a struct layer_key");
 
 /* The memory for each slot. A merge needs room for up to half of the keys again. */
 #define SLOT_BYTES (sizeof(struct engine_record *) + sizeof(struct layer_key) * 3 / 2)
@@ -28,14 +28,17 @@ static struct layer_key pack_key(struct engine_bytes key, uint32_t slot)
 	rfs_check(key.len <= ENGINE_KEY_MAX);
 	if (key.len > 0)
 		memcpy(p, key.p, key.len);
-	return (struct layer_key){get_be64(p), get_be64(p + 8), get_be32(p + 16), slot};
+	return (struct layer_key){get_be64(p), get_be64(p + 8), get_be64(p + 16), get_be32(p + 24),
+	                          slot};
 }
 
 static bool is_lower(const struct layer_key *a, const struct layer_key *b)
 {
 	if (a->high != b->high)
 		return a->high < b->high;
-	return a->middle != b->middle ? a->middle < b->middle : a->low < b->low;
+	if (a->middle != b->middle)
+		return a->middle < b->middle;
+	return a->lower != b->lower ? a->lower < b->lower : a->low < b->low;
 }
 
 /* ---- runs ---- */

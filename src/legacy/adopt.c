@@ -93,7 +93,7 @@ static void take_content(struct store *s, struct store_inode *n, const struct st
 	if (is_small)
 		memcpy(n->data, from->data, n->attr.size);
 	if (tail != UINT64_MAX) /* chunks beyond the end wait to be deleted */
-		store_content_cut(s, n->content, n->attr.ino, tail);
+		store_content_cut(s, store_content_of(n), n->attr.ino, tail);
 }
 
 static void copy_range(struct store *s, struct adoption *a, uint64_t from, uint64_t to,

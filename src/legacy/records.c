@@ -75,7 +75,8 @@ static const char *keep_value(struct conversion *c, const struct old_record *old
 
 static const char *convert_chunk(struct conversion *c, const struct old_record *old)
 {
-	(void)store_content_add_chunk(c->s, old->key.first, old->key.second, old->value);
+	(void)store_content_add_chunk(c->s, (struct store_content){.number = old->key.first},
+	                              old->key.second, old->value);
 	return NULL;
 }
 
@@ -99,7 +100,7 @@ static const char *convert_dentry(struct conversion *c, const struct old_record 
 
 static const char *convert_freeing(struct conversion *c, const struct old_record *old)
 {
-	const struct old_record moved = {{RECORD_FREEING, 0, old->key.first}, old->value};
+	const struct old_record moved = {{RECORD_FREEING, 0, old->key.first, 0}, old->value};
 
 	return keep_value(c, &moved);
 }

@@ -20,7 +20,7 @@ struct access_index {
 	struct buf bytes; /* all names point into them */
 	struct numbered_dir *by_ino, *by_zone;
 	size_t n_zones;
-	bool is_restricted;
+	bool is_restricted, has_history_modes;
 };
 
 const char *access_level_name(enum access_level level)
@@ -204,6 +204,11 @@ bool access_is_restricted(const struct access_table *t)
 	return t->index->is_restricted;
 }
 
+bool access_has_history_modes(const struct access_table *t)
+{
+	return t->index->has_history_modes;
+}
+
 bool access_path_is_below(struct fs_str path, struct fs_str dir)
 {
 	return path.len > dir.len &&
@@ -269,6 +274,13 @@ void access_encode(struct access_table *t, struct buf *out)
 	}
 	for (size_t i = 0; i < t->n_members; i++)
 		put_member(out, &t->members[i]);
+	for (size_t i = 0; i < t->n_dirs; i++) {
+		if (t->dirs[i].history == PAST_INHERIT)
+			continue;
+		buf_put_u32(out, (uint32_t)i);
+		buf_put_u8(out, (uint8_t)t->dirs[i].history);
+		buf_put_u64(out, t->dirs[i].last_point);
+	}
 }
 
 static void encode_default(struct buf *out)
@@ -338,6 +350,21 @@ static bool get_members(struct reader *r, struct access_table *t)
 	       is_ascending(t->members, t->n_members, sizeof(*t->members), compare_members);
 }
 
+static bool get_history_modes(struct reader *r, struct access_table *t)
+{
+	while (reader_left(r) > 0) {
+		const uint32_t dir = reader_u32(r), mode = reader_u8(r);
+		const uint64_t last_point = reader_u64(r);
+
+		if (r->bad || dir >= t->n_dirs || t->dirs[dir].zone == 0 || mode > PAST_OFF)
+			return false;
+		t->dirs[dir].history = (enum past_mode)mode;
+		t->dirs[dir].last_point = last_point;
+		t->index->has_history_modes = true;
+	}
+	return true;
+}
+
 static void build_index(struct access_table *t)
 {
 	const uint64_t everyone = access_id_of_name(FS_STR(ACCESS_EVERYONE));
@@ -372,7 +399,7 @@ static bool get_table(struct reader *r, struct access_table *t)
 	t->dirs = mem_calloc(t->n_dirs + 1, sizeof(*t->dirs));
 	t->rules = mem_calloc(t->n_rules + 1, sizeof(*t->rules));
 	t->members = mem_calloc(t->n_members + 1, sizeof(*t->members));
-	return get_dirs(r, t) && get_rules(r, t) && get_members(r, t) && reader_left(r) == 0;
+	return get_dirs(r, t) && get_rules(r, t) && get_members(r, t) && get_history_modes(r, t);
 }
 
 struct access_table *access_decode(const void *p, size_t n)

@@ -3,7 +3,8 @@
  *
  * A rule gives a subject a level in a directory. A subject is a certificate, a group or everyone.
  * For each subject, the nearest rule at or above a file counts. A certificate gets the highest level
- * of its subjects. A zone is a directory with rules, and everything below it except other zones. */
+ * of its subjects. A zone is a directory with rules or with its own mode of the history, and everything
+ * below it except other zones. */
 #ifndef RFS_MODEL_ACCESS_H
 #define RFS_MODEL_ACCESS_H
 
@@ -12,6 +13,7 @@
 #include <stdint.h>
 #include "../base/buf.h"
 #include "name.h"
+#include "past.h"
 
 #define ACCESS_ZONES_MAX       1024u
 #define ACCESS_TABLE_BYTES_MAX (2u << 20)
@@ -58,6 +60,8 @@ struct access_dir {
 	struct fs_str path; /* without a slash in front; "": the root */
 	uint64_t ino;
 	uint64_t zone; /* the number of the zone that begins here; 0: none, or the root's */
+	enum past_mode history;
+	uint64_t last_point; /* with PAST_OFF: the newest point that has this directory; 0: none */
 	/* Only in a decoded table: */
 	const struct access_dir *parent; /* NULL: this is the root */
 	const struct access_rule *rules;
@@ -106,6 +110,8 @@ bool access_includes(const struct access_table *t, uint64_t subject, uint64_t id
 bool access_mentions(const struct access_table *t, uint64_t id);
 /* Whether there is a directory in which not everyone may write. */
 bool access_is_restricted(const struct access_table *t);
+/* Whether a directory has its own mode of the history. */
+bool access_has_history_modes(const struct access_table *t);
 /* Whether `path` is below the directory `dir`. Neither may begin with a slash. */
 bool access_path_is_below(struct fs_str path, struct fs_str dir);
 

@@ -21,6 +21,7 @@ struct store_origin {
 	/* The leader has found that the caller lacks a right, and has removed the data. The command
 	 * gets its stored reply if it is a repetition, and otherwise -EACCES. */
 	bool is_refused;
+	char author[ACCESS_NAME_BYTES_MAX + 1]; /* the caller's name, for people; "": not known */
 };
 
 /* A command, as a log entry contains it. */
@@ -42,7 +43,7 @@ void wire_put_command(struct buf *b, const struct store_cmd *c);
 void wire_put_encoded_command(struct buf *b, const struct store_cmd *c, const void *op_bytes,
                               uint32_t op_len);
 /* Append the fields of FS_VERSION_0_2 to the payload of a log entry that lacks them. */
-#define WIRE_STAMP_BYTES_MAX 48u
+#define WIRE_STAMP_BYTES_MAX 120u
 void wire_put_stamp(struct buf *b, uint64_t steady_ns, const struct store_origin *origin);
 /* Decode the payload of a log entry. c->op then points to `op`, whose names and data point into
  * `p`. Errors: RFS_ECORRUPT. */

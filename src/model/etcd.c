@@ -63,7 +63,7 @@ struct fs_str etcd_range_directory(const struct etcd_range *r)
 	return etcd_path_of((struct fs_str){key.p, len});
 }
 
-/* ---- lists: each item is its length (4 bytes) and a protobuf message ---- */
+/* ---- lists ---- */
 
 /* clang-format off */
 #define STRUCT etcd_step
@@ -95,55 +95,32 @@ static const struct fields step_fields = FIELDS(step_list, struct etcd_step, .ex
 static const struct fields result_fields = FIELDS(result_list, struct etcd_result);
 static const struct fields key_fields = FIELDS(key_list, struct etcd_key);
 
-static void put_item(struct buf *b, const struct fields *f, const void *item)
-{
-	size_t start = b->len;
-
-	buf_put_u32(b, 0);
-	fields_put(b, f, item);
-	put_le32(b->data + start, (uint32_t)(b->len - start - 4));
-}
-
-static bool next_item(struct reader *r, const struct fields *f, void *item)
-{
-	const uint8_t *bytes;
-	uint32_t len;
-
-	if (reader_left(r) == 0)
-		return false;
-	len = reader_u32(r);
-	bytes = reader_bytes(r, len);
-	memset(item, 0, f->size);
-	r->bad = r->bad || fields_get(bytes, len, f, item, NULL) != 0;
-	return !r->bad;
-}
-
 void etcd_step_put(struct buf *b, const struct etcd_step *step)
 {
-	put_item(b, &step_fields, step);
+	fields_put_item(b, &step_fields, step);
 }
 
 bool etcd_step_next(struct reader *r, struct etcd_step *step)
 {
-	return next_item(r, &step_fields, step);
+	return fields_next_item(r, &step_fields, step);
 }
 
 void etcd_result_put(struct buf *b, const struct etcd_result *result)
 {
-	put_item(b, &result_fields, result);
+	fields_put_item(b, &result_fields, result);
 }
 
 bool etcd_result_next(struct reader *r, struct etcd_result *result)
 {
-	return next_item(r, &result_fields, result);
+	return fields_next_item(r, &result_fields, result);
 }
 
 void etcd_key_put(struct buf *b, const struct etcd_key *key)
 {
-	put_item(b, &key_fields, key);
+	fields_put_item(b, &key_fields, key);
 }
 
 bool etcd_key_next(struct reader *r, struct etcd_key *key)
 {
-	return next_item(r, &key_fields, key);
+	return fields_next_item(r, &key_fields, key);
 }

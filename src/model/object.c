@@ -42,7 +42,8 @@ bool object_read_insists(const struct fs_op *op)
 
 bool object_read_is_cacheable(const struct fs_op *op)
 {
-	if (!fs_op_has(op->kind, FS_CACHEABLE))
+	/* The past can be dropped or destroyed without a change of any object. */
+	if (!fs_op_has(op->kind, FS_CACHEABLE) || op->at != 0)
 		return false;
 	if (op->kind == FS_OP_READDIR) /* with attributes, a listing depends on all its inodes */
 		return op->flags == FS_F_NAMES;

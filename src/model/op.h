@@ -10,6 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include "name.h"
+#include "past.h"
 #include "result.h"
 
 #define FS_ROOT_INO        1u
@@ -19,6 +20,7 @@
 #define FS_COPY_BYTES_MAX  (1u << 20)          /* most bytes that one FS_OP_COPY copies */
 #define FS_XATTR_BYTES_MAX 65536u              /* largest value of an extended attribute */
 #define FS_XATTR_VERSION   "user.raft.version" /* extended attribute that shows a file's version */
+#define FS_XATTR_AUTHOR    "user.raft.author" /* who has changed the file last: past_put_author() */
 
 /* Extended attributes that make a regular file vanish (docs/owners.md). Removing them undoes that.
  *
@@ -139,6 +141,17 @@ enum fs_op_kind {
 	 * change. -EUSERS: the table is full. */
 	FS_OP_GROUPS_SET = 35,
 
+	/* Change the settings of the history (past.h); 0: leave one as it is. With the mode PAST_OFF,
+	 * all points are dropped, also those with names. */
+	FS_OP_PAST_SET = 36,
+	/* Give the present tree a name, so that its point is never dropped. Returns the point.
+	 * -EEXIST; -EUSERS: there are PAST_NAMES_MAX names; RFS_ENOTKEPT: the history is off. */
+	FS_OP_PAST_NAME = 37,
+	FS_OP_PAST_UNNAME = 38, /* remove the name of a point; -ENOENT */
+	/* Begin to drop the listed points, except those with names, and continue to drop points: a
+	 * limited amount in each operation. */
+	FS_OP_PAST_DROP = 39,
+
 	/* ---- reads ---- */
 
 	FS_OP_LOOKUP = 64, /* find a name in a directory; "..": the parent directory */
@@ -187,6 +200,20 @@ enum fs_op_kind {
 	/* Returns the caller's id, and the encoded table of rights. A caller that is neither an admin
 	 * nor a node gets only its own part: see access_view_encode(). */
 	FS_OP_ACCESS_GET = 86,
+
+	/* Returns a struct past_status, and then up to past.count points before past.to (0: from the
+	 * newest on), the newest first. With the flag NAMES, the points are those with names. A caller
+	 * whom rules limit gets no authors. */
+	FS_OP_PAST_LIST = 87,
+	/* Returns a point, as a number and as a struct past_point. RFS_ENOTKEPT: the history begins
+	 * later; -ENOENT: there is no such name; -ERANGE: the index is in the future. */
+	FS_OP_PAST_FIND = 88,
+	/* Returns a cursor, and then the changes (struct past_change) at and below past.path between the
+	 * points past.from and past.to, in any order. fs_result.value is 1 at the end. Otherwise the next
+	 * request continues with the cursor; a page may be empty, and a change may appear twice.
+	 * With the flag EACH: the changes between each two neighbouring points, the newest pair first;
+	 * past.from and past.to may then be any indexes. -ESTALE: a point does not exist. */
+	FS_OP_PAST_CHANGES = 89,
 };
 
 #define FS_OP_KINDS_END 128u /* above every kind, so that a kind is encoded as one byte */
@@ -246,6 +273,7 @@ enum fs_op_flag {
 	 * the file's previous version. LOCK of bytes: the client has a writable mapping of the file.
 	 * While it has such locks there, other sessions get -ENOLCK from LOCK and LOCK_TEST. */
 	FS_F_MAPPED = 1u << 22,
+	FS_F_EACH = 1u << 27, /* for PAST_CHANGES */
 	/* RENAME: the session that owns the replaced file becomes the owner of the moved one, which
 	 * must then be a regular file with one name. */
 	FS_F_KEEP_OWNER = 1u << 28,
@@ -283,6 +311,8 @@ enum fs_access_how {
 	/* Remove the rules of all subjects, so that those above count again. The root gets the rule
 	 * of a new cluster. */
 	FS_ACCESS_RESET = 3,
+	/* Set what the history keeps: `level` is an enum past_mode. Not for the root: see PAST_SET. */
+	FS_ACCESS_HISTORY = 4,
 };
 
 /* The attributes that FS_OP_SETATTR changes. */
@@ -324,7 +354,7 @@ struct fs_modes {
 #define FS_VERSION_TEST (FS_VERSION_MAX + 1u)
 #define FS_F_TEST       (1u << 30)
 
-/* An operation and its arguments. Every kind of operation can use the members up to lock_session,
+/* An operation and its arguments. Every kind of operation can use the members up to `at`,
  * and at most one of the members after it, whose comments list the kinds that use them. All other
  * members are 0. The struct does not own the data behind its pointers. */
 struct fs_op {
@@ -334,6 +364,10 @@ struct fs_op {
 	uint64_t version; /* for FS_F_IF_VERSION */
 	/* The lock that an operation is about, or that FS_F_FENCED requires. */
 	uint64_t lock_owner, lock_token, lock_session;
+	/* For reads with the trait FS_READS_PAST: read the tree of this point (past.h); 0: the present.
+	 * Further errors: -ESTALE: there is no such point; RFS_ENOTKEPT; RFS_EDESTROYED. A listing may
+	 * then end with an entry whose inode is 0, and which only has the cookie to continue with. */
+	uint64_t at;
 
 	uint64_t timeout_ms; /* for SESSION_OPEN */
 	uint64_t session;    /* for SESSION_EXPIRE: the session's id */
@@ -428,6 +462,20 @@ struct fs_op {
 		const void *changes; /* a list of struct access_change */
 		uint32_t changes_len;
 	} groups;
+	struct { /* for PAST_SET */
+		enum past_mode mode;
+		uint64_t keep_s, bytes_max;
+	} settings;
+	struct { /* for PAST_NAME PAST_UNNAME PAST_DROP PAST_LIST PAST_FIND PAST_CHANGES */
+		struct fs_str name;
+		struct fs_str path; /* "" or "/": the root */
+		uint64_t from, to;
+		uint32_t count;
+		enum past_find_by by;
+		struct past_cursor cursor;
+		const void *points; /* PAST_DROP: 8 bytes each */
+		uint32_t points_len;
+	} past;
 	struct { /* for ETCD_CHANGE ETCD_READ: the steps are encoded as in etcd.h */
 		const void *steps;
 		uint32_t steps_len;

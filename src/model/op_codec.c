@@ -47,6 +47,10 @@ static const struct field fields[] = {
 	[83] = FIELD(put.modes.mode), FIELD(put.modes.uid), FIELD(put.modes.gid),
 	[86] = FIELD(txn.modes.dir_mode), FIELD(txn.modes.umask), FIELD(txn.modes.valid),
 	[89] = FIELD(txn.modes.mode), FIELD(txn.modes.uid), FIELD(txn.modes.gid),
+	[92] = FIELD(at), FIELD(settings.mode), FIELD(settings.keep_s), FIELD(settings.bytes_max),
+	[96] = FIELD_STR(past.name), FIELD_STR(past.path), FIELD(past.from), FIELD(past.to),
+	[100] = FIELD(past.count), FIELD(past.by), FIELD(past.cursor.point), FIELD(past.cursor.first),
+	[104] = FIELD(past.cursor.second), FIELD_DATA(past.points, past.points_len),
 };
 #undef STRUCT
 /* clang-format on */
@@ -57,10 +61,10 @@ static const struct {
 	uint16_t fields_end;
 } additions[] = {
         {1, (FS_F_OWNED << 1) - 1, 68},
-        {FS_VERSION_0_2, FS_F_DEFERRED | FS_F_MAPPED | FS_F_KEEP_OWNER, 92},
-        {FS_VERSION_TEST, FS_F_TEST, 92},
+        {FS_VERSION_0_2, FS_F_DEFERRED | FS_F_MAPPED | FS_F_EACH | FS_F_KEEP_OWNER, 106},
+        {FS_VERSION_TEST, FS_F_TEST, 106},
 };
-_Static_assert(FS_F_END == FS_F_KEEP_OWNER << 1 && sizeof(fields) / sizeof(fields[0]) == 92,
+_Static_assert(FS_F_END == FS_F_KEEP_OWNER << 1 && sizeof(fields) / sizeof(fields[0]) == 106,
                "additions[] must name the version of a new flag or field");
 
 uint32_t fs_op_version(const struct fs_op *op)

@@ -103,11 +103,11 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	/* ---- names ---- */
 
 	OP(FS_OP_LOOKUP, "lookup", 1, FS_BY_ANYONE, FS_RIGHT_READ,
-	   FS_CACHEABLE | FS_RETURNS_ATTR,
+	   FS_CACHEABLE | FS_RETURNS_ATTR | FS_READS_PAST,
 	   0,
 	   ARGS(entry, PLACE(STAT, entry.parent, entry.name)))
 	OP(FS_OP_READDIR, "readdir", 1, FS_BY_ANYONE, FS_RIGHT_READ,
-	   FS_CACHEABLE,
+	   FS_CACHEABLE | FS_READS_PAST,
 	   FS_F_NAMES,
 	   ARGS(list, INODE(PASS, ino), NUMBER(list.after), NUMBER(list.bytes_max)))
 	OP(FS_OP_MKNOD, "create", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
@@ -121,11 +121,11 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	   FS_F_TMPFILE,
 	   ARGS(entry, INODE(WRITE, ino), PLACE(WRITE, entry.parent, entry.name)))
 	OP(FS_OP_UNLINK, "unlink", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
-	   FS_CHANGES,
+	   FS_CHANGES | FS_REMOVES_NAME,
 	   0,
 	   ARGS(entry, PLACE(WRITE, entry.parent, entry.name), INODE(NONE, entry.keep_ino)))
 	OP(FS_OP_RMDIR, "rmdir", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
-	   FS_CHANGES,
+	   FS_CHANGES | FS_REMOVES_NAME,
 	   0,
 	   ARGS(entry, PLACE(WRITE, entry.parent, entry.name)))
 	OP(FS_OP_RENAME, "rename", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
@@ -138,7 +138,7 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	/* ---- attributes ---- */
 
 	OP(FS_OP_GETATTR, "getattr", 1, FS_BY_ANYONE, FS_RIGHT_READ,
-	   FS_CACHEABLE | FS_RETURNS_ATTR,
+	   FS_CACHEABLE | FS_RETURNS_ATTR | FS_READS_PAST,
 	   FS_F_LEASED,
 	   COMMON_ARGS(INODE(STAT, ino)))
 	OP(FS_OP_SETATTR, "setattr", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
@@ -148,11 +148,11 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	        NUMBER(attr.gid), NUMBER(attr.size), NUMBER(attr.atime_ns), NUMBER(attr.mtime_ns),
 	        NUMBER(attr.ctime_ns), NUMBER(version)))
 	OP(FS_OP_GETXATTR, "getxattr", 1, FS_BY_ANYONE, FS_RIGHT_READ,
-	   FS_CACHEABLE,
+	   FS_CACHEABLE | FS_READS_PAST,
 	   0,
 	   ARGS(xattr, INODE(STAT, ino), STRING(XATTR, xattr.name)))
 	OP(FS_OP_LISTXATTR, "listxattr", 1, FS_BY_ANYONE, FS_RIGHT_READ,
-	   FS_CACHEABLE,
+	   FS_CACHEABLE | FS_READS_PAST,
 	   0,
 	   COMMON_ARGS(INODE(STAT, ino)))
 	OP(FS_OP_SETXATTR, "setxattr", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
@@ -167,15 +167,15 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	/* ---- contents ---- */
 
 	OP(FS_OP_READ, "read", 1, FS_BY_ANYONE, FS_RIGHT_READ,
-	   FS_CACHEABLE | FS_READS_CONTENTS,
+	   FS_CACHEABLE | FS_READS_CONTENTS | FS_READS_PAST,
 	   FS_F_LEASED,
 	   ARGS(range, INODE(READ, ino), NUMBER(range.offset), NUMBER(range.size)))
 	OP(FS_OP_READLINK, "readlink", 1, FS_BY_ANYONE, FS_RIGHT_READ,
-	   FS_CACHEABLE,
+	   FS_CACHEABLE | FS_READS_PAST,
 	   0,
 	   COMMON_ARGS(INODE(READ, ino)))
 	OP(FS_OP_SEEK, "seek", 1, FS_BY_ANYONE, FS_RIGHT_READ,
-	   FS_READS_CONTENTS,
+	   FS_READS_CONTENTS | FS_READS_PAST,
 	   FS_F_HOLE,
 	   ARGS(range, INODE(READ, ino), NUMBER(range.offset)))
 	OP(FS_OP_WRITE, "write", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
@@ -197,11 +197,11 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	/* ---- keys: files that are named by their paths ---- */
 
 	OP(FS_OP_GET, "get", 1, FS_BY_ANYONE, FS_RIGHT_READ,
-	   0,
+	   FS_READS_PAST,
 	   0,
 	   ARGS(path, PATH(READ, path)))
 	OP(FS_OP_RESOLVE, "resolve", 1, FS_BY_ANYONE, FS_RIGHT_READ,
-	   FS_RETURNS_ATTR,
+	   FS_RETURNS_ATTR | FS_READS_PAST,
 	   0,
 	   ARGS(path, PATH(STAT, path)))
 	OP(FS_OP_PUT, "put", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
@@ -210,7 +210,7 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	   ARGS(put, PATH(WRITE, put.path), BYTES(DATA, put.data), NUMBER(put.mode),
 	        NUMBER(put.uid), NUMBER(put.gid), MODES(put.modes), NUMBER(version)))
 	OP(FS_OP_DELETE, "delete", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
-	   FS_CHANGES,
+	   FS_CHANGES | FS_REMOVES_NAME,
 	   FS_F_IF_VERSION | FS_F_RECURSIVE,
 	   ARGS(path, PATH(WRITE, path), NUMBER(version)))
 	OP(FS_OP_TXN, "transaction", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
@@ -275,11 +275,11 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	   0,
 	   ARGS(linger, NUMBER(linger.mount), NUMBER(linger.seen), BYTES(INODES, linger.inos)))
 	OP(FS_OP_FREE, "free", FS_VERSION_0_2, FS_BY_SERVER, FS_RIGHT_CHANGE,
-	   FS_CHANGES,
+	   FS_CHANGES | FS_TIDIES,
 	   0,
 	   ARGS(linger, BYTES(INODES, linger.inos)))
 	OP(FS_OP_TRIM, "trim", 1, FS_BY_SERVER, FS_RIGHT_CHANGE,
-	   FS_CHANGES,
+	   FS_CHANGES | FS_TIDIES,
 	   0,
 	   ARGS(age_ms, NUMBER(age_ms)))
 
@@ -319,6 +319,39 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	   FS_CHANGES,
 	   0,
 	   ARGS(groups, BYTES(DATA, groups.changes)))
+
+	/* ---- the past ---- */
+
+	OP(FS_OP_PAST_SET, "history-set", FS_VERSION_0_2, FS_BY_SESSION, FS_RIGHT_ADMIN,
+	   FS_CHANGES,
+	   0,
+	   ARGS(settings, NUMBER(settings.mode), NUMBER(settings.keep_s),
+	        NUMBER(settings.bytes_max)))
+	OP(FS_OP_PAST_NAME, "snapshot-create", FS_VERSION_0_2, FS_BY_SESSION, FS_RIGHT_ADMIN,
+	   FS_CHANGES,
+	   0,
+	   ARGS(past, STRING(DATA, past.name)))
+	OP(FS_OP_PAST_UNNAME, "snapshot-delete", FS_VERSION_0_2, FS_BY_SESSION, FS_RIGHT_ADMIN,
+	   FS_CHANGES,
+	   0,
+	   ARGS(past, STRING(DATA, past.name)))
+	OP(FS_OP_PAST_DROP, "history-drop", FS_VERSION_0_2, FS_BY_SERVER, FS_RIGHT_CHANGE,
+	   FS_CHANGES | FS_TIDIES,
+	   0,
+	   ARGS(past, BYTES(DATA, past.points)))
+	OP(FS_OP_PAST_LIST, "history-list", FS_VERSION_0_2, FS_BY_ANYONE, FS_RIGHT_READ,
+	   0,
+	   FS_F_NAMES,
+	   ARGS(past, NUMBER(past.to), NUMBER(past.count)))
+	OP(FS_OP_PAST_FIND, "history-find", FS_VERSION_0_2, FS_BY_ANYONE, FS_RIGHT_READ,
+	   0,
+	   0,
+	   ARGS(past, NUMBER(past.by), NUMBER(past.from), STRING(DATA, past.name)))
+	OP(FS_OP_PAST_CHANGES, "history-changes", FS_VERSION_0_2, FS_BY_ANYONE, FS_RIGHT_READ,
+	   0,
+	   FS_F_EACH,
+	   ARGS(past, PATH(PASS, past.path), NUMBER(past.from), NUMBER(past.to),
+	        NUMBER(past.cursor.point), NUMBER(past.cursor.first), NUMBER(past.cursor.second)))
 
 	/* ---- etcd's API ---- */
 

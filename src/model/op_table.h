@@ -33,6 +33,9 @@ enum fs_op_trait {
 	FS_RETURNS_SESSION = 1u << 11, /* returns the session that it has opened or ended */
 	/* The state machine returns a session, and the leader replaces it with the time left. */
 	FS_RETURNS_TIME_LEFT = 1u << 12,
+	FS_READS_PAST = 1u << 13, /* obeys fs_op.at */
+	FS_REMOVES_NAME = 1u << 14,
+	FS_TIDIES = 1u << 15, /* frees what was removed before, which users do not see */
 };
 bool fs_op_has(enum fs_op_kind kind, enum fs_op_trait trait); /* false for an unknown operation */
 

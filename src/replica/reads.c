@@ -109,7 +109,7 @@ static int read_for_client(struct reads *rd, const struct replica_client *c,
 	int rc = store_read_as(s, caller, op, res, err);
 	enum access_level level;
 
-	if (rc != 0 || !res->has_attr || !caller.is_limited)
+	if (rc != 0 || !res->has_attr || !caller.is_limited || op->at != 0)
 		return rc;
 	level = store_level_of_inode(s, store_view_of(s, caller), res->attr.ino);
 	if (level == ACCESS_WRITE)

@@ -223,6 +223,7 @@ static void make_parts(struct replica *r, const struct replica_shell *shell)
 	r->lock_waits = lock_waits_new(core);
 	r->space = space_new(core, r->changes, r->sessions, &r->opts);
 	r->lingering = lingering_new(core, r->changes, r->space);
+	r->trimming = trimming_new(core, r->changes, r->space);
 	r->snapshots = snapshots_new(core, r->changes, o->chunk_bytes);
 	r->receiver = receiver_new(core, &r->store_opts, on_installed, r);
 	r->backups = backups_new(core, r->changes);
@@ -254,6 +255,8 @@ static int recover(struct replica *r, struct rfs_err *err)
 	if (rc == 0)
 		rc = get_conf(r, state, err);
 	if (rc == 0) {
+		if (r->opts.starts_history && rec.last.index == 0)
+			trimming_note_empty(r->trimming);
 		events_begin(r->events);
 		log_recovered(r, &rec);
 		r->incarnation = rec.identity.incarnation;
@@ -337,6 +340,7 @@ void replica_free(struct replica *r, struct store **store)
 	receiver_free(r->receiver);
 	free(r->snapshots);
 	lingering_free(r->lingering);
+	free(r->trimming);
 	space_free(r->space);
 	free(r->lock_waits);
 	sessions_free(r->sessions);

@@ -20,6 +20,7 @@
 #include "settings.h"
 #include "snapshots.h"
 #include "space.h"
+#include "trimming.h"
 
 #define REPLICA_MAGIC 0x7265706cu
 
@@ -41,6 +42,7 @@ struct replica {
 	struct settings *settings;
 	struct space *space;
 	struct lingering *lingering;
+	struct trimming *trimming;
 	struct snapshots *snapshots;
 	struct receiver *receiver;
 	struct backups *backups;

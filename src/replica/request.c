@@ -145,6 +145,7 @@ static bool is_foreign_session(const struct replica *r, const struct replica_cli
 static bool may_restrict(const struct fs_op *op)
 {
 	return op->kind == FS_OP_ACCESS_SET && op->access.how != FS_ACCESS_RESET &&
+	       op->access.how != FS_ACCESS_HISTORY &&
 	       !(op->access.how == FS_ACCESS_GRANT && op->access.level == ACCESS_WRITE &&
 	         op->access.subject == access_id_of_name(FS_STR(ACCESS_EVERYONE)));
 }

@@ -249,6 +249,11 @@ static bool quorum_has_room(struct space *s, enum room least)
 	return raft_conf_quorum(core_conf(s->core), has_room_value, &q) > 0;
 }
 
+uint64_t space_total_bytes(const struct space *s)
+{
+	return s->total_bytes;
+}
+
 bool space_is_needed(struct space *s)
 {
 	return is_tight(s) || (quorum_has_room(s, ROOM_NONE) && !quorum_has_room(s, ROOM_ENOUGH));

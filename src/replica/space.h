@@ -54,4 +54,6 @@ void space_get_status(const struct space *s, struct wire_status *st);
 /* Whether this node's disk is nearly full, or so many others are full that changes are rejected. */
 bool space_is_needed(struct space *s);
 
+uint64_t space_total_bytes(const struct space *s); /* the size of the disk; 0: not known */
+
 #endif

@@ -108,6 +108,7 @@ void replica_propose(struct replica *r)
 	space_work(r->space);
 	lingering_work(r->lingering);
 	settings_propose(r->settings);
+	trimming_work(r->trimming);
 	leases_expire(r->leases);
 	add_reservations(r);
 	changes_propose(r->changes);
@@ -200,6 +201,7 @@ static int apply_entry(struct replica *r, const struct raft_entry *e, const stru
 		core_follow_steady_clock(r->core);
 		space_note_applied(r->space, cmd->op);
 		lingering_note_applied(r->lingering, cmd->op);
+		trimming_note_applied(r->trimming, cmd);
 		sessions_applied(r->sessions, cmd, &res);
 		keepers_note_applied(r->keepers, cmd->op);
 	}
@@ -307,6 +309,7 @@ void replica_end_turn(struct replica *r)
 	wake = earlier(wake, changes_wake_ms(r->changes));
 	wake = earlier(wake, space_wake_ms(r->space));
 	wake = earlier(wake, lingering_wake_ms(r->lingering));
+	wake = earlier(wake, trimming_wake_ms(r->trimming));
 	wake = earlier(wake, reads_save_commit(r->reads, false));
 	wake = earlier(wake, gate_has_news(r->gate) ? 0 : leases_wake_ms(r->leases));
 	wake = earlier(wake, keepers_have_work(r->keepers) ? 0 : r->period_ms);

@@ -8,7 +8,7 @@
  * The engine writes everything that a batch of commands changed, and the applied position, in one
  * atomic step.
  *
- * Other layers use this header, access.h, footprint.h, history.h and snapshot.h. The folders implement them.
+ * Other layers use this header, access.h, past.h, footprint.h, history.h and snapshot.h. The folders implement them.
  * Each folder builds only on those before it in this list, and no files call each other in a circle:
  *
  *   records/   record: the format; state: get, put and the digest; queue: work in small steps;
@@ -22,6 +22,8 @@
  *              names: from an inode to its names; report: events
  *   lifetime/  what happens to an inode without a name: free, linger, departing, orphan, tree;
  *              load: an inode as operations see it; old_chunks: delete them in steps
+ *   past/      images: old values of records; points; keep: make both; drop; past_tree: read a point;
+ *              changes: compare two
  *   keys/      files as keys: path, search, history, revisions; naming: add or remove a name;
  *              removal: remove many keys; vanishing: remove the files of a session
  *   ops/       op_*, etcd_*, roster: the operations, with their steps in writing, trial, subtree and
@@ -62,7 +64,9 @@ struct store_change {
 	uint64_t version;       /* of the file, after the change */
 	uint64_t session;       /* session of the command that made the change; 0: none */
 	uint32_t mode;          /* permissions and file type */
-	bool is_silent;         /* see wire_watch.with_silent */
+	/* Who has caused it: see store_author_name(); the uid plus 1. 0: not known. */
+	uint64_t author, author_uid;
+	bool is_silent; /* see wire_watch.with_silent */
 };
 
 /* The end of the wait for a lock. `asked`, or `session` and `seq`, identify the request. */
@@ -189,6 +193,9 @@ struct store_roster {
 	uint64_t hash; /* 0 if there are no bytes */
 };
 struct store_roster store_get_roster(const struct store *s);
+
+/* The name of the author with this number; "": not known. Borrowed until store_close(). */
+struct fs_str store_author_name(const struct store *s, uint64_t number);
 
 /* The quota of the whole cluster; 0: no limit. */
 uint64_t store_quota_bytes_max(const struct store *s);

@@ -20,6 +20,7 @@ static inline int run(const struct fs_op *op)
 {
 	struct store_cmd cmd = {.time_ns = k.time_ns += 1000, .op = op, .origin = as};
 
+	cmd.steady_ns = cmd.time_ns;
 	if (!fs_op_is_write(op->kind)) {
 		OK(store_read_as(k.s, as.caller, op, &k.res, &k.err));
 		return k.res.err;
@@ -58,7 +59,8 @@ static inline void open_as_admin(void)
 /* Apply a change with all rights, whoever the present caller is. */
 static inline int administer(const struct fs_op *op)
 {
-	return kit_apply(&k, &(struct store_cmd){.time_ns = k.time_ns, .op = op});
+	return kit_apply(
+	        &k, &(struct store_cmd){.time_ns = k.time_ns, .steady_ns = k.time_ns, .op = op});
 }
 
 static inline int set_access(enum fs_access_how how, const char *who, enum access_level level,

@@ -36,13 +36,14 @@ static struct fs_op with_others(struct fs_op op, bool are_set)
 {
 	const struct fields all = fs_op_fields(op.kind);
 	const uint32_t named = fs_op_row(op.kind)->flags;
-	const uint32_t existing = ((FS_F_MAPPED << 1) - 1) | FS_F_KEEP_OWNER;
+	const uint32_t existing = ((FS_F_MAPPED << 1) - 1) | FS_F_EACH | FS_F_KEEP_OWNER;
 
 	for (unsigned i = 1; i < all.n; i++) {
 		const struct field *f = &all.list[i];
 		const struct fs_arg other = {.at = f->at, .size = f->size, .len_at = f->len_at};
 
-		if (f->at < offsetof(struct fs_op, ino) || is_arg(op.kind, f))
+		if (f->at < offsetof(struct fs_op, ino) || is_arg(op.kind, f) ||
+		    (f->at == offsetof(struct fs_op, at) && fs_op_has(op.kind, FS_READS_PAST)))
 			continue;
 		if (f->type == FIELD_BYTES)
 			any_set_string(&op, &other,

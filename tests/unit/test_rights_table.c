@@ -77,6 +77,13 @@ static const struct need needs[] = {
         {FS_OP_ACCESS_GET, .arg = NULL},
         {FS_OP_ACCESS_SET, "access.path", "dir", .level = ACCESS_WRITE},
         {FS_OP_GROUPS_SET, .arg = NULL},
+        {FS_OP_PAST_SET, .arg = NULL},
+        {FS_OP_PAST_NAME, .arg = NULL},
+        {FS_OP_PAST_UNNAME, .arg = NULL},
+        {FS_OP_PAST_DROP, .arg = NULL},
+        {FS_OP_PAST_LIST, .arg = NULL},
+        {FS_OP_PAST_FIND, .arg = NULL},
+        {FS_OP_PAST_CHANGES, "past.path", "dir", .level = ACCESS_READ},
         {FS_OP_ETCD_READ, "etcd.steps", "file", ACCESS_READ, ETCD_RANGE},
         {FS_OP_ETCD_READ, "etcd.steps", "file", ACCESS_READ, ETCD_COMPARE},
         {FS_OP_ETCD_CHANGE, "etcd.steps", "file", ACCESS_READ, ETCD_RANGE},
@@ -182,6 +189,7 @@ static struct fs_op plausible_op(enum fs_op_kind kind)
 	        .quota = {.bytes_max = 1000},
 	        .list = {.bytes_max = 4096},
 	        .access = {.how = FS_ACCESS_RESET},
+	        .past = {.to = PAST_NOW},
 	};
 }
 

@@ -12,36 +12,46 @@
  * from its records alone: the content with the lowest number is first. */
 #include "content.h"
 
-uint64_t store_content_add_chunk(struct store *s, uint64_t content, uint64_t chunk,
+#include "../records/notes.h"
+
+static void note_chunk(struct store *s, struct store_content content, uint64_t chunk)
+{
+	if (chunk < PAST_CONTENT_BYTES_MAX / STORE_CHUNK_BYTES)
+		store_note(s, RECORD_CHUNK, content.number, chunk, content.zone);
+}
+
+uint64_t store_content_add_chunk(struct store *s, struct store_content content, uint64_t chunk,
                                  struct engine_bytes bytes)
 {
-	struct record_key k = record_key(RECORD_CHUNK, content, chunk);
+	struct record_key k = record_key(RECORD_CHUNK, content.number, chunk);
 	const struct record_weight r = {store_state_add(s, &k, bytes.p, bytes.len),
 	                                (bytes.len + 511) / 512};
 
-	k = record_key(RECORD_WEIGHT, content, chunk);
+	note_chunk(s, content, chunk);
+	k = record_key(RECORD_WEIGHT, content.number, chunk);
 	store_state_add_numbers(s, &k, &r, sizeof(r));
 	return r.blocks;
 }
 
-uint64_t store_content_delete_chunk(struct store *s, uint64_t content, uint64_t chunk)
+uint64_t store_content_delete_chunk(struct store *s, struct store_content content, uint64_t chunk)
 {
-	struct record_key k = record_key(RECORD_WEIGHT, content, chunk);
+	struct record_key k = record_key(RECORD_WEIGHT, content.number, chunk);
 	struct record_weight r;
 
 	if (store_state_get_numbers(s, &k, &r, sizeof(r)) != 1)
 		return 0;
 	store_state_del(s, &k);
-	k = record_key(RECORD_CHUNK, content, chunk);
+	k = record_key(RECORD_CHUNK, content.number, chunk);
 	store_state_del_unread(s, &k, r.weight);
+	note_chunk(s, content, chunk);
 	return r.blocks;
 }
 
-void store_content_drop(struct store *s, uint64_t content, uint64_t from, uint64_t end,
+void store_content_drop(struct store *s, struct store_content content, uint64_t from, uint64_t end,
                         uint64_t most, struct store_dropped *gone)
 {
-	struct record_key prefix = record_prefix_of(RECORD_WEIGHT, content),
-	                  k = record_key(RECORD_WEIGHT, content, from);
+	struct record_key prefix = record_prefix_of(RECORD_WEIGHT, content.number),
+	                  k = record_key(RECORD_WEIGHT, content.number, from);
 	struct store_walk w;
 
 	*gone = (struct store_dropped){.next = from};
@@ -60,8 +70,11 @@ void store_content_drop(struct store *s, uint64_t content, uint64_t from, uint64
 int store_content_find_queued(struct store *s, uint64_t content, struct record_freeing *f)
 {
 	struct record_key k = record_key(RECORD_FREEING, 0, content);
+	struct engine_bytes v;
+	int rc = s->contents->freeing.n > 0 ? store_state_get(s, &k, &v) : 0;
+	const char *bad = rc > 0 ? record_get_freeing(v, f) : NULL;
 
-	return s->contents->freeing.n > 0 ? store_state_get_numbers(s, &k, f, sizeof(*f)) : 0;
+	return bad != NULL ? store_fail_record(s, record_key_bytes(&k), bad) : rc;
 }
 
 uint64_t store_content_tail(struct store *s, uint64_t content)
@@ -71,14 +84,16 @@ uint64_t store_content_tail(struct store *s, uint64_t content)
 	return store_content_find_queued(s, content, &f) > 0 ? f.next : UINT64_MAX;
 }
 
-void store_content_cut(struct store *s, uint64_t content, uint64_t ino, uint64_t from)
+void store_content_cut(struct store *s, struct store_content content, uint64_t ino, uint64_t from)
 {
-	const struct record_freeing f = {.next = from, .ino = ino};
-	struct record_key k = record_key(RECORD_FREEING, 0, content);
+	const struct record_freeing f = {.next = from, .ino = ino, .zone = content.zone};
+	struct record_key k = record_key(RECORD_FREEING, 0, content.number);
 
-	if (store_content_tail(s, content) == UINT64_MAX)
-		store_queue_add(&s->contents->freeing, content);
-	store_state_put_numbers(s, &k, &f, sizeof(f));
+	if (store_content_tail(s, content.number) == UINT64_MAX)
+		store_queue_add(&s->contents->freeing, content.number);
+	buf_clear(&s->rec);
+	record_put_freeing(&s->rec, &f);
+	store_state_put(s, &k, s->rec.data, s->rec.len);
 }
 
 void store_content_dequeue(struct store *s, uint64_t content)
@@ -102,15 +117,15 @@ bool store_content_goes_at_once(const struct store *s, uint64_t chunks)
 	       s->contents->freed + chunks <= s->limits.freed_max;
 }
 
-void store_content_free(struct store *s, uint64_t content, uint64_t chunks)
+void store_content_free(struct store *s, struct store_content content, uint64_t chunks)
 {
 	struct record_freeing f;
 	struct store_dropped gone;
-	int queued = store_content_find_queued(s, content, &f);
+	int queued = store_content_find_queued(s, content.number, &f);
 
 	if (queued > 0 && f.ino == 0)
 		store_fail(s, RFS_ECORRUPT, "cannot free file content %llu: it was freed before",
-		           (unsigned long long)content);
+		           (unsigned long long)content.number);
 	else if (queued == 0 && store_content_goes_at_once(s, chunks))
 		store_content_drop(s, content, 0, UINT64_MAX, UINT64_MAX, &gone);
 	else

@@ -52,9 +52,9 @@ static void chunk_store(struct store *s, struct store_inode *n, uint64_t chunk, 
 	while (len > 0 && p[len - 1] == 0)
 		len--;
 	if (!fresh)
-		n->attr.blocks -= store_content_delete_chunk(s, n->content, chunk);
+		n->attr.blocks -= store_content_delete_chunk(s, store_content_of(n), chunk);
 	if (len > 0)
-		n->attr.blocks += store_content_add_chunk(s, n->content, chunk,
+		n->attr.blocks += store_content_add_chunk(s, store_content_of(n), chunk,
 		                                          (struct engine_bytes){p, len});
 }
 
@@ -62,7 +62,7 @@ static void drop_chunks(struct store *s, struct store_inode *n, uint64_t from, u
 {
 	struct store_dropped gone;
 
-	store_content_drop(s, n->content, from, end, UINT64_MAX, &gone);
+	store_content_drop(s, store_content_of(n), from, end, UINT64_MAX, &gone);
 	n->attr.blocks -= gone.blocks;
 }
 
@@ -82,7 +82,7 @@ static uint64_t chunks_at_most(const struct store_inode *n, uint64_t from)
 
 static void free_chunks(struct store *s, const struct store_inode *n)
 {
-	store_content_free(s, n->content, chunks_at_most(n, 0));
+	store_content_free(s, store_content_of(n), chunks_at_most(n, 0));
 }
 
 void store_file_clear(struct store *s, struct store_inode *n)
@@ -125,7 +125,7 @@ static void cut_by_copying(struct store *s, struct store_inode *n, uint64_t keep
 		chunk_load(s, old, i);
 		chunk_store(s, n, i, s->contents->chunk.data, s->contents->chunk.len, true);
 	}
-	store_content_free(s, old, old_chunks);
+	store_content_free(s, (struct store_content){old, n->zone}, old_chunks);
 }
 
 /* Shorten a large file that is still large afterwards, so its content stays in chunks. */
@@ -139,7 +139,7 @@ static void shorten_large(struct store *s, struct store_inode *n, uint64_t size)
 	else if (keep <= s->limits.freed_max)
 		cut_by_copying(s, n, keep);
 	else
-		store_content_cut(s, n->content, n->attr.ino, keep);
+		store_content_cut(s, store_content_of(n), n->attr.ino, keep);
 	if (rest == 0)
 		return;
 	chunk_load(s, n->content, chunk);
@@ -158,10 +158,11 @@ int store_file_make_way(struct store *s, struct store_inode *n, uint64_t size)
 	if (from >= upto || upto > chunks_of(FS_FILE_BYTES_MAX))
 		return 0;
 	most = store_content_allowance(s);
-	store_content_drop(s, n->content, from, upto, most, &gone);
+	store_content_drop(s, store_content_of(n), from, upto, most, &gone);
 	n->attr.blocks -= gone.blocks;
-	store_inode_save(s, n);
-	store_content_cut(s, n->content, n->attr.ino, gone.chunks < most ? upto : gone.next);
+	store_inode_save_quietly(s, n);
+	store_content_cut(s, store_content_of(n), n->attr.ino,
+	                  gone.chunks < most ? upto : gone.next);
 	return gone.chunks < most ? 0 : RFS_EBUSYLIMIT;
 }
 
@@ -173,7 +174,7 @@ static void lengthen_large(struct store *s, struct store_inode *n, uint64_t size
 
 	if (from < upto) {
 		drop_chunks(s, n, from, upto);
-		store_content_cut(s, n->content, n->attr.ino, upto);
+		store_content_cut(s, store_content_of(n), n->attr.ino, upto);
 	}
 }
 
@@ -329,7 +330,7 @@ uint64_t store_file_zero(struct store *s, struct store_inode *n, uint64_t offset
 		zero_chunk(s, n, first++, at, STORE_CHUNK_BYTES);
 	if (tail > 0)
 		zero_chunk(s, n, last, 0, tail);
-	store_content_drop(s, n->content, first, last, most, &gone);
+	store_content_drop(s, store_content_of(n), first, last, most, &gone);
 	n->attr.blocks -= gone.blocks;
 	return gone.chunks == most && gone.next < last ? gone.next * STORE_CHUNK_BYTES : end;
 }

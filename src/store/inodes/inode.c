@@ -4,6 +4,9 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
+#include "../records/authors.h"
+#include "../records/notes.h"
+#include "pace.h"
 #include "quota.h"
 
 /* Size and blocks that stat(2) shows for every directory. */
@@ -31,6 +34,13 @@ int store_inode_read(struct store *s, uint64_t ino, int absent, struct store_ino
 }
 
 void store_inode_save(struct store *s, struct store_inode *n)
+{
+	store_inode_save_quietly(s, n);
+	/* A point must show that this directory is not kept, so the directory itself is. */
+	store_note(s, RECORD_INODE, n->attr.ino, 0, n->is_unkept ? STORE_ZONE_ALWAYS : n->zone);
+}
+
+void store_inode_save_quietly(struct store *s, struct store_inode *n)
 {
 	struct record_key k = record_key(RECORD_INODE, n->attr.ino, 0);
 
@@ -71,6 +81,9 @@ void store_inode_init(struct store *s, struct store_inode *n, const struct store
 	init_attr(s, &n->attr, dir, mode, uid, gid);
 	n->quota = dir->quota;
 	n->zone = dir->zone;
+	n->author = s->author;
+	n->author_uid = store_author_uid(s);
+	n->pace = store_keeps_past(s) ? store_pace_inherit(s, dir) : 0;
 	n->content = n->attr.ino;
 	n->value_revision = s->pos.index;
 	n->value_version = 1;
@@ -109,6 +122,12 @@ static int64_t next_time(const struct store *s, int64_t old)
 
 void store_inode_touch(struct store *s, struct store_inode *n, bool content)
 {
+	if (s->notes->is_visible) {
+		n->author = s->author;
+		n->author_uid = store_author_uid(s);
+		if (store_keeps_past(s))
+			store_pace_count(s, n);
+	}
 	n->attr.ctime_ns = next_time(s, n->attr.ctime_ns);
 	if (content)
 		n->attr.mtime_ns = next_time(s, n->attr.mtime_ns);

@@ -9,6 +9,8 @@
  * STORE_FAILED means that the store is damaged then. */
 int store_inode_read(struct store *s, uint64_t ino, int absent, struct store_inode *n);
 void store_inode_save(struct store *s, struct store_inode *n);
+/* Save an inode whose change users cannot see, such as its zone. The past shows the new value. */
+void store_inode_save_quietly(struct store *s, struct store_inode *n);
 /* Initialize a new inode, and count it for the quota of the directory `dir`. The caller saves the
  * inode and adds its name to `dir`. If `dir` has the set-group-id bit, the inode inherits the group
  * of `dir`. */

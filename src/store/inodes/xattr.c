@@ -7,6 +7,7 @@
 #include "xattr.h"
 
 #include <errno.h>
+#include "../records/notes.h"
 
 /* Read and check an inode's record of extended attributes; *v is empty if there is none. */
 static int load_xattrs(struct store *s, const struct store_inode *n, struct engine_bytes *v)
@@ -60,6 +61,7 @@ static void save_xattrs(struct store *s, struct store_inode *n)
 		store_state_del(s, &k);
 	else
 		store_state_put(s, &k, s->rec.data, s->rec.len);
+	store_note(s, RECORD_XATTRS, n->attr.ino, 0, n->zone);
 }
 
 bool store_xattr_remove(struct store *s, struct store_inode *n, struct fs_str name)

@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include "../../base/hash.h"
 #include "../../base/mem.h"
+#include "../records/notes.h"
 #include "../records/parts.h"
-#include "inode.h"
 
 #define VIEWS_MAX 8192u
 
@@ -107,26 +107,35 @@ struct access_inode store_access_inode(const struct store_inode *n)
 	return (struct access_inode){n->attr.ino, n->zone, n->attr.nlink == 0, n->last_zone};
 }
 
-static enum access_level level_in_view(const struct access_view *view, const struct store_inode *n)
+enum access_level store_caller_level(const struct store *s, const struct store_inode *n)
 {
 	const struct access_inode described = store_access_inode(n);
 
-	return access_level_of_inode(view, &described);
+	return access_level_of_inode(s->view, &described);
 }
 
-enum access_level store_caller_level(const struct store *s, const struct store_inode *n)
-{
-	return level_in_view(s->view, n);
-}
+/* ---- the history ---- */
 
-enum access_level store_level_of_inode(struct store *s, const struct access_view *view,
-                                       uint64_t ino)
+enum past_mode store_zone_history(const struct store *s, uint64_t zone, uint64_t *last_point)
 {
-	struct store_inode n;
+	enum past_mode mode = PAST_INHERIT;
+	const struct access_dir *dir;
 
-	if (view == NULL)
-		return ACCESS_WRITE;
-	return store_inode_read(s, ino, -ENOENT, &n) == 0 ? level_in_view(view, &n) : ACCESS_NONE;
+	if (zone == STORE_ZONE_ALWAYS)
+		return PAST_ON;
+	if (zone == 0)
+		return (enum past_mode)s->settings.mode;
+	dir = access_find_zone(s->zones->table, zone);
+	if (dir == NULL) /* a removed file of a former zone, whose mode is not known */
+		return PAST_METADATA;
+	*last_point = UINT64_MAX;
+	for (; dir != NULL && access_has_history_modes(s->zones->table); dir = dir->parent) {
+		if (mode == PAST_INHERIT || dir->history == PAST_OFF)
+			mode = dir->history;
+		if (dir->history == PAST_OFF && dir->last_point < *last_point)
+			*last_point = dir->last_point;
+	}
+	return mode != PAST_INHERIT ? mode : (enum past_mode)s->settings.mode;
 }
 
 /* ---- names ---- */

@@ -24,6 +24,10 @@ void store_set_origin(struct store *s, const struct store_origin *origin);
 enum access_level store_caller_level(const struct store *s, const struct store_inode *n);
 struct access_inode store_access_inode(const struct store_inode *n);
 
+/* What the history keeps of a zone. With PAST_OFF, *last_point is the newest point that has the zone;
+ * 0: none. */
+enum past_mode store_zone_history(const struct store *s, uint64_t zone, uint64_t *last_point);
+
 /* Call this when `n` has lost its last name, or is created without one. */
 void store_zone_note_nameless(const struct store *s, struct store_inode *n);
 /* Whether `n` may lose its name. -EBUSY: it is the top of a zone, or above one. Otherwise a writer of

@@ -18,7 +18,7 @@ static void subtract_blocks(struct store *s, uint64_t content, uint64_t ino, uin
 		           "cannot delete old chunks of file %llu: its content number is not %llu",
 		           (unsigned long long)ino, (unsigned long long)content);
 	n.attr.blocks -= blocks;
-	store_inode_save(s, &n);
+	store_inode_save_quietly(s, &n);
 }
 
 void store_content_free_part(struct store *s, uint64_t content, uint64_t most)
@@ -28,11 +28,12 @@ void store_content_free_part(struct store *s, uint64_t content, uint64_t most)
 
 	if (store_content_find_queued(s, content, &f) != 1)
 		return;
-	store_content_drop(s, content, f.next, UINT64_MAX, most, &gone);
+	store_content_drop(s, (struct store_content){content, f.zone}, f.next, UINT64_MAX, most,
+	                   &gone);
 	if (f.ino != 0)
 		subtract_blocks(s, content, f.ino, gone.blocks);
 	if (gone.chunks == most)
-		store_content_cut(s, content, f.ino, gone.next);
+		store_content_cut(s, (struct store_content){content, f.zone}, f.ino, gone.next);
 	else
 		store_content_dequeue(s, content);
 }

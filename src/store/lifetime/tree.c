@@ -21,6 +21,7 @@
 #include "../names/report.h"
 #include "free.h"
 #include "orphan.h"
+#include "../records/notes.h"
 
 /* Remove the name in the current record from its directory. If `path` is not NULL, it is that of the
  * directory: then append the name to it, and report the change. 1: *n is the inode that had the name;
@@ -47,6 +48,8 @@ static int remove_name(struct store *s, const struct store_walk *w, struct store
 		store_name_unlink(
 		        s, n, &(struct store_name){w->key.first, w->key.second, d.since, d.name});
 	store_state_del(s, &k); /* d.name is in this record, so it is invalid from here on */
+	if (d.ino != 0)         /* a placeholder and no record are the same for the past */
+		store_note(s, RECORD_DENTRY, w->key.first, w->key.second, n->zone);
 	return d.ino != 0 ? 1 : 0;
 }
 

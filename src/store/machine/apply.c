@@ -11,6 +11,9 @@
 #include "../names/report.h"
 #include "../ops/execute.h"
 #include "../ops/make_way.h"
+#include "../past/keep.h"
+#include "../records/authors.h"
+#include "../records/notes.h"
 #include "../records/steady.h"
 #include "../sessions/session.h"
 
@@ -41,6 +44,8 @@ static void apply_command(struct store *s, const struct store_cmd *cmd, struct f
 	res->err = store_make_way(s, cmd->op);
 	if (res->err == RFS_EBUSYLIMIT) /* the client sends the command again, so store no reply */
 		return;
+	store_authors_enter(s);
+	s->notes->is_visible = !fs_op_has(cmd->op->kind, FS_TIDIES);
 	if (res->err == 0)
 		res->err = store_execute(s, cmd->op, true, res);
 	if (s->fail.code == 0)
@@ -54,6 +59,9 @@ int store_begin(struct store *s, struct raft_pos pos, struct rfs_err *err)
 		return store_give_failure(s, err);
 	s->pos = pos;
 	store_set_origin(s, &(struct store_origin){0});
+	s->author = 0;
+	*s->notes =
+	        (struct store_notes){s->notes->at, .cap = s->notes->cap, .next_ino = s->m.next_ino};
 	s->contents->freed = 0;
 	*s->reports = (struct store_reports){0};
 	store_paths_trim(s);
@@ -79,8 +87,10 @@ int store_apply(struct store *s, struct raft_pos pos, const struct store_cmd *cm
 	*res = (struct fs_result){.index = pos.index};
 	if (rc != 0)
 		return rc;
-	if (cmd != NULL && cmd->op != NULL)
+	if (cmd != NULL && cmd->op != NULL) {
 		apply_command(s, cmd, res);
+		store_past_keep(s, cmd->op);
+	}
 	return store_end(s, err);
 }
 

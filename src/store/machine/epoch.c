@@ -44,7 +44,7 @@ static int skip_numbers(struct store *s, struct raft_pos start, struct rfs_err *
 	s->m.next_ino = start.index + 1;
 	if (store_inode_load(s, FS_ROOT_INO, STORE_FAILED, &root) == 0) {
 		s->root_content = root.content = start.index;
-		store_inode_save(s, &root);
+		store_inode_save_quietly(s, &root);
 	}
 	return store_end(s, err);
 }

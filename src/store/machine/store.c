@@ -17,6 +17,9 @@
 #include "../names/dir_paths.h"
 #include "../names/report.h"
 #include "../ops/roster.h"
+#include "../past/points.h"
+#include "../records/authors.h"
+#include "../records/notes.h"
 #include "../records/queue.h"
 #include "../records/steady.h"
 #include "../sessions/lock_table.h"
@@ -30,6 +33,9 @@
 struct whole_store {
 	struct store core;
 	struct store_steady steady;
+	struct store_notes notes;
+	struct store_authors authors;
+	struct store_points points;
 	struct store_sessions sessions;
 	struct store_locks locks;
 	struct store_quotas quotas;
@@ -56,6 +62,7 @@ static const struct store_limits default_limits = {
         .keys_at_once = STORE_KEYS_AT_ONCE,
         .dentry_hash_mask = STORE_DENTRY_HASH_MASK,
         .read_budget = STORE_READ_BUDGET,
+        .past_steps = STORE_PAST_STEPS,
 };
 
 /* ---- open and close ---- */
@@ -65,6 +72,9 @@ static struct store *new_store(void)
 	struct whole_store *all = mem_zalloc(sizeof(*all));
 
 	all->core.steady = &all->steady;
+	all->core.notes = &all->notes;
+	all->core.authors = &all->authors;
+	all->core.points = &all->points;
 	all->core.sessions = &all->sessions;
 	all->core.locks = &all->locks;
 	all->core.quotas = &all->quotas;
@@ -133,12 +143,22 @@ static int load_tables(struct store *s)
 		enum record_kind kind;
 		store_record_fn *load;
 	} tables[] = {
-	        {RECORD_VERSION, store_version_load},       {RECORD_SESSION, store_session_load},
-	        {RECORD_REPLY, store_reply_load},           {RECORD_QUOTA, store_quota_load},
-	        {RECORD_LINGER, store_linger_load},         {RECORD_LOCK, store_lock_load},
-	        {RECORD_MEMBERSHIP, store_membership_load}, {RECORD_ROSTER, store_roster_load},
-	        {RECORD_DEPARTING, store_departing_load},   {RECORD_STEADY, store_steady_load},
+	        {RECORD_VERSION, store_version_load},
+	        {RECORD_SESSION, store_session_load},
+	        {RECORD_REPLY, store_reply_load},
+	        {RECORD_QUOTA, store_quota_load},
+	        {RECORD_LINGER, store_linger_load},
+	        {RECORD_LOCK, store_lock_load},
+	        {RECORD_MEMBERSHIP, store_membership_load},
+	        {RECORD_ROSTER, store_roster_load},
+	        {RECORD_DEPARTING, store_departing_load},
+	        {RECORD_STEADY, store_steady_load},
 	        {RECORD_ACCESS, store_zones_load},
+	        {RECORD_AUTHOR, store_author_load},
+	        {RECORD_SETTINGS, store_settings_load},
+	        {RECORD_PAST, store_past_load},
+	        {RECORD_POINT, store_point_load},
+	        {RECORD_POINT_NAME, store_point_name_load},
 	};
 
 	for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++) {
@@ -191,6 +211,9 @@ static void free_store(struct store *s)
 	store_departing_free_all(s);
 	store_locks_free_all(s);
 	store_zones_free(s);
+	store_authors_free(s);
+	free(s->notes->at);
+	free(s->points->at);
 	store_history_free(s);
 	store_paths_free(s);
 	buf_free(&s->old->value);
@@ -215,6 +238,8 @@ int store_open(struct store **out, const char *dir, const struct store_opts *opt
 	if (s->opts.version_max == 0)
 		s->opts.version_max = FS_VERSION_MAX;
 	s->limits = default_limits;
+	s->settings =
+	        (struct record_settings){PAST_INHERIT, PAST_KEEP_S_DEFAULT, PAST_BYTES_DEFAULT};
 	rc = open_engine(s, dir, err);
 	if (rc == 0 && opts->memory_bytes != 0)
 		engine_set_memory(s->e, opts->memory_bytes);

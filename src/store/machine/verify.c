@@ -20,6 +20,7 @@
 #include "../sessions/lock.h"
 #include "../sessions/lock_table.h"
 #include "membership.h"
+#include "verify_past.h"
 
 #define PROGRESS_EVERY 1024u
 
@@ -62,6 +63,7 @@ struct seen {
 struct verify {
 	struct store *s;
 	struct seen *inodes;
+	struct verify_past past;
 	uint64_t digest, ino_max, locks, freeings;
 	/* Some records are derived from other records. These are the sums of the hashes of the
 	 * derived records that must exist, and of those that were found. */
@@ -250,7 +252,7 @@ static const char *check_freeing_record(struct verify *v, const struct store_wal
 {
 	struct seen *n = seen_of(v, w->key.second);
 	struct record_freeing f;
-	const char *bad = record_get_numbers(w->value, &f, sizeof(f));
+	const char *bad = record_get_freeing(w->value, &f);
 
 	if (bad != NULL)
 		return bad;
@@ -429,10 +431,19 @@ static const char *check_access_record(struct verify *v, const struct store_walk
 	               : "the stored table of rights differs from the one in memory";
 }
 
+/* For the records that store_open() has checked and loaded. */
+static const char *check_loaded_record(struct verify *v, const struct store_walk *w)
+{
+	(void)v;
+	return w->key.second == 0 ? NULL : "number out of range";
+}
+
 static const char *check_record(struct store *s, const struct store_walk *w, void *ctx)
 {
 	static const char *(*const checks[])(struct verify * v, const struct store_walk *w) = {
 	        [RECORD_ACCESS] = check_access_record,
+	        [RECORD_SETTINGS] = check_loaded_record,
+	        [RECORD_AUTHOR] = check_loaded_record,
 	        [RECORD_CHUNK] = check_chunk_record,
 	        [RECORD_DENTRY] = check_dentry_record,
 	        [RECORD_STEADY] = check_steady_record,
@@ -456,13 +467,14 @@ static const char *check_record(struct store *s, const struct store_walk *w, voi
 	};
 	struct verify *v = ctx;
 
-	(void)s;
 	if (!record_is_replicated(w->key.kind)) /* store_open() has checked it */
 		return NULL;
-	v->digest += store_weight(w->key_bytes, w->value);
 	v->bytes += w->key_bytes.len + w->value.len;
 	if (v->told != NULL && ++v->records % PROGRESS_EVERY == 0)
 		v->told(v->told_ctx, v->bytes);
+	if (record_is_past(w->key.kind))
+		return store_verify_past_record(s, &v->past, w);
+	v->digest += store_weight(w->key_bytes, w->value);
 	return checks[w->key.kind](v, w);
 }
 
@@ -687,7 +699,8 @@ static int check_totals(struct verify *v)
 		store_fail(v->s, RFS_ECORRUPT,
 		           "inode %llu exists, but the next new inode would get the number %llu",
 		           (unsigned long long)v->ino_max, (unsigned long long)m->next_ino);
-	return store_locks_verify(v->s);
+	return store_verify_past_sums(v->s, &v->past) != 0 ? STORE_FAILED
+	                                                   : store_locks_verify(v->s);
 }
 
 int store_verify(struct store *s, void (*told)(void *ctx, uint64_t bytes), void *ctx,
@@ -700,5 +713,6 @@ int store_verify(struct store *s, void (*told)(void *ctx, uint64_t bytes), void 
 	    each_inode(&v, check_zone) == 0)
 		(void)check_totals(&v);
 	free_seen(&v);
+	free(v.past.bytes);
 	return store_give_failure(s, err);
 }

@@ -5,6 +5,7 @@
 #include "../../base/check.h"
 #include "../inodes/inode.h"
 #include "dir_paths.h"
+#include "../records/notes.h"
 
 void store_dir_put(struct store *s, uint64_t dir, uint64_t cookie, const struct record_dentry *d)
 {
@@ -27,6 +28,7 @@ static void put_name(struct store *s, struct store_inode *dir, const struct stor
 		dir->attr.nlink++;
 	store_inode_touch(s, dir, true);
 	store_dir_put(s, dir->attr.ino, slot->cookie, &d);
+	store_note(s, RECORD_DENTRY, dir->attr.ino, slot->cookie, dir->zone);
 }
 
 void store_dir_add(struct store *s, struct store_inode *dir, const struct store_slot *slot,
@@ -63,11 +65,13 @@ void store_dir_remove(struct store *s, struct store_inode *dir, const struct sto
 	if ((cookie + 1) % STORE_DENTRY_ORDINALS != 0 && store_paths_may_collide(s, dir) &&
 	    store_dir_get(s, ino, cookie + 1, &d) > 0) {
 		store_dir_put(s, ino, cookie, &placeholder);
+		store_note(s, RECORD_DENTRY, ino, cookie, dir->zone);
 		return;
 	}
 	do {
 		k = record_key(RECORD_DENTRY, ino, cookie);
 		store_state_del(s, &k);
+		store_note(s, RECORD_DENTRY, ino, cookie, dir->zone);
 	} while (cookie-- % STORE_DENTRY_ORDINALS != 0 && store_dir_get(s, ino, cookie, &d) > 0 &&
 	         d.ino == 0);
 }

@@ -4,6 +4,7 @@
 
 #include <sys/stat.h>
 #include "dir_paths.h"
+#include "../records/notes.h"
 
 void store_name_link(struct store *s, struct store_inode *n, const struct store_name *name)
 {
@@ -12,6 +13,7 @@ void store_name_link(struct store *s, struct store_inode *n, const struct store_
 
 	if (n->parent != 0) {
 		store_state_put_numbers(s, &k, &r, sizeof(r));
+		store_note(s, RECORD_NAME, n->attr.ino, name->since, n->zone);
 		return;
 	}
 	n->parent = name->dir;
@@ -40,11 +42,13 @@ static bool has_several_names(const struct store_inode *n)
 	return !S_ISDIR(n->attr.mode) && n->attr.nlink > 1;
 }
 
-static void delete_name_record(struct store *s, uint64_t ino, const struct store_name *name)
+static void delete_name_record(struct store *s, const struct store_inode *n,
+                               const struct store_name *name)
 {
-	const struct record_key k = record_key(RECORD_NAME, ino, name->since);
+	const struct record_key k = record_key(RECORD_NAME, n->attr.ino, name->since);
 
 	store_state_del(s, &k);
+	store_note(s, RECORD_NAME, n->attr.ino, name->since, n->zone);
 }
 
 void store_name_unlink(struct store *s, struct store_inode *n, const struct store_name *name)
@@ -52,14 +56,14 @@ void store_name_unlink(struct store *s, struct store_inode *n, const struct stor
 	struct store_name_copy next;
 
 	if (n->parent != name->dir || n->cookie != name->cookie) {
-		delete_name_record(s, n->attr.ino, name);
+		delete_name_record(s, n, name);
 		return;
 	}
 	n->parent = n->cookie = 0;
 	if (S_ISDIR(n->attr.mode))
 		store_paths_forget(s);
 	if (has_several_names(n) && load_next_name(s, n->attr.ino, name->since, &next)) {
-		delete_name_record(s, n->attr.ino, &next.name);
+		delete_name_record(s, n, &next.name);
 		store_name_link(s, n, &next.name);
 	}
 }

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 #include "../../base/mem.h"
+#include "../records/authors.h"
 #include "dir_paths.h"
 #include "names.h"
 
@@ -17,6 +18,8 @@ void store_emit(struct store *s, const struct store_inode *n, struct store_chang
 		return;
 	c.index = c.version = s->pos.index;
 	c.session = s->reports->removes_owned ? 0 : s->session;
+	c.author = s->author;
+	c.author_uid = store_author_uid(s);
 	c.ino = n->attr.ino;
 	c.mode = n->attr.mode;
 	c.owner = n->attr.owner;

@@ -8,6 +8,8 @@
 #include "op_etcd.h"
 #include "op_lock.h"
 #include "op_owner.h"
+#include "op_past.h"
+#include "op_past_read.h"
 #include "op_path.h"
 #include "op_quota.h"
 #include "op_range.h"
@@ -60,6 +62,10 @@ static int dispatch(struct store *s, const struct fs_op *op, struct fs_result *r
 	case FS_OP_FREE: return store_op_free(s, op, res);
 	case FS_OP_ACCESS_SET: return store_op_access_set(s, op, res);
 	case FS_OP_GROUPS_SET: return store_op_groups_set(s, op, res);
+	case FS_OP_PAST_SET: return store_op_past_set(s, op, res);
+	case FS_OP_PAST_NAME: return store_op_past_name(s, op, res);
+	case FS_OP_PAST_UNNAME: return store_op_past_unname(s, op, res);
+	case FS_OP_PAST_DROP: return store_op_past_drop(s, op, res);
 	case FS_OP_LOOKUP: return store_op_lookup(s, op, res);
 	case FS_OP_GETATTR: return store_op_getattr(s, op, res);
 	case FS_OP_READ: return store_op_read(s, op, res);
@@ -80,6 +86,9 @@ static int dispatch(struct store *s, const struct fs_op *op, struct fs_result *r
 	case FS_OP_ETCD_KEEP_ALIVE: return store_op_etcd_lease(s, op, res);
 	case FS_OP_ETCD_LEASES: return store_op_etcd_leases(s, op, res);
 	case FS_OP_ACCESS_GET: return store_op_access_get(s, op, res);
+	case FS_OP_PAST_LIST: return store_op_past_list(s, op, res);
+	case FS_OP_PAST_FIND: return store_op_past_find(s, op, res);
+	case FS_OP_PAST_CHANGES: return store_op_past_changes(s, op, res);
 	/* Leases and the reports of mounts are not part of the state machine. */
 	case FS_OP_RENEW:
 	case FS_OP_IN_USE: return 0;
@@ -97,6 +106,8 @@ int store_execute(struct store *s, const struct fs_op *op, bool changes, struct 
 		return -EINVAL;
 	if (s->origin.is_refused)
 		return -EACCES;
+	if (op->at != 0 && fs_op_has(op->kind, FS_READS_PAST))
+		return store_op_read_past(s, op, res);
 	if ((rc = store_permit(s, op, res)) != 0)
 		return rc;
 	if ((op->flags & FS_F_FENCED) != 0 && changes && !store_lock_stands(s, op))

@@ -324,6 +324,10 @@ static void touch_change(struct store *s, uint64_t session, const struct fs_op *
 	case FS_OP_TRIM:
 	case FS_OP_FREE:
 	case FS_OP_QUOTA_SET:
+	case FS_OP_PAST_SET:
+	case FS_OP_PAST_NAME:
+	case FS_OP_PAST_UNNAME:
+	case FS_OP_PAST_DROP:
 	/* These change nothing. */
 	case FS_OP_NONE:
 	case FS_OP_LOOKUP:
@@ -346,6 +350,9 @@ static void touch_change(struct store *s, uint64_t session, const struct fs_op *
 	case FS_OP_ETCD_KEEP_ALIVE:
 	case FS_OP_ETCD_LEASES:
 	case FS_OP_ACCESS_GET:
+	case FS_OP_PAST_LIST:
+	case FS_OP_PAST_FIND:
+	case FS_OP_PAST_CHANGES:
 	case FS_OP_IN_USE:
 	case FS_OP_RENEW: break;
 	}

@@ -63,6 +63,8 @@ static bool ends_rule(const struct access_table *t, const struct fs_op *op, stru
 {
 	const bool is_below = access_path_is_below(rule->path, path);
 
+	if (op->access.how == FS_ACCESS_HISTORY)
+		return false;
 	if (op->access.how == FS_ACCESS_RESET)
 		return is_same_text(rule->path, path);
 	if (rule->subject != op->access.subject || !(is_below || is_same_text(rule->path, path)))
@@ -93,6 +95,7 @@ static bool get_new_rule(const struct access_table *t, const struct access_table
 	case FS_ACCESS_REVOKE:
 		return inherited_level(t, rule->path, rule->subject) != ACCESS_NONE &&
 		       !has_rule(draft, rule->path, rule->subject);
+	case FS_ACCESS_HISTORY: return false;
 	case FS_ACCESS_RESET: break;
 	}
 	*rule = (struct access_rule){rule->path, access_id_of_name(everyone), everyone,
@@ -104,6 +107,8 @@ static int check_access_set(const struct fs_op *op, struct fs_str path)
 {
 	const uint32_t level = op->access.level;
 
+	if (op->access.how == FS_ACCESS_HISTORY)
+		return level > PAST_OFF || path.len == 0 ? -EINVAL : fs_path_check(op->access.path);
 	if (op->access.how < FS_ACCESS_GRANT || op->access.how > FS_ACCESS_RESET ||
 	    (op->access.how == FS_ACCESS_GRANT && level != ACCESS_READ && level != ACCESS_WRITE))
 		return -EINVAL;
@@ -141,7 +146,10 @@ int store_op_access_set(struct store *s, const struct fs_op *op, struct fs_resul
 			draft.rules[draft.n_rules++] = t->rules[i];
 	if (get_new_rule(t, &draft, op, &rule))
 		draft.rules[draft.n_rules++] = rule;
-	rc = store_rezone(s, &draft, &(struct store_rezoning){path, op->access.uid, op->access.gid},
+	rc = store_rezone(s, &draft,
+	                  &(struct store_rezoning){path, op->access.uid, op->access.gid,
+	                                           op->access.how == FS_ACCESS_HISTORY,
+	                                           (enum past_mode)op->access.level},
 	                  &res->value);
 	free_draft(&draft);
 	return rc;

@@ -71,7 +71,7 @@ static void let_lock_stay(struct store *s, const struct lock_file *f)
 		return;
 	n.unlocked_at = s->pos.index;
 	n.lock_keeper = s->version >= FS_VERSION_0_2 ? s->session : 0;
-	store_inode_save(s, &n);
+	store_inode_save_quietly(s, &n);
 }
 
 static void end_stay(struct store *s, struct store_inode *n)
@@ -79,7 +79,7 @@ static void end_stay(struct store *s, struct store_inode *n)
 	if (n->unlocked_at == 0)
 		return;
 	n->unlocked_at = n->lock_keeper = 0;
-	store_inode_save(s, n);
+	store_inode_save_quietly(s, n);
 }
 
 /* ---- reservations: see FS_OP_LOCK_RESERVE ---- */
@@ -184,7 +184,7 @@ static void note_mapping(struct store *s, const struct fs_op *op, struct store_i
 	if ((op->flags & FS_F_LOCK_BYTES) == 0 || n->mapped_by == mapped_by)
 		return;
 	n->mapped_by = mapped_by;
-	store_inode_save(s, n);
+	store_inode_save_quietly(s, n);
 }
 
 /* ---- changes ---- */

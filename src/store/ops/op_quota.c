@@ -43,7 +43,7 @@ static int move_members(struct store *s, const struct store_subtree *all, uint32
 			return STORE_FAILED;
 		bytes += S_ISREG(n.attr.mode) ? (int64_t)n.attr.size : 0;
 		n.quota = to;
-		store_inode_save(s, &n);
+		store_inode_save_quietly(s, &n);
 	}
 	store_quota_count(s, from, -(int64_t)all->n, -bytes);
 	store_quota_count(s, to, (int64_t)all->n, bytes);

@@ -11,6 +11,7 @@
 #include "../inodes/zones.h"
 #include "../keys/revisions.h"
 #include "../lifetime/load.h"
+#include "../records/authors.h"
 #include "op_owner.h"
 
 #define OWN_PREFIX "user.raft."
@@ -118,6 +119,21 @@ static void drop_hidden_names(struct store *s, const struct store_inode *n)
 	s->out.len = kept;
 }
 
+int store_get_computed_xattr(struct store *s, const struct store_inode *n, struct fs_str name,
+                             bool is_readable)
+{
+	const struct past_stamp stamp = store_stamp_export(
+	        s, &(struct record_stamp){.author = n->author, .author_uid = n->author_uid});
+
+	if (fs_str_cmp(name, FS_STR(FS_XATTR_VERSION)) == 0)
+		buf_printf(&s->out, "%" PRIu64, n->attr.version);
+	else if (fs_str_cmp(name, FS_STR(FS_XATTR_AUTHOR)) != 0)
+		return 1;
+	else if (is_readable)
+		past_put_author(&s->out, &stamp);
+	return s->out.len > 0 ? 0 : -ENODATA;
+}
+
 int store_op_getxattr(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
 	struct store_inode n;
@@ -128,10 +144,10 @@ int store_op_getxattr(struct store *s, const struct fs_op *op, struct fs_result 
 		return store_get_owner_xattr(s, op, res);
 	if (rc != 0 || (rc = store_inode_load(s, op->ino, -ESTALE, &n)) != 0)
 		return rc;
-	if (fs_str_cmp(op->xattr.name, FS_STR(FS_XATTR_VERSION)) == 0) {
-		buf_printf(&s->out, "%" PRIu64, n.attr.version);
-		return store_result_attr(res, &n);
-	}
+	rc = store_get_computed_xattr(s, &n, op->xattr.name,
+	                              store_caller_level(s, &n) >= ACCESS_READ);
+	if (rc != 1)
+		return rc != 0 ? rc : store_result_attr(res, &n);
 	rc = is_hidden(s, &n, op->xattr.name) ? 0 : store_xattr_find(s, &n, op->xattr.name, &v);
 	if (rc != 1)
 		return rc == 0 ? -ENODATA : rc;

@@ -18,6 +18,14 @@ static int refuse_caller(struct store *s, struct access_refusal why)
 	return -EACCES;
 }
 
+int store_refuse(struct store *s, struct access_refusal why, struct fs_result *res)
+{
+	(void)refuse_caller(s, why);
+	res->data = s->out.data;
+	res->data_len = (uint32_t)s->out.len;
+	return -EACCES;
+}
+
 /* ---- inodes, names and paths ---- */
 
 /* `name`: the argument is this name in the directory `ino`; NULL: it is the inode. */
@@ -166,4 +174,18 @@ int store_check_rights(struct store *s, struct fs_caller caller, const struct fs
 	store_set_origin(s, &(struct store_origin){.caller = caller});
 	res->err = store_permit(s, op, res) == -EACCES ? -EACCES : 0;
 	return res->err;
+}
+
+enum access_level store_level_of_inode(struct store *s, const struct access_view *view,
+                                       uint64_t ino)
+{
+	struct access_inode described;
+	struct store_inode n;
+
+	if (view == NULL)
+		return ACCESS_WRITE;
+	if (store_inode_read(s, ino, -ENOENT, &n) != 0)
+		return ACCESS_NONE;
+	described = store_access_inode(&n);
+	return access_level_of_inode(view, &described);
 }

@@ -1,5 +1,5 @@
-/* A directory becomes the top of a zone with its first rule: all inodes below it get the zone's
- * number. With its last rule the zone ends, and they get the number of the zone above. A zone that is
+/* A directory becomes the top of a zone with its first rule, or with its own mode of the history: all
+ * inodes below it get the zone's number. When it has neither, the zone ends, and they get the number of the zone above. A zone that is
  * too large for that stays without rules, which gives the same rights. */
 #include "rezone.h"
 
@@ -13,6 +13,8 @@
 #include "../keys/path.h"
 #include "../lifetime/load.h"
 #include "../names/report.h"
+#include "../past/points.h"
+#include "../records/notes.h"
 #include "op_path.h"
 #include "subtree.h"
 
@@ -26,7 +28,7 @@ static int tag_subtree(struct store *s, const struct store_subtree *all, uint64_
 		if (store_subtree_load(s, all, i, &n) != 0)
 			return STORE_FAILED;
 		n.zone = zone;
-		store_inode_save(s, &n);
+		store_inode_save_quietly(s, &n);
 	}
 	return 0;
 }
@@ -114,7 +116,7 @@ static int pin_added_dirs(struct store *s, struct access_table *draft)
 			                  "a directory above a new zone is missing");
 		draft->dirs[i].ino = n.attr.ino;
 		n.vanishes_if_empty = false;
-		store_inode_save(s, &n);
+		store_inode_save_quietly(s, &n);
 	}
 	return 0;
 }
@@ -133,17 +135,45 @@ static int check_limits(struct access_table *draft)
 	return zones > ACCESS_ZONES_MAX || bytes > ACCESS_TABLE_BYTES_MAX ? -EUSERS : 0;
 }
 
+static void set_history(struct store *s, struct access_dir *top, enum past_mode mode)
+{
+	if (mode != PAST_OFF)
+		top->last_point = 0;
+	else if (top->history != PAST_OFF && store_keeps_past(s))
+		top->last_point = store_point_make_current(s);
+	top->history = mode;
+}
+
+/* The inode of the directory tells each point whether it has what is in there. */
+static void mark_unkept(struct store *s, const struct store_rezoning *at)
+{
+	struct store_inode top;
+
+	if (store_path_load(s, at->path, &top) != 0 || top.is_unkept == (at->history == PAST_OFF))
+		return;
+	top.is_unkept = at->history == PAST_OFF;
+	store_inode_save_quietly(s, &top);
+	store_note(s, RECORD_INODE, top.attr.ino, 0, STORE_ZONE_ALWAYS);
+	s->notes->pace = PACE_CALM;
+}
+
 static int add_zone(struct store *s, struct access_table *draft, const struct store_rezoning *at)
 {
 	const struct access_table *t = store_access_table(s);
 	bool is_exact;
 	const struct access_dir *known = access_find_path(t, at->path, &is_exact);
 	const bool is_new =
-	        at->path.len > 0 && !(is_exact && known->zone != 0) && has_rules(draft, at->path);
+	        at->path.len > 0 && !(is_exact && known->zone != 0) &&
+	        (has_rules(draft, at->path) || (at->sets_history && at->history != PAST_INHERIT));
+	struct access_dir *top = NULL;
 	int rc;
 
+	if (is_new || is_exact)
+		top = add_dirs(draft, t, known, at->path);
 	if (is_new)
-		add_dirs(draft, t, known, at->path)->zone = ++draft->last_zone;
+		top->zone = ++draft->last_zone;
+	if (top != NULL && at->sets_history)
+		set_history(s, top, at->history);
 	if ((rc = check_limits(draft)) != 0 || !is_new ||
 	    (rc = begin_zone(s, at, draft->last_zone)) != 0)
 		return rc;
@@ -163,7 +193,7 @@ static void end_empty_zones(struct store *s, struct access_table *draft, struct 
 
 		while (rule < draft->n_rules && fs_str_cmp(draft->rules[rule].path, dir->path) == 0)
 			rule++;
-		if (dir->zone != 0 && rule == first &&
+		if (dir->zone != 0 && rule == first && dir->history == PAST_INHERIT &&
 		    (dir->n_rules > 0 || fs_str_cmp(dir->path, path) == 0) &&
 		    end_zone(s, dir, &budget))
 			dir->zone = 0;
@@ -233,6 +263,8 @@ int store_rezone(struct store *s, struct access_table *draft, const struct store
 		drop_needless_dirs(t, draft);
 		*changed = install_draft(s, draft);
 	}
+	if (rc == 0 && at->sets_history)
+		mark_unkept(s, at);
 	free(draft->dirs);
 	return rc != 0 ? rc : store_status(s);
 }

@@ -9,6 +9,8 @@
 struct store_rezoning {
 	struct fs_str path; /* without a slash in front */
 	uint32_t uid, gid;  /* of the directories of `path` that must be created */
+	bool sets_history;
+	enum past_mode history;
 };
 
 /* Make a table with the rules and members of `draft`, whose lists this function sorts. *changed: 1,

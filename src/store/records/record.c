@@ -9,7 +9,7 @@
 
 /* ---- keys ---- */
 
-static const char kinds[] = "ACDEFGHIKLMNOPQRSTUVWXZ"; /* enum record_kind */
+static const char kinds[] = "ABCDEFGHIKLMNOPQRSTUVWXYZcdijmnpsx"; /* enum record_kind */
 
 /* A number below KEY_SMALL_END is one byte. A larger one is the byte KEY_SMALL_END - 1 + n, and then
  * its n big-endian bytes without leading zeros. So keys sort like their numbers. */
@@ -59,6 +59,15 @@ struct record_key record_key(enum record_kind kind, uint64_t first, uint64_t sec
 	return k;
 }
 
+struct record_key record_past_key(enum record_kind kind, uint64_t first, uint64_t second,
+                                  uint64_t third)
+{
+	struct record_key k = record_key(kind, first, second);
+
+	add_to_key(&k, third);
+	return k;
+}
+
 const char *record_key_parse(struct engine_bytes key, struct record_key_parts *parts)
 {
 	struct reader r = reader_of(key.p, key.len);
@@ -67,9 +76,13 @@ const char *record_key_parse(struct engine_bytes key, struct record_key_parts *p
 	parts->kind = (enum record_kind)reader_u8(&r);
 	parts->first = read_key_number(&r);
 	parts->second = read_key_number(&r);
+	parts->third = record_is_past(parts->kind) ? read_key_number(&r) : 0;
 	again = record_key(parts->kind, parts->first, parts->second);
-	if (engine_bytes_cmp(record_key_bytes(&again), key) != 0)
-		return "the key does not consist of a letter and two numbers";
+	if (record_is_past(parts->kind))
+		add_to_key(&again, parts->third);
+	if (key.len > RECORD_KEY_BYTES_MAX || engine_bytes_cmp(record_key_bytes(&again), key) != 0)
+		return "the key does not consist of a letter and two numbers, or three for the "
+		       "past";
 	return memchr(kinds, key.p[0], sizeof(kinds) - 1) == NULL ? "unknown kind of record" : NULL;
 }
 
@@ -167,6 +180,10 @@ enum inode_number {
 	INODE_LOCK_KEEPER,
 	INODE_ZONE,
 	INODE_LAST_ZONE,
+	INODE_AUTHOR,
+	INODE_AUTHOR_UID,
+	INODE_PACE,
+	INODE_IS_UNKEPT,
 	INODE_NUMBERS,
 };
 
@@ -212,6 +229,10 @@ void record_put_inode(struct buf *b, const struct store_inode *n)
 	        [INODE_LOCK_KEEPER] = n->lock_keeper,
 	        [INODE_ZONE] = n->zone,
 	        [INODE_LAST_ZONE] = n->last_zone,
+	        [INODE_AUTHOR] = n->author,
+	        [INODE_AUTHOR_UID] = n->author_uid,
+	        [INODE_PACE] = n->pace,
+	        [INODE_IS_UNKEPT] = n->is_unkept,
 	};
 
 	sparse_put(b, v, INODE_NUMBERS);
@@ -255,6 +276,10 @@ static bool set_inode_numbers(struct store_inode *n, uint64_t ino, const uint64_
 	n->lock_keeper = v[INODE_LOCK_KEEPER];
 	n->zone = v[INODE_ZONE];
 	n->last_zone = v[INODE_LAST_ZONE];
+	n->author = v[INODE_AUTHOR];
+	n->author_uid = v[INODE_AUTHOR_UID];
+	n->pace = v[INODE_PACE];
+	n->is_unkept = v[INODE_IS_UNKEPT] != 0;
 	return (v[INODE_MODE] | v[INODE_NLINK] | v[INODE_UID] | v[INODE_GID] | v[INODE_XATTRS] |
 	        v[INODE_QUOTA]) <= UINT32_MAX;
 }
@@ -265,7 +290,7 @@ static bool type_is_known(uint32_t mode)
 	       S_ISSOCK(mode) || S_ISCHR(mode) || S_ISBLK(mode);
 }
 
-static const char *check_inode(const struct store_inode *n, size_t data_len)
+static const char *check_inode(const struct store_inode *n)
 {
 	const struct fs_attr *a = &n->attr;
 	bool dir = S_ISDIR(a->mode);
@@ -280,24 +305,33 @@ static const char *check_inode(const struct store_inode *n, size_t data_len)
 		return "the inode's parent, links or entries are impossible for its file type";
 	if (n->quota > STORE_QUOTAS_MAX || n->content == 0)
 		return "the inode has an invalid number for its quota or its content";
-	return data_len != inline_bytes(n) ? "the inode's record has a wrong length" : NULL;
+	return NULL;
 }
 
-const char *record_get_inode(struct engine_bytes v, uint64_t ino, struct store_inode *n)
+const char *record_get_inode_head(struct engine_bytes v, uint64_t ino, struct store_inode *n,
+                                  size_t *len)
 {
 	struct reader r = reader_of(v.p, v.len);
 	uint64_t numbers[INODE_NUMBERS];
-	const char *bad;
-	size_t len;
 
 	sparse_get(&r, numbers, INODE_NUMBERS);
 	if (r.bad || !set_inode_numbers(n, ino, numbers))
 		return "the inode's numbers are incomplete or out of range";
-	len = reader_left(&r);
-	bad = check_inode(n, len);
-	if (bad == NULL && len > 0)
-		memcpy(n->data, reader_bytes(&r, len), len);
-	return bad;
+	*len = v.len - reader_left(&r);
+	return check_inode(n);
+}
+
+const char *record_get_inode(struct engine_bytes v, uint64_t ino, struct store_inode *n)
+{
+	size_t head = 0;
+	const char *bad = record_get_inode_head(v, ino, n, &head);
+
+	if (bad != NULL)
+		return bad;
+	if (v.len - head != inline_bytes(n))
+		return "the inode's record has a wrong length";
+	memcpy(n->data, v.p + head, v.len - head);
+	return NULL;
 }
 
 /* ---- C ---- */
@@ -426,19 +460,42 @@ const char *record_get_membership(struct engine_bytes v, struct record_membershi
 	return NULL;
 }
 
-/* ---- S: the last number is left out if it is 0 ---- */
+/* ---- F and S: zeros at the end are left out, but not the numbers of protocol version 1 ---- */
 
-#define SESSION_BYTES_MIN offsetof(struct record_session, caller)
+static void put_trimmed(struct buf *b, const void *numbers, size_t bytes, size_t bytes_min)
+{
+	const size_t start = b->len;
+
+	record_put_numbers(b, numbers, bytes);
+	while (b->len > start + bytes_min && get_le64(b->data + b->len - 8) == 0)
+		b->len -= 8;
+}
+
+static const char *get_trimmed(struct engine_bytes v, void *numbers, size_t bytes, size_t bytes_min)
+{
+	memset(numbers, 0, bytes);
+	return record_get_numbers(
+	        v, numbers, v.len >= bytes_min && v.len < bytes && v.len % 8 == 0 ? v.len : bytes);
+}
+
+void record_put_freeing(struct buf *b, const struct record_freeing *f)
+{
+	put_trimmed(b, f, sizeof(*f), offsetof(struct record_freeing, zone));
+}
+
+const char *record_get_freeing(struct engine_bytes v, struct record_freeing *f)
+{
+	return get_trimmed(v, f, sizeof(*f), offsetof(struct record_freeing, zone));
+}
 
 void record_put_session(struct buf *b, const struct record_session *r)
 {
-	record_put_numbers(b, r, r->caller != 0 ? sizeof(*r) : SESSION_BYTES_MIN);
+	put_trimmed(b, r, sizeof(*r), offsetof(struct record_session, caller));
 }
 
 const char *record_get_session(struct engine_bytes v, struct record_session *r)
 {
-	*r = (struct record_session){0};
-	return record_get_numbers(v, r, v.len == SESSION_BYTES_MIN ? v.len : sizeof(*r));
+	return get_trimmed(v, r, sizeof(*r), offsetof(struct record_session, caller));
 }
 
 /* ---- R ---- */

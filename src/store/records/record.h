@@ -19,17 +19,17 @@
 #define STORE_REPLY_DATA_MAX 65536u /* bytes of data in a stored reply */
 #define STORE_QUOTAS_MAX     1024u
 
-/* The key of a record consists of the kind of the record and two numbers. The same struct also holds
+/* The key of a record consists of its kind and two numbers; a record of the past has three. The same struct also holds
  * a prefix that several keys share. */
-#define RECORD_KEY_BYTES_MAX (1 + 9 + 9)
-_Static_assert(RECORD_KEY_BYTES_MAX <= ENGINE_KEY_MAX, "the engine takes every key");
+#define RECORD_KEY_BYTES_MAX ENGINE_KEY_MAX /* enough, because log indexes are below 2^56 */
 struct record_key {
-	uint8_t p[RECORD_KEY_BYTES_MAX]; /* zeros follow the key */
+	uint8_t p[31]; /* zeros follow the key */
 	uint8_t len;
 };
 
 enum record_kind {
 	RECORD_ACCESS = 'A',
+	RECORD_SETTINGS = 'B',
 	RECORD_CHUNK = 'C',
 	RECORD_DENTRY = 'D',
 	RECORD_STEADY = 'E',
@@ -51,8 +51,25 @@ enum record_kind {
 	RECORD_VERSION = 'V',
 	RECORD_WEIGHT = 'W',
 	RECORD_XATTRS = 'X',
+	RECORD_AUTHOR = 'Y',
 	RECORD_HISTORY = 'Z',
+	/* The past. An image has the lower-case letter of the record whose old value it is. */
+	RECORD_CHUNK_IMAGE = 'c',
+	RECORD_DENTRY_IMAGE = 'd',
+	RECORD_INODE_IMAGE = 'i',
+	RECORD_JOURNAL = 'j',
+	RECORD_PAST = 'm',
+	RECORD_NAME_IMAGE = 'n',
+	RECORD_POINT = 'p',
+	RECORD_POINT_NAME = 's',
+	RECORD_XATTRS_IMAGE = 'x',
 };
+
+/* Records of the past sort after all others, and have their own digest, so a backup can omit them. */
+static inline bool record_is_past(enum record_kind kind)
+{
+	return kind > RECORD_HISTORY;
+}
 
 /* Whether records of this kind are equal on all nodes, and so are in the digest and snapshots. */
 static inline bool record_is_replicated(enum record_kind kind)
@@ -62,6 +79,8 @@ static inline bool record_is_replicated(enum record_kind kind)
 
 /* Make the key of a record. docs/internals/store-format.md says what its two numbers are. */
 struct record_key record_key(enum record_kind kind, uint64_t first, uint64_t second);
+struct record_key record_past_key(enum record_kind kind, uint64_t first, uint64_t second,
+                                  uint64_t third);
 /* The common beginning of the keys of all records of one kind, or of those with the same first
  * number, such as the names in one directory. */
 struct record_key record_prefix(enum record_kind kind);
@@ -74,7 +93,7 @@ static inline struct engine_bytes record_key_bytes(const struct record_key *k)
 
 struct record_key_parts {
 	enum record_kind kind;
-	uint64_t first, second;
+	uint64_t first, second, third;
 };
 const char *record_key_parse(struct engine_bytes key, struct record_key_parts *parts);
 
@@ -120,11 +139,19 @@ struct store_inode {
 	uint64_t expires_ns;    /* when the file expires, on the steady clock; 0: never */
 	bool vanishes_if_empty; /* a directory that a put of etcd's API has created */
 	bool put_with_slash;    /* the last put of etcd's API had a slash in front of the key */
+	bool is_unkept;         /* the history is off for what is in this directory */
+	/* Who has changed the inode last: the number of a Y record, and the uid plus 1; 0: not known. */
+	uint64_t author, author_uid;
+	uint64_t pace; /* how often it was changed lately: see inodes/pace.c */
 	/* A small file's content, or a symlink's target: attr.size bytes. */
 	uint8_t data[STORE_INLINE_BYTES];
 };
 void record_put_inode(struct buf *b, const struct store_inode *n);
 const char *record_get_inode(struct engine_bytes v, uint64_t ino, struct store_inode *n);
+/* Like record_get_inode(), but ignore n->data, which the record need not have. *len: the bytes of the
+ * record before that data. */
+const char *record_get_inode_head(struct engine_bytes v, uint64_t ino, struct store_inode *n,
+                                  size_t *len);
 
 /* Record X: all extended attributes of an inode, in sequence. This struct is one of them. */
 struct record_xattr {
@@ -169,6 +196,11 @@ struct record_session {
 	uint64_t caches;     /* 1: its client may have a lease */
 	uint64_t etcd_lease; /* not 0: the session has no client, but is this lease of etcd's API */
 	uint64_t caller;     /* id of the certificate that the session belongs to; 0: not known */
+	/* The latest changes of the session, while the history is on: see past/keep.c. */
+	uint64_t run;      /* changes at human pace without a pause */
+	uint64_t run_ns;   /* about when it made the last one, on the steady clock */
+	uint64_t removes;  /* 1: they have removed names */
+	uint64_t turn_seq; /* the command with which that began or ended */
 };
 void record_put_session(struct buf *b, const struct record_session *r);
 const char *record_get_session(struct engine_bytes v, struct record_session *r);
@@ -195,8 +227,11 @@ struct record_linger {
 struct record_freeing {
 	/* Number of the first chunk to be deleted. All later chunks must be deleted too. */
 	uint64_t next;
-	uint64_t ino; /* the truncated file that still uses the chunks before `next`; 0: none */
+	uint64_t ino;  /* the truncated file that still uses the chunks before `next`; 0: none */
+	uint64_t zone; /* of the file */
 };
+void record_put_freeing(struct buf *b, const struct record_freeing *f);
+const char *record_get_freeing(struct engine_bytes v, struct record_freeing *f);
 
 /* Record K: a lock that is held, or a request that waits for one. */
 enum record_lock_flag {

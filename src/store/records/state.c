@@ -166,6 +166,44 @@ void store_state_put_numbers(struct store *s, const struct record_key *k, const 
 	store_state_add_numbers(s, k, numbers, bytes);
 }
 
+/* ---- records of the past ---- */
+
+uint64_t store_past_add(struct store *s, const struct record_key *k, const struct buf *value)
+{
+	const struct engine_bytes v = {value->data, value->len};
+	const uint64_t weight = store_weight(record_key_bytes(k), v);
+
+	s->past.digest += weight;
+	engine_put(s->e, record_key_bytes(k), v);
+	return weight;
+}
+
+void store_past_del(struct store *s, const struct record_key *k, uint64_t weight)
+{
+	s->past.digest -= weight;
+	engine_del(s->e, record_key_bytes(k));
+}
+
+int store_past_get(struct store *s, const struct record_key *k, struct engine_bytes *value)
+{
+	return get_record(s, k, value);
+}
+
+void store_past_put(struct store *s, const struct record_key *k, const struct buf *value)
+{
+	struct engine_bytes old;
+	const bool exists = get_record(s, k, &old) == 1;
+
+	if (exists)
+		s->past.digest -= store_weight(record_key_bytes(k), old);
+	if (value != NULL)
+		(void)store_past_add(s, k, value);
+	else if (exists)
+		engine_del(s->e, record_key_bytes(k));
+}
+
+/* ---- walks ---- */
+
 void store_walk_open(struct store *s, struct store_walk *w, const struct record_key *prefix,
                      const struct record_key *from)
 {
@@ -211,6 +249,18 @@ int store_each_record(struct store *s, const struct record_key *prefix, store_re
 
 /* ---- the main record ---- */
 
+static void write_past_record(struct store *s)
+{
+	const struct record_key k = record_past_key(RECORD_PAST, 0, 0, 0);
+
+	if (memcmp(&s->past, &s->past_committed, sizeof(s->past)) == 0)
+		return;
+	buf_clear(&s->rec);
+	record_put_past(&s->rec, &s->past);
+	engine_put(s->e, record_key_bytes(&k), (struct engine_bytes){s->rec.data, s->rec.len});
+	s->past_committed = s->past;
+}
+
 int store_commit(struct store *s, struct rfs_err *err)
 {
 	struct record_key k = record_key(RECORD_META, 0, 0);
@@ -224,6 +274,7 @@ int store_commit(struct store *s, struct rfs_err *err)
 	buf_clear(&s->rec);
 	record_put_meta(&s->rec, &s->m);
 	engine_put(s->e, record_key_bytes(&k), (struct engine_bytes){s->rec.data, s->rec.len});
+	write_past_record(s);
 	engine_commit(s->e);
 	s->committed = s->m.applied;
 	return 0;
@@ -241,7 +292,10 @@ struct raft_pos store_installed(const struct store *s)
 
 void store_get_digest(const struct store *s, struct store_digest *d)
 {
-	*d = (struct store_digest){s->m.applied, s->m.digest};
+	const struct record_past *p = &s->past;
+
+	*d = (struct store_digest){s->m.applied,
+	                           s->m.digest + p->digest + p->credit + p->pending.index};
 }
 
 void store_get_counts(const struct store *s, struct store_counts *c)

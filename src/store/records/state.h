@@ -16,6 +16,7 @@
 #define RFS_STORE_RECORDS_STATE_H
 
 #include "../../engine/engine.h"
+#include "past_record.h"
 #include "record.h"
 #include "store_limits.h"
 
@@ -41,7 +42,10 @@ struct store {
 	uint64_t version;          /* the cluster's protocol version */
 	uint64_t root_content;     /* see machine/epoch.c; 0: not read yet */
 	size_t snapshots;          /* number of open snapshots */
-	struct rfs_err fail;       /* the error that made the store unusable; code 0: none */
+	struct record_settings settings;
+	/* The main record of the past, and what the last commit wrote; all 0: there is none. */
+	struct record_past past, past_committed;
+	struct rfs_err fail; /* the error that made the store unusable; code 0: none */
 
 	/* The log entry that is being applied, and its command. */
 	struct raft_pos pos;
@@ -51,7 +55,8 @@ struct store {
 	/* Who has asked for the command or the read, and what this caller may do (NULL: everything). */
 	struct store_origin origin;
 	const struct access_view *view;
-	bool trial; /* a transaction is being tried (ops/trial.h), so nothing is reported */
+	uint64_t author; /* of the command: see authors.h */
+	bool trial;      /* a transaction is being tried (ops/trial.h), so nothing is reported */
 
 	struct store_recent recent[STORE_RECENT_MAX];
 	unsigned next_recent;            /* the place for the next one */
@@ -64,6 +69,9 @@ struct store {
 	/* The state of the parts. Each part defines its own struct, so no part can use the state of one
 	 * above it. */
 	struct store_steady *steady;
+	struct store_notes *notes;
+	struct store_authors *authors;
+	struct store_points *points;
 	struct store_sessions *sessions;
 	struct store_locks *locks;
 	struct store_quotas *quotas;
@@ -116,6 +124,13 @@ void store_state_add_numbers(struct store *s, const struct record_key *k, const 
                              size_t bytes);
 void store_state_put_numbers(struct store *s, const struct record_key *k, const void *numbers,
                              size_t bytes);
+/* Write a record of the past that does not exist, and return its hash; or delete one that has this
+ * hash. Both keep s->past.digest. Errors are stored in s->fail. */
+uint64_t store_past_add(struct store *s, const struct record_key *k, const struct buf *value);
+void store_past_del(struct store *s, const struct record_key *k, uint64_t weight);
+/* Like store_state_get() and store_state_put(), for a record of the past. `value` NULL: delete it. */
+int store_past_get(struct store *s, const struct record_key *k, struct engine_bytes *value);
+void store_past_put(struct store *s, const struct record_key *k, const struct buf *value);
 /* STORE_FAILED if s->fail contains an error, otherwise 0. */
 static inline int store_status(const struct store *s)
 {

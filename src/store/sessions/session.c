@@ -87,7 +87,14 @@ struct fs_caller store_session_user(const struct store *s)
 	return s->origin.via != 0 ? (struct fs_caller){.id = s->origin.via} : s->origin.caller;
 }
 
-static void save_session(struct store *s, uint64_t id, const struct record_session *r)
+struct record_session *store_session_record(struct store *s, uint64_t id)
+{
+	struct store_session *ses = find_session(s, id);
+
+	return ses != NULL ? &ses->r : NULL;
+}
+
+void store_session_save(struct store *s, uint64_t id, const struct record_session *r)
 {
 	const struct record_key k = record_key(RECORD_SESSION, id, 0);
 
@@ -199,7 +206,7 @@ int store_session_enter(struct store *s, const struct store_cmd *cmd, struct fs_
 		return RFS_ESESSION;
 	if (ses->r.caller == 0 && user.id != 0) { /* the session is older than FS_VERSION_0_2 */
 		ses->r.caller = user.id;
-		save_session(s, ses->id, &ses->r);
+		store_session_save(s, ses->id, &ses->r);
 	}
 	if (cmd->seq == 0 || cmd->lowest > cmd->seq)
 		return -EINVAL;
@@ -251,7 +258,7 @@ void store_session_leave(struct store *s, const struct store_cmd *cmd, const str
 
 void store_session_add(struct store *s, uint64_t id, const struct record_session *r)
 {
-	save_session(s, id, r);
+	store_session_save(s, id, r);
 	add_session(s, id, r);
 	s->m.counts.sessions++;
 }

@@ -29,6 +29,10 @@ void store_session_leave(struct store *s, const struct store_cmd *cmd, const str
 /* The certificate that has sent the present command, and so must own its session. */
 struct fs_caller store_session_user(const struct store *s);
 
+/* The record of an open session; NULL: none. Call store_session_save() after a change. */
+struct record_session *store_session_record(struct store *s, uint64_t id);
+void store_session_save(struct store *s, uint64_t id, const struct record_session *r);
+
 void store_session_add(struct store *s, uint64_t id, const struct record_session *r);
 /* Remove an open session with its replies. It must have no locks and no orphans. */
 void store_session_remove(struct store *s, uint64_t id);

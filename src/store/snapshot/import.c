@@ -23,7 +23,8 @@ struct store_import {
 
 	/* The snapshot's records that were received so far: last key, digest, counts. */
 	struct record_key last; /* the last key; keys must be in order */
-	uint64_t digest;
+	uint64_t digest, past_digest;
+	struct record_past past; /* all 0: there is none */
 	struct store_counts counts;
 	uint64_t ino_max;
 
@@ -135,6 +136,8 @@ static const char *count_record(struct store_import *im, const struct record_key
 
 	if (key->kind == RECORD_VERSION)
 		return record_get_numbers(value, &im->version, sizeof(im->version));
+	if (key->kind == RECORD_PAST)
+		return record_get_past(value, &im->past);
 	if (key->kind == RECORD_SESSION)
 		im->counts.sessions++;
 	if (key->kind == RECORD_LINGER) { /* the sender's counts exclude lingering files */
@@ -185,7 +188,9 @@ static int import_records(struct store_import *im, struct engine_bytes body)
 			                   (unsigned long long)im->version_max);
 		memcpy(im->last.p, key.p, key.len);
 		im->last.len = (uint8_t)key.len;
-		im->digest += store_weight(key, value);
+		if (key.p[0] != RECORD_PAST)
+			*(record_is_past(key.p[0]) ? &im->past_digest : &im->digest) +=
+			        store_weight(key, value);
 		engine_put(im->e, key, value);
 	}
 	if (r.bad)
@@ -203,7 +208,7 @@ static int import_end(struct store_import *im)
 {
 	const struct record_meta *m = &im->meta;
 
-	if (im->digest != m->digest)
+	if (im->digest != m->digest || im->past_digest != im->past.digest)
 		return fail_import(
 		        im, RFS_ECORRUPT,
 		        "the received records have another digest than the sender's store");

@@ -22,6 +22,7 @@ struct store_snapshot {
 	struct store *s;
 	struct engine_view view;
 	size_t chunk_bytes;
+	bool omits_past;
 	struct store_snapshot_info info;
 	struct record_meta meta; /* the main record for the receiver */
 	struct mark *marks;      /* where the chunks begin: all that were read, and the next one */
@@ -57,6 +58,11 @@ int store_snapshot_open(struct store *s, size_t chunk_bytes, struct store_snapsh
 	s->snapshots++;
 	*out = sn;
 	return 0;
+}
+
+void store_snapshot_omit_past(struct store_snapshot *sn)
+{
+	sn->omits_past = true;
 }
 
 void store_snapshot_close(struct store_snapshot *sn)
@@ -114,14 +120,20 @@ static int put_records(struct store_snapshot *sn, struct buf *out, struct mark *
 		}
 		if (!record_is_replicated(parts.kind))
 			continue;
+		if (record_is_past(parts.kind) && sn->omits_past) {
+			rc = 0;
+			break;
+		}
 		if (is_full(sn, out, chunk_record_bytes(key, value), empty)) {
 			next->kind = CHUNK_RECORDS;
-			next->from = record_key(parts.kind, parts.first, parts.second);
+			next->from = (struct record_key){.len = (uint8_t)key.len};
+			memcpy(next->from.p, key.p, key.len);
 			rc = empty ? damaged(sn, "a record is too long", err) : 0;
 			break;
 		}
 		chunk_put_record(out, key, value);
-		next->digest += store_weight(key, value);
+		if (!record_is_past(parts.kind)) /* the receiver checks the digest of the past */
+			next->digest += store_weight(key, value);
 		empty = false;
 	}
 	engine_iter_close(&it);

@@ -1,0 +1,96 @@
+/* Encodes and decodes the results of the operations on the past. */
+#include "past.h"
+
+#include "../base/fields.h"
+
+/* clang-format off */
+#define STAMP_FIELDS                                                                               \
+	FIELD(stamp.index), FIELD(stamp.date_ns), FIELD(stamp.session), FIELD_STR(stamp.author),   \
+	FIELD(stamp.has_uid), FIELD(stamp.uid)
+
+#define STRUCT past_point
+static const struct field point[] = {
+	[1] = FIELD(kind), STAMP_FIELDS,
+	[8] = FIELD(until_index), FIELD(until_ns), FIELD(bytes), FIELD_STR(name), FIELD(named_ns),
+};
+#undef STRUCT
+
+#define STRUCT past_status
+static const struct field status[] = {
+	[1] = FIELD(mode), FIELD(keep_s), FIELD(bytes_max), FIELD(bytes), FIELD(n_points),
+	[6] = FIELD(n_names), FIELD(oldest_index), FIELD(oldest_ns), FIELD(is_dropping),
+	[10] = FIELD(is_sampling), FIELD(is_full),
+};
+#undef STRUCT
+
+#define STRUCT past_change
+static const struct field change[] = {
+	[1] = FIELD(from), FIELD(to), FIELD_STR(path), FIELD_STR(old_path), STAMP_FIELDS,
+	[11] = FIELD(is_sampled),
+	[12] = FIELD(before.ino), FIELD(before.version), FIELD(before.size), FIELD(before.mode),
+	FIELD(before.nlink), FIELD(before.uid), FIELD(before.gid), FIELD(before.mtime_ns),
+	FIELD(before.owner), FIELD(before.ttl_s), FIELD(before.rdev),
+	[23] = FIELD(after.ino), FIELD(after.version), FIELD(after.size), FIELD(after.mode),
+	FIELD(after.nlink), FIELD(after.uid), FIELD(after.gid), FIELD(after.mtime_ns),
+	FIELD(after.owner), FIELD(after.ttl_s), FIELD(after.rdev),
+};
+#undef STRUCT
+/* clang-format on */
+
+static const struct fields point_fields = FIELDS(point, struct past_point);
+static const struct fields status_fields = FIELDS(status, struct past_status);
+static const struct fields change_fields = FIELDS(change, struct past_change);
+
+void past_put_author(struct buf *b, const struct past_stamp *stamp)
+{
+	buf_put(b, stamp->author.p, stamp->author.len);
+	if (stamp->has_uid)
+		buf_printf(b, "%s(uid %u)", stamp->author.len > 0 ? " " : "", stamp->uid);
+}
+
+void past_point_put(struct buf *b, const struct past_point *p)
+{
+	fields_put_item(b, &point_fields, p);
+}
+
+bool past_point_next(struct reader *r, struct past_point *p)
+{
+	return fields_next_item(r, &point_fields, p);
+}
+
+void past_status_put(struct buf *b, const struct past_status *st)
+{
+	fields_put_item(b, &status_fields, st);
+}
+
+bool past_status_next(struct reader *r, struct past_status *st)
+{
+	return fields_next_item(r, &status_fields, st);
+}
+
+void past_change_put(struct buf *b, const struct past_change *c)
+{
+	fields_put_item(b, &change_fields, c);
+}
+
+bool past_change_next(struct reader *r, struct past_change *c)
+{
+	return fields_next_item(r, &change_fields, c);
+}
+
+void past_cursor_put(uint8_t to[PAST_CURSOR_BYTES], const struct past_cursor *c)
+{
+	put_le64(to, c->point);
+	put_le64(to + 8, c->first);
+	put_le64(to + 16, c->second);
+}
+
+struct past_cursor past_cursor_get(struct reader *r)
+{
+	struct past_cursor c;
+
+	c.point = reader_u64(r);
+	c.first = reader_u64(r);
+	c.second = reader_u64(r);
+	return c;
+}

@@ -1,0 +1,118 @@
+/* The past of the tree, as the operations FS_OP_PAST_* describe it (docs/internals/past.md).
+ *
+ * A point is the whole tree after one log entry, and has the index of that entry. A read with
+ * fs_op.at gets the tree of a point. Decoded strings point into the encoded bytes. */
+#ifndef RFS_MODEL_PAST_H
+#define RFS_MODEL_PAST_H
+
+#include "../base/buf.h"
+#include "result.h"
+
+#define PAST_NOW               UINT64_MAX /* stands for the present where a point is expected */
+#define PAST_CONTENT_BYTES_MAX (1u << 20) /* the contents of larger files are not kept */
+#define PAST_NAMES_MAX         64u
+#define PAST_NAME_BYTES_MAX    63u
+#define PAST_POINTS_MAX        65536u /* the leader drops the oldest points above this number */
+#define PAST_DROPPED_MAX       4096u  /* points in one PAST_DROP */
+#define PAST_KEEP_S_DEFAULT    (30ull * 86400)
+#define PAST_KEEP_S_MAX        (100ull * 366 * 86400)
+#define PAST_BYTES_DEFAULT     (256ull << 20)
+#define PAST_BYTES_MIN         (64ull << 10)
+#define PAST_BYTES_MAX         (1ull << 40)
+
+/* What the history keeps of a directory. The numbers are part of the protocol and of the log. */
+enum past_mode {
+	PAST_INHERIT = 0, /* as in the directory above */
+	PAST_ON = 1,
+	PAST_METADATA = 2, /* no contents, targets of links, or extended attributes */
+	PAST_OFF = 3,      /* nothing new, also below this directory */
+};
+
+/* A change, and who has made it. */
+struct past_stamp {
+	uint64_t index;
+	int64_t date_ns;
+	uint64_t session;     /* 0: none, or not known */
+	struct fs_str author; /* the host or certificate; empty: the leader itself, or not known */
+	bool has_uid;
+	uint32_t uid;
+};
+
+/* Append "web1 (uid 1000)", "web1" or "(uid 1000)" to `b`. The author's bytes are not escaped. */
+void past_put_author(struct buf *b, const struct past_stamp *stamp);
+
+/* ---- points ---- */
+
+/* Why a point exists. The numbers are part of the protocol and of the store's records. */
+enum past_point_kind {
+	PAST_SAMPLE = 1, /* a minute has passed in which only busy files have changed */
+	PAST_BEFORE = 2, /* the tree before a change at human pace, or when it got a name */
+	PAST_CHANGE = 3, /* the tree after a change at human pace */
+	PAST_START = 4,  /* the history begins here; the entry has changed no file */
+	/* Not a point yet: the present tree, after changes of busy files. Its index can be used like a
+	 * point's until the next change, and for good if that change makes it a point. */
+	PAST_PENDING = 5,
+};
+
+struct past_point {
+	enum past_point_kind kind;
+	struct past_stamp stamp; /* of the last change in it; stamp.index is the point */
+	/* The first later change; index 0: none. Up to there, the tree was exactly that of the point. */
+	uint64_t until_index;
+	int64_t until_ns;
+	uint64_t bytes; /* of the old records that the changes after it have saved */
+	/* Only if the point is listed or found under a name: */
+	struct fs_str name;
+	int64_t named_ns;
+};
+
+/* What FS_OP_PAST_FIND searches by. */
+enum past_find_by {
+	PAST_BY_INDEX = 1, /* the newest point at or before the log index past.from */
+	PAST_BY_DATE = 2,  /* the newest point at or before the date past.from, in ns */
+	PAST_BY_NAME = 3,  /* the point with the name past.name */
+};
+
+struct past_status {
+	enum past_mode mode; /* of the root directory */
+	uint64_t keep_s, bytes_max;
+	uint64_t bytes, n_points, n_names;
+	uint64_t oldest_index; /* 0: there is no point */
+	int64_t oldest_ns;
+	bool is_dropping;
+	bool is_sampling; /* so many changes were kept lately that only samples are made for now */
+	bool is_full;     /* no points are made, because the history has far too many bytes */
+};
+
+/* ---- changes between two points ---- */
+
+/* A name that differs between two points, in a directory that exists at both. The names in a new or
+ * removed directory are not listed: the client reads that directory at one of the points. */
+struct past_change {
+	uint64_t from, to;            /* the points; `to` may be PAST_NOW */
+	struct fs_str path, old_path; /* at `to` and at `from`: a directory above may have moved */
+	/* What has the name at `from` and at `to`; ino 0: nothing. If both are the same inode, its
+	 * contents or attributes differ. A rename is a removal and a creation of the same inode. */
+	struct fs_attr before, after;
+	struct past_stamp stamp; /* the last change */
+	bool is_sampled;         /* there were versions in between, which are not kept */
+};
+
+/* Where a list of changes continues. All 0: at its beginning. */
+struct past_cursor {
+	uint64_t point, first, second;
+};
+
+/* Append an item to a list, or read the next one. false: the list has ended or is bad (r->bad). */
+void past_point_put(struct buf *b, const struct past_point *p);
+bool past_point_next(struct reader *r, struct past_point *p);
+void past_status_put(struct buf *b, const struct past_status *st);
+bool past_status_next(struct reader *r, struct past_status *st);
+void past_change_put(struct buf *b, const struct past_change *c);
+bool past_change_next(struct reader *r, struct past_change *c);
+
+#define PAST_CURSOR_BYTES 24u
+void past_cursor_put(uint8_t to[PAST_CURSOR_BYTES], const struct past_cursor *c);
+struct past_cursor past_cursor_get(struct reader *r);
+
+#endif

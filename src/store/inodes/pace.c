@@ -1,0 +1,89 @@
+/* Each inode has a run and a heat.
+ *
+ * The run counts changes without a pause. After RUN_MAX of them the inode is quick, until it rests for
+ * a second. The heat grows by ten minutes with each series of changes, and falls as time passes. So a
+ * file that is written every few seconds becomes hot after a hundred times, and stays hot until it rests
+ * for an hour.
+ *
+ * Machines also replace files, or use new names. So a new inode is quick in a quick directory, and hot
+ * for its first minute in a hot one. */
+#include "pace.h"
+
+#include <sys/param.h>
+#include "../records/notes.h"
+#include "zones.h"
+
+#define NS_PER_S      1000000000ull
+#define RUN_MAX       32u
+#define RUN_INHERITED (RUN_MAX + 1)
+#define SERIES_S      600ull
+#define WARM_S        (10 * SERIES_S)
+#define HOT_S         (100 * SERIES_S)
+#define HEAT_S_MAX    (HOT_S + 3600)
+#define YOUNG_S       60u
+/* A command of a session with fewer commands than this is probably one that somebody has typed. */
+#define FRESH_SEQ_MAX 4u
+
+/* The parts of store_inode.pace. */
+struct pace {
+	uint64_t run, heat_s;
+	bool is_born_hot;
+};
+
+static uint64_t pack_pace(struct pace p)
+{
+	return p.heat_s << 7 | (uint64_t)p.is_born_hot << 6 | p.run;
+}
+
+/* The pace of `n` now. A date that has jumped back counts as a pause. */
+static struct pace present_pace(const struct store *s, const struct store_inode *n)
+{
+	const uint64_t gap_ns =
+	        s->now_ns > n->attr.ctime_ns ? (uint64_t)s->now_ns - (uint64_t)n->attr.ctime_ns : 0;
+	const uint64_t gap_s = gap_ns / NS_PER_S, heat_s = n->pace >> 7;
+	const bool has_jumped = n->attr.ctime_ns > s->now_ns &&
+	                        (uint64_t)n->attr.ctime_ns - (uint64_t)s->now_ns > STORE_PAUSE_NS;
+
+	return (struct pace){.run = gap_ns < STORE_PAUSE_NS && !has_jumped ? n->pace & 63 : 0,
+	                     .heat_s = heat_s > gap_s ? heat_s - gap_s : 0,
+	                     .is_born_hot = (n->pace & 64) != 0 && gap_s < YOUNG_S};
+}
+
+static enum store_pace judge_pace(const struct store *s, struct pace p)
+{
+	if (p.is_born_hot || p.heat_s > HOT_S)
+		return PACE_HOT;
+	if (p.run >= RUN_MAX && !(p.run == RUN_INHERITED && s->seq <= FRESH_SEQ_MAX))
+		return PACE_QUICK;
+	return p.heat_s > WARM_S ? PACE_WARM : PACE_CALM;
+}
+
+void store_pace_count(struct store *s, struct store_inode *n)
+{
+	struct pace p = present_pace(s, n);
+	/* Files that vanish by themselves belong to programs. */
+	const enum store_pace judged =
+	        n->attr.owner != 0 || n->attr.ttl_s != 0 ? PACE_HOT : judge_pace(s, p);
+	uint64_t last_point;
+
+	if (store_zone_history(s, n->zone, &last_point) == PAST_OFF)
+		return;
+	if (!s->trial && judged > s->notes->pace)
+		s->notes->pace = judged;
+	if (n->attr.version == s->pos.index)
+		return;
+	if (p.run == RUN_INHERITED && judged > PACE_QUICK)
+		p.run = 0;
+	if (p.run == 0)
+		p.heat_s = MIN(p.heat_s + SERIES_S, HEAT_S_MAX);
+	p.run = MIN(p.run + 1, RUN_MAX);
+	n->pace = pack_pace(p);
+}
+
+uint64_t store_pace_inherit(const struct store *s, const struct store_inode *dir)
+{
+	const struct pace above = present_pace(s, dir);
+
+	return pack_pace((struct pace){.run = above.run >= RUN_MAX ? RUN_INHERITED : 1,
+	                               .is_born_hot = above.is_born_hot || above.heat_s > HOT_S});
+}

@@ -1,0 +1,100 @@
+/* Checks that each image is valid and is listed by its point, and that the sums agree. */
+#include "verify_past.h"
+
+#include "../../base/mem.h"
+#include "../past/images.h"
+
+static const struct record_point *find_point(const struct store *s, uint64_t index)
+{
+	const size_t i = store_points_before(s, index);
+
+	return i < s->points->n && s->points->at[i].stamp.index == index ? &s->points->at[i] : NULL;
+}
+
+static const char *check_value(const struct store_walk *w, const struct record_image *image)
+{
+	struct record_dentry d;
+	struct store_inode n;
+	uint32_t count;
+	size_t head;
+
+	if (w->key.kind == RECORD_INODE_IMAGE && image->state != IMAGE_ABSENT)
+		return image->state == IMAGE_KEPT
+		               ? record_get_inode(image->value, w->key.first, &n)
+		               : record_get_inode_head(image->value, w->key.first, &n, &head);
+	if (image->state != IMAGE_KEPT)
+		return image->value.len == 0 ? NULL : "an image without a value has bytes";
+	if (w->key.kind == RECORD_DENTRY_IMAGE)
+		return record_get_dentry(image->value, &d);
+	if (w->key.kind == RECORD_XATTRS_IMAGE)
+		return record_check_xattrs(image->value, &count);
+	if (w->key.kind == RECORD_CHUNK_IMAGE)
+		return record_check_chunk(image->value);
+	return image->value.len == sizeof(struct record_name) ? NULL : "wrong length";
+}
+
+static const char *check_image(struct store *s, struct verify_past *v, const struct store_walk *w)
+{
+	const struct record_point *p = find_point(s, w->key.third);
+	struct record_image image;
+	const char *bad = record_get_image(w->value, &image);
+
+	v->images += store_weight(w->key_bytes, w->value);
+	if (p == NULL || w->key.first >= p->next_ino)
+		return "the image belongs to no point, or is newer than its point";
+	return bad != NULL ? bad : check_value(w, &image);
+}
+
+static const char *check_journal(struct store *s, struct verify_past *v, const struct store_walk *w)
+{
+	const struct record_point *p = find_point(s, w->key.first);
+	struct record_journal j;
+	struct past_subject of;
+	const char *bad = record_get_journal(w->value, &j);
+
+	if (bad != NULL || p == NULL || !store_journal_subject(&w->key, &of))
+		return bad != NULL ? bad : "this record lists no image of a point";
+	if (v->bytes == NULL)
+		v->bytes = mem_calloc(s->points->n, sizeof(*v->bytes));
+	v->bytes[p - s->points->at] += j.bytes;
+	v->listed += j.weight;
+	return NULL;
+}
+
+const char *store_verify_past_record(struct store *s, struct verify_past *v,
+                                     const struct store_walk *w)
+{
+	const struct record_point *named;
+
+	if (w->key.kind == RECORD_PAST) /* store_open() has checked it, like the points */
+		return NULL;
+	v->digest += store_weight(w->key_bytes, w->value);
+	if (w->key.kind == RECORD_POINT)
+		return find_point(s, w->key.first) != NULL ? NULL
+		                                           : "the table in memory lacks this point";
+	if (w->key.kind != RECORD_POINT_NAME)
+		return w->key.kind == RECORD_JOURNAL ? check_journal(s, v, w)
+		                                     : check_image(s, v, w);
+	named = w->key.first < PAST_NAMES_MAX ? find_point(s, s->points->names[w->key.first].point)
+	                                      : NULL;
+	return named != NULL && named->is_dropped == 0 ? NULL : "this name belongs to no point";
+}
+
+int store_verify_past_sums(struct store *s, const struct verify_past *v)
+{
+	struct store_point p;
+	uint64_t bytes = 0;
+
+	for (size_t i = 0; store_get_point(s, i, &p); i++) {
+		if (s->points->at[i].bytes != (v->bytes != NULL ? v->bytes[i] : 0))
+			return store_fail(s, RFS_ECORRUPT, "point %llu has a wrong number of bytes",
+			                  (unsigned long long)p.index);
+		bytes += p.bytes;
+	}
+	if (v->images != v->listed)
+		return store_fail(s, RFS_ECORRUPT, "the points do not list exactly their images");
+	if (v->digest != s->past.digest || bytes != s->past.bytes)
+		return store_fail(s, RFS_ECORRUPT,
+		                  "the digest or the size of the history is wrong");
+	return 0;
+}

@@ -1,0 +1,245 @@
+/* The operations PAST_SET, PAST_NAME, PAST_UNNAME, PAST_DROP, PAST_LIST, PAST_FIND and PAST_CHANGES. */
+#include "op_past.h"
+
+#include <errno.h>
+#include <string.h>
+#include "../past/changes.h"
+#include "../past/drop.h"
+#include "../records/authors.h"
+#include "../records/notes.h"
+
+#define LISTED_MAX 4096u
+
+/* ---- settings ---- */
+
+static void remove_name(struct store *s, size_t i)
+{
+	s->points->names[i] = (struct record_point_name){0};
+	store_point_name_save(s, i);
+}
+
+static void end_history(struct store *s)
+{
+	for (size_t i = 0; i < PAST_NAMES_MAX; i++)
+		remove_name(s, i);
+	for (size_t i = 0; i < s->points->n; i++)
+		store_point_drop(s, &s->points->at[i]);
+	s->past.pending = (struct record_stamp){0};
+}
+
+int store_op_past_set(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	const struct record_key k = record_key(RECORD_SETTINGS, 0, 0);
+	const uint64_t bytes_max = op->settings.bytes_max;
+	const bool was_on = store_keeps_past(s);
+
+	(void)res;
+	if (op->settings.mode > PAST_OFF || op->settings.keep_s > PAST_KEEP_S_MAX ||
+	    (bytes_max != 0 && (bytes_max < PAST_BYTES_MIN || bytes_max > PAST_BYTES_MAX)))
+		return -EINVAL;
+	if (op->settings.mode != PAST_INHERIT || s->settings.mode == PAST_INHERIT)
+		s->settings.mode = op->settings.mode != PAST_INHERIT ? op->settings.mode : PAST_OFF;
+	if (op->settings.keep_s != 0)
+		s->settings.keep_s = op->settings.keep_s;
+	if (bytes_max != 0)
+		s->settings.bytes_max = bytes_max;
+	store_state_put_numbers(s, &k, &s->settings, sizeof(s->settings));
+	if (was_on && !store_keeps_past(s))
+		end_history(s);
+	if (!was_on && store_keeps_past(s))
+		s->past.credit = store_past_credit_max(s);
+	return 0;
+}
+
+/* ---- names ---- */
+
+/* The number of the name; with "", of a free one. PAST_NAMES_MAX: there is none. */
+static size_t find_name(const struct store *s, struct fs_str name)
+{
+	size_t i = 0;
+
+	while (i < PAST_NAMES_MAX && fs_str_cmp(fs_str_of(s->points->names[i].name), name) != 0)
+		i++;
+	return i;
+}
+
+static size_t find_given_name(const struct store *s, const struct fs_op *op)
+{
+	return op->past.name.len > 0 ? find_name(s, op->past.name) : PAST_NAMES_MAX;
+}
+
+int store_op_past_name(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	const size_t i = find_name(s, FS_STR(""));
+	struct record_point_name *name;
+
+	if (fs_name_check(op->past.name) != 0 || op->past.name.len > PAST_NAME_BYTES_MAX)
+		return -EINVAL;
+	if (!store_keeps_past(s))
+		return RFS_ENOTKEPT;
+	if (find_given_name(s, op) < PAST_NAMES_MAX)
+		return -EEXIST;
+	if (i == PAST_NAMES_MAX)
+		return -EUSERS;
+	res->value = store_point_make_current(s);
+	name = &s->points->names[i];
+	*name = (struct record_point_name){res->value, .date_ns = (uint64_t)s->now_ns};
+	memcpy(name->name, op->past.name.p, op->past.name.len);
+	store_point_name_save(s, i);
+	return 0;
+}
+
+int store_op_past_unname(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	const size_t i = find_given_name(s, op);
+
+	(void)res;
+	if (i == PAST_NAMES_MAX)
+		return -ENOENT;
+	remove_name(s, i);
+	return 0;
+}
+
+/* ---- dropping ---- */
+
+/* New images need a point, so the newest one gets a successor before it is dropped. */
+static void drop_listed(struct store *s, uint64_t index)
+{
+	const struct record_point *p = store_point_at(s, index);
+
+	if (p == NULL || p->stamp.index != index || index == s->pos.index ||
+	    store_point_has_name(s, index))
+		return;
+	if (p == store_point_at(s, PAST_NOW) && store_point_make_current(s) == index)
+		store_point_add(s, PAST_START, store_stamp_now(s), s->m.next_ino);
+	store_point_drop(s, store_point_at(s, index));
+}
+
+int store_op_past_drop(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	struct reader r = reader_of(op->past.points, op->past.points_len);
+
+	(void)res;
+	if (s->session != 0 || reader_left(&r) % 8 != 0 || reader_left(&r) / 8 > PAST_DROPPED_MAX)
+		return -EINVAL;
+	while (reader_left(&r) > 0)
+		drop_listed(s, reader_u64(&r));
+	store_past_drop_some(s);
+	return store_status(s);
+}
+
+/* ---- reading ---- */
+
+/* Who changes closed directories is not for everyone to know. */
+static void put_point(struct store *s, const struct record_point *p,
+                      const struct record_point_name *name)
+{
+	const struct record_stamp anonymous = {p->stamp.index, .date_ns = p->stamp.date_ns};
+	struct past_point out = {
+	        .kind = (enum past_point_kind)p->kind,
+	        .stamp = store_stamp_export(s, s->view == NULL ? &p->stamp : &anonymous),
+	        .until_index = p->until_index,
+	        .until_ns = (int64_t)p->until_date_ns,
+	        .bytes = p->bytes};
+
+	if (name != NULL) {
+		out.name = fs_str_of(name->name);
+		out.named_ns = (int64_t)name->date_ns;
+	}
+	past_point_put(&s->out, &out);
+}
+
+static struct record_point pending_point(const struct store *s)
+{
+	return (struct record_point){s->past.pending, .kind = PAST_PENDING};
+}
+
+static void list_named(struct store *s)
+{
+	for (size_t i = 0; i < PAST_NAMES_MAX; i++) {
+		const struct record_point *p = store_point_at(s, s->points->names[i].point);
+
+		if (p != NULL)
+			put_point(s, p, &s->points->names[i]);
+	}
+}
+
+static void list_points(struct store *s, uint64_t before, uint32_t count)
+{
+	const struct record_point pending = pending_point(s);
+
+	if (count > 0 && pending.stamp.index != 0 && pending.stamp.index < before) {
+		put_point(s, &pending, NULL);
+		count--;
+	}
+	for (size_t i = store_points_before(s, before); count > 0 && i-- > 0;) {
+		if (s->points->at[i].is_dropped != 0)
+			continue;
+		put_point(s, &s->points->at[i], NULL);
+		count--;
+	}
+}
+
+int store_op_past_list(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	const struct past_status status = store_past_status(s);
+
+	(void)res;
+	past_status_put(&s->out, &status);
+	if ((op->flags & FS_F_NAMES) != 0)
+		list_named(s);
+	else
+		list_points(s, op->past.to != 0 ? op->past.to : PAST_NOW,
+		            op->past.count < LISTED_MAX ? op->past.count : LISTED_MAX);
+	return 0;
+}
+
+/* The dates of points need not be sorted, because the dates of leaders differ. */
+static const struct record_point *find_by_date(const struct store *s, uint64_t date_ns)
+{
+	for (size_t i = s->points->n; i-- > 0;)
+		if (s->points->at[i].is_dropped == 0 && s->points->at[i].stamp.date_ns <= date_ns)
+			return &s->points->at[i];
+	return NULL;
+}
+
+int store_op_past_find(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	const struct record_point pending = pending_point(s), *p = NULL;
+	const size_t name = op->past.by == PAST_BY_NAME ? find_given_name(s, op) : PAST_NAMES_MAX;
+	const uint64_t from = op->past.from;
+
+	switch (op->past.by) {
+	case PAST_BY_INDEX:
+		if (from > s->m.applied.index && from != PAST_NOW)
+			return -ERANGE;
+		p = pending.stamp.index != 0 && pending.stamp.index <= from
+		            ? &pending
+		            : store_point_at(s, from);
+		break;
+	case PAST_BY_DATE:
+		p = pending.stamp.index != 0 && pending.stamp.date_ns <= from
+		            ? &pending
+		            : find_by_date(s, from);
+		break;
+	case PAST_BY_NAME:
+		if (name == PAST_NAMES_MAX)
+			return -ENOENT;
+		p = store_point_at(s, s->points->names[name].point);
+		break;
+	default: return -EINVAL;
+	}
+	if (p == NULL)
+		return RFS_ENOTKEPT;
+	res->value = p->stamp.index;
+	put_point(s, p, name < PAST_NAMES_MAX ? &s->points->names[name] : NULL);
+	return 0;
+}
+
+int store_op_past_changes(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	const int rc = store_past_changes(s, op);
+
+	res->value = rc == 1;
+	return rc < 0 ? rc : 0;
+}

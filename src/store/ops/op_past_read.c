@@ -1,0 +1,209 @@
+/* Reads the files and directories of a point. Each operation first finds its inode at the point, and
+ * checks the caller's present rights for it. */
+#include "op_past_read.h"
+
+#include <errno.h>
+#include <sys/param.h>
+#include <sys/stat.h>
+#include "../../model/acl.h"
+#include "../inodes/inode.h"
+#include "../past/past_tree.h"
+#include "op_xattr.h"
+#include "permit.h"
+
+/* ---- finding the inode ---- */
+
+static int check_level(struct past_tree *t, const struct past_inode *file, enum access_level needs,
+                       struct fs_str path, struct fs_result *res)
+{
+	if (store_past_level(t, file) >= needs)
+		return 0;
+	return store_refuse(
+	        t->s, (struct access_refusal){needs, path.len > 0 ? 0 : file->n.attr.ino, path},
+	        res);
+}
+
+static int find_by_path(struct past_tree *t, const struct fs_op *op, const struct fs_arg *arg,
+                        struct past_inode *out, struct fs_result *res)
+{
+	int rc = store_permit(t->s, op, res);
+
+	if (rc == 0)
+		rc = store_past_resolve(t, op->path, out);
+	return rc != 0 ? rc : check_level(t, out, arg->needs, op->path, res);
+}
+
+static int find_by_name(struct past_tree *t, const struct fs_op *op, struct past_inode *out,
+                        struct fs_result *res)
+{
+	const struct fs_str name = op->entry.name;
+	struct access_inode dir;
+	uint64_t cookie;
+	int rc = store_past_inode(t, op->entry.parent, out);
+
+	if (rc != 0)
+		return rc;
+	dir = store_past_access(t, out);
+	if (!access_sees_name(t->s->view, &dir, name))
+		return store_refuse(t->s, (struct access_refusal){ACCESS_STAT, dir.ino, name}, res);
+	if (fs_str_cmp(name, FS_STR("..")) == 0)
+		rc = S_ISDIR(out->n.attr.mode) ? store_past_inode(t, out->n.parent, out) : -ENOTDIR;
+	else if ((rc = fs_name_check(name)) == 0)
+		rc = store_past_lookup(t, out, name, out, &cookie);
+	return rc != 0 ? rc : check_level(t, out, ACCESS_STAT, name, res);
+}
+
+static int find_inode(struct past_tree *t, const struct fs_op *op, struct past_inode *out,
+                      struct fs_result *res)
+{
+	const struct fs_arg *arg = fs_op_row(op->kind)->args;
+	int rc;
+
+	if (arg->role == FS_ARG_PATH)
+		return find_by_path(t, op, arg, out, res);
+	if (arg->role == FS_ARG_DIR)
+		return find_by_name(t, op, out, res);
+	rc = store_past_inode(t, op->ino, out);
+	if (rc == -ENOENT || (rc == 0 && out->n.attr.nlink == 0))
+		return -ESTALE;
+	return rc != 0 ? rc : check_level(t, out, arg->needs, FS_STR(""), res);
+}
+
+/* ---- directories ---- */
+
+/* Returns false if there is no room for the name. */
+static bool put_entry(struct past_tree *t, const struct fs_op *op, const struct access_inode *dir,
+                      const struct past_walk *w)
+{
+	struct store *s = t->s;
+	const size_t before = s->out.len;
+	struct fs_dirent entry = {.cookie = w->second};
+	struct record_dentry d;
+	struct past_inode file;
+
+	if (w->image.state != IMAGE_KEPT || record_get_dentry(w->image.value, &d) != NULL ||
+	    d.ino == 0 || !access_sees_name(s->view, dir, d.name))
+		return true;
+	entry.name = d.name;
+	entry.attr = (struct fs_attr){.ino = d.ino, .mode = (uint32_t)d.type << 12};
+	if ((op->flags & FS_F_NAMES) == 0 || s->view != NULL) {
+		if (store_past_inode(t, d.ino, &file) != 0 ||
+		    store_past_level(t, &file) < ACCESS_STAT)
+			return true;
+		entry.attr = file.n.attr;
+	}
+	fs_dirent_put(&s->out, &entry);
+	if (before == 0 || s->out.len <= MIN(op->list.bytes_max, FS_READ_BYTES_MAX))
+		return true;
+	s->out.len = before;
+	return false;
+}
+
+/* Many names may have been added since the point, so the work for one page is limited. */
+static int list_dir(struct past_tree *t, const struct fs_op *op, const struct past_inode *dir,
+                    struct fs_result *res)
+{
+	const uint64_t work_end = store_past_work(t->s) + 2 * t->s->limits.read_budget;
+	const struct access_inode described = store_past_access(t, dir);
+	struct past_walk w;
+	int rc;
+
+	if (!S_ISDIR(dir->n.attr.mode))
+		return -ENOTDIR;
+	if (dir->n.is_unkept || op->list.after > INT64_MAX)
+		return dir->n.is_unkept ? RFS_ENOTKEPT : -EINVAL;
+	store_past_walk_open(t, &w,
+	                     (struct past_subject){RECORD_DENTRY, op->ino, op->list.after + 1});
+	while ((rc = store_past_walk_next(&w)) == 1 && put_entry(t, op, &described, &w)) {
+		if (store_past_work(t->s) < work_end)
+			continue;
+		if (t->s->out.len == 0)
+			fs_dirent_put(&t->s->out,
+			              &(struct fs_dirent){.cookie = w.second, .name = FS_STR("")});
+		break;
+	}
+	store_past_walk_close(&w);
+	res->value = rc == 0;
+	return store_status(t->s);
+}
+
+/* ---- files ---- */
+
+static int read_file(struct past_tree *t, const struct past_inode *file, uint64_t offset,
+                     uint64_t size)
+{
+	const int rc = size <= FS_READ_BYTES_MAX ? store_check_regular(&file->n) : -EINVAL;
+
+	return rc != 0 ? rc : store_past_read(t, file, offset, size, &t->s->out);
+}
+
+/* A file of the past shows no holes. */
+static int seek_in_file(const struct fs_op *op, const struct store_inode *n, struct fs_result *res)
+{
+	const int rc = store_check_regular(n);
+
+	res->value = (op->flags & FS_F_HOLE) != 0 ? n->attr.size : op->range.offset;
+	return rc == 0 && op->range.offset >= n->attr.size ? -ENXIO : rc;
+}
+
+/* Append the value of the attribute that GETXATTR names, or all names. */
+static int read_xattrs(struct past_tree *t, const struct fs_op *op, const struct past_inode *file)
+{
+	const bool is_readable = store_past_level(t, file) >= ACCESS_READ,
+	           lists = op->kind == FS_OP_LISTXATTR;
+	struct engine_bytes record;
+	struct record_xattr x;
+	struct reader r;
+	int rc;
+
+	if (!lists &&
+	    (rc = store_get_computed_xattr(t->s, &file->n, op->xattr.name, is_readable)) != 1)
+		return rc;
+	if ((rc = store_past_xattrs(t, file, &record)) != 0)
+		return rc;
+	for (r = reader_of(record.p, record.len); record_next_xattr(&r, &x);) {
+		if (!is_readable && acl_kind_of(x.name) == ACL_NONE)
+			continue;
+		if (lists) {
+			buf_put(&t->s->out, x.name.p, x.name.len);
+			buf_put_u8(&t->s->out, 0);
+		} else if (fs_str_cmp(x.name, op->xattr.name) == 0) {
+			buf_put(&t->s->out, x.value, x.value_len);
+			return 0;
+		}
+	}
+	return lists ? 0 : -ENODATA;
+}
+
+static int read_found(struct past_tree *t, const struct fs_op *op, const struct past_inode *file,
+                      struct fs_result *res)
+{
+	const bool is_link = S_ISLNK(file->n.attr.mode);
+
+	if (op->kind == FS_OP_READDIR)
+		return list_dir(t, op, file, res);
+	if (op->kind == FS_OP_READ)
+		return read_file(t, file, op->range.offset, op->range.size);
+	if (op->kind == FS_OP_GET)
+		return is_link ? -ELOOP : read_file(t, file, 0, FS_READ_BYTES_MAX);
+	if (op->kind == FS_OP_READLINK)
+		return is_link ? store_past_read(t, file, 0, FS_PATH_BYTES_MAX, &t->s->out)
+		               : -EINVAL;
+	if (op->kind == FS_OP_SEEK)
+		return seek_in_file(op, &file->n, res);
+	return fs_op_has(op->kind, FS_RETURNS_ATTR) ? 0 : read_xattrs(t, op, file);
+}
+
+int store_op_read_past(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	struct past_inode file;
+	struct past_tree t;
+	int rc = store_past_open(s, op->at, &t);
+
+	if (rc == 0)
+		rc = find_inode(&t, op, &file, res);
+	if (rc == 0)
+		rc = read_found(&t, op, &file, res);
+	store_past_close(&t);
+	return rc != 0 ? rc : store_result_attr(res, &file.n);
+}

@@ -1,0 +1,411 @@
+/* Two trees differ only in the records that the points between them list (j records). So the cost of a
+ * comparison depends on what has changed, and not on the size of the tree.
+ *
+ * The points are read from the newest to the oldest. Dropping a point moves its images to an older one,
+ * so a client that reads page by page misses none of them. */
+#include "changes.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include "../../base/mem.h"
+#include "../inodes/zones.h"
+#include "../records/authors.h"
+#include "past_tree.h"
+
+#define PAGE_BYTES_MAX (256u << 10)
+
+struct comparison {
+	struct store *s;
+	struct fs_str filter;
+	uint64_t work_end;
+	struct past_cursor next;
+	struct past_tree from, to;
+	struct record_stamp last_change; /* before `to` */
+	/* The name that is being compared: */
+	struct past_inode before, after;
+	struct store_full_path old_path, path;
+	struct buf xattrs;
+};
+
+static bool is_page_full(const struct comparison *c)
+{
+	return store_past_work(c->s) >= c->work_end || c->s->out.len >= PAGE_BYTES_MAX ||
+	       c->s->fail.code != 0;
+}
+
+/* ---- one change ---- */
+
+static bool has_other_xattrs(struct comparison *c)
+{
+	struct engine_bytes record;
+
+	if (store_past_xattrs(&c->from, &c->before, &record) != 0)
+		return true;
+	buf_clear(&c->xattrs);
+	buf_put(&c->xattrs, record.p, record.len);
+	return store_past_xattrs(&c->to, &c->after, &record) != 0 ||
+	       engine_bytes_cmp(record, (struct engine_bytes){c->xattrs.data, c->xattrs.len}) != 0;
+}
+
+/* Whether one inode has changed. New names and the times of directories do not count. */
+static bool has_changed(struct comparison *c)
+{
+	const struct store_inode *a = &c->before.n, *b = &c->after.n;
+
+	if (a->attr.version == b->attr.version)
+		return false;
+	if (a->attr.mode != b->attr.mode || a->attr.uid != b->attr.uid ||
+	    a->attr.gid != b->attr.gid)
+		return true;
+	return (!S_ISDIR(a->attr.mode) &&
+	        (a->attr.mtime_ns != b->attr.mtime_ns || a->attr.size != b->attr.size ||
+	         a->rewritten_at != b->rewritten_at)) ||
+	       has_other_xattrs(c);
+}
+
+static bool is_between(const struct comparison *c, uint64_t index)
+{
+	return index > c->from.point && index <= c->to.point;
+}
+
+/* `image`: that of the changed record. A name that has changed with a directory above it has the stamp
+ * of the point. */
+static struct record_stamp find_stamp(const struct comparison *c, const struct record_image *image)
+{
+	const struct store_inode *n = &c->after.n;
+
+	if (n->attr.ino == 0)
+		return is_between(c, image->removal.index) ? image->removal : c->last_change;
+	if (!is_between(c, n->attr.version) || n->attr.version == c->last_change.index)
+		return c->last_change;
+	return (struct record_stamp){n->attr.version, (uint64_t)n->attr.ctime_ns,
+	                             .author = n->author, .author_uid = n->author_uid};
+}
+
+static bool is_hidden(const struct past_tree *t, const struct past_inode *file, struct fs_str path)
+{
+	return file->n.attr.ino != 0 && (store_past_level(t, file) < ACCESS_STAT ||
+	                                 access_level_of_path(t->s->view, path) < ACCESS_STAT);
+}
+
+static void put_change(struct comparison *c, const struct record_image *image)
+{
+	const struct record_stamp stamp = find_stamp(c, image);
+	struct past_change out = {c->from.point, c->to.point, c->path.text, c->old_path.text,
+	                          .stamp = store_stamp_export(c->s, &stamp)};
+
+	if (is_hidden(&c->from, &c->before, c->old_path.text) ||
+	    is_hidden(&c->to, &c->after, c->path.text))
+		return;
+	if (c->before.n.attr.ino != 0)
+		out.before = c->before.n.attr;
+	if (c->after.n.attr.ino != 0)
+		out.after = c->after.n.attr;
+	out.is_sampled = is_between(c, image->first_change) && image->first_change != stamp.index &&
+	                 !(S_ISDIR(out.after.mode) && out.before.ino != out.after.ino);
+	past_change_put(&c->s->out, &out);
+}
+
+/* ---- the records that a point lists ---- */
+
+static bool is_in_filter(const struct comparison *c, struct fs_str path)
+{
+	return fs_str_cmp(path, c->filter) == 0 || access_path_is_below(path, c->filter);
+}
+
+/* Whether a directory exists at both points, and is in the filter at one of them. Each tree then has its
+ * path. */
+static bool compares_dir(struct comparison *c, uint64_t dir)
+{
+	return store_past_dir_path(&c->to, dir) == 0 && store_past_dir_path(&c->from, dir) == 0 &&
+	       (is_in_filter(c, c->to.dir_path.text) || is_in_filter(c, c->from.dir_path.text));
+}
+
+static bool join_path(struct store_full_path *path, struct fs_str dir, struct fs_str name)
+{
+	const uint32_t len = dir.len > 0 ? dir.len + 1 : 0;
+
+	if (len + name.len > sizeof(path->bytes))
+		return false;
+	memcpy(path->bytes, dir.p, dir.len);
+	path->bytes[dir.len] = '/';
+	memcpy(path->bytes + len, name.p, name.len);
+	path->text = (struct fs_str){path->bytes, len + name.len};
+	return true;
+}
+
+/* Set both paths to a name in the directory of compares_dir(). */
+static bool set_paths(struct comparison *c, struct fs_str name)
+{
+	return join_path(&c->old_path, c->from.dir_path.text, name) &&
+	       join_path(&c->path, c->to.dir_path.text, name);
+}
+
+static bool load_or_clear(struct past_tree *t, uint64_t ino, struct past_inode *out)
+{
+	out->n.attr.ino = 0;
+	return ino == 0 || store_past_inode(t, ino, out) == 0;
+}
+
+static void put_name_change(struct comparison *c, struct fs_str name, uint64_t before,
+                            uint64_t after, const struct record_image *image)
+{
+	if (before != after && set_paths(c, name) && load_or_clear(&c->from, before, &c->before) &&
+	    load_or_clear(&c->to, after, &c->after))
+		put_change(c, image);
+}
+
+static bool copy_dentry(struct past_tree *t, struct past_subject of, struct record_dentry *d,
+                        char name[FS_NAME_BYTES_MAX])
+{
+	if (store_past_dentry(t, of.first, of.second, d) != 0)
+		return false;
+	if (d->ino != 0)
+		d->name.p = memcpy(name, d->name.p, d->name.len);
+	return true;
+}
+
+/* Two names with the same hash may have had the cookie one after the other. */
+static void compare_name(struct comparison *c, struct past_subject of,
+                         const struct record_image *image)
+{
+	char old_name[FS_NAME_BYTES_MAX], name[FS_NAME_BYTES_MAX];
+	struct record_dentry old, now;
+
+	if (!compares_dir(c, of.first) || !copy_dentry(&c->from, of, &old, old_name) ||
+	    !copy_dentry(&c->to, of, &now, name))
+		return;
+	if (fs_str_cmp(old.name, now.name) == 0) {
+		put_name_change(c, now.name, old.ino, now.ino, image);
+		return;
+	}
+	put_name_change(c, old.name, old.ino, 0, image);
+	put_name_change(c, now.name, 0, now.ino, image);
+}
+
+/* Report the changed inode under a name, if that has been its name at both points. */
+static void put_under_name(struct comparison *c, struct record_name at,
+                           const struct record_image *image)
+{
+	const uint64_t ino = c->after.n.attr.ino;
+	struct record_dentry d;
+
+	if (compares_dir(c, at.dir) && store_past_dentry(&c->from, at.dir, at.cookie, &d) == 0 &&
+	    d.ino == ino && store_past_dentry(&c->to, at.dir, at.cookie, &d) == 0 && d.ino == ino &&
+	    set_paths(c, d.name))
+		put_change(c, image);
+}
+
+static void put_under_further_names(struct comparison *c, const struct record_image *image)
+{
+	struct record_name at;
+	struct past_walk w;
+
+	store_past_walk_open(&c->to, &w,
+	                     (struct past_subject){RECORD_NAME, c->after.n.attr.ino, 0});
+	while (c->s->out.len < 4 * PAGE_BYTES_MAX && store_past_walk_next(&w) == 1)
+		if (w.image.state == IMAGE_KEPT &&
+		    record_get_numbers(w.image.value, &at, sizeof(at)) == NULL)
+			put_under_name(c, at, image);
+	store_past_walk_close(&w);
+}
+
+static void compare_inode(struct comparison *c, uint64_t ino, const struct record_image *image)
+{
+	const struct store_inode *n = &c->after.n;
+	bool has_one_name;
+
+	if (ino == FS_ROOT_INO || store_past_inode(&c->to, ino, &c->after) != 0 ||
+	    n->attr.nlink == 0)
+		return;
+	has_one_name = S_ISDIR(n->attr.mode) || n->attr.nlink == 1;
+	if ((has_one_name && !compares_dir(c, n->parent)) ||
+	    store_past_inode(&c->from, ino, &c->before) != 0 || !has_changed(c))
+		return;
+	put_under_name(c, (struct record_name){n->parent, n->cookie}, image);
+	if (!has_one_name)
+		put_under_further_names(c, image);
+}
+
+/* Only the first image of a record from c->from on counts, so that a record is compared once. */
+static void compare_listed(struct comparison *c, struct past_subject of, uint64_t point)
+{
+	struct record_image image;
+	uint64_t first = point;
+	int rc;
+
+	if (of.first >= c->from.next_ino || (of.kind != RECORD_INODE && of.kind != RECORD_DENTRY))
+		return;
+	rc = point == c->from.point
+	             ? store_image_get(c->s, of, point, &image)
+	             : store_image_seek(c->s, of, c->from.point, &image, &first, &c->from.image);
+	if (rc != 1 || first != point)
+		return;
+	if (of.kind == RECORD_INODE)
+		compare_inode(c, of.first, &image);
+	else
+		compare_name(c, of, &image);
+}
+
+/* Continue with the list of the point c->next.point. Returns false if the page is full. */
+static bool compare_point(struct comparison *c)
+{
+	const struct record_key prefix = record_prefix_of(RECORD_JOURNAL, c->next.point),
+	                        from = record_past_key(RECORD_JOURNAL, c->next.point, c->next.first,
+	                                               c->next.second);
+	struct past_subject of;
+	struct store_walk w;
+	int rc;
+
+	store_walk_open(c->s, &w, &prefix, &from);
+	for (bool is_first = true; (rc = store_walk_next(c->s, &w)) == 1; is_first = false) {
+		c->next.first = w.key.second;
+		c->next.second = w.key.third;
+		if (!is_first && is_page_full(c))
+			break;
+		if (store_journal_subject(&w.key, &of))
+			compare_listed(c, of, c->next.point);
+	}
+	store_walk_close(&w);
+	return rc == 0;
+}
+
+/* ---- two points ---- */
+
+/* Read the filter at one point, and the image of its name. Returns false if it is not kept. */
+static bool load_filter(struct comparison *c, struct past_tree *t, struct past_inode *out)
+{
+	const int rc = store_past_resolve(t, c->filter, out);
+
+	if (rc != 0)
+		out->n.attr.ino = 0;
+	return rc != RFS_ENOTKEPT && rc != STORE_FAILED;
+}
+
+/* Report the change of the filter itself. Returns whether it is the same directory at both points. */
+static bool compare_filter(struct comparison *c, bool reports)
+{
+	const struct store_inode *a = &c->before.n, *b = &c->after.n;
+	struct record_image image = {0};
+
+	if (!load_filter(c, &c->from, &c->before) || !load_filter(c, &c->to, &c->after) ||
+	    (a->attr.ino | b->attr.ino) == 0)
+		return false;
+	if (reports && (a->attr.ino != b->attr.ino || has_changed(c))) {
+		c->old_path.text = c->path.text = c->filter;
+		if (a->attr.ino != 0)
+			(void)store_past_record(
+			        &c->from,
+			        a->attr.ino == b->attr.ino
+			                ? (struct past_subject){RECORD_INODE, a->attr.ino, 0}
+			                : (struct past_subject){RECORD_DENTRY, a->parent,
+			                                        a->cookie},
+			        &image);
+		put_change(c, &image);
+	}
+	return a->attr.ino == b->attr.ino && S_ISDIR(a->attr.mode);
+}
+
+static int open_trees(struct comparison *c, uint64_t from, uint64_t to)
+{
+	const struct record_point *last = store_point_at(c->s, to);
+	int rc;
+
+	store_past_close(&c->from);
+	store_past_close(&c->to);
+	rc = store_past_open(c->s, from, &c->from);
+	if (rc == 0)
+		rc = store_past_open(c->s, to, &c->to);
+	if (rc == 0 && last != NULL)
+		c->last_change = c->to.point == PAST_NOW && c->s->past.pending.index != 0
+		                         ? c->s->past.pending
+		                         : last->stamp;
+	return rc;
+}
+
+/* Compare the two trees, from the cursor on if it is between them. Returns false if the page is full. */
+static bool compare_trees(struct comparison *c)
+{
+	const bool begins = c->next.point == 0 || c->next.point >= c->to.point;
+	size_t i = store_points_before(c->s, begins ? c->to.point : c->next.point + 1);
+
+	if (c->from.point >= c->to.point || !compare_filter(c, begins))
+		return true;
+	while (i-- > 0 && c->s->points->at[i].stamp.index >= c->from.point) {
+		const struct record_point *p = &c->s->points->at[i];
+
+		if (p->stamp.index != c->next.point) {
+			c->next = (struct past_cursor){.point = p->stamp.index};
+			if (is_page_full(c) && p->stamp.index != c->from.point)
+				return false;
+		}
+		if (p->bytes > 0 && !compare_point(c))
+			return false;
+	}
+	return true;
+}
+
+/* The cursor at the end of a pair of points is the older one, with a first number that no record has. */
+#define AFTER_POINT (UINT64_MAX >> 8)
+
+static int compare_each(struct comparison *c, uint64_t from, uint64_t to)
+{
+	for (;;) {
+		const bool has_ended = c->next.first == AFTER_POINT;
+		const struct record_point *older = store_point_at(
+		                                  c->s, c->next.point == 0
+		                                                ? to - 1
+		                                                : c->next.point - has_ended),
+		                          *newer = older != NULL ? store_point_after(
+		                                                           c->s, older->stamp.index)
+		                                                 : NULL;
+
+		if (older == NULL || (newer != NULL && newer->stamp.index <= from))
+			return 1;
+		if (has_ended)
+			c->next = (struct past_cursor){0};
+		if (open_trees(c, older->stamp.index,
+		               newer != NULL ? newer->stamp.index : PAST_NOW) != 0 ||
+		    !compare_trees(c))
+			return 0;
+		c->next = (struct past_cursor){older->stamp.index, AFTER_POINT, 0};
+		if (is_page_full(c))
+			return 0;
+	}
+}
+
+static int check_changes(const struct fs_op *op)
+{
+	if (op->past.to == 0 || op->past.cursor.point > AFTER_POINT ||
+	    op->past.cursor.first > AFTER_POINT)
+		return -EINVAL;
+	return etcd_path_of(op->past.path).len > 0 ? fs_path_check(op->past.path) : 0;
+}
+
+int store_past_changes(struct store *s, const struct fs_op *op)
+{
+	struct comparison *c;
+	int rc = check_changes(op);
+
+	if (rc != 0)
+		return rc;
+	c = mem_zalloc(sizeof(*c));
+	c->s = s;
+	c->filter = etcd_path_of(op->past.path);
+	c->work_end = store_past_work(s) + s->limits.read_budget;
+	c->next = op->past.cursor;
+	(void)buf_reserve(&s->out, PAST_CURSOR_BYTES);
+	s->out.len = PAST_CURSOR_BYTES;
+	if ((op->flags & FS_F_EACH) != 0)
+		rc = compare_each(c, op->past.from, op->past.to);
+	else if ((rc = open_trees(c, op->past.from, op->past.to)) == 0)
+		rc = compare_trees(c);
+	past_cursor_put(s->out.data, &c->next);
+	store_past_close(&c->from);
+	store_past_close(&c->to);
+	buf_free(&c->xattrs);
+	free(c);
+	return s->fail.code != 0 ? STORE_FAILED : rc;
+}

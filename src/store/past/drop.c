@@ -1,0 +1,104 @@
+/* Earlier points may need the images of a dropped point. So each image moves to the previous point,
+ * unless that has its own image of the record, or is older than the record. All other points are exact
+ * after each step.
+ *
+ * The oldest dropped point is first, so the previous point is never a dropped one. The next step follows
+ * from the records alone. */
+#include "drop.h"
+
+#include "images.h"
+
+#define CHUNK_STEPS 16u /* moving the image of a chunk counts as this many steps */
+
+void store_point_drop(struct store *s, struct record_point *p)
+{
+	if (p->is_dropped != 0)
+		return;
+	p->is_dropped = 1;
+	s->points->n_dropped++;
+	store_point_save(s, p);
+}
+
+/* The image of the previous point stays, but the later removal of the name is now in its time. */
+static void pass_on_removal(struct store *s, struct past_subject of,
+                            const struct record_point *dropped, struct record_point *previous)
+{
+	struct record_image image;
+	struct record_stamp removal;
+
+	if (store_image_get(s, of, dropped->stamp.index, &image) != 1 || image.removal.index == 0)
+		return;
+	removal = image.removal;
+	if (store_image_get(s, of, previous->stamp.index, &image) != 1)
+		return;
+	image.removal = removal;
+	store_image_replace(s, of, previous, &image);
+}
+
+/* Returns the number of steps. */
+static uint64_t drop_image(struct store *s, struct past_subject of, struct record_point *dropped,
+                           struct record_point *previous)
+{
+	struct record_image image;
+	uint64_t steps = 1;
+
+	if (previous != NULL && of.first < previous->next_ino) {
+		const int has_own = store_image_get(s, of, previous->stamp.index, &image);
+
+		if (has_own == 0 && store_image_get(s, of, dropped->stamp.index, &image) == 1)
+			store_image_add(s, of, previous, &image);
+		else if (has_own == 1 && of.kind == RECORD_DENTRY)
+			pass_on_removal(s, of, dropped, previous);
+		steps = has_own == 0 && of.kind == RECORD_CHUNK ? CHUNK_STEPS : 2;
+	}
+	store_image_remove(s, of, dropped);
+	return steps;
+}
+
+/* Add the work to *steps. The point has no bytes when all its images are gone. */
+static void drop_images(struct store *s, struct record_point *dropped,
+                        struct record_point *previous, uint64_t *steps)
+{
+	const struct record_key prefix = record_prefix_of(RECORD_JOURNAL, dropped->stamp.index);
+	struct past_subject of;
+	struct store_walk w;
+
+	store_walk_open(s, &w, &prefix, NULL);
+	while (dropped->bytes > 0 && *steps < s->limits.past_steps && s->fail.code == 0) {
+		if (store_walk_next(s, &w) == 1 && store_journal_subject(&w.key, &of))
+			*steps += drop_image(s, of, dropped, previous);
+		else
+			(void)store_fail(s, RFS_ECORRUPT,
+			                 "the list of the images of point %llu is damaged",
+			                 (unsigned long long)dropped->stamp.index);
+	}
+	store_walk_close(&w);
+	if (previous != NULL)
+		store_point_save(s, previous);
+	if (dropped->bytes > 0)
+		store_point_save(s, dropped);
+}
+
+void store_past_drop_some(struct store *s)
+{
+	struct store_points *all = s->points;
+	struct record_point *previous = NULL;
+	uint64_t steps = 0;
+	size_t emptied = 0;
+
+	for (size_t i = 0; emptied < all->n_dropped && steps < s->limits.past_steps; i++) {
+		struct record_point *p = &all->at[i];
+
+		if (p->is_dropped == 0) {
+			previous = p;
+			continue;
+		}
+		if (p->bytes > 0)
+			drop_images(s, p, previous, &steps);
+		if (p->bytes > 0)
+			break;
+		emptied++;
+		steps += 4;
+	}
+	store_points_remove_dropped(s, emptied);
+}

@@ -1,0 +1,228 @@
+/* A change at human pace gets a point after it, and one before it unless that exists. So the difference
+ * between these two is exactly this change. Other changes get a point only if the newest one is a minute
+ * old, and before them, so that a state that has lasted for a minute is always kept.
+ *
+ * Three limits keep machines from making points: the pace of each inode (inodes/pace.c), the run of each
+ * session, and the credit of the cluster. All of them are in records, so every node makes the same
+ * points, also after a restart. */
+#include "keep.h"
+
+#include <sys/param.h>
+#include "../inodes/pace.h"
+#include "../inodes/zones.h"
+#include "../records/authors.h"
+#include "../records/notes.h"
+#include "../sessions/session.h"
+#include "images.h"
+
+#define NS_PER_S         1000000000ull
+#define SAMPLE_NS        (60 * NS_PER_S)
+#define RUN_MAX          64u  /* points of a session without a pause */
+#define SHORT_RUN        8u   /* so many of them may use the last credit */
+#define TURN_SEQS_MIN    32u  /* commands of a session between two turns that count */
+#define POINT_CREDIT     512u /* what a point costs, apart from its images */
+#define CREDIT_PER_S_MIN 100u
+
+/* ---- which changes get points ---- */
+
+static void add_credit(struct store *s, uint64_t now_ns)
+{
+	const uint64_t per_s = MAX(s->settings.bytes_max / s->settings.keep_s, CREDIT_PER_S_MIN),
+	               most = store_past_credit_max(s);
+	const uint64_t passed_s =
+	        now_ns > s->past.credit_ns ? (now_ns - s->past.credit_ns) / NS_PER_S : 0;
+
+	s->past.credit_ns += passed_s * NS_PER_S;
+	s->past.credit =
+	        passed_s > most / per_s ? most : MIN(s->past.credit + passed_s * per_s, most);
+}
+
+/* Count a change in its session's run. Returns its number in the run; RUN_MAX: it gets no point. A turn
+ * between removing and other changes begins a new run, so that the tree before `rm -r` is kept. */
+static uint64_t count_in_run(struct store *s, bool removes, uint64_t now_ns)
+{
+	struct record_session *r = store_session_record(s, s->session);
+	const bool is_calm = s->notes->pace > PACE_QUICK;
+	bool has_paused, turns;
+	uint64_t number;
+
+	if (r == NULL)
+		return is_calm ? SHORT_RUN : RUN_MAX;
+	if (!is_calm && !removes)
+		return RUN_MAX;
+	has_paused = now_ns - r->run_ns >= STORE_PAUSE_NS;
+	turns = removes != (r->removes != 0);
+	if (has_paused || (turns && s->seq - r->turn_seq >= TURN_SEQS_MIN))
+		r->run = 0;
+	number = is_calm || r->run == 0 ? r->run : RUN_MAX;
+	if (number == RUN_MAX && !turns && now_ns - r->run_ns < STORE_PAUSE_NS / 4)
+		return number; /* most changes of a long run need not write the record */
+	r->run += number < RUN_MAX;
+	r->run_ns = now_ns;
+	r->removes = removes;
+	r->turn_seq = turns ? s->seq : r->turn_seq;
+	store_session_save(s, s->session, r);
+	return number;
+}
+
+/* The last three quarters of the credit are for changes that are most likely those of people. */
+static bool is_at_human_pace(struct store *s, const struct fs_op *op, uint64_t now_ns)
+{
+	uint64_t number;
+
+	if (s->notes->pace == PACE_HOT)
+		return false;
+	number = count_in_run(s, fs_op_has(op->kind, FS_REMOVES_NAME), now_ns);
+	if (number == RUN_MAX)
+		return false;
+	add_credit(s, now_ns);
+	if (number < SHORT_RUN && s->notes->pace != PACE_WARM)
+		return s->past.credit >= POINT_CREDIT;
+	return s->past.credit > store_past_credit_max(s) / 4 * 3;
+}
+
+/* ---- images ---- */
+
+/* Whether an image is still waiting to move from a dropped point after `point` to `point`. */
+static bool has_image_on_its_way(struct store *s, struct past_subject of,
+                                 const struct record_point *point)
+{
+	const struct record_point *end = s->points->at + s->points->n;
+	struct record_image image;
+
+	for (point++; point < end && point->is_dropped != 0; point++)
+		if (store_image_get(s, of, point->stamp.index, &image) != 0)
+			return true;
+	return false;
+}
+
+/* Leave out what the mode PAST_METADATA does not keep. Returns false if no image is needed: no point
+ * shows an inode without a name. */
+static bool shape_image(struct store *s, struct past_subject of, enum past_mode mode,
+                        bool is_deleted, struct record_image *image)
+{
+	struct store_inode n;
+	size_t head = 0;
+
+	if (of.kind == RECORD_INODE && (is_deleted || mode == PAST_METADATA)) {
+		if (record_get_inode_head(image->value, of.first, &n, &head) != NULL)
+			return store_fail(s, RFS_ECORRUPT, "inode %llu is damaged",
+			                  (unsigned long long)of.first) == 0;
+		if (is_deleted && n.attr.nlink == 0)
+			return false;
+	}
+	if (mode == PAST_METADATA && of.kind != RECORD_DENTRY && of.kind != RECORD_NAME) {
+		image->state = IMAGE_NOT_KEPT;
+		image->value.len = head;
+	}
+	return true;
+}
+
+static bool removes_name(const struct store_note *note, const struct engine_record *now)
+{
+	struct record_dentry d;
+
+	return note->kind == RECORD_DENTRY &&
+	       (!now->exists ||
+	        (record_get_dentry(engine_record_value(now), &d) == NULL && d.ino == 0));
+}
+
+/* Returns whether the images of `point` have changed. */
+static bool save_image(struct store *s, const struct store_note *note, enum past_mode mode,
+                       struct record_point *point)
+{
+	const struct engine_record *now = s->e->batch[note->change].record;
+	const struct past_subject of = {note->kind, note->first, note->second};
+	const bool is_stamped = removes_name(note, now) && s->notes->pace != PACE_NONE;
+	struct record_image image;
+	int rc = store_image_get(s, of, point->stamp.index, &image);
+
+	if (rc > 0 && !now->exists && image.state == IMAGE_ABSENT && mode != PAST_OFF) {
+		store_image_remove(s, of, point); /* the record has come and gone */
+		return true;
+	}
+	if (rc > 0 && is_stamped && mode != PAST_OFF) {
+		image.removal = store_stamp_now(s);
+		store_image_replace(s, of, point, &image);
+		return true;
+	}
+	if (rc != 0 || has_image_on_its_way(s, of, point))
+		return false;
+	image = (struct record_image){.first_change = s->pos.index};
+	rc = engine_get_before(s->e, note->change, &image.value, &s->fail);
+	if (rc < 0 || (rc == 0 ? !now->exists : !shape_image(s, of, mode, !now->exists, &image)))
+		return false;
+	if (rc == 0)
+		image = (struct record_image){IMAGE_ABSENT, .first_change = s->pos.index};
+	if (is_stamped)
+		image.removal = store_stamp_now(s);
+	store_image_add(s, of, point, &image);
+	return true;
+}
+
+/* A zone whose history is off saves its records only for the last point that has it. */
+static void save_images(struct store *s, struct record_point *newest, bool must_save_newest)
+{
+	for (size_t i = 0; i < s->notes->n && s->fail.code == 0; i++) {
+		const struct store_note *note = &s->notes->at[i];
+		uint64_t last_point = 0;
+		const enum past_mode mode = store_zone_history(s, note->zone, &last_point);
+		struct record_point *point =
+		        mode == PAST_OFF ? store_point_at(s, last_point) : newest;
+
+		if (point == NULL || note->first >= point->next_ino ||
+		    !save_image(s, note, mode, point))
+			continue;
+		if (point == newest)
+			must_save_newest = true;
+		else
+			store_point_save(s, point);
+	}
+	if (must_save_newest)
+		store_point_save(s, newest);
+}
+
+/* ---- a log entry ---- */
+
+static void keep_visible_change(struct store *s, const struct fs_op *op)
+{
+	const struct record_stamp now = store_stamp_now(s);
+	const bool has_room = !store_past_is_full(s),
+	           gets_point = has_room && is_at_human_pace(s, op, now.steady_ns);
+	const uint64_t bytes_before = s->past.bytes;
+	struct record_point *newest;
+	bool is_first;
+
+	if (s->past.pending.index != 0 && has_room &&
+	    (gets_point || now.steady_ns - s->past.point_ns >= SAMPLE_NS))
+		store_point_add(s, gets_point ? PAST_BEFORE : PAST_SAMPLE, s->past.pending,
+		                s->notes->next_ino);
+	newest = &s->points->at[s->points->n - 1];
+	is_first = newest->until_index == 0;
+	if (is_first) {
+		newest->until_index = now.index;
+		newest->until_date_ns = now.date_ns;
+		newest->until_steady_ns = now.steady_ns;
+	}
+	save_images(s, newest, is_first);
+	s->past.pending = now;
+	if (!gets_point)
+		return;
+	store_point_add(s, PAST_CHANGE, now, s->m.next_ino);
+	s->past.credit -=
+	        MIN(s->past.credit, POINT_CREDIT + MAX(s->past.bytes, bytes_before) - bytes_before);
+}
+
+void store_past_keep(struct store *s, const struct fs_op *op)
+{
+	const struct store_points *all = s->points;
+
+	if (!store_keeps_past(s) || s->fail.code != 0)
+		return;
+	if (all->n == 0 || all->at[all->n - 1].is_dropped != 0)
+		store_point_add(s, PAST_START, store_stamp_now(s), s->m.next_ino);
+	else if (s->notes->pace != PACE_NONE)
+		keep_visible_change(s, op);
+	else if (s->notes->n > 0)
+		save_images(s, &all->at[all->n - 1], false);
+}

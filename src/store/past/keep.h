@@ -1,0 +1,10 @@
+/* Makes points, and saves the old values of the records that a log entry has changed. */
+#ifndef RFS_STORE_PAST_KEEP_H
+#define RFS_STORE_PAST_KEEP_H
+
+#include "../records/state.h"
+
+/* Call this at the end of each command, with its operation. */
+void store_past_keep(struct store *s, const struct fs_op *op);
+
+#endif

@@ -1,0 +1,372 @@
+/* Finds inodes, names and contents at a point.
+ *
+ * Not every record of a point is part of its tree: there are removed files and directories that were not
+ * freed yet, and the records of zones whose history was off. A path leads to none of them. So these
+ * functions answer "not found" where the present code would report damage. */
+#include "past_tree.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/param.h>
+#include <sys/stat.h>
+#include "../inodes/zones.h"
+
+#define SKIPPED_MAX 8u /* a walk seeks instead of passing more images of one record */
+
+int store_past_open(struct store *s, uint64_t point, struct past_tree *t)
+{
+	const struct record_point *p = store_point_at(s, point);
+
+	t->s = s;
+	t->image = (struct buf){0};
+	t->dir = 0;
+	t->point = PAST_NOW;
+	t->next_ino = s->m.next_ino;
+	t->last_zone = store_access_table(s)->last_zone;
+	if (point == PAST_NOW ||
+	    (point != 0 && point == s->past.pending.index && s->pos.index == s->m.applied.index))
+		return 0;
+	if (p == NULL || p->stamp.index != point)
+		return -ESTALE;
+	t->point = point;
+	t->next_ino = p->next_ino;
+	t->last_zone = p->last_zone;
+	return 0;
+}
+
+void store_past_close(struct past_tree *t)
+{
+	buf_free(&t->image);
+}
+
+uint64_t store_past_work(const struct store *s)
+{
+	return s->e->gets + 8 * s->e->misses + 16 * s->e->seeks + s->e->passed;
+}
+
+/* ---- records ---- */
+
+static int read_present(struct store *s, struct past_subject of, struct record_image *image)
+{
+	const struct record_key k = record_key(of.kind, of.first, of.second);
+	int rc;
+
+	*image = (struct record_image){0};
+	rc = store_past_get(s, &k, &image->value);
+	if (rc == 0)
+		*image = (struct record_image){.state = IMAGE_ABSENT};
+	return rc < 0 ? rc : 0;
+}
+
+int store_past_record(struct past_tree *t, struct past_subject of, struct record_image *image)
+{
+	uint64_t found;
+	int rc = 0;
+
+	if (of.first >= t->next_ino) {
+		*image = (struct record_image){.state = IMAGE_ABSENT};
+		return 0;
+	}
+	if (t->point != PAST_NOW)
+		rc = store_image_seek(t->s, of, t->point, image, &found, &t->image);
+	return rc == 0 ? read_present(t->s, of, image) : rc < 0 ? rc : 0;
+}
+
+static int fail_record(struct past_tree *t, struct past_subject of, const char *bad)
+{
+	const struct record_key k = record_key(store_image_kind(of.kind), of.first, of.second);
+
+	return store_fail_record(t->s, record_key_bytes(&k), bad);
+}
+
+int store_past_inode(struct past_tree *t, uint64_t ino, struct past_inode *out)
+{
+	const struct past_subject of = {RECORD_INODE, ino, 0};
+	struct record_image image;
+	const char *bad;
+	size_t head;
+
+	if (store_past_record(t, of, &image) != 0)
+		return STORE_FAILED;
+	if (image.state == IMAGE_ABSENT)
+		return -ENOENT;
+	out->state = image.state;
+	bad = image.state == IMAGE_KEPT ? record_get_inode(image.value, ino, &out->n)
+	                                : record_get_inode_head(image.value, ino, &out->n, &head);
+	return bad != NULL ? fail_record(t, of, bad) : 0;
+}
+
+/* ---- names ---- */
+
+/* 1: there is a record, perhaps a placeholder. */
+static int read_dentry(struct past_tree *t, uint64_t dir, uint64_t cookie, struct record_dentry *d)
+{
+	const struct past_subject of = {RECORD_DENTRY, dir, cookie};
+	struct record_image image;
+	const char *bad;
+
+	*d = (struct record_dentry){0};
+	if (store_past_record(t, of, &image) != 0)
+		return STORE_FAILED;
+	if (image.state == IMAGE_ABSENT)
+		return 0;
+	bad = record_get_dentry(image.value, d);
+	return bad != NULL ? fail_record(t, of, bad) : 1;
+}
+
+int store_past_dentry(struct past_tree *t, uint64_t dir, uint64_t cookie, struct record_dentry *d)
+{
+	return read_dentry(t, dir, cookie, d) < 0 ? STORE_FAILED : 0;
+}
+
+int store_past_lookup(struct past_tree *t, const struct past_inode *dir, struct fs_str name,
+                      struct past_inode *out, uint64_t *cookie)
+{
+	const uint64_t first = store_dir_cookie(t->s, name);
+	struct record_dentry d;
+	int rc = 1;
+
+	if (!S_ISDIR(dir->n.attr.mode))
+		return -ENOTDIR;
+	if (dir->n.is_unkept && t->point != PAST_NOW)
+		return RFS_ENOTKEPT;
+	for (*cookie = first; rc == 1 && *cookie < first + STORE_DENTRY_ORDINALS; (*cookie)++) {
+		rc = read_dentry(t, dir->n.attr.ino, *cookie, &d);
+		if (rc == 1 && d.ino != 0 && fs_str_cmp(d.name, name) == 0)
+			return store_past_inode(t, d.ino, out);
+	}
+	return rc < 0 ? rc : -ENOENT;
+}
+
+int store_past_resolve(struct past_tree *t, struct fs_str path, struct past_inode *out)
+{
+	struct fs_str name;
+	uint64_t cookie;
+	int rc = etcd_path_of(path).len > 0 ? fs_path_check(path) : 0;
+
+	if (rc == 0)
+		rc = store_past_inode(t, FS_ROOT_INO, out);
+	while (rc == 0 && fs_path_next(&path, &name))
+		rc = S_ISLNK(out->n.attr.mode) ? -ELOOP
+		                               : store_past_lookup(t, out, name, out, &cookie);
+	return rc;
+}
+
+/* Build the path from its end, and move it to the beginning. */
+static int build_dir_path(struct past_tree *t, uint64_t ino)
+{
+	char *const end = t->dir_path.bytes + sizeof(t->dir_path.bytes), *at = end;
+	struct record_dentry d;
+	struct past_inode dir;
+	int rc;
+
+	for (; ino != FS_ROOT_INO; ino = dir.n.parent) {
+		if ((rc = store_past_inode(t, ino, &dir)) != 0 ||
+		    (rc = store_past_dentry(t, dir.n.parent, dir.n.cookie, &d)) != 0)
+			return rc;
+		if (dir.n.is_unkept)
+			return RFS_ENOTKEPT;
+		if (d.ino != ino || !S_ISDIR(dir.n.attr.mode) ||
+		    d.name.len + 1 > (size_t)(at - t->dir_path.bytes))
+			return -ENOENT;
+		if (at != end)
+			*--at = '/';
+		at -= d.name.len;
+		memcpy(at, d.name.p, d.name.len);
+	}
+	t->dir_path.text = (struct fs_str){memmove(t->dir_path.bytes, at, (size_t)(end - at)),
+	                                   (uint32_t)(end - at)};
+	return 0;
+}
+
+int store_past_dir_path(struct past_tree *t, uint64_t dir)
+{
+	if (t->dir != dir || dir == 0) {
+		t->dir = dir;
+		t->dir_outcome = build_dir_path(t, dir);
+	}
+	return t->dir_outcome;
+}
+
+/* ---- contents ---- */
+
+static int check_kept(enum image_state state)
+{
+	if (state == IMAGE_DESTROYED)
+		return RFS_EDESTROYED;
+	return state == IMAGE_NOT_KEPT ? RFS_ENOTKEPT : 0;
+}
+
+/* The chunks of a file that is too large for the history are still right if it has not changed. */
+static int check_large_file(struct past_tree *t, const struct store_inode *then)
+{
+	struct past_inode now;
+	struct past_tree present;
+	int rc;
+
+	(void)store_past_open(t->s, PAST_NOW, &present);
+	rc = store_past_inode(&present, then->attr.ino, &now);
+	store_past_close(&present);
+	if (rc == 0 && now.n.attr.nlink > 0 && now.n.attr.version == then->attr.version)
+		return 0;
+	return rc == STORE_FAILED ? rc : RFS_ENOTKEPT;
+}
+
+static int read_chunks(struct past_tree *t, uint64_t content, uint64_t offset, uint64_t len,
+                       struct buf *out)
+{
+	struct record_image chunk;
+
+	for (size_t part; len > 0; offset += part, len -= part) {
+		const size_t at = offset % STORE_CHUNK_BYTES;
+		size_t have;
+		int rc = store_past_record(
+		        t, (struct past_subject){RECORD_CHUNK, content, offset / STORE_CHUNK_BYTES},
+		        &chunk);
+
+		if (rc != 0 || (rc = check_kept(chunk.state)) != 0)
+			return rc;
+		part = MIN(len, STORE_CHUNK_BYTES - at);
+		have = chunk.value.len > at ? MIN(chunk.value.len - at, part) : 0;
+		if (have > 0)
+			buf_put(out, chunk.value.p + at, have);
+		memset(buf_reserve(out, part - have), 0, part - have);
+		out->len += part - have;
+	}
+	return 0;
+}
+
+int store_past_read(struct past_tree *t, const struct past_inode *file, uint64_t offset,
+                    uint64_t len, struct buf *out)
+{
+	const struct store_inode *n = &file->n;
+	const bool is_inline = record_is_inline(n->attr.mode, n->attr.size);
+	int rc = n->attr.size > 0 && (is_inline || file->state == IMAGE_DESTROYED)
+	                 ? check_kept(file->state)
+	                 : 0;
+
+	if (rc == 0 && n->attr.size > PAST_CONTENT_BYTES_MAX)
+		rc = check_large_file(t, n);
+	if (rc != 0 || offset >= n->attr.size)
+		return rc;
+	len = MIN(len, n->attr.size - offset);
+	if (!is_inline)
+		return read_chunks(t, n->content, offset, len, out);
+	buf_put(out, n->data + offset, (size_t)len);
+	return 0;
+}
+
+int store_past_xattrs(struct past_tree *t, const struct past_inode *file,
+                      struct engine_bytes *record)
+{
+	const struct past_subject of = {RECORD_XATTRS, file->n.attr.ino, 0};
+	struct record_image image = {0};
+	int rc = file->n.xattrs > 0 ? store_past_record(t, of, &image) : 0;
+
+	*record = image.value;
+	return rc != 0 ? rc : check_kept(image.state);
+}
+
+/* ---- rights ---- */
+
+struct access_inode store_past_access(const struct past_tree *t, const struct past_inode *file)
+{
+	const struct store_inode *n = &file->n;
+
+	return (struct access_inode){n->attr.ino, n->zone, true,
+	                             n->attr.nlink == 0 ? n->last_zone : t->last_zone};
+}
+
+enum access_level store_past_level(const struct past_tree *t, const struct past_inode *file)
+{
+	const struct access_inode described = store_past_access(t, file);
+
+	return access_level_of_inode(t->s->view, &described);
+}
+
+/* ---- walks ---- */
+
+static void open_images(struct past_walk *w, uint64_t second, uint64_t point)
+{
+	const enum record_kind kind = store_image_kind(w->of.kind);
+	const struct record_key prefix = record_prefix_of(kind, w->of.first),
+	                        from = record_past_key(kind, w->of.first, second, point);
+
+	store_walk_open(w->t->s, &w->images, &prefix, &from);
+}
+
+void store_past_walk_open(struct past_tree *t, struct past_walk *w, struct past_subject from)
+{
+	const struct record_key prefix = record_prefix_of(from.kind, from.first),
+	                        first = record_key(from.kind, from.first, from.second);
+
+	*w = (struct past_walk){
+	        .t = t, .of = from, .has_present = -1, .has_image = t->point != PAST_NOW ? -1 : 0};
+	store_walk_open(t->s, &w->present, &prefix, &first);
+	open_images(w, from.second, 0);
+}
+
+/* Go to the next record from w->of.second on that has an image from the point on. If a record has only
+ * older images, stop at it all the same, so that a caller can end a long search. */
+static int find_image(struct past_walk *w)
+{
+	const struct record_key_parts *key = &w->images.key;
+	int rc;
+
+	for (unsigned skipped = 0;
+	     (rc = store_walk_next(w->t->s, &w->images)) == 1 && key->second < w->of.second;) {
+		if (++skipped < SKIPPED_MAX)
+			continue;
+		store_walk_close(&w->images);
+		open_images(w, w->of.second, 0);
+	}
+	return rc;
+}
+
+static int take_image(struct past_walk *w)
+{
+	struct past_subject of = w->of;
+	uint64_t found;
+
+	of.second = w->second;
+	if (w->images.key.third < w->t->point)
+		return store_image_seek(w->t->s, of, w->t->point, &w->image, &found, &w->copy);
+	buf_clear(&w->copy);
+	buf_put(&w->copy, w->images.value.p, w->images.value.len);
+	return record_get_image((struct engine_bytes){w->copy.data, w->copy.len}, &w->image) == NULL
+	               ? 1
+	               : fail_record(w->t, of, "not an image");
+}
+
+int store_past_walk_next(struct past_walk *w)
+{
+	bool is_present;
+	int rc = 0;
+
+	if (w->has_present == -1)
+		w->has_present = store_walk_next(w->t->s, &w->present);
+	if (w->has_image == -1)
+		w->has_image = find_image(w);
+	if (w->has_present != 1 && w->has_image != 1)
+		return store_status(w->t->s);
+	is_present = w->has_present == 1 &&
+	             (w->has_image != 1 || w->present.key.second <= w->images.key.second);
+	w->second = is_present ? w->present.key.second : w->images.key.second;
+	if (w->has_image == 1 && w->images.key.second == w->second) {
+		w->has_image = -1;
+		rc = take_image(w);
+	}
+	if (rc == 0)
+		w->image = is_present ? (struct record_image){.value = w->present.value}
+		                      : (struct record_image){.state = IMAGE_ABSENT};
+	w->has_present = is_present ? -1 : w->has_present;
+	w->of.second = w->second + 1;
+	return store_status(w->t->s) != 0 ? STORE_FAILED : 1;
+}
+
+void store_past_walk_close(struct past_walk *w)
+{
+	store_walk_close(&w->present);
+	store_walk_close(&w->images);
+	buf_free(&w->copy);
+}

@@ -1,0 +1,78 @@
+/* Reads the tree of a point. These functions use only records, and none of the store's tables in memory,
+ * which describe the present. Each returns STORE_FAILED, or an outcome. */
+#ifndef RFS_STORE_PAST_PAST_TREE_H
+#define RFS_STORE_PAST_PAST_TREE_H
+
+#include "../access.h"
+#include "../names/dir_paths.h"
+#include "images.h"
+
+struct past_tree {
+	struct store *s;
+	uint64_t point; /* PAST_NOW: the present */
+	uint64_t next_ino, last_zone;
+	struct buf image; /* the last one that was read */
+	/* The directory whose path was asked last, and the outcome. */
+	uint64_t dir;
+	int dir_outcome;
+	struct store_full_path dir_path;
+};
+
+struct past_inode {
+	struct store_inode n;
+	enum image_state state; /* of its content, if that is in the inode */
+};
+
+/* `point` may be PAST_NOW, or the index of the pending point. -ESTALE: there is no such point. Call
+ * store_past_close() in any case. */
+int store_past_open(struct store *s, uint64_t point, struct past_tree *t);
+void store_past_close(struct past_tree *t);
+/* A number that grows with the work of the engine, for budgets of reads. */
+uint64_t store_past_work(const struct store *s);
+
+/* Read a record as it was. Its value is borrowed until the next record is read. image->first_change is 0
+ * if the record has not changed since. */
+int store_past_record(struct past_tree *t, struct past_subject of, struct record_image *image);
+int store_past_inode(struct past_tree *t, uint64_t ino, struct past_inode *out); /* -ENOENT */
+/* Read the name with this cookie. d->ino 0: there is none. d->name is borrowed like a record. */
+int store_past_dentry(struct past_tree *t, uint64_t dir, uint64_t cookie, struct record_dentry *d);
+/* Find a name. `out` may be `dir`. -ENOENT, -ENOTDIR, RFS_ENOTKEPT. */
+int store_past_lookup(struct past_tree *t, const struct past_inode *dir, struct fs_str name,
+                      struct past_inode *out, uint64_t *cookie);
+/* Find a path; "" and "/" are the root. Errors: those of store_path_load(), RFS_ENOTKEPT. */
+int store_past_resolve(struct past_tree *t, struct fs_str path, struct past_inode *out);
+/* Get the path of a directory in t->dir_path. -ENOENT: no path leads to it, or it is too long;
+ * RFS_ENOTKEPT: its names are not kept. */
+int store_past_dir_path(struct past_tree *t, uint64_t dir);
+
+/* Append a range of a regular file, or the target of a link, to `out`. RFS_ENOTKEPT, RFS_EDESTROYED. */
+int store_past_read(struct past_tree *t, const struct past_inode *file, uint64_t offset,
+                    uint64_t len, struct buf *out);
+/* Read the record of the extended attributes; empty: there are none. Errors as above. */
+int store_past_xattrs(struct past_tree *t, const struct past_inode *file,
+                      struct engine_bytes *record);
+
+/* The level of the present caller for an inode of the point. The inode may have moved into a later zone
+ * since, so it counts like a file that has lost its name then. */
+struct access_inode store_past_access(const struct past_tree *t, const struct past_inode *file);
+enum access_level store_past_level(const struct past_tree *t, const struct past_inode *file);
+
+/* Visit the records of one kind with the same first number, from the second number `from` on.
+ * store_past_walk_next() returns 1 for each record that exists now or has an image, and sets `second` and
+ * `image`, whose state may be IMAGE_ABSENT; 0 at the end. Other records may be read meanwhile. */
+struct past_walk {
+	uint64_t second;
+	struct record_image image; /* borrowed until the next call */
+	/* private */
+	struct past_tree *t;
+	struct past_subject of;
+	struct store_walk present, images;
+	int has_present,
+	        has_image; /* 1: the walk is at a record that is not visited yet; -1: advance it */
+	struct buf copy;
+};
+void store_past_walk_open(struct past_tree *t, struct past_walk *w, struct past_subject from);
+int store_past_walk_next(struct past_walk *w);
+void store_past_walk_close(struct past_walk *w);
+
+#endif

@@ -1,0 +1,245 @@
+/* Keeps the points in memory and in their records. */
+#include "points.h"
+
+#include <string.h>
+#include "../../base/check.h"
+#include "../../base/mem.h"
+#include "../access.h"
+#include "../records/authors.h"
+#include "../records/notes.h"
+
+#define POINT_BYTES 64u /* what a p record counts in the size of the history */
+
+/* ---- searching ---- */
+
+size_t store_points_before(const struct store *s, uint64_t index)
+{
+	size_t low = 0, high = s->points->n;
+
+	if (high > 0 && s->points->at[high - 1].stamp.index < index)
+		return high;
+	while (low < high) {
+		const size_t middle = low + (high - low) / 2;
+
+		if (s->points->at[middle].stamp.index < index)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
+}
+
+static size_t count_up_to(const struct store *s, uint64_t index)
+{
+	return index == PAST_NOW ? s->points->n : store_points_before(s, index + 1);
+}
+
+struct record_point *store_point_at(const struct store *s, uint64_t index)
+{
+	for (size_t i = count_up_to(s, index); i-- > 0;)
+		if (s->points->at[i].is_dropped == 0)
+			return &s->points->at[i];
+	return NULL;
+}
+
+struct record_point *store_point_after(const struct store *s, uint64_t index)
+{
+	for (size_t i = count_up_to(s, index); i < s->points->n; i++)
+		if (s->points->at[i].is_dropped == 0)
+			return &s->points->at[i];
+	return NULL;
+}
+
+bool store_point_has_name(const struct store *s, uint64_t index)
+{
+	for (size_t i = 0; i < PAST_NAMES_MAX; i++)
+		if (s->points->names[i].point == index)
+			return true;
+	return false;
+}
+
+/* ---- changing ---- */
+
+static struct record_key key_of_point(const struct record_point *p)
+{
+	return record_past_key(RECORD_POINT, p->stamp.index, 0, 0);
+}
+
+void store_point_save(struct store *s, const struct record_point *p)
+{
+	const struct record_key k = key_of_point(p);
+
+	buf_clear(&s->rec);
+	record_put_point(&s->rec, p);
+	store_past_put(s, &k, &s->rec);
+}
+
+static struct record_point *append_point(struct store_points *all, const struct record_point *p)
+{
+	all->at = mem_grow(all->at, &all->cap, all->n + 1, sizeof(*all->at));
+	all->at[all->n] = *p;
+	all->n_dropped += p->is_dropped != 0;
+	return &all->at[all->n++];
+}
+
+void store_point_add(struct store *s, enum past_point_kind kind, struct record_stamp stamp,
+                     uint64_t next_ino)
+{
+	const struct record_point p = {stamp, kind, next_ino,
+	                               .last_zone = store_access_table(s)->last_zone};
+	const struct record_key k = key_of_point(&p);
+
+	rfs_check(store_points_before(s, stamp.index) == s->points->n);
+	buf_clear(&s->rec);
+	record_put_point(&s->rec, append_point(s->points, &p));
+	(void)store_past_add(s, &k, &s->rec);
+	s->past.bytes += POINT_BYTES;
+	s->past.pending = (struct record_stamp){0};
+	s->past.point_ns = store_stamp_now(s).steady_ns;
+}
+
+uint64_t store_point_make_current(struct store *s)
+{
+	if (s->past.pending.index != 0)
+		store_point_add(s, PAST_BEFORE, s->past.pending, s->notes->next_ino);
+	else if (store_point_at(s, PAST_NOW) == NULL)
+		store_point_add(s, PAST_START, store_stamp_now(s), s->notes->next_ino);
+	return s->points->at[s->points->n - 1].stamp.index;
+}
+
+void store_points_remove_dropped(struct store *s, size_t n)
+{
+	struct store_points *all = s->points;
+	size_t kept = 0, i = 0;
+
+	for (; n > 0; i++) {
+		const struct record_key k = key_of_point(&all->at[i]);
+
+		if (all->at[i].is_dropped == 0) {
+			all->at[kept++] = all->at[i];
+			continue;
+		}
+		store_past_put(s, &k, NULL);
+		s->past.bytes -= POINT_BYTES;
+		all->n_dropped--;
+		n--;
+	}
+	if (i > kept)
+		memmove(all->at + kept, all->at + i, (all->n - i) * sizeof(*all->at));
+	all->n -= i - kept;
+}
+
+void store_point_name_save(struct store *s, size_t i)
+{
+	const struct record_key k = record_past_key(RECORD_POINT_NAME, i, 0, 0);
+
+	buf_clear(&s->rec);
+	record_put_point_name(&s->rec, &s->points->names[i]);
+	store_past_put(s, &k, s->points->names[i].point != 0 ? &s->rec : NULL);
+}
+
+/* ---- figures ---- */
+
+bool store_past_is_full(const struct store *s)
+{
+	return s->past.bytes > s->settings.bytes_max + s->settings.bytes_max / 4 ||
+	       s->points->n > PAST_POINTS_MAX + PAST_POINTS_MAX / 4;
+}
+
+uint64_t store_past_credit_max(const struct store *s)
+{
+	const uint64_t least = 4u << 20; /* so that a small history still follows each change */
+
+	return s->settings.bytes_max / 16 > least ? s->settings.bytes_max / 16 : least;
+}
+
+struct past_status store_past_status(const struct store *s)
+{
+	const struct record_point *oldest = store_point_after(s, 0);
+	struct past_status st = {.mode = store_keeps_past(s) ? (enum past_mode)s->settings.mode
+	                                                     : PAST_OFF,
+	                         .keep_s = s->settings.keep_s,
+	                         .bytes_max = s->settings.bytes_max,
+	                         .bytes = s->past.bytes,
+	                         .n_points = s->points->n - s->points->n_dropped,
+	                         .is_dropping = s->points->n_dropped > 0};
+
+	for (size_t i = 0; i < PAST_NAMES_MAX; i++)
+		st.n_names += s->points->names[i].point != 0;
+	if (oldest == NULL)
+		return st;
+	st.oldest_index = oldest->stamp.index;
+	st.oldest_ns = (int64_t)oldest->stamp.date_ns;
+	st.is_sampling = s->past.credit < 1024;
+	st.is_full = store_past_is_full(s);
+	return st;
+}
+
+bool store_past_was_ever_set(const struct store *s)
+{
+	return s->settings.mode != PAST_INHERIT;
+}
+
+bool store_get_point(const struct store *s, size_t i, struct store_point *out)
+{
+	const struct record_point *p;
+
+	if (i >= s->points->n)
+		return false;
+	p = &s->points->at[i];
+	*out = (struct store_point){.index = p->stamp.index,
+	                            .kind = (enum past_point_kind)p->kind,
+	                            .steady_ns = p->stamp.steady_ns,
+	                            .until_steady_ns = p->until_steady_ns,
+	                            .bytes = p->bytes + POINT_BYTES,
+	                            .has_name = store_point_has_name(s, p->stamp.index),
+	                            .is_dropped = p->is_dropped != 0};
+	return true;
+}
+
+/* ---- at open ---- */
+
+const char *store_settings_load(struct store *s, const struct store_walk *w, void *ctx)
+{
+	const struct record_settings *r = &s->settings;
+	const char *bad = record_get_numbers(w->value, &s->settings, sizeof(s->settings));
+
+	(void)ctx;
+	if (bad == NULL && (r->mode > PAST_OFF || r->keep_s == 0 || r->keep_s > PAST_KEEP_S_MAX ||
+	                    r->bytes_max > PAST_BYTES_MAX))
+		return "a setting of the history is out of range";
+	return bad;
+}
+
+const char *store_past_load(struct store *s, const struct store_walk *w, void *ctx)
+{
+	const char *bad = record_get_past(w->value, &s->past);
+
+	(void)ctx;
+	s->past_committed = s->past;
+	return bad;
+}
+
+const char *store_point_load(struct store *s, const struct store_walk *w, void *ctx)
+{
+	struct record_point p;
+	const char *bad = record_get_point(w->value, w->key.first, &p);
+
+	(void)ctx;
+	if (bad != NULL)
+		return bad;
+	if (p.stamp.index > s->m.applied.index ||
+	    store_points_before(s, p.stamp.index) != s->points->n ||
+	    (s->past.pending.index != 0 && p.stamp.index >= s->past.pending.index))
+		return "the point is listed twice, or is newer than the last change";
+	(void)append_point(s->points, &p);
+	return NULL;
+}
+
+const char *store_point_name_load(struct store *s, const struct store_walk *w, void *ctx)
+{
+	(void)ctx;
+	if (w->key.first >= PAST_NAMES_MAX)
+		return "number out of range";
+	return record_get_point_name(w->value, &s->points->names[w->key.first]);
+}

@@ -1,0 +1,44 @@
+/* What the parts of the store note for the past while they apply a log entry. At the end of the
+ * entry, past/keep.c decides about new points, and saves the old values of the noted records. */
+#ifndef RFS_STORE_RECORDS_NOTES_H
+#define RFS_STORE_RECORDS_NOTES_H
+
+#include "state.h"
+
+/* Use this as the zone of a record that is saved whatever the modes are. */
+#define STORE_ZONE_ALWAYS UINT64_MAX
+
+/* How busy the inodes of a change were (inodes/pace.c). The calmest one counts. */
+enum store_pace {
+	PACE_NONE,  /* the entry has changed nothing that users see */
+	PACE_HOT,   /* a machine changes it again and again */
+	PACE_QUICK, /* in a long series of changes without a pause */
+	PACE_WARM,  /* at human pace, but often */
+	PACE_CALM,
+};
+
+struct store_note {
+	size_t change; /* in the engine's open batch */
+	enum record_kind kind;
+	uint64_t first, second, zone;
+};
+
+struct store_notes {
+	struct store_note *at;
+	size_t n, cap;
+	enum store_pace pace;
+	bool is_visible;   /* an operation runs whose changes users see, and no cleanup */
+	uint64_t next_ino; /* before the entry */
+};
+
+static inline bool store_keeps_past(const struct store *s)
+{
+	return s->settings.mode == PAST_ON || s->settings.mode == PAST_METADATA;
+}
+
+/* Call this directly after the record `kind first second` of an inode in `zone` was written or
+ * deleted. Only for the kinds that have images. */
+void store_note(struct store *s, enum record_kind kind, uint64_t first, uint64_t second,
+                uint64_t zone);
+
+#endif

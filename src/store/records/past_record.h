@@ -1,0 +1,81 @@
+/* The values of the records of the past (docs/internals/store-format.md). The functions are like
+ * those of record.h. */
+#ifndef RFS_STORE_RECORDS_PAST_RECORD_H
+#define RFS_STORE_RECORDS_PAST_RECORD_H
+
+#include "record.h"
+
+/* A log entry, and who has caused it. */
+struct record_stamp {
+	uint64_t index;
+	uint64_t date_ns, steady_ns;
+	uint64_t session;
+	uint64_t author, author_uid; /* as in struct store_inode */
+};
+
+/* Record B: the settings. It is not a record of the past, so that every backup has it. */
+struct record_settings {
+	uint64_t mode; /* enum past_mode of the root directory; 0: never set, which is off */
+	uint64_t keep_s, bytes_max;
+};
+
+/* Record m: the main record of the past. Like M, it is written at a commit, and is in no digest. */
+struct record_past {
+	uint64_t digest, bytes;      /* of all other records of the past */
+	uint64_t credit, credit_ns;  /* bytes that new points may use, and when they last grew */
+	uint64_t point_ns;           /* when the newest point was made, on the steady clock */
+	struct record_stamp pending; /* the last change, if it is in no point yet; else all 0 */
+};
+void record_put_past(struct buf *b, const struct record_past *m);
+const char *record_get_past(struct engine_bytes v, struct record_past *m);
+
+/* Record p: a point. */
+struct record_point {
+	struct record_stamp stamp;
+	uint64_t kind;      /* enum past_point_kind */
+	uint64_t next_ino;  /* no inode or content of the point has this number or a higher one */
+	uint64_t last_zone; /* see struct access_inode */
+	uint64_t bytes;     /* of its images and their j records */
+	uint64_t until_index, until_date_ns, until_steady_ns; /* the first later change; 0: none */
+	uint64_t is_dropped; /* 1: it cannot be read any more, and its images are being removed */
+};
+void record_put_point(struct buf *b, const struct record_point *p);
+const char *record_get_point(struct engine_bytes v, uint64_t index, struct record_point *p);
+
+/* Record s: the name of a point. */
+struct record_point_name {
+	uint64_t point, date_ns;
+	char name[PAST_NAME_BYTES_MAX + 1]; /* "": there is no such record */
+};
+void record_put_point_name(struct buf *b, const struct record_point_name *n);
+const char *record_get_point_name(struct engine_bytes v, struct record_point_name *n);
+
+/* The numbers are part of the format. */
+enum image_state {
+	IMAGE_KEPT = 0,
+	IMAGE_ABSENT = 1, /* the record did not exist */
+	/* The record existed. An inode has only its numbers, and other records have no bytes. */
+	IMAGE_NOT_KEPT = 2,
+	IMAGE_DESTROYED = 3, /* like IMAGE_NOT_KEPT */
+};
+
+/* Records c, d, i, n and x: what a record was at a point. */
+struct record_image {
+	enum image_state state;
+	uint64_t first_change; /* index of the first entry after the point that has changed it */
+	struct record_stamp
+	        removal; /* of a name: its last removal before the next point, or all 0 */
+	struct engine_bytes value;
+};
+void record_put_image(struct buf *b, const struct record_image *image);
+const char *record_get_image(struct engine_bytes v, struct record_image *image);
+
+/* Record j lists an image under its point, so that the image can be deleted without reading it. */
+struct record_journal {
+	uint64_t weight; /* the hash of the image's record */
+	uint64_t bytes;  /* of the image and of this record */
+};
+void record_put_journal(struct buf *b, const struct record_journal *j);
+const char *record_get_journal(struct engine_bytes v, struct record_journal *j);
+
+#endif

@@ -1,0 +1,94 @@
+/* Helps to test the past in the state machine. */
+#ifndef RFS_TESTS_PAST_KIT_H
+#define RFS_TESTS_PAST_KIT_H
+
+#include "../../src/store/past.h"
+#include "rights_kit.h"
+
+#define SECOND_NS 1000000000ull
+
+static inline void open_with_history(void)
+{
+	open_as_admin();
+	OK(RUN(FS_OP_PAST_SET, .settings.mode = PAST_ON));
+}
+
+static inline void wait_s(uint64_t seconds)
+{
+	k.time_ns += seconds * SECOND_NS;
+}
+
+/* The newest point, which may be pending. */
+static inline uint64_t last_point(void)
+{
+	OK(RUN(FS_OP_PAST_FIND, .past = {.by = PAST_BY_INDEX, .from = PAST_NOW}));
+	return k.res.value;
+}
+
+/* Change a file as a person does: after a pause. Returns the point of the change. */
+static inline uint64_t edit(const char *path, const char *text)
+{
+	wait_s(5);
+	OK(put(path, text));
+	return k.pos.index;
+}
+
+static inline int get_at(uint64_t point, const char *path)
+{
+	return RUN(FS_OP_GET, .at = point, .path = kit_str(path));
+}
+
+static inline bool was(uint64_t point, const char *path, const char *text)
+{
+	return get_at(point, path) == 0 && kit_data_is(&k, text);
+}
+
+/* Begin to drop a point; with 0, only continue. */
+static inline void drop_some(uint64_t point)
+{
+	struct buf b = {0};
+
+	if (point != 0)
+		buf_put_u64(&b, point);
+	OK(administer(&(struct fs_op){FS_OP_PAST_DROP,
+	                              .past = {.points = b.data, .points_len = (uint32_t)b.len}}));
+	buf_free(&b);
+}
+
+static inline void drop(uint64_t point)
+{
+	drop_some(point);
+	while (store_past_status(k.s).is_dropping)
+		drop_some(0);
+}
+
+static inline int set_history(const char *dir, enum past_mode mode)
+{
+	return administer(&(struct fs_op){FS_OP_ACCESS_SET,
+	                                  .access = {kit_str(dir), FS_ACCESS_HISTORY, mode}});
+}
+
+typedef void change_fn(void *ctx, const struct past_change *c);
+
+/* Call `fn` for each change that PAST_CHANGES lists. Returns the number of pages. */
+static inline size_t list_changes(struct fs_op op, change_fn *fn, void *ctx)
+{
+	size_t pages = 0;
+
+	op.kind = FS_OP_PAST_CHANGES;
+	do {
+		struct past_change c;
+		struct reader r;
+
+		OK(run(&op));
+		r = reader_of(k.res.data, k.res.data_len);
+		op.past.cursor = past_cursor_get(&r);
+		while (past_change_next(&r, &c))
+			fn(ctx, &c);
+		ck_assert(!r.bad);
+		ck_assert_uint_lt(++pages, 100000);
+	} while (k.res.value == 0);
+	return pages;
+}
+
+#endif
