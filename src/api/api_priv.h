@@ -11,10 +11,13 @@
 /* How long each part of api_work() may continue with further connections, calls or watches. */
 #define API_SLICE_NS 2000000u
 
-/* What the certificate of a client allows. All zero without TLS: the client may do everything. */
+/* What the certificate of a client allows. Without TLS, the client may do everything. */
 struct api_rights {
 	struct fs_caller caller;
 	bool is_reader; /* its role allows no changes */
+	/* Its name in the history. Without TLS: its IP address; "" on the Unix socket, so that the leader
+	 * uses the name of this host. */
+	char author[WIRE_AUTHOR_BYTES];
 };
 
 struct api {

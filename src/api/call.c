@@ -131,7 +131,7 @@ static void send_to_leader(struct call *c, const struct fs_op *op, call_fn next)
 	c->state = CALL_AT_LEADER;
 	c->next = next;
 	c->at_leader = client_submit(all->leader, op, c->timeout_ms, on_leader_result, c);
-	client_act_for(c->at_leader, c->rights.caller);
+	client_act_for(c->at_leader, c->rights.caller, c->rights.author);
 }
 
 /* The leader sees only the role of this node, so the client's role is checked here. */

@@ -9,6 +9,7 @@
 #include "../base/log.h"
 #include "../base/mem.h"
 #include "../roster/callers.h"
+#include "../tls/managed.h"
 #include "../tls/stream.h"
 #include "channel.h"
 #include "http.h"
@@ -128,7 +129,9 @@ static int admit_client(struct api_conn *c, struct rfs_err *err)
 		                   "the client's certificate is for another cluster, %s",
 		                   who->cluster);
 	c->rights = (struct api_rights){cert_caller(who, tls_stream_peer_key(c->tls)),
-	                                who->role == CERT_READER};
+	                                .is_reader = who->role == CERT_READER};
+	cert_author(who, tls_stream_peer_key(c->tls), tls_managed_roster(opts->tls),
+	            c->rights.author);
 	begin_http(c);
 	return 0;
 }
@@ -312,6 +315,16 @@ static void evict_conn(void *conn)
 	api_conn_close(conn);
 }
 
+static void use_address_as_author(struct api_conn *c, int fd)
+{
+	struct sockaddr_storage address = {0};
+	socklen_t len = sizeof(address);
+
+	if (getpeername(fd, (struct sockaddr *)&address, &len) == 0 && address.ss_family != AF_UNIX)
+		(void)uv_ip_name((struct sockaddr *)&address, c->rights.author,
+		                 sizeof(c->rights.author));
+}
+
 void api_conns_add(struct api_conns *all, int fd)
 {
 	struct api_conn *c = mem_alloc(sizeof(*c));
@@ -323,10 +336,12 @@ void api_conns_add(struct api_conns *all, int fd)
 	                       .unsent = {.evict = evict_conn, .ctx = c}};
 	all->count[STATE_HANDSHAKE]++;
 	HASH_ADD(hh, all->by_id, id, sizeof(c->id), c);
-	if (all->api->opts.tls != NULL)
+	if (all->api->opts.tls != NULL) {
 		c->tls = tls_stream_new(all->api->opts.tls, true);
-	else
+	} else {
+		use_address_as_author(c, fd);
 		begin_http(c);
+	}
 }
 
 /* Close the connection in this state that is idle for the longest time. false: none is idle. */

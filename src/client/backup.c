@@ -17,6 +17,7 @@ struct client_backup {
 	client_backup_cb cb;
 	void *ctx;
 	uint64_t min_index, timeout_ms, deadline_ms;
+	bool with_history;
 	unsigned tries; /* attempts that failed after a chunk had arrived */
 
 	uint64_t id;       /* id of this attempt to receive a backup */
@@ -44,6 +45,12 @@ struct client_backup *backup_start(struct client_backups *all, uint64_t min_inde
 	DL_APPEND(all->list, b);
 	client_schedule(all->core);
 	return b;
+}
+
+void client_backup_with_history(struct client_backup *b)
+{
+	RFS_MAGIC_CHECK(b, BACKUP_MAGIC);
+	b->with_history = true;
 }
 
 static void stop_node(struct client_backup *b)
@@ -124,7 +131,9 @@ static void request_backup(struct client_backup *b)
 {
 	struct client_backups *all = b->all;
 	struct link *l = choose_node(b);
-	const struct wire_backup ask = {.id = all->core->last_id + 1, .min_index = b->min_index};
+	const struct wire_backup ask = {.id = all->core->last_id + 1,
+	                                .min_index = b->min_index,
+	                                .with_history = b->with_history};
 
 	if (l == NULL)
 		return;

@@ -166,9 +166,11 @@ void client_set_uid(struct client_req *r, uint32_t uid)
 	r->origin.uid = uid;
 }
 
-void client_act_for(struct client_req *r, struct fs_caller caller)
+void client_act_for(struct client_req *r, struct fs_caller caller,
+                    const char author[WIRE_AUTHOR_BYTES])
 {
 	r->origin.caller = caller;
+	memcpy(r->origin.author, author, WIRE_AUTHOR_BYTES);
 }
 
 void client_allow_caching(struct client_req *r)

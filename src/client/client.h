@@ -109,8 +109,10 @@ struct client_req *client_submit(struct client *c, const struct fs_op *op, uint6
 
 /* Name the local user who has caused a request that was just submitted. The log entry records it. */
 void client_set_uid(struct client_req *r, uint32_t uid);
-/* Let a request that was just submitted have the rights of `caller`. Only for the client of a node. */
-void client_act_for(struct client_req *r, struct fs_caller caller);
+/* Let a request that was just submitted have the rights of `caller`, and the name `author` unless that is
+ * "". Only for the client of a node. */
+void client_act_for(struct client_req *r, struct fs_caller caller,
+                    const char author[WIRE_AUTHOR_BYTES]);
 
 /* Try to answer a read from the cache, or a flock(2) request with a lock that stays with this
  * client. The answer is as current as the leader's. res->data is borrowed until the loop runs
@@ -220,6 +222,8 @@ struct client_backup;
 typedef void (*client_backup_cb)(void *ctx, const void *p, size_t n, const struct rfs_err *err);
 struct client_backup *client_backup(struct client *c, uint64_t min_index, uint64_t timeout_ms,
                                     client_backup_cb cb, void *ctx);
+/* Let a backup that was just begun include the history. */
+void client_backup_with_history(struct client_backup *b);
 void client_backup_end(struct client_backup *b);
 
 /* Choose a node that receives every request except FS_OP_LOCK first, until its connection is lost

@@ -166,16 +166,15 @@ static struct link *choose_link(struct route *rt, const struct client_req *r)
 }
 
 /* An older leader refuses these fields, and a forwarded connection does not show the leader's version.
- * The uid can wait for a reply that shows it. The caller cannot: without it, the request would have
+ * Uid and author can wait for a reply that shows it. The caller cannot: without it, the request would have
  * the rights of the node. */
 static struct store_origin origin_for(const struct route *rt, const struct client_req *r,
                                       const struct link *l)
 {
-	if (l->version < FS_VERSION_0_2)
-		return (struct store_origin){0};
-	return rt->protocol_version >= FS_VERSION_0_2
-	               ? r->origin
-	               : (struct store_origin){.caller = r->origin.caller};
+	const bool is_understood =
+	        rt->protocol_version >= FS_VERSION_0_2 || r->origin.caller.id != 0;
+
+	return l->version >= FS_VERSION_0_2 && is_understood ? r->origin : (struct store_origin){0};
 }
 
 static void send_copy(struct route *rt, struct client_req *r, struct link *l)

@@ -3,8 +3,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/utsname.h>
 #include "../base/check.h"
 #include "../legacy/hello.h"
+#include "../roster/callers.h"
 #include "../tls/managed.h"
 #include "conn_priv.h"
 #include "owner.h"
@@ -56,6 +58,17 @@ static void make_printable(char *s)
 			*s = '?';
 }
 
+static void put_author(const struct net_conn *c, char author[WIRE_AUTHOR_BYTES])
+{
+	struct utsname host;
+
+	if (c->self->client_role != 0)
+		memcpy(author, c->self->client_author, WIRE_AUTHOR_BYTES);
+	else if (c->tls == NULL && uname(&host) == 0)
+		(void)snprintf(author, WIRE_AUTHOR_BYTES, "%.*s", (int)WIRE_AUTHOR_BYTES - 1,
+		               host.nodename);
+}
+
 void hello_send(struct net_conn *c)
 {
 	struct versions own = versions_to_dial(c->self);
@@ -75,6 +88,7 @@ void hello_send(struct net_conn *c)
 	memcpy(h.address, c->self->address, sizeof(h.address));
 	memcpy(h.api_address, c->self->api_address, sizeof(h.api_address));
 	memcpy(h.client_name, c->self->client_name, sizeof(h.client_name));
+	put_author(c, h.author);
 	if (c->self->enrollment != NULL)
 		wire_put(&c->out, FRAME_ENROLLMENT, c->self->enrollment);
 	else
@@ -238,6 +252,26 @@ void hello_refuse_tls(struct net_conn *c)
 	       "a connection with TLS, but this node does not use TLS");
 }
 
+/* With TLS, only a node that forwards may choose the name: check_hello() has checked its certificate. */
+static void set_peer_author(struct net_conn *c, const struct wire_hello *h)
+{
+	const char *prefix = c->tls == NULL && c->self->tls != NULL ? AUTHOR_PLAIN_PREFIX : "";
+	const char *port = strrchr(c->peer.name, ':');
+	struct net_peer *p = &c->peer;
+	struct rfs_err none;
+
+	if (c->tls != NULL && h->client_role == 0)
+		cert_author(tls_stream_peer(c->tls, &none), p->key,
+		            tls_managed_roster(c->self->tls), p->author);
+	else if (h->author[0] != '\0')
+		(void)snprintf(p->author, sizeof(p->author), "%s%.*s", prefix,
+		               (int)(sizeof(p->author) - 1 - strlen(prefix)), h->author);
+	else if (h->client_role == 0 && port != NULL)
+		(void)snprintf(p->author, sizeof(p->author), "%s%.*s", prefix,
+		               (int)(port - p->name), p->name);
+	author_make_printable(p->author);
+}
+
 static void handle_hello(struct net_conn *c, struct wire_hello *h)
 {
 	struct wire_hello_reply r = {.node_id = c->self->node_id,
@@ -259,6 +293,7 @@ static void handle_hello(struct net_conn *c, struct wire_hello *h)
 	send_hello_reply(c, &r);
 	p->version = r.version;
 	p->wants_leader = h->forward;
+	set_peer_author(c, h);
 	if (h->client_role == 0) {
 		p->id = h->node_id;
 		p->incarnation = h->incarnation;

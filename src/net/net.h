@@ -50,7 +50,7 @@ struct net_identity {
 	 * leader treats the connection as the client's. Role 0: no forwarding. */
 	enum cert_role client_role;
 	uint64_t client_id;
-	char client_name[WIRE_TEXT_MAX];
+	char client_name[WIRE_TEXT_MAX], client_author[WIRE_AUTHOR_BYTES];
 	/* The TLS settings. NULL: plain TCP, and the peer's hello is believed. With TLS:
 	 *   - a server must show a certificate of a node of the same cluster, and of the node
 	 *     that was dialled;
@@ -93,6 +93,9 @@ struct net_peer {
 	enum cert_role role;
 	uint64_t caller_id;         /* like `role`: see struct fs_caller */
 	char key[ROSTER_KEY_BYTES]; /* the peer's public key, if certificates are managed */
+	/* Of an accepted connection, like `role`: the name in the history and in events. With TLS it
+	 * comes from the certificate. Otherwise it is the host name in the hello, or the IP address. */
+	char author[WIRE_AUTHOR_BYTES];
 	/* `address`: where the connecting node accepts connections, according to its hello; "" for
 	 * a client. `wants_leader`: the client wants this node to forward its messages to the
 	 * leader. Both are set only for accepted connections. */

@@ -15,6 +15,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include "../base/check.h"
 #include "../base/log.h"
 #include "../base/mem.h"
@@ -84,6 +85,7 @@ void forward_begin(struct node *n, struct node_conn *c)
 	f->identity.client_id = net_conn_peer(c->net)->caller_id;
 	(void)snprintf(f->identity.client_name, sizeof(f->identity.client_name), "%.*s",
 	               (int)sizeof(f->identity.client_name) - 1, net_conn_peer(c->net)->who);
+	memcpy(f->identity.client_author, net_conn_peer(c->net)->author, WIRE_AUTHOR_BYTES);
 	c->forward = f;
 	DL_APPEND(n->forwards, f);
 	n->n_forwards++;

@@ -145,6 +145,8 @@ static void begin_backup(struct backups *bs, struct replica_client *c,
 		free(b);
 		return;
 	}
+	if (!ask->with_history)
+		chunks_omit_past(b->chunks);
 	b->all = bs;
 	b->client = c;
 	client_ref(c);

@@ -58,6 +58,11 @@ int chunks_open(struct chunks **out, struct core *core, const struct changes *ch
 	return 0;
 }
 
+void chunks_omit_past(struct chunks *ch)
+{
+	store_snapshot_omit_past(ch->sn);
+}
+
 void chunks_close(struct chunks *ch)
 {
 	ch->closed = true;

@@ -24,6 +24,9 @@ int chunks_open(struct chunks **out, struct core *core, const struct changes *ch
 /* End a stream. This may be called from on_chunk() and on_error(). */
 void chunks_close(struct chunks *ch);
 
+/* Leave out the history. Call this before the first chunks_work(). */
+void chunks_omit_past(struct chunks *ch);
+
 const struct store_snapshot_info *chunks_info(const struct chunks *ch);
 uint64_t chunks_bytes(const struct chunks *ch); /* sent so far */
 

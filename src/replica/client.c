@@ -4,9 +4,11 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <utlist.h>
 #include "../base/check.h"
 #include "../base/mem.h"
+#include "../roster/callers.h"
 
 #define DENIED_LOG_MS 1000u /* between two log lines */
 
@@ -16,7 +18,8 @@ struct replica_client {
 	void *link; /* NULL: disconnected */
 	enum fs_right right;
 	uint64_t id;
-	char name[128];
+	char name[128], author[WIRE_AUTHOR_BYTES];
+	bool is_plain; /* the client has no certificate, although this node has one */
 	unsigned refs, unanswered;
 	uint64_t waiting_bytes;
 	struct client_host host;
@@ -121,6 +124,12 @@ void replica_set_client_key(struct replica_client *c, const char *key)
 	(void)snprintf(c->host.key, sizeof(c->host.key), "%s", key);
 }
 
+void replica_set_client_author(struct replica_client *c, const char *author)
+{
+	(void)snprintf(c->author, sizeof(c->author), "%s", author);
+	c->is_plain = strncmp(author, AUTHOR_PLAIN_PREFIX, strlen(AUTHOR_PLAIN_PREFIX)) == 0;
+}
+
 uint64_t client_waiting_bytes(const struct replica_client *c)
 {
 	return c->waiting_bytes;
@@ -179,6 +188,23 @@ int client_check_right(struct replica_client *c, enum fs_right right, const char
 		log_warn("%s: refused %s: this needs a certificate with the role \"%s\" or higher",
 		         c->name, what, role_for(right));
 	return -EACCES;
+}
+
+int client_complete_origin(struct replica_client *c, struct store_origin *origin)
+{
+	const bool names_other = origin->caller.id != 0 || origin->author[0] != '\0';
+
+	if (origin->caller.id == 0)
+		origin->caller = client_caller(c);
+	else
+		origin->via = c->id;
+	if (names_other && !c->is_plain)
+		author_make_printable(origin->author);
+	else
+		memcpy(origin->author, c->author, sizeof(origin->author));
+	return names_other
+	               ? client_check_right(c, FS_RIGHT_NODE, "a request for another certificate")
+	               : 0;
 }
 
 void client_note_refused(struct replica_client *c, enum fs_op_kind kind)

@@ -33,6 +33,9 @@ struct client_host *client_host(struct replica_client *c);
 void client_ref(struct replica_client *c);
 void client_unref(struct replica_client *c);
 
+/* Complete the origin of a request: add the client's caller and author, unless the client is a node that
+ * has named others. Errors: -EACCES: it has named others, and is no node. */
+int client_complete_origin(struct replica_client *c, struct store_origin *origin);
 struct fs_caller client_caller(const struct replica_client *c);
 /* The client's present levels: see store_view_of(). */
 const struct access_view *client_view(const struct replica_client *c);

@@ -37,6 +37,8 @@ enum event_number {
 	EVENT_VERSION, /* XOR the index */
 	EVENT_OLD_PARENT,
 	EVENT_OWNER,
+	EVENT_AUTHOR,
+	EVENT_AUTHOR_UID,
 	EVENT_NUMBERS,
 };
 
@@ -87,6 +89,8 @@ static void encode_event(struct buf *b, const struct store_change *c, uint32_t s
 	        [EVENT_VERSION] = c->version ^ c->index,
 	        [EVENT_OLD_PARENT] = c->old_parent,
 	        [EVENT_OWNER] = c->owner,
+	        [EVENT_AUTHOR] = c->author,
+	        [EVENT_AUTHOR_UID] = c->author_uid,
 	};
 
 	buf_clear(b);
@@ -96,7 +100,7 @@ static void encode_event(struct buf *b, const struct store_change *c, uint32_t s
 }
 
 /* The paths of the result point into `e`. */
-static struct wire_event decode_event(const struct event *e)
+static struct wire_event decode_event(const struct events *ev, const struct event *e)
 {
 	struct reader r = reader_of(e->bytes, e->len);
 	uint64_t v[EVENT_NUMBERS];
@@ -118,6 +122,9 @@ static struct wire_event decode_event(const struct event *e)
 	        .mode = (uint32_t)v[EVENT_MODE],
 	        .path = {path, (uint32_t)v[EVENT_PATH_LEN]},
 	        .old_path = {(const char *)r.p, (uint32_t)reader_left(&r)},
+	        .author = store_author_name(core_store(ev->core), v[EVENT_AUTHOR]),
+	        .has_uid = v[EVENT_AUTHOR_UID] != 0,
+	        .uid = v[EVENT_AUTHOR_UID] != 0 ? (uint32_t)(v[EVENT_AUTHOR_UID] - 1) : 0,
 	};
 }
 
@@ -168,9 +175,10 @@ static const struct event *event_before(const struct events *ev, const struct ev
 	return e != first ? e->prev : NULL;
 }
 
-static bool is_at_or_after(const struct event *e, raft_index index, uint32_t sub)
+static bool is_at_or_after(const struct events *ev, const struct event *e, raft_index index,
+                           uint32_t sub)
 {
-	return e->index > index || (e->index == index && decode_event(e).sub >= sub);
+	return e->index > index || (e->index == index && decode_event(ev, e).sub >= sub);
 }
 
 /* The first event at or after a position (index and number within the entry), or NULL. Most watches
@@ -179,7 +187,7 @@ static const struct event *find_event(const struct events *ev, raft_index index,
 {
 	const struct event *found = NULL, *e;
 
-	while ((e = event_before(ev, found)) != NULL && is_at_or_after(e, index, sub))
+	while ((e = event_before(ev, found)) != NULL && is_at_or_after(ev, e, index, sub))
 		found = e;
 	return found;
 }
@@ -256,6 +264,19 @@ static bool is_visible(const struct events *ev, const struct wire_event *e,
 	return sees_path(view, e->path) && sees_path(view, e->old_path);
 }
 
+/* Like the attribute FS_XATTR_AUTHOR, the author is only for clients that may read the file. */
+static void hide_author_if_closed(const struct events *ev, struct wire_event *e,
+                                  const struct access_view *view)
+{
+	if (view == NULL || (e->path.len > 0 ? access_level_of_path(view, e->path)
+	                                     : store_level_of_inode(core_store(ev->core), view,
+	                                                            e->ino)) >= ACCESS_READ)
+		return;
+	e->author = (struct fs_str){0};
+	e->has_uid = false;
+	e->uid = 0;
+}
+
 static bool must_wait(const struct replica_client *c, bool was_current)
 {
 	return !was_current && client_caller(c).is_limited;
@@ -290,16 +311,17 @@ static bool send_new(struct events *ev, struct watch *w, bool waits)
 	for (size_t bytes = 0;
 	     !waits && e != NULL && m.n < FRAME_EVENTS_MAX && bytes < FRAME_BYTES_MAX;
 	     e = e->next) {
-		events[m.n] = decode_event(e);
+		events[m.n] = decode_event(ev, e);
 		if ((e->is_silent && !w->with_silent) || !is_wanted(&events[m.n], w) ||
 		    !is_visible(ev, &events[m.n], view))
 			continue;
-		bytes += event_bytes(e);
+		hide_author_if_closed(ev, &events[m.n], view);
+		bytes += event_bytes(e) + events[m.n].author.len;
 		m.n++;
 	}
 	if (e != NULL) {
 		w->next_index = e->index;
-		w->next_sub = decode_event(e).sub;
+		w->next_sub = decode_event(ev, e).sub;
 	} else if (w->next_index <= core_applied(ev->core)) {
 		w->next_index = core_applied(ev->core) + 1;
 		w->next_sub = 0;
@@ -347,12 +369,13 @@ static void send_latest(struct events *ev, struct replica_client *c, const struc
 
 	while (!waits && m.n < most && bytes < FRAME_BYTES_MAX &&
 	       (e = event_before(ev, e)) != NULL) {
-		const struct wire_event decoded = decode_event(e);
+		const struct wire_event decoded = decode_event(ev, e);
 
 		if (e->is_silent || !is_visible(ev, &decoded, view))
 			continue;
-		bytes += event_bytes(e);
+		bytes += event_bytes(e) + decoded.author.len;
 		*--m.events = decoded;
+		hide_author_if_closed(ev, m.events, view);
 		m.n++;
 	}
 	send_events(ev, c, &m);

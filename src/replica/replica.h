@@ -191,6 +191,8 @@ struct replica_client *replica_add_client(struct replica *r, void *link, enum fs
                                           uint64_t id, const char *name);
 /* Set the public key in the certificate of a client. Without it, the certificate is not renewed. */
 void replica_set_client_key(struct replica_client *c, const char *key);
+/* Set the name with which the history and events show the changes of a client. */
+void replica_set_client_author(struct replica_client *c, const char *author);
 void replica_lost_client(struct replica_client *c);
 /* Handle a message (borrowed) of a client. On an error, the caller must close the connection. */
 int replica_receive_request(struct replica_client *c, const struct wire_message *m,

@@ -124,17 +124,6 @@ static int check_request(const struct replica *r, const struct wire_request *q)
 	return fs_op_check_lengths(&q->op);
 }
 
-/* Complete the origin of a request from the client's certificate. */
-static int identify_caller(struct replica_client *c, struct store_origin *origin)
-{
-	if (origin->caller.id == 0) {
-		origin->caller = client_caller(c);
-		return 0;
-	}
-	origin->via = client_caller(c).id;
-	return client_check_right(c, FS_RIGHT_NODE, "a request for another certificate");
-}
-
 static bool is_foreign_session(const struct replica *r, const struct replica_client *c,
                                uint64_t session)
 {
@@ -220,7 +209,7 @@ static void handle_request(struct replica *r, struct replica_client *c,
 	q->lease = take_lease_report(r, c, &received->lease);
 	client_begin_request(c);
 	if (rc == 0)
-		rc = identify_caller(c, &q->origin);
+		rc = client_complete_origin(c, &q->origin);
 	if (rc == 0)
 		rc = client_check_right(c, fs_op_right(q->op.kind), fs_op_name(q->op.kind));
 	if (rc == 0 && q->op.kind == FS_OP_LOCK_AWAIT) {

@@ -7,6 +7,8 @@
 #include <string.h>
 #include "../base/mem.h"
 
+_Static_assert(CERT_WORD_MAX == ACCESS_NAME_BYTES_MAX, "a NAME fits into store_origin.author");
+
 struct fs_caller cert_caller(const struct cert_name *name, const char *key)
 {
 	struct fs_caller caller = {.is_limited = name->role < CERT_ADMIN};
@@ -19,6 +21,26 @@ struct fs_caller cert_caller(const struct cert_name *name, const char *key)
 		caller.id =
 		        access_id_of_name(fs_str_of(name->role == CERT_NODE ? node : name->name));
 	return caller;
+}
+
+void cert_author(const struct cert_name *name, const char *key, const struct roster *roster,
+                 char author[CERT_WORD_MAX + 1])
+{
+	const struct roster_host *host =
+	        name->role == CERT_NODE && roster != NULL ? roster_find_key(roster, key) : NULL;
+
+	if (name->role == CERT_NODE && host == NULL)
+		(void)snprintf(author, CERT_WORD_MAX + 1, "node/%" PRIu64, name->node_id);
+	else
+		(void)snprintf(author, CERT_WORD_MAX + 1, "%s",
+		               host != NULL ? host->name : name->name);
+}
+
+void author_make_printable(char *author)
+{
+	for (; *author != '\0'; author++)
+		if ((unsigned char)*author <= ' ' || (unsigned char)*author > '~')
+			*author = '?';
 }
 
 /* ---- changes of groups ---- */

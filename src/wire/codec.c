@@ -12,7 +12,7 @@ static const struct field hello[] = {
 	[1] = FIELD(version_min), FIELD(version_max), FIELD(cluster), FIELD(node_id),
 	[5] = FIELD(incarnation), FIELD(to_node), FIELD(address), FIELD(forward),
 	[9] = FIELD(client_role), FIELD(client_name), FIELD(api_address), FIELD(version_known),
-	[13] = FIELD(client_id),
+	[13] = FIELD(client_id), FIELD(author),
 };
 #undef STRUCT
 
@@ -51,7 +51,7 @@ static const struct field request[] = {
 	[12] = FIELD(lease.is_valid), FIELD_DATA(lease.dropped, lease.dropped_len),
 	[14] = FIELD(lease.asked_ms), FIELD(lease.hits), FIELD(lease.misses),
 	[17] = FIELD(origin.caller.id), FIELD(origin.caller.is_limited), FIELD(origin.has_uid),
-	[20] = FIELD(origin.uid),
+	[20] = FIELD(origin.uid), FIELD(origin.author),
 };
 #undef STRUCT
 
@@ -175,7 +175,7 @@ static const struct field watch[] = {
 static const struct field event[] = {
 	[1] = FIELD(index), FIELD(sub), FIELD(kind), FIELD(ino), FIELD(version), FIELD_STR(path),
 	[7] = FIELD_STR(old_path), FIELD(parent), FIELD(old_parent), FIELD(session), FIELD(mode),
-	[12] = FIELD(owner),
+	[12] = FIELD(owner), FIELD_STR(author), FIELD(has_uid), FIELD(uid),
 };
 #undef STRUCT
 static const struct fields event_fields = FIELDS(event, struct wire_event);
@@ -195,7 +195,7 @@ static const struct field room[] = {
 
 #define STRUCT wire_backup
 static const struct field backup[] = {
-	[1] = FIELD(id), FIELD(min_index), FIELD(next), FIELD(stop),
+	[1] = FIELD(id), FIELD(min_index), FIELD(next), FIELD(stop), FIELD(with_history),
 };
 #undef STRUCT
 

@@ -25,6 +25,8 @@ struct raft_msg; /* raft/raft.h */
 #define WIRE_CLASSES_MAX 64u
 #define WIRE_PEM_MAX     1536u
 
+#define WIRE_AUTHOR_BYTES (ACCESS_NAME_BYTES_MAX + 1)
+
 /* The hello: the first message on every connection. The connecting program sends it. */
 struct wire_hello {
 	uint32_t version_min, version_max;
@@ -42,6 +44,9 @@ struct wire_hello {
 	 * 0: the program is older than version 3. */
 	uint32_t version_known;
 	uint64_t client_id; /* with client_role: see struct fs_caller */
+	/* With client_role: the client's name as an author. Otherwise, without TLS: the sender's
+	 * host name. "": the program is older than version 3. */
+	char author[WIRE_AUTHOR_BYTES];
 };
 
 /* Answers the first message of a connection. `code` not 0: the node closes the connection. */
@@ -110,8 +115,8 @@ struct wire_request {
 	const void *op_bytes;
 	uint32_t op_len;
 	struct wire_lease lease;
-	/* Since FS_VERSION_0_2, and only `caller`, `has_uid` and `uid`. Only a node may name a caller;
-	 * otherwise the caller is the certificate of the connection. */
+	/* Since FS_VERSION_0_2, and only `caller`, `has_uid`, `uid` and `author`. Only a node may name
+	 * a caller or an author; otherwise both are those of the connection. */
 	struct store_origin origin;
 	/* The client is part of the node's process, so the reply need not fit into a message. This
 	 * member is never sent. */
@@ -302,6 +307,10 @@ struct wire_event {
 	uint32_t sub, mode;
 	uint32_t kind; /* enum store_change_kind, or an unknown value of a newer program */
 	struct fs_str path, old_path; /* empty: unknown to the node */
+	/* Who has made the change, as in struct past_stamp. Only for clients that may read the file. */
+	struct fs_str author;
+	bool has_uid;
+	uint32_t uid;
 };
 
 /* Changes for a client that watches. After this message, the client has received all requested
@@ -332,6 +341,7 @@ struct wire_backup {
 	uint64_t id, next;
 	uint64_t min_index; /* a node that has not applied this index answers RFS_EBUSYLIMIT */
 	bool stop;
+	bool with_history;
 };
 
 /* A chunk of a backup, in the format of docs/internals/snapshot-format.md. */

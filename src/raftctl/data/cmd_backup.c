@@ -101,6 +101,8 @@ static void receive_backup(struct ctl *ctl, struct making *m, uint64_t index)
 	struct client_backup *b =
 	        client_backup(ctl->client, index, ctl->timeout_ms, on_backup_part, m);
 
+	if (ctl_args_option(&ctl->args, "with-history") != NULL)
+		client_backup_with_history(b);
 	while (!m->done && !ctl_interrupted())
 		ctl_turn(ctl, 1000);
 	client_backup_end(b);
@@ -132,6 +134,11 @@ static int backup_run(struct ctl *ctl)
 	return CTL_DONE;
 }
 
+static const struct ctl_option options[] = {
+        {"with-history", NULL, "also write the history, with old and removed values"},
+        {0},
+};
+
 static const char details[] =
         "  raftctl backup /var/backups/raftfs-$(date +%F)\n"
         "  raftctl backup - | zstd > backup.zst\n"
@@ -140,6 +147,9 @@ static const char details[] =
         "Clients can continue meanwhile. The backup contains every change that was\n"
         "acknowledged before the command started. 'raftctl check FILE' verifies it, and\n"
         "'raftctl restore FILE' creates a new cluster from it.\n"
+        "\n"
+        "The history and its snapshots are left out, unless you give --with-history. The\n"
+        "restored cluster then keeps the settings of the history, and begins a new one.\n"
         "\n"
         "FILE appears only when it is complete. If a node fails during the backup, the\n"
         "command starts again with another node. It cannot do that with standard output.\n"
@@ -154,5 +164,6 @@ const struct ctl_command cmd_backup = {
         .details = details,
         .operands_min = 1,
         .operands_max = 1,
+        .options = options,
         .run = backup_run,
 };

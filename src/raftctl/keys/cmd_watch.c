@@ -55,6 +55,10 @@ static void print_change_json(const struct wire_event *e)
 	if (e->old_path.len > 0)
 		ctl_json_set_bytes(o, "old_key", e->old_path.p, e->old_path.len);
 	ctl_json_set_nonzero(o, "owner", e->owner);
+	if (e->author.len > 0)
+		ctl_json_set_bytes(o, "author", e->author.p, e->author.len);
+	if (e->has_uid)
+		(void)json_object_set_new(o, "uid", json_integer(e->uid));
 	print_json_line(o);
 }
 
@@ -289,13 +293,15 @@ static const char details[] =
         "To continue later, use --from with the last index plus one. The nodes keep about ten\n"
         "thousand changes, and those that are still in their logs. If older changes are\n"
         "needed, the command says which are lost, and ends. With --json: one object on each\n"
-        "line with index, kind, key, old_key (for a rename), version, inode and owner, or\n"
-        "lost_from and lost_to.\n"
+        "line with index, kind, key, old_key (for a rename), version, inode, owner, author and\n"
+        "uid, or lost_from and lost_to. author is the host or certificate that made the change,\n"
+        "and uid is the user that it has reported. Both are missing if they are not known.\n"
         "\n"
         "COMMAND runs once for a burst of changes, and never twice at the same time. Its\n"
         "standard input has one line for each changed key. The line / means that any key may\n"
         "have changed. If COMMAND fails, it runs again after a pause. FILE is updated only\n"
-        "after COMMAND has succeeded. If FILE exists, --from is ignored.\n"
+        "after COMMAND has succeeded. If FILE exists, --from is ignored. The variable\n"
+        "RAFTFS_AUTHORS has a line such as 'web1 (uid 1000)' for each known author.\n"
         "\n"
         "Changes in directories that you may not read are left out, and a note names them. If\n"
         "your rights for PREFIX change, COMMAND gets the line /.\n"

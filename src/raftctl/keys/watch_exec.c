@@ -2,6 +2,8 @@
 #include "watch_exec.h"
 
 #include <errno.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -16,6 +18,9 @@
 #define PAUSE_MS_MAX   32000u
 #define KEYS_BYTES_MAX (16u << 20)
 #define ANY_KEY        FS_STR("/") /* no real key begins with a slash */
+
+#define AUTHORS_VARIABLE  "RAFTFS_AUTHORS"
+#define AUTHORS_BYTES_MAX (32u << 10) /* further authors are left out */
 
 struct changed_key {
 	UT_hash_handle hh; /* in the order of the first changes */
@@ -46,6 +51,27 @@ static void add_key(struct watch_exec *x, struct fs_str name)
 		x->first_ms = x->last_ms;
 }
 
+static void add_author(struct watch_exec *x, const struct wire_event *e)
+{
+	struct buf author = {0}, line = {0};
+
+	if ((e->author.len == 0 && !e->has_uid) || x->authors.len >= AUTHORS_BYTES_MAX)
+		return;
+	past_put_author(
+	        &author,
+	        &(struct past_stamp){.author = e->author, .has_uid = e->has_uid, .uid = e->uid});
+	buf_put_u8(&line, '\n');
+	text_put_escaped(&line, (const char *)author.data, author.len);
+	buf_put_u8(&line, '\n');
+	if (x->authors.len == 0)
+		buf_put_u8(&x->authors, '\n');
+	if (memmem(x->authors.data + x->authors_passed, x->authors.len - x->authors_passed,
+	           line.data, line.len) == NULL)
+		buf_put(&x->authors, line.data + 1, line.len - 1);
+	buf_free(&author);
+	buf_free(&line);
+}
+
 void watch_exec_add(struct watch_exec *x, const struct wire_event *e)
 {
 	/* Only the removal or the rename of a directory changes the keys below it. */
@@ -54,6 +80,7 @@ void watch_exec_add(struct watch_exec *x, const struct wire_event *e)
 	if (e->old_path.len > 0)
 		add_key(x, e->old_path);
 	add_key(x, e->path);
+	add_author(x, e);
 }
 
 void watch_exec_add_unknown(struct watch_exec *x)
@@ -77,6 +104,7 @@ static void drop_keys(struct watch_exec *x, bool also_new)
 void watch_exec_free(struct watch_exec *x)
 {
 	drop_keys(x, true);
+	buf_free(&x->authors);
 }
 
 /* ---- the command ---- */
@@ -98,6 +126,27 @@ static int write_keys(struct watch_exec *x, int fd)
 	return rc;
 }
 
+static void export_authors(struct watch_exec *x)
+{
+	struct buf text = {0};
+
+	if (x->authors.len > 1) {
+		x->authors_passed = x->authors.len - 1;
+		buf_put(&text, x->authors.data + 1, x->authors.len - 2);
+	}
+	buf_put_u8(&text, '\0');
+	(void)setenv(AUTHORS_VARIABLE, (const char *)text.data, 1);
+	buf_free(&text);
+}
+
+static void drop_passed_authors(struct watch_exec *x)
+{
+	x->authors.len -= x->authors_passed;
+	if (x->authors_passed > 0)
+		memmove(x->authors.data, x->authors.data + x->authors_passed, x->authors.len);
+	x->authors_passed = 0;
+}
+
 /* Pass the keys in a file: a pipe could block raftctl if the command does not read them. */
 static int start_command(struct watch_exec *x)
 {
@@ -107,8 +156,10 @@ static int start_command(struct watch_exec *x)
 	if (fd < 0)
 		return -errno;
 	rc = write_keys(x, fd);
+	export_authors(x);
 	if (rc == 0)
 		rc = program_start(PROGRAM_BACKGROUND, argv, fd);
+	(void)unsetenv(AUTHORS_VARIABLE);
 	(void)close(fd);
 	return rc;
 }
@@ -141,9 +192,11 @@ bool watch_exec_run(struct watch_exec *x, struct ctl *ctl)
 	x->first_ms = x->last_ms = 0;
 	if (run_command(x, ctl) == CTL_DONE) {
 		drop_keys(x, false);
+		drop_passed_authors(x);
 		x->pause_ms = 0;
 		return true;
 	}
+	x->authors_passed = 0;
 	if (x->pause_ms < PAUSE_MS_MAX)
 		x->pause_ms = x->pause_ms == 0 ? PAUSE_MS_MIN : 2 * x->pause_ms;
 	x->retry_at_ms = clock_mono_ms() + x->pause_ms;

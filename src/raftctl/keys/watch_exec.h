@@ -9,6 +9,10 @@ struct watch_exec {
 	const char *command;      /* for sh -c */
 	struct changed_key *keys; /* changed keys that the command has yet to handle; NULL: none */
 	size_t bytes;             /* memory of `keys` */
+	/* A newline, and a line for each author of these changes. The first `authors_passed` bytes belong
+	 * to the run in progress. */
+	struct buf authors;
+	size_t authors_passed;
 	/* Times of the first and the last change since the latest run began; 0: no change. */
 	uint64_t first_ms, last_ms;
 	uint64_t pause_ms, retry_at_ms; /* after a failed run */

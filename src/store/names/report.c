@@ -18,8 +18,10 @@ void store_emit(struct store *s, const struct store_inode *n, struct store_chang
 		return;
 	c.index = c.version = s->pos.index;
 	c.session = s->reports->removes_owned ? 0 : s->session;
-	c.author = s->author;
-	c.author_uid = store_author_uid(s);
+	if (!s->reports->removes_owned && !c.is_silent) {
+		c.author = s->author;
+		c.author_uid = store_author_uid(s);
+	}
 	c.ino = n->attr.ino;
 	c.mode = n->attr.mode;
 	c.owner = n->attr.owner;
