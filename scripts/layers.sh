@@ -49,6 +49,7 @@ may_include() { # FILE
 	src/raftctl/core/*) echo "$RAFTCTL" ;;
 	src/raftctl/process/*) echo "base raftctl/process" ;;
 	src/raftctl/keys/*) echo "$RAFTCTL raftctl/keys" ;;
+	src/raftctl/past/*) echo "$RAFTCTL raftctl/keys raftctl/past" ;;
 	src/raftctl/admin/*) echo "$RAFTCTL raftctl/admin" ;;
 	src/raftctl/rights/*) echo "$RAFTCTL raftctl/keys raftctl/admin raftctl/rights" ;;
 	src/raftctl/data/*) echo "$RAFTCTL raftctl/keys raftctl/data" ;;

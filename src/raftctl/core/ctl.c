@@ -245,6 +245,7 @@ int ctl_run(struct ctl *ctl)
 	if (!command->offline && ctl->client == NULL && ctl_open(ctl, &err) != 0)
 		return ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
 	status = command->run(ctl);
+	ctl->at = 0;
 	if (ctl->client != NULL && ctl->shell == NULL)
 		ctl_close(ctl);
 	return status;

@@ -51,6 +51,7 @@ struct ctl {
 	struct config_tls tls_files;
 	bool tls_settled;
 	uint64_t timeout_ms; /* of one operation */
+	uint64_t at;         /* the point that reads of files use (fs_op.at); 0: the present */
 	struct shell *shell; /* the shell that runs this command; NULL: there is none */
 	bool reads_script;   /* the shell reads commands from a pipe or file on standard input */
 	struct config_node chosen; /* by the shell's command `connect`; port 0: none */

@@ -22,10 +22,14 @@ static void on_result(void *ctx, const struct fs_result *r)
 
 void ctl_start(struct ctl *ctl, struct ctl_call *call, const struct fs_op *op)
 {
+	struct fs_op sent = *op;
+
+	if (sent.at == 0 && fs_op_has(op->kind, FS_READS_PAST))
+		sent.at = ctl->at;
 	buf_init(&call->data);
 	call->done = false;
 	uv_update_time(ctl->loop); /* the timeout starts now */
-	call->req = client_submit(ctl->client, op, ctl->timeout_ms, on_result, call);
+	call->req = client_submit(ctl->client, &sent, ctl->timeout_ms, on_result, call);
 	if (fs_op_is_write(op->kind))
 		client_set_uid(call->req, getuid());
 }

@@ -55,6 +55,10 @@ static const struct {
                  "'raftctl access reset DIR' removes the rules of a directory. To see them: "
                  "raftctl access list "},
         {-EXDEV, "a hard link cannot cross the border of a directory with a quota or with rules"},
+        {RFS_ENOTKEPT, "not kept in the history, which has no contents of files above 1 MiB, and "
+                       "follows the modes that 'raftctl history' shows"},
+        {RFS_EDESTROYED,
+         "this value was destroyed with 'raftctl destroy' or 'raftctl history forget'"},
         {-EFBIG, "the value is too large"},
         {-EOPNOTSUPP, "the leader runs an older version, which does not support this command. "
                       "'raftctl status --json' shows the versions"},
@@ -86,6 +90,8 @@ int ctl_failed(struct ctl *ctl, const char *key, int code, bool change)
 	for (size_t i = 0; i < sizeof(reasons) / sizeof(reasons[0]); i++)
 		if (reasons[i].code == code)
 			text = reasons[i].text;
+	if (ctl->at != 0 && (code == -ESTALE || code == -ENOENT))
+		text = code == -ESTALE ? CTL_POINT_DROPPED : "no such key at that point";
 	return ctl_error(ctl, code == -EAGAIN ? CTL_NO_ANSWER : status, "%s: %s%s", key, text,
 	                 text[strlen(text) - 1] == ' ' ? key : "");
 }

@@ -4,6 +4,9 @@
 
 #include "../core/ctl.h"
 
+#define CTL_POINT_DROPPED                                                                          \
+	"this point is no longer in the history. 'raftctl log' shows the kept changes"
+
 /* Print why the operation on `key` failed with `code`, and what the user can do. Returns the
  * exit code. `change`: the operation was a change, whose outcome may be unknown. */
 int ctl_failed(struct ctl *ctl, const char *key, int code, bool change);

@@ -73,7 +73,8 @@ int ctl_list_dir(struct ctl *ctl, uint64_t ino, struct ctl_dir *dir)
 		r = reader_of(call.data.data, call.data.len);
 		op.list.after = 0;
 		while (rc == 0 && fs_dirent_next(&r, &e)) {
-			ctl_dir_add(dir, e.name, &e.attr);
+			if (e.attr.ino != 0) /* a page of the past may have only a cookie */
+				ctl_dir_add(dir, e.name, &e.attr);
 			op.list.after = e.cookie;
 		}
 		rc = r.bad ? RFS_EPROTO : rc;

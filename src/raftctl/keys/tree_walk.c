@@ -18,7 +18,7 @@ int tree_walk_list(struct tree_walk *w, struct ctl *ctl, uint64_t ino, void *dat
 {
 	int rc = ctl_list_dir(ctl, ino, &tree_walk_enter(w, ino, data)->dir);
 
-	return rc == -ENOENT || rc == -ESTALE ? 0 : rc;
+	return ctl->at == 0 && (rc == -ENOENT || rc == -ESTALE) ? 0 : rc;
 }
 
 const struct ctl_entry *tree_walk_next(struct tree_walk *w)

@@ -1,0 +1,164 @@
+/* Finds the point that an option names, and explains why there is none. */
+#include "point.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <time.h>
+#include "../../base/clock.h"
+#include "call.h"
+#include "failure.h"
+
+const char *ctl_local_date(int64_t date_ns, char out[CTL_DATE_BYTES])
+{
+	const time_t t = (time_t)(date_ns / 1000000000);
+	struct tm tm;
+
+	if (localtime_r(&t, &tm) == NULL || strftime(out, CTL_DATE_BYTES, "%F %T", &tm) == 0)
+		out[0] = '\0';
+	return out;
+}
+
+/* ---- the state of the history ---- */
+
+int ctl_past_failed(struct ctl *ctl, const char *key, int code, bool change)
+{
+	if (code == -EOPNOTSUPP)
+		return ctl_error(ctl, CTL_NO,
+		                 "the cluster has no history yet, because a node runs an older "
+		                 "version. 'raftctl status --json' shows the versions");
+	if (code == -ESTALE)
+		return ctl_error(ctl, CTL_NO, "%s: %s", key[0] != '\0' ? key : "/",
+		                 CTL_POINT_DROPPED);
+	return ctl_failed(ctl, key, code, change);
+}
+
+int ctl_past_status(struct ctl *ctl, struct past_status *st)
+{
+	struct ctl_call call = {0};
+	int rc = ctl_do(ctl, &call, &(struct fs_op){.kind = FS_OP_PAST_LIST});
+	struct reader r = reader_of(call.data.data, call.data.len);
+
+	if (rc == 0 && !past_status_next(&r, st))
+		rc = RFS_EPROTO;
+	ctl_call_end(&call);
+	return rc;
+}
+
+int ctl_need_history(struct ctl *ctl, struct past_status *st)
+{
+	const int rc = ctl_past_status(ctl, st);
+
+	if (rc != 0)
+		return ctl_past_failed(ctl, "history", rc, false);
+	if (st->mode == PAST_OFF)
+		return ctl_error(ctl, CTL_NO,
+		                 "the history is off. 'raftctl history on' keeps the changes from "
+		                 "then on");
+	return CTL_DONE;
+}
+
+/* ---- points ---- */
+
+int ctl_parse_when(const struct ctl *ctl, const char *option, const char *text, struct when *w)
+{
+	if (when_parse(fs_str_of(text), (int64_t)clock_real_ns(), w))
+		return CTL_DONE;
+	return ctl_error(ctl, CTL_USAGE,
+	                 "--%s '%s': must be a number from 'raftctl log', the name of a snapshot, "
+	                 "or a time such as now, yesterday, 2h-ago, 2026-12-24 or 2026-12-24T18:00",
+	                 option, text);
+}
+
+int ctl_ask_point(struct ctl *ctl, const struct when *w, struct past_point *found)
+{
+	const struct fs_op op = when_find_op(w);
+	struct ctl_call call = {0};
+	int rc = ctl_do(ctl, &call, &op);
+	struct reader r = reader_of(call.data.data, call.data.len);
+
+	if (rc == 0 && !past_point_next(&r, found))
+		rc = RFS_EPROTO;
+	found->name = found->stamp.author = FS_STR("");
+	ctl_call_end(&call);
+	return rc;
+}
+
+int ctl_point_failed(struct ctl *ctl, const char *text, int code)
+{
+	char date[CTL_DATE_BYTES];
+	struct past_status st = {0};
+	int status;
+
+	if (code == -ERANGE)
+		return ctl_error(ctl, CTL_NO, "%s: there is no change with this number yet", text);
+	if (code != RFS_ENOTKEPT && code != -ENOENT)
+		return ctl_past_failed(ctl, text, code, false);
+	if ((status = ctl_need_history(ctl, &st)) != CTL_DONE)
+		return status;
+	if (code == -ENOENT)
+		return ctl_error(
+		        ctl, CTL_NO,
+		        "%s: no such snapshot. 'raftctl snapshot list' shows the snapshots", text);
+	return ctl_error(ctl, CTL_NO,
+	                 "%s: not kept: the history only reaches back to %s (point %" PRIu64 ")",
+	                 text, ctl_local_date(st.oldest_ns, date), st.oldest_index);
+}
+
+/* The oldest point after `index`, which is at most `newest`. 0: not known. */
+static uint64_t find_next_point(struct ctl *ctl, uint64_t index, uint64_t newest)
+{
+	while (index + 1 < newest) {
+		const struct when middle = {PAST_BY_INDEX, .value = index + (newest - index) / 2};
+		struct past_point p;
+
+		if (ctl_ask_point(ctl, &middle, &p) != 0)
+			return 0;
+		if (p.stamp.index > index)
+			newest = p.stamp.index;
+		else
+			index = middle.value;
+	}
+	return newest;
+}
+
+static int explain_gap(struct ctl *ctl, uint64_t index, const struct past_point *before)
+{
+	const struct when now = {PAST_BY_INDEX, .value = PAST_NOW};
+	struct past_point newest;
+	const int rc = ctl_ask_point(ctl, &now, &newest);
+
+	if (rc != 0)
+		return ctl_past_failed(ctl, "history", rc, false);
+	return ctl_error(ctl, CTL_NO,
+	                 "%" PRIu64 ": this version was not kept. The nearest points are %" PRIu64
+	                 " before it and %" PRIu64 " after it",
+	                 index, before->stamp.index,
+	                 find_next_point(ctl, index, newest.stamp.index));
+}
+
+int ctl_find_point(struct ctl *ctl, const char *option, const char *text, uint64_t *point)
+{
+	struct past_point found;
+	struct when w;
+	int rc = ctl_parse_when(ctl, option, text, &w);
+
+	*point = PAST_NOW;
+	if (rc != CTL_DONE || (w.by == PAST_BY_INDEX && w.value == PAST_NOW))
+		return rc;
+	if ((rc = ctl_ask_point(ctl, &w, &found)) != 0)
+		return ctl_point_failed(ctl, text, rc);
+	if (!when_is_exact(&w, &found))
+		return explain_gap(ctl, w.value, &found);
+	*point = found.stamp.index;
+	return CTL_DONE;
+}
+
+int ctl_take_at(struct ctl *ctl)
+{
+	const char *text = ctl_args_option(&ctl->args, "at");
+	uint64_t point = PAST_NOW;
+	const int status = text != NULL ? ctl_find_point(ctl, "at", text, &point) : CTL_DONE;
+
+	ctl->at = ctl_at(point);
+	return status;
+}

@@ -1,0 +1,43 @@
+/* Points of the history (model/past.h): from the text of an option to a point, and the error messages
+ * of the past. Functions that return an exit code have printed the error. */
+#ifndef RFS_RAFTCTL_KEYS_POINT_H
+#define RFS_RAFTCTL_KEYS_POINT_H
+
+#include "../../model/when.h"
+#include "../core/ctl.h"
+#include "../core/output.h"
+
+/* The row of --at in the options of a command. */
+#define CTL_OPTION_AT                                                                              \
+	{                                                                                          \
+		"at", "POINT", "read the past: 1207, 2h-ago, 2026-12-24T18:00 or a snapshot"       \
+	}
+
+/* Parse `text`, the value of --`option`. Returns an exit code. */
+int ctl_parse_when(const struct ctl *ctl, const char *option, const char *text, struct when *w);
+/* Find the point that `text`, the value of --`option`, names. "now" is PAST_NOW.
+ * Returns an exit code. */
+int ctl_find_point(struct ctl *ctl, const char *option, const char *text, uint64_t *point);
+/* Execute when_find_op(). The strings of `found` are empty. Errors: those of ctl_wait(). */
+int ctl_ask_point(struct ctl *ctl, const struct when *w, struct past_point *found);
+/* Print why ctl_ask_point() has failed for `text`. Returns the exit code. */
+int ctl_point_failed(struct ctl *ctl, const char *text, int code);
+/* Set ctl->at from the option --at, if it is given. Returns an exit code. */
+int ctl_take_at(struct ctl *ctl);
+
+/* The value of fs_op.at and ctl->at that reads `point`. */
+static inline uint64_t ctl_at(uint64_t point)
+{
+	return point == PAST_NOW ? 0 : point;
+}
+
+int ctl_past_status(struct ctl *ctl, struct past_status *st); /* errors: those of ctl_wait() */
+/* Like ctl_past_status(), but it is an error that the history is off. Returns an exit code. */
+int ctl_need_history(struct ctl *ctl, struct past_status *st);
+/* ctl_failed() for operations of the history: it also explains -ESTALE and -EOPNOTSUPP. */
+int ctl_past_failed(struct ctl *ctl, const char *key, int code, bool change);
+
+/* Write a date as "2026-12-24 18:03:11" in the local time zone. Returns `out`. */
+const char *ctl_local_date(int64_t date_ns, char out[CTL_DATE_BYTES]);
+
+#endif

@@ -1,0 +1,142 @@
+/* The command 'raftctl snapshot': gives names to points of the history. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../keys/call.h"
+#include "../keys/point.h"
+
+static int by_age(const void *a, const void *b)
+{
+	const struct past_point *x = a, *y = b;
+
+	if (x->stamp.index != y->stamp.index)
+		return x->stamp.index < y->stamp.index ? -1 : 1;
+	return (x->named_ns > y->named_ns) - (x->named_ns < y->named_ns);
+}
+
+static void print_snapshots(const struct ctl *ctl, const struct past_point *all, size_t n)
+{
+	json_t *list = json_array();
+	struct buf cells = {0};
+	char date[CTL_DATE_BYTES];
+
+	if (n > 0)
+		buf_printf(&cells, "NAME\tPOINT\tCREATED\n");
+	for (const struct past_point *p = all; p < all + n; p++) {
+		json_t *o = json_pack("{s:I, s:s}", "point", (json_int_t)p->stamp.index, "created",
+		                      ctl_format_date(p->named_ns / 1000000000, date));
+
+		ctl_json_set_bytes(o, "name", p->name.p, p->name.len);
+		(void)json_array_append_new(list, o);
+		text_put_escaped(&cells, p->name.p, p->name.len);
+		buf_printf(&cells, "\t%" PRIu64 "\t%s\n", p->stamp.index,
+		           ctl_local_date(p->named_ns, date));
+	}
+	ctl_print_list(ctl, "snapshots", list, &cells);
+}
+
+static int list_snapshots(struct ctl *ctl)
+{
+	struct past_point all[PAST_NAMES_MAX];
+	struct ctl_call call = {0};
+	struct past_status status;
+	int rc = ctl_do(ctl, &call, &(struct fs_op){FS_OP_PAST_LIST, .flags = FS_F_NAMES});
+	struct reader r = reader_of(call.data.data, call.data.len);
+	size_t n = 0;
+
+	if (rc == 0 && !past_status_next(&r, &status))
+		rc = RFS_EPROTO;
+	while (rc == 0 && n < PAST_NAMES_MAX && past_point_next(&r, &all[n]))
+		n++;
+	qsort(all, n, sizeof(*all), by_age);
+	if (rc == 0)
+		print_snapshots(ctl, all, n);
+	ctl_call_end(&call);
+	return rc == 0 ? CTL_DONE : ctl_past_failed(ctl, "snapshot list", rc, false);
+}
+
+static int explain_failure(struct ctl *ctl, const char *name, int code)
+{
+	if (code == -EEXIST)
+		return ctl_error(
+		        ctl, CTL_NO,
+		        "%s: this snapshot exists. To remove it: raftctl snapshot delete %s", name,
+		        name);
+	if (code == -EUSERS)
+		return ctl_error(ctl, CTL_NO,
+		                 "there are already %u snapshots, which is the limit. 'raftctl "
+		                 "snapshot list' shows them",
+		                 PAST_NAMES_MAX);
+	if (code == -EACCES && ctl->tls != NULL)
+		return ctl_refuse_role(ctl, "snapshot", CERT_ADMIN);
+	if (code == -ENOENT || code == RFS_ENOTKEPT)
+		return ctl_point_failed(ctl, name, code);
+	return ctl_past_failed(ctl, name, code, true);
+}
+
+static int change_snapshot(struct ctl *ctl, enum fs_op_kind kind, const char *name)
+{
+	struct ctl_call call = {0};
+	const int rc = ctl_do(ctl, &call, &(struct fs_op){kind, .past.name = fs_str_of(name)});
+	const uint64_t point = call.result.value;
+
+	ctl_call_end(&call);
+	if (rc != 0)
+		return explain_failure(ctl, name, rc);
+	if (ctl->args.json) {
+		json_t *o = json_object();
+
+		ctl_json_set_bytes(o, "name", name, strlen(name));
+		ctl_json_set_nonzero(o, "point", point);
+		ctl_json_print(o);
+	} else if (kind == FS_OP_PAST_NAME) {
+		text_print(stdout, "created the snapshot %s of point %" PRIu64 "\n", name, point);
+	}
+	return CTL_DONE;
+}
+
+static int snapshot_run(struct ctl *ctl)
+{
+	const char *verb = ctl->args.operands[0], *name = ctl->args.operands[1];
+	const bool creates = strcmp(verb, "create") == 0, lists = strcmp(verb, "list") == 0;
+
+	if (!creates && !lists && strcmp(verb, "delete") != 0)
+		return ctl_usage_error(
+		        ctl, "the subcommand of snapshot must be create, list or delete", verb);
+	if (lists != (name == NULL))
+		return ctl_usage_error(ctl, lists ? "too many arguments" : "missing NAME", NULL);
+	if (lists)
+		return list_snapshots(ctl);
+	if (creates ? !when_is_name(fs_str_of(name)) : strlen(name) > PAST_NAME_BYTES_MAX)
+		return ctl_error(
+		        ctl, CTL_USAGE,
+		        "'%s' is not a valid name for a snapshot. A name begins with a letter, "
+		        "has at most %u letters, digits, '.', '_' and '-', and is not now, "
+		        "today or yesterday",
+		        name, PAST_NAME_BYTES_MAX);
+	return change_snapshot(ctl, creates ? FS_OP_PAST_NAME : FS_OP_PAST_UNNAME, name);
+}
+
+static const char details[] =
+        "  raftctl snapshot create before-upgrade\n"
+        "  raftctl diff app --from before-upgrade\n"
+        "  raftctl snapshot delete before-upgrade\n"
+        "\n"
+        "Gives the present tree a name. The history keeps this tree until the snapshot is\n"
+        "deleted, regardless of its limits. A snapshot copies nothing, and has only what the\n"
+        "history keeps: for example, no contents of files above 1 MiB. It is not a backup.\n"
+        "There can be 64 snapshots. Only an admin can create and delete them.\n"
+        "\n"
+        "Exit codes: 0 done; 1 the name exists or does not exist, or the history is off; 2\n"
+        "wrong usage; 3 no answer from a majority in time; 4 permission denied.\n";
+
+const struct ctl_command cmd_snapshot = {
+        .name = "snapshot",
+        .operands = "create|list|delete [NAME]",
+        .summary = "keep the present tree under a name",
+        .details = details,
+        .operands_min = 1,
+        .operands_max = 2,
+        .run = snapshot_run,
+};

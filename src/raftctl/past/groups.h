@@ -1,0 +1,68 @@
+/* Joins the changes of the history into groups. A group is what one command of a user has done, such as a
+ * save in an editor or `rm -r`. `raftctl log` prints groups, and `raftctl undo` undoes one. links.c has
+ * the rules. Nothing here does I/O. */
+#ifndef RFS_RAFTCTL_PAST_GROUPS_H
+#define RFS_RAFTCTL_PAST_GROUPS_H
+
+#include "../../model/past.h"
+
+enum past_verb {
+	PAST_CREATED,
+	PAST_CHANGED, /* other contents, or another file with this name */
+	PAST_REMOVED,
+	PAST_ATTRIBUTES,
+	PAST_RENAMED,    /* the file `other` has got this name, and has replaced `before` */
+	PAST_MOVED_AWAY, /* the other half of a rename: this file now has the name `other` */
+};
+
+/* What a whole group has done to one name. A directory that was created or removed stands for all
+ * names in it. */
+struct past_line {
+	enum past_verb verb;
+	const char *path, *old_path; /* at `to` and at `from`: a directory above may have moved */
+	const char *other;           /* or NULL */
+	/* The points before the group's first change of this name and after its last one. Other authors
+	 * may have changed other names in between. `to` may be PAST_NOW. */
+	uint64_t from, to;
+	struct fs_attr before, after; /* ino 0: the name does not exist */
+	bool is_sampled;
+};
+
+struct past_group {
+	struct past_stamp stamp; /* of the last change; stamp.index is the number of the group */
+	uint64_t from, to;       /* the oldest and the newest point of the lines */
+	const struct past_line *lines; /* at least one; sorted by path */
+	size_t n_lines;
+	const uint64_t *indexes; /* of the changes in the group, in any order */
+	size_t n_indexes;
+};
+
+/* Whether the change with this log index is in the group. The log of one file may show a group under such
+ * a number, because it does not read the group's later changes of other files. */
+bool past_group_has(const struct past_group *g, uint64_t index);
+const char *past_verb_name(enum past_verb verb);
+/* Like strcmp(), but the names in a directory follow it directly. */
+int past_path_cmp(const char *a, const char *b);
+/* Turn each removal and creation of the same inode into the two halves of a rename. */
+void past_find_renames(struct past_line *lines, size_t n);
+
+/* The time between two neighbouring points. */
+struct past_step {
+	int64_t first_ns, last_ns; /* the dates of the first and the last change */
+	bool is_exact;             /* the change is the first one after the older point */
+};
+
+/* Borrows the group. A result other than 0 is returned by the function that has called it. */
+typedef int past_group_cb(const struct past_group *g, void *ctx);
+
+/* Without `has_scratch`, the swap and probe files of editors are left out, except for `key` itself.
+ * Borrows `key`. */
+struct past_grouper *past_grouper_new(const char *key, bool has_scratch, past_group_cb *cb,
+                                      void *ctx);
+/* Add a change of FS_F_EACH, the newest pair of points first. Calls `cb` for complete groups. */
+int past_grouper_add(struct past_grouper *g, const struct past_change *c,
+                     const struct past_step *step);
+int past_grouper_flush(struct past_grouper *g); /* there are no older changes */
+void past_grouper_free(struct past_grouper *g);
+
+#endif

@@ -1,0 +1,276 @@
+/* A mount has one session for all its processes, and a script runs commands as quickly as an editor makes
+ * its system calls. So neither the session nor the time tells where a command ends. Two changes belong
+ * together only if they have the same session and user, no pause is between them, and the second one
+ * completes the first in one of these ways (docs/history.md has the same list):
+ *
+ *   - It fills an empty file, or continues a file after whole blocks.
+ *   - It sets the times of a written file, or the mode or owner of a new private one (cp -p, install).
+ *   - It renames a new file over another one, or from a temporary name (sed -i, rsync).
+ *   - It gives a name that was just removed or renamed to a new file, or removes the backup (vim).
+ *   - It creates something in a new directory (cp -r), or removes the directory of removed files (rm -r).
+ *
+ * Changes without a point between them cannot be ordered. Those of one author are one group, apart from
+ * the samples of busy files, which are another. */
+#include "links.h"
+
+#include <fnmatch.h>
+#include <string.h>
+
+#define BLOCK_BYTES 512u
+#define AUTHORS_MAX 64u /* in one step; the changes of further authors are not joined */
+
+/* ---- one edit ---- */
+
+static const char *base_name(struct fs_str path)
+{
+	const char *slash = strrchr(path.p, '/');
+
+	return slash != NULL ? slash + 1 : path.p;
+}
+
+bool past_change_is_scratch(const struct past_change *c)
+{
+	const char *name = base_name(c->path);
+	const struct fs_attr *a = c->after.ino != 0 ? &c->after : &c->before;
+
+	if (S_ISLNK(a->mode))
+		return fnmatch(".#*", name, 0) == 0; /* the lock of emacs */
+	if (!S_ISREG(a->mode))
+		return false;
+	if (strcmp(name, "4913") == 0) /* vim tests whether it can create a file */
+		return c->before.size == 0 && c->after.size == 0;
+	return fnmatch(".*.sw[a-px]", name, 0) == 0;
+}
+
+static bool is_in_place(const struct past_edit *e)
+{
+	return e->c.before.ino == e->c.after.ino;
+}
+
+static bool continues_file(const struct past_edit *e)
+{
+	return is_in_place(e) && e->c.before.size % BLOCK_BYTES == 0 &&
+	       e->c.after.size > e->c.before.size;
+}
+
+/* A write sets the mtime to the date of the change. */
+bool past_edit_keeps_contents(const struct past_edit *e)
+{
+	const struct fs_attr *a = &e->c.before, *b = &e->c.after;
+
+	return is_in_place(e) &&
+	       (S_ISDIR(a->mode) ||
+	        (a->size == b->size && (a->size == 0 || a->mtime_ns == b->mtime_ns ||
+	                                (e->step.is_exact && b->mtime_ns != e->c.stamp.date_ns))));
+}
+
+bool past_edit_is_busy(const struct past_edit *e)
+{
+	return e->c.is_sampled && e->c.before.ino != 0 && e->c.after.ino != 0 &&
+	       !S_ISDIR(e->c.after.mode) && !continues_file(e);
+}
+
+/* ---- two edits ---- */
+
+struct past_edit *past_edit_root(struct past_edit *e)
+{
+	for (; e->joined != NULL; e = e->joined)
+		if (e->joined->joined != NULL)
+			e->joined = e->joined->joined;
+	return e;
+}
+
+static void join_edits(struct past_edit *a, struct past_edit *b)
+{
+	a = past_edit_root(a);
+	b = past_edit_root(b);
+	if (a != b)
+		b->joined = a;
+}
+
+/* A sampled change may have no session. */
+static bool has_same_author(const struct past_edit *a, const struct past_edit *b)
+{
+	const struct past_stamp *x = &a->c.stamp, *y = &b->c.stamp;
+
+	return (x->session == y->session || x->session == 0 || y->session == 0) &&
+	       x->has_uid == y->has_uid && x->uid == y->uid &&
+	       fs_str_cmp(x->author, y->author) == 0;
+}
+
+static bool follows(const struct past_edit *earlier, const struct past_edit *e)
+{
+	return earlier != NULL && has_same_author(earlier, e) && !past_edit_is_busy(earlier) &&
+	       !past_edit_is_busy(e) && e->step.first_ns - earlier->step.last_ns <= PAST_PAUSE_NS;
+}
+
+static bool ends_with_tilde(struct fs_str path)
+{
+	return path.len > 0 && path.p[path.len - 1] == '~';
+}
+
+/* Whether `e` completes `last`, the previous change of the same name. */
+static bool completes(const struct past_edit *last, const struct past_edit *e)
+{
+	const struct fs_attr *a = &e->c.before, *b = &e->c.after;
+
+	if (a->ino == 0)
+		return !S_ISDIR(b->mode) && !S_ISDIR(last->c.before.mode);
+	if (b->ino == 0)
+		return ends_with_tilde(e->c.path);
+	if (!is_in_place(e) || last->source != NULL)
+		return false;
+	if (!past_edit_keeps_contents(e))
+		return continues_file(e);
+	if (a->mode == b->mode && a->uid == b->uid && a->gid == b->gid)
+		return a->mtime_ns != b->mtime_ns;
+	return last->birth != NULL && (last->birth->c.after.mode & 077) == 0;
+}
+
+/* Whether the rename `e` of a new file is the last step of writing it. */
+static bool publishes(const struct past_edit *e)
+{
+	const char *old_name = base_name(e->source->c.path);
+
+	return e->c.before.ino != 0 || old_name[0] == '.' || strstr(old_name, "tmp") != NULL;
+}
+
+/* ---- the changes of one step ---- */
+
+/* A rename is one log entry, so its two edits are neighbours. */
+static void link_same_entry(struct past_edit *a, struct past_edit *b)
+{
+	join_edits(a, b);
+	if (a->c.after.ino == 0 && a->c.before.ino == b->c.after.ino)
+		b->source = a;
+	if (b->c.after.ino == 0 && b->c.before.ino == a->c.after.ino)
+		a->source = b;
+}
+
+static void link_steps(struct past_edit **edits, size_t n)
+{
+	struct past_edit *firsts[AUTHORS_MAX];
+	size_t n_firsts = 0;
+
+	for (size_t i = 0; i < n; i++) {
+		struct past_edit *e = edits[i];
+		size_t k = 0;
+
+		if (i > 0 && edits[i - 1]->c.from != e->c.from)
+			n_firsts = 0;
+		else if (i > 0 && edits[i - 1]->c.stamp.index == e->c.stamp.index)
+			link_same_entry(edits[i - 1], e);
+		while (k < n_firsts && !(has_same_author(firsts[k], e) &&
+		                         past_edit_is_busy(firsts[k]) == past_edit_is_busy(e)))
+			k++;
+		if (k < n_firsts)
+			join_edits(firsts[k], e);
+		if (k < AUTHORS_MAX && (k == n_firsts || e->c.stamp.session != 0))
+			firsts[k] = e;
+		n_firsts += k == n_firsts && k < AUTHORS_MAX;
+	}
+}
+
+/* ---- the changes of one name ---- */
+
+static struct past_edit *find_edit(struct past_edit *table, const char *path, size_t len)
+{
+	struct past_edit *found;
+
+	HASH_FIND(hh, table, path, len, found);
+	return found;
+}
+
+static void remember_edit(struct past_edit **table, struct past_edit *e)
+{
+	struct past_edit *old = find_edit(*table, e->c.path.p, e->c.path.len);
+
+	if (old != NULL)
+		HASH_DELETE(hh, *table, old);
+	HASH_ADD_KEYPTR(hh, *table, e->c.path.p, e->c.path.len, e);
+}
+
+static void link_names(struct past_edit **edits, size_t n)
+{
+	struct past_edit *table = NULL;
+
+	for (size_t i = 0; i < n; i++) {
+		struct past_edit *e = edits[i],
+		                 *last = find_edit(table, e->c.path.p, e->c.path.len);
+		const bool is_next = follows(last, e);
+
+		if (is_next && completes(last, e))
+			join_edits(last, e);
+		if (e->c.before.ino == 0 && e->source == NULL)
+			e->birth = e;
+		else if (is_next && (e->c.after.ino == 0 || past_edit_keeps_contents(e) ||
+		                     (is_in_place(e) && e->c.after.size > e->c.before.size)))
+			e->birth = last->birth;
+		/* Keep the writes of a file together with its creation once it is published. */
+		if (e->birth != NULL && e->birth != e)
+			e->previous = last;
+		remember_edit(&table, e);
+	}
+	HASH_CLEAR(hh, table);
+	for (size_t i = 0; i < n; i++) {
+		struct past_edit *e = edits[i];
+
+		if (e->source != NULL && e->source->birth != NULL && publishes(e))
+			for (struct past_edit *p = e->source; p != NULL; p = p->previous)
+				join_edits(p, e);
+	}
+}
+
+/* ---- the changes in one directory ---- */
+
+/* Join `e` to the directories above it in `table`, or close them. */
+static void link_to_dirs(struct past_edit *table, struct past_edit *e, bool removes)
+{
+	const bool fits =
+	        removes ? e->c.after.ino == 0 && !e->is_moved
+	                : (e->c.before.ino == 0 && e->source == NULL) || !e->step.is_exact;
+
+	for (size_t len = e->c.path.len; table != NULL && len-- > 0;) {
+		struct past_edit *dir =
+		        e->c.path.p[len] == '/' ? find_edit(table, e->c.path.p, len) : NULL;
+
+		if (dir == NULL || dir->is_closed)
+			continue;
+		if (fits && has_same_author(dir, e) && !past_edit_is_busy(e) &&
+		    (removes ? dir->edge_ns - e->step.last_ns : e->step.first_ns - dir->edge_ns) <=
+		            PAST_PAUSE_NS)
+			join_edits(dir, e);
+		dir->is_closed = past_edit_root(dir) != past_edit_root(e);
+		dir->edge_ns = removes ? e->step.first_ns : e->step.last_ns;
+	}
+}
+
+/* Go forwards from each new directory, or backwards from each removed one. */
+static void link_dirs(struct past_edit **edits, size_t n, bool removes)
+{
+	struct past_edit *table = NULL;
+
+	for (size_t i = 0; i < n; i++) {
+		struct past_edit *e = edits[removes ? n - 1 - i : i];
+		const struct fs_attr *dir = removes ? &e->c.before : &e->c.after,
+		                     *none = removes ? &e->c.after : &e->c.before;
+
+		link_to_dirs(table, e, removes);
+		if (S_ISDIR(dir->mode) && none->ino == 0 && e->source == NULL && !e->is_moved) {
+			e->edge_ns = removes ? e->step.first_ns : e->step.last_ns;
+			remember_edit(&table, e);
+		}
+	}
+	HASH_CLEAR(hh, table);
+}
+
+void past_link_edits(struct past_edit **edits, size_t n)
+{
+	link_steps(edits, n);
+	for (size_t i = 0; i < n; i++)
+		if (edits[i]->source != NULL)
+			edits[i]->source->is_moved = true;
+	link_names(edits, n);
+	link_dirs(edits, n, false);
+	link_dirs(edits, n, true);
+}
