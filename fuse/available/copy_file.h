@@ -15,7 +15,8 @@
  * same, but has no 'P'.
  *
  * A new file replaces the old one with rename(2): for the first update of each process, after an
- * error, when more than half of the file is obsolete, and when the host has lost a right.
+ * error, when more than half of the file is obsolete, when the host has lost a right, and after
+ * `raftctl destroy`.
  *
  * All functions block. Thread: any, one at a time. */
 #ifndef RFS_FUSE_AVAILABLE_COPY_FILE_H

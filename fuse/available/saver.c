@@ -44,10 +44,11 @@ struct saver {
 	struct inode_item *changed;
 	size_t n_changed_names;
 	bool wants_update, wants_full;
+	bool wants_scrub; /* values were destroyed, so the update must replace the file */
 
 	/* The running update: */
 	struct copy_update update;
-	bool is_full;
+	bool is_full, scrubs;
 	uint64_t began_ms;
 	struct client_req *root_check;
 	struct inode_item *wanted;
@@ -114,7 +115,8 @@ static void on_changes(void *ctx, const struct wire_events *ev)
 	for (size_t i = 0; i < ev->n; i++) {
 		const struct wire_event *e = &ev->events[i];
 
-		if (e->kind == STORE_CHANGE_RIGHTS)
+		s->wants_scrub |= e->kind == STORE_CHANGE_SCRUB;
+		if (e->kind == STORE_CHANGE_RIGHTS || e->kind == STORE_CHANGE_SCRUB)
 			continue;
 		(void)note_changed(s, e->ino);
 		if (e->kind != STORE_CHANGE_MODIFY)
@@ -123,6 +125,7 @@ static void on_changes(void *ctx, const struct wire_events *ev)
 			note_changed_name(s, e->old_parent, e->old_path);
 	}
 	s->wants_full |= rights_monitor_take_events(&s->rights, ev) || ev->lost_to != 0;
+	s->wants_scrub |= ev->lost_to != 0;
 	s->wants_update |= index != s->watched_index; /* see on_root_checked() */
 	s->watched_index = index;
 	schedule_update(s);
@@ -234,7 +237,7 @@ static void commit_update(struct saver *s)
 
 	inode_set_clear(&s->wanted);
 	s->last_started = NULL;
-	if (s->update.inodes == NULL && s->disk_err.code == 0) {
+	if (s->update.inodes == NULL && s->disk_err.code == 0 && !s->scrubs) {
 		s->copy.index = s->update.index;
 		check_room(s, bytes_before);
 		end_update(s);
@@ -247,8 +250,8 @@ static void commit_update(struct saver *s)
 	copy_merge(&s->copy, &s->update);
 	s->has_updated = true;
 	check_room(s, bytes_before);
-	store_update(s, s->has_closed_data);
-	s->has_closed_data = false;
+	store_update(s, s->has_closed_data || s->scrubs);
+	s->has_closed_data = s->scrubs = false;
 }
 
 /* ---- lost rights ---- */
@@ -458,7 +461,8 @@ static void begin_update(uv_timer_t *timer)
 	s->state = SAVER_FETCHING;
 	s->began_ms = uv_now(timer->loop);
 	s->is_full = s->wants_full;
-	s->wants_update = s->wants_full = false;
+	s->scrubs |= s->wants_scrub;
+	s->wants_update = s->wants_full = s->wants_scrub = false;
 	s->update.root = s->root;
 	s->update.index = s->watched_index;
 	s->budget.bytes = s->copy.bytes;

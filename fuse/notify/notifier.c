@@ -175,7 +175,8 @@ static bool repeat_system_call(const struct notifier *n, const struct notify_mes
 	case STORE_CHANGE_REMOVE:
 		return unlinkat(n->dir, n->name, S_ISDIR(change->mode) ? AT_REMOVEDIR : 0) == 0;
 	case STORE_CHANGE_RENAME: return renameat(n->old_dir, n->old_name, n->dir, n->name) == 0;
-	case STORE_CHANGE_RIGHTS: break;
+	case STORE_CHANGE_RIGHTS:
+	case STORE_CHANGE_SCRUB: break;
 	}
 	return false;
 }

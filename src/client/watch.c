@@ -293,6 +293,7 @@ const char *client_event_kind(const struct wire_event *e)
 	case STORE_CHANGE_REMOVE: return "remove";
 	case STORE_CHANGE_RENAME: return "rename";
 	case STORE_CHANGE_RIGHTS: return "rights";
+	case STORE_CHANGE_SCRUB: return "scrub";
 	}
 	/* a newer node may send kinds of changes that this program does not know */
 	return "change";

@@ -347,11 +347,23 @@ void engine_scan_close(struct engine_scan *scan)
  * because it also holds the layers that are being flushed. */
 struct engine_view engine_view_open(struct store_engine *e)
 {
-	return (struct engine_view){e, engine_freeze(e), e->vt->snapshot_open(e)};
+	e->new_views++;
+	return (struct engine_view){e, engine_freeze(e), e->vt->snapshot_open(e), e->view_age};
+}
+
+void engine_age_views(struct store_engine *e)
+{
+	e->old_views += e->new_views;
+	e->new_views = 0;
+	e->view_age++;
 }
 
 void engine_view_close(struct engine_view *v)
 {
+	if (v->age == v->e->view_age)
+		v->e->new_views--;
+	else
+		v->e->old_views--;
 	v->e->vt->snapshot_close(v->snapshot);
 	engine_release(v->e, &v->layers, false);
 }

@@ -60,6 +60,11 @@ struct store_engine {
 
 	struct gaps gaps;
 	uint64_t passed_in_gaps; /* deleted records in gaps of the layers, since the last flush */
+
+	/* Open views: those since the last engine_age_views(), and the older ones. */
+	size_t new_views, old_views;
+	uint64_t view_age; /* the number of these calls */
+	uint64_t scrubbed; /* at open: the `mark` of the last successful scrub(); 0: none */
 };
 
 /* The database. */
@@ -76,6 +81,10 @@ struct engine_vtable {
 	void (*reclaim)(struct store_engine *e);
 	/* Stop a running reclaim() soon, and make later calls of it do nothing. */
 	void (*reclaim_stop)(struct store_engine *e);
+	/* Remove all overwritten and deleted values from the disk, except those that open snapshots
+	 * show, and then store `mark`. After an error, call it again later. -EAGAIN: a cursor still uses
+	 * an old file. Threads and reclaim_stop(): as for reclaim(). NULL: the database has no disk. */
+	int (*scrub)(struct store_engine *e, uint64_t mark, struct rfs_err *err);
 
 	/* A snapshot shows the database as it is now, however it changes later. */
 	struct engine_snapshot *(*snapshot_open)(struct store_engine *e);
@@ -160,9 +169,11 @@ struct engine_view {
 	struct store_engine *e;
 	struct engine_layers layers;
 	struct engine_snapshot *snapshot;
+	uint64_t age;
 };
 struct engine_view engine_view_open(struct store_engine *e);
 void engine_view_close(struct engine_view *v);
+void engine_age_views(struct store_engine *e); /* count all open views in e->old_views */
 
 /* A view as an engine of its own, for engine_get() and iterators in any one thread. The owner of `e`
  * opens and closes it. */

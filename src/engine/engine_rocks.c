@@ -16,6 +16,7 @@
 #include "../base/files.h"
 #include "../base/fsdir.h"
 #include "../base/mem.h"
+#include "rocks_scrub.h"
 
 #define WRITE_BUFFER_BYTES_MAX  (16u << 20)
 #define WRITE_BUFFER_BYTES_MIN  (512u << 10)
@@ -56,6 +57,7 @@ struct engine_rocks {
 	bool read_only;
 	rocksdb_t *db;
 	rocksdb_pinnableslice_t *pinned; /* the value that the last rocks_get() returned */
+	struct rocks_scrub scrub;
 };
 
 struct engine_snapshot {
@@ -253,6 +255,13 @@ static void rocks_reclaim(struct store_engine *e)
 	rocksdb_compactoptions_destroy(o);
 }
 
+static int rocks_scrub(struct store_engine *e, uint64_t mark, struct rfs_err *err)
+{
+	struct engine_rocks *r = rocks_of(e);
+
+	return rocks_scrub_run(&r->scrub, r->db, r->dir, mark, err);
+}
+
 static void rocks_reclaim_stop(struct store_engine *e)
 {
 	rocksdb_disable_manual_compaction(rocks_of(e)->db);
@@ -365,6 +374,7 @@ static const struct engine_vtable rocks_vtable = {
         .set_cache_bytes = rocks_set_cache_bytes,
         .reclaim = rocks_reclaim,
         .reclaim_stop = rocks_reclaim_stop,
+        .scrub = rocks_scrub,
         .snapshot_open = rocks_snapshot_open,
         .snapshot_close = rocks_snapshot_close,
         .cursor_open = rocks_cursor_open,
@@ -521,6 +531,7 @@ int engine_rocks_open(struct store_engine **out, const char *dir, bool read_only
 	if (!read_only) /* an error is reported by the next flush */
 		(void)remove_flush_files(r, NULL);
 	engine_init(&r->base, &rocks_vtable);
+	r->base.scrubbed = rocks_scrub_read_mark(dir);
 	*out = &r->base;
 	return 0;
 }

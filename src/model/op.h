@@ -152,6 +152,21 @@ enum fs_op_kind {
 	 * limited amount in each operation. */
 	FS_OP_PAST_DROP = 39,
 
+	/* The next three operations destroy values (docs/internals/past.md, "Destroying"). Each does a
+	 * limited amount of work. It returns 1 at the end; otherwise the client repeats it. */
+
+	/* Finish all removals that are under way, and free those of the inodes in forget.numbers that have
+	 * no name, even if programs use them. The returned bytes are two numbers of 8 bytes: how many files
+	 * still linger since the entry forget.upto or earlier, and how many orphans there are. */
+	FS_OP_PAST_DRAIN = 40,
+	/* Remove the contents from the old records forget.records of the inodes or contents in
+	 * forget.numbers, if the entry forget.upto or an earlier one has made them old. Returns the cursor
+	 * for the next request as bytes. */
+	FS_OP_PAST_FORGET = 41,
+	/* Remove the data from all stored replies. At the end, each node begins to remove everything from
+	 * its disk that is not in the present records. The cursor is as for PAST_FORGET. */
+	FS_OP_SCRUB = 42,
+
 	/* ---- reads ---- */
 
 	FS_OP_LOOKUP = 64, /* find a name in a directory; "..": the parent directory */
@@ -214,6 +229,10 @@ enum fs_op_kind {
 	 * With the flag EACH: the changes between each two neighbouring points, the newest pair first;
 	 * past.from and past.to may then be any indexes. -ESTALE: a point does not exist. */
 	FS_OP_PAST_CHANGES = 89,
+	/* Returns a cursor, and then a struct past_trace for each of the records forget.records of the
+	 * inodes in forget.numbers. Without numbers: of all inodes, and without paths. If forget.name is
+	 * set, other names in directories are omitted. The pages are as for PAST_CHANGES. */
+	FS_OP_PAST_TRACE = 90,
 };
 
 #define FS_OP_KINDS_END 128u /* above every kind, so that a kind is encoded as one byte */
@@ -476,6 +495,14 @@ struct fs_op {
 		const void *points; /* PAST_DROP: 8 bytes each */
 		uint32_t points_len;
 	} past;
+	struct { /* for PAST_DRAIN PAST_FORGET SCRUB PAST_TRACE */
+		enum past_records records;
+		const void *numbers; /* ascending, 8 bytes each; at most PAST_NUMBERS_MAX */
+		uint32_t numbers_len;
+		struct fs_str name;
+		uint64_t upto;
+		struct past_cursor cursor;
+	} forget;
 	struct { /* for ETCD_CHANGE ETCD_READ: the steps are encoded as in etcd.h */
 		const void *steps;
 		uint32_t steps_len;
@@ -502,6 +529,7 @@ enum store_change_kind {
 	STORE_CHANGE_REMOVE = 3,
 	STORE_CHANGE_RENAME = 4, /* a renamed file: one change with both names */
 	STORE_CHANGE_RIGHTS = 5, /* a silent change: there are other rules or groups now */
+	STORE_CHANGE_SCRUB = 6,  /* a silent change: saved copies must lose their old values */
 };
 
 #endif

@@ -51,6 +51,9 @@ static const struct field fields[] = {
 	[96] = FIELD_STR(past.name), FIELD_STR(past.path), FIELD(past.from), FIELD(past.to),
 	[100] = FIELD(past.count), FIELD(past.by), FIELD(past.cursor.point), FIELD(past.cursor.first),
 	[104] = FIELD(past.cursor.second), FIELD_DATA(past.points, past.points_len),
+	[106] = FIELD(forget.records), FIELD_DATA(forget.numbers, forget.numbers_len),
+	[108] = FIELD_STR(forget.name), FIELD(forget.upto), FIELD(forget.cursor.point),
+	[111] = FIELD(forget.cursor.first), FIELD(forget.cursor.second),
 };
 #undef STRUCT
 /* clang-format on */
@@ -61,10 +64,10 @@ static const struct {
 	uint16_t fields_end;
 } additions[] = {
         {1, (FS_F_OWNED << 1) - 1, 68},
-        {FS_VERSION_0_2, FS_F_DEFERRED | FS_F_MAPPED | FS_F_EACH | FS_F_KEEP_OWNER, 106},
-        {FS_VERSION_TEST, FS_F_TEST, 106},
+        {FS_VERSION_0_2, FS_F_DEFERRED | FS_F_MAPPED | FS_F_EACH | FS_F_KEEP_OWNER, 113},
+        {FS_VERSION_TEST, FS_F_TEST, 113},
 };
-_Static_assert(FS_F_END == FS_F_KEEP_OWNER << 1 && sizeof(fields) / sizeof(fields[0]) == 106,
+_Static_assert(FS_F_END == FS_F_KEEP_OWNER << 1 && sizeof(fields) / sizeof(fields[0]) == 113,
                "additions[] must name the version of a new flag or field");
 
 uint32_t fs_op_version(const struct fs_op *op)

@@ -339,6 +339,26 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	   FS_CHANGES | FS_TIDIES,
 	   0,
 	   ARGS(past, BYTES(DATA, past.points)))
+	OP(FS_OP_PAST_DRAIN, "history-drain", FS_VERSION_0_2, FS_BY_SESSION, FS_RIGHT_ADMIN,
+	   FS_CHANGES | FS_TIDIES,
+	   0,
+	   ARGS(forget, BYTES(DATA, forget.numbers), NUMBER(forget.upto)))
+	OP(FS_OP_PAST_FORGET, "history-forget", FS_VERSION_0_2, FS_BY_SESSION, FS_RIGHT_ADMIN,
+	   FS_CHANGES | FS_TIDIES,
+	   0,
+	   ARGS(forget, NUMBER(forget.records), BYTES(DATA, forget.numbers), NUMBER(forget.upto),
+	        NUMBER(forget.cursor.point), NUMBER(forget.cursor.first),
+	        NUMBER(forget.cursor.second)))
+	OP(FS_OP_SCRUB, "scrub", FS_VERSION_0_2, FS_BY_SESSION, FS_RIGHT_ADMIN,
+	   FS_CHANGES | FS_TIDIES,
+	   0,
+	   ARGS(forget, NUMBER(forget.cursor.first), NUMBER(forget.cursor.second)))
+	OP(FS_OP_PAST_TRACE, "history-trace", FS_VERSION_0_2, FS_BY_ANYONE, FS_RIGHT_ADMIN,
+	   FS_NEVER_STALE,
+	   0,
+	   ARGS(forget, NUMBER(forget.records), BYTES(DATA, forget.numbers),
+	        STRING(DATA, forget.name), NUMBER(forget.cursor.point), NUMBER(forget.cursor.first),
+	        NUMBER(forget.cursor.second)))
 	OP(FS_OP_PAST_LIST, "history-list", FS_VERSION_0_2, FS_BY_ANYONE, FS_RIGHT_READ,
 	   0,
 	   FS_F_NAMES,

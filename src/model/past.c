@@ -35,11 +35,18 @@ static const struct field change[] = {
 	FIELD(after.owner), FIELD(after.ttl_s), FIELD(after.rdev),
 };
 #undef STRUCT
+
+#define STRUCT past_trace
+static const struct field trace[] = {
+	[1] = FIELD(number), FIELD(content), FIELD(is_dir), FIELD(has_name), FIELD_STR(path),
+};
+#undef STRUCT
 /* clang-format on */
 
 static const struct fields point_fields = FIELDS(point, struct past_point);
 static const struct fields status_fields = FIELDS(status, struct past_status);
 static const struct fields change_fields = FIELDS(change, struct past_change);
+static const struct fields trace_fields = FIELDS(trace, struct past_trace);
 
 void past_put_author(struct buf *b, const struct past_stamp *stamp)
 {
@@ -76,6 +83,16 @@ void past_change_put(struct buf *b, const struct past_change *c)
 bool past_change_next(struct reader *r, struct past_change *c)
 {
 	return fields_next_item(r, &change_fields, c);
+}
+
+void past_trace_put(struct buf *b, const struct past_trace *t)
+{
+	fields_put_item(b, &trace_fields, t);
+}
+
+bool past_trace_next(struct reader *r, struct past_trace *t)
+{
+	return fields_next_item(r, &trace_fields, t);
 }
 
 void past_cursor_put(uint8_t to[PAST_CURSOR_BYTES], const struct past_cursor *c)

@@ -98,6 +98,36 @@ struct past_change {
 	bool is_sampled;         /* there were versions in between, which are not kept */
 };
 
+/* ---- destroying ---- */
+
+#define PAST_NUMBERS_MAX 256u /* inodes or contents in one operation */
+
+/* Records of the present, and the old ones in the history. The numbers are part of the log. */
+enum past_records {
+	PAST_ENTRIES = 1, /* the names in directories */
+	PAST_OLD_ENTRIES = 2,
+	PAST_INODES = 3,
+	PAST_OLD_INODES = 4,
+	PAST_LINKS = 5, /* the further names of files */
+	PAST_OLD_LINKS = 6,
+	PAST_OLD_XATTRS = 7,
+	PAST_OLD_CHUNKS = 8, /* they belong to a content number, not to an inode */
+};
+
+/* What a record refers to. */
+struct past_trace {
+	uint64_t number;  /* the inode; for a chunk, the content */
+	uint64_t content; /* of an inode that has chunks; otherwise 0 */
+	bool is_dir;
+	bool has_name;      /* of an inode */
+	struct fs_str path; /* of an inode or a link; empty: not known */
+};
+
+void past_trace_put(struct buf *b, const struct past_trace *t);
+bool past_trace_next(struct reader *r, struct past_trace *t);
+
+/* ---- lists ---- */
+
 /* Where a list of changes continues. All 0: at its beginning. */
 struct past_cursor {
 	uint64_t point, first, second;

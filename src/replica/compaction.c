@@ -20,6 +20,7 @@ struct compaction {
 	uint64_t bytes, entries;   /* applied since the last flush began */
 	uint64_t not_before_ms;
 	raft_index cut_at; /* the applied index when the log was last cut */
+	raft_index wanted; /* a flush is due while this entry is applied and not flushed */
 };
 
 static void flush_done(struct replica_job *job);
@@ -74,6 +75,16 @@ static raft_index last_unneeded(const struct compaction *cp)
 	return i < durable ? i : durable;
 }
 
+void compaction_cut_log(struct compaction *cp, raft_index upto)
+{
+	struct wal *wal = core_wal(cp->core);
+
+	wal_cut(wal, upto);
+	if (wal_base(wal).index > core_status(cp->core).base.index)
+		(void)core_step(cp->core, (struct raft_event){.kind = RAFT_EV_LOG_CUT,
+		                                              .snapshot = {.pos = wal_base(wal)}});
+}
+
 static void cut_log(struct compaction *cp)
 {
 	struct wal *wal = core_wal(cp->core);
@@ -83,10 +94,7 @@ static void cut_log(struct compaction *cp)
 	if (needed < upto &&
 	    wal_disk_bytes(wal) < space_keep_bytes(cp->space) + space_hold_bytes(cp->space))
 		upto = needed;
-	wal_cut(wal, upto);
-	if (wal_base(wal).index > core_status(cp->core).base.index)
-		(void)core_step(cp->core, (struct raft_event){.kind = RAFT_EV_LOG_CUT,
-		                                              .snapshot = {.pos = wal_base(wal)}});
+	compaction_cut_log(cp, upto);
 }
 
 /* ---- flushing ---- */
@@ -122,8 +130,17 @@ void compaction_reset(struct compaction *cp)
 	cp->bytes = cp->entries = 0;
 }
 
+bool compaction_flush_upto(struct compaction *cp, raft_index index)
+{
+	cp->wanted = index;
+	return store_durable(core_store(cp->core)).index >= index;
+}
+
 static bool is_flush_due(const struct compaction *cp)
 {
+	if (cp->wanted <= core_applied(cp->core) &&
+	    cp->wanted > store_durable(core_store(cp->core)).index)
+		return true;
 	return cp->bytes >= cp->opts->flush_bytes || cp->entries >= cp->opts->flush_entries ||
 	       store_wants_flush(core_store(cp->core), cp->opts->flush_bytes) ||
 	       space_wants_flush(cp->space);

@@ -20,6 +20,10 @@ void compaction_free(struct compaction *cp);
 void compaction_note_applied(struct compaction *cp, size_t bytes);
 /* A snapshot was installed, and is completely on disk: count the applied entries from 0 again. */
 void compaction_reset(struct compaction *cp);
+/* Start a flush soon, unless the entry `index` is flushed. Returns whether it is. */
+bool compaction_flush_upto(struct compaction *cp, raft_index index);
+/* Delete the entries up to `upto` as far as wal_cut() can, whoever needs them. They must be flushed. */
+void compaction_cut_log(struct compaction *cp, raft_index upto);
 /* At the end of each turn: start a flush if enough has been applied since the last one. */
 void compaction_work(struct compaction *cp);
 

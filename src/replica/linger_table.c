@@ -171,8 +171,8 @@ void linger_table_get_due(struct linger_table *t, uint64_t now_ms, bool disks_fu
 	bytes = t->unused_bytes;
 	for (const struct linger_file *f = t->unused; f != NULL && t->n_unused - n < FS_FREE_MAX;
 	     f = f->next) {
-		bool pressure =
-		        disks_full || n > STORE_LINGER_INODES_MAX || bytes > STORE_LINGER_BYTES_MAX;
+		bool pressure = now_ms < t->hurry_until_ms || disks_full ||
+		                n > STORE_LINGER_INODES_MAX || bytes > STORE_LINGER_BYTES_MAX;
 
 		if (f->index > (pressure ? hurried.seen : patient.seen) ||
 		    now_ms - f->added_ms < (pressure ? LINGER_SHORT_MS : LINGER_LONG_MS))

@@ -9,7 +9,7 @@
  * the mounts, so it frees nothing for the same time.
  *
  * Under pressure, the times are shorter: LINGER_SILENT_MS for mounts, and LINGER_SHORT_MS for files.
- * There is pressure if the disks are nearly full, or if the unused files exceed
+ * There is pressure if the disks are nearly full, if `raftctl destroy` waits, or if the unused files exceed
  * STORE_LINGER_INODES_MAX or STORE_LINGER_BYTES_MAX. Only full disks shorten the time for a file that
  * a silent mount has reported as used. */
 #ifndef RFS_REPLICA_LINGER_TABLE_H
@@ -33,6 +33,7 @@ struct linger_table {
 	struct linger_mount *mounts;
 	bool misses_mounts; /* there may be mounts whose reports have not arrived since `missed_ms` */
 	uint64_t missed_ms;
+	uint64_t hurry_until_ms; /* there is pressure until then */
 };
 
 void linger_table_clear(struct linger_table *t);

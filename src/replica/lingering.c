@@ -10,7 +10,8 @@
 #define FREE_LOST_MS 2000u /* if a FREE entry is not applied by then, propose another */
 /* If lingering_work() was not called for longer than this, the process was suspended and may have
  * unread reports. */
-#define LATE_MS 2000u
+#define LATE_MS  2000u
+#define HURRY_MS 1000u /* files are freed early for this time after a PAST_DRAIN */
 
 struct lingering {
 	struct core *core;
@@ -187,6 +188,8 @@ void lingering_note_applied(struct lingering *l, const struct fs_op *op)
 {
 	struct reader r = reader_of(op->linger.inos, op->linger.inos_len);
 
+	if (op->kind == FS_OP_PAST_DRAIN && l->has_begun)
+		l->table.hurry_until_ms = core_now_ms(l->core) + HURRY_MS;
 	if (op->kind != FS_OP_FREE || !l->has_begun)
 		return;
 	/* After a full entry, more files are probably due. */

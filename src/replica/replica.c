@@ -94,6 +94,7 @@ static void on_installed(void *ctx, const struct raft_conf *conf)
 	struct replica *r = ctx;
 
 	compaction_reset(r->compaction);
+	scrubbing_reset(r->scrubbing);
 	if (conf != NULL)
 		incarnations_update(r->incarnations, conf);
 	replica_report_version(r);
@@ -228,6 +229,7 @@ static void make_parts(struct replica *r, const struct replica_shell *shell)
 	r->receiver = receiver_new(core, &r->store_opts, on_installed, r);
 	r->backups = backups_new(core, r->changes);
 	r->compaction = compaction_new(core, r->space, r->snapshots, &r->opts);
+	r->scrubbing = scrubbing_new(core, r->compaction, r->snapshots, r->receiver);
 	r->events = events_new(core);
 	r->incarnations = incarnations_new(core, o->log.ops, o->incarnations_name);
 	r->members = members_new(core, r->incarnations);
@@ -314,6 +316,7 @@ void replica_stop(struct replica *r)
 {
 	end_requests(r);
 	space_stop(r->space);
+	scrubbing_stop(r->scrubbing);
 	(void)reads_save_commit(r->reads, true);
 	core_stop(r->core);
 }
@@ -335,6 +338,7 @@ void replica_free(struct replica *r, struct store **store)
 	free(r->members);
 	free(r->incarnations);
 	events_free(r->events);
+	free(r->scrubbing);
 	compaction_free(r->compaction);
 	free(r->backups);
 	receiver_free(r->receiver);

@@ -16,6 +16,7 @@
 #include "reads.h"
 #include "receiver.h"
 #include "roster_requests.h"
+#include "scrubbing.h"
 #include "sessions.h"
 #include "settings.h"
 #include "snapshots.h"
@@ -47,6 +48,7 @@ struct replica {
 	struct receiver *receiver;
 	struct backups *backups;
 	struct compaction *compaction;
+	struct scrubbing *scrubbing;
 	struct events *events;
 	struct trust *trust;         /* NULL: the cluster does not manage its certificates */
 	struct registrar *registrar; /* NULL if `trust` is */

@@ -83,6 +83,15 @@ void snapshots_end_all(struct snapshots *ss)
 		end_transfer(ss->first);
 }
 
+void snapshots_restart_all(struct snapshots *ss, const char *why)
+{
+	struct transfer *s;
+
+	DL_FOREACH (ss->first, s)
+		if (s->chunks != NULL)
+			fail_transfer(s, why);
+}
+
 /* ---- sending ---- */
 
 static void send_message(const struct transfer *s, uint64_t seq, const struct buf *chunk)

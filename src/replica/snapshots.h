@@ -23,6 +23,8 @@ void snapshots_start(struct snapshots *ss, raft_id to);
 void snapshots_handle_ack(struct snapshots *ss, const struct wire_snapshot_ack *ack);
 /* Stop sending snapshots: this node stops, or replaces its state machine by a received one. */
 void snapshots_end_all(struct snapshots *ss);
+/* Abandon the snapshots that are being read. Their receivers get new ones after a pause. */
+void snapshots_restart_all(struct snapshots *ss, const char *why);
 
 /* In each turn: continue to send the snapshots. */
 void snapshots_work(struct snapshots *ss);

@@ -132,6 +132,7 @@ void replica_get_status(struct replica *r, struct wire_status *st)
 	st->digest = digest.value;
 	st->sessions = counts.sessions;
 	st->inodes = counts.inodes;
+	scrubbing_get_status(r->scrubbing, st);
 
 	st->protocol_version = store_version(core_store(r->core));
 	st->protocol_version_max = o->protocol_version_max;

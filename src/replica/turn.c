@@ -300,6 +300,7 @@ void replica_end_turn(struct replica *r)
 		return;
 	long_reads_work(r->long_reads);
 	backups_work(r->backups);
+	scrubbing_work(r->scrubbing);
 	compaction_work(r->compaction);
 	send_status_to_all(r);
 	wake = events_send(r->events, reads_was_current(r->reads)) ? 0 : events_wake_ms(r->events);
@@ -310,6 +311,7 @@ void replica_end_turn(struct replica *r)
 	wake = earlier(wake, space_wake_ms(r->space));
 	wake = earlier(wake, lingering_wake_ms(r->lingering));
 	wake = earlier(wake, trimming_wake_ms(r->trimming));
+	wake = earlier(wake, scrubbing_wake_ms(r->scrubbing));
 	wake = earlier(wake, reads_save_commit(r->reads, false));
 	wake = earlier(wake, gate_has_news(r->gate) ? 0 : leases_wake_ms(r->leases));
 	wake = earlier(wake, keepers_have_work(r->keepers) ? 0 : r->period_ms);

@@ -36,4 +36,7 @@ bool store_history_get(const struct store *s, uint64_t number, struct history_ev
  * slows down large writes, so it begins only with this call or the first operation FS_OP_ETCD_*. */
 void store_history_keep_large_values(struct store *s);
 
+/* Forget the events up to a log index. */
+void store_history_forget(struct store *s, raft_index upto);
+
 #endif

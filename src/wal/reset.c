@@ -46,6 +46,7 @@ static void drop_segments(struct wal *w)
 			segment_free(w, s);
 	}
 	w->n_segments = 0;
+	w->split = NULL;
 }
 
 static void replace_log(struct wal *w, struct segment *s)

@@ -254,19 +254,23 @@ static uint64_t segment_bytes_for(const struct wal *w, uint64_t n)
 	return need > w->segment_bytes ? need : w->segment_bytes;
 }
 
-/* The segment for the next record, of `n` bytes. Adds a segment if the newest one is full. */
-static struct segment *segment_for_record(struct wal *w, uint64_t n)
+static struct segment *add_segment(struct wal *w, uint64_t bytes)
 {
-	struct segment *s = newest_segment(w);
+	struct segment *s = segment_new(newest_segment(w)->seq + 1, bytes, w->last);
 
-	if (w->place_offset + n <= s->size)
-		return s;
-	s = segment_new(s->seq + 1, segment_bytes_for(w, n), w->last);
 	w->segments = mem_grow(w->segments, &w->segments_cap, w->n_segments + 1,
 	                       sizeof(struct segment *));
 	w->segments[w->n_segments++] = s;
 	w->place_offset = WAL_BLOCK_BYTES;
 	return s;
+}
+
+/* The segment for the next record, of `n` bytes. Adds a segment if the newest one is full. */
+static struct segment *segment_for_record(struct wal *w, uint64_t n)
+{
+	struct segment *s = newest_segment(w);
+
+	return w->place_offset + n <= s->size ? s : add_segment(w, segment_bytes_for(w, n));
 }
 
 /* The chunk of memory for the next `n` bytes of segment `s`. Call with mu locked. */
@@ -551,6 +555,38 @@ void wal_cut(struct wal *w, raft_index upto)
 	if (w->n_slots > 0)
 		memmove(w->slots, w->slots + gone, w->n_slots * sizeof(*w->slots));
 	w->base = w->segments[0]->base;
+}
+
+raft_index wal_split_after(struct wal *w, raft_index index)
+{
+	raft_index index_min = UINT64_MAX, upto = UINT64_MAX;
+
+	rfs_check(index > w->base.index && index <= w->last.index);
+	for (size_t i = w->n_segments; i-- > 1;) {
+		const struct segment *s = w->segments[i];
+
+		if (s->index_min < index_min)
+			index_min = s->index_min;
+		if (s->base.index >= index && index_min > s->base.index)
+			upto = s->base.index;
+	}
+	if (upto != UINT64_MAX)
+		return upto;
+	(void)pthread_mutex_lock(&w->mu);
+	w->split = add_segment(w, w->segment_bytes);
+	(void)pthread_cond_signal(&w->work);
+	(void)pthread_mutex_unlock(&w->mu);
+	return w->last.index;
+}
+
+bool wal_has_removed_files(struct wal *w)
+{
+	bool has_some;
+
+	(void)pthread_mutex_lock(&w->mu);
+	has_some = w->dead != NULL;
+	(void)pthread_mutex_unlock(&w->mu);
+	return has_some;
 }
 
 void wal_get_syncs(struct wal *w, struct histogram *out)

@@ -140,6 +140,13 @@ struct raft_pos wal_base(const struct wal *w);
  * The writer thread unlinks the files; wal_poll() reports if that fails. */
 void wal_cut(struct wal *w, raft_index upto);
 
+/* Make it possible to remove the entries up to `index`, which must be in the log, and all entries that
+ * they have replaced. Begins a new segment if that is necessary. Returns the `upto` that wal_cut() needs
+ * for it, once the segment's file exists. Call this again if entries were replaced meanwhile. */
+raft_index wal_split_after(struct wal *w, raft_index index);
+/* Whether files of removed segments are still to be unlinked. */
+bool wal_has_removed_files(struct wal *w);
+
 /* Remove all entries and continue after `pos`. This is needed after the installation of a snapshot
  * whose position is not in the log. Base and last position become `pos`, durably. After a crash in
  * between, the old log or the new one is complete. The hard state does not change; its term must be

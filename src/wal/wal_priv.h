@@ -113,7 +113,9 @@ struct wal {
 	bool stop;
 	struct wanted_state want;
 	struct segment *dead; /* segments to unlink */
-	uint64_t first_live;  /* sequence number of the oldest segment to keep */
+	struct segment
+	        *split;      /* a segment whose file is needed before it has records; NULL: none */
+	uint64_t first_live; /* sequence number of the oldest segment to keep */
 	struct wal_done done;
 	struct histogram syncs;
 	struct rfs_err err;     /* cause of done.error */

@@ -13,6 +13,7 @@
 /* What the writer thread has taken from the queue, to write it in one round. */
 struct taken {
 	struct chunk *first, *last;
+	struct segment *split;
 	struct wanted_state state;
 	bool failed; /* an earlier write failed, so the writer writes nothing more */
 	bool stop;
@@ -65,6 +66,7 @@ static struct taken take_queue(struct wal *w)
 		t.state = w->want;
 		w->want.changed = false;
 		t.first = w->unwritten;
+		t.split = w->split;
 		t.last = w->unwritten != NULL ? w->tail : NULL;
 		for (struct chunk *c = t.first; c != NULL; c = c->next)
 			c->state = CHUNK_TAKEN;
@@ -190,8 +192,26 @@ static int switch_segment(struct wal *w, struct segment *s, bool *no_room, struc
 	report_space(w, 0);
 	io_close(w, &w->current->fd); /* all its records are synced */
 	w->current = s;
+	lock(w);
+	if (w->split == s)
+		w->split = NULL;
+	unlock(w);
 	w->write_offset = WAL_BLOCK_BYTES;
 	return 0;
+}
+
+/* Records may reach the segment first, or may wait for space in an earlier one. So switch_segment() ends
+ * the request. */
+static int make_split(struct wal *w, struct segment *s, bool *did, struct rfs_err *err)
+{
+	bool no_room;
+	int rc;
+
+	if (s->seq != w->current->seq + 1)
+		return 0;
+	rc = switch_segment(w, s, &no_room, err);
+	*did |= !no_room;
+	return rc;
 }
 
 static int write_records(struct wal *w, const struct taken *t, bool *did, struct rfs_err *err)
@@ -307,6 +327,8 @@ static bool do_round(struct wal *w)
 	}
 	if (rc == 0 && t.first != NULL)
 		rc = write_records(w, &t, &did, &err);
+	if (rc == 0 && t.split != NULL)
+		rc = make_split(w, t.split, &did, &err);
 	busy = did;
 	if (rc == 0)
 		rc = unlink_removed_segment(w, &did, &err);
@@ -341,7 +363,7 @@ static bool has_work(const struct wal *w, bool try_again)
 	if (w->done.error != 0)
 		return false;
 	return w->want.changed || w->dead != NULL ||
-	       (w->unwritten != NULL && (w->done.space == 0 || try_again));
+	       ((w->unwritten != NULL || w->split != NULL) && (w->done.space == 0 || try_again));
 }
 
 static void deadline_after(struct timespec *at, uint64_t ms)

@@ -115,6 +115,7 @@ static const struct field status[] = {
 	[40] = FIELD(leases.leases), FIELD(leases.objects), FIELD(leases.revocations),
 	[43] = FIELD(leases.wait_us_max), FIELD(leases.hits), FIELD(leases.misses),
 	[46] = FIELD(accepts_plain), FIELD(is_restricted),
+	[48] = FIELD(scrubbed), FIELD(set_aside),
 };
 #undef STRUCT
 

@@ -180,6 +180,9 @@ struct wire_status {
 	struct wire_lease_counts leases;
 	bool accepts_plain; /* the node accepts connections without TLS */
 	bool is_restricted; /* see access_is_restricted() */
+	uint64_t scrubbed;  /* the last FS_OP_SCRUB that this node has finished; 0: none */
+	/* A directory beside the node's own one with older data, which no scrub reaches; "": none. */
+	char set_aside[WIRE_TEXT_MAX];
 };
 
 /* The kinds of administrative requests. The numbers are part of the protocol. Each comment begins

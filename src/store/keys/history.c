@@ -202,6 +202,16 @@ static void evict_over_limits(struct store_history *h)
 	h->first = 0;
 }
 
+void store_history_forget(struct store *s, raft_index upto)
+{
+	struct store_history *h = s->history;
+
+	while (h->first < h->end && index_of(h, h->first) <= upto)
+		evict_event(h);
+	if (h->start <= upto)
+		h->start = upto + 1;
+}
+
 void store_history_free(struct store *s)
 {
 	struct store_history *h = s->history;
@@ -328,6 +338,15 @@ static void write_part(struct store *s, uint64_t part, const uint8_t *p, size_t 
 		engine_del(s->e, record_key_bytes(&k));
 }
 
+/* Events from before a scrub may have destroyed values. They stay in memory for a moment, so that
+ * running watches still get them, but they must not reach the disk again. */
+static bool saves_scrubbed_events(const struct store *s)
+{
+	const raft_index scrub = s->settings.scrub_index;
+
+	return scrub != 0 && scrub <= s->committed.index && s->history->saved.start <= scrub;
+}
+
 static void save_events(struct store *s, struct store_history *h)
 {
 	size_t end = store_history_find(s, s->committed.index + 1);
@@ -335,6 +354,8 @@ static void save_events(struct store *s, struct store_history *h)
 	struct buf b = {0};
 
 	h->saved.start = choose_saved_start(h, end);
+	if (saves_scrubbed_events(s))
+		h->saved.start = s->settings.scrub_index + 1;
 	for (size_t i = store_history_find(s, h->saved.start); i < end; i++)
 		put_event(&b, h->events[i]);
 	for (size_t at = 0; at < b.len; at += PART_BYTES)
@@ -353,7 +374,7 @@ void store_history_save(struct store *s)
 
 	if (h->saved.applied == s->committed.index || s->opts.read_only)
 		return;
-	if (h->has_unsaved)
+	if (h->has_unsaved || saves_scrubbed_events(s))
 		save_events(s, h);
 	h->saved.applied = s->committed.index;
 	h->saved.keeps_large = h->keeps_large;

@@ -122,6 +122,16 @@ uint64_t store_each_lingering(const struct store *s, uint64_t after, uint64_t mo
 	return s->m.applied.index;
 }
 
+uint64_t store_linger_count(const struct store *s, uint64_t upto)
+{
+	uint64_t n = 0;
+
+	for (const struct store_lingering *l = s->lingering->files; l != NULL && l->index <= upto;
+	     l = l->next)
+		n++;
+	return n;
+}
+
 bool store_linger_is_due(const struct store *s, int64_t now_ns, uint64_t age_ns)
 {
 	int64_t since_ns =

@@ -19,6 +19,8 @@ bool store_linger_is_due(const struct store *s, int64_t now_ns, uint64_t age_ns)
 /* Free up to `most` lingering files that are older than `age_ns`, or any if there are too many. */
 void store_linger_trim(struct store *s, uint64_t age_ns, unsigned most);
 void store_linger_free(struct store *s, uint64_t ino); /* does nothing unless `ino` lingers */
+/* The number of files that have lingered since the log entry `upto`, or longer. */
+uint64_t store_linger_count(const struct store *s, uint64_t upto);
 /* Shorten the list of lingering files in memory to its `n` oldest files, to undo a trial run of a
  * transaction or to free the list. */
 void store_linger_undo(struct store *s, uint64_t n);

@@ -239,7 +239,7 @@ int store_open(struct store **out, const char *dir, const struct store_opts *opt
 		s->opts.version_max = FS_VERSION_MAX;
 	s->limits = default_limits;
 	s->settings =
-	        (struct record_settings){PAST_INHERIT, PAST_KEEP_S_DEFAULT, PAST_BYTES_DEFAULT};
+	        (struct record_settings){PAST_INHERIT, PAST_KEEP_S_DEFAULT, PAST_BYTES_DEFAULT, 0};
 	rc = open_engine(s, dir, err);
 	if (rc == 0 && opts->memory_bytes != 0)
 		engine_set_memory(s->e, opts->memory_bytes);

@@ -6,6 +6,7 @@
 #include "op_access.h"
 #include "op_create.h"
 #include "op_etcd.h"
+#include "op_forget.h"
 #include "op_lock.h"
 #include "op_owner.h"
 #include "op_past.h"
@@ -66,6 +67,10 @@ static int dispatch(struct store *s, const struct fs_op *op, struct fs_result *r
 	case FS_OP_PAST_NAME: return store_op_past_name(s, op, res);
 	case FS_OP_PAST_UNNAME: return store_op_past_unname(s, op, res);
 	case FS_OP_PAST_DROP: return store_op_past_drop(s, op, res);
+	case FS_OP_PAST_DRAIN: return store_op_past_drain(s, op, res);
+	case FS_OP_PAST_FORGET: return store_op_past_forget(s, op, res);
+	case FS_OP_SCRUB: return store_op_scrub(s, op, res);
+	case FS_OP_PAST_TRACE: return store_op_past_trace(s, op, res);
 	case FS_OP_LOOKUP: return store_op_lookup(s, op, res);
 	case FS_OP_GETATTR: return store_op_getattr(s, op, res);
 	case FS_OP_READ: return store_op_read(s, op, res);

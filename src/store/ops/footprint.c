@@ -328,6 +328,9 @@ static void touch_change(struct store *s, uint64_t session, const struct fs_op *
 	case FS_OP_PAST_NAME:
 	case FS_OP_PAST_UNNAME:
 	case FS_OP_PAST_DROP:
+	case FS_OP_PAST_DRAIN:
+	case FS_OP_PAST_FORGET:
+	case FS_OP_SCRUB:
 	/* These change nothing. */
 	case FS_OP_NONE:
 	case FS_OP_LOOKUP:
@@ -353,6 +356,7 @@ static void touch_change(struct store *s, uint64_t session, const struct fs_op *
 	case FS_OP_PAST_LIST:
 	case FS_OP_PAST_FIND:
 	case FS_OP_PAST_CHANGES:
+	case FS_OP_PAST_TRACE:
 	case FS_OP_IN_USE:
 	case FS_OP_RENEW: break;
 	}

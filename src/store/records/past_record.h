@@ -17,6 +17,7 @@ struct record_stamp {
 struct record_settings {
 	uint64_t mode; /* enum past_mode of the root directory; 0: never set, which is off */
 	uint64_t keep_s, bytes_max;
+	uint64_t scrub_index; /* the entry that has ended the last FS_OP_SCRUB; 0: none */
 };
 
 /* Record m: the main record of the past. Like M, it is written at a commit, and is in no digest. */

@@ -254,6 +254,33 @@ void store_session_leave(struct store *s, const struct store_cmd *cmd, const str
 	store_state_put(s, &k, s->rec.data, s->rec.len);
 }
 
+/* A reply of etcd's API may contain values. A client that repeats its request then gets no data, as if
+ * the reply had been too large to store. The data of an error contains no value. */
+int store_replies_scrub(struct store *s, struct past_cursor *next, uint64_t most)
+{
+	const struct record_key prefix = record_prefix(RECORD_REPLY);
+	struct record_key k = record_key(RECORD_REPLY, next->first, next->second);
+	struct record_reply r;
+	struct store_walk w;
+	int rc;
+
+	store_walk_open(s, &w, &prefix, &k);
+	for (uint64_t steps = 0; (rc = store_walk_next(s, &w)) == 1 && steps < most; steps++) {
+		steps += w.value.len / STORE_INLINE_BYTES;
+		if (record_get_reply(w.value, &r) != NULL || r.res.err != 0 || r.res.data_len == 0)
+			continue;
+		r.res.data_len = 0;
+		k = record_key(RECORD_REPLY, w.key.first, w.key.second);
+		buf_clear(&s->rec);
+		record_put_reply(&s->rec, &r);
+		store_state_put(s, &k, s->rec.data, s->rec.len);
+	}
+	if (rc == 1)
+		*next = (struct past_cursor){.first = w.key.first, .second = w.key.second};
+	store_walk_close(&w);
+	return rc < 0 ? rc : rc == 0;
+}
+
 /* ---- opening and ending ---- */
 
 void store_session_add(struct store *s, uint64_t id, const struct record_session *r)

@@ -46,4 +46,8 @@ void store_leases_list(const struct store *s, struct buf *out);
 store_record_fn store_session_load, store_reply_load;
 void store_session_free_all(struct store *s);
 
+/* Remove the data from the stored replies, from the record `next` on, but from at most `most` of them.
+ * Returns 1 at the end; otherwise 0, and `next` is where to continue. */
+int store_replies_scrub(struct store *s, struct past_cursor *next, uint64_t most);
+
 #endif

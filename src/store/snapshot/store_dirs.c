@@ -6,12 +6,14 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 #include <sys/stat.h>
 #include "../../base/fsdir.h"
 #include "../records/state.h"
+#include "../scrub.h"
 #include "../snapshot.h"
 
 #define NEW ".new" /* suffix of a complete new store, which will replace the old one */
@@ -124,4 +126,31 @@ static uint64_t bytes_in(const char *dir, const char *suffix)
 uint64_t store_disk_bytes(const struct store *s)
 {
 	return s->dir != NULL ? bytes_in(s->dir, "") + bytes_in(s->dir, STORE_IMPORT_SUFFIX) : 0;
+}
+
+/* Search for "DIR.WORD-TIME". */
+static bool find_renamed(const char *dir, const char *parent, char *path, size_t size)
+{
+	const char *slash = strrchr(dir, '/'), *name = slash != NULL ? slash + 1 : dir;
+	const size_t len = strlen(name);
+	DIR *dp = opendir(parent);
+	const struct dirent *d;
+
+	while (dp != NULL && path[0] == '\0' && (d = readdir(dp)) != NULL)
+		if (strncmp(d->d_name, name, len) == 0 &&
+		    fnmatch(".*-*T*Z", d->d_name + len, 0) == 0)
+			(void)snprintf(path, size, "%s%s", dir, d->d_name + len);
+	if (dp != NULL)
+		(void)closedir(dp);
+	return path[0] != '\0';
+}
+
+void store_find_set_aside(const struct store *s, char *path, size_t size)
+{
+	char node[PATH_MAX], nodes[PATH_MAX], host[PATH_MAX];
+
+	path[0] = '\0';
+	if (s->dir != NULL && fsdir_parent(s->dir, node) == 0 && fsdir_parent(node, nodes) == 0 &&
+	    !find_renamed(node, nodes, path, size) && fsdir_parent(nodes, host) == 0)
+		(void)find_renamed(nodes, host, path, size);
 }

@@ -1,0 +1,130 @@
+/* The operations PAST_TRACE, PAST_DRAIN, PAST_FORGET and SCRUB (docs/internals/past.md, "Destroying"). */
+#include "op_forget.h"
+
+#include <errno.h>
+#include "../inodes/content.h"
+#include "../inodes/inode.h"
+#include "../lifetime/departing.h"
+#include "../lifetime/linger.h"
+#include "../lifetime/old_chunks.h"
+#include "../lifetime/orphan.h"
+#include "../lifetime/tree.h"
+#include "../names/report.h"
+#include "../past/traces.h"
+#include "../sessions/session.h"
+
+/* `rc`: 1 if the work has ended, 0 if not, or an error. */
+static int return_progress(struct store *s, int rc, struct fs_result *res)
+{
+	if (rc < 0)
+		return rc;
+	res->value = (uint64_t)rc;
+	res->data = s->out.data;
+	res->data_len = (uint32_t)s->out.len;
+	return store_status(s);
+}
+
+int store_op_past_trace(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	return return_progress(s, store_past_trace(s, op), res);
+}
+
+int store_op_past_forget(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	return return_progress(s, store_past_forget(s, op), res);
+}
+
+/* ---- PAST_DRAIN ---- */
+
+static bool is_listed(const struct fs_op *op, uint64_t ino)
+{
+	struct reader r = reader_of(op->forget.numbers, op->forget.numbers_len);
+
+	while (reader_left(&r) > 0)
+		if (reader_u64(&r) == ino)
+			return true;
+	return false;
+}
+
+/* Make the listed orphans lingering files. Returns the number of the other ones. */
+static uint64_t take_orphans(struct store *s, const struct fs_op *op)
+{
+	const struct record_key prefix = record_prefix(RECORD_ORPHAN);
+	struct store_walk w;
+	uint64_t others = 0;
+
+	store_walk_open(s, &w, &prefix, NULL);
+	while (store_walk_next(s, &w) == 1) {
+		if (is_listed(op, w.key.second))
+			store_orphan_free(s, w.key.first, w.key.second);
+		else
+			others++;
+	}
+	store_walk_close(&w);
+	return others;
+}
+
+/* Files in removed trees and departing files still seem to have names, so they are finished first. */
+static bool finish_removals(struct store *s)
+{
+	store_tree_free_some(s, s->limits.tree_freed_max);
+	store_departing_finish_some(s);
+	return s->trees->aside.n == 0 && s->departing->parts == NULL;
+}
+
+/* Returns false if this entry has deleted as many chunks as it should. */
+static bool free_listed(struct store *s, const struct fs_op *op)
+{
+	struct reader r = reader_of(op->forget.numbers, op->forget.numbers_len);
+	const uint64_t freed_end = s->contents->freed + STORE_FREED_TRIMMED;
+
+	while (reader_left(&r) > 0 && s->contents->freed < freed_end && s->fail.code == 0)
+		store_linger_free(s, reader_u64(&r));
+	if (s->contents->freed < freed_end)
+		store_content_free_some(s, freed_end - s->contents->freed);
+	return reader_left(&r) == 0 && s->contents->freeing.n == 0;
+}
+
+int store_op_past_drain(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	uint64_t orphans;
+	bool has_ended;
+
+	if (!store_numbers_are_valid(op))
+		return -EINVAL;
+	has_ended = finish_removals(s);
+	orphans = take_orphans(s, op);
+	has_ended = free_listed(s, op) && has_ended;
+	buf_clear(&s->out);
+	buf_put_u64(&s->out, store_linger_count(s, op->forget.upto));
+	buf_put_u64(&s->out, orphans);
+	return return_progress(s, has_ended, res);
+}
+
+/* ---- SCRUB ---- */
+
+static void order_scrub(struct store *s)
+{
+	const struct record_key k = record_key(RECORD_SETTINGS, 0, 0);
+	struct store_inode root;
+
+	s->settings.scrub_index = s->pos.index;
+	store_state_put_numbers(s, &k, &s->settings, sizeof(s->settings));
+	if (store_inode_read(s, FS_ROOT_INO, STORE_FAILED, &root) == 0)
+		store_emit(s, &root,
+		           (struct store_change){.kind = STORE_CHANGE_SCRUB, .is_silent = true});
+}
+
+int store_op_scrub(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	struct past_cursor next = {.first = op->forget.cursor.first,
+	                           .second = op->forget.cursor.second};
+	const int rc = store_replies_scrub(s, &next, s->limits.past_steps);
+
+	if (rc == 1)
+		order_scrub(s);
+	buf_clear(&s->out);
+	past_cursor_put(buf_reserve(&s->out, PAST_CURSOR_BYTES), &next);
+	s->out.len = PAST_CURSOR_BYTES;
+	return return_progress(s, rc, res);
+}

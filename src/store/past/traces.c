@@ -1,0 +1,282 @@
+/* Both operations visit records in the order of their keys, page by page. Between two pages, a drop may
+ * move an image to an older point, and so behind the cursor. But it never moves an image past a point that
+ * is not dropped. So a page begins again at the last such point before the cursor. */
+#include "traces.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include "../../base/mem.h"
+#include "past_tree.h"
+
+#define BYTES_A_STEP   1024u
+#define SEEK_STEPS     2u
+#define PAGE_BYTES_MAX (256u << 10)
+#define POINT_MAX      (UINT64_MAX >> 8) /* a larger one does not fit into a key */
+
+struct scan {
+	struct store *s;
+	const struct fs_op *op;
+	enum record_kind kind;   /* of the present record */
+	bool is_old;             /* the scan visits its images */
+	uint64_t second, last;   /* the range of the second numbers */
+	struct past_cursor next; /* the first record that is not visited yet */
+	uint64_t steps,
+	        steps_max; /* they depend only on the records, so all nodes stop at the same one */
+	/* Called for each record that exists. `image` has its value, also for a present record. */
+	void (*visit)(struct scan *sc, const struct record_key_parts *key,
+	              struct record_image *image);
+	uint64_t traced; /* the last number in the result */
+	struct past_tree tree;
+	struct store_inode inode;
+	struct buf path;
+};
+
+/* ---- visiting records ---- */
+
+static bool is_before(const struct record_key_parts *key, const struct past_cursor *c)
+{
+	if (key->first != c->first)
+		return key->first < c->first;
+	return key->second != c->second ? key->second < c->second : key->third < c->point;
+}
+
+static struct record_key first_key(const struct scan *sc, uint64_t first)
+{
+	const bool continues = first == sc->next.first && sc->next.second >= sc->second;
+	const uint64_t second = continues ? sc->next.second : sc->second;
+	const struct record_point *p = continues ? store_point_at(sc->s, sc->next.point) : NULL;
+
+	if (!sc->is_old)
+		return record_key(sc->kind, first, second);
+	return record_past_key(store_image_kind(sc->kind), first, second,
+	                       p != NULL ? p->stamp.index : 0);
+}
+
+static void visit_record(struct scan *sc, const struct store_walk *w)
+{
+	struct record_image image = {.value = w->value};
+	const char *bad = sc->is_old ? record_get_image(w->value, &image) : NULL;
+
+	if (bad != NULL)
+		(void)store_fail_record(sc->s, w->key_bytes, bad);
+	else if (image.state != IMAGE_ABSENT)
+		sc->visit(sc, &w->key, &image);
+}
+
+/* Visit the records with this prefix, from the number `first` on. Returns false if the page is full. */
+static bool scan_records(struct scan *sc, struct record_key prefix, uint64_t first)
+{
+	const struct record_key from = first_key(sc, first);
+	struct store_walk w;
+	bool is_full = false;
+
+	store_walk_open(sc->s, &w, &prefix, &from);
+	while (!is_full && store_walk_next(sc->s, &w) == 1 && w.key.second <= sc->last) {
+		if (!is_before(&w.key, &sc->next)) {
+			sc->next = (struct past_cursor){w.key.third, w.key.first, w.key.second};
+			is_full = sc->steps >= sc->steps_max || sc->s->out.len >= PAGE_BYTES_MAX;
+			sc->steps += 1 + w.value.len / BYTES_A_STEP;
+		}
+		if (!is_full)
+			visit_record(sc, &w);
+	}
+	store_walk_close(&w);
+	sc->steps += SEEK_STEPS;
+	return !is_full;
+}
+
+static bool scan_numbers(struct scan *sc)
+{
+	const enum record_kind kind = sc->is_old ? store_image_kind(sc->kind) : sc->kind;
+	struct reader r = reader_of(sc->op->forget.numbers, sc->op->forget.numbers_len);
+
+	if (reader_left(&r) == 0)
+		return scan_records(sc, record_prefix(kind), sc->next.first);
+	while (reader_left(&r) > 0) {
+		const uint64_t number = reader_u64(&r);
+
+		if (number >= sc->next.first &&
+		    !scan_records(sc, record_prefix_of(kind, number), number))
+			return false;
+	}
+	return true;
+}
+
+bool store_numbers_are_valid(const struct fs_op *op)
+{
+	struct reader r = reader_of(op->forget.numbers, op->forget.numbers_len);
+
+	if (reader_left(&r) % 8 != 0 || reader_left(&r) / 8 > PAST_NUMBERS_MAX)
+		return false;
+	for (uint64_t last = 0, number; reader_left(&r) > 0; last = number)
+		if ((number = reader_u64(&r)) <= last || number > POINT_MAX)
+			return false;
+	return true;
+}
+
+static int run_scan(struct scan *sc)
+{
+	static const struct {
+		enum record_kind kind;
+		bool is_old;
+	} kinds[] = {
+	        [PAST_ENTRIES] = {RECORD_DENTRY, false},
+	        [PAST_OLD_ENTRIES] = {RECORD_DENTRY, true},
+	        [PAST_INODES] = {RECORD_INODE, false},
+	        [PAST_OLD_INODES] = {RECORD_INODE, true},
+	        [PAST_LINKS] = {RECORD_NAME, false},
+	        [PAST_OLD_LINKS] = {RECORD_NAME, true},
+	        [PAST_OLD_XATTRS] = {RECORD_XATTRS, true},
+	        [PAST_OLD_CHUNKS] = {RECORD_CHUNK, true},
+	};
+	const enum past_records records = sc->op->forget.records;
+	struct store *s = sc->s;
+	bool has_ended;
+
+	sc->next = sc->op->forget.cursor;
+	if (records < PAST_ENTRIES || records > PAST_OLD_CHUNKS ||
+	    !store_numbers_are_valid(sc->op) || sc->next.point > POINT_MAX ||
+	    sc->next.first > POINT_MAX)
+		return -EINVAL;
+	sc->kind = kinds[records].kind;
+	sc->is_old = kinds[records].is_old;
+	sc->last = UINT64_MAX;
+	if (sc->kind == RECORD_DENTRY && sc->op->forget.numbers_len > 0 &&
+	    sc->op->forget.name.len > 0) {
+		sc->second = store_dir_cookie(s, sc->op->forget.name);
+		sc->last = sc->second + STORE_DENTRY_ORDINALS - 1;
+	}
+	buf_clear(&s->out);
+	(void)buf_reserve(&s->out, PAST_CURSOR_BYTES);
+	s->out.len = PAST_CURSOR_BYTES;
+	has_ended = scan_numbers(sc);
+	past_cursor_put(s->out.data, &sc->next);
+	return s->fail.code != 0 ? STORE_FAILED : has_ended;
+}
+
+/* ---- PAST_TRACE ---- */
+
+/* The path of the name `at` at the point of an image, or in the present. */
+static struct fs_str find_path(struct scan *sc, const struct record_key_parts *key,
+                               struct record_name at)
+{
+	const uint64_t point = sc->is_old ? key->third : PAST_NOW;
+	struct past_tree *t = &sc->tree;
+	struct record_dentry d;
+
+	if (sc->op->forget.numbers_len == 0 || at.dir == 0)
+		return FS_STR("");
+	sc->steps += 8;
+	if (t->s == NULL || t->point != point) {
+		store_past_close(t);
+		if (store_past_open(sc->s, point, t) != 0)
+			return FS_STR("");
+	}
+	if (store_past_dir_path(t, at.dir) != 0 ||
+	    store_past_dentry(t, at.dir, at.cookie, &d) != 0 || d.ino != key->first)
+		return FS_STR("");
+	buf_clear(&sc->path);
+	buf_put(&sc->path, t->dir_path.text.p, t->dir_path.text.len);
+	if (sc->path.len > 0)
+		buf_put_u8(&sc->path, '/');
+	buf_put(&sc->path, d.name.p, d.name.len);
+	return (struct fs_str){(const char *)sc->path.data, (uint32_t)sc->path.len};
+}
+
+static void trace_entry(struct scan *sc, struct engine_bytes value)
+{
+	const struct fs_str name = sc->op->forget.name;
+	struct record_dentry d;
+
+	if (record_get_dentry(value, &d) == NULL && d.ino != 0 &&
+	    (name.len == 0 || fs_str_cmp(d.name, name) == 0))
+		past_trace_put(&sc->s->out,
+		               &(struct past_trace){d.ino,
+		                                    .is_dir = S_ISDIR((uint32_t)d.type << 12),
+		                                    .path = FS_STR("")});
+}
+
+static void trace_record(struct scan *sc, const struct record_key_parts *key,
+                         struct record_image *image)
+{
+	struct past_trace t = {key->first, .path = FS_STR("")};
+	struct store_inode *n = &sc->inode;
+	struct record_name at;
+	size_t head;
+
+	if (sc->kind == RECORD_DENTRY) {
+		trace_entry(sc, image->value);
+		return;
+	}
+	if (sc->kind == RECORD_INODE &&
+	    record_get_inode_head(image->value, key->first, n, &head) == NULL) {
+		t.is_dir = S_ISDIR(n->attr.mode);
+		t.has_name = n->attr.nlink > 0;
+		if (S_ISREG(n->attr.mode) && !record_is_inline(n->attr.mode, n->attr.size))
+			t.content = n->content;
+		t.path = find_path(sc, key, (struct record_name){n->parent, n->cookie});
+	} else if (sc->kind == RECORD_NAME &&
+	           record_get_numbers(image->value, &at, sizeof(at)) == NULL) {
+		t.path = find_path(sc, key, at);
+	} else if (image->state != IMAGE_KEPT || sc->traced == t.number) {
+		return;
+	}
+	sc->traced = t.number;
+	past_trace_put(&sc->s->out, &t);
+}
+
+int store_past_trace(struct store *s, const struct fs_op *op)
+{
+	struct scan *sc = mem_zalloc(sizeof(*sc));
+	int rc;
+
+	sc->s = s;
+	sc->op = op;
+	sc->steps_max = s->limits.read_budget / 2 + 1;
+	sc->visit = trace_record;
+	rc = run_scan(sc);
+	store_past_close(&sc->tree);
+	buf_free(&sc->path);
+	free(sc);
+	return rc;
+}
+
+/* ---- PAST_FORGET ---- */
+
+/* The image of an inode keeps its numbers, and so its size, times and author. */
+static void forget_image(struct scan *sc, const struct record_key_parts *key,
+                         struct record_image *image)
+{
+	struct store *s = sc->s;
+	const size_t i = store_points_before(s, key->third);
+	size_t head = 0;
+
+	if (image->state == IMAGE_DESTROYED || image->first_change > sc->op->forget.upto)
+		return;
+	if (i == s->points->n || s->points->at[i].stamp.index != key->third ||
+	    (sc->kind == RECORD_INODE &&
+	     record_get_inode_head(image->value, key->first, &sc->inode, &head) != NULL)) {
+		(void)store_fail(s, RFS_ECORRUPT, "an image of point %llu is damaged",
+		                 (unsigned long long)key->third);
+		return;
+	}
+	image->state = IMAGE_DESTROYED;
+	image->value.len = head;
+	store_image_replace(s, (struct past_subject){sc->kind, key->first, key->second},
+	                    &s->points->at[i], image);
+	store_point_save(s, &s->points->at[i]);
+	sc->steps++;
+}
+
+int store_past_forget(struct store *s, const struct fs_op *op)
+{
+	const enum past_records records = op->forget.records;
+	struct scan sc = {s, op, .steps_max = s->limits.past_steps, .visit = forget_image};
+
+	if (op->forget.numbers_len == 0 ||
+	    (records != PAST_OLD_INODES && records != PAST_OLD_XATTRS &&
+	     records != PAST_OLD_CHUNKS))
+		return -EINVAL;
+	return run_scan(&sc);
+}

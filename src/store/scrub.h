@@ -1,0 +1,30 @@
+/* The store's part of a scrub: it removes overwritten and deleted values from its files.
+ * Thread: the store's owner, unless a comment names another one. */
+#ifndef RFS_STORE_SCRUB_H
+#define RFS_STORE_SCRUB_H
+
+#include "store.h"
+
+/* The log index of the last complete FS_OP_SCRUB that was applied; 0: none. */
+raft_index store_scrub_wanted(const struct store *s);
+/* The index of the last scrub that this store has finished. It survives a restart, but is not part of
+ * snapshots. */
+raft_index store_scrubbed(const struct store *s);
+
+/* Scrub in these steps, after the entry `index` is flushed:
+ *
+ *   begin      forgets the values that watches could still get.
+ *   must_wait  is true while snapshots or readers from before `begin` are open.
+ *   work       thread: any, like store_reclaim(). Rewrites the database. After an error, call it again
+ *              later. -EAGAIN: only the deletion of old files is missing.
+ *   end        after `work` has succeeded. */
+void store_scrub_begin(struct store *s, raft_index index);
+bool store_scrub_must_wait(const struct store *s);
+int store_scrub_work(struct store *s, raft_index index, struct rfs_err *err);
+void store_scrub_end(struct store *s, raft_index index);
+
+/* Search for a former data directory that fsdir_rename_aside() has left beside the one of this store, or
+ * beside its parent. No scrub reaches it. Writes its path to the `size` bytes of `path`; "": none. */
+void store_find_set_aside(const struct store *s, char *path, size_t size);
+
+#endif
