@@ -1,0 +1,99 @@
+#!/usr/bin/env python3
+"""Measures what the history costs. The machine should be idle.
+
+puts   two clusters, with and without history, take turns for 130 s, so that the run includes two samples of all keys
+mount  operations in a mount, with and without history
+busy   one key is overwritten at full speed for five minutes, after a person has changed another one"""
+
+import argparse
+import json
+import signal
+import subprocess
+import time
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
+from functools import partial
+
+from compare import in_turn, usage_of
+from kit import fsbench, harness, new_cluster
+from report import Row
+
+TURN_S = 0.5
+
+
+@contextmanager
+def with_and_without() -> Iterator[tuple[harness.Cluster, harness.Cluster]]:
+    with new_cluster() as keeping, new_cluster() as plain:
+        plain.ctl("history", "off", "--yes")
+        yield keeping, plain
+
+
+@contextmanager
+def putting(cluster: harness.Cluster, keys: int, seconds: int) -> Iterator[subprocess.Popen[bytes]]:
+    argv = [harness.program("raftctl"), "--cluster", cluster.toml, "bench", "put", "--json", "--concurrency", 256, "--connections", 16,
+            "--keys", keys, "--seconds", seconds]
+    with subprocess.Popen(list(map(str, argv)), stdout=subprocess.PIPE) as process:
+        try:
+            yield process
+        finally:
+            process.kill()
+
+
+def rate_of(process: subprocess.Popen[bytes]) -> float:
+    return float(json.loads(process.communicate()[0])["ops_s"])
+
+
+def puts(seconds: int = 130) -> Iterator[Row]:
+    """Each load is stopped for half of the time, so its rate counts twice."""
+    with with_and_without() as clusters, ExitStack() as stack:
+        loads = [stack.enter_context(putting(cluster, 1000, seconds)) for cluster in clusters]
+        for turn in range(int(seconds / TURN_S)):
+            loads[turn % 2].send_signal(signal.SIGSTOP)
+            loads[1 - turn % 2].send_signal(signal.SIGCONT)
+            time.sleep(TURN_S)
+        for load in loads:
+            load.send_signal(signal.SIGCONT)
+        yield Row("put 16 B to 1,000 keys, 256 clients", "/s", 2 * rate_of(loads[0]), "without history", 2 * rate_of(loads[1]))
+
+
+def mount() -> Iterator[Row]:
+    with with_and_without() as clusters:
+        mounts = [cluster.mount().path for cluster in clusters]
+        for workload in ("stat", "read", "overwrite", "create"):
+            a, b = in_turn(*(partial(fsbench, where, workload) for where in mounts), rounds=7)
+            yield Row(f"mount: {workload} a file", "µs", a["p50_us"], "without history", b["p50_us"])
+
+
+def disk_mib(cluster: harness.Cluster) -> float:
+    """du(1) fails if a file vanishes, but still prints the sum."""
+    return float(subprocess.run(["du", "-sk", cluster.data(1)], capture_output=True, check=False).stdout.split()[0]) / 1024
+
+
+def busy(seconds: int = 300) -> Iterator[Row]:
+    with new_cluster() as cluster:
+        cluster.ctl("set", "conf", "before")
+        cluster.ctl("set", "conf", "after")
+        samples = []
+        with putting(cluster, 1, seconds) as load:
+            for _ in range(seconds):
+                time.sleep(1)
+                samples.append((disk_mib(cluster), usage_of([cluster.nodes[1]])[1]))
+            yield Row("put 16 B to one key", "/s", rate_of(load))
+        cluster.ctl("undo", "conf")
+        harness.equal(cluster.ctl("get", "conf").stdout, b"before", "the value after the undo")
+        for i, what in enumerate(("disk", "memory")):
+            first, last = (max(sample[i] for sample in part) for part in (samples[:60], samples[-60:]))
+            yield Row(f"a node's most {what} in the last minute", "MiB", last, "in the first minute", first)
+        yield Row("the history afterwards", "B", json.loads(cluster.ctl("history", "--json").stdout)["bytes"])
+
+
+def main() -> None:
+    parts: dict[str, Callable[[], Iterator[Row]]] = {"puts": puts, "mount": mount, "busy": busy}
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("part", choices=parts)
+    for row in parts[parser.parse_args().part]():
+        print(row.markdown(), flush=True)
+
+
+if __name__ == "__main__":
+    main()
