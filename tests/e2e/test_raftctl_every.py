@@ -28,6 +28,7 @@ WORKS = [
     ("ls -l deep/er", ENTRY, []),
     ("watch --from 1 --count 2", r"\d+ create color v\d+\n\d+ modify color v\d+\n", "index kind key version inode"),
     ("txn {dir}/txn", r"done at index \d+: 2 changes\n", "done index changes"),
+    ("destroy absent", r"(?s)absent: neither .* have scrubbed .* backups.*", "key complete index files nodes beyond_reach"),
     ("lock list", "", []),
     ("quota set deep --bytes 1M", "", "key index"),
     ("quota get deep", r"/deep  bytes \d+ of 1048576  inodes \d+\n", "key bytes bytes_max inodes"),
@@ -97,6 +98,10 @@ getval a b | too many
 delete | too few
 delete a b | too many
 delete a --if-version -1 | --if-version -1
+destroy | too few
+destroy a//b | a//b
+destroy -r / | top directory
+destroy a --wait x | --wait
 show a b | too many
 show a --prefix b | --prefix
 ls a b | too many

@@ -1,0 +1,399 @@
+/* The command 'raftctl destroy': removes a key and all its old values from every node. */
+#include "cmd_destroy.h"
+
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+#include <sys/stat.h>
+#include "../../base/clock.h"
+#include "../../base/log.h"
+#include "../core/survey.h"
+#include "../keys/call.h"
+#include "../keys/list_dir.h"
+#include "../keys/point.h"
+#include "forget.h"
+
+#define WAIT_S_DEFAULT 600u
+#define WAIT_S_MAX     (7u * 86400)
+#define POLL_MS        100u
+#define SURVEY_MS      1000u
+#define REMOVED_MS     13000u /* a new leader frees removed files only after 12 s */
+#define SHOWN_MAX      20u    /* names in a list */
+
+struct scrubbing_node {
+	raft_id id;
+	bool is_done, answers;
+	uint64_t heard_ms;
+	char address[WIRE_TEXT_MAX], set_aside[WIRE_TEXT_MAX];
+};
+
+struct destruction {
+	struct ctl *ctl;
+	struct forget f;
+	char key[FS_PATH_BYTES_MAX + 1];
+	const char *shown; /* the key in messages */
+	uint64_t wait_s, removed_end_ms;
+	struct ctl_call call;
+	struct scrubbing_node nodes[WIRE_MEMBERS_MAX]; /* the members */
+	size_t n_nodes;
+};
+
+static const char *const beyond_reach[] = {
+        "backups, exports and copies under other names",
+        "nodes that were removed from the cluster",
+        "saved copies of mounts, until their hosts are online",
+        "blocks of the disks that deleted files have used",
+};
+
+/* ---- the state machine ---- */
+
+static int execute_op(void *ctx, const struct fs_op *op, struct fs_result *res)
+{
+	struct destruction *d = ctx;
+	int rc;
+
+	ctl_call_end(&d->call);
+	rc = ctl_do(d->ctl, &d->call, op);
+	*res = d->call.result;
+	return rc;
+}
+
+static void sleep_briefly(struct ctl *ctl)
+{
+	const uint64_t end_ms = clock_mono_ms() + POLL_MS;
+
+	while (clock_mono_ms() < end_ms && !ctl_interrupted())
+		ctl_turn(ctl, POLL_MS);
+}
+
+static bool wait_for_leader(void *ctx)
+{
+	struct destruction *d = ctx;
+
+	if (d->removed_end_ms == 0)
+		d->removed_end_ms = clock_mono_ms() + REMOVED_MS;
+	sleep_briefly(d->ctl);
+	return clock_mono_ms() < d->removed_end_ms;
+}
+
+/* ---- the nodes ---- */
+
+static struct scrubbing_node find_node(const struct destruction *d, raft_id id)
+{
+	for (size_t i = 0; i < d->n_nodes; i++)
+		if (d->nodes[i].id == id)
+			return d->nodes[i];
+	return (struct scrubbing_node){id, .heard_ms = clock_mono_ms()};
+}
+
+static void update_nodes(struct destruction *d, const struct survey *s)
+{
+	const struct wire_status *members = survey_membership(s);
+	struct scrubbing_node nodes[WIRE_MEMBERS_MAX];
+
+	for (size_t i = 0; i < d->n_nodes; i++)
+		d->nodes[i].answers = false;
+	if (members == NULL)
+		return;
+	for (size_t i = 0; i < members->n_members; i++) {
+		const struct survey_node *answer = survey_answer_of(s, members->members[i].id);
+		struct scrubbing_node *n = &nodes[i];
+
+		*n = find_node(d, members->members[i].id);
+		memcpy(n->address, members->members[i].address, sizeof(n->address));
+		if (answer == NULL)
+			continue;
+		n->answers = true;
+		n->heard_ms = clock_mono_ms();
+		n->is_done |= answer->status.scrubbed >= d->f.scrub_index;
+		memcpy(n->set_aside, answer->status.set_aside, sizeof(n->set_aside));
+	}
+	d->n_nodes = members->n_members;
+	memcpy(d->nodes, nodes, d->n_nodes * sizeof(*nodes));
+}
+
+/* A silent node gets the time of --timeout, and one that answers gets that of --wait. */
+static void wait_for_nodes(struct destruction *d)
+{
+	const uint64_t began_ms = clock_mono_ms(), silent_ms = d->ctl->timeout_ms;
+
+	for (;; sleep_briefly(d->ctl)) {
+		bool waits;
+		uint64_t now;
+
+		update_nodes(d, ctl_survey(d->ctl, silent_ms, SURVEY_MS));
+		ctl_surveys_end(d->ctl);
+		now = clock_mono_ms();
+		waits = d->n_nodes == 0 && now - began_ms < silent_ms;
+		for (size_t i = 0; i < d->n_nodes; i++)
+			waits |= !d->nodes[i].is_done &&
+			         (d->nodes[i].answers || now - d->nodes[i].heard_ms < silent_ms);
+		if (!waits || now - began_ms >= d->wait_s * 1000 || ctl_interrupted())
+			return;
+	}
+}
+
+static size_t count_missing(const struct destruction *d)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < d->n_nodes; i++)
+		n += !d->nodes[i].is_done;
+	return n;
+}
+
+static bool is_complete(const struct destruction *d)
+{
+	return d->n_nodes > 0 && count_missing(d) == 0;
+}
+
+/* ---- the report ---- */
+
+static void print_paths(FILE *to, const struct forget_paths *paths, const char *meaning)
+{
+	if (paths->n > 0)
+		(void)fprintf(to, "%s\n", meaning);
+	for (size_t i = 0; i < paths->n && i < SHOWN_MAX; i++)
+		text_print(to, "  %s\n", paths->at[i]);
+	if (paths->n > SHOWN_MAX)
+		(void)fprintf(to, "  and %zu more, which --json lists\n", paths->n - SHOWN_MAX);
+}
+
+static void print_other_names(FILE *to, const struct forget *f)
+{
+	print_paths(to, &f->former,
+	            "These files have also had other names. Their old values go there too:");
+	print_paths(to, &f->kept,
+	            "These files still have other names. Their old values go there too, but their\n"
+	            "present values stay until you destroy these names:");
+}
+
+static void print_report(const struct destruction *d)
+{
+	const struct forget *f = &d->f;
+
+	if (f->inodes.n == 0)
+		text_print(stdout, "%s: neither the tree nor the history has this key\n", d->shown);
+	else
+		text_print(stdout, "%s: destroyed %s of %zu file%s that had this name%s\n",
+		           d->shown, f->deletes_key ? "all values" : "the old values", f->inodes.n,
+		           f->inodes.n == 1 ? "" : "s", f->is_recursive ? " or one below it" : "");
+	if (f->was_dir && !f->is_recursive)
+		(void)printf("A directory has had this name too. Its files need --recursive.\n");
+	print_other_names(stdout, f);
+	(void)printf("%zu of %zu nodes have scrubbed their disks.\n", d->n_nodes - count_missing(d),
+	             d->n_nodes);
+	(void)printf("Change a secret that has leaked. This command cannot reach:\n");
+	if (f->open_files > 0)
+		(void)printf(
+		        "  %llu removed or unnamed files that programs still have open; if one has "
+		        "the value,\n    end its program and run this command again\n",
+		        ull(f->open_files));
+	for (size_t i = 0; i < d->n_nodes; i++)
+		if (d->nodes[i].set_aside[0] != '\0')
+			text_print(stdout,
+			           "  %s on node %llu, and other directories that were set aside "
+			           "there: delete them\n",
+			           d->nodes[i].set_aside, ull(d->nodes[i].id));
+	for (size_t i = 0; i < sizeof(beyond_reach) / sizeof(beyond_reach[0]); i++)
+		(void)printf("  %s\n", beyond_reach[i]);
+}
+
+static json_t *paths_json(const struct forget_paths *paths)
+{
+	json_t *list = json_array();
+
+	for (size_t i = 0; i < paths->n; i++) {
+		json_t *o = json_object();
+
+		ctl_json_set_bytes(o, "key", paths->at[i], strlen(paths->at[i]));
+		(void)json_array_append_new(list, o);
+	}
+	return list;
+}
+
+static json_t *node_json(const struct scrubbing_node *n)
+{
+	json_t *o = json_pack("{s:I, s:b, s:b}", "id", (json_int_t)n->id, "scrubbed", n->is_done,
+	                      "reachable", n->answers);
+
+	ctl_json_set_bytes(o, "address", n->address, strlen(n->address));
+	if (n->set_aside[0] != '\0')
+		ctl_json_set_bytes(o, "set_aside", n->set_aside, strlen(n->set_aside));
+	return o;
+}
+
+static void print_report_json(const struct destruction *d)
+{
+	const struct forget *f = &d->f;
+	json_t *nodes = json_array(), *unreached = json_array(), *o;
+
+	for (size_t i = 0; i < d->n_nodes; i++)
+		(void)json_array_append_new(nodes, node_json(&d->nodes[i]));
+	for (size_t i = 0; i < sizeof(beyond_reach) / sizeof(beyond_reach[0]); i++)
+		(void)json_array_append_new(unreached, json_string(beyond_reach[i]));
+	o = json_pack("{s:b, s:I, s:I, s:I, s:o, s:o, s:o, s:o}", "complete", is_complete(d),
+	              "index", (json_int_t)f->scrub_index, "files", (json_int_t)f->inodes.n,
+	              "open_files", (json_int_t)f->open_files, "kept_names", paths_json(&f->kept),
+	              "former_names", paths_json(&f->former), "nodes", nodes, "beyond_reach",
+	              unreached);
+	ctl_json_set_bytes(o, "key", d->shown, strlen(d->shown));
+	ctl_json_print(o);
+}
+
+static int report_missing_nodes(const struct destruction *d)
+{
+	(void)fflush(stdout);
+	for (size_t i = 0; i < d->n_nodes; i++)
+		if (!d->nodes[i].is_done)
+			(void)ctl_error(
+			        d->ctl, CTL_NO, "node %llu (%s) %s", ull(d->nodes[i].id),
+			        d->nodes[i].address,
+			        d->nodes[i].answers
+			                ? "has not finished its scrub; its log shows the progress"
+			                : "does not answer; it scrubs its disk when it returns");
+	return ctl_error(d->ctl, CTL_NO,
+	                 "%s: not every node has confirmed that the values are gone. Run this "
+	                 "command again later",
+	                 d->shown);
+}
+
+/* ---- the command ---- */
+
+static int take_arguments(struct destruction *d, size_t operand)
+{
+	struct ctl *ctl = d->ctl;
+	const char *wait = ctl_args_option(&ctl->args, "wait");
+	const int rc = ctl_take_folder(ctl, operand, d->key);
+
+	if (rc != 0)
+		return rc;
+	d->f.key = d->key;
+	d->shown = d->key[0] != '\0' ? d->key : "/";
+	d->f.is_recursive = ctl_args_option(&ctl->args, "recursive") != NULL ||
+	                    ctl_args_option(&ctl->args, "r") != NULL;
+	if (operand >= ctl->args.n_operands || ctl->args.operands[operand][0] == '\0')
+		return ctl_usage_error(ctl, "KEY is missing", NULL);
+	if (d->key[0] == '\0' && d->f.deletes_key)
+		return ctl_error(
+		        ctl, CTL_USAGE,
+		        "the top directory cannot be destroyed. To destroy all old values: "
+		        "raftctl history forget --recursive /");
+	if (wait != NULL && (!text_to_number(wait, &d->wait_s) || d->wait_s > WAIT_S_MAX))
+		return ctl_usage_error(ctl, "--wait must be a number of seconds, up to a week",
+		                       wait);
+	return ctl_is_limited(ctl) ? ctl_refuse_role(ctl, "destroying values", CERT_ADMIN) : 0;
+}
+
+static bool needs_recursive(struct destruction *d)
+{
+	struct fs_attr attr;
+
+	return d->f.was_dir && !d->f.is_recursive &&
+	       (d->f.inodes.n == 0 ||
+	        (ctl_resolve(d->ctl, d->key, strlen(d->key), &attr) == 0 && S_ISDIR(attr.mode)));
+}
+
+static bool is_confirmed(const struct destruction *d)
+{
+	char answer[64];
+	ssize_t n;
+
+	if (ctl_args_option(&d->ctl->args, "yes") != NULL || !isatty(STDIN_FILENO))
+		return true;
+	print_other_names(stderr, &d->f);
+	text_print(stderr, "Destroy %s of %s (files: %zu)? This cannot be undone. [y/N] ",
+	           d->f.deletes_key ? "the present and all old values" : "all old values", d->shown,
+	           d->f.inodes.n);
+	n = ctl_read(d->ctl, STDIN_FILENO, answer, sizeof(answer) - 1);
+	answer[n > 0 ? n : 0] = '\0';
+	return strcasecmp(answer, "y\n") == 0 || strcasecmp(answer, "yes\n") == 0;
+}
+
+static int destroy_values(struct destruction *d)
+{
+	struct ctl *ctl = d->ctl;
+	int rc = forget_find(&d->f);
+
+	if (rc != 0)
+		return ctl_past_failed(ctl, d->key, rc, false);
+	if (needs_recursive(d))
+		return ctl_error(ctl, CTL_NO,
+		                 "%s: this is or was a directory. Use --recursive to destroy the "
+		                 "values of all files in it",
+		                 d->shown);
+	if (!is_confirmed(d))
+		return ctl_error(ctl, CTL_NO, "nothing was destroyed");
+	if ((rc = forget_destroy(&d->f)) != 0)
+		return ctl_error(
+		        ctl, (enum ctl_exit)ctl_past_failed(ctl, d->key, rc, true),
+		        "%s: the values are not destroyed yet. The command can be repeated",
+		        d->shown);
+	wait_for_nodes(d);
+	if (ctl->args.json)
+		print_report_json(d);
+	else
+		print_report(d);
+	return is_complete(d) ? CTL_DONE : report_missing_nodes(d);
+}
+
+int ctl_destroy(struct ctl *ctl, size_t operand, bool deletes_key)
+{
+	struct destruction d = {ctl, .wait_s = WAIT_S_DEFAULT};
+	int status;
+
+	d.f = (struct forget){.deletes_key = deletes_key,
+	                      .execute = execute_op,
+	                      .pause = wait_for_leader,
+	                      .ctx = &d};
+	status = take_arguments(&d, operand);
+	if (status == 0)
+		status = destroy_values(&d);
+	ctl_call_end(&d.call);
+	forget_free(&d.f);
+	return status;
+}
+
+static int destroy_run(struct ctl *ctl)
+{
+	return ctl_destroy(ctl, 0, true);
+}
+
+static const struct ctl_option options[] = {
+        CTL_OPTIONS_DESTROY,
+        {"yes", NULL, "do not ask for confirmation on a terminal"},
+        {0},
+};
+
+static const char details[] =
+        "  raftctl destroy db/password\n"
+        "  raftctl destroy -r db\n"
+        "\n"
+        "Deletes KEY, and removes all its values from the history, also from snapshots. Names,\n"
+        "sizes, times and authors stay. Then each node scrubs its disk: it deletes its old log\n"
+        "and rewrites its database. This also works if KEY was deleted earlier, or if the\n"
+        "history is off. 'raftctl history forget' does the same, but keeps the present value.\n"
+        "Both need the role admin.\n"
+        "\n"
+        "The command lists the other names of the same files. It cannot find copies, such as\n"
+        "the backup files of editors, so destroy the whole directory if you are not sure. It\n"
+        "cannot reach backups, removed nodes, the saved copies on hosts that are off, or freed\n"
+        "blocks of the disks. So change a secret that has leaked.\n"
+        "\n"
+        "A node that does not answer within --timeout scrubs its disk when it returns. Run the\n"
+        "command again to confirm that. With --json: key, complete, index, files, open_files,\n"
+        "kept_names, former_names, nodes and beyond_reach.\n"
+        "\n"
+        "Exit codes: 0 all nodes have scrubbed their disks; 1 a node has not, or KEY is a\n"
+        "directory; 2 wrong usage; 3 no answer from a majority in time; 4 permission denied.\n";
+
+const struct ctl_command cmd_destroy = {
+        .name = "destroy",
+        .operands = "KEY",
+        .summary = "remove a key and all its old values from every disk",
+        .details = details,
+        .operands_min = 1,
+        .operands_max = 1,
+        .options = options,
+        .run = destroy_run,
+};

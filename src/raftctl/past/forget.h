@@ -1,0 +1,41 @@
+/* Destroys the values of a key in the state machine, with the operations PAST_TRACE, PAST_DRAIN,
+ * PAST_FORGET and SCRUB (docs/internals/past.md, "Destroying"). Nothing here does I/O. All steps may be
+ * repeated after a failure. The functions return 0, or the error of an operation. */
+#ifndef RFS_RAFTCTL_PAST_FORGET_H
+#define RFS_RAFTCTL_PAST_FORGET_H
+
+#include "../../model/op.h"
+
+struct forget_numbers {
+	uint64_t *at;
+	size_t n, cap;
+};
+
+struct forget_paths {
+	char **at; /* sorted */
+	size_t n, cap;
+};
+
+/* The caller sets the members up to `ctx`, and zeros. */
+struct forget {
+	const char *key; /* without slashes at its ends; "": the whole tree */
+	bool is_recursive, deletes_key;
+	/* Execute an operation, and return its outcome. The result is borrowed until the next call. */
+	int (*execute)(void *ctx, const struct fs_op *op, struct fs_result *res);
+	/* Wait a moment for the leader to free removed files. Returns false to give up. */
+	bool (*pause)(void *ctx);
+	void *ctx;
+
+	struct forget_numbers inodes; /* that have had the name, or a name below it */
+	bool was_dir;                 /* a directory has had the name */
+	/* The other names of these inodes: those that they still have, and former ones. */
+	struct forget_paths kept, former;
+	uint64_t open_files;  /* removed files with unknown names that programs still use */
+	uint64_t scrub_index; /* the nodes must scrub up to this log entry */
+};
+
+int forget_find(struct forget *f); /* only reads */
+int forget_destroy(struct forget *f);
+void forget_free(struct forget *f);
+
+#endif

@@ -1,0 +1,345 @@
+/* After the steps of `raftctl destroy`, no record has a value of the key, and all other values stay. */
+#include "../../src/raftctl/past/forget.h"
+#include "../../src/store/history.h"
+#include "../../src/store/scrub.h"
+#include "past_kit.h"
+
+#define MARKER "marker-5f1c9e"
+
+static char large[40000]; /* three chunks, with the marker in the last one */
+static struct forget f;
+static unsigned requests;
+static void (*meanwhile)(void); /* runs before each request */
+
+static int execute_op(void *ctx, const struct fs_op *op, struct fs_result *res)
+{
+	(void)ctx;
+	ck_assert_uint_lt(++requests, 100000);
+	if (meanwhile != NULL)
+		meanwhile();
+	(void)run(op);
+	*res = k.res;
+	return res->err;
+}
+
+static void add_lingering(void *inos, uint64_t ino, uint64_t index, uint64_t bytes)
+{
+	(void)index;
+	(void)bytes;
+	buf_put_u64(inos, ino);
+}
+
+static bool free_like_the_leader(void *ctx)
+{
+	struct buf inos = {0};
+
+	(void)ctx;
+	(void)store_each_lingering(k.s, 0, 100, add_lingering, &inos);
+	OK(administer(&(struct fs_op){
+	        FS_OP_FREE, .linger = {.inos = inos.data, .inos_len = (uint32_t)inos.len}}));
+	OK(administer(&(struct fs_op){.kind = FS_OP_TRIM}));
+	buf_free(&inos);
+	return true;
+}
+
+static bool give_up(void *ctx)
+{
+	(void)ctx;
+	return false;
+}
+
+/* The number of records that have the marker after a flush. */
+static unsigned count_marked(void)
+{
+	struct store_flush *flush = store_flush_begin(k.s);
+	struct engine_bytes key = {0}, value;
+	struct engine_iter it;
+	struct raft_pos durable;
+	unsigned n = 0;
+
+	if (flush != NULL) {
+		store_flush_work(flush);
+		OK(store_flush_end(flush, &durable, &k.err));
+	}
+	engine_iter_open(k.s->e, &it, key, key);
+	while (engine_iter_next(&it, &key, &value, &k.err) == 1)
+		n += value.len > 0 && memmem(value.p, value.len, MARKER, strlen(MARKER)) != NULL;
+	engine_iter_close(&it);
+	return n;
+}
+
+static void run_forget(struct forget how)
+{
+	ck_assert_uint_gt(count_marked(), 0);
+	forget_free(&f);
+	f = how;
+	f.execute = execute_op;
+	f.pause = how.pause != NULL ? how.pause : give_up;
+	OK(forget_find(&f));
+	OK(forget_destroy(&f));
+	ck_assert_uint_eq(store_scrub_wanted(k.s), f.scrub_index);
+	kit_verify(&k);
+}
+
+/* Also check that no later freeing brings the marker back. */
+static void destroy(struct forget how)
+{
+	how.deletes_key = true;
+	run_forget(how);
+	ck_assert_uint_eq(count_marked(), 0);
+	(void)free_like_the_leader(NULL);
+	ck_assert_uint_eq(count_marked(), 0);
+}
+
+static void setup(void)
+{
+	open_with_history();
+	k.s->limits.past_steps = 3;
+	k.s->limits.read_budget = 6;
+	memset(large, 'x', sizeof(large) - 1);
+	memcpy(large + sizeof(large) - 100, MARKER, strlen(MARKER));
+	meanwhile = NULL;
+}
+
+static void teardown(void)
+{
+	forget_free(&f);
+	kit_close(&k);
+}
+
+static void move(const char *from_dir, const char *from, const char *to_dir, const char *to)
+{
+	const uint64_t a = from_dir[0] != '\0' ? ino_of(from_dir) : FS_ROOT_INO,
+	               b = to_dir[0] != '\0' ? ino_of(to_dir) : FS_ROOT_INO;
+
+	wait_s(5);
+	OK(RUN(FS_OP_RENAME, .entry = {a, kit_str(from), b, kit_str(to)}));
+}
+
+START_TEST(test_each_file_that_had_the_name_is_destroyed)
+{
+	const uint64_t small = edit("db/key", MARKER), chunked = edit("db/key", large);
+	uint64_t other, link;
+
+	OK(RUN(FS_OP_PAST_NAME, .past.name = FS_STR("release")));
+	OK(RUN(FS_OP_SETXATTR, .ino = ino_of("db/key"),
+	       .xattr = {FS_STR("user.a"), MARKER, sizeof(MARKER)}));
+	(void)edit("db/key.tmp", MARKER "2");
+	move("db", "key.tmp", "db", "key");
+	large[0] = 'o';
+	memset(large + sizeof(large) - 100, 'o', 20);
+	other = edit("db/other", large);
+	(void)edit("db/other", "new");
+	move("", "db", "", "old");
+	OK(RUN(FS_OP_DELETE, FS_F_RECURSIVE, .path = FS_STR("old")));
+	(void)edit("db/third", "");
+	OK(RUN(FS_OP_MKNOD,
+	       .create = {ino_of("db"), FS_STR("key"), S_IFLNK | 0777, .target = FS_STR(MARKER)}));
+	link = k.pos.index;
+	destroy((struct forget){.key = "db/key"});
+	ck_assert_uint_eq(f.inodes.n, 3);
+	ck_assert_uint_eq(f.former.n, 2);
+	ck_assert_str_eq(f.former.at[0], "db/key.tmp");
+	ck_assert_str_eq(f.former.at[1], "old/key");
+	ck_assert_int_eq(get_at(small, "db/key"), RFS_EDESTROYED);
+	ck_assert_int_eq(get_at(chunked, "db/key"), RFS_EDESTROYED);
+	OK(RUN(FS_OP_RESOLVE, .at = chunked, .path = FS_STR("db/key")));
+	ck_assert_uint_eq(k.res.attr.size, sizeof(large) - 1);
+	OK(RUN(FS_OP_RESOLVE, .at = link, .path = FS_STR("db/key")));
+	ck_assert_int_eq(RUN(FS_OP_READLINK, .at = link, .ino = k.res.attr.ino), RFS_EDESTROYED);
+	ck_assert(was(other, "db/other", large));
+}
+END_TEST
+
+START_TEST(test_forget_keeps_the_present_value_and_its_future)
+{
+	const uint64_t old = edit("key", large), kept = edit("key", "present");
+
+	run_forget((struct forget){.key = "key"});
+	ck_assert_uint_eq(count_marked(), 0);
+	(void)edit("key", "later");
+	ck_assert_int_eq(get_at(old, "key"), RFS_EDESTROYED);
+	ck_assert(was(kept, "key", "present"));
+}
+END_TEST
+
+START_TEST(test_a_hard_link_keeps_its_value_and_is_listed)
+{
+	(void)edit("key", MARKER);
+	OK(RUN(FS_OP_LINK, .ino = ino_of("key"), .entry = {FS_ROOT_INO, FS_STR("link")}));
+	(void)edit("key", "present");
+	destroy((struct forget){.key = "key"});
+	ck_assert(f.kept.n == 1 && f.former.n == 0 && was(0, "link", "present"));
+	ck_assert_str_eq(f.kept.at[0], "link");
+}
+END_TEST
+
+START_TEST(test_an_open_file_and_queued_chunks_do_not_return)
+{
+	uint64_t ino;
+
+	k.s->limits.freed_at_once = k.s->limits.freed_beside = 0;
+	(void)edit("key", large);
+	(void)edit("key", "");
+	(void)edit("key", large); /* with a new content number, because the old chunks are queued */
+	(void)edit("key", "");
+	(void)edit("key", large);
+	ino = ino_of("key");
+	OK(RUN(FS_OP_UNLINK, .entry = {FS_ROOT_INO, FS_STR("key"), .keep_ino = ino}));
+	destroy((struct forget){.key = "key"});
+	ck_assert_int_ne(RUN(FS_OP_GETATTR, .ino = ino), 0);
+	OK(RUN(FS_OP_SESSION_CLOSE, .flags = 0));
+	kit_verify(&k);
+}
+END_TEST
+
+START_TEST(test_other_files_keep_chunks_under_new_content_numbers)
+{
+	char text[6000] = {0};
+	uint64_t point;
+
+	k.s->limits.freed_at_once = k.s->limits.freed_beside = 0;
+	memset(text, 'o', sizeof(text) - 1);
+	(void)edit("other", text);
+	(void)edit("other", "");
+	point = edit("other", text);
+	(void)edit("other", "");
+	(void)edit("key", MARKER);
+	destroy((struct forget){.key = "key"});
+	ck_assert(was(point, "other", text));
+}
+END_TEST
+
+START_TEST(test_a_large_tree_is_destroyed_with_or_without_a_history)
+{
+	char path[32];
+
+	if (_i == 1)
+		OK(RUN(FS_OP_PAST_SET, .settings.mode = PAST_OFF));
+	for (int i = 0; i < 600; i++) {
+		(void)snprintf(path, sizeof(path), "top/%d/%d", i % 7, i);
+		OK(put(path, i % 100 == 0 ? large : MARKER));
+	}
+	(void)edit("other", "");
+	destroy((struct forget){"top", .is_recursive = true});
+	ck_assert_uint_eq(f.inodes.n, 608);
+}
+END_TEST
+
+/* The file has its name only between two points, and is freed after the second one. */
+START_TEST(test_a_file_that_no_point_shows_is_destroyed)
+{
+	for (int i = 0; i < 200; i++) {
+		OK(put("dir/key", "busy"));
+		OK(RUN(FS_OP_DELETE, .path = FS_STR("dir/key")));
+	}
+	OK(put("dir/key", large));
+	OK(RUN(FS_OP_DELETE, .path = FS_STR("dir/key")));
+	(void)edit("other", "");
+	run_forget((struct forget){.key = "dir/key"});
+	ck_assert(count_marked() > 0 && f.open_files > 0);
+	destroy((struct forget){"dir/key", .pause = free_like_the_leader});
+	ck_assert_uint_eq(f.open_files, 0);
+}
+END_TEST
+
+static uint64_t points[40];
+
+static void drop_a_point(void)
+{
+	drop_some(points[requests % 40]);
+}
+
+START_TEST(test_points_may_be_dropped_meanwhile)
+{
+	for (int i = 0; i < 40; i += 2) {
+		points[i] = edit("key", MARKER);
+		points[i + 1] = edit("other", "");
+		if (i % 4 == 0)
+			OK(RUN(FS_OP_PAST_NAME,
+			       .past.name = (struct fs_str){large, (uint32_t)i + 1}));
+	}
+	requests = (unsigned)_i;
+	meanwhile = drop_a_point;
+	destroy((struct forget){.key = "key"});
+}
+END_TEST
+
+START_TEST(test_a_page_returns_to_images_that_have_moved_behind_its_cursor)
+{
+	uint8_t number[8];
+	struct fs_op op = {FS_OP_PAST_FORGET,
+	                   .forget = {PAST_OLD_INODES, number, 8, .upto = PAST_NOW}};
+	struct reader r;
+
+	for (int i = 0; i < 10; i++) {
+		(void)edit("key", MARKER);
+		(void)edit("other", "");
+	}
+	(void)edit("key", "");
+	put_le64(number, ino_of("key"));
+	for (; run(&op) == 0 && k.res.value == 0; drop(op.forget.cursor.point)) {
+		r = reader_of(k.res.data, k.res.data_len);
+		op.forget.cursor = past_cursor_get(&r);
+	}
+	ck_assert_uint_ne(op.forget.cursor.point, 0);
+	OK(RUN(FS_OP_SCRUB, .flags = 0));
+	ck_assert_uint_eq(count_marked(), 0);
+}
+END_TEST
+
+START_TEST(test_stored_replies_and_events_lose_the_value)
+{
+	struct buf steps = {0};
+	struct history_event e;
+
+	(void)edit("key", MARKER);
+	etcd_step_put(&steps, &(struct etcd_step){ETCD_RANGE, .range.key = FS_STR("key")});
+	for (int i = 0; i < 9; i++) {
+		become("admin");
+		OK(RUN(FS_OP_ETCD_CHANGE, .etcd = {steps.data, (uint32_t)steps.len}));
+		ck_assert_ptr_nonnull(memmem(k.res.data, k.res.data_len, MARKER, strlen(MARKER)));
+	}
+	buf_free(&steps);
+	destroy((struct forget){.key = "key"});
+	store_scrub_begin(k.s, f.scrub_index);
+	ck_assert(!store_history_get(k.s, store_history_find(k.s, 0), &e));
+	ck_assert_uint_eq(store_history_start(k.s), f.scrub_index + 1);
+}
+END_TEST
+
+START_TEST(test_a_scrub_waits_only_for_older_readers)
+{
+	struct store *old, *newer;
+
+	kit_commit(&k);
+	old = store_reader_open(k.s);
+	store_scrub_begin(k.s, k.pos.index);
+	newer = store_reader_open(k.s);
+	ck_assert(store_scrub_must_wait(k.s));
+	store_reader_close(old);
+	ck_assert(!store_scrub_must_wait(k.s));
+	store_reader_close(newer);
+}
+END_TEST
+
+int main(void)
+{
+	Suite *suite = suite_create("store_forget");
+	TCase *tc = tcase_create("forget");
+
+	tcase_add_checked_fixture(tc, setup, teardown);
+	tcase_add_test(tc, test_each_file_that_had_the_name_is_destroyed);
+	tcase_add_test(tc, test_forget_keeps_the_present_value_and_its_future);
+	tcase_add_test(tc, test_a_hard_link_keeps_its_value_and_is_listed);
+	tcase_add_test(tc, test_an_open_file_and_queued_chunks_do_not_return);
+	tcase_add_test(tc, test_other_files_keep_chunks_under_new_content_numbers);
+	tcase_add_loop_test(tc, test_a_large_tree_is_destroyed_with_or_without_a_history, 0, 2);
+	tcase_add_test(tc, test_a_file_that_no_point_shows_is_destroyed);
+	tcase_add_loop_test(tc, test_points_may_be_dropped_meanwhile, 0, 3);
+	tcase_add_test(tc, test_a_page_returns_to_images_that_have_moved_behind_its_cursor);
+	tcase_add_test(tc, test_stored_replies_and_events_lose_the_value);
+	tcase_add_test(tc, test_a_scrub_waits_only_for_older_readers);
+	suite_add_tcase(suite, tc);
+	return kit_run(suite);
+}
