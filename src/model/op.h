@@ -229,6 +229,9 @@ enum fs_op_kind {
 	 * With the flag EACH: the changes between each two neighbouring points, the newest pair first;
 	 * past.from and past.to may then be any indexes. -ESTALE: a point does not exist. */
 	FS_OP_PAST_CHANGES = 89,
+	/* Returns a cursor and pages like PAST_CHANGES. The items (struct fs_quota) have a directory's path
+	 * and an estimate of the bytes that its old files use. The client adds those with the same path. */
+	FS_OP_PAST_USAGE = 94,
 	/* Returns a cursor, and then a struct past_trace for each of the records forget.records of the
 	 * inodes in forget.numbers. Without numbers: of all inodes, and without paths. If forget.name is
 	 * set, other names in directories are omitted. The pages are as for PAST_CHANGES. */

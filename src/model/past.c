@@ -48,6 +48,13 @@ static const struct fields status_fields = FIELDS(status, struct past_status);
 static const struct fields change_fields = FIELDS(change, struct past_change);
 static const struct fields trace_fields = FIELDS(trace, struct past_trace);
 
+const char *past_mode_name(enum past_mode mode)
+{
+	static const char *const names[] = {"inherit", "on", "metadata", "off"};
+
+	return mode <= PAST_OFF ? names[mode] : "unknown";
+}
+
 void past_put_author(struct buf *b, const struct past_stamp *stamp)
 {
 	buf_put(b, stamp->author.p, stamp->author.len);

@@ -18,6 +18,7 @@
 #define PAST_KEEP_S_MAX        (100ull * 366 * 86400)
 #define PAST_BYTES_DEFAULT     (256ull << 20)
 #define PAST_BYTES_MIN         (64ull << 10)
+#define PAST_DISK_PART         16u /* the history gets at most this part of the leader's disk */
 #define PAST_BYTES_MAX         (1ull << 40)
 
 /* What the history keeps of a directory. The numbers are part of the protocol and of the log. */
@@ -27,6 +28,8 @@ enum past_mode {
 	PAST_METADATA = 2, /* no contents, targets of links, or extended attributes */
 	PAST_OFF = 3,      /* nothing new, also below this directory */
 };
+
+const char *past_mode_name(enum past_mode mode); /* "inherit", "on", "metadata" or "off" */
 
 /* A change, and who has made it. */
 struct past_stamp {

@@ -80,6 +80,28 @@ static void put_state(struct node *n, const struct wire_status *st, struct buf *
 	           counts.sessions);
 }
 
+static void put_history(const struct wire_status *st, struct buf *b)
+{
+	const struct past_status *h = &st->history;
+
+	expo_gauge(b, "raftfs_history_on", "1 unless the history is off.", h->mode != PAST_OFF);
+	expo_gauge(b, "raftfs_history_bytes", "Size of the history.", h->bytes);
+	expo_gauge(b, "raftfs_history_limit_bytes", "Largest size of the history.", h->bytes_max);
+	expo_gauge(b, "raftfs_history_keep_seconds", "How long the history keeps changes.",
+	           h->keep_s);
+	expo_gauge(b, "raftfs_history_points", "Points in the history.", h->n_points);
+	expo_gauge(b, "raftfs_history_snapshots", "Points that have a name.", h->n_names);
+	expo_gauge(b, "raftfs_history_oldest_seconds",
+	           "Date of the oldest point, in seconds since 1970; 0: there is none.",
+	           (uint64_t)h->oldest_ns / 1000000000u);
+	expo_gauge(b, "raftfs_history_sampling",
+	           "1 while there are so many changes that the history keeps only samples.",
+	           h->is_sampling);
+	expo_gauge(b, "raftfs_history_limited_by_bytes",
+	           "1 while the history is at its largest size, and shorter than it should be.",
+	           st->is_history_short || h->is_full);
+}
+
 /* The metrics with a sample for each other node. Only a leader has the last three. */
 static void put_peers(struct node *n, const struct wire_status *st, struct buf *b)
 {
@@ -229,6 +251,7 @@ void report_metrics(struct node *n, struct buf *out)
 	put_role(&rs, out);
 	put_log(&st, out);
 	put_state(n, &st, out);
+	put_history(&st, out);
 	put_connections(n, &counts, out);
 	put_peers(n, &st, out);
 	put_counts(n, &counts, out);

@@ -114,6 +114,15 @@ static void put_size(struct node *n, const struct wire_status *st, json_t *o)
 	set(o, "uptime_ms", st->uptime_ms);
 }
 
+/* The member "history" has the samples of the plots. */
+static void put_past(const struct past_status *h, json_t *o)
+{
+	set_text(o, "past_mode", past_mode_name(h->mode));
+	set(o, "past_bytes", h->bytes);
+	set(o, "past_bytes_max", h->bytes_max);
+	set(o, "past_oldest_ms", (uint64_t)h->oldest_ns / 1000000u);
+}
+
 void report_status(struct node_web *w, uint64_t since_s, uint64_t events_after_ms, struct buf *out)
 {
 	struct node *n = w->node;
@@ -130,6 +139,7 @@ void report_status(struct node_web *w, uint64_t since_s, uint64_t events_after_m
 	set_text(o, "address", n->address);
 	put_position(n, st, o);
 	put_size(n, st, o);
+	put_past(&st->history, o);
 	(void)json_object_set_new(o, "members", members(n, st));
 	history_each(&w->history, since_s, add_sample, history);
 	(void)json_object_set_new(o, "history", history);

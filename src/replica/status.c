@@ -1,4 +1,5 @@
 /* Collects the status of this node for `raftctl status` and the metrics. Asks no other node. */
+#include "../store/past.h"
 #include "replica_priv.h"
 
 #include <stdio.h>
@@ -100,6 +101,21 @@ bool replica_was_current(const struct replica *r)
 	return reads_was_current(r->reads);
 }
 
+/* The leader drops whole points, so a history at its limit is somewhat smaller than the limit. */
+static void fill_history(const struct replica *r, struct wire_status *st)
+{
+	const uint64_t of_disk = space_total_bytes(r->space) / PAST_DISK_PART;
+	struct past_status *h = &st->history;
+
+	*h = store_past_status(core_store(r->core));
+	if (of_disk != 0 && of_disk < h->bytes_max)
+		h->bytes_max = of_disk;
+	st->is_history_short =
+	        h->n_points > 0 &&
+	        (h->bytes >= h->bytes_max / 10 * 9 || h->n_points >= PAST_POINTS_MAX) &&
+	        (uint64_t)h->oldest_ns / 1000000u + h->keep_s * 1000 > st->date_ms;
+}
+
 void replica_get_status(struct replica *r, struct wire_status *st)
 {
 	struct raft_status rs = core_status(r->core);
@@ -146,6 +162,7 @@ void replica_get_status(struct replica *r, struct wire_status *st)
 	st->conf_joint = core_conf(r->core)->n_old > 0;
 	fill_members(r, st);
 	fill_load(r, st);
+	fill_history(r, st);
 }
 
 void replica_get_counts(const struct replica *r, struct replica_counts *out)

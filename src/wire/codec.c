@@ -115,6 +115,9 @@ static const struct field status[] = {
 	[40] = FIELD(leases.leases), FIELD(leases.objects), FIELD(leases.revocations),
 	[43] = FIELD(leases.wait_us_max), FIELD(leases.hits), FIELD(leases.misses),
 	[46] = FIELD(accepts_plain), FIELD(is_restricted),
+	[50] = FIELD(history.mode), FIELD(history.keep_s), FIELD(history.bytes_max), FIELD(history.bytes),
+	[54] = FIELD(history.n_points), FIELD(history.n_names), FIELD(history.oldest_ns),
+	[57] = FIELD(history.is_sampling), FIELD(history.is_full), FIELD(is_history_short),
 	[48] = FIELD(scrubbed), FIELD(set_aside),
 };
 #undef STRUCT

@@ -180,7 +180,10 @@ struct wire_status {
 	struct wire_lease_counts leases;
 	bool accepts_plain; /* the node accepts connections without TLS */
 	bool is_restricted; /* see access_is_restricted() */
-	uint64_t scrubbed;  /* the last FS_OP_SCRUB that this node has finished; 0: none */
+	/* Mode 0: the node's version has no history. bytes_max includes the limit of this node's disk. */
+	struct past_status history;
+	bool is_history_short; /* the bytes limit the history, and not its age */
+	uint64_t scrubbed;     /* the last FS_OP_SCRUB that this node has finished; 0: none */
 	/* A directory beside the node's own one with older data, which no scrub reaches; "": none. */
 	char set_aside[WIRE_TEXT_MAX];
 };

@@ -87,6 +87,7 @@ static const struct need needs[] = {
         {FS_OP_PAST_TRACE, .arg = NULL},
         {FS_OP_PAST_LIST, .arg = NULL},
         {FS_OP_PAST_FIND, .arg = NULL},
+        {FS_OP_PAST_USAGE, .arg = NULL},
         {FS_OP_PAST_CHANGES, "past.path", "dir", .level = ACCESS_READ},
         {FS_OP_ETCD_READ, "etcd.steps", "file", ACCESS_READ, ETCD_RANGE},
         {FS_OP_ETCD_READ, "etcd.steps", "file", ACCESS_READ, ETCD_COMPARE},

@@ -1,6 +1,7 @@
 /* The command 'raftctl status': shows the state of every node of the cluster. */
 #include <inttypes.h>
 #include <string.h>
+#include "../../base/progress.h"
 #include "../../client/tolerance.h"
 #include "../core/output.h"
 #include "../core/survey.h"
@@ -64,11 +65,35 @@ static void print_tolerance(const struct survey *s)
 	buf_free(&text);
 }
 
+static bool has_history(const struct wire_status *st)
+{
+	return st != NULL && st->protocol_version >= FS_VERSION_0_2 &&
+	       st->history.mode != PAST_INHERIT;
+}
+
+static void print_history(const struct wire_status *st)
+{
+	char bytes[32], most[32], date[CTL_DATE_BYTES];
+
+	if (st->history.n_points == 0) {
+		(void)printf("history: %s\n", past_mode_name(st->history.mode));
+		return;
+	}
+	progress_format_bytes(st->history.bytes, bytes, sizeof(bytes));
+	progress_format_bytes(st->history.bytes_max, most, sizeof(most));
+	(void)printf("history: %s of %s, back to %s%s\n", bytes, most,
+	             ctl_local_date(st->history.oldest_ns, date),
+	             st->is_history_short || st->history.is_full
+	                     ? "; it is at its limit: 'raftctl history' shows what uses the space"
+	                     : "");
+}
+
 static void print_status_json(const struct survey *s, const char *cluster,
                               const struct survey_node *const *nodes, size_t n)
 {
 	json_t *list = json_array();
 	struct tolerance t = tolerance_of_survey(s);
+	const struct wire_status *newest = ctl_newest_status(s);
 	struct survey_leader leader;
 
 	survey_get_leader(s, &leader);
@@ -77,11 +102,12 @@ static void print_status_json(const struct survey *s, const char *cluster,
 		if (cluster[0] == '\0') /* use the cluster name that this node reports */
 			cluster = nodes[i]->status.cluster;
 	}
-	ctl_json_print(json_pack("{s:s?, s:o, s:o, s:b, s:o}", "cluster",
-	                         cluster[0] != '\0' ? cluster : NULL, "leader",
-	                         ctl_json_id(leader.known ? leader.id : 0), "survives_failures",
-	                         t.has_quorum ? json_integer(t.failures) : json_null(),
-	                         "restricted", ctl_is_restricted(s), "nodes", list));
+	ctl_json_print(json_pack(
+	        "{s:s?, s:o, s:o, s:b, s:o?, s:o}", "cluster", cluster[0] != '\0' ? cluster : NULL,
+	        "leader", ctl_json_id(leader.known ? leader.id : 0), "survives_failures",
+	        t.has_quorum ? json_integer(t.failures) : json_null(), "restricted",
+	        ctl_is_restricted(s), "history",
+	        has_history(newest) ? ctl_history_json(&newest->history) : NULL, "nodes", list));
 }
 
 static int status_run(struct ctl *ctl)
@@ -97,6 +123,8 @@ static int status_run(struct ctl *ctl)
 		print_status_json(s, ctl->cluster, nodes, n);
 	else
 		print_table(nodes, n);
+	if (has_history(ctl_newest_status(s)) && !ctl->args.json)
+		print_history(ctl_newest_status(s));
 	if (ctl_is_restricted(s) && !ctl->args.json)
 		(void)puts("the cluster is restricted: 'raftctl access list' shows who may read "
 		           "and write");
@@ -129,7 +157,8 @@ static const char details[] =
         "The last line says how many more voters may fail before the cluster stops. A voter\n"
         "that the leader cannot reach counts as failed. In JSON this is \"survives_failures\",\n"
         "which is null without a quorum. The line before it says whether the cluster is\n"
-        "restricted: whether there is a directory in which not everyone may write.\n"
+        "restricted: whether there is a directory in which not everyone may write. The\n"
+        "line \"history\" says how large the history is, and how far back it reaches.\n"
         "\n"
         "Waits up to 2 s for the nodes, or as --timeout says.\n"
         "Exit codes: 0 at least one node answered; 2 wrong usage or configuration; 3 no node\n"

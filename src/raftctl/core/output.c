@@ -80,6 +80,30 @@ const char *ctl_format_date(int64_t at_s, char out[CTL_DATE_BYTES])
 	return out;
 }
 
+const char *ctl_local_date(int64_t date_ns, char out[CTL_DATE_BYTES])
+{
+	const time_t t = (time_t)(date_ns / 1000000000);
+	struct tm tm;
+
+	if (localtime_r(&t, &tm) == NULL || strftime(out, CTL_DATE_BYTES, "%F %T", &tm) == 0)
+		out[0] = '\0';
+	return out;
+}
+
+json_t *ctl_history_json(const struct past_status *st)
+{
+	char date[CTL_DATE_BYTES];
+
+	return json_pack("{s:s, s:s?, s:I, s:I, s:I, s:I, s:I, s:b, s:b}", "mode",
+	                 past_mode_name(st->mode), "oldest",
+	                 st->n_points > 0 ? ctl_format_date(st->oldest_ns / 1000000000, date)
+	                                  : NULL,
+	                 "bytes", (json_int_t)st->bytes, "bytes_max", (json_int_t)st->bytes_max,
+	                 "keep_seconds", (json_int_t)st->keep_s, "points", (json_int_t)st->n_points,
+	                 "snapshots", (json_int_t)st->n_names, "sampling", st->is_sampling, "full",
+	                 st->is_full);
+}
+
 void ctl_print_list(const struct ctl *ctl, const char *name, json_t *list, struct buf *cells)
 {
 	struct buf table = {0};

@@ -16,6 +16,12 @@ void ctl_print_list(const struct ctl *ctl, const char *name, json_t *list, struc
 /* Write a time in seconds since 1970 as "2026-11-20T12:00:00Z". Returns `out`. */
 const char *ctl_format_date(int64_t at_s, char out[CTL_DATE_BYTES]);
 
+/* Write a date as "2026-12-24 18:03:11" in the local time zone. Returns `out`. */
+const char *ctl_local_date(int64_t date_ns, char out[CTL_DATE_BYTES]);
+
+/* The state of the history, for `status` and `history`. */
+json_t *ctl_history_json(const struct past_status *st);
+
 void ctl_put_base64(struct buf *b, const void *p, size_t n);
 /* Add bytes to a JSON object as the member `name`, or as `name`_base64 if they are not UTF-8. */
 void ctl_json_set_bytes(json_t *object, const char *name, const void *p, size_t n);

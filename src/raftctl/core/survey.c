@@ -44,7 +44,7 @@ bool ctl_disk_is_full(const struct wire_status *st)
 	return st->room != 0 && st->room < WIRE_ROOM_ENOUGH;
 }
 
-bool ctl_is_restricted(const struct survey *s)
+const struct wire_status *ctl_newest_status(const struct survey *s)
 {
 	const struct wire_status *newest = NULL;
 
@@ -52,6 +52,13 @@ bool ctl_is_restricted(const struct survey *s)
 		if (s->nodes[i].reachable &&
 		    (newest == NULL || s->nodes[i].status.applied > newest->applied))
 			newest = &s->nodes[i].status;
+	return newest;
+}
+
+bool ctl_is_restricted(const struct survey *s)
+{
+	const struct wire_status *newest = ctl_newest_status(s);
+
 	return newest != NULL && newest->is_restricted;
 }
 

@@ -22,5 +22,7 @@ bool ctl_disk_is_full(const struct wire_status *st);
 bool ctl_is_restricted(const struct survey *s); /* according to the most current node */
 json_t *ctl_node_json(const struct survey_node *n);
 json_t *ctl_json_id(raft_id id); /* null for id 0 */
+/* The status of the node that has applied the most entries. NULL: no node has answered. */
+const struct wire_status *ctl_newest_status(const struct survey *s);
 
 #endif

@@ -37,6 +37,7 @@ struct copying {
 	uint64_t files, directories, links, others, bytes, skipped;
 	uint64_t missing; /* see archive_missing() */
 	uint64_t closed;  /* directories that export may not read */
+	uint64_t unkept;  /* export --at: files and directories that the history lacks */
 	/* What export leaves out on purpose: numbers of files. */
 	uint64_t unprivileged, devices, vanishing, other_owners;
 };

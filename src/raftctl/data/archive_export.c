@@ -11,6 +11,7 @@
 #include "../keys/failure.h"
 #include "../keys/list_dir.h"
 #include "../keys/own_rights.h"
+#include "../keys/point.h"
 #include "../keys/tree_walk.h"
 #include "../keys/value.h"
 #include "../keys/xattrs.h"
@@ -72,16 +73,20 @@ static int describe_file(struct copying *x, struct exported *f)
 	archive_entry_copy_stat(f->entry, &st);
 	archive_entry_set_pathname(f->entry, *path == '\0' ? "." : path + (x->root_len > 0));
 	rc = S_ISLNK(a->mode) ? add_target(x, f) : 0;
-	return rc == 0 ? xattrs_each(x->ctl, a->ino, add_xattr, f) : rc;
+	if (rc != 0)
+		return rc;
+	rc = xattrs_each(x->ctl, a->ino, add_xattr, f);
+	/* The history may have the files of a directory, although it lacks its extended attributes. */
+	return S_ISDIR(a->mode) ? ctl_skip_unkept(x->ctl, archive_key(x), rc, &x->unkept) : rc;
 }
 
 /* ---- files ---- */
 
 /* Whether the error means that a file or its directory was removed or replaced meanwhile. */
-static bool is_gone(int rc)
+static bool is_gone(const struct copying *x, int rc)
 {
-	return rc == -ENOENT || rc == -ESTALE || rc == -EISDIR || rc == -ENOTDIR || rc == -ELOOP ||
-	       rc == -EINVAL;
+	return x->ctl->at == 0 && (rc == -ENOENT || rc == -ESTALE || rc == -EISDIR ||
+	                           rc == -ENOTDIR || rc == -ELOOP || rc == -EINVAL);
 }
 
 static void free_exported(struct exported *f)
@@ -107,7 +112,7 @@ static int read_file(struct copying *x, uint64_t parent, const struct ctl_entry 
 		if (rc != 0)
 			return rc;
 		rc = describe_file(x, f);
-	} while (is_regular && is_gone(rc) && ++tries < REPLACED_TRIES);
+	} while (is_regular && is_gone(x, rc) && ++tries < REPLACED_TRIES);
 	return tries == REPLACED_TRIES ? -EAGAIN : rc;
 }
 
@@ -128,6 +133,7 @@ static int enter_directory(struct copying *x, struct tree_walk *w, struct export
 	int rc = tree_walk_list(w, x->ctl, f->value.attr.ino, f->entry);
 
 	f->entry = NULL;
+	rc = ctl_skip_unkept(x->ctl, archive_key(x), rc, &x->unkept);
 	return rc == 0 ? CTL_DONE : ctl_failed(x->ctl, archive_key(x), rc, false);
 }
 
@@ -152,7 +158,10 @@ static int export_file(struct copying *x, const struct archive_sink *sink, struc
 	if (rc != 0 && err.code != 0)
 		status = ctl_error(x->ctl, CTL_NO, "%s: %s", archive_key(x), err.msg);
 	else if (rc != 0)
-		status = is_gone(rc) ? CTL_DONE : ctl_failed(x->ctl, archive_key(x), rc, false);
+		status = is_gone(x, rc) || ctl_skip_unkept(x->ctl, archive_key(x), rc,
+		                                           &x->unkept) == 0
+		                 ? CTL_DONE
+		                 : ctl_failed(x->ctl, archive_key(x), rc, false);
 	else if ((status = write_file(x, sink, &f)) == CTL_DONE && S_ISDIR(mode))
 		status = enter_directory(x, w, &f);
 	free_exported(&f);

@@ -10,6 +10,7 @@
 #include "../../base/mem.h"
 #include "../core/output.h"
 #include "../keys/list_dir.h"
+#include "../keys/point.h"
 #include "archive.h"
 
 /* Whether `path` names a tar file, such as "a.tar.gz" or "-". Otherwise it is a directory. */
@@ -31,7 +32,7 @@ static int copy_files(struct ctl *ctl, struct copying *x, int (*copy)(struct cop
 	char key[FS_PATH_BYTES_MAX + 1], *locale;
 	int status = ctl_take_folder(ctl, 1, key), here;
 
-	if (status != CTL_DONE)
+	if (status != CTL_DONE || (status = ctl_take_at(ctl)) != CTL_DONE)
 		return status;
 	*x = (struct copying){.ctl = ctl, .path = ctl->args.operands[0], .top_fd = -1};
 	x->is_tar = is_tar(x->path);
@@ -125,6 +126,11 @@ static int export_run(struct ctl *ctl)
 		        ctl, CTL_REFUSED,
 		        "export: the copy is incomplete: it has only what you may read. 'raftctl "
 		        "whoami' shows the directories that you can export as a whole");
+	if (x.unkept > 0)
+		return ctl_error(ctl, CTL_NO,
+		                 "export: the copy is incomplete: the history lacks the %" PRIu64
+		                 " keys above",
+		                 x.unkept);
 	return CTL_DONE;
 }
 
@@ -154,7 +160,8 @@ static const char export_details[] =
         "\n"
         "Clients can continue meanwhile, so the files are not from one moment: a file that is\n"
         "renamed during the export may be missing or appear twice. For a copy of one moment,\n"
-        "use 'raftctl backup'.\n"
+        "use --at with a snapshot, or 'raftctl backup'. With --at, the command names the keys\n"
+        "that the history has not kept, copies the rest, and fails.\n"
         "\n"
         "If you may read only a part of KEY, the command copies that part, names the closed\n"
         "directories, and exits with 4.\n"
@@ -181,6 +188,7 @@ static const char import_details[] =
 
 static const struct ctl_option export_options[] = {
         {"privileges", NULL, "also copy set-user-ID/set-group-ID bits, capabilities and devices"},
+        CTL_OPTION_AT,
         {0},
 };
 

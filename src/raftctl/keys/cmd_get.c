@@ -8,6 +8,7 @@
 #include "../core/output.h"
 #include "call.h"
 #include "failure.h"
+#include "point.h"
 #include "value.h"
 
 static bool ends_with_newline(const struct ctl_value *v)
@@ -113,7 +114,7 @@ static int get_run(struct ctl *ctl)
 	struct ctl_value v;
 	int rc = ctl_check_key(ctl, key);
 
-	if (rc != 0)
+	if (rc != 0 || (rc = ctl_take_at(ctl)) != 0)
 		return rc;
 	rc = ctl_value_get(ctl, key, &v, &err);
 	if (is_getval && (rc == 0 || rc == -ENOENT))
@@ -128,12 +129,14 @@ static int get_run(struct ctl *ctl)
 
 static const struct ctl_option options[] = {
         {"out", "FILE", "write the value to FILE; after an error FILE is unchanged"},
+        CTL_OPTION_AT,
         {0},
 };
 
 static const char get_details[] =
         "  raftctl get color\n"
         "  raftctl get app/tls/cert --out cert.pem\n"
+        "  raftctl get app/db.conf --at yesterday\n"
         "\n"
         "Prints exactly the stored bytes. Only on a terminal, a newline is added if the value\n"
         "does not end with one. The answer includes every change that was acknowledged before\n"

@@ -6,17 +6,7 @@
 #include "../core/output.h"
 #include "failure.h"
 #include "list_dir.h"
-
-/* The types of files. The index is the file type in the mode (S_IFMT), shifted by 12 bits. */
-static const struct {
-	char letter;
-	const char *name;
-} kinds[16] = {
-        [S_IFIFO >> 12] = {'p', "fifo"},      [S_IFCHR >> 12] = {'c', "character device"},
-        [S_IFDIR >> 12] = {'d', "directory"}, [S_IFBLK >> 12] = {'b', "block device"},
-        [S_IFREG >> 12] = {'-', "file"},      [S_IFLNK >> 12] = {'l', "symlink"},
-        [S_IFSOCK >> 12] = {'s', "socket"},
-};
+#include "point.h"
 
 static void format_details(struct buf *b, const struct fs_attr *a)
 {
@@ -25,7 +15,7 @@ static void format_details(struct buf *b, const struct fs_attr *a)
 	char when[32] = "?";
 	struct tm tm;
 
-	buf_put_u8(b, (uint8_t)kinds[a->mode >> 12 & 15].letter);
+	buf_put_u8(b, (uint8_t) "?pc?d?b?-?l?s???"[a->mode >> 12 & 15]);
 	for (unsigned i = 0; i < 9; i++)
 		buf_put_u8(b, (uint8_t)((a->mode >> (8 - i) & 1) != 0 ? bits[i] : '-'));
 	if (localtime_r(&s, &tm) != NULL)
@@ -69,7 +59,7 @@ static void print_list_json(const struct ctl_dir *d)
 		ctl_json_set_bytes(o, "name", e->name, strlen(e->name));
 		(void)json_object_update_new(
 		        o, json_pack("{s:s, s:s, s:I, s:I, s:I, s:I, s:I, s:I}", "type",
-		                     kinds[a->mode >> 12 & 15].name, "mode", mode, "uid",
+		                     ctl_type_name(a->mode), "mode", mode, "uid",
 		                     (json_int_t)a->uid, "gid", (json_int_t)a->gid, "links",
 		                     (json_int_t)a->nlink, "size", (json_int_t)a->size, "mtime_ns",
 		                     (json_int_t)a->mtime_ns, "version", (json_int_t)a->version));
@@ -100,7 +90,7 @@ static int ls_run(struct ctl *ctl)
 	struct ctl_dir d = {0};
 	int status = ctl_take_folder(ctl, 0, key), rc;
 
-	if (status != CTL_DONE)
+	if (status != CTL_DONE || (status = ctl_take_at(ctl)) != CTL_DONE)
 		return status;
 	rc = list_key(ctl, key, &d);
 	if (rc != 0)
@@ -115,6 +105,7 @@ static int ls_run(struct ctl *ctl)
 
 static const struct ctl_option options[] = {
         {"l", NULL, "also show mode, links, user, size, time of the last change and version"},
+        CTL_OPTION_AT,
         {0},
 };
 

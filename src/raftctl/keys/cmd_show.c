@@ -10,6 +10,7 @@
 #include "failure.h"
 #include "list_dir.h"
 #include "own_rights.h"
+#include "point.h"
 #include "tree_walk.h"
 #include "value.h"
 
@@ -28,6 +29,7 @@ struct listing {
 	struct key *keys;
 	size_t n, cap;
 	size_t printed;
+	uint64_t unkept; /* files and directories that the history lacks */
 };
 
 /* ---- listing ---- */
@@ -56,6 +58,7 @@ static int list_tree(struct listing *l, struct buf *path, uint64_t ino)
 			continue;
 		} else if (S_ISDIR(e->attr.mode)) {
 			rc = tree_walk_list(&w, l->ctl, e->attr.ino, NULL);
+			rc = ctl_skip_unkept(l->ctl, key, rc, &l->unkept);
 		} else {
 			l->keys = mem_grow(l->keys, &l->cap, l->n + 1, sizeof(*l->keys));
 			l->keys[l->n++] =
@@ -127,15 +130,6 @@ static void print_key(struct listing *l, const char *key, const char *kind, cons
 	buf_free(&line);
 }
 
-static const char *type_of(uint32_t mode)
-{
-	if (S_ISFIFO(mode))
-		return "fifo";
-	if (S_ISSOCK(mode))
-		return "socket";
-	return S_ISCHR(mode) ? "character device" : "block device";
-}
-
 /* Whether the key is too long for a request. Its value is then read by directory and name. */
 static bool is_too_long(const struct key *k)
 {
@@ -155,7 +149,7 @@ static void start_value(struct ctl *ctl, struct ctl_call *call, const struct key
 static int finish_value(struct listing *l, struct ctl_call *call, const struct key *k,
                         struct rfs_err *err)
 {
-	const char *type = type_of(k->attr.mode), *slash = strrchr(k->path, '/');
+	const char *type = ctl_type_name(k->attr.mode), *slash = strrchr(k->path, '/');
 	struct ctl_value v = {0};
 	int rc;
 
@@ -178,6 +172,8 @@ static int finish_value(struct listing *l, struct ctl_call *call, const struct k
 	if (rc == 0)
 		print_key(l, k->path, "value", v.data.data, v.data.len);
 	ctl_value_free(&v);
+	if (l->ctl->at != 0)
+		return ctl_skip_unkept(l->ctl, k->path, rc, &l->unkept);
 	/* Skip a key that was removed or replaced since it was listed. */
 	return rc == -ENOENT || rc == -ESTALE || rc == -EISDIR || rc == -ELOOP || rc == -ENOTDIR ||
 	                       rc == -EINVAL
@@ -248,7 +244,7 @@ static int list_and_print(struct listing *l)
 	if (rc != 0)
 		return ctl_failed(l->ctl, l->prefix[0] != '\0' ? l->prefix : "show", rc, false);
 	(void)own_rights_report_gaps(l->ctl, &l->rights, l->prefix);
-	return CTL_DONE;
+	return l->unkept == 0 ? CTL_DONE : CTL_NO;
 }
 
 static int show_run(struct ctl *ctl)
@@ -265,6 +261,8 @@ static int show_run(struct ctl *ctl)
 	l.prefix += l.prefix[0] == '/';
 	rc = check_prefix(ctl, l.prefix);
 	if (rc == 0)
+		rc = ctl_take_at(ctl);
+	if (rc == 0)
 		rc = own_rights_get_for_prefix(ctl, &l.rights, l.prefix);
 	if (rc == 0)
 		rc = list_and_print(&l);
@@ -278,6 +276,7 @@ static int show_run(struct ctl *ctl)
 static const struct ctl_option options[] = {
         {"keys", NULL, "only print the keys, not their values"},
         {"prefix", "PREFIX", "the same as the argument PREFIX"},
+        CTL_OPTION_AT,
         {0},
 };
 
@@ -291,6 +290,8 @@ static const char details[] =
         "exact. Each value is read separately, so the list is not a snapshot of one moment.\n"
         "With --json: an array of objects with key and value (key_base64, value_base64 if not\n"
         "UTF-8). Directories that you may not read are skipped, and named on standard error.\n"
+        "With --at, all values are from that moment. Keys that the history has not kept are\n"
+        "named on standard error, and the exit code is 1.\n"
         "\n"
         "Exit codes: 0 shown, even if there is no such key; 2 wrong usage; 3 no answer from a\n"
         "majority in time; 4 you may read nothing there.\n";

@@ -52,9 +52,11 @@ static const struct {
         {-EINVAL, "this is a fifo, a socket or a device, which has no value"},
         {-EAGAIN, "the value kept changing while it was read. Try again, or raise --timeout"},
         {-EBUSY, "this directory or one below it has rules, so it cannot be removed or replaced. "
-                 "'raftctl access reset DIR' removes the rules of a directory. To see them: "
+                 "'raftctl access reset DIR' removes the rules of a directory, and 'raftctl "
+                 "history inherit DIR' its own mode of the history. To see the rules: "
                  "raftctl access list "},
-        {-EXDEV, "a hard link cannot cross the border of a directory with a quota or with rules"},
+        {-EXDEV, "a hard link cannot cross the border of a directory with a quota or with rules, "
+                 "or with its own mode of the history"},
         {RFS_ENOTKEPT, "not kept in the history, which has no contents of files above 1 MiB, and "
                        "follows the modes that 'raftctl history' shows"},
         {RFS_EDESTROYED,

@@ -48,6 +48,17 @@ int ctl_take_folder(const struct ctl *ctl, size_t operand, char key[FS_PATH_BYTE
 	return n == 0 ? CTL_DONE : ctl_check_key(ctl, n > FS_PATH_BYTES_MAX ? text : key);
 }
 
+const char *ctl_type_name(uint32_t mode)
+{
+	static const char *const names[16] = {
+	        [S_IFIFO >> 12] = "fifo",      [S_IFCHR >> 12] = "character device",
+	        [S_IFDIR >> 12] = "directory", [S_IFBLK >> 12] = "block device",
+	        [S_IFREG >> 12] = "file",      [S_IFLNK >> 12] = "symlink",
+	        [S_IFSOCK >> 12] = "socket"};
+
+	return names[mode >> 12 & 15] != NULL ? names[mode >> 12 & 15] : "unknown";
+}
+
 void ctl_dir_add(struct ctl_dir *dir, struct fs_str name, const struct fs_attr *attr)
 {
 	dir->at = mem_grow(dir->at, &dir->cap, dir->n + 1, sizeof(*dir->at));

@@ -13,6 +13,8 @@ int ctl_take_folder(const struct ctl *ctl, size_t operand, char key[FS_PATH_BYTE
 int ctl_resolve(struct ctl *ctl, const char *path, size_t n, struct fs_attr *attr);
 int ctl_lookup(struct ctl *ctl, uint64_t dir, struct fs_str name, struct fs_attr *attr);
 
+const char *ctl_type_name(uint32_t mode); /* "file", "directory", "symlink" and so on */
+
 struct ctl_dir {
 	struct ctl_entry {
 		char *name;

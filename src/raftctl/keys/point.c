@@ -3,20 +3,9 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <time.h>
 #include "../../base/clock.h"
 #include "call.h"
 #include "failure.h"
-
-const char *ctl_local_date(int64_t date_ns, char out[CTL_DATE_BYTES])
-{
-	const time_t t = (time_t)(date_ns / 1000000000);
-	struct tm tm;
-
-	if (localtime_r(&t, &tm) == NULL || strftime(out, CTL_DATE_BYTES, "%F %T", &tm) == 0)
-		out[0] = '\0';
-	return out;
-}
 
 /* ---- the state of the history ---- */
 
@@ -161,4 +150,12 @@ int ctl_take_at(struct ctl *ctl)
 
 	ctl->at = ctl_at(point);
 	return status;
+}
+
+int ctl_skip_unkept(struct ctl *ctl, const char *key, int code, uint64_t *skipped)
+{
+	if (code != RFS_ENOTKEPT && code != RFS_EDESTROYED)
+		return code;
+	(*skipped)++;
+	return ctl_error(ctl, CTL_DONE, "%s: %s", key[0] != '\0' ? key : "/", rfs_strerror(code));
 }

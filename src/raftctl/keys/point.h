@@ -25,6 +25,10 @@ int ctl_point_failed(struct ctl *ctl, const char *text, int code);
 /* Set ctl->at from the option --at, if it is given. Returns an exit code. */
 int ctl_take_at(struct ctl *ctl);
 
+/* For commands that read many keys: if `code` means that the history lacks `key`, print that, count the
+ * key in *skipped, and return 0. Otherwise return `code`. */
+int ctl_skip_unkept(struct ctl *ctl, const char *key, int code, uint64_t *skipped);
+
 /* The value of fs_op.at and ctl->at that reads `point`. */
 static inline uint64_t ctl_at(uint64_t point)
 {
@@ -36,8 +40,5 @@ int ctl_past_status(struct ctl *ctl, struct past_status *st); /* errors: those o
 int ctl_need_history(struct ctl *ctl, struct past_status *st);
 /* ctl_failed() for operations of the history: it also explains -ESTALE and -EOPNOTSUPP. */
 int ctl_past_failed(struct ctl *ctl, const char *key, int code, bool change);
-
-/* Write a date as "2026-12-24 18:03:11" in the local time zone. Returns `out`. */
-const char *ctl_local_date(int64_t date_ns, char out[CTL_DATE_BYTES]);
 
 #endif

@@ -42,7 +42,7 @@ static int read_file(struct ctl *ctl, struct ctl_call *call, const struct fs_op 
 	int rc = ctl_do(ctl, call, op);
 
 	/* The file was removed. The key may name another file now, so the caller tries again. */
-	if (rc == -ENOENT || rc == -ESTALE)
+	if (ctl->at == 0 && (rc == -ENOENT || rc == -ESTALE))
 		return -EAGAIN;
 	if (rc == 0 && (!call->result.has_attr || call->result.attr.version != attr->version))
 		return -EAGAIN;
@@ -164,7 +164,8 @@ static int get_by_name(struct ctl *ctl, uint64_t dir, const char *name, struct c
 	if (rc == 0)
 		rc = ctl_value_finish(ctl, &read, v, err);
 	ctl_call_end(&read);
-	return rc == -ESTALE ? -EAGAIN : rc; /* the name may belong to another file now */
+	/* In the present, the name may belong to another file now. */
+	return rc == -ESTALE && ctl->at == 0 ? -EAGAIN : rc;
 }
 
 int ctl_value_get_at(struct ctl *ctl, uint64_t dir, const char *name, struct ctl_value *v,

@@ -1,38 +1,218 @@
 /* The command 'raftctl history': shows and sets what the history keeps. */
+#include <errno.h>
+#include <inttypes.h>
 #include <string.h>
+#include <unistd.h>
 #include "../keys/call.h"
+#include "../keys/condition.h"
+#include "../keys/list_dir.h"
+#include "../keys/own_rights.h"
 #include "../keys/point.h"
+#include "modes.h"
+#include "summary.h"
+
+static const struct {
+	int code;
+	const char *text;
+} reasons[] = {
+        {-E2BIG, "contains more than 50,000 files and directories, which is too many for a mode of "
+                 "its own. Set the mode on an empty directory, and move the files into it"},
+        {-EXDEV, "cannot have a mode of its own: a file in it has a hard link outside of it. Find "
+                 "the file in a mount with 'find -type f -links +1', and replace it with a copy"},
+        {-EUSERS,
+         "there are already 1,024 directories with rules or a mode of their own. Make room "
+         "with 'raftctl history inherit DIR'"},
+        {-ENOTDIR, "this or a part of its path is a file, and only directories have a mode. Move "
+                   "the file into a directory of its own"},
+};
+
+static int change_history(struct ctl *ctl, const char *what, const struct fs_op *op)
+{
+	struct fs_result result;
+	const int rc = ctl_change(ctl, *op, NULL, &result);
+
+	for (size_t i = 0; i < sizeof(reasons) / sizeof(reasons[0]); i++)
+		if (reasons[i].code == rc)
+			return ctl_error(ctl, CTL_NO, "%s: %s", what, reasons[i].text);
+	if (rc == -EOPNOTSUPP)
+		return ctl_past_failed(ctl, what, rc, true);
+	return ctl_finish_change(ctl, what, rc, &result, NULL);
+}
+
+/* ---- limits ---- */
+
+static int set_limits(struct ctl *ctl)
+{
+	const char *keep = ctl_args_option(&ctl->args, "keep"),
+	           *bytes = ctl_args_option(&ctl->args, "bytes");
+	uint64_t keep_s = 0, bytes_max = 0;
+
+	if (ctl->args.n_operands > 1)
+		return ctl_usage_error(
+		        ctl, "the limits are for the whole history, so set takes no DIR", NULL);
+	if (keep == NULL && bytes == NULL)
+		return ctl_usage_error(ctl, "history set needs --keep, --bytes or both", NULL);
+	if (keep != NULL && (!when_parse_duration(fs_str_of(keep), &keep_s) || keep_s == 0 ||
+	                     keep_s > PAST_KEEP_S_MAX))
+		return ctl_usage_error(
+		        ctl, "--keep must be a time from 1s to 100 years, such as 12h, 90d or 8w",
+		        keep);
+	if (bytes != NULL && (!text_to_amount(bytes, &bytes_max) || bytes_max < PAST_BYTES_MIN ||
+	                      bytes_max > PAST_BYTES_MAX))
+		return ctl_usage_error(ctl, "--bytes must be a size from 64K to 1T, such as 1G",
+		                       bytes);
+	return change_history(
+	        ctl, "history",
+	        &(struct fs_op){FS_OP_PAST_SET,
+	                        .settings = {.keep_s = keep_s, .bytes_max = bytes_max}});
+}
+
+/* ---- modes ---- */
+
+/* Ask on the terminal whether the whole history may be deleted. Returns an exit code. */
+static int confirm_deletion(struct ctl *ctl)
+{
+	char answer[64] = "", date[CTL_DATE_BYTES];
+	struct past_status st;
+	const int rc = ctl_past_status(ctl, &st);
+
+	if (rc != 0)
+		return ctl_past_failed(ctl, "history", rc, false);
+	if (st.mode == PAST_OFF || ctl_args_option(&ctl->args, "yes") != NULL)
+		return CTL_DONE;
+	(void)ctl_error(ctl, CTL_DONE,
+	                "this deletes the whole history since %s and all its %" PRIu64
+	                " snapshots, and cannot be undone",
+	                ctl_local_date(st.oldest_ns, date), st.n_names);
+	if (!isatty(STDIN_FILENO))
+		return ctl_error(ctl, CTL_USAGE, "to do that: raftctl history off --yes");
+	(void)fputs("Type yes to continue: ", stderr);
+	if (ctl_read(ctl, STDIN_FILENO, answer, sizeof(answer) - 1) > 0 &&
+	    strcmp(answer, "yes\n") == 0)
+		return CTL_DONE;
+	return ctl_error(ctl, CTL_NO, "nothing was changed");
+}
+
+/* Say so if a directory's new mode has no effect yet. */
+static void warn_if_overruled(struct ctl *ctl, const char *dir)
+{
+	const struct access_dir *off;
+	struct own_rights rights;
+	struct past_status st;
+
+	if (ctl_past_status(ctl, &st) == 0 && st.mode == PAST_OFF) {
+		(void)ctl_error(ctl, CTL_DONE, "%s: nothing is kept until 'raftctl history on'",
+		                dir);
+	} else if (own_rights_get(ctl, &rights) == 0) {
+		if ((off = past_find_off_dir(rights.table, dir)) != NULL)
+			(void)ctl_error(ctl, CTL_DONE,
+			                "%s: nothing is kept while the history is off in %.*s", dir,
+			                (int)off->path.len, off->path.p);
+		own_rights_free(&rights);
+	}
+}
+
+static int set_dir_mode(struct ctl *ctl, const char *dir, enum past_mode mode)
+{
+	const struct fs_op op = {FS_OP_ACCESS_SET,
+	                         .access = {fs_str_of(dir), FS_ACCESS_HISTORY, mode,
+	                                    .uid = geteuid(), .gid = getegid()}};
+	struct fs_attr attr;
+	/* A mistyped name must not look as if the secrets were protected. */
+	int rc = ctl_resolve(ctl, dir, strlen(dir), &attr), status;
+	const bool is_new = rc == -ENOENT && mode != PAST_INHERIT;
+
+	if (rc != 0 && !is_new)
+		return ctl_past_failed(ctl, dir, rc, false);
+	if ((status = ctl_check_new_key(ctl, dir)) != CTL_DONE ||
+	    (status = change_history(ctl, dir, &op)) != CTL_DONE)
+		return status;
+	if (is_new)
+		(void)ctl_error(ctl, CTL_DONE, "%s: did not exist, and was created", dir);
+	else if (mode == PAST_OFF || mode == PAST_METADATA)
+		(void)ctl_error(
+		        ctl, CTL_DONE,
+		        "%s: its older versions stay in the history. To delete them: raftctl "
+		        "history forget --recursive %s",
+		        dir, dir);
+	if (mode == PAST_ON || mode == PAST_METADATA)
+		warn_if_overruled(ctl, dir);
+	return CTL_DONE;
+}
+
+static int set_mode(struct ctl *ctl, enum past_mode mode)
+{
+	char dir[FS_PATH_BYTES_MAX + 1];
+	int status = ctl_take_folder(ctl, 1, dir);
+
+	if (status != CTL_DONE)
+		return status;
+	if (dir[0] != '\0')
+		return set_dir_mode(ctl, dir, mode);
+	if (mode == PAST_INHERIT)
+		return ctl_usage_error(ctl, "history inherit needs a DIR below the top directory",
+		                       NULL);
+	if (mode == PAST_OFF && (status = confirm_deletion(ctl)) != CTL_DONE)
+		return status;
+	return change_history(ctl, "history",
+	                      &(struct fs_op){FS_OP_PAST_SET, .settings.mode = mode});
+}
+
+/* ---- the command ---- */
 
 static int history_run(struct ctl *ctl)
 {
-	const char *verb = ctl->args.operands[0];
-	const struct fs_op op = {FS_OP_PAST_SET,
-	                         .settings.mode = strcmp(verb, "on") == 0 ? PAST_ON : PAST_OFF};
-	struct ctl_call call = {0};
-	int rc;
+	const char *verb = ctl->args.n_operands > 0 ? ctl->args.operands[0] : NULL;
 
-	if (strcmp(verb, "on") != 0 && strcmp(verb, "off") != 0)
-		return ctl_usage_error(ctl, "the subcommand of history must be on or off", verb);
-	if (op.settings.mode == PAST_OFF && ctl_args_option(&ctl->args, "yes") == NULL)
-		return ctl_usage_error(ctl, "this deletes the whole history, so it needs --yes",
+	if (verb != NULL && strcmp(verb, "set") == 0)
+		return set_limits(ctl);
+	if (ctl_args_option(&ctl->args, "keep") != NULL ||
+	    ctl_args_option(&ctl->args, "bytes") != NULL)
+		return ctl_usage_error(ctl, "--keep and --bytes only work with 'history set'",
 		                       NULL);
-	rc = ctl_do(ctl, &call, &op);
-	ctl_call_end(&call);
-	return rc == 0 ? CTL_DONE : ctl_past_failed(ctl, "history", rc, true);
+	if (verb == NULL)
+		return past_print_summary(ctl);
+	for (enum past_mode mode = PAST_INHERIT; mode <= PAST_OFF; mode++)
+		if (strcmp(verb, past_mode_name(mode)) == 0)
+			return set_mode(ctl, mode);
+	return ctl_usage_error(
+	        ctl, "the subcommand of history must be on, metadata, off, inherit or set", verb);
 }
 
 static const struct ctl_option options[] = {
-        {"yes", NULL, "do not ask before deleting the history"},
+        {"keep", "TIME", "set: how long changes are kept, such as 90d (default: 30d)"},
+        {"bytes", "N", "set: how large the history may be, such as 1G (default: 256M)"},
+        {"yes", NULL, "do not ask before deleting"},
         {0},
 };
 
+static const char details[] =
+        "  raftctl history\n"
+        "  raftctl history set --keep 90d --bytes 1G\n"
+        "  raftctl history metadata secrets\n"
+        "\n"
+        "Without a subcommand, shows how far back the history reaches, its size and limits,\n"
+        "and an estimate of the directories that use most of it. Only an admin can change it:\n"
+        "\n"
+        "  on [DIR]        keep changes with their contents\n"
+        "  metadata [DIR]  keep authors, times and names, but no contents\n"
+        "  off DIR         keep nothing new in DIR and below it\n"
+        "  off             delete the whole history and all snapshots, and keep nothing\n"
+        "  inherit DIR     let DIR follow the directory above it again\n"
+        "  set             change the limits; the oldest changes above them are dropped\n"
+        "\n"
+        "A directory with its own mode cannot be renamed or removed, and files cannot be\n"
+        "renamed or linked across its border (EXDEV); mv copies them instead.\n"
+        "\n"
+        "Exit codes: 0 done; 1 not possible; 2 wrong usage; 3 no answer from a majority in\n"
+        "time; 4 permission denied.\n";
+
 const struct ctl_command cmd_history = {
         .name = "history",
-        .operands = "on|off",
+        .operands = "[on|metadata|off|inherit|set] [DIR]",
         .summary = "show or set what the history keeps",
-        .details = "  raftctl history on\n",
-        .operands_min = 1,
-        .operands_max = 1,
+        .details = details,
+        .operands_max = 2,
         .options = options,
         .run = history_run,
 };

@@ -356,6 +356,7 @@ static void touch_change(struct store *s, uint64_t session, const struct fs_op *
 	case FS_OP_PAST_LIST:
 	case FS_OP_PAST_FIND:
 	case FS_OP_PAST_CHANGES:
+	case FS_OP_PAST_USAGE:
 	case FS_OP_PAST_TRACE:
 	case FS_OP_IN_USE:
 	case FS_OP_RENEW: break;

@@ -5,6 +5,7 @@
 #include <string.h>
 #include "../past/changes.h"
 #include "../past/drop.h"
+#include "../past/usage.h"
 #include "../records/authors.h"
 #include "../records/notes.h"
 
@@ -238,7 +239,8 @@ int store_op_past_find(struct store *s, const struct fs_op *op, struct fs_result
 
 int store_op_past_changes(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
-	const int rc = store_past_changes(s, op);
+	const int rc =
+	        op->kind == FS_OP_PAST_USAGE ? store_past_usage(s, op) : store_past_changes(s, op);
 
 	res->value = rc == 1;
 	return rc < 0 ? rc : 0;

@@ -1,0 +1,246 @@
+/* The command 'raftctl diff': shows how the files differ between two points. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
+#include "../../base/mem.h"
+#include "../keys/call.h"
+#include "../keys/list_dir.h"
+#include "../keys/point.h"
+#include "changes.h"
+#include "listing.h"
+#include "modes.h"
+#include "patch.h"
+
+struct diff {
+	struct ctl *ctl;
+	char key[FS_PATH_BYTES_MAX + 1];
+	uint64_t from, to; /* `from` may be the later one */
+	bool names_only, counts;
+	struct past_listing listing;
+	uint64_t printed, incomplete, added, removed;
+	struct rfs_err err;
+};
+
+/* ---- what differs ---- */
+
+/* A change in a directory that has moved is found when that directory is expanded. */
+static int add_change(const struct past_change *c, void *ctx)
+{
+	struct diff *d = ctx;
+	const bool is_backwards = d->from > d->to;
+	char *path = mem_printf("%.*s", (int)c->path.len, c->path.len > 0 ? c->path.p : "");
+
+	if (fs_str_cmp(c->path, c->old_path) == 0)
+		past_listing_add(&d->listing,
+		                 &(struct past_line){.path = path,
+		                                     .from = d->from,
+		                                     .to = d->to,
+		                                     .before = is_backwards ? c->after : c->before,
+		                                     .after = is_backwards ? c->before : c->after});
+	free(path);
+	return 0;
+}
+
+static int path_to_line(const void *path, const void *line)
+{
+	return past_path_cmp(path, ((const struct past_line *)line)->path);
+}
+
+/* A patch can rename only a regular file, and only to a new name. */
+static void find_renames(struct past_listing *l)
+{
+	past_find_renames(l->at, l->n);
+	for (struct past_line *line = l->at; line < l->at + l->n; line++) {
+		struct past_line *source;
+
+		if (line->verb != PAST_RENAMED)
+			continue;
+		source = bsearch(line->other, l->at, l->n, sizeof(*l->at), path_to_line);
+		if (line->before.ino == 0 && S_ISREG(line->after.mode)) {
+			line->before = source->before;
+			continue;
+		}
+		source->verb = PAST_REMOVED;
+		line->verb = line->before.ino == 0 ? PAST_CREATED : PAST_CHANGED;
+	}
+}
+
+/* The list of changes is empty for a key that does not exist, and for one that is not kept. */
+static int check_key_at(struct diff *d, uint64_t point)
+{
+	struct ctl_call call = {0};
+	struct fs_attr attr;
+	int rc;
+
+	d->ctl->at = ctl_at(point);
+	rc = ctl_resolve(d->ctl, d->key, strlen(d->key), &attr);
+	if (rc == 0 && S_ISDIR(attr.mode))
+		rc = ctl_do(
+		        d->ctl, &call,
+		        &(struct fs_op){FS_OP_READDIR, .ino = attr.ino, .list.bytes_max = 1024});
+	d->ctl->at = 0;
+	ctl_call_end(&call);
+	return rc == -ENOTDIR || rc == -ELOOP ? -ENOENT : rc;
+}
+
+static int list_differences(struct diff *d)
+{
+	const struct past_query q = {d->key, MIN(d->from, d->to), .to = MAX(d->from, d->to)};
+	const int before = check_key_at(d, d->from);
+	int rc = before == 0 || before == -ENOENT ? check_key_at(d, d->to) : before;
+
+	if (rc == -ENOENT && before == 0)
+		rc = 0;
+	if (rc == 0 && q.from != q.to)
+		rc = past_read_changes(d->ctl, &q, add_change, d);
+	if (rc == 0)
+		rc = past_listing_expand(d->ctl, &d->listing, SIZE_MAX);
+	if (rc == 0 && d->listing.n > 0)
+		find_renames(&d->listing);
+	return rc;
+}
+
+/* ---- printing ---- */
+
+static int print_json(const struct diff *d, const struct past_line *line,
+                      const struct past_patch *p)
+{
+	json_t *o = past_line_json(line);
+
+	if (!d->names_only)
+		(void)json_object_update_new(
+		        o, json_pack("{s:I, s:I, s:b}", "added", (json_int_t)p->added, "removed",
+		                     (json_int_t)p->removed, "kept", !p->is_incomplete));
+	if (!d->names_only && !d->counts)
+		ctl_json_set_bytes(o, "diff", p->text.data, p->text.len);
+	return past_print_item(d->ctl, o, d->printed);
+}
+
+static int print_text(const struct diff *d, const struct past_line *line, struct past_patch *p)
+{
+	if (d->names_only || d->counts) {
+		buf_clear(&p->text);
+		buf_printf(&p->text, "%-10s  ", past_verb_name(line->verb));
+		past_line_put_path(&p->text, line);
+		if (p->added + p->removed > 0)
+			buf_printf(&p->text, "  +%" PRIu64 " -%" PRIu64, p->added, p->removed);
+		buf_printf(&p->text, "%s\n", p->is_incomplete ? "  (contents not kept)" : "");
+	}
+	return past_print(d->ctl, &p->text, isatty(STDOUT_FILENO));
+}
+
+static int print_line(struct diff *d, struct past_line *line)
+{
+	struct past_patch p;
+	int rc = past_patch_make(d->ctl, line, !d->names_only, &p, &d->err);
+
+	if (rc == 0 && p.text.len > 0) {
+		if (line->verb == PAST_CHANGED && !p.has_other_contents)
+			line->verb = PAST_ATTRIBUTES;
+		rc = d->ctl->args.json ? print_json(d, line, &p) : print_text(d, line, &p);
+		d->printed++;
+		d->incomplete += p.is_incomplete;
+		d->added += p.added;
+		d->removed += p.removed;
+	}
+	buf_free(&p.text);
+	return rc;
+}
+
+static int print_differences(struct diff *d)
+{
+	int rc = 0;
+
+	for (size_t i = 0; i < d->listing.n && rc == 0; i++)
+		if (d->listing.at[i].verb != PAST_MOVED_AWAY)
+			rc = print_line(d, &d->listing.at[i]);
+	if (rc == 0 && d->ctl->args.json)
+		(void)puts(d->printed > 0 ? "\n]" : "[]");
+	else if (rc == 0 && d->counts && d->printed > 0)
+		(void)printf("keys: %" PRIu64 ", lines: +%" PRIu64 " -%" PRIu64 "\n", d->printed,
+		             d->added, d->removed);
+	return rc;
+}
+
+/* ---- the command ---- */
+
+static int take_options(struct diff *d)
+{
+	const struct ctl_args *a = &d->ctl->args;
+	const char *from = ctl_args_option(a, "from"), *to = ctl_args_option(a, "to");
+	struct past_status st;
+	int status = ctl_take_folder(d->ctl, 0, d->key);
+
+	d->names_only = ctl_args_option(a, "name-status") != NULL;
+	d->counts = ctl_args_option(a, "stat") != NULL;
+	if (status != CTL_DONE)
+		return status;
+	if (from == NULL)
+		return ctl_usage_error(d->ctl, "diff needs --from, such as --from 2h-ago", NULL);
+	if (d->names_only && d->counts)
+		return ctl_usage_error(d->ctl, "give only one of --stat and --name-status", NULL);
+	if ((status = ctl_find_point(d->ctl, "from", from, &d->from)) != CTL_DONE ||
+	    (status = ctl_find_point(d->ctl, "to", to != NULL ? to : "now", &d->to)) != CTL_DONE)
+		return status;
+	return ctl_need_history(d->ctl, &st);
+}
+
+static int diff_run(struct ctl *ctl)
+{
+	struct diff d = {.ctl = ctl};
+	int status = take_options(&d), rc;
+
+	if (status != CTL_DONE || (status = past_report_off_dirs(ctl, d.key)) != CTL_DONE)
+		return status;
+	rc = list_differences(&d);
+	if (rc == 0)
+		rc = print_differences(&d);
+	d.incomplete += d.listing.unkept;
+	past_listing_free(&d.listing);
+	if (d.err.code != 0)
+		return ctl_error(ctl, CTL_NO, "%s", d.err.msg);
+	if (rc != 0 && rc != -EPIPE)
+		return ctl_past_failed(ctl, d.key, rc, false);
+	if (rc == 0 && d.incomplete > 0)
+		return ctl_error(ctl, CTL_NO,
+		                 "the diff is incomplete: the contents of %" PRIu64
+		                 " keys are not kept. --name-status needs no contents",
+		                 d.incomplete);
+	return CTL_DONE;
+}
+
+static const struct ctl_option options[] = {
+        {"from", "POINT", "the old tree: 1207, 2h-ago, 2026-12-24T18:00 or a snapshot"},
+        {"to", "POINT", "the new tree (default: now)"},
+        {"name-status", NULL, "only list the keys that differ"},
+        {"stat", NULL, "list the keys, and count the added and removed lines"},
+        {0},
+};
+
+static const char details[] =
+        "  raftctl diff app/ --from 2h-ago\n"
+        "  raftctl diff --from before-upgrade --to 1207 --name-status\n"
+        "\n"
+        "Shows how KEY, or the whole tree, differs between two points of the history. The\n"
+        "output is a unified diff with the headers of git, which 'patch -p1' can apply. Lines\n"
+        "that begin with # name what a patch cannot express: owners, extended attributes,\n"
+        "directories, binary files, and contents that are not kept. Times are not compared.\n"
+        "On a terminal, control characters are shown as \\xNN. With --json: an array of\n"
+        "objects with action, key, type, added, removed, kept and diff.\n"
+        "\n"
+        "Exit codes: 0 shown, whether or not something differs; 1 no such key, or a point or\n"
+        "contents are not kept; 2 wrong usage; 3 no answer from a majority in time; 4\n"
+        "permission denied.\n";
+
+const struct ctl_command cmd_diff = {
+        .name = "diff",
+        .operands = "[KEY]",
+        .summary = "show how files differ from an earlier time",
+        .details = details,
+        .operands_max = 1,
+        .options = options,
+        .run = diff_run,
+};

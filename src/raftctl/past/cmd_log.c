@@ -1,0 +1,365 @@
+/* The command 'raftctl log': lists who has changed what, the newest change first. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <unistd.h>
+#include "../../base/clock.h"
+#include "../../base/mem.h"
+#include "../keys/call.h"
+#include "../keys/list_dir.h"
+#include "../keys/point.h"
+#include "changes.h"
+#include "listing.h"
+#include "modes.h"
+#include "patch.h"
+
+#define LINES_MAX  8u /* of one group, without --all */
+#define NS_PER_S   1000000000ll
+#define RECENT_NS  (NS_PER_S * 300 * 86400) /* older dates are printed with their year */
+#define HAS_ENOUGH 1
+
+struct log {
+	struct ctl *ctl;
+	char key[FS_PATH_BYTES_MAX + 1];
+	struct past_query query;
+	int64_t since_ns;
+	const char *by;
+	uint64_t groups_max;
+	bool with_patches, lists_all;
+
+	const struct past_group *group; /* that is being printed */
+	uint64_t group_lines, omitted;  /* of this group */
+	uint64_t seen, groups, lines;
+	size_t author_width; /* the widest so far */
+	struct rfs_err err;
+};
+
+/* ---- one line ---- */
+
+static void put_prefix(struct log *l, struct buf *b)
+{
+	const struct past_stamp *stamp = &l->group->stamp;
+	const bool is_recent = llabs((int64_t)clock_real_ns() - stamp->date_ns) < RECENT_NS;
+	char date[CTL_DATE_BYTES] = "";
+	struct buf author = {0};
+	size_t begin;
+
+	buf_printf(b, "%4" PRIu64 "  %s  ", stamp->index,
+	           ctl_local_date(stamp->date_ns, date) + (is_recent ? strlen("2026-") : 0));
+	past_put_author(&author, stamp);
+	begin = b->len;
+	if (author.len == 0)
+		buf_put_u8(&author, '-');
+	text_put_escaped(b, author.data, author.len);
+	l->author_width = MAX(l->author_width, b->len - begin);
+	buf_printf(b, "%*s  ", (int)(l->author_width - (b->len - begin)), "");
+	buf_free(&author);
+}
+
+static int print_text(struct log *l, const struct past_line *line, const char *note,
+                      const struct buf *patch)
+{
+	struct buf b = {0};
+	int rc;
+
+	put_prefix(l, &b);
+	buf_printf(&b, "%s  ", past_verb_name(line->verb));
+	past_line_put_path(&b, line);
+	buf_printf(&b, "%s\n",
+	           line->is_sampled ? "  (busy: versions in between were not kept)" : note);
+	buf_put(&b, patch->data, patch->len);
+	rc = past_print(l->ctl, &b, true);
+	buf_free(&b);
+	return rc;
+}
+
+static int print_json(const struct log *l, const struct past_line *line, const struct buf *patch)
+{
+	const struct past_stamp *stamp = &l->group->stamp;
+	char date[CTL_DATE_BYTES];
+	json_t *o = json_pack("{s:I, s:s, s:n, s:o?}", "index", (json_int_t)stamp->index, "time",
+	                      ctl_format_date(stamp->date_ns / NS_PER_S, date), "author", "uid",
+	                      stamp->has_uid ? json_integer(stamp->uid) : NULL);
+
+	if (stamp->author.len > 0)
+		ctl_json_set_bytes(o, "author", stamp->author.p, stamp->author.len);
+	(void)json_object_update_new(o, past_line_json(line));
+	(void)json_object_update_new(
+	        o, json_pack("{s:b, s:I, s:o?}", "sampled", line->is_sampled, "from",
+	                     (json_int_t)line->from, "to",
+	                     line->to != PAST_NOW ? json_integer((json_int_t)line->to) : NULL));
+	if (l->with_patches)
+		ctl_json_set_bytes(o, "diff", patch->data, patch->len);
+	return past_print_item(l->ctl, o, l->lines);
+}
+
+static int print_line(struct log *l, const struct past_line *line, const char *note)
+{
+	struct past_patch p = {0};
+	int rc = l->with_patches ? past_patch_make(l->ctl, line, true, &p, &l->err) : 0;
+
+	if (rc == 0)
+		rc = l->ctl->args.json ? print_json(l, line, &p.text)
+		                       : print_text(l, line, note, &p.text);
+	l->lines++;
+	l->group_lines++;
+	buf_free(&p.text);
+	return rc;
+}
+
+/* ---- directories and renames ---- */
+
+/* Print a new or removed directory, and the names in it if they are few. */
+static int print_tree(struct log *l, const struct past_line *dir)
+{
+	struct past_listing all = {0};
+	int rc;
+
+	past_listing_add(&all, dir);
+	rc = past_listing_expand(l->ctl, &all, l->lists_all ? SIZE_MAX : LINES_MAX);
+	for (size_t i = 0; i < all.n && rc == 0; i++)
+		rc = print_line(l, &all.at[i], "");
+	past_listing_free(&all);
+	return rc == -E2BIG ? print_line(l, dir, "  (with many files: --all lists them)") : rc;
+}
+
+static int print_rename(struct log *l, const struct past_line *line)
+{
+	struct past_line renamed = *line;
+
+	renamed.before = line->after;
+	for (size_t i = 0; l->with_patches && i < l->group->n_lines; i++) {
+		const struct past_line *source = &l->group->lines[i];
+
+		if (source->verb == PAST_MOVED_AWAY && source->other == line->path) {
+			renamed.before = source->before;
+			renamed.from = source->from;
+		}
+	}
+	return print_line(l, &renamed, line->before.ino != 0 ? "  (replaced)" : "");
+}
+
+/* The search for the other name of a file that has been moved from or to the key. */
+struct other_name {
+	struct past_line line;
+	char *path;
+};
+
+static int match_other_name(const struct past_change *c, void *ctx)
+{
+	struct other_name *o = ctx;
+	struct past_line *line = &o->line;
+
+	if (line->verb == PAST_REMOVED && c->after.ino == line->before.ino &&
+	    c->before.ino != c->after.ino) {
+		line->other = line->path;
+		line->path = o->path = mem_strndup(c->path.p, c->path.len);
+		line->after = c->after;
+	} else if (line->verb == PAST_CREATED && c->before.ino == line->after.ino &&
+	           c->after.ino == 0) {
+		line->other = o->path = mem_strndup(c->old_path.p, c->old_path.len);
+		line->before = c->before;
+	} else {
+		return 0;
+	}
+	line->verb = PAST_RENAMED;
+	return HAS_ENOUGH;
+}
+
+/* The log of a key has only one half of a rename across its border. Such a file exists at both points. */
+static int print_new_or_removed(struct log *l, const struct past_line *line)
+{
+	const struct fs_op op = {FS_OP_GETATTR, .ino = past_line_attr(line)->ino,
+	                         .at = ctl_at(line->verb == PAST_REMOVED ? line->to : line->from)};
+	struct other_name o = {.line = *line};
+	struct ctl_call call = {0};
+	int rc;
+
+	if (l->key[0] != '\0' && l->group->n_lines == 1 && ctl_do(l->ctl, &call, &op) == 0)
+		(void)past_read_changes(l->ctl,
+		                        &(struct past_query){"", line->from, .to = line->to},
+		                        match_other_name, &o);
+	ctl_call_end(&call);
+	rc = o.path == NULL && S_ISDIR(past_line_attr(line)->mode) ? print_tree(l, line)
+	                                                           : print_line(l, &o.line, "");
+	free(o.path);
+	return rc;
+}
+
+/* ---- groups ---- */
+
+static bool is_by(const struct past_stamp *stamp, const char *by)
+{
+	uint64_t uid;
+
+	if (strncmp(by, "uid:", 4) == 0 && text_to_number(by + 4, &uid))
+		return stamp->has_uid && stamp->uid == uid;
+	return fs_str_cmp(stamp->author, fs_str_of(by)) == 0;
+}
+
+static int print_omitted(struct log *l)
+{
+	struct buf b = {0};
+	int rc;
+
+	put_prefix(l, &b);
+	buf_printf(&b, "and %" PRIu64 " more: --all lists them\n", l->omitted);
+	rc = past_print(l->ctl, &b, true);
+	buf_free(&b);
+	return rc;
+}
+
+static int print_group(const struct past_group *g, void *ctx)
+{
+	struct log *l = ctx;
+	int rc = 0;
+
+	l->seen++;
+	if (g->stamp.date_ns < l->since_ns || g->stamp.index <= l->query.from ||
+	    g->stamp.index > l->query.to || (l->by != NULL && !is_by(&g->stamp, l->by)))
+		return 0;
+	l->group = g;
+	l->group_lines = l->omitted = 0;
+	for (const struct past_line *line = g->lines; line < g->lines + g->n_lines && rc == 0;
+	     line++) {
+		if (line->verb == PAST_MOVED_AWAY)
+			continue;
+		if (l->group_lines >= LINES_MAX && !l->lists_all && !l->ctl->args.json)
+			l->omitted++;
+		else if (line->verb == PAST_CREATED || line->verb == PAST_REMOVED)
+			rc = print_new_or_removed(l, line);
+		else
+			rc = line->verb == PAST_RENAMED ? print_rename(l, line)
+			                                : print_line(l, line, "");
+	}
+	if (rc == 0 && l->omitted > 0)
+		rc = print_omitted(l);
+	return rc == 0 && ++l->groups == l->groups_max ? HAS_ENOUGH : rc;
+}
+
+/* ---- the command ---- */
+
+/* Turn --since or --until into a log index. A time before the history is no error for --since. */
+static int take_bound(struct log *l, const char *option, bool is_since, uint64_t *index)
+{
+	const char *text = ctl_args_option(&l->ctl->args, option);
+	char age[32];
+	struct past_point found;
+	struct when w;
+	int rc;
+
+	if (text == NULL)
+		return CTL_DONE;
+	(void)snprintf(age, sizeof(age), "%.20s-ago", text);
+	rc = ctl_parse_when(l->ctl, option,
+	                    when_parse_duration(fs_str_of(text), &w.value) ? age : text, &w);
+	if (rc != CTL_DONE)
+		return rc;
+	if (is_since && w.by == PAST_BY_DATE) {
+		l->since_ns = (int64_t)w.value;
+		w.span_ns = 0;
+	}
+	rc = ctl_ask_point(l->ctl, &w, &found);
+	if (rc == 0)
+		*index = w.by == PAST_BY_INDEX ? w.value : found.stamp.index;
+	return rc == 0 || (is_since && rc == RFS_ENOTKEPT) ? CTL_DONE
+	                                                   : ctl_point_failed(l->ctl, text, rc);
+}
+
+static int take_options(struct log *l)
+{
+	const struct ctl_args *a = &l->ctl->args;
+	const char *count = ctl_args_option(a, "n");
+	int status = ctl_take_folder(l->ctl, 0, l->key);
+
+	l->by = ctl_args_option(a, "by");
+	l->with_patches = ctl_args_option(a, "p") != NULL;
+	l->lists_all = ctl_args_option(a, "all") != NULL;
+	l->query = (struct past_query){l->key, 0, PAST_NOW, l->lists_all};
+	if (status != CTL_DONE)
+		return status;
+	if (count != NULL && (!text_to_number(count, &l->groups_max) || l->groups_max == 0))
+		return ctl_usage_error(l->ctl, "-n must be a number above 0", count);
+	status = take_bound(l, "since", true, &l->query.from);
+	return status != CTL_DONE ? status : take_bound(l, "until", false, &l->query.to);
+}
+
+/* Tell a mistyped key from one that has not changed. */
+static int check_known(struct log *l)
+{
+	struct fs_attr attr;
+	int rc;
+
+	if (l->seen > 0 || l->query.from != 0 || l->query.to != PAST_NOW)
+		return 0;
+	rc = ctl_resolve(l->ctl, l->key, strlen(l->key), &attr);
+	return rc == -ENOTDIR || rc == -ELOOP ? -ENOENT : rc;
+}
+
+static int log_run(struct ctl *ctl)
+{
+	struct log l = {.ctl = ctl};
+	char date[CTL_DATE_BYTES];
+	struct past_status st;
+	int status = take_options(&l), rc;
+
+	if (status != CTL_DONE || (status = ctl_need_history(ctl, &st)) != CTL_DONE ||
+	    (status = past_report_off_dirs(ctl, l.key)) != CTL_DONE)
+		return status;
+	rc = past_read_groups(ctl, &l.query, print_group, &l);
+	if (rc == 0)
+		rc = check_known(&l);
+	if (l.err.code != 0)
+		return ctl_error(ctl, CTL_NO, "%s", l.err.msg);
+	if (rc == -ENOENT)
+		return ctl_error(ctl, CTL_NO, "%s: no such key, neither now nor in the history",
+		                 l.key);
+	if (rc < 0)
+		return rc == -EPIPE ? CTL_DONE : ctl_past_failed(ctl, l.key, rc, false);
+	if (ctl->args.json)
+		(void)puts(l.lines > 0 ? "\n]" : "[]");
+	else if (rc == 0 && l.query.from == 0 && (l.since_ns != 0 || l.lines == 0) &&
+	         isatty(STDERR_FILENO))
+		(void)ctl_error(ctl, CTL_DONE, "the history reaches back to %s",
+		                ctl_local_date(st.oldest_ns, date));
+	return CTL_DONE;
+}
+
+static const struct ctl_option options[] = {
+        {"p", NULL, "also show the differences, as 'raftctl diff' does"},
+        {"since", "POINT", "only later changes: 2h, yesterday, 2026-12-24, 1207 or a snapshot"},
+        {"until", "POINT", "only changes up to this point"},
+        {"by", "AUTHOR", "only changes of this host or certificate, or of a user: uid:1000"},
+        {"n", "COUNT", "only the newest COUNT changes"},
+        {"all", NULL, "list every file of large changes, and the swap files of editors"},
+        {0},
+};
+
+static const char details[] =
+        "  raftctl log app/\n"
+        "  raftctl log app/db.conf -p -n 1\n"
+        "  raftctl log --since 2h --by web1\n"
+        "\n"
+        "Lists the changes of KEY and below it, the newest first: number, local time, host and\n"
+        "user, action, and key. The action is created, changed, removed, renamed or\n"
+        "attributes. KEY may have been removed. What one command has done, such as a save in\n"
+        "an editor or 'rm -r', has one number, which 'raftctl undo' and --at accept. Files\n"
+        "that programs change all the time are kept once a minute, and marked as busy.\n"
+        "\n"
+        "With --json: an array of objects with index, time, author, uid, action, key, old_key,\n"
+        "type, sampled, and the points from and to; with -p also diff.\n"
+        "\n"
+        "Exit codes: 0 listed; 1 no such key, or the history is off; 2 wrong usage; 3 no\n"
+        "answer from a majority in time; 4 permission denied.\n";
+
+const struct ctl_command cmd_log = {
+        .name = "log",
+        .operands = "[KEY]",
+        .summary = "list who has changed what, and when",
+        .details = details,
+        .operands_max = 1,
+        .options = options,
+        .run = log_run,
+};

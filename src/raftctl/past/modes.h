@@ -1,0 +1,13 @@
+/* The directories that have their own mode of the history. */
+#ifndef RFS_RAFTCTL_PAST_MODES_H
+#define RFS_RAFTCTL_PAST_MODES_H
+
+#include "../core/ctl.h"
+
+/* The directory at or above `key` whose history is off; NULL: there is none. */
+const struct access_dir *past_find_off_dir(const struct access_table *t, const char *key);
+/* Print on standard error in which directories at, above or below `key` the history is off.
+ * Returns an exit code. */
+int past_report_off_dirs(struct ctl *ctl, const char *key);
+
+#endif

@@ -1,0 +1,371 @@
+/* Reads two versions of a file, and describes how they differ. */
+#include "patch.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+#include "../keys/call.h"
+#include "../keys/list_dir.h"
+#include "../keys/point.h"
+#include "../keys/xattrs.h"
+#include "hunks.h"
+
+/* patch(1) recognizes an empty file by this hash of git. */
+#define EMPTY_HASH "e69de29"
+
+struct version {
+	const struct fs_attr *attr;
+	const char *path;
+	uint64_t point;
+	struct buf data;   /* the contents, or the target of a link */
+	const char *lacks; /* why there are no contents; NULL: there are */
+	struct buf xattrs; /* for each one: the name, a NUL, the length of the value, the value */
+};
+
+static bool has_data(const struct version *v)
+{
+	return S_ISREG(v->attr->mode) || S_ISLNK(v->attr->mode);
+}
+
+/* ---- reading ---- */
+
+/* Returns 0 if the error only means that this version cannot be shown. */
+static int note_lack(struct version *v, int rc)
+{
+	if (rc == RFS_ENOTKEPT || rc == RFS_EDESTROYED)
+		v->lacks = rc == RFS_ENOTKEPT ? "not kept" : "destroyed";
+	else if (rc == -EACCES)
+		v->lacks = "closed to you";
+	else if (v->point == PAST_NOW && (rc == -ENOENT || rc == -ESTALE))
+		v->lacks = "removed meanwhile";
+	else
+		return rc;
+	return 0;
+}
+
+static int read_data(struct ctl *ctl, struct version *v)
+{
+	struct fs_op op = {FS_OP_READLINK, .ino = v->attr->ino, .at = ctl_at(v->point)};
+	struct ctl_call call = {0};
+	int rc;
+
+	if (!has_data(v) || v->attr->size == 0)
+		return 0;
+	if (v->attr->size > PAST_CONTENT_BYTES_MAX) {
+		v->lacks = "not kept above 1 MiB";
+		return 0;
+	}
+	if (S_ISREG(v->attr->mode)) {
+		op.kind = FS_OP_READ;
+		op.range.size = FS_READ_BYTES_MAX;
+	}
+	rc = ctl_do(ctl, &call, &op);
+	if (rc == 0)
+		buf_put(&v->data, call.data.data, call.data.len);
+	ctl_call_end(&call);
+	return note_lack(v, rc);
+}
+
+static int add_xattr(void *xattrs, const char *name, const void *value, size_t len)
+{
+	buf_put(xattrs, name, strlen(name) + 1);
+	buf_put_u32(xattrs, (uint32_t)len);
+	buf_put(xattrs, value, len);
+	return 0;
+}
+
+static int read_xattrs(struct ctl *ctl, struct version *v)
+{
+	int rc;
+
+	ctl->at = ctl_at(v->point);
+	rc = xattrs_each(ctl, v->attr->ino, add_xattr, &v->xattrs);
+	ctl->at = 0;
+	return note_lack(v, rc);
+}
+
+/* ---- names ---- */
+
+/* A name with a space or a special character is quoted as in C. */
+static void put_name(struct buf *b, const char *prefix, const char *path)
+{
+	const bool is_printable = text_is_printable(path),
+	           is_plain = is_printable && strpbrk(path, " \"\\") == NULL;
+
+	buf_printf(b, "%s%s", is_plain ? "" : "\"", prefix);
+	for (const uint8_t *c = (const uint8_t *)path; *c != '\0'; c++) {
+		if (*c == '"' || *c == '\\')
+			buf_put_u8(b, '\\');
+		if (!is_printable && (*c < ' ' || *c > '~'))
+			buf_printf(b, "\\%03o", *c);
+		else
+			buf_put_u8(b, *c);
+	}
+	buf_printf(b, "%s", is_plain ? "" : "\"");
+}
+
+static void put_side(struct buf *b, const char *before, const char *prefix, const struct version *v)
+{
+	buf_printf(b, "%s", before);
+	if (v->attr->ino == 0)
+		buf_printf(b, "/dev/null");
+	else
+		put_name(b, prefix, v->path);
+}
+
+/* Begin a comment about `v`. */
+static struct buf *begin_note(struct past_patch *p, const struct version *v)
+{
+	buf_printf(&p->text, "# ");
+	put_name(&p->text, "", v->path[0] != '\0' ? v->path : "/");
+	buf_printf(&p->text, ": ");
+	return &p->text;
+}
+
+/* ---- attributes ---- */
+
+static bool next_xattr(struct reader *r, const char **name, struct fs_str *value)
+{
+	if (reader_left(r) == 0)
+		return false;
+	*name = (const char *)reader_bytes(r, strlen((const char *)r->p) + 1);
+	value->len = reader_u32(r);
+	value->p = (const char *)reader_bytes(r, value->len);
+	return true;
+}
+
+static bool find_xattr(const struct version *v, const char *wanted, struct fs_str *value)
+{
+	const char *name;
+
+	for (struct reader r = reader_of(v->xattrs.data, v->xattrs.len);
+	     next_xattr(&r, &name, value);)
+		if (strcmp(name, wanted) == 0)
+			return true;
+	return false;
+}
+
+/* Name the attributes that only `v` has, and with `lists_changed` those with another value. */
+static void put_xattrs(struct past_patch *p, const struct version *v, const struct version *other,
+                       bool lists_changed)
+{
+	struct fs_str value, other_value;
+	const char *name;
+
+	for (struct reader r = reader_of(v->xattrs.data, v->xattrs.len);
+	     next_xattr(&r, &name, &value);) {
+		const bool is_in_both = find_xattr(other, name, &other_value);
+
+		if (is_in_both && (!lists_changed || fs_str_cmp(value, other_value) == 0))
+			continue;
+		buf_printf(begin_note(p, v), "%s the attribute ",
+		           is_in_both      ? "changed"
+		           : lists_changed ? "added"
+		                           : "removed");
+		put_name(&p->text, "", name);
+		buf_put_u8(&p->text, '\n');
+	}
+}
+
+static void put_attributes(struct past_patch *p, const struct version *a, const struct version *b)
+{
+	const struct fs_attr *x = a->attr, *y = b->attr;
+
+	if (x->uid != y->uid || x->gid != y->gid)
+		buf_printf(begin_note(p, b), "owner %u:%u -> %u:%u\n", x->uid, x->gid, y->uid,
+		           y->gid);
+	if (x->mode != y->mode && !S_ISREG(y->mode))
+		buf_printf(begin_note(p, b), "mode %04o -> %04o\n", x->mode & 07777,
+		           y->mode & 07777);
+	if (x->rdev != y->rdev)
+		buf_printf(begin_note(p, b), "device %" PRIx64 " -> %" PRIx64 "\n", x->rdev,
+		           y->rdev);
+	if (a->lacks == NULL && b->lacks == NULL) {
+		put_xattrs(p, a, b, false);
+		put_xattrs(p, b, a, true);
+	}
+}
+
+/* ---- contents ---- */
+
+static bool is_binary(const struct version *v)
+{
+	return v->data.len > 0 && memchr(v->data.data, 0, v->data.len) != NULL;
+}
+
+static bool has_same_data(const struct version *a, const struct version *b)
+{
+	return a->data.len == b->data.len &&
+	       (a->data.len == 0 || memcmp(a->data.data, b->data.data, a->data.len) == 0);
+}
+
+static void put_header(struct buf *out, const struct version *a, const struct version *b)
+{
+	const struct fs_attr *x = a->attr, *y = b->attr;
+
+	buf_printf(out, "diff --git ");
+	put_name(out, "a/", a->path);
+	buf_put_u8(out, ' ');
+	put_name(out, "b/", b->path);
+	buf_put_u8(out, '\n');
+	if (x->ino == 0)
+		buf_printf(out, "new file mode %06o\n%s", y->mode,
+		           y->size == 0 ? "index 0000000.." EMPTY_HASH "\n" : "");
+	else if (y->ino == 0)
+		buf_printf(out, "deleted file mode %06o\n%s", x->mode,
+		           x->size == 0 ? "index " EMPTY_HASH "..0000000\n" : "");
+	else if (x->mode != y->mode)
+		buf_printf(out, "old mode %06o\nnew mode %06o\n", x->mode, y->mode);
+	if (strcmp(a->path, b->path) != 0) {
+		put_side(out, "rename from ", "", a);
+		put_side(out, "\nrename to ", "", b);
+		buf_put_u8(out, '\n');
+	}
+}
+
+static int put_hunks(struct past_patch *p, const struct version *a, const struct version *b,
+                     struct rfs_err *err)
+{
+	size_t at;
+	int rc;
+
+	put_side(&p->text, "--- ", "a/", a);
+	put_side(&p->text, "\n+++ ", "b/", b);
+	buf_put_u8(&p->text, '\n');
+	at = p->text.len;
+	rc = past_put_hunks(&p->text, &a->data, &b->data, err);
+	for (; at < p->text.len; at++) {
+		p->added += p->text.data[at - 1] == '\n' && p->text.data[at] == '+';
+		p->removed += p->text.data[at - 1] == '\n' && p->text.data[at] == '-';
+	}
+	return rc;
+}
+
+/* The versions have the same type, or one does not exist. */
+static int put_file(struct past_patch *p, const struct version *a, const struct version *b,
+                    struct rfs_err *err)
+{
+	const bool is_in_both = a->attr->ino != 0 && b->attr->ino != 0;
+	const struct version *v = b->attr->ino != 0 ? b : a;
+	const char *lacks = a->lacks != NULL ? a->lacks : b->lacks;
+	const bool differs = p->has_other_contents && (lacks != NULL || !has_same_data(a, b));
+
+	if (!has_data(v)) {
+		if (!is_in_both)
+			buf_printf(begin_note(p, v), "%s %s, mode %04o, owner %u:%u\n",
+			           v == b ? "new" : "removed", ctl_type_name(v->attr->mode),
+			           v->attr->mode & 07777, v->attr->uid, v->attr->gid);
+		return 0;
+	}
+	if (differs && (lacks != NULL || is_binary(a) || is_binary(b))) {
+		p->is_incomplete |= lacks != NULL;
+		buf_printf(begin_note(p, v),
+		           "%s, %" PRIu64 " -> %" PRIu64 " bytes; the contents are %s\n",
+		           is_in_both ? "changed"
+		           : v == b   ? "created"
+		                      : "removed",
+		           a->attr->size, b->attr->size, lacks != NULL ? lacks : "binary");
+		if (is_in_both && (a->attr->mode != b->attr->mode || strcmp(a->path, b->path) != 0))
+			put_header(&p->text, a, b);
+		return 0;
+	}
+	if (differs || a->attr->mode != b->attr->mode || strcmp(a->path, b->path) != 0)
+		put_header(&p->text, a, b);
+	return differs ? put_hunks(p, a, b, err) : 0;
+}
+
+/* Another type of file, and another target of a link, are a removal and a creation. */
+static int put_versions(struct past_patch *p, const struct version *a, const struct version *b,
+                        struct rfs_err *err)
+{
+	const struct version none = {&(struct fs_attr){0}, .path = b->path};
+	const bool is_in_both = a->attr->ino != 0 && b->attr->ino != 0,
+	           has_same_type = (a->attr->mode & S_IFMT) == (b->attr->mode & S_IFMT);
+	int rc;
+
+	if (is_in_both && has_same_type)
+		put_attributes(p, a, b);
+	if (!is_in_both || (has_same_type && !(S_ISLNK(a->attr->mode) && p->has_other_contents)))
+		return put_file(p, a, b, err);
+	rc = put_file(p, a, &none, err);
+	return rc != 0 ? rc : put_file(p, &none, b, err);
+}
+
+static bool has_same_shape(const struct fs_attr *x, const struct fs_attr *y)
+{
+	return (x->mode & S_IFMT) == (y->mode & S_IFMT) && (x->size == y->size || S_ISDIR(x->mode));
+}
+
+static int read_versions(struct ctl *ctl, struct version *a, struct version *b,
+                         struct past_patch *p)
+{
+	const struct fs_attr *x = a->attr, *y = b->attr;
+	int rc;
+
+	if (x->ino == y->ino && x->version == y->version)
+		return 0;
+	if ((rc = read_data(ctl, a)) != 0 || (rc = read_data(ctl, b)) != 0)
+		return rc;
+	/* Without the contents, only the time of the last write tells. */
+	p->has_other_contents =
+	        !has_same_shape(x, y) || (a->lacks != NULL || b->lacks != NULL
+	                                          ? x->ino != y->ino || x->mtime_ns != y->mtime_ns
+	                                          : !has_same_data(a, b));
+	if (x->ino == 0 || y->ino == 0)
+		return 0;
+	return (rc = read_xattrs(ctl, a)) != 0 ? rc : read_xattrs(ctl, b);
+}
+
+int past_patch_make(struct ctl *ctl, const struct past_line *line, bool with_contents,
+                    struct past_patch *p, struct rfs_err *err)
+{
+	struct version a = {&line->before, line->verb == PAST_RENAMED ? line->other : line->path,
+	                    .point = line->from},
+	               b = {&line->after, line->path, .point = line->to};
+	int rc = 0;
+
+	*p = (struct past_patch){0};
+	if (with_contents || has_same_shape(a.attr, b.attr))
+		rc = read_versions(ctl, &a, &b, p);
+	else
+		p->has_other_contents = true;
+	if (rc == 0 && (with_contents || !p->has_other_contents))
+		rc = put_versions(p, &a, &b, err);
+	else if (rc == 0)
+		buf_printf(begin_note(p, &b), "differs\n");
+	buf_free(&a.data);
+	buf_free(&b.data);
+	buf_free(&a.xattrs);
+	buf_free(&b.xattrs);
+	return rc;
+}
+
+/* ---- output ---- */
+
+int past_print(struct ctl *ctl, const struct buf *text, bool escapes)
+{
+	struct buf safe = {0};
+	const struct buf *out = escapes ? &safe : text;
+
+	for (size_t i = 0, begin = 0; escapes && i < text->len; i++) {
+		if (text->data[i] != '\n' && text->data[i] != '\t')
+			continue;
+		text_put_printable(&safe, text->data + begin, i - begin);
+		buf_put_u8(&safe, text->data[i]);
+		begin = i + 1;
+	}
+	if (out->len > 0 &&
+	    (fwrite(out->data, 1, out->len, stdout) != out->len || fflush(stdout) != 0))
+		ctl_note_stdout_error(ctl);
+	buf_free(&safe);
+	return ferror(stdout) == 0 ? 0 : -EPIPE;
+}
+
+int past_print_item(struct ctl *ctl, json_t *item, uint64_t number)
+{
+	(void)fputs(number == 0 ? "[\n " : ",\n ", stdout);
+	if (json_dumpf(item, stdout, JSON_COMPACT) != 0)
+		ctl_note_stdout_error(ctl);
+	json_decref(item);
+	return ferror(stdout) == 0 ? 0 : -EPIPE;
+}

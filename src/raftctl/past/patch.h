@@ -1,0 +1,29 @@
+/* Compares the two versions of one file, and writes the difference as git does, which patch(1) can apply.
+ * What this format cannot express is in lines that begin with '#'. */
+#ifndef RFS_RAFTCTL_PAST_PATCH_H
+#define RFS_RAFTCTL_PAST_PATCH_H
+
+#include "../core/output.h"
+#include "groups.h"
+
+struct past_patch {
+	struct buf text; /* empty: nothing differs */
+	bool has_other_contents;
+	bool is_incomplete;      /* the history lacks the contents of a version; `text` says so */
+	uint64_t added, removed; /* lines */
+};
+
+/* Compare line->before at line->from with line->after at line->to. For PAST_RENAMED, `before` is the file
+ * under its old name. Without `with_contents`, p->text is only good for its length, and the contents are
+ * read only if the attributes cannot tell whether they differ. The caller frees p->text in any case.
+ * Errors: those of ctl_wait(); `err` is only set for errors of this machine. */
+int past_patch_make(struct ctl *ctl, const struct past_line *line, bool with_contents,
+                    struct past_patch *p, struct rfs_err *err);
+
+/* Write lines to standard output. With `escapes`, control characters except tabs become \xNN. Error:
+ * -EPIPE, if the output has failed; main() reports why. */
+int past_print(struct ctl *ctl, const struct buf *text, bool escapes);
+/* The same for item number `number`, from 0, of a JSON array, which the caller ends. Frees `item`. */
+int past_print_item(struct ctl *ctl, json_t *item, uint64_t number);
+
+#endif

@@ -1,0 +1,114 @@
+/* The j records have the size of each image, and are cheap to walk. Finding the directory of an image is
+ * not. So only one image in each SAMPLES-th part of the history is looked up, and its directory gets the
+ * bytes of this whole part. In a small history, that is every image. */
+#include "usage.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include "../../base/mem.h"
+#include "past_tree.h"
+
+#define SAMPLES        4096u
+#define PAGE_BYTES_MAX (256u << 10)
+#define NUMBER_MAX     (UINT64_MAX >> 8) /* in the key of a record */
+
+struct usage {
+	struct store *s;
+	uint64_t work_end;
+	uint64_t bytes; /* of the images since the last sample */
+	struct past_cursor next;
+	struct past_tree tree;
+};
+
+/* Find the directory of an inode at one point, or the directory itself. */
+static bool find_dir_at(struct usage *u, uint64_t point, uint64_t ino)
+{
+	struct past_inode file;
+
+	store_past_close(&u->tree);
+	return store_past_open(u->s, point, &u->tree) == 0 &&
+	       store_past_inode(&u->tree, ino, &file) == 0 &&
+	       store_past_dir_path(&u->tree, S_ISDIR(file.n.attr.mode) ? ino : file.n.parent) ==
+	               0 &&
+	       store_past_level(&u->tree, &file) >= ACCESS_READ &&
+	       access_level_of_path(u->s->view, u->tree.dir_path.text) >= ACCESS_READ;
+}
+
+/* A recursive delete frees its files after its own point, so they may have a path only before that. */
+static void put_sample(struct usage *u, uint64_t ino)
+{
+	const struct record_point *before = store_point_at(u->s, u->next.point - 1);
+
+	if (find_dir_at(u, u->next.point, ino) ||
+	    (before != NULL && find_dir_at(u, before->stamp.index, ino)))
+		fs_quota_put(&u->s->out,
+		             &(struct fs_quota){.bytes = u->bytes, .path = u->tree.dir_path.text});
+	u->bytes = 0;
+}
+
+/* Continue with the list of the point u->next.point. Returns false if the page is full. */
+static bool sum_point(struct usage *u)
+{
+	struct store *s = u->s;
+	const struct record_key prefix = record_prefix_of(RECORD_JOURNAL, u->next.point),
+	                        from = record_past_key(RECORD_JOURNAL, u->next.point, u->next.first,
+	                                               u->next.second);
+	bool is_full = false;
+	struct store_walk w;
+
+	store_walk_open(s, &w, &prefix, &from);
+	while (!is_full && store_walk_next(s, &w) == 1) {
+		struct record_journal j;
+		struct past_subject of;
+
+		u->next.first = w.key.second;
+		u->next.second = w.key.third + 1;
+		if (record_get_journal(w.value, &j) != NULL || !store_journal_subject(&w.key, &of))
+			continue;
+		u->bytes += j.bytes;
+		u->work_end--; /* the engine does not count each step of a walk */
+		is_full = store_past_work(s) >= u->work_end || s->out.len >= PAGE_BYTES_MAX;
+		if (is_full || u->bytes >= s->past.bytes / SAMPLES)
+			put_sample(u, of.first);
+	}
+	store_walk_close(&w);
+	return !is_full;
+}
+
+static bool sum_points(struct usage *u)
+{
+	struct store *s = u->s;
+
+	for (size_t i = u->next.point == 0 ? s->points->n
+	                                   : store_points_before(s, u->next.point + 1);
+	     i-- > 0;) {
+		const struct record_point *p = &s->points->at[i];
+
+		if (p->stamp.index != u->next.point)
+			u->next = (struct past_cursor){.point = p->stamp.index};
+		if (p->bytes > 0 && !sum_point(u))
+			return false;
+	}
+	return true;
+}
+
+int store_past_usage(struct store *s, const struct fs_op *op)
+{
+	struct usage *u;
+	bool has_ended;
+
+	if (op->past.cursor.point > NUMBER_MAX || op->past.cursor.first > NUMBER_MAX)
+		return -EINVAL;
+	u = mem_zalloc(sizeof(*u));
+	u->s = s;
+	u->work_end = store_past_work(s) + s->limits.read_budget;
+	u->next = op->past.cursor;
+	(void)buf_reserve(&s->out, PAST_CURSOR_BYTES);
+	s->out.len = PAST_CURSOR_BYTES;
+	has_ended = sum_points(u);
+	past_cursor_put(s->out.data, &u->next);
+	store_past_close(&u->tree);
+	free(u);
+	return s->fail.code != 0 ? STORE_FAILED : has_ended;
+}
