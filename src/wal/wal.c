@@ -573,10 +573,13 @@ raft_index wal_split_after(struct wal *w, raft_index index)
 	if (upto != UINT64_MAX)
 		return upto;
 	(void)pthread_mutex_lock(&w->mu);
-	w->split = add_segment(w, w->segment_bytes);
+	if (w->split == NULL) {
+		w->split = add_segment(w, w->segment_bytes);
+		upto = w->last.index;
+	}
 	(void)pthread_cond_signal(&w->work);
 	(void)pthread_mutex_unlock(&w->mu);
-	return w->last.index;
+	return upto;
 }
 
 bool wal_has_removed_files(struct wal *w)

@@ -142,7 +142,8 @@ void wal_cut(struct wal *w, raft_index upto);
 
 /* Make it possible to remove the entries up to `index`, which must be in the log, and all entries that
  * they have replaced. Begins a new segment if that is necessary. Returns the `upto` that wal_cut() needs
- * for it, once the segment's file exists. Call this again if entries were replaced meanwhile. */
+ * for it, once the segment's file exists. Call this again if entries were replaced meanwhile, or after the
+ * result UINT64_MAX: an earlier split is not on disk yet. */
 raft_index wal_split_after(struct wal *w, raft_index index);
 /* Whether files of removed segments are still to be unlinked. */
 bool wal_has_removed_files(struct wal *w);

@@ -223,7 +223,10 @@ static int write_records(struct wal *w, const struct taken *t, bool *did, struct
 	for (;; c = c->next) {
 		if (c->segment != w->current) {
 			rc = sync_written(w, written, err);
-			if (rc == 0)
+			/* A large record may have left the segment of a split empty. */
+			if (rc == 0 && c->segment->seq > w->current->seq + 1)
+				rc = switch_segment(w, t->split, &no_room, err);
+			if (rc == 0 && !no_room)
 				rc = switch_segment(w, c->segment, &no_room, err);
 			if (rc != 0 || no_room)
 				return rc;

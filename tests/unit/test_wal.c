@@ -45,6 +45,41 @@ START_TEST(test_a_new_directory_keeps_its_first_incarnation)
 }
 END_TEST
 
+START_TEST(test_a_split_frees_the_newest_entries_and_those_that_they_replaced)
+{
+	walkit_term(&k, 2);
+	walkit_append(&k, 1, 9, 1, 1);
+	ck_assert_uint_eq(wal_split_after(k.w, 5), 9);
+	walkit_append(&k, 8, 8, 2, 2);
+	ck_assert_uint_eq(wal_split_after(k.w, 5), UINT64_MAX);
+	walkit_run(&k);
+	ck_assert_uint_eq(wal_split_after(k.w, 5), 8);
+	walkit_run(&k);
+	ck_assert_uint_eq(wal_split_after(k.w, 5), 8);
+	wal_cut(k.w, 8);
+	ck_assert(wal_base(k.w).index == 8 && wal_has_removed_files(k.w));
+	walkit_run(&k);
+	ck_assert(!wal_has_removed_files(k.w));
+	reopen();
+	ck_assert(k.rec.segments == 1 && k.rec.last.index == 8 && k.rec.last.term == 2);
+}
+END_TEST
+
+START_TEST(test_a_large_entry_may_follow_a_split)
+{
+	static const uint8_t large[2 * SEGMENT] = {1};
+
+	walkit_term(&k, 1);
+	walkit_append(&k, 1, 3, 1, 1);
+	ck_assert_uint_eq(wal_split_after(k.w, 3), 3);
+	wal_append(k.w, &(struct raft_entry){.pos = {4, 1}, .data = large, .len = sizeof(large)}, 1,
+	           2);
+	walkit_run(&k);
+	reopen();
+	ck_assert(k.rec.segments == 3 && k.rec.last.index == 4);
+}
+END_TEST
+
 START_TEST(test_entries_and_hard_state_come_back)
 {
 	wal_set_state(k.w, 7, 2, 1);
@@ -675,6 +710,8 @@ int main(void)
 	tcase_add_checked_fixture(c, setup, teardown);
 	tcase_add_test(c, test_a_new_directory_keeps_its_first_incarnation);
 	tcase_add_test(c, test_entries_and_hard_state_come_back);
+	tcase_add_test(c, test_a_split_frees_the_newest_entries_and_those_that_they_replaced);
+	tcase_add_test(c, test_a_large_entry_may_follow_a_split);
 	tcase_add_test(c, test_the_log_remembers_what_is_committed);
 	tcase_add_test(c, test_all_queued_entries_need_one_write_and_one_sync);
 	tcase_add_test(c,
