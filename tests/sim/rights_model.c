@@ -149,6 +149,7 @@ static void set_access(struct model_rules *r, const struct fs_op *op)
 		if (dir == 0)
 			set_rule(r, 0, MODEL_EVERYONE, ACCESS_WRITE);
 		break;
+	case FS_ACCESS_HISTORY: break;
 	}
 }
 
@@ -379,6 +380,7 @@ enum model_verdict model_judge(const struct model_state *m, unsigned user, const
 		need_file(t, op->entry.new_parent, ACCESS_WRITE);
 		break;
 	case FS_OP_RESOLVE: need_path(t, op->path, ACCESS_STAT); break;
+	case FS_OP_PAST_CHANGES: need_path(t, op->past.path, ACCESS_PASS); break;
 	case FS_OP_GET: need_path(t, op->path, ACCESS_READ); break;
 	case FS_OP_DELETE: need_path(t, op->path, ACCESS_WRITE); break;
 	case FS_OP_PUT: need_path(t, op->put.path, ACCESS_WRITE); break;
@@ -402,6 +404,8 @@ enum model_verdict model_judge(const struct model_state *m, unsigned user, const
 	case FS_OP_STATFS:
 	case FS_OP_QUOTA_LIST:
 	case FS_OP_ACCESS_GET:
+	case FS_OP_PAST_LIST:
+	case FS_OP_PAST_FIND:
 	case FS_OP_ETCD_GRANT:
 	case FS_OP_ETCD_LEASES: break;
 	/* Only an admin or the leader may make these changes. */
@@ -409,6 +413,14 @@ enum model_verdict model_judge(const struct model_state *m, unsigned user, const
 	case FS_OP_QUOTA_SET:
 	case FS_OP_ACCESS_SET:
 	case FS_OP_GROUPS_SET:
+	case FS_OP_PAST_SET:
+	case FS_OP_PAST_NAME:
+	case FS_OP_PAST_UNNAME:
+	case FS_OP_PAST_DROP:
+	case FS_OP_PAST_DRAIN:
+	case FS_OP_PAST_FORGET:
+	case FS_OP_PAST_TRACE:
+	case FS_OP_SCRUB:
 	case FS_OP_NONE:
 	case FS_OP_SESSION_EXPIRE:
 	case FS_OP_LOCK_RESERVE:

@@ -351,10 +351,15 @@ struct fs_op user_make_op(struct sim *s, unsigned user, enum fs_op_kind kind)
 	return op;
 }
 
+static bool is_about_past(enum fs_op_kind kind)
+{
+	return kind >= (fs_op_is_write(kind) ? FS_OP_PAST_SET : FS_OP_PAST_LIST);
+}
+
 /* The client sends the operations of its session and its lease itself. */
 static bool is_choosable(enum fs_op_kind kind, bool changes)
 {
-	return fs_op_is_known(kind) && fs_op_is_write(kind) == changes &&
+	return fs_op_is_known(kind) && fs_op_is_write(kind) == changes && !is_about_past(kind) &&
 	       fs_op_by(kind) != FS_BY_SERVER && kind != FS_OP_SESSION_OPEN &&
 	       kind != FS_OP_SESSION_CLOSE && kind != FS_OP_RENEW && kind != FS_OP_LOCK_AWAIT;
 }

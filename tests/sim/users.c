@@ -116,6 +116,12 @@ static bool is_in_future_dir(const struct sim_users *us, const struct fs_op *op)
 	               MODEL_UNKNOWN;
 }
 
+static void act_for(struct client_req *req, unsigned user)
+{
+	client_act_for(req, (struct fs_caller){model_subject_id(user), user < USER_READER},
+	               model_subjects[user]);
+}
+
 static void submit_op(struct sim_user *u, struct user_request *r, const struct fs_op *op)
 {
 	struct sim *s = u->host->sim;
@@ -127,11 +133,9 @@ static void submit_op(struct sim_user *u, struct user_request *r, const struct f
 		client_allow_caching(req);
 	/* etcd's API needs no admin's operations, and keeps no removed files. */
 	if (u->at == USER_API && fs_op_right(op->kind) < FS_RIGHT_ADMIN && op->kind != FS_OP_IN_USE)
-		client_act_for(req, (struct fs_caller){model_subject_id((unsigned)rng_below(
-		                                               &s->rng, USER_READER)),
-		                                       true});
+		act_for(req, (unsigned)rng_below(&s->rng, USER_READER));
 	else if (u->at != USER_API && rng_permille(&s->rng, 10))
-		client_act_for(req, (struct fs_caller){model_subject_id(USER_API), false});
+		act_for(req, USER_API);
 }
 
 static void read_something(struct sim *s, struct sim_user *u)
