@@ -21,8 +21,8 @@
  *   linux_mount.h      the state of the shell
  *
  * Only start/ and mount.c use the rest: options.c (the command line), option_list.c (the list after
- * -o) and mount_helper.c (mount.raftfs), kernel_mount.c, mountpoint.c, daemon.c, probe.c and
- * embedded.c.
+ * -o) and mount_helper.c (mount.raftfs), kernel_mount.c, mountpoint.c, daemon.c, probe.c,
+ * point_query.c (-o at=) and embedded.c.
  *
  * The core:
  *
@@ -33,11 +33,14 @@
  *   write_back.c       writes the changed bytes of mapped pages; twins.c finds them
  *   pages.c            keeps the kernel's pages current
  *   virtual.c          the files in .raft/; virtual_text.c writes their contents
+ *   past_dir.c         .raft/history; past_choice.c finds the point that a user means
+ *   entries.c          replies to lookups; listing.c replies with directory entries
  *   event_list.c       the text of .raft/events for one user
  *   local_user.c       what a mode or an access control list allows a user
  *   in_use.c           reports to the leader which removed files are still in use
  *   request.c          the life of a request to the cluster: waiting, sending, signals, timeouts
  *   failures.c         reports failed requests
+ *   past_inodes.c      converts requests for files of the past; past_walks.c keeps a time's point
  *   timeouts.c         how long a request waits after another one has timed out
  *   truncation.c       decides when a request must wait for the truncation of open(O_TRUNC)
  *   reading.c          decides which version of a file a read(2) gets
@@ -75,6 +78,7 @@ struct mount_settings {
 	const char *cluster;    /* the cluster's name */
 	/* inode of the mounted directory: FS_ROOT_INO, or that of subdir= */
 	uint64_t root;
+	uint64_t at;                 /* the point of -o at=; 0: none */
 	struct available *available; /* for -o read=available; otherwise NULL */
 	/* Called when somebody has unmounted or aborted the mount. mount_stop() must follow. */
 	void (*on_ended)(void *ctx);

@@ -7,6 +7,8 @@
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
+#include "core/past_choice.h"
+#include "../src/base/clock.h"
 #include "../src/base/mem.h"
 #include "../src/model/op.h"
 #include "../src/base/text.h"
@@ -148,6 +150,30 @@ static int parse_commit(struct mount_options *o, const char *text, struct rfs_er
 	return rfs_err_set(err, -EINVAL, "-o commit=%s: must be write or close", text);
 }
 
+static int parse_history(struct mount_options *o, const char *text, struct rfs_err *err)
+{
+	static const char *const names[] = {
+	        [HISTORY_OWNER] = "owner", [HISTORY_ALL] = "all", [HISTORY_OFF] = "off"};
+
+	for (o->history = HISTORY_OWNER; o->history <= HISTORY_OFF; o->history++) {
+		if (strcmp(text, names[o->history]) == 0)
+			return 0;
+	}
+	return rfs_err_set(err, -EINVAL, "-o history=%s: must be owner, all or off", text);
+}
+
+static int parse_at(struct mount_options *o, const char *text, struct rfs_err *err)
+{
+	struct rfs_err why = {0};
+	struct when when;
+
+	if (past_choice_parse(text, (int64_t)clock_real_ns(), &when, &why) != 0)
+		return rfs_err_set(err, -EINVAL, "-o at=%s: %s", text, why.msg);
+	free(o->at);
+	o->at = mem_strdup(text);
+	return 0;
+}
+
 static int parse_subdir(struct mount_options *o, const char *text, struct rfs_err *err)
 {
 	size_t len = strlen(text);
@@ -245,6 +271,7 @@ static int parse_word(struct mount_options *o, const char *word, struct rfs_err 
 	        {"key", NULL, &o->tls_key},       {"patience", parse_patience, NULL},
 	        {"saved", NULL, &o->saved},       {"saved_max", parse_saved_max, NULL},
 	        {"cache", parse_cache, NULL},     {"commit", parse_commit, NULL},
+	        {"history", parse_history, NULL}, {"at", parse_at, NULL},
 	};
 	const struct {
 		const char *name;
@@ -280,8 +307,10 @@ static int parse_word(struct mount_options *o, const char *word, struct rfs_err 
 	if (begins_with_one_of(label_prefixes, word))
 		return parse_label(o, word, err);
 	if (is_one_of(kernel_options, word)) {
-		if (strcmp(word, "ro") == 0 || strcmp(word, "rw") == 0)
+		if (strcmp(word, "ro") == 0 || strcmp(word, "rw") == 0) {
 			o->ro = word[1] == 'o';
+			o->rw = !o->ro;
+		}
 		buf_printf(&o->kernel, ",%s", word);
 		return 0;
 	}

@@ -25,6 +25,11 @@ const char options_help[] =
         "\n"
         "  -o subdir=KEY          mount only the directory KEY, which must exist\n"
         "  -o ro                  read-only: changes fail with EROFS\n"
+        "  -o at=POINT            mount the past, read-only: a snapshot, an index of\n"
+        "                         'raftctl log', or a time such as 2h-ago\n"
+        "  -o history=owner|all|off\n"
+        "                         who may use the past in .raft/history: root and the\n"
+        "                         user of raftfs (default), all users, or nobody\n"
         "  -o uid=N, gid=N        show all files as owned by this user or group\n"
         "  -o umask=OCTAL         show all files with mode 0777 without these bits\n"
         "  -o read=linearizable   a read sees all changes that were acknowledged before\n"
@@ -147,8 +152,33 @@ static int finish_available(struct mount_options *o, struct rfs_err *err)
 	return 0;
 }
 
+/* mount(8) passes "rw" to its helper unless the user wrote "ro", so only raftfs itself refuses it. */
+static int finish_at(struct mount_options *o, struct rfs_err *err)
+{
+	const char *conflict = NULL;
+
+	if (o->notify)
+		conflict = "notify cannot be used together: the past does not change";
+	else if (o->read == READ_AVAILABLE)
+		conflict = "read=available cannot be used together: this host keeps no copy of the "
+		           "past; read=local needs no quorum";
+	else if (o->history == HISTORY_ALL)
+		conflict = "history=all cannot be used together: the mount shows only one point";
+	else if (o->rw && o->source == NULL)
+		conflict = "rw cannot be used together: the past is read-only";
+	if (conflict != NULL)
+		return rfs_err_set(err, -EINVAL, "-o at= and %s", conflict);
+	o->ro = true;
+	o->history = HISTORY_OFF;
+	o->cache_bytes = 0;
+	buf_printf(&o->kernel, ",ro,nosuid,nodev");
+	return 0;
+}
+
 int options_finish(struct mount_options *o, bool is_root, struct rfs_err *err)
 {
+	if (o->at != NULL && finish_at(o, err) != 0)
+		return err->code;
 	if (o->allow_other || !is_root || o->acl)
 		o->check_permission = true;
 	if (o->debug && !o->level_given)
@@ -191,11 +221,12 @@ void options_free(struct mount_options *o)
 	free(o->logfile);
 	free(o->subdir);
 	free(o->saved);
+	free(o->at);
 	free(o->tls_ca);
 	free(o->tls_cert);
 	free(o->tls_key);
 	o->tls_ca = o->tls_cert = o->tls_key = NULL;
 	buf_free(&o->kernel);
 	buf_free(&o->labels);
-	o->logfile = o->subdir = o->saved = NULL;
+	o->logfile = o->subdir = o->saved = o->at = NULL;
 }

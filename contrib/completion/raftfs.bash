@@ -99,7 +99,7 @@ _raftfs() {
 	-o)
 		list=${word%"${word##*,}"} last=${word##*,}
 		compopt -o nospace
-		mapfile -t COMPREPLY < <(compgen -P "$list" -W "subdir= ro rw uid= gid= umask= read=linearizable read=available read=local
+		mapfile -t COMPREPLY < <(compgen -P "$list" -W "subdir= at= history=owner history=all history=off ro rw uid= gid= umask= read=linearizable read=available read=local
 			patience= saved= saved_max= cache= commit=write commit=close id= timeout=
 			logfile= ca= cert= key= notify acl noacl debug allow_other default_permissions exec noexec suid nosuid dev nodev noatime sync dirsync
 			_netdev nofail noauto" -- "$last")

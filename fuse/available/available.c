@@ -154,12 +154,18 @@ void available_note_answer(struct available *a)
 
 /* ---- requests ---- */
 
+/* An old state may still have what was destroyed since, and a saved copy has no history. */
+static bool reads_history(const struct fs_op *op)
+{
+	return op->at != 0 || op->kind == FS_OP_PAST_LIST || op->kind == FS_OP_PAST_FIND;
+}
+
 enum available_route available_route(const struct available *a, const struct fs_op *op)
 {
 	/* RELEASE only frees a closed file, and no process waits for it. */
 	if (!a->state.stale || op->kind == FS_OP_RELEASE)
 		return a->state.root != 0 ? AVAILABLE_CLUSTER : AVAILABLE_WAIT;
-	if (fs_op_is_write(op->kind) || fs_op_has(op->kind, FS_NEVER_STALE))
+	if (fs_op_is_write(op->kind) || fs_op_has(op->kind, FS_NEVER_STALE) || reads_history(op))
 		return AVAILABLE_REFUSE;
 	if (a->state.root != 0)
 		return AVAILABLE_SOURCE;

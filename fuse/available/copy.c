@@ -468,7 +468,7 @@ void copy_read(struct copy *c, const struct fs_op *op, struct fs_result *res)
 	if (op->kind == FS_OP_STATFS)
 		fs_statfs_put(&c->out, &full);
 	else
-		res->err = n != NULL ? read_inode(c, n, op, res) : RFS_ENOQUORUM;
+		res->err = n != NULL && op->at == 0 ? read_inode(c, n, op, res) : RFS_ENOQUORUM;
 	res->data = c->out.data;
 	res->data_len = (uint32_t)c->out.len;
 }

@@ -53,6 +53,7 @@ void mount_init(struct mount *m, const struct mount_setup *s)
 	                    .client = s->client,
 	                    .options = s->options,
 	                    .view = s->options->view,
+	                    .at = s->at,
 	                    .mountpoint = s->mountpoint,
 	                    .cluster = s->cluster,
 	                    .pid = s->pid,

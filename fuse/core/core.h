@@ -20,6 +20,7 @@ struct mount_setup {
 	const struct mount_options *options;
 	const char *mountpoint, *cluster; /* for messages and .raft/status */
 	uint64_t root;                    /* inode of the mounted directory */
+	uint64_t at;                      /* the point to mount; 0: the present */
 	uint64_t id;                      /* a random number */
 	pid_t pid;                        /* of raftfs itself, and its user and group */
 	uid_t uid;

@@ -5,6 +5,7 @@
 #include <string.h>
 #include "last_error.h"
 #include "owned.h"
+#include "past_inodes.h"
 #include "../../src/base/log.h"
 
 #define LOG_EVERY_MS 1000u /* log failed requests at most once in this time */
@@ -38,19 +39,22 @@ static void put_known_path(const struct mount *m, uint64_t ino, unsigned depth, 
 	}
 }
 
-/* `why`: NULL unless a right is missing. A stale mount has already logged why its requests fail. */
+/* `why`: NULL unless a right is missing. `reason`: see struct failed_request. A stale mount has already logged why its requests fail. */
 static void report_failure(const struct request *r, const char *op, int code,
-                           const struct access_refusal *why)
+                           const struct access_refusal *why, const char *reason)
 {
 	char known[FS_NAME_BYTES_MAX + 1];
 	struct mount *m = r->mount;
 	struct failed_request f = {
 	        .op = op,
 	        .name = find_request_name(r, known),
-	        .ino = request_is_barrier(r) ? r->args.ino : r->args.op.ino,
+	        .ino = request_is_barrier(r) ? r->args.ino
+	                                     : past_own_ino(r->args.past_base, r->args.op.ino),
 	        .pid = r->caller,
 	        .is_change = r->is_change || request_is_barrier(r),
 	        .code = code,
+	        .point = r->args.op.at,
+	        .reason = reason,
 	        .timeout_ms = m->stale ? m->options->patience_ms : m->options->timeout_ms,
 	};
 	struct client_info info;
@@ -84,6 +88,8 @@ static bool must_report(const struct request *r, int code)
 		return false; /* the inode is already free, which is what the request wants */
 	if (owned_is_removal(r) && (code == -ENOENT || code == RFS_ESESSION))
 		return false; /* the file has another owner, or is already removed */
+	if (r->args.op.at != 0 && last_error_is_for_past(code))
+		return r->args.kind != REQUEST_QUIET;
 	return r->args.kind != REQUEST_QUIET && (last_error_is_for(code) || code == -EACCES ||
 	                                         (r->own && code != 0 && code != RFS_ESHUTDOWN));
 }
@@ -106,7 +112,7 @@ void failures_note_end(const struct request *r, const struct fs_result *res)
 	             access_refusal_get(res->data, res->data_len, &why);
 	/* A request that has failed with an earlier truncation has no reason of its own. */
 	if (res->err != -EACCES || !r->has_failed_with_truncation)
-		report_failure(r, name_of_operation(r), res->err, has_reason ? &why : NULL);
+		report_failure(r, name_of_operation(r), res->err, has_reason ? &why : NULL, NULL);
 }
 
 void failures_note_refusal(const struct request *r, const char *call, enum access_level needed)
@@ -114,5 +120,11 @@ void failures_note_refusal(const struct request *r, const char *call, enum acces
 	struct fs_op op = r->args.op;
 
 	view_op(&r->mount->view, &op);
-	report_failure(r, call, -EACCES, &(struct access_refusal){needed, op.ino, FS_STR("")});
+	report_failure(r, call, -EACCES, &(struct access_refusal){needed, op.ino, FS_STR("")},
+	               NULL);
+}
+
+void failures_note_reason(const struct request *r, const char *call, const char *reason)
+{
+	report_failure(r, call, RFS_ENOTKEPT, NULL, reason);
 }

@@ -13,4 +13,7 @@ void failures_note_end(const struct request *r, const struct fs_result *res);
  * that `r` has read. */
 void failures_note_refusal(const struct request *r, const char *call, enum access_level needed);
 
+/* The mount refuses the system call `call` in .raft/history, after the cluster has answered `r`. */
+void failures_note_reason(const struct request *r, const char *call, const char *reason);
+
 #endif

@@ -38,7 +38,7 @@ struct file {
 	struct truncation truncation;
 	struct reading reading;
 	bool is_released;         /* by the kernel; only the truncation is left to do */
-	struct buf text;          /* contents of a file in .raft/ at open(2) */
+	struct buf text;          /* contents of a file or directory in .raft/ */
 	uint64_t end_offset;      /* offset at which the directory's listing ended; 0: unknown */
 	struct file *prev, *next; /* in the list of open files */
 };

@@ -13,12 +13,12 @@ struct kernel_inode *kernel_inodes_find(const struct kernel_inodes *t, uint64_t 
 	return k;
 }
 
-void kernel_inodes_add(struct kernel_inodes *t, const struct fs_attr *attr)
+struct kernel_inode *kernel_inodes_add(struct kernel_inodes *t, const struct fs_attr *attr)
 {
 	struct kernel_inode *k;
 
 	if (attr->ino == FS_ROOT_INO)
-		return;
+		return NULL;
 	k = kernel_inodes_find(t, attr->ino);
 	if (k == NULL) {
 		k = mem_zalloc(sizeof(*k));
@@ -29,6 +29,7 @@ void kernel_inodes_add(struct kernel_inodes *t, const struct fs_attr *attr)
 	k->n_lookups++;
 	if (k->dir != NULL)
 		*k->dir = *attr;
+	return k;
 }
 
 static struct fs_attr *find_dir(const struct kernel_inodes *t, uint64_t ino)
@@ -94,7 +95,7 @@ static void change_removed_dir(struct fs_attr *dir, const struct fs_op *op, int6
 void kernel_inodes_answer_removed(struct kernel_inodes *t, const struct fs_op *op, int64_t now_ns,
                                   struct fs_result *res)
 {
-	struct fs_attr *dir = res->err == -ESTALE ? find_dir(t, op->ino) : NULL;
+	struct fs_attr *dir = res->err == -ESTALE && op->at == 0 ? find_dir(t, op->ino) : NULL;
 
 	if (dir == NULL)
 		return;

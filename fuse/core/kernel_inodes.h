@@ -12,12 +12,17 @@
 #include "../../src/base/hash.h"
 #include "../../src/model/op.h"
 
+/* No inode of the cluster has a number with one of these bits. */
+#define VIRTUAL_BIT (1ull << 63) /* see virtual.h */
+#define PAST_BIT    (1ull << 62) /* see past_inodes.h; with VIRTUAL_BIT: past_dir.h */
+
 struct kernel_inode {
 	uint64_t ino;
 	uint64_t n_lookups; /* replies with this inode that the kernel has not forgotten */
 	/* A process has opened the inode without looking up a name, as through a bind mount. */
 	bool opened_without_name;
-	struct fs_attr *dir; /* the last known attributes of a directory; otherwise NULL */
+	struct fs_attr *dir;       /* the last known attributes of a directory; otherwise NULL */
+	uint64_t point, past_base; /* see past_inodes.h; 0: an inode of the present */
 	UT_hash_handle hh;
 };
 
@@ -28,8 +33,8 @@ struct kernel_inodes {
 
 /* NULL: the kernel does not hold the inode. */
 struct kernel_inode *kernel_inodes_find(const struct kernel_inodes *t, uint64_t ino);
-/* Count a reply that gives an inode to the kernel. */
-void kernel_inodes_add(struct kernel_inodes *t, const struct fs_attr *attr);
+/* Count a reply that gives an inode to the kernel. Returns NULL for the root. */
+struct kernel_inode *kernel_inodes_add(struct kernel_inodes *t, const struct fs_attr *attr);
 /* Remember newer attributes. */
 void kernel_inodes_update(struct kernel_inodes *t, const struct fs_attr *attr);
 /* The kernel has forgotten `n_lookups` replies with this inode. */

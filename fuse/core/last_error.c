@@ -9,7 +9,24 @@
 bool last_error_is_for(int code)
 {
 	return code <= RFS_ECORRUPT && code != RFS_ESHUTDOWN && code != RFS_EWAITING &&
-	       code != RFS_EPRECONDITION;
+	       code != RFS_EPRECONDITION && !last_error_is_for_past(code);
+}
+
+bool last_error_is_for_past(int code)
+{
+	return code == -ESTALE || code == RFS_ENOTKEPT || code == RFS_EDESTROYED;
+}
+
+static const char *explain_lost_past(int code)
+{
+	if (code == -ESTALE)
+		return "the history does not have this point any more; 'raftctl history' shows how "
+		       "far back it reaches";
+	if (code == RFS_EDESTROYED)
+		return "the contents were destroyed with 'raftctl destroy' or 'raftctl history "
+		       "forget'";
+	return "not kept in the history: the file was larger than 1 MiB, or the history of its "
+	       "directory was 'metadata' or 'off'";
 }
 
 static void put_request(struct buf *b, const struct failed_request *f)
@@ -24,6 +41,8 @@ static void put_request(struct buf *b, const struct failed_request *f)
 	} else if (f->ino != 0) {
 		buf_printf(b, " of inode %llu", (unsigned long long)f->ino);
 	}
+	if (f->point != 0)
+		buf_printf(b, " at point %llu", (unsigned long long)f->point);
 	if (f->pid != 0)
 		buf_printf(b, " for process %d", (int)f->pid);
 }
@@ -92,6 +111,10 @@ void last_error_format(struct buf *b, const struct failed_request *f, const stru
 	}
 	if (f->code == -EACCES) {
 		put_refusal(b, f);
+		return;
+	}
+	if (f->reason != NULL || (f->point != 0 && last_error_is_for_past(f->code))) {
+		buf_printf(b, ": %s", f->reason != NULL ? f->reason : explain_lost_past(f->code));
 		return;
 	}
 	put_outcome(b, f);

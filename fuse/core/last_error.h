@@ -15,10 +15,15 @@ struct failed_request {
 	const char *right;   /* that the mount lacks; NULL: none */
 	struct fs_str where; /* the path for which it lacks this right; empty: not shown */
 	uint64_t timeout_ms;
+	uint64_t point;     /* that the request has read; 0: the present */
+	const char *reason; /* replaces the description of `code`; NULL: none */
 };
 
 /* Whether `code` says that the cluster has failed: .raft/last_error reports such requests. */
 bool last_error_is_for(int code);
+
+/* Whether `code`, in the result of a read of the past, says that the history lacks what was read. */
+bool last_error_is_for_past(int code);
 
 /* Replace the contents of `b` by one line about the failed request, without a line feed. */
 void last_error_format(struct buf *b, const struct failed_request *f, const struct client_info *c);

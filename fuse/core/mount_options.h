@@ -15,6 +15,13 @@ enum read_mode {
 	READ_LOCAL,     /* see client_opts.read_local */
 };
 
+/* The values of -o history=: who may use .raft/history. */
+enum history_users {
+	HISTORY_OWNER, /* root and the user of raftfs */
+	HISTORY_ALL,
+	HISTORY_OFF,
+};
+
 struct mount_options {
 	const char *mountpoint; /* borrowed from argv */
 	const char *cluster;    /* --cluster; NULL: not given */
@@ -42,9 +49,12 @@ struct mount_options {
 	char *tls_ca, *tls_cert, *tls_key; /* paths of -o ca=, cert= and key=; NULL: not given */
 	char *subdir;                      /* -o subdir=: the key to mount; NULL: all; owned */
 	struct view view;                  /* shown owners and modes (-o uid=, gid=, umask=) */
-	uint64_t cache_bytes;              /* -o cache=; 0: off */
-	struct buf kernel; /* options for mount(2): ",ro,nosuid", or empty; ends with a NUL */
-	struct buf labels; /* the same for SELinux: ",context=…", with the user's quotes */
+	enum history_users history;        /* -o history= */
+	char *at; /* -o at=: the point to mount, as the user wrote it; NULL: the present; owned */
+	bool rw;  /* -o rw */
+	uint64_t cache_bytes; /* -o cache=; 0: off */
+	struct buf kernel;    /* options for mount(2): ",ro,nosuid", or empty; ends with a NUL */
+	struct buf labels;    /* the same for SELinux: ",context=…", with the user's quotes */
 
 	/* Only for read=available. options_finish() replaces 0 by the default. */
 	uint64_t patience_ms;   /* -o patience= */

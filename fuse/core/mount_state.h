@@ -8,6 +8,7 @@
 #include "inodes.h"
 #include "kernel_inodes.h"
 #include "mount_options.h"
+#include "past_walks.h"
 #include "removed_files.h"
 #include "shell.h"
 #include "view.h"
@@ -57,6 +58,8 @@ struct request_args {
 	uint64_t lock_owner; /* kernel's id of the process whose locks protect the change; or 0 */
 	uid_t uid;           /* the user behind a request of the mount itself that has no `file` */
 	uint64_t timeout_ms; /* 0: that of -o timeout= */
+	uint64_t past_base;  /* with op.at: see past_inodes.h */
+	struct fs_str name;  /* for request.name, if `op` has none; borrowed like those in `op` */
 	/* Only for `done`: */
 	void *ctx;
 	unsigned tries;
@@ -181,6 +184,7 @@ struct mount {
 	struct client *client;
 	const struct mount_options *options;
 	struct view view;
+	uint64_t at; /* the point of -o at=; 0: the mount shows the present */
 	const char *mountpoint;
 	const char *cluster;
 	time_t started_s;
@@ -214,6 +218,7 @@ struct mount {
 	uint64_t locks_seq;                           /* counts the locks that were granted */
 	uint64_t reading_bytes;                       /* that open files keep; see reading.h */
 	struct mount_pages pages;
+	struct past_walks walks;
 
 	uint64_t n_sent[FS_OP_KINDS_END]; /* number of sent requests, by enum fs_op_kind */
 

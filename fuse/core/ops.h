@@ -75,9 +75,9 @@ void op_removexattr(fuse_req_t req, fuse_ino_t ino, const char *name);
 
 /* ---- what the operations share ---- */
 
-/* ops_meta.c: the lookup that thread `pid` has made last, if it found `ino`; otherwise NULL. */
+/* entries.c: the lookup that thread `pid` has made last, if it found `ino`; otherwise NULL. */
 const struct last_lookup *ops_last_lookup(const struct mount *m, pid_t pid, uint64_t ino);
-/* ops_meta.c: false if the lookup is so old that it may belong to an earlier system call. */
+/* entries.c: false if the lookup is so old that it may belong to an earlier system call. */
 bool ops_lookup_is_current(const struct mount *m, const struct last_lookup *l);
 
 /* Whether attributes from the cluster say that the mount's rights for the inode are below `level`. */
@@ -86,7 +86,7 @@ static inline bool ops_lacks_level(const struct fs_attr *attr, enum access_level
 	return attr->limit != 0 && attr->limit < level;
 }
 
-/* ops_meta.c: reply with the entry that a lookup has found, or that was created. */
+/* entries.c: reply with the entry that a lookup has found, or that was created. */
 void ops_reply_entry(struct request *r, const struct fs_attr *attr);
 void ops_entry_done(struct request *r, const struct fs_result *res);
 

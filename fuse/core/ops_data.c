@@ -12,6 +12,7 @@
 #include "locks.h"
 #include "owned.h"
 #include "pages.h"
+#include "past_inodes.h"
 #include "reply.h"
 #include "request.h"
 #include "truncation.h"
@@ -69,6 +70,18 @@ static bool is_good_for_truncation(struct mount *m, const struct last_lookup *l)
 	return (i == NULL || i->files == NULL) && ops_lookup_is_current(m, l);
 }
 
+/* Read the contents once, so that open(2) already fails if they were not kept. Otherwise cp would
+ * truncate its destination first. */
+static void open_past_file(struct mount *m, fuse_req_t req, struct request_args a)
+{
+	a.op = (struct fs_op){
+	        .kind = FS_OP_READ, .ino = a.ino, .range = {.size = FS_READ_BYTES_MAX}};
+	if (opens_for_change(a.open_flags))
+		(void)fuse_reply_err(req, EROFS);
+	else
+		request_start(m, req, &a);
+}
+
 /* An open(2) by name sends no request, because the kernel has just looked the name up. By a file
  * handle, or through /proc/PID/fd, the kernel can open a cached inode that does not exist any more.
  * So the mount first checks that the inode exists. It also asks again before it refuses to open a
@@ -86,6 +99,8 @@ void op_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 
 	if (virtual_is(ino))
 		virtual_open(m, req, ino, fi);
+	else if (past_has(m, ino))
+		open_past_file(m, req, a);
 	else if (m->stale && opens_for_change(fi->flags))
 		(void)fuse_reply_err(req, EROFS);
 	else if (l != NULL && !owned_is_removing(m, ino) && !lacks_right(&l->attr, fi->flags) &&

@@ -11,63 +11,26 @@
 #include <sys/stat.h>
 #include "failures.h"
 #include "handle.h"
+#include "listing.h"
+#include "past_dir.h"
+#include "past_inodes.h"
 #include "reply.h"
 #include "request.h"
 #include "virtual.h"
 #include "../../src/base/mem.h"
 
-#define COOKIE_DOT    1
-#define COOKIE_DOTDOT 2
-/* The inode number in the entry "..", because the real number is not known. */
-#define INO_UNKNOWN 0xffffffffu
 /* The size of a directory entry without its name: in the kernel's format, which pads names to 8
  * bytes, and in the format of raftfs. */
 #define DIRENT_BYTES     24u
 #define OUR_DIRENT_BYTES (8u + FS_ATTR_BYTES + 2u)
 #define ANSWER_BYTES_MAX (1u << 20)
 
-struct listing {
-	fuse_req_t req;
-	char *out;
-	size_t size, used;
-};
-
-/* Add a directory entry to the reply. False: it does not fit. */
-static bool listing_add(struct listing *l, const char *name, const struct stat *st, off_t cookie)
-{
-	size_t left = l->size - l->used,
-	       n = fuse_add_direntry(l->req, l->out + l->used, left, name, st, cookie);
-
-	if (n > left)
-		return false;
-	l->used += n;
-	return true;
-}
-
-static bool listing_add_dots(struct listing *l, uint64_t ino, uint64_t offset)
-{
-	struct stat st = {.st_mode = S_IFDIR, .st_ino = ino};
-
-	if (offset < COOKIE_DOT && !listing_add(l, ".", &st, COOKIE_DOT))
-		return false;
-	st.st_ino = ino == FS_ROOT_INO ? FS_ROOT_INO : INO_UNKNOWN;
-	return offset >= COOKIE_DOTDOT || listing_add(l, "..", &st, COOKIE_DOTDOT);
-}
-
-static bool listing_add_dirent(struct listing *l, const struct fs_dirent *d)
-{
-	const struct stat st = {.st_mode = d->attr.mode, .st_ino = d->attr.ino};
-	char name[FS_NAME_BYTES_MAX + 1];
-
-	memcpy(name, d->name.p, d->name.len);
-	name[d->name.len] = '\0';
-	return listing_add(l, name, &st, (off_t)d->cookie);
-}
-
+/* An entry without an inode only has a cookie: see fs_op.at. */
 static bool is_hidden(uint64_t parent, const struct fs_dirent *d)
 {
-	return parent == FS_ROOT_INO && d->name.len == sizeof(VIRTUAL_NAME) - 1 &&
-	       memcmp(d->name.p, VIRTUAL_NAME, d->name.len) == 0;
+	return d->attr.ino == 0 ||
+	       (parent == FS_ROOT_INO && d->name.len == sizeof(VIRTUAL_NAME) - 1 &&
+	        memcmp(d->name.p, VIRTUAL_NAME, d->name.len) == 0);
 }
 
 /* Add the directory entries in `bytes` to the reply. False: not all of them fitted. *last becomes
@@ -91,7 +54,7 @@ static void start_listing(struct mount *m, fuse_req_t req, struct file *dir, uin
 
 static void listing_done(struct request *r, const struct fs_result *res)
 {
-	struct listing l = {.req = r->req, .size = r->args.size};
+	struct listing l = {.req = r->req, .size = r->args.size, .past_base = r->args.past_base};
 	uint64_t ino = r->args.op.ino, last = r->args.offset;
 	struct file *dir = r->args.file;
 	bool all = false;
@@ -146,7 +109,9 @@ void op_readdir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct f
 	bool ended = off > 0 && (uint64_t)off == dir->end_offset;
 
 	dir->end_offset = 0;
-	if (virtual_is(ino))
+	if (past_dir_has(ino))
+		past_dir_readdir(m, req, dir, size, off);
+	else if (virtual_is(ino))
 		virtual_readdir(m, req, size, off);
 	else if (ended)
 		(void)fuse_reply_buf(req, NULL, 0);
@@ -180,7 +145,11 @@ void op_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	const struct last_lookup *l = ops_last_lookup(m, fuse_req_ctx(req)->pid, ino);
 
 	(void)fi;
-	if (l != NULL && ops_lacks_level(&l->attr, ACCESS_PASS))
+	if ((ino & PAST_BIT) != 0 && !past_admits(m, req))
+		(void)fuse_reply_err(req, EACCES);
+	else if ((ino & PAST_BIT) != 0 && past_walks_end_at(&m->walks, fuse_req_ctx(req)->pid, ino))
+		(void)fuse_reply_err(req, ESTALE); /* the kernel looks the path up again */
+	else if (l != NULL && ops_lacks_level(&l->attr, ACCESS_PASS))
 		request_start(m, req,
 		              &(struct request_args){.op = {.kind = FS_OP_GETATTR, .ino = ino},
 		                                     .done = opendir_checked_done});

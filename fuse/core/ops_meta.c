@@ -15,50 +15,15 @@
 #include "handle.h"
 #include "last_error.h"
 #include "owned.h"
+#include "past_dir.h"
+#include "past_inodes.h"
 #include "reply.h"
 #include "request.h"
 #include "timeouts.h"
 #include "truncation.h"
 #include "virtual.h"
 
-#define LOOKUP_CURRENT_MS 20u
-#define REPEATED_OPEN_MS  1000u /* the kernel repeats an open(2) within this time after ESTALE */
-
-const struct last_lookup *ops_last_lookup(const struct mount *m, pid_t pid, uint64_t ino)
-{
-	const struct last_lookup *l = &m->lookups[(unsigned)pid % MOUNT_LOOKUPS];
-
-	return l->pid == pid && l->ino == ino && !l->is_removed ? l : NULL;
-}
-
-bool ops_lookup_is_current(const struct mount *m, const struct last_lookup *l)
-{
-	return mount_now_ms(m) - l->at_ms <= LOOKUP_CURRENT_MS;
-}
-
-void ops_reply_entry(struct request *r, const struct fs_attr *attr)
-{
-	struct mount *m = r->mount;
-	struct inode *i = inode_find(&m->inodes, attr->ino);
-	pid_t pid = fuse_req_ctx(r->req)->pid;
-	struct fuse_entry_param e;
-
-	m->lookups[(unsigned)pid % MOUNT_LOOKUPS] =
-	        (struct last_lookup){pid, attr->ino, mount_now_ms(m), *attr, false};
-	if (i != NULL)
-		i->kernel_size = attr->size;
-	reply_entry(&e, &m->view, attr);
-	if (fuse_reply_entry(request_take(r), &e) != 0)
-		return;
-	kernel_inodes_add(&m->kernel_inodes, attr);
-	if (r->name[0] != '\0')
-		inode_add_name(&m->inodes, attr, r->parent, fs_str_of(r->name));
-}
-
-void ops_entry_done(struct request *r, const struct fs_result *res)
-{
-	ops_reply_entry(r, &res->attr);
-}
+#define REPEATED_OPEN_MS 1000u /* the kernel repeats an open(2) within this time after ESTALE */
 
 /* Reply with ESTALE if the inode was removed: the nodes keep it, but only for processes that
  * already use it. If only a subtree is mounted, the cluster's root is also ESTALE. */
@@ -79,7 +44,10 @@ static void lookup_dots(struct mount *m, fuse_req_t req, fuse_ino_t ino, bool pa
 	if (parent)
 		a.op = (struct fs_op){.kind = FS_OP_LOOKUP,
 		                      .entry = {.parent = ino, .name = FS_STR("..")}};
-	request_start(m, req, &a);
+	if (parent && past_is_top(m, ino))
+		past_dir_reply_entry(m, req);
+	else
+		request_start(m, req, &a);
 }
 
 /* The cluster has not answered the lookup of a name that leads to another mount; see submounts.h.
@@ -143,7 +111,11 @@ void op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 
 	if (found != 0)
 		a.op = (struct fs_op){.kind = FS_OP_GETATTR, .ino = found};
-	if (virtual_has(parent, name))
+	if (past_dir_has(parent))
+		past_dir_lookup(m, req, name);
+	else if (past_dir_is_named(m, parent, name))
+		past_dir_reply_entry(m, req);
+	else if (virtual_has(parent, name))
 		virtual_lookup(m, req, parent, name);
 	else if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
 		lookup_dots(m, req, parent, name[1] == '.');
@@ -208,7 +180,7 @@ static void reply_attr_done(struct request *r, const struct fs_result *res)
 }
 
 /* With read=available the mount exists even if nothing can answer reads, and with subdir= it can lose
- * the right to read its top directory. The mount's owner and the superuser then get default
+ * the right to read its top directory. With at=, its point can be dropped. The mount's owner and the superuser then get default
  * attributes for this directory, so that they can enter .raft/. */
 static void root_attr_done(struct request *r, const struct fs_result *res)
 {
@@ -224,7 +196,8 @@ static void root_attr_done(struct request *r, const struct fs_result *res)
 	if (res->err == 0) {
 		reply_attr_done(r, res);
 	} else if (mount_is_run_by(r->mount, r->uid) &&
-	           (res->err == -EACCES || (res->err == RFS_ENOQUORUM && r->mount->stale))) {
+	           (res->err == -EACCES || (res->err == -ESTALE && r->mount->at != 0) ||
+	            (res->err == RFS_ENOQUORUM && r->mount->stale))) {
 		reply_stat(&st, r->mount->root_known ? &r->mount->root : &unknown);
 		(void)fuse_reply_attr(request_take(r), &st, 0.0);
 	} else {
@@ -246,7 +219,9 @@ void op_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	};
 
 	(void)fi;
-	if (virtual_is(ino))
+	if (past_dir_has(ino))
+		past_dir_getattr(m, req, ino);
+	else if (virtual_is(ino))
 		virtual_getattr(m, req, ino);
 	else
 		request_start(m, req, &a);
@@ -274,6 +249,8 @@ void op_access(fuse_req_t req, fuse_ino_t ino, int mask)
 	struct mount *m = mount_of(req);
 	const struct last_lookup *l = ops_last_lookup(m, fuse_req_ctx(req)->pid, ino);
 
+	if ((mask & W_OK) != 0 && past_refuse_change(req, ino))
+		return;
 	if (virtual_is(ino))
 		(void)fuse_reply_err(req, (mask & W_OK) != 0 ? EACCES : 0);
 	else if (mask == F_OK || (ino == FS_ROOT_INO && (mask & W_OK) == 0) ||
@@ -294,6 +271,8 @@ void op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,
 	};
 	int rc;
 
+	if (past_refuse_change(req, ino))
+		return;
 	if (virtual_is(ino)) {
 		(void)fuse_reply_err(req, EACCES);
 		return;
@@ -325,7 +304,9 @@ void op_readlink(fuse_req_t req, fuse_ino_t ino)
 	const struct request_args a = {.op = {.kind = FS_OP_READLINK, .ino = ino},
 	                               .done = readlink_done};
 
-	if (virtual_is(ino))
+	if (past_dir_has(ino))
+		past_dir_readlink(mount_of(req), req, ino);
+	else if (virtual_is(ino))
 		(void)fuse_reply_err(req, EINVAL);
 	else
 		request_start(mount_of(req), req, &a);

@@ -7,17 +7,19 @@
 #include <string.h>
 #include <sys/stat.h>
 #include "handle.h"
+#include "past_inodes.h"
 #include "reply.h"
 #include "request.h"
 #include "truncation.h"
 #include "virtual.h"
 #include "../../src/model/object.h"
 
-/* Refuse to create, remove or rename `name` if it belongs to .raft/ or is too long. True: the mount
- * has replied with an error. */
+/* Refuse to create, remove or rename `name` if it belongs to the past or to .raft/, or is too long.
+ * True: the mount has replied with an error. */
 static bool refuse_name(fuse_req_t req, fuse_ino_t parent, const char *name, int exists_errno)
 {
-	int errnum = virtual_is(parent)                 ? EACCES
+	int errnum = past_has(mount_of(req), parent)    ? EROFS
+	             : virtual_is(parent)               ? EACCES
 	             : virtual_has(parent, name)        ? exists_errno
 	             : strlen(name) > FS_NAME_BYTES_MAX ? ENAMETOOLONG
 	                                                : 0;
@@ -172,7 +174,7 @@ void op_link(fuse_req_t req, fuse_ino_t ino, fuse_ino_t parent, const char *name
 	        .done = link_done,
 	};
 
-	if (refuse_name(req, parent, name, EEXIST))
+	if (refuse_name(req, parent, name, EEXIST) || past_refuse_change(req, ino))
 		return;
 	if (virtual_is(ino))
 		(void)fuse_reply_err(req, EPERM);

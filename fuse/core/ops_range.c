@@ -5,6 +5,7 @@
 #include <linux/falloc.h>
 #include <stdio.h>
 #include "handle.h"
+#include "past_inodes.h"
 #include "reply.h"
 #include "request.h"
 #include "virtual.h"
@@ -111,7 +112,7 @@ void op_copy_file_range(fuse_req_t req, fuse_ino_t from, off_t from_off,
 	 * a pending truncation, the first read request sends it. */
 	if (flags != 0)
 		(void)fuse_reply_err(req, EINVAL);
-	else if (virtual_is(from) || virtual_is(to) ||
+	else if (virtual_is(from) || virtual_is(to) || past_has(mount_of(req), from) ||
 	         file_of(from_fi)->truncation.state == TRUNCATION_PENDING)
 		(void)fuse_reply_err(req, EOPNOTSUPP);
 	else

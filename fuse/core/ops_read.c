@@ -3,6 +3,7 @@
 
 #include "handle.h"
 #include "pages.h"
+#include "past_inodes.h"
 #include "request.h"
 #include "virtual.h"
 
@@ -71,6 +72,13 @@ static void right_checked_done(struct request *r, const struct fs_result *res)
 	take_step(request_take(r), r->args, reading_take_check(&c, &reply), &reply);
 }
 
+/* The past does not change, but it can be destroyed. So an open file keeps no copy of it. */
+static void past_read_done(struct request *r, const struct fs_result *res)
+{
+	(void)fuse_reply_buf(request_take(r), res->data,
+	                     res->data_len < r->args.size ? res->data_len : r->args.size);
+}
+
 /* ---- pages ---- */
 
 static void pages_done(struct request *r, const struct fs_result *res)
@@ -97,6 +105,10 @@ void op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse
 
 	if (virtual_is(ino)) {
 		virtual_read(req, size, off, fi);
+	} else if (fi->lock_owner != 0 && past_has(c.mount, ino)) {
+		a.op = read_op(ino, a.offset, size);
+		a.done = past_read_done;
+		request_start(c.mount, req, &a);
 	} else if (fi->lock_owner != 0) {
 		take_step(req, a, reading_begin(&c, a.file->inode->kernel_size), &reply);
 	} else {

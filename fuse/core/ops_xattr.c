@@ -12,6 +12,8 @@
  * user.raft.stale exists while reads are stale, and says since when. It is read-only and not
  * listed, too.
  *
+ * security.capability is hidden in files of the past, like their set-id bits.
+ *
  * user.raft.owner can only be set while the file is open on this mount; see owned.h. */
 #include "ops.h"
 
@@ -22,6 +24,7 @@
 #include <sys/xattr.h>
 #include "handle.h"
 #include "owned.h"
+#include "past_inodes.h"
 #include "reply.h"
 #include "request.h"
 #include "truncation.h"
@@ -30,9 +33,10 @@
 #include "../../src/model/acl.h"
 #include "../../src/base/mem.h"
 
-#define TRUSTED "trusted."
-#define STALE   "user.raft.stale"
-#define VERSION "user.raft.version"
+#define TRUSTED    "trusted."
+#define STALE      "user.raft.stale"
+#define VERSION    "user.raft.version"
+#define CAPABILITY "security.capability"
 
 static bool has_prefix(const char *name, const char *prefix)
 {
@@ -86,7 +90,7 @@ void op_setxattr(fuse_req_t req, fuse_ino_t ino, const char *name, const char *v
 	        .ino = ino,
 	};
 
-	if (refuse_xattr(req, ino, name, EACCES))
+	if (past_refuse_change(req, ino) || refuse_xattr(req, ino, name, EACCES))
 		return;
 	if (size > FS_XATTR_BYTES_MAX)
 		(void)fuse_reply_err(req, E2BIG);
@@ -104,7 +108,7 @@ void op_removexattr(fuse_req_t req, fuse_ino_t ino, const char *name)
 	        .ino = ino,
 	};
 
-	if (!refuse_xattr(req, ino, name, EACCES))
+	if (!past_refuse_change(req, ino) && !refuse_xattr(req, ino, name, EACCES))
 		request_start(mount_of(req), req, &a);
 }
 
@@ -125,6 +129,18 @@ static void get_xattr_done(struct request *r, const struct fs_result *res)
 }
 
 /* ---- access control lists ---- */
+
+/* ENODATA would make the kernel check only the mode, whose group bits are the mask of the list. */
+static void past_acl_done(struct request *r, const struct fs_result *res)
+{
+	if (res->err == 0)
+		reply_with_value(r, res->data, res->data_len);
+	else if ((res->err == RFS_ENOTKEPT || res->err == RFS_EDESTROYED) &&
+	         !mount_is_run_by(r->mount, r->uid))
+		request_reply_code(r, EACCES);
+	else
+		request_reply_code(r, reply_errno_ino(res->err, false));
+}
 
 static void remember_root_acl(struct mount *m, const struct fs_result *res)
 {
@@ -202,7 +218,7 @@ static bool is_capability_check(fuse_req_t req, fuse_ino_t ino, const char *name
 {
 	const struct inode *i;
 
-	if (size != 0 || strcmp(name, "security.capability") != 0)
+	if (size != 0 || strcmp(name, CAPABILITY) != 0)
 		return false;
 	i = inode_find(&mount_of(req)->inodes, ino);
 	return i != NULL && truncation_answers_capability(i, fuse_req_ctx(req)->pid);
@@ -210,16 +226,20 @@ static bool is_capability_check(fuse_req_t req, fuse_ino_t ino, const char *name
 
 void op_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 {
-	bool is_root_acl = ino == FS_ROOT_INO && acl_kind_of(fs_str_of(name)) == ACL_ACCESS;
+	const bool is_past = past_has(mount_of(req), ino),
+	           is_acl = acl_kind_of(fs_str_of(name)) == ACL_ACCESS,
+	           is_root_acl = is_acl && ino == FS_ROOT_INO && !is_past;
 	const struct request_args a = {
 	        .kind = is_root_acl ? REQUEST_ROOT : REQUEST_ORDINARY,
 	        .op = {.kind = FS_OP_GETXATTR, .ino = ino, .xattr = {.name = fs_str_of(name)}},
-	        .done = is_root_acl ? root_acl_done : get_xattr_done,
-	        .handles_errors = is_root_acl,
+	        .done = is_root_acl         ? root_acl_done
+	                : is_acl && is_past ? past_acl_done
+	                                    : get_xattr_done,
+	        .handles_errors = is_root_acl || (is_acl && is_past),
 	        .size = size,
 	};
 
-	if (is_capability_check(req, ino, name, size))
+	if (is_past ? strcmp(name, CAPABILITY) == 0 : is_capability_check(req, ino, name, size))
 		(void)fuse_reply_err(req, ENODATA);
 	else if (strcmp(name, VERSION) == 0 && !virtual_is(ino))
 		get_version(req, ino, size);
@@ -234,6 +254,8 @@ static bool is_shown_in_list(const struct request *r, struct fs_str name)
 {
 	if (acl_kind_of(name) != ACL_NONE)
 		return r->mount->options->acl;
+	if (r->args.op.at != 0 && strcmp(name.p, CAPABILITY) == 0)
+		return false;
 	return !has_prefix(name.p, TRUSTED) || (r->req != NULL && fuse_req_ctx(r->req)->uid == 0);
 }
 

@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <utlist.h>
 #include "handle.h"
+#include "last_error.h"
+#include "past_inodes.h"
 #include "request.h"
 #include "../../src/base/mem.h"
 #include "../../src/model/object.h"
@@ -58,6 +60,11 @@ static void start_removing(struct mount *m, struct pages *p)
 
 /* ---- finding changes ---- */
 
+static bool is_unreadable(const struct request *r, int code)
+{
+	return code == -EACCES || (r->args.op.at != 0 && last_error_is_for_past(code));
+}
+
 static void check_done(struct request *r, const struct fs_result *res)
 {
 	struct pages *p = r->inode->pages;
@@ -67,7 +74,7 @@ static void check_done(struct request *r, const struct fs_result *res)
 		return;
 	p->is_checking = false;
 	if (p->version != 0 &&
-	    (res->err == -EACCES || (res->err == 0 && p->version < res->attr.version))) {
+	    (is_unreadable(r, res->err) || (res->err == 0 && p->version < res->attr.version))) {
 		p->must_remove = true;
 		check_soon(m, p);
 	} else if (res->err == 0 && !p->must_remove && m->pages.removing != p->inode->ino) {
@@ -78,7 +85,7 @@ static void check_done(struct request *r, const struct fs_result *res)
 
 static void start_check(struct mount *m, struct pages *p, uint64_t now)
 {
-	const struct request_args a = {
+	struct request_args a = {
 	        .kind = REQUEST_QUIET,
 	        .op = {.kind = FS_OP_GETATTR,
 	               .ino = p->inode->ino,
@@ -88,6 +95,8 @@ static void start_check(struct mount *m, struct pages *p, uint64_t now)
 	        .ino = p->inode->ino,
 	};
 
+	if (past_has(m, a.ino)) /* attributes stay when the contents are destroyed */
+		a.op = (struct fs_op){.kind = FS_OP_READ, .ino = a.ino, .range = {.size = 1}};
 	p->is_checking = true;
 	p->check_at_ms = now + p->check_every_ms;
 	p->check_every_ms = p->check_every_ms < PAGES_CHECK_MS_MAX / 2 ? 2 * p->check_every_ms
@@ -197,7 +206,7 @@ uint32_t pages_read_flags(const struct mount *m)
 bool pages_expect_change(struct mount *m, const struct inode *i)
 {
 	return i->pages != NULL && mount_now_ms(m) - i->pages->revoked_ms < HOLD_MS_MAX &&
-	       !has_object(m, i->ino);
+	       !past_has(m, i->ino) && !has_object(m, i->ino);
 }
 
 static struct pages *find_or_add(struct mount *m, struct inode *i)

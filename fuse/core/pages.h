@@ -6,6 +6,7 @@
  *     That costs nothing while the mount has the object, and covers the times when it has not.
  *   - Before a change of rights, the leader revokes all objects. The mount then removes all pages,
  *     and gives the kernel no new ones until the change is applied.
+ *   - No lease covers a file of the past. The mount removes its pages when a read fails.
  * The kernel cuts a page at the size that it knows, so the mount also tells it when a file grows. */
 #ifndef RFS_FUSE_PAGES_H
 #define RFS_FUSE_PAGES_H

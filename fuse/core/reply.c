@@ -15,6 +15,8 @@ int reply_errno(int code, bool is_change)
 	case RFS_ESESSION: return ETIMEDOUT;
 	case RFS_EBUSYLIMIT: return EAGAIN;
 	case RFS_ESHUTDOWN: return ENOTCONN;
+	case RFS_ENOTKEPT:
+	case RFS_EDESTROYED: return ENODATA;
 	case RFS_ECONFIG: return EINVAL;
 	case RFS_ECORRUPT:
 	case RFS_EPROTO:

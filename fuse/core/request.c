@@ -10,6 +10,7 @@
 #include "handle.h"
 #include "locks.h"
 #include "owned.h"
+#include "past_inodes.h"
 #include "reply.h"
 #include "timeouts.h"
 #include "truncation.h"
@@ -177,6 +178,8 @@ static void request_end(struct request *r, const struct fs_result *res)
 		reading_end(m, &f->reading);
 	if (shown.has_attr)
 		view_attr(&m->view, &shown.attr);
+	if (shown.has_attr && r->args.op.at != 0)
+		past_convert_attr(r->args.past_base, &shown.attr);
 	if (r->args.done != NULL && (code == 0 || r->args.handles_errors))
 		r->args.done(r, &shown);
 	else
@@ -582,6 +585,8 @@ static struct request *request_new(struct mount *m, fuse_req_t req, const struct
 	r->uid = find_user(req, a);
 	r->args = *a;
 	(void)fs_op_places(&a->op, places);
+	if (a->name.len > 0)
+		places[0].name = a->name;
 	r->parent = places[0].dir;
 	r->is_change = fs_op_is_write(a->op.kind);
 	r->deadline_ms = mount_now_ms(m) + (has_no_deadline(r) ? NO_DEADLINE_MS : timeout_ms);
@@ -607,8 +612,10 @@ static struct request **find_list(const struct request *r)
 
 void request_start(struct mount *m, fuse_req_t req, const struct request_args *a)
 {
+	uint64_t past_base = a->past_base;
 	struct fs_op op = a->op;
 	struct request *r;
+	int refusal;
 
 	if (req != NULL && (m->closing || fuse_req_interrupted(req))) {
 		if (a->file != NULL && fs_op_changes_contents(&op))
@@ -618,8 +625,15 @@ void request_start(struct mount *m, fuse_req_t req, const struct request_args *a
 		(void)fuse_reply_err(req, m->closing ? ENOTCONN : EINTR);
 		return;
 	}
+	refusal = past_has_op(m, &op) ? past_convert_op(m, req, &op, &past_base) : 0;
+	if (refusal != 0 && req != NULL) {
+		(void)fuse_reply_err(req, reply_errno(refusal, false));
+		return;
+	}
 	view_op(&m->view, &op);
 	r = request_new(m, req, a);
+	r->args.op.at = op.at;
+	r->args.past_base = past_base;
 	if (a->file != NULL)
 		r->inode = a->file->inode;
 	else if (a->ino != 0 || fs_op_has(op.kind, FS_SETS_LOCK))
@@ -633,5 +647,8 @@ void request_start(struct mount *m, fuse_req_t req, const struct request_args *a
 		schedule_check(r, NO_SIGNALS_MS);
 	if (req != NULL)
 		fuse_req_interrupt_func(req, on_interrupt, r);
-	send_or_wait(r, &op);
+	if (refusal != 0)
+		request_fail(r, refusal);
+	else
+		send_or_wait(r, &op);
 }

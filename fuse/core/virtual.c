@@ -50,7 +50,7 @@ bool virtual_has(fuse_ino_t parent, const char *name)
 	return virtual_is(parent) || (parent == FS_ROOT_INO && strcmp(name, VIRTUAL_NAME) == 0);
 }
 
-static void fill_virtual_stat(const struct mount *m, struct stat *st, fuse_ino_t ino)
+void virtual_fill_stat(const struct mount *m, struct stat *st, fuse_ino_t ino)
 {
 	bool dir = ino == VIRTUAL_DIR;
 
@@ -81,7 +81,7 @@ void virtual_lookup(struct mount *m, fuse_req_t req, fuse_ino_t parent, const ch
 		(void)fuse_reply_err(req, ENOENT);
 		return;
 	}
-	fill_virtual_stat(m, &e.attr, e.ino);
+	virtual_fill_stat(m, &e.attr, e.ino);
 	(void)fuse_reply_entry(req, &e);
 }
 
@@ -89,7 +89,7 @@ void virtual_getattr(struct mount *m, fuse_req_t req, fuse_ino_t ino)
 {
 	struct stat st;
 
-	fill_virtual_stat(m, &st, ino);
+	virtual_fill_stat(m, &st, ino);
 	(void)fuse_reply_attr(req, &st, 0.0);
 }
 
@@ -104,7 +104,7 @@ void virtual_readdir(struct mount *m, fuse_req_t req, size_t size, off_t off)
 		struct fuse_entry_param e = {.ino = i < 2 ? 0 : file_ino((size_t)i - 2)};
 		size_t n;
 
-		fill_virtual_stat(m, &e.attr, i < 2 ? VIRTUAL_DIR : e.ino);
+		virtual_fill_stat(m, &e.attr, i < 2 ? VIRTUAL_DIR : e.ino);
 		n = fuse_add_direntry(req, out + used, room - used, name, &e.attr, i + 1);
 		if (n > room - used)
 			break;
@@ -224,6 +224,11 @@ void virtual_open(struct mount *m, fuse_req_t req, fuse_ino_t ino, const struct 
 
 	if (m->closing || (fi->flags & O_ACCMODE) != O_RDONLY) {
 		(void)fuse_reply_err(req, m->closing ? ENOTCONN : EACCES);
+		return;
+	}
+	/* event_list.c would judge the names of the present by the modes of the mounted point. */
+	if (which == VIRTUAL_EVENTS && m->at != 0 && !mount_is_run_by(m, fuse_req_ctx(req)->uid)) {
+		(void)fuse_reply_err(req, EACCES);
 		return;
 	}
 	if (which != VIRTUAL_VERSION && which != VIRTUAL_LAST_ERROR) {

@@ -7,6 +7,7 @@
  *   version     of this program
  *   events      the latest changes, as `raftctl watch` prints them; see event_list.h
  *   last_error  the last request that was refused or not answered, and when; empty if there was none
+ *   history/    the trees of the past; not listed, and needs a quorum; see past_dir.h
  *
  * open(2) creates the contents, which stay the same for that open file. Sizes are 0, as in /proc.
  * For leader, members and status open(2) asks all nodes, and waits VIRTUAL_WAIT_MS at most. For
@@ -20,8 +21,6 @@
 #define VIRTUAL_GRACE_MS 200u /* after the first node's answer, wait so long for the others */
 #define VIRTUAL_NAME     ".raft"
 
-/* No inode of the cluster has a number with this bit. */
-#define VIRTUAL_BIT (1ull << 63)
 #define VIRTUAL_DIR VIRTUAL_BIT
 
 static inline bool virtual_is(fuse_ino_t ino)
@@ -32,6 +31,7 @@ static inline bool virtual_is(fuse_ino_t ino)
 /* Whether `name` in directory `parent` is .raft or a file in .raft. */
 bool virtual_has(fuse_ino_t parent, const char *name);
 
+void virtual_fill_stat(const struct mount *m, struct stat *st, fuse_ino_t ino);
 void virtual_lookup(struct mount *m, fuse_req_t req, fuse_ino_t parent, const char *name);
 void virtual_getattr(struct mount *m, fuse_req_t req, fuse_ino_t ino);
 void virtual_open(struct mount *m, fuse_req_t req, fuse_ino_t ino, const struct fuse_file_info *fi);

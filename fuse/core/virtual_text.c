@@ -179,6 +179,8 @@ void virtual_put_status(const struct mount *m, const struct survey *s, struct bu
 		put_notify_counts(&m->notify_counts, b);
 	if (m->options->subdir != NULL)
 		buf_printf(b, "subdir: %s\n", m->options->subdir);
+	if (m->at != 0)
+		buf_printf(b, "at: %llu\n", ull(m->at));
 	buf_printf(b, "leader: ");
 	virtual_put_leader(s, b);
 	buf_printf(b, "reachable: %zu of %zu\n", reachable, shown);

@@ -21,7 +21,9 @@
 #include "../notify/notifier.h"
 #include "../options.h"
 #include "../own_rights.h"
+#include "../point_query.h"
 #include "../probe.h"
+#include "../../src/base/clock.h"
 #include "../../src/base/inherited.h"
 #include "../../src/base/log.h"
 #include "../../src/base/service_manager.h"
@@ -47,6 +49,7 @@ struct program {
 	uv_signal_t term, interrupt;
 	struct tls_keeper node_keeper, client_keeper; /* certificates */
 	struct rights_query rights_query;
+	struct point_query point_query;
 	struct probe *probe; /* NULL: no check is running */
 	struct node *node;
 	struct client *client;
@@ -54,6 +57,7 @@ struct program {
 	struct mount *mount;
 	struct client_req *root_lookup; /* unanswered request, or NULL */
 	uint64_t root;                  /* the inode to mount */
+	uint64_t at;                    /* the point of -o at=; 0: none, or not found yet */
 	bool ready;                     /* the mount has answered */
 	bool ending;
 	bool waits_for_quorum; /* in the background */
@@ -111,6 +115,7 @@ static void stop_program(struct program *p, int status)
 		probe_end(p->probe);
 	p->probe = NULL;
 	rights_query_cancel(&p->rights_query);
+	point_query_cancel(&p->point_query);
 	if (p->available != NULL)
 		available_freeze(p->available);
 	stop_next(p);
@@ -264,15 +269,17 @@ static void report_bad_root(void *ctx, const struct fs_result *res)
 		report_closed_subdir(p);
 		return;
 	}
-	text_print(stderr, "raftfs: cannot mount %s%s: %s in cluster %s\n",
+	text_print(stderr, "raftfs: cannot mount %s%s: %s in cluster %s%s%s\n",
 	           p->options.subdir != NULL ? "-o subdir=" : "/",
 	           p->options.subdir != NULL ? p->options.subdir : "",
-	           res->err != 0 ? rfs_strerror(res->err) : "not a directory", p->config.name);
+	           res->err != 0 ? rfs_strerror(res->err) : "not a directory", p->config.name,
+	           p->at != 0 ? " at " : "", p->at != 0 ? p->options.at : "");
 	stop_program(p, EXIT_MOUNT);
 }
 
 static void on_probe(void *ctx, int result);
 static void on_root_found(void *ctx, const struct fs_result *res);
+static void start_root_lookup(struct program *p);
 
 static int start_probe(struct program *p)
 {
@@ -282,6 +289,27 @@ static int start_probe(struct program *p)
 	return p->probe != NULL ? 0 : print_error(&err, EXIT_MOUNT);
 }
 
+static void on_point_found(void *ctx, const struct past_point *point, const struct rfs_err *why)
+{
+	struct program *p = ctx;
+
+	if (point != NULL) {
+		if (point->kind == PAST_PENDING)
+			log_warn(
+			        "-o at=%s is the present tree, which the history may not keep: "
+			        "after the next change of a busy file, calls can fail with ESTALE. "
+			        "To keep it, run 'raftctl snapshot create NAME', and mount NAME",
+			        p->options.at);
+		p->at = point->stamp.index;
+		start_root_lookup(p);
+	} else if (why->msg[0] != '\0') {
+		text_print(stderr, "raftfs: cannot mount -o at=%s: %s\n", p->options.at, why->msg);
+		stop_program(p, EXIT_MOUNT);
+	} else {
+		on_root_found(p, &(struct fs_result){.err = why->code});
+	}
+}
+
 /* Find the directory to mount: the cluster's root, or that of -o subdir=. This happens before
  * mounting, because a mount whose cluster does not answer blocks every process that uses it. At
  * boot it would also delay local file systems, because systemd does not know yet that it needs a
@@ -289,8 +317,12 @@ static int start_probe(struct program *p)
 static void start_root_lookup(struct program *p)
 {
 	const char *key = p->options.subdir != NULL ? p->options.subdir : "";
-	const struct fs_op op = {.kind = FS_OP_RESOLVE, .path = fs_str_of(key)};
+	const struct fs_op op = {.kind = FS_OP_RESOLVE, .path = fs_str_of(key), .at = p->at};
 
+	if (p->options.at != NULL && p->at == 0) {
+		point_query_start(&p->point_query);
+		return;
+	}
 	p->root_lookup = client_submit(p->client, &op, p->options.timeout_ms, on_root_found, p);
 }
 
@@ -328,9 +360,11 @@ static void become_ready(struct program *p)
 	service_manager_notify("READY=1");
 	log_set_level(p->options.level);
 	if (p->waits_for_quorum || daemon_detach(0, p->options.logfile))
-		log_info("cluster %s%s%s is mounted at %s", p->config.name,
+		log_info("cluster %s%s%s%s%s is mounted at %s", p->config.name,
 		         p->options.subdir != NULL ? ", subtree " : "",
-		         p->options.subdir != NULL ? p->options.subdir : "", p->mountpoint);
+		         p->options.subdir != NULL ? p->options.subdir : "",
+		         p->at != 0 ? ", point " : "", p->at != 0 ? p->options.at : "",
+		         p->mountpoint);
 	else
 		stop_program(p, EXIT_MOUNT);
 }
@@ -522,6 +556,11 @@ static int start_client(struct program *p)
 	memcpy(opts.nodes, p->config.nodes, sizeof(opts.nodes));
 	(void)snprintf(opts.cluster, sizeof(opts.cluster), "%s", p->config.name);
 	p->client = client_new(&p->loop, &opts);
+	p->point_query = (struct point_query){p->client, p->options.timeout_ms,
+	                                      .done = on_point_found, .ctx = p};
+	if (p->options.at != NULL) /* options_parse() has checked the text */
+		(void)when_parse(fs_str_of(p->options.at), (int64_t)clock_real_ns(),
+		                 &p->point_query.when);
 	return p->options.read == READ_AVAILABLE ? start_available(p, &opts) : 0;
 }
 
@@ -532,6 +571,7 @@ static int start_mount(struct program *p)
 	        .mountpoint = p->mountpoint,
 	        .cluster = p->config.name,
 	        .root = p->root,
+	        .at = p->at,
 	        .available = p->available,
 	        .on_ended = on_unmounted,
 	        .ctx = p,
@@ -607,8 +647,9 @@ static int run_loop(struct program *p)
 		stop_because_revoked(p);
 	} else if (status == 0) {
 		/* Do not wait for a quorum with read=available, or if this process runs a node and
-		 * has no subdir= to look up. */
-		if (p->available != NULL || (p->node != NULL && p->options.subdir == NULL))
+		 * has no subdir= or at= to look up. */
+		if (p->available != NULL ||
+		    (p->node != NULL && p->options.subdir == NULL && p->options.at == NULL))
 			status = start_mount(p);
 		else
 			start_root_lookup(p);

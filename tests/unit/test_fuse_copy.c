@@ -93,6 +93,16 @@ START_TEST(test_only_a_saved_listing_can_say_that_a_name_is_missing)
 }
 END_TEST
 
+START_TEST(test_the_copy_does_not_answer_for_the_past)
+{
+	struct fs_result res;
+
+	(void)store_color(2, 4);
+	copy_read(&copy, &(struct fs_op){FS_OP_GETATTR, .ino = 2, .at = 1}, &res);
+	ck_assert_int_eq(res.err, RFS_ENOQUORUM);
+}
+END_TEST
+
 START_TEST(test_damage_at_any_byte_keeps_the_updates_before_it)
 {
 	off_t first = store_color(2, 4), second = store_color(3, 4);
@@ -165,6 +175,7 @@ int main(void)
 	tcase_set_timeout(t, 60);
 	tcase_add_checked_fixture(t, set_up, tear_down);
 	tcase_add_test(t, test_only_a_saved_listing_can_say_that_a_name_is_missing);
+	tcase_add_test(t, test_the_copy_does_not_answer_for_the_past);
 	tcase_add_test(t, test_damage_at_any_byte_keeps_the_updates_before_it);
 	tcase_add_test(t, test_the_file_does_not_grow_without_limit);
 	tcase_add_test(t, test_the_copy_of_another_cluster_is_not_loaded);

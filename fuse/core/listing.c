@@ -1,0 +1,57 @@
+/* Implements listing.h. */
+#include "listing.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include "past_inodes.h"
+#include "../../src/base/mem.h"
+
+/* The inode number in the entry "..", because the real number is not known. */
+#define INO_UNKNOWN 0xffffffffu
+
+/* Add a directory entry to the reply. False: it does not fit. */
+static bool listing_add(struct listing *l, const char *name, const struct stat *st, off_t cookie)
+{
+	size_t left = l->size - l->used,
+	       n = fuse_add_direntry(l->req, l->out + l->used, left, name, st, cookie);
+
+	if (n > left)
+		return false;
+	l->used += n;
+	return true;
+}
+
+bool listing_add_dots(struct listing *l, uint64_t ino, uint64_t offset)
+{
+	struct stat st = {.st_mode = S_IFDIR, .st_ino = ino};
+
+	if (offset < COOKIE_DOT && !listing_add(l, ".", &st, COOKIE_DOT))
+		return false;
+	st.st_ino = ino == FS_ROOT_INO ? FS_ROOT_INO : INO_UNKNOWN;
+	return offset >= COOKIE_DOTDOT || listing_add(l, "..", &st, COOKIE_DOTDOT);
+}
+
+bool listing_add_dirent(struct listing *l, const struct fs_dirent *d)
+{
+	const struct stat st = {.st_mode = d->attr.mode,
+	                        .st_ino = past_ino(l->past_base, d->attr.ino)};
+	char name[FS_NAME_BYTES_MAX + 1];
+
+	memcpy(name, d->name.p, d->name.len);
+	name[d->name.len] = '\0';
+	return listing_add(l, name, &st, (off_t)d->cookie);
+}
+
+void listing_reply(fuse_req_t req, uint64_t ino, const struct buf *entries, size_t size,
+                   uint64_t offset)
+{
+	struct listing l = {.req = req, .out = mem_alloc(size), .size = size};
+	struct reader rd = reader_of(entries->data, entries->len);
+	bool has_room = listing_add_dots(&l, ino, offset);
+	struct fs_dirent d;
+
+	while (has_room && fs_dirent_next(&rd, &d))
+		has_room = d.cookie <= offset || listing_add_dirent(&l, &d);
+	(void)fuse_reply_buf(req, l.out, l.used);
+	free(l.out);
+}

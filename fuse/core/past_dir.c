@@ -1,0 +1,285 @@
+/* Looks up and lists the points in .raft/history. */
+#include "past_dir.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include "failures.h"
+#include "handle.h"
+#include "listing.h"
+#include "ops.h"
+#include "past_choice.h"
+#include "past_inodes.h"
+#include "reply.h"
+#include "request.h"
+#include "virtual.h"
+
+#define INDEX_TEXT_BYTES 24u
+
+static size_t format_index(char text[INDEX_TEXT_BYTES], uint64_t index)
+{
+	return (size_t)snprintf(text, INDEX_TEXT_BYTES, "%llu", ull(index));
+}
+
+/* ---- the directory and its links ---- */
+
+bool past_dir_is_named(const struct mount *m, fuse_ino_t parent, const char *name)
+{
+	return parent == VIRTUAL_DIR && m->options->history != HISTORY_OFF &&
+	       strcmp(name, PAST_DIR_NAME) == 0;
+}
+
+static void fill_stat(const struct mount *m, struct stat *st, fuse_ino_t ino)
+{
+	char target[INDEX_TEXT_BYTES];
+
+	virtual_fill_stat(m, st, ino);
+	if (ino == PAST_DIR) {
+		st->st_mode = S_IFDIR | (m->options->history == HISTORY_ALL ? 0555 : 0500);
+	} else {
+		st->st_mode = S_IFLNK | 0777;
+		st->st_size = (off_t)format_index(target, ino & ~PAST_DIR);
+	}
+}
+
+static void reply_with_entry(const struct mount *m, fuse_req_t req, fuse_ino_t ino)
+{
+	struct fuse_entry_param e = {.ino = ino};
+
+	fill_stat(m, &e.attr, ino);
+	(void)fuse_reply_entry(req, &e);
+}
+
+void past_dir_reply_entry(struct mount *m, fuse_req_t req)
+{
+	reply_with_entry(m, req, PAST_DIR);
+}
+
+void past_dir_getattr(struct mount *m, fuse_req_t req, fuse_ino_t ino)
+{
+	struct stat st;
+
+	fill_stat(m, &st, ino);
+	(void)fuse_reply_attr(req, &st, 0.0);
+}
+
+void past_dir_readlink(struct mount *m, fuse_req_t req, fuse_ino_t ino)
+{
+	char target[INDEX_TEXT_BYTES];
+
+	(void)format_index(target, ino & ~PAST_DIR);
+	if (past_admits(m, req))
+		(void)fuse_reply_readlink(req, target);
+	else
+		(void)fuse_reply_err(req, EACCES);
+}
+
+/* ---- errors ---- */
+
+/* Reply with `code`. A message in `why` goes to .raft/last_error. */
+static void refuse_call(struct request *r, int code, const struct rfs_err *why)
+{
+	if (why->code != 0)
+		failures_note_reason(r, r->name[0] != '\0' ? "lookup" : "listing of .raft/history",
+		                     why->msg);
+	request_reply_code(r, reply_errno(code, false));
+}
+
+/* Continue the system call of `r` with another operation. */
+static void continue_with(struct request *r, struct fs_op op, request_done done)
+{
+	struct request_args next = r->args;
+
+	next.op = op;
+	next.done = done;
+	next.name = fs_str_of(r->name);
+	request_start(r->mount, request_take(r), &next);
+}
+
+/* An older node does not know the operations of the history, and the client knows the cluster's
+ * version only after a reply. So if the version seems too old, start with any other read. */
+static struct fs_op first_op(const struct mount *m, struct fs_op op)
+{
+	return client_protocol_version(m->client) >= FS_VERSION_0_2
+	               ? op
+	               : (struct fs_op){.kind = FS_OP_STATFS};
+}
+
+/* Handle the result of the substitute from first_op(). Returns false for any other result. */
+static bool continue_after_version(struct request *r, const struct fs_result *res, struct fs_op op)
+{
+	struct rfs_err why = {0};
+	int rc = res->err;
+
+	if (r->args.op.kind != FS_OP_STATFS)
+		return false;
+	if (rc == 0)
+		rc = past_choice_check_version(client_protocol_version(r->mount->client), &why);
+	if (rc == 0)
+		continue_with(r, op, r->args.done);
+	else
+		refuse_call(r, rc, &why);
+	return true;
+}
+
+/* ---- lookups ---- */
+
+static void top_done(struct request *r, const struct fs_result *res)
+{
+	struct rfs_err why = {0};
+
+	if (res->err == 0) {
+		r->parent = PAST_DIR;
+		ops_reply_entry(r, &res->attr);
+		return;
+	}
+	if (res->err == -ESTALE && r->mount->view.root != FS_ROOT_INO)
+		(void)rfs_err_set(&why, -ENOENT,
+		                  "the mounted directory did not exist at that time");
+	refuse_call(r, why.code != 0 ? why.code : res->err, &why);
+}
+
+static void too_old_done(struct request *r, const struct fs_result *res)
+{
+	struct rfs_err why = {0};
+
+	past_choice_explain(res, &why);
+	refuse_call(r, why.code, &why);
+}
+
+/* "now" is a time, although the cluster finds it like an index. */
+static bool is_time(const struct when *w)
+{
+	return w->by == PAST_BY_DATE || (w->by == PAST_BY_INDEX && w->value == PAST_NOW);
+}
+
+static void point_found_done(struct request *r, const struct fs_result *res)
+{
+	struct mount *m = r->mount;
+	struct rfs_err why = {0};
+	struct past_point found;
+	struct when w;
+	int rc;
+
+	rfs_check(when_parse(fs_str_of(r->name), (int64_t)r->args.offset, &w));
+	if (continue_after_version(r, res, when_find_op(&w)))
+		return;
+	rc = past_choice_take(&w, res, &found, &why);
+	if (res->err == RFS_ENOTKEPT) {
+		continue_with(r, (struct fs_op){.kind = FS_OP_PAST_LIST}, too_old_done);
+	} else if (rc != 0) {
+		refuse_call(r, rc, &why);
+	} else if (is_time(&w)) {
+		past_walks_note_found(&m->walks, r->caller, r->name, found.stamp.index,
+		                      mount_now_ms(m));
+		reply_with_entry(m, request_take(r), PAST_DIR | found.stamp.index);
+	} else {
+		r->args.past_base = past_base_of(found.stamp.index, r->name);
+		continue_with(
+		        r,
+		        (struct fs_op){FS_OP_GETATTR, .ino = FS_ROOT_INO, .at = found.stamp.index},
+		        top_done);
+	}
+}
+
+static void bad_name_done(struct request *r, const struct fs_result *res)
+{
+	struct rfs_err why = {0};
+	struct when w;
+
+	(void)res;
+	refuse_call(r, past_choice_parse(r->name, (int64_t)r->args.offset, &w, &why), &why);
+}
+
+void past_dir_lookup(struct mount *m, fuse_req_t req, const char *name)
+{
+	struct request_args a = {.done = bad_name_done,
+	                         .handles_errors = true,
+	                         .name = fs_str_of(name),
+	                         .offset = m->shell->date_ns(m)}; /* for relative times */
+	const uint64_t walked =
+	        past_walks_find(&m->walks, fuse_req_ctx(req)->pid, name, mount_now_ms(m));
+	struct when w;
+
+	if (!past_admits(m, req)) {
+		(void)fuse_reply_err(req, EACCES);
+	} else if (a.name.len > FS_NAME_BYTES_MAX) {
+		(void)fuse_reply_err(req, ENAMETOOLONG);
+	} else if (walked != 0) {
+		reply_with_entry(m, req, PAST_DIR | walked);
+	} else {
+		if (when_parse(a.name, (int64_t)a.offset, &w)) {
+			a.op = first_op(m, when_find_op(&w));
+			a.done = point_found_done;
+		}
+		request_start(m, req, &a);
+	}
+}
+
+/* ---- the listing ---- */
+
+static void add_point(struct buf *entries, const struct past_point *p, uint64_t cookie)
+{
+	char name[PAST_NAME_BYTES_MAX + 1];
+	struct fs_dirent d = {.cookie = cookie, .attr = {.mode = S_IFDIR}};
+
+	if (p->name.len > 0)
+		(void)snprintf(name, sizeof(name), "%.*s", (int)p->name.len, p->name.p);
+	else
+		(void)format_index(name, p->stamp.index);
+	d.attr.ino = past_ino(past_base_of(p->stamp.index, name), FS_ROOT_INO);
+	d.name = fs_str_of(name);
+	fs_dirent_put(entries, &d);
+}
+
+/* The entries are the snapshots, and then the points. A pending point is omitted, because the next
+ * change can end it. args.offset is the next cookie. */
+static void points_listed_done(struct request *r, const struct fs_result *res)
+{
+	const struct fs_op names = {.kind = FS_OP_PAST_LIST, .flags = FS_F_NAMES},
+	                   points = {.kind = FS_OP_PAST_LIST, .past = {.count = PAST_DIR_POINTS}};
+	const bool has_names = r->args.op.flags == FS_F_NAMES;
+	struct reader rd = reader_of(res->data, res->data_len);
+	struct past_status status;
+	struct past_point p;
+
+	if (continue_after_version(r, res, names))
+		return;
+	if (res->err != 0 || !past_status_next(&rd, &status)) {
+		request_reply_code(r, res->err != 0 ? reply_errno(res->err, false) : EIO);
+		return;
+	}
+	if (status.mode == PAST_OFF) {
+		too_old_done(r, res);
+		return;
+	}
+	while (past_point_next(&rd, &p)) {
+		if (has_names ? when_is_name(p.name) : p.kind != PAST_PENDING)
+			add_point(&r->args.file->text, &p, r->args.offset++);
+	}
+	if (has_names)
+		continue_with(r, points, points_listed_done);
+	else
+		listing_reply(request_take(r), PAST_DIR, &r->args.file->text, r->args.size, 0);
+}
+
+void past_dir_readdir(struct mount *m, fuse_req_t req, struct file *dir, size_t size, off_t off)
+{
+	const struct request_args a = {
+	        .op = first_op(m, (struct fs_op){.kind = FS_OP_PAST_LIST, .flags = FS_F_NAMES}),
+	        .done = points_listed_done,
+	        .handles_errors = true,
+	        .file = dir,
+	        .size = size,
+	        .offset = COOKIE_DOTDOT + 1,
+	};
+
+	if (!past_admits(m, req)) {
+		(void)fuse_reply_err(req, EACCES);
+	} else if (off != 0) {
+		listing_reply(req, PAST_DIR, &dir->text, size, (uint64_t)off);
+	} else {
+		buf_clear(&dir->text);
+		request_start(m, req, &a);
+	}
+}

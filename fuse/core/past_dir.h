@@ -1,0 +1,37 @@
+/* .raft/history: the directory with the past trees of the mounted directory.
+ *
+ *   1207, before-upgrade   an index or a snapshot is a directory; past_inodes.h has its contents
+ *   yesterday -> 1207      a time is a symbolic link to an index; see also past_walks.h
+ *
+ * It lists the snapshots and the PAST_DIR_POINTS latest points. .raft does not list it, so that
+ * every listed name is a file, and `grep -r` or `tar` of .raft read no old trees. */
+#ifndef RFS_FUSE_PAST_DIR_H
+#define RFS_FUSE_PAST_DIR_H
+
+#include "mount_state.h"
+
+#define PAST_DIR_NAME   "history"
+#define PAST_DIR_POINTS 100u
+/* The directory's inode number. That of a symbolic link is PAST_DIR | its point. */
+#define PAST_DIR (VIRTUAL_BIT | PAST_BIT)
+
+/* Whether `ino` is the directory or one of its symbolic links. */
+static inline bool past_dir_has(fuse_ino_t ino)
+{
+	return (ino & PAST_DIR) == PAST_DIR;
+}
+
+/* Whether `name` in `parent` is the directory. */
+bool past_dir_is_named(const struct mount *m, fuse_ino_t parent, const char *name);
+/* Reply to a lookup of the directory itself. This succeeds for every user, because after an error the
+ * kernel would drop the names below it, and getcwd(3) would fail for the users who work there. */
+void past_dir_reply_entry(struct mount *m, fuse_req_t req);
+
+void past_dir_lookup(struct mount *m, fuse_req_t req, const char *name);
+void past_dir_getattr(struct mount *m, fuse_req_t req, fuse_ino_t ino);
+void past_dir_readlink(struct mount *m, fuse_req_t req, fuse_ino_t ino);
+
+/* Reply to a READDIR. Offset 0 gets the entries from the cluster, and keeps them in dir->text. */
+void past_dir_readdir(struct mount *m, fuse_req_t req, struct file *dir, size_t size, off_t off);
+
+#endif

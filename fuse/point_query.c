@@ -1,0 +1,67 @@
+/* Implements point_query.h. */
+#include "point_query.h"
+
+#include "core/past_choice.h"
+
+static void send_step(struct point_query *q, struct fs_op op, client_cb cb)
+{
+	q->req = client_submit(q->client, &op, q->timeout_ms, cb, q);
+}
+
+static void fail_query(struct point_query *q, int code, struct rfs_err *why)
+{
+	q->req = NULL;
+	why->code = code;
+	q->done(q->ctx, NULL, why);
+}
+
+static void on_history_status(void *ctx, const struct fs_result *res)
+{
+	struct rfs_err why = {0};
+
+	past_choice_explain(res, &why);
+	fail_query(ctx, why.code, &why);
+}
+
+static void on_point_result(void *ctx, const struct fs_result *res)
+{
+	struct point_query *q = ctx;
+	struct rfs_err why = {0};
+	struct past_point found;
+	const int rc = past_choice_take(&q->when, res, &found, &why);
+
+	q->req = NULL;
+	if (res->err == RFS_ENOTKEPT)
+		send_step(q, (struct fs_op){.kind = FS_OP_PAST_LIST}, on_history_status);
+	else if (rc != 0)
+		fail_query(q, rc, &why);
+	else
+		q->done(q->ctx, &found, &why);
+}
+
+/* Every reply names the cluster's protocol version. */
+static void on_first_reply(void *ctx, const struct fs_result *res)
+{
+	struct point_query *q = ctx;
+	struct rfs_err why = {0};
+	int rc = res->err;
+
+	if (rc == 0)
+		rc = past_choice_check_version(client_protocol_version(q->client), &why);
+	if (rc == 0)
+		send_step(q, when_find_op(&q->when), on_point_result);
+	else
+		fail_query(q, rc, &why);
+}
+
+void point_query_start(struct point_query *q)
+{
+	send_step(q, (struct fs_op){.kind = FS_OP_STATFS}, on_first_reply);
+}
+
+void point_query_cancel(struct point_query *q)
+{
+	if (q->req != NULL)
+		client_cancel(q->req);
+	q->req = NULL;
+}
