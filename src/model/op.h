@@ -166,6 +166,10 @@ enum fs_op_kind {
 	/* Remove the data from all stored replies. At the end, each node begins to remove everything from
 	 * its disk that is not in the present records. The cursor is as for PAST_FORGET. */
 	FS_OP_SCRUB = 42,
+	/* Bring files of the past back, atomically: txn.steps are those of restore.h. Returns their
+	 * number or, on error, the number of the failed step, counted from 1. -ESTALE: there is no such
+	 * point; RFS_ENOTKEPT; RFS_EDESTROYED; and the errors of MKNOD, LINK, RENAME and RMDIR. */
+	FS_OP_RESTORE = 44,
 
 	/* ---- reads ---- */
 
@@ -236,6 +240,9 @@ enum fs_op_kind {
 	 * inodes in forget.numbers. Without numbers: of all inodes, and without paths. If forget.name is
 	 * set, other names in directories are omitted. The pages are as for PAST_CHANGES. */
 	FS_OP_PAST_TRACE = 90,
+	/* past.points are pairs of inode numbers: one at the point past.from, and a present one or 0.
+	 * Returns a struct restore_verdict for each of the first pairs, at least for one. -ESTALE. */
+	FS_OP_PAST_COMPARE = 92,
 };
 
 #define FS_OP_KINDS_END 128u /* above every kind, so that a kind is encoded as one byte */

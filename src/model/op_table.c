@@ -376,6 +376,14 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	   0,
 	   0,
 	   ARGS(past, NUMBER(past.cursor.point), NUMBER(past.cursor.first), NUMBER(past.cursor.second)))
+	OP(FS_OP_PAST_COMPARE, "history-compare", FS_VERSION_0_2, FS_BY_ANYONE, FS_RIGHT_READ,
+	   0,
+	   0,
+	   ARGS(past, NUMBER(past.from), BYTES(DATA, past.points)))
+	OP(FS_OP_RESTORE, "history-restore", FS_VERSION_0_2, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	   FS_CHANGES | FS_GROWS,
+	   0,
+	   ARGS(txn, BYTES(TXN_STEPS, txn.steps)))
 
 	/* ---- etcd's API ---- */
 

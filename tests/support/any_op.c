@@ -8,7 +8,7 @@
 #include "../../src/base/err.h"
 #include "../../src/model/etcd.h"
 #include "../../src/model/op_table.h"
-#include "../../src/model/txn.h"
+#include "../../src/model/restore.h"
 #include "../../src/store/records/state.h"
 #include "rng.h"
 
@@ -197,6 +197,26 @@ static void put_steps(struct buf *b, struct any_input *in)
 	}
 }
 
+/* The versions of files are indexes of changes, so many of them are points. */
+static void put_restore_steps(const struct any_known *st, struct buf *b, struct any_input *in)
+{
+	do {
+		const uint32_t how = any_byte(in);
+		struct restore_step t = {.kind = (enum restore_kind)(RESTORE_CREATE + how % 6),
+		                         .point = st->versions[how >> 6],
+		                         .version = how % 16 != 0 ? UINT64_MAX : st->versions[0],
+		                         .mtime_ns = how};
+
+		t.key = path_of(any_byte(in));
+		t.old_ino = take_ino(st, in);
+		if (how % 7 == 0)
+			t.ino = t.old_ino;
+		else if (t.kind == RESTORE_RENAME || t.kind == RESTORE_LINK)
+			t.from = path_of(any_byte(in));
+		restore_step_put(b, &t);
+	} while (any_byte(in) >= 128);
+}
+
 /* Append a step of etcd's API. A transaction is followed by its steps. */
 static void put_etcd_step(struct buf *b, struct any_input *in, bool changes, bool compares)
 {
@@ -282,7 +302,12 @@ static void make_data(struct any_known *st, const struct fs_op *op, uint32_t how
 	struct engine_bytes plain = data_of(how);
 
 	buf_clear(&st->data);
-	if (has_arg(op->kind, FS_ARG_TXN_STEPS))
+	if (op->kind == FS_OP_RESTORE)
+		put_restore_steps(st, &st->data, in);
+	else if (op->kind == FS_OP_PAST_COMPARE && (how & 0x80) == 0)
+		for (int i = 0; i < 4; i++)
+			buf_put_u64(&st->data, take_ino(st, in));
+	else if (has_arg(op->kind, FS_ARG_TXN_STEPS))
 		put_steps(&st->data, in);
 	else if (has_arg(op->kind, FS_ARG_INODES) && (how & 0x80) == 0)
 		buf_put_u64(&st->data, take_ino(st, in));

@@ -3,6 +3,7 @@
  *
  * The directories `own` and `other` have the same contents. The caller may write in `own`. One argument
  * at a time points into `other`. */
+#include "../../src/model/restore.h"
 #include "../support/any_op.h"
 #include "rights_kit.h"
 
@@ -89,6 +90,14 @@ static const struct need needs[] = {
         {FS_OP_PAST_FIND, .arg = NULL},
         {FS_OP_PAST_USAGE, .arg = NULL},
         {FS_OP_PAST_CHANGES, "past.path", "dir", .level = ACCESS_READ},
+        /* test_store_restore.c tests the rights for old inodes, and for the second path of a step */
+        {FS_OP_PAST_COMPARE, .arg = NULL},
+        {FS_OP_RESTORE, "txn.steps", "missing", ACCESS_WRITE, RESTORE_CREATE},
+        {FS_OP_RESTORE, "txn.steps", "file", ACCESS_WRITE, RESTORE_UPDATE},
+        {FS_OP_RESTORE, "txn.steps", "file", ACCESS_WRITE, RESTORE_REMOVE},
+        {FS_OP_RESTORE, "txn.steps", "missing", ACCESS_WRITE, RESTORE_RENAME},
+        {FS_OP_RESTORE, "txn.steps", "missing", ACCESS_WRITE, RESTORE_LINK},
+        {FS_OP_RESTORE, "txn.steps", "dir", ACCESS_WRITE, RESTORE_MTIME},
         {FS_OP_ETCD_READ, "etcd.steps", "file", ACCESS_READ, ETCD_RANGE},
         {FS_OP_ETCD_READ, "etcd.steps", "file", ACCESS_READ, ETCD_COMPARE},
         {FS_OP_ETCD_CHANGE, "etcd.steps", "file", ACCESS_READ, ETCD_RANGE},
@@ -219,7 +228,11 @@ static void aim_arg(struct fs_op *op, const struct fs_arg *arg, const struct nee
 		any_set_number(op, arg, ino_of(path));
 		return;
 	}
-	if (arg->role == FS_ARG_TXN_STEPS)
+	if (op->kind == FS_OP_RESTORE)
+		restore_step_put(bytes, &(struct restore_step){(enum restore_kind)need->step,
+		                                               kit_str(path), FS_STR("own/file"),
+		                                               .version = UINT64_MAX});
+	else if (arg->role == FS_ARG_TXN_STEPS)
 		fs_txn_put(bytes, &(struct fs_txn_step){(enum fs_txn_kind)need->step, kit_str(path),
 		                                        .version = 0});
 	else if (arg->role == FS_ARG_ETCD_STEPS)

@@ -9,8 +9,7 @@
 #include <errno.h>
 #include "../records/notes.h"
 
-/* Read and check an inode's record of extended attributes; *v is empty if there is none. */
-static int load_xattrs(struct store *s, const struct store_inode *n, struct engine_bytes *v)
+int store_xattr_get_all(struct store *s, const struct store_inode *n, struct engine_bytes *v)
 {
 	struct record_key k = record_key(RECORD_XATTRS, n->attr.ino, 0);
 	const char *bad;
@@ -39,7 +38,7 @@ static int copy_others(struct store *s, const struct store_inode *n, struct fs_s
 	struct reader r;
 
 	*found = false;
-	if (load_xattrs(s, n, &v) != 0)
+	if (store_xattr_get_all(s, n, &v) != 0)
 		return STORE_FAILED;
 	r = reader_of(v.p, v.len);
 	buf_clear(&s->rec);
@@ -82,7 +81,7 @@ int store_xattr_find(struct store *s, const struct store_inode *n, struct fs_str
 	struct engine_bytes v;
 	struct reader r;
 
-	if (load_xattrs(s, n, &v) != 0)
+	if (store_xattr_get_all(s, n, &v) != 0)
 		return STORE_FAILED;
 	r = reader_of(v.p, v.len);
 	while (record_next_xattr(&r, &x)) {
@@ -100,7 +99,7 @@ int store_xattr_list(struct store *s, const struct store_inode *n, struct buf *o
 	struct engine_bytes v;
 	struct reader r;
 
-	if (load_xattrs(s, n, &v) != 0)
+	if (store_xattr_get_all(s, n, &v) != 0)
 		return STORE_FAILED;
 	r = reader_of(v.p, v.len);
 	while (record_next_xattr(&r, &x)) {
@@ -136,6 +135,21 @@ void store_xattr_clear(struct store *s, struct store_inode *n)
 		return;
 	n->xattrs = 0;
 	buf_clear(&s->rec);
+	save_xattrs(s, n);
+}
+
+void store_xattr_set_all(struct store *s, struct store_inode *n, struct engine_bytes record)
+{
+	if (record.len == 0) {
+		store_xattr_clear(s, n);
+		return;
+	}
+	if (record_check_xattrs(record, &n->xattrs) != NULL)
+		(void)store_fail(s, RFS_ECORRUPT,
+		                 "the extended attributes for inode %llu are damaged",
+		                 (unsigned long long)n->attr.ino);
+	buf_clear(&s->rec);
+	buf_put(&s->rec, record.p, record.len);
 	save_xattrs(s, n);
 }
 

@@ -15,6 +15,7 @@
 #include "../lifetime/departing.h"
 #include "../lifetime/tree.h"
 #include "../ops/roster.h"
+#include "../names/names.h"
 #include "../records/parts.h"
 #include "../records/steady.h"
 #include "../sessions/lock.h"
@@ -142,7 +143,8 @@ static const char *check_name_record(struct verify *v, const struct store_walk *
 	if (bad != NULL)
 		return bad;
 	v->derived_found += hash_name(w->key.first, r.dir, r.cookie);
-	return store_dir_get(v->s, r.dir, r.cookie, &d) == 1 && d.since == w->key.second
+	return store_dir_get(v->s, r.dir, r.cookie, &d) == 1 &&
+	                       d.since == w->key.second % (1ull << STORE_NAME_INDEX_BITS)
 	               ? NULL
 	               : "this hard link is not in its directory";
 }

@@ -4,6 +4,11 @@
 
 #include "dentry.h"
 
+/* The key of an N record has the index of the log entry that created the name. The bits above the index
+ * distinguish the names that one entry gives to an inode. */
+#define STORE_NAME_INDEX_BITS 50u
+#define STORE_NEW_NAMES_MAX   64u
+
 /* Record that the inode `n` has gained or lost a name. The caller saves the inode. Call
  * store_name_unlink() while n->attr.nlink still counts the name. */
 void store_name_link(struct store *s, struct store_inode *n, const struct store_name *name);

@@ -17,6 +17,7 @@
 #include "op_read.h"
 #include "op_remove.h"
 #include "op_rename.h"
+#include "op_restore.h"
 #include "op_session.h"
 #include "op_trim.h"
 #include "op_txn.h"
@@ -71,6 +72,8 @@ static int dispatch(struct store *s, const struct fs_op *op, struct fs_result *r
 	case FS_OP_PAST_FORGET: return store_op_past_forget(s, op, res);
 	case FS_OP_SCRUB: return store_op_scrub(s, op, res);
 	case FS_OP_PAST_TRACE: return store_op_past_trace(s, op, res);
+	case FS_OP_RESTORE: return store_op_restore(s, op, res);
+	case FS_OP_PAST_COMPARE: return store_op_past_compare(s, op, res);
 	case FS_OP_LOOKUP: return store_op_lookup(s, op, res);
 	case FS_OP_GETATTR: return store_op_getattr(s, op, res);
 	case FS_OP_READ: return store_op_read(s, op, res);

@@ -3,7 +3,7 @@
 
 #include <sys/stat.h>
 #include "../../base/mem.h"
-#include "../../model/txn.h"
+#include "../../model/restore.h"
 #include "../inodes/content.h"
 #include "../keys/path.h"
 #include "../keys/search.h"
@@ -201,6 +201,38 @@ static void touch_txn(struct store *s, struct footprint *f, const struct fs_op *
 	}
 }
 
+/* Returns whether the path leads to a directory. */
+static bool touch_path_entry(struct store *s, struct footprint *f, struct fs_str path)
+{
+	struct store_path p;
+	const bool found = resolve_path(s, f, path, &p);
+
+	touch_name(f, p.dir, p.name);
+	if (found)
+		touch_inode(f, p.slot.ino);
+	return found && S_ISDIR(p.slot.type);
+}
+
+/* Like touch_txn(). But after the rename of a directory, a path may lead to any existing file. */
+static void touch_restore(struct store *s, struct footprint *f, const struct fs_op *op)
+{
+	struct reader r = reader_of(op->txn.steps, op->txn.steps_len);
+	struct restore_step t;
+
+	while (f->n <= ITEMS_MAX && restore_step_next(&r, &t)) {
+		if (etcd_path_of(t.key).len == 0)
+			touch_inode(f, FS_ROOT_INO);
+		else if (t.kind == RESTORE_UPDATE || t.kind == RESTORE_MTIME)
+			touch_put(s, f, t.key);
+		else
+			(void)touch_path_entry(s, f, t.key);
+		if (t.kind == RESTORE_LINK && t.from.len == 0)
+			touch_inode(f, t.ino);
+		else if (t.from.len > 0 && touch_path_entry(s, f, t.from) && reader_left(&r) > 0)
+			footprint_add(f, OBJECT_ALL, FOOTPRINT_TOUCHES);
+	}
+}
+
 static void touch_etcd_put(struct store *s, struct footprint *f, const struct etcd_step *step)
 {
 	struct store_path p;
@@ -299,6 +331,7 @@ static void touch_change(struct store *s, uint64_t session, const struct fs_op *
 	case FS_OP_PUT: touch_put(s, f, op->put.path); break;
 	case FS_OP_DELETE: touch_delete(s, f, op->path, (op->flags & FS_F_RECURSIVE) != 0); break;
 	case FS_OP_TXN: touch_txn(s, f, op); break;
+	case FS_OP_RESTORE: touch_restore(s, f, op); break;
 	case FS_OP_LOCK:
 	case FS_OP_UNLOCK:
 	case FS_OP_LOCK_BREAK: touch_lock(s, f, op); break;
@@ -358,6 +391,7 @@ static void touch_change(struct store *s, uint64_t session, const struct fs_op *
 	case FS_OP_PAST_CHANGES:
 	case FS_OP_PAST_USAGE:
 	case FS_OP_PAST_TRACE:
+	case FS_OP_PAST_COMPARE:
 	case FS_OP_IN_USE:
 	case FS_OP_RENEW: break;
 	}

@@ -6,7 +6,7 @@
 #include "permit.h"
 
 #include <errno.h>
-#include "../../model/txn.h"
+#include "../../model/restore.h"
 #include "../inodes/inode.h"
 #include "../inodes/zones.h"
 #include "../sessions/session.h"
@@ -94,6 +94,22 @@ static int permit_txn(struct store *s, struct fs_str steps, struct fs_result *re
 	return 0;
 }
 
+/* The steps themselves check the rights for old inodes, and for inodes that get another name. */
+static int permit_restore(struct store *s, struct fs_str steps, struct fs_result *res)
+{
+	struct reader r = reader_of(steps.p, steps.len);
+	struct restore_step t;
+
+	for (uint64_t i = 1; i <= FS_TXN_STEPS_MAX && restore_step_next(&r, &t); i++) {
+		if (permit_path(s, t.key, ACCESS_WRITE) != 0 ||
+		    (t.from.len > 0 && permit_path(s, t.from, ACCESS_WRITE) != 0)) {
+			res->value = i;
+			return -EACCES;
+		}
+	}
+	return 0;
+}
+
 /* A RANGE must begin at a readable key, and skips the closed directories after it. */
 static int permit_etcd_step(struct store *s, const struct etcd_step *step)
 {
@@ -139,7 +155,9 @@ static int permit_arg(struct store *s, const struct fs_op *op, const struct fs_a
 	case FS_ARG_PATH: return permit_path(s, fs_arg_string(arg, op), arg->needs);
 	case FS_ARG_LEASE:
 		return permit_lease(s, fs_arg_number(arg, op), op->kind == FS_OP_ETCD_REVOKE);
-	case FS_ARG_TXN_STEPS: return permit_txn(s, fs_arg_string(arg, op), res);
+	case FS_ARG_TXN_STEPS:
+		return op->kind == FS_OP_RESTORE ? permit_restore(s, fs_arg_string(arg, op), res)
+		                                 : permit_txn(s, fs_arg_string(arg, op), res);
 	case FS_ARG_ETCD_STEPS: return permit_etcd(s, fs_arg_string(arg, op), res);
 	case FS_ARG_INODES: /* the leader ignores those that the caller may not read */
 	case FS_ARG_NAME:

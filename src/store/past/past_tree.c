@@ -10,6 +10,7 @@
 #include <sys/param.h>
 #include <sys/stat.h>
 #include "../inodes/zones.h"
+#include "../records/notes.h"
 
 #define SKIPPED_MAX 8u /* a walk seeks instead of passing more images of one record */
 
@@ -46,16 +47,30 @@ uint64_t store_past_work(const struct store *s)
 
 /* ---- records ---- */
 
+/* A log entry saves its images at its end. Until then, the records that it has changed have none. */
+static const struct store_note *find_unsaved(const struct store *s, struct past_subject of)
+{
+	for (size_t i = 0; s->pos.index > s->m.applied.index && i < s->notes->n; i++) {
+		const struct store_note *note = &s->notes->at[i];
+
+		if (note->kind == of.kind && note->first == of.first && note->second == of.second)
+			return note;
+	}
+	return NULL;
+}
+
 static int read_present(struct store *s, struct past_subject of, struct record_image *image)
 {
 	const struct record_key k = record_key(of.kind, of.first, of.second);
+	const struct store_note *unsaved = find_unsaved(s, of);
 	int rc;
 
 	*image = (struct record_image){0};
-	rc = store_past_get(s, &k, &image->value);
+	rc = unsaved != NULL ? engine_get_before(s->e, unsaved->change, &image->value, &s->fail)
+	                     : store_past_get(s, &k, &image->value);
 	if (rc == 0)
 		*image = (struct record_image){.state = IMAGE_ABSENT};
-	return rc < 0 ? rc : 0;
+	return rc < 0 ? STORE_FAILED : 0;
 }
 
 int store_past_record(struct past_tree *t, struct past_subject of, struct record_image *image)

@@ -1,0 +1,128 @@
+/* Copies an inode of the past into memory, and from there into the present. */
+#include "old_file.h"
+
+#include <errno.h>
+#include <string.h>
+#include "../inodes/acl.h"
+#include "../inodes/file.h"
+#include "../inodes/xattr.h"
+#include "../past/past_tree.h"
+
+static int copy_from_tree(struct past_tree *t, uint64_t ino, struct store_old_file *old)
+{
+	struct engine_bytes xattrs;
+	struct past_inode file;
+	int rc = store_past_inode(t, ino, &file);
+
+	if (rc != 0 || file.n.attr.nlink == 0)
+		return rc != 0 ? rc : -ENOENT;
+	if (store_past_level(t, &file) < ACCESS_READ)
+		return -EACCES;
+	if ((rc = store_past_xattrs(t, &file, &xattrs)) != 0)
+		return rc;
+	buf_put(&old->xattrs, xattrs.p, xattrs.len);
+	old->attr = file.n.attr;
+	old->rewritten_at = file.n.rewritten_at;
+	old->vanishes_if_empty = file.n.vanishes_if_empty;
+	old->put_with_slash = file.n.put_with_slash;
+	if (old->attr.size > PAST_CONTENT_BYTES_MAX)
+		old->content_err = RFS_ENOTKEPT;
+	else if (S_ISREG(old->attr.mode) || S_ISLNK(old->attr.mode))
+		old->content_err = store_past_read(t, &file, 0, old->attr.size, &old->content);
+	return store_status(t->s);
+}
+
+int store_old_file_load(struct store *s, uint64_t point, uint64_t ino, struct store_old_file *old)
+{
+	struct past_tree t;
+	int rc = store_past_open(s, point, &t);
+
+	if (rc == 0)
+		rc = point != PAST_NOW ? copy_from_tree(&t, ino, old) : -ESTALE;
+	store_past_close(&t);
+	return rc;
+}
+
+void store_old_file_free(struct store_old_file *old)
+{
+	buf_free(&old->content);
+	buf_free(&old->xattrs);
+}
+
+/* ---- comparing ---- */
+
+static bool has_bytes(const struct buf *b, const void *p, size_t len)
+{
+	return b->len == len && (len == 0 || memcmp(b->data, p, len) == 0);
+}
+
+static bool has_old_content(struct store *s, const struct store_old_file *old,
+                            const struct store_inode *n)
+{
+	if (n->attr.size != old->attr.size)
+		return false;
+	if (n->attr.ino == old->attr.ino && n->rewritten_at == old->rewritten_at)
+		return true;
+	if (old->content_err != 0)
+		return false;
+	if (!S_ISREG(n->attr.mode))
+		return !S_ISLNK(n->attr.mode) || has_bytes(&old->content, n->data, n->attr.size);
+	buf_clear(&s->value);
+	store_file_read(s, n, 0, n->attr.size, &s->value);
+	return has_bytes(&old->content, s->value.data, s->value.len);
+}
+
+static bool has_old_attributes(struct store *s, const struct store_old_file *old,
+                               const struct store_inode *n)
+{
+	const struct fs_attr *a = &old->attr, *b = &n->attr;
+	struct engine_bytes xattrs;
+
+	return a->mode == b->mode && a->uid == b->uid && a->gid == b->gid &&
+	       (S_ISDIR(a->mode) || a->mtime_ns == b->mtime_ns) &&
+	       store_xattr_get_all(s, n, &xattrs) == 0 &&
+	       has_bytes(&old->xattrs, xattrs.p, xattrs.len);
+}
+
+enum restore_likeness store_old_file_compare(struct store *s, const struct store_old_file *old,
+                                             const struct store_inode *n, bool *has_content)
+{
+	const bool is_alike =
+	        ((n->attr.mode ^ old->attr.mode) & S_IFMT) == 0 && n->attr.rdev == old->attr.rdev;
+
+	*has_content = is_alike && has_old_content(s, old, n);
+	/* Kernels assume that the target of a symbolic link never changes. */
+	if (!is_alike || (!*has_content && !S_ISREG(n->attr.mode)))
+		return RESTORE_UNLIKE;
+	return *has_content && has_old_attributes(s, old, n) ? RESTORE_SAME : RESTORE_DIFFERS;
+}
+
+/* ---- writing ---- */
+
+void store_old_file_put_content(struct store *s, const struct store_old_file *old,
+                                struct store_inode *n)
+{
+	if (S_ISLNK(n->attr.mode) && old->content.len > 0) {
+		memcpy(n->data, old->content.data, old->content.len);
+		n->attr.size = old->content.len;
+	} else if (S_ISREG(n->attr.mode)) {
+		store_file_resize(s, n, 0);
+		store_file_write(s, n, 0, old->content.data, old->content.len);
+	}
+}
+
+void store_old_file_put_attributes(struct store *s, const struct store_old_file *old,
+                                   struct store_inode *n)
+{
+	if (!S_ISDIR(n->attr.mode))
+		n->attr.mtime_ns = old->attr.mtime_ns;
+	n->attr.atime_ns = old->attr.atime_ns;
+	n->attr.mode = old->attr.mode;
+	n->attr.uid = old->attr.uid;
+	n->attr.gid = old->attr.gid;
+	n->attr.rdev = old->attr.rdev;
+	n->put_with_slash = old->put_with_slash;
+	store_xattr_set_all(s, n, (struct engine_bytes){old->xattrs.data, old->xattrs.len});
+	/* While the history of a zone was off, the inode and its list may have been saved apart. */
+	store_acl_chmod(s, n);
+}

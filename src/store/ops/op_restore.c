@@ -1,0 +1,311 @@
+/* The operations RESTORE and PAST_COMPARE (model/restore.h).
+ *
+ * RESTORE first reads all old files, because the past is read through present records that its steps
+ * change. Then it runs the steps as a trial, and runs them again if all were possible. */
+#include "op_restore.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include "../../base/mem.h"
+#include "../inodes/inode.h"
+#include "../inodes/quota.h"
+#include "../inodes/zones.h"
+#include "../keys/naming.h"
+#include "../keys/path.h"
+#include "../keys/revisions.h"
+#include "../lifetime/load.h"
+#include "../names/names.h"
+#include "../past/past_tree.h"
+#include "old_file.h"
+#include "op_create.h"
+#include "op_rename.h"
+#include "permit.h"
+#include "trial.h"
+
+#define COMPARED_BYTES_MAX (1u << 20) /* a PAST_COMPARE ends after this many old bytes */
+
+_Static_assert(RESTORE_LINKS_MAX < STORE_NEW_NAMES_MAX, "each new name needs a key");
+
+struct loaded_step {
+	struct restore_step t;
+	struct store_old_file old;
+};
+
+struct restoring {
+	struct loaded_step *steps;
+	size_t n, cap;
+	unsigned n_links;
+	struct fs_result *res;
+};
+
+/* ---- conditions ---- */
+
+static int as_condition(int rc)
+{
+	return rc == -ENOENT || rc == -ENOTDIR || rc == -ELOOP ? RFS_EPRECONDITION : rc;
+}
+
+static int check_unchanged(const struct store *s, const struct restore_step *t,
+                           const struct store_inode *n)
+{
+	return (t->ino == 0 || t->ino == n->attr.ino) && n->attr.nlink > 0 &&
+	                       (n->attr.version <= t->version || n->attr.version == s->pos.index)
+	               ? 0
+	               : RFS_EPRECONDITION;
+}
+
+static int load_unchanged(struct store *s, const struct restore_step *t, struct fs_str path,
+                          struct store_inode *n)
+{
+	const int rc = store_path_load_any(s, path, n);
+
+	return rc != 0 ? as_condition(rc) : check_unchanged(s, t, n);
+}
+
+/* Find a name, which must exist or be free, in a directory that exists. */
+static int find_name(struct store *s, struct fs_str path, bool exists, struct store_path *p)
+{
+	const int rc = store_path_walk(s, path, p);
+
+	if (rc != 0)
+		return as_condition(rc);
+	return p->slot.found == exists && !fs_path_next(&p->rest, &(struct fs_str){0})
+	               ? 0
+	               : RFS_EPRECONDITION;
+}
+
+/* ---- steps ---- */
+
+static int create_file(struct store *s, const struct loaded_step *step)
+{
+	const struct store_old_file *old = &step->old;
+	struct store_inode dir, n;
+	struct store_path p;
+	int rc = old->content_err;
+
+	if (rc != 0 || (rc = find_name(s, step->t.key, false, &p)) != 0 ||
+	    (rc = store_inode_load(s, p.dir, STORE_FAILED, &dir)) != 0 ||
+	    (rc = store_quota_check(s, dir.quota, 1,
+	                            S_ISREG(old->attr.mode) ? old->attr.size : 0)) != 0)
+		return rc;
+	if (p.slot.full)
+		return -ENOSPC;
+	if (S_ISDIR(old->attr.mode) && dir.attr.nlink >= STORE_DIR_LINKS_MAX)
+		return -EMLINK;
+	store_inode_init(s, &n, &dir, old->attr.mode, old->attr.uid, old->attr.gid);
+	n.vanishes_if_empty = old->vanishes_if_empty;
+	n.attr.mtime_ns = old->attr.mtime_ns;
+	store_old_file_put_content(s, old, &n);
+	store_old_file_put_attributes(s, old, &n);
+	store_add_name(s, &dir, &p.slot, p.name, &n);
+	return 0;
+}
+
+static int update_file(struct store *s, const struct loaded_step *step)
+{
+	const struct store_old_file *old = &step->old;
+	struct store_inode n;
+	bool has_content;
+	int rc = load_unchanged(s, &step->t, step->t.key, &n);
+
+	if (rc != 0)
+		return rc;
+	if (store_old_file_compare(s, old, &n, &has_content) == RESTORE_UNLIKE)
+		return -EINVAL;
+	if (!has_content) {
+		const uint64_t more =
+		        old->attr.size > n.attr.size ? old->attr.size - n.attr.size : 0;
+
+		if ((rc = old->content_err) != 0 ||
+		    (rc = store_quota_check(s, n.quota, 0, more)) != 0)
+			return rc;
+		store_value_begin(s, &n);
+		store_old_file_put_content(s, old, &n);
+	}
+	store_inode_touch(s, &n, false);
+	store_old_file_put_attributes(s, old, &n);
+	n.vanishes_if_empty = n.vanishes_if_empty && old->vanishes_if_empty;
+	store_end_change(s, &n, !has_content);
+	return 0;
+}
+
+static int remove_file(struct store *s, const struct restore_step *t)
+{
+	struct store_inode dir, n;
+	struct store_name name;
+	struct store_path p;
+	int rc;
+
+	if ((rc = find_name(s, t->key, true, &p)) != 0 ||
+	    (rc = store_inode_load_entry(s, &p.slot, &n)) != 0 ||
+	    (rc = check_unchanged(s, t, &n)) != 0 || (rc = store_zone_check_remove(s, &n)) != 0 ||
+	    (rc = store_inode_load(s, p.dir, STORE_FAILED, &dir)) != 0)
+		return rc;
+	if (n.entries != 0)
+		return -ENOTEMPTY;
+	name = store_name_at(p.dir, &p.slot, p.name);
+	(void)store_remove_name(s, &dir, &n, &name, 0);
+	return 0;
+}
+
+static int rename_file(struct store *s, struct restoring *r, const struct restore_step *t)
+{
+	struct store_path from, to;
+	struct store_inode n;
+	int rc;
+
+	if ((rc = find_name(s, t->from, true, &from)) != 0 ||
+	    (rc = store_inode_load_entry(s, &from.slot, &n)) != 0 ||
+	    (rc = check_unchanged(s, t, &n)) != 0 || (rc = find_name(s, t->key, false, &to)) != 0)
+		return rc;
+	if (n.attr.nlink > 1 && ++r->n_links > RESTORE_LINKS_MAX)
+		return -E2BIG;
+	return store_op_rename(
+	        s, &(struct fs_op){FS_OP_RENAME, .entry = {from.dir, from.name, to.dir, to.name}},
+	        &(struct fs_result){0});
+}
+
+static int link_file(struct store *s, struct restoring *r, const struct restore_step *t)
+{
+	struct store_inode n;
+	struct store_path to;
+	int rc = t->from.len > 0 ? as_condition(store_path_load(s, t->from, &n))
+	                         : store_inode_load(s, t->ino, RFS_EPRECONDITION, &n);
+
+	if (rc == 0 && store_caller_level(s, &n) < ACCESS_WRITE)
+		return store_refuse(s, (struct access_refusal){ACCESS_WRITE, .ino = n.attr.ino},
+		                    r->res);
+	if (rc != 0 || (rc = check_unchanged(s, t, &n)) != 0 ||
+	    (rc = find_name(s, t->key, false, &to)) != 0)
+		return rc;
+	if (++r->n_links > RESTORE_LINKS_MAX)
+		return -E2BIG;
+	return store_op_link(
+	        s, &(struct fs_op){FS_OP_LINK, .ino = n.attr.ino, .entry = {to.dir, to.name}},
+	        &(struct fs_result){0});
+}
+
+static int set_mtime(struct store *s, const struct restore_step *t)
+{
+	struct store_inode n;
+	const int rc = load_unchanged(s, t, t->key, &n);
+
+	if (rc != 0 || !S_ISDIR(n.attr.mode))
+		return rc != 0 ? rc : RFS_EPRECONDITION;
+	store_inode_touch(s, &n, false);
+	n.attr.mtime_ns = t->mtime_ns;
+	store_end_change(s, &n, false);
+	return 0;
+}
+
+static int run_step(struct store *s, struct restoring *r, const struct loaded_step *step)
+{
+	switch (step->t.kind) {
+	case RESTORE_CREATE: return create_file(s, step);
+	case RESTORE_UPDATE: return update_file(s, step);
+	case RESTORE_REMOVE: return remove_file(s, &step->t);
+	case RESTORE_RENAME: return rename_file(s, r, &step->t);
+	case RESTORE_LINK: return link_file(s, r, &step->t);
+	case RESTORE_MTIME: return set_mtime(s, &step->t);
+	}
+	return -EINVAL;
+}
+
+/* ---- RESTORE: after an error, res->value is the number of the step, counted from 1 ---- */
+
+static int run_steps(struct store *s, void *restoring)
+{
+	struct restoring *r = restoring;
+	int rc = 0;
+
+	r->n_links = 0;
+	for (r->res->value = 0; rc == 0 && r->res->value < r->n;)
+		rc = run_step(s, r, &r->steps[r->res->value++]);
+	return rc;
+}
+
+static int load_steps(struct store *s, const struct fs_op *op, struct restoring *r)
+{
+	struct reader in = reader_of(op->txn.steps, op->txn.steps_len);
+	struct restore_step t;
+	size_t bytes = 0;
+
+	while (restore_step_next(&in, &t)) {
+		struct loaded_step *step;
+		int rc = 0;
+
+		r->steps = mem_grow(r->steps, &r->cap, r->n + 1, sizeof(*r->steps));
+		step = &r->steps[r->n++];
+		*step = (struct loaded_step){.t = t};
+		r->res->value = r->n;
+		if (t.kind == RESTORE_CREATE || t.kind == RESTORE_UPDATE)
+			rc = store_old_file_load(s, t.point, t.old_ino, &step->old);
+		if (rc == -EACCES)
+			return store_refuse(
+			        s, (struct access_refusal){ACCESS_READ, .ino = t.old_ino}, r->res);
+		bytes += store_old_file_bytes(&step->old);
+		if (rc != 0 || bytes > RESTORE_BYTES_MAX || r->n > FS_TXN_STEPS_MAX)
+			return rc != 0 ? rc : -E2BIG;
+	}
+	return in.bad || r->n == 0 ? -EINVAL : 0;
+}
+
+int store_op_restore(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	struct restoring r = {.res = res};
+	int rc = op->txn.steps_len <= FS_WRITE_BYTES_MAX ? load_steps(s, op, &r) : -E2BIG;
+
+	if (rc == 0)
+		rc = store_try(s, run_steps, &r);
+	if (rc == 0)
+		rc = run_steps(s, &r);
+	while (r.n > 0)
+		store_old_file_free(&r.steps[--r.n].old);
+	free(r.steps);
+	return rc;
+}
+
+/* ---- PAST_COMPARE ---- */
+
+static struct restore_verdict compare_pair(struct store *s, uint64_t point, uint64_t old_ino,
+                                           uint64_t ino)
+{
+	struct restore_verdict v = {.likeness = RESTORE_UNLIKE};
+	struct store_old_file old = {0};
+	bool has_content = false;
+	struct store_inode n;
+
+	v.err = store_old_file_load(s, point, old_ino, &old);
+	v.bytes = (uint32_t)store_old_file_bytes(&old);
+	if (ino != 0 && store_inode_load(s, ino, -ENOENT, &n) == 0 && n.attr.nlink > 0 &&
+	    store_caller_level(s, &n) >= ACCESS_READ)
+		v.likeness = v.err == 0 ? store_old_file_compare(s, &old, &n, &has_content)
+		                        : RESTORE_DIFFERS;
+	if (v.err == 0 && !has_content)
+		v.err = old.content_err;
+	store_old_file_free(&old);
+	return v;
+}
+
+int store_op_past_compare(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	const uint64_t work_end = store_past_work(s) + s->limits.read_budget;
+	struct reader r = reader_of(op->past.points, op->past.points_len);
+	uint64_t bytes = 0;
+
+	(void)res;
+	if (reader_left(&r) % 16 != 0)
+		return -EINVAL;
+	while (reader_left(&r) > 0 && store_past_work(s) < work_end && bytes < COMPARED_BYTES_MAX &&
+	       s->out.len < COMPARED_BYTES_MAX / 64) {
+		const uint64_t old_ino = reader_u64(&r);
+		const struct restore_verdict v =
+		        compare_pair(s, op->past.from, old_ino, reader_u64(&r));
+
+		if (v.err == -ESTALE)
+			return v.err;
+		restore_verdict_put(&s->out, &v);
+		bytes += v.bytes;
+	}
+	return store_status(s);
+}
