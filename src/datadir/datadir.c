@@ -18,16 +18,15 @@ void datadir_init(struct datadir *d, const char *given, const char *parent, raft
 	(void)datadir_path(d->store, d->path, DATADIR_STORE);
 }
 
-/* A node that was started with `join` has an empty log, and must not vote before it is added. So
- * remember `join` in the file `joins`, in case the next start lacks the option. */
-static int mark_joining(struct datadir *d, struct rfs_err *err)
+/* Remember a fact for later starts in an empty file. Set *is_true if an earlier start has done so. */
+static int remember(const struct datadir *d, const char *name, bool *is_true, struct rfs_err *err)
 {
 	char path[DATADIR_PATH_MAX], temporary[PATH_MAX];
 	FILE *f;
 
-	if (access(datadir_path(path, d->path, DATADIR_JOINS), F_OK) == 0)
-		d->joins = true;
-	else if (d->joins)
+	if (access(datadir_path(path, d->path, name), F_OK) == 0)
+		*is_true = true;
+	else if (*is_true)
 		return (f = fsdir_new_file(path, temporary, err)) != NULL
 		               ? fsdir_finish_file(f, temporary, path, 0, err)
 		               : err->code;
@@ -43,7 +42,12 @@ int datadir_open(struct datadir *d, struct rfs_err *err)
 	if (rc == 0)
 		rc = migration_run(d->path, err);
 	d->was_migrated = datadir_has(d->path, DATADIR_MIGRATED);
-	return rc == 0 ? mark_joining(d, err) : rc;
+	/* A node that was started with `join` has an empty log, and must not vote before it is added,
+	 * even if the next start lacks the option. */
+	if (rc == 0)
+		rc = remember(d, DATADIR_JOINS, &d->joins, err);
+	d->starts_history = !d->joins && !datadir_has(d->path, DATADIR_LOG);
+	return rc == 0 ? remember(d, DATADIR_STARTS_HISTORY, &d->starts_history, err) : rc;
 }
 
 int datadir_close(struct datadir *d)

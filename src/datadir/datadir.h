@@ -28,6 +28,8 @@ struct datadir {
 	int lock_fd;
 	bool joins;        /* no founder: the node must be added to the cluster, or was added */
 	bool was_migrated; /* at this start or at an earlier one */
+	/* A release that has the history has created the directory, and not to join a cluster. */
+	bool starts_history;
 };
 
 /* Fill in `d` without using the disk. `given`: the directory; NULL: that of node `id` in `parent`.

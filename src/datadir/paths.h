@@ -13,8 +13,9 @@
 #define DATADIR_INCARNATIONS   "peers"    /* src/replica/incarnations.h */
 #define DATADIR_FOUNDERS       "founders" /* founder_ids.h */
 #define DATADIR_JOINS          "joins"    /* empty; the node was started to join a cluster */
-#define DATADIR_CLUSTER_FILE   "cluster.toml" /* written by `raftd --join` */
-#define DATADIR_API_SOCKET     "api.sock"     /* etcd's API, if the cluster has no TLS */
+#define DATADIR_STARTS_HISTORY "starts-history" /* empty; see struct datadir */
+#define DATADIR_CLUSTER_FILE   "cluster.toml"   /* written by `raftd --join` */
+#define DATADIR_API_SOCKET     "api.sock"       /* etcd's API, if the cluster has no TLS */
 #define DATADIR_MIGRATED       "migrated" /* empty; the first release has created the directory */
 #define DATADIR_MIGRATION_TMP  "migration.tmp"  /* migration.c */
 #define DATADIR_MIGRATION_DONE "migration.done" /* migration.c */

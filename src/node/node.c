@@ -197,7 +197,7 @@ static int open_replica(struct node *n, struct rfs_err *err)
 	        .protocol_version_max = c->protocol_version_max,
 	        .allow_suspend = c->allow_suspend,
 	        .accepts_plain = accepts_plain(n),
-	        .starts_history = true,
+	        .starts_history = n->dir.starts_history,
 	        .quota_bytes = c->quota_bytes,
 	        .keep_bytes = c->keep_bytes,
 	        .keep_entries = c->keep_entries,

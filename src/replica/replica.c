@@ -257,8 +257,6 @@ static int recover(struct replica *r, struct rfs_err *err)
 	if (rc == 0)
 		rc = get_conf(r, state, err);
 	if (rc == 0) {
-		if (r->opts.starts_history && rec.last.index == 0)
-			trimming_note_empty(r->trimming);
 		events_begin(r->events);
 		log_recovered(r, &rec);
 		r->incarnation = rec.identity.incarnation;

@@ -134,7 +134,7 @@ struct replica_opts {
 	uint32_t session_timeout_ms; /* for sessions whose own timeout is not known yet */
 	uint32_t protocol_version_max;
 	bool allow_suspend;   /* whether WIRE_ADMIN_SUSPEND is allowed */
-	bool starts_history;  /* turn the history on if the cluster is new */
+	bool starts_history;  /* turn the history on if the cluster has never had a file */
 	bool accepts_plain;   /* clients without TLS can connect, so no rule would bind them */
 	uint64_t quota_bytes; /* limit for all files of the cluster; 0: leave it as it is */
 	/* How many bytes and entries of the log to keep for followers that are a little behind. */

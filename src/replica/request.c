@@ -139,6 +139,11 @@ static bool may_restrict(const struct fs_op *op)
 	         op->access.subject == access_id_of_name(FS_STR(ACCESS_EVERYONE)));
 }
 
+static bool history_makes_room(void *trimming)
+{
+	return trimming_makes_room(trimming);
+}
+
 /* Propose a client's change. Returns 0, or the reason why it was not proposed. */
 static int propose_change(struct replica *r, struct replica_client *c, const struct wire_request *q)
 {
@@ -165,7 +170,11 @@ static int propose_change(struct replica *r, struct replica_client *c, const str
 		return -EPERM;
 	/* A change that is rejected because of full disks also keeps the session open. */
 	sessions_heard(r->sessions, q->session);
-	rc = space_check_change(r->space, q);
+	if (settings_delays_change(r->settings))
+		return RFS_EBUSYLIMIT;
+	rc = space_check_change(r->space, q, history_makes_room, r->trimming);
+	if (rc == -ENOSPC)
+		trimming_explain_refusal(r->trimming);
 	if (rc == 0)
 		rc = changes_add(r->changes, c, q);
 	if (rc != 0)

@@ -254,9 +254,19 @@ uint64_t space_total_bytes(const struct space *s)
 	return s->total_bytes;
 }
 
+uint64_t space_reserve_bytes(const struct space *s)
+{
+	return s->reserve_bytes;
+}
+
+bool space_is_exhausted(struct space *s)
+{
+	return !quorum_has_room(s, ROOM_ENOUGH) && quorum_has_room(s, ROOM_NONE);
+}
+
 bool space_is_needed(struct space *s)
 {
-	return is_tight(s) || (quorum_has_room(s, ROOM_NONE) && !quorum_has_room(s, ROOM_ENOUGH));
+	return is_tight(s) || space_is_exhausted(s);
 }
 
 /* ---- rejecting changes ---- */
@@ -279,7 +289,8 @@ static int refuse_again(const struct space *s, const struct wire_request *r)
 	return store_session_is_new(core_store(s->core), r->session, r->seq) ? -ENOSPC : 0;
 }
 
-int space_check_change(struct space *s, const struct wire_request *r)
+int space_check_change(struct space *s, const struct wire_request *r,
+                       bool (*expects_room)(void *ctx), void *ctx)
 {
 	enum room least = fs_op_grows(&r->op) ? ROOM_ENOUGH : ROOM_SHORT;
 
@@ -294,7 +305,7 @@ int space_check_change(struct space *s, const struct wire_request *r)
 		return 0;
 	if (!is_new(s, r))
 		return 0;
-	return refusals_add(&s->refusals, r) ? -ENOSPC : RFS_EBUSYLIMIT;
+	return !expects_room(ctx) && refusals_add(&s->refusals, r) ? -ENOSPC : RFS_EBUSYLIMIT;
 }
 
 static raft_id voter_with_room(struct space *s)

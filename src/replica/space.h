@@ -31,8 +31,10 @@ uint64_t space_keep_bytes(const struct space *s);
 uint64_t space_hold_bytes(const struct space *s);
 
 /* Whether the leader may propose a client's change. Returns 0, RFS_EBUSYLIMIT or -ENOSPC.
- * After -ENOSPC the change has not been made, and this node never makes it (refusals.h). */
-int space_check_change(struct space *s, const struct wire_request *r);
+ * After -ENOSPC the change has not been made, and this node never makes it (refusals.h).
+ * Before a refusal, `expects_room` is asked whether the client should rather send the change again. */
+int space_check_change(struct space *s, const struct wire_request *r,
+                       bool (*expects_room)(void *ctx), void *ctx);
 
 /* Handle another node's report of how much disk space it has. */
 void space_receive_room(struct space *s, raft_id from, const struct wire_room *r);
@@ -53,7 +55,10 @@ void space_get_status(const struct space *s, struct wire_status *st);
 
 /* Whether this node's disk is nearly full, or so many others are full that changes are rejected. */
 bool space_is_needed(struct space *s);
+/* Whether so many disks are full that changes are rejected. */
+bool space_is_exhausted(struct space *s);
 
+uint64_t space_reserve_bytes(const struct space *s);
 uint64_t space_total_bytes(const struct space *s); /* the size of the disk; 0: not known */
 
 #endif

@@ -1,22 +1,34 @@
-/* Proposes PAST_SET and PAST_DROP, one entry at a time. */
+/* Proposes PAST_DROP, one entry at a time. */
 #include "trimming.h"
 
+#include <sys/param.h>
 #include "../base/mem.h"
+#include "../base/text.h"
 #include "retention.h"
 
 #define CHECK_MS  1000u
 #define LOST_MS   2000u /* if an entry is not applied by then, propose another */
 #define DISK_PART 16u   /* the history gets at most this part of the leader's disk */
-/* The dates of the founders of a cluster differ by less than this. */
-#define DATES_DIFFER_NS (60 * 1000000000ull)
+
+/* After the disks have become full: */
+#define HALF_MS    2500u /* half of the history stays for this time */
+#define DELAY_MS   7000u /* changes are delayed for this time; clients give up after 10 s */
+#define EXPLAIN_MS 10000u
+/* Changes are accepted again when an eighth of the reserve is freed. A history below the first of these
+ * parts of the reserve is too small to wait for. The second part is not worth dropping. */
+#define DELAY_PART 16u
+#define KEPT_PART  64u
 
 struct trimming {
 	struct core *core;
 	struct changes *changes;
 	struct space *space;
-	/* Not 0: the date at which this node has started empty, and it has seen no older command. */
-	uint64_t empty_ns;
-	uint64_t due_ms;
+	uint64_t due_ms, explain_at_ms;
+
+	bool is_full; /* space_is_exhausted() */
+	/* Of the moment at which `is_full` was set: */
+	uint64_t full_since_ms, bytes_when_full;
+	bool can_make_room;
 };
 
 struct trimming *trimming_new(struct core *core, struct changes *changes, struct space *space)
@@ -29,16 +41,9 @@ struct trimming *trimming_new(struct core *core, struct changes *changes, struct
 	return t;
 }
 
-void trimming_note_empty(struct trimming *t)
+void trimming_note_applied(struct trimming *t, const struct fs_op *op)
 {
-	t->empty_ns = core_date_ns(t->core);
-}
-
-void trimming_note_applied(struct trimming *t, const struct store_cmd *cmd)
-{
-	if (cmd->time_ns + DATES_DIFFER_NS < t->empty_ns)
-		t->empty_ns = 0;
-	if (cmd->op->kind == FS_OP_PAST_DROP || cmd->op->kind == FS_OP_PAST_SET)
+	if (op->kind == FS_OP_PAST_DROP || op->kind == FS_OP_PAST_SET)
 		t->due_ms = 0;
 }
 
@@ -48,22 +53,89 @@ static bool may_propose(const struct trimming *t)
 	       store_version(core_store(t->core)) >= FS_VERSION_0_2;
 }
 
-/* After an upgrade the history stays off, because it changes what a removal means. */
-static bool is_new_cluster(const struct trimming *t)
-{
-	const struct store *s = core_store(t->core);
+/* ---- full disks ---- */
 
-	return t->empty_ns != 0 && !store_past_was_ever_set(s) && store_installed(s).index == 0;
+/* A named point keeps the old records of its own tree, whichever points are dropped. */
+static uint64_t count_bytes_without_name(const struct store *s)
+{
+	struct store_point p;
+	uint64_t bytes = 0;
+
+	for (size_t i = 0; store_get_point(s, i, &p); i++)
+		bytes += p.has_name ? 0 : p.bytes;
+	return bytes;
 }
 
-/* While the disks are nearly full, each round halves the history. */
+static void follow_disks(struct trimming *t)
+{
+	const struct store *s = core_store(t->core);
+	const bool was_full = t->is_full;
+
+	t->is_full = may_propose(t) && space_is_exhausted(t->space);
+	if (!t->is_full || was_full)
+		return;
+	t->full_since_ms = core_now_ms(t->core);
+	t->bytes_when_full = store_past_status(s).bytes;
+	t->can_make_room = count_bytes_without_name(s) > space_reserve_bytes(t->space) / DELAY_PART;
+	t->due_ms = 0;
+	if (t->can_make_room)
+		log_warn("the disks are full: dropping old points of the history, which has %llu "
+		         "KiB",
+		         ull(t->bytes_when_full >> 10));
+}
+
+bool trimming_makes_room(struct trimming *t)
+{
+	follow_disks(t);
+	return t->is_full && t->can_make_room && core_now_ms(t->core) - t->full_since_ms < DELAY_MS;
+}
+
+static void put_names(struct store *s, struct buf *out)
+{
+	struct past_status st;
+	struct past_point p;
+	struct fs_result res;
+	struct reader r;
+
+	if (store_read(s, &(struct fs_op){FS_OP_PAST_LIST, .flags = FS_F_NAMES}, &res, NULL) != 0)
+		return;
+	r = reader_of(res.data, res.data_len);
+	(void)past_status_next(&r, &st);
+	while (past_point_next(&r, &p)) {
+		buf_printf(out, "%s", out->len > 0 ? ", " : "");
+		text_put_escaped(out, p.name.p, p.name.len);
+	}
+}
+
+void trimming_explain_refusal(struct trimming *t)
+{
+	struct store *s = core_store(t->core);
+	struct buf names = {0};
+
+	if (core_now_ms(t->core) < t->explain_at_ms || store_past_status(s).n_names == 0)
+		return;
+	t->explain_at_ms = core_now_ms(t->core) + EXPLAIN_MS;
+	put_names(s, &names);
+	log_warn("refused a change, because the disks are full. The history keeps %llu KiB for "
+	         "snapshots, "
+	         "which 'raftctl snapshot delete NAME' frees: %.*s",
+	         ull(store_past_status(s).bytes >> 10), (int)names.len, (const char *)names.data);
+	buf_free(&names);
+}
+
+/* ---- dropping ---- */
+
 static uint64_t choose_bytes_max(const struct trimming *t, const struct past_status *st)
 {
-	const uint64_t of_disk = space_total_bytes(t->space) / DISK_PART;
+	const uint64_t of_disk = space_total_bytes(t->space) / DISK_PART,
+	               usual = of_disk != 0 ? MIN(of_disk, st->bytes_max) : st->bytes_max,
+	               kept = space_reserve_bytes(t->space) / KEPT_PART;
 
-	if (space_is_needed(t->space))
-		return st->bytes / 2;
-	return of_disk != 0 && of_disk < st->bytes_max ? of_disk : st->bytes_max;
+	if (!t->is_full)
+		return usual;
+	if (core_now_ms(t->core) - t->full_since_ms < HALF_MS)
+		return MIN(usual, MAX(t->bytes_when_full / 2, kept));
+	return MIN(usual, kept);
 }
 
 static bool propose_drop(struct trimming *t)
@@ -90,14 +162,13 @@ void trimming_work(struct trimming *t)
 {
 	const uint64_t now = core_now_ms(t->core);
 
-	if (now < t->due_ms || !may_propose(t))
+	if (now < t->due_ms)
 		return;
-	t->due_ms = now + LOST_MS;
-	if (is_new_cluster(t))
-		changes_add_own(t->changes,
-		                &(struct fs_op){FS_OP_PAST_SET, .settings.mode = PAST_ON});
-	else if (!propose_drop(t))
-		t->due_ms = now + CHECK_MS;
+	follow_disks(t);
+	if (may_propose(t))
+		t->due_ms = now + (propose_drop(t) ? LOST_MS
+		                   : t->is_full    ? CHECK_MS / 4
+		                                   : CHECK_MS);
 }
 
 /* The periodic work of the replica is often enough for the checks. */

@@ -1,5 +1,8 @@
-/* The leader's care for the history (model/past.h): it turns the history on in a new cluster, and drops
- * points, so that the history stays within its limits and gives way when the disks become full. */
+/* The leader drops points of the history (model/past.h), so that the history stays within its limits.
+ *
+ * The history also gives way when so many disks are full that the leader would reject changes. One full
+ * disk of three does not shorten it. First half of the history is dropped, and the rest if that has not
+ * made room in time. Meanwhile, clients send their changes again instead of getting ENOSPC. */
 #ifndef RFS_REPLICA_TRIMMING_H
 #define RFS_REPLICA_TRIMMING_H
 
@@ -10,9 +13,12 @@ struct trimming;
 
 /* Free the returned struct with free(). */
 struct trimming *trimming_new(struct core *core, struct changes *changes, struct space *space);
-/* Call this at the start if the node has neither log entries nor data: the cluster may then be new. */
-void trimming_note_empty(struct trimming *t);
-void trimming_note_applied(struct trimming *t, const struct store_cmd *cmd);
+void trimming_note_applied(struct trimming *t, const struct fs_op *op);
+
+/* Whether the disks are full, but dropped points may soon have freed enough space. */
+bool trimming_makes_room(struct trimming *t);
+/* A change was rejected with ENOSPC: log the named points, whose space only users can free. */
+void trimming_explain_refusal(struct trimming *t);
 
 /* Call this before changes_propose(), and again at trimming_wake_ms() at the latest. */
 void trimming_work(struct trimming *t);

@@ -201,7 +201,7 @@ static int apply_entry(struct replica *r, const struct raft_entry *e, const stru
 		core_follow_steady_clock(r->core);
 		space_note_applied(r->space, cmd->op);
 		lingering_note_applied(r->lingering, cmd->op);
-		trimming_note_applied(r->trimming, cmd);
+		trimming_note_applied(r->trimming, cmd->op);
 		sessions_applied(r->sessions, cmd, &res);
 		keepers_note_applied(r->keepers, cmd->op);
 	}
@@ -310,6 +310,7 @@ void replica_end_turn(struct replica *r)
 	wake = earlier(wake, changes_wake_ms(r->changes));
 	wake = earlier(wake, space_wake_ms(r->space));
 	wake = earlier(wake, lingering_wake_ms(r->lingering));
+	wake = earlier(wake, settings_wake_ms(r->settings));
 	wake = earlier(wake, trimming_wake_ms(r->trimming));
 	wake = earlier(wake, scrubbing_wake_ms(r->scrubbing));
 	wake = earlier(wake, reads_save_commit(r->reads, false));

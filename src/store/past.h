@@ -7,7 +7,8 @@
 #include "store.h"
 
 struct past_status store_past_status(const struct store *s);
-bool store_past_was_ever_set(const struct store *s); /* by FS_OP_PAST_SET */
+/* Whether there has been no FS_OP_PAST_SET, no file or directory but the root, and no restore. */
+bool store_is_unused(const struct store *s);
 
 struct store_point {
 	uint64_t index;

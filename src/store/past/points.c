@@ -175,9 +175,9 @@ struct past_status store_past_status(const struct store *s)
 	return st;
 }
 
-bool store_past_was_ever_set(const struct store *s)
+bool store_is_unused(const struct store *s)
 {
-	return s->settings.mode != PAST_INHERIT;
+	return s->settings.mode == PAST_INHERIT && s->m.next_ino == FS_ROOT_INO + 1;
 }
 
 bool store_get_point(const struct store *s, size_t i, struct store_point *out)
