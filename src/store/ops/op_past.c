@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include <sys/param.h>
 #include "../past/changes.h"
 #include "../past/drop.h"
 #include "../past/usage.h"
@@ -195,12 +196,35 @@ int store_op_past_list(struct store *s, const struct fs_op *op, struct fs_result
 	return 0;
 }
 
-/* The dates of points need not be sorted, because the dates of leaders differ. */
-static const struct record_point *find_by_date(const struct store *s, uint64_t date_ns)
+/* The date of a leader can be wrong. A date that is after that of the later stamp, or before `first_ns`,
+ * is replaced by what the steady clock says. */
+static struct record_stamp with_likely_date(struct record_stamp stamp,
+                                            const struct record_stamp *later, uint64_t first_ns)
 {
-	for (size_t i = s->points->n; i-- > 0;)
-		if (s->points->at[i].is_dropped == 0 && s->points->at[i].stamp.date_ns <= date_ns)
-			return &s->points->at[i];
+	const uint64_t between_ns = later->steady_ns - MIN(stamp.steady_ns, later->steady_ns);
+
+	if (later->date_ns != 0 && (stamp.date_ns > later->date_ns ||
+	                            (stamp.date_ns < first_ns && first_ns <= later->date_ns)))
+		stamp.date_ns = later->date_ns - MIN(between_ns, later->date_ns);
+	return stamp;
+}
+
+static const struct record_point *find_by_date(const struct store *s,
+                                               const struct record_point *pending, uint64_t date_ns)
+{
+	const struct record_point *oldest = store_point_after(s, 0);
+	struct record_stamp later =
+	        store_stamp_now(s); /* the last command; date 0 after a restart */
+
+	for (size_t i = s->points->n + 1; oldest != NULL && i-- > 0;) {
+		const struct record_point *p = i < s->points->n ? &s->points->at[i] : pending;
+
+		if (p->is_dropped != 0 || p->stamp.index == 0)
+			continue;
+		later = with_likely_date(p->stamp, &later, oldest->stamp.date_ns);
+		if (later.date_ns <= date_ns)
+			return p;
+	}
 	return NULL;
 }
 
@@ -218,11 +242,7 @@ int store_op_past_find(struct store *s, const struct fs_op *op, struct fs_result
 		            ? &pending
 		            : store_point_at(s, from);
 		break;
-	case PAST_BY_DATE:
-		p = pending.stamp.index != 0 && pending.stamp.date_ns <= from
-		            ? &pending
-		            : find_by_date(s, from);
-		break;
+	case PAST_BY_DATE: p = find_by_date(s, &pending, from); break;
 	case PAST_BY_NAME:
 		if (name == PAST_NAMES_MAX)
 			return -ENOENT;
