@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include "../legacy/legacy.h"
+#include "../store/records/past_record.h"
 #include "../store/snapshot.h"
 #include "../store/snapshot/chunk.h"
 #include "../base/progress.h"
@@ -17,13 +18,33 @@ uint64_t backup_estimate(const struct backup_info *info)
 	return info->bytes + info->inodes * RECORD_BYTES_AVG;
 }
 
-int backup_check_chunk(const void *chunk, size_t n, struct backup_info *info, struct rfs_err *err)
+static const char *look_for_history(const struct chunk *c, struct backup_info *info)
+{
+	struct reader r = reader_of(c->body.p, c->body.len);
+	struct engine_bytes key, value;
+	struct record_past past;
+
+	while (c->kind == CHUNK_RECORDS && chunk_get_record(&r, &key, &value)) {
+		if (key.len == 0 || key.p[0] != RECORD_PAST)
+			continue;
+		if (record_get_past(value, &past) != NULL)
+			return "the main record of the history is invalid";
+		info->has_history = true;
+		info->digest += record_past_weight(&past);
+	}
+	return NULL;
+}
+
+int backup_check_chunk(const void *chunk, size_t n, bool is_first, struct backup_info *info,
+                       struct rfs_err *err)
 {
 	struct record_meta m = {0};
 	struct chunk c;
 	const char *bad = chunk_get(chunk, n, &c);
 
-	if (info == NULL)
+	if (!is_first && bad == NULL)
+		bad = look_for_history(&c, info);
+	if (!is_first)
 		return bad == NULL ? 0 : rfs_err_set(err, RFS_ECORRUPT, "damaged chunk: %s", bad);
 	if (bad == NULL && (c.seq != 0 || c.kind != CHUNK_HEAD))
 		bad = "the header is missing";
@@ -36,7 +57,7 @@ int backup_check_chunk(const void *chunk, size_t n, struct backup_info *info, st
 		                   "the backup has the newer or unknown format %llu; this raftctl "
 		                   "reads format %u. Use the version that made the backup",
 		                   (unsigned long long)m.version, STORE_FORMAT);
-	*info = (struct backup_info){m.applied, m.digest, m.counts.inodes, m.counts.bytes};
+	*info = (struct backup_info){m.applied, m.digest, m.counts.inodes, .bytes = m.counts.bytes};
 	return 0;
 }
 
@@ -104,14 +125,17 @@ static int import_chunks(struct source *from, struct buf *chunk, const char *sto
                          struct backup_info *info, struct rfs_err *err)
 {
 	struct store_import *im;
-	int rc = backup_check_chunk(chunk->data, chunk->len, info, err);
+	int rc = backup_check_chunk(chunk->data, chunk->len, true, info, err);
 
 	if (rc == 0)
 		rc = store_import_begin(&im, store_dir, &(struct store_opts){0}, err);
 	if (rc != 0)
 		return rc;
-	while (rc == 0 && (rc = store_import_chunk(im, chunk->data, chunk->len, err)) == 0)
+	while (rc == 0 && (rc = store_import_chunk(im, chunk->data, chunk->len, err)) == 0) {
+		(void)backup_check_chunk(chunk->data, chunk->len, false, info,
+		                         NULL); /* only for `info` */
 		rc = read_needed_chunk(from, chunk, err);
+	}
 	if (rc < 0) {
 		store_import_abandon(im);
 		return rc;
@@ -127,7 +151,8 @@ static int import_old_chunks(struct source *from, struct buf *chunk, const char 
 	struct store_snapshot_info old = {0};
 	int rc = legacy_convert_backup(chunk, store_dir, &old, read_and_count_chunk, from, err);
 
-	*info = (struct backup_info){old.pos, old.digest, old.counts.inodes, old.counts.bytes};
+	*info = (struct backup_info){old.pos, old.digest, old.counts.inodes,
+	                             .bytes = old.counts.bytes};
 	return rc;
 }
 

@@ -2,6 +2,7 @@
 #ifndef RFS_DATADIR_BACKUP_FILE_H
 #define RFS_DATADIR_BACKUP_FILE_H
 
+#include <stdbool.h>
 #include <stdio.h>
 #include "../base/err.h"
 #include "../entry/entry.h"
@@ -11,14 +12,16 @@ struct backup_info {
 	struct raft_pos pos; /* of the last log entry that the state contains */
 	uint64_t digest;
 	uint64_t inodes, bytes; /* bytes: sum of the file sizes */
+	bool has_history;       /* only then does `digest` cover the history */
 };
 
 /* Estimate the size of a backup in bytes, to show the progress of an operation. */
 uint64_t backup_estimate(const struct backup_info *info);
 
-/* Verify the checksum of one chunk of a backup. `info` must be NULL, except for the first chunk,
- * which this function decodes into `info`. Errors: RFS_ECORRUPT, RFS_EVERSION. */
-int backup_check_chunk(const void *chunk, size_t n, struct backup_info *info, struct rfs_err *err);
+/* Verify the checksum of one chunk of a backup. The first chunk sets `info`, and later
+ * ones complete it. Errors: RFS_ECORRUPT, RFS_EVERSION. */
+int backup_check_chunk(const void *chunk, size_t n, bool is_first, struct backup_info *info,
+                       struct rfs_err *err);
 
 /* Open a backup file for reading. Returns NULL and sets `err` after an error. */
 FILE *backup_open(const char *path, struct rfs_err *err);

@@ -38,8 +38,8 @@ def fill(path):
     os.mkfifo(path / "fifo")
 
 
-def backup(cluster, path, code=0):
-    done = cluster.ctl("backup", path, "--json", code=code, seconds=60)
+def backup(cluster, path, *options, code=0):
+    done = cluster.ctl("backup", path, "--json", *options, code=code, seconds=60)
     return json.loads(done.stdout) if code == 0 else text_of(done)
 
 
@@ -138,7 +138,8 @@ def test_a_backup_starts_again_with_another_node_when_its_node_dies(env):
             cluster.ctl("set", "--file", "/dev/stdin", f"random{i}", data=os.urandom(12 << 20))
         leader = cluster.wait_leader()
         with Writers(mount.path):
-            made = Proc("backup", [program("raftctl"), "--cluster", cluster.toml, "backup", folder / "backup"], env.dir / "backup.log")
+            made = Proc("backup", [program("raftctl"), "--cluster", cluster.toml, "backup", folder / "backup", "--with-history"],
+                        env.dir / "backup.log")
             wait_for(lambda: sum(p.stat().st_size for p in folder.iterdir()) > 4 << 20, 20, "a part of the backup")
             cluster.pause(leader) # the backup must not finish before the node is killed
             check(not (folder / "backup").exists(), "the backup was done before the leader could be stopped")
@@ -179,7 +180,7 @@ def test_the_restored_state_equals_the_saved_one(env):
         mount = old.mount()
         fill(mount.path)
         saved_tree = tree(mount.path)
-        said = backup(old, kept)
+        said = backup(old, kept, "--with-history")
         status = old.status()[1]
         equal(said["digest"], status["digest"], "the backup's digest and the node's")
         equal(said["index"], status["applied"], "the backup's index and the node's")

@@ -52,7 +52,7 @@ static void on_backup_part(void *ctx, const void *p, size_t n, const struct rfs_
 		m->done = true;
 		return;
 	}
-	rc = backup_check_chunk(p, n, m->chunks == 0 ? &m->info : NULL, &m->err);
+	rc = backup_check_chunk(p, n, m->chunks == 0, &m->info, &m->err);
 	if (rc == 0 && m->chunks == 0)
 		progress_begin(&m->progress, "backup", backup_estimate(&m->info), true);
 	if (rc == 0 && fwrite(p, 1, n, m->file) != n)

@@ -65,15 +65,17 @@ static void print_backup(const struct ctl *ctl, const char *path, const struct b
                          const char *digest)
 {
 	if (ctl->args.json)
-		ctl_json_print(json_pack("{s:s, s:s, s:I, s:I, s:s, s:I}", "path", path, "kind",
-		                         "backup", "index", (json_int_t)i->pos.index, "term",
-		                         (json_int_t)i->pos.term, "digest", digest, "inodes",
-		                         (json_int_t)i->inodes));
+		ctl_json_print(json_pack("{s:s, s:s, s:I, s:I, s:s, s:I, s:b}", "path", path,
+		                         "kind", "backup", "index", (json_int_t)i->pos.index,
+		                         "term", (json_int_t)i->pos.term, "digest", digest,
+		                         "inodes", (json_int_t)i->inodes, "history",
+		                         i->has_history));
 	else
 		text_print(stdout,
 		           "%s: a good backup of the state at log index %" PRIu64
-		           ", digest %s, %" PRIu64 " inodes\n",
-		           path, i->pos.index, digest, i->inodes);
+		           ", digest %s, %" PRIu64 " inodes%s\n",
+		           path, i->pos.index, digest, i->inodes,
+		           i->has_history ? ", with the history" : "");
 }
 
 static int check_run(struct ctl *ctl)

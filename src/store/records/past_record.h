@@ -27,6 +27,11 @@ struct record_past {
 	uint64_t point_ns;           /* when the newest point was made, on the steady clock */
 	struct record_stamp pending; /* the last change, if it is in no point yet; else all 0 */
 };
+/* What the past adds to the digest that nodes compare. */
+static inline uint64_t record_past_weight(const struct record_past *m)
+{
+	return m->digest + m->credit + m->pending.index;
+}
 void record_put_past(struct buf *b, const struct record_past *m);
 const char *record_get_past(struct engine_bytes v, struct record_past *m);
 

@@ -292,10 +292,7 @@ struct raft_pos store_installed(const struct store *s)
 
 void store_get_digest(const struct store *s, struct store_digest *d)
 {
-	const struct record_past *p = &s->past;
-
-	*d = (struct store_digest){s->m.applied,
-	                           s->m.digest + p->digest + p->credit + p->pending.index};
+	*d = (struct store_digest){s->m.applied, s->m.digest + record_past_weight(&s->past)};
 }
 
 void store_get_counts(const struct store *s, struct store_counts *c)
