@@ -21,6 +21,7 @@ static const struct field command[] = {
 	[FS_OP_FIELD] = FIELD_ENCODED(op_bytes, op_len), FIELD(steady_ns),
 	[9] = FIELD(origin.caller.id), FIELD(origin.caller.is_limited), FIELD(origin.via),
 	[12] = FIELD(origin.has_uid), FIELD(origin.uid), FIELD(origin.is_refused), FIELD(origin.author),
+	[16] = FIELD(origin.lacks_room),
 };
 #undef STRUCT
 /* clang-format on */

@@ -22,6 +22,8 @@ struct store_origin {
 	 * gets its stored reply if it is a repetition, and otherwise -EACCES. */
 	bool is_refused;
 	char author[ACCESS_NAME_BYTES_MAX + 1]; /* the caller's name, for people; "": not known */
+	/* The disks have no room for copies, so the history keeps old contents only for named points. */
+	bool lacks_room;
 };
 
 /* A command, as a log entry contains it. */

@@ -47,6 +47,7 @@ struct changes {
 	struct buf bytes;
 	struct change *next; /* one for each element of `entries` */
 	bool is_urgent; /* the next proposal has an entry of the leader itself, so it must not wait */
+	bool lacks_room;
 	struct batching batching;
 	/* the next proposal waits for more changes until then; 0: it does not wait */
 	uint64_t propose_at_ns;
@@ -134,6 +135,7 @@ static bool is_up_to_date(const struct changes *ch)
  * entries of earlier terms. */
 static void add_command(struct changes *ch, size_t start, struct change *c)
 {
+	c->origin.lacks_room = ch->lacks_room;
 	if (store_version(core_store(ch->core)) >= FS_VERSION_0_2)
 		wire_put_stamp(&ch->bytes, is_up_to_date(ch) ? core_steady_ns(ch->core) : 0,
 		               &c->origin);
@@ -304,6 +306,11 @@ void changes_add_version(struct changes *ch, uint32_t version)
 
 	wire_put_version(&ch->bytes, version);
 	add_entry(ch, RAFT_ENTRY_VERSION, start, new_change(ch));
+}
+
+void changes_set_lacks_room(struct changes *ch, bool lacks_room)
+{
+	ch->lacks_room = lacks_room;
 }
 
 static void propose_next(struct changes *ch)

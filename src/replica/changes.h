@@ -19,6 +19,8 @@ void changes_add_own(struct changes *ch, const struct fs_op *op);
 /* Give a session from before FS_VERSION_0_2 to the certificate that uses it. */
 void changes_add_session_owner(struct changes *ch, uint64_t session, struct fs_caller owner);
 void changes_add_version(struct changes *ch, uint32_t version);
+/* Set store_origin.lacks_room for the next commands. */
+void changes_set_lacks_room(struct changes *ch, bool lacks_room);
 
 /* Propose all added changes that need not wait. If that fails, reject the requests of the
  * clients. */

@@ -166,6 +166,8 @@ void lingering_work(struct lingering *l)
 	if (now - l->worked_ms > LATE_MS)
 		linger_table_wait_for_mounts(&l->table, now);
 	l->worked_ms = now;
+	if (now >= l->due_ms && space_pauses_freeing(l->space))
+		l->due_ms = now + WORK_MS;
 	if (now < l->due_ms)
 		return;
 	add_new_files(l);

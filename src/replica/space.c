@@ -3,8 +3,10 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include "../base/mem.h"
 #include "../raft/conf.h"
+#include "../store/past.h"
 #include "refusals.h"
 
 #define MEASURE_MS       200u        /* how often to measure the free disk space */
@@ -18,6 +20,8 @@
 #define LOG_LINE_MS      5000u       /* pause between repeated messages about a full disk */
 #define QUIET_MS         5000u       /* clients are idle if none has sent a change for this time */
 #define TRIM_LOST_MS     2000u       /* if a TRIM entry is not applied by then, propose another */
+#define COPY_PAUSE_MS    2500u       /* time to flush copies for named points, and to compact */
+#define COPY_PAUSE_PART  16          /* pause after copies of this part of the reserve */
 
 /* Log segments, the reserve and so on: each size is 1/PART of the disk, between MIN and MAX. */
 #define SEGMENT_PART          128
@@ -66,6 +70,10 @@ struct space {
 	uint64_t trim_ms;        /* when the last entry that frees data was proposed */
 	bool reclaiming;
 	uint64_t reclaim_began_ms, reclaim_ended_ms;
+
+	/* The size of the history at the last flush, and at the last pause. */
+	uint64_t flushed_past_bytes, paused_past_bytes;
+	uint64_t pause_end_ms;
 };
 
 static uint64_t clamp(uint64_t least, uint64_t v, uint64_t most)
@@ -98,6 +106,7 @@ struct space *space_new(struct core *core, struct changes *changes, const struct
 	s->changes = changes;
 	s->sessions = sessions;
 	s->room = ROOM_ENOUGH;
+	s->flushed_past_bytes = s->paused_past_bytes = UINT64_MAX;
 	total = measure(s) ? s->total_bytes : UINT64_MAX;
 	set_default(&opts->log.segment_bytes,
 	            clamp(SEGMENT_BYTES_MIN, total / SEGMENT_PART, SEGMENT_BYTES_MAX));
@@ -343,6 +352,31 @@ static void transfer_leadership(struct space *s)
 	(void)core_step(s->core, (struct raft_event){.kind = RAFT_EV_TRANSFER, .peer = to});
 }
 
+/* ---- the history's copies of deleted files ---- */
+
+static void limit_copies(struct space *s)
+{
+	const struct past_status past = store_past_status(core_store(s->core));
+	bool lacks_room;
+
+	s->flushed_past_bytes = MIN(s->flushed_past_bytes, past.bytes);
+	lacks_room = s->free_bytes < s->reserve_bytes + (past.bytes - s->flushed_past_bytes) ||
+	             space_is_exhausted(s);
+	lacks_room &= s->total_bytes != 0;
+	changes_set_lacks_room(s->changes, lacks_room);
+	if (!lacks_room || past.n_names == 0 || past.bytes < s->paused_past_bytes) {
+		s->paused_past_bytes = lacks_room ? past.bytes : s->flushed_past_bytes;
+	} else if (past.bytes - s->paused_past_bytes > s->reserve_bytes / COPY_PAUSE_PART) {
+		s->paused_past_bytes = past.bytes;
+		s->pause_end_ms = core_now_ms(s->core) + COPY_PAUSE_MS;
+	}
+}
+
+bool space_pauses_freeing(const struct space *s)
+{
+	return core_now_ms(s->core) < s->pause_end_ms;
+}
+
 /* ---- freeing the space of deleted files ---- */
 
 /* Whether the leader should propose an entry that frees deleted data. Lingering files (deleted, but
@@ -372,7 +406,8 @@ static void propose_trim(struct space *s)
 	                         .age_ms = is_tight(s) ? LINGER_SHORT_MS : UINT64_MAX};
 	uint64_t now = core_now_ms(s->core);
 
-	if (!core_leads(s->core) || !(has_to_free(s) || has_to_record_time(s)) ||
+	if (!core_leads(s->core) || space_pauses_freeing(s) ||
+	    !(has_to_free(s) || has_to_record_time(s)) ||
 	    (s->trim_proposed && now - s->trim_ms < TRIM_LOST_MS))
 		return;
 	changes_add_own(s->changes, &op);
@@ -438,6 +473,8 @@ void space_note_flush(struct space *s, bool had_room)
 {
 	s->flush_failed = !had_room;
 	s->flushed_ms = core_now_ms(s->core);
+	if (had_room && measure(s))
+		s->flushed_past_bytes = UINT64_MAX; /* limit_copies() sets the present size */
 }
 
 bool space_wants_flush(const struct space *s)
@@ -475,6 +512,8 @@ void space_work(struct space *s)
 	bool trimmed = s->trim_applied;
 
 	s->trim_applied = false;
+	if (core_leads(s->core))
+		limit_copies(s);
 	if (now >= space_wake_ms(s))
 		work_regularly(s);
 	else if (core_appended_bytes(s->core) - s->measured_bytes >= MEASURE_BYTES)

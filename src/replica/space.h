@@ -7,6 +7,9 @@
  * space. So a cluster of three still works with one full disk. A leader whose own disk is full
  * transfers the leadership.
  *
+ * With the history, deleting a file copies it. So while space is short, the leader marks its commands with
+ * store_origin.lacks_room. Only named points then get copies, and the leader pauses between them.
+ *
  * If other programs use up the reserve as well, the log waits before it begins a new segment, and
  * the state machine keeps its changes in memory. Reads still work. Writing resumes when there is
  * space. */
@@ -57,6 +60,9 @@ void space_get_status(const struct space *s, struct wire_status *st);
 bool space_is_needed(struct space *s);
 /* Whether so many disks are full that changes are rejected. */
 bool space_is_exhausted(struct space *s);
+
+/* Whether the leader must wait before it frees more removed files. */
+bool space_pauses_freeing(const struct space *s);
 
 uint64_t space_reserve_bytes(const struct space *s);
 uint64_t space_total_bytes(const struct space *s); /* the size of the disk; 0: not known */

@@ -96,26 +96,38 @@ static bool has_image_on_its_way(struct store *s, struct past_subject of,
 	return false;
 }
 
-/* Leave out what the mode PAST_METADATA does not keep. Returns false if no image is needed: no point
+/* With `omits`, leave out what the mode PAST_METADATA does not keep. Returns false if no image is needed: no point
  * shows an inode without a name. */
-static bool shape_image(struct store *s, struct past_subject of, enum past_mode mode,
-                        bool is_deleted, struct record_image *image)
+static bool shape_image(struct store *s, struct past_subject of, bool omits, bool is_deleted,
+                        struct record_image *image)
 {
 	struct store_inode n;
 	size_t head = 0;
 
-	if (of.kind == RECORD_INODE && (is_deleted || mode == PAST_METADATA)) {
+	if (of.kind == RECORD_INODE && (is_deleted || omits)) {
 		if (record_get_inode_head(image->value, of.first, &n, &head) != NULL)
 			return store_fail(s, RFS_ECORRUPT, "inode %llu is damaged",
 			                  (unsigned long long)of.first) == 0;
 		if (is_deleted && n.attr.nlink == 0)
 			return false;
 	}
-	if (mode == PAST_METADATA && of.kind != RECORD_DENTRY && of.kind != RECORD_NAME) {
+	if (omits && of.kind != RECORD_DENTRY && of.kind != RECORD_NAME) {
 		image->state = IMAGE_NOT_KEPT;
 		image->value.len = head;
 	}
 	return true;
+}
+
+/* On full disks, copies of removed files would use up the space that deleting them needs. */
+static bool must_omit_contents(const struct store *s, const struct store_note *note)
+{
+	for (size_t i = 0; s->origin.lacks_room && i < PAST_NAMES_MAX; i++) {
+		const struct record_point *named = store_point_at(s, s->points->names[i].point);
+
+		if (named != NULL && note->first < named->next_ino)
+			return false;
+	}
+	return s->origin.lacks_room;
 }
 
 static bool removes_name(const struct store_note *note, const struct engine_record *now)
@@ -133,6 +145,7 @@ static bool save_image(struct store *s, const struct store_note *note, enum past
 {
 	const struct engine_record *now = s->e->batch[note->change].record;
 	const struct past_subject of = {note->kind, note->first, note->second};
+	const bool omits = mode == PAST_METADATA || must_omit_contents(s, note);
 	const bool is_stamped = removes_name(note, now) && s->notes->pace != PACE_NONE;
 	struct record_image image;
 	int rc = store_image_get(s, of, point->stamp.index, &image);
@@ -150,7 +163,7 @@ static bool save_image(struct store *s, const struct store_note *note, enum past
 		return false;
 	image = (struct record_image){.first_change = s->pos.index};
 	rc = engine_get_before(s->e, note->change, &image.value, &s->fail);
-	if (rc < 0 || (rc == 0 ? !now->exists : !shape_image(s, of, mode, !now->exists, &image)))
+	if (rc < 0 || (rc == 0 ? !now->exists : !shape_image(s, of, omits, !now->exists, &image)))
 		return false;
 	if (rc == 0)
 		image = (struct record_image){IMAGE_ABSENT, .first_change = s->pos.index};
