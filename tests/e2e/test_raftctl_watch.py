@@ -91,7 +91,7 @@ def test_a_prefix_selects_and_count_ends(env, shared):
     done = c.ctl("watch", f"{d}/app/", "--from", start, "--count", "4", "--json")
     last = json.loads(done.stdout.decode().splitlines()[-1])
     equal((last["kind"], last["key"], last["old_key"]), ("rename", f"{d}/gone", f"{d}/app"), "a directory above the prefix is renamed")
-    equal(set(last), {"index", "kind", "key", "old_key", "version", "inode"}, "members of the JSON")
+    equal(set(last), {"index", "kind", "key", "old_key", "version", "inode", "author", "uid"}, "members of the JSON")
 
 
 def test_without_from_watch_reports_only_new_changes(env, shared):
