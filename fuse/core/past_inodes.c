@@ -23,9 +23,11 @@ bool past_refuse_change(fuse_req_t req, uint64_t ino)
 
 /* ---- numbers ---- */
 
+/* The point itself is a bad seed: it can cancel the difference between two short names. */
 uint64_t past_base_of(uint64_t point, const char *name)
 {
-	return XXH3_64bits_withSeed(name, strlen(name), point) | PAST_BIT;
+	return XXH3_64bits_withSeed(name, strlen(name), XXH3_64bits(&point, sizeof(point))) |
+	       PAST_BIT;
 }
 
 uint64_t past_ino(uint64_t base, uint64_t ino)

@@ -125,6 +125,7 @@ def test_indexes_times_and_the_listing(env):
         cluster.ctl("snapshot", "create", "named")
         names = os.listdir(past)
         check(names[0] == "named" and first in names and all(n.isdigit() for n in names[1:]), f"the listing is {names}")
+        equal(len({os.stat(past / n).st_ino for n in names}), len(names), "different inode numbers of the listed points")
         equal((past / first / "dir/0/key").read_text(), "first", "a file at an index")
         equal(os.listdir(past / first / "dir"), ["0"], "a directory at an index")
 
@@ -199,6 +200,20 @@ def test_destroyed_contents_end_also_in_open_files(env):
                   "read(2), open(2) and the size")
             wait_for(lambda: page_fault(pages) == "SIGBUS", 5, "the kernel to lose the pages")
         check_last_error(mount, '"secret"', "were destroyed")
+
+
+def test_a_list_that_was_not_kept_admits_no_other_user(env):
+    with env.cluster(n=1) as cluster:
+        mount = cluster.mount(options="allow_other,acl,history=all")
+        (mount / "meta/dir").mkdir(parents=True)
+        cluster.ctl("history", "metadata", "meta")
+        os.chown(mount / "meta/dir", 0, BEN)
+        os.setxattr(mount / "meta/dir", ACCESS, acl(f"u::rwx,u:{ANN}:r-x,g::---,m::r-x,o::---"))
+        cluster.ctl("snapshot", "create", "s")
+        os.removexattr(mount / "meta/dir", ACCESS)
+        path = ".raft/history/s/meta/dir"
+        equal((os.listdir(mount / path), as_user(mount.path, (BEN, BEN, []), lambda: errno_of(os.listdir, path))), ([], "'EACCES'"),
+              "listings by root, and by the group that the list has excluded")
 
 
 def test_a_restore_ends_the_points_of_a_running_mount(env):

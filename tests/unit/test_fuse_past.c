@@ -1,5 +1,6 @@
 /* Tests the inodes of the past in a mount, and the walks that keep the point of a time. */
 #include <check.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include "../../fuse/core/past_walks.h"
 #include "../../fuse/core/past_inodes.h"
@@ -70,6 +71,30 @@ START_TEST(test_numbers_of_the_past_convert_back_and_differ_from_others)
 }
 END_TEST
 
+static int compare_numbers(const void *a, const void *b)
+{
+	return (*(const uint64_t *)a > *(const uint64_t *)b) -
+	       (*(const uint64_t *)a < *(const uint64_t *)b);
+}
+
+START_TEST(test_the_trees_of_neighbouring_points_have_numbers_far_apart)
+{
+	static uint64_t tops[20000];
+	const size_t n = sizeof(tops) / sizeof(tops[0]);
+	uint64_t least = UINT64_MAX;
+	char name[24];
+
+	for (size_t i = 0; i < n; i++) {
+		(void)snprintf(name, sizeof(name), "%zu", i + 1);
+		tops[i] = past_ino(past_base_of(i + 1, name), FS_ROOT_INO);
+	}
+	qsort(tops, n, sizeof(tops[0]), compare_numbers);
+	for (size_t i = 1; i < n; i++)
+		least = tops[i] - tops[i - 1] < least ? tops[i] - tops[i - 1] : least;
+	ck_assert_uint_gt(least, 100000000);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("fuse_past");
@@ -81,6 +106,7 @@ int main(void)
 	tcase_add_test(t, test_a_walk_lasts_while_its_thread_reads_the_point);
 	tcase_add_test(t, test_lookups_of_other_threads_do_not_displace_a_walk);
 	tcase_add_test(t, test_numbers_of_the_past_convert_back_and_differ_from_others);
+	tcase_add_test(t, test_the_trees_of_neighbouring_points_have_numbers_far_apart);
 	suite_add_tcase(s, t);
 	srunner_run_all(r, CK_ENV);
 	failed = srunner_ntests_failed(r);
