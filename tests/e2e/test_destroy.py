@@ -1,0 +1,131 @@
+"""After `raftctl destroy`, a value is in no file of any node, also if nodes crash or are down meanwhile."""
+
+import ctypes
+import json
+import os
+import pty
+import secrets
+import subprocess
+from concurrent.futures import ThreadPoolExecutor
+
+from disks import MIB, SmallDisk
+from etcd_api import api_cluster
+from harness import check, equal, errno_of, limit, program, sanitizer_env, slow, text_of, wait_for
+from test_available import IMPATIENT, wait_saved
+
+LZ4 = ctypes.CDLL("liblz4.so.1")
+
+
+def decompressed(table):
+    """Yield the compressed blocks of a table of RocksDB. Each begins with its size as a varint. This tries every offset, so
+    it needs no index, and also finds overwritten records."""
+    data, out = ctypes.create_string_buffer(table), ctypes.create_string_buffer(1 << 21)
+    for at in range(len(table) - 3):
+        size, n = table[at] & 127, 1
+        while n < 3 and table[at + n - 1] >= 128:
+            size |= (table[at + n] & 127) << 7 * n
+            n += 1
+        if size > 64 and LZ4.LZ4_decompress_safe_partial(ctypes.byref(data, at + n), out, len(table) - at - n, size, size) == size:
+            yield ctypes.string_at(out, size)
+
+
+def find(directory, markers):
+    """The places below `directory` with each marker, as pairs such as ("small", "wal") or ("large", "store, compressed")."""
+    found = set()
+    for path in directory.rglob("*"):
+        data = path.read_bytes() if path.is_file() else b""
+        views = [("", data)] + [(", compressed", block) for block in decompressed(data if path.suffix == ".sst" else b"")]
+        found |= {(name, path.parent.name + how) for how, view in views for name, marker in markers.items() if marker in view}
+    return found
+
+
+def compressible(marker):
+    """A value with both halves of the marker, and then the marker, so that a compressed table does not show the marker."""
+    return marker[:16] + b"-" * 50 + marker[16:] + b"+" * 50 + marker + b"." * 300
+
+
+def answer_on_a_terminal(cluster, answer, *args):
+    ours, theirs = pty.openpty()
+    try:
+        os.write(ours, answer)
+        return subprocess.run([program("raftctl"), "--cluster", cluster.toml, *args], stdin=theirs, capture_output=True,
+                              timeout=slow(30), env=sanitizer_env(cluster.directory))
+    finally:
+        os.close(ours)
+        os.close(theirs)
+
+
+def crash_the_leader_in_its_scrub(cluster, leader, paused):
+    """The leader keeps its log for a while for the paused follower, so it is killed before its scrub ends."""
+    cluster.pause(paused)
+    with ThreadPoolExecutor() as pool:
+        command = pool.submit(cluster.ctl, "destroy", "db/password", "--json", "--timeout", "3", code=1, seconds=60)
+        wait_for(lambda: "removing old values" in cluster.nodes[leader].said(), 30, "the leader's scrub")
+        cluster.kill(leader, paused)
+        cluster.start(leader)
+        return command.result()
+
+
+@limit(120)
+def test_a_destroyed_value_is_in_no_file(env):
+    markers = {name: secrets.token_hex(16).encode() for name in ("small", "large", "reply", "xattr", "recent")}
+    other = {"other": secrets.token_hex(16).encode()}
+    with SmallDisk(env.dir / "cluster" / "data", 256 * MIB), api_cluster(env) as cluster:  # small disks compress all tables
+        wait_for(lambda: cluster.ctl("snapshot", "create", "empty", code=None).returncode == 0, 10, "the history to be on")
+        cluster.ctl("set", "db/other", other["other"])
+        cluster.ctl("set", "db/password", compressible(markers["small"]))
+        cluster.ctl("snapshot", "create", "release")
+        cluster.ctl("set", "db/password", b"x" * 20000 + compressible(markers["large"]))
+        cluster.ctl("set", "db/password", markers["reply"])
+        cluster.ctl("set", "db/other", "new")
+        cluster.wait_agreed()
+        cluster.stop()
+        for id in cluster.ids:
+            found = find(cluster.data(id), markers)
+            check({(name, place) for name in ("small", "large") for place in ("wal", "store, compressed")} <= found and
+                  ("large", "store") not in found, f"before the command, the search finds only {found} on node {id}")
+        cluster.start()
+        cluster.wait_ready()
+
+        leader, down = cluster.wait_leader(), cluster.follower()
+        cluster.api(leader).put(b"db/password", b"replaced", prev_kv=True)
+        mount = cluster.mount("a", f"{IMPATIENT},saved={env.dir}/saved")
+        os.setxattr(mount / "db/password", "user.note", markers["xattr"])
+        (mount / "db/password.tmp").write_bytes(markers["recent"])
+        (mount / "db/password.tmp").rename(mount / "db/password")
+        wait_saved(cluster, mount)
+        check(("recent", "saved") in find(env.dir / "saved", markers), "the saved copy lacks the value")
+        cluster.wait_agreed()
+        (cluster.data(leader).parent / f"{leader}.damaged-20260101T000000Z").mkdir()
+
+        check("--recursive" in text_of(cluster.ctl("destroy", "db", code=1)), "a directory is destroyed without --recursive")
+        refused = answer_on_a_terminal(cluster, b"n\n", "destroy", "db/password")
+        check(refused.returncode == 1 and b"[y/N]" in refused.stderr, f"the command does not ask: {text_of(refused)}")
+        equal(cluster.ctl("get", "db/password").stdout, markers["recent"], "the value after the answer no")
+
+        done = crash_the_leader_in_its_scrub(cluster, leader, down)
+        report = json.loads(done.stdout)
+        check(not report["complete"] and f"node {down} (".encode() in done.stderr, f"node {down} is not named: {text_of(done)}")
+        equal((report["files"], report["former_names"]), (2, [{"key": "db/password.tmp"}]), "the files and their other names")
+        check(find(cluster.data(down), markers), "the search finds nothing on the node that is down")
+        cluster.start(down)
+        for id in cluster.ids:
+            wait_for(lambda: f"scrub of entry {report['index']}: finished" in cluster.nodes[id].said(), 30, f"the scrub of node {id}")
+            equal(find(cluster.data(id), markers), set(), f"the places with a destroyed value on node {id}")
+        wait_saved(cluster, mount)
+        equal(find(env.dir / "saved", markers), set(), "the places with a destroyed value in the saved copy")
+        release = mount / ".raft/history/release/db"
+        equal(errno_of((release / "password").read_bytes), "ENODATA", "the error of a read in the snapshot")
+        equal((release / "other").read_bytes(), other["other"], "the old value of another key")
+        mount.stop()
+
+        again = answer_on_a_terminal(cluster, b"y\n", "destroy", "-r", "db")
+        check(again.returncode == 0 and b"3 of 3 nodes" in again.stdout and f"{leader}.damaged-".encode() in again.stdout,
+              f"the second command: {text_of(again)}")
+        cluster.wait_agreed()
+        cluster.stop()
+        equal(find(env.dir / "cluster" / "data", {**markers, **other}), set(), "the places with a destroyed value at the end")
+        cluster.start()
+        cluster.wait_ready()
+        check(all("removing old values" not in cluster.nodes[id].said().rsplit("recovered: ", 1)[1] for id in cluster.ids),
+              "a node repeats a finished scrub after a restart")
