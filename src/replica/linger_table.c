@@ -183,6 +183,16 @@ void linger_table_get_due(struct linger_table *t, uint64_t now_ms, bool disks_fu
 	}
 }
 
+size_t linger_table_count_first(const struct linger_table *t, size_t n_due, uint64_t bytes_max)
+{
+	const struct linger_file *f = t->unused;
+	size_t n = 0;
+
+	for (uint64_t bytes = 0; n < n_due && bytes < bytes_max; f = f->next, n++)
+		bytes += f->bytes < PAST_CONTENT_BYTES_MAX ? f->bytes : PAST_CONTENT_BYTES_MAX;
+	return n;
+}
+
 void linger_table_clear(struct linger_table *t)
 {
 	while (t->by_ino != NULL)

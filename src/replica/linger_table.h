@@ -52,5 +52,7 @@ void linger_table_wait_for_mounts(struct linger_table *t, uint64_t now_ms);
  * stay in the table. */
 void linger_table_get_due(struct linger_table *t, uint64_t now_ms, bool disks_full,
                           struct buf *inos);
+/* How many of these `n_due` files to free, so that the history copies about `bytes_max` at most. */
+size_t linger_table_count_first(const struct linger_table *t, size_t n_due, uint64_t bytes_max);
 
 #endif

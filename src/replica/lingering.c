@@ -166,13 +166,13 @@ void lingering_work(struct lingering *l)
 	if (now - l->worked_ms > LATE_MS)
 		linger_table_wait_for_mounts(&l->table, now);
 	l->worked_ms = now;
-	if (now >= l->due_ms && space_pauses_freeing(l->space))
-		l->due_ms = now + WORK_MS;
 	if (now < l->due_ms)
 		return;
 	add_new_files(l);
 	buf_clear(&l->out);
 	linger_table_get_due(&l->table, now, space_is_needed(l->space), &l->out);
+	l->out.len = 8 * linger_table_count_first(&l->table, l->out.len / 8,
+	                                          space_freeing_bytes_max(l->space));
 	l->due_ms = now + (l->out.len > 0 ? FREE_LOST_MS : WORK_MS);
 	if (l->out.len == 0)
 		return;

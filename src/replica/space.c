@@ -20,8 +20,7 @@
 #define LOG_LINE_MS      5000u       /* pause between repeated messages about a full disk */
 #define QUIET_MS         5000u       /* clients are idle if none has sent a change for this time */
 #define TRIM_LOST_MS     2000u       /* if a TRIM entry is not applied by then, propose another */
-#define COPY_PAUSE_MS    2500u       /* time to flush copies for named points, and to compact */
-#define COPY_PAUSE_PART  16          /* pause after copies of this part of the reserve */
+#define COPY_STEP_PART   16          /* one entry copies about this part of the reserve */
 
 /* Log segments, the reserve and so on: each size is 1/PART of the disk, between MIN and MAX. */
 #define SEGMENT_PART          128
@@ -71,9 +70,8 @@ struct space {
 	bool reclaiming;
 	uint64_t reclaim_began_ms, reclaim_ended_ms;
 
-	/* The size of the history at the last flush, and at the last pause. */
-	uint64_t flushed_past_bytes, paused_past_bytes;
-	uint64_t pause_end_ms;
+	uint64_t flushed_past_bytes; /* the size of the history at the last flush */
+	uint64_t freeing_bytes_max;
 };
 
 static uint64_t clamp(uint64_t least, uint64_t v, uint64_t most)
@@ -106,7 +104,7 @@ struct space *space_new(struct core *core, struct changes *changes, const struct
 	s->changes = changes;
 	s->sessions = sessions;
 	s->room = ROOM_ENOUGH;
-	s->flushed_past_bytes = s->paused_past_bytes = UINT64_MAX;
+	s->flushed_past_bytes = s->freeing_bytes_max = UINT64_MAX;
 	total = measure(s) ? s->total_bytes : UINT64_MAX;
 	set_default(&opts->log.segment_bytes,
 	            clamp(SEGMENT_BYTES_MIN, total / SEGMENT_PART, SEGMENT_BYTES_MAX));
@@ -357,24 +355,24 @@ static void transfer_leadership(struct space *s)
 static void limit_copies(struct space *s)
 {
 	const struct past_status past = store_past_status(core_store(s->core));
-	bool lacks_room;
+	uint64_t room; /* what is free when the new copies are flushed */
 
+	if (s->total_bytes == 0)
+		return;
 	s->flushed_past_bytes = MIN(s->flushed_past_bytes, past.bytes);
-	lacks_room = s->free_bytes < s->reserve_bytes + (past.bytes - s->flushed_past_bytes) ||
-	             space_is_exhausted(s);
-	lacks_room &= s->total_bytes != 0;
-	changes_set_lacks_room(s->changes, lacks_room);
-	if (!lacks_room || past.n_names == 0 || past.bytes < s->paused_past_bytes) {
-		s->paused_past_bytes = lacks_room ? past.bytes : s->flushed_past_bytes;
-	} else if (past.bytes - s->paused_past_bytes > s->reserve_bytes / COPY_PAUSE_PART) {
-		s->paused_past_bytes = past.bytes;
-		s->pause_end_ms = core_now_ms(s->core) + COPY_PAUSE_MS;
-	}
+	room = s->free_bytes - MIN(s->free_bytes, past.bytes - s->flushed_past_bytes);
+	changes_set_lacks_room(s->changes, room < s->reserve_bytes || space_is_exhausted(s));
+	if (past.n_names == 0 || room >= TIGHT_RESERVES * s->reserve_bytes)
+		s->freeing_bytes_max = UINT64_MAX;
+	else if (room >= s->reserve_bytes / 2 && !s->flush_failed)
+		s->freeing_bytes_max = s->reserve_bytes / COPY_STEP_PART;
+	else /* wait until a compaction has freed the originals, or the names are deleted */
+		s->freeing_bytes_max = 0;
 }
 
-bool space_pauses_freeing(const struct space *s)
+uint64_t space_freeing_bytes_max(const struct space *s)
 {
-	return core_now_ms(s->core) < s->pause_end_ms;
+	return s->freeing_bytes_max;
 }
 
 /* ---- freeing the space of deleted files ---- */
@@ -406,7 +404,7 @@ static void propose_trim(struct space *s)
 	                         .age_ms = is_tight(s) ? LINGER_SHORT_MS : UINT64_MAX};
 	uint64_t now = core_now_ms(s->core);
 
-	if (!core_leads(s->core) || space_pauses_freeing(s) ||
+	if (!core_leads(s->core) || s->freeing_bytes_max == 0 ||
 	    !(has_to_free(s) || has_to_record_time(s)) ||
 	    (s->trim_proposed && now - s->trim_ms < TRIM_LOST_MS))
 		return;

@@ -8,7 +8,7 @@
  * transfers the leadership.
  *
  * With the history, deleting a file copies it. So while space is short, the leader marks its commands with
- * store_origin.lacks_room. Only named points then get copies, and the leader pauses between them.
+ * store_origin.lacks_room. Only named points then get copies, in small steps.
  *
  * If other programs use up the reserve as well, the log waits before it begins a new segment, and
  * the state machine keeps its changes in memory. Reads still work. Writing resumes when there is
@@ -61,8 +61,8 @@ bool space_is_needed(struct space *s);
 /* Whether so many disks are full that changes are rejected. */
 bool space_is_exhausted(struct space *s);
 
-/* Whether the leader must wait before it frees more removed files. */
-bool space_pauses_freeing(const struct space *s);
+/* How many bytes of removed files the leader may free with its next entry. */
+uint64_t space_freeing_bytes_max(const struct space *s);
 
 uint64_t space_reserve_bytes(const struct space *s);
 uint64_t space_total_bytes(const struct space *s); /* the size of the disk; 0: not known */

@@ -28,7 +28,6 @@ struct trimming {
 	bool is_full; /* space_is_exhausted() */
 	/* Of the moment at which `is_full` was set: */
 	uint64_t full_since_ms, bytes_when_full;
-	bool can_make_room;
 };
 
 struct trimming *trimming_new(struct core *core, struct changes *changes, struct space *space)
@@ -55,15 +54,16 @@ static bool may_propose(const struct trimming *t)
 
 /* ---- full disks ---- */
 
-/* A named point keeps the old records of its own tree, whichever points are dropped. */
-static uint64_t count_bytes_without_name(const struct store *s)
+/* A named point inherits the old records that it needs from dropped points. So the result can turn out
+ * to be false while points are dropped. */
+static bool can_make_room(const struct trimming *t)
 {
+	uint64_t kept_bytes = 0;
 	struct store_point p;
-	uint64_t bytes = 0;
 
-	for (size_t i = 0; store_get_point(s, i, &p); i++)
-		bytes += p.has_name ? 0 : p.bytes;
-	return bytes;
+	for (size_t i = 0; store_get_point(core_store(t->core), i, &p); i++)
+		kept_bytes += p.has_name ? p.bytes : 0;
+	return t->bytes_when_full > kept_bytes + space_reserve_bytes(t->space) / DELAY_PART;
 }
 
 static void follow_disks(struct trimming *t)
@@ -76,9 +76,8 @@ static void follow_disks(struct trimming *t)
 		return;
 	t->full_since_ms = core_now_ms(t->core);
 	t->bytes_when_full = store_past_status(s).bytes;
-	t->can_make_room = count_bytes_without_name(s) > space_reserve_bytes(t->space) / DELAY_PART;
 	t->due_ms = 0;
-	if (t->can_make_room)
+	if (can_make_room(t))
 		log_warn("the disks are full: dropping old points of the history, which has %llu "
 		         "KiB",
 		         ull(t->bytes_when_full >> 10));
@@ -87,7 +86,7 @@ static void follow_disks(struct trimming *t)
 bool trimming_makes_room(struct trimming *t)
 {
 	follow_disks(t);
-	return t->is_full && t->can_make_room && core_now_ms(t->core) - t->full_since_ms < DELAY_MS;
+	return t->is_full && core_now_ms(t->core) - t->full_since_ms < DELAY_MS && can_make_room(t);
 }
 
 static void put_names(struct store *s, struct buf *out)
