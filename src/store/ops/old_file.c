@@ -111,6 +111,18 @@ void store_old_file_put_content(struct store *s, const struct store_old_file *ol
 	}
 }
 
+/* While the history of a zone was off, an inode and its list may have been saved at different times. */
+static bool acl_fits_mode(const struct store_old_file *old)
+{
+	struct reader r = reader_of(old->xattrs.data, old->xattrs.len);
+	struct store_acl_facts facts = {0};
+	struct record_xattr x;
+
+	while (record_next_xattr(&r, &x))
+		(void)store_acl_check(&x, &facts);
+	return !facts.has_access || facts.mode == (old->attr.mode & 0777);
+}
+
 void store_old_file_put_attributes(struct store *s, const struct store_old_file *old,
                                    struct store_inode *n)
 {
@@ -123,6 +135,6 @@ void store_old_file_put_attributes(struct store *s, const struct store_old_file 
 	n->attr.rdev = old->attr.rdev;
 	n->put_with_slash = old->put_with_slash;
 	store_xattr_set_all(s, n, (struct engine_bytes){old->xattrs.data, old->xattrs.len});
-	/* While the history of a zone was off, the inode and its list may have been saved apart. */
-	store_acl_chmod(s, n);
+	if (!acl_fits_mode(old))
+		store_acl_chmod(s, n);
 }
