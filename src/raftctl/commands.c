@@ -21,7 +21,8 @@
 extern const struct ctl_command cmd_set, cmd_setval, cmd_get, cmd_getval, cmd_delete, cmd_show,
         cmd_ls, cmd_watch, cmd_txn, cmd_hold, cmd_lock, cmd_quota, cmd_bench;
 /* past/ */
-extern const struct ctl_command cmd_log, cmd_diff, cmd_snapshot, cmd_history, cmd_destroy;
+extern const struct ctl_command cmd_log, cmd_diff, cmd_undo, cmd_revert, cmd_snapshot, cmd_history,
+        cmd_destroy;
 /* admin/ */
 extern const struct ctl_command cmd_leader, cmd_getleader, cmd_status, cmd_member, cmd_transfer,
         cmd_suspend, cmd_token, cmd_cert, cmd_config;
@@ -40,14 +41,15 @@ const struct ctl_command *const ctl_default_command = &cmd_shell;
 
 /* In the order of --help and of the manual page. */
 const struct ctl_command *const ctl_commands[] = {
-        &cmd_init,      &cmd_join,    &cmd_leave,   &cmd_rebuild, &cmd_upgrade,  &cmd_set,
-        &cmd_get,       &cmd_delete,  &cmd_show,    &cmd_ls,      &cmd_watch,    &cmd_txn,
-        &cmd_hold,      &cmd_lock,    &cmd_quota,   &cmd_leader,  &cmd_status,   &cmd_doctor,
-        &cmd_getleader, &cmd_setval,  &cmd_getval,  &cmd_member,  &cmd_transfer, &cmd_recover,
-        &cmd_suspend,   &cmd_monitor, &cmd_cluster, &cmd_demo,    &cmd_bench,    &cmd_backup,
-        &cmd_restore,   &cmd_check,   &cmd_export,  &cmd_import,  &cmd_token,    &cmd_cert,
-        &cmd_access,    &cmd_group,   &cmd_whoami,  &cmd_config,  &cmd_log,      &cmd_diff,
-        &cmd_snapshot,  &cmd_history, &cmd_destroy, &cmd_connect, &cmd_shell,    NULL};
+        &cmd_init,      &cmd_join,    &cmd_leave,    &cmd_rebuild, &cmd_upgrade,  &cmd_set,
+        &cmd_get,       &cmd_delete,  &cmd_show,     &cmd_ls,      &cmd_watch,    &cmd_txn,
+        &cmd_hold,      &cmd_lock,    &cmd_quota,    &cmd_leader,  &cmd_status,   &cmd_doctor,
+        &cmd_getleader, &cmd_setval,  &cmd_getval,   &cmd_member,  &cmd_transfer, &cmd_recover,
+        &cmd_suspend,   &cmd_monitor, &cmd_cluster,  &cmd_demo,    &cmd_bench,    &cmd_backup,
+        &cmd_restore,   &cmd_check,   &cmd_export,   &cmd_import,  &cmd_token,    &cmd_cert,
+        &cmd_access,    &cmd_group,   &cmd_whoami,   &cmd_config,  &cmd_log,      &cmd_diff,
+        &cmd_undo,      &cmd_revert,  &cmd_snapshot, &cmd_history, &cmd_destroy,  &cmd_connect,
+        &cmd_shell,     NULL};
 
 const struct ctl_command *ctl_command_by_name(const char *name)
 {

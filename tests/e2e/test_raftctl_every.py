@@ -72,6 +72,7 @@ ELSEWHERE = {**{command: "test_setup" for command in ("init", "join", "leave", "
              "demo": "test_raftctl_demo", "recover": "test_recover", "lock break": "test_locks", "member promote": "test_member",
              "access revoke": "test_raftctl_rights", "hold": "test_raftctl_hold", "doctor": "test_doctor", "bench": "test_raftctl_bench",
              **{command: "test_certificates" for command in ("token", "cert list", "cert revoke")},
+             "undo": "test_undo", "revert": "test_undo",
              "cert create": "test_services", "cert renew": "test_services",
              "cluster start": "test_raftctl_cluster", "cluster stop": "test_raftctl_cluster", "cluster restart": "test_raftctl_cluster",
              **{f"cert {verb}": "test_tls" for verb in ("init", "node", "client", "reader", "admin", "show")}}
@@ -98,6 +99,13 @@ getval a b | too many
 delete | too few
 delete a b | too many
 delete a --if-version -1 | --if-version -1
+undo | too few
+undo a b | too many
+undo a//b | 'a//b'
+revert a | --to POINT
+revert a b --to 1 | too many
+revert --to now | in the past
+revert --to 1x | '1x'
 destroy | too few
 destroy a//b | a//b
 destroy -r / | top directory

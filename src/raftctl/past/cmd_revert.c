@@ -1,0 +1,91 @@
+/* The command 'raftctl revert': makes a directory what it was at a point. */
+#include <inttypes.h>
+#include <stdlib.h>
+#include "../../base/mem.h"
+#include "../keys/point.h"
+#include "undo.h"
+
+static int list_present(struct undo *u, struct undo_name *name)
+{
+	int status = undo_is_dir(name) ? undo_list_dir(u, name) : CTL_DONE;
+
+	UNDO_EACH_CHILD (child, name)
+		if (status == CTL_DONE)
+			status = list_present(u, child);
+	return status;
+}
+
+static int revert_key(struct undo *u, const char *key, uint64_t point)
+{
+	struct undo_name *now = NULL, *old = NULL;
+	int status = undo_add_key(u, key, PAST_NOW, &now);
+
+	if (status == CTL_DONE)
+		status = undo_add_key(u, key, point, &old);
+	if (status == CTL_DONE && now == NULL && old == NULL)
+		return ctl_error(u->ctl, CTL_NO,
+		                 "%s: no such key, neither now nor at point %" PRIu64, key, point);
+	if (status == CTL_DONE && now != NULL)
+		status = list_present(u, now);
+	if (status == CTL_DONE && old != NULL)
+		status = undo_list_old(u, old);
+	return status == CTL_DONE ? undo_run(u, point) : status;
+}
+
+static int revert_run(struct ctl *ctl)
+{
+	const char *to = ctl_args_option(&ctl->args, "to");
+	char key[FS_PATH_BYTES_MAX + 1], *again;
+	uint64_t point;
+	struct undo u;
+	int status;
+
+	if (to == NULL)
+		return ctl_usage_error(ctl, "--to POINT is missing", NULL);
+	if ((status = ctl_take_folder(ctl, 0, key)) != CTL_DONE ||
+	    (status = ctl_find_point(ctl, "to", to, &point)) != CTL_DONE)
+		return status;
+	if (point == PAST_NOW)
+		return ctl_usage_error(ctl, "--to must be a point in the past", to);
+	again = mem_printf("raftctl revert /%s --to %" PRIu64, key, point);
+	status = undo_begin(&u, ctl);
+	u.again = again;
+	if (status == CTL_DONE)
+		status = revert_key(&u, key, point);
+	undo_end(&u);
+	free(again);
+	return status;
+}
+
+static const struct ctl_option options[] = {
+        {"to", "POINT", "1207, 2h-ago, 2026-12-24T18:00 or a snapshot"},
+        UNDO_OPTIONS,
+        {0},
+};
+
+static const char details[] =
+        "  raftctl revert app --to before-upgrade --dry-run\n"
+        "  raftctl revert app --to 2h-ago\n"
+        "\n"
+        "Makes DIR, or a single file, what it was at POINT: names, contents, modes, owners,\n"
+        "mtimes, extended attributes and links. Newer files are removed. Without DIR, the whole\n"
+        "tree is reverted. Owned files and files with a time to live are neither brought back\n"
+        "nor removed.\n"
+        "\n"
+        "A revert is a new change, which 'raftctl log' shows and which can be undone. It fails\n"
+        "if another client changes one of its files while it runs. It is atomic up to 1,024\n"
+        "steps and 4 MiB. A larger one asks first and makes a snapshot; after an interruption,\n"
+        "run it again.\n"
+        "\n"
+        "Exit codes: 0 done; 1 not done, or not completely; 2 wrong usage; 3 no answer from a\n"
+        "majority in time; 4 permission denied.\n";
+
+const struct ctl_command cmd_revert = {
+        .name = "revert",
+        .operands = "[DIR] --to POINT",
+        .summary = "make a directory what it was at an earlier point",
+        .details = details,
+        .operands_max = 1,
+        .options = options,
+        .run = revert_run,
+};

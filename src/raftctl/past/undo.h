@@ -1,0 +1,137 @@
+/* What `raftctl undo` and `raftctl revert` share. Both describe a part of the tree twice, as it was and
+ * as it is (undo_trees.c). Then they pair the files of the two trees (undo_match.c), list the steps that
+ * turn the present tree into the old one (undo_plan.c), and send them (undo_run.c).
+ *
+ * Functions that return an int return an exit code, and have printed the error. */
+#ifndef RFS_RAFTCTL_PAST_UNDO_H
+#define RFS_RAFTCTL_PAST_UNDO_H
+
+#include "../../base/hash.h"
+#include "../../base/progress.h"
+#include "../../model/restore.h"
+#include "../keys/list_dir.h"
+#include "../keys/own_rights.h"
+
+/* An inode in one of the trees. */
+struct undo_file {
+	struct fs_attr attr;
+	struct undo_name *names; /* in this tree; the inode may have more */
+	uint32_t n_names;
+	struct undo_file *twin; /* in the other tree: the present file becomes the old one */
+	/* Only in the old tree: */
+	uint64_t point;
+	struct restore_verdict verdict; /* about the twin */
+	bool is_alive; /* the inode is unchanged, but all its present names are outside the tree */
+	const char *lost_key; /* it must not be created, because this key was removed later */
+	const struct undo_name *source; /* the plan has given it this name */
+	/* Steps require that the inode, or the new copy of an old one, is unchanged since this index. */
+	uint64_t version;
+	struct undo_file *next; /* of all files */
+	UT_hash_handle hh;
+};
+
+struct undo_name {
+	struct undo_name *parent, *children, *next_name;
+	struct undo_file *file;
+	struct undo_name *match; /* in the other tree */
+	/* No rename and no link crosses the border of a quota or a zone. For a directory: the number of
+	 * the innermost border around its names. */
+	size_t region;
+	bool is_frame;   /* a directory above the compared names; its attributes are left alone */
+	bool is_listed;  /* `children` has all names of this directory */
+	bool is_touched; /* the plan changes a name in this directory */
+	bool is_skipped; /* old tree: it cannot come back, so what has its name now stays */
+	/* Only in the present tree: */
+	bool is_changed; /* after the change that is undone, so no step may touch it */
+	bool is_placed;  /* it has its old name, or has been removed, at this place of the plan */
+	unsigned aside;  /* the number in its temporary name; 0: none */
+	/* What had this name after the undone change, if the nodes must compare it with `file`. */
+	uint64_t then_point, then_ino;
+	UT_hash_handle hh;
+	char text[];
+};
+
+struct undo_tree {
+	struct undo_name *root;
+	struct undo_file *by_ino;
+};
+
+struct undo_step {
+	enum restore_kind kind;
+	char *key, *from;       /* from: or NULL */
+	struct undo_name *name; /* that the step acts on: a present one if there is one */
+	struct undo_file *old;  /* or NULL */
+	bool is_link;           /* it counts against RESTORE_LINKS_MAX */
+	bool is_implied;        /* by another step, so the text output omits it */
+};
+
+struct undo {
+	struct ctl *ctl;
+	const char *again; /* the command that continues after an interruption */
+	struct own_rights rights;
+	struct ctl_dir borders; /* their paths */
+	struct undo_tree old, now;
+	struct undo_file *files;
+	uint64_t n_listed;
+	struct progress progress;
+
+	struct undo_step *steps;
+	size_t n_steps, cap_steps;
+	struct undo_skip {
+		char *key;
+		int why; /* RFS_ENOTKEPT, RFS_EDESTROYED; 0: the file is owned or has a time to live */
+	} * skips;
+	size_t n_skips, cap_skips;
+};
+
+/* ---- undo_trees.c ---- */
+
+/* Read the borders and the roots. Call undo_end() in any case. */
+int undo_begin(struct undo *u, struct ctl *ctl);
+void undo_end(struct undo *u);
+/* Add `key` as it was at `point` to the old tree, or with PAST_NOW to the present one. The directories
+ * above it are added as frames. *out NULL: there is no such key. */
+int undo_add_key(struct undo *u, const char *key, uint64_t point, struct undo_name **out);
+/* Add the names in a directory of a tree. */
+int undo_list_dir(struct undo *u, struct undo_name *dir);
+int undo_list_at(struct undo *u, uint64_t point, uint64_t ino, struct ctl_dir *list); /* -errno */
+/* Add all names below the old directories, except where the present twin is not listed. */
+int undo_list_old(struct undo *u, struct undo_name *name);
+/* Print why reading or changing `name` has failed. */
+int undo_failed(struct undo *u, const struct undo_name *name, int code, bool change);
+
+struct undo_file *undo_find_file(const struct undo_tree *t, uint64_t ino);
+struct undo_name *undo_find_name(const struct undo_name *dir,
+                                 const char *text); /* dir may be NULL */
+char *undo_path(const struct undo_name *name);      /* in its own tree; the caller frees it */
+void undo_skip(struct undo *u, const struct undo_name *name, int why);
+
+static inline bool undo_is_dir(const struct undo_name *name)
+{
+	return S_ISDIR(name->file->attr.mode);
+}
+
+static inline bool undo_vanishes(const struct undo_file *f)
+{
+	return f->attr.owner != 0 || f->attr.ttl_s != 0;
+}
+
+#define UNDO_EACH_CHILD(child, dir)                                                                \
+	for (struct undo_name *child = (dir)->children; (child) != NULL; (child) = (child)->hh.next)
+
+/* ---- the further stages ---- */
+
+int undo_match(struct undo *u);
+void undo_plan(struct undo *u);
+/* Match, plan, ask the user if necessary, send the steps, and print the result. Uses the options
+ * UNDO_OPTIONS. `point`: for --json. */
+int undo_run(struct undo *u, uint64_t point);
+
+/* clang-format off */
+#define UNDO_OPTIONS                                                                               \
+	{"dry-run", NULL, "only show what would change"},                                          \
+	{"force", NULL, "do not ask before a change that is not atomic or loses large files"},     \
+	{"skip-missing", NULL, "leave out files whose old contents are not in the history"}
+/* clang-format on */
+
+#endif

@@ -1,0 +1,237 @@
+/* Decides which present file becomes which old one.
+ *
+ * An inode that is in both trees is its own twin, wherever it has moved. Otherwise the file with the same
+ * name is the twin, because editors replace a file at each save, and an earlier revert has made copies.
+ * The nodes then compare the twins, so that no contents cross the network. */
+#include <errno.h>
+#include <stdlib.h>
+#include "../../base/mem.h"
+#include "../keys/call.h"
+#include "undo.h"
+
+#define QUESTIONS_PAGE 512u
+
+/* ---- comparing on the nodes ---- */
+
+struct questions {
+	struct question {
+		struct undo_name *name;
+		uint64_t point, old_ino, ino;
+		struct restore_verdict verdict;
+		uint64_t index; /* of the state that has answered */
+	} * at;
+	size_t n, cap;
+};
+
+static void add_question(struct questions *all, struct question q)
+{
+	all->at = mem_grow(all->at, &all->cap, all->n + 1, sizeof(q));
+	all->at[all->n++] = q;
+}
+
+/* Get answers from question *i on, and advance *i. */
+static int ask_page(struct undo *u, struct questions *all, size_t *i)
+{
+	struct fs_op op = {FS_OP_PAST_COMPARE, .past.from = all->at[*i].point};
+	struct ctl_call call = {0};
+	struct buf pairs = {0};
+	const size_t first = *i;
+	size_t end = first;
+	struct reader r;
+	int rc;
+
+	for (; end < all->n && end - first < QUESTIONS_PAGE && all->at[end].point == op.past.from;
+	     end++) {
+		buf_put_u64(&pairs, all->at[end].old_ino);
+		buf_put_u64(&pairs, all->at[end].ino);
+	}
+	op.past.points = pairs.data;
+	op.past.points_len = (uint32_t)pairs.len;
+	rc = ctl_do(u->ctl, &call, &op);
+	r = reader_of(call.data.data, call.data.len);
+	while (rc == 0 && *i < end && restore_verdict_next(&r, &all->at[*i].verdict))
+		all->at[(*i)++].index = call.result.index;
+	ctl_call_end(&call);
+	buf_free(&pairs);
+	return rc == 0 && *i == first ? RFS_EPROTO : rc;
+}
+
+/* Collect the questions about a tree with `ask`, and pass each answer to `take`. */
+static int ask_nodes(struct undo *u, struct undo_name *root,
+                     void (*ask)(struct questions *all, struct undo_name *name),
+                     int (*take)(struct undo *u, const struct question *q))
+{
+	struct questions all = {0};
+	int status = CTL_DONE, rc;
+
+	ask(&all, root);
+	(void)progress_end(&u->progress);
+	progress_begin(&u->progress, "comparing", all.n, false);
+	for (size_t i = 0; status == CTL_DONE && i < all.n; progress_set(&u->progress, i))
+		if ((rc = ask_page(u, &all, &i)) != 0)
+			status = undo_failed(u, all.at[i].name, rc, false);
+	for (size_t i = 0; status == CTL_DONE && i < all.n; i++)
+		status = take(u, &all.at[i]);
+	free(all.at);
+	return status;
+}
+
+/* ---- a file that has changed, and has changed back, is no obstacle to an undo ---- */
+
+static void ask_if_changed(struct questions *all, struct undo_name *name)
+{
+	if (name->then_ino != 0)
+		add_question(all, (struct question){name, .point = name->then_point, name->then_ino,
+		                                    name->file->attr.ino});
+	UNDO_EACH_CHILD (child, name)
+		ask_if_changed(all, child);
+}
+
+static int take_if_changed(struct undo *u, const struct question *q)
+{
+	(void)u;
+	q->name->is_changed = q->verdict.likeness != RESTORE_SAME;
+	return CTL_DONE;
+}
+
+/* ---- a removed hard link becomes a link again if its file still has other names ---- */
+
+static bool has_names_outside(const struct undo_file *f)
+{
+	return !S_ISDIR(f->attr.mode) && f->attr.nlink > f->n_names;
+}
+
+static void ask_if_alive(struct questions *all, struct undo_name *name)
+{
+	const struct undo_file *f = name->file;
+
+	if (name == f->names && f->twin == NULL && has_names_outside(f) && !undo_vanishes(f))
+		add_question(all,
+		             (struct question){name, .point = f->point, f->attr.ino, f->attr.ino});
+	UNDO_EACH_CHILD (child, name)
+		ask_if_alive(all, child);
+}
+
+static int take_if_alive(struct undo *u, const struct question *q)
+{
+	(void)u;
+	q->name->file->is_alive = q->verdict.likeness == RESTORE_SAME;
+	q->name->file->verdict = q->verdict;
+	q->name->file->version = q->index;
+	return CTL_DONE;
+}
+
+/* ---- twins ---- */
+
+static bool may_be_twins(const struct undo_file *old, const struct undo_file *now)
+{
+	return old->twin == NULL && now->twin == NULL && !old->is_alive &&
+	       ((old->attr.mode ^ now->attr.mode) & S_IFMT) == 0 && !undo_vanishes(old) &&
+	       !undo_vanishes(now) && !has_names_outside(now);
+}
+
+static void match_names(struct undo_name *old, struct undo_name *now)
+{
+	old->match = now;
+	now->match = old;
+}
+
+/* Find the twins in a directory, and match the directories. */
+static void pair_by_name(struct undo_name *dir)
+{
+	UNDO_EACH_CHILD (old, dir) {
+		struct undo_name *now = undo_find_name(dir->match, old->text);
+
+		if (now != NULL && may_be_twins(old->file, now->file)) {
+			old->file->twin = now->file;
+			now->file->twin = old->file;
+		}
+		if (undo_is_dir(old) && old->file->twin != NULL)
+			match_names(old, old->file->twin->names);
+		pair_by_name(old);
+	}
+}
+
+static void ask_if_same(struct questions *all, struct undo_name *name)
+{
+	const struct undo_file *f = name->file, *twin = f->twin;
+	const bool is_unchanged =
+	        twin != NULL && (name->is_frame || (twin->attr.ino == f->attr.ino &&
+	                                            twin->attr.version == f->attr.version));
+
+	if (name == f->names && name->file->point != 0 && !name->is_skipped && !is_unchanged &&
+	    !f->is_alive && !undo_vanishes(f))
+		add_question(all, (struct question){name, .point = f->point, f->attr.ino,
+		                                    twin != NULL ? twin->attr.ino : 0});
+	UNDO_EACH_CHILD (child, name)
+		ask_if_same(all, child);
+}
+
+static int take_if_same(struct undo *u, const struct question *q)
+{
+	struct undo_file *f = q->name->file;
+	const int err = q->verdict.likeness != RESTORE_SAME ? q->verdict.err : 0;
+
+	f->verdict = q->verdict;
+	if (f->twin != NULL && q->verdict.likeness == RESTORE_UNLIKE && !S_ISDIR(f->attr.mode)) {
+		f->twin->twin = NULL;
+		f->twin = NULL;
+	}
+	if (err != 0 && err != RFS_ENOTKEPT && err != RFS_EDESTROYED)
+		return undo_failed(u, q->name, err, false);
+	for (struct undo_name *name = f->names; err != 0 && name != NULL; name = name->next_name) {
+		undo_skip(u, name, err);
+		/* The names in a directory are kept even if its extended attributes are not. */
+		name->is_skipped = f->twin == NULL;
+	}
+	return CTL_DONE;
+}
+
+/* ---- the names of files ---- */
+
+static void match_in_place(struct undo *u, struct undo_name *dir)
+{
+	UNDO_EACH_CHILD (old, dir) {
+		struct undo_name *now = undo_find_name(dir->match, old->text);
+
+		if (undo_vanishes(old->file)) {
+			old->is_skipped = true;
+			if (now == NULL || now->file->attr.version != old->file->attr.version)
+				undo_skip(u, old, 0);
+		} else if (now != NULL && now->file == old->file->twin) {
+			match_names(old, now);
+		}
+		match_in_place(u, old);
+	}
+}
+
+/* The remaining names of twins are renamed. */
+static void match_moved(const struct undo_file *f)
+{
+	struct undo_name *now = f->twin->names;
+
+	for (struct undo_name *old = f->names; old != NULL; old = old->next_name) {
+		while (now != NULL && now->match != NULL)
+			now = now->next_name;
+		if (old->match == NULL && now != NULL)
+			match_names(old, now);
+	}
+}
+
+int undo_match(struct undo *u)
+{
+	int status = ask_nodes(u, u->now.root, ask_if_changed, take_if_changed);
+
+	if (status == CTL_DONE)
+		status = ask_nodes(u, u->old.root, ask_if_alive, take_if_alive);
+	match_names(u->old.root, u->now.root);
+	pair_by_name(u->old.root);
+	if (status == CTL_DONE)
+		status = ask_nodes(u, u->old.root, ask_if_same, take_if_same);
+	(void)progress_end(&u->progress);
+	match_in_place(u, u->old.root);
+	for (const struct undo_file *f = u->files; f != NULL; f = f->next)
+		if (f->twin != NULL && f->point != PAST_NOW)
+			match_moved(f);
+	return status;
+}

@@ -1,0 +1,435 @@
+/* Checks a plan, asks the user, sends the steps, and prints what they have done. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+#include "../../base/clock.h"
+#include "../../base/mem.h"
+#include "../keys/call.h"
+#include "../keys/point.h"
+#include "undo.h"
+
+/* A plan that is not atomic anyway is sent in small parts, because other clients wait for each one. */
+#define PART_STEPS   256u
+#define PART_BYTES   (1u << 20)
+#define LINES_MAX    20u /* of a list for people, except with --dry-run */
+#define NOTHING_DONE "Nothing was changed"
+
+struct run {
+	struct undo *u;
+	const char *command;
+	bool is_dry, is_atomic;
+	size_t n_done;
+	uint64_t index;                         /* of the last part */
+	char snapshot[PAST_NAME_BYTES_MAX + 1]; /* "": none was made */
+};
+
+static bool has_option(const struct run *r, const char *name)
+{
+	return ctl_args_option(&r->u->ctl->args, name) != NULL;
+}
+
+static const char *shown_key(const char *key)
+{
+	return key[0] != '\0' ? key : "/";
+}
+
+/* ---- before any change ---- */
+
+static int fail_changed(const struct run *r, const char *key)
+{
+	if (strcmp(r->command, "undo") == 0)
+		return ctl_error(r->u->ctl, CTL_NO,
+		                 "%s has changed since, and undo does not overwrite that. "
+		                 "'raftctl log %s' shows the later changes",
+		                 shown_key(key), key);
+	return ctl_error(r->u->ctl, CTL_NO, "%s has changed while revert was running",
+	                 shown_key(key));
+}
+
+static int check_right(const struct run *r, const char *key)
+{
+	const struct access_view *view = r->u->rights.view;
+
+	return key == NULL || view == NULL ||
+	                       access_level_of_path(view, fs_str_of(key)) >= ACCESS_WRITE
+	               ? CTL_DONE
+	               : ctl_refuse_right(r->u->ctl, r->command, ACCESS_WRITE, key);
+}
+
+static int check_step(const struct run *r, const struct undo_step *step)
+{
+	const struct undo_name *name = step->name;
+	const char *present_key = step->from != NULL ? step->from : step->key;
+	int status = check_right(r, step->key);
+
+	if (status != CTL_DONE || (status = check_right(r, step->from)) != CTL_DONE)
+		return status;
+	if (step->kind == RESTORE_CREATE && step->old->lost_key != NULL)
+		return fail_changed(r, step->old->lost_key);
+	if (name->file->point != PAST_NOW || step->kind == RESTORE_MTIME ||
+	    step->kind == RESTORE_LINK)
+		return CTL_DONE;
+	if (name->is_changed || name->is_frame)
+		return fail_changed(r, present_key);
+	if (step->kind != RESTORE_UPDATE &&
+	    access_find_ino(r->u->rights.table, name->file->attr.ino) != NULL)
+		return ctl_error(
+		        r->u->ctl, CTL_NO,
+		        "%s must be removed or moved, but this directory or one below it has rules "
+		        "or "
+		        "its own mode of the history. 'raftctl access list' and 'raftctl history' "
+		        "show them",
+		        present_key);
+	return CTL_DONE;
+}
+
+static const char *reason_of(int why)
+{
+	if (why == 0)
+		return "it is owned by a session or has a time to live";
+	return why == RFS_EDESTROYED ? "its old contents were destroyed"
+	                             : "its old contents were not kept";
+}
+
+static int report_skips(const struct run *r)
+{
+	const struct undo *u = r->u;
+	size_t n_missing = 0, n_shown = 0;
+	bool fails;
+
+	for (size_t i = 0; i < u->n_skips; i++)
+		n_missing += u->skips[i].why != 0;
+	fails = n_missing > 0 && !has_option(r, "skip-missing");
+	for (const struct undo_skip *s = u->skips; s < u->skips + u->n_skips; s++)
+		if ((!fails || s->why != 0) && (n_shown++ < LINES_MAX || r->is_dry))
+			(void)ctl_error(u->ctl, CTL_DONE, "%s %s: %s",
+			                fails ? "cannot restore" : "skips", shown_key(s->key),
+			                reason_of(s->why));
+	if (n_shown > LINES_MAX && !r->is_dry)
+		(void)ctl_error(u->ctl, CTL_DONE, "and %zu more; --dry-run lists all",
+		                n_shown - LINES_MAX);
+	return fails ? ctl_error(u->ctl, CTL_NO,
+	                         NOTHING_DONE ". To restore the rest, add --skip-missing")
+	             : CTL_DONE;
+}
+
+/* Whether the step ends contents that the history does not keep. */
+static bool loses_contents(const struct undo_step *step)
+{
+	const struct undo_file *f = step->name->file;
+
+	if (f->attr.size <= PAST_CONTENT_BYTES_MAX)
+		return false;
+	if (step->kind == RESTORE_UPDATE)
+		return step->old->attr.size != f->attr.size;
+	return step->kind == RESTORE_REMOVE && f->twin == NULL && f->n_names >= f->attr.nlink;
+}
+
+static bool user_agrees(struct ctl *ctl)
+{
+	char answer[64];
+	ssize_t n;
+
+	(void)fputs("Continue? [y/N] ", stderr);
+	n = ctl_read(ctl, STDIN_FILENO, answer, sizeof(answer));
+	return n > 0 && (answer[0] == 'y' || answer[0] == 'Y');
+}
+
+static int confirm(const struct run *r)
+{
+	struct ctl *ctl = r->u->ctl;
+	const char *large = NULL;
+	size_t n_large = 0;
+
+	for (size_t i = 0; i < r->u->n_steps; i++)
+		if (loses_contents(&r->u->steps[i]) && n_large++ == 0)
+			large = r->u->steps[i].key;
+	if (!r->is_atomic)
+		(void)ctl_error(ctl, CTL_DONE,
+		                "these %zu steps are too much for one transaction, so the %s is "
+		                "not atomic: "
+		                "other clients will see it half done",
+		                r->u->n_steps, r->command);
+	if (large != NULL)
+		(void)ctl_error(ctl, CTL_DONE,
+		                "the history does not keep files above 1 MiB, so the present "
+		                "contents of %s%s "
+		                "will be lost for good",
+		                large, n_large > 1 ? " and of other files" : "");
+	if ((r->is_atomic && large == NULL) || r->is_dry || has_option(r, "force"))
+		return CTL_DONE;
+	if (!isatty(STDIN_FILENO) || !isatty(STDERR_FILENO))
+		return ctl_error(ctl, CTL_NO, NOTHING_DONE ". To go on, add --force");
+	return user_agrees(ctl) ? CTL_DONE : ctl_error(ctl, CTL_NO, NOTHING_DONE);
+}
+
+static int make_snapshot(struct run *r)
+{
+	struct ctl *ctl = r->u->ctl;
+	const time_t now = (time_t)(clock_real_ns() / 1000000000);
+	char date[CTL_DATE_BYTES] = "", name[sizeof(r->snapshot)];
+	int rc = -EEXIST;
+	struct tm tm;
+
+	if (localtime_r(&now, &tm) != NULL)
+		(void)strftime(date, sizeof(date), "%Y%m%d-%H%M%S", &tm);
+	for (unsigned i = 0; rc == -EEXIST && i < PAST_NAMES_MAX; i++) {
+		struct ctl_call call = {0};
+
+		(void)snprintf(name, sizeof(name), "before-%s-%s%s%.0u", r->command, date,
+		               i > 0 ? "-" : "", i);
+		rc = ctl_do(ctl, &call,
+		            &(struct fs_op){FS_OP_PAST_NAME, .past.name = fs_str_of(name)});
+		ctl_call_end(&call);
+	}
+	if (rc == -EACCES || rc == -EPERM || rc == -EUSERS)
+		return ctl_error(ctl, CTL_DONE, "makes no snapshot first: %s",
+		                 rc == -EUSERS ? "there are too many"
+		                               : "that needs the role admin");
+	if (rc != 0)
+		return ctl_past_failed(ctl, name, rc, false);
+	memcpy(r->snapshot, name, sizeof(name));
+	return ctl_error(
+	        ctl, CTL_DONE,
+	        "the snapshot %s has the present tree. To free its space later: raftctl snapshot "
+	        "delete %s",
+	        name, name);
+}
+
+/* ---- sending ---- */
+
+static void put_step(struct buf *b, const struct undo_step *step)
+{
+	const struct undo_file *f = step->name->file;
+	struct restore_step t = {step->kind, fs_str_of(step->key),
+	                         fs_str_of(step->from != NULL ? step->from : ""),
+	                         .version = f->version};
+
+	if (f->point == PAST_NOW || (step->kind == RESTORE_LINK && step->from == NULL))
+		t.ino = f->attr.ino;
+	/* Other clients may use a directory meanwhile. */
+	if (S_ISDIR(f->attr.mode) && step->kind != RESTORE_UPDATE)
+		t.version = UINT64_MAX;
+	if (step->kind == RESTORE_MTIME) {
+		t.mtime_ns = step->old->attr.mtime_ns;
+	} else if (step->kind == RESTORE_CREATE || step->kind == RESTORE_UPDATE) {
+		t.point = step->old->point;
+		t.old_ino = step->old->attr.ino;
+	}
+	restore_step_put(b, &t);
+}
+
+/* Encode the next steps, as far as they fit. Returns their number. */
+static size_t put_part(const struct run *r, struct buf *b)
+{
+	const size_t steps_max = r->is_atomic ? FS_TXN_STEPS_MAX : PART_STEPS,
+	             bytes_max = r->is_atomic ? RESTORE_BYTES_MAX : PART_BYTES;
+	size_t n = 0, bytes = 0, links = 0;
+
+	buf_clear(b);
+	for (; n < steps_max && r->n_done + n < r->u->n_steps; n++) {
+		const struct undo_step *step = &r->u->steps[r->n_done + n];
+		const size_t len = b->len;
+
+		if (step->kind == RESTORE_CREATE || step->kind == RESTORE_UPDATE)
+			bytes += step->old->verdict.bytes;
+		links += step->is_link;
+		put_step(b, step);
+		if (n > 0 && (bytes > bytes_max || links > RESTORE_LINKS_MAX ||
+		              b->len > FS_WRITE_BYTES_MAX)) {
+			b->len = len;
+			break;
+		}
+	}
+	return n;
+}
+
+/* Name the new file in a directory that was to be removed. */
+static int fail_not_empty(const struct run *r, const struct undo_step *step)
+{
+	struct ctl_dir list = {0};
+	const char *found = "";
+	char *key;
+	int status;
+
+	(void)ctl_list_dir(r->u->ctl, step->name->file->attr.ino, &list);
+	for (size_t i = 0; i < list.n; i++)
+		if (undo_find_name(step->name, list.at[i].name) == NULL)
+			found = list.at[i].name;
+	key = mem_printf("%s/%s", step->key, found);
+	status = fail_changed(r, key);
+	free(key);
+	ctl_dir_free(&list);
+	return status;
+}
+
+static int explain_failure(const struct run *r, const struct undo_step *step, int code)
+{
+	struct ctl *ctl = r->u->ctl;
+	int status;
+
+	if (code == -ENOTEMPTY)
+		status = fail_not_empty(r, step);
+	else if (code == RFS_EPRECONDITION && step->from != NULL)
+		status = ctl_error(ctl, CTL_NO, "%s or %s has changed while %s was running",
+		                   step->from, step->key, r->command);
+	else if (code == RFS_EPRECONDITION)
+		status = fail_changed(r, step->key);
+	else
+		status = ctl_past_failed(ctl, step->key, code, true);
+	if (r->n_done == 0 && status != CTL_NO_ANSWER)
+		return ctl_error(ctl, (enum ctl_exit)status, NOTHING_DONE);
+	if (code == -ESTALE)
+		return ctl_error(ctl, CTL_NO, "%zu of %zu steps are done", r->n_done,
+		                 r->u->n_steps);
+	return ctl_error(ctl, (enum ctl_exit)status, "%zu of %zu steps are done. To continue: %s",
+	                 r->n_done, r->u->n_steps, r->u->again);
+}
+
+/* An inode outside the trees may be out of reach, or may have changed. Then a copy replaces the link. */
+static bool falls_back_to_copy(struct undo_step *step, int code)
+{
+	if (step->kind != RESTORE_LINK || step->from != NULL ||
+	    (code != -EXDEV && code != -EACCES && code != -EMLINK && code != RFS_EPRECONDITION))
+		return false;
+	step->kind = RESTORE_CREATE;
+	step->is_link = false;
+	return true;
+}
+
+static int send_part(struct run *r, struct buf *b)
+{
+	const size_t n = put_part(r, b);
+	struct undo_step *steps = r->u->steps + r->n_done, *failed;
+	struct ctl_call call = {0};
+	const int rc = ctl_do(r->u->ctl, &call,
+	                      &(struct fs_op){FS_OP_RESTORE, .txn = {b->data, (uint32_t)b->len}});
+
+	failed = steps + (call.result.value - 1 < n ? call.result.value - 1 : 0);
+	r->index = call.result.index;
+	ctl_call_end(&call);
+	if (rc != 0 && falls_back_to_copy(failed, rc))
+		return CTL_DONE;
+	if (rc != 0) {
+		(void)progress_end(&r->u->progress);
+		return explain_failure(r, failed, rc);
+	}
+	for (size_t i = 0; i < n; i++)
+		steps[i].name->file->version = r->index;
+	r->n_done += n;
+	return CTL_DONE;
+}
+
+static int send_steps(struct run *r, struct buf *b)
+{
+	const bool catches = ctl_catch_interrupts(r->u->ctl);
+	int status = CTL_DONE;
+
+	progress_begin(&r->u->progress, r->command, r->u->n_steps, false);
+	while (status == CTL_DONE && r->n_done < r->u->n_steps) {
+		status = ctl_interrupted() ? explain_failure(r, &r->u->steps[r->n_done], -EINTR)
+		                           : send_part(r, b);
+		if (status == CTL_DONE)
+			progress_set(&r->u->progress, r->n_done);
+	}
+	(void)progress_end(&r->u->progress);
+	if (catches)
+		ctl_release_interrupts(r->u->ctl);
+	return status;
+}
+
+/* ---- output ---- */
+
+static const char *action_of(const struct undo_step *step)
+{
+	switch (step->kind) {
+	case RESTORE_CREATE: return "create";
+	case RESTORE_UPDATE: return "restore";
+	case RESTORE_REMOVE: return "remove";
+	case RESTORE_RENAME: return "rename";
+	case RESTORE_LINK: return "link";
+	case RESTORE_MTIME: break;
+	}
+	return "mtime";
+}
+
+static void print_json(const struct run *r, uint64_t point)
+{
+	json_t *steps = json_array(), *skipped = json_array(), *o;
+
+	for (const struct undo_step *s = r->u->steps; s < r->u->steps + r->u->n_steps; s++) {
+		o = json_pack("{s:s}", "action", action_of(s));
+		ctl_json_set_bytes(o, "key", s->key, strlen(s->key));
+		if (s->from != NULL)
+			ctl_json_set_bytes(o, "from", s->from, strlen(s->from));
+		(void)json_array_append_new(steps, o);
+	}
+	for (const struct undo_skip *s = r->u->skips; s < r->u->skips + r->u->n_skips; s++) {
+		o = json_pack("{s:s}", "reason",
+		              s->why == 0                ? "vanishes"
+		              : s->why == RFS_EDESTROYED ? "destroyed"
+		                                         : "not_kept");
+		ctl_json_set_bytes(o, "key", s->key, strlen(s->key));
+		(void)json_array_append_new(skipped, o);
+	}
+	o = json_pack("{s:b, s:I, s:b, s:o, s:o}", "done", !r->is_dry, "point", (json_int_t)point,
+	              "atomic", r->is_atomic, "steps", steps, "skipped", skipped);
+	ctl_json_set_nonzero(o, "index", r->index);
+	if (r->snapshot[0] != '\0')
+		(void)json_object_set_new(o, "snapshot", json_string(r->snapshot));
+	ctl_json_print(o);
+}
+
+static void print_text(const struct run *r)
+{
+	const size_t n = r->u->n_steps;
+	size_t n_lines = 0;
+
+	for (const struct undo_step *s = r->u->steps; s < r->u->steps + n; s++)
+		if (!s->is_implied && (n_lines++ < LINES_MAX || r->is_dry))
+			text_print(stdout, "%-8s %s%s%s%s\n", action_of(s),
+			           s->from != NULL ? s->from : "", s->from != NULL ? " -> " : "",
+			           s->key, undo_is_dir(s->name) ? "/" : "");
+	if (n_lines > LINES_MAX && !r->is_dry)
+		(void)printf("and %zu more\n", n_lines - LINES_MAX);
+	if (n == 0)
+		(void)puts("nothing to change");
+	else if (r->is_dry)
+		(void)printf("dry run: %zu step%s, nothing was changed\n", n, n == 1 ? "" : "s");
+	else
+		(void)printf("done at index %" PRIu64 ": %zu step%s\n", r->index, n,
+		             n == 1 ? "" : "s");
+}
+
+int undo_run(struct undo *u, uint64_t point)
+{
+	struct run r = {u, u->ctl->args.command->name, .is_atomic = true};
+	struct buf b = {0};
+	int status = undo_match(u);
+
+	r.is_dry = has_option(&r, "dry-run");
+	if (status != CTL_DONE)
+		return status;
+	undo_plan(u);
+	for (size_t i = 0; status == CTL_DONE && i < u->n_steps; i++)
+		status = check_step(&r, &u->steps[i]);
+	if (status != CTL_DONE)
+		return ctl_error(u->ctl, (enum ctl_exit)status, NOTHING_DONE);
+	r.is_atomic = put_part(&r, &b) == u->n_steps;
+	status = report_skips(&r);
+	if (status == CTL_DONE)
+		status = confirm(&r);
+	if (status == CTL_DONE && !r.is_dry && !r.is_atomic)
+		status = make_snapshot(&r);
+	if (status == CTL_DONE && !r.is_dry)
+		status = send_steps(&r, &b);
+	if (status == CTL_DONE && u->ctl->args.json)
+		print_json(&r, point);
+	else if (status == CTL_DONE)
+		print_text(&r);
+	buf_free(&b);
+	return status;
+}
