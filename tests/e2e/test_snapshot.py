@@ -84,6 +84,7 @@ def installed(cluster, id, since=0):
 def test_a_follower_gets_a_snapshot_while_clients_write_and_disk_usage_stays_bounded(env):
     store, overwrites = (50, 2048) if FULL else (24, 384)
     with env.cluster(more="" if FULL else KEEP.format(8 * MIB)) as cluster:
+        cluster.ctl("history", "off", "--yes")  # it has its own limit, and would hide the size of the log
         mount = cluster.mount()
         leader = cluster.wait_leader()
         away = next(id for id in cluster.ids if id != leader)
