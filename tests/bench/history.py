@@ -18,7 +18,7 @@ from compare import in_turn, usage_of
 from kit import fsbench, harness, new_cluster
 from report import Row
 
-TURN_S = 0.5
+TURN_S = 0.1  # after a longer pause, the next changes of a key would count as those of a person
 
 
 @contextmanager

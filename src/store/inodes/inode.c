@@ -128,6 +128,10 @@ void store_inode_touch(struct store *s, struct store_inode *n, bool content)
 		if (store_keeps_past(s))
 			store_pace_count(s, n);
 	}
+	if (n->attr.version != s->pos.index) {
+		s->notes->touched_ino = n->attr.ino;
+		s->notes->touched_version = n->attr.version;
+	}
 	n->attr.ctime_ns = next_time(s, n->attr.ctime_ns);
 	if (content)
 		n->attr.mtime_ns = next_time(s, n->attr.mtime_ns);

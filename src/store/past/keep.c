@@ -183,6 +183,8 @@ static void save_images(struct store *s, struct record_point *newest, bool must_
 		struct record_point *point =
 		        mode == PAST_OFF ? store_point_at(s, last_point) : newest;
 
+		if (point != NULL && note->changed_at > point->stamp.index)
+			continue; /* that change has saved the image, so a busy file needs no search */
 		if (point == NULL || note->first >= point->next_ino ||
 		    !save_image(s, note, mode, point))
 			continue;

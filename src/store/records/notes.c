@@ -3,25 +3,32 @@
 
 #include "../../base/mem.h"
 
-static bool is_last_change(const struct store_engine *e, const struct record_key *k)
+static bool is_last_change(const struct store_engine *e, enum record_kind kind, uint64_t first,
+                           uint64_t second)
 {
+	const struct record_key k = record_key(kind, first, second);
+
 	return e->n_batch > 0 &&
 	       engine_bytes_cmp(engine_record_key(e->batch[e->n_batch - 1].record),
-	                        record_key_bytes(k)) == 0;
+	                        record_key_bytes(&k)) == 0;
 }
 
 void store_note(struct store *s, enum record_kind kind, uint64_t first, uint64_t second,
                 uint64_t zone)
 {
 	struct store_notes *notes = s->notes;
-	struct record_key k;
+	const bool is_touched = kind == RECORD_INODE && first == notes->touched_ino;
 
 	/* What this entry has created is in no point. */
 	if (!store_keeps_past(s) || s->trial || first >= notes->next_ino)
 		return;
-	k = record_key(kind, first, second);
-	if (!is_last_change(s->e, &k)) /* a record that did not exist was deleted */
-		return;
+	if (!is_touched && !is_last_change(s->e, kind, first, second))
+		return; /* a record that did not exist was deleted */
 	notes->at = mem_grow(notes->at, &notes->cap, notes->n + 1, sizeof(*notes->at));
-	notes->at[notes->n++] = (struct store_note){s->e->n_batch - 1, kind, first, second, zone};
+	notes->at[notes->n++] = (struct store_note){s->e->n_batch - 1,
+	                                            kind,
+	                                            first,
+	                                            second,
+	                                            zone,
+	                                            is_touched ? notes->touched_version : 0};
 }

@@ -21,6 +21,7 @@ struct store_note {
 	size_t change; /* in the engine's open batch */
 	enum record_kind kind;
 	uint64_t first, second, zone;
+	uint64_t changed_at; /* an earlier entry that has changed the record; 0: not known */
 };
 
 struct store_notes {
@@ -29,6 +30,7 @@ struct store_notes {
 	enum store_pace pace;
 	bool is_visible;   /* an operation runs whose changes users see, and no cleanup */
 	uint64_t next_ino; /* before the entry */
+	uint64_t touched_ino, touched_version; /* the last changed inode, and its version before */
 };
 
 static inline bool store_keeps_past(const struct store *s)
