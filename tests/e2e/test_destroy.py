@@ -119,6 +119,9 @@ def test_a_destroyed_value_is_in_no_file(env):
         equal((release / "other").read_bytes(), other["other"], "the old value of another key")
         mount.stop()
 
+        cluster.ctl("history", "forget", "-r", "/")
+        check("destroyed" in text_of(cluster.ctl("get", "db/other", "--at", "release", code=1)), "the old value after forget")
+        equal(cluster.ctl("get", "db/other").stdout, b"new", "the present value after forget")
         again = answer_on_a_terminal(cluster, b"y\n", "destroy", "-r", "db")
         check(again.returncode == 0 and b"3 of 3 nodes" in again.stdout and f"{leader}.damaged-".encode() in again.stdout,
               f"the second command: {text_of(again)}")

@@ -8,6 +8,7 @@
 #include "../keys/list_dir.h"
 #include "../keys/own_rights.h"
 #include "../keys/point.h"
+#include "cmd_destroy.h"
 #include "modes.h"
 #include "summary.h"
 
@@ -170,18 +171,22 @@ static int history_run(struct ctl *ctl)
 	    ctl_args_option(&ctl->args, "bytes") != NULL)
 		return ctl_usage_error(ctl, "--keep and --bytes only work with 'history set'",
 		                       NULL);
+	if (verb != NULL && strcmp(verb, "forget") == 0)
+		return ctl_destroy(ctl, 1, false);
 	if (verb == NULL)
 		return past_print_summary(ctl);
 	for (enum past_mode mode = PAST_INHERIT; mode <= PAST_OFF; mode++)
 		if (strcmp(verb, past_mode_name(mode)) == 0)
 			return set_mode(ctl, mode);
 	return ctl_usage_error(
-	        ctl, "the subcommand of history must be on, metadata, off, inherit or set", verb);
+	        ctl, "the subcommand of history must be on, metadata, off, inherit, set or forget",
+	        verb);
 }
 
 static const struct ctl_option options[] = {
         {"keep", "TIME", "set: how long changes are kept, such as 90d (default: 30d)"},
         {"bytes", "N", "set: how large the history may be, such as 1G (default: 256M)"},
+        CTL_OPTIONS_DESTROY,
         {"yes", NULL, "do not ask before deleting"},
         {0},
 };
@@ -200,6 +205,7 @@ static const char details[] =
         "  off             delete the whole history and all snapshots, and keep nothing\n"
         "  inherit DIR     let DIR follow the directory above it again\n"
         "  set             change the limits; the oldest changes above them are dropped\n"
+        "  forget KEY      destroy the old values of KEY, as 'raftctl destroy' does\n"
         "\n"
         "A directory with its own mode cannot be renamed or removed, and files cannot be\n"
         "renamed or linked across its border (EXDEV); mv copies them instead.\n"
@@ -209,7 +215,7 @@ static const char details[] =
 
 const struct ctl_command cmd_history = {
         .name = "history",
-        .operands = "[on|metadata|off|inherit|set] [DIR]",
+        .operands = "[on|metadata|off|inherit|set|forget] [DIR]",
         .summary = "show or set what the history keeps",
         .details = details,
         .operands_max = 2,
