@@ -44,6 +44,16 @@ def wait_newest_protocol(status):
     wait_for(switched, 15, "all nodes to use the newest protocol version")
 
 
+def check_history_is_off_until_turned_on(ctl):
+    """`ctl` runs today's raftctl on a cluster that has the newest protocol version."""
+    ctl("set", "kept", "1")
+    ctl("snapshot", "create", "too-early", code=1)
+    ctl("history", "on")
+    ctl("snapshot", "create", "first")
+    ctl("delete", "kept")
+    equal(ctl("get", "kept", "--at", "first"), "1", "a removed key in a snapshot")
+
+
 def lead(cluster, id):
     def leads():
         if cluster.leader_now() != id:
@@ -157,6 +167,7 @@ def upgrade_after_kill(env, commit):
         compare({**found, "tree": {**found["tree"], "/": shown["tree"]["/"]}}, shown, "the upgraded cluster")  # the load changed /
         cluster.wait_agreed()
         wait_newest_protocol(lambda: cluster.status().values())
+        check_history_is_off_until_turned_on(output_of(cluster))
 
     with Cluster(env.dir / "restored", 1, start=False) as restored:
         restored.ctl("check", env.dir / "backup", seconds=60)
@@ -164,6 +175,7 @@ def upgrade_after_kill(env, commit):
         restored.start()
         restored.wait_ready()
         compare(describe(restored.mount("new", "acl").path, output_of(restored)), shown, "the restored backup")
+        check_history_is_off_until_turned_on(output_of(restored))
 
 
 @limit(300)
@@ -264,6 +276,36 @@ def test_an_embedded_store_of_908e144_is_upgraded(env):
 
 # One node at a time
 
+@limit(120)
+def test_the_history_stays_off_if_an_unused_cluster_of_908e144_is_upgraded(env):
+    with release(ROLLING):
+        cluster = Cluster(env.dir / "cluster")
+    with cluster:
+        for id in cluster.ids:
+            replace_node(cluster, id)
+        wait_newest_protocol(lambda: cluster.status().values())
+        cluster.join(4)
+        cluster.ctl("member", "add", 4, cluster.address(4))
+        wait_for(lambda: cluster.members()[4][0] == "voter", 20, "node 4 to vote")
+        lead(cluster, 4)
+        check_history_is_off_until_turned_on(output_of(cluster))
+
+
+@limit(120)
+def test_the_history_stays_off_if_a_founder_first_starts_after_the_upgrade(env):
+    with release(ROLLING):
+        cluster = Cluster(env.dir / "cluster", start=False)
+        cluster.start(1, 2)
+        cluster.ctl("set", "color", "blue")
+    with cluster:
+        cluster.start(3)
+        for id in (1, 2):
+            replace_node(cluster, id)
+        wait_newest_protocol(lambda: cluster.status().values())
+        lead(cluster, 3)
+        check_history_is_off_until_turned_on(output_of(cluster))
+
+
 @limit(300)
 def test_nodes_of_908e144_are_upgraded_one_by_one_while_an_old_mount_writes(env):
     cluster, mount = old_cluster(env)
@@ -294,6 +336,10 @@ def test_nodes_of_908e144_are_upgraded_one_by_one_while_an_old_mount_writes(env)
             output_of(cluster, old)(*args)
         cluster.ctl("check", env.dir / "backup")
         same_trees(mount, cluster.mount("new", "acl"))
+        check_history_is_off_until_turned_on(output_of(cluster))
+        (mount / "by-old-mount").write_text("x")
+        equal(os.getxattr(cluster.mounts["new"] / "by-old-mount", "user.raft.author"), b"127.0.0.1",
+              "the author for a mount of the old release")
         cluster.wait_agreed()
 
 
