@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <stdlib.h>
-#include <sys/param.h>
 #include "../base/mem.h"
 #include "../raft/conf.h"
 #include "../store/past.h"
@@ -359,8 +358,8 @@ static void limit_copies(struct space *s)
 
 	if (s->total_bytes == 0)
 		return;
-	s->flushed_past_bytes = MIN(s->flushed_past_bytes, past.bytes);
-	room = s->free_bytes - MIN(s->free_bytes, past.bytes - s->flushed_past_bytes);
+	s->flushed_past_bytes = clamp(0, s->flushed_past_bytes, past.bytes);
+	room = s->free_bytes - clamp(0, past.bytes - s->flushed_past_bytes, s->free_bytes);
 	changes_set_lacks_room(s->changes, room < s->reserve_bytes || space_is_exhausted(s));
 	if (past.n_names == 0 || room >= TIGHT_RESERVES * s->reserve_bytes)
 		s->freeing_bytes_max = UINT64_MAX;

@@ -1,7 +1,6 @@
 /* Proposes PAST_DROP, one entry at a time. */
 #include "trimming.h"
 
-#include <sys/param.h>
 #include "../base/mem.h"
 #include "../base/text.h"
 #include "retention.h"
@@ -11,7 +10,8 @@
 #define DISK_PART 16u   /* the history gets at most this part of the leader's disk */
 
 /* After the disks have become full: */
-#define HALF_MS    2500u /* half of the history stays for this time */
+#define WHOLE_MS   1000u /* the history stays for this time: a compaction needs space briefly */
+#define HALF_MS    3000u /* half of it stays for this time */
 #define DELAY_MS   7000u /* changes are delayed for this time; clients give up after 10 s */
 #define EXPLAIN_MS 10000u
 /* Changes are accepted again when an eighth of the reserve is freed. A history below the first of these
@@ -78,8 +78,8 @@ static void follow_disks(struct trimming *t)
 	t->bytes_when_full = store_past_status(s).bytes;
 	t->due_ms = 0;
 	if (can_make_room(t))
-		log_warn("the disks are full: dropping old points of the history, which has %llu "
-		         "KiB",
+		log_warn("the disks are full: dropping old points of the history (%llu KiB) if "
+		         "this lasts",
 		         ull(t->bytes_when_full >> 10));
 }
 
@@ -127,14 +127,13 @@ void trimming_explain_refusal(struct trimming *t)
 static uint64_t choose_bytes_max(const struct trimming *t, const struct past_status *st)
 {
 	const uint64_t of_disk = space_total_bytes(t->space) / DISK_PART,
-	               usual = of_disk != 0 ? MIN(of_disk, st->bytes_max) : st->bytes_max,
-	               kept = space_reserve_bytes(t->space) / KEPT_PART;
+	               usual = of_disk != 0 && of_disk < st->bytes_max ? of_disk : st->bytes_max,
+	               full_ms = t->is_full ? core_now_ms(t->core) - t->full_since_ms : 0;
+	uint64_t kept = space_reserve_bytes(t->space) / KEPT_PART;
 
-	if (!t->is_full)
-		return usual;
-	if (core_now_ms(t->core) - t->full_since_ms < HALF_MS)
-		return MIN(usual, MAX(t->bytes_when_full / 2, kept));
-	return MIN(usual, kept);
+	if (full_ms < HALF_MS && kept < t->bytes_when_full / 2)
+		kept = t->bytes_when_full / 2;
+	return full_ms >= WHOLE_MS && kept < usual ? kept : usual;
 }
 
 static bool propose_drop(struct trimming *t)

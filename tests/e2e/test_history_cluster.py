@@ -132,7 +132,7 @@ def test_the_history_gives_way_before_a_write_is_refused(env):
         write_files(m, "limited/old", 12)  # the quota does not count the old contents
         check(history_bytes() >= 12 * FILE_BYTES, "the history lacks the old contents")
 
-        leave_free(disk, reserve + reserve // 2)
+        leave_free(disk, 3 * reserve)
         wait_settled(disk)
         leave_free(disk, reserve - reserve // 16)
         wait_for(lambda: cluster.status()[1]["disk_full"], 10, "a full disk")
@@ -140,7 +140,7 @@ def test_the_history_gives_way_before_a_write_is_refused(env):
         check("frees: before-upgrade" in cluster.nodes[1].said(), "the log does not name the snapshot")
         equal(len(value_at(cluster, "limited/old0", "before-upgrade")), FILE_BYTES, "the size of a file in the snapshot")
 
-        leave_free(disk, reserve + reserve // 2)
+        leave_free(disk, 3 * reserve)
         wait_for(lambda: not cluster.status()[1]["disk_full"], 10, "room on the disk")
         cluster.ctl("snapshot", "delete", "before-upgrade")
         wait_settled(disk)
