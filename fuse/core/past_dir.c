@@ -85,6 +85,16 @@ static void refuse_call(struct request *r, int code, const struct rfs_err *why)
 	request_reply_code(r, reply_errno(code, false));
 }
 
+/* Report no missing name that begins like an ordinary file. The prompt of a shell looks for .git and
+ * HEAD in all directories above the working directory, and would replace the user's last error. */
+static void refuse_point(struct request *r, int code, const struct rfs_err *why)
+{
+	if (code == -ENOENT && (r->name[0] < '0' || r->name[0] > '9'))
+		request_reply_code(r, ENOENT);
+	else
+		refuse_call(r, code, why);
+}
+
 /* Continue the system call of `r` with another operation. */
 static void continue_with(struct request *r, struct fs_op op, request_done done)
 {
@@ -168,7 +178,7 @@ static void point_found_done(struct request *r, const struct fs_result *res)
 	if (res->err == RFS_ENOTKEPT) {
 		continue_with(r, (struct fs_op){.kind = FS_OP_PAST_LIST}, too_old_done);
 	} else if (rc != 0) {
-		refuse_call(r, rc, &why);
+		refuse_point(r, rc, &why);
 	} else if (is_time(&w)) {
 		past_walks_note_found(&m->walks, r->caller, r->name, found.stamp.index,
 		                      mount_now_ms(m));
@@ -188,7 +198,7 @@ static void bad_name_done(struct request *r, const struct fs_result *res)
 	struct when w;
 
 	(void)res;
-	refuse_call(r, past_choice_parse(r->name, (int64_t)r->args.offset, &w, &why), &why);
+	refuse_point(r, past_choice_parse(r->name, (int64_t)r->args.offset, &w, &why), &why);
 }
 
 void past_dir_lookup(struct mount *m, fuse_req_t req, const char *name)

@@ -146,10 +146,12 @@ def test_indexes_times_and_the_listing(env):
                 skipped = os.getxattr(mount / "busy", "user.raft.version").decode()
         for name, error, reason in ((skipped, "ENODATA", "was not kept; the nearest earlier point is"),
                                     ("yesterday", "ENODATA", "the history begins later, with point"),
-                                    ("99999999", "ENOENT", "has not reached this index"), ("other", "ENOENT", "no snapshot has this name"),
+                                    ("99999999", "ENOENT", "has not reached this index"),
                                     ("2026-13-01", "ENOENT", "not the name of a snapshot, an index, or a time")):
             equal(errno_of(os.stat, past / name), error, f"stat of {name}")
             check_last_error(mount, f'"{name}"', reason)
+        equal([errno_of(os.stat, past / name) for name in ("HEAD", ".git")], ["ENOENT"] * 2, "names that are no snapshots")
+        check_last_error(mount, "2026-13-01")
         check(len(os.listdir(past)) <= 101, "the listing has more than 100 points")
 
 
@@ -162,7 +164,7 @@ def test_lost_contents_give_errors_also_in_open_files(env):
         (mount / "large").write_text("new")
         old = cluster.mount("old", "at=s,default_permissions")
         for m, top in ((mount, history(mount) / "s"), (old, old.path)):
-            equal((os.stat(top / "large").st_size, opens(top / "large", os.O_RDONLY)), (2 << 20, "ENODATA"), "a large file that has changed")
+            equal((os.stat(top / "large").st_size, opens(top / "large", os.O_RDONLY)), (2 << 20, "ENODATA"), "a changed large file")
             check_last_error(m, '"large"', "not kept in the history")
             check((top / "same").read_bytes() == b"y" * (2 << 20), "a large file that has not changed differs")
 
@@ -283,7 +285,8 @@ def refused_mount(env, cluster, options, code, reason):
     path = env.dir / "mnt-refused"
     path.mkdir(exist_ok=True)
     done = run([program("raftfs"), path, "--cluster", cluster.toml, "-o", options], env.dir)
-    check(done.returncode == code and reason in text_of(done) and not is_mounted(path), f"-o {options}: {done.returncode}, {text_of(done)}")
+    check(done.returncode == code and reason in text_of(done) and not is_mounted(path),
+          f"-o {options}: {done.returncode}, {text_of(done)}")
 
 
 def test_at_mounts_one_point(env):
@@ -300,7 +303,8 @@ def test_at_mounts_one_point(env):
         path.mkdir()
         done = run([program("mount.raftfs"), cluster.toml, path, "-o", "rw,_netdev,at=s,subdir=app"], env.dir)
         equal(done.returncode, 0, f"exit code of mount.raftfs: {text_of(done)}")
-        equal(shell(env, 'cat "$1/conf"; findmnt -no VFS-OPTIONS "$1"; umount "$1"', path), "oldro,nosuid,nodev,relatime\n", "a removed subdir=")
+        equal(shell(env, 'cat "$1/conf"; findmnt -no VFS-OPTIONS "$1"; umount "$1"', path), "oldro,nosuid,nodev,relatime\n",
+              "a removed subdir=")
 
         for options, code, reason in (("at=other", 32, "no snapshot has this name"), ("at=yesterday", 32, "the history begins later"),
                                       ("at=s,subdir=young", 32, "subdir=young: No such file or directory in cluster e2e at s"),
@@ -318,7 +322,8 @@ def test_only_local_reads_of_the_past_work_without_a_majority(env):
         cluster.ctl("set", "key", "new")
         cluster.wait_agreed()
         local = cluster.mount("local", "read=local")
-        others = [cluster.mount("node", "read=available,patience=0.2"), cluster.mount("saved", f"read=available,patience=0.2,saved={env.dir}/saved")]
+        others = [cluster.mount("node", "read=available,patience=0.2"),
+                  cluster.mount("saved", f"read=available,patience=0.2,saved={env.dir}/saved")]
         files = [open(history(m) / "s/key", "rb", 0) for m in others]
         wait_for(lambda: b"new" in b"".join(p.read_bytes() for p in (env.dir / "saved").iterdir()), 10, "the saved copy")
         cluster.kill(2)
