@@ -151,7 +151,7 @@ def check_renames_and_removals(ctl, mount):
     ctl("set moved/sub/x later")
     ctl("undo a", "rename   moved -> a/")
     equal(((mount / "a/sub/x").stat().st_ino, (mount / "a/sub/x").read_text()), (inode, "later"), "a file that was moved back")
-    ctl("undo a/sub/x", code=1)
+    ctl("undo a/sub/x", "the rename of the directory a", code=1)
     ctl("set a/sub/x a/sub/x")
     before = describe(mount / "a")
     shutil.rmtree(mount / "a")
@@ -189,6 +189,17 @@ def check_files_that_cannot_come_back(ctl, mount):
     equal(sorted(describe(mount / "c")), ["", "new", "new/alive", "small"], "a file with a time to live stays")
 
 
+def check_secrets(ctl, mount):
+    set_many(ctl, ["s/password", "s/plain", "s/off/old"])
+    ctl("history off s/off")
+    ctl("snapshot create secrets")
+    set_many(ctl, ["s/plain2", "s/off/new"])
+    ctl("destroy s/password")
+    ctl("revert s --to secrets", "s/password: its old contents were destroyed", "s/off: its old contents were not kept", code=1)
+    ctl("revert s --to secrets --skip-missing")
+    equal(sorted(describe(mount / "s")), ["", "off", "off/new", "off/old", "plain"], "the files beside a destroyed one")
+
+
 def check_new_quota(ctl, mount):
     set_many(ctl, ["q/from/dir/file", "q/to/other"])
     before = describe(mount / "q")
@@ -209,6 +220,7 @@ def test_undo_takes_back_one_command_and_overwrites_nothing(env):
         check_renames_and_removals(ctl, mount)
         check_files_that_cannot_come_back(ctl, mount)
         check_new_quota(ctl, mount)
+        check_secrets(ctl, mount)
 
 
 # ---- more than one transaction ----
@@ -224,10 +236,12 @@ def answer_yes_after(cluster, action, *args):
                 said += os.read(ours, 4096)
             action()
             os.write(ours, b"y\n")
-            while part := os.read(ours, 4096):
-                said += part
+            while True:
+                said += os.read(ours, 4096)
         except OSError: # the terminal has no process any more
-            pass
+            p.wait(10)
+        finally:
+            p.kill()
     os.close(ours)
     return p.returncode, said.decode()
 
@@ -258,6 +272,9 @@ def test_a_large_change_asks_first_and_can_be_continued(env):
         check(code == 1 and "big/b/new has changed while" in said and f"raftctl revert /big --to {empty}" in said, said)
         check("revert [" in said, f"a progress bar is missing in {said!r}")
         equal(ctl("get big/b/new"), "mine", "the new file")
+        ctl("delete --recursive big")
+        code, said = answer_yes_after(cluster, lambda: (ctl("history off --yes"), ctl("history on")), "revert", "big", "--to", str(removal - 1))
+        check(code == 1 and "no longer in the history" in said, said)
 
 
 # ---- rights ----

@@ -22,6 +22,7 @@ static int revert_key(struct undo *u, const char *key, uint64_t point)
 
 	if (status == CTL_DONE)
 		status = undo_add_key(u, key, point, &old);
+	(void)progress_end(&u->progress);
 	if (status == CTL_DONE && now == NULL && old == NULL)
 		return ctl_error(u->ctl, CTL_NO,
 		                 "%s: no such key, neither now nor at point %" PRIu64, key, point);

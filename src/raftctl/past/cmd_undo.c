@@ -191,6 +191,7 @@ static int add_partners(struct undo *u, const char *key, const struct found_grou
 				has_grown |= is_added[i];
 				status = is_added[i] ? add_line(u, line) : CTL_DONE;
 			} else if (line->verb == PAST_RENAMED || line->verb == PAST_MOVED_AWAY) {
+				(void)progress_end(&u->progress);
 				status = ctl_error(u->ctl, CTL_NO,
 				                   "the last change of %s is the rename of the "
 				                   "directory %s. To "
