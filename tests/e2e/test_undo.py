@@ -95,17 +95,17 @@ def test_random_trees_are_reverted_exactly(env):
                     change_at_random(rng, top)
                 copies.append(describe(top))
                 point = ctl.json(f"snapshot create s{i}")["point"]
-                to = rng.randrange(max(i, 1))
+                to, afterwards = rng.randrange(max(i, 1)), rng.choice(["undo", "undo", "revert", "nothing"])
                 done = ctl.json(f"revert {seed} --to s{to}")
                 equal(describe(top), copies[to], f"seed {seed}: the tree after revert {i}")
                 ctl(f"revert {seed} --to s{to}", "nothing to change")
                 # The log may join the revert with the changes just before it, which have the same host and user.
-                if (rng.random() < 0.5 and any(step["action"] != "mtime" for step in done["steps"])
+                if (afterwards == "undo" and any(step["action"] != "mtime" for step in done["steps"])
                         and ctl.json(f"undo {done['index']} --dry-run")["point"] == point):
                     ctl(f"undo {done['index']}")
                     equal(without_times_of_dirs(describe(top)), without_times_of_dirs(copies[i]),
                           f"seed {seed}: the tree after the undo of revert {i}")
-                elif rng.random() < 0.5:
+                elif afterwards != "nothing":
                     ctl(f"revert {seed} --to s{i}")
                     equal(describe(top), copies[i], f"seed {seed}: the tree after taking back revert {i}")
             for i in range(8):
@@ -238,7 +238,7 @@ def answer_yes_after(cluster, action, *args):
             os.write(ours, b"y\n")
             while True:
                 said += os.read(ours, 4096)
-        except OSError: # the terminal has no process any more
+        except OSError:  # the terminal has no process any more
             p.wait(10)
         finally:
             p.kill()
@@ -273,7 +273,8 @@ def test_a_large_change_asks_first_and_can_be_continued(env):
         check("revert [" in said, f"a progress bar is missing in {said!r}")
         equal(ctl("get big/b/new"), "mine", "the new file")
         ctl("delete --recursive big")
-        code, said = answer_yes_after(cluster, lambda: (ctl("history off --yes"), ctl("history on")), "revert", "big", "--to", str(removal - 1))
+        code, said = answer_yes_after(cluster, lambda: (ctl("history off --yes"), ctl("history on")),
+                                      "revert", "big", "--to", str(removal - 1))
         check(code == 1 and "no longer in the history" in said, said)
 
 

@@ -116,8 +116,10 @@ static inline bool undo_vanishes(const struct undo_file *f)
 	return f->attr.owner != 0 || f->attr.ttl_s != 0;
 }
 
+/* NOLINTBEGIN(bugprone-macro-parentheses): `child` is declared here */
 #define UNDO_EACH_CHILD(child, dir)                                                                \
 	for (struct undo_name *child = (dir)->children; (child) != NULL; (child) = (child)->hh.next)
+/* NOLINTEND(bugprone-macro-parentheses) */
 
 /* ---- the further stages ---- */
 
