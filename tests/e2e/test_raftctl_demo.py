@@ -27,7 +27,7 @@ def test_the_demo_kills_a_leader_without_losing_a_write_and_cleans_up(env):
     short_dir(env)
     try:
         said = demo(env)
-        for part in ("was elected leader", "raftctl get color gives blue", "the leader, node", "all 60 writes succeeded", "60 of 60 keys", "all three nodes have the same state", "is deleted"):
+        for part in ("was elected leader", "raftctl get color gives blue", "the leader, node", "all 60 writes succeeded", "60 of 60 keys", "all three nodes have the same state", "app/db.conf is back", "is deleted"):
             check(part in said, f"it does not say {part!r}: {said}")
         killed, new = re.search(r"the leader, node (\d), is killed", said)[1], re.search(r"node (\d) leads now", said)[1]
         check(killed != new and new in "123", f"killed {killed}, leads {new}")

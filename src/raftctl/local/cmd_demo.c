@@ -340,11 +340,40 @@ static int step_return(struct demo *d)
 	return CTL_DONE;
 }
 
+/* Run a command of raftctl on the temporary cluster. */
+static bool run_raftctl(struct demo *d, char *command, char *key, char *more)
+{
+	char raftctl[PROCESS_PATH_MAX];
+	char *argv[] = {raftctl, "--cluster", d->toml, command, key, more, NULL};
+
+	process_find_program("raftctl", raftctl);
+	return run_program(argv);
+}
+
+static int step_undo(struct demo *d)
+{
+	char app[160];
+
+	(void)snprintf(app, sizeof(app), "%s/app", d->mount);
+	print_message(d, "\n6. Somebody removes the wrong directory\n");
+	if (!run_raftctl(d, "set", "app/db.conf", "port = 5432") ||
+	    !(d->mounted ? fsdir_remove_tree(app) == 0
+	                 : run_raftctl(d, "delete", "app", "--recursive")) ||
+	    has_value(d, "app/db.conf", "port = 5432"))
+		return report_demo_failure(d, "app", "could not be created and removed");
+	print_message(d, d->mounted ? "  rm -r mnt/app\n" : "  raftctl delete --recursive app\n");
+	if (!run_raftctl(d, "undo", "app", NULL) || !has_value(d, "app/db.conf", "port = 5432"))
+		return report_demo_failure(d, "app", "raftctl undo has not brought it back");
+	print_message(d, "  raftctl undo app\n"
+	                 "  app/db.conf is back; 'raftctl log' shows who removed it, and when\n");
+	return CTL_DONE;
+}
+
 /* Run the steps of the demo. On a terminal, pause after each step, so that the user can read. */
 static int run_steps(struct demo *d)
 {
-	static int (*const steps[])(struct demo *) = {step_start, step_write, step_kill, step_count,
-	                                              step_return};
+	static int (*const steps[])(struct demo *) = {step_start, step_write,  step_kill,
+	                                              step_count, step_return, step_undo};
 	bool slow = isatty(STDOUT_FILENO) && !d->ctl->args.json;
 	int status = CTL_DONE;
 
@@ -405,8 +434,9 @@ static const char details[] =
         "  raftctl demo\n"
         "\n"
         "Starts three nodes and a mount in a temporary directory, writes keys, kills the\n"
-        "leader, and checks that no key is lost. Then it deletes everything it created. It\n"
-        "takes less than 20 seconds. Without /dev/fuse it runs without the mount.\n"
+        "leader, and checks that no key is lost. It removes a directory, and undoes that. Then\n"
+        "it deletes everything it created. It takes less than 20 seconds. Without /dev/fuse it\n"
+        "runs without the mount.\n"
         "\n"
         "Exit codes: 0 nothing was lost; 1 failed or interrupted; 2 wrong usage.\n";
 
