@@ -33,6 +33,7 @@ static const struct field change[] = {
 	[23] = FIELD(after.ino), FIELD(after.version), FIELD(after.size), FIELD(after.mode),
 	FIELD(after.nlink), FIELD(after.uid), FIELD(after.gid), FIELD(after.mtime_ns),
 	FIELD(after.owner), FIELD(after.ttl_s), FIELD(after.rdev),
+	[34] = FIELD(is_written),
 };
 #undef STRUCT
 

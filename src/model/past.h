@@ -99,6 +99,7 @@ struct past_change {
 	struct fs_attr before, after;
 	struct past_stamp stamp; /* the last change */
 	bool is_sampled;         /* there were versions in between, which are not kept */
+	bool is_written; /* the same inode has been written or truncated, whatever its mtime says */
 };
 
 /* ---- destroying ---- */

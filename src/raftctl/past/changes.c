@@ -72,7 +72,7 @@ static bool find_step(const struct group_reader *g, const struct past_change *c,
 
 		if (from->stamp.index == c->from) {
 			*step = (struct past_step){from->until_ns, to->stamp.date_ns,
-			                           from->until_index == c->stamp.index};
+			                           from->until_index == to->stamp.index};
 			return true;
 		}
 	}

@@ -49,7 +49,7 @@ void past_find_renames(struct past_line *lines, size_t n);
 /* The time between two neighbouring points. */
 struct past_step {
 	int64_t first_ns, last_ns; /* the dates of the first and the last change */
-	bool is_exact;             /* the change is the first one after the older point */
+	bool is_exact;             /* there is only one change between the points */
 };
 
 /* Borrows the group. A result other than 0 is returned by the function that has called it. */

@@ -4,20 +4,22 @@
  * completes the first in one of these ways (docs/history.md has the same list):
  *
  *   - It fills an empty file, or continues a file after whole blocks.
- *   - It sets the times of a written file, or the mode or owner of a new private one (cp -p, install).
+ *   - It sets the times of a written file, or the mode or owner of a new private one (cp -p, install),
+ *     or gives a new file those of the file that it replaces.
  *   - It renames a new file over another one, or from a temporary name (sed -i, rsync).
  *   - It gives a name that was just removed or renamed to a new file, or removes the backup (vim).
  *   - It creates something in a new directory (cp -r), or removes the directory of removed files (rm -r).
  *
- * Changes without a point between them cannot be ordered. Those of one author are one group, apart from
- * the samples of busy files, which are another. */
+ * Sampled changes have no points between them. Those of one author in one directory are one group, and
+ * so are all busy files of one author. */
 #include "links.h"
 
 #include <fnmatch.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define BLOCK_BYTES 512u
-#define AUTHORS_MAX 64u /* in one step; the changes of further authors are not joined */
+#define SERIES_MAX  64u /* that are continued at the same time in one step */
 
 /* ---- one edit ---- */
 
@@ -39,7 +41,7 @@ bool past_change_is_scratch(const struct past_change *c)
 		return false;
 	if (strcmp(name, "4913") == 0) /* vim tests whether it can create a file */
 		return c->before.size == 0 && c->after.size == 0;
-	return fnmatch(".*.sw[a-px]", name, 0) == 0;
+	return fnmatch(".*.sw[a-px]", name, 0) == 0 || fnmatch(".*.swpx", name, 0) == 0;
 }
 
 static bool is_in_place(const struct past_edit *e)
@@ -53,21 +55,20 @@ static bool continues_file(const struct past_edit *e)
 	       e->c.after.size > e->c.before.size;
 }
 
-/* A write sets the mtime to the date of the change. */
 bool past_edit_keeps_contents(const struct past_edit *e)
 {
-	const struct fs_attr *a = &e->c.before, *b = &e->c.after;
+	return is_in_place(e) && (!e->c.is_written || e->c.before.size + e->c.after.size == 0);
+}
 
-	return is_in_place(e) &&
-	       (S_ISDIR(a->mode) ||
-	        (a->size == b->size && (a->size == 0 || a->mtime_ns == b->mtime_ns ||
-	                                (e->step.is_exact && b->mtime_ns != e->c.stamp.date_ns))));
+static bool overwrites(const struct past_edit *e)
+{
+	return e->c.before.ino != 0 && e->c.after.ino != 0 && !S_ISDIR(e->c.after.mode) &&
+	       !continues_file(e);
 }
 
 bool past_edit_is_busy(const struct past_edit *e)
 {
-	return e->c.is_sampled && e->c.before.ino != 0 && e->c.after.ino != 0 &&
-	       !S_ISDIR(e->c.after.mode) && !continues_file(e);
+	return e->c.is_sampled && overwrites(e);
 }
 
 /* ---- two edits ---- */
@@ -88,14 +89,16 @@ static void join_edits(struct past_edit *a, struct past_edit *b)
 		b->joined = a;
 }
 
-/* A sampled change may have no session. */
+/* A sampled change may have lost its session. Requests of etcd's API have none, and are each complete. */
 static bool has_same_author(const struct past_edit *a, const struct past_edit *b)
 {
 	const struct past_stamp *x = &a->c.stamp, *y = &b->c.stamp;
 
-	return (x->session == y->session || x->session == 0 || y->session == 0) &&
-	       x->has_uid == y->has_uid && x->uid == y->uid &&
-	       fs_str_cmp(x->author, y->author) == 0;
+	if (x->has_uid != y->has_uid || x->uid != y->uid || fs_str_cmp(x->author, y->author) != 0)
+		return false;
+	if (x->session != 0 && y->session != 0)
+		return x->session == y->session;
+	return (x->session != 0 || !a->step.is_exact) && (y->session != 0 || !b->step.is_exact);
 }
 
 static bool follows(const struct past_edit *earlier, const struct past_edit *e)
@@ -107,6 +110,16 @@ static bool follows(const struct past_edit *earlier, const struct past_edit *e)
 static bool ends_with_tilde(struct fs_str path)
 {
 	return path.len > 0 && path.p[path.len - 1] == '~';
+}
+
+/* Whether `e` only sets the mode or owner that the file of the removal `old` had. */
+static bool restores_rights(const struct past_edit *old, const struct past_edit *e)
+{
+	const struct fs_attr *a = &e->c.before, *b = &e->c.after;
+
+	return old != NULL && (a->mode == b->mode || b->mode == old->c.before.mode) &&
+	       (a->uid == b->uid || b->uid == old->c.before.uid) &&
+	       (a->gid == b->gid || b->gid == old->c.before.gid);
 }
 
 /* Whether `e` completes `last`, the previous change of the same name. */
@@ -124,7 +137,8 @@ static bool completes(const struct past_edit *last, const struct past_edit *e)
 		return continues_file(e);
 	if (a->mode == b->mode && a->uid == b->uid && a->gid == b->gid)
 		return a->mtime_ns != b->mtime_ns;
-	return last->birth != NULL && (last->birth->c.after.mode & 077) == 0;
+	return last->birth != NULL && ((last->birth->c.after.mode & 077) == 0 ||
+	                               restores_rights(last->birth->replaced, e));
 }
 
 /* Whether the rename `e` of a new file is the last step of writing it. */
@@ -147,27 +161,42 @@ static void link_same_entry(struct past_edit *a, struct past_edit *b)
 		a->source = b;
 }
 
+static struct fs_str dir_of(struct fs_str path)
+{
+	return (struct fs_str){path.p, (uint32_t)(base_name(path) - path.p)};
+}
+
+/* Whether two changes of one step are probably the work of one program. */
+static bool is_same_series(const struct past_edit *a, const struct past_edit *b)
+{
+	return has_same_author(a, b) && overwrites(a) == overwrites(b) &&
+	       past_edit_is_busy(a) == past_edit_is_busy(b) &&
+	       (past_edit_is_busy(a) || fs_str_cmp(dir_of(a->c.path), dir_of(b->c.path)) == 0);
+}
+
 static void link_steps(struct past_edit **edits, size_t n)
 {
-	struct past_edit *firsts[AUTHORS_MAX];
-	size_t n_firsts = 0;
+	struct past_edit
+	        *series[SERIES_MAX]; /* an edit of each; one with a session, if there is one */
+	size_t n_series = 0;
 
 	for (size_t i = 0; i < n; i++) {
 		struct past_edit *e = edits[i];
 		size_t k = 0;
 
 		if (i > 0 && edits[i - 1]->c.from != e->c.from)
-			n_firsts = 0;
+			n_series = 0;
 		else if (i > 0 && edits[i - 1]->c.stamp.index == e->c.stamp.index)
 			link_same_entry(edits[i - 1], e);
-		while (k < n_firsts && !(has_same_author(firsts[k], e) &&
-		                         past_edit_is_busy(firsts[k]) == past_edit_is_busy(e)))
+		while (k < MIN(n_series, SERIES_MAX) && !is_same_series(series[k], e))
 			k++;
-		if (k < n_firsts)
-			join_edits(firsts[k], e);
-		if (k < AUTHORS_MAX && (k == n_firsts || e->c.stamp.session != 0))
-			firsts[k] = e;
-		n_firsts += k == n_firsts && k < AUTHORS_MAX;
+		if (k == MIN(n_series, SERIES_MAX)) {
+			series[n_series++ % SERIES_MAX] = e;
+			continue;
+		}
+		join_edits(series[k], e);
+		if (e->c.stamp.session != 0)
+			series[k] = e;
 	}
 }
 
@@ -201,6 +230,8 @@ static void link_names(struct past_edit **edits, size_t n)
 
 		if (is_next && completes(last, e))
 			join_edits(last, e);
+		if (e->c.before.ino == 0 && is_next)
+			e->replaced = last;
 		if (e->c.before.ino == 0 && e->source == NULL)
 			e->birth = e;
 		else if (is_next && (e->c.after.ino == 0 || past_edit_keeps_contents(e) ||

@@ -19,6 +19,7 @@ struct past_edit {
 	bool is_moved;              /* this is such an edit */
 	struct past_edit *birth;    /* the edit that has just created the file */
 	struct past_edit *previous; /* of this name, back to `birth` */
+	struct past_edit *replaced; /* a creation: the edit that has just freed the name */
 	int64_t edge_ns;            /* a directory: the date up to which its command has reached */
 	bool is_closed;             /* a directory: another command has changed something in it */
 	UT_hash_handle hh;

@@ -105,6 +105,9 @@ static void put_change(struct comparison *c, const struct record_image *image)
 		out.after = c->after.n.attr;
 	out.is_sampled = is_between(c, image->first_change) && image->first_change != stamp.index &&
 	                 !(S_ISDIR(out.after.mode) && out.before.ino != out.after.ino);
+	out.is_written = out.before.ino == out.after.ino && !S_ISDIR(out.after.mode) &&
+	                 (out.before.size != out.after.size ||
+	                  c->before.n.rewritten_at != c->after.n.rewritten_at);
 	past_change_put(&c->s->out, &out);
 }
 
