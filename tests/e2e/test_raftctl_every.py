@@ -29,6 +29,11 @@ WORKS = [
     ("watch --from 1 --count 2", r"\d+ create color v\d+\n\d+ modify color v\d+\n", "index kind key version inode"),
     ("txn {dir}/txn", r"done at index \d+: 2 changes\n", "done index changes"),
     ("destroy absent", r"(?s)absent: neither .* have scrubbed .* backups.*", "key complete index files nodes beyond_reach"),
+    ("log color -n 1", r" *\d+  .*  changed  color\n", []),
+    ("diff number --from now", "", []),
+    ("snapshot list", "", "snapshots"),
+    ("history", r"mode +on\noldest .*\nsize .*\nlimits +30d, 256.* MiB\n(.*\n)+", "mode oldest bytes bytes_max keep_seconds points directories usage"),
+    ("history set --keep 30d", "", "key index"),
     ("lock list", "", []),
     ("quota set deep --bytes 1M", "", "key index"),
     ("quota get deep", r"/deep  bytes \d+ of 1048576  inodes \d+\n", "key bytes bytes_max inodes"),
@@ -44,7 +49,7 @@ WORKS = [
     ("whoami", r"name +- \(no TLS\)\nrole +admin\ngroups +-\nwrite +/\n", "name role groups rights"),
     ("leader", ID + "\n", "id address term"),
     ("getleader", ID + "\n", "id address term"),
-    ("status", r"id +address .*\n1 +127\.0\.0\.1:\d+ +leader .* yes\nthe cluster survives no more failures: .*\n", "cluster leader survives_failures nodes"),
+    ("status", r"id +address .*\n1 +127\.0\.0\.1:\d+ +leader .* yes\nhistory: .*\nthe cluster survives no more failures: .*\n", "history cluster leader survives_failures nodes"),
     ("member list", ID + " voter leader\n", "members confirmed index joint"),
     ("member add 7 127.0.0.1:1 --learner", r"node 7 at 127\.0\.0\.1:1 added as a learner.*\n", "done text"),
     ("member remove 7", r"node 7 .*removed.*\n", "done text"),
@@ -121,6 +126,25 @@ hold a b c | too many
 hold .raft/a b | reserved
 hold a b --session-timeout 0 | --session-timeout 0
 txn a b | too many
+log a b | too many
+log -n 0 | not 0
+log --since 2x | '2x'
+diff | --from
+diff --from 2026-02-30 | '2026-02-30'
+diff --from now --stat --name-status | only one
+get a --at 2h | '2h'
+snapshot | too few
+snapshot frob | frob
+snapshot create 1207 | '1207'
+snapshot create yesterday | 'yesterday'
+snapshot delete | missing NAME
+history frob | frob
+history set | --keep
+history set --keep 0d | 0d
+history set --bytes 1K | 1K
+history on --keep 1d | only work with 'history set'
+history inherit | DIR
+history off .raft/a | reserved
 lock | too few
 lock frob | lock list
 lock break | missing KEY

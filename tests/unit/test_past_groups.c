@@ -1,0 +1,120 @@
+/* Which changes `raftctl log` joins into groups. test_history_log.py tries real programs; these tests have
+ * the pauses, sessions and samples that those cannot produce reliably. */
+#include <check.h>
+#include <stdlib.h>
+#include "../../src/raftctl/past/groups.h"
+
+#define MS 1000000ll
+
+/* A change of a file, or of a directory if the path has one letter. Sizes: -1 if it does not exist. */
+struct row {
+	uint64_t from, index, session;
+	int64_t begin_ms, ms; /* of the step; begin_ms 0: it has only this change */
+	const char *path;
+	int before, after;
+	bool is_sampled;
+};
+
+static int note_group(const struct past_group *g, void *text)
+{
+	buf_printf(text, "%d", (int)g->stamp.index);
+	for (size_t i = 0; i < g->n_lines; i++)
+		buf_printf(text, " %s %s@%d", past_verb_name(g->lines[i].verb), g->lines[i].path,
+		           (int)g->lines[i].from);
+	buf_printf(text, ";");
+	return 0;
+}
+
+static struct fs_attr attr_of(const char *path, int size)
+{
+	const size_t len = fs_str_of(path).len;
+
+	return size < 0 ? (struct fs_attr){0}
+	                : (struct fs_attr){.ino = (uint8_t)path[len - 1],
+	                                   .size = (uint64_t)size,
+	                                   .mode = len == 1 ? S_IFDIR | 0755 : S_IFREG | 0644};
+}
+
+static void check_groups(const struct row *rows, size_t n, const char *wanted)
+{
+	struct buf text = {0};
+	struct past_grouper *g = past_grouper_new("", false, note_group, &text);
+
+	for (const struct row *r = rows + n; r-- > rows;) {
+		const struct past_change c = {
+		        r->from,
+		        r->index,
+		        fs_str_of(r->path),
+		        fs_str_of(r->path),
+		        attr_of(r->path, r->before),
+		        attr_of(r->path, r->after),
+		        {r->index, r->ms * MS, r->session, .author = FS_STR("web1")},
+		        r->is_sampled,
+		        r->before >= 0 && r->after >= 0};
+		const struct past_step step = {(r->begin_ms != 0 ? r->begin_ms : r->ms) * MS,
+		                               r->ms * MS, r->begin_ms == 0};
+
+		ck_assert_int_eq(past_grouper_add(g, &c, &step), 0);
+	}
+	ck_assert_int_eq(past_grouper_flush(g), 0);
+	past_grouper_free(g);
+	buf_put_u8(&text, 0);
+	ck_assert_str_eq((const char *)text.data, wanted);
+	buf_free(&text);
+}
+
+#define CHECK_GROUPS(wanted, ...)                                                                  \
+	do {                                                                                       \
+		static const struct row rows[] = {__VA_ARGS__};                                    \
+		check_groups(rows, sizeof(rows) / sizeof(rows[0]), wanted);                        \
+	} while (0)
+
+START_TEST(test_a_pause_or_another_session_ends_a_group)
+{
+	CHECK_GROUPS("3 created d/f@1;", {1, 2, 7, 0, 10, "d/f", -1, 0, false},
+	             {2, 3, 7, 0, 20, "d/f", 0, 5, false});
+	CHECK_GROUPS("3 changed d/f@2;2 created d/f@1;", {1, 2, 7, 0, 10, "d/f", -1, 0, false},
+	             {2, 3, 8, 0, 20, "d/f", 0, 5, false});
+	CHECK_GROUPS("3 changed d/f@2;2 created d/f@1;", {1, 2, 0, 0, 10, "d/f", -1, 0, false},
+	             {2, 3, 0, 0, 20, "d/f", 0, 5, false});
+	CHECK_GROUPS("4 changed d/f@3;3 changed d/g@2;2 created d/f@1;",
+	             {1, 2, 7, 0, 10, "d/f", -1, 0, false}, {2, 3, 8, 0, 1500, "d/g", 1, 2, false},
+	             {3, 4, 7, 0, 3000, "d/f", 0, 5, false});
+}
+END_TEST
+
+START_TEST(test_a_long_removal_is_one_group_without_the_changes_of_others)
+{
+	CHECK_GROUPS("900 removed d@1;800 changed e/b@3;700 created e/c@3;3 changed e/o@2;",
+	             {1, 2, 7, 0, 10, "d/f", 1, -1, false}, {2, 3, 8, 0, 20, "e/o", 1, 2, false},
+	             {3, 700, 0, 30, 50000, "e/c", -1, 1, false},
+	             {3, 800, 0, 30, 50000, "e/b", 1, 1, true},
+	             {3, 900, 7, 30, 50000, "d", 0, -1, false},
+	             {3, 900, 7, 30, 50000, "d", 0, -1, false});
+}
+END_TEST
+
+START_TEST(test_an_overwrite_ends_the_group_of_a_new_directory)
+{
+	CHECK_GROUPS("5 created d/g@4;4 changed d/f@3;3 created d@1;",
+	             {1, 2, 7, 0, 10, "d", -1, 0, false}, {2, 3, 7, 0, 20, "d/f", -1, 2, false},
+	             {3, 4, 7, 0, 30, "d/f", 2, 3, false}, {4, 5, 7, 0, 40, "d/g", -1, 2, false});
+}
+END_TEST
+
+int main(void)
+{
+	Suite *suite = suite_create("past_groups");
+	TCase *tc = tcase_create("groups");
+	SRunner *runner = srunner_create(suite);
+	int failed;
+
+	tcase_add_test(tc, test_a_pause_or_another_session_ends_a_group);
+	tcase_add_test(tc, test_a_long_removal_is_one_group_without_the_changes_of_others);
+	tcase_add_test(tc, test_an_overwrite_ends_the_group_of_a_new_directory);
+	suite_add_tcase(suite, tc);
+	srunner_run_all(runner, CK_ENV);
+	failed = srunner_ntests_failed(runner);
+	srunner_free(runner);
+	return failed != 0;
+}

@@ -1,0 +1,121 @@
+/* What the reads behind `raftctl log`, `diff` and `history` cost. $PAST_COST_FILES sets the size of the
+ * smaller tree, and prints the figures. */
+#include "../../src/store/past/past_tree.h"
+#include "past_kit.h"
+
+static void add_files(unsigned from, unsigned to)
+{
+	char path[32];
+
+	for (unsigned i = from; i < to; i++) {
+		(void)snprintf(path, sizeof(path), "app/%u/%u", i % 10, i);
+		OK(put(path, "first"));
+	}
+}
+
+static void count_change(void *n, const struct past_change *c)
+{
+	(void)c;
+	(*(size_t *)n)++;
+}
+
+/* Make five changes of files from number `first` on, and measure the work of a log and of a diff. */
+static void measure_work(unsigned first, uint64_t work[2])
+{
+	const uint64_t from = edit("mark", "x");
+	char path[32];
+
+	for (unsigned i = first; i < first + 5; i++) {
+		(void)snprintf(path, sizeof(path), "app/%u/%u", i % 10, i);
+		(void)edit(path, "second");
+	}
+	for (size_t i = 0; i < 2; i++) {
+		const uint64_t before = store_past_work(k.s);
+		size_t n = 0;
+
+		(void)list_changes(
+		        (struct fs_op){
+		                .flags = i == 0 ? FS_F_EACH : 0,
+		                .past = {.path = FS_STR("app"), .from = from, .to = PAST_NOW}},
+		        count_change, &n);
+		ck_assert_uint_eq(n, 5);
+		work[i] = store_past_work(k.s) - before;
+	}
+}
+
+START_TEST(test_log_and_diff_cost_no_more_in_a_larger_tree)
+{
+	const char *given = getenv("PAST_COST_FILES");
+	const unsigned files = given != NULL ? (unsigned)strtoul(given, NULL, 10) : 300;
+	uint64_t small[2], large[2];
+
+	add_files(0, files);
+	measure_work(100, small);
+	add_files(files, 10 * files);
+	measure_work(200, large);
+	for (size_t i = 0; i < 2; i++) {
+		if (given != NULL)
+			(void)fprintf(stderr, "work of %s: %u files %llu, %u files %llu\n",
+			              i == 0 ? "log" : "diff", files, (unsigned long long)small[i],
+			              10 * files, (unsigned long long)large[i]);
+		ck_assert_uint_gt(small[i], 0);
+		ck_assert_uint_le(large[i], 2 * small[i]);
+	}
+}
+END_TEST
+
+/* The bytes that PAST_USAGE counts below `dir`. */
+static uint64_t usage_of(const char *dir, size_t *pages)
+{
+	struct fs_op op = {.kind = FS_OP_PAST_USAGE};
+	uint64_t bytes = 0;
+
+	*pages = 0;
+	do {
+		struct fs_quota q;
+		struct reader r;
+
+		OK(run(&op));
+		r = reader_of(k.res.data, k.res.data_len);
+		op.past.cursor = past_cursor_get(&r);
+		while (fs_quota_next(&r, &q))
+			bytes += access_path_is_below(q.path, fs_str_of(dir)) ? q.bytes : 0;
+		ck_assert_uint_lt(++*pages, 10000);
+	} while (k.res.value == 0);
+	return bytes;
+}
+
+START_TEST(test_the_usage_is_paged_and_omits_closed_directories)
+{
+	uint64_t total, counted;
+	size_t pages;
+
+	add_files(0, 2000);
+	OK(RUN(FS_OP_PAST_NAME, .past.name = FS_STR("full")));
+	add_files(0, 2000);
+	total = store_past_status(k.s).bytes;
+	counted = usage_of("app", &pages);
+	ck_assert_uint_gt(pages, 1);
+	ck_assert(counted > total / 10 * 8 && counted <= total);
+	OK(revoke_from("everyone", "app"));
+	become("web1");
+	ck_assert_uint_eq(usage_of("app", &pages), 0);
+}
+END_TEST
+
+static void teardown(void)
+{
+	kit_close(&k);
+}
+
+int main(void)
+{
+	Suite *suite = suite_create("store_past_cost");
+	TCase *tc = tcase_create("cost");
+
+	tcase_add_checked_fixture(tc, open_with_history, teardown);
+	tcase_add_test(tc, test_log_and_diff_cost_no_more_in_a_larger_tree);
+	tcase_add_test(tc, test_the_usage_is_paged_and_omits_closed_directories);
+	suite_add_tcase(suite, tc);
+	return kit_run(suite);
+}
