@@ -40,11 +40,16 @@ _raftfs_groups() { # PROGRAM
 	"$1" --timeout 1 group list 2>/dev/null | sed '1d; s/ .*//'
 }
 
+_raftfs_snapshots() { # PROGRAM
+	"$1" --timeout 1 snapshot list 2>/dev/null | sed '1d; s/ .*//'
+}
+
 _raftctl() {
 	local program=$1 word=$2 before=$3 operands usage value words files=
 	mapfile -t operands < <(_raftfs_operands "$program")
 	if value=$(_raftfs_value "$before" "$program" "${operands[@]:0:1}"); then
 		[[ $value =~ FILE|DIR|BACKUP ]] && files=1
+		[[ $value == POINT ]] && words="now yesterday 1h-ago $(_raftfs_snapshots "$program")"
 	elif [[ $word == -* ]]; then
 		words=$(_raftfs_options "$program"; [ ${#operands[@]} -eq 0 ] || _raftfs_options "$program" "${operands[0]}")
 	elif [ ${#operands[@]} -eq 0 ]; then
@@ -58,6 +63,11 @@ _raftctl() {
 			words=$(_raftfs_keys "$program" "$word")
 			;;
 		esac
+	elif [[ ${operands[0]} == snapshot && ${#operands[@]} -eq 2 ]]; then
+		[[ ${operands[1]} == delete ]] && words=$(_raftfs_snapshots "$program")
+	elif [[ ${operands[0]} == history && ${#operands[@]} -eq 2 ]]; then
+		compopt -o nospace
+		words=$(_raftfs_keys "$program" "$word")
 	elif [[ ${operands[0]} == group && ${#operands[@]} -eq 2 ]]; then
 		words=$(_raftfs_groups "$program")
 	else
