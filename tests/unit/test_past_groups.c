@@ -102,6 +102,14 @@ START_TEST(test_an_overwrite_ends_the_group_of_a_new_directory)
 }
 END_TEST
 
+START_TEST(test_a_removal_does_not_join_a_later_directory_of_the_same_name)
+{
+	CHECK_GROUPS("4 removed d@3;3 created d@2;2 removed d/f@1;",
+	             {1, 2, 7, 0, 10, "d/f", 1, -1, false}, {2, 3, 8, 0, 20, "d", -1, 0, false},
+	             {3, 4, 7, 0, 30, "d", 0, -1, false});
+}
+END_TEST
+
 int main(void)
 {
 	Suite *suite = suite_create("past_groups");
@@ -112,6 +120,7 @@ int main(void)
 	tcase_add_test(tc, test_a_pause_or_another_session_ends_a_group);
 	tcase_add_test(tc, test_a_long_removal_is_one_group_without_the_changes_of_others);
 	tcase_add_test(tc, test_an_overwrite_ends_the_group_of_a_new_directory);
+	tcase_add_test(tc, test_a_removal_does_not_join_a_later_directory_of_the_same_name);
 	suite_add_tcase(suite, tc);
 	srunner_run_all(runner, CK_ENV);
 	failed = srunner_ntests_failed(runner);

@@ -17,6 +17,7 @@
 #include <fnmatch.h>
 #include <string.h>
 #include <sys/param.h>
+#include "../../model/access.h"
 
 #define BLOCK_BYTES 512u
 #define SERIES_MAX  64u /* that are continued at the same time in one step */
@@ -276,6 +277,21 @@ static void link_to_dirs(struct past_edit *table, struct past_edit *e, bool remo
 	}
 }
 
+/* Beyond `e`, its path and those below it belong to other directories than those in `table`. */
+static void close_dirs(struct past_edit *table, const struct past_edit *e)
+{
+	struct past_edit *dir = find_edit(table, e->c.path.p, e->c.path.len);
+
+	if (is_in_place(e) || !(S_ISDIR(e->c.before.mode) || S_ISDIR(e->c.after.mode)))
+		return;
+	if (dir != NULL)
+		dir->is_closed = true;
+	if (e->source == NULL && !e->is_moved)
+		return;
+	for (dir = table; dir != NULL; dir = dir->hh.next)
+		dir->is_closed |= access_path_is_below(dir->c.path, e->c.path);
+}
+
 /* Go forwards from each new directory, or backwards from each removed one. */
 static void link_dirs(struct past_edit **edits, size_t n, bool removes)
 {
@@ -287,6 +303,7 @@ static void link_dirs(struct past_edit **edits, size_t n, bool removes)
 		                     *none = removes ? &e->c.after : &e->c.before;
 
 		link_to_dirs(table, e, removes);
+		close_dirs(table, e);
 		if (S_ISDIR(dir->mode) && none->ino == 0 && e->source == NULL && !e->is_moved) {
 			e->edge_ns = removes ? e->step.first_ns : e->step.last_ns;
 			remember_edit(&table, e);
