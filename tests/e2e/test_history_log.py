@@ -85,7 +85,8 @@ def test_a_large_tree_is_one_line_and_a_busy_file_says_so(env):
     equal(tree_of(env.dir / "old"), tree_of(source), "the export of a snapshot")
     reader, writer = os.pipe()
     os.close(reader)
-    done = subprocess.run([program("raftctl"), "--cluster", cluster.toml, "log", "--all"], stdout=writer, stderr=subprocess.PIPE, timeout=20)
+    done = subprocess.run([program("raftctl"), "--cluster", cluster.toml, "log", "--all"],
+                          stdout=writer, stderr=subprocess.PIPE, timeout=20)
     os.close(writer)
     equal((done.returncode, done.stderr), (1, b""), "log into a closed pipe")
 
@@ -118,7 +119,8 @@ def test_patch_turns_one_point_into_another(env, shared):
     cluster, top = shared.cluster, shared.fresh()[0]
     ctl, key = cluster.ctl, top.name
     sh(top, r"""seq 20 > text; printf a > open; : > empty; echo x > mode; echo gone > 'a b'; ln -s text link; echo s > same
-                mkdir -p dir/sub moved; echo 1 > dir/sub/f; seq 9 > moved/f; echo 2 > moved/g; printf 'a\0' > binary; echo 1 > over; echo 2 > o2""")
+                mkdir -p dir/sub moved; echo 1 > dir/sub/f; seq 9 > moved/f; echo 2 > moved/g; printf 'a\0' > binary
+                echo 1 > over; echo 2 > o2""")
     ctl("snapshot", "create", f"{key}-old")
     sh(top, r"""sed -i s/7/seven/ text; printf '\033[2J' >> open; rm empty 'a b'; : > new-empty; chmod 755 mode; ln -sf open link
                 rm -r dir; echo 10 >> moved/f; mv moved there; echo n > "$(printf 'new\nline')"; sed -i s/q/r/ same; mv o2 over""")
@@ -150,7 +152,8 @@ def test_patch_turns_one_point_into_another(env, shared):
     equal(text_of(ctl("ls", f"{key}/dir", "--at", f"{key}-old")), "sub/\n", "ls --at")
     equal(text_of(ctl("show", f"{key}/dir", "--at", f"{key}-old")), f"{key}/dir/sub/f: 1\n", "show --at")
     equal(ctl("shell", data=f"get {key}/over --at {key}-old\nget {key}/over\n".encode()).stdout, b"1\n2\n", "the present after --at")
-    for point, part in (("2001-01-01", "only reaches back to"), ("999999999", "no change with this number"), ("nothing", "no such snapshot")):
+    for point, part in (("2001-01-01", "only reaches back to"), ("999999999", "no change with this number"),
+                        ("nothing", "no such snapshot")):
         check(part in text_of(ctl("get", f"{key}/text", "--at", point, code=1)), f"--at {point} does not say {part!r}")
     for name in ("old", "new"):
         ctl("snapshot", "delete", f"{key}-{name}")
@@ -175,7 +178,8 @@ def test_modes_and_limits_decide_what_is_kept(env):
         check("not kept" in text_of(ctl("diff", key, "--from", "v1", code=1)), f"diff {key}")
     check("cache: the history is off" in text_of(ctl("log")), "log does not name the directory without history")
     done = ctl("show", "--at", "v1", code=1)
-    check(done.stdout.startswith(b"app/deep/er/key: 111") and b"secret/key: not kept" in done.stderr and b"cache: not kept" in done.stderr, text_of(done))
+    check(done.stdout.startswith(b"app/deep/er/key: 111") and b"secret/key: not kept" in done.stderr
+          and b"cache: not kept" in done.stderr, text_of(done))
     check("incomplete" in text_of(ctl("export", env.dir / "old", "--at", "v1", code=1)), "export of what is not kept")
     equal(list(tree_of(env.dir / "old")), ["app/deep/er/key"], "the exported files")
 
