@@ -8,14 +8,16 @@
  * The engine writes everything that a batch of commands changed, and the applied position, in one
  * atomic step.
  *
- * Other layers use this header, access.h, past.h, footprint.h, history.h and snapshot.h. The folders implement them.
- * Each folder builds only on those before it in this list, and no files call each other in a circle:
+ * Other layers use this header, access.h, past.h, scrub.h, footprint.h, history.h and snapshot.h.
+ * The folders implement them. Each folder builds only on those before it in this list, and no files
+ * call each other in a circle:
  *
  *   records/   record: the format; state: get, put and the digest; queue: work in small steps;
- *              parts: long strings; steady: the cluster's clock; store_limits.h
+ *              parts: long strings; steady: the cluster's clock; store_limits.h;
+ *              authors; past_record: the format of the past; notes: what an entry has changed
  *   snapshot/  chunk: the format; store_dirs: the directories on disk; snapshot: send; import: receive
  *   sessions/  session: sessions and their replies; lock_table, lock: locks and their rules
- *   inodes/    quota; inode; zones: the table of rights;
+ *   inodes/    quota; inode; zones: the table of rights; pace: how busy an inode is;
  *              content, file: a file's bytes; xattr, acl: extended attributes;
  *              owner: the owning session and the time to live
  *   names/     dentry: find a name; prefetch; dir_paths: cached paths; dir: change a directory;
@@ -23,7 +25,7 @@
  *   lifetime/  what happens to an inode without a name: free, linger, departing, orphan, tree;
  *              load: an inode as operations see it; old_chunks: delete them in steps
  *   past/      images: old values of records; points; keep: make both; drop; past_tree: read a point;
- *              changes: compare two
+ *              changes: compare two; usage: what has the bytes; traces: find what to destroy
  *   keys/      files as keys: path, search, history, revisions; naming: add or remove a name;
  *              removal: remove many keys; vanishing: remove the files of a session
  *   ops/       op_*, etcd_*, roster: the operations, with their steps in writing, trial, subtree and

@@ -21,7 +21,7 @@ MOUNT_OPTIONS = """
     timeout=3600 logfile=/log ca=ca.pem,cert=cert.pem,key=key.pem notify acl noacl debug allow_other default_permissions ro rw exec
     noexec suid nosuid dev nodev atime noatime sync async dirsync defaults auto noauto nofail _netdev user nouser users nousers owner
     noowner group nogroup relatime norelatime strictatime diratime nodiratime lazytime nolazytime nostrictatime silent loud
-    x-systemd.automount comment=x
+    x-systemd.automount comment=x at=now history=owner history=all history=off
 """.split()
 
 # For each table of the cluster file: settings, with the lowest and the highest value. Commas separate settings that need each other.
@@ -109,6 +109,16 @@ COMMANDS = """
     = --cert cluster/tls/reader-r.pem --key cluster/tls/reader-r.key set color green
     = --timeout 5 quota get /
       set private 1 --mode 600 --owner 1:1
+      snapshot create then{run}
+      snapshot list
+      set color black
+      log color
+      diff color --from then{run}
+    = get color --at then{run}
+      undo color
+      revert --to then{run} --dry-run
+      snapshot delete then{run}
+      history
       whoami
       group add web app
       group list
