@@ -21,7 +21,8 @@ def author_of(path):
 
 def on_host_named(name):
     """The command prefix that runs a program with this host name."""
-    return ["unshare", "--uts", sys.executable, "-c", "import os, socket, sys; socket.sethostname(sys.argv[1]); os.execvp(sys.argv[2], sys.argv[2:])", name]
+    script = "import os, socket, sys; socket.sethostname(sys.argv[1]); os.execvp(sys.argv[2], sys.argv[2:])"
+    return ["unshare", "--uts", sys.executable, "-c", script, name]
 
 
 def succeed(argv, directory):
@@ -58,10 +59,12 @@ def test_without_tls_the_author_is_the_name_that_the_host_reports(env):
               {"first": (HOST, UID), "color": ("web2", UID), "api": ("127.0.0.1", None)}, "the authors of the events")
 
         seen = env.dir / "seen"
-        watch = Proc("watch", [*raftctl, "watch", "--from", 1, "--exec", f'echo "$RAFTFS_AUTHORS" >{seen}.new; mv {seen}.new {seen}'], env.dir / "watch.log")
+        watch = Proc("watch", [*raftctl, "watch", "--from", 1, "--exec", f'echo "$RAFTFS_AUTHORS" >{seen}.new; mv {seen}.new {seen}'],
+                     env.dir / "watch.log")
         wait_for(seen.exists, 10, "the command to run")
         equal(seen.read_text().splitlines(),
-              [f"{name} (uid {UID})" for name in ("web1", "a?[2J?(uid?7)???", "x" * 63)] + ["127.0.0.1", f"{HOST} (uid {UID})", f"web2 (uid {UID})"],
+              [f"{name} (uid {UID})" for name in ("web1", "a?[2J?(uid?7)???", "x" * 63)]
+              + ["127.0.0.1", f"{HOST} (uid {UID})", f"web2 (uid {UID})"],
               "the authors for the command")
         succeed([*on_host_named("web1"), *raftctl, "set", "color", "red"], env.dir)
         wait_for(lambda: seen.read_text() == f"web1 (uid {UID})\n", 10, "the next run to get only the new author")
@@ -85,7 +88,8 @@ def test_a_follower_forwards_the_name_and_a_client_without_tls_cannot_take_that_
                 cluster.hosts.cut("client", cluster.wait_leader())
             setters = []
             for i, (author, options) in enumerate(clients.items()):
-                argv = [*cluster.inside("client"), *on_host_named("alice"), program("raftctl"), "--cluster", *options, "set", f"{way}{i}", "x"]
+                argv = [*cluster.inside("client"), *on_host_named("alice"), program("raftctl"), "--cluster", *options,
+                        "set", f"{way}{i}", "x"]
                 setters.append(Proc(f"set as {author}", argv, env.dir / "set.log"))
                 wanted[f"{way}{i}"] = (author, UID)
             for setter in setters:

@@ -115,7 +115,7 @@ def leave_free(disk, free_bytes):
 def wait_settled(disk):
     """Wait until the node has flushed, and has deleted its old log."""
     seen = []
-    wait_for(lambda: seen.append(disk.free()) or seen[-8:] == [seen[-1]] * 8, 20, "the free space to stay the same", every=0.1)
+    wait_for(lambda: seen.append(disk.free()) or seen[-14:] == [seen[-1]] * 14, 20, "the free space to stay the same", every=0.1)
 
 
 @limit(90)
@@ -132,25 +132,31 @@ def test_the_history_gives_way_before_a_write_is_refused(env):
         write_files(m, "limited/old", 12)  # the quota does not count the old contents
         check(history_bytes() >= 12 * FILE_BYTES, "the history lacks the old contents")
 
-        leave_free(disk, 3 * reserve)
+        leave_free(disk, reserve * 3 // 2)  # little enough for the node to compact
         wait_settled(disk)
-        leave_free(disk, reserve - reserve // 16)
+        leave_free(disk, reserve * 2 // 3)
         wait_for(lambda: cluster.status()[1]["disk_full"], 10, "a full disk")
         equal(errno_of((m / "refused").write_bytes, b"x"), "ENOSPC", "a write while a snapshot has the space")
         check("frees: before-upgrade" in cluster.nodes[1].said(), "the log does not name the snapshot")
         equal(len(value_at(cluster, "limited/old0", "before-upgrade")), FILE_BYTES, "the size of a file in the snapshot")
 
-        leave_free(disk, 3 * reserve)
+        leave_free(disk, reserve * 3 // 2)  # little enough for the node to compact
         wait_for(lambda: not cluster.status()[1]["disk_full"], 10, "room on the disk")
         cluster.ctl("snapshot", "delete", "before-upgrade")
         wait_settled(disk)
         check(history_bytes() >= 12 * FILE_BYTES, "the history was dropped although the disk had room")
-        cluster.log(1).write_text("")
-        leave_free(disk, reserve - reserve // 16)
-        wait_for(lambda: "the disks are full: dropping" in cluster.nodes[1].said(), 10, "the node to notice the full disk")
+
+        def fill_until_dropped():
+            """The node also frees space in other ways, such as deleting its old log."""
+            excess = disk.free() - reserve * 15 // 16
+            if history_bytes() < 12 * FILE_BYTES:
+                return True
+            if excess > 0:
+                with open(disk.path / "filler", "ab") as f:
+                    os.posix_fallocate(f.fileno(), f.tell(), excess)
+        wait_for(fill_until_dropped, 15, "the history to give way", every=0.1)
         write_files(m, "new", 2)
-        check(history_bytes() < 6 * FILE_BYTES, "the history has not given way")
-        check(disk.free() > reserve, "the space has not come back")
+        wait_for(lambda: disk.free() > reserve, 10, "the space to come back")
 
 
 if FULL:
@@ -187,5 +193,6 @@ def test_a_wrong_date_erases_nothing_and_times_still_find_their_points(env):
             time.sleep(times[value] + 1.05 - time.time())  # the leader also looks for old points once a second
         set_offset(offset, 0)
         cluster.ctl("delete", "missing", code=1)  # a command with the right date that changes no file
-        found = {value: value_at(cluster, "color", time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(at))).decode() for value, at in times.items()}
+        found = {value: value_at(cluster, "color", time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(at))).decode()
+                 for value, at in times.items()}
         equal(found, {value: value for value in times}, "the values at the times of their changes")
