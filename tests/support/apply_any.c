@@ -8,6 +8,7 @@
 #include <xxhash.h>
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
+#include "../../src/store/past.h"
 #include "../../src/store/snapshot.h"
 #include "../../src/store/sessions/lock_table.h"
 #include "../../src/wire/codec.h"
@@ -48,7 +49,8 @@ struct pair {
 	struct buf scratch;
 	uint32_t tuning;
 	uint64_t time_ns;
-	bool is_large; /* the input may contain large changes */
+	bool is_large;    /* the input may contain large changes */
+	bool has_history; /* it begins with the history on, and its operations name real points */
 	bool trace;
 };
 
@@ -89,6 +91,7 @@ static void open_side(const struct pair *p, struct side *side)
 		side->s->limits.freed_beside = 1;
 		side->s->limits.tree_at_once = side->s->limits.tree_beside = 1;
 		side->s->limits.keys_at_once = 0;
+		side->s->limits.past_steps = 3;
 	}
 }
 
@@ -309,6 +312,58 @@ static void read_both(struct pair *p, const struct fs_op *op)
 		rfs_check(a.data_len == 0 || memcmp(a.data, b.data, a.data_len) == 0);
 }
 
+/* ---- the history ---- */
+
+/* Mostly a point, which may be a dropped one. */
+static uint64_t take_point(const struct pair *p, struct any_input *in)
+{
+	const uint64_t n = store_past_status(p->a.s).n_points, b = any_byte(in);
+	struct store_point point;
+
+	if (b >= 240 || !store_get_point(p->a.s, b * (n + 1) / 240, &point))
+		return b % 2 == 0 ? PAST_NOW : p->n;
+	return point.index;
+}
+
+static void set_numbers(struct any_known *st, struct fs_op *op, uint64_t first, uint64_t second)
+{
+	buf_clear(&st->data);
+	buf_put_u64(&st->data, first);
+	if (second > first)
+		buf_put_u64(&st->data, second);
+	any_set_data(op, st->data.data, (uint32_t)st->data.len);
+}
+
+/* Give an operation arguments that the history accepts. A few inputs keep the arbitrary ones. */
+static void aim_at_history(const struct pair *p, struct any_known *st, struct fs_op *op,
+                           struct any_input *in)
+{
+	const uint32_t how = any_byte(in);
+	const uint64_t from = take_point(p, in), to = take_point(p, in);
+
+	if (!p->has_history || !fs_op_is_known(op->kind) || how >= 224)
+		return;
+	if (fs_op_has(op->kind, FS_READS_PAST))
+		op->at = how % 4 != 3 ? from : 0;
+	op->access.level = op->access.how == FS_ACCESS_HISTORY ? how % 4 : op->access.level;
+	op->settings.mode = (enum past_mode)(how % 4);
+	op->settings.keep_s = how;
+	op->settings.bytes_max = (how & 4) != 0 ? PAST_BYTES_MIN : 0;
+	op->past.name = (struct fs_str){&"abc"[how % 3], 1};
+	op->past.from = from;
+	op->past.to = to;
+	op->past.by = (enum past_find_by)(PAST_BY_INDEX + how % 3);
+	op->forget.records = (enum past_records)(PAST_ENTRIES + how % 8);
+	op->forget.upto = to;
+	if ((how & 64) == 0)
+		op->past.cursor = op->forget.cursor = (struct past_cursor){0};
+	if (op->kind == FS_OP_PAST_DROP)
+		set_numbers(st, op, from, to);
+	if (op->kind == FS_OP_PAST_DRAIN || op->kind == FS_OP_PAST_FORGET ||
+	    op->kind == FS_OP_PAST_TRACE)
+		set_numbers(st, op, op->ino, op->range.from_ino);
+}
+
 /* ---- records ---- */
 
 /* Make a command from the input, encode it, and apply it to both stores. If `damage` is not 0,
@@ -325,6 +380,9 @@ static void do_command(struct pair *p, struct any_known *st, struct any_input *i
 	if (kind == FS_OP_SESSION_OPEN && cmd.seq % 8 != 0)
 		cmd.session = cmd.seq = 0;
 	op = any_op(st, kind, in);
+	aim_at_history(p, st, &op, in);
+	if (kind == FS_OP_PAST_DROP && p->has_history)
+		cmd.session = cmd.seq = cmd.lowest = 0;
 	cmd.op = &op;
 	if (cmd.session != 0 && fs_op_right(kind) < FS_RIGHT_ADMIN)
 		cmd.origin.caller = any_caller(cmd.session);
@@ -366,6 +424,7 @@ static void do_read(struct pair *p, struct any_known *st, struct any_input *in)
 {
 	struct fs_op op = any_op(st, any_kind(in, false), in);
 
+	aim_at_history(p, st, &op, in);
 	read_both(p, &op);
 }
 
@@ -403,6 +462,19 @@ static void do_record(struct pair *p, struct any_known *st, struct any_input *in
 	}
 }
 
+static void start_history(struct pair *p, struct any_client *client)
+{
+	static const struct fs_op on = {FS_OP_PAST_SET, .settings.mode = PAST_ON};
+	const uint64_t seq = ++client->seq;
+	struct fs_result res;
+
+	buf_clear(&p->scratch);
+	wire_put_command(&p->scratch,
+	                 &(struct store_cmd){client->session, seq, seq, p->time_ns, .op = &on});
+	apply(p, RAFT_ENTRY_COMMAND, p->scratch.data, p->scratch.len, &res);
+	rfs_check(res.err == 0);
+}
+
 static void begin(struct pair *p, struct any_known *known, uint32_t tuning)
 {
 	static const struct fs_op session = {.kind = FS_OP_SESSION_OPEN, .timeout_ms = 10000};
@@ -412,6 +484,7 @@ static void begin(struct pair *p, struct any_known *known, uint32_t tuning)
 
 	p->tuning = tuning;
 	p->is_large = tuning >= 0xf8;
+	p->has_history = (tuning & 4) == 0 && (tuning & (p->is_large ? 1 : 8)) != 0;
 	p->time_ns = 1000000;
 	p->trace = getenv("APPLY_TRACE") != NULL;
 	new_engine(&p->a);
@@ -425,6 +498,8 @@ static void begin(struct pair *p, struct any_known *known, uint32_t tuning)
 		apply(p, RAFT_ENTRY_COMMAND, p->scratch.data, p->scratch.len, &res);
 		any_note_result(known, FS_OP_SESSION_OPEN, &res);
 	}
+	if (p->has_history)
+		start_history(p, &known->clients[0]);
 }
 
 static void end_side(struct side *side, const char *which)

@@ -5,8 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../src/base/check.h"
+#include "../../src/model/restore.h"
 #include "../../src/roster/roster.h"
 #include "../../src/raft/raft.h"
+#include "../../src/store/records/state.h"
 #include "../../src/store/store.h"
 
 static volatile uint8_t sink;
@@ -143,10 +145,73 @@ static unsigned decode_command(const uint8_t *p, size_t n)
 	return 1;
 }
 
+static void touch_str(struct fs_str s)
+{
+	if (s.len > 0)
+		touch(s.p, s.len);
+}
+
+/* Clients decode these lists in the replies about the history, and nodes the steps of RESTORE. */
+static void decode_past_lists(const uint8_t *p, size_t n)
+{
+	struct restore_verdict verdict;
+	struct restore_step step;
+	struct past_status status;
+	struct past_change change;
+	struct past_point point;
+	struct past_trace trace;
+	struct reader r;
+
+	for (r = reader_of(p, n); past_status_next(&r, &status);)
+		sink ^= (uint8_t)status.mode;
+	for (r = reader_of(p, n); restore_verdict_next(&r, &verdict);)
+		sink ^= (uint8_t)verdict.likeness;
+	for (r = reader_of(p, n); past_trace_next(&r, &trace);)
+		touch_str(trace.path);
+	for (r = reader_of(p, n); past_point_next(&r, &point);) {
+		touch_str(point.name);
+		touch_str(point.stamp.author);
+	}
+	for (r = reader_of(p, n); past_change_next(&r, &change);) {
+		touch_str(change.path);
+		touch_str(change.old_path);
+		touch_str(change.stamp.author);
+	}
+	for (r = reader_of(p, n); restore_step_next(&r, &step);) {
+		touch_str(step.key);
+		touch_str(step.from);
+	}
+}
+
+/* A store decodes these records in a snapshot or a backup. */
+static void decode_past_records(const uint8_t *p, size_t n)
+{
+	const struct engine_bytes value = {p, n};
+	struct record_point_name name;
+	struct record_journal journal;
+	struct record_image image;
+	struct record_point point;
+	struct record_past past;
+	struct store_inode inode;
+	size_t head;
+
+	(void)record_get_past(value, &past);
+	(void)record_get_point(value, 1, &point);
+	(void)record_get_journal(value, &journal);
+	if (record_get_point_name(value, &name) == NULL)
+		touch_text(name.name, sizeof(name.name));
+	if (record_get_image(value, &image) == NULL)
+		touch_str((struct fs_str){(const char *)image.value.p, (uint32_t)image.value.len});
+	if (record_get_inode_head(value, 1, &inode, &head) == NULL)
+		rfs_check(head <= n);
+}
+
 unsigned decode_all(const uint8_t *p, size_t n)
 {
 	unsigned taken = decode_command(p, n);
 
+	decode_past_lists(p, n);
+	decode_past_records(p, n);
 	for (int type = FRAME_HELLO; type <= FRAME_REVOKE; type++) {
 		struct frame f = {(uint16_t)type, p, (uint32_t)n};
 		struct rfs_err err = {0};
