@@ -48,8 +48,9 @@ static int remove_name(struct store *s, const struct store_walk *w, struct store
 		store_name_unlink(
 		        s, n, &(struct store_name){w->key.first, w->key.second, d.since, d.name});
 	store_state_del(s, &k); /* d.name is in this record, so it is invalid from here on */
-	if (d.ino != 0)         /* a placeholder and no record are the same for the past */
-		store_note(s, RECORD_DENTRY, w->key.first, w->key.second, n->zone);
+	/* A search at a point needs the placeholders, too. They have nothing that a mode must omit. */
+	store_note(s, RECORD_DENTRY, w->key.first, w->key.second,
+	           d.ino != 0 ? n->zone : STORE_ZONE_ALWAYS);
 	return d.ino != 0 ? 1 : 0;
 }
 

@@ -192,12 +192,14 @@ static void compare_name(struct comparison *c, struct past_subject of,
 static void put_under_name(struct comparison *c, struct record_name at,
                            const struct record_image *image)
 {
+	const struct past_subject of = {RECORD_DENTRY, at.dir, at.cookie};
 	const uint64_t ino = c->after.n.attr.ino;
-	struct record_dentry d;
+	char old_name[FS_NAME_BYTES_MAX];
+	struct record_dentry old, now;
 
-	if (compares_dir(c, at.dir) && store_past_dentry(&c->from, at.dir, at.cookie, &d) == 0 &&
-	    d.ino == ino && store_past_dentry(&c->to, at.dir, at.cookie, &d) == 0 && d.ino == ino &&
-	    set_paths(c, d.name))
+	if (compares_dir(c, at.dir) && copy_dentry(&c->from, of, &old, old_name) &&
+	    old.ino == ino && store_past_dentry(&c->to, at.dir, at.cookie, &now) == 0 &&
+	    now.ino == ino && fs_str_cmp(old.name, now.name) == 0 && set_paths(c, now.name))
 		put_change(c, image);
 }
 
