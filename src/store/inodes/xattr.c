@@ -60,7 +60,7 @@ static void save_xattrs(struct store *s, struct store_inode *n)
 		store_state_del(s, &k);
 	else
 		store_state_put(s, &k, s->rec.data, s->rec.len);
-	store_note(s, RECORD_XATTRS, n->attr.ino, 0, n->zone);
+	store_note(s, RECORD_XATTRS, n->attr.ino, 0, n->is_unkept ? STORE_ZONE_ALWAYS : n->zone);
 }
 
 bool store_xattr_remove(struct store *s, struct store_inode *n, struct fs_str name)
