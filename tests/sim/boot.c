@@ -33,6 +33,11 @@ const char *node_address(const struct sim_node *v)
 	return addresses[v->at];
 }
 
+uint32_t node_version(const struct sim_node *v)
+{
+	return v->is_old ? FS_VERSION_MIN : plan_version(&v->sim->plan);
+}
+
 void node_init(struct sim_node *v, struct sim *s, unsigned at)
 {
 	v->sim = s;
@@ -72,7 +77,8 @@ static struct replica_opts make_options(const struct sim_node *v)
 	                .segment_bytes = p->segment_bytes,
 	                .cache_bytes = 16384},
 	        .session_timeout_ms = (uint32_t)p->session_ms,
-	        .protocol_version_max = plan_version(p),
+	        .protocol_version_max = node_version(v),
+	        .starts_history = p->history == SIM_HISTORY_NEW,
 	        .keep_bytes = 32u << 20,
 	        .memory_bytes = rng_permille(r, 300) ? rng_between(r, 8192, 65536) : 8u << 20,
 	        .keep_entries = p->keep_entries,
@@ -140,6 +146,7 @@ void node_start(struct sim_node *v)
 	if (v->broken || v->absent)
 		return;
 	power_on(v);
+	v->is_old = v->sim->now_us < v->sim->plan.upgrade_us;
 	v->inflight_max = (uint32_t)rng_between(&v->sim->rng, 100, 32768);
 	opts = make_options(v);
 	shell.ctx = v;

@@ -183,6 +183,7 @@ static void clock_jump(struct sim *s, struct sim_node *v, struct rng *r)
 	v->clock.date_us += (int64_t)rng_below(r, 20000000) - 10000000;
 	sim_trace(s, "node %u: its clock jumps %llu ms, the date is off by %lld ms", v->at + 1,
 	          ull(us) / 1000, (long long)v->clock.date_us / 1000);
+	s->skipped_us += us;
 	node_set_clock(v, us, v->clock.rate);
 	/* A monotonic clock jumps only if this time has really passed, for example in a suspend.
 	 * Leases rely on that, so the time passes for the hosts, too. */

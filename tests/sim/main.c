@@ -15,7 +15,7 @@
 
 #define SIM_QUICK_SEEDS 2000
 
-/* Seeds that have found an error. When the simulator changes, the same seed gives another run, so a
+/* Seeds that have found an error in runs without history. When the simulator changes, the same seed gives another run, so a
  * seed may no longer show its old error. Seed 1102: a node could not continue to receive a snapshot
  * after the sender had restarted. 6102: after a snapshot could not be installed, the node used a
  * store that was already closed. 5574: the session of a client ended, because all its requests were
@@ -72,7 +72,14 @@ static const char *const total_names[] = {"steps",
                                           "changes of rights",
                                           "operations allowed",
                                           "operations forbidden",
-                                          "events checked"};
+                                          "events checked",
+                                          "points",
+                                          "samples",
+                                          "points dropped",
+                                          "points read",
+                                          "contents not kept",
+                                          "files restored",
+                                          "scrubbed disks searched"};
 
 #define N_TOTALS (sizeof(struct sim_totals) / sizeof(uint64_t))
 _Static_assert(sizeof(total_names) / sizeof(total_names[0]) == N_TOTALS, "each total has a name");
@@ -141,8 +148,14 @@ static void run_range(uint64_t from, uint64_t to, bool stop)
 
 static void run_quick(bool stop)
 {
-	for (size_t i = 0; i < sizeof(kept_seeds) / sizeof(kept_seeds[0]); i++)
-		(void)run(kept_seeds[i], NULL);
+	for (size_t i = 0; i < sizeof(kept_seeds) / sizeof(kept_seeds[0]); i++) {
+		struct sim_plan plan;
+
+		plan_draw(&plan, &(struct rng){kept_seeds[i]});
+		plan.history = SIM_HISTORY_NONE;
+		(void)plan_set(&plan, set);
+		(void)run(kept_seeds[i], &plan);
+	}
 	run_range(1, SIM_QUICK_SEEDS, stop);
 }
 

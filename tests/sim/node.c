@@ -9,8 +9,10 @@
 #include "../../src/base/mem.h"
 #include "../../src/raft/conf.h"
 #include "certs.h"
+#include "editors.h"
 #include "mount.h"
 #include "watch.h"
+#include "watch_past.h"
 
 struct sim_event *node_post(struct sim_node *v, uint64_t after_us, enum sim_event_kind kind)
 {
@@ -81,6 +83,11 @@ void node_end_turn(struct sim_node *v)
 		sim_post(s, rng_between(&s->rng, 1000, 1000000), SIM_RESTART, v->at);
 		return;
 	}
+	/* The log's thread deletes the files that a snapshot has replaced. Only a scrub waits for that. */
+	if (s->plan.secret_bytes != 0 && !v->disk_busy && wal_has_removed_files(v->wal))
+		disk_start(v);
+	watch_past_turn(v);
+	secret_check_node(v);
 	if (more)
 		node_post(v, 1, SIM_WAKE);
 	wake_in_time(v);
@@ -124,7 +131,7 @@ static uint32_t version_of(void *ctx, raft_id id)
 
 	if (id > s->plan.nodes || !s->nodes[id - 1].up || s->blocked[v->at][id - 1])
 		return 0;
-	return plan_version(&s->plan);
+	return node_version(&s->nodes[id - 1]);
 }
 
 static size_t unsent_bytes(void *ctx, void *link)
@@ -156,6 +163,7 @@ static int open_store(void *ctx, const struct store_opts *opts, struct store **o
 	int rc = place_open(v->place, opts, out, err);
 
 	v->store = *out;
+	v->seen.is_store_new = true;
 	if (rc == 0)
 		place_set_key_limits(*out, &v->sim->plan);
 	if (rc == 0 && v->up)

@@ -43,6 +43,7 @@ struct sim_seen {
 	/* the node has begun to install a snapshot since its last start; after a crash, its state
 	 * can also be that of the snapshot */
 	bool switching;
+	bool is_store_new; /* the node has opened its store since its past was checked */
 };
 
 struct sim_job {
@@ -76,6 +77,7 @@ struct sim_node {
 	bool joins;       /* it starts without a list of members, and waits until it is added */
 	bool absent;      /* it does not start, because its host has no certificate (certs.h) */
 	bool full;
+	bool is_old; /* its program supports only the first protocol version */
 
 	/* valid while the node runs */
 	struct replica *replica;
@@ -126,6 +128,7 @@ void node_propose(struct sim_node *v, const struct fs_op *op);
 
 /* boot.c */
 const char *node_address(const struct sim_node *v); /* that of host_node() */
+uint32_t node_version(const struct sim_node *v); /* the newest protocol version that it supports */
 void node_init(struct sim_node *v, struct sim *s, unsigned at);
 /* does nothing if the node is absent, or if the last start failed because of a damaged disk */
 void node_start(struct sim_node *v);
@@ -151,9 +154,11 @@ int place_open(struct sim_place *p, const struct store_opts *opts, struct store 
 /* Files and trees in the simulator are small. Let the store delete them in steps, like large
  * ones. */
 void place_set_limits(struct store *store);
-/* In a run with users, also let a few keys make a long read or a large removal. */
+/* In a run with users, also let a few keys make a long read or a large removal. In one with history,
+ * read and drop points in small steps. */
 void place_set_key_limits(struct store *store, const struct sim_plan *p);
 raft_index place_written(struct sim_place *p); /* the last entry that is in the database itself */
+bool place_contains(struct sim_place *p, const char *text); /* in a value of the database itself */
 void place_crash(struct sim_place *p, struct store *store); /* `store` is NULL if none is open */
 int place_import(struct sim_place *p, const struct store_opts *opts, struct store_import **im,
                  struct rfs_err *err);

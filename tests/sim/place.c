@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <stddef.h>
 #include <stdlib.h>
+#include <string.h>
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
 #include "../../src/store/records/state.h"
@@ -99,6 +100,12 @@ void place_set_limits(struct store *store)
 
 void place_set_key_limits(struct store *store, const struct sim_plan *p)
 {
+	if (p->history != SIM_HISTORY_NONE)
+		store->limits.past_steps = (uint32_t)p->past_steps;
+	if (p->editors > 0)
+		store->limits.read_budget = 20 * p->past_steps;
+	if (p->name_hashes != 0)
+		store->limits.dentry_hash_mask = p->name_hashes - 1;
 	if (p->rights_every_us == 0)
 		return;
 	store->limits.read_budget = 8;
@@ -114,6 +121,19 @@ raft_index place_written(struct sim_place *p)
 	if (p->real->get(p->engine, record_key_bytes(&k), &v, NULL) == 1)
 		rfs_check(record_get_meta(v, &m) == NULL);
 	return m.applied.index;
+}
+
+bool place_contains(struct sim_place *p, const char *text)
+{
+	const struct engine_bytes all = {0};
+	struct engine_cursor *c = p->real->cursor_open(p->engine, NULL, all, all);
+	struct engine_bytes key, value;
+	bool is_found = false;
+
+	while (!is_found && p->real->cursor_next(c, &key, &value, NULL) == 1)
+		is_found = memmem(value.p, value.len, text, strlen(text)) != NULL;
+	p->real->cursor_close(c);
+	return is_found;
 }
 
 void place_crash(struct sim_place *p, struct store *store)

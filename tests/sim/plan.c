@@ -109,6 +109,34 @@ static void draw_errands(struct sim_plan *p, struct rng r)
 	p->weights[FAULT_EXPIRE] = p->weights[FAULT_BREAK] = p->weights[FAULT_QUOTA] = 0;
 }
 
+/* These settings have their own random numbers, so a seed with history=0 is the run that the other
+ * settings describe. */
+static void draw_history(struct sim_plan *p, uint64_t seed)
+{
+	static const uint64_t keep_s[] = {600, 7200, 3 * 86400, PAST_KEEP_S_DEFAULT,
+	                                  PAST_KEEP_S_DEFAULT},
+	                      secret_bytes[] = {0, 100, 5000, SIM_SECRET_BYTES_MAX};
+	struct rng r = {~seed << 16};
+
+	if (p->errand_every_us == 0 && rng_permille(&r, 400))
+		p->history = rng_permille(&r, 600) ? SIM_HISTORY_NEW : SIM_HISTORY_BY_ADMIN;
+	p->keep_s = rng_permille(&r, 500) ? rng_between(&r, 1, 6) : PAST_KEEP_S_DEFAULT;
+	p->history_bytes = rng_permille(&r, 600) ? PAST_BYTES_MIN : PAST_BYTES_DEFAULT;
+	p->past_steps = rng_between(&r, 16, rng_permille(&r, 500) ? 32 : 256);
+	p->modes = sometimes(&r, 600, 1000);
+	if (p->history == SIM_HISTORY_NONE || p->rights_every_us != 0 || !rng_permille(&r, 600))
+		return;
+	p->editors = rng_between(&r, 1, SIM_EDITORS_MAX);
+	p->keep_s = keep_s[rng_below(&r, sizeof(keep_s) / sizeof(keep_s[0]))];
+	p->long_pause = sometimes(&r, 850, 500);
+	p->wrong_date = sometimes(&r, 300, 200);
+	p->huge = sometimes(&r, 200, 100);
+	p->name_hashes = rng_permille(&r, 200) ? 2 : 0;
+	p->secret_bytes = secret_bytes[rng_below(&r, 4)];
+	if (p->history == SIM_HISTORY_BY_ADMIN && rng_permille(&r, 700))
+		p->upgrade_us = rng_between(&r, 300000, p->run_us / 3);
+}
+
 void plan_draw(struct sim_plan *p, struct rng *r)
 {
 	static const unsigned sizes[] = {3, 3, 3, 3, 5, 5, 1, 2, 4};
@@ -138,6 +166,24 @@ void plan_draw(struct sim_plan *p, struct rng *r)
 	p->first_version = rng_permille(r, 150);
 	draw_rights(p, seed);
 	draw_errands(p, *r);
+	draw_history(p, seed);
+}
+
+void plan_settle(struct sim_plan *p)
+{
+	if (p->errand_every_us != 0)
+		p->history = SIM_HISTORY_NONE;
+	if (p->history == SIM_HISTORY_NONE || p->rights_every_us != 0)
+		p->editors = 0;
+	if (p->history != SIM_HISTORY_NONE)
+		p->first_version = 0;
+	if (p->editors == 0) {
+		p->long_pause = p->wrong_date = p->name_hashes = p->secret_bytes = p->upgrade_us =
+		        0;
+		return;
+	}
+	p->clients = p->mounts = p->workstations = 0;
+	p->weights[FAULT_EXPIRE] = p->weights[FAULT_BREAK] = p->weights[FAULT_QUOTA] = 0;
 }
 
 uint32_t plan_version(const struct sim_plan *p)
@@ -177,6 +223,11 @@ static const char *const names[] = {"nodes",
                                     "errand_every_us",
                                     "rights_every_us",
                                     "anonymous",
+                                    "history",
+                                    "editors",
+                                    "keep_s",
+                                    "history_bytes",
+                                    "past_steps",
                                     "drop",
                                     "duplicate",
                                     "slow_message",
@@ -191,6 +242,13 @@ static const char *const names[] = {"nodes",
                                     "lose_key",
                                     "switch_off",
                                     "key_crash",
+                                    "long_pause",
+                                    "wrong_date",
+                                    "modes",
+                                    "huge",
+                                    "name_hashes",
+                                    "secret_bytes",
+                                    "upgrade_us",
                                     "short_us",
                                     "script_fault",
                                     "raise",
@@ -233,7 +291,8 @@ bool plan_set(struct sim_plan *p, const char *text)
 		p->nodes = p->founders;
 	if (p->clients + p->mounts + p->workstations + p->errand_every_us > 0)
 		p->rights_every_us = 0; /* the model of rights knows only the users */
-	return p->founders > 0 && p->nodes <= SIM_NODES_MAX && p->clients <= SIM_CLIENTS_MAX &&
+	return p->editors <= SIM_EDITORS_MAX && p->secret_bytes <= SIM_SECRET_BYTES_MAX &&
+	       p->founders > 0 && p->nodes <= SIM_NODES_MAX && p->clients <= SIM_CLIENTS_MAX &&
 	       p->mounts <= SIM_MOUNTS_MAX && p->workstations <= SIM_WORKSTATIONS_MAX &&
 	       p->delay_min_us <= p->delay_max_us && p->disk_min_us <= p->disk_max_us;
 }

@@ -348,6 +348,9 @@ enum model_verdict model_judge(const struct model_state *m, unsigned user, const
 {
 	struct trial trial = {m, user, MODEL_ALLOWED}, *t = &trial;
 
+	/* A file of the past may have had another place. Only the checks for leaks judge its reads. */
+	if (op->at != 0)
+		return MODEL_EITHER;
 	switch (op->kind) {
 	case FS_OP_LOOKUP: need_name(t, op->entry.parent, op->entry.name); break;
 	case FS_OP_GETATTR:
@@ -381,6 +384,8 @@ enum model_verdict model_judge(const struct model_state *m, unsigned user, const
 		break;
 	case FS_OP_RESOLVE: need_path(t, op->path, ACCESS_STAT); break;
 	case FS_OP_PAST_CHANGES: need_path(t, op->past.path, ACCESS_PASS); break;
+	case FS_OP_RESTORE:
+	case FS_OP_PAST_COMPARE: return MODEL_EITHER; /* they read files of the past, too */
 	case FS_OP_GET: need_path(t, op->path, ACCESS_READ); break;
 	case FS_OP_DELETE: need_path(t, op->path, ACCESS_WRITE); break;
 	case FS_OP_PUT: need_path(t, op->put.path, ACCESS_WRITE); break;
@@ -406,6 +411,7 @@ enum model_verdict model_judge(const struct model_state *m, unsigned user, const
 	case FS_OP_ACCESS_GET:
 	case FS_OP_PAST_LIST:
 	case FS_OP_PAST_FIND:
+	case FS_OP_PAST_USAGE:
 	case FS_OP_ETCD_GRANT:
 	case FS_OP_ETCD_LEASES: break;
 	/* Only an admin or the leader may make these changes. */

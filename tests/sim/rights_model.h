@@ -74,8 +74,8 @@ bool model_may_use_lease(const struct model_state *m, unsigned user, uint64_t le
 
 /* What must become of an operation. The verdict of several arguments is the highest one. */
 enum model_verdict {
-	MODEL_ALLOWED,   /* any result but -EACCES */
-	MODEL_EITHER,    /* the rules have changed since a file lost its name */
+	MODEL_ALLOWED, /* any result but -EACCES */
+	MODEL_EITHER, /* the rules have changed since a file lost its name, or it is read at a point */
 	MODEL_FAILS,     /* any error: a file is closed, and may have been freed */
 	MODEL_FORBIDDEN, /* -EACCES */
 };

@@ -12,6 +12,8 @@
  *   mount.h     clients with caches and leases
  *   workstation.h  processes that use files through the real core of a mount
  *   users.h     clients with limited rights, and an admin who changes these
+ *   editors.h   clients that change a tree with a history, and an admin who limits it
+ *   watch_past.h  compares the history with copies of the tree
  *   certs.h     hosts that join and leave a cluster which manages its certificates
  *   watch.h     checks the invariants of Raft after every step
  *   main.c      the command line
@@ -34,6 +36,8 @@
 #define SIM_CLIENTS_MAX      6
 #define SIM_MOUNTS_MAX       8
 #define SIM_WORKSTATIONS_MAX 3
+#define SIM_EDITORS_MAX      3
+#define SIM_SECRET_BYTES_MAX 17000
 #define SIM_KEYS             3    /* files that the clients share */
 #define SIM_NUMBERS          520  /* in a large write; too many for the file's inode record */
 #define SIM_HISTORY_MAX      4096 /* operations on one key in a run */
@@ -71,6 +75,12 @@ enum sim_fault {
 	SIM_FAULTS,
 };
 
+enum sim_history {
+	SIM_HISTORY_NONE,
+	SIM_HISTORY_NEW,      /* the leader turns the history on */
+	SIM_HISTORY_BY_ADMIN, /* as after an upgrade */
+};
+
 /* The settings of one run, which follow from its seed. Each run has its own selection of faults and
  * its own rates (swarm testing: Groce et al., ISSTA 2012). Times that end in _us are in
  * microseconds. The array `names` in plan.c lists the fields in the same order. */
@@ -95,6 +105,11 @@ struct sim_plan {
 	/* average time between two changes of rights (users.h); 0: the run has no users */
 	uint64_t rights_every_us;
 	uint64_t anonymous; /* 1: the other clients have no certificates, as without TLS */
+	/* enum sim_history. Without history, plan_settle() clears the settings that need it. */
+	uint64_t history;
+	uint64_t editors;               /* they replace the other loads */
+	uint64_t keep_s, history_bytes; /* the limits that the admin sets */
+	uint64_t past_steps;            /* as in struct store_limits */
 
 	/* What a field from `drop` to `fault_every_us` describes does not happen if the field is 0.
 	 * Probabilities are in permille. */
@@ -113,6 +128,15 @@ struct sim_plan {
 	uint64_t lose_key;   /* probability that the authority's key is lost instead */
 	uint64_t switch_off; /* probability that a host is off for seconds instead */
 	uint64_t key_crash;  /* probability that a node ends before it saves the authority's key */
+	/* Probabilities for each step of the admin (editors.h): */
+	uint64_t long_pause; /* that seconds or days pass */
+	uint64_t wrong_date; /* that the date of a node jumps by years */
+	uint64_t modes;      /* that it may choose other modes than PAST_ON */
+	uint64_t huge; /* probability that an editor's file grows to the limit of the history */
+	uint64_t name_hashes;  /* names in directories have only this number of hashes; 0 or 2 */
+	uint64_t secret_bytes; /* size of a file that is destroyed */
+	uint64_t
+	        upgrade_us; /* nodes that start before this time support only the first protocol version */
 	/* In turn for this time, all disks have only the reserve left, and enough space again. */
 	uint64_t short_us;
 	uint64_t
@@ -126,7 +150,9 @@ struct sim_plan {
 };
 
 /* plan.c */
-void plan_draw(struct sim_plan *p, struct rng *r);                     /* r->s is the seed */
+void plan_draw(struct sim_plan *p, struct rng *r); /* r->s is the seed */
+/* Resolve the settings that exclude each other, just before the run. */
+void plan_settle(struct sim_plan *p);
 uint64_t *plan_find(struct sim_plan *p, const char *name, size_t len); /* NULL: no such field */
 uint32_t plan_version(const struct sim_plan *p); /* the newest one that the nodes support */
 /* Change the fields that `text` names, such as "drop=0,clients=1,crash=0". Returns false if the
@@ -225,6 +251,7 @@ struct sim_totals {
 	        local_locks, not_made, forwarded;
 	uint64_t joined, turned_away, revoked, renewed, authorities;
 	uint64_t rules, allowed, forbidden, events;
+	uint64_t points, samples, dropped, points_read, not_kept, restored, scrubs;
 };
 
 struct sim {
@@ -232,6 +259,8 @@ struct sim {
 	struct sim_plan plan;
 	struct rng rng;
 	uint64_t now_us, order;
+	uint64_t
+	        skipped_us; /* time that has passed beside `now_us`, in pauses and jumps of clocks */
 	struct sim_slot *heap;
 	size_t n_heap, cap_heap;
 	struct sim_node *nodes;
@@ -242,8 +271,10 @@ struct sim {
 	struct sim_fate *fates; /* by the number that the change writes */
 	size_t n_fates, cap_fates;
 	struct sim_mount *mounts;
-	struct sim_certs *certs; /* NULL: the cluster does not manage certificates */
-	struct sim_users *users; /* NULL: the run has none */
+	struct sim_certs *certs;     /* NULL: the cluster does not manage certificates */
+	struct sim_users *users;     /* NULL: the run has none */
+	struct sim_editors *editors; /* NULL: the run has no history, or has users */
+	struct past_watch *past;     /* NULL: the run has no history */
 	struct workstations *workstations;
 	struct files_watch *files;
 	struct store *newest; /* a reference store with every entry that any node has applied */
@@ -261,6 +292,11 @@ struct sim {
 	char message[512];
 	struct sim_totals totals;
 };
+
+static inline uint64_t sim_true_us(const struct sim *s)
+{
+	return s->now_us + s->skipped_us;
+}
 
 /* world.c */
 struct sim *sim_new(uint64_t seed);

@@ -140,7 +140,7 @@ static void deliver_to_host(void *ctx)
 	if (!st->greeted && c->streams[TO_NODE].greeted) {
 		st->greeted = true;
 		client_connected(c->host->client, c, c->dialed->id,
-		                 plan_version(&c->host->sim->plan));
+		                 node_version(&c->host->sim->nodes[c->dialed->id - 1]));
 	} else if (take_frame(st, &f)) {
 		client_receive(c->host->client, c, &f);
 	} else {

@@ -8,6 +8,7 @@
 #include "../../src/model/txn.h"
 #include "../support/any_op.h"
 #include "users.h"
+#include "watch_past.h"
 
 #define PICK(s, array) (array)[rng_below(&(s)->rng, sizeof(array) / sizeof((array)[0]))]
 #define LEASES         4u
@@ -364,12 +365,35 @@ static bool is_choosable(enum fs_op_kind kind, bool changes)
 	       kind != FS_OP_SESSION_CLOSE && kind != FS_OP_RENEW && kind != FS_OP_LOCK_AWAIT;
 }
 
+static struct fs_op make_past_read(struct sim *s, unsigned user, uint64_t point)
+{
+	enum fs_op_kind kind = happens(s, 250) ? FS_OP_PAST_CHANGES : FS_OP_NONE;
+	struct fs_op op;
+
+	while (kind != FS_OP_PAST_CHANGES &&
+	       !(fs_op_is_known(kind) && fs_op_has(kind, FS_READS_PAST)))
+		kind = (enum fs_op_kind)rng_below(&s->rng, FS_OP_KINDS_END);
+	op = user_make_op(s, user, kind);
+	if (kind != FS_OP_PAST_CHANGES) {
+		op.at = point;
+		return op;
+	}
+	op.flags = happens(s, 500) ? FS_F_EACH : 0;
+	op.past.path = fs_str_of(happens(s, 500) ? "" : PICK(s, model_dirs));
+	op.past.from = point;
+	op.past.to = happens(s, 500) ? PAST_NOW : watch_past_any_point(s, &s->rng);
+	return op;
+}
+
 struct fs_op user_choose_op(struct sim *s, unsigned user, bool changes)
 {
 	static const enum fs_op_kind frequent[] = {FS_OP_PUT,    FS_OP_MKNOD, FS_OP_ETCD_CHANGE,
 	                                           FS_OP_RENAME, FS_OP_LINK,  FS_OP_SETXATTR};
 	enum fs_op_kind kind = changes && happens(s, 300) ? PICK(s, frequent) : FS_OP_NONE;
+	const uint64_t point = watch_past_any_point(s, &s->rng);
 
+	if (!changes && point != 0 && happens(s, 500))
+		return make_past_read(s, user, point);
 	while (!is_choosable(kind, changes))
 		kind = (enum fs_op_kind)rng_below(&s->rng, FS_OP_KINDS_END);
 	return user_make_op(s, user, kind);

@@ -5,6 +5,7 @@
 #include "../../src/base/mem.h"
 #include "../../src/model/op_table.h"
 #include "../../src/store/footprint.h"
+#include "editors.h"
 #include "node.h"
 
 #define PICK(s, array) (array)[rng_below(&(s)->rng, sizeof(array) / sizeof((array)[0]))]
@@ -202,6 +203,14 @@ static void change_rights(struct sim *s, struct sim_user *admin)
 			node_propose(&s->nodes[i], &op);
 }
 
+static void change_history(struct sim *s, struct sim_user *admin)
+{
+	const struct fs_op op = editor_choose_setting(s);
+
+	if (op.kind != FS_OP_NONE)
+		submit_op(admin, &admin->rules, &op);
+}
+
 /* ---- watches ---- */
 
 static void on_events(void *ctx, const struct wire_events *ev)
@@ -314,6 +323,9 @@ static void work(void *ctx)
 	if (u->at == USER_ADMIN && !u->rules.is_busy &&
 	    rng_below(&s->rng, s->plan.rights_every_us) < step_us)
 		change_rights(s, u);
+	if (u->at == USER_ADMIN && !u->rules.is_busy && s->past != NULL &&
+	    rng_permille(&s->rng, 100))
+		change_history(s, u);
 	if (u->at != USER_ADMIN && !u->read.is_busy)
 		read_something(s, u);
 	if (u->at != USER_READER && !u->change.is_busy &&

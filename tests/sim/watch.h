@@ -19,7 +19,8 @@ struct watch_entry {
 	/* the entry before this one; NULL at index 0, where every log begins */
 	const struct watch_entry *before;
 	uint32_t crc;
-	raft_index conf; /* index of the last configuration that is at or before this entry */
+	uint64_t appended_us; /* by its leader: see sim_true_us() */
+	raft_index conf;      /* index of the last configuration that is at or before this entry */
 	/* the term in which the entry was first committed, by any node; 0: it is not committed */
 	raft_term committed_in;
 	/* digest of the state machine after this entry; 0: no node has applied the entry */

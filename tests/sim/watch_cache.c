@@ -5,9 +5,11 @@
 #include "../../src/base/check.h"
 #include "../../src/model/object.h"
 #include "../../src/store/store.h"
+#include "editors.h"
 #include "mount.h"
 #include "users.h"
 #include "watch_files.h"
+#include "watch_past.h"
 
 static uint64_t hash_result(const struct fs_result *res)
 {
@@ -68,17 +70,21 @@ void watch_cache_applied(struct sim *s, const struct raft_entry *e, const struct
 	uint32_t version;
 
 	if (e->pos.index <= store_applied(s->newest).index ||
-	    (s->calm && s->plan.workstations == 0))
+	    (s->calm && s->plan.workstations == 0 && s->past == NULL))
 		return;
 	if (e->kind == RAFT_ENTRY_VERSION) {
 		rfs_check(wire_get_version(e->data, e->len, &version, NULL) == 0);
 		rfs_check(store_set_version(s->newest, e->pos, version, NULL) == 0);
+		watch_past_applied(s, NULL, NULL);
 		watch_rights_applied(s, NULL, NULL);
 		return;
 	}
 	rfs_check(store_apply(s->newest, e->pos, cmd, &res, NULL) == 0);
+	watch_past_applied(s, cmd, &res);
+	secret_applied(s, cmd);
 	watch_rights_applied(s, cmd, &res);
-	if (cmd != NULL && res.index == e->pos.index && s->users == NULL)
+	if (cmd != NULL && res.index == e->pos.index && s->users == NULL && s->plan.editors == 0 &&
+	    (!s->calm || s->plan.workstations > 0))
 		watch_files_applied(s, cmd, &res);
 	for (unsigned i = 0; i < s->plan.mounts && cmd != NULL && !s->calm; i++) {
 		watch_cache(&s->mounts[i]);

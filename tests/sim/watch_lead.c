@@ -67,8 +67,9 @@ static void check_election(struct sim_node *v, const struct raft_status *st)
 
 /* The maximum size of a log entry, which is that of a large write. The unacknowledged bytes sent to
  * a follower may exceed their limit (inflight_max) only if they are a single entry. */
-#define ENTRY_BYTES_MAX (SIM_NUMBERS * 8 + 100)
-#define CONF_BYTES_MAX  2048u
+#define ENTRY_BYTES_MAX(plan)                                                                      \
+	((plan).editors > 0 ? 4 * SIM_SECRET_BYTES_MAX + 500u : SIM_NUMBERS * 8 + 100u)
+#define CONF_BYTES_MAX 2048u
 
 /* Whether any node is in a newer term than `term`. */
 static bool is_outdated(const struct sim *s, raft_term term)
@@ -90,7 +91,8 @@ static void check_peer(struct sim_node *v, const struct raft_status *st, const s
 		sim_fail(v->sim,
 		         "leader %u: match index %llu is not below next index %llu of node %u",
 		         v->at + 1, ull(ps.match), ull(ps.next), p->at + 1);
-	if (ps.inflight_bytes > v->inflight_max && ps.inflight_bytes > ENTRY_BYTES_MAX)
+	if (ps.inflight_bytes > v->inflight_max &&
+	    ps.inflight_bytes > ENTRY_BYTES_MAX(v->sim->plan))
 		sim_fail(v->sim,
 		         "leader %u has sent %llu unacknowledged bytes to node %u; the limit is %u",
 		         v->at + 1, ull(ps.inflight_bytes), p->at + 1, v->inflight_max);

@@ -77,6 +77,19 @@ static void check_table(const struct viewer *w, const struct fs_result *res)
 	access_free(t);
 }
 
+static void check_changes(const struct viewer *w, struct reader r)
+{
+	struct past_change c;
+
+	(void)past_cursor_get(&r);
+	while (past_change_next(&r, &c)) {
+		if (c.before.ino != 0)
+			check_file(w, c.before.ino, ACCESS_STAT);
+		if (c.after.ino != 0)
+			check_file(w, c.after.ino, ACCESS_STAT);
+	}
+}
+
 static void check_lists(const struct viewer *w, enum fs_op_kind kind, const struct fs_result *res)
 {
 	struct reader r = reader_of(res->data, res->data_len);
@@ -85,7 +98,10 @@ static void check_lists(const struct viewer *w, enum fs_op_kind kind, const stru
 	struct fs_lock lock;
 
 	while (kind == FS_OP_READDIR && fs_dirent_next(&r, &entry))
-		check_file(w, entry.attr.ino, ACCESS_STAT);
+		if (entry.attr.ino != 0)
+			check_file(w, entry.attr.ino, ACCESS_STAT);
+	if (kind == FS_OP_PAST_CHANGES)
+		check_changes(w, r);
 	while ((kind == FS_OP_LOCK_LIST || kind == FS_OP_LOCK_TEST) && fs_lock_next(&r, &lock))
 		check_file(w, lock.ino, ACCESS_READ);
 	while (kind == FS_OP_QUOTA_LIST && fs_quota_next(&r, &quota))
@@ -165,7 +181,7 @@ void watch_reply_leaks(const struct sim_node *v, unsigned user, const struct fs_
 		check_markers(&w, bytes);
 	if (res->has_attr)
 		check_file(&w, res->attr.ino, ACCESS_STAT);
-	if (res->has_attr && !fs_op_is_write(op->kind))
+	if (res->has_attr && !fs_op_is_write(op->kind) && op->at == 0)
 		check_limit(&w, &res->attr);
 	if (res->err == 0)
 		check_lists(&w, op->kind, res);

@@ -63,6 +63,7 @@ void watch_append(struct sim_node *v, const struct raft_entry *e)
 	if (k == NULL) {
 		k = mem_zalloc(sizeof(*k));
 		*k = (struct watch_entry){.pos = e->pos, .before = before, .crc = crc};
+		k->appended_us = sim_true_us(v->sim);
 		k->conf = e->kind == RAFT_ENTRY_CONFIG ? e->pos.index : before->conf;
 		HASH_ADD(hh, w->entries, pos, sizeof(k->pos), k);
 	}

@@ -7,11 +7,13 @@
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
 #include "certs.h"
+#include "editors.h"
 #include "mount.h"
 #include "node.h"
 #include "programs.h"
 #include "users.h"
 #include "watch.h"
+#include "watch_past.h"
 #include "workstation.h"
 
 /* Time after the last fault within which all clients must have their answers, and all nodes the
@@ -119,6 +121,8 @@ void sim_free(struct sim *s)
 		node_free(&s->nodes[i]);
 	workstations_free(s);
 	users_free(s);
+	editors_free(s);
+	watch_past_free(s);
 	mounts_free(s);
 	hosts_free(s);
 	certs_free(s);
@@ -174,7 +178,7 @@ static const char *find_work(const struct sim_node *v, raft_index last)
 	if (st.conf_index > st.commit || raft_get_conf(v->raft)->n_voters != v->sim->plan.nodes ||
 	    raft_get_conf(v->raft)->n_old > 0)
 		return "does not know all nodes as voters";
-	return v->lost ? "lost its disk and is not a member again" : NULL;
+	return v->lost ? "lost its disk and is not a member again" : secret_find_work(v);
 }
 
 /* Why the cluster is not ready for the end of the run, or NULL if it is. `who` becomes the node
@@ -195,12 +199,14 @@ static const char *find_any_work(const struct sim *s, unsigned *who)
 		work = find_work(&s->nodes[i], st.last.index);
 		*who = i;
 	}
-	return work;
+	return work != NULL ? work : watch_points_find_work(s);
 }
 
 static void begin(struct sim *s)
 {
+	plan_settle(&s->plan);
 	mounts_start(s);
+	watch_past_start(s);
 	for (unsigned i = 0; i < s->plan.nodes; i++)
 		node_init(&s->nodes[i], s, i);
 	certs_start(s);
@@ -209,6 +215,7 @@ static void begin(struct sim *s)
 	programs_start(s);
 	workstations_start(s);
 	users_start(s);
+	editors_start(s);
 	if (s->plan.fault_every_us > 0)
 		sim_post(s, rng_below(&s->rng, s->plan.fault_every_us), SIM_FAULT, 0);
 }
@@ -228,6 +235,7 @@ static void run(struct sim *s)
 			sim_trace(s, "the faults are over");
 			mounts_end(s);
 			users_end(s);
+			editors_end(s);
 			faults_end(s);
 			continue;
 		}
@@ -242,6 +250,7 @@ static void run(struct sim *s)
 		take(s, take_first(s));
 	}
 	watch_end(s);
+	watch_past_end(s);
 	history_judge(s);
 }
 

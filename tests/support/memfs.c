@@ -798,6 +798,17 @@ static struct node *must_find(struct memfs *fs, const char *path)
 	return e->node;
 }
 
+bool memfs_contains(struct memfs *fs, const char *text)
+{
+	for (size_t i = 0; i < fs->live.n; i++) {
+		const struct node *f = fs->live.v[i].node;
+
+		if (f->live_size > 0 && memmem(f->live, f->live_size, text, strlen(text)) != NULL)
+			return true;
+	}
+	return false;
+}
+
 bool memfs_exists(struct memfs *fs, const char *path)
 {
 	return names_find(&fs->live, path) != NULL;

@@ -1,0 +1,252 @@
+/* Chooses the operations of the editors and their admin. They take names and inode numbers from the
+ * newest copy of the tree, so most operations succeed. */
+#include <string.h>
+#include "../../src/model/etcd.h"
+#include "../../src/model/restore.h"
+#include "editors.h"
+#include "watch_past.h"
+
+#define PICK(s, array) (array)[rng_below(&(s)->rng, sizeof(array) / sizeof((array)[0]))]
+#define DATA_BYTES_MAX 17000u
+#define FILES_MAX      30u /* editors remove files from a larger tree */
+
+static bool happens(struct sim *s, uint64_t permille)
+{
+	return rng_below(&s->rng, 1000) < permille;
+}
+
+/* ---- arguments ---- */
+
+enum wanted { WANT_ANY, WANT_FILE, WANT_DIR };
+
+static const struct copied_file *choose_in(struct sim *s, const struct tree_copy *t,
+                                           enum wanted want)
+{
+	for (unsigned tries = 0; tries < 12; tries++) {
+		const struct copied_file *f = &t->files[rng_below(&s->rng, t->n)];
+
+		if (strcmp(f->path, SECRET_NAME) != 0 &&
+		    (want == WANT_ANY || S_ISDIR(f->attr.mode) == (want == WANT_DIR)))
+			return f;
+	}
+	return t->files;
+}
+
+static const struct copied_file *choose_file(struct sim *s, enum wanted want)
+{
+	return choose_in(s, watch_past_present(s), want);
+}
+
+static struct fs_str choose_name(struct sim *s)
+{
+	return (struct fs_str){&"abcd"[rng_below(&s->rng, 4)], 1};
+}
+
+/* Large data makes a run slow, so most chunks are small, and lie between holes. */
+static struct fs_str choose_data(struct sim *s)
+{
+	static const uint32_t small[] = {0, 5, 5, 40, 100, 700},
+	                      large[] = {3000, 5000, DATA_BYTES_MAX};
+	static char data[DATA_BYTES_MAX];
+	const uint32_t len = happens(s, 80) ? PICK(s, large) : PICK(s, small);
+
+	memset(data, (int)rng_below(&s->rng, 256), len);
+	return (struct fs_str){data, len};
+}
+
+static uint64_t choose_offset(struct sim *s)
+{
+	static const uint64_t offsets[] = {0,
+	                                   3,
+	                                   50,
+	                                   STORE_INLINE_BYTES - 20,
+	                                   STORE_CHUNK_BYTES - 20,
+	                                   STORE_CHUNK_BYTES,
+	                                   2 * STORE_CHUNK_BYTES + 9};
+
+	if (happens(s, s->plan.huge))
+		return PAST_CONTENT_BYTES_MAX - (happens(s, 700) ? 800 : 0);
+	return PICK(s, offsets);
+}
+
+/* ---- changes ---- */
+
+static struct fs_op change_content(struct sim *s)
+{
+	const struct copied_file *f = choose_file(s, WANT_FILE);
+	const uint64_t ino = f->attr.ino, offset = choose_offset(s);
+	const struct fs_str data = choose_data(s);
+
+	switch (rng_below(&s->rng, 8)) {
+	case 0: return (struct fs_op){FS_OP_WRITE, FS_F_TRUNC, ino, .write = {0, data.p, data.len}};
+	case 1: return (struct fs_op){FS_OP_PUT, .put = {fs_str_of(f->path), data.p, data.len}};
+	case 2:
+		return (struct fs_op){FS_OP_SETATTR, .ino = ino,
+		                      .attr = {.valid = FS_SET_SIZE, .size = offset}};
+	case 3:
+		return (struct fs_op){
+		        FS_OP_FALLOCATE, .ino = ino,
+		        .range = {offset, data.len + (happens(s, 500) ? STORE_CHUNK_BYTES : 1),
+		                  FS_FALLOC_PUNCH}};
+	case 4:
+		return (struct fs_op){FS_OP_COPY, .ino = ino,
+		                      .range = {offset, data.len,
+		                                .from_ino = choose_file(s, WANT_FILE)->attr.ino}};
+	default:
+		return (struct fs_op){FS_OP_WRITE, .ino = ino, .write = {offset, data.p, data.len}};
+	}
+}
+
+static struct fs_op change_attributes(struct sim *s)
+{
+	const uint64_t ino = choose_file(s, WANT_ANY)->attr.ino;
+	const struct fs_str value = choose_data(s),
+	                    name = happens(s, 700) ? FS_STR("user.a") : FS_STR("user.b");
+	const uint32_t number = (uint32_t)rng_below(&s->rng, 01000);
+
+	if (happens(s, 300))
+		return (struct fs_op){
+		        FS_OP_SETATTR, .ino = ino,
+		        .attr = {number, number,
+		                 .valid = happens(s, 500) ? FS_SET_MODE : FS_SET_UID}};
+	if (happens(s, 300))
+		return (struct fs_op){FS_OP_REMOVEXATTR, .ino = ino, .xattr.name = name};
+	return (struct fs_op){FS_OP_SETXATTR, .ino = ino, .xattr = {name, value.p, value.len}};
+}
+
+static struct fs_op add_name(struct sim *s)
+{
+	static const uint32_t modes[] = {S_IFREG | 0644, S_IFREG | 0600, S_IFREG | 0644,
+	                                 S_IFDIR | 0755, S_IFDIR | 0700, S_IFLNK | 0777};
+	const uint64_t dir = choose_file(s, WANT_DIR)->attr.ino;
+	const struct fs_str name = choose_name(s);
+	const uint32_t mode = PICK(s, modes);
+
+	if (happens(s, 200))
+		return (struct fs_op){FS_OP_LINK, .ino = choose_file(s, WANT_FILE)->attr.ino,
+		                      .entry = {dir, name}};
+	return (struct fs_op){
+	        FS_OP_MKNOD,
+	        .create = {dir, name, mode, .target = S_ISLNK(mode) ? name : (struct fs_str){0}}};
+}
+
+static struct fs_op rename_file(struct sim *s)
+{
+	const struct copied_file *f = choose_file(s, WANT_ANY), *dir = choose_file(s, WANT_DIR);
+	const struct fs_str name = choose_name(s);
+
+	return (struct fs_op){FS_OP_RENAME, happens(s, 200) ? FS_F_EXCHANGE : 0,
+	                      .entry = {f->dir, fs_str_of(copied_name(f)), dir->attr.ino, name}};
+}
+
+static struct fs_op remove_name(struct sim *s)
+{
+	const struct copied_file *f = choose_file(s, WANT_ANY);
+
+	if (happens(s, 400))
+		return (struct fs_op){FS_OP_DELETE, FS_F_RECURSIVE, .path = fs_str_of(f->path)};
+	return (struct fs_op){S_ISDIR(f->attr.mode) ? FS_OP_RMDIR : FS_OP_UNLINK,
+	                      .entry = {f->dir, fs_str_of(copied_name(f))}};
+}
+
+/* A transaction is tried first, and one that fails must leave no image. */
+static struct fs_op change_several(struct sim *s)
+{
+	struct buf *steps = &s->editors->steps;
+
+	buf_clear(steps);
+	for (uint64_t n = rng_between(&s->rng, 2, 4); n > 0; n--) {
+		const struct fs_str path = fs_str_of(choose_file(s, WANT_FILE)->path),
+		                    data = choose_data(s);
+
+		fs_txn_put(steps,
+		           happens(s, 650)
+		                   ? &(struct fs_txn_step){FS_TXN_SET, path, 0, data.p, data.len}
+		                   : &(struct fs_txn_step){FS_TXN_DELETE, .key = path});
+	}
+	return (struct fs_op){FS_OP_TXN, .txn = {steps->data, (uint32_t)steps->len}};
+}
+
+/* Bring a file of a point back: in place, or under its old path. */
+static struct fs_op restore_file(struct sim *s)
+{
+	const uint64_t point = watch_past_any_point(s, &s->rng);
+	const struct copied_file *old = choose_in(s, &s->past->entries[point].tree, WANT_ANY);
+	const struct fs_str path = fs_str_of(old->path);
+	const bool exists = tree_find_path(watch_past_present(s), path) != NULL;
+	struct buf *steps = &s->editors->steps;
+
+	buf_clear(steps);
+	restore_step_put(steps, &(struct restore_step){exists ? RESTORE_UPDATE : RESTORE_CREATE,
+	                                               path, .version = UINT64_MAX, .point = point,
+	                                               .old_ino = old->attr.ino});
+	return (struct fs_op){FS_OP_RESTORE, .txn = {steps->data, (uint32_t)steps->len}};
+}
+
+/* A file that vanishes with its session belongs to a program, so its changes are only sampled. */
+static struct fs_op write_heartbeat(struct sim *s)
+{
+	const struct fs_str data = choose_data(s);
+
+	return (struct fs_op){FS_OP_PUT, FS_F_OWNED, .put = {FS_STR("beat"), data.p, data.len}};
+}
+
+struct fs_op editor_choose_change(struct sim *s)
+{
+	static struct fs_op (*const kinds[])(struct sim * s) = {
+	        change_content,    change_content,    change_content, change_content,
+	        change_attributes, change_attributes, add_name,       add_name,
+	        add_name,          add_name,          add_name,       add_name,
+	        rename_file,       rename_file,       remove_name,    change_several,
+	        restore_file,      restore_file,      write_heartbeat};
+
+	if (s->editors->only_machines)
+		return happens(s, 300) ? write_heartbeat(s) : (struct fs_op){.kind = FS_OP_NONE};
+	return watch_past_present(s)->n > FILES_MAX ? remove_name(s) : PICK(s, kinds)(s);
+}
+
+/* ---- settings ---- */
+
+static struct fs_op set_history(struct sim *s)
+{
+	static const enum past_mode modes[] = {PAST_INHERIT, PAST_ON, PAST_METADATA, PAST_OFF};
+	const enum past_mode mode = happens(s, s->plan.modes) ? PICK(s, modes) : PAST_ON;
+
+	return (struct fs_op){FS_OP_PAST_SET,
+	                      .settings = {mode, s->plan.keep_s, s->plan.history_bytes}};
+}
+
+/* Mostly for a directory that has files, or that has its own mode already. */
+static struct fs_op set_dir_mode(struct sim *s)
+{
+	static const enum past_mode modes[] = {PAST_INHERIT, PAST_ON, PAST_METADATA, PAST_OFF,
+	                                       PAST_OFF};
+	const struct past_watch *w = s->past;
+	const uint64_t ino = w->n_dirs > 0 && happens(s, w->n_dirs < 4 ? 400 : 1000)
+	                             ? w->dirs[rng_below(&s->rng, w->n_dirs)].ino
+	                             : choose_file(s, WANT_FILE)->dir;
+	const struct copied_file *dir = tree_find_inode(watch_past_present(s), ino);
+
+	return (struct fs_op){
+	        FS_OP_ACCESS_SET,
+	        .access = {fs_str_of(dir != NULL && dir->dir != 0 ? dir->path : "a/a"),
+	                   FS_ACCESS_HISTORY, .level = PICK(s, modes)}};
+}
+
+struct fs_op editor_choose_setting(struct sim *s)
+{
+	const struct past_watch *w = s->past;
+
+	if (s->plan.history == SIM_HISTORY_NEW && w->modes_at == 0 &&
+	    s->now_us < s->plan.run_us / 4)
+		return (struct fs_op){.kind = FS_OP_NONE}; /* the leader turns it on */
+	if (w->mode == PAST_OFF || w->keep_s != s->plan.keep_s ||
+	    w->bytes_max != s->plan.history_bytes || happens(s, 100))
+		return set_history(s);
+	if (s->plan.editors > 0 && happens(s, s->plan.modes / 2))
+		return set_dir_mode(s);
+	if (happens(s, 600))
+		return (struct fs_op){.kind = FS_OP_NONE};
+	return (struct fs_op){happens(s, 500) ? FS_OP_PAST_NAME : FS_OP_PAST_UNNAME,
+	                      .past.name = choose_name(s)};
+}

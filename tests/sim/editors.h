@@ -1,0 +1,72 @@
+/* The load of the runs with history. An admin changes the settings and names points. In some runs,
+ * editors replace the other loads: real clients that change a small tree in every way, between pauses of
+ * up to a month. They all end when the faults end.
+ *
+ *   editors.c     their lives, the pauses, and the upgrade of the nodes
+ *   editor_ops.c  chooses operations
+ *   secrets.c     the admin writes a secret and destroys it; checks that no disk has it then */
+#ifndef RFS_SIM_EDITORS_H
+#define RFS_SIM_EDITORS_H
+
+#include "../../src/model/command.h"
+#include "host.h"
+
+#define SECRET_NAME "secret" /* in the root; editors leave this file alone */
+
+struct sim_editor {
+	struct sim_host *host;
+	bool is_busy;
+};
+
+enum secret_step {
+	SECRET_WRITE,
+	SECRET_LABEL, /* with an extended attribute */
+	SECRET_REPLACE,
+	SECRET_DELETE,
+	SECRET_DRAIN,
+	SECRET_FORGET_CHUNKS,
+	SECRET_FORGET_XATTRS,
+	SECRET_FORGET_INODE,
+	SECRET_SCRUB,
+	SECRET_DESTROYED,
+};
+
+/* A run has one secret. */
+struct sim_secret {
+	enum secret_step step;
+	uint64_t ino;
+	struct buf numbers;
+	struct past_cursor cursor;
+	bool is_abandoned;   /* a late request has brought the secret back */
+	raft_index scrub_at; /* 0: it is not destroyed yet */
+	bool is_checked[SIM_NODES_MAX];
+};
+
+struct sim_editors {
+	struct sim_editor admin, all[SIM_EDITORS_MAX], owner; /* `owner` is that of the secret */
+	bool only_machines; /* for now, only files that vanish by themselves are changed */
+	struct sim_secret secret;
+	struct buf steps;
+};
+
+/* editors.c */
+void editors_start(struct sim *s);
+void editors_end(struct sim *s); /* when the faults end */
+void editors_free(struct sim *s);
+
+/* editor_ops.c: the strings in an operation are borrowed until the next call. */
+struct fs_op editor_choose_change(struct sim *s);
+/* A change of the settings of the history, or of the names of points. Also for runs with users. */
+struct fs_op editor_choose_setting(struct sim *s);
+
+/* secrets.c */
+/* The next request for the secret; FS_OP_NONE: none for now. */
+struct fs_op secret_next_op(struct sim *s);
+void secret_take_result(struct sim *s, const struct fs_result *res);
+void secret_applied(struct sim *s, const struct store_cmd *cmd); /* by sim.newest */
+/* Search the disk of a running node, once it has finished the scrub. */
+void secret_check_node(struct sim_node *v);
+/* Why node `v` is not ready for the end of the run, or NULL if it is. */
+const char *secret_find_work(const struct sim_node *v);
+
+#endif

@@ -1,0 +1,161 @@
+/* Destroys a file with the operations that `raftctl destroy` uses, and then searches all files and
+ * records of each node for its contents. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../src/base/check.h"
+#include "../../src/store/scrub.h"
+#include "editors.h"
+#include "watch_past.h"
+
+#define MARKER "<the secret>"
+
+/* ---- the requests ---- */
+
+static struct fs_str make_secret(uint64_t len)
+{
+	static char bytes[SIM_SECRET_BYTES_MAX];
+
+	for (size_t i = 0; i < len; i++)
+		bytes[i] = MARKER[i % (sizeof(MARKER) - 1)];
+	return (struct fs_str){bytes, (uint32_t)len};
+}
+
+static void put_number(struct buf *numbers, uint64_t number)
+{
+	struct reader r = reader_of(numbers->data, numbers->len);
+
+	while (reader_left(&r) > 0)
+		if (reader_u64(&r) == number)
+			return;
+	buf_put_u64(numbers, number);
+}
+
+static int compare_numbers(const void *a, const void *b)
+{
+	return (get_le64(a) > get_le64(b)) - (get_le64(a) < get_le64(b));
+}
+
+/* Add the contents that the old inodes had. */
+static void trace_contents(struct sim *s)
+{
+	struct sim_secret *k = &s->editors->secret;
+	uint8_t ino[8];
+	struct fs_op op = {FS_OP_PAST_TRACE, .forget = {PAST_OLD_INODES, ino, sizeof(ino)}};
+	struct fs_result res;
+
+	put_le64(ino, k->ino);
+	do {
+		struct past_trace trace;
+		struct reader r;
+
+		res = tree_read(s, s->newest, &op);
+		rfs_check(res.err == 0);
+		r = reader_of(res.data, res.data_len);
+		op.forget.cursor = past_cursor_get(&r);
+		while (past_trace_next(&r, &trace))
+			if (trace.content != 0)
+				put_number(&k->numbers, trace.content);
+	} while (res.value == 0);
+	if (k->numbers.len > 0)
+		qsort(k->numbers.data, k->numbers.len / 8, 8, compare_numbers);
+}
+
+static struct fs_op forget(struct sim *s, enum fs_op_kind kind, enum past_records records)
+{
+	struct sim_secret *k = &s->editors->secret;
+
+	if (records != PAST_OLD_CHUNKS || k->numbers.len == 0) {
+		buf_clear(&k->numbers);
+		buf_put_u64(&k->numbers, k->ino);
+	}
+	return (struct fs_op){kind, .forget = {records, k->numbers.data, (uint32_t)k->numbers.len,
+	                                       .upto = PAST_NOW, .cursor = k->cursor}};
+}
+
+struct fs_op secret_next_op(struct sim *s)
+{
+	struct sim_secret *k = &s->editors->secret;
+	const struct fs_str secret = make_secret(s->plan.secret_bytes), path = FS_STR(SECRET_NAME);
+
+	if (store_version(s->newest) < FS_VERSION_0_2 || s->now_us < s->plan.run_us / 4)
+		return (struct fs_op){.kind = FS_OP_NONE};
+	switch (k->step) {
+	case SECRET_WRITE: return (struct fs_op){FS_OP_PUT, .put = {path, secret.p, secret.len}};
+	case SECRET_LABEL:
+		return (struct fs_op){FS_OP_SETXATTR, .ino = k->ino,
+		                      .xattr = {FS_STR("user.a"), MARKER, sizeof(MARKER) - 1}};
+	case SECRET_REPLACE: return (struct fs_op){FS_OP_PUT, .put = {path, "other", 5}};
+	case SECRET_DELETE: return (struct fs_op){FS_OP_DELETE, .path = path};
+	case SECRET_DRAIN: return forget(s, FS_OP_PAST_DRAIN, 0);
+	case SECRET_FORGET_CHUNKS:
+		buf_clear(&k->numbers);
+		trace_contents(s);
+		return forget(s, FS_OP_PAST_FORGET, PAST_OLD_CHUNKS);
+	case SECRET_FORGET_XATTRS: return forget(s, FS_OP_PAST_FORGET, PAST_OLD_XATTRS);
+	case SECRET_FORGET_INODE: return forget(s, FS_OP_PAST_FORGET, PAST_OLD_INODES);
+	case SECRET_SCRUB: return (struct fs_op){FS_OP_SCRUB, .forget.cursor = k->cursor};
+	case SECRET_DESTROYED: break;
+	}
+	return (struct fs_op){.kind = FS_OP_NONE};
+}
+
+void secret_take_result(struct sim *s, const struct fs_result *res)
+{
+	struct sim_secret *k = &s->editors->secret;
+	struct reader r = reader_of(res->data, res->data_len);
+
+	if (res->err != 0 && !(k->step == SECRET_DELETE && res->err == -ENOENT))
+		return;
+	if (k->step == SECRET_WRITE) {
+		k->ino = res->attr.ino;
+		watch_past_allow_destroying(s, k->ino);
+	}
+	k->cursor = (struct past_cursor){0};
+	if (k->step >= SECRET_DRAIN && res->value == 0) {
+		if (k->step != SECRET_DRAIN && res->data_len >= PAST_CURSOR_BYTES)
+			k->cursor = past_cursor_get(&r);
+		return;
+	}
+	if (k->step == SECRET_SCRUB)
+		k->scrub_at = res->index;
+	k->step++;
+}
+
+/* ---- the check ---- */
+
+/* A request that was given up, or a copy of one, can reach the log after the later ones. */
+void secret_applied(struct sim *s, const struct store_cmd *cmd)
+{
+	struct sim_secret *k = s->editors != NULL ? &s->editors->secret : NULL;
+	const struct fs_op *op = cmd != NULL ? cmd->op : NULL;
+
+	if (k == NULL || op == NULL || k->step <= SECRET_DELETE)
+		return;
+	if ((op->kind == FS_OP_SETXATTR && op->ino == k->ino) ||
+	    (op->kind == FS_OP_PUT && fs_str_cmp(op->put.path, FS_STR(SECRET_NAME)) == 0))
+		k->is_abandoned = true;
+}
+
+void secret_check_node(struct sim_node *v)
+{
+	struct sim *s = v->sim;
+	struct sim_secret *k = s->editors != NULL ? &s->editors->secret : NULL;
+
+	if (k == NULL || k->scrub_at == 0 || k->is_abandoned || k->is_checked[v->at] ||
+	    store_scrubbed(v->store) < k->scrub_at)
+		return;
+	k->is_checked[v->at] = true;
+	s->totals.scrubs++;
+	if (place_contains(v->place, MARKER))
+		sim_fail(s, "node %u: its store has the secret after the scrub", v->at + 1);
+	if (memfs_contains(v->disk, MARKER))
+		sim_fail(s, "node %u: its log has the secret after the scrub", v->at + 1);
+}
+
+const char *secret_find_work(const struct sim_node *v)
+{
+	return store_scrubbed(v->store) < store_scrub_wanted(v->store) ? "has not finished a scrub"
+	                                                               : NULL;
+}

@@ -1,0 +1,55 @@
+/* Copies of the whole tree, made with the reads that clients have. Contents are copied as hashes. */
+#ifndef RFS_SIM_TREE_COPY_H
+#define RFS_SIM_TREE_COPY_H
+
+#include "../../src/store/store.h"
+#include "sim.h"
+
+enum copied_part { COPIED_CONTENT, COPIED_XATTRS, COPIED_PARTS };
+
+/* A name, and the file that has it. */
+struct copied_file {
+	const char *path;     /* "": the root. Equal paths are the same pointer. */
+	uint64_t dir, cookie; /* 0 for the root */
+	struct fs_attr attr;
+	struct {
+		int err;
+		uint64_t hash;
+	} parts[COPIED_PARTS];
+	int list_err; /* of a directory whose names cannot be read */
+	/* The caller may set these. */
+	enum past_mode mode;
+	bool is_below_off; /* the history of a directory above it is off */
+};
+
+struct tree_copy {
+	struct copied_file *files; /* each directory is before its files */
+	size_t n, cap;
+};
+
+/* Owns the paths of all copies. Initialize it with zeros and `sim`. */
+struct tree_copier {
+	struct sim *sim;
+	struct copied_path *paths;
+};
+void tree_copier_free(struct tree_copier *c);
+
+/* Copy the tree of the point `at`; 0: the present. The contents of a file that has the same version in
+ * `earlier` are not read again. `earlier` may be NULL. Free the copy with free(copy.files). */
+struct tree_copy tree_copy(struct tree_copier *c, struct store *store, uint64_t at,
+                           const struct tree_copy *earlier);
+
+/* These return NULL if there is no such file. */
+const struct copied_file *tree_find_path(const struct tree_copy *t, struct fs_str path);
+const struct copied_file *tree_find_inode(const struct tree_copy *t, uint64_t ino);
+/* The file of `t` that has the name of `f`, in the directory with the same inode number. */
+const struct copied_file *tree_find_name(const struct tree_copy *t, const struct copied_file *f);
+const char *copied_name(const struct copied_file *f);
+
+/* Whether two files are the same inode, with the same contents, mode, owner and extended attributes. */
+bool copied_is_same(const struct copied_file *a, const struct copied_file *b);
+
+/* Read with all rights. The bytes of the result are borrowed until the next read of the store. */
+struct fs_result tree_read(struct sim *s, struct store *store, const struct fs_op *op);
+
+#endif

@@ -1,0 +1,391 @@
+/* Reads points, and the changes between them, from a store, and compares them with the copies. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../src/base/mem.h"
+#include "../../src/model/etcd.h"
+#include "../../src/store/past/images.h"
+#include "watch_past.h"
+
+#define TURN_PERMILLE 4u /* of the turns of a node end with a check */
+#define CHECKS_AT_END 12u
+
+struct check {
+	struct past_watch *w;
+	struct store *store;
+	unsigned node; /* for messages; 0: the reference store */
+};
+
+static struct fs_result read_store(const struct check *c, struct fs_op op)
+{
+	return tree_read(c->w->sim, c->store, &op);
+}
+
+/* ---- one point ---- */
+
+/* Whether a part of a file may be missing at a point. */
+static bool may_lack(const struct check *c, uint64_t point, const struct copied_file *f,
+                     enum copied_part part, int err)
+{
+	const struct past_watch *w = c->w;
+	const struct watched_inode *n = &w->inodes[f->attr.ino];
+	const struct copied_file *now =
+	        tree_find_inode(&w->entries[store_applied(c->store).index].tree, f->attr.ino);
+	const bool has_changed = now == NULL || now->attr.version != f->attr.version;
+
+	if (err == RFS_EDESTROYED)
+		return n->destroyed_at != 0;
+	if (err != RFS_ENOTKEPT)
+		return false;
+	return n->metadata_at >= point || (now == NULL && w->metadata_at >= point) ||
+	       w->omitted_at >= point ||
+	       (has_changed && part == COPIED_CONTENT && f->attr.size > PAST_CONTENT_BYTES_MAX);
+}
+
+/* The chunks of a truncated file and the names in a removed tree are freed by later entries. A point may
+ * show that, up to the next change. */
+static bool has_attr_of_point(const struct check *c, uint64_t point,
+                              const struct copied_file *found)
+{
+	const struct past_watch *w = c->w;
+	raft_index index = point;
+
+	do {
+		const struct copied_file *f =
+		        tree_find_inode(&w->entries[index].tree, found->attr.ino);
+		struct fs_attr attr = found->attr;
+
+		if (f == NULL)
+			return false;
+		attr.blocks = f->attr.blocks;
+		if (memcmp(&attr, &f->attr, sizeof(attr)) == 0)
+			return true;
+	} while (++index < w->n_entries && !w->entries[index].is_in_history);
+	return false;
+}
+
+static void check_file(const struct check *c, uint64_t point, const struct copied_file *expected,
+                       const struct copied_file *found)
+{
+	struct sim *s = c->w->sim;
+	const struct fs_op resolve = {FS_OP_RESOLVE, .at = point, .path = fs_str_of(found->path)};
+
+	if (found->attr.ino != expected->attr.ino ||
+	    (expected->mode != PAST_OFF && !has_attr_of_point(c, point, found)))
+		sim_fail(s, "node %u: '/%s' has wrong attributes at point %llu", c->node,
+		         found->path, ull(point));
+	if (found->dir != 0 && read_store(c, resolve).attr.ino != found->attr.ino)
+		sim_fail(s, "node %u: '/%s' is listed, but not found at point %llu", c->node,
+		         found->path, ull(point));
+	if (found->list_err != (expected->mode == PAST_OFF ? RFS_ENOTKEPT : 0))
+		sim_fail(s, "node %u: listing '/%s' at point %llu gives %d", c->node, found->path,
+		         ull(point), found->list_err);
+	for (enum copied_part part = 0; part < COPIED_PARTS; part++) {
+		const int err = found->parts[part].err;
+
+		s->totals.not_kept += err != 0;
+		if (err != 0 && expected->mode != PAST_OFF &&
+		    !may_lack(c, point, expected, part, err))
+			sim_fail(s, "node %u: reading '/%s' at point %llu gives %d", c->node,
+			         found->path, ull(point), err);
+		if (err == 0 && found->parts[part].hash != expected->parts[part].hash)
+			sim_fail(s, "node %u: '/%s' has wrong %s at point %llu", c->node,
+			         found->path,
+			         part == COPIED_CONTENT ? "contents" : "extended attributes",
+			         ull(point));
+	}
+}
+
+/* A name or an inode of a later tree must not appear. */
+static void check_absent(const struct check *c, uint64_t point)
+{
+	struct past_watch *w = c->w;
+	const struct tree_copy *then = &w->entries[point].tree,
+	                       *later = &w->entries[rng_between(&w->rng, point, w->n_entries - 1)]
+	                                         .tree;
+	uint64_t last_ino = w->entries[point].last_ino;
+
+	/* Up to the next change, inodes can be created where no path of the point leads. */
+	for (raft_index i = point + 1; i < w->n_entries && !w->entries[i].is_in_history; i++)
+		last_ino = w->entries[i].last_ino;
+	for (const struct copied_file *f = later->files; f < later->files + later->n; f++) {
+		const struct fs_op resolve = {FS_OP_RESOLVE, .at = point,
+		                              .path = fs_str_of(f->path)},
+		                   getattr = {FS_OP_GETATTR, .ino = f->attr.ino, .at = point};
+
+		if ((tree_find_path(then, resolve.path) == NULL &&
+		     read_store(c, resolve).err == 0) ||
+		    (f->attr.ino > last_ino && read_store(c, getattr).err == 0))
+			sim_fail(w->sim, "node %u: the later file '/%s' exists at point %llu",
+			         c->node, f->path, ull(point));
+	}
+}
+
+static void check_point(const struct check *c, uint64_t point)
+{
+	const struct tree_copy *expected = &c->w->entries[point].tree,
+	                       found = tree_copy(&c->w->copier, c->store, point, NULL);
+	size_t n = 0;
+
+	for (const struct copied_file *f = expected->files; f < expected->files + expected->n;
+	     f++) {
+		if (f->is_below_off)
+			continue;
+		if (n == found.n || found.files[n].path != f->path)
+			sim_fail(c->w->sim, "node %u: point %llu lists '/%s' instead of '/%s'",
+			         c->node, ull(point),
+			         n < found.n ? found.files[n].path : "(nothing)", f->path);
+		check_file(c, point, f, &found.files[n++]);
+	}
+	if (n < found.n)
+		sim_fail(c->w->sim, "node %u: point %llu lists the further name '/%s'", c->node,
+		         ull(point), found.files[n].path);
+	free(found.files);
+	check_absent(c, point);
+	c->w->sim->totals.points_read++;
+}
+
+/* ---- the changes between two points ---- */
+
+struct difference {
+	const struct check *c;
+	uint64_t from, to; /* log indexes */
+	struct fs_str filter;
+	bool are_neighbours;
+	const struct tree_copy *trees[2];
+	bool *is_listed[2];
+};
+
+static const struct copied_file *mark_listed(struct difference *d, int side, struct fs_str path,
+                                             uint64_t ino)
+{
+	const struct copied_file *f = tree_find_path(d->trees[side], path);
+	const bool is_present = side == 1 && d->to == store_applied(d->c->store).index;
+
+	/* A name that has come back with another cookie is listed as removed and as created. */
+	if (ino == 0 && d->c->w->sim->plan.name_hashes != 0)
+		return NULL;
+	if ((f != NULL ? f->attr.ino : 0) != ino || (f != NULL && f->is_below_off && !is_present))
+		sim_fail(d->c->w->sim,
+		         "node %u: a change from %llu to %llu has a wrong inode for '/%.*s'",
+		         d->c->node, ull(d->from), ull(d->to), (int)path.len, path.p);
+	if (f != NULL)
+		d->is_listed[side][f - d->trees[side]->files] = true;
+	return f;
+}
+
+/* The entry that has removed the name `f`; 0: it has been missing and there again, or its history has
+ * been off. */
+static raft_index find_only_removal(const struct difference *d, const struct copied_file *f)
+{
+	raft_index removal = 0;
+
+	for (raft_index i = d->from + 1; i <= d->to; i++) {
+		const struct tree_copy *t = &d->c->w->entries[i].tree;
+		const struct copied_file *dir = tree_find_inode(t, f->dir),
+		                         *g = tree_find_name(t, f);
+
+		if (dir == NULL || dir->mode == PAST_OFF || (g != NULL && removal != 0))
+			return 0;
+		if (g == NULL && removal == 0)
+			removal = i;
+	}
+	return removal;
+}
+
+static void check_listed(struct difference *d, const struct past_change *change)
+{
+	const struct copied_file *old = mark_listed(d, 0, change->old_path, change->before.ino);
+	const uint64_t index = change->stamp.index;
+	raft_index removal = 0;
+
+	if (mark_listed(d, 1, change->path, change->after.ino) == NULL && old != NULL &&
+	    d->are_neighbours && d->filter.len == 0 && d->c->w->sim->plan.name_hashes == 0)
+		removal = find_only_removal(d, old);
+	if (change->before.ino == change->after.ino &&
+	    change->before.version == change->after.version)
+		sim_fail(d->c->w->sim,
+		         "node %u: '/%.*s' is listed from %llu to %llu without a change",
+		         d->c->node, (int)change->path.len, change->path.p, ull(d->from),
+		         ull(d->to));
+	if (index <= d->from || index > d->to || (removal != 0 && index != removal))
+		sim_fail(d->c->w->sim,
+		         "node %u: the change of '/%.*s' from %llu to %llu names entry %llu",
+		         d->c->node, (int)change->path.len, change->path.p, ull(d->from),
+		         ull(d->to), ull(index));
+}
+
+static void list_changes(struct difference *d, uint64_t to)
+{
+	struct fs_op op = {FS_OP_PAST_CHANGES,
+	                   .past = {.path = d->filter, .from = d->from, .to = to}};
+	struct fs_result res;
+
+	if (d->are_neighbours && rng_permille(&d->c->w->rng, 500))
+		op.flags = FS_F_EACH;
+	do {
+		struct past_change change;
+		struct reader r;
+
+		res = read_store(d->c, op);
+		if (res.err != 0)
+			sim_fail(d->c->w->sim, "node %u: the changes from %llu to %llu give %d",
+			         d->c->node, ull(d->from), ull(d->to), res.err);
+		r = reader_of(res.data, res.data_len);
+		op.past.cursor = past_cursor_get(&r);
+		while (past_change_next(&r, &change))
+			check_listed(d, &change);
+	} while (res.value == 0);
+}
+
+/* With a filter, only a directory that has stayed in place must have its changes listed. */
+static bool must_be_listed(const struct difference *d, int side, const struct copied_file *f)
+{
+	const struct copied_file *dir = tree_find_inode(d->trees[side], f->dir),
+	                         *other_dir = tree_find_inode(d->trees[!side], f->dir),
+	                         *other = tree_find_name(d->trees[!side], f);
+
+	if (other_dir == NULL || other_dir->mode == PAST_OFF || f->mode == PAST_OFF ||
+	    (other != NULL && copied_is_same(f, other)))
+		return false;
+	return d->filter.len == 0 ||
+	       (dir->path == other_dir->path && fs_str_cmp(fs_str_of(dir->path), d->filter) == 0);
+}
+
+/* `to` may be PAST_NOW. */
+static void check_changes(const struct check *c, uint64_t from, uint64_t to, bool are_neighbours)
+{
+	struct past_watch *w = c->w;
+	struct difference d = {c, from, to != PAST_NOW ? to : store_applied(c->store).index,
+	                       FS_STR(""), .are_neighbours = are_neighbours};
+
+	for (int side = 0; side < 2; side++) {
+		d.trees[side] = &w->entries[side == 0 ? d.from : d.to].tree;
+		d.is_listed[side] = mem_calloc(d.trees[side]->n, sizeof(bool));
+	}
+	if (rng_permille(&w->rng, 250))
+		d.filter = fs_str_of(d.trees[0]->files[rng_below(&w->rng, d.trees[0]->n)].path);
+	list_changes(&d, to);
+	for (int side = 0; side < 2; side++) {
+		for (size_t i = 0; i < d.trees[side]->n; i++)
+			if (!d.is_listed[side][i] &&
+			    must_be_listed(&d, side, &d.trees[side]->files[i]))
+				sim_fail(w->sim,
+				         "node %u: the changes from %llu to %llu omit '/%s'",
+				         c->node, ull(d.from), ull(d.to),
+				         d.trees[side]->files[i].path);
+		free(d.is_listed[side]);
+	}
+}
+
+/* ---- a node ---- */
+
+static uint64_t point_or_now(const struct check *c, size_t i)
+{
+	struct store_point p;
+
+	while (store_get_point(c->store, i++, &p))
+		if (!p.is_dropped)
+			return p.index;
+	return PAST_NOW;
+}
+
+static void check_gone(const struct check *c, uint64_t index)
+{
+	const struct fs_op op = {FS_OP_GETATTR, .ino = FS_ROOT_INO, .at = index};
+
+	if (read_store(c, op).err != -ESTALE)
+		sim_fail(c->w->sim, "node %u: the dropped point %llu can be read", c->node,
+		         ull(index));
+}
+
+static void check_node(struct sim_node *v, unsigned times)
+{
+	struct past_watch *w = v->sim->past;
+	const struct check c = {w, v->store, v->at + 1};
+	const raft_index index = store_applied(v->store).index;
+	struct store_point p, next;
+	size_t n = 0;
+
+	if (watch_points_hash(v->store) != w->entries[index].points_hash)
+		sim_fail(v->sim, "node %u: its points after entry %llu differ from those of others",
+		         c.node, ull(index));
+	while (store_get_point(v->store, n, &p))
+		n++;
+	for (; n > 0 && times > 0; times--) {
+		const size_t i = rng_below(&w->rng, n);
+
+		(void)store_get_point(v->store, i, &p);
+		if (p.is_dropped) {
+			check_gone(&c, p.index);
+			continue;
+		}
+		check_point(&c, p.index);
+		check_changes(&c, p.index, point_or_now(&c, rng_between(&w->rng, i, n)), false);
+		if (store_get_point(v->store, i + 1, &next))
+			check_changes(&c, p.index, point_or_now(&c, i + 1), !next.is_dropped);
+	}
+}
+
+void watch_past_turn(struct sim_node *v)
+{
+	struct past_watch *w = v->sim->past;
+
+	if (w != NULL && (v->seen.is_store_new || rng_permille(&w->rng, TURN_PERMILLE)))
+		check_node(v, v->seen.is_store_new ? 2 : 1);
+	v->seen.is_store_new = false;
+}
+
+void watch_past_end(struct sim *s)
+{
+	for (unsigned i = 0; s->past != NULL && i < s->plan.nodes; i++)
+		check_node(&s->nodes[i], 1 + CHECKS_AT_END / (unsigned)s->plan.nodes);
+}
+
+/* ---- what must not be saved ---- */
+
+static void check_no_content(const struct check *c, uint64_t point, const struct copied_file *f)
+{
+	const struct copied_file *then = tree_find_inode(&c->w->entries[point].tree, f->attr.ino);
+	const struct fs_op op = {FS_OP_READ, .ino = f->attr.ino, .at = point, .range.size = 1};
+
+	if (then != NULL && then->mode == PAST_METADATA && c->w->modes_at <= point &&
+	    read_store(c, op).data_len > 0 && then->attr.size <= STORE_INLINE_BYTES)
+		sim_fail(c->w->sim, "point %llu has the contents of '/%s' in the mode metadata",
+		         ull(point), f->path);
+}
+
+/* No read shows these images, but they cost space. Only changes of the present save images for the
+ * newest point. */
+static void check_no_image(const struct check *c, uint64_t point, const struct copied_file *f,
+                           const struct copied_file *now)
+{
+	const struct past_subject name = {RECORD_DENTRY, f->dir, f->cookie},
+	                          inode = {RECORD_INODE, f->attr.ino, 0};
+	const struct copied_file *then = tree_find_inode(&c->w->entries[point].tree, f->attr.ino);
+	struct record_image image;
+
+	if (now == NULL && f->mode != PAST_OFF && c->w->sim->plan.name_hashes == 0 &&
+	    tree_find_inode(watch_past_present(c->w->sim), f->dir) != NULL &&
+	    store_image_get(c->store, name, point, &image) == 1 && image.state == IMAGE_ABSENT)
+		sim_fail(c->w->sim, "the name '/%s' has come and gone, but has an image", f->path);
+	if (f->is_below_off && then != NULL && then->is_below_off &&
+	    store_image_get(c->store, inode, point, &image) == 1 && S_ISREG(f->attr.mode) &&
+	    c->w->modes_at <= point)
+		sim_fail(c->w->sim, "the history of '/%s' is off, but it has an image", f->path);
+}
+
+void watch_past_saved(struct past_watch *w, uint64_t point)
+{
+	const struct check c = {w, w->sim->newest, 0};
+	const struct tree_copy *before = &w->entries[w->n_entries - 2].tree;
+
+	for (const struct copied_file *f = before->files; f < before->files + before->n; f++) {
+		const struct copied_file *now = tree_find_name(watch_past_present(w->sim), f);
+
+		if (now != NULL && now->attr.ino == f->attr.ino && !copied_is_same(f, now))
+			check_no_content(&c, point, f);
+		if (now == NULL || f->is_below_off)
+			check_no_image(&c, point, f, now);
+	}
+}

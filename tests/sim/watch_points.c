@@ -1,0 +1,318 @@
+/* Checks the table of points after each log entry: which points are made, and which are dropped. Ages
+ * are judged by the time that has really passed, so no date and no clock of a node counts. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include "../../src/base/mem.h"
+#include "watch.h"
+#include "watch_past.h"
+
+#define NS_PER_S     1000000000ull
+#define MINUTE_NS    (60 * NS_PER_S)
+#define HOUR_NS      (60 * MINUTE_NS)
+#define DAY_S        86400u
+#define NEWEST_BYTES 1024u /* a smaller newest point may stay in a history that is too large */
+/* A change may wait this long in the leader before it is appended to the log. */
+#define WAIT_S 3u
+/* With more pauses a file may be hot, and with more bytes the credit may be used up. */
+#define PAUSES_MAX      90u
+#define SAVED_BYTES_MAX (900u << 10)
+
+uint64_t watch_points_hash(const struct store *store)
+{
+	struct store_point p;
+	uint64_t hash = 0;
+
+	for (size_t i = 0; store_get_point(store, i, &p); i++) {
+		const uint64_t fields[] = {p.index, p.kind,     p.steady_ns, p.until_steady_ns,
+		                           p.bytes, p.has_name, p.is_dropped};
+
+		for (size_t k = 0; k < sizeof(fields) / sizeof(fields[0]); k++)
+			hash = hash * 1099511628211u + fields[k];
+	}
+	return hash;
+}
+
+/* The newest point before `index`, which may be the pending one. Its index is 0 if there is none. */
+static struct past_point read_point_before(const struct past_watch *w, uint64_t index)
+{
+	const struct fs_result res =
+	        tree_read(w->sim, w->sim->newest,
+	                  &(struct fs_op){FS_OP_PAST_LIST, .past = {.to = index, .count = 1}});
+	struct reader r = reader_of(res.data, res.data_len);
+	struct past_point p = {0};
+	struct past_status st;
+
+	return past_status_next(&r, &st) && past_point_next(&r, &p) ? p : (struct past_point){0};
+}
+
+/* The first change after a point, or else the newest entry. */
+static raft_index find_end(const struct past_watch *w, uint64_t point)
+{
+	raft_index end = point + 1;
+
+	while (end < w->n_entries - 1 && !w->entries[end].is_in_history)
+		end++;
+	return end;
+}
+
+/* ---- making points ---- */
+
+enum difference { NO_DIFFERENCE, BY_PROGRAMS, BY_ANYONE };
+
+/* How the files of `a` that the history keeps differ in `b`. Files that vanish by themselves belong to
+ * programs. */
+static enum difference find_difference(const struct tree_copy *a, const struct tree_copy *b)
+{
+	enum difference found = NO_DIFFERENCE;
+
+	for (const struct copied_file *f = a->files; a->files != b->files && f < a->files + a->n;
+	     f++) {
+		const struct copied_file *g = tree_find_name(b, f);
+
+		if (f->mode == PAST_OFF ||
+		    (g != NULL && (g->mode == PAST_OFF || copied_is_same(f, g))))
+			continue;
+		if (f->attr.owner != 0 || f->attr.ttl_s != 0)
+			return BY_PROGRAMS;
+		found = BY_ANYONE;
+	}
+	return found;
+}
+
+/* Whether the change follows a pause of the whole cluster, and no other limit can have been reached. */
+static bool is_at_human_pace(const struct past_watch *w, const struct store_cmd *cmd)
+{
+	return cmd != NULL && cmd->session != 0 && w->last_change.index != 0 &&
+	       cmd->time_ns > w->last_change.date_ns + 2 * NS_PER_S &&
+	       cmd->steady_ns > w->last_change.steady_ns + 2 * NS_PER_S &&
+	       w->n_pauses < PAUSES_MAX && w->saved_bytes < SAVED_BYTES_MAX;
+}
+
+static void check_change(struct past_watch *w, const struct store_cmd *cmd, enum difference how)
+{
+	const raft_index index = w->n_entries - 1;
+	const struct past_point after = read_point_before(w, index + 1),
+	                        before = read_point_before(w, index);
+	const bool is_full = w->status.bytes > w->bytes_max + w->bytes_max / 4,
+	           has_lasted = w->last_change.index != 0 && cmd != NULL &&
+	                        cmd->steady_ns > w->last_change.steady_ns + MINUTE_NS;
+
+	if (after.stamp.index != index || before.until_index != find_end(w, before.stamp.index))
+		sim_fail(w->sim, "entry %llu changes files, but the history does not say so",
+		         ull(index));
+	if (after.kind == PAST_CHANGE && before.until_index != index)
+		sim_fail(w->sim, "entry %llu has a point after it, but none before it", ull(index));
+	if (is_full && after.kind == PAST_CHANGE)
+		sim_fail(w->sim, "entry %llu makes a point, although the history is far too large",
+		         ull(index));
+	if (!is_full && has_lasted && before.until_index != index)
+		sim_fail(w->sim,
+		         "entry %llu ends a tree that has lasted a minute, but has no point",
+		         ull(index));
+	if (!is_full && how == BY_ANYONE && is_at_human_pace(w, cmd) && after.kind != PAST_CHANGE)
+		sim_fail(w->sim, "entry %llu is a change at human pace, but has no point",
+		         ull(index));
+	watch_past_saved(w, before.stamp.index);
+}
+
+static void follow_changes(struct past_watch *w, const struct store_cmd *cmd)
+{
+	const raft_index index = w->n_entries - 1;
+	const struct tree_copy *before = &w->entries[index - 1].tree,
+	                       *now = &w->entries[index].tree;
+	const enum difference gone = find_difference(before, now),
+	                      come = find_difference(now, before);
+	const struct past_point newest = read_point_before(w, index + 1);
+
+	if (gone != NO_DIFFERENCE || come != NO_DIFFERENCE)
+		check_change(w, cmd,
+		             gone == BY_PROGRAMS || come == BY_PROGRAMS ? BY_PROGRAMS : BY_ANYONE);
+	if (newest.stamp.index != index)
+		return;
+	w->entries[index].is_in_history = true;
+	w->n_pauses += (uint64_t)newest.stamp.date_ns - w->last_change.date_ns > NS_PER_S / 4;
+	w->last_change.index = index;
+	w->last_change.date_ns = (uint64_t)newest.stamp.date_ns;
+	w->last_change.steady_ns = store_steady_ns(w->sim->newest);
+}
+
+/* ---- names ---- */
+
+static size_t find_name(const struct past_watch *w, struct fs_str text)
+{
+	size_t i = 0;
+
+	while (i < PAST_NAMES_MAX - 1 && fs_str_cmp(fs_str_of(w->names[i].text), text) != 0)
+		i++;
+	return i;
+}
+
+static void follow_names(struct past_watch *w, const struct fs_op *op, const struct fs_result *res)
+{
+	const size_t i = find_name(w, op->kind == FS_OP_PAST_NAME ? FS_STR("") : op->past.name);
+
+	if (op->kind == FS_OP_PAST_UNNAME)
+		memset(&w->names[i], 0, sizeof(w->names[i]));
+	if (op->kind != FS_OP_PAST_NAME)
+		return;
+	memcpy(w->names[i].text, op->past.name.p, op->past.name.len);
+	w->names[i].point = res->value;
+	if (read_point_before(w, PAST_NOW).stamp.index != res->value)
+		sim_fail(w->sim, "point %llu gets a name, but is not the present tree",
+		         ull(res->value));
+}
+
+static void check_names(struct past_watch *w)
+{
+	for (size_t i = 0; i < PAST_NAMES_MAX; i++) {
+		struct fs_op op;
+		struct fs_result res;
+
+		if (w->names[i].point == 0)
+			continue;
+		op = (struct fs_op){FS_OP_PAST_FIND,
+		                    .past = {fs_str_of(w->names[i].text), .by = PAST_BY_NAME}};
+		res = tree_read(w->sim, w->sim->newest, &op);
+		if (w->mode == PAST_OFF ? res.err != -ENOENT
+		                        : res.err != 0 || res.value != w->names[i].point)
+			sim_fail(w->sim, "the name of point %llu gives point %llu and the error %d",
+			         ull(w->names[i].point), ull(res.value), res.err);
+		if (w->mode == PAST_OFF)
+			memset(&w->names[i], 0, sizeof(w->names[i]));
+	}
+}
+
+/* ---- dropping points ---- */
+
+/* Whether `age_s` can have passed since an entry on a clock that runs a tenth too fast. */
+static bool may_be_older(const struct past_watch *w, raft_index index, uint64_t age_s)
+{
+	const uint64_t us = sim_true_us(w->sim) - w->sim->watch->committed[index]->appended_us;
+
+	return (us + us / 10) / 1000000 + WAIT_S >= age_s;
+}
+
+static bool is_dense_sample(const struct past_watch *w, size_t i)
+{
+	const struct store_point *p = &w->points[i].p;
+
+	return p->kind == PAST_SAMPLE && i > 0 &&
+	       p->steady_ns / HOUR_NS == w->points[i - 1].p.steady_ns / HOUR_NS;
+}
+
+static void check_dropped(const struct past_watch *w, size_t i)
+{
+	const struct sim *s = w->sim;
+	const struct watched_point *old = &w->points[i];
+
+	w->sim->totals.dropped++;
+	if (w->mode == PAST_OFF || old->is_excess || s->totals.full > 0 || s->plan.short_us != 0 ||
+	    may_be_older(w, find_end(w, old->p.index), old->keep_s) ||
+	    (old->was_dense && may_be_older(w, find_end(w, old->p.index), DAY_S)))
+		return;
+	sim_fail(w->sim, "point %llu is dropped, although the limits allow it to stay",
+	         ull(old->p.index));
+}
+
+/* Mark the oldest points that have the excess bytes together. Returns whether there is any. */
+static bool mark_excess(struct past_watch *w, bool only_samples)
+{
+	uint64_t bytes = 0;
+
+	for (size_t i = 0; i < w->n_points && w->status.bytes > w->bytes_max + bytes; i++) {
+		struct watched_point *p = &w->points[i];
+		const bool is_newest = i == w->n_points - 1;
+
+		if (p->p.has_name || (only_samples && (p->p.kind != PAST_SAMPLE || is_newest)) ||
+		    (is_newest && (bytes > 0 || p->p.bytes < NEWEST_BYTES)))
+			continue;
+		p->is_excess = true;
+		bytes += p->p.bytes;
+	}
+	return bytes > 0;
+}
+
+static void follow_points(struct past_watch *w)
+{
+	struct watched_point *now = NULL;
+	size_t n = 0, cap = 0, old = 0;
+	struct store_point p;
+
+	for (size_t i = 0; store_get_point(w->sim->newest, i, &p); i++) {
+		if (p.is_dropped)
+			continue;
+		while (old < w->n_points && w->points[old].p.index < p.index)
+			check_dropped(w, old++);
+		now = mem_grow(now, &cap, n + 1, sizeof(*now));
+		if (old < w->n_points) {
+			now[n] = w->points[old++];
+		} else {
+			now[n] = (struct watched_point){.keep_s = w->keep_s};
+			w->sim->totals.points++;
+			w->sim->totals.samples += p.kind == PAST_SAMPLE;
+			sim_trace(w->sim, "point %llu of kind %d", ull(p.index), p.kind);
+		}
+		now[n].p = p;
+		now[n].keep_s = MIN(now[n].keep_s, w->keep_s);
+		n++;
+	}
+	while (old < w->n_points)
+		check_dropped(w, old++);
+	free(w->points);
+	w->points = now;
+	w->n_points = n;
+	for (size_t i = 0; i < n; i++)
+		now[i].was_dense |= is_dense_sample(w, i);
+}
+
+void watch_points_applied(struct past_watch *w, const struct store_cmd *cmd,
+                          const struct fs_result *res)
+{
+	const struct past_status status = store_past_status(w->sim->newest);
+
+	if (status.mode != w->mode || (status.n_points > 0) != (w->mode != PAST_OFF))
+		sim_fail(w->sim, "the history has the mode %d and %llu points, but was set to %d",
+		         status.mode, ull(status.n_points), w->mode);
+	if (w->mode == PAST_OFF)
+		w->last_change.index = 0;
+	else
+		follow_changes(w, cmd);
+	if (cmd != NULL)
+		follow_names(w, cmd->op, res);
+	check_names(w);
+	follow_points(w);
+	w->saved_bytes += MAX(status.bytes, w->status.bytes) - w->status.bytes +
+	                  (status.n_points > w->status.n_points ? 512 : 0);
+	w->status = status;
+	w->has_excess = !status.is_dropping && (mark_excess(w, true) || mark_excess(w, false));
+}
+
+/* ---- the end of the run ---- */
+
+const char *watch_points_find_work(const struct sim *s)
+{
+	const struct past_watch *w = s->past;
+	uint64_t now_ns;
+
+	if (w == NULL)
+		return NULL;
+	if (w->status.is_dropping || (w->mode == PAST_OFF && w->status.bytes > 0))
+		return "has not finished dropping points";
+	if (w->has_excess)
+		return "has a history with too many bytes";
+	now_ns = store_steady_ns(s->newest);
+	for (size_t i = 0; i + 1 < w->n_points; i++) {
+		const uint64_t ended_ns = w->points[i + 1].p.steady_ns;
+
+		if (w->points[i].p.has_name)
+			continue;
+		if (ended_ns + w->keep_s * NS_PER_S >= now_ns &&
+		    (!is_dense_sample(w, i) || ended_ns + DAY_S * NS_PER_S >= now_ns))
+			continue;
+		return "has a point that is too old";
+	}
+	return NULL;
+}
