@@ -5,6 +5,7 @@
 #define RFS_RAFTCTL_PAST_GROUPS_H
 
 #include "../../model/past.h"
+#include "step.h"
 
 enum past_verb {
 	PAST_CREATED,
@@ -45,12 +46,6 @@ const char *past_verb_name(enum past_verb verb);
 int past_path_cmp(const char *a, const char *b);
 /* Turn each removal and creation of the same inode into the two halves of a rename. */
 void past_find_renames(struct past_line *lines, size_t n);
-
-/* The time between two neighbouring points. */
-struct past_step {
-	int64_t first_ns, last_ns; /* the dates of the first and the last change */
-	bool is_exact;             /* there is only one change between the points */
-};
 
 /* Borrows the group. A result other than 0 is returned by the function that has called it. */
 typedef int past_group_cb(const struct past_group *g, void *ctx);

@@ -3,7 +3,8 @@
 #define RFS_RAFTCTL_PAST_LINKS_H
 
 #include "../../base/hash.h"
-#include "groups.h"
+#include "../../model/past.h"
+#include "step.h"
 
 #define PAST_PAUSE_NS 2000000000ll /* a longer pause ends a command */
 
