@@ -3,6 +3,7 @@
 #include "owner.h"
 
 #include <errno.h>
+#include "../records/notes.h"
 #include "../records/steady.h"
 
 #define NS_PER_S 1000000000ull
@@ -11,6 +12,8 @@
  * If no file expires within SOON_NS, it waits for IDLE_NS instead. */
 #define SOON_NS (60 * NS_PER_S)
 #define IDLE_NS (10 * NS_PER_S)
+/* The first commands of a new leader get the stored time. If that were old, so would be their points. */
+#define PAST_LAG_NS (3600 * NS_PER_S)
 
 /* Move the record of the inode `ino` from one list to another; 0: no list. */
 static void move_record(struct store *s, enum record_kind kind, uint64_t ino, uint64_t from,
@@ -108,6 +111,8 @@ bool store_steady_is_behind(struct store *s, uint64_t steady_ns)
 
 	if (s->version < FS_VERSION_0_2 || lag_ns < STORED_LAG_NS)
 		return false;
+	if (store_keeps_past(s) && lag_ns > PAST_LAG_NS)
+		return true;
 	return store_get_expired(s, lag_ns < IDLE_NS ? steady_ns + SOON_NS : UINT64_MAX - 1, &ino,
 	                         1) > 0;
 }
