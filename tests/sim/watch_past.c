@@ -72,7 +72,7 @@ static void note_modes(struct past_watch *w, struct tree_copy *t, raft_index ind
 		f->mode = dir != NULL ? dir->mode : w->mode;
 		if (!f->is_below_off && own < w->n_dirs && w->dirs[own].mode != PAST_INHERIT)
 			f->mode = w->dirs[own].mode;
-		if (f->mode == PAST_METADATA)
+		if (f->mode == PAST_METADATA || (f->mode == PAST_OFF && w->mode != PAST_OFF))
 			n->metadata_at = w->metadata_at = index;
 	}
 }

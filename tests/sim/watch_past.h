@@ -55,7 +55,7 @@ struct past_watch {
 	} dirs[WATCHED_DIRS_MAX];
 	size_t n_dirs;
 	raft_index modes_at;    /* the last entry that has changed a mode */
-	raft_index metadata_at; /* the last one after which some directory had PAST_METADATA */
+	raft_index metadata_at; /* the last one after which some directory kept no contents */
 	/* The last entry after which the store may omit old contents in any mode: the disks were full, or a
 	 * zone has ended, so that the mode of its removed files is not known. */
 	raft_index omitted_at;

@@ -164,7 +164,8 @@ START_TEST(test_a_directory_may_keep_only_metadata_or_nothing)
 	uint64_t before, point;
 
 	(void)edit("meta/key", "old");
-	before = edit("off/key", "old");
+	before = edit("off/key", "older");
+	(void)edit("off/key", "old");
 	OK(set_history("meta", PAST_METADATA));
 	OK(set_history("off", PAST_OFF));
 	(void)edit("off/key", "first");
@@ -175,7 +176,8 @@ START_TEST(test_a_directory_may_keep_only_metadata_or_nothing)
 	OK(RUN(FS_OP_RESOLVE, .at = point, .path = FS_STR("meta/key")));
 	ck_assert_uint_eq(k.res.attr.size, 5);
 	ck_assert_int_eq(RUN(FS_OP_RESOLVE, .at = point, .path = FS_STR("off/key")), RFS_ENOTKEPT);
-	ck_assert(was(before, "off/key", "old"));
+	ck_assert(was(before, "off/key", "older"));
+	ck_assert_int_eq(get_at(before + 1, "off/key"), RFS_ENOTKEPT);
 	OK(set_history("off", PAST_INHERIT));
 	before = edit("off/key", "third");
 	(void)edit("off/key", "fourth");
@@ -219,6 +221,33 @@ START_TEST(test_a_point_is_too_old_when_its_successor_is)
 }
 END_TEST
 
+START_TEST(test_an_image_that_has_not_moved_yet_is_not_saved_again)
+{
+	uint64_t first, last;
+
+	(void)edit("off/a", "1");
+	first = edit("off/b", "1");
+	last = edit("other", "");
+	OK(set_history("off", PAST_OFF));
+	(void)edit("off/a", "22");
+	(void)edit("off/b", "22");
+	k.s->limits.past_steps = 1;
+	drop_some(last);
+	(void)edit("off/b", "333");
+	drop(0);
+	OK(RUN(FS_OP_RESOLVE, .at = first, .path = FS_STR("off/b")));
+	ck_assert_uint_eq(k.res.attr.size, 1);
+}
+END_TEST
+
+START_TEST(test_the_clock_is_stored_at_least_each_hour)
+{
+	(void)edit("a", "1");
+	ck_assert(!store_steady_is_behind(k.s, k.time_ns + HOUR_S / 2 * SECOND_NS));
+	ck_assert(store_steady_is_behind(k.s, k.time_ns + 2 * HOUR_S * SECOND_NS));
+}
+END_TEST
+
 START_TEST(test_samples_go_first_and_names_stay)
 {
 	static char large[8000];
@@ -256,6 +285,8 @@ int main(void)
 	tcase_add_test(tc, test_a_directory_may_keep_only_metadata_or_nothing);
 	tcase_add_test(tc, test_the_past_follows_the_present_rights);
 	tcase_add_test(tc, test_a_point_is_too_old_when_its_successor_is);
+	tcase_add_test(tc, test_an_image_that_has_not_moved_yet_is_not_saved_again);
+	tcase_add_test(tc, test_the_clock_is_stored_at_least_each_hour);
 	tcase_add_test(tc, test_samples_go_first_and_names_stay);
 	suite_add_tcase(suite, tc);
 	return kit_run(suite);

@@ -145,7 +145,7 @@ static bool save_image(struct store *s, const struct store_note *note, enum past
 {
 	const struct engine_record *now = s->e->batch[note->change].record;
 	const struct past_subject of = {note->kind, note->first, note->second};
-	const bool omits = mode == PAST_METADATA || must_omit_contents(s, note);
+	const bool omits = mode != PAST_ON || must_omit_contents(s, note);
 	const bool is_stamped = removes_name(note, now) && s->notes->pace != PACE_NONE;
 	struct record_image image;
 	int rc = store_image_get(s, of, point->stamp.index, &image);
@@ -173,7 +173,7 @@ static bool save_image(struct store *s, const struct store_note *note, enum past
 	return true;
 }
 
-/* A zone whose history is off saves its records only for the last point that has it. */
+/* A zone whose history is off saves its records only for the last point that has it, and without contents. */
 static void save_images(struct store *s, struct record_point *newest, bool must_save_newest)
 {
 	for (size_t i = 0; i < s->notes->n && s->fail.code == 0; i++) {
