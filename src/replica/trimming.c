@@ -5,9 +5,8 @@
 #include "../base/text.h"
 #include "retention.h"
 
-#define CHECK_MS  1000u
-#define LOST_MS   2000u /* if an entry is not applied by then, propose another */
-#define DISK_PART 16u   /* the history gets at most this part of the leader's disk */
+#define CHECK_MS 1000u
+#define LOST_MS  2000u /* if an entry is not applied by then, propose another */
 
 /* After the disks have become full: */
 #define WHOLE_MS   1000u /* the history stays for this time: a compaction needs space briefly */
@@ -126,7 +125,7 @@ void trimming_explain_refusal(struct trimming *t)
 
 static uint64_t choose_bytes_max(const struct trimming *t, const struct past_status *st)
 {
-	const uint64_t of_disk = space_total_bytes(t->space) / DISK_PART,
+	const uint64_t of_disk = space_total_bytes(t->space) / PAST_DISK_PART,
 	               usual = of_disk != 0 && of_disk < st->bytes_max ? of_disk : st->bytes_max,
 	               full_ms = t->is_full ? core_now_ms(t->core) - t->full_since_ms : 0;
 	uint64_t kept = space_reserve_bytes(t->space) / KEPT_PART;
