@@ -24,7 +24,7 @@ from waiting import probe  # noqa: E402
 
 CASES = ["flat-delete", "nested-delete", "flat-rm", "nested-rm"]
 STEPS = 1000  # files that one transaction creates
-PART_STEPS = 256  # of a revert that is not atomic
+PART_STEPS = 64  # of a revert that is not atomic
 SECONDS_MAX = 1800
 
 

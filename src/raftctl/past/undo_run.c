@@ -12,7 +12,7 @@
 #include "undo.h"
 
 /* A plan that is not atomic anyway is sent in small parts, because other clients wait for each one. */
-#define PART_STEPS   256u
+#define PART_STEPS   64u
 #define PART_BYTES   (1u << 20)
 #define LINES_MAX    20u /* of a list for people, except with --dry-run */
 #define NOTHING_DONE "Nothing was changed"
