@@ -68,7 +68,8 @@ void store_prefetch(struct store *s, const struct fs_op *ops, size_t n)
 	size_t left = 0;
 
 	rfs_check(n <= STORE_PREFETCH_MAX);
-	if (s->e->table.n < RECORDS_MIN)
+	if (s->e->table.n < RECORDS_MIN ||
+	    2 * s->m.counts.inodes < RECORDS_MIN) /* no path leads to an image */
 		return;
 	for (size_t i = 0; i < n; i++) {
 		paths[left] = path_rest_of(&ops[i]);
