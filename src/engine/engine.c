@@ -71,6 +71,12 @@ static void add_to_cache(struct store_engine *e, struct engine_bytes key,
 	shrink_cache(e);
 }
 
+static bool is_cold(const struct store_engine *e, const struct engine_record *r)
+{
+	return r->value_len > CACHED_VALUE_MAX ||
+	       (e->cold_from != 0 && r->key_len > 0 && r->bytes[0] >= e->cold_from);
+}
+
 /* Free a layer. Its records will probably be used again, so the small ones stay in the cache. */
 static void move_to_cache(struct store_engine *e, struct layer *l)
 {
@@ -80,8 +86,7 @@ static void move_to_cache(struct store_engine *e, struct layer *l)
 		if (i + RELEASE_AHEAD < l->n)
 			__builtin_prefetch(l->records[i + RELEASE_AHEAD]);
 		r->in_layer = false;
-		if (r->replaced ||
-		    (r->value_len > CACHED_VALUE_MAX && record_table_remove(&e->table, r)))
+		if (r->replaced || (is_cold(e, r) && record_table_remove(&e->table, r)))
 			free(r);
 		else
 			e->cached_bytes += engine_record_bytes(r);

@@ -44,6 +44,9 @@ struct store_engine {
 	size_t layer_bytes_max; /* for all layers together */
 	size_t cached_bytes;    /* of the records that no layer owns */
 	size_t bytes_max;       /* for layers, cache and table together */
+	/* Keys with this first byte or a higher one are rarely read, so a flush does not leave them in
+	 * the cache. 0: none. */
+	uint8_t cold_from;
 
 	/* The open batch: the changes since the last commit. */
 	struct engine_undo {

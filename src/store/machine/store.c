@@ -241,6 +241,8 @@ int store_open(struct store **out, const char *dir, const struct store_opts *opt
 	s->settings =
 	        (struct record_settings){PAST_INHERIT, PAST_KEEP_S_DEFAULT, PAST_BYTES_DEFAULT, 0};
 	rc = open_engine(s, dir, err);
+	if (rc == 0)
+		s->e->cold_from = RECORD_CHUNK_IMAGE; /* the past */
 	if (rc == 0 && opts->memory_bytes != 0)
 		engine_set_memory(s->e, opts->memory_bytes);
 	if (rc == 0 && (load_state(s) != 0 || (!opts->read_only && store_commit(s, NULL) != 0)))
