@@ -48,12 +48,15 @@ COMMANDS = [
 ]
 
 
-def test_each_command_is_one_group_of_the_log(shared):
-    cluster, top = shared.cluster, shared.fresh()[0]
+def test_each_command_is_one_group_of_the_log(env):
+    cluster = env.cluster(n=1)  # on the shared one, the changes of earlier tests would count for the pace
+    a, b = cluster.mount("a"), cluster.mount("b")
+    top = a / "top"
+    top.mkdir()
     sh(top, "echo 0 > first")
     for number, (script, wanted) in enumerate(COMMANDS):
         # After 64 changes without a pause, a session is only sampled.
-        mount = shared.a if number % 2 else shared.b
+        mount = a if number % 2 else b
         before = now(cluster)
         sh(mount / top.name, script)
         equal(groups(cluster, top.name, "--since", before), wanted, f"the log of {script!r}")
@@ -115,8 +118,10 @@ def on_terminal(cluster, *args):
         os.close(slave)
 
 
-def test_patch_turns_one_point_into_another(env, shared):
-    cluster, top = shared.cluster, shared.fresh()[0]
+def test_patch_turns_one_point_into_another(env):
+    cluster = env.cluster(n=1)
+    top = cluster.mount() / "top"
+    top.mkdir()
     ctl, key = cluster.ctl, top.name
     sh(top, r"""seq 20 > text; printf a > open; : > empty; echo x > mode; echo gone > 'a b'; ln -s text link; echo s > same
                 mkdir -p dir/sub moved; echo 1 > dir/sub/f; seq 9 > moved/f; echo 2 > moved/g; printf 'a\0' > binary
