@@ -97,7 +97,7 @@ static void setup(void)
 	k.s->limits.past_steps = 3;
 	k.s->limits.read_budget = 6;
 	memset(large, 'x', sizeof(large) - 1);
-	memcpy(large + sizeof(large) - 100, MARKER, strlen(MARKER));
+	memcpy(large + sizeof(large) - 100, MARKER, sizeof(MARKER) - 1);
 	meanwhile = NULL;
 }
 

@@ -181,7 +181,7 @@ static int build_dir_path(struct past_tree *t, uint64_t ino)
 			return rc;
 		if (dir.n.is_unkept)
 			return RFS_ENOTKEPT;
-		if (d.ino != ino || !S_ISDIR(dir.n.attr.mode) ||
+		if (d.ino == 0 || d.ino != ino || !S_ISDIR(dir.n.attr.mode) ||
 		    d.name.len + 1 > (size_t)(at - t->dir_path.bytes))
 			return -ENOENT;
 		if (at != end)
