@@ -7,16 +7,19 @@
 #include "../lifetime/linger.h"
 #include "../lifetime/old_chunks.h"
 #include "../lifetime/tree.h"
+#include "../records/notes.h"
 
 int store_op_trim(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
+	const uint32_t slower = store_keeps_past(s) ? 4 : 1; /* each file is copied first */
+
 	(void)res;
 	if (s->session != 0)
 		return -EINVAL;
 	store_linger_trim(s, op->age_ms < UINT64_MAX / 1000000 ? op->age_ms * 1000000 : UINT64_MAX,
-	                  STORE_LINGER_TRIMMED_MAX);
+	                  STORE_LINGER_TRIMMED_MAX / slower);
 	store_departing_finish_some(s);
-	store_tree_free_some(s, s->limits.tree_freed_max);
+	store_tree_free_some(s, (s->limits.tree_freed_max + slower - 1) / slower);
 	store_content_free_some(s, STORE_FREED_TRIMMED);
 	return 0;
 }
