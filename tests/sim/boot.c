@@ -12,6 +12,15 @@
 
 #define DIR "/node"
 
+/* The history makes a snapshot many times larger. With tiny chunks and slow jobs, it could not be sent
+ * in the time that the cluster has to recover. */
+static uint64_t choose_chunk_bytes(const struct sim_plan *p)
+{
+	const uint64_t least = p->history != SIM_HISTORY_NONE ? p->job_us / 400 : 0;
+
+	return p->chunk_bytes > least ? p->chunk_bytes : least;
+}
+
 static void make_disk(struct sim_node *v)
 {
 	uint64_t seed = rng_next(&v->sim->rng);
@@ -84,7 +93,7 @@ static struct replica_opts make_options(const struct sim_node *v)
 	        .keep_entries = p->keep_entries,
 	        .flush_bytes = 1u << 20,
 	        .flush_entries = p->flush_entries,
-	        .chunk_bytes = p->chunk_bytes,
+	        .chunk_bytes = choose_chunk_bytes(p),
 	        .lease_ms = (uint32_t)p->lease_ms,
 	        .lease_quiet_ms = (uint32_t)p->lease_quiet_ms,
 	        .lease_holds_max = (uint32_t)p->lease_holds,

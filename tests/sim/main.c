@@ -156,6 +156,7 @@ static void run_quick(bool stop)
 		(void)plan_set(&plan, set);
 		(void)run(kept_seeds[i], &plan);
 	}
+	(void)run(4983, NULL); /* the simulator sent the history in chunks that were too small */
 	run_range(1, SIM_QUICK_SEEDS, stop);
 }
 
