@@ -82,7 +82,7 @@ def installed(cluster, id, since=0):
 
 @limit(400 if FULL else 120)
 def test_a_follower_gets_a_snapshot_while_clients_write_and_disk_usage_stays_bounded(env):
-    store, overwrites = (50, 2048) if FULL else (24, 384)
+    store, overwrites = (50, 2048) if FULL else (24, 640)
     with env.cluster(more="" if FULL else KEEP.format(8 * MIB)) as cluster:
         cluster.ctl("history", "off", "--yes")  # it has its own limit, and would hide the size of the log
         mount = cluster.mount()
