@@ -55,9 +55,15 @@ def format_command(text: str, common_options: list[str]) -> str:
 
 
 def format_reference(raftctl: str) -> str:
-    commands, common_options = read_help(raftctl).split("\ncommands:\n")[1].split("\n\n")[:2]
-    names = re.findall(r"^  ([a-z][a-z-]*)", commands, flags=re.M)
-    return "".join(format_command(read_help(raftctl, name), common_options.splitlines()) for name in names)
+    commands, options = read_help(raftctl).split(" commands:\n\n")[1].split("\n\noptions")
+    common_options = options.split("\n\n")[0].splitlines()
+    reference = ""
+    for group in commands.split("\n\n"):
+        title = group.partition(":\n")[0]
+        reference += f'.SH "COMMANDS: {escape(title.upper())}"\n'
+        for name in re.findall(r"^  ([a-z][a-z-]*)", group, flags=re.M):
+            reference += format_command(read_help(raftctl, name), common_options)
+    return reference
 
 
 def main() -> None:

@@ -7,7 +7,7 @@ _raftfs_options() { # PROGRAM [COMMAND]
 
 # Print the commands of raftctl.
 _raftfs_commands() { # PROGRAM
-	"$1" --help 2>/dev/null | sed -n '/^commands:/,/^$/s/^  \([a-z][a-z-]*\).*/\1/p'
+	"$1" --help 2>/dev/null | sed -n '/commands:$/,/^options/s/^  \([a-z][a-z-]*\).*/\1/p'
 }
 
 # Print the placeholder for the value of an option, such as FILE. Fails if the option has no value.

@@ -39,22 +39,52 @@ extern const struct ctl_command cmd_cluster, cmd_demo, cmd_doctor, cmd_shell, cm
 
 const struct ctl_command *const ctl_default_command = &cmd_shell;
 
+#define COMMANDS(...) ((const struct ctl_command *const[]){__VA_ARGS__, NULL})
+
 /* In the order of --help and of the manual page. */
-const struct ctl_command *const ctl_commands[] = {
-        &cmd_init,      &cmd_join,    &cmd_leave,    &cmd_rebuild, &cmd_upgrade,  &cmd_set,
-        &cmd_get,       &cmd_delete,  &cmd_show,     &cmd_ls,      &cmd_watch,    &cmd_txn,
-        &cmd_hold,      &cmd_lock,    &cmd_quota,    &cmd_leader,  &cmd_status,   &cmd_doctor,
-        &cmd_getleader, &cmd_setval,  &cmd_getval,   &cmd_member,  &cmd_transfer, &cmd_recover,
-        &cmd_suspend,   &cmd_monitor, &cmd_cluster,  &cmd_demo,    &cmd_bench,    &cmd_backup,
-        &cmd_restore,   &cmd_check,   &cmd_export,   &cmd_import,  &cmd_token,    &cmd_cert,
-        &cmd_access,    &cmd_group,   &cmd_whoami,   &cmd_config,  &cmd_log,      &cmd_diff,
-        &cmd_undo,      &cmd_revert,  &cmd_snapshot, &cmd_history, &cmd_destroy,  &cmd_connect,
-        &cmd_shell,     NULL};
+const struct ctl_group ctl_groups[] = {
+        {"Set up and maintain this host",
+         COMMANDS(&cmd_init, &cmd_join, &cmd_token, &cmd_upgrade, &cmd_leave)},
+
+        {"See how the cluster is doing",
+         COMMANDS(&cmd_status, &cmd_doctor, &cmd_monitor, &cmd_leader)},
+
+        {"Read and change keys", COMMANDS(&cmd_get, &cmd_set, &cmd_delete, &cmd_ls, &cmd_show,
+                                          &cmd_watch, &cmd_txn, &cmd_hold, &cmd_lock, &cmd_quota)},
+
+        {"See and undo changes", COMMANDS(&cmd_log, &cmd_diff, &cmd_undo, &cmd_revert,
+                                          &cmd_snapshot, &cmd_history, &cmd_destroy)},
+
+        {"Back up and copy files",
+         COMMANDS(&cmd_backup, &cmd_restore, &cmd_check, &cmd_export, &cmd_import)},
+
+        {"Manage and repair nodes",
+         COMMANDS(&cmd_member, &cmd_transfer, &cmd_rebuild, &cmd_recover, &cmd_config)},
+
+        {"Control access", COMMANDS(&cmd_cert, &cmd_access, &cmd_group, &cmd_whoami)},
+
+        {"Try things out", COMMANDS(&cmd_demo, &cmd_cluster, &cmd_bench, &cmd_suspend)},
+
+        {"Work interactively",
+         COMMANDS(&cmd_shell, &cmd_connect, &cmd_getleader, &cmd_getval, &cmd_setval)},
+        {0},
+};
+
+const struct ctl_command *ctl_command_at(size_t i)
+{
+	for (const struct ctl_group *g = ctl_groups; g->commands != NULL; g++)
+		for (const struct ctl_command *const *c = g->commands; *c != NULL; c++)
+			if (i-- == 0)
+				return *c;
+	return NULL;
+}
 
 const struct ctl_command *ctl_command_by_name(const char *name)
 {
-	for (size_t i = 0; ctl_commands[i] != NULL; i++)
-		if (strcmp(ctl_commands[i]->name, name) == 0)
-			return ctl_commands[i];
-	return NULL;
+	const struct ctl_command *c;
+
+	for (size_t i = 0; (c = ctl_command_at(i)) != NULL; i++)
+		if (strcmp(c->name, name) == 0)
+			break;
+	return c;
 }

@@ -167,7 +167,7 @@ def json_values(text):
 def commands_and_options(env):
     def help_of(*words):
         return run([program(words[0]), *words[1:], "--help"], env.dir).stdout.decode()
-    commands = re.findall(r"^  ([a-z]+)", help_of("raftctl").split("commands:")[1].split("\n\n")[0], re.M)
+    commands = re.findall(r"^  ([a-z]+)", help_of("raftctl").split("commands:")[1].split("\noptions")[0], re.M)
     for words in [["raftd"], ["raftfs"], ["raftctl"]] + [["raftctl", command] for command in commands]:
         yield f"command {' '.join(words)}"
         for option in re.findall(r"^  (--?[a-z][a-z-]*)", help_of(*words), re.M):

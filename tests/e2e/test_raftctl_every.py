@@ -271,7 +271,7 @@ def commands(env):
     """{command: its subcommands}, read from `raftctl --help`."""
     text = run([program("raftctl"), "--help"], env.dir).stdout.decode()
     found = {}
-    for line in text.split("commands:\n")[1].split("\n\n")[0].splitlines():
+    for line in text.split("commands:\n")[1].split("\noptions")[0].splitlines():
         m = re.match(r"  ([a-z][a-z-]*)(?: (.*?))?(?:  .*)?$", line)
         if m:
             found[m[1]] = set(re.findall(r"(?:^|\| ?)([a-z]+)\b", m[2] or "")) if m[1] in ("lock", "quota", "member", "cluster", "config", "cert", "access", "group") else set()

@@ -48,7 +48,7 @@ def test_every_option_is_in_the_manual(env):
 
 def test_every_command_of_raftctl_and_its_options_are_in_the_manual(env):
     text = manual("raftctl.1")
-    commands = re.findall(r"^  ([a-z][a-z-]*)", help_of(env, "raftctl").split("commands:")[1].split("\n\n")[0], flags=re.M)
+    commands = re.findall(r"^  ([a-z][a-z-]*)", help_of(env, "raftctl").split("commands:")[1].split("\noptions")[0], flags=re.M)
     check(len(commands) > 5, f"only these commands were found: {commands}")
     for command in set(commands):
         check(re.search(rf"^(.*, )?{command}\b", text, flags=re.M), f"raftctl.1 does not have the command {command}")

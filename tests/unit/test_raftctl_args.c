@@ -181,8 +181,8 @@ END_TEST
 
 START_TEST(test_every_command_has_its_help)
 {
-	for (size_t i = 0; ctl_commands[i] != NULL; i++) {
-		const struct ctl_command *c = ctl_commands[i];
+	for (size_t i = 0; ctl_command_at(i) != NULL; i++) {
+		const struct ctl_command *c = ctl_command_at(i);
 
 		ck_assert_ptr_eq(ctl_command_by_name(c->name), c);
 		ck_assert_ptr_nonnull(c->run);

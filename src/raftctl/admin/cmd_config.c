@@ -148,6 +148,7 @@ const struct ctl_command cmd_config = {
         .operands = "check [FILE] | import FILE",
         .summary = "check a cluster file, or convert that of another system",
         .details = details,
+        .ignores = CTL_OPTIONS_CONNECTION,
         .operands_min = 1,
         .operands_max = 2,
         .options = options,

@@ -27,6 +27,12 @@ const struct ctl_option ctl_common_options[] = {
         {0},
 };
 
+/* The bit of ctl_command.ignores for each of ctl_common_options. */
+static const unsigned common_bits[sizeof(ctl_common_options) / sizeof(ctl_common_options[0])] = {
+        CTL_OPTION_CLUSTER, CTL_OPTION_DATA_DIR, CTL_OPTION_ENDPOINT, CTL_OPTION_TLS,
+        CTL_OPTION_TLS,     CTL_OPTION_TLS,      CTL_OPTION_TIMEOUT,  CTL_OPTION_JSON,
+};
+
 struct parse {
 	struct ctl_args *a;
 	int argc;
@@ -254,6 +260,28 @@ int ctl_args_parse(struct ctl_args *a, int argc, char **argv, struct rfs_err *er
 	else if (p.implied && (rc != 0 || a->help))
 		a->command = NULL;
 	return rc != 0 || a->help || a->version ? rc : check_count(&p);
+}
+
+static bool has_option(const struct ctl_option *o, const char *name)
+{
+	while (o != NULL && o->name != NULL && strcmp(o->name, name) != 0)
+		o++;
+	return o != NULL && o->name != NULL;
+}
+
+const struct ctl_option *ctl_option_at(const struct ctl_command *c, size_t i)
+{
+	const struct ctl_option *own = c != NULL ? c->options : NULL;
+	unsigned ignored = c != NULL ? c->ignores : 0;
+
+	for (const struct ctl_option *o = own; o != NULL && o->name != NULL; o++)
+		if (i-- == 0)
+			return o;
+	for (size_t k = 0; ctl_common_options[k].name != NULL; k++)
+		if ((common_bits[k] & ignored) == 0 &&
+		    !has_option(own, ctl_common_options[k].name) && i-- == 0)
+			return &ctl_common_options[k];
+	return NULL;
 }
 
 const char *ctl_args_option(const struct ctl_args *a, const char *name)

@@ -31,6 +31,9 @@ struct ctl_args {
 };
 
 extern const struct ctl_option ctl_common_options[]; /* options of every command */
+/* Option `i`, from 0, of those that `c` takes: first its own, then the common ones. If `c` is NULL,
+ * only the common ones. Returns NULL after the last one. */
+const struct ctl_option *ctl_option_at(const struct ctl_command *c, size_t i);
 
 /* Parse the command line. Options may precede or follow the command, and "--" ends them. "-" and
  * "-5" are no options. Borrows from argv. Error: -EINVAL. */

@@ -16,6 +16,22 @@ struct ctl_option {
 	const char *help;
 };
 
+/* The common options (args.h), as bits for ctl_command.ignores. */
+enum {
+	CTL_OPTION_CLUSTER = 1 << 0,
+	CTL_OPTION_DATA_DIR = 1 << 1,
+	CTL_OPTION_ENDPOINT = 1 << 2,
+	CTL_OPTION_TLS = 1 << 3, /* --cert, --key and --ca */
+	CTL_OPTION_TIMEOUT = 1 << 4,
+	CTL_OPTION_JSON = 1 << 5,
+
+	CTL_OPTIONS_FILE = CTL_OPTION_CLUSTER | CTL_OPTION_DATA_DIR,
+	CTL_OPTIONS_CONNECTION = CTL_OPTION_ENDPOINT | CTL_OPTION_TLS | CTL_OPTION_TIMEOUT,
+	/* What a command for this host (host_run_command()) has no use for. */
+	CTL_OPTIONS_NOT_FOR_HOST =
+	        CTL_OPTION_CLUSTER | CTL_OPTION_ENDPOINT | CTL_OPTION_TLS | CTL_OPTION_JSON,
+};
+
 struct ctl_command {
 	const char *name;
 	const char *operands; /* arguments in the usage line, such as "KEY VALUE|-" */
@@ -23,15 +39,23 @@ struct ctl_command {
 	const char *details;  /* the rest of the --help text: examples, explanation, exit codes */
 	size_t operands_min, operands_max;
 	const struct ctl_option *options; /* may be NULL */
-	bool offline;                     /* ctl_run() does not connect to a cluster first */
-	bool takes_program;               /* "--" after an operand begins ctl_args.program */
+	unsigned ignores;   /* common options without effect; --help and completion omit them */
+	bool offline;       /* ctl_run() does not connect to a cluster first */
+	bool takes_program; /* "--" after an operand begins ctl_args.program */
 	bool notices_revocation; /* see client_info.is_revoked; other commands end when a node refuses them */
 	int (*run)(struct ctl *ctl); /* returns an exit code */
 };
 
 /* ---- ../commands.c: the list of commands ---- */
 
-extern const struct ctl_command *const ctl_commands[];           /* ends with NULL */
+/* The commands for one task. */
+struct ctl_group {
+	const char *title;                         /* NULL: --help and completion omit the group */
+	const struct ctl_command *const *commands; /* ends with NULL */
+};
+
+extern const struct ctl_group ctl_groups[];         /* ends with a group without commands */
+const struct ctl_command *ctl_command_at(size_t i); /* counts through all groups; NULL: the end */
 const struct ctl_command *ctl_command_by_name(const char *name); /* NULL: unknown */
 extern const struct ctl_command *const ctl_default_command;      /* runs if no command is named */
 

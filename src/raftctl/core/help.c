@@ -18,24 +18,31 @@ static const char exits_text[] =
         "configuration; 3 no answer from a majority of the nodes in time; 4 permission\n"
         "denied.\n";
 
-static bool has_option(const struct ctl_option *o, const char *name)
+static void print_options(const struct ctl_command *c)
 {
-	while (o != NULL && o->name != NULL && strcmp(o->name, name) != 0)
-		o++;
-	return o != NULL && o->name != NULL;
-}
+	const struct ctl_option *o;
 
-static void print_options(const struct ctl_option *o, const struct ctl_option *except)
-{
-	for (; o != NULL && o->name != NULL; o++) {
+	for (size_t i = 0; (o = ctl_option_at(c, i)) != NULL; i++) {
 		int width;
 
-		/* Skip an option without a help text: the text of another option covers it. */
-		if (o->help == NULL || has_option(except, o->name))
+		if (o->help == NULL) /* the text of another option covers it */
 			continue;
 		width = printf("  %s%s%s%s", o->name[1] != '\0' ? "--" : "-", o->name,
 		               o->value != NULL ? " " : "", o->value != NULL ? o->value : "");
 		(void)printf("%*s%s\n", width < HELP_COLUMN ? HELP_COLUMN - width : 2, "", o->help);
+	}
+}
+
+static void print_group(const struct ctl_group *g)
+{
+	(void)printf("\n%s:\n", g->title);
+	for (const struct ctl_command *const *c = g->commands; *c != NULL; c++) {
+		int width = printf("  %s %s", (*c)->name, (*c)->operands);
+
+		if (width < HELP_COLUMN)
+			(void)printf("%*s%s\n", HELP_COLUMN - width, "", (*c)->summary);
+		else
+			(void)printf("\n%*s%s\n", HELP_COLUMN, "", (*c)->summary);
 	}
 }
 
@@ -44,18 +51,12 @@ static void help_tool(void)
 	(void)printf("usage: raftctl [OPTION]... [COMMAND ...]\n\nRead and change the keys of a "
 	             "raftfs cluster, and manage its nodes.\n\n  raftctl set color blue\n  raftctl "
 	             "get color\n  raftctl status\n\nWithout a command, raftctl reads commands "
-	             "line by line.\n\ncommands:\n");
-	for (size_t i = 0; ctl_commands[i] != NULL; i++) {
-		const struct ctl_command *c = ctl_commands[i];
-		int width = printf("  %s %s", c->name, c->operands);
-
-		if (width < HELP_COLUMN)
-			(void)printf("%*s%s\n", HELP_COLUMN - width, "", c->summary);
-		else
-			(void)printf("\n%*s%s\n", HELP_COLUMN, "", c->summary);
-	}
+	             "line by line. These are the commands:\n");
+	for (const struct ctl_group *g = ctl_groups; g->commands != NULL; g++)
+		if (g->title != NULL)
+			print_group(g);
 	(void)printf("\noptions, before or after the command:\n");
-	print_options(ctl_common_options, NULL);
+	print_options(NULL);
 	(void)printf("  --help                show this text; for one command: raftctl COMMAND "
 	             "--help\n  --version\n\n%s\n%s",
 	             lookup_text, exits_text);
@@ -69,8 +70,7 @@ static void help_command(const struct ctl_command *c)
 	if (c->details != NULL)
 		(void)printf("\n%s", c->details);
 	(void)printf("\noptions:\n");
-	print_options(c->options, NULL);
-	print_options(ctl_common_options, c->options);
+	print_options(c);
 }
 
 void ctl_help(const struct ctl_command *command)

@@ -130,6 +130,7 @@ const struct ctl_command cmd_check = {
         .operands = "DATA-DIR|BACKUP",
         .summary = "check a node's data or a backup for damage",
         .details = details,
+        .ignores = CTL_OPTIONS_FILE | CTL_OPTIONS_CONNECTION,
         .operands_min = 1,
         .operands_max = 1,
         .offline = true,

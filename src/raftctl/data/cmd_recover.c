@@ -183,6 +183,7 @@ const struct ctl_command cmd_recover = {
         .operands = "DATA-DIR",
         .summary = "make a cluster work again after most nodes are lost for good",
         .details = details,
+        .ignores = CTL_OPTIONS_CONNECTION,
         .operands_min = 1,
         .operands_max = 1,
         .options = options,

@@ -118,6 +118,7 @@ const struct ctl_command cmd_restore = {
         .operands = "FILE",
         .summary = "create a new cluster from a backup",
         .details = details,
+        .ignores = CTL_OPTIONS_CONNECTION,
         .operands_min = 1,
         .operands_max = 1,
         .options = options,

@@ -114,6 +114,7 @@ const struct ctl_command cmd_init = {
         .operands = "",
         .summary = "make this host the first one of a new cluster",
         .details = details,
+        .ignores = CTL_OPTIONS_NOT_FOR_HOST,
         .options = options,
         .offline = true,
         .run = init_run,

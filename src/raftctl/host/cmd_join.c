@@ -160,6 +160,7 @@ const struct ctl_command cmd_join = {
         .operands = "ADDRESS TOKEN|-",
         .summary = "add this host to a cluster",
         .details = details,
+        .ignores = CTL_OPTIONS_NOT_FOR_HOST,
         .operands_min = 2,
         .operands_max = 2,
         .options = options,

@@ -129,6 +129,7 @@ const struct ctl_command cmd_leave = {
         .operands = "",
         .summary = "remove this host from its cluster",
         .details = details,
+        .ignores = CTL_OPTIONS_NOT_FOR_HOST,
         .options = options,
         .offline = true,
         .run = leave_run,

@@ -90,6 +90,7 @@ const struct ctl_command cmd_rebuild = {
         .operands = "",
         .summary = "replace the data of this host's node with a fresh copy",
         .details = details,
+        .ignores = CTL_OPTIONS_NOT_FOR_HOST,
         .offline = true,
         .run = rebuild_run,
 };

@@ -71,6 +71,7 @@ const struct ctl_command cmd_upgrade = {
         .operands = "",
         .summary = "restart this host's node and mount with the installed version",
         .details = details,
+        .ignores = CTL_OPTIONS_NOT_FOR_HOST,
         .options = options,
         .offline = true,
         .run = upgrade_run,

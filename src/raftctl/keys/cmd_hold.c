@@ -186,6 +186,7 @@ const struct ctl_command cmd_hold = {
         .operands = "KEY VALUE [-- COMMAND...]",
         .summary = "keep a key while a command runs",
         .details = details,
+        .ignores = CTL_OPTION_JSON,
         .operands_min = 2,
         .operands_max = 2,
         .options = options,

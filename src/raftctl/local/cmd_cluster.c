@@ -189,6 +189,7 @@ const struct ctl_command cmd_cluster = {
         .operands = "start|stop|restart ID|status",
         .summary = "run the nodes of a cluster on this machine",
         .details = details,
+        .ignores = CTL_OPTION_ENDPOINT | CTL_OPTION_TIMEOUT,
         .operands_min = 1,
         .operands_max = 2,
         .options = options,

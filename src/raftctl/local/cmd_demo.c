@@ -445,6 +445,7 @@ const struct ctl_command cmd_demo = {
         .operands = "",
         .summary = "show that nothing is lost when the leader fails",
         .details = details,
+        .ignores = CTL_OPTIONS_FILE | CTL_OPTIONS_CONNECTION,
         .offline = true,
         .run = demo_run,
 };

@@ -147,6 +147,7 @@ const struct ctl_command cmd_connect = {
         .operands = "HOST PORT",
         .summary = "choose the node that receives the commands of the shell",
         .details = details,
+        .ignores = CTL_OPTION_ENDPOINT,
         .operands_min = 1,
         .operands_max = 2,
         .offline = true,

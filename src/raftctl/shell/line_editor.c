@@ -71,8 +71,8 @@ static void add_name(struct names *all, char *name)
 
 static void add_commands(struct names *all)
 {
-	for (size_t i = 0; ctl_commands[i] != NULL; i++)
-		add_name(all, mem_strdup(ctl_commands[i]->name));
+	for (size_t i = 0; ctl_command_at(i) != NULL; i++)
+		add_name(all, mem_strdup(ctl_command_at(i)->name));
 	add_name(all, mem_strdup("help"));
 	add_name(all, mem_strdup("quit"));
 	add_name(all, mem_strdup("exit"));
