@@ -44,7 +44,7 @@ may_include() { # FILE
 	src/client/uv/*) echo "base model roster wire tls net config client" ;;
 	src/client/*) echo "base model wire config client" ;;
 	src/api/*) echo "base model metrics raft wal store/interface roster wire replica tls config datadir client api" ;;
-	src/node/*) echo "base model metrics raft wal store/interface roster wire legacy replica tls net config datadir api node" ;;
+	src/node/*) echo "base model metrics raft wal store/interface roster wire legacy replica tls net config datadir client api node" ;;
 	src/raftd/*) echo "base model roster wire legacy tls config datadir client node raftd" ;;
 	src/raftctl/core/*) echo "$RAFTCTL" ;;
 	src/raftctl/process/*) echo "base raftctl/process" ;;

@@ -14,6 +14,7 @@
 #include "../base/check.h"
 #include "../base/mem.h"
 #include "../model/op.h"
+#include "page_address.h"
 
 #define FILE_BYTES_MAX  (1u << 20)
 #define ELECTION_MS_MAX 60000
@@ -103,7 +104,7 @@ static const struct key keys[] = {
 	INTEGER("node.id", node.id, 1, INT32_MAX, .example = "id = 1"),
 	TEXT("node.host", node.host, .example = "host = \"127.0.0.1\""),
 	INTEGER("node.port", node.port, 1, UINT16_MAX, .example = "port = 7001"),
-	INTEGER("node.metrics_port", node.metrics_port, 1, UINT16_MAX),
+	INTEGER("node.metrics_port", node.metrics_port, 0, UINT16_MAX),
 	TEXT("node.metrics_host", node.metrics_host),
 	INTEGER("node.api_port", node.api_port, 1, UINT16_MAX),
 	TEXT("node.api_host", node.api_host),
@@ -359,7 +360,7 @@ static int add_node(struct loader *l, unsigned line)
 	if (other != NULL)
 		return report(l, "node.id", "%llu is already the id of the node in line %u",
 		              (unsigned long long)n->id, l->node_lines[other - l->cfg.nodes]);
-	if (n->metrics_host[0] != '\0' && n->metrics_port == 0)
+	if (n->metrics_host[0] != '\0' && *line_of(l, "node.metrics_port") == 0)
 		return report(
 		        l, "node.metrics_host",
 		        "metrics_host also needs metrics_port; for example: metrics_port = 9001");
@@ -421,6 +422,8 @@ static int check_managed(struct loader *l)
 		return report_line(l, l->node_lines[1], "node",
 		                   "with tls.managed, the file names only the node of this host. "
 		                   "'raftctl join' adds other nodes");
+	if (l->cfg.n_nodes == 1 && *line_of(l, "node.metrics_port") == 0)
+		config_default_page(&l->cfg.nodes[0]);
 	return config_tls_load_managed(&l->cfg, l->err);
 }
 

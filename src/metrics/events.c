@@ -1,6 +1,7 @@
 /* Keeps the latest log messages of this process, so that its web page can show them. */
 #include "events.h"
 
+#include <fnmatch.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
@@ -40,9 +41,37 @@ static void on_line(enum log_level level, const char *text)
 	(void)pthread_mutex_unlock(&mu);
 }
 
-void events_listen(void)
+/* A new kind of message stays off the page until it is listed here. */
+static void on_line_of_nodes(enum log_level level, const char *text)
 {
-	log_set_tap(on_line);
+	static const char *const shown[] = {
+	        "node [0-9]*",
+	        "this node *",
+	        "connected to node *",
+	        "lost the connection to node *",
+	        "role: *",
+	        "leader of term *",
+	        "the leadership *",
+	        "the membership *",
+	        "vote [gr]*",
+	        "pre-vote [gr]*",
+	        "snapshot of entry *",
+	        "the disk *",
+	        "slow disk: *",
+	        "disk full: *",
+	};
+
+	for (size_t i = 0; i < sizeof(shown) / sizeof(shown[0]); i++) {
+		if (fnmatch(shown[i], text, 0) == 0) {
+			on_line(level, text);
+			return;
+		}
+	}
+}
+
+void events_listen(bool only_of_nodes)
+{
+	log_set_tap(only_of_nodes ? on_line_of_nodes : on_line);
 }
 
 void events_each(uint64_t after_ms, void (*each)(void *ctx, const struct event *e), void *ctx)

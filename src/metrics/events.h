@@ -4,6 +4,7 @@
 #ifndef RFS_METRICS_EVENTS_H
 #define RFS_METRICS_EVENTS_H
 
+#include <stdbool.h>
 #include <stdint.h>
 #include "../base/log.h"
 
@@ -18,8 +19,9 @@ struct event {
 	char text[EVENT_TEXT_MAX];
 };
 
-/* Start to collect log messages. Further calls have no effect. */
-void events_listen(void);
+/* Start to collect log messages. `only_of_nodes`: only those about nodes, elections and disks; the
+ * others may name clients and keys. */
+void events_listen(bool only_of_nodes);
 /* Call `each` for the messages logged after `after_ms`, by rising id. `each` must not log. */
 void events_each(uint64_t after_ms, void (*each)(void *ctx, const struct event *e), void *ctx);
 

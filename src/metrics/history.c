@@ -11,15 +11,15 @@ static uint64_t per_second(uint64_t n, uint64_t elapsed_ms)
 	return elapsed_ms > 0 ? n * 1000 / elapsed_ms : 0;
 }
 
-void history_take(struct history *h, const struct history_totals *now, uint64_t at_s,
-                  uint64_t elapsed_ms)
+struct history_sample history_between(const struct history_totals *was,
+                                      const struct history_totals *now, uint64_t at_s,
+                                      uint64_t elapsed_ms)
 {
-	const struct history_totals *was = &h->before;
 	struct histogram commit = histogram_since(&now->commit, &was->commit);
 	struct histogram read = histogram_since(&now->read, &was->read);
 	struct histogram sync = histogram_since(&now->sync, &was->sync);
 
-	h->ring[h->n_ever++ % HISTORY_SECONDS] = (struct history_sample){
+	return (struct history_sample){
 	        .at_s = at_s,
 	        .writes = (uint32_t)per_second(now->writes - was->writes, elapsed_ms),
 	        .reads = (uint32_t)per_second(now->reads - was->reads, elapsed_ms),
@@ -30,6 +30,12 @@ void history_take(struct history *h, const struct history_totals *now, uint64_t 
 	        .read_p99_us = quantile(&read, 0.99),
 	        .sync_p99_us = quantile(&sync, 0.99),
 	};
+}
+
+void history_take(struct history *h, const struct history_totals *now, uint64_t at_s,
+                  uint64_t elapsed_ms)
+{
+	h->ring[h->n_ever++ % HISTORY_SECONDS] = history_between(&h->before, now, at_s, elapsed_ms);
 	h->before = *now;
 }
 

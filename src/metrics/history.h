@@ -26,6 +26,10 @@ struct history {
 	uint64_t n_ever;
 };
 
+/* The sample for counters that have grown from `was` to `now` in `elapsed_ms`. */
+struct history_sample history_between(const struct history_totals *was,
+                                      const struct history_totals *now, uint64_t at_s,
+                                      uint64_t elapsed_ms);
 /* Add a sample: how much the counters `now` have grown since the last call, `elapsed_ms` ago. */
 void history_take(struct history *h, const struct history_totals *now, uint64_t at_s,
                   uint64_t elapsed_ms);

@@ -37,6 +37,13 @@ const char *http_query(const struct http_request *rq, const char *name)
 	return v != NULL ? v : "";
 }
 
+static const char *get_header(struct MHD_Connection *c, const char *name)
+{
+	const char *v = MHD_lookup_connection_value(c, MHD_HEADER_KIND, name);
+
+	return v != NULL ? v : "";
+}
+
 static void add_header(struct MHD_Response *r, const char *name, const char *value)
 {
 	if (value != NULL)
@@ -87,9 +94,8 @@ static enum MHD_Result on_request(void *ctx, struct MHD_Connection *c, const cha
 		*data_len = 0;
 		return MHD_YES;
 	}
-	rq.origin = MHD_lookup_connection_value(c, MHD_HEADER_KIND, "Origin");
-	if (rq.origin == NULL)
-		rq.origin = "";
+	rq.origin = get_header(c, "Origin");
+	rq.host = get_header(c, "Host");
 	buf_init(&a.body);
 	if (strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0) {
 		h->serve(h->ctx, &rq, &a);

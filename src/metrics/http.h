@@ -17,6 +17,7 @@ struct http;
 struct http_request {
 	const char *path;   /* "/metrics" */
 	const char *origin; /* the request's Origin header, or "" */
+	const char *host;   /* its Host header, or "" */
 	void *connection;   /* for http_query() */
 };
 

@@ -28,11 +28,11 @@ static json_t *member(const struct node *n, const struct wire_member *m)
 {
 	const struct config_node *at =
 	        m->id == n->id ? &n->self : config_node_by_id(&n->config, m->id);
-	char metrics[WEB_ADDRESS_MAX] = "";
+	char metrics[CONFIG_PAGE_ADDRESS_BYTES] = "";
 	json_t *o = json_object();
 
 	if (at != NULL)
-		web_address_of(at, metrics);
+		config_page_address(at, metrics);
 	set(o, "id", m->id);
 	set_text(o, "address", m->address);
 	set_text(o, "metrics", metrics);

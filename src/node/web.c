@@ -20,15 +20,6 @@ extern const char _binary_src_metrics_page_html_start[], _binary_src_metrics_pag
 
 /* ---- information about nodes ---- */
 
-void web_address_of(const struct config_node *node, char out[WEB_ADDRESS_MAX])
-{
-	out[0] = '\0';
-	if (node->metrics_port != 0)
-		config_format_endpoint(config_host_is_any(node->metrics_host) ? node->host
-		                                                              : node->metrics_host,
-		                       node->metrics_port, out, WEB_ADDRESS_MAX);
-}
-
 bool web_is_ready(const struct node *n)
 {
 	struct raft_status st = raft_get_status(replica_raft(n->replica));
@@ -41,11 +32,11 @@ bool web_is_ready(const struct node *n)
 /* Only web pages of this cluster's nodes may read the status, no other web sites. */
 static const char *allowed_origin(const struct node *n, const char *origin)
 {
-	char address[WEB_ADDRESS_MAX], local[WEB_ADDRESS_MAX];
+	char address[CONFIG_PAGE_ADDRESS_BYTES], local[CONFIG_PAGE_ADDRESS_BYTES];
 	const char *from = strncmp(origin, "http://", 7) == 0 ? origin + 7 : "";
 
 	for (size_t i = 0; from[0] != '\0' && i < n->config.n_nodes; i++) {
-		web_address_of(&n->config.nodes[i], address);
+		config_page_address(&n->config.nodes[i], address);
 		(void)snprintf(local, sizeof(local), "localhost:%u",
 		               (unsigned)n->config.nodes[i].metrics_port);
 		if (strcmp(from, address) == 0 ||
@@ -59,19 +50,35 @@ static const char *allowed_origin(const struct node *n, const char *origin)
  * this cluster's nodes. */
 static const char *page_policy(const struct node *n, char *out, size_t size)
 {
-	char address[WEB_ADDRESS_MAX];
+	char address[CONFIG_PAGE_ADDRESS_BYTES];
 	size_t used;
 
 	used = (size_t)snprintf(out, size,
 	                        "default-src 'none'; style-src 'unsafe-inline'; script-src "
 	                        "'unsafe-inline'; img-src data:; base-uri 'none'; form-action "
 	                        "'none'; frame-ancestors 'none'; connect-src 'self'");
-	for (size_t i = 0; i < n->config.n_nodes && used + WEB_ADDRESS_MAX + 8 < size; i++) {
-		web_address_of(&n->config.nodes[i], address);
+	for (size_t i = 0; i < n->config.n_nodes && used + CONFIG_PAGE_ADDRESS_BYTES + 8 < size;
+	     i++) {
+		config_page_address(&n->config.nodes[i], address);
 		if (address[0] != '\0')
 			used += (size_t)snprintf(out + used, size - used, " http://%s", address);
 	}
 	return out;
+}
+
+/* Another web site can point its own name at 127.0.0.1 (DNS rebinding). The browser then lets that
+ * site read the answers, but sends the site's name as the host. */
+static bool is_for_another_site(const struct node *n, const struct http_request *rq)
+{
+	char host[CONFIG_HOST_MAX + 1], with_port[CONFIG_PAGE_ADDRESS_BYTES];
+	uint16_t port;
+
+	if (!n->has_roster || !config_host_is_loopback(n->self.metrics_host) || rq->host[0] == '\0')
+		return false;
+	(void)snprintf(with_port, sizeof(with_port), "%s:80", rq->host);
+	return (config_parse_endpoint(rq->host, host, &port) != 0 &&
+	        config_parse_endpoint(with_port, host, &port) != 0) ||
+	       !config_host_is_loopback(host);
 }
 
 static void serve_ready(struct node *n, struct http_answer *a)
@@ -108,6 +115,15 @@ static void serve_web(void *ctx, const struct http_request *rq, struct http_answ
 	} else if (n->failed || n->stopping) {
 		a->status = 503;
 		buf_printf(&a->body, n->failed ? "failed\n" : "stopping\n");
+	} else if (strcmp(rq->path, "/metrics") == 0) {
+		a->type = EXPO_CONTENT_TYPE;
+		report_metrics(n, &a->body);
+	} else if (strcmp(rq->path, "/ready") == 0) {
+		serve_ready(n, a);
+	} else if (is_for_another_site(n, rq)) {
+		a->status = 403;
+		buf_printf(&a->body, "open this page as localhost or 127.0.0.1; a proxy must send "
+		                     "one of them as the Host header\n");
 	} else if (strcmp(rq->path, "/") == 0) {
 		serve_page(n, a);
 	} else if (strcmp(rq->path, "/api/status") == 0) {
@@ -115,16 +131,26 @@ static void serve_web(void *ctx, const struct http_request *rq, struct http_answ
 		a->allow_origin = allowed_origin(n, rq->origin);
 		report_status(w, strtoull(http_query(rq, "since"), NULL, 10),
 		              strtoull(http_query(rq, "events"), NULL, 10), &a->body);
-	} else if (strcmp(rq->path, "/metrics") == 0) {
-		a->type = EXPO_CONTENT_TYPE;
-		report_metrics(n, &a->body);
-	} else if (strcmp(rq->path, "/ready") == 0) {
-		serve_ready(n, a);
 	} else {
 		a->status = 404;
 		buf_printf(&a->body,
 		           "not found; available are /, /metrics, /health, /ready, /api/status\n");
 	}
+}
+
+static int start_listening(struct node_web *w, struct rfs_err *err)
+{
+	const struct node *n = w->node;
+	char address[CONFIG_PAGE_ADDRESS_BYTES];
+	int rc = http_start(&w->http, n->loop, n->self.metrics_host, n->self.metrics_port,
+	                    serve_web, w, err);
+
+	config_page_address(&n->self, address);
+	if (rc == 0)
+		log_info("metrics and a web page at http://%s/", address);
+	/* Do not repeat the lookup of an unknown host name: it would block the node each time. */
+	w->retries = rc == -EADDRINUSE || rc == -EADDRNOTAVAIL;
+	return rc;
 }
 
 /* ---- samples ---- */
@@ -146,9 +172,13 @@ static void on_second(uv_timer_t *t)
 	uint64_t now_ms = clock_mono_ms();
 	struct replica_counts c;
 	struct history_totals now;
+	struct rfs_err err = {0};
 
 	if (n->failed || n->stopping)
 		return;
+	if (w->retries)
+		(void)start_listening(w, &err);
+	overview_tick(&w->overview, n);
 	replica_get_counts(n->replica, &c);
 	now = (struct history_totals){
 	        .writes = c.commit.count,
@@ -167,28 +197,30 @@ static void on_second(uv_timer_t *t)
 
 int web_start(struct node *n, struct rfs_err *err)
 {
-	char address[WEB_ADDRESS_MAX];
+	struct rfs_err why = {0};
 	struct node_web *w;
-	int rc;
 
 	if (n->self.metrics_port == 0)
 		return 0;
 	w = mem_zalloc(sizeof(*w));
 	w->node = n;
 	w->sampled_ms = clock_mono_ms();
-	rc = http_start(&w->http, n->loop, n->self.metrics_host, n->self.metrics_port, serve_web, w,
-	                err);
-	if (rc != 0) {
-		free(w);
-		return rc;
+	if (start_listening(w, &why) != 0) {
+		/* With a roster, the page is on by default, so it must not stop the node. */
+		if (!n->has_roster) {
+			free(w);
+			*err = why;
+			return why.code;
+		}
+		log_warn("%s. The node runs without metrics and web page%s. To use another "
+		         "address, set metrics_port or metrics_host in %s",
+		         why.msg, w->retries ? ", and keeps trying" : "", n->config.path);
 	}
-	events_listen();
+	events_listen(n->has_roster);
 	(void)uv_timer_init(n->loop, &w->second);
 	w->second.data = w;
 	await_second(w);
 	n->web = w;
-	web_address_of(&n->self, address);
-	log_info("metrics and a web page at http://%s/", address);
 	return 0;
 }
 
@@ -214,6 +246,10 @@ void web_stop(struct node *n)
 		return;
 	n->closing++;
 	(void)uv_timer_stop(&n->web->second);
-	http_stop(n->web->http, on_http_stopped, n->web);
+	overview_stop(&n->web->overview, n);
+	if (n->web->http != NULL)
+		http_stop(n->web->http, on_http_stopped, n->web);
+	else
+		on_http_stopped(n->web);
 	n->web = NULL;
 }

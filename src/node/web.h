@@ -6,26 +6,29 @@
  *   /health      200 unless the node has failed
  *   /ready       200 if the node knows a leader, otherwise 503 with the reason
  *
- * A node answers without asking other nodes. web.c is the server, report.c writes /metrics and
- * report_json.c writes /api/status. */
+ * A node answers at once. web.c is the server, report.c writes /metrics and report_json.c writes
+ * /api/status. Its part "overview" is what overview.c has last received from all nodes.
+ *
+ * Nothing here needs a password, and every local user reaches a loopback address. So no answer may
+ * contain keys, values or tokens. */
 #ifndef RFS_NODE_WEB_H
 #define RFS_NODE_WEB_H
 
 #include "node_priv.h"
+#include "../config/page_address.h"
 #include "../metrics/history.h"
 #include "../metrics/http.h"
+#include "overview.h"
 
 struct node_web {
 	struct node *node;
-	struct http *http;
+	struct http *http; /* NULL: the node could not listen */
+	bool retries;      /* to listen, once a second */
+	struct overview overview;
 	uv_timer_t second;
 	uint64_t sampled_ms;
 	struct history history;
 };
-
-/* The "host:port" of a node's HTTP server; "" if it has none. */
-#define WEB_ADDRESS_MAX (CONFIG_HOST_MAX + 16)
-void web_address_of(const struct config_node *node, char out[WEB_ADDRESS_MAX]);
 
 /* Whether the node knows a leader. */
 bool web_is_ready(const struct node *n);

@@ -143,7 +143,7 @@ def test_wrong_metrics_settings_name_line_and_key(env):
     cluster = Cluster(env.dir / "cluster", 2, start=False)
     good = cluster.toml.read_text()
     a, b = cluster.ports[1], cluster.ports[2]
-    for after, line, words in ((a, "metrics_port = 0", ("13: node.metrics_port", "must be 1 to")), (a, 'metrics_port = "x"', ("node.metrics_port", "a whole number")),
+    for after, line, words in ((a, "metrics_port = -1", ("13: node.metrics_port", "must be 0 to")), (a, 'metrics_port = "x"', ("node.metrics_port", "a whole number")),
                                (a, 'metrics_host = "::1"', ("node.metrics_host", "metrics_port")), (a, f"metrics_port = {a}", ("node.metrics_port", "already")),
                                (b, f"metrics_port = {a}", ("node.metrics_port", "already", "node 1")), (a, f"metrics_port = {b}", ("node.port", "already the metrics_port of node 1")),
                                (b, "metrics_prot = 9", ("node.metrics_prot", "unknown"))):

@@ -220,7 +220,7 @@ START_TEST(test_each_node_can_have_its_own_metrics_address)
 	ck_assert_str_eq(cfg.nodes[0].metrics_host, "127.0.0.1");
 	ck_assert_str_eq(cfg.nodes[1].metrics_host, "0.0.0.0");
 	ck_assert_uint_eq(cfg.nodes[2].metrics_port, 0);
-	refused(NAMED NODE "metrics_port = 65536\n", 7, "node.metrics_port", "must be 1 to 65535");
+	refused(NAMED NODE "metrics_port = 65536\n", 7, "node.metrics_port", "must be 0 to 65535");
 	refused(NAMED NODE "metrics_host = \"::1\"\n", 7, "node.metrics_host",
 	        "also needs metrics_port");
 	refused(NAMED NODE "metrics_port = 9000\n[[node]]\nid = 2\nhost = \"::1\"\nport = 7002\n"

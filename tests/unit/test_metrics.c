@@ -136,7 +136,7 @@ START_TEST(test_a_repeated_line_is_one_event)
 	uint32_t times = 0;
 	unsigned n = 0;
 
-	events_listen();
+	events_listen(false);
 	for (unsigned i = 0; i < 1000; i++) {
 		log_info("again");
 		log_warn("and %u", i % 4);
@@ -153,7 +153,7 @@ START_TEST(test_the_last_lines_of_the_log_are_kept)
 {
 	unsigned n = 0;
 
-	events_listen();
+	events_listen(false);
 	log_set_level(LOG_LEVEL_DEBUG);
 	for (unsigned i = 0; i < EVENTS_KEPT + 5; i++)
 		log_info("line %u\nof two", i);

@@ -11,6 +11,7 @@
 #include <unistd.h>
 #include "../../base/fsdir.h"
 #include "host_mount_point.h"
+#include "host_page.h"
 
 /* ---- the user who runs the node ---- */
 
@@ -134,8 +135,10 @@ int host_write_cluster_file(const struct host *h, struct rfs_err *err)
 		           node.host, node.port);
 	if (h->api_port != 0)
 		buf_printf(&text, "api_host = \"%s\"\napi_port = %u\n", node.host, h->api_port);
+	rc = host_put_page_settings(h, &text, err);
 	buf_put_u8(&text, 0);
-	rc = host_write_file(path, (const char *)text.data, err);
+	if (rc == 0)
+		rc = host_write_file(path, (const char *)text.data, err);
 	buf_free(&text);
 	return rc;
 }

@@ -21,6 +21,7 @@
 #include "host_foreground.h"
 #include "host_mount_point.h"
 #include "host_options.h"
+#include "host_page.h"
 #include "host_record.h"
 #include "host_services.h"
 #include "host_wait.h"
@@ -77,7 +78,7 @@ static int check_new_host(const struct attempt *a, struct rfs_err *err)
 	    (host_has_node(h) &&
 	     (host_check_address(h->address, err) != 0 || host_choose_api_port(h, err) != 0)))
 		return err->code;
-	return host_check_mount_point(h, err);
+	return host_check_page(h, err) != 0 ? err->code : host_check_mount_point(h, err);
 }
 
 /* ---- the steps ---- */
@@ -230,6 +231,7 @@ static int finish_setup(struct attempt *a, struct rfs_err *err)
 		return err->code;
 	}
 	host_unlock();
+	host_print_page(h);
 	host_print_step("ready: %s is the directory of cluster %s", h->mount, h->cluster);
 	explain_foreign_top(h);
 	if (host_has_node(h))
@@ -247,6 +249,7 @@ static int start_again(struct attempt *a, struct rfs_err *err)
 	    h->runner->start(h, HOST_MOUNT, err) != 0)
 		return err->code;
 	host_unlock();
+	host_print_page(h);
 	host_print_step("this host already belongs to cluster %s; starting it with the mount at %s",
 	                h->cluster, h->mount);
 	return 0;

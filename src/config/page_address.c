@@ -1,0 +1,44 @@
+/* Where a node serves its metrics and its web page. */
+#include "page_address.h"
+
+#include <arpa/inet.h>
+#include <stdio.h>
+#include <strings.h>
+
+#define PAGE_PORT_DISTANCE 10000 /* from the node's own port */
+
+static bool is_loopback_ipv4(const char *host)
+{
+	struct in_addr a;
+
+	return inet_pton(AF_INET, host, &a) == 1 &&
+	       ntohl(a.s_addr) >> IN_CLASSA_NSHIFT == IN_LOOPBACKNET;
+}
+
+bool config_host_is_loopback(const char *host)
+{
+	struct in6_addr a;
+
+	return is_loopback_ipv4(host) || strcasecmp(host, "localhost") == 0 ||
+	       (inet_pton(AF_INET6, host, &a) == 1 && IN6_IS_ADDR_LOOPBACK(&a));
+}
+
+void config_default_page(struct config_node *node)
+{
+	int port = node->port + PAGE_PORT_DISTANCE;
+
+	if (port > UINT16_MAX)
+		port = node->port - PAGE_PORT_DISTANCE;
+	node->metrics_port = port != node->api_port ? (uint16_t)port : 0;
+	(void)snprintf(node->metrics_host, sizeof(node->metrics_host), "%s",
+	               is_loopback_ipv4(node->host) ? node->host : "127.0.0.1");
+}
+
+void config_page_address(const struct config_node *node, char out[CONFIG_PAGE_ADDRESS_BYTES])
+{
+	out[0] = '\0';
+	if (node->metrics_port != 0)
+		config_format_endpoint(config_host_is_any(node->metrics_host) ? node->host
+		                                                              : node->metrics_host,
+		                       node->metrics_port, out, CONFIG_PAGE_ADDRESS_BYTES);
+}

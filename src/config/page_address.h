@@ -1,0 +1,19 @@
+/* Where a node serves its metrics and its web page, in a cluster that `raftctl init` has created. */
+#ifndef RFS_CONFIG_PAGE_ADDRESS_H
+#define RFS_CONFIG_PAGE_ADDRESS_H
+
+#include "endpoint.h"
+
+#define CONFIG_PAGE_ADDRESS_BYTES (CONFIG_HOST_MAX + 16)
+
+/* Set node->metrics_host and node->metrics_port to their defaults, such as 127.0.0.1:17001. They
+ * follow from the node's own address, so that several nodes on one machine get different ones. */
+void config_default_page(struct config_node *node);
+
+/* Write the "host:port" to which a browser connects; "": the node serves no page. */
+void config_page_address(const struct config_node *node, char out[CONFIG_PAGE_ADDRESS_BYTES]);
+
+/* Whether `host` is "localhost" or a loopback address. Looks up no name. */
+bool config_host_is_loopback(const char *host);
+
+#endif

@@ -1,0 +1,73 @@
+/* Asks all nodes for their status once a second, while a web page is open. */
+#include "overview.h"
+
+#include <string.h>
+#include "../base/clock.h"
+#include "../client/uv/client_uv.h"
+#include "node_priv.h"
+
+/* The times of `raftctl status`, so that both consider the same nodes to be down. */
+#define SURVEY_MS 2000u
+#define GRACE_MS  700u
+#define IDLE_MS   10000u /* stop this long after the last request of a page */
+
+static void on_survey_done(void *ctx)
+{
+	struct overview *o = ctx;
+
+	if (o->before != NULL)
+		survey_end(o->before);
+	o->before = o->latest;
+	o->latest = o->running;
+	o->running = NULL;
+}
+
+/* The survey asks this node first, and learns the other members from its answer. */
+static void start_survey(struct overview *o, const struct node *n)
+{
+	o->running = survey_start(o->client, &n->self, 1, SURVEY_MS, GRACE_MS, on_survey_done, o);
+}
+
+static struct client *new_client(const struct node *n)
+{
+	struct client_opts opts = {.nodes = {n->self},
+	                           .n_nodes = 1,
+	                           .tls = n->tls,
+	                           .shares_tls_with_node = true,
+	                           .owner = n->config.owner};
+
+	memcpy(opts.cluster, n->config.name, sizeof(opts.cluster));
+	return client_new(n->loop, &opts);
+}
+
+const struct survey *overview_want(struct overview *o, struct node *n)
+{
+	o->wanted_ms = clock_mono_ms();
+	if (o->client == NULL) {
+		o->client = new_client(n);
+		start_survey(o, n);
+	}
+	return o->latest;
+}
+
+void overview_tick(struct overview *o, struct node *n)
+{
+	if (clock_mono_ms() - o->wanted_ms > IDLE_MS)
+		overview_stop(o, n);
+	if (o->client != NULL && o->running == NULL)
+		start_survey(o, n);
+}
+
+static void on_client_closed(void *node)
+{
+	node_closed_one(node);
+}
+
+void overview_stop(struct overview *o, struct node *n)
+{
+	if (o->client == NULL)
+		return;
+	n->closing++;
+	client_close(o->client, on_client_closed, n); /* also frees the surveys */
+	*o = (struct overview){0};
+}
