@@ -22,7 +22,7 @@
  *
  * Only start/ and mount.c use the rest: options.c (the command line), option_list.c (the list after
  * -o) and mount_helper.c (mount.raftfs), kernel_mount.c, mountpoint.c, daemon.c, probe.c,
- * point_query.c (-o at=) and embedded.c.
+ * point_query.c (-o at=), mount_report.c and embedded.c.
  *
  * The core:
  *

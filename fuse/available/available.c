@@ -147,6 +147,11 @@ struct available_state available_state(const struct available *a)
 	return a->state;
 }
 
+bool available_has_copy(const struct available *a)
+{
+	return a->saver != NULL;
+}
+
 void available_note_answer(struct available *a)
 {
 	quorum_note_answer(a->monitor);

@@ -57,6 +57,7 @@ struct available_state {
 	uint64_t root;
 };
 struct available_state available_state(const struct available *a);
+bool available_has_copy(const struct available *a); /* if not, the source is the local node */
 
 enum available_route available_route(const struct available *a, const struct fs_op *op);
 

@@ -17,6 +17,7 @@
 #include "../kernel_mount.h"
 #include "../core/locks.h"
 #include "../mount.h"
+#include "../mount_report.h"
 #include "../mountpoint.h"
 #include "../notify/notifier.h"
 #include "../options.h"
@@ -357,6 +358,7 @@ static bool is_refused_after_mounting(const struct program *p)
 static void become_ready(struct program *p)
 {
 	p->ready = true;
+	mount_report(p->client, p->mountpoint, p->available);
 	service_manager_notify("READY=1");
 	log_set_level(p->options.level);
 	if (p->waits_for_quorum || daemon_detach(0, p->options.logfile))
@@ -515,6 +517,7 @@ static void on_available_change(void *ctx)
 	struct program *p = ctx;
 
 	mount_update_available(p->mount);
+	mount_report(p->client, p->mountpoint, p->available);
 }
 
 static int start_available(struct program *p, const struct client_opts *client_opts)

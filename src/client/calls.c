@@ -29,6 +29,7 @@ static void connect_parts(struct client *c, struct client_lease *lease)
 	c->session = (struct session){core, requests, leader, .lease = lease};
 	c->caching = (struct caching){core, requests, leader, &c->session, .lease = lease};
 	c->renewal = (struct renewal){core, .links = links};
+	c->presence = (struct presence){core, links, leader, .session = &c->session};
 	c->admins = (struct admins){core, links, .leader = leader};
 	c->watches = (struct client_watches){core, links, leader, .chosen = &c->chosen};
 	c->backups = (struct client_backups){core, links, leader, .chosen = &c->chosen};
@@ -76,6 +77,7 @@ void client_close(struct client *c, void (*closed)(void *ctx), void *ctx)
 	surveys_end_all(&c->surveys);
 	watch_end_all(&c->watches);
 	backup_end_all(&c->backups);
+	presence_end(&c->presence);
 	session_close(&c->session);
 	client_schedule(&c->core);
 }
@@ -204,6 +206,19 @@ void client_admin_roster(struct client *c, const struct wire_admin *what, uint64
                          struct buf *roster, client_admin_cb cb, void *ctx)
 {
 	admin_start(&c->admins, NULL, what, timeout_ms, roster, cb, ctx);
+}
+
+void client_list_mounts(struct client *c, const struct config_node *node, uint64_t timeout_ms,
+                        struct buf *list, client_admin_cb cb, void *ctx)
+{
+	const struct wire_admin what = {.kind = WIRE_ADMIN_MOUNTS};
+
+	admin_start(&c->admins, node, &what, timeout_ms, list, cb, ctx);
+}
+
+void client_set_mount(struct client *c, const struct wire_mount *mount)
+{
+	presence_set(&c->presence, mount);
 }
 
 struct client_watch *client_watch(struct client *c, const struct client_watch_opts *opts,

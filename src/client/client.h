@@ -172,6 +172,11 @@ void client_admin(struct client *c, const struct config_node *node, const struct
 /* Like client_admin() to the leader. The roster in a successful answer is appended to `roster`. */
 void client_admin_roster(struct client *c, const struct wire_admin *what, uint64_t timeout_ms,
                          struct buf *roster, client_admin_cb cb, void *ctx);
+/* Like client_admin() to a node with wire_status.lists_mounts. Its mounts are appended to `list`. */
+void client_list_mounts(struct client *c, const struct config_node *node, uint64_t timeout_ms,
+                        struct buf *list, client_admin_cb cb, void *ctx);
+/* Report this mount to all nodes until client_close(). Call it again when its state has changed. */
+void client_set_mount(struct client *c, const struct wire_mount *mount);
 
 /* Report each change of the cluster's files once and in order. One node sends the changes. If it
  * fails, is silent, or has no leader, another node continues at the same place.

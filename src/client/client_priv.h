@@ -5,6 +5,7 @@
  *   route.h        send requests, and handle their replies
  *   admin.h, watch.h, backup.h, surveys.h  the functions of client.h and survey.h with these names
  *   renewal.h      renew the certificate of a host without a node
+ *   presence.h     report the state of a mount to the nodes
  *   caching.h      keep a lease (lease.h), so that the cache (cache.h) can answer reads
  *   lock.h         requests that wait for a lock
  *   session.h      open the session and keep it alive
@@ -23,6 +24,7 @@
 
 #include "admin.h"
 #include "backup.h"
+#include "presence.h"
 #include "renewal.h"
 #include "route.h"
 #include "surveys.h"
@@ -41,6 +43,7 @@ struct client {
 	struct session session;
 	struct caching caching;
 	struct renewal renewal;
+	struct presence presence;
 	struct admins admins;
 	struct client_watches watches;
 	struct client_backups backups;

@@ -210,7 +210,7 @@ static bool set_link_down(struct link *l)
 {
 	if (!l->up)
 		return false;
-	l->up = l->usable = false;
+	l->up = l->usable = l->lists_mounts = false;
 	l->asked_ms = CLIENT_NEVER;
 	l->down_ms = client_now(l->links->core);
 	l->leader_id = 0;
@@ -355,6 +355,7 @@ int link_take_status(struct link *l, const struct wire_status *st, struct rfs_er
 		return err->code;
 	l->round_trip_us = client_exact_us(l->links->core) - l->asked_us + 1;
 	l->leader_id = st->leader_id;
+	l->lists_mounts = st->lists_mounts;
 	if (link_is_forwarded(l))
 		l->id = st->node_id;
 	for (size_t i = 0; i < st->n_members; i++)

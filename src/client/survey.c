@@ -42,6 +42,19 @@ const struct survey_node *survey_answer_of(const struct survey *s, raft_id id)
 	return NULL;
 }
 
+const char *survey_name_of(const struct survey *s, raft_id id)
+{
+	const struct survey_node *own = survey_answer_of(s, id);
+
+	for (size_t i = 0; i < s->n; i++) { /* nodes of older releases send no names */
+		const struct wire_member *m = survey_member_of(&s->nodes[i].status, id);
+
+		if (m != NULL && m->name[0] != '\0')
+			return m->name;
+	}
+	return own != NULL ? own->status.hostname : "";
+}
+
 int64_t survey_clock_offset_ms(const struct survey_node *n)
 {
 	uint64_t date_ms = n->status.date_ms;

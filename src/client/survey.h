@@ -55,6 +55,10 @@ const struct wire_status *survey_membership(const struct survey *s);
 /* Returns member `id` of that list; NULL: it is no member, or `st` is NULL. */
 const struct wire_member *survey_member_of(const struct wire_status *st, raft_id id);
 
+/* Returns the name of the host of node `id` in the roster, or else the host name that the node reports,
+ * or "". Nodes choose this text, so escape it for a terminal. Borrowed until survey_end(). */
+const char *survey_name_of(const struct survey *s, raft_id id);
+
 /* The leader of the highest term, according to the nodes that have answered. */
 struct survey_leader {
 	raft_id id; /* 0: no node knows a leader */

@@ -2,51 +2,146 @@
  * survivedFailures() of metrics/page.html. */
 #include "tolerance.h"
 
-/* Returns the number of working voters minus the number that a majority needs. */
-static int count_spare_voters(const struct tolerance *t)
-{
-	return (int)t->working - (int)(t->voters / 2 + 1);
-}
+/* A leader of an older release reports no earlier_commit. A node may then lack this many entries. */
+#define LAG_ENTRIES_MAX 10000u
 
-/* Whether a voter works, if the leader has not answered. */
-static bool seems_to_work(const struct survey *s, const struct survey_leader *leader, raft_id id)
-{
-	const struct survey_node *n = survey_answer_of(s, id);
+/* ---- one node ---- */
 
-	if (!leader->known)
-		return n != NULL;
-	return id == leader->id || (n != NULL && n->status.leader_id == leader->id);
-}
-
-struct tolerance tolerance_of_survey(const struct survey *s)
+const struct wire_status *tolerance_members(const struct survey *s)
 {
-	struct tolerance old_group = {0}, new_group = {0}, t;
-	const struct wire_status *st;
 	struct survey_leader leader;
 
 	survey_get_leader(s, &leader);
 	/* The leader uses its latest configuration, even if that is not committed. */
-	st = leader.claims ? &survey_answer_of(s, leader.id)->status : survey_membership(s);
+	return leader.claims ? &survey_answer_of(s, leader.id)->status : survey_membership(s);
+}
+
+/* `m`: the node in the list of members, or NULL. `own`: its status, or NULL. */
+static bool is_in_contact(const struct survey_leader *leader, raft_id id,
+                          const struct wire_member *m, const struct wire_status *own)
+{
+	if (leader->claims)
+		return m != NULL && m->up;
+	if (!leader->known)
+		return own != NULL;
+	return id == leader->id || (own != NULL && own->leader_id == leader->id);
+}
+
+/* Whether the node lacks entries that node `ahead` has known to be committed for seconds. */
+static bool is_behind(const struct wire_status *ahead, const struct wire_member *m,
+                      const struct wire_status *own)
+{
+	raft_index has = own != NULL && own->durable > m->match ? own->durable : m->match;
+
+	if (own == NULL && has == 0) /* only a leader that the node has answered knows `match` */
+		return false;
+	return has < ahead->earlier_commit || (ahead->earlier_commit == 0 && has < ahead->commit &&
+	                                       ahead->commit - has > LAG_ENTRIES_MAX);
+}
+
+enum node_health tolerance_health_of(const struct survey *s, raft_id id)
+{
+	const struct survey_node *n = survey_answer_of(s, id);
+	const struct wire_status *own = n != NULL ? &n->status : NULL, *st = tolerance_members(s);
+	const struct wire_member *m = survey_member_of(st, id);
+	struct survey_leader leader;
+
+	survey_get_leader(s, &leader);
+	if (own != NULL && own->disk_hangs)
+		return NODE_DISK_HANGS;
+	if (!is_in_contact(&leader, id, m, own))
+		return own != NULL ? NODE_CUT_OFF : NODE_DOWN;
+	if ((own != NULL && own->room != 0 && own->room < WIRE_ROOM_ENOUGH) ||
+	    (m != NULL && m->is_full))
+		return NODE_DISK_FULL;
+	if (leader.known && m != NULL && (m->snapshot || is_behind(st, m, own)))
+		return NODE_CATCHING_UP;
+	return NODE_WORKS;
+}
+
+const char *node_health_name(enum node_health health)
+{
+	switch (health) {
+	case NODE_DOWN: return "down";
+	case NODE_CUT_OFF: return "cut off";
+	case NODE_DISK_HANGS: return "disk hangs";
+	case NODE_DISK_FULL: return "disk full";
+	case NODE_CATCHING_UP: return "catching up";
+	case NODE_WORKS: break;
+	}
+	return "ok";
+}
+
+/* ---- the cluster ---- */
+
+static unsigned majority_of(const struct tolerance *t)
+{
+	return t->voters / 2 + 1;
+}
+
+/* Returns the number of working voters minus the number that a majority needs. */
+static int count_spare_voters(const struct tolerance *t)
+{
+	return (int)t->working - (int)majority_of(t);
+}
+
+static void count_voter(struct tolerance *group, enum node_health health)
+{
+	group->voters++;
+	group->connected += health != NODE_DOWN && health != NODE_CUT_OFF;
+	group->working += health == NODE_WORKS;
+	group->full += health == NODE_DISK_FULL;
+}
+
+static bool is_connected(const struct tolerance *group)
+{
+	return group->connected >= majority_of(group);
+}
+
+static bool is_weaker(const struct tolerance *a, const struct tolerance *b)
+{
+	return is_connected(a) != is_connected(b) ? is_connected(b)
+	                                          : count_spare_voters(a) < count_spare_voters(b);
+}
+
+struct tolerance tolerance_of_survey(const struct survey *s)
+{
+	const struct wire_status *st = tolerance_members(s);
+	struct tolerance old_group = {0}, new_group = {0}, t;
+	struct survey_leader leader;
+
 	if (st == NULL)
 		return (struct tolerance){0};
-	for (size_t i = 0; i < st->n_members; i++) {
-		const struct wire_member *m = &st->members[i];
-		bool works = leader.claims ? m->up : seems_to_work(s, &leader, m->id);
+	for (const struct wire_member *m = st->members; m < st->members + st->n_members; m++) {
+		enum node_health health = tolerance_health_of(s, m->id);
 
-		if (!m->learner && !m->only_new) {
-			old_group.voters++;
-			old_group.working += works;
-		}
-		if (!m->learner && !m->only_old) {
-			new_group.voters++;
-			new_group.working += works;
-		}
+		if (!m->learner && !m->only_new)
+			count_voter(&old_group, health);
+		if (!m->learner && !m->only_old)
+			count_voter(&new_group, health);
 	}
-	t = count_spare_voters(&old_group) < count_spare_voters(&new_group) ? old_group : new_group;
+	survey_get_leader(s, &leader);
+	t = is_weaker(&old_group, &new_group) ? old_group : new_group;
 	t.joint = st->conf_joint;
-	t.has_quorum = leader.known && count_spare_voters(&t) >= 0;
-	t.failures = t.has_quorum ? (unsigned)count_spare_voters(&t) : 0;
+	t.has_quorum = leader.known && is_connected(&t);
+	t.takes_writes = leader.known && count_spare_voters(&t) >= 0;
+	t.failures = t.takes_writes ? (unsigned)count_spare_voters(&t) : 0;
 	return t;
+}
+
+static void describe_outcome(const struct tolerance *t, struct buf *out)
+{
+	if (!t->has_quorum)
+		buf_printf(out, "no quorum");
+	else if (t->connected - t->full < majority_of(t))
+		buf_printf(out, "the cluster refuses writes");
+	else if (!t->takes_writes)
+		buf_printf(out, "writes must wait");
+	else if (t->failures == 0)
+		buf_printf(out, "the cluster survives no more failures");
+	else
+		buf_printf(out, "the cluster survives %u more failure%s", t->failures,
+		           t->failures == 1 ? "" : "s");
 }
 
 void tolerance_describe(const struct tolerance *t, struct buf *out)
@@ -55,19 +150,16 @@ void tolerance_describe(const struct tolerance *t, struct buf *out)
 		buf_printf(out, "no quorum: no member of the cluster answers");
 		return;
 	}
-	if (!t->has_quorum)
-		buf_printf(out, "no quorum");
-	else if (t->failures == 0)
-		buf_printf(out, "the cluster survives no more failures");
-	else
-		buf_printf(out, "the cluster survives %u more failure%s", t->failures,
-		           t->failures == 1 ? "" : "s");
+	describe_outcome(t, out);
 	buf_printf(out, ": %u of %u voters work%s", t->working, t->voters,
 	           t->working == 1 ? "s" : "");
 	if (count_spare_voters(t) < 0)
-		buf_printf(out, ", but a quorum needs %u", t->voters / 2 + 1);
+		buf_printf(out, ", but a %s needs %u", t->has_quorum ? "write" : "quorum",
+		           majority_of(t));
 	else if (!t->has_quorum)
 		buf_printf(out, ", but there is no leader");
+	if (t->full > 0)
+		buf_printf(out, " (%u %s full)", t->full, t->full == 1 ? "disk is" : "disks are");
 	if (t->joint)
 		buf_printf(out, " (the voters are being changed)");
 }

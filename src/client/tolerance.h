@@ -1,25 +1,48 @@
-/* Computes from the status of all nodes how many more failures the cluster survives.
+/* Computes from the status of all nodes whether the cluster takes writes, and how many more failures
+ * it survives.
  *
- * Only voters count. If the leader has answered, a voter works if the leader is in contact with it.
- * So a voter that answers this client but is cut off from the leader counts as failed.
+ * Only voters count. A voter works if it is in contact with the leader, has the recent entries, and
+ * has a disk that can take more. So a voter that answers this client but is cut off from the leader
+ * counts as failed, and one that only this client cannot reach does not.
  *
- * If a majority follows a leader that has not answered, the working voters are that leader and the
- * voters that report following it. If no leader is known, every voter that has answered works. */
+ * If a majority follows a leader that has not answered, the voters in contact are that leader and
+ * those that report following it. If no leader is known, they are all voters that have answered. */
 #ifndef RFS_CLIENT_TOLERANCE_H
 #define RFS_CLIENT_TOLERANCE_H
 
 #include "survey.h"
 
+#define TOLERANCE_TWO_VOTERS                                                                       \
+	"the cluster has two voters, so it stops if either one fails. Add a third host; a small "  \
+	"one is enough"
+
+/* Whether a node can take writes, or the first reason why it cannot. */
+enum node_health {
+	NODE_WORKS,
+	NODE_DOWN,
+	NODE_CUT_OFF, /* it answers this client, but has no contact with the leader */
+	NODE_DISK_HANGS,
+	NODE_DISK_FULL,
+	NODE_CATCHING_UP,
+};
+
 struct tolerance {
 	/* A joint configuration needs a majority of the old voters and one of the new voters. The
 	 * numbers then describe the group that survives fewer failures. */
 	bool joint;
-	unsigned voters, working; /* `voters` 0: no node has sent the list of members */
-	bool has_quorum;          /* a majority works and has a leader */
-	unsigned failures;        /* if `has_quorum`: how many more voters may fail */
+	unsigned voters;    /* 0: no node has sent the list of members */
+	unsigned connected; /* voters that are neither down nor cut off */
+	unsigned working, full;
+	bool has_quorum;   /* there is a leader, and a majority is connected */
+	bool takes_writes; /* there is a leader, and a majority works */
+	unsigned failures; /* if `takes_writes`: how many more voters may fail */
 };
 
 struct tolerance tolerance_of_survey(const struct survey *s);
+enum node_health tolerance_health_of(const struct survey *s, raft_id id);
+const char *node_health_name(enum node_health health); /* "ok", "disk full" */
+/* The status whose list of members counts: the leader's, or else survey_membership(). */
+const struct wire_status *tolerance_members(const struct survey *s);
 
 /* Append a sentence such as "the cluster survives 1 more failure: 3 of 3 voters work". */
 void tolerance_describe(const struct tolerance *t, struct buf *out);

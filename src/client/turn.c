@@ -68,11 +68,15 @@ void client_set_revoked(struct client *c, const char *why)
 static void take_status(struct client *c, struct link *l, const struct wire_status *st,
                         struct rfs_err *err)
 {
+	const bool had_reports = l->lists_mounts;
+
 	if (link_take_status(l, st, err) != 0)
 		return;
 	if (c->nearest.link == NULL && c->requests.lists[REQ_OUTBOX] != NULL)
 		client_schedule(&c->core); /* this node may become the nearest one */
 	leader_take_status(&c->leader, l, st);
+	if (!had_reports)
+		presence_report_to(&c->presence, l);
 	surveys_take_status(&c->surveys, l, st);
 }
 
@@ -142,6 +146,7 @@ static uint64_t next_turn_ms(const struct client *c)
 	due = client_earlier(due, admin_due(&c->admins));
 	due = client_earlier(due, watch_due(&c->watches));
 	due = client_earlier(due, backup_due(&c->backups));
+	due = client_earlier(due, presence_due(&c->presence));
 	return client_earlier(due, renewal_due(&c->renewal));
 }
 
@@ -232,6 +237,7 @@ void client_turn(struct client *c)
 	watch_work(&c->watches);
 	backup_work(&c->backups);
 	renewal_work(&c->renewal);
+	presence_work(&c->presence);
 	if (core->closing == CLOSE_ASKED && c->requests.by_id == NULL && !core->scheduled)
 		client_shut(c);
 	else if ((due_ms = next_turn_ms(c)) != CLIENT_NEVER)

@@ -205,6 +205,7 @@ static int open_replica(struct node *n, struct rfs_err *err)
 	};
 
 	(void)snprintf(opts.log.identity.cluster, sizeof(opts.log.identity.cluster), "%s", c->name);
+	(void)gethostname(opts.hostname, sizeof(opts.hostname) - 1);
 	return replica_open(&n->replica, &opts, &shell, clock_mono_ns(), clock_real_ns(), err);
 }
 

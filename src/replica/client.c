@@ -114,6 +114,11 @@ const char *client_name(const struct replica_client *c)
 	return c->name;
 }
 
+const char *client_author(const struct replica_client *c)
+{
+	return c->author;
+}
+
 struct client_host *client_host(struct replica_client *c)
 {
 	return &c->host;

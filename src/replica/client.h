@@ -28,6 +28,7 @@ struct replica *client_replica(const struct replica_client *c);
 void client_lost(struct replica_client *c); /* it has disconnected */
 bool client_is_connected(const struct replica_client *c);
 const char *client_name(const struct replica_client *c); /* for log lines */
+const char *client_author(const struct replica_client *c);
 struct client_host *client_host(struct replica_client *c);
 
 void client_ref(struct replica_client *c);

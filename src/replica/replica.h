@@ -122,6 +122,7 @@ struct replica_shell {
 struct replica_opts {
 	const char *dir;                          /* data directory; it must exist */
 	const char *log_name, *incarnations_name; /* in `dir`; string constants */
+	char hostname[WIRE_AUTHOR_BYTES];         /* for the status; may be "" */
 	/* If `append_bytes_max` or an option after it is 0, replica_open() chooses a value.
 	 * It also sets `incarnation`. */
 	struct raft_opts raft;

@@ -13,6 +13,7 @@
 #include "lingering.h"
 #include "lock_waits.h"
 #include "members.h"
+#include "mount_table.h"
 #include "reads.h"
 #include "receiver.h"
 #include "roster_requests.h"
@@ -53,13 +54,14 @@ struct replica {
 	struct trust *trust;         /* NULL: the cluster does not manage its certificates */
 	struct registrar *registrar; /* NULL if `trust` is */
 	struct roster_requests *roster_requests;
+	struct mount_table *mounts;
 
 	struct store_opts store_opts;
 	struct replica_opts opts; /* `dir` is not valid */
 	uint64_t incarnation, started_ms;
 	uint32_t version; /* last protocol version passed to replica_shell.version_raised() */
 	bool killed;
-	struct log_limit unknown_ops;
+	struct log_limit unknown_ops, unlisted_mounts;
 
 	/* turn.c */
 	struct apply_group *group;
@@ -71,8 +73,12 @@ struct replica {
 
 	/* status.c */
 	uint64_t store_bytes, store_bytes_ms; /* size of the database, and when it was measured */
+	raft_index commit_marks[2]; /* the commit index at the last two marks, latest first */
+	uint64_t marked_ms;
 };
 
+/* Call this regularly. It records the commit index for wire_status.earlier_commit. */
+void replica_mark_commit(struct replica *r);
 /* Call replica_shell.version_raised() if the protocol version of the cluster has changed. */
 void replica_report_version(struct replica *r);
 

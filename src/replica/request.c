@@ -99,6 +99,7 @@ void replica_lost_client(struct replica_client *c)
 	lock_waits_client_lost(r->lock_waits, c);
 	events_client_lost(r->events, c);
 	backups_client_lost(r->backups, c);
+	mount_table_conn_lost(r->mounts, c);
 	client_lost(c);
 }
 
@@ -290,8 +291,39 @@ static void suspend_node(struct replica *r, struct replica_client *c, const stru
 	}
 }
 
+static void take_mount_report(struct replica *r, const struct replica_client *c,
+                              const struct wire_mount *report)
+{
+	if (!mount_table_take_report(r->mounts, c, client_author(c), report,
+	                             core_now_ms(r->core)) &&
+	    log_limit_allows(&r->unlisted_mounts, "messages about too many mounts"))
+		log_warn("%s: 'raftctl status' will not show this mount: a node lists %u mounts, "
+		         "and "
+		         "%u of one host",
+		         client_name(c), MOUNT_TABLE_MAX, MOUNT_TABLE_HOST_MAX);
+}
+
+/* Only administrators may learn which other hosts use the cluster, and where. */
+static void send_mounts(struct replica *r, struct replica_client *c, uint64_t request)
+{
+	struct wire_admin_reply reply = {.id = request};
+	struct buf list = {0};
+
+	mount_table_put_list(r->mounts, r->trust != NULL ? trust_in_use(r->trust) : NULL,
+	                     client_has_right(c, FS_RIGHT_ADMIN) ? NULL : client_author(c),
+	                     core_now_ms(r->core), &list);
+	reply.roster = list.data;
+	reply.roster_len = (uint32_t)list.len;
+	client_send(c, &(struct wire_message){.type = FRAME_ADMIN_REPLY, .admin_reply = &reply});
+	buf_free(&list);
+}
+
 static void handle_admin(struct replica *r, struct replica_client *c, const struct wire_admin *ask)
 {
+	if (ask->kind == WIRE_ADMIN_MOUNTS) {
+		send_mounts(r, c, ask->id);
+		return;
+	}
 	client_begin_request(c);
 	if (client_check_right(c, FS_RIGHT_ADMIN, "administration") != 0)
 		members_reply(
@@ -339,6 +371,7 @@ int replica_receive_request(struct replica_client *c, const struct wire_message 
 	case FRAME_KEEP_ALIVE: return handle_keep_alive(r, c, *m->keep_alive, err);
 	case FRAME_STATUS_REQUEST: send_status(r, c, *m->status_request); return 0;
 	case FRAME_ADMIN: handle_admin(r, c, m->admin); return 0;
+	case FRAME_MOUNT: take_mount_report(r, c, m->mount); return 0;
 	case FRAME_WATCH:
 		return events_handle(r->events, c, m->watch, reads_was_current(r->reads), err);
 	case FRAME_BACKUP:

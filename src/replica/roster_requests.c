@@ -44,6 +44,7 @@ static void set_outcome(const struct roster_requests *rr, struct wire_admin_repl
 static int join_host(const struct roster_requests *rr, struct roster *next,
                      const struct replica_enrollment *e, struct rfs_err *err)
 {
+	const struct roster *applied = trust_applied(rr->trust);
 	struct roster_host wish = {.node_id = e->ask->node_id};
 
 	if (e->ask->address[0] != '\0' && !e->is_address_valid)
@@ -51,7 +52,12 @@ static int join_host(const struct roster_requests *rr, struct roster *next,
 	(void)snprintf(wish.key, sizeof(wish.key), "%s", e->key);
 	memcpy(wish.name, e->ask->name, sizeof(wish.name));
 	memcpy(wish.address, e->ask->address, sizeof(wish.address));
-	return roster_join(next, e->token_hash, &wish, core_date_s(rr->core), err);
+	if (roster_join(next, e->token_hash, &wish, core_date_s(rr->core), err) != 0)
+		return err->code;
+	/* This comes after the check of the token, because the error names the nodes. */
+	return e->ask->replaces[0] != '\0' && roster_find_key(applied, e->key) == NULL
+	               ? roster_check_node_named(applied, e->ask->replaces, err)
+	               : 0;
 }
 
 /* Followers check the request too, so that only a host with a valid token learns who leads. */
@@ -155,6 +161,7 @@ static int change_roster(const struct roster_requests *rr, struct roster *next,
 	case WIRE_ADMIN_PROMOTE:
 	case WIRE_ADMIN_REMOVE:
 	case WIRE_ADMIN_TRANSFER:
+	case WIRE_ADMIN_MOUNTS:
 	case WIRE_ADMIN_SUSPEND: break;
 	}
 	return 0;

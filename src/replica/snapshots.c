@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <utlist.h>
 #include "../base/mem.h"
+#include "../store/past.h"
 
 #define WORK_MS    10u    /* how often to call snapshots_work() */
 #define OFFER_MS   250u   /* between two offers */
@@ -12,7 +13,9 @@
 #define GIVE_UP_MS 30000u /* abandon the snapshot after the receiver was silent for this time */
 #define RETRY_MS   1000u  /* pause between a failed snapshot and the next one */
 /* How long to keep log entries after a member reported that another node sends it a snapshot. */
-#define HOLD_MS 10000u
+#define HOLD_MS     10000u
+#define PROGRESS_MS 5000u /* between two log messages about the progress */
+#define INODE_BYTES 160u  /* about what an inode and its name add to a snapshot */
 
 enum transfer_state {
 	WAITING,   /* another node is sending the receiver a snapshot */
@@ -28,7 +31,8 @@ struct transfer {
 	enum transfer_state state;
 	struct chunks *chunks; /* while OFFERING or SENDING */
 	struct raft_pos pos;
-	uint64_t began_ms, heard_ms, offered_ms, failed_ms;
+	uint64_t began_ms, heard_ms, offered_ms, failed_ms, logged_ms;
+	uint64_t expected_bytes; /* an estimate */
 	struct transfer *prev, *next;
 };
 
@@ -138,7 +142,9 @@ static void begin_transfer(struct transfer *s)
 	info = chunks_info(s->chunks);
 	s->pos = info->pos;
 	s->state = OFFERING;
-	s->began_ms = s->heard_ms = core_now_ms(ss->core);
+	s->began_ms = s->heard_ms = s->logged_ms = core_now_ms(ss->core);
+	s->expected_bytes = info->counts.bytes + info->counts.inodes * INODE_BYTES +
+	                    store_past_status(core_store(ss->core)).bytes;
 	log_info("snapshot of entry %llu for node %llu: %llu inodes, %llu bytes of files",
 	         ull(s->pos.index), ull(s->to), ull(info->counts.inodes), ull(info->counts.bytes));
 }
@@ -258,6 +264,12 @@ static void continue_transfer(struct transfer *s)
 		fail_transfer(s, "the receiver has been silent for too long");
 		return;
 	}
+	if (s->state == SENDING && now - s->logged_ms >= PROGRESS_MS) {
+		s->logged_ms = now;
+		log_info("snapshot of entry %llu for node %llu: sent %llu of about %llu bytes",
+		         ull(s->pos.index), ull(s->to), ull(chunks_bytes(s->chunks)),
+		         ull(s->expected_bytes));
+	}
 	/* If chunks may be lost, offer the snapshot again: the receiver names the next chunk. */
 	if (sh->version_of(sh->ctx, s->to) == 0 || (s->state == SENDING && silent_ms > SILENCE_MS))
 		s->state = OFFERING;
@@ -339,9 +351,13 @@ raft_index snapshots_need_log_from(const struct snapshots *ss)
 	return from;
 }
 
-bool snapshots_sends_to(const struct snapshots *ss, raft_id to)
+void snapshots_get_status(const struct snapshots *ss, struct wire_member *m)
 {
-	const struct transfer *s = find_transfer(ss, to);
+	const struct transfer *s = find_transfer(ss, m->id);
 
-	return s != NULL && (s->state == OFFERING || s->state == SENDING);
+	m->snapshot = s != NULL && (s->state == OFFERING || s->state == SENDING);
+	if (!m->snapshot)
+		return;
+	m->snapshot_sent = chunks_bytes(s->chunks);
+	m->snapshot_bytes = s->expected_bytes;
 }

@@ -32,6 +32,7 @@ uint64_t snapshots_wake_ms(const struct snapshots *ss);
 
 /* Nodes that receive a snapshot will need the entries after this index. UINT64_MAX: none. */
 raft_index snapshots_need_log_from(const struct snapshots *ss);
-bool snapshots_sends_to(const struct snapshots *ss, raft_id to);
+/* Fill in whether this node sends a snapshot to the member m->id, and how much it has sent. */
+void snapshots_get_status(const struct snapshots *ss, struct wire_member *m);
 
 #endif

@@ -221,18 +221,30 @@ void space_receive_room(struct space *s, raft_id from, const struct wire_room *r
 	        from, clamp(ROOM_NONE, r->room, ROOM_ENOUGH), core_now_ms(s->core)};
 }
 
+/* The disk space of node `id`. Another node repeats its report only while it has too little. */
+static enum room room_of(struct space *s, raft_id id)
+{
+	const struct node_report *o = core_find_report(s->others, id);
+
+	if (id == core_id(s->core))
+		return s->room;
+	return o->id == id && core_now_ms(s->core) - o->heard_ms <= ROOM_VALID_MS
+	               ? (enum room)o->value
+	               : ROOM_ENOUGH;
+}
+
 /* Whether node `id` is connected, and has not recently reported less disk space than `least`. */
 static bool has_room(struct space *s, raft_id id, enum room least)
 {
 	const struct replica_shell *sh = core_shell(s->core);
-	const struct node_report *o = core_find_report(s->others, id);
 
-	if (id == core_id(s->core))
-		return s->room >= least;
-	if (sh->version_of(sh->ctx, id) == 0)
-		return false;
-	return o->id != id || core_now_ms(s->core) - o->heard_ms > ROOM_VALID_MS ||
-	       o->value >= least;
+	return (id == core_id(s->core) || sh->version_of(sh->ctx, id) != 0) &&
+	       room_of(s, id) >= least;
+}
+
+bool space_is_full_at(struct space *s, raft_id id)
+{
+	return room_of(s, id) < ROOM_ENOUGH;
 }
 
 /* For quorum_has_room(), which asks has_room() about each voter. */

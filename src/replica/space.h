@@ -54,6 +54,8 @@ bool space_wants_flush(const struct space *s);
 void space_work(struct space *s);
 uint64_t space_wake_ms(const struct space *s);
 
+/* Whether node `id` has recently reported that it has no room for new data. */
+bool space_is_full_at(struct space *s, raft_id id);
 void space_get_status(const struct space *s, struct wire_status *st);
 
 /* Whether this node's disk is nearly full, or so many others are full that changes are rejected. */

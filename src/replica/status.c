@@ -7,6 +7,7 @@
 
 #define SILENT_MS      1000u /* a follower silent for this plus an election timeout is "down" */
 #define STORE_BYTES_MS 2000u /* how often to measure the size of the state machine on disk */
+#define MARK_MS        3000u /* a follower that lacks entries of this age is catching up */
 
 static void copy_text(char *to, size_t size, const char *from)
 {
@@ -26,6 +27,8 @@ static void fill_member(struct replica *r, struct wire_status *st, raft_id id)
 	const struct replica_shell *sh = core_shell(r->core);
 	const struct raft_conf *conf = core_conf(r->core);
 	const struct raft_member *rm = raft_conf_member(conf, id);
+	const struct roster_host *host =
+	        r->trust != NULL ? roster_find_node(trust_in_use(r->trust), id) : NULL;
 	struct wire_member *m = &st->members[st->n_members++];
 	struct raft_peer_status ps;
 
@@ -35,7 +38,10 @@ static void fill_member(struct replica *r, struct wire_status *st, raft_id id)
 	m->only_old = !m->learner && !raft_conf_stays_voter(conf, id);
 	m->only_new = !m->learner && conf->n_old > 0 && !is_old_voter(conf, id);
 	m->up = id == core_id(r->core) || sh->version_of(sh->ctx, id) != 0;
-	m->snapshot = snapshots_sends_to(r->snapshots, id);
+	m->is_full = space_is_full_at(r->space, id);
+	snapshots_get_status(r->snapshots, m);
+	if (host != NULL)
+		copy_text(m->name, sizeof(m->name), host->name);
 	copy_text(m->address, sizeof(m->address), core_address_of(r->core, id));
 	if (!raft_get_peer(core_raft(r->core), id, &ps))
 		return;
@@ -116,6 +122,15 @@ static void fill_history(const struct replica *r, struct wire_status *st)
 	        (uint64_t)h->oldest_ns / 1000000u + h->keep_s * 1000 > st->date_ms;
 }
 
+void replica_mark_commit(struct replica *r)
+{
+	if (core_now_ms(r->core) - r->marked_ms < MARK_MS)
+		return;
+	r->marked_ms = core_now_ms(r->core);
+	r->commit_marks[1] = r->commit_marks[0];
+	r->commit_marks[0] = core_status(r->core).commit;
+}
+
 void replica_get_status(struct replica *r, struct wire_status *st)
 {
 	struct raft_status rs = core_status(r->core);
@@ -133,6 +148,7 @@ void replica_get_status(struct replica *r, struct wire_status *st)
 	copy_text(st->cluster, sizeof(st->cluster), r->opts.log.identity.cluster);
 	copy_text(st->version, sizeof(st->version), RAFTFS_VERSION);
 	copy_text(st->role, sizeof(st->role), role_name(r, rs.role));
+	copy_text(st->hostname, sizeof(st->hostname), o->hostname);
 	st->term = rs.term;
 	st->leader_id = rs.leader;
 	if (rs.leader != 0)
@@ -144,6 +160,8 @@ void replica_get_status(struct replica *r, struct wire_status *st)
 	st->last = rs.last.index;
 	st->durable = rs.durable;
 	st->commit = rs.commit;
+	st->earlier_commit = r->commit_marks[1];
+	st->disk_hangs = r->log_stalled;
 	st->applied = digest.pos.index;
 	st->digest = digest.value;
 	st->sessions = counts.sessions;
@@ -152,6 +170,7 @@ void replica_get_status(struct replica *r, struct wire_status *st)
 
 	st->protocol_version = store_version(core_store(r->core));
 	st->protocol_version_max = o->protocol_version_max;
+	st->lists_mounts = true;
 	st->accepts_plain = o->accepts_plain;
 	st->is_restricted = access_is_restricted(store_access_table(core_store(r->core)));
 	st->election_min_ms = o->raft.election_min_ms;

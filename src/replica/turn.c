@@ -87,6 +87,7 @@ static void work_periodically(struct replica *r)
 	sessions_expire(r->sessions);
 	keepers_check(r->keepers);
 	reads_probe(r->reads);
+	replica_mark_commit(r);
 }
 
 static void add_reservations(struct replica *r)

@@ -8,6 +8,7 @@
 #include "../base/fields.h"
 #include "../base/log.h"
 #include "../base/mem.h"
+#include "../base/text.h"
 #include "../model/access.h"
 
 /* The roster keeps an expired token for this time, so that a refusal can give the exact reason. */
@@ -24,7 +25,7 @@
 static const struct field host[] = {
 	[1] = FIELD(name), FIELD(role), FIELD(key), FIELD(node_id), FIELD(address),
 	[6] = FIELD(has_voted), FIELD(expected_until_s), FIELD(expected_after), FIELD(is_service),
-	[10] = FIELD(cert_expires_s), FIELD(cert_generation),
+	[10] = FIELD(cert_expires_s), FIELD(cert_generation), FIELD(wanted_name),
 };
 #undef STRUCT
 static const struct fields host_fields = FIELDS(host, struct roster_host);
@@ -191,6 +192,40 @@ static void copy_host(const char *address, char *out, size_t size)
 	const char *begin = address[0] == '[' ? address + 1 : address;
 
 	(void)snprintf(out, size, "%.*s", (int)strcspn(begin, begin != address ? "]" : ":"), begin);
+}
+
+bool roster_text_names_node(const char *text, uint64_t node_id, const char *name,
+                            const char *address)
+{
+	char machine[ROSTER_ADDRESS_BYTES];
+	uint64_t number;
+
+	if (text_to_number(text, &number))
+		return number == node_id;
+	copy_host(address, machine, sizeof(machine));
+	return text[0] != '\0' && (strcmp(text, name) == 0 || strcmp(text, address) == 0 ||
+	                           strcmp(text, machine) == 0);
+}
+
+int roster_check_node_named(const struct roster *r, const char *text, struct rfs_err *err)
+{
+	struct buf nodes = {0};
+	bool is_found = false;
+
+	buf_printf(&nodes, "The nodes are");
+	for (const struct roster_host *h = r->hosts; h < r->hosts + r->n_hosts; h++) {
+		if (h->role != CERT_NODE)
+			continue;
+		is_found |= roster_text_names_node(text, h->node_id, h->name, h->address);
+		buf_printf(&nodes, " %llu (%s)", ull(h->node_id), h->name);
+	}
+	if (!is_found)
+		(void)rfs_err_set(
+		        err, -ENOENT,
+		        "there is no node %.64s; if it was removed earlier, omit --replace. %s",
+		        text, (const char *)nodes.data);
+	buf_free(&nodes);
+	return is_found ? 0 : -ENOENT;
 }
 
 struct cert_name roster_cert_name(const struct roster_host *h, const char *cluster)
@@ -364,8 +399,22 @@ void roster_add_host(struct roster *r, const struct roster_host *h)
 		r->last_node_id = h->node_id;
 }
 
+/* The certificate of a node does not contain the name of its host, so the name can change. */
+static void pass_on_name(struct roster *r, const struct roster_host *from)
+{
+	for (struct roster_host *h = r->hosts; h < r->hosts + r->n_hosts; h++) {
+		if (h->expected_until_s != 0 && !h->has_voted &&
+		    strcmp(h->wanted_name, from->name) == 0) {
+			memcpy(h->name, from->name, sizeof(h->name));
+			h->wanted_name[0] = '\0';
+			return;
+		}
+	}
+}
+
 void roster_remove_host(struct roster *r, struct roster_host *h)
 {
+	pass_on_name(r, h);
 	for (size_t i = r->n_tokens; i-- > 0;)
 		if (strcmp(r->tokens[i].key, h->key) == 0)
 			remove_token(r, &r->tokens[i]);
@@ -426,6 +475,8 @@ static int add_new_host(struct roster *r, enum cert_role role, const char *servi
 		h.node_id = wish->node_id != 0 ? wish->node_id : r->last_node_id + 1;
 		h.expected_until_s = now_s + ROSTER_JOIN_S;
 		memcpy(h.address, wish->address, sizeof(h.address));
+		if (strcmp(h.name, wish->name) != 0)
+			memcpy(h.wanted_name, wish->name, sizeof(h.wanted_name));
 	}
 	if (!is_valid_host(&h))
 		return rfs_err_set(err, -EINVAL, "the host's name, key or node id is not valid");

@@ -51,6 +51,9 @@ struct roster_host {
 	int64_t expected_until_s;
 	/* Not 0: a rebuild has begun at this log index, and has not removed the node yet. */
 	uint64_t expected_after;
+	/* The name that the host has asked for, if that was in use. The host gets it if the name becomes
+	 * free while the host is joining: it then replaces the host with this name. */
+	char wanted_name[CERT_WORD_MAX + 1];
 
 	/* `raftctl cert create` has made this certificate, for a service or a person. Perhaps no
 	 * program renews it, so the roster records the newest one that its owner has saved: when it
@@ -104,6 +107,12 @@ bool roster_equal(const struct roster *a, const struct roster *b);
 struct roster_host *roster_find_key(const struct roster *r, const char *key);
 struct roster_host *roster_find_name(const struct roster *r, const char *name);
 struct roster_host *roster_find_node(const struct roster *r, uint64_t node_id);
+/* Whether `text`, which a person has typed, names a node: by its id if `text` is a number, or else by the
+ * name of its host, by its address, or by its address without the port. */
+bool roster_text_names_node(const char *text, uint64_t node_id, const char *name,
+                            const char *address);
+/* Check that `text` names a node of the roster. Error: -ENOENT; the message lists the nodes. */
+int roster_check_node_named(const struct roster *r, const char *text, struct rfs_err *err);
 /* `hash`: the hash of a token's secret, or at least its first ROSTER_TOKEN_ID_CHARS characters. */
 struct roster_token *roster_find_token(struct roster *r, const char *hash);
 /* Whether the roster lists a certificate with this name, role and key. */

@@ -95,7 +95,8 @@ static const struct field keep_alive_reply[] = {
 #define STRUCT wire_member
 static const struct field member[] = {
 	[1] = FIELD(id), FIELD(address), FIELD(learner), FIELD(match), FIELD(up), FIELD(promote),
-	[7] = FIELD(snapshot), FIELD(only_old), FIELD(only_new),
+	[7] = FIELD(snapshot), FIELD(only_old), FIELD(only_new), FIELD(name), FIELD(is_full),
+	[12] = FIELD(snapshot_sent), FIELD(snapshot_bytes),
 };
 #undef STRUCT
 static const struct fields member_fields = FIELDS(member, struct wire_member);
@@ -119,8 +120,17 @@ static const struct field status[] = {
 	[54] = FIELD(history.n_points), FIELD(history.n_names), FIELD(history.oldest_ns),
 	[57] = FIELD(history.is_sampling), FIELD(history.is_full), FIELD(is_history_short),
 	[48] = FIELD(scrubbed), FIELD(set_aside),
+	[60] = FIELD(hostname), FIELD(disk_hangs), FIELD(earlier_commit), FIELD(lists_mounts),
 };
 #undef STRUCT
+
+#define STRUCT wire_mount
+static const struct field mount[] = {
+	[1] = FIELD(hostname), FIELD(mount_point), FIELD(version), FIELD(state), FIELD(fallback),
+	[6] = FIELD(host), FIELD(silent_ms), FIELD(session),
+};
+#undef STRUCT
+const struct fields wire_mount_fields = FIELDS(mount, struct wire_mount);
 
 #define STRUCT wire_admin
 static const struct field admin[] = {
@@ -139,6 +149,7 @@ static const struct field admin_reply[] = {
 #define STRUCT wire_enrollment
 static const struct field enrollment[] = {
 	[1] = FIELD(leaves), FIELD(secret), FIELD(name), FIELD(address), FIELD(node_id),
+	[6] = FIELD(replaces),
 };
 #undef STRUCT
 
@@ -233,6 +244,7 @@ static const struct fields messages[] = {
 	[FRAME_ROSTER] = FIELDS(roster, struct wire_roster),
 	[FRAME_LEASE] = FIELDS(lease, struct wire_lease),
 	[FRAME_REVOKE] = FIELDS(revocation, struct wire_revoke),
+	[FRAME_MOUNT] = FIELDS(mount, struct wire_mount),
 };
 /* clang-format on */
 

@@ -16,6 +16,7 @@
 #include "../model/op.h"
 #include "frame.h"
 
+struct fields;   /* base/fields.h */
 struct raft_msg; /* raft/raft.h */
 
 #define WIRE_VERSION_MIN FS_VERSION_MIN
@@ -149,6 +150,10 @@ struct wire_member {
 	/* In a joint configuration: the member is only among the old voters, or only among the
 	 * new. */
 	bool only_old, only_new;
+	char name[WIRE_AUTHOR_BYTES]; /* of its host in the roster; "": there is no roster */
+	bool is_full;                 /* it has reported that its disk has no room for new data */
+	/* With `snapshot`: the bytes sent so far, and an estimate of all bytes. */
+	uint64_t snapshot_sent, snapshot_bytes;
 };
 
 /* A node's status. Only the leader fills in `match` of the members. */
@@ -186,7 +191,39 @@ struct wire_status {
 	uint64_t scrubbed;     /* the last FS_OP_SCRUB that this node has finished; 0: none */
 	/* A directory beside the node's own one with older data, which no scrub reaches; "": none. */
 	char set_aside[WIRE_TEXT_MAX];
+	char hostname[WIRE_AUTHOR_BYTES]; /* of the node's machine; "": not known */
+	bool disk_hangs;                  /* a write to the log has not returned for seconds */
+	uint64_t earlier_commit;          /* `commit` a few seconds ago; 0: not known */
+	bool lists_mounts;                /* the node accepts FRAME_MOUNT and WIRE_ADMIN_MOUNTS */
 };
+
+/* The numbers are part of the protocol. */
+enum wire_mount_state {
+	WIRE_MOUNT_OK = 0,
+	WIRE_MOUNT_STALE = 1,     /* it has no quorum, and answers reads from its fallback */
+	WIRE_MOUNT_NO_LEADER = 2, /* it reaches no leader, so calls wait or fail */
+	WIRE_MOUNT_UNMOUNTED = 3,
+	/* Only nodes set the following states. */
+	WIRE_MOUNT_LOST = 4,    /* it has stopped reporting: it is cut off or dead */
+	WIRE_MOUNT_UNKNOWN = 5, /* no mount of this host of the roster has reported */
+};
+
+/* From where a mount answers reads without a quorum. */
+enum wire_mount_fallback { WIRE_FALLBACK_NONE = 0, WIRE_FALLBACK_NODE = 1, WIRE_FALLBACK_COPY = 2 };
+
+/* What a mount reports about itself to every node, each WIRE_MOUNT_REPORT_MS. */
+#define WIRE_MOUNT_REPORT_MS 2000u
+struct wire_mount {
+	char hostname[WIRE_AUTHOR_BYTES];
+	char mount_point[WIRE_TEXT_MAX]; /* a longer one ends with "..." */
+	char version[32];                /* of the program */
+	uint32_t state, fallback;        /* enum wire_mount_state, enum wire_mount_fallback */
+	uint64_t session;                /* 0: none */
+	/* Only in a node's list of mounts: */
+	char host[WIRE_AUTHOR_BYTES]; /* the mount's name as an author */
+	uint64_t silent_ms;           /* time since the last report */
+};
+extern const struct fields wire_mount_fields; /* for fields_put_item() and fields_next_item() */
 
 /* The kinds of administrative requests. The numbers are part of the protocol. Each comment begins
  * with the members of struct wire_admin that the request uses. */
@@ -205,6 +242,9 @@ enum wire_admin_kind {
 	WIRE_ADMIN_CERT_REVOKE = 9,  /* name: of the host */
 	WIRE_ADMIN_EXPECT =
 	        10, /* let `member` keep its certificate while it is removed and added again */
+
+	/* nothing. Any node answers any role; `roster` of the reply is a list of struct wire_mount. */
+	WIRE_ADMIN_MOUNTS = 20,
 };
 
 /* An administrative request. Only the leader changes members and transfers the leadership. Other
@@ -240,8 +280,9 @@ struct wire_enrollment {
 	/* the join token's secret; if the host leaves, the token can be used again */
 	char secret[65];
 	char name[64];
-	char address[WIRE_TEXT_MAX]; /* address of the host's node; "": the host runs no node */
-	uint64_t node_id;            /* 0: the cluster chooses */
+	char address[WIRE_TEXT_MAX];  /* address of the host's node; "": the host runs no node */
+	uint64_t node_id;             /* 0: the cluster chooses */
+	char replaces[WIRE_TEXT_MAX]; /* not "": refuse the join unless this names a node */
 };
 
 /* A client says which roster it has. If the node has news, it answers with FRAME_ROSTER. */
@@ -386,6 +427,7 @@ struct wire_message {
 		const struct wire_roster *roster;
 		const struct wire_lease *lease;
 		const struct wire_revoke *revoke;
+		const struct wire_mount *mount;
 	};
 };
 

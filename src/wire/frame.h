@@ -43,6 +43,7 @@ enum frame_type {
 	FRAME_ROSTER = 21,
 	FRAME_LEASE = 22,
 	FRAME_REVOKE = 23,
+	FRAME_MOUNT = 24,
 };
 
 /* Append a frame without copying its payload. frame_begin() reserves the header and returns its

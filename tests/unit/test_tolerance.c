@@ -6,7 +6,9 @@
 
 /* `kinds` and `states` have one letter for each member. Node 1 is the leader, if there is one.
  * Kinds: v voter, l learner, o only an old voter, n only a new voter.
- * States: + works, - is down, c answers only the client, l answers only the other nodes. */
+ * States: + works, - is down, c answers only the client, l answers only the other nodes, f has a full disk,
+ * F also answers only the other nodes, h has a disk that hangs, s receives a snapshot, b lacks old entries, r lacks
+ * only recent ones. */
 static const struct example {
 	const char *kinds, *states, *sentence;
 } examples[] = {
@@ -26,24 +28,52 @@ static const struct example {
         {"vvv", "+--", "no quorum: 1 of 3 voters works, but a quorum needs 2"},
         {"vvv", "ccc", "no quorum: 3 of 3 voters work, but there is no leader"},
         {"vvv", "---", "no quorum: no member"},
+        {"vvv", "++f", "survives no more failures: 2 of 3 voters work (1 disk is full)"},
+        {"vvv", "++F", "survives no more failures: 2 of 3"},
+        {"vvv", "fff",
+         "refuses writes: 0 of 3 voters work, but a write needs 2 (3 disks are full)"},
+        {"vvv", "+f-", "refuses writes: 1 of 3"},
+        {"v", "f", "refuses writes: 0 of 1"},
+        {"vvvl", "+++f", "survives 1 more failure: 3 of 3"},
+        {"vvv", "++h", "survives no more failures: 2 of 3"},
+        {"vvv", "++s", "survives no more failures: 2 of 3"},
+        {"vvv", "++b", "survives no more failures: 2 of 3"},
+        {"vvv", "l+b", "survives no more failures: 2 of 3"},
+        {"vvv", "+rr", "survives 1 more failure: 3 of 3"},
+        {"vvv", "+hb", "writes must wait: 1 of 3 voters works, but a write needs 2"},
+        {"vvv", "+fs", "writes must wait: 1 of 3"},
 };
 
 static void fill_survey(struct survey *s, const struct example *e)
 {
-	struct wire_status st = {.term = 1, .conf_joint = strpbrk(e->kinds, "on") != NULL};
+	struct wire_status st = {.term = 1,
+	                         .commit = 100,
+	                         .earlier_commit = 50,
+	                         .conf_joint = strpbrk(e->kinds, "on") != NULL};
 
 	s->n = st.n_members = strlen(e->kinds);
-	for (size_t i = 0; i < s->n; i++)
+	for (size_t i = 0; i < s->n; i++) {
+		const char state = e->states[i];
+
 		st.members[i] = (struct wire_member){.id = i + 1,
 		                                     .learner = e->kinds[i] == 'l',
 		                                     .only_old = e->kinds[i] == 'o',
 		                                     .only_new = e->kinds[i] == 'n',
-		                                     .up = strchr("+l", e->states[i]) != NULL};
+		                                     .up = strchr("-c", state) == NULL,
+		                                     .is_full = state == 'F',
+		                                     .snapshot = state == 's',
+		                                     .match = state == 'b'   ? 49
+		                                              : state == 'r' ? 50
+		                                                             : 100};
+	}
 	for (size_t i = 0; i < s->n; i++) {
 		st.node_id = s->nodes[i].at.id = i + 1;
 		st.leader_id = st.members[i].up ? 1 : 0;
-		s->nodes[i].reachable = strchr("+c", e->states[i]) != NULL;
-		s->nodes[i].status = st;
+		st.durable = st.members[i].match;
+		st.room = e->states[i] == 'f' ? WIRE_ROOM_ENOUGH - 1 : WIRE_ROOM_ENOUGH;
+		st.disk_hangs = e->states[i] == 'h';
+		s->nodes[i].reachable = strchr("-lF", e->states[i]) == NULL;
+		s->nodes[i].status = s->nodes[i].reachable ? st : (struct wire_status){0};
 	}
 }
 

@@ -191,6 +191,9 @@ int enroll_join(const struct enroll_opts *opts, struct cert_name *me, struct rfs
 	if (opts->address != NULL &&
 	    snprintf(e.request.address, WIRE_TEXT_MAX, "%s", opts->address) >= (int)WIRE_TEXT_MAX)
 		return rfs_err_set(err, -EINVAL, "the address %s is too long", opts->address);
+	if (opts->replaces != NULL &&
+	    snprintf(e.request.replaces, WIRE_TEXT_MAX, "%s", opts->replaces) >= (int)WIRE_TEXT_MAX)
+		return rfs_err_set(err, -EINVAL, "the name of the node to replace is too long");
 	new_key = host_files_create_key(opts->dir, err);
 	if (new_key < 0)
 		return new_key;

@@ -6,6 +6,7 @@
  *   RFS_EIDENTITY  the server is no node of the cluster that the token names; it got no secret
  *   -EACCES        the token is malformed, unknown, expired, used, or for another role
  *   -EEXIST        the node id is in use
+ *   -ENOENT        `replaces` names no node
  *   RFS_ENOQUORUM  no answer in time; the request may have had an effect, and can be repeated
  *   -errno         of the files */
 #ifndef RFS_CLIENT_ENROLL_H
@@ -21,6 +22,8 @@ struct enroll_opts {
 	const char *name;    /* this host's name; if it is in use, the cluster adds a number */
 	const char *address; /* "HOST:PORT" of this host's node; NULL: the host only mounts */
 	raft_id node_id;     /* 0: the cluster chooses */
+	const char *
+	        replaces; /* not NULL: the cluster must have a node with this id, name or address */
 	uint64_t timeout_ms;
 };
 

@@ -1,0 +1,53 @@
+/* Sends the reports of a mount. */
+#include "presence.h"
+
+static bool has_mount(const struct presence *p)
+{
+	return p->mount.mount_point[0] != '\0';
+}
+
+void presence_report_to(const struct presence *p, struct link *l)
+{
+	struct wire_mount report = p->mount;
+
+	if (!has_mount(p) || !l->up || !l->lists_mounts || link_is_forwarded(l))
+		return;
+	if (report.state == WIRE_MOUNT_OK && p->leader->target == NULL)
+		report.state = WIRE_MOUNT_NO_LEADER;
+	link_send(l, FRAME_MOUNT, &report);
+}
+
+static void report_to_all(struct presence *p)
+{
+	p->at_ms = client_now(p->core) + WIRE_MOUNT_REPORT_MS;
+	p->had_leader = p->leader->target != NULL;
+	p->mount.session = p->session->id;
+	for (size_t i = 0; i < p->links->n; i++)
+		presence_report_to(p, p->links->nodes[i]);
+}
+
+void presence_set(struct presence *p, const struct wire_mount *mount)
+{
+	p->mount = *mount;
+	p->at_ms = 0;
+	client_schedule(p->core);
+}
+
+void presence_end(struct presence *p)
+{
+	p->mount.state = WIRE_MOUNT_UNMOUNTED;
+	report_to_all(p);
+}
+
+uint64_t presence_due(const struct presence *p)
+{
+	return has_mount(p) && p->core->closing == CLOSE_NOT ? p->at_ms : CLIENT_NEVER;
+}
+
+void presence_work(struct presence *p)
+{
+	if (p->had_leader != (p->leader->target != NULL) || p->mount.session != p->session->id)
+		p->at_ms = 0;
+	if (presence_due(p) <= client_now(p->core))
+		report_to_all(p);
+}

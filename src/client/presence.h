@@ -1,0 +1,23 @@
+/* The client of a mount reports the state of the mount to all nodes, for `raftctl status`. */
+#ifndef RFS_CLIENT_PRESENCE_H
+#define RFS_CLIENT_PRESENCE_H
+
+#include "session.h"
+
+struct presence {
+	struct client_core *core;
+	struct links *links;
+	const struct leader *leader;
+	const struct session *session;
+	struct wire_mount mount; /* mount_point "": the client belongs to no mount */
+	uint64_t at_ms;          /* time of the next report */
+	bool had_leader;         /* at the last report */
+};
+
+void presence_set(struct presence *p, const struct wire_mount *mount); /* client_set_mount() */
+void presence_report_to(const struct presence *p, struct link *l);
+void presence_end(struct presence *p); /* report that the mount has ended */
+void presence_work(struct presence *p);
+uint64_t presence_due(const struct presence *p);
+
+#endif
