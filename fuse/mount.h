@@ -6,7 +6,7 @@
  *
  * The shell:
  *
- *   start/main.c       the program raftfs: starts a node, the client and the mount
+ *   start/             the program raftfs: starts a node, the client and the mount
  *   mount.c            mounts and unmounts
  *   shell.c            gives the core its clocks and timers, and passes on its questions
  *   notify/            `-o notify`: inotify and fanotify report changes by other mounts

@@ -1,0 +1,245 @@
+/* Finds the directory to mount, mounts it, and checks that the mount answers. */
+#include "first_mount.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include "../daemon.h"
+#include "../probe.h"
+#include "../../src/base/clock.h"
+#include "../../src/base/log.h"
+#include "../../src/base/text.h"
+
+#define RIGHTS_QUERY_MS 1000u /* the start does not wait longer to learn the host's rights */
+
+static void report_no_quorum(const struct program *p)
+{
+	const char *cluster = p->options.cluster;
+	struct client_info info;
+
+	client_get_info(p->client, &info);
+	text_print(
+	        stderr,
+	        "raftfs: cluster %s did not answer within %g s: no quorum of its %zu nodes can be "
+	        "reached%s%s\n",
+	        p->config.name, (double)p->options.timeout_ms / 1000.0, info.n_nodes,
+	        info.last_error[0] != '\0' ? "; " : "", info.last_error);
+	if (p->options.id != 0)
+		(void)fputs("raftfs: the node keeps running; the mount will work as soon as there "
+		            "is a quorum\n",
+		            stderr);
+	else
+		text_print(
+		        stderr,
+		        "raftfs: nothing is mounted; to see the nodes, run: raftctl%s%s status\n",
+		        cluster != NULL ? " --cluster " : "", cluster != NULL ? cluster : "");
+}
+
+/* Report that all nodes that answer refuse this host, and stop. Waiting would not help. */
+static void report_refusal(struct program *p)
+{
+	struct client_info info;
+
+	client_get_info(p->client, &info);
+	text_print(stderr,
+	           "raftfs: cluster %s rejects this program, or is rejected by it: %s; nothing "
+	           "is mounted\n",
+	           p->config.name, info.last_error);
+	program_stop(p, EXIT_REFUSED);
+}
+
+static void on_probe(void *ctx, int result);
+static void on_root_found(void *ctx, const struct fs_result *res);
+static void start_root_lookup(struct program *p);
+
+static int start_probe(struct program *p)
+{
+	struct rfs_err err = {0};
+
+	p->probe = probe_start(&p->loop, p->mountpoint, on_probe, p, &err);
+	return p->probe != NULL ? 0 : print_error(&err, EXIT_MOUNT);
+}
+
+static void on_point_found(void *ctx, const struct past_point *point, const struct rfs_err *why)
+{
+	struct program *p = ctx;
+
+	if (point != NULL) {
+		if (point->kind == PAST_PENDING)
+			log_warn(
+			        "-o at=%s is the present tree, which the history may not keep: "
+			        "after the next change of a busy file, calls can fail with ESTALE. "
+			        "To keep it, run 'raftctl snapshot create NAME', and mount NAME",
+			        p->options.at);
+		p->at = point->stamp.index;
+		start_root_lookup(p);
+	} else if (why->msg[0] != '\0') {
+		text_print(stderr, "raftfs: cannot mount -o at=%s: %s\n", p->options.at, why->msg);
+		program_stop(p, EXIT_MOUNT);
+	} else {
+		on_root_found(p, &(struct fs_result){.err = why->code});
+	}
+}
+
+/* Find the directory to mount: the cluster's root, or that of -o subdir=. This happens before
+ * mounting, because a mount whose cluster does not answer blocks every process that uses it. At
+ * boot it would also delay local file systems, because systemd does not know yet that it needs a
+ * network. */
+static void start_root_lookup(struct program *p)
+{
+	const char *key = p->options.subdir != NULL ? p->options.subdir : "";
+	const struct fs_op op = {.kind = FS_OP_RESOLVE, .path = fs_str_of(key), .at = p->at};
+
+	if (p->options.at != NULL && p->at == 0) {
+		point_query_start(&p->point_query);
+		return;
+	}
+	p->root_lookup = client_submit(p->client, &op, p->options.timeout_ms, on_root_found, p);
+}
+
+/* The cluster did not answer in time. Without --id, raftfs ends. With --id, it reports the problem
+ * once and continues, because other nodes may start later and need this one for a quorum. */
+static void handle_no_quorum(struct program *p)
+{
+	if (!p->waits_for_quorum)
+		report_no_quorum(p);
+	if (p->options.id == 0) {
+		program_stop(p, EXIT_NO_QUORUM);
+		return;
+	}
+	if (!p->waits_for_quorum && !daemon_detach(EXIT_NO_QUORUM, p->options.logfile))
+		program_stop(p, EXIT_MOUNT);
+	else if (p->mount == NULL)
+		start_root_lookup(p);
+	else if (start_probe(p) != 0)
+		program_stop(p, EXIT_MOUNT);
+	p->waits_for_quorum = true;
+}
+
+/* With read=available, raftfs mounts before it knows whether the nodes accept this host. */
+static bool is_refused_after_mounting(const struct program *p)
+{
+	struct client_info info;
+
+	client_get_info(p->client, &info);
+	return p->available != NULL && p->options.id == 0 && info.refused != 0;
+}
+
+/* A host without any right still gets its mount, because it often joins before it gets rights. */
+static void on_rights_at_start(void *ctx, const struct own_rights *rights)
+{
+	struct program *p = ctx;
+	const char *subdir = p->options.subdir != NULL ? p->options.subdir : "";
+	char name[CERT_URI_MAX];
+
+	if (rights != NULL && !rights_allow_reading_in(rights, fs_str_of(subdir))) {
+		if (subdir[strspn(subdir, "/")] != '\0') {
+			program_report_closed_subdir(p);
+			return;
+		}
+		cert_name_describe(tls_context_name(p->client_keeper.tls), name);
+		log_warn("%s is empty, because the certificate (%s) has no right in any directory. "
+		         "To give it one, run 'raftctl group add' or 'raftctl access grant'",
+		         p->mountpoint, name);
+	}
+	program_become_ready(p);
+}
+
+/* The protocol version is unknown if no node has answered, so a host that is alone does not wait. */
+static void check_rights_at_start(struct program *p)
+{
+	if (!rights_can_limit(p->client) || client_protocol_version(p->client) < FS_VERSION_0_2) {
+		program_become_ready(p);
+		return;
+	}
+	p->rights_query =
+	        (struct rights_query){p->client, RIGHTS_QUERY_MS, on_rights_at_start, .ctx = p};
+	rights_query_start(&p->rights_query);
+}
+
+static void on_probe(void *ctx, int result)
+{
+	struct program *p = ctx;
+
+	p->probe = NULL;
+	if (program_is_revoked(p)) {
+		program_stop_because_revoked(p);
+		return;
+	}
+	if (is_refused_after_mounting(p)) {
+		report_refusal(p);
+		return;
+	}
+	if (result == -ETIMEDOUT && p->available != NULL) { /* the mount is not stale yet */
+		if (start_probe(p) != 0)
+			program_stop(p, EXIT_MOUNT);
+		return;
+	}
+	if (result == -ETIMEDOUT) {
+		handle_no_quorum(p);
+		return;
+	}
+	if (result != 0) {
+		text_print(stderr, "raftfs: the mount at %s does not answer: %s\n", p->mountpoint,
+		           rfs_strerror(result));
+		program_stop(p, EXIT_MOUNT);
+		return;
+	}
+	check_rights_at_start(p);
+}
+
+static int start_mount(struct program *p)
+{
+	const struct mount_settings settings = program_mount_settings(p);
+	struct rfs_err err = {0};
+
+	/* From now on, keep trying even if the cluster refuses this host. The mount works again
+	 * when somebody has corrected the configuration. */
+	client_set_fails_refused(p->client, false);
+	if (mount_start(&p->mount, &p->loop, p->client, &settings, &err) != 0)
+		return print_error(&err, EXIT_MOUNT);
+	mountpoint_is_mounted();
+	return start_probe(p);
+}
+
+/* raftfs does not create the directory of subdir=, because that would hide a misspelt name. */
+static void on_root_found(void *ctx, const struct fs_result *res)
+{
+	struct program *p = ctx;
+	int status;
+
+	p->root_lookup = NULL;
+	if (res->err == RFS_ENOQUORUM) {
+		handle_no_quorum(p);
+		return;
+	}
+	if (res->err == RFS_EIDENTITY || res->err == RFS_EVERSION) {
+		report_refusal(p);
+		return;
+	}
+	if (res->err != 0 || !res->has_attr || !S_ISDIR(res->attr.mode)) {
+		program_report_bad_root(p, res);
+		return;
+	}
+	p->root = res->attr.ino;
+	status = start_mount(p);
+	if (status != 0)
+		program_stop(p, status);
+}
+
+int first_mount_start(struct program *p)
+{
+	p->point_query = (struct point_query){p->client, p->options.timeout_ms,
+	                                      .done = on_point_found, .ctx = p};
+	if (p->options.at != NULL) /* options_parse() has checked the text */
+		(void)when_parse(fs_str_of(p->options.at), (int64_t)clock_real_ns(),
+		                 &p->point_query.when);
+	/* Do not wait for a quorum with read=available, or if this process runs a node and has no
+	 * subdir= or at= to look up. */
+	if (p->available != NULL ||
+	    (p->node != NULL && p->options.subdir == NULL && p->options.at == NULL))
+		return start_mount(p);
+	start_root_lookup(p);
+	return 0;
+}

@@ -1,0 +1,335 @@
+/* Starts and stops the parts of raftfs, and handles their events. */
+#include "program.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include "../available/available.h"
+#include "../core/locks.h"
+#include "../daemon.h"
+#include "../mount_report.h"
+#include "../probe.h"
+#include "../../src/base/log.h"
+#include "../../src/base/service_manager.h"
+#include "../../src/base/text.h"
+#include "../../src/client/uv/client_uv.h"
+#include "../../src/node/node.h"
+
+int print_error(const struct rfs_err *err, int status)
+{
+	text_print(stderr, "raftfs: %s\n", err->msg);
+	return status;
+}
+
+/* ---- stopping ---- */
+
+/* Stop the next of mount, client and node. When it has stopped, it calls this function again. */
+static void stop_next(void *ctx)
+{
+	struct program *p = ctx;
+	struct mount *mount = p->mount;
+	struct available *available = p->available;
+	struct client *client = p->client;
+	struct node *node = p->node;
+
+	if (mount != NULL) {
+		p->mount = NULL;
+		mount_stop(mount, stop_next, p);
+	} else if (available != NULL) {
+		p->available = NULL;
+		available_stop(available, stop_next, p);
+	} else if (client != NULL) {
+		p->client = NULL;
+		client_close(client, stop_next, p);
+	} else if (node != NULL) {
+		p->node = NULL;
+		if (p->has_endpoint_file)
+			embedded_remove_endpoint(&p->embedded);
+		node_stop(node, stop_next, p);
+	} else {
+		tls_keeper_stop(&p->client_keeper);
+		tls_keeper_stop(&p->node_keeper);
+	}
+}
+
+void program_stop(struct program *p, int status)
+{
+	if (p->ending)
+		return;
+	p->ending = true;
+	p->status = status;
+	if (p->root_lookup != NULL)
+		client_cancel(p->root_lookup);
+	p->root_lookup = NULL;
+	if (p->probe != NULL)
+		probe_end(p->probe);
+	p->probe = NULL;
+	rights_query_cancel(&p->rights_query);
+	point_query_cancel(&p->point_query);
+	if (p->available != NULL)
+		available_freeze(p->available);
+	stop_next(p);
+}
+
+static void on_unmounted(void *ctx)
+{
+	struct program *p = ctx;
+
+	if (!p->ending)
+		log_info("%s was unmounted", p->mountpoint);
+	program_stop(p, p->ready ? 0 : EXIT_MOUNT);
+}
+
+static void on_node_fatal(void *ctx, const struct rfs_err *err)
+{
+	struct program *p = ctx;
+
+	log_error("the node of this raftfs has failed: %s; unmounting %s", err->msg, p->mountpoint);
+	program_stop(p, 1);
+}
+
+static void on_session_lost(void *ctx, uint64_t session)
+{
+	struct program *p = ctx;
+
+	log_warn("session %llu was ended by the cluster; the next change opens a new one",
+	         (unsigned long long)session);
+	if (p->mount != NULL)
+		locks_lose_all(p->mount);
+}
+
+/* ---- a revoked certificate ---- */
+
+#define REVOKED_ADVICE "To use the cluster again, this host needs a new certificate"
+
+bool program_is_revoked(const struct program *p)
+{
+	struct client_info info;
+
+	client_get_info(p->client, &info);
+	return info.is_revoked;
+}
+
+void program_stop_because_revoked(struct program *p)
+{
+	struct client_info info;
+
+	client_get_info(p->client, &info);
+	text_print(stderr, "raftfs: %s; nothing is mounted. " REVOKED_ADVICE "\n", info.last_error);
+	if (p->available != NULL)
+		available_delete_copy(p->available);
+	program_stop(p, EXIT_REFUSED);
+}
+
+static void on_revocation(void *ctx)
+{
+	struct program *p = ctx;
+	struct client_info info;
+
+	client_get_info(p->client, &info);
+	if (info.is_revoked && !p->ready && !p->ending) {
+		program_stop_because_revoked(p);
+		return;
+	}
+	if (p->available != NULL)
+		available_set_revoked(p->available, info.is_revoked);
+	if (info.is_revoked)
+		log_error("%s. All calls in %s now fail with EACCES%s. " REVOKED_ADVICE,
+		          info.last_error, p->mountpoint,
+		          p->available != NULL ? ", and no saved copy is kept" : "");
+	else
+		log_info("the cluster accepts this host's certificate again");
+}
+
+/* ---- starting ---- */
+
+void program_report_closed_subdir(struct program *p)
+{
+	char name[CERT_URI_MAX];
+
+	cert_name_describe(tls_context_name(p->client_keeper.tls), name);
+	text_print(stderr,
+	           "raftfs: cannot mount -o subdir=%s: permission denied: the certificate (%s) "
+	           "has no right to read there. An administrator can run: raftctl access grant "
+	           "NAME read %s\n",
+	           p->options.subdir, name, p->options.subdir);
+	if (p->available != NULL)
+		available_delete_copy(p->available);
+	program_stop(p, EXIT_REFUSED);
+}
+
+void program_report_bad_root(void *ctx, const struct fs_result *res)
+{
+	struct program *p = ctx;
+
+	if (program_is_revoked(p)) {
+		program_stop_because_revoked(p);
+		return;
+	}
+	if (res->err == -EACCES && p->options.subdir != NULL && rights_can_limit(p->client)) {
+		program_report_closed_subdir(p);
+		return;
+	}
+	text_print(stderr, "raftfs: cannot mount %s%s: %s in cluster %s%s%s\n",
+	           p->options.subdir != NULL ? "-o subdir=" : "/",
+	           p->options.subdir != NULL ? p->options.subdir : "",
+	           res->err != 0 ? rfs_strerror(res->err) : "not a directory", p->config.name,
+	           p->at != 0 ? " at " : "", p->at != 0 ? p->options.at : "");
+	program_stop(p, EXIT_MOUNT);
+}
+
+static int convert_node_error(int rc)
+{
+	switch (rc) {
+	case RFS_ECONFIG: return EXIT_USAGE;
+	case RFS_EIDENTITY:
+	case -EBUSY:
+	case -EACCES:
+	case -EPERM: return EXIT_REFUSED;
+	default: return EXIT_MOUNT;
+	}
+}
+
+/* Without its own certificate, the client uses the certificate of the node in this process. */
+int program_load_client_certificate(const struct program *p, struct tls_context **tls,
+                                    struct rfs_err *err)
+{
+	if (p->options.id != 0 && p->config.tls.client_cert[0] == '\0')
+		return config_tls_node(&p->config, p->options.id, tls, err);
+	return config_tls_client(&p->config, tls, err);
+}
+
+int program_load_certificates(struct program *p)
+{
+	struct tls_context *node = NULL, *client = NULL;
+	struct rfs_err err = {0};
+	int rc = 0;
+
+	if (p->options.id != 0)
+		rc = config_tls_node(&p->config, p->options.id, &node, &err);
+	if (rc == 0)
+		rc = program_load_client_certificate(p, &client, &err);
+	if (rc != 0) {
+		tls_context_free(node);
+		return print_error(&err, EXIT_USAGE);
+	}
+	rc = tls_keeper_start(&p->node_keeper, &p->loop, node);
+	if (rc == 0)
+		rc = tls_keeper_start(&p->client_keeper, &p->loop, client);
+	else
+		tls_context_free(client);
+	if (rc == 0)
+		return 0;
+	(void)rfs_err_set(&err, rc, "cannot watch for SIGHUP: %s", rfs_strerror(rc));
+	return print_error(&err, EXIT_MOUNT);
+}
+
+int program_start_node(struct program *p)
+{
+	const struct node_opts opts = {
+	        .config = &p->config,
+	        .id = p->is_embedded ? p->config.nodes[0].id : p->options.id,
+	        .tls = p->node_keeper.tls,
+	        .on_fatal = on_node_fatal,
+	        .ctx = p,
+	};
+	struct rfs_err err = {0};
+	int rc;
+
+	if (opts.id == 0)
+		return 0;
+	rc = node_start(&p->node, &p->loop, &opts, &err);
+	if (rc == -EBUSY && p->is_embedded) {
+		rc = embedded_read_endpoint(&p->embedded, &p->config, &err);
+		if (rc == 0)
+			log_info("using the node that runs in another raftfs process of this user");
+		return rc == 0 ? 0 : print_error(&err, EXIT_MOUNT);
+	}
+	if (rc != 0)
+		return print_error(&err, convert_node_error(rc));
+	if (!p->is_embedded)
+		return 0;
+	p->config.nodes[0].port = node_port(p->node);
+	rc = embedded_write_endpoint(&p->embedded, p->config.nodes[0].port, &err);
+	p->has_endpoint_file = rc == 0;
+	return rc == 0 ? 0 : print_error(&err, EXIT_MOUNT);
+}
+
+static void on_available_change(void *ctx)
+{
+	struct program *p = ctx;
+
+	mount_update_available(p->mount);
+	mount_report(p->client, p->mountpoint, p->available);
+}
+
+static int start_available(struct program *p, const struct client_opts *client_opts)
+{
+	const struct available_settings settings = {
+	        .options = &p->options,
+	        .client = p->client,
+	        .client_opts = client_opts,
+	        .mountpoint = p->mountpoint,
+	        .on_change = on_available_change,
+	        .on_bad_subdir = program_report_bad_root,
+	        .ctx = p,
+	};
+	struct rfs_err err = {0};
+
+	if (available_start(&p->available, &p->loop, &settings, &err) != 0)
+		return print_error(&err, EXIT_MOUNT);
+	return 0;
+}
+
+int program_start_client(struct program *p)
+{
+	struct client_opts opts = {
+	        .n_nodes = p->config.n_nodes,
+	        .session_timeout_ms = p->config.session_timeout_ms,
+	        .tls = p->client_keeper.tls,
+	        .tls_dir = p->config.tls.managed,
+	        .owner = p->config.owner,
+	        .read_local = p->options.read == READ_LOCAL,
+	        .cache_bytes = p->options.cache_bytes,
+	        /* If every node refuses raftfs before it has mounted, it ends, except with --id. */
+	        .fails_refused = p->options.id == 0,
+	        .on_session_lost = on_session_lost,
+	        .on_revocation = on_revocation,
+	        .ctx = p,
+	};
+
+	memcpy(opts.nodes, p->config.nodes, sizeof(opts.nodes));
+	(void)snprintf(opts.cluster, sizeof(opts.cluster), "%s", p->config.name);
+	p->client = client_new(&p->loop, &opts);
+	return p->options.read == READ_AVAILABLE ? start_available(p, &opts) : 0;
+}
+
+struct mount_settings program_mount_settings(struct program *p)
+{
+	return (struct mount_settings){
+	        .options = &p->options,
+	        .mountpoint = p->mountpoint,
+	        .cluster = p->config.name,
+	        .root = p->root,
+	        .at = p->at,
+	        .available = p->available,
+	        .on_ended = on_unmounted,
+	        .ctx = p,
+	};
+}
+
+void program_become_ready(struct program *p)
+{
+	p->ready = true;
+	mount_report(p->client, p->mountpoint, p->available);
+	service_manager_notify("READY=1");
+	log_set_level(p->options.level);
+	if (p->waits_for_quorum || daemon_detach(0, p->options.logfile))
+		log_info("cluster %s%s%s%s%s is mounted at %s", p->config.name,
+		         p->options.subdir != NULL ? ", subtree " : "",
+		         p->options.subdir != NULL ? p->options.subdir : "",
+		         p->at != 0 ? ", point " : "", p->at != 0 ? p->options.at : "",
+		         p->mountpoint);
+	else
+		program_stop(p, EXIT_MOUNT);
+}

@@ -1,0 +1,75 @@
+/* The state of the program raftfs, and its parts: certificates, node, client and mount.
+ *
+ *   main.c         arguments, signals and the event loop
+ *   first_mount.c  mounts the directory, and waits until it answers
+ *   program.c      starts and stops the parts
+ *
+ * Functions that return an int return 0, or print the reason and return an exit code. */
+#ifndef RFS_FUSE_START_PROGRAM_H
+#define RFS_FUSE_START_PROGRAM_H
+
+#include <uv.h>
+#include "../embedded.h"
+#include "../mount.h"
+#include "../mountpoint.h"
+#include "../own_rights.h"
+#include "../point_query.h"
+#include "../../src/tls/keeper.h"
+
+enum { EXIT_USAGE = 2, EXIT_NO_QUORUM = 3, EXIT_REFUSED = 4, EXIT_MOUNT = 32 };
+
+struct program {
+	struct mount_options options;
+	struct config config;
+	struct embedded embedded;
+	bool is_embedded;       /* there is no cluster file */
+	bool has_endpoint_file; /* this process runs the embedded node */
+	char mountpoint[MOUNTPOINT_PATH_MAX];
+
+	uv_loop_t loop;
+	uv_signal_t term, interrupt;
+	struct tls_keeper node_keeper, client_keeper; /* certificates */
+	struct rights_query rights_query;
+	struct point_query point_query;
+	struct probe *probe; /* NULL: no check is running */
+	struct node *node;
+	struct client *client;
+	struct available *available; /* NULL: without read=available */
+	struct mount *mount;
+	struct client_req *root_lookup; /* unanswered request, or NULL */
+	uint64_t root;                  /* the inode to mount */
+	uint64_t at;                    /* the point of -o at=; 0: none, or not found yet */
+	bool ready;                     /* the mount has answered */
+	bool ending;
+	bool waits_for_quorum; /* in the background */
+	int status;            /* exit code */
+};
+
+int print_error(const struct rfs_err *err, int status); /* returns `status` */
+
+/* ---- starting, in this order ---- */
+
+int program_load_certificates(struct program *p);
+int program_start_node(struct program *p); /* that of --id, or the embedded node, or none */
+int program_start_client(struct program *p);
+struct mount_settings program_mount_settings(struct program *p);
+/* Tell the waiting parent process and the service manager that the mount works. */
+void program_become_ready(struct program *p);
+
+/* Returns 0 or a negative error code. */
+int program_load_client_certificate(const struct program *p, struct tls_context **tls,
+                                    struct rfs_err *err);
+bool program_is_revoked(const struct program *p);
+
+/* ---- stopping ---- */
+
+/* Stop the mount, the client and the node. The first call decides the exit code. */
+void program_stop(struct program *p, int status);
+
+/* These three print why raftfs cannot mount, and call program_stop(). */
+void program_stop_because_revoked(struct program *p);
+void program_report_closed_subdir(struct program *p); /* this host may read nothing in subdir= */
+/* The path to mount cannot be looked up, or is not a directory. `ctx` is the program. */
+void program_report_bad_root(void *ctx, const struct fs_result *res);
+
+#endif
