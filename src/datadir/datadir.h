@@ -4,6 +4,7 @@
  *   lock.h          keeps a second process out
  *   founder_ids.h   the first members of the cluster
  *   migration.h     replaces the files of the first release; src/legacy/ converts them
+ *   backup_report.h what the daily backups of the host have achieved
  *   datadir.h       opens the directory for a node, or sets it aside
  *
  * For tools, while the node is stopped:

@@ -20,6 +20,9 @@
 #define DATADIR_MIGRATION_TMP  "migration.tmp"  /* migration.c */
 #define DATADIR_MIGRATION_DONE "migration.done" /* migration.c */
 
+/* DIR.backups, beside the directory: backup_report.h */
+#define DATADIR_BACKUPS_SUFFIX ".backups"
+
 /* Enough for a directory of PATH_MAX bytes and a name in it, so a path is never cut short. */
 #define DATADIR_PATH_MAX (PATH_MAX + 64)
 

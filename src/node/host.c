@@ -6,6 +6,7 @@
 #include "../base/check.h"
 #include "../base/clock.h"
 #include "../base/mem.h"
+#include "../datadir/backup_report.h"
 
 /* ---- messages ---- */
 
@@ -116,6 +117,11 @@ bool node_disk_room(void *node, uint64_t *total_bytes, uint64_t *free_bytes)
 	return true;
 }
 
+static void read_backup_report(void *ctx, struct wire_backup_report *report)
+{
+	backup_report_read(((struct node *)ctx)->dir.path, report);
+}
+
 /* ---- events of the replica ---- */
 
 static void failed(void *ctx, const struct rfs_err *err)
@@ -149,6 +155,7 @@ struct replica_shell node_shell(struct node *n)
 	        .store_replace = replace_store,
 	        .founders = founders_conf,
 	        .disk_room = node_disk_room,
+	        .backup_report = read_backup_report,
 	        .version_raised = version_raised,
 	        .failed = failed,
 	        .stepped = stepped,

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <sys/resource.h>
 #include <unistd.h>
+#include "../datadir/backup_report.h"
 #include "../metrics/expo.h"
 #include "web.h"
 
@@ -100,6 +101,21 @@ static void put_history(const struct wire_status *st, struct buf *b)
 	expo_gauge(b, "raftfs_history_limited_by_bytes",
 	           "1 while the history is at its largest size, and shorter than it should be.",
 	           st->is_history_short || h->is_full);
+}
+
+static void put_backups(const struct node *n, struct buf *b)
+{
+	struct wire_backup_report r;
+
+	backup_report_read(n->dir.path, &r);
+	expo_gauge(b, "raftfs_backup_last_success_seconds",
+	           "Date of this host's last good daily backup, in seconds since 1970; 0: never.",
+	           r.good_s);
+	expo_gauge(b, "raftfs_backup_enabled_since_seconds",
+	           "Date at which this host's daily backups were turned on; 0: they are off.",
+	           r.enabled_s);
+	expo_gauge(b, "raftfs_backup_failing", "1 if this host's last daily backup has failed.",
+	           r.enabled_s != 0 && r.error[0] != '\0');
 }
 
 /* The metrics with a sample for each other node. Only a leader has the last three. */
@@ -252,6 +268,7 @@ void report_metrics(struct node *n, struct buf *out)
 	put_log(&st, out);
 	put_state(n, &st, out);
 	put_history(&st, out);
+	put_backups(n, out);
 	put_connections(n, &counts, out);
 	put_peers(n, &st, out);
 	put_counts(n, &counts, out);

@@ -105,6 +105,8 @@ struct replica_shell {
 	int (*founders)(void *ctx, struct raft_conf *conf, struct rfs_err *err);
 	/* The size and the free space of the disk. Returns false if they are unknown. */
 	bool (*disk_room)(void *ctx, uint64_t *total_bytes, uint64_t *free_bytes);
+	/* Get the report of this host's daily backups, for the status. May be NULL. */
+	void (*backup_report)(void *ctx, struct wire_backup_report *report);
 
 	/* The replica has failed, for example because the disk does not work or the log is damaged.
 	 * After this, the program may only finish jobs, and stop and free the replica. */

@@ -338,9 +338,12 @@ static void handle_admin(struct replica *r, struct replica_client *c, const stru
 
 static void send_status(struct replica *r, struct replica_client *c, uint64_t request)
 {
+	const struct replica_shell *sh = core_shell(r->core);
 	struct wire_status st = {.id = request};
 
 	replica_get_status(r, &st);
+	if (sh->backup_report != NULL)
+		sh->backup_report(sh->ctx, &st.backup);
 	client_send(c, &(struct wire_message){.type = FRAME_STATUS, .status = &st});
 }
 

@@ -21,12 +21,10 @@
 #define TRIM_LOST_MS     2000u       /* if a TRIM entry is not applied by then, propose another */
 #define COPY_STEP_PART   16          /* one entry copies about this part of the reserve */
 
-/* Log segments, the reserve and so on: each size is 1/PART of the disk, between MIN and MAX. */
+/* Log segments and so on: each size is 1/PART of the disk, between MIN and MAX. */
 #define SEGMENT_PART          128
 #define SEGMENT_BYTES_MIN     (512u << 10)
 #define SEGMENT_BYTES_MAX     (8u << 20)
-#define RESERVE_PART          8
-#define RESERVE_BYTES_MAX     (512ull << 20)
 #define UNCOMMITTED_PART      16
 #define UNCOMMITTED_BYTES_MIN (2 * RAFT_ENTRY_BYTES_MAX)
 #define UNCOMMITTED_BYTES_MAX (64u << 20)
@@ -113,7 +111,7 @@ struct space *space_new(struct core *core, struct changes *changes, const struct
 	            clamp(SEGMENT_BYTES_MIN, total / SEGMENT_PART, FLUSH_BYTES_MAX));
 	s->keep_bytes = clamp(0, total / KEEP_PART, opts->keep_bytes);
 	s->hold_bytes = clamp(SEGMENT_BYTES_MIN, total / KEEP_PART, HOLD_BYTES_MAX);
-	s->reserve_bytes = clamp(0, total / RESERVE_PART, RESERVE_BYTES_MAX);
+	s->reserve_bytes = wire_room_reserve_bytes(total);
 	return s;
 }
 

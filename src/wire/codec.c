@@ -121,6 +121,9 @@ static const struct field status[] = {
 	[57] = FIELD(history.is_sampling), FIELD(history.is_full), FIELD(is_history_short),
 	[48] = FIELD(scrubbed), FIELD(set_aside),
 	[60] = FIELD(hostname), FIELD(disk_hangs), FIELD(earlier_commit), FIELD(lists_mounts),
+	[80] = FIELD(backup.enabled_s), FIELD(backup.good_s), FIELD(backup.file),
+	[83] = FIELD(backup.is_encrypted), FIELD(backup.without_majority), FIELD(backup.tried_s),
+	[86] = FIELD(backup.error),
 };
 #undef STRUCT
 

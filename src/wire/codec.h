@@ -156,6 +156,16 @@ struct wire_member {
 	uint64_t snapshot_sent, snapshot_bytes;
 };
 
+/* The daily backups of a node's host. Dates are in seconds since 1970. */
+struct wire_backup_report {
+	uint64_t enabled_s; /* when they were turned on; 0: they are off */
+	uint64_t good_s;    /* when the last good backup began; 0: there was none */
+	char file[3 * WIRE_TEXT_MAX];
+	bool is_encrypted, without_majority;
+	uint64_t tried_s;              /* when the last attempt began */
+	char error[2 * WIRE_TEXT_MAX]; /* why it has failed; "": it has not */
+};
+
 /* A node's status. Only the leader fills in `match` of the members. */
 struct wire_status {
 	uint64_t id; /* number of the status request */
@@ -195,6 +205,7 @@ struct wire_status {
 	bool disk_hangs;                  /* a write to the log has not returned for seconds */
 	uint64_t earlier_commit;          /* `commit` a few seconds ago; 0: not known */
 	bool lists_mounts;                /* the node accepts FRAME_MOUNT and WIRE_ADMIN_MOUNTS */
+	struct wire_backup_report backup;
 };
 
 /* The numbers are part of the protocol. */
@@ -381,6 +392,12 @@ struct wire_room {
 	uint64_t node_id;
 	uint32_t room; /* 1 to 3, see above */
 };
+
+/* With fewer free bytes than this, a disk has no room for new data (src/replica/space.h). */
+static inline uint64_t wire_room_reserve_bytes(uint64_t disk_bytes)
+{
+	return disk_bytes / 8 < (512u << 20) ? disk_bytes / 8 : 512u << 20;
+}
 
 /* A client's request for the whole state, as a backup. The client begins with `next` 0, and later
  * acknowledges the chunks before `next`. */
