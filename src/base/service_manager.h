@@ -1,8 +1,32 @@
-/* Sends messages to the service manager, such as systemd, as sd_notify(3) does. */
+/* Talks to the service manager, with the protocol of sd_notify(3) and sd_listen_fds(3). The service
+ * manager is systemd, or raftctl with --foreground. Without one, these functions do nothing.
+ *
+ * Rejected: libsystemd, because its messages to the watchdog block while the manager is busy. */
 #ifndef RFS_BASE_SERVICE_MANAGER_H
 #define RFS_BASE_SERVICE_MANAGER_H
 
-/* Send `state`, such as "READY=1", to $NOTIFY_SOCKET. Does nothing if the variable is not set. */
+#include <stdbool.h>
+#include <uv.h>
+
+#define SERVICE_MANAGER_FIRST_FD 3 /* the number of the first descriptor that the manager passes */
+
+/* Send `state`, such as "READY=1". */
 void service_manager_notify(const char *state);
+
+/* Show the watchdog twice a second that `loop` turns. This does not keep the loop alive. */
+void service_manager_start_watchdog(uv_loop_t *loop);
+/* Turn the watchdog off until service_manager_start_watchdog(), for work that blocks for long. */
+void service_manager_suspend_watchdog(void);
+
+/* Whether the manager keeps descriptors: $FDSTORE is set, as systemd does since version 254. */
+bool service_manager_can_store(void);
+/* Let the manager keep a duplicate of `fd` for the next process of this service. It replaces an
+ * earlier descriptor with this name. Returns false if the message was not sent. */
+bool service_manager_store(const char *name, int fd);
+/* Let the manager close the descriptor with this name. */
+void service_manager_discard(const char *name);
+/* Returns the descriptor that the manager has passed to this process under `name`, or -1. The
+ * caller owns it. Call this at most once for a name. */
+int service_manager_inherit(const char *name);
 
 #endif

@@ -288,7 +288,9 @@ static int run(struct daemon *d, const struct config *config, const struct args 
 
 	d->id = a->id;
 	raise_priority(); /* before any thread starts: threads inherit the priority */
+	service_manager_suspend_watchdog(); /* loading or migrating the data can take minutes */
 	rc = node_start(&d->node, &d->loop, &opts, &err);
+	service_manager_start_watchdog(&d->loop);
 	if (rc != 0) {
 		log_error("%s", err.msg);
 		status = exit_code_of(rc);
