@@ -1,4 +1,5 @@
-/* Implements kernel_mount.h. libfuse mounts, unless an option is too new for it. */
+/* Implements kernel_mount.h. libfuse mounts, unless an option is too new for it, or the new
+ * mount must cover a dead one. */
 #include "kernel_mount.h"
 
 #include <errno.h>
@@ -148,9 +149,7 @@ static int call_mount(int fd, const struct kernel_mount *s, struct rfs_err *err)
 	put_fuse_options(&data, s->options);
 	buf_put_u8(&data, 0);
 	if (mount(source, s->mountpoint, "fuse.raftfs", mount_flags(s->options), data.data) != 0)
-		rc = rfs_err_set(err, -errno, "%s",
-		                 errno == EPERM ? "-o nosymfollow needs root, or libfuse 3.17"
-		                                : rfs_strerror(-errno));
+		rc = rfs_err_set(err, -errno, "%s", rfs_strerror(-errno));
 	buf_free(&data);
 	return rc;
 }
@@ -175,12 +174,32 @@ static int mount_without_libfuse(struct fuse_session *session, const struct kern
 	return rc;
 }
 
-int kernel_mount(struct fuse_session *session, const struct kernel_mount *s, struct rfs_err *err)
+/* This also works for a process that may not call mount(2), but not on top of a dead mount. */
+static int mount_with_libfuse(struct fuse_session *session, const struct kernel_mount *s,
+                              struct rfs_err *err)
 {
+	int rc;
+
+	*err = (struct rfs_err){0};
 	if (!can_libfuse_mount(s->options))
-		return mount_without_libfuse(session, s, err);
+		return rfs_err_set(err, -EPERM, "-o nosymfollow needs root, or libfuse 3.17");
+	rc = mountpoint_unmount_dead(s->mountpoint, false, err);
+	if (rc < 0)
+		return rc;
 	errno = 0;
 	if (fuse_session_mount(session, s->mountpoint) == 0)
 		return 0;
 	return errno != 0 ? -errno : -EIO;
+}
+
+int kernel_mount(struct fuse_session *session, const struct kernel_mount *s, struct rfs_err *err)
+{
+	int rc = mountpoint_unmount_dead(s->mountpoint, true, err);
+
+	if (rc < 0)
+		return rc;
+	if (rc == 0 && can_libfuse_mount(s->options))
+		return mount_with_libfuse(session, s, err);
+	rc = mount_without_libfuse(session, s, err);
+	return rc == -EPERM ? mount_with_libfuse(session, s, err) : rc;
 }

@@ -1,11 +1,9 @@
-/* Checks the directory at which raftfs will mount, removes mounts of crashed processes from it, and
- * unmounts. */
+/* Checks the directory at which raftfs will mount, finds dead mounts there, and unmounts. */
 #include "mountpoint.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <mntent.h>
 #include <spawn.h>
 #include <stdbool.h>
 #include <stdio.h>
@@ -16,27 +14,55 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
-#include "../src/base/log.h"
 
-#define FSTYPE         "fuse.raftfs"
 #define DEAD_STACK_MAX 16 /* unmount at most so many dead mounts at one path */
 
 extern char **environ;
 
+/* A line of /proc/self/mountinfo. */
+struct mount_row {
+	int parent_id;
+	char path[MOUNTPOINT_PATH_MAX]; /* with the kernel's escapes */
+};
+
+/* Returns false if the mount with this id is not a mount of raftfs. */
+static bool find_raftfs_row(int id, struct mount_row *row)
+{
+	FILE *f = fopen("/proc/self/mountinfo", "re");
+	char *line = NULL, *rest;
+	size_t size = 0;
+	bool found = false;
+
+	while (!found && f != NULL && getline(&line, &size, f) > 0) {
+		if (strtol(line, &rest, 10) != id || strstr(line, " - fuse.raftfs ") == NULL)
+			continue;
+		row->parent_id = (int)strtol(rest, &rest, 10);
+		found = sscanf(rest, "%*s %*s %4095s", row->path) == 1;
+	}
+	free(line);
+	if (f != NULL)
+		(void)fclose(f);
+	return found;
+}
+
 /* Whether the topmost mount at `path` is a mount of raftfs. */
 static bool is_raftfs_mount(const char *path)
 {
-	FILE *f = setmntent("/proc/self/mounts", "re");
-	const struct mntent *e;
-	bool found = false;
+	struct mount_row row;
+	struct statx x;
 
-	while (f != NULL && (e = getmntent(f)) != NULL)
-		/* The last line of /proc/self/mounts with this path describes the topmost mount. */
-		if (strcmp(e->mnt_dir, path) == 0)
-			found = strcmp(e->mnt_type, FSTYPE) == 0;
-	if (f != NULL)
-		(void)endmntent(f);
-	return found;
+	return statx(AT_FDCWD, path, AT_STATX_DONT_SYNC, 0, &x) == 0 &&
+	       (x.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0 &&
+	       find_raftfs_row(mountpoint_id(path), &row);
+}
+
+int mountpoint_covered_id(const char *path)
+{
+	struct mount_row top, below;
+
+	if (!find_raftfs_row(mountpoint_id(path), &top) || !find_raftfs_row(top.parent_id, &below))
+		return -1;
+	return strcmp(top.path, below.path) == 0 ? top.parent_id : -1;
 }
 
 int mountpoint_id(const char *path)
@@ -113,27 +139,30 @@ static bool is_dead_mount(const char *path)
 	return stat(inside, &st) != 0 && (errno == ENOTCONN || errno == ECONNABORTED);
 }
 
-static int unmount_dead(const char *path, struct rfs_err *err)
+static int refuse_second_mount(const char *path, struct rfs_err *err)
 {
-	for (int i = 0; i < DEAD_STACK_MAX; i++) {
-		int rc;
+	return rfs_err_set(err, -EBUSY,
+	                   "%s: another raftfs is mounted there; unmount it first: umount %s", path,
+	                   path);
+}
 
-		if (!is_raftfs_mount(path))
-			return 0;
+int mountpoint_unmount_dead(const char *path, bool keeps_one, struct rfs_err *err)
+{
+	for (int i = 0; i < DEAD_STACK_MAX && is_raftfs_mount(path); i++) {
+		int id = mountpoint_id(path), rc;
+
 		if (!is_dead_mount(path))
-			return rfs_err_set(
-			        err, -EBUSY,
-			        "%s: another raftfs is mounted there; unmount it first: umount %s",
-			        path, path);
-		rc = mountpoint_detach(path, -1);
+			return refuse_second_mount(path, err);
+		if (keeps_one && mountpoint_covered_id(path) < 0)
+			break;
+		rc = mountpoint_detach(path, id);
 		if (rc != 0)
 			return rfs_err_set(err, rc,
 			                   "%s: cannot unmount the mount of a raftfs process that "
 			                   "has ended: %s",
 			                   path, rfs_strerror(rc));
-		log_info("%s: unmounted the mount of a raftfs process that had ended", path);
 	}
-	return 0;
+	return is_raftfs_mount(path);
 }
 
 /* Descriptor of the mountpoint. raftfs locks it from the first check until the mount exists,
@@ -166,10 +195,10 @@ int mountpoint_prepare(const char *path, char resolved[MOUNTPOINT_PATH_MAX], str
 
 	if (rc == 0)
 		rc = lock_mountpoint(resolved, err);
-	if (rc == 0)
-		rc = unmount_dead(resolved, err);
 	if (rc != 0)
 		return rc;
+	if (is_raftfs_mount(resolved))
+		return is_dead_mount(resolved) ? 0 : refuse_second_mount(resolved, err);
 	if (stat(resolved, &st) != 0)
 		return rfs_err_set(err, -errno, "cannot use the mountpoint %s: %s", path,
 		                   strerror(errno));

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "first_mount.h"
+#include "service.h"
 #include "../daemon.h"
 #include "../kernel_mount.h"
 #include "../notify/notifier.h"
@@ -65,6 +66,7 @@ static int run_loop(struct program *p)
 	if (status != 0)
 		program_stop(p, status);
 	(void)uv_run(&p->loop, UV_RUN_DEFAULT);
+	service_end(p);
 	return p->status;
 }
 

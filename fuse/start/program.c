@@ -4,13 +4,13 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include "service.h"
 #include "../available/available.h"
 #include "../core/locks.h"
 #include "../daemon.h"
 #include "../mount_report.h"
 #include "../probe.h"
 #include "../../src/base/log.h"
-#include "../../src/base/service_manager.h"
 #include "../../src/base/text.h"
 #include "../../src/client/uv/client_uv.h"
 #include "../../src/node/node.h"
@@ -322,7 +322,7 @@ void program_become_ready(struct program *p)
 {
 	p->ready = true;
 	mount_report(p->client, p->mountpoint, p->available);
-	service_manager_notify("READY=1");
+	service_become_ready(p);
 	log_set_level(p->options.level);
 	if (p->waits_for_quorum || daemon_detach(0, p->options.logfile))
 		log_info("cluster %s%s%s%s%s is mounted at %s", p->config.name,

@@ -2,6 +2,7 @@
  *
  *   main.c         arguments, signals and the event loop
  *   first_mount.c  mounts the directory, and waits until it answers
+ *   service.c      works with systemd, so that the mount outlasts a crash or a restart
  *   program.c      starts and stops the parts
  *
  * Functions that return an int return 0, or print the reason and return an exit code. */

@@ -95,7 +95,8 @@ class ManagedHost:
         os.killpg(self.proc.pid, signal.SIGKILL)
         self.proc.wait(5)
         wait_for(lambda: not self.processes(), 10, f"the processes of host {self.name} to end")
-        detach(self.mount)
+        for _ in range(2):  # a dead mount may be below
+            detach(self.mount)
 
     def processes(self):
         """{name: pid} of the processes in the host's process group."""

@@ -2,11 +2,11 @@
 
 import json
 import os
-import shutil
 import signal
 from contextlib import contextmanager
 
 import harness
+from bystanders import install
 from harness import Cluster, check, equal, limit, program, run, text_of, wait_for
 from etcd_api import ApiCluster
 from load import Load
@@ -427,14 +427,6 @@ def test_a_new_mount_and_a_new_raftctl_work_with_nodes_of_908e144(env):
 
 
 # Hosts of `raftctl init`
-
-def install(folder, target):
-    """Replace the programs in `target`, as a package does: running programs keep their old files."""
-    target.mkdir(exist_ok=True)
-    for name in ("raftd", "raftctl", "raftfs"):
-        shutil.copy(folder / name, target / f"{name}.new")
-        os.rename(target / f"{name}.new", target / name)
-
 
 @limit(300)
 def test_hosts_of_raftctl_init_are_upgraded_one_by_one(env):
