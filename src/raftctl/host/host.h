@@ -12,8 +12,9 @@
 #include "../core/ctl.h"
 #include "host_layout.h"
 
-#define HOST_DIR_BYTES     1024
-#define HOST_OPTIONS_BYTES (HOST_DIR_BYTES + 64)
+#define HOST_DIR_BYTES         1024
+#define HOST_OPTIONS_BYTES     (HOST_DIR_BYTES + 64)
+#define HOST_ALL_OPTIONS_BYTES 8192 /* with the options that the administrator has added */
 
 enum host_state {
 	HOST_UNFINISHED, /* init or join has begun */
@@ -55,6 +56,11 @@ struct host_runner {
 	int (*check)(const struct host *h, enum host_program program, struct rfs_err *err);
 	/* Stop both programs permanently. */
 	int (*remove)(const struct host *h, struct rfs_err *err);
+	/* Get the mount options that hand_over() would use. -EOPNOTSUPP: it cannot hand over. */
+	int (*plan_handover)(const struct host *h, char options[HOST_ALL_OPTIONS_BYTES],
+	                     struct rfs_err *err);
+	/* Start the installed raftfs, and wait until it has taken the mount over. */
+	int (*hand_over)(const struct host *h, struct rfs_err *err);
 };
 
 const char *host_option(const struct host *h, const char *name);

@@ -12,7 +12,14 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-enum action { ACTION_START = 1, ACTION_STOP, ACTION_CHECK, ACTION_REMOVE };
+enum action {
+	ACTION_START = 1,
+	ACTION_STOP,
+	ACTION_CHECK,
+	ACTION_REMOVE,
+	ACTION_PLAN_HANDOVER,
+	ACTION_HAND_OVER
+};
 
 #define REPLY_OK "ok"
 
@@ -62,6 +69,8 @@ static int execute_action(const struct host *h, enum action action, enum host_pr
 	case ACTION_STOP: return h->runner->stop(h, program, err);
 	case ACTION_CHECK: return h->runner->check(h, program, err);
 	case ACTION_REMOVE: return h->runner->remove(h, err);
+	case ACTION_PLAN_HANDOVER: return 0; /* an older raftctl refuses this action */
+	case ACTION_HAND_OVER: return h->runner->hand_over(h, err);
 	}
 	return rfs_err_set(
 	        err, -EINVAL,
@@ -141,4 +150,22 @@ static int request_remove(const struct host *h, struct rfs_err *err)
 	return rc == -ESRCH ? 0 : rc;
 }
 
-const struct host_runner host_remote = {request_start, request_stop, request_check, request_remove};
+static int request_plan(const struct host *h, char options[HOST_ALL_OPTIONS_BYTES],
+                        struct rfs_err *err)
+{
+	int rc = request_action(h, ACTION_PLAN_HANDOVER, HOST_MOUNT, err);
+
+	host_mount_options(h, options);
+	if (rc != -EIO)
+		return rc;
+	return rfs_err_set(err, -EOPNOTSUPP,
+	                   "the raftctl that runs with --foreground is too old for a handover");
+}
+
+static int request_handover(const struct host *h, struct rfs_err *err)
+{
+	return request_action(h, ACTION_HAND_OVER, HOST_MOUNT, err);
+}
+
+const struct host_runner host_remote = {request_start,  request_stop, request_check,
+                                        request_remove, request_plan, request_handover};

@@ -1,17 +1,22 @@
 /* --foreground: runs the node and the mount as children of this process, and restarts them.
  *
  * Unlike the nodes of `raftctl cluster`, the children stay in this process group, write directly
- * to this standard output, and die with this process. */
+ * to this standard output, and die with this process.
+ *
+ * For the mount, this process does what the unit raftfs@.service lets systemd do: it keeps the
+ * connection to the kernel after a crash, and kills a raftfs that hangs. */
 #include "host_foreground.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#include "../../base/clock.h"
+#include "../../base/service_manager.h"
+#include "../process/manager.h"
 #include "../process/process.h"
 #include "../process/supervisor.h"
 #include "host_control.h"
@@ -19,41 +24,29 @@
 #include "host_mount_point.h"
 #include "host_record.h"
 
-#define TICK_MS 100
+#define TICK_MS     100
+#define WATCHDOG_MS 15000u
+#define HANDOVER_MS 30000u
 
-static const char *const programs[HOST_PROGRAMS] = {[HOST_NODE] = "raftd", [HOST_MOUNT] = "raftfs"};
+/* The children have the numbers of enum host_program, and this one: */
+#define SUCCESSOR HOST_PROGRAMS /* the raftfs that is taking the mount over */
+
+static const char *const programs[] = {
+        [HOST_NODE] = "raftd", [HOST_MOUNT] = "raftfs", [SUCCESSOR] = "raftfs"};
 static struct supervisor supervisor = {.rule = {.spacing_ms = 1000}};
+static struct manager manager;
 
-/* ---- the local directory under the mount ---- */
+/* The watchdog counts ticks, because a clock would also count while the container is paused. */
+static bool is_mount_watched;
+static unsigned silent_ticks;
 
-/* The directory is only immutable while the mount is being replaced. Otherwise nobody could
- * delete the directory after this process was killed. */
-static int mount_point_fd = -1;
-static bool is_guarded;
+/* ---- children ---- */
 
-static void guard_mount_point(const struct host *h)
-{
-	is_guarded |= host_probe_mount(h) == -ENOTCONN;
-	if (mount_point_fd < 0) {
-		(void)host_detach_dead_mount(h);
-		mount_point_fd = open(h->mount, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	}
-	if (is_guarded)
-		(void)host_set_immutable(mount_point_fd, true);
-}
-
-static void release_mount_point(void)
-{
-	if (is_guarded)
-		(void)host_set_immutable(mount_point_fd, false);
-	is_guarded = false;
-}
-
-/* ---- the runner ---- */
-
-static _Noreturn void execute_child(char *const argv[], pid_t parent)
+static _Noreturn void execute_child(char *const argv[], size_t child, pid_t parent)
 {
 	(void)signal(SIGTERM, SIG_DFL);
+	if (child != HOST_NODE)
+		manager_prepare_child(&manager, child == HOST_MOUNT);
 	if (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == parent && !ctl_interrupted()) {
 		(void)execvp(argv[0], argv);
 		(void)dprintf(STDOUT_FILENO, "cannot start %s: %s\n", argv[0],
@@ -62,28 +55,79 @@ static _Noreturn void execute_child(char *const argv[], pid_t parent)
 	_exit(127);
 }
 
-static int start_child(const struct host *h, enum host_program program, struct rfs_err *err)
+static int fork_child(const struct host *h, size_t child, struct rfs_err *err)
 {
 	char path[PROCESS_PATH_MAX], file[PATH_MAX], id[32], options[HOST_OPTIONS_BYTES];
+	char *take_over = child == SUCCESSOR ? "--take-over" : NULL;
 	char *node_argv[] = {path, "--cluster", file, "--id", id, NULL};
-	char *mount_argv[] = {path, (char *)h->mount, "-f", "--cluster", file, "-o", options, NULL};
+	char *mount_argv[] = {path, (char *)h->mount, "-f",      "--cluster", file,
+	                      "-o", options,          take_over, NULL};
 	pid_t parent = getpid(), pid;
 
-	if (supervisor.children[program].pid != 0)
-		return 0;
-	process_find_program(programs[program], path);
+	process_find_program(programs[child], path);
 	(void)host_config_path(h, HOST_CLUSTER_FILE, file);
 	(void)snprintf(id, sizeof(id), "%" PRIu64, h->id);
 	host_mount_options(h, options);
-	if (program == HOST_MOUNT)
-		guard_mount_point(h);
 	pid = fork();
 	if (pid == 0)
-		execute_child(program == HOST_NODE ? node_argv : mount_argv, parent);
-	if (pid < 0)
-		(void)host_errno(err, "start", path);
-	supervisor_note_start(&supervisor, program, pid > 0 ? pid : 0);
-	if (pid > 0)
+		execute_child(child == HOST_NODE ? node_argv : mount_argv, child, parent);
+	supervisor_note_start(&supervisor, child, pid > 0 ? pid : 0);
+	return pid > 0 ? 0 : host_errno(err, "start", path);
+}
+
+static void receive_messages(void)
+{
+	bool was_ready = manager.is_ready;
+
+	manager_receive(&manager);
+	if (manager.is_ready && !was_ready)
+		service_manager_notify("READY=1"); /* this process may itself be a service */
+}
+
+static void collect_children(void)
+{
+	size_t ended;
+
+	while (supervisor_collect(&supervisor, &ended))
+		if (ended != SUCCESSOR)
+			supervisor_plan_restart(&supervisor, ended);
+	receive_messages();
+}
+
+static int describe_end(size_t child, struct rfs_err *err)
+{
+	int status = supervisor.children[child].status;
+
+	if (WIFSIGNALED(status))
+		return rfs_err_set(err, -EIO, "%s was ended by signal %d", programs[child],
+		                   WTERMSIG(status));
+	return rfs_err_set(err, -EIO, "%s has ended with exit code %d", programs[child],
+	                   WEXITSTATUS(status));
+}
+
+/* Only the new raftfs has the stored connection from now on. If that process fails or hangs before it
+ * has stored the connection again, waiting calls fail instead of waiting for ever. */
+static int fork_mount(const struct host *h, struct rfs_err *err)
+{
+	int rc;
+
+	if (manager_open(&manager, h->data_dir, err) != 0)
+		return err->code;
+	receive_messages();
+	rc = fork_child(h, HOST_MOUNT, err);
+	is_mount_watched = manager.n_stored > 0;
+	manager.is_alive = false;
+	silent_ticks = 0;
+	manager_close_stored(&manager);
+	return rc;
+}
+
+/* ---- the runner ---- */
+
+static int start_child(const struct host *h, enum host_program program, struct rfs_err *err)
+{
+	if (supervisor.children[program].pid != 0 ||
+	    (program == HOST_MOUNT ? fork_mount(h, err) : fork_child(h, program, err)) == 0)
 		return 0;
 	supervisor_plan_restart(&supervisor, program);
 	return err->code;
@@ -91,56 +135,84 @@ static int start_child(const struct host *h, enum host_program program, struct r
 
 static int stop_child(const struct host *h, enum host_program program, struct rfs_err *err)
 {
-	const struct child *c = &supervisor.children[program];
-
+	(void)h;
 	(void)err;
-	if (program == HOST_MOUNT && c->pid != 0) /* `raftctl upgrade` will mount again */
-		is_guarded = host_set_immutable(mount_point_fd, true) == 0;
+	receive_messages(); /* make room for the last messages of raftfs */
 	supervisor_stop(&supervisor, program);
+	receive_messages();
 	if (program == HOST_MOUNT)
-		(void)host_detach_dead_mount(h);
+		manager_close_stored(&manager);
 	return 0;
 }
 
 static int check_child(const struct host *h, enum host_program program, struct rfs_err *err)
 {
-	const struct child *c = &supervisor.children[program];
-	size_t ended;
-
-	while (supervisor_collect(&supervisor, &ended))
-		supervisor_plan_restart(&supervisor, ended);
-	if (is_guarded && host_probe_mount(h) == 0)
-		release_mount_point();
-	if (!c->waits)
-		return 0;
-	if (WIFSIGNALED(c->status))
-		return rfs_err_set(err, -EIO, "%s was ended by signal %d", programs[program],
-		                   WTERMSIG(c->status));
-	return rfs_err_set(err, -EIO, "%s has ended with exit code %d", programs[program],
-	                   WEXITSTATUS(c->status));
+	(void)h;
+	collect_children();
+	return supervisor.children[program].waits ? describe_end(program, err) : 0;
 }
 
 static int stop_children(const struct host *h, struct rfs_err *err)
 {
 	(void)stop_child(h, HOST_MOUNT, err); /* the mount needs the node to close its session */
-	release_mount_point();
+	(void)host_detach_dead_mount(h);
 	return stop_child(h, HOST_NODE, err);
 }
 
-const struct host_runner host_children = {start_child, stop_child, check_child, stop_children};
+static int hand_child_over(const struct host *h, struct rfs_err *err)
+{
+	const uint64_t deadline_ms = clock_mono_ms() + HANDOVER_MS;
+	struct child *successor = &supervisor.children[SUCCESSOR];
+	pid_t old;
+
+	receive_messages();
+	manager.is_ready = false;
+	if (fork_child(h, SUCCESSOR, err) != 0)
+		return err->code;
+	while (successor->pid != 0 && !manager.is_ready) {
+		if (clock_mono_ms() >= deadline_ms || ctl_interrupted())
+			supervisor_signal(&supervisor, SUCCESSOR, SIGKILL);
+		(void)poll(&(struct pollfd){.fd = manager.socket, .events = POLLIN}, 1, TICK_MS);
+		collect_children();
+	}
+	if (successor->pid == 0)
+		return describe_end(SUCCESSOR, err);
+	old = supervisor.children[HOST_MOUNT].pid;
+	supervisor_note_start(&supervisor, HOST_MOUNT, successor->pid);
+	successor->pid = 0;
+	if (old != 0)
+		process_wait_end(old, PROCESS_STOP_MS);
+	return 0;
+}
+
+/* Only another raftctl plans a handover, through host_remote. */
+const struct host_runner host_children = {start_child, stop_child, check_child, stop_children,
+                                          .hand_over = hand_child_over};
 
 /* ---- supervising ---- */
 
 static void restart_if_ended(const struct host *h, enum host_program program)
 {
-	struct rfs_err err = {0};
+	struct rfs_err why = {0}, err = {0};
 
-	if (check_child(h, program, &err) == 0 || ctl_interrupted() ||
+	if (check_child(h, program, &why) == 0 || ctl_interrupted() ||
 	    !supervisor_is_due(&supervisor, program))
 		return;
-	host_print_step("%s; starting it again", err.msg);
+	host_print_step("%s; starting it again", why.msg);
 	if (start_child(h, program, &err) != 0)
 		host_print_step("%s", err.msg);
+}
+
+static void kill_mount_if_silent(void)
+{
+	is_mount_watched |= manager.is_alive;
+	silent_ticks = manager.is_alive ? 0 : silent_ticks + 1;
+	manager.is_alive = false;
+	if (!is_mount_watched || silent_ticks != WATCHDOG_MS / TICK_MS ||
+	    supervisor.children[HOST_MOUNT].pid == 0)
+		return;
+	host_print_step("raftfs has hung for %u s; killing it", WATCHDOG_MS / 1000);
+	supervisor_signal(&supervisor, HOST_MOUNT, SIGKILL);
 }
 
 /* Delete the host's files on behalf of `raftctl leave`. If this process is the first one of a
@@ -162,10 +234,14 @@ int host_supervise(struct host *h, int listener, struct rfs_err *err)
 	char path[PATH_MAX];
 
 	while (!ctl_interrupted()) {
-		if (poll(&request, 1, TICK_MS) == 1 && !host_control_serve(h, listener))
+		int n = poll(&request, 1, TICK_MS);
+
+		if (n == 1 && !host_control_serve(h, listener))
 			return finish_leaving(h, err);
 		restart_if_ended(h, HOST_NODE);
 		restart_if_ended(h, HOST_MOUNT);
+		if (n == 0)
+			kill_mount_if_silent();
 	}
 	(void)stop_children(h, err);
 	(void)unlink(host_data_path(h, HOST_CONTROL_SOCKET, path));

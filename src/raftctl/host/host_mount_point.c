@@ -7,25 +7,72 @@
 #include <sys/ioctl.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 #include <linux/fs.h>
+#include "../process/process.h"
 
-int host_probe_mount(const struct host *h)
+#define PROBE_MS 5000u
+
+/* ---- probes ---- */
+
+/* The probes run in a child process. After a crash of raftfs, calls wait for the next raftfs, and
+ * with --foreground this very process has to start it. */
+
+static int stat_virtual_dir(const char *mount)
 {
 	char path[PATH_MAX];
 	struct stat st;
 
-	(void)snprintf(path, sizeof(path), "%s/.raft", h->mount);
+	(void)snprintf(path, sizeof(path), "%s/.raft", mount);
 	if (stat(path, &st) == 0)
 		return 0;
 	return errno == ECONNABORTED ? -ENOTCONN : -errno;
 }
 
+static int check_freshness(const char *mount)
+{
+	int rc = stat_virtual_dir(mount);
+
+	if (rc != 0)
+		return rc;
+	return getxattr(mount, "user.raft.stale", NULL, 0) < 0 && errno == ENODATA ? 0 : -ESTALE;
+}
+
+int host_probe_mount(const struct host *h)
+{
+	return process_call(stat_virtual_dir, h->mount, PROBE_MS);
+}
+
+bool host_mount_is_fresh(const struct host *h)
+{
+	return process_call(check_freshness, h->mount, PROBE_MS) == 0;
+}
+
+/* ---- mounts ---- */
+
 bool host_detach_dead_mount(const struct host *h)
 {
-	return host_probe_mount(h) == -ENOTCONN &&
-	       umount2(h->mount, MNT_DETACH | UMOUNT_NOFOLLOW) == 0;
+	bool found = false;
+
+	while (host_probe_mount(h) == -ENOTCONN &&
+	       umount2(h->mount, MNT_DETACH | UMOUNT_NOFOLLOW) == 0)
+		found = true;
+	return found;
 }
+
+/* raftfs unmounts only if its own mount is the topmost one. */
+int host_pin_mount(const struct host *h)
+{
+	return mount(h->mount, h->mount, NULL, MS_BIND, NULL) == 0 ? 0 : -errno;
+}
+
+void host_unpin_mount(const struct host *h)
+{
+	(void)umount2(h->mount, MNT_DETACH | UMOUNT_NOFOLLOW);
+}
+
+/* ---- the local directory ---- */
 
 int host_check_mount_point(const struct host *h, struct rfs_err *err)
 {
@@ -51,27 +98,21 @@ int host_check_mount_point(const struct host *h, struct rfs_err *err)
 	return 0;
 }
 
-int host_set_immutable(int dir_fd, bool immutable)
-{
-	int flags = 0;
-
-	if (ioctl(dir_fd, FS_IOC_GETFLAGS, &flags) != 0)
-		return -errno;
-	flags = immutable ? flags | FS_IMMUTABLE_FL : flags & ~FS_IMMUTABLE_FL;
-	return ioctl(dir_fd, FS_IOC_SETFLAGS, &flags) == 0 ? 0 : -errno;
-}
-
+/* Not even root can create files in an immutable directory. Returns 0 or -errno. */
 static int set_mount_point_immutable(const struct host *h, bool immutable)
 {
-	int fd, rc;
+	int fd, flags = 0, rc = 0;
 
-	(void)host_detach_dead_mount(h);
-	if (host_probe_mount(h) == 0)
-		return 0; /* the mount hides the local directory */
+	if (host_probe_mount(h) != -ENOENT)
+		return 0; /* a mount hides the local directory */
 	fd = open(h->mount, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 	if (fd < 0)
 		return -errno;
-	rc = host_set_immutable(fd, immutable);
+	if (ioctl(fd, FS_IOC_GETFLAGS, &flags) != 0)
+		rc = -errno;
+	flags = immutable ? flags | FS_IMMUTABLE_FL : flags & ~FS_IMMUTABLE_FL;
+	if (rc == 0 && ioctl(fd, FS_IOC_SETFLAGS, &flags) != 0)
+		rc = -errno;
 	(void)close(fd);
 	return rc;
 }
@@ -92,6 +133,7 @@ int host_create_mount_point(const struct host *h, struct rfs_err *err)
 
 void host_remove_mount_point(const struct host *h)
 {
+	(void)host_detach_dead_mount(h);
 	(void)set_mount_point_immutable(h, false);
 	if (h->created_mount)
 		(void)rmdir(h->mount);

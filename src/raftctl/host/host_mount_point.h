@@ -8,11 +8,18 @@ int host_check_mount_point(const struct host *h, struct rfs_err *err);
 /* Create the mount point. With services, also make it immutable. */
 int host_create_mount_point(const struct host *h, struct rfs_err *err);
 void host_remove_mount_point(const struct host *h);
-/* Not even root can create files in an immutable directory. Returns 0 or -errno. */
-int host_set_immutable(int dir_fd, bool immutable);
-/* Returns 0 if raftfs serves the mount point, -ENOTCONN if raftfs has died, or another -errno. */
+
+/* Returns 0 if raftfs serves the mount point, -ENOTCONN if raftfs has died, -ETIMEDOUT if it does
+ * not answer, -ENOENT if nothing is mounted, or another -errno. */
 int host_probe_mount(const struct host *h);
-/* Unmount the mount of a raftfs that has died. Returns whether there was one. */
+/* Whether raftfs serves the mount point, and its answers are not stale. */
+bool host_mount_is_fresh(const struct host *h);
+/* Unmount all mounts whose raftfs has died. Returns whether there was one. */
 bool host_detach_dead_mount(const struct host *h);
+
+/* Keep raftfs from unmounting when it stops: it leaves a dead mount instead of the empty directory.
+ * The next raftfs removes the pin. Returns 0 or -errno. */
+int host_pin_mount(const struct host *h);
+void host_unpin_mount(const struct host *h);
 
 #endif

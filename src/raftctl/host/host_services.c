@@ -4,11 +4,8 @@
 
 #include <ctype.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <sys/wait.h>
 #include <unistd.h>
 #include "../../base/fsdir.h"
 #include "../process/process.h"
@@ -22,21 +19,9 @@ static int read_systemctl(const char *verb, const char *unit, const char *option
                           char output[OUTPUT_BYTES], struct rfs_err *err)
 {
 	char *argv[] = {"systemctl", "--quiet", (char *)verb, (char *)unit, (char *)option, NULL};
-	int fd = memfd_create("systemctl", MFD_CLOEXEC), status = 0, rc;
-	ssize_t n;
-	pid_t pid;
+	int code = 0, rc = process_run(argv, output, OUTPUT_BYTES, &code, err);
 
-	output[0] = '\0';
-	if (fd < 0)
-		return host_errno(err, "run", "systemctl");
-	rc = process_spawn(argv, fd, &pid, err);
-	while (rc == 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR)
-		continue;
-	n = pread(fd, output, OUTPUT_BYTES - 1, 0);
-	(void)close(fd);
-	output[n > 0 ? n : 0] = '\0';
-	output[strcspn(output, "\n")] = '\0';
-	if (rc == 0 && status != 0)
+	if (rc == 0 && code != 0)
 		return rfs_err_set(err, -EIO, "'systemctl %s' failed: %s", verb, output);
 	return rc;
 }
@@ -237,5 +222,59 @@ static int remove_services(const struct host *h, struct rfs_err *err)
 	return h->id != 0 ? remove_service(h, HOST_NODE, err) : 0;
 }
 
-const struct host_runner host_services = {start_service, stop_service, check_service,
-                                          remove_services};
+/* Append the value of the variable `name`, such as "OPTIONS=", and a comma. `environment` is the
+ * property of a unit: assignments with spaces between them, some of them in double quotes. */
+static void put_variable(struct buf *out, const char *environment, const char *name)
+{
+	for (const char *p = environment; *p != '\0'; p += strspn(p, " ")) {
+		const bool is_quoted = *p == '"';
+		const bool matches = strncmp(p + is_quoted, name, strlen(name)) == 0;
+
+		p += is_quoted + (matches ? strlen(name) : 0);
+		for (; *p != '\0' && *p != (is_quoted ? '"' : ' '); p++) {
+			p += *p == '\\' && p[1] != '\0';
+			if (matches)
+				buf_put_u8(out, (uint8_t)*p);
+		}
+		p += *p == '"';
+		if (matches)
+			buf_put_u8(out, ',');
+	}
+}
+
+static int plan_service_handover(const struct host *h, char options[HOST_ALL_OPTIONS_BYTES],
+                                 struct rfs_err *err)
+{
+	char unit[HOST_UNIT_BYTES], environment[HOST_ALL_OPTIONS_BYTES];
+	char *argv[] = {"systemctl", "show", "--value", "--property=Environment", unit, NULL};
+	struct buf list = {0};
+	int code = 0;
+
+	(void)host_name_unit(h, HOST_MOUNT, unit);
+	(void)run_systemctl("daemon-reload", NULL, NULL); /* somebody may have edited the unit */
+	if (process_run(argv, environment, sizeof(environment), &code, err) != 0)
+		return err->code;
+	if (code != 0 || strlen(environment) == sizeof(environment) - 1)
+		return rfs_err_set(err, -EIO, "cannot get the mount options of %s: %s", unit,
+		                   code != 0 ? environment : "its Environment= is too long");
+	put_variable(&list, environment, "OPTIONS=");
+	put_variable(&list, environment, "MORE_OPTIONS=");
+	buf_put_u8(&list, 0);
+	(void)snprintf(options, HOST_ALL_OPTIONS_BYTES, "%s", (const char *)list.data);
+	buf_free(&list);
+	return 0;
+}
+
+static int hand_service_over(const struct host *h, struct rfs_err *err)
+{
+	char unit[HOST_UNIT_BYTES];
+
+	(void)host_name_unit(h, HOST_MOUNT, unit);
+	if (run_systemctl("reload", unit, NULL) != 0)
+		return rfs_err_set(err, -EIO, "to see why, type: journalctl -u '%s'", unit);
+	return 0;
+}
+
+const struct host_runner host_services = {start_service,         stop_service,
+                                          check_service,         remove_services,
+                                          plan_service_handover, hand_service_over};

@@ -2,7 +2,6 @@
 #include "host_wait.h"
 
 #include <errno.h>
-#include <sys/xattr.h>
 #include "../../base/clock.h"
 #include "../../base/log.h"
 #include "../core/survey.h"
@@ -93,17 +92,11 @@ int host_wait_for_vote(const struct host *h, struct rfs_err *err)
 	                   ull(h->id), h->address);
 }
 
-static bool is_mount_fresh(const struct host *h)
-{
-	return host_probe_mount(h) == 0 && getxattr(h->mount, "user.raft.stale", NULL, 0) < 0 &&
-	       errno == ENODATA;
-}
-
 int host_wait_for_fresh_mount(const struct host *h, struct rfs_err *err)
 {
 	uint64_t deadline_ms = step_deadline_ms(h);
 
-	while (!is_mount_fresh(h))
+	while (!host_mount_is_fresh(h))
 		if (pause_step(h, HOST_MOUNT, deadline_ms, err) != 0)
 			return err->code;
 	return 0;

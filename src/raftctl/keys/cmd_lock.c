@@ -1,109 +1,13 @@
 /* The command 'raftctl lock': lists the file locks of programs, or removes those of one file. */
 #include <errno.h>
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include "../../base/mem.h"
 #include "../core/output.h"
 #include "call.h"
 #include "failure.h"
 #include "list_dir.h"
+#include "lock_list.h"
 #include "own_rights.h"
-
-#define PAGE_BYTES 262144u
-
-/* All file locks of the cluster, sorted by inode, with one key of each locked file. */
-struct locks {
-	struct ctl *ctl;
-	struct named_lock {
-		struct fs_lock lock;
-		char *key; /* NULL: not found yet */
-	} * at;
-	size_t n, cap, nameless;
-};
-
-static int get_all_locks(struct locks *all)
-{
-	struct fs_op op = {.kind = FS_OP_LOCK_LIST, .list = {.bytes_max = PAGE_BYTES}};
-	size_t before;
-	int rc;
-
-	do {
-		struct ctl_call call = {0};
-		struct named_lock l = {0};
-		struct reader r;
-
-		before = all->n;
-		rc = ctl_do(all->ctl, &call, &op);
-		r = reader_of(call.data.data, call.data.len);
-		while (rc == 0 && fs_lock_next(&r, &l.lock)) {
-			all->at = mem_grow(all->at, &all->cap, all->n + 1, sizeof(*all->at));
-			all->at[all->n++] = l;
-			op.ino = l.lock.ino;
-			op.list.after = l.lock.id;
-		}
-		rc = r.bad ? RFS_EPROTO : rc;
-		ctl_call_end(&call);
-	} while (rc == 0 && all->n > before);
-	all->nameless = all->n;
-	return rc;
-}
-
-/* ---- their keys ---- */
-
-static int compare_inode(const void *ino, const void *l)
-{
-	uint64_t a = *(const uint64_t *)ino, b = ((const struct named_lock *)l)->lock.ino;
-
-	return (a > b) - (a < b);
-}
-
-static void record_key(struct locks *all, uint64_t ino, const char *key)
-{
-	struct named_lock *l =
-	        all->n > 0 ? bsearch(&ino, all->at, all->n, sizeof(*l), compare_inode) : NULL;
-
-	while (l != NULL && l > all->at && l[-1].lock.ino == ino)
-		l--;
-	for (; l != NULL && l < all->at + all->n && l->lock.ino == ino && l->key == NULL; l++) {
-		l->key = mem_strdup(key);
-		all->nameless--;
-	}
-}
-
-/* Find the names of the locked files below a directory. Skips directories that were removed. */
-static int search_tree(struct locks *all, uint64_t ino, const char *path)
-{
-	struct ctl_dir d = {0};
-	int rc = ctl_list_dir(all->ctl, ino, &d);
-
-	for (size_t i = 0; i < d.n && rc == 0 && all->nameless > 0; i++) {
-		const struct ctl_entry *e = &d.at[i];
-		char *key = mem_printf("%s%s%s", path, path[0] != '\0' ? "/" : "", e->name);
-
-		record_key(all, e->attr.ino, key);
-		if (S_ISDIR(e->attr.mode))
-			rc = search_tree(all, e->attr.ino, key);
-		if (rc == -EACCES) /* the list has no locks of a closed directory */
-			rc = 0;
-		free(key);
-	}
-	ctl_dir_free(&d);
-	return rc == -ENOENT || rc == -ESTALE || rc == -ENOTDIR ? 0 : rc;
-}
-
-static int find_keys(struct locks *all, const char *prefix)
-{
-	struct fs_attr attr;
-	int rc = ctl_resolve(all->ctl, prefix, strlen(prefix), &attr);
-
-	if (rc != 0)
-		return rc;
-	if (prefix[0] != '\0')
-		record_key(all, attr.ino, prefix);
-	return S_ISDIR(attr.mode) ? search_tree(all, attr.ino, prefix) : 0;
-}
 
 /* ---- list ---- */
 
@@ -163,7 +67,7 @@ static void add_json(json_t *list, const struct fs_lock *l, const char *key)
 }
 
 /* Print all locks. `with_nameless`: also those of deleted files, which have no key. */
-static void print_all(const struct locks *all, bool with_nameless)
+static void print_all(const struct lock_list *all, bool with_nameless)
 {
 	json_t *list = all->ctl->args.json ? json_array() : NULL;
 
@@ -182,7 +86,7 @@ static void print_all(const struct locks *all, bool with_nameless)
 static int list_locks(struct ctl *ctl)
 {
 	char prefix[FS_PATH_BYTES_MAX + 1];
-	struct locks all = {.ctl = ctl};
+	struct lock_list all = {.ctl = ctl};
 	struct own_rights rights = {0};
 	int status = ctl_take_folder(ctl, 1, prefix), rc;
 
@@ -191,14 +95,12 @@ static int list_locks(struct ctl *ctl)
 	own_rights_free(&rights);
 	if (status != CTL_DONE)
 		return status;
-	rc = get_all_locks(&all);
+	rc = lock_list_get(&all, 0);
 	if (rc == 0)
-		rc = find_keys(&all, prefix);
+		rc = lock_list_find_keys(&all, prefix);
 	if (rc == 0)
 		print_all(&all, prefix[0] == '\0');
-	while (all.n > 0)
-		free(all.at[--all.n].key);
-	free(all.at);
+	lock_list_free(&all);
 	return rc == 0 ? CTL_DONE : ctl_failed(ctl, prefix, rc, false);
 }
 

@@ -1,0 +1,104 @@
+/* Implements lock_list.h. */
+#include "lock_list.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include "../../base/mem.h"
+#include "call.h"
+#include "list_dir.h"
+
+#define PAGE_BYTES 262144u
+
+int lock_list_get(struct lock_list *all, uint64_t session)
+{
+	struct fs_op op = {.kind = FS_OP_LOCK_LIST, .list = {.bytes_max = PAGE_BYTES}};
+	bool has_more;
+	int rc;
+
+	do {
+		struct ctl_call call = {0};
+		struct named_lock l = {0};
+		struct reader r;
+
+		has_more = false;
+		rc = ctl_do(all->ctl, &call, &op);
+		r = reader_of(call.data.data, call.data.len);
+		while (rc == 0 && fs_lock_next(&r, &l.lock)) {
+			has_more = true;
+			op.ino = l.lock.ino;
+			op.list.after = l.lock.id;
+			if (session != 0 && l.lock.session != session)
+				continue;
+			all->at = mem_grow(all->at, &all->cap, all->n + 1, sizeof(*all->at));
+			all->at[all->n++] = l;
+		}
+		rc = r.bad ? RFS_EPROTO : rc;
+		ctl_call_end(&call);
+	} while (rc == 0 && has_more);
+	all->nameless = all->n;
+	return rc;
+}
+
+/* ---- their keys ---- */
+
+static int compare_inode(const void *ino, const void *l)
+{
+	uint64_t a = *(const uint64_t *)ino, b = ((const struct named_lock *)l)->lock.ino;
+
+	return (a > b) - (a < b);
+}
+
+static void record_key(struct lock_list *all, uint64_t ino, const char *key)
+{
+	struct named_lock *l =
+	        all->n > 0 ? bsearch(&ino, all->at, all->n, sizeof(*l), compare_inode) : NULL;
+
+	while (l != NULL && l > all->at && l[-1].lock.ino == ino)
+		l--;
+	for (; l != NULL && l < all->at + all->n && l->lock.ino == ino && l->key == NULL; l++) {
+		l->key = mem_strdup(key);
+		all->nameless--;
+	}
+}
+
+/* Find the names of the locked files below a directory. Skips directories that were removed. */
+static int search_tree(struct lock_list *all, uint64_t ino, const char *path)
+{
+	struct ctl_dir d = {0};
+	int rc = ctl_list_dir(all->ctl, ino, &d);
+
+	for (size_t i = 0; i < d.n && rc == 0 && all->nameless > 0; i++) {
+		const struct ctl_entry *e = &d.at[i];
+		char *key = mem_printf("%s%s%s", path, path[0] != '\0' ? "/" : "", e->name);
+
+		record_key(all, e->attr.ino, key);
+		if (S_ISDIR(e->attr.mode))
+			rc = search_tree(all, e->attr.ino, key);
+		if (rc == -EACCES) /* the list has no locks of a closed directory */
+			rc = 0;
+		free(key);
+	}
+	ctl_dir_free(&d);
+	return rc == -ENOENT || rc == -ESTALE || rc == -ENOTDIR ? 0 : rc;
+}
+
+int lock_list_find_keys(struct lock_list *all, const char *prefix)
+{
+	struct fs_attr attr;
+	int rc = ctl_resolve(all->ctl, prefix, strlen(prefix), &attr);
+
+	if (rc != 0)
+		return rc;
+	if (prefix[0] != '\0')
+		record_key(all, attr.ino, prefix);
+	return S_ISDIR(attr.mode) ? search_tree(all, attr.ino, prefix) : 0;
+}
+
+void lock_list_free(struct lock_list *all)
+{
+	while (all->n > 0)
+		free(all->at[--all->n].key);
+	free(all->at);
+}

@@ -1,0 +1,23 @@
+/* Gets the file locks of the cluster, and finds the keys of the locked files. */
+#ifndef RFS_RAFTCTL_KEYS_LOCK_LIST_H
+#define RFS_RAFTCTL_KEYS_LOCK_LIST_H
+
+#include "../core/ctl.h"
+
+/* Set `ctl`, and leave the rest zero. */
+struct lock_list {
+	struct ctl *ctl;
+	struct named_lock {
+		struct fs_lock lock;
+		char *key; /* one key of the locked file; NULL: not found */
+	} * at;            /* sorted by inode */
+	size_t n, cap, nameless;
+};
+
+/* Get the locks of one session, or with 0 all locks. Errors: those of ctl_wait(). */
+int lock_list_get(struct lock_list *all, uint64_t session);
+/* Search the keys at and below `prefix`. Errors: those of ctl_wait(). */
+int lock_list_find_keys(struct lock_list *all, const char *prefix);
+void lock_list_free(struct lock_list *all);
+
+#endif
