@@ -36,6 +36,7 @@ extern const struct ctl_command cmd_init, cmd_join, cmd_leave, cmd_rebuild, cmd_
 /* local/, doctor/, shell/ and monitor/ */
 extern const struct ctl_command cmd_cluster, cmd_demo, cmd_doctor, cmd_shell, cmd_connect,
         cmd_monitor;
+extern const struct ctl_command cmd_complete; /* in no group, because only bash calls it */
 
 const struct ctl_command *const ctl_default_command = &cmd_shell;
 
@@ -70,6 +71,41 @@ const struct ctl_group ctl_groups[] = {
         {0},
 };
 
+const struct ctl_foreign_word ctl_foreign_words[] = {
+        {"put write create add touch echo", .command = "set"},
+        {"cat read print", .command = "get"},
+        {"rm del remove unlink rmdir erase", .command = "delete"},
+        {"list dir keys", .command = "ls"},
+        {"tree find dump range", .command = "show"},
+        {"stat", .advice = "Did you mean 'raftctl status' or 'raftctl ls -l'?"},
+        {"mv rename cp copy mkdir ln chmod chown edit",
+         .advice = "Use the usual programs, such as mv and cp, in the mounted directory."},
+        {"members nodes peers", .command = "member list"},
+        {"addnode", .command = "join"},
+        {"delnode", .command = "member remove"},
+        {"health endpoint info state alarm ping mounts", .command = "status"},
+        {"diagnose debug repair fix", .command = "doctor"},
+        {"top metrics stats", .command = "monitor"},
+        {"move-leader switchover failover stepdown", .command = "transfer"},
+        {"lease elect", .command = "hold"},
+        {"locks", .command = "lock list"},
+        {"unlock", .command = "lock break"},
+        {"auth role acl grant", .command = "access"},
+        {"user users hosts certs", .command = "cert list"},
+        {"tail follow", .command = "watch"},
+        {"rollback", .advice = "Did you mean 'raftctl undo' or 'raftctl revert'?"},
+        {"save", .command = "backup"},
+        {"fsck verify", .command = "check"},
+        {"df du", .command = "quota list"},
+        {"setup bootstrap", .command = "init"},
+        {"restart reload update", .command = "upgrade"},
+        {"mount",
+         .advice = "The program raftfs mounts the directory; 'raftctl join' sets that up."},
+        {"compact compaction defrag", .advice = "The nodes free unused space by themselves."},
+        {"version", .command = "--version"},
+        {0},
+};
+
 const struct ctl_command *ctl_command_at(size_t i)
 {
 	for (const struct ctl_group *g = ctl_groups; g->commands != NULL; g++)
@@ -85,6 +121,6 @@ const struct ctl_command *ctl_command_by_name(const char *name)
 
 	for (size_t i = 0; (c = ctl_command_at(i)) != NULL; i++)
 		if (strcmp(c->name, name) == 0)
-			break;
-	return c;
+			return c;
+	return strcmp(name, cmd_complete.name) == 0 ? &cmd_complete : NULL;
 }

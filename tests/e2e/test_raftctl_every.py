@@ -342,7 +342,8 @@ def test_wrong_arguments_are_refused_with_2_and_named(env):
     rows = [line.split(" | ") for line in WRONG.strip().splitlines()]
     rows += [(f"{c} --frobnicate", "--frobnicate") for c in commands(env)] # an unknown option
     rows += [(f"{c} {' '.join('x' * 300)}", "too many") for c in commands(env)]
-    rows += [("help frob", "frob"), ("help get set", "too many"), ("help --frob", "--frob"), ("quit", "quit"), ("frob", "frob")]
+    rows += [("help frob", "frob"), ("member lsit", "Did you mean 'raftctl member list'?"),
+             ("help get set", "too many"), ("help --frob", "--frob"), ("quit", "quit"), ("frob", "frob")]
     rows += [(f"{option} leader", option) for option in ("--timeout 0", "--timeout x", "--endpoint x", "--endpoint 127.0.0.1:0", "--frobnicate")]
     with cluster:
         def try_one(row):

@@ -5,10 +5,10 @@ import os
 import re
 import shutil
 import socket
-import subprocess
 from pathlib import Path
 
-from harness import TREE, check, cluster_toml, equal, free_ports, program, run, sanitizer_env, text_of, wait_for
+from completion import complete
+from harness import TREE, check, cluster_toml, equal, free_ports, program, run, text_of, wait_for
 
 MANUALS = TREE / "docs" / "man"
 
@@ -92,7 +92,7 @@ def test_make_install_puts_everything_in_its_place(env):
                        ("usr/lib/systemd/system/raftfs@.service", 0o644),
                        ("usr/lib/sysusers.d/raftfs.conf", 0o644), ("usr/lib/tmpfiles.d/raftfs.conf", 0o644), ("usr/share/man/man8/mount.raftfs.8", 0o644),
                        ("usr/share/man/man5/cluster.toml.5", 0o644), ("usr/share/bash-completion/completions/raftctl", 0o644),
-                       ("usr/share/doc/raftfs/internals/leases.md", 0o644),
+                       ("usr/share/doc/raftfs/internals/leases.md", 0o644), ("usr/share/raftfs/prometheus/raftfs.rules.yml", 0o644),
                        ("usr/share/doc/raftfs/operations.md", 0o644), ("usr/share/doc/raftfs/examples/three-hosts.toml", 0o644)):
         check((root / path).is_file(), f"{path} is not installed")
         equal((root / path).stat().st_mode & 0o777, mode, f"mode of {path}")
@@ -161,44 +161,41 @@ def test_raftd_tells_systemd_that_it_is_ready_only_once_it_has_a_leader(env):
         equal(said.count("READY=1"), 1, "times it said that it is ready")
 
 
-def complete(env, line, toml):
-    """The words with which bash would complete the last word of `line`."""
-    words = line.split(" ")
-    script = f"""
-source {TREE}/contrib/completion/raftfs.bash
-compopt() {{ :; }}
-PATH={Path(program("raftctl")).parent}:$PATH RAFTFS_CLUSTER={toml}
-export RAFTFS_CLUSTER
-COMP_WORDS=({' '.join(f"'{w}'" for w in words)}) COMP_CWORD={len(words) - 1} COMP_LINE='{line}' COMP_POINT={len(line)}
-_{words[0]} {words[0]} '{words[-1]}' '{words[-2]}'
-printf '%s\\n' "${{COMPREPLY[@]}}"
-"""
-    done = subprocess.run(["bash", "-c", script], capture_output=True, timeout=30, env=sanitizer_env(env.dir))
-    equal(done.stderr.decode(), "", f"errors of bash when it completes {line!r}")
-    return set(done.stdout.decode().split())
-
-
 def test_bash_completes_commands_options_and_keys(env):
     with env.cluster(n=1) as cluster:
         cluster.ctl("set", "app/db/url", "x")
         cluster.ctl("set", "apple", "x")
         toml = cluster.toml
-        check({"status", "set", "show"} <= complete(env, "raftctl s", toml), "commands of raftctl")
-        equal(complete(env, "raftctl doc", toml), {"doctor"}, "commands that begin with doc")
-        check({"--recursive", "--json"} <= complete(env, "raftctl delete --", toml), "options of a command")
-        equal(complete(env, "raftctl get ap", toml), {"app/", "apple"}, "keys")
-        equal(complete(env, "raftctl --timeout 5 get app/d", toml), {"app/db/"}, "keys in a directory")
-        check({"list", "add", "remove"} <= complete(env, "raftctl member ", toml), "what member can do")
+        check({"status", "set", "show"} <= complete(env.dir, "raftctl s", toml), "commands of raftctl")
+        equal(complete(env.dir, "raftctl doc", toml), {"doctor"}, "commands that begin with doc")
+        check({"--recursive", "--json"} <= complete(env.dir, "raftctl delete --", toml), "options of a command")
+        equal(complete(env.dir, "raftctl get ap", toml), {"app/", "apple"}, "keys")
+        equal(complete(env.dir, "raftctl --timeout 5 get app/d", toml), {"app/db/"}, "keys in a directory")
+        check({"list", "add", "remove"} <= complete(env.dir, "raftctl member ", toml), "what member can do")
         cluster.ctl("group", "add", "web", "web1")
         for line, words in (("access re", {"revoke", "reset"}), ("access grant ", {"everyone", "web"}), ("access grant web ", {"read", "write"}),
                             ("access grant web read app/", {"app/db/"}), ("group remove ", {"web"})):
-            equal(complete(env, f"raftctl {line}", toml), words, f"words for {line}")
-        equal(complete(env, "raftctl cluster st", toml), {"start", "stop", "status"}, "what cluster can do")
-        equal(complete(env, "raftctl set --if-version 7 ap", toml), {"app/", "apple"}, "keys after an option of the command")
-        equal(complete(env, "raftctl set --if-version ", toml), set(), "the value of an option")
-        equal(complete(env, "raftctl set apple ", toml), set(), "the value of a key")
+            equal(complete(env.dir, f"raftctl {line}", toml), words, f"words for {line}")
+        equal(complete(env.dir, "raftctl cluster st", toml), {"start", "stop", "status"}, "what cluster can do")
+        equal(complete(env.dir, "raftctl set --if-version 7 ap", toml), {"app/", "apple"}, "keys after an option of the command")
+        equal(complete(env.dir, "raftctl set --if-version ", toml), set(), "the value of an option")
+        equal(complete(env.dir, "raftctl set apple ", toml), set(), "the value of a key")
         for line in ("raftctl --key", "raftctl set apple --file", "raftctl restore", "raftctl config check"):
-            equal(complete(env, f"{line} {toml}", toml), {str(toml)}, f"files after {line}")
-        check({"--id", "--data-dir"} <= complete(env, "raftd --", toml), "options of raftd")
-        check("ro,subdir=" in complete(env, "raftfs /mnt -o ro,su", toml), "mount options")
-        equal(complete(env, "raftd --log-level w", toml), {"warn"}, "levels")
+            equal(complete(env.dir, f"{line} {toml}", toml), {str(toml)}, f"files after {line}")
+        check({"--id", "--data-dir"} <= complete(env.dir, "raftd --", toml), "options of raftd")
+        check("ro,subdir=" in complete(env.dir, "raftfs /mnt -o ro,su", toml), "mount options")
+        equal(complete(env.dir, "raftd --log-level w", toml), {"warn"}, "levels")
+        cluster.ctl("snapshot", "create", "before")
+        for line, words in (("token --role ", {"node", "admin", "client", "reader"}), ("cert create x --role=", {"admin", "client", "reader"}),
+                            ("cert ad", {"admin"}), ("member promote ", {"1", socket.gethostname()}), ("--endpoint ", {cluster.address(1)}), ("help tra", {"transfer"}),
+                            ("snapshot delete ", {"before"}), ("get a --at b", {"before"}), ("init --j", set()), ("frob ", set()), ("get 'app", {"app/", "apple"})):
+            equal(complete(env.dir, f"raftctl {line}", toml), words, f"words for {line}")
+
+        names = ["$(touch ran)", "`touch ran`", "*", "~", "{a,b}", "two words", "it's", "a;b", "$HOME"]
+        for name in [*names, "new\nline", "\x1b[2J"]:
+            cluster.ctl("set", f"odd/{name}", "x")
+        offered = complete(env.dir, "raftctl get odd/", toml)
+        read_by_bash = run(["bash", "-c", "printf '%s\\n' " + " ".join(offered)], env.dir).stdout.decode().splitlines()
+        equal(sorted(read_by_bash), sorted(f"odd/{name}" for name in names), "the arguments that the offered words become")
+        equal(complete(env.dir, 'raftctl get "odd/', toml), {f"odd/{n}" for n in names if not set(n) & set("$`'")}, "keys within a quotation")
+        check(not (env.dir / "ran").exists(), "the name of a key was executed")

@@ -9,6 +9,7 @@
 #include "../../src/raftctl/core/ctl.h"
 #include "../../src/raftctl/core/output.h"
 #include "../../src/raftctl/core/shell_words.h"
+#include "../../src/raftctl/core/suggest.h"
 
 /* ---- command line ---- */
 
@@ -176,6 +177,66 @@ START_TEST(test_unknown_commands_and_options_are_refused)
 	REFUSED("must be a number of seconds", "--timeout", "5s", "leader");
 	REFUSED("must be a number of seconds", "--timeout", "86401", "leader");
 	REFUSED("must be a number of seconds", "--timeout", "", "leader");
+}
+END_TEST
+
+START_TEST(test_an_unknown_word_gets_a_suggestion)
+{
+	char hint[SUGGESTION_BYTES], long_word[300] = "";
+
+	REFUSED("stauts. Did you mean 'raftctl status'?", "stauts");
+	REFUSED("Did you mean 'raftctl status'?", "help", "STATUS");
+	REFUSED("Did you mean 'raftctl delete'?", "rm", "-r", "x");
+	REFUSED("Did you mean 'raftctl set'?", "put", "k", "v");
+	REFUSED("Did you mean 'raftctl get' or 'raftctl set'?", "bet");
+	REFUSED("Did you mean 'raftctl snapshot'?", "snap");
+	REFUSED("in the mounted directory", "mv", "a", "b");
+	REFUSED("Did you mean '--recursive'?", "delete", "--recursve", "x");
+	REFUSED("Did you mean '--endpoint'?", "--endpoints=a:1", "status");
+	ck_assert_str_eq(suggest_option(ctl_command_by_name("init"), "--jsn", hint), "");
+	ck_assert_str_eq(suggest_command("frobnicate", hint), "");
+	ck_assert_str_eq(suggest_command("", hint), "");
+	memset(long_word, 's', sizeof(long_word) - 1);
+	ck_assert_str_eq(suggest_command(long_word, hint), "");
+
+	ck_assert_str_eq(suggest_subcommand(ctl_command_by_name("member"), "lsit", hint),
+	                 "Did you mean 'raftctl member list'?");
+	ck_assert_str_eq(suggest_subcommand(ctl_command_by_name("token"), "rm", hint),
+	                 "Did you mean 'raftctl token revoke'?");
+	ck_assert_str_eq(suggest_subcommand(ctl_command_by_name("quota"), "set", hint), "");
+	ck_assert_str_eq(suggest_subcommand(ctl_command_by_name("get"), "lsit", hint), "");
+}
+END_TEST
+
+START_TEST(test_words_of_other_tools_lead_to_commands_that_exist)
+{
+	for (const struct ctl_foreign_word *f = ctl_foreign_words; f->words != NULL; f++) {
+		char copy[128], *rest;
+
+		(void)snprintf(copy, sizeof(copy), "%s", f->words);
+		for (char *w = strtok_r(copy, " ", &rest); w != NULL;
+		     w = strtok_r(NULL, " ", &rest))
+			ck_assert_msg(ctl_command_by_name(w) == NULL, "%s is a command", w);
+		(void)snprintf(copy, sizeof(copy), "%s", f->command != NULL ? f->command : "help");
+		ck_assert_msg(PARSE(strtok_r(copy, " ", &rest), "--help") == 0, "%s", err.msg);
+	}
+}
+END_TEST
+
+START_TEST(test_help_omits_common_options_without_effect_but_they_are_accepted)
+{
+	const struct ctl_command *check = ctl_command_by_name("check");
+	const struct ctl_option *o;
+	bool has_json = false;
+
+	for (size_t i = 0; (o = ctl_option_at(check, i)) != NULL; i++) {
+		ck_assert_msg(strstr("endpoint timeout cert key ca cluster data-dir", o->name) ==
+		                      NULL,
+		              "%s", o->name);
+		has_json |= strcmp(o->name, "json") == 0;
+	}
+	ck_assert(has_json);
+	ck_assert_int_eq(PARSE("check", "dir", "--timeout", "5", "--endpoint", "a:1"), 0);
 }
 END_TEST
 
@@ -446,6 +507,9 @@ int main(void)
 	tcase_add_test(t, test_a_value_may_begin_with_a_dash);
 	tcase_add_test(t, test_help_of_the_tool_and_of_a_command);
 	tcase_add_test(t, test_unknown_commands_and_options_are_refused);
+	tcase_add_test(t, test_an_unknown_word_gets_a_suggestion);
+	tcase_add_test(t, test_words_of_other_tools_lead_to_commands_that_exist);
+	tcase_add_test(t, test_help_omits_common_options_without_effect_but_they_are_accepted);
 	tcase_add_test(t, test_every_command_has_its_help);
 	tcase_add_test(t, test_each_kind_of_error_has_its_exit_code);
 	tcase_add_test(t, test_escaped_text_stays_on_its_line_and_can_be_told_apart);

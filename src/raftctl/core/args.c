@@ -2,10 +2,13 @@
  * "-5". */
 #include "args.h"
 
+#include <ctype.h>
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/text.h"
+#include "suggest.h"
 
 #define TIMEOUT_S_MAX 86400
 
@@ -154,6 +157,29 @@ static int set_common_option(const struct parse *p, const char *name, const char
 	return 0;
 }
 
+static int refuse_option(const struct parse *p, const char *arg)
+{
+	const struct ctl_command *c = p->implied ? NULL : p->a->command;
+	char hint[SUGGESTION_BYTES];
+	bool has_hint = suggest_option(c, arg, hint)[0] != '\0';
+
+	return rfs_err_set(p->err, -EINVAL, "%s%sunknown option %s%s%s", c != NULL ? c->name : "",
+	                   c != NULL ? ": " : "", arg,
+	                   has_hint    ? ". "
+	                   : c != NULL ? " (to use it as a value, write -- before it)"
+	                               : "",
+	                   hint);
+}
+
+static int refuse_command(const char *word, struct rfs_err *err)
+{
+	char hint[SUGGESTION_BYTES];
+	bool has_hint = suggest_command(word, hint)[0] != '\0';
+
+	return rfs_err_set(err, -EINVAL, "unknown command %s%s%s", word, has_hint ? ". " : "",
+	                   hint);
+}
+
 static int parse_option(const struct parse *p, int *i)
 {
 	const struct ctl_command *command = p->a->command;
@@ -175,11 +201,7 @@ static int parse_option(const struct parse *p, int *i)
 		p->a->given[p->a->n_given++] = (struct ctl_given){o->name, value};
 		return rc;
 	}
-	if (command == NULL || p->implied)
-		return rfs_err_set(p->err, -EINVAL, "unknown option %s", arg);
-	return rfs_err_set(p->err, -EINVAL,
-	                   "%s: unknown option %s (to use it as a value, write -- before it)",
-	                   command->name, arg);
+	return refuse_option(p, arg);
 }
 
 static bool begins_program(const struct ctl_args *a, const char *arg)
@@ -234,7 +256,7 @@ static int find_topic(struct ctl_args *a, struct rfs_err *err)
 	a->help = true;
 	a->command = ctl_command_by_name(topic);
 	if (a->command == NULL && strcmp(topic, "help") != 0)
-		return rfs_err_set(err, -EINVAL, "unknown command %s", topic);
+		return refuse_command(topic, err);
 	if (a->n_operands > 1)
 		return rfs_err_set(err, -EINVAL,
 		                   "too many arguments; usage: raftctl help [COMMAND]");
@@ -251,7 +273,7 @@ int ctl_args_parse(struct ctl_args *a, int argc, char **argv, struct rfs_err *er
 	p.implied = at == 0;
 	a->command = p.implied ? ctl_default_command : ctl_command_by_name(argv[at]);
 	if (a->command == NULL && strcmp(argv[at], "help") != 0)
-		return rfs_err_set(err, -EINVAL, "unknown command %s", argv[at]);
+		return refuse_command(argv[at], err);
 	rc = parse_arguments(&p, at);
 	if (a->cluster == NULL)
 		a->cluster = a->data_dir; /* config_find() also accepts a directory */
@@ -281,6 +303,21 @@ const struct ctl_option *ctl_option_at(const struct ctl_command *c, size_t i)
 		if ((common_bits[k] & ignored) == 0 &&
 		    !has_option(own, ctl_common_options[k].name) && i-- == 0)
 			return &ctl_common_options[k];
+	return NULL;
+}
+
+const char *ctl_subcommand_at(const struct ctl_command *c, size_t i,
+                              char name[CTL_SUBCOMMAND_BYTES])
+{
+	for (const char *at = c->operands; *at != '\0'; at += strspn(at, " |[]")) {
+		size_t n = strcspn(at, " |[]");
+
+		if (islower((unsigned char)*at) && i-- == 0) {
+			(void)snprintf(name, CTL_SUBCOMMAND_BYTES, "%.*s", (int)n, at);
+			return at + n;
+		}
+		at += n;
+	}
 	return NULL;
 }
 

@@ -50,7 +50,7 @@ struct ctl_command {
 
 /* The commands for one task. */
 struct ctl_group {
-	const char *title;                         /* NULL: --help and completion omit the group */
+	const char *title;
 	const struct ctl_command *const *commands; /* ends with NULL */
 };
 
@@ -58,5 +58,14 @@ extern const struct ctl_group ctl_groups[];         /* ends with a group without
 const struct ctl_command *ctl_command_at(size_t i); /* counts through all groups; NULL: the end */
 const struct ctl_command *ctl_command_by_name(const char *name); /* NULL: unknown */
 extern const struct ctl_command *const ctl_default_command;      /* runs if no command is named */
+
+/* Words that are no commands, but that users know from other tools. */
+struct ctl_foreign_word {
+	const char *words;   /* with blanks between them; NULL ends the list */
+	const char *command; /* what to type instead, without "raftctl" */
+	const char *advice;  /* a sentence, if `command` is NULL */
+};
+
+extern const struct ctl_foreign_word ctl_foreign_words[];
 
 #endif

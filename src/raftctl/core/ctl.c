@@ -12,6 +12,7 @@
 #include "../../base/inherited.h"
 #include "../../base/mem.h"
 #include "../../client/uv/client_uv.h"
+#include "suggest.h"
 
 /* How often to check for Ctrl-C: poll(2) does not notice a signal that arrives just before it. */
 #define INTERRUPT_TURN_MS 100
@@ -238,13 +239,18 @@ void ctl_free_second(struct ctl *ctl, struct ctl *second)
 int ctl_run(struct ctl *ctl)
 {
 	const struct ctl_command *command = ctl->args.command;
+	char hint[SUGGESTION_BYTES];
 	struct rfs_err err = {0};
 	int status;
 
 	ctl->timeout_ms = ctl->args.timeout_ms != 0 ? ctl->args.timeout_ms : CTL_TIMEOUT_MS_DEFAULT;
 	if (!command->offline && ctl->client == NULL && ctl_open(ctl, &err) != 0)
-		return ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
-	status = command->run(ctl);
+		status = ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
+	else
+		status = command->run(ctl);
+	if (status == CTL_USAGE && ctl->args.n_operands > 0 &&
+	    suggest_subcommand(command, ctl->args.operands[0], hint)[0] != '\0')
+		(void)fprintf(stderr, "%s\n", hint);
 	ctl->at = 0;
 	if (ctl->client != NULL && ctl->shell == NULL)
 		ctl_close(ctl);

@@ -53,8 +53,7 @@ static void help_tool(void)
 	             "get color\n  raftctl status\n\nWithout a command, raftctl reads commands "
 	             "line by line. These are the commands:\n");
 	for (const struct ctl_group *g = ctl_groups; g->commands != NULL; g++)
-		if (g->title != NULL)
-			print_group(g);
+		print_group(g);
 	(void)printf("\noptions, before or after the command:\n");
 	print_options(NULL);
 	(void)printf("  --help                show this text; for one command: raftctl COMMAND "

@@ -313,7 +313,7 @@ static const char details[] =
         "  printf 'set a 1\\nset b 2\\n' | raftctl\n"
         "\n"
         "Reads commands, one on each line. 'help' lists them. A terminal has history, and Tab\n"
-        "completes commands and keys. Commands from a pipe or a file stop at the first error.\n"
+        "completes commands and names. Commands from a pipe or a file stop at the first error.\n"
         "\n"
         "Words with blanks need quotes: 'text' or \"text\". Within \"\", \\n, \\t and \\xNN are\n"
         "special characters. # starts a comment.\n"

@@ -6,17 +6,13 @@
 #include <locale.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 #include <wchar.h>
 #include "../../base/mem.h"
-#include "../core/shell_words.h"
-#include "../keys/list_dir.h"
+#include "completion.h"
 #include "shell.h"
 
 #define HISTORY_LINES   1000
-#define COMPLETE_MS     700u /* timeout for completing keys */
-#define NAMES_MAX       2000u
 #define NAMES_SHOWN     200u
 #define COLUMNS_DEFAULT 80u
 
@@ -51,122 +47,15 @@ static int get_char(EditLine *el, wchar_t *to)
 
 /* ---- completion ---- */
 
-/* The names that can complete the word before the cursor. */
-struct names {
-	const char *prefix; /* what the user has typed of the name */
-	char **at;
-	size_t n, cap;
-};
-
-/* Add `name` to the possible completions if it begins with the prefix, or else free it. */
-static void add_name(struct names *all, char *name)
-{
-	if (strncmp(name, all->prefix, strlen(all->prefix)) != 0) {
-		free(name);
-		return;
-	}
-	all->at = mem_grow(all->at, &all->cap, all->n + 1, sizeof(*all->at));
-	all->at[all->n++] = name;
-}
-
-static void add_commands(struct names *all)
-{
-	for (size_t i = 0; ctl_command_at(i) != NULL; i++)
-		add_name(all, mem_strdup(ctl_command_at(i)->name));
-	add_name(all, mem_strdup("help"));
-	add_name(all, mem_strdup("quit"));
-	add_name(all, mem_strdup("exit"));
-}
-
-static void add_options(struct names *all, const struct ctl_option *o)
-{
-	for (; o != NULL && o->name != NULL; o++)
-		if (o->name[1] != '\0')
-			add_name(all, mem_printf("--%s", o->name));
-}
-
-/* Add the subcommands in `usage`, such as "start|stop|restart ID|status", to the possible
- * completions. Returns false if there are none. */
-static bool add_subcommands(struct names *all, const char *usage)
-{
-	bool any = false;
-
-	while (*usage != '\0') {
-		size_t n;
-
-		usage += strspn(usage, " |");
-		n = strspn(usage, "abcdefghijklmnopqrstuvwxyz-");
-		if (n > 1)
-			add_name(all, mem_strndup(usage, n));
-		any = any || n > 1;
-		usage += strcspn(usage, "|");
-	}
-	return any;
-}
-
-/* Add the completions of the key `word`: for app/co, the names in app/ that begin with co. */
-static void add_keys(struct shell *sh, struct names *all, const char *word)
-{
-	struct ctl *ctl = sh->ctl;
-	uint64_t timeout_ms = ctl->timeout_ms;
-	const char *slash = strrchr(word, '/');
-	struct ctl_dir dir = {0};
-	struct fs_attr attr;
-	struct rfs_err err = {0};
-
-	if (ctl->client == NULL) {
-		ctl->args = sh->base;
-		if (ctl_open(ctl, &err) != 0)
-			return;
-	}
-	ctl->timeout_ms = COMPLETE_MS;
-	all->prefix = slash != NULL ? slash + 1 : word;
-	if (ctl_resolve(ctl, word, slash != NULL ? (size_t)(slash - word) : 0, &attr) == 0 &&
-	    S_ISDIR(attr.mode))
-		(void)ctl_list_dir(ctl, attr.ino, &dir);
-	for (size_t i = 0; i < dir.n && all->n < NAMES_MAX; i++) {
-		const char *name = dir.at[i].name;
-
-		/* Skip names that could send commands to the terminal. */
-		if (text_is_printable(name))
-			add_name(all,
-			         mem_printf("%s%s", name, S_ISDIR(dir.at[i].attr.mode) ? "/" : ""));
-	}
-	ctl_dir_free(&dir);
-	ctl->timeout_ms = timeout_ms;
-}
-
-/* Find the names that can complete the last word of a line. */
-static void find_names(struct shell *sh, struct names *all, const struct words *w)
-{
-	const char *word = w->at[w->n - 1];
-	const struct ctl_command *command = ctl_command_by_name(w->at[0]);
-
-	all->prefix = word;
-	if (w->n == 1 || strcmp(w->at[0], "help") == 0) {
-		add_commands(all);
-	} else if (word[0] == '-') {
-		add_options(all, ctl_common_options);
-		add_options(all, command != NULL ? command->options : NULL);
-	} else if (command == NULL || !add_subcommands(all, command->operands)) {
-		add_keys(sh, all, word);
-	}
-}
-
-static int by_name(const void *a, const void *b)
-{
-	return strcmp(*(char *const *)a, *(char *const *)b);
-}
-
-static void print_names(const struct names *all)
+static void print_names(const struct completion *all)
 {
 	size_t width = 0, columns, shown = all->n < NAMES_SHOWN ? all->n : NAMES_SHOWN;
 
 	for (size_t i = 0; i < shown; i++)
-		width = strlen(all->at[i]) > width ? strlen(all->at[i]) : width;
+		width = strlen(all->names[i]) > width ? strlen(all->names[i]) : width;
 	columns = width + 2 < COLUMNS_DEFAULT ? COLUMNS_DEFAULT / (width + 2) : 1;
 	for (size_t i = 0; i < shown; i++)
-		(void)printf("%s%-*s", i % columns == 0 ? "\n" : "", (int)width + 2, all->at[i]);
+		(void)printf("%s%-*s", i % columns == 0 ? "\n" : "", (int)width + 2, all->names[i]);
 	if (shown < all->n)
 		(void)printf("\n… and %zu more", all->n - shown);
 	(void)printf("\n");
@@ -175,10 +64,11 @@ static void print_names(const struct names *all)
 
 /* Complete the word before the cursor with the beginning that all names have in common. If that
  * adds nothing to the word, print the names. */
-static unsigned char insert_or_print(EditLine *el, const struct names *all)
+static unsigned char insert_or_print(EditLine *el, const struct completion *all)
 {
-	const char *first = all->at[0], *last = all->at[all->n - 1]; /* in alphabetical order */
-	size_t at = strlen(all->prefix), end = at;
+	const char *first = all->names[0],
+	           *last = all->names[all->n - 1]; /* in alphabetical order */
+	size_t at = strlen(all->typed), end = at;
 	struct buf b = {0};
 
 	while (first[end] != '\0' && first[end] == last[end])
@@ -202,7 +92,7 @@ static unsigned char insert_or_print(EditLine *el, const struct names *all)
 static unsigned char on_tab(EditLine *el, int ch)
 {
 	const LineInfo *line = el_line(el);
-	struct names all = {0};
+	struct completion all = {0};
 	struct edit *e = NULL;
 	struct words w;
 	char *text;
@@ -214,16 +104,12 @@ static unsigned char on_tab(EditLine *el, int ch)
 	text = mem_printf("%.*s\"\"", (int)(line->cursor - line->buffer), line->buffer);
 	if (words_split(&w, text, NULL) == 0) {
 		if (w.n > 0)
-			find_names(e->sh, &all, &w);
-		if (all.n > 0) {
-			qsort(all.at, all.n, sizeof(*all.at), by_name);
+			completion_find(&all, e->sh->ctl, w.at, w.n);
+		if (all.n > 0)
 			result = insert_or_print(el, &all);
-		}
 		words_free(&w);
 	}
-	for (size_t i = 0; i < all.n; i++)
-		free(all.at[i]);
-	free(all.at);
+	completion_free(&all);
 	free(text);
 	return result;
 }

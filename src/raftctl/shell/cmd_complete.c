@@ -1,0 +1,63 @@
+/* The command 'raftctl __complete', which contrib/completion/raftfs.bash calls. */
+#include <stdlib.h>
+#include <string.h>
+#include "../../base/mem.h"
+#include "completion.h"
+
+/* Split a line that may end within a quotation. Returns what was appended to it; NULL: it cannot be
+ * split. After a blank, the first ending adds an empty word. */
+static const char *split_beginning(struct words *w, const char *line)
+{
+	static const char *const endings[] = {"\"\"", "\"", "'"};
+	struct rfs_err err = {0};
+
+	for (size_t i = 0; i < sizeof(endings) / sizeof(endings[0]); i++) {
+		char *text = mem_printf("%s%s", line, endings[i]);
+		int rc = words_split(w, text, &err);
+
+		free(text);
+		if (rc == 0)
+			return endings[i];
+	}
+	return NULL;
+}
+
+static int complete_run(struct ctl *ctl)
+{
+	struct completion c = {0};
+	struct words w;
+	const char *ending = split_beginning(&w, ctl->args.operands[0]);
+
+	if (ending == NULL)
+		return CTL_NO;
+	if (w.n > 1)
+		completion_find(&c, ctl, w.at + 1, w.n - 1);
+	(void)puts(c.is_file ? "files" : strlen(ending) == 1 ? "quoted" : "words");
+	for (size_t i = 0; i < c.n; i++)
+		(void)printf("%s%s\n", c.names[i] + strlen(c.typed),
+		             c.names[i][strlen(c.names[i]) - 1] == '/' ? "" : " ");
+	completion_free(&c);
+	words_free(&w);
+	return CTL_DONE;
+}
+
+static const char details[] =
+        "  raftctl __complete 'raftctl member re'\n"
+        "\n"
+        "The first line is \"files\" if the last word names a local file, \"quoted\" if LINE ends\n"
+        "within a quotation, and otherwise \"words\". Each further line is a text that can be\n"
+        "appended to the last word, without quoting. A blank follows a complete word.\n"
+        "\n"
+        "Exit codes: 0 done; 1 LINE cannot be split into words; 2 wrong usage.\n";
+
+const struct ctl_command cmd_complete = {
+        .name = "__complete",
+        .operands = "LINE",
+        .summary = "complete the last word of a command line",
+        .details = details,
+        .operands_min = 1,
+        .operands_max = 1,
+        .ignores = CTL_OPTIONS_FILE | CTL_OPTIONS_CONNECTION | CTL_OPTION_JSON,
+        .offline = true,
+        .run = complete_run,
+};
