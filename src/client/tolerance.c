@@ -1,5 +1,4 @@
-/* Computes how many more failures the cluster survives. The status page does the same in
- * survivedFailures() of metrics/page.html. */
+/* Computes how many more failures the cluster survives. */
 #include "tolerance.h"
 
 /* A leader of an older release reports no earlier_commit. A node may then lack this many entries. */

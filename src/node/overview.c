@@ -40,14 +40,14 @@ static struct client *new_client(const struct node *n)
 	return client_new(n->loop, &opts);
 }
 
-const struct survey *overview_want(struct overview *o, struct node *n)
+bool overview_want(struct overview *o, struct node *n)
 {
 	o->wanted_ms = clock_mono_ms();
 	if (o->client == NULL) {
 		o->client = new_client(n);
 		start_survey(o, n);
 	}
-	return o->latest;
+	return o->latest != NULL;
 }
 
 void overview_tick(struct overview *o, struct node *n)

@@ -16,9 +16,8 @@ struct overview {
 	uint64_t wanted_ms;             /* when a page has last asked */
 };
 
-/* Get the latest survey, and keep surveying for a while. Returns NULL until the first survey has
- * finished. Borrowed until the loop runs again. */
-const struct survey *overview_want(struct overview *o, struct node *n);
+/* Keep surveying for a while. Returns false until the first survey has finished. */
+bool overview_want(struct overview *o, struct node *n);
 /* Call this once a second. It starts the next survey, or stops if no page is open any more. */
 void overview_tick(struct overview *o, struct node *n);
 void overview_stop(struct overview *o, struct node *n); /* asynchronous: see n->closing */

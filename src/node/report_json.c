@@ -4,8 +4,12 @@
 #include <stdlib.h>
 #include "../base/clock.h"
 #include "../base/mem.h"
+#include "../client/backup_status.h"
+#include "../client/tolerance.h"
 #include "../metrics/events.h"
 #include "web.h"
+
+/* ---- this node ---- */
 
 static json_t *integer(uint64_t v)
 {
@@ -55,7 +59,7 @@ static json_t *members(const struct node *n, const struct wire_status *st)
 }
 
 /* A sample: second, writes, reads, bytes, and latencies in µs (p50 and p99; of syncs only p99). */
-static void add_sample(void *ctx, const struct history_sample *s)
+static json_t *sample(const struct history_sample *s)
 {
 	const uint64_t values[] = {s->at_s,        s->writes,        s->reads,
 	                           s->bytes,       s->commit_p50_us, s->commit_p99_us,
@@ -64,7 +68,12 @@ static void add_sample(void *ctx, const struct history_sample *s)
 
 	for (size_t i = 0; i < sizeof(values) / sizeof(values[0]); i++)
 		(void)json_array_append_new(row, integer(values[i]));
-	(void)json_array_append_new(ctx, row);
+	return row;
+}
+
+static void add_sample(void *ctx, const struct history_sample *s)
+{
+	(void)json_array_append_new(ctx, sample(s));
 }
 
 static void add_event(void *ctx, const struct event *e)
@@ -92,6 +101,15 @@ static void put_position(const struct node *n, const struct wire_status *st, jso
 	set(o, "applied", st->applied);
 }
 
+static void put_leases(const struct wire_status *st, json_t *o)
+{
+	set(o, "leased_objects", st->leases.objects);
+	set(o, "cache_hits", st->leases.hits);
+	set(o, "cache_misses", st->leases.misses);
+	set(o, "revocations", st->leases.revocations);
+	set(o, "revocation_wait_us_max", st->leases.wait_us_max);
+}
+
 static void put_size(struct node *n, const struct wire_status *st, json_t *o)
 {
 	uint64_t disk_bytes = 0, free_bytes = 0;
@@ -106,11 +124,7 @@ static void put_size(struct node *n, const struct wire_status *st, json_t *o)
 	set(o, "bytes", counts.bytes);
 	set(o, "sessions", counts.sessions);
 	set(o, "clients", st->clients);
-	set(o, "leased_objects", st->leases.objects);
-	set(o, "cache_hits", st->leases.hits);
-	set(o, "cache_misses", st->leases.misses);
-	set(o, "revocations", st->leases.revocations);
-	set(o, "revocation_wait_us_max", st->leases.wait_us_max);
+	put_leases(st, o);
 	set(o, "uptime_ms", st->uptime_ms);
 }
 
@@ -121,6 +135,136 @@ static void put_past(const struct past_status *h, json_t *o)
 	set(o, "past_bytes", h->bytes);
 	set(o, "past_bytes_max", h->bytes_max);
 	set(o, "past_oldest_ms", (uint64_t)h->oldest_ns / 1000000u);
+}
+
+/* ---- all nodes ---- */
+
+static struct history_totals totals_of(const struct wire_status *st)
+{
+	struct history_totals t = {.reads = st->reads};
+
+	for (size_t i = 0; i < st->n_commit_classes; i++) {
+		t.commit.count += st->commit_classes[i];
+		if (i < HISTOGRAM_CLASSES)
+			t.commit.in_class[i] = st->commit_classes[i];
+	}
+	t.writes = t.commit.count;
+	return t;
+}
+
+/* The load of a node between two of its answers; null if it has restarted meanwhile. */
+static json_t *sample_between(const struct survey_node *before, const struct survey_node *now)
+{
+	const struct history_totals was = totals_of(&before->status), is = totals_of(&now->status);
+	struct history_sample s;
+
+	if (now->status.uptime_ms <= before->status.uptime_ms || is.reads < was.reads ||
+	    is.writes < was.writes)
+		return json_null();
+	s = history_between(&was, &is, now->asked_date_ms / 1000,
+	                    now->status.uptime_ms - before->status.uptime_ms);
+	return sample(&s);
+}
+
+static const char *role_of(const struct wire_member *m, const struct survey_node *answer,
+                           raft_id leader)
+{
+	if (m->learner)
+		return "learner";
+	if (answer != NULL)
+		return answer->status.role;
+	return m->id == leader ? "leader" : "follower";
+}
+
+static json_t *surveyed_node(const struct overview *v, const struct wire_member *m, raft_id leader)
+{
+	const struct survey_node *answer = survey_answer_of(v->latest, m->id);
+	const struct survey_node *before =
+	        v->before != NULL ? survey_answer_of(v->before, m->id) : NULL;
+	enum node_health health = tolerance_health_of(v->latest, m->id);
+	json_t *o = json_pack("{s:b}", "reachable", answer != NULL);
+
+	set(o, "id", m->id);
+	set_text(o, "name", survey_name_of(v->latest, m->id));
+	set_text(o, "address", m->address);
+	set_text(o, "health", node_health_name(health));
+	if (answer != NULL || health != NODE_DOWN)
+		set_text(o, "role", role_of(m, answer, leader));
+	set(o, "match", m->match);
+	if (answer == NULL)
+		return o;
+	set(o, "last", answer->status.last);
+	set(o, "commit", answer->status.commit);
+	set(o, "applied", answer->status.applied);
+	set(o, "disk_free", answer->status.disk_free);
+	if (before != NULL)
+		(void)json_object_set_new(o, "sample", sample_between(before, answer));
+	return o;
+}
+
+static void put_verdict(const struct survey *s, json_t *o)
+{
+	const struct tolerance t = tolerance_of_survey(s);
+	json_t *warnings = json_array();
+	struct buf text = {0};
+
+	tolerance_describe(&t, &text);
+	set_text(o, "verdict", (const char *)text.data);
+	set_text(o, "level",
+	         !t.takes_writes                           ? "bad"
+	         : t.failures == 0 || t.working < t.voters ? "warn"
+	                                                   : "good");
+	if (t.voters == 2 && !t.joint)
+		(void)json_array_append_new(warnings, json_string(TOLERANCE_TWO_VOTERS));
+	(void)json_object_set_new(o, "warnings", warnings);
+	buf_free(&text);
+}
+
+/* The page gets neither the path of a backup nor the text of an error. */
+static json_t *backups(const struct survey *s)
+{
+	const struct survey_node *newest = backup_status_newest(s);
+	json_t *o, *failing = json_array();
+	bool is_enabled = false;
+	struct buf why = {0};
+
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+		if (!n->reachable || n->hidden)
+			continue;
+		is_enabled |= n->status.backup.enabled_s != 0;
+		if (backup_status_is_failing(&n->status, &why))
+			(void)json_array_append_new(failing, integer(n->at.id));
+	}
+	buf_free(&why);
+	o = json_pack("{s:b, s:b, s:o}", "enabled", is_enabled, "recent",
+	              backup_status_is_recent(s), "failing", failing);
+	if (newest != NULL) {
+		set(o, "node", newest->at.id);
+		set(o, "age_seconds",
+		    backup_status_age_s(&newest->status, newest->status.backup.good_s));
+	}
+	return o;
+}
+
+static json_t *overview_json(const struct overview *v)
+{
+	const struct wire_status *st = tolerance_members(v->latest);
+	json_t *o = json_object(), *nodes = json_array();
+	struct survey_leader leader;
+
+	survey_get_leader(v->latest, &leader);
+	if (!leader.known)
+		leader.id = 0;
+	set(o, "leader", leader.id);
+	set(o, "term", leader.term);
+	put_verdict(v->latest, o);
+	(void)json_object_set_new(o, "backups", backups(v->latest));
+	if (leader.claims) /* only the leader counts leases; `st` is its status */
+		put_leases(st, o);
+	for (size_t i = 0; st != NULL && i < st->n_members; i++)
+		(void)json_array_append_new(nodes, surveyed_node(v, &st->members[i], leader.id));
+	(void)json_object_set_new(o, "nodes", nodes);
+	return o;
 }
 
 void report_status(struct node_web *w, uint64_t since_s, uint64_t events_after_ms, struct buf *out)
@@ -141,6 +285,8 @@ void report_status(struct node_web *w, uint64_t since_s, uint64_t events_after_m
 	put_size(n, st, o);
 	put_past(&st->history, o);
 	(void)json_object_set_new(o, "members", members(n, st));
+	if (overview_want(&w->overview, n))
+		(void)json_object_set_new(o, "overview", overview_json(&w->overview));
 	history_each(&w->history, since_s, add_sample, history);
 	(void)json_object_set_new(o, "history", history);
 	events_each(events_after_ms, add_event, events);

@@ -224,7 +224,7 @@ def test_the_page_in_a_browser_shows_the_new_leader_after_the_old_one_is_killed(
             new = cluster.wait_leader([id for id in cluster.ids if id != leader])
             wait_for(lambda: page.value("document.body?.dataset.leader") == str(new), 15, "the page to show the new leader")
             wait_for(lambda: page.value("document.body.dataset.up") == "2", 15, "the page to show the dead node")
-            wait_for(lambda: page.value("document.getElementById('leader').textContent") == f"leader: node {new}", 5, "the text in the header")
+            wait_for(lambda: page.value("document.querySelector('.row.leader b')?.textContent") == str(new), 5, "the row of the new leader")
             check(page.value("document.getElementById('list').textContent").find(f"leader of term") >= 0, "no event of the election")
             equal(page.value("document.querySelectorAll('.row.down').length"), 1, "bars of dead nodes")
             if PICTURES:
@@ -236,20 +236,6 @@ def test_the_page_in_a_browser_shows_the_new_leader_after_the_old_one_is_killed(
             w.join()
 
 
-# Returns how many failures a cluster of three survives, for several states of the second and the third member.
-FAILURES = """[[{}, {}], [{}, { up: false }], [{}, { learner: true }], [{}, { only_new: true }], [{}, { only_old: true }],
-	[{ up: false }, { only_old: true }]].map(others =>
-	survivedFailures({ leader: 1, source: { id: 1, members: [{}, ...others].map(m => ({ up: true, ...m })) } }))"""
-
-# Returns the CSS classes of the labels in the page's header, for two running nodes: first without a leader, then with one.
-PILLS = """[0, 2].map(leader => {
-	const members = [1, 2].map(id => ({ id, address: "", up: true, learner: false }));
-	const status = { id: 1, role: "follower", term: 3, leader, members, cluster: "pills" };
-	const nodes = members.map(m => nodeOf(m, null, status, leader));
-	drawHeader({ all: [status], source: status, leader, nodes, term: 3 });
-	return [$("leader").className, $("health").className];
-})"""
-
 # Gives the page the histories of three nodes, each with two changes a second from second 100 on. Node 1 restarted in second 103.
 # Node 2 lacks second 107 and has not reported the last second yet. Node 3 died in second 105. Returns the seconds that the page
 # draws, and the sum of changes in each.
@@ -259,6 +245,7 @@ TOGETHER = """(() => {
 	const feed = id => ({ base: String(id), status: null, heard: 0, failed: false, history: new Map(), events: new Map(), lastSecond: 0, lastEvent: 0 });
 	const [one, two, three, twin] = [feed(1), feed(2), feed(3), feed(2)];
 	feeds.clear();
+	relayed.clear();
 	for (const f of [one, two, three, twin]) feeds.set(f.base + feeds.size, f);
 	store(one, status(1, 9000, at(100, 103)));
 	store(one, status(1, 1000, at(104, 110)));
@@ -282,10 +269,8 @@ def test_the_page_shows_only_complete_seconds_and_fits_on_a_phone(env):
     with cluster:
         with Browser(env.dir, f"http://127.0.0.1:{ports[1]}/") as page:
             wait_for(lambda: page.value("document.body?.dataset.up") == "3", 15, "the page to show three nodes up")
-            wait_for(lambda: page.value("$('tolerance').textContent") == "survives 1 more failure", 15, "the number of failures")
-            equal(page.value(FAILURES), [1, 0, 0, 0, 0, -1], "failures that the clusters survive")
+            wait_for(lambda: "survives 1 more failure" in page.value("$('tolerance').textContent"), 15, "the number of failures")
             equal(page.value(TOGETHER), [[s, 6 if s < 105 else 4] for s in range(100, 110)], "seconds and changes")
-            equal(page.value(PILLS), [["pill bad", "pill warn"], ["pill lead", "pill good"]], "pills without a leader, and with one")
             wait_for(lambda: page.value("document.querySelectorAll('.legend').length") == 3, 15, "the legends")
             for width in (1280, 700, 400, 320):
                 page.call("Emulation.setDeviceMetricsOverride", width=width, height=1700, deviceScaleFactor=1, mobile=False)

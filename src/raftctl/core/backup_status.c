@@ -1,67 +1,9 @@
-/* Finds the newest backup of the cluster and the hosts whose backups fail, and describes them. */
+/* Describes the newest backup of the cluster, and the hosts whose backups fail. */
 #include "backup_status.h"
 
 #include <inttypes.h>
 #include <string.h>
 #include "output.h"
-
-static uint64_t age_s(const struct wire_status *st, uint64_t date_s)
-{
-	return st->date_ms / 1000 > date_s ? st->date_ms / 1000 - date_s : 0;
-}
-
-static void put_age(struct buf *text, uint64_t s)
-{
-	if (s < 2 * 3600)
-		buf_printf(text, "%" PRIu64 " min", s / 60);
-	else if (s < 48 * 3600)
-		buf_printf(text, "%" PRIu64 " hours", s / 3600);
-	else
-		buf_printf(text, "%" PRIu64 " days", s / 86400);
-}
-
-const struct survey_node *backup_status_newest(const struct survey *s)
-{
-	const struct survey_node *newest = NULL;
-
-	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
-		if (n->reachable &&
-		    n->status.backup.good_s > (newest != NULL ? newest->status.backup.good_s : 0))
-			newest = n;
-	return newest;
-}
-
-bool backup_status_is_recent(const struct survey *s)
-{
-	const struct survey_node *n = backup_status_newest(s);
-
-	return n != NULL && age_s(&n->status, n->status.backup.good_s) <= BACKUP_OVERDUE_S;
-}
-
-static bool is_overdue(const struct wire_status *st)
-{
-	const struct wire_backup_report *r = &st->backup;
-
-	return r->enabled_s != 0 && age_s(st, r->enabled_s) > BACKUP_OVERDUE_S &&
-	       age_s(st, r->good_s) > BACKUP_OVERDUE_S;
-}
-
-bool backup_status_is_failing(const struct wire_status *st, struct buf *why)
-{
-	const struct wire_backup_report *r = &st->backup;
-
-	if (r->enabled_s != 0 && r->error[0] != '\0') {
-		buf_printf(why, "the last attempt failed ");
-		put_age(why, age_s(st, r->tried_s));
-		buf_printf(why, " ago: %s", r->error);
-		return true;
-	}
-	if (!is_overdue(st))
-		return false;
-	buf_printf(why, "the daily backup has not run for ");
-	put_age(why, age_s(st, r->good_s > r->enabled_s ? r->good_s : r->enabled_s));
-	return true;
-}
 
 /* ---- as text ---- */
 
@@ -77,7 +19,7 @@ void backup_status_describe(const struct survey *s, struct buf *text)
 	if (newest != NULL) {
 		const struct wire_status *st = &newest->status;
 
-		put_age(text, age_s(st, st->backup.good_s));
+		backup_status_put_age(text, backup_status_age_s(st, st->backup.good_s));
 		buf_printf(text, " ago, on node %" PRIu64 ": %s%s", st->node_id, st->backup.file,
 		           st->backup.without_majority
 		                   ? "; it was made without a majority, and may lack changes"
@@ -118,7 +60,7 @@ static json_t *good_backup_json(const struct wire_status *st)
 		return json_null();
 	o = json_pack("{s:I, s:s, s:I, s:b, s:b}", "node", (json_int_t)st->node_id, "date",
 	              ctl_format_date((int64_t)r->good_s, date), "age_seconds",
-	              (json_int_t)age_s(st, r->good_s), "encrypted", r->is_encrypted,
+	              (json_int_t)backup_status_age_s(st, r->good_s), "encrypted", r->is_encrypted,
 	              "without_majority", r->without_majority);
 	ctl_json_set_bytes(o, "file", r->file, strlen(r->file));
 	return o;
@@ -135,7 +77,7 @@ json_t *backup_status_node_json(const struct wire_status *st)
 {
 	const struct wire_backup_report *r = &st->backup;
 	json_t *o = json_pack("{s:b, s:b, s:o, s:n}", "enabled", r->enabled_s != 0, "overdue",
-	                      is_overdue(st), "last", good_backup_json(st), "error");
+	                      backup_status_is_overdue(st), "last", good_backup_json(st), "error");
 
 	if (r->error[0] != '\0')
 		ctl_json_set_bytes(o, "error", r->error, strlen(r->error));

@@ -1,0 +1,64 @@
+/* Finds the newest backup of the cluster, and the hosts whose backups fail. */
+#include "backup_status.h"
+
+#include <inttypes.h>
+
+uint64_t backup_status_age_s(const struct wire_status *st, uint64_t date_s)
+{
+	return st->date_ms / 1000 > date_s ? st->date_ms / 1000 - date_s : 0;
+}
+
+void backup_status_put_age(struct buf *text, uint64_t s)
+{
+	if (s < 2 * 3600)
+		buf_printf(text, "%" PRIu64 " min", s / 60);
+	else if (s < 48 * 3600)
+		buf_printf(text, "%" PRIu64 " hours", s / 3600);
+	else
+		buf_printf(text, "%" PRIu64 " days", s / 86400);
+}
+
+const struct survey_node *backup_status_newest(const struct survey *s)
+{
+	const struct survey_node *newest = NULL;
+
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
+		if (n->reachable &&
+		    n->status.backup.good_s > (newest != NULL ? newest->status.backup.good_s : 0))
+			newest = n;
+	return newest;
+}
+
+bool backup_status_is_recent(const struct survey *s)
+{
+	const struct survey_node *n = backup_status_newest(s);
+
+	return n != NULL &&
+	       backup_status_age_s(&n->status, n->status.backup.good_s) <= BACKUP_OVERDUE_S;
+}
+
+bool backup_status_is_overdue(const struct wire_status *st)
+{
+	const struct wire_backup_report *r = &st->backup;
+
+	return r->enabled_s != 0 && backup_status_age_s(st, r->enabled_s) > BACKUP_OVERDUE_S &&
+	       backup_status_age_s(st, r->good_s) > BACKUP_OVERDUE_S;
+}
+
+bool backup_status_is_failing(const struct wire_status *st, struct buf *why)
+{
+	const struct wire_backup_report *r = &st->backup;
+
+	if (r->enabled_s != 0 && r->error[0] != '\0') {
+		buf_printf(why, "the last attempt failed ");
+		backup_status_put_age(why, backup_status_age_s(st, r->tried_s));
+		buf_printf(why, " ago: %s", r->error);
+		return true;
+	}
+	if (!backup_status_is_overdue(st))
+		return false;
+	buf_printf(why, "the daily backup has not run for ");
+	backup_status_put_age(
+	        why, backup_status_age_s(st, r->good_s > r->enabled_s ? r->good_s : r->enabled_s));
+	return true;
+}

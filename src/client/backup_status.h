@@ -1,0 +1,24 @@
+/* The daily backups of all hosts, as their nodes report them. Ages follow the clock of the node that
+ * reports, so the clock of this host does not matter. */
+#ifndef RFS_CLIENT_BACKUP_STATUS_H
+#define RFS_CLIENT_BACKUP_STATUS_H
+
+#include "survey.h"
+
+/* The time between two backups is at most 27 hours. */
+#define BACKUP_OVERDUE_S (36u * 3600)
+
+/* The node whose host has made the newest good backup. NULL: no node that answers knows one. */
+const struct survey_node *backup_status_newest(const struct survey *s);
+/* Whether a host whose node answers has made a good backup within BACKUP_OVERDUE_S. */
+bool backup_status_is_recent(const struct survey *s);
+/* Whether the daily backups of this node's host are on, but fail or do not run. If so, append the
+ * reason to `why`. */
+bool backup_status_is_failing(const struct wire_status *st, struct buf *why);
+/* Whether they are on, and the host has made no good backup within BACKUP_OVERDUE_S. */
+bool backup_status_is_overdue(const struct wire_status *st);
+
+uint64_t backup_status_age_s(const struct wire_status *st, uint64_t date_s); /* 0: in the future */
+void backup_status_put_age(struct buf *text, uint64_t s); /* "5 min", "30 hours" or "3 days" */
+
+#endif
