@@ -134,6 +134,7 @@ down:
 BINDIR    ?= $(PREFIX)/bin
 MANDIR    ?= $(PREFIX)/share/man
 DOCDIR    ?= $(PREFIX)/share/doc/raftfs
+RULESDIR  ?= $(PREFIX)/share/raftfs/prometheus
 COMPDIR   ?= $(PREFIX)/share/bash-completion/completions
 # Where mount(8), systemd and its friends look, whatever the prefix is.
 HELPERDIR ?= /usr/sbin
@@ -146,7 +147,7 @@ INSTALL_DATA := install -m 0644
 install: all install-files
 install-files:
 	install -d $(foreach d,$(BINDIR) $(HELPERDIR) $(MANDIR)/man1 $(MANDIR)/man5 $(MANDIR)/man8 $(DOCDIR)/examples \
-		$(DOCDIR)/internals $(COMPDIR) $(UNITDIR) $(USERSDIR) $(TMPDIR_D),'$(DESTDIR)$(d)')
+		$(DOCDIR)/internals $(RULESDIR) $(COMPDIR) $(UNITDIR) $(USERSDIR) $(TMPDIR_D),'$(DESTDIR)$(d)')
 	install -m 0755 $(PROGRAMS) '$(DESTDIR)$(BINDIR)/'
 	ln -sfr '$(DESTDIR)$(BINDIR)/raftfs' '$(DESTDIR)$(HELPERDIR)/mount.raftfs'
 	$(INSTALL_DATA) docs/man/*.1 '$(DESTDIR)$(MANDIR)/man1/'
@@ -158,6 +159,7 @@ install-files:
 		chmod 0644 "$(DESTDIR)$(UNITDIR)/$$u" || exit 1; done
 	$(INSTALL_DATA) contrib/systemd/raftfs.sysusers '$(DESTDIR)$(USERSDIR)/raftfs.conf'
 	$(INSTALL_DATA) contrib/systemd/raftfs.tmpfiles '$(DESTDIR)$(TMPDIR_D)/raftfs.conf'
+	$(INSTALL_DATA) contrib/prometheus/raftfs.rules.yml '$(DESTDIR)$(RULESDIR)/'
 	$(INSTALL_DATA) README.md ARCHITECTURE.md CHANGELOG.md SECURITY.md $(wildcard docs/*.md docs/*.svg) '$(DESTDIR)$(DOCDIR)/'
 	$(INSTALL_DATA) docs/internals/*.md '$(DESTDIR)$(DOCDIR)/internals/'
 	$(INSTALL_DATA) cluster.toml examples/*.toml contrib/systemd/mnt-raft.mount contrib/grafana.json \
@@ -218,6 +220,14 @@ test-web: deps-test
 	@scripts/deps.sh web
 	@$(MAKE) --no-print-directory $(PROGRAMS) $(HELPER)
 	@RAFTFS_BIN='$(abspath $(BIN))' python3 tests/e2e/run.py -k test_metrics
+	@RAFTFS_BIN='$(abspath $(BIN))' python3 tests/e2e/run.py -k test_page
+
+.PHONY: test-alarms
+## test-alarms: the rules for Prometheus, with promtool (installs it)
+test-alarms:
+	@scripts/deps.sh alarms
+	promtool check rules contrib/prometheus/raftfs.rules.yml
+	promtool test rules tests/alarms/rules_test.yml
 
 .PHONY: test-upgrade
 ## test-upgrade: build the released commits from git, and upgrade real clusters of them (long)

@@ -1,11 +1,12 @@
 #!/bin/sh
 # Install the missing packages of Debian 12 or 13.
 #
-# usage: scripts/deps.sh [build] [test] [heavy] [lint] [dev] [web] [deb] [bench]      (build without arguments)
+# usage: scripts/deps.sh [build] [test] [heavy] [lint] [dev] [web] [alarms] [deb] [bench]      (build without arguments)
 #   build  for `make all`: compilers, libraries and fuse3
 #   test   also for `make test`: the check library, and tools that the tests use
 #   heavy  also for `make heavy`: large programs that it runs on a mount
 #   web    also for `make test-web`: a browser
+#   alarms for `make test-alarms`: promtool
 #   deb    also for `make deb` and `make test-deb`
 #   bench  also for `make bench`: etcd, and a load generator for it
 #   lint   also for `make lint`: the linters, and the headers that the unit tests include
@@ -17,9 +18,11 @@ BUILD="build-essential libuv1-dev libfuse3-dev fuse3
 	librocksdb-dev libisal-dev libxxhash-dev libtomlplusplus-dev uthash-dev libjansson-dev
 	libedit-dev libncurses-dev libmicrohttpd-dev libarchive-dev libssl-dev"
 TEST="acl check python3 sqlite3 rsync patch git tar attr util-linux iproute2 nftables tmux openssl faketime e2fsprogs
-	curl etcd-server patroni python3-etcd python3-etcd3gw"
+	curl etcd-server patroni python3-etcd python3-etcd3gw python3-yaml"
 HEAVY="acl fio nfs-ganesha-vfs libnfs-utils postgresql stress-ng vim"
 WEB="chromium"
+# In Debian 12, promtool is part of the server's package.
+if grep -qs '^12' /etc/debian_version; then ALARMS=prometheus; else ALARMS=promtool; fi
 DEB="debhelper dpkg-dev fakeroot lintian debootstrap systemd-container iproute2 e2fsprogs"
 BENCH="python3 etcd-server golang-go golang-etcd-server-dev"
 LINT="check git python3 clang-format clang-tidy flake8 mypy shellcheck"
@@ -38,12 +41,13 @@ for group in "$@"; do
 	test) wanted="$wanted $TEST" ;;
 	heavy) wanted="$wanted $HEAVY" ;;
 	web) wanted="$wanted $WEB" ;;
+	alarms) wanted="$wanted $ALARMS" ;;
 	deb) wanted="$wanted $DEB" ;;
 	bench) wanted="$wanted $BENCH" ;;
 	lint) wanted="$wanted $LINT" ;;
 	dev) wanted="$wanted $DEV" ;;
 	*)
-		echo "usage: scripts/deps.sh [build] [test] [heavy] [lint] [dev] [web] [deb] [bench]" >&2
+		echo "usage: scripts/deps.sh [build] [test] [heavy] [lint] [dev] [web] [alarms] [deb] [bench]" >&2
 		exit 2
 		;;
 	esac
@@ -90,7 +94,7 @@ install() {
 stop_new_servers() {
 	for package in $packages; do
 		case $package in
-		etcd-server | patroni | postgresql)
+		etcd-server | patroni | postgresql | prometheus)
 			$as_root invoke-rc.d "${package%-server}" stop
 			$as_root update-rc.d "${package%-server}" disable
 			$as_root systemctl disable "${package%-server}"

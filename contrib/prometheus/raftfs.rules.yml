@@ -1,0 +1,155 @@
+# Alarms for raftfs, as rules for Prometheus. Each cluster needs a job of its own whose name begins with "raftfs".
+# docs/monitoring.md shows the settings for prometheus.yml, and lists the same alarms.
+groups:
+  - name: raftfs
+    rules:
+      - alert: RaftfsNoLeader
+        expr: max by (job) (raftfs_has_leader) == 0
+        for: 10s
+        labels:
+          severity: critical
+        annotations:
+          summary: No majority of the nodes is connected. Nothing can be written.
+          description: >-
+            `raftctl status` shows which nodes are missing. Type `raftctl doctor` on their hosts.
+
+      - alert: RaftfsNodeDown
+        expr: up{job=~"raftfs.*"} == 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: A node does not answer. With three nodes, one more failure stops the cluster.
+          description: >-
+            Type `raftctl doctor` on its host. If the host does not answer, `raftctl status` on another one shows what
+            still works.
+
+      - alert: RaftfsConnectionLost
+        expr: raftfs_peer_up == 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: A node cannot reach another node.
+          description: >-
+            `raftctl doctor` on both hosts names the address and the error.
+
+      - alert: RaftfsFrequentElections
+        expr: increase(raftfs_elections_total[10m]) > 3
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            The nodes lose their leader again and again: packet loss, a slow disk, or timeouts that are too short for the
+            network.
+          description: >-
+            `raftctl doctor` measures the disk. If the disks are fast, raise `election_timeout_ms` on every host, and
+            restart the nodes one by one.
+
+      - alert: RaftfsSlowDisk
+        expr: histogram_quantile(0.99, rate(raftfs_fsync_seconds_bucket[5m])) > 0.05
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Syncs of the log are slow. Writes wait if a majority of the disks is as slow.
+          description: >-
+            `iostat -x 1` shows the load. Move other programs away from this disk.
+
+      - alert: RaftfsSlowWrites
+        expr: histogram_quantile(0.99, rate(raftfs_commit_seconds_bucket[5m])) > 0.5
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            Writes are slow: a slow disk, a slow network, or more changes than the cluster can process.
+          description: >-
+            `raftctl monitor` shows all nodes.
+
+      - alert: RaftfsFollowerBehind
+        expr: raftfs_peer_lag_entries > 10000
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The disk or the network of a follower is slower than the writes.
+          description: >-
+            `raftctl status` shows the node. Type `iostat -x 1` on its host.
+
+      - alert: RaftfsFrequentSnapshots
+        expr: increase(raftfs_snapshots_needed_total[1h]) > 2
+        labels:
+          severity: warning
+        annotations:
+          summary: A node is too far behind for the log again and again.
+          description: Raise `keep_bytes` in `[log]` on every host, and restart the nodes one by one.
+
+      - alert: RaftfsDiskFillsUp
+        expr: raftfs_disk_free_bytes < 0.1 * raftfs_disk_size_bytes
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Less than a tenth of the disk of a node is free.
+          description: >-
+            `du -sh /var/lib/raftfs` shows how much raftfs uses. Delete files, or enlarge the disk.
+
+      - alert: RaftfsDiskFull
+        expr: raftfs_disk_room < 3
+        labels:
+          severity: critical
+        annotations:
+          summary: A node has no room for new data. If a majority is full, writes fail with ENOSPC; deleting works.
+          description: >-
+            `raftctl doctor` on its host names the disk. Delete files there. The node recovers by itself.
+
+      - alert: RaftfsBackupOld
+        expr: >-
+          time() - max by (job) (raftfs_backup_last_success_seconds) > 36 * 3600 and time() - min by (job)
+          (raftfs_backup_enabled_since_seconds > 0) > 36 * 3600
+        for: 10m
+        labels:
+          severity: critical
+        annotations:
+          summary: No host has made a good backup for 36 hours.
+          description: >-
+            `raftctl backups` on a host shows why, and `raftctl backups now` makes one.
+
+      - alert: RaftfsBackupFails
+        expr: raftfs_backup_failing == 1
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: The last daily backup of a host has failed.
+          description: >-
+            `raftctl backups` on that host shows why, and `raftctl backups now` tries again.
+
+      - alert: RaftfsCertificateExpires
+        expr: raftfs_tls_certificate_expiry_seconds - time() < 30 * 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: The certificate of a node expires within 30 days. The other nodes will then refuse the node.
+          description: >-
+            `raftctl doctor` on its host says how to renew the certificate.
+
+      - alert: RaftfsRequestDenied
+        expr: increase(raftfs_denied_total[10m]) > 0
+        labels:
+          severity: info
+        annotations:
+          summary: A client has asked for more than its certificate allows.
+          description: >-
+            `journalctl -u 'raftd@*' -g refused` names the client.
+
+      - alert: RaftfsHistoryTooShort
+        expr: raftfs_history_limited_by_bytes == 1
+        for: 1h
+        labels:
+          severity: info
+        annotations:
+          summary: The history drops points before their time.
+          description: >-
+            `raftctl history` shows what uses the space.

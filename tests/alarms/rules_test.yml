@@ -1,0 +1,84 @@
+# For `promtool test rules`. The job raftfs-ill has the problems, and raftfs-well comes close to each one.
+rule_files: [../../contrib/prometheus/raftfs.rules.yml]
+tests:
+  - interval: 1m
+    input_series:
+      - {series: 'raftfs_has_leader{job="raftfs-ill"}', values: 0x99}
+      - {series: 'up{job="raftfs-ill"}', values: 0x99}
+      - {series: 'raftfs_peer_up{job="raftfs-ill"}', values: 0x99}
+      - {series: 'raftfs_elections_total{job="raftfs-ill"}', values: 0+1x99}
+      - {series: 'raftfs_fsync_seconds_bucket{job="raftfs-ill", le="0.01"}', values: 0x99}
+      - {series: 'raftfs_fsync_seconds_bucket{job="raftfs-ill", le="1"}', values: 0+9x99}
+      - {series: 'raftfs_fsync_seconds_bucket{job="raftfs-ill", le="+Inf"}', values: 0+9x99}
+      - {series: 'raftfs_commit_seconds_bucket{job="raftfs-ill", le="0.1"}', values: 0x99}
+      - {series: 'raftfs_commit_seconds_bucket{job="raftfs-ill", le="1"}', values: 0+9x99}
+      - {series: 'raftfs_commit_seconds_bucket{job="raftfs-ill", le="+Inf"}', values: 0+9x99}
+      - {series: 'raftfs_peer_lag_entries{job="raftfs-ill"}', values: 20000x99}
+      - {series: 'raftfs_snapshots_needed_total{job="raftfs-ill"}', values: 0+1x99}
+      - {series: 'raftfs_disk_free_bytes{job="raftfs-ill"}', values: 9x99}
+      - {series: 'raftfs_disk_size_bytes{job="raftfs-ill"}', values: 100x99}
+      - {series: 'raftfs_disk_room{job="raftfs-ill"}', values: 2x99}
+      - {series: 'raftfs_backup_failing{job="raftfs-ill"}', values: 1x99}
+      - {series: 'raftfs_tls_certificate_expiry_seconds{job="raftfs-ill"}', values: 1000000x99}
+      - {series: 'raftfs_denied_total{job="raftfs-ill"}', values: 0x95 1x4}
+      - {series: 'raftfs_history_limited_by_bytes{job="raftfs-ill"}', values: 1x99}
+
+      - {series: 'raftfs_has_leader{job="raftfs-well"}', values: 1x99}
+      - {series: 'up{job="raftfs-well"}', values: 1x99}
+      - {series: 'raftfs_peer_up{job="raftfs-well"}', values: 1x98 0}
+      - {series: 'raftfs_elections_total{job="raftfs-well"}', values: 5x95 6x4}
+      - {series: 'raftfs_fsync_seconds_bucket{job="raftfs-well", le="0.01"}', values: 0+9x99}
+      - {series: 'raftfs_fsync_seconds_bucket{job="raftfs-well", le="+Inf"}', values: 0+9x99}
+      - {series: 'raftfs_commit_seconds_bucket{job="raftfs-well", le="0.1"}', values: 0+9x99}
+      - {series: 'raftfs_commit_seconds_bucket{job="raftfs-well", le="+Inf"}', values: 0+9x99}
+      - {series: 'raftfs_peer_lag_entries{job="raftfs-well"}', values: 500x99}
+      - {series: 'raftfs_snapshots_needed_total{job="raftfs-well"}', values: 3x80 4x19}
+      - {series: 'raftfs_disk_free_bytes{job="raftfs-well"}', values: 11x99}
+      - {series: 'raftfs_disk_size_bytes{job="raftfs-well"}', values: 100x99}
+      - {series: 'raftfs_disk_room{job="raftfs-well"}', values: 3x99}
+      - {series: 'raftfs_backup_failing{job="raftfs-well"}', values: 0x99}
+      - {series: 'raftfs_tls_certificate_expiry_seconds{job="raftfs-well"}', values: 2700000x99}
+      - {series: 'raftfs_denied_total{job="raftfs-well"}', values: 7x99}
+      - {series: 'raftfs_history_limited_by_bytes{job="raftfs-well"}', values: 0x80 1x19}
+      - {series: 'raftfs_has_leader{job="raftfs-well", instance="cut-off"}', values: 0x99}
+      - {series: 'up{job="another-program"}', values: 0x99}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 99m
+        exp_samples:
+          - {labels: '{alertname="RaftfsNoLeader", job="raftfs-ill"}', value: 1}
+          - {labels: '{alertname="RaftfsNodeDown", job="raftfs-ill"}', value: 1}
+          - {labels: '{alertname="RaftfsConnectionLost", job="raftfs-ill"}', value: 1}
+          - {labels: '{alertname="RaftfsFrequentElections", job="raftfs-ill"}', value: 1}
+          - {labels: '{alertname="RaftfsSlowDisk", job="raftfs-ill"}', value: 1}
+          - {labels: '{alertname="RaftfsSlowWrites", job="raftfs-ill"}', value: 1}
+          - {labels: '{alertname="RaftfsFollowerBehind", job="raftfs-ill"}', value: 1}
+          - {labels: '{alertname="RaftfsFrequentSnapshots", job="raftfs-ill"}', value: 1}
+          - {labels: '{alertname="RaftfsDiskFillsUp", job="raftfs-ill"}', value: 1}
+          - {labels: '{alertname="RaftfsDiskFull", job="raftfs-ill"}', value: 1}
+          - {labels: '{alertname="RaftfsBackupFails", job="raftfs-ill"}', value: 1}
+          - {labels: '{alertname="RaftfsCertificateExpires", job="raftfs-ill"}', value: 1}
+          - {labels: '{alertname="RaftfsRequestDenied", job="raftfs-ill"}', value: 1}
+          - {labels: '{alertname="RaftfsHistoryTooShort", job="raftfs-ill"}', value: 1}
+
+  # After 40 hours. Time begins at 0.
+  - interval: 5m
+    input_series:
+      - {series: 'raftfs_backup_last_success_seconds{job="raftfs-old", instance="a"}', values: 3600x480}
+      - {series: 'raftfs_backup_enabled_since_seconds{job="raftfs-old", instance="a"}', values: 1x480}
+      - {series: 'raftfs_backup_last_success_seconds{job="raftfs-never", instance="a"}', values: 0x480}
+      - {series: 'raftfs_backup_enabled_since_seconds{job="raftfs-never", instance="a"}', values: 1x480}
+      - {series: 'raftfs_backup_last_success_seconds{job="raftfs-one-recent", instance="a"}', values: 0x480}
+      - {series: 'raftfs_backup_enabled_since_seconds{job="raftfs-one-recent", instance="a"}', values: 1x480}
+      - {series: 'raftfs_backup_last_success_seconds{job="raftfs-one-recent", instance="b"}', values: 90000x480}
+      - {series: 'raftfs_backup_enabled_since_seconds{job="raftfs-one-recent", instance="b"}', values: 1x480}
+      - {series: 'raftfs_backup_last_success_seconds{job="raftfs-just-enabled", instance="a"}', values: 0x480}
+      - {series: 'raftfs_backup_enabled_since_seconds{job="raftfs-just-enabled", instance="a"}', values: 90000x480}
+      - {series: 'raftfs_backup_last_success_seconds{job="raftfs-off", instance="a"}', values: 0x480}
+      - {series: 'raftfs_backup_enabled_since_seconds{job="raftfs-off", instance="a"}', values: 0x480}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 40h
+        exp_samples:
+          - {labels: '{alertname="RaftfsBackupOld", job="raftfs-old"}', value: 1}
+          - {labels: '{alertname="RaftfsBackupOld", job="raftfs-never"}', value: 1}
