@@ -54,8 +54,8 @@ may_include() { # FILE
 	src/raftctl/rights/*) echo "$RAFTCTL raftctl/keys raftctl/admin raftctl/rights" ;;
 	src/raftctl/data/*) echo "$RAFTCTL raftctl/keys raftctl/data" ;;
 	src/raftctl/local/*) echo "$RAFTCTL raftctl/process raftctl/keys raftctl/local" ;;
-	src/raftctl/host/*) echo "$RAFTCTL raftctl/process raftctl/keys raftctl/admin raftctl/host" ;;
-	src/raftctl/doctor/*) echo "$RAFTCTL raftctl/host raftctl/doctor" ;;
+	src/raftctl/host/*) echo "$RAFTCTL raftctl/process raftctl/keys raftctl/admin raftctl/data raftctl/host" ;;
+	src/raftctl/doctor/*) echo "$RAFTCTL raftctl/data raftctl/host raftctl/doctor" ;;
 	src/raftctl/shell/*) echo "$RAFTCTL raftctl/keys raftctl/shell" ;;
 	src/raftctl/monitor/*) echo "$RAFTCTL raftctl/monitor" ;;
 	src/raftctl/*/*) ;; # a new folder needs a row

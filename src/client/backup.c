@@ -18,7 +18,8 @@ struct client_backup {
 	void *ctx;
 	uint64_t min_index, timeout_ms, deadline_ms;
 	bool with_history;
-	unsigned tries; /* attempts that failed after a chunk had arrived */
+	unsigned requests; /* all attempts */
+	unsigned tries;    /* attempts that failed after a chunk had arrived */
 
 	uint64_t id;       /* id of this attempt to receive a backup */
 	struct link *link; /* the node that sends the backup; NULL: try again at again_ms */
@@ -114,17 +115,21 @@ static bool can_send_backup(const struct link *l)
 }
 
 /* Choose the node that sends the backup: at first the node of client_choose(), then the leader,
- * which has all committed entries. Without a leader, any node may have a state recent enough. */
+ * which has all committed entries. Without a majority, any node may be the only one whose state is
+ * recent enough, so every second attempt goes to the next node. */
 static struct link *choose_node(const struct client_backup *b)
 {
 	const struct client_backups *all = b->all;
+	const size_t n = all->links->n;
 
 	if (can_send_backup(all->chosen->link) && b->not_now.code == 0)
 		return all->chosen->link;
-	for (size_t i = 0; all->leader->target == NULL && i < all->links->n; i++)
-		if (can_send_backup(all->links->nodes[i]))
-			return all->links->nodes[i];
-	return can_send_backup(all->leader->target) ? all->leader->target : NULL;
+	if (b->requests % 2 == 0 && can_send_backup(all->leader->target))
+		return all->leader->target;
+	for (size_t i = 0; (all->leader->target == NULL || b->requests > 0) && i < n; i++)
+		if (can_send_backup(all->links->nodes[(b->requests / 2 + i) % n]))
+			return all->links->nodes[(b->requests / 2 + i) % n];
+	return NULL;
 }
 
 static void request_backup(struct client_backup *b)
@@ -138,6 +143,7 @@ static void request_backup(struct client_backup *b)
 	if (l == NULL)
 		return;
 	b->id = ++all->core->last_id;
+	b->requests++;
 	b->link = l;
 	b->heard_ms = client_now(all->core);
 	link_send(l, FRAME_BACKUP, &ask);

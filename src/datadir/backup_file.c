@@ -9,6 +9,8 @@
 #include "../store/snapshot.h"
 #include "../store/snapshot/chunk.h"
 #include "../base/progress.h"
+#include "paths.h"
+#include "scratch.h"
 
 #define CHUNK_BODY_MAX   (4u << 20) /* limit for a chunk of a backup file, in bytes */
 #define RECORD_BYTES_AVG 200u
@@ -127,7 +129,9 @@ static int import_chunks(struct source *from, struct buf *chunk, const char *sto
 	struct store_import *im;
 	int rc = backup_check_chunk(chunk->data, chunk->len, true, info, err);
 
-	if (rc == 0)
+	if (rc == 0 && store_dir == NULL)
+		im = store_import_begin_check();
+	else if (rc == 0)
 		rc = store_import_begin(&im, store_dir, &(struct store_opts){0}, err);
 	if (rc != 0)
 		return rc;
@@ -141,28 +145,27 @@ static int import_chunks(struct source *from, struct buf *chunk, const char *sto
 		return rc;
 	}
 	rc = store_import_finish(im, err);
-	return rc == 0 ? store_switch(store_dir, err) : rc;
+	return rc == 0 && store_dir != NULL ? store_switch(store_dir, err) : rc;
 }
 
-/* The same for a backup of the first release. */
+/* The same for a backup of the first release, whose check needs a store. */
 static int import_old_chunks(struct source *from, struct buf *chunk, const char *store_dir,
                              struct backup_info *info, struct rfs_err *err)
 {
 	struct store_snapshot_info old = {0};
-	int rc = legacy_convert_backup(chunk, store_dir, &old, read_and_count_chunk, from, err);
+	char path[DATADIR_PATH_MAX];
+	struct scratch dir = {0};
+	int rc;
 
+	if (store_dir == NULL && scratch_create(&dir, false, err) != 0)
+		return err->code;
+	if (store_dir == NULL)
+		store_dir = datadir_path(path, dir.path, DATADIR_STORE);
+	rc = legacy_convert_backup(chunk, store_dir, &old, read_and_count_chunk, from, err);
+	scratch_remove(&dir);
 	*info = (struct backup_info){old.pos, old.digest, old.counts.inodes,
 	                             .bytes = old.counts.bytes};
 	return rc;
-}
-
-FILE *backup_open(const char *path, struct rfs_err *err)
-{
-	FILE *f = fopen(path, "re");
-
-	if (f == NULL)
-		(void)rfs_err_set(err, -errno, "%s: %s", path, rfs_strerror(-errno));
-	return f;
 }
 
 int backup_import(FILE *f, const char *path, const char *what, const char *store_dir,
@@ -178,7 +181,7 @@ int backup_import(FILE *f, const char *path, const char *what, const char *store
 		rc = import_old_chunks(&from, &chunk, store_dir, info, err);
 	else if (rc == 0)
 		rc = import_chunks(&from, &chunk, store_dir, info, err);
-	if (rc == 0 && getc(f) != EOF)
+	if (rc == 0 && (getc(f) != EOF || ferror(f)))
 		rc = rfs_err_set(err, RFS_ECORRUPT, "the backup has extra bytes after its end");
 	(void)progress_end(&from.progress);
 	buf_free(&chunk);

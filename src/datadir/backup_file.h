@@ -23,12 +23,10 @@ uint64_t backup_estimate(const struct backup_info *info);
 int backup_check_chunk(const void *chunk, size_t n, bool is_first, struct backup_info *info,
                        struct rfs_err *err);
 
-/* Open a backup file for reading. Returns NULL and sets `err` after an error. */
-FILE *backup_open(const char *path, struct rfs_err *err);
-/* Read the backup file `f`, check every record, and create a store in `store_dir`. `what` is the
- * name of the progress line, and `path` is the file's name for errors. After an error, the caller
- * removes the parent of `store_dir`. Errors: those of store_import_chunk(), and RFS_ECORRUPT if the
- * file ends too early. */
+/* Read the backup file `f`, check every record, and create a store in `store_dir` unless that is
+ * NULL. `what` is the name of the progress line, and `path` is the file's name for errors. After an
+ * error, the caller removes the parent of `store_dir`. Errors: those of store_import_chunk(), and
+ * RFS_ECORRUPT if the file ends too early. */
 int backup_import(FILE *f, const char *path, const char *what, const char *store_dir,
                   struct backup_info *info, struct rfs_err *err);
 

@@ -1,11 +1,10 @@
-/* Checks the data of a stopped node, or a backup, for damage. */
+/* Checks the data of a stopped node for damage. */
 #include "check.h"
 
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>
 #include <unistd.h>
-#include "../base/fsdir.h"
 #include "../base/progress.h"
 #include "../store/store.h"
 #include "../wal/file.h"
@@ -205,25 +204,5 @@ int datadir_check(const char *dir, struct datadir_finding *f, struct rfs_err *er
 	}
 	if (fd >= 0)
 		(void)close(fd);
-	return rc;
-}
-
-/* Check a backup by importing it into a temporary store. */
-int datadir_check_backup(const char *path, struct backup_info *info, struct rfs_err *err)
-{
-	char tmp[PATH_MAX], store_dir[DATADIR_PATH_MAX];
-	FILE *backup = backup_open(path, err);
-	int rc;
-
-	if (backup == NULL)
-		return err->code;
-	if (fsdir_make_temporary("raftctl-check", tmp, err) != 0) {
-		(void)fclose(backup);
-		return err->code;
-	}
-	(void)datadir_path(store_dir, tmp, DATADIR_STORE);
-	rc = backup_import(backup, path, "backup", store_dir, info, err);
-	(void)fclose(backup);
-	(void)fsdir_remove_tree(tmp);
 	return rc;
 }

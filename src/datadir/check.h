@@ -1,5 +1,5 @@
-/* Looks for damage in the directory of a stopped node, or in a backup. Changes nothing. Shows its
- * progress if standard error is a terminal. */
+/* Looks for damage in the directory of a stopped node. Changes nothing. Shows its progress if
+ * standard error is a terminal. */
 #ifndef RFS_DATADIR_CHECK_H
 #define RFS_DATADIR_CHECK_H
 
@@ -29,7 +29,5 @@ struct datadir_finding {
 
 /* Errors: RFS_ECORRUPT; RFS_EVERSION; -EBUSY: a node uses the directory; -errno. */
 int datadir_check(const char *dir, struct datadir_finding *f, struct rfs_err *err);
-/* Needs space for a store in $TMPDIR. Errors: those of backup_import(). */
-int datadir_check_backup(const char *path, struct backup_info *info, struct rfs_err *err);
 
 #endif

@@ -13,6 +13,9 @@
  *   recover.h       continues with fewer voters, after a majority was lost
  *   restore.h       creates the directory from a backup (backup_file.h)
  *   new_epoch.h     the last step of both; private
+ *   stopped_backup.h  makes a backup from the directory
+ *   replay.h        applies the log for that and for recover.h; private
+ *   backup_view.h   reads the files of a backup, from a temporary directory (scratch.h)
  *
  * The headers need nothing of src/raft/, src/wal/ and src/store/, so that a tool need not know
  * these. All functions block. */

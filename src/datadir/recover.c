@@ -8,12 +8,12 @@
 #include <string.h>
 #include <unistd.h>
 #include "../base/mem.h"
-#include "../legacy/legacy.h"
 #include "../wire/codec.h"
 #include "founder_ids.h"
 #include "lock.h"
 #include "migration.h"
 #include "new_epoch.h"
+#include "replay.h"
 
 #define SEGMENT_BYTES     (1u << 20) /* size of the log file to add if the last one is full */
 #define LOOK_BACK_ENTRIES 1000u      /* how many log entries to search for the newest change */
@@ -254,42 +254,6 @@ void survivor_get_plan(const struct survivor *s, struct survivor_plan *plan)
 
 /* ---- the change ---- */
 
-static int apply_entry(struct store *store, const struct raft_entry *e, struct rfs_err *err)
-{
-	struct fs_result result;
-	struct store_cmd cmd;
-	struct fs_op op;
-	uint32_t version;
-	int rc;
-
-	switch (e->kind) {
-	case RAFT_ENTRY_NOOP: return store_apply(store, e->pos, NULL, &result, err);
-	case RAFT_ENTRY_CONFIG: return store_set_membership(store, e->pos, e->data, e->len, err);
-	case RAFT_ENTRY_COMMAND:
-		rc = wire_get_command(e->data, e->len, &cmd, &op, err);
-		return rc == 0 ? store_apply(store, e->pos, &cmd, &result, err) : rc;
-	case RAFT_ENTRY_VERSION:
-		rc = wire_get_version(e->data, e->len, &version, err);
-		return rc == 0 ? store_set_version(store, e->pos, version, err) : rc;
-	case RAFT_ENTRY_MIGRATED: return legacy_apply(store, e, err);
-	}
-	return rfs_err_set(err, RFS_ECORRUPT, "unknown kind of log entry: %d", (int)e->kind);
-}
-
-/* Apply the rest of the log. Nothing is committed, so the store on disk does not change yet. */
-static int apply_log(struct survivor *s, struct rfs_err *err)
-{
-	for (raft_index i = s->applied + 1; i <= s->log.last.index; i++) {
-		struct raft_entry e;
-
-		if (wal_read(s->wal, i, 1, UINT64_MAX, &e, err) != 1)
-			return err->code != 0 ? err->code : RFS_ECORRUPT;
-		if (apply_entry(s->store, &e, err) != 0)
-			return rfs_err_prefix(err, "%s: log entry %" PRIu64, s->dir, i);
-	}
-	return 0;
-}
-
 static int change_data(void *survivor, struct rfs_err *err)
 {
 	struct survivor *s = survivor;
@@ -300,8 +264,8 @@ static int change_data(void *survivor, struct rfs_err *err)
 	rc = migration_run(s->dir, err);
 	if (rc == 0)
 		rc = open_data(s, err);
-	if (rc == 0)
-		rc = apply_log(s, err);
+	if (rc == 0 && replay_log(s->store, s->wal, s->log.last.index, err) != 0)
+		rc = rfs_err_prefix(err, "%s", s->dir);
 	if (rc == 0)
 		rc = new_epoch_write(s->store, s->wal, s->log.term + TERM_STEP, &s->next, err);
 	close_data(s);

@@ -122,20 +122,14 @@ static int make_directory(void *restoring, struct rfs_err *err)
 	return rc;
 }
 
-int datadir_restore(const char *dir, const char *backup, const struct config *cfg, raft_id id,
-                    struct backup_info *info, struct rfs_err *err)
+int datadir_restore(const char *dir, FILE *file, const char *backup, const struct config *cfg,
+                    raft_id id, struct backup_info *info, struct rfs_err *err)
 {
-	struct restoring r = {.backup = backup, .config = cfg, .dir = dir, .info = info};
-	int rc;
+	struct restoring r = {
+	        .backup = backup, .file = file, .config = cfg, .dir = dir, .info = info};
 
 	r.node = config_node_by_id(cfg, id);
 	if (r.node == NULL)
 		return rfs_err_set(err, RFS_ECONFIG, "%s has no node %" PRIu64, cfg->path, id);
-	/* The backup is opened first, because the user of raftd may not be allowed to read it. */
-	r.file = backup_open(backup, err);
-	if (r.file == NULL)
-		return err->code;
-	rc = new_epoch_as_owner(dir, make_directory, &r, err);
-	(void)fclose(r.file);
-	return rc;
+	return new_epoch_as_owner(dir, make_directory, &r, err);
 }

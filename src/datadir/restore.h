@@ -9,12 +9,13 @@
 #include "../config/config.h"
 #include "backup_file.h"
 
-/* Create `dir` for node `id` of `cfg` from the file `backup`, and describe the backup in *info.
+/* Create `dir` for node `id` of `cfg` from `file`, the open backup with the name `backup`, and
+ * describe the backup in *info.
  * `dir` is absolute, has no slash at its end, and is empty or does not exist. It appears only when
  * it is complete. If root calls this, the files belong to the owner of the parent directory. Shows
  * its progress if standard error is a terminal.
  * Errors: RFS_ECONFIG: no such node; -EEXIST; those of backup_import(); -errno. */
-int datadir_restore(const char *dir, const char *backup, const struct config *cfg, raft_id id,
-                    struct backup_info *info, struct rfs_err *err);
+int datadir_restore(const char *dir, FILE *file, const char *backup, const struct config *cfg,
+                    raft_id id, struct backup_info *info, struct rfs_err *err);
 
 #endif

@@ -29,10 +29,11 @@ extern const struct ctl_command cmd_leader, cmd_getleader, cmd_status, cmd_membe
 /* rights/ */
 extern const struct ctl_command cmd_access, cmd_group, cmd_whoami;
 /* data/ */
-extern const struct ctl_command cmd_backup, cmd_restore, cmd_check, cmd_recover, cmd_export,
-        cmd_import;
+extern const struct ctl_command cmd_backup, cmd_extract, cmd_restore, cmd_check, cmd_recover,
+        cmd_export, cmd_import;
 /* host/ */
-extern const struct ctl_command cmd_init, cmd_join, cmd_leave, cmd_rebuild, cmd_upgrade;
+extern const struct ctl_command cmd_init, cmd_join, cmd_backups, cmd_leave, cmd_rebuild,
+        cmd_upgrade;
 /* local/, doctor/, shell/ and monitor/ */
 extern const struct ctl_command cmd_cluster, cmd_demo, cmd_doctor, cmd_shell, cmd_connect,
         cmd_monitor;
@@ -56,8 +57,8 @@ const struct ctl_group ctl_groups[] = {
         {"See and undo changes", COMMANDS(&cmd_log, &cmd_diff, &cmd_undo, &cmd_revert,
                                           &cmd_snapshot, &cmd_history, &cmd_destroy)},
 
-        {"Back up and copy files",
-         COMMANDS(&cmd_backup, &cmd_restore, &cmd_check, &cmd_export, &cmd_import)},
+        {"Back up and copy files", COMMANDS(&cmd_backups, &cmd_backup, &cmd_extract, &cmd_restore,
+                                            &cmd_check, &cmd_export, &cmd_import)},
 
         {"Manage and repair nodes",
          COMMANDS(&cmd_member, &cmd_transfer, &cmd_rebuild, &cmd_recover, &cmd_config)},

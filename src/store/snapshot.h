@@ -67,6 +67,9 @@ struct store_import;
 int store_import_begin(struct store_import **out, const char *dir, const struct store_opts *opts,
                        struct rfs_err *err);
 
+/* Begin an import that checks all records, but stores none. */
+struct store_import *store_import_begin_check(void);
+
 /* Add the next snapshot chunk to the new store. Returns 0, or 1 after the last chunk.
  *
  * After these errors the import can continue with the next chunk of this snapshot:

@@ -49,7 +49,7 @@ WORKS = [
     ("whoami", r"name +- \(no TLS\)\nrole +admin\ngroups +-\nwrite +/\n", "name role groups rights"),
     ("leader", ID + "\n", "id address term"),
     ("getleader", ID + "\n", "id address term"),
-    ("status", r"id +address .*\n1 +127\.0\.0\.1:\d+ +leader .* yes\nhistory: .*\nthe cluster survives no more failures: .*\n", "history cluster leader survives_failures nodes"),
+    ("status", r"id +address .*\n1 +127\.0\.0\.1:\d+ +leader .* yes\nhistory: .*\nbackup: none is recorded; daily backups are off\nthe cluster survives no more failures: .*\n", "history cluster leader survives_failures nodes"),
     ("member list", ID + " voter leader\n", "members confirmed index joint"),
     ("member add 7 127.0.0.1:1 --learner", r"node 7 at 127\.0\.0\.1:1 added as a learner.*\n", "done text"),
     ("member remove 7", r"node 7 .*removed.*\n", "done text"),
@@ -62,6 +62,7 @@ WORKS = [
     ("config import {dir}/foreign", r"# From foreign(.*\n)+id = 1\n(.*\n)+", "file nodes toml"),
     ("backup {dir}/backup", r".*: state of index \d+, digest [0-9a-f]{16}, \d+ inodes, .*\n", "file index term digest inodes bytes chunks ms"),
     ("check {dir}/backup", r"(.+\n)+", "path kind index term digest inodes"),
+    ("extract {dir}/backup --to {dir}/extracted", r".*/extracted" + COUNTS, "path files directories links others bytes skipped"),
     ("restore {dir}/backup --id 1 --data-dir {dir}/restored", r"(.*\n)+", "data_dir cluster id index digest inodes"),
     ("check {dir}/restored", r"(.*\n)*.*log: good(.*\n)+", "path kind cluster id term applied digest log_first log_last"),
     ("export {dir}/tree", r".*/tree" + COUNTS, "path files directories links others bytes skipped"),
@@ -74,6 +75,7 @@ WORKS = [
 
 # Commands that need a special setup, and the file that tests them instead.
 ELSEWHERE = {**{command: "test_setup" for command in ("init", "join", "leave", "rebuild", "upgrade")},
+             "backups": "test_daily_backups",
              "demo": "test_raftctl_demo", "recover": "test_recover", "lock break": "test_locks", "member promote": "test_member",
              "access revoke": "test_raftctl_rights", "hold": "test_raftctl_hold", "doctor": "test_doctor", "bench": "test_raftctl_bench",
              **{command: "test_certificates" for command in ("token", "cert list", "cert revoke")},
@@ -207,6 +209,12 @@ cluster stop x | 'x'
 demo x | too many
 backup | too few
 backup a b | too many
+backup a --encrypt-to nothing | nothing
+backups frob | frob
+backups off --backup-keep 3 | only 'backups on'
+extract | too few
+extract a | KEY
+extract a --list --to b | either
 restore | too few
 restore a --id x | x
 check | too few
@@ -264,7 +272,7 @@ SHELL = [
     ("exit 0", 2, "usage: exit"),
 ]
 
-NO_CLUSTER = ("check", "cert", "config", "cluster", "restore", "demo", "recover", "connect", "shell") # commands that need no running node, or that do not use --endpoint
+NO_CLUSTER = ("check", "cert", "config", "cluster", "restore", "extract", "demo", "recover", "connect", "shell") # commands that need no running node, or that do not use --endpoint
 
 
 def commands(env):
@@ -313,8 +321,8 @@ def test_what_each_command_prints_and_its_json(env):
         script = b"get color\n"
         for row, text, keys in WORKS:
             for flag in ([], ["--json"]):
-                for made in ("out", "backup", "restored", "tree"): # the same command without --json has made these
-                    if flag and row.startswith(("restore ", "export ")) and f"/{made}" in row.split()[-1 if "restored" in row else 1]:
+                for made in ("out", "backup", "extracted", "restored", "tree"): # the same command without --json has made these
+                    if flag and row.startswith(("restore ", "export ", "extract ")) and f"/{made}" in row.split()[1 if row.startswith("export ") else -1]:
                         run(["rm", "-rf", env.dir / made], env.dir)
                 if flag and row.startswith(("delete", "member remove", "quota remove")): # the same command without --json has removed it
                     name = row.split()[-1]

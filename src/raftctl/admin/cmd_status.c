@@ -3,6 +3,7 @@
 #include <string.h>
 #include "../../base/progress.h"
 #include "../../client/tolerance.h"
+#include "../core/backup_status.h"
 #include "../core/output.h"
 #include "../core/survey.h"
 
@@ -102,12 +103,13 @@ static void print_status_json(const struct survey *s, const char *cluster,
 		if (cluster[0] == '\0') /* use the cluster name that this node reports */
 			cluster = nodes[i]->status.cluster;
 	}
-	ctl_json_print(json_pack(
-	        "{s:s?, s:o, s:o, s:b, s:o?, s:o}", "cluster", cluster[0] != '\0' ? cluster : NULL,
-	        "leader", ctl_json_id(leader.known ? leader.id : 0), "survives_failures",
-	        t.has_quorum ? json_integer(t.failures) : json_null(), "restricted",
-	        ctl_is_restricted(s), "history",
-	        has_history(newest) ? ctl_history_json(&newest->history) : NULL, "nodes", list));
+	ctl_json_print(json_pack("{s:s?, s:o, s:o, s:b, s:o?, s:o, s:o}", "cluster",
+	                         cluster[0] != '\0' ? cluster : NULL, "leader",
+	                         ctl_json_id(leader.known ? leader.id : 0), "survives_failures",
+	                         t.has_quorum ? json_integer(t.failures) : json_null(),
+	                         "restricted", ctl_is_restricted(s), "history",
+	                         has_history(newest) ? ctl_history_json(&newest->history) : NULL,
+	                         "backup", backup_status_newest_json(s), "nodes", list));
 }
 
 static int status_run(struct ctl *ctl)
@@ -125,6 +127,8 @@ static int status_run(struct ctl *ctl)
 		print_table(nodes, n);
 	if (has_history(ctl_newest_status(s)) && !ctl->args.json)
 		print_history(ctl_newest_status(s));
+	if (s->answered && !ctl->args.json)
+		backup_status_print(s);
 	if (ctl_is_restricted(s) && !ctl->args.json)
 		(void)puts("the cluster is restricted: 'raftctl access list' shows who may read "
 		           "and write");
@@ -159,6 +163,7 @@ static const char details[] =
         "which is null without a quorum. The line before it says whether the cluster is\n"
         "restricted: whether there is a directory in which not everyone may write. The\n"
         "line \"history\" says how large the history is, and how far back it reaches.\n"
+        "The lines \"backup\" name the newest daily backup, and each host whose backups fail.\n"
         "\n"
         "Waits up to 2 s for the nodes, or as --timeout says.\n"
         "Exit codes: 0 at least one node answered; 2 wrong usage or configuration; 3 no node\n"

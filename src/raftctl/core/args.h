@@ -7,7 +7,7 @@
 #include "command.h"
 
 #define CTL_OPERANDS_MAX 256
-#define CTL_OPTIONS_MAX  16
+#define CTL_OPTIONS_MAX  24
 #define CTL_GIVEN_MAX    128
 
 struct ctl_args {

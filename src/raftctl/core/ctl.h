@@ -57,6 +57,9 @@ struct ctl {
 	struct config_node chosen; /* by the shell's command `connect`; port 0: none */
 	const char *place; /* prefix of error messages, such as "line 3"; NULL: none; borrowed */
 	int stdout_error;  /* errno of the first failed write to standard output; 0: none */
+	/* If this is set, it answers all operations, and there is no client and no event loop. */
+	void (*read_local)(struct ctl *ctl, const struct fs_op *op, struct fs_result *res);
+	void *local_data;
 	struct ctl_refusal refusal; /* the latest one */
 	bool catches_interrupts;
 	bool has_lookup; /* main() must use _exit(2): exit(3) would wait for a host name lookup */

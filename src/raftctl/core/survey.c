@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include "backup_status.h"
 #include "output.h"
 
 struct survey *ctl_survey_start(struct ctl *ctl, uint64_t timeout_ms, uint64_t grace_ms)
@@ -124,6 +125,7 @@ json_t *ctl_node_json(const struct survey_node *n)
 	(void)json_object_update_new(o, json_pack("{s:s, s:s, s:b, s:s}", "role", st->role,
 	                                          "digest", digest, "disk_full",
 	                                          ctl_disk_is_full(st), "version", st->version));
+	(void)json_object_set_new(o, "backup", backup_status_node_json(st));
 	for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
 		(void)json_object_set_new(o, numbers[i].name,
 		                          json_integer((json_int_t)numbers[i].value));

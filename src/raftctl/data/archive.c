@@ -123,7 +123,8 @@ int archive_each_piece(struct copying *x, const struct ctl_value *v, bool skips_
 			return status;
 		at += n;
 		/* Writing can take long, so let the event loop keep the session alive. */
-		(void)uv_run(x->ctl->loop, UV_RUN_NOWAIT);
+		if (x->ctl->loop != NULL)
+			(void)uv_run(x->ctl->loop, UV_RUN_NOWAIT);
 	}
 	return ctl_error(x->ctl, CTL_NO, "interrupted");
 }

@@ -26,6 +26,9 @@ struct copying {
 	struct ctl *ctl;
 	const char *path; /* of the directory or the tar file */
 	bool is_tar;
+	/* export: copy only the file with this name, into a directory that need not be empty;
+	 * NULL: all files */
+	const char *only;
 	struct archive *archive;          /* the open tar file */
 	struct archive_name *first_names; /* see archive_link() */
 	struct buf key;                   /* of the file that is being copied */

@@ -178,6 +178,8 @@ static int export_tree(struct copying *x, const struct archive_sink *sink, struc
 		const struct ctl_entry *listed = status == CTL_DONE ? tree_walk_next(&w) : NULL;
 		struct archive_entry *dir;
 
+		if (listed != NULL && x->only != NULL && strcmp(listed->name, x->only) != 0)
+			continue;
 		if (listed != NULL &&
 		    access_level_of_path(view, fs_str_of(archive_key(x))) < ACCESS_PASS)
 			continue;

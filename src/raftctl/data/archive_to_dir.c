@@ -205,18 +205,19 @@ static int open_dir(struct copying *x, struct archive_entry *top)
 
 	(void)top;
 	uv_fs_req_cleanup(&list);
-	if (n > 0)
+	if (n > 0 && x->only == NULL)
 		return ctl_error(x->ctl, CTL_NO,
 		                 "%s is not an empty directory. Choose another directory", x->path);
 	x->made_top = n == UV_ENOENT;
 	if (x->made_top)
 		n = mkdir(x->path, 0700) == 0 ? 0 : -errno;
-	if (n == 0) {
+	if (n >= 0) {
 		x->top_fd = open(x->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 		n = x->top_fd >= 0 && fchdir(x->top_fd) == 0 ? 0 : -errno;
 	}
 	return n == 0 ? CTL_DONE
-	              : ctl_error(x->ctl, CTL_NO, "export: %s: %s", x->path, rfs_strerror(n));
+	              : ctl_error(x->ctl, CTL_NO, "%s: %s: %s", x->ctl->args.command->name, x->path,
+	                          rfs_strerror(n));
 }
 
 /* A directory that existed before keeps its attributes. */

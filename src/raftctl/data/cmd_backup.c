@@ -1,79 +1,26 @@
 /* The command 'raftctl backup': writes all files of the cluster to a backup file. */
-#include <errno.h>
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
-#include "../../base/fsdir.h"
 #include "../core/output.h"
-#include "../keys/call.h"
 #include "../keys/failure.h"
-#include "../../datadir/backup_file.h"
-#include "../../base/progress.h"
+#include "age.h"
+#include "backup_source.h"
 
-struct making {
-	struct ctl *ctl;
-	const char *path;
-	FILE *file;
-	bool done;
-	struct rfs_err err;
-	struct backup_info info;
-	uint64_t chunks, bytes;
-	struct progress progress;
-};
-
-/* Start the backup again after a node has failed. A backup to standard output fails instead. */
-static void restart_backup(struct making *m, const struct rfs_err *why)
+static void print_backup(const struct ctl *ctl, const struct backup_source *from,
+                         const struct backup_output *m)
 {
-	(void)progress_end(&m->progress);
-	m->chunks = m->bytes = 0;
-	if (m->file == stdout)
-		(void)rfs_err_set(&m->err, -ECONNRESET, "%s", why->msg);
-	else if (fseeko(m->file, 0, SEEK_SET) != 0 || ftruncate(fileno(m->file), 0) != 0)
-		(void)rfs_err_set(&m->err, -errno, "%s: %s", m->path, rfs_strerror(-errno));
-	else
-		(void)ctl_error(m->ctl, CTL_DONE, "%s. The backup starts again", why->msg);
-	m->done = m->err.code != 0;
-}
-
-static void on_backup_part(void *ctx, const void *p, size_t n, const struct rfs_err *err)
-{
-	struct making *m = ctx;
-	int rc;
-
-	if (m->err.code != 0) /* the backup has already failed */
-		return;
-	if (p == NULL && err->code == -EAGAIN) {
-		restart_backup(m, err);
-		return;
-	}
-	if (p == NULL) {
-		m->err = *err;
-		m->done = true;
-		return;
-	}
-	rc = backup_check_chunk(p, n, m->chunks == 0, &m->info, &m->err);
-	if (rc == 0 && m->chunks == 0)
-		progress_begin(&m->progress, "backup", backup_estimate(&m->info), true);
-	if (rc == 0 && fwrite(p, 1, n, m->file) != n)
-		rc = rfs_err_set(&m->err, -errno, "%s: %s", m->path, rfs_strerror(-errno));
-	m->done = rc != 0;
-	m->chunks++;
-	m->bytes += n;
-	progress_set(&m->progress, m->bytes);
-}
-
-static void print_backup(const struct ctl *ctl, const struct making *m, uint64_t ms)
-{
+	const uint64_t ms = m->ms;
 	char size[32], rate[32], digest[17];
 
 	(void)snprintf(digest, sizeof(digest), "%016" PRIx64, m->info.digest);
 	if (ctl->args.json) {
-		ctl_json_print(json_pack(
-		        "{s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:s}", "file", m->path, "index",
-		        (json_int_t)m->info.pos.index, "term", (json_int_t)m->info.pos.term,
-		        "inodes", (json_int_t)m->info.inodes, "bytes", (json_int_t)m->bytes,
-		        "chunks", (json_int_t)m->chunks, "ms", (json_int_t)ms, "digest", digest));
+		ctl_json_print(json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:s, s:b, s:b}",
+		                         "file", m->path, "index", (json_int_t)m->info.pos.index,
+		                         "term", (json_int_t)m->info.pos.term, "inodes",
+		                         (json_int_t)m->info.inodes, "bytes", (json_int_t)m->bytes,
+		                         "chunks", (json_int_t)m->chunks, "ms", (json_int_t)ms,
+		                         "digest", digest, "encrypted", m->recipients->len > 0,
+		                         "without_majority", from->without_majority));
 		return;
 	}
 	progress_format_bytes(m->bytes, size, sizeof(size));
@@ -83,65 +30,69 @@ static void print_backup(const struct ctl *ctl, const struct making *m, uint64_t
 	           m->path, m->info.pos.index, digest, m->info.inodes, size, rate);
 }
 
-/* Get a log index for the backup. The state at this index contains every change that was
- * acknowledged before this call. */
-static int get_present_index(struct ctl *ctl, uint64_t *index)
+static int choose_source(struct ctl *ctl, struct backup_source *from)
 {
-	const struct fs_op op = {.kind = FS_OP_GETATTR, .ino = FS_ROOT_INO};
-	struct ctl_call call = {0};
-	int rc = ctl_do(ctl, &call, &op);
+	const bool needs_majority = ctl_args_option(&ctl->args, "without-majority") == NULL;
+	struct rfs_err err = {0};
+	int rc, status;
 
-	*index = call.result.index;
-	ctl_call_end(&call);
-	return rc == 0 ? CTL_DONE : ctl_failed(ctl, "/", rc, false);
+	if (from->stopped_dir != NULL)
+		return CTL_DONE;
+	if ((ctl->client == NULL && ctl_open(ctl, &err) != 0) ||
+	    (!needs_majority && backup_source_ask_nodes(from, ctl, &err) != 0))
+		return ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
+	rc = needs_majority ? backup_source_ask_majority(from, ctl) : 0;
+	status = rc == 0 ? CTL_DONE : ctl_failed(ctl, "/", rc, false);
+	if (status == CTL_NO_ANSWER && !ctl_interrupted())
+		(void)ctl_error(ctl, CTL_DONE,
+		                "to back up what a single node has, add --without-majority");
+	return status;
 }
 
-static void receive_backup(struct ctl *ctl, struct making *m, uint64_t index)
+static int make_backup(struct ctl *ctl, const struct buf *recipients)
 {
-	struct client_backup *b =
-	        client_backup(ctl->client, index, ctl->timeout_ms, on_backup_part, m);
+	struct backup_output to = {.path = ctl->args.operands[0], .recipients = recipients};
+	struct backup_source from = {.stopped_dir = ctl_args_option(&ctl->args, "from-data"),
+	                             .with_history =
+	                                     ctl_args_option(&ctl->args, "with-history") != NULL};
+	struct rfs_err err = {0};
+	int status = choose_source(ctl, &from);
 
-	if (ctl_args_option(&ctl->args, "with-history") != NULL)
-		client_backup_with_history(b);
-	while (!m->done && !ctl_interrupted())
-		ctl_turn(ctl, 1000);
-	client_backup_end(b);
-	if (!m->done)
-		(void)rfs_err_set(&m->err, -EINTR, "interrupted");
+	if (status != CTL_DONE)
+		return status;
+	if (backup_source_copy(&from, ctl, &to, &err) != 0)
+		return ctl_error(ctl, ctl_exit_of(err.code), "no backup was made: %s", err.msg);
+	if (strcmp(to.path, "-") != 0)
+		print_backup(ctl, &from, &to);
+	backup_source_warn(&from, ctl, &to);
+	return CTL_DONE;
 }
 
 static int backup_run(struct ctl *ctl)
 {
-	struct making m = {.ctl = ctl, .path = ctl->args.operands[0], .file = stdout};
-	bool to_stdout = strcmp(m.path, "-") == 0;
-	char temporary[CONFIG_PATH_MAX];
-	uint64_t index, ms;
-	int status = get_present_index(ctl, &index);
+	struct buf recipients = {0};
+	struct rfs_err err = {0};
+	int status = age_parse_recipients(&recipients, &ctl->args, &err) == 0
+	                     ? make_backup(ctl, &recipients)
+	                     : ctl_error(ctl, CTL_USAGE, "%s", err.msg);
 
-	if (status != CTL_DONE)
-		return status;
-	if (!to_stdout)
-		m.file = fsdir_new_file(m.path, temporary, &m.err);
-	if (m.file != NULL)
-		receive_backup(ctl, &m, index);
-	ms = progress_end(&m.progress);
-	if (m.file != NULL && !to_stdout)
-		(void)fsdir_finish_file(m.file, temporary, m.path, m.err.code, &m.err);
-	if (m.err.code != 0)
-		return ctl_error(ctl, ctl_exit_of(m.err.code), "no backup was made: %s", m.err.msg);
-	if (!to_stdout)
-		print_backup(ctl, &m, ms);
-	return CTL_DONE;
+	buf_free(&recipients);
+	return status;
 }
 
 static const struct ctl_option options[] = {
         {"with-history", NULL, "also write the history, with old and removed values"},
+        AGE_OPTION_ENCRYPT_TO,
+        {"without-majority", NULL, "back up the running node that has the most changes"},
+        {"from-data", "DIR", "back up the data directory of a stopped node"},
         {0},
 };
 
 static const char details[] =
         "  raftctl backup /var/backups/raftfs-$(date +%F)\n"
         "  raftctl backup - | zstd > backup.zst\n"
+        "  raftctl backup today.age --encrypt-to age1...\n"
+        "  raftctl backup rescued --from-data /var/lib/raftfs/nodes/1\n"
         "\n"
         "Writes the whole state, as of one log index, to FILE, or to standard output (-).\n"
         "Clients can continue meanwhile. The backup contains every change that was\n"
@@ -151,8 +102,16 @@ static const char details[] =
         "The history and its snapshots are left out, unless you give --with-history. The\n"
         "restored cluster then keeps the settings of the history, and begins a new one.\n"
         "\n"
-        "FILE appears only when it is complete. If a node fails during the backup, the\n"
-        "command starts again with another node. It cannot do that with standard output.\n"
+        "FILE appears only when it is complete and checked. If a node fails during the backup,\n"
+        "the command starts again with another node. It cannot do that with standard output.\n"
+        "\n"
+        "--encrypt-to may be repeated. It needs the program age; 'age -d' decrypts the file.\n"
+        "\n"
+        "With --without-majority or --from-data, the backup may lack changes that were\n"
+        "acknowledged. --from-data includes the node's whole log, and thus perhaps changes that\n"
+        "were never acknowledged. It does not change the directory.\n"
+        "\n"
+        "A host from 'raftctl init' or 'join' also makes daily backups: see 'raftctl backups'.\n"
         "\n"
         "Exit codes: 0 done; 1 cannot write, or the connection was lost; 2 wrong usage; 3 no\n"
         "answer from a majority in time; 4 permission denied.\n";
@@ -165,5 +124,6 @@ const struct ctl_command cmd_backup = {
         .operands_min = 1,
         .operands_max = 1,
         .options = options,
+        .offline = true, /* --from-data needs no cluster */
         .run = backup_run,
 };

@@ -1,10 +1,14 @@
 /* The command 'raftctl check': checks the data of a stopped node, or a backup, for damage. */
 #include <errno.h>
 #include <inttypes.h>
+#include <string.h>
 #include <sys/stat.h>
 #include "../../base/progress.h"
 #include "../../datadir/check.h"
+#include "../../datadir/paths.h"
 #include "../core/output.h"
+#include "backup_dir.h"
+#include "backup_input.h"
 
 static const char *const sources[] = {
         [DATADIR_STATE_IN_PLACE] = "in place",
@@ -78,59 +82,94 @@ static void print_backup(const struct ctl *ctl, const char *path, const struct b
 		           i->has_history ? ", with the history" : "");
 }
 
-static int check_run(struct ctl *ctl)
+static int check_failed(const struct ctl *ctl, const struct rfs_err *err)
 {
-	char path[CONFIG_PATH_MAX], digest[17];
-	struct datadir_finding f;
-	struct backup_info backup;
-	struct rfs_err err = {0};
-	struct stat st;
-	int rc;
+	const bool is_refused = err->code == -EBUSY || err->code == -EACCES;
 
-	if (config_absolute(ctl->args.operands[0], path, &err) != 0)
-		return ctl_error(ctl, CTL_USAGE, "check: %s", err.msg);
-	if (stat(path, &st) != 0)
-		return ctl_error(ctl, CTL_USAGE, "check: %s: %s", ctl->args.operands[0],
-		                 rfs_strerror(-errno));
-	rc = S_ISDIR(st.st_mode) ? datadir_check(path, &f, &err)
-	                         : datadir_check_backup(path, &backup, &err);
-	if (rc == RFS_ECORRUPT && S_ISDIR(st.st_mode))
+	return ctl_error(ctl,
+	                 err->code == RFS_ECONFIG ? CTL_USAGE
+	                 : is_refused             ? CTL_REFUSED
+	                                          : CTL_NO,
+	                 "check: %s", err->msg);
+}
+
+static int check_backup(const struct ctl *ctl, const char *name)
+{
+	struct backup_input in;
+	struct backup_info info = {0};
+	struct rfs_err err = {0};
+	char digest[17];
+
+	if (backup_input_open(&in, ctl, name, &err) != 0 ||
+	    backup_input_close(&in, backup_import(in.file, in.path, "backup", NULL, &info, &err),
+	                       &err) != 0)
+		return check_failed(ctl, &err);
+	(void)snprintf(digest, sizeof(digest), "%016" PRIx64, info.digest);
+	print_backup(ctl, in.path, &info, digest);
+	return CTL_DONE;
+}
+
+static int check_data_dir(const struct ctl *ctl, const char *path)
+{
+	struct datadir_finding f;
+	struct rfs_err err = {0};
+	char digest[17];
+	int rc = datadir_check(path, &f, &err);
+
+	if (rc == RFS_ECORRUPT)
 		return ctl_error(ctl, CTL_NO,
 		                 "check: %s\nTo replace this data with a copy from the other "
 		                 "nodes: raftd --cluster FILE --id N --rebuild",
 		                 err.msg);
 	if (rc != 0)
-		return ctl_error(ctl, rc == -EBUSY || rc == -EACCES ? CTL_REFUSED : CTL_NO,
-		                 "check: %s", err.msg);
-	(void)snprintf(digest, sizeof(digest), "%016" PRIx64,
-	               S_ISDIR(st.st_mode) ? f.digest : backup.digest);
-	if (!S_ISDIR(st.st_mode))
-		print_backup(ctl, path, &backup, digest);
-	else
-		(ctl->args.json ? print_dir_json : print_dir)(path, &f, digest);
+		return check_failed(ctl, &err);
+	(void)snprintf(digest, sizeof(digest), "%016" PRIx64, f.digest);
+	(ctl->args.json ? print_dir_json : print_dir)(path, &f, digest);
 	return CTL_DONE;
 }
 
+static int check_run(struct ctl *ctl)
+{
+	const char *name = ctl->args.operands[0];
+	char path[CONFIG_PATH_MAX], newest[PATH_MAX];
+	struct rfs_err err = {0};
+	struct stat st;
+
+	if (config_absolute(name, path, &err) != 0)
+		return ctl_error(ctl, CTL_USAGE, "check: %s", err.msg);
+	if (stat(path, &st) != 0)
+		return strcmp(name, "latest") == 0 ? check_backup(ctl, name)
+		                                   : ctl_error(ctl, CTL_USAGE, "check: %s: %s",
+		                                               name, rfs_strerror(-errno));
+	if (S_ISDIR(st.st_mode) &&
+	    (datadir_has(path, DATADIR_LOCK) || backup_dir_newest(path, newest, &err) != 0))
+		return check_data_dir(ctl, path);
+	return check_backup(ctl, path);
+}
+
+static const struct ctl_option options[] = {BACKUP_OPTION_IDENTITY, {0}};
+
 static const char details[] =
         "  raftctl check /var/lib/raftfs/nodes/1\n"
-        "  raftctl check /var/backups/raftfs-2026-11-20\n"
+        "  raftctl check latest --identity key.txt\n"
         "\n"
         "Verifies every record in the data directory of a stopped node, or in a backup.\n"
         "Changes nothing. Reports the first error with its file and offset.\n"
-        "\n"
+        "\n" BACKUP_INPUT_HELP "\n"
         "An interrupted snapshot or a new, empty data directory is not an error, because\n"
         "raftd completes it when it starts. To replace the data of a damaged node with a copy\n"
         "from the other nodes, use 'raftd --rebuild'.\n"
         "\n"
         "Exit codes: 0 no damage; 1 damaged; 2 wrong usage, or no such file; 4 the node is\n"
-        "running, or permission denied.\n";
+        "running, permission denied, or the wrong key.\n";
 
 const struct ctl_command cmd_check = {
         .name = "check",
         .operands = "DATA-DIR|BACKUP",
         .summary = "check a node's data or a backup for damage",
         .details = details,
-        .ignores = CTL_OPTIONS_FILE | CTL_OPTIONS_CONNECTION,
+        .ignores = CTL_OPTIONS_CONNECTION,
+        .options = options,
         .operands_min = 1,
         .operands_max = 1,
         .offline = true,

@@ -1,5 +1,7 @@
 /* The commands 'raftctl export' and 'raftctl import': copy files from the cluster to a local
  * directory or tar file, and back. */
+#include "cmd_export.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -27,14 +29,13 @@ static bool is_tar(const char *path)
 }
 
 /* Run an export or import. Both may change the working directory, so change it back afterwards. */
-static int copy_files(struct ctl *ctl, struct copying *x, int (*copy)(struct copying *))
+static int copy_files(struct copying *x, const char *key, int (*copy)(struct copying *))
 {
-	char key[FS_PATH_BYTES_MAX + 1], *locale;
-	int status = ctl_take_folder(ctl, 1, key), here;
+	struct ctl *ctl = x->ctl;
+	int status, here;
+	char *locale;
 
-	if (status != CTL_DONE || (status = ctl_take_at(ctl)) != CTL_DONE)
-		return status;
-	*x = (struct copying){.ctl = ctl, .path = ctl->args.operands[0], .top_fd = -1};
+	x->top_fd = -1;
 	x->is_tar = is_tar(x->path);
 	buf_printf(&x->key, "%s", key);
 	x->root_len = x->key.len;
@@ -88,38 +89,39 @@ static void print_counts(const struct copying *x)
 		             x->skipped);
 }
 
-static int export_run(struct ctl *ctl)
+int export_files(struct ctl *ctl, const char *path, const char *key, const char *only)
 {
-	struct copying x;
-	int status = copy_files(ctl, &x, archive_export);
+	const char *command = ctl->args.command->name;
+	struct copying x = {.ctl = ctl, .path = path, .only = only};
+	int status = copy_files(&x, key, archive_export);
 
 	if (status != CTL_DONE)
 		return status;
 	if (x.unprivileged > 0)
 		(void)ctl_error(ctl, CTL_DONE,
-		                "export: %" PRIu64
+		                "%s: %" PRIu64
 		                " files were exported without their set-user-ID bit, set-group-ID "
 		                "bit or capabilities. To keep them: --privileges",
-		                x.unprivileged);
+		                command, x.unprivileged);
 	if (x.devices > 0)
 		(void)ctl_error(ctl, CTL_DONE,
-		                "export: %" PRIu64
+		                "%s: %" PRIu64
 		                " device files were not exported. To export them: --privileges",
-		                x.devices);
+		                command, x.devices);
 	if (x.vanishing > 0)
 		(void)ctl_error(ctl, CTL_DONE,
-		                "export: %" PRIu64 " files have a time to live or an owning "
+		                "%s: %" PRIu64 " files have a time to live or an owning "
 		                "session. Their copies do not vanish",
-		                x.vanishing);
+		                command, x.vanishing);
 	if (x.other_owners > 0)
 		(void)ctl_error(ctl, CTL_DONE,
-		                "export: %" PRIu64 " files have lost their user or group. To keep "
+		                "%s: %" PRIu64 " files have lost their user or group. To keep "
 		                "them, export as root or to a tar file",
-		                x.other_owners);
+		                command, x.other_owners);
 	if (strcmp(x.path, "-") != 0)
 		print_counts(&x);
 	else if (x.skipped > 0)
-		(void)ctl_error(ctl, CTL_DONE, "export: %" PRIu64 " sockets were not exported",
+		(void)ctl_error(ctl, CTL_DONE, "%s: %" PRIu64 " sockets were not exported", command,
 		                x.skipped);
 	if (x.closed > 0)
 		return ctl_error(
@@ -134,11 +136,24 @@ static int export_run(struct ctl *ctl)
 	return CTL_DONE;
 }
 
+static int export_run(struct ctl *ctl)
+{
+	char key[FS_PATH_BYTES_MAX + 1];
+	int status = ctl_take_folder(ctl, 1, key);
+
+	if (status != CTL_DONE || (status = ctl_take_at(ctl)) != CTL_DONE)
+		return status;
+	return export_files(ctl, ctl->args.operands[0], key, NULL);
+}
+
 static int import_run(struct ctl *ctl)
 {
-	struct copying x;
-	int status = copy_files(ctl, &x, archive_import);
+	struct copying x = {.ctl = ctl, .path = ctl->args.operands[0]};
+	char key[FS_PATH_BYTES_MAX + 1];
+	int status = ctl_take_folder(ctl, 1, key);
 
+	if (status == CTL_DONE)
+		status = copy_files(&x, key, archive_import);
 	if (status == CTL_DONE)
 		print_counts(&x);
 	return status;
@@ -187,7 +202,7 @@ static const char import_details[] =
         "answer from a majority in time; 4 permission denied.\n";
 
 static const struct ctl_option export_options[] = {
-        {"privileges", NULL, "also copy set-user-ID/set-group-ID bits, capabilities and devices"},
+        EXPORT_OPTION_PRIVILEGES,
         CTL_OPTION_AT,
         {0},
 };

@@ -1,10 +1,11 @@
-/* restore FILE: create a data directory from a backup. */
+/* restore BACKUP: create a data directory from a backup. */
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>
 #include "../../datadir/paths.h"
 #include "../../datadir/restore.h"
 #include "../core/output.h"
+#include "backup_input.h"
 
 struct restoring {
 	struct config config;
@@ -75,13 +76,17 @@ static void print_restored(const struct ctl *ctl, const struct restoring *r)
 static int restore_run(struct ctl *ctl)
 {
 	static struct restoring r;
+	struct backup_input in;
 	struct rfs_err err = {0};
 
 	r = (struct restoring){0};
 	if (parse_options(ctl, &r, &err) != 0)
 		return ctl_error(ctl, CTL_USAGE, "%s", err.msg);
-	if (datadir_restore(r.dir, ctl->args.operands[0], &r.config, r.node->id, &r.info, &err) !=
-	    0)
+	if (backup_input_open(&in, ctl, ctl->args.operands[0], &err) != 0 ||
+	    backup_input_close(
+	            &in,
+	            datadir_restore(r.dir, in.file, in.path, &r.config, r.node->id, &r.info, &err),
+	            &err) != 0)
 		return ctl_error(ctl, CTL_NO, "nothing was restored: %s", err.msg);
 	print_restored(ctl, &r);
 	return CTL_DONE;
@@ -90,6 +95,7 @@ static int restore_run(struct ctl *ctl)
 static const struct ctl_option options[] = {
         {"data-dir", "DIR", "the directory to create (default: data_directory/N)"},
         {"id", "N", "the id of the node to create, as in the cluster file"},
+        BACKUP_OPTION_IDENTITY,
         {0},
 };
 
@@ -103,7 +109,7 @@ static const char details[] =
         "starts with one node. The other nodes join it when they are started with --rebuild.\n"
         "Versions and inode numbers continue at the date in microseconds, so that none is used\n"
         "twice.\n"
-        "\n"
+        "\n" BACKUP_INPUT_HELP "\n"
         "If the old cluster still runs, give the new one another name in the cluster file.\n"
         "\n"
         "The data directory must be empty or not exist. If anything fails, nothing is\n"
@@ -115,7 +121,7 @@ static const char details[] =
 
 const struct ctl_command cmd_restore = {
         .name = "restore",
-        .operands = "FILE",
+        .operands = "BACKUP",
         .summary = "create a new cluster from a backup",
         .details = details,
         .ignores = CTL_OPTIONS_CONNECTION,

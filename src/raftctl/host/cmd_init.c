@@ -6,6 +6,7 @@
 #include "../../base/fsdir.h"
 #include "../../datadir/restore.h"
 #include "../../tls/host_files.h"
+#include "../data/backup_input.h"
 #include "host_command.h"
 #include "host_options.h"
 #include "host_setup.h"
@@ -35,14 +36,17 @@ static int restore_data(const struct host *h, struct rfs_err *err)
 	static struct config cfg;
 	const char *backup = host_option(h, "restore");
 	char file[PATH_MAX], dir[PATH_MAX];
+	struct backup_input in;
 	struct backup_info info;
 
 	if (backup == NULL || access(host_node_path(h, dir), F_OK) == 0)
 		return 0;
 	if (config_load(&cfg, host_config_path(h, HOST_CLUSTER_FILE, file), err) != 0 ||
-	    datadir_restore(dir, backup, &cfg, h->id, &info, err) != 0)
+	    backup_input_open(&in, h->ctl, backup, err) != 0 ||
+	    backup_input_close(&in, datadir_restore(dir, in.file, in.path, &cfg, h->id, &info, err),
+	                       err) != 0)
 		return err->code;
-	host_print_step("restored the files of %s", backup);
+	host_print_step("restored the files of %s", in.path);
 	host_print_step("certificates of the old cluster are not valid here: join its hosts again, "
 	                "and repeat 'raftctl cert create' for its services");
 	return 0;
@@ -78,7 +82,8 @@ static int init_run(struct ctl *ctl)
 static const struct ctl_option options[] = {
         HOST_SETUP_OPTIONS,
         {"cluster-name", "NAME", "the name of the cluster (default: raftfs- and a random number)"},
-        {"restore", "BACKUP", "begin with the files of a backup"},
+        {"restore", "BACKUP", "begin with the files of a backup: a file, a directory, or latest"},
+        BACKUP_OPTION_IDENTITY,
         {0},
 };
 
@@ -98,6 +103,8 @@ static const char details[] =
         "Metrics and a status page are on the node's port plus 10000, or on the next free port.\n"
         "Only this host reaches them, unless --metrics names an address such as 0.0.0.0. They\n"
         "need no password, and show no keys or values.\n"
+        "\n"
+        "The host makes a backup every night: see 'raftctl backups --help'.\n"
         "\n"
         "The directory for the mount must be empty or new. Its path and that of the data\n"
         "directory may contain letters, digits and the characters /._-+@=~.\n"

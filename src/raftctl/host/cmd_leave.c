@@ -6,6 +6,7 @@
 #include <unistd.h>
 #include "../../base/log.h"
 #include "../../client/uv/enroll.h"
+#include "host_backups.h"
 #include "host_cluster.h"
 #include "host_command.h"
 #include "host_data.h"
@@ -86,6 +87,7 @@ static int leave_cluster(struct host *h, struct rfs_err *err)
 		return err->code;
 	if ((h->state == HOST_READY || h->state == HOST_UNFINISHED) && begin_leaving(h, err) != 0)
 		return err->code;
+	host_backups_remove(h);
 	if (h->runner->remove(h, err) != 0)
 		return err->code;
 	host_print_step("unmounted %s%s", h->mount,

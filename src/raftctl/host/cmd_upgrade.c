@@ -1,4 +1,5 @@
 /* The command 'raftctl upgrade': restarts the node and the mount with the installed programs. */
+#include "host_backups.h"
 #include "host_cluster.h"
 #include "host_command.h"
 #include "host_services.h"
@@ -39,6 +40,7 @@ static int upgrade_host(struct host *h, struct rfs_err *err)
 	    restart_program(h, HOST_MOUNT, err) != 0 ||
 	    (!force && host_wait_for_fresh_mount(h, err) != 0))
 		return err->code;
+	host_backups_set_up(h);
 	host_print_step("this host runs the installed version; continue with the next host");
 	return 0;
 }

@@ -70,6 +70,13 @@ char *host_node_path(const struct host *h, char path[PATH_MAX])
 	return path;
 }
 
+bool host_is_inside(const char *path, const char *dir)
+{
+	size_t n = strlen(dir);
+
+	return strncmp(path, dir, n) == 0 && (path[n] == '/' || path[n] == '\0');
+}
+
 bool host_dir_is_empty(const char *dir)
 {
 	DIR *d = opendir(dir);

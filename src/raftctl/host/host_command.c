@@ -71,7 +71,7 @@ void host_unlock(void)
 	lock_fd = -1;
 }
 
-int host_open(struct host *h, struct rfs_err *err)
+int host_find(struct host *h, struct rfs_err *err)
 {
 	const char *given = h->ctl->args.data_dir;
 	char dir[HOST_DIR_BYTES] = HOST_DEFAULT_DATA_DIR;
@@ -88,7 +88,12 @@ int host_open(struct host *h, struct rfs_err *err)
 		                   "%s. For another directory, use --data-dir DIR",
 		                   dir);
 	h->runner = h->foreground ? &host_remote : &host_services;
-	return rc == 0 ? host_lock(h, err) : rc;
+	return rc;
+}
+
+int host_open(struct host *h, struct rfs_err *err)
+{
+	return host_find(h, err) != 0 ? err->code : host_lock(h, err);
 }
 
 int host_open_ready(struct host *h, struct rfs_err *err)

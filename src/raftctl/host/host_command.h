@@ -9,7 +9,9 @@ int host_run_command(struct ctl *ctl, int (*command)(struct host *h, struct rfs_
 /* Lock the data directory against other commands, until host_unlock() or the process ends. */
 int host_lock(const struct host *h, struct rfs_err *err);
 void host_unlock(void);
-/* Load and lock the host that --data-dir names, or else the default one. */
+/* Load the host that --data-dir names, or else the default one. */
+int host_find(struct host *h, struct rfs_err *err);
+/* Like host_find(), and lock the host. */
 int host_open(struct host *h, struct rfs_err *err);
 /* Like host_open(), but fails unless the host is HOST_READY. */
 int host_open_ready(struct host *h, struct rfs_err *err);

@@ -19,6 +19,7 @@
 #include "../process/manager.h"
 #include "../process/process.h"
 #include "../process/supervisor.h"
+#include "host_backups.h"
 #include "host_control.h"
 #include "host_data.h"
 #include "host_mount_point.h"
@@ -242,6 +243,7 @@ int host_supervise(struct host *h, int listener, struct rfs_err *err)
 		restart_if_ended(h, HOST_MOUNT);
 		if (n == 0)
 			kill_mount_if_silent();
+		host_backup_start_if_due(h);
 	}
 	(void)stop_children(h, err);
 	(void)unlink(host_data_path(h, HOST_CONTROL_SOCKET, path));

@@ -11,6 +11,7 @@
 #define HOST_TLS_DIR        "tls"     /* keys and certificates (src/tls/host_files.h) */
 #define HOST_NODES_DIR      "nodes"   /* nodes/ID has the log and the state of the node */
 #define HOST_SAVED_DIR      "saved"   /* the mount's copy of the files, on a host without a node */
+#define HOST_BACKUPS_DIR    "backups" /* only with --foreground; see host_backups.h */
 #define HOST_CONTROL_SOCKET "control" /* exists while `--foreground` runs */
 
 /* With --foreground, these two files are in the data directory. With services they are in
@@ -26,5 +27,8 @@
 #define HOST_MOUNT_UNIT "raftfs@" /* prefix of a unit name such as raftfs@mnt-raft.service */
 #define HOST_UNITS_DIR  "/etc/systemd/system"
 #define HOST_DROP_IN    "10-raftctl.conf" /* in HOST_UNITS_DIR/UNIT.d */
+
+#define HOST_BACKUP_TIMER   "raftfs-backup.timer"
+#define HOST_BACKUP_SERVICE "raftfs-backup.service"
 
 #endif

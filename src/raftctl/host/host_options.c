@@ -58,13 +58,6 @@ int host_resolve_dir(const char *option, const char *path, char dir[HOST_DIR_BYT
 	return 0;
 }
 
-static bool is_inside(const char *path, const char *dir)
-{
-	size_t n = strlen(dir);
-
-	return strncmp(path, dir, n) == 0 && (path[n] == '/' || path[n] == '\0');
-}
-
 static int parse_dirs(struct host *h, struct rfs_err *err)
 {
 	static const char *const own[] = {HOST_TLS_DIR, HOST_NODES_DIR, HOST_SAVED_DIR};
@@ -78,12 +71,12 @@ static int parse_dirs(struct host *h, struct rfs_err *err)
 	                     err) != 0)
 		return err->code;
 	/* With services, the node's user could replace a mount point in the data directory. */
-	overlap = is_inside(h->data_dir, h->mount) ||
-	          (!h->foreground &&
-	           (is_inside(h->mount, h->data_dir) || is_inside(HOST_ETC_DIR, h->mount) ||
-	            is_inside(HOST_ETC_DIR, h->data_dir)));
+	overlap = host_is_inside(h->data_dir, h->mount) ||
+	          (!h->foreground && (host_is_inside(h->mount, h->data_dir) ||
+	                              host_is_inside(HOST_ETC_DIR, h->mount) ||
+	                              host_is_inside(HOST_ETC_DIR, h->data_dir)));
 	for (size_t i = 0; i < sizeof(own) / sizeof(own[0]); i++)
-		overlap |= is_inside(h->mount, host_data_path(h, own[i], path));
+		overlap |= host_is_inside(h->mount, host_data_path(h, own[i], path));
 	if (overlap)
 		return rfs_err_set(err, RFS_ECONFIG,
 		                   "--data-dir %s, --mount %s and %s must not contain each other",

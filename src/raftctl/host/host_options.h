@@ -3,6 +3,7 @@
 #define RFS_RAFTCTL_HOST_HOST_OPTIONS_H
 
 #include "host.h"
+#include "host_backups.h"
 
 /* The options that init and join share. */
 // clang-format off
@@ -13,6 +14,8 @@
 	{"mount", "DIR", "where to mount the directory (default: " HOST_DEFAULT_MOUNT ")"}, \
 	{"id", "N", "the id of this node (default: the next unused one)"}, \
 	{"name", "NAME", "the name of this host in the cluster (default: its host name)"}, \
+	HOST_BACKUP_OPTIONS, \
+	HOST_NO_BACKUPS_OPTION, \
 	{"foreground", NULL, "run the node and the mount until SIGTERM, without systemd"}
 // clang-format on
 

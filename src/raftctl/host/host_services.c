@@ -26,11 +26,16 @@ static int read_systemctl(const char *verb, const char *unit, const char *option
 	return rc;
 }
 
-static int run_systemctl(const char *verb, const char *unit, struct rfs_err *err)
+int host_systemctl(const char *verb, const char *unit, const char *option, struct rfs_err *err)
 {
 	char output[OUTPUT_BYTES];
 
-	return read_systemctl(verb, unit, NULL, output, err);
+	return read_systemctl(verb, unit, option, output, err);
+}
+
+static int run_systemctl(const char *verb, const char *unit, struct rfs_err *err)
+{
+	return host_systemctl(verb, unit, NULL, err);
 }
 
 int host_get_unit_property(const char *unit, const char *name, char value[HOST_PROPERTY_BYTES],

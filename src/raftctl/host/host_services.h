@@ -11,6 +11,8 @@ extern const struct host_runner host_services;
 /* Name the unit of a program. The mount point is escaped as by `systemd-escape --path`. Returns
  * false if the name is too long. */
 bool host_name_unit(const struct host *h, enum host_program program, char unit[HOST_UNIT_BYTES]);
+/* Run `systemctl VERB UNIT [OPTION]`. */
+int host_systemctl(const char *verb, const char *unit, const char *option, struct rfs_err *err);
 /* Ask systemd for a property of a unit, such as "SubState". */
 int host_get_unit_property(const char *unit, const char *name, char value[HOST_PROPERTY_BYTES],
                            struct rfs_err *err);

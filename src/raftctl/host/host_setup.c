@@ -14,6 +14,7 @@
 #include "../../tls/host_files.h"
 #include "../admin/cmd_token.h"
 #include "host_address.h"
+#include "host_backups.h"
 #include "host_cluster.h"
 #include "host_command.h"
 #include "host_control.h"
@@ -142,6 +143,7 @@ static int run_steps(struct attempt *a, struct rfs_err *err)
 	    (setup->is_empty && geteuid() != 0 && host_take_top_directory(h, err) != 0) ||
 	    host_wait_for_fresh_mount(h, err) != 0)
 		return err->code;
+	host_backups_set_up(h);
 	h->state = HOST_READY;
 	return host_save(h, err);
 }
@@ -248,6 +250,7 @@ static int start_again(struct attempt *a, struct rfs_err *err)
 	    (host_has_node(h) && h->runner->start(h, HOST_NODE, err) != 0) ||
 	    h->runner->start(h, HOST_MOUNT, err) != 0)
 		return err->code;
+	host_backups_set_up(h);
 	host_unlock();
 	host_print_page(h);
 	host_print_step("this host already belongs to cluster %s; starting it with the mount at %s",
@@ -264,7 +267,7 @@ int host_set_up(struct host *h, const struct host_setup *setup, struct rfs_err *
 	if (!h->foreground && geteuid() != 0)
 		return rfs_err_set(err, -EACCES,
 		                   "only root can set up services. Use sudo, or add --foreground");
-	if (find_earlier_run(&a, err) != 0 ||
+	if (find_earlier_run(&a, err) != 0 || host_backups_check_options(h, err) != 0 ||
 	    (h->state == HOST_READY ? start_again(&a, err) : finish_setup(&a, err)) != 0)
 		return err->code;
 	return h->foreground ? host_supervise(h, a.listener, err) : 0;

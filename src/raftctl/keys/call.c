@@ -28,6 +28,13 @@ void ctl_start(struct ctl *ctl, struct ctl_call *call, const struct fs_op *op)
 		sent.at = ctl->at;
 	buf_init(&call->data);
 	call->done = false;
+	if (ctl->read_local != NULL) {
+		struct fs_result result;
+
+		ctl->read_local(ctl, &sent, &result);
+		on_result(call, &result);
+		return;
+	}
 	uv_update_time(ctl->loop); /* the timeout starts now */
 	call->req = client_submit(ctl->client, &sent, ctl->timeout_ms, on_result, call);
 	if (fs_op_is_write(op->kind))

@@ -1,11 +1,12 @@
 /* The command 'raftctl ls': lists the files in a directory of the cluster. */
+#include "cmd_ls.h"
+
 #include <inttypes.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
 #include "../core/output.h"
 #include "failure.h"
-#include "list_dir.h"
 #include "point.h"
 
 static void format_details(struct buf *b, const struct fs_attr *a)
@@ -70,6 +71,14 @@ static void print_list_json(const struct ctl_dir *d)
 	ctl_json_print(all);
 }
 
+void ctl_print_dir(const struct ctl *ctl, const struct ctl_dir *d, bool detailed)
+{
+	if (ctl->args.json)
+		print_list_json(d);
+	else
+		print_list_text(d, detailed);
+}
+
 /* List the files in the directory `key`. If `key` is a file, list only that file. */
 static int list_key(struct ctl *ctl, const char *key, struct ctl_dir *d)
 {
@@ -95,10 +104,8 @@ static int ls_run(struct ctl *ctl)
 	rc = list_key(ctl, key, &d);
 	if (rc != 0)
 		status = ctl_failed(ctl, key, rc, false);
-	else if (ctl->args.json)
-		print_list_json(&d);
 	else
-		print_list_text(&d, ctl_args_option(&ctl->args, "l") != NULL);
+		ctl_print_dir(ctl, &d, ctl_args_option(&ctl->args, "l") != NULL);
 	ctl_dir_free(&d);
 	return status;
 }

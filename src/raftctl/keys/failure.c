@@ -74,7 +74,7 @@ int ctl_failed(struct ctl *ctl, const char *key, int code, bool change)
 {
 	enum ctl_exit status = ctl_exit_of(code);
 	const char *text = rfs_strerror(code);
-	struct client_info info;
+	struct client_info info = {0};
 
 	key = key[0] != '\0' ? key : "/";
 	if (code == -EINTR)
@@ -84,7 +84,8 @@ int ctl_failed(struct ctl *ctl, const char *key, int code, bool change)
 		return failed_in_time(ctl, key, code, change);
 	if (code == -ENOTDIR)
 		return explain_not_directory(ctl, key, change);
-	client_get_info(ctl->client, &info);
+	if (ctl->client != NULL)
+		client_get_info(ctl->client, &info);
 	if (code == -EACCES && ctl->tls != NULL && !info.is_revoked)
 		return ctl_explain_refusal(ctl, key, change);
 	if (code == RFS_EIDENTITY || code == RFS_EVERSION || info.is_revoked)

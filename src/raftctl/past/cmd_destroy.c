@@ -25,6 +25,7 @@ struct scrubbing_node {
 	bool is_done, answers;
 	uint64_t heard_ms;
 	char address[WIRE_TEXT_MAX], set_aside[WIRE_TEXT_MAX];
+	struct wire_backup_report backup;
 };
 
 struct destruction {
@@ -107,6 +108,7 @@ static void update_nodes(struct destruction *d, const struct survey *s)
 		n->heard_ms = clock_mono_ms();
 		n->is_done |= answer->status.scrubbed >= d->f.scrub_index;
 		memcpy(n->set_aside, answer->status.set_aside, sizeof(n->set_aside));
+		n->backup = answer->status.backup;
 	}
 	d->n_nodes = members->n_members;
 	memcpy(d->nodes, nodes, d->n_nodes * sizeof(*nodes));
@@ -195,6 +197,13 @@ static void print_report(const struct destruction *d)
 			           "  %s on node %llu, and other directories that were set aside "
 			           "there: delete them\n",
 			           d->nodes[i].set_aside, ull(d->nodes[i].id));
+	for (size_t i = 0; i < d->n_nodes; i++)
+		if (d->nodes[i].backup.good_s != 0)
+			text_print(
+			        stdout,
+			        "  the daily backups on node %llu, such as %s:\n    type 'raftctl "
+			        "backups now' there, and delete the older ones\n",
+			        ull(d->nodes[i].id), d->nodes[i].backup.file);
 	for (size_t i = 0; i < sizeof(beyond_reach) / sizeof(beyond_reach[0]); i++)
 		(void)printf("  %s\n", beyond_reach[i]);
 }
@@ -220,6 +229,8 @@ static json_t *node_json(const struct scrubbing_node *n)
 	ctl_json_set_bytes(o, "address", n->address, strlen(n->address));
 	if (n->set_aside[0] != '\0')
 		ctl_json_set_bytes(o, "set_aside", n->set_aside, strlen(n->set_aside));
+	if (n->backup.good_s != 0)
+		ctl_json_set_bytes(o, "backup", n->backup.file, strlen(n->backup.file));
 	return o;
 }
 
@@ -378,7 +389,8 @@ static const char details[] =
         "The command lists the other names of the same files. It cannot find copies, such as\n"
         "the backup files of editors, so destroy the whole directory if you are not sure. It\n"
         "cannot reach backups, removed nodes, the saved copies on hosts that are off, or freed\n"
-        "blocks of the disks. So change a secret that has leaked.\n"
+        "blocks of the disks. So change a secret that has leaked. By default, each host with a\n"
+        "node keeps daily backups for a week; the command names these hosts.\n"
         "\n"
         "A node that does not answer within --timeout scrubs its disk when it returns. Run the\n"
         "command again to confirm that. With --json: key, complete, index, files, open_files,\n"

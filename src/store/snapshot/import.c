@@ -13,8 +13,8 @@
 
 struct store_import {
 	char *dir; /* directory of the store to be replaced; NULL: the new store is in memory */
-	struct store_engine *e;
-	struct rfs_err fail; /* the error that ended the import */
+	struct store_engine *e; /* NULL: the records are only checked */
+	struct rfs_err fail;    /* the error that ended the import */
 
 	uint64_t next;           /* number of the next chunk */
 	uint32_t link;           /* checksum of the last chunk */
@@ -64,15 +64,27 @@ static void free_import(struct store_import *im)
 	free(im);
 }
 
+static struct store_import *new_import(uint32_t version_max)
+{
+	struct store_import *im = mem_zalloc(sizeof(*im));
+
+	im->version = FS_VERSION_MIN;
+	im->version_max = version_max != 0 ? version_max : FS_VERSION_MAX;
+	return im;
+}
+
+struct store_import *store_import_begin_check(void)
+{
+	return new_import(0);
+}
+
 int store_import_begin(struct store_import **out, const char *dir, const struct store_opts *opts,
                        struct rfs_err *err)
 {
-	struct store_import *im = mem_zalloc(sizeof(*im));
+	struct store_import *im = new_import(opts->version_max);
 	int rc;
 
 	rfs_check(opts->open_engine == NULL || opts->engine != NULL);
-	im->version = FS_VERSION_MIN;
-	im->version_max = opts->version_max != 0 ? opts->version_max : FS_VERSION_MAX;
 	im->e = opts->engine;
 	im->dir = im->e == NULL ? mem_strdup(dir) : NULL;
 	rc = im->e != NULL ? check_empty(im->e, err) : open_import_dir(im, err);
@@ -90,7 +102,8 @@ void store_import_abandon(struct store_import *im)
 {
 	if (im == NULL)
 		return;
-	engine_drop_memory(im->e);
+	if (im->e != NULL)
+		engine_drop_memory(im->e);
 	if (im->dir != NULL) {
 		engine_close(im->e);
 		/* the next import or store_open() removes the directory if this call cannot */
@@ -191,10 +204,13 @@ static int import_records(struct store_import *im, struct engine_bytes body)
 		if (key.p[0] != RECORD_PAST)
 			*(record_is_past(key.p[0]) ? &im->past_digest : &im->digest) +=
 			        store_weight(key, value);
-		engine_put(im->e, key, value);
+		if (im->e != NULL)
+			engine_put(im->e, key, value);
 	}
 	if (r.bad)
 		return fail_import(im, RFS_ECORRUPT, "the snapshot chunk ends within a record");
+	if (im->e == NULL)
+		return 0;
 	engine_commit(im->e);
 	if (!engine_wants_flush(im->e))
 		return 0;
@@ -288,7 +304,7 @@ int store_import_finish(struct store_import *im, struct rfs_err *err)
 		rc = rfs_err_set(err, -EINVAL,
 		                 "snapshot for store %s is incomplete: chunk %llu is missing",
 		                 name_of(im), (unsigned long long)im->next);
-	if (rc == 0)
+	if (rc == 0 && im->e != NULL)
 		rc = put_meta(im, err);
 	if (rc != 0) {
 		store_import_abandon(im);

@@ -1,0 +1,20 @@
+/* Reads the files of a backup without a cluster, from a temporary store (scratch.h). */
+#ifndef RFS_DATADIR_BACKUP_VIEW_H
+#define RFS_DATADIR_BACKUP_VIEW_H
+
+#include "../model/op.h"
+#include "backup_file.h"
+
+struct backup_view;
+
+/* Read the whole backup `f`, and check that its files form a tree with valid names. `path` is its
+ * name for errors. `is_secret`: see scratch_create(). Errors: those of backup_import(). */
+int backup_view_open(struct backup_view **out, FILE *f, const char *path, bool is_secret,
+                     struct rfs_err *err);
+/* Answer an operation that only reads, with all rights. res->data is borrowed until the next call.
+ * Returns 0, or an error of the temporary store. */
+int backup_view_read(struct backup_view *v, const struct fs_op *op, struct fs_result *res,
+                     struct rfs_err *err);
+void backup_view_close(struct backup_view *v);
+
+#endif

@@ -1,0 +1,43 @@
+/* Applies log entries without a replica. */
+#include "replay.h"
+
+#include <inttypes.h>
+#include "../legacy/legacy.h"
+#include "../wire/codec.h"
+
+static int apply_entry(struct store *store, const struct raft_entry *e, struct rfs_err *err)
+{
+	struct fs_result result;
+	struct store_cmd cmd;
+	struct fs_op op;
+	uint32_t version;
+	int rc;
+
+	switch (e->kind) {
+	case RAFT_ENTRY_NOOP: return store_apply(store, e->pos, NULL, &result, err);
+	case RAFT_ENTRY_CONFIG: return store_set_membership(store, e->pos, e->data, e->len, err);
+	case RAFT_ENTRY_COMMAND:
+		rc = wire_get_command(e->data, e->len, &cmd, &op, err);
+		return rc == 0 ? store_apply(store, e->pos, &cmd, &result, err) : rc;
+	case RAFT_ENTRY_VERSION:
+		rc = wire_get_version(e->data, e->len, &version, err);
+		return rc == 0 ? store_set_version(store, e->pos, version, err) : rc;
+	case RAFT_ENTRY_MIGRATED: return legacy_apply(store, e, err);
+	}
+	return rfs_err_set(err, RFS_ECORRUPT, "unknown kind of log entry: %d", (int)e->kind);
+}
+
+int replay_log(struct store *store, struct wal *wal, raft_index last, struct rfs_err *err)
+{
+	for (raft_index i = store_applied(store).index + 1; i <= last; i++) {
+		struct raft_entry e;
+
+		if (!wal_entry_at(wal, i, &e))
+			return rfs_err_set(err, RFS_ECORRUPT, "the log lacks entry %" PRIu64, i);
+		if (wal_read(wal, i, 1, UINT64_MAX, &e, err) != 1)
+			return err->code != 0 ? err->code : RFS_ECORRUPT;
+		if (apply_entry(store, &e, err) != 0)
+			return rfs_err_prefix(err, "log entry %" PRIu64, i);
+	}
+	return 0;
+}

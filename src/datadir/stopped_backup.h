@@ -1,0 +1,28 @@
+/* Makes a backup from the directory of a stopped node, and changes nothing there.
+ *
+ * The backup contains the node's whole log, as the node would after `raftctl recover`. */
+#ifndef RFS_DATADIR_STOPPED_BACKUP_H
+#define RFS_DATADIR_STOPPED_BACKUP_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include "../base/err.h"
+#include "../entry/entry.h"
+
+struct stopped_backup {
+	const char *dir;
+	bool with_history;
+	/* Gets each chunk. An error ends the backup. */
+	int (*on_chunk)(void *ctx, const void *p, size_t n, struct rfs_err *err);
+	void *ctx;
+
+	/* Results: */
+	raft_id node_id;
+	raft_index log_last; /* the backup ends earlier if the first release wrote the log */
+};
+
+/* Errors: -EBUSY: a node uses the directory; RFS_ECORRUPT; RFS_EVERSION; -errno; those of
+ * b->on_chunk(). */
+int stopped_backup_run(struct stopped_backup *b, struct rfs_err *err);
+
+#endif

@@ -1,0 +1,36 @@
+/* Opens the backup that a command line names, and decrypts it. */
+#ifndef RFS_RAFTCTL_DATA_BACKUP_INPUT_H
+#define RFS_RAFTCTL_DATA_BACKUP_INPUT_H
+
+#include <limits.h>
+#include "../core/ctl.h"
+
+// clang-format off
+#define BACKUP_OPTION_IDENTITY \
+	{"identity", "FILE", "the private key for an encrypted backup"}
+// clang-format on
+
+/* The paragraph of --help that explains the operand BACKUP. */
+#define BACKUP_INPUT_HELP                                                                          \
+	"BACKUP is a file, a directory of daily backups, of which the newest is used, or the\n"    \
+	"word \"latest\" for this host's directory. An encrypted backup needs --identity.\n"
+
+struct backup_input {
+	char path[PATH_MAX];
+	FILE *file; /* the plain text */
+	bool is_encrypted;
+	struct rfs_err age_err;
+};
+
+/* Find the file for `name`: see BACKUP_INPUT_HELP. Prints the path if it is not `name`. */
+int backup_input_find(const struct ctl *ctl, const char *name, char path[PATH_MAX],
+                      struct rfs_err *err);
+/* Find and open `name`, with the key of --identity. `in` must not move until it is closed.
+ * Errors: RFS_ECONFIG: the key or age is missing; -errno. */
+int backup_input_open(struct backup_input *in, const struct ctl *ctl, const char *name,
+                      struct rfs_err *err);
+/* Close the backup, and return `rc`, the result of reading it. If decrypting it has failed, return
+ * that error instead, because it is the cause. */
+int backup_input_close(struct backup_input *in, int rc, struct rfs_err *err);
+
+#endif

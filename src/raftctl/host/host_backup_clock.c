@@ -1,0 +1,82 @@
+/* With --foreground, starts the daily backup at the times of contrib/systemd/raftfs-backup.timer. */
+#include <signal.h>
+#include <sys/prctl.h>
+#include <time.h>
+#include <unistd.h>
+#include "../../base/clock.h"
+#include "../process/process.h"
+#include "host_backups.h"
+
+#define NIGHT_HOUR 3     /* in the local time zone */
+#define SPREAD_S   7200u /* each node has its own time within this span */
+#define STRIDE_S   2749u /* from one node to the next */
+#define PAUSE_S    3600  /* the least time between two attempts */
+#define LOOK_MS    1000u
+
+/* The first nightly time of this node that is at least PAUSE_S after `last_s`. */
+static time_t find_next_night(const struct host *h, time_t last_s)
+{
+	for (int day = 0;; day++) {
+		struct tm tm;
+		time_t night;
+
+		if (localtime_r(&last_s, &tm) == NULL)
+			return last_s;
+		tm = (struct tm){.tm_year = tm.tm_year,
+		                 .tm_mon = tm.tm_mon,
+		                 .tm_mday = tm.tm_mday + day,
+		                 .tm_hour = NIGHT_HOUR,
+		                 .tm_sec = (int)(h->id * STRIDE_S % SPREAD_S),
+		                 .tm_isdst = -1};
+		night = mktime(&tm);
+		if (night < 0 || night >= last_s + PAUSE_S)
+			return night;
+	}
+}
+
+static bool is_due(const struct host *h)
+{
+	const uint64_t now_s = clock_real_ns() / 1000000000u;
+	struct wire_backup_report report;
+	struct backup_plan plan;
+	struct rfs_err err;
+	uint64_t last_s;
+
+	host_backups_read_report(h, &report);
+	if (host_backups_load(h, &plan, &err) != 0) /* the job will report the error */
+		plan.enabled_s = report.enabled_s;
+	buf_free(&plan.recipients);
+	last_s = report.tried_s > plan.enabled_s ? report.tried_s : plan.enabled_s;
+	if (plan.enabled_s == 0)
+		return false;
+	/* If the clock was set back, do not wait until it has caught up. */
+	return last_s > now_s + PAUSE_S || find_next_night(h, (time_t)last_s) <= (time_t)now_s;
+}
+
+static _Noreturn void execute_job(const struct host *h, pid_t parent)
+{
+	char path[PROCESS_PATH_MAX];
+	char *argv[] = {path,        "backups", "now", "--data-dir", (char *)h->data_dir,
+	                "--timeout", "60",      NULL};
+
+	process_find_program("raftctl", path);
+	(void)signal(SIGTERM, SIG_DFL);
+	if (prctl(PR_SET_PDEATHSIG, SIGTERM) == 0 && getppid() == parent)
+		(void)execvp(path, argv);
+	_exit(127);
+}
+
+void host_backup_start_if_due(const struct host *h)
+{
+	static uint64_t next_look_ms;
+	const pid_t parent = getpid();
+
+	if (!host_has_node(h) || clock_mono_ms() < next_look_ms)
+		return;
+	next_look_ms = clock_mono_ms() + LOOK_MS;
+	if (!is_due(h))
+		return;
+	next_look_ms += PAUSE_S * 1000ull; /* the job may be unable to record its attempt */
+	if (fork() == 0)                   /* supervisor_collect() waits for it */
+		execute_job(h, parent);
+}

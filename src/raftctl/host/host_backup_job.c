@@ -1,0 +1,128 @@
+/* Makes one daily backup. The source is the first of these that works: a majority of the nodes, the
+ * running node that has the most, or the directory of this host's stopped node. */
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
+#include "../../base/clock.h"
+#include "../data/backup_dir.h"
+#include "../data/backup_source.h"
+#include "host_backups.h"
+#include "host_cluster.h"
+
+struct job {
+	const struct host *host;
+	char maker[HOST_MAKER_BYTES];
+	struct backup_plan plan;
+	struct wire_backup_report report;
+	int dir_fd, running; /* both are locked; -1: not open */
+};
+
+const char *host_backup_maker(const struct host *h, char maker[HOST_MAKER_BYTES])
+{
+	(void)snprintf(maker, HOST_MAKER_BYTES, "%s@%s", h->cluster, h->name);
+	return maker;
+}
+
+/* Wait for another backup in the same directory, whose unfinished file this job would delete. */
+static int lock_dir(struct job *j, struct rfs_err *err)
+{
+	if (host_backups_load(j->host, &j->plan, err) != 0 ||
+	    host_backups_make_default_dir(j->host, &j->plan, err) != 0)
+		return err->code;
+	j->dir_fd = open(j->plan.dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (j->dir_fd < 0)
+		return host_errno(err, "open", j->plan.dir);
+	(void)flock(j->dir_fd, LOCK_EX); /* some network file systems cannot lock directories */
+	return host_check_interrupt(err);
+}
+
+/* `dir` is the directory of this host's node. */
+static int choose_source(struct ctl *client, const char *dir, struct backup_source *from,
+                         struct rfs_err *err)
+{
+	struct rfs_err why = {0};
+
+	if (backup_source_ask_majority(from, client) == 0 ||
+	    backup_source_ask_nodes(from, client, &why) == 0)
+		return 0;
+	if (ctl_exit_of(why.code) == CTL_REFUSED) /* this host's data gets no more changes */
+		return rfs_err_set(err, why.code, "%s", why.msg);
+	*from = (struct backup_source){.stopped_dir = dir, .without_majority = true};
+	return host_check_interrupt(err);
+}
+
+static int write_backup(struct job *j, struct ctl *client, struct backup_name *name,
+                        struct rfs_err *err)
+{
+	struct backup_output to = {.recipients = &j->plan.recipients, .spares_disk = true};
+	char dir[PATH_MAX], path[sizeof(j->report.file)], size[32];
+	struct backup_source from = {0};
+
+	if (choose_source(client, host_node_path(j->host, dir), &from, err) != 0)
+		return err->code;
+	name->without_majority = from.without_majority;
+	name->is_encrypted = j->plan.recipients.len > 0;
+	backup_name_format(name, j->maker, j->report.tried_s);
+	_Static_assert(sizeof(path) >= sizeof(j->plan.dir) + sizeof(name->text), "the path fits");
+	(void)snprintf(path, sizeof(path), "%s/%s", j->plan.dir, name->text);
+	to.path = path;
+	if (backup_source_copy(&from, client, &to, err) != 0)
+		return err->code;
+	j->report.good_s = j->report.tried_s;
+	j->report.is_encrypted = name->is_encrypted;
+	j->report.without_majority = name->without_majority;
+	memcpy(j->report.file, path, sizeof(path));
+	progress_format_bytes(to.bytes, size, sizeof(size));
+	host_print_step("wrote and checked %s (%s)", path, size);
+	backup_source_warn(&from, j->host->ctl, &to);
+	return 0;
+}
+
+static int run_job(struct job *j, struct rfs_err *err)
+{
+	struct backup_name name = {0};
+	struct ctl *client;
+	int rc;
+
+	/* A full disk may have no room for the report until the unfinished files are deleted. */
+	if (backup_dir_delete_partial(j->plan.dir, j->maker, err) != 0)
+		return err->code;
+	(void)snprintf(j->report.error, sizeof(j->report.error),
+	               "the backup was killed, or the host has stopped");
+	(void)host_backups_write_report(j->host, &j->report, &j->running, err);
+	client = host_connect(j->host, err);
+	if (client == NULL)
+		return err->code;
+	rc = write_backup(j, client, &name, err);
+	ctl_free_second(j->host->ctl, client);
+	return rc != 0 ? rc : backup_dir_prune(j->plan.dir, j->maker, &name, j->plan.keep, err);
+}
+
+int host_backup_run(const struct host *h, struct rfs_err *err)
+{
+	struct job j = {.host = h, .dir_fd = -1, .running = -1};
+	struct wire_backup_report now;
+	struct rfs_err unreported = {0};
+	int rc = lock_dir(&j, err);
+
+	(void)host_backup_maker(h, j.maker);
+	host_backups_read_report(h, &j.report);
+	j.report.tried_s = clock_real_ns() / 1000000000u;
+	if (j.plan.dir[0] != '\0')
+		j.report.enabled_s = j.plan.enabled_s;
+	if (rc == 0)
+		rc = run_job(&j, err);
+	host_backups_read_report(h, &now);
+	if (j.running >= 0) /* the backups may have been turned on or off meanwhile */
+		j.report.enabled_s = now.enabled_s;
+	(void)snprintf(j.report.error, sizeof(j.report.error), "%s", rc != 0 ? err->msg : "");
+	if (host_backups_write_report(h, &j.report, NULL, &unreported) != 0 && rc == 0)
+		rc = rfs_err_set(err, unreported.code, "cannot report the backup to the node: %s",
+		                 unreported.msg);
+	(void)close(j.running);
+	(void)close(j.dir_fd);
+	buf_free(&j.plan.recipients);
+	return rc;
+}

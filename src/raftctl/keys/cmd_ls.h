@@ -1,0 +1,10 @@
+/* The output of `raftctl ls`, for other commands that list files. */
+#ifndef RFS_RAFTCTL_KEYS_CMD_LS_H
+#define RFS_RAFTCTL_KEYS_CMD_LS_H
+
+#include "list_dir.h"
+
+/* Print one line for each file, or with --json an array. `detailed`: as with -l. */
+void ctl_print_dir(const struct ctl *ctl, const struct ctl_dir *d, bool detailed);
+
+#endif
