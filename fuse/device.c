@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+#include "core/messages.h"
 #include "../src/base/clock.h"
 #include "../src/base/log.h"
 
@@ -103,7 +104,7 @@ static bool read_requests(struct linux_mount *m)
 			log_warn("%s: cannot read requests from /dev/fuse: %s", m->core.mountpoint,
 			         rfs_strerror(n));
 		if (n > 0)
-			fuse_session_process_buf(m->session, &m->device.request);
+			messages_process(&m->core, m->session, m->device.request.mem, (size_t)n);
 		else if (n != -EINTR)
 			return false;
 	}

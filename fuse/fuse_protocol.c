@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/uio.h>
 #include <unistd.h>
+#include "core/messages.h"
 #include "core/ops.h"
 #include "device.h"
 #include "../src/base/log.h"
@@ -101,17 +102,38 @@ void protocol_choose_features(struct fuse_protocol *p, struct fuse_conn_info *co
 	conn->time_gran = 1;
 }
 
-/* Store the features that the kernel offers in its INIT request. */
-static void read_init_request(struct fuse_protocol *p, const struct fuse_in_header *head, size_t n)
+/* Store the INIT request, and the features that the kernel offers in it. */
+static void read_init_request(struct fuse_protocol *p, const void *request, size_t n)
 {
+	struct fuse_in_header head;
 	struct fuse_init_in in = {0};
 
-	n -= sizeof(*head);
-	memcpy(&in, head + 1, n < sizeof(in) ? n : sizeof(in));
-	p->init_unique = head->unique;
+	p->init_len = (uint32_t)(n < sizeof(p->init) ? n : sizeof(p->init));
+	memcpy(p->init, request, p->init_len);
+	memcpy(&head, request, sizeof(head));
+	n -= sizeof(head);
+	memcpy(&in, (const uint8_t *)request + sizeof(head), n < sizeof(in) ? n : sizeof(in));
+	p->init_unique = head.unique;
 	p->offered = in.flags;
 	if ((in.flags & FUSE_INIT_EXT) != 0)
 		p->offered |= (uint64_t)in.flags2 << 32;
+}
+
+bool protocol_inherit_init(struct fuse_protocol *p, const void *request, size_t n)
+{
+	struct fuse_in_header head;
+
+	if (n < sizeof(head) + offsetof(struct fuse_init_in, flags2) || n > sizeof(p->init))
+		return false;
+	memcpy(&head, request, sizeof(head));
+	read_init_request(p, request, n);
+	p->repeats_init = true;
+	return head.opcode == FUSE_INIT && head.unique != 0;
+}
+
+void protocol_repeat_init(struct linux_mount *m)
+{
+	messages_process(&m->core, m->session, m->protocol.init, m->protocol.init_len);
 }
 
 static void change_init_reply(const struct fuse_protocol *p, struct fuse_init_out *out)
@@ -177,9 +199,12 @@ static ssize_t session_writev(int fd, struct iovec *iov, int count, void *userda
 	struct fuse_protocol *p = &m->protocol;
 	struct fuse_out_header *head = iov[0].iov_base;
 
+	messages_note_reply(&m->core, head->unique);
 	if (p->init_unique == 0 || head->unique != p->init_unique)
 		return device_write_reply(m, iov, count);
 	p->init_unique = 0;
+	if (p->repeats_init)
+		return head->len;
 	if (p->too_old)
 		return refuse_init(fd, head);
 	if (head->error == 0 && count == 2 && iov[1].iov_len == sizeof(struct fuse_init_out))
@@ -190,11 +215,11 @@ static ssize_t session_writev(int fd, struct iovec *iov, int count, void *userda
 	return writev(fd, iov, count);
 }
 
-int protocol_install(struct fuse_session *se)
+int protocol_install(struct fuse_session *se, int device)
 {
 	static const struct fuse_custom_io io = {.writev = session_writev, .read = session_read};
 
-	return fuse_session_custom_io(se, &io, fuse_session_fd(se));
+	return fuse_session_custom_io(se, &io, device);
 }
 
 bool protocol_prune(struct fuse_session *se, const struct buf *inos)

@@ -17,7 +17,12 @@ void protocol_raise_page_limit(struct fuse_protocol *p);
 void protocol_choose_features(struct fuse_protocol *p, struct fuse_conn_info *conn);
 
 /* Called after mounting: from now on, convert the FUSE messages that libfuse does not know. */
-int protocol_install(struct fuse_session *se);
+int protocol_install(struct fuse_session *se, int device);
+
+/* The kernel sends INIT only once, but libfuse needs it in each process. Store the request of an
+ * earlier process (false: it is invalid), and later pass it to libfuse. */
+bool protocol_inherit_init(struct fuse_protocol *p, const void *request, size_t n);
+void protocol_repeat_init(struct linux_mount *m);
 
 /* Ask the kernel to drop the inodes `inos` (an array of uint64_t) from its cache, with their names,
  * unless processes use them. False: the kernel is older than Linux 6.18.

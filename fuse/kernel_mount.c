@@ -51,7 +51,7 @@ static const struct {
 #define FLAG_NAMES    (sizeof(flag_names) / sizeof(flag_names[0]))
 #define FLAGS_DEFAULT ((unsigned long)(MS_NOSUID | MS_NODEV)) /* as in libfuse */
 
-static unsigned long mount_flags(const struct mount_options *o)
+unsigned long kernel_mount_flags(const struct mount_options *o)
 {
 	char *copy = mem_strdup((const char *)o->kernel.data), *rest = NULL;
 	unsigned long flags = FLAGS_DEFAULT;
@@ -71,7 +71,8 @@ static unsigned long mount_flags(const struct mount_options *o)
 
 static bool can_libfuse_mount(const struct mount_options *o)
 {
-	return (mount_flags(o) & MS_NOSYMFOLLOW) == 0 || fuse_version() >= LIBFUSE_NOSYMFOLLOW;
+	return (kernel_mount_flags(o) & MS_NOSYMFOLLOW) == 0 ||
+	       fuse_version() >= LIBFUSE_NOSYMFOLLOW;
 }
 
 /* Write the device name for /proc/mounts. If the mount comes from fstab, it must be the name in
@@ -114,7 +115,7 @@ static void put_escaped_labels(struct buf *out, const struct mount_options *o)
 char *kernel_mount_options(const struct kernel_mount *s, bool has_selinux)
 {
 	const struct mount_options *o = s->options;
-	const unsigned long flags = can_libfuse_mount(o) ? mount_flags(o) : FLAGS_DEFAULT;
+	const unsigned long flags = can_libfuse_mount(o) ? kernel_mount_flags(o) : FLAGS_DEFAULT;
 	char source[SOURCE_BYTES];
 	struct buf out = {0};
 
@@ -148,7 +149,8 @@ static int call_mount(int fd, const struct kernel_mount *s, struct rfs_err *err)
 	           getgid(), kernel_has_selinux() ? (const char *)s->options->labels.data : "");
 	put_fuse_options(&data, s->options);
 	buf_put_u8(&data, 0);
-	if (mount(source, s->mountpoint, "fuse.raftfs", mount_flags(s->options), data.data) != 0)
+	if (mount(source, s->mountpoint, "fuse.raftfs", kernel_mount_flags(s->options),
+	          data.data) != 0)
 		rc = rfs_err_set(err, -errno, "%s", rfs_strerror(-errno));
 	buf_free(&data);
 	return rc;

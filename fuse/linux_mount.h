@@ -15,6 +15,9 @@ struct fuse_protocol {
 	bool too_old; /* the kernel does not support -o acl */
 	uint64_t init_unique; /* id of the unanswered INIT request; 0: none */
 	uint64_t offered;     /* the kernel's feature flags; flags2 in the upper half */
+	bool repeats_init;    /* the kernel has got its reply from an earlier process */
+	uint64_t init[32];    /* the INIT request */
+	uint32_t init_len;    /* in bytes; 0: it has not come yet */
 	unsigned pages;       /* the largest request that the kernel allows, in pages */
 };
 
@@ -59,6 +62,8 @@ struct linux_mount {
 	struct submounts submounts;
 	struct available *available; /* NULL: another read mode */
 	struct notify *notify;       /* NULL: without -o notify */
+
+	struct reader saved_requests; /* from mount_adopt() to mount_serve() */
 
 	uv_timer_t stop_timer;
 	uv_work_t unmount_work;

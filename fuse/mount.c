@@ -1,4 +1,4 @@
-/* Mounts the shared directory, and unmounts it. */
+/* Mounts the shared directory or continues the mount of another process, and unmounts it. */
 #include "mount.h"
 
 #include <errno.h>
@@ -6,11 +6,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 #include "available/available.h"
 #include "core/core.h"
 #include "core/ops.h"
 #include "core/request.h"
+#include "core/resume.h"
+#include "core/saved_core.h"
 #include "device.h"
 #include "fuse_protocol.h"
 #include "kernel_mount.h"
@@ -21,8 +25,10 @@
 #include "../src/base/clock.h"
 #include "../src/base/log.h"
 #include "../src/base/mem.h"
+#include "../src/client/handover.h"
 
-#define STOP_GRACE_MS 2000u /* when the mount stops, unanswered requests get this time */
+#define STOP_GRACE_MS      2000u /* when the mount stops, unanswered requests get this time */
+#define FUSE_DEVICE_NUMBER makedev(10, 229)
 
 /* The last warning or error of libfuse. If mounting fails, only this message says why. */
 static char libfuse_message[256];
@@ -196,53 +202,8 @@ void mount_update_available(struct mount *m)
 
 /* ---- starting ---- */
 
-static int session_start(struct linux_mount *m, const struct mount_settings *s, struct rfs_err *err)
-{
-	const struct kernel_mount kernel = {s->options, s->cluster, s->mountpoint};
-	char *options = kernel_mount_options(&kernel, kernel_has_selinux());
-	struct fuse_lowlevel_ops ops = mount_operations;
-	char *argv[] = {"raftfs", "-o", options, NULL};
-	struct fuse_args args = FUSE_ARGS_INIT(3, argv);
-	struct rfs_err why = {0};
-	int rc = 0;
-
-	fuse_set_log_func(on_libfuse_log);
-	libfuse_message[0] = '\0';
-	ops.init = op_init;
-	if (s->options->notify)
-		notify_wrap_operations(&ops);
-	m->session = fuse_session_new(&args, &ops, sizeof(ops), m);
-	fuse_opt_free_args(&args);
-	if (m->session == NULL)
-		rc = rfs_err_set(err, -EINVAL, "libfuse rejects the mount options %s: %s", options,
-		                 libfuse_message);
-	free(options);
-	if (rc != 0)
-		return rc;
-	protocol_raise_page_limit(&m->protocol);
-	rc = kernel_mount(m->session, &kernel, &why);
-	if (rc != 0) {
-		const char *reason = why.code != 0 ? why.msg : libfuse_message;
-
-		(void)rfs_err_set(err, rc, "cannot mount at %s%s%s", s->mountpoint,
-		                  reason[0] != '\0' ? ": " : "", reason);
-		fuse_session_destroy(m->session);
-		return rc;
-	}
-	m->mount_id = mountpoint_id(s->mountpoint);
-	rc = protocol_install(m->session);
-	if (rc == 0)
-		rc = device_open(m, on_session_ended);
-	if (rc != 0) {
-		(void)mountpoint_detach(s->mountpoint, m->mount_id);
-		end_fuse_session(m);
-		return rfs_err_set(err, rc, "cannot use /dev/fuse: %s", rfs_strerror(rc));
-	}
-	return 0;
-}
-
-int mount_start(struct mount **out, uv_loop_t *loop, struct client *c,
-                const struct mount_settings *s, struct rfs_err *err)
+static struct linux_mount *mount_new(uv_loop_t *loop, struct client *c,
+                                     const struct mount_settings *s)
 {
 	struct linux_mount *m = mem_zalloc(sizeof(*m));
 	const struct mount_setup setup = {.shell = &linux_shell,
@@ -257,27 +218,225 @@ int mount_start(struct mount **out, uv_loop_t *loop, struct client *c,
 	                                  .uid = geteuid(),
 	                                  .gid = getegid(),
 	                                  .kernel_drops_names = submounts_kernel_drops_names()};
-	int rc;
 
 	m->loop = loop;
 	m->available = s->available;
 	m->protocol.acl = s->options->acl;
 	m->on_ended = s->on_ended;
 	m->ctx = s->ctx;
-	rc = session_start(m, s, err);
+	mount_init(&m->core, &setup);
+	return m;
+}
+
+static int create_session(struct linux_mount *m, const struct kernel_mount *kernel,
+                          struct rfs_err *err)
+{
+	char *options = kernel_mount_options(kernel, kernel_has_selinux());
+	struct fuse_lowlevel_ops ops = mount_operations;
+	char *argv[] = {"raftfs", "-o", options, NULL};
+	struct fuse_args args = FUSE_ARGS_INIT(3, argv);
+	int rc = 0;
+
+	fuse_set_log_func(on_libfuse_log);
+	libfuse_message[0] = '\0';
+	ops.init = op_init;
+	if (kernel->options->notify)
+		notify_wrap_operations(&ops);
+	m->session = fuse_session_new(&args, &ops, sizeof(ops), m);
+	fuse_opt_free_args(&args);
+	if (m->session == NULL)
+		rc = rfs_err_set(err, -EINVAL, "libfuse rejects the mount options %s: %s", options,
+		                 libfuse_message);
+	free(options);
+	return rc;
+}
+
+static int open_device(struct linux_mount *m, int device)
+{
+	int rc = protocol_install(m->session, device);
+
+	return rc == 0 ? device_open(m, on_session_ended) : rc;
+}
+
+/* After an error, m->session is destroyed. */
+static int mount_session(struct linux_mount *m, const struct kernel_mount *kernel,
+                         struct rfs_err *err)
+{
+	struct rfs_err why = {0};
+	int rc;
+
+	protocol_raise_page_limit(&m->protocol);
+	rc = kernel_mount(m->session, kernel, &why);
+	if (rc != 0) {
+		const char *reason = why.code != 0 ? why.msg : libfuse_message;
+
+		(void)rfs_err_set(err, rc, "cannot mount at %s%s%s", kernel->mountpoint,
+		                  reason[0] != '\0' ? ": " : "", reason);
+		fuse_session_destroy(m->session);
+		return rc;
+	}
+	m->mount_id = mountpoint_id(kernel->mountpoint);
+	rc = open_device(m, fuse_session_fd(m->session));
+	if (rc != 0) {
+		(void)mountpoint_detach(kernel->mountpoint, m->mount_id);
+		end_fuse_session(m);
+		return rfs_err_set(err, rc, "cannot use /dev/fuse: %s", rfs_strerror(rc));
+	}
+	return 0;
+}
+
+static void begin_core(struct linux_mount *m)
+{
+	(void)uv_timer_init(m->loop, &m->stop_timer);
+	m->stop_timer.data = m->unmount_work.data = m;
+	m->n_handles = 1 + SHELL_HANDLES + DEVICE_HANDLES;
+	shell_open(m);
+	mount_begin(&m->core);
+}
+
+static void start_notify(struct linux_mount *m)
+{
+	if (!m->core.options->notify) {
+		m->core.notify_counts = (struct notify_counts){0};
+		return;
+	}
+	m->notify = notify_start(&m->core);
+	m->n_handles++;
+}
+
+int mount_start(struct mount **out, uv_loop_t *loop, struct client *c,
+                const struct mount_settings *s, struct rfs_err *err)
+{
+	const struct kernel_mount kernel = {s->options, s->cluster, s->mountpoint};
+	struct linux_mount *m = mount_new(loop, c, s);
+	int rc = create_session(m, &kernel, err);
+
+	if (rc == 0)
+		rc = mount_session(m, &kernel, err);
 	if (rc != 0) {
 		free(m);
 		return rc;
 	}
-	(void)uv_timer_init(loop, &m->stop_timer);
-	m->stop_timer.data = m->unmount_work.data = m;
-	m->n_handles = 1 + SHELL_HANDLES + DEVICE_HANDLES;
-	shell_open(m);
-	mount_init(&m->core, &setup);
-	if (s->options->notify) {
-		m->notify = notify_start(&m->core);
-		m->n_handles++;
-	}
+	begin_core(m);
+	start_notify(m);
 	*out = &m->core;
 	return 0;
+}
+
+/* ---- continuing the mount of another process ---- */
+
+static bool is_fuse_device(int fd)
+{
+	struct stat st;
+
+	return fstat(fd, &st) == 0 && S_ISCHR(st.st_mode) && st.st_rdev == FUSE_DEVICE_NUMBER;
+}
+
+/* After an error, m->session does not exist. */
+static int load_mount(struct linux_mount *m, const struct kernel_mount *kernel,
+                      const struct saved_mount *saved, struct rfs_err *err)
+{
+	int rc = saved_mount_check_options(saved, kernel->options, kernel->cluster, err);
+
+	if (rc == 0 && !protocol_inherit_init(&m->protocol, saved->init, saved->init_len))
+		rc = rfs_err_set(err, RFS_ECORRUPT, "the state has no valid INIT request");
+	if (rc == 0)
+		rc = create_session(m, kernel, err);
+	if (rc != 0 || saved->core == NULL)
+		return rc;
+	rc = saved_core_load(&m->core, saved->core, saved->core_len, &m->saved_requests, err);
+	if (rc != 0)
+		fuse_session_destroy(m->session);
+	return rc;
+}
+
+int mount_adopt(struct mount **out, uv_loop_t *loop, struct client *c,
+                const struct mount_settings *s, int device, const struct saved_mount *saved,
+                struct rfs_err *err)
+{
+	const struct kernel_mount kernel = {s->options, s->cluster, s->mountpoint};
+	struct linux_mount *m = mount_new(loop, c, s);
+	int rc = is_fuse_device(device)
+	                 ? load_mount(m, &kernel, saved, err)
+	                 : rfs_err_set(err, -EBADF, "the descriptor is not one of /dev/fuse");
+
+	if (rc != 0) {
+		mount_free(&m->core);
+		free(m);
+		return rc;
+	}
+	m->mount_id = (int)saved->mount_id;
+	rfs_check(open_device(m, device) == 0);
+	begin_core(m);
+	protocol_repeat_init(m);
+	if (m->available != NULL && saved->stale)
+		available_assume_stale(m->available, (time_t)saved->stale_since_s);
+	*out = &m->core;
+	return 0;
+}
+
+void mount_serve(struct mount *core)
+{
+	struct linux_mount *m = linux_mount_of(core);
+
+	client_await_session(core->client, false);
+	start_notify(m);
+	if (m->available != NULL)
+		mount_update_available(core);
+	resume_requests(core, m->session, m->saved_requests);
+	m->saved_requests = (struct reader){0};
+}
+
+/* ---- saving ---- */
+
+int mount_device(const struct mount *m)
+{
+	return fuse_session_fd(linux_mount_of(m)->session);
+}
+
+static void begin_saving(const struct linux_mount *m, struct buf *state)
+{
+	struct saved_mount s = {.init = (const uint8_t *)m->protocol.init,
+	                        .init_len = m->protocol.init_len,
+	                        .mount_id = m->mount_id,
+	                        .root = m->core.view.root,
+	                        .at = m->core.at,
+	                        .stale = m->core.stale,
+	                        .stale_since_s = m->core.stale_since_s};
+
+	if (m->available != NULL && !available_knows_root(m->available))
+		s.root = 0;
+	saved_mount_begin(state, &s, m->core.options, m->core.cluster);
+}
+
+bool mount_save_connection(const struct mount *core, struct buf *state)
+{
+	const struct linux_mount *m = linux_mount_of(core);
+
+	if (m->protocol.init_len == 0)
+		return false;
+	begin_saving(m, state);
+	saved_mount_finish(state);
+	return true;
+}
+
+void mount_save(const struct mount *m, struct buf *state)
+{
+	begin_saving(linux_mount_of(m), state);
+	saved_core_write(m, state);
+	saved_mount_finish(state);
+}
+
+void mount_prepare_save(struct mount *m, void (*done)(void *ctx, bool ok), void *ctx)
+{
+	if (linux_mount_of(m)->notify != NULL)
+		notify_suspend(linux_mount_of(m)->notify, done, ctx);
+	else
+		done(ctx, true);
+}
+
+void mount_continue(struct mount *m)
+{
+	if (linux_mount_of(m)->notify != NULL)
+		notify_continue(linux_mount_of(m)->notify);
 }

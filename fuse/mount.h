@@ -8,6 +8,7 @@
  *
  *   start/             the program raftfs: starts a node, the client and the mount
  *   mount.c            mounts and unmounts
+ *   saved_mount.c      describes the mount for the next process; memory_file.c carries that
  *   shell.c            gives the core its clocks and timers, and passes on its questions
  *   notify/            `-o notify`: inotify and fanotify report changes by other mounts
  *   available/         `-o read=available`: answers reads while there is no quorum
@@ -27,6 +28,8 @@
  * The core:
  *
  *   core.c             starts and ends the core, and lists its operations for libfuse
+ *   saved_core.c       saves and loads the core, as the records of records.c; resume.c moves the
+ *                      unanswered requests, and messages.c keeps them as the kernel has sent them
  *   ops_*.c            the operations of the file system: ops_meta.c lookups and attributes,
  *                      ops_name.c creating, removing and renaming, ops_data.c files, ops_read.c,
  *                      ops_range.c, ops_dir.c listings, ops_xattr.c, ops_lock.c
@@ -65,6 +68,7 @@
 #include <stdint.h>
 #include <uv.h>
 #include "options.h"
+#include "saved_mount.h"
 #include "../src/base/err.h"
 #include "../src/client/client.h"
 
@@ -94,5 +98,28 @@ void mount_update_available(struct mount *m);
 
 /* Unmount. Unanswered requests have 2 seconds to end. Calls `stopped` after `m` was freed. */
 void mount_stop(struct mount *m, void (*stopped)(void *ctx), void *ctx);
+
+/* ---- moving the mount to another process (docs/internals/handover.md) ---- */
+
+/* End the notifier of -o notify, because the next process would take its calls for real changes.
+ * `done` is called once, perhaps at once, unless mount_stop() comes first. mount_continue() undoes
+ * this, and must follow if `ok` is false. */
+void mount_prepare_save(struct mount *m, void (*done)(void *ctx, bool ok), void *ctx);
+void mount_continue(struct mount *m);
+
+/* Write the whole state into the empty buffer `state` (saved_mount.h). This changes nothing. But once
+ * another process serves with that state, this process must exit without running its loop again. */
+void mount_save(const struct mount *m, struct buf *state);
+/* The same without files, locks and session. False: the kernel has not begun the session yet. */
+bool mount_save_connection(const struct mount *m, struct buf *state);
+int mount_device(const struct mount *m); /* the descriptor of /dev/fuse */
+
+/* Like mount_start(), but continue a saved mount, and take its `device`. Neither the kernel nor the
+ * cluster notices that before mount_serve(), which must follow in the same event unless the process
+ * exits. Borrows the bytes of `saved` until then. After an error, `c` and `device` are unchanged. */
+int mount_adopt(struct mount **out, uv_loop_t *loop, struct client *c,
+                const struct mount_settings *s, int device, const struct saved_mount *saved,
+                struct rfs_err *err);
+void mount_serve(struct mount *m);
 
 #endif

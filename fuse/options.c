@@ -19,6 +19,9 @@ const char options_help[] =
         "                     answers in time, raftfs exits with 3, and the node and the\n"
         "                     mount wait for a quorum in the background.\n"
         "  -f                 stay in the foreground and log to stderr\n"
+        "  --take-over        replace the raftfs that serves MOUNTPOINT; programs keep their\n"
+        "                     files and locks. Without --cluster, --id and -o, its\n"
+        "                     arguments are used again.\n"
         "  --check            only check the options, the cluster file and the certificate\n"
         "  --log-level LEVEL  error, warn, info (default) or debug\n"
         "  --help, --version\n"
@@ -72,15 +75,21 @@ const char options_help[] =
         "  /etc/raftfs/cluster.toml  /mnt/raft  raftfs  _netdev,nofail,allow_other  0 0\n"
         "\n"
         "exit status: 0 mounted; 2 wrong usage or configuration; 3 no quorum answered in\n"
-        "time; 4 refused (identity, permission, node in use); 32 the mount failed\n";
+        "time; 4 refused (identity, permission, node in use); 5 not taken over, the old\n"
+        "process continues; 6 no raftfs that can hand over; 32 the mount failed\n";
 
-enum { ARG_CLUSTER = 256, ARG_ID, ARG_LEVEL, ARG_CHECK, ARG_HELP, ARG_VERSION };
+enum { ARG_CLUSTER = 256, ARG_ID, ARG_LEVEL, ARG_CHECK, ARG_TAKE_OVER, ARG_HELP, ARG_VERSION };
 
 static const struct option long_options[] = {
-        {"cluster", required_argument, NULL, ARG_CLUSTER}, {"id", required_argument, NULL, ARG_ID},
-        {"log-level", required_argument, NULL, ARG_LEVEL}, {"foreground", no_argument, NULL, 'f'},
-        {"check", no_argument, NULL, ARG_CHECK},           {"help", no_argument, NULL, ARG_HELP},
-        {"version", no_argument, NULL, ARG_VERSION},       {NULL, 0, NULL, 0},
+        {"cluster", required_argument, NULL, ARG_CLUSTER},
+        {"id", required_argument, NULL, ARG_ID},
+        {"log-level", required_argument, NULL, ARG_LEVEL},
+        {"foreground", no_argument, NULL, 'f'},
+        {"check", no_argument, NULL, ARG_CHECK},
+        {"help", no_argument, NULL, ARG_HELP},
+        {"version", no_argument, NULL, ARG_VERSION},
+        {"take-over", no_argument, NULL, ARG_TAKE_OVER},
+        {NULL, 0, NULL, 0},
 };
 
 /* Returns the option that getopt_long() has just read or refused, such as "-x" or "--word". */
@@ -97,6 +106,7 @@ static const char *current_option(char *const argv[], char letter[3])
 
 static int parse_option(struct mount_options *o, int which, const char *word, struct rfs_err *err)
 {
+	o->describes_mount |= which == ARG_CLUSTER || which == ARG_ID || which == 'o';
 	switch (which) {
 	case ARG_CLUSTER: o->cluster = optarg; return 0;
 	case ARG_ID: return options_parse_id(o, "--id ", optarg, err);
@@ -107,6 +117,7 @@ static int parse_option(struct mount_options *o, int which, const char *word, st
 		return rfs_err_set(err, -EINVAL,
 		                   "--log-level %s: must be error, warn, info or debug", optarg);
 	case ARG_CHECK: o->check = true; return 0;
+	case ARG_TAKE_OVER: o->take_over = true; return 0;
 	case ARG_HELP: o->help = true; return 0;
 	case ARG_VERSION: o->version = true; return 0;
 	case 'f': o->foreground = true; return 0;

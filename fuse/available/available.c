@@ -147,6 +147,18 @@ struct available_state available_state(const struct available *a)
 	return a->state;
 }
 
+bool available_knows_root(const struct available *a)
+{
+	return a->root_lookup == NULL;
+}
+
+void available_assume_stale(struct available *a, time_t since_s)
+{
+	quorum_assume_lost(a->monitor);
+	if (a->state.stale)
+		a->state.stale_since_s = since_s;
+}
+
 bool available_has_copy(const struct available *a)
 {
 	return a->saver != NULL;
@@ -260,7 +272,7 @@ static int open_saved_copy(struct available *a, uv_loop_t *loop, struct rfs_err 
 	buf_put_u8(&nodes, 0);
 	origin.nodes = (const char *)nodes.data;
 	rc = saver_open(&a->saver, loop, s->client, dir, &origin,
-	                (uint64_t)s->options->saved_max_mib << 20, err);
+	                (uint64_t)s->options->saved_max_mib << 20, s->is_inherited, err);
 	buf_free(&nodes);
 	free(dir);
 	return rc;
@@ -282,12 +294,12 @@ int available_start(struct available **out, uv_loop_t *loop, const struct availa
 		                      "cannot use the saved copy's directory (set -o saved=DIR)");
 	}
 	a->monitor = quorum_start(loop, s->client, s->options->patience_ms, on_quorum_change, a);
-	if (s->options->subdir != NULL) {
+	if (s->options->subdir != NULL && s->root == 0) {
 		a->root_lookup = look_up_subdir(a, s->client, on_subdir_found);
 	} else {
-		a->state.root = FS_ROOT_INO;
+		a->state.root = s->root != 0 ? s->root : FS_ROOT_INO;
 		if (a->saver != NULL)
-			saver_follow(a->saver, FS_ROOT_INO);
+			saver_follow(a->saver, a->state.root);
 	}
 	*out = a;
 	return 0;

@@ -27,6 +27,8 @@ struct available_settings {
 	/* Borrowed during available_start(): */
 	const struct client_opts *client_opts; /* those of `client` */
 	const char *mountpoint;
+	bool is_inherited; /* another process has made the mount, and may still use the saved copy */
+	uint64_t root;     /* the inode that it has found for subdir=; or 0 */
 	/* Called when the result of available_state() has changed. */
 	void (*on_change)(void *ctx);
 	/* Called if a quorum answers that subdir= is not a directory. `res` is that answer. */
@@ -57,6 +59,9 @@ struct available_state {
 	uint64_t root;
 };
 struct available_state available_state(const struct available *a);
+bool available_knows_root(const struct available *a); /* a quorum has confirmed state.root */
+/* The previous process had no quorum. Become stale at once, unless a quorum has answered this one. */
+void available_assume_stale(struct available *a, time_t since_s);
 bool available_has_copy(const struct available *a); /* if not, the source is the local node */
 
 enum available_route available_route(const struct available *a, const struct fs_op *op);

@@ -4,6 +4,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
@@ -18,12 +19,15 @@
 #define FORMAT_MIN    2u
 #define HEAD_BYTES    8u         /* of a record */
 #define SLACK_BYTES   (1u << 20) /* extra growth allowed before the file is rewritten */
+#define LOCK_TRIES    500u
+#define LOCK_EVERY_MS 10
 
 enum { RECORD_HEADER = 'H', RECORD_INODE = 'I', RECORD_PATCH = 'P', RECORD_COMMIT = 'C' };
 
 struct copy_file {
 	char *path; /* of the directory, for messages */
 	DIR *dir;
+	bool is_locked;
 	char *cluster, *subdir, *nodes; /* struct copy_origin */
 	FILE *out;                      /* NULL: the next update writes a new file */
 	uint64_t out_bytes;
@@ -49,7 +53,7 @@ static bool has_other_files(DIR *dir)
 	return false;
 }
 
-static int lock_private_dir(DIR *dir, const char *path, struct rfs_err *err)
+static int make_private(DIR *dir, const char *path, struct rfs_err *err)
 {
 	struct stat st;
 
@@ -57,8 +61,6 @@ static int lock_private_dir(DIR *dir, const char *path, struct rfs_err *err)
 		return rfs_err_set(err, -errno, "%s: %s", path, rfs_strerror(-errno));
 	if (st.st_uid != geteuid())
 		return rfs_err_set(err, -EPERM, "%s belongs to another user", path);
-	if (flock(dirfd(dir), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
-		return rfs_err_set(err, -EBUSY, "another mount uses %s", path);
 	if ((st.st_mode & 0077) == 0)
 		return 0;
 	/* Do not change the mode of a directory that others need, such as /tmp. */
@@ -73,8 +75,22 @@ static int lock_private_dir(DIR *dir, const char *path, struct rfs_err *err)
 	return 0;
 }
 
-int copy_file_open(struct copy_file **out, const char *dir, const struct copy_origin *origin,
-                   struct rfs_err *err)
+static int lock_dir(struct copy_file *f, unsigned tries, struct rfs_err *err)
+{
+	if (f->is_locked)
+		return 0;
+	while (flock(dirfd(f->dir), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
+		if (--tries == 0)
+			return rfs_err_set(err, -EBUSY, "another mount uses %s", f->path);
+		(void)poll(NULL, 0, LOCK_EVERY_MS);
+	}
+	f->is_locked = true;
+	(void)unlinkat(dirfd(f->dir), NEW_FILE_NAME, 0); /* a crash may have left it */
+	return 0;
+}
+
+int copy_file_inherit(struct copy_file **out, const char *dir, const struct copy_origin *origin,
+                      struct rfs_err *err)
 {
 	int rc = fsdir_make(dir, err);
 	DIR *opened;
@@ -84,12 +100,11 @@ int copy_file_open(struct copy_file **out, const char *dir, const struct copy_or
 	opened = opendir(dir);
 	if (opened == NULL)
 		return rfs_err_set(err, -errno, "cannot open %s: %s", dir, rfs_strerror(-errno));
-	rc = lock_private_dir(opened, dir, err);
+	rc = make_private(opened, dir, err);
 	if (rc != 0) {
 		(void)closedir(opened);
 		return rc;
 	}
-	(void)unlinkat(dirfd(opened), NEW_FILE_NAME, 0); /* a crash may have left it */
 	*out = mem_alloc(sizeof(**out));
 	**out = (struct copy_file){.path = mem_strdup(dir),
 	                           .dir = opened,
@@ -97,6 +112,22 @@ int copy_file_open(struct copy_file **out, const char *dir, const struct copy_or
 	                           .subdir = mem_strdup(origin->subdir),
 	                           .nodes = mem_strdup(origin->nodes)};
 	return 0;
+}
+
+int copy_file_open(struct copy_file **out, const char *dir, const struct copy_origin *origin,
+                   struct rfs_err *err)
+{
+	struct copy_file *f = NULL;
+	int rc = copy_file_inherit(&f, dir, origin, err);
+
+	if (f == NULL)
+		return rc;
+	rc = lock_dir(f, 1, err);
+	if (rc == 0)
+		*out = f;
+	else
+		copy_file_close(f);
+	return rc;
 }
 
 static void close_output(struct copy_file *f)
@@ -402,8 +433,11 @@ static bool can_append(const struct copy_file *f, const struct copy *c)
 int copy_file_store(struct copy_file *f, const struct copy *c, const uint64_t *changed, size_t n,
                     struct rfs_err *err)
 {
-	int rc = can_append(f, c) ? append_update(f, c, changed, n) : write_new_file(f, c);
+	int rc = lock_dir(f, LOCK_TRIES, err);
 
+	if (rc != 0)
+		return rc;
+	rc = can_append(f, c) ? append_update(f, c, changed, n) : write_new_file(f, c);
 	buf_free(&f->body);
 	if (rc == 0)
 		return 0;

@@ -23,7 +23,7 @@ struct quorum_monitor {
 	struct client_req *read; /* the read that tests for a quorum; NULL: none is running */
 	bool waiting;            /* the last read has not succeeded */
 	uint64_t silent_ms;      /* for how long the cluster has not answered */
-	bool lost;
+	bool lost, has_answered;
 
 	struct survey *survey; /* asks all nodes for their status; NULL: none is running */
 	bool surveyed;         /* a survey has finished since the cluster last answered */
@@ -93,6 +93,14 @@ void quorum_note_answer(struct quorum_monitor *q)
 	end_survey(q);
 }
 
+void quorum_assume_lost(struct quorum_monitor *q)
+{
+	if (q->lost || q->has_answered)
+		return;
+	q->lost = true;
+	q->cb(q->ctx, true);
+}
+
 static void on_quorum_tick(uv_timer_t *t);
 
 static void on_quorum_read(void *ctx, const struct fs_result *res)
@@ -103,6 +111,7 @@ static void on_quorum_read(void *ctx, const struct fs_result *res)
 	if (res->index == 0) /* no state machine has answered */
 		return;
 	q->waiting = false;
+	q->has_answered = true;
 	quorum_note_answer(q);
 	(void)uv_timer_start(&q->timer, on_quorum_tick, READ_EVERY_MS, TICK_MS);
 	if (q->lost) {

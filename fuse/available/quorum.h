@@ -29,4 +29,7 @@ void quorum_stop(struct quorum_monitor *q);
  * can wait behind such requests for a long time. */
 void quorum_note_answer(struct quorum_monitor *q);
 
+/* Report the quorum as lost now, unless it has answered this monitor. */
+void quorum_assume_lost(struct quorum_monitor *q);
+
 #endif

@@ -481,12 +481,13 @@ static void begin_update(uv_timer_t *timer)
 /* ---- opening and closing ---- */
 
 int saver_open(struct saver **out, uv_loop_t *loop, struct client *c, const char *dir,
-               const struct copy_origin *origin, uint64_t bytes_max, struct rfs_err *err)
+               const struct copy_origin *origin, uint64_t bytes_max, bool is_inherited,
+               struct rfs_err *err)
 {
 	struct rfs_err load_err = {0};
 	struct copy_file *file;
 	struct saver *s;
-	int rc = copy_file_open(&file, dir, origin, err);
+	int rc = (is_inherited ? copy_file_inherit : copy_file_open)(&file, dir, origin, err);
 
 	if (rc != 0)
 		return rc;

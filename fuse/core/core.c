@@ -2,6 +2,7 @@
 #include "core.h"
 
 #include "in_use.h"
+#include "messages.h"
 #include "ops.h"
 #include "pages.h"
 #include "request.h"
@@ -35,7 +36,7 @@ const struct fuse_lowlevel_ops mount_operations = {
         .getlk = op_getlk,
         .opendir = op_opendir,
         .readdir = op_readdir,
-        .releasedir = op_releasedir,
+        .releasedir = op_release,
         .fsyncdir = op_fsyncdir,
         .fallocate = op_fallocate,
         .lseek = op_lseek,
@@ -59,10 +60,16 @@ void mount_init(struct mount *m, const struct mount_setup *s)
 	                    .pid = s->pid,
 	                    .uid = s->uid,
 	                    .gid = s->gid,
+	                    .in_use = {.id = s->id},
+	                    .last_handle = s->id >> 1, /* unlike those of a crashed process */
 	                    .kernel_drops_names = s->kernel_drops_names};
 	m->view.root = s->root;
 	m->started_s = (time_t)(m->shell->date_ns(m) / 1000000000u);
-	in_use_start(m, s->id);
+}
+
+void mount_begin(struct mount *m)
+{
+	in_use_start(m);
 	pages_start(m);
 }
 
@@ -90,6 +97,8 @@ void mount_free(struct mount *m)
 	files_drop_all(m);
 	inode_table_free(&m->inodes);
 	kernel_inodes_free(&m->kernel_inodes);
+	removed_files_free(&m->in_use.files);
+	messages_free(m);
 	buf_free(&m->last_error);
 	buf_free(&m->last_error_nameless);
 	m->magic = 0;

@@ -3,7 +3,8 @@
  * It is connected to three things:
  *
  *   the kernel    libfuse calls `mount_operations`, and the core replies through libfuse. The owner
- *                 of the libfuse session decides where these messages come from and go to.
+ *                 of the libfuse session decides where these messages come from and go to,
+ *                 and passes them through messages.h.
  *   the cluster   through a struct client
  *   the machine   through a struct mount_shell: time, timers, and questions about processes
  *
@@ -31,8 +32,9 @@ struct mount_setup {
 /* For fuse_session_new(), with the mount as `userdata`. */
 extern const struct fuse_lowlevel_ops mount_operations;
 
-/* Begin to work. The shell's timers must be ready. */
 void mount_init(struct mount *m, const struct mount_setup *s);
+/* Begin to work. The shell's timers must be ready. */
+void mount_begin(struct mount *m);
 
 /* Called when the time of mount_shell.set_timer() has come. */
 void mount_on_timer(struct mount *m, enum mount_timer timer);

@@ -1,6 +1,7 @@
 /* Keeps track of the files that programs have opened through this mount. */
 #include "handle.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <utlist.h>
@@ -10,29 +11,32 @@
 #define DESCRIPTORS_MAX 4096u
 #define PROCESSES_MAX   1024
 
-struct file *file_new(struct mount *m, uint64_t ino, int flags, pid_t pid)
+struct file *file_add(struct mount *m, struct inode *i, const struct file *from)
 {
-	struct file *f = mem_zalloc(sizeof(*f));
+	struct file *f = mem_dup(from, sizeof(*f));
+	struct file **list = i != NULL ? &i->files : &m->plain_files;
 
 	RFS_MAGIC_SET(f, FILE_MAGIC);
-	f->inode = inode_find_or_add(&m->inodes, ino);
-	f->flags = flags;
-	f->pid = pid;
-	DL_APPEND(f->inode->files, f);
+	f->inode = i;
+	DL_APPEND(*list, f);
+	HASH_ADD(hh, m->by_handle, handle, sizeof(f->handle), f);
 	return f;
+}
+
+struct file *file_new(struct mount *m, uint64_t ino, int flags, pid_t pid)
+{
+	return file_add(m, inode_find_or_add(&m->inodes, ino),
+	                &(struct file){.handle = ++m->last_handle, .flags = flags, .pid = pid});
 }
 
 struct file *file_new_plain(struct mount *m)
 {
-	struct file *f = mem_zalloc(sizeof(*f));
-
-	RFS_MAGIC_SET(f, FILE_MAGIC);
-	DL_APPEND(m->plain_files, f);
-	return f;
+	return file_add(m, NULL, &(struct file){.handle = ++m->last_handle});
 }
 
-void file_free(struct file *f)
+void file_free(struct mount *m, struct file *f)
 {
+	HASH_DEL(m->by_handle, f);
 	f->magic = 0;
 	buf_free(&f->text);
 	buf_free(&f->reading.bytes);
@@ -42,23 +46,29 @@ void file_free(struct file *f)
 void file_free_plain(struct mount *m, struct file *f)
 {
 	DL_DELETE(m->plain_files, f);
-	file_free(f);
+	file_free(m, f);
 }
 
-struct file *file_of(const struct fuse_file_info *fi)
+struct file *file_find(const struct mount *m, uint64_t handle)
 {
 	struct file *f;
 
-	if (fi == NULL)
-		return NULL;
-	f = (struct file *)(uintptr_t)fi->fh;
-	RFS_MAGIC_CHECK(f, FILE_MAGIC);
+	HASH_FIND(hh, m->by_handle, &handle, sizeof(handle), f);
+	return f;
+}
+
+struct file *file_of(fuse_req_t req, const struct fuse_file_info *fi)
+{
+	struct file *f = file_find(mount_of(req), fi->fh);
+
+	if (f == NULL)
+		(void)fuse_reply_err(req, ENOTCONN);
 	return f;
 }
 
 void file_fill_reply(const struct mount *m, struct file *f, struct fuse_file_info *fi)
 {
-	fi->fh = (uintptr_t)f;
+	fi->fh = f->handle;
 	fi->direct_io = 1;
 	fi->keep_cache = 0;
 	/* The kernel need not report close(2) if that releases no lock and truncates nothing. */

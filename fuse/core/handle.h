@@ -7,11 +7,11 @@
 #define FILE_MAGIC 0x66696c65u
 
 /* The truncation of open(O_TRUNC); see truncation.h. */
-enum truncation_state {
-	TRUNCATION_NONE,
-	TRUNCATION_PENDING,
-	TRUNCATION_OVERTAKEN,
-	TRUNCATION_FAILED,
+enum truncation_state { /* records.h stores these numbers */
+	                TRUNCATION_NONE,
+	                TRUNCATION_PENDING,
+	                TRUNCATION_OVERTAKEN,
+	                TRUNCATION_FAILED,
 };
 
 struct truncation {
@@ -31,6 +31,7 @@ struct truncation {
 
 struct file {
 	uint32_t magic;
+	uint64_t handle;     /* by which the kernel knows the file; never 0 */
 	struct inode *inode; /* the file's inode; NULL for directories and files in .raft/ */
 	int flags;           /* of open(2) */
 	pid_t pid;           /* the thread that opened it */
@@ -41,14 +42,21 @@ struct file {
 	struct buf text;          /* contents of a file or directory in .raft/ */
 	uint64_t end_offset;      /* offset at which the directory's listing ended; 0: unknown */
 	struct file *prev, *next; /* in the list of open files */
+	UT_hash_handle hh;        /* in mount->by_handle */
 };
 
 struct file *file_new(struct mount *m, uint64_t ino, int flags, pid_t pid);
 struct file *file_new_plain(struct mount *m); /* without an inode */
-void file_free(struct file *f);               /* the caller must first remove `f` from its list */
+/* Add a copy of `from`, which has its handle already. `i` may be NULL. */
+struct file *file_add(struct mount *m, struct inode *i, const struct file *from);
+void file_free(struct mount *m,
+               struct file *f); /* the caller must first remove `f` from its list */
 void file_free_plain(struct mount *m, struct file *f);
 
-struct file *file_of(const struct fuse_file_info *fi); /* NULL for NULL */
+/* NULL: the handle is unknown, because an earlier process of the mount has made it, and has crashed. */
+struct file *file_find(const struct mount *m, uint64_t handle);
+/* The file of a request. NULL: it is unknown, and this function has replied with ENOTCONN. */
+struct file *file_of(fuse_req_t req, const struct fuse_file_info *fi);
 
 /* Fill the reply to open(2) or creat(2), which gives the open file `f` to the kernel. */
 void file_fill_reply(const struct mount *m, struct file *f, struct fuse_file_info *fi);

@@ -50,9 +50,8 @@ void in_use_report(struct mount *m)
 	buf_free(&inos);
 }
 
-void in_use_start(struct mount *m, uint64_t id)
+void in_use_start(struct mount *m)
 {
-	m->in_use.id = id;
 	mount_set_timer(m, MOUNT_TIMER_IN_USE, 0);
 }
 
@@ -63,7 +62,6 @@ void in_use_close(struct mount *m)
 	if (u->sent != NULL)
 		client_cancel(u->sent);
 	u->sent = NULL;
-	removed_files_free(&u->files);
 }
 
 /* ---- opening a removed file ---- */

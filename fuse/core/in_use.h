@@ -8,8 +8,7 @@
 
 #include "mount_state.h"
 
-/* `id`: a random number, by which the leader knows this mount. */
-void in_use_start(struct mount *m, uint64_t id);
+void in_use_start(struct mount *m);
 void in_use_report(struct mount *m); /* MOUNT_TIMER_IN_USE is due */
 void in_use_close(struct mount *m);
 

@@ -133,6 +133,19 @@ uint64_t inode_get_name(const struct inode_table *t, uint64_t ino, char name[FS_
 	return parent;
 }
 
+void inode_each_name(const struct inode_table *t,
+                     void (*cb)(void *ctx, uint64_t ino, uint64_t parent, struct fs_str name),
+                     void *ctx)
+{
+	uint64_t parent;
+
+	for (const struct known_name *n = t->by_name; n != NULL; n = n->hh.next) {
+		memcpy(&parent, n->key, 8);
+		cb(ctx, n->ino, parent,
+		   (struct fs_str){(const char *)n->key + 8, (uint32_t)n->key_len - 8});
+	}
+}
+
 void inode_free_if_unused(struct inode_table *t, struct inode *i)
 {
 	if (i->n_users > 0 || i->files != NULL || i->truncation != NULL ||

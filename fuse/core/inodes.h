@@ -65,6 +65,11 @@ struct inode *inode_find_open(struct inode_table *t, uint64_t parent, struct fs_
 uint64_t inode_get_name(const struct inode_table *t, uint64_t ino,
                         char name[FS_NAME_BYTES_MAX + 1]);
 
+/* Call `cb` for each known name, the oldest first. */
+void inode_each_name(const struct inode_table *t,
+                     void (*cb)(void *ctx, uint64_t ino, uint64_t parent, struct fs_str name),
+                     void *ctx);
+
 void inode_free_if_unused(struct inode_table *t, struct inode *i);
 void inode_table_free(struct inode_table *t);
 

@@ -27,6 +27,8 @@ struct mount_options {
 	const char *cluster;    /* --cluster; NULL: not given */
 	uint64_t id;            /* --id: the node that also runs in this process; 0: none */
 	bool check;             /* --check */
+	bool take_over;         /* --take-over */
+	bool describes_mount;   /* the command line has --cluster, --id or -o */
 	bool foreground;        /* -f */
 	bool help, version;
 	bool fake;          /* mount.raftfs -f: check options and cluster file, do not mount */

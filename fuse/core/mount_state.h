@@ -18,6 +18,7 @@
 #include "../../src/client/client.h"
 
 struct file;
+struct kernel_message;
 struct request;
 
 /* ---- requests ---- */
@@ -74,6 +75,7 @@ struct request {
 	uint32_t magic;
 	struct mount *mount;
 	fuse_req_t req;        /* the kernel's request; NULL: answered, or sent by the mount */
+	uint64_t unique;       /* the id of `req`; see messages.h */
 	bool own;              /* sent by the mount itself, without a caller */
 	bool is_change;        /* it changes the cluster's state */
 	bool truncates;        /* the request also truncates args.file (truncation.h) */
@@ -110,6 +112,30 @@ static inline bool request_is_barrier(const struct request *r)
 {
 	return r->args.op.kind == FS_OP_NONE;
 }
+
+/* An unanswered request on its way to the next process of the mount; see resume.h. */
+struct saved_request {
+	const uint8_t *message, *op; /* the kernel's message, or else the encoded operation */
+	uint32_t message_len, op_len;
+	uint32_t op_kind, uid, close_errno;
+	uint64_t handle;  /* of the open file that a request of the mount itself uses; or 0 */
+	uint64_t left_ms; /* until the deadline */
+	uint64_t write_offset;
+	bool interrupted;
+	uint64_t change; /* client_change_number(); 0: the request has sent no change */
+	/* As in struct request, for a change that was sent: */
+	bool truncates, needs_truncation, has_token, token_of_bytes;
+	uint64_t token_owner, unlocked_at;
+};
+
+/* The kernel's requests as it has sent them; see messages.h. */
+struct kernel_messages {
+	struct kernel_message *unanswered;
+	uint64_t current; /* the id of the request that libfuse is processing, until its reply */
+	/* The latest result of request_take(), which a further request may continue. */
+	fuse_req_t taken_req;
+	uint64_t taken_unique;
+};
 
 /* ---- the mount ---- */
 
@@ -198,7 +224,11 @@ struct mount {
 
 	struct inode_table inodes;
 	struct file *plain_files; /* open directories, and open files of .raft/ */
+	struct file *by_handle;   /* all open files */
+	uint64_t last_handle;
 	struct request *requests; /* requests that have not ended */
+	struct kernel_messages messages;
+	const struct saved_request *resumed; /* the request that is being started again, or NULL */
 
 	/* Last known attributes and access control list of the root directory; see ops_meta.c. */
 	struct fs_attr root;

@@ -55,7 +55,6 @@ void op_getlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct 
 /* ops_dir.c: listings */
 void op_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
 void op_readdir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_file_info *fi);
-void op_releasedir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
 void op_fsyncdir(fuse_req_t req, fuse_ino_t ino, int datasync, struct fuse_file_info *fi);
 
 /* ops_range.c: operations on ranges of a file that transfer no contents */
@@ -95,6 +94,8 @@ void ops_learn_root_acl(struct mount *m);
 
 /* ops_data.c: start the requests that `f` still needs (truncate, remove, unlock), and free `f`. */
 void file_release(struct mount *m, struct file *f);
+/* ops_data.c: remove an owned file after its last close(2); see owned.h. */
+void file_remove_owned(struct mount *m, uint64_t ino, uid_t uid);
 /* ops_data.c: free all open files when the mount ends, because the kernel does not release them. */
 void files_drop_all(struct mount *m);
 
@@ -104,6 +105,9 @@ void write_back_start(fuse_req_t req, const struct request_args *whole);
 /* ops_lock.c: process `owner` closes a descriptor of `f`. Release the fcntl(2) locks that it has on
  * this inode, then reply with `errnum`. */
 void lock_end_process(struct mount *m, fuse_req_t req, struct file *f, uint64_t owner, int errnum);
+/* ops_lock.c: send an UNLOCK for which no process waits. It has no deadline, because the lock could
+ * otherwise stay held forever. */
+void lock_start_own_unlock(struct mount *m, const struct fs_op *op, uid_t uid);
 /* ops_lock.c: release all locks that were taken through the open file `f`. */
 void lock_end_file(struct mount *m, struct file *f);
 

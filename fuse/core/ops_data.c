@@ -120,17 +120,16 @@ static void removal_done(struct request *r, const struct fs_result *res)
 }
 
 /* The nodes check whether this mount's session really owns the file. See owned.h. */
-static void remove_if_owned(struct mount *m, struct inode *i)
+void file_remove_owned(struct mount *m, uint64_t ino, uid_t uid)
 {
 	const struct request_args a = {
-	        .op = {.kind = FS_OP_REMOVE_OWNED, .ino = i->ino},
+	        .op = {.kind = FS_OP_REMOVE_OWNED, .ino = ino},
 	        .done = removal_done,
 	        .handles_errors = true,
-	        .ino = i->ino,
-	        .uid = i->owning_uid,
+	        .ino = ino,
+	        .uid = uid,
 	};
 
-	i->may_be_owned = false;
 	request_start(m, NULL, &a);
 }
 
@@ -145,8 +144,10 @@ static void end_file(struct mount *m, struct file *f)
 	reading_end(m, &f->reading);
 	if (i->files == NULL)
 		pages_end(m, i);
-	if (i->files == NULL && i->may_be_owned)
-		remove_if_owned(m, i);
+	if (i->files == NULL && i->may_be_owned) {
+		i->may_be_owned = false;
+		file_remove_owned(m, i->ino, i->owning_uid);
+	}
 	lock_end_file(m, f);
 	if (i->files == NULL && i->kept) {
 		i->kept = false;
@@ -154,7 +155,7 @@ static void end_file(struct mount *m, struct file *f)
 		              &(struct request_args){.op = {.kind = FS_OP_RELEASE, .ino = i->ino},
 		                                     .uid = f->uid});
 	}
-	file_free(f);
+	file_free(m, f);
 	i->n_users--;
 	inode_free_if_unused(&m->inodes, i);
 }
@@ -193,7 +194,7 @@ void files_drop_all(struct mount *m)
 		i->n_users++;
 		while ((f = i->files) != NULL) {
 			DL_DELETE(i->files, f);
-			file_free(f);
+			file_free(m, f);
 		}
 		held_locks_remove_all(i);
 		pages_end(m, i);
@@ -205,10 +206,14 @@ void files_drop_all(struct mount *m)
 		file_free_plain(m, m->plain_files);
 }
 
+/* Also for directories. */
 void op_release(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
+	struct file *f = file_find(mount_of(req), fi->fh);
+
 	(void)ino;
-	file_release(mount_of(req), file_of(fi));
+	if (f != NULL)
+		file_release(mount_of(req), f);
 	(void)fuse_reply_err(req, 0);
 }
 
@@ -237,12 +242,14 @@ void op_write(fuse_req_t req, fuse_ino_t ino, const char *bytes, size_t size, of
 	               .flags =
 	                       (append ? FS_F_APPEND : 0) | file_kill_suid(fuse_req_ctx(req)->uid)},
 	        .done = write_done,
-	        .file = file_of(fi),
+	        .file = file_of(req, fi),
 	        .ino = ino,
 	        .size = size,
 	        .lock_owner = fi->lock_owner,
 	};
 
+	if (a.file == NULL)
+		return;
 	if (virtual_is(ino))
 		(void)fuse_reply_err(req, EACCES);
 	else if (size > FS_WRITE_BYTES_MAX) /* never: the kernel knows this limit (max_write) */
@@ -269,13 +276,15 @@ void op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	        .kind = REQUEST_CLOSE,
 	        .done = flush_done,
 	        .handles_errors = true,
-	        .file = file_of(fi),
+	        .file = file_find(m, fi->fh),
 	        .ino = ino,
 	        .lock_owner = fi->lock_owner,
 	};
 
-	if (virtual_is(ino))
+	if (virtual_is(ino) || a.file == NULL)
 		(void)fuse_reply_err(req, 0);
+	else if (m->resumed != NULL && m->resumed->op_kind == FS_OP_UNLOCK) /* the second step */
+		lock_end_process(m, req, a.file, a.lock_owner, (int)m->resumed->close_errno);
 	else if (!truncation_note_close(m, a.file, fuse_req_ctx(req)->pid))
 		lock_end_process(m, req, a.file, a.lock_owner, 0);
 	else
@@ -284,9 +293,11 @@ void op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 
 void op_fsync(fuse_req_t req, fuse_ino_t ino, int datasync, struct fuse_file_info *fi)
 {
-	const struct request_args a = {.kind = REQUEST_FSYNC, .file = file_of(fi), .ino = ino};
+	const struct request_args a = {.kind = REQUEST_FSYNC, .file = file_of(req, fi), .ino = ino};
 
 	(void)datasync;
+	if (a.file == NULL)
+		return;
 	if (virtual_is(ino))
 		(void)fuse_reply_err(req, 0);
 	else

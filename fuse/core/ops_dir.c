@@ -102,12 +102,26 @@ static void start_listing(struct mount *m, fuse_req_t req, struct file *dir, uin
 	request_start(m, req, &a);
 }
 
+/* A listing can continue after a crash of raftfs, except that of .raft/history, which was in memory.
+ * NULL: the mount has replied. */
+static struct file *find_directory(fuse_req_t req, fuse_ino_t ino, const struct fuse_file_info *fi)
+{
+	struct mount *m = mount_of(req);
+
+	if (past_dir_has(ino) || file_find(m, fi->fh) != NULL)
+		return file_of(req, fi);
+	return file_add(m, NULL, &(struct file){.handle = fi->fh});
+}
+
 void op_readdir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_file_info *fi)
 {
 	struct mount *m = mount_of(req);
-	struct file *dir = file_of(fi);
-	bool ended = off > 0 && (uint64_t)off == dir->end_offset;
+	struct file *dir = find_directory(req, ino, fi);
+	bool ended;
 
+	if (dir == NULL)
+		return;
+	ended = off > 0 && (uint64_t)off == dir->end_offset;
 	dir->end_offset = 0;
 	if (past_dir_has(ino))
 		past_dir_readdir(m, req, dir, size, off);
@@ -124,7 +138,7 @@ static void reply_with_directory(fuse_req_t req)
 	struct mount *m = mount_of(req);
 	struct file *dir = file_new_plain(m);
 
-	if (fuse_reply_open(req, &(struct fuse_file_info){.fh = (uintptr_t)dir}) != 0)
+	if (fuse_reply_open(req, &(struct fuse_file_info){.fh = dir->handle}) != 0)
 		file_free_plain(m, dir);
 }
 
@@ -155,13 +169,6 @@ void op_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 		                                     .done = opendir_checked_done});
 	else
 		reply_with_directory(req);
-}
-
-void op_releasedir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
-{
-	(void)ino;
-	file_free_plain(mount_of(req), file_of(fi));
-	(void)fuse_reply_err(req, 0);
 }
 
 /* fsync(2) of a directory does nothing: a change is durable when its system call returns. */

@@ -22,9 +22,7 @@ static void own_unlock_done(struct request *r, const struct fs_result *res)
 		held_lock_note_unlocked(r->inode, &r->args.op, res->index);
 }
 
-/* Send an UNLOCK for which no process waits. It has no deadline, because the lock could otherwise
- * stay held forever. */
-static void start_own_unlock(struct mount *m, const struct fs_op *op, uid_t uid)
+void lock_start_own_unlock(struct mount *m, const struct fs_op *op, uid_t uid)
 {
 	request_start(m, NULL,
 	              &(struct request_args){.op = *op, .done = own_unlock_done, .uid = uid});
@@ -60,7 +58,7 @@ static void lock_done(struct request *r, const struct fs_result *res)
 		const struct fs_op unlock = unlock_all_op(i, l);
 
 		if (res->err == 0 || !is_outcome_known(res->err))
-			start_own_unlock(r->mount, &unlock, r->uid);
+			lock_start_own_unlock(r->mount, &unlock, r->uid);
 		request_reply_code(r, ESTALE);
 		return;
 	}
@@ -88,7 +86,7 @@ static void unlock_done(struct request *r, const struct fs_result *res)
 	if (res->err == 0 && res->value == 0)
 		held_lock_note_unlocked(r->inode, &r->args.op, res->index);
 	if (code != 0 && code != RFS_ESHUTDOWN)
-		start_own_unlock(r->mount, &r->args.op, r->uid);
+		lock_start_own_unlock(r->mount, &r->args.op, r->uid);
 	request_reply_code(r, r->args.kind == REQUEST_CLOSE ? r->args.close_errno
 	                                                    : reply_errno_ino(code, true));
 }
@@ -112,7 +110,7 @@ void lock_end_process(struct mount *m, fuse_req_t req, struct file *f, uint64_t 
 	}
 	a.op = unlock_all_op(f->inode, l);
 	if (m->closing || fuse_req_interrupted(req)) {
-		start_own_unlock(m, &a.op, fuse_req_ctx(req)->uid);
+		lock_start_own_unlock(m, &a.op, fuse_req_ctx(req)->uid);
 		(void)fuse_reply_err(req, errnum);
 	} else {
 		request_start(m, req, &a);
@@ -133,7 +131,7 @@ void lock_end_file(struct mount *m, struct file *f)
 			held_lock_give_up(m, l);
 		held_lock_remove(f->inode, l);
 		if (!lost)
-			start_own_unlock(m, &op, f->uid);
+			lock_start_own_unlock(m, &op, f->uid);
 	}
 }
 
@@ -166,14 +164,17 @@ void op_flock(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, int how
 	                   .ino = ino,
 	                   .lock_owner = fi->lock_owner,
 	                   .lock = {.pid = (uint32_t)fuse_req_ctx(req)->pid}};
+	struct file *f = file_of(req, fi);
 
+	if (f == NULL)
+		return;
 	if (op.kind == FS_OP_LOCK)
 		op.flags = ((how & LOCK_SH) != 0 ? FS_F_LOCK_SHARED : 0) |
 		           ((how & LOCK_NB) == 0 ? FS_F_LOCK_WAIT : 0);
 	if (virtual_is(ino))
 		(void)fuse_reply_err(req, EOPNOTSUPP);
 	else
-		start_lock_op(req, file_of(fi), &op);
+		start_lock_op(req, f, &op);
 }
 
 static void set_range(struct fs_op *op, const struct flock *lock)
@@ -199,7 +200,10 @@ void op_setlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct 
 	struct fs_op op = {.kind = lock->l_type == F_UNLCK ? FS_OP_UNLOCK : FS_OP_LOCK,
 	                   .ino = ino,
 	                   .lock_owner = fi->lock_owner};
+	struct file *f = file_of(req, fi);
 
+	if (f == NULL)
+		return;
 	if (virtual_is(ino)) {
 		(void)fuse_reply_err(req, EOPNOTSUPP);
 		return;
@@ -208,9 +212,9 @@ void op_setlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct 
 	set_range(&op, lock);
 	if (sleep != 0 && op.kind == FS_OP_LOCK)
 		op.flags |= FS_F_LOCK_WAIT;
-	if (op.kind == FS_OP_LOCK && is_mapped(mount_of(req), file_of(fi)->inode))
+	if (op.kind == FS_OP_LOCK && is_mapped(mount_of(req), f->inode))
 		op.flags |= FS_F_MAPPED;
-	start_lock_op(req, file_of(fi), &op);
+	start_lock_op(req, f, &op);
 }
 
 static void getlk_done(struct request *r, const struct fs_result *res)
@@ -235,9 +239,11 @@ void op_getlk(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi, struct 
 	struct request_args a = {
 	        .op = {.kind = FS_OP_LOCK_TEST, .ino = ino, .lock_owner = fi->lock_owner},
 	        .done = getlk_done,
-	        .file = file_of(fi),
+	        .file = file_of(req, fi),
 	};
 
+	if (a.file == NULL)
+		return;
 	if (virtual_is(ino)) {
 		(void)fuse_reply_err(req, EOPNOTSUPP);
 		return;

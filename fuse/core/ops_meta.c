@@ -277,7 +277,8 @@ void op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,
 		(void)fuse_reply_err(req, EACCES);
 		return;
 	}
-	a.file = file_of(fi);
+	if (fi != NULL && (a.file = file_of(req, fi)) == NULL)
+		return;
 	rc = reply_setattr_op(&a.op, attr, to_set);
 	if (rc != 0)
 		(void)fuse_reply_err(req, reply_errno(rc, true));

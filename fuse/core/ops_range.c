@@ -51,10 +51,12 @@ void op_fallocate(fuse_req_t req, fuse_ino_t ino, int mode, off_t offset, off_t 
 	               .range = {.offset = (uint64_t)offset, .size = (uint64_t)length},
 	               .flags = file_kill_suid(fuse_req_ctx(req)->uid)},
 	        .done = fallocate_done,
-	        .file = file_of(fi),
+	        .file = file_of(req, fi),
 	        .ino = ino,
 	};
 
+	if (a.file == NULL)
+		return;
 	if (virtual_is(ino))
 		(void)fuse_reply_err(req, EACCES);
 	else if (!convert_falloc_mode(mode, &a.op.range.how))
@@ -76,10 +78,12 @@ void op_lseek(fuse_req_t req, fuse_ino_t ino, off_t off, int whence, struct fuse
 	               .range = {.offset = (uint64_t)off},
 	               .flags = whence == SEEK_HOLE ? FS_F_HOLE : 0},
 	        .done = seek_done,
-	        .file = file_of(fi),
+	        .file = file_of(req, fi),
 	        .ino = ino,
 	};
 
+	if (a.file == NULL)
+		return;
 	if (virtual_is(ino) || (whence != SEEK_DATA && whence != SEEK_HOLE))
 		(void)fuse_reply_err(req, EINVAL);
 	else
@@ -104,16 +108,19 @@ void op_copy_file_range(fuse_req_t req, fuse_ino_t from, off_t from_off,
 	               .ino = to,
 	               .flags = file_kill_suid(fuse_req_ctx(req)->uid)},
 	        .done = copy_done,
-	        .file = file_of(to_fi),
+	        .file = file_of(req, to_fi),
 	        .ino = to,
 	};
+	const struct file *source = a.file != NULL ? file_of(req, from_fi) : NULL;
 
+	if (source == NULL)
+		return;
 	/* After EOPNOTSUPP, the kernel copies with read and write requests. If the source file has
 	 * a pending truncation, the first read request sends it. */
 	if (flags != 0)
 		(void)fuse_reply_err(req, EINVAL);
 	else if (virtual_is(from) || virtual_is(to) || past_has(mount_of(req), from) ||
-	         file_of(from_fi)->truncation.state == TRUNCATION_PENDING)
+	         source->truncation.state == TRUNCATION_PENDING)
 		(void)fuse_reply_err(req, EOPNOTSUPP);
 	else
 		request_start(mount_of(req), req, &a);

@@ -99,12 +99,15 @@ static void pages_done(struct request *r, const struct fs_result *res)
 void op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_file_info *fi)
 {
 	struct request_args a = {
-	        .file = file_of(fi), .ino = ino, .offset = (uint64_t)off, .size = size};
-	const struct read_call c = call_of(req, &a);
+	        .file = file_of(req, fi), .ino = ino, .offset = (uint64_t)off, .size = size};
 	struct read_reply reply = {0};
+	struct read_call c;
 
+	if (a.file == NULL)
+		return;
+	c = call_of(req, &a);
 	if (virtual_is(ino)) {
-		virtual_read(req, size, off, fi);
+		virtual_read(req, size, off, a.file);
 	} else if (fi->lock_owner != 0 && past_has(c.mount, ino)) {
 		a.op = read_op(ino, a.offset, size);
 		a.done = past_read_done;

@@ -272,6 +272,18 @@ void pages_note_written(const struct mount *m, struct inode *i, const struct fs_
 
 /* ---- start and end ---- */
 
+void pages_restore(struct mount *m, struct inode *i, const struct pages *saved)
+{
+	struct pages *p = find_or_add(m, i);
+
+	p->version = saved->version;
+	p->is_writable = saved->is_writable;
+	p->was_read = saved->was_read;
+	p->must_remove = saved->must_remove;
+	p->revoked_ms = saved->revoked_ms;
+	p->check_every_ms = CHECK_MS_MIN;
+}
+
 void pages_end(struct mount *m, struct inode *i)
 {
 	if (i->pages == NULL)
@@ -285,6 +297,8 @@ void pages_end(struct mount *m, struct inode *i)
 void pages_start(struct mount *m)
 {
 	client_on_drop(m->client, on_object_dropped, m);
+	if (m->pages.all != NULL || m->pages.all_revoked_ms != 0)
+		wake_up(m);
 }
 
 void pages_stop(struct mount *m)

@@ -50,6 +50,8 @@ void pages_note_read(struct mount *m, struct inode *i, uint64_t offset, size_t s
                      const struct fs_result *res);
 /* Pages were written back, and `res` is the result of a WRITE with FS_F_MAPPED. */
 void pages_note_written(const struct mount *m, struct inode *i, const struct fs_result *res);
+/* Before pages_start(): the kernel has pages from the previous process of the mount. */
+void pages_restore(struct mount *m, struct inode *i, const struct pages *saved);
 /* The inode has no open file any more. */
 void pages_end(struct mount *m, struct inode *i);
 

@@ -5,6 +5,12 @@
 #include <string.h>
 #include "../../src/base/mem.h"
 
+void removed_files_add_one(struct removed_files *l, struct removed_file f)
+{
+	l->at = mem_grow(l->at, &l->cap, l->n + 1, sizeof(*l->at));
+	l->at[l->n++] = f;
+}
+
 size_t removed_files_add(struct removed_files *l, const struct fs_result *res)
 {
 	struct reader r = reader_of(res->data, res->data_len);
@@ -12,9 +18,9 @@ size_t removed_files_add(struct removed_files *l, const struct fs_result *res)
 
 	l->disks_full = reader_u8(&r) != 0;
 	while (reader_left(&r) >= 16) {
-		l->at = mem_grow(l->at, &l->cap, l->n + 1, sizeof(*l->at));
-		l->at[l->n].ino = reader_u64(&r);
-		l->at[l->n++].bytes = reader_u64(&r);
+		const uint64_t ino = reader_u64(&r);
+
+		removed_files_add_one(l, (struct removed_file){ino, reader_u64(&r)});
 	}
 	return l->n - before;
 }

@@ -28,6 +28,7 @@ struct removed_files {
 	bool disks_full;
 };
 
+void removed_files_add_one(struct removed_files *l, struct removed_file f);
 /* Add the files in the result of FS_OP_IN_USE. Returns their number. */
 size_t removed_files_add(struct removed_files *l, const struct fs_result *res);
 

@@ -15,6 +15,7 @@
 #include "timeouts.h"
 #include "truncation.h"
 #include "../../src/base/mem.h"
+#include "../../src/client/handover.h"
 
 #define CHECK_TICK_MS          10u
 #define CHECK_SIGNALS_EVERY_MS 50u /* FUSE reports only the first signal; /proc shows the others */
@@ -27,6 +28,8 @@ fuse_req_t request_take(struct request *r)
 {
 	fuse_req_t req = r->req;
 
+	r->mount->messages.taken_req = req;
+	r->mount->messages.taken_unique = r->unique;
 	r->req = NULL;
 	return req;
 }
@@ -580,6 +583,7 @@ static struct request *request_new(struct mount *m, fuse_req_t req, const struct
 	RFS_MAGIC_SET(r, REQUEST_MAGIC);
 	r->mount = m;
 	r->req = req;
+	r->unique = req == m->messages.taken_req ? m->messages.taken_unique : m->messages.current;
 	r->own = req == NULL;
 	r->caller = req != NULL ? fuse_req_ctx(req)->pid : 0;
 	r->uid = find_user(req, a);
@@ -610,13 +614,37 @@ static struct request **find_list(const struct request *r)
 	               : NULL;
 }
 
+/* The previous process of the mount had started `r`. If it had sent the change, wait for the result
+ * of that change, and return true. */
+static bool continue_saved_request(struct request *r, const struct saved_request *s)
+{
+	if (s->op_kind != r->args.op.kind)
+		return false;
+	r->deadline_ms = mount_now_ms(r->mount) + s->left_ms;
+	if (s->change != 0)
+		r->sent = client_adopt_change(r->mount->client, s->change, on_result, r);
+	if (r->sent == NULL)
+		return false;
+	r->truncates = s->truncates && r->inode != NULL;
+	r->needs_truncation = s->needs_truncation;
+	r->has_token = s->has_token;
+	r->token_of_bytes = s->token_of_bytes;
+	r->token_owner = s->token_owner;
+	r->unlocked_at = s->unlocked_at;
+	if (r->truncates)
+		r->inode->truncation = r;
+	return true;
+}
+
 void request_start(struct mount *m, fuse_req_t req, const struct request_args *a)
 {
+	const struct saved_request *saved = m->resumed;
 	uint64_t past_base = a->past_base;
 	struct fs_op op = a->op;
 	struct request *r;
 	int refusal;
 
+	m->resumed = NULL;
 	if (req != NULL && (m->closing || fuse_req_interrupted(req))) {
 		if (a->file != NULL && fs_op_changes_contents(&op))
 			truncation_fail(a->file);
@@ -649,6 +677,6 @@ void request_start(struct mount *m, fuse_req_t req, const struct request_args *a
 		fuse_req_interrupt_func(req, on_interrupt, r);
 	if (refusal != 0)
 		request_fail(r, refusal);
-	else
+	else if (saved == NULL || !continue_saved_request(r, saved))
 		send_or_wait(r, &op);
 }

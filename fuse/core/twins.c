@@ -81,6 +81,13 @@ void twins_update(struct twins *t, uint64_t offset, const struct buf *groups)
 	}
 }
 
+void twins_each(const struct twins *t, void (*cb)(void *ctx, uint64_t offset, const uint8_t *bytes),
+                void *ctx)
+{
+	for (const struct twin *twin = t->by_offset; twin != NULL; twin = twin->hh.next)
+		cb(ctx, twin->offset, twin->bytes);
+}
+
 void twins_free(struct twins *t)
 {
 	struct twin *twin = t->by_offset, *next;

@@ -29,6 +29,8 @@ void twins_compare(const struct twins *t, uint64_t offset, const uint8_t *data, 
 /* The result of twins_compare() was written. */
 void twins_update(struct twins *t, uint64_t offset, const struct buf *groups);
 
+void twins_each(const struct twins *t, void (*cb)(void *ctx, uint64_t offset, const uint8_t *bytes),
+                void *ctx);
 void twins_free(struct twins *t);
 
 #endif

@@ -242,9 +242,8 @@ void virtual_open(struct mount *m, fuse_req_t req, fuse_ino_t ino, const struct 
 	reply_with_text(m, req, fi, text);
 }
 
-void virtual_read(fuse_req_t req, size_t size, off_t off, const struct fuse_file_info *fi)
+void virtual_read(fuse_req_t req, size_t size, off_t off, const struct file *f)
 {
-	const struct file *f = file_of(fi);
 	size_t from = (size_t)off < f->text.len ? (size_t)off : f->text.len;
 	size_t n = f->text.len - from < size ? f->text.len - from : size;
 

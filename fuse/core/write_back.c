@@ -67,6 +67,7 @@ static void part_done(struct request *r, const struct fs_result *res)
 
 void write_back_start(fuse_req_t req, const struct request_args *whole)
 {
+	const struct saved_request *resumed = mount_of(req)->resumed;
 	const struct pages *p = whole->file->inode->pages;
 	struct request_args a = *whole;
 	struct write_back *w;
@@ -84,5 +85,9 @@ void write_back_start(fuse_req_t req, const struct request_args *whole)
 	w->end = w->groups.len / FS_GROUP_SIZE;
 	while (w->end > 0 && is_unchanged(w, w->end - 1))
 		w->end--;
+	if (resumed != NULL && resumed->write_offset > a.offset) /* earlier parts are written */
+		w->next = (resumed->write_offset - a.offset) / FS_GROUP_BYTES;
+	if (w->next > w->end)
+		w->next = w->end;
 	write_next(req, a);
 }

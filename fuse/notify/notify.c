@@ -17,6 +17,7 @@
 /* A change of another mount that the notifier must repeat. `text`: its path, then the old path. */
 struct change {
 	struct notify_message message;
+	uint64_t index; /* of its log entry */
 	struct change *prev, *next;
 	char text[];
 };
@@ -46,6 +47,9 @@ struct notify {
 	bool closing;
 	unsigned n_handles; /* what must still be closed: the timer, and each notifier process */
 	void (*stopped)(struct mount *m);
+	bool is_suspended;
+	void (*on_suspended)(void *ctx, bool ok); /* NULL: it has been called */
+	void *suspended_ctx;
 
 	struct change *queue; /* changes that the notifier has not handled; the oldest is first */
 	const struct change *unsent; /* first change not sent to the notifier; NULL: none */
@@ -125,6 +129,16 @@ static void handle_reply(struct notify *n, const struct notify_message *reply)
 static void on_notify_timer(uv_timer_t *t);
 static void on_timer_closed(uv_handle_t *h);
 
+static void report_suspension(struct notify *n, bool ok)
+{
+	void (*done)(void *ctx, bool ok) = n->on_suspended;
+
+	(void)uv_timer_stop(&n->timer);
+	n->on_suspended = NULL;
+	if (done != NULL)
+		done(n->suspended_ctx, ok);
+}
+
 static void on_child_handle_closed(uv_handle_t *h)
 {
 	struct child *c = h->data;
@@ -151,6 +165,8 @@ static void close_child(struct child *c)
 	uv_close((uv_handle_t *)&c->pipe, on_child_handle_closed);
 	if (n->closing)
 		uv_close((uv_handle_t *)&n->timer, on_timer_closed);
+	else if (n->is_suspended)
+		report_suspension(n, true);
 	else
 		(void)uv_timer_start(&n->timer, on_notify_timer, RESTART_MS, 0);
 }
@@ -159,7 +175,7 @@ static void on_child_exit(uv_process_t *p, int64_t status, int term_signal)
 {
 	struct child *c = p->data;
 
-	if (!c->notify->closing)
+	if (!c->notify->closing && !c->notify->is_suspended)
 		log_warn(
 		        "%s has ended (status %lld, signal %d); raftfs starts it again in a second",
 		        NOTIFIER_NAME, (long long)status, term_signal);
@@ -241,6 +257,8 @@ static void on_notify_timer(uv_timer_t *t)
 	/* A killed notifier can hang until the mount ends. Do not wait for it. */
 	if (n->closing)
 		close_child(n->child);
+	else if (n->is_suspended)
+		report_suspension(n, false);
 	else
 		start_child(n);
 }
@@ -270,6 +288,7 @@ static void add_change(struct notify *n, const struct wire_event *e, uint64_t re
 	if (!has_old)
 		old.len = 0;
 	ch = mem_alloc(sizeof(*ch) + path.len + old.len);
+	ch->index = e->index;
 	ch->message = (struct notify_message){
 	        .bytes = (uint32_t)sizeof(ch->message) + path.len + old.len,
 	        .kind = e->kind,
@@ -419,8 +438,47 @@ void notify_resume(struct notify *n, uint64_t read_index)
 
 	if (read_index != 0 && (last == 0 || read_index < last))
 		last = read_index;
+	n->mount->notify_counts.last_index = last;
 	opts.from_index = last != 0 ? last + 1 : 0;
-	n->watch = client_watch(n->mount->client, &opts, on_events, n);
+	if (!n->is_suspended)
+		n->watch = client_watch(n->mount->client, &opts, on_events, n);
+}
+
+static void drop_queue(struct notify *n)
+{
+	notify_pause(n);
+	n->unsent = NULL;
+	while (n->queue != NULL)
+		remove_first_change(n);
+}
+
+static void kill_child(struct notify *n)
+{
+	(void)uv_process_kill(&n->child->process, SIGKILL);
+	(void)uv_timer_start(&n->timer, on_notify_timer, STOP_MS, 0);
+}
+
+void notify_suspend(struct notify *n, void (*done)(void *ctx, bool ok), void *ctx)
+{
+	if (n->queue != NULL)
+		n->mount->notify_counts.last_index = n->queue->index - 1;
+	drop_queue(n);
+	n->is_suspended = true;
+	n->on_suspended = done;
+	n->suspended_ctx = ctx;
+	if (n->child != NULL)
+		kill_child(n);
+	else
+		report_suspension(n, true);
+}
+
+void notify_continue(struct notify *n)
+{
+	n->is_suspended = false;
+	if (!n->mount->stale)
+		notify_resume(n, 0);
+	if (n->child == NULL)
+		start_child(n);
 }
 
 struct notify *notify_start(struct mount *m)
@@ -431,7 +489,7 @@ struct notify *notify_start(struct mount *m)
 	(void)uv_timer_init(linux_mount_of(m)->loop, &n->timer);
 	n->timer.data = n;
 	n->n_handles = 1;
-	notify_resume(n, 0);
+	notify_resume(n, m->first_stale_index);
 	start_child(n);
 	return n;
 }
@@ -448,14 +506,10 @@ void notify_stop(struct notify *n, void (*stopped)(struct mount *m))
 {
 	n->closing = true;
 	n->stopped = stopped;
-	notify_pause(n);
-	while (n->queue != NULL)
-		remove_first_change(n);
+	drop_queue(n);
 	(void)uv_timer_stop(&n->timer);
-	if (n->child == NULL) {
+	if (n->child != NULL)
+		kill_child(n);
+	else
 		uv_close((uv_handle_t *)&n->timer, on_timer_closed);
-		return;
-	}
-	(void)uv_process_kill(&n->child->process, SIGKILL);
-	(void)uv_timer_start(&n->timer, on_notify_timer, STOP_MS, 0);
 }

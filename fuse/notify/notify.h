@@ -53,6 +53,11 @@ void notify_wrap_operations(struct fuse_lowlevel_ops *ops);
 void notify_pause(struct notify *n);
 void notify_resume(struct notify *n, uint64_t read_index);
 
+/* End the notifier, and move notify_counts.last_index back before the first change that it has not
+ * confirmed. See mount_prepare_save() and mount_continue(). */
+void notify_suspend(struct notify *n, void (*done)(void *ctx, bool ok), void *ctx);
+void notify_continue(struct notify *n);
+
 /* ---- for calls.c ---- */
 
 /* The change of another mount that the notifier process is about to repeat with system calls. */

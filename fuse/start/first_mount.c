@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include "predecessor.h"
 #include "../daemon.h"
 #include "../probe.h"
 #include "../../src/base/clock.h"
@@ -200,6 +201,7 @@ static int start_mount(struct program *p)
 	if (mount_start(&p->mount, &p->loop, p->client, &settings, &err) != 0)
 		return print_error(&err, EXIT_MOUNT);
 	mountpoint_is_mounted();
+	predecessor_listen(p);
 	return start_probe(p);
 }
 

@@ -10,6 +10,7 @@
 #include <unistd.h>
 #include "first_mount.h"
 #include "service.h"
+#include "successor.h"
 #include "../daemon.h"
 #include "../kernel_mount.h"
 #include "../notify/notifier.h"
@@ -54,12 +55,14 @@ static int run_loop(struct program *p)
 	}
 	start_signals(p);
 	status = program_load_certificates(p);
-	if (status == 0)
+	if (status == 0 && p->successor == NULL) /* otherwise the old process still runs it */
 		status = program_start_node(p);
 	if (status == 0)
 		status = program_start_client(p);
 	if (status == 0 && program_is_revoked(p)) {
 		program_stop_because_revoked(p);
+	} else if (status == 0 && p->successor != NULL) {
+		successor_start(p);
 	} else if (status == 0) {
 		status = first_mount_start(p);
 	}
@@ -86,12 +89,13 @@ static int find_cluster(struct program *p)
 {
 	const struct config_tls_given given = {p->options.tls_ca, p->options.tls_cert,
 	                                       p->options.tls_key};
-	char path[CONFIG_PATH_MAX];
+	char *path = p->cluster_file;
 	struct rfs_err err = {0};
-	int rc = config_find(p->options.cluster, path, &err);
+	int rc = p->is_embedded ? -ENOENT : config_find(p->options.cluster, path, &err);
 
 	if (rc == -ENOENT && p->options.cluster == NULL && p->options.id == 0) {
 		p->is_embedded = true;
+		path[0] = '\0';
 		show_user_as_owner(&p->options.view);
 		rc = embedded_config(&p->embedded, &p->config, &err);
 		return rc == 0 ? 0 : print_error(&err, EXIT_USAGE);
@@ -106,6 +110,16 @@ static int find_cluster(struct program *p)
 	return rc == 0 ? 0 : print_error(&err, EXIT_USAGE);
 }
 
+/* The options of --take-over can depend on the running mount, so that is asked first. */
+static int configure(struct program *p)
+{
+	int status = p->options.take_over ? successor_find_mount(p) : 0;
+
+	if (status == 0)
+		status = find_cluster(p);
+	return status == 0 && p->successor != NULL ? successor_check_options(p) : status;
+}
+
 static int prepare_mount(struct program *p)
 {
 	struct rfs_err err = {0};
@@ -114,12 +128,13 @@ static int prepare_mount(struct program *p)
 
 	if (namespace != NULL && kernel_mount_enter_namespace(namespace, &err) != 0)
 		return print_error(&err, EXIT_MOUNT);
-	status = find_cluster(p);
+	status = configure(p);
 	if (status != 0)
 		return status;
 	if (p->config.core_dumps)
 		inherited_allow_core_dumps();
-	if (mountpoint_prepare(p->options.mountpoint, p->mountpoint, &err) != 0)
+	if (p->successor == NULL &&
+	    mountpoint_prepare(p->options.mountpoint, p->mountpoint, &err) != 0)
 		return print_error(&err, EXIT_MOUNT);
 	if (p->options.fake)
 		return 0;
@@ -149,7 +164,7 @@ static int check_configuration(struct program *p)
 {
 	struct tls_context *tls = NULL;
 	struct rfs_err err = {0};
-	int status = find_cluster(p);
+	int status = configure(p);
 
 	if (status == 0 && program_load_client_certificate(p, &tls, &err) != 0)
 		status = print_error(&err, EXIT_USAGE);
@@ -157,26 +172,19 @@ static int check_configuration(struct program *p)
 	return status;
 }
 
-static bool was_started_as(const char *path, const char *name)
-{
-	const char *slash = strrchr(path, '/');
-
-	return strcmp(slash != NULL ? slash + 1 : path, name) == 0;
-}
-
 int main(int argc, char **argv)
 {
 	static struct program p = {.root = FS_ROOT_INO};
-	bool is_helper = argc > 0 && was_started_as(argv[0], "mount.raftfs");
 	struct rfs_err err = {0};
 	int status = 0;
 
-	if (argc > 0 && was_started_as(argv[0], NOTIFIER_NAME))
+	if (program_has_name(argc, argv, NOTIFIER_NAME))
 		return notifier_main(argc, argv);
 	inherited_prepare();
 	log_set_name("raftfs");
-	if ((is_helper ? options_parse_helper : options_parse)(&p.options, argc, argv,
-	                                                       geteuid() == 0, &err) != 0) {
+	if (getcwd(p.directory, sizeof(p.directory)) == NULL)
+		p.directory[0] = '\0';
+	if (program_parse_arguments(&p, argc, argv, &err) != 0) {
 		status = print_error(&err, EXIT_USAGE);
 		(void)fputs("Try 'raftfs --help'.\n", stderr);
 	} else if (p.options.help) {

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 #include "service.h"
 #include "../available/available.h"
 #include "../core/locks.h"
@@ -12,6 +13,7 @@
 #include "../probe.h"
 #include "../../src/base/log.h"
 #include "../../src/base/text.h"
+#include "../../src/client/handover.h"
 #include "../../src/client/uv/client_uv.h"
 #include "../../src/node/node.h"
 
@@ -32,6 +34,8 @@ static void stop_next(void *ctx)
 	struct client *client = p->client;
 	struct node *node = p->node;
 
+	if (p->on_node_stopped != NULL)
+		return; /* on_node_released() continues */
 	if (mount != NULL) {
 		p->mount = NULL;
 		mount_stop(mount, stop_next, p);
@@ -69,6 +73,32 @@ void program_stop(struct program *p, int status)
 	if (p->available != NULL)
 		available_freeze(p->available);
 	stop_next(p);
+}
+
+static void on_node_released(void *ctx)
+{
+	struct program *p = ctx;
+	void (*stopped)(void *ctx) = p->on_node_stopped;
+
+	p->on_node_stopped = NULL;
+	if (p->ending)
+		stop_next(p);
+	else
+		stopped(p->node_stopped_ctx);
+}
+
+void program_stop_node(struct program *p, void (*stopped)(void *ctx), void *ctx)
+{
+	struct node *node = p->node;
+
+	if (node == NULL) {
+		stopped(ctx);
+		return;
+	}
+	p->node = NULL;
+	p->on_node_stopped = stopped;
+	p->node_stopped_ctx = ctx;
+	node_stop(node, on_node_released, p);
 }
 
 static void on_unmounted(void *ctx)
@@ -142,6 +172,24 @@ static void on_revocation(void *ctx)
 }
 
 /* ---- starting ---- */
+
+bool program_has_name(int argc, char **argv, const char *name)
+{
+	const char *slash = argc > 0 ? strrchr(argv[0], '/') : NULL;
+
+	return argc > 0 && strcmp(slash != NULL ? slash + 1 : argv[0], name) == 0;
+}
+
+int program_parse_arguments(struct program *p, int argc, char **argv, struct rfs_err *err)
+{
+	const bool is_helper = program_has_name(argc, argv, "mount.raftfs");
+
+	buf_clear(&p->args);
+	for (int i = 0; i < argc; i++)
+		buf_put(&p->args, argv[i], strlen(argv[i]) + 1);
+	return (is_helper ? options_parse_helper : options_parse)(&p->options, argc, argv,
+	                                                          geteuid() == 0, err);
+}
 
 void program_report_closed_subdir(struct program *p)
 {
@@ -247,6 +295,7 @@ int program_start_node(struct program *p)
 	}
 	if (rc != 0)
 		return print_error(&err, convert_node_error(rc));
+	p->runs_node = true;
 	if (!p->is_embedded)
 		return 0;
 	p->config.nodes[0].port = node_port(p->node);
@@ -259,6 +308,8 @@ static void on_available_change(void *ctx)
 {
 	struct program *p = ctx;
 
+	if (p->mount == NULL) /* a successor has not got the mount yet */
+		return;
 	mount_update_available(p->mount);
 	mount_report(p->client, p->mountpoint, p->available);
 }
@@ -270,6 +321,8 @@ static int start_available(struct program *p, const struct client_opts *client_o
 	        .client = p->client,
 	        .client_opts = client_opts,
 	        .mountpoint = p->mountpoint,
+	        .is_inherited = p->inherited != NULL,
+	        .root = p->inherited != NULL ? p->inherited->root : 0,
 	        .on_change = on_available_change,
 	        .on_bad_subdir = program_report_bad_root,
 	        .ctx = p,
@@ -292,7 +345,7 @@ int program_start_client(struct program *p)
 	        .read_local = p->options.read == READ_LOCAL,
 	        .cache_bytes = p->options.cache_bytes,
 	        /* If every node refuses raftfs before it has mounted, it ends, except with --id. */
-	        .fails_refused = p->options.id == 0,
+	        .fails_refused = p->options.id == 0 && p->inherited == NULL,
 	        .on_session_lost = on_session_lost,
 	        .on_revocation = on_revocation,
 	        .ctx = p,
@@ -301,6 +354,7 @@ int program_start_client(struct program *p)
 	memcpy(opts.nodes, p->config.nodes, sizeof(opts.nodes));
 	(void)snprintf(opts.cluster, sizeof(opts.cluster), "%s", p->config.name);
 	p->client = client_new(&p->loop, &opts);
+	client_await_session(p->client, p->inherited != NULL);
 	return p->options.read == READ_AVAILABLE ? start_available(p, &opts) : 0;
 }
 
@@ -316,6 +370,17 @@ struct mount_settings program_mount_settings(struct program *p)
 	        .on_ended = on_unmounted,
 	        .ctx = p,
 	};
+}
+
+int program_adopt_mount(struct program *p, int device, const struct saved_mount *saved,
+                        struct rfs_err *err)
+{
+	struct mount_settings settings;
+
+	p->root = saved->root != 0 ? saved->root : FS_ROOT_INO;
+	p->at = saved->at;
+	settings = program_mount_settings(p);
+	return mount_adopt(&p->mount, &p->loop, p->client, &settings, device, saved, err);
 }
 
 void program_become_ready(struct program *p)

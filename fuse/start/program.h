@@ -2,6 +2,8 @@
  *
  *   main.c         arguments, signals and the event loop
  *   first_mount.c  mounts the directory, and waits until it answers
+ *   successor.c    --take-over: continues the mount of another process
+ *   predecessor.c  hands the mount over to such a process; takeover.c connects the two
  *   service.c      works with systemd, so that the mount outlasts a crash or a restart
  *   program.c      starts and stops the parts
  *
@@ -17,7 +19,14 @@
 #include "../point_query.h"
 #include "../../src/tls/keeper.h"
 
-enum { EXIT_USAGE = 2, EXIT_NO_QUORUM = 3, EXIT_REFUSED = 4, EXIT_MOUNT = 32 };
+enum {
+	EXIT_USAGE = 2,
+	EXIT_NO_QUORUM = 3,
+	EXIT_REFUSED = 4,
+	EXIT_NOT_TAKEN = 5,      /* --take-over: the old process continues */
+	EXIT_NO_PREDECESSOR = 6, /* --take-over: there is no process that can hand over */
+	EXIT_MOUNT = 32,
+};
 
 struct program {
 	struct mount_options options;
@@ -25,7 +34,12 @@ struct program {
 	struct embedded embedded;
 	bool is_embedded;       /* there is no cluster file */
 	bool has_endpoint_file; /* this process runs the embedded node */
+	bool runs_node;         /* also while it is stopped for a successor */
 	char mountpoint[MOUNTPOINT_PATH_MAX];
+
+	/* For a successor that uses the same arguments: */
+	struct buf args; /* each word ends with a NUL */
+	char directory[MOUNTPOINT_PATH_MAX], cluster_file[CONFIG_PATH_MAX];
 
 	uv_loop_t loop;
 	uv_signal_t term, interrupt;
@@ -44,16 +58,29 @@ struct program {
 	bool ending;
 	bool waits_for_quorum; /* in the background */
 	int status;            /* exit code */
+
+	const struct saved_mount *inherited; /* the mount to continue; NULL: make a new one */
+	struct successor *successor;         /* NULL: without --take-over */
+	int listener_fd;                     /* for successors */
+	uv_poll_t listener;
+	struct candidate *candidate;        /* the successor that has connected, or NULL */
+	void (*on_node_stopped)(void *ctx); /* during program_stop_node(); otherwise NULL */
+	void *node_stopped_ctx;
 };
 
 int print_error(const struct rfs_err *err, int status); /* returns `status` */
 
 /* ---- starting, in this order ---- */
 
+/* Parse the command line of raftfs or mount.raftfs, and remember it. Errors: see options_parse(). */
+int program_parse_arguments(struct program *p, int argc, char **argv, struct rfs_err *err);
 int program_load_certificates(struct program *p);
 int program_start_node(struct program *p); /* that of --id, or the embedded node, or none */
 int program_start_client(struct program *p);
 struct mount_settings program_mount_settings(struct program *p);
+/* Call mount_adopt(), and return its result. successor_serve() must follow. */
+int program_adopt_mount(struct program *p, int device, const struct saved_mount *saved,
+                        struct rfs_err *err);
 /* Tell the waiting parent process and the service manager that the mount works. */
 void program_become_ready(struct program *p);
 
@@ -61,11 +88,16 @@ void program_become_ready(struct program *p);
 int program_load_client_certificate(const struct program *p, struct tls_context **tls,
                                     struct rfs_err *err);
 bool program_is_revoked(const struct program *p);
+bool program_has_name(int argc, char **argv, const char *name); /* by argv[0] */
 
 /* ---- stopping ---- */
 
 /* Stop the mount, the client and the node. The first call decides the exit code. */
 void program_stop(struct program *p, int status);
+
+/* Stop only the node, so that another process can start it. `stopped` is called once, perhaps at once,
+ * unless program_stop() comes first. */
+void program_stop_node(struct program *p, void (*stopped)(void *ctx), void *ctx);
 
 /* These three print why raftfs cannot mount, and call program_stop(). */
 void program_stop_because_revoked(struct program *p);

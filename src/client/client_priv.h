@@ -1,6 +1,7 @@
 /* A client consists of these parts. Each part knows only the parts that follow it in this list.
  *
  *   calls.c        create and close a client; the functions of client.h
+ *   handover.h     move the session to a client in another process
  *   turn.c         passes the shell's events to the parts, and does the work of each turn
  *   route.h        send requests, and handle their replies
  *   admin.h, watch.h, backup.h, surveys.h  the functions of client.h and survey.h with these names
@@ -49,6 +50,7 @@ struct client {
 	struct client_backups backups;
 	struct surveys surveys;
 	struct route route;
+	uint64_t first_loaded_id;  /* client_load() has added this to the ids of its changes */
 	bool has_reported_revoked; /* the state at the last call of on_revocation */
 	void (*closed)(void *ctx);
 	void *closed_ctx;

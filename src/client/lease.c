@@ -351,3 +351,34 @@ void lease_prepare(struct client_lease *l, struct wire_request *q, uint64_t now_
 		l->renew_at_ms = now_ms + RENEW_AGAIN_MS;
 	}
 }
+
+/* ---- a handover ---- */
+
+uint64_t lease_epoch(const struct client_lease *l)
+{
+	return l->epoch;
+}
+
+void lease_each_lock(const struct client_lease *l, uint64_t session,
+                     void (*cb)(void *ctx, const struct fs_op *claim, bool is_claimed), void *ctx)
+{
+	const struct local_lock *k;
+
+	DL_FOREACH (l->leader.session == session ? l->locks : NULL, k)
+		cb(ctx, &k->claim, k->claimed);
+}
+
+void lease_inherit(struct client_lease *l, uint64_t session, uint64_t epoch)
+{
+	if (l->epoch < epoch)
+		l->epoch = epoch;
+	lease_follow(l, &(struct lease_leader){.session = session});
+}
+
+void lease_inherit_lock(struct client_lease *l, const struct fs_op *claim, bool is_claimed)
+{
+	struct local_lock *k = mem_alloc(sizeof(*k));
+
+	*k = (struct local_lock){.claim = *claim, .claimed = is_claimed};
+	DL_APPEND(l->locks, k);
+}

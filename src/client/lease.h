@@ -65,6 +65,19 @@ void lease_take_reply(struct client_lease *l, const struct fs_op *op,
                       const struct wire_reply *reply);
 void lease_take_revoke(struct client_lease *l, const struct wire_revoke *m);
 
+/* ---- a handover (handover.h) ---- */
+
+uint64_t lease_epoch(const struct client_lease *l);
+/* Call `cb` for each lock of `session` that lease_answer() has granted, and that is not in the log yet. */
+void lease_each_lock(const struct client_lease *l, uint64_t session,
+                     void (*cb)(void *ctx, const struct fs_op *claim, bool is_claimed), void *ctx);
+/* Continue after a client with this session and epoch. The first report ends that client's lease,
+ * but only after its locks have been claimed. */
+void lease_inherit(struct client_lease *l, uint64_t session, uint64_t epoch);
+void lease_inherit_lock(struct client_lease *l, const struct fs_op *claim, bool is_claimed);
+
+/* ---- counters ---- */
+
 struct lease_counts {
 	uint64_t left_ms;                   /* of the lease; 0: there is none */
 	uint64_t objects, bytes;            /* in the cache now */

@@ -193,7 +193,7 @@ void session_work(struct session *s)
 	follow_target(s);
 	if (s->state == SESSION_NONE &&
 	    (s->requests->lists[REQ_PARKED] != NULL ||
-	     (s->lease != NULL && s->leader->target != NULL && !s->refused)))
+	     (s->lease != NULL && s->leader->target != NULL && !s->refused && !s->is_awaited)))
 		session_open(s);
 	if (s->state == SESSION_OPEN && s->leader->target != NULL &&
 	    s->keep_alive_at_ms <= client_now(s->core))

@@ -17,6 +17,7 @@ struct session {
 	/* The cluster has refused to open a session. From then on, the client requests a session
 	 * only when a change needs it, and no longer just to get a lease. */
 	bool refused;
+	bool is_awaited; /* see client_await_session() */
 	/* Time of the next keep-alive, and time of the first keep-alive without an answer. */
 	uint64_t keep_alive_at_ms, keep_alive_sent_ms;
 	bool keep_alive_open; /* a keep-alive has no answer yet */

@@ -272,6 +272,7 @@ void kernel_mount_dir(struct kernel *k, struct sim_host *host, uint64_t root, ui
 	*k = (struct kernel){
 	        .options = {.timeout_ms = timeout_ms}, .host = host, .newest_pid = 100};
 	mount_init(&k->mount, &setup);
+	mount_begin(&k->mount);
 	start_session(k);
 }
 

@@ -3,6 +3,7 @@
 #ifndef RFS_TESTS_FUSE_CLIENT_H
 #define RFS_TESTS_FUSE_CLIENT_H
 
+#include "../../src/client/handover.h"
 #include "../../src/client/survey.h"
 #include "../../src/client/uv/client_uv.h"
 
@@ -49,6 +50,15 @@ struct client_watch *client_watch(struct client *c, const struct client_watch_op
 {
 	(void)c;
 	(void)opts;
+	(void)cb;
+	(void)ctx;
+	return NULL;
+}
+
+struct client_req *client_adopt_change(struct client *c, uint64_t number, client_cb cb, void *ctx)
+{
+	(void)c;
+	(void)number;
 	(void)cb;
 	(void)ctx;
 	return NULL;

@@ -174,7 +174,7 @@ int fuse_reply_lock(fuse_req_t req, const struct flock *lock)
 
 static struct fuse_file_info info_of(struct file *f, uint64_t owner)
 {
-	return (struct fuse_file_info){.fh = (uintptr_t)f, .lock_owner = owner};
+	return (struct fuse_file_info){.fh = f->handle, .lock_owner = owner};
 }
 
 static struct call *start_flock(struct file *f, uint64_t owner, int how)

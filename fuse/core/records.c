@@ -1,0 +1,170 @@
+/* Describes the fields of each record of a saved core. */
+#include "records.h"
+
+/* An int, a pid_t or an enum. */
+#define FIELD_INT(m) FIELD_(FIELD_U32, m, sizeof(uint32_t), 0, NULL)
+
+/* A struct fs_attr, as the 15 fields from 32 on. */
+/* NOLINTBEGIN(bugprone-macro-parentheses): `a` is the name of a member */
+#define ATTR_FIELDS(a)                                                                             \
+	[32] = FIELD(a.ino), FIELD(a.version), FIELD(a.size), FIELD(a.blocks), FIELD(a.rdev),      \
+	FIELD(a.mode), FIELD(a.nlink), FIELD(a.uid), FIELD(a.gid), FIELD(a.atime_ns),              \
+	FIELD(a.mtime_ns), FIELD(a.ctime_ns), FIELD(a.owner), FIELD(a.ttl_s), FIELD(a.limit)
+/* NOLINTEND(bugprone-macro-parentheses) */
+
+#define STRUCT mount
+static const struct field mount_list[] = {
+        [1] = FIELD(view.root),
+        [2] = FIELD(started_s),
+        [3] = FIELD(last_handle),
+        [4] = FIELD(in_use.id),
+        [5] = FIELD(in_use.seen),
+        [6] = FIELD(in_use.is_pruned),
+        [7] = FIELD(in_use.files.disks_full),
+        [8] = FIELD(root_known),
+        [9] = FIELD(root_acl_known),
+        [10] = FIELD(has_byte_locks),
+        [11] = FIELD(locks_seq),
+        [12] = FIELD(pages.all_revoked_ms),
+        [13] = FIELD(last_error_uid),
+        [14] = FIELD(last_error_ns),
+        [15] = FIELD(changed_index),
+        [16] = FIELD(first_stale_index),
+        [17] = FIELD(notify_counts.reported),
+        [18] = FIELD(notify_counts.dropped),
+        [19] = FIELD(notify_counts.last_index),
+        ATTR_FIELDS(root),
+};
+#undef STRUCT
+
+#define STRUCT saved_bytes
+static const struct field bytes_list[] = {
+        [1] = FIELD_DATA(p, len),
+        [2] = FIELD(number),
+        [3] = FIELD(parent),
+};
+#undef STRUCT
+
+#define STRUCT last_lookup
+static const struct field lookup_list[] = {
+        [1] = FIELD_INT(pid),    [2] = FIELD(ino),  [3] = FIELD(at_ms),
+        [4] = FIELD(is_removed), ATTR_FIELDS(attr),
+};
+#undef STRUCT
+
+#define STRUCT found_file
+static const struct field found_file_list[] = {
+        [1] = FIELD_INT(pid),
+        [2] = FIELD(name),
+        [3] = FIELD(ino),
+        [4] = FIELD(at_ms),
+};
+#undef STRUCT
+
+#define STRUCT last_lock
+static const struct field locker_list[] = {
+        [1] = FIELD_INT(pid),
+        [2] = FIELD(seq),
+};
+#undef STRUCT
+
+#define STRUCT past_walk_of_thread
+static const struct field walk_list[] = {
+        [1] = FIELD_INT(tid),   [2] = FIELD(time_hash), [3] = FIELD(point),
+        [4] = FIELD(first_dir), [5] = FIELD(used_ms),
+};
+#undef STRUCT
+
+#define STRUCT removed_file
+static const struct field removed_file_list[] = {
+        [1] = FIELD(ino),
+        [2] = FIELD(bytes),
+};
+#undef STRUCT
+
+#define STRUCT saved_kernel_inode
+static const struct field kernel_inode_list[] = {
+        [1] = FIELD(k.ino),   [2] = FIELD(k.n_lookups), [3] = FIELD(k.opened_without_name),
+        [4] = FIELD(k.point), [5] = FIELD(k.past_base), ATTR_FIELDS(dir),
+};
+#undef STRUCT
+
+#define STRUCT inode
+static const struct field inode_list[] = {
+        [1] = FIELD(ino),          [2] = FIELD(nameless),   [3] = FIELD(kept),
+        [4] = FIELD(may_be_owned), [5] = FIELD(owning_uid), [6] = FIELD(kernel_size),
+};
+#undef STRUCT
+
+#define STRUCT file
+static const struct field file_list[] = {
+        [1] = FIELD(handle),
+        [2] = FIELD_INT(flags),
+        [3] = FIELD_INT(pid),
+        [4] = FIELD(uid),
+        [5] = FIELD(is_released),
+        [6] = FIELD(end_offset),
+        [7] = FIELD(reading.version),
+        [8] = FIELD(reading.next),
+        [9] = FIELD(reading.locks_seq),
+        [10] = FIELD(reading.is_outdated),
+        [11] = FIELD_INT(truncation.state),
+        [12] = FIELD(truncation.version),
+        [13] = FIELD(truncation.size),
+        [14] = FIELD(truncation.mtime_ns),
+        [15] = FIELD(truncation.mtime_was_set),
+        [16] = FIELD(truncation.lock_is_lost),
+        [17] = FIELD(truncation.was_closed),
+        [18] = FIELD(truncation.capability_asked),
+        [19] = FIELD_INT(truncation.newest_pid),
+        [20] = FIELD(truncation.lock.exists),
+        [21] = FIELD(truncation.lock.bytes),
+        [22] = FIELD(truncation.lock.owner),
+        [23] = FIELD(truncation.lock.token),
+};
+#undef STRUCT
+
+#define STRUCT saved_lock
+static const struct field lock_list[] = {
+        [1] = FIELD(handle),     [2] = FIELD(lock.owner),       [3] = FIELD(lock.bytes),
+        [4] = FIELD(lock.lost),  [5] = FIELD(lock.is_given_up), [6] = FIELD_INT(lock.pid),
+        [7] = FIELD(lock.token),
+};
+#undef STRUCT
+
+#define STRUCT pages
+static const struct field pages_list[] = {
+        [1] = FIELD(version),     [2] = FIELD(is_writable), [3] = FIELD(was_read),
+        [4] = FIELD(must_remove), [5] = FIELD(revoked_ms),
+};
+#undef STRUCT
+
+#define BYTES_FIELDS FIELDS(bytes_list, struct saved_bytes)
+
+static const struct fields by_kind[] = {
+        [RECORD_MOUNT] = FIELDS(mount_list, struct mount),
+        [RECORD_ROOT_ACL] = BYTES_FIELDS,
+        [RECORD_LAST_ERROR] = BYTES_FIELDS,
+        [RECORD_LAST_ERROR_NAMELESS] = BYTES_FIELDS,
+        [RECORD_LOOKUP] = FIELDS(lookup_list, struct last_lookup),
+        [RECORD_FOUND_FILE] = FIELDS(found_file_list, struct found_file),
+        [RECORD_LOCKER] = FIELDS(locker_list, struct last_lock),
+        [RECORD_WALK] = FIELDS(walk_list, struct past_walk_of_thread),
+        [RECORD_REMOVED_FILE] = FIELDS(removed_file_list, struct removed_file),
+        [RECORD_KERNEL_INODE] = FIELDS(kernel_inode_list, struct saved_kernel_inode),
+        [RECORD_NAME] = BYTES_FIELDS,
+        [RECORD_INODE] = FIELDS(inode_list, struct inode),
+        [RECORD_FILE] = FIELDS(file_list, struct file),
+        [RECORD_FILE_TEXT] = BYTES_FIELDS,
+        [RECORD_FILE_READING] = BYTES_FIELDS,
+        [RECORD_LOCK] = FIELDS(lock_list, struct saved_lock),
+        [RECORD_PAGES] = FIELDS(pages_list, struct pages),
+        [RECORD_TWIN] = BYTES_FIELDS,
+        [RECORD_REQUESTS] = BYTES_FIELDS,
+        [RECORD_CLIENT] = BYTES_FIELDS,
+};
+
+const struct fields *record_fields(unsigned kind)
+{
+	return kind > 0 && kind < sizeof(by_kind) / sizeof(by_kind[0]) ? &by_kind[kind] : NULL;
+}

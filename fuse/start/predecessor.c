@@ -1,0 +1,292 @@
+/* Offers the mount to a new process, hands it over, and continues if that fails. */
+#include "predecessor.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+#include "takeover.h"
+#include "../memory_file.h"
+#include "../../src/base/check.h"
+#include "../../src/base/log.h"
+#include "../../src/base/mem.h"
+#include "../../src/base/service_manager.h"
+
+/* From TAKEOVER_PREPARED to TAKEOVER_PAUSE, while the mount serves. A successor may start a node. */
+#define PREPARED_MS           1000u
+#define PREPARED_WITH_NODE_MS 8000u
+/* From TAKEOVER_STATE to TAKEOVER_TAKEN, while system calls wait. A large state gets more time. */
+#define PAUSE_MS           700u
+#define PAUSE_BYTES_PER_MS 50000u
+#define KILLED_MS          2000 /* until a successor has ended, and its node's files are free */
+
+/* A process that has connected. */
+struct candidate {
+	struct program *program;
+	int channel;
+	pid_t pid;
+	int pidfd;      /* -1: none */
+	bool has_asked; /* for TAKEOVER_PREPARE; until then, a later process replaces this one */
+	bool stops_node;
+	uv_poll_t readable;
+	uv_timer_t timer;
+	unsigned n_handles;
+};
+
+static void on_handle_closed(uv_handle_t *h)
+{
+	struct candidate *c = h->data;
+
+	if (--c->n_handles > 0)
+		return;
+	(void)close(c->channel);
+	if (c->pidfd >= 0)
+		(void)close(c->pidfd);
+	free(c);
+}
+
+static void drop_candidate(struct candidate *c)
+{
+	c->program->candidate = NULL;
+	uv_close((uv_handle_t *)&c->readable, on_handle_closed);
+	uv_close((uv_handle_t *)&c->timer, on_handle_closed);
+}
+
+/* ---- a failed handover ---- */
+
+/* The successor may have the node's port and data directory. */
+static void restart_node(struct candidate *c)
+{
+	if (c->pidfd >= 0 && syscall(SYS_pidfd_send_signal, c->pidfd, SIGKILL, NULL, 0) == 0)
+		(void)poll(&(struct pollfd){.fd = c->pidfd, .events = POLLIN}, 1, KILLED_MS);
+	if (program_start_node(c->program) != 0)
+		log_error("the mount continues without its node; to start the node, run: raftfs %s "
+		          "--take-over",
+		          c->program->mountpoint);
+}
+
+static void continue_serving(struct candidate *c, const char *why)
+{
+	struct program *p = c->program;
+
+	takeover_refuse(c->channel, why);
+	if (c->has_asked && !p->ending) {
+		log_warn("process %d has not taken over %s: %s; this process continues",
+		         (int)c->pid, p->mountpoint, why);
+		mount_continue(p->mount);
+		if (c->stops_node)
+			restart_node(c);
+	}
+	drop_candidate(c);
+}
+
+static void on_timeout(uv_timer_t *t)
+{
+	continue_serving(t->data, "the new process was too slow");
+}
+
+/* ---- the pause ---- */
+
+/* Returns the time that the successor gets for the state, or -errno. */
+static int64_t send_state(const struct candidate *c)
+{
+	struct mount *m = c->program->mount;
+	int fds[TAKEOVER_FDS] = {-1, mount_device(m)}, rc;
+	struct buf state = {0};
+	int64_t time_ms;
+
+	mount_save(m, &state);
+	time_ms = (int64_t)(PAUSE_MS + state.len / PAUSE_BYTES_PER_MS);
+	fds[0] = memory_file_write(&state);
+	rc = fds[0] >= 0 ? takeover_send(c->channel, TAKEOVER_STATE, fds, TAKEOVER_FDS) : fds[0];
+	buf_free(&state);
+	if (fds[0] >= 0)
+		(void)close(fds[0]);
+	return rc == 0 ? time_ms : rc;
+}
+
+/* After shutdown(2), the successor either has sent its message or can never send it. */
+static bool is_taken(const struct candidate *c, uint64_t time_ms, struct rfs_err *err)
+{
+	if (takeover_receive(c->channel, TAKEOVER_TAKEN, NULL, 0, time_ms, err) == 0)
+		return true;
+	(void)shutdown(c->channel, SHUT_RD);
+	return takeover_receive(c->channel, TAKEOVER_TAKEN, NULL, 0, 0, NULL) == 0;
+}
+
+/* This blocks the event loop, so the mount and the client stay exactly as they were saved. Cleaning
+ * up would answer requests and close the session, which now belong to the successor. */
+static void hand_over(struct candidate *c)
+{
+	const int64_t time_ms = send_state(c);
+	struct rfs_err err = {0};
+	char main_pid[32];
+
+	if (time_ms < 0) {
+		(void)rfs_err_set(&err, (int)time_ms, "the state cannot be sent: %s",
+		                  rfs_strerror((int)time_ms));
+	} else if (is_taken(c, (uint64_t)time_ms, &err)) {
+		(void)close(c->program->listener_fd);
+		(void)snprintf(main_pid, sizeof(main_pid), "MAINPID=%d", (int)c->pid);
+		service_manager_notify(main_pid);
+		log_info("process %d has taken over %s", (int)c->pid, c->program->mountpoint);
+		_exit(0);
+	}
+	uv_update_time(&c->program->loop);
+	continue_serving(c, err.msg);
+}
+
+/* ---- preparing ---- */
+
+static void on_message(uv_poll_t *readable, int status, int events);
+
+static void on_prepared(void *ctx)
+{
+	struct candidate *c = ctx;
+
+	if (takeover_send(c->channel, TAKEOVER_PREPARED, NULL, 0) != 0) {
+		continue_serving(c, "the other process has ended");
+		return;
+	}
+	uv_update_time(&c->program->loop);
+	(void)uv_poll_start(&c->readable, UV_READABLE, on_message);
+	(void)uv_timer_start(&c->timer, on_timeout,
+	                     c->program->runs_node ? PREPARED_WITH_NODE_MS : PREPARED_MS, 0);
+}
+
+static void on_mount_prepared(void *ctx, bool ok)
+{
+	struct candidate *c = ctx;
+
+	if (!ok) {
+		continue_serving(c, "the notifier of -o notify has not ended in time");
+		return;
+	}
+	c->stops_node = c->program->runs_node;
+	program_stop_node(c->program, on_prepared, c);
+}
+
+static int check_successor(const struct candidate *c, struct rfs_err *err)
+{
+	if (c->program->ending)
+		return rfs_err_set(err, -ESHUTDOWN, "the mount is being unmounted");
+	return 0;
+}
+
+static void on_message(uv_poll_t *readable, int status, int events)
+{
+	struct candidate *c = readable->data;
+	const enum takeover_kind next = c->has_asked ? TAKEOVER_PAUSE : TAKEOVER_PREPARE;
+	struct rfs_err err = {0};
+
+	(void)status; /* takeover_receive() finds the same error */
+	(void)events;
+	(void)uv_poll_stop(readable);
+	if (takeover_receive(c->channel, next, NULL, 0, 0, &err) != 0 ||
+	    check_successor(c, &err) != 0) {
+		continue_serving(c, err.msg);
+	} else if (next == TAKEOVER_PAUSE) {
+		hand_over(c);
+	} else {
+		c->has_asked = true;
+		mount_prepare_save(c->program->mount, on_mount_prepared, c);
+	}
+}
+
+/* ---- the offer ---- */
+
+static void encode_offer(const struct program *p, const struct buf *mount, struct buf *out)
+{
+	struct takeover_offer offer = {.mount = mount->data,
+	                               .mount_len = (uint32_t)mount->len,
+	                               .args = p->args.data,
+	                               .args_len = (uint32_t)p->args.len,
+	                               .runs_node = p->runs_node};
+	struct client_info info;
+
+	client_get_info(p->client, &info);
+	offer.has_leader = info.connected;
+	(void)snprintf(offer.mountpoint, sizeof(offer.mountpoint), "%s", p->mountpoint);
+	(void)snprintf(offer.directory, sizeof(offer.directory), "%s", p->directory);
+	(void)snprintf(offer.cluster_file, sizeof(offer.cluster_file), "%s", p->cluster_file);
+	fields_put(out, &takeover_offer_fields, &offer);
+}
+
+/* Returns NULL, or why there is no offer. */
+static const char *send_offer(const struct program *p, int channel)
+{
+	struct buf mount = {0}, offer = {0};
+	int fd, rc;
+
+	if (p->candidate != NULL && p->candidate->has_asked)
+		return "another process is taking it over";
+	if (p->ending || !mount_save_connection(p->mount, &mount))
+		return "it is being mounted or unmounted";
+	encode_offer(p, &mount, &offer);
+	fd = memory_file_write(&offer);
+	rc = fd >= 0 ? takeover_send(channel, TAKEOVER_OFFER, &fd, 1) : fd;
+	if (fd >= 0)
+		(void)close(fd);
+	buf_free(&offer);
+	buf_free(&mount);
+	return rc == 0 ? NULL : rfs_strerror(rc);
+}
+
+static void add_candidate(struct program *p, int channel, pid_t pid)
+{
+	struct candidate *c = mem_alloc(sizeof(*c));
+
+	*c = (struct candidate){.program = p,
+	                        .channel = channel,
+	                        .pid = pid,
+	                        .pidfd = (int)syscall(SYS_pidfd_open, pid, 0),
+	                        .n_handles = 2};
+	rfs_check(uv_poll_init(&p->loop, &c->readable, channel) == 0);
+	(void)uv_timer_init(&p->loop, &c->timer);
+	c->readable.data = c->timer.data = c;
+	uv_unref((uv_handle_t *)&c->readable);
+	uv_unref((uv_handle_t *)&c->timer);
+	(void)uv_poll_start(&c->readable, UV_READABLE, on_message);
+	if (p->candidate != NULL)
+		continue_serving(p->candidate, "another process is taking it over");
+	p->candidate = c;
+}
+
+static void on_connection(uv_poll_t *listener, int status, int events)
+{
+	struct program *p = listener->data;
+	const char *refusal;
+	pid_t pid = 0;
+	int channel = takeover_accept(p->listener_fd, &pid);
+
+	(void)status;
+	(void)events;
+	if (channel < 0)
+		return;
+	refusal = send_offer(p, channel);
+	if (refusal == NULL) {
+		add_candidate(p, channel, pid);
+		return;
+	}
+	takeover_refuse(channel, refusal);
+	(void)close(channel);
+}
+
+void predecessor_listen(struct program *p)
+{
+	p->listener_fd = takeover_listen(p->mountpoint);
+	if (p->listener_fd < 0) {
+		log_warn("no other process can take over %s, because raftfs cannot listen for one: "
+		         "%s",
+		         p->mountpoint, rfs_strerror(p->listener_fd));
+		return;
+	}
+	rfs_check(uv_poll_init(&p->loop, &p->listener, p->listener_fd) == 0);
+	p->listener.data = p;
+	uv_unref((uv_handle_t *)&p->listener);
+	(void)uv_poll_start(&p->listener, UV_READABLE, on_connection);
+}

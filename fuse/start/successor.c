@@ -1,0 +1,243 @@
+/* Takes a mount over from the process that serves it. Until the last message is sent, this process does
+ * nothing that the kernel or the session would notice, so it may end at any time. */
+#include "successor.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <stdnoreturn.h>
+#include <string.h>
+#include <unistd.h>
+#include "takeover.h"
+#include "predecessor.h"
+#include "../daemon.h"
+#include "../memory_file.h"
+#include "../../src/base/clock.h"
+#include "../../src/base/log.h"
+#include "../../src/base/mem.h"
+#include "../../src/base/text.h"
+
+#define ANSWER_MS       30000u /* for each answer of the old process, which may stop a node */
+#define CHECK_LEADER_MS 2u
+
+/* All of it stays until the process ends, because the options borrow from it. */
+struct successor {
+	struct memory_map map;
+	struct takeover_offer offer;
+	struct saved_mount mount;
+	char **argv;
+	uv_timer_t timer;
+	uint64_t began_ms;
+};
+
+static int refuse(const struct program *p, const char *why)
+{
+	text_print(stderr, "raftfs: cannot take over %s: %s; nothing has changed\n", p->mountpoint,
+	           why);
+	return EXIT_NOT_TAKEN;
+}
+
+/* ---- the offer ---- */
+
+static int report_no_mount(const char *mountpoint, int rc)
+{
+	text_print(stderr, "raftfs: cannot take over %s: %s\n", mountpoint,
+	           rc != -ESRCH ? rfs_strerror(rc)
+	                        : "no raftfs of this user that can hand over is mounted there. An "
+	                          "older raftfs must be unmounted and mounted again");
+	return EXIT_NO_PREDECESSOR;
+}
+
+/* Takes `fd`. */
+static int map_file(int fd, struct memory_map *map, struct rfs_err *err)
+{
+	int rc = memory_file_map(fd, map);
+
+	(void)close(fd);
+	return rc == 0 ? 0 : rfs_err_set(err, rc, "cannot read the state: %s", rfs_strerror(rc));
+}
+
+static int receive_offer(struct successor *s, int channel, struct rfs_err *err)
+{
+	struct takeover_offer *o = &s->offer;
+	int fd, rc = takeover_receive(channel, TAKEOVER_OFFER, &fd, 1, ANSWER_MS, err);
+
+	if (rc == 0)
+		rc = map_file(fd, &s->map, err);
+	if (rc == 0)
+		rc = fields_get(s->map.p, s->map.len, &takeover_offer_fields, o, err);
+	if (rc == 0 && (o->args_len == 0 || o->args[o->args_len - 1] != '\0'))
+		rc = rfs_err_set(err, RFS_ECORRUPT, "the offer has no command line");
+	return rc == 0 ? saved_mount_read(&s->mount, o->mount, o->mount_len, err) : rc;
+}
+
+static int parse_old_arguments(struct program *p, struct rfs_err *err)
+{
+	struct successor *s = p->successor;
+	char *word = (char *)s->offer.args;
+	const char *end = word + s->offer.args_len;
+	int argc = 0;
+
+	s->argv = mem_calloc((size_t)s->offer.args_len + 1, sizeof(*s->argv));
+	for (; word < end; word += strlen(word) + 1)
+		s->argv[argc++] = word;
+	return program_parse_arguments(p, argc, s->argv, err);
+}
+
+static int inherit_options(struct program *p)
+{
+	const struct takeover_offer *offer = &p->successor->offer;
+	struct mount_options own = p->options, *o = &p->options;
+	struct rfs_err err = {0};
+	int rc = parse_old_arguments(p, &err);
+
+	o->mountpoint = own.mountpoint;
+	o->take_over = true;
+	o->check = own.check;
+	o->foreground = own.foreground;
+	o->mount_namespace = NULL;
+	o->cluster = offer->cluster_file[0] != '\0' ? offer->cluster_file : NULL;
+	o->level = own.level_given ? own.level : o->level;
+	o->level_given = o->level_given || own.level_given;
+	options_free(&own);
+	p->is_embedded = o->cluster == NULL;
+	memcpy(p->directory, offer->directory, sizeof(p->directory));
+	if (chdir(p->directory) != 0)
+		log_debug("relative paths are not those of the old process: %s", strerror(errno));
+	return rc == 0 ? 0 : refuse(p, err.msg);
+}
+
+int successor_find_mount(struct program *p)
+{
+	struct rfs_err err = {0};
+	int channel, rc;
+
+	if (realpath(p->options.mountpoint, p->mountpoint) == NULL)
+		return report_no_mount(p->options.mountpoint, -errno);
+	channel = takeover_connect(p->mountpoint);
+	if (channel < 0)
+		return report_no_mount(p->mountpoint, channel);
+	p->successor = mem_zalloc(sizeof(*p->successor));
+	rc = receive_offer(p->successor, channel, &err);
+	(void)close(channel);
+	if (rc != 0)
+		return refuse(p, err.msg);
+	if (strcmp(p->mountpoint, p->successor->offer.mountpoint) != 0) {
+		text_print(stderr, "raftfs: cannot take over %s: the mountpoint is %s\n",
+		           p->mountpoint, p->successor->offer.mountpoint);
+		return EXIT_NO_PREDECESSOR;
+	}
+	p->inherited = &p->successor->mount;
+	return p->options.describes_mount ? 0 : inherit_options(p);
+}
+
+int successor_check_options(struct program *p)
+{
+	struct rfs_err err = {0};
+
+	if (p->is_embedded != (p->successor->offer.cluster_file[0] == '\0'))
+		return refuse(p, "only one of the two processes has a cluster file");
+	if (p->inherited->root == 0 && p->options.read != READ_AVAILABLE)
+		return refuse(p, "only read=available can wait for a quorum to find subdir=");
+	if (saved_mount_check_options(p->inherited, &p->options, p->config.name, &err) != 0 ||
+	    (p->is_embedded && embedded_read_endpoint(&p->embedded, &p->config, &err) != 0))
+		return refuse(p, err.msg);
+	return 0;
+}
+
+/* ---- the handover ---- */
+
+/* Cleaning up could close the session of the old process. A node needs no clean end. */
+static noreturn void give_up(const struct program *p, const char *why)
+{
+	daemon_fail(refuse(p, why));
+	_exit(EXIT_NOT_TAKEN);
+}
+
+void successor_serve(struct program *p)
+{
+	mount_serve(p->mount);
+	predecessor_listen(p);
+	program_become_ready(p);
+}
+
+/* This is the second connection, so that the old process sees the id of the process that stays. */
+static int prepare_old_process(struct program *p, int channel, struct rfs_err *err)
+{
+	int fd, rc = takeover_receive(channel, TAKEOVER_OFFER, &fd, 1, ANSWER_MS, err);
+
+	if (rc != 0)
+		return rc;
+	(void)close(fd);
+	(void)takeover_send(channel, TAKEOVER_PREPARE, NULL, 0); /* the answer shows a failure */
+	rc = takeover_receive(channel, TAKEOVER_PREPARED, NULL, 0, ANSWER_MS, err);
+	if (rc == 0 && p->successor->offer.runs_node && program_start_node(p) != 0)
+		return rfs_err_set(err, -EIO, "the node does not start");
+	return rc;
+}
+
+static int load_state(struct program *p, int channel, struct memory_map *map, struct rfs_err *err)
+{
+	struct saved_mount saved;
+	int fds[TAKEOVER_FDS], rc;
+
+	(void)takeover_send(channel, TAKEOVER_PAUSE, NULL, 0);
+	rc = takeover_receive(channel, TAKEOVER_STATE, fds, TAKEOVER_FDS, ANSWER_MS, err);
+	if (rc == 0)
+		rc = map_file(fds[0], map, err);
+	if (rc == 0)
+		rc = saved_mount_read(&saved, map->p, map->len, err);
+	uv_update_time(&p->loop);
+	return rc == 0 ? program_adopt_mount(p, fds[1], &saved, err) : rc;
+}
+
+/* This blocks the event loop, so that nothing is sent between loading the state and TAKEOVER_TAKEN. */
+static void take_over(struct program *p)
+{
+	const int channel = takeover_connect(p->mountpoint);
+	struct memory_map state = {0};
+	struct rfs_err err = {0};
+
+	if (channel < 0)
+		give_up(p, "the other process has ended");
+	if (prepare_old_process(p, channel, &err) != 0 || load_state(p, channel, &state, &err) != 0)
+		give_up(p, err.msg);
+	if (takeover_send(channel, TAKEOVER_TAKEN, NULL, 0) != 0)
+		give_up(p, "the other process has stopped waiting for this one");
+	successor_serve(p);
+	memory_file_unmap(&state);
+	(void)close(channel);
+}
+
+/* Connecting first keeps the pause short, and shows that the new configuration works. */
+static void take_over_if_connected(uv_timer_t *t)
+{
+	struct program *p = t->data;
+	const struct successor *s = p->successor;
+	struct client_info info;
+
+	if (p->ending) {
+		(void)uv_timer_stop(t);
+		return;
+	}
+	client_get_info(p->client, &info);
+	if (info.connected || !s->offer.has_leader || s->mount.stale) {
+		(void)uv_timer_stop(t);
+		take_over(p);
+	} else if (info.refused != 0 || clock_mono_ms() - s->began_ms > p->options.timeout_ms) {
+		struct rfs_err err = {0};
+
+		(void)rfs_err_set(&err, RFS_ENOQUORUM, "the new process reaches no leader%s%s",
+		                  info.last_error[0] != '\0' ? ": " : "", info.last_error);
+		give_up(p, err.msg);
+	}
+}
+
+void successor_start(struct program *p)
+{
+	struct successor *s = p->successor;
+
+	s->began_ms = clock_mono_ms();
+	(void)uv_timer_init(&p->loop, &s->timer);
+	s->timer.data = p;
+	(void)uv_timer_start(&s->timer, take_over_if_connected, 0, CHECK_LEADER_MS);
+}

@@ -1,0 +1,51 @@
+/* The connection between the process that serves a mount and the process that takes it over.
+ *
+ * Each mount listens on the abstract Unix socket "raftfs/MAJOR:MINOR/RANDOM", with the mount's device
+ * number. The other process finds that name in /proc/net/unix. So no file is left after a crash, and
+ * another user cannot take the name first. Both sides accept only a process of their own user. */
+#ifndef RFS_FUSE_START_TAKEOVER_H
+#define RFS_FUSE_START_TAKEOVER_H
+
+#include <sys/types.h>
+#include "../../src/base/err.h"
+#include "../../src/base/fields.h"
+
+/* The messages, in their order. Later releases must understand them. */
+enum takeover_kind {
+	TAKEOVER_OFFER = 'O',    /* old: a memory file with a struct takeover_offer */
+	TAKEOVER_PREPARE = 'P',  /* new: stop the notifier and the node */
+	TAKEOVER_PREPARED = 'p', /* old */
+	TAKEOVER_PAUSE = 'S',    /* new: stop serving, and send the state */
+	TAKEOVER_STATE = 's', /* old: a memory file with the state (saved_mount.h), and /dev/fuse */
+	TAKEOVER_TAKEN = 'T', /* new: whether this can be sent decides who serves the mount */
+	TAKEOVER_REFUSED = 'R', /* old, instead of any message: a text that says why */
+};
+
+#define TAKEOVER_FDS 2u
+
+struct takeover_offer {
+	const uint8_t *mount; /* mount_save_connection() */
+	const uint8_t *args;  /* the command line; each word ends with a NUL */
+	uint32_t mount_len, args_len;
+	char mountpoint[4096], directory[4096]; /* the working directory at the start */
+	char cluster_file[4096];                /* "": the embedded node */
+	bool runs_node, has_leader;
+};
+extern const struct fields takeover_offer_fields;
+
+/* These three return a descriptor that does not block, or -errno. */
+int takeover_listen(const char *mountpoint);
+/* -EPERM: the process belongs to another user. *pid is 0 if it is in another PID namespace. */
+int takeover_accept(int listener, pid_t *pid);
+int takeover_connect(const char *mountpoint); /* -ESRCH: no process of this user listens */
+
+/* Send `kind` with `n_fds` descriptors, which the caller keeps. 0 or -errno. */
+int takeover_send(int channel, enum takeover_kind kind, const int *fds, size_t n_fds);
+void takeover_refuse(int channel, const char *why);
+
+/* Wait for the message `kind` with exactly `n_fds` descriptors, which the caller must close. Errors:
+ * -ETIMEDOUT; -ECONNRESET: the other process has ended; -ECONNREFUSED: TAKEOVER_REFUSED; RFS_EPROTO. */
+int takeover_receive(int channel, enum takeover_kind kind, int *fds, size_t n_fds,
+                     uint64_t timeout_ms, struct rfs_err *err);
+
+#endif

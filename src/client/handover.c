@@ -1,0 +1,348 @@
+/* Saves the session of a client with its unfinished changes, and loads it into another client. */
+#include "handover.h"
+
+#include <errno.h>
+#include "../base/fields.h"
+#include "client_priv.h"
+#include "lock.h"
+
+/* ---- the format. Later releases read it, so never reuse a number. ---- */
+
+struct saved_client {
+	uint64_t session, last_seq, last_id, index_seen, lease_epoch;
+	uint32_t session_timeout_ms, protocol_version;
+	const uint8_t *changes, *locks; /* lists of struct saved_change */
+	uint32_t changes_len, locks_len;
+};
+
+/* A struct client_req. For a lock that the client has granted, only `op` and `sent` are set. */
+struct saved_change {
+	uint64_t id, session, seq, waits_for, cancels;
+	uint64_t left_ms; /* until the deadline; 0: there is none */
+	const uint8_t *op;
+	uint32_t op_len, uid;
+	bool has_uid, is_cancel, is_claim, is_outstanding, sent, maybe, interrupted, may_cache;
+	int err; /* not 0: the change has ended, but its callback was not called yet */
+};
+
+#define STRUCT saved_client
+static const struct field client_list[] = {
+        [1] = FIELD(session),
+        [2] = FIELD(last_seq),
+        [3] = FIELD(last_id),
+        [4] = FIELD(index_seen),
+        [5] = FIELD(lease_epoch),
+        [6] = FIELD(session_timeout_ms),
+        [7] = FIELD(protocol_version),
+        [8] = FIELD_DATA(changes, changes_len),
+        [9] = FIELD_DATA(locks, locks_len),
+};
+#undef STRUCT
+
+#define STRUCT saved_change
+static const struct field change_list[] = {
+        [1] = FIELD(id),
+        [2] = FIELD(session),
+        [3] = FIELD(seq),
+        [4] = FIELD(waits_for),
+        [5] = FIELD(cancels),
+        [6] = FIELD(left_ms),
+        [7] = FIELD_DATA(op, op_len),
+        [8] = FIELD(uid),
+        [9] = FIELD(has_uid),
+        [10] = FIELD(is_cancel),
+        [11] = FIELD(is_claim),
+        [12] = FIELD(is_outstanding),
+        [13] = FIELD(sent),
+        [14] = FIELD(maybe),
+        [15] = FIELD(interrupted),
+        [16] = FIELD(may_cache),
+        [17] = FIELD(err),
+};
+#undef STRUCT
+
+static const struct fields client_fields = FIELDS(client_list, struct saved_client);
+static const struct fields change_fields = FIELDS(change_list, struct saved_change);
+
+/* ---- saving ---- */
+
+static void put_change(struct buf *list, struct saved_change s, const struct fs_op *op)
+{
+	const struct fields op_fields = fs_op_fields(op->kind);
+	struct buf encoded = {0};
+
+	fields_put(&encoded, &op_fields, op);
+	s.op = encoded.data;
+	s.op_len = (uint32_t)encoded.len;
+	fields_put_item(list, &change_fields, &s);
+	buf_free(&encoded);
+}
+
+static void save_change(struct buf *list, const struct client_req *r)
+{
+	const uint64_t now = client_now(r->requests->core);
+	struct saved_change s = {.id = r->id,
+	                         .session = r->session,
+	                         .seq = r->seq,
+	                         .waits_for = r->waits_for,
+	                         .uid = r->origin.uid,
+	                         .has_uid = r->origin.has_uid,
+	                         .is_cancel = r->owner == REQ_CANCELS_LOCK,
+	                         .is_claim = r->owner == REQ_CLAIMS_LOCK,
+	                         .is_outstanding = r->is_outstanding,
+	                         .sent = r->sent,
+	                         .maybe = r->maybe || r->open_mask != 0,
+	                         .interrupted = r->interrupted,
+	                         .may_cache = r->may_cache,
+	                         .err = r->where == REQ_DONE ? r->err : 0};
+
+	if (!req_is_change(r))
+		return;
+	if (r->cancels != NULL && r->where != REQ_DONE)
+		s.cancels = r->cancels->id;
+	if (r->deadline_ms != 0)
+		s.left_ms = r->deadline_ms > now ? r->deadline_ms - now : 1;
+	put_change(list, s, r->op);
+}
+
+static void save_lock(void *list, const struct fs_op *claim, bool is_claimed)
+{
+	put_change(list, (struct saved_change){.sent = is_claimed}, claim);
+}
+
+void client_save(const struct client *c, struct buf *out)
+{
+	struct saved_client s = {.session = c->session.id,
+	                         .last_seq = c->requests.last_seq,
+	                         .last_id = c->core.last_id,
+	                         .index_seen = c->nearest.index_seen,
+	                         .session_timeout_ms = c->core.opts.session_timeout_ms,
+	                         .protocol_version = c->route.protocol_version};
+	struct buf changes = {0}, locks = {0};
+	const struct client_req *r;
+
+	for (r = c->requests.by_id; r != NULL; r = r->hh.next)
+		save_change(&changes, r);
+	DL_FOREACH (c->requests.lists[REQ_DONE], r)
+		save_change(&changes, r);
+	if (c->caching.lease != NULL) {
+		s.lease_epoch = lease_epoch(c->caching.lease);
+		lease_each_lock(c->caching.lease, s.session, save_lock, &locks);
+	}
+	s.changes = changes.data;
+	s.changes_len = (uint32_t)changes.len;
+	s.locks = locks.data;
+	s.locks_len = (uint32_t)locks.len;
+	fields_put(out, &client_fields, &s);
+	buf_free(&changes);
+	buf_free(&locks);
+}
+
+uint64_t client_change_number(const struct client_req *r)
+{
+	return r->id;
+}
+
+/* ---- checking ---- */
+
+static bool next_change(struct reader *list, struct saved_change *s, struct fs_op *op)
+{
+	if (!fields_next_item(list, &change_fields, s))
+		return false;
+	list->bad = fs_op_get(s->op, s->op_len, op, NULL) != 0 || !fs_op_is_write(op->kind);
+	return !list->bad;
+}
+
+static bool are_changes_valid(const struct client *c, const struct saved_client *saved)
+{
+	struct reader list = reader_of(saved->changes, saved->changes_len);
+	struct saved_change s;
+	struct fs_op op;
+
+	while (next_change(&list, &s, &op)) {
+		bool is_own = s.is_cancel || s.is_claim;
+
+		if (s.id == 0 || s.id > saved->last_id || (s.seq == 0) != (s.session == 0) ||
+		    (s.is_claim && c->caching.lease == NULL) ||
+		    (is_own &&
+		     (s.err != 0 || s.left_ms != 0 || (s.seq != 0 && s.session != saved->session))))
+			return false;
+	}
+	return !list.bad;
+}
+
+static bool are_locks_valid(const struct client *c, const struct saved_client *saved)
+{
+	struct reader list = reader_of(saved->locks, saved->locks_len);
+	struct saved_change s;
+	struct fs_op op;
+
+	while (next_change(&list, &s, &op))
+		if (c->caching.lease == NULL || op.kind != FS_OP_LOCK)
+			return false;
+	return !list.bad;
+}
+
+/* ---- loading ---- */
+
+static void ignore_result(void *ctx, const struct fs_result *res)
+{
+	(void)ctx;
+	(void)res;
+}
+
+static struct client_req *find_loaded(struct client *c, uint64_t number)
+{
+	const uint64_t id = c->first_loaded_id + number;
+	struct client_req *r;
+
+	HASH_FIND(hh, c->requests.by_id, &id, sizeof(id), r);
+	if (r == NULL)
+		DL_SEARCH_SCALAR(c->requests.lists[REQ_DONE], r, id, id);
+	return r;
+}
+
+static struct client_req *restore_change(struct client *c, const struct saved_change *s,
+                                         const struct fs_op *op)
+{
+	enum req_owner owner = s->is_cancel  ? REQ_CANCELS_LOCK
+	                       : s->is_claim ? REQ_CLAIMS_LOCK
+	                                     : REQ_OF_CALLER;
+	struct client_req *r;
+
+	c->core.last_id = c->first_loaded_id + s->id - 1;
+	r = req_new(&c->requests, op, owner);
+	r->client = c;
+	r->cb = ignore_result;
+	r->origin = (struct store_origin){.has_uid = s->has_uid, .uid = s->uid};
+	r->session = s->session;
+	r->seq = s->seq;
+	r->waits_for = s->waits_for;
+	r->sent = s->sent;
+	r->maybe = s->maybe;
+	r->interrupted = s->interrupted;
+	r->may_cache = s->may_cache;
+	r->is_outstanding = s->is_outstanding;
+	if (r->is_outstanding)
+		DL_APPEND2(c->requests.by_seq, r, seq_prev, seq_next);
+	if (s->left_ms != 0)
+		req_set_deadline(r, s->left_ms);
+	return r;
+}
+
+static void load_change(struct client *c, const struct saved_change *s, const struct fs_op *op)
+{
+	struct client_req *lock = s->cancels != 0 ? find_loaded(c, s->cancels) : NULL;
+	struct client_req *r = restore_change(c, s, op);
+
+	if (lock != NULL && lock->where != REQ_DONE && lock->owner == REQ_OF_CALLER &&
+	    lock->cancel == NULL) {
+		r->cancels = lock;
+		lock->cancel = r;
+	}
+	if (s->err != 0)
+		req_end(r, s->err);
+	else if (session_is_over(&c->session, r)) /* only the old connection could have answered */
+		req_end(r, RFS_ESESSION);
+	else
+		req_move(r, c->session.state == SESSION_OPEN ? REQ_OUTBOX : REQ_PARKED);
+}
+
+static int compare_seq(const struct client_req *a, const struct client_req *b)
+{
+	return (a->seq > b->seq) - (a->seq < b->seq);
+}
+
+static void load_changes(struct client *c, const struct saved_client *saved)
+{
+	struct reader list = reader_of(saved->changes, saved->changes_len);
+	struct saved_change s;
+	struct fs_op op;
+
+	c->first_loaded_id = c->core.last_id;
+	while (next_change(&list, &s, &op))
+		load_change(c, &s, &op);
+	c->core.last_id = c->first_loaded_id + saved->last_id;
+	DL_SORT2(c->requests.by_seq, compare_seq, seq_prev, seq_next);
+}
+
+static void load_lease(struct client_lease *lease, const struct saved_client *saved)
+{
+	struct reader list = reader_of(saved->locks, saved->locks_len);
+	struct saved_change s;
+	struct fs_op claim;
+
+	lease_inherit(lease, saved->session, saved->lease_epoch);
+	while (next_change(&list, &s, &claim))
+		lease_inherit_lock(lease, &claim, s.sent);
+}
+
+static void load_session(struct client *c, const struct saved_client *saved)
+{
+	struct client_opts *opts = &c->core.opts;
+
+	c->session.state = SESSION_OPEN;
+	c->session.id = saved->session;
+	c->session.keep_alive_at_ms = client_now(&c->core);
+	c->requests.last_seq = saved->last_seq;
+	/* The nodes keep the timeout with which the session was opened. */
+	if (saved->session_timeout_ms != 0 && saved->session_timeout_ms < opts->session_timeout_ms)
+		opts->session_timeout_ms = saved->session_timeout_ms;
+}
+
+void client_await_session(struct client *c, bool awaits)
+{
+	c->session.is_awaited = awaits;
+	client_schedule(&c->core);
+}
+
+int client_load(struct client *c, const void *state, size_t n, struct rfs_err *err)
+{
+	struct saved_client saved = {0};
+
+	if (c->session.state != SESSION_NONE || c->requests.n_changes > 0)
+		return rfs_err_set(err, -EBUSY, "the client has a session of its own");
+	if (fields_get(state, n, &client_fields, &saved, err) != 0)
+		return RFS_ECORRUPT;
+	if (!are_changes_valid(c, &saved) || !are_locks_valid(c, &saved))
+		return rfs_err_set(err, RFS_ECORRUPT, "the changes of the session are invalid");
+	if (saved.session != 0)
+		load_session(c, &saved);
+	if (c->caching.lease != NULL)
+		load_lease(c->caching.lease, &saved);
+	load_changes(c, &saved);
+	if (c->route.protocol_version == 0)
+		c->route.protocol_version = saved.protocol_version;
+	if (c->nearest.index_seen < saved.index_seen)
+		c->nearest.index_seen = saved.index_seen;
+	client_await_session(c, false);
+	return 0;
+}
+
+/* ---- the callers of loaded changes ---- */
+
+static bool is_unadopted(const struct client_req *r)
+{
+	return r->owner == REQ_OF_CALLER && r->cb == ignore_result;
+}
+
+struct client_req *client_adopt_change(struct client *c, uint64_t number, client_cb cb, void *ctx)
+{
+	struct client_req *r = find_loaded(c, number);
+
+	if (r == NULL || !is_unadopted(r))
+		return NULL;
+	r->cb = cb;
+	r->ctx = ctx;
+	return r;
+}
+
+void client_abandon_unadopted_locks(struct client *c)
+{
+	struct client_req *r, *next;
+
+	HASH_ITER (hh, c->requests.by_id, r, next) {
+		if (is_unadopted(r) && r->op->kind == FS_OP_LOCK)
+			lock_abandon(&c->session, r);
+	}
+}
