@@ -30,17 +30,6 @@ struct ctl_args {
 	size_t n_given;
 };
 
-extern const struct ctl_option ctl_common_options[]; /* options of every command */
-/* Option `i`, from 0, of those that `c` takes: first its own, then the common ones. If `c` is NULL,
- * only the common ones. Returns NULL after the last one. */
-const struct ctl_option *ctl_option_at(const struct ctl_command *c, size_t i);
-
-#define CTL_SUBCOMMAND_BYTES 32
-/* Get subcommand `i`, from 0: a word in lower case in c->operands. Returns the text behind it, or
- * NULL after the last one. */
-const char *ctl_subcommand_at(const struct ctl_command *c, size_t i,
-                              char name[CTL_SUBCOMMAND_BYTES]);
-
 /* Parse the command line. Options may precede or follow the command, and "--" ends them. "-" and
  * "-5" are no options. Borrows from argv. Error: -EINVAL. */
 int ctl_args_parse(struct ctl_args *a, int argc, char **argv, struct rfs_err *err);

@@ -16,7 +16,7 @@ struct ctl_option {
 	const char *help;
 };
 
-/* The common options (args.h), as bits for ctl_command.ignores. */
+/* ctl_common_options, as bits for ctl_command.ignores. */
 enum {
 	CTL_OPTION_CLUSTER = 1 << 0,
 	CTL_OPTION_DATA_DIR = 1 << 1,
@@ -45,6 +45,17 @@ struct ctl_command {
 	bool notices_revocation; /* see client_info.is_revoked; other commands end when a node refuses them */
 	int (*run)(struct ctl *ctl); /* returns an exit code */
 };
+
+extern const struct ctl_option ctl_common_options[]; /* options of every command */
+/* Option `i`, from 0, of those that `c` takes: first its own, then the common ones. If `c` is NULL,
+ * only the common ones. Returns NULL after the last one. */
+const struct ctl_option *ctl_option_at(const struct ctl_command *c, size_t i);
+
+#define CTL_SUBCOMMAND_BYTES 32
+/* Get subcommand `i`, from 0: a word in lower case in c->operands. Returns the text behind it, or
+ * NULL after the last one. */
+const char *ctl_subcommand_at(const struct ctl_command *c, size_t i,
+                              char name[CTL_SUBCOMMAND_BYTES]);
 
 /* ---- ../commands.c: the list of commands ---- */
 

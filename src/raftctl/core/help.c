@@ -4,7 +4,6 @@
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
-#include "args.h"
 
 #define HELP_COLUMN 24 /* column of the descriptions */
 

@@ -4,7 +4,6 @@
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
-#include "args.h"
 
 #define WORD_MAX        31u /* longer words resemble nothing */
 #define SUGGESTIONS_MAX 3u
