@@ -12,6 +12,7 @@
 #include "../../src/base/mem.h"
 #include "../../src/client/uv/client_uv.h"
 #include "../../src/config/config.h"
+#include "../../src/tls/managed.h"
 
 struct available {
 	struct available_settings settings;
@@ -269,6 +270,9 @@ static int open_saved_copy(struct available *a, uv_loop_t *loop, struct rfs_err 
 	for (size_t i = 0; i < s->client_opts->n_nodes; i++)
 		buf_printf(&nodes, "%s:%u ", s->client_opts->nodes[i].host,
 		           s->client_opts->nodes[i].port);
+	/* All addresses can change, but the key of a host stays, and belongs to only one cluster. */
+	if (tls_managed_roster(s->client_opts->tls) != NULL)
+		buf_printf(&nodes, "%s ", tls_managed_key(s->client_opts->tls));
 	buf_put_u8(&nodes, 0);
 	origin.nodes = (const char *)nodes.data;
 	rc = saver_open(&a->saver, loop, s->client, dir, &origin,

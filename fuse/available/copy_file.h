@@ -32,7 +32,7 @@ struct copy_file;
 struct copy_origin {
 	const char *cluster;
 	const char *subdir; /* "": the whole directory */
-	const char *nodes;  /* each "host:port" is followed by a space */
+	const char *nodes;  /* each "host:port", or a host's key, is followed by a space */
 };
 
 /* Create the directory `dir` if necessary, make it private, and lock it. Copies `origin`. Errors:

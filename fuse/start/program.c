@@ -341,6 +341,7 @@ int program_start_client(struct program *p)
 	        .session_timeout_ms = p->config.session_timeout_ms,
 	        .tls = p->client_keeper.tls,
 	        .tls_dir = p->config.tls.managed,
+	        .cluster_file = p->config.path,
 	        .owner = p->config.owner,
 	        .read_local = p->options.read == READ_LOCAL,
 	        .cache_bytes = p->options.cache_bytes,

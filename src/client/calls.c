@@ -34,6 +34,7 @@ static void connect_parts(struct client *c, struct client_lease *lease)
 	c->watches = (struct client_watches){core, links, leader, .chosen = &c->chosen};
 	c->backups = (struct client_backups){core, links, leader, .chosen = &c->chosen};
 	c->surveys = (struct surveys){core, .links = links};
+	c->scouts = (struct scouts){core, .links = links};
 	c->route = (struct route){core,
 	                          requests,
 	                          leader,
@@ -75,6 +76,7 @@ void client_close(struct client *c, void (*closed)(void *ctx), void *ctx)
 			req_drop(r);
 	}
 	surveys_end_all(&c->surveys);
+	scouts_end_all(&c->scouts);
 	watch_end_all(&c->watches);
 	backup_end_all(&c->backups);
 	presence_end(&c->presence);
@@ -92,6 +94,7 @@ void client_free(struct client *c)
 	req_drop_all(&c->requests);
 	admin_free_all(&c->admins);
 	surveys_end_all(&c->surveys);
+	scouts_end_all(&c->scouts);
 	watch_end_all(&c->watches);
 	watch_work(&c->watches);
 	backup_end_all(&c->backups);
@@ -103,6 +106,12 @@ void client_free(struct client *c)
 	free(c);
 	if (closed != NULL)
 		closed(ctx);
+}
+
+void client_list_nodes(struct client *c, const struct config_node *nodes, size_t n)
+{
+	if (c->core.closing == CLOSE_NOT)
+		scouts_set(&c->scouts, nodes, n);
 }
 
 /* ---- requests ---- */

@@ -43,11 +43,13 @@ struct client_opts {
 	char cluster[CONFIG_NAME_MAX + 1];
 	/* The nodes end a session if its client is silent for this time; 0: 10 seconds. */
 	uint32_t session_timeout_ms;
-	/* The next four are for the shell. Certificate and key; NULL: no TLS. Borrowed until the
+	/* The next five are for the shell. Certificate and key; NULL: no TLS. Borrowed until the
 	 * client is closed. */
 	struct tls_context *tls;
 	/* The directory with the files of a managed certificate; NULL: do not notice its revocation. */
 	const char *tls_dir;
+	/* The cluster file, which is read again while connections fail; NULL or "": none. */
+	const char *cluster_file;
 	/* `tls` belongs to a node, so the client must not update its roster and certificate. */
 	bool shares_tls_with_node;
 	/* User id. Without TLS, the client accepts a node on a loopback address only if the node
@@ -81,6 +83,10 @@ struct client_opts {
 
 /* client_new() in uv/client_uv.h creates a client. */
 const struct client_opts *client_get_opts(const struct client *c);
+
+/* The cluster file now has these nodes, which are copied. While a node is unreachable, the client also
+ * looks for it at all these addresses. */
+void client_list_nodes(struct client *c, const struct config_node *nodes, size_t n);
 
 /* Close the client. Unanswered requests end with RFS_ESHUTDOWN. The client tries to close its
  * session, for at most one second. Then it calls `closed`, which may be NULL. After client_close(),

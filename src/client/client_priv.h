@@ -7,6 +7,7 @@
  *   admin.h, watch.h, backup.h, surveys.h  the functions of client.h and survey.h with these names
  *   renewal.h      renew the certificate of a host without a node
  *   presence.h     report the state of a mount to the nodes
+ *   scouts.h       find nodes that have moved
  *   caching.h      keep a lease (lease.h), so that the cache (cache.h) can answer reads
  *   lock.h         requests that wait for a lock
  *   session.h      open the session and keep it alive
@@ -28,6 +29,7 @@
 #include "presence.h"
 #include "renewal.h"
 #include "route.h"
+#include "scouts.h"
 #include "surveys.h"
 #include "watch.h"
 
@@ -49,6 +51,7 @@ struct client {
 	struct client_watches watches;
 	struct client_backups backups;
 	struct surveys surveys;
+	struct scouts scouts;
 	struct route route;
 	uint64_t first_loaded_id;  /* client_load() has added this to the ids of its changes */
 	bool has_reported_revoked; /* the state at the last call of on_revocation */

@@ -113,7 +113,8 @@ struct link *link_find(const struct links *ls, raft_id id, const char *host, uin
 
 struct link *link_of_node(struct links *ls, const struct config_node *node)
 {
-	struct link *l = link_find(ls, node->id, node->host, node->port);
+	/* After hosts have swapped their addresses, a contact is not the node that had its address. */
+	struct link *l = node->is_contact ? NULL : link_find(ls, node->id, node->host, node->port);
 
 	if (l == NULL)
 		l = link_add(ls, node->id, node->host, node->port);
@@ -203,6 +204,24 @@ static void swap_addresses(struct link *l)
 	set_address(l, l->other_host, l->other_port);
 	memcpy(l->other_host, host, sizeof(host));
 	l->other_port = port;
+}
+
+void link_redirect(struct links *ls, raft_id id, const char *host, uint16_t port)
+{
+	struct link *l = link_find(ls, id, host, port);
+
+	if (l == NULL && !ls->core->opts.only_given_nodes)
+		(void)link_add(ls, id, host, port);
+	if (l == NULL || l->up || (l->port == port && strcmp(l->host, host) == 0))
+		return;
+	(void)snprintf(l->other_host, sizeof(l->other_host), "%s", host);
+	l->other_port = port;
+	if (l->conn != NULL) {
+		ls->core->shell.close(l->conn); /* link_disconnected() swaps the addresses */
+	} else {
+		swap_addresses(l);
+		link_dial_soon(l);
+	}
 }
 
 /* Mark a connection as lost. The connection itself may be closed later. */

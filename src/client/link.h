@@ -77,6 +77,8 @@ static inline bool link_is_forwarded(const struct link *l)
 
 void link_dial(struct link *l);
 void link_dial_soon(struct link *l); /* connect within CLIENT_REDIAL_HINT_MS of the last attempt */
+/* Node `id` has answered at this address: connect there next, unless its link is up. */
+void link_redirect(struct links *ls, raft_id id, const char *host, uint16_t port);
 void link_connected(struct link *l, raft_id node, uint32_t version);
 /* These two return whether the link was up. Then all parts must handle the requests that they have
  * sent on it. link_close() closes the connection, so that the link connects again; why->code 0: there

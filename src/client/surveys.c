@@ -10,11 +10,6 @@
 
 /* ---- asking ---- */
 
-static bool is_at(const struct survey_node *n, const struct config_node *at)
-{
-	return n->at.port == at->port && strcmp(n->at.host, at->host) == 0;
-}
-
 static void ask_node(struct survey *s, const struct config_node *at)
 {
 	struct survey_node *n = &s->nodes[s->n];
@@ -43,8 +38,9 @@ static void ask_node(struct survey *s, const struct config_node *at)
 static bool is_asked(const struct survey *s, const struct config_node *at)
 {
 	for (size_t i = 0; i < s->n; i++)
-		if (is_at(&s->nodes[i], at) ||
-		    (s->nodes[i].reachable && s->nodes[i].at.id == at->id))
+		if (s->nodes[i].at.id == at->id
+		            ? s->nodes[i].reachable || config_same_address(&s->nodes[i].at, at)
+		            : s->nodes[i].at.id == 0 && config_same_address(&s->nodes[i].at, at))
 			return true;
 	return false;
 }
@@ -80,7 +76,8 @@ static void choose_shown(struct survey *s)
 		const struct wire_member *m = survey_member_of(membership, n->at.id);
 		int rank = rank_of(n, m);
 
-		n->hidden = !n->reachable && n->at.id != 0 && membership != NULL && m == NULL;
+		n->hidden = !n->reachable && (n->at.is_contact ||
+		                              (n->at.id != 0 && membership != NULL && m == NULL));
 		for (size_t k = 0; k < s->n && n->at.id != 0; k++) {
 			int other = k != i && s->nodes[k].at.id == n->at.id
 			                    ? rank_of(&s->nodes[k], m)

@@ -33,6 +33,7 @@ void client_connected(struct client *c, struct client_conn *conn, raft_id node, 
 		return;
 	if (l == NULL) {
 		surveys_connected(&c->surveys, conn);
+		scouts_connected(&c->scouts, conn, node);
 		return;
 	}
 	link_connected(l, node, version);
@@ -46,10 +47,12 @@ void client_disconnected(struct client *c, struct client_conn *conn, const struc
 
 	if (c->core.closing == CLOSE_SHUT)
 		return;
-	if (l == NULL)
+	if (l == NULL) {
 		surveys_disconnected(&c->surveys, conn, err);
-	else if (link_disconnected(l, err))
+		scouts_disconnected(&c->scouts, conn);
+	} else if (link_disconnected(l, err)) {
 		handle_lost_link(c, l, err);
+	}
 	client_schedule(&c->core);
 }
 
@@ -135,6 +138,7 @@ static uint64_t next_turn_ms(const struct client *c)
 	uint64_t due = req_due(&c->requests);
 
 	due = client_earlier(due, links_due(&c->links));
+	due = client_earlier(due, scouts_due(&c->scouts));
 	due = client_earlier(due, nearest_due(&c->nearest));
 	due = client_earlier(due, chosen_due(&c->chosen));
 	due = client_earlier(due, leader_due(&c->leader, need_of_leader(c)));
@@ -227,6 +231,7 @@ void client_turn(struct client *c)
 	if (core->closing != CLOSE_NOT)
 		admin_end_all(&c->admins, RFS_ESHUTDOWN);
 	maintain_links(c);
+	scouts_work(&c->scouts);
 	session_work(&c->session);
 	caching_work(&c->caching);
 	nearest_work(&c->nearest);

@@ -577,3 +577,12 @@ const struct config_node *config_node_by_id(const struct config *cfg, raft_id id
 			return &cfg->nodes[i];
 	return NULL;
 }
+
+size_t config_get_all_nodes(const struct config *cfg, struct config_node *out, size_t max)
+{
+	size_t n = 0;
+
+	for (; n < max && n < cfg->n_nodes + cfg->n_contacts; n++)
+		out[n] = n < cfg->n_nodes ? cfg->nodes[n] : cfg->contacts[n - cfg->n_nodes];
+	return n;
+}

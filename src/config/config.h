@@ -55,6 +55,9 @@ struct config {
 	/* With tls.managed, the file names only the node of this host, and `nodes` also contains
 	 * the members in the roster. 0: this host has no node, or tls.managed is not set. */
 	raft_id own_id;
+	/* With tls.managed: further addresses of nodes, without ids (HOST_CONTACTS_FILE). */
+	struct config_node contacts[CONFIG_NODES_MAX];
+	size_t n_contacts;
 };
 
 /* Find the cluster file: `given` if it is not NULL, else $RAFTFS_CLUSTER, ./cluster.toml,
@@ -110,6 +113,9 @@ bool config_tls_files(const struct config *cfg, raft_id id, struct tls_files *fi
 int config_tls_node(const struct config *cfg, raft_id id, struct tls_context **out,
                     struct rfs_err *err);
 int config_tls_client(const struct config *cfg, struct tls_context **out, struct rfs_err *err);
+
+/* Copy the nodes and then the contacts to `out`, but at most `max`. Returns their number. */
+size_t config_get_all_nodes(const struct config *cfg, struct config_node *out, size_t max);
 
 /* Find the node with this id in the cluster file, or NULL. The result is a part of `cfg`. */
 const struct config_node *config_node_by_id(const struct config *cfg, raft_id id);

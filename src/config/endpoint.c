@@ -45,6 +45,11 @@ bool config_host_is_any(const char *host)
 	return strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0;
 }
 
+bool config_same_address(const struct config_node *a, const struct config_node *b)
+{
+	return a->port == b->port && strcmp(a->host, b->host) == 0;
+}
+
 static int parse_host_and_port(const char *text, bool any, char host[CONFIG_HOST_MAX + 1],
                                uint16_t *port)
 {

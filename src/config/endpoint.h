@@ -11,10 +11,13 @@
 #define CONFIG_NAME_MAX  63
 #define CONFIG_HOST_MAX  255
 
+#define CONFIG_ENDPOINT_BYTES (CONFIG_HOST_MAX + 16) /* room for "[host]:port" */
+
 struct config_node {
 	raft_id id;                     /* 1 … 2^31-1 */
 	char host[CONFIG_HOST_MAX + 1]; /* host name, IPv4 or IPv6 address */
 	uint16_t port;
+	bool is_contact; /* only a hint that some node may have this address; then `id` is 0 */
 	/* Where the node serves its metrics and its web page; port 0: nowhere. The host is
 	 * "127.0.0.1" if the cluster file names none. */
 	char metrics_host[CONFIG_HOST_MAX + 1];
@@ -30,6 +33,8 @@ bool config_host_ok(const char *host);
 
 /* Whether `host` means all addresses of this machine: 0.0.0.0 or ::. */
 bool config_host_is_any(const char *host);
+
+bool config_same_address(const struct config_node *a, const struct config_node *b);
 
 /* Parse "host:port" or "[IPv6 address]:port". Error: -EINVAL. */
 int config_parse_endpoint(const char *text, char host[CONFIG_HOST_MAX + 1], uint16_t *port);

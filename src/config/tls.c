@@ -23,6 +23,26 @@ static void add_listed_nodes(struct config *cfg, const struct roster *r)
 	}
 }
 
+/* The addresses are only hints, so a missing file or a damaged line is no error. */
+static void load_contacts(struct config *cfg)
+{
+	char path[TLS_PATH_MAX], line[CONFIG_ENDPOINT_BYTES];
+	FILE *f = host_files_path(cfg->tls.managed, HOST_CONTACTS_FILE, path, NULL) == 0
+	                  ? fopen(path, "re")
+	                  : NULL;
+
+	if (f == NULL)
+		return;
+	while (cfg->n_contacts < CONFIG_NODES_MAX && fgets(line, sizeof(line), f) != NULL) {
+		struct config_node *node = &cfg->contacts[cfg->n_contacts];
+
+		line[strcspn(line, "\n")] = '\0';
+		node->is_contact = true;
+		cfg->n_contacts += config_parse_endpoint(line, node->host, &node->port) == 0;
+	}
+	(void)fclose(f);
+}
+
 int config_tls_load_managed(struct config *cfg, struct rfs_err *err)
 {
 	struct config_tls *tls = &cfg->tls;
@@ -42,6 +62,7 @@ int config_tls_load_managed(struct config *cfg, struct rfs_err *err)
 	cfg->own_id = cfg->n_nodes > 0 ? cfg->nodes[0].id : 0;
 	add_listed_nodes(cfg, &r);
 	roster_free(&r);
+	load_contacts(cfg);
 	return cfg->n_nodes > 0
 	               ? 0
 	               : rfs_err_set(err, RFS_ECONFIG,

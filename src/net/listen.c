@@ -361,3 +361,14 @@ uint16_t net_listener_port(const struct net_listener *l)
 {
 	return l->port;
 }
+
+bool net_listener_is_stranded(const struct net_listener *l)
+{
+	struct sockaddr_storage addr = {0};
+	socklen_t len = sizeof(addr);
+
+	if (getsockname(l->fd, (struct sockaddr *)&addr, &len) != 0)
+		return false;
+	addr_set_port((struct sockaddr *)&addr, 0);
+	return listen_lacks_address((const struct sockaddr *)&addr, len);
+}

@@ -200,6 +200,8 @@ int net_listen(struct net_listener **out, uv_loop_t *loop, const struct net_iden
                const struct net_limits *limits, const char *host, uint16_t port,
                const struct net_handler *handler, void *ctx, struct rfs_err *err);
 uint16_t net_listener_port(const struct net_listener *l);
+/* Whether this machine has lost the address on which `l` listens. */
+bool net_listener_is_stranded(const struct net_listener *l);
 /* Stop listening, close all accepted connections, and free `l`. `done` is called after the last
  * on_close, never inside this call. */
 void net_listener_close(struct net_listener *l, void (*done)(void *ctx), void *ctx);

@@ -47,7 +47,7 @@ static void accept_on_ready(struct net_conn *net)
 	DL_APPEND(n->conns, c);
 	net_conn_set_ctx(net, c);
 	if (peer->id != 0)
-		peer_retry_now(n, peer->id);
+		peer_take_hello(n, peer);
 	else if (peer->wants_leader)
 		forward_begin(n, c);
 	if (peer->id == 0 && c->forward == NULL) {

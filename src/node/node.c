@@ -108,6 +108,7 @@ static void on_end_of_turn(uv_prepare_t *p)
 	peers_flush(n);
 	if (!n->failed) {
 		warn_if_rules_are_evadable(n);
+		own_address_check(n);
 		api_work(n->api);
 	}
 	sleep_until(n, replica_wake_ms(n->replica));
@@ -209,41 +210,6 @@ static int open_replica(struct node *n, struct rfs_err *err)
 	return replica_open(&n->replica, &opts, &shell, clock_mono_ns(), clock_real_ns(), err);
 }
 
-/* Find this node's own addresses: see `listen`, `metrics` and `api` in struct node_opts. */
-static int find_self(struct node *n, const struct node_opts *opts, struct rfs_err *err)
-{
-	const struct raft_member *m =
-	        raft_conf_member(raft_get_conf(replica_raft(n->replica)), n->id);
-	const struct config_node *cn = config_node_by_id(&n->config, n->id);
-	struct config_node *self = &n->self;
-
-	if (cn != NULL)
-		*self = *cn;
-	self->id = n->id;
-	if (opts->api != NULL &&
-	    config_parse_listen(opts->api, self->api_host, &self->api_port) != 0)
-		return rfs_err_set(err, RFS_ECONFIG, "\"%s\" is not HOST:PORT", opts->api);
-	if (opts->metrics != NULL &&
-	    config_parse_listen(opts->metrics, self->metrics_host, &self->metrics_port) != 0)
-		return rfs_err_set(err, RFS_ECONFIG, "\"%s\" is not HOST:PORT", opts->metrics);
-	if (opts->listen != NULL)
-		return config_parse_endpoint(opts->listen, self->host, &self->port) == 0
-		               ? 0
-		               : rfs_err_set(err, RFS_ECONFIG, "\"%s\" is not HOST:PORT",
-		                             opts->listen);
-	if (m != NULL && config_parse_endpoint(m->address, self->host, &self->port) == 0) {
-		if (cn != NULL && (self->port != cn->port || strcmp(self->host, cn->host) != 0))
-			log_warn("%s gives this node the address %s port %u. The node still uses "
-			         "%s, the address that the other nodes know. 'raftd --rebuild' "
-			         "moves it to the new address",
-			         n->config.path, cn->host, cn->port, m->address);
-		return 0;
-	}
-	return cn != NULL ? 0
-	                  : rfs_err_set(err, RFS_ECONFIG, "%s: no [[node]] has id %llu",
-	                                n->config.path, ull(n->id));
-}
-
 static int accept_node(void *ctx, uint64_t id, uint64_t incarnation, struct rfs_err *err)
 {
 	struct node *n = ctx;
@@ -294,7 +260,8 @@ static int listen_and_identify(struct node *n, struct rfs_err *err)
 	n->self.port = net_listener_port(n->listener);
 	config_format_endpoint(n->self.host, n->self.port, n->address, sizeof(n->address));
 	(void)snprintf(self->address, sizeof(self->address), "%s", n->address);
-	replica_set_address(n->replica, n->address);
+	replica_set_address(n->replica, n->address, n->is_address_configured);
+	peers_add_listed(n);
 	return 0;
 }
 
@@ -363,7 +330,7 @@ int node_start(struct node **out, uv_loop_t *loop, const struct node_opts *opts,
 	if (rc == 0)
 		rc = founders_check(n, err);
 	if (rc == 0)
-		rc = find_self(n, opts, err);
+		rc = own_address_find(n, opts, err);
 	if (rc == 0)
 		rc = web_start(n, err);
 	if (rc == 0)

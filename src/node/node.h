@@ -18,12 +18,14 @@ struct node_opts {
 	const struct config *config; /* copied */
 	raft_id id;
 	const char *data_dir; /* data directory; NULL: <data_directory>/<id> of `config` */
-	/* "HOST:PORT" to listen on; NULL: this node's address in the list of members in the log, or
-	 * else in `config`. */
+	/* "HOST:PORT" to listen on; NULL: this node's address in `config`, or else in the log. */
 	const char *listen;
 	/* "HOST:PORT" for metrics and the web page; NULL: as in `config`. */
 	const char *metrics;
 	const char *api; /* the same for etcd's API */
+	/* If not NULL: room for CONFIG_HOST_MAX + 1 bytes. If node_start() fails because this host
+	 * does not have the node's address, it writes the missing address or host name there. */
+	char *missing_host;
 	/* Certificates and keys; borrowed until the node has stopped. NULL: no encryption. */
 	struct tls_context *tls;
 	/* Wait until another node adds this one to the cluster, even if `config` lists it. */
@@ -39,7 +41,8 @@ struct node_opts {
 
 /* Open the data directory, recover, and start to listen. Blocks until that is done. Errors:
  * RFS_ECONFIG: neither `config` nor the membership contains the id; RFS_EIDENTITY; RFS_ECORRUPT;
- * -EBUSY: another process uses the data directory; -EADDRINUSE; -errno. */
+ * -EBUSY: another process uses the data directory; -EADDRINUSE; -EADDRNOTAVAIL and
+ * -EHOSTUNREACH: see `missing_host`; -errno. */
 int node_start(struct node **out, uv_loop_t *loop, const struct node_opts *opts,
                struct rfs_err *err);
 

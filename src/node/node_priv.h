@@ -5,6 +5,7 @@
  *   host.c       the functions in struct replica_shell
  *   keyring.c    the functions in struct replica_keyring: keys and certificates
  *   founders.c   the first configuration of a cluster
+ *   own_address.c  the address on which this node listens
  *   peer.c       connections to other nodes
  *   conn.c       accepted connections, from clients and other nodes
  *   forward.c    forwards the messages of clients that cannot reach the leader
@@ -59,9 +60,11 @@ struct node_peer {
 	uint32_t magic;
 	struct node *node;
 	raft_id id;
+	/* These three: the address of the connection, or of the last attempt. */
 	char host[CONFIG_HOST_MAX + 1];
 	uint16_t port;
 	char address[WIRE_TEXT_MAX];
+	char recorded[WIRE_TEXT_MAX];    /* in the configuration in force */
 	char api_address[WIRE_TEXT_MAX]; /* from its last hello; "": unknown */
 	struct net_conn *net;            /* NULL while waiting to connect again */
 	bool up, dirty;
@@ -106,6 +109,9 @@ struct node {
 	struct net_traffic traffic;
 	struct config_node self; /* this node's addresses */
 	char address[WIRE_TEXT_MAX];
+	bool has_listen_option, is_address_configured; /* see replica_set_address() */
+	bool is_address_gone;                          /* at the last check */
+	uint64_t address_check_ms;                     /* when the next check is due */
 	struct node_peer *peers;
 	struct node_conn *conns, *dirty, *paused;
 	struct node_forward *forwards;
@@ -147,6 +153,12 @@ int founders_conf(void *node, struct raft_conf *conf, struct rfs_err *err);
  * has the latest configuration. Error: RFS_ECONFIG: a member has no address. */
 int founders_check(const struct node *n, struct rfs_err *err);
 
+/* own_address.c */
+/* Set n->self: see `listen`, `metrics` and `api` in struct node_opts. Errors: RFS_ECONFIG, and those
+ * of listen_probe(). */
+int own_address_find(struct node *n, const struct node_opts *opts, struct rfs_err *err);
+void own_address_check(struct node *n); /* in each turn: log it if the address has disappeared */
+
 /* keyring.c */
 extern const struct replica_keyring node_keyring;
 /* See net_identity.answer_enrollment. */
@@ -161,7 +173,10 @@ int node_share_files(struct node *n, struct rfs_err *err);
 void peers_update(void *node, const struct raft_conf *conf); /* connect to its members */
 void peer_send(void *node, raft_id to, const struct wire_message *m);
 struct node_peer *peer_by_id(const struct node *n, raft_id id);
-void peer_retry_now(struct node *n, raft_id id); /* node `id` has connected to this one */
+void peers_add_listed(struct node *n); /* pass the addresses of the cluster file to the replica */
+void peer_retry_now(struct node *n, raft_id id);
+void peer_take_hello(struct node *n,
+                     const struct net_peer *from); /* it has connected to this one */
 void peers_flush(struct node *n);
 /* Close the connections with a protocol version below `version`. */
 void peers_end_older(struct node *n, uint32_t version);

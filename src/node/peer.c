@@ -3,10 +3,11 @@
  * nodes there are two connections, and the nodes need not agree on one.
  *
  * A node connects to all members of the configuration in force. It also answers nodes that are not
- * in it, and connects to the address in their hello. Such a node may be a leader that has just
- * added this node, or a removed member that does not know of its removal yet. */
+ * in it. Such a node may be a leader that has just added this node, or a removed member that does
+ * not know of its removal yet. The replica chooses the address for each attempt. */
 #include "node_priv.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -35,41 +36,56 @@ static struct node_peer *peer_of(struct net_conn *c)
 
 /* ---- start and stop ---- */
 
-static void peer_dial(struct node_peer *p)
-{
-	struct node *n = p->node;
-
-	p->net = net_dial(n->loop, &n->identity, &n->limits, p->host, p->port, p->id, &peer_handler,
-	                  p);
-}
-
 static void on_retry(uv_timer_t *t)
 {
 	struct node_peer *p = t->data;
+	struct node *n = p->node;
 
 	RFS_MAGIC_CHECK(p, PEER_MAGIC);
-	if (p->net == NULL && !p->node->stopping)
-		peer_dial(p);
+	if (p->net != NULL || n->stopping)
+		return;
+	(void)snprintf(p->address, sizeof(p->address), "%s",
+	               replica_next_address(n->replica, p->id));
+	if (config_parse_endpoint(p->address, p->host, &p->port) == 0) {
+		p->net = net_dial(n->loop, &n->identity, &n->limits, p->host, p->port, p->id,
+		                  &peer_handler, p);
+		return;
+	}
+	if (p->logged_error == 0)
+		log_warn("node %llu: \"%s\" is not a valid address", ull(p->id), p->address);
+	p->logged_error = -EINVAL;
+	(void)uv_timer_start(&p->retry, on_retry, PEER_RETRY_MAX, 0);
 }
 
-static struct node_peer *peer_add(struct node *n, raft_id id, const char *address)
+/* The replica is calling this function, so a timer asks it for the address later. */
+static struct node_peer *peer_add(struct node *n, raft_id id)
 {
 	struct node_peer *p = mem_zalloc(sizeof(*p));
 
-	if (id == 0 || id == n->id || config_parse_endpoint(address, p->host, &p->port) != 0) {
-		log_warn("node %llu: \"%s\" is not a valid address", ull(id), address);
-		free(p);
-		return NULL;
-	}
 	RFS_MAGIC_SET(p, PEER_MAGIC);
 	p->node = n;
 	p->id = id;
-	(void)snprintf(p->address, sizeof(p->address), "%s", address);
 	(void)uv_timer_init(n->loop, &p->retry);
 	p->retry.data = p;
 	DL_APPEND(n->peers, p);
-	peer_dial(p);
+	(void)uv_timer_start(&p->retry, on_retry, 0, 0);
 	return p;
+}
+
+static void add_listed(struct node *n, const struct config_node *nodes, size_t count)
+{
+	char address[CONFIG_ENDPOINT_BYTES];
+
+	for (size_t i = 0; i < count; i++) {
+		config_format_endpoint(nodes[i].host, nodes[i].port, address, sizeof(address));
+		replica_add_listed_address(n->replica, nodes[i].id, address);
+	}
+}
+
+void peers_add_listed(struct node *n)
+{
+	add_listed(n, n->config.nodes, n->config.n_nodes);
+	add_listed(n, n->config.contacts, n->config.n_contacts);
 }
 
 void peer_retry_now(struct node *n, raft_id id)
@@ -78,6 +94,23 @@ void peer_retry_now(struct node *n, raft_id id)
 
 	if (p != NULL && p->net == NULL)
 		(void)uv_timer_start(&p->retry, on_retry, 0, 0);
+}
+
+static void peer_reconnect(struct node_peer *p)
+{
+	if (p->net != NULL)
+		net_conn_close(p->net);
+	peer_retry_now(p->node, p->id);
+}
+
+void peer_take_hello(struct node *n, const struct net_peer *from)
+{
+	struct node_peer *p = peer_by_id(n, from->id);
+
+	if (replica_take_hello(n->replica, from->id, from->incarnation, from->address) && p != NULL)
+		peer_reconnect(p);
+	else
+		peer_retry_now(n, from->id);
 }
 
 static void free_if_gone(struct node_peer *p)
@@ -170,8 +203,8 @@ static void log_closed(struct node_peer *p, bool was_up, const struct rfs_err *e
 		if (log_limit_allows(&p->changes, log_changes))
 			log_warn("lost the connection to node %llu: %s", ull(p->id),
 			         err->code != 0 ? err->msg : "connection closed");
-	} else if (p->logged_error == 0 ||
-	           (err->code == RFS_EIDENTITY && p->logged_error != RFS_EIDENTITY)) {
+	} else if (err->code != 0 && (p->logged_error == 0 || (err->code == RFS_EIDENTITY &&
+	                                                       p->logged_error != RFS_EIDENTITY))) {
 		log_warn("node %llu is not reachable: %s", ull(p->id), err->msg);
 		p->logged_error = err->code;
 	}
@@ -182,6 +215,7 @@ static void peer_on_close(struct net_conn *c, const struct rfs_err *err)
 	struct node_peer *p = peer_of(c);
 	struct node *n = p->node;
 	bool was_up = p->up;
+	bool is_refused = err->code == RFS_EIDENTITY || err->code == RFS_EVERSION;
 
 	p->net = NULL;
 	p->up = p->dirty = false;
@@ -196,7 +230,7 @@ static void peer_on_close(struct net_conn *c, const struct rfs_err *err)
 	}
 	(void)uv_timer_start(
 	        &p->retry, on_retry,
-	        err->code == RFS_EIDENTITY || err->code == RFS_EVERSION
+	        is_refused && !replica_has_untried_address(n->replica, p->id)
 	                ? PEER_RETRY_REFUSED
 	                : net_retry_ms(&p->retry_span_ms, PEER_RETRY_MIN, PEER_RETRY_MAX),
 	        0);
@@ -214,13 +248,10 @@ static const struct net_handler peer_handler = {
 static struct node_peer *dial_back(struct node *n, raft_id id)
 {
 	struct node_conn *c;
-	struct node_peer *p = NULL;
 
 	DL_FOREACH (n->conns, c) {
 		if (c->peer_id == id && net_conn_peer(c->net)->address[0] != '\0')
-			p = peer_add(n, id, net_conn_peer(c->net)->address);
-		if (p != NULL)
-			return p;
+			return peer_add(n, id);
 	}
 	return NULL;
 }
@@ -262,8 +293,10 @@ void peers_flush(struct node *n)
 			net_conn_flush(p->net);
 		p->dirty = false;
 	}
-	while ((p = first_to_leave(n)) != NULL)
+	while ((p = first_to_leave(n)) != NULL) {
+		replica_lost_node(n->replica, p->id);
 		peer_drop(p);
+	}
 }
 
 /* ---- the members ---- */
@@ -275,14 +308,12 @@ static void keep_or_dial(struct node *n, const struct raft_conf *conf, raft_id i
 
 	if (id == n->id || m == NULL || m->address[0] == '\0')
 		return;
-	if (p != NULL && strcmp(p->address, m->address) != 0) {
-		peer_drop(p);
-		p = NULL;
-	}
 	if (p == NULL)
-		p = peer_add(n, id, m->address);
-	if (p != NULL)
-		p->member = true;
+		p = peer_add(n, id);
+	else if (strcmp(p->recorded, m->address) != 0 && strcmp(p->address, m->address) != 0)
+		peer_reconnect(p);
+	(void)snprintf(p->recorded, sizeof(p->recorded), "%s", m->address);
+	p->member = true;
 }
 
 void peers_update(void *node, const struct raft_conf *conf)

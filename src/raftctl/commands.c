@@ -32,8 +32,8 @@ extern const struct ctl_command cmd_access, cmd_group, cmd_whoami;
 extern const struct ctl_command cmd_backup, cmd_extract, cmd_restore, cmd_check, cmd_recover,
         cmd_export, cmd_import;
 /* host/ */
-extern const struct ctl_command cmd_init, cmd_join, cmd_backups, cmd_leave, cmd_rebuild,
-        cmd_upgrade;
+extern const struct ctl_command cmd_init, cmd_join, cmd_backups, cmd_leave, cmd_move,
+        cmd_rebuild, cmd_upgrade;
 /* local/, doctor/, shell/ and monitor/ */
 extern const struct ctl_command cmd_cluster, cmd_demo, cmd_doctor, cmd_shell, cmd_connect,
         cmd_monitor;
@@ -46,7 +46,7 @@ const struct ctl_command *const ctl_default_command = &cmd_shell;
 /* In the order of --help and of the manual page. */
 const struct ctl_group ctl_groups[] = {
         {"Set up and maintain this host",
-         COMMANDS(&cmd_init, &cmd_join, &cmd_token, &cmd_upgrade, &cmd_leave)},
+         COMMANDS(&cmd_init, &cmd_join, &cmd_token, &cmd_upgrade, &cmd_move, &cmd_leave)},
 
         {"See how the cluster is doing",
          COMMANDS(&cmd_status, &cmd_doctor, &cmd_monitor, &cmd_leader)},

@@ -8,6 +8,7 @@
 #include <unistd.h>
 #include <uv.h>
 #include "../base/fsdir.h"
+#include "../base/listen.h"
 #include "../base/log.h"
 #include "../client/survey.h"
 #include "../client/uv/client_uv.h"
@@ -181,6 +182,22 @@ static int rename_damaged_data(const char *dir, struct rfs_err *err)
 	return rc == -ENOENT ? 0 : rc;
 }
 
+/* A node that fails only because its address is gone must keep its data. */
+static int check_rebuild_address(const char *address, struct rfs_err *err)
+{
+	struct config_node node;
+
+	if (config_parse_endpoint(address, node.host, &node.port) != 0 ||
+	    listen_probe(node.host) == 0)
+		return 0;
+	return rfs_err_set(
+	        err, RFS_ECONFIG,
+	        "nothing was rebuilt, because this host does not have the node's address "
+	        "%s. A new address needs no rebuild: put it into the cluster file, and "
+	        "start the node",
+	        node.host);
+}
+
 int join_rebuild(const struct config *cfg, raft_id id, const char *address, const char *dir,
                  struct tls_context *tls, struct rfs_err *err)
 {
@@ -188,6 +205,8 @@ int join_rebuild(const struct config *cfg, raft_id id, const char *address, cons
 	struct client_opts opts = {.tls = tls, .owner = cfg->owner};
 	int rc = datadir_check_unused(dir, err);
 
+	if (rc == 0)
+		rc = check_rebuild_address(address, err);
 	if (rc != 0)
 		return rc;
 	for (size_t i = 0; i < cfg->n_nodes; i++)

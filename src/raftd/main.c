@@ -8,6 +8,7 @@
 #include <sys/resource.h>
 #include <uv.h>
 #include "../base/inherited.h"
+#include "../base/listen.h"
 #include "../base/log.h"
 #include "../base/service_manager.h"
 #include "../base/text.h"
@@ -18,6 +19,7 @@
 #include "join.h"
 
 #define PRIORITY (-10) /* a nice value */
+#define PROBE_MS 250u  /* how often to look for a missing address */
 
 enum { EXIT_DONE = 0, EXIT_FAILED = 1, EXIT_USAGE = 2, EXIT_REFUSED = 4 };
 
@@ -25,7 +27,10 @@ struct daemon {
 	uv_loop_t loop;
 	uv_signal_t term, interrupt;
 	struct tls_keeper keeper;
-	struct node *node;
+	struct node_opts opts;
+	struct node *node; /* NULL: it has not started */
+	char missing_host[CONFIG_HOST_MAX + 1];
+	uv_timer_t probe; /* runs while the node waits for `missing_host` */
 	raft_id id;
 	bool ready, stopping;
 	int status;
@@ -52,7 +57,7 @@ static const char usage_text[] =
         "                    /etc/raftfs/cluster.toml)\n"
         "  --id N            which node to run\n"
         "  --data-dir DIR    where to store the log and the state (default: data_directory/N)\n"
-        "  --listen H:P      address for nodes and clients (default: its address in the cluster)\n"
+        "  --listen H:P      address for nodes and clients (default: as in the cluster file)\n"
         "  --metrics H:P     the address for metrics and the web page (default: metrics_port in\n"
         "                    the cluster file); 0.0.0.0:P listens on all addresses\n"
         "  --api H:P         the address for etcd's API (default: api_port in the cluster file)\n"
@@ -79,12 +84,15 @@ static int usage_error(const char *what, const char *arg)
 static int check_option_combinations(const struct args *a)
 {
 	char host[CONFIG_HOST_MAX + 1];
+	struct rfs_err err = {0};
 	uint16_t port;
 
 	if (a->listen != NULL && (config_parse_endpoint(a->listen, host, &port) != 0 ||
 	                          !config_host_ok(host) || port == 0))
 		return usage_error("--listen needs HOST:PORT to which the other nodes can connect",
 		                   a->listen);
+	if (a->listen != NULL && a->join != NULL && listen_check_name(host, &err) != 0)
+		return usage_error("--listen", err.msg);
 	if (a->metrics != NULL && config_parse_listen(a->metrics, host, &port) != 0)
 		return usage_error("--metrics needs HOST:PORT", a->metrics);
 	if (a->api != NULL && config_parse_listen(a->api, host, &port) != 0)
@@ -190,7 +198,11 @@ static void stop(struct daemon *d)
 		return;
 	d->stopping = true;
 	service_manager_notify("STOPPING=1");
-	node_stop(d->node, on_stopped, d);
+	(void)uv_timer_stop(&d->probe);
+	if (d->node != NULL)
+		node_stop(d->node, on_stopped, d);
+	else
+		on_stopped(d);
 }
 
 static void on_signal(uv_signal_t *s, int signum)
@@ -268,39 +280,71 @@ static int start_loop(struct daemon *d, struct tls_context *tls)
 	return tls_keeper_start(&d->keeper, &d->loop, tls) == 0 ? EXIT_DONE : EXIT_FAILED;
 }
 
+static void start_node(struct daemon *d);
+
+static void on_probe(uv_timer_t *timer)
+{
+	struct daemon *d = timer->data;
+
+	if (listen_probe(d->missing_host) != 0)
+		return;
+	(void)uv_timer_stop(timer);
+	start_node(d);
+}
+
+/* An address may appear late at boot, so a node without its address waits instead of failing. */
+static void start_node(struct daemon *d)
+{
+	struct rfs_err err = {0};
+	char state[sizeof(err.msg) + 16];
+	int rc;
+
+	d->missing_host[0] = '\0';
+	service_manager_suspend_watchdog(); /* loading or migrating the data can take minutes */
+	rc = node_start(&d->node, &d->loop, &d->opts, &err);
+	service_manager_start_watchdog(&d->loop);
+	if (rc == 0) {
+		if (!d->ready)
+			service_manager_notify("STATUS=waits for a quorum");
+		return;
+	}
+	log_error("%s", err.msg);
+	if (d->missing_host[0] != '\0') {
+		log_info("the node starts as soon as this host has the address %s",
+		         d->missing_host);
+		(void)snprintf(state, sizeof(state), "STATUS=%s", err.msg);
+		service_manager_notify(state);
+		(void)uv_timer_start(&d->probe, on_probe, PROBE_MS, PROBE_MS);
+		return;
+	}
+	d->status = exit_code_of(rc);
+	d->stopping = true;
+	tls_keeper_stop(&d->keeper);
+}
+
 static int run(struct daemon *d, const struct config *config, const struct args *a)
 {
-	struct node_opts opts = {
+	d->opts = (struct node_opts){
 	        .config = config,
 	        .id = a->id,
 	        .data_dir = a->data_dir,
 	        .listen = a->listen,
 	        .metrics = a->metrics,
 	        .api = a->api,
+	        .missing_host = d->missing_host,
 	        .tls = d->keeper.tls,
 	        .join = a->join != NULL || a->rebuild,
 	        .on_fatal = on_fatal,
 	        .on_leader = on_leader,
 	        .ctx = d,
 	};
-	struct rfs_err err = {0};
-	int rc, status = EXIT_DONE;
-
 	d->id = a->id;
 	raise_priority(); /* before any thread starts: threads inherit the priority */
-	service_manager_suspend_watchdog(); /* loading or migrating the data can take minutes */
-	rc = node_start(&d->node, &d->loop, &opts, &err);
-	service_manager_start_watchdog(&d->loop);
-	if (rc != 0) {
-		log_error("%s", err.msg);
-		status = exit_code_of(rc);
-		d->stopping = true;
-		tls_keeper_stop(&d->keeper);
-	} else if (!d->ready) {
-		service_manager_notify("STATUS=waits for a quorum");
-	}
+	(void)uv_timer_init(&d->loop, &d->probe);
+	d->probe.data = d;
+	start_node(d);
 	(void)uv_run(&d->loop, UV_RUN_DEFAULT);
-	return status;
+	return d->status;
 }
 
 static int request_config(struct config *config, const struct args *a, struct rfs_err *err)

@@ -233,6 +233,7 @@ static void make_parts(struct replica *r, const struct replica_shell *shell)
 	r->events = events_new(core);
 	r->incarnations = incarnations_new(core, o->log.ops, o->incarnations_name);
 	r->members = members_new(core, r->incarnations);
+	r->addresses = addresses_new(core, r->incarnations, r->members);
 	r->settings = settings_new(core, r->changes, r->incarnations, &r->opts);
 	if (shell->keyring != NULL) {
 		r->trust = trust_new(core);
@@ -335,6 +336,7 @@ void replica_free(struct replica *r, struct store **store)
 	free(r->registrar);
 	trust_free(r->trust);
 	free(r->settings);
+	free(r->addresses);
 	free(r->members);
 	free(r->incarnations);
 	events_free(r->events);

@@ -157,9 +157,6 @@ int replica_open(struct replica **out, const struct replica_opts *opts,
                  const struct replica_shell *shell, uint64_t mono_ns, uint64_t date_ns,
                  struct rfs_err *err);
 
-/* Set the "host:port" of this node. While it leads, it sends this address to clients. */
-void replica_set_address(struct replica *r, const char *address);
-
 /* Stop: fail all waiting requests and write the log to disk. Blocks. Then the caller must call
  * replica_lost_client() for each client, finish all jobs, and call replica_free(). */
 void replica_stop(struct replica *r);
@@ -221,6 +218,21 @@ void replica_poll_log(struct replica *r);
 /* Call this in each turn with wal_stalled_ms(): how long a write to the log has been hanging. While
  * that is too long, the node does not lead or vote. */
 void replica_check_log_stall(struct replica *r, uint64_t stalled_ms);
+
+/* ---- addresses: "host:port"; see addresses.h ---- */
+
+/* Set the address of this node. `is_configured`: its cluster file names this address, so the leader
+ * records it even if the other nodes also reach this node at the address in the log. */
+void replica_set_address(struct replica *r, const char *address, bool is_configured);
+/* Add an address from the cluster file. `id` 0: it is unknown which node has this address. */
+void replica_add_listed_address(struct replica *r, raft_id id, const char *address);
+/* Node `id` has connected, and announces `address`. Returns true if the node has left the address of
+ * the connection to it: the caller must then close this connection. */
+bool replica_take_hello(struct replica *r, raft_id id, uint64_t incarnation, const char *address);
+/* Where to connect to node `id` now; "": no address is known. Borrowed until the next event. */
+const char *replica_next_address(struct replica *r, raft_id id);
+/* After a failed attempt: whether the next one has another address, and so need not wait long. */
+bool replica_has_untried_address(struct replica *r, raft_id id);
 
 /* ---- turns: see the first comment ---- */
 

@@ -6,6 +6,7 @@
 #define RFS_REPLICA_REPLICA_PRIV_H
 
 #include "../base/log.h"
+#include "addresses.h"
 #include "backups.h"
 #include "compaction.h"
 #include "events.h"
@@ -31,6 +32,7 @@ struct replica {
 	struct core *core;
 	struct incarnations *incarnations;
 	struct members *members;
+	struct addresses *addresses;
 	struct clients *clients;
 	struct keepers *keepers;
 	struct leases *leases;

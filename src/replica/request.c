@@ -38,6 +38,10 @@ int replica_receive(struct replica *r, raft_id from, uint64_t incarnation,
 		return trust_receive_roster(r->trust, m->roster, err);
 	if (core_is_inactive(r->core))
 		return 0;
+	if (m->type == FRAME_ADDRESSES) {
+		addresses_receive(r->addresses, from, incarnation, m->addresses);
+		return 0;
+	}
 	if (m->type == FRAME_RAFT) {
 		like = m->raft->kind;
 		rc = check_addresses(r, from, m->raft->from, m->raft->to, err);
@@ -70,18 +74,47 @@ int replica_receive(struct replica *r, raft_id from, uint64_t incarnation,
 
 void replica_reached_node(struct replica *r, raft_id id)
 {
+	addresses_reached(r->addresses, id);
 	if (r->trust != NULL)
 		trust_greet_node(r->trust, id);
 }
 
 void replica_lost_node(struct replica *r, raft_id id)
 {
+	addresses_lost(r->addresses, id);
 	(void)core_step(r->core, (struct raft_event){.kind = RAFT_EV_PEER_DOWN, .peer = id});
 }
 
 void replica_set_revoked(struct replica *r, bool revoked)
 {
 	members_set_revoked(r->members, revoked);
+}
+
+/* ---- addresses ---- */
+
+void replica_set_address(struct replica *r, const char *address, bool is_configured)
+{
+	addresses_set_own(r->addresses, address, is_configured);
+}
+
+void replica_add_listed_address(struct replica *r, raft_id id, const char *address)
+{
+	addresses_add_listed(r->addresses, id, address);
+}
+
+bool replica_take_hello(struct replica *r, raft_id id, uint64_t incarnation, const char *address)
+{
+	return addresses_take_hello(r->addresses, id, incarnation, address);
+}
+
+const char *replica_next_address(struct replica *r, raft_id id)
+{
+	return addresses_next(r->addresses, id);
+}
+
+bool replica_has_untried_address(struct replica *r, raft_id id)
+{
+	return addresses_has_untried(r->addresses, id);
 }
 
 /* ---- clients ---- */
@@ -384,6 +417,7 @@ int replica_receive_request(struct replica_client *c, const struct wire_message 
 	case FRAME_SNAPSHOT:
 	case FRAME_SNAPSHOT_ACK:
 	case FRAME_ROOM:
+	case FRAME_ADDRESSES:
 		return rfs_err_set(err, RFS_EPROTO, "a client sent a message that only nodes send");
 	case FRAME_HELLO:
 	case FRAME_HELLO_REPLY:

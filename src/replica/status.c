@@ -42,7 +42,7 @@ static void fill_member(struct replica *r, struct wire_status *st, raft_id id)
 	snapshots_get_status(r->snapshots, m);
 	if (host != NULL)
 		copy_text(m->name, sizeof(m->name), host->name);
-	copy_text(m->address, sizeof(m->address), core_address_of(r->core, id));
+	copy_text(m->address, sizeof(m->address), addresses_of(r->addresses, id));
 	if (!raft_get_peer(core_raft(r->core), id, &ps))
 		return;
 	m->match = ps.match;
@@ -153,7 +153,7 @@ void replica_get_status(struct replica *r, struct wire_status *st)
 	st->leader_id = rs.leader;
 	if (rs.leader != 0)
 		copy_text(st->leader_address, sizeof(st->leader_address),
-		          core_address_of(r->core, rs.leader));
+		          addresses_of(r->addresses, rs.leader));
 
 	st->log_first = rs.base.index + 1;
 	st->log_bytes = wal_disk_bytes(core_wal(r->core));
@@ -211,11 +211,6 @@ struct store *replica_store(const struct replica *r)
 uint64_t replica_incarnation_of(const struct replica *r, raft_id id)
 {
 	return incarnations_of(r->incarnations, id);
-}
-
-void replica_set_address(struct replica *r, const char *address)
-{
-	core_set_address(r->core, address);
 }
 
 uint64_t replica_incarnation(const struct replica *r)

@@ -114,8 +114,11 @@ void replica_propose(struct replica *r)
 	add_reservations(r);
 	changes_propose(r->changes);
 	reads_start_round(r->reads);
-	if (r->registrar == NULL || registrar_is_idle(r->registrar))
+	if (r->registrar == NULL || registrar_is_idle(r->registrar)) {
 		members_promote(r->members);
+		addresses_record(r->addresses);
+	}
+	addresses_share(r->addresses);
 	snapshots_work(r->snapshots);
 	if (core_out(r->core)->want_flush)
 		(void)core_step(r->core, (struct raft_event){.kind = RAFT_EV_FLUSH});

@@ -172,8 +172,10 @@ static int load_files(struct tls_context *t, struct rfs_err *err)
 		rc = load_key(t, err);
 	if (rc == 0)
 		rc = verify_own_cert(t, err);
-	if (rc == 0 && t->managed != NULL)
+	if (rc == 0 && t->managed != NULL) {
+		tls_managed_check_host(t);
 		rc = tls_managed_add_chain(t, err);
+	}
 	return rc != 0 ? rc : check_own_name(t, err);
 }
 

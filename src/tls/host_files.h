@@ -6,6 +6,8 @@
  *   ca.pem     the certificate of the authority
  *   ca.key     the authority's private key; only on hosts whose node votes
  *   roster     a copy of the cluster's roster (roster.h)
+ *   contacts   addresses of nodes, one in each line, which the roster may still lack; `raftctl move`
+ *              writes the file, and a roster with new addresses deletes it
  *
  * On a host with a node, only the node writes these files. On other hosts the mount does. Each file
  * is replaced atomically and synced. All functions block. Errors: -errno, RFS_ECORRUPT. */
@@ -20,6 +22,8 @@
 #define HOST_CA_FILE     "ca.pem"
 #define HOST_CA_KEY_FILE "ca.key"
 #define HOST_ROSTER_FILE "roster"
+
+#define HOST_CONTACTS_FILE "contacts"
 
 /* Create `dir` and all its files for the first host of a new cluster. Of `first`, the function
  * reads only name, node_id and address. Further errors: -EEXIST, -EINVAL (a name is not valid). */

@@ -4,9 +4,11 @@
 #include <errno.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
+#include <openssl/x509v3.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
+#include <unistd.h>
 #include "../base/clock.h"
 #include "host_files.h"
 #include "tls_priv.h"
@@ -97,6 +99,20 @@ int tls_managed_add_chain(struct tls_context *t, struct rfs_err *err)
 	return 0;
 }
 
+void tls_managed_check_host(struct tls_context *t)
+{
+	const struct roster_host *h = roster_find_node(&t->managed->roster, t->opts.node_id);
+	X509 *cert = SSL_CTX_get0_certificate(t->ssl);
+	struct cert_name name;
+
+	if (h == NULL)
+		return;
+	name = roster_cert_name(h, "");
+	t->names_old_host = X509_check_ip_asc(cert, name.host, 0) != 1 &&
+	                    X509_check_host(cert, name.host, 0, 0, NULL) != 1;
+	ERR_clear_error();
+}
+
 static void reload_files(struct tls_context *t)
 {
 	struct rfs_err err = {0};
@@ -125,17 +141,40 @@ void tls_managed_sync(struct tls_context *t)
 		reload_files(t);
 }
 
+static bool has_new_address(const struct roster *r, const struct roster *old)
+{
+	for (const struct roster_host *h = r->hosts; h < r->hosts + r->n_hosts; h++) {
+		const struct roster_host *before = roster_find_node(old, h->node_id);
+
+		if (before != NULL && strcmp(before->address, h->address) != 0)
+			return true;
+	}
+	return false;
+}
+
 bool tls_managed_take_roster(struct tls_context *t, const struct roster *r)
 {
+	bool replaces_contacts = has_new_address(r, &t->managed->roster);
+	char path[TLS_PATH_MAX];
+
 	if (!keep_if_newer(t->managed, r))
 		return false;
 	t->managed->renewal = (struct cert_renewal){0};
 	save_roster(t);
+	if (replaces_contacts && !t->managed->unsaved &&
+	    host_files_path(t->opts.managed_dir, HOST_CONTACTS_FILE, path, NULL) == 0)
+		(void)unlink(path);
 	reload_files(t);
 	return true;
 }
 
 /* ---- renewal ---- */
+
+/* For clients of etcd's API, a certificate with an old address is as useless as an expired one. */
+static int64_t useful_until_s(const struct tls_context *t)
+{
+	return t->names_old_host ? 0 : t->expiry_s;
+}
 
 bool tls_managed_needs_cert(const struct tls_context *t)
 {
@@ -143,7 +182,7 @@ bool tls_managed_needs_cert(const struct tls_context *t)
 
 	return m->wants_cert ||
 	       (!m->is_read_only &&
-	        cert_renewal_is_due(&m->renewal, t->expiry_s, time(NULL), clock_mono_ms()));
+	        cert_renewal_is_due(&m->renewal, useful_until_s(t), time(NULL), clock_mono_ms()));
 }
 
 int tls_managed_demand_cert(struct tls_context *t, struct rfs_err *err)
@@ -196,5 +235,6 @@ void tls_managed_take_cert(struct tls_context *t, const char *pem)
 		log_info("renewed the certificate %s", t->opts.files.cert);
 	else
 		log_error("cannot renew the certificate of this host: %s", err.msg);
-	cert_renewal_note_received(&t->managed->renewal, t->expiry_s, time(NULL), clock_mono_ms());
+	cert_renewal_note_received(&t->managed->renewal, useful_until_s(t), time(NULL),
+	                           clock_mono_ms());
 }

@@ -34,8 +34,8 @@ bool tls_managed_writes_files(const struct tls_context *t);
  * files keeps the roster only in memory. */
 bool tls_managed_take_roster(struct tls_context *t, const struct roster *r);
 
-/* Whether this host's certificate expires soon, or is not signed by the present authority. False
- * for a client that may not replace the files: the nodes accept its old certificate. */
+/* Whether this host's certificate expires soon, is not signed by the present authority, or names an
+ * old address of its node. False for a client that may not replace the files: the nodes accept its old certificate. */
 bool tls_managed_needs_cert(const struct tls_context *t);
 /* Save and use the certificate `pem`, and log whether that worked. Does nothing if this host needs
  * no new certificate, or if `pem` is not a certificate for this host. */

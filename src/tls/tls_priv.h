@@ -29,6 +29,7 @@ struct tls_context {
 	char key[ROSTER_KEY_BYTES];
 	int64_t expiry_s; /* when the certificate expires; 0: it is managed, and not valid now */
 	bool expiry_of_ca;
+	bool names_old_host; /* the managed certificate of a node lacks its address in the roster */
 	struct tls_managed *managed; /* NULL: the cluster does not manage the certificate */
 	/* fingerprint of the authority that a joining or leaving host trusts; otherwise "" */
 	char fingerprint[ROSTER_HASH_BYTES];
@@ -45,6 +46,8 @@ int tls_verify_peer(X509_STORE_CTX *v, void *unused);
 int tls_managed_load(struct tls_context *t, struct rfs_err *err);
 /* Send the roster's chain with the certificate that is loaded. Error: RFS_ECONFIG. */
 int tls_managed_add_chain(struct tls_context *t, struct rfs_err *err);
+/* Set t->names_old_host for the certificate that is loaded. */
+void tls_managed_check_host(struct tls_context *t);
 EVP_PKEY *tls_read_host_key(const char *dir, const char *file, struct rfs_err *err);
 
 /* ---- issue.c. These functions return NULL on an error, and if `key` is NULL. ---- */

@@ -211,6 +211,19 @@ static const struct field room[] = {
 };
 #undef STRUCT
 
+#define STRUCT wire_address
+static const struct field address[] = {
+	[1] = FIELD(id), FIELD(address),
+};
+#undef STRUCT
+static const struct fields address_fields = FIELDS(address, struct wire_address);
+
+#define STRUCT wire_addresses
+static const struct field addresses[] = {
+	[1] = FIELD(own), FIELD(is_configured), FIELD_ARRAY(reached, n_reached, address_fields),
+};
+#undef STRUCT
+
 #define STRUCT wire_backup
 static const struct field backup[] = {
 	[1] = FIELD(id), FIELD(min_index), FIELD(next), FIELD(stop), FIELD(with_history),
@@ -247,6 +260,7 @@ static const struct fields messages[] = {
 	[FRAME_ROSTER] = FIELDS(roster, struct wire_roster),
 	[FRAME_LEASE] = FIELDS(lease, struct wire_lease),
 	[FRAME_REVOKE] = FIELDS(revocation, struct wire_revoke),
+	[FRAME_ADDRESSES] = FIELDS(addresses, struct wire_addresses),
 	[FRAME_MOUNT] = FIELDS(mount, struct wire_mount),
 };
 /* clang-format on */

@@ -399,6 +399,20 @@ static inline uint64_t wire_room_reserve_bytes(uint64_t disk_bytes)
 	return disk_bytes / 8 < (512u << 20) ? disk_bytes / 8 : 512u << 20;
 }
 
+struct wire_address {
+	uint64_t id;
+	char address[WIRE_TEXT_MAX];
+};
+
+/* Since FS_VERSION_0_2, a node regularly tells the other members where it listens, and where it has
+ * reached each of them (src/replica/addresses.h). */
+struct wire_addresses {
+	char own[WIRE_TEXT_MAX];
+	bool is_configured; /* `own` is from the sender's cluster file */
+	struct wire_address reached[WIRE_MEMBERS_MAX];
+	size_t n_reached;
+};
+
 /* A client's request for the whole state, as a backup. The client begins with `next` 0, and later
  * acknowledges the chunks before `next`. */
 struct wire_backup {
@@ -427,6 +441,7 @@ struct wire_message {
 		const struct wire_snapshot *snapshot;
 		const struct wire_snapshot_ack *snapshot_ack;
 		const struct wire_room *room;
+		const struct wire_addresses *addresses;
 
 		const struct wire_request *request;
 		const struct wire_reply *reply;

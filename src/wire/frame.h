@@ -44,6 +44,7 @@ enum frame_type {
 	FRAME_LEASE = 22,
 	FRAME_REVOKE = 23,
 	FRAME_MOUNT = 24,
+	FRAME_ADDRESSES = 25,
 };
 
 /* Append a frame without copying its payload. frame_begin() reserves the header and returns its

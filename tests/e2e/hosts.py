@@ -31,6 +31,7 @@ class Hosts:
 
     def __init__(self, directory, names):
         self.names = list(names)
+        self.moved = {}
         self.holders = {name: Proc(f"host {name}", ["unshare", "--net", "sh", "-c", "echo ready; exec sleep infinity"],
                                    directory / f"host-{name}.log") for name in ["bridge", *self.names]}
         wait_for(lambda: all(p.said() == "ready\n" for p in self.holders.values()), 5, "the network namespaces")
@@ -43,7 +44,12 @@ class Hosts:
                      "add chain ip e2e input { type filter hook input priority 0; }", "add rule ip e2e input ip saddr @silent drop")
 
     def address(self, name):
-        return f"10.77.0.{self.names.index(name) + 1}"
+        return self.moved.get(name, f"10.77.0.{self.names.index(name) + 1}")
+
+    def renumber(self, name, address):
+        """Replace the address of a host. Programs on it keep running."""
+        self.ip(name, "addr flush dev eth0", f"addr add {address}/24 dev eth0", "neigh flush all")
+        self.moved[name] = address
 
     def inside(self, name):
         """The command prefix that runs a program on that host."""

@@ -166,7 +166,7 @@ void node_start(struct sim_node *v)
 		take_refusal(v, &err);
 		return;
 	}
-	replica_set_address(v->replica, node_address(v));
+	replica_set_address(v->replica, node_address(v), true);
 	begin_life(v);
 	disk_start(v); /* write to disk what the node has added to its log while it recovered */
 	node_begin_turn(v);

@@ -124,6 +124,7 @@ static void touch_message(enum frame_type type, const void *message)
 	case FRAME_ENROLLMENT:
 	case FRAME_RENEWAL:
 	case FRAME_LEASE:
+	case FRAME_ADDRESSES:
 	case FRAME_REVOKE:
 	case FRAME_MOUNT:
 	case FRAME_ROOM:
@@ -213,7 +214,7 @@ unsigned decode_all(const uint8_t *p, size_t n)
 
 	decode_past_lists(p, n);
 	decode_past_records(p, n);
-	for (int type = FRAME_HELLO; type <= FRAME_MOUNT; type++) {
+	for (int type = FRAME_HELLO; type <= FRAME_ADDRESSES; type++) {
 		struct frame f = {(uint16_t)type, p, (uint32_t)n};
 		struct rfs_err err = {0};
 		void *m = wire_get(&f, &err);

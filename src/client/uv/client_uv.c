@@ -11,6 +11,7 @@
 #include "../../net/revocation.h"
 #include "../../tls/managed.h"
 #include "../shell.h"
+#include "node_list.h"
 
 #define SHELL_MAGIC 0x7368656cu
 #define CONN_MAGIC  0x636f6e6eu
@@ -23,6 +24,7 @@ struct shell {
 	struct client *client;
 	struct tls_context *tls;
 	struct revocation *revocation;
+	struct node_list *node_list; /* NULL: there is no cluster file to read again */
 	uint32_t owner;
 	struct net_limits limits;
 	/* An active idle handle keeps the loop from blocking, so the turn begins at once. */
@@ -78,6 +80,8 @@ static void close_handles(void *ctx)
 	client_set_revoked(sh->client, NULL); /* the text is freed */
 	revocation_stop(sh->revocation);
 	sh->revocation = NULL;
+	node_list_stop(sh->node_list);
+	sh->node_list = NULL;
 	uv_close((uv_handle_t *)&sh->work, shell_on_handle_closed);
 	uv_close((uv_handle_t *)&sh->timer, shell_on_handle_closed);
 }
@@ -185,6 +189,8 @@ static void conn_on_close(struct net_conn *net, const struct rfs_err *err)
 
 	pass_on_revocation(sh);
 	client_disconnected(sh->client, conn, err);
+	if (err->code != 0)
+		node_list_refresh(sh->node_list);
 	DL_DELETE(sh->conns, conn);
 	conn->magic = 0;
 	free(conn);
@@ -308,6 +314,8 @@ struct client *client_new(uv_loop_t *loop, const struct client_opts *opts)
 		allowed.cache_bytes = 0;
 	uv_update_time(loop);
 	sh->client = client_open(&functions, &allowed);
+	if (opts->cluster_file != NULL && opts->cluster_file[0] != '\0')
+		sh->node_list = node_list_new(loop, opts->cluster_file, sh->client);
 	if (opts->tls_dir != NULL)
 		sh->revocation =
 		        revocation_start(loop, opts->tls, opts->tls_dir, pass_on_revocation, sh);

@@ -125,7 +125,7 @@ static int find_nodes(struct ctl *ctl, struct config *cfg, struct rfs_err *err)
 	if (!has_endpoints || ctl->args.cluster != NULL)
 		memcpy(ctl->cluster, cfg->name, sizeof(ctl->cluster));
 	if (!has_endpoints) {
-		use_nodes(ctl, cfg->nodes, cfg->n_nodes);
+		ctl->n_nodes = config_get_all_nodes(cfg, ctl->nodes, CONFIG_NODES_MAX);
 		return 0;
 	}
 	/* The nodes of --endpoint may belong to another cluster than the cluster file. */

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include "../../datadir/datadir.h"
+#include "host_address.h"
 #include "host_cluster.h"
 #include "host_command.h"
 #include "host_data.h"
@@ -58,7 +59,8 @@ static int rebuild_node(struct host *h, struct rfs_err *err)
 {
 	struct rfs_err ignored = {0};
 
-	if (host_open_ready(h, err) != 0 || check_other_nodes(h, err) != 0)
+	if (host_open_ready(h, err) != 0 || host_check_unmoved(h, err) != 0 ||
+	    check_other_nodes(h, err) != 0)
 		return err->code;
 	if (remove_stopped_node(h, err) != 0 || move_data_aside(h, err) != 0 ||
 	    host_admin(h, WIRE_ADMIN_ADD, h->id, err) != 0) {

@@ -14,26 +14,36 @@
 #define FAR_IPV4 "203.0.113.1"
 #define FAR_IPV6 "2001:db8:ffff::1"
 
+#define HOST_ADDRESS_MAX 128u /* what a configuration in the log can store */
+
 /* A node with another port than the default may share its host with other nodes. So its API does
  * not get the default port either, but one at this distance from the node's port. */
 #define API_PORT_DISTANCE 100u
 
+int host_parse_node(const char *text, uint16_t default_port, struct config_node *node,
+                    struct rfs_err *err)
+{
+	bool is_bare_ipv6 = text[0] != '[' && strchr(text, ':') != strrchr(text, ':');
+	char with_port[CTL_ADDRESS_BYTES];
+
+	(void)snprintf(with_port, sizeof(with_port), is_bare_ipv6 ? "[%s]:%u" : "%s:%u", text,
+	               default_port);
+	if ((!is_bare_ipv6 && config_parse_endpoint(text, node->host, &node->port) == 0) ||
+	    config_parse_endpoint(with_port, node->host, &node->port) == 0)
+		return 0;
+	return rfs_err_set(err, RFS_ECONFIG,
+	                   "'%s' is no address to which a host can connect. Examples: "
+	                   "10.0.0.1, 10.0.0.1:7001, [fd00::1]:7001",
+	                   text);
+}
+
 int host_parse_address(const char *text, char address[CTL_ADDRESS_BYTES], struct rfs_err *err)
 {
-	char host[CONFIG_HOST_MAX + 1], with_port[CTL_ADDRESS_BYTES];
-	bool is_bare_ipv6 = text[0] != '[' && strchr(text, ':') != strrchr(text, ':');
-	uint16_t port;
+	struct config_node node;
 
-	(void)snprintf(with_port, sizeof(with_port), is_bare_ipv6 ? "[%s]:%d" : "%s:%d", text,
-	               HOST_DEFAULT_PORT);
-	if (((is_bare_ipv6 || config_parse_endpoint(text, host, &port) != 0) &&
-	     config_parse_endpoint(with_port, host, &port) != 0) ||
-	    !config_host_ok(host) || port == 0)
-		return rfs_err_set(err, RFS_ECONFIG,
-		                   "'%s' is no address to which a host can connect. Examples: "
-		                   "10.0.0.1, 10.0.0.1:7001, [fd00::1]:7001",
-		                   text);
-	config_format_endpoint(host, port, address, CTL_ADDRESS_BYTES);
+	if (host_parse_node(text, HOST_DEFAULT_PORT, &node, err) != 0)
+		return err->code;
+	config_format_endpoint(node.host, node.port, address, CTL_ADDRESS_BYTES);
 	return 0;
 }
 
@@ -115,29 +125,64 @@ int host_choose_address(const char *contact, char address[CTL_ADDRESS_BYTES], st
 	                   n == 0 ? "no network address" : "several network addresses");
 }
 
+int host_check_name(const char *address, struct rfs_err *err)
+{
+	struct config_node node = {0};
+
+	if (strlen(address) > HOST_ADDRESS_MAX)
+		return rfs_err_set(err, RFS_ECONFIG, "--listen: the address has more than %u bytes",
+		                   HOST_ADDRESS_MAX);
+	(void)config_parse_endpoint(address, node.host, &node.port);
+	return listen_check_name(node.host, err) == 0 ? 0 : rfs_err_prefix(err, "--listen");
+}
+
 int host_check_address(const char *address, struct rfs_err *err)
 {
 	struct config_node node = {0};
 	struct rfs_err why = {0};
 	int fd;
 
+	if (host_check_name(address, err) != 0)
+		return err->code;
 	(void)config_parse_endpoint(address, node.host, &node.port);
 	fd = listen_on(node.host, node.port, &why);
 	if (fd < 0)
-		return rfs_err_set(err, fd, "%s. Choose another address with --listen ADDRESS:PORT",
-		                   why.msg);
+		return rfs_err_set(err, fd,
+		                   "cannot listen on %s: %s. Choose another address with --listen "
+		                   "ADDRESS:PORT",
+		                   address,
+		                   fd == -EADDRNOTAVAIL ? "this host does not have that address"
+		                                        : why.msg);
 	(void)close(fd);
 	return 0;
 }
 
+int host_check_unmoved(const struct host *h, struct rfs_err *err)
+{
+	struct config_node node = {0};
+
+	if (config_parse_endpoint(h->address, node.host, &node.port) != 0 ||
+	    listen_probe(node.host) == 0)
+		return 0;
+	return rfs_err_set(
+	        err, -EADDRNOTAVAIL,
+	        "nothing was changed, because this host does not have the node's address "
+	        "%s. The node's data is not affected. If the address has changed, type: "
+	        "raftctl move",
+	        node.host);
+}
+
+bool host_is_port_free(const char *host, uint16_t port)
+{
+	int fd = listen_on(host, port, NULL);
+
+	return fd >= 0 && close(fd) == 0;
+}
+
 static bool is_free_for_api(const struct config_node *node, uint64_t port)
 {
-	int fd;
-
-	if (port == node->port || port > UINT16_MAX)
-		return false;
-	fd = listen_on(node->host, (uint16_t)port, NULL);
-	return fd >= 0 && close(fd) == 0;
+	return port != node->port && port <= UINT16_MAX &&
+	       host_is_port_free(node->host, (uint16_t)port);
 }
 
 int host_choose_api_port(struct host *h, struct rfs_err *err)

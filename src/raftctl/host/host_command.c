@@ -96,13 +96,18 @@ int host_open(struct host *h, struct rfs_err *err)
 	return host_find(h, err) != 0 ? err->code : host_lock(h, err);
 }
 
-int host_open_ready(struct host *h, struct rfs_err *err)
+int host_check_ready(const struct host *h, struct rfs_err *err)
 {
-	if (host_open(h, err) != 0)
-		return err->code;
 	if (h->state != HOST_READY)
 		return rfs_err_set(err, -EBUSY, "'raftctl %s' has not finished. Repeat it first",
 		                   h->state == HOST_UNFINISHED ? h->origin : "leave");
+	return 0;
+}
+
+int host_open_ready(struct host *h, struct rfs_err *err)
+{
+	if (host_open(h, err) != 0 || host_check_ready(h, err) != 0)
+		return err->code;
 	if (h->foreground && !host_is_supervised(h))
 		return rfs_err_set(err, -ESRCH,
 		                   "raftfs is stopped on this host. First repeat 'raftctl %s' with "

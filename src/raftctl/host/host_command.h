@@ -13,7 +13,8 @@ void host_unlock(void);
 int host_find(struct host *h, struct rfs_err *err);
 /* Like host_find(), and lock the host. */
 int host_open(struct host *h, struct rfs_err *err);
-/* Like host_open(), but fails unless the host is HOST_READY. */
+int host_check_ready(const struct host *h, struct rfs_err *err); /* that it is HOST_READY */
+/* Like host_open(), but fails unless the host is ready, and its programs can be controlled. */
 int host_open_ready(struct host *h, struct rfs_err *err);
 
 #endif

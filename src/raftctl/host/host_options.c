@@ -150,6 +150,13 @@ int host_compare_options(const struct host *h, const struct host *saved, struct 
 
 	if (option == NULL && is_same_command(h, saved))
 		return 0;
+	if (option != NULL && strcmp(option, "--listen") == 0 && host_has_node(saved) &&
+	    saved->state == HOST_READY)
+		return rfs_err_set(
+		        err, RFS_ECONFIG,
+		        "this host already has a node of cluster %s, at %s. Omit --listen, "
+		        "or first type: raftctl move --listen %s --data-dir %s",
+		        saved->cluster, saved->address, h->address, saved->data_dir);
 	return rfs_err_set(
 	        err, RFS_ECONFIG,
 	        "this host already belongs to cluster %s: 'raftctl %s' has set it up%s%s. "

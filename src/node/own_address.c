@@ -1,0 +1,126 @@
+/* Chooses the address on which this node listens, and notices when the host no longer has it. */
+#include "node_priv.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include "../base/clock.h"
+#include "../base/listen.h"
+
+#define CHECK_MS 3000u
+
+static int explain_missing(const struct node *n, int code, struct rfs_err *err)
+{
+	char advice[CONFIG_PATH_MAX + 128];
+
+	if (n->has_roster)
+		(void)snprintf(advice, sizeof(advice), "type: raftctl move");
+	else if (n->has_listen_option)
+		(void)snprintf(advice, sizeof(advice),
+		               "restart the node with the new one in --listen");
+	else
+		(void)snprintf(advice, sizeof(advice),
+		               "give node %llu the new one in %s, and restart the node", ull(n->id),
+		               n->config.path);
+	return rfs_err_set(err, code,
+	                   "%s %s. The node's data is not affected. If the address has changed, %s",
+	                   code == -EHOSTUNREACH ? "cannot look up this node's host name"
+	                                         : "this host does not have the node's address",
+	                   n->self.host, advice);
+}
+
+static bool has_remote_node(const struct config *cfg)
+{
+	for (size_t i = 0; i < cfg->n_nodes; i++)
+		if (listen_probe(cfg->nodes[i].host) == -EADDRNOTAVAIL)
+			return true;
+	return false;
+}
+
+/* The cluster file comes first, so that an admin moves a node by editing it. But an old file must
+ * not stop a node that can still listen on its address in the log. */
+static int choose_address(struct node *n, struct rfs_err *err)
+{
+	const struct raft_member *m =
+	        raft_conf_member(raft_get_conf(replica_raft(n->replica)), n->id);
+	struct config_node *self = &n->self, recorded;
+	bool is_listed = config_node_by_id(&n->config, n->id) != NULL;
+
+	if (m == NULL || config_parse_endpoint(m->address, recorded.host, &recorded.port) != 0)
+		return is_listed ? 0
+		                 : rfs_err_set(err, RFS_ECONFIG, "%s: no [[node]] has id %llu",
+		                               n->config.path, ull(n->id));
+	if (is_listed && (n->has_roster || strcmp(self->host, recorded.host) == 0 ||
+	                  listen_probe(self->host) == 0 || listen_probe(recorded.host) != 0))
+		return 0;
+	if (is_listed)
+		log_warn("%s gives this node the address %s, which this host does not have. The "
+		         "node stays at %s",
+		         n->config.path, self->host, m->address);
+	memcpy(self->host, recorded.host, sizeof(self->host));
+	self->port = recorded.port;
+	return 0;
+}
+
+static int parse_options(struct node *n, const struct node_opts *opts, struct rfs_err *err)
+{
+	struct config_node *self = &n->self;
+	const char *wrong = NULL;
+
+	if (opts->api != NULL &&
+	    config_parse_listen(opts->api, self->api_host, &self->api_port) != 0)
+		wrong = opts->api;
+	if (opts->metrics != NULL &&
+	    config_parse_listen(opts->metrics, self->metrics_host, &self->metrics_port) != 0)
+		wrong = opts->metrics;
+	if (opts->listen != NULL &&
+	    config_parse_endpoint(opts->listen, self->host, &self->port) != 0)
+		wrong = opts->listen;
+	return wrong == NULL ? 0 : rfs_err_set(err, RFS_ECONFIG, "\"%s\" is not HOST:PORT", wrong);
+}
+
+int own_address_find(struct node *n, const struct node_opts *opts, struct rfs_err *err)
+{
+	const struct config_node *listed = config_node_by_id(&n->config, n->id);
+	char address[CONFIG_ENDPOINT_BYTES];
+	struct config_node *self = &n->self;
+	struct rfs_err why = {0};
+	int rc;
+
+	if (listed != NULL)
+		*self = *listed;
+	self->id = n->id;
+	n->has_listen_option = opts->listen != NULL;
+	if (parse_options(n, opts, err) != 0 ||
+	    (opts->listen == NULL && choose_address(n, err) != 0))
+		return err->code;
+	config_format_endpoint(self->host, self->port, address, sizeof(address));
+	if (strlen(address) > RAFT_ADDRESS_MAX)
+		return rfs_err_set(err, RFS_ECONFIG, "the address %s has more than %u bytes",
+		                   address, RAFT_ADDRESS_MAX);
+	if (listen_check_name(self->host, &why) != 0 && has_remote_node(&n->config))
+		return rfs_err_set(err, RFS_ECONFIG, "%s: node %llu: %s", n->config.path,
+		                   ull(n->id), why.msg);
+	n->is_address_configured = opts->listen == NULL && listed != NULL && listed->port != 0;
+	rc = listen_probe(self->host);
+	if (rc != 0 && opts->missing_host != NULL)
+		memcpy(opts->missing_host, self->host, sizeof(self->host));
+	return rc == 0 ? 0 : explain_missing(n, rc, err);
+}
+
+void own_address_check(struct node *n)
+{
+	struct rfs_err err = {0};
+	bool was_gone = n->is_address_gone;
+
+	if (clock_mono_ms() < n->address_check_ms)
+		return;
+	n->address_check_ms = clock_mono_ms() + CHECK_MS;
+	n->is_address_gone = net_listener_is_stranded(n->listener);
+	if (n->is_address_gone && !was_gone) {
+		(void)explain_missing(n, -EADDRNOTAVAIL, &err);
+		log_error("%s", err.msg);
+	} else if (was_gone && !n->is_address_gone) {
+		log_info("this host has the node's address %s again", n->self.host);
+	}
+}

@@ -1,0 +1,328 @@
+/* The command 'raftctl move': gives this host's node a new address, and tells this host where other
+ * nodes are now. It only changes files and restarts the node, so it needs no majority. The nodes do
+ * the rest: see src/replica/addresses.h. */
+#include <errno.h>
+#include <string.h>
+#include "../../base/clock.h"
+#include "../../base/listen.h"
+#include "../../base/log.h"
+#include "../../tls/managed.h"
+#include "../core/survey.h"
+#include "host_address.h"
+#include "host_cluster.h"
+#include "host_command.h"
+#include "host_control.h"
+#include "host_move_files.h"
+#include "host_record.h"
+#include "host_wait.h"
+
+#define ASK_MS   1500u /* old addresses are often silent, so do not wait long for answers */
+#define GRACE_MS 300u
+#define POLL_MS  100u
+/* Enough for a node to give up an old address, and for an election. */
+#define SETTLE_MS 6000u
+
+struct move {
+	struct host *host;
+	struct config config;    /* before the move */
+	struct config_node node; /* this host's node after the move */
+	bool has_chosen_address; /* the command line names the address of `node` */
+	struct config_node contacts[CONFIG_NODES_MAX];
+	size_t n_contacts;
+};
+
+/* What the nodes that answer say. */
+struct outlook {
+	bool has_node;    /* this host's node answers at its new address */
+	bool has_other;   /* another node answers */
+	bool is_settled;  /* there is a leader, and this host's roster has the present addresses */
+	raft_id old_node; /* another node whose release cannot follow a move; 0: none */
+};
+
+/* ---- the addresses ---- */
+
+static int add_operand(struct move *m, const char *text, struct rfs_err *err)
+{
+	struct config_node at = m->node;
+
+	if (host_parse_node(text, HOST_DEFAULT_PORT, &at, err) != 0)
+		return err->code;
+	/* The same command works on all hosts, so an operand may name this host. */
+	if (!host_has_node(m->host) || m->has_chosen_address || listen_probe(at.host) != 0 ||
+	    listen_is_loopback(at.host)) {
+		m->contacts[m->n_contacts++] = at;
+		return 0;
+	}
+	m->has_chosen_address = true;
+	return host_parse_node(text, m->node.port, &m->node, err);
+}
+
+static int parse_arguments(struct move *m, struct rfs_err *err)
+{
+	const struct ctl_args *args = &m->host->ctl->args;
+	const char *listen = host_option(m->host, "listen");
+
+	if (!host_has_node(m->host) && (listen != NULL || args->n_operands == 0))
+		return rfs_err_set(err, RFS_ECONFIG,
+		                   "this host runs no node, so its own address does not matter. If "
+		                   "all nodes have moved, name one of them: raftctl move ADDRESS");
+	m->has_chosen_address = listen != NULL;
+	if (listen != NULL && host_parse_node(listen, m->node.port, &m->node, err) != 0)
+		return rfs_err_prefix(err, "--listen");
+	for (size_t i = 0; i < args->n_operands; i++)
+		if (add_operand(m, args->operands[i], err) != 0)
+			return err->code;
+	return 0;
+}
+
+/* A host name or a loopback address was chosen on purpose, so it stays as long as it works. */
+static int detect_address(struct move *m, struct rfs_err *err)
+{
+	const struct config_node *other = m->n_contacts > 0       ? &m->contacts[0]
+	                                  : m->config.n_nodes > 1 ? &m->config.nodes[1]
+	                                                          : NULL;
+	char contact[CTL_ADDRESS_BYTES], address[CTL_ADDRESS_BYTES];
+	const char *host = m->node.host;
+	uint16_t default_port;
+
+	if (listen_probe(host) == 0 && (!listen_is_numeric(host) || listen_is_loopback(host)) &&
+	    listen_check_name(host, NULL) == 0)
+		return 0;
+	if (other != NULL)
+		config_format_endpoint(other->host, other->port, contact, sizeof(contact));
+	if (host_choose_address(other != NULL ? contact : NULL, address, err) != 0)
+		return err->code;
+	return config_parse_endpoint(address, m->node.host, &default_port);
+}
+
+static int check_api_address(const struct config_node *old, const struct config_node *node,
+                             struct rfs_err *err)
+{
+	if (node->api_port == 0 || strcmp(old->api_host, node->api_host) == 0 ||
+	    listen_probe(old->api_host) == 0 /* the node may hold the port, under another name */ ||
+	    host_is_port_free(node->api_host, node->api_port))
+		return 0;
+	return rfs_err_set(err, -EADDRINUSE,
+	                   "cannot serve etcd's API on %s port %u. Change api_port in the cluster "
+	                   "file, and repeat the command",
+	                   node->api_host, node->api_port);
+}
+
+static int choose_node(struct move *m, struct rfs_err *err)
+{
+	const struct config_node *old = &m->config.nodes[0];
+	struct config_node *node = &m->node;
+
+	if (!m->has_chosen_address && detect_address(m, err) != 0)
+		return err->code;
+	if (node->api_port != 0 && strcmp(old->api_host, old->host) == 0)
+		memcpy(node->api_host, node->host, sizeof(node->host));
+	/* A page that only this host can see must stay so. */
+	if (node->metrics_port != 0 && strcmp(old->metrics_host, old->host) == 0 &&
+	    !listen_is_loopback(old->host))
+		memcpy(node->metrics_host, node->host, sizeof(node->host));
+	config_format_endpoint(node->host, node->port, m->host->address, sizeof(m->host->address));
+	return host_check_name(m->host->address, err) != 0 ? err->code
+	                                                   : check_api_address(old, node, err);
+}
+
+/* ---- asking the cluster ---- */
+
+static bool lists_addresses(const struct roster *r, const struct wire_status *st)
+{
+	for (const struct wire_member *m = st->members; m < st->members + st->n_members; m++) {
+		const struct roster_host *h = roster_find_node(r, m->id);
+
+		if (h == NULL || strcmp(h->address, m->address) != 0)
+			return false;
+	}
+	return true;
+}
+
+static int ask_nodes(const struct move *m, struct outlook *out, struct rfs_err *err)
+{
+	const struct host *h = m->host;
+	struct ctl *client = host_connect(h, err);
+	const struct roster_host *listed;
+	const struct survey_node *leading;
+	const struct roster *roster;
+	struct survey_leader leader;
+	const struct survey *s;
+
+	*out = (struct outlook){0};
+	if (client == NULL)
+		return err->code;
+	if (host_has_node(h))
+		client->nodes[0] = m->node;
+	s = ctl_survey(client, ASK_MS, GRACE_MS);
+	out->has_node = host_has_node(h) && s->nodes[0].reachable;
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+		if (!n->reachable || n->at.id == h->id)
+			continue;
+		out->has_other = true;
+		if (n->status.protocol_version_max < FS_VERSION_0_2)
+			out->old_node = n->at.id;
+	}
+	survey_get_leader(s, &leader);
+	leading = leader.known ? survey_answer_of(s, leader.id) : NULL;
+	roster = tls_managed_roster(client->tls);
+	listed = roster != NULL ? roster_find_node(roster, h->id) : NULL;
+	out->is_settled = leading != NULL && roster != NULL &&
+	                  lists_addresses(roster, &leading->status) &&
+	                  (listed == NULL || strcmp(listed->address, h->address) == 0);
+	ctl_free_second(h->ctl, client);
+	return host_check_interrupt(err);
+}
+
+static int check_move(const struct move *m, const struct outlook *before, struct rfs_err *err)
+{
+	const struct config_node *old = &m->config.nodes[0];
+	int rc;
+
+	if (config_same_address(old, &m->node))
+		return listen_probe(old->host) == 0 ? 0 : host_check_address(m->host->address, err);
+	if (before->old_node != 0)
+		return rfs_err_set(err, RFS_EVERSION,
+		                   "nothing was changed, because node %llu runs an older release, "
+		                   "which cannot follow a move. First upgrade its host",
+		                   ull(before->old_node));
+	rc = host_check_address(m->host->address, err);
+	if (rc != -EADDRINUSE || !before->has_node)
+		return rc;
+	*err = (struct rfs_err){0}; /* the new address is another name for the old one */
+	return 0;
+}
+
+/* ---- the steps ---- */
+
+static int write_files(const struct move *m, struct rfs_err *err)
+{
+	const struct config_node *old = &m->config.nodes[0];
+	const struct host *h = m->host;
+	char address[CTL_ADDRESS_BYTES];
+
+	if (m->n_contacts > 0 && host_write_contacts(h, m->contacts, m->n_contacts, err) != 0)
+		return err->code;
+	if (!host_has_node(h))
+		return 0;
+	if (config_same_address(old, &m->node)) {
+		host_print_step("node %llu keeps its address %s; --listen chooses another one",
+		                ull(h->id), h->address);
+		return host_save(h, err);
+	}
+	if (host_rewrite_node(h, old, &m->node, err) != 0 || host_save(h, err) != 0)
+		return err->code;
+	config_format_endpoint(old->host, old->port, address, sizeof(address));
+	host_print_step("changed the address of node %llu from %s to %s", ull(h->id), address,
+	                h->address);
+	return 0;
+}
+
+/* A running mount reads the changed files by itself. */
+static int restart_node(const struct move *m, const struct outlook *before, struct rfs_err *err)
+{
+	const struct host *h = m->host;
+
+	if (host_has_node(h) && !(before->has_node && before->is_settled) &&
+	    (h->runner->stop(h, HOST_NODE, err) != 0 || host_start(h, HOST_NODE, err) != 0))
+		return rfs_err_prefix(err, "the new address is saved, but the node does not run");
+	return h->runner->start(h, HOST_MOUNT, err);
+}
+
+static int wait_for_cluster(const struct move *m, struct rfs_err *err)
+{
+	const struct host *h = m->host;
+	uint64_t deadline_ms =
+	        clock_mono_ms() + (h->ctl->timeout_ms < SETTLE_MS ? h->ctl->timeout_ms : SETTLE_MS);
+	struct outlook now;
+
+	do {
+		uv_sleep(POLL_MS);
+		if (ask_nodes(m, &now, err) != 0)
+			return err->code;
+	} while (!now.is_settled && clock_mono_ms() < deadline_ms);
+	if (now.is_settled) {
+		host_print_step("done: cluster %s has a leader, and has recorded the addresses",
+		                h->cluster);
+		return host_write_contacts(h, NULL, 0, err);
+	}
+	if (now.has_other || m->n_contacts > 0)
+		host_print_step("done on this host; %s. The cluster continues by itself when a "
+		                "majority of its nodes has moved",
+		                now.has_other ? "another node answers"
+		                              : "no other node answers yet");
+	else
+		host_print_step("done on this host, but no other node answers yet. If all hosts "
+		                "have new addresses, type on each other host: raftctl move %s",
+		                h->address);
+	return 0;
+}
+
+static int move_host(struct host *h, struct rfs_err *err)
+{
+	static struct move m;
+	struct outlook before;
+	char path[PATH_MAX];
+
+	m.host = h;
+	if (host_open(h, err) != 0 || host_check_ready(h, err) != 0 ||
+	    config_load(&m.config, host_config_path(h, HOST_CLUSTER_FILE, path), err) != 0)
+		return err->code;
+	if (m.config.own_id != h->id)
+		return rfs_err_set(err, RFS_ECONFIG, "%s does not describe the node of this host",
+		                   path);
+	m.node = m.config.nodes[0];
+	if (parse_arguments(&m, err) != 0 || (host_has_node(h) && choose_node(&m, err) != 0) ||
+	    ask_nodes(&m, &before, err) != 0 ||
+	    (host_has_node(h) && check_move(&m, &before, err) != 0) || write_files(&m, err) != 0)
+		return err->code;
+	if (h->foreground && !host_is_supervised(h)) {
+		host_print_step("done; to start this host, repeat 'raftctl %s' with --foreground",
+		                h->origin);
+		return 0;
+	}
+	return restart_node(&m, &before, err) != 0 ? err->code : wait_for_cluster(&m, err);
+}
+
+static int move_run(struct ctl *ctl)
+{
+	return host_run_command(ctl, move_host);
+}
+
+static const struct ctl_option options[] = {
+        {"listen", "ADDRESS", "the new address of this host's node, as HOST or HOST:PORT"},
+        {0},
+};
+
+static const char details[] =
+        "  raftctl move                           this host has a new address\n"
+        "  raftctl move 10.1.0.1                  all hosts have; one of them is now 10.1.0.1\n"
+        "  raftctl move --listen 10.0.0.2:7100    choose the address or the port\n"
+        "\n"
+        "Writes the new address to the cluster file, and restarts the node. The node keeps its\n"
+        "data, and the directory stays mounted. The other hosts and the node's certificate\n"
+        "follow. This needs no majority. Repeating the command is safe.\n"
+        "\n"
+        "If all hosts have new addresses, type the command on each of them, in any order, with\n"
+        "the new ADDRESS of one node; the default port is 7001. The same ADDRESS works on all\n"
+        "hosts, also on that node's own host, and on hosts that only mount.\n"
+        "\n"
+        "Without --listen, the node gets the address from which this host reaches the other\n"
+        "nodes, or else the one that 'raftctl init' would choose. A host name stays as long as\n"
+        "it means this host. The port stays unless you name one.\n"
+        "\n"
+        "Exit codes: 0 done on this host, even if the cluster has no majority yet; 1 failed;\n"
+        "2 wrong usage, or the host is not set up; 3 the node did not start in time;\n"
+        "4 permission denied.\n";
+
+const struct ctl_command cmd_move = {
+        .name = "move",
+        .operands = "[ADDRESS]...",
+        .summary = "continue after the address of this host, or of all hosts, has changed",
+        .details = details,
+        .operands_max = CONFIG_NODES_MAX,
+        .options = options,
+        .ignores = CTL_OPTIONS_NOT_FOR_HOST,
+        .offline = true,
+        .run = move_run,
+};
