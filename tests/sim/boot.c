@@ -1,5 +1,6 @@
 /* Starts and crashes simulated nodes, and lets them lose their disks. */
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include "../../src/base/check.h"
@@ -8,6 +9,7 @@
 #include "certs.h"
 #include "node.h"
 #include "host.h"
+#include "moves.h"
 #include "watch.h"
 
 #define DIR "/node"
@@ -36,10 +38,13 @@ static void make_disk(struct sim_node *v)
 
 const char *node_address(const struct sim_node *v)
 {
-	static const char *const addresses[SIM_NODES_MAX] = {"node:1", "node:2", "node:3", "node:4",
-	                                                     "node:5", "node:6", "node:7"};
+	return v->address;
+}
 
-	return addresses[v->at];
+void node_set_port(struct sim_node *v, uint16_t port)
+{
+	v->port = port;
+	(void)snprintf(v->address, sizeof(v->address), "node:%u", port);
 }
 
 uint32_t node_version(const struct sim_node *v)
@@ -52,6 +57,7 @@ void node_init(struct sim_node *v, struct sim *s, unsigned at)
 	v->sim = s;
 	v->at = at;
 	v->id = v->incarnation = at + 1;
+	node_set_port(v, (uint16_t)v->id);
 	v->clock = (struct sim_clock){.at_us = rng_below(&s->rng, 1000000), .rate = 1000};
 	make_disk(v);
 }
@@ -167,6 +173,7 @@ void node_start(struct sim_node *v)
 		return;
 	}
 	replica_set_address(v->replica, node_address(v), true);
+	moves_node_started(v);
 	begin_life(v);
 	disk_start(v); /* write to disk what the node has added to its log while it recovered */
 	node_begin_turn(v);

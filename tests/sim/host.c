@@ -151,9 +151,9 @@ static void exit_soon(void *ctx)
 
 /* ---- the program's life ---- */
 
-struct config_node host_node(unsigned at)
+struct config_node host_node(const struct sim *s, unsigned at)
 {
-	return (struct config_node){.id = at + 1, .host = "node", .port = (uint16_t)(at + 1)};
+	return (struct config_node){.id = at + 1, .host = "node", .port = s->nodes[at].port};
 }
 
 void host_boot(struct sim_host *h, struct client_opts *opts)
@@ -177,7 +177,7 @@ void host_boot(struct sim_host *h, struct client_opts *opts)
 		(void)snprintf(opts->cluster, sizeof(opts->cluster), "sim");
 	opts->n_nodes = s->plan.nodes;
 	for (unsigned i = 0; i < s->plan.nodes; i++)
-		opts->nodes[i] = host_node(i);
+		opts->nodes[i] = host_node(s, i);
 	h->client = client_open(&shell, opts);
 }
 

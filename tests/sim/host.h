@@ -48,7 +48,7 @@ void host_boot(struct sim_host *h, struct client_opts *opts);
 /* End the program at once, like kill -9 or a power failure. No callback is called any more. Must not
  * be called from a callback of the client. */
 void host_kill(struct sim_host *h);
-struct config_node host_node(unsigned at); /* how clients name sim.nodes[at] */
+struct config_node host_node(const struct sim *s, unsigned at); /* how clients name sim.nodes[at] */
 
 /* Call `run` after `us` of the simulation's time, or later while the host is frozen. If the program
  * ends first, `run` is not called. */

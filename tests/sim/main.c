@@ -2,7 +2,7 @@
  * simulator --shrink SEED [--set NAME=VALUE,…]
  *
  * Simulates a cluster for each seed, and checks it after every step. Without --seeds, it simulates
- * the seeds that failed once, and then the seeds 1 to SIM_QUICK_SEEDS. --set changes settings of
+ * the seeds that failed once, then the seeds 1 to SIM_QUICK_SEEDS, and then some in which nodes move. --set changes settings of
  * the runs (struct sim_plan). --only skips the seeds of a range for which a setting is 0. --verbose prints everything that happens. --stop ends a range of
  * seeds after its first failure. --shrink looks for a smaller run that fails in the same way. */
 #include <getopt.h>
@@ -14,6 +14,7 @@
 #include "sim.h"
 
 #define SIM_QUICK_SEEDS 2000
+#define SIM_QUICK_MOVES 150
 
 /* Seeds that have found an error in runs without history. When the simulator changes, the same seed gives another run, so a
  * seed may no longer show its old error. Seed 1102: a node could not continue to receive a snapshot
@@ -79,7 +80,8 @@ static const char *const total_names[] = {"steps",
                                           "points read",
                                           "contents not kept",
                                           "files restored",
-                                          "scrubbed disks searched"};
+                                          "scrubbed disks searched",
+                                          "moves of nodes"};
 
 #define N_TOTALS (sizeof(struct sim_totals) / sizeof(uint64_t))
 _Static_assert(sizeof(total_names) / sizeof(total_names[0]) == N_TOTALS, "each total has a name");
@@ -158,6 +160,7 @@ static void run_quick(bool stop)
 	}
 	(void)run(4983, NULL); /* the simulator sent the history in chunks that were too small */
 	run_range(1, SIM_QUICK_SEEDS, stop);
+	run_range(SIM_MOVES_SEED, SIM_MOVES_SEED + SIM_QUICK_MOVES, stop);
 }
 
 static int run_shrink(uint64_t seed)

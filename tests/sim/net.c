@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../src/base/mem.h"
-#include "node.h"
+#include "moves.h"
 
 /* Copy the entries of an AppendEntries message, with their data, into one block of memory. */
 static void *copy_entries(struct raft_msg *m)
@@ -57,6 +57,8 @@ static void copy_message(struct sim *s, struct sim_event *e, const struct wire_m
 	} else if (m->type == FRAME_SNAPSHOT_ACK) {
 		copy->ack = *m->snapshot_ack;
 		copy->wire.snapshot_ack = &copy->ack;
+	} else if (m->type == FRAME_ADDRESSES) {
+		copy->wire.addresses = e->bytes = mem_dup(m->addresses, sizeof(*m->addresses));
 	} else {
 		copy->room = *m->room;
 		copy->wire.room = &copy->room;
@@ -87,7 +89,8 @@ void net_send(struct sim *s, const struct sim_node *from, raft_id to, const stru
 		sim_fail(s,
 		         "node %u sends a message to node %llu, which is itself or does not exist",
 		         from->at + 1, ull(to));
-	while (!s->blocked[from->at][to - 1] && copies-- > 0) {
+	while (!s->blocked[from->at][to - 1] && moves_is_connected(from, (unsigned)to - 1) &&
+	       copies-- > 0) {
 		uint64_t us = net_delay(s);
 		struct sim_event *e;
 

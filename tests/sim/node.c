@@ -11,6 +11,7 @@
 #include "certs.h"
 #include "editors.h"
 #include "mount.h"
+#include "moves.h"
 #include "watch.h"
 #include "watch_past.h"
 
@@ -129,7 +130,8 @@ static uint32_t version_of(void *ctx, raft_id id)
 	const struct sim_node *v = ctx;
 	const struct sim *s = v->sim;
 
-	if (id > s->plan.nodes || !s->nodes[id - 1].up || s->blocked[v->at][id - 1])
+	if (id > s->plan.nodes || !s->nodes[id - 1].up || s->blocked[v->at][id - 1] ||
+	    !moves_is_connected(v, (unsigned)id - 1))
 		return 0;
 	return node_version(&s->nodes[id - 1]);
 }
@@ -210,7 +212,7 @@ static int founders(void *ctx, struct raft_conf *conf, struct rfs_err *err)
 	(void)err;
 	for (unsigned i = 0; i < p->founders && !v->joins && v->at < p->founders; i++) {
 		conf->voters[conf->n_voters++] = i + 1;
-		(void)raft_conf_set_member(conf, i + 1, node_address(&v->sim->nodes[i]), false);
+		(void)raft_conf_set_member(conf, i + 1, moves_listed_address(v, i), false);
 	}
 	return 0;
 }

@@ -12,7 +12,8 @@
 #include "../support/memfs.h"
 #include "sim.h"
 
-#define NODE_JOBS_MAX 16 /* pieces of slow work at a time */
+#define NODE_ADDRESS_BYTES 16
+#define NODE_JOBS_MAX      16 /* pieces of slow work at a time */
 
 /* How the process of a node ends. */
 enum node_end {
@@ -55,6 +56,8 @@ struct sim_node {
 	struct sim *sim;
 	raft_id id;
 	unsigned at; /* index in sim.nodes: id - 1 */
+	uint16_t port;
+	char address[NODE_ADDRESS_BYTES];
 	bool up, paused;
 	uint64_t life;                  /* how many times it has started */
 	uint64_t first_read, last_read; /* its numbers of read batches since it last started */
@@ -128,6 +131,7 @@ void node_propose(struct sim_node *v, const struct fs_op *op);
 
 /* boot.c */
 const char *node_address(const struct sim_node *v); /* that of host_node() */
+void node_set_port(struct sim_node *v, uint16_t port);
 uint32_t node_version(const struct sim_node *v); /* the newest protocol version that it supports */
 void node_init(struct sim_node *v, struct sim *s, unsigned at);
 /* does nothing if the node is absent, or if the last start failed because of a damaged disk */

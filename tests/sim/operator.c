@@ -55,7 +55,12 @@ static void change_all(struct sim *s, struct rng *r)
 				conf.voters[conf.n_voters++] = v->id;
 			else
 				conf.learners[conf.n_learners++] = v->id;
-			(void)raft_conf_set_member(&conf, v->id, node_address(v), false);
+			/* Only the leader corrects the address of a member. */
+			(void)raft_conf_set_member(&conf, v->id,
+			                           raft_conf_is_member(now, v->id)
+			                                   ? raft_conf_member(now, v->id)->address
+			                                   : node_address(v),
+			                           false);
 			(void)raft_conf_set_incarnation(&conf, v->id, v->incarnation);
 		}
 		if (conf.n_voters == 0)

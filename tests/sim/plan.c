@@ -137,6 +137,20 @@ static void draw_history(struct sim_plan *p, uint64_t seed)
 		p->upgrade_us = rng_between(&r, 300000, p->run_us / 3);
 }
 
+/* These settings have their own random numbers too, and leave the runs of smaller seeds as they are. */
+static void draw_moves(struct sim_plan *p, uint64_t seed)
+{
+	struct rng r = {~seed << 8};
+
+	if (seed < SIM_MOVES_SEED || !rng_permille(&r, 700))
+		return;
+	p->move_every_us = rng_between(&r, 300000, 2000000);
+	if (p->errand_every_us == 0 && rng_permille(&r, 500)) {
+		p->nodes = p->founders;
+		p->weights[FAULT_CHANGE] = p->weights[FAULT_ROT] = p->weights[FAULT_WIPE] = 0;
+	}
+}
+
 void plan_draw(struct sim_plan *p, struct rng *r)
 {
 	static const unsigned sizes[] = {3, 3, 3, 3, 5, 5, 1, 2, 4};
@@ -167,6 +181,7 @@ void plan_draw(struct sim_plan *p, struct rng *r)
 	draw_rights(p, seed);
 	draw_errands(p, *r);
 	draw_history(p, seed);
+	draw_moves(p, seed);
 }
 
 void plan_settle(struct sim_plan *p)
@@ -177,6 +192,8 @@ void plan_settle(struct sim_plan *p)
 		p->editors = 0;
 	if (p->history != SIM_HISTORY_NONE)
 		p->first_version = 0;
+	if (p->errand_every_us + p->first_version + p->upgrade_us != 0)
+		p->move_every_us = 0;
 	if (p->editors == 0) {
 		p->long_pause = p->wrong_date = p->name_hashes = p->secret_bytes = p->upgrade_us =
 		        0;
@@ -253,6 +270,7 @@ static const char *const names[] = {"nodes",
                                     "script_fault",
                                     "raise",
                                     "first_version",
+                                    "move_every_us",
                                     "fault_every_us",
                                     "without"};
 

@@ -146,7 +146,7 @@ static struct fs_op write_numbers(struct sim *s, struct sim_worker *c, bool many
 /* Any node answers reads, after the client has chosen it. */
 static struct fs_op read_key(struct sim *s, struct sim_worker *c)
 {
-	const struct config_node node = host_node((unsigned)rng_below(&s->rng, s->plan.nodes));
+	const struct config_node node = host_node(s, (unsigned)rng_below(&s->rng, s->plan.nodes));
 
 	if (!c->program->reads_local)
 		history_asked(s, c, LINEAR_READ, 0, 0);

@@ -6,6 +6,7 @@
  *   net.c       messages between nodes
  *   faults.c    faults of nodes, disks and network
  *   operator.c  changes the members, and replaces nodes that have lost their disks
+ *   moves.h     gives nodes new addresses
  *   node.h      one node, and a list of its files
  *   host.h      a machine that runs the real client, and its connections
  *   programs.h  programs that write, lock and read keys, and the checks of their answers
@@ -38,9 +39,10 @@
 #define SIM_WORKSTATIONS_MAX 3
 #define SIM_EDITORS_MAX      3
 #define SIM_SECRET_BYTES_MAX 17000
-#define SIM_KEYS             3    /* files that the clients share */
-#define SIM_NUMBERS          520  /* in a large write; too many for the file's inode record */
-#define SIM_HISTORY_MAX      4096 /* operations on one key in a run */
+#define SIM_KEYS             3       /* files that the clients share */
+#define SIM_NUMBERS          520     /* in a large write; too many for the file's inode record */
+#define SIM_MOVES_SEED       1000000 /* from this seed on, nodes move in some runs */
+#define SIM_HISTORY_MAX      4096    /* operations on one key in a run */
 
 struct client_conn;
 struct sim;
@@ -143,6 +145,7 @@ struct sim_plan {
 	        script_fault; /* probability that a system call of a script meets a signal; its other faults are in proportion */
 	uint64_t raise; /* 1: the cluster changes to a newer protocol version during the run */
 	uint64_t first_version;  /* 1: the cluster stays at its first protocol version instead */
+	uint64_t move_every_us;  /* average time between two moves of nodes (moves.h) */
 	uint64_t fault_every_us; /* average time between two faults */
 
 	uint64_t without; /* if bit i is set, the faults i, i + 64, i + 128, … are skipped */
@@ -186,6 +189,7 @@ enum sim_event_kind {
 	SIM_FAULT,
 	SIM_HEAL, /* the network */
 	SIM_OPERATE,
+	SIM_MOVES,
 };
 
 /* A message between two nodes. `wire` has its type, and a pointer to its contents in the union. */
@@ -252,6 +256,7 @@ struct sim_totals {
 	uint64_t joined, turned_away, revoked, renewed, authorities;
 	uint64_t rules, allowed, forbidden, events;
 	uint64_t points, samples, dropped, points_read, not_kept, restored, scrubs;
+	uint64_t moves;
 };
 
 struct sim {
@@ -275,6 +280,7 @@ struct sim {
 	struct sim_users *users;     /* NULL: the run has none */
 	struct sim_editors *editors; /* NULL: the run has no history, or has users */
 	struct past_watch *past;     /* NULL: the run has no history */
+	struct sim_moves *moves;     /* NULL: no node moves in this run */
 	struct workstations *workstations;
 	struct files_watch *files;
 	struct store *newest; /* a reference store with every entry that any node has applied */

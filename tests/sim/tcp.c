@@ -6,7 +6,7 @@
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
 #include "host.h"
-#include "node.h"
+#include "moves.h"
 #include "users.h"
 
 #define CONNECT_US 2000000u /* net_limits.connect_timeout_ms */
@@ -156,18 +156,33 @@ static void time_out_hello(void *ctx)
 		report_end(c, -ETIMEDOUT, "no hello");
 }
 
+static void refuse_address(void *ctx)
+{
+	report_end(ctx, -ECONNREFUSED, "no node has this address");
+}
+
+static void refuse_identity(void *ctx)
+{
+	report_end(ctx, RFS_EIDENTITY, "another node has this address");
+}
+
 struct client_conn *tcp_dial(void *host, const struct client_dial *to)
 {
 	struct client_conn *c = mem_zalloc(sizeof(*c));
 	struct sim_host *h = host;
+	struct sim_node *v = moves_find_node(h->sim, to->port);
 
-	rfs_check(to->port >= 1 && to->port <= h->sim->plan.nodes);
 	c->host = h;
 	c->host_life = h->life;
-	c->dialed = c->node = &h->sim->nodes[to->port - 1];
+	c->dialed = c->node = v != NULL ? v : h->sim->nodes;
 	c->forward = to->forward;
 	c->next = h->conns;
 	h->conns = c;
+	if (v == NULL || (to->node != 0 && to->node != v->id)) {
+		c->streams[TO_NODE].ended = true;
+		host_after(h, net_delay(h->sim), v == NULL ? refuse_address : refuse_identity, c);
+		return c;
+	}
 	post_delivery(c, TO_NODE);
 	host_after(h, CONNECT_US * 1000 / h->rate, time_out_hello, c);
 	return c;

@@ -141,7 +141,7 @@ static void submit_op(struct sim_user *u, struct user_request *r, const struct f
 
 static void read_something(struct sim *s, struct sim_user *u)
 {
-	const struct config_node node = host_node((unsigned)rng_below(&s->rng, s->plan.nodes));
+	const struct config_node node = host_node(s, (unsigned)rng_below(&s->rng, s->plan.nodes));
 	struct fs_op **op = &PICK(s, u->reads);
 	struct fs_result res;
 

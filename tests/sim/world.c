@@ -12,6 +12,7 @@
 #include "node.h"
 #include "programs.h"
 #include "users.h"
+#include "moves.h"
 #include "watch.h"
 #include "watch_past.h"
 #include "workstation.h"
@@ -126,6 +127,7 @@ void sim_free(struct sim *s)
 	mounts_free(s);
 	hosts_free(s);
 	certs_free(s);
+	moves_free(s);
 	watch_free(s->watch);
 	free(s->nodes);
 	free(s->heap);
@@ -153,6 +155,8 @@ static void take(struct sim *s, struct sim_event *e)
 		certs_take(s, e);
 	else if (e->kind == SIM_HEAL)
 		memset(s->blocked, 0, sizeof(s->blocked));
+	else if (e->kind == SIM_MOVES)
+		moves_work(s);
 	else
 		operator_work(s);
 	sim_event_free(e);
@@ -178,6 +182,8 @@ static const char *find_work(const struct sim_node *v, raft_index last)
 	if (st.conf_index > st.commit || raft_get_conf(v->raft)->n_voters != v->sim->plan.nodes ||
 	    raft_get_conf(v->raft)->n_old > 0)
 		return "does not know all nodes as voters";
+	if (moves_find_work(v) != NULL)
+		return moves_find_work(v);
 	return v->lost ? "lost its disk and is not a member again" : secret_find_work(v);
 }
 
@@ -210,6 +216,7 @@ static void begin(struct sim *s)
 	for (unsigned i = 0; i < s->plan.nodes; i++)
 		node_init(&s->nodes[i], s, i);
 	certs_start(s);
+	moves_start(s);
 	for (unsigned i = 0; i < s->plan.nodes; i++)
 		node_start(&s->nodes[i]);
 	programs_start(s);
