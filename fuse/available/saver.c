@@ -530,6 +530,8 @@ void saver_put_status(const struct saver *s, struct buf *b)
 		buf_printf(b, "saved_lacks: %llu of the files and directories%s\n",
 		           (unsigned long long)s->copy.lacking,
 		           s->too_small ? "; saved_max= is too small" : "");
+	if (s->wants_full || (s->is_full && s->state != SAVER_IDLE))
+		buf_printf(b, "saved_filling: yes\n");
 	if (s->disk_err.code != 0)
 		buf_printf(b, "saved_error: %s\n", s->disk_err.msg);
 }
