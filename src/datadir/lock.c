@@ -5,15 +5,19 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include "../base/clock.h"
+#include "../base/log.h"
 #include "paths.h"
 
 #define LOCK_WAIT_MS  500u
 #define LOCK_EVERY_MS 10
+#define PID_BYTES     10
+#define FAILURE_BYTES (sizeof(struct rfs_err) + 16) /* "\nCODE MESSAGE" */
 
 /* Take the lock of the data directory. A killed process may hold it until it has ended, so wait a
  * moment for that. */
@@ -39,14 +43,14 @@ int datadir_lock_for_node(const char *dir, int *fd, struct rfs_err *err)
 	if (*fd < 0)
 		return rfs_err_set(err, -errno, "%s: %s", path, rfs_strerror(-errno));
 	if (take_lock(*fd) != 0) {
-		got = pread(*fd, holder, sizeof(holder) - 1, 0);
+		got = pread(*fd, holder, PID_BYTES, 0);
 		return rfs_err_set(err, -EBUSY,
 		                   "data directory %s is in use by another process%s%s", dir,
 		                   got > 0 ? ", pid " : "", holder);
 	}
 	/* Write this process's pid for the error message of other processes. The text has a fixed
 	 * length, so it replaces an older pid without using new disk space. */
-	(void)snprintf(holder, sizeof(holder), "%-10ld", (long)getpid());
+	(void)snprintf(holder, sizeof(holder), "%-*ld", PID_BYTES, (long)getpid());
 	if (pwrite(*fd, holder, strlen(holder), 0) < 0)
 		return rfs_err_set(err, -errno, "%s: %s", path, rfs_strerror(-errno));
 	return 0;
@@ -91,19 +95,46 @@ int datadir_check_unused(const char *dir, struct rfs_err *err)
 	return 0;
 }
 
-int datadir_probe_lock(const char *dir, uid_t *owner)
+void datadir_note_failure(int fd, const struct rfs_err *failure)
 {
-	char path[DATADIR_PATH_MAX];
-	struct stat st;
-	int fd = open(datadir_path(path, dir, DATADIR_LOCK), O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
-	int rc;
+	char text[FAILURE_BYTES] = "";
 
+	if (fd < 0 || (failure != NULL && failure->code == -EBUSY))
+		return; /* the file belongs to another process */
+	if (failure != NULL)
+		(void)snprintf(text, sizeof(text), "\n%d %s", failure->code, failure->msg);
+	if (pwrite(fd, text, strlen(text), PID_BYTES) < 0 ||
+	    ftruncate(fd, PID_BYTES + (off_t)strlen(text)) != 0)
+		log_debug("cannot write the lock file: %s", rfs_strerror(-errno));
+}
+
+static void parse_lock_file(const char *text, struct datadir_lock_state *state)
+{
+	char *rest;
+	long code;
+
+	state->pid = strtol(text, &rest, 10);
+	code = strtol(rest, &rest, 10);
+	if (code < 0 && code > INT_MIN && *rest == ' ')
+		(void)rfs_err_set(&state->failure, (int)code, "%s", rest + 1);
+}
+
+int datadir_probe_lock(const char *dir, struct datadir_lock_state *state)
+{
+	char path[DATADIR_PATH_MAX], text[PID_BYTES + FAILURE_BYTES] = "";
+	int fd = open(datadir_path(path, dir, DATADIR_LOCK), O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+	struct stat st;
+	int rc = 0;
+
+	*state = (struct datadir_lock_state){0};
 	if (fd < 0)
 		return -errno;
-	rc = fstat(fd, &st) == 0 ? 0 : -errno;
-	if (rc == 0) {
-		*owner = st.st_uid;
-		rc = flock(fd, LOCK_SH | LOCK_NB) == 0 ? 0 : -errno;
+	if (fstat(fd, &st) != 0 || read(fd, text, sizeof(text) - 1) < 0) {
+		rc = -errno;
+	} else {
+		state->owner = st.st_uid;
+		state->is_held = flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+		parse_lock_file(text, state);
 	}
 	(void)close(fd);
 	return rc;

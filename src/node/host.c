@@ -7,6 +7,7 @@
 #include "../base/clock.h"
 #include "../base/mem.h"
 #include "../datadir/backup_report.h"
+#include "../datadir/lock.h"
 
 /* ---- messages ---- */
 
@@ -129,6 +130,7 @@ static void failed(void *ctx, const struct rfs_err *err)
 	struct node *n = ctx;
 
 	n->failed = true;
+	datadir_note_failure(n->dir.lock_fd, err);
 	n->on_fatal(n->ctx, err);
 }
 

@@ -10,6 +10,7 @@
 #include "../base/check.h"
 #include "../base/clock.h"
 #include "../base/mem.h"
+#include "../datadir/lock.h"
 #include "../net/revocation.h"
 #include "../store/access.h"
 #include "../tls/managed.h"
@@ -337,6 +338,7 @@ int node_start(struct node **out, uv_loop_t *loop, const struct node_opts *opts,
 		rc = node_api_start(n, err);
 	if (rc == 0)
 		rc = listen_and_identify(n, err);
+	datadir_note_failure(n->dir.lock_fd, rc != 0 ? err : NULL);
 	if (rc != 0) {
 		n->stopping = true;
 		if (n->replica != NULL)

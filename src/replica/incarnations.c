@@ -107,8 +107,8 @@ int incarnations_load(struct incarnations *in, struct rfs_err *err)
 	if (parse_records(in, text, (size_t)got))
 		return 0;
 	return rfs_err_set(err, RFS_ECORRUPT,
-	                   "%s is damaged: it does not match its checksum. 'raftd --rebuild' gets "
-	                   "everything from the other nodes",
+	                   "%s is damaged: it does not match its checksum. 'raftctl doctor' "
+	                   "says how to get a copy from the other nodes",
 	                   path);
 }
 
@@ -195,11 +195,12 @@ static int check_node(struct incarnations *in, raft_id id, uint64_t incarnation,
 	if (!raft_conf_is_member(core_conf(in->core), id))
 		return 0;
 	if (known != 0 && known != incarnation)
-		return rfs_err_set(err, RFS_EIDENTITY,
-		                   "node %llu has lost its data (its incarnation was %016llx, now "
-		                   "%016llx) and could vote twice: it must be removed from the "
-		                   "cluster and added again (raftd --rebuild does both)",
-		                   ull(id), ull(known), ull(incarnation));
+		return rfs_err_set(
+		        err, RFS_EIDENTITY,
+		        "node %llu has lost its data (its incarnation was %016llx, now "
+		        "%016llx) and could vote twice: it must be removed from the "
+		        "cluster and added again ('raftctl doctor' on its host says how)",
+		        ull(id), ull(known), ull(incarnation));
 	if (known != 0 || in->n == RAFT_MEMBERS_MAX)
 		return 0;
 	in->records[in->n++] = (struct record){id, incarnation};

@@ -22,14 +22,14 @@ class Doctor:
         self.dir, self.argv = env.dir, [*inside, raftctl or program("raftctl"), "--cluster", toml, "doctor"]
 
     def findings(self, timeout):
-        """One line for each finding: "RESULT CHECK: TEXT -> NEXT"."""
+        """One line for each finding: "RESULT CHECK: TEXT -> NEXT => LATER STEP"."""
         done = run([*self.argv, "--json", "--timeout", f"{timeout:.2f}"], self.dir, 60)
         check(done.stdout, f"doctor printed no report: {text_of(done)}")
         found = json.loads(done.stdout)["findings"]
         equal(done.returncode, int(any(f["result"] == "problem" for f in found)), f"exit code for {found}")
         for f in found:
             equal(bool(f["next"]), f["result"] in ("problem", "warning"), f"whether {f} has a next command")
-        return ["{result} {check}: {text} -> {next}".format(**f) for f in found]
+        return ["{result} {check}: {text} -> {next}".format(**f) + "".join(f" => {s['command']}" for s in f["steps"][1:]) for f in found]
 
     def healthy(self):
         """The first run must find no problem. Returns the text of the report."""
@@ -50,7 +50,7 @@ class Doctor:
             wanted = [next((line for line in lines if re.match(p, line)), None) for p in patterns]
             more = [line for line in lines if line.startswith("problem") and line not in wanted]
             return all(wanted) and all(others and re.search(others, line) for line in more) and wanted
-        return wait_for(report_matches, 20, f"the findings {patterns}")[0].split(" -> ")[1]
+        return wait_for(report_matches, 20, f"the findings {patterns}")[0].split(" -> ")[1].split(" => ")[0]
 
     def solves(self, *patterns):
         """Run the command that doctor prints for a problem. Afterwards the host must be healthy."""
@@ -75,20 +75,20 @@ def test_nodes_fail_one_after_the_other(env):
         doctor = Doctor(env, cluster.toml)
         cluster.mount()
         passed = set(re.findall(r"^ok +(\w+)", doctor.healthy(), re.M)) - {"certificates"}
-        equal(passed, {"config", "disk", "services", "ports", "quorum", "mount", "clock", "versions"}, "checks that passed")
+        equal(passed, {"config", "membership", "disk", "services", "ports", "quorum", "mount", "clock", "versions"}, "checks that passed")
         wait_survives(cluster, 1)
         cluster.ctl("set", "color", "blue")
         cluster.wait_agreed()
         cluster.kill(3)
         wait_survives(cluster, 0)
-        doctor.finds("problem services: node 3 does not run -> raftd --cluster .* --id 3", "problem ports: .* reach node 3",
+        doctor.finds("problem services: node 3 does not run -> raftd --cluster .* --id 3", "skipped ports",
                      "warning quorum: .* no more failures: 2 of 3")
         shutil.rmtree(cluster.data(3))
         cluster.start(3)
-        doctor.finds("problem services: node 3 .* has no data -> .* --rebuild", "warning quorum: .* 2 of 3", others="problem ports")
+        doctor.finds("problem services: node 3 .* has no data -> .* log of the leader => .* --rebuild", "warning quorum: .* 2 of 3")
         cluster.kill(2, 3)
         wait_survives(cluster, None)
-        doctor.finds("problem quorum: no quorum: 1 of 3", "problem mount: .* no leader", "ok clock", others="node [23]")
+        doctor.finds("warning quorum: no quorum: 1 of 3", "warning mount: .* no leader", "ok clock", others="services: node [23] does not run")
         cluster.mounts["a"].kill()
 
 
@@ -98,10 +98,9 @@ def test_a_port_that_is_closed_in_one_direction_and_a_silent_host(env):
         cluster.hosts.nft(3, f"add rule ip e2e input ip saddr {cluster.host(2)} tcp dport {cluster.ports[3]} drop")
         cluster.start()
         doctor = Doctor(env, cluster.toml, cluster.inside(1))
-        doctor.finds(f"problem ports: node 2 cannot reach node 3 .* -> nc .* {cluster.ports[3]} +# on {cluster.host(2)}",
-                     others="node 3 cannot reach node 2") # if node 3 leads, it misses the answers of node 2
+        doctor.finds(f"problem ports: node 2 cannot reach node 3 .* # on {cluster.host(3)};.* port {cluster.ports[3]}")
         cluster.hosts.isolate(3)
-        doctor.finds(f"problem ports: this host cannot reach node 3: .* -> ping .*{cluster.host(3)}")
+        doctor.finds(f"problem ports: this host cannot reach node 3: .* -> raftctl doctor +# on {cluster.host(3)}")
         cluster.kill(1, 2, 3)
 
 
@@ -136,7 +135,7 @@ def test_broken_certificates_and_a_broken_cluster_file(env):
         cluster.certificate("node", 1, "--days", 20)
         doctor.finds("warning certificates: .*node-1.pem expires in (19|20) days")
         cluster.toml.write_text("[cluster\n")
-        doctor.finds("problem config: .*cluster.toml:1", "skipped quorum", others="problem mount") # mounts of other tests
+        doctor.finds("problem config: .*cluster.toml:1", "skipped quorum")
 
 
 @limit(90)
@@ -149,7 +148,7 @@ def test_a_disk_that_hangs_or_is_full(env):
         doctor.finds("problem disk: .* the disk hangs", others=no_node)
         disk.thaw()
         disk.fill()
-        doctor.finds("problem disk: .* the disk is full", others=no_node + "|No space")
+        doctor.finds("problem disk: .* the disk is full", others=no_node)
         equal(os.listdir(cluster.data(1)), [], "files that doctor has left")
 
 
@@ -180,10 +179,9 @@ def test_hosts_that_init_and_join_have_set_up(env):
         (a.tls / "ca.key").chmod(0o644)
         on_a.solves("problem certificates: .*ca.key.* -> chmod")
         a.stop()
-        on_a.finds("problem services: node 1 does not run -> raftctl init --foreground", "problem mount: .* is not mounted",
-                   "problem services: .*--foreground' does not run", others="problem (ports|quorum)")
+        on_a.finds("problem services: .*--foreground' does not run -> raftctl init --foreground", "skipped mount")
         wait_for(lambda: errno_of(os.getxattr, web.mount, "user.raft.stale") == "ok", 15, "the mount to be stale")
-        on_web.finds("problem mount: .* is stale since 2", others="problem (ports|quorum)")
+        on_web.finds("problem quorum: .* node 1", "warning mount: .* is stale since 2")
         web.kill()
 
 
@@ -206,9 +204,8 @@ def test_the_states_of_systemd_units(env):
             return Doctor(env, host.toml, ["env", f"PATH={env.dir}:{os.environ['PATH']}", "User=root", "SubState=running",
                                            "UnitFileState=enabled", *properties])
         with_units().healthy()
-        for unit_property, finding in (("SubState=auto-restart", "has failed -> journalctl"),
-                                       ("SubState=dead", "does not run -> systemctl enable --now"),
+        for unit_property, finding in (("SubState=dead", "runs, but not as this service -> systemctl enable"),
                                        ("UnitFileState=disabled", "does not start at boot -> systemctl enable")):
-            with_units(unit_property).finds(f"problem services: raftd@1.service {finding}", f"problem services: raftfs@.* {finding}")
-        with_units("User=nobody").finds(f"problem services: .* -> chown -R {NOBODY}", "problem certificates: .*host.key belongs",
-                                        others="belongs to user 0")
+            with_units(unit_property).finds(f"problem services: .*raftd@1.service {finding}", f"problem services: .*raftfs@.* {finding}")
+        with_units("NRestarts=7").finds("warning services: node 1 has failed.* 7 -> journalctl")
+        with_units("User=nobody").finds(f"problem services: .* -> .*chown -R {NOBODY} .*/nodes .*/tls", "skipped certificates")

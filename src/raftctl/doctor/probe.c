@@ -1,12 +1,13 @@
-/* Runs system calls that may hang in a child process. A thread would not be enough: a process
- * cannot end while one of its threads waits for a disk or a mount that hangs. */
+/* Runs a function in a child process, with a time limit. */
+#include "probe.h"
+
 #include <errno.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#include <uv.h>
 #include "../../base/clock.h"
-#include "doctor.h"
 
 #define POLL_MS   2u
 #define KILLED_MS 100u /* how long to wait for the end of the child after SIGKILL */
@@ -25,8 +26,7 @@ static int wait_for_probe(pid_t pid, uint64_t timeout_ms)
 	return WIFEXITED(status) ? -WEXITSTATUS(status) : -EINTR;
 }
 
-int doctor_probe(const struct doctor *d, const char *path, void *result, size_t size,
-                 doctor_probe_fn probe)
+int probe_run(const void *subject, void *result, size_t size, uint64_t timeout_ms, probe_fn probe)
 {
 	void *shared = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	pid_t pid;
@@ -39,9 +39,9 @@ int doctor_probe(const struct doctor *d, const char *path, void *result, size_t 
 	if (pid == 0) {
 		/* A child that hangs must not keep the pipe of `raftctl doctor | less` open. */
 		closefrom(0);
-		_exit(-probe(path, shared));
+		_exit(-probe(subject, shared));
 	}
-	rc = pid < 0 ? -errno : wait_for_probe(pid, d->timeout_ms);
+	rc = pid < 0 ? -errno : wait_for_probe(pid, timeout_ms);
 	if (pid > 0 && waitpid(pid, NULL, WNOHANG) == 0) {
 		(void)kill(pid, SIGKILL);
 		(void)wait_for_probe(pid, KILLED_MS);

@@ -1,0 +1,224 @@
+/* Writes the commands that doctor advises. */
+#include "advice.h"
+
+#include <string.h>
+#include "../../base/log.h"
+
+#define TOKEN_STEP "raftctl token  # on a host whose node works; prints ADDRESS and TOKEN"
+
+/* Add the step in `text`, and free the buffer. */
+static void add_step(struct diagnosis *d, struct buf *text, const char *comment)
+{
+	report_step(d->report, "%.*s%s%s", (int)text->len, (const char *)text->data,
+	            comment != NULL ? "  # " : "", comment != NULL ? comment : "");
+	buf_free(text);
+}
+
+/* ---- commands for a host from init or join ---- */
+
+static void put_data_dir(const struct host *h, struct buf *text)
+{
+	if (strcmp(h->data_dir, HOST_DEFAULT_DATA_DIR) != 0)
+		buf_printf(text, " --data-dir %s", report_quote(h->data_dir).text);
+}
+
+void advise_host_command(struct diagnosis *d, const char *command, const char *comment)
+{
+	struct buf text = {0};
+
+	buf_printf(&text, "raftctl %s", command);
+	put_data_dir(&d->facts->host, &text);
+	add_step(d, &text, comment);
+}
+
+/* Append the options that set up the host as it is now. A host that `is_set_up` has a record, from
+ * which the command takes the mount point and the address. */
+static void put_setup_options(const struct host *h, bool is_set_up, struct buf *text)
+{
+	buf_printf(text, "%s%s", host_has_node(h) ? "" : " --mount-only",
+	           h->foreground ? " --foreground" : "");
+	put_data_dir(h, text);
+	if (is_set_up)
+		return;
+	if (strcmp(h->mount, HOST_DEFAULT_MOUNT) != 0)
+		buf_printf(text, " --mount %s", report_quote(h->mount).text);
+	if (host_has_node(h))
+		buf_printf(text, " --listen %s", report_quote(h->address).text);
+}
+
+void advise_setup(struct diagnosis *d)
+{
+	const struct host *h = &d->facts->host;
+	const char *backup = strstr(h->origin, " --restore ");
+	bool is_ready = h->state == HOST_READY, has_joined = strncmp(h->origin, "join ", 5) == 0;
+	bool needs_token = has_joined && !is_ready && d->facts->config_path[0] == '\0';
+	struct buf text = {0};
+
+	if (has_joined)
+		buf_printf(&text, "raftctl join %s TOKEN", report_quote(h->origin + 5).text);
+	else if (backup != NULL && !(is_ready && h->foreground))
+		buf_printf(&text, "raftctl init --restore %s",
+		           report_quote(backup + strlen(" --restore ")).text);
+	else
+		buf_printf(&text, "raftctl init");
+	put_setup_options(h, is_ready, &text);
+	add_step(d, &text,
+	         needs_token  ? "with the token of the first attempt, or a new one"
+	         : has_joined ? "any word serves as TOKEN"
+	                      : NULL);
+}
+
+void advise_joining_again(struct diagnosis *d, bool force, bool replaces)
+{
+	const struct host *h = &d->facts->host;
+	struct buf text = {0};
+
+	advise_host_command(d, force ? "leave --force" : "leave",
+	                    "renames the data of this host, and deletes none");
+	report_step(d->report, TOKEN_STEP);
+	buf_printf(&text, "raftctl join ADDRESS TOKEN");
+	if (replaces && h->id != 0)
+		buf_printf(&text, " --replace %llu", ull(h->id));
+	put_setup_options(h, false, &text);
+	add_step(d, &text, NULL);
+}
+
+/* ---- commands that only show something ---- */
+
+void advise_doctor_on(struct diagnosis *d, const struct survey_node *n)
+{
+	report_step(d->report, "raftctl doctor  # on %s%s", n->at.host,
+	            n->reachable ? "" : "; if that host is off, start it");
+}
+
+void advise_sudo(struct diagnosis *d, const char *cluster_file)
+{
+	report_step(d->report, "sudo raftctl doctor --cluster %s", report_quote(cluster_file).text);
+}
+
+void advise_log(struct diagnosis *d, const struct unit_facts *unit, const char *program)
+{
+	if (d->facts->has_services && unit->name[0] != '\0')
+		report_step(d->report, "journalctl -n 30 -u %s", report_quote(unit->name).text);
+	else if (d->facts->has_record)
+		report_step(d->report, "# read the output of 'raftctl --foreground'");
+	else
+		report_step(d->report, "# read the output of %s", program);
+}
+
+/* ---- commands for a node ---- */
+
+/* Files that root creates in the data directory would keep the node from starting. */
+static void put_user(const struct node_facts *node, struct buf *text)
+{
+	if (node->user_name[0] != '\0')
+		buf_printf(text, "runuser -u %s -- ", report_quote(node->user_name).text);
+}
+
+static void put_raftd(const struct facts *f, const struct node_facts *node, struct buf *text)
+{
+	put_user(node, text);
+	buf_printf(text, "raftd --cluster %s --id %llu", report_quote(f->cfg.path).text,
+	           ull(node->at.id));
+}
+
+void advise_node_start(struct diagnosis *d, const struct node_facts *node)
+{
+	const struct facts *f = d->facts;
+	struct buf text = {0};
+
+	if (f->has_services) {
+		report_step(d->report, "systemctl restart --no-block %s", node->unit.name);
+	} else if (!f->has_record) {
+		put_raftd(f, node, &text);
+		add_step(d, &text, NULL);
+	}
+}
+
+static void advise_node_stop(struct diagnosis *d, const struct node_facts *node)
+{
+	if (d->facts->has_services)
+		report_step(d->report, "systemctl stop %s", node->unit.name);
+	else if (d->facts->has_record)
+		report_step(d->report, "# stop 'raftctl --foreground'");
+	else if (node->lock.is_held)
+		report_step(d->report, "# stop the raftd of node %llu", ull(node->at.id));
+}
+
+void advise_rebuild(struct diagnosis *d, const struct node_facts *node)
+{
+	struct buf text = {0};
+
+	if (d->facts->has_record) {
+		advise_host_command(d, "rebuild", "gets a copy from the other nodes");
+		return;
+	}
+	advise_node_stop(d, node);
+	put_raftd(d->facts, node, &text);
+	buf_printf(&text, " --rebuild");
+	add_step(d, &text,
+	         d->facts->has_services
+	                 ? "press Ctrl-C when 'raftctl member list' shows it as a voter"
+	                 : NULL);
+	if (d->facts->has_services)
+		advise_node_start(d, node);
+}
+
+void advise_replacing_host(struct diagnosis *d, raft_id lost)
+{
+	if (facts_is_managed(d->facts)) {
+		report_step(d->report, TOKEN_STEP);
+		report_step(d->report,
+		            "raftctl join ADDRESS TOKEN --replace %llu  # on the new host",
+		            ull(lost));
+	} else {
+		report_step(d->report, "raftctl member --help  # shows how to add a new node");
+		report_step(d->report, "raftctl member remove %llu", ull(lost));
+	}
+}
+
+void advise_adding_hosts(struct diagnosis *d)
+{
+	if (d->facts->n_nodes == 0 && facts_is_managed(d->facts))
+		report_step(d->report, TOKEN_STEP);
+	else if (d->facts->has_record)
+		advise_host_command(d, "token", "prints the command that adds a host");
+	else
+		report_step(d->report, "raftctl member --help  # shows how to add new nodes");
+}
+
+void advise_recover(struct diagnosis *d, const struct node_facts *node, const char *kept)
+{
+	const struct facts *f = d->facts;
+	struct buf text = {0};
+
+	if (kept[0] != '\0')
+		report_step(d->report, "# stop the nodes %s, and start them again at the end",
+		            kept);
+	advise_node_stop(d, node);
+	put_user(node, &text);
+	buf_printf(&text, "raftctl recover %s", report_quote(node->data_dir).text);
+	buf_printf(&text, " --cluster %s%s%s", report_quote(f->cfg.path).text,
+	           kept[0] != '\0' ? " --keep " : "", kept);
+	add_step(d, &text, "shows what may be lost, and the option that confirms it");
+	if (f->has_record && !f->has_services)
+		advise_setup(d);
+	else
+		advise_node_start(d, node);
+	advise_adding_hosts(d);
+}
+
+void advise_restore(struct diagnosis *d)
+{
+	struct buf text = {0};
+
+	if (!d->facts->has_record) {
+		report_step(d->report, "raftctl restore --help  # shows how to restore a backup");
+		return;
+	}
+	advise_host_command(d, "leave --force", "renames the data of this host, and deletes none");
+	buf_printf(&text, "raftctl init --restore BACKUP");
+	put_setup_options(&d->facts->host, false, &text);
+	add_step(d, &text, "BACKUP is a file, or a directory of backups. Later changes are lost");
+	advise_adding_hosts(d);
+}

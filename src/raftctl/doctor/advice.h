@@ -1,0 +1,32 @@
+/* The commands that doctor advises. They differ between hosts with services, hosts with
+ * --foreground, and clusters that were set up by hand. Each function adds steps to the latest
+ * finding. The caller decides whether they are right. */
+#ifndef RFS_RAFTCTL_DOCTOR_ADVICE_H
+#define RFS_RAFTCTL_DOCTOR_ADVICE_H
+
+#include "diagnose.h"
+
+/* A command for this host, such as `raftctl rebuild`. `command` may have operands and options. */
+void advise_host_command(struct diagnosis *d, const char *command, const char *comment);
+void advise_doctor_on(struct diagnosis *d, const struct survey_node *n);
+void advise_sudo(struct diagnosis *d, const char *cluster_file);
+/* Show the log of a program. `unit`: its unit, if it has one. */
+void advise_log(struct diagnosis *d, const struct unit_facts *unit, const char *program);
+
+/* Repeat the init or join of this host. */
+void advise_setup(struct diagnosis *d);
+/* Start a node that has failed or is stopped, unless --foreground does that by itself. */
+void advise_node_start(struct diagnosis *d, const struct node_facts *node);
+void advise_adding_hosts(struct diagnosis *d);
+
+/* ---- steps that give up data or a member ---- */
+
+void advise_rebuild(struct diagnosis *d, const struct node_facts *node);
+/* Let this host leave and join again. `replaces`: its node is still a member. */
+void advise_joining_again(struct diagnosis *d, bool force, bool replaces);
+void advise_replacing_host(struct diagnosis *d, raft_id lost);
+/* `kept`: the ids of the other survivors, such as "4,5"; "": none. */
+void advise_recover(struct diagnosis *d, const struct node_facts *node, const char *kept);
+void advise_restore(struct diagnosis *d);
+
+#endif

@@ -1,0 +1,59 @@
+/* Runs the checks in the order of cause and effect. */
+#include "diagnose.h"
+
+static const struct check {
+	const char *name;
+	void (*run)(struct diagnosis *d);
+	bool needs_survey;
+} checks[] = {
+        {"config", diagnose_config, false},
+        {"membership", diagnose_membership, false},
+        {"certificates", diagnose_certificates, false},
+        {"disk", diagnose_disks, false},
+        {"services", diagnose_services, false},
+        {"ports", diagnose_ports, true},
+        {"quorum", diagnose_quorum, true},
+        {"mount", diagnose_mounts, false},
+        {"backups", diagnose_backups, true},
+        {"clock", diagnose_clock, true},
+        {"versions", diagnose_versions, true},
+        {"rights", diagnose_rights, true},
+};
+
+static void run_check(struct diagnosis *d, const struct check *check)
+{
+	struct report *r = d->report;
+
+	r->check = check->name;
+	if (!d->explains_all && (d->facts->survey != NULL || !check->needs_survey)) {
+		check->run(d);
+	} else if (r->n_problems > 0) {
+		report_add(r, FINDING_SKIPPED, "see the problem above");
+	} else {
+		report_add(r, FINDING_PROBLEM, "cannot ask the nodes: %s",
+		           d->facts->survey_err.msg);
+		report_step(r, "raftctl doctor --cluster FILE");
+	}
+}
+
+/* Such a command stops and starts programs, and changes the members. Any advice would disturb it. */
+static void report_running_command(const struct facts *f, struct report *r)
+{
+	report_clear(r);
+	r->check = "config";
+	if (f->host.state == HOST_UNFINISHED)
+		report_add(r, FINDING_PROBLEM, "'raftctl %s' is still running", f->host.origin);
+	else
+		report_add(r, FINDING_PROBLEM, "another raftctl is changing this host");
+	report_step(r, "raftctl doctor  # again, when that command has ended");
+}
+
+void diagnose(const struct facts *f, struct report *r)
+{
+	struct diagnosis d = {.facts = f, .report = r};
+
+	for (size_t i = 0; i < sizeof(checks) / sizeof(checks[0]); i++)
+		run_check(&d, &checks[i]);
+	if (f->is_being_changed && r->n_problems > 0)
+		report_running_command(f, r);
+}

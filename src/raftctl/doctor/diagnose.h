@@ -1,0 +1,61 @@
+/* Turns the facts into findings and advice, without I/O. There are two rules:
+ *
+ * Only a cause is a problem. Causes are checked before their effects. An effect is skipped, or is a
+ * warning if the user should know of it.
+ *
+ * A step that gives up data or a member is advised only if the facts prove that it is right, and
+ * that it can succeed. No fact proves that another host is lost for good, so such steps follow
+ * report_only_if(), and only if no fact contradicts that. */
+#ifndef RFS_RAFTCTL_DOCTOR_DIAGNOSE_H
+#define RFS_RAFTCTL_DOCTOR_DIAGNOSE_H
+
+#include "facts.h"
+#include "report.h"
+
+/* Fill the empty report `r`. */
+void diagnose(const struct facts *f, struct report *r);
+
+/* ---- for the files diagnose_*.c ---- */
+
+struct diagnosis {
+	const struct facts *facts;
+	struct report *report;
+
+	/* What the problems that were found so far explain: */
+	bool explains_all;
+	bool explains_stopped_node;
+	bool explains_stopped_mount;
+	bool explains_no_quorum;
+};
+
+/* The step for a warning that is the effect of an earlier problem. */
+#define DIAGNOSE_AGAIN "raftctl doctor  # again, when the problem above is solved"
+
+/* The checks, in their order. From diagnose_ports() on, all but diagnose_mounts() need a survey. */
+void diagnose_config(struct diagnosis *d);
+void diagnose_membership(struct diagnosis *d);
+void diagnose_certificates(struct diagnosis *d);
+void diagnose_disks(struct diagnosis *d);
+void diagnose_services(struct diagnosis *d);
+void diagnose_ports(struct diagnosis *d);
+void diagnose_quorum(struct diagnosis *d);
+void diagnose_mounts(struct diagnosis *d);
+void diagnose_backups(struct diagnosis *d);
+void diagnose_clock(struct diagnosis *d);
+void diagnose_versions(struct diagnosis *d);
+void diagnose_rights(struct diagnosis *d);
+
+/* diagnose_node.c: report on a unit whose program works. */
+void diagnose_running_unit(struct diagnosis *d, const struct unit_facts *unit,
+                           enum finding_result if_wrong);
+
+/* ---- diagnose_data.c ---- */
+
+/* Report on a node whose data is damaged or lost. Returns false if it is not. */
+bool diagnose_node_data(struct diagnosis *d, const struct node_facts *node);
+/* Add the last resort to a finding about a node that cannot read one of its files. */
+void diagnose_unreadable_data(struct diagnosis *d, const struct node_facts *node);
+/* Add the last resort to a finding about a majority that is missing. */
+void diagnose_lost_majority(struct diagnosis *d);
+
+#endif

@@ -1,0 +1,200 @@
+/* Checks the certificates and keys of this host. */
+#include <string.h>
+#include "../../base/log.h"
+#include "advice.h"
+
+#define DAY_S                86400
+#define PROBLEM_DAYS         7
+#define WARNING_DAYS         30
+#define MANAGED_WARNING_DAYS 58 /* the cluster renews a certificate 60 days before it expires */
+
+/* Whether the cluster file is from `raftctl cert create`, in a cluster with a roster. */
+static bool is_service(const struct facts *f)
+{
+	return facts_is_managed(f) && !f->has_record && f->cfg.own_id == 0;
+}
+
+static void report_file_fault(struct report *r, const struct file_fault *fault)
+{
+	const struct report_word path = report_quote(fault->path);
+
+	switch (fault->kind) {
+	case FILE_WRITABLE_BY_ALL:
+		report_add(r, FINDING_PROBLEM, "every user can change %s", fault->path);
+		report_step(r, "chmod go-w %s", path.text);
+		break;
+	case FILE_KEY_EXPOSED:
+		report_add(r, FINDING_PROBLEM, "other users can access the key %s (mode %04o)",
+		           fault->path, fault->mode & 07777);
+		report_step(r, "chmod 600 %s", path.text);
+		break;
+	case FILE_WRONG_OWNER:
+		report_add(r, FINDING_PROBLEM, "%s belongs to user %u instead of user %u",
+		           fault->path, fault->owner, fault->user);
+		report_step(r, "chown -h %u %s", fault->user, path.text);
+		break;
+	}
+}
+
+static void advise_certificate_by_hand(struct diagnosis *d, const struct identity_facts *who)
+{
+	static const char hint[] = "DIR has ca.key. If it is elsewhere, copy the new files here";
+	const struct node_facts *node = facts_own_node(d->facts, who->node_id);
+	struct report *r = d->report;
+
+	if (who->authority_expires) {
+		report_step(
+		        r,
+		        "raftctl cert init --all NEW-DIR  # then replace the files on all hosts");
+		return;
+	}
+	if (who->expiry_s != 0 || who->begins_s != 0) /* raftctl overwrites no file */
+		report_step(r, "for f in %s %s; do mv --backup=numbered \"$f\" \"$f.old\"; done",
+		            report_quote(who->files.cert).text, report_quote(who->files.key).text);
+	if (node == NULL) {
+		report_step(r, "raftctl cert %s DIR NAME  # %s", cert_role_name(who->role), hint);
+		return;
+	}
+	report_step(r, "raftctl cert node DIR %llu  # %s", ull(who->node_id), hint);
+	if (node->user != d->facts->user)
+		report_step(r, "chown %u %s %s", node->user, report_quote(who->files.cert).text,
+		            report_quote(who->files.key).text);
+	if (!node->lock.is_held)
+		advise_node_start(d, node);
+	else
+		report_step(r, "kill -HUP %ld  # the node loads the new files", node->lock.pid);
+}
+
+static void advise_new_certificate(struct diagnosis *d, const struct identity_facts *who)
+{
+	const struct facts *f = d->facts;
+	struct report *r = d->report;
+
+	if (who->begins_s > f->now_s) {
+		report_step(
+		        r, "timedatectl set-ntp true  # the clock of this host seems to be behind");
+	} else if (is_service(f) && who->err.code == 0) {
+		report_step(r, "raftctl cert renew %s", report_quote(f->cfg.tls.managed).text);
+	} else if (!facts_is_managed(f)) {
+		advise_certificate_by_hand(d, who);
+	} else if (who->err.code == 0) {
+		report_step(r,
+		            "raftctl status  # the cluster renews it when this host runs and has a "
+		            "quorum");
+	} else if (!f->has_record) {
+		report_step(r, "raftctl cert create --help  # revoke the certificate, and create a "
+		               "new one");
+	} else {
+		report_step(r, "ls -l %s  # if you have a copy of the file, put it back",
+		            report_quote(f->cfg.tls.managed).text);
+		report_only_if(r, "the file is lost for good, and the other hosts have a leader");
+		advise_joining_again(d, true, true);
+	}
+}
+
+/* A cluster with a roster accepts an expired certificate, and renews it. So there it is a problem
+ * only if nothing else explains the missing renewal. */
+static enum finding_result judge_expiry(const struct facts *f, int64_t days)
+{
+	bool is_running =
+	        f->n_mounts > 0 && f->mounts[0].code == 0 && !facts_mount_is_cut_off(&f->mounts[0]);
+
+	return days < PROBLEM_DAYS && (!facts_is_managed(f) || is_running) ? FINDING_PROBLEM
+	                                                                   : FINDING_WARNING;
+}
+
+static void check_expiry(struct diagnosis *d, const struct identity_facts *who)
+{
+	const struct facts *f = d->facts;
+	const char *path = who->authority_expires ? who->files.ca : who->files.cert;
+	int64_t days = (who->expiry_s - f->now_s) / DAY_S;
+	struct report *r = d->report;
+
+	if (days >= (facts_is_managed(f) ? MANAGED_WARNING_DAYS : WARNING_DAYS)) {
+		report_add(r, FINDING_OK, "%s is valid for %lld more days", who->files.cert,
+		           (long long)days);
+		return;
+	}
+	if (is_service(f)) /* the nodes accept its key anyway */
+		report_add(r, FINDING_WARNING, "%s is due for renewal, or is from an old authority",
+		           path);
+	else if (who->expiry_s <= f->now_s)
+		report_add(r, judge_expiry(f, days), "%s has expired", path);
+	else
+		report_add(r, judge_expiry(f, days), "%s expires in %lld days", path,
+		           (long long)days);
+	advise_new_certificate(d, who);
+}
+
+/* Returns whether a program cannot start with these files. */
+static bool check_identity(struct diagnosis *d, const struct identity_facts *who)
+{
+	struct report *r = d->report;
+
+	if (who->code != 0) {
+		report_add(r, FINDING_SKIPPED, "cannot read %s as user %u: %s", who->files.cert,
+		           who->user, rfs_strerror(who->code));
+		return false;
+	}
+	if (who->unreadable[0] != '\0') {
+		report_add(r, FINDING_PROBLEM, "user %u cannot read %s", who->user,
+		           who->unreadable);
+		if (d->facts->user != 0)
+			advise_sudo(d, d->facts->cfg.path);
+		else
+			report_step(r,
+			            "chown -h %u %s  # the user also needs access to its directory",
+			            who->user, report_quote(who->unreadable).text);
+		return true;
+	}
+	if (who->err.code == 0) {
+		check_expiry(d, who);
+		return false;
+	}
+	report_add(r, FINDING_PROBLEM, "%s", who->err.msg);
+	advise_new_certificate(d, who);
+	return true;
+}
+
+static void check_trust(const struct facts *f, struct report *r)
+{
+	if (f->old_certificates.len > 0) {
+		report_add(
+		        r, FINDING_WARNING,
+		        "the owners of these certificates still trust an old authority, whose key "
+		        "a removed node may have: %s",
+		        (const char *)f->old_certificates.data);
+		report_step(r, "raftctl cert renew DIR  # for each, with the directory from 'cert "
+		               "create'");
+	}
+	if (f->cfg.tls.optional) {
+		report_add(r, FINDING_WARNING,
+		           "the nodes also accept connections without a certificate");
+		report_step(
+		        r,
+		        "editor %s  # remove mode = \"optional\" when all hosts have certificates",
+		        report_quote(f->cfg.path).text);
+	}
+}
+
+void diagnose_certificates(struct diagnosis *d)
+{
+	const struct facts *f = d->facts;
+	bool is_unusable = f->n_file_faults > 0;
+
+	if (!f->cfg.tls.on) {
+		report_add(d->report, FINDING_SKIPPED, "the cluster uses no certificates");
+		return;
+	}
+	if (f->has_record && f->n_nodes > 0 && f->nodes[0].foreign_file[0] != '\0') {
+		report_add(d->report, FINDING_SKIPPED, "the files have a wrong owner; see below");
+		return;
+	}
+	for (size_t i = 0; i < f->n_file_faults; i++)
+		report_file_fault(d->report, &f->file_faults[i]);
+	for (size_t i = 0; i < f->n_identities; i++)
+		is_unusable |= check_identity(d, &f->identities[i]);
+	check_trust(f, d->report);
+	d->explains_stopped_node |= is_unusable;
+	d->explains_stopped_mount |= is_unusable && f->has_record;
+}

@@ -1,0 +1,187 @@
+/* Checks the connections from this host to each member, those between the members, and the quorum.
+ * Each node connects to every other one, and its status lists the connections that work. So the
+ * answers of all nodes cover both directions. */
+#include <errno.h>
+#include <string.h>
+#include "../../base/log.h"
+#include "../../client/tolerance.h"
+#include "advice.h"
+
+static bool is_removed(const struct survey_node *n)
+{
+	return strcmp(n->status.role, "removed") == 0;
+}
+
+static bool has_data(const struct survey_node *n)
+{
+	return n->reachable && n->status.last != 0 && !is_removed(n);
+}
+
+/* Whether `from` says that it is connected to node `to`. `if_no_member`: it does not know `to`. */
+static bool reaches(const struct survey_node *from, raft_id to, bool if_no_member)
+{
+	const struct wire_member *m = survey_member_of(&from->status, to);
+
+	return m != NULL ? m->up : if_no_member;
+}
+
+static bool is_reached_by_a_node(const struct survey *s, raft_id id)
+{
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
+		if (n->reachable && n->at.id != id && reaches(n, id, false))
+			return true;
+	return false;
+}
+
+/* ---- ports ---- */
+
+static void advise_opening_port(struct diagnosis *d, const struct survey_node *n)
+{
+	report_step(d->report,
+	            "nft list ruleset  # on %s; every firewall on the way must allow TCP port %u",
+	            n->at.host, n->at.port);
+}
+
+static void report_missing_answer(struct diagnosis *d, const struct survey_node *n)
+{
+	struct report *r = d->report;
+
+	if (n->at.id != 0)
+		report_add(r, FINDING_PROBLEM, "this host cannot reach node %llu: %s",
+		           ull(n->at.id), n->err.msg);
+	else
+		report_add(r, FINDING_PROBLEM, "this host cannot reach a node: %s", n->err.msg);
+	if (n->err.code == RFS_EIDENTITY || n->err.code == RFS_EVERSION) {
+		report_step(r, "journalctl -t raftd -n 30  # on %s; shows why it refuses",
+		            n->at.host);
+	} else if (is_reached_by_a_node(d->facts->survey, n->at.id)) {
+		advise_opening_port(d, n);
+	} else {
+		advise_doctor_on(d, n);
+		if (n->err.code == -ECONNREFUSED || n->at.id == 0)
+			return; /* the host is up */
+		report_only_if(r, "that host is lost for good");
+		advise_replacing_host(d, n->at.id);
+	}
+}
+
+/* A leader also counts a follower as unreachable if the answers of that follower do not arrive. */
+static bool cannot_connect(const struct survey_node *from, const struct survey_node *to)
+{
+	bool is_leader = from->status.leader_id == from->at.id;
+
+	return has_data(from) && !reaches(from, to->at.id, true) &&
+	       !(is_leader && !reaches(to, from->at.id, true));
+}
+
+static void check_connections_to(struct diagnosis *d, const struct survey_node *to)
+{
+	const struct survey_node *nodes[SURVEY_NODES_MAX];
+	size_t n = ctl_sort_nodes(d->facts->survey, nodes), found = 0;
+	struct buf ids = {0};
+
+	for (size_t i = 0; i < n; i++)
+		if (nodes[i] != to && cannot_connect(nodes[i], to))
+			buf_printf(&ids, "%s%llu", found++ > 0 ? ", " : "", ull(nodes[i]->at.id));
+	if (found > 0) {
+		report_add(d->report, FINDING_PROBLEM,
+		           "node%s %.*s cannot reach node %llu at %s, although it runs",
+		           found > 1 ? "s" : "", (int)ids.len, (const char *)ids.data,
+		           ull(to->at.id), to->address);
+		if (to->status.last != 0 || is_reached_by_a_node(d->facts->survey, to->at.id))
+			advise_opening_port(d, to);
+		else
+			advise_doctor_on(d, to); /* it may have lost its data */
+		d->explains_no_quorum = true;
+	}
+	buf_free(&ids);
+}
+
+/* diagnose_services() reports the nodes of this host that are silent or have no data. Without a
+ * quorum, diagnose_quorum() reports the other ones together. */
+void diagnose_ports(struct diagnosis *d)
+{
+	const struct facts *f = d->facts;
+	const struct survey_node *nodes[SURVEY_NODES_MAX];
+	size_t n = ctl_sort_nodes(f->survey, nodes), problems_before = d->report->n_problems;
+	bool has_quorum = tolerance_of_survey(f->survey).has_quorum, is_complete = true;
+
+	for (size_t i = 0; i < n; i++) {
+		const struct survey_node *to = nodes[i];
+		bool is_explained = facts_own_node(f, to->at.id) != NULL && problems_before > 0;
+
+		if (is_removed(to))
+			continue;
+		if (!has_data(to) && (is_explained || !has_quorum))
+			is_complete = false;
+		else if (to->reachable)
+			check_connections_to(d, to);
+		else
+			report_missing_answer(d, to);
+	}
+	if (d->report->n_problems > problems_before)
+		return;
+	if (is_complete)
+		report_add(d->report, FINDING_OK,
+		           "this host reaches all nodes, and they reach each other");
+	else
+		report_add(d->report, FINDING_SKIPPED, "not all nodes work");
+}
+
+/* ---- the quorum ---- */
+
+static void report_missing_majority(struct diagnosis *d, struct buf *text)
+{
+	const struct facts *f = d->facts;
+	const struct survey_node *nodes[SURVEY_NODES_MAX], *missing[SURVEY_NODES_MAX];
+	size_t n = ctl_sort_nodes(f->survey, nodes), n_missing = 0;
+	bool may_have_moved = false;
+
+	for (size_t i = 0; i < n; i++) {
+		if (has_data(nodes[i]) || is_removed(nodes[i]))
+			continue;
+		missing[n_missing++] = nodes[i];
+		may_have_moved |= !nodes[i]->reachable && nodes[i]->err.code != -ECONNREFUSED;
+		buf_printf(text, "; node %llu: %s", ull(nodes[i]->at.id),
+		           nodes[i]->reachable ? "no data" : nodes[i]->err.msg);
+	}
+	report_add(d->report, FINDING_PROBLEM, "%.*s", (int)text->len, (const char *)text->data);
+	for (size_t i = 0; i < n_missing; i++)
+		advise_doctor_on(d, missing[i]);
+	if (n_missing == 0)
+		report_step(d->report, "raftctl status  # shows what each node is doing");
+	if (may_have_moved && f->has_record) {
+		report_only_if(d->report, "those hosts have new addresses");
+		advise_host_command(d, "move ADDRESS", "the new address of one of them");
+	}
+	diagnose_lost_majority(d);
+	d->explains_no_quorum = true;
+}
+
+void diagnose_quorum(struct diagnosis *d)
+{
+	const struct tolerance t = tolerance_of_survey(d->facts->survey);
+	bool is_healthy = t.has_quorum && t.working == t.voters;
+	struct report *r = d->report;
+	struct buf text = {0};
+
+	tolerance_describe(&t, &text);
+	if (!t.has_quorum && !d->explains_no_quorum) {
+		report_missing_majority(d, &text);
+	} else if (!t.takes_writes && r->n_problems == 0) {
+		report_add(r, FINDING_PROBLEM, "%s", (const char *)text.data);
+		report_step(r, "raftctl status  # shows each node");
+	} else {
+		report_add(r, is_healthy ? FINDING_OK : FINDING_WARNING, "%.*s", (int)text.len,
+		           (const char *)text.data);
+		if (!is_healthy)
+			report_step(r, "%s",
+			            r->n_problems > 0 ? DIAGNOSE_AGAIN
+			                              : "raftctl status  # shows each node");
+	}
+	if (is_healthy && t.voters == 2 && !t.joint) {
+		report_add(r, FINDING_WARNING, TOLERANCE_TWO_VOTERS);
+		advise_adding_hosts(d);
+	}
+	buf_free(&text);
+}

@@ -1,0 +1,81 @@
+/* Compares the clock and the version of this host with those of the nodes. */
+#include <stdlib.h>
+#include <string.h>
+#include "../../base/log.h"
+#include "diagnose.h"
+
+/* Raft does not need equal clocks. Certificates, tokens and the times of files do. */
+#define CLOCK_OFFSET_MAX_MS 2000
+
+static bool has_other_time(const struct survey_node *n)
+{
+	return llabs(survey_clock_offset_ms(n)) > CLOCK_OFFSET_MAX_MS;
+}
+
+static void report_clock_offset(struct diagnosis *d, const struct survey_node *n, bool wrong_here)
+{
+	int64_t offset_ms = survey_clock_offset_ms(n);
+
+	report_add(d->report, FINDING_PROBLEM,
+	           "the clock of this host is %.0f s %s that of node %llu",
+	           (double)llabs(offset_ms) / 1000, offset_ms < 0 ? "ahead of" : "behind",
+	           ull(n->at.id));
+	report_step(d->report, "timedatectl set-ntp true  # on %s%s",
+	            wrong_here ? "this host, then on " : "", n->at.host);
+}
+
+void diagnose_clock(struct diagnosis *d)
+{
+	const struct survey_node *nodes[SURVEY_NODES_MAX];
+	size_t n = ctl_sort_nodes(d->facts->survey, nodes), known = 0, different = 0;
+
+	for (size_t i = 0; i < n; i++) {
+		known += nodes[i]->status.date_ms != 0;
+		different += has_other_time(nodes[i]);
+	}
+	if (known == 0)
+		report_add(d->report, FINDING_SKIPPED,
+		           "cannot compare the clocks: no node has sent its time");
+	else if (different == 0)
+		report_add(d->report, FINDING_OK,
+		           "this host has the same time as the nodes that answer");
+	for (size_t i = 0; i < n; i++)
+		if (has_other_time(nodes[i]))
+			report_clock_offset(d, nodes[i], 2 * different >= known);
+}
+
+/* Different versions work together, as they must during an upgrade. So this is only a warning. */
+static void report_other_version(struct diagnosis *d, const struct survey_node *n)
+{
+	report_add(d->report, FINDING_WARNING,
+	           "node %llu runs version %s, but this raftctl has version %s", ull(n->at.id),
+	           n->status.version, RAFTFS_VERSION);
+	if (strverscmp(n->status.version, RAFTFS_VERSION) > 0)
+		report_step(d->report,
+		            "apt install ./raftd_*.deb ./raftfs_*.deb  # the newer packages");
+	else if (d->facts->has_record)
+		report_step(d->report,
+		            "raftctl upgrade  # on %s, after installing the packages there",
+		            n->at.host);
+	else
+		report_step(d->report,
+		            "systemctl restart raftd@%llu"
+		            "  # on %s, after installing the packages there",
+		            ull(n->at.id), n->at.host);
+}
+
+void diagnose_versions(struct diagnosis *d)
+{
+	const struct survey_node *nodes[SURVEY_NODES_MAX];
+	size_t n = ctl_sort_nodes(d->facts->survey, nodes), warnings_before = d->report->n_warnings;
+
+	for (size_t i = 0; i < n; i++)
+		if (nodes[i]->reachable && strcmp(nodes[i]->status.version, RAFTFS_VERSION) != 0)
+			report_other_version(d, nodes[i]);
+	if (!d->facts->survey->answered)
+		report_add(d->report, FINDING_SKIPPED,
+		           "cannot compare the versions: no node has sent its version");
+	else if (d->report->n_warnings == warnings_before)
+		report_add(d->report, FINDING_OK,
+		           "raftctl and the nodes that answer have version %s", RAFTFS_VERSION);
+}

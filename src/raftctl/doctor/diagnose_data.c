@@ -1,0 +1,163 @@
+/* Decides what may be advised when data is damaged or lost: a rebuild, a recovery, or a restore. */
+#include "../../base/log.h"
+#include "../../client/tolerance.h"
+#include "advice.h"
+
+/* The voters on other hosts, by what they answer. */
+struct other_voters {
+	unsigned all, with_data;
+	bool some_refuse;                 /* so the cluster may work without this host */
+	const struct survey_node *newest; /* has the newest log; NULL: none has data */
+	struct buf ids;                   /* of those with data, such as "4,5"; ends with a NUL */
+};
+
+static bool is_newer(const struct wire_status *a, const struct wire_status *b)
+{
+	if (a->term != b->term)
+		return a->term > b->term;
+	return a->last != b->last ? a->last > b->last : a->node_id < b->node_id;
+}
+
+/* While the members are not known, each node of the cluster file counts as a voter. */
+static bool is_voter(const struct survey *s, raft_id id)
+{
+	const struct wire_status *members = survey_membership(s);
+	const struct wire_member *m = survey_member_of(members, id);
+
+	return members == NULL || (m != NULL && !m->learner);
+}
+
+/* The caller frees `ids`. */
+static struct other_voters find_other_voters(const struct survey *s, raft_id own)
+{
+	struct other_voters v = {0};
+
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+		if (n->hidden || n->at.id == own || !is_voter(s, n->at.id))
+			continue;
+		v.all++;
+		v.some_refuse |= n->err.code == RFS_EIDENTITY || n->err.code == RFS_EVERSION;
+		if (!n->reachable || n->status.last == 0)
+			continue;
+		buf_printf(&v.ids, "%s%llu", v.with_data++ > 0 ? "," : "", ull(n->at.id));
+		if (v.newest == NULL || is_newer(&n->status, &v.newest->status))
+			v.newest = n;
+	}
+	buf_put_u8(&v.ids, 0);
+	return v;
+}
+
+/* ---- a node of this host ---- */
+
+static bool can_rebuild(const struct survey *s, raft_id id, const struct other_voters *others)
+{
+	struct survey_leader leader;
+
+	survey_get_leader(s, &leader);
+	return leader.known && leader.id != id &&
+	       2 * others->with_data > others->all + is_voter(s, id);
+}
+
+/* The data of this node may be the only copy of some changes. */
+static void advise_without_majority(struct diagnosis *d, const struct node_facts *node,
+                                    const struct other_voters *others)
+{
+	const struct survey *s = d->facts->survey;
+
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
+		if (!n->hidden && n->at.id != node->at.id)
+			advise_doctor_on(d, n);
+	report_step(d->report, "ls -l %s  # if its disk is not mounted, mount it",
+	            report_quote(node->data_dir).text);
+	if (others->with_data > 0 || others->some_refuse)
+		return;
+	report_only_if(d->report, "the data of all nodes is lost for good");
+	advise_restore(d);
+}
+
+static void advise_new_data(struct diagnosis *d, const struct node_facts *node, bool is_proven)
+{
+	const struct survey *s = d->facts->survey;
+	struct other_voters others = find_other_voters(s, node->at.id);
+
+	if (!can_rebuild(s, node->at.id, &others)) {
+		advise_without_majority(d, node, &others);
+	} else if (is_proven) {
+		advise_rebuild(d, node);
+	} else {
+		report_step(d->report, "# read the log of the leader");
+		report_only_if(d->report, "it says that node %llu has lost its data",
+		               ull(node->at.id));
+		advise_rebuild(d, node);
+	}
+	buf_free(&others.ids);
+	d->explains_no_quorum = true;
+}
+
+void diagnose_unreadable_data(struct diagnosis *d, const struct node_facts *node)
+{
+	struct other_voters others;
+
+	if (d->facts->survey == NULL)
+		return;
+	others = find_other_voters(d->facts->survey, node->at.id);
+	if (can_rebuild(d->facts->survey, node->at.id, &others)) {
+		report_only_if(d->report, "the disk works, and the node fails again");
+		advise_rebuild(d, node);
+	}
+	buf_free(&others.ids);
+}
+
+/* With init and join, a node gets its vote after its first data. A cluster that was set up by hand
+ * begins with voters whose logs are empty. */
+static bool has_lost_data(const struct facts *f, raft_id id)
+{
+	const struct survey_node *n = facts_answer_of(f, id);
+
+	return n != NULL && n->status.last == 0 && is_voter(f->survey, id) &&
+	       (f->has_record || tolerance_of_survey(f->survey).has_quorum);
+}
+
+bool diagnose_node_data(struct diagnosis *d, const struct node_facts *node)
+{
+	const struct facts *f = d->facts;
+	const struct survey_node *answer = facts_answer_of(f, node->at.id);
+	bool is_damaged =
+	        node->lock.failure.code == RFS_ECORRUPT && (answer == NULL || node->starts > 1);
+
+	if (f->survey == NULL || !(is_damaged || has_lost_data(f, node->at.id)))
+		return false;
+	if (is_damaged)
+		report_add(d->report, FINDING_PROBLEM, "the data of node %llu is damaged: %s",
+		           ull(node->at.id), node->lock.failure.msg);
+	else
+		report_add(d->report, FINDING_PROBLEM, "node %llu is a voter, but has no data",
+		           ull(node->at.id));
+	advise_new_data(d, node, is_damaged || f->has_record);
+	return true;
+}
+
+/* ---- the majority ---- */
+
+void diagnose_lost_majority(struct diagnosis *d)
+{
+	const struct facts *f = d->facts;
+	const struct survey_node *own =
+	        f->n_nodes > 0 ? facts_answer_of(f, f->nodes[0].at.id) : NULL;
+	struct other_voters others;
+
+	if (own == NULL || own->status.last == 0 || own->status.leader_id != 0 ||
+	    !is_voter(f->survey, own->at.id))
+		return;
+	others = find_other_voters(f->survey, own->at.id);
+	if (!others.some_refuse && 2 * (others.with_data + 1) <= others.all + 1) {
+		report_only_if(d->report,
+		               "the data of those nodes is lost for good, and no other host "
+		               "has a leader");
+		if (others.newest != NULL && is_newer(&others.newest->status, &own->status))
+			advise_doctor_on(d, others.newest);
+		else
+			advise_recover(d, &f->nodes[0], (const char *)others.ids.data);
+	}
+	buf_free(&others.ids);
+}

@@ -1,0 +1,89 @@
+/* Checks the free space and the speed of the disks of this host's nodes, and reports other nodes
+ * whose disk is full or hangs. */
+#include <errno.h>
+#include "../../base/log.h"
+#include "advice.h"
+
+#define SYNC_WARNING_MS 50.0
+#define SYNC_PROBLEM_MS 500.0
+
+/* A node keeps this much of its disk free; see replica/space.c. */
+#define RESERVE_PART      8u
+#define RESERVE_BYTES_MAX (512ull << 20)
+
+/* Returns whether the disk is full. */
+static bool check_free_space(struct diagnosis *d, const struct node_facts *node)
+{
+	const struct survey_node *n = facts_answer_of(d->facts, node->at.id);
+	const struct disk_facts *disk = &node->disk;
+	uint64_t reserve = disk->total_bytes / RESERVE_PART, free_mib = disk->free_bytes >> 20;
+	bool is_full;
+
+	reserve = reserve < RESERVE_BYTES_MAX ? reserve : RESERVE_BYTES_MAX;
+	is_full = disk->free_bytes < reserve || disk->code == -ENOSPC || disk->code == -EDQUOT ||
+	          (n != NULL && ctl_disk_is_full(&n->status));
+	if (!is_full && disk->free_bytes >= 2 * reserve) {
+		report_add(d->report, FINDING_OK, "%s: %llu MiB are free", node->data_dir,
+		           ull(free_mib));
+		return false;
+	}
+	report_add(d->report, is_full ? FINDING_PROBLEM : FINDING_WARNING,
+	           "%s: the disk is %s: %llu MiB are free", node->data_dir,
+	           is_full ? "full" : "almost full", ull(free_mib));
+	report_step(d->report,
+	            "df -h --output=target,avail,iavail %s  # delete other files on this disk, or "
+	            "enlarge it. Delete nothing in this directory",
+	            report_quote(node->data_dir).text);
+	d->explains_stopped_node |= is_full && node->lock.failure.code == -ENOSPC;
+	return is_full;
+}
+
+static void check_sync_time(struct report *r, const char *dir, double ms)
+{
+	if (ms < SYNC_WARNING_MS) {
+		report_add(r, FINDING_OK, "%s: a sync takes %.1f ms", dir, ms);
+		return;
+	}
+	report_add(r, ms < SYNC_PROBLEM_MS ? FINDING_WARNING : FINDING_PROBLEM,
+	           "%s: the disk is slow: the fastest sync took %.0f ms", dir, ms);
+	report_step(r, "iostat -x 1  # shows whether other programs keep the disk busy");
+}
+
+static void check_own_disk(struct diagnosis *d, const struct node_facts *node)
+{
+	const struct disk_facts *disk = &node->disk;
+	const char *dir = node->data_dir;
+	struct report *r = d->report;
+
+	if (disk->total_bytes != 0 && check_free_space(d, node))
+		return;
+	if (disk->code == 0 || (disk->code == -ETIMEDOUT && disk->syncs > 0)) {
+		check_sync_time(r, dir, disk->fastest_sync_ms);
+	} else if (disk->code == -ENOENT || disk->code == -EACCES || disk->code == -EOPNOTSUPP) {
+		report_add(r, FINDING_SKIPPED, "%s: cannot create a test file: %s", dir,
+		           rfs_strerror(disk->code));
+	} else {
+		report_add(r, FINDING_PROBLEM, "%s: cannot write a test file: %s", dir,
+		           disk->code == -ETIMEDOUT ? "the disk hangs" : rfs_strerror(disk->code));
+		report_step(r, "dmesg | tail -n 30  # shows errors of the disk");
+		d->explains_stopped_node = true;
+	}
+}
+
+void diagnose_disks(struct diagnosis *d)
+{
+	const struct facts *f = d->facts;
+
+	for (size_t i = 0; i < f->n_nodes; i++)
+		check_own_disk(d, &f->nodes[i]);
+	for (size_t i = 0; f->survey != NULL && i < f->survey->n; i++) {
+		const struct survey_node *n = &f->survey->nodes[i];
+
+		if (n->hidden || facts_own_node(f, n->at.id) != NULL ||
+		    !(n->status.disk_hangs || ctl_disk_is_full(&n->status)))
+			continue;
+		report_add(d->report, FINDING_PROBLEM, "the disk of node %llu %s", ull(n->at.id),
+		           n->status.disk_hangs ? "hangs" : "is full");
+		advise_doctor_on(d, n);
+	}
+}

@@ -1,0 +1,189 @@
+/* Checks whether this host is set up, and whether it still belongs to its cluster. A problem here
+ * explains everything else. */
+#include <errno.h>
+#include <string.h>
+#include "../../base/log.h"
+#include "../../client/tolerance.h"
+#include "advice.h"
+
+/* ---- the record and the cluster file ---- */
+
+static void report_unreadable_record(struct diagnosis *d)
+{
+	const struct facts *f = d->facts;
+
+	report_add(d->report, FINDING_PROBLEM, "%s", f->record_err.msg);
+	if (f->record_err.code == -EACCES && f->user != 0)
+		advise_sudo(d, f->record_dir);
+	else
+		report_step(d->report, "ls -l %s/" HOST_RECORD_FILE,
+		            report_quote(f->record_dir).text);
+}
+
+static void report_unfinished_command(struct diagnosis *d)
+{
+	const struct host *h = &d->facts->host;
+
+	report_add(d->report, FINDING_PROBLEM, "'raftctl %s' was interrupted",
+	           h->state == HOST_UNFINISHED ? h->origin : "leave");
+	if (h->state == HOST_UNFINISHED)
+		advise_setup(d);
+	else
+		advise_host_command(d, "leave", NULL);
+}
+
+static void report_lost_keys(struct diagnosis *d)
+{
+	const struct facts *f = d->facts;
+
+	if (f->lacks_key)
+		report_add(d->report, FINDING_PROBLEM, "%s has lost the key of this host",
+		           f->host.data_dir);
+	else
+		report_add(d->report, FINDING_PROBLEM, "%s", f->config_err.msg);
+	report_step(d->report, "ls -lR %s  # if its disk is not mounted, mount it",
+	            report_quote(f->host.data_dir).text);
+	report_only_if(d->report, "the files are lost for good, and the other hosts have a leader");
+	advise_joining_again(d, true, true);
+	if (host_has_node(&f->host)) {
+		report_only_if(d->report, "the data of all nodes is lost for good");
+		advise_restore(d);
+	}
+}
+
+static void report_bad_cluster_file(struct diagnosis *d)
+{
+	const struct facts *f = d->facts;
+	struct report *r = d->report;
+
+	report_add(r, FINDING_PROBLEM, "%s", f->config_err.msg);
+	if (f->config_path[0] != '\0' && f->config_err.code == -EACCES)
+		advise_sudo(d, f->config_path);
+	else if (f->config_path[0] != '\0')
+		report_step(r, "editor %s", report_quote(f->config_path).text);
+	else if (f->has_record)
+		report_step(r,
+		            "editor %s/" HOST_CLUSTER_FILE
+		            "  # copy the file of another host. This "
+		            "host has the node id %llu (0: none), and the address \"%s\"",
+		            report_quote(f->record_dir).text, ull(f->host.id), f->host.address);
+	else
+		report_step(r, "raftctl doctor --cluster FILE  # for a new host: raftctl init, or "
+		               "raftctl join");
+}
+
+/* Whether the cluster file is right, but the files of keys that it names cannot be loaded. */
+static bool has_damaged_keys(const struct facts *f)
+{
+	char dir[PATH_MAX];
+
+	return f->has_record && f->config_err.code == RFS_ECONFIG &&
+	       strstr(f->config_err.msg, host_data_path(&f->host, HOST_TLS_DIR "/", dir)) != NULL;
+}
+
+void diagnose_config(struct diagnosis *d)
+{
+	const struct facts *f = d->facts;
+
+	if (f->record_err.code != 0)
+		report_unreadable_record(d);
+	else if (f->has_record && f->host.state != HOST_READY)
+		report_unfinished_command(d);
+	else if (f->lacks_key || has_damaged_keys(f))
+		report_lost_keys(d);
+	else if (f->config_err.code != 0)
+		report_bad_cluster_file(d);
+	else if (f->config_path[0] == '\0')
+		report_add(d->report, FINDING_SKIPPED, "there is no cluster file");
+	else
+		report_add(d->report, FINDING_OK, "%s is valid; the cluster is named %s",
+		           f->config_path, f->cfg.name);
+	d->explains_all = d->report->n_problems > 0;
+}
+
+/* ---- membership ---- */
+
+/* What the nodes of other hosts say to this host. */
+struct reception {
+	bool is_accepted;
+	const struct survey_node *refusing; /* NULL: none */
+};
+
+static struct reception find_reception(const struct facts *f)
+{
+	struct reception found = {0};
+
+	for (size_t i = 0; f->survey != NULL && i < f->survey->n; i++) {
+		const struct survey_node *n = &f->survey->nodes[i];
+
+		if (facts_own_node(f, n->at.id) != NULL)
+			continue;
+		found.is_accepted |= n->reachable;
+		if (!n->reachable && n->err.code == RFS_EIDENTITY)
+			found.refusing = n;
+	}
+	return found;
+}
+
+static void report_revocation(struct diagnosis *d)
+{
+	if (!d->facts->has_record) {
+		report_add(d->report, FINDING_PROBLEM, "the cluster has revoked this certificate");
+		report_step(d->report, "raftctl cert create --help  # shows how to get a new one");
+		return;
+	}
+	report_add(d->report, FINDING_PROBLEM,
+	           "the cluster has removed or replaced this host, or has revoked its certificate");
+	advise_joining_again(d, false, false);
+}
+
+/* A refusal alone proves nothing: another cluster may have the address now. */
+static void report_refusal(struct diagnosis *d, const struct survey_node *by)
+{
+	report_add(d->report, FINDING_PROBLEM, "the other nodes refuse this host: %s", by->err.msg);
+	report_step(d->report, "raftctl cert list  # on %s", by->at.host);
+	report_only_if(d->report, "the cluster works there, and the list lacks this host (%s)",
+	               d->facts->host.name);
+	advise_joining_again(d, false, false);
+}
+
+/* The cluster accepts the certificate of a node that is no member only during a join or rebuild. */
+static void report_former_member(struct diagnosis *d, const struct node_facts *node)
+{
+	report_add(d->report, FINDING_PROBLEM, "node %llu is not a member of the cluster%s",
+	           ull(node->at.id), d->facts->has_record ? ": a rebuild was interrupted" : "");
+	if (d->facts->has_record)
+		advise_rebuild(d, node);
+	else
+		report_step(d->report, "raftctl member list  # then add the node, or stop it");
+}
+
+static void check_nodes_are_members(struct diagnosis *d)
+{
+	const struct facts *f = d->facts;
+	const struct wire_status *members = survey_membership(f->survey);
+
+	for (const struct node_facts *node = f->nodes; node < f->nodes + f->n_nodes; node++)
+		if (survey_member_of(members, node->at.id) == NULL)
+			report_former_member(d, node);
+	if (d->report->n_problems == 0)
+		report_add(d->report, FINDING_OK, "the cluster accepts this host");
+}
+
+void diagnose_membership(struct diagnosis *d)
+{
+	const struct facts *f = d->facts;
+	const struct reception reception = find_reception(f);
+	bool has_quorum = f->survey != NULL && tolerance_of_survey(f->survey).has_quorum;
+	bool is_stopped = f->has_record && f->host.foreground && !f->is_supervised;
+	bool has_moved = f->n_nodes > 0 && f->nodes[0].lacks_address;
+
+	if (f->is_revoked && !reception.is_accepted)
+		report_revocation(d);
+	else if (f->has_record && reception.refusing != NULL && !reception.is_accepted &&
+	         !has_quorum && !has_moved)
+		report_refusal(d, reception.refusing);
+	else if (has_quorum && !is_stopped)
+		check_nodes_are_members(d);
+	d->explains_all = d->report->n_problems > 0;
+}

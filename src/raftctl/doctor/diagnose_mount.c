@@ -1,0 +1,180 @@
+/* Checks the mounts of the cluster on this host, and their saved copies. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../base/log.h"
+#include "advice.h"
+
+static void advise_mounting_by_hand(struct diagnosis *d, const struct mount_facts *m)
+{
+	const struct facts *f = d->facts;
+
+	if (m->is_in_fstab)
+		report_step(d->report, "mount %s", report_quote(m->path).text);
+	else
+		report_step(d->report, "raftfs %s%s%s%s%s  # add your mount options",
+		            report_quote(m->path).text, f->cfg.path[0] != '\0' ? " --cluster " : "",
+		            report_quote(f->cfg.path).text,
+		            m->subdir[0] != '\0' ? " -o subdir=" : "",
+		            report_quote(m->subdir).text);
+}
+
+/* A new raftfs mounts on top of a dead one. Unmounting would show programs an empty directory. */
+static void advise_new_mount(struct diagnosis *d, const struct mount_facts *m)
+{
+	if (!d->facts->has_record)
+		advise_mounting_by_hand(d, m);
+	else if (d->facts->has_services)
+		report_step(d->report, "systemctl restart %s",
+		            report_quote(d->facts->mount_unit.name).text);
+}
+
+static void report_hanging_mount(struct diagnosis *d, const struct mount_facts *m)
+{
+	const struct facts *f = d->facts;
+
+	report_add(d->report, FINDING_PROBLEM, "%s does not answer: %s", m->path,
+	           rfs_strerror(m->code));
+	if (m->pid != 0)
+		report_step(d->report, "kill -KILL %ld  # its raftfs%s", m->pid,
+		            f->has_record ? "; a new one starts by itself" : "");
+	else
+		report_step(d->report,
+		            "pgrep -a raftfs  # end the one of this mount with kill -KILL");
+	if (!f->has_record)
+		advise_mounting_by_hand(d, m);
+}
+
+/* ---- the saved copy ---- */
+
+static void advise_larger_copy(struct diagnosis *d, const struct mount_facts *m)
+{
+	char value[FACTS_VALUE_BYTES];
+	const char *limit = strstr(facts_mount_value(m, "saved_bytes", value), "limit: ");
+	uint64_t mib = limit != NULL ? 2 * (strtoull(limit + 7, NULL, 10) >> 20) : 0;
+	const struct facts *f = d->facts;
+
+	if (!f->has_record) {
+		report_step(d->report,
+		            "raftfs %s --take-over --cluster %s -o read=available,saved=%s,"
+		            "saved_max=%llu%s%s  # add your other mount options",
+		            report_quote(m->path).text, report_quote(f->cfg.path).text,
+		            report_quote(facts_mount_value(m, "saved", value)).text, ull(mib),
+		            m->subdir[0] != '\0' ? ",subdir=" : "", report_quote(m->subdir).text);
+	} else if (f->has_services) {
+		report_step(d->report,
+		            "systemctl edit %s  # in [Service], add: "
+		            "Environment=MORE_OPTIONS=saved_max=%llu",
+		            report_quote(f->mount_unit.name).text, ull(mib));
+		advise_host_command(d, "upgrade", NULL);
+	} else {
+		report_step(d->report, "du -ah %s | sort -h | tail  # move large files elsewhere",
+		            report_quote(m->path).text);
+	}
+}
+
+static void check_saved_copy(struct diagnosis *d, const struct mount_facts *m)
+{
+	char dir[FACTS_VALUE_BYTES], error[FACTS_VALUE_BYTES], lacks[FACTS_VALUE_BYTES];
+	struct report *r = d->report;
+
+	if (facts_mount_value(m, "saved", dir)[0] == '\0')
+		return;
+	if (facts_mount_value(m, "saved_error", error)[0] != '\0') {
+		report_add(r, FINDING_PROBLEM, "the saved copy of %s is out of date on disk: %s",
+		           m->path, error);
+		report_step(r, "df -h %s  # if the disk is full, delete other files on it",
+		            report_quote(dir).text);
+	} else if (strstr(facts_mount_value(m, "saved_lacks", lacks), "saved_max=") != NULL) {
+		report_add(r, FINDING_PROBLEM,
+		           "the saved copy of %s lacks %s. Without a quorum, they cannot be read",
+		           m->path, lacks);
+		advise_larger_copy(d, m);
+	} else if (facts_mount_is_filling(m)) {
+		report_add(r, FINDING_WARNING, "the saved copy of %s is still being filled%s%s",
+		           m->path, lacks[0] != '\0' ? "; it lacks " : "", lacks);
+		report_step(r, "raftctl doctor  # again in a minute; filling needs a quorum");
+	} else {
+		report_add(r, FINDING_OK, "the saved copy of %s is complete", m->path);
+	}
+}
+
+/* ---- the mount ---- */
+
+static void report_cut_off_mount(struct diagnosis *d, const struct mount_facts *m)
+{
+	enum finding_result result = d->explains_no_quorum ? FINDING_WARNING : FINDING_PROBLEM;
+	char since[FACTS_VALUE_BYTES];
+
+	if (facts_mount_is_stale(m))
+		report_add(d->report, result,
+		           "%s is stale %s: reads may return old data, and writes fail", m->path,
+		           facts_mount_value(m, "stale", since));
+	else
+		report_add(d->report, result, "%s reaches no leader", m->path);
+	if (d->explains_no_quorum)
+		report_step(d->report, DIAGNOSE_AGAIN);
+	else
+		report_step(d->report, "cat %s/.raft/status  # shows which nodes the mount reaches",
+		            report_quote(m->path).text);
+}
+
+static void check_answering_mount(struct diagnosis *d, const struct mount_facts *m)
+{
+	char version[FACTS_VALUE_BYTES];
+
+	if (facts_mount_is_cut_off(m))
+		report_cut_off_mount(d, m);
+	else
+		report_add(d->report, FINDING_OK, "%s answers", m->path);
+	check_saved_copy(d, m);
+	if (strcmp(facts_mount_value(m, "version", version), RAFTFS_VERSION) == 0)
+		return;
+	report_add(d->report, FINDING_WARNING,
+	           "%s runs version %s, but this raftctl has version %s", m->path, version,
+	           RAFTFS_VERSION);
+	if (d->facts->has_record)
+		advise_host_command(d, "upgrade", NULL);
+	else
+		report_step(d->report,
+		            "raftfs %s --take-over  # if that fails, unmount and mount again",
+		            report_quote(m->path).text);
+}
+
+static void report_ended_mount(struct diagnosis *d, const struct mount_facts *m)
+{
+	const struct facts *f = d->facts;
+	bool is_restarting =
+	        f->is_supervised || (f->has_record && strcmp(f->mount_unit.state, "dead") != 0);
+
+	report_add(d->report, FINDING_PROBLEM, "%s is %s%s", m->path,
+	           m->code == -ENOENT ? "not mounted" : "dead: its raftfs process has ended",
+	           is_restarting ? ", and a new raftfs does not start" : "");
+	if (is_restarting)
+		advise_log(d, &f->mount_unit, "raftfs");
+	advise_new_mount(d, m);
+}
+
+static void check_mount(struct diagnosis *d, const struct mount_facts *m)
+{
+	if (m->code == 0) {
+		check_answering_mount(d, m);
+	} else if (d->explains_stopped_mount) {
+		report_add(d->report, FINDING_SKIPPED, "%s does not work; see the problem above",
+		           m->path);
+	} else if (m->code == -EACCES) {
+		report_add(d->report, FINDING_SKIPPED, "%s: %s", m->path, rfs_strerror(m->code));
+	} else if (m->code == -ENOENT || m->code == -ENOTCONN || m->code == -ECONNABORTED) {
+		report_ended_mount(d, m);
+	} else {
+		report_hanging_mount(d, m);
+	}
+}
+
+void diagnose_mounts(struct diagnosis *d)
+{
+	for (size_t i = 0; i < d->facts->n_mounts; i++)
+		check_mount(d, &d->facts->mounts[i]);
+	if (d->facts->n_mounts == 0)
+		report_add(d->report, FINDING_SKIPPED, "this host does not mount the directory");
+}

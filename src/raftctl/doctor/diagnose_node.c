@@ -1,0 +1,234 @@
+/* Checks that the nodes of this host work, and that systemd or `raftctl --foreground` keeps them
+ * running. A node works only if it answers: in a restart loop, its process exists half the time. */
+#include <errno.h>
+#include <string.h>
+#include "../../base/log.h"
+#include "advice.h"
+
+#define LOOP_STARTS 2u     /* so many starts while doctor is watching are a restart loop */
+#define RECENT_MS   60000u /* a restart by systemd causes a warning for this long */
+
+void diagnose_running_unit(struct diagnosis *d, const struct unit_facts *unit,
+                           enum finding_result if_wrong)
+{
+	const struct report_word name = report_quote(unit->name);
+	struct report *r = d->report;
+
+	if (unit->err.code != 0) {
+		report_add(r, if_wrong, "%s: %s", unit->name, unit->err.msg);
+		report_step(r, "systemctl status %s", name.text);
+	} else if (strcmp(unit->state, "dead") == 0 || strcmp(unit->state, "failed") == 0) {
+		report_add(r, if_wrong, "the program of %s runs, but not as this service",
+		           unit->name);
+		report_step(r, "systemctl enable %s  # then end the program, and start the service",
+		            name.text);
+	} else if (strcmp(unit->at_boot, "enabled") != 0) {
+		report_add(r, if_wrong, "%s does not start at boot", unit->name);
+		report_step(r, "systemctl enable %s", name.text);
+	} else {
+		report_add(r, FINDING_OK, "%s runs, and starts at boot", unit->name);
+	}
+}
+
+static void report_running_node(struct diagnosis *d, const struct node_facts *node)
+{
+	const struct survey_node *answer = facts_answer_of(d->facts, node->at.id);
+
+	if (!d->facts->has_services) {
+		report_add(d->report, FINDING_OK, "node %llu runs", ull(node->at.id));
+		return;
+	}
+	/* With a cluster file that was written by hand, a node needs no unit. */
+	diagnose_running_unit(d, &node->unit,
+	                      d->facts->has_record ? FINDING_PROBLEM : FINDING_WARNING);
+	if (answer != NULL && node->unit.restarts > 0 && answer->status.uptime_ms < RECENT_MS) {
+		report_add(d->report, FINDING_WARNING,
+		           "node %llu has failed, and was started again %llu s ago; restarts by "
+		           "systemd: %lu",
+		           ull(node->at.id), ull(answer->status.uptime_ms / 1000),
+		           node->unit.restarts);
+		advise_log(d, &node->unit, "raftd");
+	}
+}
+
+/* ---- causes that keep a node from starting ---- */
+
+static void report_wrong_owner(struct diagnosis *d, const struct node_facts *node, bool works)
+{
+	const struct report_word top = report_quote(d->facts->host.data_dir);
+	struct report *r = d->report;
+
+	report_add(r, FINDING_PROBLEM, "%s does not belong to user %u, who runs node %llu",
+	           node->foreign_file, node->user, ull(node->at.id));
+	if (d->facts->has_record)
+		report_step(r,
+		            "chown -h %u %s && chown -R %u %s/" HOST_NODES_DIR " %s/" HOST_TLS_DIR,
+		            node->user, top.text, node->user, top.text, top.text);
+	else
+		report_step(r, "chown -R %u %s", node->user, report_quote(node->data_dir).text);
+	if (!works)
+		advise_node_start(d, node);
+}
+
+static void report_lost_address(struct diagnosis *d, const struct node_facts *node)
+{
+	struct report *r = d->report;
+
+	report_add(r, FINDING_PROBLEM, "this host no longer has the address of node %llu, %s",
+	           ull(node->at.id), node->at.host);
+	report_step(r, "ip -brief address  # if the network is down, repair it");
+	if (d->facts->has_record) {
+		report_only_if(r,
+		               "this host has a new address, and the other hosts have kept theirs");
+		advise_host_command(d, "move", NULL);
+		report_only_if(r, "all hosts have new addresses");
+		advise_host_command(d, "move ADDRESS",
+		                    "for every host, with the new address of the same one");
+	} else {
+		report_only_if(r, "this host has a new address");
+		report_step(r, "editor %s  # change the addresses, also for the other hosts",
+		            report_quote(d->facts->cfg.path).text);
+		advise_node_start(d, node);
+	}
+	d->explains_all = true;
+}
+
+static void report_busy_port(struct diagnosis *d, const struct node_facts *node)
+{
+	report_add(d->report, FINDING_PROBLEM,
+	           "node %llu cannot start, because another program uses its port %u",
+	           ull(node->at.id), node->busy_port);
+	report_step(d->report, "ss -ltnp sport = :%u  # shows the program; stop it",
+	            node->busy_port);
+	advise_node_start(d, node);
+}
+
+static void report_failure(struct diagnosis *d, const struct node_facts *node)
+{
+	const struct rfs_err *failure = &node->lock.failure;
+	struct report *r = d->report;
+
+	report_add(r, FINDING_PROBLEM, "node %llu has failed: %s", ull(node->at.id), failure->msg);
+	if (failure->code == -EIO || failure->code == -EROFS)
+		report_step(r, "dmesg | tail -n 30  # shows whether the disk has errors");
+	else if (failure->code == RFS_EVERSION)
+		report_step(r, "apt install ./raftd_*.deb ./raftfs_*.deb  # the newer packages");
+	else if (failure->code == RFS_ECONFIG)
+		report_step(r, "editor %s", report_quote(d->facts->cfg.path).text);
+	else
+		advise_log(d, &node->unit, "raftd");
+	advise_node_start(d, node);
+	if (failure->code == -EIO || failure->code == -ENOENT)
+		diagnose_unreadable_data(d, node);
+}
+
+static void report_silent_node(struct diagnosis *d, const struct node_facts *node)
+{
+	report_add(d->report, FINDING_PROBLEM,
+	           "node %llu runs, but does not answer. It may still be loading its data",
+	           ull(node->at.id));
+	advise_log(d, &node->unit, "raftd");
+	report_only_if(d->report, "the node hangs");
+	if (d->facts->has_services)
+		advise_node_start(d, node);
+	else
+		report_step(d->report, "kill -KILL %ld", node->lock.pid);
+}
+
+/* ---- one node ---- */
+
+static bool is_restarting(const struct facts *f, const struct node_facts *node)
+{
+	return node->starts > 0 || f->is_supervised || strcmp(node->unit.state, "failed") == 0 ||
+	       strstr(node->unit.state, "auto-restart") != NULL;
+}
+
+/* The node has left no message: it was killed, or it has failed before it opened its directory. */
+static void report_stopped_node(struct diagnosis *d, const struct node_facts *node)
+{
+	bool has_failed = is_restarting(d->facts, node);
+
+	report_add(d->report, FINDING_PROBLEM, "node %llu %s", ull(node->at.id),
+	           has_failed ? "ends after each start" : "does not run");
+	if (has_failed)
+		advise_log(d, &node->unit, "raftd");
+	advise_node_start(d, node);
+}
+
+/* Whether the node could have answered. Otherwise this program lacks a good certificate. */
+static bool was_asked(const struct facts *f, raft_id id)
+{
+	for (size_t i = 0; f->survey != NULL && i < f->survey->n; i++)
+		if (f->survey->nodes[i].at.id == id)
+			return f->survey->nodes[i].err.code != RFS_EIDENTITY;
+	return false;
+}
+
+static bool node_works(const struct facts *f, const struct node_facts *node)
+{
+	const struct survey_node *answer = facts_answer_of(f, node->at.id);
+
+	if (answer != NULL && answer->status.uptime_ms >= FACTS_STEADY_MS)
+		return true;
+	if (node->starts >= LOOP_STARTS)
+		return false;
+	return answer != NULL ||
+	       (!was_asked(f, node->at.id) && node->lock.is_held && node->lock.failure.code == 0);
+}
+
+static void explain_broken_node(struct diagnosis *d, const struct node_facts *node)
+{
+	if (node->lacks_address)
+		report_lost_address(d, node);
+	else if (d->explains_stopped_node)
+		report_add(d->report, FINDING_SKIPPED,
+		           "node %llu does not work; see the problem above", ull(node->at.id));
+	else if (node->busy_port != 0)
+		report_busy_port(d, node);
+	else if (diagnose_node_data(d, node))
+		return;
+	else if (node->lock.failure.code != 0)
+		report_failure(d, node);
+	else if (node->lock.is_held && node->starts == 0)
+		report_silent_node(d, node);
+	else if (node->lock_code == -EACCES)
+		report_add(d->report, FINDING_SKIPPED, "%s: %s", node->data_dir,
+		           rfs_strerror(node->lock_code));
+	else
+		report_stopped_node(d, node);
+}
+
+static void check_node(struct diagnosis *d, const struct node_facts *node)
+{
+	bool works = node_works(d->facts, node);
+
+	if (node->foreign_file[0] != '\0')
+		report_wrong_owner(d, node, works);
+	else if (!works)
+		explain_broken_node(d, node);
+	else if (!diagnose_node_data(d, node))
+		report_running_node(d, node);
+	d->explains_no_quorum |= !works && d->report->n_problems > 0;
+}
+
+void diagnose_services(struct diagnosis *d)
+{
+	const struct facts *f = d->facts;
+
+	if (f->has_record && f->host.foreground && !f->is_supervised) {
+		report_add(d->report, FINDING_PROBLEM, "'raftctl %s --foreground' does not run",
+		           f->host.origin);
+		advise_setup(d);
+		d->explains_stopped_mount = d->explains_no_quorum = true;
+		return;
+	}
+	for (size_t i = 0; i < f->n_nodes; i++)
+		check_node(d, &f->nodes[i]);
+	if (f->is_supervised)
+		report_add(d->report, FINDING_OK, "'raftctl %s --foreground' runs", f->host.origin);
+	else if (f->has_record && f->n_mounts > 0 && f->mounts[0].code == 0)
+		diagnose_running_unit(d, &f->mount_unit, FINDING_PROBLEM);
+	else if (!f->has_record && f->n_nodes == 0)
+		report_add(d->report, FINDING_SKIPPED,
+		           "found no node with an address of this host");
+}

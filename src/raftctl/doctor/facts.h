@@ -1,0 +1,133 @@
+/* What `raftctl doctor` knows about this host and its cluster. The command has three steps:
+ *
+ *   gather.h     examines the host, asks the nodes, and fills in struct facts; repairs nothing
+ *   diagnose.h   finds the causes in the facts, and chooses the advice; does no I/O
+ *   report.h     holds the findings, and prints them
+ *
+ * All zeros is a host about which nothing is known. */
+#ifndef RFS_RAFTCTL_DOCTOR_FACTS_H
+#define RFS_RAFTCTL_DOCTOR_FACTS_H
+
+#include "../../datadir/lock.h"
+#include "../core/survey.h"
+#include "../host/host.h"
+#include "../host/host_services.h"
+
+#define FACTS_PATH_MAX     (CONFIG_PATH_MAX + 64)
+#define FACTS_STATUS_BYTES 16384
+#define FACTS_STEADY_MS    2000u /* a node that has run this long is not in a restart loop */
+
+/* A unit of systemd. */
+struct unit_facts {
+	char name[HOST_UNIT_BYTES];
+	struct rfs_err err;                /* why systemd could not be asked */
+	char state[HOST_PROPERTY_BYTES];   /* SubState */
+	char at_boot[HOST_PROPERTY_BYTES]; /* UnitFileState */
+	unsigned long restarts;            /* NRestarts */
+};
+
+struct disk_facts {
+	int code;                         /* why the test has ended early; -ETIMEDOUT: it hangs */
+	uint64_t total_bytes, free_bytes; /* total_bytes 0: not known */
+	unsigned syncs;
+	double fastest_sync_ms;
+};
+
+/* A node that belongs to this host. */
+struct node_facts {
+	struct config_node at;
+	char data_dir[FACTS_PATH_MAX];
+	uid_t user;                     /* runs the node */
+	char user_name[LOGIN_NAME_MAX]; /* "": the user of this process */
+	int lock_code;                  /* why `lock` could not be read */
+	struct datadir_lock_state lock;
+	unsigned starts; /* how often the node has started while doctor was watching */
+	char foreign_file
+	        [FACTS_PATH_MAX]; /* a file that `user` needs, but does not own; "": none */
+	bool lacks_address;       /* this host does not have the address at.host */
+	uint16_t busy_port;       /* another program listens there; 0: none */
+	struct disk_facts disk;
+	struct unit_facts unit; /* if has_services */
+};
+
+struct mount_facts {
+	char path[PATH_MAX];
+	char subdir[PATH_MAX]; /* "": the whole directory */
+	bool is_in_fstab;
+	long pid;                        /* of a mount that hangs; 0: not known */
+	int code;                        /* why .raft/status could not be read */
+	char status[FACTS_STATUS_BYTES]; /* its text */
+};
+
+/* A file of keys or certificates with a wrong owner or mode. */
+struct file_fault {
+	enum { FILE_WRITABLE_BY_ALL, FILE_KEY_EXPOSED, FILE_WRONG_OWNER } kind;
+	char path[TLS_PATH_MAX];
+	mode_t mode;
+	uid_t owner, user; /* `user` should be the owner */
+};
+
+/* The certificate of one program, as that program would load it. */
+struct identity_facts {
+	raft_id node_id; /* 0: of raftctl and the mounts */
+	uid_t user;      /* runs the program */
+	struct tls_files files;
+	int code;                      /* why the files could not be examined as `user` */
+	char unreadable[TLS_PATH_MAX]; /* a file that `user` may not read; "": none */
+	struct rfs_err err;            /* why the program would refuse the files */
+	int64_t begins_s, expiry_s;
+	bool authority_expires; /* earlier than the certificate */
+	enum cert_role role;
+};
+
+struct facts {
+	int64_t now_s;
+	uid_t user; /* of this process */
+
+	char record_dir[PATH_MAX];
+	struct rfs_err record_err; /* why host.json could not be read, although it exists */
+	bool has_record;           /* `raftctl init` or `raftctl join` has set up this host */
+	struct host host;          /* if `has_record`; so are the next three */
+	bool is_being_changed;     /* a command such as join or rebuild is running */
+	bool is_supervised;        /* `raftctl --foreground` runs */
+	bool lacks_key;            /* the host's private key does not exist */
+	bool has_services;         /* systemd runs the programs of this cluster file */
+
+	char config_path[CONFIG_PATH_MAX]; /* "": no cluster file was found */
+	struct rfs_err config_err;         /* code 0 without a path: no cluster file is needed */
+	struct config cfg;                 /* all zeros if there is no valid cluster file */
+
+	struct file_fault *file_faults;
+	struct identity_facts *identities;
+	size_t n_file_faults, n_identities;
+	bool is_revoked;             /* a node has proved it (net/revocation.h) */
+	struct buf old_certificates; /* see roster_name_old_certs(); empty: none */
+
+	struct node_facts nodes[CONFIG_NODES_MAX];
+	size_t n_nodes;
+	struct mount_facts *mounts;
+	size_t n_mounts;
+	struct unit_facts mount_unit; /* if `has_record` and `has_services` */
+	bool is_backup_timer_off;     /* the same */
+	bool lacks_backup_file;       /* the last good backup of this host was deleted */
+
+	struct survey *survey;     /* NULL: the nodes could not be asked */
+	struct rfs_err survey_err; /* why */
+};
+
+void facts_free(struct facts *f); /* takes `f`, but not its survey */
+
+bool facts_is_managed(const struct facts *f); /* the cluster manages this host's certificate */
+const struct node_facts *facts_own_node(const struct facts *f, raft_id id);   /* NULL: none */
+const struct survey_node *facts_answer_of(const struct facts *f, raft_id id); /* NULL: none */
+
+#define FACTS_VALUE_BYTES 1024
+
+/* Copy the value of the line "KEY: VALUE" of the status, or "" if there is none. Returns `value`. */
+const char *facts_mount_value(const struct mount_facts *m, const char *key,
+                              char value[FACTS_VALUE_BYTES]);
+bool facts_mount_is_stale(const struct mount_facts *m);
+bool facts_mount_is_cut_off(const struct mount_facts *m); /* stale, or without a leader */
+bool facts_mount_is_filling(const struct mount_facts *m); /* its saved copy */
+
+#endif

@@ -1,0 +1,116 @@
+/* Runs the steps that gather the facts, and watches the cluster until it has settled. */
+#include "gather.h"
+
+#include <errno.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+#include "../../base/clock.h"
+#include "../../client/tolerance.h"
+#include "probe.h"
+
+static bool is_fully_connected(const struct survey *s)
+{
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+		if (n->hidden || strcmp(n->status.role, "removed") == 0)
+			continue;
+		if (!n->reachable || n->status.last == 0)
+			return false;
+		for (size_t k = 0; k < n->status.n_members; k++)
+			if (!n->status.members[k].up)
+				return false;
+	}
+	return tolerance_of_survey(s).has_quorum;
+}
+
+/* A node in a restart loop may answer for a moment after each start. */
+static bool has_new_node(const struct facts *f)
+{
+	for (size_t i = 0; i < f->n_nodes; i++) {
+		const struct survey_node *n = facts_answer_of(f, f->nodes[i].at.id);
+
+		if (n != NULL && n->status.uptime_ms < FACTS_STEADY_MS)
+			return true;
+	}
+	return false;
+}
+
+static void gather_locks(struct facts *f, uint64_t timeout_ms)
+{
+	for (size_t i = 0; i < f->n_nodes; i++)
+		gather_lock(&f->nodes[i], timeout_ms);
+}
+
+/* An election or a new connection takes a moment, especially on a busy host. So a fault counts only
+ * if it lasts until the timeout. */
+static void watch_cluster(struct facts *f, struct ctl *connection, uint64_t timeout_ms)
+{
+	uint64_t deadline_ms = clock_mono_ms() + timeout_ms;
+
+	for (;;) {
+		f->survey = ctl_survey(connection, timeout_ms, timeout_ms);
+		gather_locks(f, timeout_ms);
+		if ((is_fully_connected(f->survey) && !has_new_node(f)) ||
+		    clock_mono_ms() >= deadline_ms || ctl_interrupted())
+			return;
+		survey_end(f->survey);
+		uv_sleep(GATHER_AGAIN_MS);
+	}
+}
+
+/* A cluster file that was written by hand may still list a node that was removed, or that has
+ * moved to another host. */
+static void forget_outdated_nodes(struct facts *f)
+{
+	for (const struct survey_node *n = f->survey->nodes; n < f->survey->nodes + f->survey->n;
+	     n++) {
+		const struct node_facts *own = facts_own_node(f, n->at.id);
+
+		if (own != NULL && n->hidden && !own->lacks_address &&
+		    strcmp(own->at.host, n->at.host) == 0 && own->at.port == n->at.port)
+			f->nodes[own - f->nodes] = f->nodes[--f->n_nodes];
+	}
+}
+
+static int probe_file(const void *path, void *result)
+{
+	(void)result;
+	return access(path, F_OK) == 0 ? 0 : -errno;
+}
+
+static void gather_backups(struct facts *f, uint64_t timeout_ms)
+{
+	const struct survey_node *own = facts_answer_of(f, f->host.id);
+	struct unit_facts timer = {.name = HOST_BACKUP_TIMER};
+	char none = 0;
+
+	if (!f->has_record || own == NULL)
+		return;
+	f->lacks_backup_file =
+	        own->status.backup.good_s != 0 &&
+	        probe_run(own->status.backup.file, &none, 1, timeout_ms, probe_file) == -ENOENT;
+	if (!f->has_services)
+		return;
+	gather_unit(&timer);
+	f->is_backup_timer_off = timer.err.code == 0 && (strcmp(timer.state, "dead") == 0 ||
+	                                                 strcmp(timer.at_boot, "enabled") != 0);
+}
+
+void gather_facts(struct facts *f, struct ctl *connection, uint64_t timeout_ms)
+{
+	f->user = geteuid();
+	gather_host(f, &connection->args);
+	gather_own_nodes(f);
+	gather_locks(f, timeout_ms);
+	if (f->config_err.code == 0 && ctl_open(connection, &f->survey_err) == 0)
+		watch_cluster(f, connection, timeout_ms);
+	if (f->survey != NULL && !facts_is_managed(f))
+		forget_outdated_nodes(f);
+	for (size_t i = 0; i < f->n_nodes && !ctl_interrupted(); i++)
+		gather_node(f, &f->nodes[i], timeout_ms);
+	gather_certificates(f, timeout_ms);
+	if (f->config_err.code == 0)
+		gather_mounts(f, timeout_ms);
+	gather_backups(f, timeout_ms);
+	f->now_s = time(NULL);
+}

@@ -1,0 +1,29 @@
+/* Examines this host and asks the nodes. All functions block, each step for about `timeout_ms` at
+ * most. None of them changes anything, and none needs another one to have succeeded. */
+#ifndef RFS_RAFTCTL_DOCTOR_GATHER_H
+#define RFS_RAFTCTL_DOCTOR_GATHER_H
+
+#include "facts.h"
+
+#define GATHER_AGAIN_MS 100u /* the pause before something is examined again */
+
+/* Fill in `f`, which must be all zeros. `connection` has the arguments of the command, and is not
+ * open yet. It owns f->survey. */
+void gather_facts(struct facts *f, struct ctl *connection, uint64_t timeout_ms);
+
+/* ---- the steps of gather_facts(), in their order ---- */
+
+/* gather_host.c: the record and the cluster file. */
+void gather_host(struct facts *f, const struct ctl_args *args);
+void gather_unit(struct unit_facts *unit); /* the caller sets unit->name */
+
+/* gather_node.c */
+void gather_own_nodes(struct facts *f);
+/* Call this repeatedly, to see the node start and fail. */
+void gather_lock(struct node_facts *node, uint64_t timeout_ms);
+void gather_node(const struct facts *f, struct node_facts *node, uint64_t timeout_ms);
+
+void gather_certificates(struct facts *f, uint64_t timeout_ms);
+void gather_mounts(struct facts *f, uint64_t timeout_ms);
+
+#endif

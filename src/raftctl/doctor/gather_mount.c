@@ -1,0 +1,173 @@
+/* Finds the mounts of the cluster on this host, and reads their file .raft/status, which a mount
+ * answers even without a quorum. */
+#include <ctype.h>
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <mntent.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include "../../base/clock.h"
+#include "../../base/mem.h"
+#include "../../client/tolerance.h"
+#include "gather.h"
+#include "probe.h"
+
+#define MOUNT_TYPE "fuse.raftfs"
+
+/* ---- the status of a mount ---- */
+
+static int probe_status(const void *mount, void *status)
+{
+	char path[FACTS_PATH_MAX];
+	int fd;
+
+	memset(status, 0, FACTS_STATUS_BYTES);
+	(void)snprintf(path, sizeof(path), "%s/.raft/status", (const char *)mount);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	return fd >= 0 && read(fd, status, FACTS_STATUS_BYTES - 1) >= 0 ? 0 : -errno;
+}
+
+/* Whether the mount may recover by itself in a moment: after an election, or after a restart. */
+static bool may_settle(const struct facts *f, const struct mount_facts *m)
+{
+	if (m->code != 0)
+		return m->code != -EACCES &&
+		       (f->is_supervised || (f->has_record && f->has_services));
+	return (facts_mount_is_cut_off(m) || facts_mount_is_filling(m)) &&
+	       (f->survey == NULL || tolerance_of_survey(f->survey).has_quorum);
+}
+
+static bool is_raftfs_of(const char *pid, const char *mount)
+{
+	char path[PATH_MAX], words[2 * PATH_MAX] = "";
+	ssize_t n;
+	int fd;
+
+	(void)snprintf(path, sizeof(path), "/proc/%s/cmdline", pid);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (fd < 0)
+		return false;
+	n = read(fd, words, sizeof(words) - 1);
+	(void)close(fd);
+	if (strcmp(basename(words), "raftfs") != 0)
+		return false;
+	for (const char *word = words; word < words + n; word += strlen(word) + 1)
+		if (strcmp(word, mount) == 0)
+			return true;
+	return false;
+}
+
+/* A mount that hangs cannot report its pid. Finds it only if exactly one process fits. */
+static int probe_processes(const void *mount, void *result)
+{
+	DIR *processes = opendir("/proc");
+	const struct dirent *e;
+	long *pid = result;
+	unsigned n = 0;
+
+	while (processes != NULL && (e = readdir(processes)) != NULL)
+		if (isdigit((unsigned char)e->d_name[0]) && is_raftfs_of(e->d_name, mount))
+			*pid = n++ == 0 ? strtol(e->d_name, NULL, 10) : 0;
+	return processes != NULL ? closedir(processes) : -errno;
+}
+
+static void read_status(const struct facts *f, struct mount_facts *m, uint64_t timeout_ms)
+{
+	uint64_t deadline_ms = clock_mono_ms() + timeout_ms;
+
+	for (;;) {
+		m->code =
+		        probe_run(m->path, m->status, sizeof(m->status), timeout_ms, probe_status);
+		if (!may_settle(f, m) || clock_mono_ms() >= deadline_ms || ctl_interrupted())
+			break;
+		uv_sleep(GATHER_AGAIN_MS);
+	}
+	if (m->code == -ETIMEDOUT &&
+	    probe_run(m->path, &m->pid, sizeof(m->pid), timeout_ms, probe_processes) != 0)
+		m->pid = 0;
+}
+
+/* ---- which mounts ---- */
+
+/* Whether a file in the format of fstab(5) has a mount of raftfs at `mount`. */
+static bool lists_mount(const char *table, const char *mount)
+{
+	FILE *f = setmntent(table, "re");
+	char line[2 * PATH_MAX];
+	struct mntent e;
+	bool found = false;
+
+	while (f != NULL && !found && getmntent_r(f, &e, line, sizeof(line)) != NULL)
+		found = strcmp(e.mnt_dir, mount) == 0 && strstr(e.mnt_type, "raftfs") != NULL;
+	if (f != NULL)
+		(void)endmntent(f);
+	return found;
+}
+
+/* The source of a mount is "raftfs:CLUSTER", "raftfs:CLUSTER/SUBDIR", the path of a cluster file,
+ * or a word for the default cluster file. If the cluster is unknown, every mount counts. */
+static bool is_of_cluster(const struct facts *f, const char *source)
+{
+	size_t n = strlen(f->cfg.name);
+	struct stat given, own;
+
+	if (n == 0)
+		return true;
+	if (strncmp(source, "raftfs:", 7) == 0)
+		return strcspn(source + 7, "/") == n && strncmp(source + 7, f->cfg.name, n) == 0;
+	if (strcmp(source, "none") == 0 || strcmp(source, "raftfs") == 0)
+		source = HOST_ETC_DIR "/" HOST_CLUSTER_FILE;
+	return stat(source, &given) == 0 && stat(f->cfg.path, &own) == 0 &&
+	       given.st_dev == own.st_dev && given.st_ino == own.st_ino;
+}
+
+static void add_mount(struct facts *f, const char *path, const char *source)
+{
+	const char *subdir = strncmp(source, "raftfs:", 7) == 0 ? strchr(source, '/') : NULL;
+	struct mount_facts *m;
+
+	for (size_t i = 0; i < f->n_mounts; i++)
+		if (strcmp(f->mounts[i].path, path) == 0)
+			return; /* a new mount is on top of a dead one */
+	f->mounts = mem_realloc(f->mounts, (f->n_mounts + 1) * sizeof(*f->mounts));
+	m = &f->mounts[f->n_mounts++];
+	*m = (struct mount_facts){.is_in_fstab = lists_mount("/etc/fstab", path)};
+	(void)snprintf(m->path, sizeof(m->path), "%s", path);
+	(void)snprintf(m->subdir, sizeof(m->subdir), "%s", subdir != NULL ? subdir + 1 : "");
+}
+
+/* Add the cluster's mounts of this type in `table`, except for those that the table `except`
+ * (NULL: none) lists. */
+static void add_listed_mounts(struct facts *f, const char *table, const char *type,
+                              const char *except)
+{
+	FILE *file = setmntent(table, "re");
+	char line[2 * PATH_MAX];
+	struct mntent e;
+
+	while (file != NULL && getmntent_r(file, &e, line, sizeof(line)) != NULL)
+		if (strcmp(e.mnt_type, type) == 0 && hasmntopt(&e, "noauto") == NULL &&
+		    is_of_cluster(f, e.mnt_fsname) &&
+		    (except == NULL || !lists_mount(except, e.mnt_dir)))
+			add_mount(f, e.mnt_dir, e.mnt_fsname);
+	if (file != NULL)
+		(void)endmntent(file);
+}
+
+void gather_mounts(struct facts *f, uint64_t timeout_ms)
+{
+	if (f->has_record) {
+		add_mount(f, f->host.mount, "");
+	} else {
+		add_listed_mounts(f, "/proc/self/mounts", MOUNT_TYPE, NULL);
+		add_listed_mounts(f, "/etc/fstab", "raftfs", "/proc/self/mounts");
+	}
+	for (size_t i = 0; i < f->n_mounts && !ctl_interrupted(); i++)
+		read_status(f, &f->mounts[i], timeout_ms);
+	if (f->has_record && f->has_services &&
+	    host_name_unit(&f->host, HOST_MOUNT, f->mount_unit.name))
+		gather_unit(&f->mount_unit);
+}

@@ -1,0 +1,17 @@
+/* Runs system calls that may hang in a child process. A thread would not be enough: a process
+ * cannot end while one of its threads waits for a disk or a mount that hangs. */
+#ifndef RFS_RAFTCTL_DOCTOR_PROBE_H
+#define RFS_RAFTCTL_DOCTOR_PROBE_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+/* Examine `subject` and fill in `result`. Returns 0 or -errno. Runs in a child process without
+ * open files, which ends when the function returns. */
+typedef int (*probe_fn)(const void *subject, void *result);
+
+/* The `size` bytes of `result` are copied to the child and back. Returns what `probe` returns, or
+ * -ETIMEDOUT; `result` then contains what the function has written so far. */
+int probe_run(const void *subject, void *result, size_t size, uint64_t timeout_ms, probe_fn probe);
+
+#endif

@@ -1,0 +1,152 @@
+/* Collects the findings of `raftctl doctor`, and formats them. */
+#include "report.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../base/check.h"
+#include "../../base/text.h"
+
+#define STEP_INDENT 23
+
+static const char *const result_names[] = {[FINDING_OK] = "ok",
+                                           [FINDING_SKIPPED] = "skipped",
+                                           [FINDING_WARNING] = "warning",
+                                           [FINDING_PROBLEM] = "problem"};
+
+/* Format one line of valid UTF-8. Paths and messages of other hosts may contain any bytes. */
+__attribute__((format(printf, 1, 0))) static json_t *format_line(const char *fmt, va_list ap)
+{
+	bool is_printable;
+	json_t *line;
+	char *text;
+
+	rfs_check(vasprintf(&text, fmt, ap) >= 0);
+	for (unsigned char *c = (unsigned char *)text; *c != '\0'; c++)
+		if (*c < ' ')
+			*c = *c == '\n' ? ' ' : '?';
+	is_printable = text_is_printable(text);
+	for (unsigned char *c = (unsigned char *)text; *c != '\0' && !is_printable; c++)
+		if (*c > '~')
+			*c = '?';
+	line = json_string(text);
+	free(text);
+	return line;
+}
+
+static void set_condition(struct report *r, json_t *condition)
+{
+	json_decref(r->condition);
+	r->condition = condition;
+}
+
+void report_add(struct report *r, enum finding_result result, const char *fmt, ...)
+{
+	json_t *text;
+	va_list ap;
+
+	va_start(ap, fmt);
+	text = format_line(fmt, ap);
+	va_end(ap);
+	r->n_problems += result == FINDING_PROBLEM;
+	r->n_warnings += result == FINDING_WARNING;
+	set_condition(r, NULL);
+	if (r->findings == NULL)
+		r->findings = json_array();
+	(void)json_array_append_new(r->findings, json_pack("{s:s, s:s, s:o, s:n, s:[]}", "check",
+	                                                   r->check, "result", result_names[result],
+	                                                   "text", text, "next", "steps"));
+}
+
+void report_step(struct report *r, const char *fmt, ...)
+{
+	json_t *command, *finding = json_array_get(r->findings, json_array_size(r->findings) - 1);
+	json_t *steps = json_object_get(finding, "steps");
+	va_list ap;
+
+	va_start(ap, fmt);
+	command = format_line(fmt, ap);
+	va_end(ap);
+	if (json_array_size(steps) == 0) {
+		rfs_check(r->condition == NULL); /* "next" is always safe to type */
+		(void)json_object_set(finding, "next", command);
+	}
+	(void)json_array_append_new(
+	        steps, json_pack("{s:o, s:O?}", "command", command, "only_if", r->condition));
+}
+
+void report_only_if(struct report *r, const char *fmt, ...)
+{
+	va_list ap;
+
+	va_start(ap, fmt);
+	set_condition(r, format_line(fmt, ap));
+	va_end(ap);
+}
+
+static const char *get_text(const json_t *object, const char *key)
+{
+	return json_string_value(json_object_get(object, key));
+}
+
+static void put_steps(const json_t *steps, struct buf *out)
+{
+	const char *earlier_condition = NULL;
+	const json_t *step;
+	size_t i;
+
+	json_array_foreach(steps, i, step)
+	{
+		const char *condition = get_text(step, "only_if");
+		bool is_first = i == 0 || condition != earlier_condition;
+
+		if (is_first && condition != NULL)
+			buf_printf(out, "%*sonly if %s:\n", STEP_INDENT, "", condition);
+		buf_printf(out, "%*s%s: %s\n", STEP_INDENT + (condition != NULL ? 2 : 0), "",
+		           is_first ? "next" : "then", get_text(step, "command"));
+		earlier_condition = condition;
+	}
+}
+
+void report_put_text(const struct report *r, struct buf *out)
+{
+	const json_t *finding;
+	size_t i;
+
+	json_array_foreach(r->findings, i, finding)
+	{
+		buf_printf(out, "%-9s%-14s%s\n", get_text(finding, "result"),
+		           get_text(finding, "check"), get_text(finding, "text"));
+		put_steps(json_object_get(finding, "steps"), out);
+	}
+	buf_printf(out, "%zu problem%s, %zu warning%s\n", r->n_problems,
+	           r->n_problems == 1 ? "" : "s", r->n_warnings, r->n_warnings == 1 ? "" : "s");
+}
+
+json_t *report_to_json(const struct report *r)
+{
+	return json_pack("{s:I, s:I, s:O}", "problems", (json_int_t)r->n_problems, "warnings",
+	                 (json_int_t)r->n_warnings, "findings", r->findings);
+}
+
+void report_clear(struct report *r)
+{
+	json_decref(r->findings);
+	json_decref(r->condition);
+	*r = (struct report){0};
+}
+
+struct report_word report_quote(const char *text)
+{
+	struct report_word word;
+	size_t n = 0;
+
+	for (; *text != '\0' && n + 2 < sizeof(word.text); text++) {
+		if (strchr(" !\"#$&'()*;<>?[\\]^`{|}~", *text) != NULL)
+			word.text[n++] = '\\';
+		word.text[n++] = *text;
+	}
+	word.text[n] = '\0';
+	return word;
+}

@@ -1,0 +1,44 @@
+/* The findings of `raftctl doctor`, each with the commands that the user should type next. */
+#ifndef RFS_RAFTCTL_DOCTOR_REPORT_H
+#define RFS_RAFTCTL_DOCTOR_REPORT_H
+
+#include <limits.h>
+#include <jansson.h>
+#include "../../base/buf.h"
+
+enum finding_result {
+	FINDING_OK,
+	FINDING_SKIPPED, /* the check was not possible, or would only repeat a problem */
+	FINDING_WARNING, /* needs attention, but does not change the exit code */
+	FINDING_PROBLEM,
+};
+
+/* All zeros is an empty report. */
+struct report {
+	const char *check; /* the name of the check that adds the next findings */
+	size_t n_problems, n_warnings;
+	json_t *findings;
+	json_t *condition; /* of the next steps; NULL: none */
+};
+
+/* Add a finding. After a warning or a problem, call report_step(). */
+void report_add(struct report *r, enum finding_result result, const char *fmt, ...)
+        __attribute__((format(printf, 3, 4)));
+/* Add a line for a shell to the latest finding. A comment may follow the command, or stand alone.
+ * A comment that begins with "on HOST" says that the command is for another host. */
+void report_step(struct report *r, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+/* The following steps are only right if something is true that doctor cannot find out. The text
+ * continues "only if". */
+void report_only_if(struct report *r, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+
+void report_put_text(const struct report *r, struct buf *out);
+json_t *report_to_json(const struct report *r); /* the caller frees the result */
+void report_clear(struct report *r);
+
+/* A text, quoted for a shell if necessary. Use report_quote(path).text as an argument of a call. */
+struct report_word {
+	char text[2 * PATH_MAX];
+};
+struct report_word report_quote(const char *text);
+
+#endif

@@ -1,0 +1,305 @@
+/* Tests what `raftctl doctor` concludes from facts, and above all what it never advises. */
+#include <check.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../src/base/mem.h"
+#include "../../src/raftctl/doctor/diagnose.h"
+
+#define NODES                  3
+#define SET_TEXT(field, value) (void)snprintf(field, sizeof(field), "%s", value)
+
+static struct facts *f;
+static struct node_facts *own;
+static struct survey survey;
+static struct report report;
+static struct buf text;
+
+/* `states` has one letter for each node. Node 1 is that of this host. L leads, + has data, 0 has no
+ * data, - is silent, c is stopped on a host that is up, r refuses this host. */
+static void set_nodes(const char *states)
+{
+	const char *leader = strchr(states, 'L');
+	struct wire_status st = {.term = 1,
+	                         .n_members = NODES,
+	                         .uptime_ms = 99000,
+	                         .version = RAFTFS_VERSION,
+	                         .backup.enabled_s = 1,
+	                         .leader_id = leader != NULL ? (raft_id)(leader - states) + 1 : 0};
+
+	survey = (struct survey){.n = NODES};
+	for (size_t i = 0; i < NODES; i++)
+		st.members[i] = (struct wire_member){
+		        .id = i + 1, .match = 9, .up = strchr("L+", states[i]) != NULL};
+	for (size_t i = 0; i < NODES; i++) {
+		struct survey_node *n = &survey.nodes[i];
+
+		n->at.id = st.node_id = i + 1;
+		(void)snprintf(n->at.host, sizeof(n->at.host), "host%zu", i + 1);
+		n->reachable = strchr("L+0", states[i]) != NULL;
+		survey.answered |= n->reachable;
+		st.last = st.commit = st.applied = states[i] == '0' ? 0 : 9;
+		if (n->reachable)
+			n->status = st;
+		else
+			n->err.code = states[i] == 'r'   ? RFS_EIDENTITY
+			              : states[i] == 'c' ? -ECONNREFUSED
+			                                 : -ETIMEDOUT;
+	}
+	own->lock.is_held = survey.nodes[0].reachable;
+}
+
+static void set_mount_status(const char *lines)
+{
+	(void)snprintf(f->mounts->status, sizeof(f->mounts->status),
+	               "\nversion: " RAFTFS_VERSION "\n%s", lines);
+}
+
+/* A healthy host from `raftctl init`, with services. */
+static void set_up(void)
+{
+	f = mem_zalloc(sizeof(*f));
+	f->has_record = f->has_services = true;
+	f->host = (struct host){.state = HOST_READY,
+	                        .origin = "init",
+	                        .id = 1,
+	                        .address = "host1:7001",
+	                        .data_dir = HOST_DEFAULT_DATA_DIR,
+	                        .mount = HOST_DEFAULT_MOUNT};
+	SET_TEXT(f->config_path, "/etc/raftfs/cluster.toml");
+	SET_TEXT(f->cfg.tls.managed, "/var/lib/raftfs/tls");
+	f->mount_unit = (struct unit_facts){
+	        .name = "raftfs@m.service", .state = "running", .at_boot = "enabled"};
+	own = &f->nodes[f->n_nodes++];
+	*own = (struct node_facts){
+	        .at.id = 1,
+	        .data_dir = "/data",
+	        .user = 7,
+	        .user_name = "raftfs",
+	        .unit = {.name = "raftd@1.service", .state = "running", .at_boot = "enabled"}};
+	f->mounts = mem_zalloc(sizeof(*f->mounts));
+	f->n_mounts = 1;
+	f->survey = &survey;
+	set_mount_status("");
+	set_nodes("+L+");
+}
+
+static void tear_down(void)
+{
+	facts_free(f);
+	report_clear(&report);
+	buf_free(&text);
+}
+
+static void run(void)
+{
+	report_clear(&report);
+	buf_clear(&text);
+	diagnose(f, &report);
+	report_put_text(&report, &text);
+}
+
+static bool says(const char *words)
+{
+	return strstr((const char *)text.data, words) != NULL;
+}
+
+/* Whether a step has these words, and no condition. */
+static bool insists_on(const char *words)
+{
+	const json_t *finding, *step;
+	size_t i, k;
+
+	json_array_foreach(report.findings, i, finding) json_array_foreach(
+	        json_object_get(finding, "steps"), k,
+	        step) if (json_is_null(json_object_get(step, "only_if")) &&
+	                  strstr(json_string_value(json_object_get(step, "command")), words) !=
+	                          NULL) return true;
+	return false;
+}
+
+#define ASSERT(condition)                                                                          \
+	ck_assert_msg(condition, "%s in:\n%.1500s", #condition, (const char *)text.data)
+
+static void expect_one_problem(const char *cause, const char *command)
+{
+	run();
+	ASSERT(report.n_problems == 1 && says(cause) && says(command));
+}
+
+START_TEST(test_a_healthy_host_has_no_findings)
+{
+	run();
+	ASSERT(report.n_problems == 0 && report.n_warnings == 0);
+}
+END_TEST
+
+START_TEST(test_a_node_in_a_restart_loop_is_a_problem_although_its_process_exists)
+{
+	own->starts = 3;
+	survey.nodes[0].status.uptime_ms = 100;
+	expect_one_problem("ends after each start", "journalctl -n 30 -u raftd@1.service");
+	set_nodes("cL+");
+	own->lock.is_held = true;
+	expect_one_problem("ends after each start", "journalctl");
+	own->lock.failure = (struct rfs_err){-EIO, "fsync"};
+	expect_one_problem("has failed: fsync", "dmesg");
+	ASSERT(says("raftctl rebuild") && !insists_on("rebuild"));
+	own->busy_port = 2379;
+	expect_one_problem("uses its port 2379", "ss -ltnp");
+	SET_TEXT(own->foreign_file, "/data/wal");
+	expect_one_problem("/data/wal does not belong", "chown -R 7");
+}
+END_TEST
+
+START_TEST(test_a_slow_restart_loop_is_a_warning)
+{
+	own->unit.restarts = 40;
+	survey.nodes[0].status.uptime_ms = 20000;
+	run();
+	ASSERT(report.n_problems == 0 && says("restarts by systemd: 40"));
+}
+END_TEST
+
+START_TEST(test_a_new_address_hides_its_effects_and_needs_no_rebuild)
+{
+	set_nodes("---");
+	set_mount_status("stale: since 1\n");
+	own->lacks_address = true;
+	expect_one_problem("no longer has the address", "raftctl move");
+	ASSERT(report.n_warnings == 0 && !says("rebuild") && !says("recover"));
+}
+END_TEST
+
+START_TEST(test_a_running_command_gets_no_advice_but_to_wait)
+{
+	f->host.state = HOST_UNFINISHED;
+	SET_TEXT(f->host.origin, "join host2:7001");
+	expect_one_problem("was interrupted", "next: raftctl join host2:7001 TOKEN");
+	f->is_being_changed = true;
+	expect_one_problem("is still running", "next: raftctl doctor");
+	f->host.state = HOST_READY;
+	run();
+	ASSERT(report.n_problems == 0);
+	set_nodes("0L+");
+	expect_one_problem("another raftctl", "next: raftctl doctor");
+	ASSERT(!says("rebuild"));
+}
+END_TEST
+
+START_TEST(test_a_removed_host_leaves_only_with_proof)
+{
+	set_nodes("+rr");
+	expect_one_problem("refuse this host", "raftctl leave");
+	ASSERT(!insists_on("leave"));
+	f->is_revoked = true;
+	expect_one_problem("has removed or replaced", "raftctl join");
+	ASSERT(insists_on("leave") && !says("--force"));
+}
+END_TEST
+
+START_TEST(test_only_the_newest_survivor_is_recovered)
+{
+	set_nodes("+--");
+	set_mount_status("stale: since 1\n");
+	expect_one_problem("no quorum", "runuser -u raftfs -- raftctl recover /data");
+	/* Two of five survive. */
+	set_nodes("++-");
+	for (size_t i = 0; i < 2; i++) {
+		survey.nodes[survey.n++] =
+		        (struct survey_node){.at.id = 4 + i, .err.code = -ETIMEDOUT};
+		survey.nodes[i].status.members[3].id = 4;
+		survey.nodes[i].status.members[4].id = 5;
+		survey.nodes[i].status.n_members = 5;
+	}
+	expect_one_problem("no quorum", "--keep 2");
+	survey.nodes[1].status.last++;
+	expect_one_problem("no quorum", "raftctl doctor  # on host2");
+	ASSERT(!says("raftctl recover"));
+}
+END_TEST
+
+START_TEST(test_an_incomplete_saved_copy_is_reported)
+{
+	set_mount_status("saved: /s\nsaved_filling: yes\n");
+	run();
+	ASSERT(report.n_problems == 0 && report.n_warnings == 1 && says("still being filled"));
+	set_mount_status("saved: /s\nsaved_bytes: 9 (limit: 134217728)\nsaved_lacks: 2; saved_max= "
+	                 "is too small\n");
+	expect_one_problem("lacks 2", "saved_max=256");
+	set_mount_status("saved: /s\nsaved_error: No space\n");
+	expect_one_problem("No space", "df -h /s");
+}
+END_TEST
+
+START_TEST(test_an_overdue_backup_is_a_problem_unless_another_host_has_one)
+{
+	survey.nodes[0].status.date_ms = survey.nodes[0].asked_date_ms =
+	        survey.nodes[0].answered_date_ms = 3 * 86400 * 1000;
+	expect_one_problem("has not run for", "raftctl backups on");
+	survey.nodes[1].status.backup.good_s = 1;
+	run();
+	ASSERT(report.n_problems == 0 && report.n_warnings == 1);
+}
+END_TEST
+
+static void check_advice_is_safe(const char *states, bool is_damaged)
+{
+	bool has_leader = strchr(states, 'L') != NULL,
+	     has_own_data = strchr("L+", states[0]) != NULL;
+	int others = (strchr("L+", states[1]) != NULL) + (strchr("L+", states[2]) != NULL);
+
+	set_nodes(states);
+	own->lock.failure.code = is_damaged ? RFS_ECORRUPT : 0;
+	run();
+	ASSERT((report.n_problems == 0) == (has_leader && has_own_data && others == 2));
+	ASSERT(!insists_on("recover") && !insists_on("leave") && !insists_on("--replace") &&
+	       !insists_on("--restore"));
+	ASSERT(says("raftctl rebuild") ==
+	       (has_leader && others == 2 && (is_damaged || states[0] == '0')));
+	if (says("raftctl recover"))
+		ASSERT(!has_leader && has_own_data && others == 0 && strchr(states, 'r') == NULL);
+	if (says("--restore"))
+		ASSERT(!has_own_data && others == 0 && strchr(states, 'r') == NULL);
+}
+
+START_TEST(test_no_state_of_three_nodes_gets_harmful_advice)
+{
+	static const char letters[] = "L+0-cr";
+
+	for (unsigned i = 0; i < 6 * 6 * 6; i++) {
+		const char states[] = {letters[i % 6], letters[i / 6 % 6], letters[i / 36], '\0'};
+
+		if (states[0] == 'r' || strchr(states, 'L') != strrchr(states, 'L'))
+			continue;
+		check_advice_is_safe(states, false);
+		if (states[0] == 'c')
+			check_advice_is_safe(states, true);
+	}
+}
+END_TEST
+
+int main(void)
+{
+	Suite *suite = suite_create("diagnose");
+	TCase *tc = tcase_create("diagnose");
+	SRunner *runner = srunner_create(suite);
+	int failed;
+
+	tcase_add_checked_fixture(tc, set_up, tear_down);
+	tcase_add_test(tc, test_a_healthy_host_has_no_findings);
+	tcase_add_test(tc, test_a_node_in_a_restart_loop_is_a_problem_although_its_process_exists);
+	tcase_add_test(tc, test_a_slow_restart_loop_is_a_warning);
+	tcase_add_test(tc, test_a_new_address_hides_its_effects_and_needs_no_rebuild);
+	tcase_add_test(tc, test_a_running_command_gets_no_advice_but_to_wait);
+	tcase_add_test(tc, test_a_removed_host_leaves_only_with_proof);
+	tcase_add_test(tc, test_only_the_newest_survivor_is_recovered);
+	tcase_add_test(tc, test_an_incomplete_saved_copy_is_reported);
+	tcase_add_test(tc, test_an_overdue_backup_is_a_problem_unless_another_host_has_one);
+	tcase_add_test(tc, test_no_state_of_three_nodes_gets_harmful_advice);
+	suite_add_tcase(suite, tc);
+	srunner_run_all(runner, CK_ENV);
+	failed = srunner_ntests_failed(runner);
+	srunner_free(runner);
+	return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+}
