@@ -172,7 +172,9 @@ def test_the_page_of_a_follower_in_a_browser(env):
             wait_texts("#tolerance", verdict_of_status(b))
             wait_for(shows_changes, 20, "the page to show the changes, which only the leader counts")
             wait_for(lambda: tile("size of all files") == "4B", 10, "the size of the files")
-            equal(tile("files and directories"), "2", "the number of files")
+            equal((tile("files and directories"), tile("last backup")), ("2", "none yet"), "tiles")
+            c.ctl("backups", "now")
+            wait_for(lambda: tile("last backup, on gamma") == "0min ago", 20, "the backup of another host")
             if PICTURES:
                 picture(page, "follower")
             c.kill()
