@@ -14,6 +14,7 @@ from managed import ManagedCluster
 from releases import programs_in, programs_of, release
 from sample_files import MIB, commit_at_close, create_files, create_vanishing, hold_files, pattern
 from samples import Embedded, compare, describe, describe_tree, own_network
+from test_page import default_port, overview
 
 FIRST, ROLLING = "5a7681b", "908e144"  # from ROLLING on, nodes are upgraded one at a time
 OLD_PROTOCOL = 1  # of ROLLING
@@ -458,6 +459,8 @@ def test_hosts_of_raftctl_init_are_upgraded_one_by_one(env):
             upgrade(host)
             writers.progress()
             compare({"tree": describe_tree(host / "files")}, shown, f"the mount of host {host.name}")
+            wait_for(lambda: [(n["name"], n["health"]) for n in (overview(default_port(host)) or {"nodes": []})["nodes"]] ==
+                     [(name, "ok") for name in "abc"], 20, f"the page of host {host.name} to show all nodes")
         wait_newest_protocol(nodes)
         writers.finish()
         upgrade(web)

@@ -10,7 +10,7 @@
 #define HOST_SETUP_OPTIONS \
 	{"listen", "ADDRESS:PORT", "where other hosts reach this node (default port: 7001)"}, \
 	{"api-port", "PORT", "where this node serves etcd's API; 0: nowhere (default: 2379)"}, \
-	{"metrics", "ADDRESS:PORT", "of metrics and the status page, or off (default: 127.0.0.1:17001)"}, \
+	{"metrics", "ADDRESS", "where to serve the status page, or off (default: 127.0.0.1:17001)"}, \
 	{"mount", "DIR", "where to mount the directory (default: " HOST_DEFAULT_MOUNT ")"}, \
 	{"id", "N", "the id of this node (default: the next unused one)"}, \
 	{"name", "NAME", "the name of this host in the cluster (default: its host name)"}, \
