@@ -116,6 +116,8 @@ void service_manager_start_watchdog(uv_loop_t *loop)
 	if (is_watchdog_suspended)
 		set_watchdog_time(getenv("WATCHDOG_USEC"));
 	is_watchdog_suspended = false;
+	if (uv_is_active((uv_handle_t *)&watchdog)) /* it was only suspended */
+		return;
 	(void)uv_timer_init(loop, &watchdog);
 	(void)uv_timer_start(&watchdog, on_watchdog_timer, WATCHDOG_MS, WATCHDOG_MS);
 	uv_unref((uv_handle_t *)&watchdog);
