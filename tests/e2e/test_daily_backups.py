@@ -198,9 +198,12 @@ def test_a_file_is_extracted_from_last_nights_encrypted_backup(env):
         b.proc.wait(30)
         equal([path.suffix for path in b.data.rglob("*")], ["", ".backup"], "the files of a host that has left")
 
+        equal(b.ctl("extract", "latest", "color")[:4], "blue", "a file on the host that has left")
+
         c = cluster.host("c")
         says(c.fail("init", "--restore", directory, code=2), "is encrypted")
         equal((c.init("--restore", directory, "--identity", key) / "color").read_text(), "blue", "the restored file")
+        says(c.said(), "warning: the new backups are not encrypted")
 
 
 @limit(90)
@@ -239,11 +242,12 @@ def test_a_node_is_backed_up_without_a_majority(env):
 @limit(60)
 def test_backups_and_stopped_nodes_of_the_old_releases_are_extracted(env):
     key, contents = "flushed/size-300000", pattern("flushed 300000", 300_000)
+    name = "n" * 248 # leaves no room for ".partial"
     for release in ("5a7681b", "908e144"):
         files = unpack(f"{release}/backup", env.dir / release)["tree"]
         listed = json.loads(ctl(env, "extract", f"{release}/backup", "--list", "--json"))
         equal(len(listed), len(files) - 1, f"the number of keys of {release}, without the top directory")
         equal(ctl(env, "extract", f"{release}/backup", key), contents, f"a file of {release}")
         unpack(f"{release}/cluster", env.dir / release)
-        ctl(env, "backup", "rescued", "--from-data", f"{release}/data/1")
-        equal(ctl(env, "extract", "rescued", key), contents, f"a file of a node of {release}")
+        ctl(env, "backup", name, "--from-data", f"{release}/data/1")
+        equal(ctl(env, "extract", name, key), contents, f"a file of a node of {release}")

@@ -13,24 +13,39 @@
 #include "backup_dir.h"
 #include "backup_plan.h"
 
-/* A host that has left its cluster has no settings, but may still have backups. */
+/* The directory for a host without settings, which has left its cluster or is being restored. */
+static int find_without_settings(const struct ctl *ctl, char path[PATH_MAX], struct rfs_err *err)
+{
+	const char *given = ctl_args_option(&ctl->args, "backup-dir");
+	const char *data_dir = ctl->args.data_dir;
+	char *own = mem_printf("%s/" BACKUP_FOREGROUND_DIR, data_dir != NULL ? data_dir : "");
+	const bool has_own = data_dir != NULL && access(own, F_OK) == 0;
+	int rc = backup_dir_newest(given != NULL ? given
+	                           : has_own     ? own
+	                                         : BACKUP_DEFAULT_DIR,
+	                           path, err);
+
+	free(own);
+	return rc;
+}
+
 static int find_latest(const struct ctl *ctl, char path[PATH_MAX], struct rfs_err *err)
 {
-	struct backup_plan plan = {.dir = BACKUP_DEFAULT_DIR};
-	char file[CONFIG_PATH_MAX], real[PATH_MAX], dir[PATH_MAX];
-	int rc = config_find(ctl->args.cluster, file, err);
+	char file[CONFIG_PATH_MAX], real[PATH_MAX], dir[PATH_MAX], *settings;
+	struct backup_plan plan = {0};
+	struct rfs_err why = {0};
+	int rc = config_find(ctl->args.cluster, file, &why);
 
 	if (rc == 0 && realpath(file, real) != NULL && fsdir_parent(real, dir) == 0) {
-		char *settings = mem_printf("%s/" BACKUP_PLAN_FILE, dir);
-
-		rc = backup_plan_load(&plan, settings, err);
+		settings = mem_printf("%s/" BACKUP_PLAN_FILE, dir);
+		rc = backup_plan_load(&plan, settings, &why);
 		buf_free(&plan.recipients);
 		free(settings);
 	}
 	if (rc != 0 && rc != -ENOENT)
-		return rc;
-	*err = (struct rfs_err){0};
-	return backup_dir_newest(plan.dir, path, err);
+		return rfs_err_set(err, rc, "%s", why.msg);
+	return plan.dir[0] != '\0' ? backup_dir_newest(plan.dir, path, err)
+	                           : find_without_settings(ctl, path, err);
 }
 
 int backup_input_find(const struct ctl *ctl, const char *name, char path[PATH_MAX],

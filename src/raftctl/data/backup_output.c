@@ -46,6 +46,10 @@ static int open_output(struct backup_output *o, struct rfs_err *err)
 	o->age_err = (struct rfs_err){0};
 	o->file = strcmp(o->path, "-") == 0 ? stdout : fsdir_new_file(partial, o->temporary, err);
 	free(partial);
+	if (o->file == NULL && err->code == -ENAMETOOLONG) {
+		*err = (struct rfs_err){0};
+		o->file = fsdir_new_file(o->path, o->temporary, err);
+	}
 	if (o->file == NULL)
 		return rfs_err_set(err, err->code, "%s: %s", o->path, rfs_strerror(err->code));
 	if (o->recipients->len > 0)

@@ -7,10 +7,11 @@
 #include "../../base/buf.h"
 #include "../../base/err.h"
 
-#define BACKUP_PLAN_FILE    "backups.json"
-#define BACKUP_DEFAULT_DIR  "/var/backups/raftfs"
-#define BACKUP_DEFAULT_KEEP 7u
-#define BACKUP_DIR_BYTES    512
+#define BACKUP_PLAN_FILE      "backups.json"
+#define BACKUP_DEFAULT_DIR    "/var/backups/raftfs"
+#define BACKUP_FOREGROUND_DIR "backups" /* the default with --foreground, in the data directory */
+#define BACKUP_DEFAULT_KEEP   7u
+#define BACKUP_DIR_BYTES      512
 
 struct backup_plan {
 	uint64_t enabled_s; /* when the backups were turned on, since 1970; 0: they are off */

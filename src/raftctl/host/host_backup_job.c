@@ -6,6 +6,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 #include "../../base/clock.h"
+#include "../../datadir/lock.h"
 #include "../data/backup_dir.h"
 #include "../data/backup_source.h"
 #include "host_backups.h"
@@ -47,7 +48,8 @@ static int choose_source(struct ctl *client, const char *dir, struct backup_sour
 	if (backup_source_ask_majority(from, client) == 0 ||
 	    backup_source_ask_nodes(from, client, &why) == 0)
 		return 0;
-	if (ctl_exit_of(why.code) == CTL_REFUSED) /* this host's data gets no more changes */
+	/* The data of a host that the cluster refuses gets no more changes. */
+	if (ctl_exit_of(why.code) == CTL_REFUSED || datadir_check_unused(dir, err) != 0)
 		return rfs_err_set(err, why.code, "%s", why.msg);
 	*from = (struct backup_source){.stopped_dir = dir, .without_majority = true};
 	return host_check_interrupt(err);

@@ -47,7 +47,7 @@ static int set_dir(struct backup_plan *plan, const char *dir, struct rfs_err *er
 
 static const char *name_default_dir(const struct host *h, char path[PATH_MAX])
 {
-	return h->foreground ? host_data_path(h, HOST_BACKUPS_DIR, path) : BACKUP_DEFAULT_DIR;
+	return h->foreground ? host_data_path(h, BACKUP_FOREGROUND_DIR, path) : BACKUP_DEFAULT_DIR;
 }
 
 int host_backups_make_default_dir(const struct host *h, const struct backup_plan *plan,
@@ -180,6 +180,13 @@ static int apply_plan(const struct host *h, const struct backup_plan *plan, stru
 		host_print_step("daily backups go to %s, %s; the newest %" PRIu64 " are kept",
 		                plan->dir, plan->recipients.len > 0 ? "encrypted" : "not encrypted",
 		                plan->keep);
+	if (host_option(h, "encrypt-to") != NULL)
+		host_print_step(
+		        "each host has its own settings: use --encrypt-to on the others, too");
+	else if (host_option(h, "identity") != NULL && plan->enabled_s != 0)
+		host_print_step(
+		        "warning: the new backups are not encrypted. To change that: raftctl "
+		        "backups on --encrypt-to RECIPIENT");
 	return 0;
 }
 

@@ -11,7 +11,6 @@
 #define HOST_TLS_DIR        "tls"     /* keys and certificates (src/tls/host_files.h) */
 #define HOST_NODES_DIR      "nodes"   /* nodes/ID has the log and the state of the node */
 #define HOST_SAVED_DIR      "saved"   /* the mount's copy of the files, on a host without a node */
-#define HOST_BACKUPS_DIR    "backups" /* only with --foreground; see host_backups.h */
 #define HOST_CONTROL_SOCKET "control" /* exists while `--foreground` runs */
 
 /* With --foreground, these two files are in the data directory. With services they are in

@@ -116,6 +116,8 @@ void store_import_abandon(struct store_import *im)
 
 static int set_error(const struct store_import *im, int code, const char *what, struct rfs_err *err)
 {
+	if (im->e == NULL)
+		return rfs_err_set(err, code, "chunk %llu: %s", (unsigned long long)im->next, what);
 	return rfs_err_set(err, code, "snapshot for store %s, chunk %llu: %s", name_of(im),
 	                   (unsigned long long)im->next, what);
 }
