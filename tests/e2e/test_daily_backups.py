@@ -240,6 +240,20 @@ def test_a_node_is_backed_up_without_a_majority(env):
 
 
 @limit(60)
+def test_without_a_majority_the_node_with_the_most_changes_sends_the_backup(env):
+    with env.cluster(4) as cluster:
+        cluster.stop(1)
+        cluster.ctl("set", "color", "blue")
+        cluster.wait_agreed()
+        cluster.kill(2, 3)
+        wait_for(lambda: cluster.leader_now() is None, 20, "the cluster to have no leader")
+        cluster.start(1)
+        wait_for(lambda: 1 in cluster.status(), 10, "node 1")
+        says(text_of(cluster.ctl("backup", env.dir / "backup", "--without-majority")), "as node 4 knows")
+        equal(ctl(env, "extract", "backup", "color"), b"blue", "the newest value")
+
+
+@limit(60)
 def test_backups_and_stopped_nodes_of_the_old_releases_are_extracted(env):
     key, contents = "flushed/size-300000", pattern("flushed 300000", 300_000)
     name = "n" * 248 # leaves no room for ".partial"

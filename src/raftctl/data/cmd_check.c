@@ -117,10 +117,12 @@ static int check_data_dir(const struct ctl *ctl, const char *path)
 	int rc = datadir_check(path, &f, &err);
 
 	if (rc == RFS_ECORRUPT)
-		return ctl_error(ctl, CTL_NO,
-		                 "check: %s\nTo replace this data with a copy from the other "
-		                 "nodes: raftd --cluster FILE --id N --rebuild",
-		                 err.msg);
+		return ctl_error(
+		        ctl, CTL_NO,
+		        "check: %s\nIf the other nodes have a majority, 'raftctl rebuild' "
+		        "replaces this data with their copy (in a cluster that was set up by "
+		        "hand: raftd --cluster FILE --id N --rebuild)",
+		        err.msg);
 	if (rc != 0)
 		return check_failed(ctl, &err);
 	(void)snprintf(digest, sizeof(digest), "%016" PRIx64, f.digest);
@@ -158,7 +160,8 @@ static const char details[] =
         "\n" BACKUP_INPUT_HELP "\n"
         "An interrupted snapshot or a new, empty data directory is not an error, because\n"
         "raftd completes it when it starts. To replace the data of a damaged node with a copy\n"
-        "from the other nodes, use 'raftd --rebuild'.\n"
+        "from the other nodes, use 'raftctl rebuild', or 'raftd --rebuild' in a cluster that\n"
+        "was set up by hand.\n"
         "\n"
         "Exit codes: 0 no damage; 1 damaged; 2 wrong usage, or no such file; 4 the node is\n"
         "running, permission denied, or the wrong key.\n";

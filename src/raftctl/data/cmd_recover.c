@@ -119,9 +119,11 @@ static int recover_data(struct ctl *ctl, const char *dir, struct survivor *s)
 	if (ctl->args.json)
 		print_result_json(dir, &plan, true);
 	else
-		(void)printf("\nDone. Now start node %llu. When it runs, you can add other nodes "
-		             "with 'raftctl member add'\n",
-		             (unsigned long long)plan.node_id);
+		(void)printf(
+		        "\nDone. Now start node %llu. When it runs, add other hosts with "
+		        "'raftctl token' (in a cluster that was set up by hand: 'raftctl member "
+		        "add')\n",
+		        (unsigned long long)plan.node_id);
 	return CTL_DONE;
 }
 
@@ -155,20 +157,20 @@ static const struct ctl_option options[] = {
 };
 
 static const char details[] =
-        "  raftctl recover /var/lib/raftfs/1\n"
-        "  raftctl recover /var/lib/raftfs/1 --" YES "\n"
-        "  raftctl recover /var/lib/raftfs/1 --keep 4 --" YES "\n"
+        "  raftctl recover /var/lib/raftfs/nodes/1\n"
+        "  raftctl recover /var/lib/raftfs/nodes/1 --" YES "\n"
+        "  raftctl recover /var/lib/raftfs/nodes/1 --keep 4 --" YES "\n"
         "\n"
-        "Use this only if a majority of the nodes is lost for good. It makes this node, and\n"
-        "those named with --keep, the only voters. The node must be stopped. All sessions and\n"
-        "locks end. Versions and inode numbers continue at the date in microseconds, so that\n"
-        "none is used twice.\n"
+        "Use this only if a majority of the nodes is lost for good; first type 'raftctl doctor'.\n"
+        "It makes this node, and those named with --keep, the only voters. The node must be\n"
+        "stopped. All sessions and locks end. Versions and inode numbers continue at the date in\n"
+        "microseconds, so that none is used twice.\n"
         "\n"
         "You may lose data: changes that only the lost nodes have are gone. Therefore:\n"
         "\n"
-        "  1. Delete the data directories of the lost nodes, so that they never start again.\n"
-        "  2. Run the first command above on every surviving node. It changes nothing, and\n"
+        "  1. Run the first command above on every surviving node. It changes nothing, and\n"
         "     prints the last log entry.\n"
+        "  2. Make sure that the lost nodes never start again with their old data.\n"
         "  3. Choose the node with the highest term, then the highest entry. Run the second\n"
         "     command above on that node only.\n"
         "\n"
