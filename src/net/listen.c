@@ -30,11 +30,12 @@
 
 /* ---- logging ---- */
 
-/* Logs why an accepted connection failed before on_ready. Port scans and health checks close their
- * connection without sending anything, so that is logged only at level debug. */
+/* Logs why an accepted connection failed before on_ready. Port scans and health checks simply
+ * close their connection, and so does a raftctl that has got its answer from another node. That is
+ * logged only at level debug. A peer that refuses this node sends an alert first. */
 static void listener_log_failure(struct net_listener *l, const struct net_conn *c)
 {
-	bool silent = !c->heard && (c->why.code == -EPIPE || c->why.code == -ECONNRESET);
+	bool silent = c->why.code == -EPIPE || c->why.code == -ECONNRESET;
 
 	if (c->was_ready || c->why.code == 0)
 		return;

@@ -84,7 +84,7 @@ void event_log_notice(struct node *n, const struct raft_notice *note)
 		log_info("snapshot installed: it contains the state after log entry %llu", index);
 		break;
 	case RAFT_NOTE_REMOVED:
-		log_warn("this node is no member any more, according to node %llu and log entry "
+		log_info("this node is no member any more, according to node %llu and log entry "
 		         "%llu",
 		         peer, index);
 		break;

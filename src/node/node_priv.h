@@ -69,6 +69,7 @@ struct node_peer {
 	struct net_conn *net;            /* NULL while waiting to connect again */
 	bool up, dirty;
 	int logged_error; /* last logged error of connecting; 0: connected since then */
+	uint64_t down_ms; /* since when there is no connection */
 	bool member;      /* a cluster member; others are removed from n->peers at leave_ms */
 	bool dropped;     /* removed from n->peers; freed when its libuv handles are closed */
 	uint64_t leave_ms;

@@ -22,7 +22,8 @@
 #define PEER_RETRY_MAX     500u
 #define PEER_RETRY_REFUSED 3000u /* the other node has refused this one */
 /* How long to stay connected to a node that is not a member, after the last message to it. */
-#define PEER_LEAVE_MS 5000u
+#define PEER_LEAVE_MS   5000u
+#define PEER_RESTART_MS 10000u /* a node that has stopped causes no warning for this time */
 
 static const struct net_handler peer_handler;
 
@@ -65,6 +66,7 @@ static struct node_peer *peer_add(struct node *n, raft_id id)
 	RFS_MAGIC_SET(p, PEER_MAGIC);
 	p->node = n;
 	p->id = id;
+	p->down_ms = clock_mono_ms();
 	(void)uv_timer_init(n->loop, &p->retry);
 	p->retry.data = p;
 	DL_APPEND(n->peers, p);
@@ -197,11 +199,24 @@ static void peer_on_frame(struct net_conn *c, const struct frame *f)
 	net_conn_close(c);
 }
 
+/* Whether the error is what a restart of the node causes, or its removal. */
+static bool is_expected(const struct node_peer *p, const struct rfs_err *err)
+{
+	return (err->code == 0 || err->code == -EPIPE || err->code == -ECONNRESET ||
+	        err->code == -ECONNREFUSED) &&
+	       (!p->member || clock_mono_ms() - p->down_ms < PEER_RESTART_MS);
+}
+
 static void log_closed(struct node_peer *p, bool was_up, const struct rfs_err *err)
 {
+	if (was_up)
+		p->down_ms = clock_mono_ms();
+	else if (is_expected(p, err))
+		return;
 	if (was_up) {
 		if (log_limit_allows(&p->changes, log_changes))
-			log_warn("lost the connection to node %llu: %s", ull(p->id),
+			log_line(is_expected(p, err) ? LOG_LEVEL_INFO : LOG_LEVEL_WARN,
+			         "lost the connection to node %llu: %s", ull(p->id),
 			         err->code != 0 ? err->msg : "connection closed");
 	} else if (err->code != 0 && (p->logged_error == 0 || (err->code == RFS_EIDENTITY &&
 	                                                       p->logged_error != RFS_EIDENTITY))) {

@@ -224,9 +224,9 @@ bool members_conf_committed(struct members *ms, raft_index index)
 	 * So the configuration in force decides whether it has been removed. */
 	if (!ms->removed && !raft_conf_is_member(core_conf(ms->core), id)) {
 		ms->removed = true;
-		/* A new node does not warn: the entry that adds it may still arrive. */
+		/* A new node logs nothing: the entry that adds it may still arrive. */
 		if (ms->was_member)
-			log_warn("this node (%llu) has been removed from the cluster. You can stop "
+			log_info("this node (%llu) has been removed from the cluster. You can stop "
 			         "it and "
 			         "delete its data directory",
 			         ull(id));
