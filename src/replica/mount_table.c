@@ -10,7 +10,7 @@
 
 /* Containers can share a certificate and a mount point, but have different host names. */
 struct mount_key {
-	char host[WIRE_AUTHOR_BYTES], hostname[WIRE_AUTHOR_BYTES], mount_point[WIRE_TEXT_MAX];
+	char host[ROSTER_KEY_BYTES], hostname[WIRE_AUTHOR_BYTES], mount_point[WIRE_TEXT_MAX];
 };
 
 struct mount_entry {
@@ -128,7 +128,6 @@ bool mount_table_take_report(struct mount_table *t, const void *conn, const char
 	if (e == NULL)
 		return false;
 	e->report = *report;
-	memcpy(e->report.host, key.host, sizeof(key.host));
 	e->heard_ms = now_ms;
 	return true;
 }
@@ -143,10 +142,12 @@ void mount_table_conn_lost(struct mount_table *t, const void *conn)
 
 /* ---- the list ---- */
 
-static void put_entry(const struct mount_entry *e, uint64_t now_ms, struct buf *out)
+static void put_entry(const struct mount_entry *e, const char *name, uint64_t now_ms,
+                      struct buf *out)
 {
 	struct wire_mount m = e->report;
 
+	(void)snprintf(m.host, sizeof(m.host), "%.*s", (int)sizeof(m.host) - 1, name);
 	m.silent_ms = now_ms - e->heard_ms;
 	if (m.state != WIRE_MOUNT_UNMOUNTED && (e->conn == NULL || m.silent_ms > MOUNT_LOST_MS))
 		m.state = WIRE_MOUNT_LOST;
@@ -166,7 +167,7 @@ static void put_silent_hosts(const struct roster *roster, const bool *has_report
 		const struct roster_host *h = &roster->hosts[i];
 		struct wire_mount m = {.state = WIRE_MOUNT_UNKNOWN, .silent_ms = silent_ms};
 
-		if (has_report[i] || h->is_service || !is_selected(h->name, only_host))
+		if (has_report[i] || h->is_service || !is_selected(h->key, only_host))
 			continue;
 		(void)snprintf(m.host, sizeof(m.host), "%s", h->name);
 		fields_put_item(out, &wire_mount_fields, &m);
@@ -184,11 +185,11 @@ void mount_table_put_list(const struct mount_table *t, const struct roster *rost
 
 		if (now_ms - e->heard_ms > MOUNT_FORGET_MS || !is_selected(e->key.host, only_host))
 			continue;
-		h = roster != NULL ? roster_find_name(roster, e->key.host) : NULL;
+		h = roster != NULL ? roster_find_key(roster, e->key.host) : NULL;
 		if (h != NULL)
 			has_report[h - roster->hosts] = true;
 		if (roster == NULL || h != NULL)
-			put_entry(e, now_ms, out);
+			put_entry(e, h != NULL ? h->name : e->key.host, now_ms, out);
 	}
 	if (roster != NULL)
 		put_silent_hosts(roster, has_report, only_host,

@@ -324,11 +324,16 @@ static void suspend_node(struct replica *r, struct replica_client *c, const stru
 	}
 }
 
-static void take_mount_report(struct replica *r, const struct replica_client *c,
+/* See mount_table.h. */
+static const char *host_of(const struct replica *r, struct replica_client *c)
+{
+	return r->trust != NULL ? client_host(c)->key : client_author(c);
+}
+
+static void take_mount_report(struct replica *r, struct replica_client *c,
                               const struct wire_mount *report)
 {
-	if (!mount_table_take_report(r->mounts, c, client_author(c), report,
-	                             core_now_ms(r->core)) &&
+	if (!mount_table_take_report(r->mounts, c, host_of(r, c), report, core_now_ms(r->core)) &&
 	    log_limit_allows(&r->unlisted_mounts, "messages about too many mounts"))
 		log_warn("%s: 'raftctl status' will not show this mount: a node lists %u mounts, "
 		         "and "
@@ -343,7 +348,7 @@ static void send_mounts(struct replica *r, struct replica_client *c, uint64_t re
 	struct buf list = {0};
 
 	mount_table_put_list(r->mounts, r->trust != NULL ? trust_in_use(r->trust) : NULL,
-	                     client_has_right(c, FS_RIGHT_ADMIN) ? NULL : client_author(c),
+	                     client_has_right(c, FS_RIGHT_ADMIN) ? NULL : host_of(r, c),
 	                     core_now_ms(r->core), &list);
 	reply.roster = list.data;
 	reply.roster_len = (uint32_t)list.len;

@@ -49,6 +49,28 @@ START_TEST(test_only_the_first_host_may_repeat_its_request_and_only_until_it_is_
 }
 END_TEST
 
+START_TEST(test_only_a_joining_node_gets_the_name_of_a_removed_host)
+{
+	ck_assert(add_token(CERT_NODE) == 0 && join(&first) == 0);
+	ck_assert(add_token(CERT_NODE) == 0 && join(&second) == 0);
+	roster_find_node(&r, 2)->has_voted = _i == 1;
+	roster_remove_host(&r, roster_find_node(&r, 1));
+	ck_assert_str_eq(roster_find_node(&r, 2)->name, _i == 1 ? "host-2" : "host");
+}
+END_TEST
+
+START_TEST(test_a_text_names_a_node_by_id_name_or_address)
+{
+	ck_assert(roster_text_names_node("2", 2, "db", "[fd00::1]:7001"));
+	ck_assert(roster_text_names_node("db", 2, "db", "[fd00::1]:7001"));
+	ck_assert(roster_text_names_node("fd00::1", 2, "db", "[fd00::1]:7001"));
+	ck_assert(roster_text_names_node("10.0.0.1:7001", 2, "db", "10.0.0.1:7001"));
+	ck_assert(!roster_text_names_node("10.0.0.1", 2, "db", "10.0.0.10:7001"));
+	ck_assert(!roster_text_names_node("3", 2, "3", "a:1")); /* a number is always an id */
+	ck_assert(!roster_text_names_node("", 2, "", "a:1"));
+}
+END_TEST
+
 START_TEST(test_the_cluster_chooses_name_role_and_id)
 {
 	const struct roster_host greedy = {
@@ -291,6 +313,8 @@ int main(void)
 	tcase_add_checked_fixture(t, NULL, teardown);
 	tcase_add_test(
 	        t, test_only_the_first_host_may_repeat_its_request_and_only_until_it_is_removed);
+	tcase_add_loop_test(t, test_only_a_joining_node_gets_the_name_of_a_removed_host, 0, 2);
+	tcase_add_test(t, test_a_text_names_a_node_by_id_name_or_address);
 	tcase_add_test(t, test_the_cluster_chooses_name_role_and_id);
 	tcase_add_test(t, test_the_largest_roster_fits_into_an_entry_and_survives_a_restart);
 	tcase_add_test(t, test_a_token_has_only_valid_groups);
