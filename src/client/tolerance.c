@@ -103,7 +103,7 @@ static bool is_weaker(const struct tolerance *a, const struct tolerance *b)
 	                                          : count_spare_voters(a) < count_spare_voters(b);
 }
 
-struct tolerance tolerance_of_survey(const struct survey *s)
+struct tolerance tolerance_without(const struct survey *s, raft_id id)
 {
 	const struct wire_status *st = tolerance_members(s);
 	struct tolerance old_group = {0}, new_group = {0}, t;
@@ -114,9 +114,11 @@ struct tolerance tolerance_of_survey(const struct survey *s)
 	for (const struct wire_member *m = st->members; m < st->members + st->n_members; m++) {
 		enum node_health health = tolerance_health_of(s, m->id);
 
-		if (!m->learner && !m->only_new)
+		if (m->learner || m->id == id)
+			continue;
+		if (!m->only_new)
 			count_voter(&old_group, health);
-		if (!m->learner && !m->only_old)
+		if (!m->only_old)
 			count_voter(&new_group, health);
 	}
 	survey_get_leader(s, &leader);
@@ -126,6 +128,11 @@ struct tolerance tolerance_of_survey(const struct survey *s)
 	t.takes_writes = leader.known && count_spare_voters(&t) >= 0;
 	t.failures = t.takes_writes ? (unsigned)count_spare_voters(&t) : 0;
 	return t;
+}
+
+struct tolerance tolerance_of_survey(const struct survey *s)
+{
+	return tolerance_without(s, 0);
 }
 
 static void describe_outcome(const struct tolerance *t, struct buf *out)

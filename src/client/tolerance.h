@@ -39,6 +39,7 @@ struct tolerance {
 };
 
 struct tolerance tolerance_of_survey(const struct survey *s);
+struct tolerance tolerance_without(const struct survey *s, raft_id id); /* after its removal */
 enum node_health tolerance_health_of(const struct survey *s, raft_id id);
 const char *node_health_name(enum node_health health); /* "ok", "disk full" */
 /* The status whose list of members counts: the leader's, or else survey_membership(). */

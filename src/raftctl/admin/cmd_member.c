@@ -1,12 +1,22 @@
 /* The command 'raftctl member': lists, adds, promotes and removes nodes of the cluster. */
 #include <inttypes.h>
 #include <string.h>
+#include "../../base/clock.h"
+#include "../core/catch_up.h"
+#include "../core/node_names.h"
 #include "../core/output.h"
-#include "../core/survey.h"
+#include "../core/verdict.h"
 #include "admin.h"
 #include "cmd_cert.h"
 
 #define LIST_GRACE_MS 500u
+#define POLL_MS       200u
+
+static void warn_of_two_voters(const struct ctl *ctl, const struct survey *s)
+{
+	if (!ctl->args.json && verdict_has_two_voters(s))
+		(void)fputs("raftctl: warning: " TOLERANCE_TWO_VOTERS "\n", stderr);
+}
 
 /* ---- list ---- */
 
@@ -21,14 +31,17 @@ static const char *role_of(const struct survey *s, uint64_t id)
 static void print_member(const struct survey *s, const struct wire_member *m, json_t *list)
 {
 	const char *kind = m->learner ? "learner" : "voter", *role = role_of(s, m->id);
+	json_t *o;
 
-	if (list == NULL)
+	if (list == NULL) {
 		text_print(stdout, "%" PRIu64 " %s %s %s\n", m->id, m->address, kind, role);
-	else
-		(void)json_array_append_new(list, json_pack("{s:I, s:s, s:s, s:s, s:b}", "id",
-		                                            (json_int_t)m->id, "address",
-		                                            m->address, "kind", kind, "role", role,
-		                                            "promote", m->promote));
+		return;
+	}
+	o = json_pack("{s:I, s:s, s:s, s:s, s:b}", "id", (json_int_t)m->id, "address", m->address,
+	              "kind", kind, "role", role, "promote", m->promote);
+	if (o != NULL)
+		ctl_json_set_text(o, "name", survey_name_of(s, m->id));
+	(void)json_array_append_new(list, o);
 }
 
 static int list_members(struct ctl *ctl)
@@ -55,6 +68,7 @@ static int list_members(struct ctl *ctl)
 	else if (!leader.known)
 		(void)fputs("raftctl: there is no leader, so this list may be out of date\n",
 		            stderr);
+	warn_of_two_voters(ctl, s);
 	return CTL_DONE;
 }
 
@@ -73,34 +87,105 @@ static int remove_member(struct ctl *ctl, const struct wire_admin *what)
 	return status;
 }
 
+/* Whether the node that was added has all data, and the vote if it is to get one. */
+static bool has_caught_up(const struct survey *s, const struct wire_admin *added,
+                          const struct catch_up *c)
+{
+	const struct wire_status *st = tolerance_members(s);
+	const struct wire_member *m = survey_member_of(st, added->member);
+
+	if (m == NULL || st->leader_id != st->node_id || c->is_snapshot)
+		return false;
+	if (m->learner && m->promote)
+		return false;
+	return !st->conf_joint && st->conf_index <= st->commit && m->match >= st->conf_index;
+}
+
+/* There is no time limit while the node makes progress. */
+static int wait_for_node(struct ctl *ctl, const struct wire_admin *added)
+{
+	uint64_t progress_ms = clock_mono_ms();
+	struct catch_up_display display = {0};
+	struct catch_up before = {0};
+	bool is_done = false;
+
+	while (!is_done && !ctl_interrupted() && clock_mono_ms() - progress_ms < ctl->timeout_ms) {
+		struct survey *s = ctl_survey(ctl, ctl->timeout_ms, LIST_GRACE_MS);
+		const struct catch_up now = catch_up_of(s, added->member);
+
+		is_done = has_caught_up(s, added, &now);
+		survey_end(s);
+		if (now.is_snapshot || now.done > before.done)
+			progress_ms = clock_mono_ms();
+		before = now;
+		catch_up_show(&display, added->member, &now);
+		uv_sleep(is_done ? 0 : POLL_MS);
+	}
+	catch_up_hide(&display);
+	if (!is_done)
+		return ctl_error(ctl, CTL_NO_ANSWER,
+		                 "node %" PRIu64
+		                 " was added, but has not caught up. Check that it runs, "
+		                 "and that the other nodes can reach %s",
+		                 added->member, added->address);
+	if (!ctl->args.json)
+		(void)printf("node %" PRIu64 " has caught up\n", added->member);
+	return CTL_DONE;
+}
+
+static int add_member(struct ctl *ctl, struct wire_admin *what)
+{
+	char host[CONFIG_HOST_MAX + 1];
+	uint16_t port;
+	int status;
+
+	if (!ctl_parse_id(ctl->args.operands[1], &what->member))
+		return ctl_usage_error(ctl, "the ID of the node must be a number above 0",
+		                       ctl->args.operands[1]);
+	if (config_parse_endpoint(ctl->args.operands[2], host, &port) != 0 || !config_host_ok(host))
+		return ctl_usage_error(ctl,
+		                       "the address must be HOST:PORT, where the other "
+		                       "nodes can reach the new one",
+		                       ctl->args.operands[2]);
+	config_format_endpoint(host, port, what->address, sizeof(what->address));
+	what->learner = ctl_args_option(&ctl->args, "learner") != NULL;
+	status = ctl_admin(ctl, NULL, what);
+	(void)fflush(stdout);
+	return status == CTL_DONE && ctl_args_option(&ctl->args, "wait") != NULL
+	               ? wait_for_node(ctl, what)
+	               : status;
+}
+
+static int change_member(struct ctl *ctl, struct wire_admin *what)
+{
+	int status;
+
+	if (ctl_args_option(&ctl->args, "learner") != NULL)
+		return ctl_usage_error(ctl, "--learner can only be used with 'member add'", NULL);
+	if (ctl_args_option(&ctl->args, "wait") != NULL)
+		return ctl_usage_error(ctl, "--wait can only be used with 'member add'", NULL);
+	status = ctl_parse_node(ctl, ctl->args.operands[1], &what->member);
+	if (status != CTL_DONE)
+		return status;
+	return what->kind == WIRE_ADMIN_REMOVE ? remove_member(ctl, what)
+	                                       : ctl_admin(ctl, NULL, what);
+}
+
 static int change_members(struct ctl *ctl, enum wire_admin_kind kind)
 {
 	struct wire_admin what = {.kind = kind};
 	size_t operands = kind == WIRE_ADMIN_ADD ? 3 : 2;
-	char host[CONFIG_HOST_MAX + 1];
-	uint16_t port;
+	int status;
 
 	if (ctl->args.n_operands != operands)
 		return ctl_usage_error(ctl,
 		                       ctl->args.n_operands < operands ? "too few arguments"
 		                                                       : "too many arguments",
 		                       NULL);
-	if (!ctl_parse_id(ctl->args.operands[1], &what.member))
-		return ctl_usage_error(ctl, "the ID of the node must be a number above 0",
-		                       ctl->args.operands[1]);
-	if (kind == WIRE_ADMIN_ADD) {
-		if (config_parse_endpoint(ctl->args.operands[2], host, &port) != 0 ||
-		    !config_host_ok(host))
-			return ctl_usage_error(ctl,
-			                       "the address must be HOST:PORT, where the other "
-			                       "nodes can reach the new one",
-			                       ctl->args.operands[2]);
-		config_format_endpoint(host, port, what.address, sizeof(what.address));
-		what.learner = ctl_args_option(&ctl->args, "learner") != NULL;
-	} else if (ctl_args_option(&ctl->args, "learner") != NULL) {
-		return ctl_usage_error(ctl, "--learner can only be used with 'member add'", NULL);
-	}
-	return kind == WIRE_ADMIN_REMOVE ? remove_member(ctl, &what) : ctl_admin(ctl, NULL, &what);
+	status = kind == WIRE_ADMIN_ADD ? add_member(ctl, &what) : change_member(ctl, &what);
+	if (status == CTL_DONE)
+		warn_of_two_voters(ctl, ctl_survey(ctl, LIST_GRACE_MS, POLL_MS));
+	return status;
 }
 
 static int member_run(struct ctl *ctl)
@@ -123,19 +208,21 @@ static int member_run(struct ctl *ctl)
 static const char details[] =
         "  raftctl member list              ID HOST:PORT voter|learner ROLE\n"
         "  raftctl member remove 1\n"
+        "  raftctl member remove beta       NODE is an id, the name of a host, or an address\n"
         "\n"
         "To add a node, start it on the new machine, then add it:\n"
         "\n"
         "  raftd --join OLD:PORT --id 4 --listen HOST:PORT --data-dir DIR\n"
-        "  raftctl member add 4 HOST:PORT\n"
+        "  raftctl member add 4 HOST:PORT --wait\n"
         "\n"
         "Clients can continue meanwhile. A new node starts as a learner, without a vote, and\n"
         "receives the data. It becomes a voter as soon as it has caught up. With --learner it\n"
-        "stays a learner until 'raftctl member promote ID'. A leader that is removed first\n"
+        "stays a learner until 'raftctl member promote NODE'. A leader that is removed first\n"
         "transfers its leadership.\n"
         "\n"
         "The cluster makes one change at a time. Repeating a command is safe. If a node has\n"
-        "lost its disk, remove it and add it again; 'raftd --rebuild' does both.\n"
+        "lost its disk, remove it and add it again; 'raftctl rebuild' does both, and in a\n"
+        "cluster that was set up by hand 'raftd --rebuild'.\n"
         "\n"
         "Exit codes: 0 done and committed; 1 refused (no such member, address in use, last\n"
         "voter); 2 wrong usage or configuration; 3 no answer from a majority in time; 4\n"
@@ -143,12 +230,13 @@ static const char details[] =
 
 static const struct ctl_option options[] = {
         {"learner", NULL, "with add: the node stays a learner until 'member promote'"},
+        {"wait", NULL, "with add: show the progress until the node has caught up"},
         {NULL, NULL, NULL},
 };
 
 const struct ctl_command cmd_member = {
         .name = "member",
-        .operands = "list | add ID HOST:PORT | promote ID | remove ID",
+        .operands = "list | add ID HOST:PORT | promote NODE | remove NODE",
         .summary = "list, add, promote and remove members",
         .details = details,
         .operands_min = 1,

@@ -1,11 +1,11 @@
 /* The command 'raftctl status': shows the state of every node of the cluster. */
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 #include "../../base/progress.h"
-#include "../../client/tolerance.h"
 #include "../core/backup_status.h"
 #include "../core/output.h"
-#include "../core/survey.h"
+#include "host_table.h"
 
 #define STATUS_TIMEOUT_MS 2000u
 #define STATUS_GRACE_MS   700u /* how long to wait for other nodes after the first answer */
@@ -21,8 +21,10 @@ static const char *reason_of(const struct survey_node *n, const char *address)
 	               : text;
 }
 
-static void print_table(const struct survey_node *const *nodes, size_t n)
+static void print_table(const struct survey *s)
 {
+	const struct survey_node *nodes[SURVEY_NODES_MAX];
+	size_t n = ctl_sort_nodes(s, nodes);
 	struct buf cells = {0}, table = {0};
 
 	buf_printf(&cells, "id\taddress\trole\tterm\tlast\tcommit\tapplied\tdigest\tprotocol\t"
@@ -56,13 +58,17 @@ static void print_table(const struct survey_node *const *nodes, size_t n)
 	buf_free(&table);
 }
 
-static void print_tolerance(const struct survey *s)
+static void print_hosts(const struct ctl *ctl, const struct survey *s,
+                        const struct mount_list *mounts)
 {
-	struct tolerance t = tolerance_of_survey(s);
 	struct buf text = {0};
 
-	tolerance_describe(&t, &text);
-	(void)puts((const char *)text.data);
+	host_table_put(s, mounts, ctl_args_option(&ctl->args, "mounts") != NULL, &text);
+	if (text.len > 0 && ctl_is_limited(ctl))
+		buf_printf(&text, "to see the mounts of other hosts, use a certificate with the "
+		                  "role admin\n");
+	if (text.len > 0)
+		(void)printf("\n%.*s\n", (int)text.len, (const char *)text.data);
 	buf_free(&text);
 }
 
@@ -89,12 +95,30 @@ static void print_history(const struct wire_status *st)
 	                     : "");
 }
 
-static void print_status_json(const struct survey *s, const char *cluster,
-                              const struct survey_node *const *nodes, size_t n)
+static void print_text(const struct ctl *ctl, const struct survey *s,
+                       const struct mount_list *mounts, const struct verdict *v)
 {
-	json_t *list = json_array();
-	struct tolerance t = tolerance_of_survey(s);
+	print_table(s);
+	if (!s->answered)
+		return;
+	print_hosts(ctl, s, mounts);
+	if (has_history(ctl_newest_status(s)))
+		print_history(ctl_newest_status(s));
+	backup_status_print(s);
+	if (ctl_is_restricted(s))
+		(void)puts("the cluster is restricted: 'raftctl access list' shows who may read "
+		           "and write");
+	verdict_print(v);
+}
+
+static void print_json(const struct ctl *ctl, const struct survey *s,
+                       const struct mount_list *mounts, const struct verdict *v)
+{
+	const struct survey_node *nodes[SURVEY_NODES_MAX];
 	const struct wire_status *newest = ctl_newest_status(s);
+	const char *cluster = ctl->cluster;
+	size_t n = ctl_sort_nodes(s, nodes);
+	json_t *list = json_array(), *o;
 	struct survey_leader leader;
 
 	survey_get_leader(s, &leader);
@@ -103,49 +127,48 @@ static void print_status_json(const struct survey *s, const char *cluster,
 		if (cluster[0] == '\0') /* use the cluster name that this node reports */
 			cluster = nodes[i]->status.cluster;
 	}
-	ctl_json_print(json_pack("{s:s?, s:o, s:o, s:b, s:o?, s:o, s:o}", "cluster",
-	                         cluster[0] != '\0' ? cluster : NULL, "leader",
-	                         ctl_json_id(leader.known ? leader.id : 0), "survives_failures",
-	                         t.has_quorum ? json_integer(t.failures) : json_null(),
-	                         "restricted", ctl_is_restricted(s), "history",
-	                         has_history(newest) ? ctl_history_json(&newest->history) : NULL,
-	                         "backup", backup_status_newest_json(s), "nodes", list));
+	o = json_pack("{s:s?, s:o, s:b, s:o?, s:o, s:o}", "cluster",
+	              cluster[0] != '\0' ? cluster : NULL, "leader",
+	              ctl_json_id(leader.known ? leader.id : 0), "restricted", ctl_is_restricted(s),
+	              "history", has_history(newest) ? ctl_history_json(&newest->history) : NULL,
+	              "nodes", list, "mounts", mount_list_json(mounts));
+	(void)json_object_set_new(o, "backup", backup_status_newest_json(s));
+	verdict_put_json(v, o);
+	ctl_json_print(o);
 }
 
 static int status_run(struct ctl *ctl)
 {
-	const struct survey_node *nodes[SURVEY_NODES_MAX];
 	uint64_t given_ms = ctl->args.timeout_ms;
 	struct survey *s = ctl_survey(ctl, given_ms != 0 ? given_ms : STATUS_TIMEOUT_MS,
 	                              given_ms != 0 ? given_ms : STATUS_GRACE_MS);
-	size_t n = ctl_sort_nodes(s, nodes);
 	struct rfs_err err = {0};
+	struct mount_list mounts;
+	struct verdict v;
 
-	if (ctl->args.json)
-		print_status_json(s, ctl->cluster, nodes, n);
-	else
-		print_table(nodes, n);
-	if (has_history(ctl_newest_status(s)) && !ctl->args.json)
-		print_history(ctl_newest_status(s));
-	if (s->answered && !ctl->args.json)
-		backup_status_print(s);
-	if (ctl_is_restricted(s) && !ctl->args.json)
-		(void)puts("the cluster is restricted: 'raftctl access list' shows who may read "
-		           "and write");
-	if (s->answered && !ctl->args.json)
-		print_tolerance(s);
+	mount_list_fetch(ctl, s, &mounts);
+	verdict_begin(&v, s);
+	host_table_judge_mounts(s, &mounts, &v);
+	(ctl->args.json ? print_json : print_text)(ctl, s, &mounts, &v);
+	verdict_end(&v);
+	free(mounts.at);
 	if (s->answered)
 		return CTL_DONE;
 	if (survey_refused(s, &err))
 		return ctl_error(ctl, CTL_REFUSED, "%s", err.msg);
 	return ctl_error(ctl, CTL_NO_ANSWER,
 	                 "no node answers. Are they running, and is this the right cluster file? "
-	                 "To start node N on its host: systemctl start raftd@N");
+	                 "To find the cause, type: raftctl doctor");
 }
+
+static const struct ctl_option options[] = {
+        {"mounts", NULL, "list all mounts, even if there are many"},
+        {0},
+};
 
 static const char details[] =
         "  raftctl status\n"
-        "  raftctl status --json | jq '.nodes[] | select(.reachable | not)'\n"
+        "  raftctl status --json | jq '.nodes[] | select(.health != \"ok\")'\n"
         "\n"
         "Prints what each node knows itself, so it works without a majority, too.\n"
         "\n"
@@ -158,12 +181,23 @@ static const char details[] =
         "  protocol   protocol version; \"1 of 2\": the cluster uses 1, the node supports 2\n"
         "  reachable  whether the node answered; \"disk full\": changes that need space fail\n"
         "\n"
-        "The last line says how many more voters may fail before the cluster stops. A voter\n"
-        "that the leader cannot reach counts as failed. In JSON this is \"survives_failures\",\n"
-        "which is null without a quorum. The line before it says whether the cluster is\n"
-        "restricted: whether there is a directory in which not everyone may write. The\n"
-        "line \"history\" says how large the history is, and how far back it reaches.\n"
+        "The second table shows the hosts and their mounts. Without the role admin or node, it\n"
+        "has only this host's mounts. A mount is ok, or:\n"
+        "\n"
+        "  stale      it reaches no majority, and answers reads with old data\n"
+        "  no leader  it reaches no leader, so calls wait or fail\n"
+        "  lost       no node hears from it: it is dead or cut off; listed for a day\n"
+        "  unmounted  it was stopped, and its host has no other mount\n"
+        "  unknown    the host has not reported a mount; older releases never do\n"
+        "\n"
+        "The line \"history\" says how large the history is, and how far back it reaches. The\n"
+        "cluster is restricted if there is a directory in which not everyone may write.\n"
         "The lines \"backup\" name the newest daily backup, and each host whose backups fail.\n"
+        "\n"
+        "The last line says how many more voters may fail before writes stop. A voter counts\n"
+        "as failed if it is down, cut off from the leader or catching up, or if its disk is\n"
+        "full or hangs. In JSON this is \"survives_failures\", which is null while the cluster\n"
+        "takes no writes. After a warning, 'raftctl doctor' finds the cause.\n"
         "\n"
         "Waits up to 2 s for the nodes, or as --timeout says.\n"
         "Exit codes: 0 at least one node answered; 2 wrong usage or configuration; 3 no node\n"
@@ -172,7 +206,8 @@ static const char details[] =
 const struct ctl_command cmd_status = {
         .name = "status",
         .operands = "",
-        .summary = "show the state of every node",
+        .summary = "show the state of every node and mount",
         .details = details,
+        .options = options,
         .run = status_run,
 };

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/clock.h"
-#include "../core/survey.h"
+#include "../core/node_names.h"
 #include "admin.h"
 
 #define SUSPEND_SECONDS_MAX 3600
@@ -67,22 +67,23 @@ static int suspend_run(struct ctl *ctl)
 	raft_id id = 0;
 	int rc;
 
-	if (ctl->args.n_operands == 2 && !ctl_parse_id(ctl->args.operands[0], &id))
-		return ctl_error(ctl, CTL_USAGE, "suspend: ID must be a number above 0, not %s",
-		                 ctl->args.operands[0]);
 	if (!parse_seconds(period, &what.period_ms))
 		return ctl_error(ctl, CTL_USAGE,
 		                 "suspend: SECONDS must be a number above 0, at most %d, not %s",
 		                 SUSPEND_SECONDS_MAX, period);
+	rc = ctl->args.n_operands == 2 ? ctl_parse_node(ctl, ctl->args.operands[0], &id) : CTL_DONE;
+	if (rc != CTL_DONE)
+		return rc;
 	s = ctl_survey(ctl, ctl->timeout_ms, 500);
 	survey_get_leader(s, &leader);
 	if (id == 0 && ctl->chosen.port != 0)
 		id = ctl->chosen.id;
 	id = id != 0 ? id : leader.id;
 	if (id == 0)
-		return ctl_error(ctl, CTL_NO_ANSWER,
-		                 "suspend: there is no leader to suspend. Name a node: suspend ID "
-		                 "SECONDS\n'raftctl status' shows which nodes are up.");
+		return ctl_error(
+		        ctl, CTL_NO_ANSWER,
+		        "suspend: there is no leader to suspend. Name a node: suspend NODE "
+		        "SECONDS\n'raftctl status' shows which nodes are up.");
 	rc = find_node(ctl, s, id, &node);
 	if (rc != CTL_DONE)
 		return rc;
@@ -95,9 +96,10 @@ static int suspend_run(struct ctl *ctl)
 static const char details[] =
         "  raftctl suspend 1 2.5\n"
         "\n"
-        "Stops node ID for the given time, as if its machine had stopped, to practise\n"
-        "failures. Without ID, stops the node that 'connect' has chosen in the shell, else\n"
-        "the leader. If the node is the leader, the command waits for a new leader.\n"
+        "Stops NODE for the given time, as if its machine had stopped, to practise failures.\n"
+        "NODE is an id, the name of a host, or an address. Without NODE, stops the node that\n"
+        "'connect' has chosen in the shell, else the leader. If the node is the leader, the\n"
+        "command waits for a new leader.\n"
         "\n"
         "Works only if the node was started with allow_suspend = true in [debug] of its\n"
         "cluster file.\n"
@@ -107,7 +109,7 @@ static const char details[] =
 
 const struct ctl_command cmd_suspend = {
         .name = "suspend",
-        .operands = "[ID] SECONDS",
+        .operands = "[NODE] SECONDS",
         .summary = "stop a node for some seconds, to practise failures",
         .details = details,
         .operands_min = 1,

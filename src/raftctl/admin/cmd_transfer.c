@@ -1,29 +1,31 @@
 /* The command 'raftctl transfer': makes another node the leader of the cluster. */
+#include "../core/node_names.h"
 #include "admin.h"
 
 static int transfer_run(struct ctl *ctl)
 {
 	struct wire_admin what = {.kind = WIRE_ADMIN_TRANSFER};
+	int status = ctl->args.n_operands == 1
+	                     ? ctl_parse_node(ctl, ctl->args.operands[0], &what.member)
+	                     : CTL_DONE;
 
-	if (ctl->args.n_operands == 1 && !ctl_parse_id(ctl->args.operands[0], &what.member))
-		return ctl_error(ctl, CTL_USAGE, "transfer: ID must be a number above 0, not %s",
-		                 ctl->args.operands[0]);
-	return ctl_admin(ctl, NULL, &what);
+	return status == CTL_DONE ? ctl_admin(ctl, NULL, &what) : status;
 }
 
 static const char details[] =
         "  raftctl transfer 2\n"
         "\n"
-        "Makes node ID the leader. Without ID, the leader chooses the voter with the newest\n"
-        "log. Changes wait for about one round trip. If the new leader does not take over in\n"
-        "time, the old one continues, and the exit code is 1.\n"
+        "Makes NODE the leader: an id, the name of a host, or an address. Without NODE, the\n"
+        "leader chooses the voter with the newest log. Changes wait for about one round trip.\n"
+        "If the new leader does not take over in time, the old one continues, and the exit\n"
+        "code is 1.\n"
         "\n"
         "Exit codes: 0 done; 1 no such voter, or it did not take over in time; 2 wrong usage\n"
         "or configuration; 3 no answer from a majority in time; 4 permission denied.\n";
 
 const struct ctl_command cmd_transfer = {
         .name = "transfer",
-        .operands = "[ID]",
+        .operands = "[NODE]",
         .summary = "make another node the leader",
         .details = details,
         .operands_max = 1,

@@ -56,6 +56,14 @@ void ctl_json_set_bytes(json_t *object, const char *name, const void *p, size_t 
 	buf_free(&text);
 }
 
+void ctl_json_set_text(json_t *object, const char *name, const char *text)
+{
+	if (text[0] != '\0')
+		ctl_json_set_bytes(object, name, text, strlen(text));
+	else
+		rfs_check(json_object_set_new(object, name, json_null()) == 0);
+}
+
 void ctl_json_set_nonzero(json_t *object, const char *name, uint64_t n)
 {
 	if (n != 0)

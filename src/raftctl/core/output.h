@@ -25,6 +25,8 @@ json_t *ctl_history_json(const struct past_status *st);
 void ctl_put_base64(struct buf *b, const void *p, size_t n);
 /* Add bytes to a JSON object as the member `name`, or as `name`_base64 if they are not UTF-8. */
 void ctl_json_set_bytes(json_t *object, const char *name, const void *p, size_t n);
+/* Like ctl_json_set_bytes(), but for a string. An empty one becomes null. */
+void ctl_json_set_text(json_t *object, const char *name, const char *text);
 /* Add a number to a JSON object, unless it is 0. */
 void ctl_json_set_nonzero(json_t *object, const char *name, uint64_t n);
 /* Print a JSON value and a newline, and free the value. */

@@ -5,7 +5,9 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include "../../client/tolerance.h"
 #include "backup_status.h"
+#include "catch_up.h"
 #include "output.h"
 
 struct survey *ctl_survey_start(struct ctl *ctl, uint64_t timeout_ms, uint64_t grace_ms)
@@ -89,6 +91,23 @@ json_t *ctl_json_id(raft_id id)
 	return id != 0 ? json_integer((json_int_t)id) : json_null();
 }
 
+static void set_health(json_t *object, const struct survey *s, raft_id id)
+{
+	const bool is_member = survey_member_of(tolerance_members(s), id) != NULL;
+	const enum node_health health = tolerance_health_of(s, id);
+	const struct catch_up c = catch_up_of(s, id);
+	json_t *progress = NULL;
+
+	if (is_member && health == NODE_CATCHING_UP)
+		progress = json_pack("{s:s, s:I, s:I}", "unit", c.is_snapshot ? "bytes" : "entries",
+		                     "done", (json_int_t)c.done, "total", (json_int_t)c.total);
+	(void)json_object_update_new(
+	        object,
+	        json_pack("{s:s?, s:o?}", "health",
+	                  is_member || health == NODE_DOWN ? node_health_name(health) : NULL,
+	                  "catching_up", progress));
+}
+
 json_t *ctl_node_json(const struct survey_node *n)
 {
 	const struct wire_status *st = &n->status;
@@ -114,6 +133,8 @@ json_t *ctl_node_json(const struct survey_node *n)
 	json_t *o = json_pack("{s:o, s:s, s:b}", "id", ctl_json_id(n->at.id), "address",
 	                      ctl_node_address(n), "reachable", n->reachable);
 
+	ctl_json_set_text(o, "name", survey_name_of(n->survey, n->at.id));
+	set_health(o, n->survey, n->at.id);
 	if (!n->reachable) {
 		(void)json_object_update_new(o, json_pack("{s:n, s:n, s:n, s:n, s:n, s:n}", "role",
 		                                          "term", "last", "commit", "applied",

@@ -2,19 +2,21 @@
 #include <errno.h>
 #include <string.h>
 #include "../../base/log.h"
+#include "../../client/tolerance.h"
 #include "../../client/uv/enroll.h"
 #include "host_address.h"
 #include "host_cluster.h"
 #include "host_command.h"
 #include "host_options.h"
 #include "host_setup.h"
+#include "host_wait.h"
 
 #define TOKEN_LINE_BYTES 512
 
 struct joining {
 	char contact[CTL_ADDRESS_BYTES], tls_dir[PATH_MAX], line[TOKEN_LINE_BYTES];
 	struct enroll_opts enroll;
-	raft_id replaced; /* 0: no --replace */
+	const char *replaced; /* the argument of --replace, or NULL */
 };
 
 static int read_token(struct joining *j, struct rfs_err *err)
@@ -33,6 +35,7 @@ static int request_certificate(struct host *h, void *ctx, struct rfs_err *err)
 {
 	struct joining *j = ctx;
 	struct cert_name me;
+	raft_id id;
 
 	j->enroll = (struct enroll_opts){
 	        .dir = host_data_path(h, HOST_TLS_DIR, j->tls_dir),
@@ -41,9 +44,10 @@ static int request_certificate(struct host *h, void *ctx, struct rfs_err *err)
 	        .name = h->name,
 	        .address = host_has_node(h) ? h->address : NULL,
 	        .node_id = h->id,
+	        .replaces = j->replaced,
 	        .timeout_ms = h->ctl->timeout_ms,
 	};
-	if (h->id != 0 && h->id == j->replaced)
+	if (j->replaced != NULL && ctl_parse_id(j->replaced, &id) && id == h->id)
 		return rfs_err_set(
 		        err, RFS_ECONFIG,
 		        "the new node needs another id than the node that it replaces. Omit --id");
@@ -65,40 +69,73 @@ static int return_certificate(const struct host *h, void *ctx, struct rfs_err *e
 	return enroll_undo(&j->enroll, err);
 }
 
-static int remove_dead_node(const struct host *h, raft_id id, struct rfs_err *err)
+static int remove_dead_node(const struct host *h, const char *text, struct rfs_err *err)
 {
 	struct host_view view;
+	raft_id id;
 
+	if (host_view_node(h, h->id, &view, err) != 0)
+		return err->code;
+	if (view.is_member) /* an earlier run has come further, and `text` may now name this node */
+		return 0;
+	if (host_find_node(h, text, &id, err) != 0)
+		return rfs_err_prefix(err, "--replace");
 	if (host_view_node(h, id, &view, err) != 0)
 		return err->code;
-	if (view.answers && (view.is_member || id == h->id))
+	if (view.answers || view.is_up)
 		return rfs_err_set(err, -EBUSY,
 		                   "node %llu still runs, so it is not replaced. Join without "
 		                   "--replace, and then type 'raftctl leave' on the old host",
 		                   ull(id));
 	if (host_admin(h, WIRE_ADMIN_REMOVE, id, err) != 0)
 		return err->code;
-	host_print_step(view.is_member ? "removed node %llu from the cluster"
-	                               : "node %llu is not a member; nothing was removed",
-	                ull(id));
+	host_print_step("removed node %llu from the cluster", ull(id));
 	return 0;
 }
 
-static int add_node(const struct host *h, void *ctx, struct rfs_err *err)
+/* If this host has asked for the name of the host that it replaces, it has that name now. */
+static int take_over_name(struct host *h, struct rfs_err *err)
+{
+	struct ctl *client = host_connect(h, err);
+	const struct wire_member *m;
+	bool is_renamed;
+
+	if (client == NULL)
+		return err->code;
+	m = survey_member_of(tolerance_members(host_survey(client)), h->id);
+	is_renamed = m != NULL && cert_word_ok(m->name) && strcmp(m->name, h->name) != 0;
+	if (is_renamed)
+		(void)snprintf(h->name, sizeof(h->name), "%s", m->name);
+	ctl_free_second(h->ctl, client);
+	if (!is_renamed)
+		return 0;
+	host_print_step("this host now has the name %s", h->name);
+	/* The nodes name the author of changes when a mount connects. */
+	return h->runner->stop(h, HOST_MOUNT, err) != 0 ? err->code
+	                                                : host_start(h, HOST_MOUNT, err);
+}
+
+static int add_node(struct host *h, void *ctx, struct rfs_err *err)
 {
 	const struct joining *j = ctx;
+	int rc;
 
-	if ((j->replaced != 0 && remove_dead_node(h, j->replaced, err) != 0) ||
-	    host_admin(h, WIRE_ADMIN_ADD, h->id, err) != 0)
+	if (j->replaced != NULL && remove_dead_node(h, j->replaced, err) != 0)
 		return err->code;
+	rc = host_admin(h, WIRE_ADMIN_ADD, h->id, err);
+	if (rc == -EADDRINUSE)
+		return rfs_err_prefix(err, "to take the place of a dead node, add --replace %s",
+		                      h->address);
+	if (rc != 0)
+		return rc;
 	host_print_step("added node %llu to the cluster; it now receives the data", ull(h->id));
-	return 0;
+	return j->replaced != NULL ? take_over_name(h, err) : 0;
 }
 
 static int join_host(struct host *h, struct rfs_err *err)
 {
 	const char *replace = host_option(h, "replace");
-	struct joining j = {0};
+	struct joining j = {.replaced = replace};
 	const struct host_setup setup = {
 	        .contact = j.contact,
 	        .create_keys = request_certificate,
@@ -112,9 +149,9 @@ static int join_host(struct host *h, struct rfs_err *err)
 		return rfs_err_set(err, RFS_ECONFIG,
 		                   "--mount-only runs no node, so it cannot be used with --listen, "
 		                   "--id or --replace");
-	if (replace != NULL && !ctl_parse_id(replace, &j.replaced))
-		return rfs_err_set(err, RFS_ECONFIG, "--replace %s: must be the id of a node",
-		                   replace);
+	if (replace != NULL && replace[0] == '\0')
+		return rfs_err_set(err, RFS_ECONFIG,
+		                   "--replace needs the id, host name or address of a node");
 	if (host_parse_address(h->ctl->args.operands[0], j.contact, err) != 0)
 		return err->code;
 	(void)snprintf(h->origin, sizeof(h->origin), "join %s", j.contact);
@@ -129,7 +166,7 @@ static int join_run(struct ctl *ctl)
 static const struct ctl_option options[] = {
         HOST_SETUP_OPTIONS,
         {"mount-only", NULL, "mount the directory, but run no node"},
-        {"replace", "ID", "first remove this dead node from the cluster"},
+        {"replace", "NODE", "first remove this dead node: its id, host name or address"},
         {0},
 };
 
@@ -147,7 +184,8 @@ static const char details[] =
         "'raftctl init --help' explains the options that both commands have.\n"
         "\n"
         "--replace removes the dead node before it adds the new one. This removal is never\n"
-        "undone, and makes all tokens invalid.\n"
+        "undone, and makes all tokens invalid. The command fails if the node is unknown or\n"
+        "still runs. The new host may have the name and the address of the old one.\n"
         "\n"
         "If a step fails, the steps before it are undone. Repeating the command is safe: on a\n"
         "host that is set up, it only starts the node and the mount.\n"

@@ -3,6 +3,7 @@
  * The data is only deleted if the cluster has committed the removal, because then a majority of the
  * remaining nodes has every change. In all other cases the data is renamed. */
 #include <errno.h>
+#include <string.h>
 #include <unistd.h>
 #include "../../base/log.h"
 #include "../../client/uv/enroll.h"
@@ -11,29 +12,48 @@
 #include "host_command.h"
 #include "host_data.h"
 #include "host_record.h"
+#include "leave_effects.h"
+
+/* Check that the cluster can remove the node. Error: RFS_EIDENTITY if the cluster refuses this host. */
+static int check_removal(const struct host *h, struct host_view *view, struct rfs_err *err)
+{
+	if (host_view_node(h, h->id, view, err) != 0)
+		return err->code;
+	if (view->is_voter && view->other_voters == 0)
+		return rfs_err_set(err, -EBUSY,
+		                   "node %llu is the last node, so the cluster would end",
+		                   ull(h->id));
+	if (view->is_refused)
+		return rfs_err_set(err, RFS_EIDENTITY, "the other nodes refuse this host");
+	if (view->other_voters_up == 0)
+		return rfs_err_set(err, RFS_ENOQUORUM, "no other node answers");
+	if (view->is_voter && 2 * view->other_voters_up <= view->other_voters)
+		return rfs_err_set(
+		        err, RFS_ENOQUORUM,
+		        "only %u of the %u other voters can be reached, which is no majority. "
+		        "Start the missing nodes, or remove them with 'raftctl member remove NODE'",
+		        view->other_voters_up, view->other_voters);
+	return 0;
+}
+
+/* Stop the mount while its certificate is valid, so that it can close its session, which releases its
+ * locks at once. Without a leader the removal will probably fail, so the mount stays. */
+static bool stop_mount_early(const struct host *h, const struct host_view *view)
+{
+	struct rfs_err ignored = {0};
+
+	return view->has_leader && h->runner->stop(h, HOST_MOUNT, &ignored) == 0;
+}
 
 /* Error: RFS_EIDENTITY if the cluster has removed this host earlier, or refuses it. */
-static int remove_node(const struct host *h, struct rfs_err *err)
+static int remove_node(const struct host *h, bool *is_unmounted, struct rfs_err *err)
 {
 	struct host_view view, after;
 	struct rfs_err ignored = {0};
 
-	if (host_view_node(h, h->id, &view, err) != 0)
+	if (check_removal(h, &view, err) != 0)
 		return err->code;
-	if (view.is_voter && view.other_voters == 0)
-		return rfs_err_set(err, -EBUSY,
-		                   "node %llu is the last node, so the cluster would end",
-		                   ull(h->id));
-	if (view.is_refused)
-		return rfs_err_set(err, RFS_EIDENTITY, "the other nodes refuse this host");
-	if (view.other_voters_up == 0)
-		return rfs_err_set(err, RFS_ENOQUORUM, "no other node answers");
-	if (view.is_voter && 2 * view.other_voters_up <= view.other_voters)
-		return rfs_err_set(
-		        err, RFS_ENOQUORUM,
-		        "only %u of the %u other voters can be reached, which is no majority. "
-		        "Start the missing nodes, or remove them with 'raftctl member remove ID'",
-		        view.other_voters_up, view.other_voters);
+	*is_unmounted = stop_mount_early(h, &view);
 	/* The removal revokes this host's certificate, so the reply may be lost. */
 	if (host_admin(h, WIRE_ADMIN_REMOVE, h->id, err) != 0 &&
 	    (host_view_node(h, h->id, &after, &ignored) != 0 || !after.is_refused))
@@ -43,47 +63,91 @@ static int remove_node(const struct host *h, struct rfs_err *err)
 	return 0;
 }
 
-static int remove_from_cluster(const struct host *h, struct rfs_err *err)
+static int remove_from_cluster(const struct host *h, bool *is_unmounted, struct rfs_err *err)
 {
 	static struct config cfg;
+	struct host_view view;
 	char file[PATH_MAX];
 
 	if (access(host_config_path(h, HOST_CLUSTER_FILE, file), F_OK) != 0 &&
 	    h->state == HOST_UNFINISHED)
 		return 0; /* no node has run here */
 	if (host_has_node(h))
-		return remove_node(h, err);
-	if (config_load(&cfg, file, err) != 0)
+		return remove_node(h, is_unmounted, err);
+	if (config_load(&cfg, file, err) != 0 || host_view_node(h, 0, &view, err) != 0)
 		return err->code;
+	*is_unmounted = stop_mount_early(h, &view);
 	return enroll_leave(&cfg, h->ctl->timeout_ms, err);
+}
+
+static int refuse_to_leave(const struct rfs_err *why, struct rfs_err *err)
+{
+	return rfs_err_set(
+	        err, why->code,
+	        "%s. To leave anyway, and keep a copy of the data: raftctl leave --force",
+	        why->msg);
 }
 
 /* Ask the cluster to remove this host, and record the result. */
 static int begin_leaving(struct host *h, struct rfs_err *err)
 {
-	struct rfs_err why = {0};
-	int rc = remove_from_cluster(h, &why);
+	struct rfs_err why = {0}, ignored = {0};
+	bool is_unmounted = false;
+	int rc = remove_from_cluster(h, &is_unmounted, &why);
 
-	if (rc == 0)
+	if (rc == 0) {
 		host_print_step("removed %s from the cluster", h->name);
-	else if (host_check_interrupt(err) != 0)
-		return err->code;
-	else if (rc == RFS_EIDENTITY)
+	} else if (rc == RFS_EIDENTITY && !ctl_interrupted()) {
 		host_print_step("the cluster no longer accepts %s", h->name);
-	else if (host_option(h, "force") != NULL)
+	} else if (host_option(h, "force") != NULL && !ctl_interrupted()) {
 		host_print_step("leaving without the cluster's confirmation: %s", why.msg);
-	else
-		return rfs_err_set(
-		        err, rc,
-		        "%s. To leave anyway, and keep a copy of the data: raftctl leave --force",
-		        why.msg);
+	} else {
+		if (is_unmounted)
+			(void)h->runner->start(h, HOST_MOUNT, &ignored);
+		return host_check_interrupt(err) != 0 ? err->code : refuse_to_leave(&why, err);
+	}
 	h->state = rc == 0 ? HOST_REMOVED : HOST_ABANDONED;
 	return host_save(h, err);
 }
 
+static int ask_user(const struct host *h, struct rfs_err *err)
+{
+	char answer[16] = "";
+
+	if (!isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO) || host_option(h, "yes") != NULL ||
+	    host_option(h, "force") != NULL)
+		return 0;
+	(void)fputs("Leave the cluster? [y/N] ", stdout);
+	(void)fflush(stdout);
+	if (ctl_read(h->ctl, STDIN_FILENO, answer, sizeof(answer) - 1) > 0 &&
+	    (strcasecmp(answer, "y\n") == 0 || strcasecmp(answer, "yes\n") == 0))
+		return 0;
+	return rfs_err_set(err, -ECANCELED, "nothing was changed");
+}
+
+/* Fail like a real run, as far as that is known before the request to the cluster. */
+static int end_dry_run(const struct host *h, struct rfs_err *err)
+{
+	struct rfs_err why = {0};
+	struct host_view view;
+
+	if (h->state == HOST_READY && host_has_node(h) && host_option(h, "force") == NULL &&
+	    check_removal(h, &view, &why) != 0 && why.code != RFS_EIDENTITY)
+		return refuse_to_leave(&why, err);
+	host_print_step("nothing was changed, because of --dry-run");
+	return 0;
+}
+
 static int leave_cluster(struct host *h, struct rfs_err *err)
 {
+	bool disturbs_programs;
+
 	if (host_open(h, err) != 0)
+		return err->code;
+	disturbs_programs = h->state == HOST_READY && leave_print_effects(h);
+	if (host_option(h, "dry-run") != NULL)
+		return end_dry_run(h, err);
+	if (host_check_interrupt(err) != 0 || (disturbs_programs && ask_user(h, err) != 0))
 		return err->code;
 	if ((h->state == HOST_READY || h->state == HOST_UNFINISHED) && begin_leaving(h, err) != 0)
 		return err->code;
@@ -110,14 +174,21 @@ static int leave_run(struct ctl *ctl)
 
 static const struct ctl_option options[] = {
         {"force", NULL, "leave even if the cluster cannot remove this host"},
+        {"dry-run", NULL, "only say what would break"},
+        {"yes", NULL, "do not ask, even if programs use this host"},
         {0},
 };
 
 static const char details[] =
+        "  raftctl leave --dry-run\n"
         "  raftctl leave\n"
         "\n"
         "Undoes 'raftctl init' or 'raftctl join': the cluster removes this host, the mount and\n"
         "the node stop, and this host's data and keys are deleted.\n"
+        "\n"
+        "First it says what will break: how many failures the cluster then survives, which\n"
+        "programs use the mount, their locks and owned files, clients of etcd's API, and\n"
+        "backups. If programs use this host, it asks, but only on a terminal.\n"
         "\n"
         "--force is needed on the last node, if the cluster does not answer, and if the other\n"
         "nodes would have no majority. The data and the keys are then renamed to *.left-TIME\n"

@@ -20,7 +20,7 @@ static int check_other_nodes(const struct host *h, struct rfs_err *err)
 	if (view.is_refused)
 		return rfs_err_set(
 		        err, RFS_EIDENTITY,
-		        "the other nodes refuse this host. Type 'raftctl leave', and join again");
+		        "the other nodes refuse this host. To find out why, type: raftctl doctor");
 	if (!host_others_have_quorum(&view))
 		return rfs_err_set(err, RFS_ENOQUORUM,
 		                   "nothing was changed, because the other nodes have no majority "

@@ -5,7 +5,8 @@
 #include <errno.h>
 #include <unistd.h>
 #include "../admin/admin.h"
-#include "../core/survey.h"
+#include "../core/node_names.h"
+#include "../core/verdict.h"
 
 #define GRACE_MS 2000u /* a node that answers this much later than the first one counts as down */
 
@@ -21,6 +22,11 @@ struct ctl *host_connect(const struct host *h, struct rfs_err *err)
 		return client;
 	ctl_free_second(h->ctl, client);
 	return NULL;
+}
+
+const struct survey *host_survey(struct ctl *client)
+{
+	return ctl_survey(client, client->timeout_ms, GRACE_MS);
 }
 
 static bool is_refused_by_others(const struct survey *s, raft_id id)
@@ -46,7 +52,7 @@ static void view_members(const struct survey *s, const struct wire_status *st, r
 		if (m->id == id) {
 			view->is_member = true;
 			view->is_voter = !m->learner;
-			view->receives_snapshot = m->snapshot && m->up;
+			view->is_up = m->up && st->leader_id == st->node_id;
 		} else if (!m->learner) {
 			view->other_voters++;
 			view->other_voters_up += survey_answer_of(s, m->id) != NULL;
@@ -65,7 +71,7 @@ int host_view_node(const struct host *h, raft_id id, struct host_view *view, str
 	*view = (struct host_view){0};
 	if (client == NULL)
 		return err->code;
-	s = ctl_survey(client, client->timeout_ms, GRACE_MS);
+	s = host_survey(client);
 	survey_get_leader(s, &leader);
 	node = survey_answer_of(s, id);
 	leading = leader.known ? survey_answer_of(s, leader.id) : NULL;
@@ -74,10 +80,37 @@ int host_view_node(const struct host *h, raft_id id, struct host_view *view, str
 	view->is_refused = is_refused_by_others(s, id);
 	view->answers = node != NULL;
 	view->applied = node != NULL ? node->status.applied : 0;
+	view->progress = catch_up_of(s, id);
 	if (members != NULL)
 		view_members(s, members, id, view);
 	ctl_free_second(h->ctl, client);
 	return host_check_interrupt(err);
+}
+
+int host_find_node(const struct host *h, const char *text, raft_id *id, struct rfs_err *err)
+{
+	struct ctl *client = host_connect(h, err);
+	int rc;
+
+	if (client == NULL)
+		return err->code;
+	rc = ctl_find_node(host_survey(client), text, id, err);
+	ctl_free_second(h->ctl, client);
+	return rc;
+}
+
+void host_print_verdict(const struct host *h)
+{
+	struct rfs_err ignored = {0};
+	struct ctl *client = host_connect(h, &ignored);
+	struct verdict v;
+
+	if (client == NULL)
+		return;
+	verdict_begin(&v, host_survey(client));
+	verdict_print(&v);
+	verdict_end(&v);
+	ctl_free_second(h->ctl, client);
 }
 
 bool host_others_have_quorum(const struct host_view *view)

@@ -2,6 +2,7 @@
 #ifndef RFS_RAFTCTL_HOST_HOST_CLUSTER_H
 #define RFS_RAFTCTL_HOST_HOST_CLUSTER_H
 
+#include "../core/catch_up.h"
 #include "host.h"
 
 /* What the nodes report about one node and the other members. */
@@ -12,14 +13,21 @@ struct host_view {
 	bool is_member;
 	bool is_voter;
 	bool is_settled; /* no change of the members is in progress */
-	bool receives_snapshot;
+	bool is_up;      /* the leader is in contact with the node */
+	struct catch_up progress;
 	uint64_t applied, leader_commit;
 	unsigned other_voters, other_voters_up;
 };
 
 /* Create a client with this host's certificate. Free it with ctl_free_second(). NULL: error. */
 struct ctl *host_connect(const struct host *h, struct rfs_err *err);
+/* Ask all nodes for their status. The result belongs to `client`. */
+const struct survey *host_survey(struct ctl *client);
 int host_view_node(const struct host *h, raft_id id, struct host_view *view, struct rfs_err *err);
+/* Find the member that `text` names. Errors: those of ctl_find_node(). */
+int host_find_node(const struct host *h, const char *text, raft_id *id, struct rfs_err *err);
+/* Print the warnings about the nodes, and how many failures the cluster survives. */
+void host_print_verdict(const struct host *h);
 /* Whether the other voters that answer are a majority, even while the node is stopped. */
 bool host_others_have_quorum(const struct host_view *view);
 /* Send a request about node `id` to the leader. Removing a node that is no member succeeds. */

@@ -234,6 +234,8 @@ static int finish_setup(struct attempt *a, struct rfs_err *err)
 	}
 	host_unlock();
 	host_print_page(h);
+	if (a->setup->add_node != NULL && host_has_node(h))
+		host_print_verdict(h);
 	host_print_step("ready: %s is the directory of cluster %s", h->mount, h->cluster);
 	explain_foreign_top(h);
 	if (host_has_node(h))

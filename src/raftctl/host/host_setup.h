@@ -14,7 +14,7 @@ struct host_setup {
 	/* Runs before the node starts. */
 	int (*create_data)(const struct host *h, struct rfs_err *err);
 	/* Runs when the node and the mount have started. */
-	int (*add_node)(const struct host *h, void *ctx, struct rfs_err *err);
+	int (*add_node)(struct host *h, void *ctx, struct rfs_err *err);
 	void *ctx;
 	bool is_empty; /* the setup creates a cluster without files */
 };

@@ -64,28 +64,40 @@ int host_start(const struct host *h, enum host_program program, struct rfs_err *
 	return 0;
 }
 
-int host_wait_for_vote(const struct host *h, struct rfs_err *err)
+/* Returns 0 when the node has applied what was committed when it became a voter. */
+static int follow_catching_up(const struct host *h, struct catch_up_display *display,
+                              struct host_view *view, struct rfs_err *err)
 {
 	uint64_t deadline_ms = step_deadline_ms(h), applied = 0, goal = 0;
-	struct host_view view;
 
 	do {
-		if (host_view_node(h, h->id, &view, err) != 0)
+		if (host_view_node(h, h->id, view, err) != 0)
 			return err->code;
-		if (goal == 0 && view.has_leader && view.is_voter && view.is_settled)
-			goal = view.leader_commit;
-		if (goal != 0 && view.applied >= goal) {
-			host_print_step("node %llu votes; voters in the cluster: %u", ull(h->id),
-			                view.other_voters + 1);
+		if (goal == 0 && view->has_leader && view->is_voter && view->is_settled)
+			goal = view->leader_commit;
+		if (goal != 0 && view->applied >= goal)
 			return 0;
-		}
-		if (view.receives_snapshot || view.applied > applied) {
-			applied = view.applied;
+		if (view->progress.is_snapshot || view->applied > applied) {
+			applied = view->applied;
 			deadline_ms = step_deadline_ms(h);
 		}
+		catch_up_show(display, h->id, &view->progress);
 	} while (pause_step(h, HOST_NODE, deadline_ms, err) == 0);
-	if (err->code != RFS_ENOQUORUM)
-		return err->code;
+	return err->code;
+}
+
+int host_wait_for_vote(const struct host *h, struct rfs_err *err)
+{
+	struct catch_up_display display = {0};
+	struct host_view view;
+	int rc = follow_catching_up(h, &display, &view, err);
+
+	catch_up_hide(&display);
+	if (rc == 0)
+		host_print_step("node %llu votes; voters in the cluster: %u", ull(h->id),
+		                view.other_voters + 1);
+	if (rc != RFS_ENOQUORUM)
+		return rc;
 	return rfs_err_set(err, RFS_ENOQUORUM,
 	                   "node %llu receives no data from a leader. Check that the other "
 	                   "nodes run, and that no firewall blocks their connections to %s",

@@ -21,6 +21,7 @@ static void print_status_text(const struct monitor *m)
 	monitor_time(m->p99_us[0], p99, sizeof(p99));
 	buf_printf(&text, "writes %.0f/s, reads %.0f/s, duration of changes: p50 %s, p99 %s\n",
 	           m->writes[0], m->reads[0], p50, p99);
+	monitor_put_verdict(m, &text);
 	(void)fwrite(text.data, 1, text.len, stdout);
 	buf_free(&text);
 }

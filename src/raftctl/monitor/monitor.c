@@ -229,10 +229,11 @@ void monitor_put_table(const struct monitor *m, struct buf *out)
 	struct buf cells = {0};
 
 	buf_printf(&cells, "id\taddress\trole\tterm\tlast\tcommit\tapplied\tlag\tdisk\tconn\t"
-	                   "sessions\tinodes\tuptime\tversion\n");
+	                   "sessions\tinodes\tuptime\tversion\thost\n");
 	for (size_t i = 0; i < m->n; i++) {
 		const struct survey_node *n = m->nodes[i];
 		const struct wire_status *st = &n->status;
+		const char *name = survey_name_of(m->now, n->at.id);
 
 		buf_printf(&cells, "%" PRIu64 "\t%s\t", n->at.id, ctl_node_address(n));
 		if (!n->reachable) {
@@ -244,17 +245,31 @@ void monitor_put_table(const struct monitor *m, struct buf *out)
 		           st->role, st->term, st->last, st->commit, st->applied,
 		           growth(m->commit, st->applied));
 		put_bytes(&cells, st->log_bytes + st->store_bytes);
-		buf_printf(&cells, "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "s\t%s\n",
+		buf_printf(&cells, "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "\t%" PRIu64 "s\t%s\t",
 		           st->clients, st->sessions, st->inodes, st->uptime_ms / 1000,
 		           st->version);
+		text_put_escaped(&cells, name, strlen(name));
+		buf_printf(&cells, "%s\n", name[0] == '\0' ? "-" : "");
 	}
 	ctl_put_table(out, (const char *)cells.data);
 	buf_free(&cells);
 }
 
+void monitor_put_verdict(const struct monitor *m, struct buf *out)
+{
+	struct verdict v;
+
+	if (m->now == NULL)
+		return;
+	verdict_begin(&v, m->now);
+	verdict_put_text(&v, out);
+	verdict_end(&v);
+}
+
 void monitor_print_json(const struct monitor *m)
 {
-	json_t *nodes = json_array();
+	json_t *nodes = json_array(), *all;
+	struct verdict v;
 
 	for (size_t i = 0; i < m->n; i++) {
 		const struct survey_node *n = m->nodes[i];
@@ -270,9 +285,13 @@ void monitor_print_json(const struct monitor *m)
 			                     (json_int_t)st->clients));
 		(void)json_array_append_new(nodes, o);
 	}
-	ctl_json_print(json_pack(
-	        "{s:s, s:o, s:I, s:o, s:f, s:f, s:I, s:I}", "cluster", m->cluster, "leader",
-	        ctl_json_id(m->leader), "term", (json_int_t)m->term, "nodes", nodes,
-	        "writes_per_second", m->writes[0], "reads_per_second", m->reads[0], "change_p50_us",
-	        (json_int_t)m->p50_us[0], "change_p99_us", (json_int_t)m->p99_us[0]));
+	all = json_pack("{s:s, s:o, s:I, s:o, s:f, s:f, s:I, s:I}", "cluster", m->cluster, "leader",
+	                ctl_json_id(m->leader), "term", (json_int_t)m->term, "nodes", nodes,
+	                "writes_per_second", m->writes[0], "reads_per_second", m->reads[0],
+	                "change_p50_us", (json_int_t)m->p50_us[0], "change_p99_us",
+	                (json_int_t)m->p99_us[0]);
+	verdict_begin(&v, m->now);
+	verdict_put_json(&v, all);
+	verdict_end(&v);
+	ctl_json_print(all);
 }

@@ -4,7 +4,7 @@
 #define RFS_RAFTCTL_MONITOR_MONITOR_H
 
 #include "../core/ctl.h"
-#include "../core/survey.h"
+#include "../core/verdict.h"
 
 #define MONITOR_SAMPLES     512u
 #define MONITOR_EVENTS      200u
@@ -41,6 +41,8 @@ void monitor_add_event(struct monitor *m, const char *fmt, ...)
 
 /* Append a table with a line for each node, after a line with the names of the columns. */
 void monitor_put_table(const struct monitor *m, struct buf *out);
+/* Append the lines of verdict_put_text(), or nothing before the first answers. */
+void monitor_put_verdict(const struct monitor *m, struct buf *out);
 /* Format microseconds as "250us", "1.2ms" or "-". */
 void monitor_time(double us, char *out, size_t size);
 void monitor_print_json(const struct monitor *m);

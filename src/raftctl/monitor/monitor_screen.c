@@ -67,6 +67,8 @@ static short colour_of(const struct survey_node *n)
 {
 	if (!n->reachable)
 		return COLOUR_BAD;
+	if (tolerance_health_of(n->survey, n->at.id) != NODE_WORKS)
+		return COLOUR_WARN;
 	if (strcmp(n->status.role, "leader") == 0)
 		return COLOUR_GOOD;
 	return strcmp(n->status.role, "follower") == 0 ? COLOUR_NONE : COLOUR_WARN;
@@ -88,6 +90,20 @@ static int draw_nodes(const struct screen *sc, int y)
 		          line);
 	}
 	buf_free(&table);
+	return y;
+}
+
+/* Draw the warnings and the tolerance. Returns the next free line. */
+static int draw_verdict(const struct screen *sc, int y)
+{
+	struct buf text = {0};
+	char *rest, *line;
+
+	monitor_put_verdict(sc->m, &text);
+	rest = (char *)text.data;
+	while ((line = strsep(&rest, "\n")) != NULL && line[0] != '\0')
+		draw_line(y++, A_NORMAL, rest[0] != '\0' ? COLOUR_WARN : COLOUR_NONE, " %s", line);
+	buf_free(&text);
 	return y;
 }
 
@@ -143,7 +159,7 @@ static void draw_screen(const struct screen *sc)
 	int y;
 
 	draw_title(sc);
-	y = draw_nodes(sc, 1);
+	y = draw_verdict(sc, draw_nodes(sc, 1));
 	draw_line(y++, A_NORMAL, COLOUR_NONE, " ");
 	(void)snprintf(text, sizeof(text), "%.0f", m->writes[0]);
 	draw_chart(sc, y++, "writes/s", text, m->writes);

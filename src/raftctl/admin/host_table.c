@@ -1,0 +1,167 @@
+/* Formats the hosts of the cluster with their nodes and mounts. */
+#include "host_table.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include "../../base/log.h"
+#include "../../base/mem.h"
+#include "../core/output.h"
+
+#define NODE_ROWS_MAX  3u  /* mounts in the rows of one node */
+#define OTHER_ROWS_MAX 12u /* all further mounts */
+
+struct table {
+	const struct mount_list *mounts;
+	bool *is_shown; /* for each mount */
+	struct buf cells;
+};
+
+static void put_cell(struct buf *cells, const char *text)
+{
+	text_put_escaped(cells, text, strlen(text));
+	buf_printf(cells, "%s\t", text[0] == '\0' ? "-" : "");
+}
+
+static void put_duration(struct buf *out, uint64_t ms)
+{
+	const uint64_t s = ms / 1000;
+
+	if (s < 120)
+		buf_printf(out, "%llu s", ull(s));
+	else if (s < 7200)
+		buf_printf(out, "%llu min", ull(s / 60));
+	else
+		buf_printf(out, "%llu h", ull(s / 3600));
+}
+
+static void put_state(struct buf *out, const struct wire_mount *m)
+{
+	const char *fallback =
+	        m->fallback == WIRE_FALLBACK_COPY ? "its saved copy" : "its host's node";
+
+	buf_printf(out, "%s", mount_state_name(m));
+	switch ((enum wire_mount_state)m->state) {
+	case WIRE_MOUNT_OK: return;
+	case WIRE_MOUNT_STALE: buf_printf(out, ": reads come from %s", fallback); return;
+	case WIRE_MOUNT_NO_LEADER: buf_printf(out, ": calls wait or fail"); return;
+	case WIRE_MOUNT_UNMOUNTED:
+	case WIRE_MOUNT_LOST:
+		buf_printf(out, ": last seen ");
+		put_duration(out, m->silent_ms);
+		buf_printf(out, " ago");
+		if (m->state == WIRE_MOUNT_LOST && m->fallback != WIRE_FALLBACK_NONE)
+			buf_printf(out, "; dead, or stale reads come from %s", fallback);
+		return;
+	case WIRE_MOUNT_UNKNOWN:
+		buf_printf(out, ": no report for at least ");
+		put_duration(out, m->silent_ms);
+		return;
+	}
+}
+
+static bool is_same_place(const struct wire_mount *a, const struct wire_mount *b)
+{
+	return strcmp(a->host, b->host) == 0 && strcmp(a->mount_point, b->mount_point) == 0;
+}
+
+/* `node`: the id of the node on the mount's host; 0: none. */
+static void put_mount_row(struct table *t, size_t i, raft_id node)
+{
+	const struct wire_mount *m = &t->mounts->at[i];
+
+	t->is_shown[i] = true;
+	if ((i > 0 && is_same_place(m, m - 1)) ||
+	    (i + 1 < t->mounts->n && is_same_place(m, m + 1))) {
+		text_put_escaped(&t->cells, m->hostname, strlen(m->hostname));
+		buf_printf(&t->cells, " as "); /* several machines share a certificate */
+	}
+	put_cell(&t->cells, m->host);
+	if (node != 0)
+		buf_printf(&t->cells, "%llu\t", ull(node));
+	else
+		put_cell(&t->cells, "");
+	put_cell(&t->cells, m->mount_point);
+	put_cell(&t->cells, m->version);
+	put_state(&t->cells, m);
+	buf_printf(&t->cells, "\n");
+}
+
+static void put_node_rows(struct table *t, raft_id id, const char *name, size_t rows_max)
+{
+	size_t rows = 0;
+
+	for (size_t i = 0; i < t->mounts->n && rows < rows_max; i++) {
+		if (!t->is_shown[i] && strcmp(t->mounts->at[i].host, name) == 0) {
+			put_mount_row(t, i, id);
+			rows++;
+		}
+	}
+	if (rows == 0 && name[0] != '\0') {
+		put_cell(&t->cells, name);
+		buf_printf(&t->cells, "%llu\t-\t-\t-\n", ull(id));
+	}
+}
+
+/* Put rows for the remaining mounts that are ok, or for those that are not. Returns how many of them
+ * did not fit into *rows_left. */
+static size_t put_other_rows(struct table *t, bool is_ok, size_t *rows_left)
+{
+	size_t omitted = 0;
+
+	for (size_t i = 0; i < t->mounts->n; i++) {
+		if (t->is_shown[i] || (t->mounts->at[i].state == WIRE_MOUNT_OK) != is_ok)
+			continue;
+		if (*rows_left == 0) {
+			omitted++;
+			continue;
+		}
+		put_mount_row(t, i, 0);
+		(*rows_left)--;
+	}
+	return omitted;
+}
+
+void host_table_put(const struct survey *s, const struct mount_list *mounts, bool shows_all,
+                    struct buf *out)
+{
+	struct table t = {.mounts = mounts, .is_shown = mem_zalloc((mounts->n + 1) * sizeof(bool))};
+	const struct survey_node *nodes[SURVEY_NODES_MAX];
+	size_t n = ctl_sort_nodes(s, nodes), rows_left = shows_all ? SIZE_MAX : OTHER_ROWS_MAX;
+	size_t header_len, not_ok, ok;
+
+	buf_printf(&t.cells, "host\tnode\tmount\tversion\tstate of the mount\n");
+	header_len = t.cells.len;
+	for (size_t i = 0; i < n; i++)
+		put_node_rows(&t, nodes[i]->at.id, survey_name_of(s, nodes[i]->at.id),
+		              shows_all ? SIZE_MAX : NODE_ROWS_MAX);
+	not_ok = put_other_rows(&t, false, &rows_left);
+	ok = put_other_rows(&t, true, &rows_left);
+	if (t.cells.len > header_len)
+		ctl_put_table(out, (const char *)t.cells.data);
+	if (not_ok + ok > 0)
+		buf_printf(out,
+		           "and %zu more mount%s, %zu of them ok; 'raftctl status --mounts' lists "
+		           "all\n",
+		           not_ok + ok, not_ok + ok == 1 ? "" : "s", ok);
+	buf_free(&t.cells);
+	free(t.is_shown);
+}
+
+void host_table_judge_mounts(const struct survey *s, const struct mount_list *mounts,
+                             struct verdict *v)
+{
+	const struct wire_status *newest = ctl_newest_status(s);
+	struct buf text = {0};
+	size_t faulty = 0;
+
+	/* Mounts of older releases do not report, which is no fault during an upgrade. */
+	for (size_t i = 0; i < mounts->n; i++)
+		faulty += mounts->at[i].state != WIRE_MOUNT_OK &&
+		          (mounts->at[i].state != WIRE_MOUNT_UNKNOWN ||
+		           newest->protocol_version >= FS_VERSION_0_2);
+	if (faulty == 0)
+		return;
+	buf_printf(&text, "%zu of %zu mounts %s not ok", faulty, mounts->n,
+	           faulty == 1 ? "is" : "are");
+	verdict_add_fault(v, &text);
+}

@@ -1,0 +1,163 @@
+/* Asks the nodes for their lists of mounts, and merges them. */
+#include "mount_list.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include "../../base/fields.h"
+#include "../../base/mem.h"
+#include "../core/output.h"
+
+#define ANSWER_MS 2000u
+
+bool mount_is_running(const struct wire_mount *m)
+{
+	return m->state == WIRE_MOUNT_OK || m->state == WIRE_MOUNT_STALE ||
+	       m->state == WIRE_MOUNT_NO_LEADER;
+}
+
+const char *mount_state_name(const struct wire_mount *m)
+{
+	switch ((enum wire_mount_state)m->state) {
+	case WIRE_MOUNT_OK: return "ok";
+	case WIRE_MOUNT_STALE: return "stale";
+	case WIRE_MOUNT_NO_LEADER: return "no leader";
+	case WIRE_MOUNT_UNMOUNTED: return "unmounted";
+	case WIRE_MOUNT_LOST: return "lost";
+	case WIRE_MOUNT_UNKNOWN: break;
+	}
+	return "unknown";
+}
+
+/* ---- merging ---- */
+
+static int compare_places(const struct wire_mount *a, const struct wire_mount *b)
+{
+	int order = strcmp(a->host, b->host);
+
+	order = order != 0 ? order : strcmp(a->mount_point, b->mount_point);
+	return order != 0 ? order : strcmp(a->hostname, b->hostname);
+}
+
+/* Of several entries for one mount, the lowest rank counts. */
+static uint64_t rank_of(const struct wire_mount *m)
+{
+	if (m->state == WIRE_MOUNT_UNKNOWN) /* the node that has been running longest knows most */
+		return UINT64_MAX - m->silent_ms;
+	/* One node may have lost its connection just after a report that the others have too. */
+	return m->silent_ms + (m->state == WIRE_MOUNT_LOST ? WIRE_MOUNT_REPORT_MS : 0);
+}
+
+static int compare_entries(const void *a, const void *b)
+{
+	const int order = compare_places(a, b);
+
+	return order != 0 ? order : (rank_of(a) > rank_of(b)) - (rank_of(a) < rank_of(b));
+}
+
+static void drop_older_entries(struct mount_list *list)
+{
+	size_t kept = 0;
+
+	if (list->n > 0)
+		qsort(list->at, list->n, sizeof(*list->at), compare_entries);
+	for (size_t i = 0; i < list->n; i++)
+		if (kept == 0 || compare_places(&list->at[kept - 1], &list->at[i]) != 0)
+			list->at[kept++] = list->at[i];
+	list->n = kept;
+}
+
+/* An entry below level 2 only explains why its host has no better entry. */
+static int level_of(const struct wire_mount *m)
+{
+	return m->state == WIRE_MOUNT_UNKNOWN ? 0 : m->state == WIRE_MOUNT_UNMOUNTED ? 1 : 2;
+}
+
+void mount_list_merge(struct mount_list *list, bool has_roster)
+{
+	size_t kept = 0, end;
+
+	drop_older_entries(list);
+	for (size_t first = 0; first < list->n; first = end) {
+		int level = has_roster ? 0 : 2;
+
+		for (end = first;
+		     end < list->n && strcmp(list->at[end].host, list->at[first].host) == 0; end++)
+			level = level_of(&list->at[end]) > level ? level_of(&list->at[end]) : level;
+		for (size_t i = first; i < end; i++)
+			if (level_of(&list->at[i]) == level)
+				list->at[kept++] = list->at[i];
+	}
+	list->n = kept;
+}
+
+/* ---- asking ---- */
+
+struct fetch {
+	struct mount_list *list;
+	struct buf answer; /* of one node at a time */
+	size_t pending;
+};
+
+static void on_answer(void *ctx, int code, const char *text)
+{
+	struct fetch *f = ctx;
+	struct mount_list *list = f->list;
+	struct reader r = reader_of(f->answer.data, f->answer.len);
+	struct wire_mount m;
+
+	(void)text;
+	while (code == 0 && fields_next_item(&r, &wire_mount_fields, &m)) {
+		list->at = mem_grow(list->at, &list->cap, list->n + 1, sizeof(m));
+		list->at[list->n++] = m;
+	}
+	list->is_known |= code == 0 && !r.bad;
+	buf_clear(&f->answer);
+	f->pending--;
+}
+
+void mount_list_fetch(struct ctl *ctl, const struct survey *s, struct mount_list *list)
+{
+	struct fetch f = {.list = list};
+	bool has_roster = false;
+
+	*list = (struct mount_list){0};
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+		if (!n->reachable || n->hidden || !n->status.lists_mounts)
+			continue;
+		has_roster |= n->status.members[0].name[0] != '\0';
+		f.pending++;
+		client_list_mounts(ctl->client, &n->at, ANSWER_MS, &f.answer, on_answer, &f);
+	}
+	while (f.pending > 0)
+		ctl_turn(ctl, ANSWER_MS);
+	buf_free(&f.answer);
+	mount_list_merge(list, has_roster);
+}
+
+/* ---- as JSON ---- */
+
+json_t *mount_list_json(const struct mount_list *list)
+{
+	json_t *array = list->is_known ? json_array() : json_null();
+
+	for (size_t i = 0; list->is_known && i < list->n; i++) {
+		const struct wire_mount *m = &list->at[i];
+		json_t *o = json_object();
+
+		ctl_json_set_text(o, "host", m->host);
+		ctl_json_set_text(o, "hostname", m->hostname);
+		ctl_json_set_text(o, "mount_point", m->mount_point);
+		ctl_json_set_text(o, "state", mount_state_name(m));
+		ctl_json_set_text(o, "fallback",
+		                  m->fallback == WIRE_FALLBACK_COPY   ? "saved copy"
+		                  : m->fallback == WIRE_FALLBACK_NODE ? "local node"
+		                                                      : "");
+		ctl_json_set_text(o, "version", m->version);
+		(void)json_object_set_new(o, "last_seen_ms",
+		                          m->state != WIRE_MOUNT_UNKNOWN
+		                                  ? json_integer((json_int_t)m->silent_ms)
+		                                  : json_null());
+		(void)json_array_append_new(array, o);
+	}
+	return array;
+}

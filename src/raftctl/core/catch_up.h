@@ -1,0 +1,27 @@
+/* How far a node has come that receives the data of the cluster. */
+#ifndef RFS_RAFTCTL_CORE_CATCH_UP_H
+#define RFS_RAFTCTL_CORE_CATCH_UP_H
+
+#include "../../client/survey.h"
+
+#define CATCH_UP_TEXT_BYTES 128
+
+struct catch_up {
+	bool is_snapshot;     /* the numbers count its bytes; otherwise they count log entries */
+	uint64_t done, total; /* total 0: not known. The size of a snapshot is an estimate. */
+};
+
+struct catch_up catch_up_of(const struct survey *s, raft_id id);
+/* Write a text such as "received 120.0 MiB of about 800.0 MiB (15 %)". Returns `out`. */
+const char *catch_up_describe(const struct catch_up *c, char out[CATCH_UP_TEXT_BYTES]);
+
+/* Shows the progress on standard error while a command waits. A terminal gets one line that changes.
+ * A file or pipe gets a new line every few seconds. A short wait shows nothing. Begin with zeros. */
+struct catch_up_display {
+	uint64_t next_ms;
+	bool has_line; /* on the terminal */
+};
+void catch_up_show(struct catch_up_display *d, raft_id id, const struct catch_up *c);
+void catch_up_hide(struct catch_up_display *d); /* call this before other output */
+
+#endif

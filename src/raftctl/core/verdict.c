@@ -1,0 +1,107 @@
+/* Collects the warnings about a cluster, and formats them with its tolerance. */
+#include "verdict.h"
+
+#include "catch_up.h"
+#include "node_names.h"
+
+void verdict_add_fault(struct verdict *v, struct buf *text)
+{
+	(void)json_array_append_new(v->warnings, json_stringn((char *)text->data, text->len));
+	v->needs_doctor = true;
+	buf_free(text);
+}
+
+/* Returns what is wrong with the member, or NULL. */
+static const char *fault_of(const struct survey *s, raft_id id)
+{
+	switch (tolerance_health_of(s, id)) {
+	case NODE_DOWN: return "is down";
+	case NODE_CUT_OFF: return "runs, but has no contact with the leader";
+	case NODE_DISK_HANGS: return "has a disk that hangs";
+	case NODE_DISK_FULL: return "has a full disk";
+	case NODE_CATCHING_UP: return "is catching up";
+	case NODE_WORKS: break;
+	}
+	return survey_answer_of(s, id) == NULL ? "works, but does not answer this host" : NULL;
+}
+
+static void judge_member(struct verdict *v, const struct survey *s, const struct wire_member *m)
+{
+	const char *fault = fault_of(s, m->id);
+	const struct catch_up progress = catch_up_of(s, m->id);
+	char how_far[CATCH_UP_TEXT_BYTES];
+	struct buf text = {0};
+
+	if (fault == NULL)
+		return;
+	ctl_put_node(&text, s, m->id);
+	buf_printf(&text, "%s %s", m->learner ? ", a learner," : "", fault);
+	if (tolerance_health_of(s, m->id) == NODE_CATCHING_UP)
+		buf_printf(&text, ": %s", catch_up_describe(&progress, how_far));
+	verdict_add_fault(v, &text);
+}
+
+bool verdict_has_two_voters(const struct survey *s)
+{
+	const struct wire_status *st = tolerance_members(s);
+	unsigned voters = 0;
+
+	for (size_t i = 0; st != NULL && i < st->n_members; i++) {
+		const struct wire_member *m = &st->members[i];
+
+		voters += m->learner ? m->promote : !m->only_old;
+	}
+	return voters == 2;
+}
+
+void verdict_begin(struct verdict *v, const struct survey *s)
+{
+	const struct wire_status *st = tolerance_members(s);
+
+	*v = (struct verdict){.tolerance = tolerance_of_survey(s), .warnings = json_array()};
+	v->needs_doctor = !v->tolerance.takes_writes;
+	for (size_t i = 0; st != NULL && i < st->n_members; i++)
+		judge_member(v, s, &st->members[i]);
+	if (verdict_has_two_voters(s))
+		(void)json_array_append_new(v->warnings, json_string(TOLERANCE_TWO_VOTERS));
+}
+
+void verdict_end(struct verdict *v)
+{
+	json_decref(v->warnings);
+}
+
+void verdict_put_text(const struct verdict *v, struct buf *out)
+{
+	for (size_t i = 0; i < json_array_size(v->warnings); i++)
+		buf_printf(out, "warning: %s\n", json_string_value(json_array_get(v->warnings, i)));
+	if (v->needs_doctor)
+		buf_printf(out, "to find the cause and what to do, type on the host concerned: "
+		                "raftctl doctor\n");
+	tolerance_describe(&v->tolerance, out);
+	buf_printf(out, "\n");
+}
+
+void verdict_print(const struct verdict *v)
+{
+	struct buf text = {0};
+
+	verdict_put_text(v, &text);
+	(void)fwrite(text.data, 1, text.len, stdout);
+	buf_free(&text);
+}
+
+void verdict_put_json(const struct verdict *v, json_t *object)
+{
+	const struct tolerance *t = &v->tolerance;
+	struct buf text = {0};
+
+	tolerance_describe(t, &text);
+	(void)json_object_update_new(
+	        object, json_pack("{s:o, s:b, s:i, s:i, s:s, s:O}", "survives_failures",
+	                          t->takes_writes ? json_integer(t->failures) : json_null(),
+	                          "takes_writes", t->takes_writes, "voters", (int)t->voters,
+	                          "working_voters", (int)t->working, "verdict",
+	                          (const char *)text.data, "warnings", v->warnings));
+	buf_free(&text);
+}

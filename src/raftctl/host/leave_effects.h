@@ -1,0 +1,11 @@
+/* What stops working when this host leaves its cluster. */
+#ifndef RFS_RAFTCTL_HOST_LEAVE_EFFECTS_H
+#define RFS_RAFTCTL_HOST_LEAVE_EFFECTS_H
+
+#include "host.h"
+
+/* Print the effects, as far as they can be found out; changes nothing. Returns whether a program would
+ * lose the mount or its connection. */
+bool leave_print_effects(const struct host *h);
+
+#endif

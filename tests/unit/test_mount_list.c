@@ -1,0 +1,181 @@
+/* Tests the way of the mounts' reports: the tables of nodes, how raftctl merges them, and their text. */
+#include <check.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../src/base/fields.h"
+#include "../../src/base/mem.h"
+#include "../../src/raftctl/admin/host_table.h"
+#include "../../src/replica/mount_table.h"
+
+static struct mount_table *nodes[2];
+static struct roster roster;
+static struct mount_list list;
+static struct buf text;
+static char conns[2 * MOUNT_TABLE_MAX]; /* their addresses stand for connections */
+
+static void setup(void)
+{
+	nodes[0] = mount_table_new(0);
+	nodes[1] = mount_table_new(0);
+}
+
+static void teardown(void)
+{
+	mount_table_free(nodes[0]);
+	mount_table_free(nodes[1]);
+	roster_free(&roster);
+	free(list.at);
+	list = (struct mount_list){0};
+	buf_free(&text);
+}
+
+static bool report(size_t node, size_t conn, const char *host, const char *mount_point,
+                   enum wire_mount_state state, uint64_t now_ms)
+{
+	struct wire_mount m = {.state = state, .host = "forged", .silent_ms = 999999};
+
+	(void)snprintf(m.mount_point, sizeof(m.mount_point), "%s", mount_point);
+	return mount_table_take_report(nodes[node], &conns[conn], host, &m, now_ms);
+}
+
+static bool report_numbered(size_t conn, size_t host)
+{
+	char name[32], mount_point[32];
+
+	(void)snprintf(name, sizeof(name), "host%zu", host);
+	(void)snprintf(mount_point, sizeof(mount_point), "/mnt/%zu", conn);
+	return report(0, conn, name, mount_point, WIRE_MOUNT_OK, 0);
+}
+
+/* Do what `raftctl status` does, and return the number of mounts. */
+static size_t fetch(const char *only_host, uint64_t now_ms)
+{
+	static const struct survey no_nodes;
+	struct buf bytes = {0};
+	struct wire_mount m;
+	struct reader r;
+
+	for (size_t i = 0; i < 2; i++)
+		mount_table_put_list(nodes[i], roster.n_hosts > 0 ? &roster : NULL, only_host,
+		                     now_ms, &bytes);
+	r = reader_of(bytes.data, bytes.len);
+	for (list.n = 0; fields_next_item(&r, &wire_mount_fields, &m); list.at[list.n++] = m)
+		list.at = mem_grow(list.at, &list.cap, list.n + 1, sizeof(m));
+	buf_free(&bytes);
+	mount_list_merge(&list, roster.n_hosts > 0);
+	buf_clear(&text);
+	host_table_put(&no_nodes, &list, false, &text);
+	buf_put_u8(&text, 0);
+	return list.n;
+}
+
+static const char *only_state(uint64_t now_ms)
+{
+	ck_assert_uint_eq(fetch(NULL, now_ms), 1);
+	return mount_state_name(&list.at[0]);
+}
+
+#define assert_shown(part) ck_assert_msg(strstr((char *)text.data, part) != NULL, "%s", text.data)
+
+START_TEST(test_a_mount_is_lost_when_no_node_hears_from_it)
+{
+	report(0, 0, "web", "/mnt", WIRE_MOUNT_STALE, 1000);
+	report(1, 0, "web", "/mnt", WIRE_MOUNT_STALE, 999);
+	mount_table_conn_lost(nodes[0], &conns[0]);
+	ck_assert_str_eq(only_state(999 + MOUNT_LOST_MS), "stale");
+	ck_assert_str_eq(list.at[0].host, "web");
+	ck_assert_str_eq(only_state(301000), "lost");
+	assert_shown("lost: last seen 5 min ago");
+	ck_assert_uint_eq(fetch(NULL, 1001 + MOUNT_FORGET_MS), 0);
+}
+END_TEST
+
+START_TEST(test_an_unmounted_mount_is_shown_only_if_its_host_should_have_one)
+{
+	report(0, 0, "web", "/mnt", WIRE_MOUNT_OK, 0); /* this node misses the end */
+	report(1, 0, "web", "/mnt", WIRE_MOUNT_UNMOUNTED, 5000);
+	ck_assert_uint_eq(fetch(NULL, 60000), 0);
+	roster_add_host(&roster, &(struct roster_host){.name = "web", .key = "web"});
+	ck_assert_str_eq(only_state(60000), "unmounted");
+	report(1, 1, "web", "/other", WIRE_MOUNT_OK, 60000);
+	ck_assert_str_eq(only_state(60000), "ok");
+}
+END_TEST
+
+START_TEST(test_the_end_of_a_process_does_not_hide_its_successor)
+{
+	report(0, 0, "web", "/mnt", WIRE_MOUNT_OK, 0);
+	report(0, 1, "web", "/mnt", WIRE_MOUNT_OK, 1);
+	report(0, 0, "web", "/mnt", WIRE_MOUNT_UNMOUNTED, 2);
+	mount_table_conn_lost(nodes[0], &conns[0]);
+	ck_assert_str_eq(only_state(3), "ok");
+}
+END_TEST
+
+START_TEST(test_the_roster_adds_silent_hosts_and_removes_those_that_have_left)
+{
+	roster_add_host(&roster, &(struct roster_host){.name = "name", .key = "web"});
+	roster_add_host(&roster, &(struct roster_host){.name = "patroni", .is_service = true});
+	report(0, 0, "gone", "/mnt", WIRE_MOUNT_OK, 0);
+	ck_assert_str_eq(only_state(9000), "unknown");
+	assert_shown("no report for at least 9 s");
+	ck_assert_uint_eq(fetch("other", 9000), 0);
+	report(0, 1, "web", "/mnt", WIRE_MOUNT_OK, 0); /* the other node has restarted since */
+	ck_assert_str_eq(only_state(9000), "lost");
+	ck_assert_str_eq(list.at[0].host, "name");
+	ck_assert_uint_eq(fetch("other", 9000), 0);
+}
+END_TEST
+
+START_TEST(test_the_table_is_bounded_for_a_connection_a_host_and_all_hosts)
+{
+	size_t conn = 0;
+
+	report(0, 0, "host0", "/earlier", WIRE_MOUNT_OK, 0);
+	for (; conn < MOUNT_TABLE_HOST_MAX; conn++)
+		ck_assert(report_numbered(conn, 0));
+	ck_assert(!report_numbered(conn, 0));
+	for (; conn < MOUNT_TABLE_MAX; conn++)
+		ck_assert(report_numbered(conn, conn));
+	ck_assert(!report_numbered(conn, conn));
+	mount_table_conn_lost(nodes[0], &conns[MOUNT_TABLE_MAX - 1]);
+	ck_assert(!report_numbered(conn, 0)); /* it must not displace the entries of others */
+	ck_assert(report_numbered(conn, conn));
+	ck_assert_uint_eq(fetch(NULL, 0), MOUNT_TABLE_MAX);
+}
+END_TEST
+
+START_TEST(test_the_text_stays_short_and_printable_and_shows_faults_first)
+{
+	for (size_t conn = 0; conn < 500; conn++)
+		report_numbered(conn, conn);
+	report(0, 500, "zulu", "/a\033[2J\n\tb\xff", WIRE_MOUNT_NO_LEADER, 0);
+	ck_assert_uint_eq(fetch(NULL, 0), 501);
+	assert_shown("mount\nzulu ");
+	assert_shown("/a\\x1b[2J\\n\\tb\\xff");
+	assert_shown("and 489 more mounts, 489 of them ok");
+	ck_assert_uint_lt(text.len, 1500);
+}
+END_TEST
+
+int main(void)
+{
+	Suite *s = suite_create("mount_list");
+	TCase *c = tcase_create("mount_list");
+	SRunner *r = srunner_create(s);
+	int failed;
+
+	tcase_add_checked_fixture(c, setup, teardown);
+	tcase_set_timeout(c, 60);
+	tcase_add_test(c, test_a_mount_is_lost_when_no_node_hears_from_it);
+	tcase_add_test(c, test_an_unmounted_mount_is_shown_only_if_its_host_should_have_one);
+	tcase_add_test(c, test_the_end_of_a_process_does_not_hide_its_successor);
+	tcase_add_test(c, test_the_roster_adds_silent_hosts_and_removes_those_that_have_left);
+	tcase_add_test(c, test_the_table_is_bounded_for_a_connection_a_host_and_all_hosts);
+	tcase_add_test(c, test_the_text_stays_short_and_printable_and_shows_faults_first);
+	suite_add_tcase(s, c);
+	srunner_run_all(r, CK_ENV);
+	failed = srunner_ntests_failed(r);
+	srunner_free(r);
+	return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+}
