@@ -22,7 +22,8 @@
 /* From TAKEOVER_STATE to TAKEOVER_TAKEN, while system calls wait. A large state gets more time. */
 #define PAUSE_MS           700u
 #define PAUSE_BYTES_PER_MS 50000u
-#define KILLED_MS          2000 /* until a successor has ended, and its node's files are free */
+#define LEADER_SILENT_MS   1500u /* a mount sends the leader a request each second (in_use.h) */
+#define KILLED_MS          2000  /* until a successor has ended, and its node's files are free */
 
 /* A process that has connected. */
 struct candidate {
@@ -209,7 +210,7 @@ static void encode_offer(const struct program *p, const struct buf *mount, struc
 	struct client_info info;
 
 	client_get_info(p->client, &info);
-	offer.has_leader = info.connected;
+	offer.has_leader = info.connected && info.leader_seen_ms < LEADER_SILENT_MS;
 	(void)snprintf(offer.mountpoint, sizeof(offer.mountpoint), "%s", p->mountpoint);
 	(void)snprintf(offer.directory, sizeof(offer.directory), "%s", p->directory);
 	(void)snprintf(offer.cluster_file, sizeof(offer.cluster_file), "%s", p->cluster_file);

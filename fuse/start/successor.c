@@ -16,8 +16,10 @@
 #include "../../src/base/mem.h"
 #include "../../src/base/text.h"
 
-#define ANSWER_MS       30000u /* for each answer of the old process, which may stop a node */
-#define CHECK_LEADER_MS 2u
+#define ANSWER_MS        30000u /* for each answer of the old process, which may stop a node */
+#define CONNECT_MS       10000u /* to reach the leader that the old process reaches */
+#define CHECK_LEADER_MS  2u
+#define CHECKS_PER_OFFER 100u
 
 /* All of it stays until the process ends, because the options borrow from it. */
 struct successor {
@@ -26,7 +28,7 @@ struct successor {
 	struct saved_mount mount;
 	char **argv;
 	uv_timer_t timer;
-	uint64_t began_ms;
+	uint64_t began_ms, n_checks;
 };
 
 static int refuse(const struct program *p, const char *why)
@@ -208,24 +210,38 @@ static void take_over(struct program *p)
 	(void)close(channel);
 }
 
+/* Ask again, because the quorum may have been lost since the first offer. */
+static bool old_process_has_leader(const struct program *p)
+{
+	const int channel = takeover_connect(p->mountpoint);
+	struct successor fresh = {0};
+
+	if (channel < 0)
+		return false; /* take_over() reports that */
+	(void)receive_offer(&fresh, channel, NULL);
+	(void)close(channel);
+	memory_file_unmap(&fresh.map);
+	return fresh.offer.has_leader;
+}
+
 /* Connecting first keeps the pause short, and shows that the new configuration works. */
 static void take_over_if_connected(uv_timer_t *t)
 {
 	struct program *p = t->data;
-	const struct successor *s = p->successor;
+	struct successor *s = p->successor;
+	struct rfs_err err = {0};
 	struct client_info info;
 
-	if (p->ending) {
-		(void)uv_timer_stop(t);
+	if (p->ending)
 		return;
-	}
 	client_get_info(p->client, &info);
-	if (info.connected || !s->offer.has_leader || s->mount.stale) {
-		(void)uv_timer_stop(t);
+	if (!info.connected && ++s->n_checks % CHECKS_PER_OFFER == 0)
+		s->offer.has_leader = old_process_has_leader(p);
+	if (info.connected || !s->offer.has_leader) {
 		take_over(p);
-	} else if (info.refused != 0 || clock_mono_ms() - s->began_ms > p->options.timeout_ms) {
-		struct rfs_err err = {0};
-
+	} else if (info.refused == 0 && clock_mono_ms() - s->began_ms < CONNECT_MS) {
+		(void)uv_timer_start(t, take_over_if_connected, CHECK_LEADER_MS, 0);
+	} else {
 		(void)rfs_err_set(&err, RFS_ENOQUORUM, "the new process reaches no leader%s%s",
 		                  info.last_error[0] != '\0' ? ": " : "", info.last_error);
 		give_up(p, err.msg);
@@ -239,5 +255,5 @@ void successor_start(struct program *p)
 	s->began_ms = clock_mono_ms();
 	(void)uv_timer_init(&p->loop, &s->timer);
 	s->timer.data = p;
-	(void)uv_timer_start(&s->timer, take_over_if_connected, 0, CHECK_LEADER_MS);
+	(void)uv_timer_start(&s->timer, take_over_if_connected, 0, 0);
 }
