@@ -127,16 +127,21 @@ static uint64_t measure_lookup_ms(const struct client_conn *c)
 	return 0;
 }
 
-static void end_program(struct sim_host *h, bool silently)
+static void end_client(struct sim_host *h, bool silently)
 {
 	struct client *c = h->client;
 
 	tcp_end_all(h, silently);
 	h->client = NULL;
-	h->life++;
 	h->has_turn = false;
 	h->timer_us = 0;
 	client_free(c);
+}
+
+static void end_program(struct sim_host *h, bool silently)
+{
+	h->life++;
+	end_client(h, silently);
 }
 
 static void exit_program(void *ctx)
@@ -156,7 +161,7 @@ struct config_node host_node(const struct sim *s, unsigned at)
 	return (struct config_node){.id = at + 1, .host = "node", .port = s->nodes[at].port};
 }
 
-void host_boot(struct sim_host *h, struct client_opts *opts)
+static void open_client(struct sim_host *h, const struct client_opts *opts)
 {
 	const struct client_shell shell = {.ctx = h,
 	                                   .now_ms = read_now_ms,
@@ -170,6 +175,12 @@ void host_boot(struct sim_host *h, struct client_opts *opts)
 	                                   .lookup_ms = measure_lookup_ms,
 	                                   .close = tcp_close,
 	                                   .stopped = exit_soon};
+
+	h->client = client_open(&shell, opts);
+}
+
+void host_boot(struct sim_host *h, struct client_opts *opts)
+{
 	struct sim *s = h->sim;
 
 	rfs_check(h->client == NULL);
@@ -178,7 +189,24 @@ void host_boot(struct sim_host *h, struct client_opts *opts)
 	opts->n_nodes = s->plan.nodes;
 	for (unsigned i = 0; i < s->plan.nodes; i++)
 		opts->nodes[i] = host_node(s, i);
-	h->client = client_open(&shell, opts);
+	open_client(h, opts);
+}
+
+void host_replace_client(struct sim_host *h)
+{
+	const struct client_opts opts = *client_get_opts(h->client);
+
+	sim_trace(h->sim, "%s: hands over to a new process", h->name);
+	end_client(h, false);
+	open_client(h, &opts);
+}
+
+void host_plan_handover(struct sim_host *h, void (*run)(void *ctx), void *ctx)
+{
+	struct sim *s = h->sim;
+
+	if (s->plan.handover_us != 0 && !s->calm)
+		host_after(h, rng_between(&s->rng, 1, 2 * s->plan.handover_us), run, ctx);
 }
 
 void host_kill(struct sim_host *h)

@@ -48,6 +48,10 @@ void host_boot(struct sim_host *h, struct client_opts *opts);
 /* End the program at once, like kill -9 or a power failure. No callback is called any more. Must not
  * be called from a callback of the client. */
 void host_kill(struct sim_host *h);
+/* Give the program a new client without a session, as after a handover. Its timers continue. */
+void host_replace_client(struct sim_host *h);
+/* If the run has handovers: call `run` at a random time. */
+void host_plan_handover(struct sim_host *h, void (*run)(void *ctx), void *ctx);
 struct config_node host_node(const struct sim *s, unsigned at); /* how clients name sim.nodes[at] */
 
 /* Call `run` after `us` of the simulation's time, or later while the host is frozen. If the program

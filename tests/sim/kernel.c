@@ -7,6 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/uio.h>
+#include "../../fuse/core/messages.h"
+#include "../../fuse/core/resume.h"
+#include "../../fuse/core/saved_core.h"
 
 #define MESSAGE_BYTES_MAX 512u
 #define NO_DESCRIPTOR     INT_MAX /* libfuse needs a number, but only closes it */
@@ -43,7 +46,7 @@ static void pass_to_libfuse(struct kernel *k, pid_t pid, uint64_t unique,
 		memcpy(m.body, r->head, r->head_len);
 	if (r->tail_len > 0)
 		memcpy(m.body + r->head_len, r->tail, r->tail_len);
-	fuse_session_process_buf(k->session, &(struct fuse_buf){.size = m.header.len, .mem = &m});
+	messages_process(&k->mount, k->session, &m, m.header.len);
 }
 
 void kernel_send(struct process *p, const struct kernel_request *r, process_on_reply on_reply)
@@ -62,8 +65,9 @@ static ssize_t take_reply(int fd, struct iovec *iov, int count, void *userdata)
 	struct kernel *k = kernel_of(userdata);
 
 	(void)fd;
+	messages_note_reply(&k->mount, header->unique);
 	for (struct process *p = k->processes; p < k->processes + KERNEL_PROCESSES_MAX; p++) {
-		if (p->pid == 0 || p->unique != header->unique)
+		if (p->pid == 0 || p->unique != header->unique || k->drops_replies)
 			continue;
 		p->unique = 0;
 		p->on_reply(p, header->error, count > 1 ? iov[1].iov_base : NULL,
@@ -259,21 +263,54 @@ static void start_session(struct kernel *k)
 	pass_to_libfuse(k, 0, ++k->last_id, &init);
 }
 
-void kernel_mount_dir(struct kernel *k, struct sim_host *host, uint64_t root, uint64_t timeout_ms)
+static void init_core(struct kernel *k, uint64_t root)
 {
 	const struct mount_setup setup = {.shell = &shell,
-	                                  .client = host->client,
+	                                  .client = k->host->client,
 	                                  .options = &k->options,
 	                                  .mountpoint = "/mnt",
 	                                  .cluster = "sim",
 	                                  .root = root,
-	                                  .id = rng_next(&host->sim->rng)};
+	                                  .id = rng_next(&k->host->sim->rng)};
 
+	mount_init(&k->mount, &setup);
+}
+
+static void end_core(struct kernel *k)
+{
+	mount_close(&k->mount);
+	mount_free(&k->mount);
+	fuse_session_destroy(k->session);
+	k->session = NULL;
+}
+
+void kernel_mount_dir(struct kernel *k, struct sim_host *host, uint64_t root, uint64_t timeout_ms)
+{
 	*k = (struct kernel){
 	        .options = {.timeout_ms = timeout_ms}, .host = host, .newest_pid = 100};
-	mount_init(&k->mount, &setup);
+	init_core(k, root);
 	mount_begin(&k->mount);
 	start_session(k);
+}
+
+void kernel_hand_over(struct kernel *k)
+{
+	struct rfs_err err = {0};
+	struct buf state = {0};
+	struct reader requests;
+
+	saved_core_write(&k->mount, &state);
+	k->drops_replies = true;
+	end_core(k);
+	k->drops_replies = false;
+	host_replace_client(k->host);
+	init_core(k, FS_ROOT_INO);
+	if (saved_core_load(&k->mount, state.data, state.len, &requests, &err) != 0)
+		sim_fail(k->host->sim, "%s refuses its own state: %s", k->host->name, err.msg);
+	mount_begin(&k->mount);
+	start_session(k);
+	resume_requests(&k->mount, k->session, requests);
+	buf_free(&state);
 }
 
 static void drop_descriptor(struct open_file *f)
@@ -292,8 +329,5 @@ void kernel_halt(struct kernel *k)
 		drop_descriptor(p->closing);
 		*p = (struct process){0};
 	}
-	mount_close(&k->mount);
-	mount_free(&k->mount);
-	fuse_session_destroy(k->session);
-	k->session = NULL;
+	end_core(k);
 }

@@ -81,6 +81,7 @@ struct kernel {
 	struct fuse_session *session;     /* NULL: nothing is mounted */
 	uint64_t timers_us[MOUNT_TIMERS]; /* on the host's clock */
 	struct process processes[KERNEL_PROCESSES_MAX];
+	bool drops_replies; /* the process of the mount has handed over, and is being freed */
 	pid_t newest_pid;
 	uint64_t last_id; /* of requests and open files */
 };
@@ -89,6 +90,8 @@ struct kernel {
 
 /* Mount the directory with the inode `root`. The host must have a client. */
 void kernel_mount_dir(struct kernel *k, struct sim_host *host, uint64_t root, uint64_t timeout_ms);
+/* Move the mount and its client to a new process. */
+void kernel_hand_over(struct kernel *k);
 /* The host dies with all its processes. Call this before its client is freed. */
 void kernel_halt(struct kernel *k);
 

@@ -13,8 +13,10 @@
 #include "../../src/base/log.h"
 #include "sim.h"
 
-#define SIM_QUICK_SEEDS 2000
-#define SIM_QUICK_MOVES 150
+#define SIM_QUICK_SEEDS    2000
+#define SIM_QUICK_MOVES    150
+#define SIM_HANDOVER_SEEDS 150 /* these run once more, with handovers */
+#define SIM_HANDOVER_US    150000
 
 /* Seeds that have found an error in runs without history. When the simulator changes, the same seed gives another run, so a
  * seed may no longer show its old error. Seed 1102: a node could not continue to receive a snapshot
@@ -159,6 +161,15 @@ static void run_quick(bool stop)
 		(void)run(kept_seeds[i], &plan);
 	}
 	(void)run(4983, NULL); /* the simulator sent the history in chunks that were too small */
+	for (uint64_t seed = 1; seed <= SIM_HANDOVER_SEEDS; seed++) {
+		struct sim_plan plan;
+
+		plan_draw(&plan, &(struct rng){seed});
+		plan.handover_us = SIM_HANDOVER_US;
+		(void)plan_set(&plan, set);
+		if (plan.mounts + plan.workstations > 0)
+			(void)run(seed, &plan);
+	}
 	run_range(1, SIM_QUICK_SEEDS, stop);
 	run_range(SIM_MOVES_SEED, SIM_MOVES_SEED + SIM_QUICK_MOVES, stop);
 }

@@ -6,6 +6,7 @@
 #include "../../src/base/check.h"
 #include "../../src/model/etcd.h"
 #include "../../src/base/mem.h"
+#include "../../src/client/handover.h"
 #include "../../src/store/footprint.h"
 #include "../support/engine_mem.h"
 #include "node.h"
@@ -16,6 +17,7 @@
 #define LONG_LOCK_US   2000000u
 
 static void work(void *ctx);
+static void hand_over(void *ctx);
 
 /* ---- a mount's life ---- */
 
@@ -35,6 +37,7 @@ static void boot_mount(struct sim *s, struct sim_mount *m)
 	*m = (struct sim_mount){.host = m->host};
 	host_boot(m->host, &opts);
 	host_after(m->host, 100000, work, m);
+	host_plan_handover(m->host, hand_over, m);
 }
 
 static void cause_fault(struct sim *s, struct sim_mount *m)
@@ -100,10 +103,40 @@ static void on_result(void *ctx, const struct fs_result *res)
 	r->op.kind = FS_OP_NONE;
 }
 
+static void send_request(struct mount_request *r)
+{
+	r->sent = client_submit(r->mount->host->client, &r->op, FOREVER_MS, on_result, r);
+	client_allow_caching(r->sent);
+}
+
 static void begin_request(struct sim_mount *m, struct mount_request *r, struct fs_op op)
 {
 	*r = (struct mount_request){.mount = m, .op = op, .called_us = m->host->sim->now_us};
-	client_allow_caching(client_submit(m->host->client, &op, FOREVER_MS, on_result, r));
+	send_request(r);
+}
+
+static void hand_over(void *ctx)
+{
+	struct sim_mount *m = ctx;
+	struct mount_request *const changes[] = {&m->change, &m->lock};
+	uint64_t numbers[2] = {0};
+	struct buf state = {0};
+
+	for (size_t i = 0; i < 2; i++)
+		if (changes[i]->op.kind != FS_OP_NONE)
+			numbers[i] = client_change_number(changes[i]->sent);
+	client_save(m->host->client, &state);
+	host_replace_client(m->host);
+	rfs_check(client_load(m->host->client, state.data, state.len, NULL) == 0);
+	buf_free(&state);
+	for (size_t i = 0; i < 2; i++) {
+		changes[i]->sent =
+		        client_adopt_change(m->host->client, numbers[i], on_result, changes[i]);
+		rfs_check((changes[i]->sent != NULL) == (numbers[i] != 0));
+	}
+	if (m->read.op.kind != FS_OP_NONE)
+		send_request(&m->read);
+	host_plan_handover(m->host, hand_over, m);
 }
 
 /* ---- what programs do in a mount ---- */

@@ -11,6 +11,7 @@
 struct mount_request {
 	struct sim_mount *mount;
 	struct fs_op op; /* FS_OP_NONE: no request */
+	struct client_req *sent;
 	uint64_t called_us;
 	/* for a read: the highest applied index when the read began, and the correct result at that
 	 * index */

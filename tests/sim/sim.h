@@ -143,6 +143,8 @@ struct sim_plan {
 	uint64_t short_us;
 	uint64_t
 	        script_fault; /* probability that a system call of a script meets a signal; its other faults are in proportion */
+	/* Average time until a mount moves to a new process. No seed chooses this; see main.c. */
+	uint64_t handover_us;
 	uint64_t raise; /* 1: the cluster changes to a newer protocol version during the run */
 	uint64_t first_version;  /* 1: the cluster stays at its first protocol version instead */
 	uint64_t move_every_us;  /* average time between two moves of nodes (moves.h) */

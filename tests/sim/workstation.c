@@ -107,6 +107,14 @@ static void on_session_lost(void *ctx, uint64_t session)
 	locks_lose_all(&w->kernel.mount);
 }
 
+static void hand_over(void *ctx)
+{
+	struct workstation *w = ctx;
+
+	kernel_hand_over(&w->kernel);
+	host_plan_handover(w->host, hand_over, w);
+}
+
 /* Before protocol version 3, a lock that stays with a caching mount can have two holders. */
 static void boot(struct workstation *w, uint64_t root)
 {
@@ -122,6 +130,7 @@ static void boot(struct workstation *w, uint64_t root)
 	host_boot(w->host, &opts);
 	kernel_mount_dir(&w->kernel, w->host, root,
 	                 rng_between(&s->rng, 20, rng_permille(&s->rng, 500) ? 300 : 3000));
+	host_plan_handover(w->host, hand_over, w);
 	for (struct script_run *r = w->terminals; r < w->terminals + TERMINALS; r++) {
 		*r = (struct script_run){
 		        .on_sleep = on_script_sleeps, .on_end = start_script_soon, .ctx = w};
@@ -170,7 +179,7 @@ static const char *find_own_work(const struct workstation *w)
 	for (unsigned i = 0; i < TERMINALS; i++)
 		if (w->terminals[i].is_running)
 			return "a system call has not returned";
-	if (m->requests != NULL)
+	if (m->requests != NULL || m->messages.unanswered != NULL)
 		return "a request of a mount has not ended";
 	if (m->inodes.by_ino != NULL || m->pages.all != NULL || m->reading_bytes != 0)
 		return "a mount keeps the state of a file that no process has open";
