@@ -291,7 +291,7 @@ int saved_core_load(struct mount *m, const void *state, size_t n, struct reader 
 		if (record_fields(kind) == NULL)
 			return rfs_err_set(err, RFS_EVERSION,
 			                   "the state has a record of the unknown kind %u", kind);
-		is_valid = fields_next_item(&in, record_fields(kind), &r) &&
+		is_valid = kind != RECORD_MOUNT && fields_next_item(&in, record_fields(kind), &r) &&
 		           load_record(&l, (enum record_kind)kind, &r);
 	}
 	if (!is_valid || kind != RECORD_CLIENT || reader_left(&in) > 0)

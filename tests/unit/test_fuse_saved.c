@@ -1,0 +1,282 @@
+/* Tests the state that a mount hands to its next process: it is complete, later releases can read it,
+ * and damage is refused. The simulator and test_handover.py test mounts that continue with it. */
+#include <check.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include "fuse_shell.h"
+#include "../../fuse/core/ops.h"
+#include "../../fuse/core/records.h"
+#include "../../fuse/core/resume.h"
+#include "../../fuse/core/saved_core.h"
+#include "../../fuse/saved_mount.h"
+#include "../../src/base/mem.h"
+#include "../../src/client/client_priv.h"
+
+#define INO     12u
+#define SESSION 77u
+
+/* What fill_mount() has saved in the first release with handovers. Never change it. */
+static const char first_format[] =
+        "010d000000080110d00f18f60320e807580102030000000a010003070000000a056572726f72040a0000000a"
+        "086e616d656c65737305130000000803100c18092001800205a802ed8301d00201060800000008041001180c"
+        "2009070400000008061001080a000000080510011802200328040904000000080d10640a0f00000008051001"
+        "800205a802ed8301d002010b090000000a03646972100518010d0300000008f6030e060000000a0474657874"
+        "0c02000000080c0d0c00000008f5031082041864580360030f060000000a046b657074100900000008f50310"
+        "0718013832110400000008031801131c0000000a1a160000001206080f180c2808180f28e807308080808080"
+        "20500114320000000a30084d10011801280130904e42231f0000000801104d1801308080808080203a06080f"
+        "180c280840e80748016001800101";
+
+static struct mount_options options = {.timeout_ms = 10000};
+
+static uint64_t read_clock(void *ctx)
+{
+	(void)ctx;
+	return shell_ms;
+}
+
+static void never_wake(void *ctx, uint64_t at_ms)
+{
+	(void)ctx;
+	(void)at_ms;
+}
+
+static void init_mount(struct mount *m, uint64_t id)
+{
+	const struct client_shell shell = {
+	        .now_ms = read_clock, .exact_us = read_clock, .wake = never_wake};
+	struct client *c = client_open(&shell, &(struct client_opts){.cache_bytes = 4096});
+
+	mount_init(m, &(struct mount_setup){&test_shell, c, &options, "/mnt", "test", FS_ROOT_INO,
+	                                    .id = id});
+}
+
+static void free_mount(struct mount *m)
+{
+	mount_close(m);
+	mount_free(m);
+	client_free(m->client);
+}
+
+static void fill_tables(struct mount *m)
+{
+	const struct fs_attr dir = {.ino = 5, .mode = S_IFDIR | 0755, .mtime_ns = -1};
+
+	m->root_acl_len = 1;
+	buf_printf(&m->last_error, "error");
+	buf_printf(&m->last_error_nameless, "nameless");
+	m->lookups[3] = (struct last_lookup){3, INO, 9, dir, true};
+	m->found[4] = (struct found_file){4, 1, INO, 9};
+	m->walks.at[0] = (struct past_walk_of_thread){5, 1, 2, 3, 4};
+	reading_note_lock(m, 6);
+	removed_files_add_one(&m->in_use.files, (struct removed_file){13, 100});
+	kernel_inodes_add(&m->kernel_inodes, &dir);
+	inode_add_name(&m->inodes, &dir, FS_ROOT_INO, FS_STR("dir"));
+}
+
+/* Makes a record of each kind, except a twin, which is large. */
+static void fill_mount(struct mount *m)
+{
+	const struct fs_op unlock = {FS_OP_UNLOCK, .ino = INO, .lock_owner = 8};
+	struct file *f = file_new(m, INO, O_RDWR | O_TRUNC, 100);
+
+	fill_tables(m);
+	buf_printf(&file_new_plain(m)->text, "text");
+	buf_printf(&f->reading.bytes, "kept");
+	m->reading_bytes = f->reading.bytes.len;
+	f->truncation = (struct truncation){TRUNCATION_FAILED, .version = 3};
+	held_lock_find_or_add(f, 7, true)->token = 50;
+	pages_restore(m, f->inode, &(struct pages){.version = 3, .was_read = true});
+	m->client->session.state = SESSION_OPEN;
+	m->client->session.id = SESSION;
+	lock_start_own_unlock(m, &unlock, 1000);
+	req_number(m->requests->sent, SESSION);
+}
+
+static struct buf save_full_mount(void)
+{
+	struct buf state = {0};
+	struct mount m;
+
+	init_mount(&m, 1000);
+	fill_mount(&m);
+	saved_core_write(&m, &state);
+	free_mount(&m);
+	return state;
+}
+
+static struct buf decode_hex(const char *hex)
+{
+	struct buf bytes = {0};
+
+	for (; *hex != '\0'; hex += 2)
+		buf_put_u8(&bytes, (uint8_t)strtoul((char[]){hex[0], hex[1], '\0'}, NULL, 16));
+	return bytes;
+}
+
+/* The copy has exactly `n` bytes, so that a sanitizer sees a read beyond them. */
+static int try_to_load(const uint8_t *state, size_t n)
+{
+	uint8_t *copy = mem_dup(state, n);
+	struct reader requests;
+	struct mount m;
+	int rc;
+
+	init_mount(&m, 2000);
+	rc = saved_core_load(&m, copy, n, &requests, NULL);
+	if (rc != 0)
+		ck_assert(client_session(m.client) == 0 && m.client->requests.by_id == NULL);
+	free_mount(&m);
+	free(copy);
+	return rc;
+}
+
+START_TEST(test_a_loaded_core_saves_the_same_state)
+{
+	struct buf state = _i == 0 ? save_full_mount() : decode_hex(first_format);
+	struct buf expected = save_full_mount(), again = {0};
+	struct reader requests;
+	struct mount m;
+
+	init_mount(&m, 2000);
+	ck_assert_int_eq(saved_core_load(&m, state.data, state.len, &requests, NULL), 0);
+	resume_requests(&m, NULL, requests);
+	ck_assert_uint_eq(m.client->requests.n_changes, 1);
+	ck_assert_uint_eq(m.requests->sent->seq, 1);
+	ck_assert_uint_eq(m.reading_bytes, strlen("kept"));
+	saved_core_write(&m, &again);
+	ck_assert_uint_eq(again.len, expected.len);
+	/* The last record differs, because the epoch of the lease has grown. */
+	for (struct reader r = reader_of(expected.data, expected.len);
+	     reader_u8(&r) != RECORD_CLIENT;) {
+		const uint32_t len = reader_u32(&r);
+		const uint8_t *item = reader_bytes(&r, len);
+
+		ck_assert_mem_eq(again.data + (item - expected.data), item, len);
+	}
+	free_mount(&m);
+	buf_free(&state);
+	buf_free(&expected);
+	buf_free(&again);
+}
+END_TEST
+
+START_TEST(test_a_core_that_is_cut_or_from_a_later_release_is_refused)
+{
+	struct buf state = save_full_mount();
+
+	for (size_t n = 1; n < state.len; n++)
+		ck_assert_int_eq(try_to_load(state.data, n), RFS_ECORRUPT);
+	state.data[1 + 4 + get_le32(state.data + 1)] = RECORD_CLIENT + 1; /* the second kind */
+	ck_assert_int_eq(try_to_load(state.data, state.len), RFS_EVERSION);
+	buf_free(&state);
+}
+END_TEST
+
+START_TEST(test_no_changed_bit_crashes_the_loader)
+{
+	struct buf state = save_full_mount();
+	size_t refused = 0;
+
+	for (size_t bit = 0; bit < 8 * state.len; bit++) {
+		state.data[bit / 8] ^= (uint8_t)(1u << bit % 8);
+		refused += try_to_load(state.data, state.len) != 0;
+		state.data[bit / 8] ^= (uint8_t)(1u << bit % 8);
+	}
+	ck_assert_uint_gt(refused, state.len);
+	buf_free(&state);
+}
+END_TEST
+
+static void parse_options(struct mount_options *o, const char *list)
+{
+	char *argv[] = {"raftfs", "/mnt", "-o", (char *)list, NULL};
+	struct rfs_err err = {0};
+
+	ck_assert_msg(options_parse(o, 4, argv, true, &err) == 0, "%s", err.msg);
+}
+
+static struct buf describe_mount(const char *list)
+{
+	struct mount_options o;
+	struct buf state = {0};
+
+	parse_options(&o, list);
+	saved_mount_begin(&state, &(struct saved_mount){.root = 5}, &o, "test");
+	buf_printf(&state, "core");
+	saved_mount_finish(&state);
+	options_free(&o);
+	return state;
+}
+
+START_TEST(test_the_checksum_covers_the_whole_state)
+{
+	struct buf state = describe_mount("rw");
+	struct saved_mount s;
+
+	ck_assert_int_eq(saved_mount_read(&s, state.data, state.len, NULL), 0);
+	ck_assert(s.root == 5 && s.core_len == 4 && memcmp(s.core, "core", 4) == 0);
+	for (size_t i = 0; i < state.len; i++) {
+		ck_assert_int_eq(saved_mount_read(&s, state.data, i, NULL), RFS_ECORRUPT);
+		state.data[i] ^= 1;
+		ck_assert_int_eq(saved_mount_read(&s, state.data, state.len, NULL),
+		                 i >= 8 && i < 12 ? RFS_EVERSION : RFS_ECORRUPT);
+		state.data[i] ^= 1;
+	}
+	buf_free(&state);
+}
+END_TEST
+
+static const struct {
+	const char *before, *after, *refusal;
+} option_changes[] = {
+        {"rw,nosuid,subdir=/a", "subdir=a,timeout=3,notify,read=available,cache=1M", NULL},
+        {"cache=off", "read=local", NULL},
+        {"rw", "noexec", "a flag of mount(8)"},
+        {"rw", "acl", "-o acl"},
+        {"rw", "default_permissions", "-o default_permissions"},
+        {"rw", "context=a", "SELinux"},
+        {"rw", "read=local", "a cache"},
+        {"id=1", "id=2", "--id"},
+        {"at=1", "at=2", "-o at="},
+};
+
+START_TEST(test_only_some_options_can_change)
+{
+	struct buf state = describe_mount(option_changes[_i].before);
+	const char *refusal = option_changes[_i].refusal;
+	struct rfs_err err = {0};
+	struct mount_options o;
+	struct saved_mount s;
+
+	parse_options(&o, option_changes[_i].after);
+	ck_assert_int_eq(saved_mount_read(&s, state.data, state.len, NULL), 0);
+	ck_assert_int_eq(saved_mount_check_options(&s, &o, "test", &err), refusal ? -EINVAL : 0);
+	ck_assert_ptr_nonnull(strstr(err.msg, refusal != NULL ? refusal : ""));
+	ck_assert_int_eq(saved_mount_check_options(&s, &o, "other", &err), -EINVAL);
+	options_free(&o);
+	buf_free(&state);
+}
+END_TEST
+
+int main(void)
+{
+	Suite *s = suite_create("fuse_saved");
+	TCase *tc = tcase_create("state");
+	SRunner *r;
+	int failed;
+
+	tcase_add_loop_test(tc, test_a_loaded_core_saves_the_same_state, 0, 2);
+	tcase_add_test(tc, test_a_core_that_is_cut_or_from_a_later_release_is_refused);
+	tcase_add_test(tc, test_no_changed_bit_crashes_the_loader);
+	tcase_add_test(tc, test_the_checksum_covers_the_whole_state);
+	tcase_add_loop_test(tc, test_only_some_options_can_change, 0,
+	                    sizeof(option_changes) / sizeof(option_changes[0]));
+	suite_add_tcase(s, tc);
+	r = srunner_create(s);
+	srunner_run_all(r, CK_ENV);
+	failed = srunner_ntests_failed(r);
+	srunner_free(r);
+	return failed != 0;
+}
