@@ -11,6 +11,7 @@
 #include <unistd.h>
 #include "../src/base/inherited.h"
 #include "../src/base/log.h"
+#include "../src/base/service_manager.h"
 
 static int to_parent = -1; /* pipe to the waiting parent process; -1: none */
 
@@ -59,6 +60,10 @@ int daemon_fork(struct rfs_err *err)
 	}
 	(void)close(ends[0]);
 	to_parent = ends[1];
+	/* Become an orphan at once: systemd does not wait for the end of a main process that was
+	 * not its child when it got that role, and would kill it in a restart. */
+	if (service_manager_can_store() && fork() > 0)
+		_exit(0);
 	return 0;
 }
 
@@ -97,7 +102,9 @@ bool daemon_detach(int code, const char *logfile)
 {
 	if (to_parent < 0)
 		return true;
-	redirect_output(logfile); /* redirect before chdir(): `logfile` can be a relative path */
+	/* Redirect before chdir(): `logfile` can be a relative path. A service keeps its journal. */
+	if (!service_manager_can_store())
+		redirect_output(logfile);
 	inherited_close();
 	(void)setsid();
 	if (chdir("/") != 0)

@@ -63,6 +63,8 @@ static int run_loop(struct program *p)
 		program_stop_because_revoked(p);
 	} else if (status == 0 && p->successor != NULL) {
 		successor_start(p);
+	} else if (status == 0 && p->inherited != NULL) {
+		status = service_resume(p);
 	} else if (status == 0) {
 		status = first_mount_start(p);
 	}
@@ -133,7 +135,7 @@ static int prepare_mount(struct program *p)
 		return status;
 	if (p->config.core_dumps)
 		inherited_allow_core_dumps();
-	if (p->successor == NULL &&
+	if (p->successor == NULL && !service_find_mount(p) &&
 	    mountpoint_prepare(p->options.mountpoint, p->mountpoint, &err) != 0)
 		return print_error(&err, EXIT_MOUNT);
 	if (p->options.fake)

@@ -10,6 +10,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 #include "takeover.h"
+#include "service.h"
 #include "../memory_file.h"
 #include "../../src/base/check.h"
 #include "../../src/base/log.h"
@@ -175,6 +176,11 @@ static int check_successor(const struct candidate *c, struct rfs_err *err)
 {
 	if (c->program->ending)
 		return rfs_err_set(err, -ESHUTDOWN, "the mount is being unmounted");
+	if (!service_includes(c->pid))
+		return rfs_err_set(
+		        err, -EPERM,
+		        "a service runs this mount. Type 'raftctl upgrade' or 'systemctl "
+		        "reload' instead");
 	return 0;
 }
 

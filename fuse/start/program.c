@@ -62,6 +62,7 @@ void program_stop(struct program *p, int status)
 		return;
 	p->ending = true;
 	p->status = status;
+	service_stop(p);
 	if (p->root_lookup != NULL)
 		client_cancel(p->root_lookup);
 	p->root_lookup = NULL;

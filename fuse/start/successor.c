@@ -140,8 +140,12 @@ int successor_check_options(struct program *p)
 		return refuse(p, "only one of the two processes has a cluster file");
 	if (p->inherited->root == 0 && p->options.read != READ_AVAILABLE)
 		return refuse(p, "only read=available can wait for a quorum to find subdir=");
-	if (saved_mount_check_options(p->inherited, &p->options, p->config.name, &err) != 0 ||
-	    (p->is_embedded && embedded_read_endpoint(&p->embedded, &p->config, &err) != 0))
+	if (saved_mount_check_options(p->inherited, &p->options, p->config.name, &err) != 0) {
+		(void)refuse(p,
+		             err.msg); /* `raftctl upgrade` must learn that it has to mount again */
+		return p->options.check ? EXIT_NO_PREDECESSOR : EXIT_NOT_TAKEN;
+	}
+	if (p->is_embedded && embedded_read_endpoint(&p->embedded, &p->config, &err) != 0)
 		return refuse(p, err.msg);
 	return 0;
 }
