@@ -10,7 +10,7 @@ from pathlib import Path
 from harness import Proc, check, errno_of, mount_points, slow, wait_for
 
 # What a call may return while no raftfs serves the mount, or if its file was opened before a crash.
-CRASH_ERRORS = {"ENOTCONN", "ECONNABORTED", "ESTALE"}
+CRASH_ERRORS = {"ENOTCONN", "ECONNABORTED"}
 
 
 class Loop:

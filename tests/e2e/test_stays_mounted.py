@@ -1,9 +1,132 @@
 """The directory never goes away: not in an upgrade, a restart or a crash. scripts/test-deb-hosts.sh tests the same with systemd."""
 
+import fcntl
 import os
+import signal
+from contextlib import contextmanager
 
-from bystanders import CRASH_ERRORS, flag_reader, mounts_at
-from harness import detach, equal, errno_of, program, run
+import harness
+from bystanders import CRASH_ERRORS, Container, Loop, flag_reader, install, mounts_at
+from harness import FULL, check, detach, equal, errno_of, limit, program, run, wait_for
+from managed import ManagedCluster
+from releases import programs_in
+
+
+@contextmanager
+def installed_cluster(env):
+    """A ManagedCluster that runs copies of the programs, so that the test can replace them."""
+    install(harness.BIN, env.dir / "bin")
+    with programs_in(env.dir / "bin"), ManagedCluster(env.dir, quick_end=True) as cluster:
+        yield cluster
+
+
+@contextmanager
+def raftfs_replaced_by(script):
+    """Install a shell script as raftfs. $REAL is the real program."""
+    path = harness.BIN / "raftfs"
+    real = path.rename(path.with_suffix(".real"))
+    path.write_text(f"#!/bin/sh\nREAL={real}\n{script}\n")
+    path.chmod(0o755)
+    try:
+        yield
+    finally:
+        real.rename(path)
+
+
+def raftfs_of(host):
+    return int((host / ".raft/status").read_text().split("\npid: ")[1].split()[0])
+
+
+def signal_raftfs(host, number):
+    """Returns when another raftfs serves the mount."""
+    pid, said = raftfs_of(host), len(host.said())
+    os.kill(pid, number)
+    wait_for(lambda: "is mounted at" in host.said()[said:], 30, "the next raftfs")
+    check(raftfs_of(host) != pid, "the old raftfs still serves the mount")
+
+
+def is_locked(path):
+    with open(path) as f:
+        return errno_of(fcntl.flock, f, fcntl.LOCK_EX | fcntl.LOCK_NB) == "EAGAIN"
+
+
+@limit(120)
+def test_programs_notice_nothing_of_upgrades_and_restarts(env):
+    with installed_cluster(env) as cluster:
+        a, b, c = cluster.grow("a", "b", "c")
+        (a / "flag").write_text("on")
+        container = Container(env.dir, a.mount)
+        with open(a / "lock", "w") as lock, open(a / "owned", "w") as owned, open(a / "lines", "ab", buffering=0) as lines:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            os.setxattr(owned.fileno(), "user.raft.owner", b"open")
+            loops = {"cat": flag_reader(a.mount), "bind mount": flag_reader(container.mount), "cwd": flag_reader(container.cwd),
+                     "open file": Loop(lambda: lines.write(b"x")),
+                     "other host": Loop(lambda: check(is_locked(b / "lock") and (b / "owned").exists(), "lock or owned file is lost"))}
+
+            for leader in (a, b):
+                a.ctl("transfer", leader.id)
+                before = a.processes()
+                check("handed" in a.ctl("upgrade"), "upgrade does not report a handover")
+                equal({name for name, pid in a.processes().items() if pid != before.get(name)}, {"raftd", "raftfs"}, "new processes")
+            signal_raftfs(a, signal.SIGUSR1)  # as in `systemctl restart`
+
+            before = a.processes()
+            for script, words in [("echo no library; exit 127", "nothing was changed"),
+                                  ('case "$*" in *--check*) exec $REAL "$@";; esac; kill -KILL $$', "the old raftfs continues")]:
+                with raftfs_replaced_by(script):
+                    said = a.ctl("upgrade", code=1)
+                check(words in said, f"a failed upgrade does not say '{words}': {said}")
+            said = run([program("raftfs"), a.mount, "--take-over"], env.dir)
+            check(said.returncode == 5 and b"raftctl upgrade" in said.stderr, f"a raftfs has left its supervisor: {said}")
+            equal(a.processes(), before, "processes after the failures")
+
+            equal({name: loop.finish() for name, loop in loops.items()}, dict.fromkeys(loops, set()), "what programs have noticed")
+            equal((b / "lines").stat().st_size, loops["open file"].results["ok"], "bytes in the file")
+            env.note(f"longest pause: {max(loop.longest for loop in loops.values()):.2f} s")
+        wait_for(lambda: not is_locked(b / "lock") and not (b / "owned").exists(), 5, "close(2) to end the lock and the owned file")
+        container.proc.kill()
+
+
+@limit(120)
+def test_after_a_crash_calls_wait_or_fail_and_the_directory_never_looks_empty(env):
+    with installed_cluster(env) as cluster:
+        a, = cluster.grow("a")
+        a.wait_said("is mounted at")
+        (a / "flag").write_text("on")
+        container = Container(env.dir, a.mount)
+        reader, inside = flag_reader(a.mount), [flag_reader(container.mount), flag_reader(container.cwd)]
+
+        # The next raftfs resumes the connection. A request that the dead one had read fails.
+        with open(a / "flag") as held:
+            fcntl.flock(held, fcntl.LOCK_EX)
+            waiter = harness.Proc("flock", ["flock", a / "flag", "true"], env.dir / "flock.log")
+            wait_for(lambda: "waiting" in a.ctl("lock", "list"), 10, "flock to wait")
+            signal_raftfs(a, signal.SIGKILL)
+            check(waiter.wait(10) != 0, "flock has got a lock that is held")
+            equal(errno_of(os.read, held.fileno(), 1), "ENOTCONN", "a read through a file whose lock is lost")
+        if FULL:
+            signal_raftfs(a, signal.SIGSTOP)  # the watchdog
+        equal((mounts_at(a.mount), [loop.finish() - CRASH_ERRORS for loop in inside]), (1, [set(), set()]), "mounts, and container")
+        container.proc.kill()
+
+        # A raftfs that cannot start lets calls fail. A later one covers the dead mount.
+        with raftfs_replaced_by("exit 1"):
+            os.kill(raftfs_of(a), signal.SIGKILL)
+            wait_for(lambda: errno_of(os.stat, a.mount) == "ENOTCONN", 10, "calls to fail")
+        wait_for(lambda: a.said().count("is mounted at") == 3 + FULL, 20, "a new mount")
+        reader.wait_success()
+
+        # A mount that cannot hand over is mounted again, but not while it has locks.
+        with raftfs_replaced_by('exec $REAL "$@" -o noexec'):
+            held, pid = os.open(a / "job", os.O_RDONLY | os.O_CREAT), raftfs_of(a)
+            fcntl.flock(held, fcntl.LOCK_EX)
+            said = a.ctl("upgrade", "--timeout", "2", code=1)
+            check(f"{a / 'job'}, locked by process {os.getpid()} (" in said, f"upgrade does not name the lock: {said}")
+            equal(raftfs_of(a), pid, "raftfs after the refusal")
+            a.ctl("upgrade", "--force")
+            check(os.statvfs(a.mount).f_flag & os.ST_NOEXEC, "the new option has no effect")
+        equal((reader.finish() - CRASH_ERRORS, mounts_at(a.mount)), (set(), 2), "what the reader has seen, and the mounts")
+        a.stop()
 
 
 def test_a_mount_by_hand_covers_a_dead_one(env):

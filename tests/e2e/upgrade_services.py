@@ -1,10 +1,14 @@
-"""Rights, groups, services and a new authority in a cluster with hosts of the release 908e144. `make test-upgrade` runs this file."""
+"""Clusters with hosts of the release 908e144: rights, groups, services, a new authority, and a mount that cannot hand over.
+`make test-upgrade` runs this file."""
 
+import os
 import shutil
 
-from harness import check, equal, free_ports, limit, wait_for
+import harness
+from bystanders import CRASH_ERRORS, flag_reader, install, mounts_at
+from harness import Proc, check, equal, free_ports, limit, wait_for
 from managed import ManagedCluster
-from releases import release
+from releases import programs_in, programs_of, release
 from test_raftctl_rights import User, certified
 from test_services import etcd_health, listed
 
@@ -48,3 +52,36 @@ def test_with_an_older_node_clients_work_as_before_and_rules_are_refused(env):
         equal(web("whoami").split(), "name web role client groups - write /".split(), "whoami")
         for line in ("access grant web read a", "group add g web"):
             admin(line, "protocol version has no rights yet", code=1)
+
+
+@limit(120)
+def test_upgrade_waits_for_the_locks_of_an_old_mount_and_never_shows_an_empty_directory(env):
+    today, installed = harness.BIN, env.dir / "bin"
+    install(programs_of("908e144"), installed)
+    with programs_in(installed), ManagedCluster(env.dir, quick_end=True) as cluster:
+        a = cluster.host("a").init()
+        (a / "flag").write_text("on")
+        reader, done = flag_reader(a.mount), env.dir / "done"
+        job = Proc("job", ["flock", a / "job", "sh", "-c", f"until [ -e {done} ]; do sleep 0.05; done"], env.dir / "job.log")
+        wait_for(lambda: "flock exclusive" in a.ctl("lock", "list"), 10, "the job to get its lock")
+        install(today, installed)
+
+        def programs():
+            return {name: pid for name, pid in a.processes().items() if name in ("raftd", "raftfs")}
+
+        before = programs()
+        said = a.ctl("upgrade", "--timeout", "1", code=1)
+        check(f"{a / 'job'}, locked by process {job.pid} (flock)" in said, f"upgrade does not name the lock: {said}")
+        equal(programs(), before, "programs after the refusal")
+
+        upgrade = Proc("upgrade", [installed / "raftctl", "--data-dir", a.data, "upgrade", "--timeout", "30"], env.dir / "upgrade.log")
+        wait_for(lambda: "waiting up to 30 s" in upgrade.said(), 20, "upgrade to wait")
+        equal(programs(), before, "programs while upgrade waits")
+        done.touch()
+        equal((job.wait(10), upgrade.wait(40)), (0, 0), f"exit codes of the job and of upgrade, which printed {upgrade.said()}")
+        for name, pid in programs().items():
+            check(os.path.samefile(f"/proc/{pid}/exe", installed / name), f"the old {name} still runs")
+
+        check("too old for a handover" in a.ctl("upgrade"), "upgrade does not say why it mounts again")  # raftctl itself is still old
+        equal((reader.finish() - CRASH_ERRORS, mounts_at(a.mount)), (set(), 2), "what the reader has seen, and the mounts")
+        a.stop()

@@ -1,0 +1,235 @@
+/* Implements host_handover.h. A mount is mounted again only if it cannot hand over: its raftfs is
+ * too old, or an option has changed that the kernel fixes when it mounts. */
+#include "host_handover.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include "../../base/clock.h"
+#include "../../base/log.h"
+#include "../keys/lock_list.h"
+#include "../process/process.h"
+#include "host_cluster.h"
+#include "host_mount_point.h"
+#include "host_wait.h"
+
+#define POLL_MS      100u
+#define OUTPUT_BYTES 400
+
+/* Exit codes of `raftfs --take-over --check`. The second one means that only a new mount helps. */
+enum { EXIT_NOT_TAKEN_OVER = 5, EXIT_NO_PREDECESSOR = 6 };
+
+/* Get the number behind `key`, such as "pid: ", in the mount's .raft/status. */
+static int read_status(const struct host *h, const char *key, uint64_t *number, struct rfs_err *err)
+{
+	char path[PATH_MAX], *line = NULL;
+	bool found = false;
+	size_t size = 0;
+	FILE *f;
+
+	(void)snprintf(path, sizeof(path), "%s/.raft/status", h->mount);
+	f = fopen(path, "re");
+	if (f == NULL)
+		return host_errno(err, "read", path);
+	while (!found && getline(&line, &size, f) > 0)
+		found = strncmp(line, key, strlen(key)) == 0;
+	*number = found ? strtoull(line + strlen(key), NULL, 10) : 0;
+	free(line);
+	(void)fclose(f);
+	return found ? 0 : rfs_err_set(err, -EIO, "%s has no line '%s'", path, key);
+}
+
+/* ---- locks ---- */
+
+static bool is_held(const struct named_lock *l)
+{
+	return (l->lock.flags & FS_F_LOCK_WAIT) == 0;
+}
+
+static size_t count_held(const struct lock_list *locks)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < locks->n; i++)
+		n += is_held(&locks->at[i]);
+	return n;
+}
+
+static void print_lock(const struct host *h, const struct named_lock *l)
+{
+	char path[64], name[32] = "";
+	FILE *f;
+
+	(void)snprintf(path, sizeof(path), "/proc/%u/comm", l->lock.pid);
+	f = fopen(path, "re");
+	if (f != NULL && fgets(name, sizeof(name), f) != NULL)
+		name[strcspn(name, "\n")] = '\0';
+	if (f != NULL)
+		(void)fclose(f);
+	host_print_step("  %s/%s, locked by process %u (%s)", h->mount,
+	                l->key != NULL ? l->key : "(a file without a name)", l->lock.pid,
+	                name[0] != '\0' ? name : "unknown, or ended: a child may hold the lock");
+}
+
+/* Count the locks that programs hold through the mount. If `prints`, also list them. */
+static int find_locks(const struct host *h, struct ctl *client, bool prints, size_t *n,
+                      struct rfs_err *err)
+{
+	struct lock_list locks = {.ctl = client};
+	uint64_t session = 0;
+	int rc;
+
+	if (read_status(h, "session: ", &session, err) != 0)
+		return err->code;
+	rc = session != 0 ? lock_list_get(&locks, session) : 0;
+	*n = count_held(&locks);
+	if (rc == 0 && prints && *n > 0) {
+		(void)lock_list_find_keys(&locks, "");
+		for (size_t i = 0; i < locks.n; i++)
+			if (is_held(&locks.at[i]))
+				print_lock(h, &locks.at[i]);
+	}
+	lock_list_free(&locks);
+	if (rc != 0)
+		return rfs_err_set(
+		        err, rc,
+		        "cannot find out whether programs hold locks in %s: %s. To mount "
+		        "again anyway, add --force",
+		        h->mount, rfs_strerror(rc));
+	return 0;
+}
+
+static int poll_locks(const struct host *h, struct ctl *client, struct rfs_err *err)
+{
+	const uint64_t deadline_ms = clock_mono_ms() + h->ctl->timeout_ms;
+	size_t n = 0;
+	int rc = find_locks(h, client, false, &n, err);
+
+	if (rc == 0 && n > 0)
+		host_print_step("waiting up to %g s (--timeout) until programs release their locks",
+		                (double)h->ctl->timeout_ms / 1000);
+	for (bool is_last = false; rc == 0 && n > 0 && !is_last;) {
+		uv_sleep(POLL_MS);
+		is_last = clock_mono_ms() >= deadline_ms;
+		rc = host_check_interrupt(err) != 0 ? err->code
+		                                    : find_locks(h, client, is_last, &n, err);
+	}
+	if (rc != 0 || n == 0)
+		return rc;
+	return rfs_err_set(err, -EBUSY,
+	                   "the programs above would lose their locks, so the old mount continues. "
+	                   "Stop these programs, wait longer with --timeout, "
+	                   "or add --force");
+}
+
+static int wait_for_locks(const struct host *h, struct rfs_err *err)
+{
+	struct ctl *client = host_connect(h, err);
+	int rc;
+
+	if (client == NULL)
+		return err->code;
+	rc = poll_locks(h, client, err);
+	ctl_free_second(h->ctl, client);
+	return rc;
+}
+
+/* ---- planning ---- */
+
+/* Ask the installed raftfs whether it could take over. -EOPNOTSUPP: no; it needs a new mount. */
+static int check_handover(const struct host *h, bool force, struct rfs_err *err)
+{
+	char path[PROCESS_PATH_MAX], file[PATH_MAX], output[OUTPUT_BYTES];
+	char options[HOST_ALL_OPTIONS_BYTES];
+	char *argv[] = {path, (char *)h->mount, "--take-over", "--check", "--cluster", file,
+	                "-o", options,          NULL};
+	int code = 0;
+
+	if (h->runner->plan_handover(h, options, err) != 0)
+		return err->code;
+	process_find_program("raftfs", path);
+	(void)host_config_path(h, HOST_CLUSTER_FILE, file);
+	if (process_run(argv, output, sizeof(output), &code, err) != 0)
+		return err->code;
+	if (code == EXIT_NO_PREDECESSOR || (code == EXIT_NOT_TAKEN_OVER && force))
+		return rfs_err_set(err, -EOPNOTSUPP, "%s", output);
+	if (code == EXIT_NOT_TAKEN_OVER)
+		return rfs_err_set(err, -EIO, "%s. Try again, or mount again with --force", output);
+	if (code != 0)
+		return rfs_err_set(err, -EIO,
+		                   "nothing was changed, because the installed raftfs cannot start "
+		                   "(exit code %d)%s%s",
+		                   code, output[0] != '\0' ? ": " : "", output);
+	return 0;
+}
+
+int host_plan_mount(const struct host *h, bool force, enum host_mount_plan *plan,
+                    struct rfs_err *err)
+{
+	struct rfs_err why = {0};
+	int rc = host_probe_mount(h);
+
+	*plan = rc == -ENOENT || rc == -ENOTCONN ? HOST_MOUNT_START : HOST_MOUNT_AGAIN;
+	if (*plan == HOST_MOUNT_START || (rc != 0 && force))
+		return 0;
+	if (rc != 0)
+		return rfs_err_set(
+		        err, -EIO,
+		        "the mount at %s does not answer: %s. To mount again, add --force; "
+		        "programs then lose their open files and locks",
+		        h->mount, rfs_strerror(rc));
+	rc = check_handover(h, force, &why);
+	if (rc == 0)
+		*plan = HOST_MOUNT_HAND_OVER;
+	if (rc != -EOPNOTSUPP)
+		return rc == 0 ? 0 : rfs_err_set(err, rc, "%s", why.msg);
+	host_print_step("%s", why.msg);
+	host_print_step("%s must be mounted again, which ends its open files and locks", h->mount);
+	return force ? 0 : wait_for_locks(h, err);
+}
+
+/* ---- replacing ---- */
+
+static int hand_over(const struct host *h, struct rfs_err *err)
+{
+	struct rfs_err why = {0};
+	uint64_t before = 0, after = 0;
+
+	if (read_status(h, "pid: ", &before, err) != 0)
+		return err->code;
+	if (h->runner->hand_over(h, &why) == 0) {
+		host_print_step("handed %s over to the new raftfs", h->mount);
+		return 0;
+	}
+	if (host_probe_mount(h) == 0 && read_status(h, "pid: ", &after, NULL) == 0 &&
+	    after == before)
+		return rfs_err_set(err, -EIO,
+		                   "the handover has failed, and the old raftfs continues: %s",
+		                   why.msg);
+	return rfs_err_set(err, -EIO,
+	                   "the handover has failed, and the old raftfs has ended, so programs may "
+	                   "have lost their open files and locks: %s",
+	                   why.msg);
+}
+
+static int mount_again(const struct host *h, struct rfs_err *err)
+{
+	bool is_pinned = host_probe_mount(h) != -ENOENT && host_pin_mount(h) == 0;
+
+	if (h->runner->stop(h, HOST_MOUNT, err) == 0)
+		return host_start(h, HOST_MOUNT, err);
+	if (is_pinned)
+		host_unpin_mount(h);
+	return err->code;
+}
+
+int host_replace_mount(const struct host *h, bool force, enum host_mount_plan plan,
+                       struct rfs_err *err)
+{
+	if (plan == HOST_MOUNT_HAND_OVER)
+		return hand_over(h, err);
+	/* A program may have taken a lock since the plan was made. */
+	if (plan == HOST_MOUNT_AGAIN && !force && wait_for_locks(h, err) != 0)
+		return err->code;
+	return mount_again(h, err);
+}
