@@ -268,7 +268,8 @@ static void flush_done(struct request *r, const struct fs_result *res)
 	                 reply_errno_ino(res->err, true));
 }
 
-/* close(2) of one descriptor. */
+/* close(2) of one descriptor: first the truncation, then the UNLOCK. After a handover it continues at
+ * its step, because /proc may now show other descriptors. */
 void op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
 	struct mount *m = mount_of(req);
@@ -283,9 +284,9 @@ void op_flush(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 
 	if (virtual_is(ino) || a.file == NULL)
 		(void)fuse_reply_err(req, 0);
-	else if (m->resumed != NULL && m->resumed->op_kind == FS_OP_UNLOCK) /* the second step */
+	else if (m->resumed != NULL && m->resumed->op_kind == FS_OP_UNLOCK)
 		lock_end_process(m, req, a.file, a.lock_owner, (int)m->resumed->close_errno);
-	else if (!truncation_note_close(m, a.file, fuse_req_ctx(req)->pid))
+	else if (m->resumed == NULL && !truncation_note_close(m, a.file, fuse_req_ctx(req)->pid))
 		lock_end_process(m, req, a.file, a.lock_owner, 0);
 	else
 		request_start(m, req, &a);
