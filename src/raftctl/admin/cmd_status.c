@@ -137,6 +137,17 @@ static void print_json(const struct ctl *ctl, const struct survey *s,
 	ctl_json_print(o);
 }
 
+static bool has_failing_backups(const struct survey *s)
+{
+	struct buf why = {0};
+	bool fails = false;
+
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
+		fails |= n->reachable && backup_status_is_failing(&n->status, &why);
+	buf_free(&why);
+	return fails;
+}
+
 static int status_run(struct ctl *ctl)
 {
 	uint64_t given_ms = ctl->args.timeout_ms;
@@ -149,6 +160,7 @@ static int status_run(struct ctl *ctl)
 	mount_list_fetch(ctl, s, &mounts);
 	verdict_begin(&v, s);
 	host_table_judge_mounts(s, &mounts, &v);
+	v.needs_doctor |= has_failing_backups(s);
 	(ctl->args.json ? print_json : print_text)(ctl, s, &mounts, &v);
 	verdict_end(&v);
 	free(mounts.at);

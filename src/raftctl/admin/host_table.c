@@ -163,5 +163,5 @@ void host_table_judge_mounts(const struct survey *s, const struct mount_list *mo
 		return;
 	buf_printf(&text, "%zu of %zu mounts %s not ok", faulty, mounts->n,
 	           faulty == 1 ? "is" : "are");
-	verdict_add_fault(v, &text);
+	verdict_add_warning(v, &text, true);
 }

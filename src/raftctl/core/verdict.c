@@ -4,10 +4,10 @@
 #include "catch_up.h"
 #include "node_names.h"
 
-void verdict_add_fault(struct verdict *v, struct buf *text)
+void verdict_add_warning(struct verdict *v, struct buf *text, bool is_fault)
 {
 	(void)json_array_append_new(v->warnings, json_stringn((char *)text->data, text->len));
-	v->needs_doctor = true;
+	v->needs_doctor |= is_fault;
 	buf_free(text);
 }
 
@@ -28,6 +28,7 @@ static const char *fault_of(const struct survey *s, raft_id id)
 static void judge_member(struct verdict *v, const struct survey *s, const struct wire_member *m)
 {
 	const char *fault = fault_of(s, m->id);
+	const bool catches_up = tolerance_health_of(s, m->id) == NODE_CATCHING_UP;
 	const struct catch_up progress = catch_up_of(s, m->id);
 	char how_far[CATCH_UP_TEXT_BYTES];
 	struct buf text = {0};
@@ -36,9 +37,9 @@ static void judge_member(struct verdict *v, const struct survey *s, const struct
 		return;
 	ctl_put_node(&text, s, m->id);
 	buf_printf(&text, "%s %s", m->learner ? ", a learner," : "", fault);
-	if (tolerance_health_of(s, m->id) == NODE_CATCHING_UP)
+	if (catches_up)
 		buf_printf(&text, ": %s", catch_up_describe(&progress, how_far));
-	verdict_add_fault(v, &text);
+	verdict_add_warning(v, &text, !(catches_up && m->learner)); /* every new node catches up */
 }
 
 bool verdict_has_two_voters(const struct survey *s)

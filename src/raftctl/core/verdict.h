@@ -15,8 +15,8 @@ struct verdict {
 /* Judge the nodes of a survey. Free `v` with verdict_end(). */
 void verdict_begin(struct verdict *v, const struct survey *s);
 void verdict_end(struct verdict *v);
-/* Add a warning about something that is broken. Takes the bytes of `text`. */
-void verdict_add_fault(struct verdict *v, struct buf *text);
+/* Takes the bytes of `text`. `is_fault`: something is broken, so advise `raftctl doctor`. */
+void verdict_add_warning(struct verdict *v, struct buf *text, bool is_fault);
 
 /* Append lines: the warnings, the advice to run `raftctl doctor`, and last the tolerance. */
 void verdict_put_text(const struct verdict *v, struct buf *out);

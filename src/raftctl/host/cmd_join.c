@@ -124,8 +124,11 @@ static int add_node(struct host *h, void *ctx, struct rfs_err *err)
 		return err->code;
 	rc = host_admin(h, WIRE_ADMIN_ADD, h->id, err);
 	if (rc == -EADDRINUSE)
-		return rfs_err_prefix(err, "to take the place of a dead node, add --replace %s",
-		                      h->address);
+		return rfs_err_set(
+		        err, rc,
+		        "%s is the address of another node. If this host takes its place, add "
+		        "--replace %s",
+		        h->address, h->address);
 	if (rc != 0)
 		return rc;
 	host_print_step("added node %llu to the cluster; it now receives the data", ull(h->id));
