@@ -8,6 +8,7 @@
 #include "../base/fsdir.h"
 #include "../base/log.h"
 #include "../base/mem.h"
+#include "../tls/host_files.h"
 #include "../tls/managed.h"
 
 #define CHECK_MS 500u /* another program of this host may write the file, or a new roster */
@@ -152,7 +153,7 @@ struct revocation *revocation_start(uv_loop_t *loop, const struct tls_context *t
 	r = mem_alloc(sizeof(*r));
 	*r = (struct revocation){
 	        .tls = tls,
-	        .path = mem_printf("%s/" REVOCATION_FILE, dir),
+	        .path = mem_printf("%s/" HOST_REVOKED_FILE, dir),
 	        .reason = mem_printf("the certificate of this host (%s) was revoked", name),
 	        .on_change = on_change,
 	        .ctx = ctx};

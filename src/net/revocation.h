@@ -17,8 +17,6 @@
 #include "../tls/context.h"
 #include "../wire/codec.h"
 
-#define REVOCATION_FILE "revoked"
-
 struct revocation;
 
 /* Begin to watch the certificate in `tls`, which is borrowed until revocation_stop(). `dir` has its

@@ -17,11 +17,12 @@
 #include "context.h"
 #include "../roster/roster.h"
 
-#define HOST_KEY_FILE    "host.key"
-#define HOST_CERT_FILE   "host.pem"
-#define HOST_CA_FILE     "ca.pem"
-#define HOST_CA_KEY_FILE "ca.key"
-#define HOST_ROSTER_FILE "roster"
+#define HOST_KEY_FILE     "host.key"
+#define HOST_CERT_FILE    "host.pem"
+#define HOST_CA_FILE      "ca.pem"
+#define HOST_CA_KEY_FILE  "ca.key"
+#define HOST_ROSTER_FILE  "roster"
+#define HOST_REVOKED_FILE "revoked" /* see net/revocation.h */
 
 #define HOST_CONTACTS_FILE "contacts"
 

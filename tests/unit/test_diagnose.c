@@ -145,6 +145,11 @@ START_TEST(test_a_node_in_a_restart_loop_is_a_problem_although_its_process_exist
 	own->lock.failure = (struct rfs_err){-EIO, "fsync"};
 	expect_one_problem("has failed: fsync", "dmesg");
 	ASSERT(says("raftctl rebuild") && !insists_on("rebuild"));
+	own->lock.failure.code = RFS_ECORRUPT;
+	expect_one_problem("is damaged", "next: raftctl rebuild");
+	own->starts = 0; /* the node is starting, perhaps with repaired files */
+	expect_one_problem("has failed", "raftctl rebuild");
+	ASSERT(!insists_on("rebuild"));
 	own->busy_port = 2379;
 	expect_one_problem("uses its port 2379", "ss -ltnp");
 	SET_TEXT(own->foreign_file, "/data/wal");

@@ -51,7 +51,7 @@ static void set_up(void)
 	ck_assert(host_files_path(dir, HOST_CA_FILE, opts.files.ca, &err) == 0 &&
 	          host_files_path(dir, HOST_CERT_FILE, opts.files.cert, &err) == 0 &&
 	          host_files_path(dir, HOST_KEY_FILE, opts.files.key, &err) == 0 &&
-	          host_files_path(dir, REVOCATION_FILE, proof, &err) == 0);
+	          host_files_path(dir, HOST_REVOKED_FILE, proof, &err) == 0);
 	ck_assert_msg(tls_context_new(&tls, &opts, &err) == 0, "%s", err.msg);
 	generation = tls_managed_roster(tls)->generation;
 	take_own_roster(OWN_VERSION);
@@ -131,7 +131,7 @@ START_TEST(test_a_proof_about_another_key_is_ignored)
 	const char *const texts[] = {line, "", "1", "\xff\n"};
 
 	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
-		ck_assert_int_eq(host_files_write(dir, REVOCATION_FILE, texts[i], &err), 0);
+		ck_assert_int_eq(host_files_write(dir, HOST_REVOKED_FILE, texts[i], &err), 0);
 		restart();
 		ck_assert(!is_revoked());
 	}

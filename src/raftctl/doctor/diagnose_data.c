@@ -118,12 +118,20 @@ static bool has_lost_data(const struct facts *f, raft_id id)
 	       (f->has_record || tolerance_of_survey(f->survey).has_quorum);
 }
 
+/* A node that is still in its first start since the failure may have been repaired. */
+static bool has_damaged_data(const struct facts *f, const struct node_facts *node)
+{
+	if (node->lock.failure.code != RFS_ECORRUPT)
+		return false;
+	if (facts_answer_of(f, node->at.id) != NULL)
+		return node->starts >= FACTS_LOOP_STARTS;
+	return !node->lock.is_held || node->starts > 0;
+}
+
 bool diagnose_node_data(struct diagnosis *d, const struct node_facts *node)
 {
 	const struct facts *f = d->facts;
-	const struct survey_node *answer = facts_answer_of(f, node->at.id);
-	bool is_damaged =
-	        node->lock.failure.code == RFS_ECORRUPT && (answer == NULL || node->starts > 1);
+	bool is_damaged = has_damaged_data(f, node);
 
 	if (f->survey == NULL || !(is_damaged || has_lost_data(f, node->at.id)))
 		return false;

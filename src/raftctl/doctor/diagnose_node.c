@@ -5,8 +5,7 @@
 #include "../../base/log.h"
 #include "advice.h"
 
-#define LOOP_STARTS 2u     /* so many starts while doctor is watching are a restart loop */
-#define RECENT_MS   60000u /* a restart by systemd causes a warning for this long */
+#define RECENT_MS 60000u /* a restart by systemd causes a warning for this long */
 
 void diagnose_running_unit(struct diagnosis *d, const struct unit_facts *unit,
                            enum finding_result if_wrong)
@@ -118,7 +117,7 @@ static void report_failure(struct diagnosis *d, const struct node_facts *node)
 	else
 		advise_log(d, &node->unit, "raftd");
 	advise_node_start(d, node);
-	if (failure->code == -EIO || failure->code == -ENOENT)
+	if (failure->code == -EIO || failure->code == -ENOENT || failure->code == RFS_ECORRUPT)
 		diagnose_unreadable_data(d, node);
 }
 
@@ -170,7 +169,7 @@ static bool node_works(const struct facts *f, const struct node_facts *node)
 
 	if (answer != NULL && answer->status.uptime_ms >= FACTS_STEADY_MS)
 		return true;
-	if (node->starts >= LOOP_STARTS)
+	if (node->starts >= FACTS_LOOP_STARTS)
 		return false;
 	return answer != NULL ||
 	       (!was_asked(f, node->at.id) && node->lock.is_held && node->lock.failure.code == 0);

@@ -16,6 +16,7 @@
 #define FACTS_PATH_MAX     (CONFIG_PATH_MAX + 64)
 #define FACTS_STATUS_BYTES 16384
 #define FACTS_STEADY_MS    2000u /* a node that has run this long is not in a restart loop */
+#define FACTS_LOOP_STARTS  2u    /* so many starts while doctor is watching are a restart loop */
 
 /* A unit of systemd. */
 struct unit_facts {

@@ -8,7 +8,6 @@
 #include <unistd.h>
 #include "../../base/fsdir.h"
 #include "../../base/mem.h"
-#include "../../net/revocation.h"
 #include "../../tls/host_files.h"
 #include "../../tls/issue.h"
 #include "gather.h"
@@ -132,7 +131,7 @@ static void gather_managed_files(struct facts *f, uint64_t timeout_ms)
 		examine_key_file(f, path, user);
 	add_identity(f, f->cfg.own_id, user, timeout_ms);
 	f->is_revoked =
-	        host_files_path(dir, REVOCATION_FILE, path, NULL) == 0 && access(path, F_OK) == 0;
+	        host_files_path(dir, HOST_REVOKED_FILE, path, NULL) == 0 && access(path, F_OK) == 0;
 	if (host_files_read_roster(dir, &roster, &ignored) != 0 ||
 	    !roster_name_old_certs(&roster, &f->old_certificates))
 		f->old_certificates.len = 0;

@@ -143,13 +143,14 @@ static int try_listening(const char *host, uint16_t port)
 
 /* A node opens its ports in the opposite order. So if it fails at one of them again and again, this
  * function finds that port before one that the node itself has for a moment. */
-static uint16_t find_busy_port(const struct config_node *at)
+static uint16_t find_busy_port(const struct config_node *at, bool has_failed)
 {
 	if (try_listening(at->host, at->port) == -EADDRINUSE)
 		return at->port;
 	if (at->api_port != 0 && try_listening(at->api_host, at->api_port) == -EADDRINUSE)
 		return at->api_port;
-	if (at->metrics_port != 0 &&
+	/* A node starts without its page, unless the cluster file demands that port. */
+	if (has_failed && at->metrics_port != 0 &&
 	    try_listening(at->metrics_host, at->metrics_port) == -EADDRINUSE)
 		return at->metrics_port;
 	return 0;
@@ -157,9 +158,11 @@ static uint16_t find_busy_port(const struct config_node *at)
 
 static void gather_addresses(struct node_facts *node)
 {
-	node->lacks_address = try_listening(node->at.host, 0) == -EADDRNOTAVAIL;
-	if (node->lock.failure.code == -EADDRINUSE || (node->lock_code == 0 && !node->lock.is_held))
-		node->busy_port = find_busy_port(&node->at);
+	bool has_failed = node->lock.failure.code == -EADDRINUSE;
+
+	node->lacks_address = listen_probe(node->at.host) == -EADDRNOTAVAIL;
+	if (has_failed || (node->lock_code == 0 && !node->lock.is_held))
+		node->busy_port = find_busy_port(&node->at, has_failed);
 }
 
 /* ---- the disk ---- */
