@@ -203,6 +203,17 @@ START_TEST(test_a_removed_host_leaves_only_with_proof)
 }
 END_TEST
 
+START_TEST(test_a_silent_host_is_replaced_only_if_the_leader_misses_it_too)
+{
+	set_nodes("+L-");
+	survey.nodes[0].status.members[2].up = true;
+	expect_one_problem("cannot reach node 3", "--replace 3");
+	survey.nodes[1].status.members[2].up = true;
+	expect_one_problem("cannot reach node 3", "firewall");
+	ASSERT(!says("--replace"));
+}
+END_TEST
+
 START_TEST(test_only_the_newest_survivor_is_recovered)
 {
 	set_nodes("+--");
@@ -298,6 +309,7 @@ int main(void)
 	tcase_add_test(tc, test_a_new_address_hides_its_effects_and_needs_no_rebuild);
 	tcase_add_test(tc, test_a_running_command_gets_no_advice_but_to_wait);
 	tcase_add_test(tc, test_a_removed_host_leaves_only_with_proof);
+	tcase_add_test(tc, test_a_silent_host_is_replaced_only_if_the_leader_misses_it_too);
 	tcase_add_test(tc, test_only_the_newest_survivor_is_recovered);
 	tcase_add_test(tc, test_an_incomplete_saved_copy_is_reported);
 	tcase_add_test(tc, test_an_overdue_backup_is_a_problem_unless_another_host_has_one);

@@ -33,6 +33,15 @@ static bool is_reached_by_a_node(const struct survey *s, raft_id id)
 	return false;
 }
 
+/* Only the leader notices soon that a host is gone, because followers send each other nothing. */
+static bool is_reached_by_leader(const struct survey *s, raft_id id)
+{
+	struct survey_leader leader;
+
+	survey_get_leader(s, &leader);
+	return leader.claims ? reaches(survey_answer_of(s, leader.id), id, false) : leader.id == id;
+}
+
 /* ---- ports ---- */
 
 static void advise_opening_port(struct diagnosis *d, const struct survey_node *n)
@@ -54,7 +63,7 @@ static void report_missing_answer(struct diagnosis *d, const struct survey_node 
 	if (n->err.code == RFS_EIDENTITY || n->err.code == RFS_EVERSION) {
 		report_step(r, "journalctl -t raftd -n 30  # on %s; shows why it refuses",
 		            n->at.host);
-	} else if (is_reached_by_a_node(d->facts->survey, n->at.id)) {
+	} else if (is_reached_by_leader(d->facts->survey, n->at.id)) {
 		advise_opening_port(d, n);
 	} else {
 		advise_doctor_on(d, n);
