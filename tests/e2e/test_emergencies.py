@@ -211,8 +211,16 @@ def blocked_port(night):
     night.solve(host, hands={"^nft": remove_rule})
 
 
+def change_routes_to(night, host, verb):
+    """Commands wait for a silent host. Without E2E_FULL, they get an error at once instead."""
+    for name in night.cluster.network.names:
+        if name != host.name and not FULL:
+            night.cluster.network.ip(name, f"route {verb} unreachable {ip_of(host)}")
+
+
 def switch_off(night, host):
     night.cluster.network.isolate(host.name)
+    change_routes_to(night, host, "add")
     host.kill()
     night.places.remove(host)
 
@@ -236,6 +244,7 @@ def host_lost(night):
 def replaced_host_returns(night):
     host = night.lost
     night.cluster.network.heal()
+    change_routes_to(night, host, "del")
     stopped = night.find(host, "refuse this host")
     check("recover" not in str(stopped), f"doctor advises a recovery: {stopped}")
     restart(host)
