@@ -17,31 +17,13 @@
 #include "../../src/base/inherited.h"
 #include "../../src/base/log.h"
 
-static void on_signal(uv_signal_t *s, int number)
-{
-	struct program *p = s->data;
-
-	if (p->ending)
-		return;
-	log_info("received %s; unmounting %s", number == SIGTERM ? "SIGTERM" : "SIGINT",
-	         p->mountpoint);
-	program_stop(p, p->ready ? 0 : EXIT_MOUNT);
-}
-
-/* The signal handles stay open until the process ends. If they were closed earlier, a second signal
- * would end the process before it has shut down cleanly. */
 static void start_signals(struct program *p)
 {
 	(void)signal(SIGPIPE, SIG_IGN);
 	(void)signal(SIGXFSZ, SIG_IGN); /* a write beyond `ulimit -f` fails, raftfs continues */
 	(void)signal(SIGHUP, SIG_IGN);  /* the terminal may close */
-	(void)uv_signal_init(&p->loop, &p->term);
-	(void)uv_signal_init(&p->loop, &p->interrupt);
-	p->term.data = p->interrupt.data = p;
-	(void)uv_signal_start(&p->term, on_signal, SIGTERM);
-	(void)uv_signal_start(&p->interrupt, on_signal, SIGINT);
-	uv_unref((uv_handle_t *)&p->term);
-	uv_unref((uv_handle_t *)&p->interrupt);
+	if (p->successor == NULL)
+		program_stop_on_signals(p);
 }
 
 static int run_loop(struct program *p)

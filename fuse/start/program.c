@@ -2,6 +2,7 @@
 #include "program.h"
 
 #include <errno.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -100,6 +101,30 @@ void program_stop_node(struct program *p, void (*stopped)(void *ctx), void *ctx)
 	p->on_node_stopped = stopped;
 	p->node_stopped_ctx = ctx;
 	node_stop(node, on_node_released, p);
+}
+
+static void on_signal(uv_signal_t *s, int number)
+{
+	struct program *p = s->data;
+
+	if (p->ending)
+		return;
+	log_info("received %s; unmounting %s", number == SIGTERM ? "SIGTERM" : "SIGINT",
+	         p->mountpoint);
+	program_stop(p, p->ready ? 0 : EXIT_MOUNT);
+}
+
+/* The signal handles stay open until the process ends. If they were closed earlier, a second signal
+ * would end the process before it has shut down cleanly. */
+void program_stop_on_signals(struct program *p)
+{
+	(void)uv_signal_init(&p->loop, &p->term);
+	(void)uv_signal_init(&p->loop, &p->interrupt);
+	p->term.data = p->interrupt.data = p;
+	(void)uv_signal_start(&p->term, on_signal, SIGTERM);
+	(void)uv_signal_start(&p->interrupt, on_signal, SIGINT);
+	uv_unref((uv_handle_t *)&p->term);
+	uv_unref((uv_handle_t *)&p->interrupt);
 }
 
 static void on_unmounted(void *ctx)
@@ -391,7 +416,8 @@ void program_become_ready(struct program *p)
 	mount_report(p->client, p->mountpoint, p->available);
 	service_become_ready(p);
 	log_set_level(p->options.level);
-	if (p->waits_for_quorum || daemon_detach(0, p->options.logfile))
+	/* If the user has ended the command, a new mount ends too. Programs use an inherited one. */
+	if (p->waits_for_quorum || daemon_detach(0, p->options.logfile) || p->inherited != NULL)
 		log_info("cluster %s%s%s%s%s is mounted at %s", p->config.name,
 		         p->options.subdir != NULL ? ", subtree " : "",
 		         p->options.subdir != NULL ? p->options.subdir : "",

@@ -95,6 +95,8 @@ bool program_has_name(int argc, char **argv, const char *name); /* by argv[0] */
 /* Stop the mount, the client and the node. The first call decides the exit code. */
 void program_stop(struct program *p, int status);
 
+void program_stop_on_signals(struct program *p); /* SIGTERM and SIGINT call program_stop() */
+
 /* Stop only the node, so that another process can start it. `stopped` is called once, perhaps at once,
  * unless program_stop() comes first. */
 void program_stop_node(struct program *p, void (*stopped)(void *ctx), void *ctx);

@@ -2,6 +2,7 @@
 
 import fcntl
 import mmap
+import multiprocessing
 import os
 import random
 import re
@@ -10,6 +11,7 @@ import socket
 import subprocess
 import threading
 import time
+from pathlib import Path
 
 from harness import (FULL, Mount, Proc, check, equal, errno_of, limit, program, run, sanitizer_reports, slow,
                      text_of, wait_for)
@@ -221,7 +223,7 @@ class FalseSuccessor:
 @limit(120)
 def test_the_old_process_continues_unless_the_new_one_has_taken_the_mount(env):
     with env.cluster(1) as c:
-        m = c.mount("a", "read=available")
+        m = c.mount("a", "read=available,patience=30")
         (m / "held").touch()
         held = open(m / "held", "r+b", buffering=0)
         fcntl.flock(held, fcntl.LOCK_EX)
@@ -243,6 +245,13 @@ def test_the_old_process_continues_unless_the_new_one_has_taken_the_mount(env):
         equal((m / "flag").read_text(), "on", "the flag while a successor hangs")
         equal(errno_of(successor.socket.send, b"T"), "EPIPE", "taking the mount too late")
         check(m.proc.running(), "the old process has ended")
+
+        c.pause(1)  # the successor waits for the leader, and the user kills the command meanwhile
+        command = Proc("successor", [program("raftfs"), m.path, "--take-over"], m.directory / "killed.log")
+        wait_for(lambda: Path(f"/proc/{command.pid}/task/{command.pid}/children").read_text(), 10, "it to fork", every=0.001)
+        command.kill()
+        c.resume(1)
+        wait_for(lambda: "the command was ended" in command.said(), 10, "the child of a killed command to give up")
 
         for _ in range(200 if FULL else 12):  # stop a real successor at any moment
             new = start_successor(m)
@@ -304,6 +313,14 @@ def test_changes_and_stale_reads_move_without_a_quorum(env):
         wait_for(lambda: b"seen" in copy.read_bytes(), 10, "the successor to save the copy")
 
 
+def stop_node_and_exit(m):
+    """This needs a process of its own, because the mount kills a successor that may have its node."""
+    child = multiprocessing.Process(target=lambda: equal(FalseSuccessor(m).ask(b"P"), b"p", "the answer"))
+    child.start()
+    child.join()
+    check(child.exitcode in (0, -signal.SIGKILL), f"the false successor has ended with {child.exitcode}")
+
+
 @limit(90)
 def test_a_node_in_the_same_process_moves_too(env):
     home = {"HOME": str(env.dir), "XDG_DATA_HOME": str(env.dir / "data")}
@@ -312,17 +329,10 @@ def test_a_node_in_the_same_process_moves_too(env):
             (m / "held").touch()
             with open(m / "held", "r+b", buffering=0) as held:
                 fcntl.flock(held, fcntl.LOCK_EX)
-                users = Users(m)
-                successor = subprocess.run(["python3", "-c", STOPS_THE_NODE, m.path], cwd=os.path.dirname(__file__))
-                equal(successor.returncode in (0, -signal.SIGKILL), True, "the end of a successor that only stops the node")
-                (m / "after").write_text("the old process has started its node again")
+                stop_node_and_exit(m)
+                users = Users(m)  # they write, so the old process has started its node again
                 hand_over(m)
                 users.finish()
                 equal((try_flock(m / "held"), held.write(b"x")), ("EAGAIN", 1), "taking the held lock, and a write under it")
             m.stop()
     equal(sanitizer_reports(env.dir), [], "reports in the logs")
-
-
-STOPS_THE_NODE = """import sys, types, test_handover
-assert test_handover.FalseSuccessor(types.SimpleNamespace(path=sys.argv[1])).ask(b"P") == b"p"
-"""
