@@ -170,7 +170,10 @@ def commands_and_options(env):
     commands = re.findall(r"^  ([a-z]+)", help_of("raftctl").split("commands:")[1].split("\noptions")[0], re.M)
     for words in [["raftd"], ["raftfs"], ["raftctl"]] + [["raftctl", command] for command in commands]:
         yield f"command {' '.join(words)}"
-        for option in re.findall(r"^  (--?[a-z][a-z-]*)", help_of(*words), re.M):
+        options = re.findall(r"^  (--?[a-z][a-z-]*)", help_of(*words), re.M)
+        if len(words) == 2 and "--data-dir" not in options and help_of(*words, "--data-dir", "dir"):  # accepted, but without effect
+            options.append("--data-dir")
+        for option in options:
             if len(words) == 1 or option not in ("--cluster", "--endpoint", "--cert", "--timeout", "--json"):
                 yield f"option {' '.join(words)} {option}"
 

@@ -4,6 +4,7 @@
 #include "host_command.h"
 #include "host_handover.h"
 #include "host_mount_point.h"
+#include "host_page.h"
 #include "host_services.h"
 #include "host_wait.h"
 
@@ -53,6 +54,7 @@ static int upgrade_host(struct host *h, struct rfs_err *err)
 	    (!force && host_wait_for_fresh_mount(h, err) != 0))
 		return err->code;
 	host_backups_set_up(h);
+	host_print_page(h);
 	host_print_step("this host runs the installed version; continue with the next host");
 	return 0;
 }
