@@ -56,7 +56,8 @@ def check_nothing_secret_is_served(host, port):
     served = get(port, "/api/status")[2] + get(port, "/metrics")[2]
     check("leader of term" in served, "the page has no events")
     equal(re.findall(".{0,60}secret.{0,60}", served), [], "secrets on the page")
-    for name, status in (("localhost", 200), ("localhost:9", 200), ("[::1]:9", 200), ("site.example", 403), ("127.0.0.1.site.example:9", 403)):
+    for name, status in (("localhost", 200), ("localhost:9", 200), ("[::1]:9", 200), ("site.example", 403),
+                         ("127.0.0.1.site.example:9", 403)):
         equal([get(port, path, Host=name)[0] for path in ("/", "/api/status", "/metrics")], [status, status, 200], f"answers for {name}")
 
 
@@ -82,7 +83,8 @@ def test_a_follower_shows_all_nodes_and_the_verdict_of_status(env):
         check_names_are_completed(b, True)
 
         metrics = {name.split("{")[0] for name in samples(get(printed_port(a), "/metrics")[2])}
-        equal({m for rule in RULES for m in re.findall(r"raftfs_\w+", rule["expr"])} - metrics, set(), "metrics of the alarms that a leader lacks")
+        equal({m for rule in RULES for m in re.findall(r"raftfs_\w+", rule["expr"])} - metrics, set(),
+              "metrics of the alarms that a leader lacks")
 
         c.kill()
         equal(wait_states(port, ("leader", "ok"), ("follower", "ok"), (None, "down"))["level"], "warn", "the level with a dead node")

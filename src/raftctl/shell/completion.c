@@ -40,11 +40,6 @@ static const struct kind {
 static const char *const forms[][2] = {
         {"* --endpoint", "ENDPOINT"},
         {"connect", "ENDPOINT"},
-        {"join --replace", "NODE"},
-        {"member promote", "NODE"},
-        {"member remove", "NODE"},
-        {"transfer", "NODE"},
-        {"suspend", "NODE"},
         {"cert --role", "SERVICE-ROLE"},
         {"cert revoke", "CERT"},
         {"cert node", "DIR"},
