@@ -1,4 +1,4 @@
-"""Daily backups with --foreground, encryption, `raftctl extract`, and backups without a majority. scripts/test-deb-hosts.sh tests the timer."""
+"""Daily backups with --foreground, encryption, `raftctl extract`, and backups without a majority. `make test-deb` tests the timer."""
 
 import json
 import os
@@ -116,7 +116,7 @@ def check_failures(env, a, b, directory, port):
 
     stalls = fake_age(env, '(head -c 500000; sleep 60) | $AGE "$@"')
     proc = Proc("backup", [program("raftctl"), "backups", "now", "--data-dir", a.data], env.dir / "job.log", stalls)
-    partial = wait_for(lambda: [path for path in directory.glob("*.partial.*") if path.stat().st_size > 100_000], 20, "a part of the backup")
+    partial = wait_for(lambda: [path for path in directory.glob("*.partial.*") if path.stat().st_size > 100_000], 20, "a part of the file")
     equal(report(b, 1)["error"], None, "the error of a running backup")
     os.killpg(proc.pid, signal.SIGKILL)
     proc.wait(10)
@@ -172,7 +172,8 @@ def test_a_file_is_extracted_from_last_nights_encrypted_backup(env):
         backdate(a, 2)
         last = wait_for(lambda: status(b)["backup"], 30, "the supervisor to make the backup that it has missed", every=0.1)
         newest = Path(last["file"])
-        equal((last["node"], last["encrypted"], last["without_majority"], list(directory.iterdir())), (1, True, False, [newest]), "the backup")
+        equal((last["node"], last["encrypted"], last["without_majority"]), (1, True, False), "the backup")
+        equal(list(directory.iterdir()), [newest], "the files")
         equal((directory.stat().st_mode & 0o777, newest.stat().st_mode & 0o777), (0o700, 0o600), "the modes")
         says(b.ctl("status"), f"(?m)^backup: 0 min ago, on node 1: {newest}$")
         check(abs(metrics(port)["last_success_seconds"] - time.time()) < 600, "the metric has another date")
@@ -190,7 +191,7 @@ def test_a_file_is_extracted_from_last_nights_encrypted_backup(env):
 
         b.ctl("upgrade")
         says(b.ctl("backups"), "daily backups: off")
-        (b.data / "backups.json").unlink() # as on a host of an older release
+        (b.data / "backups.json").unlink()  # as on a host of an older release
         says(b.ctl("upgrade"), f"daily backups go to {b.data}/backups, not encrypted; the newest 7")
         backdate(b, 2)
         wait_for(lambda: report(a, 2)["last"], 30, "the backup of b", every=0.1)
@@ -223,7 +224,7 @@ def test_a_node_is_backed_up_without_a_majority(env):
         says(a.ctl("status"), "backup: 0 min ago, on node 1: .*made without a majority.*as far as the nodes that answer know")
         says(ctl(env, "backup", "none", "--from-data", a.data / "nodes" / "1", code=1), "in use|uses|running")
 
-        a.kill() # the last changes are only in the log
+        a.kill()  # the last changes are only in the log
         before = tree(a.data / "nodes" / "1")
         ctl(env, "backup", "list", "--from-data", a.data / "nodes" / "1")
         says(a.ctl("backups", "now", "--timeout", 0.2), "(?s)no-majority.*never acknowledged")
@@ -256,7 +257,7 @@ def test_without_a_majority_the_node_with_the_most_changes_sends_the_backup(env)
 @limit(60)
 def test_backups_and_stopped_nodes_of_the_old_releases_are_extracted(env):
     key, contents = "flushed/size-300000", pattern("flushed 300000", 300_000)
-    name = "n" * 248 # leaves no room for ".partial"
+    name = "n" * 248  # leaves no room for ".partial"
     for release in ("5a7681b", "908e144"):
         files = unpack(f"{release}/backup", env.dir / release)["tree"]
         listed = json.loads(ctl(env, "extract", f"{release}/backup", "--list", "--json"))

@@ -277,7 +277,7 @@ int age_create_key(struct buf *recipients, struct rfs_err *err)
 	char *argv[] = {"age-keygen", NULL}, text[OUTPUT_BYTES] = "";
 	struct age a = {.err = err};
 	int key = memfd_create("key", MFD_CLOEXEC), rc;
-	const char *public = NULL;
+	const char *recipient = NULL;
 
 	if (key < 0)
 		return rfs_err_set(err, -errno, "cannot create a key: %s", rfs_strerror(-errno));
@@ -285,11 +285,11 @@ int age_create_key(struct buf *recipients, struct rfs_err *err)
 	if (rc == 0)
 		rc = wait_for_program(&a);
 	if (rc == 0 && pread(key, text, sizeof(text) - 1, 0) > 0)
-	public = strstr(text, "age1"); /* in a comment */
-	if (public == NULL) {
+		recipient = strstr(text, "age1"); /* in a comment */
+	if (recipient == NULL) {
 		(void)close(key);
 		return rc != 0 ? rc : rfs_err_set(err, -EIO, "age-keygen has printed no key");
 	}
-	buf_printf(recipients, "%.*s\n", (int)strcspn(public, "\n"), public);
+	buf_printf(recipients, "%.*s\n", (int)strcspn(recipient, "\n"), recipient);
 	return key;
 }

@@ -116,7 +116,7 @@ static int extract_run(struct ctl *ctl)
 	const bool lists = ctl_args_option(&ctl->args, "list") != NULL;
 	const bool copies = ctl_args_option(&ctl->args, "to") != NULL;
 	char key[FS_PATH_BYTES_MAX + 1];
-	struct backup_view *view;
+	struct backup_view *view = NULL;
 	struct rfs_err err = {0};
 	struct ctl *local;
 	int status;

@@ -8,8 +8,11 @@
 #include "../../base/progress.h"
 #include "../core/output.h"
 #include "../data/backup_dir.h"
+#include "host_backup_files.h"
+#include "host_backup_job.h"
 #include "host_backups.h"
 #include "host_command.h"
+#include "host_options.h"
 
 static void print_settings(const struct host *h, const struct backup_plan *plan)
 {

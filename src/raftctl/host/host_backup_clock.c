@@ -1,11 +1,13 @@
 /* With --foreground, starts the daily backup at the times of contrib/systemd/raftfs-backup.timer. */
+#include "host_backup_clock.h"
+
 #include <signal.h>
 #include <sys/prctl.h>
 #include <time.h>
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../process/process.h"
-#include "host_backups.h"
+#include "host_backup_files.h"
 
 #define NIGHT_HOUR 3     /* in the local time zone */
 #define SPREAD_S   7200u /* each node has its own time within this span */

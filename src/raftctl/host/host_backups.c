@@ -1,93 +1,22 @@
-/* The settings of the daily backups, and their timer. */
+/* Turns the daily backups on and off, with the options of a command. */
 #include "host_backups.h"
 
-#include <errno.h>
 #include <inttypes.h>
-#include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/fsdir.h"
-#include "../../datadir/backup_report.h"
-#include "host_data.h"
+#include "host_backup_files.h"
 #include "host_options.h"
 #include "host_services.h"
 
 #define KEEP_MAX 100000u
-
-/* ---- the report ---- */
-
-void host_backups_read_report(const struct host *h, struct wire_backup_report *r)
-{
-	char dir[PATH_MAX];
-
-	backup_report_read(host_node_path(h, dir), r);
-}
-
-int host_backups_write_report(const struct host *h, const struct wire_backup_report *r,
-                              int *running, struct rfs_err *err)
-{
-	char dir[PATH_MAX];
-	int rc = host_begin_node_user(h, err);
-
-	if (rc == 0)
-		rc = backup_report_write(host_node_path(h, dir), r, running, err);
-	host_end_node_user();
-	return rc;
-}
-
-/* ---- the settings ---- */
-
-static int set_dir(struct backup_plan *plan, const char *dir, struct rfs_err *err)
-{
-	return snprintf(plan->dir, sizeof(plan->dir), "%s", dir) < (int)sizeof(plan->dir)
-	               ? 0
-	               : rfs_err_set(err, RFS_ECONFIG, "the path for the backups is too long");
-}
-
-static const char *name_default_dir(const struct host *h, char path[PATH_MAX])
-{
-	return h->foreground ? host_data_path(h, BACKUP_FOREGROUND_DIR, path) : BACKUP_DEFAULT_DIR;
-}
-
-int host_backups_make_default_dir(const struct host *h, const struct backup_plan *plan,
-                                  struct rfs_err *err)
-{
-	char path[PATH_MAX];
-
-	return strcmp(plan->dir, name_default_dir(h, path)) == 0 ? fsdir_make(plan->dir, err) : 0;
-}
-
-int host_backups_load(const struct host *h, struct backup_plan *plan, struct rfs_err *err)
-{
-	char path[PATH_MAX];
-	int rc;
-
-	*plan = (struct backup_plan){.keep = BACKUP_DEFAULT_KEEP};
-	rc = backup_plan_load(plan, host_config_path(h, BACKUP_PLAN_FILE, path), err);
-	if (rc != -ENOENT)
-		return rc;
-	*err = (struct rfs_err){0};
-	return set_dir(plan, name_default_dir(h, path), err);
-}
-
-static int save_plan(const struct host *h, const struct backup_plan *plan, struct rfs_err *err)
-{
-	char *text = backup_plan_format(plan), path[PATH_MAX];
-	int rc = text != NULL
-	                 ? host_write_file(host_config_path(h, BACKUP_PLAN_FILE, path), text, err)
-	                 : rfs_err_set(err, RFS_ECONFIG, "--encrypt-to: the keys must be UTF-8");
-
-	free(text);
-	return rc;
-}
 
 /* ---- the options ---- */
 
 /* The keys of --encrypt-to. They are read only once, because their file may be a pipe. */
 static struct buf given_recipients;
 
-bool host_backups_has_options(const struct host *h)
+static bool has_options(const struct host *h)
 {
 	return host_option(h, "backup-dir") != NULL || host_option(h, "backup-keep") != NULL ||
 	       host_option(h, "encrypt-to") != NULL;
@@ -102,10 +31,11 @@ static int parse_dir(const struct host *h, const char *given, struct backup_plan
 		return err->code;
 	/* `leave` deletes parts of the data directory, and the node's user can change all of it. */
 	if (host_is_inside(dir, h->mount) ||
-	    (host_is_inside(dir, h->data_dir) && !host_is_inside(dir, name_default_dir(h, path))))
+	    (host_is_inside(dir, h->data_dir) &&
+	     !host_is_inside(dir, host_backups_default_dir(h, path))))
 		return rfs_err_set(err, RFS_ECONFIG, "--backup-dir %s must be outside of %s and %s",
 		                   dir, h->mount, h->data_dir);
-	return set_dir(plan, dir, err);
+	return host_backups_set_dir(plan, dir, err);
 }
 
 static int parse_options(const struct host *h, struct backup_plan *plan, struct rfs_err *err)
@@ -135,7 +65,7 @@ int host_backups_check_options(const struct host *h, struct rfs_err *err)
 	struct backup_plan plan = {0};
 	int rc;
 
-	if (host_backups_has_options(h) &&
+	if (has_options(h) &&
 	    (host_option(h, "mount-only") != NULL || host_option(h, "no-backups") != NULL))
 		return rfs_err_set(err, RFS_ECONFIG,
 		                   "with --mount-only or --no-backups, this host makes no backups. "
@@ -171,7 +101,8 @@ static int apply_plan(const struct host *h, const struct backup_plan *plan, stru
 	host_backups_read_report(h, &report);
 	report.enabled_s = plan->enabled_s;
 	if ((host_option(h, "backup-dir") != NULL && fsdir_make(plan->dir, err) != 0) ||
-	    save_plan(h, plan, err) != 0 || host_backups_write_report(h, &report, NULL, err) != 0 ||
+	    host_backups_save(h, plan, err) != 0 ||
+	    host_backups_write_report(h, &report, NULL, err) != 0 ||
 	    switch_timer(h, plan->enabled_s != 0, err) != 0)
 		return err->code;
 	if (plan->enabled_s == 0)
@@ -211,7 +142,7 @@ void host_backups_set_up(const struct host *h)
 	struct rfs_err err = {0};
 	char path[PATH_MAX];
 
-	if (!host_has_node(h) || (on && !host_backups_has_options(h) &&
+	if (!host_has_node(h) || (on && !has_options(h) &&
 	                          access(host_config_path(h, BACKUP_PLAN_FILE, path), F_OK) == 0))
 		return;
 	if (host_backups_switch(h, on, &err) != 0)

@@ -19,7 +19,7 @@
 #include "../process/manager.h"
 #include "../process/process.h"
 #include "../process/supervisor.h"
-#include "host_backups.h"
+#include "host_backup_clock.h"
 #include "host_control.h"
 #include "host_data.h"
 #include "host_mount_point.h"

@@ -2,8 +2,18 @@
 #ifndef RFS_RAFTCTL_HOST_HOST_OPTIONS_H
 #define RFS_RAFTCTL_HOST_HOST_OPTIONS_H
 
+#include "../data/age.h"
+#include "../data/backup_plan.h"
 #include "host.h"
-#include "host_backups.h"
+
+/* The options of init, join and `backups on`. */
+// clang-format off
+#define HOST_BACKUP_OPTIONS \
+	{"backup-dir", "DIR", "where to keep daily backups (default: " BACKUP_DEFAULT_DIR ")"}, \
+	{"backup-keep", "N", "how many daily backups to keep (default: 7)"}, \
+	AGE_OPTION_ENCRYPT_TO
+#define HOST_NO_BACKUPS_OPTION {"no-backups", NULL, "make no daily backups on this host"}
+// clang-format on
 
 /* The options that init and join share. */
 // clang-format off

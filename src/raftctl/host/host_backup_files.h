@@ -1,0 +1,26 @@
+/* The settings and the report of this host's daily backups. */
+#ifndef RFS_RAFTCTL_HOST_HOST_BACKUP_FILES_H
+#define RFS_RAFTCTL_HOST_HOST_BACKUP_FILES_H
+
+#include "../../wire/codec.h"
+#include "../data/backup_plan.h"
+#include "host.h"
+
+/* Load the settings, or else the defaults. The caller frees plan->recipients, also after an error. */
+int host_backups_load(const struct host *h, struct backup_plan *plan, struct rfs_err *err);
+int host_backups_save(const struct host *h, const struct backup_plan *plan, struct rfs_err *err);
+int host_backups_set_dir(struct backup_plan *plan, const char *dir, struct rfs_err *err);
+
+const char *host_backups_default_dir(const struct host *h,
+                                     char path[PATH_MAX]); /* may use `path` */
+/* Create the directory of the backups if it is the default one. Another one may be on a disk that is
+ * not mounted. */
+int host_backups_make_default_dir(const struct host *h, const struct backup_plan *plan,
+                                  struct rfs_err *err);
+
+/* Read and write the report for the node, as the node's user. See datadir/backup_report.h. */
+void host_backups_read_report(const struct host *h, struct wire_backup_report *r);
+int host_backups_write_report(const struct host *h, const struct wire_backup_report *r,
+                              int *running, struct rfs_err *err);
+
+#endif
