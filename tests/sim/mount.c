@@ -115,7 +115,7 @@ static void begin_request(struct sim_mount *m, struct mount_request *r, struct f
 	send_request(r);
 }
 
-static void hand_over(void *ctx)
+static void replace_process(void *ctx)
 {
 	struct sim_mount *m = ctx;
 	struct mount_request *const changes[] = {&m->change, &m->lock};
@@ -136,6 +136,13 @@ static void hand_over(void *ctx)
 	}
 	if (m->read.op.kind != FS_OP_NONE)
 		send_request(&m->read);
+}
+
+static void hand_over(void *ctx)
+{
+	struct sim_mount *m = ctx;
+
+	replace_process(m);
 	host_plan_handover(m->host, hand_over, m);
 }
 
@@ -233,6 +240,9 @@ static void lock_or_unlock(struct sim *s, struct sim_mount *m)
 			m->unlock_at_us = s->now_us + rng_below(&s->rng, LONG_LOCK_US);
 			cause_fault(s, m);
 			replace_leader(s);
+		} else if (s->plan.handover_us != 0 && sim_chance(s, 500)) {
+			m->unlock_at_us = s->now_us + rng_below(&s->rng, LONG_LOCK_US);
+			host_after(m->host, rng_below(&s->rng, 10000), replace_process, m);
 		}
 	}
 }
