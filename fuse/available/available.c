@@ -220,7 +220,7 @@ void available_put_status(const struct available *a, struct buf *b)
 static struct client *connect_to_local_nodes(uv_loop_t *loop, const struct available_settings *s)
 {
 	struct client_opts opts = *s->client_opts;
-	raft_id own = s->options->id;
+	raft_id own = s->own_id;
 	const char *hosts[CONFIG_NODES_MAX] = {NULL};
 	bool here[CONFIG_NODES_MAX] = {false};
 

@@ -27,6 +27,7 @@ struct available_settings {
 	/* Borrowed during available_start(): */
 	const struct client_opts *client_opts; /* those of `client` */
 	const char *mountpoint;
+	raft_id own_id;    /* the node of this host; 0: only addresses can show which one it is */
 	bool is_inherited; /* another process has made the mount, and may still use the saved copy */
 	uint64_t root;     /* the inode that it has found for subdir=; or 0 */
 	/* Called when the result of available_state() has changed. */

@@ -347,6 +347,7 @@ static int start_available(struct program *p, const struct client_opts *client_o
 	        .client = p->client,
 	        .client_opts = client_opts,
 	        .mountpoint = p->mountpoint,
+	        .own_id = p->options.id != 0 ? p->options.id : p->config.own_id,
 	        .is_inherited = p->inherited != NULL,
 	        .root = p->inherited != NULL ? p->inherited->root : 0,
 	        .on_change = on_available_change,

@@ -182,10 +182,11 @@ static int check_move(const struct move *m, const struct outlook *before, struct
 	if (config_same_address(old, &m->node))
 		return listen_probe(old->host) == 0 ? 0 : host_check_address(m->host->address, err);
 	if (before->old_node != 0)
-		return rfs_err_set(err, RFS_EVERSION,
-		                   "nothing was changed, because node %llu runs an older release, "
-		                   "which cannot follow a move. First upgrade its host",
-		                   ull(before->old_node));
+		return rfs_err_set(
+		        err, -EOPNOTSUPP,
+		        "nothing was changed, because node %llu only supports protocol version 1, "
+		        "and cannot follow a move. First upgrade its host",
+		        ull(before->old_node));
 	rc = host_check_address(m->host->address, err);
 	if (rc != -EADDRINUSE || !before->has_node)
 		return rc;

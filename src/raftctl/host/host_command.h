@@ -1,4 +1,4 @@
-/* What the commands init, join, leave, rebuild and upgrade do first: find and lock the host. */
+/* What the commands init, join, leave, move, rebuild and upgrade do first: find and lock the host. */
 #ifndef RFS_RAFTCTL_HOST_HOST_COMMAND_H
 #define RFS_RAFTCTL_HOST_HOST_COMMAND_H
 

@@ -75,9 +75,7 @@ static int check_copy(const char *copy, const char *path, const struct config_no
 
 	if (rc != 0)
 		(void)rfs_err_prefix(err, "%s would not be valid with the new address", path);
-	else if (!config_same_address(&cfg->nodes[0], node) ||
-	         strcmp(cfg->nodes[0].api_host, node->api_host) != 0 ||
-	         strcmp(cfg->nodes[0].metrics_host, node->metrics_host) != 0)
+	else if (!config_same_address(&cfg->nodes[0], node))
 		rc = rfs_err_set(err, RFS_ECONFIG,
 		                 "cannot find the node's address in %s. Write each key of [[node]] "
 		                 "on its own line, and repeat the command",
