@@ -5,7 +5,7 @@ import re
 import tomllib
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import Cluster, Proc, check, equal, errno_of, free_ports, limit, program, run, text_of, wait_for
+from harness import FULL, Cluster, Proc, check, equal, errno_of, free_ports, limit, program, run, text_of, wait_for
 from hosts import Hosts
 from managed import ManagedCluster
 
@@ -33,7 +33,7 @@ def check_moved(cluster, nodes, others=()):
         ip = cluster.network.address(host.name)
         wait_for(lambda: f"IP Address:{ip}," in names_in_certificate(host), 15, f"{ip} in the certificate of {host.name}")
         equal(tomllib.loads(host.toml.read_text())["node"][0]["api_host"], ip, "the address of etcd's API")
-        equal([path.name for path in (host.data / "nodes").iterdir()], [str(host.id)], "the node's directories")
+        equal(list((host.data / "nodes").glob("*.damaged-*")), [], "data that was set aside")
     equal((nodes[0] / "kept").read_text(), "from before", "an old file")
 
 
@@ -59,7 +59,6 @@ def test_one_host_and_then_all_hosts_of_a_cluster_from_init_move(env):
         # One host boots with a new address. Its node waits, and no tool harms its data.
         c.kill()
         renumber(cluster, c="10.77.0.33")
-        c.toml.write_text(c.toml.read_text().replace("port = 7001", "port   = 7001 # the usual one") + "\n[log]\nkeep_entries = 5000\n")
         c.launch().wait_said("does not have the node's address 10.77.0.3.*raftctl move")
         check("raftctl move" in c.ctl("rebuild", code=1), "rebuild does not name the right command")
         check("rebuild" not in c.said() and "starting it again" not in c.said(), c.said())
@@ -70,38 +69,61 @@ def test_one_host_and_then_all_hosts_of_a_cluster_from_init_move(env):
         check("keeps its address" in c.ctl("move"), "a repeated command moves the node")
         equal(c.processes()["raftd"], node, "the node's process after a repeated command")
 
-        # Only the port changes.
-        c.ctl("move", "--listen", "10.77.0.33:7005")
-        c.address = "10.77.0.33:7005"
-        check_moved(cluster, nodes)
-        check("port   = 7005 # the usual one" in c.toml.read_text() and "keep_entries = 5000" in c.toml.read_text(), c.toml.read_text())
-
         # All hosts move while they run. a and b swap their addresses, and c and web only learn where one node is.
         renumber(cluster, a="10.77.0.2", b="10.77.0.1", c="10.77.0.43", web="10.77.0.44")
-        c.address = "10.77.0.43:7005"
-        a.wait_said("does not have the node's address 10.77.0.1")
+        if FULL:
+            a.wait_said("does not have the node's address 10.77.0.1")
         check("no other node answers yet" in move_all((c, "10.77.0.2", "--timeout", "2"), (web, "10.77.0.2", "--timeout", "1"))[0], "a cluster answers")
         move_all((a, "10.77.0.2"), (b, "10.77.0.2"))
         check_moved(cluster, nodes, [web])
         equal([host.processes()["raftfs"] for host in (a, b, web)], mounts, "the processes of the mounts")
+        check("come from the node on this host" in c.wait_said("no quorum answers.*")[0], "the mount of c ignores its node")
         check(a.invite()[0] in [host.address for host in nodes], "a token names an old address")
-
         wait_for(lambda: not any((host.tls / "contacts").exists() for host in (a, b, c, web)), 15, "the contacts to be deleted")
+
+        # The saved copy of a mount is still valid, although it has no address in common with the cluster.
+        wait_for(lambda: b"from before" in b"".join(path.read_bytes() for path in (web.data / "saved").iterdir()), 15, "a saved copy")
         for host in a, b, c, web:
             host.kill()
-        for host in a, b, c, web:
+        web.start()
+        equal((web / "kept").read_text(), "from before", "a file of the saved copy")
+        if FULL:
+            for host in nodes:
+                host.start()
+            check_moved(cluster, nodes, [web])
+
+
+@limit(150)
+def test_five_stopped_hosts_find_each_other_if_each_one_knows_only_the_next(env):
+    """Each host takes the address of the one before it, and boots before the next one has moved."""
+    names = "abcde"
+    with ManagedCluster(env.dir, namespaces=names, quick_end=True) as cluster:
+        nodes = cluster.grow(*names)
+        (nodes[0] / "kept").write_text("from before")
+        for host in nodes:
+            host.kill()
+        renumber(cluster, **{name: f"10.77.0.{i or 9}" for i, name in enumerate(names)})
+        for host, other in zip(nodes, [*nodes[1:], None]):
+            host.ctl("move", *([other.address] if other else []))
             host.launch()
-        for host in a, b, c, web:
+        for host in nodes:
             host.wait_said("is mounted at")
-        check_moved(cluster, nodes, [web])
+        check_moved(cluster, nodes)
+
+
+if not FULL:
+    del test_five_stopped_hosts_find_each_other_if_each_one_knows_only_the_next
 
 
 @limit(60)
 def test_a_single_node_moves_while_it_runs_and_while_it_is_stopped(env):
     with ManagedCluster(env.dir, quick_end=True) as cluster:
         a = cluster.host("a").init()
-        a.address = f"127.0.0.2:{free_ports(1)[0]}"
+        a.toml.write_text(re.sub(r"(?m)^port = (\d+)", r"port   = \1 # chosen", a.toml.read_text()) + "\n[log]\nkeep_entries = 5000\n")
+        old_text, old_port, port = a.toml.read_text(), a.address.split(":")[1], free_ports(1)[0]
+        a.address = f"127.0.0.1:{port}"
         check("has recorded the addresses" in a.ctl("move", "--listen", a.address), "the move is not complete")
+        equal(a.toml.read_text(), old_text.replace(f"{old_port} # chosen", f"{port} # chosen"), "the cluster file")
         write(a, "blue")
         a.stop()
         old, a.address = a.address, f"127.0.0.3:{free_ports(1)[0]}"

@@ -85,3 +85,21 @@ def test_upgrade_waits_for_the_locks_of_an_old_mount_and_never_shows_an_empty_di
         check("too old for a handover" in a.ctl("upgrade"), "upgrade does not say why it mounts again")  # raftctl itself is still old
         equal((reader.finish() - CRASH_ERRORS, mounts_at(a.mount)), (set(), 2), "what the reader has seen, and the mounts")
         a.stop()
+
+
+def test_a_host_does_not_move_while_an_old_node_could_not_follow(env):
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        with release("908e144"):
+            old = cluster.host("old").init()
+        new = cluster.host("new").join(old.invitation)
+        before = new.toml.read_text()
+        check("First upgrade its host" in new.ctl("move", "--listen", f"127.0.0.2:{free_ports(1)[0]}", code=1), "the cause is not named")
+        equal(new.toml.read_text(), before, "the cluster file")
+
+        # The files that the old release has written can be moved.
+        old.stop()
+        old.address = f"127.0.0.3:{free_ports(1)[0]}"
+        old.ctl("move", "--listen", old.address)
+        old.start()
+        new.ctl("set", "color", "blue")
+        wait_for(lambda: old.address in new.ctl("cert", "list"), 15, "the new address in the roster")
