@@ -10,7 +10,7 @@ import subprocess
 from contextlib import ExitStack
 
 from disks import SmallDisk
-from harness import check, equal, errno_of, limit, program, slow, text_of, wait_for
+from harness import FULL, check, equal, errno_of, limit, program, slow, text_of, wait_for
 from managed import ManagedCluster
 
 TWO_VOTERS = "the cluster has two voters"
@@ -84,6 +84,8 @@ def test_the_life_of_a_cluster_with_names_and_mounts(env):
         c.kill()
         wait_mounts(a, a="ok", b="ok", c="lost", web="ok")
         expect(a.ctl("status"), r"^c +3 .* lost: last seen \d+ s ago", r"warning: node 3 \(c\) is down", "raftctl doctor$")
+        if FULL:  # a node that may only be restarting causes no warning for ten seconds
+            a.wait_said("W raftd 1: node 3 is not reachable")
         new, invitation = cluster.host("new"), a.invite()
         for unknown in ("9", "web"):
             expect(new.fail("join", *invitation, "--replace", unknown, code=1), f"there is no node {unknown}")

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../src/client/tolerance.h"
+#include "../../src/raftctl/core/catch_up.h"
 
 /* `kinds` and `states` have one letter for each member. Node 1 is the leader, if there is one.
  * Kinds: v voter, l learner, o only an old voter, n only a new voter.
@@ -91,6 +92,24 @@ START_TEST(test_only_working_voters_of_the_weaker_group_count)
 }
 END_TEST
 
+START_TEST(test_the_progress_of_a_snapshot_never_exceeds_its_estimate)
+{
+	static struct survey s;
+	struct wire_member *m = &s.nodes[1].status.members[2]; /* a former leader sends it */
+	char text[CATCH_UP_TEXT_BYTES];
+	struct catch_up c;
+
+	fill_survey(&s, &(struct example){"vvv", "+++", ""});
+	*m = (struct wire_member){.id = 3, .up = true, .snapshot = true, .snapshot_bytes = 4096};
+	m->snapshot_sent = 1024;
+	c = catch_up_of(&s, 3);
+	ck_assert_str_eq(catch_up_describe(&c, text), "received 1.0 KiB of about 4.0 KiB (25 %)");
+	m->snapshot_sent = 5120;
+	c = catch_up_of(&s, 3);
+	ck_assert_str_eq(catch_up_describe(&c, text), "received 5.0 KiB");
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("tolerance");
@@ -100,6 +119,7 @@ int main(void)
 
 	tcase_add_loop_test(c, test_only_working_voters_of_the_weaker_group_count, 0,
 	                    sizeof(examples) / sizeof(examples[0]));
+	tcase_add_test(c, test_the_progress_of_a_snapshot_never_exceeds_its_estimate);
 	suite_add_tcase(s, c);
 	r = srunner_create(s);
 	srunner_run_all(r, CK_ENV);
