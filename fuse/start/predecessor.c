@@ -22,7 +22,8 @@
 #define PREPARED_WITH_NODE_MS 8000u
 /* From TAKEOVER_STATE to TAKEOVER_TAKEN, while system calls wait. A large state gets more time. */
 #define PAUSE_MS           700u
-#define PAUSE_BYTES_PER_MS 50000u
+#define PAUSE_BYTES_PER_MS 5000u
+#define PAUSE_MS_MAX       20000
 #define LEADER_SILENT_MS   1500u /* a mount sends the leader a request each second (in_use.h) */
 #define KILLED_MS          2000  /* until a successor has ended, and its node's files are free */
 
@@ -103,6 +104,8 @@ static int64_t send_state(const struct candidate *c)
 
 	mount_save(m, &state);
 	time_ms = (int64_t)(PAUSE_MS + state.len / PAUSE_BYTES_PER_MS);
+	if (time_ms > PAUSE_MS_MAX)
+		time_ms = PAUSE_MS_MAX;
 	fds[0] = memory_file_write(&state);
 	rc = fds[0] >= 0 ? takeover_send(c->channel, TAKEOVER_STATE, fds, TAKEOVER_FDS) : fds[0];
 	buf_free(&state);
