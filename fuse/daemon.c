@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -65,6 +66,13 @@ int daemon_fork(struct rfs_err *err)
 	if (service_manager_can_store() && fork() > 0)
 		_exit(0);
 	return 0;
+}
+
+bool daemon_is_abandoned(void)
+{
+	struct pollfd parent = {.fd = to_parent};
+
+	return poll(&parent, 1, 0) > 0; /* POLLERR: the pipe has no reader */
 }
 
 static bool send_to_parent(uint8_t code)

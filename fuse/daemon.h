@@ -18,4 +18,7 @@ bool daemon_detach(int code, const char *logfile);
 /* Called in the child before it ends because of an error: let the parent exit with `code`. */
 void daemon_fail(int code);
 
+/* Whether the command was ended while it waited for the result. False in the foreground. */
+bool daemon_is_abandoned(void);
+
 #endif

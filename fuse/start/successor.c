@@ -27,7 +27,6 @@ struct successor {
 	struct takeover_offer offer;
 	struct saved_mount mount;
 	char **argv;
-	pid_t command; /* the process that the user has started; without -f, it waits for this one */
 	uv_timer_t timer;
 	uint64_t began_ms, n_checks;
 };
@@ -120,7 +119,6 @@ int successor_find_mount(struct program *p)
 	if (channel < 0)
 		return report_no_mount(p->mountpoint, channel);
 	p->successor = mem_zalloc(sizeof(*p->successor));
-	p->successor->command = getpid();
 	rc = receive_offer(p->successor, channel, &err);
 	(void)close(channel);
 	if (rc != 0)
@@ -209,7 +207,7 @@ static void take_over(struct program *p)
 		give_up(p, "the other process has ended");
 	if (prepare_old_process(p, channel, &err) != 0 || load_state(p, channel, &state, &err) != 0)
 		give_up(p, err.msg);
-	if (!p->options.foreground && getppid() != p->successor->command)
+	if (daemon_is_abandoned())
 		give_up(p, "the command was ended");
 	program_stop_on_signals(p); /* an earlier signal must end this process, and not the mount */
 	if (takeover_send(channel, TAKEOVER_TAKEN, NULL, 0) != 0)
