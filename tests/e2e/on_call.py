@@ -97,12 +97,13 @@ class OnCall:
     def find(self, place, says=None, at_once=True, result="problem", true=None):
         """Wait for a report whose only problem, or only warning, has the text of the row, and return that finding. `at_once`: no report
         before it may be free of problems. `true`: see follow()."""
-        says = says or self.row.says
+        # On a busy machine, doctor may miss the answers of other nodes, and then advises something else.
+        command, says = ("", says) if says else (self.row.commands[0], self.row.says)
 
         def judge(findings):
             found = [f for f in findings if f.result in ("problem", result)]
             check(found or not at_once, f"doctor finds no problem, instead of: {says}")
-            if len(found) == 1 and re.search(says, found[0].text):
+            if len(found) == 1 and re.search(says, found[0].text) and any(re.search(command, line) for _, line in found[0].steps):
                 return (true is None or any(re.search(true, condition or "") for condition, _ in found[0].steps)) and found[0]
         return self.wait_for_report(place, judge, says)
 

@@ -118,7 +118,7 @@ def interrupted_join(night):
 def host_stopped(night):
     host = night.places[2]
     host.kill()
-    remote = night.find(night.places[0], "cannot reach node")
+    remote = night.find(night.places[0], "cannot reach node.* refused")
     equal(remote.steps, [(None, f"raftctl doctor  # on {ip_of(host)}; if that host is off, start it")], "advice while the host is up")
     night.solve(host)
 
