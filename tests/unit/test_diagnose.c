@@ -153,7 +153,9 @@ START_TEST(test_a_node_in_a_restart_loop_is_a_problem_although_its_process_exist
 	own->busy_port = 2379;
 	expect_one_problem("uses its port 2379", "ss -ltnp");
 	SET_TEXT(own->foreign_file, "/data/wal");
-	expect_one_problem("/data/wal does not belong", "chown -R 7");
+	expect_one_problem("uses its port 2379", "ss -ltnp");
+	own->busy_port = 0;
+	expect_one_problem("/data/wal does not belong to the user raftfs", "chown -R 7");
 }
 END_TEST
 

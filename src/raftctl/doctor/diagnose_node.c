@@ -57,8 +57,10 @@ static void report_wrong_owner(struct diagnosis *d, const struct node_facts *nod
 	const struct report_word top = report_quote(d->facts->host.data_dir);
 	struct report *r = d->report;
 
-	report_add(r, FINDING_PROBLEM, "%s does not belong to user %u, who runs node %llu",
-	           node->foreign_file, node->user, ull(node->at.id));
+	report_add(r, FINDING_PROBLEM, "%s does not belong to the user %s, who runs node %llu",
+	           node->foreign_file,
+	           node->user_name[0] != '\0' ? node->user_name : "of this command",
+	           ull(node->at.id));
 	if (d->facts->has_record)
 		report_step(r,
 		            "chown -h %u %s && chown -R %u %s/" HOST_NODES_DIR " %s/" HOST_TLS_DIR,
@@ -201,7 +203,8 @@ static void check_node(struct diagnosis *d, const struct node_facts *node)
 {
 	bool works = node_works(d->facts, node);
 
-	if (node->foreign_file[0] != '\0')
+	/* The node may never open that file, so a cause that is certain comes first. */
+	if (node->foreign_file[0] != '\0' && !node->lacks_address && node->busy_port == 0)
 		report_wrong_owner(d, node, works);
 	else if (!works)
 		explain_broken_node(d, node);
