@@ -73,7 +73,8 @@ def test_one_host_and_then_all_hosts_of_a_cluster_from_init_move(env):
         renumber(cluster, a="10.77.0.2", b="10.77.0.1", c="10.77.0.43", web="10.77.0.44")
         if FULL:
             a.wait_said("does not have the node's address 10.77.0.1")
-        check("no other node answers yet" in move_all((c, "10.77.0.2", "--timeout", "2"), (web, "10.77.0.2", "--timeout", "1"))[0], "a cluster answers")
+        said, _ = move_all((c, "10.77.0.2", "--timeout", "2"), (web, "10.77.0.2", "--timeout", "1"))
+        check("no other node answers yet" in said, said)
         move_all((a, "10.77.0.2"), (b, "10.77.0.2"))
         check_moved(cluster, nodes, [web])
         equal([host.processes()["raftfs"] for host in (a, b, web)], mounts, "the processes of the mounts")
@@ -189,7 +190,8 @@ def test_a_node_waits_for_a_late_address_and_refuses_a_name_for_loopback(env):
         raftd = [*inside, program("raftd"), "--cluster", toml, "--id", 1]
 
         def describe(*nodes):
-            toml.write_text('[cluster]\nname = "e2e"\n' + "".join(f'[[node]]\nid = {i + 1}\nhost = "{host}"\nport = 7001\n' for i, host in enumerate(nodes)))
+            tables = (f'[[node]]\nid = {i + 1}\nhost = "{host}"\nport = 7001\n' for i, host in enumerate(nodes))
+            toml.write_text('[cluster]\nname = "e2e"\n' + "".join(tables))
 
         def check_refused(argv, why):
             done = run(argv, env.dir)
@@ -211,9 +213,10 @@ def test_a_node_waits_for_a_late_address_and_refuses_a_name_for_loopback(env):
         why = "the name debian means only a loopback address"
         describe("debian", "10.77.0.2")
         check_refused(raftd, why)
-        check_refused([*inside, program("raftd"), "--join", "10.77.0.2:7001", "--id", 4, "--listen", "debian:7001", "--data-dir", env.dir / "4"], why)
+        data = ["--data-dir", env.dir / "new"]
+        check_refused([*inside, program("raftd"), "--join", "10.77.0.2:7001", "--id", 4, "--listen", "debian:7001", *data], why)
         for command in ["init"], ["join", "10.77.0.2", "TOKEN"]:
-            check_refused([*inside, program("raftctl"), *command, "--foreground", "--listen", "debian", "--data-dir", env.dir / "d", "--mount", env.dir / "m"], why)
+            check_refused([*inside, program("raftctl"), *command, "--foreground", "--listen", "debian", *data, "--mount", env.dir / "m"], why)
 
         describe("debian", "127.0.0.2")
         node = Proc("raftd", raftd, env.dir / "local.log")
