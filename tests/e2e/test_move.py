@@ -216,7 +216,8 @@ def test_a_node_waits_for_a_late_address_and_refuses_a_name_for_loopback(env):
         data = ["--data-dir", env.dir / "new"]
         check_refused([*inside, program("raftd"), "--join", "10.77.0.2:7001", "--id", 4, "--listen", "debian:7001", *data], why)
         for command in ["init"], ["join", "10.77.0.2", "TOKEN"]:
-            check_refused([*inside, program("raftctl"), *command, "--foreground", "--listen", "debian", *data, "--mount", env.dir / "m"], why)
+            check_refused([*inside, program("raftctl"), *command, "--foreground", "--listen", "debian", *data,
+                           "--mount", env.dir / "m"], why)
 
         describe("debian", "127.0.0.2")
         node = Proc("raftd", raftd, env.dir / "local.log")
