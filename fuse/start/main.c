@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "first_mount.h"
+#include "restart.h"
 #include "service.h"
 #include "successor.h"
 #include "../daemon.h"
@@ -46,14 +47,14 @@ static int run_loop(struct program *p)
 	} else if (status == 0 && p->successor != NULL) {
 		successor_start(p);
 	} else if (status == 0 && p->inherited != NULL) {
-		status = service_resume(p);
+		status = restart_resume(p);
 	} else if (status == 0) {
 		status = first_mount_start(p);
 	}
 	if (status != 0)
 		program_stop(p, status);
 	(void)uv_run(&p->loop, UV_RUN_DEFAULT);
-	service_end(p);
+	service_end(p->mountpoint);
 	return p->status;
 }
 
@@ -117,7 +118,7 @@ static int prepare_mount(struct program *p)
 		return status;
 	if (p->config.core_dumps)
 		inherited_allow_core_dumps();
-	if (p->successor == NULL && !service_find_mount(p) &&
+	if (p->successor == NULL && !restart_find_mount(p) &&
 	    mountpoint_prepare(p->options.mountpoint, p->mountpoint, &err) != 0)
 		return print_error(&err, EXIT_MOUNT);
 	if (p->options.fake)
@@ -158,7 +159,7 @@ static int check_configuration(struct program *p)
 
 int main(int argc, char **argv)
 {
-	static struct program p = {.root = FS_ROOT_INO};
+	static struct program p = {.root = FS_ROOT_INO, .takes_signal = restart_handle_signal};
 	struct rfs_err err = {0};
 	int status = 0;
 

@@ -13,6 +13,7 @@
 #include "../mount_report.h"
 #include "../probe.h"
 #include "../../src/base/log.h"
+#include "../../src/base/service_manager.h"
 #include "../../src/base/text.h"
 #include "../../src/client/handover.h"
 #include "../../src/client/uv/client_uv.h"
@@ -63,7 +64,8 @@ void program_stop(struct program *p, int status)
 		return;
 	p->ending = true;
 	p->status = status;
-	service_stop(p);
+	if (p->ready) /* a successor that fails must leave its predecessor's mount stored */
+		service_discard();
 	if (p->root_lookup != NULL)
 		client_cancel(p->root_lookup);
 	p->root_lookup = NULL;
@@ -107,24 +109,28 @@ static void on_signal(uv_signal_t *s, int number)
 {
 	struct program *p = s->data;
 
-	if (p->ending)
+	if (p->ending || p->takes_signal(p, number))
 		return;
-	log_info("received %s; unmounting %s", number == SIGTERM ? "SIGTERM" : "SIGINT",
-	         p->mountpoint);
+	log_info("received SIG%s; unmounting %s", sigabbrev_np(number), p->mountpoint);
 	program_stop(p, p->ready ? 0 : EXIT_MOUNT);
+}
+
+static void catch_signal(struct program *p, uv_signal_t *handle, int number)
+{
+	(void)uv_signal_init(&p->loop, handle);
+	handle->data = p;
+	(void)uv_signal_start(handle, on_signal, number);
+	uv_unref((uv_handle_t *)handle);
 }
 
 /* The signal handles stay open until the process ends. If they were closed earlier, a second signal
  * would end the process before it has shut down cleanly. */
 void program_stop_on_signals(struct program *p)
 {
-	(void)uv_signal_init(&p->loop, &p->term);
-	(void)uv_signal_init(&p->loop, &p->interrupt);
-	p->term.data = p->interrupt.data = p;
-	(void)uv_signal_start(&p->term, on_signal, SIGTERM);
-	(void)uv_signal_start(&p->interrupt, on_signal, SIGINT);
-	uv_unref((uv_handle_t *)&p->term);
-	uv_unref((uv_handle_t *)&p->interrupt);
+	catch_signal(p, &p->term, SIGTERM);
+	catch_signal(p, &p->interrupt, SIGINT);
+	if (service_manager_can_store())
+		catch_signal(p, &p->restart, SIGUSR1);
 }
 
 static void on_unmounted(void *ctx)
@@ -415,7 +421,7 @@ void program_become_ready(struct program *p)
 {
 	p->ready = true;
 	mount_report(p->client, p->mountpoint, p->available);
-	service_become_ready(p);
+	service_become_ready(&p->loop, p->mount, p->mountpoint);
 	log_set_level(p->options.level);
 	/* If the user has ended the command, a new mount ends too. Programs use an inherited one. */
 	if (p->waits_for_quorum || daemon_detach(0, p->options.logfile) || p->inherited != NULL)

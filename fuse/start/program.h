@@ -4,8 +4,9 @@
  *   first_mount.c  mounts the directory, and waits until it answers
  *   successor.c    --take-over: continues the mount of another process
  *   predecessor.c  hands the mount over to such a process; takeover.c connects the two
- *   service.c      works with systemd, so that the mount outlasts a crash or a restart
+ *   restart.c      leaves the mount to the next process of a service, and continues such a mount
  *   program.c      starts and stops the parts
+ *   service.c      stores the mount in the service manager, so that it outlasts a crash
  *
  * Functions that return an int return 0, or print the reason and return an exit code. */
 #ifndef RFS_FUSE_START_PROGRAM_H
@@ -42,8 +43,9 @@ struct program {
 	char directory[MOUNTPOINT_PATH_MAX], cluster_file[CONFIG_PATH_MAX];
 
 	uv_loop_t loop;
-	uv_signal_t term, interrupt;
-	struct tls_keeper node_keeper, client_keeper; /* certificates */
+	uv_signal_t term, interrupt, restart;
+	bool (*takes_signal)(struct program *p, int number); /* true: the signal stops nothing */
+	struct tls_keeper node_keeper, client_keeper;        /* certificates */
 	struct rights_query rights_query;
 	struct point_query point_query;
 	struct probe *probe; /* NULL: no check is running */
@@ -95,7 +97,8 @@ bool program_has_name(int argc, char **argv, const char *name); /* by argv[0] */
 /* Stop the mount, the client and the node. The first call decides the exit code. */
 void program_stop(struct program *p, int status);
 
-void program_stop_on_signals(struct program *p); /* SIGTERM and SIGINT call program_stop() */
+/* From now on, signals call program_stop(), unless p->takes_signal() handles them. */
+void program_stop_on_signals(struct program *p);
 
 /* Stop only the node, so that another process can start it. `stopped` is called once, perhaps at once,
  * unless program_stop() comes first. */

@@ -7,7 +7,7 @@
  *     fails the requests that were read through a device when that device is closed. So the requests of
  *     the dead process end with ECONNABORTED, and the others wait. Rejected: the same device and
  *     FUSE_NOTIFY_RESEND, because that needs Linux 6.9, and a change could be made twice.
- *   - For a restart (SIGUSR1), it gets the device itself and the whole state.
+ *   - For a restart (restart.h), it gets the device itself and the whole state.
  *
  * The next process first takes both out of the manager. If it then fails, the mount is dead, and a later
  * process mounts on top of it (mountpoint.h). */
@@ -15,22 +15,20 @@
 #define RFS_FUSE_START_SERVICE_H
 
 #include <sys/types.h>
-#include "program.h"
+#include "../mount.h"
 
-/* If an earlier process has left a mount that this one can continue, set p->mountpoint and
- * p->inherited, and return true. Until service_resume(), calls in that mount wait. */
-bool service_find_mount(struct program *p);
-/* Serve that mount. The client must have started. Returns 0 or an exit code. */
-int service_resume(struct program *p);
+/* Replace what the manager keeps. The caller keeps `device`. Returns 0 or -errno. */
+int service_store(const struct buf *state, int device);
+/* Let the manager close both descriptors, so that no later process continues the mount. */
+void service_discard(void);
+/* Take both descriptors out of the manager. False: an earlier process has not left both. */
+bool service_take_stored(int *state, int *device);
 
-/* The mount works: inform the manager, store the mount, and feed the watchdog from now on. */
-void service_become_ready(struct program *p);
+/* The mount works: store it for a crash, inform the manager, and feed its watchdog from now on. */
+void service_become_ready(uv_loop_t *loop, const struct mount *m, const char *mountpoint);
 /* Whether process `pid` may take the mount over: the manager must be able to supervise it. */
 bool service_includes(pid_t pid);
-
-/* The mount ends, so no later process may continue it. */
-void service_stop(const struct program *p);
 /* After the mount has ended: unmount the dead mount that it has covered, if that is visible now. */
-void service_end(const struct program *p);
+void service_end(const char *mountpoint);
 
 #endif

@@ -1,0 +1,123 @@
+/* Implements restart.h. */
+#include "restart.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+#include "service.h"
+#include "successor.h"
+#include "../memory_file.h"
+#include "../../src/base/log.h"
+
+/* ---- the old process ---- */
+
+static bool is_restarting;
+
+/* The next process then continues as after a crash. */
+static _Noreturn void exit_without_state(const struct program *p, const char *why)
+{
+	log_error("the open files and locks in %s are lost in this restart: %s", p->mountpoint,
+	          why);
+	_exit(EXIT_MOUNT);
+}
+
+/* Cleaning up would answer requests and close the session, which belong to the next process. */
+static void store_and_exit(void *ctx)
+{
+	const struct program *p = ctx;
+	struct buf state = {0};
+	int rc;
+
+	mount_save(p->mount, &state);
+	rc = service_store(&state, mount_device(p->mount));
+	if (rc != 0)
+		exit_without_state(p, rfs_strerror(rc));
+	_exit(0);
+}
+
+static void on_mount_prepared(void *ctx, bool ok)
+{
+	if (!ok)
+		exit_without_state(ctx, "the notifier of -o notify has not ended in time");
+	program_stop_node(ctx, store_and_exit, ctx);
+}
+
+/* systemd starts raftfs again after a SIGTERM from anybody else, so its unit stops with SIGINT. */
+bool restart_handle_signal(struct program *p, int number)
+{
+	if (!p->ready || number == SIGINT ||
+	    (number == SIGTERM && getenv("RAFTFS_SIGTERM_RESTARTS") == NULL))
+		return false;
+	if (is_restarting)
+		return true;
+	is_restarting = true;
+	log_info("received SIG%s; calls in %s wait for the next raftfs", sigabbrev_np(number),
+	         p->mountpoint);
+	if (p->candidate != NULL)
+		exit_without_state(p, "another process is taking the mount over");
+	mount_prepare_save(p->mount, on_mount_prepared, p);
+	return true;
+}
+
+/* ---- the next process ---- */
+
+/* What the earlier process has left. */
+static struct {
+	int device;
+	struct memory_map map;
+	struct saved_mount saved;
+} left;
+
+static int check_left_mount(struct program *p, int state, struct rfs_err *err)
+{
+	struct pollfd device = {.fd = left.device};
+	int rc = memory_file_map(state, &left.map);
+
+	if (rc != 0)
+		return rfs_err_set(err, rc, "cannot read its state: %s", rfs_strerror(rc));
+	if (saved_mount_read(&left.saved, left.map.p, left.map.len, err) != 0 ||
+	    saved_mount_check_options(&left.saved, &p->options, p->config.name, err) != 0)
+		return err->code;
+	if (poll(&device, 1, 0) != 0 || realpath(p->options.mountpoint, p->mountpoint) == NULL ||
+	    mountpoint_id(p->mountpoint) != left.saved.mount_id)
+		return rfs_err_set(err, -ENOTCONN, "it was unmounted or aborted");
+	return 0;
+}
+
+bool restart_find_mount(struct program *p)
+{
+	struct rfs_err err = {0};
+	int state, rc;
+
+	if (!service_take_stored(&state, &left.device))
+		return false;
+	rc = check_left_mount(p, state, &err);
+	(void)close(state);
+	if (rc == 0) {
+		p->inherited = &left.saved;
+		return true;
+	}
+	log_warn("the open files and locks in %s are lost, because the mount cannot continue: %s",
+	         p->options.mountpoint, err.msg);
+	memory_file_unmap(&left.map);
+	(void)close(left.device);
+	return false;
+}
+
+int restart_resume(struct program *p)
+{
+	const bool has_crashed = left.saved.core == NULL;
+	struct rfs_err err = {0};
+
+	if (program_adopt_mount(p, left.device, &left.saved, &err) != 0)
+		return print_error(&err, EXIT_MOUNT);
+	if (has_crashed)
+		log_warn("the earlier raftfs of %s has died; its open files and locks are lost",
+		         p->mountpoint);
+	successor_serve(p);
+	memory_file_unmap(&left.map);
+	return 0;
+}
