@@ -3,6 +3,7 @@
 import fcntl
 import os
 import signal
+import socket
 from contextlib import contextmanager
 
 import harness
@@ -144,3 +145,16 @@ def test_a_mount_by_hand_covers_a_dead_one(env):
         equal(reader.finish() - CRASH_ERRORS, set(), "what the reader has seen")
         detach(m.path)
         equal((m.proc.wait(10), mounts_at(m.path)), (0, 0), "exit code and mounts after umount")
+
+
+def test_a_reload_hands_the_mount_to_an_orphan_that_keeps_the_journal(env):
+    """systemd adopts that process. ExecReload= runs without -f."""
+    with env.cluster(1) as cluster, socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
+        m = cluster.mount("a")
+        name = f"raftfs-e2e-{os.getpid()}"  # abstract, because the test's path is too long for a socket
+        manager.bind("\0" + name)
+        reload = harness.Proc("reload", [program("raftfs"), m.path, "--take-over", "--log-level", "info"], env.dir / "reload.log",
+                              {"NOTIFY_SOCKET": "@" + name, "FDSTORE": "2"})
+        equal((reload.wait(20), m.proc.wait(10)), (0, 0), "exit codes of the command and of the old raftfs")
+        os.kill(raftfs_of(m), signal.SIGINT)
+        wait_for(lambda: "received SIGINT" in reload.said() and mounts_at(m.path) == 0, 10, "the new raftfs to log its end, and to unmount")
