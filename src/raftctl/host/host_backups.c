@@ -136,16 +136,29 @@ int host_backups_switch(const struct host *h, bool on, struct rfs_err *err)
 	return rc;
 }
 
+/* `apt purge` disables the timer, but keeps the settings. */
+static void enable_timer_again(const struct host *h)
+{
+	struct backup_plan plan;
+	struct rfs_err err = {0};
+
+	if (host_backups_load(h, &plan, &err) != 0 ||
+	    (plan.enabled_s != 0 && switch_timer(h, true, &err) != 0))
+		host_print_step("warning: cannot start the daily backups: %s", err.msg);
+	buf_free(&plan.recipients);
+}
+
 void host_backups_set_up(const struct host *h)
 {
 	const bool on = host_option(h, "no-backups") == NULL;
 	struct rfs_err err = {0};
 	char path[PATH_MAX];
 
-	if (!host_has_node(h) || (on && !has_options(h) &&
-	                          access(host_config_path(h, BACKUP_PLAN_FILE, path), F_OK) == 0))
+	if (!host_has_node(h))
 		return;
-	if (host_backups_switch(h, on, &err) != 0)
+	if (on && !has_options(h) && access(host_config_path(h, BACKUP_PLAN_FILE, path), F_OK) == 0)
+		enable_timer_again(h);
+	else if (host_backups_switch(h, on, &err) != 0)
 		host_print_step("warning: cannot set up the daily backups: %s. To try again, type "
 		                "'raftctl backups %s' with your options",
 		                err.msg, on ? "on" : "off");

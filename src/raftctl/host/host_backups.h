@@ -8,7 +8,8 @@
 /* For init and join, before they change anything. Creates the directory of --backup-dir. */
 int host_backups_check_options(const struct host *h, struct rfs_err *err);
 /* For init, join and upgrade: apply the options. Without options, turn the backups on if the host has
- * no settings for them yet. An error is only printed, because the host works without backups. */
+ * no settings for them yet, and otherwise enable the timer if they are on. An error is only
+ * printed, because the host works without backups. */
 void host_backups_set_up(const struct host *h);
 /* Apply the options, and turn the backups on or off. */
 int host_backups_switch(const struct host *h, bool on, struct rfs_err *err);
