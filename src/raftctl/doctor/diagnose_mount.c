@@ -39,8 +39,7 @@ static void report_hanging_mount(struct diagnosis *d, const struct mount_facts *
 		report_step(d->report, "kill -KILL %ld  # its raftfs%s", m->pid,
 		            f->has_record ? "; a new one starts by itself" : "");
 	else
-		report_step(d->report,
-		            "pgrep -a raftfs  # end the one of this mount with kill -KILL");
+		report_step(d->report, "pgrep -a raftfs  # end the one of this mount with SIGKILL");
 	if (!f->has_record)
 		advise_mounting_by_hand(d, m);
 }

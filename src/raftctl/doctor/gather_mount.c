@@ -16,6 +16,7 @@
 #include "probe.h"
 
 #define MOUNT_TYPE "fuse.raftfs"
+#define SEARCH_MS  5000u /* for reading the command lines of all processes */
 
 /* ---- the status of a mount ---- */
 
@@ -86,7 +87,7 @@ static void read_status(const struct facts *f, struct mount_facts *m, uint64_t t
 		uv_sleep(GATHER_AGAIN_MS);
 	}
 	if (m->code == -ETIMEDOUT &&
-	    probe_run(m->path, &m->pid, sizeof(m->pid), timeout_ms, probe_processes) != 0)
+	    probe_run(m->path, &m->pid, sizeof(m->pid), SEARCH_MS, probe_processes) != 0)
 		m->pid = 0;
 }
 
