@@ -172,3 +172,15 @@ def test_catching_up_shows_progress(env):
                 cluster.resume(2)
             expect(add.stdout.read(), "^node 2 has caught up$", TWO_VOTERS)
         equal((add.returncode, cluster.members()[2][0]), (0, "voter"), "exit code, and kind of node 2")
+
+
+def test_a_mount_without_a_session_reports_that_it_is_unmounted(env):
+    def states():
+        return [m["state"] for m in json.loads(cluster.ctl("status", "--json").stdout)["mounts"]]
+
+    with env.cluster(n=1) as cluster:
+        mount = cluster.mount(options="cache=off")
+        wait_for(lambda: states() == ["ok"], 10, "the mount to be listed", every=0.1)
+        mount.stop()
+        wait_for(lambda: states() != ["ok"], 10, "the end of the mount", every=0.1)
+        check("lost" not in states(), "the unmounted mount counts as lost")

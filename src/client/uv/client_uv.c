@@ -237,8 +237,11 @@ static uint64_t measure_lookup_ms(const struct client_conn *conn)
 	return net_conn_lookup_ms(conn->net);
 }
 
+/* A client that closes can send its last message in the same turn. */
 static void close_conn(struct client_conn *conn)
 {
+	if (conn->dirty)
+		net_conn_flush(conn->net);
 	net_conn_close(conn->net);
 }
 
