@@ -2,7 +2,7 @@
 # Functions for tests with several hosts on a private network. Each host is a machine (machine.sh) whose files are an overlay
 # on the Debian in $image. Host N has the name hostN and the address 10.78.0.N.
 #
-#   start N                  boot host N; the first call creates it
+#   start N                  boot host N unless it runs; the first call creates it
 #   on N SCRIPT              run a bash script on host N; the script ends at its first error
 #   must N SCRIPT            the same, and fail the test after an error
 #   eventually N SCRIPT      repeat the script until it succeeds
@@ -42,6 +42,7 @@ create_host() { # NUMBER
 
 start() { # NUMBER
 	use "$1"
+	[ -z "$machine" ] || return 0
 	[ -n "$root" ] || create_host "$1"
 	boot --network-namespace-path="/run/netns/host$1" --resolv-conf=off -M "raftfs-test-$1"
 }
@@ -54,11 +55,11 @@ remove_hosts() { # LOG-PREFIX
 		[ -n "$root" ] || continue
 		[ -z "$init" ] || booted journalctl --no-pager >"$1-$n.log" || true
 		power_off
+		remove_cgroups
 		umount -l "$root"
 		rm -rf --one-file-system "$root" "$root".{changes,work,console.log}
 	done
 	umount -R /run/netns
-	remove_cgroups
 }
 
 # ---- running commands ----

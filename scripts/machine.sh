@@ -71,4 +71,4 @@ power_off() {
 	machine="" init=""
 }
 
-remove_cgroups() { find /sys/fs/cgroup -depth -path '*/raftfs-test-*' -type d -exec rmdir {} + 2>/dev/null || true; }
+remove_cgroups() { find /sys/fs/cgroup -depth -path "*/raftfs-test-${root##*/}*" -type d -exec rmdir {} + 2>/dev/null || true; }

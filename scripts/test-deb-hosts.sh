@@ -40,6 +40,7 @@ make_image() {
 	apt hosts.log install systemd systemd-sysv dbus age attr curl jq procps strace "${packages[@]}"
 	inside apt-get clean
 	rm "$root"/var/lib/apt/lists/*_* # the hosts reach no mirror, and apt starts faster without the lists
+	echo 'Dpkg::Use-Pty "false";' >"$root/etc/apt/apt.conf.d/plain-output"
 	umount "$root/proc"
 	: >"$root/etc/machine-id"
 	image=$root
