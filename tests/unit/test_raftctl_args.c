@@ -227,15 +227,16 @@ START_TEST(test_help_omits_common_options_without_effect_but_they_are_accepted)
 {
 	const struct ctl_command *check = ctl_command_by_name("check");
 	const struct ctl_option *o;
-	bool has_json = false;
+	bool has_json = false, has_cluster = false;
 
 	for (size_t i = 0; (o = ctl_option_at(check, i)) != NULL; i++) {
-		ck_assert_msg(strstr("endpoint timeout cert key ca cluster data-dir", o->name) ==
-		                      NULL,
-		              "%s", o->name);
+		ck_assert_msg(strstr("endpoint timeout cert key ca", o->name) == NULL, "%s",
+		              o->name);
 		has_json |= strcmp(o->name, "json") == 0;
+		has_cluster |= strcmp(o->name, "cluster") == 0;
 	}
 	ck_assert(has_json);
+	ck_assert(has_cluster); /* for `check latest` */
 	ck_assert_int_eq(PARSE("check", "dir", "--timeout", "5", "--endpoint", "a:1"), 0);
 }
 END_TEST
