@@ -12,6 +12,7 @@
  *
  *   body.h         reads the fields of JSON requests
  *   kv_request.h   checks a request about keys, and converts it to steps (model/etcd.h)
+ *   new_keys.h     chooses the mode and the owner of new files
  *   emit.h         writes JSON in etcd's style
  *   answer.h       converts a result to JSON, piece by piece
  *   watch.h        finds the events of one watch in the store's history

@@ -1,8 +1,8 @@
 /* The methods that read and change keys. */
-#include <unistd.h>
 #include "../base/log.h"
 #include "kv_request.h"
 #include "methods.h"
+#include "new_keys.h"
 #include "watch.h"
 
 #define EMPTY_CHANGE_TIMEOUT_MS 1000u
@@ -25,12 +25,9 @@ static void answer_result(struct call *c)
 
 static void send_change(struct call *c, call_fn next)
 {
-	const struct fs_op op = {.kind = FS_OP_ETCD_CHANGE,
-	                         .etcd = {.steps = c->steps.data,
-	                                  .steps_len = (uint32_t)c->steps.len,
-	                                  .uid = geteuid(),
-	                                  .gid = getegid()}};
+	struct fs_op op = {FS_OP_ETCD_CHANGE, .etcd = {c->steps.data, (uint32_t)c->steps.len}};
 
+	new_keys_set_modes(&op, c->api->opts.config, false);
 	call_leader(c, &op, next);
 }
 

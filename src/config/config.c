@@ -33,14 +33,17 @@ static const struct config defaults = {
         .keep_bytes = 32 << 20,
         .keep_entries = 100000,
         .memory_bytes = 64 << 20,
+        .key_mode = 0600,
+        .key_uid = CONFIG_NO_ID,
+        .key_gid = CONFIG_NO_ID,
 };
 
-#define KEYS_MAX 40u
+#define KEYS_MAX 48u
 
 struct loader {
 	struct config cfg;
 	struct config_node node; /* the [[node]] that is being read */
-	char tls_mode[16];
+	char tls_mode[16], key_mode[16];
 
 	const char *path;
 	struct rfs_err *err;
@@ -89,6 +92,10 @@ static const struct key keys[] = {
 	TABLE("log"),
 	INTEGER("log.keep_bytes", cfg.keep_bytes, 1 << 20, 1LL << 40),
 	INTEGER("log.keep_entries", cfg.keep_entries, 1, 1000000000),
+	TABLE("api"),
+	TEXT("api.key_mode", key_mode),
+	INTEGER("api.key_uid", cfg.key_uid, 0, CONFIG_NO_ID - 1),
+	INTEGER("api.key_gid", cfg.key_gid, 0, CONFIG_NO_ID - 1),
 	TABLE("debug"),
 	SWITCH("debug.allow_suspend", cfg.allow_suspend),
 	SWITCH("debug.core_dumps", cfg.core_dumps),
@@ -469,6 +476,23 @@ static int check_timeouts(struct loader *l)
 	return 0;
 }
 
+/* The mode is a string, because the number 640 would not be octal. */
+static int check_key_mode(struct loader *l)
+{
+	const char *text = l->key_mode;
+	const unsigned long mode = strtoul(text, NULL, 8);
+
+	if (text[0] == '\0')
+		return 0;
+	if (text[strspn(text, "01234567")] != '\0' || (mode & ~0066ul) != 0600)
+		return report(l, "api.key_mode",
+		              "the mode must be octal, let the owner read and write, and have no x "
+		              "bits, such as \"0640\", but is \"%s\"",
+		              text);
+	l->cfg.key_mode = (uint32_t)mode;
+	return 0;
+}
+
 static int check_cluster(struct loader *l)
 {
 	int rc = check_required(l, "cluster", 1); /* not checked yet if the file has no [cluster] */
@@ -550,6 +574,8 @@ int config_load(struct config *cfg, const char *path, struct rfs_err *err)
 		rc = check_cluster(l);
 	if (rc == 0)
 		rc = check_timeouts(l);
+	if (rc == 0)
+		rc = check_key_mode(l);
 	if (rc == 0)
 		rc = check_tls(l);
 	if (rc == 0) {

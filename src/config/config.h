@@ -25,6 +25,8 @@ struct config_tls {
 	char client_cert[CONFIG_PATH_MAX], client_key[CONFIG_PATH_MAX]; /* for raftctl and mounts */
 };
 
+#define CONFIG_NO_ID UINT32_MAX /* a user or group that the cluster file does not set */
+
 struct config {
 	char path[CONFIG_PATH_MAX]; /* path of the cluster file; "": none */
 	char name[CONFIG_NAME_MAX + 1];
@@ -48,6 +50,8 @@ struct config {
 	/* How much of the log a node keeps for slow followers, although its store has these changes
 	 * on disk: this many bytes or entries, whichever is less. Defaults: 32 MiB, 100000. */
 	uint64_t keep_bytes, keep_entries;
+	/* Of the files that gRPC creates through this node. Defaults: 0600, CONFIG_NO_ID. */
+	uint32_t key_mode, key_uid, key_gid;
 	bool allow_suspend, core_dumps; /* default false */
 	struct config_tls tls;
 	struct config_node nodes[CONFIG_NODES_MAX];

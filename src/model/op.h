@@ -517,6 +517,7 @@ struct fs_op {
 		const void *steps;
 		uint32_t steps_len;
 		uint32_t uid, gid;  /* of new files */
+		uint32_t mode;      /* of new files; 0: 0644. Directories add x to each r. */
 		uint32_t bytes_max; /* ETCD_READ: largest result; 0: ETCD_RESULT_BYTES_MAX */
 	} etcd;
 	struct {                /* for ETCD_GRANT ETCD_REVOKE ETCD_LEASE ETCD_KEEP_ALIVE */

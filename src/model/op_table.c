@@ -394,7 +394,8 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	OP(FS_OP_ETCD_CHANGE, "etcd-change", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_GROWS,
 	   0,
-	   ARGS(etcd, BYTES(ETCD_STEPS, etcd.steps), NUMBER(etcd.uid), NUMBER(etcd.gid)),
+	   ARGS(etcd, BYTES(ETCD_STEPS, etcd.steps), NUMBER(etcd.uid), NUMBER(etcd.gid),
+	        NUMBER(etcd.mode)),
 	   .grows_if = has_etcd_put)
 	OP(FS_OP_ETCD_GRANT, "etcd-grant", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_RETURNS_SESSION,

@@ -119,6 +119,19 @@ START_TEST(test_missing_optional_values_get_their_defaults)
 }
 END_TEST
 
+START_TEST(test_new_keys_are_private_unless_a_valid_mode_is_set)
+{
+	ck_assert_msg(load(NAMED NODE) == 0, "%s", err.msg);
+	ck_assert(cfg.key_mode == 0600 && cfg.key_uid == CONFIG_NO_ID);
+	ck_assert_int_eq(load(NAMED "[api]\nkey_mode = \"640\"\nkey_gid = 0\n" NODE), 0);
+	ck_assert(cfg.key_mode == 0640 && cfg.key_gid == 0);
+	refused(NAMED "[api]\nkey_mode = 640\n" NODE, 4, "api.key_mode", "a string");
+	refused(NAMED "[api]\nkey_mode = \"0440\"\n" NODE, 4, "api.key_mode", "read and write");
+	refused(NAMED "[api]\nkey_mode = \"4600\"\n" NODE, 4, "api.key_mode", "4600");
+	refused(NAMED "[api]\nkey_mode = \"6008\"\n" NODE, 4, "api.key_mode", "octal");
+}
+END_TEST
+
 START_TEST(test_a_node_can_be_held_at_an_older_protocol_version)
 {
 	ck_assert_int_eq(setenv("RAFTFS_TEST_NEXT_VERSION", "1", 1), 0);

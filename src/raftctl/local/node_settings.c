@@ -10,6 +10,14 @@
 #include "../../base/log.h"
 #include "../../base/mem.h"
 
+static void put_id(struct buf *b, const char *key, uint32_t id)
+{
+	if (id == CONFIG_NO_ID)
+		buf_printf(b, "%s = default\n", key);
+	else
+		buf_printf(b, "%s = %" PRIu32 "\n", key, id);
+}
+
 static void put_settings(const struct config *c, raft_id id, struct buf *b)
 {
 	const struct config_node *node = config_node_by_id(c, id);
@@ -25,6 +33,9 @@ static void put_settings(const struct config *c, raft_id id, struct buf *b)
 	buf_printf(b, "client.session_timeout_ms = %" PRIu32 "\n", c->session_timeout_ms);
 	buf_printf(b, "log.keep_bytes = %" PRIu64 "\n", c->keep_bytes);
 	buf_printf(b, "log.keep_entries = %" PRIu64 "\n", c->keep_entries);
+	buf_printf(b, "api.key_mode = %04" PRIo32 "\n", c->key_mode);
+	put_id(b, "api.key_uid", c->key_uid);
+	put_id(b, "api.key_gid", c->key_gid);
 	buf_printf(b, "debug.allow_suspend = %s\n", c->allow_suspend ? "true" : "false");
 	if (node != NULL && node->metrics_port != 0)
 		buf_printf(b, "node.metrics = %s:%u\n", node->metrics_host, node->metrics_port);

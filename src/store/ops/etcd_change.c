@@ -83,8 +83,10 @@ static int remove_keyless_tree(struct store *s, struct store_search *q, struct f
 
 int store_etcd_put(struct store *s, struct store_request *rq, const struct etcd_step *step)
 {
+	const uint32_t mode = rq->op->etcd.mode & 0666;
 	const struct fs_op op = {FS_OP_PUT, .put = {step->range.key, step->value.p, step->value.len,
-	                                            0, rq->op->etcd.uid, rq->op->etcd.gid}};
+	                                            mode, rq->op->etcd.uid, rq->op->etcd.gid,
+	                                            .modes.dir_mode = mode | (mode & 0444) >> 2}};
 	const struct store_put how = {.from_api = true,
 	                              .keeps_value = step->ignore_value,
 	                              .sets_owner = !step->ignore_lease,
