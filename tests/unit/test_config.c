@@ -693,6 +693,7 @@ int main(void)
 	tcase_add_checked_fixture(t, setup, teardown);
 	tcase_add_test(t, test_every_value_of_a_complete_file_is_read);
 	tcase_add_test(t, test_missing_optional_values_get_their_defaults);
+	tcase_add_test(t, test_new_keys_are_private_unless_a_valid_mode_is_set);
 	tcase_add_test(t, test_a_node_can_be_held_at_an_older_protocol_version);
 	tcase_add_test(t, test_data_directory_may_be_absolute_and_a_relative_one_follows_the_file);
 	tcase_add_test(
