@@ -19,7 +19,7 @@ static const struct field point[] = {
 static const struct field status[] = {
 	[1] = FIELD(mode), FIELD(keep_s), FIELD(bytes_max), FIELD(bytes), FIELD(n_points),
 	[6] = FIELD(n_names), FIELD(oldest_index), FIELD(oldest_ns), FIELD(is_dropping),
-	[10] = FIELD(is_sampling), FIELD(is_full),
+	[10] = FIELD(is_sampling), FIELD(is_full), FIELD(keeps_large),
 };
 #undef STRUCT
 

@@ -10,16 +10,18 @@
 
 #define PAST_NOW               UINT64_MAX /* stands for the present where a point is expected */
 #define PAST_CONTENT_BYTES_MAX (1u << 20) /* the contents of larger files are not kept */
-#define PAST_NAMES_MAX         64u
-#define PAST_NAME_BYTES_MAX    63u
-#define PAST_POINTS_MAX        65536u /* the leader drops the oldest points above this number */
-#define PAST_DROPPED_MAX       4096u  /* points in one PAST_DROP */
-#define PAST_KEEP_S_DEFAULT    (30ull * 86400)
-#define PAST_KEEP_S_MAX        (100ull * 366 * 86400)
-#define PAST_BYTES_DEFAULT     (256ull << 20)
-#define PAST_BYTES_MIN         (64ull << 10)
-#define PAST_DISK_PART         16u /* the history gets at most this part of the leader's disk */
-#define PAST_BYTES_MAX         (1ull << 40)
+/* That limit after etcd's API has stored a larger value. Earlier log entries keep their effect. */
+#define PAST_LARGE_BYTES_MAX (3u << 19)
+#define PAST_NAMES_MAX       64u
+#define PAST_NAME_BYTES_MAX  63u
+#define PAST_POINTS_MAX      65536u /* the leader drops the oldest points above this number */
+#define PAST_DROPPED_MAX     4096u  /* points in one PAST_DROP */
+#define PAST_KEEP_S_DEFAULT  (30ull * 86400)
+#define PAST_KEEP_S_MAX      (100ull * 366 * 86400)
+#define PAST_BYTES_DEFAULT   (256ull << 20)
+#define PAST_BYTES_MIN       (64ull << 10)
+#define PAST_DISK_PART       16u /* the history gets at most this part of the leader's disk */
+#define PAST_BYTES_MAX       (1ull << 40)
 
 /* What the history keeps of a directory. The numbers are part of the protocol and of the log. */
 enum past_mode {
@@ -80,6 +82,7 @@ struct past_status {
 	enum past_mode mode; /* of the root directory */
 	uint64_t keep_s, bytes_max;
 	uint64_t bytes, n_points, n_names;
+	bool keeps_large;      /* new points have contents of up to PAST_LARGE_BYTES_MAX */
 	uint64_t oldest_index; /* 0: there is no point */
 	int64_t oldest_ns;
 	bool is_dropping;

@@ -52,6 +52,7 @@ struct ctl {
 	bool tls_settled;
 	uint64_t timeout_ms; /* of one operation */
 	uint64_t at;         /* the point that reads of files use (fs_op.at); 0: the present */
+	bool keeps_large;    /* from the last struct past_status */
 	struct shell *shell; /* the shell that runs this command; NULL: there is none */
 	bool reads_script;   /* the shell reads commands from a pipe or file on standard input */
 	struct config_node chosen; /* by the shell's command `connect`; port 0: none */

@@ -39,6 +39,7 @@ int ctl_need_history(struct ctl *ctl, struct past_status *st)
 
 	if (rc != 0)
 		return ctl_past_failed(ctl, "history", rc, false);
+	ctl->keeps_large = st->keeps_large;
 	if (st->mode == PAST_OFF)
 		return ctl_error(ctl, CTL_NO,
 		                 "the history is off. 'raftctl history on' keeps the changes from "

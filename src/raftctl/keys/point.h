@@ -38,6 +38,11 @@ static inline uint64_t ctl_at(uint64_t point)
 int ctl_past_status(struct ctl *ctl, struct past_status *st); /* errors: those of ctl_wait() */
 /* Like ctl_past_status(), but it is an error that the history is off. Returns an exit code. */
 int ctl_need_history(struct ctl *ctl, struct past_status *st);
+/* After ctl_need_history(): whether the history omits the contents of a file of this size. */
+static inline bool ctl_is_too_large_to_keep(const struct ctl *ctl, uint64_t bytes)
+{
+	return bytes > (ctl->keeps_large ? PAST_LARGE_BYTES_MAX : PAST_CONTENT_BYTES_MAX);
+}
 /* ctl_failed() for operations of the history: it also explains -ESTALE and -EOPNOTSUPP. */
 int ctl_past_failed(struct ctl *ctl, const char *key, int code, bool change);
 

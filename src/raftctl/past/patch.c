@@ -46,23 +46,27 @@ static int note_lack(struct version *v, int rc)
 static int read_data(struct ctl *ctl, struct version *v)
 {
 	struct fs_op op = {FS_OP_READLINK, .ino = v->attr->ino, .at = ctl_at(v->point)};
-	struct ctl_call call = {0};
 	int rc;
 
 	if (!has_data(v) || v->attr->size == 0)
 		return 0;
-	if (v->attr->size > PAST_CONTENT_BYTES_MAX) {
-		v->lacks = "not kept above 1 MiB";
+	if (ctl_is_too_large_to_keep(ctl, v->attr->size)) {
+		v->lacks = ctl->keeps_large ? "not kept above 1.5 MiB" : "not kept above 1 MiB";
 		return 0;
 	}
 	if (S_ISREG(v->attr->mode)) {
 		op.kind = FS_OP_READ;
 		op.range.size = FS_READ_BYTES_MAX;
 	}
-	rc = ctl_do(ctl, &call, &op);
-	if (rc == 0)
-		buf_put(&v->data, call.data.data, call.data.len);
-	ctl_call_end(&call);
+	do {
+		struct ctl_call call = {0};
+
+		rc = ctl_do(ctl, &call, &op);
+		if (rc == 0)
+			buf_put(&v->data, call.data.data, call.data.len);
+		ctl_call_end(&call);
+		op.range.offset += FS_READ_BYTES_MAX;
+	} while (rc == 0 && op.range.offset < v->attr->size);
 	return note_lack(v, rc);
 }
 

@@ -117,11 +117,11 @@ static int report_skips(const struct run *r)
 }
 
 /* Whether the step ends contents that the history does not keep. */
-static bool loses_contents(const struct undo_step *step)
+static bool loses_contents(const struct ctl *ctl, const struct undo_step *step)
 {
 	const struct undo_file *f = step->name->file;
 
-	if (f->attr.size <= PAST_CONTENT_BYTES_MAX)
+	if (!ctl_is_too_large_to_keep(ctl, f->attr.size))
 		return false;
 	if (step->kind == RESTORE_UPDATE)
 		return step->old->attr.size != f->attr.size;
@@ -145,7 +145,7 @@ static int confirm(const struct run *r)
 	size_t n_large = 0;
 
 	for (size_t i = 0; i < r->u->n_steps; i++)
-		if (loses_contents(&r->u->steps[i]) && n_large++ == 0)
+		if (loses_contents(ctl, &r->u->steps[i]) && n_large++ == 0)
 			large = r->u->steps[i].key;
 	if (!r->is_atomic)
 		(void)ctl_error(ctl, CTL_DONE,
@@ -155,10 +155,11 @@ static int confirm(const struct run *r)
 		                r->u->n_steps, r->command);
 	if (large != NULL)
 		(void)ctl_error(ctl, CTL_DONE,
-		                "the history does not keep files above 1 MiB, so the present "
+		                "the history does not keep files above %s MiB, so the present "
 		                "contents of %s%s "
 		                "will be lost for good",
-		                large, n_large > 1 ? " and of other files" : "");
+		                ctl->keeps_large ? "1.5" : "1", large,
+		                n_large > 1 ? " and of other files" : "");
 	if ((r->is_atomic && large == NULL) || r->is_dry || has_option(r, "force"))
 		return CTL_DONE;
 	if (!isatty(STDIN_FILENO) || !isatty(STDERR_FILENO))

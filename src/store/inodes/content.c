@@ -16,7 +16,7 @@
 
 static void note_chunk(struct store *s, struct store_content content, uint64_t chunk)
 {
-	if (chunk < PAST_CONTENT_BYTES_MAX / STORE_CHUNK_BYTES)
+	if (chunk < store_past_content_max(s, PAST_NOW) / STORE_CHUNK_BYTES)
 		store_note(s, RECORD_CHUNK, content.number, chunk, content.zone);
 }
 

@@ -238,8 +238,8 @@ int store_open(struct store **out, const char *dir, const struct store_opts *opt
 	if (s->opts.version_max == 0)
 		s->opts.version_max = FS_VERSION_MAX;
 	s->limits = default_limits;
-	s->settings =
-	        (struct record_settings){PAST_INHERIT, PAST_KEEP_S_DEFAULT, PAST_BYTES_DEFAULT, 0};
+	s->settings = (struct record_settings){PAST_INHERIT, PAST_KEEP_S_DEFAULT,
+	                                       PAST_BYTES_DEFAULT, 0, 0};
 	rc = open_engine(s, dir, err);
 	if (rc == 0)
 		s->e->cold_from = RECORD_CHUNK_IMAGE; /* the past */

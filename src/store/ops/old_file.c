@@ -7,6 +7,7 @@
 #include "../inodes/file.h"
 #include "../inodes/xattr.h"
 #include "../past/past_tree.h"
+#include "../records/notes.h"
 
 static int copy_from_tree(struct past_tree *t, uint64_t ino, struct store_old_file *old)
 {
@@ -25,7 +26,7 @@ static int copy_from_tree(struct past_tree *t, uint64_t ino, struct store_old_fi
 	old->rewritten_at = file.n.rewritten_at;
 	old->vanishes_if_empty = file.n.vanishes_if_empty;
 	old->put_with_slash = file.n.put_with_slash;
-	if (old->attr.size > PAST_CONTENT_BYTES_MAX)
+	if (old->attr.size > store_past_content_max(t->s, t->point))
 		old->content_err = RFS_ENOTKEPT;
 	else if (S_ISREG(old->attr.mode) || S_ISLNK(old->attr.mode))
 		old->content_err = store_past_read(t, &file, 0, old->attr.size, &old->content);

@@ -9,6 +9,7 @@
 #include "../../base/mem.h"
 #include "../history.h"
 #include "../keys/search.h"
+#include "../past/points.h"
 #include "etcd_change.h"
 #include "etcd_range.h"
 #include "trial.h"
@@ -134,6 +135,9 @@ static int execute_request(struct store *s, struct store_request rq, struct fs_r
 		rc = store_try(s, execute_plan, &p);
 	if (rc == 0)
 		rc = execute_plan(s, &p);
+	for (size_t i = 0; rc == 0 && i < p.n; i++)
+		if (p.chosen[i].step.kind == ETCD_PUT && !p.chosen[i].step.ignore_value)
+			store_past_note_value(s, p.chosen[i].step.value.len);
 	if (rc == 0) {
 		res->data = s->out.data;
 		res->data_len = (uint32_t)s->out.len;

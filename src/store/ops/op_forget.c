@@ -105,11 +105,10 @@ int store_op_past_drain(struct store *s, const struct fs_op *op, struct fs_resul
 
 static void order_scrub(struct store *s)
 {
-	const struct record_key k = record_key(RECORD_SETTINGS, 0, 0);
 	struct store_inode root;
 
 	s->settings.scrub_index = s->pos.index;
-	store_state_put_numbers(s, &k, &s->settings, sizeof(s->settings));
+	store_settings_save(s);
 	if (store_inode_read(s, FS_ROOT_INO, STORE_FAILED, &root) == 0)
 		store_emit(s, &root,
 		           (struct store_change){.kind = STORE_CHANGE_SCRUB, .is_silent = true});

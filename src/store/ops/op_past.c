@@ -31,7 +31,6 @@ static void end_history(struct store *s)
 
 int store_op_past_set(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
-	const struct record_key k = record_key(RECORD_SETTINGS, 0, 0);
 	const uint64_t bytes_max = op->settings.bytes_max;
 	const bool was_on = store_keeps_past(s);
 
@@ -45,7 +44,7 @@ int store_op_past_set(struct store *s, const struct fs_op *op, struct fs_result 
 		s->settings.keep_s = op->settings.keep_s;
 	if (bytes_max != 0)
 		s->settings.bytes_max = bytes_max;
-	store_state_put_numbers(s, &k, &s->settings, sizeof(s->settings));
+	store_settings_save(s);
 	if (was_on && !store_keeps_past(s))
 		end_history(s);
 	if (!was_on && store_keeps_past(s))

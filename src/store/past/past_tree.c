@@ -260,7 +260,7 @@ int store_past_read(struct past_tree *t, const struct past_inode *file, uint64_t
 	                 ? check_kept(file->state)
 	                 : 0;
 
-	if (rc == 0 && n->attr.size > PAST_CONTENT_BYTES_MAX)
+	if (rc == 0 && n->attr.size > store_past_content_max(t->s, t->point))
 		rc = check_large_file(t, n);
 	if (rc != 0 || offset >= n->attr.size)
 		return rc;

@@ -161,6 +161,7 @@ struct past_status store_past_status(const struct store *s)
 	                         .keep_s = s->settings.keep_s,
 	                         .bytes_max = s->settings.bytes_max,
 	                         .bytes = s->past.bytes,
+	                         .keeps_large = s->settings.large_from != 0,
 	                         .n_points = s->points->n - s->points->n_dropped,
 	                         .is_dropping = s->points->n_dropped > 0};
 
@@ -197,12 +198,35 @@ bool store_get_point(const struct store *s, size_t i, struct store_point *out)
 	return true;
 }
 
+/* ---- the settings ---- */
+
+#define SHORT_SETTINGS_BYTES offsetof(struct record_settings, large_from)
+
+void store_settings_save(struct store *s)
+{
+	const struct record_key k = record_key(RECORD_SETTINGS, 0, 0);
+
+	store_state_put_numbers(s, &k, &s->settings,
+	                        s->settings.large_from != 0 ? sizeof(s->settings)
+	                                                    : SHORT_SETTINGS_BYTES);
+}
+
+void store_past_note_value(struct store *s, uint64_t bytes)
+{
+	if (bytes <= PAST_CONTENT_BYTES_MAX || s->settings.large_from != 0)
+		return;
+	s->settings.large_from = s->pos.index;
+	store_settings_save(s);
+}
+
 /* ---- at open ---- */
 
 const char *store_settings_load(struct store *s, const struct store_walk *w, void *ctx)
 {
 	const struct record_settings *r = &s->settings;
-	const char *bad = record_get_numbers(w->value, &s->settings, sizeof(s->settings));
+	const char *bad = record_get_numbers(
+	        w->value, &s->settings,
+	        w->value.len == SHORT_SETTINGS_BYTES ? SHORT_SETTINGS_BYTES : sizeof(s->settings));
 
 	(void)ctx;
 	if (bad == NULL && (r->mode > PAST_OFF || r->keep_s == 0 || r->keep_s > PAST_KEEP_S_MAX ||

@@ -37,6 +37,11 @@ void store_point_name_save(struct store *s, size_t i);
 bool store_past_is_full(const struct store *s);
 uint64_t store_past_credit_max(const struct store *s);
 
+void store_settings_save(struct store *s);
+/* Call this after etcd's API has stored a value, outside of a trial. If the value is too large for the
+ * history, this raises its limit to PAST_LARGE_BYTES_MAX for good. */
+void store_past_note_value(struct store *s, uint64_t bytes);
+
 store_record_fn store_settings_load, store_past_load, store_point_load, store_point_name_load;
 
 #endif

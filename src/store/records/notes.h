@@ -38,6 +38,14 @@ static inline bool store_keeps_past(const struct store *s)
 	return s->settings.mode == PAST_ON || s->settings.mode == PAST_METADATA;
 }
 
+/* The size of the largest file whose contents `point` has; it may be PAST_NOW. */
+static inline uint64_t store_past_content_max(const struct store *s, uint64_t point)
+{
+	return s->settings.large_from != 0 && point >= s->settings.large_from
+	               ? PAST_LARGE_BYTES_MAX
+	               : PAST_CONTENT_BYTES_MAX;
+}
+
 /* Call this directly after the record `kind first second` of an inode in `zone` was written or
  * deleted. Only for the kinds that have images. */
 void store_note(struct store *s, enum record_kind kind, uint64_t first, uint64_t second,

@@ -18,6 +18,8 @@ struct record_settings {
 	uint64_t mode; /* enum past_mode of the root directory; 0: never set, which is off */
 	uint64_t keep_s, bytes_max;
 	uint64_t scrub_index; /* the entry that has ended the last FS_OP_SCRUB; 0: none */
+	/* The points from this entry on have PAST_LARGE_BYTES_MAX; 0: none, and the record omits it. */
+	uint64_t large_from;
 };
 
 /* Record m: the main record of the past. Like M, it is written at a commit, and is in no digest. */
