@@ -10,6 +10,7 @@
 #include "../lifetime/orphan.h"
 #include "../lifetime/tree.h"
 #include "../names/report.h"
+#include "../past/points.h"
 #include "../past/traces.h"
 #include "../sessions/session.h"
 
