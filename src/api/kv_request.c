@@ -113,7 +113,8 @@ static void add_step(struct parser *p, const struct etcd_step *step)
 
 static struct etcd_range parse_bounds(struct body *b, const json_t *json)
 {
-	return (struct etcd_range){body_bytes(b, json, "key"), body_bytes(b, json, "range_end")};
+	return (struct etcd_range){body_bytes(b, json, "key"),
+	                           .end = body_bytes(b, json, "range_end")};
 }
 
 static void parse_range(struct parser *p, const json_t *json)

@@ -100,6 +100,15 @@ enum access_level access_level_of_path(const struct access_view *v, struct fs_st
 	return is_exact ? access_level_of_dir(v, dir) : level_inside(v, dir);
 }
 
+enum access_level access_level_of_key(const struct access_view *v, struct fs_str path)
+{
+	bool is_exact;
+
+	if (v == NULL)
+		return ACCESS_WRITE;
+	return level_inside(v, access_find_path(v->t, etcd_directory_of(path), &is_exact));
+}
+
 static enum access_level level_of_nameless(const struct access_view *v,
                                            const struct access_dir *top, uint64_t last_zone)
 {

@@ -14,6 +14,8 @@ struct access_view *access_view_new(const struct access_table *t, uint64_t id);
 enum access_level access_level_of_dir(const struct access_view *v, const struct access_dir *dir);
 /* The level for a path, whether it exists or not. */
 enum access_level access_level_of_path(const struct access_view *v, struct fs_str path);
+/* The level for the key of etcd's API with this path (model/etcd.h). */
+enum access_level access_level_of_key(const struct access_view *v, struct fs_str path);
 
 /* What the level for an inode depends on. */
 struct access_inode {

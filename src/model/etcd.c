@@ -21,31 +21,105 @@ struct fs_str etcd_path_of(struct fs_str key)
 	return begins_with_slash(key) ? (struct fs_str){key.p + 1, key.len - 1} : key;
 }
 
-static bool is_before_end(const struct etcd_range *r, struct fs_str path)
+enum etcd_spelling etcd_spelling_of(struct fs_str key)
+{
+	return begins_with_slash(key) ? ETCD_SLASH : ETCD_BARE;
+}
+
+struct fs_str etcd_directory_of(struct fs_str path)
+{
+	uint32_t len = 0;
+
+	for (uint32_t begin = 0, i = 0; i < path.len && i <= FS_PATH_BYTES_MAX; i++) {
+		if (path.p[i] != '/')
+			continue;
+		if (fs_name_check((struct fs_str){path.p + begin, i - begin}) != 0)
+			break;
+		len = i;
+		begin = i + 1;
+	}
+	return (struct fs_str){path.p, len};
+}
+
+int etcd_shown_cmp(struct fs_str a, enum etcd_spelling a_is, struct fs_str b,
+                   enum etcd_spelling b_is)
+{
+	if (a_is == b_is)
+		return fs_str_cmp(a, b);
+	if (a_is == ETCD_SLASH)
+		return b.len > 0 && (uint8_t)b.p[0] > '/' ? -1 : 1;
+	return a.len > 0 && (uint8_t)a.p[0] > '/' ? 1 : -1;
+}
+
+static int compare_with_key(struct fs_str path, enum etcd_spelling spelling, struct fs_str key)
+{
+	return etcd_shown_cmp(path, spelling, etcd_path_of(key), etcd_spelling_of(key));
+}
+
+static bool is_endless(const struct etcd_range *r)
+{
+	return r->end.len == 1 && r->end.p[0] == '\0';
+}
+
+static bool is_before_end(const struct etcd_range *r, struct fs_str path,
+                          enum etcd_spelling spelling)
 {
 	if (r->end.len == 0)
-		return fs_str_cmp(path, etcd_path_of(r->key)) <= 0;
-	if (r->end.len == 1 && r->end.p[0] == '\0')
-		return true;
-	if (!etcd_range_has_slash(r))
-		return fs_str_cmp(path, r->end) < 0;
-	if (begins_with_slash(r->end))
-		return fs_str_cmp(path, etcd_path_of(r->end)) < 0;
-	return '/' < (uint8_t)r->end.p[0];
+		return compare_with_key(path, spelling, r->key) <= 0;
+	return is_endless(r) || compare_with_key(path, spelling, r->end) < 0;
+}
+
+static bool includes_as(const struct etcd_range *r, struct fs_str path, enum etcd_spelling spelling)
+{
+	return compare_with_key(path, spelling, r->key) >= 0 && is_before_end(r, path, spelling);
 }
 
 bool etcd_range_includes(const struct etcd_range *r, struct fs_str path)
 {
-	return fs_str_cmp(path, etcd_path_of(r->key)) >= 0 && is_before_end(r, path);
+	return includes_as(r, path, etcd_spelling_of(r->key));
+}
+
+/* Whether all keys of the range begin with a slash, or none does. A range without an end does not
+ * count, because it may be a later page of a list that had both. */
+static bool has_one_spelling(const struct etcd_range *r)
+{
+	if (r->end.len == 0 || is_endless(r))
+		return r->end.len == 0;
+	if (begins_with_slash(r->key))
+		return fs_str_cmp(r->end, FS_STR("0")) <= 0;
+	return fs_str_cmp(r->key, FS_STR("/")) > 0 || fs_str_cmp(r->end, FS_STR("/")) <= 0;
+}
+
+enum etcd_spelling etcd_range_shows(const struct etcd_range *r, struct fs_str path,
+                                    enum etcd_spelling spelling)
+{
+	if (spelling == ETCD_EITHER || spelling == ETCD_EITHER_SLASH) {
+		if (r->dialect != ETCD_EXACT || has_one_spelling(r))
+			spelling = etcd_spelling_of(r->key);
+		else
+			spelling = spelling == ETCD_EITHER ? ETCD_BARE : ETCD_SLASH;
+	}
+	return spelling < ETCD_NO_KEY && includes_as(r, path, spelling) ? spelling : ETCD_NO_KEY;
+}
+
+static bool overlaps_as(const struct etcd_range *r, struct fs_str prefix,
+                        enum etcd_spelling spelling)
+{
+	struct fs_str first = etcd_path_of(r->key);
+
+	if (prefix.len == 0 && spelling != etcd_spelling_of(r->key))
+		return !has_one_spelling(r);
+	if (spelling == etcd_spelling_of(r->key) && first.len > prefix.len)
+		first.len = prefix.len;
+	return etcd_shown_cmp(prefix, spelling, first, etcd_spelling_of(r->key)) >= 0 &&
+	       is_before_end(r, prefix, spelling);
 }
 
 bool etcd_range_overlaps(const struct etcd_range *r, struct fs_str prefix)
 {
-	struct fs_str first = etcd_path_of(r->key);
-
-	if (first.len > prefix.len)
-		first.len = prefix.len;
-	return fs_str_cmp(prefix, first) >= 0 && is_before_end(r, prefix);
+	if (r->dialect == ETCD_PATHS)
+		return overlaps_as(r, prefix, etcd_spelling_of(r->key));
+	return overlaps_as(r, prefix, ETCD_BARE) || overlaps_as(r, prefix, ETCD_SLASH);
 }
 
 /* The keys below "a/b" are those from "a/b/" up to "a/b0", because '0' follows '/' in ASCII. */
@@ -73,7 +147,7 @@ static const struct field step_list[] = {
 	[10] = FIELD(create_min), FIELD(create_max), FIELD(descending), FIELD(keys_only),
 	[14] = FIELD(count_only), FIELD(lease), FIELD(prev_kv), FIELD(ignore_value),
 	[18] = FIELD(ignore_lease), FIELD(relation), FIELD(number), FIELD(n_compare),
-	[22] = FIELD(n_success), FIELD(n_failure),
+	[22] = FIELD(n_success), FIELD(n_failure), FIELD(range.dialect),
 };
 #undef STRUCT
 
@@ -86,7 +160,7 @@ static const struct field result_list[] = {
 #define STRUCT etcd_key
 static const struct field key_list[] = {
 	[1] = FIELD_STR(path), FIELD_STR(value), FIELD(create_revision), FIELD(mod_revision),
-	[5] = FIELD(version), FIELD(lease),
+	[5] = FIELD(version), FIELD(lease), FIELD(spelling),
 };
 #undef STRUCT
 /* clang-format on */

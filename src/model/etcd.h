@@ -1,6 +1,6 @@
 /* Requests and results of etcd's API, as the operations FS_OP_ETCD_* contain them (docs/api.md).
  *
- * Each name of a regular file is a key. A request is a list of steps. Its first step is a RANGE, a
+ * The names of regular files are keys. A request is a list of steps. Its first step is a RANGE, a
  * PUT, a DELETE or a TXN. The steps that belong to a TXN follow it: its comparisons, then the steps
  * for success, then the steps for failure. The result has one struct etcd_result for each executed
  * step that is no comparison, in the same order. Each is followed by its keys.
@@ -12,7 +12,8 @@
 #include "../base/buf.h"
 #include "name.h"
 
-#define ETCD_REQUEST_BYTES_MAX (3u << 19) /* largest size of an encoded request */
+#define ETCD_REQUEST_BYTES_MAX (3u << 19)             /* largest size of an encoded request */
+#define ETCD_VALUE_BYTES_MAX   ETCD_REQUEST_BYTES_MAX /* with ETCD_PATHS: FS_WRITE_BYTES_MAX */
 #define ETCD_STEPS_MAX         4096u
 #define ETCD_DEPTH_MAX         128u        /* of nested transactions */
 #define ETCD_RESULT_BYTES_MAX  (6u << 20)  /* largest result in a message */
@@ -25,20 +26,53 @@
 #define ETCD_SESSION_LEASES (0x7261ull << 48)
 #define ETCD_SESSION_IDS    (1ull << 40) /* this many ids are reserved for that */
 
-/* The keys from `key` up to, but not including, `end`. Empty `end`: only `key`. "\0": no end. If
- * `key` begins with a slash, each path gets a slash in front before it is compared. */
-struct etcd_range {
-	struct fs_str key, end;
+/* The store has a key as a *path*, which is the key without one slash in front, and a *spelling*.
+ * The path may be empty, and may have any bytes. If no file can have it, the key is in the table of
+ * keys (model/key_table.h). The numbers are part of the protocol and of the store's records. */
+enum etcd_spelling {
+	/* Files from mounts and from JSON answer both to `a` and to `/a`. */
+	ETCD_EITHER,       /* an exact range that includes both shows `a` */
+	ETCD_EITHER_SLASH, /* such a range shows `/a` */
+	ETCD_BARE,         /* the key is `a` */
+	ETCD_SLASH,        /* the key is `/a` */
+	ETCD_NO_KEY,       /* a file that is no key */
 };
 
-/* Whether answers about this range must show each path with a slash in front. */
-bool etcd_range_has_slash(const struct etcd_range *r);
-bool etcd_range_includes(const struct etcd_range *r, struct fs_str path);
-/* Whether the range can include a path that begins with `prefix`. */
+/* How a request treats keys. The numbers are part of the protocol and of the log. All but the first
+ * need FS_F_ANY_KEY in the operation. */
+enum etcd_dialect {
+	ETCD_PATHS, /* JSON in protocol version 1: a put fails if no file can have the key */
+	ETCD_LOOSE, /* JSON: a new file answers to both spellings */
+	ETCD_EXACT, /* gRPC: a new file answers only to its own spelling */
+};
+
+/* The keys from `key` up to, but not including, `end`. Empty `end`: only `key`. "\0": no end. */
+struct etcd_range {
+	struct fs_str key, end;
+	enum etcd_dialect dialect;
+};
+
+/* How the range shows a key: ETCD_BARE or ETCD_SLASH. ETCD_NO_KEY: the range does not include it. */
+enum etcd_spelling etcd_range_shows(const struct etcd_range *r, struct fs_str path,
+                                    enum etcd_spelling spelling);
+/* Compare two keys in byte order. Their spellings are ETCD_BARE or ETCD_SLASH. */
+int etcd_shown_cmp(struct fs_str a, enum etcd_spelling a_is, struct fs_str b,
+                   enum etcd_spelling b_is);
+/* Whether the range can include a key whose path begins with `prefix`. */
 bool etcd_range_overlaps(const struct etcd_range *r, struct fs_str prefix);
 /* The deepest directory that contains the whole range ("" for /). The range must have an end. */
 struct fs_str etcd_range_directory(const struct etcd_range *r);
-struct fs_str etcd_path_of(struct fs_str key); /* the key without a slash in front */
+
+struct fs_str etcd_path_of(struct fs_str key);          /* the key without a slash in front */
+enum etcd_spelling etcd_spelling_of(struct fs_str key); /* ETCD_BARE or ETCD_SLASH */
+/* The longest valid path of a directory with which `path` begins ("" for /). The rights and the
+ * quota of a key are those of this directory. */
+struct fs_str etcd_directory_of(struct fs_str path);
+
+/* Whether `key` begins with a slash, and whether the range includes a path that is spelled like
+ * `key`. */
+bool etcd_range_has_slash(const struct etcd_range *r);
+bool etcd_range_includes(const struct etcd_range *r, struct fs_str path);
 
 /* The numbers of these enums are part of the protocol and of the log. */
 enum etcd_step_kind { ETCD_RANGE = 1, ETCD_PUT, ETCD_DELETE, ETCD_TXN, ETCD_COMPARE };
@@ -75,6 +109,7 @@ struct etcd_key {
 	struct fs_str path; /* a path begins with a slash only in results of FS_OP_ETCD_LEASE */
 	struct fs_str value;
 	uint64_t create_revision, mod_revision, version, lease;
+	enum etcd_spelling spelling; /* as it is stored: pass it to etcd_range_shows() */
 };
 
 /* Append an item to a list, or read the next one. false: the list has ended or is bad (r->bad). */

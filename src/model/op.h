@@ -306,7 +306,8 @@ enum fs_op_flag {
 	/* RENAME: the session that owns the replaced file becomes the owner of the moved one, which
 	 * must then be a regular file with one name. */
 	FS_F_KEEP_OWNER = 1u << 28,
-	FS_F_END = 1u << 29, /* larger than every flag */
+	FS_F_ANY_KEY = 1u << 29, /* for ETCD_CHANGE and ETCD_READ: see enum etcd_dialect */
+	FS_F_END = 1u << 30,     /* larger than every flag */
 };
 
 /* A group is a mask and FS_GROUP_BYTES bytes. Byte n is written only if bit n of the mask is set. */

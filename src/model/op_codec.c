@@ -65,10 +65,11 @@ static const struct {
 	uint16_t fields_end;
 } additions[] = {
         {1, (FS_F_OWNED << 1) - 1, 68},
-        {FS_VERSION_0_2, FS_F_DEFERRED | FS_F_MAPPED | FS_F_EACH | FS_F_KEEP_OWNER, 114},
+        {FS_VERSION_0_2, FS_F_DEFERRED | FS_F_MAPPED | FS_F_EACH | FS_F_KEEP_OWNER | FS_F_ANY_KEY,
+         114},
         {FS_VERSION_TEST, FS_F_TEST, 114},
 };
-_Static_assert(FS_F_END == FS_F_KEEP_OWNER << 1 && sizeof(fields) / sizeof(fields[0]) == 114,
+_Static_assert(FS_F_END == FS_F_ANY_KEY << 1 && sizeof(fields) / sizeof(fields[0]) == 114,
                "additions[] must name the version of a new flag or field");
 
 uint32_t fs_op_version(const struct fs_op *op)

@@ -389,11 +389,11 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 
 	OP(FS_OP_ETCD_READ, "etcd-read", 1, FS_BY_ANYONE, FS_RIGHT_READ,
 	   0,
-	   0,
+	   FS_F_ANY_KEY,
 	   ARGS(etcd, BYTES(ETCD_STEPS, etcd.steps), NUMBER(etcd.bytes_max)))
 	OP(FS_OP_ETCD_CHANGE, "etcd-change", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_GROWS,
-	   0,
+	   FS_F_ANY_KEY,
 	   ARGS(etcd, BYTES(ETCD_STEPS, etcd.steps), NUMBER(etcd.uid), NUMBER(etcd.gid),
 	        NUMBER(etcd.mode)),
 	   .grows_if = has_etcd_put)

@@ -139,7 +139,7 @@ static struct etcd_range guess_range(struct sim *s, unsigned user, bool deletes)
 	if (happens(s, deletes ? 50 : 400))
 		return (struct etcd_range){
 		        happens(s, 500) ? FS_STR("@") : join_texts(s, dir, "/", ""), {"", 1}};
-	return (struct etcd_range){join_texts(s, dir, "/", ""), join_texts(s, dir, "0", "")};
+	return (struct etcd_range){join_texts(s, dir, "/", ""), .end = join_texts(s, dir, "0", "")};
 }
 
 static void add_etcd_step(struct sim *s, unsigned user, enum etcd_step_kind kind)

@@ -325,7 +325,8 @@ static void take_event(const struct history_event *e)
 
 static void check_range(const char *from, const char *end)
 {
-	const struct etcd_range range = {kit_str(from), end[0] != 0 ? kit_str(end) : FS_STR("\0")};
+	const struct etcd_range range = {kit_str(from),
+	                                 .end = end[0] != 0 ? kit_str(end) : FS_STR("\0")};
 	char path[FS_PATH_BYTES_MAX + 2];
 	struct etcd_result step;
 	struct etcd_key key;

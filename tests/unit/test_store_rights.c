@@ -376,7 +376,7 @@ END_TEST
 
 START_TEST(test_a_range_skips_closed_keys_and_a_delete_or_comparison_fails)
 {
-	const struct etcd_range all = {FS_STR("/app/"), FS_STR("/app0")};
+	const struct etcd_range all = {FS_STR("/app/"), .end = FS_STR("/app0")};
 	struct etcd_result result;
 	struct store *reader;
 	struct reader r;

@@ -160,7 +160,8 @@ int store_etcd_range(struct store *s, struct store_request *rq, const struct etc
 static bool relation_holds(const struct etcd_step *step, const struct etcd_key *key)
 {
 	const uint64_t number = (uint64_t)step->number;
-	const struct etcd_key expected = {step->value, step->value, number, number, number, number};
+	const struct etcd_key expected = {step->value, step->value, number,
+	                                  number,      number,      .lease = number};
 	int order = compare_keys(key, &expected, step->target);
 
 	switch (step->relation) {

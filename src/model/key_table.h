@@ -1,0 +1,23 @@
+/* The table of keys: a hidden directory with those keys of etcd's API that no ordinary file can
+ * have, such as `app` beside `app/db`. Each is a regular file, whose name is derived from the key. */
+#ifndef RFS_MODEL_KEY_TABLE_H
+#define RFS_MODEL_KEY_TABLE_H
+
+#include "etcd.h"
+
+/* The table's name in the root directory, and so also its path. No other name has a slash. LOOKUP
+ * finds it once the table has had a key, but READDIR does not list it. */
+#define KEY_TABLE_NAME ".raft/keys"
+
+/* Write the file name of a key to `out`, and return it. The name has %XX for a slash, for a dot in
+ * front, and for each byte other than letters, digits and "+,-.:=@_". If that is too long, the name
+ * is its beginning, a '~' and a hash of the key. `spelling`: ETCD_BARE or ETCD_SLASH. */
+struct fs_str key_table_name(struct fs_str path, enum etcd_spelling spelling,
+                             char out[FS_NAME_BYTES_MAX]);
+/* Write the key with this file name to `out`, and return it. For a name with a hash, the result is
+ * only the beginning of the key. */
+struct fs_str key_table_key(struct fs_str name, char out[FS_NAME_BYTES_MAX]);
+/* Whether `path` is KEY_TABLE_NAME, a slash and more; a slash may be in front. *name is the rest. */
+bool key_table_has_path(struct fs_str path, struct fs_str *name);
+
+#endif
