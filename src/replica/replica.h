@@ -251,6 +251,10 @@ int replica_transfer(struct replica *r, raft_id to);
 int replica_change(struct replica *r, const struct raft_conf *conf);
 /* Propose a change that no client has requested. Errors: RFS_ENOTLEADER. */
 int replica_propose_op(struct replica *r, const struct fs_op *op);
+/* Compact this node's database soon, in a job (store_reclaim()). Returns the value that
+ * replica_reclaims_ended() has when that job has ended. */
+uint64_t replica_reclaim(struct replica *r);
+uint64_t replica_reclaims_ended(const struct replica *r);
 
 /* ---- status ---- */
 
@@ -262,6 +266,9 @@ struct store *replica_store(const struct replica *r); /* borrowed until the next
 bool replica_was_current(const struct replica *r);
 void replica_get_status(struct replica *r, struct wire_status *st);
 void replica_get_counts(const struct replica *r, struct replica_counts *out);
+/* Get the digest of the state after entry `index`. Returns false unless that is one of the latest
+ * applied entries. */
+bool replica_find_digest(struct replica *r, raft_index index, uint64_t *digest);
 uint64_t replica_incarnation(const struct replica *r);
 /* The recorded incarnation of node `id` (see incarnations.h); 0: none. */
 uint64_t replica_incarnation_of(const struct replica *r, raft_id id);

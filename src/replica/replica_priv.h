@@ -9,6 +9,7 @@
 #include "addresses.h"
 #include "backups.h"
 #include "compaction.h"
+#include "digests.h"
 #include "events.h"
 #include "incarnations.h"
 #include "lingering.h"
@@ -57,6 +58,7 @@ struct replica {
 	struct registrar *registrar; /* NULL if `trust` is */
 	struct roster_requests *roster_requests;
 	struct mount_table *mounts;
+	struct digests digests;
 
 	struct store_opts store_opts;
 	struct replica_opts opts; /* `dir` is not valid */

@@ -466,3 +466,13 @@ int replica_propose_op(struct replica *r, const struct fs_op *op)
 	changes_add_own(r->changes, op);
 	return 0;
 }
+
+uint64_t replica_reclaim(struct replica *r)
+{
+	return space_request_reclaim(r->space);
+}
+
+uint64_t replica_reclaims_ended(const struct replica *r)
+{
+	return space_reclaims_ended(r->space);
+}

@@ -64,7 +64,8 @@ struct space {
 	bool trim_proposed;      /* an entry that frees data is proposed and not applied yet */
 	bool trim_applied;       /* an entry that frees data was applied in this turn */
 	uint64_t trim_ms;        /* when the last entry that frees data was proposed */
-	bool reclaiming;
+	bool reclaiming, reclaim_requested;
+	uint64_t reclaims_ended;
 	uint64_t reclaim_began_ms, reclaim_ended_ms;
 
 	uint64_t flushed_past_bytes; /* the size of the history at the last flush */
@@ -442,6 +443,7 @@ static void reclaim_done(struct replica_job *job)
 	struct space *s = (struct space *)job;
 
 	s->reclaiming = false;
+	s->reclaims_ended++;
 	s->reclaim_ended_ms = core_now_ms(s->core);
 	core_release_store(s->core);
 }
@@ -464,14 +466,25 @@ static void start_reclaim(struct space *s)
 {
 	const struct replica_shell *sh = core_shell(s->core);
 
-	if (!reclaim_is_due(s))
-		return;
 	s->reclaiming = true;
+	s->reclaim_requested = false;
 	s->reclaim_began_ms = core_now_ms(s->core);
 	s->job = (struct replica_job){
 	        .kind = REPLICA_JOB_RECLAIM, .work = reclaim_work, .done = reclaim_done};
 	core_hold_store(s->core);
 	sh->start_job(sh->ctx, &s->job);
+}
+
+/* A job that is running already may have passed the records that were deleted last. */
+uint64_t space_request_reclaim(struct space *s)
+{
+	s->reclaim_requested = true;
+	return s->reclaims_ended + (s->reclaiming ? 2 : 1);
+}
+
+uint64_t space_reclaims_ended(const struct space *s)
+{
+	return s->reclaims_ended;
 }
 
 /* ---- the state machine on a full disk ---- */
@@ -504,7 +517,7 @@ static void work_regularly(struct space *s)
 	s->measured_ms = core_now_ms(s->core);
 	refusals_forget(&s->refusals, is_session_open, s->core);
 	update_room(s);
-	if (is_tight(s))
+	if ((s->reclaim_requested && !s->reclaiming) || (is_tight(s) && reclaim_is_due(s)))
 		start_reclaim(s);
 	propose_trim(s);
 	if (s->room == ROOM_ENOUGH)

@@ -50,6 +50,10 @@ void space_note_flush(struct space *s, bool had_room); /* a flush of the state m
 /* Whether to flush early, because space is short, and deletions free it only after a flush. */
 bool space_wants_flush(const struct space *s);
 
+/* See replica_reclaim(). */
+uint64_t space_request_reclaim(struct space *s);
+uint64_t space_reclaims_ended(const struct space *s);
+
 /* In each turn: measure the disk, inform the other nodes, and free space. */
 void space_work(struct space *s);
 uint64_t space_wake_ms(const struct space *s);

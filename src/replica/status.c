@@ -193,6 +193,12 @@ void replica_get_counts(const struct replica *r, struct replica_counts *out)
 	clients_get_counts(r->clients, out);
 }
 
+bool replica_find_digest(struct replica *r, raft_index index, uint64_t *digest)
+{
+	digests_record(&r->digests, core_store(r->core)); /* perhaps no entry was applied yet */
+	return digests_find(&r->digests, index, digest);
+}
+
 const struct raft *replica_raft(const struct replica *r)
 {
 	return core_raft(r->core);

@@ -199,6 +199,7 @@ static int apply_entry(struct replica *r, const struct raft_entry *e, const stru
 	if (sh->applied != NULL)
 		sh->applied(sh->ctx, e, e->kind == RAFT_ENTRY_COMMAND ? cmd : NULL, &res);
 	compaction_note_applied(r->compaction, e->len);
+	digests_record(&r->digests, core_store(r->core));
 	if (e->kind == RAFT_ENTRY_VERSION)
 		replica_report_version(r);
 	if (e->kind == RAFT_ENTRY_COMMAND) {
