@@ -9,6 +9,7 @@
 #include "../store/snapshot.h"
 #include "../store/snapshot/chunk.h"
 #include "../base/progress.h"
+#include "backup_trailer.h"
 #include "paths.h"
 #include "scratch.h"
 
@@ -101,6 +102,7 @@ struct source {
 	FILE *f;
 	struct progress progress;
 	uint64_t bytes; /* read so far */
+	struct backup_trailer *trailer;
 };
 
 static int read_and_count_chunk(void *source, struct buf *chunk, struct rfs_err *err)
@@ -109,6 +111,7 @@ static int read_and_count_chunk(void *source, struct buf *chunk, struct rfs_err 
 	int rc = read_chunk(from->f, chunk, err);
 
 	from->bytes += chunk->len;
+	backup_trailer_add(from->trailer, chunk->data, chunk->len);
 	progress_set(&from->progress, from->bytes);
 	return rc;
 }
@@ -168,10 +171,30 @@ static int import_old_chunks(struct source *from, struct buf *chunk, const char 
 	return rc;
 }
 
+/* After the last chunk, the file must end, or have exactly the right trailer. */
+static int check_end(struct source *from, struct rfs_err *err)
+{
+	struct buf wanted = {0}, got = {0};
+	int rc = 0;
+
+	backup_trailer_put(from->trailer, &wanted);
+	got.len = fread(buf_reserve(&got, wanted.len + 1), 1, wanted.len + 1, from->f);
+	if (ferror(from->f))
+		rc = rfs_err_set(err, -EIO, "the end of the backup cannot be read");
+	else if (got.len != 0 && got.len != wanted.len)
+		rc = rfs_err_set(err, RFS_ECORRUPT, "the backup has extra bytes after its end");
+	else if (memcmp(got.data, wanted.data, got.len) != 0)
+		rc = rfs_err_set(err, RFS_ECORRUPT,
+		                 "the SHA-256 at the end of the backup is wrong");
+	buf_free(&wanted);
+	buf_free(&got);
+	return rc;
+}
+
 int backup_import(FILE *f, const char *path, const char *what, const char *store_dir,
                   struct backup_info *info, struct rfs_err *err)
 {
-	struct source from = {.f = f};
+	struct source from = {.f = f, .trailer = backup_trailer_new()};
 	struct buf chunk = {0};
 	int rc;
 
@@ -181,8 +204,9 @@ int backup_import(FILE *f, const char *path, const char *what, const char *store
 		rc = import_old_chunks(&from, &chunk, store_dir, info, err);
 	else if (rc == 0)
 		rc = import_chunks(&from, &chunk, store_dir, info, err);
-	if (rc == 0 && (getc(f) != EOF || ferror(f)))
-		rc = rfs_err_set(err, RFS_ECORRUPT, "the backup has extra bytes after its end");
+	if (rc == 0)
+		rc = check_end(&from, err);
+	backup_trailer_free(from.trailer);
 	(void)progress_end(&from.progress);
 	buf_free(&chunk);
 	return rc == 0 ? 0 : rfs_err_prefix(err, "%s", path);
