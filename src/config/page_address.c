@@ -34,11 +34,21 @@ void config_default_page(struct config_node *node)
 	               is_loopback_ipv4(node->host) ? node->host : "127.0.0.1");
 }
 
-void config_page_address(const struct config_node *node, char out[CONFIG_PAGE_ADDRESS_BYTES])
+static void format_reachable(const struct config_node *node, const char *listen_host, uint16_t port,
+                             char out[CONFIG_PAGE_ADDRESS_BYTES])
 {
 	out[0] = '\0';
-	if (node->metrics_port != 0)
-		config_format_endpoint(config_host_is_any(node->metrics_host) ? node->host
-		                                                              : node->metrics_host,
-		                       node->metrics_port, out, CONFIG_PAGE_ADDRESS_BYTES);
+	if (port != 0)
+		config_format_endpoint(config_host_is_any(listen_host) ? node->host : listen_host,
+		                       port, out, CONFIG_PAGE_ADDRESS_BYTES);
+}
+
+void config_page_address(const struct config_node *node, char out[CONFIG_PAGE_ADDRESS_BYTES])
+{
+	format_reachable(node, node->metrics_host, node->metrics_port, out);
+}
+
+void config_api_address(const struct config_node *node, char out[CONFIG_PAGE_ADDRESS_BYTES])
+{
+	format_reachable(node, node->api_host, node->api_port, out);
 }

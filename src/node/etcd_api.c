@@ -1,16 +1,19 @@
 /* Runs etcd's API (src/api/api.h) in this node, and knows where the other members serve it. */
 #include "node_priv.h"
 
+#include <stdio.h>
 #include <string.h>
+#include "../config/page_address.h"
 
 /* The "host:port" to which clients of the API connect; "": the node has no api_port. */
 static void format_api_address(const struct config_node *node, char address[WIRE_TEXT_MAX])
 {
-	address[0] = '\0';
-	if (node != NULL && node->api_port != 0)
-		config_format_endpoint(config_host_is_any(node->api_host) ? node->host
-		                                                          : node->api_host,
-		                       node->api_port, address, WIRE_TEXT_MAX);
+	char text[CONFIG_PAGE_ADDRESS_BYTES] = "";
+
+	if (node != NULL)
+		config_api_address(node, text);
+	if (snprintf(address, WIRE_TEXT_MAX, "%s", text) >= (int)WIRE_TEXT_MAX)
+		address[0] = '\0';
 }
 
 void node_api_remember_address(const struct node_conn *c)

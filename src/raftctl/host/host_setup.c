@@ -22,6 +22,7 @@
 #include "host_foreground.h"
 #include "host_mount_point.h"
 #include "host_options.h"
+#include "host_etcdctl.h"
 #include "host_page.h"
 #include "host_record.h"
 #include "host_services.h"
@@ -234,6 +235,7 @@ static int finish_setup(struct attempt *a, struct rfs_err *err)
 	}
 	host_unlock();
 	host_print_page(h);
+	host_print_etcdctl(h);
 	if (a->setup->add_node != NULL && host_has_node(h))
 		host_print_verdict(h);
 	host_print_step("ready: %s is the directory of cluster %s", h->mount, h->cluster);
@@ -255,6 +257,7 @@ static int start_again(struct attempt *a, struct rfs_err *err)
 	host_backups_set_up(h);
 	host_unlock();
 	host_print_page(h);
+	host_print_etcdctl(h);
 	host_print_step("this host already belongs to cluster %s; starting it with the mount at %s",
 	                h->cluster, h->mount);
 	return 0;
