@@ -1,4 +1,4 @@
-/* Converts the result of a request about keys to JSON. */
+/* Converts the result of a request about keys to an answer. */
 #include "answer.h"
 
 #include <stdlib.h>
@@ -6,19 +6,22 @@
 #include <sys/param.h>
 #include <utlist.h>
 #include "../base/mem.h"
-#include "emit.h"
 
 #define PIECE_BYTES 16384u
 /* Bytes of a value that are converted at once. As a multiple of 3, they need no base64 padding. */
 #define VALUE_PART_BYTES (PIECE_BYTES / 4 * 3)
 
-/* Keys to insert into the answer's JSON text. That text already contains the "{" of the first key
- * and the "}" of the last key. */
+/* Keys to insert into the answer's text. */
 struct key_list {
 	size_t offset; /* in answer.text */
+	uint32_t number;
+	const char *name;
 	struct reader keys;
-	uint32_t n_keys, n_done;
+	uint32_t n_left; /* in `keys` */
 	bool slash;
+	struct etcd_key key; /* the key being converted */
+	uint32_t value_done; /* bytes of its value */
+	bool has_begun;
 	struct key_list *prev, *next;
 };
 
@@ -29,6 +32,7 @@ struct writer {
 	struct reader steps, result;
 	uint64_t revision;
 	uint32_t keys_to_skip; /* number of keys in `result` before the next step's result */
+	bool is_small;         /* keys go straight into the text */
 	bool incomplete;
 };
 
@@ -61,69 +65,126 @@ static struct etcd_result next_result(struct writer *w)
 	return result;
 }
 
-static void add_keys(struct writer *w, const char *name, const struct etcd_step *step, uint32_t n)
+/* The beginning of a nested message, which may contain lists of keys. */
+struct nested {
+	size_t begin;
+	uint64_t lists_bytes;
+};
+
+static struct nested begin_nested(struct answer *a, uint32_t number, const char *name)
+{
+	return (struct nested){emit_begin(&a->text, number, name), a->lists_bytes};
+}
+
+static void end_nested(struct answer *a, struct nested nested)
+{
+	size_t shift = emit_end_with(&a->text, nested.begin, a->lists_bytes - nested.lists_bytes);
+
+	if (shift == 0 || a->lists == NULL)
+		return;
+	for (struct key_list *list = a->lists->prev; list->offset >= nested.begin;
+	     list = list->prev) {
+		list->offset += shift;
+		if (list == a->lists)
+			break;
+	}
+}
+
+static bool next_key(struct writer *w, struct etcd_key *key)
+{
+	if (w->keys_to_skip == 0)
+		return false;
+	w->keys_to_skip--;
+	w->incomplete |= !etcd_key_next(&w->result, key);
+	return !w->incomplete;
+}
+
+/* Add the keys of the last result, each as a field with this number and name. */
+static void add_keys(struct writer *w, uint32_t number, const char *name, bool slash)
 {
 	struct answer *a = w->answer;
 	struct key_list *list;
+	struct etcd_key key;
 
-	if (n == 0)
+	while (w->is_small && next_key(w, &key))
+		emit_key(&a->text, number, name, &key, slash);
+	if (w->keys_to_skip == 0)
 		return;
-	emit_raw(&a->text, name, step->kind == ETCD_PUT ? "{" : "[{");
 	list = mem_alloc(sizeof(*list));
-	*list = (struct key_list){.offset = a->text.len,
+	*list = (struct key_list){.offset = a->text.bytes.len,
+	                          .number = number,
+	                          .name = name,
 	                          .keys = w->result,
-	                          .n_keys = n,
-	                          .slash = etcd_range_has_slash(&step->range)};
+	                          .n_left = w->keys_to_skip,
+	                          .slash = slash};
 	DL_APPEND(a->lists, list);
-	emit_end(&a->text, step->kind == ETCD_PUT ? "}" : "}]");
+	while (a->text.format == API_PROTOBUF && next_key(w, &key))
+		a->lists_bytes += emit_key_size(&key, slash);
+}
+
+static void add_key_list(struct writer *w, uint32_t number, const char *name, bool slash)
+{
+	if (w->keys_to_skip == 0)
+		return;
+	emit_begin_list(&w->answer->text, name);
+	add_keys(w, number, NULL, slash);
+	emit_end_list(&w->answer->text);
 }
 
 static void add_step_result(struct writer *w, const struct etcd_step *step);
 
-static void add_responses(struct writer *w, uint32_t n)
+/* Add a ResponseOp. Its fields have the same numbers as the kinds of steps. */
+static void add_response(struct writer *w, const struct etcd_step *step)
 {
 	static const char *const names[] = {[ETCD_RANGE] = "response_range",
 	                                    [ETCD_PUT] = "response_put",
 	                                    [ETCD_DELETE] = "response_delete_range",
 	                                    [ETCD_TXN] = "response_txn"};
-	struct buf *b = &w->answer->text;
+	struct answer *a = w->answer;
+	const struct nested op = begin_nested(a, 3, NULL);
+	const struct nested response = begin_nested(a, step->kind, names[step->kind]);
+	const size_t header = emit_begin(&a->text, 1, "header");
 
+	if (step->kind != ETCD_TXN) /* etcd leaves this header empty */
+		emit_number(&a->text, 3, "revision", w->revision);
+	emit_end(&a->text, header);
+	add_step_result(w, step);
+	end_nested(a, response);
+	end_nested(a, op);
+}
+
+static void add_responses(struct writer *w, uint32_t n)
+{
 	if (n == 0)
 		return;
-	emit_raw(b, "responses", "[");
+	emit_begin_list(&w->answer->text, "responses");
 	for (uint32_t i = 0; i < n; i++) {
 		const struct etcd_step step = next_step(w);
 
-		emit_raw(b, NULL, "{");
-		emit_raw(b, names[step.kind], "{");
-		emit_raw(b, "header", "{");
-		if (step.kind != ETCD_TXN) /* etcd leaves this header empty */
-			emit_number(b, "revision", w->revision);
-		emit_end(b, "}");
-		add_step_result(w, &step);
-		emit_end(b, "}}");
+		add_response(w, &step);
 	}
-	emit_end(b, "]");
+	emit_end_list(&w->answer->text);
 }
 
 static void add_step_result(struct writer *w, const struct etcd_step *step)
 {
 	const struct etcd_result r = next_result(w);
-	struct buf *b = &w->answer->text;
+	const bool slash = etcd_range_has_slash(&step->range);
+	struct emitter *e = &w->answer->text;
 
 	switch (step->kind) {
 	case ETCD_RANGE:
-		add_keys(w, "kvs", step, r.n_keys);
-		emit_flag(b, "more", r.more);
-		emit_number(b, "count", r.count);
+		add_key_list(w, 2, "kvs", slash);
+		emit_flag(e, 3, "more", r.more);
+		emit_number(e, 4, "count", r.count);
 		break;
-	case ETCD_PUT: add_keys(w, "prev_kv", step, r.n_keys); break;
+	case ETCD_PUT: add_keys(w, 2, "prev_kv", slash); break;
 	case ETCD_DELETE:
-		emit_number(b, "deleted", r.count);
-		add_keys(w, "prev_kvs", step, r.n_keys);
+		emit_number(e, 2, "deleted", r.count);
+		add_key_list(w, 3, "prev_kvs", slash);
 		break;
 	case ETCD_TXN:
-		emit_flag(b, "succeeded", r.succeeded);
+		emit_flag(e, 2, "succeeded", r.succeeded);
 		skip_steps(w, step->n_compare + (r.succeeded ? 0 : step->n_success));
 		add_responses(w, r.succeeded ? step->n_success : step->n_failure);
 		skip_steps(w, r.succeeded ? step->n_failure : 0);
@@ -135,7 +196,11 @@ static void add_step_result(struct writer *w, const struct etcd_step *step)
 bool answer_add_result(struct answer *a, struct reader steps, struct reader result,
                        uint64_t revision)
 {
-	struct writer w = {.answer = a, .steps = steps, .result = result, .revision = revision};
+	struct writer w = {.answer = a,
+	                   .steps = steps,
+	                   .result = result,
+	                   .revision = revision,
+	                   .is_small = reader_left(&result) <= PIECE_BYTES};
 	const struct etcd_step first = next_step(&w);
 
 	add_step_result(&w, &first);
@@ -152,56 +217,75 @@ static void drop_first_list(struct answer *a)
 	free(list);
 }
 
-static void convert_next_key(struct answer *a)
+/* In JSON, the emitter needs the previous byte to decide about a comma. So a key must begin before
+ * answer_read() takes the bytes before it. */
+static void begin_next_key(struct answer *a)
 {
 	struct key_list *list = a->lists;
-	struct etcd_key key;
 
-	if (list->n_done == list->n_keys || !etcd_key_next(&list->keys, &key)) {
+	if (list->n_left == 0 || !etcd_key_next(&list->keys, &list->key)) {
 		drop_first_list(a);
 		return;
 	}
-	if (list->n_done++ > 0)
-		emit_end(&a->piece, "},{");
-	emit_key_fields(&a->piece, &key, list->slash);
-	a->value = key.value;
-	if (a->value.len > 0)
-		emit_raw(&a->piece, "value", "\"");
+	list->n_left--;
+	list->has_begun = true;
+	list->value_done = 0;
+	emit_key_head(&a->piece, list->number, list->name, &list->key, list->slash);
 }
 
 static void convert_value_part(struct answer *a)
 {
-	uint32_t n = MIN(a->value.len, VALUE_PART_BYTES);
+	struct key_list *list = a->lists;
+	const struct fs_str value = list->key.value;
+	const uint32_t n = MIN(value.len - list->value_done, VALUE_PART_BYTES);
 
-	emit_base64(&a->piece, (struct fs_str){a->value.p, n});
-	a->value.p += n;
-	a->value.len -= n;
-	if (a->value.len == 0)
-		emit_end(&a->piece, "\"");
+	if (n > 0)
+		emit_value_part(&a->piece, (struct fs_str){value.p + list->value_done, n});
+	list->value_done += n;
+	if (list->value_done == value.len) {
+		emit_key_tail(&a->piece, &list->key);
+		begin_next_key(a);
+	}
+}
+
+static void copy_text_part(struct answer *a)
+{
+	const size_t end = a->lists != NULL ? a->lists->offset : a->text.bytes.len;
+	const size_t n = MIN(end - a->text_done, PIECE_BYTES);
+
+	buf_put(&a->piece.bytes, a->text.bytes.data + a->text_done, n);
+	a->text_done += n;
+	if (a->lists != NULL && a->text_done == end)
+		begin_next_key(a);
+}
+
+static bool is_converted(const struct answer *a)
+{
+	return a->lists == NULL && a->text_done == a->text.bytes.len;
 }
 
 static void fill_piece(struct answer *a)
 {
-	while (a->piece.len < PIECE_BYTES && a->text_done < a->text.len) {
-		size_t text_end = a->lists != NULL ? a->lists->offset : a->text.len;
-		size_t n = MIN(text_end - a->text_done, PIECE_BYTES);
-
-		if (a->value.len > 0) {
+	a->piece.format = a->text.format;
+	while (a->piece.bytes.len < PIECE_BYTES && !is_converted(a)) {
+		if (a->lists != NULL && a->lists->has_begun)
 			convert_value_part(a);
-		} else if (a->lists != NULL && n == 0) {
-			convert_next_key(a);
-		} else {
-			buf_put(&a->piece, a->text.data + a->text_done, n);
-			a->text_done += n;
-		}
+		else
+			copy_text_part(a);
 	}
 }
 
-bool answer_get_length(struct answer *a, uint64_t *bytes)
+bool answer_is_whole(const struct answer *a)
 {
+	return a->lists == NULL && a->text_done == 0;
+}
+
+uint64_t answer_size(struct answer *a)
+{
+	if (a->text.format == API_PROTOBUF)
+		return a->text.bytes.len + a->lists_bytes;
 	fill_piece(a);
-	*bytes = a->piece.len;
-	return a->text_done == a->text.len;
+	return is_converted(a) ? a->piece.bytes.len : ANSWER_UNKNOWN_BYTES;
 }
 
 size_t answer_read(struct answer *a, char *out, size_t bytes_max)
@@ -209,10 +293,10 @@ size_t answer_read(struct answer *a, char *out, size_t bytes_max)
 	size_t n;
 
 	fill_piece(a);
-	n = MIN(a->piece.len, bytes_max);
+	n = MIN(a->piece.bytes.len, bytes_max);
 	if (n > 0) {
-		memcpy(out, a->piece.data, n);
-		buf_consume(&a->piece, n);
+		memcpy(out, a->piece.bytes.data, n);
+		buf_consume(&a->piece.bytes, n);
 	}
 	return n;
 }
@@ -221,7 +305,7 @@ void answer_free(struct answer *a)
 {
 	while (a->lists != NULL)
 		drop_first_list(a);
-	buf_free(&a->text);
-	buf_free(&a->piece);
-	*a = (struct answer){0};
+	buf_free(&a->text.bytes);
+	buf_free(&a->piece.bytes);
+	*a = (struct answer){.text.format = a->text.format};
 }

@@ -31,19 +31,19 @@ bool api_knows_leader(const struct api *a)
 	return st.leader != 0 && raft_conf_is_member(raft_get_conf(raft), st.id);
 }
 
-void api_emit_header(const struct api *a, struct buf *b, raft_index revision)
+void api_emit_header(const struct api *a, struct emitter *e, raft_index revision)
 {
 	const struct raft_status st = raft_get_status(replica_raft(a->opts.replica));
 	const char *cluster = a->opts.config->name;
 	/* A restored cluster is another one for clients, which would refuse its lower term. */
 	uint64_t id = XXH3_64bits_withSeed(cluster, strlen(cluster), store_epoch(api_store(a)));
+	const size_t header = emit_begin(e, 1, "header");
 
-	emit_raw(b, "header", "{");
-	emit_number(b, "cluster_id", id & INT64_MAX);
-	emit_number(b, "member_id", st.id);
-	emit_number(b, "revision", revision);
-	emit_number(b, "raft_term", st.term);
-	emit_end(b, "}");
+	emit_number(e, 1, "cluster_id", id & INT64_MAX);
+	emit_number(e, 2, "member_id", st.id);
+	emit_number(e, 3, "revision", revision);
+	emit_number(e, 4, "raft_term", st.term);
+	emit_end(e, header);
 }
 
 /* ---- turns ---- */

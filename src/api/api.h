@@ -10,11 +10,11 @@
  *
  * They use these parts, which do no I/O:
  *
- *   body.h         reads the fields of JSON requests
+ *   body.h         reads the fields of requests, in JSON or protobuf
  *   kv_request.h   checks a request about keys, and converts it to steps (model/etcd.h)
  *   new_keys.h     chooses the mode and the owner of new files
- *   emit.h         writes JSON in etcd's style
- *   answer.h       converts a result to JSON, piece by piece
+ *   emit.h         writes the fields of answers, in JSON or protobuf
+ *   answer.h       converts a result to an answer, piece by piece
  *   watch.h        finds the events of one watch in the store's history
  *   error.h        etcd's error codes and texts
  *   budget.h       limits the memory of all connections together

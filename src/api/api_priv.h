@@ -42,6 +42,6 @@ struct store *api_store(const struct api *a); /* borrowed until api_work() retur
 raft_index api_applied(const struct api *a);
 bool api_knows_leader(const struct api *a);
 /* Write the field "header", with which each answer begins. */
-void api_emit_header(const struct api *a, struct buf *b, raft_index revision);
+void api_emit_header(const struct api *a, struct emitter *e, raft_index revision);
 
 #endif

@@ -1,28 +1,20 @@
-/* Parses requests with jansson. Error texts without "raftfs:" are the same as etcd's. */
-#include "body.h"
+/* Passes each call to the decoder of the body's format, and makes the checks that both share. */
+#include "body_priv.h"
 
-#include <ctype.h>
-#include <errno.h>
-#include <stdlib.h>
-#include <string.h>
-#include "../base/check.h"
+#include <inttypes.h>
+#include <jansson.h>
 
-/* jansson needs up to 250 bytes for a value such as {}, so a body's size is no useful limit. */
-#define VALUES_MAX 32768u
-#define NAME_BYTES 32u
-
-/* ---- messages ---- */
-
-struct body body_of(const void *p, size_t n, struct api_error *error)
+struct body body_of(enum api_format format, const void *p, size_t n, struct api_error *error)
 {
-	const char *text = p;
-	size_t values = 0;
+	struct body b = {.format = format,
+	                 .error = error,
+	                 .decoder =
+	                         format == API_JSON ? &body_json_decoder : &body_protobuf_decoder,
+	                 .rest = reader_of(p, n)};
 
-	for (size_t i = 0; i < n; i++)
-		values += text[i] == ',' || text[i] == '{' || text[i] == '[';
-	if (values > VALUES_MAX)
-		api_error_translate(error, -EFBIG);
-	return (struct body){.rest = reader_of(p, n), .error = error};
+	if (b.decoder->check_size != NULL)
+		b.decoder->check_size(&b);
+	return b;
 }
 
 void body_release(struct body *b)
@@ -31,186 +23,92 @@ void body_release(struct body *b)
 	b->owned = NULL;
 }
 
-static const json_t *own_value(struct body *b, json_t *value)
-{
-	if (b->owned == NULL)
-		b->owned = json_array();
-	if (json_array_append_new(b->owned, value) != 0)
-		rfs_die("out of memory");
-	return value;
-}
-
 bool body_has_more(struct body *b)
 {
-	while (reader_left(&b->rest) > 0 && isspace(*b->rest.p))
-		b->rest.p++;
-	return reader_left(&b->rest) > 0 && b->error->code == API_OK;
+	return b->error->code == API_OK && b->decoder->has_more(b);
 }
 
-const json_t *body_next(struct body *b)
+struct body_message body_next(struct body *b)
 {
-	json_error_t why;
-	json_t *message;
-
-	if (!body_has_more(b))
-		return NULL;
-	message = json_loadb((const char *)b->rest.p, reader_left(&b->rest),
-	                     JSON_DISABLE_EOF_CHECK | JSON_DECODE_ANY | JSON_ALLOW_NUL, &why);
-	if (message != NULL) {
-		(void)reader_bytes(&b->rest, (size_t)why.position);
-		return body_as_object(b, own_value(b, message));
-	}
-	if (json_error_code(&why) == json_error_premature_end_of_input)
-		api_error_set(b->error, API_INVALID, "unexpected EOF");
-	else
-		api_error_set(b->error, API_INVALID, "raftfs: the request is not valid JSON: %s",
-		              why.text);
-	return NULL;
+	return body_has_more(b) ? b->decoder->next(b) : (struct body_message){.body = b};
 }
 
-/* ---- fields ---- */
+/* ---- single fields ---- */
 
-const json_t *body_field(const json_t *object, const char *name)
+bool body_flag(struct body_message m, uint32_t number, const char *name)
 {
-	char camel_case[NAME_BYTES] = "", *to = camel_case;
-	const json_t *value;
-
-	rfs_check(strlen(name) < sizeof(camel_case));
-	for (const char *p = name; *p != '\0'; p++)
-		*to++ = *p == '_' ? (char)toupper(*++p) : *p;
-	value = json_object_get(object, camel_case);
-	return value != NULL ? value : json_object_get(object, name);
+	return m.body->decoder->flag(m, number, name);
 }
 
-/* Returns `value` if it has this type, and otherwise NULL. */
-static const json_t *check_type(struct body *b, const json_t *value, json_type type,
-                                const char *go_type)
+int64_t body_number(struct body_message m, uint32_t number, const char *name)
 {
-	static const char *const names[] = {
-	        [JSON_OBJECT] = "object",  [JSON_ARRAY] = "array", [JSON_STRING] = "string",
-	        [JSON_INTEGER] = "number", [JSON_REAL] = "number", [JSON_TRUE] = "bool",
-	        [JSON_FALSE] = "bool",
-	};
-
-	if (value == NULL || json_is_null(value))
-		return NULL;
-	if (json_typeof(value) == type)
-		return value;
-	api_error_set(b->error, API_INVALID, "json: cannot unmarshal %s into Go value of type %s",
-	              names[json_typeof(value)], go_type);
-	return NULL;
+	return m.body->decoder->number(m, number, name);
 }
 
-const json_t *body_as_object(struct body *b, const json_t *value)
+struct fs_str body_bytes(struct body_message m, uint32_t number, const char *name)
 {
-	return check_type(b, value, JSON_OBJECT, "map[string]json.RawMessage");
+	return m.body->decoder->bytes(m, number, name);
 }
 
-const json_t *body_object(struct body *b, const json_t *object, const char *name)
+static unsigned check_enum(struct body *b, int64_t value, const struct body_enum *e)
 {
-	return body_as_object(b, body_field(object, name));
-}
-
-const json_t *body_array(struct body *b, const json_t *object, const char *name)
-{
-	return check_type(b, body_field(object, name), JSON_ARRAY, "[]json.RawMessage");
-}
-
-bool body_flag(struct body *b, const json_t *object, const char *name)
-{
-	const json_t *value = body_field(object, name);
-
-	return !json_is_false(value) && check_type(b, value, JSON_TRUE, "bool") != NULL;
-}
-
-int64_t body_number(struct body *b, const json_t *object, const char *name)
-{
-	const json_t *value = body_field(object, name);
-	const char *text = json_string_value(value);
-	int64_t number;
-	char *end;
-
-	if (text == NULL)
-		return json_integer_value(check_type(b, value, JSON_INTEGER, "int64"));
-	errno = 0;
-	number = strtoll(text, &end, 10);
-	if (errno == 0 && end != text && end == text + json_string_length(value))
-		return number;
-	api_error_set(b->error, API_INVALID, "raftfs: %s must be a signed 64-bit number", name);
-	return 0;
-}
-
-unsigned body_as_enum(struct body *b, const json_t *value, const struct body_enum *e)
-{
-	const char *name = json_string_value(value);
-	json_int_t number =
-	        name != NULL ? -1 : json_integer_value(check_type(b, value, JSON_INTEGER, "int32"));
-
 	for (unsigned i = 0; e->names[i] != NULL; i++)
-		if (name != NULL ? strcmp(name, e->names[i]) == 0 : number == i)
+		if (value == i)
 			return i;
-	if (name != NULL)
-		api_error_set(b->error, API_INVALID,
-		              "unknown value \"%s\" for enum etcdserverpb.%s", name, e->type);
-	else
-		api_error_set(b->error, API_INVALID, "raftfs: unknown value %lld for enum %s",
-		              number, e->type);
+	api_error_set(b->error, API_INVALID, "raftfs: unknown value %" PRId64 " for enum %s", value,
+	              e->type);
 	return 0;
 }
 
-/* ---- base64 ---- */
-
-static int base64_digit(char c)
+unsigned body_enum(struct body_message m, uint32_t number, const char *name,
+                   const struct body_enum *e)
 {
-	if (c >= 'A' && c <= 'Z')
-		return c - 'A';
-	if (c >= 'a' && c <= 'z')
-		return c - 'a' + 26;
-	if (c >= '0' && c <= '9')
-		return c - '0' + 52;
-	return c == '+' ? 62 : c == '/' ? 63 : -1;
+	return check_enum(m.body, m.body->decoder->enum_number(m, number, name, e), e);
 }
 
-/* Decode base64 with padding (RFC 4648, 4), and skip line breaks. OpenSSL's decoder is not used,
- * because it stops at a '-' without an error. On an error, `*at` is its position. */
-static bool decode_base64(const char *text, size_t n, struct buf *out, size_t *at)
+/* ---- oneof ---- */
+
+uint32_t body_oneof(struct body_message m, const char *const names[], struct body_message *chosen)
 {
-	unsigned bits = 0, digits = 0, padding = 0; /* `digits`: in this group of four */
-
-	for (*at = 0; *at < n; ++*at) {
-		char c = text[*at];
-		int digit = base64_digit(c);
-
-		if (digit >= 0 && padding == 0) {
-			bits = bits << 6 | (unsigned)digit;
-			if (digits > 0)
-				buf_put_u8(out, (uint8_t)(bits >> (6 - 2 * digits)));
-			digits = (digits + 1) % 4;
-		} else if (c == '=' && digits >= 2 && digits + padding < 4) {
-			padding++;
-		} else if (c != '\n' && c != '\r') {
-			return false;
-		}
-	}
-	if (padding == 0)
-		*at -= digits;
-	return (digits + padding) % 4 == 0;
+	*chosen = (struct body_message){.body = m.body};
+	return m.body->decoder->oneof(m, names, chosen);
 }
 
-struct fs_str body_bytes(struct body *b, const json_t *object, const char *name)
+bool body_is_replaced(struct body_message m, uint32_t number, uint32_t first, uint32_t last)
 {
-	const json_t *text = check_type(b, body_field(object, name), JSON_STRING, "[]uint8");
-	struct fs_str bytes = FS_STR("");
-	struct buf out = {0};
-	size_t at;
+	const struct body_decoder *decoder = m.body->decoder;
 
-	if (!decode_base64(json_string_value(text), json_string_length(text), &out, &at)) {
-		api_error_set(b->error, API_INVALID, "illegal base64 data at input byte %zu", at);
-	} else if (out.len > 0) {
-		json_t *copy = json_stringn_nocheck((const char *)out.data, out.len);
+	return decoder->last_of != NULL && decoder->last_of(m, first, last) != number;
+}
 
-		bytes = (struct fs_str){json_string_value(own_value(b, copy)), (uint32_t)out.len};
-	}
-	buf_free(&out);
-	return bytes;
+/* ---- repeated fields ---- */
+
+struct body_list body_list(struct body_message m, uint32_t number, const char *name)
+{
+	struct body_list list = {.body = m.body, .number = number, .name = name};
+
+	m.body->decoder->open_list(m, &list);
+	return list;
+}
+
+size_t body_count_messages(struct body_list list)
+{
+	return list.body->decoder->count_messages(list);
+}
+
+bool body_next_message(struct body_list *list, struct body_message *element)
+{
+	return list->body->error->code == API_OK &&
+	       list->body->decoder->next_message(list, element);
+}
+
+bool body_next_enum(struct body_list *list, const struct body_enum *e, unsigned *element)
+{
+	struct body *b = list->body;
+	int64_t value;
+
+	if (b->error->code != API_OK || !b->decoder->next_enum_number(list, e, &value))
+		return false;
+	*element = check_enum(b, value, e);
+	return b->error->code == API_OK;
 }

@@ -1,44 +1,83 @@
-/* Reads the JSON in the body of a request by the rules of protobuf's JSON mapping.
+/* Reads the fields of requests, in JSON or in protobuf (format.h).
  *
- * A field may be spelled range_end or rangeEnd. Unknown fields are ignored. A field that is missing
- * or null is 0, false or empty, and so are all fields of an `object` that is NULL. For a field of
- * the wrong type, the functions set *body.error and return the same as for a missing field. */
+ * Unknown fields are ignored. A field that is missing is 0, false or empty. For a field of the wrong
+ * type, the functions set *body.error and return the same as for a missing field. In JSON, a field
+ * may be spelled range_end or rangeEnd, and null means missing. In protobuf, the last occurrence of
+ * a field wins. */
 #ifndef RFS_API_BODY_H
 #define RFS_API_BODY_H
 
-#include <jansson.h>
 #include "../model/op.h"
 #include "error.h"
+#include "format.h"
 
+/* The bytes of one protobuf message, or of any number of JSON messages. */
 struct body {
-	struct reader rest; /* the bytes that are not parsed yet */
+	enum api_format format;
 	struct api_error *error;
-	json_t *owned; /* an array with the parsed messages and the decoded bytes */
+
+	/* private */
+	const struct body_decoder *decoder;
+	struct reader rest;   /* the bytes that are not parsed yet */
+	bool has_begun;       /* body_next() was called */
+	size_t n_fields;      /* protobuf: in all messages that were opened */
+	struct json_t *owned; /* JSON: an array with the parsed messages and the decoded bytes */
+};
+
+/* A message in a body. Valid until body_release(). */
+struct body_message {
+	struct body *body;
+	const void *p; /* the json_t, or the protobuf bytes; NULL: the message is missing */
+	size_t len;    /* of the protobuf bytes */
 };
 
 /* Borrows the bytes and `error`. Sets the error if parsing would need too much memory. */
-struct body body_of(const void *p, size_t n, struct api_error *error);
-/* Free all objects and strings that the functions below have returned. `b` stays usable. */
+struct body body_of(enum api_format format, const void *p, size_t n, struct api_error *error);
+/* Free all messages and strings that the functions below have returned. `b` stays usable. */
 void body_release(struct body *b);
 
-/* Whether another message follows, and there was no error. Only streams have several messages. */
+/* Whether another message follows, and there was no error. */
 bool body_has_more(struct body *b);
-const json_t *body_next(struct body *b);
+struct body_message body_next(struct body *b);
 
-const json_t *body_object(struct body *b, const json_t *object, const char *name);
-const json_t *body_array(struct body *b, const json_t *object, const char *name);
-bool body_flag(struct body *b, const json_t *object, const char *name);
-int64_t body_number(struct body *b, const json_t *object, const char *name);      /* 5 or "5" */
-struct fs_str body_bytes(struct body *b, const json_t *object, const char *name); /* base64 */
-const json_t *body_field(const json_t *object, const char *name);                 /* of any type */
+/* ---- single fields ---- */
 
 struct body_enum {
 	const char *type;
 	const char *names[6]; /* names of the enum's values in numeric order, then NULL */
 };
 
-/* Convert the value of a field or an element of an array. An enum is a name or a number. */
-unsigned body_as_enum(struct body *b, const json_t *value, const struct body_enum *e);
-const json_t *body_as_object(struct body *b, const json_t *value);
+bool body_flag(struct body_message m, uint32_t number, const char *name);
+int64_t body_number(struct body_message m, uint32_t number, const char *name);
+struct fs_str body_bytes(struct body_message m, uint32_t number, const char *name);
+/* A value that is not in `e` is an error. */
+unsigned body_enum(struct body_message m, uint32_t number, const char *name,
+                   const struct body_enum *e);
+
+/* ---- oneof ---- */
+
+/* For a oneof of messages with the numbers 1, 2 and so on, whose `names` end with NULL: return the
+ * number of the field that is set, and get its message. 0: no field is set. */
+uint32_t body_oneof(struct body_message m, const char *const names[], struct body_message *chosen);
+/* Whether a later field of the oneof with the numbers `first` to `last` replaces field `number`. */
+bool body_is_replaced(struct body_message m, uint32_t number, uint32_t first, uint32_t last);
+
+/* ---- repeated fields ---- */
+
+struct body_list {
+	/* private */
+	struct body *body;
+	const struct json_t *array;
+	size_t n_done;
+	uint32_t number;
+	const char *name;
+	struct reader rest, packed;
+};
+
+struct body_list body_list(struct body_message m, uint32_t number, const char *name);
+size_t body_count_messages(struct body_list list);
+/* Get the next element. false: the list has ended, or the body has an error. */
+bool body_next_message(struct body_list *list, struct body_message *element);
+bool body_next_enum(struct body_list *list, const struct body_enum *e, unsigned *element);
 
 #endif

@@ -35,7 +35,7 @@ struct calls {
 
 void call_count_memory(struct call *c)
 {
-	budget_set(&c->api->answers, &c->memory, c->result_bytes.len + c->answer.text.len);
+	budget_set(&c->api->answers, &c->memory, c->result_bytes.len + c->answer.text.bytes.len);
 }
 
 static void set_result(struct call *c, const struct fs_result *result)
@@ -88,9 +88,9 @@ bool call_check_result(struct call *c)
 	return c->result.err == 0;
 }
 
-struct buf *call_begin_answer(struct call *c, raft_index revision)
+struct emitter *call_begin_answer(struct call *c, raft_index revision)
 {
-	emit_raw(&c->answer.text, NULL, "{");
+	emit_begin_answer(&c->answer.text);
 	api_emit_header(c->api, &c->answer.text, revision);
 	return &c->answer.text;
 }
@@ -263,7 +263,8 @@ void call_start(struct call *c, call_fn method, void (*ended)(void *ctx), void *
 	struct calls *all = c->api->calls;
 
 	c->id = ++all->last_id;
-	c->body = body_of(c->request.data, c->request.len, &c->error);
+	c->answer.text.format = c->format;
+	c->body = body_of(c->format, c->request.data, c->request.len, &c->error);
 	c->next = method;
 	c->ended = ended;
 	c->ctx = ctx;

@@ -27,6 +27,7 @@ enum call_state {
 struct call {
 	struct api *api;
 	uint64_t conn_id;
+	enum api_format format;
 	struct buf request; /* the bytes of the body */
 	struct body body;   /* its parsed JSON is freed each time a call_fn returns */
 
@@ -72,8 +73,8 @@ void call_new_revision(struct call *c, call_fn next);
 
 /* Whether the last operation has succeeded. If not, this function sets c->error. */
 bool call_check_result(struct call *c);
-/* Write the opening brace and the header of the answer. Returns the answer's text. */
-struct buf *call_begin_answer(struct call *c, raft_index revision);
+/* Begin the answer, and write its header. End it with emit_end_answer(). */
+struct emitter *call_begin_answer(struct call *c, raft_index revision);
 
 /* ---- for http.c ---- */
 

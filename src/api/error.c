@@ -107,22 +107,29 @@ unsigned api_error_http_status(const struct api_error *e)
 	return MHD_HTTP_INTERNAL_SERVER_ERROR;
 }
 
-void api_error_emit_details(const struct api_error *e, struct buf *b)
+void api_error_emit_details(const struct api_error *error, struct emitter *e)
 {
-	if (e->detail[0] == '\0')
+	size_t detail;
+
+	if (error->detail[0] == '\0' || e->format != API_JSON)
 		return;
-	emit_raw(b, "details", "[{");
-	emit_text(b, "@type", "type.googleapis.com/google.protobuf.StringValue");
-	emit_text(b, "value", e->detail);
-	emit_end(b, "}]");
+	emit_begin_list(e, "details");
+	detail = emit_begin(e, 3, NULL);
+	emit_text(e, 1, "@type", "type.googleapis.com/google.protobuf.StringValue");
+	emit_text(e, 2, "value", error->detail);
+	emit_end(e, detail);
+	emit_end_list(e);
 }
 
-void api_error_emit(const struct api_error *e, struct buf *b)
+void api_error_emit(const struct api_error *error, struct buf *b)
 {
-	emit_raw(b, NULL, "{");
-	emit_text(b, "error", e->text);
-	emit_text(b, "message", e->text);
-	buf_printf(b, ",\"code\":%d", (int)e->code);
-	api_error_emit_details(e, b);
-	emit_end(b, "}");
+	struct emitter e = {.format = API_JSON, .bytes = *b};
+
+	emit_begin_answer(&e);
+	emit_text(&e, 0, "error", error->text);
+	emit_text(&e, 0, "message", error->text);
+	buf_printf(&e.bytes, ",\"code\":%d", (int)error->code);
+	api_error_emit_details(error, &e);
+	emit_end_answer(&e);
+	*b = e.bytes;
 }

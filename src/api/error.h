@@ -5,6 +5,8 @@
 
 #include "../model/access.h"
 
+struct emitter;
+
 /* The status codes of gRPC. */
 enum api_code {
 	API_OK = 0,
@@ -40,8 +42,9 @@ void api_error_deny_key(struct api_error *e, enum access_level needed, struct fs
                         bool is_range);
 
 unsigned api_error_http_status(const struct api_error *e);
-void api_error_emit(const struct api_error *e, struct buf *b);
-/* Write the field "details" as in gRPC's message google.rpc.Status, if the error has a detail. */
-void api_error_emit_details(const struct api_error *e, struct buf *b);
+/* Append the error as a JSON answer. */
+void api_error_emit(const struct api_error *error, struct buf *b);
+/* In JSON, write the field "details" as in gRPC's message google.rpc.Status, if the error has a detail. */
+void api_error_emit_details(const struct api_error *error, struct emitter *e);
 
 #endif

@@ -49,10 +49,8 @@ static ssize_t read_answer(void *exchange, uint64_t offset, char *out, size_t by
 
 static struct MHD_Response *create_response(struct exchange *x)
 {
-	uint64_t length;
+	const uint64_t length = answer_size(&x->call.answer);
 
-	if (!answer_get_length(&x->call.answer, &length))
-		length = MHD_SIZE_UNKNOWN;
 	return MHD_create_response_from_callback(length, BLOCK_BYTES, read_answer, x, NULL);
 }
 
@@ -64,7 +62,7 @@ static enum MHD_Result send_answer(struct exchange *x)
 
 	if (c->error.code != API_OK) {
 		answer_free(&c->answer);
-		api_error_emit(&c->error, &c->answer.text);
+		api_error_emit(&c->error, &c->answer.text.bytes);
 		c->http_status = api_error_http_status(&c->error);
 		c->is_plain_text = false;
 	}

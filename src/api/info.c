@@ -11,17 +11,18 @@
 
 void method_version(struct call *c)
 {
-	struct buf *b = &c->answer.text;
+	struct emitter *e = &c->answer.text;
 
-	emit_raw(b, NULL, "{");
-	emit_text(b, "etcdserver", ETCD_SERVER_VERSION);
-	emit_text(b, "etcdcluster", ETCD_CLUSTER_VERSION);
-	emit_end(b, "}");
+	emit_begin_answer(e);
+	emit_text(e, 1, "etcdserver", ETCD_SERVER_VERSION);
+	emit_text(e, 2, "etcdcluster", ETCD_CLUSTER_VERSION);
+	emit_end_answer(e);
 }
 
 static void answer_health(struct call *c)
 {
-	buf_printf(&c->answer.text, "{\"health\":\"%s\"}", c->result.err == 0 ? "true" : "false");
+	buf_printf(&c->answer.text.bytes, "{\"health\":\"%s\"}",
+	           c->result.err == 0 ? "true" : "false");
 	if (c->result.err != 0)
 		c->http_status = MHD_HTTP_SERVICE_UNAVAILABLE;
 }
@@ -37,62 +38,69 @@ void method_status(struct call *c)
 {
 	struct replica *r = c->api->opts.replica;
 	struct wire_status st = {0};
-	struct buf *b;
+	struct emitter *e;
 
 	(void)body_next(&c->body);
 	replica_get_status(r, &st);
-	b = call_begin_answer(c, st.applied);
-	emit_text(b, "version", ETCD_SERVER_VERSION);
-	emit_number(b, "dbSize", st.store_bytes + st.log_bytes);
-	emit_number(b, "leader", st.leader_id);
-	emit_number(b, "raftIndex", st.commit);
-	emit_number(b, "raftTerm", st.term);
-	emit_number(b, "raftAppliedIndex", st.applied);
-	if (st.leader_id == 0)
-		emit_raw(b, "errors", "[\"etcdserver: no leader\"]");
-	emit_number(b, "dbSizeInUse", st.store_bytes + st.log_bytes);
-	emit_flag(b, "isLearner", raft_conf_is_learner(raft_get_conf(replica_raft(r)), st.node_id));
-	emit_end(b, "}");
+	e = call_begin_answer(c, st.applied);
+	emit_text(e, 2, "version", ETCD_SERVER_VERSION);
+	emit_number(e, 3, "dbSize", st.store_bytes + st.log_bytes);
+	emit_number(e, 4, "leader", st.leader_id);
+	emit_number(e, 5, "raftIndex", st.commit);
+	emit_number(e, 6, "raftTerm", st.term);
+	emit_number(e, 7, "raftAppliedIndex", st.applied);
+	if (st.leader_id == 0) {
+		emit_begin_list(e, "errors");
+		emit_text(e, 8, NULL, "etcdserver: no leader");
+		emit_end_list(e);
+	}
+	emit_number(e, 9, "dbSizeInUse", st.store_bytes + st.log_bytes);
+	emit_flag(e, 10, "isLearner",
+	          raft_conf_is_learner(raft_get_conf(replica_raft(r)), st.node_id));
+	emit_end_answer(e);
 }
 
-static void emit_urls(struct buf *b, const char *name, const char *scheme, const char *address)
+static void emit_urls(struct emitter *e, uint32_t number, const char *name, const char *scheme,
+                      const char *address)
 {
 	char url[WIRE_TEXT_MAX + 16];
 
 	if (address[0] == '\0')
 		return;
 	(void)snprintf(url, sizeof(url), "%s://%s", scheme, address);
-	emit_raw(b, name, "[");
-	emit_text(b, NULL, url);
-	emit_end(b, "]");
+	emit_begin_list(e, name);
+	emit_text(e, number, NULL, url);
+	emit_end_list(e);
 }
 
-static void emit_member(const struct api_opts *opts, struct buf *b, const struct wire_member *m)
+static void emit_member(const struct api_opts *opts, struct emitter *e, const struct wire_member *m)
 {
 	char name[32], address[WIRE_TEXT_MAX];
+	size_t member;
 
 	(void)snprintf(name, sizeof(name), "node%llu", ull(m->id));
 	opts->get_address(opts->ctx, m->id, address);
-	emit_raw(b, NULL, "{");
-	emit_number(b, "ID", m->id);
-	emit_text(b, "name", name);
-	emit_urls(b, "peerURLs", "raftfs", m->address);
-	emit_urls(b, "clientURLs", opts->tls != NULL ? "https" : "http", address);
-	emit_flag(b, "isLearner", m->learner);
-	emit_end(b, "}");
+	member = emit_begin(e, 2, NULL);
+	emit_number(e, 1, "ID", m->id);
+	emit_text(e, 2, "name", name);
+	emit_urls(e, 3, "peerURLs", "raftfs", m->address);
+	emit_urls(e, 4, "clientURLs", opts->tls != NULL ? "https" : "http", address);
+	emit_flag(e, 5, "isLearner", m->learner);
+	emit_end(e, member);
 }
 
 void method_members(struct call *c)
 {
-	struct buf *b = call_begin_answer(c, 0);
+	struct emitter *e = call_begin_answer(c, 0);
 	struct wire_status st = {0};
 
 	(void)body_next(&c->body);
 	replica_get_status(c->api->opts.replica, &st);
-	emit_raw(b, "members", "[");
+	emit_begin_list(e, "members");
 	for (size_t i = 0; i < st.n_members; i++)
-		emit_member(&c->api->opts, b, &st.members[i]);
-	emit_end(b, "]}");
+		emit_member(&c->api->opts, e, &st.members[i]);
+	emit_end_list(e);
+	emit_end_answer(e);
 }
 
 void method_authenticate(struct call *c)

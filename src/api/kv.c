@@ -20,7 +20,7 @@ static void answer_result(struct call *c)
 		              "raftfs: the request was executed at revision %llu, but its large "
 		              "answer was lost together with the connection to the leader",
 		              ull(r->index));
-	emit_end(&c->answer.text, "}");
+	emit_end_answer(&c->answer.text);
 }
 
 static void send_change(struct call *c, call_fn next)

@@ -111,51 +111,43 @@ static void add_step(struct parser *p, const struct etcd_step *step)
 		api_error_translate(p->body->error, -EFBIG);
 }
 
-static struct etcd_range parse_bounds(struct body *b, const json_t *json)
-{
-	return (struct etcd_range){body_bytes(b, json, "key"),
-	                           .end = body_bytes(b, json, "range_end")};
-}
-
-static void parse_range(struct parser *p, const json_t *json)
+static void parse_range(struct parser *p, struct body_message m)
 {
 	enum { NONE, ASCEND, DESCEND };
 	static const struct body_enum orders = {"RangeRequest_SortOrder",
 	                                        {"NONE", "ASCEND", "DESCEND"}};
 	static const struct body_enum targets = {"RangeRequest_SortTarget",
 	                                         {"KEY", "VERSION", "CREATE", "MOD", "VALUE"}};
-	struct body *b = p->body;
 	const struct etcd_step step = {
 	        .kind = ETCD_RANGE,
-	        .range = parse_bounds(b, json),
-	        .target = ETCD_KEY + body_as_enum(b, body_field(json, "sort_target"), &targets),
-	        .descending = body_as_enum(b, body_field(json, "sort_order"), &orders) == DESCEND,
-	        .limit = body_number(b, json, "limit"),
-	        .revision = body_number(b, json, "revision"),
-	        .mod_min = body_number(b, json, "min_mod_revision"),
-	        .mod_max = body_number(b, json, "max_mod_revision"),
-	        .create_min = body_number(b, json, "min_create_revision"),
-	        .create_max = body_number(b, json, "max_create_revision"),
-	        .keys_only = body_flag(b, json, "keys_only"),
-	        .count_only = body_flag(b, json, "count_only"),
+	        .range = {body_bytes(m, 1, "key"), .end = body_bytes(m, 2, "range_end")},
+	        .target = ETCD_KEY + body_enum(m, 6, "sort_target", &targets),
+	        .descending = body_enum(m, 5, "sort_order", &orders) == DESCEND,
+	        .limit = body_number(m, 3, "limit"),
+	        .revision = body_number(m, 4, "revision"),
+	        .mod_min = body_number(m, 10, "min_mod_revision"),
+	        .mod_max = body_number(m, 11, "max_mod_revision"),
+	        .create_min = body_number(m, 12, "min_create_revision"),
+	        .create_max = body_number(m, 13, "max_create_revision"),
+	        .keys_only = body_flag(m, 8, "keys_only"),
+	        .count_only = body_flag(m, 9, "count_only"),
 	};
 
-	if (!body_flag(b, json, "serializable"))
+	if (!body_flag(m, 7, "serializable"))
 		p->access = MAX(p->access, KV_LINEARIZABLE);
 	add_step(p, &step);
 }
 
-static void parse_put(struct parser *p, const json_t *json)
+static void parse_put(struct parser *p, struct body_message m)
 {
-	struct body *b = p->body;
 	const struct etcd_step step = {
 	        .kind = ETCD_PUT,
-	        .range.key = body_bytes(b, json, "key"),
-	        .value = body_bytes(b, json, "value"),
-	        .lease = (uint64_t)body_number(b, json, "lease"),
-	        .prev_kv = body_flag(b, json, "prev_kv"),
-	        .ignore_value = body_flag(b, json, "ignore_value"),
-	        .ignore_lease = body_flag(b, json, "ignore_lease"),
+	        .range.key = body_bytes(m, 1, "key"),
+	        .value = body_bytes(m, 2, "value"),
+	        .lease = (uint64_t)body_number(m, 3, "lease"),
+	        .prev_kv = body_flag(m, 4, "prev_kv"),
+	        .ignore_value = body_flag(m, 5, "ignore_value"),
+	        .ignore_lease = body_flag(m, 6, "ignore_lease"),
 	};
 
 	add_step(p, &step);
@@ -167,65 +159,90 @@ static void parse_put(struct parser *p, const json_t *json)
 	add_change(p, &step);
 }
 
-static void parse_delete(struct parser *p, const json_t *json)
+static void parse_delete(struct parser *p, struct body_message m)
 {
-	const struct etcd_step step = {.kind = ETCD_DELETE,
-	                               .range = parse_bounds(p->body, json),
-	                               .prev_kv = body_flag(p->body, json, "prev_kv")};
+	const struct etcd_step step = {
+	        .kind = ETCD_DELETE,
+	        .range = {body_bytes(m, 1, "key"), .end = body_bytes(m, 2, "range_end")},
+	        .prev_kv = body_flag(m, 3, "prev_kv")};
 
 	add_step(p, &step);
 	add_change(p, &step);
 }
 
-static void parse_compare(struct parser *p, const json_t *json)
+/* Read the field of the oneof "target_union" that belongs to the target of a comparison. */
+static void parse_operand(struct body_message m, struct etcd_step *step)
+{
+	static const struct {
+		uint32_t number;
+		const char *name;
+	} fields[] = {[ETCD_VERSION] = {4, "version"},
+	              [ETCD_CREATE] = {5, "create_revision"},
+	              [ETCD_MOD] = {6, "mod_revision"},
+	              [ETCD_VALUE] = {7, "value"},
+	              [ETCD_LEASE] = {8, "lease"}};
+	const uint32_t number = fields[step->target].number;
+
+	if (body_is_replaced(m, number, fields[ETCD_VERSION].number, fields[ETCD_LEASE].number))
+		return;
+	if (step->target == ETCD_VALUE)
+		step->value = body_bytes(m, number, fields[step->target].name);
+	else
+		step->number = body_number(m, number, fields[step->target].name);
+}
+
+static void parse_compare(struct parser *p, struct body_message m)
 {
 	static const struct body_enum relations = {"Compare_CompareResult",
 	                                           {"EQUAL", "GREATER", "LESS", "NOT_EQUAL"}};
 	static const struct body_enum targets = {"Compare_CompareTarget",
 	                                         {"VERSION", "CREATE", "MOD", "VALUE", "LEASE"}};
-	static const char *const number_fields[] = {[ETCD_VERSION] = "version",
-	                                            [ETCD_CREATE] = "create_revision",
-	                                            [ETCD_MOD] = "mod_revision",
-	                                            [ETCD_LEASE] = "lease"};
-	struct body *b = p->body;
 	struct etcd_step step = {
 	        .kind = ETCD_COMPARE,
-	        .range = parse_bounds(b, json),
-	        .relation = ETCD_EQUAL + body_as_enum(b, body_field(json, "result"), &relations),
-	        .target = ETCD_VERSION + body_as_enum(b, body_field(json, "target"), &targets),
+	        .range = {body_bytes(m, 3, "key"), .end = body_bytes(m, 64, "range_end")},
+	        .relation = ETCD_EQUAL + body_enum(m, 1, "result", &relations),
+	        .target = ETCD_VERSION + body_enum(m, 2, "target", &targets),
 	};
 
-	if (step.target == ETCD_VALUE)
-		step.value = body_bytes(b, json, "value");
-	else
-		step.number = body_number(b, json, number_fields[step.target]);
+	parse_operand(m, &step);
 	add_step(p, &step);
 }
 
 /* ---- transactions ---- */
 
-static void parse_txn(struct parser *p, const json_t *json, uint32_t ops_max);
+static void parse_txn(struct parser *p, struct body_message m, uint32_t ops_max);
 
-static void parse_branch(struct parser *p, const json_t *ops, uint32_t ops_max)
+static void parse_op(struct parser *p, enum etcd_step_kind kind, struct body_message m,
+                     uint32_t ops_max)
 {
-	for (size_t i = 0; i < json_array_size(ops) && !has_failed(p); i++) {
-		const json_t *op = body_as_object(p->body, json_array_get(ops, i)), *request;
+	switch (kind) {
+	case ETCD_RANGE: parse_range(p, m); break;
+	case ETCD_PUT: parse_put(p, m); break;
+	case ETCD_DELETE: parse_delete(p, m); break;
+	case ETCD_TXN: parse_txn(p, m, ops_max); break;
+	case ETCD_COMPARE: parse_compare(p, m); break;
+	}
+}
 
-		if ((request = body_object(p->body, op, "request_range")) != NULL)
-			parse_range(p, request);
-		else if ((request = body_object(p->body, op, "request_put")) != NULL)
-			parse_put(p, request);
-		else if ((request = body_object(p->body, op, "request_delete_range")) != NULL)
-			parse_delete(p, request);
-		else if ((request = body_object(p->body, op, "request_txn")) != NULL)
-			parse_txn(p, request, ops_max);
+/* The fields of a RequestOp have the same numbers as the kinds of steps. */
+static void parse_branch(struct parser *p, struct body_list ops, uint32_t ops_max)
+{
+	static const char *const names[] = {"request_range", "request_put", "request_delete_range",
+	                                    "request_txn", NULL};
+	struct body_message op, request;
+
+	while (body_next_message(&ops, &op)) {
+		const uint32_t kind = body_oneof(op, names, &request);
+
+		if (kind != 0)
+			parse_op(p, kind, request, ops_max);
 		else
 			api_error_translate(p->body->error, -ENOENT); /* as etcd does */
 	}
 }
 
 /* Only one branch is executed, so both may change the same key. */
-static void parse_branches(struct parser *p, const json_t *success, const json_t *failure,
+static void parse_branches(struct parser *p, struct body_list success, struct body_list failure,
                            uint32_t ops_max)
 {
 	size_t begin = p->n_changes, end;
@@ -240,16 +257,17 @@ static void parse_branches(struct parser *p, const json_t *success, const json_t
 }
 
 /* As in etcd, the operations of a transaction reduce `ops_max` for the nested ones. */
-static void parse_txn(struct parser *p, const json_t *json, uint32_t ops_max)
+static void parse_txn(struct parser *p, struct body_message m, uint32_t ops_max)
 {
-	const json_t *compare = body_array(p->body, json, "compare");
-	const json_t *success = body_array(p->body, json, "success");
-	const json_t *failure = body_array(p->body, json, "failure");
+	struct body_list compare = body_list(m, 1, "compare");
+	const struct body_list success = body_list(m, 2, "success");
+	const struct body_list failure = body_list(m, 3, "failure");
 	const struct etcd_step step = {.kind = ETCD_TXN,
-	                               .n_compare = (uint32_t)json_array_size(compare),
-	                               .n_success = (uint32_t)json_array_size(success),
-	                               .n_failure = (uint32_t)json_array_size(failure)};
+	                               .n_compare = (uint32_t)body_count_messages(compare),
+	                               .n_success = (uint32_t)body_count_messages(success),
+	                               .n_failure = (uint32_t)body_count_messages(failure)};
 	uint32_t ops = MAX(step.n_compare, MAX(step.n_success, step.n_failure));
+	struct body_message comparison;
 
 	if (ops > ops_max || p->depth == ETCD_DEPTH_MAX) {
 		refuse_request(p, "etcdserver: too many operations in txn request");
@@ -258,8 +276,8 @@ static void parse_txn(struct parser *p, const json_t *json, uint32_t ops_max)
 	if (step.n_success + step.n_failure == 0) /* no range allows an old state */
 		p->access = MAX(p->access, KV_LINEARIZABLE);
 	add_step(p, &step);
-	for (size_t i = 0; i < step.n_compare; i++)
-		parse_compare(p, body_as_object(p->body, json_array_get(compare, i)));
+	while (body_next_message(&compare, &comparison))
+		parse_compare(p, comparison);
 	p->depth++;
 	parse_branches(p, success, failure, ops_max - ops);
 	p->depth--;
@@ -268,15 +286,8 @@ static void parse_txn(struct parser *p, const json_t *json, uint32_t ops_max)
 enum kv_access kv_request_parse(struct body *body, enum etcd_step_kind kind, struct buf *steps)
 {
 	struct parser p = {.body = body, .steps = steps};
-	const json_t *json = body_next(body);
 
-	switch (kind) {
-	case ETCD_RANGE: parse_range(&p, json); break;
-	case ETCD_PUT: parse_put(&p, json); break;
-	case ETCD_DELETE: parse_delete(&p, json); break;
-	case ETCD_TXN: parse_txn(&p, json, TXN_OPS_MAX); break;
-	case ETCD_COMPARE: parse_compare(&p, json); break;
-	}
+	parse_op(&p, kind, body_next(body), TXN_OPS_MAX);
 	free(p.changes);
 	return p.access;
 }

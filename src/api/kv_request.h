@@ -1,4 +1,4 @@
-/* Converts a range, put, deleterange or txn from JSON to steps (model/etcd.h). */
+/* Converts a range, put, deleterange or txn to steps (model/etcd.h). */
 #ifndef RFS_API_KV_REQUEST_H
 #define RFS_API_KV_REQUEST_H
 

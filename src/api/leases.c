@@ -5,13 +5,13 @@
 
 #define TTL_S_MIN 2 /* as in etcd; a shorter lease could end during an election */
 
-/* Parse the next message, and set c->lease_id. */
-static const json_t *parse_lease_request(struct call *c)
+/* Parse the next message, and set c->lease_id from its field `id_number`. */
+static struct body_message parse_lease_request(struct call *c, uint32_t id_number)
 {
-	const json_t *json = body_next(&c->body);
+	const struct body_message m = body_next(&c->body);
 
-	c->lease_id = (uint64_t)body_number(&c->body, json, "ID");
-	return json;
+	c->lease_id = (uint64_t)body_number(m, id_number, "ID");
+	return m;
 }
 
 static void send_lease_op(struct call *c, enum fs_op_kind kind, uint32_t flags, call_fn next)
@@ -27,21 +27,21 @@ static void send_lease_op(struct call *c, enum fs_op_kind kind, uint32_t flags, 
 
 static void answer_grant(struct call *c)
 {
-	struct buf *b;
+	struct emitter *e;
 
 	if (c->result.err == -EEXIST)
 		api_error_set(&c->error, API_PRECONDITION, "etcdserver: lease already exists");
 	if (!call_check_result(c))
 		return;
-	b = call_begin_answer(c, c->result.index);
-	emit_number(b, "ID", c->lease_id);
-	emit_number(b, "TTL", c->lease_ttl_s);
-	emit_end(b, "}");
+	e = call_begin_answer(c, c->result.index);
+	emit_number(e, 2, "ID", c->lease_id);
+	emit_number(e, 3, "TTL", c->lease_ttl_s);
+	emit_end_answer(e);
 }
 
 void method_grant(struct call *c)
 {
-	int64_t ttl_s = body_number(&c->body, parse_lease_request(c), "TTL");
+	int64_t ttl_s = body_number(parse_lease_request(c, 2), 1, "TTL");
 
 	c->lease_ttl_s = (uint64_t)MAX(ttl_s, TTL_S_MIN);
 	if (c->lease_ttl_s > ETCD_TTL_S_MAX)
@@ -54,12 +54,12 @@ void method_grant(struct call *c)
 static void answer_revoke(struct call *c)
 {
 	if (call_check_result(c))
-		emit_end(call_begin_answer(c, c->result.index), "}");
+		emit_end_answer(call_begin_answer(c, c->result.index));
 }
 
 void method_revoke(struct call *c)
 {
-	(void)parse_lease_request(c);
+	(void)parse_lease_request(c, 1);
 	send_lease_op(c, FS_OP_ETCD_REVOKE, 0, answer_revoke);
 }
 
@@ -69,15 +69,15 @@ void method_revoke(struct call *c)
 static void answer_keep_alive(struct call *c)
 {
 	struct reader r = reader_of(c->result.data, c->result.data_len);
-	struct buf *b = &c->answer.text;
+	struct emitter *e = &c->answer.text;
 
 	if (c->result.err != -ESRCH && !call_check_result(c))
 		return;
-	emit_raw(b, NULL, "{\"result\":{");
-	api_emit_header(c->api, b, c->result.index);
-	emit_number(b, "ID", c->lease_id);
-	emit_number(b, "TTL", reader_u64(&r) / 1000);
-	emit_end(b, "}}\n");
+	emit_begin_streamed(e);
+	api_emit_header(c->api, e, c->result.index);
+	emit_number(e, 2, "ID", c->lease_id);
+	emit_number(e, 3, "TTL", reader_u64(&r) / 1000);
+	emit_end_streamed(e);
 	method_keep_alive(c);
 }
 
@@ -86,7 +86,7 @@ void method_keep_alive(struct call *c)
 {
 	if (!body_has_more(&c->body))
 		return;
-	(void)parse_lease_request(c);
+	(void)parse_lease_request(c, 1);
 	if (c->error.code != API_OK)
 		c->error.code = API_UNKNOWN; /* etcd's code for a bad message in a stream */
 	send_lease_op(c, FS_OP_ETCD_KEEP_ALIVE, 0, answer_keep_alive);
@@ -99,27 +99,27 @@ static void answer_time_to_live(struct call *c)
 	struct reader r = reader_of(c->result.data, c->result.data_len);
 	bool exists = c->result.err != -ESRCH;
 	struct etcd_key key;
-	struct buf *b;
+	struct emitter *e;
 
 	if (exists && !call_check_result(c))
 		return;
-	b = call_begin_answer(c, c->result.index);
-	emit_number(b, "ID", c->lease_id);
+	e = call_begin_answer(c, c->result.index);
+	emit_number(e, 2, "ID", c->lease_id);
 	/* Subtract 1 ms and round down, so a new lease of 60 s reports 59 s left. */
-	emit_number(b, "TTL", exists ? (MAX(c->result.value, 1) - 1) / 1000 : (uint64_t)-1);
-	emit_number(b, "grantedTTL", reader_u64(&r) / 1000);
+	emit_number(e, 3, "TTL", exists ? (MAX(c->result.value, 1) - 1) / 1000 : (uint64_t)-1);
+	emit_number(e, 4, "grantedTTL", reader_u64(&r) / 1000);
 	if (reader_left(&r) > 0) {
-		emit_raw(b, "keys", "[");
+		emit_begin_list(e, "keys");
 		while (etcd_key_next(&r, &key))
-			emit_bytes(b, NULL, key.path);
-		emit_end(b, "]");
+			emit_bytes(e, 5, NULL, key.path);
+		emit_end_list(e);
 	}
-	emit_end(b, "}");
+	emit_end_answer(e);
 }
 
 void method_time_to_live(struct call *c)
 {
-	bool with_keys = body_flag(&c->body, parse_lease_request(c), "keys");
+	bool with_keys = body_flag(parse_lease_request(c, 1), 2, "keys");
 
 	send_lease_op(c, FS_OP_ETCD_LEASE, with_keys ? FS_F_NAMES : 0, answer_time_to_live);
 }
@@ -127,21 +127,22 @@ void method_time_to_live(struct call *c)
 static void answer_leases(struct call *c)
 {
 	struct reader ids = reader_of(c->result.data, c->result.data_len);
-	struct buf *b;
+	struct emitter *e;
 
 	if (!call_check_result(c))
 		return;
-	b = call_begin_answer(c, c->result.index);
+	e = call_begin_answer(c, c->result.index);
 	if (reader_left(&ids) > 0) {
-		emit_raw(b, "leases", "[");
+		emit_begin_list(e, "leases");
 		while (reader_left(&ids) >= sizeof(uint64_t)) {
-			emit_raw(b, NULL, "{");
-			emit_number(b, "ID", reader_u64(&ids));
-			emit_end(b, "}");
+			const size_t lease = emit_begin(e, 2, NULL);
+
+			emit_number(e, 1, "ID", reader_u64(&ids));
+			emit_end(e, lease);
 		}
-		emit_end(b, "]");
+		emit_end_list(e);
 	}
-	emit_end(b, "}");
+	emit_end_answer(e);
 }
 
 void method_leases(struct call *c)

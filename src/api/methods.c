@@ -41,7 +41,7 @@ static void answer_with_status(struct call *c, unsigned status)
 {
 	c->http_status = status;
 	c->is_plain_text = true;
-	buf_printf(&c->answer.text, "%s\n", MHD_get_reason_phrase_for(status));
+	buf_printf(&c->answer.text.bytes, "%s\n", MHD_get_reason_phrase_for(status));
 }
 
 static void refuse_path(struct call *c)

@@ -21,7 +21,8 @@ struct stream {
 	struct api_conn *conn; /* NULL: the stream has ended */
 	struct fs_caller caller;
 	bool is_chunked;
-	struct buf message, out; /* the message being written, and complete chunks */
+	struct emitter message; /* being written */
+	struct buf out;         /* complete chunks */
 	struct watch *watches;
 	unsigned n_watches;
 	int64_t next_id;
@@ -45,23 +46,23 @@ struct streams {
 static void put_chunk(struct stream *s)
 {
 	if (s->is_chunked)
-		buf_printf(&s->out, "%zx\r\n", s->message.len);
-	buf_put(&s->out, s->message.data, s->message.len);
+		buf_printf(&s->out, "%zx\r\n", s->message.bytes.len);
+	buf_put(&s->out, s->message.bytes.data, s->message.bytes.len);
 	if (s->is_chunked)
 		buf_printf(&s->out, "\r\n");
-	buf_free(&s->message);
+	buf_free(&s->message.bytes);
 }
 
 static void begin_message(struct stream *s, int64_t watch_id, raft_index revision)
 {
-	emit_raw(&s->message, NULL, "{\"result\":{");
+	emit_begin_streamed(&s->message);
 	api_emit_header(s->all->api, &s->message, revision);
-	emit_number(&s->message, "watch_id", (uint64_t)watch_id);
+	emit_number(&s->message, 2, "watch_id", (uint64_t)watch_id);
 }
 
 static void end_message(struct stream *s)
 {
-	emit_end(&s->message, "}}\n");
+	emit_end_streamed(&s->message);
 	put_chunk(s);
 }
 
@@ -76,15 +77,15 @@ static void end_stream(struct stream *s)
 static void end_as_compacted(struct stream *s, const struct watch *w, raft_index first_available)
 {
 	begin_message(s, w->id, 0);
-	emit_flag(&s->message, "canceled", true);
-	emit_number(&s->message, "compact_revision", first_available);
+	emit_flag(&s->message, 4, "canceled", true);
+	emit_number(&s->message, 5, "compact_revision", first_available);
 	end_message(s);
 	end_stream(s);
 }
 
 static void end_without_leader(struct stream *s)
 {
-	buf_printf(&s->message,
+	buf_printf(&s->message.bytes,
 	           "{\"error\":{\"grpc_code\":%d,\"http_code\":503,\"message\":"
 	           "\"etcdserver: no leader\",\"http_status\":\"Service Unavailable\"",
 	           API_UNAVAILABLE);
@@ -98,8 +99,8 @@ static void emit_denial(struct stream *s, const struct watch *w)
 	struct api_error why = {0};
 
 	api_error_deny_key(&why, ACCESS_READ, w->range.key, false);
-	emit_flag(&s->message, "canceled", true);
-	emit_text(&s->message, "cancel_reason", DENIED_REASON);
+	emit_flag(&s->message, 4, "canceled", true);
+	emit_text(&s->message, 6, "cancel_reason", DENIED_REASON);
 	api_error_emit_details(&why, &s->message);
 }
 
@@ -161,12 +162,12 @@ static void create_watch(struct stream *s, struct watch *w, raft_index now)
 	if (is_added)
 		add_watch(s, w);
 	begin_message(s, is_added ? w->id : NO_WATCH_ID, now);
-	emit_flag(&s->message, "created", true);
+	emit_flag(&s->message, 3, "created", true);
 	if (!is_permitted) {
 		emit_denial(s, w);
 	} else if (refusal != NULL) {
-		emit_flag(&s->message, "canceled", true);
-		emit_text(&s->message, "cancel_reason", refusal);
+		emit_flag(&s->message, 4, "canceled", true);
+		emit_text(&s->message, 6, "cancel_reason", refusal);
 	}
 	end_message(s);
 	if (!is_added)
@@ -181,21 +182,23 @@ static void cancel_watch(struct stream *s, int64_t id, raft_index now)
 		return;
 	remove_watch(s, w);
 	begin_message(s, id, now);
-	emit_flag(&s->message, "canceled", true);
+	emit_flag(&s->message, 4, "canceled", true);
 	end_message(s);
 }
 
 static void handle_requests(struct stream *s, struct body *b, raft_index now)
 {
-	while (body_has_more(b)) {
-		const json_t *json = body_next(b), *request;
+	static const char *const names[] = {"create_request", "cancel_request", "progress_request",
+	                                    NULL};
+	struct body_message request;
 
-		if ((request = body_object(b, json, "create_request")) != NULL)
-			create_watch(s, watch_parse(b, request, now), now);
-		else if ((request = body_object(b, json, "cancel_request")) != NULL)
-			cancel_watch(s, body_number(b, request, "watch_id"), now);
-		else if (body_object(b, json, "progress_request") != NULL)
-			s->progress_requested = true;
+	while (body_has_more(b)) {
+		switch (body_oneof(body_next(b), names, &request)) {
+		case 1: create_watch(s, watch_parse(request, now), now); break;
+		case 2: cancel_watch(s, body_number(request, 1, "watch_id"), now); break;
+		case 3: s->progress_requested = true; break;
+		default: break;
+		}
 		body_release(b);
 	}
 }

@@ -14,24 +14,23 @@
 
 /* ---- the request ---- */
 
-static void parse_filters(struct watch *w, struct body *b, const json_t *filters)
+static void parse_filters(struct watch *w, struct body_list filters)
 {
 	enum { NOPUT, NODELETE };
 	static const struct body_enum types = {"WatchCreateRequest_FilterType",
 	                                       {"NOPUT", "NODELETE"}};
+	unsigned filter;
 
-	for (size_t i = 0; i < json_array_size(filters); i++) {
-		unsigned filter = body_as_enum(b, json_array_get(filters, i), &types);
-
+	while (body_next_enum(&filters, &types, &filter)) {
 		w->no_put |= filter == NOPUT;
 		w->no_delete |= filter == NODELETE;
 	}
 }
 
-struct watch *watch_parse(struct body *b, const json_t *json, raft_index now)
+struct watch *watch_parse(struct body_message m, raft_index now)
 {
-	struct fs_str key = body_bytes(b, json, "key"), end = body_bytes(b, json, "range_end");
-	int64_t start = body_number(b, json, "start_revision");
+	struct fs_str key = body_bytes(m, 1, "key"), end = body_bytes(m, 2, "range_end");
+	int64_t start = body_number(m, 3, "start_revision");
 	struct watch *w;
 
 	if (key.len == 0)
@@ -39,11 +38,11 @@ struct watch *watch_parse(struct body *b, const json_t *json, raft_index now)
 	w = mem_zalloc(sizeof(*w) + key.len + end.len);
 	w->range.key = (struct fs_str){memcpy(w->bounds, key.p, key.len), key.len};
 	w->range.end = (struct fs_str){memcpy(w->bounds + key.len, end.p, end.len), end.len};
-	w->id = body_number(b, json, "watch_id");
-	w->prev_kv = body_flag(b, json, "prev_kv");
-	w->progress_notify = body_flag(b, json, "progress_notify");
+	w->id = body_number(m, 7, "watch_id");
+	w->prev_kv = body_flag(m, 6, "prev_kv");
+	w->progress_notify = body_flag(m, 4, "progress_notify");
 	w->index = start > 0 ? (raft_index)start : now + 1;
-	parse_filters(w, b, body_array(b, json, "filters"));
+	parse_filters(w, body_list(m, 5, "filters"));
 	return w;
 }
 
@@ -140,24 +139,26 @@ struct watch_batch watch_next_batch(const struct watch *w, struct watch_source f
 }
 
 void watch_emit_events(const struct watch *w, struct watch_source from, raft_index end,
-                       struct buf *b)
+                       struct emitter *out)
 {
 	bool slash = etcd_range_has_slash(&w->range);
 	uint64_t i = store_history_find(from.store, w->index);
 	struct history_event e;
 
-	emit_raw(b, "events", "[");
+	emit_begin_list(out, "events");
 	while (store_history_get(from.store, i++, &e) && e.key.mod_revision < end) {
+		size_t event;
+
 		if (!wants_event(w, from, &e))
 			continue;
-		emit_raw(b, NULL, "{");
-		emit_text(b, "type", e.kind == HISTORY_DELETE ? "DELETE" : "");
-		emit_key(b, "kv", &e.key, slash);
+		event = emit_begin(out, 11, NULL);
+		emit_enum(out, 1, "type", e.kind == HISTORY_DELETE, "DELETE");
+		emit_key(out, 2, "kv", &e.key, slash);
 		if (wants_prev(w, &e))
-			emit_key(b, "prev_kv", &e.prev, slash);
-		emit_end(b, "}");
+			emit_key(out, 3, "prev_kv", &e.prev, slash);
+		emit_end(out, event);
 	}
-	emit_end(b, "]");
+	emit_end_list(out);
 }
 
 bool watch_can_start_at(struct watch_source from, const struct etcd_range *range, raft_index index)

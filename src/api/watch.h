@@ -7,6 +7,7 @@
 #include "../store/access.h"
 #include "../store/history.h"
 #include "body.h"
+#include "emit.h"
 
 struct watch {
 	int64_t id;
@@ -19,7 +20,7 @@ struct watch {
 
 /* Parse a create_request. Without start_revision, the watch begins after the revision `now`.
  * The caller frees the result with free(), also if the body's error is set. */
-struct watch *watch_parse(struct body *b, const json_t *json, raft_index now);
+struct watch *watch_parse(struct body_message m, raft_index now);
 size_t watch_bytes(const struct watch *w); /* its memory */
 /* Whether the client may have this watch. Like a RANGE, a watch must begin at a readable key. */
 bool watch_is_permitted(const struct watch *w, const struct access_view *view);
@@ -43,7 +44,7 @@ struct watch_batch watch_next_batch(const struct watch *w, struct watch_source f
 /* Write the watch's events before `end` as the JSON field "events". The history must have them
  * all. */
 void watch_emit_events(const struct watch *w, struct watch_source from, raft_index end,
-                       struct buf *b);
+                       struct emitter *out);
 /* Whether the history has everything that a watch of `range` needs at `index`. */
 bool watch_can_start_at(struct watch_source from, const struct etcd_range *range, raft_index index);
 

@@ -1,5 +1,6 @@
 /* Fuzzes the parsers of etcd's API. Each must produce valid steps, or an error that is valid JSON.
  */
+#include <jansson.h>
 #include <stdlib.h>
 #include "../../src/api/kv_request.h"
 #include "../../src/api/watch.h"
@@ -39,14 +40,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	for (enum etcd_step_kind kind = ETCD_RANGE; kind <= ETCD_TXN; kind++) {
 		struct api_error error = {0};
-		struct body body = body_of(data, size, &error);
+		struct body body = body_of(API_JSON, data, size, &error);
 		struct buf steps = {0};
 		enum kv_access access = kv_request_parse(&body, kind, &steps);
 
 		if (error.code == API_OK)
 			check_steps(&steps, access);
 		while (body_has_more(&body))
-			free(watch_parse(&body, body_next(&body), 1));
+			free(watch_parse(body_next(&body), 1));
 		if (error.code != API_OK)
 			check_error(&error);
 		body_release(&body);
