@@ -8,7 +8,9 @@
 #include "call.h"
 #include "conn.h"
 #include "http.h"
+#include "http2.h"
 #include "listener.h"
+#include "methods.h"
 #include "streams.h"
 
 /* ---- the replica ---- */
@@ -64,11 +66,13 @@ void api_work(struct api *a)
 {
 	api_listener_work(a->tcp);
 	api_listener_work(a->local);
-	api_conns_work(a->conns);
+	api_conns_receive(a->conns);
 	(void)api_http_work(a->http); /* receives requests */
 	calls_work(a->calls);
-	(void)api_http_work(a->http); /* sends answers */
 	streams_work(a->streams);
+	(void)api_http_work(a->http); /* sends answers */
+	http2_server_work(a->http2);
+	api_conns_send(a->conns);
 }
 
 void api_take_reply(struct api *a, const struct wire_message *m)
@@ -88,10 +92,16 @@ struct api *api_new(uv_loop_t *loop, const struct api_opts *opts)
 {
 	struct api *a = mem_alloc(sizeof(*a));
 
-	*a = (struct api){.loop = loop, .opts = *opts, .refs = 1, .wake.data = a};
+	*a = (struct api){.loop = loop,
+	                  .opts = *opts,
+	                  .refs = 1,
+	                  .buffers.is_strict = true,
+	                  .begin_method = method_begin,
+	                  .wake.data = a};
 	(void)uv_timer_init(loop, &a->wake);
 	a->conns = api_conns_new(a);
 	a->http = api_http_new(a);
+	a->http2 = http2_server_new(a);
 	a->calls = calls_new(a);
 	a->streams = streams_new(a);
 	return a;
@@ -123,10 +133,10 @@ void api_stop(struct api *a)
 {
 	api_listener_close(a->tcp);
 	api_listener_close(a->local);
+	api_conns_free(a->conns);
+	api_http_free(a->http);
+	http2_server_free(a->http2);
 	streams_free(a->streams);
 	calls_free(a->calls);
-	api_conns_close_all(a->conns);
-	api_http_free(a->http);
-	free(a->conns);
 	uv_close((uv_handle_t *)&a->wake, on_wake_closed);
 }

@@ -1,10 +1,12 @@
-/* Serves etcd's v3 API as JSON over HTTP, as a part of a node (docs/api.md).
+/* Serves etcd's v3 API with gRPC and as JSON over HTTP, as a part of a node (docs/api.md).
  *
  * A request passes these files, in this order:
  *
  *   listener.h     accepts the connection
- *   conn.h         decrypts the bytes, and passes them to libmicrohttpd
- *   http.h         collects the body, and later sends the answer
+ *   conn.h         decrypts the bytes, and passes them to one of the next two
+ *   http.h         HTTP/1, with libmicrohttpd
+ *   http2.h        HTTP/2, with nghttp2; http2_head.h and grpc.h know its headers
+ *   exchange.h     queues the messages of one request and of its answer
  *   call.h         reads from this node's replica, or sends an operation to the leader
  *   methods.h      what each path does: kv.c, leases.c, info.c and streams.c
  *

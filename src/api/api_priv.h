@@ -20,16 +20,21 @@ struct api_rights {
 	char author[WIRE_AUTHOR_BYTES];
 };
 
+struct exchange;
+
 struct api {
 	uv_loop_t *loop;
 	struct api_opts opts;
 	uv_timer_t wake;
 	unsigned refs; /* the API is freed when all these handles and clients are closed */
-	struct budget requests, answers;
+	struct budget requests, answers; /* the large ones */
+	struct budget buffers;           /* the smaller messages that exchanges have queued */
+	void (*begin_method)(struct exchange *x); /* method_begin(), except in tests */
 
 	struct api_listener *tcp, *local; /* NULL: none */
 	struct api_conns *conns;
 	struct api_http *http;
+	struct http2_server *http2;
 	struct calls *calls;
 	struct streams *streams;
 };

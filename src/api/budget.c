@@ -13,7 +13,8 @@ void budget_set(struct budget *b, struct budget_share *s, size_t bytes)
 	if (s->bytes > 0)
 		DL_DELETE(b->shares, s);
 	b->bytes -= s->bytes;
-	s->bytes = bytes > BUDGET_FREE_BYTES ? bytes : 0;
+	s->bytes =
+	        bytes > (b->is_strict ? BUDGET_STRICT_FREE_BYTES : BUDGET_FREE_BYTES) ? bytes : 0;
 	b->bytes += s->bytes;
 	if (s->bytes > 0) {
 		s->progress_ms = clock_mono_ms();

@@ -8,7 +8,8 @@
 #include <stdint.h>
 
 /* A share of at most this size is not counted, so small requests and answers always work. */
-#define BUDGET_FREE_BYTES 16384u
+#define BUDGET_FREE_BYTES        16384u
+#define BUDGET_STRICT_FREE_BYTES 1024u
 
 /* A share: the memory of one request, one answer, or the send queue of one connection. */
 struct budget_share {
@@ -20,6 +21,7 @@ struct budget_share {
 };
 
 struct budget {
+	bool is_strict; /* BUDGET_STRICT_FREE_BYTES applies */
 	size_t bytes;
 	struct budget_share *shares; /* sorted by progress_ms */
 };

@@ -5,37 +5,73 @@
 #include "call.h"
 
 #include <errno.h>
-#include <microhttpd.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
-#include "../base/check.h"
+#include <utlist.h>
 #include "../base/mem.h"
 #include "../client/uv/client_uv.h"
 #include "../model/op_table.h"
-#include "conn.h"
 
 #define RETRY_MS          20u
 #define SMALL_READ_BYTES  (256u << 10)
 #define ANSWERS_BYTES_MAX (128u << 20) /* all answers together */
+/* After this time without a leader, streams end if their clients have asked for that. */
+#define NO_LEADER_MS 3000u
 
 struct calls {
 	struct api *api;
-	struct call *by_id; /* the calls that have not ended, oldest first */
-	uint64_t last_id;
+	/* Calls that can go on. Parsing a large request is slow, so small ones have their own queue. */
+	struct call *ready, *ready_large;
+	struct call *timed;   /* calls with a deadline_ms, which are checked every RETRY_MS */
+	struct call *streams; /* streams that wait for their clients */
+	struct call *reading; /* by id */
+	uint64_t last_id, check_ms, leader_seen_ms;
 	/* The clients for the local replica and for the leader are created at their first use. */
 	struct replica_client *replica;
 	struct client *leader;
 	/* The latest change through this node's API. Serializable reads include it. */
 	raft_index changed;
+	raft_index awaited; /* a read waits until this index is applied; 0: none */
 	uint64_t large_read_id, large_read_deadline_ms; /* deadline 0: no large read runs */
 };
 
+/* ---- queues ---- */
+
+/* `queue` may be NULL. */
+static void move_to_queue(struct call *c, struct call **queue)
+{
+	if (c->queue != NULL)
+		DL_DELETE(*c->queue, c);
+	c->queue = queue;
+	if (queue != NULL)
+		DL_APPEND(*queue, c);
+}
+
+static void set_state(struct call *c, enum call_state state)
+{
+	struct calls *all = c->api->calls;
+
+	if (c->state == CALL_READING)
+		HASH_DEL(all->reading, c);
+	c->state = state;
+	if (state == CALL_READING)
+		HASH_ADD(hh, all->reading, id, sizeof(c->id), c);
+}
+
+static void make_runnable(struct call *c)
+{
+	set_state(c, CALL_RUNNABLE);
+	move_to_queue(c, &c->api->calls->ready);
+}
+
 /* ---- results ---- */
 
-void call_count_memory(struct call *c)
+/* Record the size of the answer in the budget, and that the answer has made progress. */
+static void count_memory(struct call *c)
 {
-	budget_set(&c->api->answers, &c->memory, c->result_bytes.len + c->answer.text.bytes.len);
+	budget_set(&c->api->answers, &c->memory,
+	           c->steps.len + c->result_bytes.len + c->answer.text.bytes.len);
 }
 
 static void set_result(struct call *c, const struct fs_result *result)
@@ -44,8 +80,8 @@ static void set_result(struct call *c, const struct fs_result *result)
 	buf_put(&c->result_bytes, result->data, result->data_len);
 	c->result = *result;
 	c->result.data = c->result_bytes.data;
-	c->state = CALL_RUNNABLE;
-	call_count_memory(c);
+	make_runnable(c);
+	count_memory(c);
 	budget_enforce(&c->api->answers, ANSWERS_BYTES_MAX);
 	api_wake(c->api, 0);
 }
@@ -88,6 +124,13 @@ bool call_check_result(struct call *c)
 	return c->result.err == 0;
 }
 
+enum etcd_dialect call_dialect(const struct call *c)
+{
+	if (c->format == API_PROTOBUF)
+		return ETCD_EXACT;
+	return store_version(api_store(c->api)) >= FS_VERSION_0_2 ? ETCD_LOOSE : ETCD_PATHS;
+}
+
 struct emitter *call_begin_answer(struct call *c, raft_index revision)
 {
 	emit_begin_answer(&c->answer.text);
@@ -128,8 +171,8 @@ static void send_to_leader(struct call *c, const struct fs_op *op, call_fn next)
 		return;
 	if (all->leader == NULL)
 		all->leader = new_leader_client(c->api);
-	c->state = CALL_AT_LEADER;
-	c->next = next;
+	set_state(c, CALL_AT_LEADER);
+	c->then = next;
 	c->at_leader = client_submit(all->leader, op, c->timeout_ms, on_leader_result, c);
 	client_act_for(c->at_leader, c->rights.caller, c->rights.author);
 }
@@ -163,31 +206,33 @@ void call_read(struct call *c, call_fn next)
 		return;
 	if (c->steps.len == 0)
 		etcd_step_put(&c->steps, &(struct etcd_step){.kind = ETCD_TXN});
-	c->state = CALL_MUST_READ;
-	c->next = next;
+	set_state(c, CALL_MUST_READ);
+	c->then = next;
 	c->deadline_ms = clock_mono_ms() + c->timeout_ms;
 	c->min_index = c->serializable ? c->api->calls->changed : 0;
 }
 
-static bool may_send_read(struct calls *all, const struct call *c, uint64_t now_ms)
+static bool may_send_read(struct calls *all, const struct call *c)
 {
 	/* Without a leader, the node would wait for min_index in vain. */
-	if (now_ms < c->retry_ms ||
-	    (api_applied(all->api) < c->min_index && api_knows_leader(all->api)))
+	if (api_applied(all->api) < c->min_index && api_knows_leader(all->api)) {
+		all->awaited = all->awaited != 0 ? MIN(all->awaited, c->min_index) : c->min_index;
 		return false;
-	return !c->is_large ||
-	       (now_ms >= all->large_read_deadline_ms && budget_make_room(&all->api->answers));
+	}
+	return !c->is_large || (clock_mono_ms() >= all->large_read_deadline_ms &&
+	                        budget_make_room(&all->api->answers));
 }
 
 static void send_read(struct calls *all, struct call *c)
 {
 	struct replica *r = all->api->opts.replica;
 	const struct wire_request request = {
-	        .id = c->id,
+	        .id = ++all->last_id,
 	        .local = c->serializable,
 	        .in_process = true,
 	        .origin.caller = c->rights.caller,
 	        .op.kind = FS_OP_ETCD_READ,
+	        .op.flags = call_dialect(c) != ETCD_PATHS ? FS_F_ANY_KEY : 0,
 	        .op.etcd = {.steps = c->steps.data,
 	                    .steps_len = (uint32_t)c->steps.len,
 	                    .bytes_max = c->is_large ? ETCD_READ_BYTES_MAX : SMALL_READ_BYTES},
@@ -196,10 +241,11 @@ static void send_read(struct calls *all, struct call *c)
 	if (all->replica == NULL)
 		all->replica = replica_add_client(r, all->api, FS_RIGHT_NODE, 0, "etcd's API");
 	if (c->is_large) {
-		all->large_read_id = c->id;
+		all->large_read_id = request.id;
 		all->large_read_deadline_ms = clock_mono_ms() + CALL_TIMEOUT_MS;
 	}
-	c->state = CALL_READING;
+	c->id = request.id;
+	set_state(c, CALL_READING);
 	replica_set_time(r, clock_mono_ns(), clock_real_ns());
 	(void)replica_receive_request(
 	        all->replica, &(struct wire_message){.type = FRAME_REQUEST, .request = &request},
@@ -212,138 +258,270 @@ void calls_take_reply(struct calls *all, const struct wire_reply *reply)
 	int err = reply->result.err;
 	struct call *c;
 
-	api_wake(all->api, 0);
-	if (reply->id == all->large_read_id)
+	if (reply->id == all->large_read_id) {
 		all->large_read_deadline_ms = 0;
-	HASH_FIND(hh, all->by_id, &reply->id, sizeof(reply->id), c);
-	if (c == NULL || c->state != CALL_READING)
+		all->check_ms = 0; /* the next large read can start */
+		api_wake(all->api, 0);
+	}
+	HASH_FIND(hh, all->reading, &reply->id, sizeof(reply->id), c);
+	if (c == NULL)
 		return;
-	c->state = CALL_MUST_READ;
-	if (err == RFS_ENOTLEADER || err == RFS_EBUSYLIMIT)
-		c->retry_ms = clock_mono_ms() + RETRY_MS;
-	else if (err == -EMSGSIZE && !c->is_large)
+	if (err == RFS_ENOTLEADER || err == RFS_EBUSYLIMIT) {
+		set_state(c, CALL_MUST_READ);
+	} else if (err == -EMSGSIZE && !c->is_large) {
 		c->is_large = true;
-	else
+		set_state(c, CALL_MUST_READ);
+		move_to_queue(c, &all->ready);
+		api_wake(all->api, 0);
+	} else {
 		set_result(c, &reply->result);
+	}
 }
 
-static void advance_read(struct calls *all, struct call *c)
+static void try_read(struct calls *all, struct call *c)
 {
-	uint64_t now_ms = clock_mono_ms();
-
-	if (now_ms >= c->deadline_ms) {
-		int err = api_knows_leader(all->api) ? RFS_EUNKNOWN : RFS_ENOQUORUM;
-
-		set_result(c, &(struct fs_result){.err = err});
-	} else if (c->state == CALL_MUST_READ && may_send_read(all, c, now_ms)) {
+	if (may_send_read(all, c))
 		send_read(all, c);
+}
+
+/* ---- the client ---- */
+
+static size_t read_answer(void *call, char *out, size_t bytes_max)
+{
+	struct call *c = call;
+	const size_t n = answer_read(&c->answer, out, bytes_max);
+
+	count_memory(c);
+	return n;
+}
+
+static void free_answer(struct call *c)
+{
+	budget_set(&c->api->answers, &c->memory, 0);
+	answer_free(&c->answer);
+	buf_free(&c->steps);
+	buf_free(&c->result_bytes);
+}
+
+static void send_answer(struct call *c)
+{
+	_Static_assert(ANSWER_UNKNOWN_BYTES == EXCHANGE_UNKNOWN_BYTES, "");
+
+	if (answer_is_whole(&c->answer)) {
+		exchange_send(c->exchange, &c->answer.text.bytes);
+		free_answer(c);
+	} else {
+		exchange_send_pulled(c->exchange, (struct exchange_source){answer_size(&c->answer),
+		                                                           read_answer, c});
 	}
+}
+
+static void end_call(struct call *c)
+{
+	set_state(c, CALL_ENDED);
+	move_to_queue(c, NULL);
+	if (c->error.code == API_DENIED)
+		exchange_log_refusal(c->exchange, c->error.detail);
+	if (c->error.code != API_OK)
+		free_answer(c);
+	else if (!c->is_stream)
+		send_answer(c);
+	exchange_end(c->exchange, c->error.code != API_OK ? &c->error : NULL);
+}
+
+/* A stream takes no further request until its client has accepted the earlier answers. */
+static void receive_request(struct calls *all, struct call *c)
+{
+	struct fs_str message;
+
+	if (c->is_stream)
+		move_to_queue(c, &all->streams);
+	if (c->is_stream && !exchange_can_send(c->exchange))
+		return;
+	if (exchange_receive(c->exchange, &message)) {
+		c->body = body_of(c->format, message.p, message.len, &c->error);
+		set_state(c, CALL_RUNNABLE);
+		move_to_queue(c, message.len > BUDGET_FREE_BYTES ? &all->ready_large : &all->ready);
+	} else if (exchange_input_ended(c->exchange)) {
+		if (!c->is_stream)
+			api_error_set(&c->error, API_INTERNAL,
+			              "raftfs: the request has no message");
+		end_call(c);
+	}
+}
+
+void call_receive(struct call *c, call_fn next)
+{
+	c->then = next;
+	if (c->is_stream) {
+		if (c->answer.text.bytes.len > 0)
+			send_answer(c);
+		set_state(c, CALL_RECEIVING);
+	} else if (body_has_more(&c->body)) {
+		set_state(c, CALL_RUNNABLE);
+	}
+}
+
+struct exchange *call_hand_over(struct call *c)
+{
+	struct exchange *x = c->exchange;
+
+	c->exchange = NULL;
+	return x;
+}
+
+void call_wait(struct call *c, uint64_t ms, call_fn next)
+{
+	set_state(c, CALL_WAITING);
+	c->then = next;
+	c->deadline_ms = clock_mono_ms() + ms;
 }
 
 /* ---- from start to end ---- */
 
-static void evict_call(void *call)
+static void free_call(void *call)
 {
 	struct call *c = call;
 
-	api_conn_close(api_conns_find(c->api->conns, c->conn_id));
-}
-
-void call_init(struct call *c, struct api *a, uint64_t conn_id)
-{
-	*c = (struct call){.api = a,
-	                   .conn_id = conn_id,
-	                   .timeout_ms = CALL_TIMEOUT_MS,
-	                   .http_status = MHD_HTTP_OK,
-	                   .memory = {.evict = evict_call, .ctx = c}};
-}
-
-void call_start(struct call *c, call_fn method, void (*ended)(void *ctx), void *ctx)
-{
-	struct calls *all = c->api->calls;
-
-	c->id = ++all->last_id;
-	c->answer.text.format = c->format;
-	c->body = body_of(c->format, c->request.data, c->request.len, &c->error);
-	c->next = method;
-	c->ended = ended;
-	c->ctx = ctx;
-	HASH_ADD(hh, all->by_id, id, sizeof(c->id), c);
-	api_wake(c->api, 0);
-}
-
-static void end_call(struct calls *all, struct call *c)
-{
-	rfs_check(all->by_id != NULL);
-	HASH_DEL(all->by_id, c);
-	buf_free(&c->steps);
-	if (c->error.code == API_DENIED)
-		api_conn_log_refusal(api_conns_find(all->api->conns, c->conn_id), c->error.detail);
-	c->ended(c->ctx);
-}
-
-static void cancel_call(struct calls *all, struct call *c)
-{
 	if (c->state == CALL_AT_LEADER)
 		client_cancel(c->at_leader);
-	api_error_translate(&c->error, RFS_ESHUTDOWN);
-	end_call(all, c);
+	set_state(c, CALL_ENDED);
+	move_to_queue(c, NULL);
+	free_answer(c);
+	free(c);
 }
 
-/* A call runs only here, and only while its connection exists. So it never runs without the rights
- * of that connection. */
-static void advance_call(struct calls *all, struct call *c)
+static void on_client_ready(void *call)
 {
-	struct api_conn *conn = api_conns_find(all->api->conns, c->conn_id);
+	struct call *c = call;
 
-	if (conn == NULL) {
-		cancel_call(all, c);
+	if (c->state == CALL_RECEIVING)
+		move_to_queue(c, &c->api->calls->ready);
+}
+
+static void evict_call(void *call)
+{
+	const struct call *c = call;
+
+	exchange_abort(c->exchange);
+}
+
+void call_start(struct exchange *x, call_fn method, bool is_stream)
+{
+	static const struct exchange_handler handler = {on_client_ready, free_call};
+	const struct exchange_head *head = exchange_head(x);
+	const enum api_format format = head->is_grpc ? API_PROTOBUF : API_JSON;
+	struct call *c = mem_alloc(sizeof(*c));
+
+	*c = (struct call){.api = head->api,
+	                   .exchange = x,
+	                   .format = format,
+	                   .rights = *head->rights,
+	                   .timeout_ms = CALL_TIMEOUT_MS,
+	                   .state = is_stream ? CALL_RUNNABLE : CALL_RECEIVING,
+	                   .is_stream = is_stream,
+	                   .then = method,
+	                   .memory = {.evict = evict_call, .ctx = c},
+	                   .answer.text.format = format};
+	exchange_attach(x, &handler, c);
+	move_to_queue(c, &c->api->calls->ready);
+}
+
+/* Run the next function, and start what it has asked for. */
+static void run_call(struct calls *all, struct call *c)
+{
+	c->state = CALL_ENDED; /* an operation changes this state */
+	c->then(c);
+	body_release(&c->body);
+	if (c->exchange == NULL) {
+		free_call(c);
 		return;
 	}
-	c->rights = api_conn_rights(conn);
-	if (c->state == CALL_RUNNABLE) {
-		c->state = CALL_ENDED; /* c->next() changes this state if it begins an operation */
-		c->next(c);
-		body_release(&c->body);
-		api_wake(all->api, 0);
+	switch (c->state) {
+	case CALL_RECEIVING:
+	case CALL_RUNNABLE:
+	case CALL_MUST_READ: move_to_queue(c, &all->ready); break;
+	case CALL_WAITING: move_to_queue(c, &all->timed); break;
+	case CALL_ENDED: end_call(c); break;
+	case CALL_AT_LEADER: api_wake(all->api, 0); break;
+	case CALL_READING: break;
 	}
-	if (c->state == CALL_MUST_READ || c->state == CALL_READING)
-		advance_read(all, c);
-	else if (c->state == CALL_ENDED)
-		end_call(all, c);
 }
 
-void call_free(struct call *c)
+static void advance_call(struct calls *all, struct call *c)
 {
-	budget_set(&c->api->answers, &c->memory, 0);
-	answer_free(&c->answer);
-	buf_free(&c->result_bytes);
+	move_to_queue(c, c->state == CALL_MUST_READ ? &all->timed : NULL);
+	if (c->state == CALL_RECEIVING)
+		receive_request(all, c);
+	else if (c->state == CALL_MUST_READ)
+		try_read(all, c);
+	else
+		run_call(all, c);
 }
 
 /* ---- all calls ---- */
 
-static void advance_calls(struct calls *all, bool with_large_body)
+static void advance_queue(struct calls *all, struct call *const *queue)
 {
-	uint64_t end_ns = clock_mono_ns() + API_SLICE_NS;
-	struct call *c, *next;
+	uint64_t end_ns;
 
-	HASH_ITER (hh, all->by_id, c, next) {
-		if ((c->request.len > BUDGET_FREE_BYTES) != with_large_body)
-			continue;
-		advance_call(all, c);
-		if (clock_mono_ns() >= end_ns)
-			break;
-	}
-	api_wake(all->api, next != NULL ? 0 : RETRY_MS);
+	if (*queue == NULL)
+		return;
+	end_ns = clock_mono_ns() + API_SLICE_NS;
+	do
+		advance_call(all, *queue);
+	while (*queue != NULL && clock_mono_ns() < end_ns);
 }
 
-/* Parsing a large body is slow. Small requests get their own time, so they do not wait for it. */
+static void check_timed_calls(struct calls *all, uint64_t now_ms)
+{
+	const int err = api_knows_leader(all->api) ? RFS_EUNKNOWN : RFS_ENOQUORUM;
+	struct call *c, *next;
+
+	DL_FOREACH_SAFE (all->timed, c, next) {
+		if (now_ms >= c->deadline_ms && c->state == CALL_WAITING)
+			make_runnable(c);
+		else if (now_ms >= c->deadline_ms)
+			set_result(c, &(struct fs_result){.err = err});
+		else if (c->state == CALL_MUST_READ)
+			move_to_queue(c, &all->ready);
+	}
+}
+
+/* The clients then connect to another node, and renew their leases there. */
+static void end_streams_without_leader(struct calls *all, uint64_t now_ms)
+{
+	struct call *c, *next;
+
+	if (api_knows_leader(all->api))
+		all->leader_seen_ms = now_ms;
+	if (now_ms - all->leader_seen_ms < NO_LEADER_MS + all->api->opts.config->election_max_ms)
+		return;
+	DL_FOREACH_SAFE (all->streams, c, next) {
+		if (exchange_head(c->exchange)->needs_leader) {
+			api_error_translate(&c->error, RFS_ENOQUORUM);
+			end_call(c);
+		}
+	}
+}
+
 void calls_work(struct calls *all)
 {
-	if (all->by_id == NULL)
-		return;
-	advance_calls(all, false);
-	advance_calls(all, true);
+	const uint64_t now_ms = clock_mono_ms();
+
+	if (now_ms >= all->check_ms ||
+	    (all->awaited != 0 && api_applied(all->api) >= all->awaited)) {
+		all->awaited = 0;
+		all->check_ms = now_ms + RETRY_MS;
+		check_timed_calls(all, now_ms);
+		end_streams_without_leader(all, now_ms);
+	}
+	advance_queue(all, &all->ready);
+	advance_queue(all, &all->ready_large);
+	if (all->ready != NULL || all->ready_large != NULL)
+		api_wake(all->api, 0);
+	else if (all->timed != NULL)
+		api_wake(all->api, RETRY_MS);
 }
 
 struct calls *calls_new(struct api *a)
@@ -353,10 +531,6 @@ struct calls *calls_new(struct api *a)
 
 void calls_free(struct calls *all)
 {
-	struct call *c, *next;
-
-	HASH_ITER (hh, all->by_id, c, next)
-		cancel_call(all, c);
 	if (all->replica != NULL)
 		replica_lost_client(all->replica);
 	if (all->leader != NULL) {

@@ -64,24 +64,50 @@ void channel_close(struct channel *ch)
 
 bool channel_receive(struct channel *ch, struct buf *in)
 {
-	uint8_t bytes[RECEIVE_BYTES];
-	ssize_t n = recv(ch->fd, bytes, sizeof(bytes), 0);
+	ssize_t n = recv(ch->fd, buf_reserve(in, RECEIVE_BYTES), RECEIVE_BYTES, 0);
 
 	if (n > 0)
-		buf_put(in, bytes, (size_t)n);
+		in->len += (size_t)n;
 	return n > 0 || (n < 0 && errno == EAGAIN);
 }
 
 void channel_queue(struct channel *ch, struct buf *bytes)
 {
-	if (bytes->len > 0)
-		buf_put(&ch->queue, bytes->data, bytes->len);
+	if (ch->queue.data == NULL && bytes->len > 0) {
+		ch->queue = *bytes;
+		*bytes = (struct buf){0};
+	}
+	buf_put(&ch->queue, bytes->data, bytes->len);
 	buf_free(bytes);
+}
+
+void channel_drop_queue(struct channel *ch)
+{
+	buf_free(&ch->queue);
+	ch->sent = 0;
 }
 
 size_t channel_queued(const struct channel *ch)
 {
 	return ch->queue.len;
+}
+
+static ssize_t send_some(const struct channel *ch, const void *p, size_t n)
+{
+	ssize_t sent = send(ch->fd, p, n, MSG_NOSIGNAL);
+
+	if (sent >= 0)
+		return sent;
+	return errno == EAGAIN ? 0 : -errno;
+}
+
+ssize_t channel_send(struct channel *ch, const void *p, size_t n)
+{
+	ssize_t sent = ch->queue.len == 0 ? send_some(ch, p, n) : 0;
+
+	if (sent >= 0)
+		buf_put(&ch->queue, (const uint8_t *)p + sent, n - (size_t)sent);
+	return sent;
 }
 
 ssize_t channel_flush(struct channel *ch)
@@ -90,15 +116,11 @@ ssize_t channel_flush(struct channel *ch)
 
 	if (ch->queue.len == 0)
 		return 0;
-	n = send(ch->fd, ch->queue.data + ch->sent, ch->queue.len - ch->sent, MSG_NOSIGNAL);
-	if (n < 0)
-		n = errno == EAGAIN ? 0 : -errno;
-	else
+	n = send_some(ch, ch->queue.data + ch->sent, ch->queue.len - ch->sent);
+	if (n > 0)
 		ch->sent += (size_t)n;
-	if (n < 0 || ch->sent == ch->queue.len) {
-		buf_free(&ch->queue);
-		ch->sent = 0;
-	}
+	if (n < 0 || ch->sent == ch->queue.len)
+		channel_drop_queue(ch);
 	return n;
 }
 

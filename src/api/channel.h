@@ -20,6 +20,10 @@ bool channel_receive(struct channel *ch, struct buf *in);
 
 /* Move the contents of `bytes` to the queue, and free `bytes`. */
 void channel_queue(struct channel *ch, struct buf *bytes);
+/* Send `n` bytes after the queued ones, and queue what the socket does not accept. Returns the same
+ * as channel_flush(). */
+ssize_t channel_send(struct channel *ch, const void *p, size_t n);
+void channel_drop_queue(struct channel *ch);
 /* The memory that the queue uses; 0 if everything was sent. */
 size_t channel_queued(const struct channel *ch);
 /* Send queued bytes. Returns their number, or -errno; an error empties the queue. */

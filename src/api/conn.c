@@ -1,9 +1,10 @@
-/* Moves bytes between clients and libmicrohttpd, and limits the number of connections. */
+/* Moves bytes between clients and the two protocols, and limits the number of connections. */
 #include "conn.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <utlist.h>
 #include "../base/hash.h"
 #include "../base/log.h"
@@ -13,21 +14,23 @@
 #include "../tls/stream.h"
 #include "channel.h"
 #include "http.h"
+#include "http2.h"
 
 #define HTTP_FILES     3u /* the client's socket and the socket pair */
 #define HANDSHAKES_MAX 256u
-/* Times without progress after which a connection is closed: */
-#define EVICT_MS   500u    /* if a new connection needs the room */
-#define REQUEST_MS 30000u  /* timeout during the TLS handshake or a request */
-#define IDLE_MS    600000u /* after an answer */
-#define SWEEP_MS   1000u
+#define SEND_BYTES     (128u << 10) /* of one connection in one turn */
+#define EVICT_MS       500u /* after this idle time, a connection makes room for a new one */
+#define SWEEP_MS       1000u
+#define SWEEP_MIN_MS   50u /* between two checks of deadlines */
 
 #define REFUSALS "messages about refused clients of the API"
 
 enum conn_state {
 	STATE_HANDSHAKE,
+	STATE_OPENING, /* the protocol is not known yet */
 	STATE_HTTP,
 	STATE_TAKEN_OVER,
+	STATE_HTTP2,
 	STATE_FINISHING, /* only the queued bytes are still sent */
 	STATES,
 };
@@ -37,15 +40,19 @@ struct api_conn {
 	uint64_t id;
 	enum conn_state state;
 	struct channel *client;
-	struct channel *http;    /* only in STATE_HTTP */
-	struct api_conn **owner; /* only in STATE_TAKEN_OVER */
-	struct tls_stream *tls;  /* NULL: no encryption */
+	struct tls_stream *tls; /* NULL: no encryption */
+	struct buf opening;     /* the first bytes; only in STATE_OPENING */
+	struct channel *http;   /* only in STATE_HTTP */
+	struct http_request *request;
+	struct http2 *http2;
 	struct api_rights rights;
-	bool is_busy, input_ended;
+	unsigned pins;
+	bool input_ended;
 	bool answered; /* bytes were sent since the last bytes were received */
 	uint64_t progress_ms;
 	struct budget_share unsent;
-	struct api_conn **queue, *prev, *next; /* `queue` NULL: the connection is not ready */
+	struct api_conn **queue, *prev, *next;      /* `queue` NULL: the connection is not ready */
+	struct api_conn *prev_sender, *next_sender; /* `prev_sender` NULL: not in that list */
 	UT_hash_handle hh;
 };
 
@@ -54,12 +61,14 @@ struct api_conns {
 	struct api_conn *by_id;
 	/* Handshakes are slow and anybody can begin one, so they must not delay the other queue. */
 	struct api_conn *ready, *ready_handshakes;
-	unsigned count[STATES];
-	uint64_t last_id, sweep_ms;
+	struct api_conn *senders;
+	unsigned count[STATES], n_pinned;
+	uint64_t last_id, swept_ms, sweep_ms;
+	struct buf received, decrypted, produced; /* reused for each connection */
 	struct log_limit refusals;
 };
 
-/* ---- states ---- */
+/* ---- queues and states ---- */
 
 static void mark_ready(void *conn)
 {
@@ -78,41 +87,89 @@ static void unmark_ready(struct api_conn *c)
 	c->queue = NULL;
 }
 
+void api_conn_has_output(struct api_conn *c)
+{
+	if (c->prev_sender == NULL)
+		DL_APPEND2(c->all->senders, c, prev_sender, next_sender);
+}
+
+static void unmark_sender(struct api_conn *c)
+{
+	if (c->prev_sender != NULL)
+		DL_DELETE2(c->all->senders, c, prev_sender, next_sender);
+	c->prev_sender = NULL;
+}
+
 static void set_state(struct api_conn *c, enum conn_state state)
 {
 	if (c->http != NULL)
 		api_http_notify(c->all->api->http);
 	channel_close(c->http);
 	c->http = NULL;
-	if (c->owner != NULL)
-		*c->owner = NULL;
-	c->owner = NULL;
 	c->all->count[c->state]--;
 	c->all->count[state]++;
 	c->state = state;
 }
 
-static void begin_http(struct api_conn *c)
+static void close_exchanges(struct api_conn *c)
 {
-	int fd = api_http_connect(c->all->api->http, c->id);
-
-	set_state(c, fd >= 0 ? STATE_HTTP : STATE_FINISHING);
-	if (fd >= 0)
-		c->http = channel_open(c->all->api->loop, fd, mark_ready, c);
+	if (c->request != NULL)
+		api_http_cancel(c->request);
+	http2_free(c->http2);
+	c->request = NULL;
+	c->http2 = NULL;
 }
 
-void api_conn_close(struct api_conn *c)
+static void close_conn(struct api_conn *c)
 {
-	if (c == NULL)
-		return;
 	set_state(c, STATE_FINISHING);
+	close_exchanges(c);
 	c->all->count[STATE_FINISHING]--;
 	unmark_ready(c);
+	unmark_sender(c);
 	HASH_DEL(c->all->by_id, c);
 	budget_set(&c->all->api->answers, &c->unsent, 0);
 	channel_close(c->client);
 	tls_stream_free(c->tls);
+	buf_free(&c->opening);
 	free(c);
+}
+
+void api_conn_abort(struct api_conn *c)
+{
+	set_state(c, STATE_FINISHING);
+	channel_drop_queue(c->client);
+	api_conn_has_output(c);
+}
+
+bool api_conn_pin(struct api_conn *c)
+{
+	unsigned files_max = c->all->api->opts.files_max;
+
+	if (c->pins == 0 && c->all->n_pinned + HTTP_FILES >= files_max - files_max / 4)
+		return false;
+	if (c->pins++ == 0)
+		c->all->n_pinned++;
+	return true;
+}
+
+void api_conn_unpin(struct api_conn *c)
+{
+	if (--c->pins == 0)
+		c->all->n_pinned--;
+}
+
+static bool has_unsent(const struct api_conn *c)
+{
+	return channel_queued(c->client) > 0;
+}
+
+static void note_progress(struct api_conn *c, bool answered)
+{
+	if (c->state == STATE_HANDSHAKE) /* progress does not extend a handshake's timeout */
+		return;
+	c->progress_ms = clock_mono_ms();
+	c->answered = answered;
 }
 
 /* ---- TLS ---- */
@@ -132,19 +189,16 @@ static int admit_client(struct api_conn *c, struct rfs_err *err)
 	                                .is_reader = who->role == CERT_READER};
 	cert_author(who, tls_stream_peer_key(c->tls), tls_managed_roster(opts->tls),
 	            c->rights.author);
-	begin_http(c);
+	set_state(c, STATE_OPENING);
 	return 0;
 }
 
-/* Replace the received `bytes` by their plain text. Returns false if the input has ended. */
-static bool decrypt_input(struct api_conn *c, struct buf *bytes)
+/* Append the plain text of `bytes` to `plain`. Returns false if the input has ended. */
+static bool decrypt_input(struct api_conn *c, const struct buf *bytes, struct buf *plain)
 {
 	struct rfs_err err = {0};
-	struct buf plain = {0};
-	int rc = tls_stream_take(c->tls, bytes->data, bytes->len, &plain, &err);
+	int rc = tls_stream_take(c->tls, bytes->data, bytes->len, plain, &err);
 
-	buf_free(bytes);
-	*bytes = plain;
 	channel_queue(c->client, tls_stream_out(c->tls));
 	if (rc == 0 && c->state == STATE_HANDSHAKE && tls_stream_is_ready(c->tls))
 		rc = admit_client(c, &err);
@@ -156,52 +210,53 @@ static bool decrypt_input(struct api_conn *c, struct buf *bytes)
 	return rc == 0;
 }
 
-/* Queue `bytes` for the client, and free them. */
-static void queue_output(struct api_conn *c, struct buf *bytes)
+/* ---- sending to the client ---- */
+
+static void note_sent(struct api_conn *c, ssize_t n)
+{
+	if (n < 0)
+		set_state(c, STATE_FINISHING);
+	if (n > 0)
+		note_progress(c, true);
+	if (n != 0 || c->unsent.bytes == 0)
+		budget_set(&c->all->api->answers, &c->unsent, channel_queued(c->client));
+}
+
+/* Empties `bytes`. */
+static void send_to_client(struct api_conn *c, struct buf *bytes)
 {
 	struct rfs_err err = {0};
 
-	if (c->tls == NULL)
-		channel_queue(c->client, bytes);
-	else if (tls_stream_seal(c->tls, bytes, &err) == 0)
-		channel_queue(c->client, tls_stream_out(c->tls));
-	else
-		channel_shut_down(c->client);
-	buf_free(bytes);
-	budget_set(&c->all->api->answers, &c->unsent, channel_queued(c->client));
-}
-
-/* ---- moving bytes ---- */
-
-static void note_progress(struct api_conn *c, bool answered)
-{
-	if (c->state == STATE_HANDSHAKE) /* progress does not extend a handshake's timeout */
+	if (bytes->len == 0)
 		return;
-	c->progress_ms = clock_mono_ms();
-	c->answered = answered;
-}
-
-static bool wants_input(const struct api_conn *c)
-{
-	return !c->input_ended && c->state != STATE_FINISHING && !api_conn_has_unsent(c) &&
-	       (c->http == NULL || channel_queued(c->http) == 0);
-}
-
-static void receive_from_client(struct api_conn *c)
-{
-	struct buf bytes = {0};
-
-	c->input_ended = !channel_receive(c->client, &bytes);
-	if (bytes.len > 0 && c->tls != NULL)
-		c->input_ended = !decrypt_input(c, &bytes);
-	if (bytes.len > 0 && c->http != NULL) {
-		channel_queue(c->http, &bytes);
-		note_progress(c, false);
-	}
-	buf_free(&bytes);
-	if (c->input_ended && c->http == NULL)
+	if (c->tls == NULL) {
+		note_sent(c, channel_send(c->client, bytes->data, bytes->len));
+	} else if (tls_stream_seal(c->tls, bytes, &err) == 0) {
+		channel_queue(c->client, tls_stream_out(c->tls));
+		note_sent(c, channel_flush(c->client));
+	} else {
 		set_state(c, STATE_FINISHING);
+	}
+	buf_clear(bytes);
 }
+
+/* Send the output of HTTP/2, or of a stream of HTTP/1. */
+static void send_produced(struct api_conn *c)
+{
+	struct buf *out = &c->all->produced;
+	size_t bytes = has_unsent(c) ? 0 : SEND_BYTES;
+	bool goes_on = c->state == STATE_HTTP2 ? http2_send(c->http2, out, bytes)
+	                                       : api_http_send_stream(c->request, out, bytes);
+	bool has_more = out->len >= SEND_BYTES;
+
+	send_to_client(c, out);
+	if (!goes_on || c->input_ended)
+		set_state(c, STATE_FINISHING);
+	else if (has_more && !has_unsent(c))
+		mark_ready(c); /* continues in the next turn, after the input of others */
+}
+
+/* ---- libmicrohttpd ---- */
 
 /* A client such as nc ends its output and then waits for the answer. libmicrohttpd would drop that
  * answer, so it learns of the end only after it has answered all complete requests. */
@@ -209,110 +264,224 @@ static void pass_on_end_of_input(struct api_conn *c)
 {
 	if (!api_http_work(c->all->api->http)) {
 		mark_ready(c);
-	} else if (!c->is_busy) {
+	} else if (c->http != NULL && c->request == NULL) {
 		channel_shut_down(c->http);
 		api_http_notify(c->all->api->http);
 	}
 }
 
-void api_conn_set_busy(struct api_conn *c, bool is_busy)
+void api_conn_set_request(struct api_conn *c, struct http_request *request)
 {
-	c->is_busy = is_busy;
-	if (c->input_ended) {
+	c->request = request;
+	if (c->input_ended)
 		mark_ready(c);
-		api_wake(c->all->api, 0);
-	}
 }
 
 static void send_to_http(struct api_conn *c)
 {
 	(void)channel_flush(c->http); /* after an error, an answer may still be there to receive */
 	api_http_notify(c->all->api->http);
-	if (c->input_ended && !c->is_busy && channel_queued(c->http) == 0)
+	if (c->input_ended && c->request == NULL && channel_queued(c->http) == 0)
 		pass_on_end_of_input(c);
 }
 
 /* Returns whether any bytes were received from libmicrohttpd. */
 static bool receive_from_http(struct api_conn *c)
 {
-	struct buf bytes = {0};
+	struct buf *bytes = &c->all->produced;
 
-	if (!channel_receive(c->http, &bytes))
+	if (!channel_receive(c->http, bytes))
 		set_state(c, STATE_FINISHING);
-	if (bytes.len == 0)
+	if (bytes->len == 0)
 		return false;
-	queue_output(c, &bytes);
+	api_http_notify(c->all->api->http); /* its socket has room again */
+	send_to_client(c, bytes);
 	return true;
 }
 
-static void send_to_client(struct api_conn *c)
+bool api_conn_take_over(struct api_conn *c)
 {
-	ssize_t n = channel_flush(c->client);
+	if (!api_conn_pin(c))
+		return false;
+	while (c->http != NULL && receive_from_http(c))
+		; /* the rest of the previous answer */
+	if (c->state == STATE_HTTP)
+		set_state(c, STATE_TAKEN_OVER);
+	return true;
+}
 
-	if (n < 0) {
-		set_state(c, STATE_FINISHING);
-	} else if (n > 0) {
-		note_progress(c, true);
-		budget_set(&c->all->api->answers, &c->unsent, channel_queued(c->client));
+/* ---- receiving from the client ---- */
+
+static void begin_http(struct api_conn *c)
+{
+	int fd = api_http_connect(c->all->api->http, c->id);
+
+	set_state(c, fd >= 0 ? STATE_HTTP : STATE_FINISHING);
+	if (fd >= 0)
+		c->http = channel_open(c->all->api->loop, fd, mark_ready, c);
+}
+
+static void choose_protocol(struct api_conn *c)
+{
+	size_t n = strlen(HTTP2_PREFACE_START);
+
+	if (memcmp(c->opening.data, HTTP2_PREFACE_START, MIN(n, c->opening.len)) != 0) {
+		begin_http(c);
+	} else if (c->opening.len >= n) {
+		set_state(c, STATE_HTTP2);
+		c->http2 = http2_new(c->all->api->http2, c);
 	}
 }
 
-static void move_bytes(struct api_conn *c)
+static void pass_to_protocol(struct api_conn *c, const struct buf *bytes)
+{
+	if (c->state == STATE_OPENING) {
+		buf_put(&c->opening, bytes->data, bytes->len);
+		bytes = &c->opening;
+		choose_protocol(c);
+	}
+	if (c->state == STATE_HTTP)
+		(void)channel_send(c->http, bytes->data, bytes->len);
+	else if (c->state == STATE_HTTP2)
+		http2_receive(c->http2, bytes->data, bytes->len);
+	if (c->state != STATE_OPENING)
+		buf_free(&c->opening);
+	note_progress(c, false);
+}
+
+static void receive_from_client(struct api_conn *c)
+{
+	struct buf *bytes = &c->all->received;
+
+	buf_clear(bytes);
+	c->input_ended = !channel_receive(c->client, bytes);
+	if (bytes->len > 0 && c->tls != NULL) {
+		bytes = &c->all->decrypted;
+		buf_clear(bytes);
+		c->input_ended = !decrypt_input(c, &c->all->received, bytes);
+	}
+	if (bytes->len > 0)
+		pass_to_protocol(c, bytes);
+	if (c->input_ended && (c->state == STATE_HANDSHAKE || c->state == STATE_OPENING))
+		set_state(c, STATE_FINISHING);
+}
+
+static bool wants_input(const struct api_conn *c)
+{
+	if (c->input_ended || c->state == STATE_FINISHING)
+		return false;
+	if (c->state == STATE_HTTP2) /* a long answer must not delay the other streams */
+		return http2_wants_input(c->http2);
+	return !has_unsent(c) && (c->http == NULL || channel_queued(c->http) == 0);
+}
+
+/* ---- turns ---- */
+
+static void receive_step(struct api_conn *c)
 {
 	unmark_ready(c);
 	if (wants_input(c))
 		receive_from_client(c);
 	if (c->http != NULL)
 		send_to_http(c);
-	if (c->http != NULL && !api_conn_has_unsent(c))
+	api_conn_has_output(c);
+}
+
+static void send_step(struct api_conn *c)
+{
+	note_sent(c, channel_flush(c->client));
+	if (c->state == STATE_HTTP2 || c->state == STATE_TAKEN_OVER)
+		send_produced(c);
+	else if (c->http != NULL && !has_unsent(c))
 		(void)receive_from_http(c);
-	send_to_client(c);
+	if (c->state == STATE_FINISHING)
+		close_exchanges(c);
+	unmark_sender(c);
 	channel_poll(c->client, wants_input(c));
 	if (c->http != NULL)
-		channel_poll(c->http, !api_conn_has_unsent(c));
-	if (c->state == STATE_FINISHING && !api_conn_has_unsent(c))
-		api_conn_close(c);
+		channel_poll(c->http, !has_unsent(c));
+	if (c->state == STATE_FINISHING && !has_unsent(c))
+		close_conn(c);
 }
 
-/* ---- sending directly ---- */
-
-bool api_conn_take_over(struct api_conn *c, struct api_conn **owner)
+/* Tell a client of HTTP/2 that the connection ends, if its socket has room for that. */
+static void close_politely(struct api_conn *c)
 {
-	unsigned files_max = c->all->api->opts.files_max;
+	if (c->state == STATE_HTTP2) {
+		http2_say_goodbye(c->http2);
+		note_sent(c, channel_flush(c->client));
+	}
+	if (c->state == STATE_HTTP2)
+		send_produced(c);
+	close_conn(c);
+}
 
-	if (c->all->count[STATE_TAKEN_OVER] + HTTP_FILES >= files_max - files_max / 4)
+void api_conn_check_at(struct api_conn *c, uint64_t ms)
+{
+	c->all->sweep_ms = MIN(c->all->sweep_ms, MAX(ms, c->all->swept_ms + SWEEP_MIN_MS));
+}
+
+static bool has_timed_out(const struct api_conn *c, uint64_t now_ms)
+{
+	bool is_idle = c->answered && !c->input_ended;
+
+	/* Clients of gRPC keep idle connections for days. TCP notices if their host is gone. */
+	if (c->state == STATE_TAKEN_OVER || c->state == STATE_HTTP2)
 		return false;
-	while (c->http != NULL && receive_from_http(c))
-		; /* the rest of the previous answer */
-	set_state(c, c->input_ended ? STATE_FINISHING : STATE_TAKEN_OVER);
-	c->owner = owner;
-	*owner = c;
-	return true;
+	return now_ms - c->progress_ms > (is_idle ? API_CONN_IDLE_MS : API_CONN_REQUEST_MS);
 }
 
-void api_conn_send(struct api_conn *c, struct buf *bytes)
+static void check_deadlines(struct api_conns *all, uint64_t now_ms)
 {
-	queue_output(c, bytes);
-	mark_ready(c);
-	api_wake(c->all->api, 0);
+	struct api_conn *c, *next;
+
+	all->swept_ms = now_ms;
+	all->sweep_ms = now_ms + SWEEP_MS;
+	HASH_ITER (hh, all->by_id, c, next) {
+		if (has_timed_out(c, now_ms))
+			close_conn(c);
+		else if (c->state == STATE_HTTP2)
+			http2_check_deadlines(c->http2, now_ms);
+	}
 }
 
-bool api_conn_has_unsent(const struct api_conn *c)
+void api_conns_receive(struct api_conns *all)
 {
-	return channel_queued(c->client) > 0;
+	uint64_t now_ns, end_ns;
+
+	if (all->by_id == NULL)
+		return;
+	if (all->ready_handshakes != NULL)
+		receive_step(all->ready_handshakes);
+	now_ns = clock_mono_ns();
+	for (end_ns = now_ns + API_SLICE_NS; all->ready != NULL && now_ns < end_ns;
+	     now_ns = clock_mono_ns())
+		receive_step(all->ready);
+	if (now_ns / 1000000 >= all->sweep_ms)
+		check_deadlines(all, now_ns / 1000000);
 }
 
-void api_conn_finish(struct api_conn *c)
+void api_conns_send(struct api_conns *all)
 {
-	set_state(c, STATE_FINISHING);
-	mark_ready(c);
+	uint64_t now_ns, end_ns;
+
+	if (all->by_id == NULL)
+		return;
+	now_ns = clock_mono_ns();
+	for (end_ns = now_ns + API_SLICE_NS; all->senders != NULL && now_ns < end_ns;
+	     now_ns = clock_mono_ns())
+		send_step(all->senders);
+	if (all->senders != NULL || all->ready != NULL || all->ready_handshakes != NULL)
+		api_wake(all->api, 0);
+	else
+		api_wake(all->api, all->sweep_ms - MIN(all->sweep_ms, now_ns / 1000000));
 }
 
 /* ---- all connections ---- */
 
 static void evict_conn(void *conn)
 {
-	api_conn_close(conn);
+	api_conn_abort(conn);
 }
 
 static void use_address_as_author(struct api_conn *c, int fd)
@@ -338,69 +507,47 @@ void api_conns_add(struct api_conns *all, int fd)
 	HASH_ADD(hh, all->by_id, id, sizeof(c->id), c);
 	if (all->api->opts.tls != NULL) {
 		c->tls = tls_stream_new(all->api->opts.tls, true);
+		tls_stream_offer_http(c->tls);
 	} else {
 		use_address_as_author(c, fd);
-		begin_http(c);
+		set_state(c, STATE_OPENING);
 	}
 }
 
-/* Close the connection in this state that is idle for the longest time. false: none is idle. */
-static bool close_idlest(struct api_conns *all, enum conn_state state)
+/* Close the connection in one of these states that is idle for the longest time. `states` has one
+ * bit for each. false: none is idle. */
+static bool close_idlest(struct api_conns *all, unsigned states)
 {
 	struct api_conn *idlest = NULL;
 
 	for (struct api_conn *c = all->by_id; c != NULL; c = c->hh.next)
-		if (c->state == state && c->queue == NULL &&
+		if ((states & 1u << c->state) != 0 && c->queue == NULL && c->pins == 0 &&
 		    (idlest == NULL || c->progress_ms < idlest->progress_ms))
 			idlest = c;
 	if (idlest == NULL || clock_mono_ms() - idlest->progress_ms < EVICT_MS)
 		return false;
-	api_conn_close(idlest);
+	close_politely(idlest);
 	return true;
+}
+
+static bool has_files_for_another(const struct api_conns *all)
+{
+	unsigned direct = all->count[STATE_TAKEN_OVER] + all->count[STATE_HTTP2];
+
+	return direct + HTTP_FILES * (HASH_COUNT(all->by_id) - direct + 1) <=
+	       all->api->opts.files_max;
 }
 
 bool api_conns_make_room(struct api_conns *all)
 {
-	unsigned direct = all->count[STATE_TAKEN_OVER];
-	unsigned files = direct + HTTP_FILES * (HASH_COUNT(all->by_id) - direct);
-
 	if (all->count[STATE_HANDSHAKE] >= HANDSHAKES_MAX)
-		return close_idlest(all, STATE_HANDSHAKE);
-	return files + HTTP_FILES <= all->api->opts.files_max ||
-	       close_idlest(all, STATE_HANDSHAKE) || close_idlest(all, STATE_FINISHING) ||
-	       close_idlest(all, STATE_HTTP);
-}
-
-static void close_timed_out(struct api_conns *all)
-{
-	uint64_t now_ms = clock_mono_ms();
-	struct api_conn *c, *next;
-
-	if (now_ms < all->sweep_ms)
-		return;
-	all->sweep_ms = now_ms + SWEEP_MS;
-	HASH_ITER (hh, all->by_id, c, next) {
-		bool is_idle = c->answered && !c->input_ended;
-
-		if (c->state != STATE_TAKEN_OVER &&
-		    now_ms - c->progress_ms > (is_idle ? IDLE_MS : REQUEST_MS))
-			api_conn_close(c);
-	}
-}
-
-void api_conns_work(struct api_conns *all)
-{
-	uint64_t end_ns;
-
-	if (all->by_id == NULL)
-		return;
-	if (all->ready_handshakes != NULL)
-		move_bytes(all->ready_handshakes);
-	end_ns = clock_mono_ns() + API_SLICE_NS;
-	while (all->ready != NULL && clock_mono_ns() < end_ns)
-		move_bytes(all->ready);
-	close_timed_out(all);
-	api_wake(all->api, all->ready != NULL || all->ready_handshakes != NULL ? 0 : SWEEP_MS);
+		return close_idlest(all, 1u << STATE_HANDSHAKE);
+	while (!has_files_for_another(all))
+		if (!close_idlest(all, 1u << STATE_HANDSHAKE) &&
+		    !close_idlest(all, 1u << STATE_FINISHING) &&
+		    !close_idlest(all, 1u << STATE_OPENING | 1u << STATE_HTTP | 1u << STATE_HTTP2))
+			return false;
+	return true;
 }
 
 struct api_conn *api_conns_find(struct api_conns *all, uint64_t id)
@@ -408,19 +555,18 @@ struct api_conn *api_conns_find(struct api_conns *all, uint64_t id)
 	struct api_conn *c;
 
 	HASH_FIND(hh, all->by_id, &id, sizeof(id), c);
-	return c;
+	return c != NULL && c->state == STATE_HTTP ? c : NULL;
 }
 
-struct api_rights api_conn_rights(const struct api_conn *c)
+const struct api_rights *api_conn_rights(const struct api_conn *c)
 {
-	return c->rights;
+	return &c->rights;
 }
 
 void api_conn_log_refusal(struct api_conn *c, const char *why)
 {
 	struct rfs_err err = {0};
-	const struct cert_name *who =
-	        c != NULL && c->tls != NULL ? tls_stream_peer(c->tls, &err) : NULL;
+	const struct cert_name *who = c->tls != NULL ? tls_stream_peer(c->tls, &err) : NULL;
 	char name[CERT_URI_MAX];
 
 	if (who == NULL || !log_limit_allows(&c->all->refusals, REFUSALS))
@@ -435,7 +581,7 @@ void api_conns_close_revoked(struct api_conns *all, const char *key)
 
 	HASH_ITER (hh, all->by_id, c, next)
 		if (c->tls != NULL && strcmp(tls_stream_peer_key(c->tls), key) == 0)
-			api_conn_close(c);
+			close_conn(c);
 }
 
 struct api_conns *api_conns_new(struct api *a)
@@ -443,10 +589,14 @@ struct api_conns *api_conns_new(struct api *a)
 	return mem_dup(&(struct api_conns){.api = a}, sizeof(struct api_conns));
 }
 
-void api_conns_close_all(struct api_conns *all)
+void api_conns_free(struct api_conns *all)
 {
 	struct api_conn *c, *next;
 
 	HASH_ITER (hh, all->by_id, c, next)
-		api_conn_close(c);
+		close_politely(c);
+	buf_free(&all->received);
+	buf_free(&all->decrypted);
+	buf_free(&all->produced);
+	free(all);
 }

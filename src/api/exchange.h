@@ -51,7 +51,8 @@ struct exchange_source {
 };
 
 const struct exchange_head *exchange_head(const struct exchange *x);
-/* Replaces the previous handler, which is then not called any more. Borrows `handler`. */
+/* Replaces the previous handler, which is then not called any more. Borrows `handler`, which may be
+ * NULL after exchange_end(). */
 void exchange_attach(struct exchange *x, const struct exchange_handler *handler, void *ctx);
 /* Log why the client's certificate does not allow the request, unless that happens too often. */
 void exchange_log_refusal(struct exchange *x, const char *why);

@@ -11,10 +11,8 @@
 #include "../base/mem.h"
 #include "../base/text.h"
 #include "conn.h"
-#include "methods.h"
+#include "exchange_priv.h"
 
-#define BODY_BYTES_MAX     ((2u << 20) / 3 * 4) /* etcd's limit of 2 MiB, as base64 */
-#define REQUESTS_BYTES_MAX (48u << 20)          /* all requests together */
 /* Most clients read an answer only after they have sent the whole request. So the body of a refused
  * request is received and discarded, unless it is larger than this. */
 #define DISCARDED_BYTES_MAX (128u << 20)
@@ -26,188 +24,200 @@ struct api_http {
 	bool has_work;
 };
 
-/* One request and its answer. libmicrohttpd suspends the connection while the call runs. */
-struct exchange {
-	struct MHD_Connection *connection;
-	call_fn method; /* NULL: the answer is ready */
+/* libmicrohttpd suspends the connection from the end of the body until there is an answer. A request
+ * is freed when neither libmicrohttpd nor the client's connection refers to it. */
+struct http_request {
+	struct exchange x;                 /* must be first */
+	struct MHD_Connection *connection; /* NULL: libmicrohttpd has finished with the request */
 	uint64_t received_bytes;
-	struct budget_share request;
-	struct call call;
+	bool is_http_1_0, is_suspended, is_canceled;
 };
 
 /* ---- answers ---- */
 
-static ssize_t read_answer(void *exchange, uint64_t offset, char *out, size_t bytes_max)
+static ssize_t read_answer(void *request, uint64_t offset, char *out, size_t bytes_max)
 {
-	struct call *c = &((struct exchange *)exchange)->call;
-	size_t n = answer_read(&c->answer, out, bytes_max);
+	struct http_request *r = request;
+	size_t n = exchange_read(&r->x, out, bytes_max);
 
 	(void)offset;
-	call_count_memory(c);
+	if (r->is_canceled || r->x.is_aborted)
+		return MHD_CONTENT_READER_END_WITH_ERROR;
 	return n > 0 ? (ssize_t)n : MHD_CONTENT_READER_END_OF_STREAM;
 }
 
-static struct MHD_Response *create_response(struct exchange *x)
+static enum MHD_Result send_answer(struct http_request *r)
 {
-	const uint64_t length = answer_size(&x->call.answer);
-
-	return MHD_create_response_from_callback(length, BLOCK_BYTES, read_answer, x, NULL);
-}
-
-static enum MHD_Result send_answer(struct exchange *x)
-{
-	struct call *c = &x->call;
-	struct MHD_Response *response;
+	uint64_t bytes = exchange_unsent_bytes(&r->x);
+	struct MHD_Response *response = MHD_create_response_from_callback(
+	        bytes == EXCHANGE_UNKNOWN_BYTES ? MHD_SIZE_UNKNOWN : bytes, BLOCK_BYTES,
+	        read_answer, r, NULL);
 	enum MHD_Result queued;
 
-	if (c->error.code != API_OK) {
-		answer_free(&c->answer);
-		api_error_emit(&c->error, &c->answer.text.bytes);
-		c->http_status = api_error_http_status(&c->error);
-		c->is_plain_text = false;
-	}
-	response = create_response(x);
 	if (response == NULL)
 		return MHD_NO;
-	(void)MHD_add_response_header(response, "Content-Type",
-	                              c->is_plain_text ? "text/plain" : "application/json");
-	queued = MHD_queue_response(x->connection, c->http_status, response);
+	(void)MHD_add_response_header(response, "Content-Type", exchange_content_type(&r->x));
+	queued = MHD_queue_response(r->connection, r->x.http_status, response);
 	MHD_destroy_response(response);
 	return queued;
 }
 
+static void resume_request(struct http_request *r)
+{
+	if (!r->is_suspended)
+		return;
+	r->is_suspended = false;
+	MHD_resume_connection(r->connection);
+	api_http_notify(r->x.head.api->http);
+}
+
+static void on_exchange_changed(struct exchange *x)
+{
+	if (x->conn == NULL)
+		return;
+	resume_request((struct http_request *)x);
+	if (x->is_aborted)
+		api_conn_abort(x->conn);
+	else
+		api_conn_has_output(x->conn);
+}
+
+/* ---- streams ---- */
+
+static bool begin_stream(struct exchange *x)
+{
+	if (!api_conn_take_over(x->conn))
+		return false;
+	x->is_chunked = !((struct http_request *)x)->is_http_1_0;
+	buf_printf(&x->out, "HTTP/1.1 200 OK\r\nContent-Type: %s\r\nConnection: close\r\n%s\r\n",
+	           exchange_content_type(x), x->is_chunked ? "Transfer-Encoding: chunked\r\n" : "");
+	return true;
+}
+
+bool api_http_send_stream(struct http_request *r, struct buf *out, size_t bytes)
+{
+	while (out->len < bytes && exchange_has_unsent(&r->x))
+		out->len += exchange_read(&r->x, buf_reserve(out, BLOCK_BYTES), BLOCK_BYTES);
+	if (!r->x.is_ended || exchange_has_unsent(&r->x))
+		return true;
+	if (r->x.is_chunked && !r->x.is_aborted)
+		buf_printf(out, "0\r\n\r\n");
+	return false;
+}
+
 /* ---- requests ---- */
 
-static void discard_body(struct exchange *x)
+static struct http_request *new_request(struct api *a, struct MHD_Connection *connection,
+                                        const char *version)
 {
-	buf_free(&x->call.request);
-	budget_set(&x->call.api->requests, &x->request, 0);
+	static const struct exchange_transport transport = {begin_stream, on_exchange_changed};
+	struct http_request *r = mem_alloc(sizeof(*r));
+
+	*r = (struct http_request){.connection = connection,
+	                           .is_http_1_0 = strcmp(version, MHD_HTTP_VERSION_1_0) == 0};
+	exchange_init(&r->x, a, &transport);
+	return r;
 }
 
-static void evict_body(void *exchange)
+static void free_request(struct http_request *r)
 {
-	struct exchange *x = exchange;
-
-	api_error_translate(&x->call.error, RFS_EBUSYLIMIT);
-	discard_body(x);
+	exchange_free(&r->x);
+	free(r);
 }
 
-static void check_body_size(struct exchange *x, uint64_t bytes)
+static const char *get_header(const struct http_request *r, const char *name)
 {
-	if (bytes <= BODY_BYTES_MAX)
-		return;
-	api_error_set(&x->call.error, API_EXHAUSTED,
-	              "raftfs: the request is too large: its body may have at most %u bytes",
-	              BODY_BYTES_MAX);
-	discard_body(x);
+	return MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, name);
 }
 
-static enum MHD_Result receive_body(struct exchange *x, const char *data, size_t *n)
+static enum MHD_Result check_headers(struct http_request *r)
 {
-	struct call *c = &x->call;
+	const char *length = get_header(r, "Content-Length");
+	uint64_t bytes;
 
-	x->received_bytes += *n;
-	check_body_size(x, x->received_bytes);
-	if (c->error.code == API_OK) {
-		buf_put(&c->request, data, *n);
-		/* The oldest body is evicted first, even if its client still sends slowly. */
-		budget_grow(&c->api->requests, &x->request, c->request.len);
-		budget_enforce(&c->api->requests, REQUESTS_BYTES_MAX);
-	}
+	if (length == NULL || !text_to_number(length, &bytes))
+		bytes = 0;
+	exchange_check_body(&r->x, get_header(r, "Origin") != NULL, bytes);
+	return bytes > DISCARDED_BYTES_MAX ? send_answer(r) : MHD_YES;
+}
+
+static enum MHD_Result receive_body(struct http_request *r, const char *data, size_t *n)
+{
+	r->received_bytes += *n;
+	exchange_add_input(&r->x, data, *n);
 	*n = 0;
-	return x->received_bytes <= DISCARDED_BYTES_MAX ? MHD_YES : MHD_NO;
+	return r->received_bytes <= DISCARDED_BYTES_MAX ? MHD_YES : MHD_NO;
 }
 
-static const char *get_header(const struct exchange *x, const char *name)
-{
-	return MHD_lookup_connection_value(x->connection, MHD_HEADER_KIND, name);
-}
-
-static enum MHD_Result check_headers(struct exchange *x)
-{
-	const char *length = get_header(x, "Content-Length");
-	uint64_t bytes = 0;
-
-	if (get_header(x, "Origin") != NULL)
-		api_error_set(&x->call.error, API_DENIED,
-		              "raftfs: requests with an Origin header are refused, so that web "
-		              "pages cannot use this API");
-	if (length != NULL && text_to_number(length, &bytes))
-		check_body_size(x, bytes);
-	return bytes > DISCARDED_BYTES_MAX ? send_answer(x) : MHD_YES;
-}
-
-static void set_busy(const struct exchange *x, bool is_busy)
-{
-	struct api_conn *conn = api_conns_find(x->call.api->conns, x->call.conn_id);
-
-	if (conn != NULL)
-		api_conn_set_busy(conn, is_busy);
-}
-
-static void on_call_ended(void *exchange)
-{
-	struct exchange *x = exchange;
-
-	x->method = NULL;
-	discard_body(x);
-	MHD_resume_connection(x->connection);
-	api_http_notify(x->call.api->http);
-}
-
-static struct exchange *new_exchange(struct api *a, struct MHD_Connection *connection)
+static enum MHD_Result begin_request(struct http_request *r, const char *verb, const char *path)
 {
 	const void *address =
-	        MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)
+	        MHD_get_connection_info(r->connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)
 	                ->client_addr;
-	struct exchange *x = mem_zalloc(sizeof(*x));
+	struct api_conn *conn = api_conns_find(
+	        r->x.head.api->conns, get_le64(((const struct sockaddr_un *)address)->sun_path));
 
-	x->connection = connection;
-	x->request = (struct budget_share){.evict = evict_body, .ctx = x};
-	call_init(&x->call, a, get_le64(((const struct sockaddr_un *)address)->sun_path));
-	return x;
+	if (conn == NULL)
+		return MHD_NO;
+	api_conn_set_request(conn, r);
+	exchange_end_input(&r->x);
+	exchange_begin(&r->x, conn, verb, path);
+	if (r->x.is_stream || r->x.is_aborted)
+		return MHD_NO;
+	if (r->x.is_ended)
+		return send_answer(r);
+	r->is_suspended = true;
+	MHD_suspend_connection(r->connection);
+	return MHD_YES;
 }
 
 /* libmicrohttpd calls this for the headers, for each part of the body, at the end of the body, and
  * again when the connection is resumed. */
 static enum MHD_Result on_request(void *api, struct MHD_Connection *connection, const char *path,
                                   const char *verb, const char *version, const char *data,
-                                  size_t *data_len, void **exchange)
+                                  size_t *data_len, void **request)
 {
-	struct exchange *x = *exchange;
+	struct http_request *r = *request;
 
-	if (x == NULL) {
-		*exchange = x = new_exchange(api, connection);
-		x->method = method_find(verb, path);
-		x->call.is_http_1_0 = strcmp(version, MHD_HTTP_VERSION_1_0) == 0;
-		return check_headers(x);
+	if (r == NULL) {
+		*request = r = new_request(api, connection, version);
+		return check_headers(r);
 	}
 	if (*data_len > 0)
-		return receive_body(x, data, data_len);
-	set_busy(x, true);
-	if (x->method == NULL || x->call.error.code != API_OK)
-		return send_answer(x);
-	x->request.evict = NULL;
-	MHD_suspend_connection(connection);
-	call_start(&x->call, x->method, on_call_ended, x);
-	return MHD_YES;
+		return receive_body(r, data, data_len);
+	if (!r->x.input_ended)
+		return begin_request(r, verb, path);
+	return r->x.is_stream || r->x.is_aborted || r->is_canceled ? MHD_NO : send_answer(r);
 }
 
-static void on_request_ended(void *unused, struct MHD_Connection *connection, void **exchange,
+static void on_request_ended(void *unused, struct MHD_Connection *connection, void **request,
                              enum MHD_RequestTerminationCode why)
 {
-	struct exchange *x = *exchange;
+	struct http_request *r = *request;
 
 	(void)unused;
 	(void)connection;
 	(void)why;
-	if (x == NULL)
+	*request = NULL;
+	if (r == NULL)
 		return;
-	discard_body(x);
-	set_busy(x, false);
-	call_free(&x->call);
-	free(x);
-	*exchange = NULL;
+	r->connection = NULL;
+	if (r->x.is_stream && !r->is_canceled)
+		return;
+	if (r->x.conn != NULL)
+		api_conn_set_request(r->x.conn, NULL);
+	free_request(r);
+}
+
+void api_http_cancel(struct http_request *r)
+{
+	if (r->x.is_stream)
+		api_conn_unpin(r->x.conn);
+	r->is_canceled = true;
+	exchange_close(&r->x);
+	resume_request(r);
+	if (r->connection == NULL)
+		free_request(r);
 }
 
 /* ---- libmicrohttpd ---- */

@@ -24,7 +24,7 @@ static void answer_health(struct call *c)
 	buf_printf(&c->answer.text.bytes, "{\"health\":\"%s\"}",
 	           c->result.err == 0 ? "true" : "false");
 	if (c->result.err != 0)
-		c->http_status = MHD_HTTP_SERVICE_UNAVAILABLE;
+		exchange_set_http_status(c->exchange, MHD_HTTP_SERVICE_UNAVAILABLE, false);
 }
 
 /* A node is healthy if it can answer a linearizable read. */

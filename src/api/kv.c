@@ -27,7 +27,7 @@ static void send_change(struct call *c, call_fn next)
 {
 	struct fs_op op = {FS_OP_ETCD_CHANGE, .etcd = {c->steps.data, (uint32_t)c->steps.len}};
 
-	new_keys_set_modes(&op, c->api->opts.config, false);
+	new_keys_set_modes(&op, c->api->opts.config, c->format == API_PROTOBUF);
 	call_leader(c, &op, next);
 }
 

@@ -65,6 +65,8 @@ void method_revoke(struct call *c)
 
 /* ---- keepalive ---- */
 
+static void renew_lease(struct call *c);
+
 /* For a lease that does not exist, the answer has no TTL. */
 static void answer_keep_alive(struct call *c)
 {
@@ -78,18 +80,24 @@ static void answer_keep_alive(struct call *c)
 	emit_number(e, 2, "ID", c->lease_id);
 	emit_number(e, 3, "TTL", reader_u64(&r) / 1000);
 	emit_end_streamed(e);
-	method_keep_alive(c);
+	call_receive(c, renew_lease);
 }
 
-/* The body may contain several requests. The answer has one line for each. */
+static void renew_lease(struct call *c)
+{
+	(void)parse_lease_request(c, 1);
+	if (c->error.code != API_OK && c->format == API_JSON)
+		c->error.code = API_UNKNOWN; /* etcd's code for a bad message in a stream of JSON */
+	send_lease_op(c, FS_OP_ETCD_KEEP_ALIVE, 0, answer_keep_alive);
+}
+
+/* The client sends any number of requests, and receives one answer for each. */
 void method_keep_alive(struct call *c)
 {
-	if (!body_has_more(&c->body))
-		return;
-	(void)parse_lease_request(c, 1);
-	if (c->error.code != API_OK)
-		c->error.code = API_UNKNOWN; /* etcd's code for a bad message in a stream */
-	send_lease_op(c, FS_OP_ETCD_KEEP_ALIVE, 0, answer_keep_alive);
+	if (c->format == API_PROTOBUF && !exchange_begin_stream(c->exchange))
+		api_error_set(&c->error, API_EXHAUSTED, "raftfs: this node has too many streams");
+	else
+		call_receive(c, renew_lease);
 }
 
 /* ---- timetolive and leases ---- */

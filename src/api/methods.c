@@ -4,43 +4,46 @@
 #include <microhttpd.h>
 #include <string.h>
 
+#define GRPC_PREFIX "/etcdserverpb."
+
 struct route {
-	const char *path;
-	call_fn method;
+	const char *path;      /* for JSON; NULL: none */
+	const char *grpc_path; /* after GRPC_PREFIX; NULL: none */
+	call_fn method;        /* NULL: the end of the table */
+	bool is_stream;        /* with gRPC, the method runs before the client's first message */
 };
 
 static const struct route get_routes[] = {
-        {"/version", method_version},
-        {"/health", method_health},
-        {NULL, NULL},
+        {"/version", NULL, .method = method_version},
+        {"/health", NULL, .method = method_health},
+        {0},
 };
 
 static const char *const post_prefixes[] = {"/v3/", "/v3beta/", "/v3alpha/", NULL};
 
 static const struct route post_routes[] = {
-        {"kv/range", method_range},
-        {"kv/put", method_put},
-        {"kv/deleterange", method_delete_range},
-        {"kv/txn", method_txn},
-        {"watch", method_watch},
-        {"lease/grant", method_grant},
-        {"lease/keepalive", method_keep_alive},
-        {"lease/revoke", method_revoke},
-        {"kv/lease/revoke", method_revoke},
-        {"lease/timetolive", method_time_to_live},
-        {"kv/lease/timetolive", method_time_to_live},
-        {"lease/leases", method_leases},
-        {"kv/lease/leases", method_leases},
-        {"maintenance/status", method_status},
-        {"cluster/member/list", method_members},
-        {"auth/authenticate", method_authenticate},
-        {NULL, NULL},
+        {"kv/range", "KV/Range", .method = method_range},
+        {"kv/put", "KV/Put", .method = method_put},
+        {"kv/deleterange", "KV/DeleteRange", .method = method_delete_range},
+        {"kv/txn", "KV/Txn", .method = method_txn},
+        {"watch", NULL, .method = method_watch},
+        {"lease/grant", "Lease/LeaseGrant", .method = method_grant},
+        {"lease/keepalive", "Lease/LeaseKeepAlive", .method = method_keep_alive, .is_stream = true},
+        {"lease/revoke", "Lease/LeaseRevoke", .method = method_revoke},
+        {"kv/lease/revoke", NULL, .method = method_revoke},
+        {"lease/timetolive", "Lease/LeaseTimeToLive", .method = method_time_to_live},
+        {"kv/lease/timetolive", NULL, .method = method_time_to_live},
+        {"lease/leases", "Lease/LeaseLeases", .method = method_leases},
+        {"kv/lease/leases", NULL, .method = method_leases},
+        {"maintenance/status", "Maintenance/Status", .method = method_status},
+        {"cluster/member/list", "Cluster/MemberList", .method = method_members},
+        {"auth/authenticate", "Auth/Authenticate", .method = method_authenticate},
+        {0},
 };
 
 static void answer_with_status(struct call *c, unsigned status)
 {
-	c->http_status = status;
-	c->is_plain_text = true;
+	exchange_set_http_status(c->exchange, status, true);
 	buf_printf(&c->answer.text.bytes, "%s\n", MHD_get_reason_phrase_for(status));
 }
 
@@ -56,13 +59,13 @@ static void refuse_verb(struct call *c)
 
 static call_fn find_route(const struct route *routes, const char *path, bool is_right_verb)
 {
-	for (const struct route *r = routes; r->path != NULL; r++)
-		if (strcmp(path, r->path) == 0)
+	for (const struct route *r = routes; r->method != NULL; r++)
+		if (r->path != NULL && strcmp(path, r->path) == 0)
 			return is_right_verb ? r->method : refuse_verb;
 	return refuse_path;
 }
 
-call_fn method_find(const char *verb, const char *path)
+static call_fn find_json_method(const char *verb, const char *path)
 {
 	for (const char *const *prefix = post_prefixes; *prefix != NULL; prefix++) {
 		size_t n = strlen(*prefix);
@@ -71,4 +74,48 @@ call_fn method_find(const char *verb, const char *path)
 			return find_route(post_routes, path + n, strcmp(verb, "POST") == 0);
 	}
 	return find_route(get_routes, path, strcmp(verb, "GET") == 0);
+}
+
+static const struct route *find_grpc_route(const char *path)
+{
+	const size_t n = strlen(GRPC_PREFIX);
+
+	if (strncmp(path, GRPC_PREFIX, n) != 0)
+		return NULL;
+	for (const struct route *r = post_routes; r->method != NULL; r++)
+		if (r->grpc_path != NULL && strcmp(path + n, r->grpc_path) == 0)
+			return r;
+	return NULL;
+}
+
+static void refuse_method(struct exchange *x)
+{
+	struct api_error error = {0};
+
+	api_error_set(&error, API_UNIMPLEMENTED, "raftfs: this method is not implemented");
+	exchange_end(x, &error);
+}
+
+/* Nothing was executed, so the client may try another node. */
+static void refuse_without_leader(struct exchange *x)
+{
+	struct api_error error = {0};
+
+	api_error_translate(&error, RFS_ENOQUORUM);
+	exchange_end(x, &error);
+}
+
+void method_begin(struct exchange *x)
+{
+	const struct exchange_head *head = exchange_head(x);
+	const struct route *route;
+
+	if (!head->is_grpc)
+		call_start(x, find_json_method(head->verb, head->path), false);
+	else if ((route = find_grpc_route(head->path)) == NULL)
+		refuse_method(x);
+	else if (head->needs_leader && !api_knows_leader(head->api))
+		refuse_without_leader(x);
+	else
+		call_start(x, route->method, route->is_stream);
 }

@@ -4,8 +4,8 @@
 
 #include "call.h"
 
-/* For an unknown path or a wrong verb, this returns a method that answers with 404 or 405. */
-call_fn method_find(const char *verb, const char *path);
+/* Start the call for a new exchange, or refuse its path. */
+void method_begin(struct exchange *x);
 
 /* kv.c */
 void method_range(struct call *c);

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <utlist.h>
 #include "../base/mem.h"
-#include "conn.h"
+#include "exchange.h"
 #include "methods.h"
 #include "watch.h"
 
@@ -18,11 +18,10 @@
 
 struct stream {
 	struct streams *all;
-	struct api_conn *conn; /* NULL: the stream has ended */
+	struct exchange *exchange; /* NULL: the stream has ended */
 	struct fs_caller caller;
-	bool is_chunked;
 	struct emitter message; /* being written */
-	struct buf out;         /* complete chunks */
+	struct buf out;         /* complete messages, each after its length */
 	struct watch *watches;
 	unsigned n_watches;
 	int64_t next_id;
@@ -43,14 +42,18 @@ struct streams {
 
 /* ---- messages ---- */
 
-static void put_chunk(struct stream *s)
+static void send_messages(struct stream *s)
 {
-	if (s->is_chunked)
-		buf_printf(&s->out, "%zx\r\n", s->message.bytes.len);
-	buf_put(&s->out, s->message.bytes.data, s->message.bytes.len);
-	if (s->is_chunked)
-		buf_printf(&s->out, "\r\n");
+	struct reader r = reader_of(s->out.data, s->out.len);
+
+	while (reader_left(&r) > 0) {
+		uint32_t n = reader_u32(&r);
+
+		buf_put(&s->message.bytes, reader_bytes(&r, n), n);
+		exchange_send(s->exchange, &s->message.bytes);
+	}
 	buf_free(&s->message.bytes);
+	buf_free(&s->out);
 }
 
 static void begin_message(struct stream *s, int64_t watch_id, raft_index revision)
@@ -63,14 +66,17 @@ static void begin_message(struct stream *s, int64_t watch_id, raft_index revisio
 static void end_message(struct stream *s)
 {
 	emit_end_streamed(&s->message);
-	put_chunk(s);
+	buf_put_u32(&s->out, (uint32_t)s->message.bytes.len);
+	buf_put(&s->out, s->message.bytes.data, s->message.bytes.len);
+	buf_free(&s->message.bytes);
 }
 
 static void end_stream(struct stream *s)
 {
-	put_chunk(s); /* an empty chunk ends the answer */
-	api_conn_send(s->conn, &s->out);
-	api_conn_finish(s->conn);
+	send_messages(s);
+	exchange_attach(s->exchange, NULL, NULL);
+	exchange_end(s->exchange, NULL);
+	s->exchange = NULL;
 }
 
 /* The whole stream ends, because Patroni ignores "canceled" and would keep its stale copy. */
@@ -203,18 +209,13 @@ static void handle_requests(struct stream *s, struct body *b, raft_index now)
 	}
 }
 
-static struct stream *new_stream(struct streams *all, struct fs_caller caller, bool is_chunked)
+static struct stream *new_stream(struct streams *all, struct fs_caller caller)
 {
 	struct stream *s = mem_zalloc(sizeof(*s));
 
 	s->all = all;
 	s->caller = caller;
-	s->is_chunked = is_chunked;
 	s->progress_ms = clock_mono_ms() + PROGRESS_MS;
-	buf_printf(
-	        &s->out,
-	        "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nConnection: close\r\n%s\r\n",
-	        is_chunked ? "Transfer-Encoding: chunked\r\n" : "");
 	CDL_APPEND(all->list, s);
 	all->count++;
 	return s;
@@ -222,7 +223,6 @@ static struct stream *new_stream(struct streams *all, struct fs_caller caller, b
 
 static void free_stream(struct streams *all, struct stream *s)
 {
-	api_conn_close(s->conn);
 	while (s->watches != NULL)
 		remove_watch(s, s->watches);
 	CDL_DELETE(all->list, s);
@@ -236,12 +236,21 @@ static bool has_room_for(const struct stream *s, size_t message_bytes)
 	return message_bytes <= BUDGET_FREE_BYTES || budget_make_room(&s->all->api->answers);
 }
 
-static bool attach_connection(struct stream *s, uint64_t conn_id)
+static void on_exchange_closed(void *stream)
 {
-	bool fits = s->all->watches_bytes <= WATCHES_BYTES_MAX && has_room_for(s, s->out.len);
-	struct api_conn *conn = api_conns_find(s->all->api->conns, conn_id);
+	((struct stream *)stream)->exchange = NULL;
+}
 
-	return fits && conn != NULL && api_conn_take_over(conn, &s->conn);
+static bool attach_exchange(struct stream *s, struct call *c)
+{
+	static const struct exchange_handler handler = {.on_closed = on_exchange_closed};
+
+	if (s->all->watches_bytes > WATCHES_BYTES_MAX || !has_room_for(s, s->out.len) ||
+	    !exchange_begin_stream(c->exchange))
+		return false;
+	s->exchange = call_hand_over(c);
+	exchange_attach(s->exchange, &handler, s);
+	return true;
 }
 
 static void begin_stream(struct call *c)
@@ -252,14 +261,14 @@ static void begin_stream(struct call *c)
 	if (!call_check_result(c))
 		return;
 	all->leader_seen_ms = clock_mono_ms();
-	s = new_stream(all, c->rights.caller, !c->is_http_1_0);
+	s = new_stream(all, c->rights.caller);
 	handle_requests(s, &c->body, c->result.index);
 	if (c->error.code != API_OK)
 		c->error.code = API_UNKNOWN; /* etcd's code for a bad message in a stream */
-	else if (!attach_connection(s, c->conn_id))
+	else if (!attach_exchange(s, c))
 		api_error_set(&c->error, API_EXHAUSTED, "raftfs: this node has too many watches");
-	if (s->conn != NULL)
-		api_conn_send(s->conn, &s->out);
+	if (s->exchange != NULL)
+		send_messages(s);
 	else
 		free_stream(all, s);
 }
@@ -347,8 +356,8 @@ static bool serve_stream(struct stream *s)
 		report_progress(s);
 	if (s->watches == NULL)
 		end_stream(s);
-	else if (s->conn != NULL && s->out.len > 0)
-		api_conn_send(s->conn, &s->out);
+	else if (s->exchange != NULL && s->out.len > 0)
+		send_messages(s);
 	return has_time;
 }
 
@@ -411,11 +420,11 @@ void streams_work(struct streams *all)
 		struct stream *s = all->list;
 
 		all->list = s->next;
-		if (s->conn == NULL)
+		if (s->exchange == NULL)
 			free_stream(all, s);
 		else if (cut_off)
 			end_without_leader(s);
-		else if (!api_conn_has_unsent(s->conn))
+		else if (exchange_can_send(s->exchange))
 			has_time = serve_stream(s);
 	}
 	if (!has_time)

@@ -39,6 +39,7 @@ static bool configure_ssl(SSL_CTX *ssl)
 	SSL_CTX_set_mode(ssl, SSL_MODE_RELEASE_BUFFERS);
 	SSL_CTX_set_verify_depth(ssl, CHAIN_MAX);
 	SSL_CTX_set_cert_verify_callback(ssl, tls_verify_peer, NULL);
+	SSL_CTX_set_alpn_select_cb(ssl, tls_choose_protocol, NULL);
 	SSL_CTX_set_max_cert_list(ssl, PEER_CERT_BYTES_MAX);
 	return SSL_CTX_set_num_tickets(ssl, 0) == 1 &&
 	       SSL_CTX_set_min_proto_version(ssl, TLS1_3_VERSION) == 1 &&

@@ -20,6 +20,7 @@ struct tls_stream {
 	uint32_t magic;
 	SSL *ssl;
 	bool ready, failed;
+	bool offers_http;
 	bool managed;     /* tls_stream_admit() decides about the peer, not OpenSSL */
 	bool peer_signed; /* a trusted authority has signed the peer's certificate, and it is valid */
 	char fingerprint[ROSTER_HASH_BYTES]; /* see tls_context_new_joining() */
@@ -122,6 +123,29 @@ void tls_stream_free(struct tls_stream *s)
 	buf_free(&s->out);
 	s->magic = 0;
 	free(s);
+}
+
+/* ---- ALPN ---- */
+
+void tls_stream_offer_http(struct tls_stream *s)
+{
+	s->offers_http = true;
+}
+
+/* Clients of gRPC offer only "h2". A client that offers both versions wants JSON, and some programs
+ * find the messages of a watch by the chunks of HTTP/1.1. */
+int tls_choose_protocol(SSL *ssl, const unsigned char **chosen, unsigned char *chosen_len,
+                        const unsigned char *offered, unsigned offered_len, void *unused)
+{
+	static const unsigned char known[] = "\x08http/1.1\x02h2";
+	const struct tls_stream *s = SSL_get_app_data(ssl);
+
+	(void)unused;
+	if (!s->offers_http || offered_len == 0 ||
+	    SSL_select_next_proto((unsigned char **)chosen, chosen_len, known, sizeof(known) - 1,
+	                          offered, offered_len) != OPENSSL_NPN_NEGOTIATED)
+		return SSL_TLSEXT_ERR_NOACK;
+	return SSL_TLSEXT_ERR_OK;
 }
 
 /* ---- the peer's certificate ---- */

@@ -11,6 +11,9 @@ struct tls_stream;
 /* Create the TLS state of a connection. `accepts`: this program is the server. Otherwise
  * tls_stream_out() already contains the first bytes to send. */
 struct tls_stream *tls_stream_new(struct tls_context *t, bool accepts);
+/* Let a server answer a client that asks for a version of HTTP with ALPN. It chooses "http/1.1" if
+ * the client offers that, and else "h2". Call this before the first bytes arrive. */
+void tls_stream_offer_http(struct tls_stream *s);
 void tls_stream_free(struct tls_stream *s); /* `s` may be NULL */
 
 /* Process `n` bytes received from the peer: continue the handshake, and append decrypted data to

@@ -39,6 +39,9 @@ struct tls_context {
 
 /* Called by OpenSSL with the certificates of a peer. Returns 1 if the handshake may continue. */
 int tls_verify_peer(X509_STORE_CTX *v, void *unused);
+/* OpenSSL's callback for ALPN; see tls_stream_offer_http(). */
+int tls_choose_protocol(SSL *ssl, const unsigned char **chosen, unsigned char *chosen_len,
+                        const unsigned char *offered, unsigned offered_len, void *unused);
 
 /* ---- managed.c, host_files.c ---- */
 

@@ -1,0 +1,75 @@
+/* The transports' side of an exchange. It queues the messages in both directions, adds and removes
+ * their framing, and counts their memory. It does no I/O. */
+#ifndef RFS_API_EXCHANGE_PRIV_H
+#define RFS_API_EXCHANGE_PRIV_H
+
+#include "exchange.h"
+
+/* A message of gRPC above this size needs exchange_reserve() before its client may send the rest.
+ */
+#define EXCHANGE_WINDOW_BYTES 65535u
+
+/* The handler causes these calls, so they must not call the handler. */
+struct exchange_transport {
+	bool (*begin_stream)(struct exchange *x);
+	/* There is new output, the answer has ended, or the input has room again. */
+	void (*on_change)(struct exchange *x);
+};
+
+struct exchange {
+	struct exchange_head head;
+	const struct exchange_transport *transport;
+	struct api_conn *conn; /* from exchange_begin() until exchange_close() */
+	const struct exchange_handler *handler;
+	void *ctx;
+
+	struct buf in;      /* with gRPC's framing */
+	size_t in_received; /* the bytes of `in` that the handler has received */
+	size_t in_complete; /* the bytes of `in` that belong to complete messages */
+	struct buf lent;    /* holds the message that the handler has borrowed */
+	bool has_body;      /* JSON: `in` is complete, and the handler has not received it */
+	bool has_received, input_ended;
+	bool has_reserved; /* the budget counts all of the incomplete message */
+
+	struct buf out; /* with framing; `source` follows these bytes */
+	size_t out_read;
+	struct exchange_source source; /* read NULL: none; `bytes` are those still to be read */
+	bool has_output, is_stream, is_chunked;
+	bool is_ended, is_aborted;
+	struct api_error *error; /* with which gRPC's answer has ended; NULL: none */
+	unsigned http_status;
+	bool is_plain_text;
+
+	struct budget_share request, answer, buffers;
+};
+
+void exchange_init(struct exchange *x, struct api *a, const struct exchange_transport *transport);
+/* Pass the exchange to the methods, unless it was refused. */
+void exchange_begin(struct exchange *x, struct api_conn *conn, const char *verb, const char *path);
+/* Notify and detach the handler, and free the messages. It is safe to repeat this. */
+void exchange_close(struct exchange *x);
+void exchange_free(struct exchange *x); /* closes `x`, and frees what it points to */
+
+/* Discard the input, now and later, and end the answer with an error. */
+void exchange_refuse(struct exchange *x, enum api_code code, const char *text);
+void exchange_refuse_as_overload(struct exchange *x);
+/* Refuse a JSON request that a web page has sent, or whose body is too large. */
+void exchange_check_body(struct exchange *x, bool has_origin, uint64_t bytes);
+
+void exchange_add_input(struct exchange *x, const void *p, size_t n);
+void exchange_end_input(struct exchange *x);
+/* Whether a complete message waits for the handler. */
+bool exchange_has_message(const struct exchange *x);
+bool exchange_has_partial_message(const struct exchange *x);
+/* The bytes that the last message of gRPC still lacks; 0 if its prefix is incomplete. */
+size_t exchange_missing_bytes(const struct exchange *x);
+bool exchange_must_reserve(const struct exchange *x);
+void exchange_reserve(struct exchange *x);
+
+bool exchange_has_unsent(const struct exchange *x);
+uint64_t exchange_unsent_bytes(const struct exchange *x); /* or EXCHANGE_UNKNOWN_BYTES */
+/* Move the next bytes of the answer to `out`, and return their number. */
+size_t exchange_read(struct exchange *x, void *out, size_t bytes_max);
+const char *exchange_content_type(const struct exchange *x);
+
+#endif
