@@ -18,12 +18,17 @@ struct key_list {
 	const char *name;
 	struct reader keys;
 	uint32_t n_left; /* in `keys` */
-	bool slash;
+	struct etcd_range range;
 	struct etcd_key key; /* the key being converted */
 	uint32_t value_done; /* bytes of its value */
 	bool has_begun;
 	struct key_list *prev, *next;
 };
+
+static bool has_slash(const struct etcd_range *range, const struct etcd_key *key)
+{
+	return etcd_range_shows(range, key->path, key->spelling) == ETCD_SLASH;
+}
 
 /* ---- the text ---- */
 
@@ -100,14 +105,15 @@ static bool next_key(struct writer *w, struct etcd_key *key)
 }
 
 /* Add the keys of the last result, each as a field with this number and name. */
-static void add_keys(struct writer *w, uint32_t number, const char *name, bool slash)
+static void add_keys(struct writer *w, uint32_t number, const char *name,
+                     const struct etcd_range *range)
 {
 	struct answer *a = w->answer;
 	struct key_list *list;
 	struct etcd_key key;
 
 	while (w->is_small && next_key(w, &key))
-		emit_key(&a->text, number, name, &key, slash);
+		emit_key(&a->text, number, name, &key, has_slash(range, &key));
 	if (w->keys_to_skip == 0)
 		return;
 	list = mem_alloc(sizeof(*list));
@@ -116,18 +122,19 @@ static void add_keys(struct writer *w, uint32_t number, const char *name, bool s
 	                          .name = name,
 	                          .keys = w->result,
 	                          .n_left = w->keys_to_skip,
-	                          .slash = slash};
+	                          .range = *range};
 	DL_APPEND(a->lists, list);
 	while (a->text.format == API_PROTOBUF && next_key(w, &key))
-		a->lists_bytes += emit_key_size(&key, slash);
+		a->lists_bytes += emit_key_size(&key, has_slash(range, &key));
 }
 
-static void add_key_list(struct writer *w, uint32_t number, const char *name, bool slash)
+static void add_key_list(struct writer *w, uint32_t number, const char *name,
+                         const struct etcd_range *range)
 {
 	if (w->keys_to_skip == 0)
 		return;
 	emit_begin_list(&w->answer->text, name);
-	add_keys(w, number, NULL, slash);
+	add_keys(w, number, NULL, range);
 	emit_end_list(&w->answer->text);
 }
 
@@ -169,19 +176,18 @@ static void add_responses(struct writer *w, uint32_t n)
 static void add_step_result(struct writer *w, const struct etcd_step *step)
 {
 	const struct etcd_result r = next_result(w);
-	const bool slash = etcd_range_has_slash(&step->range);
 	struct emitter *e = &w->answer->text;
 
 	switch (step->kind) {
 	case ETCD_RANGE:
-		add_key_list(w, 2, "kvs", slash);
+		add_key_list(w, 2, "kvs", &step->range);
 		emit_flag(e, 3, "more", r.more);
 		emit_number(e, 4, "count", r.count);
 		break;
-	case ETCD_PUT: add_keys(w, 2, "prev_kv", slash); break;
+	case ETCD_PUT: add_keys(w, 2, "prev_kv", &step->range); break;
 	case ETCD_DELETE:
 		emit_number(e, 2, "deleted", r.count);
-		add_key_list(w, 3, "prev_kvs", slash);
+		add_key_list(w, 3, "prev_kvs", &step->range);
 		break;
 	case ETCD_TXN:
 		emit_flag(e, 2, "succeeded", r.succeeded);
@@ -230,7 +236,8 @@ static void begin_next_key(struct answer *a)
 	list->n_left--;
 	list->has_begun = true;
 	list->value_done = 0;
-	emit_key_head(&a->piece, list->number, list->name, &list->key, list->slash);
+	emit_key_head(&a->piece, list->number, list->name, &list->key,
+	              has_slash(&list->range, &list->key));
 }
 
 static void convert_value_part(struct answer *a)

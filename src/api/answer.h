@@ -19,7 +19,7 @@ struct answer {
 };
 
 /* Append the fields that describe the `result` of the request `steps`, without the header. Borrows
- * `result` until answer_free(). Returns false if the result is incomplete. */
+ * both until answer_free(). Returns false if the result is incomplete. */
 bool answer_add_result(struct answer *a, struct reader steps, struct reader result,
                        uint64_t revision);
 

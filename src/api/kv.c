@@ -27,6 +27,7 @@ static void send_change(struct call *c, call_fn next)
 {
 	struct fs_op op = {FS_OP_ETCD_CHANGE, .etcd = {c->steps.data, (uint32_t)c->steps.len}};
 
+	op.flags = call_dialect(c) != ETCD_PATHS ? FS_F_ANY_KEY : 0;
 	new_keys_set_modes(&op, c->api->opts.config, c->format == API_PROTOBUF);
 	call_leader(c, &op, next);
 }
@@ -61,7 +62,7 @@ static void answer_range(struct call *c)
 
 static void execute_request(struct call *c, enum etcd_step_kind kind, call_fn next)
 {
-	enum kv_access access = kv_request_parse(&c->body, kind, &c->steps);
+	enum kv_access access = kv_request_parse(&c->body, kind, call_dialect(c), &c->steps);
 
 	if (access == KV_CHANGE) {
 		send_change(c, next);

@@ -22,6 +22,7 @@ struct change {
 
 struct parser {
 	struct body *body;
+	enum etcd_dialect dialect;
 	struct buf *steps;
 	size_t n_steps, depth, comparisons;
 	enum kv_access access;
@@ -72,11 +73,15 @@ static void check_path(struct parser *p, struct fs_str path)
 /* Whether `a` puts a key that `b` changes too. Like etcd, this ignores a delete without an end. */
 static bool puts_key_of(struct parser *p, const struct change *a, const struct change *b)
 {
+	const struct fs_str key = a->range.key;
+	const enum etcd_spelling spelling =
+	        p->dialect == ETCD_EXACT ? etcd_spelling_of(key) : ETCD_EITHER;
+
 	if (!a->is_put || (b->range.end.len == 0 && a->hash != b->hash))
 		return false;
 	if (++p->comparisons > COMPARISONS_MAX)
 		api_error_translate(p->body->error, -EFBIG);
-	return etcd_range_includes(&b->range, etcd_path_of(a->range.key)) &&
+	return etcd_range_shows(&b->range, etcd_path_of(key), spelling) != ETCD_NO_KEY &&
 	       fs_str_cmp(b->range.end, FS_STR("\0")) != 0;
 }
 
@@ -107,7 +112,7 @@ static void add_step(struct parser *p, const struct etcd_step *step)
 		refuse_request(p, "etcdserver: key is not provided");
 	etcd_step_put(p->steps, step);
 	if (++p->n_steps > ETCD_STEPS_MAX || p->steps->len > ETCD_REQUEST_BYTES_MAX ||
-	    step->value.len > FS_WRITE_BYTES_MAX)
+	    (p->dialect == ETCD_PATHS && step->value.len > FS_WRITE_BYTES_MAX))
 		api_error_translate(p->body->error, -EFBIG);
 }
 
@@ -120,7 +125,7 @@ static void parse_range(struct parser *p, struct body_message m)
 	                                         {"KEY", "VERSION", "CREATE", "MOD", "VALUE"}};
 	const struct etcd_step step = {
 	        .kind = ETCD_RANGE,
-	        .range = {body_bytes(m, 1, "key"), .end = body_bytes(m, 2, "range_end")},
+	        .range = {body_bytes(m, 1, "key"), body_bytes(m, 2, "range_end"), p->dialect},
 	        .target = ETCD_KEY + body_enum(m, 6, "sort_target", &targets),
 	        .descending = body_enum(m, 5, "sort_order", &orders) == DESCEND,
 	        .limit = body_number(m, 3, "limit"),
@@ -142,7 +147,7 @@ static void parse_put(struct parser *p, struct body_message m)
 {
 	const struct etcd_step step = {
 	        .kind = ETCD_PUT,
-	        .range.key = body_bytes(m, 1, "key"),
+	        .range = {body_bytes(m, 1, "key"), .dialect = p->dialect},
 	        .value = body_bytes(m, 2, "value"),
 	        .lease = (uint64_t)body_number(m, 3, "lease"),
 	        .prev_kv = body_flag(m, 4, "prev_kv"),
@@ -155,7 +160,8 @@ static void parse_put(struct parser *p, struct body_message m)
 		refuse_request(p, "etcdserver: value is provided");
 	if (step.ignore_lease && step.lease != 0)
 		refuse_request(p, "etcdserver: lease is provided");
-	check_path(p, etcd_path_of(step.range.key));
+	if (p->dialect == ETCD_PATHS)
+		check_path(p, etcd_path_of(step.range.key));
 	add_change(p, &step);
 }
 
@@ -163,7 +169,7 @@ static void parse_delete(struct parser *p, struct body_message m)
 {
 	const struct etcd_step step = {
 	        .kind = ETCD_DELETE,
-	        .range = {body_bytes(m, 1, "key"), .end = body_bytes(m, 2, "range_end")},
+	        .range = {body_bytes(m, 1, "key"), body_bytes(m, 2, "range_end"), p->dialect},
 	        .prev_kv = body_flag(m, 3, "prev_kv")};
 
 	add_step(p, &step);
@@ -199,7 +205,7 @@ static void parse_compare(struct parser *p, struct body_message m)
 	                                         {"VERSION", "CREATE", "MOD", "VALUE", "LEASE"}};
 	struct etcd_step step = {
 	        .kind = ETCD_COMPARE,
-	        .range = {body_bytes(m, 3, "key"), .end = body_bytes(m, 64, "range_end")},
+	        .range = {body_bytes(m, 3, "key"), body_bytes(m, 64, "range_end"), p->dialect},
 	        .relation = ETCD_EQUAL + body_enum(m, 1, "result", &relations),
 	        .target = ETCD_VERSION + body_enum(m, 2, "target", &targets),
 	};
@@ -283,9 +289,10 @@ static void parse_txn(struct parser *p, struct body_message m, uint32_t ops_max)
 	p->depth--;
 }
 
-enum kv_access kv_request_parse(struct body *body, enum etcd_step_kind kind, struct buf *steps)
+enum kv_access kv_request_parse(struct body *body, enum etcd_step_kind kind,
+                                enum etcd_dialect dialect, struct buf *steps)
 {
-	struct parser p = {.body = body, .steps = steps};
+	struct parser p = {.body = body, .dialect = dialect, .steps = steps};
 
 	parse_op(&p, kind, body_next(body), TXN_OPS_MAX);
 	free(p.changes);

@@ -13,7 +13,8 @@ enum kv_access {
 };
 
 /* Parse the next message of `body` as a request of this kind, and append its steps to `steps`.
- * Sets the body's error if etcd would refuse the request, or if it puts a key that is no path. */
-enum kv_access kv_request_parse(struct body *body, enum etcd_step_kind kind, struct buf *steps);
+ * Sets the body's error if etcd would refuse the request, or if the dialect cannot express it. */
+enum kv_access kv_request_parse(struct body *body, enum etcd_step_kind kind,
+                                enum etcd_dialect dialect, struct buf *steps);
 
 #endif

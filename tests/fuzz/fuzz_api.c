@@ -42,7 +42,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		struct api_error error = {0};
 		struct body body = body_of(API_JSON, data, size, &error);
 		struct buf steps = {0};
-		enum kv_access access = kv_request_parse(&body, kind, &steps);
+		enum kv_access access = kv_request_parse(&body, kind, ETCD_PATHS, &steps);
 
 		if (error.code == API_OK)
 			check_steps(&steps, access);
