@@ -34,24 +34,45 @@ static void check_steps(const struct buf *steps, enum kv_access access)
 	rfs_check(reader_left(&r) == 0);
 }
 
-/* The input is a sequence of JSON objects. Parse the first object as each kind of key request
- * (range, put, delete, transaction), and the other objects as requests to create a watch. */
-int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+static void check_error_and_release(struct body *body)
+{
+	if (body->error->code != API_OK)
+		check_error(body->error);
+	body_release(body);
+}
+
+static void parse_as_kv(enum api_format format, enum etcd_dialect dialect, const uint8_t *data,
+                        size_t size)
 {
 	for (enum etcd_step_kind kind = ETCD_RANGE; kind <= ETCD_TXN; kind++) {
 		struct api_error error = {0};
-		struct body body = body_of(API_JSON, data, size, &error);
+		struct body body = body_of(format, data, size, &error);
 		struct buf steps = {0};
-		enum kv_access access = kv_request_parse(&body, kind, ETCD_PATHS, &steps);
+		enum kv_access access = kv_request_parse(&body, kind, dialect, &steps);
 
 		if (error.code == API_OK)
 			check_steps(&steps, access);
-		while (body_has_more(&body))
-			free(watch_parse(body_next(&body), 1));
-		if (error.code != API_OK)
-			check_error(&error);
-		body_release(&body);
+		check_error_and_release(&body);
 		buf_free(&steps);
 	}
+}
+
+static void parse_as_watches(enum api_format format, const uint8_t *data, size_t size)
+{
+	struct api_error error = {0};
+	struct body body = body_of(format, data, size, &error);
+
+	while (body_has_more(&body))
+		free(watch_parse(body_next(&body), 1));
+	check_error_and_release(&body);
+}
+
+/* Parse the input, as JSON and as protobuf, as each kind of request. */
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	parse_as_kv(API_JSON, size % 2 == 0 ? ETCD_PATHS : ETCD_LOOSE, data, size);
+	parse_as_watches(API_JSON, data, size);
+	parse_as_kv(API_PROTOBUF, ETCD_EXACT, data, size);
+	parse_as_watches(API_PROTOBUF, data, size);
 	return 0;
 }
