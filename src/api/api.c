@@ -5,6 +5,7 @@
 #include <string.h>
 #include <xxhash.h>
 #include "../base/mem.h"
+#include "backups.h"
 #include "call.h"
 #include "conn.h"
 #include "http.h"
@@ -69,6 +70,7 @@ void api_work(struct api *a)
 	api_conns_receive(a->conns);
 	(void)api_http_work(a->http); /* receives requests */
 	calls_work(a->calls);
+	api_backups_work(a);
 	streams_work(a->streams);
 	(void)api_http_work(a->http); /* sends answers */
 	http2_server_work(a->http2);
@@ -79,6 +81,8 @@ void api_take_reply(struct api *a, const struct wire_message *m)
 {
 	if (m->type == FRAME_REPLY)
 		calls_take_reply(a->calls, m->reply);
+	else if (m->type == FRAME_BACKUP_PART)
+		api_backups_take_part(a, m->backup_part);
 }
 
 void api_close_revoked(struct api *a, const char *key)

@@ -8,7 +8,7 @@
  *   http2.h        HTTP/2, with nghttp2; http2_head.h and grpc.h know its headers
  *   exchange.h     queues the messages of one request and of its answer
  *   call.h         reads from this node's replica, or sends an operation to the leader
- *   methods.h      what each path does: kv.c, leases.c, info.c and streams.c
+ *   methods.h      what each path does: kv.c, leases.c, streams.c, info.c, maintenance.c and backups.c
  *
  * They use these parts, which do no I/O:
  *
@@ -19,6 +19,7 @@
  *   answer.h       converts a result to an answer, piece by piece
  *   watch.h        finds the events of one watch in the store's history
  *   error.h        etcd's error codes and texts
+ *   unserved.h     what to use instead of the methods that are missing
  *   budget.h       limits the memory of all connections together
  *
  * Callbacks of the event loop only note that there is work. api_work() does it, and stops after a

@@ -37,6 +37,7 @@ struct api {
 	struct http2_server *http2;
 	struct calls *calls;
 	struct streams *streams;
+	struct api_backup *backups; /* a list */
 };
 
 /* Let api_work() run again after `ms` at the latest. */

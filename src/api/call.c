@@ -5,6 +5,7 @@
 #include "call.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -122,6 +123,18 @@ bool call_check_result(struct call *c)
 	else if (c->result.err != 0)
 		api_error_translate(&c->error, c->result.err);
 	return c->result.err == 0;
+}
+
+bool call_check_admin(struct call *c, const char *what)
+{
+	char why[128];
+
+	if (c->rights.caller.is_limited) {
+		(void)snprintf(why, sizeof(why), "%s needs a certificate with the role 'admin'",
+		               what);
+		api_error_deny(&c->error, why);
+	}
+	return c->error.code == API_OK;
 }
 
 enum etcd_dialect call_dialect(const struct call *c)

@@ -36,6 +36,7 @@ struct call {
 	struct buf steps;  /* see model/etcd.h */
 	bool serializable; /* call_read() may return an old state */
 	uint64_t lease_id, lease_ttl_s;
+	uint64_t awaited;        /* a revision or a count that the method waits for */
 	uint64_t timeout_ms;     /* of each operation */
 	struct fs_result result; /* of the last operation */
 
@@ -83,6 +84,9 @@ struct exchange *call_hand_over(struct call *c);
 enum etcd_dialect call_dialect(const struct call *c);
 /* Whether the last operation has succeeded. If not, this function sets c->error. */
 bool call_check_result(struct call *c);
+/* Set c->error, which names `what`, unless the client is an admin or a node. Returns whether the
+ * call has no error. */
+bool call_check_admin(struct call *c, const char *what);
 /* Begin the answer, and write its header. End it with emit_end_answer(). */
 struct emitter *call_begin_answer(struct call *c, raft_index revision);
 

@@ -1,13 +1,20 @@
-/* The methods that describe the node and the cluster. */
+/* The methods that describe the node and the cluster. They need no right. */
 #include <microhttpd.h>
 #include <stdio.h>
+#include <string.h>
 #include "../base/log.h"
+#include "../config/page_address.h"
+#include "../datadir/paths.h"
 #include "methods.h"
 
-/* Clients choose paths and features by the version, so it is that of the imitated etcd. */
-#define ETCD_SERVER_VERSION  "3.4.23"
+/* Clients choose paths and features by the version, so it is that of the imitated etcd.
+ * kube-apiserver sends progress requests only to 3.4.31 or later. */
+#define ETCD_SERVER_VERSION  "3.4.31"
 #define ETCD_CLUSTER_VERSION "3.4.0"
 #define HEALTH_TIMEOUT_MS    1000u
+#define URL_BYTES            (WIRE_TEXT_MAX + 16)
+
+/* ---- the node ---- */
 
 void method_version(struct call *c)
 {
@@ -34,6 +41,29 @@ void method_health(struct call *c)
 	call_read(c, answer_health);
 }
 
+static void emit_errors(struct emitter *e, const struct wire_status *st)
+{
+	const char *no_leader = st->leader_id == 0 ? "etcdserver: no leader" : NULL;
+	bool has_errors = no_leader != NULL;
+	char alarm[64];
+
+	for (size_t i = 0; i < st->n_members; i++)
+		has_errors |= st->members[i].is_full;
+	if (!has_errors)
+		return;
+	emit_begin_list(e, "errors");
+	if (no_leader != NULL)
+		emit_text(e, 8, NULL, no_leader);
+	for (size_t i = 0; i < st->n_members; i++) {
+		if (!st->members[i].is_full)
+			continue;
+		(void)snprintf(alarm, sizeof(alarm), "memberID:%llu alarm:NOSPACE ",
+		               ull(st->members[i].id));
+		emit_text(e, 8, NULL, alarm);
+	}
+	emit_end_list(e);
+}
+
 void method_status(struct call *c)
 {
 	struct replica *r = c->api->opts.replica;
@@ -49,25 +79,49 @@ void method_status(struct call *c)
 	emit_number(e, 5, "raftIndex", st.commit);
 	emit_number(e, 6, "raftTerm", st.term);
 	emit_number(e, 7, "raftAppliedIndex", st.applied);
-	if (st.leader_id == 0) {
-		emit_begin_list(e, "errors");
-		emit_text(e, 8, NULL, "etcdserver: no leader");
-		emit_end_list(e);
-	}
+	emit_errors(e, &st);
 	emit_number(e, 9, "dbSizeInUse", st.store_bytes + st.log_bytes);
 	emit_flag(e, 10, "isLearner",
 	          raft_conf_is_learner(raft_get_conf(replica_raft(r)), st.node_id));
 	emit_end_answer(e);
 }
 
-static void emit_urls(struct emitter *e, uint32_t number, const char *name, const char *scheme,
-                      const char *address)
-{
-	char url[WIRE_TEXT_MAX + 16];
+/* ---- the members ---- */
 
-	if (address[0] == '\0')
-		return;
-	(void)snprintf(url, sizeof(url), "%s://%s", scheme, address);
+/* Whether `api_address` is a loopback address of a member on another machine. A client of this
+ * node would reach its own machine with it. */
+static bool is_out_of_reach(const struct config_node *self, const struct wire_member *m,
+                            const char *api_address)
+{
+	char host[CONFIG_HOST_MAX + 1];
+	uint16_t port;
+
+	return m->id != self->id && config_parse_endpoint(api_address, host, &port) == 0 &&
+	       config_host_is_loopback(host) &&
+	       config_parse_endpoint(m->address, host, &port) == 0 &&
+	       !config_host_is_loopback(host) && strcmp(host, self->host) != 0;
+}
+
+/* Clients such as Vault replace their endpoints by these URLs. So a node without a port names its
+ * Unix socket. Returns false if the member has no URL that a client of this node can use. */
+static bool get_client_url(const struct api_opts *opts, const struct wire_member *m,
+                           char url[URL_BYTES])
+{
+	char address[WIRE_TEXT_MAX];
+
+	opts->get_address(opts->ctx, m->id, address);
+	if (address[0] != '\0') {
+		(void)snprintf(url, URL_BYTES, "%s://%s", opts->tls != NULL ? "https" : "http",
+		               address);
+		return !is_out_of_reach(opts->self, m, address);
+	}
+	return m->id == opts->self->id && opts->tls == NULL && opts->data_dir[0] == '/' &&
+	       snprintf(url, URL_BYTES, "unix://%s/" DATADIR_API_SOCKET, opts->data_dir) <
+	               (int)URL_BYTES;
+}
+
+static void emit_url(struct emitter *e, uint32_t number, const char *name, const char *url)
+{
 	emit_begin_list(e, name);
 	emit_text(e, number, NULL, url);
 	emit_end_list(e);
@@ -75,27 +129,30 @@ static void emit_urls(struct emitter *e, uint32_t number, const char *name, cons
 
 static void emit_member(const struct api_opts *opts, struct emitter *e, const struct wire_member *m)
 {
-	char name[32], address[WIRE_TEXT_MAX];
-	size_t member;
+	const size_t begin = emit_begin(e, 2, NULL);
+	char name[32], url[URL_BYTES];
 
 	(void)snprintf(name, sizeof(name), "node%llu", ull(m->id));
-	opts->get_address(opts->ctx, m->id, address);
-	member = emit_begin(e, 2, NULL);
+	(void)snprintf(url, sizeof(url), "raftfs://%s", m->address);
 	emit_number(e, 1, "ID", m->id);
 	emit_text(e, 2, "name", name);
-	emit_urls(e, 3, "peerURLs", "raftfs", m->address);
-	emit_urls(e, 4, "clientURLs", opts->tls != NULL ? "https" : "http", address);
+	if (m->address[0] != '\0')
+		emit_url(e, 3, "peerURLs", url);
+	if (get_client_url(opts, m, url))
+		emit_url(e, 4, "clientURLs", url);
 	emit_flag(e, 5, "isLearner", m->learner);
-	emit_end(e, member);
+	emit_end(e, begin);
 }
 
-void method_members(struct call *c)
+static void answer_members(struct call *c)
 {
-	struct emitter *e = call_begin_answer(c, 0);
 	struct wire_status st = {0};
+	struct emitter *e;
 
-	(void)body_next(&c->body);
+	if (!call_check_result(c))
+		return;
 	replica_get_status(c->api->opts.replica, &st);
+	e = call_begin_answer(c, 0);
 	emit_begin_list(e, "members");
 	for (size_t i = 0; i < st.n_members; i++)
 		emit_member(&c->api->opts, e, &st.members[i]);
@@ -103,6 +160,15 @@ void method_members(struct call *c)
 	emit_end_answer(e);
 }
 
+void method_members(struct call *c)
+{
+	if (body_flag(body_next(&c->body), 1, "linearizable"))
+		call_read(c, answer_members);
+	else
+		answer_members(c);
+}
+
+/* With this answer, clients continue without their password. */
 void method_authenticate(struct call *c)
 {
 	(void)body_next(&c->body);

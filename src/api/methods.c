@@ -3,6 +3,7 @@
 
 #include <microhttpd.h>
 #include <string.h>
+#include "unserved.h"
 
 #define GRPC_PREFIX "/etcdserverpb."
 
@@ -36,6 +37,11 @@ static const struct route post_routes[] = {
         {"lease/leases", "Lease/LeaseLeases", .method = method_leases},
         {"kv/lease/leases", NULL, .method = method_leases},
         {"maintenance/status", "Maintenance/Status", .method = method_status},
+        {"maintenance/alarm", "Maintenance/Alarm", .method = method_alarm},
+        {"maintenance/hash", "Maintenance/Hash", .method = method_hash},
+        {"maintenance/hashkv", "Maintenance/HashKV", .method = method_hash},
+        {"maintenance/defragment", "Maintenance/Defragment", .method = method_defragment},
+        {"maintenance/snapshot", "Maintenance/Snapshot", .method = method_snapshot},
         {"cluster/member/list", "Cluster/MemberList", .method = method_members},
         {"auth/authenticate", "Auth/Authenticate", .method = method_authenticate},
         {0},
@@ -92,7 +98,7 @@ static void refuse_method(struct exchange *x)
 {
 	struct api_error error = {0};
 
-	api_error_set(&error, API_UNIMPLEMENTED, "raftfs: this method is not implemented");
+	unserved_explain(exchange_head(x)->path, &error);
 	exchange_end(x, &error);
 }
 
@@ -105,13 +111,23 @@ static void refuse_without_leader(struct exchange *x)
 	exchange_end(x, &error);
 }
 
+static void begin_json_method(struct exchange *x, const struct exchange_head *head)
+{
+	const call_fn method = find_json_method(head->verb, head->path);
+
+	if (method == refuse_path && unserved_is_known(head->path))
+		refuse_method(x);
+	else
+		call_start(x, method, false);
+}
+
 void method_begin(struct exchange *x)
 {
 	const struct exchange_head *head = exchange_head(x);
 	const struct route *route;
 
 	if (!head->is_grpc)
-		call_start(x, find_json_method(head->verb, head->path), false);
+		begin_json_method(x, head);
 	else if ((route = find_grpc_route(head->path)) == NULL)
 		refuse_method(x);
 	else if (head->needs_leader && !api_knows_leader(head->api))

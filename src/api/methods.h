@@ -27,6 +27,14 @@ void method_status(struct call *c);
 void method_members(struct call *c);
 void method_authenticate(struct call *c);
 
+/* maintenance.c */
+void method_alarm(struct call *c);
+void method_hash(struct call *c);
+void method_defragment(struct call *c);
+
+/* backups.c */
+void method_snapshot(struct call *c);
+
 /* streams.c */
 void method_watch(struct call *c);
 
