@@ -8,6 +8,7 @@
 /* A copy of all Q records. Call store_quota_save() after a change. */
 struct store_quotas {
 	struct record_quota at[STORE_QUOTAS_MAX + 1];
+	uint32_t id_max; /* no quota with a higher number has been in use */
 };
 
 /* Add to the numbers of inodes and bytes in use, in the whole cluster and in quota `id`. */

@@ -111,13 +111,27 @@ static int execute_plan(struct store *s, void *plan)
 	return rc;
 }
 
-/* Whether the plan can fail after it has changed something. A DELETE makes all its checks first. */
-static bool needs_trial(const struct plan *p)
+static bool key_exists(struct store *s, struct store_search *q, const struct etcd_step *put)
 {
-	for (size_t i = 0; i < p->n; i++)
-		if (p->chosen[i].step.kind == ETCD_PUT ||
-		    (p->chosen[i].step.kind == ETCD_DELETE && i + 1 < p->n))
-			return true;
+	const uint64_t budget = q->budget;
+	const struct etcd_range key = {put->range.key, .dialect = put->range.dialect};
+	const bool exists = store_search_range(s, q, &key) == 0 && q->keys.n > 0;
+
+	q->budget = budget;
+	return exists;
+}
+
+/* Whether the plan can fail after it has changed something. A DELETE makes all its checks first, and
+ * so does a PUT of an existing key. */
+static bool needs_trial(struct store *s, struct plan *p)
+{
+	for (size_t i = 0; i < p->n; i++) {
+		const struct etcd_step *step = &p->chosen[i].step;
+
+		if (step->kind == ETCD_PUT || step->kind == ETCD_DELETE)
+			return i + 1 < p->n ||
+			       (step->kind == ETCD_PUT && !key_exists(s, &p->rq.search, step));
+	}
 	return false;
 }
 
@@ -131,7 +145,7 @@ static int execute_request(struct store *s, struct store_request rq, struct fs_r
 	store_history_keep_large_values(s);
 	if (rc == 0 && reader_left(&p.steps) > 0)
 		rc = -EINVAL;
-	if (rc == 0 && needs_trial(&p))
+	if (rc == 0 && needs_trial(s, &p))
 		rc = store_try(s, execute_plan, &p);
 	if (rc == 0)
 		rc = execute_plan(s, &p);

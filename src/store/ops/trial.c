@@ -1,6 +1,7 @@
 /* Undoes a trial. The engine rolls the records back, and a copy restores the tables in memory. */
 #include "trial.h"
 
+#include <string.h>
 #include "../inodes/content.h"
 #include "../inodes/quota.h"
 #include "../lifetime/linger.h"
@@ -17,12 +18,19 @@ struct before {
 	uint64_t n_lingering, freed;
 };
 
+/* The table is large and mostly unused. A trial creates no quota. */
+static void copy_quotas(struct store_quotas *to, const struct store_quotas *from)
+{
+	to->id_max = from->id_max;
+	memcpy(to->at, from->at, (from->id_max + 1) * sizeof(from->at[0]));
+}
+
 static void begin_trial(struct store *s, struct before *b)
 {
 	s->trial = true;
 	b->n_batch = s->e->n_batch;
 	b->m = s->m;
-	b->quotas = *s->quotas;
+	copy_quotas(&b->quotas, s->quotas);
 	b->freeing = s->contents->freeing;
 	b->aside = s->trees->aside;
 	b->n_lingering = s->lingering->n;
@@ -35,7 +43,7 @@ static void undo_trial(struct store *s, const struct before *b)
 	store_state_forget(s);
 	store_paths_forget(s);
 	s->m = b->m;
-	*s->quotas = b->quotas;
+	copy_quotas(s->quotas, &b->quotas);
 	s->contents->freeing = b->freeing;
 	s->trees->aside = b->aside;
 	store_linger_undo(s, b->n_lingering);
