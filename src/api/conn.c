@@ -1,13 +1,11 @@
-/* Moves bytes between clients and the two protocols, and limits the number of connections. */
-#include "conn.h"
+/* Moves the bytes of one connection between its client and its protocol. */
+#include "conn_priv.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 #include <utlist.h>
-#include "../base/hash.h"
-#include "../base/log.h"
 #include "../base/mem.h"
 #include "../roster/callers.h"
 #include "../tls/managed.h"
@@ -16,57 +14,9 @@
 #include "http.h"
 #include "http2.h"
 
-#define HTTP_FILES     3u /* the client's socket and the socket pair */
-#define HANDSHAKES_MAX 256u
-#define SEND_BYTES     (128u << 10) /* of one connection in one turn */
-#define EVICT_MS       500u /* after this idle time, a connection makes room for a new one */
-#define SWEEP_MS       1000u
-#define SWEEP_MIN_MS   50u /* between two checks of deadlines */
+#define SEND_BYTES (128u << 10) /* of one connection in one turn */
 
 #define REFUSALS "messages about refused clients of the API"
-
-enum conn_state {
-	STATE_HANDSHAKE,
-	STATE_OPENING, /* the protocol is not known yet */
-	STATE_HTTP,
-	STATE_TAKEN_OVER,
-	STATE_HTTP2,
-	STATE_FINISHING, /* only the queued bytes are still sent */
-	STATES,
-};
-
-struct api_conn {
-	struct api_conns *all;
-	uint64_t id;
-	enum conn_state state;
-	struct channel *client;
-	struct tls_stream *tls; /* NULL: no encryption */
-	struct buf opening;     /* the first bytes; only in STATE_OPENING */
-	struct channel *http;   /* only in STATE_HTTP */
-	struct http_request *request;
-	struct http2 *http2;
-	struct api_rights rights;
-	unsigned pins;
-	bool input_ended;
-	bool answered; /* bytes were sent since the last bytes were received */
-	uint64_t progress_ms;
-	struct budget_share unsent;
-	struct api_conn **queue, *prev, *next;      /* `queue` NULL: the connection is not ready */
-	struct api_conn *prev_sender, *next_sender; /* `prev_sender` NULL: not in that list */
-	UT_hash_handle hh;
-};
-
-struct api_conns {
-	struct api *api;
-	struct api_conn *by_id;
-	/* Handshakes are slow and anybody can begin one, so they must not delay the other queue. */
-	struct api_conn *ready, *ready_handshakes;
-	struct api_conn *senders;
-	unsigned count[STATES], n_pinned;
-	uint64_t last_id, swept_ms, sweep_ms;
-	struct buf received, decrypted, produced; /* reused for each connection */
-	struct log_limit refusals;
-};
 
 /* ---- queues and states ---- */
 
@@ -120,7 +70,7 @@ static void close_exchanges(struct api_conn *c)
 	c->http2 = NULL;
 }
 
-static void close_conn(struct api_conn *c)
+void api_conn_close(struct api_conn *c)
 {
 	set_state(c, STATE_FINISHING);
 	close_exchanges(c);
@@ -140,23 +90,6 @@ void api_conn_abort(struct api_conn *c)
 	set_state(c, STATE_FINISHING);
 	channel_drop_queue(c->client);
 	api_conn_has_output(c);
-}
-
-bool api_conn_pin(struct api_conn *c)
-{
-	unsigned files_max = c->all->api->opts.files_max;
-
-	if (c->pins == 0 && c->all->n_pinned + HTTP_FILES >= files_max - files_max / 4)
-		return false;
-	if (c->pins++ == 0)
-		c->all->n_pinned++;
-	return true;
-}
-
-void api_conn_unpin(struct api_conn *c)
-{
-	if (--c->pins == 0)
-		c->all->n_pinned--;
 }
 
 static bool has_unsent(const struct api_conn *c)
@@ -343,7 +276,7 @@ static void pass_to_protocol(struct api_conn *c, const struct buf *bytes)
 	if (c->state == STATE_HTTP)
 		(void)channel_send(c->http, bytes->data, bytes->len);
 	else if (c->state == STATE_HTTP2)
-		http2_receive(c->http2, bytes->data, bytes->len);
+		http2_receive(c->http2, bytes->data, bytes->len, has_unsent(c));
 	if (c->state != STATE_OPENING)
 		buf_free(&c->opening);
 	note_progress(c, false);
@@ -377,7 +310,7 @@ static bool wants_input(const struct api_conn *c)
 
 /* ---- turns ---- */
 
-static void receive_step(struct api_conn *c)
+void api_conn_receive(struct api_conn *c)
 {
 	unmark_ready(c);
 	if (wants_input(c))
@@ -387,7 +320,7 @@ static void receive_step(struct api_conn *c)
 	api_conn_has_output(c);
 }
 
-static void send_step(struct api_conn *c)
+void api_conn_send(struct api_conn *c)
 {
 	note_sent(c, channel_flush(c->client));
 	if (c->state == STATE_HTTP2 || c->state == STATE_TAKEN_OVER)
@@ -401,11 +334,10 @@ static void send_step(struct api_conn *c)
 	if (c->http != NULL)
 		channel_poll(c->http, !has_unsent(c));
 	if (c->state == STATE_FINISHING && !has_unsent(c))
-		close_conn(c);
+		api_conn_close(c);
 }
 
-/* Tell a client of HTTP/2 that the connection ends, if its socket has room for that. */
-static void close_politely(struct api_conn *c)
+void api_conn_close_politely(struct api_conn *c)
 {
 	if (c->state == STATE_HTTP2) {
 		http2_say_goodbye(c->http2);
@@ -413,71 +345,10 @@ static void close_politely(struct api_conn *c)
 	}
 	if (c->state == STATE_HTTP2)
 		send_produced(c);
-	close_conn(c);
+	api_conn_close(c);
 }
 
-void api_conn_check_at(struct api_conn *c, uint64_t ms)
-{
-	c->all->sweep_ms = MIN(c->all->sweep_ms, MAX(ms, c->all->swept_ms + SWEEP_MIN_MS));
-}
-
-static bool has_timed_out(const struct api_conn *c, uint64_t now_ms)
-{
-	bool is_idle = c->answered && !c->input_ended;
-
-	/* Clients of gRPC keep idle connections for days. TCP notices if their host is gone. */
-	if (c->state == STATE_TAKEN_OVER || c->state == STATE_HTTP2)
-		return false;
-	return now_ms - c->progress_ms > (is_idle ? API_CONN_IDLE_MS : API_CONN_REQUEST_MS);
-}
-
-static void check_deadlines(struct api_conns *all, uint64_t now_ms)
-{
-	struct api_conn *c, *next;
-
-	all->swept_ms = now_ms;
-	all->sweep_ms = now_ms + SWEEP_MS;
-	HASH_ITER (hh, all->by_id, c, next) {
-		if (has_timed_out(c, now_ms))
-			close_conn(c);
-		else if (c->state == STATE_HTTP2)
-			http2_check_deadlines(c->http2, now_ms);
-	}
-}
-
-void api_conns_receive(struct api_conns *all)
-{
-	uint64_t now_ns, end_ns;
-
-	if (all->by_id == NULL)
-		return;
-	if (all->ready_handshakes != NULL)
-		receive_step(all->ready_handshakes);
-	now_ns = clock_mono_ns();
-	for (end_ns = now_ns + API_SLICE_NS; all->ready != NULL && now_ns < end_ns;
-	     now_ns = clock_mono_ns())
-		receive_step(all->ready);
-	if (now_ns / 1000000 >= all->sweep_ms)
-		check_deadlines(all, now_ns / 1000000);
-}
-
-void api_conns_send(struct api_conns *all)
-{
-	uint64_t now_ns, end_ns;
-
-	if (all->by_id == NULL)
-		return;
-	now_ns = clock_mono_ns();
-	for (end_ns = now_ns + API_SLICE_NS; all->senders != NULL && now_ns < end_ns;
-	     now_ns = clock_mono_ns())
-		send_step(all->senders);
-	if (all->senders != NULL || all->ready != NULL || all->ready_handshakes != NULL)
-		api_wake(all->api, 0);
-	else
-		api_wake(all->api, all->sweep_ms - MIN(all->sweep_ms, now_ns / 1000000));
-}
-
-/* ---- all connections ---- */
+/* ---- the client ---- */
 
 static void evict_conn(void *conn)
 {
@@ -514,50 +385,6 @@ void api_conns_add(struct api_conns *all, int fd)
 	}
 }
 
-/* Close the connection in one of these states that is idle for the longest time. `states` has one
- * bit for each. false: none is idle. */
-static bool close_idlest(struct api_conns *all, unsigned states)
-{
-	struct api_conn *idlest = NULL;
-
-	for (struct api_conn *c = all->by_id; c != NULL; c = c->hh.next)
-		if ((states & 1u << c->state) != 0 && c->queue == NULL && c->pins == 0 &&
-		    (idlest == NULL || c->progress_ms < idlest->progress_ms))
-			idlest = c;
-	if (idlest == NULL || clock_mono_ms() - idlest->progress_ms < EVICT_MS)
-		return false;
-	close_politely(idlest);
-	return true;
-}
-
-static bool has_files_for_another(const struct api_conns *all)
-{
-	unsigned direct = all->count[STATE_TAKEN_OVER] + all->count[STATE_HTTP2];
-
-	return direct + HTTP_FILES * (HASH_COUNT(all->by_id) - direct + 1) <=
-	       all->api->opts.files_max;
-}
-
-bool api_conns_make_room(struct api_conns *all)
-{
-	if (all->count[STATE_HANDSHAKE] >= HANDSHAKES_MAX)
-		return close_idlest(all, 1u << STATE_HANDSHAKE);
-	while (!has_files_for_another(all))
-		if (!close_idlest(all, 1u << STATE_HANDSHAKE) &&
-		    !close_idlest(all, 1u << STATE_FINISHING) &&
-		    !close_idlest(all, 1u << STATE_OPENING | 1u << STATE_HTTP | 1u << STATE_HTTP2))
-			return false;
-	return true;
-}
-
-struct api_conn *api_conns_find(struct api_conns *all, uint64_t id)
-{
-	struct api_conn *c;
-
-	HASH_FIND(hh, all->by_id, &id, sizeof(id), c);
-	return c != NULL && c->state == STATE_HTTP ? c : NULL;
-}
-
 const struct api_rights *api_conn_rights(const struct api_conn *c)
 {
 	return &c->rights;
@@ -573,30 +400,4 @@ void api_conn_log_refusal(struct api_conn *c, const char *why)
 		return;
 	cert_name_describe(who, name);
 	log_info("etcd's API: refused a request of %s: %s", name, why);
-}
-
-void api_conns_close_revoked(struct api_conns *all, const char *key)
-{
-	struct api_conn *c, *next;
-
-	HASH_ITER (hh, all->by_id, c, next)
-		if (c->tls != NULL && strcmp(tls_stream_peer_key(c->tls), key) == 0)
-			close_conn(c);
-}
-
-struct api_conns *api_conns_new(struct api *a)
-{
-	return mem_dup(&(struct api_conns){.api = a}, sizeof(struct api_conns));
-}
-
-void api_conns_free(struct api_conns *all)
-{
-	struct api_conn *c, *next;
-
-	HASH_ITER (hh, all->by_id, c, next)
-		close_politely(c);
-	buf_free(&all->received);
-	buf_free(&all->decrypted);
-	buf_free(&all->produced);
-	free(all);
 }

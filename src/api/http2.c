@@ -27,6 +27,8 @@
 #define RESETS_PER_SECOND CONN_STREAMS_MAX
 #define RETRY_MS          10u
 
+#define DEADLINE_TEXT "context deadline exceeded" /* as in etcd */
+
 struct stream {
 	struct exchange x; /* must be first */
 	struct http2 *h;
@@ -162,7 +164,9 @@ static void begin_grpc(struct stream *s, const struct http2_head *head)
 	if (head->has_bad_timeout)
 		exchange_refuse(&s->x, API_INTERNAL,
 		                "raftfs: the header grpc-timeout is malformed");
-	if (head->has_timeout) {
+	if (head->has_timeout && head->timeout_ms == 0) {
+		exchange_refuse(&s->x, API_DEADLINE, DEADLINE_TEXT);
+	} else if (head->has_timeout) {
 		s->deadline_ms = s->h->now_ms + head->timeout_ms + 1;
 		api_conn_check_at(s->h->conn, s->deadline_ms);
 	}
@@ -171,14 +175,18 @@ static void begin_grpc(struct stream *s, const struct http2_head *head)
 static void begin_request(struct http2 *h, int32_t id)
 {
 	const struct http2_head *head = &h->head;
-	struct stream *s = new_stream(h, id);
+	struct stream *s;
 
+	if (h->all->n_streams >= NODE_STREAMS_MAX && h->n_streams >= CONN_STREAMS_FREE) {
+		(void)nghttp2_submit_rst_stream(h->session, NGHTTP2_FLAG_NONE, id,
+		                                NGHTTP2_REFUSED_STREAM);
+		return;
+	}
+	s = new_stream(h, id);
 	s->omits_body = strcmp(head->verb, "HEAD") == 0;
 	if (head->is_grpc)
 		begin_grpc(s, head);
 	exchange_check_body(&s->x, head->has_origin, head->is_grpc ? 0 : head->content_length);
-	if (h->all->n_streams > NODE_STREAMS_MAX && h->n_streams > CONN_STREAMS_FREE)
-		exchange_refuse_as_overload(&s->x);
 	if (head->is_grpc)
 		exchange_begin(&s->x, h->conn, head->verb, head->path);
 	else
@@ -259,25 +267,33 @@ static int on_stream_closed(nghttp2_session *session, int32_t id, uint32_t code,
 	return 0;
 }
 
-bool http2_wants_input(const struct http2 *h)
+static size_t count_queued_frames(const struct http2 *h)
 {
-	return !h->has_failed &&
-	       nghttp2_session_get_outbound_queue_size(h->session) <
-	               QUEUED_FRAMES_MAX + 3 * MIN(h->n_streams, CONN_STREAMS_MAX);
+	return nghttp2_session_get_outbound_queue_size(h->session);
 }
 
-void http2_receive(struct http2 *h, const void *p, size_t n)
+bool http2_wants_input(const struct http2 *h)
 {
+	return !h->has_failed && count_queued_frames(h) < QUEUED_FRAMES_MAX + 3 * h->n_streams;
+}
+
+static void give_up(struct http2 *h, uint32_t code)
+{
+	h->has_failed = true;
+	(void)nghttp2_session_terminate_session(h->session, code);
+}
+
+void http2_receive(struct http2 *h, const void *p, size_t n, bool is_blocked)
+{
+	size_t queued = count_queued_frames(h);
 	ssize_t rc;
 
 	h->now_ms = clock_mono_ms();
 	rc = nghttp2_session_mem_recv(h->session, p, n);
-	if (rc >= 0)
-		return;
-	h->has_failed = true;
-	(void)nghttp2_session_terminate_session(h->session, rc == NGHTTP2_ERR_BAD_CLIENT_MAGIC
-	                                                            ? NGHTTP2_PROTOCOL_ERROR
-	                                                            : NGHTTP2_ENHANCE_YOUR_CALM);
+	if (rc == NGHTTP2_ERR_BAD_CLIENT_MAGIC)
+		give_up(h, NGHTTP2_PROTOCOL_ERROR);
+	else if (rc < 0 || (is_blocked && count_queued_frames(h) > queued + QUEUED_FRAMES_MAX))
+		give_up(h, NGHTTP2_ENHANCE_YOUR_CALM);
 }
 
 /* ---- flow control ---- */
@@ -430,7 +446,7 @@ static void check_stream_deadlines(struct stream *s, uint64_t now_ms)
 	else if (x->is_ended && silent_ms > API_CONN_IDLE_MS)
 		exchange_abort(x);
 	else if (is_late)
-		exchange_refuse(x, API_DEADLINE, "context deadline exceeded");
+		exchange_refuse(x, API_DEADLINE, DEADLINE_TEXT);
 	else if (silent_ms > API_CONN_REQUEST_MS && s->prev_waiting != NULL)
 		exchange_refuse_as_overload(x);
 	else if (silent_ms > API_CONN_REQUEST_MS && waits_for_client(x))
@@ -493,6 +509,8 @@ struct http2_server *http2_server_new(struct api *a)
 	all->api = a;
 	all->callbacks = callbacks;
 	rfs_check(nghttp2_option_new(&all->option) == 0);
+	/* etcd's clients put URLs and paths of sockets into :authority, which nghttp2 would refuse. */
+	nghttp2_option_set_no_http_messaging(all->option, 1);
 	nghttp2_option_set_no_auto_window_update(all->option, 1);
 	nghttp2_option_set_no_closed_streams(all->option, 1);
 	nghttp2_option_set_stream_reset_rate_limit(all->option, RESETS_BURST, RESETS_PER_SECOND);

@@ -22,7 +22,8 @@ void http2_free(struct http2 *h); /* closes its exchanges; `h` may be NULL */
 
 /* false: so many frames wait to be sent that no further input should be processed. */
 bool http2_wants_input(const struct http2 *h);
-void http2_receive(struct http2 *h, const void *p, size_t n);
+/* `is_blocked`: earlier output is not sent yet. Then the input may cause only few further frames. */
+void http2_receive(struct http2 *h, const void *p, size_t n, bool is_blocked);
 /* Append frames to `out` until it has at least `bytes`. With 0 bytes, only close the exchanges that
  * are over. Returns false if the connection must end after these frames. */
 bool http2_send(struct http2 *h, struct buf *out, size_t bytes);

@@ -13,15 +13,15 @@
 
 static void copy_if_it_fits(char *to, size_t size, const char *value, size_t len)
 {
-	if (len < size)
-		memcpy(to, value, len);
+	len = len < size ? len : 0;
+	memcpy(to, value, len);
+	to[len] = '\0';
 }
 
-bool http2_head_add(struct http2_head *head, const char *name, size_t name_len, const char *value,
-                    size_t value_len)
+static void read_header(struct http2_head *head, const char *name, const char *value)
 {
 	if (strcmp(name, ":method") == 0) {
-		copy_if_it_fits(head->verb, sizeof(head->verb), value, value_len);
+		copy_if_it_fits(head->verb, sizeof(head->verb), value, strlen(value));
 	} else if (strcmp(name, ":path") == 0) {
 		copy_if_it_fits(head->path, sizeof(head->path), value, strcspn(value, "?"));
 	} else if (strcmp(name, "content-type") == 0) {
@@ -34,8 +34,15 @@ bool http2_head_add(struct http2_head *head, const char *name, size_t name_len, 
 	} else if (strcmp(name, "origin") == 0) {
 		head->has_origin = true;
 	} else if (strcmp(name, "content-length") == 0) {
-		(void)text_to_number(value, &head->content_length); /* nghttp2 has checked it */
+		(void)text_to_number(value, &head->content_length);
 	}
+}
+
+bool http2_head_add(struct http2_head *head, const char *name, size_t name_len, const char *value,
+                    size_t value_len)
+{
+	if (strlen(name) == name_len && strlen(value) == value_len)
+		read_header(head, name, value);
 	head->bytes += name_len + value_len + FIELD_OVERHEAD_BYTES;
 	return head->bytes <= HTTP2_HEAD_BYTES_MAX;
 }

@@ -16,7 +16,7 @@ struct http2_head {
 	size_t bytes;
 };
 
-/* Both strings end with a NUL. Returns false if all headers together are too large. */
+/* Both strings end with a NUL; a header with another NUL is ignored. Returns false if all headers together are too large. */
 bool http2_head_add(struct http2_head *head, const char *name, size_t name_len, const char *value,
                     size_t value_len);
 

@@ -8,6 +8,7 @@
 #include <string.h>
 #include "../support/any_op.h"
 #include "../support/apply_any.h"
+#include "../support/echo_api.h"
 #include "../support/node_any.h"
 #include "../support/rng.h"
 
@@ -50,6 +51,12 @@ static void replay_all(const char *corpus, void (*run)(const uint8_t *data, size
 START_TEST(test_entries_that_once_failed_give_equal_stores)
 {
 	replay_all("tests/fuzz/corpus/fuzz_apply", apply_any);
+}
+END_TEST
+
+START_TEST(test_connections_of_the_api_leave_nothing_behind)
+{
+	replay_all("tests/fuzz/corpus/fuzz_api_conn", echo_api_run_bytes);
 }
 END_TEST
 
@@ -120,6 +127,7 @@ int main(void)
 	int failed;
 
 	tcase_add_test(t, test_entries_that_once_failed_give_equal_stores);
+	tcase_add_test(t, test_connections_of_the_api_leave_nothing_behind);
 	tcase_add_test(t, test_frames_that_once_stopped_a_node_no_longer_do);
 	tcase_add_test(t, test_a_request_that_is_too_long_is_refused_and_others_go_on);
 	tcase_add_test(t, test_random_entries_give_equal_stores);

@@ -1,0 +1,35 @@
+/* The transports of etcd's API on socket pairs, with simple methods and without a node.
+ *
+ *   /echo      a stream that sends each message back
+ *   /once      sends the first message back, and ends
+ *   /size/N    answers with N bytes, which the transport pulls
+ *   /hold      a stream that receives nothing
+ *   /leader    answers "yes" if the client has sent "hasleader: true", or else "no"
+ *   any other  fails with code 7, the text ECHO_API_ERROR and the detail "why" */
+#ifndef RFS_TESTS_ECHO_API_H
+#define RFS_TESTS_ECHO_API_H
+
+#include "../../src/api/api_priv.h"
+
+#define ECHO_API_ERROR " 100% \xc3\xa4\n"
+
+struct echo_api {
+	struct api api; /* must be first */
+	uv_loop_t loop;
+	struct echo *ready;
+	unsigned n_begun, n_open; /* exchanges with a handler */
+};
+
+struct echo_api *echo_api_new(unsigned files_max);
+/* Closes all connections. Aborts if an exchange or any counted memory is left. */
+void echo_api_free(struct echo_api *e);
+/* Returns the client's end of a new connection, which does not block; -1: there is no room. */
+int echo_api_connect(struct echo_api *e);
+/* One turn of the loop, without waiting. Returns whether more work is due at once. */
+bool echo_api_turn(struct echo_api *e);
+
+/* Send arbitrary bytes on one connection. The first byte chooses how they are split, and whether the
+ * client reads. Aborts if something is left afterwards. */
+void echo_api_run_bytes(const uint8_t *data, size_t size);
+
+#endif
