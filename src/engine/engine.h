@@ -92,6 +92,9 @@ struct engine_vtable {
 	/* A snapshot shows the database as it is now, however it changes later. */
 	struct engine_snapshot *(*snapshot_open)(struct store_engine *e);
 	void (*snapshot_close)(struct engine_snapshot *v);
+	/* Like get(). *value is borrowed until the next call. Thread: any, one at a time. */
+	int (*snapshot_get)(struct engine_snapshot *v, struct engine_bytes key,
+	                    struct engine_bytes *value, struct rfs_err *err);
 
 	/* Read the records from the key `from` up to, but not including, the key `end` (empty: to
 	 * the last key). `from` is borrowed until the first cursor_next() has returned, and `end`

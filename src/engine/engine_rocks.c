@@ -63,6 +63,8 @@ struct engine_rocks {
 struct engine_snapshot {
 	struct engine_rocks *r;
 	const rocksdb_snapshot_t *snapshot;
+	rocksdb_readoptions_t *read;
+	rocksdb_pinnableslice_t *pinned; /* the value that the last rocks_snapshot_get() returned */
 };
 
 struct engine_cursor {
@@ -110,27 +112,36 @@ static int take_error(const struct engine_rocks *r, char *text, struct rfs_err *
 
 /* ---- reading ---- */
 
-static void unpin(struct engine_rocks *r)
+static void unpin(rocksdb_pinnableslice_t **pinned)
 {
-	if (r->pinned != NULL)
-		rocksdb_pinnableslice_destroy(r->pinned);
-	r->pinned = NULL;
+	if (*pinned != NULL)
+		rocksdb_pinnableslice_destroy(*pinned);
+	*pinned = NULL;
+}
+
+/* Replaces *pinned by the memory of the value. */
+static int get_pinned(const struct engine_rocks *r, const rocksdb_readoptions_t *read,
+                      rocksdb_pinnableslice_t **pinned, struct engine_bytes key,
+                      struct engine_bytes *value, struct rfs_err *err)
+{
+	char *text = NULL;
+
+	unpin(pinned);
+	*pinned = rocksdb_get_pinned(r->db, read, (const char *)key.p, key.len, &text);
+	if (text != NULL)
+		return take_error(r, text, err);
+	if (*pinned == NULL)
+		return 0;
+	value->p = (const uint8_t *)rocksdb_pinnableslice_value(*pinned, &value->len);
+	return 1;
 }
 
 static int rocks_get(struct store_engine *e, struct engine_bytes key, struct engine_bytes *value,
                      struct rfs_err *err)
 {
 	struct engine_rocks *r = rocks_of(e);
-	char *text = NULL;
 
-	unpin(r);
-	r->pinned = rocksdb_get_pinned(r->db, r->read, (const char *)key.p, key.len, &text);
-	if (text != NULL)
-		return take_error(r, text, err);
-	if (r->pinned == NULL)
-		return 0;
-	value->p = (const uint8_t *)rocksdb_pinnableslice_value(r->pinned, &value->len);
-	return 1;
+	return get_pinned(r, r->read, &r->pinned, key, value, err);
 }
 
 static void rocks_set_cache_bytes(struct store_engine *e, size_t bytes)
@@ -275,13 +286,23 @@ static struct engine_snapshot *rocks_snapshot_open(struct store_engine *e)
 
 	v->r = rocks_of(e);
 	v->snapshot = rocksdb_create_snapshot(v->r->db);
+	v->read = rocksdb_readoptions_create();
+	rocksdb_readoptions_set_snapshot(v->read, v->snapshot);
 	return v;
 }
 
 static void rocks_snapshot_close(struct engine_snapshot *v)
 {
+	unpin(&v->pinned);
+	rocksdb_readoptions_destroy(v->read);
 	rocksdb_release_snapshot(v->r->db, v->snapshot);
 	free(v);
+}
+
+static int rocks_snapshot_get(struct engine_snapshot *v, struct engine_bytes key,
+                              struct engine_bytes *value, struct rfs_err *err)
+{
+	return get_pinned(v->r, v->read, &v->pinned, key, value, err);
 }
 
 static struct engine_cursor *rocks_cursor_open(struct store_engine *e,
@@ -351,7 +372,7 @@ static void rocks_cursor_close(struct engine_cursor *c)
 
 static void free_all(struct engine_rocks *r)
 {
-	unpin(r);
+	unpin(&r->pinned);
 	if (r->db != NULL)
 		rocksdb_close(r->db);
 	rocksdb_readoptions_destroy(r->read);
@@ -377,6 +398,7 @@ static const struct engine_vtable rocks_vtable = {
         .scrub = rocks_scrub,
         .snapshot_open = rocks_snapshot_open,
         .snapshot_close = rocks_snapshot_close,
+        .snapshot_get = rocks_snapshot_get,
         .cursor_open = rocks_cursor_open,
         .cursor_next = rocks_cursor_next,
         .cursor_passed = rocks_cursor_passed,

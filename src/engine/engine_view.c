@@ -2,15 +2,12 @@
 #include "engine.h"
 
 #include <stdlib.h>
-#include "../base/buf.h"
 #include "../base/mem.h"
 
 struct view_engine {
 	struct store_engine base;
 	struct engine_vtable vt;
 	struct engine_view view;
-	struct engine_cursor *last_get; /* holds the value that view_get() has returned */
-	struct buf end;                 /* of this cursor */
 };
 
 static struct engine_cursor *view_cursor_open(struct store_engine *e,
@@ -34,14 +31,7 @@ static int view_get(struct store_engine *e, struct engine_bytes key, struct engi
 		*value = engine_record_value(r);
 		return r->exists;
 	}
-	if (v->last_get != NULL)
-		v->vt.cursor_close(v->last_get);
-	buf_clear(&v->end);
-	buf_put(&v->end, key.p, key.len);
-	buf_put_u8(&v->end, 0); /* the next possible key */
-	v->last_get = view_cursor_open(e, NULL, (struct engine_bytes){v->end.data, key.len},
-	                               (struct engine_bytes){v->end.data, v->end.len});
-	return v->vt.cursor_next(v->last_get, &key, value, err);
+	return v->view.e->vt->snapshot_get(v->view.snapshot, key, value, err);
 }
 
 struct store_engine *engine_reader_open(struct store_engine *e)
@@ -63,12 +53,9 @@ void engine_reader_close(struct store_engine *reader)
 {
 	struct view_engine *v = (struct view_engine *)reader;
 
-	if (v->last_get != NULL)
-		v->vt.cursor_close(v->last_get);
 	reader->frozen = (struct engine_layers){0}; /* they belong to the view */
 	engine_drop_memory(reader);
 	engine_view_close(&v->view);
 	layer_free(reader->current);
-	buf_free(&v->end);
 	free(v);
 }

@@ -29,15 +29,21 @@ static struct engine_mem *mem_of(struct store_engine *e)
 	return (struct engine_mem *)e;
 }
 
-static int mem_get(struct store_engine *e, struct engine_bytes key, struct engine_bytes *value,
-                   struct rfs_err *err)
+static int find_value(const struct kvmap *state, struct engine_bytes key,
+                      struct engine_bytes *value)
 {
-	const struct kvmap_entry *found = kvmap_find(&mem_of(e)->state, key);
+	const struct kvmap_entry *found = kvmap_find(state, key);
 
-	(void)err;
 	if (found != NULL)
 		*value = found->value;
 	return found != NULL ? 1 : 0;
+}
+
+static int mem_get(struct store_engine *e, struct engine_bytes key, struct engine_bytes *value,
+                   struct rfs_err *err)
+{
+	(void)err;
+	return find_value(&mem_of(e)->state, key, value);
 }
 
 static int mem_write(struct store_engine *e, const struct engine_layers *layers,
@@ -80,6 +86,13 @@ static void mem_snapshot_close(struct engine_snapshot *v)
 	v->m->snapshots--;
 	kvmap_clear(&v->state);
 	free(v);
+}
+
+static int mem_snapshot_get(struct engine_snapshot *v, struct engine_bytes key,
+                            struct engine_bytes *value, struct rfs_err *err)
+{
+	(void)err;
+	return find_value(&v->state, key, value);
 }
 
 static struct engine_cursor *mem_cursor_open(struct store_engine *e,
@@ -130,6 +143,7 @@ static const struct engine_vtable mem_vtable = {
         .reclaim_stop = mem_reclaim,
         .snapshot_open = mem_snapshot_open,
         .snapshot_close = mem_snapshot_close,
+        .snapshot_get = mem_snapshot_get,
         .cursor_open = mem_cursor_open,
         .cursor_next = mem_cursor_next,
         .cursor_close = mem_cursor_close,
