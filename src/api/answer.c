@@ -10,6 +10,7 @@
 #define PIECE_BYTES 16384u
 /* Bytes of a value that are converted at once. As a multiple of 3, they need no base64 padding. */
 #define VALUE_PART_BYTES (PIECE_BYTES / 4 * 3)
+#define FETCHED_BYTES    (16 * VALUE_PART_BYTES) /* of a deferred value, at once */
 
 /* Keys to insert into the answer's text. */
 struct key_list {
@@ -28,6 +29,16 @@ struct key_list {
 static bool has_slash(const struct etcd_range *range, const struct etcd_key *key)
 {
 	return etcd_range_shows(range, key->path, key->spelling) == ETCD_SLASH;
+}
+
+/* A deferred value gets its length, so that it can be measured like any other value. */
+static bool read_key(struct reader *keys, struct etcd_key *key)
+{
+	if (!etcd_key_next(keys, key))
+		return false;
+	if (key->deferred_ino != 0)
+		key->value = (struct fs_str){NULL, key->deferred_bytes};
+	return true;
 }
 
 /* ---- the text ---- */
@@ -100,7 +111,7 @@ static bool next_key(struct writer *w, struct etcd_key *key)
 	if (w->keys_to_skip == 0)
 		return false;
 	w->keys_to_skip--;
-	w->incomplete |= !etcd_key_next(&w->result, key);
+	w->incomplete |= !read_key(&w->result, key);
 	return !w->incomplete;
 }
 
@@ -206,7 +217,8 @@ bool answer_add_result(struct answer *a, struct reader steps, struct reader resu
 	                   .steps = steps,
 	                   .result = result,
 	                   .revision = revision,
-	                   .is_small = reader_left(&result) <= PIECE_BYTES};
+	                   .is_small =
+	                           reader_left(&result) <= PIECE_BYTES && a->values.get == NULL};
 	const struct etcd_step first = next_step(&w);
 
 	add_step_result(&w, &first);
@@ -229,7 +241,7 @@ static void begin_next_key(struct answer *a)
 {
 	struct key_list *list = a->lists;
 
-	if (list->n_left == 0 || !etcd_key_next(&list->keys, &list->key)) {
+	if (list->n_left == 0 || !read_key(&list->keys, &list->key)) {
 		drop_first_list(a);
 		return;
 	}
@@ -240,14 +252,34 @@ static void begin_next_key(struct answer *a)
 	              has_slash(&list->range, &list->key));
 }
 
+/* The bytes of the current value from list->value_done on. NULL: they are no longer available. */
+static const char *get_value_part(struct answer *a, const struct key_list *list)
+{
+	const struct etcd_key *key = &list->key;
+	const uint32_t done = list->value_done, len = MIN(key->value.len - done, FETCHED_BYTES);
+
+	if (key->deferred_ino == 0)
+		return key->value.p + done;
+	if (done % FETCHED_BYTES == 0) {
+		buf_clear(&a->fetched);
+		if (!a->values.get(a->values.ctx, key->deferred_ino, done, len, &a->fetched) ||
+		    a->fetched.len != len)
+			return NULL;
+	}
+	return (const char *)a->fetched.data + done % FETCHED_BYTES;
+}
+
 static void convert_value_part(struct answer *a)
 {
 	struct key_list *list = a->lists;
 	const struct fs_str value = list->key.value;
 	const uint32_t n = MIN(value.len - list->value_done, VALUE_PART_BYTES);
+	const struct fs_str part = {n > 0 ? get_value_part(a, list) : "", n};
 
-	if (n > 0)
-		emit_value_part(&a->piece, (struct fs_str){value.p + list->value_done, n});
+	a->is_broken = part.p == NULL;
+	if (a->is_broken)
+		return;
+	emit_value_part(&a->piece, part);
 	list->value_done += n;
 	if (list->value_done == value.len) {
 		emit_key_tail(&a->piece, &list->key);
@@ -274,7 +306,7 @@ static bool is_converted(const struct answer *a)
 static void fill_piece(struct answer *a)
 {
 	a->piece.format = a->text.format;
-	while (a->piece.bytes.len < PIECE_BYTES && !is_converted(a)) {
+	while (a->piece.bytes.len < PIECE_BYTES && !is_converted(a) && !a->is_broken) {
 		if (a->lists != NULL && a->lists->has_begun)
 			convert_value_part(a);
 		else
@@ -314,5 +346,6 @@ void answer_free(struct answer *a)
 		drop_first_list(a);
 	buf_free(&a->text.bytes);
 	buf_free(&a->piece.bytes);
+	buf_free(&a->fetched);
 	*a = (struct answer){.text.format = a->text.format};
 }

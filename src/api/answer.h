@@ -8,14 +8,24 @@
 
 #define ANSWER_UNKNOWN_BYTES UINT64_MAX
 
+/* Where the deferred values of a result (struct etcd_key) come from. */
+struct answer_values {
+	/* Append `len` bytes of a value to `out`. false: the value is no longer available. */
+	bool (*get)(void *ctx, uint64_t ino, uint64_t offset, uint64_t len, struct buf *out);
+	void *ctx;
+};
+
 struct answer {
 	struct emitter text;
+	struct answer_values values; /* only for a result that has deferred values */
+	bool is_broken;              /* answer_read() has ended early, because a value is missing */
 
 	/* private */
 	struct key_list *lists; /* lists of keys that are not fully converted yet */
 	uint64_t lists_bytes;   /* the size of all lists in protobuf */
 	size_t text_done;       /* bytes of `text` that are already copied to `piece` */
 	struct emitter piece;   /* bytes that wait for answer_read() */
+	struct buf fetched;     /* the current part of a deferred value */
 };
 
 /* Append the fields that describe the `result` of the request `steps`, without the header. Borrows

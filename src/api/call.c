@@ -1,7 +1,8 @@
 /* Runs calls, and executes their operations.
  *
  * The size of a read's result is not known in advance. So each read first runs with a small limit.
- * The reads that exceed it run again, one at a time, and only while the budget has room. */
+ * The reads that exceed it run again, one at a time, and only while the budget has room. The
+ * result of such a read lacks most values: the answer gets them from the replica while it is sent. */
 #include "call.h"
 
 #include <errno.h>
@@ -16,6 +17,8 @@
 
 #define RETRY_MS          20u
 #define SMALL_READ_BYTES  (256u << 10)
+#define LARGE_READ_MS     60000u /* a large read may take this long, and wait this long for others */
+#define READER_BYTES      (2u << 20) /* what the budget counts for the reader of deferred values */
 #define ANSWERS_BYTES_MAX (128u << 20) /* all answers together */
 /* After this time without a leader, streams end if their clients have asked for that. */
 #define NO_LEADER_MS 3000u
@@ -72,7 +75,23 @@ static void make_runnable(struct call *c)
 static void count_memory(struct call *c)
 {
 	budget_set(&c->api->answers, &c->memory,
-	           c->steps.len + c->result_bytes.len + c->answer.text.bytes.len);
+	           c->steps.len + c->result_bytes.len + c->answer.text.bytes.len +
+	                   (c->answer.values.get != NULL ? READER_BYTES : 0));
+}
+
+static bool get_deferred_value(void *call, uint64_t ino, uint64_t offset, uint64_t len,
+                               struct buf *out)
+{
+	const struct call *c = call;
+
+	return replica_get_value(c->api->calls->replica, c->id, ino, offset, len, out);
+}
+
+static void release_deferred_values(struct call *c)
+{
+	if (c->answer.values.get != NULL)
+		replica_release_values(c->api->calls->replica, c->id);
+	c->answer.values.get = NULL;
 }
 
 static void set_result(struct call *c, const struct fs_result *result)
@@ -184,6 +203,7 @@ static void send_to_leader(struct call *c, const struct fs_op *op, call_fn next)
 		return;
 	if (all->leader == NULL)
 		all->leader = new_leader_client(c->api);
+	release_deferred_values(c);
 	set_state(c, CALL_AT_LEADER);
 	c->then = next;
 	c->at_leader = client_submit(all->leader, op, c->timeout_ms, on_leader_result, c);
@@ -197,6 +217,17 @@ void call_leader(struct call *c, const struct fs_op *op, call_fn next)
 		api_error_deny(&c->error,
 		               "the certificate has the role 'reader', which allows no changes");
 	send_to_leader(c, op, next);
+}
+
+void call_take_kept_result(struct call *c)
+{
+	buf_free(&c->result_bytes);
+	if (!replica_take_result(c->api->opts.replica, c->result.index, &c->result_bytes))
+		return;
+	c->result.data = c->result_bytes.data;
+	c->result.data_len = (uint32_t)c->result_bytes.len;
+	count_memory(c);
+	budget_enforce(&c->api->answers, ANSWERS_BYTES_MAX);
 }
 
 void call_new_revision(struct call *c, call_fn next)
@@ -219,6 +250,7 @@ void call_read(struct call *c, call_fn next)
 		return;
 	if (c->steps.len == 0)
 		etcd_step_put(&c->steps, &(struct etcd_step){.kind = ETCD_TXN});
+	release_deferred_values(c);
 	set_state(c, CALL_MUST_READ);
 	c->then = next;
 	c->deadline_ms = clock_mono_ms() + c->timeout_ms;
@@ -248,14 +280,15 @@ static void send_read(struct calls *all, struct call *c)
 	        .op.flags = call_dialect(c) != ETCD_PATHS ? FS_F_ANY_KEY : 0,
 	        .op.etcd = {.steps = c->steps.data,
 	                    .steps_len = (uint32_t)c->steps.len,
-	                    .bytes_max = c->is_large ? ETCD_READ_BYTES_MAX : SMALL_READ_BYTES},
+	                    .bytes_max =
+	                            c->is_large ? ETCD_LARGE_RESULT_BYTES_MAX : SMALL_READ_BYTES},
 	};
 
 	if (all->replica == NULL)
 		all->replica = replica_add_client(r, all->api, FS_RIGHT_NODE, 0, "etcd's API");
 	if (c->is_large) {
 		all->large_read_id = request.id;
-		all->large_read_deadline_ms = clock_mono_ms() + CALL_TIMEOUT_MS;
+		all->large_read_deadline_ms = clock_mono_ms() + LARGE_READ_MS;
 	}
 	c->id = request.id;
 	set_state(c, CALL_READING);
@@ -268,7 +301,8 @@ static void send_read(struct calls *all, struct call *c)
 
 void calls_take_reply(struct calls *all, const struct wire_reply *reply)
 {
-	int err = reply->result.err;
+	const int err = reply->result.err;
+	const bool has_deferred_values = err == 0 && reply->result.value > 0;
 	struct call *c;
 
 	if (reply->id == all->large_read_id) {
@@ -277,12 +311,18 @@ void calls_take_reply(struct calls *all, const struct wire_reply *reply)
 		api_wake(all->api, 0);
 	}
 	HASH_FIND(hh, all->reading, &reply->id, sizeof(reply->id), c);
-	if (c == NULL)
+	if (c == NULL) {
+		if (has_deferred_values)
+			replica_release_values(all->replica, reply->id);
 		return;
+	}
+	if (has_deferred_values)
+		c->answer.values = (struct answer_values){get_deferred_value, c};
 	if (err == RFS_ENOTLEADER || err == RFS_EBUSYLIMIT) {
 		set_state(c, CALL_MUST_READ);
 	} else if (err == -EMSGSIZE && !c->is_large) {
 		c->is_large = true;
+		c->deadline_ms = clock_mono_ms() + LARGE_READ_MS;
 		set_state(c, CALL_MUST_READ);
 		move_to_queue(c, &all->ready);
 		api_wake(all->api, 0);
@@ -304,6 +344,8 @@ static size_t read_answer(void *call, char *out, size_t bytes_max)
 	struct call *c = call;
 	const size_t n = answer_read(&c->answer, out, bytes_max);
 
+	if (c->answer.is_broken)
+		exchange_abort(c->exchange);
 	count_memory(c);
 	return n;
 }
@@ -311,6 +353,7 @@ static size_t read_answer(void *call, char *out, size_t bytes_max)
 static void free_answer(struct call *c)
 {
 	budget_set(&c->api->answers, &c->memory, 0);
+	release_deferred_values(c);
 	answer_free(&c->answer);
 	buf_free(&c->steps);
 	buf_free(&c->result_bytes);

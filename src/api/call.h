@@ -87,6 +87,9 @@ bool call_check_result(struct call *c);
 /* Set c->error, which names `what`, unless the client is an admin or a node. Returns whether the
  * call has no error. */
 bool call_check_admin(struct call *c, const char *what);
+/* If the leader's reply to a change has no data, get the data from this node, if it has it.
+ * See replica_take_result(). */
+void call_take_kept_result(struct call *c);
 /* Begin the answer, and write its header. End it with emit_end_answer(). */
 struct emitter *call_begin_answer(struct call *c, raft_index revision);
 

@@ -6,6 +6,7 @@
 #include "watch.h"
 
 #define EMPTY_CHANGE_TIMEOUT_MS 1000u
+#define APPLY_POLL_MS           20u
 
 static void answer_result(struct call *c)
 {
@@ -18,18 +19,43 @@ static void answer_result(struct call *c)
 	                       reader_of(r->data, r->data_len), r->index))
 		api_error_set(&c->error, API_UNKNOWN,
 		              "raftfs: the request was executed at revision %llu, but its large "
-		              "answer was lost together with the connection to the leader",
+		              "answer was lost; the request must not be repeated",
 		              ull(r->index));
 	emit_end_answer(&c->answer.text);
 }
 
-static void send_change(struct call *c, call_fn next)
+static void send_change(struct call *c, bool is_large, call_fn next)
 {
 	struct fs_op op = {FS_OP_ETCD_CHANGE, .etcd = {c->steps.data, (uint32_t)c->steps.len}};
 
+	op.etcd.is_large = is_large;
 	op.flags = call_dialect(c) != ETCD_PATHS ? FS_F_ANY_KEY : 0;
 	new_keys_set_modes(&op, c->api->opts.config, c->format == API_PROTOBUF);
 	call_leader(c, &op, next);
+}
+
+/* The leader's reply lacks a large result. This node computes the result when it applies the change. */
+static void answer_change(struct call *c)
+{
+	const bool lacks_data = c->result.err == 0 && c->result.data_len == 0;
+
+	if (lacks_data && api_applied(c->api) < c->result.index && c->timeout_ms > APPLY_POLL_MS) {
+		c->timeout_ms -= APPLY_POLL_MS;
+		call_wait(c, APPLY_POLL_MS, answer_change);
+		return;
+	}
+	if (lacks_data)
+		call_take_kept_result(c);
+	answer_result(c);
+}
+
+/* A change whose result is too large has changed nothing. */
+static void answer_or_repeat_change(struct call *c)
+{
+	if (c->result.err == -EMSGSIZE && store_version(api_store(c->api)) >= FS_VERSION_0_2)
+		send_change(c, true, answer_change);
+	else
+		answer_change(c);
 }
 
 static void read_again(struct call *c)
@@ -60,34 +86,34 @@ static void answer_range(struct call *c)
 	call_new_revision(c, read_again);
 }
 
-static void execute_request(struct call *c, enum etcd_step_kind kind, call_fn next)
+static void execute_request(struct call *c, enum etcd_step_kind kind)
 {
 	enum kv_access access = kv_request_parse(&c->body, kind, call_dialect(c), &c->steps);
 
 	if (access == KV_CHANGE) {
-		send_change(c, next);
+		send_change(c, false, answer_or_repeat_change);
 	} else {
 		c->serializable = access == KV_SERIALIZABLE;
-		call_read(c, next);
+		call_read(c, kind == ETCD_RANGE ? answer_range : answer_result);
 	}
 }
 
 void method_range(struct call *c)
 {
-	execute_request(c, ETCD_RANGE, answer_range);
+	execute_request(c, ETCD_RANGE);
 }
 
 void method_put(struct call *c)
 {
-	execute_request(c, ETCD_PUT, answer_result);
+	execute_request(c, ETCD_PUT);
 }
 
 void method_delete_range(struct call *c)
 {
-	execute_request(c, ETCD_DELETE, answer_result);
+	execute_request(c, ETCD_DELETE);
 }
 
 void method_txn(struct call *c)
 {
-	execute_request(c, ETCD_TXN, answer_result);
+	execute_request(c, ETCD_TXN);
 }

@@ -161,6 +161,7 @@ static const struct field result_list[] = {
 static const struct field key_list[] = {
 	[1] = FIELD_STR(path), FIELD_STR(value), FIELD(create_revision), FIELD(mod_revision),
 	[5] = FIELD(version), FIELD(lease), FIELD(spelling),
+	[8] = FIELD(deferred_ino), FIELD(deferred_bytes),
 };
 #undef STRUCT
 /* clang-format on */

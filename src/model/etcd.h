@@ -15,13 +15,16 @@
 #define ETCD_REQUEST_BYTES_MAX (3u << 19)             /* largest size of an encoded request */
 #define ETCD_VALUE_BYTES_MAX   ETCD_REQUEST_BYTES_MAX /* with ETCD_PATHS: FS_WRITE_BYTES_MAX */
 #define ETCD_STEPS_MAX         4096u
-#define ETCD_DEPTH_MAX         128u        /* of nested transactions */
-#define ETCD_RESULT_BYTES_MAX  (6u << 20)  /* largest result in a message */
-#define ETCD_READ_BYTES_MAX    (64u << 20) /* largest result for wire_request.in_process */
-#define ETCD_DELETED_MAX       16384u      /* keys that one request deletes one by one */
-#define ETCD_SEARCHED_MAX      262144u     /* names that a request with changes may search */
-#define ETCD_LEASES_MAX        100000u
-#define ETCD_TTL_S_MAX         9000000000ull
+#define ETCD_DEPTH_MAX         128u       /* of nested transactions */
+#define ETCD_RESULT_BYTES_MAX  (6u << 20) /* largest result in a message */
+/* Largest result that stays within a node: for wire_request.in_process and fs_op.etcd.is_large. */
+#define ETCD_LARGE_RESULT_BYTES_MAX (64u << 20)
+/* Largest result together with its deferred values. A message of gRPC must be below 2 GiB. */
+#define ETCD_ANSWER_BYTES_MAX (2000u << 20)
+#define ETCD_DELETED_MAX      16384u  /* keys that one request deletes one by one */
+#define ETCD_SEARCHED_MAX     262144u /* names that a request with changes may search */
+#define ETCD_LEASES_MAX       100000u
+#define ETCD_TTL_S_MAX        9000000000ull
 /* A key that a mount or `raftctl hold` owns has this number plus the session's id as its lease. */
 #define ETCD_SESSION_LEASES (0x7261ull << 48)
 #define ETCD_SESSION_IDS    (1ull << 40) /* this many ids are reserved for that */
@@ -110,6 +113,10 @@ struct etcd_key {
 	struct fs_str value;
 	uint64_t create_revision, mod_revision, version, lease;
 	enum etcd_spelling spelling; /* as it is stored: pass it to etcd_range_shows() */
+	/* Not 0: the value is deferred. `value` is empty, and the content of this inode must be read from
+	 * the reader that has made the result (store_reader_open()). */
+	uint64_t deferred_ino;
+	uint32_t deferred_bytes;
 };
 
 /* Append an item to a list, or read the next one. false: the list has ended or is bad (r->bad). */

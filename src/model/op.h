@@ -113,9 +113,9 @@ enum fs_op_kind {
 	/* Remove all names of the file `ino` if its time to live has passed. Otherwise -ENOENT. */
 	FS_OP_REMOVE_EXPIRED = 28,
 
-	/* Execute a request of etcd's API (etcd.h) atomically. Returns its result. If
-	 * the client had to repeat the request and the result was too large to store, no bytes are
-	 * returned. On error, returns the number of the failed step, counted from 1:
+	/* Execute a request of etcd's API (etcd.h) atomically. Returns its result. No bytes are
+	 * returned if the result is too large for a message, or if the client had to repeat the request
+	 * and the result was too large to store. On error, returns the number of the failed step, counted from 1:
 	 *   -ESRCH     the lease does not exist        -EMFILE  it already has FS_OWNED_MAX keys
 	 *   -ESTALE    the revision is in the past     -ERANGE  the revision is in the future
 	 *   -EMSGSIZE  the result is too large         -E2BIG   too many keys to search or delete
@@ -520,6 +520,8 @@ struct fs_op {
 		uint32_t uid, gid;  /* of new files */
 		uint32_t mode;      /* of new files; 0: 0644. Directories add x to each r. */
 		uint32_t bytes_max; /* ETCD_READ: largest result; 0: ETCD_RESULT_BYTES_MAX */
+		uint32_t
+		        is_large; /* ETCD_CHANGE; not 0: allow a result of ETCD_LARGE_RESULT_BYTES_MAX */
 	} etcd;
 	struct {                /* for ETCD_GRANT ETCD_REVOKE ETCD_LEASE ETCD_KEEP_ALIVE */
 		uint64_t id;    /* not 0 */

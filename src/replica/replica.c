@@ -352,6 +352,7 @@ void replica_free(struct replica *r, struct store **store)
 	sessions_free(r->sessions);
 	free(r->reads);
 	free(r->long_reads);
+	kept_results_expire(&r->kept_results, UINT64_MAX);
 	changes_free(r->changes);
 	grants_free(r->grants);
 	gate_free(r->gate);

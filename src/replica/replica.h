@@ -201,6 +201,18 @@ int replica_receive_request(struct replica_client *c, const struct wire_message 
  * reading from the client. */
 unsigned replica_unanswered(const struct replica_client *c);
 
+/* ---- large results, for a client in this process ---- */
+
+/* If the result of a read has deferred values (struct etcd_key), the replica keeps them available
+ * until replica_release_values(). Append a part of one to `out`. false: the replica had to release
+ * them, because the client took too long, or the node stops or installs a snapshot. */
+bool replica_get_value(struct replica_client *c, uint64_t request, uint64_t ino, uint64_t offset,
+                       uint64_t len, struct buf *out);
+void replica_release_values(struct replica_client *c, uint64_t request);
+/* If the reply to an FS_OP_ETCD_CHANGE has no data, get the data here, soon after this node has applied
+ * the entry `index`. Moves the data to `out`, which must be empty. false: the node does not have it. */
+bool replica_take_result(struct replica *r, raft_index index, struct buf *out);
+
 /* The request of a host to join or to leave, and what the shell has found out about it. */
 struct replica_enrollment {
 	const struct wire_enrollment *ask;

@@ -12,6 +12,7 @@
 #include "digests.h"
 #include "events.h"
 #include "incarnations.h"
+#include "kept_results.h"
 #include "lingering.h"
 #include "lock_waits.h"
 #include "members.h"
@@ -59,6 +60,7 @@ struct replica {
 	struct roster_requests *roster_requests;
 	struct mount_table *mounts;
 	struct digests digests;
+	struct kept_results kept_results;
 
 	struct store_opts store_opts;
 	struct replica_opts opts; /* `dir` is not valid */

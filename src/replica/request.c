@@ -136,6 +136,23 @@ void replica_lost_client(struct replica_client *c)
 	client_lost(c);
 }
 
+bool replica_get_value(struct replica_client *c, uint64_t request, uint64_t ino, uint64_t offset,
+                       uint64_t len, struct buf *out)
+{
+	return long_reads_get_value(client_replica(c)->long_reads, c, request, ino, offset, len,
+	                            out);
+}
+
+void replica_release_values(struct replica_client *c, uint64_t request)
+{
+	long_reads_release_values(client_replica(c)->long_reads, c, request);
+}
+
+bool replica_take_result(struct replica *r, raft_index index, struct buf *out)
+{
+	return kept_results_take(&r->kept_results, index, out);
+}
+
 /* Whether the request names a session if its operation needs one, and none if it must not. */
 static bool fits_session(const struct wire_request *q)
 {

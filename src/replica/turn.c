@@ -87,6 +87,7 @@ static void work_periodically(struct replica *r)
 	sessions_expire(r->sessions);
 	keepers_check(r->keepers);
 	reads_probe(r->reads);
+	kept_results_expire(&r->kept_results, now);
 	replica_mark_commit(r);
 }
 
@@ -182,6 +183,8 @@ static void answer_client(struct replica *r, const struct raft_entry *e,
 
 	if (!changes_take_request(r->changes, e->pos, cmd->op, &c, &reply))
 		return;
+	if (res->data_len > ETCD_RESULT_BYTES_MAX) /* see kept_results.h */
+		reply.result.data_len = 0;
 	if (res->err == RFS_EWAITING)
 		lock_waits_add(r->lock_waits, c, reply.id, cmd, res);
 	else
@@ -209,6 +212,7 @@ static int apply_entry(struct replica *r, const struct raft_entry *e, const stru
 		trimming_note_applied(r->trimming, cmd->op);
 		sessions_applied(r->sessions, cmd, &res);
 		keepers_note_applied(r->keepers, cmd->op);
+		kept_results_add(&r->kept_results, cmd->op, &res, core_now_ms(r->core));
 	}
 	answer_client(r, e, cmd, &res);
 	return 0;
@@ -264,6 +268,7 @@ static void receive_snapshot(struct replica *r)
 	if (receiver_waits_for_state(r->receiver)) {
 		/* Stop reading the state machine that will be replaced. */
 		snapshots_end_all(r->snapshots);
+		long_reads_close_readers(r->long_reads);
 		backups_end_all(r->backups, RFS_EBUSYLIMIT,
 		                "this node is replacing its data by a snapshot");
 	}

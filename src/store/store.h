@@ -53,6 +53,7 @@ struct store_engine;
 #define STORE_CHUNK_BYTES          16384u
 #define STORE_INLINE_BYTES         4096u /* a file up to this size is stored in its inode's record */
 #define STORE_MEMBERSHIP_BYTES_MAX 65536u
+#define STORE_REPLY_DATA_MAX       65536u /* bytes of data in a stored reply */
 
 /* A change of a file or directory by a command. Events for clients are made from this. */
 struct store_change {
@@ -221,6 +222,12 @@ int store_read(struct store *s, const struct fs_op *op, struct fs_result *res, s
  * owner thread opens a reader after store_commit(), and closes the reader before the store. */
 struct store *store_reader_open(struct store *s);
 void store_reader_close(struct store *reader);
+/* If a reader executes an FS_OP_ETCD_READ whose bytes_max exceeds ETCD_RESULT_BYTES_MAX, it defers
+ * most values (struct etcd_key), and sets res->value to their total size. This function appends a part
+ * of such a value to `out`. Errors: as for store_read(). */
+int store_reader_get_value(struct store *reader, uint64_t ino, uint64_t offset, uint64_t len,
+                           struct buf *out, struct rfs_err *err);
+void store_reader_free_result(struct store *reader); /* if the reader stays open for its values */
 
 /* A checksum of all replicated records, as of `pos`. Equal states have equal digests, whatever the
  * order in which their records were written. Every change updates the digest, so this call costs

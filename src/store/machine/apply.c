@@ -3,6 +3,8 @@
 
 #include "../../base/check.h"
 #include "../inodes/content.h"
+#include "../inodes/file.h"
+#include "../inodes/inode.h"
 #include "../inodes/zones.h"
 #include "../lifetime/linger.h"
 #include "../lifetime/old_chunks.h"
@@ -117,4 +119,20 @@ int store_read_as(struct store *s, struct fs_caller caller, const struct fs_op *
 		res->data_len = (uint32_t)s->out.len;
 	}
 	return 0;
+}
+
+int store_reader_get_value(struct store *reader, uint64_t ino, uint64_t offset, uint64_t len,
+                           struct buf *out, struct rfs_err *err)
+{
+	struct store_inode n;
+
+	if (store_inode_read(reader, ino, STORE_FAILED, &n) == 0)
+		store_file_read(reader, &n, offset, len, out);
+	return store_status(reader) != 0 ? store_give_failure(reader, err) : 0;
+}
+
+void store_reader_free_result(struct store *reader)
+{
+	buf_free(&reader->out);
+	buf_free(&reader->value);
 }

@@ -286,6 +286,7 @@ struct store *store_reader_open(struct store *s)
 
 	reader->e = engine_reader_open(s->e);
 	reader->dir = s->dir != NULL ? mem_strdup(s->dir) : NULL;
+	reader->is_reader = true;
 	reader->m = s->m;
 	reader->opts.version_max = s->opts.version_max;
 	reader->limits = s->limits;

@@ -12,6 +12,10 @@
 #include "../names/dir_paths.h"
 #include "../names/names.h"
 
+/* A result that may defer values contains them until it has this size. Tiny ones are never deferred. */
+#define UNDEFERRED_BYTES (1u << 20)
+#define TINY_VALUE_BYTES 16u
+
 /* Read a key that was found, with at most `bytes_max` bytes of its value. The value is borrowed
  * until the next call. *size is its whole length. -E2BIG: the budget is spent. */
 static int store_found_load(struct store *s, struct store_search *q, const struct store_found *f,
@@ -41,21 +45,46 @@ static int load_key(struct store *s, struct store_request *rq, const struct stor
 	return rc == 0 && with_value && size > room ? -EMSGSIZE : rc;
 }
 
+static int load_or_defer_key(struct store *s, struct store_request *rq, const struct store_found *f,
+                             struct etcd_key *key)
+{
+	uint64_t size;
+	int rc = store_found_load(s, &rq->search, f, 0, key, &size);
+
+	if (rc != 0 || size == 0)
+		return rc;
+	if (size <= TINY_VALUE_BYTES || s->out.len + size <= UNDEFERRED_BYTES)
+		return store_found_load(s, &rq->search, f, size, key, &size);
+	key->deferred_ino = f->ino;
+	key->deferred_bytes = (uint32_t)size;
+	rq->deferred_bytes += size; /* the caller refuses a size that does not fit */
+	return 0;
+}
+
+static bool result_fits(const struct store *s, const struct store_request *rq)
+{
+	return s->out.len <= rq->bytes_max &&
+	       s->out.len + rq->deferred_bytes <= ETCD_ANSWER_BYTES_MAX;
+}
+
 int store_etcd_answer(struct store *s, struct store_request *rq, const struct etcd_result *result,
                       bool with_values)
 {
 	struct etcd_key key;
 
 	etcd_result_put(&s->out, result);
-	for (size_t i = 0; i < result->n_keys && s->out.len <= rq->bytes_max; i++) {
-		int rc = load_key(s, rq, &rq->search.keys.at[i], with_values,
-		                  rq->bytes_max - s->out.len, &key);
+	for (size_t i = 0; i < result->n_keys && result_fits(s, rq); i++) {
+		const struct store_found *f = &rq->search.keys.at[i];
+		int rc =
+		        with_values && rq->defers_values
+		                ? load_or_defer_key(s, rq, f, &key)
+		                : load_key(s, rq, f, with_values, rq->bytes_max - s->out.len, &key);
 
 		if (rc != 0)
 			return rc;
 		etcd_key_put(&s->out, &key);
 	}
-	return s->out.len <= rq->bytes_max ? 0 : -EMSGSIZE;
+	return result_fits(s, rq) ? 0 : -EMSGSIZE;
 }
 
 static int compare_numbers(uint64_t a, uint64_t b)

@@ -8,8 +8,10 @@
 struct store_request {
 	const struct fs_op *op;
 	struct store_search search;
-	uint64_t bytes_max; /* of the result */
-	uint64_t deleted;   /* number of keys deleted so far, except in trees removed whole */
+	uint64_t bytes_max;      /* of the result */
+	uint64_t deleted;        /* number of keys deleted so far, except in trees removed whole */
+	bool defers_values;      /* see struct etcd_key */
+	uint64_t deferred_bytes; /* of all deferred values in the result */
 };
 
 /* Append a result, followed by the first result->n_keys keys of the last search. -EMSGSIZE. */

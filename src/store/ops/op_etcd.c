@@ -155,6 +155,7 @@ static int execute_request(struct store *s, struct store_request rq, struct fs_r
 	if (rc == 0) {
 		res->data = s->out.data;
 		res->data_len = (uint32_t)s->out.len;
+		res->value = p.rq.deferred_bytes;
 	} else {
 		res->value = p.number;
 	}
@@ -165,9 +166,12 @@ static int execute_request(struct store *s, struct store_request rq, struct fs_r
 
 int store_op_etcd_change(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
+	uint32_t bytes_max =
+	        op->etcd.is_large != 0 ? ETCD_LARGE_RESULT_BYTES_MAX : ETCD_RESULT_BYTES_MAX;
+
 	return execute_request(s,
 	                       (struct store_request){op, .search.budget = ETCD_SEARCHED_MAX,
-	                                              .bytes_max = ETCD_RESULT_BYTES_MAX},
+	                                              .bytes_max = bytes_max},
 	                       res);
 }
 
@@ -175,10 +179,12 @@ int store_op_etcd_read(struct store *s, const struct fs_op *op, struct fs_result
 {
 	uint32_t bytes_max = op->etcd.bytes_max != 0 ? op->etcd.bytes_max : ETCD_RESULT_BYTES_MAX;
 
-	if (bytes_max > ETCD_READ_BYTES_MAX)
+	if (bytes_max > ETCD_LARGE_RESULT_BYTES_MAX)
 		return -EINVAL;
-	return execute_request(s,
-	                       (struct store_request){op, .search.budget = s->limits.read_budget,
-	                                              .bytes_max = bytes_max},
-	                       res);
+	return execute_request(
+	        s,
+	        (struct store_request){
+	                op, .search.budget = s->limits.read_budget, .bytes_max = bytes_max,
+	                .defers_values = s->is_reader && bytes_max > ETCD_RESULT_BYTES_MAX},
+	        res);
 }

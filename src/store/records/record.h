@@ -15,9 +15,8 @@
 #include "../../engine/bytes.h"
 #include "../store.h"
 
-#define STORE_FORMAT         3u     /* version of the record format */
-#define STORE_REPLY_DATA_MAX 65536u /* bytes of data in a stored reply */
-#define STORE_QUOTAS_MAX     1024u
+#define STORE_FORMAT     3u /* version of the record format */
+#define STORE_QUOTAS_MAX 1024u
 
 /* The key of a record consists of its kind and two numbers; a record of the past has three. The same struct also holds
  * a prefix that several keys share. */

@@ -33,7 +33,8 @@ struct store_recent {
 
 struct store {
 	struct store_engine *e;
-	char *dir; /* NULL: in memory */
+	char *dir;      /* NULL: in memory */
+	bool is_reader; /* see store_reader_open() */
 	struct store_opts opts;
 	struct store_limits limits;
 

@@ -36,7 +36,7 @@
 #define STORE_SESSION_TIMEOUT_MS_MAX (7ull * 24 * 3600 * 1000)
 /* The budget (struct store_search) of a read of keys, in the store and in a reader. */
 #define STORE_READ_BUDGET   8192u
-#define STORE_READER_BUDGET (4u << 20)
+#define STORE_READER_BUDGET (8u << 20)
 
 /* Copies of the limits STORE_FREED_…, STORE_TREE_… and others. Tests set lower limits. */
 struct store_limits {
