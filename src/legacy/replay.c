@@ -100,7 +100,8 @@ static const char *remove_tree_name(struct store *s, const struct store_walk *w,
 		return bad;
 	if (d.ino != 0 && store_inode_load(s, d.ino, STORE_FAILED, &n) == 0) {
 		store_name_unlink(
-		        s, &n, &(struct store_name){w->key.first, w->key.second, d.since, d.name});
+		        s, &n,
+		        &(struct store_name){w->key.first, w->key.second, d.since, .text = d.name});
 		if (S_ISDIR(n.attr.mode)) {
 			push_dir(dirs, d.ino);
 			store_inode_free(s, &n);

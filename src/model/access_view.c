@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../base/mem.h"
+#include "key_table.h"
 
 struct access_view {
 	const struct access_table *t;
@@ -91,11 +92,15 @@ static enum access_level level_inside(const struct access_view *v, const struct 
 
 enum access_level access_level_of_path(const struct access_view *v, struct fs_str path)
 {
+	char key[FS_NAME_BYTES_MAX];
 	const struct access_dir *dir;
+	struct fs_str name;
 	bool is_exact;
 
 	if (v == NULL)
 		return ACCESS_WRITE;
+	if (key_table_has_path(path, &name))
+		return access_level_of_key(v, etcd_path_of(key_table_key(name, key)));
 	dir = access_find_path(v->t, path, &is_exact);
 	return is_exact ? access_level_of_dir(v, dir) : level_inside(v, dir);
 }
@@ -143,6 +148,8 @@ bool access_sees_name(const struct access_view *v, const struct access_inode *di
 	char path[FS_PATH_BYTES_MAX + 1 + FS_NAME_BYTES_MAX];
 	struct fs_str above;
 
+	if (key_table_is_name(dir->ino, name))
+		return true;
 	if (level >= ACCESS_READ || fs_str_cmp(name, FS_STR("..")) == 0)
 		return level >= ACCESS_STAT;
 	if (level < ACCESS_PASS || fs_name_check(name) != 0)
@@ -157,11 +164,14 @@ bool access_sees_name(const struct access_view *v, const struct access_inode *di
 
 static bool range_meets_dir(const struct etcd_range *range, const struct access_dir *dir)
 {
+	/* A range of JSON means the files that are spelled like its first key. */
+	const struct etcd_range asked = {range->key, range->end,
+	                                 range->dialect == ETCD_EXACT ? ETCD_EXACT : ETCD_PATHS};
 	char prefix[FS_PATH_BYTES_MAX + 1];
 
 	memcpy(prefix, dir->path.p, dir->path.len);
 	prefix[dir->path.len] = '/';
-	return etcd_range_overlaps(range, (struct fs_str){prefix, dir->path.len + 1});
+	return etcd_range_overlaps(&asked, (struct fs_str){prefix, dir->path.len + 1});
 }
 
 enum access_level access_level_of_range(const struct access_view *v, const struct etcd_range *range)

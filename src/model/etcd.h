@@ -41,6 +41,11 @@ enum etcd_spelling {
 	ETCD_NO_KEY,       /* a file that is no key */
 };
 
+static inline bool etcd_is_exact(enum etcd_spelling spelling)
+{
+	return spelling == ETCD_BARE || spelling == ETCD_SLASH;
+}
+
 /* How a request treats keys. The numbers are part of the protocol and of the log. All but the first
  * need FS_F_ANY_KEY in the operation. */
 enum etcd_dialect {

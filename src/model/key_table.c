@@ -3,11 +3,26 @@
 
 #include <string.h>
 #include <xxhash.h>
+#include "op.h"
 
 #define HASH_BYTES   (1 + 2 * sizeof(XXH128_canonical_t)) /* with the '~' */
 #define ESCAPE_BYTES 3u
 
 static const char digits[16] = "0123456789ABCDEF";
+
+bool key_table_is_name(uint64_t dir, struct fs_str name)
+{
+	return dir == FS_ROOT_INO && fs_str_cmp(name, FS_STR(KEY_TABLE_NAME)) == 0;
+}
+
+/* A mount shows its status in place of the name ".raft". */
+bool key_table_allows_file(struct fs_str path)
+{
+	struct fs_str rest = path, first;
+
+	return etcd_spelling_of(path) == ETCD_BARE && fs_path_check(path) == 0 &&
+	       fs_path_next(&rest, &first) && fs_str_cmp(first, FS_STR(".raft")) != 0;
+}
 
 static bool is_plain(uint8_t c, bool is_first)
 {
@@ -58,6 +73,16 @@ struct fs_str key_table_name(struct fs_str path, enum etcd_spelling spelling,
 			len = put_escape(out, len, c);
 	}
 	return (struct fs_str){out, len};
+}
+
+struct fs_str key_table_path(struct fs_str path, enum etcd_spelling spelling,
+                             char out[KEY_TABLE_PATH_BYTES_MAX])
+{
+	const uint32_t len = sizeof(KEY_TABLE_NAME);
+
+	memcpy(out, KEY_TABLE_NAME, len);
+	out[len - 1] = '/';
+	return (struct fs_str){out, len + key_table_name(path, spelling, out + len).len};
 }
 
 struct fs_str key_table_key(struct fs_str name, char out[FS_NAME_BYTES_MAX])

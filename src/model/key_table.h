@@ -7,13 +7,22 @@
 
 /* The table's name in the root directory, and so also its path. No other name has a slash. LOOKUP
  * finds it once the table has had a key, but READDIR does not list it. */
-#define KEY_TABLE_NAME ".raft/keys"
+#define KEY_TABLE_NAME           ".raft/keys"
+#define KEY_TABLE_PATH_BYTES_MAX (sizeof(KEY_TABLE_NAME) + FS_NAME_BYTES_MAX)
+
+bool key_table_is_name(uint64_t dir, struct fs_str name); /* whether this is the table's name */
+
+/* Whether an ordinary file can have the path of a key. */
+bool key_table_allows_file(struct fs_str path);
 
 /* Write the file name of a key to `out`, and return it. The name has %XX for a slash, for a dot in
  * front, and for each byte other than letters, digits and "+,-.:=@_". If that is too long, the name
  * is its beginning, a '~' and a hash of the key. `spelling`: ETCD_BARE or ETCD_SLASH. */
 struct fs_str key_table_name(struct fs_str path, enum etcd_spelling spelling,
                              char out[FS_NAME_BYTES_MAX]);
+/* The same with the table's path in front. */
+struct fs_str key_table_path(struct fs_str path, enum etcd_spelling spelling,
+                             char out[KEY_TABLE_PATH_BYTES_MAX]);
 /* Write the key with this file name to `out`, and return it. For a name with a hash, the result is
  * only the beginning of the key. */
 struct fs_str key_table_key(struct fs_str name, char out[FS_NAME_BYTES_MAX]);

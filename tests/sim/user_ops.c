@@ -137,8 +137,9 @@ static struct etcd_range guess_range(struct sim *s, unsigned user, bool deletes)
 	if (happens(s, deletes ? 750 : 300))
 		return (struct etcd_range){.key = guess_path(s, user, false)};
 	if (happens(s, deletes ? 50 : 400))
-		return (struct etcd_range){
-		        happens(s, 500) ? FS_STR("@") : join_texts(s, dir, "/", ""), {"", 1}};
+		return (struct etcd_range){happens(s, 500) ? FS_STR("@")
+		                                           : join_texts(s, dir, "/", ""),
+		                           .end = {"", 1}};
 	return (struct etcd_range){join_texts(s, dir, "/", ""), .end = join_texts(s, dir, "0", "")};
 }
 

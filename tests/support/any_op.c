@@ -140,7 +140,11 @@ static struct fs_str path_of(uint32_t b)
 	        "b/a/c", "b/c/d", "c/d/e", "c/d/f", "d/a/b/c", "d/a/b", "d/a",   "d/b",
 	        "e",     "/a",    "",      "/",     "a//b",    "..",    "f/f",   "e/e/e/e/e",
 	};
+	static const char *const odd_keys[] = {"a/", "/a/b", "/registry/a/b", ".raft/keys/a",
+	                                       ".raft/keys/%2Fa"};
 
+	if (b < 96 && b % 16 == 13) /* the last one is the table's own path */
+		return fs_str_of(b / 16 < 5 ? odd_keys[b / 16] : ".raft/keys");
 	if (b >= 252)
 		return b % 2 == 0 ? long_name(FS_NAME_BYTES_MAX)
 		                  : (struct fs_str){long_text + 1, FS_PATH_BYTES_MAX + (b & 2) / 2};
@@ -218,7 +222,8 @@ static void put_restore_steps(const struct any_known *st, struct buf *b, struct 
 }
 
 /* Append a step of etcd's API. A transaction is followed by its steps. */
-static void put_etcd_step(struct buf *b, struct any_input *in, bool changes, bool compares)
+static void put_etcd_step(struct buf *b, struct any_input *in, bool changes, bool compares,
+                          enum etcd_dialect dialect)
 {
 	static const enum etcd_step_kind kinds[] = {ETCD_RANGE, ETCD_TXN, ETCD_PUT,    ETCD_PUT,
 	                                            ETCD_PUT,   ETCD_PUT, ETCD_DELETE, ETCD_TXN};
@@ -227,7 +232,7 @@ static void put_etcd_step(struct buf *b, struct any_input *in, bool changes, boo
 	struct engine_bytes value = data_of(what >> 3);
 	const struct etcd_step step = {
 	        .kind = compares ? ETCD_COMPARE : kinds[what % (changes ? 8 : 2)],
-	        .range = {path_of(key), fs_str_of(ends[key >> 5])},
+	        .range = {path_of(key), fs_str_of(ends[key >> 5]), dialect},
 	        .value = {(const char *)value.p, (uint32_t)value.len},
 	        .target = (enum etcd_target)(how % 6),
 	        .limit = how % 4,
@@ -249,7 +254,7 @@ static void put_etcd_step(struct buf *b, struct any_input *in, bool changes, boo
 	etcd_step_put(b, &step);
 	for (uint32_t i = 0;
 	     step.kind == ETCD_TXN && i < step.n_compare + step.n_success + step.n_failure; i++)
-		put_etcd_step(b, in, changes, i < step.n_compare);
+		put_etcd_step(b, in, changes, i < step.n_compare, dialect);
 }
 
 static void add_acl_entry(struct acl *a, uint16_t tag, uint32_t perm, uint32_t id)
@@ -444,8 +449,14 @@ struct fs_op any_op(struct any_known *st, enum fs_op_kind kind, struct any_input
 	if (long_text[0] == '\0')
 		fill_long_text();
 	if (has_arg(kind, FS_ARG_ETCD_STEPS)) {
+		static const enum etcd_dialect dialects[] = {ETCD_PATHS, ETCD_LOOSE, ETCD_EXACT,
+		                                             ETCD_PATHS, ETCD_EXACT};
+		struct any_input same = *in;
+		const enum etcd_dialect dialect = dialects[any_u16(&same) % 5];
+
+		op.flags = dialect != ETCD_PATHS ? FS_F_ANY_KEY : 0;
 		buf_clear(&st->data);
-		put_etcd_step(&st->data, in, fs_op_is_write(kind), false);
+		put_etcd_step(&st->data, in, fs_op_is_write(kind), false, dialect);
 		any_set_data(&op, st->data.data, (uint32_t)st->data.len);
 		return op;
 	}

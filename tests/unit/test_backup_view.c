@@ -24,7 +24,7 @@ static void forge_name(struct kit *k, int i)
 {
 	const uint64_t top = kit_mkdir(k, FS_ROOT_INO, "top"), inner = kit_mkdir(k, top, "inner");
 	const struct record_dentry d = {cases[i].is_parent ? FS_ROOT_INO : inner, S_IFDIR >> 12,
-	                                kit_str(cases[i].name), k->pos.index};
+	                                kit_str(cases[i].name), .since = k->pos.index};
 	const struct record_key old =
 	        record_key(RECORD_DENTRY, top, store_dir_cookie(k->s, kit_str("inner")));
 	const struct record_key key =

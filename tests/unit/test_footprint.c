@@ -83,6 +83,10 @@ START_TEST(test_a_change_alters_no_cached_answer_outside_its_footprint)
 	rng.s = (uint64_t)_i;
 	known = (struct any_known){.dirs = {FS_ROOT_INO}};
 	kit_open_memory(&k);
+	if (_i % 3 != 0) { /* with the table of keys */
+		k.pos = (struct raft_pos){1, 1};
+		ck_assert_int_eq(store_set_version(k.s, k.pos, FS_VERSION_MAX, &k.err), 0);
+	}
 	k.s->limits.tree_at_once = k.s->limits.tree_beside = k.s->limits.freed_at_once =
 	        k.s->limits.freed_beside = 1;
 	for (unsigned step = 0; step < 2000; step++) {

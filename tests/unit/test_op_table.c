@@ -36,7 +36,8 @@ static struct fs_op with_others(struct fs_op op, bool are_set)
 {
 	const struct fields all = fs_op_fields(op.kind);
 	const uint32_t named = fs_op_row(op.kind)->flags;
-	const uint32_t existing = ((FS_F_MAPPED << 1) - 1) | FS_F_EACH | FS_F_KEEP_OWNER;
+	const uint32_t existing =
+	        ((FS_F_MAPPED << 1) - 1) | FS_F_EACH | FS_F_KEEP_OWNER | FS_F_ANY_KEY;
 
 	for (unsigned i = 1; i < all.n; i++) {
 		const struct field *f = &all.list[i];

@@ -81,6 +81,7 @@ void store_inode_init(struct store *s, struct store_inode *n, const struct store
 	init_attr(s, &n->attr, dir, mode, uid, gid);
 	n->quota = dir->quota;
 	n->zone = dir->zone;
+	n->new_spelling = S_ISDIR(mode) ? dir->new_spelling : ETCD_EITHER;
 	n->author = s->author;
 	n->author_uid = store_author_uid(s);
 	n->pace = store_keeps_past(s) ? store_pace_inherit(s, dir) : 0;

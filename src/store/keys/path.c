@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <sys/stat.h>
 #include "../lifetime/load.h"
+#include "../names/table_lookup.h"
 
 static int check_directory(const struct store_slot *slot)
 {
@@ -13,7 +14,7 @@ static int check_directory(const struct store_slot *slot)
 	return S_ISDIR(slot->type) ? 0 : -ENOTDIR;
 }
 
-int store_path_walk(struct store *s, struct fs_str path, struct store_path *out)
+int store_tree_walk(struct store *s, struct fs_str path, struct store_path *out)
 {
 	int rc;
 
@@ -37,6 +38,38 @@ int store_path_walk(struct store *s, struct fs_str path, struct store_path *out)
 		store_paths_enter(s, out);
 		out->dir = out->slot.ino;
 	}
+}
+
+int store_path_walk(struct store *s, struct fs_str path, struct store_path *out)
+{
+	struct fs_str name;
+	int rc;
+
+	if (!key_table_has_path(path, &name) || store_paths_table(s) == 0)
+		return store_tree_walk(s, path, out);
+	*out = (struct store_path){store_paths_table(s), .name = name};
+	if ((rc = fs_name_check(name)) != 0 ||
+	    (rc = store_dir_lookup(s, out->dir, name, &out->slot)) != 0)
+		return rc;
+	out->since = out->slot.since;
+	out->slot.in_table = true;
+	out->slot.full = !out->slot.found; /* only store_table_add() adds names here */
+	return 0;
+}
+
+int store_key_find(struct store *s, struct fs_str key, char name[FS_NAME_BYTES_MAX],
+                   struct store_path *out)
+{
+	const struct etcd_range range = {.key = key};
+	const struct fs_str path = etcd_path_of(key);
+
+	if (etcd_spelling_of(path) == ETCD_BARE && store_tree_walk(s, path, out) == 0 &&
+	    out->slot.found && S_ISREG(out->slot.type) &&
+	    etcd_range_shows(&range, path, out->slot.spelling) != ETCD_NO_KEY)
+		return 1;
+	if (store_table_lookup(s, path, etcd_spelling_of(key), name, out) != 0)
+		return STORE_FAILED;
+	return out->slot.found ? 1 : store_status(s);
 }
 
 int store_path_load(struct store *s, struct fs_str path, struct store_inode *n)

@@ -30,21 +30,41 @@ static struct etcd_key key_without_path(struct store *s, const struct store_inod
 	                         .lease = store_lease_of(s, n->attr.owner)};
 }
 
-static struct etcd_key add_path(struct etcd_key key, struct fs_str path, uint64_t since)
+static struct etcd_key add_name(struct etcd_key key, struct store_key_name name)
 {
-	key.path = path;
-	key.create_revision = since;
-	if (since > key.mod_revision) {
-		key.mod_revision = since;
+	key.path = name.path;
+	key.spelling = name.spelling;
+	key.create_revision = name.since;
+	if (name.since > key.mod_revision) {
+		key.mod_revision = name.since;
 		key.version = 1;
 	}
 	return key;
 }
 
-struct etcd_key store_key_of(struct store *s, const struct store_inode *n, struct fs_str path,
-                             uint64_t since)
+struct etcd_key store_key_of(struct store *s, const struct store_inode *n,
+                             struct store_key_name name)
 {
-	return add_path(key_without_path(s, n), path, since);
+	return add_name(key_without_path(s, n), name);
+}
+
+struct store_key_name store_key_name_of(struct store *s, const struct store_name *name,
+                                        struct store_full_path *room)
+{
+	struct buf *path = &s->old->path;
+	struct record_dentry d;
+
+	if (!name->in_table) {
+		(void)store_path_of(s, name, room);
+		return (struct store_key_name){room->text, room->since,
+		                               room->text.len > 0 ? name->spelling : ETCD_NO_KEY};
+	}
+	if (store_dir_get(s, name->dir, name->cookie, &d) != 1)
+		return (struct store_key_name){.spelling = ETCD_NO_KEY};
+	buf_clear(path);
+	buf_put(path, d.key.p, d.key.len);
+	buf_put_u8(path, 0); /* so that an empty path has an address too */
+	return (struct store_key_name){{(const char *)path->data, d.key.len}, d.since, d.spelling};
 }
 
 /* Read the value of a key into `b`. Returns false if the history does not want it. */
@@ -96,17 +116,17 @@ static void add_new_value(struct store *s, struct store_inode *n, const struct s
                           bool is_oldest)
 {
 	struct history_event e = {HISTORY_PUT, .lacks_prev_value = !s->old->has_value};
-	struct store_full_path path;
+	struct store_full_path room;
+	const struct store_key_name key = store_key_name_of(s, name, &room);
 
-	(void)store_path_of(s, name, &path);
-	e.prev = add_path(s->old->key, path.text, path.since);
+	e.prev = add_name(s->old->key, key);
 	if (is_oldest) {
 		n->value_revision = s->pos.index;
 		n->value_version = e.prev.version + 1;
 	}
-	if (path.text.len == 0)
+	if (key.spelling == ETCD_NO_KEY)
 		return;
-	e.key = store_key_of(s, n, path.text, path.since);
+	e.key = store_key_of(s, n, key);
 	e.lacks_value = !read_value(s, n, &s->value, &e.key);
 	store_history_add(s, &e);
 }
@@ -150,15 +170,18 @@ void store_key_replace(struct store *s, const struct store_inode *old, struct st
 /* ---- new and removed names ---- */
 
 static void report_file(struct store *s, enum history_kind kind, const struct store_inode *n,
-                        struct fs_str path, uint64_t since)
+                        struct store_key_name name)
 {
-	struct history_event e = {kind, .key = {path, .mod_revision = s->pos.index}};
+	struct history_event e = {
+	        kind, .key = {name.path, .mod_revision = s->pos.index, .spelling = name.spelling}};
 
+	if (name.spelling == ETCD_NO_KEY)
+		return;
 	if (kind == HISTORY_PUT) {
-		e.key = store_key_of(s, n, path, since);
+		e.key = store_key_of(s, n, name);
 		e.lacks_value = !read_value(s, n, &s->value, &e.key);
 	} else {
-		e.prev = store_key_of(s, n, path, since);
+		e.prev = store_key_of(s, n, name);
 		e.lacks_prev_value = !read_value(s, n, &s->value, &e.prev);
 	}
 	store_history_add(s, &e);
@@ -178,7 +201,7 @@ static void report_tree(struct store *s, enum history_kind kind, uint64_t dir,
 	store_search_sort(&q);
 	for (size_t i = 0;
 	     i < q.keys.n && store_inode_load(s, q.keys.at[i].ino, STORE_FAILED, &n) == 0; i++)
-		report_file(s, kind, &n, store_found_path(&q, &q.keys.at[i]), q.keys.at[i].since);
+		report_file(s, kind, &n, store_found_name(&q, &q.keys.at[i]));
 	store_search_free(&q);
 }
 
@@ -187,10 +210,10 @@ void store_keys_report(struct store *s, enum history_kind kind, const struct sto
 {
 	struct store_full_path path;
 
-	if (s->trial || !store_path_of(s, name, &path) || path.text.len == 0)
+	if (s->trial)
 		return;
 	if (S_ISREG(n->attr.mode))
-		report_file(s, kind, n, path.text, path.since);
-	else if (n->entries > 0)
+		report_file(s, kind, n, store_key_name_of(s, name, &path));
+	else if (n->entries > 0 && store_path_of(s, name, &path) && path.text.len > 0)
 		report_tree(s, kind, n->attr.ino, &path);
 }

@@ -3,18 +3,24 @@
 #define RFS_STORE_KEYS_REVISIONS_H
 
 #include "../history.h"
-#include "../names/dentry.h"
+#include "../names/dir_paths.h"
 
 /* A key before its change: see store_value_begin(). */
 struct store_old_key {
 	struct etcd_key key;
 	struct buf value;
 	bool has_value;
+	struct buf path; /* for store_key_name_of() */
 };
 
-/* Describe the file `n` as an etcd key with the name `path`. The value is not read. */
-struct etcd_key store_key_of(struct store *s, const struct store_inode *n, struct fs_str path,
-                             uint64_t since);
+/* The result is valid until the next call, and may point to `room`. A name in the table of keys must
+ * still exist. */
+struct store_key_name store_key_name_of(struct store *s, const struct store_name *name,
+                                        struct store_full_path *room);
+
+/* Describe the file `n` as an etcd key with this name. The value is not read. */
+struct etcd_key store_key_of(struct store *s, const struct store_inode *n,
+                             struct store_key_name name);
 
 /* Call these before and after a change of the content or owner of a regular file. The second one
  * gives the file a new revision, restarts its time to live, saves it and reports the change. `name`

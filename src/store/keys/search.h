@@ -3,11 +3,14 @@
 #define RFS_STORE_KEYS_SEARCH_H
 
 #include "../../model/access_view.h"
-#include "../records/state.h"
+#include "../names/dentry.h"
 
 struct store_found {
-	uint64_t ino, since;        /* see struct store_full_path */
-	uint32_t path_at, path_len; /* in store_search.paths */
+	uint64_t ino, since;         /* see struct store_full_path */
+	uint32_t path_at, path_len;  /* in store_search.paths */
+	enum etcd_spelling spelling; /* as it is stored */
+	enum etcd_spelling shown;    /* by the range: see etcd_range_shows() */
+	bool in_table;
 };
 
 struct store_found_list {
@@ -20,7 +23,7 @@ struct store_search {
 	uint64_t budget; /* the work that is still allowed; reading one short name costs 1 */
 	const struct access_view *view; /* find only what this caller may read; NULL: everything */
 	struct store_found_list keys, dirs; /* `dirs`: all directories that were listed */
-	/* the search saw entries other than keys and directories, such as symlinks */
+	/* the search saw entries other than its keys and directories, such as symlinks */
 	bool has_others;
 	struct buf paths;
 };
@@ -29,8 +32,9 @@ struct store_search {
 int store_search_range(struct store *s, struct store_search *q, const struct etcd_range *range);
 int store_search_dir(struct store *s, struct store_search *q, uint64_t dir, struct fs_str path,
                      uint64_t since);
-void store_search_sort(struct store_search *q); /* sort the keys by path */
+void store_search_sort(struct store_search *q); /* sort the keys as they are shown */
 struct fs_str store_found_path(const struct store_search *q, const struct store_found *f);
+struct store_key_name store_found_name(const struct store_search *q, const struct store_found *f);
 /* Charge the budget for reading one key with this many bytes of its value. -E2BIG: it is spent. */
 int store_search_spend_on_key(struct store_search *q, uint64_t value_bytes);
 void store_search_free(struct store_search *q);

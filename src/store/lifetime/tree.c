@@ -46,7 +46,8 @@ static int remove_name(struct store *s, const struct store_walk *w, struct store
 	}
 	if (d.ino != 0)
 		store_name_unlink(
-		        s, n, &(struct store_name){w->key.first, w->key.second, d.since, d.name});
+		        s, n,
+		        &(struct store_name){w->key.first, w->key.second, d.since, .text = d.name});
 	store_state_del(s, &k); /* d.name is in this record, so it is invalid from here on */
 	/* A search at a point needs the placeholders, too. They have nothing that a mode must omit. */
 	store_note(s, RECORD_DENTRY, w->key.first, w->key.second,
@@ -100,7 +101,7 @@ static void remove_tree_now(struct store *s, struct store_inode *top, struct sto
 
 static void set_aside(struct store *s, struct store_inode *n)
 {
-	const struct record_dentry d = {n->attr.ino, S_IFDIR >> 12, fs_str_of("removed"), 0};
+	const struct record_dentry d = {n->attr.ino, S_IFDIR >> 12, .name = fs_str_of("removed")};
 
 	store_quota_root_gone(s, n);
 	n->parent = STORE_ASIDE;

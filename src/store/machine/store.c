@@ -217,6 +217,7 @@ static void free_store(struct store *s)
 	store_history_free(s);
 	store_paths_free(s);
 	buf_free(&s->old->value);
+	buf_free(&s->old->path);
 	buf_free(&s->value);
 	buf_free(&s->rec);
 	buf_free(&s->out);

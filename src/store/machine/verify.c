@@ -12,10 +12,12 @@
 #include "../inodes/content.h"
 #include "../inodes/quota.h"
 #include "../inodes/zones.h"
+#include "../keys/path.h"
 #include "../lifetime/departing.h"
 #include "../lifetime/tree.h"
 #include "../ops/roster.h"
 #include "../names/names.h"
+#include "../names/table_lookup.h"
 #include "../records/parts.h"
 #include "../records/steady.h"
 #include "../sessions/lock.h"
@@ -40,6 +42,8 @@ struct seen {
 	/* What the records of the inode's names (D) say. */
 	uint64_t names, named_in; /* number of names; directory of the name read last */
 	uint8_t type;
+	bool in_table;     /* one name is in the table of keys */
+	uint64_t key_zone; /* the zone to which the key of that name belongs */
 
 	/* What the records of the names in this directory (D) say. */
 	uint64_t names_in, dirs_in; /* number of names; how many of them are directories */
@@ -302,6 +306,40 @@ static const char *add_name(struct verify *v, const struct store_walk *w,
 	return NULL;
 }
 
+static uint64_t find_zone_of_key(const struct store *s, struct fs_str path)
+{
+	bool is_exact;
+	const struct access_dir *dir =
+	        access_find_path(s->zones->table, etcd_directory_of(path), &is_exact);
+
+	while (dir->zone == 0 && dir->parent != NULL)
+		dir = dir->parent;
+	return dir->zone;
+}
+
+static const char *check_table_name(struct verify *v, uint64_t dir, const struct record_dentry *d)
+{
+	char text[FS_NAME_BYTES_MAX];
+	struct seen *n = seen_of(v, d->ino);
+	struct store_path p;
+
+	if (d->in_table != (dir == store_paths_table(v->s)))
+		return "exactly the names in the table of keys must contain a key";
+	if (!d->in_table)
+		return fs_name_check(d->name) == 0 ||
+		                       (dir == FS_ROOT_INO && S_ISDIR((uint32_t)d->type << 12))
+		               ? NULL
+		               : "only a directory in the root can be the table of keys";
+	n->in_table = true;
+	n->key_zone = find_zone_of_key(v->s, d->key);
+	if (fs_str_cmp(d->name, key_table_name(d->key, d->spelling, text)) != 0)
+		return "the name in the table of keys does not match its key";
+	if (etcd_spelling_of(d->key) == ETCD_BARE && store_tree_walk(v->s, d->key, &p) == 0 &&
+	    S_ISREG(p.slot.type) && (p.slot.spelling == d->spelling || p.slot.spelling < ETCD_BARE))
+		return "a key of the table is also an ordinary file";
+	return NULL;
+}
+
 static const char *check_dentry_record(struct verify *v, const struct store_walk *w)
 {
 	uint64_t cookie = w->key.second;
@@ -318,7 +356,8 @@ static const char *check_dentry_record(struct verify *v, const struct store_walk
 		return bad;
 	if (cookie - cookie % STORE_DENTRY_ORDINALS != store_dir_cookie(v->s, d.name))
 		return "the key of this record does not match the hash of the name";
-	return add_name(v, w, &d);
+	bad = check_table_name(v, w->key.first, &d);
+	return bad != NULL ? bad : add_name(v, w, &d);
 }
 
 static const char *check_orphan_record(struct verify *v, const struct store_walk *w)
@@ -642,6 +681,8 @@ static const char *check_zone(struct verify *v, struct seen *n)
 	if (listed != NULL && (listed->zone != 0 || listed->parent == NULL))
 		return n->zone == listed->zone ? NULL
 		                               : "the top directory of a zone has another zone";
+	if (n->in_table)
+		return n->zone == n->key_zone ? NULL : "a key of the table is in the wrong zone";
 	if (n->names == 0 || n->zone == seen_of(v, n->named_in)->zone ||
 	    is_in_removed_tree(v, n->named_in))
 		return NULL;

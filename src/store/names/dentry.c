@@ -35,8 +35,9 @@ int store_dir_lookup(struct store *s, uint64_t dir, struct fs_str name, struct s
 		if (rc < 0)
 			return rc;
 		if (rc > 0 && d.ino != 0 && fs_str_cmp(d.name, name) == 0) {
-			*slot = (struct store_slot){true,   d.ino, (uint32_t)d.type << 12,
-			                            cookie, false, d.since};
+			*slot = (struct store_slot){true,       d.ino,      (uint32_t)d.type << 12,
+			                            cookie,     false,      d.since,
+			                            d.spelling, d.in_table, d.key};
 			return 0;
 		}
 		if (slot->full && (rc == 0 || d.ino == 0))
@@ -56,6 +57,7 @@ bool store_name_load(struct store *s, struct record_name r, struct store_name_co
 		return false;
 	}
 	memcpy(copy->text, d.name.p, d.name.len);
-	copy->name = (struct store_name){r.dir, r.cookie, d.since, {copy->text, d.name.len}};
+	copy->name = (struct store_name){r.dir,      r.cookie,  d.since, {copy->text, d.name.len},
+	                                 d.spelling, d.in_table};
 	return true;
 }

@@ -11,12 +11,21 @@
 struct store_name {
 	uint64_t dir, cookie, since;
 	struct fs_str text;
+	enum etcd_spelling spelling;
+	bool in_table;
 };
 
 /* A name together with the memory for its text. */
 struct store_name_copy {
 	struct store_name name;
 	char text[FS_NAME_BYTES_MAX];
+};
+
+/* The key that a name of a file is. */
+struct store_key_name {
+	struct fs_str path;
+	uint64_t since;              /* the log index since which the key has existed */
+	enum etcd_spelling spelling; /* ETCD_NO_KEY also if the name has no path */
 };
 
 /* The result of a search for a name in a directory. */
@@ -28,12 +37,18 @@ struct store_slot {
 	bool full;       /* the name cannot be added: too many names have the same hash */
 	/* log index that created the name; the current index if the name is missing */
 	uint64_t since;
+	/* As in struct record_dentry. The key of a found name is borrowed until the next record is
+	 * read. For a missing name, the caller may set them before it adds the name. */
+	enum etcd_spelling spelling;
+	bool in_table;
+	struct fs_str key;
 };
 
 static inline struct store_name store_name_at(uint64_t dir, const struct store_slot *slot,
                                               struct fs_str text)
 {
-	return (struct store_name){dir, slot->cookie, slot->since, text};
+	return (struct store_name){dir,  slot->cookie,   slot->since,
+	                           text, slot->spelling, slot->in_table};
 }
 
 int store_dir_lookup(struct store *s, uint64_t dir, struct fs_str name, struct store_slot *slot);

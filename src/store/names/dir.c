@@ -21,8 +21,10 @@ void store_dir_put(struct store *s, uint64_t dir, uint64_t cookie, const struct 
 static void put_name(struct store *s, struct store_inode *dir, const struct store_slot *slot,
                      struct fs_str name, const struct store_inode *n)
 {
-	const struct record_dentry d = {n->attr.ino, (uint8_t)((n->attr.mode & S_IFMT) >> 12), name,
-	                                slot->since};
+	const struct record_dentry d = {n->attr.ino,    (uint8_t)((n->attr.mode & S_IFMT) >> 12),
+	                                name,           slot->since,
+	                                slot->spelling, slot->in_table,
+	                                slot->key};
 
 	if (S_ISDIR(n->attr.mode))
 		dir->attr.nlink++;

@@ -11,6 +11,7 @@
 #include <string.h>
 #include "../../base/hash.h"
 #include "../../base/mem.h"
+#include "../../model/key_table.h"
 #include "../inodes/inode.h"
 #include "prefetch.h"
 
@@ -49,6 +50,8 @@ struct store_dir_paths {
 	struct cached_dir *current[DEPTH_MAX + 1];
 	uint32_t depth;
 	char text[FS_PATH_BYTES_MAX];
+	bool knows_table;
+	uint64_t table;
 };
 
 static uint64_t later(uint64_t a, uint64_t b)
@@ -131,6 +134,7 @@ void store_paths_forget(struct store *s)
 		dir = next;
 	}
 	all->depth = 0;
+	all->knows_table = false;
 	all->current[0]->hashes = HASHES_UNKNOWN;
 }
 
@@ -293,6 +297,19 @@ void store_paths_enter(struct store *s, const struct store_path *p)
 		find_place(s, dir);
 	if (dir->place == PLACE_HAS_PATH)
 		make_current(s, dir);
+}
+
+uint64_t store_paths_table(struct store *s)
+{
+	struct store_dir_paths *all = paths_of(s);
+	struct store_slot slot;
+
+	if (!all->knows_table &&
+	    store_dir_lookup(s, FS_ROOT_INO, FS_STR(KEY_TABLE_NAME), &slot) == 0) {
+		all->knows_table = true;
+		all->table = slot.ino;
+	}
+	return all->table;
 }
 
 /* ---- names with the same hash ---- */

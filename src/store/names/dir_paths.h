@@ -35,6 +35,9 @@ struct store_path store_paths_skip_known(struct store *s, struct fs_str path);
 /* Call this for each name that is removed from `dir`. Returns false if it is certain that no two of
  * its names have the same hash. Call store_paths_forget() when that changes. */
 bool store_paths_may_collide(struct store *s, const struct store_inode *dir);
+/* The inode number of the table of keys; 0: it does not exist. Call store_paths_forget() when it is
+ * created. */
+uint64_t store_paths_table(struct store *s);
 /* Cache the directory that the search `p` has just found. */
 void store_paths_enter(struct store *s, const struct store_path *p);
 

@@ -42,6 +42,21 @@ void store_report(struct store *s, enum store_change_kind kind, const struct sto
 		                   .kind = kind, .parent = name->dir, .path = path.text});
 }
 
+void store_report_renamed(struct store *s, const struct store_inode *n,
+                          const struct store_name *from, const struct store_name *to)
+{
+	struct store_full_path old_path, path;
+
+	(void)store_path_of(s, from, &old_path);
+	(void)store_path_of(s, to, &path);
+	store_emit(s, n,
+	           (struct store_change){.kind = STORE_CHANGE_RENAME,
+	                                 .parent = to->dir,
+	                                 .path = path.text,
+	                                 .old_parent = from->dir,
+	                                 .old_path = old_path.text});
+}
+
 /* ---- files with several names ---- */
 
 static bool reports_all_names(const struct store *s)

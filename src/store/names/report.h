@@ -20,6 +20,8 @@ void store_emit(struct store *s, const struct store_inode *n, struct store_chang
 /* Report a change of the inode `n` under one of its names; NULL: under its oldest one, if any. */
 void store_report(struct store *s, enum store_change_kind kind, const struct store_inode *n,
                   const struct store_name *name);
+void store_report_renamed(struct store *s, const struct store_inode *n,
+                          const struct store_name *from, const struct store_name *to);
 /* Report new content or attributes of `n` under all its names. If they are too many, report `name`
  * (NULL: the oldest one) and an unknown path. */
 void store_report_modified(struct store *s, const struct store_inode *n,

@@ -28,7 +28,7 @@ static int store_found_load(struct store *s, struct store_search *q, const struc
 	*size = n.attr.size;
 	if (store_search_spend_on_key(q, *size < bytes_max ? *size : bytes_max) != 0)
 		return -E2BIG;
-	*key = store_key_of(s, &n, store_found_path(q, f), f->since);
+	*key = store_key_of(s, &n, store_found_name(q, f));
 	buf_clear(&s->value);
 	store_file_read(s, &n, 0, bytes_max, &s->value);
 	key->value = (struct fs_str){(const char *)s->value.data, (uint32_t)s->value.len};
@@ -102,14 +102,14 @@ static int compare_keys(const struct etcd_key *a, const struct etcd_key *b, enum
 	case ETCD_VALUE: return fs_str_cmp(a->value, b->value);
 	case ETCD_KEY: break;
 	}
-	return fs_str_cmp(a->path, b->path);
+	return etcd_shown_cmp(a->path, a->spelling, b->path, b->spelling);
 }
 
 /* ---- RANGE ---- */
 
 struct sorted_key {
 	struct store_found found;
-	struct etcd_key key; /* owns its value */
+	struct etcd_key key; /* owns its value; has the spelling that the range shows */
 };
 
 static int compare_sorted(const void *left, const void *right, void *ctx)
@@ -142,6 +142,7 @@ static int filter_and_sort(struct store *s, struct store_request *rq, struct etc
 		    !is_within(key.create_revision, step.create_min, step.create_max))
 			continue;
 		room -= key.value.len;
+		key.spelling = found->at[i].shown;
 		key.value.p = key.value.len > 0 ? mem_dup(key.value.p, key.value.len) : NULL;
 		keys = mem_grow(keys, &cap, n + 1, sizeof(*keys));
 		keys[n++] = (struct sorted_key){found->at[i], key};
@@ -227,16 +228,18 @@ static bool put_lease_keys(struct store *s, struct store_inode *n, void *ctx)
 {
 	struct store_name_copy names[FS_VANISHING_NAMES_MAX];
 	unsigned n_names = store_names_load(s, n, names, FS_VANISHING_NAMES_MAX);
-	struct store_full_path path;
+	struct store_full_path room;
 	struct buf *text = ctx;
 
 	for (unsigned i = 0; i < n_names; i++) {
-		if (!store_path_of(s, &names[i].name, &path) || path.text.len == 0 ||
-		    store_caller_level(s, n) < ACCESS_READ)
+		const struct store_key_name key = store_key_name_of(s, &names[i].name, &room);
+
+		if (key.spelling == ETCD_NO_KEY || store_caller_level(s, n) < ACCESS_READ)
 			continue;
 		buf_clear(text);
-		buf_put(text, "/", n->put_with_slash ? 1 : 0);
-		buf_put(text, path.text.p, path.text.len);
+		if (etcd_is_exact(key.spelling) ? key.spelling == ETCD_SLASH : n->put_with_slash)
+			buf_put_u8(text, '/');
+		buf_put(text, key.path.p, key.path.len);
 		etcd_key_put(&s->out, &(struct etcd_key){.path = {(const char *)text->data,
 		                                                  (uint32_t)text->len}});
 	}

@@ -12,6 +12,7 @@ struct store_request {
 	uint64_t deleted;        /* number of keys deleted so far, except in trees removed whole */
 	bool defers_values;      /* see struct etcd_key */
 	uint64_t deferred_bytes; /* of all deferred values in the result */
+	bool has_trial; /* the steps run as a trial first, so one may fail after a change */
 };
 
 /* Append a result, followed by the first result->n_keys keys of the last search. -EMSGSIZE. */

@@ -10,8 +10,8 @@
 #include "../keys/vanishing.h"
 #include "../lifetime/load.h"
 #include "../lifetime/tree.h"
-#include "../names/dir_paths.h"
 #include "../names/names.h"
+#include "../names/table_lookup.h"
 #include "../sessions/session.h"
 #include "op_owner.h"
 
@@ -40,7 +40,8 @@ static bool resolve_name(struct store *s, struct footprint *f, uint64_t dir, str
                          struct store_slot *slot)
 {
 	footprint_add(f, object_of_name(dir, name), FOOTPRINT_DEPENDS);
-	return fs_name_check(name) == 0 && store_dir_lookup(s, dir, name, slot) == 0 && slot->found;
+	return (fs_name_check(name) == 0 || key_table_is_name(dir, name)) &&
+	       store_dir_lookup(s, dir, name, slot) == 0 && slot->found;
 }
 
 /* A name is removed, replaced or moved. That also changes the inode that has it now. */
@@ -143,8 +144,8 @@ static void touch_owned(struct store *s, struct footprint *f, uint64_t session, 
 
 /* Follow a path until it ends, or reaches something that is not a directory. Returns false if a
  * name is missing. In both cases `p` describes the last name. */
-static bool resolve_path(struct store *s, struct footprint *f, struct fs_str path,
-                         struct store_path *p)
+static bool resolve_in_tree(struct store *s, struct footprint *f, struct fs_str path,
+                            struct store_path *p)
 {
 	bool found = false;
 
@@ -157,6 +158,19 @@ static bool resolve_path(struct store *s, struct footprint *f, struct fs_str pat
 			break;
 	}
 	return found;
+}
+
+/* The same for a path that may lead into the table of keys. */
+static bool resolve_path(struct store *s, struct footprint *f, struct fs_str path,
+                         struct store_path *p)
+{
+	struct fs_str name;
+
+	*p = (struct store_path){FS_ROOT_INO, .name = FS_STR(KEY_TABLE_NAME)};
+	if (!key_table_has_path(path, &name) || !resolve_name(s, f, p->dir, p->name, &p->slot))
+		return resolve_in_tree(s, f, path, p);
+	*p = (struct store_path){p->slot.ino, .name = name};
+	return resolve_name(s, f, p->dir, name, &p->slot);
 }
 
 static void touch_put(struct store *s, struct footprint *f, struct fs_str path)
@@ -233,22 +247,61 @@ static void touch_restore(struct store *s, struct footprint *f, const struct fs_
 	}
 }
 
-static void touch_etcd_put(struct store *s, struct footprint *f, const struct etcd_step *step)
+/* A key may be added to the table of keys, which may have to be created first. */
+static void touch_table(struct store *s, struct footprint *f, struct fs_str path,
+                        enum etcd_spelling spelling)
 {
+	char name[FS_NAME_BYTES_MAX];
+	struct store_slot table;
+
+	if (resolve_name(s, f, FS_ROOT_INO, FS_STR(KEY_TABLE_NAME), &table))
+		touch_entry(s, f, table.ino, key_table_name(path, spelling, name));
+	else
+		touch_name(f, FS_ROOT_INO, FS_STR(KEY_TABLE_NAME));
+}
+
+/* `is_alone`: no other step of the request changes anything. Otherwise another step may put a key in
+ * the way of this one, or the other way round. */
+static void touch_etcd_put(struct store *s, struct footprint *f, const struct etcd_step *step,
+                           bool is_alone)
+{
+	const struct fs_str key = step->range.key, path = etcd_path_of(key);
+	char text[KEY_TABLE_PATH_BYTES_MAX];
 	struct store_path p;
+	const bool exists = store_key_find(s, key, text, &p) == 1;
 
 	add_owner(f, step->lease, FOOTPRINT_TOUCHES);
-	touch_put(s, f, step->range.key);
-	if (store_path_walk(s, step->range.key, &p) == 0 && S_ISDIR(p.slot.type))
-		touch_delete(s, f, step->range.key, true); /* the put may replace the directory */
+	if (exists && is_alone) {
+		touch_put(s, f,
+		          p.slot.in_table ? key_table_path(path, p.slot.spelling, text) : key);
+		return;
+	}
+	if (resolve_in_tree(s, f, key, &p))
+		touch_inode(f, p.slot.ino);
+	if (!p.slot.found || etcd_is_exact(p.slot.spelling))
+		touch_name(f, p.dir, p.name);
+	if (etcd_is_exact(p.slot.spelling)) /* the file may move to the table */
+		touch_table(s, f,
+		            (struct fs_str){path.p, (uint32_t)(p.name.p + p.name.len - path.p)},
+		            p.slot.spelling);
+	if (step->range.dialect != ETCD_PATHS
+	            ? p.slot.found || !is_alone || !key_table_allows_file(path)
+	            : exists)
+		touch_table(s, f, path, etcd_spelling_of(key));
+	if (S_ISDIR(p.slot.type)) /* the put may replace the directory */
+		touch_delete(s, f, key, true);
 }
 
 static void touch_etcd_delete(struct store *s, struct footprint *f, const struct etcd_range *range,
                               struct store_search *q)
 {
+	char text[KEY_TABLE_PATH_BYTES_MAX];
 	struct store_path p;
 
-	(void)resolve_path(s, f, range->end.len > 0 ? etcd_range_directory(range) : range->key, &p);
+	if (resolve_name(s, f, FS_ROOT_INO, FS_STR(KEY_TABLE_NAME), &p.slot))
+		footprint_add(f, object_of_inode(p.slot.ino), FOOTPRINT_DEPENDS);
+	(void)resolve_in_tree(s, f, range->end.len > 0 ? etcd_range_directory(range) : range->key,
+	                      &p);
 	if (store_search_range(s, q, range) != 0) {
 		footprint_add(f, OBJECT_ALL, FOOTPRINT_TOUCHES);
 		return;
@@ -260,21 +313,38 @@ static void touch_etcd_delete(struct store *s, struct footprint *f, const struct
 		touch_inode(f, q->dirs.at[i].ino);
 		touch_emptied(s, f, q->dirs.at[i].ino);
 	}
-	for (size_t i = 0; i < q->keys.n && f->n <= ITEMS_MAX; i++)
-		touch_delete(s, f, store_found_path(q, &q->keys.at[i]), false);
+	for (size_t i = 0; i < q->keys.n && f->n <= ITEMS_MAX; i++) {
+		const struct store_found *key = &q->keys.at[i];
+		const struct fs_str path = store_found_path(q, key);
+
+		touch_delete(s, f, key->in_table ? key_table_path(path, key->spelling, text) : path,
+		             false);
+	}
+}
+
+/* Whether a request has at most one step that changes keys. */
+static bool has_one_change(struct reader r)
+{
+	struct etcd_step step;
+	unsigned n = 0;
+
+	while (n <= 1 && etcd_step_next(&r, &step))
+		n += step.kind == ETCD_PUT || step.kind == ETCD_DELETE;
+	return n <= 1;
 }
 
 /* Like touch_txn(). The steps of all branches count. */
 static void touch_etcd(struct store *s, struct footprint *f, const struct fs_op *op)
 {
 	struct reader r = reader_of(op->etcd.steps, op->etcd.steps_len);
+	const bool is_alone = has_one_change(r);
 	struct store_search q = {.budget = ITEMS_MAX};
 	struct etcd_step step;
 
 	for (unsigned i = 0; i < ETCD_STEPS_MAX && f->n <= ITEMS_MAX && etcd_step_next(&r, &step);
 	     i++) {
 		if (step.kind == ETCD_PUT)
-			touch_etcd_put(s, f, &step);
+			touch_etcd_put(s, f, &step, is_alone);
 		else if (step.kind == ETCD_DELETE)
 			touch_etcd_delete(s, f, &step.range, &q);
 	}

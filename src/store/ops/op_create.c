@@ -9,6 +9,7 @@
 #include "../inodes/quota.h"
 #include "../inodes/zones.h"
 #include "../keys/naming.h"
+#include "../keys/spelling.h"
 #include "../lifetime/load.h"
 #include "../lifetime/orphan.h"
 
@@ -91,7 +92,9 @@ static int create_named(struct store *s, const struct fs_op *op, struct store_in
 		return -ENOSPC;
 	if (S_ISDIR(op->create.mode) && dir->attr.nlink >= STORE_DIR_LINKS_MAX)
 		return -EMLINK;
-	if ((rc = store_quota_check(s, dir->quota, 1, 0)) != 0)
+	if ((rc = store_spelling_check_dir(s, dir->attr.ino)) != 0 ||
+	    (rc = store_spelling_choose(s, dir, &slot, op->create.name, op->create.mode)) != 0 ||
+	    (rc = store_quota_check(s, dir->quota, 1, 0)) != 0)
 		return rc;
 	init_created(s, op, dir, n);
 	store_add_name(s, dir, &slot, op->create.name, n);
@@ -138,7 +141,9 @@ int store_op_link(struct store *s, const struct fs_op *op, struct fs_result *res
 		return -EEXIST;
 	if (slot.full)
 		return -ENOSPC;
-	if ((rc = store_zone_check_move(s, &n, &dir)) != 0 ||
+	if ((rc = store_spelling_check_dir(s, dir.attr.ino)) != 0 ||
+	    (rc = store_spelling_choose(s, &dir, &slot, op->entry.name, n.attr.mode)) != 0 ||
+	    (rc = store_zone_check_move(s, &n, &dir)) != 0 ||
 	    (rc = store_quota_check_move(s, &n, &dir)) != 0)
 		return rc;
 	if (n.attr.nlink == 0)

@@ -10,7 +10,8 @@
 #include "../history.h"
 #include "../keys/search.h"
 #include "../past/points.h"
-#include "etcd_change.h"
+#include "etcd_delete.h"
+#include "etcd_put.h"
 #include "etcd_range.h"
 #include "trial.h"
 
@@ -36,6 +37,8 @@ static int choose_steps(struct store *s, struct plan *p, uint32_t count, bool is
 static bool read_step(struct plan *p, struct etcd_step *step)
 {
 	if (++p->number > ETCD_STEPS_MAX || !etcd_step_next(&p->steps, step))
+		return false;
+	if (step->range.dialect > ((p->rq.op->flags & FS_F_ANY_KEY) != 0 ? ETCD_EXACT : ETCD_PATHS))
 		return false;
 	if (step->kind == ETCD_PUT || step->kind == ETCD_DELETE)
 		return p->rq.op->kind == FS_OP_ETCD_CHANGE;
@@ -111,27 +114,12 @@ static int execute_plan(struct store *s, void *plan)
 	return rc;
 }
 
-static bool key_exists(struct store *s, struct store_search *q, const struct etcd_step *put)
+/* Whether the plan can fail after it has changed something. A step that fails has changed nothing. */
+static bool needs_trial(const struct plan *p)
 {
-	const uint64_t budget = q->budget;
-	const struct etcd_range key = {put->range.key, .dialect = put->range.dialect};
-	const bool exists = store_search_range(s, q, &key) == 0 && q->keys.n > 0;
-
-	q->budget = budget;
-	return exists;
-}
-
-/* Whether the plan can fail after it has changed something. A DELETE makes all its checks first, and
- * so does a PUT of an existing key. */
-static bool needs_trial(struct store *s, struct plan *p)
-{
-	for (size_t i = 0; i < p->n; i++) {
-		const struct etcd_step *step = &p->chosen[i].step;
-
-		if (step->kind == ETCD_PUT || step->kind == ETCD_DELETE)
-			return i + 1 < p->n ||
-			       (step->kind == ETCD_PUT && !key_exists(s, &p->rq.search, step));
-	}
+	for (size_t i = 0; i + 1 < p->n; i++)
+		if (p->chosen[i].step.kind == ETCD_PUT || p->chosen[i].step.kind == ETCD_DELETE)
+			return true;
 	return false;
 }
 
@@ -145,20 +133,19 @@ static int execute_request(struct store *s, struct store_request rq, struct fs_r
 	store_history_keep_large_values(s);
 	if (rc == 0 && reader_left(&p.steps) > 0)
 		rc = -EINVAL;
-	if (rc == 0 && needs_trial(s, &p))
+	p.rq.has_trial = needs_trial(&p);
+	if (rc == 0 && p.rq.has_trial)
 		rc = store_try(s, execute_plan, &p);
 	if (rc == 0)
 		rc = execute_plan(s, &p);
 	for (size_t i = 0; rc == 0 && i < p.n; i++)
 		if (p.chosen[i].step.kind == ETCD_PUT && !p.chosen[i].step.ignore_value)
 			store_past_note_value(s, p.chosen[i].step.value.len);
-	if (rc == 0) {
+	if (rc == 0 || rc == -EACCES) {
 		res->data = s->out.data;
 		res->data_len = (uint32_t)s->out.len;
-		res->value = p.rq.deferred_bytes;
-	} else {
-		res->value = p.number;
 	}
+	res->value = rc == 0 ? p.rq.deferred_bytes : p.number;
 	store_search_free(&p.rq.search);
 	free(p.chosen);
 	return rc;

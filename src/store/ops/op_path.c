@@ -15,8 +15,8 @@
 #include "../keys/naming.h"
 #include "../keys/path.h"
 #include "../keys/revisions.h"
+#include "../keys/table.h"
 #include "../lifetime/load.h"
-#include "../names/dir_paths.h"
 
 #define MODE_FILE 0644u
 #define MODE_DIR  0755u
@@ -51,7 +51,7 @@ static int check_put(struct store *s, const struct fs_op *op, const struct store
 	if (p->slot.found && !S_ISREG(p->slot.type))
 		return S_ISDIR(p->slot.type) ? -EISDIR : S_ISLNK(p->slot.type) ? -ELOOP : -EINVAL;
 	if (p->slot.full)
-		return -ENOSPC;
+		return p->slot.in_table ? -EPERM : -ENOSPC;
 	if (p->slot.found)
 		old_size = n->attr.size;
 	else
@@ -103,7 +103,7 @@ static void replace_content(struct store *s, const struct fs_op *op, const struc
 
 /* Create the directories between the first missing name of a path and its last name. `dir` is the
  * last directory that exists, before and after the call. */
-static int make_missing_dirs(struct store *s, const struct fs_op *op, bool vanish,
+static int make_missing_dirs(struct store *s, const struct fs_op *op, const struct store_put *how,
                              struct store_path *p, struct store_inode *dir)
 {
 	const struct fs_modes *modes = &op->put.modes;
@@ -113,7 +113,12 @@ static int make_missing_dirs(struct store *s, const struct fs_op *op, bool vanis
 
 	while (fs_path_next(&p->rest, &next)) {
 		store_inode_init(s, &n, dir, mode, op->put.uid, op->put.gid);
-		n.vanishes_if_empty = vanish;
+		n.vanishes_if_empty = how->from_api;
+		if (how->reserves)
+			n.new_spelling = ETCD_NO_KEY;
+		else if (n.new_spelling == ETCD_EITHER && how->has_spelling &&
+		         op->put.path.p[0] == '/')
+			n.new_spelling = ETCD_EITHER_SLASH;
 		store_acl_inherit(s, dir, modes->umask & ~(uint32_t)(S_IWUSR | S_IXUSR), &n);
 		store_add_name(s, dir, &p->slot, p->name, &n);
 		*dir = n;
@@ -131,43 +136,57 @@ static void put_new(struct store *s, const struct fs_op *op, const struct store_
 	uint32_t mode = (op->put.mode & 07777) != 0 ? op->put.mode & 07777 : MODE_FILE;
 	struct store_inode dir = *n;
 
-	if (make_missing_dirs(s, op, how->from_api, p, &dir) != 0)
+	if (how->reserves && !how->in_table && dir.attr.ino != FS_ROOT_INO)
+		dir.new_spelling = ETCD_NO_KEY;
+	if (make_missing_dirs(s, op, how, p, &dir) != 0)
 		return;
 	store_inode_init(s, n, &dir, S_IFREG | mode, op->put.uid, op->put.gid);
 	fill_file(s, op, how, n);
 	store_acl_inherit(s, &dir, op->put.modes.umask, n);
 	set_modes(s, &op->put.modes, n);
-	store_add_name(s, &dir, &p->slot, p->name, n);
+	p->slot.spelling = how->spelling;
+	if (how->in_table)
+		store_table_add(s, etcd_path_of(op->put.path), how->spelling, n);
+	else
+		store_add_name(s, &dir, &p->slot, p->name, n);
 }
 
-int store_put_file(struct store *s, const struct fs_op *op, const struct store_put *how,
-                   struct fs_result *res)
+int store_put_at(struct store *s, const struct fs_op *op, const struct store_put *how,
+                 struct store_path *p, struct fs_result *res)
 {
+	struct store_put chosen = *how;
 	struct store_inode n;
+	int rc;
+
+	if ((rc = load_target(s, op, p, &n, res)) != 0 || (rc = check_put(s, op, p, &n)) != 0 ||
+	    (rc = store_owner_check(s, p->slot.found ? &n : NULL, how->owner)) != 0)
+		return rc;
+	if (!p->slot.found && !how->has_spelling) {
+		/* A put means a key, also in a reserved directory. */
+		chosen.spelling =
+		        n.new_spelling != ETCD_NO_KEY ? n.new_spelling : ETCD_EITHER_SLASH;
+		if (store_table_has(s, etcd_path_of(op->put.path), chosen.spelling))
+			return -EEXIST;
+	}
+	if (p->slot.found)
+		replace_content(s, op, how, p, &n);
+	else
+		put_new(s, op, &chosen, p, &n);
+	return s->fail.code != 0 ? STORE_FAILED : store_result_attr(res, &n);
+}
+
+int store_op_put(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	const bool owns = (op->flags & FS_F_OWNED) != 0;
+	const struct store_put how = {.sets_owner = owns, .owner = owns ? s->session : 0};
 	struct store_path p;
 	int rc;
 
 	if (op->put.data_len > FS_WRITE_BYTES_MAX ||
 	    (op->put.mode & ~(uint32_t)(S_IFMT | 07777)) != 0)
 		return -EINVAL;
-	if ((rc = store_path_walk(s, op->put.path, &p)) != 0 ||
-	    (rc = load_target(s, op, &p, &n, res)) != 0 || (rc = check_put(s, op, &p, &n)) != 0 ||
-	    (rc = store_owner_check(s, p.slot.found ? &n : NULL, how->owner)) != 0)
-		return rc;
-	if (p.slot.found)
-		replace_content(s, op, how, &p, &n);
-	else
-		put_new(s, op, how, &p, &n);
-	return s->fail.code != 0 ? STORE_FAILED : store_result_attr(res, &n);
-}
-
-int store_op_put(struct store *s, const struct fs_op *op, struct fs_result *res)
-{
-	bool owns = (op->flags & FS_F_OWNED) != 0;
-
-	return store_put_file(
-	        s, op, &(struct store_put){.sets_owner = owns, .owner = owns ? s->session : 0},
-	        res);
+	rc = store_path_walk(s, op->put.path, &p);
+	return rc != 0 ? rc : store_put_at(s, op, &how, &p, res);
 }
 
 int store_make_dirs(struct store *s, struct fs_str path, uint32_t uid, uint32_t gid)
@@ -182,7 +201,7 @@ int store_make_dirs(struct store *s, struct fs_str path, uint32_t uid, uint32_t 
 	if ((rc = load_target(s, &op, &p, &dir, NULL)) != 0 ||
 	    (rc = check_put(s, &op, &p, &dir)) != 0 ||
 	    (rc = dir.attr.nlink < STORE_DIR_LINKS_MAX ? 0 : -EMLINK) != 0 ||
-	    (rc = make_missing_dirs(s, &op, false, &p, &dir)) != 0)
+	    (rc = make_missing_dirs(s, &op, &(struct store_put){0}, &p, &dir)) != 0)
 		return rc;
 	store_inode_init(s, &n, &dir, S_IFDIR | MODE_DIR, uid, gid);
 	store_acl_inherit(s, &dir, 0, &n);

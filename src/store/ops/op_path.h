@@ -3,19 +3,26 @@
 #define RFS_STORE_OPS_OP_PATH_H
 
 #include "../keys/removal.h"
+#include "../names/dir_paths.h"
 #include "op_fn.h"
 
 store_op_fn store_op_put, store_op_delete;
 
-/* Options of store_put_file(), which writes the value of a key. */
+/* Options of store_put_at(). */
 struct store_put {
 	bool from_api; /* new directories vanish with their last key */
 	bool keeps_value;
 	bool sets_owner;
 	uint64_t owner;
+	/* For a new file. */
+	bool has_spelling; /* otherwise its directory chooses one */
+	enum etcd_spelling spelling;
+	bool reserves; /* later files of mounts in its directories are no keys */
+	bool in_table; /* it goes to the table of keys, with the zone and quota of p->dir */
 };
-int store_put_file(struct store *s, const struct fs_op *op, const struct store_put *how,
-                   struct fs_result *res);
+/* Execute a PUT whose path has been searched, with the result `p`. */
+int store_put_at(struct store *s, const struct fs_op *op, const struct store_put *how,
+                 struct store_path *p, struct fs_result *res);
 /* Create a directory and those above it, as far as they are missing. Errors: those of PUT. */
 int store_make_dirs(struct store *s, struct fs_str path, uint32_t uid, uint32_t gid);
 /* Execute a DELETE as a part of the removal `r`. */

@@ -13,6 +13,7 @@
 #include "../keys/path.h"
 #include "../lifetime/load.h"
 #include "../lifetime/tree.h"
+#include "../names/table_lookup.h"
 
 /* The size of the file system that STATFS reports for a store in memory. */
 #define MEMORY_BYTES_TOTAL (1ull << 30)
@@ -40,7 +41,7 @@ int store_op_lookup(struct store *s, const struct fs_op *op, struct fs_result *r
 			rc = store_inode_load(s, n.parent, -ENOENT, &n);
 		return rc != 0 ? rc : store_result_attr(res, &n);
 	}
-	if ((rc = fs_name_check(name)) != 0 ||
+	if ((!key_table_is_name(op->entry.parent, name) && (rc = fs_name_check(name)) != 0) ||
 	    (rc = store_dir_lookup(s, op->entry.parent, name, &slot)) != 0)
 		return rc;
 	if (!slot.found || s->trees->aside.n > 0)
@@ -84,6 +85,12 @@ static int put_entry(struct store *s, const struct fs_op *op, struct fs_dirent e
 	return 1;
 }
 
+static bool is_listed(const struct store *s, uint64_t dir, const struct record_dentry *d)
+{
+	return d->in_table ? access_level_of_key(s->view, d->key) >= ACCESS_READ
+	                   : d->ino != 0 && !key_table_is_name(dir, d->name);
+}
+
 static int list_all_names(struct store *s, const struct fs_op *op)
 {
 	const struct record_key prefix = record_prefix_of(RECORD_DENTRY, op->ino),
@@ -98,7 +105,7 @@ static int list_all_names(struct store *s, const struct fs_op *op)
 
 		if (bad != NULL)
 			rc = store_fail_record(s, w.key_bytes, bad);
-		else if (d.ino != 0)
+		else if (is_listed(s, op->ino, &d))
 			rc = put_entry(
 			        s, op,
 			        (struct fs_dirent){w.key.second,
@@ -156,7 +163,9 @@ int store_op_readdir(struct store *s, const struct fs_op *op, struct fs_result *
 		return -ENOTDIR;
 	if (op->list.after > INT64_MAX)
 		return -EINVAL;
-	rc = store_caller_level(s, &dir) >= ACCESS_READ ? list_all_names(s, op) : list_ways(s, op);
+	rc = store_caller_level(s, &dir) >= ACCESS_READ || op->ino == store_paths_table(s)
+	             ? list_all_names(s, op)
+	             : list_ways(s, op);
 	res->value = rc == 0 ? 1 : 0;
 	return rc < 0 ? rc : store_result_attr(res, &dir);
 }

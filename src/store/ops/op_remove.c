@@ -6,6 +6,7 @@
 #include "../inodes/inode.h"
 #include "../inodes/zones.h"
 #include "../keys/naming.h"
+#include "../keys/spelling.h"
 #include "../lifetime/load.h"
 
 static int remove_entry(struct store *s, const struct fs_op *op, bool is_dir, struct fs_result *res)
@@ -29,6 +30,7 @@ static int remove_entry(struct store *s, const struct fs_op *op, bool is_dir, st
 	if (n.entries != 0)
 		return -ENOTEMPTY;
 	name = store_name_at(op->entry.parent, &slot, op->entry.name);
+	store_spelling_remember(&dir, &slot);
 	res->value = store_remove_name(s, &dir, &n, &name, op->entry.keep_ino);
 	return is_dir ? 0 : store_result_attr(res, &n);
 }

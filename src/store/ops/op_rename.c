@@ -9,9 +9,9 @@
 #include "../inodes/zones.h"
 #include "../keys/naming.h"
 #include "../keys/revisions.h"
+#include "../keys/spelling.h"
 #include "../lifetime/load.h"
 #include "../names/dir.h"
-#include "../names/dir_paths.h"
 #include "../names/names.h"
 #include "../names/report.h"
 
@@ -66,7 +66,9 @@ static int find_both(struct store *s, const struct fs_op *op, struct move *m)
 		if ((rc = store_inode_load_dir(s, op->entry.new_parent, m->b)) != 0)
 			return rc;
 	}
-	if ((rc = store_dir_lookup(s, op->entry.parent, op->entry.name, &m->from)) != 0 ||
+	if ((rc = store_spelling_check_dir(s, op->entry.parent)) != 0 ||
+	    (rc = store_spelling_check_dir(s, op->entry.new_parent)) != 0 ||
+	    (rc = store_dir_lookup(s, op->entry.parent, op->entry.name, &m->from)) != 0 ||
 	    (rc = store_dir_lookup(s, op->entry.new_parent, op->entry.new_name, &m->to)) != 0)
 		return rc;
 	if (!m->from.found)
@@ -144,6 +146,16 @@ static int check_move(struct store *s, const struct fs_op *op, const struct move
 	return rc;
 }
 
+/* Choose the spelling with which `n` gets the name in `slot`. */
+static int choose_spelling(struct store *s, const struct store_inode *n,
+                           const struct store_inode *dir, struct store_slot *slot,
+                           const struct store_name *name)
+{
+	const int rc = store_spelling_choose(s, dir, slot, name->text, n->attr.mode);
+
+	return rc != 0 ? rc : store_spelling_check_tree(s, n, name);
+}
+
 /* One inode that a rename moves. An exchange moves two. */
 struct moving {
 	struct store_inode *n;
@@ -164,13 +176,12 @@ static void begin_move(struct store *s, struct moving *m, struct store_slot *slo
 	if (old != NULL)
 		store_keys_report(s, HISTORY_DELETE, old, &m->to);
 	m->to.since = slot->since = s->pos.index;
+	m->to.spelling = slot->spelling;
 }
 
 /* After a rename, save the inode, and report the change. */
 static void end_move(struct store *s, const struct moving *m)
 {
-	struct store_full_path from, to;
-
 	store_name_unlink(s, m->n, &m->from);
 	store_name_link(s, m->n, &m->to);
 	if (m->replaces != NULL)
@@ -179,14 +190,7 @@ static void end_move(struct store *s, const struct moving *m)
 		store_keys_report(s, HISTORY_PUT, m->n, &m->to);
 	store_inode_touch(s, m->n, false);
 	store_inode_save(s, m->n);
-	(void)store_path_of(s, &m->from, &from);
-	(void)store_path_of(s, &m->to, &to);
-	store_emit(s, m->n,
-	           (struct store_change){.kind = STORE_CHANGE_RENAME,
-	                                 .parent = m->to.dir,
-	                                 .path = to.text,
-	                                 .old_parent = m->from.dir,
-	                                 .old_path = from.text});
+	store_report_renamed(s, m->n, &m->from, &m->to);
 }
 
 static void save_dirs(struct store *s, struct move *m)
@@ -211,6 +215,7 @@ static uint64_t move_name(struct store *s, struct move *m, struct moving moving,
 		store_dir_replace(s, m->b, &m->to, moving.to.text, &m->moved);
 	else
 		store_dir_add(s, m->b, &m->to, moving.to.text, &m->moved);
+	store_spelling_remember(m->a, &m->from);
 	store_dir_remove(s, m->a, &m->from);
 	save_dirs(s, m);
 	if (m->to.found) {
@@ -265,6 +270,7 @@ static int pass_on_owner(struct store *s, const struct fs_op *op, struct move *m
 
 int store_op_rename(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
+	const bool exchange = (op->flags & FS_F_EXCHANGE) != 0;
 	struct move m;
 	struct moving moving = {.n = &m.moved};
 	int rc = check_names(op);
@@ -277,11 +283,14 @@ int store_op_rename(struct store *s, const struct fs_op *op, struct fs_result *r
 		store_result_attr(res, &m.moved); /* both names mean the same file, and stay */
 		return 0;
 	}
-	if ((rc = check_move(s, op, &m)) != 0 || (rc = pass_on_owner(s, op, &m)) != 0)
-		return rc;
 	moving.from = store_name_at(op->entry.parent, &m.from, op->entry.name);
 	moving.to = store_name_at(op->entry.new_parent, &m.to, op->entry.new_name);
-	if ((op->flags & FS_F_EXCHANGE) != 0)
+	if ((rc = check_move(s, op, &m)) != 0 ||
+	    (rc = choose_spelling(s, &m.moved, m.b, &m.to, &moving.to)) != 0 ||
+	    (exchange && (rc = choose_spelling(s, &m.target, m.a, &m.from, &moving.from)) != 0) ||
+	    (rc = pass_on_owner(s, op, &m)) != 0)
+		return rc;
+	if (exchange)
 		exchange_names(s, &m, moving);
 	else
 		res->value = move_name(s, &m, moving, op->entry.keep_ino);

@@ -9,6 +9,7 @@
 #include "../../model/restore.h"
 #include "../inodes/inode.h"
 #include "../inodes/zones.h"
+#include "../names/table_lookup.h"
 #include "../sessions/session.h"
 
 static int refuse_caller(struct store *s, struct access_refusal why)
@@ -28,6 +29,23 @@ int store_refuse(struct store *s, struct access_refusal why, struct fs_result *r
 
 /* ---- inodes, names and paths ---- */
 
+/* A name in the table of keys has the rights of its key. A long name has only the beginning of the
+ * key, which may be in a zone further down. */
+static int permit_table_name(struct store *s, struct fs_str name, enum access_level needs)
+{
+	const uint64_t table = store_paths_table(s);
+	char beginning[FS_NAME_BYTES_MAX];
+	struct store_slot slot;
+
+	if (store_dir_lookup(s, table, name, &slot) != 0)
+		return STORE_FAILED;
+	if (!slot.found)
+		slot.key = etcd_path_of(key_table_key(name, beginning));
+	return access_level_of_key(s->view, slot.key) >= needs
+	               ? 0
+	               : refuse_caller(s, (struct access_refusal){needs, table, name});
+}
+
 /* `name`: the argument is this name in the directory `ino`; NULL: it is the inode. */
 static int permit_inode(struct store *s, uint64_t ino, const struct fs_str *name,
                         enum access_level needs)
@@ -38,6 +56,8 @@ static int permit_inode(struct store *s, uint64_t ino, const struct fs_str *name
 
 	if (rc != 0) /* the operation itself reports a missing inode */
 		return rc == STORE_FAILED ? rc : 0;
+	if (ino == store_paths_table(s) && (name != NULL || needs <= ACCESS_PASS))
+		return name != NULL ? permit_table_name(s, *name, needs) : 0;
 	described = store_access_inode(&n);
 	if (name != NULL && needs == ACCESS_STAT
 	            ? access_sees_name(s->view, &described, *name)
@@ -49,9 +69,21 @@ static int permit_inode(struct store *s, uint64_t ino, const struct fs_str *name
 
 static int permit_path(struct store *s, struct fs_str path, enum access_level needs)
 {
+	struct fs_str name;
+
+	if (key_table_has_path(path, &name) && store_paths_table(s) != 0)
+		return permit_table_name(s, name, needs);
 	return access_level_of_path(s->view, path) >= needs
 	               ? 0
 	               : refuse_caller(s, (struct access_refusal){needs, .path = path});
+}
+
+/* The key `a/b` is in the directory `a`, also if `a/b` is a directory with rules of its own. */
+static int permit_key(struct store *s, struct fs_str key, enum access_level needs)
+{
+	return access_level_of_key(s->view, etcd_path_of(key)) >= needs
+	               ? 0
+	               : refuse_caller(s, (struct access_refusal){needs, .path = key});
 }
 
 static int permit_range(struct store *s, const struct etcd_range *range, enum access_level needs)
@@ -110,17 +142,31 @@ static int permit_restore(struct store *s, struct fs_str steps, struct fs_result
 	return 0;
 }
 
+static int permit_etcd_put(struct store *s, const struct etcd_step *step)
+{
+	const struct etcd_range *r = &step->range;
+
+	if ((r->dialect != ETCD_EXACT && permit_path(s, r->key, ACCESS_WRITE) != 0) ||
+	    (r->dialect != ETCD_PATHS && permit_key(s, r->key, ACCESS_WRITE) != 0))
+		return -EACCES;
+	return permit_lease(s, step->lease, false);
+}
+
 /* A RANGE must begin at a readable key, and skips the closed directories after it. */
 static int permit_etcd_step(struct store *s, const struct etcd_step *step)
 {
+	const struct etcd_range *r = &step->range;
+	const enum access_level needs = step->kind == ETCD_DELETE ? ACCESS_WRITE : ACCESS_READ;
+
 	switch (step->kind) {
-	case ETCD_RANGE: return permit_path(s, step->range.key, ACCESS_READ);
-	case ETCD_COMPARE: return permit_range(s, &step->range, ACCESS_READ);
-	case ETCD_DELETE: return permit_range(s, &step->range, ACCESS_WRITE);
-	case ETCD_PUT:
-		return permit_path(s, step->range.key, ACCESS_WRITE) != 0
-		               ? -EACCES
-		               : permit_lease(s, step->lease, false);
+	case ETCD_RANGE:
+	case ETCD_COMPARE:
+	case ETCD_DELETE:
+		if (r->dialect == ETCD_EXACT && r->end.len == 0)
+			return permit_key(s, r->key, needs);
+		return step->kind == ETCD_RANGE ? permit_path(s, r->key, needs)
+		                                : permit_range(s, r, needs);
+	case ETCD_PUT: return permit_etcd_put(s, step);
 	case ETCD_TXN: break;
 	}
 	return 0;

@@ -8,7 +8,9 @@
 #include "../../base/mem.h"
 #include "../inodes/zones.h"
 #include "../lifetime/load.h"
+#include "../names/names.h"
 #include "../names/prefetch.h"
+#include "../names/table_lookup.h"
 
 #define MEMBER_SLOT_BITS 17u
 _Static_assert(STORE_QUOTA_TAGGED_MAX < UINT16_MAX, "a position fits into a slot");
@@ -79,6 +81,40 @@ static int add_names(struct store *s, struct store_subtree *all, uint64_t dir)
 	return rc;
 }
 
+struct table_members {
+	struct store_subtree *all;
+	struct store_inode top;
+	struct store_full_path path; /* of `top` */
+};
+
+/* A key of the table stays in its quota when the quota's directory is renamed. */
+static int add_table_key(struct store *s, const struct record_dentry *d, void *table_members)
+{
+	const struct table_members *t = table_members;
+	const bool by_quota = !t->all->within_zone && t->top.quota != 0;
+	struct store_inode n;
+
+	if (!by_quota && !store_key_is_below(d->key, t->path.text, &(struct fs_str){0}))
+		return 0;
+	if (store_inode_load(s, d->ino, STORE_FAILED, &n) != 0)
+		return STORE_FAILED;
+	if (t->all->within_zone ? n.zone != t->top.zone : n.quota != t->top.quota)
+		return 0;
+	return add_member(t->all, d->ino, false);
+}
+
+static int add_table_keys(struct store *s, uint64_t top, struct store_subtree *all)
+{
+	struct table_members t = {.all = all};
+	struct store_name_copy name;
+
+	if (store_paths_table(s) == 0 || store_inode_load(s, top, STORE_FAILED, &t.top) != 0 ||
+	    store_names_load(s, &t.top, &name, 1) != 1 || !store_path_of(s, &name.name, &t.path) ||
+	    t.path.text.len == 0)
+		return store_status(s);
+	return store_table_each(s, add_table_key, &t);
+}
+
 /* The top directory does not count, because it may be much older than the others. */
 static void read_members_ahead(struct store *s, const struct store_subtree *all)
 {
@@ -113,6 +149,8 @@ int store_subtree_find(struct store *s, uint64_t top, struct store_subtree *all)
 		if (dir.entries > 0)
 			rc = add_names(s, all, dir.attr.ino);
 	}
+	if (rc == 0)
+		rc = add_table_keys(s, top, all);
 	if (rc == 0)
 		read_members_ahead(s, all);
 	return rc;

@@ -21,8 +21,8 @@ struct store_subtree {
 	uint16_t *by_ino;
 };
 
-/* Find the directory `top` and the inodes below it. -E2BIG: they are more than
- * STORE_QUOTA_TAGGED_MAX. Call store_subtree_free() also after an error. */
+/* Find the directory `top` and the inodes below it, with the keys of the table of keys that belong
+ * to it. -E2BIG: they are more than STORE_QUOTA_TAGGED_MAX. Call store_subtree_free() also after an error. */
 int store_subtree_find(struct store *s, uint64_t top, struct store_subtree *all);
 void store_subtree_free(struct store_subtree *all);
 /* Read the inode of member `i`. The members must be read in their order. */

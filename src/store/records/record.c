@@ -6,6 +6,7 @@
 #include <xxhash.h>
 #include "../../base/check.h"
 #include "../../base/sparse.h"
+#include "../../model/key_table.h"
 
 /* ---- keys ---- */
 
@@ -184,6 +185,8 @@ enum inode_number {
 	INODE_AUTHOR_UID,
 	INODE_PACE,
 	INODE_IS_UNKEPT,
+	INODE_NEW_SPELLING,
+	INODE_VACATED,
 	INODE_NUMBERS,
 };
 
@@ -233,6 +236,8 @@ void record_put_inode(struct buf *b, const struct store_inode *n)
 	        [INODE_AUTHOR_UID] = n->author_uid,
 	        [INODE_PACE] = n->pace,
 	        [INODE_IS_UNKEPT] = n->is_unkept,
+	        [INODE_NEW_SPELLING] = n->new_spelling,
+	        [INODE_VACATED] = n->vacated,
 	};
 
 	sparse_put(b, v, INODE_NUMBERS);
@@ -280,7 +285,10 @@ static bool set_inode_numbers(struct store_inode *n, uint64_t ino, const uint64_
 	n->author_uid = v[INODE_AUTHOR_UID];
 	n->pace = v[INODE_PACE];
 	n->is_unkept = v[INODE_IS_UNKEPT] != 0;
-	return (v[INODE_MODE] | v[INODE_NLINK] | v[INODE_UID] | v[INODE_GID] | v[INODE_XATTRS] |
+	n->new_spelling = (enum etcd_spelling)v[INODE_NEW_SPELLING];
+	n->vacated = v[INODE_VACATED];
+	return v[INODE_NEW_SPELLING] <= ETCD_NO_KEY && (uint8_t)n->vacated < ETCD_NO_KEY &&
+	       (v[INODE_MODE] | v[INODE_NLINK] | v[INODE_UID] | v[INODE_GID] | v[INODE_XATTRS] |
 	        v[INODE_QUOTA]) <= UINT32_MAX;
 }
 
@@ -384,6 +392,8 @@ const char *record_check_xattrs(struct engine_bytes v, uint32_t *count)
 
 /* ---- D ---- */
 
+#define DENTRY_IN_TABLE 0x80u /* added to the spelling */
+
 void record_put_dentry(struct buf *b, const struct record_dentry *d)
 {
 	buf_put_varint(b, d->ino);
@@ -392,11 +402,34 @@ void record_put_dentry(struct buf *b, const struct record_dentry *d)
 	buf_put_u8(b, d->type);
 	buf_put_varint(b, d->since);
 	buf_put(b, d->name.p, d->name.len);
+	if (d->spelling == ETCD_EITHER)
+		return;
+	buf_put_u8(b, 0);
+	buf_put_u8(b, (uint8_t)(d->spelling | (d->in_table ? DENTRY_IN_TABLE : 0)));
+	if (d->in_table)
+		buf_put(b, d->key.p, d->key.len);
+}
+
+/* Decode what follows the name and its NUL. */
+static const char *get_dentry_key(struct reader *r, struct record_dentry *d)
+{
+	const uint8_t spelling = reader_u8(r);
+
+	d->spelling = (enum etcd_spelling)(spelling & ~DENTRY_IN_TABLE);
+	d->in_table = (spelling & DENTRY_IN_TABLE) != 0;
+	if (d->spelling == ETCD_EITHER || d->spelling > ETCD_NO_KEY || d->type != S_IFREG >> 12)
+		return "the name has an impossible spelling";
+	if (d->in_table ? !etcd_is_exact(d->spelling) : reader_left(r) > 0)
+		return "the name has an impossible key";
+	d->key.len = (uint32_t)reader_left(r);
+	d->key.p = (const char *)reader_bytes(r, d->key.len);
+	return NULL;
 }
 
 const char *record_get_dentry(struct engine_bytes v, struct record_dentry *d)
 {
 	struct reader r = reader_of(v.p, v.len);
+	const uint8_t *name, *end;
 
 	*d = (struct record_dentry){.ino = reader_varint(&r)};
 	if (!r.bad && d->ino == 0)
@@ -405,9 +438,13 @@ const char *record_get_dentry(struct engine_bytes v, struct record_dentry *d)
 	d->since = reader_varint(&r);
 	if (r.bad)
 		return "too short";
-	d->name.len = (uint32_t)(reader_left(&r) <= FS_NAME_BYTES_MAX ? reader_left(&r) : 0);
-	d->name.p = (const char *)reader_bytes(&r, d->name.len);
-	return fs_name_check(d->name) != 0 ? "not a name" : NULL;
+	name = v.p + v.len - reader_left(&r);
+	end = memchr(name, '\0', reader_left(&r));
+	d->name.len = (uint32_t)((end != NULL ? end : v.p + v.len) - name);
+	d->name.p = (const char *)reader_bytes(&r, d->name.len + (end != NULL));
+	if (fs_name_check(d->name) != 0 && !key_table_is_name(FS_ROOT_INO, d->name))
+		return "not a name";
+	return end != NULL ? get_dentry_key(&r, d) : NULL;
 }
 
 /* ---- K ---- */

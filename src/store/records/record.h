@@ -11,6 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include "../../base/buf.h"
+#include "../../model/etcd.h"
 #include "../../model/op.h"
 #include "../../engine/bytes.h"
 #include "../store.h"
@@ -139,6 +140,10 @@ struct store_inode {
 	bool vanishes_if_empty; /* a directory that a put of etcd's API has created */
 	bool put_with_slash;    /* the last put of etcd's API had a slash in front of the key */
 	bool is_unkept;         /* the history is off for what is in this directory */
+	/* Directories: the spelling of the files that mounts create here (keys/spelling.c), and the
+	 * key that a mount has removed last: its cookie, with its spelling in place of the ordinal. */
+	enum etcd_spelling new_spelling;
+	uint64_t vacated;
 	/* Who has changed the inode last: the number of a Y record, and the uid plus 1; 0: not known. */
 	uint64_t author, author_uid;
 	uint64_t pace; /* how often it was changed lately: see inodes/pace.c */
@@ -180,6 +185,9 @@ struct record_dentry {
 	uint8_t type; /* mode >> 12 */
 	struct fs_str name;
 	uint64_t since; /* index of the log entry that created the name */
+	enum etcd_spelling spelling;
+	bool in_table;     /* the directory is the table of keys (model/key_table.h) */
+	struct fs_str key; /* in the table: the path of the key */
 };
 void record_put_dentry(struct buf *b, const struct record_dentry *d);
 const char *record_get_dentry(struct engine_bytes v, struct record_dentry *d);

@@ -1,13 +1,14 @@
-/* The steps PUT and DELETE of etcd's API. */
-#include "etcd_change.h"
+/* The step DELETE of etcd's API. */
+#include "etcd_delete.h"
 
 #include <errno.h>
-#include "../keys/path.h"
+#include <sys/param.h>
+#include "../../model/key_table.h"
 #include "../keys/removal.h"
 #include "../lifetime/load.h"
-#include "../names/dir_paths.h"
 #include "../names/prefetch.h"
 #include "op_path.h"
+#include "permit.h"
 
 static int delete_path(struct store *s, struct fs_str path)
 {
@@ -40,6 +41,7 @@ static void read_keys_ahead(struct store *s, const struct store_found_list *keys
 
 static int delete_found_keys(struct store *s, const struct store_search *q)
 {
+	char in_table[KEY_TABLE_PATH_BYTES_MAX];
 	struct fs_op op = {.kind = FS_OP_DELETE};
 	struct store_removal r;
 	struct fs_result res;
@@ -50,6 +52,8 @@ static int delete_found_keys(struct store *s, const struct store_search *q)
 		if (i % STORE_PREFETCH_MAX == 0)
 			prefetch_keys(s, &q->keys, i);
 		op.path = store_found_path(q, &q->keys.at[i]);
+		if (q->keys.at[i].in_table)
+			op.path = key_table_path(op.path, q->keys.at[i].spelling, in_table);
 		rc = store_delete_key(s, &r, &op, &res);
 	}
 	store_removal_end(s, &r);
@@ -68,46 +72,50 @@ static bool found_vanishing_tree(struct store *s, const struct store_search *q)
 	return !q->has_others;
 }
 
-/* unlink(2) does not remove the directories above a key, because `rm -r` would then fail. So a put
- * removes these directories when they are in its way. */
-static int remove_keyless_tree(struct store *s, struct store_search *q, struct fs_str path)
+int store_remove_keyless_tree(struct store *s, struct store_search *q, uint64_t ino,
+                              struct fs_str path)
 {
-	struct store_path p;
-	int rc = store_path_walk(s, path, &p);
-
-	if (rc != 0 || store_search_dir(s, q, p.slot.ino, path, 0) != 0 || q->keys.n > 0 ||
+	if (store_search_dir(s, q, ino, path, 0) != 0 || q->keys.n > 0 ||
 	    !found_vanishing_tree(s, q))
 		return -EISDIR;
 	return delete_path(s, path);
 }
 
-int store_etcd_put(struct store *s, struct store_request *rq, const struct etcd_step *step)
+/* The rights for a range are those for its directories. They do not cover every key: `a//b/c` is not
+ * in the directory `a/b`, and a range of JSON can include keys of the other spelling. */
+static int check_rights(struct store *s, const struct store_search *q)
 {
-	const uint32_t mode = rq->op->etcd.mode & 0666;
-	const struct fs_op op = {FS_OP_PUT, .put = {step->range.key, step->value.p, step->value.len,
-	                                            mode, rq->op->etcd.uid, rq->op->etcd.gid,
-	                                            .modes.dir_mode = mode | (mode & 0444) >> 2}};
-	const struct store_put how = {.from_api = true,
-	                              .keeps_value = step->ignore_value,
-	                              .sets_owner = !step->ignore_lease,
-	                              .owner = store_session_of_lease(s, step->lease)};
-	struct fs_result res;
-	int rc = store_search_range(s, &rq->search, &(struct etcd_range){.key = step->range.key});
-	bool exists = rq->search.keys.n > 0;
+	for (size_t i = 0; q->view != NULL && i < q->keys.n; i++) {
+		struct fs_str path = store_found_path(q, &q->keys.at[i]);
 
-	if (rc != 0)
-		return rc;
-	if (!exists && (step->ignore_value || step->ignore_lease))
-		return -ENOENT;
-	if (step->lease != 0 && how.owner == 0)
-		return -ESRCH;
-	rc = store_etcd_answer(s, rq, &(struct etcd_result){.n_keys = exists && step->prev_kv},
-	                       true);
-	if (rc == 0)
-		rc = store_put_file(s, &op, &how, &res);
-	if (rc == -EISDIR && remove_keyless_tree(s, &rq->search, etcd_path_of(op.put.path)) == 0)
-		rc = store_put_file(s, &op, &how, &res);
-	return rc;
+		if (!etcd_is_exact(q->keys.at[i].spelling) ||
+		    access_level_of_key(q->view, path) >= ACCESS_WRITE)
+			continue;
+		path.len = MIN(path.len, FS_PATH_BYTES_MAX);
+		return store_refuse(s, (struct access_refusal){ACCESS_WRITE, .path = path},
+		                    &(struct fs_result){0});
+	}
+	return 0;
+}
+
+/* The search finds the keys of the table last. Returns the position of the first one. */
+static size_t find_table_keys(const struct store_found_list *keys)
+{
+	size_t first = keys->n;
+
+	while (first > 0 && keys->at[first - 1].in_table)
+		first--;
+	return first;
+}
+
+static void keep_table_keys(struct store_found_list *keys)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < keys->n; i++)
+		if (keys->at[i].in_table)
+			keys->at[n++] = keys->at[i];
+	keys->n = n;
 }
 
 int store_etcd_delete(struct store *s, struct store_request *rq, const struct etcd_step *step)
@@ -116,9 +124,10 @@ int store_etcd_delete(struct store *s, struct store_request *rq, const struct et
 	int rc = store_search_range(s, q, &step->range);
 	const struct etcd_result result = {q->keys.n,
 	                                   .n_keys = step->prev_kv ? (uint32_t)q->keys.n : 0};
-	bool one_by_one = rq->deleted + q->keys.n <= ETCD_DELETED_MAX;
+	const size_t in_tree = find_table_keys(&q->keys);
+	const bool one_by_one = rq->deleted + in_tree <= ETCD_DELETED_MAX;
 
-	if (rc != 0)
+	if (rc != 0 || (rc = check_rights(s, q)) != 0)
 		return rc;
 	if (!one_by_one && (q->dirs.n == 0 || !found_vanishing_tree(s, q)))
 		return -E2BIG;
@@ -128,8 +137,11 @@ int store_etcd_delete(struct store *s, struct store_request *rq, const struct et
 	}
 	if ((rc = store_etcd_answer(s, rq, &result, true)) != 0)
 		return rc;
-	if (!one_by_one) /* later log entries free the tree */
-		return delete_path(s, store_found_path(q, &q->dirs.at[0]));
-	rq->deleted += q->keys.n;
-	return delete_found_keys(s, q);
+	if (one_by_one) {
+		rq->deleted += in_tree;
+	} else { /* later log entries free the tree */
+		rc = delete_path(s, store_found_path(q, &q->dirs.at[0]));
+		keep_table_keys(&q->keys);
+	}
+	return rc != 0 ? rc : delete_found_keys(s, q);
 }

@@ -1,0 +1,62 @@
+/* Reads the table of keys. Its names are stored by their hashes, like those of any directory. */
+#include "table_lookup.h"
+
+#include <string.h>
+
+int store_table_lookup(struct store *s, struct fs_str path, enum etcd_spelling spelling,
+                       char name[FS_NAME_BYTES_MAX], struct store_path *out)
+{
+	*out = (struct store_path){.dir = store_paths_table(s)};
+	if (out->dir == 0)
+		return store_status(s);
+	out->name = key_table_name(path, spelling, name);
+	if (store_dir_lookup(s, out->dir, out->name, &out->slot) != 0)
+		return STORE_FAILED;
+	/* Two long keys can have the same hash, and so the same name. */
+	if (out->slot.found && fs_str_cmp(out->slot.key, path) != 0)
+		out->slot = (struct store_slot){.full = true};
+	out->since = out->slot.since;
+	return 0;
+}
+
+bool store_table_has(struct store *s, struct fs_str path, enum etcd_spelling spelling)
+{
+	char name[FS_NAME_BYTES_MAX];
+	struct store_path p;
+
+	if (etcd_is_exact(spelling))
+		return store_table_lookup(s, path, spelling, name, &p) == 0 && p.slot.found;
+	return spelling != ETCD_NO_KEY &&
+	       (store_table_has(s, path, ETCD_BARE) || store_table_has(s, path, ETCD_SLASH));
+}
+
+int store_table_each(struct store *s, store_table_fn *each, void *ctx)
+{
+	const uint64_t table = store_paths_table(s);
+	const struct record_key prefix = record_prefix_of(RECORD_DENTRY, table);
+	struct record_dentry d;
+	struct store_walk w;
+	int rc = 0;
+
+	if (table == 0)
+		return store_status(s);
+	store_walk_open(s, &w, &prefix, NULL);
+	while (rc == 0 && (rc = store_walk_next(s, &w)) > 0) {
+		const char *bad = record_get_dentry(w.value, &d);
+
+		if (bad != NULL)
+			rc = store_fail_record(s, w.key_bytes, bad);
+		else
+			rc = d.ino != 0 ? each(s, &d, ctx) : 0;
+	}
+	store_walk_close(&w);
+	return rc;
+}
+
+bool store_key_is_below(struct fs_str path, struct fs_str dir, struct fs_str *rest)
+{
+	if (path.len <= dir.len || path.p[dir.len] != '/' || memcmp(path.p, dir.p, dir.len) != 0)
+		return false;
+	*rest = (struct fs_str){path.p + dir.len + 1, path.len - dir.len - 1};
+	return true;
+}
