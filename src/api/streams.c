@@ -278,7 +278,7 @@ static void begin_stream(struct call *c)
  * present rights, as replica_was_current() demands. */
 void method_watch(struct call *c)
 {
-	store_history_keep_large_values(api_store(c->api));
+	store_history_enlarge(api_store(c->api));
 	call_read(c, begin_stream);
 }
 
@@ -387,7 +387,7 @@ static void examine_new_entries(struct streams *all)
 	struct stream *s;
 	struct watch *w;
 
-	store_history_keep_large_values(api_store(all->api)); /* a snapshot replaces the store */
+	store_history_enlarge(api_store(all->api)); /* a snapshot replaces the store */
 	watch_collect_changes(&changes, api_store(all->api), all->applied + 1);
 	CDL_FOREACH (all->list, s) {
 		cancel_forbidden_watches(s);

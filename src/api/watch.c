@@ -68,31 +68,14 @@ struct watch_source watch_source_for(struct store *s, struct fs_caller caller)
 	return (struct watch_source){s, store_view_of(s, caller)};
 }
 
-/* A gap in a closed directory matters only if a part of that directory has become a readable zone
- * since then. */
-static bool may_see_gap(struct watch_source from, const struct etcd_key *gap)
-{
-	const struct access_table *t = store_access_table(from.store);
-	const struct fs_str top = {gap->path.p, gap->path.len > 0 ? gap->path.len - 1 : 0};
-
-	if (may_read(from.view, top))
-		return true;
-	for (const struct access_dir *dir = t->dirs; dir < t->dirs + t->n_dirs; dir++)
-		if (dir->zone > gap->version && access_path_is_below(dir->path, top) &&
-		    access_level_of_dir(from.view, dir) >= ACCESS_READ)
-			return true;
-	return false;
-}
-
 /* ---- events ---- */
 
 static bool wants_event(const struct watch *w, struct watch_source from,
                         const struct history_event *e)
 {
-	if (e->kind == HISTORY_GAP)
-		return etcd_range_overlaps(&w->range, e->key.path) && may_see_gap(from, &e->key);
-	return !(e->kind == HISTORY_PUT ? w->no_put : w->no_delete) &&
-	       etcd_range_includes(&w->range, e->key.path) && may_read(from.view, e->key.path);
+	if ((e->kind == HISTORY_PUT && w->no_put) || (e->kind == HISTORY_DELETE && w->no_delete))
+		return false;
+	return store_history_concerns(from.store, e, &w->range, from.view);
 }
 
 static bool wants_prev(const struct watch *w, const struct history_event *e)

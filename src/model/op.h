@@ -170,6 +170,10 @@ enum fs_op_kind {
 	 * number or, on error, the number of the failed step, counted from 1. -ESTALE: there is no such
 	 * point; RFS_ENOTKEPT; RFS_EDESTROYED; and the errors of MKNOD, LINK, RENAME and RMDIR. */
 	FS_OP_RESTORE = 44,
+	/* Hide the revisions before etcd.revision from reads and new watches of etcd's API: those of the
+	 * caller if the rules apply to it, otherwise those of all clients. -ESTALE: this or a later
+	 * revision is already compacted; -ERANGE: the revision is in the future. */
+	FS_OP_ETCD_COMPACT = 45,
 
 	/* ---- reads ---- */
 
@@ -514,7 +518,7 @@ struct fs_op {
 		uint64_t upto;
 		struct past_cursor cursor;
 	} forget;
-	struct { /* for ETCD_CHANGE ETCD_READ: the steps are encoded as in etcd.h */
+	struct { /* for ETCD_CHANGE ETCD_READ ETCD_COMPACT: the steps are encoded as in etcd.h */
 		const void *steps;
 		uint32_t steps_len;
 		uint32_t uid, gid;  /* of new files */
@@ -522,6 +526,7 @@ struct fs_op {
 		uint32_t bytes_max; /* ETCD_READ: largest result; 0: ETCD_RESULT_BYTES_MAX */
 		uint32_t
 		        is_large; /* ETCD_CHANGE; not 0: allow a result of ETCD_LARGE_RESULT_BYTES_MAX */
+		uint64_t revision; /* ETCD_COMPACT */
 	} etcd;
 	struct {                /* for ETCD_GRANT ETCD_REVOKE ETCD_LEASE ETCD_KEEP_ALIVE */
 		uint64_t id;    /* not 0 */

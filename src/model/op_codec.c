@@ -54,7 +54,7 @@ static const struct field fields[] = {
 	[106] = FIELD(forget.records), FIELD_DATA(forget.numbers, forget.numbers_len),
 	[108] = FIELD_STR(forget.name), FIELD(forget.upto), FIELD(forget.cursor.point),
 	[111] = FIELD(forget.cursor.first), FIELD(forget.cursor.second),
-	[113] = FIELD(etcd.mode), FIELD(etcd.is_large),
+	[113] = FIELD(etcd.mode), FIELD(etcd.is_large), FIELD(etcd.revision),
 };
 #undef STRUCT
 /* clang-format on */
@@ -66,10 +66,10 @@ static const struct {
 } additions[] = {
         {1, (FS_F_OWNED << 1) - 1, 68},
         {FS_VERSION_0_2, FS_F_DEFERRED | FS_F_MAPPED | FS_F_EACH | FS_F_KEEP_OWNER | FS_F_ANY_KEY,
-         115},
-        {FS_VERSION_TEST, FS_F_TEST, 115},
+         116},
+        {FS_VERSION_TEST, FS_F_TEST, 116},
 };
-_Static_assert(FS_F_END == FS_F_ANY_KEY << 1 && sizeof(fields) / sizeof(fields[0]) == 115,
+_Static_assert(FS_F_END == FS_F_ANY_KEY << 1 && sizeof(fields) / sizeof(fields[0]) == 116,
                "additions[] must name the version of a new flag or field");
 
 uint32_t fs_op_version(const struct fs_op *op)

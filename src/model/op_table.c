@@ -397,6 +397,10 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	   ARGS(etcd, BYTES(ETCD_STEPS, etcd.steps), NUMBER(etcd.uid), NUMBER(etcd.gid),
 	        NUMBER(etcd.mode), NUMBER(etcd.is_large)),
 	   .grows_if = has_etcd_put)
+	OP(FS_OP_ETCD_COMPACT, "etcd-compact", FS_VERSION_0_2, FS_BY_SESSION, FS_RIGHT_CHANGE,
+	   FS_CHANGES,
+	   0,
+	   ARGS(etcd, NUMBER(etcd.revision)))
 	OP(FS_OP_ETCD_GRANT, "etcd-grant", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_RETURNS_SESSION,
 	   0,

@@ -204,6 +204,7 @@ static int open_replica(struct node *n, struct rfs_err *err)
 	        .keep_bytes = c->keep_bytes,
 	        .keep_entries = c->keep_entries,
 	        .memory_bytes = c->memory_bytes,
+	        .events_bytes = c->events_bytes,
 	};
 
 	(void)snprintf(opts.log.identity.cluster, sizeof(opts.log.identity.cluster), "%s", c->name);

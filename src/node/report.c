@@ -4,8 +4,10 @@
 #include <stdlib.h>
 #include <sys/resource.h>
 #include <unistd.h>
+#include "../base/clock.h"
 #include "../datadir/backup_report.h"
 #include "../metrics/expo.h"
+#include "../store/history.h"
 #include "web.h"
 
 static void put_identity(const struct wire_status *st, struct buf *b)
@@ -234,6 +236,19 @@ static void put_latencies(struct node *n, const struct replica_counts *r, struct
 	expo_seconds(b, "raftfs_fsync_seconds", "Time for one fdatasync of the log.", &syncs);
 }
 
+static void put_events(struct node *n, struct buf *b)
+{
+	const struct store_history_reach reach = store_history_reach(replica_store(n->replica));
+	const uint64_t now_s = clock_real_ns() / 1000000000u;
+
+	expo_gauge(b, "raftfs_events_first_revision",
+	           "The oldest revision at which a watch can start on this node.", reach.start);
+	expo_gauge(b, "raftfs_events_reach_seconds",
+	           "How far back watches and reads at a past revision reach, at least.",
+	           reach.date_s != 0 && reach.date_s < now_s ? now_s - reach.date_s : 0);
+	expo_gauge(b, "raftfs_events_bytes", "Memory of the events for watches.", reach.bytes);
+}
+
 static void put_process(struct buf *b)
 {
 	struct rusage use = {0};
@@ -268,6 +283,7 @@ void report_metrics(struct node *n, struct buf *out)
 	put_log(&st, out);
 	put_state(n, &st, out);
 	put_history(&st, out);
+	put_events(n, out);
 	put_backups(n, out);
 	put_connections(n, &counts, out);
 	put_peers(n, &st, out);

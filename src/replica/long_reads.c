@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <utlist.h>
 #include "../base/mem.h"
+#include "../store/history.h"
 
 /* A client's long reads wait while its send queue holds more bytes than this. */
 #define UNSENT_BYTES_MAX (8u << 20)
@@ -115,6 +116,7 @@ static void read_done(struct replica_job *job)
 	struct long_reads *lr = (struct long_reads *)job;
 	struct long_read *r = lr->running;
 
+	store_reader_return_history(r->reader);
 	lr->running = NULL;
 	r->answered_ms = r->used_ms = core_now_ms(lr->core);
 	r->is_released = lr->result.err != 0 || lr->result.value == 0;
@@ -164,6 +166,7 @@ static void start_read(struct long_reads *lr, struct long_read *r)
 	DL_DELETE(lr->waiting, r);
 	lr->running = r;
 	r->reader = store_reader_open(core_store(lr->core));
+	store_reader_borrow_history(r->reader, core_store(lr->core), r->op);
 	lr->result = (struct fs_result){.err = RFS_ESHUTDOWN}; /* if the job is skipped */
 	core_hold_store(lr->core);
 	sh->start_job(sh->ctx, &lr->job);

@@ -143,6 +143,7 @@ struct replica_opts {
 	/* How many bytes and entries of the log to keep for followers that are a little behind. */
 	uint64_t keep_bytes, keep_entries;
 	uint64_t memory_bytes; /* for the log's cache, unflushed changes and the store's caches */
+	uint64_t events_bytes; /* see struct store_opts */
 	/* When to flush the state (applied bytes, entries); size of snapshot chunks. 0: default. */
 	uint64_t flush_bytes, flush_entries, chunk_bytes;
 	/* The length of a lease, which must be the same on all nodes; how long an object is not

@@ -1,16 +1,17 @@
-/* The latest changes of keys with their values, for watches of etcd's API (model/etcd.h).
+/* The latest changes of keys with their values, for etcd's API (model/etcd.h). Watches send them,
+ * and reads at a past revision undo them.
  *
  * The history belongs to one node: it is not in the digest or in snapshots. Each flush saves its
  * newest part, so that a watch can continue after a restart. Thread: the store's owner. */
 #ifndef RFS_STORE_HISTORY_H
 #define RFS_STORE_HISTORY_H
 
-#include "../model/etcd.h"
+#include "../model/access_view.h"
 #include "store.h"
 
 enum history_kind {
 	HISTORY_PUT = 1,
-	HISTORY_DELETE = 2, /* `key` has only path and mod_revision */
+	HISTORY_DELETE = 2, /* `key` has only path, spelling and mod_revision */
 	/* A large directory was removed or renamed, so events are missing. Any key that begins with
 	 * key.path may have changed, except in the zones below it that existed then. key.version is
 	 * access_table.last_zone at that time. */
@@ -32,9 +33,28 @@ raft_index store_history_start(const struct store *s);
 uint64_t store_history_find(const struct store *s, raft_index index);
 bool store_history_get(const struct store *s, uint64_t number, struct history_event *e);
 
-/* From now on, also keep values of more than STORE_INLINE_BYTES, up to FS_WRITE_BYTES_MAX. This
- * slows down large writes, so it begins only with this call or the first operation FS_OP_ETCD_*. */
-void store_history_keep_large_values(struct store *s);
+/* Whether an event can change what a client with this view sees in a range. */
+bool store_history_concerns(const struct store *s, const struct history_event *e,
+                            const struct etcd_range *range, const struct access_view *view);
+/* The caller may not read or begin to watch before this revision (FS_OP_ETCD_COMPACT); 0: none. */
+raft_index store_history_compacted(struct store *s, struct fs_caller caller);
+
+struct store_history_reach {
+	raft_index start;
+	uint64_t date_s; /* the history has all events after this date; 0: not known yet */
+	uint64_t bytes;  /* its memory */
+};
+struct store_history_reach store_history_reach(const struct store *s);
+
+/* From now on, use all of store_opts.events_bytes, and also keep values of more than
+ * STORE_INLINE_BYTES, up to ETCD_VALUE_BYTES_MAX. That costs memory and slows down large writes,
+ * so it begins only with this call or with the first request of etcd's API about keys. */
+void store_history_enlarge(struct store *s);
+
+/* Give a new reader of `s` the events that the FS_OP_ETCD_READ `op` needs for past revisions. The
+ * history evicts none of them until the reader returns them or is closed, so do that soon. */
+void store_reader_borrow_history(struct store *reader, struct store *s, const struct fs_op *op);
+void store_reader_return_history(struct store *reader);
 
 /* Forget the events up to a log index. */
 void store_history_forget(struct store *s, raft_index upto);

@@ -26,7 +26,7 @@
  *              load: an inode as operations see it; old_chunks: delete them in steps
  *   past/      images: old values of records; points; keep: make both; drop; past_tree: read a point;
  *              changes: compare two; usage: what has the bytes; traces: find what to destroy
- *   keys/      files as keys: path, search, history, revisions; naming: add or remove a name;
+ *   keys/      files as keys: path, search, history, revisions, rewind, compaction; naming: add or remove a name;
  *              removal: remove many keys; vanishing: remove the files of a session
  *   ops/       op_*, etcd_*, roster: the operations, with their steps in writing, trial, subtree and
  *              rezone; execute: calls them; permit, make_way, footprint: what precedes them
@@ -54,6 +54,7 @@ struct store_engine;
 #define STORE_INLINE_BYTES         4096u /* a file up to this size is stored in its inode's record */
 #define STORE_MEMBERSHIP_BYTES_MAX 65536u
 #define STORE_REPLY_DATA_MAX       65536u /* bytes of data in a stored reply */
+#define STORE_EVENTS_BYTES         (128u << 20)
 
 /* A change of a file or directory by a command. Events for clients are made from this. */
 struct store_change {
@@ -93,6 +94,7 @@ struct store_opts {
 	/* Highest protocol version that this node supports; 0: FS_VERSION_MAX. */
 	uint32_t version_max;
 	uint64_t memory_bytes; /* for changes that are not flushed, and for caches; 0: 64 MiB */
+	uint64_t events_bytes; /* for history.h; 0: STORE_EVENTS_BYTES */
 	/* Called by store_apply() for each change of a file or directory. May be NULL. */
 	void (*on_change)(void *ctx, const struct store_change *c);
 	/* Called by store_apply() when a request for a lock no longer waits: it was granted or

@@ -32,7 +32,8 @@ SETTINGS = {
             "election_timeout_ms.min=60000,election_timeout_ms.max=60000,heartbeat_interval_ms=59999",
     "client": "session_timeout_ms=1000 session_timeout_ms=3600000",
     "log": "keep_bytes=1048576 keep_bytes=1099511627776 keep_entries=1 keep_entries=1000000000",
-    "api": "key_mode='0600' key_mode='666' key_uid=0 key_uid=4294967294 key_gid=0 key_gid=4294967294",
+    "api": "key_mode='0600' key_mode='666' key_uid=0 key_uid=4294967294 key_gid=0 key_gid=4294967294 "
+           "events_bytes=8388608 events_bytes=4294967296",
     "debug": "allow_suspend=true core_dumps=true",
     "tls": "ca='a' ca='a',mode='optional' ca='a',mode='required' ca='a',cert='{id}',key='{id}' ca='a',client_cert='c',client_key='k'",
     "node": "metrics_port=65535 metrics_port=2,metrics_host='0.0.0.0' api_port=65535 api_port=2,api_host='0.0.0.0'",

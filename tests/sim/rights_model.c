@@ -413,6 +413,7 @@ enum model_verdict model_judge(const struct model_state *m, unsigned user, const
 	case FS_OP_PAST_FIND:
 	case FS_OP_PAST_USAGE:
 	case FS_OP_ETCD_GRANT:
+	case FS_OP_ETCD_COMPACT:
 	case FS_OP_ETCD_LEASES: break;
 	/* Only an admin or the leader may make these changes. */
 	case FS_OP_LOCK_BREAK:

@@ -104,6 +104,7 @@ static const struct need needs[] = {
         {FS_OP_ETCD_CHANGE, "etcd.steps", "file", ACCESS_READ, ETCD_COMPARE},
         {FS_OP_ETCD_CHANGE, "etcd.steps", "file", ACCESS_WRITE, ETCD_PUT},
         {FS_OP_ETCD_CHANGE, "etcd.steps", "file", ACCESS_WRITE, ETCD_DELETE},
+        {FS_OP_ETCD_COMPACT, .arg = NULL},
         /* test_store_rights.c tests the owners of leases */
         {FS_OP_ETCD_GRANT, .arg = NULL},
         {FS_OP_ETCD_REVOKE, .arg = NULL},

@@ -28,7 +28,7 @@ static struct buf request, text;
 
 static void open_store(void)
 {
-	kit_open_opts(&k, &(struct store_opts){.engine = engine});
+	kit_open_opts(&k, &(struct store_opts){.engine = engine, .events_bytes = 16u << 20});
 }
 
 static void setup(void)
@@ -135,7 +135,7 @@ START_TEST(test_a_request_that_fails_changes_nothing)
 	ck_assert_int_eq(CHANGE({PUT("a", ""), .lease = 7}), -ESRCH);
 	ck_assert_int_eq(CHANGE({ETCD_TXN, .n_success = 2}, {PUT("a", "")}), -EINVAL);
 	ck_assert_int_eq(READ({PUT("a", "")}), -EINVAL);
-	ck_assert_int_eq(READ({ETCD_RANGE, ALL, .revision = 1}), -ESTALE);
+	ck_assert_int_eq(CHANGE({ETCD_RANGE, ALL, .revision = 1}), -ESTALE);
 	ck_assert_uint_eq(kit_digest(&k), digest);
 	ck_assert(!store_history_get(k.s, store_history_find(k.s, 0), &e));
 }
@@ -278,9 +278,10 @@ START_TEST(test_the_history_is_bounded_and_large_values_evict_no_events)
 	ck_assert(store_history_get(k.s, store_history_find(k.s, 1), &e) && e.lacks_value);
 	ck_assert(store_history_get(k.s, store_history_find(k.s, 10), &e) && !e.lacks_value);
 	large[STORE_INLINE_BYTES] = '\0';
-	for (int i = 0; i < 2100; i++)
+	for (int i = 0; i < 3100; i++)
 		OK(kit_put(&k, "small", large));
 	ck_assert_uint_gt(store_history_start(k.s), 1000);
+	ck_assert_uint_le(store_history_reach(k.s).bytes, 16u << 20);
 }
 END_TEST
 

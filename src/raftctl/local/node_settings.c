@@ -36,6 +36,7 @@ static void put_settings(const struct config *c, raft_id id, struct buf *b)
 	buf_printf(b, "api.key_mode = %04" PRIo32 "\n", c->key_mode);
 	put_id(b, "api.key_uid", c->key_uid);
 	put_id(b, "api.key_gid", c->key_gid);
+	buf_printf(b, "api.events_bytes = %" PRIu64 "\n", c->events_bytes);
 	buf_printf(b, "debug.allow_suspend = %s\n", c->allow_suspend ? "true" : "false");
 	if (node != NULL && node->metrics_port != 0)
 		buf_printf(b, "node.metrics = %s:%u\n", node->metrics_host, node->metrics_port);

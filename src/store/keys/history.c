@@ -1,29 +1,35 @@
 /* Keeps the latest events of keys in memory, and saves the newest ones in Z records.
  *
- * Large values have their own limit, so that a large file that changes often evicts only other
- * large values, and no events. */
+ * Large values are evicted separately. They and the events can each use the whole memory, but each
+ * is sure of half of it. So a large file that changes often cannot evict all events. */
 #include "history.h"
 
 #include <stdlib.h>
 #include <string.h>
-#include "../../base/check.h"
+#include <sys/param.h>
 #include "../../base/fifo.h"
 #include "../../base/mem.h"
 #include "../../base/sparse.h"
+#include "../access.h"
 
-#define EVENTS_MAX      40000u
-#define EVENT_BYTES_MAX (8u << 20)
-#define LARGE_BYTES_MAX (16u << 20)
-#define ENTRY_BYTES_MAX (4u << 20)   /* large values of one log entry */
-#define SAVED_BYTES     (256u << 10) /* save about this much, but always whole log entries */
-#define PART_BYTES      4096u        /* of one record */
+/* The limits until store_history_enlarge(). */
+#define SMALL_EVENTS_MAX 40000u
+#define SMALL_BYTES_MAX  (8u << 20)
+
+#define ENTRY_BYTES_MAX (8u << 20) /* large values of one log entry */
+#define PART_BYTES      4096u      /* of one record */
+/* Save about this much, but always whole log entries. After a crash, the log restores the events
+ * since the last flush. After a clean stop there are only the saved ones. */
+#define FLUSH_SAVES_BYTES (256u << 10)
+#define STOP_SAVES_BYTES  (16u << 20)
 
 /* A struct history_event, encoded, because a node keeps many of them. */
 struct event {
 	raft_index index;
 	/* The new and the previous value if they are large, until they are evicted. */
 	char *large[2];
-	uint16_t len;
+	uint32_t date_s; /* of the log entry; 0: not known, because the event was loaded */
+	uint32_t len;
 	uint8_t bytes[]; /* its numbers (base/sparse.h), then the path and the small values */
 };
 
@@ -42,7 +48,8 @@ enum event_number {
 	EVENT_PATH_LEN,
 	EVENT_KEY, /* the numbers of the key: enum key_number */
 	EVENT_PREV = EVENT_KEY + KEY_NUMBERS,
-	EVENT_NUMBERS = EVENT_PREV + KEY_NUMBERS,
+	EVENT_SPELLING = EVENT_PREV + KEY_NUMBERS,
+	EVENT_NUMBERS,
 };
 
 /* The header of the saved history. It is stored in the database as the record of type Z with
@@ -50,7 +57,7 @@ enum event_number {
 struct saved {
 	uint64_t start, applied; /* first and last log index whose events are saved */
 	uint64_t parts;
-	uint64_t keeps_large;
+	uint64_t is_enlarged;
 };
 
 struct store_history {
@@ -59,9 +66,15 @@ struct store_history {
 	struct event **events; /* those from `first` to `end` exist */
 	size_t first, end, cap;
 	size_t first_large; /* no earlier event has a large value */
-	size_t bytes, large_bytes;
+	size_t bytes, large_bytes, bytes_max;
 	raft_index start;
-	bool keeps_large;
+	uint32_t start_date_s; /* see struct store_history_reach */
+	bool is_enlarged;
+
+	/* The history of a reader has only pointers to the events of `lender`. */
+	struct store_history *lender;
+	unsigned n_readers;
+	raft_index lent_from; /* while there are readers, no event from here on is evicted */
 
 	raft_index entry; /* the last log entry with large values, and their size */
 	uint64_t entry_bytes;
@@ -75,9 +88,10 @@ static bool is_large(uint64_t value_bytes)
 	return value_bytes > STORE_INLINE_BYTES;
 }
 
+/* The array of pointers has up to two places for each event. */
 static size_t event_bytes(const struct event *e)
 {
-	return offsetof(struct event, bytes) + e->len;
+	return sizeof(*e) + e->len + 2 * sizeof(struct event *);
 }
 
 static raft_index index_of(const struct store_history *h, size_t number)
@@ -110,7 +124,9 @@ static char *encode_value(struct store_history *h, struct buf *b, struct fs_str 
 
 static struct event *encode_event(struct store_history *h, const struct history_event *e)
 {
-	uint64_t v[EVENT_NUMBERS] = {[EVENT_KIND] = e->kind, [EVENT_PATH_LEN] = e->key.path.len};
+	uint64_t v[EVENT_NUMBERS] = {[EVENT_KIND] = e->kind,
+	                             [EVENT_PATH_LEN] = e->key.path.len,
+	                             [EVENT_SPELLING] = e->key.spelling};
 	struct buf *b = &h->encoded;
 	char *value, *prev_value;
 	struct event *copy;
@@ -122,12 +138,11 @@ static struct event *encode_event(struct store_history *h, const struct history_
 	buf_put(b, e->key.path.p, e->key.path.len);
 	value = encode_value(h, b, e->key.value);
 	prev_value = encode_value(h, b, e->prev.value);
-	rfs_check(b->len <= UINT16_MAX);
 	copy = fifo_alloc(&h->memory, offsetof(struct event, bytes) + b->len);
 	copy->index = e->key.mod_revision;
 	copy->large[0] = value;
 	copy->large[1] = prev_value;
-	copy->len = (uint16_t)b->len;
+	copy->len = (uint32_t)b->len;
 	memcpy(copy->bytes, b->data, b->len);
 	return copy;
 }
@@ -160,6 +175,7 @@ static struct history_event decode_event(const struct event *from)
 	e.lacks_value = decode_key(&r, v + EVENT_KEY, from->large[0], &e.key);
 	e.lacks_prev_value = decode_key(&r, v + EVENT_PREV, from->large[1], &e.prev);
 	e.key.path = e.prev.path = (struct fs_str){path, (uint32_t)v[EVENT_PATH_LEN]};
+	e.key.spelling = e.prev.spelling = (enum etcd_spelling)v[EVENT_SPELLING];
 	return e;
 }
 
@@ -182,18 +198,37 @@ static void evict_event(struct store_history *h)
 {
 	if (h->first_large == h->first)
 		evict_large_values(h);
-	h->start = index_of(h, h->first) + 1;
+	h->start = MAX(h->start, index_of(h, h->first) + 1);
+	h->start_date_s = MAX(h->start_date_s, h->events[h->first]->date_s);
 	h->bytes -= event_bytes(h->events[h->first]);
 	h->first++;
 	fifo_free_oldest(&h->memory);
 }
 
+static bool may_evict(const struct store_history *h, size_t number)
+{
+	return number < h->end && (h->n_readers == 0 || index_of(h, number) < h->lent_from);
+}
+
+static bool is_over_limits(const struct store_history *h)
+{
+	return h->bytes + h->large_bytes > h->bytes_max ||
+	       (!h->is_enlarged &&
+	        (h->bytes > SMALL_BYTES_MAX || h->end - h->first > SMALL_EVENTS_MAX));
+}
+
 static void evict_over_limits(struct store_history *h)
 {
-	while (h->bytes > EVENT_BYTES_MAX || h->end - h->first > EVENTS_MAX)
-		evict_event(h);
-	while (h->large_bytes > LARGE_BYTES_MAX)
-		evict_large_values(h);
+	while (is_over_limits(h)) {
+		const bool has_mostly_large = h->large_bytes > h->bytes;
+
+		if (!may_evict(h, has_mostly_large ? h->first_large : h->first))
+			break;
+		if (has_mostly_large)
+			evict_large_values(h);
+		else
+			evict_event(h);
+	}
 	if (h->first <= h->end / 2)
 		return;
 	h->end -= h->first;
@@ -202,14 +237,16 @@ static void evict_over_limits(struct store_history *h)
 	h->first = 0;
 }
 
+static void evict_forgotten(struct store_history *h)
+{
+	while (may_evict(h, h->first) && index_of(h, h->first) < h->start)
+		evict_event(h);
+}
+
 void store_history_forget(struct store *s, raft_index upto)
 {
-	struct store_history *h = s->history;
-
-	while (h->first < h->end && index_of(h, h->first) <= upto)
-		evict_event(h);
-	if (h->start <= upto)
-		h->start = upto + 1;
+	s->history->start = MAX(s->history->start, upto + 1);
+	evict_forgotten(s->history);
 }
 
 void store_history_free(struct store *s)
@@ -218,19 +255,25 @@ void store_history_free(struct store *s)
 
 	if (h == NULL)
 		return;
-	while (h->first < h->end)
+	if (h->lender != NULL) {
+		h->lender->n_readers--;
+		evict_forgotten(h->lender);
+		evict_over_limits(h->lender);
+	}
+	while (h->lender == NULL && h->first < h->end)
 		evict_event(h);
 	buf_free(&h->encoded);
 	free(h->events);
 	free(h);
+	s->history = NULL;
 }
 
 /* ---- adding ---- */
 
-void store_history_keep_large_values(struct store *s)
+void store_history_enlarge(struct store *s)
 {
 	if (s->history != NULL)
-		s->history->keeps_large = true;
+		s->history->is_enlarged = true;
 }
 
 bool store_history_wants(struct store *s, uint64_t value_bytes)
@@ -239,7 +282,7 @@ bool store_history_wants(struct store *s, uint64_t value_bytes)
 
 	if (s->trial || !is_large(value_bytes))
 		return !s->trial;
-	if (!h->keeps_large || value_bytes > FS_WRITE_BYTES_MAX)
+	if (!h->is_enlarged || value_bytes > ETCD_VALUE_BYTES_MAX)
 		return false;
 	h->entry_bytes = (h->entry == s->pos.index ? h->entry_bytes : 0) + value_bytes;
 	h->entry = s->pos.index;
@@ -254,6 +297,9 @@ void store_history_add(struct store *s, const struct history_event *e)
 		return;
 	h->events = mem_grow(h->events, &h->cap, h->end + 1, sizeof(*h->events));
 	h->events[h->end] = encode_event(h, e);
+	h->events[h->end]->date_s = (uint32_t)(s->now_ns / 1000000000);
+	if (h->start_date_s == 0)
+		h->start_date_s = h->events[h->end]->date_s;
 	h->bytes += event_bytes(h->events[h->end++]);
 	h->has_unsaved = true;
 	evict_over_limits(h);
@@ -289,6 +335,54 @@ bool store_history_get(const struct store *s, uint64_t number, struct history_ev
 	return true;
 }
 
+/* A gap in a closed directory matters only if a part of that directory has become a readable zone
+ * since then. */
+static bool may_see_gap(const struct store *s, const struct etcd_key *gap,
+                        const struct access_view *view)
+{
+	const struct access_table *t = store_access_table(s);
+	const struct fs_str top = {gap->path.p, gap->path.len > 0 ? gap->path.len - 1 : 0};
+
+	if (access_level_of_path(view, top) >= ACCESS_READ)
+		return true;
+	for (const struct access_dir *dir = t->dirs; dir < t->dirs + t->n_dirs; dir++)
+		if (dir->zone > gap->version && access_path_is_below(dir->path, top) &&
+		    access_level_of_dir(view, dir) >= ACCESS_READ)
+			return true;
+	return false;
+}
+
+bool store_history_concerns(const struct store *s, const struct history_event *e,
+                            const struct etcd_range *range, const struct access_view *view)
+{
+	if (e->kind == HISTORY_GAP)
+		return etcd_range_overlaps(range, e->key.path) && may_see_gap(s, &e->key, view);
+	return etcd_range_shows(range, e->key.path, e->key.spelling) != ETCD_NO_KEY &&
+	       access_level_of_key(view, e->key.path) >= ACCESS_READ;
+}
+
+struct store_history_reach store_history_reach(const struct store *s)
+{
+	const struct store_history *h = s->history;
+
+	return (struct store_history_reach){h->start, h->start_date_s, h->bytes + h->large_bytes};
+}
+
+void store_history_lend(struct store *s, struct store *reader, raft_index from)
+{
+	struct store_history *h = s->history;
+	const raft_index start = MAX(from, h->start);
+	const size_t first = store_history_find(s, start), n = h->end - first;
+
+	reader->history = mem_zalloc(sizeof(*h));
+	reader->history->lender = h;
+	reader->history->start = start;
+	reader->history->end = n;
+	if (n > 0)
+		reader->history->events = mem_dup(h->events + first, n * sizeof(*h->events));
+	h->lent_from = h->n_readers++ == 0 ? start : MIN(h->lent_from, start);
+}
+
 /* ---- saving and loading ---- */
 
 static void put_event(struct buf *b, const struct event *from)
@@ -308,12 +402,12 @@ static bool get_event(struct reader *r, struct history_event *e)
 	e->lacks_value = reader_u8(r) != 0;
 	e->lacks_prev_value = reader_u8(r) != 0;
 	return etcd_key_next(r, &e->key) && etcd_key_next(r, &e->prev) && e->kind >= HISTORY_PUT &&
-	       e->kind <= HISTORY_GAP && e->key.path.len <= FS_PATH_BYTES_MAX;
+	       e->kind <= HISTORY_GAP && e->key.spelling <= ETCD_NO_KEY;
 }
 
 /* Choose the log index at which the saved history starts, so that the events from there up to event
- * `end` (exclusive) take about SAVED_BYTES at most. */
-static raft_index choose_saved_start(const struct store_history *h, size_t end)
+ * `end` (exclusive) take about `bytes_max` at most. */
+static raft_index choose_saved_start(const struct store_history *h, size_t end, size_t bytes_max)
 {
 	size_t bytes = 0;
 
@@ -321,7 +415,7 @@ static raft_index choose_saved_start(const struct store_history *h, size_t end)
 		const struct history_event e = decode_event(h->events[end]);
 
 		bytes += sizeof(e) + e.key.path.len + e.key.value.len + e.prev.value.len;
-		if (bytes >= SAVED_BYTES)
+		if (bytes >= bytes_max)
 			return index_of(h, end);
 	}
 	return h->start;
@@ -347,13 +441,13 @@ static bool saves_scrubbed_events(const struct store *s)
 	return scrub != 0 && scrub <= s->committed.index && s->history->saved.start <= scrub;
 }
 
-static void save_events(struct store *s, struct store_history *h)
+static void save_events(struct store *s, struct store_history *h, size_t bytes_max)
 {
 	size_t end = store_history_find(s, s->committed.index + 1);
 	uint64_t parts = 0;
 	struct buf b = {0};
 
-	h->saved.start = choose_saved_start(h, end);
+	h->saved.start = choose_saved_start(h, end, bytes_max);
 	if (saves_scrubbed_events(s))
 		h->saved.start = s->settings.scrub_index + 1;
 	for (size_t i = store_history_find(s, h->saved.start); i < end; i++)
@@ -368,16 +462,18 @@ static void save_events(struct store *s, struct store_history *h)
 	buf_free(&b);
 }
 
-void store_history_save(struct store *s)
+void store_history_save(struct store *s, bool is_stopping)
 {
 	struct store_history *h = s->history;
+	const bool saves_more = is_stopping && h->is_enlarged && h->saved.start > h->start;
 
-	if (h->saved.applied == s->committed.index || s->opts.read_only)
+	if (s->opts.read_only || (h->saved.applied == s->committed.index && !saves_more))
 		return;
-	if (h->has_unsaved || saves_scrubbed_events(s))
-		save_events(s, h);
+	if (h->has_unsaved || saves_more || saves_scrubbed_events(s))
+		save_events(s, h,
+		            is_stopping && h->is_enlarged ? STOP_SAVES_BYTES : FLUSH_SAVES_BYTES);
 	h->saved.applied = s->committed.index;
-	h->saved.keeps_large = h->keeps_large;
+	h->saved.is_enlarged = h->is_enlarged;
 	buf_clear(&s->rec);
 	record_put_numbers(&s->rec, &h->saved, sizeof(h->saved));
 	write_part(s, 0, s->rec.data, s->rec.len);
@@ -415,7 +511,8 @@ int store_history_load(struct store *s)
 	int rc = store_each_record(s, &prefix, load_part, &bytes);
 
 	h->start = s->m.applied.index + 1;
-	h->keeps_large = h->saved.keeps_large != 0;
+	h->bytes_max = s->opts.events_bytes != 0 ? s->opts.events_bytes : STORE_EVENTS_BYTES;
+	h->is_enlarged = h->saved.is_enlarged != 0;
 	h->has_unsaved = true;
 	if (rc == 0 && h->saved.parts != (bytes.len + PART_BYTES - 1) / PART_BYTES)
 		rc = store_fail(s, RFS_ECORRUPT, "the saved history of key changes is incomplete");

@@ -8,8 +8,11 @@
 /* Whether the history would keep a value of this size. If so, the caller must add it. */
 bool store_history_wants(struct store *s, uint64_t value_bytes);
 void store_history_add(struct store *s, const struct history_event *e);
+/* Let a new reader of `s` see the events from the log index `from` on, without copying them. They
+ * are not evicted until store_history_free(reader), so the history may exceed its limit meanwhile. */
+void store_history_lend(struct store *s, struct store *reader, raft_index from);
 int store_history_load(struct store *s);
-void store_history_save(struct store *s); /* the engine must have no uncommitted changes */
+void store_history_save(struct store *s, bool is_stopping); /* needs a committed engine */
 void store_history_free(struct store *s);
 
 #endif

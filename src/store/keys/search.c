@@ -17,7 +17,7 @@
 #define VALUE_BYTES_PER_COST  256u
 #define PASSED_BYTES_PER_COST 1024u /* of a key in the table that is not in the range */
 
-static int spend(struct store_search *q, uint64_t cost)
+int store_search_spend(struct store_search *q, uint64_t cost)
 {
 	if (cost > q->budget)
 		return -E2BIG;
@@ -27,6 +27,8 @@ static int spend(struct store_search *q, uint64_t cost)
 
 struct fs_str store_found_path(const struct store_search *q, const struct store_found *f)
 {
+	if (f->old != NULL)
+		return f->old->key.path;
 	return (struct fs_str){(const char *)q->paths.data + f->path_at, f->path_len};
 }
 
@@ -73,13 +75,13 @@ static int add_entry(struct store_search *q, const struct etcd_range *range,
 	text[path.len] = '/';
 	if (access_level_of_path(q->view, path) < ACCESS_PASS ||
 	    key_table_is_name(dir->ino, d->name))
-		return spend(q, 1);
+		return store_search_spend(q, 1);
 	if (path.len < FS_PATH_BYTES_MAX && S_ISDIR(type) &&
 	    etcd_range_overlaps(range, (struct fs_str){text, path.len + 1}))
 		add_found(q, &q->dirs, f, path);
 	else if (path.len > FS_PATH_BYTES_MAX || !S_ISREG(type) || !add_key(q, range, f, path))
 		q->has_others = true;
-	return spend(q, 1 + path.len / PATH_BYTES_PER_COST);
+	return store_search_spend(q, 1 + path.len / PATH_BYTES_PER_COST);
 }
 
 static int list_dir(struct store *s, struct store_search *q, const struct etcd_range *range,
@@ -89,7 +91,7 @@ static int list_dir(struct store *s, struct store_search *q, const struct etcd_r
 	struct record_dentry d;
 	struct store_walk w;
 	const size_t paths_before = q->paths.len;
-	int rc = spend(q, COST_OF_DIR);
+	int rc = store_search_spend(q, COST_OF_DIR);
 
 	store_walk_open(s, &w, &prefix, NULL);
 	while (rc == 0 && (rc = store_walk_next(s, &w)) > 0) {
@@ -139,9 +141,9 @@ static int add_table_entry(struct store *s, const struct record_dentry *d, void 
 	const struct store_found f = {d->ino, d->since, .spelling = d->spelling, .in_table = true};
 
 	if (!add_key(t->q, t->range, f, d->key))
-		return spend(t->q, 1 + d->key.len / PASSED_BYTES_PER_COST);
+		return store_search_spend(t->q, 1 + d->key.len / PASSED_BYTES_PER_COST);
 	s->path_bytes += d->key.len;
-	return spend(t->q, 1 + d->key.len / VALUE_BYTES_PER_COST);
+	return store_search_spend(t->q, 1 + d->key.len / VALUE_BYTES_PER_COST);
 }
 
 static int find_one_key(struct store *s, struct store_search *q, const struct etcd_range *range)
@@ -190,7 +192,7 @@ void store_search_sort(struct store_search *q)
 
 int store_search_spend_on_key(struct store_search *q, uint64_t value_bytes)
 {
-	return spend(q, COST_OF_INODE + value_bytes / VALUE_BYTES_PER_COST);
+	return store_search_spend(q, COST_OF_INODE + value_bytes / VALUE_BYTES_PER_COST);
 }
 
 void store_search_free(struct store_search *q)

@@ -5,12 +5,21 @@
 #include "../../model/access_view.h"
 #include "../names/dentry.h"
 
+/* A key that has changed after a past revision (rewind.h). Its strings point into the history. */
+struct store_old_state {
+	struct etcd_key key; /* as it was at the revision; version 0: it did not exist */
+	enum etcd_spelling shown;
+	bool lacks_value;
+	bool exists_now;
+};
+
 struct store_found {
 	uint64_t ino, since;         /* see struct store_full_path */
 	uint32_t path_at, path_len;  /* in store_search.paths */
 	enum etcd_spelling spelling; /* as it is stored */
 	enum etcd_spelling shown;    /* by the range: see etcd_range_shows() */
 	bool in_table;
+	const struct store_old_state *old; /* not NULL: this replaces the inode and the path */
 };
 
 struct store_found_list {
@@ -35,6 +44,7 @@ int store_search_dir(struct store *s, struct store_search *q, uint64_t dir, stru
 void store_search_sort(struct store_search *q); /* sort the keys as they are shown */
 struct fs_str store_found_path(const struct store_search *q, const struct store_found *f);
 struct store_key_name store_found_name(const struct store_search *q, const struct store_found *f);
+int store_search_spend(struct store_search *q, uint64_t cost); /* -E2BIG: the budget is spent */
 /* Charge the budget for reading one key with this many bytes of its value. -E2BIG: it is spent. */
 int store_search_spend_on_key(struct store_search *q, uint64_t value_bytes);
 void store_search_free(struct store_search *q);

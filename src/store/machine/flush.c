@@ -44,7 +44,7 @@ struct store_flush *store_flush_begin(struct store *s)
 	    s->committed.index == s->flusher->durable.index)
 		return NULL;
 	if (f == NULL) {
-		store_history_save(s);
+		store_history_save(s, false);
 		f = s->flusher->flush = mem_zalloc(sizeof(*f));
 		f->s = s;
 		f->layers = engine_freeze(s->e);

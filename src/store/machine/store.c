@@ -265,7 +265,7 @@ void store_close(struct store *s)
 	rfs_check(!s->flusher->flushing && s->snapshots == 0);
 	store_flush_drop(s);
 	engine_rollback(s->e, 0);
-	store_history_save(s);
+	store_history_save(s, true);
 	if (!is_engine_borrowed(s))
 		engine_close(s->e);
 	else

@@ -12,6 +12,7 @@
 #include "../inodes/content.h"
 #include "../inodes/quota.h"
 #include "../inodes/zones.h"
+#include "../keys/compaction.h"
 #include "../keys/path.h"
 #include "../lifetime/departing.h"
 #include "../lifetime/tree.h"
@@ -479,11 +480,16 @@ static const char *check_loaded_record(struct verify *v, const struct store_walk
 	return w->key.second == 0 ? NULL : "number out of range";
 }
 
+static const char *check_settings_record(struct verify *v, const struct store_walk *w)
+{
+	return w->key.first == 0 ? check_loaded_record(v, w) : store_compaction_check(w);
+}
+
 static const char *check_record(struct store *s, const struct store_walk *w, void *ctx)
 {
 	static const char *(*const checks[])(struct verify * v, const struct store_walk *w) = {
 	        [RECORD_ACCESS] = check_access_record,
-	        [RECORD_SETTINGS] = check_loaded_record,
+	        [RECORD_SETTINGS] = check_settings_record,
 	        [RECORD_AUTHOR] = check_loaded_record,
 	        [RECORD_CHUNK] = check_chunk_record,
 	        [RECORD_DENTRY] = check_dentry_record,

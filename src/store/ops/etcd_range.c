@@ -7,6 +7,7 @@
 #include "../inodes/file.h"
 #include "../inodes/zones.h"
 #include "../keys/revisions.h"
+#include "../keys/rewind.h"
 #include "../keys/vanishing.h"
 #include "../lifetime/load.h"
 #include "../names/dir_paths.h"
@@ -35,13 +36,27 @@ static int store_found_load(struct store *s, struct store_search *q, const struc
 	return store_status(s);
 }
 
+static int load_old_key(struct store_search *q, const struct store_old_state *old, bool with_value,
+                        uint64_t room, struct etcd_key *key)
+{
+	*key = old->key;
+	if (!with_value)
+		key->value.len = 0;
+	else if (old->lacks_value)
+		return -ESTALE;
+	return key->value.len <= room ? store_search_spend_on_key(q, key->value.len) : -EMSGSIZE;
+}
+
 /* Read a key whose value, if it is needed, must fit into `room` bytes. */
 static int load_key(struct store *s, struct store_request *rq, const struct store_found *f,
                     bool with_value, uint64_t room, struct etcd_key *key)
 {
 	uint64_t size;
-	int rc = store_found_load(s, &rq->search, f, with_value ? room : 0, key, &size);
+	int rc;
 
+	if (f->old != NULL)
+		return load_old_key(&rq->search, f->old, with_value, room, key);
+	rc = store_found_load(s, &rq->search, f, with_value ? room : 0, key, &size);
 	return rc == 0 && with_value && size > room ? -EMSGSIZE : rc;
 }
 
@@ -163,26 +178,43 @@ static bool needs_only_paths(const struct etcd_step *step)
 	       step->mod_max <= 0 && step->create_min <= 0 && step->create_max <= 0;
 }
 
-int store_etcd_range(struct store *s, struct store_request *rq, const struct etcd_step *step)
+static int answer_range(struct store *s, struct store_request *rq, const struct etcd_step *step,
+                        const struct store_rewind *rw)
 {
 	struct store_found_list *keys = &rq->search.keys;
 	struct etcd_result result = {0};
 	int rc;
 
-	if (step->revision > 0 && (uint64_t)step->revision != s->m.applied.index)
-		return (uint64_t)step->revision < s->m.applied.index ? -ESTALE : -ERANGE;
 	if ((rc = store_search_range(s, &rq->search, &step->range)) != 0)
 		return rc;
-	result.count = keys->n;
+	result.count = keys->n - rw->n_now + rw->n_then;
 	if (step->count_only)
-		keys->n = 0;
-	else if (needs_only_paths(step))
+		return store_etcd_answer(s, rq, &result, false);
+	if (needs_only_paths(step) || rw->n > 0)
 		store_search_sort(&rq->search);
-	else if ((rc = filter_and_sort(s, rq, *step)) != 0)
+	store_rewind_merge(rw, &rq->search);
+	if (!needs_only_paths(step) && (rc = filter_and_sort(s, rq, *step)) != 0)
 		return rc;
 	result.more = step->limit > 0 && (uint64_t)step->limit < keys->n;
 	result.n_keys = result.more ? (uint32_t)step->limit : (uint32_t)keys->n;
 	return store_etcd_answer(s, rq, &result, !step->keys_only);
+}
+
+/* A change cannot read the past, because its result must be the same on all nodes. */
+int store_etcd_range(struct store *s, struct store_request *rq, const struct etcd_step *step)
+{
+	const int64_t present = (int64_t)s->m.applied.index;
+	struct store_rewind rw = {0};
+	int rc = step->revision > present ? -ERANGE : 0;
+
+	if (step->revision > 0 && step->revision < present)
+		rc = rq->op->kind == FS_OP_ETCD_READ
+		             ? store_rewind_collect(s, &rw, &rq->search, step)
+		             : -ESTALE;
+	if (rc == 0)
+		rc = answer_range(s, rq, step, &rw);
+	store_rewind_free(&rw);
+	return rc;
 }
 
 /* ---- COMPARE ---- */

@@ -2,6 +2,7 @@
 #include "execute.h"
 
 #include <errno.h>
+#include "../keys/compaction.h"
 #include "etcd_range.h"
 #include "op_access.h"
 #include "op_create.h"
@@ -59,6 +60,7 @@ static int dispatch(struct store *s, const struct fs_op *op, struct fs_result *r
 	case FS_OP_REMOVE_OWNED: return store_op_remove_owned(s, op, res);
 	case FS_OP_REMOVE_EXPIRED: return store_op_remove_expired(s, op, res);
 	case FS_OP_ETCD_CHANGE: return store_op_etcd_change(s, op, res);
+	case FS_OP_ETCD_COMPACT: return store_compact(s, op->etcd.revision);
 	case FS_OP_ETCD_GRANT: return store_op_etcd_grant(s, op, res);
 	case FS_OP_ETCD_REVOKE: return store_op_etcd_revoke(s, op, res);
 	case FS_OP_FREE: return store_op_free(s, op, res);

@@ -421,6 +421,7 @@ static void touch_change(struct store *s, uint64_t session, const struct fs_op *
 	/* These operations change only what is never cached, such as files without a name. */
 	case FS_OP_SESSION_OPEN:
 	case FS_OP_ETCD_GRANT:
+	case FS_OP_ETCD_COMPACT:
 	case FS_OP_RELEASE:
 	case FS_OP_LOCK_CANCEL:
 	case FS_OP_LOCK_RESERVE:

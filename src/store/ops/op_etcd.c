@@ -130,7 +130,9 @@ static int execute_request(struct store *s, struct store_request rq, struct fs_r
 
 	p.rq.search.view = s->view;
 	rc = choose_steps(s, &p, 1, true, 0);
-	store_history_keep_large_values(s);
+	if (p.number > 1 ||
+	    (p.n == 1 && p.chosen[0].step.kind != ETCD_TXN)) /* not a health check */
+		store_history_enlarge(s);
 	if (rc == 0 && reader_left(&p.steps) > 0)
 		rc = -EINVAL;
 	p.rq.has_trial = needs_trial(&p);

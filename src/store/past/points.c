@@ -224,11 +224,14 @@ void store_past_note_value(struct store *s, uint64_t bytes)
 const char *store_settings_load(struct store *s, const struct store_walk *w, void *ctx)
 {
 	const struct record_settings *r = &s->settings;
-	const char *bad = record_get_numbers(
-	        w->value, &s->settings,
-	        w->value.len == SHORT_SETTINGS_BYTES ? SHORT_SETTINGS_BYTES : sizeof(s->settings));
+	const char *bad;
 
 	(void)ctx;
+	if (w->key.first != 0) /* belongs to keys/compaction.c */
+		return NULL;
+	bad = record_get_numbers(w->value, &s->settings,
+	                         w->value.len == SHORT_SETTINGS_BYTES ? SHORT_SETTINGS_BYTES
+	                                                              : sizeof(s->settings));
 	if (bad == NULL && (r->mode > PAST_OFF || r->keep_s == 0 || r->keep_s > PAST_KEEP_S_MAX ||
 	                    r->bytes_max > PAST_BYTES_MAX))
 		return "a setting of the history is out of range";
