@@ -79,7 +79,7 @@ void api_work(struct api *a)
 
 void api_take_reply(struct api *a, const struct wire_message *m)
 {
-	if (m->type == FRAME_REPLY)
+	if (m->type == FRAME_REPLY && !streams_take_reply(a->streams, m->reply))
 		calls_take_reply(a->calls, m->reply);
 	else if (m->type == FRAME_BACKUP_PART)
 		api_backups_take_part(a, m->backup_part);

@@ -9,6 +9,7 @@
  *   exchange.h     queues the messages of one request and of its answer
  *   call.h         reads from this node's replica, or sends an operation to the leader
  *   methods.h      what each path does: kv.c, leases.c, streams.c, info.c, maintenance.c and backups.c
+ *   streams.h      serves Watch: stream.h is one client's stream, and barrier.h delays its new watches
  *
  * They use these parts, which do no I/O:
  *

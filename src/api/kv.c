@@ -1,4 +1,5 @@
 /* The methods that read and change keys. */
+#include <errno.h>
 #include "../base/log.h"
 #include "kv_request.h"
 #include "methods.h"
@@ -12,6 +13,11 @@ static void answer_result(struct call *c)
 {
 	const struct fs_result *r = &c->result;
 
+	if (r->err == -ERANGE && c->serializable) { /* another node may have that revision */
+		c->serializable = false;
+		call_read(c, answer_result);
+		return;
+	}
 	if (!call_check_result(c))
 		return;
 	(void)call_begin_answer(c, r->index);
@@ -116,4 +122,20 @@ void method_delete_range(struct call *c)
 void method_txn(struct call *c)
 {
 	execute_request(c, ETCD_TXN);
+}
+
+static void answer_compaction(struct call *c)
+{
+	if (call_check_result(c))
+		emit_end_answer(call_begin_answer(c, c->result.index));
+}
+
+void method_compact(struct call *c)
+{
+	const int64_t revision = body_number(body_next(&c->body), 1, "revision");
+	const struct fs_op op = {FS_OP_ETCD_COMPACT, .etcd.revision = (uint64_t)revision};
+
+	if (revision < 0)
+		api_error_translate(&c->error, -ESTALE);
+	call_leader(c, &op, answer_compaction);
 }

@@ -12,6 +12,7 @@ void method_range(struct call *c);
 void method_put(struct call *c);
 void method_delete_range(struct call *c);
 void method_txn(struct call *c);
+void method_compact(struct call *c);
 
 /* leases.c */
 void method_grant(struct call *c);

@@ -1,8 +1,9 @@
-/* Selects the events of a watch from the history, and converts them to JSON. */
+/* Selects the events of a watch from the history, and writes them into a message. */
 #include "watch.h"
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include "../base/mem.h"
 #include "emit.h"
 
@@ -10,7 +11,8 @@
 #define BATCH_BYTES  8192u
 #define BATCH_EVENTS 4096u /* including the events of other keys */
 
-#define KEY_FIELDS_BYTES 100u /* the JSON of a key without its path and value */
+#define FRAGMENT_BYTES   (3u << 19) /* as in etcd; a single event can be larger */
+#define KEY_FIELDS_BYTES 100u       /* the JSON of a key without its path and value */
 
 /* ---- the request ---- */
 
@@ -27,7 +29,7 @@ static void parse_filters(struct watch *w, struct body_list filters)
 	}
 }
 
-struct watch *watch_parse(struct body_message m, raft_index now)
+struct watch *watch_parse(struct body_message m, enum etcd_dialect dialect)
 {
 	struct fs_str key = body_bytes(m, 1, "key"), end = body_bytes(m, 2, "range_end");
 	int64_t start = body_number(m, 3, "start_revision");
@@ -38,12 +40,24 @@ struct watch *watch_parse(struct body_message m, raft_index now)
 	w = mem_zalloc(sizeof(*w) + key.len + end.len);
 	w->range.key = (struct fs_str){memcpy(w->bounds, key.p, key.len), key.len};
 	w->range.end = (struct fs_str){memcpy(w->bounds + key.len, end.p, end.len), end.len};
+	w->range.dialect = dialect;
 	w->id = body_number(m, 7, "watch_id");
 	w->prev_kv = body_flag(m, 6, "prev_kv");
 	w->progress_notify = body_flag(m, 4, "progress_notify");
-	w->index = start > 0 ? (raft_index)start : now + 1;
+	w->fragment = body_flag(m, 8, "fragment");
+	w->index = start > 0 ? (raft_index)start : 0;
 	parse_filters(w, body_list(m, 5, "filters"));
 	return w;
+}
+
+void watch_begin(struct watch *w, struct store *s, struct fs_caller caller)
+{
+	const raft_index compacted = w->index != 0 ? store_history_compacted(s, caller) : 0;
+
+	if (w->index == 0)
+		w->index = store_applied(s).index + 1;
+	else if (w->index < compacted)
+		w->compacted = compacted;
 }
 
 size_t watch_bytes(const struct watch *w)
@@ -53,14 +67,9 @@ size_t watch_bytes(const struct watch *w)
 
 /* ---- rights ---- */
 
-static bool may_read(const struct access_view *view, struct fs_str path)
-{
-	return view == NULL || access_level_of_path(view, path) >= ACCESS_READ;
-}
-
 bool watch_is_permitted(const struct watch *w, const struct access_view *view)
 {
-	return may_read(view, w->range.key);
+	return view == NULL || access_level_of_key(view, etcd_path_of(w->range.key)) >= ACCESS_READ;
 }
 
 struct watch_source watch_source_for(struct store *s, struct fs_caller caller)
@@ -94,16 +103,22 @@ static size_t key_bytes(const struct etcd_key *key)
 	return KEY_FIELDS_BYTES + ((size_t)key->path.len + key->value.len) / 3 * 4;
 }
 
+static size_t event_bytes(const struct watch *w, const struct history_event *e)
+{
+	return key_bytes(&e->key) + (wants_prev(w, e) ? key_bytes(&e->prev) : 0);
+}
+
 struct watch_batch watch_next_batch(const struct watch *w, struct watch_source from)
 {
 	const struct store *s = from.store;
 	struct watch_batch batch = {.end = w->index}; /* without the revision being examined */
+	const raft_index start = MAX(store_history_start(s), w->compacted);
 	uint64_t first = store_history_find(s, w->index);
 	struct history_event e;
 	size_t bytes = 0;
 
-	if (w->index < store_history_start(s))
-		return (struct watch_batch){.end = store_history_start(s), .is_lost = true};
+	if (w->index < start)
+		return (struct watch_batch){.end = start, .is_lost = true};
 	for (uint64_t i = first; store_history_get(s, i, &e); i++) {
 		if (e.key.mod_revision > batch.end) {
 			batch = (struct watch_batch){.end = e.key.mod_revision, .bytes = bytes};
@@ -116,32 +131,42 @@ struct watch_batch watch_next_batch(const struct watch *w, struct watch_source f
 			return batch; /* first send the revisions whose events are complete */
 		if (is_incomplete(w, &e))
 			return (struct watch_batch){.end = w->index + 1, .is_lost = true};
-		bytes += key_bytes(&e.key) + (wants_prev(w, &e) ? key_bytes(&e.prev) : 0);
+		bytes += event_bytes(w, &e);
 	}
 	return (struct watch_batch){.end = store_applied(s).index + 1, .bytes = bytes};
 }
 
-void watch_emit_events(const struct watch *w, struct watch_source from, raft_index end,
-                       struct emitter *out)
+static void emit_event(const struct watch *w, const struct history_event *e, struct emitter *out)
 {
-	bool slash = etcd_range_has_slash(&w->range);
-	uint64_t i = store_history_find(from.store, w->index);
+	const bool slash = etcd_range_shows(&w->range, e->key.path, e->key.spelling) == ETCD_SLASH;
+	const size_t event = emit_begin(out, 11, NULL);
+
+	emit_enum(out, 1, "type", e->kind == HISTORY_DELETE, "DELETE");
+	emit_key(out, 2, "kv", &e->key, slash);
+	if (wants_prev(w, e))
+		emit_key(out, 3, "prev_kv", &e->prev, slash);
+	emit_end(out, event);
+}
+
+bool watch_emit_events(const struct watch *w, struct watch_source from, uint64_t *next,
+                       raft_index end, struct emitter *out)
+{
 	struct history_event e;
+	bool is_full = false;
+	size_t bytes = 0;
 
 	emit_begin_list(out, "events");
-	while (store_history_get(from.store, i++, &e) && e.key.mod_revision < end) {
-		size_t event;
-
+	for (; store_history_get(from.store, *next, &e) && e.key.mod_revision < end; ++*next) {
 		if (!wants_event(w, from, &e))
 			continue;
-		event = emit_begin(out, 11, NULL);
-		emit_enum(out, 1, "type", e.kind == HISTORY_DELETE, "DELETE");
-		emit_key(out, 2, "kv", &e.key, slash);
-		if (wants_prev(w, &e))
-			emit_key(out, 3, "prev_kv", &e.prev, slash);
-		emit_end(out, event);
+		is_full = w->fragment && bytes > 0 && bytes + event_bytes(w, &e) > FRAGMENT_BYTES;
+		if (is_full)
+			break;
+		bytes += event_bytes(w, &e);
+		emit_event(w, &e, out);
 	}
 	emit_end_list(out);
+	return is_full;
 }
 
 bool watch_can_start_at(struct watch_source from, const struct etcd_range *range, raft_index index)
@@ -175,20 +200,30 @@ void watch_collect_changes(struct watch_changes *changes, const struct store *s,
 	changes->end = store_applied(s).index + 1;
 }
 
-void watch_skip_if_unaffected(struct watch *w, const struct watch_changes *changes)
+/* Whether the range includes one of the changed paths if they have this spelling. */
+static bool includes_change(const struct etcd_range *range, const struct watch_changes *changes,
+                            enum etcd_spelling spelling)
 {
+	const struct fs_str first = etcd_path_of(range->key);
+	const enum etcd_spelling first_is = etcd_spelling_of(range->key);
 	size_t low = 0, high = changes->n_paths;
 
-	if (w->index < changes->begin || w->index >= changes->end)
-		return;
 	while (low < high) { /* find the first path that is not before the range */
 		size_t middle = (low + high) / 2;
 
-		if (fs_str_cmp(changes->paths[middle], etcd_path_of(w->range.key)) < 0)
+		if (etcd_shown_cmp(changes->paths[middle], spelling, first, first_is) < 0)
 			low = middle + 1;
 		else
 			high = middle;
 	}
-	if (low == changes->n_paths || !etcd_range_includes(&w->range, changes->paths[low]))
+	return low < changes->n_paths &&
+	       etcd_range_shows(range, changes->paths[low], spelling) != ETCD_NO_KEY;
+}
+
+void watch_skip_if_unaffected(struct watch *w, const struct watch_changes *changes)
+{
+	if (w->index >= changes->begin && w->index < changes->end &&
+	    !includes_change(&w->range, changes, ETCD_BARE) &&
+	    !includes_change(&w->range, changes, ETCD_SLASH))
 		w->index = changes->end;
 }

@@ -4,6 +4,7 @@
 #ifndef RFS_API_WATCH_H
 #define RFS_API_WATCH_H
 
+#include "../base/hash.h"
 #include "../store/access.h"
 #include "../store/history.h"
 #include "body.h"
@@ -12,15 +13,18 @@
 struct watch {
 	int64_t id;
 	struct etcd_range range; /* points into `bounds` */
-	bool no_put, no_delete, prev_kv, progress_notify;
-	raft_index index; /* events before this log index are already sent, or not wanted */
-	struct watch *prev, *next;
+	bool no_put, no_delete, prev_kv, progress_notify, fragment;
+	raft_index index;     /* events before this log index are already sent, or not wanted */
+	raft_index compacted; /* not 0: the watch starts before this compacted revision */
+	struct watch *prev, *next; /* for its stream */
+	UT_hash_handle hh;
 	char bounds[];
 };
 
-/* Parse a create_request. Without start_revision, the watch begins after the revision `now`.
- * The caller frees the result with free(), also if the body's error is set. */
-struct watch *watch_parse(struct body_message m, raft_index now);
+/* Parse a create_request. The caller frees the result with free(), also if the body's error is set. */
+struct watch *watch_parse(struct body_message m, enum etcd_dialect dialect);
+/* Without start_revision, the watch begins after the present revision. */
+void watch_begin(struct watch *w, struct store *s, struct fs_caller caller);
 size_t watch_bytes(const struct watch *w); /* its memory */
 /* Whether the client may have this watch. Like a RANGE, a watch must begin at a readable key. */
 bool watch_is_permitted(const struct watch *w, const struct access_view *view);
@@ -41,10 +45,11 @@ struct watch_batch {
 
 /* Choose the next batch. It is small, unless a single revision has many or large events. */
 struct watch_batch watch_next_batch(const struct watch *w, struct watch_source from);
-/* Write the watch's events before `end` as the JSON field "events". The history must have them
- * all. */
-void watch_emit_events(const struct watch *w, struct watch_source from, raft_index end,
-                       struct emitter *out);
+/* Write the field "events": those of the watch from the number *next in the history up to the log
+ * index `end`. The history must have them all. Returns true if the watch allows fragments and the
+ * message is full; *next is then the beginning of the next fragment. */
+bool watch_emit_events(const struct watch *w, struct watch_source from, uint64_t *next,
+                       raft_index end, struct emitter *out);
 /* Whether the history has everything that a watch of `range` needs at `index`. */
 bool watch_can_start_at(struct watch_source from, const struct etcd_range *range, raft_index index);
 

@@ -29,8 +29,7 @@ def test_keys_are_files_and_watches_report_changes_through_the_mount(env):
         large = os.urandom(MIB)
         changed = api.put(b"/config/paint", large)
         equal(pair(watch.events(1)[0]["kv"]), (b"/config/paint", large), "a large event, in one chunk")
-        equal(api.send("kv/range", {"key": b"a", "revision": changed - 1})[1]["error"],
-              "etcdserver: mvcc: required revision has been compacted", "error of a read in the past")
+        equal(api.get(**prefix(b"/config/"), revision=changed - 1), [(b"/config/paint", b"blue")], "a read in the past")
 
         os.truncate(mount / "config/paint", 3 * MIB)
         check("compact_revision" in watch.next(), "a value that is too large for an event did not cancel the watch")

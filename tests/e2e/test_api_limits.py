@@ -67,7 +67,7 @@ def test_a_thousand_watches_get_their_events_beside_other_requests(env):
 
 @limit(90)
 def test_clients_that_stop_reading_use_bounded_memory(env):
-    with api_cluster(env, 1) as cluster:
+    with api_cluster(env, 1, f"[api]\nevents_bytes = {16 * MIB}\n") as cluster:
         api, value = cluster.api(1), os.urandom(MIB)
         for i in range(8):
             api.put(b"/large/%d" % i, value)

@@ -91,7 +91,7 @@ int store_etcd_answer(struct store *s, struct store_request *rq, const struct et
 	for (size_t i = 0; i < result->n_keys && result_fits(s, rq); i++) {
 		const struct store_found *f = &rq->search.keys.at[i];
 		int rc =
-		        with_values && rq->defers_values
+		        with_values && rq->defers_values && f->old == NULL
 		                ? load_or_defer_key(s, rq, f, &key)
 		                : load_key(s, rq, f, with_values, rq->bytes_max - s->out.len, &key);
 
