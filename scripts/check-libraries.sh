@@ -40,6 +40,7 @@ check jansson 2.14 jansson.h JANSSON_VERSION
 check libedit 2.11 histedit.h 'LIBEDIT_MAJOR LIBEDIT_MINOR'
 check ncurses 6.4 curses.h NCURSES_VERSION
 check libmicrohttpd 0.9.75 microhttpd.h MHD_VERSION
+check nghttp2 1.52 nghttp2/nghttp2ver.h NGHTTP2_VERSION
 check libarchive 3.6 archive.h ARCHIVE_VERSION_ONLY_STRING
 check OpenSSL 3.0 openssl/opensslv.h OPENSSL_VERSION_STR
 

@@ -13,6 +13,7 @@
 #define BODY_BYTES_MAX     (GRPC_REQUEST_BYTES_MAX / 3 * 4) /* the same limit, as base64 */
 #define REQUESTS_BYTES_MAX (48u << 20)                      /* see struct api */
 #define BUFFERS_BYTES_MAX  (64u << 20)
+#define PROGRESS_BYTES     16384u
 #define HTTP_OK            200u
 
 /* ---- memory ---- */
@@ -251,8 +252,7 @@ static void find_complete_messages(struct exchange *x)
 void exchange_add_input(struct exchange *x, const void *p, size_t n)
 {
 	/* A client that sends only a trickle must not keep its memory from others. */
-	bool is_progress =
-	        x->has_reserved && x->in.len % EXCHANGE_WINDOW_BYTES + n >= EXCHANGE_WINDOW_BYTES;
+	bool is_progress = x->has_reserved && x->in.len % PROGRESS_BYTES + n >= PROGRESS_BYTES;
 
 	if (!x->head.is_grpc)
 		exchange_check_body(x, false, x->in.len + n);

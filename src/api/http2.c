@@ -21,7 +21,10 @@
 #define NODE_STREAMS_MAX  16384u
 #define CONN_STREAMS_FREE 2u /* a connection may have these even if the node is at its limit */
 #define CONN_WINDOW_BYTES (16 << 20)
-#define QUEUED_FRAMES_MAX 256u /* besides three for each stream */
+/* Large messages that arrive at the same time on one connection. A limit lets each of them arrive
+ * quickly, and leaves most of the budget to other connections. */
+#define CONN_RESERVED_BYTES (4u << 20)
+#define QUEUED_FRAMES_MAX   256u /* besides three for each stream */
 /* A client may cancel this many streams at once, and then this many each second. */
 #define RESETS_BURST      (4ull * CONN_STREAMS_MAX)
 #define RESETS_PER_SECOND CONN_STREAMS_MAX
@@ -38,6 +41,7 @@ struct stream {
 	bool has_begun, is_reset; /* the answer's headers, or RST_STREAM, were submitted */
 	uint64_t deadline_ms;     /* 0: none */
 	uint64_t progress_ms;
+	size_t reserved_bytes; /* its part of h->reserved_bytes */
 	struct stream *prev, *next;
 	struct stream *prev_changed, *next_changed; /* `prev_changed` NULL: not in that list */
 	struct stream *prev_waiting, *next_waiting; /* the same */
@@ -52,6 +56,7 @@ struct http2 {
 	struct stream *streams, *changed;
 	struct stream *waiting; /* for room in the budget, oldest first */
 	unsigned n_streams;
+	size_t reserved_bytes; /* for the large messages that are arriving */
 	uint64_t now_ms;
 	struct http2 *prev, *next; /* in all->waiting, if `waiting` is not empty */
 };
@@ -105,6 +110,15 @@ static void end_waiting(struct http2 *h, struct stream *s)
 		DL_APPEND(h->all->waiting, h);
 }
 
+static void count_reservation(struct stream *s)
+{
+	if (s->x.has_reserved == (s->reserved_bytes > 0))
+		return;
+	s->h->reserved_bytes -= s->reserved_bytes;
+	s->reserved_bytes = s->x.has_reserved ? exchange_missing_bytes(&s->x) : 0;
+	s->h->reserved_bytes += s->reserved_bytes;
+}
+
 static bool begin_stream(struct exchange *x)
 {
 	return api_conn_pin(((struct stream *)x)->h->conn);
@@ -130,6 +144,7 @@ static struct stream *new_stream(struct http2 *h, int32_t id)
 static void free_stream(struct http2 *h, struct stream *s)
 {
 	exchange_free(&s->x);
+	count_reservation(s);
 	if (s->x.is_stream)
 		api_conn_unpin(h->conn);
 	unmark_changed(h, s);
@@ -234,6 +249,7 @@ static int on_data(nghttp2_session *session, uint8_t flags, int32_t id, const ui
 	if (s != NULL && !s->x.is_ended) {
 		s->progress_ms = s->h->now_ms;
 		exchange_add_input(&s->x, p, n);
+		count_reservation(s);
 	}
 	return 0;
 }
@@ -313,15 +329,27 @@ static void open_window(struct stream *s)
 		                                           window);
 }
 
+static struct http2 *find_next_in_turn(const struct http2_server *all)
+{
+	struct http2 *h = all->waiting;
+
+	while (h != NULL && h->reserved_bytes >= CONN_RESERVED_BYTES)
+		h = h->next;
+	return h;
+}
+
 void http2_server_work(struct http2_server *all)
 {
-	while (all->waiting != NULL && budget_make_room(&all->api->requests)) {
-		struct stream *s = all->waiting->waiting;
+	struct http2 *h;
 
-		end_waiting(all->waiting, s);
+	while ((h = find_next_in_turn(all)) != NULL && budget_make_room(&all->api->requests)) {
+		struct stream *s = h->waiting;
+
+		end_waiting(h, s);
 		s->progress_ms = clock_mono_ms();
 		if (exchange_must_reserve(&s->x))
 			exchange_reserve(&s->x);
+		count_reservation(s);
 		mark_changed(&s->x);
 	}
 	if (all->waiting != NULL)
@@ -366,6 +394,7 @@ static void submit_changes(struct stream *s)
 {
 	struct exchange *x = &s->x;
 
+	count_reservation(s);
 	if (x->is_aborted)
 		reset_stream(s, NGHTTP2_ENHANCE_YOUR_CALM);
 	if (s->is_reset)

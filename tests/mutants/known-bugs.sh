@@ -60,7 +60,7 @@ check() {
 
 # ---- check that each bug is found ----
 
-libs='-luv -lrocksdb -lisal -lxxhash -lfuse3 -ljansson -lmicrohttpd -lssl -lcrypto -lstdc++'
+libs='-luv -lrocksdb -lisal -lxxhash -lfuse3 -ljansson -lmicrohttpd -lnghttp2 -lssl -lcrypto -lstdc++'
 
 link_with() { # OUT OBJECTS…
 	local out=$1

@@ -337,29 +337,41 @@ START_TEST(test_many_large_requests_take_turns_in_bounded_memory)
 		assert_ended(calls[i], "grpc-status: 0");
 		assert_echoed(calls[i]);
 	}
-	ck_assert(peak > 30ull * MIB && peak < 36ull * MIB);
+	/* Five requests arrive while the five before them are answered. */
+	ck_assert_uint_lt(peak, 11ull * MIB);
 }
 END_TEST
 
-START_TEST(test_slow_senders_lose_their_memory_to_another_connection)
+static void announce_large_messages(struct grpc_client *c)
 {
+	for (int i = 0; i < 50; i++)
+		grpc_call_send_prefix(grpc_call_new(c, "/once", NULL, NULL), 0, 2 * MIB);
+	settle();
+}
+
+START_TEST(test_one_slow_sender_delays_nobody_and_many_lose_their_memory)
+{
+	struct grpc_call *oldest = open_call("/once");
 	struct grpc_client *other = add_client(WIDE_WINDOW);
-	struct grpc_call *slow[200];
 	const struct grpc_call *large;
 
-	for (size_t i = 0; i < 200; i++) {
-		slow[i] = open_call("/once");
-		grpc_call_send_prefix(slow[i], 0, 2 * MIB);
-	}
+	grpc_call_send_prefix(oldest, 0, 2 * MIB);
+	announce_large_messages(client);
+	large = call_once(other, MIB);
+	settle();
+	assert_echoed(large);
+
+	for (int i = 0; i < 9; i++)
+		announce_large_messages(add_client(WIDE_WINDOW));
+	ck_assert_uint_lt(server->api.requests.bytes, 37ull * MIB);
 	assert_usable(other);
 	large = call_once(other, MIB);
 	pass_time(900);
-	ck_assert(!large->is_closed && !slow[0]->is_closed);
-	for (size_t i = 0; i < 200; i++)
-		grpc_call_send_filler(slow[i], 100);
+	ck_assert(!large->is_closed && !oldest->is_closed);
+	grpc_call_send_filler(oldest, 100);
 	pass_time(200);
 	assert_echoed(large);
-	assert_ended(slow[0], "grpc-message: etcdserver: too many requests");
+	assert_ended(oldest, "grpc-message: etcdserver: too many requests");
 }
 END_TEST
 
@@ -523,7 +535,7 @@ int main(void)
 	tcase_add_test(t, test_a_huge_answer_does_not_hold_up_other_streams);
 	tcase_add_test(t, test_a_client_waits_while_its_messages_or_the_answers_are_not_taken);
 	tcase_add_test(t, test_many_large_requests_take_turns_in_bounded_memory);
-	tcase_add_test(t, test_slow_senders_lose_their_memory_to_another_connection);
+	tcase_add_test(t, test_one_slow_sender_delays_nobody_and_many_lose_their_memory);
 	tcase_add_test(t, test_smaller_messages_together_are_bounded_too);
 	tcase_add_test(t, test_streams_are_limited_for_a_connection_and_for_the_node);
 	tcase_add_test(t, test_a_client_may_cancel_all_its_streams_but_not_without_end);

@@ -1,5 +1,6 @@
-/* Repeats the inputs with which the fuzzers fuzz_apply and fuzz_node have found errors. Also tries
- * requests that are too long, and random log entries. Unlike the fuzzers, it needs no clang. */
+/* Repeats the inputs with which the fuzzers fuzz_apply and fuzz_node have found errors, and those
+ * from which fuzz_api_conn starts. Also tries requests that are too long, and random log entries.
+ * Unlike the fuzzers, it needs no clang. */
 #include <check.h>
 #include <dirent.h>
 #include <errno.h>
