@@ -80,6 +80,8 @@ struct exchange *call_hand_over(struct call *c);
 
 /* ---- for methods ---- */
 
+/* Whether the setting protocol_version_max allows reads in other dialects than ETCD_PATHS. */
+bool call_may_read_any_key(const struct call *c);
 /* How the keys of this call are treated. */
 enum etcd_dialect call_dialect(const struct call *c);
 /* Whether the last operation has succeeded. If not, this function sets c->error. */

@@ -9,6 +9,7 @@
 #include "../base/mem.h"
 
 #define TXN_OPS_MAX 128u /* etcd's default for --max-txn-ops */
+#define STEP_BYTES  64u  /* enough for the small fields of most steps */
 /* Limits the time for comparing the key of each put with the range of each delete. */
 #define COMPARISONS_MAX 262144u
 
@@ -110,6 +111,7 @@ static void add_step(struct parser *p, const struct etcd_step *step)
 {
 	if (step->kind != ETCD_TXN && step->range.key.len == 0)
 		refuse_request(p, "etcdserver: key is not provided");
+	(void)buf_reserve(p->steps, (size_t)step->range.key.len + step->value.len + STEP_BYTES);
 	etcd_step_put(p->steps, step);
 	if (++p->n_steps > ETCD_STEPS_MAX || p->steps->len > ETCD_REQUEST_BYTES_MAX ||
 	    (p->dialect == ETCD_PATHS && step->value.len > FS_WRITE_BYTES_MAX))

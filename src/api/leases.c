@@ -4,6 +4,8 @@
 #include "methods.h"
 
 #define TTL_S_MIN 2 /* as in etcd; a shorter lease could end during an election */
+/* A client that needs a leader can try another node, and must do so before its lease ends. */
+#define RENEWAL_TIMEOUT_MS 3000u
 
 /* Parse the next message, and set c->lease_id from its field `id_number`. */
 static struct body_message parse_lease_request(struct call *c, uint32_t id_number)
@@ -94,6 +96,8 @@ static void renew_lease(struct call *c)
 /* The client sends any number of requests, and receives one answer for each. */
 void method_keep_alive(struct call *c)
 {
+	if (exchange_head(c->exchange)->needs_leader)
+		c->timeout_ms = RENEWAL_TIMEOUT_MS;
 	if (c->format == API_PROTOBUF && !exchange_begin_stream(c->exchange))
 		api_error_set(&c->error, API_EXHAUSTED, "raftfs: this node has too many streams");
 	else

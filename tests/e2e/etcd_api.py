@@ -111,13 +111,14 @@ class Api:
 class ApiCluster(Cluster):
     """A cluster without TLS whose nodes have an api_port."""
 
-    def __init__(self, directory, n, more):
+    def __init__(self, directory, n, more, start=True):
         super().__init__(directory, n, start=False, more=more)
         self.api_ports = dict(zip(self.ids, free_ports(n)))
         self.tls, text = None, self.toml.read_text().split("\n[tls]\n")[0]
         self.toml.write_text(re.sub(r"(?m)^id = (\d+)$", lambda m: f"{m[0]}\napi_port = {self.api_ports[int(m[1])]}", text))
-        self.start()
-        self.wait_ready()
+        if start:
+            self.start()
+            self.wait_ready()
 
     def api(self, id):
         return Api(self.api_ports[id])
@@ -129,8 +130,8 @@ class ApiCluster(Cluster):
         return [f"127.0.0.1:{port}" for port in self.api_ports.values()]
 
 
-def api_cluster(env, n=3, more=""):
-    return ApiCluster(env.dir / "cluster", n, more)
+def api_cluster(env, n=3, more="", start=True):
+    return ApiCluster(env.dir / "cluster", n, more, start)
 
 
 def api_address(host):

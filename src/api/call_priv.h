@@ -1,0 +1,41 @@
+/* What call.c and call_ops.c share. */
+#ifndef RFS_API_CALL_PRIV_H
+#define RFS_API_CALL_PRIV_H
+
+#include "call.h"
+
+struct calls {
+	struct api *api;
+	/* Calls that can go on. Parsing a large request is slow, so small ones have their own queue. */
+	struct call *ready, *ready_large;
+	struct call *timed;   /* calls with a deadline_ms, which are checked periodically */
+	struct call *streams; /* streams that wait for their clients */
+	struct call *spare;   /* freed calls, for reuse */
+	unsigned n_spare;
+	struct call *reading; /* by id */
+	uint64_t last_id, check_ms, leader_seen_ms;
+	/* The clients for the local replica and for the leader are created at their first use. */
+	struct replica_client *replica;
+	struct client *leader;
+	/* The latest change through this node's API. Serializable reads include it. */
+	raft_index changed;
+	raft_index awaited; /* a read waits until this index is applied; 0: none */
+	uint64_t large_read_id, large_read_deadline_ms; /* deadline 0: no large read runs */
+};
+
+/* call.c */
+void call_move_to_queue(struct call *c, struct call **queue); /* `queue` may be NULL */
+void call_set_state(struct call *c, enum call_state state);
+void call_make_runnable(struct call *c);
+
+/* call_ops.c */
+/* Record the size of the answer in the budget, and that the answer has made progress. */
+void call_count_memory(struct call *c);
+/* End the current operation, so that the next function runs. `result` is copied. */
+void call_set_result(struct call *c, const struct fs_result *result);
+/* Send the read of a call in the state CALL_MUST_READ, unless it must wait. */
+void call_try_read(struct call *c);
+/* Tell the replica that the answer needs no more deferred values. */
+void call_release_values(struct call *c);
+
+#endif
