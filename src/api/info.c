@@ -2,6 +2,7 @@
 #include <microhttpd.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/un.h>
 #include "../base/log.h"
 #include "../config/page_address.h"
 #include "../datadir/paths.h"
@@ -102,6 +103,19 @@ static bool is_out_of_reach(const struct config_node *self, const struct wire_me
 	       !config_host_is_loopback(host) && strcmp(host, self->host) != 0;
 }
 
+/* Returns false if this node has no Unix socket, or none that a URL can name. */
+static bool get_socket_url(const struct api_opts *opts, char url[URL_BYTES])
+{
+	struct sockaddr_un a;
+
+	if (opts->tls != NULL || opts->data_dir[0] != '/' ||
+	    snprintf(a.sun_path, sizeof(a.sun_path), "%s/" DATADIR_API_SOCKET, opts->data_dir) >=
+	            (int)sizeof(a.sun_path))
+		return false;
+	(void)snprintf(url, URL_BYTES, "unix://%s", a.sun_path);
+	return true;
+}
+
 /* Clients such as Vault replace their endpoints by these URLs. So a node without a port names its
  * Unix socket. Returns false if the member has no URL that a client of this node can use. */
 static bool get_client_url(const struct api_opts *opts, const struct wire_member *m,
@@ -115,9 +129,7 @@ static bool get_client_url(const struct api_opts *opts, const struct wire_member
 		               address);
 		return !is_out_of_reach(opts->self, m, address);
 	}
-	return m->id == opts->self->id && opts->tls == NULL && opts->data_dir[0] == '/' &&
-	       snprintf(url, URL_BYTES, "unix://%s/" DATADIR_API_SOCKET, opts->data_dir) <
-	               (int)URL_BYTES;
+	return m->id == opts->self->id && get_socket_url(opts, url);
 }
 
 static void emit_url(struct emitter *e, uint32_t number, const char *name, const char *url)
