@@ -4,6 +4,7 @@
  * them when the client has accepted them, so a slow client needs little memory. */
 #include "backups.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <utlist.h>
 #include "../base/log.h"
@@ -133,7 +134,10 @@ static void begin_backup(struct call *c)
 	static const struct exchange_handler handler = {on_ready, on_closed};
 	struct api *a = c->api;
 	struct api_backup *b = mem_alloc(sizeof(*b));
+	char name[WIRE_AUTHOR_BYTES + 16];
 
+	(void)snprintf(name, sizeof(name), "%s (etcd's API)",
+	               c->rights.author[0] != '\0' ? c->rights.author : "a local client");
 	if (c->result.err != 0)
 		log_warn("etcd's API: a snapshot may lack the latest changes: no majority answers");
 	*b = (struct api_backup){
@@ -141,7 +145,7 @@ static void begin_backup(struct call *c)
 	        .exchange = call_hand_over(c),
 	        .format = c->format,
 	        .id = (uintptr_t)b,
-	        .replica = replica_add_client(a->opts.replica, a, FS_RIGHT_ADMIN, 0, "etcd's API"),
+	        .replica = replica_add_client(a->opts.replica, a, FS_RIGHT_ADMIN, 0, name),
 	        .trailer = backup_trailer_new(),
 	};
 	DL_APPEND(a->backups, b);
