@@ -1,4 +1,4 @@
-"""Sends the same requests to Debian's etcd and to raftfs, and compares the answers.
+"""Sends the same requests to Debian's etcd and to raftfs, and compares the answers, once as JSON and once over gRPC.
 
 etcd counts only changes of keys, and raftfs counts all log entries. So each revision is replaced by its rank: the number
 of changes of keys up to it."""
@@ -8,9 +8,12 @@ import itertools
 import re
 
 from etcd_api import Api, api_cluster, prefix
-from harness import Proc, check, equal, free_ports, limit, run, text_of, wait_for
+from etcd_grpc import Grpc, GrpcError, encode, messages_of
+from etcdctl import real_etcd
+from harness import check, equal, limit, run, text_of
 
 ALL = prefix(b"/")
+EVERY_KEY = {"key": b"\0", "range_end": b"\0"}
 IDS = {"cluster_id", "member_id", "raft_term"}
 REVISIONS = {"revision", "create_revision", "mod_revision"}
 # raftfs answers as etcd 3.4 does. These requests are not sent to a later etcd.
@@ -21,6 +24,54 @@ CHANGED_AFTER_3_4 = [
     ("kv/nothing", {}), ("kv/range", "", "GET"), ("/health", "", "GET"), # it answers with other JSON
     {"progress_request": {}}, # its answer overtakes earlier ones
 ]
+METHODS = {"kv/range": "KV/Range", "kv/put": "KV/Put", "kv/deleterange": "KV/DeleteRange", "kv/txn": "KV/Txn", "kv/compaction": "KV/Compact",
+           "lease/grant": "Lease/LeaseGrant", "lease/revoke": "Lease/LeaseRevoke", "lease/keepalive": "Lease/LeaseKeepAlive",
+           "lease/timetolive": "Lease/LeaseTimeToLive", "lease/leases": "Lease/LeaseLeases", "auth/authenticate": "Auth/Authenticate",
+           "maintenance/status": "Maintenance/Status", "cluster/member/list": "Cluster/MemberList"}
+
+
+class GrpcWatch:
+    def __init__(self, etcd, requests):
+        stream = etcd.stream("Watch/Watch")
+        for request in requests:
+            stream.send(**request)
+        self.next = stream.receive
+
+    def events(self, _):
+        return self.next()["events"]
+
+
+class GrpcApi:
+    """Sends the requests of the JSON API over gRPC."""
+
+    def __init__(self, etcd):
+        self.etcd = etcd
+
+    def send(self, path, request, verb="POST"):
+        """Returns (code, answer), or (None, None) if only JSON can express the request."""
+        try:
+            method = METHODS[re.sub(r"^/v3\w*/|\?.*", "", path).replace("kv/lease", "lease")]
+            fields = {re.sub("(?<=[a-z])[A-Z]", lambda m: "_" + m[0].lower(), name): value
+                      for name, value in request.items() if name != "unknown" and value not in (None, b"")}
+            encode(messages_of(method)[0], fields)
+        except (KeyError, ValueError, AttributeError):
+            return None, None
+        try:
+            if method != "Lease/LeaseKeepAlive":
+                return "OK", self.etcd.call(method, **fields)
+            stream = self.etcd.stream(method)
+            stream.send(**fields)
+            return "OK", stream.receive()
+        except GrpcError as error: # the two parsers of protobuf have other words
+            return error.code, "" if error.code == "INTERNAL" else error.text
+
+    def stream(self, requests):
+        return GrpcWatch(self.etcd, requests)
+
+    def watch(self, **fields):
+        stream = self.stream([{"create_request": fields}])
+        equal(stream.next().get("created"), True, "created, in the first message of a watch")
+        return stream
 
 
 def put(key, value=b"v", **more):
@@ -119,9 +170,49 @@ def ask_errors(ask):
     ask("/health", "", "GET")
 
 
+def ask_odd_keys(ask):
+    """Keys that are no valid or free paths."""
+    odd = [b"/o/app", b"/o/app/db", b"/o/app/", b"/o//", b"/o/.", b"/o/../x", b"/o/nul\0", b"/o/\0", b"/o/dir/x", b"/o/dir", b"/o/%41",
+           b"/o/" + b"n" * 300, b"/o/" + b"n" * 5000 + b"/x", b"/", b"//o", b"/.raft", b"/.raft/keys/x"]
+    for key in odd + odd[::2]:
+        ask("kv/put", {"key": key, "value": key[:9], "prev_kv": True})
+    for key in odd:
+        ask("kv/range", {"key": key, "range_end": b"0", "limit": 2})
+    ask("kv/put", {"key": b"/o/large", "value": bytes(1500000)})
+    for keys in [{"key": b"/o/app"}, prefix(b"/o/dir/"), {"key": b"/"}, {"key": b"/o/large"}]:
+        ask("kv/deleterange", {**keys, "prev_kv": keys["key"] != b"/o/large"})
+        ask("kv/range", {**ALL, "keys_only": True})
+
+
+def ask_first_slashes(ask):
+    """Only over gRPC are `/s` and `s` two keys."""
+    for key in [b"s", b"/s", b"/s2/x", b"s2/x", b"s3/x", b"!", b"\0"]:
+        ask("kv/put", {"key": key, "value": key, "prev_kv": True})
+    for keys in [{"key": b"/s3/x"}, prefix(b"s2"), {"key": b"/s"}]:
+        ask("kv/deleterange", {**keys, "prev_kv": True})
+        ask("kv/range", {**EVERY_KEY, "keys_only": True})
+
+
+def ask_past(ask):
+    changes = [[put(b"/p/a", b"1"), put(b"/p/b", b"2"), put(b"/p/c/", b"3")], [put(b"/p/a", b"4")], [delete(b"/p/b"), put(b"/p/a/x")],
+               [put(b"/p/b", b"5")], [delete(**prefix(b"/p/"))], [put(b"/p/d")]]
+    for revision in [ask("kv/txn", {"success": ops})["header"]["revision"] for ops in changes]:
+        for option in [{}, {"limit": 1}, {"count_only": True}, {"keys_only": True, "serializable": True}, {"key": b"/p/a\0", "limit": 1},
+                       {"range_end": b"", "key": b"/p/b"}, {"sort_target": "MOD", "sort_order": "DESCEND"}, {"min_mod_revision": revision}]:
+            ask("kv/range", {**prefix(b"/p/"), "revision": revision, **option})
+        ask("kv/txn", {"success": [get(b"/p/a", revision=revision), get(b"/p/a")]})
+
+
+def ask_compaction(ask, old, new):
+    for revision in [new, new, old, 1 << 60]:
+        ask("kv/compaction", {"revision": revision})
+    ask("kv/range", {"key": b"/end", "revision": new})
+
+
 def past_events(api, last, **options):
     """All events up to the revision `last`."""
-    stream, events = api.watch(**ALL, start_revision=1, **options), []
+    keys = EVERY_KEY if isinstance(api, GrpcApi) else ALL
+    stream, events = api.watch(**keys, start_revision=1, **options), []
     while not events or int(events[-1]["kv"]["mod_revision"]) < last:
         events += stream.events(1)
     return events
@@ -134,6 +225,8 @@ def ranked(value, changes):
         return value
     if "grantedTTL" in value: # time passes
         value = {**value, "TTL": 570 < int(value["TTL"]) < 600}
+    if "leases" in value: # their order is not defined
+        value = {**value, "leases": sorted(int(lease["ID"]) for lease in value["leases"])}
     return {name: bisect.bisect(changes, int(item)) if name in REVISIONS else ranked(item, changes)
             for name, item in value.items() if name not in IDS}
 
@@ -146,11 +239,14 @@ def conversation(api, left_out):
         if request in left_out:
             return None
         status, answer = api.send(*request)
-        said.append((request, [status, answer]))
+        if status is not None:
+            said.append((request, [status, answer]))
         return answer
 
-    for part in ask_puts, ask_ranges, ask_transactions, ask_leases, ask_errors:
+    for part in ask_puts, ask_ranges, ask_transactions, ask_leases, ask_errors, ask_odd_keys, ask_past:
         part(ask)
+    if isinstance(api, GrpcApi):
+        ask_first_slashes(ask)
     last = int(ask("kv/txn", {"success": [put(b"/end"), delete(b"/e")]})["header"]["revision"])
     for options in [{"prev_kv": True}, {"filters": ["NOPUT"]}, {"filters": [1]}]:
         said += [(("event", options), event) for event in past_events(api, last, **options)]
@@ -161,8 +257,9 @@ def conversation(api, left_out):
         stream = api.stream(requests[:count])
         said.append((requests[:count], [stream.next() for _ in range(count)]))
     for path, verb in ("maintenance/status", "POST"), ("cluster/member/list", "POST"), ("/version", "GET"):
-        said.append((path, sorted(api.send(path, "", verb)[1])))
+        said.append((path, sorted(api.send(path, {}, verb)[1] or [])))
     changes = sorted({int(event["kv"]["mod_revision"]) for event in past_events(api, last)})
+    ask_compaction(ask, changes[-2], last)
     return [(request, ranked(answer, changes)) for request, answer in said]
 
 
@@ -176,21 +273,29 @@ def as_in_3_5(got, wanted):
     return [400 if status == 412 else status, {"code": error["code"], "message": message if is_from_parser else error["message"]}]
 
 
-@limit(60)
-def test_etcd_and_raftfs_give_the_same_answers(env):
-    port, peer_port = free_ports(2)
-    url = f"http://127.0.0.1:{port}"
-    etcd = Proc("etcd", ["etcd", "--data-dir", env.dir / "data-etcd", "--listen-client-urls", url, "--advertise-client-urls", url,
-                         "--listen-peer-urls", f"http://127.0.0.1:{peer_port}"], env.dir / "etcd.log")
+def compare(env, talk):
+    """talk(port, left_out) returns a conversation."""
     is_3_4 = "etcd Version: 3.4." in text_of(run(["etcd", "--version"], env.dir))
     left_out = [] if is_3_4 else CHANGED_AFTER_3_4
     with api_cluster(env) as cluster:
-        ours = conversation(cluster.api(cluster.follower()), left_out)
-    wait_for(lambda: re.search("serving (insecure client requests|client traffic insecurely)", etcd.said()), 20, "etcd to start")
-    theirs = conversation(Api(port), left_out)
-    etcd.kill()
+        ours = talk(cluster.api_ports[cluster.follower()], left_out)
+    with real_etcd(env.dir) as port:
+        theirs = talk(port, left_out)
     differences = [f"{request!s:.400}\n  raftfs {got!s:.700}\n  etcd   {wanted!s:.700}"
                    for (request, got), (_, wanted) in zip(ours, theirs) if (got if is_3_4 else as_in_3_5(got, wanted)) != wanted]
     check(not differences, "\n".join([f"{len(differences)} answers differ:", *differences[:8]]))
     equal(len(ours), len(theirs), "number of answers and events")
     env.note(f"{sum(request[0] != 'event' for request, _ in ours)} requests had equal answers")
+
+
+@limit(60)
+def test_etcd_and_raftfs_give_the_same_answers(env):
+    compare(env, lambda port, left_out: conversation(Api(port), left_out))
+
+
+@limit(60)
+def test_etcd_and_raftfs_give_the_same_answers_over_grpc(env):
+    def talk(port, left_out):
+        with Grpc(f"127.0.0.1:{port}") as etcd:
+            return conversation(GrpcApi(etcd), left_out)
+    compare(env, talk)

@@ -8,6 +8,7 @@ import os
 import time
 
 from disks import MIB, SmallDisk
+from etcdctl import on_socket
 from harness import check, equal, errno_of, limit, wait_for
 
 PROMPT_SECONDS = 1.0
@@ -112,6 +113,15 @@ def write_and_check(m, name, count, size=20 << 10):
         equal((m / f"{name}{i}").read_bytes(), content(i, size), f"{name}{i}")
 
 
+def check_alarm_until_empty(etcdctl, id, disk):
+    alarm = f"memberID:{id} alarm:NOSPACE"
+    wait_for(lambda: etcdctl("alarm", "list").split() == alarm.split(), 10, f"the alarm of node {id}")
+    equal([e["Status"]["errors"] for e in etcdctl.json("endpoint", "status")], [[alarm + " "]], "the errors in the status")
+    etcdctl.fails("still full", "alarm", "disarm")
+    disk.empty()
+    wait_for(lambda: etcdctl("alarm", "list") == "", 20, "the end of the alarm", every=0.1)
+
+
 @limit(60)
 def test_a_follower_with_a_full_disk_does_not_stop_the_cluster(env):
     with cluster_on_small_disks(env) as (cluster, disks):
@@ -123,7 +133,10 @@ def test_a_follower_with_a_full_disk_does_not_stop_the_cluster(env):
         check("disk full" in cluster.nodes[full].said(), f"node {full} does not report its full disk")
         equal({id: n["disk_full"] for id, n in cluster.status().items()}, {id: id == full for id in cluster.ids},
               "which disks are full")
-        disks[full].empty()
+        if cluster.tls: # then a node has no Unix socket
+            disks[full].empty()
+        else:
+            check_alarm_until_empty(on_socket(cluster, cluster.wait_leader()), full, disks[full])
         cluster.wait_agreed(seconds=30)
 
 

@@ -5,6 +5,8 @@ import re
 import tomllib
 from concurrent.futures import ThreadPoolExecutor
 
+from etcd_api import api_address
+from etcdctl import Etcdctl
 from harness import FULL, Cluster, Proc, check, equal, errno_of, free_ports, limit, program, run, text_of, wait_for
 from hosts import Hosts
 from managed import ManagedCluster
@@ -23,6 +25,15 @@ def names_in_certificate(host):
     return text_of(run(["openssl", "x509", "-noout", "-ext", "subjectAltName", "-in", host.tls / "host.pem"], host.directory))
 
 
+def check_client_urls(host, nodes):
+    def healthy():
+        done = etcdctl.run("endpoint", "health", "--cluster", "--write-out", "json")
+        return done.returncode == 0 and {e["endpoint"] for e in json.loads(done.stdout)}
+    urls = {node: "https://%s:%d" % api_address(node) for node in nodes}
+    etcdctl = Etcdctl(host.directory, urls[host], host.tls, host.inside)
+    wait_for(lambda: healthy() == set(urls.values()), 30, f"etcdctl to reach all nodes at the addresses that {host.name} lists")
+
+
 def check_moved(cluster, nodes, others=()):
     """All mounts write, and the log, the rosters and the certificates have the present addresses."""
     wanted = {host.name: host.address for host in nodes}
@@ -34,6 +45,8 @@ def check_moved(cluster, nodes, others=()):
         wait_for(lambda: f"IP Address:{ip}," in names_in_certificate(host), 15, f"{ip} in the certificate of {host.name}")
         equal(tomllib.loads(host.toml.read_text())["node"][0]["api_host"], ip, "the address of etcd's API")
         equal(list((host.data / "nodes").glob("*.damaged-*")), [], "data that was set aside")
+    for host in nodes:
+        check_client_urls(host, nodes)
     equal((nodes[0] / "kept").read_text(), "from before", "an old file")
 
 
