@@ -270,6 +270,9 @@ struct store_path store_paths_skip_known(struct store *s, struct fs_str path)
 	uint32_t low = 0, high = all->depth;
 	const struct cached_dir *dir;
 
+	/* No search of the tree may find the table of keys only because its path is cached. */
+	if (high > 0 && memchr(all->current[1]->name, '/', all->current[1]->name_len) != NULL)
+		high = 0;
 	while (low < high) {
 		const uint32_t middle = high - (high - low) / 2,
 		               len = all->current[middle]->path_len;
