@@ -128,6 +128,7 @@ START_TEST(test_keys_and_values_may_be_as_long_as_a_request)
 	const uint32_t len = ETCD_REQUEST_BYTES_MAX - 100;
 	char *bytes = memset(mem_zalloc(len + 1), 'k', len);
 
+	k.s->limits.read_budget = STORE_READER_BUDGET;
 	OK(put_key(bytes, "1"));
 	bytes[len - 1] = 'l';
 	OK(put_key(bytes, "2"));
@@ -218,6 +219,7 @@ START_TEST(test_a_key_of_the_table_has_the_rights_of_its_prefix)
 {
 	uint64_t ino;
 
+	OK(put_key("/app/db/user", "secret"));
 	OK(put_key("/app/db/", "secret"));
 	OK(put_key("/app/db", "1"));
 	OK(put_key("/app//db/x", "2"));
