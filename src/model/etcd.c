@@ -56,7 +56,7 @@ static int compare_with_key(struct fs_str path, enum etcd_spelling spelling, str
 	return etcd_shown_cmp(path, spelling, etcd_path_of(key), etcd_spelling_of(key));
 }
 
-static bool is_endless(const struct etcd_range *r)
+bool etcd_range_is_endless(const struct etcd_range *r)
 {
 	return r->end.len == 1 && r->end.p[0] == '\0';
 }
@@ -66,7 +66,7 @@ static bool is_before_end(const struct etcd_range *r, struct fs_str path,
 {
 	if (r->end.len == 0)
 		return compare_with_key(path, spelling, r->key) <= 0;
-	return is_endless(r) || compare_with_key(path, spelling, r->end) < 0;
+	return etcd_range_is_endless(r) || compare_with_key(path, spelling, r->end) < 0;
 }
 
 static bool includes_as(const struct etcd_range *r, struct fs_str path, enum etcd_spelling spelling)
@@ -83,21 +83,28 @@ bool etcd_range_includes(const struct etcd_range *r, struct fs_str path)
  * count, because it may be a later page of a list that had both. */
 static bool has_one_spelling(const struct etcd_range *r)
 {
-	if (r->end.len == 0 || is_endless(r))
+	if (r->end.len == 0 || etcd_range_is_endless(r))
 		return r->end.len == 0;
 	if (begins_with_slash(r->key))
 		return fs_str_cmp(r->end, FS_STR("0")) <= 0;
 	return fs_str_cmp(r->key, FS_STR("/")) > 0 || fs_str_cmp(r->end, FS_STR("/")) <= 0;
 }
 
+enum etcd_spelling etcd_range_spelling(const struct etcd_range *r)
+{
+	return r->dialect != ETCD_EXACT || has_one_spelling(r) ? etcd_spelling_of(r->key)
+	                                                       : ETCD_EITHER;
+}
+
 enum etcd_spelling etcd_range_shows(const struct etcd_range *r, struct fs_str path,
                                     enum etcd_spelling spelling)
 {
 	if (spelling == ETCD_EITHER || spelling == ETCD_EITHER_SLASH) {
-		if (r->dialect != ETCD_EXACT || has_one_spelling(r))
-			spelling = etcd_spelling_of(r->key);
-		else
-			spelling = spelling == ETCD_EITHER ? ETCD_BARE : ETCD_SLASH;
+		const enum etcd_spelling own = spelling == ETCD_EITHER ? ETCD_BARE : ETCD_SLASH;
+
+		spelling = etcd_range_spelling(r);
+		if (spelling == ETCD_EITHER)
+			spelling = own;
 	}
 	return spelling < ETCD_NO_KEY && includes_as(r, path, spelling) ? spelling : ETCD_NO_KEY;
 }

@@ -60,6 +60,10 @@ struct etcd_range {
 	enum etcd_dialect dialect;
 };
 
+bool etcd_range_is_endless(const struct etcd_range *r);
+/* How the range shows the keys that answer to both spellings: ETCD_BARE or ETCD_SLASH. ETCD_EITHER: that
+ * depends on the key. */
+enum etcd_spelling etcd_range_spelling(const struct etcd_range *r);
 /* How the range shows a key: ETCD_BARE or ETCD_SLASH. ETCD_NO_KEY: the range does not include it. */
 enum etcd_spelling etcd_range_shows(const struct etcd_range *r, struct fs_str path,
                                     enum etcd_spelling spelling);

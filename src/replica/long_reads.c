@@ -116,8 +116,9 @@ static void read_done(struct replica_job *job)
 	struct long_reads *lr = (struct long_reads *)job;
 	struct long_read *r = lr->running;
 
-	store_reader_return_history(r->reader);
 	lr->running = NULL;
+	store_reader_return_history(r->reader);
+	store_reader_return_listings(r->reader, core_store(lr->core));
 	r->answered_ms = r->used_ms = core_now_ms(lr->core);
 	r->is_released = lr->result.err != 0 || lr->result.value == 0;
 	DL_APPEND(lr->answered, r);
@@ -167,6 +168,7 @@ static void start_read(struct long_reads *lr, struct long_read *r)
 	lr->running = r;
 	r->reader = store_reader_open(core_store(lr->core));
 	store_reader_borrow_history(r->reader, core_store(lr->core), r->op);
+	store_reader_borrow_listings(r->reader, core_store(lr->core), r->caller, r->op);
 	lr->result = (struct fs_result){.err = RFS_ESHUTDOWN}; /* if the job is skipped */
 	core_hold_store(lr->core);
 	sh->start_job(sh->ctx, &lr->job);

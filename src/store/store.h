@@ -26,7 +26,8 @@
  *              load: an inode as operations see it; old_chunks: delete them in steps
  *   past/      images: old values of records; points; keep: make both; drop; past_tree: read a point;
  *              changes: compare two; usage: what has the bytes; traces: find what to destroy
- *   keys/      files as keys: path, search, history, revisions, rewind, compaction; naming: add or remove a name;
+ *   keys/      files as keys: path, search, history, revisions, rewind, compaction;
+ *              key_tree, listings: sorted keys for pages; naming: add or remove a name;
  *              removal: remove many keys; vanishing: remove the files of a session
  *   ops/       op_*, etcd_*, roster: the operations, with their steps in writing, trial, subtree and
  *              rezone; execute: calls them; permit, make_way, footprint: what precedes them
@@ -224,6 +225,11 @@ int store_read(struct store *s, const struct fs_op *op, struct fs_result *res, s
  * owner thread opens a reader after store_commit(), and closes the reader before the store. */
 struct store *store_reader_open(struct store *s);
 void store_reader_close(struct store *reader);
+/* Before a reader of `s` executes `op`, move the listings (keys/listings.h) that it can use from `s` to
+ * the reader. Afterwards, move them back, together with those that the reader has made. */
+void store_reader_borrow_listings(struct store *reader, struct store *s, struct fs_caller caller,
+                                  const struct fs_op *op);
+void store_reader_return_listings(struct store *reader, struct store *s);
 /* If a reader executes an FS_OP_ETCD_READ whose bytes_max exceeds ETCD_RESULT_BYTES_MAX, it defers
  * most values (struct etcd_key), and sets res->value to their total size. This function appends a part
  * of such a value to `out`. Errors: as for store_read(). */

@@ -52,6 +52,7 @@ int store_zones_decode(struct store *s)
 void store_zones_replace(struct store *s, const struct buf *encoded)
 {
 	store_parts_put(s, RECORD_ACCESS, &s->zones->bytes, encoded->data, encoded->len);
+	s->zones->replaced_at = s->pos.index;
 	(void)store_zones_decode(s);
 }
 

@@ -8,6 +8,8 @@
 struct store_zones {
 	struct buf bytes; /* a copy of the A records */
 	struct access_table *table;
+	raft_index
+	        replaced_at; /* the last entry that has changed the table since the store was opened */
 	struct store_view *views; /* of the latest callers */
 };
 

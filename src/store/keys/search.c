@@ -48,6 +48,11 @@ static void add_found(struct store_search *q, struct store_found_list *list, str
 	buf_put_u8(&q->paths, '/'); /* for add_entry() */
 }
 
+void store_search_add_key(struct store_search *q, struct fs_str path, struct store_found f)
+{
+	add_found(q, &q->keys, f, path);
+}
+
 /* Add a file, if the range includes it. */
 static bool add_key(struct store_search *q, const struct etcd_range *range, struct store_found f,
                     struct fs_str path)
@@ -116,7 +121,7 @@ static int list_found_dirs(struct store *s, struct store_search *q, const struct
 	return rc;
 }
 
-static void clear_results(struct store_search *q)
+void store_search_clear(struct store_search *q)
 {
 	q->keys.n = q->dirs.n = q->paths.len = 0;
 	q->has_others = false;
@@ -125,7 +130,7 @@ static void clear_results(struct store_search *q)
 int store_search_dir(struct store *s, struct store_search *q, uint64_t dir, struct fs_str path,
                      uint64_t since)
 {
-	clear_results(q);
+	store_search_clear(q);
 	add_found(q, &q->dirs, (struct store_found){dir, .since = since}, path);
 	return list_found_dirs(s, q, &(struct etcd_range){.end = FS_STR("\0")});
 }
@@ -165,7 +170,7 @@ int store_search_range(struct store *s, struct store_search *q, const struct etc
 	struct fs_str top;
 	int rc;
 
-	clear_results(q);
+	store_search_clear(q);
 	if (range->end.len == 0)
 		return find_one_key(s, q, range);
 	top = etcd_range_directory(range);

@@ -42,6 +42,9 @@ int store_search_range(struct store *s, struct store_search *q, const struct etc
 int store_search_dir(struct store *s, struct store_search *q, uint64_t dir, struct fs_str path,
                      uint64_t since);
 void store_search_sort(struct store_search *q); /* sort the keys as they are shown */
+/* Make results without a search: remove all of them, and append a key with a copy of its path. */
+void store_search_clear(struct store_search *q);
+void store_search_add_key(struct store_search *q, struct fs_str path, struct store_found f);
 struct fs_str store_found_path(const struct store_search *q, const struct store_found *f);
 struct store_key_name store_found_name(const struct store_search *q, const struct store_found *f);
 int store_search_spend(struct store_search *q, uint64_t cost); /* -E2BIG: the budget is spent */

@@ -6,6 +6,7 @@
 #include "../inodes/file.h"
 #include "../inodes/inode.h"
 #include "../inodes/zones.h"
+#include "../keys/listings.h"
 #include "../lifetime/linger.h"
 #include "../lifetime/old_chunks.h"
 #include "../lifetime/tree.h"
@@ -67,6 +68,7 @@ int store_begin(struct store *s, struct raft_pos pos, struct rfs_err *err)
 	s->contents->freed = 0;
 	*s->reports = (struct store_reports){0};
 	store_paths_trim(s);
+	store_listings_trim(s);
 	return 0;
 }
 

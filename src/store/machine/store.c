@@ -10,6 +10,7 @@
 #include "../inodes/quota.h"
 #include "../inodes/zones.h"
 #include "../keys/history.h"
+#include "../keys/listings.h"
 #include "../keys/revisions.h"
 #include "../lifetime/departing.h"
 #include "../lifetime/linger.h"
@@ -215,6 +216,7 @@ static void free_store(struct store *s)
 	free(s->notes->at);
 	free(s->points->at);
 	store_history_free(s);
+	store_listings_free(s);
 	store_paths_free(s);
 	buf_free(&s->old->value);
 	buf_free(&s->old->path);

@@ -6,6 +6,7 @@
 #include "../../base/mem.h"
 #include "../inodes/file.h"
 #include "../inodes/zones.h"
+#include "../keys/listings.h"
 #include "../keys/revisions.h"
 #include "../keys/rewind.h"
 #include "../keys/vanishing.h"
@@ -172,10 +173,45 @@ static int filter_and_sort(struct store *s, struct store_request *rq, struct etc
 	return rc;
 }
 
-static bool needs_only_paths(const struct etcd_step *step)
+/* Whether the names alone decide which keys the step returns. A change reads all keys for a descending
+ * order, because what it costs is part of the protocol. */
+static bool needs_only_paths(const struct store_request *rq, const struct etcd_step *step)
 {
-	return step->target == ETCD_KEY && !step->descending && step->mod_min <= 0 &&
-	       step->mod_max <= 0 && step->create_min <= 0 && step->create_max <= 0;
+	return step->target == ETCD_KEY && (!step->descending || rq->op->kind == FS_OP_ETCD_READ) &&
+	       step->mod_min <= 0 && step->mod_max <= 0 && step->create_min <= 0 &&
+	       step->create_max <= 0;
+}
+
+/* Find the present keys that the step may need, in ascending order, and count all in its range. */
+static int find_present_keys(struct store *s, struct store_request *rq,
+                             const struct etcd_step *step, const struct store_rewind *rw,
+                             uint64_t *count)
+{
+	struct store_window window = {UINT64_MAX, step->descending};
+	int rc;
+
+	if (step->count_only)
+		window.n = 0;
+	else if (step->limit > 0 && needs_only_paths(rq, step))
+		window.n =
+		        (uint64_t)step->limit + 1 + rw->n_now; /* one more decides about `more` */
+	if (rq->op->kind == FS_OP_ETCD_READ && step->range.end.len > 0)
+		return store_listings_search(s, &rq->search, &step->range, window, count);
+	rc = store_search_range(s, &rq->search, &step->range);
+	*count = rq->search.keys.n;
+	if (rc == 0 && window.n > 0)
+		store_search_sort(&rq->search);
+	return rc;
+}
+
+static void reverse_keys(struct store_found_list *keys)
+{
+	for (size_t i = 0; i < keys->n / 2; i++) {
+		const struct store_found first = keys->at[i];
+
+		keys->at[i] = keys->at[keys->n - 1 - i];
+		keys->at[keys->n - 1 - i] = first;
+	}
 }
 
 static int answer_range(struct store *s, struct store_request *rq, const struct etcd_step *step,
@@ -183,17 +219,19 @@ static int answer_range(struct store *s, struct store_request *rq, const struct 
 {
 	struct store_found_list *keys = &rq->search.keys;
 	struct etcd_result result = {0};
-	int rc;
+	int rc = find_present_keys(s, rq, step, rw, &result.count);
 
-	if ((rc = store_search_range(s, &rq->search, &step->range)) != 0)
+	if (rc != 0)
 		return rc;
-	result.count = keys->n - rw->n_now + rw->n_then;
+	result.count = result.count - rw->n_now + rw->n_then;
 	if (step->count_only)
 		return store_etcd_answer(s, rq, &result, false);
-	if (needs_only_paths(step) || rw->n > 0)
-		store_search_sort(&rq->search);
 	store_rewind_merge(rw, &rq->search);
-	if (!needs_only_paths(step) && (rc = filter_and_sort(s, rq, *step)) != 0)
+	if (!needs_only_paths(rq, step))
+		rc = filter_and_sort(s, rq, *step);
+	else if (step->descending)
+		reverse_keys(keys);
+	if (rc != 0)
 		return rc;
 	result.more = step->limit > 0 && (uint64_t)step->limit < keys->n;
 	result.n_keys = result.more ? (uint32_t)step->limit : (uint32_t)keys->n;

@@ -84,7 +84,8 @@ struct store {
 	struct store_linger_queue *lingering;
 	struct store_departures *departing;
 	struct store_trees *trees;
-	struct store_history *history; /* NULL: this is a reader */
+	struct store_history *history;  /* NULL: this is a reader */
+	struct store_listing *listings; /* a list; NULL: none */
 	struct store_old_key *old;
 	struct store_roster_copy *roster;
 	struct store_membership *membership;

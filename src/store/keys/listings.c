@@ -1,0 +1,369 @@
+/* Keeps the listings of a store, and brings them up to date.
+ *
+ * The first page of a list asks for the whole range, and each later page for a part of it. So the
+ * listing of the first page serves all of them. A reader has listings of its own: it borrows those
+ * that its request needs, and returns them together with the new ones. */
+#include "listings.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/param.h>
+#include <utlist.h>
+#include "../../base/mem.h"
+#include "../history.h"
+#include "../inodes/zones.h"
+#include "key_tree.h"
+
+#define LISTINGS_MAX       128u
+#define LISTINGS_BYTES_MAX (128u << 20)
+/* A listing that is further behind is freed, because catching up would delay other clients. */
+#define EVENTS_BEHIND_MAX 65536u
+#define TRIM_PERIOD       4096u /* in log entries */
+
+/* In the unit of store_search.budget. */
+#define COST_TO_KEEP       256u /* a cheaper search gets no listing */
+#define WASTEFUL_COST      16u  /* for each key found: the search has passed many other names */
+#define WIDER_COST_FACTOR  4u   /* how much more the search of a wider range may cost */
+#define KEY_BYTES_PER_COST 128u
+
+struct store_listing {
+	struct etcd_range range; /* points into `bounds` */
+	struct buf bounds;
+	struct fs_caller
+	        caller; /* if it is limited, the listing has only the keys that it may read */
+	raft_index revision;
+	struct key_tree keys; /* as the range shows them, with their first slash */
+	struct store_listing *prev, *next;
+};
+
+/* ---- ranges ---- */
+
+/* Whether each key of `inner` is in `outer`, with the same bytes. */
+static bool range_covers(const struct etcd_range *outer, const struct etcd_range *inner)
+{
+	if (inner->end.len == 0 || inner->dialect != outer->dialect ||
+	    etcd_range_spelling(inner) != etcd_range_spelling(outer) ||
+	    fs_str_cmp(inner->key, outer->key) < 0)
+		return false;
+	return etcd_range_is_endless(outer) ||
+	       (!etcd_range_is_endless(inner) && fs_str_cmp(inner->end, outer->end) <= 0);
+}
+
+/* The keys in the same directory as the range. At the top: those with the same first byte. The result
+ * points into `range` and `end`, and need not cover the range. */
+static struct etcd_range widen_range(const struct etcd_range *range, struct buf *end)
+{
+	struct fs_str prefix = {range->key.p, MIN(range->key.len, 1)};
+
+	for (uint32_t i = 0; i < MIN(range->key.len, range->end.len); i++) {
+		if (range->key.p[i] != range->end.p[i])
+			break;
+		if (range->key.p[i] == '/')
+			prefix.len = i + 1;
+	}
+	buf_put(end, prefix.p, prefix.len);
+	if (end->len > 0)
+		end->data[end->len - 1]++;
+	return (struct etcd_range){prefix, {(const char *)end->data, prefix.len}, range->dialect};
+}
+
+/* The bytes of a key in an answer. They are in `text`. */
+static struct fs_str show_key(struct buf *text, struct fs_str path, enum etcd_spelling shown)
+{
+	buf_clear(text);
+	buf_put_u8(text, '/');
+	buf_put(text, path.p, path.len);
+	return shown == ETCD_SLASH ? (struct fs_str){(const char *)text->data, path.len + 1}
+	                           : (struct fs_str){(const char *)text->data + 1, path.len};
+}
+
+/* ---- the listings of a store, the most recently used one first ---- */
+
+static size_t memory_of(const struct store_listing *l)
+{
+	return l->bounds.cap + l->keys.memory_bytes;
+}
+
+static void free_listing(struct store_listing *l)
+{
+	key_tree_clear(&l->keys);
+	buf_free(&l->bounds);
+	free(l);
+}
+
+static void drop_listing(struct store *s, struct store_listing *l)
+{
+	DL_DELETE(s->listings, l);
+	free_listing(l);
+}
+
+static bool serves(const struct store_listing *l, const struct etcd_range *range,
+                   struct fs_caller caller)
+{
+	return l->caller.is_limited == caller.is_limited && l->caller.id == caller.id &&
+	       range_covers(&l->range, range);
+}
+
+/* Add a listing that is in no list. Drop those that it replaces, and those that have no room. */
+static void keep_listing(struct store *s, struct store_listing *added)
+{
+	struct store_listing *l, *next;
+	size_t n = 0, bytes = 0;
+
+	DL_PREPEND(s->listings, added);
+	DL_FOREACH_SAFE (s->listings, l, next) {
+		if (n == LISTINGS_MAX || bytes + memory_of(l) > LISTINGS_BYTES_MAX ||
+		    (l != added && serves(added, &l->range, l->caller))) {
+			drop_listing(s, l);
+		} else {
+			n++;
+			bytes += memory_of(l);
+		}
+	}
+}
+
+static bool can_catch_up(const struct store *s, const struct store_listing *l)
+{
+	if (l->revision == s->m.applied.index)
+		return true;
+	return l->revision + 1 >= store_history_start(s) &&
+	       !(l->caller.is_limited && l->revision < s->zones->replaced_at) &&
+	       store_history_find(s, s->m.applied.index + 1) -
+	                       store_history_find(s, l->revision + 1) <=
+	               EVENTS_BEHIND_MAX;
+}
+
+void store_listings_trim(struct store *s)
+{
+	struct store_listing *l, *next;
+
+	if (s->m.applied.index % TRIM_PERIOD != 0)
+		return;
+	DL_FOREACH_SAFE (s->listings, l, next)
+		if (!can_catch_up(s, l))
+			drop_listing(s, l);
+}
+
+void store_listings_free(struct store *s)
+{
+	while (s->listings != NULL)
+		drop_listing(s, s->listings);
+}
+
+/* ---- filling a listing ---- */
+
+static void fill_node(struct key_node *n, const struct store_found *f)
+{
+	n->ino = f->ino;
+	n->since = f->since;
+	n->spelling = (uint8_t)f->spelling;
+}
+
+static void add_listing(struct store *s, const struct store_search *q,
+                        const struct etcd_range *range, struct fs_caller caller)
+{
+	struct store_listing *l;
+	struct buf text = {0};
+
+	if (q->paths.len + q->keys.n * mem_cost(sizeof(struct key_node)) > LISTINGS_BYTES_MAX)
+		return;
+	l = mem_alloc(sizeof(*l));
+	*l = (struct store_listing){*range, .caller = caller, .revision = s->m.applied.index};
+	buf_put(&l->bounds, range->key.p, range->key.len);
+	buf_put(&l->bounds, range->end.p, range->end.len);
+	l->range.key.p = (const char *)l->bounds.data;
+	l->range.end.p = l->range.key.p + range->key.len;
+	for (size_t i = 0; i < q->keys.n; i++) {
+		const struct store_found *f = &q->keys.at[i];
+
+		fill_node(key_tree_add(&l->keys, show_key(&text, store_found_path(q, f), f->shown)),
+		          f);
+	}
+	buf_free(&text);
+	keep_listing(s, l);
+}
+
+/* A small range in a large directory gets the listing of a wider range, because the next request is
+ * probably for another part of this directory. Returns false if that would cost too much. */
+static bool add_wider_listing(struct store *s, const struct etcd_range *range,
+                              struct fs_caller caller, uint64_t cost)
+{
+	struct store_search q = {.budget = MIN(cost * WIDER_COST_FACTOR, s->limits.read_budget),
+	                         .view = store_view_of(s, caller)};
+	struct buf end = {0};
+	const struct etcd_range wider = widen_range(range, &end);
+	const bool is_found = range_covers(&wider, range) && store_search_range(s, &q, &wider) == 0;
+
+	if (is_found)
+		add_listing(s, &q, &wider, caller);
+	store_search_free(&q);
+	buf_free(&end);
+	return is_found;
+}
+
+/* An event does not name the key's inode, which a rename may have replaced. So the node of the key gets
+ * the inode number 0, and copy_key() searches the key if a page needs it. */
+static bool apply_event(struct store_listing *l, const struct history_event *e, struct buf *text)
+{
+	struct fs_str key;
+
+	if (e->kind == HISTORY_GAP)
+		return false;
+	key = show_key(text, e->key.path,
+	               etcd_range_shows(&l->range, e->key.path, e->key.spelling));
+	if (e->kind == HISTORY_PUT)
+		key_tree_add(&l->keys, key)->ino = 0;
+	else
+		key_tree_remove(&l->keys, key);
+	return true;
+}
+
+/* Returns false if events are missing. The listing is then useless. */
+static bool catch_up(struct store *s, struct store_listing *l)
+{
+	const struct access_view *view = store_view_of(s, l->caller);
+	bool is_right = can_catch_up(s, l);
+	struct history_event e;
+	struct buf text = {0};
+
+	if (!is_right || l->revision == s->m.applied.index)
+		return is_right;
+	for (uint64_t i = store_history_find(s, l->revision + 1);
+	     is_right && store_history_get(s, i, &e); i++)
+		is_right = !store_history_concerns(s, &e, &l->range, view) ||
+		           apply_event(l, &e, &text);
+	l->revision = s->m.applied.index;
+	buf_free(&text);
+	return is_right;
+}
+
+/* ---- searching ---- */
+
+/* All callers that may read the whole range share one listing. */
+static struct fs_caller owner_of_listing(struct store *s, const struct etcd_range *range,
+                                         struct fs_caller caller)
+{
+	return access_level_of_range(store_view_of(s, caller), range) >= ACCESS_READ
+	               ? (struct fs_caller){0}
+	               : caller;
+}
+
+/* Remove a listing that serves the range from the store's list, and bring it up to date. */
+static struct store_listing *take_listing(struct store *s, const struct etcd_range *range,
+                                          struct fs_caller owner)
+{
+	struct store_listing *l, *next;
+
+	DL_FOREACH_SAFE (s->listings, l, next) {
+		if (!serves(l, range, owner))
+			continue;
+		if (catch_up(s, l)) {
+			DL_DELETE(s->listings, l);
+			return l;
+		}
+		drop_listing(s, l);
+	}
+	return NULL;
+}
+
+/* Append a key to q->keys. -ENOENT: the store does not have it. */
+static int copy_key(struct store *s, const struct store_listing *l, struct key_node *n,
+                    struct store_search *q, struct store_search *lookup)
+{
+	const struct fs_str key = key_node_key(n);
+
+	if (n->ino == 0) {
+		const struct etcd_range one = {.key = key, .dialect = l->range.dialect};
+
+		if (store_search_range(s, lookup, &one) != 0 || lookup->keys.n == 0)
+			return -ENOENT;
+		fill_node(n, &lookup->keys.at[0]);
+	}
+	store_search_add_key(q, etcd_path_of(key),
+	                     (struct store_found){n->ino, n->since, .spelling = n->spelling,
+	                                          .shown = etcd_spelling_of(key)});
+	return store_search_spend(q, key.len / KEY_BYTES_PER_COST);
+}
+
+static int copy_window(struct store *s, const struct store_listing *l, struct store_search *q,
+                       const struct etcd_range *range, struct store_window window, uint64_t *count)
+{
+	const size_t first = key_tree_count_before(&l->keys, range->key);
+	const size_t end = etcd_range_is_endless(range)
+	                           ? key_tree_count(&l->keys)
+	                           : MAX(first, key_tree_count_before(&l->keys, range->end));
+	const size_t n = MIN(window.n, end - first), from = window.is_at_end ? end - n : first;
+	struct store_search lookup = {.budget = UINT64_MAX};
+	int rc = store_search_spend(q, n);
+
+	*count = end - first;
+	store_search_clear(q);
+	for (size_t i = from; rc == 0 && i < from + n; i++)
+		rc = copy_key(s, l, key_tree_at(&l->keys, i), q, &lookup);
+	store_search_free(&lookup);
+	return rc;
+}
+
+static int search_and_keep(struct store *s, struct store_search *q, const struct etcd_range *range,
+                           struct fs_caller owner, struct store_window window)
+{
+	const uint64_t budget = q->budget;
+	const int rc = store_search_range(s, q, range);
+	const uint64_t cost = budget - q->budget;
+	const bool is_wasteful = cost / WASTEFUL_COST > q->keys.n;
+
+	if (rc != 0)
+		return rc;
+	if (window.n > 0)
+		store_search_sort(q);
+	if (cost >= COST_TO_KEEP && (window.n < q->keys.n || is_wasteful) &&
+	    !(is_wasteful && add_wider_listing(s, range, owner, cost)))
+		add_listing(s, q, range, owner);
+	return store_status(s);
+}
+
+int store_listings_search(struct store *s, struct store_search *q, const struct etcd_range *range,
+                          struct store_window window, uint64_t *count)
+{
+	const struct fs_caller owner = owner_of_listing(s, range, s->origin.caller);
+	struct store_listing *l = take_listing(s, range, owner);
+	int rc;
+
+	if (l != NULL) {
+		rc = copy_window(s, l, q, range, window, count);
+		if (rc != -ENOENT) {
+			keep_listing(s, l);
+			return rc;
+		}
+		free_listing(l); /* the history has missed a change */
+	}
+	rc = search_and_keep(s, q, range, owner, window);
+	*count = q->keys.n;
+	return rc;
+}
+
+/* ---- readers ---- */
+
+void store_reader_borrow_listings(struct store *reader, struct store *s, struct fs_caller caller,
+                                  const struct fs_op *op)
+{
+	struct reader steps = reader_of(op->etcd.steps, op->etcd.steps_len);
+	struct store_listing *l;
+	struct etcd_step step;
+
+	for (uint32_t i = 0; i < ETCD_STEPS_MAX && etcd_step_next(&steps, &step); i++)
+		if (step.kind == ETCD_RANGE &&
+		    (l = take_listing(s, &step.range, owner_of_listing(s, &step.range, caller))) !=
+		            NULL)
+			keep_listing(reader, l);
+}
+
+void store_reader_return_listings(struct store *reader, struct store *s)
+{
+	while (reader->listings != NULL) {
+		struct store_listing *l = reader->listings->prev; /* the least recently used one */
+
+		DL_DELETE(reader->listings, l);
+		keep_listing(s, l);
+	}
+}
