@@ -21,6 +21,8 @@
 #include "store.h"
 
 #define STORE_SNAPSHOT_CHUNK_BYTES_MAX (256u << 10)
+/* A chunk with a single record may be larger, because a name in the table of keys has its key. */
+#define STORE_SNAPSHOT_RECORD_BYTES_MAX (2u << 20)
 
 struct store_snapshot_info {
 	struct raft_pos pos; /* position of the last log entry that the snapshot contains */

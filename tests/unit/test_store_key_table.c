@@ -2,6 +2,7 @@
  * at random; here are rights, quotas, limits, and what a mount sees. */
 #include "../../src/base/check.h"
 #include "../../src/model/key_table.h"
+#include "../../src/store/snapshot.h"
 #include "rights_kit.h"
 
 static struct buf steps, text;
@@ -123,6 +124,20 @@ START_TEST(test_a_mount_cannot_duplicate_a_key_or_add_names_to_the_table)
 }
 END_TEST
 
+static void check_snapshot(void)
+{
+	struct store_import *import = store_import_begin_check();
+	struct store_snapshot *snapshot;
+	int is_complete = 0;
+
+	OK(store_snapshot_open(k.s, 0, &snapshot, &k.err));
+	while (is_complete == 0 && store_snapshot_next(snapshot, &text, &k.err) == 1)
+		is_complete = store_import_chunk(import, text.data, text.len, &k.err);
+	ck_assert_msg(is_complete == 1, "%s", k.err.msg);
+	store_import_abandon(import);
+	store_snapshot_close(snapshot);
+}
+
 START_TEST(test_keys_and_values_may_be_as_long_as_a_request)
 {
 	const uint32_t len = ETCD_REQUEST_BYTES_MAX - 100;
@@ -137,6 +152,7 @@ START_TEST(test_keys_and_values_may_be_as_long_as_a_request)
 	ck_assert(strcmp(list(bytes, "") + len, "=2 ") == 0);
 	ck_assert_int_eq(put_key(bytes, bytes), -EINVAL);
 	ck_assert_int_eq(put_key("", ""), -EINVAL);
+	check_snapshot();
 	free(bytes);
 }
 END_TEST

@@ -34,7 +34,7 @@ const char *chunk_get(const void *p, size_t n, struct chunk *c)
 	uint32_t len;
 
 	*c = (struct chunk){0};
-	if (n < CHUNK_FRAME_BYTES || n > STORE_SNAPSHOT_CHUNK_BYTES_MAX)
+	if (n < CHUNK_FRAME_BYTES || n > STORE_SNAPSHOT_RECORD_BYTES_MAX)
 		return "length out of range";
 	if (memcmp(reader_bytes(&r, sizeof(magic)), magic, sizeof(magic)) != 0)
 		return "not a snapshot chunk";

@@ -93,7 +93,7 @@ static int damaged(const struct store_snapshot *sn, const char *what, struct rfs
  * the configured size of a chunk. */
 static bool is_full(const struct store_snapshot *sn, const struct buf *out, size_t n, bool empty)
 {
-	size_t max = empty ? STORE_SNAPSHOT_CHUNK_BYTES_MAX : sn->chunk_bytes;
+	size_t max = empty ? STORE_SNAPSHOT_RECORD_BYTES_MAX : sn->chunk_bytes;
 
 	return out->len + n + CHUNK_FRAME_BYTES - CHUNK_HEAD_BYTES > max;
 }
