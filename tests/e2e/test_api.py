@@ -41,17 +41,19 @@ def test_keys_are_files_and_watches_report_changes_through_the_mount(env):
         equal(pair(watch.events(1)[0]["kv"])[0], b"/config/next", "the first event after the range")
 
 
-def test_keys_that_are_no_paths_and_requests_of_browsers_are_refused(env):
+def test_keys_that_are_no_paths_are_kept_and_requests_of_browsers_are_refused(env):
     with api_cluster(env, 1) as cluster:
         api = cluster.api(1)
         api.put(b"a/b/c")
         os.symlink("a", cluster.mount() / "link")
-        for key, word in [(b"/", "slash"), (b"x/", "slash"), (b"//x", "empty"), (b"x//y", "empty"), (b"x/./y", "'.'"), (b"..", "'..'"),
-                          (b"x\0", "NUL"), (b"x" * 256, "255"), (b"x/" * 2048 + b"y", "4095"), (b"/.raft/x", "reserved"),
-                          (b"a/b", "directory"), (b"a/b/c/d", "directory"), (b"link", "symbolic link")]:
-            status, answer = api.send("kv/put", {"key": key})
-            equal((status, answer["code"], word in answer["error"]), (400, 3, True), f"{answer} for {key[:20]}")
-            equal(api.get(key=key), [], f"range of {key[:20]}")
+        keys = [b"/", b"x/", b"//x", b"x//y", b"x/./y", b"..", b"x\0", b"x" * 256, b"x/" * 2048 + b"y", b"y" * 1000000, b"/.raft/x",
+                b"a/b", b"a/b/c/d", b"link"]
+        for key in keys:
+            api.put(key, key[:9])
+            check(api.get(key=key) == [(key, key[:9])], f"range of {key[:20]}")
+        check([key for key, _ in api.get(key=b"\0", range_end=b"\0")] == sorted([b"a/b/c", *keys]), "the order of all keys")
+        for key in keys:
+            equal(api.call("kv/deleterange", key=key)["deleted"], "1", f"deleted keys for {key[:20]}")
         both = [{"request_put": {"key": key}} for key in (b"x", b"/x")]
         check("duplicate key" in api.send("kv/txn", {"success": both})[1]["error"], "x and /x were different keys")
         equal(api.send("kv/put", {"key": b"x"}, headers={"Origin": "http://example.org"})[0], 403, "status with Origin")

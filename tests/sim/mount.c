@@ -155,8 +155,18 @@ static struct fs_op choose_etcd_change(struct sim *s, struct sim_mount *m, struc
 	                                  {ETCD_DELETE, .range = {FS_STR("a/"), FS_STR("a0")}}};
 	struct buf b = {0};
 	struct fs_op op = {.kind = FS_OP_ETCD_CHANGE};
+	struct etcd_step step = PICK(s, steps);
 
-	etcd_step_put(&b, &PICK(s, steps));
+	if (s->seed >= SIM_ANY_KEY_SEED &&
+	    client_protocol_version(m->host->client) >= FS_VERSION_0_2) {
+		static const char *const keys[] = {"a", "/a", "a/a", "/a/b", "a/", "b/a", "b"};
+
+		op.flags = FS_F_ANY_KEY;
+		step.range.dialect = rng_permille(&s->rng, 800) ? ETCD_EXACT : ETCD_LOOSE;
+		if (step.range.end.len == 0)
+			step.range.key = fs_str_of(PICK(s, keys));
+	}
+	etcd_step_put(&b, &step);
 	rfs_check(b.len <= sizeof(m->steps));
 	op.etcd.steps = memcpy(m->steps, b.data, b.len);
 	op.etcd.steps_len = (uint32_t)b.len;

@@ -16,6 +16,8 @@ struct need {
 	unsigned step; /* for a list of steps: enum fs_txn_kind or enum etcd_step_kind */
 };
 
+static enum etcd_dialect dialect; /* of etcd's steps */
+
 #define TOP "" /* the directory itself */
 
 static const struct need needs[] = {
@@ -158,6 +160,17 @@ static void fill_dir(const char *name)
 	OK(RUN(FS_OP_MKNOD,
 	       .create = {dir, FS_STR("link"), S_IFLNK | 0777, .target = FS_STR("secret")}));
 	(void)kit_mkdir(&k, dir, "dir");
+	if (dialect != ETCD_PATHS) {
+		char key[32];
+		struct buf step = {0};
+
+		(void)snprintf(key, sizeof(key), "%s/file/", name);
+		etcd_step_put(&step, &(struct etcd_step){ETCD_PUT,
+		                                         {kit_str(key), .dialect = dialect},
+		                                         .value = FS_STR("secret")});
+		OK(RUN(FS_OP_ETCD_CHANGE, FS_F_ANY_KEY, .etcd = {step.data, (uint32_t)step.len}));
+		buf_free(&step);
+	}
 }
 
 static void set_up(enum access_level level_in_other)
@@ -193,6 +206,7 @@ static struct fs_op plausible_op(enum fs_op_kind kind)
 
 	return (struct fs_op){
 	        kind,
+	        dialect != ETCD_PATHS ? FS_F_ANY_KEY : 0,
 	        .timeout_ms = 10000,
 	        .lock_session = k.session,
 	        .entry = {.name = kit_str(name), .new_name = FS_STR("new")},
@@ -214,7 +228,7 @@ static void put_etcd_steps(struct buf *b, enum etcd_step_kind kind, struct fs_st
 	etcd_step_put(b, &(struct etcd_step){ETCD_TXN, .n_success = 1});
 	etcd_step_put(b, &(struct etcd_step){ETCD_TXN, .n_compare = kind == ETCD_COMPARE,
 	                                     .n_success = kind != ETCD_COMPARE});
-	etcd_step_put(b, &(struct etcd_step){kind, {.key = key}, .prev_kv = true});
+	etcd_step_put(b, &(struct etcd_step){kind, {key, .dialect = dialect}, .prev_kv = true});
 }
 
 /* Let an argument point into the directory `dir`. `bytes` holds its text. */
@@ -279,9 +293,8 @@ static int try_need(const struct need *need, const char *caller, enum access_lev
 }
 
 /* An operation that is allowed has the same outcome as for an administrator. */
-START_TEST(test_an_argument_needs_its_right_and_no_more)
+static void check_need(const struct need *need)
 {
-	const struct need *need = &needs[_i];
 	const int unlimited = try_need(need, "admin", ACCESS_NONE);
 
 	ck_assert_int_ne(unlimited, -EACCES);
@@ -295,6 +308,28 @@ START_TEST(test_an_argument_needs_its_right_and_no_more)
 		              access_level_name(levels[i]), rc, expected);
 	}
 }
+
+START_TEST(test_an_argument_needs_its_right_and_no_more)
+{
+	dialect = ETCD_PATHS;
+	check_need(&needs[_i]);
+}
+END_TEST
+
+/* The second and third key are in the table of keys. */
+START_TEST(test_any_key_needs_the_right_for_its_directory)
+{
+	static const char *const keys[] = {"file", "file/", "/dir/../file"};
+
+	dialect = (enum etcd_dialect)_i;
+	for (size_t i = 0; i < N_NEEDS * 3; i++) {
+		struct need need = needs[i / 3];
+
+		need.name = keys[i % 3];
+		if (need.arg != NULL && strcmp(need.arg, "etcd.steps") == 0)
+			check_need(&need);
+	}
+}
 END_TEST
 
 int main(void)
@@ -304,6 +339,8 @@ int main(void)
 
 	tcase_add_test(t, test_the_table_has_every_operation_and_every_argument_that_names_files);
 	tcase_add_loop_test(t, test_an_argument_needs_its_right_and_no_more, 0, (int)N_NEEDS);
+	tcase_add_loop_test(t, test_any_key_needs_the_right_for_its_directory, ETCD_LOOSE,
+	                    ETCD_EXACT + 1);
 	suite_add_tcase(s, t);
 	return kit_run(s);
 }
