@@ -8,6 +8,7 @@
 #include "../base/check.h"
 #include "../base/hash.h"
 #include "../base/mem.h"
+#include "../model/key_table.h"
 #include "../model/op_table.h"
 
 #define OVERHEAD_BYTES 24u   /* bytes that malloc and the hash table add per allocation */
@@ -349,7 +350,8 @@ bool cache_answer(struct cache *c, const struct fs_op *op, struct fs_result *res
 	 * answers. So answer from the inode's flag has_xattrs. */
 	if (op->kind == FS_OP_GETXATTR && !e->inode.has_xattrs &&
 	    !is_same_name(op->xattr.name, FS_STR(FS_XATTR_VERSION)) &&
-	    !is_same_name(op->xattr.name, FS_STR(FS_XATTR_AUTHOR)))
+	    !is_same_name(op->xattr.name, FS_STR(FS_XATTR_AUTHOR)) &&
+	    !key_table_has_xattr(op->xattr.name))
 		return answer_error(res, -ENODATA);
 	a = find_answer(e, question_of(op));
 	if (a == NULL || a->err != 0)

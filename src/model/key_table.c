@@ -114,3 +114,46 @@ bool key_table_has_path(struct fs_str path, struct fs_str *name)
 	*name = (struct fs_str){path.p + prefix.len, path.len - prefix.len};
 	return true;
 }
+
+static bool begins_with(struct fs_str text, struct fs_str prefix)
+{
+	return text.len >= prefix.len &&
+	       fs_str_cmp((struct fs_str){text.p, prefix.len}, prefix) == 0;
+}
+
+bool key_table_begins_with(struct fs_str name, struct fs_str prefix)
+{
+	char key[FS_NAME_BYTES_MAX];
+
+	return begins_with(etcd_path_of(key_table_key(name, key)), prefix);
+}
+
+bool key_path_is_within(struct fs_str path, struct fs_str dir)
+{
+	return dir.len == 0 ||
+	       (begins_with(path, dir) && (path.len == dir.len || path.p[dir.len] == '/'));
+}
+
+bool key_table_is_within(struct fs_str name, struct fs_str dir)
+{
+	char key[FS_NAME_BYTES_MAX];
+
+	return key_path_is_within(etcd_path_of(key_table_key(name, key)), dir);
+}
+
+bool key_table_path_next(struct fs_str whole, struct fs_str *rest, struct fs_str *name)
+{
+	const struct fs_str table = FS_STR(KEY_TABLE_NAME), path = etcd_path_of(whole);
+
+	if (rest->len != whole.len || !key_path_is_within(path, table))
+		return fs_path_next(rest, name);
+	*name = (struct fs_str){path.p, table.len};
+	*rest = (struct fs_str){path.p + table.len, path.len - table.len};
+	return true;
+}
+
+bool key_table_has_xattr(struct fs_str name)
+{
+	return fs_str_cmp(name, FS_STR(FS_XATTR_SPELLING)) == 0 ||
+	       fs_str_cmp(name, FS_STR(FS_XATTR_KEY)) == 0;
+}

@@ -6,7 +6,7 @@
 #include "etcd.h"
 
 /* The table's name in the root directory, and so also its path. No other name has a slash. LOOKUP
- * finds it once the table has had a key, but READDIR does not list it. */
+ * finds it once the table has had a key, but READDIR lists it only with the flag EACH. */
 #define KEY_TABLE_NAME           ".raft/keys"
 #define KEY_TABLE_PATH_BYTES_MAX (sizeof(KEY_TABLE_NAME) + FS_NAME_BYTES_MAX)
 
@@ -28,5 +28,16 @@ struct fs_str key_table_path(struct fs_str path, enum etcd_spelling spelling,
 struct fs_str key_table_key(struct fs_str name, char out[FS_NAME_BYTES_MAX]);
 /* Whether `path` is KEY_TABLE_NAME, a slash and more; a slash may be in front. *name is the rest. */
 bool key_table_has_path(struct fs_str path, struct fs_str *name);
+/* Whether the key with this file name, without a slash in front, begins with `prefix`. */
+bool key_table_begins_with(struct fs_str name, struct fs_str prefix);
+/* Whether the key with this file name is the path `dir` or is below it; "" is the root. */
+bool key_table_is_within(struct fs_str name, struct fs_str dir);
+/* The same for the whole path of a key. */
+bool key_path_is_within(struct fs_str path, struct fs_str dir);
+/* Like fs_path_next(), but KEY_TABLE_NAME at the beginning of `whole` is one name. `rest` is a part
+ * of `whole`. */
+bool key_table_path_next(struct fs_str whole, struct fs_str *rest, struct fs_str *name);
+
+bool key_table_has_xattr(struct fs_str name); /* it is FS_XATTR_SPELLING or FS_XATTR_KEY */
 
 #endif

@@ -22,6 +22,11 @@
 #define FS_XATTR_VERSION   "user.raft.version" /* extended attribute that shows a file's version */
 #define FS_XATTR_AUTHOR    "user.raft.author" /* who has changed the file last: past_put_author() */
 
+/* How etcd's API spells the file's oldest name (enum etcd_spelling): "either-slash", "bare", "slash",
+ * or "none" for a file that is no key. With ETCD_EITHER, the attribute is missing. */
+#define FS_XATTR_SPELLING "user.raft.spelling"
+#define FS_XATTR_KEY      "user.raft.key" /* the whole key of a file in the table of keys */
+
 /* Extended attributes that make a regular file vanish (docs/owners.md). Removing them undoes that.
  *
  * Setting FS_XATTR_OWNER to "open" makes the client's session the owner, also if the file had
@@ -183,7 +188,8 @@ enum fs_op_kind {
 	FS_OP_READLINK = 67, /* returns a symbolic link's target */
 	/* Returns directory entries, without "." and "..", and the attributes of the directory.
 	 * With the flag NAMES, the entries have only inode number and type. fs_result.value is 1
-	 * after the last entry, and 0 if there may be more. */
+	 * after the last entry, and 0 if there may be more. With the flag EACH, the present root also
+	 * lists the table of keys (key_table.h). */
 	FS_OP_READDIR = 68,
 	FS_OP_STATFS = 69, /* returns struct fs_statfs */
 	/* Returns a file's attributes and its first FS_READ_BYTES_MAX bytes. */
@@ -306,7 +312,7 @@ enum fs_op_flag {
 	 * the file's previous version. LOCK of bytes: the client has a writable mapping of the file.
 	 * While it has such locks there, other sessions get -ENOLCK from LOCK and LOCK_TEST. */
 	FS_F_MAPPED = 1u << 22,
-	FS_F_EACH = 1u << 27, /* for PAST_CHANGES */
+	FS_F_EACH = 1u << 27, /* for PAST_CHANGES and READDIR */
 	/* RENAME: the session that owns the replaced file becomes the owner of the moved one, which
 	 * must then be a regular file with one name. */
 	FS_F_KEEP_OWNER = 1u << 28,

@@ -108,7 +108,7 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	   ARGS(entry, PLACE(STAT, entry.parent, entry.name)))
 	OP(FS_OP_READDIR, "readdir", 1, FS_BY_ANYONE, FS_RIGHT_READ,
 	   FS_CACHEABLE | FS_READS_PAST,
-	   FS_F_NAMES,
+	   FS_F_NAMES | FS_F_EACH,
 	   ARGS(list, INODE(PASS, ino), NUMBER(list.after), NUMBER(list.bytes_max)))
 	OP(FS_OP_MKNOD, "create", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,
 	   FS_CHANGES | FS_GROWS | FS_RETURNS_ATTR,

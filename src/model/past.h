@@ -126,8 +126,9 @@ struct past_trace {
 	uint64_t number;  /* the inode; for a chunk, the content */
 	uint64_t content; /* of an inode that has chunks; otherwise 0 */
 	bool is_dir;
-	bool has_name;      /* of an inode */
-	struct fs_str path; /* of an inode or a link; empty: not known */
+	bool has_name; /* of an inode */
+	struct fs_str
+	        path; /* of an inode or a link; empty: not known. Of a name in the table: its key. */
 };
 
 void past_trace_put(struct buf *b, const struct past_trace *t);

@@ -14,7 +14,8 @@
 /* The numbers are part of the protocol and of the log, and continue those of enum fs_txn_kind. */
 enum restore_kind {
 	/* Create `key` as a copy of the inode `old_ino` at `point`: type, contents, mode, owner, times
-	 * and extended attributes, but no owning session and no time to live. A directory is empty. */
+	 * and extended attributes, but no owning session and no time to live. A directory is empty.
+	 * A file gets its old spelling. -EEXIST: etcd's API has its key in another place. */
 	RESTORE_CREATE = 7,
 	/* The same in place, so that open files, locks and hard links stay. A directory keeps its names
 	 * and its mtime. -EINVAL: PAST_COMPARE would answer RESTORE_UNLIKE. */
@@ -44,7 +45,8 @@ bool restore_step_next(struct reader *r, struct restore_step *step);
 enum restore_likeness {
 	RESTORE_SAME = 0,
 	RESTORE_DIFFERS = 1,
-	RESTORE_UNLIKE = 2, /* it is missing, or has another type, link target or device number */
+	RESTORE_UNLIKE =
+	        2, /* it is missing, or has another type, link target, device number or key */
 };
 
 struct restore_verdict {

@@ -7,6 +7,7 @@
 #include "../base/fifo.h"
 #include "../base/mem.h"
 #include "../base/sparse.h"
+#include "../model/key_table.h"
 
 #define EVENTS_MAX       65536u
 #define EVENTS_BYTES_MAX (16u << 20)
@@ -234,10 +235,14 @@ static bool begins_with(struct fs_str text, struct fs_str prefix)
 }
 
 /* Whether a watch of the paths that begin with `prefix` includes `path`. It also includes the
- * directories above the prefix. An empty path is unknown, and therefore included. */
+ * directories above the prefix, and the keys in the table that begin with it. An empty path is
+ * unknown, and therefore included. */
 static bool includes_path(struct fs_str path, struct fs_str prefix)
 {
-	if (path.len == 0 || begins_with(path, prefix))
+	struct fs_str name;
+
+	if (path.len == 0 || begins_with(path, prefix) ||
+	    (key_table_has_path(path, &name) && key_table_begins_with(name, prefix)))
 		return true;
 	return prefix.len > path.len && prefix.p[path.len] == '/' && begins_with(prefix, path);
 }

@@ -9,6 +9,17 @@
 #include "../past/past_tree.h"
 #include "../records/notes.h"
 
+static void copy_name(struct past_tree *t, const struct store_inode *n, struct store_old_file *old)
+{
+	struct record_dentry d;
+
+	old->name = (struct record_name){n->parent, n->cookie};
+	if (store_past_dentry(t, n->parent, n->cookie, &d) != 0 || d.ino != n->attr.ino)
+		return;
+	old->spelling = d.spelling;
+	record_put_table_key(&old->key, &d);
+}
+
 static int copy_from_tree(struct past_tree *t, uint64_t ino, struct store_old_file *old)
 {
 	struct engine_bytes xattrs;
@@ -26,6 +37,9 @@ static int copy_from_tree(struct past_tree *t, uint64_t ino, struct store_old_fi
 	old->rewritten_at = file.n.rewritten_at;
 	old->vanishes_if_empty = file.n.vanishes_if_empty;
 	old->put_with_slash = file.n.put_with_slash;
+	old->new_spelling = file.n.new_spelling;
+	if (S_ISREG(old->attr.mode))
+		copy_name(t, &file.n, old);
 	if (old->attr.size > store_past_content_max(t->s, t->point))
 		old->content_err = RFS_ENOTKEPT;
 	else if (S_ISREG(old->attr.mode) || S_ISLNK(old->attr.mode))
@@ -48,6 +62,7 @@ void store_old_file_free(struct store_old_file *old)
 {
 	buf_free(&old->content);
 	buf_free(&old->xattrs);
+	buf_free(&old->key);
 }
 
 /* ---- comparing ---- */
@@ -96,6 +111,19 @@ enum restore_likeness store_old_file_compare(struct store *s, const struct store
 	if (!is_alike || (!*has_content && !S_ISREG(n->attr.mode)))
 		return RESTORE_UNLIKE;
 	return *has_content && has_old_attributes(s, old, n) ? RESTORE_SAME : RESTORE_DIFFERS;
+}
+
+bool store_old_file_is_other_key(struct store *s, const struct store_old_file *old,
+                                 const struct store_inode *n)
+{
+	struct record_dentry d;
+
+	if (store_dir_get(s, n->parent, n->cookie, &d) != 1 ||
+	    (!etcd_is_exact(old->spelling) && !etcd_is_exact(d.spelling)))
+		return false;
+	return d.spelling != old->spelling ||
+	       (n->attr.ino == old->attr.ino &&
+	        (n->parent != old->name.dir || n->cookie != old->name.cookie));
 }
 
 /* ---- writing ---- */

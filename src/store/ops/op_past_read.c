@@ -6,6 +6,7 @@
 #include <sys/param.h>
 #include <sys/stat.h>
 #include "../../model/acl.h"
+#include "../../model/key_table.h"
 #include "../inodes/inode.h"
 #include "../past/past_tree.h"
 #include "op_xattr.h"
@@ -16,11 +17,22 @@
 static int check_level(struct past_tree *t, const struct past_inode *file, enum access_level needs,
                        struct fs_str path, struct fs_result *res)
 {
-	if (store_past_level(t, file) >= needs)
+	if (store_past_level(t, file) >= needs ||
+	    (needs <= ACCESS_PASS && file->n.attr.ino == store_paths_table(t->s)))
 		return 0;
 	return store_refuse(
 	        t->s, (struct access_refusal){needs, path.len > 0 ? 0 : file->n.attr.ino, path},
 	        res);
+}
+
+/* A name in the table of keys has the rights of its key. For a long key, its inode must be checked too. */
+static bool sees_name(struct store *s, const struct access_inode *dir, struct fs_str name)
+{
+	char key[FS_NAME_BYTES_MAX];
+
+	if (dir->ino != store_paths_table(s))
+		return access_sees_name(s->view, dir, name);
+	return access_level_of_key(s->view, etcd_path_of(key_table_key(name, key))) >= ACCESS_READ;
 }
 
 static int find_by_path(struct past_tree *t, const struct fs_op *op, const struct fs_arg *arg,
@@ -44,11 +56,11 @@ static int find_by_name(struct past_tree *t, const struct fs_op *op, struct past
 	if (rc != 0)
 		return rc;
 	dir = store_past_access(t, out);
-	if (!access_sees_name(t->s->view, &dir, name))
+	if (!sees_name(t->s, &dir, name))
 		return store_refuse(t->s, (struct access_refusal){ACCESS_STAT, dir.ino, name}, res);
 	if (fs_str_cmp(name, FS_STR("..")) == 0)
 		rc = S_ISDIR(out->n.attr.mode) ? store_past_inode(t, out->n.parent, out) : -ENOTDIR;
-	else if ((rc = fs_name_check(name)) == 0)
+	else if (key_table_is_name(dir.ino, name) || (rc = fs_name_check(name)) == 0)
 		rc = store_past_lookup(t, out, name, out, &cookie);
 	return rc != 0 ? rc : check_level(t, out, ACCESS_STAT, name, res);
 }
@@ -82,12 +94,12 @@ static bool put_entry(struct past_tree *t, const struct fs_op *op, const struct 
 	struct past_inode file;
 
 	if (w->image.state != IMAGE_KEPT || record_get_dentry(w->image.value, &d) != NULL ||
-	    d.ino == 0 || !access_sees_name(s->view, dir, d.name))
+	    d.ino == 0 || key_table_is_name(dir->ino, d.name) || !sees_name(s, dir, d.name))
 		return true;
 	entry.name = d.name;
 	entry.attr = (struct fs_attr){.ino = d.ino, .mode = (uint32_t)d.type << 12};
-	if ((op->flags & FS_F_NAMES) == 0 || s->view != NULL) {
-		if (store_past_inode(t, d.ino, &file) != 0 ||
+	if ((op->flags & FS_F_NAMES) == 0 || s->view != NULL || d.in_table) {
+		if (store_past_inode(t, d.ino, &file) != 0 || store_past_lacks_key(t, &file) ||
 		    store_past_level(t, &file) < ACCESS_STAT)
 			return true;
 		entry.attr = file.n.attr;
@@ -152,10 +164,15 @@ static int read_xattrs(struct past_tree *t, const struct fs_op *op, const struct
 	const bool is_readable = store_past_level(t, file) >= ACCESS_READ,
 	           lists = op->kind == FS_OP_LISTXATTR;
 	struct engine_bytes record;
+	struct record_dentry name;
 	struct record_xattr x;
 	struct reader r;
 	int rc;
 
+	if (!lists && is_readable && key_table_has_xattr(op->xattr.name))
+		return store_past_dentry(t, file->n.parent, file->n.cookie, &name) != 0
+		               ? STORE_FAILED
+		               : store_get_key_xattr(t->s, &name, op->xattr.name);
 	if (!lists &&
 	    (rc = store_get_computed_xattr(t->s, &file->n, op->xattr.name, is_readable)) != 1)
 		return rc;

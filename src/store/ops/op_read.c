@@ -85,10 +85,11 @@ static int put_entry(struct store *s, const struct fs_op *op, struct fs_dirent e
 	return 1;
 }
 
-static bool is_listed(const struct store *s, uint64_t dir, const struct record_dentry *d)
+static bool is_listed(const struct store *s, const struct fs_op *op, const struct record_dentry *d)
 {
 	return d->in_table ? access_level_of_key(s->view, d->key) >= ACCESS_READ
-	                   : d->ino != 0 && !key_table_is_name(dir, d->name);
+	                   : d->ino != 0 && ((op->flags & FS_F_EACH) != 0 ||
+	                                     !key_table_is_name(op->ino, d->name));
 }
 
 static int list_all_names(struct store *s, const struct fs_op *op)
@@ -105,7 +106,7 @@ static int list_all_names(struct store *s, const struct fs_op *op)
 
 		if (bad != NULL)
 			rc = store_fail_record(s, w.key_bytes, bad);
-		else if (is_listed(s, op->ino, &d))
+		else if (is_listed(s, op, &d))
 			rc = put_entry(
 			        s, op,
 			        (struct fs_dirent){w.key.second,
@@ -130,7 +131,7 @@ static int list_ways(struct store *s, const struct fs_op *op)
 	const struct access_table *t = store_access_table(s);
 	const struct access_dir *parent = access_find_ino(t, op->ino);
 	const uint32_t skipped = parent->path.len > 0 ? parent->path.len + 1 : 0;
-	struct fs_dirent *ways = mem_calloc(t->n_dirs, sizeof(*ways));
+	struct fs_dirent *ways = mem_calloc(t->n_dirs + 1, sizeof(*ways));
 	struct store_slot slot;
 	size_t n = 0;
 	int rc = 0;
@@ -145,6 +146,11 @@ static int list_ways(struct store *s, const struct fs_op *op)
 			ways[n++] = (struct fs_dirent){
 			        slot.cookie, {.ino = dir->ino, .mode = S_IFDIR}, name};
 	}
+	if (op->ino == FS_ROOT_INO && (op->flags & FS_F_EACH) != 0 &&
+	    store_dir_lookup(s, op->ino, FS_STR(KEY_TABLE_NAME), &slot) == 0 && slot.found &&
+	    slot.cookie > op->list.after)
+		ways[n++] = (struct fs_dirent){
+		        slot.cookie, {.ino = slot.ino, .mode = S_IFDIR}, FS_STR(KEY_TABLE_NAME)};
 	qsort(ways, n, sizeof(*ways), compare_cookies);
 	for (size_t i = 0; rc == 0 && i < n; i++)
 		rc = put_entry(s, op, ways[i]);

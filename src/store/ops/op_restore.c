@@ -13,6 +13,7 @@
 #include "../keys/naming.h"
 #include "../keys/path.h"
 #include "../keys/revisions.h"
+#include "../keys/table.h"
 #include "../lifetime/load.h"
 #include "../names/names.h"
 #include "../past/past_tree.h"
@@ -76,13 +77,60 @@ static int find_name(struct store *s, struct fs_str path, bool exists, struct st
 
 /* ---- steps ---- */
 
-static int create_file(struct store *s, const struct loaded_step *step)
+/* Make `n` a copy of the old file, with the zone and the quota of `dir`. The caller gives it a name. */
+static int copy_file(struct store *s, const struct store_old_file *old,
+                     const struct store_inode *dir, struct store_inode *n)
+{
+	if (S_ISDIR(old->attr.mode) && dir->attr.nlink >= STORE_DIR_LINKS_MAX)
+		return -EMLINK;
+	store_inode_init(s, n, dir, old->attr.mode, old->attr.uid, old->attr.gid);
+	n->vanishes_if_empty = old->vanishes_if_empty;
+	n->new_spelling = old->new_spelling;
+	n->attr.mtime_ns = old->attr.mtime_ns;
+	store_old_file_put_content(s, old, n);
+	store_old_file_put_attributes(s, old, n);
+	return 0;
+}
+
+/* The key comes from the old name, because the name of a long key has only its beginning. */
+static int create_in_table(struct store *s, struct restoring *r, const struct loaded_step *step,
+                           struct fs_str wanted)
+{
+	const struct store_old_file *old = &step->old;
+	const struct fs_str key = {(const char *)old->key.data, (uint32_t)old->key.len},
+	                    path = etcd_path_of(key);
+	char name[FS_NAME_BYTES_MAX];
+	struct store_inode home, n;
+	struct store_path p;
+	int rc;
+
+	if (key.len == 0 || fs_str_cmp(key_table_name(path, old->spelling, name), wanted) != 0)
+		return -EPERM;
+	if (access_level_of_key(s->view, path) < ACCESS_WRITE)
+		return store_refuse(s, (struct access_refusal){ACCESS_WRITE, .path = step->t.key},
+		                    r->res);
+	if ((rc = store_key_find(s, key, name, &p)) != 0)
+		return rc < 0 ? rc : p.slot.in_table ? RFS_EPRECONDITION : -EEXIST;
+	if (p.slot.full)
+		return -ENOSPC;
+	if ((rc = store_table_load_home(s, path, &home)) != 0 ||
+	    (rc = store_quota_check(s, home.quota, 1, old->attr.size)) != 0 ||
+	    (rc = copy_file(s, old, &home, &n)) != 0)
+		return rc;
+	store_table_add(s, path, old->spelling, &n);
+	return store_status(s);
+}
+
+static int create_file(struct store *s, struct restoring *r, const struct loaded_step *step)
 {
 	const struct store_old_file *old = &step->old;
 	struct store_inode dir, n;
 	struct store_path p;
+	struct fs_str name;
 	int rc = old->content_err;
 
+	if (rc == 0 && key_table_has_path(step->t.key, &name) && store_paths_table(s) != 0)
+		return create_in_table(s, r, step, name);
 	if (rc != 0 || (rc = find_name(s, step->t.key, false, &p)) != 0 ||
 	    (rc = store_inode_load(s, p.dir, STORE_FAILED, &dir)) != 0 ||
 	    (rc = store_quota_check(s, dir.quota, 1,
@@ -90,13 +138,11 @@ static int create_file(struct store *s, const struct loaded_step *step)
 		return rc;
 	if (p.slot.full)
 		return -ENOSPC;
-	if (S_ISDIR(old->attr.mode) && dir.attr.nlink >= STORE_DIR_LINKS_MAX)
-		return -EMLINK;
-	store_inode_init(s, &n, &dir, old->attr.mode, old->attr.uid, old->attr.gid);
-	n.vanishes_if_empty = old->vanishes_if_empty;
-	n.attr.mtime_ns = old->attr.mtime_ns;
-	store_old_file_put_content(s, old, &n);
-	store_old_file_put_attributes(s, old, &n);
+	if (S_ISREG(old->attr.mode) && store_table_has(s, etcd_path_of(step->t.key), old->spelling))
+		return -EEXIST;
+	if ((rc = copy_file(s, old, &dir, &n)) != 0)
+		return rc;
+	p.slot.spelling = old->spelling;
 	store_add_name(s, &dir, &p.slot, p.name, &n);
 	return 0;
 }
@@ -201,7 +247,7 @@ static int set_mtime(struct store *s, const struct restore_step *t)
 static int run_step(struct store *s, struct restoring *r, const struct loaded_step *step)
 {
 	switch (step->t.kind) {
-	case RESTORE_CREATE: return create_file(s, step);
+	case RESTORE_CREATE: return create_file(s, r, step);
 	case RESTORE_UPDATE: return update_file(s, step);
 	case RESTORE_REMOVE: return remove_file(s, &step->t);
 	case RESTORE_RENAME: return rename_file(s, r, &step->t);
@@ -281,6 +327,11 @@ static struct restore_verdict compare_pair(struct store *s, uint64_t point, uint
 	    store_caller_level(s, &n) >= ACCESS_READ)
 		v.likeness = v.err == 0 ? store_old_file_compare(s, &old, &n, &has_content)
 		                        : RESTORE_DIFFERS;
+	if (v.err == 0 && v.likeness != RESTORE_UNLIKE &&
+	    store_old_file_is_other_key(s, &old, &n)) {
+		v.likeness = RESTORE_UNLIKE;
+		has_content = false;
+	}
 	if (v.err == 0 && !has_content)
 		v.err = old.content_err;
 	store_old_file_free(&old);

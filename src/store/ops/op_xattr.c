@@ -5,12 +5,14 @@
 #include <inttypes.h>
 #include <string.h>
 #include "../../model/acl.h"
+#include "../../model/key_table.h"
 #include "../inodes/acl.h"
 #include "../inodes/inode.h"
 #include "../inodes/xattr.h"
 #include "../inodes/zones.h"
 #include "../keys/revisions.h"
 #include "../lifetime/load.h"
+#include "../names/dentry.h"
 #include "../records/authors.h"
 #include "op_owner.h"
 
@@ -134,6 +136,31 @@ int store_get_computed_xattr(struct store *s, const struct store_inode *n, struc
 	return s->out.len > 0 ? 0 : -ENODATA;
 }
 
+int store_get_key_xattr(struct store *s, const struct record_dentry *d, struct fs_str name)
+{
+	static const char *const spellings[] = {[ETCD_EITHER] = "",
+	                                        [ETCD_EITHER_SLASH] = "either-slash",
+	                                        [ETCD_BARE] = "bare",
+	                                        [ETCD_SLASH] = "slash",
+	                                        [ETCD_NO_KEY] = "none"};
+
+	if (fs_str_cmp(name, FS_STR(FS_XATTR_SPELLING)) == 0)
+		buf_printf(&s->out, "%s", spellings[d->spelling]);
+	else
+		record_put_table_key(&s->out, d);
+	return s->out.len == 0 ? -ENODATA : s->out.len > FS_XATTR_BYTES_MAX ? -E2BIG : 0;
+}
+
+static int get_key_xattr(struct store *s, const struct store_inode *n, struct fs_str name)
+{
+	struct record_dentry d;
+
+	if (is_hidden(s, n, name) || store_dir_get(s, n->parent, n->cookie, &d) != 1 ||
+	    d.ino != n->attr.ino)
+		return s->fail.code != 0 ? STORE_FAILED : -ENODATA;
+	return store_get_key_xattr(s, &d, name);
+}
+
 int store_op_getxattr(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
 	struct store_inode n;
@@ -144,8 +171,10 @@ int store_op_getxattr(struct store *s, const struct fs_op *op, struct fs_result 
 		return store_get_owner_xattr(s, op, res);
 	if (rc != 0 || (rc = store_inode_load(s, op->ino, -ESTALE, &n)) != 0)
 		return rc;
-	rc = store_get_computed_xattr(s, &n, op->xattr.name,
-	                              store_caller_level(s, &n) >= ACCESS_READ);
+	rc = key_table_has_xattr(op->xattr.name)
+	             ? get_key_xattr(s, &n, op->xattr.name)
+	             : store_get_computed_xattr(s, &n, op->xattr.name,
+	                                        store_caller_level(s, &n) >= ACCESS_READ);
 	if (rc != 1)
 		return rc != 0 ? rc : store_result_attr(res, &n);
 	rc = is_hidden(s, &n, op->xattr.name) ? 0 : store_xattr_find(s, &n, op->xattr.name, &v);

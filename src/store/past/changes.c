@@ -2,7 +2,10 @@
  * comparison depends on what has changed, and not on the size of the tree.
  *
  * The points are read from the newest to the oldest. Dropping a point moves its images to an older one,
- * so a client that reads page by page misses none of them. */
+ * so a client that reads page by page misses none of them.
+ *
+ * A filter also includes the keys in the table of keys that are at or below it. The table itself is no
+ * change: before it existed, it counts as empty. */
 #include "changes.h"
 
 #include <errno.h>
@@ -10,11 +13,15 @@
 #include <string.h>
 #include <sys/stat.h>
 #include "../../base/mem.h"
+#include "../../model/key_table.h"
 #include "../inodes/zones.h"
 #include "../records/authors.h"
 #include "past_tree.h"
 
 #define PAGE_BYTES_MAX (256u << 10)
+/* First numbers in a cursor that no record has. Its point is then the older one of a pair. */
+#define AFTER_POINT  (UINT64_MAX >> 8)
+#define IN_NEW_TABLE (AFTER_POINT - 1) /* the second number is a cookie */
 
 struct comparison {
 	struct store *s;
@@ -23,6 +30,8 @@ struct comparison {
 	struct past_cursor next;
 	struct past_tree from, to;
 	struct record_stamp last_change; /* before `to` */
+	bool compares_tree;              /* the filter is the same directory at both points */
+	uint64_t table;                  /* of keys; 0: the filter has none of its keys */
 	/* The name that is being compared: */
 	struct past_inode before, after;
 	struct store_full_path old_path, path;
@@ -118,11 +127,19 @@ static bool is_in_filter(const struct comparison *c, struct fs_str path)
 	return fs_str_cmp(path, c->filter) == 0 || access_path_is_below(path, c->filter);
 }
 
-/* Whether a directory exists at both points, and is in the filter at one of them. Each tree then has its
- * path. */
+static bool is_table_path(struct fs_str path)
+{
+	return fs_str_cmp(path, FS_STR(KEY_TABLE_NAME)) == 0;
+}
+
+/* Whether a directory is the table, or exists at both points and is in the filter at one of them. In the
+ * second case, each tree then has its path. */
 static bool compares_dir(struct comparison *c, uint64_t dir)
 {
-	return store_past_dir_path(&c->to, dir) == 0 && store_past_dir_path(&c->from, dir) == 0 &&
+	if (dir == c->table)
+		return dir != 0;
+	return c->compares_tree && store_past_dir_path(&c->to, dir) == 0 &&
+	       store_past_dir_path(&c->from, dir) == 0 &&
 	       (is_in_filter(c, c->to.dir_path.text) || is_in_filter(c, c->from.dir_path.text));
 }
 
@@ -139,24 +156,28 @@ static bool join_path(struct store_full_path *path, struct fs_str dir, struct fs
 	return true;
 }
 
-/* Set both paths to a name in the directory of compares_dir(). */
-static bool set_paths(struct comparison *c, struct fs_str name)
+/* Set both paths to a name in the directory of compares_dir(). False: the name is not reported. */
+static bool set_paths(struct comparison *c, uint64_t dir, struct fs_str name)
 {
-	return join_path(&c->old_path, c->from.dir_path.text, name) &&
+	if (dir == c->table)
+		return (is_table_path(c->filter) || key_table_is_within(name, c->filter)) &&
+		       join_path(&c->old_path, FS_STR(KEY_TABLE_NAME), name) &&
+		       join_path(&c->path, FS_STR(KEY_TABLE_NAME), name);
+	return !is_table_path(name) && join_path(&c->old_path, c->from.dir_path.text, name) &&
 	       join_path(&c->path, c->to.dir_path.text, name);
 }
 
 static bool load_or_clear(struct past_tree *t, uint64_t ino, struct past_inode *out)
 {
 	out->n.attr.ino = 0;
-	return ino == 0 || store_past_inode(t, ino, out) == 0;
+	return ino == 0 || (store_past_inode(t, ino, out) == 0 && !store_past_lacks_key(t, out));
 }
 
-static void put_name_change(struct comparison *c, struct fs_str name, uint64_t before,
+static void put_name_change(struct comparison *c, uint64_t dir, struct fs_str name, uint64_t before,
                             uint64_t after, const struct record_image *image)
 {
-	if (before != after && set_paths(c, name) && load_or_clear(&c->from, before, &c->before) &&
-	    load_or_clear(&c->to, after, &c->after))
+	if (before != after && set_paths(c, dir, name) &&
+	    load_or_clear(&c->from, before, &c->before) && load_or_clear(&c->to, after, &c->after))
 		put_change(c, image);
 }
 
@@ -181,11 +202,11 @@ static void compare_name(struct comparison *c, struct past_subject of,
 	    !copy_dentry(&c->to, of, &now, name))
 		return;
 	if (fs_str_cmp(old.name, now.name) == 0) {
-		put_name_change(c, now.name, old.ino, now.ino, image);
+		put_name_change(c, of.first, now.name, old.ino, now.ino, image);
 		return;
 	}
-	put_name_change(c, old.name, old.ino, 0, image);
-	put_name_change(c, now.name, 0, now.ino, image);
+	put_name_change(c, of.first, old.name, old.ino, 0, image);
+	put_name_change(c, of.first, now.name, 0, now.ino, image);
 }
 
 /* Report the changed inode under a name, if that has been its name at both points. */
@@ -199,7 +220,7 @@ static void put_under_name(struct comparison *c, struct record_name at,
 
 	if (compares_dir(c, at.dir) && copy_dentry(&c->from, of, &old, old_name) &&
 	    old.ino == ino && store_past_dentry(&c->to, at.dir, at.cookie, &now) == 0 &&
-	    now.ino == ino && fs_str_cmp(old.name, now.name) == 0 && set_paths(c, now.name))
+	    now.ino == ino && fs_str_cmp(old.name, now.name) == 0 && set_paths(c, at.dir, now.name))
 		put_change(c, image);
 }
 
@@ -277,7 +298,38 @@ static bool compare_point(struct comparison *c)
 	return rc == 0;
 }
 
+/* No point lists the records of a table that is newer than it. Returns false if the page is full. */
+static bool list_new_table(struct comparison *c)
+{
+	const bool continues = c->next.first == IN_NEW_TABLE;
+	const struct past_subject from = {RECORD_DENTRY, c->table, continues ? c->next.second : 0};
+	struct record_dentry d;
+	struct past_walk w;
+	int rc;
+
+	store_past_walk_open(&c->to, &w, from);
+	for (bool is_first = true; (rc = store_past_walk_next(&w)) == 1; is_first = false) {
+		c->next = (struct past_cursor){c->from.point, IN_NEW_TABLE, w.second};
+		if (!is_first && is_page_full(c))
+			break;
+		if (w.image.state == IMAGE_KEPT && record_get_dentry(w.image.value, &d) == NULL)
+			put_name_change(c, c->table, d.name, 0, d.ino, &(struct record_image){0});
+	}
+	store_past_walk_close(&w);
+	return rc == 0;
+}
+
 /* ---- two points ---- */
+
+static uint64_t find_table(struct comparison *c)
+{
+	struct fs_str name;
+
+	if (key_table_has_path(c->filter, &name) ||
+	    store_past_resolve(&c->to, FS_STR(KEY_TABLE_NAME), &c->after) != 0)
+		return 0;
+	return c->after.n.attr.ino;
+}
 
 /* Read the filter at one point, and the image of its name. Returns false if it is not kept. */
 static bool load_filter(struct comparison *c, struct past_tree *t, struct past_inode *out)
@@ -336,7 +388,11 @@ static bool compare_trees(struct comparison *c)
 	const bool begins = c->next.point == 0 || c->next.point >= c->to.point;
 	size_t i = store_points_before(c->s, begins ? c->to.point : c->next.point + 1);
 
-	if (c->from.point >= c->to.point || !compare_filter(c, begins))
+	if (c->from.point >= c->to.point)
+		return true;
+	c->table = find_table(c);
+	c->compares_tree = !is_table_path(c->filter) && compare_filter(c, begins);
+	if (!c->compares_tree && c->table == 0)
 		return true;
 	while (i-- > 0 && c->s->points->at[i].stamp.index >= c->from.point) {
 		const struct record_point *p = &c->s->points->at[i];
@@ -346,14 +402,11 @@ static bool compare_trees(struct comparison *c)
 			if (is_page_full(c) && p->stamp.index != c->from.point)
 				return false;
 		}
-		if (p->bytes > 0 && !compare_point(c))
+		if (p->bytes > 0 && c->next.first != IN_NEW_TABLE && !compare_point(c))
 			return false;
 	}
-	return true;
+	return c->table < c->from.next_ino || list_new_table(c);
 }
-
-/* The cursor at the end of a pair of points is the older one, with a first number that no record has. */
-#define AFTER_POINT (UINT64_MAX >> 8)
 
 static int compare_each(struct comparison *c, uint64_t from, uint64_t to)
 {

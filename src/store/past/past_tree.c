@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/param.h>
 #include <sys/stat.h>
+#include "../../model/key_table.h"
 #include "../inodes/zones.h"
 #include "../records/notes.h"
 
@@ -134,6 +135,22 @@ int store_past_dentry(struct past_tree *t, uint64_t dir, uint64_t cookie, struct
 	return read_dentry(t, dir, cookie, d) < 0 ? STORE_FAILED : 0;
 }
 
+bool store_past_lacks_key(const struct past_tree *t, const struct past_inode *file)
+{
+	uint64_t last_point = 0;
+
+	return t->point != PAST_NOW && file->n.parent == store_paths_table(t->s) &&
+	       store_zone_history(t->s, file->n.zone, &last_point) == PAST_OFF &&
+	       t->point > last_point;
+}
+
+static int load_named(struct past_tree *t, uint64_t ino, struct past_inode *out)
+{
+	const int rc = store_past_inode(t, ino, out);
+
+	return rc == 0 && store_past_lacks_key(t, out) ? RFS_ENOTKEPT : rc;
+}
+
 int store_past_lookup(struct past_tree *t, const struct past_inode *dir, struct fs_str name,
                       struct past_inode *out, uint64_t *cookie)
 {
@@ -148,20 +165,20 @@ int store_past_lookup(struct past_tree *t, const struct past_inode *dir, struct 
 	for (*cookie = first; rc == 1 && *cookie < first + STORE_DENTRY_ORDINALS; (*cookie)++) {
 		rc = read_dentry(t, dir->n.attr.ino, *cookie, &d);
 		if (rc == 1 && d.ino != 0 && fs_str_cmp(d.name, name) == 0)
-			return store_past_inode(t, d.ino, out);
+			return load_named(t, d.ino, out);
 	}
 	return rc < 0 ? rc : -ENOENT;
 }
 
 int store_past_resolve(struct past_tree *t, struct fs_str path, struct past_inode *out)
 {
-	struct fs_str name;
+	struct fs_str rest = path, name;
 	uint64_t cookie;
 	int rc = etcd_path_of(path).len > 0 ? fs_path_check(path) : 0;
 
 	if (rc == 0)
 		rc = store_past_inode(t, FS_ROOT_INO, out);
-	while (rc == 0 && fs_path_next(&path, &name))
+	while (rc == 0 && key_table_path_next(path, &rest, &name))
 		rc = S_ISLNK(out->n.attr.mode) ? -ELOOP
 		                               : store_past_lookup(t, out, name, out, &cookie);
 	return rc;

@@ -36,6 +36,9 @@ int store_past_record(struct past_tree *t, struct past_subject of, struct record
 int store_past_inode(struct past_tree *t, uint64_t ino, struct past_inode *out); /* -ENOENT */
 /* Read the name with this cookie. d->ino 0: there is none. d->name is borrowed like a record. */
 int store_past_dentry(struct past_tree *t, uint64_t dir, uint64_t cookie, struct record_dentry *d);
+/* Whether the file is in the table of keys, and the history of its zone is off. No directory shows that,
+ * because the table has keys of all zones. */
+bool store_past_lacks_key(const struct past_tree *t, const struct past_inode *file);
 /* Find a name. `out` may be `dir`. -ENOENT, -ENOTDIR, RFS_ENOTKEPT. */
 int store_past_lookup(struct past_tree *t, const struct past_inode *dir, struct fs_str name,
                       struct past_inode *out, uint64_t *cookie);

@@ -189,12 +189,15 @@ static void trace_entry(struct scan *sc, struct engine_bytes value)
 	const struct fs_str name = sc->op->forget.name;
 	struct record_dentry d;
 
-	if (record_get_dentry(value, &d) == NULL && d.ino != 0 &&
-	    (name.len == 0 || fs_str_cmp(d.name, name) == 0))
-		past_trace_put(&sc->s->out,
-		               &(struct past_trace){d.ino,
-		                                    .is_dir = S_ISDIR((uint32_t)d.type << 12),
-		                                    .path = FS_STR("")});
+	if (record_get_dentry(value, &d) != NULL || d.ino == 0 ||
+	    (name.len > 0 && fs_str_cmp(d.name, name) != 0))
+		return;
+	buf_clear(&sc->path);
+	record_put_table_key(&sc->path, &d);
+	past_trace_put(&sc->s->out,
+	               &(struct past_trace){
+	                       d.ino, .is_dir = S_ISDIR((uint32_t)d.type << 12),
+	                       .path = {(const char *)sc->path.data, (uint32_t)sc->path.len}});
 }
 
 static void trace_record(struct scan *sc, const struct record_key_parts *key,

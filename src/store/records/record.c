@@ -447,6 +447,14 @@ const char *record_get_dentry(struct engine_bytes v, struct record_dentry *d)
 	return end != NULL ? get_dentry_key(&r, d) : NULL;
 }
 
+void record_put_table_key(struct buf *b, const struct record_dentry *d)
+{
+	if (!d->in_table)
+		return;
+	buf_put(b, "/", d->spelling == ETCD_SLASH ? 1 : 0);
+	buf_put(b, d->key.p, d->key.len);
+}
+
 /* ---- K ---- */
 
 static const char *check_lock(uint64_t id, const struct record_lock *l)

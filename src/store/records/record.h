@@ -191,6 +191,8 @@ struct record_dentry {
 };
 void record_put_dentry(struct buf *b, const struct record_dentry *d);
 const char *record_get_dentry(struct engine_bytes v, struct record_dentry *d);
+/* Append the whole key of a name in the table of keys; for other names, nothing. */
+void record_put_table_key(struct buf *b, const struct record_dentry *d);
 
 /* Record N: the directory and position of a hard link. A file's oldest name has no such record. */
 struct record_name {
