@@ -37,6 +37,7 @@
  *   pages.c            keeps the kernel's pages current
  *   virtual.c          the files in .raft/; virtual_text.c writes their contents
  *   past_dir.c         .raft/history; past_choice.c finds the point that a user means
+ *   keys_dir.c         .raft/keys
  *   entries.c          replies to lookups; listing.c replies with directory entries
  *   event_list.c       the text of .raft/events for one user
  *   local_user.c       what a mode or an access control list allows a user

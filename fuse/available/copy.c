@@ -7,6 +7,7 @@
 #include "../../src/base/err.h"
 #include "../../src/base/mem.h"
 #include "../../src/model/access.h"
+#include "../../src/model/key_table.h"
 
 /* See struct copy_inode for these members. */
 struct copy_missing {
@@ -83,7 +84,8 @@ static bool are_valid_entries(struct reader entries, uint64_t lowest, uint64_t h
 	struct fs_dirent d;
 
 	for (; fs_dirent_next(&entries, &d); lowest = d.cookie + 1)
-		if (fs_name_check(d.name) != 0 || d.cookie < lowest || d.cookie > highest)
+		if ((fs_name_check(d.name) != 0 && !key_table_is_name(FS_ROOT_INO, d.name)) ||
+		    d.cookie < lowest || d.cookie > highest)
 			return false;
 	return !entries.bad;
 }
@@ -417,7 +419,8 @@ static int read_xattrs(struct copy *c, const struct copy_inode *n, const struct 
 static bool is_hidden_name(struct copy_inode *dir, struct fs_str name)
 {
 	return (dir->flags & (COPY_ONLY_WAY | COPY_CLOSED)) != 0 && has_content(dir) &&
-	       fs_str_cmp(name, FS_STR("..")) != 0 && copy_listing_find(&dir->listing, name) == 0;
+	       fs_str_cmp(name, FS_STR("..")) != 0 && !key_table_is_name(dir->attr.ino, name) &&
+	       copy_listing_find(&dir->listing, name) == 0;
 }
 
 static int refuse_read(struct copy *c, struct access_refusal why)

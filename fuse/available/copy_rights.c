@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include "../../src/base/mem.h"
+#include "../../src/model/key_table.h"
 
 struct copy_right {
 	uint64_t ino;
@@ -83,7 +84,7 @@ static struct copy_inode *restrict_dir(const struct copy_rights *r, const struct
 	struct fs_dirent d;
 
 	while (flags == COPY_ONLY_WAY && copy_listing_next(&at, &d))
-		if (find_right(r, d.attr.ino) != NULL)
+		if (find_right(r, d.attr.ino) != NULL || key_table_is_name(old->attr.ino, d.name))
 			fs_dirent_put(&n->content, &d);
 	if ((old->flags & (flags | COPY_CLOSED)) != 0 && n->content.len == old->listing.bytes) {
 		copy_inode_free(n);
@@ -95,9 +96,27 @@ static struct copy_inode *restrict_dir(const struct copy_rights *r, const struct
 	return n;
 }
 
+/* The keys in the table belong to any directories. So drop them all, and let the nodes choose again. */
+static bool empty_key_table(struct copy *c)
+{
+	struct copy_inode *root = copy_find(c, FS_ROOT_INO), *n;
+	const struct copy_inode *old =
+	        root != NULL
+	                ? copy_find(c, copy_listing_find(&root->listing, FS_STR(KEY_TABLE_NAME)))
+	                : NULL;
+
+	if (old == NULL || old->listing.bytes == 0)
+		return false;
+	n = mem_zalloc(sizeof(*n));
+	n->attr = old->attr;
+	n->flags = COPY_NO_CONTENT;
+	copy_put(c, n);
+	return true;
+}
+
 bool copy_rights_restrict(const struct copy_rights *r, struct copy *c)
 {
-	bool changed = false;
+	bool changed = r->n > 0 && empty_key_table(c);
 
 	for (size_t i = 0; i < r->n; i++) {
 		const struct copy_right *right = &r->dirs[i];

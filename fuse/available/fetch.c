@@ -72,8 +72,11 @@ static void end_without_content(struct fetch *f)
 static void request_entries(struct fetch *f, uint64_t after)
 {
 	uint64_t bytes_max = f->inode->has_patch ? GROUP_READ_BYTES : FS_READ_BYTES_MAX;
+	const bool with_table =
+	        f->ino == FS_ROOT_INO && client_protocol_version(f->client) >= FS_VERSION_0_2;
 
-	send_read(f, (struct fs_op){.kind = FS_OP_READDIR, .list = {after, bytes_max}});
+	send_read(f, (struct fs_op){FS_OP_READDIR, with_table ? FS_F_EACH : 0,
+	                            .list = {after, bytes_max}});
 }
 
 static void request_next_group(struct fetch *f)

@@ -91,11 +91,13 @@ static struct inode_item *note_changed(struct saver *s, uint64_t ino)
 	return NULL;
 }
 
-/* The last name of `path` has changed in the directory `dir`. An empty path stands for any name. */
+/* The last name of `path` has changed in the directory `dir`. An empty path stands for any name.
+ * In the root, a path is one name, even that of the table of keys. */
 static void note_changed_name(struct saver *s, uint64_t dir, struct fs_str path)
 {
 	struct inode_item *item = note_changed(s, dir);
-	const char *slash = path.len > 0 ? memrchr(path.p, '/', path.len) : NULL;
+	const char *slash =
+	        path.len > 0 && dir != FS_ROOT_INO ? memrchr(path.p, '/', path.len) : NULL;
 	uint32_t skip = slash != NULL ? (uint32_t)(slash - path.p) + 1 : 0;
 
 	if (item == NULL)

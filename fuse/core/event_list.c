@@ -6,8 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 #include <utlist.h>
+#include "keys_dir.h"
 #include "request.h"
 #include "../../src/base/mem.h"
+#include "../../src/model/key_table.h"
 
 #define LOOKUP_TIMEOUT_MS 1000u
 
@@ -80,7 +82,11 @@ static struct event_dir *add_dirs_of(struct event_list *l, struct fs_str path)
 
 static struct fs_str copy_path(const struct mount *m, struct fs_str path, char *to)
 {
-	if (path.len == 0 || !view_path(m->options->subdir, &path))
+	struct fs_str name;
+
+	if (path.len == 0 ||
+	    !(key_table_has_path(path, &name) ? keys_dir_shows(m, name)
+	                                      : view_path(m->options->subdir, &path)))
 		return (struct fs_str){to, 0};
 	memcpy(to, path.p, path.len);
 	return (struct fs_str){to, path.len};

@@ -41,6 +41,7 @@ struct file {
 	bool is_released;         /* by the kernel; only the truncation is left to do */
 	struct buf text;          /* contents of a file or directory in .raft/ */
 	uint64_t end_offset;      /* offset at which the directory's listing ended; 0: unknown */
+	bool lists_keys;          /* the directory is .raft/keys; each READDIR sets this */
 	struct file *prev, *next; /* in the list of open files */
 	UT_hash_handle hh;        /* in mount->by_handle */
 };

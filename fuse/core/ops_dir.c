@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include "failures.h"
 #include "handle.h"
+#include "keys_dir.h"
 #include "listing.h"
 #include "past_dir.h"
 #include "past_inodes.h"
@@ -18,6 +19,7 @@
 #include "request.h"
 #include "virtual.h"
 #include "../../src/base/mem.h"
+#include "../../src/model/key_table.h"
 
 /* The size of a directory entry without its name: in the kernel's format, which pads names to 8
  * bytes, and in the format of raftfs. */
@@ -25,12 +27,12 @@
 #define OUR_DIRENT_BYTES (8u + FS_ATTR_BYTES + 2u)
 #define ANSWER_BYTES_MAX (1u << 20)
 
-/* An entry without an inode only has a cookie: see fs_op.at. */
-static bool is_hidden(uint64_t parent, const struct fs_dirent *d)
+/* An entry without an inode only has a cookie: see fs_op.at. A saved copy lists the table of keys. */
+static bool is_hidden(const struct mount *m, uint64_t parent, const struct fs_dirent *d)
 {
-	return d->attr.ino == 0 ||
-	       (parent == FS_ROOT_INO && d->name.len == sizeof(VIRTUAL_NAME) - 1 &&
-	        memcmp(d->name.p, VIRTUAL_NAME, d->name.len) == 0);
+	return d->attr.ino == 0 || (parent == KEYS_DIR && !keys_dir_shows(m, d->name)) ||
+	       (parent == FS_ROOT_INO && fs_str_cmp(d->name, FS_STR(VIRTUAL_NAME)) == 0) ||
+	       key_table_is_name(parent, d->name);
 }
 
 /* Add the directory entries in `bytes` to the reply. False: not all of them fitted. *last becomes
@@ -42,7 +44,7 @@ static bool listing_add_all(struct listing *l, uint64_t parent, const void *byte
 	struct fs_dirent d;
 
 	while (fs_dirent_next(&rd, &d) && d.name.len <= FS_NAME_BYTES_MAX) {
-		if (!is_hidden(parent, &d) && !listing_add_dirent(l, &d))
+		if (!is_hidden(mount_of(l->req), parent, &d) && !listing_add_dirent(l, &d))
 			return false;
 		*last = d.cookie;
 	}
@@ -57,11 +59,12 @@ static void listing_done(struct request *r, const struct fs_result *res)
 	struct listing l = {.req = r->req, .size = r->args.size, .past_base = r->args.past_base};
 	uint64_t ino = r->args.op.ino, last = r->args.offset;
 	struct file *dir = r->args.file;
+	const uint64_t shown = dir->lists_keys ? KEYS_DIR : ino;
 	bool all = false;
 
 	l.out = mem_alloc(l.size);
-	if (listing_add_dots(&l, ino, last))
-		all = listing_add_all(&l, ino, res->data, res->data_len, &last);
+	if (listing_add_dots(&l, shown, last))
+		all = listing_add_all(&l, shown, res->data, res->data_len, &last);
 	if (all && res->value == 1 && l.used > 0)
 		dir->end_offset = last > COOKIE_DOTDOT ? last : COOKIE_DOTDOT;
 	/* If all these entries are hidden, request more: an empty reply would end the listing. */
@@ -102,6 +105,18 @@ static void start_listing(struct mount *m, fuse_req_t req, struct file *dir, uin
 	request_start(m, req, &a);
 }
 
+static void table_found_done(struct request *r, const struct fs_result *res)
+{
+	if (res->err == 0)
+		start_listing(r->mount, request_take(r), r->args.file, res->attr.ino, r->args.size,
+		              r->args.offset);
+	else if (keys_dir_is_empty(res))
+		listing_reply(request_take(r), KEYS_DIR, &(struct buf){0}, r->args.size,
+		              r->args.offset);
+	else
+		request_reply_code(r, reply_errno(res->err, false));
+}
+
 /* A listing can continue after a crash of raftfs, except that of .raft/history, which was in memory.
  * NULL: the mount has replied. */
 static struct file *find_directory(fuse_req_t req, fuse_ino_t ino, const struct fuse_file_info *fi)
@@ -123,12 +138,19 @@ void op_readdir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct f
 		return;
 	ended = off > 0 && (uint64_t)off == dir->end_offset;
 	dir->end_offset = 0;
+	dir->lists_keys = ino == KEYS_DIR;
 	if (past_dir_has(ino))
 		past_dir_readdir(m, req, dir, size, off);
-	else if (virtual_is(ino))
-		virtual_readdir(m, req, size, off);
 	else if (ended)
 		(void)fuse_reply_buf(req, NULL, 0);
+	else if (dir->lists_keys)
+		keys_dir_find_table(m, req,
+		                    &(struct request_args){.done = table_found_done,
+		                                           .file = dir,
+		                                           .size = size,
+		                                           .offset = (uint64_t)off});
+	else if (virtual_is(ino))
+		virtual_readdir(m, req, size, off);
 	else
 		start_listing(m, req, dir, ino, size, (uint64_t)off);
 }

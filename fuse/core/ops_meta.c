@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include "../../src/model/object.h"
 #include "handle.h"
+#include "keys_dir.h"
 #include "last_error.h"
 #include "owned.h"
 #include "past_dir.h"
@@ -115,6 +116,8 @@ void op_lookup(fuse_req_t req, fuse_ino_t parent, const char *name)
 		past_dir_lookup(m, req, name);
 	else if (past_dir_is_named(m, parent, name))
 		past_dir_reply_entry(m, req);
+	else if (parent == KEYS_DIR)
+		keys_dir_lookup(m, req, name);
 	else if (virtual_has(parent, name))
 		virtual_lookup(m, req, parent, name);
 	else if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
@@ -252,7 +255,7 @@ void op_access(fuse_req_t req, fuse_ino_t ino, int mask)
 	if ((mask & W_OK) != 0 && past_refuse_change(req, ino))
 		return;
 	if (virtual_is(ino))
-		(void)fuse_reply_err(req, (mask & W_OK) != 0 ? EACCES : 0);
+		(void)fuse_reply_err(req, (mask & W_OK) != 0 && ino != KEYS_DIR ? EACCES : 0);
 	else if (mask == F_OK || (ino == FS_ROOT_INO && (mask & W_OK) == 0) ||
 	         ((mask & X_OK) == 0 && l != NULL && ops_lookup_is_current(m, l) &&
 	          allows_access(&l->attr, mask)))

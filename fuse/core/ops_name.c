@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include "handle.h"
+#include "keys_dir.h"
 #include "past_inodes.h"
 #include "reply.h"
 #include "request.h"
@@ -231,7 +232,10 @@ static void remove_name(fuse_req_t req, fuse_ino_t parent, const char *name, enu
 
 void op_unlink(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
-	remove_name(req, parent, name, FS_OP_UNLINK);
+	if (parent == KEYS_DIR)
+		keys_dir_unlink(mount_of(req), req, name);
+	else
+		remove_name(req, parent, name, FS_OP_UNLINK);
 }
 
 void op_rmdir(fuse_req_t req, fuse_ino_t parent, const char *name)

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <xxhash.h>
+#include "../../src/model/key_table.h"
 
 static void convert_root(const struct view *v, uint64_t *ino)
 {
@@ -16,7 +17,8 @@ void view_op(const struct view *v, struct fs_op *op)
 {
 	convert_root(v, &op->ino);
 	convert_root(v, &op->create.parent);
-	convert_root(v, &op->entry.parent);
+	if (!key_table_is_name(op->entry.parent, op->entry.name)) /* it is in the real root */
+		convert_root(v, &op->entry.parent);
 	convert_root(v, &op->entry.new_parent);
 }
 

@@ -10,6 +10,7 @@
 #include <utlist.h>
 #include "event_list.h"
 #include "handle.h"
+#include "keys_dir.h"
 #include "virtual_text.h"
 #include "../../src/base/mem.h"
 
@@ -52,11 +53,11 @@ bool virtual_has(fuse_ino_t parent, const char *name)
 
 void virtual_fill_stat(const struct mount *m, struct stat *st, fuse_ino_t ino)
 {
-	bool dir = ino == VIRTUAL_DIR;
+	bool dir = ino == VIRTUAL_DIR || ino == KEYS_DIR;
 
 	*st = (struct stat){
 	        .st_ino = ino,
-	        .st_mode = dir ? S_IFDIR | 0555 : S_IFREG | 0444,
+	        .st_mode = dir ? S_IFDIR | (ino == KEYS_DIR ? 0700 : 0555) : S_IFREG | 0444,
 	        .st_nlink = dir ? 2 : 1,
 	        .st_uid = m->uid,
 	        .st_gid = m->gid,
@@ -73,6 +74,8 @@ void virtual_lookup(struct mount *m, fuse_req_t req, fuse_ino_t parent, const ch
 
 	if (parent == FS_ROOT_INO)
 		e.ino = VIRTUAL_DIR;
+	if (parent == VIRTUAL_DIR && strcmp(name, KEYS_DIR_NAME) == 0)
+		e.ino = KEYS_DIR;
 	for (size_t i = 0; parent == VIRTUAL_DIR && i < VIRTUAL_FILES; i++) {
 		if (strcmp(name, file_names[i]) == 0)
 			e.ino = file_ino(i);

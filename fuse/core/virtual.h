@@ -8,6 +8,7 @@
  *   events      the latest changes, as `raftctl watch` prints them; see event_list.h
  *   last_error  the last request that was refused or not answered, and when; empty if there was none
  *   history/    the trees of the past; not listed, and needs a quorum; see past_dir.h
+ *   keys/       keys of etcd's API that no file can have; likewise; see keys_dir.h
  *
  * open(2) creates the contents, which stay the same for that open file. Sizes are 0, as in /proc.
  * For leader, members and status open(2) asks all nodes, and waits VIRTUAL_WAIT_MS at most. For

@@ -9,6 +9,7 @@
 #include "../../src/base/files.h"
 #include "../../src/base/log.h"
 #include "../../src/base/mem.h"
+#include "../../src/model/key_table.h"
 
 #define RESTART_MS    1000u /* time from the end of a notifier process to the start of the next */
 #define STOP_MS       500u  /* how long to wait for the end of a killed notifier process */
@@ -265,12 +266,19 @@ static void on_notify_timer(uv_timer_t *t)
 
 /* ---- changes from the nodes ---- */
 
+/* Convert a path to one below the mount's root. False: the notifier cannot repeat changes there. */
+static bool convert_path(const struct notify *n, struct fs_str *path)
+{
+	return path->len > 0 && !key_path_is_within(*path, FS_STR(KEY_TABLE_NAME)) &&
+	       view_path(n->mount->options->subdir, path);
+}
+
 /* Add a change to the queue. `replaced`: the inode that a rename replaced, or 0. */
 static void add_change(struct notify *n, const struct wire_event *e, uint64_t replaced)
 {
 	struct fs_str path = e->path, old = e->old_path;
-	bool has_path = path.len > 0 && view_path(n->mount->options->subdir, &path);
-	bool has_old = old.len > 0 && view_path(n->mount->options->subdir, &old);
+	bool has_path = convert_path(n, &path);
+	bool has_old = convert_path(n, &old);
 	struct change *ch;
 
 	if (e->path.len == 0)

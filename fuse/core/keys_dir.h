@@ -1,0 +1,26 @@
+/* .raft/keys: the keys of etcd's API that no ordinary file can have (src/model/key_table.h).
+ *
+ * The directory is virtual, so that it exists before the cluster's table does, and has this mount's
+ * owner. Its files are ordinary inodes. Only root and the user of raftfs may enter it, because the
+ * modes of the directories that a key names do not protect its file here. With subdir=, it has only
+ * the keys below that directory. */
+#ifndef RFS_FUSE_KEYS_DIR_H
+#define RFS_FUSE_KEYS_DIR_H
+
+#include "mount_state.h"
+
+#define KEYS_DIR      (VIRTUAL_BIT | 256u)
+#define KEYS_DIR_NAME "keys"
+
+/* Ask for the attributes of the cluster's table; `a` has no operation. a->done is also called after
+ * an error, but not if the user of `req` may not enter the directory. */
+void keys_dir_find_table(struct mount *m, fuse_req_t req, const struct request_args *a);
+/* Whether the result of keys_dir_find_table() means that the directory is empty. */
+bool keys_dir_is_empty(const struct fs_result *res);
+/* Whether the mount shows the file with this name in the table. */
+bool keys_dir_shows(const struct mount *m, struct fs_str name);
+
+void keys_dir_lookup(struct mount *m, fuse_req_t req, const char *name);
+void keys_dir_unlink(struct mount *m, fuse_req_t req, const char *name);
+
+#endif
