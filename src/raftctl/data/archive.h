@@ -11,7 +11,8 @@
  *   archive_import.c      stores in the cluster each file that one of these reads:
  *   archive_from_dir.c      a directory
  *   archive_from_tar.c      a tar file
- *   archive_acl.c         converts access control lists to and from those of tar files */
+ *   archive_acl.c         converts access control lists to and from those of tar files
+ *   archive_keys.c        keeps the keys of etcd's API and their spellings */
 #ifndef RFS_RAFTCTL_DATA_ARCHIVE_H
 #define RFS_RAFTCTL_DATA_ARCHIVE_H
 
@@ -32,9 +33,10 @@ struct copying {
 	struct archive *archive;          /* the open tar file */
 	struct archive_name *first_names; /* see archive_link() */
 	struct buf key;                   /* of the file that is being copied */
-	size_t root_len; /* length of the key of the copied directory; 0: the top directory */
-	int top_fd;      /* export: the directory x->path; -1: not open */
-	bool made_top;   /* this run has created the directory that it copies to */
+	size_t root_len;  /* length of the key of the copied directory; 0: the top directory */
+	bool is_in_table; /* export: `key` is in the table of keys, and not below that directory */
+	int top_fd;       /* export: the directory x->path; -1: not open */
+	bool made_top;    /* this run has created the directory that it copies to */
 	struct progress progress;
 	/* How much was copied. */
 	uint64_t files, directories, links, others, bytes, skipped;
@@ -92,6 +94,29 @@ void archive_acl_to_tar(struct archive_entry *e);
 const char *archive_acl_from_tar(struct archive_entry *e);
 /* Find an extended attribute of `e`; NULL: it has none. Restarts archive_entry_xattr_next(). */
 const void *archive_find_xattr(struct archive_entry *e, const char *name, size_t *len);
+
+/* ---- archive_keys.c; these functions return errors as ctl_wait() does ---- */
+
+#define ARCHIVE_KEYS_DIR ".raft-keys" /* in the top directory of a copy */
+
+enum archive_key_kind {
+	ARCHIVE_ORDINARY,
+	ARCHIVE_TABLE,    /* the directory ARCHIVE_KEYS_DIR */
+	ARCHIVE_TREE_KEY, /* an ordinary file with a spelling */
+	/* An import stores the next two kinds last, in this order: */
+	ARCHIVE_TABLE_KEY, /* it would otherwise take the path of an ordinary file */
+	ARCHIVE_NO_KEY,    /* it is no key only because other keys are beside it */
+};
+
+/* Add to `e` how etcd's API knows the current file, which is the regular file `ino`. */
+int archive_describe_key(struct copying *x, struct archive_entry *e, uint64_t ino);
+enum archive_key_kind archive_key_kind(struct archive_entry *e);
+bool archive_is_key_xattr(const char *name); /* archive_describe_key() has added it */
+/* Whether the key also answers to its spelling if the copy loses that attribute. */
+bool archive_has_loose_spelling(struct archive_entry *e);
+/* Store the current file through the API. *ino is its file; 0: archive_missing() was called. */
+int archive_put_key(struct copying *x, struct archive_entry *e, const struct buf *value,
+                    uint64_t *ino);
 
 /* ---- archive.c: functions for export and import ---- */
 

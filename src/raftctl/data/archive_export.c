@@ -12,6 +12,7 @@
 #include "../keys/list_dir.h"
 #include "../keys/own_rights.h"
 #include "../keys/point.h"
+#include "../keys/table_keys.h"
 #include "../keys/tree_walk.h"
 #include "../keys/value.h"
 #include "../keys/xattrs.h"
@@ -57,11 +58,24 @@ static int add_target(struct copying *x, struct exported *f)
 	return rc;
 }
 
+/* Set the path of the current file in the copy. */
+static void set_path(struct copying *x, struct archive_entry *e)
+{
+	const char *path = archive_key(x) + (x->is_in_table ? strlen(KEY_TABLE_NAME) : x->root_len);
+	char in_table[KEY_TABLE_PATH_BYTES_MAX + 1];
+
+	if (x->is_in_table) {
+		(void)snprintf(in_table, sizeof(in_table), ARCHIVE_KEYS_DIR "%s", path);
+		archive_entry_set_pathname(e, in_table);
+	} else {
+		archive_entry_set_pathname(e, *path == '\0' ? "." : path + (x->root_len > 0));
+	}
+}
+
 /* Create f->entry for the current file, whose attributes are in f->value. */
 static int describe_file(struct copying *x, struct exported *f)
 {
 	const struct fs_attr *a = &f->value.attr;
-	const char *path = archive_key(x) + x->root_len;
 	struct stat st = fs_stat_of(a);
 	int rc;
 
@@ -71,8 +85,10 @@ static int describe_file(struct copying *x, struct exported *f)
 	f->stripped = st.st_mode != a->mode;
 	f->entry = archive_entry_new();
 	archive_entry_copy_stat(f->entry, &st);
-	archive_entry_set_pathname(f->entry, *path == '\0' ? "." : path + (x->root_len > 0));
-	rc = S_ISLNK(a->mode) ? add_target(x, f) : 0;
+	set_path(x, f->entry);
+	rc = S_ISLNK(a->mode)   ? add_target(x, f)
+	     : S_ISREG(a->mode) ? archive_describe_key(x, f->entry, a->ino)
+	                        : 0;
 	if (rc != 0)
 		return rc;
 	rc = xattrs_each(x->ctl, a->ino, add_xattr, f);
@@ -168,6 +184,57 @@ static int export_file(struct copying *x, const struct archive_sink *sink, struc
 	return status;
 }
 
+static int export_table_files(struct copying *x, const struct archive_sink *sink,
+                              struct tree_walk *w, const struct fs_attr *table)
+{
+	struct exported dir = {.value.attr = *table};
+	const struct ctl_entry *listed;
+	int rc, status;
+
+	/* The modes of the directories that the keys name do not protect the files here. */
+	dir.value.attr.mode = S_IFDIR | 0700;
+	rc = describe_file(x, &dir);
+	status =
+	        rc == 0 ? write_file(x, sink, &dir) : ctl_failed(x->ctl, KEY_TABLE_NAME, rc, false);
+	while (status == CTL_DONE && (listed = tree_walk_next(w)) != NULL)
+		status = ctl_interrupted() ? ctl_error(x->ctl, CTL_NO, "interrupted")
+		                           : export_file(x, sink, w, listed);
+	if (status == CTL_DONE)
+		status = sink->leave(x, dir.entry);
+	free_exported(&dir);
+	return status;
+}
+
+/* Export the keys of the table that are below the copied directory, which is the current file. */
+static int export_table(struct copying *x, const struct archive_sink *sink)
+{
+	char *top = mem_strdup(archive_key(x)), *below = mem_printf("%s/", top);
+	struct tree_walk w = {.path = &x->key};
+	struct ctl_dir all = {0};
+	struct fs_attr table = {0};
+	const int rc = ctl_list_table(x->ctl, top, &table, &all);
+	int status = rc == 0 ? CTL_DONE : ctl_failed(x->ctl, KEY_TABLE_NAME, rc, false);
+	struct ctl_dir *files;
+
+	buf_clear(&x->key);
+	buf_printf(&x->key, KEY_TABLE_NAME);
+	x->is_in_table = true;
+	files = &tree_walk_enter(&w, table.ino, NULL)->dir;
+	for (const struct ctl_entry *e = all.at; e < all.at + all.n; e++)
+		if (top[0] == '\0' || key_table_begins_with(fs_str_of(e->name), fs_str_of(below)))
+			ctl_dir_add(files, fs_str_of(e->name), &e->attr);
+	if (status == CTL_DONE && files->n > 0)
+		status = export_table_files(x, sink, &w, &table);
+	(void)tree_walk_leave(&w);
+	x->is_in_table = false;
+	buf_clear(&x->key);
+	buf_printf(&x->key, "%s", top);
+	ctl_dir_free(&all);
+	free(below);
+	free(top);
+	return status;
+}
+
 static int export_tree(struct copying *x, const struct archive_sink *sink, struct exported *top,
                        const struct access_view *view)
 {
@@ -189,6 +256,8 @@ static int export_tree(struct copying *x, const struct archive_sink *sink, struc
 			continue;
 		}
 		dir = tree_walk_leave(&w);
+		if (status == CTL_DONE && w.depth == 0 && x->only == NULL)
+			status = export_table(x, sink);
 		if (status == CTL_DONE)
 			status = w.depth > 0 ? sink->leave(x, dir) : sink->close(x, dir);
 		archive_entry_free(dir);

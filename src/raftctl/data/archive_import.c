@@ -7,9 +7,12 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <utlist.h>
 #include "../../model/acl.h"
+#include "../../model/etcd.h"
 #include "../../base/clock.h"
 #include "../../base/mem.h"
 #include "../keys/condition.h"
@@ -26,6 +29,13 @@ struct later {
 	struct later *next;
 };
 
+/* A file that is stored after all others: see enum archive_key_kind. */
+struct postponed {
+	struct archive_entry *entry;
+	struct buf value;
+	struct postponed *prev, *next;
+};
+
 struct importing {
 	struct copying *x;
 	struct ctl *ctl;
@@ -33,6 +43,7 @@ struct importing {
 	struct fs_result result; /* answer to the latest change */
 	struct rfs_err err;      /* an error of this machine */
 	struct later *later;
+	struct postponed *table_keys, *no_keys;
 	/* The directory that was found last: its key with a slash after each name, and the inode of
 	 * each of these names. Most files are in the same directory as the one before. */
 	struct buf known_key;
@@ -194,7 +205,7 @@ static int set_xattrs(struct importing *im, struct archive_entry *e, uint64_t in
 
 	(void)archive_entry_xattr_reset(e);
 	while (archive_entry_xattr_next(e, &name, &value, &len) == ARCHIVE_OK) {
-		int rc = strcmp(name, FS_XATTR_VERSION) != 0
+		int rc = strcmp(name, FS_XATTR_VERSION) != 0 && !archive_is_key_xattr(name)
 		                 ? xattrs_set(im->ctl, ino, name, value, len)
 		                 : 0;
 		struct acl a;
@@ -394,12 +405,97 @@ static int report_outcome(struct importing *im, int rc)
 	return rc == 0 ? CTL_DONE : ctl_failed(im->ctl, archive_key(im->x), rc, true);
 }
 
+/* ---- the keys of etcd's API ---- */
+
+static int read_value(struct importing *im, int fd, size_t size, struct buf *value)
+{
+	const ssize_t n = size > 0 ? pread(fd, buf_reserve(value, size), size, 0) : 0;
+
+	if (n != (ssize_t)size)
+		return rfs_err_set(&im->err, -EIO, "cannot read the file: %s",
+		                   n < 0 ? rfs_strerror(-errno) : "it has become shorter");
+	value->len = size;
+	return 0;
+}
+
+static int store_key(struct importing *im, struct archive_entry *e, const struct buf *value)
+{
+	uint64_t ino;
+	const int rc = archive_put_key(im->x, e, value, &ino);
+
+	return rc == 0 && ino != 0 ? set_attributes(im, e, ino, false) : rc;
+}
+
+static int store_no_key(struct importing *im, struct archive_entry *e, const struct buf *value)
+{
+	const int fd = memfd_create("import", MFD_CLOEXEC);
+	int rc;
+
+	if (fd < 0 || pwrite(fd, value->data, value->len, 0) != (ssize_t)value->len)
+		rc = rfs_err_set(&im->err, -errno, "cannot copy the file: %s",
+		                 rfs_strerror(-errno));
+	else
+		rc = import_file(im, e, 0, fd);
+	(void)close(fd);
+	return rc;
+}
+
+static int import_key(struct importing *im, struct archive_entry *e, int fd)
+{
+	const enum archive_key_kind kind = archive_key_kind(e);
+	struct postponed p = {0}, *copy;
+	int rc;
+
+	if (archive_entry_size(e) > ETCD_VALUE_BYTES_MAX) {
+		archive_missing(im->x, archive_key(im->x),
+		                kind == ARCHIVE_TABLE_KEY ? "this key" : "the spelling of its key",
+		                "the file has more than 1.5 MiB");
+		return kind == ARCHIVE_TABLE_KEY ? 0 : import_file(im, e, 0, fd);
+	}
+	rc = read_value(im, fd, (size_t)archive_entry_size(e), &p.value);
+	if (rc != 0 || kind == ARCHIVE_TREE_KEY) {
+		rc = rc != 0 ? rc : store_key(im, e, &p.value);
+		buf_free(&p.value);
+		return rc;
+	}
+	p.entry = archive_entry_clone(e);
+	copy = mem_dup(&p, sizeof(p));
+	if (kind == ARCHIVE_TABLE_KEY)
+		DL_APPEND(im->table_keys, copy);
+	else
+		DL_APPEND(im->no_keys, copy);
+	return 0;
+}
+
+/* Store the files of a list as long as `status` is CTL_DONE, and free the list. */
+static int store_postponed(struct importing *im, struct postponed *list, int status,
+                           int (*store)(struct importing *im, struct archive_entry *e,
+                                        const struct buf *value))
+{
+	struct postponed *p, *next;
+
+	DL_FOREACH_SAFE (list, p, next) {
+		(void)set_key(im->x, archive_entry_pathname(p->entry));
+		if (status == CTL_DONE)
+			status = ctl_interrupted()
+			                 ? ctl_error(im->ctl, CTL_NO, "interrupted")
+			                 : report_outcome(im, store(im, p->entry, &p->value));
+		archive_entry_free(p->entry);
+		buf_free(&p->value);
+		free(p);
+	}
+	return status;
+}
+
+/* ---- the whole import ---- */
+
 static int import_entry(void *importing, struct archive_entry *e, int fd)
 {
 	struct importing *im = importing;
 	const char *path = archive_entry_pathname(e), *hardlink = archive_entry_hardlink(e), *bad;
 	mode_t type = archive_entry_filetype(e);
 	struct copying *x = im->x;
+	enum archive_key_kind kind;
 	uint64_t linked = 0;
 	int rc = ctl_interrupted() ? -EINTR : make_top(im);
 
@@ -422,7 +518,11 @@ static int import_entry(void *importing, struct archive_entry *e, int fd)
 		return CTL_DONE;
 	}
 	archive_count(x, e);
-	return report_outcome(im, import_file(im, e, linked, fd));
+	kind = archive_key_kind(e);
+	if (kind == ARCHIVE_TABLE)
+		return CTL_DONE;
+	return report_outcome(im, kind == ARCHIVE_ORDINARY ? import_file(im, e, linked, fd)
+	                                                   : import_key(im, e, fd));
 }
 
 int archive_import(struct copying *x)
@@ -440,6 +540,8 @@ int archive_import(struct copying *x)
 	(void)close(fd);
 	if (status == CTL_DONE)
 		status = report_outcome(&im, make_top(&im)); /* a tar file may be empty */
+	status = store_postponed(&im, im.table_keys, status, store_key);
+	status = store_postponed(&im, im.no_keys, status, store_no_key);
 	rc = set_later(&im);
 	buf_free(&im.known_key);
 	free(im.known_inos);

@@ -42,6 +42,7 @@ static void note_refusal(struct copying *x, const char *what)
 
 static void set_plain_xattrs(struct copying *x, struct archive_entry *e)
 {
+	const bool is_loose = archive_has_loose_spelling(e);
 	const char *name;
 	const void *value;
 	size_t len;
@@ -49,7 +50,8 @@ static void set_plain_xattrs(struct copying *x, struct archive_entry *e)
 	(void)archive_entry_xattr_reset(e);
 	while (archive_entry_xattr_next(e, &name, &value, &len) == ARCHIVE_OK)
 		if (acl_kind_of(fs_str_of(name)) == ACL_NONE &&
-		    lsetxattr(name_of(e), name, value, len, 0) != 0)
+		    lsetxattr(name_of(e), name, value, len, 0) != 0 &&
+		    !(is_loose && archive_is_key_xattr(name)))
 			note_refusal(x, name);
 }
 

@@ -5,6 +5,7 @@
 #include "../../datadir/backup_view.h"
 #include "../keys/cmd_ls.h"
 #include "../keys/failure.h"
+#include "../keys/table_keys.h"
 #include "../keys/tree_walk.h"
 #include "../keys/value.h"
 #include "backup_input.h"
@@ -29,6 +30,8 @@ static int collect_tree(struct ctl *ctl, const char *key, uint64_t top, struct c
 
 	buf_printf(&path, "%s", key);
 	rc = tree_walk_list(&w, ctl, top, NULL);
+	if (rc == 0 && top == FS_ROOT_INO)
+		rc = ctl_add_table(ctl, &w.levels[0].dir);
 	while (w.depth > 0) {
 		const struct ctl_entry *e = rc == 0 ? tree_walk_next(&w) : NULL;
 

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
+#include "../../model/key_table.h"
 #include "../../model/op_table.h"
 
 #define TURN_MS 1000u
@@ -75,18 +76,23 @@ void ctl_call_end(struct ctl_call *call)
 int ctl_check_key(const struct ctl *ctl, const char *text)
 {
 	int rc = strlen(text) <= FS_PATH_BYTES_MAX ? fs_path_check(fs_str_of(text)) : -ENAMETOOLONG;
+	const struct fs_str key = fs_str_of(text);
+	char in_table[KEY_TABLE_PATH_BYTES_MAX + 1];
 
+	if (rc == 0)
+		return 0;
+	in_table[key_table_path(etcd_path_of(key), etcd_spelling_of(key), in_table).len] = '\0';
 	if (rc == -ENAMETOOLONG)
 		return ctl_error(ctl, CTL_USAGE,
 		                 "%s: the key is too long. A key has at most %u bytes, and each "
-		                 "name in it at most %u",
+		                 "name in it at most %u. 'raftctl ls " KEY_TABLE_NAME
+		                 "' lists the longer keys of etcd's API",
 		                 text, FS_PATH_BYTES_MAX, FS_NAME_BYTES_MAX);
-	if (rc != 0)
-		return ctl_error(ctl, CTL_USAGE,
-		                 "'%s' is not a valid key. A key is a path such as app/db/url, "
-		                 "without empty names, '.' and '..'",
-		                 text);
-	return 0;
+	return ctl_error(ctl, CTL_USAGE,
+	                 "'%s' is not a valid key. A key is a path such as app/db/url, "
+	                 "without empty names, '.' and '..'%s%s",
+	                 text, text[0] != '\0' ? ". If etcd's API has this key, write " : "",
+	                 text[0] != '\0' ? in_table : "");
 }
 
 int ctl_check_new_key(const struct ctl *ctl, const char *text)

@@ -2,6 +2,22 @@
 #include <errno.h>
 #include "call.h"
 #include "condition.h"
+#include "table_keys.h"
+
+static void mention_table_keys(struct ctl *ctl, const char *key)
+{
+	struct ctl_dir left = {0};
+	struct fs_attr table;
+
+	key += key[0] == '/';
+	if (ctl_list_table(ctl, key, &table, &left) == 0 && left.n > 0)
+		(void)ctl_error(
+		        ctl, CTL_DONE,
+		        "%s: %zu keys of etcd's API at or below this path stay, because they "
+		        "are in " KEY_TABLE_NAME ". The first is " KEY_TABLE_NAME "/%s",
+		        key, left.n, left.at[0].name);
+	ctl_dir_free(&left);
+}
 
 static int delete_run(struct ctl *ctl)
 {
@@ -9,7 +25,7 @@ static int delete_run(struct ctl *ctl)
 	struct fs_op op = {.kind = FS_OP_DELETE, .path = fs_str_of(key)};
 	struct ctl_condition only_if;
 	struct fs_result result;
-	int rc = ctl_check_key(ctl, key);
+	int rc = ctl_check_key(ctl, key), status;
 
 	if (rc == 0)
 		rc = ctl_condition_take(ctl, key, &only_if);
@@ -18,7 +34,10 @@ static int delete_run(struct ctl *ctl)
 	if (ctl_args_option(&ctl->args, "recursive") != NULL)
 		op.flags |= FS_F_RECURSIVE;
 	rc = ctl_change(ctl, op, &only_if, &result);
-	return ctl_finish_change(ctl, key, rc == -ENOTDIR ? -ENOENT : rc, &result, &only_if);
+	status = ctl_finish_change(ctl, key, rc == -ENOTDIR ? -ENOENT : rc, &result, &only_if);
+	if (rc == -ENOENT || rc == -ENOTDIR || (rc == 0 && op.flags != 0))
+		mention_table_keys(ctl, key);
+	return status;
 }
 
 static const struct ctl_option options[] = {

@@ -9,6 +9,7 @@
 #include "call.h"
 #include "failure.h"
 #include "point.h"
+#include "table_keys.h"
 #include "value.h"
 
 static bool ends_with_newline(const struct ctl_value *v)
@@ -106,6 +107,21 @@ static int print_line(struct ctl *ctl, const char *key, struct ctl_value *v, str
 
 /* ---- the commands ---- */
 
+/* If no file has the key, etcd's API may have it in the table. */
+static int get_value(struct ctl *ctl, const char *key, struct ctl_value *v, struct rfs_err *err)
+{
+	const int rc = ctl_value_get(ctl, key, v, err);
+	char path[KEY_TABLE_PATH_BYTES_MAX + 1];
+	int found;
+
+	if (rc != -ENOENT && rc != -EISDIR && rc != -ENOTDIR && rc != -ELOOP)
+		return rc;
+	if ((found = ctl_find_table_key(ctl, key, path)) != 0)
+		return found == -ENOENT || found == -EACCES ? rc : found;
+	ctl_value_free(v);
+	return ctl_value_get(ctl, path, v, err);
+}
+
 static int get_run(struct ctl *ctl)
 {
 	bool is_getval = strcmp(ctl->args.command->name, "getval") == 0;
@@ -116,7 +132,7 @@ static int get_run(struct ctl *ctl)
 
 	if (rc != 0 || (rc = ctl_take_at(ctl)) != 0)
 		return rc;
-	rc = ctl_value_get(ctl, key, &v, &err);
+	rc = get_value(ctl, key, &v, &err);
 	if (is_getval && (rc == 0 || rc == -ENOENT))
 		rc = print_line(ctl, key, rc == 0 ? &v : NULL, &err);
 	else if (rc == 0)

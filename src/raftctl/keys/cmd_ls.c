@@ -8,6 +8,7 @@
 #include "../core/output.h"
 #include "failure.h"
 #include "point.h"
+#include "table_keys.h"
 
 static void format_details(struct buf *b, const struct fs_attr *a)
 {
@@ -86,8 +87,10 @@ static int list_key(struct ctl *ctl, const char *key, struct ctl_dir *d)
 	const char *slash = strrchr(key, '/');
 	int rc = ctl_resolve(ctl, key, strlen(key), &attr);
 
-	if (rc == 0 && S_ISDIR(attr.mode))
-		return ctl_list_dir(ctl, attr.ino, d);
+	if (rc == 0 && S_ISDIR(attr.mode)) {
+		rc = ctl_list_dir(ctl, attr.ino, d);
+		return rc == 0 && attr.ino == FS_ROOT_INO ? ctl_add_table(ctl, d) : rc;
+	}
 	if (rc == 0)
 		ctl_dir_add(d, fs_str_of(slash != NULL ? slash + 1 : key), &attr);
 	return rc;
@@ -125,6 +128,8 @@ static const char details[] =
         "their values. With -l: type and mode, links, uid, gid, size, time of the last\n"
         "change, version. If a file will vanish, owner=SESSION or ttl=SECONDS follows its\n"
         "name. With --json: an array of objects with the same facts.\n"
+        "\n"
+        "The directory .raft/keys has the keys of etcd's API that no ordinary file can have.\n"
         "\n"
         "Exit codes: 0 listed; 1 no such key; 2 wrong usage; 3 no answer from a majority in\n"
         "time; 4 permission denied.\n";

@@ -11,6 +11,7 @@
 #include "list_dir.h"
 #include "own_rights.h"
 #include "point.h"
+#include "table_keys.h"
 #include "tree_walk.h"
 #include "value.h"
 
@@ -39,6 +40,13 @@ static bool starts_with(const char *text, const char *prefix)
 	return strncmp(text, prefix, strlen(prefix)) == 0;
 }
 
+/* Takes key.path. */
+static void add_key(struct listing *l, struct key key)
+{
+	l->keys = mem_grow(l->keys, &l->cap, l->n + 1, sizeof(*l->keys));
+	l->keys[l->n++] = key;
+}
+
 /* Add the keys below the directory `ino` that start with l->prefix to `l`. `path` is the path of
  * the directory. It contains all of the prefix up to its last slash, so a file or directory either
  * matches the prefix with all below it, or not at all. */
@@ -60,11 +68,29 @@ static int list_tree(struct listing *l, struct buf *path, uint64_t ino)
 			rc = tree_walk_list(&w, l->ctl, e->attr.ino, NULL);
 			rc = ctl_skip_unkept(l->ctl, key, rc, &l->unkept);
 		} else {
-			l->keys = mem_grow(l->keys, &l->cap, l->n + 1, sizeof(*l->keys));
-			l->keys[l->n++] =
-			        (struct key){mem_strdup(key), tree_walk_parent(&w), e->attr};
+			add_key(l, (struct key){mem_strdup(key), tree_walk_parent(&w), e->attr});
 		}
 	}
+	return rc;
+}
+
+/* Add the files of the table of keys whose key or whose path starts with the prefix. */
+static int list_table(struct listing *l)
+{
+	struct ctl_dir files = {0};
+	struct fs_attr table;
+	const int rc = ctl_list_table(l->ctl, "", &table, &files);
+
+	for (const struct ctl_entry *e = files.at; e < files.at + files.n; e++) {
+		char *path = mem_printf(KEY_TABLE_NAME "/%s", e->name);
+
+		if (starts_with(path, l->prefix) ||
+		    key_table_begins_with(fs_str_of(e->name), fs_str_of(l->prefix)))
+			add_key(l, (struct key){path, table.ino, e->attr});
+		else
+			free(path);
+	}
+	ctl_dir_free(&files);
 	return rc;
 }
 
@@ -83,12 +109,14 @@ static int list_keys(struct listing *l)
 	int rc = ctl_resolve(l->ctl, l->prefix, n, &attr);
 
 	buf_put(&path, l->prefix, n);
-	if (rc == 0 && S_ISDIR(attr.mode))
+	if (rc == 0 && S_ISDIR(attr.mode) && !starts_with(l->prefix, KEY_TABLE_NAME "/"))
 		rc = list_tree(l, &path, attr.ino);
 	buf_free(&path);
+	if (rc == 0 || rc == -ENOENT || rc == -ENOTDIR || rc == -ELOOP)
+		rc = list_table(l);
 	if (l->n > 0)
 		qsort(l->keys, l->n, sizeof(*l->keys), by_path);
-	return rc == -ENOENT || rc == -ENOTDIR || rc == -ELOOP ? 0 : rc;
+	return rc;
 }
 
 /* ---- printing ---- */

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/mem.h"
+#include "../../model/key_table.h"
 #include "call.h"
 
 #define PAGE_BYTES 262144u
@@ -16,8 +17,11 @@ int ctl_resolve(struct ctl *ctl, const char *path, size_t n, struct fs_attr *att
 	struct fs_op root = {.kind = FS_OP_GETATTR, .ino = FS_ROOT_INO};
 	struct ctl_call call = {0};
 	bool is_root = n == 0 || (n == 1 && path[0] == '/');
-	int rc = ctl_do(ctl, &call, is_root ? &root : &by_path);
+	int rc;
 
+	if (key_table_is_name(FS_ROOT_INO, etcd_path_of(by_path.path)))
+		return ctl_find_table(ctl, attr);
+	rc = ctl_do(ctl, &call, is_root ? &root : &by_path);
 	if (rc == 0 && !call.result.has_attr)
 		rc = -EIO;
 	*attr = call.result.attr;
@@ -34,6 +38,14 @@ int ctl_lookup(struct ctl *ctl, uint64_t dir, struct fs_str name, struct fs_attr
 	*attr = call.result.attr;
 	ctl_call_end(&call);
 	return rc;
+}
+
+/* Nodes of earlier releases refuse the table's name, because it has a slash. */
+int ctl_find_table(struct ctl *ctl, struct fs_attr *table)
+{
+	const int rc = ctl_lookup(ctl, FS_ROOT_INO, FS_STR(KEY_TABLE_NAME), table);
+
+	return rc == -EINVAL || rc == -EACCES ? -ENOENT : rc;
 }
 
 int ctl_take_folder(const struct ctl *ctl, size_t operand, char key[FS_PATH_BYTES_MAX + 1])
@@ -70,6 +82,12 @@ static int by_name(const void *a, const void *b)
 	return strcmp(((const struct ctl_entry *)a)->name, ((const struct ctl_entry *)b)->name);
 }
 
+void ctl_dir_sort(struct ctl_dir *dir)
+{
+	if (dir->n > 0)
+		qsort(dir->at, dir->n, sizeof(*dir->at), by_name);
+}
+
 int ctl_list_dir(struct ctl *ctl, uint64_t ino, struct ctl_dir *dir)
 {
 	struct fs_op op = {.kind = FS_OP_READDIR, .ino = ino, .list = {.bytes_max = PAGE_BYTES}};
@@ -91,8 +109,7 @@ int ctl_list_dir(struct ctl *ctl, uint64_t ino, struct ctl_dir *dir)
 		rc = r.bad ? RFS_EPROTO : rc;
 		ctl_call_end(&call);
 	} while (rc == 0 && op.list.after != 0);
-	if (dir->n > 0)
-		qsort(dir->at, dir->n, sizeof(*dir->at), by_name);
+	ctl_dir_sort(dir);
 	return rc;
 }
 

@@ -12,6 +12,8 @@ int ctl_take_folder(const struct ctl *ctl, size_t operand, char key[FS_PATH_BYTE
  * top directory. Errors: those of ctl_wait(). */
 int ctl_resolve(struct ctl *ctl, const char *path, size_t n, struct fs_attr *attr);
 int ctl_lookup(struct ctl *ctl, uint64_t dir, struct fs_str name, struct fs_attr *attr);
+/* Get the attributes of the table of keys. -ENOENT: the cluster has none yet. */
+int ctl_find_table(struct ctl *ctl, struct fs_attr *table);
 
 const char *ctl_type_name(uint32_t mode); /* "file", "directory", "symlink" and so on */
 
@@ -25,6 +27,7 @@ struct ctl_dir {
 /* Add the files in a directory to `dir`, which is all zero at first. Errors: as ctl_wait(). */
 int ctl_list_dir(struct ctl *ctl, uint64_t ino, struct ctl_dir *dir);
 void ctl_dir_add(struct ctl_dir *dir, struct fs_str name, const struct fs_attr *attr);
+void ctl_dir_sort(struct ctl_dir *dir);
 void ctl_dir_free(struct ctl_dir *dir);
 
 #endif

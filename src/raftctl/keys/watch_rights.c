@@ -17,7 +17,7 @@ static void on_events(void *ctx, const struct wire_events *ev)
 /* This is a second watch, because an event does not say whether it is silent. No key has its prefix. */
 void watch_rights_begin(struct watch_rights *w, struct ctl *ctl, const char *prefix)
 {
-	const struct client_watch_opts opts = {.prefix = FS_STR(".raft/"), .with_silent = true};
+	const struct client_watch_opts opts = {.prefix = FS_STR(".raft/none"), .with_silent = true};
 
 	*w = (struct watch_rights){.ctl = ctl, .prefix = prefix};
 	if (ctl_is_limited(ctl))

@@ -91,11 +91,13 @@ static int list_differences(struct diff *d)
 	const struct past_query q = {d->key, MIN(d->from, d->to), .to = MAX(d->from, d->to)};
 	const int before = check_key_at(d, d->from);
 	int rc = before == 0 || before == -ENOENT ? check_key_at(d, d->to) : before;
+	const bool is_missing =
+	        rc == -ENOENT && before != 0; /* but the table may have keys there */
 
-	if (rc == -ENOENT && before == 0)
-		rc = 0;
-	if (rc == 0 && q.from != q.to)
-		rc = past_read_changes(d->ctl, &q, add_change, d);
+	if (rc == 0 || rc == -ENOENT)
+		rc = q.from != q.to ? past_read_changes(d->ctl, &q, add_change, d) : 0;
+	if (rc == 0 && is_missing && d->listing.n == 0)
+		rc = -ENOENT;
 	if (rc == 0)
 		rc = past_listing_expand(d->ctl, &d->listing, SIZE_MAX);
 	if (rc == 0 && d->listing.n > 0)

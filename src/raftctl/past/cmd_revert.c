@@ -1,13 +1,15 @@
 /* The command 'raftctl revert': makes a directory what it was at a point. */
 #include <inttypes.h>
 #include <stdlib.h>
+#include <string.h>
 #include "../../base/mem.h"
+#include "../../model/key_table.h"
 #include "../keys/point.h"
 #include "undo.h"
 
 static int list_present(struct undo *u, struct undo_name *name)
 {
-	int status = undo_is_dir(name) ? undo_list_dir(u, name) : CTL_DONE;
+	int status = undo_is_dir(name) && !name->is_frame ? undo_list_dir(u, name) : CTL_DONE;
 
 	UNDO_EACH_CHILD (child, name)
 		if (status == CTL_DONE)
@@ -18,12 +20,18 @@ static int list_present(struct undo *u, struct undo_name *name)
 static int revert_key(struct undo *u, const char *key, uint64_t point)
 {
 	struct undo_name *now = NULL, *old = NULL;
-	int status = undo_add_key(u, key, PAST_NOW, &now);
+	const bool is_table = strcmp(key, KEY_TABLE_NAME) == 0; /* it stays for good */
+	int status = is_table ? CTL_DONE : undo_add_key(u, key, PAST_NOW, &now);
+	size_t n_table_keys = 0;
 
-	if (status == CTL_DONE)
+	if (status == CTL_DONE && !is_table)
 		status = undo_add_key(u, key, point, &old);
+	if (status == CTL_DONE)
+		status = undo_add_table_keys(u, key, PAST_NOW, &n_table_keys);
+	if (status == CTL_DONE)
+		status = undo_add_table_keys(u, key, point, &n_table_keys);
 	(void)progress_end(&u->progress);
-	if (status == CTL_DONE && now == NULL && old == NULL)
+	if (status == CTL_DONE && now == NULL && old == NULL && n_table_keys == 0)
 		return ctl_error(u->ctl, CTL_NO,
 		                 "%s: no such key, neither now nor at point %" PRIu64, key, point);
 	if (status == CTL_DONE && now != NULL)

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sys/param.h>
 #include "../../base/mem.h"
+#include "../../model/key_table.h"
 #include "../keys/point.h"
 #include "changes.h"
 #include "undo.h"
@@ -106,7 +107,7 @@ static const struct undo_name *find_present(const struct undo *u, const char *ke
 	struct fs_str rest = fs_str_of(key), part;
 	char text[FS_NAME_BYTES_MAX + 1];
 
-	while (fs_path_next(&rest, &part)) {
+	while (key_table_path_next(fs_str_of(key), &rest, &part)) {
 		(void)snprintf(text, sizeof(text), "%.*s", (int)part.len, part.p);
 		name = undo_find_name(name, text);
 	}

@@ -8,6 +8,7 @@
 #include <sys/param.h>
 #include "../../base/err.h"
 #include "../../base/mem.h"
+#include "../../model/key_table.h"
 
 /* ---- sets ---- */
 
@@ -47,6 +48,12 @@ static void free_numbers(struct forget_numbers *set)
 {
 	free(set->at);
 	*set = (struct forget_numbers){0};
+}
+
+static void add_path(struct forget_paths *set, struct fs_str path)
+{
+	set->at = mem_grow(set->at, &set->cap, set->n + 1, sizeof(*set->at));
+	set->at[set->n++] = mem_strndup(path.p, path.len);
 }
 
 static int compare_paths(const void *left, const void *right)
@@ -185,6 +192,33 @@ static int descend_all(struct step *step)
 	return rc;
 }
 
+/* The traces of the table's entries have keys as their paths. */
+static void note_table_entry(struct step *step, const struct past_trace *t)
+{
+	struct forget *f = step->f;
+	const struct fs_str key = fs_str_of(f->key), path = etcd_path_of(t->path);
+	char file[KEY_TABLE_PATH_BYTES_MAX];
+
+	if (f->is_recursive ? !key_path_is_within(path, key) : fs_str_cmp(path, key) != 0)
+		return;
+	add_number(&step->found, t->number);
+	if (step->op.forget.records == PAST_ENTRIES)
+		add_path(&f->table_files, key_table_path(path, etcd_spelling_of(t->path), file));
+}
+
+/* Add the inodes that have had the key, or one below it, in the table of keys. */
+static int find_table_keys(struct step *step)
+{
+	int rc;
+
+	free_paths(&step->f->table_files);
+	free_numbers(&step->dirs);
+	add_number(&step->dirs, FS_ROOT_INO);
+	rc = descend(step, FS_STR(KEY_TABLE_NAME));
+	step->on_trace = note_table_entry;
+	return rc == 0 ? descend(step, FS_STR("")) : rc;
+}
+
 static int find_inodes(struct forget *f)
 {
 	struct step step = {{.kind = FS_OP_PAST_TRACE}, note_entry, .f = f};
@@ -192,13 +226,15 @@ static int find_inodes(struct forget *f)
 	int rc = 0;
 
 	add_number(&step.dirs, FS_ROOT_INO);
-	while (rc == 0 && fs_path_next(&path, &name)) {
+	while (rc == 0 && key_table_path_next(fs_str_of(f->key), &path, &name)) {
 		step.found.n = 0;
 		rc = descend(&step, name);
 	}
 	f->was_dir = step.dirs.n > 0;
 	if (rc == 0 && f->is_recursive)
 		rc = descend_all(&step);
+	if (rc == 0)
+		rc = find_table_keys(&step);
 	for (size_t i = 0; i < step.found.n; i++)
 		add_number(&f->inodes, step.found.at[i]);
 	sort_numbers(&f->inodes);
@@ -211,10 +247,11 @@ static int find_inodes(struct forget *f)
 
 static bool is_own_path(const struct forget *f, struct fs_str path)
 {
-	const size_t len = strlen(f->key);
+	const struct fs_str key = fs_str_of(f->key);
+	struct fs_str name;
 
-	return len == 0 || (path.len >= len && memcmp(path.p, f->key, len) == 0 &&
-	                    (path.len == len || path.p[len] == '/'));
+	return key_path_is_within(path, key) ||
+	       (key_table_has_path(path, &name) && key_table_is_within(name, key));
 }
 
 static void note_inode(struct step *step, const struct past_trace *t)
@@ -225,10 +262,8 @@ static void note_inode(struct step *step, const struct past_trace *t)
 
 	if (t->content != 0)
 		add_number(&step->found, t->content);
-	if (t->path.len == 0 || is_own_path(step->f, t->path))
-		return;
-	paths->at = mem_grow(paths->at, &paths->cap, paths->n + 1, sizeof(*paths->at));
-	paths->at[paths->n++] = mem_printf("%.*s", (int)t->path.len, t->path.p);
+	if (t->path.len > 0 && !is_own_path(step->f, t->path))
+		add_path(paths, t->path);
 }
 
 /* Set f->inodes, f->kept and f->former. The caller frees *contents, also after an error. */
@@ -281,14 +316,25 @@ static int wait_for_removed_files(struct step *drain)
 	return 0;
 }
 
-static int delete_key(struct forget *f)
+static int delete_path(struct forget *f, const char *path)
 {
 	const struct fs_op op = {FS_OP_DELETE, f->is_recursive ? FS_F_RECURSIVE : 0,
-	                         .path = fs_str_of(f->key)};
+	                         .path = fs_str_of(path)};
 	struct fs_result res;
 	const int rc = f->execute(f->ctx, &op, &res);
 
 	return rc == -ENOENT || rc == -ENOTDIR || rc == -ELOOP ? 0 : rc;
+}
+
+static int delete_key(struct forget *f)
+{
+	int rc = delete_path(f, f->key);
+
+	if (rc == 0)
+		rc = find_inodes(f);
+	for (size_t i = 0; rc == 0 && i < f->table_files.n; i++)
+		rc = delete_path(f, f->table_files.at[i]);
+	return rc;
 }
 
 /* The first PAST_DRAIN fails in a cluster that cannot destroy, and then the key must stay. */
@@ -383,4 +429,5 @@ void forget_free(struct forget *f)
 	free_numbers(&f->inodes);
 	free_paths(&f->kept);
 	free_paths(&f->former);
+	free_paths(&f->table_files);
 }

@@ -30,6 +30,8 @@ struct forget {
 	bool was_dir;                 /* a directory has had the name */
 	/* The other names of these inodes: those that they still have, and former ones. */
 	struct forget_paths kept, former;
+	struct forget_paths
+	        table_files;  /* those of `inodes` that are in the table of keys; unsorted */
 	uint64_t open_files;  /* removed files with unknown names that programs still use */
 	uint64_t scrub_index; /* the nodes must scrub up to this log entry */
 };

@@ -34,8 +34,8 @@ struct undo_name {
 	struct undo_name *parent, *children, *next_name;
 	struct undo_file *file;
 	struct undo_name *match; /* in the other tree */
-	/* No rename and no link crosses the border of a quota or a zone. For a directory: the number of
-	 * the innermost border around its names. */
+	/* No rename and no link crosses the border of a quota, a zone or the table of keys. For a
+	 * directory: the number of the innermost border around its names. */
 	size_t region;
 	bool is_frame;   /* a directory above the compared names; its attributes are left alone */
 	bool is_listed;  /* `children` has all names of this directory */
@@ -92,6 +92,8 @@ void undo_end(struct undo *u);
 /* Add `key` as it was at `point` to the old tree, or with PAST_NOW to the present one. The directories
  * above it are added as frames. *out NULL: there is no such key. */
 int undo_add_key(struct undo *u, const char *key, uint64_t point, struct undo_name **out);
+/* The same for the keys of the table that are `key` or below it. Adds their number to *n. */
+int undo_add_table_keys(struct undo *u, const char *key, uint64_t point, size_t *n);
 /* Add the names in a directory of a tree. */
 int undo_list_dir(struct undo *u, struct undo_name *dir);
 int undo_list_at(struct undo *u, uint64_t point, uint64_t ino, struct ctl_dir *list); /* -errno */

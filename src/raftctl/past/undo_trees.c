@@ -5,6 +5,7 @@
 #include "../../base/mem.h"
 #include "../keys/call.h"
 #include "../keys/point.h"
+#include "../keys/table_keys.h"
 #include "undo.h"
 
 /* ---- names and files ---- */
@@ -157,7 +158,7 @@ int undo_add_key(struct undo *u, const char *key, uint64_t point, struct undo_na
 		name->is_frame = false;
 		attach_file(u, name, &attr, point);
 	}
-	while (rc == 0 && fs_path_next(&rest, &part)) {
+	while (rc == 0 && key_table_path_next(fs_str_of(key), &rest, &part)) {
 		const size_t len = (size_t)(part.p - key) + part.len;
 		struct undo_name *known;
 
@@ -187,6 +188,29 @@ int undo_list_at(struct undo *u, uint64_t point, uint64_t ino, struct ctl_dir *l
 	u->ctl->at = 0;
 	progress_set(&u->progress, u->n_listed += list->n);
 	return rc;
+}
+
+int undo_add_table_keys(struct undo *u, const char *key, uint64_t point, size_t *n)
+{
+	char path[KEY_TABLE_PATH_BYTES_MAX + 1];
+	struct ctl_dir list = {0};
+	struct undo_name *name;
+	struct fs_attr table;
+	int rc, status;
+
+	u->ctl->at = ctl_at(point);
+	rc = ctl_list_table(u->ctl, strcmp(key, KEY_TABLE_NAME) != 0 ? key : "", &table, &list);
+	u->ctl->at = 0;
+	status = rc == 0 ? CTL_DONE : ctl_past_failed(u->ctl, KEY_TABLE_NAME, rc, false);
+	for (size_t i = 0; status == CTL_DONE && i < list.n; i++) {
+		(void)snprintf(path, sizeof(path), KEY_TABLE_NAME "/%s", list.at[i].name);
+		status = undo_add_key(u, path, point, &name);
+		if (status == CTL_DONE && i == 0) /* the present tree needs the table as a frame */
+			status = undo_add_key(u, path, PAST_NOW, &name);
+	}
+	*n += list.n;
+	ctl_dir_free(&list);
+	return status;
 }
 
 /* The nodes list only what the caller may see, so the plan would be incomplete. */
@@ -255,6 +279,7 @@ static int read_borders(struct undo *u)
 	for (size_t i = 0; rc == 0 && i < u->rights.table->n_dirs; i++)
 		if (u->rights.table->dirs[i].zone != 0)
 			ctl_dir_add(&u->borders, u->rights.table->dirs[i].path, &none);
+	ctl_dir_add(&u->borders, FS_STR(KEY_TABLE_NAME), &none);
 	if (rc == 0)
 		rc = ctl_do(u->ctl, &call, &(struct fs_op){.kind = FS_OP_QUOTA_LIST});
 	for (r = reader_of(call.data.data, call.data.len); rc == 0 && fs_quota_next(&r, &quota);) {
