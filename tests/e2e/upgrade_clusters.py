@@ -9,6 +9,7 @@ import harness
 from bystanders import install
 from harness import Cluster, check, equal, limit, program, run, text_of, wait_for
 from etcd_api import ApiCluster
+from etcd_grpc import Grpc
 from load import Load
 from managed import ManagedCluster
 from releases import programs_in, programs_of, release
@@ -469,3 +470,28 @@ def test_hosts_of_raftctl_init_are_upgraded_one_by_one(env):
             compare({"tree": describe_tree(host / "files")}, shown, f"the mount of host {host.name}")
         equal(a.members(), dict.fromkeys((1, 2, 3, 4), "voter"), "members")
         wait_for(lambda: len({(n["applied"], n["digest"]) for n in nodes()}) == 1, 15, "all nodes to have the same digest")
+
+
+@limit(60)
+def test_old_and_new_mounts_work_with_and_without_the_table_of_keys(env):
+    with release(ROLLING):
+        cluster = ApiCluster(env.dir / "cluster", 1, "")
+    with cluster:
+        with release(ROLLING):
+            old = cluster.mount("old", "notify")
+        new = cluster.mount("new")
+        cluster.ctl("set", "color", "blue")
+        equal((os.listdir(new / ".raft/keys"), output_of(cluster)("ls"), output_of(cluster)("show"), output_of(cluster)("getval", "a")),
+              ([], "color\n", "color: blue\n", "None\n"), "today's programs with an old node")
+        cluster.stop(1)
+        cluster.start(1)
+        wait_newest_protocol(lambda: cluster.status().values() or [{}])
+        with Grpc(cluster.api_hosts()[0]) as etcd:
+            etcd.put(b"/app", b"file")
+            equal((old / "app").read_bytes(), b"file", "a key in the old mount")
+            for key in b"/app/db", b"/app/", b"\0" * 300:
+                etcd.put(key, b"more")
+        equal((sorted(os.listdir(old.path)), os.listdir(old / "app"), (old / "app/db").read_bytes()), (["app", "color"], ["db"], b"more"),
+              "the old mount after the key has become a directory")
+        check("app/db" in (old / ".raft/events").read_text(), "the old mount lacks an event")
+        equal(len(os.listdir(new / ".raft/keys")), 3, "keys of the table in the new mount")
