@@ -321,12 +321,14 @@ static void open_window(struct stream *s)
 
 	if (exchange_has_message(&s->x))
 		return;
-	if (exchange_must_reserve(&s->x))
+	if (exchange_must_reserve(&s->x)) {
 		begin_waiting(s->h, s);
-	else if (window < MAX(missing, (int32_t)EXCHANGE_WINDOW_BYTES / 2))
+	} else if (window < MAX(missing, (int32_t)EXCHANGE_WINDOW_BYTES / 2)) {
 		(void)nghttp2_submit_window_update(s->h->session, NGHTTP2_FLAG_NONE, s->id,
 		                                   MAX(missing, (int32_t)EXCHANGE_WINDOW_BYTES) -
 		                                           window);
+		s->progress_ms = s->h->now_ms; /* the client may have waited for this */
+	}
 }
 
 static struct http2 *find_next_in_turn(const struct http2_server *all)
@@ -395,8 +397,9 @@ static void submit_changes(struct stream *s)
 	struct exchange *x = &s->x;
 
 	count_reservation(s);
+	/* After this code, etcd's clients resume a watch, and know that a change may have been made. */
 	if (x->is_aborted)
-		reset_stream(s, NGHTTP2_ENHANCE_YOUR_CALM);
+		reset_stream(s, NGHTTP2_INTERNAL_ERROR);
 	if (s->is_reset)
 		return;
 	if (!x->input_ended && !x->is_ended)

@@ -274,7 +274,7 @@ START_TEST(test_stalled_requests_time_out_but_idle_streams_and_connections_stay)
 	assert_ended(cut, "grpc-status: 4");
 	ck_assert(!unread->is_closed);
 	pass_time(24 * 3600000ull);
-	ck_assert_uint_eq(unread->reset_code, NGHTTP2_ENHANCE_YOUR_CALM);
+	ck_assert_uint_eq(unread->reset_code, NGHTTP2_INTERNAL_ERROR);
 	grpc_call_send_message(stream, 1);
 	assert_usable(idle);
 	assert_echoed(stream);
