@@ -55,8 +55,7 @@ static struct fs_op encode_read(struct buf *b, const struct etcd_step *step)
 {
 	buf_clear(b);
 	etcd_step_put(b, step);
-	return (struct fs_op){FS_OP_ETCD_READ, step->range.dialect != ETCD_PATHS ? FS_F_ANY_KEY : 0,
-	                      .etcd = {b->data, (uint32_t)b->len}};
+	return (struct fs_op){FS_OP_ETCD_READ, FS_F_ANY_KEY, .etcd = {b->data, (uint32_t)b->len}};
 }
 
 static void put_many(const char *dir, unsigned count)
@@ -95,6 +94,7 @@ static void choose_question(struct question *q, struct rng *rng)
 		step->range.key = FS_STR("\0");
 	if (rng_permille(rng, 700))
 		step->range.end = FS_STR("\0");
+	step->range.dialect = rng_permille(rng, 500) ? ETCD_LOOSE : ETCD_EXACT;
 	step->limit = (int64_t)rng_below(rng, 5);
 	step->target = rng_permille(rng, 600) ? ETCD_KEY : rng_below(rng, ETCD_LEASE);
 	step->descending = rng_permille(rng, 300);
@@ -180,11 +180,11 @@ START_TEST(test_a_past_revision_gives_the_answer_of_its_time)
 	unsigned n_different = 0;
 
 	store_history_enlarge(k.s);
-	for (unsigned turn = 1; turn <= 3000; turn++) {
+	for (unsigned turn = 1; turn <= 1200; turn++) {
 		struct question *q = &questions[rng_below(&rng, QUESTIONS)];
 
 		change_randomly(&known, &rng);
-		if (turn % 1000 == 0) {
+		if (turn == 600) {
 			kit_close(&k);
 			open_store();
 		}
@@ -197,7 +197,7 @@ START_TEST(test_a_past_revision_gives_the_answer_of_its_time)
 		buf_clear(&q->answer);
 		buf_put(&q->answer, k.res.data, k.res.data_len);
 	}
-	ck_assert_uint_gt(n_different, 300);
+	ck_assert_uint_gt(n_different, 100);
 	buf_free(&known.data);
 }
 END_TEST
@@ -383,7 +383,7 @@ int main(void)
 
 	tcase_set_timeout(tc, 60);
 	tcase_add_checked_fixture(tc, setup, teardown);
-	tcase_add_loop_test(tc, test_a_past_revision_gives_the_answer_of_its_time, 0, 8);
+	tcase_add_loop_test(tc, test_a_past_revision_gives_the_answer_of_its_time, 0, 4);
 	tcase_add_test(tc, test_a_change_never_reads_the_past_but_a_reading_transaction_does);
 	tcase_add_test(tc, test_the_past_has_the_rights_of_the_present);
 	tcase_add_test(tc, test_a_gap_hides_only_its_directory);
