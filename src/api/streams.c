@@ -77,6 +77,7 @@ void method_watch(struct call *c)
 	exchange_attach(x, &handler, e);
 	if (c->format == API_JSON)
 		stream_add_body(e->stream, &c->body);
+	all->check_ms = 0; /* a leader may have appeared since the last check */
 	make_ready(e);
 }
 

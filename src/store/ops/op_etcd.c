@@ -123,6 +123,12 @@ static bool needs_trial(const struct plan *p)
 	return false;
 }
 
+/* An empty transaction does not: a check of the node's health sends one. */
+static bool concerns_keys(const struct plan *p)
+{
+	return p->number > 1 || (p->n == 1 && p->chosen[0].step.kind != ETCD_TXN);
+}
+
 static int execute_request(struct store *s, struct store_request rq, struct fs_result *res)
 {
 	struct plan p = {rq, .steps = reader_of(rq.op->etcd.steps, rq.op->etcd.steps_len)};
@@ -130,8 +136,7 @@ static int execute_request(struct store *s, struct store_request rq, struct fs_r
 
 	p.rq.search.view = s->view;
 	rc = choose_steps(s, &p, 1, true, 0);
-	if (p.number > 1 ||
-	    (p.n == 1 && p.chosen[0].step.kind != ETCD_TXN)) /* not a health check */
+	if (concerns_keys(&p))
 		store_history_enlarge(s);
 	if (rc == 0 && reader_left(&p.steps) > 0)
 		rc = -EINVAL;
