@@ -3,7 +3,8 @@
 
 Each measurement is repeated, for both systems in turn, and the table shows the medians. The machine should be idle.
 Without arguments, this program writes the table into docs/performance.md and README.md, and draws docs/latency.svg.
-With arguments, or if a measurement fails, it only prints."""
+With the single argument "etcd", it measures and replaces only the rows that compare with etcd.
+With other arguments, or if a measurement fails, it only prints."""
 
 import argparse
 import os
@@ -21,8 +22,10 @@ import report
 from kit import HERE, bare_commit, caching_clients, compiled, fsbench, harness, local_fuse, new_cluster, result_of, seconds_of
 from report import Row
 
-ROUNDS, SECONDS = 3, 2
+ROUNDS, SECONDS, LISTED_KEYS = 3, 2, 50000
 CLIENTS = (1, 16, 32, 64, 256)
+# raftd raises its priority unless the user has chosen one, and etcd does not. So both, and their client, start with this one.
+SAME_PRIORITY = ["nice", "-n", "1"]
 FAILURES = (OSError, subprocess.CalledProcessError, harness.Failure)
 problems, curves = [], {}
 
@@ -38,51 +41,75 @@ def usage_of(processes):
             sum(int(s[23]) for s in stats) * os.sysconf("SC_PAGE_SIZE") / 2 ** 20)
 
 
-def measure(servers, *argv):
-    before, _ = usage_of(servers)
-    result = result_of(*argv)
-    after, mib = usage_of(servers)
-    return {"cpu_us": (after - before) / result["ops"], "mib": mib, **result}
+class Servers:
+    """Three servers of etcd's API: raftfs or etcd. The same Go programs measure both. `leader()` gives the leader's address."""
+
+    def __init__(self, processes, leader):
+        self.processes, self.leader = processes, leader
+        wanted = int(subprocess.check_output([*SAME_PRIORITY, "nice"]))
+        harness.equal({os.getpriority(os.PRIO_PROCESS, p.pid) for p in processes}, {wanted}, "the priorities of the servers")
+
+    def run(self, source, *args):
+        return result_of(*SAME_PRIORITY, compiled(HERE / source), "-pids", ",".join(str(p.pid) for p in self.processes), *args)
+
+    def load(self, mode, size, clients, keys):
+        return self.run("etcdload.go", "-endpoints", self.leader(), "-mode", mode, "-vsize", size, "-concurrency", clients,
+                        "-clients", connections(clients), "-keys", keys, "-maxsec", SECONDS, "-total", 10 ** 9)
+
+    def first_list(self, keys):
+        """Only the first list counts, because raftfs keeps the sorted names for later ones."""
+        return {name: first for name, [first] in self.run("etcdlist.go", "-endpoint", self.leader(), "-keys", keys, "-rounds", 1).items()}
 
 
-# Each of the two systems gives a function load(workload, size, clients, keys).
+class NoServers:
+    def load(self, *_):
+        return {}
+
+    first_list = load
+
 
 @contextmanager
-def raftfs(seconds=SECONDS):
+def raftfs():
+    with new_cluster(api=True, prefix=SAME_PRIORITY) as cluster:
+        yield Servers(cluster.nodes.values(), lambda: f"127.0.0.1:{cluster.api_ports[cluster.wait_leader()]}")
+
+
+@contextmanager
+def own_protocol(seconds):
+    """Gives a function put(clients, keys), which measures with `raftctl bench`. Only rows that compare raftfs with itself use it."""
     with new_cluster() as cluster:
-        yield lambda workload, size, clients, keys: measure(
-            cluster.nodes.values(), harness.program("raftctl"), "--cluster", cluster.toml, "bench", workload, "--json", "--size", size,
-            "--concurrency", clients, "--connections", connections(clients), "--keys", keys, "--seconds", seconds)
+        def put(clients, keys):
+            result = result_of(harness.program("raftctl"), "--cluster", cluster.toml, "bench", "put", "--json", "--size", 16,
+                               "--concurrency", clients, "--connections", connections(clients), "--keys", keys, "--seconds", seconds)
+            return {"mib": usage_of(cluster.nodes.values())[1], **result}
+        yield put
 
 
 def etcd_leads(url):
     try:
-        return b"\netcd_server_is_leader 1" in urllib.request.build_opener(urllib.request.ProxyHandler({})).open(url + "/metrics", timeout=2).read()
+        direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        return b"\netcd_server_is_leader 1" in direct.open(url + "/metrics", timeout=2).read()
     except OSError:
         return False
 
 
 @contextmanager
 def etcd():
-    generator, urls = compiled(HERE / "etcdload.go"), [f"http://127.0.0.1:{port}" for port in harness.free_ports(6)]
+    urls = [f"http://127.0.0.1:{port}" for port in harness.free_ports(6)]
     with tempfile.TemporaryDirectory(prefix="raftfs-bench-") as top, ExitStack() as stack:
         servers = []
         for i, (client, peer) in enumerate(zip(urls[:3], urls[3:])):
             servers.append(harness.Proc("etcd", [
-                "etcd", "--name", f"n{i}", "--data-dir", f"{top}/{i}", "--listen-client-urls", client, "--advertise-client-urls", client,
+                *SAME_PRIORITY, "etcd", "--name", f"n{i}", "--data-dir", f"{top}/{i}",
+                "--listen-client-urls", client, "--advertise-client-urls", client,
                 "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--quota-backend-bytes", 8 << 30, "--logger=zap",
                 "--log-level=error", "--initial-cluster", ",".join(f"n{k}={urls[3 + k]}" for k in range(3))], f"{top}/{i}.log"))
             stack.callback(servers[-1].kill)
 
         def leader():
             return harness.wait_for(lambda: next(filter(etcd_leads, urls[:3]), None), 20, "a leader of etcd", 0.1)
-        yield lambda workload, size, clients, keys: measure(
-            servers, generator, "-endpoints", leader(), "-mode", "put" if workload == "put" else "get-linearizable", "-vsize", size,
-            "-concurrency", clients, "-clients", connections(clients), "-keys", keys, "-maxsec", SECONDS, "-total", 10 ** 9)
-
-
-def nothing(*_):
-    return {}
+        leader()
+        yield Servers(servers, leader)
 
 
 @contextmanager
@@ -91,14 +118,14 @@ def if_possible(system):
         try:
             started = stack.enter_context(system())
         except FAILURES as error:
-            started = nothing
+            started = NoServers()
             problems.append(f"{system.__name__}: {error}")
         yield started
 
 
-def in_turn(*measurements, rounds=ROUNDS):
+def in_turn(*measurements, rounds=None):
     """For each measurement, the medians of the numbers in its results."""
-    runs = [[call() for call in measurements] for _ in range(rounds)]
+    runs = [[call() for call in measurements] for _ in range(rounds or ROUNDS)]
     return [{key: median(r[key] for r in results) for key, value in results[0].items() if not isinstance(value, str)}
             for results in zip(*runs)]
 
@@ -108,35 +135,53 @@ def in_turn(*measurements, rounds=ROUNDS):
 def small_puts(rival):
     with raftfs() as ours, rival() as theirs:
         for clients in CLIENTS:
-            a, b = in_turn(*(partial(load, "put", 16, clients, 1000) for load in (ours, theirs)))
+            a, b = in_turn(*(partial(servers.load, "put", 16, clients, 1000) for servers in (ours, theirs)))
             yield Row(f"put 16 B, {clients} {'client' if clients == 1 else 'clients'}", "/s", a["ops_s"], "etcd", b.get("ops_s"),
                       headline=clients == CLIENTS[-1])
             for system, result in (("raftfs", a), ("etcd", b)):
                 if result:
                     curves.setdefault(system, {})[clients] = result
-    yield Row("put 16 B, 256 clients: processor time of all nodes for one put", "µs", a["cpu_us"], "etcd", b.get("cpu_us"))
+    yield Row("put 16 B, 256 clients: processor time of all nodes for one put", "µs", a["srv_cpu_us_op"], "etcd", b.get("srv_cpu_us_op"),
+              headline=True)
+
+
+def load_in_turn(rival, *args):
+    with raftfs() as ours, rival() as theirs:
+        return in_turn(partial(ours.load, *args), partial(theirs.load, *args))
+
+
+def large_puts(rival):
+    for name, *args in ("put 1 KiB, 64 clients", 1024, 64, 1000), ("put 64 KiB, 16 clients, 200 keys", 65536, 16, 200):
+        a, b = load_in_turn(rival, "put", *args)
+        yield Row(name, "/s", a["ops_s"], "etcd", b.get("ops_s"))
+
+
+def gets(rival):
+    name = "linearizable get 16 B, 256 clients"
+    a, b = load_in_turn(rival, "get-linearizable", 16, 256, 1000)
+    yield Row(name, "/s", a["ops_s"], "etcd", b.get("ops_s"), headline=True)
+    yield Row(f"{name}: processor time of all nodes for one get", "µs", a["srv_cpu_us_op"], "etcd", b.get("srv_cpu_us_op"))
+
+
+def paged_list(rival):
+    def first_list(system):
+        with system() as servers:
+            return servers.first_list(LISTED_KEYS)
+    a, b = in_turn(partial(first_list, raftfs), partial(first_list, rival))
+    yield Row(f"list {LISTED_KEYS:,} keys of 256 B in pages of 500", "ms", a["ms"], "etcd", b.get("ms"), headline=True)
 
 
 def slow_puts(_):
     """A percentile needs longer runs than a rate. These also include flushes and the deletion of old log files."""
-    with raftfs(8) as load:
-        result, = in_turn(partial(load, "put", 16, 32, 1000))
+    with own_protocol(8) as put:
+        result, = in_turn(partial(put, 32, 1000))
     yield Row("put 16 B, 32 clients: 99th percentile", "µs", result["p99_us"], "median", result["p50_us"])
-
-
-def other_requests(rival):
-    for name, workload, *args in (("put 1 KiB, 64 clients", "put", 1024, 64, 1000),
-                                  ("put 64 KiB, 16 clients, 200 keys", "put", 65536, 16, 200),
-                                  ("linearizable get 16 B, 256 clients", "get", 16, 256, 1000)):
-        with raftfs() as ours, rival() as theirs:
-            a, b = in_turn(partial(ours, workload, *args), partial(theirs, workload, *args))
-        yield Row(name, "/s", a["ops_s"], "etcd", b.get("ops_s"), headline=workload == "get")
 
 
 def many_keys(_):
     def put(keys, seconds):
-        with raftfs(seconds) as load:
-            return load("put", 16, 256, keys)
+        with own_protocol(seconds) as load:
+            return load(256, keys)
     many, few, many_long, few_long = in_turn(*(partial(put, keys, seconds) for seconds in (SECONDS, 12) for keys in (300000, 1000)))
     for how_long, a, b in ((f"{SECONDS} s", many, few), ("12 s, which includes compactions", many_long, few_long)):
         yield Row(f"300,000 keys: rate of puts for {how_long}", "/s", a["ops_s"], "1,000 keys", b["ops_s"], ratio_only=True)
@@ -177,7 +222,8 @@ def mount_and_local_fuse(_):
             yield Row(f"mount: {workload} a file, 16 threads", "/s", a["ops_s"], "local FUSE", b["ops_s"])
 
 
-PARTS = {part.__name__: part for part in (mount_and_local_fuse, mount_and_disk, many_holders, small_puts, slow_puts, other_requests, many_keys)}
+WITH_ETCD = small_puts, large_puts, gets, paged_list
+PARTS = {part.__name__: part for part in (mount_and_local_fuse, mount_and_disk, many_holders, *WITH_ETCD, slow_puts, many_keys)}
 
 
 def measure_parts(names):
@@ -202,27 +248,32 @@ def compare_builds(names, old, repeats):
         for repeat in range(repeats):
             for i in (1, 0) if repeat % 2 else (0, 1):
                 harness.BIN = builds[i]
-                runs[i].append(list(PARTS[name](partial(nullcontext, nothing))))
+                runs[i].append(list(PARTS[name](partial(nullcontext, NoServers()))))
         for old_runs, new_runs in zip(zip(*runs[0]), zip(*runs[1])):
             print(report.change(old_runs, new_runs), flush=True)
 
 
 def main():
+    global ROUNDS, SECONDS, LISTED_KEYS
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("parts", metavar="PART", nargs="*", help="measure only these: " + ", ".join(PARTS))
+    parser.add_argument("parts", metavar="PART", nargs="*", help="measure only these: etcd, " + ", ".join(PARTS))
+    parser.add_argument("--quick", action="store_true", help="very short runs, which show only that the measurements work")
     parser.add_argument("--against", metavar="DIR", type=Path, help="compare the programs in bin/ (or RAFTFS_BIN) with those in DIR")
     parser.add_argument("--repeats", metavar="N", type=int, default=2, help="with --against: how often each build runs each part (2)")
     args = parser.parse_args()
-    if unknown := set(args.parts) - set(PARTS):
+    names = [part.__name__ for part in WITH_ETCD] if args.parts == ["etcd"] else args.parts or PARTS
+    if args.quick:
+        ROUNDS, SECONDS, LISTED_KEYS = 1, 0.2, 2000
+    if unknown := set(names) - set(PARTS):
         parser.error(f"no such part: {', '.join(sorted(unknown))}")
     if args.against:
-        compare_builds(args.parts or PARTS, args.against.resolve(), args.repeats)
+        compare_builds(names, args.against.resolve(), args.repeats)
         return 0
-    rows = measure_parts(args.parts or PARTS)
+    rows = measure_parts(names)
     if problems:
         print("".join(f"Not measured: {problem}\n" for problem in sorted(set(problems))) + "The documentation was not changed.")
-    elif not args.parts:
-        report.write_pages(harness.TREE, rows)
+    elif args.parts in ([], ["etcd"]) and not args.quick:
+        report.write_pages(harness.TREE, rows, only_etcd=bool(args.parts))
         (harness.TREE / "docs/latency.svg").write_text(plot.svg(curves))
         print("The table is in docs/performance.md")
     return 0 if rows else 1

@@ -65,11 +65,16 @@ def caching_clients(cluster, count, file):
 
 
 @contextmanager
-def new_cluster():
-    """Three nodes with the default settings."""
+def new_cluster(api=False, prefix=()):
+    """Three nodes with the default settings. `api`: with `api_ports` for etcd's API. `prefix`: the command that starts each node."""
     with tempfile.TemporaryDirectory(prefix="raftfs-bench-") as directory:
         cluster = harness.Cluster(directory, name="bench", start=False)
-        cluster.toml.write_text(harness.cluster_toml("bench", cluster.ports, raft=[""]))
+        text = harness.cluster_toml("bench", cluster.ports, raft=[""])
+        cluster.api_ports = dict(zip(cluster.ids, harness.free_ports(3))) if api else {}
+        for id, port in cluster.api_ports.items():
+            text = text.replace(f"\nid = {id}\n", f"\nid = {id}\napi_port = {port}\n")
+        cluster.toml.write_text(text)
+        cluster.inside = lambda _: prefix
         try:
             cluster.start()
             cluster.wait_ready()

@@ -36,8 +36,8 @@ def line(*cells):
     return "| " + " | ".join(cells) + " |"
 
 
-def table(rows):
-    return "\n".join([line("", "raftfs", "compared with", "ratio"), "|---|---|---|---|", *(row.markdown() for row in rows)])
+def table(lines):
+    return "\n".join([line("", "raftfs", "compared with", "ratio"), "|---|---|---|---|", *lines])
 
 
 def change(old_runs, new_runs):
@@ -64,8 +64,18 @@ def replace_marked(page, text):
     page.write_text(new)
 
 
-def write_pages(tree, rows):
-    """Write all rows into docs/performance.md, and the headlines into README.md."""
-    machine = this_machine()
-    replace_marked(tree / "docs/performance.md", f"Measured on {time.strftime('%F')} with {machine}.\n\n{table(rows)}")
-    replace_marked(tree / "README.md", table(row for row in rows if row.headline) + f"\n\nThe machine: {machine}.")
+def with_other_rows(page, lines):
+    """The rows of the page's table, with `lines` in place of those that compare with etcd."""
+    old = [text for text in page.read_text().split(BEGIN)[1].split(END)[0].splitlines() if text.startswith("|")][2:]
+    first = next(i for i, text in enumerate(old) if "| etcd: " in text)
+    return old[:first] + lines + [text for text in old[first:] if "| etcd: " not in text]
+
+
+def write_pages(tree, rows, only_etcd=False):
+    """Write all rows into docs/performance.md, and the headlines into README.md. `only_etcd`: the other rows stay."""
+    def table_for(page, shown):
+        lines = [row.markdown() for row in shown]
+        return table(with_other_rows(page, lines) if only_etcd else lines)
+    machine, page, readme = this_machine(), tree / "docs/performance.md", tree / "README.md"
+    replace_marked(page, f"Measured on {time.strftime('%F')} with {machine}.\n\n{table_for(page, rows)}")
+    replace_marked(readme, table_for(readme, (row for row in rows if row.headline)) + f"\n\nThe machine: {machine}.")
