@@ -134,6 +134,7 @@ down:
 BINDIR    ?= $(PREFIX)/bin
 MANDIR    ?= $(PREFIX)/share/man
 DOCDIR    ?= $(PREFIX)/share/doc/raftfs
+SHAREDIR  ?= $(PREFIX)/share/raftfs
 RULESDIR  ?= $(PREFIX)/share/raftfs/prometheus
 COMPDIR   ?= $(PREFIX)/share/bash-completion/completions
 # Where mount(8), systemd and its friends look, whatever the prefix is.
@@ -147,8 +148,9 @@ INSTALL_DATA := install -m 0644
 install: all install-files
 install-files:
 	install -d $(foreach d,$(BINDIR) $(HELPERDIR) $(MANDIR)/man1 $(MANDIR)/man5 $(MANDIR)/man8 $(DOCDIR)/examples \
-		$(DOCDIR)/internals $(RULESDIR) $(COMPDIR) $(UNITDIR) $(USERSDIR) $(TMPDIR_D),'$(DESTDIR)$(d)')
+		$(DOCDIR)/internals $(SHAREDIR) $(RULESDIR) $(COMPDIR) $(UNITDIR) $(USERSDIR) $(TMPDIR_D),'$(DESTDIR)$(d)')
 	install -m 0755 $(PROGRAMS) '$(DESTDIR)$(BINDIR)/'
+	install -m 0755 contrib/etcd-copy '$(DESTDIR)$(SHAREDIR)/'
 	ln -sfr '$(DESTDIR)$(BINDIR)/raftfs' '$(DESTDIR)$(HELPERDIR)/mount.raftfs'
 	$(INSTALL_DATA) docs/man/*.1 '$(DESTDIR)$(MANDIR)/man1/'
 	$(INSTALL_DATA) docs/man/*.5 '$(DESTDIR)$(MANDIR)/man5/'
@@ -278,11 +280,11 @@ soak: deps-test
 	@$(MAKE) --no-print-directory $(PROGRAMS)
 	@SOAK_SECONDS='$(SOAK_SECONDS)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -v -k test_soak
 
-## bench: compare with etcd and local FUSE (installs etcd and Go), and write the table of docs/performance.md
+## bench: compare with etcd and local FUSE (installs etcd and Go), and write the table of docs/performance.md; BENCH=etcd: only etcd
 bench: all
 	-@scripts/deps.sh bench
 	@$(MAKE) --no-print-directory $(B)/holders
-	@B='$(B)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/bench/compare.py
+	@B='$(B)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/bench/compare.py $(BENCH)
 
 ## fuzz: each fuzzer for FUZZ_SECONDS
 fuzz: deps-dev

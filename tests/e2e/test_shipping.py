@@ -89,7 +89,7 @@ def test_make_install_puts_everything_in_its_place(env):
     done = run(["make", "-C", TREE, "-o", program("raftd"), "install-files", f"DESTDIR={root}", "PREFIX=/usr", f"PROGRAMS={program('raftd')} {program('raftfs')} {program('raftctl')}"], env.dir, 30)
     equal(done.returncode, 0, f"exit code of make install-files: {text_of(done)}")
     for path, mode in (("usr/bin/raftd", 0o755), ("usr/bin/raftfs", 0o755), ("usr/bin/raftctl", 0o755), ("usr/lib/systemd/system/raftd@.service", 0o644),
-                       ("usr/lib/systemd/system/raftfs@.service", 0o644),
+                       ("usr/lib/systemd/system/raftfs@.service", 0o644), ("usr/share/raftfs/etcd-copy", 0o755),
                        ("usr/lib/sysusers.d/raftfs.conf", 0o644), ("usr/lib/tmpfiles.d/raftfs.conf", 0o644), ("usr/share/man/man8/mount.raftfs.8", 0o644),
                        ("usr/share/man/man5/cluster.toml.5", 0o644), ("usr/share/bash-completion/completions/raftctl", 0o644),
                        ("usr/share/doc/raftfs/internals/leases.md", 0o644), ("usr/share/raftfs/prometheus/raftfs.rules.yml", 0o644),
