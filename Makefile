@@ -231,6 +231,15 @@ test-alarms:
 	promtool check rules contrib/prometheus/raftfs.rules.yml
 	promtool test rules tests/alarms/rules_test.yml
 
+.PHONY: test-programs
+ETCD_PROGRAMS ?= build/etcd-programs
+## test-programs: Kubernetes, Vault, CoreDNS and Traefik on raftfs (micromamba installs them in ETCD_PROGRAMS)
+test-programs: deps-test
+	@scripts/etcd-programs.sh '$(abspath $(ETCD_PROGRAMS))'
+	@$(MAKE) --no-print-directory $(PROGRAMS) $(HELPER)
+	@ETCD_PROGRAMS='$(abspath $(ETCD_PROGRAMS))' MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' \
+		/usr/bin/python3 tests/e2e/run.py -v programs_readers.py programs_vault.py programs_kubernetes.py
+
 .PHONY: test-upgrade
 ## test-upgrade: build the released commits from git, and upgrade real clusters of them (long)
 test-upgrade: deps-test

@@ -1,0 +1,189 @@
+"""kube-apiserver runs on raftfs, with the settings of docs/etcd.md. Part of `make test-programs`."""
+
+import base64
+import http.client
+import json
+import os
+import ssl
+import threading
+from urllib.parse import urlencode
+
+from harness import check, equal, limit, slow, wait_for
+from programs_site import NETWORK_ERRORS, PROGRAMS, new_site, request, wait_until
+
+MAPS, SECRETS = "/api/v1/namespaces/default/configmaps", "/api/v1/namespaces/default/secrets"
+HEADERS = {"Authorization": "Bearer test", "Content-Type": "application/json"}
+
+
+class ApiServer:
+    def __init__(self, site, settings, *options):
+        site.shell(f"cd {site.dir}; test -e accounts.key || openssl genrsa -out accounts.key; echo test,admin,1,system:masters > tokens")
+        self.tls = ssl._create_unverified_context()  # kube-apiserver signs its own certificate
+        self.proc = site.start(
+            PROGRAMS / "kube-apiserver", *settings.split(), "--bind-address=127.0.0.1", "--advertise-address=10.0.0.5", "--cert-dir=kube",
+            "--token-auth-file=tokens", "--authorization-mode=RBAC", "--service-cluster-ip-range=10.96.0.0/24",
+            "--service-account-key-file=accounts.key", "--service-account-signing-key-file=accounts.key",
+            "--service-account-issuer=https://kubernetes.test", *options)
+        wait_until(self.proc, lambda: self.send("GET", "/readyz")[0] == self.send("GET", "/api/v1/namespaces/default")[0] == 200,
+                   "kube-apiserver to be ready", 180)
+
+    def connect(self):
+        return http.client.HTTPSConnection("127.0.0.1", 6443, context=self.tls, timeout=slow(90))
+
+    def send(self, method, path, body=None, **query):
+        return request(self.connect(), method, f"{path}?{urlencode(query)}", body, HEADERS)
+
+    def call(self, method, path, body=None, **query):
+        status, answer = self.send(method, path, body, **query)
+        check(status in (200, 201), f"{method} {path} {query} has failed with {status}: {answer}")
+        return answer
+
+    def create(self, path, name, **fields):
+        return self.call("POST", path, {"metadata": {"name": name}, **fields})
+
+    def create_with_retries(self, name):
+        """A request that fails while a node dies may have taken effect. Its repetition then gets 409."""
+        statuses = []
+
+        def created():
+            statuses.append(self.send("POST", MAPS, {"metadata": {"name": name}})[0])
+            return statuses[-1] == 201 or statuses[-1] == 409 and len(statuses) > 1
+        wait_for(created, 60, f"the creation of {name}", every=0.1)
+
+    def watch(self, version):
+        """Returns a list that receives (type, name) of each event. Like a controller, it continues a watch that has ended."""
+        events = []
+
+        def receive(version):
+            while True:
+                connection = self.connect()
+                try:
+                    connection.request("GET", f"{MAPS}?watch=1&resourceVersion={version}", headers=HEADERS)
+                    for event in map(json.loads, connection.getresponse()):
+                        if event["type"] != "ERROR":
+                            version = event["object"]["metadata"]["resourceVersion"]
+                            events.append((event["type"], event["object"]["metadata"]["name"]))
+                        elif event["object"]["code"] == 410:
+                            return events.append(("EXPIRED", event["object"]["message"]))
+                except NETWORK_ERRORS as error:
+                    return events.append(("BROKEN", str(error)))
+        threading.Thread(target=receive, args=[version], daemon=True).start()
+        return events
+
+
+def names_of(listing):
+    return [item["metadata"]["name"] for item in listing["items"]]
+
+
+def version_of(item):
+    return item["metadata"]["resourceVersion"]
+
+
+def check_objects(kube):
+    first = kube.create(MAPS, "color", data={"color": "blue"})
+    kube.call("PUT", f"{MAPS}/color", {**first, "data": {"color": "green"}})
+    equal(kube.send("PUT", f"{MAPS}/color", {**first, "data": {"color": "red"}})[0], 409, "the status of an update of an old version")
+
+    data = {"k" * 200: "x" * (2**20 - 200)}  # the largest that Kubernetes allows; stored, it has more than 1,048,777 bytes
+    kube.create(MAPS, "large", data=data)
+    equal(kube.call("GET", f"{MAPS}/large")["data"], data, "the largest ConfigMap")
+
+    roles, name = "/apis/rbac.authorization.k8s.io/v1/clusterroles", "n" * 300
+    kube.create(roles, name)
+    check(name in names_of(kube.call("GET", roles)), "the list lacks the name of 300 bytes")
+    kube.call("DELETE", f"{roles}/{name}")
+    equal(kube.send("GET", f"{roles}/{name}")[0], 404, "the status of the deleted role")
+
+
+def check_pages_and_old_versions(kube):
+    for n in range(25):
+        kube.create(MAPS, f"page-{n:02}", data={"n": "old"})
+    before = kube.call("GET", MAPS)
+    page = kube.call("GET", MAPS, limit=5)
+    items = page["items"]
+    while token := page["metadata"].get("continue"):
+        kube.call("DELETE", f"{MAPS}/page-{25 - len(items) // 5}")
+        kube.call("PUT", f"{MAPS}/page-15", {"metadata": {"name": "page-15"}, "data": {"n": str(len(items))}})
+        kube.create(MAPS, f"page-new-{len(items)}")
+        page = kube.call("GET", MAPS, limit=5, **{"continue": token})
+        items += page["items"]
+    equal(items, before["items"], "the pages of a list that changes meanwhile")
+    old = kube.call("GET", MAPS, resourceVersion=version_of(before), resourceVersionMatch="Exact")
+    equal(old["items"], before["items"], "the list at an old version")
+
+
+def check_files(site, kube):
+    directory = site / "registry/configmaps/default"
+    names = names_of(kube.call("GET", MAPS))
+    equal(sorted(os.listdir(directory)), names, "the files of the ConfigMaps")
+    equal(site.shell(f"grep -rl green {directory}"), f"{directory}/color\n", "the result of grep")
+    check((directory / "large").stat().st_size >= 1048777, "the large ConfigMap is smaller than intended")
+    site.check_author("registry/configmaps/default/color", "kube")
+    kube.create(SECRETS, "password", stringData={"password": "swordfish"})
+    check(b"swordfish" in (site / "registry/secrets/default/password").read_bytes(), "root does not find the Secret in its file")
+    site.check_private(site / "registry/secrets/default/password")
+
+    for stray in directory / "notes.txt", directory.parent / "notes.txt":
+        stray.write_text("not an object")
+    equal(names_of(kube.call("GET", MAPS)), names, "the ConfigMaps beside a stray file")
+    check("color" in names_of(kube.call("GET", "/api/v1/configmaps")), "the list of all namespaces lacks a ConfigMap")
+
+
+def check_failover(site, kube):
+    before = kube.call("GET", MAPS)
+    events = kube.watch(version_of(before))
+    count = site.write_while_leaders_die(lambda n: kube.create_with_retries(f"write-{n:06}"))
+    names = [f"write-{n:06}" for n in range(count)]
+    equal(names_of(kube.call("GET", MAPS)), names_of(before) + names, "the ConfigMaps after the failures")
+    wait_for(lambda: len(events) >= count or any(kind != "ADDED" for kind, _ in events), 60, "all events")
+    equal(events, [("ADDED", name) for name in names], "the events")
+
+
+def check_everything(site, kube):
+    check_objects(kube)
+    check_pages_and_old_versions(kube)
+    check_files(site, kube)
+    check_failover(site, kube)
+
+
+@limit(600)
+def test_with_the_watch_cache_and_70_mb_of_secrets(env):
+    with new_site(env) as site:
+        settings = site.admit("Kubernetes")
+        kube = ApiServer(site, settings)
+        check_everything(site, kube)
+
+        secrets = {f"large-{n:02}": {"v": base64.b64encode(os.urandom(10**6)).decode()} for n in range(70)}
+        for name, data in secrets.items():
+            kube.create(SECRETS, name, data=data)
+        kube.proc.kill()
+        kube = ApiServer(site, settings)  # reads all Secrets in one answer
+        found = {item["metadata"]["name"]: item["data"] for item in kube.call("GET", SECRETS)["items"]}
+        equal([name for name in secrets if found.get(name) != secrets[name]], [], "the Secrets that differ after a restart")
+
+
+@limit(600)
+def test_without_the_watch_cache(env):
+    with new_site(env) as site:
+        check_everything(site, ApiServer(site, site.admit("Kubernetes"), "--watch-cache=false"))
+
+
+@limit(600)
+def test_moves_in_from_etcd_and_compacts(env):
+    with new_site(env) as site:
+        settings = site.admit("Kubernetes")
+        site.start_etcd()
+        kube = ApiServer(site, site.on_etcd(settings))
+        secret = kube.create(SECRETS, "password", stringData={"password": "swordfish"})
+        kube.proc.kill()
+
+        [copy] = site.examples("Moving in and out")
+        site.shell(copy.replace("/vault/", "/registry/").replace("vault.d", "kubernetes"))
+        site.check_private(site / "registry/secrets/default/password")
+        site.host.ctl("access", "grant", "kube", "write", "/")
+        kube = ApiServer(site, settings, "--etcd-compaction-interval=2s")
+        moved = kube.call("GET", f"{SECRETS}/password")
+        equal((moved["metadata"]["uid"], moved["data"]), (secret["metadata"]["uid"], secret["data"]), "the Secret after the move")
+        kube.call("PUT", f"{SECRETS}/password", {**moved, "stringData": {"password": "new"}})
+        wait_until(kube.proc, lambda: kube.send("GET", SECRETS, resourceVersion=version_of(moved), resourceVersionMatch="Exact")[0] == 410,
+                   "the compaction of the old version")
