@@ -265,7 +265,7 @@ def conversation(api, left_out):
 
 def as_in_3_5(got, wanted):
     """raftfs's answer `got`, with the changes that etcd 3.5 has made to errors. `wanted` is etcd's answer."""
-    if not (isinstance(got, list) and isinstance(got[-1], dict) and "code" in got[-1]):
+    if not (isinstance(got, list) and got and isinstance(got[-1], dict) and "code" in got[-1]):
         return got
     status, error = got
     message = wanted[1].get("message", "")
