@@ -24,10 +24,10 @@ CHANGED_AFTER_3_4 = [
     ("kv/nothing", {}), ("kv/range", "", "GET"), ("/health", "", "GET"), # it answers with other JSON
     {"progress_request": {}}, # its answer overtakes earlier ones
 ]
-METHODS = {"kv/range": "KV/Range", "kv/put": "KV/Put", "kv/deleterange": "KV/DeleteRange", "kv/txn": "KV/Txn", "kv/compaction": "KV/Compact",
-           "lease/grant": "Lease/LeaseGrant", "lease/revoke": "Lease/LeaseRevoke", "lease/keepalive": "Lease/LeaseKeepAlive",
-           "lease/timetolive": "Lease/LeaseTimeToLive", "lease/leases": "Lease/LeaseLeases", "auth/authenticate": "Auth/Authenticate",
-           "maintenance/status": "Maintenance/Status", "cluster/member/list": "Cluster/MemberList"}
+METHODS = {"kv/range": "KV/Range", "kv/put": "KV/Put", "kv/deleterange": "KV/DeleteRange", "kv/txn": "KV/Txn",
+           "kv/compaction": "KV/Compact", "lease/grant": "Lease/LeaseGrant", "lease/revoke": "Lease/LeaseRevoke",
+           "lease/keepalive": "Lease/LeaseKeepAlive", "lease/timetolive": "Lease/LeaseTimeToLive", "lease/leases": "Lease/LeaseLeases",
+           "auth/authenticate": "Auth/Authenticate", "maintenance/status": "Maintenance/Status", "cluster/member/list": "Cluster/MemberList"}
 
 
 class GrpcWatch:
@@ -51,6 +51,7 @@ class GrpcApi:
         """Returns (code, answer), or (None, None) if only JSON can express the request."""
         try:
             method = METHODS[re.sub(r"^/v3\w*/|\?.*", "", path).replace("kv/lease", "lease")]
+            # Like all encoders of protobuf, omit empty bytes. etcd takes an empty range_end for "no end".
             fields = {re.sub("(?<=[a-z])[A-Z]", lambda m: "_" + m[0].lower(), name): value
                       for name, value in request.items() if name != "unknown" and value not in (None, b"")}
             encode(messages_of(method)[0], fields)
