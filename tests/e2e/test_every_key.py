@@ -25,8 +25,8 @@ def is_in_range(key, first, end):
 
 
 def has_both_spellings(first, end):
-    """Whether a range has keys with a slash in front, and keys without one."""
-    return bool(end) and first < b"0" and (end == NO_END or end > (b"0" if first.startswith(b"/") else b"/"))
+    """Whether a range has keys with a slash in front, and keys without one. A range without an end may be a later page of such a range."""
+    return end == NO_END or (first < b"0" and end > (b"0" if first.startswith(b"/") else b"/"))
 
 
 class Dictionary:

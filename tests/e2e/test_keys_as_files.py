@@ -1,6 +1,7 @@
 """The keys of etcd's API as people see them: their modes, .raft/keys in mounts, and the commands of raftctl."""
 
 import os
+import shutil
 import stat
 from contextlib import contextmanager
 
@@ -236,6 +237,24 @@ def test_the_history_has_every_key(env):
         equal(ctl("get .raft/keys/%2F --at full"), "root", "another key")
         cluster.stop(1)
         ctl(f"check {cluster.data(1)}")
+
+
+@limit(60)
+def test_a_new_table_with_many_keys_is_in_the_log_and_in_a_restored_backup(env):
+    with served(env) as (cluster, etcd):
+        ctl, keys = with_history(cluster), {b"/many/%0200d/" % i: b"v" for i in range(768)}
+        ctl("snapshot create empty")
+        for first in range(0, len(keys), 128):
+            etcd.call("KV/Txn", success=[{"request_put": {"key": key, "value": b"v"}} for key in list(keys)[first:first + 128]])
+        equal(len(ctl.json("diff many --from empty --name-status")), len(keys), "changes, which need several pages")
+        ctl(f"backup {env.dir}/backup")
+        cluster.stop(1)
+        shutil.rmtree(cluster.data(1))
+        ctl(f"restore {env.dir}/backup --id 1")
+        cluster.start(1)
+        cluster.wait_ready()
+        with Grpc(cluster.api_hosts()[0]) as again:
+            equal(everything(again), keys, "the restored keys")
 
 
 @limit(60)
