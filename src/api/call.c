@@ -197,6 +197,7 @@ static void free_call(void *call)
 	call_set_state(c, CALL_ENDED);
 	call_move_to_queue(c, NULL);
 	free_answer(c);
+	free(c->held_op);
 	if (all->n_spare == SPARE_CALLS_MAX) {
 		free(c);
 		return;

@@ -49,6 +49,8 @@ struct call {
 	uint64_t deadline_ms;
 	raft_index min_index;
 	struct client_req *at_leader;
+	struct fs_op *held_op; /* waits until the cluster's protocol version is known */
+	call_fn after_held_op;
 	struct buf result_bytes;
 	struct budget_share memory;
 	struct call **queue, *prev, *next; /* `queue` NULL: the call is in no queue */
@@ -65,7 +67,8 @@ struct call {
  * the result is useful. Does nothing if c->error is set. */
 void call_read(struct call *c, call_fn next);
 /* Let the leader execute `op` exactly once. `op` is copied. Does nothing if c->error is set, and
- * sets it if the client's role does not allow `op`. */
+ * sets it if the client's role does not allow `op`. If the cluster's protocol version lacks `op`,
+ * the result is -EOPNOTSUPP. */
 void call_leader(struct call *c, const struct fs_op *op, call_fn next);
 /* Let the leader create a revision that changes no key. Every role may do this. */
 void call_new_revision(struct call *c, call_fn next);

@@ -6,9 +6,11 @@
 #include "call_priv.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 #include "../client/uv/client_uv.h"
+#include "../model/op_codec.h"
 #include "../model/op_table.h"
 
 #define SMALL_READ_BYTES  (256u << 10)
@@ -130,13 +132,35 @@ static void send_to_leader(struct call *c, const struct fs_op *op, call_fn next)
 	client_act_for(c->at_leader, c->rights.caller, c->rights.author);
 }
 
+static void send_held_op(struct call *c)
+{
+	struct fs_op *op = c->held_op;
+
+	c->held_op = NULL;
+	if (c->result.err == 0 && !fs_op_fits(op, client_protocol_version(c->api->calls->leader)))
+		c->result = (struct fs_result){.err = -EOPNOTSUPP, .index = c->result.index};
+	if (c->result.err == 0)
+		send_to_leader(c, op, c->after_held_op);
+	else
+		c->after_held_op(c);
+	free(op);
+}
+
 /* The leader sees only the role of this node, so the client's role is checked here. */
 void call_leader(struct call *c, const struct fs_op *op, call_fn next)
 {
 	if (c->rights.is_reader && fs_op_right(op->kind) > FS_RIGHT_READ)
 		api_error_deny(&c->error,
 		               "the certificate has the role 'reader', which allows no changes");
-	send_to_leader(c, op, next);
+	if (fs_op_fits(op, store_version(api_store(c->api)))) {
+		send_to_leader(c, op, next);
+		return;
+	}
+	/* An older leader cannot even decode `op`. But this node may only lag behind, so it learns the
+	 * version from the reply to an empty change. */
+	c->held_op = fs_op_dup(op);
+	c->after_held_op = next;
+	call_new_revision(c, send_held_op);
 }
 
 void call_take_kept_result(struct call *c)

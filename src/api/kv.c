@@ -97,9 +97,7 @@ static void execute_request(struct call *c, enum etcd_step_kind kind)
 	const enum etcd_dialect dialect = call_may_read_any_key(c) ? call_dialect(c) : ETCD_PATHS;
 	const enum kv_access access = kv_request_parse(&c->body, kind, dialect, &c->steps);
 
-	if (access == KV_CHANGE && dialect != call_dialect(c)) {
-		api_error_translate(&c->error, -EOPNOTSUPP);
-	} else if (access == KV_CHANGE) {
+	if (access == KV_CHANGE) {
 		send_change(c, false, answer_or_repeat_change);
 	} else {
 		c->serializable = access == KV_SERIALIZABLE;

@@ -345,6 +345,22 @@ def test_nodes_of_908e144_are_upgraded_one_by_one_while_an_old_mount_writes(env)
         cluster.wait_agreed()
 
 
+@limit(120)
+def test_grpc_reads_beside_nodes_of_908e144_and_says_why_it_cannot_put(env):
+    with release(ROLLING):
+        cluster = ApiCluster(env.dir / "cluster", 3, "")
+    with cluster:
+        replace_node(cluster, 1)
+        cluster.api(1).put(b"/a", b"json")
+        with Grpc(cluster.api_hosts()[0]) as etcd:
+            for leader in 2, 1:
+                lead(cluster, leader)
+                for code, text in etcd.error("KV/Put", key=b"/a"), etcd.error("KV/Compact", revision=1):
+                    check(code == "FAILED_PRECONDITION" and "upgrade" in text, f"the error of a change: {code} {text}")
+                equal(etcd.get(key=b"/a"), [(b"/a", b"json")], "the key")
+                equal(etcd.call("Lease/LeaseGrant", TTL=60)["TTL"], 60, "the TTL of a lease")
+
+
 @limit(300)
 def test_nodes_of_both_releases_send_each_other_snapshots(env):
     cluster, mount = old_cluster(env, f"memory_bytes = {8 * MIB}\n", SHORT_LOG)
