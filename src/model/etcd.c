@@ -11,11 +11,6 @@ static bool begins_with_slash(struct fs_str text)
 	return text.len > 0 && text.p[0] == '/';
 }
 
-bool etcd_range_has_slash(const struct etcd_range *r)
-{
-	return begins_with_slash(r->key);
-}
-
 struct fs_str etcd_path_of(struct fs_str key)
 {
 	return begins_with_slash(key) ? (struct fs_str){key.p + 1, key.len - 1} : key;
@@ -72,11 +67,6 @@ static bool is_before_end(const struct etcd_range *r, struct fs_str path,
 static bool includes_as(const struct etcd_range *r, struct fs_str path, enum etcd_spelling spelling)
 {
 	return compare_with_key(path, spelling, r->key) >= 0 && is_before_end(r, path, spelling);
-}
-
-bool etcd_range_includes(const struct etcd_range *r, struct fs_str path)
-{
-	return includes_as(r, path, etcd_spelling_of(r->key));
 }
 
 /* Whether all keys of the range begin with a slash, or none does. A range without an end does not

@@ -46,6 +46,12 @@ static inline bool etcd_is_exact(enum etcd_spelling spelling)
 	return spelling == ETCD_BARE || spelling == ETCD_SLASH;
 }
 
+/* Whether a file is the key with its path and the spelling `exact`. */
+static inline bool etcd_answers_to(enum etcd_spelling file, enum etcd_spelling exact)
+{
+	return file == exact || file == ETCD_EITHER || file == ETCD_EITHER_SLASH;
+}
+
 /* How a request treats keys. The numbers are part of the protocol and of the log. All but the first
  * need FS_F_ANY_KEY in the operation. */
 enum etcd_dialect {
@@ -80,11 +86,6 @@ enum etcd_spelling etcd_spelling_of(struct fs_str key); /* ETCD_BARE or ETCD_SLA
 /* The longest valid path of a directory with which `path` begins ("" for /). The rights and the
  * quota of a key are those of this directory. */
 struct fs_str etcd_directory_of(struct fs_str path);
-
-/* Whether `key` begins with a slash, and whether the range includes a path that is spelled like
- * `key`. */
-bool etcd_range_has_slash(const struct etcd_range *r);
-bool etcd_range_includes(const struct etcd_range *r, struct fs_str path);
 
 /* The numbers of these enums are part of the protocol and of the log. */
 enum etcd_step_kind { ETCD_RANGE = 1, ETCD_PUT, ETCD_DELETE, ETCD_TXN, ETCD_COMPARE };

@@ -21,14 +21,15 @@
  *              content, file: a file's bytes; xattr, acl: extended attributes;
  *              owner: the owning session and the time to live
  *   names/     dentry: find a name; prefetch; dir_paths: cached paths; dir: change a directory;
- *              names: from an inode to its names; report: events
+ *              names: from an inode to its names; report: events; table_lookup: read the table of keys
  *   lifetime/  what happens to an inode without a name: free, linger, departing, orphan, tree;
  *              load: an inode as operations see it; old_chunks: delete them in steps
  *   past/      images: old values of records; points; keep: make both; drop; past_tree: read a point;
  *              changes: compare two; usage: what has the bytes; traces: find what to destroy
  *   keys/      files as keys: path, search, history, revisions, rewind, compaction;
  *              key_tree, listings: sorted keys for pages; naming: add or remove a name;
- *              removal: remove many keys; vanishing: remove the files of a session
+ *              removal: remove many keys; vanishing: remove the files of a session;
+ *              table: add to the table of keys; spelling: which keys the files of mounts are
  *   ops/       op_*, etcd_*, roster: the operations, with their steps in writing, trial, subtree and
  *              rezone; execute: calls them; permit, make_way, footprint: what precedes them
  *   machine/   apply, version, membership, epoch: log entries; flush; verify; store: open and close

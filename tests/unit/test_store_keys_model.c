@@ -9,6 +9,7 @@
 
 #define KEY_BYTES_MAX 16384u
 #define NAMES_MAX     512u
+#define SEEDS         6 /* unless the variable KEYS_SEEDS asks for more */
 #define LEASE         7u
 
 /* A name of a file. Its key is `path`, or `path` with a slash in front, or both. */
@@ -599,7 +600,7 @@ START_TEST(test_any_keys_behave_like_a_sorted_dictionary)
 			kit_verify(&k);
 	}
 	ck_assert_uint_gt(n_in_table, 100);
-	ck_assert_uint_gt(n_refused, 0);
+	ck_assert(n_refused > 0 || _i >= SEEDS); /* a few further seeds have no such rename */
 	while (model.n > 0)
 		remove_name(&model, model.at);
 	while (watched.n > 0)
@@ -618,7 +619,7 @@ int main(void)
 
 	tcase_set_timeout(t, 60);
 	tcase_add_loop_test(t, test_any_keys_behave_like_a_sorted_dictionary, 0,
-	                    seeds != NULL ? (int)strtol(seeds, NULL, 10) : 6);
+	                    seeds != NULL ? (int)strtol(seeds, NULL, 10) : SEEDS);
 	suite_add_tcase(s, t);
 	return kit_run(s);
 }

@@ -60,12 +60,11 @@ int store_path_walk(struct store *s, struct fs_str path, struct store_path *out)
 int store_key_find(struct store *s, struct fs_str key, char name[FS_NAME_BYTES_MAX],
                    struct store_path *out)
 {
-	const struct etcd_range range = {.key = key};
 	const struct fs_str path = etcd_path_of(key);
 
 	if (etcd_spelling_of(path) == ETCD_BARE && store_tree_walk(s, path, out) == 0 &&
 	    out->slot.found && S_ISREG(out->slot.type) &&
-	    etcd_range_shows(&range, path, out->slot.spelling) != ETCD_NO_KEY)
+	    etcd_answers_to(out->slot.spelling, etcd_spelling_of(key)))
 		return 1;
 	if (store_table_lookup(s, path, etcd_spelling_of(key), name, out) != 0)
 		return STORE_FAILED;

@@ -70,9 +70,7 @@ static int check_table_key(struct store *s, const struct record_dentry *d, void 
 	while (fs_path_next(&rest, &name))
 		if (!S_ISDIR(slot.type) || store_dir_lookup(s, slot.ino, name, &slot) != 0)
 			return store_status(s);
-	return S_ISREG(slot.type) && (slot.spelling == d->spelling || slot.spelling < ETCD_BARE)
-	               ? -EEXIST
-	               : 0;
+	return S_ISREG(slot.type) && etcd_answers_to(slot.spelling, d->spelling) ? -EEXIST : 0;
 }
 
 int store_spelling_check_tree(struct store *s, const struct store_inode *moved,

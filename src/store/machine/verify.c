@@ -336,7 +336,7 @@ static const char *check_table_name(struct verify *v, uint64_t dir, const struct
 	if (fs_str_cmp(d->name, key_table_name(d->key, d->spelling, text)) != 0)
 		return "the name in the table of keys does not match its key";
 	if (etcd_spelling_of(d->key) == ETCD_BARE && store_tree_walk(v->s, d->key, &p) == 0 &&
-	    S_ISREG(p.slot.type) && (p.slot.spelling == d->spelling || p.slot.spelling < ETCD_BARE))
+	    S_ISREG(p.slot.type) && etcd_answers_to(p.slot.spelling, d->spelling))
 		return "a key of the table is also an ordinary file";
 	return NULL;
 }

@@ -164,6 +164,17 @@ static int answer_put(struct store *s, struct store_request *rq, const struct et
 	                                   true);
 }
 
+static int check_sizes(const struct etcd_step *step)
+{
+	const uint64_t key = step->range.key.len, value = step->value.len;
+
+	if (step->range.dialect != ETCD_PATHS)
+		return key > 0 && key + value <= ETCD_REQUEST_BYTES_MAX ? 0 : -EINVAL;
+	if (value > FS_WRITE_BYTES_MAX)
+		return -EINVAL;
+	return key <= FS_PATH_BYTES_MAX ? 0 : -ENAMETOOLONG;
+}
+
 int store_etcd_put(struct store *s, struct store_request *rq, const struct etcd_step *step)
 {
 	const struct fs_str key = step->range.key;
@@ -190,13 +201,7 @@ int store_etcd_put(struct store *s, struct store_request *rq, const struct etcd_
 		return -ENOENT;
 	if (step->lease != 0 && put.how.owner == 0)
 		return -ESRCH;
-	if ((rc = answer_put(s, rq, step)) != 0)
+	if ((rc = answer_put(s, rq, step)) != 0 || (rc = check_sizes(step)) != 0)
 		return rc;
-	if (put.dialect == ETCD_PATHS
-	            ? step->value.len > FS_WRITE_BYTES_MAX
-	            : key.len == 0 || (uint64_t)key.len + step->value.len > ETCD_REQUEST_BYTES_MAX)
-		return -EINVAL;
-	if (put.dialect == ETCD_PATHS && key.len > FS_PATH_BYTES_MAX)
-		return -ENAMETOOLONG;
 	return exists ? put_at(s, &put, &p) : put_new_key(s, &put);
 }

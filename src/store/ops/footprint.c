@@ -269,6 +269,7 @@ static void touch_etcd_put(struct store *s, struct footprint *f, const struct et
 	char text[KEY_TABLE_PATH_BYTES_MAX];
 	struct store_path p;
 	const bool exists = store_key_find(s, key, text, &p) == 1;
+	bool is_blocked;
 
 	add_owner(f, step->lease, FOOTPRINT_TOUCHES);
 	if (exists && is_alone) {
@@ -284,9 +285,8 @@ static void touch_etcd_put(struct store *s, struct footprint *f, const struct et
 		touch_table(s, f,
 		            (struct fs_str){path.p, (uint32_t)(p.name.p + p.name.len - path.p)},
 		            p.slot.spelling);
-	if (step->range.dialect != ETCD_PATHS
-	            ? p.slot.found || !is_alone || !key_table_allows_file(path)
-	            : exists)
+	is_blocked = p.slot.found || !is_alone || !key_table_allows_file(path);
+	if (exists || (is_blocked && step->range.dialect != ETCD_PATHS))
 		touch_table(s, f, path, etcd_spelling_of(key));
 	if (S_ISDIR(p.slot.type)) /* the put may replace the directory */
 		touch_delete(s, f, key, true);
