@@ -452,7 +452,8 @@ struct fs_op any_op(struct any_known *st, enum fs_op_kind kind, struct any_input
 		static const enum etcd_dialect dialects[] = {ETCD_PATHS, ETCD_LOOSE, ETCD_EXACT,
 		                                             ETCD_PATHS, ETCD_EXACT};
 		struct any_input same = *in;
-		const enum etcd_dialect dialect = dialects[any_u16(&same) % 5];
+		const enum etcd_dialect dialect =
+		        dialects[st->has_only_paths ? 0 : any_u16(&same) % 5];
 
 		op.flags = dialect != ETCD_PATHS ? FS_F_ANY_KEY : 0;
 		buf_clear(&st->data);

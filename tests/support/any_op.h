@@ -43,7 +43,8 @@ struct any_known {
 	uint64_t dirs[8], files[16]; /* dirs[0] is the root */
 	uint64_t tokens[4], versions[4];
 	unsigned next_dir, next_file, next_token, next_version;
-	struct buf data; /* the data of the last operation */
+	bool has_only_paths; /* etcd's requests must fit protocol version 1 */
+	struct buf data;     /* the data of the last operation */
 };
 
 /* Make an operation of the given kind from the input. The names and data in it are valid until the

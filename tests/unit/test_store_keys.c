@@ -360,7 +360,7 @@ static void check_random_range(struct rng *rng)
 
 START_TEST(test_a_client_that_watches_knows_what_ranges_return)
 {
-	struct any_known known = {.dirs = {FS_ROOT_INO}};
+	struct any_known known = {.dirs = {FS_ROOT_INO}, .has_only_paths = true};
 	struct rng rng = {(uint64_t)_i};
 	struct history_event e;
 	unsigned events = 0;
