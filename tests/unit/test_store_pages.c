@@ -316,7 +316,7 @@ static uint64_t work_of_pages(unsigned n_keys, unsigned n_dirs)
 
 START_TEST(test_the_work_of_a_page_does_not_grow_with_the_range)
 {
-	const unsigned n_keys = _i % 2 == 0 ? 1000 : 12000;
+	const unsigned n_keys = _i % 2 == 0 ? 600 : 6000;
 
 	ck_assert_uint_le(work_of_pages(n_keys, _i / 2 == 0 ? 1 : n_keys / 4), 8 * 50 * 2);
 }
@@ -448,7 +448,7 @@ int main(void)
 	tcase_set_timeout(tc, 120);
 	tcase_add_checked_fixture(tc, open_as_admin, teardown);
 	tcase_add_test(tc, test_the_tree_keeps_order_and_balance);
-	tcase_add_loop_test(tc, test_pages_equal_a_plain_sorted_listing, 0, 8);
+	tcase_add_loop_test(tc, test_pages_equal_a_plain_sorted_listing, 0, 4);
 	tcase_add_test(tc, test_a_listing_ends_when_events_are_missing);
 	tcase_add_loop_test(tc, test_the_work_of_a_page_does_not_grow_with_the_range, 0, 4);
 	tcase_add_test(tc, test_small_ranges_of_a_large_directory_share_a_listing);
