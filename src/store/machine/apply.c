@@ -69,6 +69,8 @@ int store_begin(struct store *s, struct raft_pos pos, struct rfs_err *err)
 	*s->reports = (struct store_reports){0};
 	store_paths_trim(s);
 	store_listings_trim(s);
+	if (s->out.len > ETCD_RESULT_BYTES_MAX) /* do not keep the memory of a large result */
+		buf_free(&s->out);
 	return 0;
 }
 

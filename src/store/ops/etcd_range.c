@@ -14,9 +14,11 @@
 #include "../names/dir_paths.h"
 #include "../names/names.h"
 
-/* A result that may defer values contains them until it has this size. Tiny ones are never deferred. */
-#define UNDEFERRED_BYTES (1u << 20)
-#define TINY_VALUE_BYTES 16u
+/* A result that may defer values contains them until it has this size. The limit is higher for a value
+ * in the inode's record, because deferring it reads this record twice. Tiny ones are never deferred. */
+#define UNDEFERRED_BYTES        (1u << 20)
+#define UNDEFERRED_INLINE_BYTES (16u << 20)
+#define TINY_VALUE_BYTES        16u
 
 /* Read a key that was found, with at most `bytes_max` bytes of its value. The value is borrowed
  * until the next call. *size is its whole length. -E2BIG: the budget is spent. */
@@ -69,7 +71,9 @@ static int load_or_defer_key(struct store *s, struct store_request *rq, const st
 
 	if (rc != 0 || size == 0)
 		return rc;
-	if (size <= TINY_VALUE_BYTES || s->out.len + size <= UNDEFERRED_BYTES)
+	if (size <= TINY_VALUE_BYTES ||
+	    s->out.len + size <=
+	            (size <= STORE_INLINE_BYTES ? UNDEFERRED_INLINE_BYTES : UNDEFERRED_BYTES))
 		return store_found_load(s, &rq->search, f, size, key, &size);
 	key->deferred_ino = f->ino;
 	key->deferred_bytes = (uint32_t)size;
