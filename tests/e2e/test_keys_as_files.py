@@ -235,6 +235,8 @@ def test_the_history_has_every_key(env):
         equal(etcd.get(**prefix(b"/app")), [], "destroyed keys")
         ctl("get .raft/keys/%2Fapp%2F --at full", "destroyed", code=1)
         equal(ctl("get .raft/keys/%2F --at full"), "root", "another key")
+        ctl("destroy --recursive --yes .raft/keys")
+        equal(table(m), {}, "the destroyed table")
         cluster.stop(1)
         ctl(f"check {cluster.data(1)}")
 

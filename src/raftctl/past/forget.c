@@ -199,7 +199,8 @@ static void note_table_entry(struct step *step, const struct past_trace *t)
 	const struct fs_str key = fs_str_of(f->key), path = etcd_path_of(t->path);
 	char file[KEY_TABLE_PATH_BYTES_MAX];
 
-	if (f->is_recursive ? !key_path_is_within(path, key) : fs_str_cmp(path, key) != 0)
+	if (f->is_recursive ? !key_path_is_within(path, key) && !key_table_is_name(FS_ROOT_INO, key)
+	                    : fs_str_cmp(path, key) != 0)
 		return;
 	add_number(&step->found, t->number);
 	if (step->op.forget.records == PAST_ENTRIES)
