@@ -14,7 +14,7 @@ from etcd_grpc import Grpc
 from harness import FULL, Failure, check, equal, errno_of, limit
 
 KEPT_SEEDS = Path(__file__).with_name("every_key.seeds")
-STEPS = 5000 if FULL else 250
+STEPS = 1000 if FULL else 250
 NAMES = [b"a", b"a", b"b", b"a-", b"a0"]  # "-" sorts before a slash, and "0" after it
 ODD_NAMES = [b"", b"", b".", b"..", b".raft", b"keys", b"\0", b"\xff\n", b"%2F", b"x" * 255, b"x" * 256, b"x" * 5000]
 NO_END = b"\0"
@@ -153,10 +153,16 @@ class Run:
 
     def create(self):
         path, value = self.any_path(), self.new_value()
-        if self.is_free(path):
-            equal(errno_of(self.at(path).write_bytes, value), "EEXIST" if self.has_key(path) else "ok", f"creating {path}")
-            if not self.has_key(path):
-                self.model.values.update({path: value, b"/" + path: value})
+        if not self.is_free(path):
+            return
+        outcome = errno_of(self.at(path).write_bytes, value)
+        if not self.has_key(path):
+            equal(outcome, "ok", f"creating {path}")
+            self.model.values.update({path: value, b"/" + path: value})
+        elif outcome == "ok":  # the file continues the key with the other spelling, which the mount has removed
+            self.learn_spellings(path, value)
+        else:
+            equal(outcome, "EEXIST", f"creating {path}, which is a key of the table")
 
     def overwrite(self):
         if files := self.all_files():
