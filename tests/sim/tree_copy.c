@@ -8,6 +8,7 @@
 #include "../../src/base/check.h"
 #include "../../src/base/hash.h"
 #include "../../src/base/mem.h"
+#include "../../src/model/key_table.h"
 
 #define PAGE_BYTES 600u /* so that most listings have several pages */
 
@@ -145,6 +146,18 @@ static void copy_names(const struct source *from, struct tree_copy *t, size_t di
 	} while (res.err == 0 && res.value == 0);
 }
 
+/* The listing of the root leaves out the table of keys. */
+static void add_key_table(const struct source *from, struct tree_copy *t)
+{
+	const struct fs_str name = FS_STR(KEY_TABLE_NAME);
+	const struct fs_result table =
+	        read_source(from, (struct fs_op){FS_OP_LOOKUP, .entry = {FS_ROOT_INO, name}});
+
+	if (table.err == 0)
+		add_file(t, (struct copied_file){join_path(from->copier, "", name), FS_ROOT_INO,
+		                                 .attr = table.attr});
+}
+
 struct tree_copy tree_copy(struct tree_copier *c, struct store *store, uint64_t at,
                            const struct tree_copy *earlier)
 {
@@ -156,6 +169,8 @@ struct tree_copy tree_copy(struct tree_copier *c, struct store *store, uint64_t 
 	if (root.err != 0)
 		sim_fail(c->sim, "the root of point %llu gives the error %d", ull(at), root.err);
 	add_file(&t, (struct copied_file){join_path(c, "", FS_STR("")), .attr = root.attr});
+	if (c->sim->seed >= SIM_ANY_KEY_SEED)
+		add_key_table(&from, &t);
 	for (size_t i = 0; i < t.n; i++) {
 		struct copied_file *f = &t.files[i];
 		const struct copied_file *old =
@@ -195,7 +210,7 @@ const char *copied_name(const struct copied_file *f)
 {
 	const char *slash = strrchr(f->path, '/');
 
-	return slash != NULL ? slash + 1 : f->path;
+	return slash != NULL && f->dir != FS_ROOT_INO ? slash + 1 : f->path;
 }
 
 const struct copied_file *tree_find_name(const struct tree_copy *t, const struct copied_file *f)

@@ -4,6 +4,7 @@
 #include <string.h>
 #include "../../src/base/mem.h"
 #include "../../src/model/etcd.h"
+#include "../../src/model/key_table.h"
 #include "../../src/store/past/images.h"
 #include "watch_past.h"
 
@@ -245,6 +246,8 @@ static bool must_be_listed(const struct difference *d, int side, const struct co
 	                         *other_dir = tree_find_inode(d->trees[!side], f->dir),
 	                         *other = tree_find_name(d->trees[!side], f);
 
+	if (strcmp(f->path, KEY_TABLE_NAME) == 0) /* only its keys are listed */
+		return false;
 	if (other_dir == NULL || other_dir->mode == PAST_OFF || f->mode == PAST_OFF ||
 	    (other != NULL && copied_is_same(f, other)))
 		return false;
