@@ -128,7 +128,6 @@ static void on_closed(void *backup)
 	free(b);
 }
 
-/* Like etcd, a node without a majority sends the data that it has. That may be the last copy. */
 static void begin_backup(struct call *c)
 {
 	static const struct exchange_handler handler = {on_ready, on_closed};
@@ -138,8 +137,6 @@ static void begin_backup(struct call *c)
 
 	(void)snprintf(name, sizeof(name), "%s (etcd's API)",
 	               c->rights.author[0] != '\0' ? c->rights.author : "a local client");
-	if (c->result.err != 0)
-		log_warn("etcd's API: a snapshot may lack the latest changes: no majority answers");
 	*b = (struct api_backup){
 	        .api = a,
 	        .exchange = call_hand_over(c),
@@ -153,11 +150,26 @@ static void begin_backup(struct call *c)
 	request_chunks(b);
 }
 
+/* Like etcd, a node without a leader sends the data that it has, which may be the last copy. A node
+ * that only lags behind gets more time, and then fails. */
+static void check_catch_up(struct call *c)
+{
+	if (c->result.err != 0 && !api_knows_leader(c->api)) {
+		log_warn("etcd's API: a snapshot may lack the latest changes: there is no leader");
+		begin_backup(c);
+	} else if (c->result.err != 0 && c->timeout_ms < CALL_TIMEOUT_MS) {
+		c->timeout_ms = CALL_TIMEOUT_MS;
+		call_read(c, check_catch_up);
+	} else if (call_check_result(c)) {
+		begin_backup(c);
+	}
+}
+
 /* After a read, this node has all changes that any node has acknowledged. */
 void method_snapshot(struct call *c)
 {
 	(void)body_next(&c->body);
 	c->timeout_ms = CATCH_UP_MS;
 	if (call_check_admin(c, "a snapshot of all data"))
-		call_read(c, begin_backup);
+		call_read(c, check_catch_up);
 }
