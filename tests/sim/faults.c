@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 #include "mount.h"
+#include "moves.h"
 #include "node.h"
 #include "programs.h"
 
@@ -97,6 +98,7 @@ static void lose_link(struct sim_node *v, raft_id peer)
 		return;
 	node_begin_turn(v);
 	replica_lost_node(v->replica, peer);
+	moves_close_connection(v, (unsigned)peer - 1);
 	node_end_turn(v);
 }
 

@@ -114,6 +114,12 @@ bool moves_is_connected(const struct sim_node *from, unsigned to)
 	return c == NULL || (c->is_up && s->nodes[to].up && c->life == s->nodes[to].life);
 }
 
+void moves_close_connection(const struct sim_node *from, unsigned to)
+{
+	if (from->sim->moves != NULL)
+		from->sim->moves->connections[from->at][to] = (struct connection){0};
+}
+
 /* Call this within a turn of `v`. */
 static void lose_connection(struct sim_node *v, const struct sim_node *to)
 {

@@ -16,6 +16,7 @@ void moves_work(struct sim *s); /* SIM_MOVES */
 const char *moves_listed_address(const struct sim_node *v, unsigned at);
 void moves_node_started(struct sim_node *v); /* pass the cluster file to the replica */
 bool moves_is_connected(const struct sim_node *from, unsigned to);
+void moves_close_connection(const struct sim_node *from, unsigned to); /* `from` connects again */
 struct sim_node *moves_find_node(struct sim *s, uint16_t port); /* NULL: none listens there */
 /* Why node `v` is not ready for the end of the run, or NULL if it is. */
 const char *moves_find_work(const struct sim_node *v);
