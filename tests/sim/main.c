@@ -162,7 +162,9 @@ static void run_quick(bool stop)
 		(void)plan_set(&plan, set);
 		(void)run(kept_seeds[i], &plan);
 	}
-	(void)run(4983, NULL); /* the simulator sent the history in chunks that were too small */
+	(void)run(4983, NULL);    /* the simulator sent the history in chunks that were too small */
+	(void)run(2000033, NULL); /* a simulated node did not connect again after a lost link */
+	(void)run(2000081, NULL); /* a directory without history showed later extended attributes */
 	for (uint64_t seed = 1; seed <= SIM_HANDOVER_SEEDS; seed++) {
 		struct sim_plan plan;
 

@@ -176,6 +176,8 @@ static int read_xattrs(struct past_tree *t, const struct fs_op *op, const struct
 	if (!lists &&
 	    (rc = store_get_computed_xattr(t->s, &file->n, op->xattr.name, is_readable)) != 1)
 		return rc;
+	if (file->n.is_unkept) /* its changes make no points, so the record can be a later one */
+		return RFS_ENOTKEPT;
 	if ((rc = store_past_xattrs(t, file, &record)) != 0)
 		return rc;
 	for (r = reader_of(record.p, record.len); record_next_xattr(&r, &x);) {
