@@ -117,8 +117,10 @@ def check_changes(app):
         app.refuses(lacks("write", key), "kv/deleterange", key=key, prev_kv=True)
     for bounds in prefix(b"app/"), prefix(b"/app/p"), FROM_APP, {"key": b"app/z", "range_end": b"conf/d"}, prefix(b"/"):
         app.refuses(lacks_range("write", bounds["key"]), "kv/deleterange", **bounds, prev_kv=True)
-    for key in b"app/link/pw", b"app/../secret/pw", b"app":
-        equal(app.send("kv/put", {"key": key, "prev_kv": True})[0], 400, f"status of a put of {key}")
+    for key in b"app/link/pw", b"app/../secret/pw":  # new keys: they must not lead to secret/pw
+        equal(app.call("kv/put", key=key, value=b"own", prev_kv=True).get("prev_kv"), None, f"the earlier value of {key}")
+        equal(list(map(pair, app.call("kv/deleterange", key=key, prev_kv=True)["prev_kvs"])), [(key, b"own")], f"the deleted {key}")
+    app.refuses(lacks("write", b"app"), "kv/put", key=b"app", prev_kv=True)
     app.put(b"/app/new/key", b"1")
     equal(pair(app.call("kv/put", key=b"app/new/key", prev_kv=True)["prev_kv"]), (b"app/new/key", b"1"), "prev_kv")
     equal(app.call("kv/deleterange", key=b"app/b", range_end=b"app/p")["deleted"], "1", "keys deleted beside a closed directory")
