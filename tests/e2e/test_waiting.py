@@ -184,6 +184,15 @@ def state_of(pid):
         return f.read().rsplit(")", 1)[1].split()[0]
 
 
+def close_files_in(top):
+    """A node that starts would inherit these descriptors and close them. If the kernel gives it the lock owner of a killed child,
+    this close(2) waits for the quorum that the node is to restore."""
+    for fd in map(int, os.listdir("/proc/self/fd")):
+        link = f"/proc/self/fd/{fd}"
+        if os.path.islink(link) and Path(os.readlink(link)).is_relative_to(top):
+            os.close(fd)
+
+
 def goes_on(call, what):
     """Check that the call gets an answer. That may be an error such as EEXIST, because the same call was made before."""
     name = errno_of(call)
@@ -206,6 +215,7 @@ def test_each_waiting_call_ends_with_a_signal_or_succeeds_when_the_quorum_return
                 end_of(name, pid, signal.Signals(number).name)
             env.note(f"{len(children)} calls ended {time.monotonic() - sent:.2f} s after {signal.Signals(number).name}")
         children = under_way(waiting)
+        close_files_in(a.path)
         cluster.start()
         cluster.wait_ready()
         for name, pid in children.items():
