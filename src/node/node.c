@@ -239,6 +239,7 @@ static void on_revocation_change(void *node)
 static int listen_and_identify(struct node *n, struct rfs_err *err)
 {
 	struct net_identity *self = &n->identity;
+	const char *announced;
 	int rc;
 
 	memcpy(self->cluster, n->config.name, sizeof(n->config.name));
@@ -261,8 +262,9 @@ static int listen_and_identify(struct node *n, struct rfs_err *err)
 		return rc;
 	n->self.port = net_listener_port(n->listener);
 	config_format_endpoint(n->self.host, n->self.port, n->address, sizeof(n->address));
-	(void)snprintf(self->address, sizeof(self->address), "%s", n->address);
-	replica_set_address(n->replica, n->address, n->is_address_configured);
+	announced = n->proxy[0] != '\0' ? n->proxy : n->address;
+	(void)snprintf(self->address, sizeof(self->address), "%s", announced);
+	replica_set_address(n->replica, announced, n->is_address_configured);
 	peers_add_listed(n);
 	return 0;
 }

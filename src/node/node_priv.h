@@ -110,6 +110,7 @@ struct node {
 	struct net_traffic traffic;
 	struct config_node self; /* this node's addresses */
 	char address[WIRE_TEXT_MAX];
+	char proxy[RAFT_ADDRESS_MAX + 1]; /* the address to announce; "": that of the listener */
 	bool has_listen_option, is_address_configured; /* see replica_set_address() */
 	bool is_address_gone;                          /* at the last check */
 	uint64_t address_check_ms;                     /* when the next check is due */

@@ -79,6 +79,21 @@ static int parse_options(struct node *n, const struct node_opts *opts, struct rf
 	return wrong == NULL ? 0 : rfs_err_set(err, RFS_ECONFIG, "\"%s\" is not HOST:PORT", wrong);
 }
 
+/* With --listen, the cluster file may name a proxy or a NAT in front of this node. The other nodes must
+ * then keep using that address, even if they could also reach the one of --listen. */
+static void find_proxy(struct node *n, const struct config_node *listed)
+{
+	const struct raft_member *m =
+	        raft_conf_member(raft_get_conf(replica_raft(n->replica)), n->id);
+	char address[CONFIG_ENDPOINT_BYTES];
+
+	if (!n->has_listen_option || listed == NULL || listed->port == 0)
+		return;
+	config_format_endpoint(listed->host, listed->port, address, sizeof(address));
+	if (strlen(address) < sizeof(n->proxy) && m != NULL && strcmp(m->address, address) == 0)
+		memcpy(n->proxy, address, strlen(address) + 1);
+}
+
 int own_address_find(struct node *n, const struct node_opts *opts, struct rfs_err *err)
 {
 	const struct config_node *listed = config_node_by_id(&n->config, n->id);
@@ -102,6 +117,7 @@ int own_address_find(struct node *n, const struct node_opts *opts, struct rfs_er
 		return rfs_err_set(err, RFS_ECONFIG, "%s: node %llu: %s", n->config.path,
 		                   ull(n->id), why.msg);
 	n->is_address_configured = opts->listen == NULL && listed != NULL && listed->port != 0;
+	find_proxy(n, listed);
 	rc = listen_probe(self->host);
 	if (rc != 0 && opts->missing_host != NULL)
 		memcpy(opts->missing_host, self->host, sizeof(self->host));

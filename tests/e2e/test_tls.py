@@ -309,6 +309,8 @@ def through_proxies(env, tls):
         equal((m / "password").read_text(), SECRET, "the secret as the mount reads it")
         equal(cluster.ctl("get", "password").stdout.decode(), SECRET, "the secret as raftctl reads it")
         cluster.wait_agreed()
+        listed = cluster.ctl("member", "list").stdout.decode()
+        check(all(f":{p.port} " in listed for p in proxies.values()), f"a member has left its proxy:\n{listed}")
     for p in proxies.values():
         p.listener.close()
     return {id: bytes(p.seen) for id, p in proxies.items()}
