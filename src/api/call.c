@@ -242,7 +242,7 @@ void call_start(struct exchange *x, call_fn method, bool is_stream)
 	call_move_to_queue(c, &c->api->calls->ready);
 }
 
-/* Run the next function, and start what it has asked for. */
+/* Run the next function, and start the operation that it requests. */
 static void run_call(struct calls *all, struct call *c)
 {
 	c->state = CALL_ENDED; /* an operation changes this state */
