@@ -4,7 +4,7 @@
 
 #include "../src/base/buf.h"
 
-/* Returns the descriptor of a file with these bytes, which nobody can change; or -errno. */
+/* Returns the descriptor of a read-only file in memory with these bytes, or -errno. */
 int memory_file_write(const struct buf *bytes);
 
 struct memory_map {

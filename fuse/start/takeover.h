@@ -17,7 +17,7 @@ enum takeover_kind {
 	TAKEOVER_PREPARED = 'p', /* old */
 	TAKEOVER_PAUSE = 'S',    /* new: stop serving, and send the state */
 	TAKEOVER_STATE = 's', /* old: a memory file with the state (saved_mount.h), and /dev/fuse */
-	TAKEOVER_TAKEN = 'T', /* new: whether this can be sent decides who serves the mount */
+	TAKEOVER_TAKEN = 'T', /* new: after sending this, the new process serves the mount */
 	TAKEOVER_REFUSED = 'R', /* old, instead of any message: a text that says why */
 };
 

@@ -48,7 +48,7 @@ void exchange_init(struct exchange *x, struct api *a, const struct exchange_tran
 void exchange_begin(struct exchange *x, struct api_conn *conn, const char *verb, const char *path);
 /* Notify and detach the handler, and free the messages. It is safe to repeat this. */
 void exchange_close(struct exchange *x);
-void exchange_free(struct exchange *x); /* closes `x`, and frees what it points to */
+void exchange_free(struct exchange *x); /* closes `x`, and frees its contents */
 
 /* Discard the input, now and later, and end the answer with an error. */
 void exchange_refuse(struct exchange *x, enum api_code code, const char *text);

@@ -81,7 +81,7 @@ static bool is_link_down(const struct links *ls)
 	return false;
 }
 
-/* Whether a link already shows who is at this address. After a refusal, it may be another node. */
+/* Whether a link already tries this address. A refused link does not count: the node may be new. */
 static bool is_covered(const struct links *ls, const struct config_node *at)
 {
 	const struct link *l = link_find(ls, 0, at->host, at->port);

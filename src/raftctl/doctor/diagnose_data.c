@@ -3,7 +3,7 @@
 #include "../../client/tolerance.h"
 #include "advice.h"
 
-/* The voters on other hosts, by what they answer. */
+/* A summary of the answers of the voters on other hosts. */
 struct other_voters {
 	unsigned all, with_data;
 	bool some_refuse;                 /* so the cluster may work without this host */

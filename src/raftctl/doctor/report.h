@@ -24,7 +24,7 @@ struct report {
 /* Add a finding. After a warning or a problem, call report_step(). */
 void report_add(struct report *r, enum finding_result result, const char *fmt, ...)
         __attribute__((format(printf, 3, 4)));
-/* Add a line for a shell to the latest finding. A comment may follow the command, or stand alone.
+/* Add a line for a shell to the latest finding: a command, a comment, or both.
  * A comment that begins with "on HOST" says that the command is for another host. */
 void report_step(struct report *r, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 /* The following steps are only right if something is true that doctor cannot find out. The text

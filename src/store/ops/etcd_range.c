@@ -178,7 +178,7 @@ static int filter_and_sort(struct store *s, struct store_request *rq, struct etc
 }
 
 /* Whether the names alone decide which keys the step returns. A change reads all keys for a descending
- * order, because what it costs is part of the protocol. */
+ * order, because all nodes must charge the same budget for it. */
 static bool needs_only_paths(const struct store_request *rq, const struct etcd_step *step)
 {
 	return step->target == ETCD_KEY && (!step->descending || rq->op->kind == FS_OP_ETCD_READ) &&
