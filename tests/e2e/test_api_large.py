@@ -64,7 +64,7 @@ def test_long_lists_and_large_answers_have_one_revision_and_need_little_memory(e
         check(code == "RESOURCE_EXHAUSTED" and "too large" in text, f"an answer above 2 GiB: {code} {text}")
 
 
-def check_large_results_survive_the_leader(cluster, etcd):
+def check_large_results_survive_the_leader(cluster):
     """The API repeats the changes that were under way. Their results are too large for stored replies."""
     def overwrite(key):
         value = os.urandom(100_000)
@@ -76,7 +76,8 @@ def check_large_results_survive_the_leader(cluster, etcd):
             (after_kill if is_killed else before_kill).append(key)
 
     before_kill, after_kill, is_killed, leader = [], [], False, cluster.wait_leader()
-    with ThreadPoolExecutor(16) as pool:
+    survivor = next(id for id in cluster.ids if id != leader)
+    with grpc_of(cluster, survivor) as etcd, ThreadPoolExecutor(16) as pool:
         writers = [pool.submit(overwrite, b"/w/%d" % i) for i in range(16)]
         try:
             wait_for(lambda: len(before_kill) > 32, 20, "puts before the leader is killed")
@@ -100,4 +101,4 @@ def test_a_follower_takes_the_largest_values_and_returns_large_results_of_change
         for kvs in ranged["response_range"]["kvs"], deleted["response_delete_range"]["prev_kvs"]:
             equal(digests((kv["key"], kv["value"]) for kv in kvs), digests(values.items()), "the keys in the answer")
         equal(etcd.get(**prefix(b"/v/")), [], "the keys after the deletion")
-        check_large_results_survive_the_leader(cluster, etcd)
+        check_large_results_survive_the_leader(cluster)
