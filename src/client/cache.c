@@ -258,7 +258,7 @@ void cache_add_result(struct cache *c, const struct fs_op *op, const struct fs_r
 	} else if (op->kind == FS_OP_UNLOCK) {
 		cache_drop(c, object_of_lock(op->ino));
 		add_answer(c, use_or_add_entry(c, object_of_lock(op->ino)), q, res, res->index);
-	} else if (op->kind == FS_OP_READ ? res->err == 0 && res->attr.size <= OBJECT_BYTES_MAX
+	} else if (op->kind == FS_OP_READ ? res->err == 0 && res->attr.size <= 65536
 	                                  : op->kind != FS_OP_GETATTR) {
 		add_answer(c, use_entry(c, object_of_inode(op->ino)), q, res, res->value);
 	}

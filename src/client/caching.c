@@ -48,6 +48,14 @@ void caching_prepare(struct caching *ca, const struct client_req *r, const struc
 		lease_prepare(ca->lease, q, client_exact_us(ca->core) / 1000);
 }
 
+void caching_take_reply(struct caching *ca, const struct client_req *r,
+                        const struct wire_reply *reply)
+{
+	if (ca->lease != NULL)
+		lease_take_reply(ca->lease, r != NULL ? r->op : NULL, reply,
+		                 client_exact_us(ca->core) / 1000);
+}
+
 void caching_take_revoke(struct caching *ca, const struct wire_revoke *m)
 {
 	if (ca->lease == NULL)

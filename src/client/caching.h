@@ -17,6 +17,9 @@ struct caching {
 bool caching_answer(struct caching *ca, const struct fs_op *op, struct fs_result *res);
 void caching_prepare(struct caching *ca, const struct client_req *r, const struct link *l,
                      struct wire_request *q);
+/* `r`: the reply's request; NULL: it has already ended. */
+void caching_take_reply(struct caching *ca, const struct client_req *r,
+                        const struct wire_reply *reply);
 void caching_take_revoke(struct caching *ca, const struct wire_revoke *m);
 /* Handle the result `err` of the request that enters a local lock of file `ino` into the log. */
 void caching_claim_ended(struct caching *ca, uint64_t ino, int err);

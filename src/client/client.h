@@ -62,6 +62,8 @@ struct client_opts {
 	/* Size of the cache for client_answer_cached(); 0: none. With a cache, the client opens its
 	 * session at once, and keeps a lease (docs/internals/leases.md). */
 	uint64_t cache_bytes;
+	bool prefetches; /* fill the cache ahead of programs that walk a directory (prefetch.h) */
+	bool is_reader;  /* the certificate has the role reader; the shell sets this */
 	/* Connect only to `nodes`: not to other members, and not through a node to the leader. */
 	bool only_given_nodes;
 	/* True: if every node that answers refuses this client for a permanent reason (another

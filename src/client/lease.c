@@ -25,7 +25,7 @@ struct client_lease {
 	struct lease_leader leader;
 	uint64_t epoch; /* grows whenever the mount gives up its lease */
 	uint64_t seen;  /* serial number of the leader's last message in this epoch */
-	uint64_t until_ms, renew_at_ms;
+	uint64_t until_ms, renew_at_ms, paused_until_ms;
 	bool must_report, holds_reports;
 	void (*on_drop)(void *ctx, uint64_t object, bool is_revoked);
 	void *on_drop_ctx;
@@ -62,6 +62,7 @@ struct lease_counts lease_get_counts(const struct client_lease *l, uint64_t now_
 	struct lease_counts counts = l->counts;
 
 	counts.left_ms = now_ms < l->until_ms ? l->until_ms - now_ms : 0;
+	counts.paused_ms = now_ms < l->paused_until_ms ? l->paused_until_ms - now_ms : 0;
 	counts.objects = cache_objects(l->cache);
 	counts.bytes = cache_bytes(l->cache);
 	return counts;
@@ -209,7 +210,7 @@ void lease_follow(struct client_lease *l, const struct lease_leader *leader)
 		free_lock(l, l->locks); /* locks end with their session */
 	l->leader = *leader;
 	l->epoch++;
-	l->seen = l->until_ms = l->renew_at_ms = 0;
+	l->seen = l->until_ms = l->renew_at_ms = l->paused_until_ms = 0;
 	l->must_report = true;
 	drop_object(l, OBJECT_ALL);
 }
@@ -241,12 +242,16 @@ void lease_take_revoke(struct client_lease *l, const struct wire_revoke *m)
 }
 
 void lease_take_reply(struct client_lease *l, const struct fs_op *op,
-                      const struct wire_reply *reply)
+                      const struct wire_reply *reply, uint64_t now_ms)
 {
 	const struct wire_grant *grant = &reply->grant;
 	struct reader r = reader_of(grant->inodes, grant->inodes_len);
 	struct object_inode n;
 
+	if (grant->pause_ms != 0) {
+		l->paused_until_ms = now_ms + grant->pause_ms;
+		l->renew_at_ms = l->paused_until_ms;
+	}
 	if (!accept_message(l, grant->epoch, grant->serial))
 		return;
 	if (grant->lease_ms != 0) {

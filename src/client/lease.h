@@ -51,6 +51,8 @@ bool lease_next_report(struct client_lease *l, struct wire_lease *report);
 void lease_repeat_report(struct client_lease *l);
 /* When to send FS_OP_RENEW; UINT64_MAX: not now. */
 uint64_t lease_renew_at_ms(const struct client_lease *l);
+/* After lease_prepare(), for a leader that knows struct wire_prefetch: fill in q->lease.prefetch. */
+void lease_ask_for_more(struct client_lease *l, struct wire_request *q, uint64_t now_ms);
 
 /* Get the next claim: a LOCK that enters a lock from lease_answer() into the log. The caller
  * repeats it like any change until it is answered, and then calls lease_claim_ended(). */
@@ -62,7 +64,7 @@ void lease_claim_ended(struct client_lease *l, uint64_t ino);
 
 /* Call this for every reply. `op`: its request; NULL: the request has already ended. */
 void lease_take_reply(struct client_lease *l, const struct fs_op *op,
-                      const struct wire_reply *reply);
+                      const struct wire_reply *reply, uint64_t now_ms);
 void lease_take_revoke(struct client_lease *l, const struct wire_revoke *m);
 
 /* ---- a handover (handover.h) ---- */
@@ -80,8 +82,10 @@ void lease_inherit_lock(struct client_lease *l, const struct fs_op *claim, bool 
 
 struct lease_counts {
 	uint64_t left_ms;                   /* of the lease; 0: there is none */
+	uint64_t paused_ms;                 /* the leader refuses this reader a lease for so long */
 	uint64_t objects, bytes;            /* in the cache now */
 	uint64_t hits, misses, revocations; /* since lease_new() */
+	uint64_t prefetched;                /* names, since lease_new() */
 };
 struct lease_counts lease_get_counts(const struct client_lease *l, uint64_t now_ms);
 

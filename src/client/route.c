@@ -112,8 +112,7 @@ void route_take_reply(struct route *rt, struct link *l, const struct wire_reply 
 	}
 	rt->protocol_version = reply->protocol_version;
 	HASH_FIND(hh, rt->requests->by_id, &reply->id, sizeof(reply->id), r);
-	if (rt->caching->lease != NULL)
-		lease_take_reply(rt->caching->lease, r != NULL ? r->op : NULL, reply);
+	caching_take_reply(rt->caching, r, reply);
 	/* Ignore the reply if the request has ended, or if this node has already answered it. */
 	if (r == NULL || (!req_clear_open(r, l) && r->waits_at != l))
 		return;

@@ -87,3 +87,25 @@ bool object_inode_next(struct reader *r, struct object_inode *n)
 	n->entries = reader_u64(r);
 	return !r->bad;
 }
+
+void object_entry_put(struct buf *b, const struct object_entry *e)
+{
+	object_inode_put(b, &e->inode);
+	buf_put_u64(b, e->dir);
+	buf_put_u16(b, (uint16_t)e->name.len);
+	buf_put(b, e->name.p, e->name.len);
+	buf_put_u32(b, e->contents.len);
+	buf_put(b, e->contents.p, e->contents.len);
+}
+
+bool object_entry_next(struct reader *r, struct object_entry *e)
+{
+	if (!object_inode_next(r, &e->inode))
+		return false;
+	e->dir = reader_u64(r);
+	e->name.len = reader_u16(r);
+	e->name.p = (const char *)reader_bytes(r, e->name.len);
+	e->contents.len = reader_u32(r);
+	e->contents.p = (const char *)reader_bytes(r, e->contents.len);
+	return !r->bad;
+}

@@ -6,8 +6,7 @@
 
 #include "op.h"
 
-#define OBJECT_ALL       UINT64_MAX /* stands for all objects together */
-#define OBJECT_BYTES_MAX 65536u     /* the contents of larger files are not cached */
+#define OBJECT_ALL UINT64_MAX /* stands for all objects together */
 
 /* The attributes and extended attributes of an inode, and its contents or its listing. */
 uint64_t object_of_inode(uint64_t ino);
@@ -37,5 +36,17 @@ struct object_inode {
 void object_inode_put(struct buf *b, const struct object_inode *n);
 /* Read the next inode of a list. Returns false at its end or on an error. */
 bool object_inode_next(struct reader *r, struct object_inode *n);
+
+/* A name and its inode, which the leader grants before the mount has asked for them. */
+struct object_entry {
+	uint64_t dir;
+	struct fs_str name;
+	struct object_inode inode;
+	struct fs_str contents; /* all of a file or symbolic link, or empty */
+};
+
+void object_entry_put(struct buf *b, const struct object_entry *e);
+/* Like object_inode_next(). The strings point into the list. */
+bool object_entry_next(struct reader *r, struct object_entry *e);
 
 #endif

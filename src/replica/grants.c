@@ -99,7 +99,7 @@ static void renew_lease(struct grants *gr, struct replica_client *c,
 	if (!core_leads(gr->core) || report->term != core_status(gr->core).term ||
 	    !store_session_caches(core_store(gr->core), report->session) ||
 	    gate_session_is_ending(gr->gate, report->session) ||
-	    (l = leases_renew(gr->leases, c, report)) == NULL)
+	    (l = leases_renew(gr->leases, c, report, gr->lease_ms, NULL)) == NULL)
 		return;
 	grant->asked_ms = report->asked_ms;
 	grant->lease_ms = gr->lease_ms;

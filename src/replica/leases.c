@@ -2,6 +2,7 @@
 #include "leases.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 #include <utlist.h>
 #include "../base/hash.h"
 #include "../base/mem.h"
@@ -21,15 +22,24 @@ struct object {
 struct hold {
 	struct lease *lease;
 	struct object *object;
-	uint64_t serial;   /* number of the last message that granted or revoked the object */
-	uint64_t until_ms; /* revoked: when the mount can no longer use the object; otherwise 0 */
+	uint64_t serial;     /* number of the last message that granted or revoked the object */
+	uint64_t until_ms;   /* revoked: when the mount can no longer use the object; otherwise 0 */
+	uint64_t awaited_ms; /* of a reader: since when a change waits for it; 0: none does */
 	struct hold *object_prev, *object_next;
 	struct hold *prev, *next; /* in lease->granted or lease->revoked */
-	/* links in leases->by_age, which omits revoked holds and holds of OBJECT_ALL */
+	/* links in pool->by_age, which omits revoked holds and holds of OBJECT_ALL */
 	struct hold *age_prev, *age_next;
 };
 
+/* Holds that share the limit `holds_max`. */
+struct pool {
+	struct hold *by_age;
+	uint64_t n_holds, n_aging;
+};
+
 struct lease {
+	struct pool *pool;
+	struct lease_delay *delay; /* NULL: the mount is no reader */
 	uint64_t session, epoch;
 	struct replica_client *client;
 	uint64_t serial; /* of the last message to the mount */
@@ -53,8 +63,7 @@ struct leases {
 	uint64_t holds_max;
 	struct lease *by_session;
 	struct object *objects;
-	struct hold *by_age;
-	uint64_t n_holds, n_aging;
+	struct pool of_writers, of_readers;
 	uint64_t wake_ms; /* no lease or revocation ends before this time */
 	uint64_t progress;
 	uint64_t leases_begun, revocations, hits, misses;
@@ -63,14 +72,19 @@ struct leases {
 	struct confirmed *confirmed;
 };
 
+/* A tenth more than the lease, because the clocks of leader and mount may drift. */
+static uint64_t with_margin_ms(uint64_t lease_ms)
+{
+	return lease_ms + lease_ms / 10 + 1;
+}
+
 struct leases *leases_new(struct core *core, struct keepers *keepers,
                           const struct replica_opts *opts)
 {
 	struct leases *ls = mem_zalloc(sizeof(*ls));
 
 	ls->core = core;
-	/* A tenth more than the lease, because the clocks of leader and mount may drift. */
-	ls->hold_ms = opts->lease_ms + opts->lease_ms / 10 + 1;
+	ls->hold_ms = with_margin_ms(opts->lease_ms);
 	ls->holds_max = opts->lease_holds_max;
 	ls->wake_ms = UINT64_MAX;
 	ls->keepers = keepers;
@@ -122,18 +136,40 @@ static struct hold *new_hold(struct leases *ls, struct lease *l, uint64_t number
 	h->object = o;
 	DL_PREPEND2(o->holds, h, object_prev, object_next);
 	DL_APPEND(l->granted, h);
-	ls->n_holds++;
+	l->pool->n_holds++;
 	l->n_locks += is_lock(number);
 	return h;
 }
 
-static void stop_aging(struct leases *ls, struct hold *h)
+static void stop_aging(struct hold *h)
 {
 	if (h->age_prev == NULL)
 		return;
-	DL_DELETE2(ls->by_age, h, age_prev, age_next);
+	DL_DELETE2(h->lease->pool->by_age, h, age_prev, age_next);
 	h->age_prev = NULL;
-	ls->n_aging--;
+	h->lease->pool->n_aging--;
+}
+
+static void begin_delay(const struct leases *ls, struct hold *h)
+{
+	struct lease_delay *d = h->lease->delay;
+
+	if (d == NULL || h->awaited_ms != 0)
+		return;
+	h->awaited_ms = core_now_ms(ls->core);
+	if (d->n_awaited++ == 0)
+		d->since_ns = core_now_ns(ls->core);
+}
+
+static void end_delay(const struct leases *ls, const struct hold *h)
+{
+	struct lease_delay *d = h->lease->delay;
+
+	if (h->awaited_ms == 0)
+		return;
+	d->longest_ms = MAX(d->longest_ms, core_now_ms(ls->core) - h->awaited_ms);
+	if (--d->n_awaited == 0)
+		d->total_ns += core_now_ns(ls->core) - d->since_ns;
 }
 
 static void free_hold(struct leases *ls, struct hold *h)
@@ -141,7 +177,8 @@ static void free_hold(struct leases *ls, struct hold *h)
 	struct object *o = h->object;
 	struct lease *l = h->lease;
 
-	stop_aging(ls, h);
+	stop_aging(h);
+	end_delay(ls, h);
 	if (h->until_ms != 0)
 		DL_DELETE(l->revoked, h);
 	else
@@ -153,7 +190,7 @@ static void free_hold(struct leases *ls, struct hold *h)
 		HASH_DEL(ls->objects, o);
 		free(o);
 	}
-	ls->n_holds--;
+	l->pool->n_holds--;
 	free(h);
 }
 
@@ -176,7 +213,7 @@ static void revoke_hold(struct leases *ls, struct hold *h)
 	struct lease *l = h->lease;
 	const struct wire_revoke m = {l->epoch, ++l->serial, h->object->number};
 
-	stop_aging(ls, h);
+	stop_aging(h);
 	DL_DELETE(l->granted, h);
 	DL_APPEND(l->revoked, h);
 	h->serial = m.serial;
@@ -192,9 +229,11 @@ bool leases_revoke(struct leases *ls, uint64_t object)
 
 	if (o == NULL)
 		return true;
-	for (struct hold *h = o->holds; h != NULL; h = h->object_next)
+	for (struct hold *h = o->holds; h != NULL; h = h->object_next) {
 		if (h->until_ms == 0)
 			revoke_hold(ls, h);
+		begin_delay(ls, h);
+	}
 	return false;
 }
 
@@ -224,14 +263,15 @@ bool leases_add_holder(struct leases *ls, struct lease *l, uint64_t object)
 
 	if (l->all == NULL)
 		l->all = new_hold(ls, l, OBJECT_ALL);
-	if (l->all->until_ms != 0 || (h != NULL ? h->until_ms != 0 : ls->n_holds >= ls->holds_max))
+	if (l->all->until_ms != 0 ||
+	    (h != NULL ? h->until_ms != 0 : l->pool->n_holds >= ls->holds_max))
 		return false;
 	if (h == NULL)
 		h = new_hold(ls, l, object);
 	h->serial = l->serial + 1;
-	stop_aging(ls, h);
-	DL_APPEND2(ls->by_age, h, age_prev, age_next);
-	ls->n_aging++;
+	stop_aging(h);
+	DL_APPEND2(l->pool->by_age, h, age_prev, age_next);
+	l->pool->n_aging++;
 	return true;
 }
 
@@ -269,7 +309,8 @@ struct lease *leases_find(const struct leases *ls, const struct replica_client *
 }
 
 struct lease *leases_renew(struct leases *ls, struct replica_client *c,
-                           const struct wire_lease *report)
+                           const struct wire_lease *report, uint64_t lease_ms,
+                           struct lease_delay *delay)
 {
 	struct lease *l = leases_find(ls, c, report);
 
@@ -280,13 +321,15 @@ struct lease *leases_renew(struct leases *ls, struct replica_client *c,
 		l->session = report->session;
 		l->epoch = report->epoch;
 		l->client = c;
+		l->pool = delay != NULL ? &ls->of_readers : &ls->of_writers;
+		l->delay = delay;
 		/* The gap in the serial numbers makes the mount drop the objects of an ended
 		 * lease. */
 		l->serial = ++ls->leases_begun << 36;
 		client_ref(c);
 		HASH_ADD(hh, ls->by_session, session, sizeof(l->session), l);
 	}
-	l->until_ms = core_now_ms(ls->core) + ls->hold_ms;
+	l->until_ms = core_now_ms(ls->core) + with_margin_ms(lease_ms);
 	wake_by(ls, l->until_ms);
 	return l;
 }
@@ -400,14 +443,20 @@ bool leases_take_report(struct leases *ls, const struct wire_lease *report)
 
 /* ---- time ---- */
 
+/* Make room in the pool before it is full, because a revocation takes time. */
+static void make_room(struct leases *ls, const struct pool *p)
+{
+	while (p->n_aging > ls->holds_max - ls->holds_max / 4)
+		revoke_hold(ls, p->by_age);
+}
+
 void leases_expire(struct leases *ls)
 {
 	uint64_t now = core_now_ms(ls->core);
 	struct lease *l, *next;
 
-	/* Make room in the table before it is full, because a revocation takes time. */
-	while (ls->n_aging > ls->holds_max - ls->holds_max / 4)
-		revoke_hold(ls, ls->by_age);
+	make_room(ls, &ls->of_writers);
+	make_room(ls, &ls->of_readers);
 	if (now < ls->wake_ms)
 		return;
 	ls->wake_ms = UINT64_MAX;
@@ -436,7 +485,7 @@ uint64_t leases_progress(const struct leases *ls)
 void leases_get_counts(const struct leases *ls, struct wire_lease_counts *out)
 {
 	out->leases = HASH_COUNT(ls->by_session);
-	out->objects = ls->n_aging;
+	out->objects = ls->of_writers.n_aging + ls->of_readers.n_aging;
 	out->revocations = ls->revocations;
 	out->hits = ls->hits;
 	out->misses = ls->misses;

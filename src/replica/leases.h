@@ -13,6 +13,14 @@
 struct leases;
 struct lease; /* valid until the next leases_take_report(), leases_expire() or leases_clear() */
 
+/* How long changes have waited for the leases of one reader (readers.h). The table only adds. */
+struct lease_delay {
+	uint64_t n_awaited;  /* objects for which a change waits now */
+	uint64_t since_ns;   /* if there are any: `total_ns` does not include the time since then */
+	uint64_t total_ns;   /* time during which there were any */
+	uint64_t longest_ms; /* for one object */
+};
+
 struct leases *leases_new(struct core *core, struct keepers *keepers,
                           const struct replica_opts *opts);
 void leases_free(struct leases *ls);
@@ -26,9 +34,12 @@ bool leases_take_report(struct leases *ls, const struct wire_lease *report);
 /* The lease that `report` names; NULL: it has ended, or belongs to another connection. */
 struct lease *leases_find(const struct leases *ls, const struct replica_client *c,
                           const struct wire_lease *report);
-/* Begin or extend the lease that `report` names. NULL: the mount already has a later one. */
+/* Begin or extend the lease that `report` names, by `lease_ms`. NULL: the mount already has a later
+ * one. `delay`: only for a reader; borrowed until the lease ends. Readers have their own limit of
+ * objects, so they displace none of other mounts. */
 struct lease *leases_renew(struct leases *ls, struct replica_client *c,
-                           const struct wire_lease *report);
+                           const struct wire_lease *report, uint64_t lease_ms,
+                           struct lease_delay *delay);
 /* Record that the next message to the mount grants `object`. Returns false if the table is full, or
  * if the object is being revoked from this mount. */
 bool leases_add_holder(struct leases *ls, struct lease *l, uint64_t object);

@@ -52,6 +52,9 @@ static const struct field request[] = {
 	[14] = FIELD(lease.asked_ms), FIELD(lease.hits), FIELD(lease.misses),
 	[17] = FIELD(origin.caller.id), FIELD(origin.caller.is_limited), FIELD(origin.has_uid),
 	[20] = FIELD(origin.uid), FIELD(origin.author),
+	[22] = FIELD(lease.prefetch.dir), FIELD(lease.prefetch.after), FIELD(lease.prefetch.names_max),
+	[25] = FIELD(lease.prefetch.is_listed), FIELD(lease.prefetch.file_bytes_max),
+	[27] = FIELD(lease.prefetch.bytes_max),
 };
 #undef STRUCT
 
@@ -79,6 +82,8 @@ static const struct field reply[] = {
 	[23] = FIELD(grant.asked_ms), FIELD(grant.lease_ms), FIELD(grant.result),
 	[26] = FIELD_DATA(grant.inodes, grant.inodes_len), FIELD(result.attr.owner),
 	[28] = FIELD(result.attr.ttl_s), FIELD(protocol_version), FIELD(result.attr.limit),
+	[31] = FIELD_DATA(grant.entries, grant.entries_len), FIELD(grant.next_after),
+	[33] = FIELD(grant.pause_ms),
 };
 #undef STRUCT
 

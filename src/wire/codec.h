@@ -64,6 +64,15 @@ struct wire_hello_reply {
 	bool is_unlisted;
 };
 
+/* What a mount asks for besides the result of a read, since FS_VERSION_0_2. The leader may grant less. */
+struct wire_prefetch {
+	uint64_t dir, after; /* the names of this directory after this cookie; dir 0: none */
+	uint32_t names_max;
+	bool is_listed;          /* a program has listed the directory */
+	uint32_t file_bytes_max; /* also the contents of files up to this size; 0: of none */
+	uint32_t bytes_max;      /* of all contents together */
+};
+
 /* What a mount reports about its cache (docs/internals/leases.md), in a request or alone. */
 #define WIRE_DROPPED_MAX 8u
 struct wire_lease {
@@ -77,6 +86,7 @@ struct wire_lease {
 	/* FS_OP_RENEW: the mount's clock, and how well its cache has worked since the last
 	 * renewal. */
 	uint64_t asked_ms, hits, misses;
+	struct wire_prefetch prefetch;
 };
 
 /* What the leader grants in a reply. Grants and revocations for one lease are numbered together. */
@@ -87,6 +97,10 @@ struct wire_grant {
 	bool result; /* the mount may cache the result; after an UNLOCK, the lock stays with it */
 	const void *inodes; /* a list of struct object_inode */
 	uint32_t inodes_len;
+	const void *entries; /* for wire_prefetch: a list of struct object_entry */
+	uint32_t entries_len;
+	uint64_t next_after; /* the cookie at which a further wire_prefetch continues; 0: the end */
+	uint32_t pause_ms;   /* FS_OP_RENEW: this reader gets no lease for so long */
 };
 
 struct wire_revoke {
