@@ -36,10 +36,11 @@
 #define CHUNK (128 * 1024)
 
 static const char *g_dir, *g_label = "", *g_remount, *g_pids;
-static int g_t = 1, g_shared, g_noclean;
+static int g_t = 1, g_depth = 3, g_shared, g_noclean;
 static long g_n = 1000, g_mib = 64;
 static double g_maxsec = 10;
-static char g_root[2048];
+static char g_root[2048]; /* the directory of the workload; at depth 1, the start of each name */
+static char g_below[256]; /* at depths above 3, the directories below that of a thread */
 static const char *g_wl = "?";
 
 struct th {
@@ -120,8 +121,13 @@ static void chunk(char *b, int t, uint64_t off)
 
 static void fpath(char *b, size_t n, int t, const char *kind, long i)
 {
-	int r = g_shared ? snprintf(b, n, "%s/s/%s.%d.%ld", g_root, kind, t, i)
-	                 : snprintf(b, n, "%s/t%d/%s.%ld", g_root, t, kind, i);
+	int r;
+	if (g_depth < 3)
+		r = snprintf(b, n, "%s%c%s.%d.%ld", g_root, g_depth == 1 ? '.' : '/', kind, t, i);
+	else if (g_shared)
+		r = snprintf(b, n, "%s/t0%s/%s.%d.%ld", g_root, g_below, kind, t, i);
+	else
+		r = snprintf(b, n, "%s/t%d%s/%s.%ld", g_root, t, g_below, kind, i);
 	if (r < 0 || (size_t)r >= n)
 		fail("path too long");
 }
@@ -513,6 +519,16 @@ static int cmp64(const void *a, const void *b)
 	return x < y ? -1 : x > y;
 }
 
+/* Runs `fn` in each thread, and waits for all of them. */
+static void in_threads(void *(*fn)(void *))
+{
+	for (int k = 0; k < g_t; k++)
+		if (pthread_create(&T[k].tid, NULL, fn, &T[k]))
+			fail("pthread_create");
+	for (int k = 0; k < g_t; k++)
+		pthread_join(T[k].tid, NULL);
+}
+
 static void timed(void *(*fn)(void *), int stream)
 {
 	long rss, rss1;
@@ -521,11 +537,8 @@ static void timed(void *(*fn)(void *), int stream)
 	for (int k = 0; k < g_t; k++) {
 		T[k].done = 0;
 		T[k].io_ns = T[k].bytes = 0;
-		if (pthread_create(&T[k].tid, NULL, fn, &T[k]))
-			fail("pthread_create");
 	}
-	for (int k = 0; k < g_t; k++)
-		pthread_join(T[k].tid, NULL);
+	in_threads(fn);
 	double c1 = cpu_us(g_pids, &rss1), m1 = machine_us();
 	pthread_barrier_destroy(&bar);
 
@@ -582,46 +595,60 @@ static void mk(const char *fmt, ...)
 		fail("mkdir %s: %s", p, strerror(errno));
 }
 
+static void *create_files(void *a)
+{
+	struct th *t = a;
+	for (int below = 0; below <= g_depth - 3; below++)
+		mk("%s/t%d%.*s", g_root, g_shared ? 0 : t->id, 2 * below, g_below);
+	for (long i = 0; i < t->nfiles; i++)
+		op_create(t, i, 0);
+	return NULL;
+}
+
+static void *remove_files(void *a)
+{
+	struct th *t = a;
+	for (long i = 0; i < t->nfiles; i++)
+		if (t->gen[i] != UINT32_MAX)
+			op_unlink(t, i);
+	return NULL;
+}
+
 static void setup(long per, long nfiles)
 {
 	static int serial;
 	snprintf(g_root, sizeof g_root, "%s/fsbench.%ld.%d", g_dir, (long)getpid(), serial++);
-	mk("%s", g_root);
-	if (g_shared)
-		mk("%s/s", g_root);
+	if (g_depth > 1)
+		mk("%s", g_root);
 	for (int k = 0; k < g_t; k++) {
 		struct th *t = &T[k];
 		memset(t, 0, sizeof *t);
 		t->id = k;
 		t->per = per;
+		t->nfiles = nfiles;
 		t->rng = (uint64_t)k + 1;
 		t->lat = calloc((size_t)per + 1, sizeof *t->lat);
 		long m = per > nfiles ? per : nfiles;
 		t->gen = calloc((size_t)m + 1, sizeof *t->gen);
 		if (!t->lat || !t->gen)
 			fail("memory");
-		if (!g_shared)
-			mk("%s/t%d", g_root, k);
-		for (long i = 0; i < nfiles; i++)
-			op_create(t, i, 0);
 	}
+	in_threads(create_files);
 }
 
-static void check_files(void)
+static void *check_files(void *a)
 {
-	char p[2200], b[REC];
-	for (int k = 0; k < g_t; k++)
-		for (long i = 0; i < T[k].nfiles; i++) {
-			fpath(p, sizeof p, k, "f", i);
-			if (T[k].gen[i] == UINT32_MAX) {
-				struct stat st;
-				if (!stat(p, &st) || errno != ENOENT)
-					fail("%s is still there", p);
-				continue;
-			}
-			record(b, k, i, T[k].gen[i]);
-			rd_check(p, b);
-		}
+	struct th *t = a;
+	char p[2200];
+	struct stat st;
+	for (long i = 0; i < t->nfiles; i++) {
+		fpath(p, sizeof p, t->id, "f", i);
+		if (t->gen[i] != UINT32_MAX)
+			op_read_each(t, i);
+		else if (!stat(p, &st) || errno != ENOENT)
+			fail("%s is still there", p);
+	}
+	return NULL;
 }
 
 static void rm_tree(const char *p)
@@ -668,12 +695,14 @@ static void rm_tree(const char *p)
 
 static void teardown(void)
 {
+	if (!g_noclean)
+		in_threads(remove_files);
+	if (!g_noclean && g_depth > 1)
+		rm_tree(g_root);
 	for (int k = 0; k < g_t; k++) {
 		free(T[k].lat);
 		free(T[k].gen);
 	}
-	if (!g_noclean)
-		rm_tree(g_root);
 }
 
 static void cold(void)
@@ -740,7 +769,7 @@ static void simple(void (*op)(struct th *, long), long per, long nfiles)
 	setup(per, nfiles);
 	g_op = op;
 	timed(runner, 0);
-	check_files();
+	in_threads(check_files);
 	teardown();
 }
 
@@ -750,6 +779,8 @@ static void run(const char *w)
 	char p[2200];
 	g_wl = w;
 	nf = per < 100 ? per : 100; /* number of files that each thread accesses at random */
+	if (g_depth == 1 && !is("stat") && !is("read") && !is("overwrite"))
+		fail("-D 1 is only for stat, read and overwrite");
 	if (is("create")) {
 		simple(op_create_n, per, 0);
 	} else if (is("create_fsync")) {
@@ -776,7 +807,7 @@ static void run(const char *w)
 		for (int k = 0; k < g_t; k++)
 			if (T[k].done & 1)
 				op_rename(&T[k], 1);
-		check_files();
+		in_threads(check_files);
 		teardown();
 	} else if (is("read_cold") || is("stat_cold")) {
 		setup(per, per);
@@ -866,10 +897,10 @@ static void usage(void)
 	                "each workload]\n"
 	                "   [-w w1,w2,...] [-m MiB for seq] [-S] [-R 'command before cold reads'] "
 	                "[-P pid,pid]\n"
-	                "   [-L label] [-K]\n"
+	                "   [-L label] [-K] [-D depth]\n"
 	                " -S: all threads use one directory   -P: report user+system CPU and RSS "
 	                "of these processes\n"
-	                " -K: keep the files\n"
+	                " -K: keep the files   -D: the parts of each path below DIR (3)\n"
 	                "workloads: create create_fsync overwrite overwrite_fsync replace "
 	                "replace_nosync read\n"
 	                "   read_cold stat stat_cold enoent rename unlink mkdir rmdir readdirN "
@@ -883,7 +914,7 @@ int main(int argc, char **argv)
 	char *wl = strdup("create,create_fsync,overwrite,overwrite_fsync,replace,read,stat,enoent,"
 	                  "rename,unlink,mkdir,rmdir,append,append_fsync,append_shared,flock");
 	int o;
-	while ((o = getopt(argc, argv, "d:t:n:s:w:m:SR:P:L:K")) != -1)
+	while ((o = getopt(argc, argv, "d:t:n:s:w:m:SR:P:L:KD:")) != -1)
 		switch (o) {
 		case 'd': g_dir = optarg; break;
 		case 't': g_t = atoi(optarg); break;
@@ -895,11 +926,14 @@ int main(int argc, char **argv)
 		case 'R': g_remount = optarg; break;
 		case 'P': g_pids = optarg; break;
 		case 'L': g_label = optarg; break;
+		case 'D': g_depth = atoi(optarg); break;
 		case 'K': g_noclean = 1; break;
 		default: usage();
 		}
-	if (!g_dir || g_t < 1 || g_t > MAXT || g_n < 1 || g_mib < 1)
+	if (!g_dir || g_t < 1 || g_t > MAXT || g_n < 1 || g_mib < 1 || g_depth < 1 || g_depth > 100)
 		usage();
+	for (int depth = 3; depth < g_depth; depth++)
+		strcat(g_below, "/d");
 	char *sv = NULL;
 	for (char *w = strtok_r(wl, ",", &sv); w; w = strtok_r(NULL, ",", &sv))
 		run(w);

@@ -14,8 +14,7 @@ from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
 from functools import partial
 
-from compare import in_turn, usage_of
-from kit import fsbench, harness, new_cluster
+from kit import fsbench, harness, in_turn, new_cluster, usage_of
 from report import Row
 
 TURN_S = 0.1  # after a longer pause, the next changes of a key would count as those of a person

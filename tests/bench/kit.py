@@ -9,6 +9,7 @@ import tempfile
 import time
 from contextlib import contextmanager
 from pathlib import Path
+from statistics import median
 
 HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "e2e"))
@@ -16,11 +17,32 @@ import harness  # noqa: E402
 
 PASSTHROUGH = Path("/usr/share/doc/libfuse3-dev/examples/passthrough_ll.c")
 BUILD = harness.TREE / "build/bench"
+FAILURES = (OSError, subprocess.CalledProcessError, harness.Failure)
 
 
-def result_of(*argv):
+class Effort:
+    """How long the measurements take. The options of compare.py change this."""
+    rounds = None  # replaces the number of rounds of each measurement
+    scale = 1.0  # multiplies the duration of each run
+
+
+def in_turn(*measurements, rounds=3):
+    """For each measurement, the medians of the numbers in its results."""
+    runs = [[call() for call in measurements] for _ in range(Effort.rounds or rounds)]
+    return [{key: median(r[key] for r in results) for key, value in results[0].items() if not isinstance(value, str)}
+            for results in zip(*runs)]
+
+
+def usage_of(processes):
+    """Processor time in µs and resident memory in MiB, of all processes together."""
+    stats = [Path(f"/proc/{p.pid}/stat").read_text().split() for p in processes]
+    return (sum(int(s[13]) + int(s[14]) for s in stats) * 1e6 / os.sysconf("SC_CLK_TCK"),
+            sum(int(s[23]) for s in stats) * os.sysconf("SC_PAGE_SIZE") / 2 ** 20)
+
+
+def result_of(*argv, cwd=None):
     """Run a program, and return the first JSON object that it prints."""
-    return json.JSONDecoder().raw_decode(subprocess.check_output(list(map(str, argv)), text=True))[0]
+    return json.JSONDecoder().raw_decode(subprocess.check_output(list(map(str, argv)), text=True, cwd=cwd))[0]
 
 
 def compiled(source):
@@ -33,8 +55,10 @@ def compiled(source):
     return program
 
 
-def fsbench(directory, workload, threads=1):
-    return result_of(compiled(HERE / "fsbench.c"), "-d", directory, "-w", workload, "-t", threads, "-s", 0.7, "-n", 200000, "-m", 64)
+def fsbench(directory, workload, threads=1, depth=3, seconds=0.7):
+    """Each path is relative to `directory` and has `depth` parts."""
+    return result_of(compiled(HERE / "fsbench.c"), "-d", ".", "-D", depth, "-w", workload, "-t", threads, "-s", seconds * Effort.scale,
+                     "-n", 500000, "-m", 64, cwd=directory)
 
 
 def bare_commit(directory, size=128, count=2000):

@@ -1,5 +1,6 @@
 """Turns the measurements of compare.py into tables, and writes them into the pages that show them."""
 
+import math
 import os
 import platform
 import re
@@ -10,6 +11,16 @@ from statistics import median
 from typing import NamedTuple
 
 BEGIN, END = "<!-- `make bench` writes from here -->", "<!-- to here -->"
+GROUPS = {"mount": re.compile(r"^\| (mount|one `raftctl)"), "etcd": re.compile(r"\| etcd: ")}  # finds their lines in a table
+
+
+class Target(NamedTuple):
+    """The limit for the ratio of a row. Set one of the two."""
+    least: float = 0
+    most: float = math.inf
+
+    def __str__(self):
+        return f"at least {self.least:g}" if self.least else f"at most {self.most:g}"
 
 
 class Row(NamedTuple):
@@ -20,16 +31,35 @@ class Row(NamedTuple):
     theirs: float | None = None  # None: not measured
     headline: bool = False  # the README shows this row, too
     ratio_only: bool = False  # another row has the same measurement as `theirs`, and the page shows each figure once
+    also: tuple[str, float] | None = None  # a second comparison
+    target: Target | None = None  # for the ratio to `theirs`; the pages do not show it
 
     def amount(self, value):
-        return f"{value:,.0f} {self.unit}"
+        return f"{value:,.{1 if self.unit == 'ms' and value < 100 else 0}f} {self.unit}"
+
+    def ratio(self, value):
+        ratio = self.ours / value
+        return f"{ratio:.{3 if ratio < 0.1 else 2}f}"
 
     def markdown(self):
         if self.ratio_only:
-            return line(self.name, "", self.other, f"{self.ours / self.theirs:.2f}")
-        if not self.theirs:
+            return line(self.name, "", self.other, self.ratio(self.theirs))
+        compared = [(other, value) for other, value in filter(None, [(self.other, self.theirs), self.also]) if value]
+        if not compared:
             return line(self.name, self.amount(self.ours), self.other and f"{self.other}: not measured", "")
-        return line(self.name, self.amount(self.ours), f"{self.other}: {self.amount(self.theirs)}", f"{self.ours / self.theirs:.2f}")
+        return line(self.name, self.amount(self.ours), "; ".join(f"{other}: {self.amount(value)}" for other, value in compared),
+                    "; ".join(self.ratio(value) for _, value in compared))
+
+    def verdict(self):
+        if not self.theirs:
+            return f"not measured  {self.name}: the target is {self.target} × {self.other}"
+        word = "reached" if self.target.least <= self.ours / self.theirs <= self.target.most else "MISSED"
+        return f"{word:12}  {self.name}: {self.ratio(self.theirs)} × {self.other}; the target is {self.target}"
+
+
+def verdicts(rows):
+    """A line for each row that has a target."""
+    return "".join(f"{row.verdict()}\n" for row in rows if row.target)
 
 
 def line(*cells):
@@ -50,10 +80,14 @@ def change(old_runs, new_runs):
                 f"{abs(worse):.1%} {'worse' if worse > 0 else 'better'}")
 
 
+def file_system():
+    """The type of the file system that has the data of the nodes."""
+    return subprocess.check_output(["df", "--output=fstype", tempfile.gettempdir()], text=True).split()[-1]
+
+
 def this_machine():
     gib = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") / 2 ** 30
-    file_system = subprocess.check_output(["df", "--output=fstype", tempfile.gettempdir()], text=True).split()[-1]
-    return f"{os.cpu_count()} cores, {gib:.0f} GiB of memory, {file_system}, {platform.freedesktop_os_release()['PRETTY_NAME']}"
+    return f"{os.cpu_count()} cores, {gib:.0f} GiB of memory, {file_system()}, {platform.freedesktop_os_release()['PRETTY_NAME']}"
 
 
 def replace_marked(page, text):
@@ -64,18 +98,18 @@ def replace_marked(page, text):
     page.write_text(new)
 
 
-def with_other_rows(page, lines):
-    """The rows of the page's table, with `lines` in place of those that compare with etcd."""
+def with_other_rows(page, lines, group):
+    """The rows of the page's table, with `lines` in place of those of the group."""
     old = [text for text in page.read_text().split(BEGIN)[1].split(END)[0].splitlines() if text.startswith("|")][2:]
-    first = next(i for i, text in enumerate(old) if "| etcd: " in text)
-    return old[:first] + lines + [text for text in old[first:] if "| etcd: " not in text]
+    first = next((i for i, text in enumerate(old) if GROUPS[group].search(text)), len(old))
+    return old[:first] + lines + [text for text in old[first:] if not GROUPS[group].search(text)]
 
 
-def write_pages(tree, rows, only_etcd=False):
-    """Write all rows into docs/performance.md, and the headlines into README.md. `only_etcd`: the other rows stay."""
+def write_pages(tree, rows, group=None):
+    """Write all rows into docs/performance.md, and the headlines into README.md. With a `group`, the rows of other groups stay."""
     def table_for(page, shown):
         lines = [row.markdown() for row in shown]
-        return table(with_other_rows(page, lines) if only_etcd else lines)
+        return table(with_other_rows(page, lines, group) if group else lines)
     machine, page, readme = this_machine(), tree / "docs/performance.md", tree / "README.md"
     replace_marked(page, f"Measured on {time.strftime('%F')} with {machine}.\n\n{table_for(page, rows)}")
     replace_marked(readme, table_for(readme, (row for row in rows if row.headline)) + f"\n\nThe machine: {machine}.")

@@ -1,0 +1,154 @@
+"""Starts the systems that compare.py measures: hosts as `raftctl init` sets them up, the same with a release, and etcd."""
+
+import signal
+import subprocess
+import tempfile
+import urllib.request
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager
+from functools import cached_property
+from pathlib import Path
+from typing import NamedTuple
+
+from kit import FAILURES, harness
+from managed import ManagedCluster, ManagedHost
+from releases import programs_in, programs_of
+
+RELEASE = "908e144"
+HOSTS, MEASURED = "abc", "b"  # two of three hosts have a follower, so the measured host is not the first one
+
+
+class Host(NamedTuple):
+    """The measured host of a cluster."""
+    data: Path
+    toml: Path
+    mount: Path
+    local: Path  # a second mount, with read=local instead of read=available
+
+    @classmethod
+    def below(cls, directory: Path) -> "Host":
+        host = ManagedHost(directory, MEASURED, None)
+        return cls(host.data, host.toml, host.mount, directory / "mnt-local")
+
+
+class Etcd(NamedTuple):
+    processes: list[harness.Proc]
+    urls: dict[str, str]  # for each URL of clients, the URL of the metrics
+
+    def leader(self) -> str:
+        def leads(url: str) -> bool:
+            try:
+                direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+                return b"\netcd_server_is_leader 1" in direct.open(self.urls[url] + "/metrics", timeout=2).read()
+            except OSError:
+                return False
+        return str(harness.wait_for(lambda: next(filter(leads, self.urls), None), 20, "a leader of etcd", 0.1))
+
+
+@contextmanager
+def scratch() -> Iterator[Path]:
+    with tempfile.TemporaryDirectory(prefix="raftfs-bench-") as directory:
+        yield Path(directory)
+
+
+@contextmanager
+def three_hosts(directory: Path) -> Iterator[dict[str, int]]:
+    """Runs `raftctl init` and `raftctl join`. Gives the id of each process."""
+    cluster, measured = ManagedCluster(directory), Host.below(directory)
+    with ExitStack() as stack:
+        invitation = None
+        for host in map(cluster.host, HOSTS):
+            host.launch(*(["join", *invitation] if invitation else ["init"]), "--api-port", "0")
+            stack.callback(host.kill)
+            invitation = host.wait_ready().invitation
+        harness.wait_for(lambda: list(host.members().values()) == ["voter"] * len(HOSTS), 30, "three voters", 0.1)
+        command = Path(f"/proc/{cluster.host(MEASURED).processes()['raftfs']}/cmdline").read_text().split("\0")
+        options = command[command.index("-o") + 1].replace("read=available", "read=local")
+        local = harness.Mount(directory, "local", ["--cluster", measured.toml], options, wait=False)
+        stack.callback(local.kill)
+        local.wait_answer()
+        yield {"raftfs with read=local": local.proc.pid,
+               **{f"{name} of host {host.name}": pid for host in cluster.hosts.values() for name, pid in host.processes().items()}}
+
+
+@contextmanager
+def three_etcds(prefix: Sequence[str], tls: Path | None) -> Iterator[Etcd]:
+    """`tls` is a folder of `raftctl cert init`. With it, members and clients need certificates."""
+    scheme = "https" if tls else "http"
+    clients, peers, metrics = ([f"{kind}://127.0.0.1:{port}" for port in harness.free_ports(3)] for kind in (scheme, scheme, "http"))
+    with scratch() as top, ExitStack() as stack:
+        etcd = Etcd([], dict(zip(clients, metrics)))
+        for i in range(3):
+            secure = [f"--{side}{option}" for side in ("", "peer-") if tls for option in (
+                "client-cert-auth", f"trusted-ca-file={tls}/ca.pem", f"cert-file={tls}/node-{i + 1}.pem", f"key-file={tls}/node-{i + 1}.key")]
+            etcd.processes.append(harness.Proc("etcd", [
+                *prefix, "etcd", "--name", f"n{i}", "--data-dir", f"{top}/{i}", *secure, "--listen-metrics-urls", metrics[i],
+                "--listen-client-urls", clients[i], "--advertise-client-urls", clients[i],
+                "--listen-peer-urls", peers[i], "--initial-advertise-peer-urls", peers[i], "--quota-backend-bytes", 8 << 30, "--logger=zap",
+                "--log-level=error", "--initial-cluster", ",".join(f"n{k}={peers[k]}" for k in range(3))], f"{top}/{i}.log"))
+            stack.callback(etcd.processes[-1].kill)
+        etcd.leader()
+        yield etcd
+
+
+class Systems:
+    """Gives new systems to each part of the benchmark. A system that raftfs is compared with is None if it is not available.
+
+    `served`: use the hosts that serve() keeps running in this directory. Without `rivals`, etcd and the release are not started."""
+
+    def __init__(self, served: Path | None = None, rivals: bool = True):
+        self.served, self.rivals = served, rivals
+        self.problems: list[str] = []
+
+    @cached_property
+    def released_programs(self) -> Path | None:
+        if not self.rivals:
+            return None
+        if subprocess.run([harness.TREE / "scripts/build-release.sh", RELEASE], check=False).returncode != 0:
+            print(f"The comparisons with the release {RELEASE} are skipped, because its programs are not available.", flush=True)
+            return None
+        return Path(programs_of(RELEASE))
+
+    @contextmanager
+    def host(self, name: str, programs: Path) -> Iterator[Host]:
+        with ExitStack() as stack:
+            directory = (self.served or stack.enter_context(scratch())) / name
+            if not self.served:
+                with programs_in(programs):
+                    stack.enter_context(three_hosts(directory))
+            host = Host.below(directory)
+            harness.check(harness.is_mounted(host.mount), f"{host.mount} is not mounted")
+            yield host
+
+    @contextmanager
+    def today(self) -> Iterator[Host]:
+        with self.host("today", harness.BIN) as host:
+            yield host
+
+    @contextmanager
+    def release(self) -> Iterator[Host | None]:
+        with ExitStack() as stack:
+            yield stack.enter_context(self.host(RELEASE, self.released_programs)) if self.released_programs else None
+
+    @contextmanager
+    def etcd(self, prefix: Sequence[str] = (), tls: Path | None = None) -> Iterator[Etcd | None]:
+        with ExitStack() as stack:
+            started = None
+            try:
+                started = stack.enter_context(three_etcds(prefix, tls)) if self.rivals else None
+            except FAILURES as error:
+                self.problems.append(f"etcd: {error}")
+            yield started
+
+    def serve(self, directory: Path) -> None:
+        """Keeps the hosts running in this new directory, until a signal ends this program."""
+        with ExitStack() as stack:
+            for name, programs in ("today", harness.BIN), (RELEASE, self.released_programs):
+                if programs:
+                    with programs_in(programs):
+                        processes = stack.enter_context(three_hosts(directory / name))
+                    host = Host.below(directory / name)
+                    print(f"{name}: the mounts are {host.mount} and {host.local}")
+                    print("".join(f"  {pid} {process}\n" for process, pid in processes.items()), end="")
+            print("ready", flush=True)
+            signal.pause()
