@@ -773,6 +773,16 @@ static void simple(void (*op)(struct th *, long), long per, long nfiles)
 	teardown();
 }
 
+/* For workloads that change nothing: each file is read once before the time starts. */
+static void cached(void (*op)(struct th *, long), long per, long nfiles)
+{
+	setup(per, nfiles);
+	in_threads(check_files);
+	g_op = op;
+	timed(runner, 0);
+	teardown();
+}
+
 static void run(const char *w)
 {
 	long per = (g_n + g_t - 1) / g_t, nf;
@@ -794,9 +804,9 @@ static void run(const char *w)
 	} else if (is("replace_nosync")) {
 		simple(op_repl_n, per, nf);
 	} else if (is("read")) {
-		simple(op_read, per, nf);
+		cached(op_read, per, nf);
 	} else if (is("stat")) {
-		simple(op_stat, per, nf);
+		cached(op_stat, per, nf);
 	} else if (is("enoent")) {
 		simple(op_enoent, per, 0);
 	} else if (is("rename")) {

@@ -1,4 +1,4 @@
-"""What the benchmarks in this folder share: clusters, local FUSE, and the programs that generate load."""
+"""What the benchmarks in this folder share: clusters, repetition, and the programs that generate load."""
 
 import json
 import os
@@ -15,7 +15,6 @@ HERE = Path(__file__).resolve().parent
 sys.path.insert(0, str(HERE.parent / "e2e"))
 import harness  # noqa: E402
 
-PASSTHROUGH = Path("/usr/share/doc/libfuse3-dev/examples/passthrough_ll.c")
 BUILD = harness.TREE / "build/bench"
 FAILURES = (OSError, subprocess.CalledProcessError, harness.Failure)
 
@@ -50,7 +49,7 @@ def compiled(source):
     BUILD.mkdir(parents=True, exist_ok=True)
     if not program.exists() or program.stat().st_mtime < source.stat().st_mtime:
         go = ["env", "GO111MODULE=off", "GOPATH=/usr/share/gocode", "go", "build", "-o", program, source]
-        c = ["cc", "-O2", "-pthread", "-I/usr/include/fuse3", "-o", program, source, "-lfuse3"]
+        c = ["cc", "-O2", "-pthread", "-o", program, source]
         subprocess.run(go if source.suffix == ".go" else c, check=True)
     return program
 
@@ -58,7 +57,7 @@ def compiled(source):
 def fsbench(directory, workload, threads=1, depth=3, seconds=0.7):
     """Each path is relative to `directory` and has `depth` parts."""
     return result_of(compiled(HERE / "fsbench.c"), "-d", ".", "-D", depth, "-w", workload, "-t", threads, "-s", seconds * Effort.scale,
-                     "-n", 500000, "-m", 64, cwd=directory)
+                     "-n", 5000000, "-m", 64, cwd=directory)
 
 
 def bare_commit(directory, size=128, count=2000):
@@ -107,14 +106,3 @@ def new_cluster(api=False, prefix=()):
             for mount in cluster.mounts.values():
                 mount.kill()
             cluster.kill(*cluster.running())
-
-
-@contextmanager
-def local_fuse(cache="never"):
-    """A local directory, mounted by an example of libfuse."""
-    with tempfile.TemporaryDirectory(prefix="raftfs-bench-") as source, tempfile.TemporaryDirectory() as mount:
-        subprocess.run([compiled(PASSTHROUGH), "-o", f"source={source},cache={cache},flock", mount], check=True)
-        try:
-            yield mount
-        finally:
-            harness.detach(mount)

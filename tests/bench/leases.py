@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""What leases cost in their worst cases, and what the kernel's cache would gain. `make bench` shows what leases gain.
+"""What leases cost in their worst cases. `make bench` shows what leases gain.
 
-usage: tests/bench/leases.py [PART…]      parts: kernel contention holders frozen
+usage: tests/bench/leases.py [PART…]      parts: contention holders frozen
 
 Needs the programs in bin/ and an idle machine. Prints rows for docs/performance.md."""
 
@@ -12,7 +12,7 @@ import sys
 import time
 from statistics import median
 
-from kit import bare_fanout, fsbench, local_fuse, new_cluster, seconds_of
+from kit import bare_fanout, new_cluster, seconds_of
 from test_leases import freeze, wait_cached
 
 ROUNDS = 5
@@ -26,12 +26,6 @@ def compare(name, ours, theirs, unit):
     """Call both functions in turn, and print their medians."""
     a, b = (median(column) for column in zip(*((ours(), theirs()) for _ in range(ROUNDS))))
     row(name, f"{a:,.0f} {unit}", f"{b:,.0f} {unit}", f"{a / b:.2f}")
-
-
-def kernel(cluster):
-    mount = cluster.mount().path
-    with local_fuse("always") as local:
-        compare("stat; the kernel's cache", lambda: fsbench(mount, "stat")["p50_us"], lambda: fsbench(local, "stat")["p50_us"], "µs")
 
 
 def read_and_overwrite(directory):
@@ -85,7 +79,7 @@ def frozen(cluster):
 
 
 def main():
-    for part in sys.argv[1:] or ("kernel", "contention", "holders", "frozen"):
+    for part in sys.argv[1:] or ("contention", "holders", "frozen"):
         with new_cluster() as cluster:
             globals()[part](cluster)
 

@@ -13,6 +13,7 @@ from report import Row, Target, file_system
 from systems import RELEASE, Systems, scratch
 
 Result = dict[str, float]
+Places = tuple[Path | None, ...]
 # The settings of the user must not change what git does.
 GIT = ["env", "GIT_CONFIG_GLOBAL=/dev/null", "GIT_CONFIG_NOSYSTEM=1", "git", "-c", "user.name=bench", "-c", "user.email=bench@example.org"]
 
@@ -24,7 +25,7 @@ def mounts_and_disk(systems: Systems) -> Iterator[tuple[Path, Path | None, Path]
         yield today.mount, release.mount if release else None, disk
 
 
-def in_each(places: tuple[Path | None, ...], measure: Callable[[Path], Result], rounds: int = 3) -> list[Result]:
+def in_each(places: Places, measure: Callable[[Path], Result], rounds: int = 3) -> list[Result]:
     """Measures in each directory in turn. The result for None is empty."""
     return list(in_turn(*(partial(measure, place) if place else dict for place in places), rounds=rounds))
 
@@ -35,8 +36,8 @@ def timed(*commands: list[str | Path], cwd: Path | None = None) -> Result:
 
 # Single system calls
 
-def beside_release(name: str, places: tuple[Path | None, ...], measure: Callable[[Path], Result], target: Target | None) -> Row:
-    ours, release, disk = in_each(places, measure)
+def beside_release(name: str, places: Places, measure: Callable[[Path], Result], target: Target | None = None) -> Row:
+    ours, release, disk = in_each(places, measure, rounds=5 if target else 3)
     return Row(f"mount: {name}", "/s", ours["ops_s"], RELEASE, release.get("ops_s"), also=(file_system(), disk["ops_s"]), target=target)
 
 
@@ -49,13 +50,14 @@ def stat(systems: Systems) -> Iterator[Row]:
 def read(systems: Systems) -> Iterator[Row]:
     with mounts_and_disk(systems) as places:
         yield beside_release("open, read, close", places, partial(fsbench, workload="read"), Target(least=2))._replace(headline=True)
-        yield beside_release("open, read, close, 16 threads", places, partial(fsbench, workload="read", threads=16), None)
+        yield beside_release("open, read, close, 16 threads", places, partial(fsbench, workload="read", threads=16))
 
 
 def local(systems: Systems) -> Iterator[Row]:
+    """The runs are long enough to include the expiry of what the kernel has cached."""
     with systems.today() as host, scratch() as disk:
         for name, workload in ("stat", "stat"), ("open, read, close", "read"):
-            a, b = in_each((host.local, disk), partial(fsbench, workload=workload))
+            a, b = in_each((host.local, disk), partial(fsbench, workload=workload, seconds=2))
             yield Row(f"mount with `read=local`: {name}", "/s", a["ops_s"], file_system(), b["ops_s"], target=Target(least=0.5))
 
 

@@ -5,7 +5,7 @@ import subprocess
 import tempfile
 import urllib.request
 from collections.abc import Iterator, Sequence
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from functools import cached_property
 from pathlib import Path
 from typing import NamedTuple
@@ -51,6 +51,11 @@ def scratch() -> Iterator[Path]:
         yield Path(directory)
 
 
+def kill(host: ManagedHost) -> None:
+    with suppress(ProcessLookupError):  # its setup has failed, and that error says more
+        host.kill()
+
+
 @contextmanager
 def three_hosts(directory: Path) -> Iterator[dict[str, int]]:
     """Runs `raftctl init` and `raftctl join`. Gives the id of each process."""
@@ -59,7 +64,7 @@ def three_hosts(directory: Path) -> Iterator[dict[str, int]]:
         invitation = None
         for host in map(cluster.host, HOSTS):
             host.launch(*(["join", *invitation] if invitation else ["init"]), "--api-port", "0")
-            stack.callback(host.kill)
+            stack.callback(kill, host)
             invitation = host.wait_ready().invitation
         harness.wait_for(lambda: list(host.members().values()) == ["voter"] * len(HOSTS), 30, "three voters", 0.1)
         command = Path(f"/proc/{cluster.host(MEASURED).processes()['raftfs']}/cmdline").read_text().split("\0")
@@ -79,8 +84,9 @@ def three_etcds(prefix: Sequence[str], tls: Path | None) -> Iterator[Etcd]:
     with scratch() as top, ExitStack() as stack:
         etcd = Etcd([], dict(zip(clients, metrics)))
         for i in range(3):
-            secure = [f"--{side}{option}" for side in ("", "peer-") if tls for option in (
-                "client-cert-auth", f"trusted-ca-file={tls}/ca.pem", f"cert-file={tls}/node-{i + 1}.pem", f"key-file={tls}/node-{i + 1}.key")]
+            node = f"{tls}/node-{i + 1}"
+            options = "client-cert-auth", f"trusted-ca-file={tls}/ca.pem", f"cert-file={node}.pem", f"key-file={node}.key"
+            secure = [f"--{side}{option}" for side in ("", "peer-") for option in options] if tls else []
             etcd.processes.append(harness.Proc("etcd", [
                 *prefix, "etcd", "--name", f"n{i}", "--data-dir", f"{top}/{i}", *secure, "--listen-metrics-urls", metrics[i],
                 "--listen-client-urls", clients[i], "--advertise-client-urls", clients[i],

@@ -13,7 +13,7 @@ sys.dont_write_bytecode = True
 sys.path.insert(0, str(ROOT / "tests/bench"))
 
 import report  # noqa: E402
-from report import Row  # noqa: E402
+from report import Row, Target  # noqa: E402
 
 
 class Tree(unittest.TestCase):
@@ -67,6 +67,30 @@ class Report(Tree):
             self.assertNotIn("| earlier |", text)
         self.assertIn("| get | 7 µs |  |  |", page)
         self.assertNotIn("| get |", readme)
+
+    def test_a_run_of_one_group_keeps_the_other_rows(self):
+        def rows(value):
+            return [Row("mount: stat", "/s", value), Row("one `raftctl set`", "µs", value, "`etcdctl put`", 1),
+                    Row("put", "/s", value, "etcd", 1), Row("memory", "MiB", value)]
+        for name in "docs/performance.md", "README.md":
+            shutil.copy(ROOT / name, self.root / name)
+        report.write_pages(self.root, rows(1))
+        report.write_pages(self.root, rows(2)[:2], "mount")
+        report.write_pages(self.root, rows(3)[2:3], "etcd")
+        wanted = report.table(row.markdown() for row in [*rows(2)[:2], rows(3)[2], rows(1)[3]])
+        self.assertIn(f"{wanted}\n\n{report.END}", (self.root / "docs/performance.md").read_text())
+
+    def test_a_row_shows_each_comparison_that_was_measured_and_no_target(self):
+        row = Row("stat", "/s", 30, "old", 10, also=("ext4", 6000), target=Target(least=3))
+        self.assertEqual(row.markdown(), "| stat | 30 /s | old: 10 /s; ext4: 6,000 /s | 3.00; 0.005 |")
+        self.assertEqual(row._replace(theirs=None).markdown(), "| stat | 30 /s | ext4: 6,000 /s | 0.005 |")
+
+    def test_a_target_is_reached_only_by_a_measured_ratio_within_it(self):
+        for ours, theirs, target, verdict in ((300, 100, Target(least=3), "reached"), (299, 100, Target(least=3), "MISSED"),
+                                              (50, 100, Target(most=0.5), "reached"), (51, 100, Target(most=0.5), "MISSED"),
+                                              (1, None, Target(most=4), "not measured")):
+            rows = [Row("x", "ms", ours, "old", theirs, target=target), Row("without a target", "ms", 1, "old", 1)]
+            self.assertRegex(report.verdicts(rows), rf"\A{verdict} +x: .*{target}.*\n\Z")
 
     def test_a_lower_rate_and_a_longer_time_are_worse(self):
         for unit, new, verdict in (("/s", 90, "10.0% worse"), ("MB/s", 110, "10.0% better"), ("µs", 110, "10.0% worse")):
