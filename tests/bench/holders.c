@@ -1,22 +1,71 @@
-/* Runs many caching clients in one process, for tests/bench/leases.py. The leader then has the same
+/* Runs many caching clients in one process, for leases.py and scale.py. The leader then has the same
  * work as with many mounts, but this machine does not have to wake a process for each of them.
  *
- * usage: holders CLUSTER_FILE CLIENTS INODE
+ * usage: holders CLUSTER_FILE CLIENTS INODE [DIR]
  *
+ * With DIR, each client works like a mount with read=available, and has its saved copy below DIR.
  * For each line on standard input, all clients cache the inode, and then the program prints a line.
  * It ends with its input. */
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+#include "../../fuse/available/available.h"
+#include "../../fuse/mount_report.h"
+#include "../../src/base/files.h"
 #include "../../src/base/mem.h"
 #include "../../src/client/uv/client_uv.h"
 #include "../../src/config/config.h"
 
+/* The TLS handshakes of more clients could time out, because they all share one thread. */
+#define CONNECTING_MAX 16u
+
+static struct client_opts opts = {.cache_bytes = 1u << 20};
+static const char *saved_dir;
 static struct client **clients;
-static size_t n_clients, n_reading;
+static size_t n_wanted, n_clients, n_reading;
 static struct fs_op getattr = {.kind = FS_OP_GETATTR};
 static uv_timer_t retry;
+
+static _Noreturn void fail(const struct rfs_err *err)
+{
+	(void)fprintf(stderr, "%s\n", err->msg);
+	exit(2);
+}
+
+static void ignore_change(void *ctx)
+{
+	(void)ctx;
+}
+
+static void keep_saved_copy(struct client *c)
+{
+	struct mount_options *options = mem_alloc(sizeof(*options));
+	const struct available_settings settings = {
+	        .options = options, .client = c, .client_opts = &opts, .on_change = ignore_change};
+	struct available *available;
+	struct rfs_err err = {0};
+
+	options_init(options);
+	options->saved = mem_printf("%s/%zu", saved_dir, n_clients);
+	if (available_start(&available, uv_default_loop(), &settings, &err) != 0)
+		fail(&err);
+	mount_report(c, options->saved, available);
+}
+
+static void add_clients(uv_timer_t *timer)
+{
+	while (n_clients < n_wanted && (n_clients < CONNECTING_MAX ||
+	                                client_session(clients[n_clients - CONNECTING_MAX]) != 0)) {
+		clients[n_clients] = client_new(timer->loop, &opts);
+		if (saved_dir != NULL)
+			keep_saved_copy(clients[n_clients]);
+		n_clients++;
+	}
+	if (n_clients == n_wanted)
+		(void)uv_timer_stop(timer);
+}
 
 static void on_read(void *ctx, const struct fs_result *res)
 {
@@ -30,7 +79,7 @@ static void fill_caches(uv_timer_t *timer)
 {
 	struct fs_result res;
 
-	if (n_reading > 0)
+	if (n_reading > 0 || n_clients < n_wanted)
 		return;
 	for (size_t i = 0; i < n_clients; i++) {
 		if (client_answer_cached(clients[i], &getattr, &res))
@@ -59,23 +108,25 @@ static void on_input(uv_poll_t *input, int status, int events)
 
 int main(int argc, char **argv)
 {
-	static struct client_opts opts = {.cache_bytes = 1u << 20};
 	static struct config config;
 	uv_loop_t *loop = uv_default_loop();
-	struct rfs_err err = {.msg = "usage: holders CLUSTER_FILE CLIENTS INODE"};
+	struct rfs_err err = {.msg = "usage: holders CLUSTER_FILE CLIENTS INODE [DIR]"};
+	uv_timer_t start;
 	uv_poll_t input;
 
-	if (argc != 4 || config_load(&config, argv[1], &err) != 0) {
-		(void)fprintf(stderr, "%s\n", err.msg);
-		return 2;
-	}
+	if (argc < 4 || argc > 5 || config_load(&config, argv[1], &err) != 0 ||
+	    config_tls_client(&config, &opts.tls, &err) != 0)
+		fail(&err);
+	(void)files_raise_limit();
+	(void)signal(SIGPIPE, SIG_IGN);
 	memcpy(opts.nodes, config.nodes, sizeof(opts.nodes));
 	opts.n_nodes = config.n_nodes;
-	n_clients = strtoul(argv[2], NULL, 10);
+	n_wanted = strtoul(argv[2], NULL, 10);
 	getattr.ino = strtoull(argv[3], NULL, 10);
-	clients = mem_calloc(n_clients, sizeof(*clients));
-	for (size_t i = 0; i < n_clients; i++)
-		clients[i] = client_new(loop, &opts);
+	saved_dir = argv[4];
+	clients = mem_calloc(n_wanted, sizeof(*clients));
+	if (uv_timer_init(loop, &start) != 0 || uv_timer_start(&start, add_clients, 0, 10) != 0)
+		return 1;
 	if (uv_timer_init(loop, &retry) != 0 || uv_poll_init(loop, &input, STDIN_FILENO) != 0 ||
 	    uv_poll_start(&input, UV_READABLE, on_input) != 0)
 		return 1;
