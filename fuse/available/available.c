@@ -229,6 +229,7 @@ static struct client *connect_to_local_nodes(uv_loop_t *loop, const struct avail
 	if (own == 0)
 		local_hosts_find(hosts, opts.n_nodes, here, NULL);
 	opts.read_local = opts.only_given_nodes = true;
+	opts.cache_bytes = 0;
 	opts.fails_refused = false;
 	opts.on_revocation = NULL;
 	opts.n_nodes = 0;

@@ -60,7 +60,8 @@ struct client_opts {
 	 * reply that this client has received before. So the client always sees its own changes. */
 	bool read_local;
 	/* Size of the cache for client_answer_cached(); 0: none. With a cache, the client opens its
-	 * session at once, and keeps a lease (docs/internals/leases.md). */
+	 * session at once, and keeps a lease (docs/internals/leases.md). With `read_local`, it needs
+	 * neither (local_cache.h). */
 	uint64_t cache_bytes;
 	bool prefetches; /* fill the cache ahead of programs that walk a directory (prefetch.h) */
 	bool is_reader;  /* the certificate has the role reader; the shell sets this */
@@ -123,18 +124,21 @@ void client_act_for(struct client_req *r, struct fs_caller caller,
                     const char author[WIRE_AUTHOR_BYTES]);
 
 /* Try to answer a read from the cache, or a flock(2) request with a lock that stays with this
- * client. The answer is as current as the leader's. res->data is borrowed until the loop runs
- * again. */
+ * client. The answer is as current as the leader's, except with client_opts.read_local.
+ * res->data is borrowed until the loop runs again. */
 bool client_answer_cached(struct client *c, const struct fs_op *op, struct fs_result *res);
 /* Let a request that was just submitted use the lease and fill the cache. Its reply then does not
  * prove that the cluster still has a quorum. */
 void client_allow_caching(struct client_req *r);
 
 /* Call `cb` whenever the cache drops an object (model/object.h). `is_revoked`: a change of the object
- * waits until the client has confirmed that. Of the client's functions, `cb` may call only the next. */
+ * waits until the client has confirmed that. Of the client's functions, `cb` may call only the next.
+ * With client_opts.read_local, `cb` is not called for the name that a change creates, removes or replaces,
+ * if the client learns of this from the successful reply. */
 typedef void (*client_drop_cb)(void *ctx, uint64_t object, bool is_revoked);
 void client_on_drop(struct client *c, client_drop_cb cb, void *ctx);
-/* Confirm no revocation for a moment, because copies of the object exist outside the cache. */
+/* Confirm no revocation for a moment, because copies of the object exist outside the cache.
+ * With client_opts.read_local: add nothing to the cache meanwhile. */
 void client_hold_confirmations(struct client *c, bool hold);
 
 /* Free a request without calling its callback. A change may still take effect. */
@@ -258,7 +262,7 @@ struct client_info {
 	raft_id leader_through;   /* node that forwards messages to the leader; 0: none */
 	size_t inflight;          /* changes that have not ended yet */
 	uint64_t retries, reconnects;
-	bool caches;
+	bool caches; /* with a lease */
 	struct lease_counts cache;
 	struct config_node nodes[CONFIG_NODES_MAX]; /* all known nodes */
 	bool node_up[CONFIG_NODES_MAX];             /* the client is connected to it */

@@ -4,6 +4,7 @@
 #define RFS_CLIENT_ROUTE_H
 
 #include "caching.h"
+#include "local_cache.h"
 #include "chosen_node.h"
 #include "nearest.h"
 
@@ -15,6 +16,7 @@ struct route {
 	struct chosen *chosen;
 	struct session *session;
 	struct caching *caching;
+	struct local_cache *local_cache;
 	uint64_t busy_at_ms;
 	bool stalled; /* requests wait, because the send buffer of a connection is full */
 	uint32_t protocol_version; /* in the latest reply */

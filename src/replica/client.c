@@ -22,23 +22,26 @@ struct replica_client {
 	bool is_plain; /* the client has no certificate, although this node has one */
 	unsigned refs, unanswered;
 	uint64_t waiting_bytes;
+	raft_index listed_index; /* it knows the changed objects up to here; 0: it needs no lists */
 	struct client_host host;
 	struct replica_client *prev, *next;
 };
 
 struct clients {
 	struct core *core;
+	struct changed_objects *changed;
 	struct replica_client *first;
 	unsigned connected;
 	uint64_t refused, denied;
 	uint64_t denied_logged_ms;
 };
 
-struct clients *clients_new(struct core *core)
+struct clients *clients_new(struct core *core, struct changed_objects *changed)
 {
 	struct clients *cs = mem_zalloc(sizeof(*cs));
 
 	cs->core = core;
+	cs->changed = changed;
 	return cs;
 }
 
@@ -236,12 +239,25 @@ void client_send(struct replica_client *c, const struct wire_message *m)
 		sh->answer(sh->ctx, c->link, m);
 }
 
-/* A replica has no store after it has failed to install a snapshot. */
-static uint32_t version_to_report(const struct replica_client *c)
+void client_list_changes_after(struct replica_client *c, raft_index index)
 {
-	const struct store *s = core_store(c->all->core);
+	changed_objects_note_request(c->all->changed, core_store(c->all->core),
+	                             core_now_ms(c->all->core));
+	if (c->listed_index < index)
+		c->listed_index = index;
+}
 
-	return s != NULL ? store_version(s) : 0;
+/* A replica has no store after it has failed to install a snapshot. */
+static void send_reply(struct replica_client *c, struct wire_reply *reply)
+{
+	struct store *s = core_store(c->all->core);
+
+	reply->protocol_version = s != NULL ? store_version(s) : 0;
+	if (s != NULL && c->listed_index != 0 && reply->result.index > c->listed_index) {
+		changed_objects_list(c->all->changed, s, client_caller(c), c->listed_index, reply);
+		c->listed_index = reply->result.index;
+	}
+	client_send(c, &(struct wire_message){.type = FRAME_REPLY, .reply = reply});
 }
 
 void client_send_result(struct replica_client *c, uint64_t request, const struct fs_result *res,
@@ -249,14 +265,13 @@ void client_send_result(struct replica_client *c, uint64_t request, const struct
 {
 	struct wire_reply reply = {.id = request, .result = *res};
 
-	reply.protocol_version = version_to_report(c);
 	if (hint) {
 		reply.leader_id = core_status(c->all->core).leader;
 		if (reply.leader_id != 0)
 			(void)snprintf(reply.leader_address, sizeof(reply.leader_address), "%s",
 			               core_address_of(c->all->core, reply.leader_id));
 	}
-	client_send(c, &(struct wire_message){.type = FRAME_REPLY, .reply = &reply});
+	send_reply(c, &reply);
 }
 
 void client_begin_request(struct replica_client *c)
@@ -280,8 +295,7 @@ void client_answer(struct replica_client *c, uint64_t request, const struct fs_r
 
 void client_reply_with(struct replica_client *c, struct wire_reply *reply)
 {
-	reply->protocol_version = version_to_report(c);
-	client_send(c, &(struct wire_message){.type = FRAME_REPLY, .reply = reply});
+	send_reply(c, reply);
 	client_end_request(c);
 }
 

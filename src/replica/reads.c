@@ -38,6 +38,7 @@ struct batch {
 struct reads {
 	struct core *core;
 	struct grants *grants;
+	struct changed_objects *changed;
 	struct sessions *sessions;
 	struct long_reads *long_reads;
 	struct batch *next_batch; /* the reads of this turn; NULL: none */
@@ -54,13 +55,14 @@ struct reads {
 	struct histogram time;
 };
 
-struct reads *reads_new(struct core *core, struct grants *grants, struct sessions *sessions,
-                        struct long_reads *long_reads, uint64_t random)
+struct reads *reads_new(struct core *core, struct grants *grants, struct changed_objects *changed,
+                        struct sessions *sessions, struct long_reads *long_reads, uint64_t random)
 {
 	struct reads *rd = mem_zalloc(sizeof(*rd));
 
 	rd->core = core;
 	rd->grants = grants;
+	rd->changed = changed;
 	rd->sessions = sessions;
 	rd->long_reads = long_reads;
 	/* The leader's answer to a batch from before a restart may still arrive. It has an old read
@@ -247,22 +249,26 @@ void reads_answer_ready(struct reads *rd)
 
 void reads_answer_local(struct reads *rd, struct replica_client *c, const struct wire_request *r)
 {
-	struct fs_result res = {0};
+	struct wire_reply reply = {.id = r->id};
+	struct fs_result *res = &reply.result;
 	struct rfs_err err = {0};
 
 	if (!rd->was_current) {
 		client_refuse(c, r->id, RFS_ENOTLEADER);
 	} else if (core_applied(rd->core) < r->min_index) {
 		client_refuse(c, r->id, RFS_EBUSYLIMIT);
-	} else if (read_for_client(rd, c, r->origin.caller, &r->op, &res, &err) != 0) {
+	} else if (read_for_client(rd, c, r->origin.caller, &r->op, res, &err) != 0) {
 		client_refuse(c, r->id, RFS_ESHUTDOWN);
 		core_fail(rd->core, &err);
-	} else if (!long_reads_take(rd->long_reads, c, r->id, r->origin.caller, &r->op, &res)) {
-		if (res.err == -EACCES)
+	} else if (!long_reads_take(rd->long_reads, c, r->id, r->origin.caller, &r->op, res)) {
+		if (res->err == -EACCES)
 			client_note_refused(c, r->op.kind);
 		rd->local++;
-		res.index = core_applied(rd->core);
-		client_answer(c, r->id, &res);
+		res->index = core_applied(rd->core);
+		if (r->caches_local)
+			changed_objects_grant(rd->changed, core_store(rd->core), r->origin.caller,
+			                      &r->op, &reply);
+		client_reply_with(c, &reply);
 	}
 }
 

@@ -35,6 +35,7 @@ struct replica {
 	struct incarnations *incarnations;
 	struct members *members;
 	struct addresses *addresses;
+	struct changed_objects *changed;
 	struct clients *clients;
 	struct keepers *keepers;
 	struct leases *leases;

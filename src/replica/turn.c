@@ -197,6 +197,7 @@ static int apply_entry(struct replica *r, const struct raft_entry *e, const stru
 	const struct replica_shell *sh = core_shell(r->core);
 	struct fs_result res = {0};
 
+	changed_objects_add(r->changed, core_store(r->core), e, cmd, core_now_ms(r->core));
 	if (apply_to_store(r, e, cmd, &res, err) != 0)
 		return rfs_err_prefix(err, "log entry %llu", ull(e->pos.index));
 	if (sh->applied != NULL)

@@ -54,7 +54,7 @@ static const struct field request[] = {
 	[20] = FIELD(origin.uid), FIELD(origin.author),
 	[22] = FIELD(lease.prefetch.dir), FIELD(lease.prefetch.after), FIELD(lease.prefetch.names_max),
 	[25] = FIELD(lease.prefetch.is_listed), FIELD(lease.prefetch.file_bytes_max),
-	[27] = FIELD(lease.prefetch.bytes_max),
+	[27] = FIELD(lease.prefetch.bytes_max), FIELD(caches_local),
 };
 #undef STRUCT
 
@@ -83,7 +83,8 @@ static const struct field reply[] = {
 	[26] = FIELD_DATA(grant.inodes, grant.inodes_len), FIELD(result.attr.owner),
 	[28] = FIELD(result.attr.ttl_s), FIELD(protocol_version), FIELD(result.attr.limit),
 	[31] = FIELD_DATA(grant.entries, grant.entries_len), FIELD(grant.next_after),
-	[33] = FIELD(grant.pause_ms),
+	[33] = FIELD(grant.pause_ms), FIELD(changed.after),
+	[35] = FIELD_DATA(changed.objects, changed.objects_len),
 };
 #undef STRUCT
 

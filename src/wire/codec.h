@@ -125,6 +125,9 @@ struct wire_request {
 	 * has never caught up with the cluster, or was removed from it. */
 	bool local;
 	uint64_t min_index;
+	/* Since FS_VERSION_0_2: the client caches the results of local reads, and has seen the state
+	 * at min_index. From now on, its replies may have `changed`, and a grant without a serial. */
+	bool caches_local;
 	struct fs_op op;
 	/* The operation as the client encoded it. Set only in a decoded request. */
 	const void *op_bytes;
@@ -138,10 +141,18 @@ struct wire_request {
 	bool in_process;
 };
 
+/* The objects that the log entries after `after`, up to the index of the reply's result, have touched. */
+struct wire_changed {
+	uint64_t after;      /* 0: there is no list, so any object may have changed */
+	const void *objects; /* 8 bytes each */
+	uint32_t objects_len;
+};
+
 struct wire_reply {
 	uint64_t id;
 	struct fs_result result;
 	struct wire_grant grant;
+	struct wire_changed changed;
 	/* With RFS_ENOTLEADER: the leader that this node knows; 0 and "": none. */
 	uint64_t leader_id;
 	char leader_address[WIRE_TEXT_MAX];

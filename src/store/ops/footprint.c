@@ -21,7 +21,7 @@
 void footprint_add(struct footprint *f, uint64_t object, enum footprint_use use)
 {
 	f->items = mem_grow(f->items, &f->cap, f->n + 1, sizeof(*f->items));
-	f->items[f->n++] = (struct footprint_item){object, use};
+	f->items[f->n++] = (struct footprint_item){.object = object, .use = use};
 }
 
 static void touch_inode(struct footprint *f, uint64_t ino)
@@ -34,6 +34,7 @@ static void touch_name(struct footprint *f, uint64_t dir, struct fs_str name)
 {
 	touch_inode(f, dir);
 	footprint_add(f, object_of_name(dir, name), FOOTPRINT_TOUCHES);
+	f->items[f->n - 1].dir = dir;
 }
 
 static bool resolve_name(struct store *s, struct footprint *f, uint64_t dir, struct fs_str name,
