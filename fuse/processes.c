@@ -128,16 +128,16 @@ enum process_answer process_descends_from(pid_t tid, pid_t other)
 	return PROCESS_UNKNOWN;
 }
 
+/* Each open(2) with O_TRUNC calls this, so the file stays open. */
 pid_t process_newest(void)
 {
-	int fd = open("/proc/loadavg", O_RDONLY | O_CLOEXEC);
+	static int fd = -1;
 	char text[128] = "";
 	const char *last;
 
 	if (fd < 0)
-		return 0;
-	last = read(fd, text, sizeof(text) - 1) > 0 ? strrchr(text, ' ') : NULL;
-	(void)close(fd);
+		fd = open("/proc/loadavg", O_RDONLY | O_CLOEXEC);
+	last = pread(fd, text, sizeof(text) - 1, 0) > 0 ? strrchr(text, ' ') : NULL;
 	return last != NULL ? (pid_t)strtol(last, NULL, 10) : 0;
 }
 
