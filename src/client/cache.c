@@ -189,8 +189,6 @@ static struct question question_of(const struct fs_op *op)
 	struct question q = {.kind = op->kind};
 	unsigned numbers = 0, names = 0;
 
-	if (op->kind == FS_OP_MKNOD) /* its result also answers a lookup of the new name */
-		return (struct question){FS_OP_LOOKUP, op->create.parent, 0, op->create.name};
 	if (!fs_op_has(op->kind, FS_CACHEABLE))
 		return q;
 	for (const struct fs_arg *a = fs_op_row(op->kind)->args; a->role != FS_ARG_END; a++) {
@@ -248,13 +246,24 @@ static void add_answer(struct cache *c, struct entry *e, struct question q,
 		count_added_name(c, q.first);
 }
 
+static void add_name(struct cache *c, struct object_name n, int err)
+{
+	add_answer(c, use_or_add_entry(c, object_of_name(n.dir, n.name)),
+	           (struct question){FS_OP_LOOKUP, n.dir, 0, n.name},
+	           &(struct fs_result){.err = err}, err == 0 ? n.ino : 0);
+}
+
 void cache_add_result(struct cache *c, const struct fs_op *op, const struct fs_result *res)
 {
 	const struct question q = question_of(op);
+	struct object_name names[OBJECT_NAMES_MAX];
+	const size_t n_names = object_names_after(op, res, names);
 
-	if (q.kind == FS_OP_LOOKUP) {
-		add_answer(c, use_or_add_entry(c, object_of_name(q.first, q.name)), q, res,
-		           res->err == 0 ? res->attr.ino : 0);
+	if (n_names > 0) {
+		for (size_t i = 0; i < n_names; i++)
+			add_name(c, names[i], names[i].ino != 0 ? 0 : -ENOENT);
+	} else if (op->kind == FS_OP_LOOKUP) {
+		add_name(c, (struct object_name){q.first, q.name, res->attr.ino}, res->err);
 	} else if (op->kind == FS_OP_UNLOCK) {
 		cache_drop(c, object_of_lock(op->ino));
 		add_answer(c, use_or_add_entry(c, object_of_lock(op->ino)), q, res, res->index);

@@ -13,8 +13,8 @@ struct cache *cache_new(uint64_t bytes_max);
 void cache_free(struct cache *c);
 
 void cache_add_inode(struct cache *c, const struct object_inode *n);
-/* Remember the result of a read, of a MKNOD, or of an UNLOCK whose lock stays with the mount. For
- * reads other than LOOKUP, cache_add_inode() must come first. */
+/* Remember the result of a read, of a change of names, or of an UNLOCK whose lock stays with the
+ * mount. For reads other than LOOKUP, cache_add_inode() must come first. */
 void cache_add_result(struct cache *c, const struct fs_op *op, const struct fs_result *res);
 /* Forget an object, or OBJECT_ALL. */
 void cache_drop(struct cache *c, uint64_t object);

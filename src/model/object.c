@@ -66,6 +66,24 @@ bool object_op_is_claim(const struct fs_op *op)
 	return op->kind == FS_OP_LOCK && object_op_is_flock(op) && (op->flags & FS_F_LEASED) != 0;
 }
 
+size_t object_names_after(const struct fs_op *op, const struct fs_result *res,
+                          struct object_name names[OBJECT_NAMES_MAX])
+{
+	const uint64_t ino = res->attr.ino;
+
+	if (op->kind == FS_OP_MKNOD) {
+		names[0] = (struct object_name){op->create.parent, op->create.name, ino};
+		return (op->flags & FS_F_TMPFILE) == 0;
+	}
+	names[0] = (struct object_name){op->entry.parent, op->entry.name,
+	                                op->kind == FS_OP_LINK ? ino : 0};
+	names[1] = (struct object_name){op->entry.new_parent, op->entry.new_name, ino};
+	/* If both names refer to one file, a rename changes nothing. */
+	if (op->kind == FS_OP_RENAME)
+		return (op->flags & FS_F_EXCHANGE) == 0 && res->attr.version == res->index ? 2 : 0;
+	return op->kind == FS_OP_LINK || op->kind == FS_OP_UNLINK || op->kind == FS_OP_RMDIR;
+}
+
 void object_inode_put(struct buf *b, const struct object_inode *n)
 {
 	fs_attr_put(b, &n->attr);

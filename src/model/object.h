@@ -26,6 +26,19 @@ bool object_op_is_flock(const struct fs_op *op); /* LOCK or UNLOCK of a whole fi
 /* Whether `op` enters a lock into the log that a mount has already given to a process. */
 bool object_op_is_claim(const struct fs_op *op);
 
+/* A name in a directory, and the inode that it refers to; 0: the name does not exist. */
+struct object_name {
+	uint64_t dir;
+	struct fs_str name;
+	uint64_t ino;
+};
+#define OBJECT_NAMES_MAX 2u
+
+/* Get the names that a successful change has created or removed. Returns their number, which is 0 for
+ * other operations. The strings point into `op`. */
+size_t object_names_after(const struct fs_op *op, const struct fs_result *res,
+                          struct object_name names[OBJECT_NAMES_MAX]);
+
 /* An inode that the leader grants. */
 struct object_inode {
 	struct fs_attr attr;

@@ -157,16 +157,18 @@ bool grants_cover_read(const struct grants *gr, const struct replica_client *c,
 
 /* ---- changes ---- */
 
-/* The stored reply to a repeated MKNOD grants no name, because the name may have changed since. */
-static void grant_created(struct grants *gr, struct lease *l, uint64_t session,
-                          const struct fs_op *op, struct wire_reply *reply)
+/* The stored reply to a repeated change grants no name, because the name may have changed since. */
+static bool grant_names(struct grants *gr, struct lease *l, uint64_t session,
+                        const struct fs_op *op, const struct fs_result *res)
 {
-	bool is_repeated = reply->result.index != store_applied(core_store(gr->core)).index;
+	const bool is_repeated = res->index != store_applied(core_store(gr->core)).index;
+	struct object_name names[OBJECT_NAMES_MAX];
+	const size_t n = is_repeated ? 0 : object_names_after(op, res, names);
 
-	(void)grant_inode(gr, l, session, reply->result.attr.ino);
-	if (!is_repeated && (op->flags & FS_F_TMPFILE) == 0)
-		reply->grant.result = grant_object(
-		        gr, l, session, object_of_name(op->create.parent, op->create.name));
+	for (size_t i = 0; i < n; i++)
+		if (!grant_object(gr, l, session, object_of_name(names[i].dir, names[i].name)))
+			return false;
+	return n > 0;
 }
 
 void grants_for_change(struct grants *gr, struct replica_client *c, const struct wire_lease *report,
@@ -182,7 +184,8 @@ void grants_for_change(struct grants *gr, struct replica_client *c, const struct
 		if (object_is_inode(f->items[i].object))
 			(void)grant_inode(gr, l, report->session, f->items[i].object);
 	if (op->kind == FS_OP_MKNOD)
-		grant_created(gr, l, report->session, op, reply);
+		(void)grant_inode(gr, l, report->session, res->attr.ino);
+	reply->grant.result = grant_names(gr, l, report->session, op, res);
 	if (op->kind == FS_OP_UNLOCK &&
 	    store_lock_stays(core_store(gr->core), op->ino, res->index) &&
 	    level_of_mount(gr, op->ino) == ACCESS_WRITE)

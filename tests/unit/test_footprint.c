@@ -56,6 +56,19 @@ static bool check_read(struct cache *c, const struct fs_op *op)
 	return false;
 }
 
+/* Cache the names that a change has left, as a mount does. The second check finds their inodes cached. */
+static void check_changed_names(struct cache *c, const struct fs_op *op)
+{
+	struct object_name names[OBJECT_NAMES_MAX];
+	const size_t n = k.res.err == 0 ? object_names_after(op, &k.res, names) : 0;
+
+	if (n > 0)
+		cache_add_result(c, op, &k.res);
+	for (size_t i = 0; i < 2 * n; i++)
+		(void)check_read(c, &(struct fs_op){FS_OP_LOOKUP, .entry = {names[i / 2].dir,
+		                                                            names[i / 2].name}});
+}
+
 static void make_change(struct cache *c)
 {
 	const struct fs_op op = random_op(any_random_change(&rng));
@@ -71,6 +84,7 @@ static void make_change(struct cache *c)
 	free(f.items);
 	(void)kit_do(&k, &op);
 	any_note_result(&known, op.kind, &k.res);
+	check_changed_names(c, &op);
 }
 
 START_TEST(test_a_change_alters_no_cached_answer_outside_its_footprint)
