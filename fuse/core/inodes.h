@@ -13,6 +13,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/types.h>
 #include "../../src/base/hash.h"
 #include "../../src/model/op.h"
 
@@ -22,6 +23,12 @@ struct request;
 struct known_name;
 
 #define INODE_NAMES_MAX 16384u /* results of lookups that are kept */
+
+/* The latest change of an open inode's attributes; see redundant.h. */
+struct last_setattr {
+	pid_t tid; /* 0: there was none */
+	uint64_t version, at_ms;
+};
 
 struct inode {
 	uint64_t ino;
@@ -34,6 +41,7 @@ struct inode {
 	struct pages *pages;     /* NULL: the kernel has read none */
 	uint64_t kernel_size;    /* while the inode is open: the size that the kernel knows */
 	struct request *truncation; /* the unanswered request that truncates the inode */
+	struct last_setattr last_setattr;
 	/* Requests, in order of arrival: */
 	struct request *truncation_waiters; /* wait until `truncation` has ended */
 	struct request *lock_requests;      /* LOCK and UNLOCK that have not ended */

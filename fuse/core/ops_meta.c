@@ -18,6 +18,7 @@
 #include "owned.h"
 #include "past_dir.h"
 #include "past_inodes.h"
+#include "redundant.h"
 #include "reply.h"
 #include "request.h"
 #include "timeouts.h"
@@ -264,12 +265,18 @@ void op_access(fuse_req_t req, fuse_ino_t ino, int mask)
 		request_start(m, req, &a);
 }
 
+static void setattr_done(struct request *r, const struct fs_result *res)
+{
+	redundant_note_setattr(r, &res->attr);
+	reply_attr_done(r, res);
+}
+
 void op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,
                 struct fuse_file_info *fi)
 {
 	struct request_args a = {
 	        .op = {.kind = FS_OP_SETATTR, .ino = ino},
-	        .done = reply_attr_done,
+	        .done = setattr_done,
 	        .ino = ino,
 	};
 	int rc;
@@ -283,6 +290,8 @@ void op_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int to_set,
 	if (fi != NULL && (a.file = file_of(req, fi)) == NULL)
 		return;
 	rc = reply_setattr_op(&a.op, attr, to_set);
+	if (rc == 0 && redundant_is_setattr(mount_of(req), fuse_req_ctx(req)->pid, &a.op))
+		a.op = (struct fs_op){.kind = FS_OP_GETATTR, .ino = ino};
 	if (rc != 0)
 		(void)fuse_reply_err(req, reply_errno(rc, true));
 	else
