@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "core/messages.h"
+#include "reply_deadline.h"
 #include "../src/base/clock.h"
 #include "../src/base/log.h"
 
@@ -76,9 +77,15 @@ ssize_t device_write_reply(struct linux_mount *m, const struct iovec *iov, int c
 {
 	const struct fuse_out_header *head = iov[0].iov_base;
 	struct fuse_device *d = &m->device;
+	ssize_t n;
 
 	if (!d->is_reading)
 		start_polling(m);
+	if (reply_deadline_begin(&iov[1])) {
+		n = writev(fuse_session_fd(m->session), iov, count);
+		reply_deadline_end();
+		return n;
+	}
 	if (!d->is_reading || head->len > COLLECTED_BYTES_MAX) {
 		write_collected(m);
 		return writev(fuse_session_fd(m->session), iov, count);

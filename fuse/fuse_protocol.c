@@ -222,6 +222,12 @@ int protocol_install(struct fuse_session *se, int device)
 	return fuse_session_custom_io(se, &io, device);
 }
 
+/* Linux has done so since 5.8, and offers this unrelated flag since 5.11. */
+bool protocol_orders_attributes(const struct fuse_protocol *p)
+{
+	return (p->offered & FUSE_HANDLE_KILLPRIV_V2) != 0;
+}
+
 bool protocol_prune(struct fuse_session *se, const struct buf *inos)
 {
 	struct prune_header prune = {.count = (uint32_t)(inos->len / sizeof(uint64_t))};

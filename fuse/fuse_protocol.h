@@ -24,6 +24,9 @@ int protocol_install(struct fuse_session *se, int device);
 bool protocol_inherit_init(struct fuse_protocol *p, const void *request, size_t n);
 void protocol_repeat_init(struct linux_mount *m);
 
+/* Whether the kernel ignores the attributes in a reply that an invalidation has overtaken. */
+bool protocol_orders_attributes(const struct fuse_protocol *p);
+
 /* Ask the kernel to drop the inodes `inos` (an array of uint64_t) from its cache, with their names,
  * unless processes use them. False: the kernel is older than Linux 6.18.
  *

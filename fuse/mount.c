@@ -11,6 +11,7 @@
 #include <unistd.h>
 #include "available/available.h"
 #include "core/core.h"
+#include "core/kernel_cache.h"
 #include "core/ops.h"
 #include "core/request.h"
 #include "core/resume.h"
@@ -26,6 +27,7 @@
 #include "../src/base/log.h"
 #include "../src/base/mem.h"
 #include "../src/client/handover.h"
+#include "../src/model/object.h"
 
 #define STOP_GRACE_MS      2000u /* when the mount stops, unanswered requests get this time */
 #define FUSE_DEVICE_NUMBER makedev(10, 229)
@@ -128,7 +130,8 @@ static void close_if_idle(struct mount *core)
 {
 	struct linux_mount *m = linux_mount_of(core);
 
-	if (!core->closing && !m->unmounting && core->requests == NULL && core->pages.removing == 0)
+	if (!core->closing && !m->unmounting && core->requests == NULL &&
+	    core->pages.removing == 0 && core->kernel_cache.hold_until_ms == 0)
 		close_mount(m);
 }
 
@@ -168,6 +171,7 @@ void mount_stop(struct mount *core, void (*stopped)(void *ctx), void *ctx)
 		close_mount(m);
 		return;
 	}
+	kernel_cache_drop(core, OBJECT_ALL); /* the lease ends with the client */
 	m->unmounting = true;
 	(void)uv_queue_work(m->loop, &m->unmount_work, unmount_work, unmount_done);
 }
@@ -217,6 +221,7 @@ static struct linux_mount *mount_new(uv_loop_t *loop, struct client *c,
 	                                  .pid = getpid(),
 	                                  .uid = geteuid(),
 	                                  .gid = getegid(),
+	                                  .tick_ms = shell_tick_ms(),
 	                                  .kernel_drops_names = submounts_kernel_drops_names()};
 
 	m->loop = loop;

@@ -15,6 +15,7 @@
  *   own_rights.c       asks the cluster for the rights of this host
  *   fuse_protocol.c    what libfuse does not know of the kernel's protocol
  *   device.c           reads requests from /dev/fuse, and writes replies
+ *   reply_deadline.c   takes the timeouts out of a reply that is written too late
  *   page_cache.c       sends the messages that change the kernel's pages
  *   submounts.c        finds file systems that are mounted inside the mount
  *   processes.c        descriptors, ancestors and system calls of other processes
@@ -34,6 +35,7 @@
  *                      ops_name.c creating, removing and renaming, ops_data.c files, ops_read.c,
  *                      ops_range.c, ops_dir.c listings, ops_xattr.c, ops_lock.c
  *   write_back.c       writes the changed bytes of mapped pages; twins.c finds them
+ *   kernel_cache.c     decides which names and attributes the kernel may keep for a moment
  *   pages.c            keeps the kernel's pages current
  *   virtual.c          the files in .raft/; virtual_text.c writes their contents
  *   past_dir.c         .raft/history; past_choice.c finds the point that a user means

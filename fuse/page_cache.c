@@ -10,20 +10,27 @@
 #include "processes.h"
 
 /* `missing`: so many more bytes belong to the message, but the kernel cannot read them. */
-static void notify(int fd, enum fuse_notify_code code, void *body, size_t len, size_t missing)
+static bool notify(int fd, enum fuse_notify_code code, void *body, size_t len, size_t missing)
 {
 	struct fuse_out_header head = {.len = (uint32_t)(sizeof(head) + len + missing),
 	                               .error = (int)code};
 	const struct iovec iov[] = {{&head, sizeof(head)}, {body, len}, {NULL, missing}};
 
-	(void)!writev(fd, iov, 3);
+	return writev(fd, iov, 3) >= 0;
 }
 
 void page_cache_remove(int fd, uint64_t ino)
 {
 	struct fuse_notify_inval_inode_out inval = {.ino = ino};
 
-	notify(fd, FUSE_NOTIFY_INVAL_INODE, &inval, sizeof(inval), 0);
+	(void)notify(fd, FUSE_NOTIFY_INVAL_INODE, &inval, sizeof(inval), 0);
+}
+
+bool page_cache_expire_attributes(int fd, uint64_t ino)
+{
+	struct fuse_notify_inval_inode_out inval = {.ino = ino, .off = -1};
+
+	return notify(fd, FUSE_NOTIFY_INVAL_INODE, &inval, sizeof(inval), 0);
 }
 
 struct growth {
@@ -43,7 +50,7 @@ static void *store_last_byte(void *arg)
 
 	g->tid = gettid();
 	uv_sem_post(&g->started);
-	notify(fd, FUSE_NOTIFY_STORE, &last_byte, sizeof(last_byte), 1);
+	(void)notify(fd, FUSE_NOTIFY_STORE, &last_byte, sizeof(last_byte), 1);
 	return NULL;
 }
 

@@ -6,6 +6,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -142,6 +143,18 @@ pid_t process_newest(void)
 }
 
 /* ---- system calls ---- */
+
+bool process_has_handled_reply(pid_t tid)
+{
+	static const char field[] = "\nState:\t";
+	const char *state;
+	char text[256];
+
+	if (!proc_read_file(tid, "status", text, sizeof(text))) /* /proc may also hide the thread */
+		return kill(tid, 0) != 0 && errno == ESRCH;
+	state = strstr(text, field);
+	return state != NULL && strspn(state + strlen(field), "STtZX") > 0;
+}
 
 long process_await_sleep(pid_t tid)
 {

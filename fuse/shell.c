@@ -8,6 +8,7 @@
 #include "fuse_protocol.h"
 #include "page_cache.h"
 #include "processes.h"
+#include "reply_deadline.h"
 #include "submounts.h"
 #include "../src/base/clock.h"
 
@@ -65,6 +66,12 @@ static pid_t find_newest(const struct mount *m)
 	return process_newest();
 }
 
+static bool has_handled_reply(const struct mount *m, pid_t tid)
+{
+	(void)m;
+	return process_has_handled_reply(tid);
+}
+
 static enum caller_signals read_signals(const struct mount *m, pid_t tid)
 {
 	(void)m;
@@ -102,6 +109,35 @@ static bool get_groups(const struct mount *m, pid_t tid, struct buf *gids)
 }
 
 /* ---- the kernel ---- */
+
+/* This clock advances with the kernel's ticks. */
+static uint64_t kernel_now_ms(const struct mount *m)
+{
+	struct timespec t;
+
+	(void)m;
+	rfs_check(clock_gettime(CLOCK_MONOTONIC_COARSE, &t) == 0);
+	return (uint64_t)fs_time_ns(t) / 1000000u;
+}
+
+uint64_t shell_tick_ms(void)
+{
+	struct timespec t;
+
+	rfs_check(clock_getres(CLOCK_MONOTONIC_COARSE, &t) == 0);
+	return ((uint64_t)fs_time_ns(t) + 999999u) / 1000000u;
+}
+
+static bool set_reply_deadline(struct mount *m, uint64_t deadline_ms)
+{
+	return protocol_orders_attributes(&linux_mount_of(m)->protocol) &&
+	       reply_deadline_set(deadline_ms);
+}
+
+static bool expire_attributes(struct mount *m, uint64_t ino)
+{
+	return page_cache_expire_attributes(fuse_session_fd(linux_mount_of(m)->session), ino);
+}
 
 static void remove_pages_work(uv_work_t *work)
 {
@@ -175,13 +211,17 @@ const struct mount_shell linux_shell = {
                       .descends_from = descends_from,
                       .parent = find_parent,
                       .newest = find_newest,
+                      .has_handled_reply = has_handled_reply,
                       .signals = read_signals,
                       .is_exiting = is_exiting,
                       .reads_at_offset = reads_at_offset,
                       .opens_by_handle = opens_by_handle,
                       .tests_writing = tests_writing,
                       .get_groups = get_groups},
-        .kernel = {.remove_pages = remove_pages,
+        .kernel = {.now_ms = kernel_now_ms,
+                   .set_reply_deadline = set_reply_deadline,
+                   .expire_attributes = expire_attributes,
+                   .remove_pages = remove_pages,
                    .grow_file = grow_file,
                    .prune = prune_inodes,
                    .has_submounts = has_submounts},

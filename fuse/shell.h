@@ -13,4 +13,6 @@ void shell_open(struct linux_mount *m);
  * pages that is under way. */
 void shell_close(struct linux_mount *m, uv_close_cb closed);
 
+uint64_t shell_tick_ms(void); /* for mount_setup.tick_ms */
+
 #endif

@@ -2,6 +2,7 @@
 #include "core.h"
 
 #include "in_use.h"
+#include "kernel_cache.h"
 #include "messages.h"
 #include "ops.h"
 #include "pages.h"
@@ -61,14 +62,25 @@ void mount_init(struct mount *m, const struct mount_setup *s)
 	                    .uid = s->uid,
 	                    .gid = s->gid,
 	                    .in_use = {.id = s->id},
+	                    .kernel_cache = {.tick_ms = s->tick_ms},
 	                    .last_handle = s->id >> 1, /* unlike those of a crashed process */
 	                    .kernel_drops_names = s->kernel_drops_names};
 	m->view.root = s->root;
 	m->started_s = (time_t)(m->shell->date_ns(m) / 1000000000u);
 }
 
+static void on_object_dropped(void *ctx, uint64_t object, bool is_revoked)
+{
+	struct mount *m = mount_of_session(ctx);
+
+	kernel_cache_drop(m, object);
+	pages_note_dropped(m, object, is_revoked);
+}
+
 void mount_begin(struct mount *m)
 {
+	client_on_drop(m->client, on_object_dropped, m);
+	kernel_cache_start(m);
 	in_use_start(m);
 	pages_start(m);
 }
@@ -80,6 +92,7 @@ void mount_on_timer(struct mount *m, enum mount_timer timer)
 	case MOUNT_TIMER_REQUESTS: requests_check(m); break;
 	case MOUNT_TIMER_PAGES: pages_check(m); break;
 	case MOUNT_TIMER_IN_USE: in_use_report(m); break;
+	case MOUNT_TIMER_KERNEL_CACHE: kernel_cache_check(m); break;
 	}
 }
 
@@ -90,6 +103,8 @@ void mount_close(struct mount *m)
 	virtual_abandon(m);
 	in_use_close(m);
 	pages_stop(m);
+	client_on_drop(m->client, NULL, NULL);
+	client_hold_confirmations(m->client, false);
 }
 
 void mount_free(struct mount *m)
@@ -97,6 +112,7 @@ void mount_free(struct mount *m)
 	files_drop_all(m);
 	inode_table_free(&m->inodes);
 	kernel_inodes_free(&m->kernel_inodes);
+	kernel_cache_free(m);
 	removed_files_free(&m->in_use.files);
 	messages_free(m);
 	buf_free(&m->last_error);

@@ -27,6 +27,7 @@ struct mount_setup {
 	uid_t uid;
 	gid_t gid;
 	bool kernel_drops_names; /* see fuse/submounts.h */
+	uint64_t tick_ms; /* the step of mount_kernel.now_ms(); 0: see kernel_cache.tick_ms */
 };
 
 /* For fuse_session_new(), with the mount as `userdata`. */

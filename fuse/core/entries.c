@@ -2,6 +2,7 @@
 #include "ops.h"
 
 #include <errno.h>
+#include "kernel_cache.h"
 #include "past_inodes.h"
 #include "reply.h"
 #include "request.h"
@@ -20,7 +21,8 @@ bool ops_lookup_is_current(const struct mount *m, const struct last_lookup *l)
 	return mount_now_ms(m) - l->at_ms <= LOOKUP_CURRENT_MS;
 }
 
-void ops_reply_entry(struct request *r, const struct fs_attr *attr)
+static void reply_timed_entry(struct request *r, const struct fs_attr *attr,
+                              struct kernel_timeouts timeouts)
 {
 	struct mount *m = r->mount;
 	struct inode *i = inode_find(&m->inodes, attr->ino);
@@ -37,6 +39,8 @@ void ops_reply_entry(struct request *r, const struct fs_attr *attr)
 	if (i != NULL)
 		i->kernel_size = attr->size;
 	reply_entry(&e, &m->view, attr);
+	e.entry_timeout = timeouts.name_s;
+	e.attr_timeout = timeouts.attr_s;
 	if (fuse_reply_entry(request_take(r), &e) != 0)
 		return;
 	k = kernel_inodes_add(&m->kernel_inodes, attr);
@@ -46,6 +50,16 @@ void ops_reply_entry(struct request *r, const struct fs_attr *attr)
 	}
 	if (r->name[0] != '\0')
 		inode_add_name(&m->inodes, attr, r->parent, fs_str_of(r->name));
+}
+
+void ops_reply_entry(struct request *r, const struct fs_attr *attr)
+{
+	reply_timed_entry(r, attr, (struct kernel_timeouts){0});
+}
+
+void ops_reply_lookup(struct request *r, const struct fs_attr *attr)
+{
+	reply_timed_entry(r, attr, kernel_cache_choose(r, attr));
 }
 
 void ops_entry_done(struct request *r, const struct fs_result *res)

@@ -4,11 +4,19 @@
 #include <linux/fuse.h>
 #include <stdlib.h>
 #include <string.h>
+#include "kernel_cache.h"
 #include "../../src/base/mem.h"
 
 static bool needs_reply(uint32_t opcode)
 {
 	return opcode != FUSE_FORGET && opcode != FUSE_BATCH_FORGET && opcode != FUSE_INTERRUPT;
+}
+
+/* The kernel also sends these requests in the background, long after the thread has caused them. */
+static bool may_be_delayed(uint32_t opcode)
+{
+	return opcode == FUSE_READ || opcode == FUSE_WRITE || opcode == FUSE_RELEASE ||
+	       opcode == FUSE_RELEASEDIR;
 }
 
 static void keep_message(struct kernel_messages *all, const void *bytes, size_t len)
@@ -27,6 +35,8 @@ void messages_process(struct mount *m, struct fuse_session *session, void *bytes
 
 	all->current = needs_reply(head->opcode) ? head->unique : 0;
 	all->taken_req = NULL;
+	if (all->current != 0 && !may_be_delayed(head->opcode))
+		kernel_cache_note_request(m, (pid_t)head->pid);
 	fuse_session_process_buf(session, &(struct fuse_buf){.size = len, .mem = bytes});
 	if (all->current != 0)
 		keep_message(all, bytes, len);

@@ -88,6 +88,7 @@ struct request {
 	struct fs_op *waiting_op; /* copy of the operation, if it may have to be sent later */
 	struct client_req *sent;  /* NULL: not sent, or answered */
 	bool is_stale;            /* a read that this host answers, because there is no quorum */
+	bool is_cached;           /* the client's cache has just answered it, within the lease */
 	struct inode *inode;
 	struct request **waits_in;  /* the queue where the request waits; NULL: none */
 	struct request **listed_in; /* the list in `inode` that contains the request; NULL: none */
@@ -196,6 +197,28 @@ struct mount_pages {
 	uint64_t probe_at_ms;
 };
 
+/* What the kernel may have cached; see kernel_cache.h. */
+#define KERNEL_CACHE_THREADS 256u
+struct timed_reply {
+	pid_t tid;            /* 0: the slot is free */
+	bool is_dropped;      /* the client's confirmation waits until the reply has expired */
+	uint64_t inode, name; /* the objects that have a timeout, or 0 */
+	uint64_t at_ms;
+};
+#define KERNEL_CACHE_RECENT_NAMES 256u
+struct recent_name {
+	uint64_t name, until_ms, n_lookups;
+};
+struct kernel_cache {
+	struct timed_reply replies[KERNEL_CACHE_THREADS];     /* by tid */
+	struct recent_name recent[KERNEL_CACHE_RECENT_NAMES]; /* by object */
+	struct timed_object *objects;                         /* in the order of their expiry */
+	/* On the kernel's clock: */
+	uint64_t tick_ms;       /* 0: the kernel may cache nothing */
+	uint64_t until_ms;      /* when the last of `objects` expires */
+	uint64_t hold_until_ms; /* the client confirms no revocation before then; 0: it does */
+};
+
 /* Counters of -o notify since the mount began, as .raft/status shows them. */
 struct notify_counts {
 	uint64_t reported;   /* changes that were reported to watching processes */
@@ -248,6 +271,7 @@ struct mount {
 	uint64_t locks_seq;                           /* counts the locks that were granted */
 	uint64_t reading_bytes;                       /* that open files keep; see reading.h */
 	struct mount_pages pages;
+	struct kernel_cache kernel_cache;
 	struct past_walks walks;
 
 	uint64_t n_sent[FS_OP_KINDS_END]; /* number of sent requests, by enum fs_op_kind */
@@ -295,6 +319,13 @@ static inline void mount_set_timer(struct mount *m, enum mount_timer timer, uint
 {
 	m->timer_is_set[timer] = true;
 	m->shell->set_timer(m, timer, after_ms);
+}
+
+/* Called when a hold_until_ms has changed. */
+static inline void mount_update_confirmations(struct mount *m)
+{
+	client_hold_confirmations(m->client, m->pages.hold_until_ms != 0 ||
+	                                             m->kernel_cache.hold_until_ms != 0);
 }
 
 static inline bool mount_is_stopping(const struct mount *m)

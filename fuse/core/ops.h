@@ -88,6 +88,8 @@ static inline bool ops_lacks_level(const struct fs_attr *attr, enum access_level
 /* entries.c: reply with the entry that a lookup has found, or that was created. */
 void ops_reply_entry(struct request *r, const struct fs_attr *attr);
 void ops_entry_done(struct request *r, const struct fs_result *res);
+/* entries.c: the same for an ordinary lookup, whose reply the kernel may cache. */
+void ops_reply_lookup(struct request *r, const struct fs_attr *attr);
 
 /* ops_xattr.c: request and store the root's access control list; see ops_meta.c. */
 void ops_learn_root_acl(struct mount *m);

@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 #include "../../src/model/object.h"
 #include "handle.h"
+#include "kernel_cache.h"
 #include "keys_dir.h"
 #include "last_error.h"
 #include "owned.h"
@@ -76,7 +77,7 @@ static void lookup_done(struct request *r, const struct fs_result *res)
 	bool drops_name = m->kernel_drops_names && res->err != -EINTR;
 
 	if (res->err == 0) {
-		ops_entry_done(r, res);
+		ops_reply_lookup(r, &res->attr);
 	} else if (drops_name && last_error_is_for(res->err) &&
 	           m->shell->kernel.has_submounts(m, r->parent, r->name)) {
 		keep_submounts(r);
@@ -160,6 +161,7 @@ static bool must_fail_access(const struct request *r, const struct fs_attr *attr
 static void reply_attr_done(struct request *r, const struct fs_result *res)
 {
 	struct mount *m = r->mount;
+	struct kernel_timeouts timeouts;
 	struct inode *i;
 	struct stat st;
 
@@ -180,7 +182,8 @@ static void reply_attr_done(struct request *r, const struct fs_result *res)
 	}
 	if (i != NULL)
 		i->kernel_size = (uint64_t)st.st_size;
-	(void)fuse_reply_attr(request_take(r), &st, 0.0);
+	timeouts = kernel_cache_choose(r, &res->attr);
+	(void)fuse_reply_attr(request_take(r), &st, timeouts.attr_s);
 }
 
 /* With read=available the mount exists even if nothing can answer reads, and with subdir= it can lose

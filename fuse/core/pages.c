@@ -159,7 +159,7 @@ void pages_check(struct mount *m)
 	if (m->pages.hold_until_ms != 0 &&
 	    (m->pages.removing == 0 || now >= m->pages.hold_until_ms)) {
 		m->pages.hold_until_ms = 0;
-		client_hold_confirmations(m->client, false);
+		mount_update_confirmations(m);
 	}
 	if (m->pages.hold_until_ms != 0 && m->pages.hold_until_ms < next)
 		next = m->pages.hold_until_ms;
@@ -176,13 +176,12 @@ static void note_dropped(struct mount *m, struct pages *p, bool is_revoked)
 	p->must_remove = p->version != 0;
 	if (m->pages.hold_until_ms == 0 && (p->must_remove || m->pages.removing == p->inode->ino)) {
 		m->pages.hold_until_ms = p->revoked_ms + HOLD_MS_MAX;
-		client_hold_confirmations(m->client, true);
+		mount_update_confirmations(m);
 	}
 }
 
-static void on_object_dropped(void *ctx, uint64_t object, bool is_revoked)
+void pages_note_dropped(struct mount *m, uint64_t object, bool is_revoked)
 {
-	struct mount *m = mount_of_session(ctx);
 	struct inode *i = object_is_inode(object) ? inode_find(&m->inodes, object) : NULL;
 	struct pages *p;
 
@@ -296,7 +295,6 @@ void pages_end(struct mount *m, struct inode *i)
 
 void pages_start(struct mount *m)
 {
-	client_on_drop(m->client, on_object_dropped, m);
 	if (m->pages.all != NULL || m->pages.all_revoked_ms != 0)
 		wake_up(m);
 }
@@ -306,6 +304,4 @@ void pages_stop(struct mount *m)
 	if (m->pages.probe != NULL)
 		client_cancel(m->pages.probe);
 	m->pages.probe = NULL;
-	client_on_drop(m->client, NULL, NULL);
-	client_hold_confirmations(m->client, false);
 }

@@ -33,6 +33,7 @@ static const struct field mount_list[] = {
         [17] = FIELD(notify_counts.reported),
         [18] = FIELD(notify_counts.dropped),
         [19] = FIELD(notify_counts.last_index),
+        [20] = FIELD(kernel_cache.until_ms),
         ATTR_FIELDS(root),
 };
 #undef STRUCT
@@ -49,6 +50,15 @@ static const struct field bytes_list[] = {
 static const struct field lookup_list[] = {
         [1] = FIELD_INT(pid),    [2] = FIELD(ino),  [3] = FIELD(at_ms),
         [4] = FIELD(is_removed), ATTR_FIELDS(attr),
+};
+#undef STRUCT
+
+#define STRUCT timed_reply
+static const struct field timed_reply_list[] = {
+        [1] = FIELD_INT(tid),
+        [2] = FIELD(inode),
+        [3] = FIELD(name),
+        [4] = FIELD(at_ms),
 };
 #undef STRUCT
 
@@ -162,6 +172,7 @@ static const struct fields by_kind[] = {
         [RECORD_TWIN] = BYTES_FIELDS,
         [RECORD_REQUESTS] = BYTES_FIELDS,
         [RECORD_CLIENT] = BYTES_FIELDS,
+        [RECORD_TIMED_REPLY] = FIELDS(timed_reply_list, struct timed_reply),
 };
 
 const struct fields *record_fields(unsigned kind)

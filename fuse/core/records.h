@@ -33,6 +33,7 @@ enum record_kind {
 	RECORD_TWIN = 18,               /* bytes; number: the offset */
 	RECORD_REQUESTS = 19,           /* bytes; see resume.h */
 	RECORD_CLIENT = 20,             /* bytes; see client/handover.h. This is the last record. */
+	RECORD_TIMED_REPLY = 21,        /* struct timed_reply */
 };
 
 struct saved_bytes {

@@ -489,7 +489,8 @@ static void send_request(struct request *r, const struct fs_op *op)
 	}
 	if (mount_reads_available(r->mount) && divert_request(r, op, now))
 		return;
-	if (client_answer_cached(r->mount->client, op, &cached)) {
+	r->is_cached = client_answer_cached(r->mount->client, op, &cached);
+	if (r->is_cached) {
 		request_end(r, &cached);
 		return;
 	}

@@ -27,6 +27,9 @@ static void save_threads(const struct mount *m, struct buf *out)
 	for (size_t k = 0; k < MOUNT_LOOKUPS; k++)
 		if (m->lookups[k].ino != 0)
 			put_record(out, RECORD_LOOKUP, &m->lookups[k]);
+	for (size_t k = 0; k < KERNEL_CACHE_THREADS; k++)
+		if (m->kernel_cache.replies[k].tid != 0)
+			put_record(out, RECORD_TIMED_REPLY, &m->kernel_cache.replies[k]);
 	for (size_t k = 0; k < MOUNT_FOUND_FILES; k++)
 		if (m->found[k].pid != 0)
 			put_record(out, RECORD_FOUND_FILE, &m->found[k]);
@@ -127,6 +130,7 @@ struct loader {
 union record {
 	struct saved_bytes bytes;
 	struct last_lookup lookup;
+	struct timed_reply reply;
 	struct found_file found;
 	struct last_lock locker;
 	struct past_walk_of_thread walk;
@@ -245,6 +249,9 @@ static bool load_record(struct loader *l, enum record_kind kind, const union rec
 		buf_put(&m->last_error_nameless, bytes->p, bytes->len);
 		break;
 	case RECORD_LOOKUP: m->lookups[(unsigned)r->lookup.pid % MOUNT_LOOKUPS] = r->lookup; break;
+	case RECORD_TIMED_REPLY:
+		m->kernel_cache.replies[(unsigned)r->reply.tid % KERNEL_CACHE_THREADS] = r->reply;
+		break;
 	case RECORD_FOUND_FILE:
 		m->found[(unsigned)r->found.pid % MOUNT_FOUND_FILES] = r->found;
 		break;

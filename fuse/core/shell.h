@@ -12,11 +12,12 @@
 struct mount;
 
 enum mount_timer {
-	MOUNT_TIMER_REQUESTS, /* checks whether a signal or a timeout must end a request */
-	MOUNT_TIMER_PAGES,    /* see pages.h */
-	MOUNT_TIMER_IN_USE,   /* see in_use.h */
+	MOUNT_TIMER_REQUESTS,     /* checks whether a signal or a timeout must end a request */
+	MOUNT_TIMER_PAGES,        /* see pages.h */
+	MOUNT_TIMER_IN_USE,       /* see in_use.h */
+	MOUNT_TIMER_KERNEL_CACHE, /* see kernel_cache.h */
 };
-#define MOUNT_TIMERS 3u
+#define MOUNT_TIMERS 4u
 
 enum process_answer { PROCESS_NO, PROCESS_YES, PROCESS_UNKNOWN };
 
@@ -47,6 +48,8 @@ struct mount_processes {
 	pid_t (*parent)(const struct mount *m, pid_t tid);
 	/* The id of the newest thread; 0: unknown. Ids grow, until they begin again with small ones. */
 	pid_t (*newest)(const struct mount *m);
+	/* Whether `tid` has surely handled the replies that were written so far. */
+	bool (*has_handled_reply)(const struct mount *m, pid_t tid);
 
 	/* The others concern a thread that waits for a reply. */
 	enum caller_signals (*signals)(const struct mount *m, pid_t tid);
@@ -61,6 +64,14 @@ struct mount_processes {
 
 /* What the kernel does or knows apart from its requests. */
 struct mount_kernel {
+	/* The clock of the timeouts in replies. It may stand still while other clocks run. */
+	uint64_t (*now_ms)(const struct mount *m);
+	/* The next reply has timeouts. Write it at once; if that happens after `deadline_ms`
+	 * (mount_shell.now_ms), set its timeouts to 0. False: the reply must not have timeouts. */
+	bool (*set_reply_deadline)(struct mount *m, uint64_t deadline_ms);
+	/* Make the kernel ask for the attributes again, and ignore those of earlier replies. This
+	 * never waits. False: the kernel does not have the inode. */
+	bool (*expire_attributes)(struct mount *m, uint64_t ino);
 	/* Begin to remove all pages of the inode m->pages.removing, and call pages_note_removed()
 	 * later. The kernel may need replies meanwhile. */
 	void (*remove_pages)(struct mount *m);

@@ -174,6 +174,11 @@ bool client_answer_cached(struct client *c, const struct fs_op *op, struct fs_re
 	                                   local_cache_answer(&c->local_cache, op, res));
 }
 
+uint64_t client_lease_until_ms(const struct client *c)
+{
+	return c->caching.lease != NULL ? lease_until_ms(c->caching.lease) : 0;
+}
+
 void client_set_uid(struct client_req *r, uint32_t uid)
 {
 	r->origin.has_uid = true;

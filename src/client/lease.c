@@ -68,6 +68,11 @@ struct lease_counts lease_get_counts(const struct client_lease *l, uint64_t now_
 	return counts;
 }
 
+uint64_t lease_until_ms(const struct client_lease *l)
+{
+	return l->until_ms;
+}
+
 void lease_on_drop(struct client_lease *l, void (*cb)(void *ctx, uint64_t object, bool is_revoked),
                    void *ctx)
 {

@@ -32,6 +32,8 @@ void lease_follow(struct client_lease *l, const struct lease_leader *leader);
 bool lease_answer(struct client_lease *l, const struct fs_op *op, uint64_t now_ms,
                   struct fs_result *res);
 
+uint64_t lease_until_ms(const struct client_lease *l);
+
 /* See client_on_drop() and client_hold_confirmations(). */
 void lease_on_drop(struct client_lease *l, void (*cb)(void *ctx, uint64_t object, bool is_revoked),
                    void *ctx);

@@ -83,6 +83,12 @@ bool client_answer_cached(struct client *c, const struct fs_op *op, struct fs_re
 	return false;
 }
 
+uint64_t client_lease_until_ms(const struct client *c)
+{
+	(void)c;
+	return 0;
+}
+
 static uint32_t reported_uid; /* of the latest change */
 
 void client_allow_caching(struct client_req *r)

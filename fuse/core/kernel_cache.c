@@ -1,0 +1,293 @@
+/* Decides what the kernel may cache, and remembers it until it has expired. */
+#include "kernel_cache.h"
+
+#include <fcntl.h>
+#include <stdlib.h>
+#include <utlist.h>
+#include "handle.h"
+#include "ops.h"
+#include "../../src/base/mem.h"
+#include "../../src/model/object.h"
+
+#define CHECK_EVERY_MS 2u
+/* A name is busy after so many lookups within about BUSY_MS. Other names get no timeout, because
+ * renaming or removing the directory would have to wait for it. */
+#define BUSY_LOOKUPS 4u
+#define BUSY_MS      1u
+
+struct timed_object {
+	uint64_t object;
+	uint64_t until_ms; /* on the kernel's clock */
+	UT_hash_handle hh;
+};
+
+static uint64_t kernel_now_ms(const struct mount *m)
+{
+	return m->shell->kernel.now_ms(m);
+}
+
+/* The kernel rounds a timeout up to whole ticks, and includes the last one. Its clock may also be read
+ * a tick late. */
+static uint64_t lifetime_ms(const struct mount *m)
+{
+	return KERNEL_CACHE_MS + 3 * m->kernel_cache.tick_ms;
+}
+
+/* ---- objects in the kernel ---- */
+
+static struct timed_object *find_object(const struct kernel_cache *c, uint64_t object)
+{
+	struct timed_object *o;
+
+	HASH_FIND(hh, c->objects, &object, sizeof(object), o);
+	return o;
+}
+
+static void free_object(struct kernel_cache *c, struct timed_object *o)
+{
+	HASH_DELETE(hh, c->objects, o);
+	free(o);
+}
+
+static void free_expired(struct kernel_cache *c, uint64_t now_ms)
+{
+	while (c->objects != NULL && c->objects->until_ms <= now_ms)
+		free_object(c, c->objects);
+}
+
+static void add_object(struct kernel_cache *c, uint64_t object, uint64_t until_ms)
+{
+	struct timed_object *o = find_object(c, object);
+
+	if (o != NULL && o->until_ms == until_ms)
+		return;
+	if (o != NULL)
+		free_object(c, o);
+	o = mem_alloc(sizeof(*o));
+	*o = (struct timed_object){.object = object, .until_ms = until_ms};
+	HASH_ADD(hh, c->objects, object, sizeof(o->object), o);
+}
+
+/* ---- replies that may not be handled yet ---- */
+
+static struct timed_reply *reply_slot(struct kernel_cache *c, pid_t tid)
+{
+	return &c->replies[(unsigned)tid % KERNEL_CACHE_THREADS];
+}
+
+static void note_handled(struct mount *m, struct timed_reply *t)
+{
+	struct kernel_cache *c = &m->kernel_cache;
+	const uint64_t now = kernel_now_ms(m);
+
+	c->until_ms = now + lifetime_ms(m);
+	free_expired(c, now);
+	if (t->inode != 0)
+		add_object(c, t->inode, c->until_ms);
+	if (t->name != 0)
+		add_object(c, t->name, c->until_ms);
+	if (t->is_dropped)
+		c->hold_until_ms = c->until_ms;
+	*t = (struct timed_reply){0};
+}
+
+void kernel_cache_note_request(struct mount *m, pid_t tid)
+{
+	struct timed_reply *t = reply_slot(&m->kernel_cache, tid);
+
+	if (t->tid == tid && tid != 0)
+		note_handled(m, t);
+}
+
+/* For a thread that has sent no further request. */
+static void check_if_handled(struct mount *m, struct timed_reply *t)
+{
+	const uint64_t age_ms = mount_now_ms(m) - t->at_ms;
+
+	if (age_ms >= KERNEL_CACHE_HANDLED_MS ||
+	    (age_ms >= CHECK_EVERY_MS && m->shell->processes.has_handled_reply(m, t->tid)))
+		note_handled(m, t);
+}
+
+/* ---- dropping ---- */
+
+static void hold_confirmations(struct mount *m, uint64_t until_ms)
+{
+	struct kernel_cache *c = &m->kernel_cache;
+
+	if (c->hold_until_ms < until_ms)
+		c->hold_until_ms = until_ms;
+	mount_update_confirmations(m);
+	if (!m->timer_is_set[MOUNT_TIMER_KERNEL_CACHE])
+		mount_set_timer(m, MOUNT_TIMER_KERNEL_CACHE, CHECK_EVERY_MS);
+}
+
+static bool expire_attributes(struct mount *m, uint64_t object)
+{
+	return m->shell->kernel.expire_attributes(m, view_ino(&m->view, object));
+}
+
+static void drop_object(struct mount *m, struct timed_object *o)
+{
+	if (object_is_inode(o->object))
+		(void)expire_attributes(m, o->object);
+	else
+		hold_confirmations(m, o->until_ms);
+	free_object(&m->kernel_cache, o);
+}
+
+static bool includes(uint64_t dropped, uint64_t object)
+{
+	return object != 0 && (dropped == object || dropped == OBJECT_ALL);
+}
+
+/* After its attributes were expired, an inode ignores earlier replies. But the kernel may create the
+ * inode only when the thread handles the reply. */
+static void drop_from_reply(struct mount *m, struct timed_reply *t, uint64_t object)
+{
+	if (includes(object, t->inode) && expire_attributes(m, t->inode))
+		t->inode = 0;
+	if (!includes(object, t->inode) && !includes(object, t->name))
+		return;
+	if (mount_now_ms(m) - t->at_ms > KERNEL_CACHE_HANDLED_MS + lifetime_ms(m)) {
+		*t = (struct timed_reply){0};
+		return;
+	}
+	t->is_dropped = true;
+	hold_confirmations(m, kernel_now_ms(m) + lifetime_ms(m));
+}
+
+void kernel_cache_drop(struct mount *m, uint64_t object)
+{
+	struct kernel_cache *c = &m->kernel_cache;
+	struct timed_object *o;
+
+	if (c->objects != NULL)
+		free_expired(c, kernel_now_ms(m));
+	while ((o = object == OBJECT_ALL ? c->objects : find_object(c, object)) != NULL)
+		drop_object(m, o);
+	for (struct timed_reply *t = c->replies; t < c->replies + KERNEL_CACHE_THREADS; t++)
+		if (includes(object, t->inode) || includes(object, t->name))
+			drop_from_reply(m, t, object);
+}
+
+void kernel_cache_check(struct mount *m)
+{
+	struct kernel_cache *c = &m->kernel_cache;
+	bool is_unhandled = false;
+
+	for (struct timed_reply *t = c->replies; t < c->replies + KERNEL_CACHE_THREADS; t++) {
+		if (t->is_dropped)
+			check_if_handled(m, t);
+		is_unhandled = is_unhandled || t->is_dropped;
+	}
+	if (is_unhandled || kernel_now_ms(m) < c->hold_until_ms) {
+		mount_set_timer(m, MOUNT_TIMER_KERNEL_CACHE, CHECK_EVERY_MS);
+		return;
+	}
+	c->hold_until_ms = 0;
+	mount_update_confirmations(m);
+	if (mount_is_stopping(m))
+		m->on_request_ended(m);
+}
+
+/* ---- choosing timeouts ---- */
+
+/* Count a lookup of the name. */
+static bool is_busy(struct mount *m, uint64_t name, uint64_t now_ms)
+{
+	struct recent_name *n = &m->kernel_cache.recent[name % KERNEL_CACHE_RECENT_NAMES];
+
+	if (n->name != name || now_ms > n->until_ms)
+		*n = (struct recent_name){.name = name, .until_ms = now_ms + BUSY_MS};
+	if (++n->n_lookups < BUSY_LOOKUPS)
+		return false;
+	n->until_ms = now_ms + lifetime_ms(m); /* it stays busy if it is needed again at once */
+	return true;
+}
+
+/* The notifier's calls must reach the mount, and opendir(3) needs the lookup of a closed directory. */
+static bool may_keep_name(const struct request *r, const struct fs_attr *attr)
+{
+	return r->args.op.kind == FS_OP_LOOKUP && S_ISDIR(attr->mode) &&
+	       !r->mount->options->notify && !ops_lacks_level(attr, ACCESS_PASS);
+}
+
+/* The size of such a file depends on who asks (truncation.h), or on its pages (pages.h). */
+static bool is_written_or_mapped(struct mount *m, uint64_t ino)
+{
+	const struct inode *i = inode_find(&m->inodes, ino);
+	const struct file *f;
+
+	DL_FOREACH (i != NULL ? i->files : NULL, f)
+		if (i->pages != NULL || (f->flags & (O_ACCMODE | O_TRUNC)) != O_RDONLY)
+			return true;
+	return false;
+}
+
+/* With -o acl, the kernel would also keep a list that it has read before these attributes. And
+ * access(2) ignores missing rights, unless its GETATTR fails. */
+static bool may_keep_attributes(struct mount *m, const struct fs_attr *attr)
+{
+	const struct mount_options *o = m->options;
+
+	if (o->acl || (S_ISREG(attr->mode) && ops_lacks_level(attr, ACCESS_WRITE) &&
+	               o->check_permission && !o->ro))
+		return false;
+	return !is_written_or_mapped(m, attr->ino);
+}
+
+static uint64_t cluster_ino(const struct mount *m, uint64_t ino)
+{
+	return ino == FS_ROOT_INO ? m->view.root : ino;
+}
+
+static bool may_send_timed_reply(const struct request *r, uint64_t now_ms, uint64_t lease_ms)
+{
+	struct mount *m = r->mount;
+	struct timed_reply *t = reply_slot(&m->kernel_cache, r->caller);
+
+	if (!r->is_cached || r->caller == 0 || m->kernel_cache.tick_ms == 0 ||
+	    mount_is_stopping(m) || now_ms + KERNEL_CACHE_MARGIN_MS >= lease_ms)
+		return false;
+	if (t->tid != 0)
+		check_if_handled(m, t);
+	return t->tid == 0 && m->kernel_cache.hold_until_ms == 0;
+}
+
+struct kernel_timeouts kernel_cache_choose(const struct request *r, const struct fs_attr *attr)
+{
+	struct mount *m = r->mount;
+	const uint64_t lease_ms = client_lease_until_ms(m->client);
+	const double timeout_s = KERNEL_CACHE_MS / 1000.0;
+	struct timed_reply t = {.tid = r->caller, .at_ms = mount_now_ms(m)};
+
+	if (!may_send_timed_reply(r, t.at_ms, lease_ms))
+		return (struct kernel_timeouts){0};
+	if (may_keep_name(r, attr))
+		t.name = object_of_name(cluster_ino(m, r->parent), fs_str_of(r->name));
+	if (t.name != 0 && !is_busy(m, t.name, t.at_ms))
+		t.name = 0;
+	if (may_keep_attributes(m, attr))
+		t.inode = object_of_inode(cluster_ino(m, attr->ino));
+	if ((t.name == 0 && t.inode == 0) ||
+	    !m->shell->kernel.set_reply_deadline(m, lease_ms - KERNEL_CACHE_MARGIN_MS))
+		return (struct kernel_timeouts){0};
+	*reply_slot(&m->kernel_cache, t.tid) = t;
+	return (struct kernel_timeouts){t.name != 0 ? timeout_s : 0, t.inode != 0 ? timeout_s : 0};
+}
+
+/* ---- start and end ---- */
+
+/* The lease of a previous process of the mount ends with the first confirmation. */
+void kernel_cache_start(struct mount *m)
+{
+	if (m->kernel_cache.until_ms != 0)
+		hold_confirmations(m, m->kernel_cache.until_ms);
+	kernel_cache_drop(m, OBJECT_ALL);
+}
+
+void kernel_cache_free(struct mount *m)
+{
+	free_expired(&m->kernel_cache, UINT64_MAX);
+}
