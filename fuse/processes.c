@@ -14,7 +14,8 @@
 #include <unistd.h>
 #include "caller.h"
 
-#define ANCESTORS_MAX 64u
+#define ANCESTORS_MAX   64u
+#define HANDLING_CPU_NS 5000000u /* a thousand times what the handling of a reply needs */
 
 /* ---- descriptors ---- */
 
@@ -144,7 +145,18 @@ pid_t process_newest(void)
 
 /* ---- system calls ---- */
 
-bool process_has_handled_reply(pid_t tid)
+static bool has_run_since(pid_t tid, uint64_t *cpu_ns)
+{
+	char text[64];
+	uint64_t now_ns =
+	        proc_read_file(tid, "schedstat", text, sizeof(text)) ? strtoull(text, NULL, 10) : 0;
+
+	if (*cpu_ns == 0)
+		*cpu_ns = now_ns;
+	return now_ns >= *cpu_ns + HANDLING_CPU_NS;
+}
+
+bool process_has_handled_reply(pid_t tid, uint64_t *cpu_ns)
 {
 	static const char field[] = "\nState:\t";
 	const char *state;
@@ -153,7 +165,8 @@ bool process_has_handled_reply(pid_t tid)
 	if (!proc_read_file(tid, "status", text, sizeof(text))) /* /proc may also hide the thread */
 		return kill(tid, 0) != 0 && errno == ESRCH;
 	state = strstr(text, field);
-	return state != NULL && strspn(state + strlen(field), "STtZX") > 0;
+	return (state != NULL && strspn(state + strlen(field), "STtZX") > 0) ||
+	       has_run_since(tid, cpu_ns);
 }
 
 long process_await_sleep(pid_t tid)

@@ -28,9 +28,9 @@ pid_t process_parent(pid_t tid);
 /* The id of the newest thread; 0: unknown. Ids grow, until they begin again with small ones. */
 pid_t process_newest(void);
 
-/* Whether `tid` has ended, is stopped, or sleeps so that a signal would wake it. None of these happens
- * between the write of a reply and its handling. */
-bool process_has_handled_reply(pid_t tid);
+/* Whether `tid` has ended, is stopped, sleeps so that a signal would wake it, or has run for a while since
+ * the call that set *cpu_ns. None of these happens between the write of a reply and its handling. */
+bool process_has_handled_reply(pid_t tid, uint64_t *cpu_ns);
 
 /* Wait some milliseconds at most, until `tid` sleeps or has ended. Returns the number of the system
  * call in which it sleeps; -1: none, or unknown. */

@@ -66,10 +66,10 @@ static pid_t find_newest(const struct mount *m)
 	return process_newest();
 }
 
-static bool has_handled_reply(const struct mount *m, pid_t tid)
+static bool has_handled_reply(const struct mount *m, pid_t tid, uint64_t *cpu_ns)
 {
 	(void)m;
-	return process_has_handled_reply(tid);
+	return process_has_handled_reply(tid, cpu_ns);
 }
 
 static enum caller_signals read_signals(const struct mount *m, pid_t tid)

@@ -10,6 +10,8 @@
 #include "../../src/model/object.h"
 
 #define CHECK_EVERY_MS 2u
+/* A reply is forgotten at this age. The leader would not wait any longer for the mount. */
+#define REPLY_AGE_MS_MAX 1200u
 /* A name is busy after so many lookups within about BUSY_MS. Other names get no timeout, because
  * renaming or removing the directory would have to wait for it. */
 #define BUSY_LOOKUPS 4u
@@ -104,8 +106,10 @@ static void check_if_handled(struct mount *m, struct timed_reply *t)
 {
 	const uint64_t age_ms = mount_now_ms(m) - t->at_ms;
 
-	if (age_ms >= KERNEL_CACHE_HANDLED_MS ||
-	    (age_ms >= CHECK_EVERY_MS && m->shell->processes.has_handled_reply(m, t->tid)))
+	if (age_ms >= REPLY_AGE_MS_MAX)
+		*t = (struct timed_reply){0};
+	else if (age_ms >= CHECK_EVERY_MS &&
+	         m->shell->processes.has_handled_reply(m, t->tid, &t->cpu_ns))
 		note_handled(m, t);
 }
 
@@ -147,12 +151,9 @@ static void drop_from_reply(struct mount *m, struct timed_reply *t, uint64_t obj
 {
 	if (includes(object, t->inode) && expire_attributes(m, t->inode))
 		t->inode = 0;
-	if (!includes(object, t->inode) && !includes(object, t->name))
+	if ((!includes(object, t->inode) && !includes(object, t->name)) ||
+	    mount_now_ms(m) - t->at_ms >= REPLY_AGE_MS_MAX)
 		return;
-	if (mount_now_ms(m) - t->at_ms > KERNEL_CACHE_HANDLED_MS + lifetime_ms(m)) {
-		*t = (struct timed_reply){0};
-		return;
-	}
 	t->is_dropped = true;
 	hold_confirmations(m, kernel_now_ms(m) + lifetime_ms(m));
 }
@@ -204,6 +205,23 @@ static bool is_busy(struct mount *m, uint64_t name, uint64_t now_ms)
 		return false;
 	n->until_ms = now_ms + lifetime_ms(m); /* it stays busy if it is needed again at once */
 	return true;
+}
+
+void kernel_cache_note_move(struct mount *m)
+{
+	m->kernel_cache.moved_until_ms = mount_now_ms(m) + KERNEL_CACHE_MARGIN_MS;
+}
+
+/* When the kernel handles the reply to a rename, the new name inherits the timeout of the old one.
+ * The old name can exist again by then. */
+static bool may_move_directory(const struct mount *m, uint64_t now_ms)
+{
+	const struct request *r;
+
+	DL_FOREACH (m->requests, r)
+		if (r->args.moves_directory)
+			return true;
+	return now_ms < m->kernel_cache.moved_until_ms;
 }
 
 /* The notifier's calls must reach the mount, and opendir(3) needs the lookup of a closed directory. */
@@ -266,7 +284,7 @@ struct kernel_timeouts kernel_cache_choose(const struct request *r, const struct
 		return (struct kernel_timeouts){0};
 	if (may_keep_name(r, attr))
 		t.name = object_of_name(cluster_ino(m, r->parent), fs_str_of(r->name));
-	if (t.name != 0 && !is_busy(m, t.name, t.at_ms))
+	if (t.name != 0 && (!is_busy(m, t.name, t.at_ms) || may_move_directory(m, t.at_ms)))
 		t.name = 0;
 	if (may_keep_attributes(m, attr))
 		t.inode = object_of_inode(cluster_ino(m, attr->ino));

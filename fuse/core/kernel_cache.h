@@ -15,9 +15,6 @@
 #define KERNEL_CACHE_MS 4u /* the timeout */
 /* A timed reply is written at least so long before the lease ends. */
 #define KERNEL_CACHE_MARGIN_MS 350u
-/* A thread is assumed to handle a reply within this time. The leader counts 200 ms more for a lease
- * than the mount, so such a reply expires before the leader stops waiting for the mount. */
-#define KERNEL_CACHE_HANDLED_MS 500u
 
 /* The timeouts of a reply, in seconds. */
 struct kernel_timeouts {
@@ -30,6 +27,9 @@ struct kernel_timeouts kernel_cache_choose(const struct request *r, const struct
 
 /* Thread `tid` has sent a request, so it has handled its previous reply. */
 void kernel_cache_note_request(struct mount *m, pid_t tid);
+
+/* This mount has renamed a directory. */
+void kernel_cache_note_move(struct mount *m);
 
 /* The mount gives up an object of its lease, or OBJECT_ALL. If the kernel cannot drop the object at
  * once, the client confirms nothing until the timeout has passed. */

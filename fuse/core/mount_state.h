@@ -51,16 +51,17 @@ struct request_args {
 	/* The operation to send. FS_OP_NONE: only wait for other requests. Names and data are
 	 * borrowed during request_start(). */
 	struct fs_op op;
-	request_done done;   /* sends the reply after success; NULL: reply without data */
-	bool handles_errors; /* `done` is also called if the request has failed */
-	bool has_default;    /* `done` can reply without a result: short timeout if no quorum */
-	struct file *file;   /* the open file that the request uses; NULL: none */
-	uint64_t ino;        /* the inode that the request reads, changes or syncs; or 0 */
-	uint64_t lock_owner; /* kernel's id of the process whose locks protect the change; or 0 */
-	uid_t uid;           /* the user behind a request of the mount itself that has no `file` */
-	uint64_t timeout_ms; /* 0: that of -o timeout= */
-	uint64_t past_base;  /* with op.at: see past_inodes.h */
-	struct fs_str name;  /* for request.name, if `op` has none; borrowed like those in `op` */
+	request_done done;    /* sends the reply after success; NULL: reply without data */
+	bool handles_errors;  /* `done` is also called if the request has failed */
+	bool has_default;     /* `done` can reply without a result: short timeout if no quorum */
+	bool moves_directory; /* a rename that may concern a directory; see kernel_cache.c */
+	struct file *file;    /* the open file that the request uses; NULL: none */
+	uint64_t ino;         /* the inode that the request reads, changes or syncs; or 0 */
+	uint64_t lock_owner;  /* kernel's id of the process whose locks protect the change; or 0 */
+	uid_t uid;            /* the user behind a request of the mount itself that has no `file` */
+	uint64_t timeout_ms;  /* 0: that of -o timeout= */
+	uint64_t past_base;   /* with op.at: see past_inodes.h */
+	struct fs_str name;   /* for request.name, if `op` has none; borrowed like those in `op` */
 	/* Only for `done`: */
 	void *ctx;
 	unsigned tries;
@@ -204,6 +205,7 @@ struct timed_reply {
 	bool is_dropped;      /* the client's confirmation waits until the reply has expired */
 	uint64_t inode, name; /* the objects that have a timeout, or 0 */
 	uint64_t at_ms;
+	uint64_t cpu_ns; /* for mount_processes.has_handled_reply() */
 };
 #define KERNEL_CACHE_RECENT_NAMES 256u
 struct recent_name {
@@ -213,6 +215,7 @@ struct kernel_cache {
 	struct timed_reply replies[KERNEL_CACHE_THREADS];     /* by tid */
 	struct recent_name recent[KERNEL_CACHE_RECENT_NAMES]; /* by object */
 	struct timed_object *objects;                         /* in the order of their expiry */
+	uint64_t moved_until_ms; /* until then, the kernel may still have to rename a directory */
 	/* On the kernel's clock: */
 	uint64_t tick_ms;       /* 0: the kernel may cache nothing */
 	uint64_t until_ms;      /* when the last of `objects` expires */

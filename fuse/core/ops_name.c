@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include "handle.h"
+#include "kernel_cache.h"
 #include "keys_dir.h"
 #include "past_inodes.h"
 #include "reply.h"
@@ -245,6 +246,21 @@ void op_rmdir(fuse_req_t req, fuse_ino_t parent, const char *name)
 
 /* ---- renaming ---- */
 
+static bool is_known_file(const struct mount *m, fuse_ino_t parent, const char *name)
+{
+	const struct kernel_inode *k = kernel_inodes_find(
+	        &m->kernel_inodes, inode_number_of(&m->inodes, parent, fs_str_of(name)));
+
+	return k != NULL && k->dir == NULL;
+}
+
+static void rename_done(struct request *r, const struct fs_result *res)
+{
+	if (r->args.moves_directory)
+		kernel_cache_note_move(r->mount);
+	name_removed_done(r, res);
+}
+
 void op_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_ino_t newparent,
                const char *newname, unsigned flags)
 {
@@ -256,7 +272,7 @@ void op_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_ino_t n
 	                         .new_name = fs_str_of(newname)},
 	               .flags = ((flags & RENAME_NOREPLACE) != 0 ? FS_F_NOREPLACE : 0) |
 	                        ((flags & RENAME_EXCHANGE) != 0 ? FS_F_EXCHANGE : 0)},
-	        .done = name_removed_done,
+	        .done = rename_done,
 	};
 
 	if (refuse_name(req, parent, name, EACCES) || refuse_name(req, newparent, newname, EACCES))
@@ -265,6 +281,8 @@ void op_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_ino_t n
 		(void)fuse_reply_err(req, EINVAL);
 		return;
 	}
+	a.moves_directory =
+	        (flags & RENAME_EXCHANGE) != 0 || !is_known_file(mount_of(req), parent, name);
 	if ((flags & RENAME_EXCHANGE) == 0)
 		a.op.entry.keep_ino = keep_open_inode(mount_of(req), newparent, newname);
 	depend_on_locks(mount_of(req), &a, parent, name);

@@ -34,6 +34,7 @@ static const struct field mount_list[] = {
         [18] = FIELD(notify_counts.dropped),
         [19] = FIELD(notify_counts.last_index),
         [20] = FIELD(kernel_cache.until_ms),
+        [21] = FIELD(kernel_cache.moved_until_ms),
         ATTR_FIELDS(root),
 };
 #undef STRUCT

@@ -48,8 +48,9 @@ struct mount_processes {
 	pid_t (*parent)(const struct mount *m, pid_t tid);
 	/* The id of the newest thread; 0: unknown. Ids grow, until they begin again with small ones. */
 	pid_t (*newest)(const struct mount *m);
-	/* Whether `tid` has surely handled the replies that were written so far. */
-	bool (*has_handled_reply)(const struct mount *m, pid_t tid);
+	/* Whether `tid` has surely handled its latest reply. *cpu_ns is 0 in the first call for this
+	 * reply, and belongs to the shell. */
+	bool (*has_handled_reply)(const struct mount *m, pid_t tid, uint64_t *cpu_ns);
 
 	/* The others concern a thread that waits for a reply. */
 	enum caller_signals (*signals)(const struct mount *m, pid_t tid);

@@ -168,7 +168,7 @@ START_TEST(test_a_core_that_is_cut_or_from_a_later_release_is_refused)
 
 	for (size_t n = 1; n < state.len; n++)
 		ck_assert_int_eq(try_to_load(state.data, n), RFS_ECORRUPT);
-	state.data[1 + 4 + get_le32(state.data + 1)] = RECORD_CLIENT + 1; /* the second kind */
+	state.data[1 + 4 + get_le32(state.data + 1)] = UINT8_MAX; /* the second kind */
 	ck_assert_int_eq(try_to_load(state.data, state.len), RFS_EVERSION);
 	buf_free(&state);
 }
