@@ -289,7 +289,7 @@ soak: deps-test
 	@$(MAKE) --no-print-directory $(PROGRAMS)
 	@SOAK_SECONDS='$(SOAK_SECONDS)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -v -k test_soak
 
-## bench: compare with etcd and local FUSE (installs etcd and Go), and write the table of docs/performance.md; BENCH=etcd: only etcd
+## bench: measure the table of docs/performance.md (installs etcd and Go); BENCH=mount or BENCH=etcd: only these rows
 bench: all
 	-@scripts/deps.sh bench
 	@$(MAKE) --no-print-directory $(B)/holders

@@ -1,6 +1,5 @@
 """The rows of the table that measure what a host offers after `raftctl init`: its mount, and raftctl."""
 
-import os
 import subprocess
 import tempfile
 from collections.abc import Callable, Iterator
@@ -27,7 +26,7 @@ def mounts_and_disk(systems: Systems) -> Iterator[tuple[Path, Path | None, Path]
 
 def in_each(places: Places, measure: Callable[[Path], Result], rounds: int = 3) -> list[Result]:
     """Measures in each directory in turn. The result for None is empty."""
-    return list(in_turn(*(partial(measure, place) if place else dict for place in places), rounds=rounds))
+    return in_turn(*(partial(measure, place) if place else dict for place in places), rounds=rounds)
 
 
 def timed(*commands: list[str | Path], cwd: Path | None = None) -> Result:
@@ -95,18 +94,20 @@ def many_holders(systems: Systems) -> Iterator[Row]:
 
 @cache
 def archive() -> Path:
-    """The files of the last commit. Without git, all files that are not build output."""
-    path = Path(BUILD) / "tree.tar"
+    """The files of the last commit. Without git, all files outside of the folders that .gitignore names."""
+    path = BUILD / "tree.tar"
     BUILD.mkdir(parents=True, exist_ok=True)
     if (harness.TREE / ".git").exists():
         subprocess.run(["git", "archive", "--output", path, "HEAD"], cwd=harness.TREE, check=True)
     else:
-        subprocess.run(["tar", "cf", path, "--one-file-system", "--exclude=./build", "--exclude=./bin", "."], cwd=harness.TREE, check=True)
+        ignored = [f"--exclude=.{line.rstrip('/')}" for line in (harness.TREE / ".gitignore").read_text().split() if line.startswith("/")]
+        subprocess.run(["tar", "cf", path, *ignored, "."], cwd=harness.TREE, check=True)
     return path
 
 
 def unpack_and_commit(tree: Path) -> Result:
-    os.sync()  # or the syncs of the nodes would also write what the previous run has left in the page cache
+    # Otherwise the syncs of the nodes would also write what the previous run has left in the page cache.
+    subprocess.run(["sync", "--file-system", tempfile.gettempdir()], check=True)
     unpacked = timed(["tar", "xf", archive()], cwd=tree)
     timed([*GIT, "init", "--quiet"], cwd=tree)
     return {"tar": unpacked["ms"], "git": timed([*GIT, "add", "."], [*GIT, "commit", "--quiet", "-m", "all"], cwd=tree)["ms"]}

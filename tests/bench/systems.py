@@ -42,7 +42,7 @@ class Etcd(NamedTuple):
                 return b"\netcd_server_is_leader 1" in direct.open(self.urls[url] + "/metrics", timeout=2).read()
             except OSError:
                 return False
-        return str(harness.wait_for(lambda: next(filter(leads, self.urls), None), 20, "a leader of etcd", 0.1))
+        return harness.wait_for(lambda: next(filter(leads, self.urls), None), 20, "a leader of etcd", 0.1)
 
 
 @contextmanager
@@ -113,7 +113,7 @@ class Systems:
         if subprocess.run([harness.TREE / "scripts/build-release.sh", RELEASE], check=False).returncode != 0:
             print(f"The comparisons with the release {RELEASE} are skipped, because its programs are not available.", flush=True)
             return None
-        return Path(programs_of(RELEASE))
+        return programs_of(RELEASE)
 
     @contextmanager
     def host(self, name: str, programs: Path) -> Iterator[Host]:
