@@ -117,11 +117,13 @@ static void put_cache(const struct mount *m, const struct survey *s, struct buf 
 		buf_printf(b,
 		           "leased_objects: %llu\ncache_bytes: %llu\ncache_hits: "
 		           "%llu\ncache_misses: %llu\n"
-		           "cache_hit_rate: %.1f %%\nrevocations: %llu\n",
+		           "cache_hit_rate: %.1f %%\nrevocations: %llu\nprefetched_names: %llu\n",
 		           ull(c->objects), ull(c->bytes), ull(c->hits), ull(c->misses),
 		           c->hits > 0 ? 100.0 * (double)c->hits / (double)(c->hits + c->misses)
 		                       : 0.0,
-		           ull(c->revocations));
+		           ull(c->revocations), ull(c->prefetched));
+	if (c->paused_ms > 0)
+		buf_printf(b, "lease_paused_ms: %llu\n", ull(c->paused_ms));
 	leader = survey_answer_of(s, info.leader);
 	if (leader != NULL)
 		buf_printf(b, "longest_revocation_wait_ms: %.1f\n",

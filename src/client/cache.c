@@ -8,11 +8,15 @@
 #include "../base/check.h"
 #include "../base/hash.h"
 #include "../base/mem.h"
+#include "../base/minmax.h"
 #include "../model/key_table.h"
 #include "../model/op_table.h"
 
 #define OVERHEAD_BYTES 24u   /* bytes that malloc and the hash table add per allocation */
 #define ANSWERS_MAX    1024u /* most cached answers per object, such as pages of a listing */
+/* One file may fill this part of the cache with its contents, unless the file is small. */
+#define FILE_CACHE_PART  4u
+#define SMALL_FILE_BYTES 65536u
 
 /* The arguments of a read that its result depends on. */
 struct question {
@@ -51,6 +55,7 @@ struct cache {
 	struct entry *by_object;
 	struct entry *by_use; /* the least recently used one is first */
 	uint64_t bytes, bytes_max;
+	struct buf joined; /* the latest answer that was put together from several reads */
 };
 
 struct cache *cache_new(uint64_t bytes_max)
@@ -64,6 +69,7 @@ struct cache *cache_new(uint64_t bytes_max)
 void cache_free(struct cache *c)
 {
 	cache_drop(c, OBJECT_ALL);
+	buf_free(&c->joined);
 	free(c);
 }
 
@@ -189,6 +195,8 @@ static struct question question_of(const struct fs_op *op)
 	struct question q = {.kind = op->kind};
 	unsigned numbers = 0, names = 0;
 
+	if (op->kind == FS_OP_SEEK)
+		return (struct question){FS_OP_SEEK, op->range.offset, .second = op->flags};
 	if (!fs_op_has(op->kind, FS_CACHEABLE))
 		return q;
 	for (const struct fs_arg *a = fs_op_row(op->kind)->args; a->role != FS_ARG_END; a++) {
@@ -253,6 +261,17 @@ static void add_name(struct cache *c, struct object_name n, int err)
 	           &(struct fs_result){.err = err}, err == 0 ? n.ino : 0);
 }
 
+static void add_contents(struct cache *c, uint64_t ino, struct question q,
+                         const struct fs_result *res)
+{
+	struct entry *e = use_entry(c, object_of_inode(ino));
+
+	if (e != NULL && res->err == 0 &&
+	    (res->attr.size <= SMALL_FILE_BYTES ||
+	     e->bytes + res->data_len <= c->bytes_max / FILE_CACHE_PART))
+		add_answer(c, e, q, res, 0);
+}
+
 void cache_add_result(struct cache *c, const struct fs_op *op, const struct fs_result *res)
 {
 	const struct question q = question_of(op);
@@ -267,11 +286,28 @@ void cache_add_result(struct cache *c, const struct fs_op *op, const struct fs_r
 	} else if (op->kind == FS_OP_UNLOCK) {
 		cache_drop(c, object_of_lock(op->ino));
 		add_answer(c, use_or_add_entry(c, object_of_lock(op->ino)), q, res, res->index);
-	} else if (op->kind == FS_OP_READ ? res->err == 0 && res->attr.size <= 65536
-	                                  : op->kind != FS_OP_GETATTR) {
+	} else if (op->kind == FS_OP_READ) {
+		add_contents(c, op->ino, q, res);
+	} else if (op->kind != FS_OP_GETATTR) {
 		add_answer(c, use_entry(c, object_of_inode(op->ino)), q, res, res->value);
 	}
 	evict_down_to(c, c->bytes_max);
+}
+
+void cache_add_entry(struct cache *c, const struct object_entry *e)
+{
+	struct fs_op read = {FS_OP_READLINK, .ino = e->inode.attr.ino};
+	struct fs_result res = {.attr = e->inode.attr};
+
+	add_name(c, (struct object_name){e->dir, e->name, res.attr.ino}, 0);
+	cache_add_inode(c, &e->inode);
+	if (e->contents.len == 0)
+		return;
+	if (S_ISREG(res.attr.mode))
+		read = (struct fs_op){FS_OP_READ, .ino = read.ino, .range.size = FS_READ_BYTES_MAX};
+	res.data = e->contents.p;
+	res.data_len = e->contents.len;
+	cache_add_result(c, &read, &res);
 }
 
 /* ---- answering ---- */
@@ -306,25 +342,48 @@ uint64_t cache_find_lock(struct cache *c, uint64_t ino)
 	return e != NULL ? e->answers->value : 0;
 }
 
-/* Answer a READ with a part of any earlier one that contains its range. */
-static bool answer_range(const struct entry *e, const struct fs_op *op, struct fs_result *res)
+/* The longest cached part of the file's contents that begins at `from`, up to `len` bytes. */
+static struct fs_str find_piece(const struct entry *e, uint64_t from, uint64_t len)
 {
-	uint64_t from = op->range.offset, size = e->inode.attr.size, len;
+	struct fs_str best = {0};
+
+	for (const struct answer *a = e->answers; a != NULL && best.len < len; a = a->next) {
+		const uint64_t skipped = from - a->question.first;
+
+		if (a->question.kind == FS_OP_READ && a->question.first <= from &&
+		    skipped + best.len < a->data_len)
+			best = (struct fs_str){a->bytes + skipped,
+			                       (uint32_t)min_u64(len, a->data_len - skipped)};
+	}
+	return best;
+}
+
+/* Answer a READ with parts of earlier ones. */
+static bool answer_range(struct cache *c, const struct entry *e, const struct fs_op *op,
+                         struct fs_result *res)
+{
+	const uint64_t from = op->range.offset, size = e->inode.attr.size;
+	struct fs_str piece;
 
 	if (!S_ISREG(e->inode.attr.mode))
 		return false;
 	if (from >= size)
 		return true;
-	len = size - from < op->range.size ? size - from : op->range.size;
-	for (const struct answer *a = e->answers; a != NULL; a = a->next) {
-		if (a->question.kind != FS_OP_READ || a->question.first > from ||
-		    from - a->question.first + len > a->data_len)
-			continue;
-		res->data = a->bytes + (from - a->question.first);
-		res->data_len = (uint32_t)len;
+	res->data_len = (uint32_t)min_u64(size - from, op->range.size);
+	piece = find_piece(e, from, res->data_len);
+	res->data = piece.p;
+	if (piece.len == res->data_len)
 		return true;
-	}
-	return false;
+	for (buf_clear(&c->joined); piece.len > 0;
+	     piece = find_piece(e, from + c->joined.len, res->data_len - c->joined.len))
+		buf_put(&c->joined, piece.p, piece.len);
+	res->data = c->joined.data;
+	return c->joined.len == res->data_len;
+}
+
+static bool is_file_without_holes(const struct fs_attr *attr)
+{
+	return S_ISREG(attr->mode) && attr->blocks * 512 >= attr->size;
 }
 
 static bool answer_error(struct fs_result *res, int err)
@@ -354,7 +413,13 @@ bool cache_answer(struct cache *c, const struct fs_op *op, struct fs_result *res
 	if (op->kind == FS_OP_LOOKUP || op->kind == FS_OP_GETATTR)
 		return true;
 	if (op->kind == FS_OP_READ)
-		return answer_range(e, op, res);
+		return answer_range(c, e, op, res);
+	if (op->kind == FS_OP_SEEK && is_file_without_holes(&res->attr)) {
+		res->value = (op->flags & FS_F_HOLE) != 0 ? res->attr.size : op->range.offset;
+		return op->range.offset < res->attr.size || answer_error(res, -ENXIO);
+	}
+	if (op->kind == FS_OP_LISTXATTR && !e->inode.has_xattrs)
+		return true;
 	/* The kernel reads security.capability before each write, and each write drops the cached
 	 * answers. So answer from the inode's flag has_xattrs. */
 	if (op->kind == FS_OP_GETXATTR && !e->inode.has_xattrs &&

@@ -16,10 +16,12 @@ void cache_add_inode(struct cache *c, const struct object_inode *n);
 /* Remember the result of a read, of a change of names, or of an UNLOCK whose lock stays with the
  * mount. For reads other than LOOKUP, cache_add_inode() must come first. */
 void cache_add_result(struct cache *c, const struct fs_op *op, const struct fs_result *res);
+void cache_add_entry(struct cache *c, const struct object_entry *e);
 /* Forget an object, or OBJECT_ALL. */
 void cache_drop(struct cache *c, uint64_t object);
 
-/* Answer a read. res->data is borrowed until the cache changes. Returns false for a miss. */
+/* Answer a read. res->data is borrowed until the next READ or change of the cache. Returns false for
+ * a miss. */
 bool cache_answer(struct cache *c, const struct fs_op *op, struct fs_result *res);
 /* The inode that has this name; 0: the name is absent or not cached. */
 uint64_t cache_find_name(struct cache *c, uint64_t dir, struct fs_str name);

@@ -41,11 +41,18 @@ bool caching_answer(struct caching *ca, const struct fs_op *op, struct fs_result
 }
 
 void caching_prepare(struct caching *ca, const struct client_req *r, const struct link *l,
-                     struct wire_request *q)
+                     uint32_t protocol_version, struct wire_request *q)
 {
-	if (ca->lease != NULL && l == ca->leader->target &&
-	    (r->may_cache || r->owner != REQ_OF_CALLER))
-		lease_prepare(ca->lease, q, client_exact_us(ca->core) / 1000);
+	uint64_t now_ms;
+
+	if (ca->lease == NULL || l != ca->leader->target ||
+	    (!r->may_cache && r->owner == REQ_OF_CALLER))
+		return;
+	now_ms = client_exact_us(ca->core) / 1000;
+	lease_prepare(ca->lease, q, now_ms);
+	if (ca->core->opts.prefetches && protocol_version >= FS_VERSION_0_2 &&
+	    l->version >= FS_VERSION_0_2)
+		lease_ask_for_more(ca->lease, q, now_ms);
 }
 
 void caching_take_reply(struct caching *ca, const struct client_req *r,

@@ -15,8 +15,9 @@ struct caching {
 
 /* client_answer_cached() */
 bool caching_answer(struct caching *ca, const struct fs_op *op, struct fs_result *res);
+/* Add the lease's part to a request for node `l`. `protocol_version`: the cluster's. */
 void caching_prepare(struct caching *ca, const struct client_req *r, const struct link *l,
-                     struct wire_request *q);
+                     uint32_t protocol_version, struct wire_request *q);
 /* `r`: the reply's request; NULL: it has already ended. */
 void caching_take_reply(struct caching *ca, const struct client_req *r,
                         const struct wire_reply *reply);

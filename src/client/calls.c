@@ -51,7 +51,8 @@ struct client *client_open(const struct client_shell *shell, const struct client
 	RFS_MAGIC_SET(c, CLIENT_MAGIC);
 	c->core.shell = *shell;
 	c->core.opts = *opts;
-	if (opts->session_timeout_ms == 0)
+	/* A reader's session holds no locks, and the leader refuses a long timeout for it. */
+	if (opts->session_timeout_ms == 0 || opts->is_reader)
 		c->core.opts.session_timeout_ms = CLIENT_SESSION_MS_DEFAULT;
 	connect_parts(c, caches ? lease_new(opts->cache_bytes) : NULL);
 	if (opts->cache_bytes > 0 && opts->read_local)

@@ -125,7 +125,7 @@ void client_act_for(struct client_req *r, struct fs_caller caller,
 
 /* Try to answer a read from the cache, or a flock(2) request with a lock that stays with this
  * client. The answer is as current as the leader's, except with client_opts.read_local.
- * res->data is borrowed until the loop runs again. */
+ * res->data is borrowed until the loop runs again, or this function answers another FS_OP_READ. */
 bool client_answer_cached(struct client *c, const struct fs_op *op, struct fs_result *res);
 /* When the lease ends, on the clock of client_shell.exact_us; 0: there is none. */
 uint64_t client_lease_until_ms(const struct client *c);

@@ -6,6 +6,7 @@
 #include <utlist.h>
 #include "../base/mem.h"
 #include "cache.h"
+#include "prefetch.h"
 
 #define RENEW_AGAIN_MS 50u /* pause before a renewal that was not granted is repeated */
 /* After a process has held a locally granted lock for this long, the mount enters the lock into the
@@ -22,6 +23,7 @@ struct local_lock {
 
 struct client_lease {
 	struct cache *cache;
+	struct prefetch *prefetch;
 	struct lease_leader leader;
 	uint64_t epoch; /* grows whenever the mount gives up its lease */
 	uint64_t seen;  /* serial number of the leader's last message in this epoch */
@@ -39,6 +41,7 @@ struct client_lease *lease_new(uint64_t cache_bytes)
 	struct client_lease *l = mem_zalloc(sizeof(*l));
 
 	l->cache = cache_new(cache_bytes);
+	l->prefetch = prefetch_new(cache_bytes);
 	return l;
 }
 
@@ -53,6 +56,7 @@ void lease_free(struct client_lease *l)
 	while (l->locks != NULL)
 		free_lock(l, l->locks);
 	cache_free(l->cache);
+	free(l->prefetch);
 	buf_free(&l->dropped);
 	free(l);
 }
@@ -165,6 +169,8 @@ static void drop_object(struct client_lease *l, uint64_t object)
 	struct local_lock *k;
 
 	cache_drop(l->cache, object);
+	if (object == OBJECT_ALL)
+		prefetch_forget(l->prefetch);
 	if (l->on_drop != NULL)
 		l->on_drop(l->on_drop_ctx, object, false);
 	DL_FOREACH (l->locks, k)
@@ -199,6 +205,7 @@ bool lease_answer(struct client_lease *l, const struct fs_op *op, uint64_t now_m
 	hit = now_ms < l->until_ms && cache_answer(l->cache, op, res);
 	l->counts.hits += hit;
 	l->counts.misses += !hit;
+	prefetch_note_read(l->prefetch, op, hit ? res : NULL, now_ms);
 	return hit;
 }
 
@@ -246,6 +253,15 @@ void lease_take_revoke(struct client_lease *l, const struct wire_revoke *m)
 	l->counts.revocations++;
 }
 
+static void add_entries(struct client_lease *l, const struct wire_grant *grant)
+{
+	struct reader r = reader_of(grant->entries, grant->entries_len);
+	struct object_entry e;
+
+	for (; object_entry_next(&r, &e); l->counts.prefetched++)
+		cache_add_entry(l->cache, &e);
+}
+
 void lease_take_reply(struct client_lease *l, const struct fs_op *op,
                       const struct wire_reply *reply, uint64_t now_ms)
 {
@@ -253,7 +269,9 @@ void lease_take_reply(struct client_lease *l, const struct fs_op *op,
 	struct reader r = reader_of(grant->inodes, grant->inodes_len);
 	struct object_inode n;
 
-	if (grant->pause_ms != 0) {
+	if (op != NULL && object_read_is_cacheable(op))
+		prefetch_note_reply(l->prefetch, op, reply, now_ms);
+	if (grant->pause_ms != 0 && grant->epoch == l->epoch) {
 		l->paused_until_ms = now_ms + grant->pause_ms;
 		l->renew_at_ms = l->paused_until_ms;
 	}
@@ -264,6 +282,7 @@ void lease_take_reply(struct client_lease *l, const struct fs_op *op,
 		l->until_ms = grant->asked_ms + grant->lease_ms - grant->lease_ms / 10;
 		l->renew_at_ms = grant->asked_ms + grant->lease_ms / 3;
 	}
+	add_entries(l, grant);
 	while (object_inode_next(&r, &n))
 		cache_add_inode(l->cache, &n);
 	if (grant->result && op != NULL)
@@ -360,6 +379,18 @@ void lease_prepare(struct client_lease *l, struct wire_request *q, uint64_t now_
 		l->reported = l->counts;
 		l->renew_at_ms = now_ms + RENEW_AGAIN_MS;
 	}
+}
+
+void lease_ask_for_more(struct client_lease *l, struct wire_request *q, uint64_t now_ms)
+{
+	const struct fs_op *op = &q->op;
+	bool is_new;
+
+	if (!q->lease.is_valid || !object_read_is_cacheable(op))
+		return;
+	is_new = op->kind == FS_OP_LOOKUP &&
+	         cache_find_name(l->cache, op->entry.parent, op->entry.name) == 0;
+	q->lease.prefetch = prefetch_choose(l->prefetch, q, is_new, now_ms);
 }
 
 /* ---- a handover ---- */

@@ -204,7 +204,7 @@ static void send_copy(struct route *rt, struct client_req *r, struct link *l)
 	r->sent = true;
 	req_move(r, REQ_NOWHERE);
 	req_set_open(r, l);
-	caching_prepare(rt->caching, r, l, &w);
+	caching_prepare(rt->caching, r, l, rt->protocol_version, &w);
 	link_send_in_turn(l, FRAME_REQUEST, &w);
 }
 

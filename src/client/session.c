@@ -7,6 +7,7 @@
 #include "../base/log.h"
 
 #define CLIENT_KEEP_ALIVE_RETRY_MS 1000u /* time until an unanswered keep-alive is repeated */
+#define CLIENT_READER_RETRY_MS     5000u /* time until a reader asks for a refused session again */
 #define CLIENT_BYE_MS              1000u /* time limit for closing the session in client_close() */
 
 static uint64_t keep_alive_period(const struct session *s)
@@ -35,11 +36,12 @@ static void open_failed(struct session *s, int err)
 	struct client_req *r;
 
 	s->state = SESSION_NONE;
-	s->refused = true;
+	s->retry_at_ms = s->core->opts.is_reader ? client_now(s->core) + CLIENT_READER_RETRY_MS
+	                                         : CLIENT_NEVER;
 	(void)snprintf(s->core->last_error, sizeof(s->core->last_error),
 	               "cannot open a session: %s", rfs_strerror(err));
 	while ((r = s->requests->lists[REQ_PARKED]) != NULL)
-		req_end(r, err);
+		req_end(r, s->core->opts.is_reader ? -EACCES : err);
 }
 
 void session_opened(struct session *s, const struct fs_result *res)
@@ -181,6 +183,19 @@ static void send_keep_alive(struct session *s)
 	s->keep_alive_at_ms = client_now(s->core) + again_ms;
 }
 
+/* When to open a session only to get a lease. An older leader would log that it refuses a reader. */
+static uint64_t open_for_lease_ms(const struct session *s)
+{
+	const struct link *target = s->leader->target;
+
+	if (s->lease == NULL || target == NULL || s->is_awaited)
+		return CLIENT_NEVER;
+	if (s->core->opts.is_reader &&
+	    (target->version < FS_VERSION_0_2 || target == &s->leader->links->forward))
+		return CLIENT_NEVER;
+	return s->retry_at_ms;
+}
+
 void session_work(struct session *s)
 {
 	/* While the client closes: do not wait for the end of the session if no leader is known that
@@ -192,8 +207,7 @@ void session_work(struct session *s)
 		return;
 	follow_target(s);
 	if (s->state == SESSION_NONE &&
-	    (s->requests->lists[REQ_PARKED] != NULL ||
-	     (s->lease != NULL && s->leader->target != NULL && !s->refused && !s->is_awaited)))
+	    (s->requests->lists[REQ_PARKED] != NULL || open_for_lease_ms(s) <= client_now(s->core)))
 		session_open(s);
 	if (s->state == SESSION_OPEN && s->leader->target != NULL &&
 	    s->keep_alive_at_ms <= client_now(s->core))
@@ -204,6 +218,8 @@ uint64_t session_due(const struct session *s)
 {
 	uint64_t due;
 
+	if (s->state == SESSION_NONE && s->core->closing == CLOSE_NOT && s->retry_at_ms != 0)
+		return open_for_lease_ms(s);
 	if (s->state != SESSION_OPEN || s->leader->target == NULL || s->core->closing != CLOSE_NOT)
 		return CLIENT_NEVER;
 	due = s->keep_alive_at_ms;

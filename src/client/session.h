@@ -14,9 +14,9 @@ struct session {
 	struct client_lease *lease; /* NULL: no cache */
 	enum session_state state;
 	uint64_t id; /* 0 unless the session is open */
-	/* The cluster has refused to open a session. From then on, the client requests a session
-	 * only when a change needs it, and no longer just to get a lease. */
-	bool refused;
+	/* The cluster has refused to open a session. Until this time, the client requests a session
+	 * only when a change needs it, and not just to get a lease. */
+	uint64_t retry_at_ms;
 	bool is_awaited; /* see client_await_session() */
 	/* Time of the next keep-alive, and time of the first keep-alive without an answer. */
 	uint64_t keep_alive_at_ms, keep_alive_sent_ms;

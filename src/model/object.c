@@ -47,6 +47,8 @@ bool object_read_is_cacheable(const struct fs_op *op)
 		return false;
 	if (op->kind == FS_OP_READDIR) /* with attributes, a listing depends on all its inodes */
 		return op->flags == FS_F_NAMES;
+	if (op->kind == FS_OP_SEEK)
+		return (op->flags & ~(uint32_t)FS_F_HOLE) == 0;
 	if (op->flags != 0 && !object_read_insists(op))
 		return false;
 	if (op->kind == FS_OP_LOOKUP)

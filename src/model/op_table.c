@@ -175,7 +175,7 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	   0,
 	   COMMON_ARGS(INODE(READ, ino)))
 	OP(FS_OP_SEEK, "seek", 1, FS_BY_ANYONE, FS_RIGHT_READ,
-	   FS_READS_CONTENTS | FS_READS_PAST,
+	   FS_CACHEABLE | FS_READS_CONTENTS | FS_READS_PAST,
 	   FS_F_HOLE,
 	   ARGS(range, INODE(READ, ino), NUMBER(range.offset)))
 	OP(FS_OP_WRITE, "write", 1, FS_BY_SESSION, FS_RIGHT_CHANGE,

@@ -286,6 +286,11 @@ void gate_begin_pass(struct gate *g)
 	g->progress = count_progress(g);
 }
 
+bool gate_is_open(const struct gate *g)
+{
+	return g->is_open;
+}
+
 void gate_close(struct gate *g)
 {
 	g->is_open = false;

@@ -32,7 +32,8 @@ bool gate_admit(struct gate *g, struct gate_ticket *t, const struct fs_op *op);
  * gate_admit() again for all waiting changes, in the order of their arrival. */
 bool gate_has_news(struct gate *g);
 void gate_begin_pass(struct gate *g);
-void gate_close(struct gate *g); /* this node no longer leads */
+bool gate_is_open(const struct gate *g); /* whether the leases of earlier leaders have ended */
+void gate_close(struct gate *g);         /* this node no longer leads */
 /* The change is applied, or this leader will never apply it. The caller frees the footprint. */
 void gate_release(struct gate *g, struct gate_ticket *t);
 

@@ -5,11 +5,12 @@
 #define RFS_REPLICA_GRANTS_H
 
 #include "gate.h"
+#include "readers.h"
 
 struct grants;
 
-struct grants *grants_new(struct core *core, struct leases *leases, struct gate *gate,
-                          const struct replica_opts *opts);
+struct grants *grants_new(struct core *core, struct leases *leases, struct readers *readers,
+                          struct gate *gate, const struct replica_opts *opts);
 void grants_free(struct grants *gr);
 
 /* For a read whose result was just taken from the state machine. FS_OP_RENEW must have waited for

@@ -2,10 +2,10 @@
 #include "leases.h"
 
 #include <stdlib.h>
-#include <sys/param.h>
 #include <utlist.h>
 #include "../base/hash.h"
 #include "../base/mem.h"
+#include "../base/minmax.h"
 #include "../store/footprint.h"
 
 /* A new leader remembers at most this many sessions that gave up their old leases. With more
@@ -167,7 +167,7 @@ static void end_delay(const struct leases *ls, const struct hold *h)
 
 	if (h->awaited_ms == 0)
 		return;
-	d->longest_ms = MAX(d->longest_ms, core_now_ms(ls->core) - h->awaited_ms);
+	d->longest_ms = max_u64(d->longest_ms, core_now_ms(ls->core) - h->awaited_ms);
 	if (--d->n_awaited == 0)
 		d->total_ns += core_now_ns(ls->core) - d->since_ns;
 }

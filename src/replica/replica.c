@@ -53,6 +53,7 @@ static void on_step(void *ctx, const struct raft_out *out, enum raft_role was)
 		changes_fail_all(r->changes, RFS_EUNKNOWN);
 		gate_close(r->gate);
 		leases_clear(r->leases);
+		readers_clear(r->readers);
 		keepers_clear(r->keepers);
 		lingering_clear(r->lingering);
 		lock_waits_fail_all(r->lock_waits, RFS_ENOTLEADER);
@@ -218,7 +219,8 @@ static void make_parts(struct replica *r, const struct replica_shell *shell)
 	r->keepers = keepers_new(core, o);
 	r->leases = leases_new(core, r->keepers, o);
 	r->gate = gate_new(core, r->leases, r->keepers, o);
-	r->grants = grants_new(core, r->leases, r->gate, o);
+	r->readers = readers_new(core, r->leases, o);
+	r->grants = grants_new(core, r->leases, r->readers, r->gate, o);
 	r->changes = changes_new(core, r->gate, r->grants);
 	r->sessions = sessions_new(core, r->changes, o->session_timeout_ms);
 	r->long_reads = long_reads_new(core);
@@ -359,6 +361,7 @@ void replica_free(struct replica *r, struct store **store)
 	grants_free(r->grants);
 	gate_free(r->gate);
 	leases_free(r->leases);
+	readers_free(r->readers);
 	keepers_free(r->keepers);
 	clients_free(r->clients);
 	changed_objects_free(r->changed);

@@ -17,6 +17,7 @@
 #include "lock_waits.h"
 #include "members.h"
 #include "mount_table.h"
+#include "readers.h"
 #include "reads.h"
 #include "receiver.h"
 #include "roster_requests.h"
@@ -39,6 +40,7 @@ struct replica {
 	struct clients *clients;
 	struct keepers *keepers;
 	struct leases *leases;
+	struct readers *readers;
 	struct gate *gate;
 	struct grants *grants;
 	struct changes *changes;

@@ -178,6 +178,8 @@ static int check_request(const struct replica *r, const struct wire_request *q)
 static bool is_foreign_session(const struct replica *r, const struct replica_client *c,
                                uint64_t session)
 {
+	if (is_reader(c))
+		return session != 0 && !readers_owns_session(r->readers, c, session);
 	return store_session_is_foreign(core_store(r->core), session, client_caller(c));
 }
 
@@ -239,15 +241,13 @@ static int propose_change(struct replica *r, struct replica_client *c, const str
 static bool may_report_for(const struct replica *r, const struct replica_client *c,
                            uint64_t session)
 {
-	if (session == 0 || !client_has_right(c, FS_RIGHT_CHANGE) ||
-	    is_foreign_session(r, c, session))
+	if (session == 0 || is_foreign_session(r, c, session))
 		return false;
 	return !client_caller(c).is_limited || store_session_known(core_store(r->core), session) ||
 	       core_applied(r->core) >= core_term_start(r->core);
 }
 
-/* A lease can delay changes, so only a client that may make changes itself can have one. Returns
- * the part of the report that the reply needs; it is empty if this node has ignored the report. */
+/* Returns the part of the report that the reply needs; it is empty if this node has ignored the report. */
 static struct wire_lease take_lease_report(struct replica *r, const struct replica_client *c,
                                            const struct wire_lease *report)
 {
@@ -258,6 +258,17 @@ static struct wire_lease take_lease_report(struct replica *r, const struct repli
 	kept.dropped = NULL;
 	kept.dropped_len = 0;
 	return kept;
+}
+
+/* A reader may open and close the session for its lease, although these are changes. */
+static int check_role(struct replica *r, struct replica_client *c, struct wire_request *q)
+{
+	if (!is_reader(c) || !readers_may_send(&q->op))
+		return client_check_right(c, fs_op_right(q->op.kind), fs_op_name(q->op.kind));
+	if (!core_leads(r->core))
+		return RFS_ENOTLEADER;
+	q->origin.caller = readers_session_owner(c);
+	return readers_check_change(r->readers, c, q);
 }
 
 static void handle_request(struct replica *r, struct replica_client *c,
@@ -273,7 +284,7 @@ static void handle_request(struct replica *r, struct replica_client *c,
 	if (rc == 0)
 		rc = client_complete_origin(c, &q->origin);
 	if (rc == 0)
-		rc = client_check_right(c, fs_op_right(q->op.kind), fs_op_name(q->op.kind));
+		rc = check_role(r, c, q);
 	if (rc == 0 && q->op.kind == FS_OP_LOCK_AWAIT) {
 		lock_waits_await(r->lock_waits, c, q);
 	} else if (rc == 0 && q->op.kind == FS_OP_IN_USE) {
@@ -293,21 +304,17 @@ static void handle_request(struct replica *r, struct replica_client *c,
 	}
 }
 
-static int handle_keep_alive(struct replica *r, struct replica_client *c, uint64_t session,
-                             struct rfs_err *err)
+static void handle_keep_alive(struct replica *r, struct replica_client *c, uint64_t session)
 {
 	struct wire_keep_alive_reply reply = {.session = session};
-	int rc = client_check_right(c, FS_RIGHT_CHANGE, "to keep a session");
 
-	if (rc != 0)
-		return rfs_err_set(err, rc, "the client's certificate does not allow sessions");
 	if (!core_leads(r->core)) {
 		client_send_result(c, 0, &(struct fs_result){.err = RFS_ENOTLEADER}, true);
-		return 0;
+		return;
 	}
 	/* Do not answer yet: an entry that this new leader has not applied may open the session. */
 	if (core_applied(r->core) < core_term_start(r->core))
-		return 0;
+		return;
 	reply.expired = is_foreign_session(r, c, session) ||
 	                !store_session_has_client(core_store(r->core), session);
 	if (!reply.expired)
@@ -318,7 +325,6 @@ static int handle_keep_alive(struct replica *r, struct replica_client *c, uint64
 		changes_add_session_owner(r->changes, session, client_caller(c));
 	client_send(c, &(struct wire_message){.type = FRAME_KEEP_ALIVE_REPLY,
 	                                      .keep_alive_reply = &reply});
-	return 0;
 }
 
 static void suspend_node(struct replica *r, struct replica_client *c, const struct wire_admin *ask)
@@ -428,7 +434,7 @@ int replica_receive_request(struct replica_client *c, const struct wire_message 
 	switch (m->type) {
 	case FRAME_REQUEST: handle_request(r, c, m->request); return 0;
 	case FRAME_LEASE: (void)take_lease_report(r, c, m->lease); return 0;
-	case FRAME_KEEP_ALIVE: return handle_keep_alive(r, c, *m->keep_alive, err);
+	case FRAME_KEEP_ALIVE: handle_keep_alive(r, c, *m->keep_alive); return 0;
 	case FRAME_STATUS_REQUEST: send_status(r, c, *m->status_request); return 0;
 	case FRAME_ADMIN: handle_admin(r, c, m->admin); return 0;
 	case FRAME_MOUNT: take_mount_report(r, c, m->mount); return 0;

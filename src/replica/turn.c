@@ -86,6 +86,7 @@ static void work_periodically(struct replica *r)
 	r->period_ms = now + PERIOD_MS;
 	sessions_expire(r->sessions);
 	keepers_check(r->keepers);
+	readers_work(r->readers);
 	reads_probe(r->reads);
 	kept_results_expire(&r->kept_results, now);
 	replica_mark_commit(r);

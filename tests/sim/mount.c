@@ -31,6 +31,7 @@ static void boot_mount(struct sim *s, struct sim_mount *m)
 {
 	struct client_opts opts = {.session_timeout_ms = (uint32_t)s->plan.session_ms / 2,
 	                           .cache_bytes = rng_permille(&s->rng, 200) ? 2000 : 1u << 20,
+	                           .prefetches = s->seed >= SIM_ANY_KEY_SEED,
 	                           .on_session_lost = on_session_lost,
 	                           .ctx = m};
 

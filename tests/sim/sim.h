@@ -42,7 +42,7 @@
 #define SIM_KEYS             3       /* files that the clients share */
 #define SIM_NUMBERS          520     /* in a large write; too many for the file's inode record */
 #define SIM_MOVES_SEED       1000000 /* from this seed on, nodes move in some runs */
-#define SIM_ANY_KEY_SEED     2000100 /* from this seed on, mounts use the table of keys */
+#define SIM_ANY_KEY_SEED     2000100 /* from this seed on, mounts prefetch, and use any key */
 #define SIM_HISTORY_MAX      4096    /* operations on one key in a run */
 
 struct client_conn;

@@ -23,7 +23,9 @@ static void boot_user(struct sim *s, struct sim_user *u)
 	for (unsigned i = 0; i < USER_READS; i++)
 		free(u->reads[i]);
 	*u = (struct sim_user){.host = u->host, .at = u->at};
-	u->caches = u->at < USER_READER && rng_permille(&s->rng, 700);
+	u->caches = u->at <= USER_READER && rng_permille(&s->rng, 700);
+	opts.prefetches = true;
+	opts.is_reader = u->at == USER_READER;
 	opts.cache_bytes = u->caches ? 1u << 20 : 0;
 	opts.read_local = !u->caches && rng_permille(&s->rng, 400);
 	host_boot(u->host, &opts);
@@ -290,10 +292,12 @@ static void forge_something(struct sim *s, struct sim_user *u)
 	if (kind == 0)
 		tcp_forge(u->host, false, FRAME_WATCH,
 		          &(struct wire_watch){.id = USER_FORGED, .recent = 20});
-	if (victim == u || victim->host->client == NULL || u->at == USER_READER)
+	if (victim == u || victim->host->client == NULL)
 		return;
 	session = client_session(victim->host->client);
-	if (session == 0 && victim->at != USER_READER)
+	if (session != 0 && kind == 1 && u->at == USER_READER)
+		forge_request(u, session, (struct fs_op){.kind = FS_OP_SESSION_CLOSE});
+	else if (session == 0 && victim->at != USER_READER)
 		forge_new_sessions(s, u);
 	else if (session == 0)
 		forge_request(u, 0, user_make_op(s, u->at, FS_OP_TRIM));
@@ -328,8 +332,9 @@ static void work(void *ctx)
 		change_history(s, u);
 	if (u->at != USER_ADMIN && !u->read.is_busy)
 		read_something(s, u);
-	if (u->at != USER_READER && !u->change.is_busy &&
-	    rng_permille(&s->rng, u->at == USER_ADMIN ? 800 : 350))
+	if (!u->change.is_busy && rng_permille(&s->rng, u->at == USER_ADMIN    ? 800
+	                                                : u->at == USER_READER ? 50
+	                                                                       : 350))
 		change_something(s, u);
 	if (u->at <= USER_READER && rng_permille(&s->rng, 10))
 		restart_watch(s, u);

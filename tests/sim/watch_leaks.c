@@ -128,16 +128,26 @@ static void check_limit(const struct viewer *w, const struct fs_attr *attr)
 		         model_subjects[w->user], ull(attr->ino));
 }
 
+static void check_granted_inode(const struct viewer *w, const struct object_inode *n)
+{
+	check_file(w, n->attr.ino, ACCESS_STAT);
+	check_limit(w, &n->attr);
+	if (n->entries != UINT64_MAX)
+		check_file(w, n->attr.ino, ACCESS_READ);
+}
+
 static void check_grant(const struct viewer *w, const struct fs_op *op, const struct wire_grant *g)
 {
 	struct reader r = reader_of(g->inodes, g->inodes_len);
 	struct object_inode n;
+	struct object_entry e;
 
-	while (object_inode_next(&r, &n)) {
-		check_file(w, n.attr.ino, ACCESS_STAT);
-		check_limit(w, &n.attr);
-		if (n.entries != UINT64_MAX)
-			check_file(w, n.attr.ino, ACCESS_READ);
+	while (object_inode_next(&r, &n))
+		check_granted_inode(w, &n);
+	for (r = reader_of(g->entries, g->entries_len); object_entry_next(&r, &e);) {
+		check_granted_inode(w, &e.inode);
+		check_markers(w, e.name);
+		check_markers(w, e.contents);
 	}
 	if (g->result && op->kind == FS_OP_UNLOCK)
 		check_file(w, op->ino, ACCESS_WRITE);

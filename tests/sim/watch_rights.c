@@ -64,11 +64,17 @@ static enum model_verdict judge_at(const struct sim *s, const struct sent_reques
 	               : MODEL_ALLOWED;
 }
 
+/* The id under which the log has the sessions of a user. */
+static uint64_t session_owner_id(unsigned user)
+{
+	return user == USER_READER ? ~model_subject_id(user) : model_subject_id(user);
+}
+
 static bool is_foreign(const struct sim *s, raft_index index, uint64_t session, unsigned user)
 {
 	const uint64_t owner = model_session_caller(past_state(&s->users->history, index), session);
 
-	return owner != 0 && owner != model_subject_id(user);
+	return owner != 0 && owner != session_owner_id(user);
 }
 
 /* ---- requests ---- */
@@ -92,6 +98,9 @@ static bool exceeds_role(unsigned sender, const struct wire_request *q)
 	if (kind == FS_OP_ACCESS_SET || kind == FS_OP_GROUPS_SET || kind == FS_OP_QUOTA_SET ||
 	    kind == FS_OP_LOCK_BREAK)
 		return is_limited(sender);
+	if ((kind == FS_OP_SESSION_OPEN && q->op.flags == FS_F_LEASED) ||
+	    kind == FS_OP_SESSION_CLOSE)
+		return false;
 	return sender == USER_READER && (fs_op_is_write(kind) || kind == FS_OP_ETCD_KEEP_ALIVE);
 }
 
@@ -241,7 +250,7 @@ static void check_reply(const struct sim_node *v, struct sent_request *r,
 		check_verdict(s, r, res->err, r->acknowledged, s->users->history.n_entries - 1);
 	if (r->op->kind == FS_OP_SESSION_OPEN && res->err == 0 &&
 	    model_session_caller(past_state(&s->users->history, res->index), res->value) !=
-	            model_subject_id(r->sender))
+	            session_owner_id(r->sender))
 		sim_fail(s, "the entry that opens a session for %s does not name it",
 		         model_subjects[r->sender]);
 }
@@ -323,7 +332,7 @@ static void check_origin(struct sim *s, const struct sent_request *r, const stru
 	if (r->exceeds_role)
 		sim_fail(s, "entry %llu has a %s that the role of %s forbids", ull(index),
 		         fs_op_name(r->op->kind), model_subjects[r->sender]);
-	if (o->caller.id != model_subject_id(r->user) ||
+	if (o->caller.id != session_owner_id(r->user) ||
 	    o->caller.is_limited != is_limited(r->user) ||
 	    o->via != (r->user != r->sender ? model_subject_id(r->sender) : 0) ||
 	    (r->origin.has_uid && o->has_uid && o->uid != r->origin.uid))

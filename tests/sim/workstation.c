@@ -127,6 +127,7 @@ static void boot(struct workstation *w, uint64_t root)
 	(void)snprintf(w->owned_name, sizeof(w->owned_name), "owned%llu", ull(s->now_us));
 	opts.session_timeout_ms = w->session_ms;
 	opts.cache_bytes = w->caches ? MOUNT_CACHE_BYTES : 0;
+	opts.prefetches = w->host->sim->seed >= SIM_ANY_KEY_SEED;
 	host_boot(w->host, &opts);
 	kernel_mount_dir(&w->kernel, w->host, root,
 	                 rng_between(&s->rng, 20, rng_permille(&s->rng, 500) ? 300 : 3000));

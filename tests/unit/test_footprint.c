@@ -2,6 +2,7 @@
  * only the objects in its footprint are dropped. All other cached answers must still be right. */
 #include "../../src/base/check.h"
 #include "../../src/client/cache.h"
+#include "../../src/model/op_table.h"
 #include "../../src/store/footprint.h"
 #include "../support/any_op.h"
 #include "../support/rng.h"
@@ -20,12 +21,13 @@ static struct fs_op random_op(enum fs_op_kind kind)
 
 static struct fs_op *random_read(void)
 {
-	static const enum fs_op_kind kinds[] = {FS_OP_LOOKUP,   FS_OP_LOOKUP,   FS_OP_GETATTR,
-	                                        FS_OP_READ,     FS_OP_READLINK, FS_OP_READDIR,
-	                                        FS_OP_GETXATTR, FS_OP_LISTXATTR};
-	struct fs_op op = random_op(kinds[rng_below(&rng, 8)]);
+	static const enum fs_op_kind kinds[] = {FS_OP_LOOKUP,   FS_OP_LOOKUP,    FS_OP_GETATTR,
+	                                        FS_OP_READ,     FS_OP_READLINK,  FS_OP_READDIR,
+	                                        FS_OP_GETXATTR, FS_OP_LISTXATTR, FS_OP_SEEK};
+	struct fs_op op = random_op(kinds[rng_below(&rng, 9)]);
 
-	op.flags = op.kind == FS_OP_READDIR ? FS_F_NAMES : 0;
+	op.flags = op.kind == FS_OP_READDIR ? FS_F_NAMES
+	                                    : op.flags & fs_op_row(op.kind)->flags & FS_F_HOLE;
 	return fs_op_dup(&op);
 }
 
@@ -41,7 +43,7 @@ static bool check_read(struct cache *c, const struct fs_op *op)
 		return false;
 	rfs_check(store_read(k.s, op, &k.res, NULL) == 0);
 	if (cache_answer(c, op, &cached)) {
-		if (cached.err != k.res.err || cached.value != k.res.value ||
+		if (cached.err != k.res.err || (cached.err == 0 && cached.value != k.res.value) ||
 		    cached.data_len != k.res.data_len ||
 		    memcmp(&cached.attr, &k.res.attr, sizeof(cached.attr)) != 0 ||
 		    (cached.data_len > 0 && memcmp(cached.data, k.res.data, cached.data_len) != 0))
@@ -135,6 +137,37 @@ START_TEST(test_a_full_cache_evicts_the_least_recently_used_object)
 }
 END_TEST
 
+static bool read_cached(struct cache *c, uint64_t offset, uint64_t size, struct fs_result *res)
+{
+	return cache_answer(c, &(struct fs_op){FS_OP_READ, .ino = 2, .range = {offset, size}}, res);
+}
+
+START_TEST(test_a_large_file_is_cached_in_pieces_up_to_a_quarter_of_the_cache)
+{
+	static uint8_t file[1u << 20];
+	const struct object_inode n = {.attr = {.ino = 2, .size = sizeof(file), .mode = S_IFREG}};
+	struct cache *c = cache_new(sizeof(file));
+	struct fs_result res;
+
+	for (size_t i = 0; i < sizeof(file); i++)
+		file[i] = (uint8_t)rng_next(&rng);
+	cache_add_inode(c, &n);
+	for (uint64_t at = 0; at < 1000000; at += 10000)
+		if (at != 50000)
+			cache_add_result(
+			        c, &(struct fs_op){FS_OP_READ, .ino = 2, .range = {at, 10000}},
+			        &(struct fs_result){
+			                .attr = n.attr, .data = file + at, .data_len = 10000});
+	ck_assert(read_cached(c, 60001, 150000, &res));
+	ck_assert_uint_eq(res.data_len, 150000);
+	ck_assert_mem_eq(res.data, file + 60001, 150000);
+	ck_assert(!read_cached(c, 40000, 30000, &res));
+	ck_assert(!read_cached(c, 300000, 1, &res));
+	ck_assert_uint_le(cache_bytes(c), sizeof(file) / 4 + 1000);
+	cache_free(c);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("footprint");
@@ -144,6 +177,7 @@ int main(void)
 
 	tcase_add_loop_test(t, test_a_change_alters_no_cached_answer_outside_its_footprint, 0, 12);
 	tcase_add_test(t, test_a_full_cache_evicts_the_least_recently_used_object);
+	tcase_add_test(t, test_a_large_file_is_cached_in_pieces_up_to_a_quarter_of_the_cache);
 	suite_add_tcase(s, t);
 	srunner_run_all(sr, CK_ENV);
 	failed = srunner_ntests_failed(sr);

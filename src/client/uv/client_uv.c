@@ -310,13 +310,11 @@ struct client *client_new(uv_loop_t *loop, const struct client_opts *opts)
 	                                       .describe_roster = renews ? describe_roster : NULL,
 	                                       .take_roster = renews ? take_roster : NULL,
 	                                       .stopped = close_handles};
-	struct client_opts allowed = *opts;
+	struct client_opts with_role = *opts;
 
-	/* A client that may only read cannot open a session, which a lease needs. */
-	if (opts->tls != NULL && tls_context_name(opts->tls)->role == CERT_READER)
-		allowed.cache_bytes = 0;
+	with_role.is_reader = opts->tls != NULL && tls_context_name(opts->tls)->role == CERT_READER;
 	uv_update_time(loop);
-	sh->client = client_open(&functions, &allowed);
+	sh->client = client_open(&functions, &with_role);
 	if (opts->cluster_file != NULL && opts->cluster_file[0] != '\0')
 		sh->node_list = node_list_new(loop, opts->cluster_file, sh->client);
 	if (opts->tls_dir != NULL)

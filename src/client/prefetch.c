@@ -1,0 +1,180 @@
+/* Follows the walks of directories, in two tables of fixed size. A collision only costs round trips. */
+#include "prefetch.h"
+
+#include "../base/mem.h"
+#include "../base/minmax.h"
+#include "../model/object.h"
+
+#define SLOTS 256u
+
+/* The largest file whose contents come with its lookup, with attributes, and with other contents. */
+#define WITH_LOOKUP_BYTES     4096u
+#define WITH_ATTRIBUTES_BYTES 1024u
+#define WITH_CONTENTS_BYTES   (128u << 10)
+
+#define BATCH_NAMES      256u
+#define BATCH_BYTES      (512u << 10)
+#define BATCH_CACHE_PART 16u
+/* After its first batch, a walk gets this many names for each lookup that programs make. */
+#define NAMES_PER_LOOKUP 16u
+
+#define SOON_MS 1000u /* a listing and misses within this time belong to one walk */
+#define REST_MS 2000u /* after the last batch, a directory is not fetched again for so long */
+#define IDLE_MS 5000u /* a walk without a lookup for so long has ended */
+
+/* One pass through a directory, in the order of its listing. */
+struct pass {
+	unsigned misses; /* recent ones whose result the leader has granted */
+	uint64_t missed_ms;
+	uint64_t request; /* that has asked for a batch, and has no reply yet; 0: none */
+	uint64_t after;   /* cookie at which the next batch begins; 0: the pass has not begun */
+	uint64_t names;   /* that it has received */
+	uint64_t rests_until_ms; /* it asks for no batch before then */
+};
+
+struct walk {
+	uint64_t dir, used_ms;
+	uint64_t listed_ms; /* 0: never */
+	uint64_t lookups;
+	struct pass attributes, contents;
+};
+
+/* A read names only its inode, so remember the directories in which small files were found. */
+struct found_file {
+	uint64_t ino, dir;
+};
+
+struct prefetch {
+	uint32_t batch_bytes;
+	struct walk walks[SLOTS];
+	struct found_file files[SLOTS];
+};
+
+struct prefetch *prefetch_new(uint64_t cache_bytes)
+{
+	struct prefetch *p = mem_zalloc(sizeof(*p));
+
+	p->batch_bytes = (uint32_t)min_u64(BATCH_BYTES, cache_bytes / BATCH_CACHE_PART);
+	return p;
+}
+
+void prefetch_forget(struct prefetch *p)
+{
+	*p = (struct prefetch){.batch_bytes = p->batch_bytes};
+}
+
+static struct walk *use_walk(struct prefetch *p, uint64_t dir, uint64_t now_ms)
+{
+	struct walk *w = &p->walks[dir % SLOTS];
+
+	if (w->dir != dir || now_ms - w->used_ms > IDLE_MS)
+		*w = (struct walk){.dir = dir};
+	w->used_ms = now_ms;
+	return w;
+}
+
+/* The walk to which a read that has missed the cache belongs; NULL: none. */
+static struct walk *walk_of_miss(struct prefetch *p, const struct fs_op *op, uint64_t now_ms)
+{
+	const struct found_file *f = &p->files[op->ino % SLOTS];
+
+	if (op->kind == FS_OP_LOOKUP)
+		return use_walk(p, op->entry.parent, now_ms);
+	if (op->kind == FS_OP_READ && op->range.offset == 0 && f->ino == op->ino && f->dir != 0)
+		return use_walk(p, f->dir, now_ms);
+	return NULL;
+}
+
+static struct pass *pass_of(struct walk *w, const struct fs_op *op)
+{
+	return op->kind == FS_OP_LOOKUP ? &w->attributes : &w->contents;
+}
+
+static void note_found(struct prefetch *p, const struct fs_op *op, const struct fs_result *res)
+{
+	if (op->kind == FS_OP_LOOKUP && res->err == 0 && S_ISREG(res->attr.mode) &&
+	    res->attr.size <= WITH_CONTENTS_BYTES)
+		p->files[res->attr.ino % SLOTS] =
+		        (struct found_file){res->attr.ino, op->entry.parent};
+}
+
+void prefetch_note_read(struct prefetch *p, const struct fs_op *op, const struct fs_result *hit,
+                        uint64_t now_ms)
+{
+	if (op->kind == FS_OP_READDIR)
+		use_walk(p, op->ino, now_ms)->listed_ms = now_ms;
+	if (op->kind == FS_OP_LOOKUP && p->walks[op->entry.parent % SLOTS].dir == op->entry.parent)
+		use_walk(p, op->entry.parent, now_ms)->lookups++;
+	if (hit != NULL)
+		note_found(p, op, hit);
+}
+
+/* A pass begins with the first lookup of a new name after a listing, with the third lookup without a
+ * listing (`git status`), or with the second file that is read. */
+static bool wants_batch(const struct walk *w, const struct pass *pass, bool is_new, uint64_t now_ms)
+{
+	if (now_ms < pass->rests_until_ms)
+		return false;
+	if (pass->after != 0)
+		return pass->names <= w->lookups * NAMES_PER_LOOKUP;
+	if (is_new && w->listed_ms != 0 && now_ms - w->listed_ms <= SOON_MS)
+		return true;
+	return now_ms - pass->missed_ms <= SOON_MS &&
+	       pass->misses >= (pass == &w->contents ? 1 : 2);
+}
+
+struct wire_prefetch prefetch_choose(struct prefetch *p, const struct wire_request *q, bool is_new,
+                                     uint64_t now_ms)
+{
+	const bool is_lookup = q->op.kind == FS_OP_LOOKUP;
+	struct walk *w = walk_of_miss(p, &q->op, now_ms);
+	struct pass *pass = w != NULL ? pass_of(w, &q->op) : NULL;
+
+	if (pass != NULL && wants_batch(w, pass, is_new, now_ms)) {
+		pass->request = q->id;
+		pass->rests_until_ms = now_ms + REST_MS; /* or until the reply */
+		return (struct wire_prefetch){
+		        .dir = w->dir,
+		        .after = pass->after,
+		        .names_max = (uint32_t)min_u64(BATCH_NAMES, p->batch_bytes / 512 + 1),
+		        .is_listed = w->listed_ms != 0,
+		        .file_bytes_max = is_lookup ? WITH_ATTRIBUTES_BYTES : WITH_CONTENTS_BYTES,
+		        .bytes_max = p->batch_bytes};
+	}
+	return is_lookup ? (struct wire_prefetch){.file_bytes_max = WITH_LOOKUP_BYTES,
+	                                          .bytes_max = p->batch_bytes}
+	                 : (struct wire_prefetch){0};
+}
+
+static uint64_t count_entries(const struct wire_grant *grant)
+{
+	struct reader r = reader_of(grant->entries, grant->entries_len);
+	struct object_entry e;
+	uint64_t n = 0;
+
+	while (object_entry_next(&r, &e))
+		n++;
+	return n;
+}
+
+void prefetch_note_reply(struct prefetch *p, const struct fs_op *op, const struct wire_reply *reply,
+                         uint64_t now_ms)
+{
+	const struct wire_grant *grant = &reply->grant;
+	struct walk *w = walk_of_miss(p, op, now_ms);
+	struct pass *pass;
+
+	note_found(p, op, &reply->result);
+	if (w == NULL)
+		return;
+	pass = pass_of(w, op);
+	if (pass->request == reply->id && grant->next_after == 0) {
+		*pass = (struct pass){.rests_until_ms = now_ms + REST_MS};
+	} else if (pass->request == reply->id) {
+		*pass = (struct pass){.after = grant->next_after,
+		                      .names = pass->names + count_entries(grant)};
+	} else if (reply->result.err == 0 && grant->inodes_len > 0) {
+		pass->misses = now_ms - pass->missed_ms <= SOON_MS ? pass->misses + 1 : 1;
+		pass->missed_ms = now_ms;
+	}
+}

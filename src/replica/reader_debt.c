@@ -1,0 +1,46 @@
+/* Implements reader_debt.h. */
+#include "reader_debt.h"
+
+#define NS_PER_MS      1000000u
+#define REPAID_PART    20u
+#define PAUSE_LEASES   10u
+#define DOUBLINGS_MAX  6u
+#define FORGIVE_LEASES 3600u /* so long after a pause, earlier stalls no longer count */
+
+static uint64_t debt_max_ms(uint64_t lease_ms)
+{
+	return lease_ms / 4;
+}
+
+uint64_t reader_lease_ms(uint64_t lease_ms)
+{
+	return lease_ms - debt_max_ms(lease_ms);
+}
+
+/* A distant reader confirms each revocation a little late, and has short pauses beside busy writers. A
+ * broken one stalls single changes, and each of its pauses is twice as long as the one before. */
+bool reader_debt_add(struct reader_debt *d, uint64_t lease_ms, uint64_t delay_ns,
+                     uint64_t longest_ms, uint64_t now_ms)
+{
+	const uint64_t repaid_ns = (now_ms - d->at_ms) * (NS_PER_MS / REPAID_PART);
+	const uint64_t pause_ms = PAUSE_LEASES * lease_ms, was_until_ms = d->pause_until_ms;
+	const bool has_stalled = longest_ms > debt_max_ms(lease_ms);
+
+	d->debt_ns = d->debt_ns + delay_ns > repaid_ns ? d->debt_ns + delay_ns - repaid_ns : 0;
+	d->at_ms = now_ms;
+	if (now_ms >= d->pause_until_ms) {
+		if (!has_stalled && d->debt_ns <= debt_max_ms(lease_ms) * NS_PER_MS)
+			return false;
+		if (now_ms - d->pause_until_ms > FORGIVE_LEASES * lease_ms)
+			d->stalls = 0;
+		d->pause_until_ms = now_ms + pause_ms;
+		d->pause_has_stall = false;
+	}
+	if (has_stalled && !d->pause_has_stall) {
+		d->pause_until_ms += (pause_ms << d->stalls) - pause_ms;
+		d->stalls += d->stalls < DOUBLINGS_MAX;
+		d->pause_has_stall = true;
+	}
+	d->debt_ns = 0; /* the pause repays it */
+	return d->pause_until_ms != was_until_ms;
+}

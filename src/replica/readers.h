@@ -1,0 +1,46 @@
+/* Limits what a mount with the role reader can cost the cluster (docs/internals/leases.md, "Readers").
+ *
+ * A reader needs a session for its lease, so that a new leader knows for whom to wait. It may open and
+ * close such sessions, and make no other change. The leader keeps an account for each certificate, so
+ * new connections and sessions gain a reader nothing. The accounts end with the leader's term. */
+#ifndef RFS_REPLICA_READERS_H
+#define RFS_REPLICA_READERS_H
+
+#include "leases.h"
+
+#define READER_SESSIONS_MAX   1024u /* of one certificate, which many hosts may share */
+#define READER_SESSION_MS_MAX 60000u
+
+struct readers;
+
+struct readers *readers_new(struct core *core, struct leases *leases,
+                            const struct replica_opts *opts);
+void readers_free(struct readers *rs);  /* after leases_free() */
+void readers_clear(struct readers *rs); /* after leases_clear() */
+
+bool is_reader(const struct replica_client *c);
+
+/* ---- sessions ---- */
+
+/* The caller to whom the sessions of `c` belong. Certificates that were made by hand have the same id
+ * if they have the same name, so a reader's sessions get another id than the certificate. */
+struct fs_caller readers_session_owner(const struct replica_client *c);
+bool readers_owns_session(const struct readers *rs, const struct replica_client *c,
+                          uint64_t session);
+/* Whether `op` opens a session for a lease, or closes a session, and has no other effect. */
+bool readers_may_send(const struct fs_op *op);
+/* Whether the leader may propose such an operation of a reader now. Errors: -EOPNOTSUPP: the cluster's
+ * protocol version is too old; -EUSERS: too many sessions, or too many lately; -EINVAL: too long a
+ * timeout. */
+int readers_check_change(struct readers *rs, const struct replica_client *c,
+                         const struct wire_request *q);
+
+/* ---- leases ---- */
+
+/* Like leases_renew(), and set grant->lease_ms. If the reader has delayed changes too much, return NULL
+ * and set grant->pause_ms. */
+struct lease *readers_renew(struct readers *rs, struct replica_client *c,
+                            const struct wire_lease *report, struct wire_grant *grant);
+void readers_work(struct readers *rs); /* call this regularly */
+
+#endif
