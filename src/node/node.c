@@ -87,6 +87,17 @@ static void sleep_until(struct node *n, uint64_t wake_ms)
 	(void)uv_timer_start(&n->wake, on_turn_timer, wake_ms > now_ms ? wake_ms - now_ms : 0, 0);
 }
 
+/* A commit waits longer for a follower than for this node's disk, and waking a thread takes time. So
+ * send new entries before the log's writer wakes up. */
+static void propose_and_send(struct node *n)
+{
+	wal_delay_wake_up(replica_wal(n->replica), true);
+	replica_propose(n->replica);
+	peers_flush(n);
+	if (!n->stopping) /* node_opts.on_fatal may have closed the log */
+		wal_delay_wake_up(replica_wal(n->replica), false);
+}
+
 /* Called when the event loop has processed all input. Messages to other nodes are sent before
  * entries are applied, so that the other nodes work at the same time. */
 static void on_end_of_turn(uv_prepare_t *p)
@@ -97,8 +108,7 @@ static void on_end_of_turn(uv_prepare_t *p)
 		return;
 	node_set_time(n);
 	replica_check_log_stall(n->replica, wal_stalled_ms(replica_wal(n->replica)));
-	replica_propose(n->replica);
-	peers_flush(n);
+	propose_and_send(n);
 	forwards_flush(n);
 	if (apply_entries(n))
 		uv_async_send(&n->again);

@@ -335,8 +335,18 @@ void wal_append(struct wal *w, const struct raft_entry *entries, size_t n, uint6
 		append_entry(w, &entries[i], epoch);
 	(void)pthread_mutex_unlock(&w->mu);
 	/* Signal after unlocking, so that the writer thread does not block on the mutex. */
-	(void)pthread_cond_signal(&w->work);
+	if (!w->delays_wake_up)
+		(void)pthread_cond_signal(&w->work);
+	w->is_wake_up_due = w->delays_wake_up;
 	evict_chunks(w);
+}
+
+void wal_delay_wake_up(struct wal *w, bool delays)
+{
+	if (w->is_wake_up_due)
+		(void)pthread_cond_signal(&w->work);
+	w->is_wake_up_due = false;
+	w->delays_wake_up = delays;
 }
 
 void wal_set_state(struct wal *w, raft_term term, raft_id vote, uint64_t epoch)

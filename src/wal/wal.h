@@ -84,6 +84,8 @@ void wal_close(struct wal *w);
  * exceed the last term given to wal_set_state(). wal_poll() returns `epoch` when the entries are
  * durable. */
 void wal_append(struct wal *w, const struct raft_entry *entries, size_t n, uint64_t epoch);
+/* With `delays`, wal_append() does not wake the writer thread. The next call of this function does. */
+void wal_delay_wake_up(struct wal *w, bool delays);
 
 /* Queue a write of the hard state. It becomes durable before everything that is queued later. The
  * term must not decrease. wal_poll() returns `epoch` when it is durable. */

@@ -104,6 +104,7 @@ struct wal {
 	 * because a log may have more segments than a process may have open files. */
 	int read_fd;
 	uint64_t read_seq;
+	bool delays_wake_up, is_wake_up_due; /* see wal_delay_wake_up() */
 
 	/* used by both threads, with `mu` locked */
 	pthread_mutex_t mu;

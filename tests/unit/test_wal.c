@@ -647,6 +647,24 @@ START_TEST(test_the_thread_writes_while_the_owner_appends_reads_and_cuts)
 }
 END_TEST
 
+START_TEST(test_the_thread_writes_after_a_delayed_wake_up)
+{
+	struct walkit t;
+
+	thread_kit(&t);
+	ck_assert_int_eq(walkit_open(&t), 0);
+	walkit_term(&t, 1);
+	for (raft_index i = 1; i <= 20; i++) {
+		wal_delay_wake_up(t.w, i % 2 == 0);
+		walkit_append(&t, i, i, 1, i);
+		if (i % 2 == 0)
+			wal_delay_wake_up(t.w, false);
+		wait_durable(&t, i);
+	}
+	walkit_free(&t);
+}
+END_TEST
+
 START_TEST(test_the_thread_continues_when_there_is_space_again)
 {
 	struct walkit t;
@@ -738,6 +756,7 @@ int main(void)
 	tcase_add_test(c, test_several_logs_work_at_the_same_time);
 	tcase_add_test(c, test_impossible_options_are_refused);
 	tcase_add_test(c, test_the_thread_writes_while_the_owner_appends_reads_and_cuts);
+	tcase_add_test(c, test_the_thread_writes_after_a_delayed_wake_up);
 	tcase_add_test(c, test_the_thread_continues_when_there_is_space_again);
 	tcase_add_test(c, test_a_log_on_the_real_file_system);
 	suite_add_tcase(s, c);
