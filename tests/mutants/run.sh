@@ -4,7 +4,7 @@
 # Some errors need thousands of seeds, so the file `seeds` names a seed for each one that is tried first. When the
 # simulator has changed, the search begins at 1 again. The first two columns of the output can then replace that file.
 # A third column in `seeds` has settings for that seed (--set). For rights_*, the search runs only seeds with users,
-# and for past_*, only seeds with editors. For handover_*, it turns handovers on.
+# and for past_*, only seeds with editors. For handover_*, it turns handovers on. For kernel_*, it runs the seeds with walkers.
 #
 # usage: tests/mutants/run.sh [NAME…]     (after `make check-programs`)
 # environment: B (build/release), MUTANT_SEEDS (20000), MUTANT_CFLAGS
@@ -43,6 +43,7 @@ for name; do
 	search="--seeds 1..$cap"
 	[[ $name != rights_* ]] || search+=' --only rights_every_us'
 	[[ $name != past_* ]] || search+=' --only editors'
+	[[ $name != kernel_* ]] || search="--seeds 3000000..$((3000000 + cap))"
 	[[ $name != handover_* ]] || search+=' --only mounts --set handover_us=300000'
 	for options in ${listed:+"$listed"} "$search"; do
 		# shellcheck disable=SC2086

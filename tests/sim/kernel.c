@@ -227,6 +227,30 @@ static bool cannot_prune(struct mount *m, const struct buf *inos)
 	return false;
 }
 
+/* A thread that computes needs a while until /proc shows that it has continued. */
+static bool has_handled_reply(const struct mount *m, pid_t tid, uint64_t *cpu_ns)
+{
+	if (kernel_find(kernel_of(m), tid)->has_reply)
+		return false;
+	return ++*cpu_ns > (uint64_t)tid % 2;
+}
+
+static uint64_t kernel_now_ms(const struct mount *m)
+{
+	return dcache_now_ms(kernel_of(m)->dcache);
+}
+
+static bool set_reply_deadline(struct mount *m, uint64_t deadline_ms)
+{
+	kernel_of(m)->dcache->reply_deadline_ms = deadline_ms;
+	return true;
+}
+
+static bool expire_attributes(struct mount *m, uint64_t ino)
+{
+	return dcache_expire(kernel_of(m)->dcache, ino);
+}
+
 static const struct mount_shell shell = {
         .now_ms = now_ms,
         .date_ns = date_ns,
@@ -235,11 +259,16 @@ static const struct mount_shell shell = {
                       .descends_from = descends_from,
                       .parent = find_parent,
                       .newest = find_newest,
+                      .has_handled_reply = has_handled_reply,
                       .signals = read_signals,
                       .is_exiting = is_exiting,
                       .reads_at_offset = is_never_called,
                       .opens_by_handle = is_never_called},
-        .kernel = {.grow_file = grow_file, .prune = cannot_prune},
+        .kernel = {.now_ms = kernel_now_ms,
+                   .set_reply_deadline = set_reply_deadline,
+                   .expire_attributes = expire_attributes,
+                   .grow_file = grow_file,
+                   .prune = cannot_prune},
 };
 
 /* ---- mounting ---- */
@@ -271,6 +300,7 @@ static void init_core(struct kernel *k, uint64_t root)
 	                                  .mountpoint = "/mnt",
 	                                  .cluster = "sim",
 	                                  .root = root,
+	                                  .tick_ms = k->dcache != NULL ? k->dcache->tick_ms : 0,
 	                                  .id = rng_next(&k->host->sim->rng)};
 
 	mount_init(&k->mount, &setup);
@@ -284,10 +314,13 @@ static void end_core(struct kernel *k)
 	k->session = NULL;
 }
 
-void kernel_mount_dir(struct kernel *k, struct sim_host *host, uint64_t root, uint64_t timeout_ms)
+void kernel_mount_dir(struct kernel *k, struct sim_host *host, uint64_t root, uint64_t timeout_ms,
+                      struct dcache *dcache)
 {
-	*k = (struct kernel){
-	        .options = {.timeout_ms = timeout_ms}, .host = host, .newest_pid = 100};
+	*k = (struct kernel){.options = {.timeout_ms = timeout_ms},
+	                     .host = host,
+	                     .dcache = dcache,
+	                     .newest_pid = 100};
 	init_core(k, root);
 	mount_begin(&k->mount);
 	start_session(k);

@@ -10,6 +10,7 @@
 #ifndef RFS_SIM_KERNEL_H
 #define RFS_SIM_KERNEL_H
 
+#include "dcache.h"
 #include "host.h"
 #include "../../fuse/core/core.h"
 
@@ -69,6 +70,7 @@ struct process {
 	struct open_file *closing; /* during close(2) */
 
 	uint64_t unique; /* of its unanswered FUSE request; 0: none */
+	bool has_reply;  /* that it has not handled yet; only in a kernel with a dcache */
 	process_on_reply on_reply;
 	process_step next; /* see kernel_schedule() */
 	void *ctx;
@@ -78,6 +80,7 @@ struct kernel {
 	struct mount mount; /* first: the shell's functions get a pointer to it */
 	struct mount_options options;
 	struct sim_host *host;
+	struct dcache *dcache;            /* NULL: the kernel caches no names and attributes */
 	struct fuse_session *session;     /* NULL: nothing is mounted */
 	uint64_t timers_us[MOUNT_TIMERS]; /* on the host's clock */
 	struct process processes[KERNEL_PROCESSES_MAX];
@@ -89,7 +92,8 @@ struct kernel {
 /* ---- kernel.c ---- */
 
 /* Mount the directory with the inode `root`. The host must have a client. */
-void kernel_mount_dir(struct kernel *k, struct sim_host *host, uint64_t root, uint64_t timeout_ms);
+void kernel_mount_dir(struct kernel *k, struct sim_host *host, uint64_t root, uint64_t timeout_ms,
+                      struct dcache *dcache);
 /* Move the mount and its client to a new process. */
 void kernel_hand_over(struct kernel *k);
 /* The host dies with all its processes. Call this before its client is freed. */

@@ -2,8 +2,8 @@
  * simulator --shrink SEED [--set NAME=VALUE,…]
  *
  * Simulates a cluster for each seed, and checks it after every step. Without --seeds, it simulates
- * the seeds that failed once, then the seeds 1 to SIM_QUICK_SEEDS, and then some in which nodes move
- * or keys are no paths. --set changes settings of
+ * the seeds that failed once, then the seeds 1 to SIM_QUICK_SEEDS, and then some in which nodes move,
+ * keys are no paths, or the kernel caches. --set changes settings of
  * the runs (struct sim_plan). --only skips the seeds of a range for which a setting is 0. --verbose prints everything that happens. --stop ends a range of
  * seeds after its first failure. --shrink looks for a smaller run that fails in the same way. */
 #include <getopt.h>
@@ -17,6 +17,7 @@
 #define SIM_QUICK_SEEDS    2000
 #define SIM_QUICK_MOVES    150
 #define SIM_QUICK_ANY_KEY  100
+#define SIM_QUICK_WALKERS  60
 #define SIM_HANDOVER_SEEDS 150 /* these run once more, with handovers */
 #define SIM_HANDOVER_US    150000
 
@@ -66,6 +67,7 @@ static const char *const total_names[] = {"steps",
                                           "lock requests that had to wait",
                                           "full disks",
                                           "cached reads",
+                                          "calls answered by the kernel",
                                           "locks taken without a commit",
                                           "refused changes checked",
                                           "forwarded connections",
@@ -177,6 +179,7 @@ static void run_quick(bool stop)
 	run_range(1, SIM_QUICK_SEEDS, stop);
 	run_range(SIM_MOVES_SEED, SIM_MOVES_SEED + SIM_QUICK_MOVES, stop);
 	run_range(SIM_ANY_KEY_SEED, SIM_ANY_KEY_SEED + SIM_QUICK_ANY_KEY, stop);
+	run_range(SIM_WALKERS_SEED, SIM_WALKERS_SEED + SIM_QUICK_WALKERS, stop);
 }
 
 static int run_shrink(uint64_t seed)

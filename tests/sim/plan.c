@@ -151,6 +151,25 @@ static void draw_moves(struct sim_plan *p, uint64_t seed)
 	}
 }
 
+/* The kernel caches only under a lease of the real length. Walkers replace most other loads. */
+static void draw_walkers(struct sim_plan *p, uint64_t seed)
+{
+	struct rng r = {~seed << 4};
+
+	if (seed < SIM_WALKERS_SEED)
+		return;
+	p->walkers = SIM_WALKERS_MAX;
+	p->lease_ms = 1000;
+	p->lease_quiet_ms = rng_permille(&r, 900) ? 1 : p->lease_ms;
+	p->mount_fault = sometimes(&r, 800, 60);
+	p->handover_us = rng_permille(&r, 300) ? rng_between(&r, 50000, 500000) : 0;
+	if (rng_permille(&r, 500)) /* a change must be able to end within a timeout */
+		p->delay_min_us = p->delay_max_us = p->disk_min_us = p->disk_max_us = 100;
+	p->clients = 1;
+	p->mounts = p->workstations = p->editors = p->rights_every_us = p->errand_every_us = 0;
+	p->move_every_us = p->short_us = 0;
+}
+
 void plan_draw(struct sim_plan *p, struct rng *r)
 {
 	static const unsigned sizes[] = {3, 3, 3, 3, 5, 5, 1, 2, 4};
@@ -182,6 +201,7 @@ void plan_draw(struct sim_plan *p, struct rng *r)
 	draw_errands(p, *r);
 	draw_history(p, seed);
 	draw_moves(p, seed);
+	draw_walkers(p, seed);
 }
 
 void plan_settle(struct sim_plan *p)
@@ -219,6 +239,7 @@ static const char *const names[] = {"nodes",
                                     "clients",
                                     "mounts",
                                     "workstations",
+                                    "walkers",
                                     "scripts",
                                     "run_us",
                                     "client_timeout_ms",
@@ -313,7 +334,8 @@ bool plan_set(struct sim_plan *p, const char *text)
 	return p->editors <= SIM_EDITORS_MAX && p->secret_bytes <= SIM_SECRET_BYTES_MAX &&
 	       p->founders > 0 && p->nodes <= SIM_NODES_MAX && p->clients <= SIM_CLIENTS_MAX &&
 	       p->mounts <= SIM_MOUNTS_MAX && p->workstations <= SIM_WORKSTATIONS_MAX &&
-	       p->delay_min_us <= p->delay_max_us && p->disk_min_us <= p->disk_max_us;
+	       p->walkers <= SIM_WALKERS_MAX && p->delay_min_us <= p->delay_max_us &&
+	       p->disk_min_us <= p->disk_max_us;
 }
 
 void plan_print(const struct sim_plan *p, const struct sim_plan *other, const char *before)

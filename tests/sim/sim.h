@@ -12,6 +12,7 @@
  *   programs.h  programs that write, lock and read keys, and the checks of their answers
  *   mount.h     clients with caches and leases
  *   workstation.h  processes that use files through the real core of a mount
+ *   walkers.h   threads that use the names and attributes in the kernel's cache
  *   users.h     clients with limited rights, and an admin who changes these
  *   editors.h   clients that change a tree with a history, and an admin who limits it
  *   watch_past.h  compares the history with copies of the tree
@@ -37,12 +38,14 @@
 #define SIM_CLIENTS_MAX      6
 #define SIM_MOUNTS_MAX       8
 #define SIM_WORKSTATIONS_MAX 3
+#define SIM_WALKERS_MAX      2
 #define SIM_EDITORS_MAX      3
 #define SIM_SECRET_BYTES_MAX 17000
 #define SIM_KEYS             3       /* files that the clients share */
 #define SIM_NUMBERS          520     /* in a large write; too many for the file's inode record */
 #define SIM_MOVES_SEED       1000000 /* from this seed on, nodes move in some runs */
 #define SIM_ANY_KEY_SEED     2000100 /* from this seed on, mounts prefetch, and use any key */
+#define SIM_WALKERS_SEED     3000000 /* from this seed on, the runs have walkers */
 #define SIM_HISTORY_MAX      4096    /* operations on one key in a run */
 
 struct client_conn;
@@ -90,7 +93,7 @@ enum sim_history {
 struct sim_plan {
 	uint64_t nodes, founders; /* all nodes, and those with which the cluster starts */
 	uint64_t clients, mounts;
-	uint64_t workstations;
+	uint64_t workstations, walkers;
 	uint64_t scripts;           /* a mask: those that the workstations run */
 	uint64_t run_us;            /* time with faults and load */
 	uint64_t client_timeout_ms; /* impatient requests have a timeout of up to this */
@@ -144,7 +147,7 @@ struct sim_plan {
 	uint64_t short_us;
 	uint64_t
 	        script_fault; /* probability that a system call of a script meets a signal; its other faults are in proportion */
-	/* Average time until a mount moves to a new process. No seed chooses this; see main.c. */
+	/* Average time until a mount moves to a new process. See also main.c. */
 	uint64_t handover_us;
 	uint64_t raise; /* 1: the cluster changes to a newer protocol version during the run */
 	uint64_t first_version;  /* 1: the cluster stays at its first protocol version instead */
@@ -255,7 +258,7 @@ struct sim_fate {
 struct sim_totals {
 	uint64_t steps, syscalls, stale, elections, transfers, changes, committed, answered,
 	        crashes, wiped, refused, cuts, snapshots, former, expired, waits, full, cached,
-	        local_locks, not_made, forwarded;
+	        kernel_cached, local_locks, not_made, forwarded;
 	uint64_t joined, turned_away, revoked, renewed, authorities;
 	uint64_t rules, allowed, forbidden, events;
 	uint64_t points, samples, dropped, points_read, not_kept, restored, scrubs;
@@ -285,6 +288,7 @@ struct sim {
 	struct past_watch *past;     /* NULL: the run has no history */
 	struct sim_moves *moves;     /* NULL: no node moves in this run */
 	struct workstations *workstations;
+	struct sim_walker *walkers;
 	struct files_watch *files;
 	struct store *newest; /* a reference store with every entry that any node has applied */
 	bool blocked[SIM_NODES_MAX][SIM_NODES_MAX];

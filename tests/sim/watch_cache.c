@@ -8,6 +8,7 @@
 #include "editors.h"
 #include "mount.h"
 #include "users.h"
+#include "walkers.h"
 #include "watch_files.h"
 #include "watch_past.h"
 
@@ -83,6 +84,7 @@ void watch_cache_applied(struct sim *s, const struct raft_entry *e, const struct
 	watch_past_applied(s, cmd, &res);
 	secret_applied(s, cmd);
 	watch_rights_applied(s, cmd, &res);
+	walkers_check(s);
 	if (cmd != NULL && res.index == e->pos.index && s->users == NULL && s->plan.editors == 0 &&
 	    (!s->calm || s->plan.workstations > 0))
 		watch_files_applied(s, cmd, &res);

@@ -130,7 +130,7 @@ static void boot(struct workstation *w, uint64_t root)
 	opts.prefetches = w->host->sim->seed >= SIM_ANY_KEY_SEED;
 	host_boot(w->host, &opts);
 	kernel_mount_dir(&w->kernel, w->host, root,
-	                 rng_between(&s->rng, 20, rng_permille(&s->rng, 500) ? 300 : 3000));
+	                 rng_between(&s->rng, 20, rng_permille(&s->rng, 500) ? 300 : 3000), NULL);
 	host_plan_handover(w->host, hand_over, w);
 	for (struct script_run *r = w->terminals; r < w->terminals + TERMINALS; r++) {
 		*r = (struct script_run){

@@ -13,6 +13,7 @@
 #include "programs.h"
 #include "users.h"
 #include "moves.h"
+#include "walkers.h"
 #include "watch.h"
 #include "watch_past.h"
 #include "workstation.h"
@@ -121,6 +122,7 @@ void sim_free(struct sim *s)
 	for (unsigned i = 0; i < s->plan.nodes; i++)
 		node_free(&s->nodes[i]);
 	workstations_free(s);
+	walkers_free(s);
 	users_free(s);
 	editors_free(s);
 	watch_past_free(s);
@@ -221,6 +223,7 @@ static void begin(struct sim *s)
 		node_start(&s->nodes[i]);
 	programs_start(s);
 	workstations_start(s);
+	walkers_start(s);
 	users_start(s);
 	editors_start(s);
 	if (s->plan.fault_every_us > 0)
@@ -241,6 +244,7 @@ static void run(struct sim *s)
 			s->calm = true;
 			sim_trace(s, "the faults are over");
 			mounts_end(s);
+			walkers_end(s);
 			users_end(s);
 			editors_end(s);
 			faults_end(s);

@@ -1,0 +1,251 @@
+/* Implements walkers.h. */
+#include "walkers.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include "../../src/base/mem.h"
+#include "kernel.h"
+
+#define THREADS        3u
+#define THINK_US_MAX   700u
+#define LATE_US_MAX    290000u /* the mount assumes 300 ms */
+#define FAULT_US_MAX   2500000u
+#define FAULT_EVERY_US 100000u
+
+struct thread {
+	struct sim_walker *walker;
+	struct process *process;
+	unsigned name;   /* of the current system call */
+	uint32_t opcode; /* of its current request */
+	uint64_t ino, asked_version, deadline_ms;
+	int err;
+	union {
+		struct fuse_entry_out entry;
+		struct fuse_attr_out attr;
+	} reply;
+};
+
+struct sim_walker {
+	struct sim_host *host;
+	struct sim_host *threads_host; /* only for timers, which run while `host` is frozen */
+	struct kernel kernel;
+	struct dcache dcache;
+	struct thread threads[THREADS];
+};
+
+static void start_call(void *ctx);
+static void send_request(struct thread *t, uint32_t opcode, uint64_t ino);
+
+static struct sim *sim_of(const struct thread *t)
+{
+	return t->walker->host->sim;
+}
+
+static void end_call(struct thread *t)
+{
+	struct rng *rng = &sim_of(t)->rng;
+
+	host_after(t->walker->threads_host,
+	           rng_below(rng, rng_permille(rng, 10) ? 50 * THINK_US_MAX : THINK_US_MAX),
+	           start_call, t);
+}
+
+/* ---- replies ---- */
+
+static void move_name(struct dcache *d, const struct thread *t)
+{
+	struct dentry *from = &d->names[t->name], *to = &d->names[1 - t->name];
+
+	if (from->ino != t->ino)
+		return;
+	dcache_evict(d, to);
+	*to = *from;
+	*from = (struct dentry){0};
+}
+
+static void handle_reply(void *ctx)
+{
+	struct thread *t = ctx;
+	struct dcache *d = &t->walker->dcache;
+
+	t->process->has_reply = false;
+	if (t->err == 0 && t->opcode == FUSE_LOOKUP)
+		dcache_take_entry(d, &d->names[t->name], &t->reply.entry, t->asked_version);
+	else if (t->err == 0 && t->opcode == FUSE_GETATTR)
+		dcache_take_attr(d, &t->reply.attr, t->asked_version);
+	else if (t->err == 0 && t->opcode == FUSE_RENAME)
+		move_name(d, t);
+	dcache_check(d);
+	end_call(t);
+}
+
+static void write_reply(void *ctx)
+{
+	struct thread *t = ctx;
+	struct rng *rng = &sim_of(t)->rng;
+	const bool is_late = rng_permille(rng, t->opcode == FUSE_RENAME ? 400 : 3);
+
+	if (t->deadline_ms != 0 && host_now_us(t->walker->host) / 1000 >= t->deadline_ms) {
+		if (t->opcode == FUSE_LOOKUP)
+			t->reply.entry.entry_valid_nsec = t->reply.entry.attr_valid_nsec = 0;
+		else
+			t->reply.attr.attr_valid_nsec = 0;
+	}
+	host_after(t->walker->threads_host, rng_below(rng, is_late ? LATE_US_MAX : 50),
+	           handle_reply, t);
+}
+
+/* The mount may be stopped just before it writes a reply. */
+static void on_reply(struct process *p, int err, const void *body, size_t len)
+{
+	struct thread *t = p->ctx;
+	struct sim_walker *w = t->walker;
+	struct sim *s = sim_of(t);
+	uint64_t stop_us;
+
+	p->has_reply = true;
+	t->err = err;
+	if (len > 0)
+		memcpy(&t->reply, body, len < sizeof(t->reply) ? len : sizeof(t->reply));
+	t->deadline_ms = w->dcache.reply_deadline_ms;
+	w->dcache.reply_deadline_ms = 0;
+	if (t->deadline_ms == 0 || !sim_chance(s, s->plan.mount_fault) || !sim_chance(s, 50)) {
+		write_reply(t);
+		return;
+	}
+	stop_us = rng_below(&s->rng, FAULT_US_MAX);
+	sim_trace(s, "%s: is stopped before a reply (%llu ms)", w->host->name, ull(stop_us / 1000));
+	w->host->frozen_until_us = s->now_us + stop_us + 1;
+	host_after(w->threads_host, stop_us, write_reply, t);
+}
+
+/* ---- requests ---- */
+
+static void deliver_request(void *ctx)
+{
+	struct thread *t = ctx;
+	const char *name = dcache_names[t->name];
+	const char names[] = {name[0], '\0', dcache_names[1 - t->name][0], '\0'};
+	const union {
+		struct fuse_getattr_in getattr;
+		struct fuse_mkdir_in mkdir;
+	} zeros = {0};
+	const struct fuse_rename_in rename = {.newdir = FUSE_ROOT_ID};
+	const struct fuse_setattr_in chmod = {.valid = FATTR_MODE,
+	                                      .mode = (uint32_t)t->asked_version % 0777};
+	struct kernel_request r = {t->opcode, FUSE_ROOT_ID, .tail = names, .tail_len = 2};
+
+	if (t->opcode == FUSE_GETATTR)
+		r = (struct kernel_request){t->opcode, t->ino, &zeros, .head_len = sizeof(zeros)};
+	else if (t->opcode == FUSE_SETATTR)
+		r = (struct kernel_request){t->opcode, t->ino, &chmod, .head_len = sizeof(chmod)};
+	else if (t->opcode == FUSE_MKDIR)
+		r = (struct kernel_request){t->opcode,           r.ino, &zeros, names,
+		                            sizeof(zeros.mkdir), 2};
+	else if (t->opcode == FUSE_RENAME)
+		r = (struct kernel_request){t->opcode, r.ino, &rename, names, sizeof(rename), 4};
+	kernel_send(t->process, &r, on_reply);
+}
+
+static void send_request(struct thread *t, uint32_t opcode, uint64_t ino)
+{
+	t->opcode = opcode;
+	t->ino = ino;
+	t->asked_version = t->walker->dcache.attr_version;
+	host_after(t->walker->host, 1, deliver_request, t);
+}
+
+/* A stat(2) sends the first request that its path needs, so that every reply may be a thread's last. */
+static void start_call(void *ctx)
+{
+	static const uint32_t changes[] = {FUSE_MKDIR,  FUSE_RMDIR,  FUSE_RENAME,
+	                                   FUSE_RENAME, FUSE_RENAME, FUSE_SETATTR};
+	struct thread *t = ctx;
+	struct dcache *d = &t->walker->dcache;
+	struct sim *s = sim_of(t);
+	const struct dentry *e;
+
+	if (rng_permille(&s->rng, 100))
+		t->name = 1 - t->name;
+	if (rng_permille(&s->rng, 20))
+		dcache_evict(d, &d->names[t->name]);
+	e = &d->names[t->name];
+	if (rng_permille(&s->rng, 3))
+		send_request(t, changes[rng_below(&s->rng, 6)], e->ino != 0 ? e->ino : FS_ROOT_INO);
+	else if (!dcache_is_valid(d, d->top.attr_until) && rng_permille(&s->rng, 200))
+		send_request(t, FUSE_GETATTR, FS_ROOT_INO);
+	else if (!dcache_is_valid(d, e->name_until))
+		send_request(t, FUSE_LOOKUP, 0);
+	else if (!dcache_is_valid(d, e->attr_until))
+		send_request(t, FUSE_GETATTR, e->ino);
+	else {
+		s->totals.kernel_cached++;
+		end_call(t);
+	}
+}
+
+/* ---- life ---- */
+
+static void cause_faults(void *ctx)
+{
+	struct sim_walker *w = ctx;
+
+	if (sim_chance(w->host->sim, w->host->sim->plan.mount_fault))
+		host_cause_fault(w->host, FAULT_US_MAX);
+	host_after(w->host, FAULT_EVERY_US, cause_faults, w);
+}
+
+static void hand_over(void *ctx)
+{
+	struct sim_walker *w = ctx;
+
+	kernel_hand_over(&w->kernel);
+	host_plan_handover(w->host, hand_over, w);
+}
+
+static void boot(struct sim *s, struct sim_walker *w, unsigned number)
+{
+	static const uint64_t ticks_ms[] = {1, 4, 10};
+	struct client_opts opts = {.session_timeout_ms = 10000, .cache_bytes = 1u << 20};
+
+	w->host = host_new(s, "walker", number, rng_between(&s->rng, 910, 1100));
+	w->threads_host = host_new(s, "threads", number, 1000);
+	host_boot(w->host, &opts);
+	dcache_init(&w->dcache, w->host, ticks_ms[rng_below(&s->rng, 3)]);
+	kernel_mount_dir(&w->kernel, w->host, FS_ROOT_INO, 3000, &w->dcache);
+	host_plan_handover(w->host, hand_over, w);
+	host_after(w->host, FAULT_EVERY_US, cause_faults, w);
+	for (struct thread *t = w->threads; t < w->threads + THREADS; t++) {
+		*t = (struct thread){.walker = w, .process = process_fork(&w->kernel, NULL)};
+		t->process->ctx = t;
+		end_call(t);
+	}
+}
+
+void walkers_start(struct sim *s)
+{
+	s->walkers = mem_calloc(SIM_WALKERS_MAX, sizeof(*s->walkers));
+	for (unsigned i = 0; i < s->plan.walkers; i++)
+		boot(s, &s->walkers[i], i);
+}
+
+void walkers_check(const struct sim *s)
+{
+	for (unsigned i = 0; i < s->plan.walkers && !s->calm; i++)
+		dcache_check(&s->walkers[i].dcache);
+}
+
+void walkers_end(struct sim *s)
+{
+	for (struct sim_walker *w = s->walkers; w < s->walkers + s->plan.walkers; w++) {
+		kernel_halt(&w->kernel);
+		host_kill(w->host);
+		w->threads_host->life++;
+	}
+}
+
+void walkers_free(struct sim *s)
+{
+	free(s->walkers);
+}

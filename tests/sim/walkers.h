@@ -1,0 +1,14 @@
+/* Walkers: simulated hosts whose threads call stat(2) for a few directories all the time, and sometimes
+ * create, remove, rename or chmod them. They use the real core of a mount, and the kernel's cache of
+ * dcache.h. The threads continue while their mount is stopped, and may handle a reply late. */
+#ifndef RFS_SIM_WALKERS_H
+#define RFS_SIM_WALKERS_H
+
+#include "sim.h"
+
+void walkers_start(struct sim *s);
+void walkers_check(const struct sim *s); /* after each applied entry */
+void walkers_end(struct sim *s);         /* when the faults end */
+void walkers_free(struct sim *s);
+
+#endif
