@@ -2,6 +2,7 @@
 #include "kernel_cache.h"
 
 #include <fcntl.h>
+#include <linux/fuse.h>
 #include <stdlib.h>
 #include <utlist.h>
 #include "handle.h"
@@ -12,10 +13,9 @@
 #define CHECK_EVERY_MS 2u
 /* A reply is forgotten at this age. The leader would not wait any longer for the mount. */
 #define REPLY_AGE_MS_MAX 1200u
-/* A name is busy after so many lookups within about BUSY_MS. Other names get no timeout, because
- * renaming or removing the directory would have to wait for it. */
+/* A directory is busy after so many lookups in quick succession, during which it has not changed.
+ * Other names get no timeout, because a rename or removal would have to wait for it. */
 #define BUSY_LOOKUPS 4u
-#define BUSY_MS      1u
 
 struct timed_object {
 	uint64_t object;
@@ -194,17 +194,20 @@ void kernel_cache_check(struct mount *m)
 
 /* ---- choosing timeouts ---- */
 
-/* Count a lookup of the name. */
-static bool is_busy(struct mount *m, uint64_t name, uint64_t now_ms)
+/* Count a lookup of the directory. */
+static bool is_busy(struct mount *m, const struct fs_attr *attr, uint64_t now_ms)
 {
-	struct recent_name *n = &m->kernel_cache.recent[name % KERNEL_CACHE_RECENT_NAMES];
+	struct kernel_inode *k = kernel_inodes_find(&m->kernel_inodes, attr->ino);
+	struct recent_lookups *recent;
 
-	if (n->name != name || now_ms > n->until_ms)
-		*n = (struct recent_name){.name = name, .until_ms = now_ms + BUSY_MS};
-	if (++n->n_lookups < BUSY_LOOKUPS)
+	if (k == NULL)
 		return false;
-	n->until_ms = now_ms + lifetime_ms(m); /* it stays busy if it is needed again at once */
-	return true;
+	recent = &k->recent;
+	if (recent->version != attr->version || now_ms > recent->until_ms)
+		*recent = (struct recent_lookups){.version = attr->version};
+	recent->n++;
+	recent->until_ms = now_ms + (recent->n < BUSY_LOOKUPS ? KERNEL_CACHE_MS : lifetime_ms(m));
+	return recent->n >= BUSY_LOOKUPS;
 }
 
 void kernel_cache_note_move(struct mount *m)
@@ -260,12 +263,21 @@ static uint64_t cluster_ino(const struct mount *m, uint64_t ino)
 	return ino == FS_ROOT_INO ? m->view.root : ino;
 }
 
+/* A SETATTR may be answered like a GETATTR, but the kernel never ignores the reply to it. */
+static bool is_cached_read(const struct request *r)
+{
+	const struct kernel_messages *all = &r->mount->messages;
+
+	return r->is_cached && r->unique == all->current &&
+	       (all->opcode == FUSE_LOOKUP || all->opcode == FUSE_GETATTR);
+}
+
 static bool may_send_timed_reply(const struct request *r, uint64_t now_ms, uint64_t lease_ms)
 {
 	struct mount *m = r->mount;
 	struct timed_reply *t = reply_slot(&m->kernel_cache, r->caller);
 
-	if (!r->is_cached || r->caller == 0 || m->kernel_cache.tick_ms == 0 ||
+	if (!is_cached_read(r) || r->caller == 0 || m->kernel_cache.tick_ms == 0 ||
 	    mount_is_stopping(m) || now_ms + KERNEL_CACHE_MARGIN_MS >= lease_ms)
 		return false;
 	if (t->tid != 0)
@@ -284,7 +296,7 @@ struct kernel_timeouts kernel_cache_choose(const struct request *r, const struct
 		return (struct kernel_timeouts){0};
 	if (may_keep_name(r, attr))
 		t.name = object_of_name(cluster_ino(m, r->parent), fs_str_of(r->name));
-	if (t.name != 0 && (!is_busy(m, t.name, t.at_ms) || may_move_directory(m, t.at_ms)))
+	if (t.name != 0 && (!is_busy(m, attr, t.at_ms) || may_move_directory(m, t.at_ms)))
 		t.name = 0;
 	if (may_keep_attributes(m, attr))
 		t.inode = object_of_inode(cluster_ino(m, attr->ino));

@@ -16,6 +16,11 @@
 #define VIRTUAL_BIT (1ull << 63) /* see virtual.h */
 #define PAST_BIT    (1ull << 62) /* see past_inodes.h; with VIRTUAL_BIT: past_dir.h */
 
+/* The latest lookups of a directory that had the same version; see kernel_cache.c. */
+struct recent_lookups {
+	uint64_t n, version, until_ms;
+};
+
 struct kernel_inode {
 	uint64_t ino;
 	uint64_t n_lookups; /* replies with this inode that the kernel has not forgotten */
@@ -23,6 +28,7 @@ struct kernel_inode {
 	bool opened_without_name;
 	struct fs_attr *dir;       /* the last known attributes of a directory; otherwise NULL */
 	uint64_t point, past_base; /* see past_inodes.h; 0: an inode of the present */
+	struct recent_lookups recent;
 	UT_hash_handle hh;
 };
 

@@ -34,6 +34,7 @@ void messages_process(struct mount *m, struct fuse_session *session, void *bytes
 	struct kernel_messages *all = &m->messages;
 
 	all->current = needs_reply(head->opcode) ? head->unique : 0;
+	all->opcode = head->opcode;
 	all->taken_req = NULL;
 	if (all->current != 0 && !may_be_delayed(head->opcode))
 		kernel_cache_note_request(m, (pid_t)head->pid);

@@ -134,6 +134,7 @@ struct saved_request {
 struct kernel_messages {
 	struct kernel_message *unanswered;
 	uint64_t current; /* the id of the request that libfuse is processing, until its reply */
+	uint32_t opcode;  /* of that request */
 	/* The latest result of request_take(), which a further request may continue. */
 	fuse_req_t taken_req;
 	uint64_t taken_unique;
@@ -207,14 +208,9 @@ struct timed_reply {
 	uint64_t at_ms;
 	uint64_t cpu_ns; /* for mount_processes.has_handled_reply() */
 };
-#define KERNEL_CACHE_RECENT_NAMES 256u
-struct recent_name {
-	uint64_t name, until_ms, n_lookups;
-};
 struct kernel_cache {
-	struct timed_reply replies[KERNEL_CACHE_THREADS];     /* by tid */
-	struct recent_name recent[KERNEL_CACHE_RECENT_NAMES]; /* by object */
-	struct timed_object *objects;                         /* in the order of their expiry */
+	struct timed_reply replies[KERNEL_CACHE_THREADS]; /* by tid */
+	struct timed_object *objects;                     /* in the order of their expiry */
 	uint64_t moved_until_ms; /* until then, the kernel may still have to rename a directory */
 	/* On the kernel's clock: */
 	uint64_t tick_ms;       /* 0: the kernel may cache nothing */
