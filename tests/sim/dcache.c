@@ -15,7 +15,7 @@ void dcache_init(struct dcache *d, struct sim_host *host, uint64_t tick_ms)
 
 static uint64_t count_ticks(const struct dcache *d)
 {
-	return 1 + (host_now_us(d->host) - d->host->jumped_us) / 1000 / d->tick_ms;
+	return 1 + host_now_us(d->host) / 1000 / d->tick_ms;
 }
 
 uint64_t dcache_now_ms(const struct dcache *d)

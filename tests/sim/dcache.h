@@ -27,7 +27,7 @@ struct dcache {
 };
 
 void dcache_init(struct dcache *d, struct sim_host *host, uint64_t tick_ms);
-uint64_t dcache_now_ms(const struct dcache *d); /* it stands still while the host's clock jumps */
+uint64_t dcache_now_ms(const struct dcache *d);
 bool dcache_is_valid(const struct dcache *d, uint64_t until);
 void dcache_check(const struct dcache *d);
 

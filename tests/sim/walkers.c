@@ -19,6 +19,7 @@ struct thread {
 	unsigned name;   /* of the current system call */
 	uint32_t opcode; /* of its current request */
 	uint64_t ino, asked_version, deadline_ms;
+	uint64_t jumped_us; /* of the host's clock, when the reply was written */
 	int err;
 	union {
 		struct fuse_entry_out entry;
@@ -64,11 +65,22 @@ static void move_name(struct dcache *d, const struct thread *t)
 	*from = (struct dentry){0};
 }
 
+static void clear_timeouts(struct thread *t)
+{
+	if (t->opcode == FUSE_LOOKUP)
+		t->reply.entry.entry_valid_nsec = t->reply.entry.attr_valid_nsec = 0;
+	else
+		t->reply.attr.attr_valid_nsec = 0;
+}
+
+/* A jump of the clock is a suspend. Before it, Linux lets each thread handle its reply. */
 static void handle_reply(void *ctx)
 {
 	struct thread *t = ctx;
 	struct dcache *d = &t->walker->dcache;
 
+	if (t->jumped_us != t->walker->host->jumped_us)
+		clear_timeouts(t);
 	t->process->has_reply = false;
 	if (t->err == 0 && t->opcode == FUSE_LOOKUP)
 		dcache_take_entry(d, &d->names[t->name], &t->reply.entry, t->asked_version);
@@ -86,12 +98,9 @@ static void write_reply(void *ctx)
 	struct rng *rng = &sim_of(t)->rng;
 	const bool is_late = rng_permille(rng, t->opcode == FUSE_RENAME ? 400 : 3);
 
-	if (t->deadline_ms != 0 && host_now_us(t->walker->host) / 1000 >= t->deadline_ms) {
-		if (t->opcode == FUSE_LOOKUP)
-			t->reply.entry.entry_valid_nsec = t->reply.entry.attr_valid_nsec = 0;
-		else
-			t->reply.attr.attr_valid_nsec = 0;
-	}
+	if (t->deadline_ms != 0 && host_now_us(t->walker->host) / 1000 >= t->deadline_ms)
+		clear_timeouts(t);
+	t->jumped_us = t->walker->host->jumped_us;
 	host_after(t->walker->threads_host, rng_below(rng, is_late ? LATE_US_MAX : 50),
 	           handle_reply, t);
 }
