@@ -12,7 +12,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#define PF_EXITING 0x4u /* flag of an exiting thread in /proc/TID/stat */
+#define STAT_FLAGS     9u
+#define STAT_PROCESSOR 39u
+#define PF_EXITING     0x4 /* flag of an exiting thread */
 /* A thread needs a moment to fall asleep after it has sent a request. */
 #define RUNNING_TRIES    200u
 #define RUNNING_PAUSE_NS 50000
@@ -45,17 +47,32 @@ uint64_t proc_number(const char *text, const char *field, int base)
 	return at != NULL ? strtoull(at + strlen(field), NULL, base) : 0;
 }
 
+/* Returns a field of the thread's file `stat`, numbered as in proc(5); -1: unknown. The file in task/
+ * does not add up all threads of the process. */
+static long read_stat_field(pid_t tid, unsigned field)
+{
+	char name[32], text[1024];
+	const char *at;
+
+	(void)snprintf(name, sizeof(name), "task/%d/stat", (int)tid);
+	if (!proc_read_file(tid, name, text, sizeof(text)))
+		return -1;
+	at = strrchr(text, ')'); /* the end of field 2, which can contain spaces */
+	for (unsigned i = 2; at != NULL && i < field; i++)
+		at = strchr(at + 1, ' ');
+	return at != NULL ? (long)(strtoul(at, NULL, 10) & INT32_MAX) : -1;
+}
+
 bool caller_is_exiting(pid_t tid)
 {
-	const char *at;
-	char text[1024];
+	long flags = read_stat_field(tid, STAT_FLAGS);
 
-	if (!proc_read_file(tid, "stat", text, sizeof(text)) || (at = strrchr(text, ')')) == NULL)
-		return false;
-	/* In /proc/TID/stat, six other fields stand between the name and the flags. */
-	for (int fields = 0; at != NULL && fields < 7; fields++)
-		at = strchr(at + 1, ' ');
-	return at != NULL && (strtoul(at, NULL, 10) & PF_EXITING) != 0;
+	return flags >= 0 && (flags & PF_EXITING) != 0;
+}
+
+int caller_find_cpu(pid_t tid)
+{
+	return (int)read_stat_field(tid, STAT_PROCESSOR);
 }
 
 enum caller_signals caller_read_signals(pid_t tid)

@@ -4,52 +4,116 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/fuse.h>
+#include <poll.h>
+#include <sched.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+#include "caller.h"
 #include "core/messages.h"
 #include "reply_deadline.h"
+#include "shared_cpu.h"
 #include "../src/base/clock.h"
 #include "../src/base/log.h"
 
-#define TURN_REQUESTS_MAX   64u   /* read at most so many requests in a turn of the event loop */
+/* A turn of the event loop ends after so many requests, or after polling for POLL_NS. On a shared
+ * processor it is longer, because entering and leaving take a dozen system calls. */
+#define TURN_REQUESTS_MAX 64u
+#define SHARED_TURN_NS    (SHARED_CPU_LIMIT_NS / 2)
+/* On a shared processor: after so many lookups, check for other events, and where the caller runs. */
+#define CHECK_EVENTS_EVERY 4u
+#define CHECK_CPU_EVERY    128u
+
 #define COLLECTED_MAX       8u    /* replies; with more, the other processors would be idle */
 #define COLLECTED_BYTES_MAX 1024u /* a larger reply is written at once, and not copied */
-#define POLL_NS             50000u
+
+#define POLL_NS 50000u
 /* After this many polls in a row without a request, poll only after every POLL_RETRY-th reply. */
 #define POLL_FAILURES_MAX 4u
 #define POLL_RETRY        32u
 
 /* ---- polling ---- */
 
-/* While an idle handle is active, libuv checks all descriptors without sleeping. */
-static void on_poll_turn(uv_idle_t *handle)
-{
-	struct fuse_device *d = &linux_mount_of(handle->data)->device;
-
-	if (clock_mono_ns() < d->poll_until_ns)
-		return;
-	d->poll_failures++;
-	(void)uv_idle_stop(handle);
-}
+static void on_poll_turn(uv_idle_t *handle);
 
 /* While requests wait for the cluster, the mount leaves the processor to other programs. */
+static bool may_poll(const struct linux_mount *m)
+{
+	return m->core.requests == NULL && !m->core.closing;
+}
+
+/* While an idle handle is active, libuv checks all descriptors without sleeping. */
 static void start_polling(struct linux_mount *m)
 {
 	struct fuse_device *d = &m->device;
 
-	if (m->core.requests != NULL || m->core.closing ||
+	if (!may_poll(m) ||
 	    (d->poll_failures >= POLL_FAILURES_MAX && ++d->polls_skipped % POLL_RETRY != 0))
 		return;
 	d->poll_until_ns = clock_mono_ns() + POLL_NS;
 	(void)uv_idle_start(&d->polling, on_poll_turn);
 }
 
-static void end_polling_with_success(struct fuse_device *d)
+static void stop_polling(struct fuse_device *d)
 {
-	if (uv_is_active((uv_handle_t *)&d->polling))
-		d->poll_failures = 0;
+	d->poll_until_ns = 0;
 	(void)uv_idle_stop(&d->polling);
+}
+
+/* ---- the caller's processor ---- */
+
+static void enter_shared_cpu(struct fuse_device *d)
+{
+	d->shares_cpu = shared_cpu_enter(d->cpu, d->caller_cpu);
+	if (!d->shares_cpu) {
+		streak_end(&d->streak);
+		return;
+	}
+	d->turn_end_ns = clock_mono_ns() + SHARED_TURN_NS;
+	d->poll_failures = 0;
+}
+
+static void leave_shared_cpu(struct fuse_device *d)
+{
+	if (d->shares_cpu && !shared_cpu_leave(d->cpu))
+		streak_end(&d->streak);
+	d->shares_cpu = false;
+}
+
+void device_end_streak(struct linux_mount *m)
+{
+	streak_end(&m->device.streak);
+	leave_shared_cpu(&m->device);
+}
+
+static bool loop_has_events(uv_loop_t *loop)
+{
+	return poll(&(struct pollfd){.fd = uv_backend_fd(loop), .events = POLLIN}, 1, 0) > 0;
+}
+
+/* The checks wait for a LOOKUP. It cannot come from the part of execve(2) in which caller_find_cpu()
+ * would block. And its thread sleeps until the reply, so /dev/fuse is not among the events. */
+static void follow_caller(struct linux_mount *m, const struct fuse_in_header *head, uint64_t now)
+{
+	struct fuse_device *d = &m->device;
+
+	streak_note_request(&d->streak, (pid_t)head->pid, now);
+	if (!streak_is_sharing(&d->streak))
+		leave_shared_cpu(d);
+	if (head->opcode != FUSE_LOOKUP || head->pid == 0)
+		return;
+	if (!d->shares_cpu) {
+		if (streak_begin_sharing(&d->streak)) {
+			d->caller_cpu = caller_find_cpu(d->streak.tid);
+			enter_shared_cpu(d);
+		}
+	} else if (++d->shared_lookups % CHECK_CPU_EVERY == 0) {
+		if (caller_find_cpu(d->streak.tid) != d->caller_cpu)
+			device_end_streak(m);
+	} else if (sched_getcpu() != d->caller_cpu ||
+	           (d->shared_lookups % CHECK_EVENTS_EVERY == 0 && loop_has_events(m->loop))) {
+		d->turn_end_ns = now; /* the next turn moves back, if Linux has moved the mount */
+	}
 }
 
 /* ---- replies ---- */
@@ -99,43 +163,110 @@ ssize_t device_write_reply(struct linux_mount *m, const struct iovec *iov, int c
 
 /* ---- requests ---- */
 
-/* Process the requests that are ready. Returns false if the session has ended. */
+static void process_request(struct linux_mount *m, size_t len, uint64_t now)
+{
+	struct fuse_device *d = &m->device;
+
+	if (d->poll_until_ns != 0)
+		d->poll_failures = 0;
+	stop_polling(d);
+	if (may_poll(m))
+		follow_caller(m, d->request.mem, now);
+	messages_process(&m->core, m->session, d->request.mem, len);
+	if (!may_poll(m))
+		device_end_streak(m);
+	if (d->streak.requests > 1) /* no other caller is to be expected */
+		write_collected(m);
+}
+
+/* No request is ready. Returns whether to read again in this turn. */
+static bool keep_polling(struct linux_mount *m, bool follows_request, uint64_t now)
+{
+	struct fuse_device *d = &m->device;
+
+	write_collected(m);
+	if (follows_request) {
+		start_polling(m);
+	} else if (d->poll_until_ns != 0 && now >= d->poll_until_ns) {
+		d->poll_failures++;
+		stop_polling(d);
+	}
+	if (d->poll_until_ns == 0) {
+		if (streak_is_sharing(&d->streak))
+			device_end_streak(m);
+		return false;
+	}
+	if (d->shares_cpu)
+		(void)sched_yield();
+	return now < d->turn_end_ns;
+}
+
+/* Process requests for one turn of the event loop. Returns false if the session has ended. */
 static bool read_requests(struct linux_mount *m)
 {
-	for (unsigned i = 0; i < TURN_REQUESTS_MAX && !m->core.closing; i++) {
-		int n = fuse_session_receive_buf(m->session, &m->device.request);
+	struct fuse_device *d = &m->device;
+	bool follows_request = false;
+	unsigned n_requests = 0;
 
-		if (n == -EAGAIN)
-			break;
-		if (n < 0 && n != -EINTR)
-			log_warn("%s: cannot read requests from /dev/fuse: %s", m->core.mountpoint,
-			         rfs_strerror(n));
-		if (n > 0)
-			messages_process(&m->core, m->session, m->device.request.mem, (size_t)n);
-		else if (n != -EINTR)
+	while (!m->core.closing) {
+		int n = fuse_session_receive_buf(m->session, &d->request);
+		uint64_t now = clock_mono_ns();
+
+		if (n > 0) {
+			process_request(m, (size_t)n, now);
+			n_requests++;
+			if (d->shares_cpu ? now >= d->turn_end_ns : n_requests >= TURN_REQUESTS_MAX)
+				break;
+		} else if (n == -EAGAIN) {
+			if (!keep_polling(m, follows_request, now))
+				return true;
+		} else if (n != -EINTR) {
+			if (n < 0)
+				log_warn("%s: cannot read requests from /dev/fuse: %s",
+				         m->core.mountpoint, rfs_strerror(n));
 			return false;
+		}
+		follows_request = n > 0;
 	}
+	start_polling(m);
 	return true;
+}
+
+/* The rest of the event loop always runs with the thread's own policy. */
+static void serve_turn(struct linux_mount *m)
+{
+	struct fuse_device *d = &m->device;
+
+	d->turn_end_ns = clock_mono_ns() + POLL_NS;
+	if (!may_poll(m))
+		streak_end(&d->streak);
+	if (streak_is_sharing(&d->streak))
+		enter_shared_cpu(d);
+	d->is_reading = true;
+	m->session_ended = !read_requests(m);
+	d->is_reading = false;
+	write_collected(m);
+	leave_shared_cpu(d);
+	if (m->session_ended) {
+		stop_polling(d);
+		(void)uv_poll_stop(&d->readable);
+		d->on_ended(m);
+	}
+}
+
+static void on_poll_turn(uv_idle_t *handle)
+{
+	serve_turn(linux_mount_of(handle->data));
 }
 
 static void on_readable(uv_poll_t *handle, int status, int events)
 {
 	struct linux_mount *m = linux_mount_of(handle->data);
-	struct fuse_device *d = &m->device;
 
 	(void)status; /* ignored: fuse_session_receive_buf() returns the same error */
 	(void)events;
-	end_polling_with_success(d);
-	d->is_reading = true;
-	m->session_ended = !read_requests(m);
-	d->is_reading = false;
-	write_collected(m);
-	if (m->session_ended) {
-		(void)uv_poll_stop(&d->readable);
-		d->on_ended(m);
-	} else {
-		start_polling(m);
-	}
+	if (m->device.poll_until_ns == 0) /* otherwise on_poll_turn() reads */
+		serve_turn(m);
 }
 
 /* ---- open and close ---- */
@@ -153,6 +284,7 @@ int device_open(struct linux_mount *m, void (*on_ended)(struct linux_mount *m))
 	(void)uv_idle_init(m->loop, &d->polling);
 	d->readable.data = d->polling.data = m;
 	d->on_ended = on_ended;
+	d->cpu = shared_cpu_new();
 	(void)uv_poll_start(&d->readable, UV_READABLE, on_readable);
 	return 0;
 }
@@ -165,6 +297,7 @@ void device_close(struct linux_mount *m, uv_close_cb closed)
 
 void device_free(struct linux_mount *m)
 {
+	shared_cpu_free(m->device.cpu);
 	free(m->device.request.mem);
 	buf_free(&m->device.collected);
 }

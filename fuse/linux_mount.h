@@ -4,10 +4,12 @@
 
 #include <uv.h>
 #include "core/mount_state.h"
+#include "streak.h"
 
 struct available;
 struct linux_mount;
 struct notify;
+struct shared_cpu;
 
 /* What the mount has agreed on with the kernel's FUSE; see fuse_protocol.h. */
 struct fuse_protocol {
@@ -26,15 +28,22 @@ struct fuse_device {
 	uv_poll_t readable;
 	void (*on_ended)(struct linux_mount *m);
 	struct fuse_buf request; /* libfuse reads each request into it */
+	uint64_t turn_end_ns;
 
 	bool is_reading;      /* more requests may be ready, so replies are collected */
 	struct buf collected; /* replies that are not written yet, each with its header */
 	unsigned n_collected;
 
-	uv_idle_t polling; /* active while the event loop must not sleep */
-	uint64_t poll_until_ns;
+	uv_idle_t polling;      /* active while the event loop must not sleep */
+	uint64_t poll_until_ns; /* 0: `polling` is not active */
 	uint64_t poll_failures; /* polls in a row that have ended without a request */
 	unsigned polls_skipped;
+
+	struct streak streak;
+	struct shared_cpu *cpu;
+	bool shares_cpu; /* between shared_cpu_enter() and shared_cpu_leave() */
+	int caller_cpu;  /* where the thread of the streak runs */
+	unsigned shared_lookups;
 };
 
 /* The file systems that are mounted inside this mount; see submounts.h. */
