@@ -42,6 +42,10 @@ CXXFLAGS := -std=c++17 -Wall -Wextra -Werror $(MODE_FLAGS)
 LDFLAGS  := -pthread $(MODE_FLAGS) -Wl,--as-needed $(EXTRA_LDFLAGS)
 LDLIBS   := -luv -lrocksdb -lisal -lxxhash -lfuse3 -ljansson -ledit -lncursesw -ltinfo \
 	    -lmicrohttpd -lnghttp2 -larchive -lssl -lcrypto -lm -lstdc++
+# raftctl must start fast, so it has fewer libraries (src/raftctl/start/start.h). It needs only a
+# small part of libstdc++, which is copied into it; sanitizers need the shared library.
+CTL_LIBS := $(filter-out -lrocksdb -larchive -lstdc++,$(LDLIBS)) \
+	    $(if $(filter release,$(MODE)),-l:libstdc++.a -static-libgcc,-lstdc++)
 TESTLIBS := -lcheck -lsubunit -lm -lrt
 
 # ---- what is built from what ----
@@ -88,6 +92,7 @@ $(BIN)/mount.raftfs: $(BIN)/raftfs
 
 $(BIN)/raftd: $(B)/src/raftd/main.o $(LIB)
 $(BIN)/raftctl: $(B)/src/raftctl/main.o $(LIB)
+$(BIN)/raftctl: private LDLIBS := $(CTL_LIBS)
 $(BIN)/raftfs: $(B)/fuse/start/main.o $(LIB)
 $(PROGRAMS):
 	@mkdir -p $(@D)

@@ -58,9 +58,11 @@ may_include() { # FILE
 	src/raftctl/doctor/*) echo "$RAFTCTL raftctl/data raftctl/host raftctl/doctor" ;;
 	src/raftctl/shell/*) echo "$RAFTCTL raftctl/keys raftctl/shell" ;;
 	src/raftctl/monitor/*) echo "$RAFTCTL raftctl/monitor" ;;
+	src/raftctl/start/*) echo "$RAFTCTL raftctl/process raftctl/start" ;;
+	src/raftctl/delegated/*) echo "$RAFTCTL" raftctl/{process,keys,data,host,start,delegated} ;;
 	src/raftctl/*/*) ;; # a new folder needs a row
-	src/raftctl/*) echo "$RAFTCTL" ;;
-	fuse/start/*) echo "base model roster wire tls config client node fuse" ;; # may also start a node
+	src/raftctl/*) echo "$RAFTCTL raftctl/start" ;;
+	fuse/start/*) echo "base model roster wire tls config client node raftctl/delegated fuse" ;; # may also start a node, or be raftctl
 	fuse/*) echo "base model roster wire tls config client fuse" ;;
 	esac
 }

@@ -1,5 +1,6 @@
 /* The program raftfs: mounts the directory that a cluster stores. With --id, or if there is no
  * cluster file, it also runs a node. Under the name mount.raftfs it is the helper of mount(8).
+ * It also runs the commands that raftctl delegates to it (src/raftctl/start/start.h).
  *
  * raftfs starts the node, the client and the mount, in this order, on one event loop. It stops the
  * three in the reverse order. program.h lists the files. */
@@ -17,6 +18,7 @@
 #include "../notify/notifier.h"
 #include "../../src/base/inherited.h"
 #include "../../src/base/log.h"
+#include "../../src/raftctl/delegated/delegated.h"
 
 static void start_signals(struct program *p)
 {
@@ -165,6 +167,8 @@ int main(int argc, char **argv)
 
 	if (program_has_name(argc, argv, NOTIFIER_NAME))
 		return notifier_main(argc, argv);
+	if (delegated_is_asked(argc, argv))
+		return delegated_main(argc, argv);
 	inherited_prepare();
 	log_set_name("raftfs");
 	if (getcwd(p.directory, sizeof(p.directory)) == NULL)

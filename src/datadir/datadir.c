@@ -1,4 +1,4 @@
-/* Opens the data directory for a node, or sets it aside. */
+/* Opens the data directory for a node. */
 #include "datadir.h"
 
 #include <errno.h>
@@ -53,9 +53,4 @@ int datadir_open(struct datadir *d, struct rfs_err *err)
 int datadir_close(struct datadir *d)
 {
 	return d->lock_fd >= 0 && close(d->lock_fd) != 0 ? -errno : 0;
-}
-
-int datadir_set_aside(const char *dir, char kept[PATH_MAX], struct rfs_err *err)
-{
-	return fsdir_rename_aside(dir, "damaged", kept, err);
 }

@@ -1,11 +1,11 @@
 /* The data directory of a node. Only this folder knows which files it contains.
  *
- *   paths.h         the names of the files
+ *   paths.h         the names of the files; sets a directory aside
  *   lock.h          keeps a second process out
  *   founder_ids.h   the first members of the cluster
  *   migration.h     replaces the files of the first release; src/legacy/ converts them
  *   backup_report.h what the daily backups of the host have achieved
- *   datadir.h       opens the directory for a node, or sets it aside
+ *   datadir.h       opens the directory for a node
  *
  * For tools, while the node is stopped:
  *
@@ -44,9 +44,5 @@ void datadir_init(struct datadir *d, const char *given, const char *parent, raft
 int datadir_open(struct datadir *d, struct rfs_err *err);
 /* Release the lock. Call this after datadir_init(), whether datadir_open() has succeeded or not. */
 int datadir_close(struct datadir *d);
-
-/* Rename the directory of a stopped node to DIR.damaged-TIME, which `kept` returns. The node then
- * starts without data. Errors: -ENOENT: there is no directory; -errno. */
-int datadir_set_aside(const char *dir, char kept[PATH_MAX], struct rfs_err *err);
 
 #endif

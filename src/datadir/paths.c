@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <unistd.h>
+#include "../base/fsdir.h"
 
 char *datadir_path(char path[DATADIR_PATH_MAX], const char *dir, const char *name)
 {
@@ -21,4 +22,9 @@ bool datadir_has(const char *dir, const char *name)
 bool datadir_of_node(char *dir, size_t size, const char *parent, raft_id id)
 {
 	return (size_t)snprintf(dir, size, "%s/%" PRIu64, parent, id) < size;
+}
+
+int datadir_set_aside(const char *dir, char kept[PATH_MAX], struct rfs_err *err)
+{
+	return fsdir_rename_aside(dir, "damaged", kept, err);
 }

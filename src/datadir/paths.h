@@ -5,6 +5,7 @@
 #include <limits.h>
 #include <stdbool.h>
 #include <stddef.h>
+#include "../base/err.h"
 #include "../entry/entry.h"
 
 #define DATADIR_LOCK           "LOCK"     /* lock.h */
@@ -33,5 +34,9 @@ bool datadir_has(const char *dir, const char *name);
 /* Write the default directory of node `id` to the `size` bytes of `dir`. `parent` is the setting
  * data_directory. Returns false if the path does not fit. */
 bool datadir_of_node(char *dir, size_t size, const char *parent, raft_id id);
+
+/* Rename the directory of a stopped node to DIR.damaged-TIME, which `kept` returns. The node then
+ * starts without data. Errors: -ENOENT: there is no directory; -errno. */
+int datadir_set_aside(const char *dir, char kept[PATH_MAX], struct rfs_err *err);
 
 #endif

@@ -12,6 +12,8 @@
  *   doctor/    checks this host
  *   shell/     reads commands line by line
  *   monitor/   shows the cluster on a screen
+ *   start/     runs a command line, or delegates it to raftfs
+ *   delegated/ runs the commands that need RocksDB or libarchive; only raftfs contains it
  *
  * A folder uses only folders above it in this list; scripts/layers.sh says which ones. */
 #include <string.h>
@@ -32,8 +34,8 @@ extern const struct ctl_command cmd_access, cmd_group, cmd_whoami;
 extern const struct ctl_command cmd_backup, cmd_extract, cmd_restore, cmd_check, cmd_recover,
         cmd_export, cmd_import;
 /* host/ */
-extern const struct ctl_command cmd_init, cmd_join, cmd_backups, cmd_leave, cmd_move,
-        cmd_rebuild, cmd_upgrade;
+extern const struct ctl_command cmd_init, cmd_join, cmd_backups, cmd_leave, cmd_move, cmd_rebuild,
+        cmd_upgrade;
 /* local/, doctor/, shell/ and monitor/ */
 extern const struct ctl_command cmd_cluster, cmd_demo, cmd_doctor, cmd_shell, cmd_connect,
         cmd_monitor;

@@ -247,7 +247,6 @@ START_TEST(test_every_command_has_its_help)
 		const struct ctl_command *c = ctl_command_at(i);
 
 		ck_assert_ptr_eq(ctl_command_by_name(c->name), c);
-		ck_assert_ptr_nonnull(c->run);
 		ck_assert_msg(c->details != NULL && strstr(c->details, "Exit codes:") != NULL, "%s",
 		              c->name);
 		ck_assert_uint_le(c->operands_max, CTL_OPERANDS_MAX);

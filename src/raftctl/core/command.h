@@ -43,7 +43,15 @@ struct ctl_command {
 	bool offline;       /* ctl_run() does not connect to a cluster first */
 	bool takes_program; /* "--" after an operand begins ctl_args.program */
 	bool notices_revocation; /* see client_info.is_revoked; other commands end when a node refuses them */
-	int (*run)(struct ctl *ctl); /* returns an exit code */
+	/* Returns an exit code. NULL: raftctl delegates the command to raftfs (start/start.h). */
+	int (*run)(struct ctl *ctl);
+	const char *delegated_option; /* raftctl also delegates the command if it has this option */
+};
+
+/* A command that raftctl delegates, and the function that runs it in raftfs. */
+struct ctl_delegated {
+	const struct ctl_command *command; /* NULL ends the list */
+	int (*run)(struct ctl *ctl);
 };
 
 extern const struct ctl_option ctl_common_options[]; /* options of every command */

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+#include "../../base/check.h"
 #include "../../base/inherited.h"
 #include "../../base/mem.h"
 #include "../../client/uv/client_uv.h"
@@ -221,6 +222,8 @@ struct ctl *ctl_new_second(const struct ctl *ctl)
 {
 	struct ctl *second = mem_zalloc(sizeof(*second));
 
+	second->delegated = ctl->delegated;
+	second->not_delegated = ctl->not_delegated;
 	second->place = ctl->place;
 	second->catches_interrupts = ctl->catches_interrupts;
 	return second;
@@ -236,18 +239,42 @@ void ctl_free_second(struct ctl *ctl, struct ctl *second)
 	free(second);
 }
 
+bool ctl_is_delegated(const struct ctl_args *args)
+{
+	const char *option = args->command->delegated_option;
+
+	return args->command->run == NULL ||
+	       (option != NULL && ctl_args_option(args, option) != NULL);
+}
+
+static int run_delegated(struct ctl *ctl)
+{
+	const struct ctl_delegated *d = ctl->delegated;
+
+	while (d->command != NULL && d->command != ctl->args.command)
+		d++;
+	rfs_check(d->command != NULL);
+	return d->run(ctl);
+}
+
 int ctl_run(struct ctl *ctl)
 {
 	const struct ctl_command *command = ctl->args.command;
+	const bool is_delegated = ctl_is_delegated(&ctl->args);
 	char hint[SUGGESTION_BYTES];
 	struct rfs_err err = {0};
 	int status;
 
+	if (is_delegated && ctl->delegated == NULL)
+		return ctl_error(ctl, CTL_USAGE,
+		                 "%s needs the program raftfs, in the directory of raftctl or in "
+		                 "$PATH: %s",
+		                 command->name, ctl->not_delegated.msg);
 	ctl->timeout_ms = ctl->args.timeout_ms != 0 ? ctl->args.timeout_ms : CTL_TIMEOUT_MS_DEFAULT;
 	if (!command->offline && ctl->client == NULL && ctl_open(ctl, &err) != 0)
 		status = ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
 	else
-		status = command->run(ctl);
+		status = is_delegated ? run_delegated(ctl) : command->run(ctl);
 	if (status == CTL_USAGE && ctl->args.n_operands > 0 &&
 	    suggest_subcommand(command, ctl->args.operands[0], hint)[0] != '\0')
 		(void)fprintf(stderr, "%s\n", hint);

@@ -40,6 +40,8 @@ struct ctl_refusal {
 
 struct ctl {
 	struct ctl_args args;
+	const struct ctl_delegated *delegated; /* NULL unless this program is raftfs */
+	struct rfs_err not_delegated;          /* why raftctl could not execute raftfs */
 	uv_loop_t *loop;
 	struct client *client;                      /* exists between ctl_open() and ctl_close() */
 	struct config_node nodes[CONFIG_NODES_MAX]; /* nodes to connect to; id 0: unknown */
@@ -74,6 +76,8 @@ void ctl_close(struct ctl *ctl);
 struct ctl *ctl_new_second(const struct ctl *ctl);
 void ctl_free_second(struct ctl *ctl, struct ctl *second);
 
+/* Whether only raftfs can run this command line (start/start.h). */
+bool ctl_is_delegated(const struct ctl_args *args);
 /* Run the command ctl->args.command. Connects to the cluster if necessary, and disconnects unless
  * the shell continues. Returns the exit code. */
 int ctl_run(struct ctl *ctl);

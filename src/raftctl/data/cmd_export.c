@@ -2,162 +2,8 @@
  * directory or tar file, and back. */
 #include "cmd_export.h"
 
-#include <errno.h>
-#include <fcntl.h>
-#include <inttypes.h>
-#include <locale.h>
-#include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
-#include "../../base/mem.h"
-#include "../core/output.h"
-#include "../keys/list_dir.h"
+#include "../core/command.h"
 #include "../keys/point.h"
-#include "archive.h"
-
-/* Whether `path` names a tar file, such as "a.tar.gz" or "-". Otherwise it is a directory. */
-static bool is_tar(const char *path)
-{
-	static const char *const ends[] = {".tar",    ".tgz",     ".tar.gz",
-	                                   ".tar.xz", ".tar.zst", ".tar.bz2"};
-	size_t len = strlen(path);
-
-	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++)
-		if (len > strlen(ends[i]) && strcmp(path + len - strlen(ends[i]), ends[i]) == 0)
-			return true;
-	return strcmp(path, "-") == 0;
-}
-
-/* Run an export or import. Both may change the working directory, so change it back afterwards. */
-static int copy_files(struct copying *x, const char *key, int (*copy)(struct copying *))
-{
-	struct ctl *ctl = x->ctl;
-	int status, here;
-	char *locale;
-
-	x->top_fd = -1;
-	x->is_tar = is_tar(x->path);
-	buf_printf(&x->key, "%s", key);
-	x->root_len = x->key.len;
-	here = open(".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	locale = mem_strdup(setlocale(LC_CTYPE, NULL));
-	progress_begin(&x->progress, ctl->args.command->name, 0, true);
-	/* In the locale that the shell has set, libarchive would normalize the accents in names. */
-	(void)setlocale(LC_CTYPE, "C");
-	status = copy(x);
-	(void)setlocale(LC_CTYPE, locale);
-	free(locale);
-	(void)progress_end(&x->progress);
-	if (here >= 0 && fchdir(here) != 0)
-		(void)ctl_error(ctl, CTL_NO, "cannot return to the working directory: %s",
-		                rfs_strerror(-errno));
-	(void)close(here);
-	(void)close(x->top_fd);
-	(void)archive_free(x->archive);
-	archive_forget_names(x);
-	buf_free(&x->key);
-	if (status == CTL_DONE && x->missing > 0)
-		return ctl_error(ctl, CTL_NO, "%s: the copy lacks the %" PRIu64 " attributes above",
-		                 ctl->args.command->name, x->missing);
-	return status;
-}
-
-static void print_counts(const struct copying *x)
-{
-	char size[32];
-
-	if (x->ctl->args.json) {
-		json_t *o = json_object();
-
-		ctl_json_set_bytes(o, "path", x->path, strlen(x->path));
-		(void)json_object_update_new(
-		        o,
-		        json_pack("{s:I, s:I, s:I, s:I, s:I, s:I}", "files", (json_int_t)x->files,
-		                  "directories", (json_int_t)x->directories, "links",
-		                  (json_int_t)x->links, "others", (json_int_t)x->others, "bytes",
-		                  (json_int_t)x->bytes, "skipped", (json_int_t)x->skipped));
-		ctl_json_print(o);
-		return;
-	}
-	progress_format_bytes(x->bytes, size, sizeof(size));
-	text_print(stdout,
-	           "%s: %" PRIu64 " files, %" PRIu64 " directories, %" PRIu64 " links, %" PRIu64
-	           " others, %s\n",
-	           x->path, x->files, x->directories, x->links, x->others, size);
-	if (x->skipped > 0)
-		(void)printf("skipped %" PRIu64 " sockets, which raftctl does not copy\n",
-		             x->skipped);
-}
-
-int export_files(struct ctl *ctl, const char *path, const char *key, const char *only)
-{
-	const char *command = ctl->args.command->name;
-	struct copying x = {.ctl = ctl, .path = path, .only = only};
-	int status = copy_files(&x, key, archive_export);
-
-	if (status != CTL_DONE)
-		return status;
-	if (x.unprivileged > 0)
-		(void)ctl_error(ctl, CTL_DONE,
-		                "%s: %" PRIu64
-		                " files were exported without their set-user-ID bit, set-group-ID "
-		                "bit or capabilities. To keep them: --privileges",
-		                command, x.unprivileged);
-	if (x.devices > 0)
-		(void)ctl_error(ctl, CTL_DONE,
-		                "%s: %" PRIu64
-		                " device files were not exported. To export them: --privileges",
-		                command, x.devices);
-	if (x.vanishing > 0)
-		(void)ctl_error(ctl, CTL_DONE,
-		                "%s: %" PRIu64 " files have a time to live or an owning "
-		                "session. Their copies do not vanish",
-		                command, x.vanishing);
-	if (x.other_owners > 0)
-		(void)ctl_error(ctl, CTL_DONE,
-		                "%s: %" PRIu64 " files have lost their user or group. To keep "
-		                "them, export as root or to a tar file",
-		                command, x.other_owners);
-	if (strcmp(x.path, "-") != 0)
-		print_counts(&x);
-	else if (x.skipped > 0)
-		(void)ctl_error(ctl, CTL_DONE, "%s: %" PRIu64 " sockets were not exported", command,
-		                x.skipped);
-	if (x.closed > 0)
-		return ctl_error(
-		        ctl, CTL_REFUSED,
-		        "export: the copy is incomplete: it has only what you may read. 'raftctl "
-		        "whoami' shows the directories that you can export as a whole");
-	if (x.unkept > 0)
-		return ctl_error(ctl, CTL_NO,
-		                 "export: the copy is incomplete: the history lacks the %" PRIu64
-		                 " keys above",
-		                 x.unkept);
-	return CTL_DONE;
-}
-
-static int export_run(struct ctl *ctl)
-{
-	char key[FS_PATH_BYTES_MAX + 1];
-	int status = ctl_take_folder(ctl, 1, key);
-
-	if (status != CTL_DONE || (status = ctl_take_at(ctl)) != CTL_DONE)
-		return status;
-	return export_files(ctl, ctl->args.operands[0], key, NULL);
-}
-
-static int import_run(struct ctl *ctl)
-{
-	struct copying x = {.ctl = ctl, .path = ctl->args.operands[0]};
-	char key[FS_PATH_BYTES_MAX + 1];
-	int status = ctl_take_folder(ctl, 1, key);
-
-	if (status == CTL_DONE)
-		status = copy_files(&x, key, archive_import);
-	if (status == CTL_DONE)
-		print_counts(&x);
-	return status;
-}
 
 static const char export_details[] =
         "  raftctl export /srv/copy\n"
@@ -218,7 +64,6 @@ const struct ctl_command cmd_export = {
         .options = export_options,
         .operands_min = 1,
         .operands_max = 2,
-        .run = export_run,
 };
 
 const struct ctl_command cmd_import = {
@@ -228,5 +73,4 @@ const struct ctl_command cmd_import = {
         .details = import_details,
         .operands_min = 1,
         .operands_max = 2,
-        .run = import_run,
 };

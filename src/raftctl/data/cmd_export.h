@@ -1,16 +1,10 @@
-/* The part of `raftctl export` that `raftctl extract` uses, too. */
+/* The option of `raftctl export` that `raftctl extract` has, too. */
 #ifndef RFS_RAFTCTL_DATA_CMD_EXPORT_H
 #define RFS_RAFTCTL_DATA_CMD_EXPORT_H
-
-#include "../core/ctl.h"
 
 // clang-format off
 #define EXPORT_OPTION_PRIVILEGES \
 	{"privileges", NULL, "also copy set-user-ID/set-group-ID bits, capabilities and devices"}
 // clang-format on
-
-/* Copy the files of the directory `key` to the directory or tar file `path`, and print the result.
- * `only`: see struct copying. Returns an exit code. */
-int export_files(struct ctl *ctl, const char *path, const char *key, const char *only);
 
 #endif

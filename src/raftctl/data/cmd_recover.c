@@ -1,165 +1,19 @@
 /* recover DATA-DIR: begin a new epoch with fewer members in the data directory of a stopped node,
  * after a majority was lost (docs/recover.md). */
-#include <errno.h>
-#include <inttypes.h>
-#include <string.h>
-#include <time.h>
-#include "../../datadir/recover.h"
-#include "../core/output.h"
+#include "cmd_recover.h"
 
-#define YES "yes-i-may-lose-data"
-
-/* ---- output ---- */
-
-static json_t *json_ids(const struct survivor_voters *voters)
-{
-	json_t *list = json_array();
-
-	for (size_t i = 0; i < voters->n; i++)
-		(void)json_array_append_new(list, json_integer((json_int_t)voters->ids[i]));
-	return list;
-}
-
-/* Print a list of ids, such as "1, 2" or "none". */
-static void print_ids(const char *label, const struct survivor_voters *voters)
-{
-	(void)printf("  %s", label);
-	for (size_t i = 0; i < voters->n; i++)
-		(void)printf("%s%" PRIu64, i > 0 ? ", " : "", voters->ids[i]);
-	(void)puts(voters->n == 0 ? "none" : "");
-}
-
-static void print_plan(const char *dir, const struct survivor_plan *p)
-{
-	time_t seconds = (time_t)(p->last_change_ns / 1000000000);
-	char when[64];
-	struct tm tm;
-
-	text_print(stdout, "node %" PRIu64 " of cluster %s, %s\n", p->node_id, p->cluster, dir);
-	(void)printf("  last log entry: %" PRIu64 ", term %" PRIu64 "; applied: %" PRIu64 "\n",
-	             p->last.index, p->last.term, p->applied);
-	if (seconds != 0 && gmtime_r(&seconds, &tm) != NULL) {
-		(void)strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S UTC", &tm);
-		(void)printf("  newest change: %s\n", when);
-	}
-	print_ids("voters before: ", &p->before);
-	print_ids("voters after:  ", &p->after);
-	print_ids("removed:       ", &p->removed);
-	(void)printf(
-	        "\nYou may lose data: changes that only the removed nodes have are lost. It is not "
-	        "known how many\nthere are, and their clients get no error.\nUnconfirmed changes "
-	        "may appear: this node will apply its whole log, although the last entries "
-	        "may\nnever have been acknowledged.\nNever start a removed node with its old data "
-	        "again: "
-	        "removed nodes could form a second cluster of the\nsame name. Delete their data "
-	        "directories first.\n");
-}
-
-static void print_result_json(const char *dir, const struct survivor_plan *p, bool done)
-{
-	json_t *o =
-	        json_pack("{s:b, s:I, s:s, s:I, s:I, s:I, s:o, s:o, s:o}", "done", done, "id",
-	                  (json_int_t)p->node_id, "cluster", p->cluster, "last",
-	                  (json_int_t)p->last.index, "term", (json_int_t)p->last.term, "applied",
-	                  (json_int_t)p->applied, "voters_before", json_ids(&p->before), "voters",
-	                  json_ids(&p->after), "given_up", json_ids(&p->removed));
-
-	ctl_json_set_bytes(o, "data_dir", dir, strlen(dir));
-	ctl_json_print(o);
-}
-
-/* ---- the command ---- */
-
-static enum ctl_exit exit_of(const struct rfs_err *err)
-{
-	return ctl_exit_of(err->code == -EBUSY ? RFS_EIDENTITY : err->code);
-}
-
-/* Keep the nodes of --keep, such as "1,3", as voters. */
-static int choose_voters(const struct ctl *ctl, struct survivor *s, struct rfs_err *err)
-{
-	const char *text = ctl_args_option(&ctl->args, "keep");
-	char one[32];
-
-	while (text != NULL && *text != '\0') {
-		size_t n = strcspn(text, ",");
-		raft_id id;
-
-		(void)snprintf(one, sizeof(one), "%.*s", (int)n, text);
-		text += n + (text[n] == ',');
-		if (n >= sizeof(one) || !ctl_parse_id(one, &id))
-			return rfs_err_set(err, RFS_ECONFIG,
-			                   "--keep %s: must be the ids of nodes, such as 1,3", one);
-		if (!survivor_keep_voter(s, id))
-			return rfs_err_set(err, RFS_ECONFIG,
-			                   "--keep: node %s is no voter of this cluster", one);
-	}
-	return survivor_find_addresses(s, err);
-}
-
-static int recover_data(struct ctl *ctl, const char *dir, struct survivor *s)
-{
-	bool sure = ctl_args_option(&ctl->args, YES) != NULL;
-	struct survivor_plan plan;
-	struct rfs_err err = {0};
-
-	if (choose_voters(ctl, s, &err) != 0)
-		return ctl_error(ctl, CTL_USAGE, "%s", err.msg);
-	survivor_get_plan(s, &plan);
-	if (!ctl->args.json)
-		print_plan(dir, &plan);
-	else if (!sure)
-		print_result_json(dir, &plan, false);
-	if (!sure)
-		return ctl_error(ctl, CTL_NO,
-		                 "nothing was changed. To make this change, add --" YES);
-	if (survivor_recover(s, &err) != 0)
-		return ctl_error(ctl, exit_of(&err), "%s", err.msg);
-	survivor_get_plan(s, &plan); /* a migration may have shortened the log */
-	if (ctl->args.json)
-		print_result_json(dir, &plan, true);
-	else
-		(void)printf(
-		        "\nDone. Now start node %llu. When it runs, add other hosts with "
-		        "'raftctl token' (in a cluster that was set up by hand: 'raftctl member "
-		        "add')\n",
-		        (unsigned long long)plan.node_id);
-	return CTL_DONE;
-}
-
-static int recover_run(struct ctl *ctl)
-{
-	static struct config cfg;
-	struct survivor *s;
-	const struct config *file = NULL;
-	char path[CONFIG_PATH_MAX], dir[CONFIG_PATH_MAX];
-	struct rfs_err err = {0};
-	int status, rc = config_find(ctl->args.cluster, path, &err);
-
-	if (rc == 0) {
-		rc = config_load(&cfg, path, &err);
-		file = &cfg;
-	}
-	if (rc != 0 && rc != -ENOENT) /* the file is only needed if the data lacks the members */
-		return ctl_error(ctl, CTL_USAGE, "%s", err.msg);
-	if (config_absolute(ctl->args.operands[0], dir, &err) != 0 ||
-	    survivor_open(&s, dir, file, &err) != 0)
-		return ctl_error(ctl, exit_of(&err), "%s", err.msg);
-	status = recover_data(ctl, dir, s);
-	survivor_close(s);
-	return status;
-}
+#include "../core/command.h"
 
 static const struct ctl_option options[] = {
         {"keep", "ID,...", "other surviving nodes that stay voters"},
-        {YES, NULL, "make the change; otherwise only show what would change"},
+        {RECOVER_YES, NULL, "make the change; otherwise only show what would change"},
         {NULL, NULL, NULL},
 };
 
 static const char details[] =
         "  raftctl recover /var/lib/raftfs/nodes/1\n"
-        "  raftctl recover /var/lib/raftfs/nodes/1 --" YES "\n"
-        "  raftctl recover /var/lib/raftfs/nodes/1 --keep 4 --" YES "\n"
+        "  raftctl recover /var/lib/raftfs/nodes/1 --" RECOVER_YES "\n"
+        "  raftctl recover /var/lib/raftfs/nodes/1 --keep 4 --" RECOVER_YES "\n"
         "\n"
         "Use this only if a majority of the nodes is lost for good; first type 'raftctl doctor'.\n"
         "It makes this node, and those named with --keep, the only voters. The node must be\n"
@@ -190,5 +44,4 @@ const struct ctl_command cmd_recover = {
         .operands_max = 1,
         .options = options,
         .offline = true,
-        .run = recover_run,
 };

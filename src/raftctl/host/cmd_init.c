@@ -1,10 +1,10 @@
 /* The command 'raftctl init': makes this host the first one of a new cluster. */
+#include "cmd_init.h"
+
 #include <inttypes.h>
 #include <string.h>
-#include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/fsdir.h"
-#include "../../datadir/restore.h"
 #include "../../tls/host_files.h"
 #include "../data/backup_input.h"
 #include "host_command.h"
@@ -31,32 +31,12 @@ static int create_authority(struct host *h, void *ctx, struct rfs_err *err)
 	return 0;
 }
 
-static int restore_data(const struct host *h, struct rfs_err *err)
-{
-	static struct config cfg;
-	const char *backup = host_option(h, "restore");
-	char file[PATH_MAX], dir[PATH_MAX];
-	struct backup_input in;
-	struct backup_info info;
-
-	if (backup == NULL || access(host_node_path(h, dir), F_OK) == 0)
-		return 0;
-	if (config_load(&cfg, host_config_path(h, HOST_CLUSTER_FILE, file), err) != 0 ||
-	    backup_input_open(&in, h->ctl, backup, err) != 0 ||
-	    backup_input_close(&in, datadir_restore(dir, in.file, in.path, &cfg, h->id, &info, err),
-	                       err) != 0)
-		return err->code;
-	host_print_step("restored the files of %s", in.path);
-	host_print_step("certificates of the old cluster are not valid here: join its hosts again, "
-	                "and repeat 'raftctl cert create' for its services");
-	return 0;
-}
-
-static int init_host(struct host *h, struct rfs_err *err)
+int init_host(struct host *h, int (*restore)(const struct host *h, struct rfs_err *err),
+              struct rfs_err *err)
 {
 	const char *name = host_option(h, "cluster-name"), *backup = host_option(h, "restore");
 	const struct host_setup setup = {.create_keys = create_authority,
-	                                 .create_data = restore_data,
+	                                 .create_data = restore,
 	                                 .is_empty = backup == NULL};
 
 	if (name == NULL)
@@ -74,9 +54,14 @@ static int init_host(struct host *h, struct rfs_err *err)
 	return host_set_up(h, &setup, err);
 }
 
+static int init_empty_host(struct host *h, struct rfs_err *err)
+{
+	return init_host(h, NULL, err);
+}
+
 static int init_run(struct ctl *ctl)
 {
-	return host_run_command(ctl, init_host);
+	return host_run_command(ctl, init_empty_host);
 }
 
 static const struct ctl_option options[] = {
@@ -129,4 +114,5 @@ const struct ctl_command cmd_init = {
         .options = options,
         .offline = true,
         .run = init_run,
+        .delegated_option = "restore",
 };

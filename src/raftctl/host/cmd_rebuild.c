@@ -2,7 +2,7 @@
  * A node without its data could vote twice in a term, so it is removed and added again. */
 #include <errno.h>
 #include <inttypes.h>
-#include "../../datadir/datadir.h"
+#include "../../datadir/paths.h"
 #include "host_address.h"
 #include "host_cluster.h"
 #include "host_command.h"

@@ -1,0 +1,30 @@
+/* The list of the delegated commands. Only raftfs links this file, and thus this folder. */
+#include "delegated.h"
+
+#include <string.h>
+#include <sys/prctl.h>
+#include "../core/command.h"
+#include "../start/start.h"
+#include "run.h"
+
+extern const struct ctl_command cmd_backup, cmd_backups, cmd_check, cmd_export, cmd_extract,
+        cmd_import, cmd_init, cmd_recover, cmd_restore;
+
+static const struct ctl_delegated commands[] = {
+        {&cmd_backup, run_backup},   {&cmd_backups, run_backups},
+        {&cmd_check, run_check},     {&cmd_export, run_export},
+        {&cmd_extract, run_extract}, {&cmd_import, run_import},
+        {&cmd_init, run_init},       {&cmd_recover, run_recover},
+        {&cmd_restore, run_restore}, {0},
+};
+
+bool delegated_is_asked(int argc, char **argv)
+{
+	return argc > 1 && strcmp(argv[1], CTL_DELEGATE_OPTION) == 0;
+}
+
+int delegated_main(int argc, char **argv)
+{
+	(void)prctl(PR_SET_NAME, "raftctl"); /* ps(1) must not show this process as a mount */
+	return ctl_main(argc - 1, argv + 1, commands);
+}

@@ -1,0 +1,82 @@
+/* Runs 'raftctl backup'. */
+#include <inttypes.h>
+#include <string.h>
+#include "../core/output.h"
+#include "../keys/failure.h"
+#include "../data/age.h"
+#include "../data/backup_source.h"
+#include "run.h"
+
+static void print_backup(const struct ctl *ctl, const struct backup_source *from,
+                         const struct backup_output *m)
+{
+	const uint64_t ms = m->ms;
+	char size[32], rate[32], digest[17];
+
+	(void)snprintf(digest, sizeof(digest), "%016" PRIx64, m->info.digest);
+	if (ctl->args.json) {
+		ctl_json_print(json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:s, s:b, s:b}",
+		                         "file", m->path, "index", (json_int_t)m->info.pos.index,
+		                         "term", (json_int_t)m->info.pos.term, "inodes",
+		                         (json_int_t)m->info.inodes, "bytes", (json_int_t)m->bytes,
+		                         "chunks", (json_int_t)m->chunks, "ms", (json_int_t)ms,
+		                         "digest", digest, "encrypted", m->recipients->len > 0,
+		                         "without_majority", from->without_majority));
+		return;
+	}
+	progress_format_bytes(m->bytes, size, sizeof(size));
+	progress_format_bytes(m->bytes * 1000 / (ms > 0 ? ms : 1), rate, sizeof(rate));
+	text_print(stdout,
+	           "%s: state of index %" PRIu64 ", digest %s, %" PRIu64 " inodes, %s (%s/s)\n",
+	           m->path, m->info.pos.index, digest, m->info.inodes, size, rate);
+}
+
+static int choose_source(struct ctl *ctl, struct backup_source *from)
+{
+	const bool needs_majority = ctl_args_option(&ctl->args, "without-majority") == NULL;
+	struct rfs_err err = {0};
+	int rc, status;
+
+	if (from->stopped_dir != NULL)
+		return CTL_DONE;
+	if ((ctl->client == NULL && ctl_open(ctl, &err) != 0) ||
+	    (!needs_majority && backup_source_ask_nodes(from, ctl, &err) != 0))
+		return ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
+	rc = needs_majority ? backup_source_ask_majority(from, ctl) : 0;
+	status = rc == 0 ? CTL_DONE : ctl_failed(ctl, "/", rc, false);
+	if (status == CTL_NO_ANSWER && !ctl_interrupted())
+		(void)ctl_error(ctl, CTL_DONE,
+		                "to back up what a single node has, add --without-majority");
+	return status;
+}
+
+static int make_backup(struct ctl *ctl, const struct buf *recipients)
+{
+	struct backup_output to = {.path = ctl->args.operands[0], .recipients = recipients};
+	struct backup_source from = {.stopped_dir = ctl_args_option(&ctl->args, "from-data"),
+	                             .with_history =
+	                                     ctl_args_option(&ctl->args, "with-history") != NULL};
+	struct rfs_err err = {0};
+	int status = choose_source(ctl, &from);
+
+	if (status != CTL_DONE)
+		return status;
+	if (backup_source_copy(&from, ctl, &to, &err) != 0)
+		return ctl_error(ctl, ctl_exit_of(err.code), "no backup was made: %s", err.msg);
+	if (strcmp(to.path, "-") != 0)
+		print_backup(ctl, &from, &to);
+	backup_source_warn(&from, ctl, &to);
+	return CTL_DONE;
+}
+
+int run_backup(struct ctl *ctl)
+{
+	struct buf recipients = {0};
+	struct rfs_err err = {0};
+	int status = age_parse_recipients(&recipients, &ctl->args, &err) == 0
+	                     ? make_backup(ctl, &recipients)
+	                     : ctl_error(ctl, CTL_USAGE, "%s", err.msg);
+
+	buf_free(&recipients);
+	return status;
+}

@@ -1,0 +1,120 @@
+/* Runs 'raftctl backups'. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include "../../base/mem.h"
+#include "../../base/progress.h"
+#include "../core/output.h"
+#include "../data/backup_dir.h"
+#include "../host/host_backup_files.h"
+#include "../host/host_backup_job.h"
+#include "../host/host_backups.h"
+#include "../host/host_command.h"
+#include "../host/host_options.h"
+#include "run.h"
+
+static void print_settings(const struct host *h, const struct backup_plan *plan)
+{
+	const char *keys = (const char *)plan->recipients.data;
+	struct wire_backup_report report;
+	char date[CTL_DATE_BYTES];
+
+	host_print_step("daily backups: %s\ndirectory: %s\nkeep: %" PRIu64,
+	                plan->enabled_s != 0 ? "on" : "off", plan->dir, plan->keep);
+	if (plan->recipients.len == 0)
+		host_print_step("not encrypted");
+	for (size_t at = 0, len; at < plan->recipients.len; at += len + 1) {
+		len = strcspn(keys + at, "\n");
+		host_print_step("encrypted to: %.*s", (int)len, keys + at);
+	}
+	host_backups_read_report(h, &report);
+	if (report.error[0] != '\0')
+		host_print_step("the last attempt, at %s, failed: %s",
+		                ctl_local_date((int64_t)(report.tried_s * 1000000000u), date),
+		                report.error);
+}
+
+static void print_files(const struct backup_plan *plan, const struct backup_list *list)
+{
+	for (size_t i = list->n; i-- > 0;) {
+		char *path = mem_printf("%s/%s", plan->dir, list->at[i].text), size[32];
+		struct stat st;
+
+		if (!list->at[i].is_partial && stat(path, &st) == 0) {
+			progress_format_bytes((uint64_t)st.st_size, size, sizeof(size));
+			host_print_step("%10s  %s", size, path);
+		}
+		free(path);
+	}
+}
+
+static void warn_of_plain_files(const struct backup_plan *plan, const struct backup_list *list)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < list->n; i++)
+		n += !list->at[i].is_encrypted;
+	if (n > 0 && plan->recipients.len > 0)
+		host_print_step(
+		        "warning: %zu older backups in %s are not encrypted. They stay until "
+		        "new ones replace them, or you delete them",
+		        n, plan->dir);
+}
+
+static int show_backups(const struct host *h, bool only_warnings, struct rfs_err *err)
+{
+	struct backup_list list = {0};
+	char maker[HOST_MAKER_BYTES];
+	struct backup_plan plan;
+	int rc = host_backups_load(h, &plan, err);
+
+	if (rc == 0 && !only_warnings)
+		print_settings(h, &plan);
+	if (rc == 0)
+		rc = backup_dir_list(plan.dir, host_backup_maker(h, maker), &list, err);
+	if (!only_warnings)
+		print_files(&plan, &list);
+	warn_of_plain_files(&plan, &list);
+	free(list.at);
+	buf_free(&plan.recipients);
+	return rc == -ENOENT ? 0 : rc;
+}
+
+static int manage_backups(struct host *h, struct rfs_err *err)
+{
+	const char *verb = h->ctl->args.n_operands > 0 ? h->ctl->args.operands[0] : "";
+
+	if (host_find(h, err) != 0)
+		return err->code;
+	if (!host_has_node(h))
+		return rfs_err_set(err, RFS_ECONFIG,
+		                   "only hosts with a node make daily backups. 'raftctl status' "
+		                   "shows where the newest one is");
+	if (verb[0] == '\0')
+		return show_backups(h, false, err);
+	if (h->state != HOST_READY)
+		return rfs_err_set(err, -EBUSY,
+		                   "this host is still joining or leaving its cluster");
+	if (strcmp(verb, "now") == 0)
+		return host_backup_run(h, err) == 0 ? 0 : rfs_err_prefix(err, "backup");
+	if (host_lock(h, err) != 0 || host_backups_switch(h, strcmp(verb, "on") == 0, err) != 0)
+		return err->code;
+	return show_backups(h, true, err);
+}
+
+int run_backups(struct ctl *ctl)
+{
+	const char *verb = ctl->args.n_operands > 0 ? ctl->args.operands[0] : NULL;
+	const bool turns_on = verb != NULL && strcmp(verb, "on") == 0;
+
+	if (verb != NULL && !turns_on && strcmp(verb, "off") != 0 && strcmp(verb, "now") != 0)
+		return ctl_usage_error(ctl, "the argument must be on, off or now", verb);
+	if (!turns_on && ctl->args.n_given > 0)
+		return ctl_usage_error(ctl, "only 'backups on' changes the settings", NULL);
+	if (ctl_args_option(&ctl->args, "encrypt-to") != NULL &&
+	    ctl_args_option(&ctl->args, "no-encryption") != NULL)
+		return ctl_usage_error(ctl, "use either --encrypt-to or --no-encryption", NULL);
+	return host_run_command(ctl, manage_backups);
+}

@@ -1,0 +1,145 @@
+/* Runs 'raftctl extract'. */
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+#include "../../datadir/backup_view.h"
+#include "../keys/cmd_ls.h"
+#include "../keys/failure.h"
+#include "../keys/table_keys.h"
+#include "../keys/tree_walk.h"
+#include "../keys/value.h"
+#include "../data/backup_input.h"
+#include "run.h"
+static void read_backup(struct ctl *ctl, const struct fs_op *op, struct fs_result *res)
+{
+	struct rfs_err err = {0};
+
+	if (backup_view_read(ctl->local_data, op, res, &err) == 0)
+		return;
+	(void)ctl_error(ctl, CTL_NO, "%s", err.msg);
+	*res = (struct fs_result){.err = -EIO};
+}
+
+/* Add everything below the directory `top` to `all`, with whole keys as names. */
+static int collect_tree(struct ctl *ctl, const char *key, uint64_t top, struct ctl_dir *all)
+{
+	struct buf path = {0};
+	struct tree_walk w = {.path = &path};
+	int rc;
+
+	buf_printf(&path, "%s", key);
+	rc = tree_walk_list(&w, ctl, top, NULL);
+	if (rc == 0 && top == FS_ROOT_INO)
+		rc = ctl_add_table(ctl, &w.levels[0].dir);
+	while (w.depth > 0) {
+		const struct ctl_entry *e = rc == 0 ? tree_walk_next(&w) : NULL;
+
+		if (e == NULL) {
+			(void)tree_walk_leave(&w);
+			continue;
+		}
+		ctl_dir_add(all, fs_str_of((const char *)path.data), &e->attr);
+		if (S_ISDIR(e->attr.mode))
+			rc = tree_walk_list(&w, ctl, e->attr.ino, NULL);
+	}
+	buf_free(&path);
+	return rc;
+}
+
+static int list_files(struct ctl *ctl, const char *key, const struct fs_attr *attr)
+{
+	struct ctl_dir all = {0};
+	int rc = 0;
+
+	if (S_ISDIR(attr->mode))
+		rc = collect_tree(ctl, key, attr->ino, &all);
+	else
+		ctl_dir_add(&all, fs_str_of(key), attr);
+	if (rc == 0)
+		ctl_print_dir(ctl, &all, true);
+	ctl_dir_free(&all);
+	return rc == 0 ? CTL_DONE : ctl_failed(ctl, key, rc, false);
+}
+
+static int print_file(struct ctl *ctl, const char *key, const struct fs_attr *attr)
+{
+	struct ctl_value value;
+	struct rfs_err err = {0};
+	int rc;
+
+	if (!S_ISREG(attr->mode))
+		return ctl_error(ctl, CTL_NO, "%s is a %s. Add --list, or --to DIR",
+		                 key[0] != '\0' ? key : "/", ctl_type_name(attr->mode));
+	rc = ctl_value_get(ctl, key, &value, &err);
+	if (rc == 0)
+		rc = ctl_value_write(ctl, &value, stdout, &err);
+	ctl_value_free(&value);
+	if (err.code != 0)
+		return ctl_error(ctl, CTL_NO, "%s: %s", key, err.msg);
+	return rc == 0 ? CTL_DONE : ctl_failed(ctl, key, rc, false);
+}
+
+static int extract_key(struct ctl *ctl, char *key)
+{
+	const char *to = ctl_args_option(&ctl->args, "to");
+	char *slash = strrchr(key, '/');
+	struct fs_attr attr;
+	int rc = ctl_resolve(ctl, key, strlen(key), &attr);
+
+	if (rc == -ENOENT)
+		return ctl_error(ctl, CTL_NO,
+		                 "%s: no such key in the backup. --list shows its keys", key);
+	if (rc != 0)
+		return ctl_failed(ctl, key, rc, false);
+	if (ctl_args_option(&ctl->args, "list") != NULL)
+		return list_files(ctl, key, &attr);
+	if (to == NULL)
+		return print_file(ctl, key, &attr);
+	if (S_ISDIR(attr.mode))
+		return export_files(ctl, to, key, NULL);
+	if (slash == NULL)
+		return export_files(ctl, to, "", key);
+	*slash = '\0';
+	return export_files(ctl, to, key, slash + 1);
+}
+
+static int open_backup(const struct ctl *ctl, struct backup_view **view, struct rfs_err *err)
+{
+	struct backup_input in;
+
+	if (backup_input_open(&in, ctl, ctl->args.operands[0], err) != 0)
+		return err->code;
+	return backup_input_close(
+	        &in, backup_view_open(view, in.file, in.path, in.is_encrypted, err), err);
+}
+
+int run_extract(struct ctl *ctl)
+{
+	const bool lists = ctl_args_option(&ctl->args, "list") != NULL;
+	const bool copies = ctl_args_option(&ctl->args, "to") != NULL;
+	char key[FS_PATH_BYTES_MAX + 1];
+	struct backup_view *view = NULL;
+	struct rfs_err err = {0};
+	struct ctl *local;
+	int status;
+
+	if (lists && copies)
+		return ctl_usage_error(ctl, "use either --list or --to", NULL);
+	if (!lists && !copies && (ctl->args.n_operands < 2 || ctl->args.json))
+		return ctl_usage_error(ctl,
+		                       ctl->args.json ? "--json needs --list or --to"
+		                                      : "add KEY, --list or --to",
+		                       NULL);
+	if ((status = ctl_take_folder(ctl, 1, key)) != CTL_DONE)
+		return status;
+	if (open_backup(ctl, &view, &err) != 0)
+		return ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
+	local = ctl_new_second(ctl); /* the shell may be connected to a cluster */
+	local->args = ctl->args;
+	local->read_local = read_backup;
+	local->local_data = view;
+	status = extract_key(local, key);
+	ctl_free_second(ctl, local);
+	backup_view_close(view);
+	return status;
+}

@@ -1,0 +1,94 @@
+/* Runs 'raftctl restore'. */
+#include <errno.h>
+#include <inttypes.h>
+#include <string.h>
+#include "../../datadir/paths.h"
+#include "../../datadir/restore.h"
+#include "../core/output.h"
+#include "../data/backup_input.h"
+#include "run.h"
+
+struct restoring {
+	struct config config;
+	const struct config_node *node; /* the node to create */
+	char dir[CONFIG_PATH_MAX];      /* data directory of that node */
+	struct backup_info info;
+};
+
+/* Choose the node to create, and find its directory. */
+static int parse_options(const struct ctl *ctl, struct restoring *r, struct rfs_err *err)
+{
+	const char *id_text = ctl_args_option(&ctl->args, "id");
+	const char *dir = ctl_args_option(&ctl->args, "data-dir");
+	char path[CONFIG_PATH_MAX];
+	raft_id id;
+
+	if (config_find(ctl->args.cluster, path, err) != 0 ||
+	    config_load(&r->config, path, err) != 0)
+		return err->code;
+	if (id_text != NULL)
+		r->node = ctl_parse_id(id_text, &id) ? config_node_by_id(&r->config, id) : NULL;
+	else if (r->config.n_nodes == 1 || r->config.own_id != 0)
+		r->node = &r->config.nodes[0];
+	else
+		return rfs_err_set(err, -EINVAL,
+		                   "restore: %s has several nodes. Choose one with --id N", path);
+	if (r->node == NULL)
+		return rfs_err_set(err, -EINVAL, "restore: --id %s: %s has no such node", id_text,
+		                   path);
+	if (dir == NULL &&
+	    !datadir_of_node(r->dir, sizeof(r->dir), r->config.data_directory, r->node->id))
+		return rfs_err_set(err, -ENAMETOOLONG,
+		                   "the path of the data directory is too long");
+	if (dir != NULL && config_absolute(dir, r->dir, err) != 0)
+		return err->code;
+	for (size_t n = strlen(r->dir); n > 0 && r->dir[n - 1] == '/'; n--)
+		r->dir[n - 1] = '\0';
+	return r->dir[0] != '\0'
+	               ? 0
+	               : rfs_err_set(err, -EINVAL, "--data-dir: cannot be the root directory");
+}
+
+static void print_restored(const struct ctl *ctl, const struct restoring *r)
+{
+	const struct backup_info *info = &r->info;
+	uint64_t id = r->node->id;
+	char digest[17];
+
+	(void)snprintf(digest, sizeof(digest), "%016" PRIx64, info->digest);
+	if (ctl->args.json) {
+		ctl_json_print(json_pack("{s:s, s:s, s:I, s:I, s:s, s:I}", "data_dir", r->dir,
+		                         "cluster", r->config.name, "id", (json_int_t)id, "index",
+		                         (json_int_t)info->pos.index, "digest", digest, "inodes",
+		                         (json_int_t)info->inodes));
+		return;
+	}
+	text_print(stdout,
+	           "%s: cluster %s, node %" PRIu64 ", state of index %" PRIu64
+	           ", digest %s, %" PRIu64 " inodes\n",
+	           r->dir, r->config.name, id, info->pos.index, digest, info->inodes);
+	text_print(stdout,
+	           "The new cluster has only this node. Start it, then start each other node "
+	           "with --rebuild:\n  raftd --cluster %s --id %" PRIu64
+	           "\n  raftd --cluster %s --id N --rebuild\n",
+	           r->config.path, id, r->config.path);
+}
+
+int run_restore(struct ctl *ctl)
+{
+	static struct restoring r;
+	struct backup_input in;
+	struct rfs_err err = {0};
+
+	r = (struct restoring){0};
+	if (parse_options(ctl, &r, &err) != 0)
+		return ctl_error(ctl, CTL_USAGE, "%s", err.msg);
+	if (backup_input_open(&in, ctl, ctl->args.operands[0], &err) != 0 ||
+	    backup_input_close(
+	            &in,
+	            datadir_restore(r.dir, in.file, in.path, &r.config, r.node->id, &r.info, &err),
+	            &err) != 0)
+		return ctl_error(ctl, CTL_NO, "nothing was restored: %s", err.msg);
+	print_restored(ctl, &r);
+	return CTL_DONE;
+}

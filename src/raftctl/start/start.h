@@ -1,0 +1,18 @@
+/* Starts the tool raftctl.
+ *
+ * Loading RocksDB and libarchive takes longer than a whole `raftctl set`, so raftctl is linked with
+ * neither. It delegates the commands that need them to raftfs, which is in the same package and
+ * contains all of raftctl: `raftctl ARGS` executes `raftfs --raftctl ARGS`. The process stays the
+ * same, and with it the open files, the signals and the exit code. */
+#ifndef RFS_RAFTCTL_START_START_H
+#define RFS_RAFTCTL_START_START_H
+
+/* An option, not only a program name: an older raftfs must not take ARGS for a mount point. */
+#define CTL_DELEGATE_OPTION "--raftctl"
+
+struct ctl_delegated;
+
+/* Run a command line of raftctl, and return its exit code. `delegated` is NULL in raftctl. */
+int ctl_main(int argc, char **argv, const struct ctl_delegated *delegated);
+
+#endif
