@@ -78,7 +78,7 @@ static int load_key(struct tls_context *t, struct rfs_err *err)
 		                 t->opts.files.key, t->opts.files.cert);
 	else if (SSL_CTX_use_PrivateKey(t->ssl, key) != 1)
 		rc = report_bad_file(err, t->opts.files.key, tls_reason());
-	tls_public_key_to_text(key, t->key);
+	tls_cert_key_to_text(SSL_CTX_get0_certificate(t->ssl), t->key);
 	EVP_PKEY_free(key);
 	ERR_clear_error();
 	return rc;
@@ -161,6 +161,7 @@ static int load_files(struct tls_context *t, struct rfs_err *err)
 {
 	int rc;
 
+	(void)OPENSSL_init_ssl(OPENSSL_INIT_NO_ATEXIT, NULL); /* exit(3) need not free its tables */
 	ERR_clear_error();
 	t->ssl = SSL_CTX_new(TLS_method());
 	if (t->ssl == NULL || !configure_ssl(t->ssl))

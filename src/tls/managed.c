@@ -78,13 +78,16 @@ int tls_managed_load(struct tls_context *t, struct rfs_err *err)
 }
 
 /* Without a chain, OpenSSL sends the authority's own certificate. A joining host recognizes the
- * authority by its key, which the first certificate of the chain contains, too. */
+ * authority by its key, which the first certificate of the chain contains, too. Nodes know the
+ * authority already, so a client sends only its own certificate. */
 int tls_managed_add_chain(struct tls_context *t, struct rfs_err *err)
 {
 	BIO *b = BIO_new_mem_buf(t->managed->roster.chain, -1);
 	bool ok = true;
 	X509 *cert;
 
+	if (t->opts.node_id == 0)
+		SSL_CTX_set_mode(t->ssl, SSL_MODE_NO_AUTO_CHAIN);
 	while (ok && t->opts.node_id != 0 &&
 	       (cert = PEM_read_bio_X509(b, NULL, NULL, "")) != NULL) {
 		ok = SSL_CTX_add1_chain_cert(t->ssl, cert) == 1;

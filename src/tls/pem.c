@@ -51,15 +51,29 @@ EVP_PKEY *tls_key_of_pem(const char *pem)
 	return key;
 }
 
+/* Frees `der`. */
+static void encode_public_key(unsigned char *der, int n, char text[ROSTER_KEY_BYTES])
+{
+	text[0] = '\0';
+	if (n > 0 && (n + 2) / 3 * 4 < (int)ROSTER_KEY_BYTES)
+		(void)EVP_EncodeBlock((unsigned char *)text, der, n);
+	OPENSSL_free(der);
+}
+
 void tls_public_key_to_text(EVP_PKEY *key, char text[ROSTER_KEY_BYTES])
 {
 	unsigned char *der = NULL;
 	int n = i2d_PUBKEY(key, &der);
 
-	text[0] = '\0';
-	if (n > 0 && (n + 2) / 3 * 4 < (int)ROSTER_KEY_BYTES)
-		(void)EVP_EncodeBlock((unsigned char *)text, der, n);
-	OPENSSL_free(der);
+	encode_public_key(der, n, text);
+}
+
+void tls_cert_key_to_text(X509 *cert, char text[ROSTER_KEY_BYTES])
+{
+	unsigned char *der = NULL;
+	int n = i2d_X509_PUBKEY(X509_get_X509_PUBKEY(cert), &der);
+
+	encode_public_key(der, n, text);
 }
 
 EVP_PKEY *tls_public_key_of_text(const char text[ROSTER_KEY_BYTES])

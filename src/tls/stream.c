@@ -279,7 +279,7 @@ static void read_peer_name(struct tls_stream *s)
 
 	rfs_check(cert != NULL && (s->peer_signed || s->managed));
 	if (s->managed || s->fingerprint[0] != '\0')
-		tls_public_key_to_text(X509_get0_pubkey(cert), s->peer_key);
+		tls_cert_key_to_text(cert, s->peer_key);
 	(void)tls_cert_name(cert, &s->peer, &s->peer_err);
 }
 

@@ -70,6 +70,8 @@ bool tls_key_to_pem(EVP_PKEY *key, char pem[ROSTER_PEM_BYTES]);
 X509 *tls_cert_of_pem(const char *pem);
 EVP_PKEY *tls_key_of_pem(const char *pem);
 void tls_public_key_to_text(EVP_PKEY *key, char text[ROSTER_KEY_BYTES]);
+/* The same for the key in `cert`, without the encoders that OpenSSL takes 0.5 ms to set up. */
+void tls_cert_key_to_text(X509 *cert, char text[ROSTER_KEY_BYTES]);
 EVP_PKEY *tls_public_key_of_text(const char text[ROSTER_KEY_BYTES]);
 void tls_sha256_text(const void *p, size_t n, char text[ROSTER_HASH_BYTES]);
 void tls_fingerprint(X509 *cert, char text[ROSTER_HASH_BYTES]); /* SHA-256 of its public key */

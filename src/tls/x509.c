@@ -1,6 +1,7 @@
 /* Reads certificates and keys from files, and the name in a certificate. */
 #include <errno.h>
 #include <fcntl.h>
+#include <openssl/decoder.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
@@ -117,6 +118,21 @@ static int on_password(char *buf, int size, int for_writing, void *ctx)
 	return -1;
 }
 
+/* Read a key in the format that raftfs writes. For another format, rewind `b` and return NULL.
+ * OpenSSL takes twice as long for a key whose format it has to find. */
+static EVP_PKEY *read_own_format(BIO *b)
+{
+	EVP_PKEY *key = NULL;
+	OSSL_DECODER_CTX *decoder = OSSL_DECODER_CTX_new_for_pkey(
+	        &key, "PEM", "PrivateKeyInfo", "EC", EVP_PKEY_KEYPAIR, NULL, NULL);
+
+	if (decoder == NULL || OSSL_DECODER_from_bio(decoder, b) != 1)
+		(void)BIO_reset(b);
+	OSSL_DECODER_CTX_free(decoder);
+	ERR_clear_error();
+	return key;
+}
+
 EVP_PKEY *tls_read_key(const char *path, struct rfs_err *err)
 {
 	BIO *b = tls_read_file(path, true, err);
@@ -125,7 +141,9 @@ EVP_PKEY *tls_read_key(const char *path, struct rfs_err *err)
 
 	if (b == NULL)
 		return NULL;
-	key = PEM_read_bio_PrivateKey(b, NULL, on_password, &encrypted);
+	key = read_own_format(b);
+	if (key == NULL)
+		key = PEM_read_bio_PrivateKey(b, NULL, on_password, &encrypted);
 	if (key == NULL && encrypted)
 		(void)rfs_err_set(err, -EINVAL,
 		                  "%s: the key is encrypted; use a key without a password", path);

@@ -3,6 +3,7 @@
 #include <check.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <openssl/pem.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -272,6 +273,32 @@ START_TEST(test_an_encrypted_key_is_refused_without_asking)
 	                 "DAYIKoZIhvcNAgkFADAdBglghkgBZQMEASoEEPn2x0r3Ksc3yNRLRP0Q5moEgZBn\n"
 	                 "-----END ENCRYPTED PRIVATE KEY-----\n");
 	refused(&o, o.files.key, "key");
+}
+END_TEST
+
+START_TEST(test_keys_in_the_formats_of_other_tools_are_recognized)
+{
+	enum { TRADITIONAL, AFTER_CERTIFICATE, ENCRYPTED };
+	struct tls_opts o = good();
+	EVP_PKEY *key = tls_read_key(o.files.key, &err);
+	X509 *cert = tls_read_cert(o.files.cert, &err);
+	BIO *b = BIO_new_file(o.files.key, "w");
+
+	if (_i == AFTER_CERTIFICATE)
+		ck_assert(PEM_write_bio_X509(b, cert));
+	if (_i == TRADITIONAL)
+		ck_assert(PEM_write_bio_PrivateKey_traditional(b, key, NULL, NULL, 0, NULL, NULL));
+	else
+		ck_assert(PEM_write_bio_PrivateKey(b, key,
+		                                   _i == ENCRYPTED ? EVP_aes_128_cbc() : NULL, NULL,
+		                                   0, NULL, "secret"));
+	BIO_free(b);
+	X509_free(cert);
+	EVP_PKEY_free(key);
+	if (_i == ENCRYPTED)
+		refused(&o, o.files.key, "the key is encrypted");
+	else
+		(void)certs_load(&o.files, false);
 }
 END_TEST
 
@@ -567,6 +594,7 @@ int main(void)
 	tcase_add_test(t, test_a_key_that_others_can_read_is_refused);
 	tcase_add_test(t, test_a_key_of_another_certificate_is_refused);
 	tcase_add_test(t, test_an_encrypted_key_is_refused_without_asking);
+	tcase_add_loop_test(t, test_keys_in_the_formats_of_other_tools_are_recognized, 0, 3);
 	tcase_add_test(t, test_a_certificate_that_has_ended_is_refused);
 	tcase_add_test(t, test_a_certificate_of_another_authority_is_refused);
 	tcase_add_test(t, test_a_certificate_for_another_role_or_node_is_refused);
