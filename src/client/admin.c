@@ -108,8 +108,10 @@ void admin_start(struct admins *as, const struct config_node *node, const struct
 	w->deadline_ms = client_now(as->core) +
 	                 (timeout_ms < CLIENT_TIMEOUT_MS_MAX ? timeout_ms : CLIENT_TIMEOUT_MS_MAX);
 	w->of_leader = node == NULL;
-	if (node != NULL)
+	if (node != NULL) {
 		w->node = link_of_node(as->links, node);
+		links_dial_others(as->links);
+	}
 	DL_APPEND(as->list, w);
 	client_schedule(as->core);
 }

@@ -279,6 +279,11 @@ void client_set_fails_refused(struct client *c, bool on)
 	client_schedule(&c->core);
 }
 
+void client_prepare_session(struct client *c)
+{
+	session_prepare(&c->session);
+}
+
 bool client_set_session_timeout(struct client *c, uint32_t timeout_ms)
 {
 	if (c->session.state != SESSION_NONE)

@@ -39,6 +39,9 @@ struct client_opts {
 	/* The first nodes to connect to; they name the other members. Node id 0: not known. */
 	struct config_node nodes[CONFIG_NODES_MAX];
 	size_t n_nodes;
+	/* The node that probably leads; 0: unknown. If it does, the client connects to the other nodes
+	 * only after 100 ms. So a short program needs only one TLS handshake. */
+	raft_id likely_leader;
 	/* Name of the cluster; "": use the cluster of the first node that answers. */
 	char cluster[CONFIG_NAME_MAX + 1];
 	/* The nodes end a session if its client is silent for this time; 0: 10 seconds. */
@@ -166,6 +169,8 @@ uint32_t client_protocol_version(const struct client *c);
 
 /* Returns the id of the client's session, or 0 if no session is open. */
 uint64_t client_session(const struct client *c);
+/* Begin to open the session now, because a change will follow. Otherwise that change opens it. */
+void client_prepare_session(struct client *c);
 /* Change client_opts.session_timeout_ms. False: too late, because the client has a session. */
 bool client_set_session_timeout(struct client *c, uint32_t timeout_ms);
 

@@ -16,6 +16,9 @@
 #define CLIENT_REDIAL_ALIEN_MS 2000u
 #define CLIENT_REDIAL_HINT_MS  100u
 
+/* How long the client connects only to client_opts.likely_leader. */
+#define CLIENT_HEAD_START_MS 100u
+
 /* If a node sends nothing for this time after a status request, the client connects to it again. */
 #define CLIENT_SILENT_MS 3000u
 
@@ -159,6 +162,8 @@ void links_init(struct links *ls, struct client_core *core)
 	link_init(&ls->forward, ls, CONFIG_NODES_MAX, 0, "", 0);
 	for (size_t i = 0; i < core->opts.n_nodes; i++)
 		(void)link_of_node(ls, &core->opts.nodes[i]);
+	if (link_find(ls, core->opts.likely_leader, "", 0) != NULL)
+		ls->others_at_ms = client_now(core) + CLIENT_HEAD_START_MS;
 }
 
 void links_free(struct links *ls)
@@ -183,10 +188,27 @@ void link_dial(struct link *l)
 	l->conn = core->shell.dial(core->shell.ctx, &to);
 }
 
+static uint64_t next_dial_at(const struct link *l)
+{
+	const struct links *ls = l->links;
+
+	return l->id != ls->core->opts.likely_leader && ls->others_at_ms > l->dial_at_ms
+	               ? ls->others_at_ms
+	               : l->dial_at_ms;
+}
+
+void links_dial_others(struct links *ls)
+{
+	if (ls->others_at_ms != 0)
+		client_schedule(ls->core);
+	ls->others_at_ms = 0;
+}
+
 void link_dial_soon(struct link *l)
 {
 	uint64_t soon = l->dialed_ms == 0 ? 0 : l->dialed_ms + CLIENT_REDIAL_HINT_MS;
 
+	links_dial_others(l->links);
 	if (l->conn == NULL && l->dial_at_ms > soon) {
 		l->dial_at_ms = soon;
 		client_schedule(l->links->core);
@@ -312,6 +334,7 @@ bool link_disconnected(struct link *l, const struct rfs_err *why)
 		link_note_error(l, why->msg);
 		log_refusal(l, why);
 	}
+	links_dial_others(ls);
 	l->tried = true;
 	l->refused = is_permanent_refusal(why->code) ? why->code : 0;
 	if (l->refused != 0) {
@@ -374,6 +397,8 @@ int link_take_status(struct link *l, const struct wire_status *st, struct rfs_er
 		return err->code;
 	l->round_trip_us = client_exact_us(l->links->core) - l->asked_us + 1;
 	l->leader_id = st->leader_id;
+	if (l->leader_id != l->id)
+		links_dial_others(l->links);
 	l->lists_mounts = st->lists_mounts;
 	if (link_is_forwarded(l))
 		l->id = st->node_id;
@@ -404,7 +429,7 @@ int link_work(struct link *l, struct rfs_err *err)
 {
 	uint64_t now = client_now(l->links->core);
 
-	if (l->conn == NULL && l->dial_at_ms <= now)
+	if (l->conn == NULL && next_dial_at(l) <= now)
 		link_dial(l);
 	if (!l->up || status_due_at(l) > now)
 		return 0;
@@ -420,7 +445,7 @@ uint64_t links_due(const struct links *ls)
 		const struct link *l = ls->nodes[i];
 
 		if (l->conn == NULL)
-			due = client_earlier(due, l->dial_at_ms);
+			due = client_earlier(due, next_dial_at(l));
 		else if (l->up)
 			due = client_earlier(due, status_due_at(l));
 	}

@@ -52,6 +52,8 @@ struct links {
 	struct link forward; /* the connection to the leader through another node; not in `nodes` */
 	/* The leader according to other nodes, while no node says that it leads. */
 	struct link *hinted;
+	/* Until this time the client connects only to client_opts.likely_leader. */
+	uint64_t others_at_ms;
 	char cluster[CONFIG_NAME_MAX + 1]; /* "": not known yet */
 	uint64_t reconnects;
 	char conn_error[256]; /* why the last connection failed; "" after the leader was found */
@@ -76,6 +78,7 @@ static inline bool link_is_forwarded(const struct link *l)
 /* ---- connecting ---- */
 
 void link_dial(struct link *l);
+void links_dial_others(struct links *ls); /* stop waiting for links.others_at_ms */
 void link_dial_soon(struct link *l); /* connect within CLIENT_REDIAL_HINT_MS of the last attempt */
 /* Node `id` has answered at this address: connect there next, unless its link is up. */
 void link_redirect(struct links *ls, raft_id id, const char *host, uint16_t port);

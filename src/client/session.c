@@ -30,6 +30,14 @@ static void session_open(struct session *s)
 	req_move(req_new(s->requests, &op, REQ_OPENS_SESSION), REQ_OUTBOX);
 }
 
+void session_prepare(struct session *s)
+{
+	if (s->state != SESSION_NONE || s->core->closing != CLOSE_NOT)
+		return;
+	session_open(s);
+	client_schedule(s->core);
+}
+
 /* The client could not open a session. End the changes that waited for it: none took effect. */
 static void open_failed(struct session *s, int err)
 {

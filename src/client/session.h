@@ -24,6 +24,7 @@ struct session {
 	uint64_t targets;     /* leader.targets in the last turn */
 };
 
+void session_prepare(struct session *s); /* client_prepare_session() */
 void session_opened(struct session *s, const struct fs_result *res);
 /* Whether the change's session has ended. */
 bool session_is_over(const struct session *s, const struct client_req *r);

@@ -3,16 +3,20 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 #include "../base/clock.h"
 #include "../base/crc.h"
 #include "../base/fsdir.h"
+#include "../base/text.h"
 #include "authority.h"
 #include "tls_priv.h"
 
-#define CRC_BYTES 4u /* the file `roster` ends with the CRC32C of the bytes before */
+#define CRC_BYTES    4u /* the file `roster` ends with the CRC32C of the bytes before */
+#define LEADER_XATTR "user.raftfs.leader"
 
 int host_files_path(const char *dir, const char *file, char path[TLS_PATH_MAX], struct rfs_err *err)
 {
@@ -111,6 +115,25 @@ int host_files_write_roster(const char *dir, const struct roster *r, struct rfs_
 		rc = replace_file(dir, HOST_ROSTER_FILE, b.data, b.len, err);
 	buf_free(&b);
 	return rc;
+}
+
+/* ---- the last leader ---- */
+
+uint64_t host_files_read_leader(const char *dir)
+{
+	char text[24] = "";
+	uint64_t id;
+
+	(void)getxattr(dir, LEADER_XATTR, text, sizeof(text) - 1);
+	return text_to_number(text, &id) ? id : 0;
+}
+
+void host_files_write_leader(const char *dir, uint64_t id)
+{
+	char text[24];
+	const int n = snprintf(text, sizeof(text), "%" PRIu64, id);
+
+	(void)setxattr(dir, LEADER_XATTR, text, (size_t)n, 0);
 }
 
 /* ---- keys ---- */

@@ -41,6 +41,11 @@ int host_files_check_writable(const char *dir, struct rfs_err *err);
  * their mode, and belong to the owner of `dir` even if root writes them. */
 int host_files_write(const char *dir, const char *file, const char *pem, struct rfs_err *err);
 
+/* The id of the node that raftctl last found as the leader; 0: unknown. It is only a hint, so errors
+ * are ignored. It is an extended attribute of `dir`, which needs no temporary file and no sync. */
+uint64_t host_files_read_leader(const char *dir);
+void host_files_write_leader(const char *dir, uint64_t id);
+
 int host_files_read_ca_key(const char *dir, char pem[ROSTER_PEM_BYTES], struct rfs_err *err);
 
 /* The caller frees `r` with roster_free(). */

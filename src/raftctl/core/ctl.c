@@ -13,10 +13,13 @@
 #include "../../base/inherited.h"
 #include "../../base/mem.h"
 #include "../../client/uv/client_uv.h"
+#include "../../tls/host_files.h"
 #include "suggest.h"
 
 /* How often to check for Ctrl-C: poll(2) does not notice a signal that arrives just before it. */
 #define INTERRUPT_TURN_MS 100
+/* With a shorter --timeout, there is no time to wait for a former leader that is silent now. */
+#define LIKELY_LEADER_TIMEOUT_MS_MIN 1000u
 
 int ctl_error(const struct ctl *ctl, enum ctl_exit status, const char *fmt, ...)
 {
@@ -187,6 +190,8 @@ int ctl_open(struct ctl *ctl, struct rfs_err *err)
 	opts.tls = ctl->tls;
 	if (ctl->args.command != NULL && ctl->args.command->notices_revocation)
 		opts.tls_dir = ctl->tls_files.managed;
+	if (ctl->tls_files.managed[0] != '\0' && ctl->timeout_ms >= LIKELY_LEADER_TIMEOUT_MS_MIN)
+		opts.likely_leader = host_files_read_leader(ctl->tls_files.managed);
 	opts.owner = cfg.owner;
 	memcpy(opts.nodes, ctl->nodes, sizeof(opts.nodes));
 	memcpy(opts.cluster, ctl->cluster, sizeof(opts.cluster));
@@ -201,8 +206,20 @@ static void on_client_closed(void *ctx)
 	((struct ctl *)ctx)->client = NULL;
 }
 
+/* Let the next raftctl on this host connect to the leader first. */
+static void remember_leader(const struct ctl *ctl)
+{
+	const char *dir = ctl->tls_files.managed;
+	struct client_info info;
+
+	client_get_info(ctl->client, &info);
+	if (dir[0] != '\0' && info.leader != 0 && info.leader != host_files_read_leader(dir))
+		host_files_write_leader(dir, info.leader);
+}
+
 void ctl_close(struct ctl *ctl)
 {
+	remember_leader(ctl);
 	client_close(ctl->client, on_client_closed, ctl);
 	while (ctl->client != NULL)
 		(void)uv_run(ctl->loop, UV_RUN_ONCE);

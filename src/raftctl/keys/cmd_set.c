@@ -64,6 +64,8 @@ static int set_run(struct ctl *ctl)
 		rc = ctl_condition_take(ctl, key, &only_if);
 	if (rc == 0)
 		rc = ctl_modes_take(ctl, &put.modes);
+	if (rc == 0 && value != NULL) /* saves a round trip while the version is requested */
+		client_prepare_session(ctl->client);
 	if (rc == 0)
 		rc = ctl_modes_fit_version(ctl, key, &put.modes);
 	if (rc != 0)
