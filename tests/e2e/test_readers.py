@@ -134,14 +134,18 @@ def count_delayed_writes(cluster, name, path, late_s, reconnects):
                 clients.append(stack.enter_context(contextlib.closing(RawClient(cluster, f"reader-{name}"))))
                 clients[-1].open_session()
             reader = clients[-1]
-            pauses += PAUSE_MS in reader.renew() and not reader.hold(ino)
-            delayed += reader.hold(ino)
+            asked_at, renewal, holds = time.monotonic(), reader.renew(), reader.hold(ino)
+            pauses += PAUSE_MS in renewal and not holds
+            delayed += holds
             write = pool.submit(path.write_text, "x")
             while not write.done():
                 reader.renew()
                 reader.confirm_older_than(late_s)
                 time.sleep(0.01)
             write.result()
+            if holds and LEASE_MS in renewal:
+                equal(renewal[LEASE_MS], 750, "the lease of a reader")
+                check(time.monotonic() >= asked_at + min(late_s, 0.75), f"a write has not waited for the reader {name}")
     return delayed
 
 
