@@ -98,11 +98,18 @@ static void note_found(struct prefetch *p, const struct fs_op *op, const struct 
 		        (struct found_file){res->attr.ino, op->entry.parent};
 }
 
+static void note_listed(struct walk *w, uint64_t now_ms)
+{
+	if (w->listed_ms == 0) /* the leader may have refused a batch for lack of a listing */
+		w->attributes.rests_until_ms = w->contents.rests_until_ms = 0;
+	w->listed_ms = now_ms;
+}
+
 void prefetch_note_read(struct prefetch *p, const struct fs_op *op, const struct fs_result *hit,
                         uint64_t now_ms)
 {
 	if (op->kind == FS_OP_READDIR)
-		use_walk(p, op->ino, now_ms)->listed_ms = now_ms;
+		note_listed(use_walk(p, op->ino, now_ms), now_ms);
 	if (op->kind == FS_OP_LOOKUP && p->walks[op->entry.parent % SLOTS].dir == op->entry.parent)
 		use_walk(p, op->entry.parent, now_ms)->lookups++;
 	if (hit != NULL)

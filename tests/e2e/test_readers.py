@@ -222,7 +222,6 @@ if FULL:
             writer = cluster.mount("writer")
             for i in range(2000):
                 os.mknod(writer / str(i))
-            wait_cached(writer, (writer / "0").stat)
             sessions = [reader.open_session() for _ in range(100)]
 
             def has_filled_the_table():
@@ -234,7 +233,9 @@ if FULL:
                     reader.send_read(message(f1=GETATTR, f3=1), f22=1, f23=next(cookies) << 60, f24=256, f27=1)
                 for _ in sessions:
                     reader.next_frame(rawpeer.REPLY)
-                return len(reader.revocations) > 5000
+                if int(status(writer)["leased_objects"]) < 4000: # its lease has ended on a slow machine
+                    [entry.stat() for entry in os.scandir(writer.path)]
+                return reader.revocations and reader.ask_status()[41] > 196608 + 2000 # more objects than one limit allows
             cookies = (i // len(sessions) % 8 for i in itertools.count())
-            wait_for(has_filled_the_table, 60, "the leader to make room")
+            wait_for(has_filled_the_table, 60, "the leader to make room, and still to have the objects of the writer")
             equal(status(writer)["revocations"], "0", "revocations of the writer's mount")

@@ -90,7 +90,7 @@ def test_a_walk_needs_a_few_round_trips_for_each_directory_and_then_none(env):
                         lambda: [os.stat(mount / f"huge/{i}") for i in range(10, 20)]):
                 use()
                 objects.append(int(status(mount)["leased_objects"]))
-            return objects[1] < 30 < objects[2] < 1200, objects
+            return objects[1] < 30 and 500 < objects[2] < 1700, objects
         check_cold(cluster, takes_few_objects, "objects after ten lookups in a huge directory, a listing, and ten more lookups")
 
         # Whatever was prefetched is revoked.
