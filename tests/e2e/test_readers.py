@@ -19,7 +19,7 @@ from test_mount_rights import mount_as
 SESSION_OPEN, SESSION_CLOSE, PUT, LOCK, GETATTR, RENEW = 1, 2, 12, 14, 65, 79 # src/model/op.h
 LEASED = 1 << 19
 KEEP_ALIVE_REPLY, LEASE, REVOKE = 7, 22, 23 # src/wire/frame.h
-ERROR, VALUE, SERIAL, LEASE_MS, PAUSE_MS = 2, 4, 22, 24, 33 # fields of a reply
+ERROR, VALUE, SERIAL, LEASE_MS, NEXT_AFTER, PAUSE_MS = 2, 4, 22, 24, 32, 33 # fields of a reply
 UNKNOWN_SESSION = 1007 # src/base/err.h
 
 
@@ -220,22 +220,17 @@ if FULL:
     def test_a_reader_that_fills_the_leaders_table_displaces_no_object_of_other_mounts(env):
         with cluster_with_readers(env, "web") as cluster, contextlib.closing(RawClient(cluster, "reader-web")) as reader:
             writer = cluster.mount("writer")
-            for i in range(2000):
-                os.mknod(writer / str(i))
-            sessions = [reader.open_session() for _ in range(100)]
+            for first in range(0, 8000, 500):
+                cluster.ctl("txn", data="".join(f"set {i} x\n" for i in range(first, first + 500)).encode())
+            sessions = [reader.open_session() for _ in range(14)]
+            cookies = collections.Counter()
 
             def has_filled_the_table():
                 for reader.session in sessions:
-                    reader.send_read(message(f1=RENEW))
-                for _ in sessions:
-                    reader.next_frame(rawpeer.REPLY)
-                for reader.session in sessions:
-                    reader.send_read(message(f1=GETATTR, f3=1), f22=1, f23=next(cookies) << 60, f24=256, f27=1)
-                for _ in sessions:
-                    reader.next_frame(rawpeer.REPLY)
-                if int(status(writer)["leased_objects"]) < 4000: # its lease has ended on a slow machine
-                    [entry.stat() for entry in os.scandir(writer.path)]
-                return reader.revocations and reader.ask_status()[41] > 196608 + 2000 # more objects than one limit allows
-            cookies = (i // len(sessions) % 8 for i in itertools.count())
-            wait_for(has_filled_the_table, 60, "the leader to make room, and still to have the objects of the writer")
+                    reader.renew()
+                    reader.send_read(message(f1=GETATTR, f3=1), f22=1, f23=cookies[reader.session], f24=256, f25=1, f27=1)
+                    cookies[reader.session] = reader.next_frame(rawpeer.REPLY).get(NEXT_AFTER, 0)
+                (writer / "0").stat()
+                return reader.revocations and reader.ask_status()[41] > 196608 # more objects than one limit allows
+            wait_for(has_filled_the_table, 40, "the leader to make room, and still to have the objects of the writer")
             equal(status(writer)["revocations"], "0", "revocations of the writer's mount")
