@@ -37,6 +37,8 @@
  *                      ops_range.c, ops_dir.c listings, ops_xattr.c, ops_lock.c
  *   write_back.c       writes the changed bytes of mapped pages; twins.c finds them
  *   kernel_cache.c     decides which names and attributes the kernel may keep for a moment
+ *   local_names.c      read=local: decides which names those are, and finds outdated ones at open(2)
+ *   held_replies.c     read=local: delays replies while the kernel has an outdated name
  *   pages.c            keeps the kernel's pages current
  *   virtual.c          the files in .raft/; virtual_text.c writes their contents
  *   past_dir.c         .raft/history; past_choice.c finds the point that a user means

@@ -84,7 +84,8 @@ static const char *name_difference(const struct fixed_options *a, const struct f
 	        {a->allow_other != b->allow_other, "-o allow_other"},
 	        {a->acl != b->acl, "-o acl"},
 	        {a->check_permission != b->check_permission, "-o default_permissions"},
-	        {a->caches != b->caches, "whether there is a cache (-o cache=off, read=local)"},
+	        {a->caches != b->caches,
+	         "whether there is a cache with a lease (-o cache=off, read=local)"},
 	};
 
 	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)

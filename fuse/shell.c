@@ -1,6 +1,7 @@
 /* Connects the core of a mount to the clocks, timers, kernel and processes of this host. */
 #include "shell.h"
 
+#include <unistd.h>
 #include "available/available.h"
 #include "caller.h"
 #include "core/core.h"
@@ -140,6 +141,12 @@ static bool expire_attributes(struct mount *m, uint64_t ino)
 	return page_cache_expire_attributes(fuse_session_fd(linux_mount_of(m)->session), ino);
 }
 
+/* This fails only if the session has ended, or a previous process has already written the reply. */
+static void write_reply(struct mount *m, const void *reply, size_t len)
+{
+	(void)!write(fuse_session_fd(linux_mount_of(m)->session), reply, len);
+}
+
 static void remove_pages_work(uv_work_t *work)
 {
 	const struct linux_mount *m = work->data;
@@ -224,6 +231,7 @@ const struct mount_shell linux_shell = {
         .kernel = {.now_ms = kernel_now_ms,
                    .set_reply_deadline = set_reply_deadline,
                    .expire_attributes = expire_attributes,
+                   .write_reply = write_reply,
                    .remove_pages = remove_pages,
                    .grow_file = grow_file,
                    .prune = prune_inodes,

@@ -55,6 +55,7 @@ struct request_args {
 	bool handles_errors;  /* `done` is also called if the request has failed */
 	bool has_default;     /* `done` can reply without a result: short timeout if no quorum */
 	bool moves_directory; /* a rename that may concern a directory; see kernel_cache.c */
+	bool skips_cache;     /* the answer must come from a node */
 	struct file *file;    /* the open file that the request uses; NULL: none */
 	uint64_t ino;         /* the inode that the request reads, changes or syncs; or 0 */
 	uint64_t lock_owner;  /* kernel's id of the process whose locks protect the change; or 0 */
@@ -218,6 +219,20 @@ struct kernel_cache {
 	uint64_t hold_until_ms; /* the client confirms no revocation before then; 0: it does */
 };
 
+/* The latest lookups with read=local; see local_names.h. */
+#define MOUNT_REOPENINGS 256u
+struct reopening {
+	pid_t tid; /* its open(2) has got ESTALE */
+	uint64_t until_ms;
+};
+struct local_names {
+	struct local_name *by_object; /* in the order of their last lookup */
+	uint64_t kept_until_ms;       /* the kernel may have a name until then */
+	uint64_t calm_at_ms;          /* it gets none before then, because a kept one has changed */
+	uint64_t all_dropped_ms;
+	struct reopening reopenings[MOUNT_REOPENINGS]; /* by tid */
+};
+
 /* Counters of -o notify since the mount began, as .raft/status shows them. */
 struct notify_counts {
 	uint64_t reported;   /* changes that were reported to watching processes */
@@ -271,6 +286,9 @@ struct mount {
 	uint64_t reading_bytes;                       /* that open files keep; see reading.h */
 	struct mount_pages pages;
 	struct kernel_cache kernel_cache;
+	struct local_names local_names;
+	bool holds_replies; /* this and the next: see held_replies.h */
+	struct buf held_replies;
 	struct past_walks walks;
 
 	uint64_t n_sent[FS_OP_KINDS_END]; /* number of sent requests, by enum fs_op_kind */
@@ -336,6 +354,11 @@ static inline bool mount_is_stopping(const struct mount *m)
 static inline bool mount_is_run_by(const struct mount *m, uid_t uid)
 {
 	return uid == 0 || uid == m->uid;
+}
+
+static inline bool mount_caches_local(const struct mount *m)
+{
+	return m->options->read == READ_LOCAL && m->options->cache_bytes > 0;
 }
 
 static inline bool mount_reads_available(const struct mount *m)

@@ -84,7 +84,10 @@ static void lookup_done(struct request *r, const struct fs_result *res)
 	} else {
 		if (drops_name)
 			inode_remove_name(&m->inodes, r->parent, fs_str_of(r->name));
-		request_reply_code(r, reply_errno(res->err, false));
+		if (res->err == -ENOENT)
+			ops_reply_absent(r);
+		else
+			request_reply_code(r, reply_errno(res->err, false));
 	}
 }
 

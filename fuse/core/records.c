@@ -173,6 +173,7 @@ static const struct fields by_kind[] = {
         [RECORD_TWIN] = BYTES_FIELDS,
         [RECORD_REQUESTS] = BYTES_FIELDS,
         [RECORD_CLIENT] = BYTES_FIELDS,
+        [RECORD_HELD_REPLIES] = BYTES_FIELDS,
         [RECORD_TIMED_REPLY] = FIELDS(timed_reply_list, struct timed_reply),
 };
 

@@ -8,6 +8,7 @@
 #include <utlist.h>
 #include "failures.h"
 #include "handle.h"
+#include "held_replies.h"
 #include "locks.h"
 #include "owned.h"
 #include "past_inodes.h"
@@ -489,7 +490,7 @@ static void send_request(struct request *r, const struct fs_op *op)
 	}
 	if (mount_reads_available(r->mount) && divert_request(r, op, now))
 		return;
-	r->is_cached = client_answer_cached(r->mount->client, op, &cached);
+	r->is_cached = !r->args.skips_cache && client_answer_cached(r->mount->client, op, &cached);
 	if (r->is_cached) {
 		request_end(r, &cached);
 		return;
@@ -503,11 +504,8 @@ static void send_request(struct request *r, const struct fs_op *op)
 		schedule_check(r, ROOT_FROM_MEMORY_MS);
 }
 
-static void on_result(void *ctx, const struct fs_result *res)
+static void take_result(struct request *r, const struct fs_result *res)
 {
-	struct request *r = ctx;
-
-	RFS_MAGIC_CHECK(r, REQUEST_MAGIC);
 	r->sent = NULL;
 	if (mount_reads_available(r->mount) && handle_available_result(r, res))
 		return;
@@ -515,6 +513,18 @@ static void on_result(void *ctx, const struct fs_result *res)
 		send_request(r, &r->args.op);
 	else
 		request_end(r, res);
+}
+
+static void on_result(void *ctx, const struct fs_result *res)
+{
+	struct request *r = ctx;
+	struct mount *m;
+
+	RFS_MAGIC_CHECK(r, REQUEST_MAGIC);
+	m = r->mount;
+	held_replies_begin(m);
+	take_result(r, res);
+	held_replies_end(m);
 }
 
 /* Send the pending truncation of `f` alone. */

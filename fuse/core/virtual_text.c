@@ -114,11 +114,12 @@ static void put_cache(const struct mount *m, const struct survey *s, struct buf 
 	c = &info.cache;
 	buf_printf(b, "lease: %s\n", !info.caches ? "off" : c->left_ms > 0 ? "valid" : "none");
 	if (info.caches)
+		buf_printf(b, "leased_objects: %llu\n", ull(c->objects));
+	if (info.caches || mount_caches_local(m))
 		buf_printf(b,
-		           "leased_objects: %llu\ncache_bytes: %llu\ncache_hits: "
-		           "%llu\ncache_misses: %llu\n"
+		           "cache_bytes: %llu\ncache_hits: %llu\ncache_misses: %llu\n"
 		           "cache_hit_rate: %.1f %%\nrevocations: %llu\nprefetched_names: %llu\n",
-		           ull(c->objects), ull(c->bytes), ull(c->hits), ull(c->misses),
+		           ull(c->bytes), ull(c->hits), ull(c->misses),
 		           c->hits > 0 ? 100.0 * (double)c->hits / (double)(c->hits + c->misses)
 		                       : 0.0,
 		           ull(c->revocations), ull(c->prefetched));

@@ -377,7 +377,7 @@ int program_start_client(struct program *p)
 	        .cluster_file = p->config.path,
 	        .owner = p->config.owner,
 	        .read_local = p->options.read == READ_LOCAL,
-	        .cache_bytes = p->options.read != READ_LOCAL ? p->options.cache_bytes : 0,
+	        .cache_bytes = p->options.cache_bytes,
 	        .prefetches = true,
 	        /* If every node refuses raftfs before it has mounted, it ends, except with --id. */
 	        .fails_refused = p->options.id == 0 && p->inherited == NULL,

@@ -177,7 +177,8 @@ bool client_answer_cached(struct client *c, const struct fs_op *op, struct fs_re
 
 uint64_t client_lease_until_ms(const struct client *c)
 {
-	return c->caching.lease != NULL ? lease_until_ms(c->caching.lease) : 0;
+	return c->caching.lease != NULL ? lease_until_ms(c->caching.lease)
+	                                : c->local_cache.fresh_until_ms;
 }
 
 void client_set_uid(struct client_req *r, uint32_t uid)

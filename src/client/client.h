@@ -130,7 +130,8 @@ void client_act_for(struct client_req *r, struct fs_caller caller,
  * client. The answer is as current as the leader's, except with client_opts.read_local.
  * res->data is borrowed until the loop runs again, or this function answers another FS_OP_READ. */
 bool client_answer_cached(struct client *c, const struct fs_op *op, struct fs_result *res);
-/* When the lease ends, on the clock of client_shell.exact_us; 0: there is none. */
+/* When the lease ends, on the clock of client_shell.exact_us; 0: there is none. With
+ * client_opts.read_local: when the cache becomes too old. */
 uint64_t client_lease_until_ms(const struct client *c);
 /* Let a request that was just submitted use the lease and fill the cache. Its reply then does not
  * prove that the cluster still has a quorum. */

@@ -173,11 +173,14 @@ void changed_objects_grant(struct changed_objects *co, struct store *s, struct f
 	level = store_level_of_inode(s, store_view_of(s, caller), ino);
 	if (level == ACCESS_NONE || !store_get_cacheable(s, ino, &n))
 		return;
-	n.attr.limit = level < ACCESS_WRITE ? level : 0;
+	reply->grant.result = true;
+	if (!res->has_attr)
+		return;
+	n.attr.limit = res->attr.limit;
 	if (level < ACCESS_READ) /* the mount must not conclude that a hidden name is absent */
 		n.entries = UINT64_MAX;
 	buf_clear(&co->inodes);
 	object_inode_put(&co->inodes, &n);
-	reply->grant = (struct wire_grant){
-	        .result = true, .inodes = co->inodes.data, .inodes_len = (uint32_t)co->inodes.len};
+	reply->grant.inodes = co->inodes.data;
+	reply->grant.inodes_len = (uint32_t)co->inodes.len;
 }

@@ -125,9 +125,6 @@ struct wire_request {
 	 * has never caught up with the cluster, or was removed from it. */
 	bool local;
 	uint64_t min_index;
-	/* Since FS_VERSION_0_2: the client caches the results of local reads, and has seen the state
-	 * at min_index. From now on, its replies may have `changed`, and a grant without a serial. */
-	bool caches_local;
 	struct fs_op op;
 	/* The operation as the client encoded it. Set only in a decoded request. */
 	const void *op_bytes;
@@ -136,6 +133,9 @@ struct wire_request {
 	/* Since FS_VERSION_0_2, and only `caller`, `has_uid`, `uid` and `author`. Only a node may name
 	 * a caller or an author; otherwise both are those of the connection. */
 	struct store_origin origin;
+	/* Since FS_VERSION_0_2: the client caches the results of local reads, and has seen the state
+	 * at min_index. From now on, its replies may have `changed`, and a grant without a serial. */
+	bool caches_local;
 	/* The client is part of the node's process, so the reply need not fit into a message. This
 	 * member is never sent. */
 	bool in_process;

@@ -1,0 +1,274 @@
+"""-o read=local: the kernel and the mount answer from their caches, but never with something older than what the mount has
+already read or written (docs/internals/local-cache.md)."""
+
+import fcntl
+import itertools
+import os
+import resource
+import subprocess
+import time
+
+from harness import FULL, Mount, check, equal, errno_of, limit, wait_for
+from test_acl import as_user
+from test_handover import Call, hand_over
+from test_leases import stopped_by_signal
+from test_mount_rights import mount_as, opens, restricted
+from test_notify import Watch
+from test_requests import Counter
+
+AGE_MAX_S = 1
+STRANGER = (4711, 4711, [])
+
+
+def switches():
+    usage = resource.getrusage(resource.RUSAGE_THREAD)
+    return usage.ru_nvcsw + usage.ru_nivcsw
+
+
+def wait_in_kernel(call):
+    """Repeat call() until the kernel needs no request for it. A request would switch to another thread."""
+    def needs_no_request():
+        before = switches()
+        for _ in range(20):
+            call()
+        return switches() == before
+    wait_for(needs_no_request, 15, "answers from the kernel's cache", every=0.001)
+
+
+def facts(path):
+    try:
+        st = os.stat(path)
+    except FileNotFoundError:
+        return None
+    return st.st_ino, st.st_mode, st.st_size
+
+
+def ask_node(path):
+    """Bring the cache up to date: statfs(2) is never cached."""
+    os.statvfs(path)
+
+
+def replace(path, text):
+    path.with_name("temporary").write_text(text)
+    path.with_name("temporary").rename(path)
+
+
+class Site:
+    """A mount with read=local, and another one that makes changes. The only node of the cluster never lags."""
+
+    def __init__(self, cluster, name, options):
+        self.writer = cluster.mounts.get("writer") or cluster.mount("writer", "cache=off")
+        self.local = cluster.mount(name, f"read=local,{options}".rstrip(","))
+        self.numbers = itertools.count()
+
+    def fresh(self, name="dir/file"):
+        """A new directory as the writer and the local mount see it. The kernel has cached `name` in the second."""
+        top = f"{self.local.name}{next(self.numbers)}"
+        here, there = self.writer / top, self.local / top
+        (here / "dir").mkdir(parents=True)
+        for path in ("dir/file", "other", "unread"):
+            (here / path).write_text("old")
+        ask_node(self.local.path)
+        wait_in_kernel(lambda: facts(there / name))
+        return here, there
+
+
+CHANGES = {
+    "replaced": ("dir/file", lambda top: replace(top / "dir/file", "newer")),
+    "removed": ("dir/file", lambda top: (top / "dir/file").unlink()),
+    "created": ("dir/absent", lambda top: (top / "dir/absent").touch()),
+    "overwritten": ("dir/file", lambda top: (top / "dir/file").write_text("newer")),
+    "with another mode": ("dir/file", lambda top: (top / "dir/file").chmod(0o600)),
+    "in a renamed directory": ("dir/file", lambda top: (top / "dir").rename(top / "moved")),
+}
+
+
+def by_reading(here, there, fd):
+    (here / "marker").touch()
+    check((there / "marker").exists(), "a name that was never read is missing")
+
+
+def by_writing(here, there, fd):
+    os.write(fd, b"x")
+
+
+def by_locking(here, there, fd):
+    fcntl.flock(fd, fcntl.LOCK_EX)
+
+
+def check_nothing_is_older(site):
+    ways = (by_reading, by_writing, by_locking)
+    for (what, (name, change)), way in itertools.product(CHANGES.items(), ways) if FULL else zip(CHANGES.items(), 2 * ways):
+        here, there = site.fresh(name)
+        with open(there / "other", "ab") as f:
+            wait_in_kernel(lambda: facts(there / name))
+            change(here)
+            way(here, there, f.fileno())
+            equal(facts(there / name), facts(here / name), f"a file {what} on {site.local.name}, after {way.__name__}")
+
+
+def check_requests(site):
+    _, there = site.fresh()
+
+    def read_all():
+        equal((there / "dir/file").read_text(), "old", "the contents")
+        equal(os.listdir(there / "dir"), ["file"], "the listing")
+    wait_for(lambda: Counter(site.local).during(read_all) == {}, 15, "answers from the mount's cache")
+
+
+def check_changed_modes(site):
+    here, there = site.fresh()
+    equal(as_user(there, STRANGER, lambda: facts("dir/file") is not None), "True", "stat(2) of another user")
+    with open(there / "other", "ab", buffering=0) as f:
+        wait_in_kernel(lambda: facts(there / "dir/file"))
+        (here / "dir").chmod(0o700)
+        f.write(b"x")
+    check("EACCES" in as_user(there, STRANGER, lambda: os.stat("dir/file")), "another user can enter a directory that was closed")
+
+
+def check_stopped_mount(site):
+    here, there = site.fresh()
+    with stopped_by_signal(site.local):
+        replace(here / "dir/file", "newer")
+        time.sleep(AGE_MAX_S)
+        stat = Call(facts, there / "dir/file").wait_until_blocked()
+    equal(stat.result(), facts(here / "dir/file"), "a file after the mount was stopped")
+    check("\nlongest_revocation_wait_ms: 0.0\n" in (site.local / ".raft/status").read_text(), "a change has waited")
+
+
+def check_writing_uses_the_present_name(site):
+    for rotate in (lambda path: path.rename(path.with_name("rotated")), lambda path: path.unlink()):
+        here, there = site.fresh()
+        rotate(here / "dir/file")
+        with open(there / "dir/file", "a") as f:
+            f.write("new")
+        equal((here / "dir/file").read_text(), "new", "a file that was opened for appending after its rotation")
+
+
+def check_own_changes(site):
+    here, there = site.fresh()
+    with open(there / "dir/file", "w") as f:
+        for _ in range(3):
+            Call(facts, there / "dir/file").result()
+            equal(os.fstat(f.fileno()).st_size, 0, "the size after O_TRUNC")
+        f.write("newer")
+    wait_in_kernel(lambda: facts(there / "dir/file"))
+    with open(there / "dir/file") as f:
+        (there / "dir/file").rename(there / "renamed")
+        equal([facts(there / "dir/file"), facts(there / "renamed")], [None, facts(here / "renamed")], "names after a rename")
+        (there / "renamed").unlink()
+        equal((f.read(), os.fstat(f.fileno()).st_nlink), ("newer", 0), "a removed open file")
+    with open(there / "other") as f:
+        wait_in_kernel(lambda: facts(there / "other"))
+        os.setxattr(f.fileno(), "user.raft.owner", b"open")
+    equal(facts(there / "other"), None, "an owned file after close(2)")
+
+
+def check_mounts_below(site):
+    here, there = site.fresh()
+    (here / "dir/below").mkdir()
+    ask_node(there)
+    subprocess.run(["mount", "-t", "tmpfs", "none", there / "dir/below"], check=True)
+    try:
+        os.chdir(there / "dir")
+        wait_in_kernel(lambda: facts(there / "dir/below"))
+        equal(errno_of(os.mkdir, here / "dir"), "EEXIST", "creating the directory again")
+        (here / "dir").chmod(0o711)
+        (there / "other").write_text("x")
+        equal((os.getcwd(), os.path.ismount("below")), (str(there / "dir"), True), "the working directory and the mount in it")
+    finally:
+        os.chdir("/")
+        subprocess.run(["umount", there / "dir/below"], check=True)
+
+
+@limit(120)
+def test_no_answer_is_older_than_what_the_mount_has_seen(env):
+    with env.cluster(n=1) as cluster:
+        plain, shared = Site(cluster, "plain", ""), Site(cluster, "shared", "allow_other")
+        for site in (plain, shared):
+            check_requests(site)
+            check_nothing_is_older(site)
+        for test in (check_changed_modes, check_writing_uses_the_present_name, check_own_changes, check_mounts_below):
+            test(shared)
+        check_stopped_mount(plain)
+
+
+@limit(60)
+def test_other_options_and_a_handover(env):
+    with env.cluster(n=1) as cluster:
+        site = Site(cluster, "local", "")
+        here, there = site.fresh()
+        notified = cluster.mount("notified", "read=local,notify") / here.name
+        with Watch(notified / "dir") as watch:
+            wait_for(lambda: replace(here / "dir/file", "old") or watch.read(), 10, "the first notification", every=0.05)
+            for text in ("a", "bb", "ccc"):
+                for _ in range(20):
+                    facts(notified / "dir/file")
+                    (notified / "dir/file").read_text()
+                replace(here / "dir/file", text)
+                (here / "dir" / text).touch()
+                wait_for(lambda: ("CREATE", text) in watch.read(), 10, "the notification", every=0.001)
+                equal((facts(notified / "dir/file"), (notified / "dir/file").read_text()), (facts(here / "dir/file"), text),
+                      "a file after its notification")
+
+        here, there = site.fresh()
+        with open(there / "other", "ab", buffering=0) as f:
+            call = Call(hand_over, site.local, "--cluster", cluster.toml, "-o", "read=local,cache=off")
+            old = site.local.proc
+            while call.is_alive() and old.running():
+                facts(there / "dir/file")
+            replace(here / "dir/file", "newer")
+            f.write(b"x")
+            equal(facts(there / "dir/file"), facts(here / "dir/file"), "a file that was replaced after the handover")
+        call.result()
+        for _ in range(20):
+            check(Counter(site.local).during(lambda: facts(there / "dir/file")) != {}, "cache=off answers from a cache")
+
+
+@limit(60)
+def test_cached_answers_follow_the_rights(env):
+    with restricted(env) as cluster:
+        m = mount_as(cluster, "local", "read=local,allow_other")
+        wait_in_kernel(lambda: facts(m / "apps/web/state"))
+        reader = mount_as(cluster, "reader", "read=local,allow_other", role="reader")
+        wait_in_kernel(lambda: facts(reader / "apps/web"))
+        for _ in range(20):
+            for path in (m / "web/index", reader / "apps/web/state"):
+                equal(os.access(path, os.W_OK), False, f"access(2) of {path}, which may only be read")
+                facts(path)
+            facts(m / "web/private")
+            equal(opens(m / "web/private", os.O_RDONLY), "EACCES", "opening a closed directory")
+        with open(m / "apps/web/state", "rb", buffering=0) as f:
+            cluster.ctl("access", "revoke", "web", "apps/web")
+            revoked = time.monotonic()
+            while True:
+                is_late = time.monotonic() - revoked > AGE_MAX_S
+                if [errno_of(os.stat, m / "apps/web/state"), errno_of(os.pread, f.fileno(), 1, 0)] == ["EACCES"] * 2:
+                    break
+                check(not is_late, "a revoked right still works")
+
+
+def test_sizes_never_go_back_while_another_mount_writes(env, shared):
+    top, _ = shared.fresh()
+    for name in "xy":
+        (top / name).touch()
+    mount = Mount(env.dir, "local", ["--cluster", shared.cluster.toml], "read=local")
+    rounds, there = 2000 if FULL else 100, mount / top.name
+
+    def append():
+        with open(top / "x", "ab", buffering=0) as x, open(top / "y", "ab", buffering=0) as y:
+            for _ in range(rounds):
+                x.write(b".")
+                y.write(b".")
+                time.sleep(0.002)
+    try:
+        wait_for((there / "y").exists, 10, "the files")
+        writer, seen = Call(append), 0
+        while seen < rounds:
+            size = (there / "x").stat().st_size
+            check(size >= seen, f"x has {size} bytes, after y had {seen}")
+            ask_node(there)
+            seen = len((there / "y").read_bytes())
+        writer.result()
+    finally:
+        mount.stop()
