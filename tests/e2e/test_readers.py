@@ -16,15 +16,15 @@ from rawpeer import fields, frame, message
 from test_leases import status, stopped_by_signal, wait_cached
 from test_mount_rights import mount_as
 
-SESSION_OPEN, SESSION_CLOSE, PUT, LOCK, GETATTR, RENEW = 1, 2, 12, 14, 65, 79 # src/model/op.h
+SESSION_OPEN, SESSION_CLOSE, PUT, LOCK, GETATTR, RENEW = 1, 2, 12, 14, 65, 79  # src/model/op.h
 LEASED = 1 << 19
-KEEP_ALIVE_REPLY, LEASE, REVOKE = 7, 22, 23 # src/wire/frame.h
-ERROR, VALUE, SERIAL, LEASE_MS, NEXT_AFTER, PAUSE_MS = 2, 4, 22, 24, 32, 33 # fields of a reply
-UNKNOWN_SESSION = 1007 # src/base/err.h
+KEEP_ALIVE_REPLY, LEASE, REVOKE = 7, 22, 23  # src/wire/frame.h
+ERROR, VALUE, SERIAL, LEASE_MS, NEXT_AFTER, PAUSE_MS = 2, 4, 22, 24, 32, 33  # fields of a reply
+UNKNOWN_SESSION = 1007  # src/base/err.h
 
 
 def error_of(reply):
-    return (reply.get(ERROR, 0) + 1) // 2 # protobuf's zigzag encoding
+    return (reply.get(ERROR, 0) + 1) // 2  # protobuf's zigzag encoding
 
 
 class RawClient(rawpeer.Peer):
@@ -198,7 +198,8 @@ def test_a_reader_can_only_open_and_close_a_limited_number_of_its_own_sessions(e
 def test_a_change_that_waits_for_the_old_lease_of_a_reader_does_not_wait_for_a_new_one(env):
     with cluster_with_readers(env, "web") as cluster:
         with contextlib.closing(RawClient(cluster, "reader-web")) as reader:
-            _silent, session = reader.open_session(), reader.open_session()
+            reader.open_session()  # this one will not report to the new leader
+            session = reader.open_session()
         with contextlib.closing(RawClient(cluster, "admin-main")) as admin:
             writers_session = admin.change(message(f1=SESSION_OPEN, f8=60000))[VALUE]
         cluster.kill(1)
@@ -209,7 +210,7 @@ def test_a_change_that_waits_for_the_old_lease_of_a_reader_does_not_wait_for_a_n
             admin.ask_status()
             reader.session = session
             wait_for(lambda: LEASE_MS in reader.renew() and reader.hold(1), 10, "a lease and the root directory")
-            while admin.ask_status()[19] < 2: # inodes
+            while admin.ask_status()[19] < 2:  # inodes
                 reader.renew()
                 reader.hold(1)
                 equal(list(reader.revocations), [], "revocations")
@@ -219,9 +220,9 @@ if FULL:
     @limit(120)
     def test_a_reader_that_fills_the_leaders_table_displaces_no_object_of_other_mounts(env):
         with cluster_with_readers(env, "web") as cluster, contextlib.closing(RawClient(cluster, "reader-web")) as reader:
-            writer = cluster.mount("writer")
             for first in range(0, 8000, 500):
                 cluster.ctl("txn", data="".join(f"set {i} x\n" for i in range(first, first + 500)).encode())
+            writer = cluster.mount("writer")
             sessions = [reader.open_session() for _ in range(14)]
             cookies = collections.Counter()
 
@@ -231,6 +232,6 @@ if FULL:
                     reader.send_read(message(f1=GETATTR, f3=1), f22=1, f23=cookies[reader.session], f24=256, f25=1, f27=1)
                     cookies[reader.session] = reader.next_frame(rawpeer.REPLY).get(NEXT_AFTER, 0)
                 (writer / "0").stat()
-                return reader.revocations and reader.ask_status()[41] > 196608 # more objects than one limit allows
+                return reader.revocations and reader.ask_status()[41] > 196608  # more objects than one limit allows
             wait_for(has_filled_the_table, 40, "the leader to make room, and still to have the objects of the writer")
             equal(status(writer)["revocations"], "0", "revocations of the writer's mount")

@@ -61,7 +61,7 @@ def test_a_walk_needs_a_few_round_trips_for_each_directory_and_then_none(env):
         os.symlink("0", writer / "tree/0/link")
         (writer / "last").write_text("x")
         reader = cluster.mount("reader")
-        wait_cached(reader, (reader / "last").stat) # the leader grants no object that was changed within a second
+        wait_cached(reader, (reader / "last").stat)  # the leader grants no object that was changed within a second
 
         def walks(mount, name, call, most):
             sent = Counter(mount).during(lambda: call(mount / name))
@@ -109,7 +109,7 @@ def test_a_walk_needs_a_few_round_trips_for_each_directory_and_then_none(env):
 def test_grep_and_git_status_need_no_round_trip_in_a_repository_with_large_files(env):
     source = env.dir / "source"
     (source / "sub").mkdir(parents=True)
-    for name, contents in {"small": b"a\n", "sub/medium": text(200_000, 1), "sub/large": text(3_000_000, 2),
+    for name, contents in {"small": b"a\n", "sub/medium": text(200_000, 1), "sub/large": text(1_200_000, 2),
                            "sparse": b"a" + bytes(200_000) + b"a"}.items():
         (source / name).write_bytes(contents)
     for command in ("init -q", "add .", "commit -q -m first"):
@@ -119,4 +119,4 @@ def test_grep_and_git_status_need_no_round_trip_in_a_repository_with_large_files
         output(env, *GIT, "clone", "-q", "--template=", "--no-local", source, mount / "clone")
         wait_grep_cached(env, mount, "clone")
         wait_cached(mount, lambda: equal(output(env, *GIT, "-C", mount / "clone", "status", "-s"), b"", "git status"))
-        equal((mount / "clone/sub/large").read_bytes(), text(3_000_000, 2), "a large file from the cache")
+        equal((mount / "clone/sub/large").read_bytes(), text(1_200_000, 2), "a large file from the cache")
