@@ -8,15 +8,19 @@
 
 /* After a lookup, the kernel can use its result for so long, if the thread is slow to handle it. */
 #define IN_KERNEL_MS 1000u
-#define REOPEN_MS    2000u /* from ESTALE, which may be held, to the second attempt of an open(2) */
+/* A second walk begins within this time after ESTALE, which may be held. The kernel does not report its
+ * end, except for open(2). */
+#define WALK_BEGINS_MS 2000u
+#define WALK_LASTS_MS  300u /* including the time for which a reply is held */
 
 /* A name, or an inode that a name has led to. */
 struct local_name {
 	uint64_t object;
 	/* Of a name: its inode; 0: it is absent or has changed. Of an inode: the object of its name. */
 	uint64_t other;
-	uint64_t looked_up_ms;
-	uint64_t n_lookups, kept_until_ms, calm_at_ms; /* only of a name; see struct local_names */
+	uint64_t looked_up_ms, changed_ms;
+	uint64_t n_lookups, kept_until_ms, calm_at_ms,
+	        n_changes; /* only of a name; see struct local_names */
 	UT_hash_handle hh;
 };
 
@@ -26,17 +30,35 @@ static bool has_cached_names(const struct mount *m)
 	return mount_caches_local(m) && client_protocol_version(m->client) >= FS_VERSION_0_2;
 }
 
-static bool is_reopening(const struct mount *m, pid_t tid)
-{
-	const struct reopening *o = &m->local_names.reopenings[(unsigned)tid % MOUNT_REOPENINGS];
+/* ---- threads that walk their path again ---- */
 
-	return o->until_ms != 0 && o->tid == tid && mount_now_ms(m) < o->until_ms;
+/* NULL: the thread has none for this name. */
+static struct second_walk *find_walk(struct mount *m, pid_t tid, uint64_t name)
+{
+	struct second_walk *w = &m->local_names.second_walks[(unsigned)tid % MOUNT_LOCAL_THREADS];
+
+	return w->until_ms != 0 && w->tid == tid && w->name == name && mount_now_ms(m) < w->until_ms
+	               ? w
+	               : NULL;
 }
 
-static void set_reopening(struct mount *m, pid_t tid, uint64_t until_ms)
+static void expect_walk(struct mount *m, pid_t tid, uint64_t name)
 {
-	m->local_names.reopenings[(unsigned)tid % MOUNT_REOPENINGS] =
-	        (struct reopening){tid, until_ms};
+	m->local_names.second_walks[(unsigned)tid % MOUNT_LOCAL_THREADS] =
+	        (struct second_walk){tid, name, mount_now_ms(m) + WALK_BEGINS_MS};
+}
+
+void local_names_note_estale(struct mount *m, pid_t tid)
+{
+	expect_walk(m, tid, 0);
+}
+
+void local_names_note_opened(struct mount *m, pid_t tid)
+{
+	struct second_walk *w = find_walk(m, tid, 0);
+
+	if (w != NULL)
+		w->until_ms = 0;
 }
 
 /* ---- the table ---- */
@@ -96,6 +118,7 @@ static uint64_t name_of(const struct request *r)
 void local_names_note_lookup(const struct request *r, uint64_t ino)
 {
 	struct local_names *t = &r->mount->local_names;
+	struct second_walk *w;
 	uint64_t now_ms, name;
 
 	if (!has_cached_names(r->mount) || r->args.op.kind != FS_OP_LOOKUP || r->args.op.at != 0)
@@ -104,9 +127,9 @@ void local_names_note_lookup(const struct request *r, uint64_t ino)
 	name = name_of(r);
 	if (ino != 0)
 		(void)renew_record(t, object_of_inode(ino), name, now_ms);
-	else if (is_reopening(r->mount,
-	                      r->caller)) /* the second attempt fails, or creates the file */
-		set_reopening(r->mount, r->caller, 0);
+	w = find_walk(r->mount, r->caller, 0);
+	if (w != NULL && w->until_ms > now_ms + WALK_LASTS_MS)
+		w->until_ms = now_ms + WALK_LASTS_MS;
 	renew_record(t, name, ino, now_ms)->n_lookups++;
 }
 
@@ -125,17 +148,27 @@ bool local_names_may_keep(const struct request *r, const struct fs_attr *attr)
 	return true;
 }
 
+static void drop_name(struct local_names *t, struct local_name *n)
+{
+	if (n->other != 0 && n->changed_ms - n->looked_up_ms < IN_KERNEL_MS)
+		n->n_changes = ++t->n_changes;
+	if (n->changed_ms < n->kept_until_ms)
+		n->calm_at_ms = n->changed_ms + LOCAL_NAMES_CALM_MS;
+	n->other = n->n_lookups = 0;
+}
+
 void local_names_drop(struct mount *m, uint64_t object)
 {
 	struct local_names *t = &m->local_names;
-	struct local_name *n = object_is_inode(object) ? NULL : find_record(t, object);
+	struct local_name *n = find_record(t, object);
 
 	if (n != NULL) {
-		n->other = n->n_lookups = 0;
-		if (mount_now_ms(m) < n->kept_until_ms)
-			n->calm_at_ms = mount_now_ms(m) + LOCAL_NAMES_CALM_MS;
+		n->changed_ms = mount_now_ms(m);
+		if (!object_is_inode(object))
+			drop_name(t, n);
 	} else if (object == OBJECT_ALL) {
 		t->all_dropped_ms = mount_now_ms(m);
+		t->n_changes++;
 		if (t->all_dropped_ms < t->kept_until_ms)
 			t->calm_at_ms = t->all_dropped_ms + LOCAL_NAMES_CALM_MS;
 	}
@@ -168,19 +201,86 @@ static bool has_lost_name(const struct mount *m, uint64_t ino)
 	       m->local_names.all_dropped_ms >= inode->looked_up_ms;
 }
 
-bool local_names_may_be_old(const struct mount *m, pid_t tid)
+bool local_names_may_be_old(struct mount *m, pid_t tid)
 {
-	return has_cached_names(m) && !is_reopening(m, tid);
+	return has_cached_names(m) && find_walk(m, tid, 0) == NULL;
 }
 
 bool local_names_must_reopen(struct mount *m, pid_t tid, uint64_t ino)
 {
-	if (is_reopening(m, tid)) {
-		set_reopening(m, tid, 0);
+	const bool must = local_names_may_be_old(m, tid) && has_lost_name(m, ino);
+
+	if (must)
+		expect_walk(m, tid, 0);
+	else
+		local_names_note_opened(m, tid);
+	return must;
+}
+
+/* ---- missing names ---- */
+
+static bool may_have_changed(const struct mount *m, uint64_t dir)
+{
+	const struct local_names *t = &m->local_names;
+	const struct local_name *n = find_record(t, object_of_inode(dir));
+	const uint64_t now_ms = mount_now_ms(m);
+
+	return n == NULL || now_ms - n->changed_ms < IN_KERNEL_MS ||
+	       now_ms - t->all_dropped_ms < IN_KERNEL_MS;
+}
+
+/* The kernel still has a changed name, or the mount has learned of one while `r` was waiting. */
+static bool may_follow_old_name(const struct request *r, uint64_t name)
+{
+	const struct local_names *t = &r->mount->local_names;
+	const struct local_name *own = find_record(t, name);
+	const uint64_t n_own = own != NULL && own->n_changes > r->name_changes;
+
+	return r->mount->kernel_cache.hold_until_ms != 0 || t->n_changes - r->name_changes > n_own;
+}
+
+void local_names_note_answer(const struct request *r)
+{
+	struct mount *m = r->mount;
+
+	if (!r->own && !r->is_change && has_cached_names(m) &&
+	    may_follow_old_name(r, r->parent != 0 ? name_of(r) : 0))
+		m->local_names.old_walks[(unsigned)r->caller % MOUNT_LOCAL_THREADS] =
+		        (struct old_walk){r->caller, mount_now_ms(m) + WALK_LASTS_MS};
+}
+
+/* An earlier step of the thread's walk has brought the newer state. */
+static bool is_old_walk(const struct mount *m, pid_t tid)
+{
+	const struct old_walk *w = &m->local_names.old_walks[(unsigned)tid % MOUNT_LOCAL_THREADS];
+
+	return w->tid == tid && mount_now_ms(m) < w->until_ms;
+}
+
+/* If the kernel revalidates a name, older kernels treat ESTALE like ENOENT. A new lookup follows then. */
+static bool is_revalidation(const struct request *r)
+{
+	const uint64_t ino = inode_number_of(&r->mount->inodes, r->parent, fs_str_of(r->name));
+
+	return r->args.op.kind == FS_OP_LOOKUP &&
+	       kernel_inodes_find(&r->mount->kernel_inodes, ino) != NULL;
+}
+
+bool local_names_must_walk_again(const struct request *r)
+{
+	struct mount *m = r->mount;
+	uint64_t name;
+
+	if (r->own || r->parent == 0 || !local_names_may_be_old(m, r->caller))
 		return false;
-	}
-	if (!has_lost_name(m, ino))
+	name = name_of(r);
+	if (find_walk(m, r->caller, name) != NULL)
+		return true;
+	if (!may_have_changed(m, r->parent) ||
+	    !(is_old_walk(m, r->caller) || (!r->is_cached && may_follow_old_name(r, name))))
 		return false;
-	set_reopening(m, tid, mount_now_ms(m) + REOPEN_MS);
-	return true;
+	if (!is_revalidation(r))
+		return true;
+	expect_walk(m, r->caller, name);
+	return false;
 }

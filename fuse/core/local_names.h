@@ -2,7 +2,8 @@
  * (docs/internals/local-cache.md). This file remembers the latest lookups of such a mount, and decides:
  *   - which names the kernel may keep. A change of a kept name delays answers (held_replies.h), so these
  *     are only the names that programs use often, and that have not changed lately.
- *   - when an open(2) must resolve its path again, so that it does not write to a replaced file.
+ *   - when a system call gets ESTALE, because it has followed an old name. The kernel then walks the
+ *     path a second time, with a lookup of each name. It never tries a third time.
  *
  * On other mounts it remembers nothing. */
 #ifndef RFS_FUSE_LOCAL_NAMES_H
@@ -28,10 +29,16 @@ void local_names_drop(struct mount *m, uint64_t object);
 uint64_t local_names_find(const struct mount *m, uint64_t ino);
 
 /* Whether the open(2) of `tid` may have used an old name. A reply of the node then reveals the change. */
-bool local_names_may_be_old(const struct mount *m, pid_t tid);
-/* Whether `tid` must get ESTALE for opening `ino`, whose name has changed since the lookup. The kernel
- * then looks the path up again, but only once. So this is never true for the second attempt. */
+bool local_names_may_be_old(struct mount *m, pid_t tid);
+/* Whether `tid` must get ESTALE for opening `ino`, whose name has changed since the lookup. If not, the
+ * open(2) ends here. */
 bool local_names_must_reopen(struct mount *m, pid_t tid, uint64_t ino);
+void local_names_note_opened(struct mount *m, pid_t tid); /* the open(2) has ended in another way */
+void local_names_note_answer(const struct request *r);    /* a node has answered `r` */
+/* Whether `r` must get ESTALE instead of ENOENT: the name may be missing only in a replaced directory. */
+bool local_names_must_walk_again(const struct request *r);
+/* The thread gets ESTALE for any reason, so its next walk is the second one. */
+void local_names_note_estale(struct mount *m, pid_t tid);
 
 void local_names_free(struct mount *m);
 

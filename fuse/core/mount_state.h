@@ -97,7 +97,8 @@ struct request {
 	/* Whether the change was sent with the token of a lock, and which lock that is. */
 	bool has_token, token_of_bytes;
 	uint64_t token_owner;
-	uint64_t unlocked_at; /* LOCK: log index of a later UNLOCK by the same owner; 0: none */
+	uint64_t unlocked_at;  /* LOCK: log index of a later UNLOCK by the same owner; 0: none */
+	uint64_t name_changes; /* local_names.n_changes at its start */
 	uint64_t deadline_ms;
 	uint64_t check_at_ms;        /* time of the next check_request(); 0: never */
 	bool interrupted;            /* a signal has reached the caller */
@@ -220,9 +221,14 @@ struct kernel_cache {
 };
 
 /* The latest lookups with read=local; see local_names.h. */
-#define MOUNT_REOPENINGS 256u
-struct reopening {
-	pid_t tid; /* its open(2) has got ESTALE */
+#define MOUNT_LOCAL_THREADS 256u
+struct second_walk {
+	pid_t tid;
+	uint64_t name; /* its next lookup of this name gets ESTALE; 0: the thread has got it */
+	uint64_t until_ms;
+};
+struct old_walk {
+	pid_t tid; /* its present system call may have followed an old name */
 	uint64_t until_ms;
 };
 struct local_names {
@@ -230,7 +236,9 @@ struct local_names {
 	uint64_t kept_until_ms;       /* the kernel may have a name until then */
 	uint64_t calm_at_ms;          /* it gets none before then, because a kept one has changed */
 	uint64_t all_dropped_ms;
-	struct reopening reopenings[MOUNT_REOPENINGS]; /* by tid */
+	uint64_t n_changes;                             /* of names that were looked up lately */
+	struct old_walk old_walks[MOUNT_LOCAL_THREADS]; /* by tid */
+	struct second_walk second_walks[MOUNT_LOCAL_THREADS]; /* by tid */
 };
 
 /* Counters of -o notify since the mount began, as .raft/status shows them. */

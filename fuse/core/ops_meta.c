@@ -16,6 +16,7 @@
 #include "kernel_cache.h"
 #include "keys_dir.h"
 #include "last_error.h"
+#include "local_names.h"
 #include "owned.h"
 #include "past_dir.h"
 #include "past_inodes.h"
@@ -81,6 +82,8 @@ static void lookup_done(struct request *r, const struct fs_result *res)
 	} else if (drops_name && last_error_is_for(res->err) &&
 	           m->shell->kernel.has_submounts(m, r->parent, r->name)) {
 		keep_submounts(r);
+	} else if (res->err == -ENOENT && local_names_must_walk_again(r)) {
+		request_reply_code(r, ESTALE);
 	} else {
 		if (drops_name)
 			inode_remove_name(&m->inodes, r->parent, fs_str_of(r->name));

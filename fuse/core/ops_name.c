@@ -9,6 +9,7 @@
 #include "handle.h"
 #include "kernel_cache.h"
 #include "keys_dir.h"
+#include "local_names.h"
 #include "past_inodes.h"
 #include "reply.h"
 #include "request.h"
@@ -121,6 +122,7 @@ static void file_created_done(struct request *r, const struct fs_result *res)
 		request_reply_code(r, ESTALE);
 		return;
 	}
+	local_names_note_opened(m, r->caller);
 	f = file_new(m, res->attr.ino, fi.flags, fuse_req_ctx(r->req)->pid);
 	f->inode->kernel_size = res->attr.size;
 	if ((fi.flags & O_TRUNC) != 0 && res->attr.size > 0)

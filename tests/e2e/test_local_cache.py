@@ -5,6 +5,7 @@ import fcntl
 import itertools
 import os
 import resource
+import shutil
 import subprocess
 import time
 
@@ -145,6 +146,25 @@ def check_writing_uses_the_present_name(site):
         equal((here / "dir/file").read_text(), "new", "a file that was opened for appending after its rotation")
 
 
+def check_replaced_directories(site):
+    """A link to a new directory replaces the old link, and the old directory is removed at once."""
+    for use in (lambda top: (top / "unread").read_text(), lambda top: (top / "seen").read_text(), lambda top: (top / "new").touch()):
+        here, there = site.fresh()
+        for directory in ("dir", "next"):
+            (here / directory).mkdir(exist_ok=True)
+            for name in ("unread", "seen"):
+                (here / directory / name).touch()
+        (here / "link").symlink_to("dir")
+        (here / "new").symlink_to("next")
+        ask_node(there)
+        facts(there / "link/seen")
+        wait_for(lambda: Counter(site.local).during(lambda: os.readlink(there / "link")) == {}, 15, "the link in the cache")
+        wait_in_kernel(lambda: (os.lstat(there / "link"), facts(there / "dir")))
+        (here / "new").rename(here / "link")
+        shutil.rmtree(here / "dir")
+        use(there / "link")
+
+
 def check_own_changes(site):
     here, there = site.fresh()
     with open(there / "dir/file", "w") as f:
@@ -188,6 +208,7 @@ def test_no_answer_is_older_than_what_the_mount_has_seen(env):
         for site in (plain, shared):
             check_requests(site)
             check_nothing_is_older(site)
+            check_replaced_directories(site)
         for test in (check_changed_modes, check_writing_uses_the_present_name, check_own_changes, check_mounts_below):
             test(shared)
         check_stopped_mount(plain)
@@ -248,6 +269,7 @@ def test_cached_answers_follow_the_rights(env):
                 check(not is_late, "a revoked right still works")
 
 
+@limit(120)
 def test_sizes_never_go_back_while_another_mount_writes(env, shared):
     top, _ = shared.fresh()
     for name in "xy":
@@ -270,5 +292,36 @@ def test_sizes_never_go_back_while_another_mount_writes(env, shared):
             ask_node(there)
             seen = len((there / "y").read_bytes())
         writer.result()
+    finally:
+        mount.stop()
+
+
+@limit(120)
+def test_no_call_fails_while_another_mount_replaces_the_parts_of_its_path(env, shared):
+    top, _ = shared.fresh()
+    (top / "dir").mkdir()
+    (top / "link").symlink_to("dir")
+    replace(top / "dir/file", "00")
+    mount = Mount(env.dir, "local", ["--cluster", shared.cluster.toml], "read=local,allow_other")
+    path, results = mount / top.name / "link/file", set()
+
+    def change():
+        for i in range(1000 if FULL else 60):
+            replace(top / "dir/file", str(i % 10) * 2)
+            (top / "new").symlink_to("dir")
+            (top / "new").rename(top / "link")
+
+    def use(call):
+        while writer.is_alive():
+            results.add(errno_of(call))
+    try:
+        wait_for(lambda: ask_node(mount.path) or path.exists(), 10, "the file")
+        wait_in_kernel(lambda: os.lstat(path.parent))
+        writer = Call(change)
+        calls = (path.stat, lambda: equal(len(set(path.read_text())), 1, "versions in one read"), lambda: path.open("a").close())
+        for user in [Call(use, call) for call in calls] + [writer]:
+            user.join()
+            user.result()
+        equal(results, {"ok"}, "the results of the calls")
     finally:
         mount.stop()
