@@ -29,6 +29,7 @@ struct hold {
 	struct hold *prev, *next; /* in lease->granted or lease->revoked */
 	/* links in pool->by_age, which omits revoked holds and holds of OBJECT_ALL */
 	struct hold *age_prev, *age_next;
+	UT_hash_handle hh; /* in lease->by_object */
 };
 
 /* Holds that share the limit `holds_max`. */
@@ -45,6 +46,7 @@ struct lease {
 	uint64_t serial; /* of the last message to the mount */
 	uint64_t until_ms;
 	struct hold *granted, *revoked; /* `revoked` is in the order of the revocations */
+	struct hold *by_object;         /* both kinds; the key is the address of the object */
 	struct hold *all;               /* a mount that holds any object also holds OBJECT_ALL */
 	uint64_t n_locks;               /* holds of locks, granted or revoked */
 	UT_hash_handle hh;
@@ -110,10 +112,9 @@ static struct object *find_object(const struct leases *ls, uint64_t number)
 static struct hold *find_hold(const struct leases *ls, const struct lease *l, uint64_t number)
 {
 	const struct object *o = find_object(ls, number);
-	struct hold *h = o != NULL ? o->holds : NULL;
+	struct hold *h;
 
-	while (h != NULL && h->lease != l)
-		h = h->object_next;
+	HASH_FIND_PTR(l->by_object, &o, h);
 	return h;
 }
 
@@ -136,6 +137,7 @@ static struct hold *new_hold(struct leases *ls, struct lease *l, uint64_t number
 	h->object = o;
 	DL_PREPEND2(o->holds, h, object_prev, object_next);
 	DL_APPEND(l->granted, h);
+	HASH_ADD_PTR(l->by_object, object, h);
 	l->pool->n_holds++;
 	l->n_locks += is_lock(number);
 	return h;
@@ -183,6 +185,7 @@ static void free_hold(struct leases *ls, struct hold *h)
 		DL_DELETE(l->revoked, h);
 	else
 		DL_DELETE(l->granted, h);
+	HASH_DEL(l->by_object, h);
 	DL_DELETE2(o->holds, h, object_prev, object_next);
 	l->n_locks -= is_lock(o->number);
 	if (o->holds == NULL) {
