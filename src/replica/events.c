@@ -16,6 +16,9 @@
 #define UNSENT_BYTES_MAX (1u << 20) /* a client gets no new events while this much is unsent */
 #define HEARTBEAT_MS     900u       /* without events, a watch gets an empty message this often */
 #define WATCHES_MAX      64u        /* maximum number of watches of one client */
+/* A node visits at most this many watches in a millisecond. With many watches, each message then has
+ * the events of several turns, and the node has time left for other clients. */
+#define WATCHES_PER_MS 16u
 
 /* A change, encoded, because a node keeps many of them. */
 struct event {
@@ -65,6 +68,8 @@ struct events {
 	raft_index index; /* index of the log entry that made the last change */
 	uint32_t sub;     /* the number that the next new event of the log entry `index` will get */
 	struct watch *watches;
+	uint64_t resume_ms; /* events_send() does nothing before this time */
+	bool is_postponed;  /* it was called before */
 };
 
 struct events *events_new(struct core *core)
@@ -343,19 +348,27 @@ static bool send_new(struct events *ev, struct watch *w, bool waits)
 bool events_send(struct events *ev, bool was_current)
 {
 	struct watch *w, *next;
+	uint64_t visited = 0;
 	bool more = false;
 
+	ev->is_postponed = core_now_ms(ev->core) < ev->resume_ms;
+	if (ev->is_postponed)
+		return false;
 	DL_FOREACH_SAFE (ev->watches, w, next) {
+		visited++;
 		if (w->next_index < ev->start)
 			send_lost(ev, w);
 		else if (client_unsent_bytes(w->client) < UNSENT_BYTES_MAX)
 			more = send_new(ev, w, must_wait(w->client, was_current)) || more;
 	}
+	ev->resume_ms = more ? 0 : core_now_ms(ev->core) + visited / WATCHES_PER_MS;
 	return more;
 }
 
 uint64_t events_wake_ms(const struct events *ev)
 {
+	if (ev->is_postponed)
+		return ev->resume_ms;
 	return ev->watches == NULL ? UINT64_MAX : core_now_ms(ev->core) + HEARTBEAT_MS;
 }
 

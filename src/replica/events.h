@@ -30,8 +30,8 @@ void events_client_lost(struct events *ev, const struct replica_client *c);
 
 /* At the end of each turn: send new events to the clients. Returns true if there are more. */
 bool events_send(struct events *ev, bool was_current);
-/* When to call events_send() again at the latest, so that it can send an empty message to clients
- * with a watch; UINT64_MAX: there is no watch. */
+/* When to call events_send() again at the latest, so that it can send postponed events, or an
+ * empty message to clients with a watch; UINT64_MAX: there is no watch. */
 uint64_t events_wake_ms(const struct events *ev);
 
 #endif
