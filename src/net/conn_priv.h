@@ -208,6 +208,8 @@ void listener_leave(struct net_conn *c);
 /* Whether the TLS handshake may begin now. If not, handshake_accept() is called later. This limits
  * the processor time that handshakes take. */
 bool listener_may_shake(struct net_conn *c);
+/* Whether the client has waited for more than half of its time for the handshake to begin. */
+bool listener_is_too_late(const struct net_conn *c);
 void listener_spent(struct net_conn *c, uint64_t ns); /* adds the time of a TLS handshake */
 
 /* ---- intake.c ---- */

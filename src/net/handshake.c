@@ -102,6 +102,11 @@ void handshake_accept(struct net_conn *c)
 {
 	struct buf first = c->in;
 
+	if (listener_is_too_late(c)) {
+		conn_fail(c, RFS_EBUSYLIMIT,
+		          "this node was too busy to begin the TLS handshake in time");
+		return;
+	}
 	buf_init(&c->in);
 	c->tls = tls_stream_new(c->self->tls, true);
 	conn_take_records(c, first.data, first.len);

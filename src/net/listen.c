@@ -1,5 +1,6 @@
 /* Listens for connections, accepts them, and limits their number and the cost of TLS handshakes. */
 #include <errno.h>
+#include <netinet/tcp.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -189,6 +190,19 @@ bool listener_may_shake(struct net_conn *c)
 		rfs_check(uv_timer_start(&l->shake_timer, listener_on_shake,
 		                         SHAKE_WINDOW_NS / 1000000u, 0) == 0);
 	return !c->queued;
+}
+
+/* If more clients connect than the node can serve in time, it would otherwise begin each handshake just
+ * before the client gives up, and finish none. The kernel's time includes the wait for accept(2). */
+bool listener_is_too_late(const struct net_conn *c)
+{
+	struct tcp_info info;
+	socklen_t len = sizeof(info);
+	uv_os_fd_t fd;
+
+	return uv_fileno((const uv_handle_t *)&c->tcp, &fd) == 0 &&
+	       getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0 &&
+	       info.tcpi_last_data_recv > c->limits->connect_timeout_ms / 2;
 }
 
 void listener_spent(struct net_conn *c, uint64_t ns)

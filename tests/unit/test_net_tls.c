@@ -473,6 +473,22 @@ START_TEST(test_handshakes_that_come_at_once_take_turns)
 }
 END_TEST
 
+START_TEST(test_no_handshake_begins_for_a_client_that_is_about_to_give_up)
+{
+	struct tls_context *t = certs_context(ca, certs_named(CERT_CLIENT, "late"));
+	struct tls_stream *s = tls_stream_new(t, false);
+	int fd = raw_connect();
+
+	bed.limits.connect_timeout_ms = 400;
+	raw_send_buf(fd, tls_stream_out(s));
+	tls_stream_free(s);
+	usleep(250000); /* the node does not run */
+	ck_assert(raw_read(fd, &b, SIZE_MAX));
+	ck_assert_uint_eq(b.len, 0);
+	close(fd);
+}
+END_TEST
+
 START_TEST(test_a_pause_of_the_process_during_a_handshake_keeps_nobody_out)
 {
 	struct end *d, *a;
@@ -514,6 +530,7 @@ int main(void)
 	tcase_add_test(t, test_an_unfinished_handshake_times_out);
 	tcase_add_test(t, test_unfinished_handshakes_do_not_keep_others_out);
 	tcase_add_test(t, test_handshakes_that_come_at_once_take_turns);
+	tcase_add_test(t, test_no_handshake_begins_for_a_client_that_is_about_to_give_up);
 	tcase_add_test(t, test_a_pause_of_the_process_during_a_handshake_keeps_nobody_out);
 	suite_add_tcase(s, t);
 	srunner_run_all(sr, CK_ENV);
