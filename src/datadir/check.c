@@ -25,7 +25,7 @@ static int check_entry(const struct raft_entry *e, struct rfs_err *err)
 	struct fs_op op;
 	uint32_t version;
 
-	if (e->kind == RAFT_ENTRY_COMMAND)
+	if (e->kind == RAFT_ENTRY_COMMAND || e->kind == RAFT_ENTRY_TENTATIVE)
 		return wire_get_command(e->data, e->len, &cmd, &op, err);
 	if (e->kind != RAFT_ENTRY_VERSION)
 		return 0;

@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include "../legacy/legacy.h"
+#include "../wal/decision.h"
 #include "../wire/codec.h"
 
 static int apply_entry(struct store *store, const struct raft_entry *e, struct rfs_err *err)
@@ -14,6 +15,8 @@ static int apply_entry(struct store *store, const struct raft_entry *e, struct r
 	int rc;
 
 	switch (e->kind) {
+	case RAFT_ENTRY_TENTATIVE: /* a void one */
+	case RAFT_ENTRY_DECISION:
 	case RAFT_ENTRY_NOOP: return store_apply(store, e->pos, NULL, &result, err);
 	case RAFT_ENTRY_CONFIG: return store_set_membership(store, e->pos, e->data, e->len, err);
 	case RAFT_ENTRY_COMMAND:
@@ -30,12 +33,19 @@ static int apply_entry(struct store *store, const struct raft_entry *e, struct r
 int replay_log(struct store *store, struct wal *wal, raft_index last, struct rfs_err *err)
 {
 	for (raft_index i = store_applied(store).index + 1; i <= last; i++) {
+		enum decision fate = DECISION_VOID;
 		struct raft_entry e;
+		raft_index at;
 
 		if (!wal_entry_at(wal, i, &e))
 			return rfs_err_set(err, RFS_ECORRUPT, "the log lacks entry %" PRIu64, i);
+		if (e.kind == RAFT_ENTRY_TENTATIVE &&
+		    decision_find(wal, e.pos, &fate, &at, err) != 0)
+			return err->code;
 		if (wal_read(wal, i, 1, UINT64_MAX, &e, err) != 1)
 			return err->code != 0 ? err->code : RFS_ECORRUPT;
+		if (e.kind == RAFT_ENTRY_TENTATIVE && fate != DECISION_VOID)
+			e.kind = RAFT_ENTRY_COMMAND;
 		if (apply_entry(store, &e, err) != 0)
 			return rfs_err_prefix(err, "log entry %" PRIu64, i);
 	}

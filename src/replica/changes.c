@@ -13,6 +13,7 @@
  * clients that use less than MODEST_CLIENT_BYTES of it, so that one client cannot stop the others. */
 #define WAITING_BYTES_MAX   (128u << 20)
 #define MODEST_CLIENT_BYTES (256u << 10)
+#define TENTATIVE_MAX       64u /* open entries; a node searches the log for the fate of each */
 
 /* A log entry that this leader proposes, and the client that waits until it is applied. */
 struct change {
@@ -29,6 +30,9 @@ struct change {
 	struct buf payload;
 	struct store_cmd cmd;
 	struct fs_op *op;
+	/* While the change waits, and `pos` is a tentative entry: when that becomes void. */
+	uint64_t void_at_ms;
+	bool was_tentative;
 	struct change *prev, *next;
 };
 
@@ -36,9 +40,12 @@ struct changes {
 	struct core *core;
 	struct gate *gate;
 	struct grants *grants;
+	struct tentative *tentative;
 
 	struct change *waiting; /* changes that may not be proposed yet, oldest first */
 	uint64_t waiting_bytes, wait_us_max;
+	size_t n_open;       /* those of them whose tentative entry has no decision yet */
+	uint64_t void_at_ms; /* the earliest one of these */
 
 	/* The entries of the next proposal. Their payloads follow one another in `bytes`, which
 	 * moves in memory when it grows. So the pointers to the payloads are set last. */
@@ -62,13 +69,15 @@ struct changes {
 	struct histogram commit;
 };
 
-struct changes *changes_new(struct core *core, struct gate *gate, struct grants *grants)
+struct changes *changes_new(struct core *core, struct gate *gate, struct grants *grants,
+                            struct tentative *tentative)
 {
 	struct changes *ch = mem_zalloc(sizeof(*ch));
 
 	ch->core = core;
 	ch->gate = gate;
 	ch->grants = grants;
+	ch->tentative = tentative;
 	return ch;
 }
 
@@ -81,14 +90,16 @@ static void free_change(struct change *c)
 	free(c);
 }
 
-/* Reject the requests of a list of changes, and free the list. */
+/* Reject the requests of a list of changes, and free the list. Even a void entry makes its change if
+ * the decision gets lost. */
 static void refuse_all(struct changes *ch, struct change **list, int code)
 {
 	struct change *c, *next;
 
 	DL_FOREACH_SAFE (*list, c, next) {
 		if (c->client != NULL)
-			client_refuse(c->client, c->request, code);
+			client_refuse(c->client, c->request,
+			              c->was_tentative ? RFS_EUNKNOWN : code);
 		gate_release(ch->gate, &c->ticket);
 		free_change(c);
 	}
@@ -131,14 +142,20 @@ static bool is_up_to_date(const struct changes *ch)
 	return core_applied(ch->core) >= core_term_start(ch->core);
 }
 
-/* Like add_entry() for a command. A new leader knows the steady time only when it has applied the
- * entries of earlier terms. */
-static void add_command(struct changes *ch, size_t start, struct change *c)
+/* Complete the command at the end of ch->bytes. A new leader knows the steady time only when it has
+ * applied the entries of earlier terms. */
+static void put_stamp(struct changes *ch, struct change *c)
 {
 	c->origin.lacks_room = ch->lacks_room;
 	if (store_version(core_store(ch->core)) >= FS_VERSION_0_2)
 		wire_put_stamp(&ch->bytes, is_up_to_date(ch) ? core_steady_ns(ch->core) : 0,
 		               &c->origin);
+}
+
+/* Like add_entry() for a command. */
+static void add_command(struct changes *ch, size_t start, struct change *c)
+{
+	put_stamp(ch, c);
 	add_entry(ch, RAFT_ENTRY_COMMAND, start, c);
 }
 
@@ -174,6 +191,33 @@ static void add_or_wait(struct changes *ch, size_t start, struct change *c, cons
 	DL_APPEND(ch->waiting, c);
 }
 
+static void put_waiting_command(struct changes *ch, struct change *c)
+{
+	c->cmd.time_ns = core_date_ns(ch->core); /* keep the dates in the log in order */
+	wire_put_command(&ch->bytes, &c->cmd);
+}
+
+static void decide_entry(struct changes *ch, struct change *c, enum decision fate)
+{
+	tentative_decide(ch->tentative, c->pos.index, fate);
+	c->void_at_ms = 0;
+	ch->n_open--;
+}
+
+/* The tentative entry of an admitted change takes the place of an ordinary one. */
+static void validate_entry(struct changes *ch, struct change *c)
+{
+	struct change *later = ch->proposed;
+
+	decide_entry(ch, c, DECISION_VALID);
+	while (later != NULL && later->pos.index < c->pos.index)
+		later = later->next;
+	DL_PREPEND_ELEM(ch->proposed, later, c);
+	ch->n_proposed++;
+	ch->taken++;
+	ch->taken_bytes += c->payload.len;
+}
+
 static void admit_waiting(struct changes *ch)
 {
 	struct change *c, *next;
@@ -189,10 +233,13 @@ static void admit_waiting(struct changes *ch)
 			ch->wait_us_max = waited_us;
 		count_waiting(ch, c, -1);
 		DL_DELETE(ch->waiting, c);
-		c->cmd.time_ns = core_date_ns(ch->core); /* keep the dates in the log in order */
-		wire_put_command(&ch->bytes, &c->cmd);
+		if (c->void_at_ms != 0) {
+			validate_entry(ch, c);
+		} else {
+			put_waiting_command(ch, c);
+			add_command(ch, start, c);
+		}
 		buf_free(&c->payload);
-		add_command(ch, start, c);
 	}
 }
 
@@ -354,17 +401,70 @@ static bool waits_for_more(struct changes *ch)
 	return ch->propose_at_ns != 0;
 }
 
+/* The change must have a sequence number, because it can get a second entry. */
+static void propose_tentative(struct changes *ch, struct change *c, uint64_t void_at_ms)
+{
+	struct raft_entry e = {.kind = RAFT_ENTRY_TENTATIVE};
+
+	put_waiting_command(ch, c);
+	put_stamp(ch, c);
+	e.data = ch->bytes.data;
+	e.len = (uint32_t)ch->bytes.len;
+	if (core_step(ch->core, (struct raft_event){RAFT_EV_PROPOSE, .propose = {&e, 1}}) == 0) {
+		c->pos = core_out(ch->core)->append->pos;
+		c->void_at_ms = void_at_ms;
+		c->was_tentative = true;
+		ch->n_open++;
+	}
+	buf_clear(&ch->bytes);
+}
+
+/* A tentative entry must follow the admitted changes. It must not overtake a waiting change whose
+ * footprint can still grow, because that footprint would not take the entry into account. */
+static void replicate_waiting(struct changes *ch)
+{
+	const uint64_t void_at_ms = tentative_offer_ms(ch->tentative);
+
+	for (struct change *c = ch->waiting;
+	     c != NULL && c->ticket.awaits_only_mounts && void_at_ms != 0 && ch->n == 0 &&
+	     ch->n_open < TENTATIVE_MAX;
+	     c = c->next)
+		if (!c->was_tentative && c->cmd.session != 0 && c->cmd.seq != 0)
+			propose_tentative(ch, c, void_at_ms);
+}
+
+static void void_late_entries(struct changes *ch)
+{
+	size_t left = ch->n_open;
+
+	ch->void_at_ms = UINT64_MAX;
+	for (struct change *c = ch->waiting; left > 0; c = c->next) {
+		if (c->void_at_ms == 0)
+			continue;
+		left--;
+		if (c->void_at_ms <= core_now_ms(ch->core))
+			decide_entry(ch, c, DECISION_VOID);
+		else if (c->void_at_ms < ch->void_at_ms)
+			ch->void_at_ms = c->void_at_ms;
+	}
+}
+
 void changes_propose(struct changes *ch)
 {
 	if (gate_has_news(ch->gate))
 		admit_waiting(ch);
 	if (ch->n > 0 && (ch->is_urgent || !waits_for_more(ch)))
 		propose_next(ch);
+	replicate_waiting(ch);
+	void_late_entries(ch);
+	tentative_propose(ch->tentative);
 }
 
 uint64_t changes_wake_ms(const struct changes *ch)
 {
-	return ch->n > 0 ? (ch->propose_at_ns + 999999) / 1000000 : UINT64_MAX;
+	const uint64_t at_ms = ch->n > 0 ? (ch->propose_at_ns + 999999) / 1000000 : UINT64_MAX;
+
+	return ch->n_open > 0 && ch->void_at_ms < at_ms ? ch->void_at_ms : at_ms;
 }
 
 /* ---- proposed entries ---- */
@@ -419,7 +519,7 @@ void changes_fail_all(struct changes *ch, int code)
 	refuse_all(ch, &ch->next, RFS_ENOTLEADER);
 	refuse_all(ch, &ch->waiting, RFS_ENOTLEADER);
 	buf_clear(&ch->bytes);
-	ch->n = ch->n_proposed = 0;
+	ch->n = ch->n_proposed = ch->n_open = 0;
 }
 
 /* ---- status ---- */

@@ -210,6 +210,23 @@ static bool clear_way(struct gate *g, const struct gate_ticket *t, const struct 
 	return clear;
 }
 
+/* A mount may have to claim a lock before it confirms, and the claim must precede the change. */
+static bool awaits_only_mounts(const struct gate *g, const struct gate_ticket *t,
+                               const struct fs_op *op)
+{
+	for (size_t i = 0; i < t->footprint.n; i++) {
+		const struct footprint_item *item = &t->footprint.items[i];
+		const struct pin *p = find_pin(g, item->object);
+
+		if (item->object == OBJECT_ALL || object_locked_ino(item->object) != 0 ||
+		    p->waited_in[FOOTPRINT_TOUCHES] == g->pass ||
+		    (item->use == FOOTPRINT_DEPENDS ? is_being_changed(g, p)
+		                                    : p->waited_in[FOOTPRINT_DEPENDS] == g->pass))
+			return false;
+	}
+	return ended_session(t, op) == 0;
+}
+
 /* Whether no mount may still hold a lock that the change would take or break. */
 static bool keepers_agree(struct gate *g, const struct gate_ticket *t, const struct fs_op *op)
 {
@@ -256,6 +273,7 @@ bool gate_admit(struct gate *g, struct gate_ticket *t, const struct fs_op *op)
 	if (t->footprint.n == 0 || clear_way(g, t, op)) {
 		compute_footprint(g, t, op);
 		t->admitted = clear_way(g, t, op);
+		t->awaits_only_mounts = !t->admitted && awaits_only_mounts(g, t, op);
 	}
 	t->admitted = t->admitted && keepers_agree(g, t, op);
 	if (!t->admitted)

@@ -18,6 +18,8 @@ struct gate_ticket {
 	uint64_t session; /* the session that makes the change; 0: none */
 	struct footprint footprint;
 	bool admitted;
+	/* The change waits for revocations, and no other change can alter its footprint any more. */
+	bool awaits_only_mounts;
 	bool unexamined; /* no mount had a lease, so the affected objects were not computed */
 };
 

@@ -369,13 +369,35 @@ static void add_confirmed(struct leases *ls, uint64_t session)
 	HASH_ADD(hh, ls->confirmed, session, sizeof(c->session), c);
 }
 
+static bool is_silent(const struct leases *ls, uint64_t session)
+{
+	return store_session_caches(core_store(ls->core), session) && !has_confirmed(ls, session);
+}
+
+struct roll_call {
+	const struct leases *leases;
+	bool is_complete;
+};
+
 static void check_session(void *ctx, uint64_t id, uint64_t timeout_ms)
 {
-	struct leases *ls = ctx;
+	struct roll_call *call = ctx;
 
 	(void)timeout_ms;
-	if (store_session_caches(core_store(ls->core), id) && !has_confirmed(ls, id))
-		ls->others_ended = false;
+	call->is_complete = call->is_complete && !is_silent(call->leases, id);
+}
+
+bool leases_of_others_given_up(const struct leases *ls)
+{
+	struct roll_call call = {ls, .is_complete = true};
+
+	store_each_session(core_store(ls->core), check_session, &call);
+	return call.is_complete;
+}
+
+uint64_t leases_hold_ms(const struct leases *ls)
+{
+	return ls->hold_ms;
 }
 
 static void doubt_silent_session(void *ctx, uint64_t id, uint64_t timeout_ms)
@@ -383,7 +405,7 @@ static void doubt_silent_session(void *ctx, uint64_t id, uint64_t timeout_ms)
 	struct leases *ls = ctx;
 
 	(void)timeout_ms;
-	if (store_session_caches(core_store(ls->core), id) && !has_confirmed(ls, id))
+	if (is_silent(ls, id))
 		keepers_doubt(ls->keepers, id, 0, 0);
 }
 
@@ -395,9 +417,7 @@ bool leases_of_others_ended(struct leases *ls)
 
 	if (ls->others_ended || core_applied(ls->core) < core_term_start(ls->core))
 		return ls->others_ended;
-	ls->others_ended = true;
-	if (core_now_ms(ls->core) < ended_ms)
-		store_each_session(core_store(ls->core), check_session, ls);
+	ls->others_ended = core_now_ms(ls->core) >= ended_ms || leases_of_others_given_up(ls);
 	if (!ls->others_ended)
 		wake_by(ls, ended_ms);
 	if (ls->others_ended) {

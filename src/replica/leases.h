@@ -51,6 +51,9 @@ void leases_stamp(struct lease *l, struct wire_grant *grant);
 /* Whether no mount can use a lease of an earlier leader any more, and all their entries are
  * applied. */
 bool leases_of_others_ended(struct leases *ls);
+/* Whether each session in the state machine that may cache has reported to this leader. */
+bool leases_of_others_given_up(const struct leases *ls);
+uint64_t leases_hold_ms(const struct leases *ls); /* how long a leader respects a lease */
 /* Revoke `object` from all mounts, unless that was done before. Returns true if none holds it. */
 bool leases_revoke(struct leases *ls, uint64_t object);
 bool leases_exist(const struct leases *ls);

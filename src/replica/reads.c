@@ -31,6 +31,7 @@ struct batch {
 	uint64_t ctx; /* number of the round */
 	bool ready;   /* the round is confirmed: answer the reads when `index` is applied */
 	raft_index index;
+	uint64_t started_ns;
 	struct read *reads;
 	struct batch *prev, *next;
 };
@@ -41,6 +42,7 @@ struct reads {
 	struct changed_objects *changed;
 	struct sessions *sessions;
 	struct long_reads *long_reads;
+	struct tentative *tentative;
 	struct batch *next_batch; /* the reads of this turn; NULL: none */
 	struct batch *started;    /* rounds that have been started */
 	uint64_t last_ctx;
@@ -56,7 +58,8 @@ struct reads {
 };
 
 struct reads *reads_new(struct core *core, struct grants *grants, struct changed_objects *changed,
-                        struct sessions *sessions, struct long_reads *long_reads, uint64_t random)
+                        struct sessions *sessions, struct long_reads *long_reads,
+                        struct tentative *tentative, uint64_t random)
 {
 	struct reads *rd = mem_zalloc(sizeof(*rd));
 
@@ -65,6 +68,7 @@ struct reads *reads_new(struct core *core, struct grants *grants, struct changed
 	rd->changed = changed;
 	rd->sessions = sessions;
 	rd->long_reads = long_reads;
+	rd->tentative = tentative;
 	/* The leader's answer to a batch from before a restart may still arrive. It has an old read
 	 * index, so it must not match a new batch. */
 	rd->last_ctx = random >> 1;
@@ -164,6 +168,7 @@ void reads_start_round(struct reads *rd)
 		return;
 	rd->next_batch = NULL;
 	b->ctx = ++rd->last_ctx;
+	b->started_ns = core_now_ns(rd->core);
 	DL_APPEND(rd->started, b);
 	(void)core_step(rd->core, (struct raft_event){.kind = RAFT_EV_READ, .read_ctx = b->ctx});
 }
@@ -181,6 +186,8 @@ void reads_on_ready(struct reads *rd, const struct raft_read_ready *ready)
 	b->index = ready->index;
 	if (ready->failed)
 		fail_batch(rd, b, RFS_ENOTLEADER);
+	else if (core_leads(rd->core))
+		tentative_note_round(rd->tentative, core_now_ns(rd->core) - b->started_ns);
 }
 
 /* ---- answering ---- */

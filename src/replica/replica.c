@@ -18,6 +18,7 @@
 #define LEASE_MS        1000u
 #define LEASE_QUIET_MS  1000u
 #define LEASE_HOLDS_MAX 262144u
+#define FAR_US          750u
 
 /* ---- events between the parts ---- */
 
@@ -54,6 +55,7 @@ static void on_step(void *ctx, const struct raft_out *out, enum raft_role was)
 		gate_close(r->gate);
 		leases_clear(r->leases);
 		readers_clear(r->readers);
+		tentative_clear(r->tentative);
 		keepers_clear(r->keepers);
 		lingering_clear(r->lingering);
 		lock_waits_fail_all(r->lock_waits, RFS_ENOTLEADER);
@@ -200,6 +202,8 @@ static void set_default_sizes(struct replica_opts *o)
 		o->lease_quiet_ms = LEASE_QUIET_MS;
 	if (o->lease_holds_max == 0)
 		o->lease_holds_max = LEASE_HOLDS_MAX;
+	if (o->far_us == 0)
+		o->far_us = FAR_US;
 }
 
 static void make_parts(struct replica *r, const struct replica_shell *shell)
@@ -221,10 +225,12 @@ static void make_parts(struct replica *r, const struct replica_shell *shell)
 	r->gate = gate_new(core, r->leases, r->keepers, o);
 	r->readers = readers_new(core, r->leases, o);
 	r->grants = grants_new(core, r->leases, r->readers, r->gate, o);
-	r->changes = changes_new(core, r->gate, r->grants);
+	r->tentative = tentative_new(core, r->leases, o);
+	r->changes = changes_new(core, r->gate, r->grants, r->tentative);
 	r->sessions = sessions_new(core, r->changes, o->session_timeout_ms);
 	r->long_reads = long_reads_new(core);
-	r->reads = reads_new(core, r->grants, r->changed, r->sessions, r->long_reads, o->raft.seed);
+	r->reads = reads_new(core, r->grants, r->changed, r->sessions, r->long_reads, r->tentative,
+	                     o->raft.seed);
 	r->lock_waits = lock_waits_new(core);
 	r->space = space_new(core, r->changes, r->sessions, &r->opts);
 	r->lingering = lingering_new(core, r->changes, r->space);
@@ -270,6 +276,7 @@ static int recover(struct replica *r, struct rfs_err *err)
 		state->applied = core_applied(r->core);
 		state->commit = rec.commit;
 		reads_set_saved_commit(r->reads, rec.commit);
+		tentative_set_recovered(r->tentative, rec.commit);
 		rc = core_start(r->core, &r->opts, &rec, state, err);
 	}
 	free(state);
@@ -358,6 +365,7 @@ void replica_free(struct replica *r, struct store **store)
 	free(r->long_reads);
 	kept_results_expire(&r->kept_results, UINT64_MAX);
 	changes_free(r->changes);
+	tentative_free(r->tentative);
 	grants_free(r->grants);
 	gate_free(r->gate);
 	leases_free(r->leases);

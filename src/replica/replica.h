@@ -149,6 +149,8 @@ struct replica_opts {
 	/* The length of a lease, which must be the same on all nodes; how long an object is not
 	 * granted after a change; how many objects all mounts together may cache. 0: default. */
 	uint32_t lease_ms, lease_quiet_ms, lease_holds_max;
+	/* The shortest round trip to a majority at which a leader uses tentative entries. 0: default. */
+	uint32_t far_us;
 };
 
 /* Open the data directory and recover. Blocks. The first turn must follow at once. The times are as

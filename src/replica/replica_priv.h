@@ -43,6 +43,7 @@ struct replica {
 	struct readers *readers;
 	struct gate *gate;
 	struct grants *grants;
+	struct tentative *tentative;
 	struct changes *changes;
 	struct reads *reads;
 	struct long_reads *long_reads;

@@ -136,13 +136,19 @@ struct apply_group {
 	struct fs_op ops[APPLY_ENTRIES];
 };
 
-/* Decode the first `n` entries. Returns how many precede the first invalid command. Only an invalid
- * first entry is an error, because the entries before an invalid one must be applied first. */
-static ssize_t decode_group(struct apply_group *g, size_t n, struct rfs_err *err)
+/* Decode the first `n` entries; `fate` is that of the first one. Returns how many precede the next
+ * tentative entry or the first invalid command. Only an invalid first entry is an error, because the
+ * entries before an invalid one must be applied first. */
+static ssize_t decode_group(struct apply_group *g, size_t n, enum decision fate,
+                            struct rfs_err *err)
 {
+	if (n > 0 && g->entries[0].kind == RAFT_ENTRY_TENTATIVE && fate == DECISION_VALID)
+		g->entries[0].kind = RAFT_ENTRY_COMMAND;
 	for (size_t i = 0; i < n; i++) {
 		const struct raft_entry *e = &g->entries[i];
 
+		if (e->kind == RAFT_ENTRY_TENTATIVE && i > 0)
+			return (ssize_t)i;
 		if (e->kind != RAFT_ENTRY_COMMAND) {
 			g->ops[i] = (struct fs_op){.kind = FS_OP_NONE};
 			g->cmds[i] = (struct store_cmd){.op = &g->ops[i]};
@@ -165,6 +171,8 @@ static int apply_to_store(struct replica *r, const struct raft_entry *e,
 	int rc;
 
 	switch (e->kind) {
+	case RAFT_ENTRY_TENTATIVE: /* a void one */
+	case RAFT_ENTRY_DECISION:
 	case RAFT_ENTRY_NOOP: return store_apply(store, e->pos, NULL, res, err);
 	case RAFT_ENTRY_CONFIG: return store_set_membership(store, e->pos, e->data, e->len, err);
 	case RAFT_ENTRY_COMMAND: return store_apply(store, e->pos, cmd, res, err);
@@ -220,7 +228,8 @@ static int apply_entry(struct replica *r, const struct raft_entry *e, const stru
 	return 0;
 }
 
-static int apply_entries(struct replica *r, raft_index first, raft_index last, struct rfs_err *err)
+static int apply_entries(struct replica *r, raft_index first, raft_index last, enum decision fate,
+                         struct rfs_err *err)
 {
 	uint64_t n = last - first + 1 < APPLY_ENTRIES ? last - first + 1 : APPLY_ENTRIES;
 	struct store *store = core_store(r->core);
@@ -232,7 +241,7 @@ static int apply_entries(struct replica *r, raft_index first, raft_index last, s
 		g = r->group = mem_alloc(sizeof(*g));
 	got = wal_read(core_wal(r->core), first, n, APPLY_BYTES, g->entries, err);
 	if (got >= 0)
-		got = decode_group(g, (size_t)got, err);
+		got = decode_group(g, (size_t)got, fate, err);
 	if (got < 0)
 		return (int)got;
 	store_prefetch(store, g->ops, (size_t)got);
@@ -247,6 +256,7 @@ static int apply_entries(struct replica *r, raft_index first, raft_index last, s
 
 bool replica_apply(struct replica *r)
 {
+	enum decision fate;
 	raft_index upto, next;
 	struct rfs_err err = {0};
 
@@ -256,11 +266,12 @@ bool replica_apply(struct replica *r)
 	next = core_applied(r->core) + 1;
 	if (next > upto)
 		return false;
-	if (apply_entries(r, next, upto, &err) != 0) {
+	if (tentative_judge_next(r->tentative, &fate, &err) != 0 ||
+	    (fate != DECISION_OPEN && apply_entries(r, next, upto, fate, &err) != 0)) {
 		core_fail(r->core, &err);
 		return false;
 	}
-	return core_applied(r->core) < upto;
+	return fate != DECISION_OPEN && core_applied(r->core) < upto;
 }
 
 /* ---- the end of a turn ---- */
@@ -320,6 +331,7 @@ void replica_end_turn(struct replica *r)
 		wake = 0;
 	wake = earlier(wake, snapshots_wake_ms(r->snapshots));
 	wake = earlier(wake, changes_wake_ms(r->changes));
+	wake = earlier(wake, tentative_wake_ms(r->tentative));
 	wake = earlier(wake, space_wake_ms(r->space));
 	wake = earlier(wake, lingering_wake_ms(r->lingering));
 	wake = earlier(wake, settings_wake_ms(r->settings));

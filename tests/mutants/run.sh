@@ -5,6 +5,7 @@
 # simulator has changed, the search begins at 1 again. The first two columns of the output can then replace that file.
 # A third column in `seeds` has settings for that seed (--set). For rights_*, the search runs only seeds with users,
 # and for past_*, only seeds with editors. For handover_*, it turns handovers on. For kernel_*, it runs the seeds with walkers.
+# For tentative_*, it turns tentative entries on.
 #
 # usage: tests/mutants/run.sh [NAME…]     (after `make check-programs`)
 # environment: B (build/release), MUTANT_SEEDS (20000), MUTANT_CFLAGS
@@ -45,6 +46,7 @@ for name; do
 	[[ $name != past_* ]] || search+=' --only editors'
 	[[ $name != kernel_* ]] || search="--seeds 3000000..$((3000000 + cap))"
 	[[ $name != handover_* ]] || search+=' --only mounts --set handover_us=300000'
+	[[ $name != tentative_* ]] || search+=' --only mounts --set tentative=2'
 	for options in ${listed:+"$listed"} "$search"; do
 		# shellcheck disable=SC2086
 		"$work/$name" $options --stop >"$work/$name.log" 2>/dev/null

@@ -103,6 +103,7 @@ static struct replica_opts make_options(const struct sim_node *v)
 	        .lease_ms = (uint32_t)p->lease_ms,
 	        .lease_quiet_ms = (uint32_t)p->lease_quiet_ms,
 	        .lease_holds_max = (uint32_t)p->lease_holds,
+	        .far_us = p->tentative != 0 ? 1 : UINT32_MAX,
 	};
 }
 

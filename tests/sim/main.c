@@ -14,12 +14,13 @@
 #include "../../src/base/log.h"
 #include "sim.h"
 
-#define SIM_QUICK_SEEDS    2000
-#define SIM_QUICK_MOVES    150
-#define SIM_QUICK_ANY_KEY  100
-#define SIM_QUICK_WALKERS  60
-#define SIM_HANDOVER_SEEDS 150 /* these run once more, with handovers */
-#define SIM_HANDOVER_US    150000
+#define SIM_QUICK_SEEDS     2000
+#define SIM_QUICK_MOVES     150
+#define SIM_QUICK_ANY_KEY   100
+#define SIM_QUICK_WALKERS   60
+#define SIM_HANDOVER_SEEDS  150 /* these run once more, with handovers */
+#define SIM_HANDOVER_US     150000
+#define SIM_TENTATIVE_SEEDS 200 /* these run once more, with tentative entries */
 
 /* Seeds that have found an error in runs without history. When the simulator changes, the same seed gives another run, so a
  * seed may no longer show its old error. Seed 1102: a node could not continue to receive a snapshot
@@ -87,7 +88,9 @@ static const char *const total_names[] = {"steps",
                                           "contents not kept",
                                           "files restored",
                                           "scrubbed disks searched",
-                                          "moves of nodes"};
+                                          "moves of nodes",
+                                          "decisions applied",
+                                          "void entries applied"};
 
 #define N_TOTALS (sizeof(struct sim_totals) / sizeof(uint64_t))
 _Static_assert(sizeof(total_names) / sizeof(total_names[0]) == N_TOTALS, "each total has a name");
@@ -174,6 +177,15 @@ static void run_quick(bool stop)
 		plan.handover_us = SIM_HANDOVER_US;
 		(void)plan_set(&plan, set);
 		if (plan.mounts + plan.workstations > 0)
+			(void)run(seed, &plan);
+	}
+	for (uint64_t seed = 1; seed <= SIM_TENTATIVE_SEEDS; seed++) {
+		struct sim_plan plan;
+
+		plan_draw(&plan, &(struct rng){seed});
+		plan.tentative = seed % 4 == 0 ? 1 : 2;
+		(void)plan_set(&plan, set);
+		if (plan.mounts + plan.rights_every_us > 0)
 			(void)run(seed, &plan);
 	}
 	run_range(1, SIM_QUICK_SEEDS, stop);

@@ -274,6 +274,32 @@ static void outdate_reply(struct sim *s, struct sim_mount *m)
 	                                                     FS_ROOT_INO, to}});
 }
 
+static void transfer_leadership(void *mount)
+{
+	struct sim *s = ((struct sim_mount *)mount)->host->sim;
+
+	sim_fault_kinds[FAULT_TRANSFER].happen(s, s->nodes, &s->rng);
+}
+
+/* Let `m` miss the revocation of the top directory, and replace the leader before it has decided the fate
+ * of the tentative entry. */
+static void lose_decision(struct sim *s, struct sim_mount *m)
+{
+	struct sim_mount *other = &s->mounts[rng_below(&s->rng, s->plan.mounts)];
+	const struct fs_op read = {FS_OP_GETATTR, .ino = FS_ROOT_INO};
+
+	if (other->change.op.kind != FS_OP_NONE ||
+	    !client_answer_cached(m->host->client, &read, &(struct fs_result){0}))
+		return;
+	m->reads[0] = read;
+	host_lose_replies(m->host, 1000 * s->plan.lease_ms);
+	begin_request(
+	        other, &other->change,
+	        (struct fs_op){FS_OP_SETATTR, .ino = FS_ROOT_INO, .attr.valid = FS_SET_MTIME_NOW});
+	host_after(other->host, rng_below(&s->rng, 2 * s->plan.delay_max_us), transfer_leadership,
+	           other);
+}
+
 static void work(void *ctx)
 {
 	static const enum fs_op_kind changes[] = {
@@ -283,15 +309,19 @@ static void work(void *ctx)
 	struct sim_mount *m = ctx;
 	struct sim *s = m->host->sim;
 
-	host_after(m->host, rng_between(&s->rng, 1000, 40000), work, m);
+	host_after(m->host, rng_between(&s->rng, 1000, s->plan.tentative > 1 ? 5000 : 40000), work,
+	           m);
 	read_something(s, m);
-	if (m->change.op.kind == FS_OP_NONE && rng_permille(&s->rng, 150))
+	if (m->change.op.kind == FS_OP_NONE &&
+	    rng_permille(&s->rng, s->plan.tentative > 1 ? 50 : 150))
 		begin_request(m, &m->change, choose_operation(s, m, PICK(s, changes)));
 	if (m->change.op.kind == FS_OP_MKNOD && sim_chance(s, 10 * s->plan.mount_fault))
 		outdate_reply(s, m);
 	if (m->lock.op.kind == FS_OP_NONE && s->now_us >= m->unlock_at_us &&
 	    rng_permille(&s->rng, m->locked ? 500 : 60))
 		lock_or_unlock(s, m);
+	if (s->plan.tentative > 1 && sim_chance(s, 30))
+		lose_decision(s, m);
 	if (sim_chance(s, s->plan.mount_fault))
 		cause_fault(s, m);
 }

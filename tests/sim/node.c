@@ -320,6 +320,8 @@ static void applied(void *ctx, const struct raft_entry *e, const struct store_cm
 
 	if (cmd != NULL)
 		watch_command(v->sim, e->pos.index, cmd, res);
+	v->sim->totals.decisions += e->kind == RAFT_ENTRY_DECISION;
+	v->sim->totals.voided += e->kind == RAFT_ENTRY_TENTATIVE;
 	watch_applied(v);
 	watch_cache_applied(v->sim, e, cmd);
 }

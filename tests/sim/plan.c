@@ -206,6 +206,16 @@ void plan_draw(struct sim_plan *p, struct rng *r)
 
 void plan_settle(struct sim_plan *p)
 {
+	if (p->tentative > 1 && p->mounts > 0) {
+		p->mounts = 4;
+		p->clients = 3;
+		p->client_timeout_ms = 60;
+		p->run_us /= 2;
+		p->mount_fault /= 8;
+		p->lease_ms = 200;
+		p->lease_quiet_ms = 1;
+		p->workstations = p->history = p->first_version = 0;
+	}
 	if (p->errand_every_us != 0)
 		p->history = SIM_HISTORY_NONE;
 	if (p->history == SIM_HISTORY_NONE || p->rights_every_us != 0)
@@ -290,6 +300,7 @@ static const char *const names[] = {"nodes",
                                     "short_us",
                                     "script_fault",
                                     "handover_us",
+                                    "tentative",
                                     "raise",
                                     "first_version",
                                     "move_every_us",

@@ -149,6 +149,8 @@ struct sim_plan {
 	        script_fault; /* probability that a system call of a script meets a signal; its other faults are in proportion */
 	/* Average time until a mount moves to a new process. See also main.c. */
 	uint64_t handover_us;
+	/* 1: leaders use tentative entries; 2: and more changes meet cached copies. No seed chooses this. */
+	uint64_t tentative;
 	uint64_t raise; /* 1: the cluster changes to a newer protocol version during the run */
 	uint64_t first_version;  /* 1: the cluster stays at its first protocol version instead */
 	uint64_t move_every_us;  /* average time between two moves of nodes (moves.h) */
@@ -263,6 +265,7 @@ struct sim_totals {
 	uint64_t rules, allowed, forbidden, events;
 	uint64_t points, samples, dropped, points_read, not_kept, restored, scrubs;
 	uint64_t moves;
+	uint64_t decisions, voided;
 };
 
 struct sim {
