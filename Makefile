@@ -300,6 +300,12 @@ bench: all
 	@$(MAKE) --no-print-directory $(B)/holders
 	@B='$(B)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/bench/compare.py $(BENCH)
 
+.PHONY: bench-scale
+## bench-scale: 1,000 clients, a million files, and distant hosts (needs root); SCALE=files: only this part
+bench-scale: all
+	@$(MAKE) --no-print-directory $(B)/holders
+	@B='$(B)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/bench/scale.py $(SCALE)
+
 ## fuzz: each fuzzer for FUZZ_SECONDS
 fuzz: deps-dev
 	@$(MAKE) --no-print-directory MODE=fuzz fuzz-run

@@ -4,8 +4,9 @@
  * usage: holders CLUSTER_FILE CLIENTS INODE [DIR]
  *
  * With DIR, each client works like a mount with read=available, and has its saved copy below DIR.
- * For each line on standard input, all clients cache the inode, and then the program prints a line.
- * It ends with its input. */
+ * For each empty line on standard input, all clients cache the inode, and then the program prints a
+ * line. For any other line, it waits until all clients are connected to all nodes. It ends with its
+ * input. */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -74,6 +75,26 @@ static void on_read(void *ctx, const struct fs_result *res)
 	n_reading--;
 }
 
+static void report_done(uv_timer_t *timer)
+{
+	(void)uv_timer_stop(timer);
+	if (puts("done") == EOF || fflush(stdout) != 0)
+		exit(1);
+}
+
+static void check_connections(uv_timer_t *timer)
+{
+	struct client_info info;
+
+	for (size_t i = 0; i < n_clients; i++) {
+		client_get_info(clients[i], &info);
+		for (size_t node = 0; node < info.n_nodes; node++)
+			if (!info.node_up[node])
+				return;
+	}
+	report_done(timer);
+}
+
 /* The leader grants the inode only one second after its last change, so the clients keep trying. */
 static void fill_caches(uv_timer_t *timer)
 {
@@ -87,11 +108,8 @@ static void fill_caches(uv_timer_t *timer)
 		client_allow_caching(client_submit(clients[i], &getattr, 10000, on_read, NULL));
 		n_reading++;
 	}
-	if (n_reading > 0)
-		return;
-	(void)uv_timer_stop(timer);
-	if (puts("cached") == EOF || fflush(stdout) != 0)
-		exit(1);
+	if (n_reading == 0)
+		report_done(timer);
 }
 
 static void on_input(uv_poll_t *input, int status, int events)
@@ -103,7 +121,7 @@ static void on_input(uv_poll_t *input, int status, int events)
 	(void)events;
 	if (read(STDIN_FILENO, line, sizeof(line)) <= 0)
 		exit(0);
-	(void)uv_timer_start(&retry, fill_caches, 0, 100);
+	(void)uv_timer_start(&retry, line[0] == '\n' ? fill_caches : check_connections, 0, 100);
 }
 
 int main(int argc, char **argv)
