@@ -43,6 +43,8 @@ for name; do
 	listed=$(awk -v name="$name" '$1 == name { print "--seeds " $2 ".." $2 ($3 ? " --set " $3 : "") }' tests/mutants/seeds)
 	search="--seeds 1..$cap"
 	[[ $name != rights_* ]] || search+=' --only rights_every_us'
+	[[ $name != lease_reader_* ]] || search+=' --only rights_every_us'
+	[[ $name != lease_prefetch_1_* ]] || search="--seeds 2000100..$((2000100 + cap)) --only mounts"
 	[[ $name != past_* ]] || search+=' --only editors'
 	[[ $name != kernel_* ]] || search="--seeds 3000000..$((3000000 + cap))"
 	[[ $name != handover_* ]] || search+=' --only mounts --set handover_us=300000'
