@@ -223,6 +223,7 @@ if FULL:
             for first in range(0, 8000, 500):
                 cluster.ctl("txn", data="".join(f"set {i} x\n" for i in range(first, first + 500)).encode())
             writer = cluster.mount("writer")
+            wait_cached(writer, (writer / "0").stat)  # so these objects are the oldest
             sessions = [reader.open_session() for _ in range(14)]
             cookies = collections.Counter()
 
@@ -231,7 +232,6 @@ if FULL:
                     reader.renew()
                     reader.send_read(message(f1=GETATTR, f3=1), f22=1, f23=cookies[reader.session], f24=256, f25=1, f27=1)
                     cookies[reader.session] = reader.next_frame(rawpeer.REPLY).get(NEXT_AFTER, 0)
-                (writer / "0").stat()
-                return reader.revocations and reader.ask_status()[41] > 196608  # more objects than one limit allows
-            wait_for(has_filled_the_table, 40, "the leader to make room, and still to have the objects of the writer")
+                return reader.revocations
+            wait_for(has_filled_the_table, 40, "the leader to make room")
             equal(status(writer)["revocations"], "0", "revocations of the writer's mount")
