@@ -19,8 +19,10 @@ struct local_name {
 	/* Of a name: its inode; 0: it is absent or has changed. Of an inode: the object of its name. */
 	uint64_t other;
 	uint64_t looked_up_ms, changed_ms;
-	uint64_t n_lookups, kept_until_ms, calm_at_ms,
-	        n_changes; /* only of a name; see struct local_names */
+	/* Only of a name: */
+	uint64_t n_lookups;
+	uint64_t kept_until_ms, calm_at_ms; /* as in struct local_names */
+	uint64_t n_changes;                 /* local_names.n_changes after its last change */
 	UT_hash_handle hh;
 };
 
@@ -32,7 +34,7 @@ static bool has_cached_names(const struct mount *m)
 
 /* ---- threads that walk their path again ---- */
 
-/* NULL: the thread has none for this name. */
+/* See second_walk.name. NULL: the thread is not in this state. */
 static struct second_walk *find_walk(struct mount *m, pid_t tid, uint64_t name)
 {
 	struct second_walk *w = &m->local_names.second_walks[(unsigned)tid % MOUNT_LOCAL_THREADS];
@@ -51,13 +53,15 @@ static void expect_walk(struct mount *m, pid_t tid, uint64_t name)
 void local_names_note_estale(struct mount *m, pid_t tid)
 {
 	expect_walk(m, tid, 0);
+	m->local_names.old_walks[(unsigned)tid % MOUNT_LOCAL_THREADS].until_ms = 0;
 }
 
+/* All threads of other PID namespaces have the id 0, so the walk may be that of another thread. */
 void local_names_note_opened(struct mount *m, pid_t tid)
 {
 	struct second_walk *w = find_walk(m, tid, 0);
 
-	if (w != NULL)
+	if (w != NULL && tid != 0)
 		w->until_ms = 0;
 }
 
@@ -271,7 +275,7 @@ bool local_names_must_walk_again(const struct request *r)
 	struct mount *m = r->mount;
 	uint64_t name;
 
-	if (r->own || r->parent == 0 || !local_names_may_be_old(m, r->caller))
+	if (r->caller == 0 || r->parent == 0 || !local_names_may_be_old(m, r->caller))
 		return false;
 	name = name_of(r);
 	if (find_walk(m, r->caller, name) != NULL)

@@ -26,14 +26,16 @@ def switches():
     return usage.ru_nvcsw + usage.ru_nivcsw
 
 
+def needs_no_request(call):
+    """Whether the kernel answers call() itself. A request would switch to another thread."""
+    before = switches()
+    for _ in range(20):
+        call()
+    return switches() == before
+
+
 def wait_in_kernel(call):
-    """Repeat call() until the kernel needs no request for it. A request would switch to another thread."""
-    def needs_no_request():
-        before = switches()
-        for _ in range(20):
-            call()
-        return switches() == before
-    wait_for(needs_no_request, 15, "answers from the kernel's cache", every=0.001)
+    wait_for(lambda: needs_no_request(call), 15, "answers from the kernel's cache", every=0.001)
 
 
 def facts(path):
@@ -231,6 +233,7 @@ def test_other_options_and_a_handover(env):
                 wait_for(lambda: ("CREATE", text) in watch.read(), 10, "the notification", every=0.001)
                 equal((facts(notified / "dir/file"), (notified / "dir/file").read_text()), (facts(here / "dir/file"), text),
                       "a file after its notification")
+        check(not any(needs_no_request(lambda: facts(notified / "other")) for _ in range(10)), "the kernel caches with -o notify")
 
         here, there = site.fresh()
         with open(there / "other", "ab", buffering=0) as f:
