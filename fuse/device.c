@@ -20,7 +20,7 @@
  * processor it is longer, because entering and leaving take a dozen system calls. */
 #define TURN_REQUESTS_MAX 64u
 #define SHARED_TURN_NS    (SHARED_CPU_LIMIT_NS / 2)
-/* On a shared processor: after so many lookups, check for other events, and where the caller runs. */
+/* On a shared processor: after so many lookups and reads, check for other events, and where the caller runs. */
 #define CHECK_EVENTS_EVERY 4u
 #define CHECK_CPU_EVERY    128u
 
@@ -91,8 +91,18 @@ static bool loop_has_events(uv_loop_t *loop)
 	return poll(&(struct pollfd){.fd = uv_backend_fd(loop), .events = POLLIN}, 1, 0) > 0;
 }
 
-/* The checks wait for a LOOKUP. It cannot come from the part of execve(2) in which caller_find_cpu()
- * would block. And its thread sleeps until the reply, so /dev/fuse is not among the events. */
+/* Whether this is a LOOKUP, or the READ of a read(2). These cannot come from the part of execve(2) in
+ * which caller_find_cpu() would block. And their thread sleeps until the reply, so /dev/fuse is not among
+ * the loop's events. */
+static bool allows_checks(const struct fuse_in_header *head)
+{
+	const struct fuse_read_in *in = (const struct fuse_read_in *)(head + 1);
+
+	return head->pid != 0 &&
+	       (head->opcode == FUSE_LOOKUP ||
+	        (head->opcode == FUSE_READ && (in->read_flags & FUSE_READ_LOCKOWNER) != 0));
+}
+
 static void follow_caller(struct linux_mount *m, const struct fuse_in_header *head, uint64_t now)
 {
 	struct fuse_device *d = &m->device;
@@ -100,18 +110,18 @@ static void follow_caller(struct linux_mount *m, const struct fuse_in_header *he
 	streak_note_request(&d->streak, (pid_t)head->pid, now);
 	if (!streak_is_sharing(&d->streak))
 		leave_shared_cpu(d);
-	if (head->opcode != FUSE_LOOKUP || head->pid == 0)
+	if (!allows_checks(head))
 		return;
 	if (!d->shares_cpu) {
 		if (streak_begin_sharing(&d->streak)) {
 			d->caller_cpu = caller_find_cpu(d->streak.tid);
 			enter_shared_cpu(d);
 		}
-	} else if (++d->shared_lookups % CHECK_CPU_EVERY == 0) {
+	} else if (++d->n_checks % CHECK_CPU_EVERY == 0) {
 		if (caller_find_cpu(d->streak.tid) != d->caller_cpu)
 			device_end_streak(m);
 	} else if (sched_getcpu() != d->caller_cpu ||
-	           (d->shared_lookups % CHECK_EVENTS_EVERY == 0 && loop_has_events(m->loop))) {
+	           (d->n_checks % CHECK_EVENTS_EVERY == 0 && loop_has_events(m->loop))) {
 		d->turn_end_ns = now; /* the next turn moves back, if Linux has moved the mount */
 	}
 }

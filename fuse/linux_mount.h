@@ -43,7 +43,7 @@ struct fuse_device {
 	struct shared_cpu *cpu;
 	bool shares_cpu; /* between shared_cpu_enter() and shared_cpu_leave() */
 	int caller_cpu;  /* where the thread of the streak runs */
-	unsigned shared_lookups;
+	unsigned n_checks;
 };
 
 /* The file systems that are mounted inside this mount; see submounts.h. */

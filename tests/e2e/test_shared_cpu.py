@@ -62,6 +62,11 @@ def test_the_mount_gets_its_priority_back(env, shared):
         equal(os.sched_getaffinity(pid), ALL_CPUS, "the affinity")
 
 
+def test_reads_of_an_open_file_are_a_streak_too(env, shared):
+    with own_mount(env, shared) as (pid, path), open(path, "rb") as f:
+        wait_for(lambda: os.pread(f.fileno(), 1, 0) == b"x" and os.sched_getscheduler(pid) == os.SCHED_IDLE, 15, "SCHED_IDLE", every=0)
+
+
 def test_the_guard_rescues_a_mount_that_cannot_run(env, shared):
     """A caller with a real-time policy keeps the mount from running on their only processor."""
     cpu = min(ALL_CPUS)
