@@ -80,11 +80,17 @@ static bool has_no_signals(const struct request *r)
 static void send_or_wait(struct request *r, struct fs_op *op);
 static void request_fail(struct request *r, int code);
 
+/* `op` borrows from the kernel's message, so sending it later needs a copy. */
+static void keep_op(struct request *r, const struct fs_op *op)
+{
+	if (r->waiting_op == NULL)
+		r->waiting_op = fs_op_dup(op);
+}
+
 static void enter_queue(struct request *r, const struct fs_op *op, struct request **queue)
 {
 	rfs_check(r->waits_in == NULL);
-	if (r->waiting_op == NULL)
-		r->waiting_op = fs_op_dup(op);
+	keep_op(r, op);
 	DL_APPEND2(*queue, r, wait_prev, wait_next);
 	r->waits_in = queue;
 }
@@ -401,8 +407,6 @@ static bool divert_request(struct request *r, const struct fs_op *op, uint64_t n
 	struct mount *m = r->mount;
 	struct fs_result res;
 
-	if (!r->is_change && r->waiting_op == NULL)
-		r->waiting_op = fs_op_dup(op); /* for requests_reroute() */
 	if (m->stale && r->args.has_default && r->deadline_ms > now + DEFAULT_AFTER_MS)
 		r->deadline_ms = now + DEFAULT_AFTER_MS;
 	r->is_stale = route == AVAILABLE_SOURCE;
@@ -414,6 +418,7 @@ static bool divert_request(struct request *r, const struct fs_op *op, uint64_t n
 		schedule_check(r, 0);
 		break;
 	case AVAILABLE_SOURCE:
+		keep_op(r, op);
 		r->sent = m->shell->available.read(m, op, r->deadline_ms - now, &res, on_result, r);
 		if (r->sent == NULL)
 			end_stale_read(r, &res);
@@ -501,6 +506,8 @@ static void send_request(struct request *r, const struct fs_op *op)
 		request_end(r, &cached);
 		return;
 	}
+	if (mount_reads_available(r->mount) && !r->is_change)
+		keep_op(r, op); /* for requests_reroute() */
 	r->mount->n_sent[op->kind % FS_OP_KINDS_END]++;
 	r->sent = client_submit(r->mount->client, &with_token, r->deadline_ms - now, on_result, r);
 	client_allow_caching(r->sent);
