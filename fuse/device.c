@@ -17,10 +17,11 @@
 #include "../src/base/log.h"
 
 /* A turn of the event loop ends after so many requests, or after polling for POLL_NS. On a shared
- * processor it is longer, because entering and leaving take a dozen system calls. */
+ * processor it is longer, because entering and leaving take six system calls. */
 #define TURN_REQUESTS_MAX 64u
 #define SHARED_TURN_NS    (SHARED_CPU_LIMIT_NS / 2)
-/* On a shared processor: after so many lookups and reads, check for other events, and where the caller runs. */
+/* On a shared processor, the mount checks after so many lookups and reads whether the loop has other
+ * events, and where the caller runs. */
 #define CHECK_EVENTS_EVERY 4u
 #define CHECK_CPU_EVERY    128u
 
@@ -185,7 +186,7 @@ static void process_request(struct linux_mount *m, size_t len, uint64_t now)
 	messages_process(&m->core, m->session, d->request.mem, len);
 	if (!may_poll(m))
 		device_end_streak(m);
-	if (d->streak.requests > 1) /* no other caller is to be expected */
+	if (d->streak.requests > 1) /* probably no other request is ready */
 		write_collected(m);
 }
 

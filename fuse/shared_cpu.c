@@ -19,8 +19,8 @@ struct shared_cpu {
 	bool has_guard;
 	atomic_bool is_guarded; /* the guard runs, and is allowed to restore the policy */
 	atomic_bool is_ending;
-	pthread_mutex_t
-	        moving; /* the thread never holds it with SCHED_IDLE, so the guard gets it soon */
+	/* Held while the affinity is not the user's. The thread never holds it with SCHED_IDLE. */
+	pthread_mutex_t moving;
 };
 
 /* ---- policy and affinity ---- */
@@ -49,22 +49,18 @@ static bool can_leave_idle_policy(void)
 /* Move the thread to processor `cpu`, if its affinity allows that. It is bound there only for the
  * move, so that Linux can take it away from a busy processor. Keeps an affinity that the user has set
  * meanwhile. */
-static bool move_thread(struct shared_cpu *s, int cpu)
+static bool move_thread(pid_t tid, int cpu)
 {
 	cpu_set_t allowed, one, now;
-	bool has_moved;
 
 	CPU_ZERO(&one);
 	CPU_SET((size_t)cpu, &one);
-	(void)pthread_mutex_lock(&s->moving);
-	has_moved = sched_getaffinity(s->tid, sizeof(allowed), &allowed) == 0 &&
-	            CPU_ISSET((size_t)cpu, &allowed) &&
-	            sched_setaffinity(s->tid, sizeof(one), &one) == 0;
-	if (has_moved &&
-	    (sched_getaffinity(s->tid, sizeof(now), &now) != 0 || CPU_EQUAL(&now, &one)))
-		(void)sched_setaffinity(s->tid, sizeof(allowed), &allowed);
-	(void)pthread_mutex_unlock(&s->moving);
-	return has_moved;
+	if (sched_getaffinity(tid, sizeof(allowed), &allowed) != 0 ||
+	    !CPU_ISSET((size_t)cpu, &allowed) || sched_setaffinity(tid, sizeof(one), &one) != 0)
+		return false;
+	if (sched_getaffinity(tid, sizeof(now), &now) != 0 || CPU_EQUAL(&now, &one))
+		(void)sched_setaffinity(tid, sizeof(allowed), &allowed);
+	return true;
 }
 
 /* ---- the guard ---- */
@@ -78,6 +74,14 @@ static void set_timer(const struct shared_cpu *s, long every_ns)
 }
 
 /* The guard's processor is about to become free, so the thread continues there. */
+static void rescue_thread(struct shared_cpu *s)
+{
+	(void)pthread_mutex_lock(&s->moving);
+	if (end_idle_policy(s->tid))
+		(void)move_thread(s->tid, sched_getcpu());
+	(void)pthread_mutex_unlock(&s->moving);
+}
+
 static void *guard_work(void *arg)
 {
 	struct shared_cpu *s = arg;
@@ -88,9 +92,8 @@ static void *guard_work(void *arg)
 	(void)pthread_setname_np(pthread_self(), "guard");
 	atomic_store(&s->is_guarded, true);
 	while (!atomic_load(&s->is_ending))
-		if (read(s->timer, &expirations, sizeof(expirations)) > 0 &&
-		    end_idle_policy(s->tid))
-			(void)move_thread(s, sched_getcpu());
+		if (read(s->timer, &expirations, sizeof(expirations)) > 0)
+			rescue_thread(s);
 	return NULL;
 }
 
@@ -133,13 +136,23 @@ void shared_cpu_free(struct shared_cpu *s)
 	free(s);
 }
 
+static bool move_to(struct shared_cpu *s, int cpu)
+{
+	bool has_moved;
+
+	(void)pthread_mutex_lock(&s->moving);
+	has_moved = move_thread(s->tid, cpu);
+	(void)pthread_mutex_unlock(&s->moving);
+	return has_moved;
+}
+
 bool shared_cpu_enter(struct shared_cpu *s, int cpu)
 {
 	if (cpu < 0 || sched_getscheduler(0) != SCHED_OTHER)
 		return false;
 	if (!s->has_guard)
 		s->has_guard = start_guard(s);
-	if (!atomic_load(&s->is_guarded) || (sched_getcpu() != cpu && !move_thread(s, cpu)))
+	if (!atomic_load(&s->is_guarded) || (sched_getcpu() != cpu && !move_to(s, cpu)))
 		return false;
 	set_timer(s, SHARED_CPU_LIMIT_NS);
 	if (set_policy(0, SCHED_IDLE))
@@ -153,5 +166,8 @@ bool shared_cpu_leave(struct shared_cpu *s)
 	bool was_idle = end_idle_policy(0);
 
 	set_timer(s, 0);
+	/* Wait for the end of a rescue, so that no new thread inherits its affinity. */
+	(void)pthread_mutex_lock(&s->moving);
+	(void)pthread_mutex_unlock(&s->moving);
 	return was_idle;
 }
