@@ -154,7 +154,7 @@ struct service_dir *service_dir_open(const char *path, const struct service_owne
 void service_dir_close(struct service_dir *d, bool keep)
 {
 	if (!keep && d->is_given_away)
-		(void)fchownat(d->fd, "", d->old_owner.uid, d->old_owner.gid, AT_EMPTY_PATH);
+		(void)!fchownat(d->fd, "", d->old_owner.uid, d->old_owner.gid, AT_EMPTY_PATH);
 	for (size_t i = d->n_entries; i-- > 0;) {
 		const struct entry *e = &d->entries[i];
 
