@@ -162,6 +162,7 @@ static void listener_on_shake(uv_timer_t *timer)
 		c->queued = false;
 		if (!listener_may_shake(c))
 			return;
+		c->accepted_ms = uv_now(l->loop); /* the wait was not the client's fault */
 		handshake_accept(c);
 	}
 }

@@ -489,6 +489,37 @@ START_TEST(test_no_handshake_begins_for_a_client_that_is_about_to_give_up)
 }
 END_TEST
 
+START_TEST(test_a_handshake_that_had_to_wait_is_not_closed_to_make_room)
+{
+	struct tls_stream *s =
+	        tls_stream_new(certs_context(ca, certs_named(CERT_CLIENT, "slow")), false);
+	struct end *d, *a;
+	uint64_t answered_ns;
+	int fd, next;
+	ssize_t got;
+
+	call_as(certs_named(CERT_CLIENT, "alice"));
+	bed_connect(&d, &a);
+	bed.limits.connect_timeout_ms = 20000;
+	bed.limits.strangers_max = 1;
+	for (int i = 0; i < 4; i++) /* the next handshake waits for 0.8 s */
+		listener_spent(a->conn, 50000000);
+	fd = raw_connect();
+	raw_send_buf(fd, tls_stream_out(s));
+	tls_stream_free(s);
+	ck_assert(!raw_read(fd, &b, 1));
+	answered_ns = uv_hrtime();
+	next = raw_connect();
+	bed_settle();
+	while ((got = recv(fd, buf_reserve(&b, 65536), 65536, MSG_DONTWAIT)) > 0)
+		continue;
+	/* The client has 0.5 s for its answer, which a busy machine can exceed. */
+	ck_assert(got < 0 || uv_hrtime() - answered_ns > 250000000);
+	close(next);
+	close(fd);
+}
+END_TEST
+
 START_TEST(test_a_pause_of_the_process_during_a_handshake_keeps_nobody_out)
 {
 	struct end *d, *a;
@@ -531,6 +562,7 @@ int main(void)
 	tcase_add_test(t, test_unfinished_handshakes_do_not_keep_others_out);
 	tcase_add_test(t, test_handshakes_that_come_at_once_take_turns);
 	tcase_add_test(t, test_no_handshake_begins_for_a_client_that_is_about_to_give_up);
+	tcase_add_test(t, test_a_handshake_that_had_to_wait_is_not_closed_to_make_room);
 	tcase_add_test(t, test_a_pause_of_the_process_during_a_handshake_keeps_nobody_out);
 	suite_add_tcase(s, t);
 	srunner_run_all(sr, CK_ENV);
