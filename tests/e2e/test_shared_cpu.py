@@ -1,6 +1,7 @@
 """A mount answers a stream of cached requests on the caller's processor, with SCHED_IDLE (fuse/shared_cpu.h)."""
 
 import os
+import subprocess
 import time
 from contextlib import contextmanager
 from pathlib import Path
@@ -102,4 +103,8 @@ def test_the_mount_keeps_what_the_user_has_set(env, shared):
 
 def test_a_mount_that_could_not_get_its_priority_back_keeps_it(env, shared):
     with own_mount(env, shared, ["prlimit", "--nice=0", "setpriv", "--bounding-set=-sys_nice"]) as (pid, path):
+        def has_tried():
+            policies_after_requests(pid, path, 100)
+            return "[timerfd]" in subprocess.run(["ls", "-l", f"/proc/{pid}/fd"], capture_output=True, text=True).stdout
+        wait_for(has_tried, 15, "the timer of the guard")
         equal(policies_after_requests(pid, path), {os.SCHED_OTHER}, "policies without CAP_SYS_NICE")
