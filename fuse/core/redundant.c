@@ -1,9 +1,6 @@
 /* Recognizes calls of chown(2) and chmod(2) that change nothing. */
 #include "redundant.h"
 
-#include <errno.h>
-#include <sys/stat.h>
-
 void redundant_note_setattr(const struct request *r, const struct fs_attr *attr)
 {
 	if (r->args.op.kind == FS_OP_SETATTR && r->inode != NULL && r->inode->files != NULL)
@@ -11,7 +8,8 @@ void redundant_note_setattr(const struct request *r, const struct fs_attr *attr)
 		        (struct last_setattr){r->caller, attr->version, mount_now_ms(r->mount)};
 }
 
-/* chown(2) also clears the set-id bits. */
+/* If a chown(2) must clear set-id bits, the kernel adds the new mode to it. If it must remove
+ * capabilities, the kernel has done so before, which has changed the version. */
 static bool has_wanted_values(const struct fs_attr *attr, const struct fs_op *op)
 {
 	const uint32_t valid = op->attr.valid;
@@ -19,18 +17,7 @@ static bool has_wanted_values(const struct fs_attr *attr, const struct fs_op *op
 	return valid != 0 && (valid & ~(uint32_t)(FS_SET_MODE | FS_SET_UID | FS_SET_GID)) == 0 &&
 	       ((valid & FS_SET_MODE) == 0 || op->attr.mode == attr->mode) &&
 	       ((valid & FS_SET_UID) == 0 || op->attr.uid == attr->uid) &&
-	       ((valid & FS_SET_GID) == 0 || op->attr.gid == attr->gid) &&
-	       (attr->mode & (S_ISUID | S_ISGID)) == 0;
-}
-
-/* chown(2) also removes capabilities. */
-static bool may_have_capabilities(struct mount *m, uint64_t ino)
-{
-	const struct fs_op op = {FS_OP_GETXATTR, .ino = ino,
-	                         .xattr = {.name = FS_STR("security.capability")}};
-	struct fs_result res;
-
-	return !client_answer_cached(m->client, &op, &res) || res.err != -ENODATA;
+	       ((valid & FS_SET_GID) == 0 || op->attr.gid == attr->gid);
 }
 
 bool redundant_is_setattr(struct mount *m, pid_t tid, const struct fs_op *op)
@@ -46,5 +33,5 @@ bool redundant_is_setattr(struct mount *m, pid_t tid, const struct fs_op *op)
 	/* With read=local, the cached attributes may be old. */
 	return !mount_caches_local(m) && client_answer_cached(m->client, &getattr, &res) &&
 	       res.attr.limit == 0 && res.attr.version == i->last_setattr.version &&
-	       has_wanted_values(&res.attr, op) && !may_have_capabilities(m, op->ino);
+	       has_wanted_values(&res.attr, op);
 }

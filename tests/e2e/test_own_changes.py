@@ -1,6 +1,7 @@
 """What a mount knows after its own changes, so that the next system calls need no request."""
 
 import ctypes
+import fcntl
 import os
 import struct
 import time
@@ -68,3 +69,5 @@ def test_a_chown_or_chmod_needs_no_entry_only_if_it_changes_nothing(env, shared)
         equal(errno_of(os.getxattr, there / "f", "security.capability"), "ENODATA", "capabilities after chown")
         after_utime(fd, lambda: (os.chmod(there / "f", 0o600), os.fchmod(fd, 0o755)))
         equal(oct(os.stat(there / "f").st_mode), "0o100755", "the mode after a chmod that follows one by another mount")
+        fcntl.flock(fd, fcntl.LOCK_EX)
+        equal(after_utime(fd, chown(fd)), 2, "entries under a lock")
