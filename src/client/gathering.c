@@ -1,7 +1,6 @@
 /* Lets the changes of many busy writers share one message. */
 #include "gathering.h"
 
-#include <sys/param.h>
 #include "../model/op_table.h"
 
 /* Other hosts may be waiting for a lock, so locking and unlocking never wait. */
@@ -43,10 +42,10 @@ bool gathering_holds(struct gathering *g, const struct client_req *outbox, uint6
 		g->until_ms = g->replied_ms + GATHERING_WAIT_MS;
 	if (now_ms >= g->until_ms)
 		g->expected = 0;
-	if (!is_urgent && g->expected >= GATHERING_WRITERS_MIN &&
-	    n < MIN(g->expected, GATHERING_CHANGES_MAX) && bytes < GATHERING_BYTES_MAX)
+	if (!is_urgent && g->expected >= GATHERING_WRITERS_MIN && n < g->expected &&
+	    n < GATHERING_CHANGES_MAX && bytes < GATHERING_BYTES_MAX)
 		return true;
-	g->expected -= MIN(n, g->expected);
+	g->expected = n < g->expected ? g->expected - n : 0;
 	g->until_ms = 0;
 	return false;
 }
