@@ -97,6 +97,8 @@ static void on_result(void *ctx, const struct fs_result *res)
 		        FS_OP_LOOKUP, .entry = {r->op.create.parent, r->op.create.name}};
 	if (r->op.kind == FS_OP_LOCK)
 		m->locked = res->err == 0;
+	if (r->op.kind == FS_OP_SETATTR && res->err == RFS_ENOQUORUM)
+		m->refused_mtime_ns = r->op.attr.mtime_ns;
 	if (r == &m->read) {
 		watch_read_answered(s, r, res);
 		history_add_read(s, &r->op, r->called_us, res);
@@ -274,15 +276,38 @@ static void outdate_reply(struct sim *s, struct sim_mount *m)
 	                                                     FS_ROOT_INO, to}});
 }
 
+/* End the mount's SETATTR when it has not been sent to the new leader yet. */
+static void expire_without_leader(void *mount)
+{
+	struct sim_mount *m = mount;
+	struct client_info info;
+
+	if (m->change.op.kind != FS_OP_SETATTR || m->change.op.attr.mtime_ns == 0)
+		return;
+	client_get_info(m->host->client, &info);
+	if (info.connected)
+		host_after(m->host, 1000, expire_without_leader, m);
+	else
+		client_expire(m->change.sent);
+}
+
 static void transfer_leadership(void *mount)
 {
 	struct sim *s = ((struct sim_mount *)mount)->host->sim;
 
 	sim_fault_kinds[FAULT_TRANSFER].happen(s, s->nodes, &s->rng);
+	expire_without_leader(mount);
 }
 
-/* Let `m` miss the revocation of the top directory, and replace the leader before it has decided the fate
- * of the tentative entry. */
+static void split_nodes(void *mount)
+{
+	struct sim *s = ((struct sim_mount *)mount)->host->sim;
+
+	sim_fault_kinds[FAULT_PARTITION].happen(s, s->nodes, &s->rng);
+}
+
+/* Let `m` miss the revocation of the top directory, and replace the leader before its decision about the
+ * tentative entry is committed. */
 static void lose_decision(struct sim *s, struct sim_mount *m)
 {
 	struct sim_mount *other = &s->mounts[rng_below(&s->rng, s->plan.mounts)];
@@ -295,9 +320,14 @@ static void lose_decision(struct sim *s, struct sim_mount *m)
 	host_lose_replies(m->host, 1000 * s->plan.lease_ms);
 	begin_request(
 	        other, &other->change,
-	        (struct fs_op){FS_OP_SETATTR, .ino = FS_ROOT_INO, .attr.valid = FS_SET_MTIME_NOW});
-	host_after(other->host, rng_below(&s->rng, 2 * s->plan.delay_max_us), transfer_leadership,
-	           other);
+	        (struct fs_op){FS_OP_SETATTR, .ino = FS_ROOT_INO,
+	                       .attr = {.valid = FS_SET_MTIME, .mtime_ns = (int64_t)s->now_us}});
+	if (rng_permille(&s->rng, 600))
+		host_after(other->host, rng_below(&s->rng, 2 * s->plan.delay_max_us),
+		           transfer_leadership, other);
+	else
+		host_after(other->host, rng_below(&s->rng, 2 * s->plan.delay_max_us + 5000),
+		           split_nodes, other);
 }
 
 static void work(void *ctx)

@@ -25,6 +25,8 @@ struct sim_mount {
 	struct fs_op reads[MOUNT_READS];
 	uint64_t inos[MOUNT_INODES]; /* from recent results */
 
+	int64_t refused_mtime_ns; /* of the last SETATTR that was certainly not made; 0: none */
+
 	bool locked;           /* a process believes that it holds the lock */
 	uint64_t unlock_at_us; /* it keeps the lock at least until then */
 };

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
+#include "../../src/model/object.h"
 #include "../../src/raft/conf.h"
 #include "certs.h"
 #include "editors.h"
@@ -284,6 +285,17 @@ static void check_read_number(struct sim_node *v, uint64_t number)
 	v->last_read = number;
 }
 
+/* A mount's claim of a lock must be able to precede the change that has revoked the lock. */
+static void check_tentative(struct sim_node *v, const struct raft_entry *e)
+{
+	struct store_cmd cmd;
+	struct fs_op op;
+
+	if (e->kind == RAFT_ENTRY_TENTATIVE &&
+	    wire_get_command(e->data, e->len, &cmd, &op, NULL) == 0 && object_op_is_flock(&op))
+		sim_fail(v->sim, "the tentative entry %llu changes a lock", ull(e->pos.index));
+}
+
 static void stepped(void *ctx, const struct raft_event *ev, const struct raft_out *out)
 {
 	struct sim_node *v = ctx;
@@ -298,8 +310,10 @@ static void stepped(void *ctx, const struct raft_event *ev, const struct raft_ou
 	if (v->conf_changed)
 		v->conf_before = v->conf_now;
 	v->conf_changed = false;
-	for (size_t i = 0; i < out->n_append; i++)
+	for (size_t i = 0; i < out->n_append; i++) {
 		watch_append(v, &out->append[i]);
+		check_tentative(v, &out->append[i]);
+	}
 	if (out->state_changed || out->n_append > 0 || ev->kind == RAFT_EV_LOG_CUT)
 		disk_start(v);
 	for (size_t i = 0; i < out->n_notices; i++)

@@ -90,6 +90,10 @@ void watch_cache_applied(struct sim *s, const struct raft_entry *e, const struct
 		watch_files_applied(s, cmd, &res);
 	for (unsigned i = 0; i < s->plan.mounts && cmd != NULL && !s->calm; i++) {
 		watch_cache(&s->mounts[i]);
+		if (cmd->op->kind == FS_OP_SETATTR && cmd->op->attr.mtime_ns != 0 &&
+		    cmd->op->attr.mtime_ns == s->mounts[i].refused_mtime_ns && res.err == 0)
+			sim_fail(s, "entry %llu makes a change that was refused to mount %u",
+			         ull(e->pos.index), i);
 		if (cmd->op->kind == FS_OP_LOCK && cmd->op->ino == FS_ROOT_INO &&
 		    res.index == e->pos.index)
 			check_lock(s, &s->mounts[i], cmd, res.err);
