@@ -49,8 +49,10 @@ static void keep_saved_copy(struct client *c)
 	struct rfs_err err = {0};
 
 	options_init(options);
+	options->read = READ_AVAILABLE;
 	options->saved = mem_printf("%s/%zu", saved_dir, n_clients);
-	if (available_start(&available, uv_default_loop(), &settings, &err) != 0)
+	if (options_finish(options, true, &err) != 0 ||
+	    available_start(&available, uv_default_loop(), &settings, &err) != 0)
 		fail(&err);
 	mount_report(c, options->saved, available);
 }

@@ -143,8 +143,6 @@ def measure_election(leader, survivor, holders):
     holders.cache()
     row("kill the leader's host: next write; all cache again; elections",
         f"{written - begin:.1f} s; {time.monotonic() - begin:.1f} s; {nodes_of(survivor)[survivor.id]['term'] - term}")
-    leader.start()
-    row("start that host again: all are connected to it", f"{ms_of(holders.wait_connected) / 1000:.1f} s")
 
 
 def many_clients(directory, count, saved=()):
@@ -162,6 +160,9 @@ def many_clients(directory, count, saved=()):
             row("more memory of the leader; descriptors of the nodes",
                 f"{nodes[0].memory_mib() - memory} MiB; {', '.join(str(node.descriptors()) for node in nodes)}")
             measure_election(hosts[0], hosts[1], holders)
+            if not saved:  # one thread cannot keep all copies current and also make the handshakes
+                hosts[0].start()
+                row("start that host again: all are connected to it", f"{ms_of(holders.wait_connected) / 1000:.1f} s")
 
 
 def clients(directory, args):
