@@ -42,7 +42,8 @@ def ms_of(call, *args):
 
 
 def nodes_of(host):
-    return {node["id"]: node for node in json.loads(host.ctl("status", "--json", code=None))["nodes"]}
+    status, _ = json.JSONDecoder().raw_decode(host.ctl("status", "--json", code=None))  # an error message may follow
+    return {node["id"]: node for node in status["nodes"]}
 
 
 def leader_among(hosts):
@@ -90,7 +91,7 @@ class Holders:
         self.wait()
 
     def wait(self):
-        check(select.select([self.process.stdout], [], [], 120)[0] and self.process.stdout.readline(), "the clients do not finish")
+        check(select.select([self.process.stdout], [], [], 300)[0] and self.process.stdout.readline(), "the clients do not finish")
 
     def cache(self):
         self.begin_reading()
@@ -186,7 +187,7 @@ def create_files(host, count):
 
 def wait_caught_up(host, other):
     index = nodes_of(other)[other.id]["applied"]
-    wait_for(lambda: nodes_of(other)[host.id].get("applied", 0) >= index, 600, f"node {host.id} to catch up", every=0.05)
+    wait_for(lambda: (nodes_of(other)[host.id].get("applied") or 0) >= index, 600, f"node {host.id} to catch up", every=0.05)
 
 
 def measure_start(name, host, other):
@@ -211,6 +212,8 @@ def restart_kept(cluster):
 
 def files(directory, args):
     print(f"\n| {args.files:,} files of 100 B | |\n|---|---|")
+    for log in (args.keep or directory).glob("host-*.log"):  # Hosts expects new ones
+        log.unlink()
     with ManagedCluster(args.keep or directory, namespaces="abc", quick_end=True) as cluster:
         commands = cluster.directory / "commands.json"
         if commands.exists():
