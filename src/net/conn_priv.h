@@ -124,6 +124,7 @@ struct net_listener {
 
 	uv_timer_t shake_timer;
 	uint64_t settled_ns, spent_ns; /* time used by TLS handshakes: see reduce_spent_time() */
+	uint64_t busy_until_ms;        /* see listener_is_too_late() */
 
 	uv_timer_t frame_timer;      /* checks incomplete frames regularly */
 	struct net_conn *unfinished; /* clients with an incomplete frame, oldest frame first */
@@ -208,7 +209,7 @@ void listener_leave(struct net_conn *c);
 /* Whether the TLS handshake may begin now. If not, handshake_accept() is called later. This limits
  * the processor time that handshakes take. */
 bool listener_may_shake(struct net_conn *c);
-/* Whether the client has waited for more than half of its time for the handshake to begin. */
+/* Whether the node is busy with handshakes, and the client has waited for more than half of its time. */
 bool listener_is_too_late(const struct net_conn *c);
 void listener_spent(struct net_conn *c, uint64_t ns); /* adds the time of a TLS handshake */
 

@@ -27,7 +27,8 @@
 #define SHAKE_BUDGET_NS 2500000u
 /* If a step of a handshake takes longer, the process was probably not running. Counted in full, a
  * pause would keep all new connections out for three times as long as it has lasted. */
-#define SHAKE_STEP_NS_MAX 50000000u
+#define SHAKE_STEP_NS_MAX  50000000u
+#define SHAKE_WAIT_MS_BUSY 250u /* a longer wait shows that handshakes come faster than they end */
 
 /* ---- logging ---- */
 
@@ -162,6 +163,8 @@ static void listener_on_shake(uv_timer_t *timer)
 		c->queued = false;
 		if (!listener_may_shake(c))
 			return;
+		if (uv_now(l->loop) - c->accepted_ms > SHAKE_WAIT_MS_BUSY)
+			l->busy_until_ms = uv_now(l->loop) + c->limits->connect_timeout_ms;
 		c->accepted_ms = uv_now(l->loop); /* the wait was not the client's fault */
 		handshake_accept(c);
 	}
@@ -194,14 +197,16 @@ bool listener_may_shake(struct net_conn *c)
 }
 
 /* If more clients connect than the node can serve in time, it would otherwise begin each handshake just
- * before the client gives up, and finish none. The kernel's time includes the wait for accept(2). */
+ * before the client gives up, and finish none. The kernel's time includes the wait for accept(2).
+ * A node that has time to spare tries anyway, so that silent connections keep no client out. */
 bool listener_is_too_late(const struct net_conn *c)
 {
 	struct tcp_info info;
 	socklen_t len = sizeof(info);
 	uv_os_fd_t fd;
 
-	return uv_fileno((const uv_handle_t *)&c->tcp, &fd) == 0 &&
+	return uv_now(c->listener->loop) < c->listener->busy_until_ms &&
+	       uv_fileno((const uv_handle_t *)&c->tcp, &fd) == 0 &&
 	       getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0 &&
 	       info.tcpi_last_data_recv > c->limits->connect_timeout_ms / 2;
 }

@@ -477,12 +477,17 @@ START_TEST(test_no_handshake_begins_for_a_client_that_is_about_to_give_up)
 {
 	struct tls_context *t = certs_context(ca, certs_named(CERT_CLIENT, "late"));
 	struct tls_stream *s = tls_stream_new(t, false);
-	int fd = raw_connect();
+	struct end *d, *a;
+	int fd;
 
-	bed.limits.connect_timeout_ms = 400;
+	call_as(certs_named(CERT_CLIENT, "alice"));
+	bed_connect(&d, &a);
+	bed.limits.connect_timeout_ms = 1000;
+	for (int i = 0; i < 4; i++) /* the next handshake waits for 0.8 s */
+		listener_spent(a->conn, 50000000);
+	fd = raw_connect();
 	raw_send_buf(fd, tls_stream_out(s));
 	tls_stream_free(s);
-	usleep(250000); /* the node does not run */
 	ck_assert(raw_read(fd, &b, SIZE_MAX));
 	ck_assert_uint_eq(b.len, 0);
 	close(fd);

@@ -215,7 +215,7 @@ START_TEST(test_invalid_raft_messages_are_refused)
 	wire_put(&b, FRAME_RAFT, &m);
 	f = frame_of(FRAME_RAFT);
 	ck_assert_int_eq(GET(FRAME_RAFT, f.payload, f.len, &out), RFS_ECORRUPT);
-	ck_assert_str_eq(err.msg, "entry 1 has the unknown kind 5");
+	ck_assert_str_eq(err.msg, "entry 1 has the unknown kind 7");
 
 	e.kind = RAFT_ENTRY_NOOP;
 	m.pos.index = UINT64_MAX;
