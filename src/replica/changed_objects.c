@@ -92,7 +92,7 @@ void changed_objects_add(struct changed_objects *co, struct store *s, const stru
 	co->last = e->pos.index;
 	if (e->kind == RAFT_ENTRY_COMMAND)
 		add_footprint(co, s, cmd);
-	else if (e->kind != RAFT_ENTRY_NOOP && e->kind != RAFT_ENTRY_CONFIG)
+	else if (e->kind == RAFT_ENTRY_VERSION || e->kind == RAFT_ENTRY_MIGRATED)
 		add_object(co, OBJECT_ALL, 0);
 }
 

@@ -185,6 +185,21 @@ START_TEST(test_any_reply_drops_exactly_what_has_changed)
 }
 END_TEST
 
+START_TEST(test_void_entries_and_decisions_drop_nothing)
+{
+	struct raft_entry e = {.kind = _i == 0 ? RAFT_ENTRY_TENTATIVE : RAFT_ENTRY_DECISION};
+
+	fill(lookup("dir", "a"));
+	k.pos.index++;
+	e.pos = k.pos;
+	changed_objects_add(node, k.s, &e, NULL, clock_ms);
+	ck_assert_int_eq(store_apply(k.s, k.pos, NULL, &k.res, &k.err), 0);
+	read_from_node(lookup(NULL, "secret"));
+	ck_assert_uint_eq(lc.index, k.pos.index);
+	ck_assert(hits(lookup("dir", "a")));
+}
+END_TEST
+
 START_TEST(test_a_reply_after_a_gap_drops_everything)
 {
 	const struct fs_op op = lookup("dir", "b");
@@ -394,6 +409,7 @@ int main(void)
 	tcase_add_checked_fixture(c, setup, teardown);
 	tcase_set_timeout(c, 60);
 	tcase_add_test(c, test_any_reply_drops_exactly_what_has_changed);
+	tcase_add_loop_test(c, test_void_entries_and_decisions_drop_nothing, 0, 2);
 	tcase_add_loop_test(c, test_a_reply_after_a_gap_drops_everything, 0, 2);
 	tcase_add_test(c, test_an_overtaken_reply_is_not_cached);
 	tcase_add_test(c, test_a_paused_cache_answers_but_takes_nothing_new);
