@@ -240,7 +240,7 @@ static bool may_keep_name(const struct request *r, const struct fs_attr *attr)
 	       !r->mount->options->notify && !ops_lacks_level(attr, ACCESS_PASS);
 }
 
-/* The size of such a file depends on who asks (truncation.h), or on its pages (pages.h). */
+/* The size of such a file depends on the calling thread (truncation.h), or on its pages (pages.h). */
 static bool is_written_or_mapped(struct mount *m, uint64_t ino)
 {
 	const struct inode *i = inode_find(&m->inodes, ino);

@@ -1,6 +1,6 @@
 /* Limits what a mount with the role reader can cost the cluster (docs/internals/leases.md, "Readers").
  *
- * A reader needs a session for its lease, so that a new leader knows for whom to wait. It may open and
+ * A reader needs a session for its lease, so that a new leader can wait for it. It may open and
  * close such sessions, and make no other change. The leader keeps an account for each certificate, so
  * new connections and sessions gain a reader nothing. The accounts end with the leader's term. */
 #ifndef RFS_REPLICA_READERS_H
@@ -22,7 +22,7 @@ bool is_reader(const struct replica_client *c);
 
 /* ---- sessions ---- */
 
-/* The caller to whom the sessions of `c` belong. Certificates that were made by hand have the same id
+/* The caller that owns the sessions of `c`. Certificates that were made by hand have the same id
  * if they have the same name, so a reader's sessions get another id than the certificate. */
 struct fs_caller readers_session_owner(const struct replica_client *c);
 bool readers_owns_session(const struct readers *rs, const struct replica_client *c,
