@@ -92,7 +92,9 @@ static void on_result(void *ctx, const struct fs_result *res)
 
 	if (res->has_attr && r->op.kind != FS_OP_READ && r->op.kind != FS_OP_GETATTR)
 		PICK(s, m->inos) = res->attr.ino;
-	if (r->op.kind == FS_OP_MKNOD) /* its result is cached, too */
+	if (r->op.kind == FS_OP_MKNOD && (r->op.flags & FS_F_TMPFILE) != 0)
+		PICK(s, s->mounts[0].reads) = (struct fs_op){FS_OP_GETATTR, .ino = res->attr.ino};
+	else if (r->op.kind == FS_OP_MKNOD) /* its result is cached, too */
 		PICK(s, m->reads) = (struct fs_op){
 		        FS_OP_LOOKUP, .entry = {r->op.create.parent, r->op.create.name}};
 	if (r->op.kind == FS_OP_LOCK)
@@ -184,6 +186,8 @@ static struct fs_op choose_operation(struct sim *s, struct sim_mount *m, enum fs
 	uint64_t ino = PICK(s, m->inos), dir = rng_permille(&s->rng, 800) ? FS_ROOT_INO : ino;
 	struct fs_str name = fs_str_of(PICK(s, names)), path = fs_str_of(PICK(s, paths));
 
+	if (kind == FS_OP_MKNOD && s->plan.nameless != 0)
+		return (struct fs_op){kind, FS_F_TMPFILE, .create = {dir, FS_STR(""), S_IFREG}};
 	if (kind == FS_OP_MKNOD)
 		return (struct fs_op){kind, .create = {dir, name, PICK(s, types)}};
 	if (kind == FS_OP_PUT)

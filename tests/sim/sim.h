@@ -151,6 +151,8 @@ struct sim_plan {
 	uint64_t handover_us;
 	/* 1: leaders use tentative entries; 2: and more changes meet cached copies. No seed chooses this. */
 	uint64_t tentative;
+	/* 1: mounts create files without names, and other mounts read them. No seed chooses this. */
+	uint64_t nameless;
 	uint64_t raise; /* 1: the cluster changes to a newer protocol version during the run */
 	uint64_t first_version;  /* 1: the cluster stays at its first protocol version instead */
 	uint64_t move_every_us;  /* average time between two moves of nodes (moves.h) */
