@@ -93,8 +93,8 @@ void protocol_choose_features(struct fuse_protocol *p, struct fuse_conn_info *co
 	 *   - The writeback cache and cached symbolic links would let the kernel answer from old
 	 *     state.
 	 *   - Asynchronous direct I/O would split requests.
-	 *   - READDIRPLUS sends attributes with a listing. Their timeouts are 0, so the kernel
-	 *     would request them again. */
+	 *   - READDIRPLUS sends attributes with a listing. The kernel would still look up each
+	 *     file, because the name of a file gets no timeout (core/kernel_cache.h). */
 	conn->want = conn->capable & (wanted | choose_acl_features(p, conn));
 	conn->max_write = FS_WRITE_BYTES_MAX;
 	conn->max_read = FS_READ_BYTES_MAX;

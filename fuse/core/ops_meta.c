@@ -1,11 +1,11 @@
 /* Lookups and attributes.
  *
- * If the kernel checks modes (default_permissions), it requests the root's attributes for every
+ * If the kernel checks modes (default_permissions), it needs the root's attributes for every
  * path, and with -o acl its access control list. That includes paths in .raft/, which must work
  * without a quorum. So while the client has no connection to a leader, these requests get the last
  * known answer after a moment (REQUEST_ROOT). Everything else below the root still waits for the
- * cluster. Rejected: a longer timeout for the root's attributes, which would make them stale in a
- * healthy cluster, too. */
+ * cluster. Rejected: a timeout for the root's attributes that outlasts the lease, which would make
+ * them stale in a healthy cluster, too. */
 #include "ops.h"
 
 #include <errno.h>
