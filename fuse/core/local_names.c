@@ -11,7 +11,7 @@
 /* A second walk begins within this time after ESTALE, which may be held. The kernel does not report its
  * end, except for open(2). */
 #define WALK_BEGINS_MS 2000u
-#define WALK_LASTS_MS  300u /* including the time for which a reply is held */
+#define WALK_LASTS_MS  1000u /* a reply for each part of the path may be held */
 
 /* A name, or an inode that a name has led to. */
 struct local_name {
