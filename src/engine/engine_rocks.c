@@ -521,6 +521,32 @@ static int refuse_lost_current(const char *dir, struct rfs_err *err)
 	return 0;
 }
 
+/* Ingested tables that overlap nothing leave RocksDB's sequence number at 0. While a snapshot with that
+ * number is open, a compaction drops all their records (RocksDB's pull request 13155). Deleting an
+ * empty range uses up a number and writes nothing, so it also works on a full disk. */
+static int leave_sequence_zero(const struct engine_rocks *r, struct rfs_err *err)
+{
+	rocksdb_writeoptions_t *o;
+	rocksdb_writebatch_t *batch;
+	char *text = NULL;
+
+	if (rocksdb_get_latest_sequence_number(r->db) > 0)
+		return 0;
+	o = rocksdb_writeoptions_create();
+	rocksdb_writeoptions_disable_WAL(o, 1);
+	batch = rocksdb_writebatch_create();
+	rocksdb_writebatch_delete_range(batch, "", 0, "", 0);
+	rocksdb_write(r->db, o, batch, &text);
+	rocksdb_writebatch_destroy(batch);
+	rocksdb_writeoptions_destroy(o);
+	if (text == NULL && rocksdb_get_latest_sequence_number(r->db) == 0)
+		return rfs_err_set(err, -ENOTSUP,
+		                   "store %s: this version of RocksDB stays at sequence number 0, "
+		                   "at which it could lose records",
+		                   r->dir);
+	return take_error(r, text, err);
+}
+
 int engine_rocks_open(struct store_engine **out, const char *dir, bool read_only,
                       struct rfs_err *err)
 {
@@ -544,9 +570,10 @@ int engine_rocks_open(struct store_engine **out, const char *dir, bool read_only
 		set_compression(r->options, rocksdb_no_compression, 0);
 		r->db = rocksdb_open(r->options, dir, &text);
 	}
-	if (text != NULL) {
-		r->db = NULL;
-		rc = take_error(r, text, err);
+	rc = take_error(r, text, err);
+	if (rc == 0 && !read_only) /* a database that is only read has no compactions */
+		rc = leave_sequence_zero(r, err);
+	if (rc != 0) {
 		free_all(r);
 		return rc;
 	}
