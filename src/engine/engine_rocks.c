@@ -38,6 +38,7 @@
 #define LEVEL0_COMPACT 8
 #define LEVEL0_SLOW    24u
 #define LEVEL0_WAIT_MS 2000u
+#define LEVEL0_NEVER   1000000
 /* rocksdb::InfoLogLevel::HEADER_LEVEL: RocksDB logs its options when it opens the database, and
  * nothing later. Its log is on the same disk. RocksDB with assertions, as in Debian, aborts the
  * process when a second write to this log fails, for instance because the disk is full. No error is
@@ -313,6 +314,9 @@ static struct engine_cursor *rocks_cursor_open(struct store_engine *e,
 
 	c->r = rocks_of(e);
 	c->read = rocksdb_readoptions_create();
+	/* The database has none. Without this, RocksDB before 8.7 skips an unreadable table and those
+	 * after it, and reports no error (its pull request 11782). */
+	rocksdb_readoptions_set_ignore_range_deletions(c->read, 1);
 	if (end.len > 0)
 		rocksdb_readoptions_set_iterate_upper_bound(c->read, (const char *)end.p, end.len);
 	if (v != NULL) {
@@ -456,6 +460,10 @@ static void set_options(struct engine_rocks *r)
 	rocksdb_options_set_paranoid_checks(r->options, 1);
 	rocksdb_options_set_write_buffer_size(r->options, write_buffer);
 	rocksdb_options_set_level0_file_num_compaction_trigger(r->options, LEVEL0_COMPACT);
+	/* Ingestion ignores a write stall, but a manual compaction would wait for its end, and could not be
+	 * stopped meanwhile. */
+	rocksdb_options_set_level0_slowdown_writes_trigger(r->options, LEVEL0_NEVER);
+	rocksdb_options_set_level0_stop_writes_trigger(r->options, LEVEL0_NEVER);
 	/* RocksDB puts a new file into the last level if it can. With levels of fixed sizes, a small
 	 * database would never compact that level, and so never free deleted records there. */
 	rocksdb_options_set_level_compaction_dynamic_level_bytes(r->options, 1);

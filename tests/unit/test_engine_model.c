@@ -5,6 +5,9 @@
  * ENGINE_SEEDS=FIRST..LAST runs other seeds. */
 #include "store_kit.h"
 
+#include <fcntl.h>
+#include <glob.h>
+#include <unistd.h>
 #include <rocksdb/c.h>
 #include "../support/kvmap.h"
 #include "../support/rng.h"
@@ -302,6 +305,37 @@ START_TEST(test_a_compaction_beside_the_first_view_keeps_all_records)
 }
 END_TEST
 
+START_TEST(test_an_iterator_reports_an_unreadable_table_instead_of_skipping_it)
+{
+	const struct engine_bytes all = {0};
+	struct engine_bytes key, value;
+	struct rfs_err err = {0};
+	struct model m = {0};
+	struct engine_iter it;
+	char pattern[300];
+	glob_t tables;
+	int fd, rc;
+
+	kit_temp_dir(m.dir);
+	begin_database(&m, BEGIN_IMPORTED);
+	(void)snprintf(pattern, sizeof(pattern), "%s/*.sst", m.dir);
+	ck_assert(glob(pattern, 0, NULL, &tables) == 0 && tables.gl_pathc == KINDS);
+	fd = open(tables.gl_pathv[2], O_WRONLY | O_CLOEXEC);
+	ck_assert(pwrite(fd, "damage", 6, 20) == 6 && close(fd) == 0);
+	globfree(&tables);
+
+	engine_iter_open(m.e, &it, all, all);
+	while ((rc = engine_iter_next(&it, &key, &value, &err)) > 0)
+		;
+	engine_iter_close(&it);
+	ck_assert_int_eq(rc, RFS_ECORRUPT);
+	close_engine(&m, true);
+	kvmap_clear(&m.now);
+	kvmap_clear(&m.flushed);
+	kit_remove_dir(m.dir);
+}
+END_TEST
+
 START_TEST(test_random_steps_agree_with_a_map)
 {
 	struct model m = {.seed = _i, .rng = {(uint64_t)_i}};
@@ -330,6 +364,7 @@ int main(void)
 	tcase_set_timeout(tc, 120);
 	tcase_add_loop_test(tc, test_a_compaction_beside_the_first_view_keeps_all_records, 0,
 	                    BEGINNINGS);
+	tcase_add_test(tc, test_an_iterator_reports_an_unreadable_table_instead_of_skipping_it);
 	tcase_add_loop_test(tc, test_random_steps_agree_with_a_map, (int)first, (int)last + 1);
 	suite_add_tcase(s, tc);
 	return kit_run(s);
