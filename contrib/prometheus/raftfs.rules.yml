@@ -104,6 +104,34 @@ groups:
           description: >-
             `raftctl doctor` on its host names the disk. Delete files there. The node recovers by itself.
 
+      - alert: RaftfsStoreDamaged
+        expr: raftfs_store_damaged == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: The store of a node is damaged. The node answers no client until the leader has sent it a copy.
+          description: >-
+            `raftctl doctor` on its host says whether the node needs help.
+
+      - alert: RaftfsStoreReplaced
+        expr: raftfs_store_repairs_total > 0 and (increase(raftfs_store_repairs_total[1d]) > 0 or raftfs_uptime_seconds < 86400)
+        labels:
+          severity: warning
+        annotations:
+          summary: A node has replaced its damaged store during the last day. Its disk may be failing.
+          description: >-
+            `raftctl doctor` on its host names the damage, and the directory with the old store.
+
+      - alert: RaftfsStoreNotChecked
+        expr: time() - raftfs_store_checked_seconds > 2 * 86400 and raftfs_uptime_seconds > 6 * 3600
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: A node has not checked its store for two days, or not in the six hours since its start.
+          description: >-
+            `raftctl status` shows the last good checks. See `check_interval_s` in the cluster file, and the log of the node.
+
       - alert: RaftfsBackupOld
         expr: >-
           time() - max by (job) (raftfs_backup_last_success_seconds) > 36 * 3600 and time() - min by (job)

@@ -67,6 +67,8 @@ void api_work(struct api *a)
 {
 	api_listener_work(a->tcp);
 	api_listener_work(a->local);
+	if (replica_is_damaged(a->opts.replica)) /* the clients then use another node */
+		api_conns_close_all(a->conns);
 	api_conns_receive(a->conns);
 	(void)api_http_work(a->http); /* receives requests */
 	calls_work(a->calls);

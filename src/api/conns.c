@@ -151,6 +151,14 @@ void api_conns_close_revoked(struct api_conns *all, const char *key)
 			api_conn_close(c);
 }
 
+void api_conns_close_all(struct api_conns *all)
+{
+	struct api_conn *c, *next;
+
+	HASH_ITER (hh, all->by_id, c, next)
+		api_conn_close(c);
+}
+
 struct api_conns *api_conns_new(struct api *a)
 {
 	return mem_dup(&(struct api_conns){.api = a}, sizeof(struct api_conns));

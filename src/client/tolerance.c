@@ -50,6 +50,8 @@ enum node_health tolerance_health_of(const struct survey *s, raft_id id)
 		return NODE_DISK_HANGS;
 	if (!is_in_contact(&leader, id, m, own))
 		return own != NULL ? NODE_CUT_OFF : NODE_DOWN;
+	if (own != NULL && own->is_damaged)
+		return NODE_DAMAGED;
 	if ((own != NULL && own->room != 0 && own->room < WIRE_ROOM_ENOUGH) ||
 	    (m != NULL && m->is_full))
 		return NODE_DISK_FULL;
@@ -64,6 +66,7 @@ const char *node_health_name(enum node_health health)
 	case NODE_DOWN: return "down";
 	case NODE_CUT_OFF: return "cut off";
 	case NODE_DISK_HANGS: return "disk hangs";
+	case NODE_DAMAGED: return "damaged";
 	case NODE_DISK_FULL: return "disk full";
 	case NODE_CATCHING_UP: return "catching up";
 	case NODE_WORKS: break;

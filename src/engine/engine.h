@@ -99,12 +99,14 @@ struct engine_vtable {
 	/* Read the records from the key `from` up to, but not including, the key `end` (empty: to
 	 * the last key). `from` is borrowed until the first cursor_next() has returned, and `end`
 	 * until cursor_close(). `v` NULL: read the current database. Otherwise read a snapshot; any
-	 * thread may do this, one at a time.
-	 * cursor_next(): 1: *key and *value are borrowed until the next call; 0: no more
-	 * records. */
+	 * thread may do this, one at a time. */
 	struct engine_cursor *(*cursor_open)(struct store_engine *e,
 	                                     const struct engine_snapshot *v,
 	                                     struct engine_bytes from, struct engine_bytes end);
+	/* Open a cursor for all records that the database has now, however it changes later. Any thread
+	 * may use the cursor, one at a time. Unlike the end of a snapshot, its end starts no compaction. */
+	struct engine_cursor *(*cursor_open_all)(struct store_engine *e);
+	/* 1: *key and *value are borrowed until the next call; 0: no more records. */
 	int (*cursor_next)(struct engine_cursor *c, struct engine_bytes *key,
 	                   struct engine_bytes *value, struct rfs_err *err);
 	/* How many deleted records the last cursor_next() has passed. May be NULL. */
@@ -221,5 +223,7 @@ void engine_drop_memory(struct store_engine *e); /* forget what is not flushed, 
  * Errors: RFS_ECORRUPT, -EBUSY (another process has the database open), -ENOSPC, -EACCES, -EIO. */
 int engine_rocks_open(struct store_engine **out, const char *dir, bool read_only,
                       struct rfs_err *err);
+/* Open a database that is always empty, and has no snapshots. */
+struct store_engine *engine_empty_open(void);
 
 #endif

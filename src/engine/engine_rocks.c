@@ -74,7 +74,7 @@ struct engine_cursor {
 	rocksdb_iterator_t *it;
 	bool started; /* cursor_next() has already returned the current record of `it` */
 	struct engine_bytes from;
-	rocksdb_perfcontext_t *counters; /* of the owner's thread; NULL: this reads a snapshot */
+	rocksdb_perfcontext_t *counters; /* of the owner's thread; NULL: any thread may read */
 	uint64_t passed;
 };
 
@@ -330,6 +330,19 @@ static struct engine_cursor *rocks_cursor_open(struct store_engine *e,
 	return c;
 }
 
+/* An iterator keeps the tables that the database had when it was created. */
+static struct engine_cursor *rocks_cursor_open_all(struct store_engine *e)
+{
+	struct engine_cursor *c = mem_zalloc(sizeof(*c));
+
+	c->r = rocks_of(e);
+	c->read = rocksdb_readoptions_create();
+	rocksdb_readoptions_set_fill_cache(c->read, 0);
+	c->it = rocksdb_create_iterator(c->r->db, c->read);
+	c->from.p = (const uint8_t *)"";
+	return c;
+}
+
 static uint64_t count_passed_deletions(const struct engine_cursor *c)
 {
 	return c->counters != NULL ? rocksdb_perfcontext_metric(
@@ -404,6 +417,7 @@ static const struct engine_vtable rocks_vtable = {
         .snapshot_close = rocks_snapshot_close,
         .snapshot_get = rocks_snapshot_get,
         .cursor_open = rocks_cursor_open,
+        .cursor_open_all = rocks_cursor_open_all,
         .cursor_next = rocks_cursor_next,
         .cursor_passed = rocks_cursor_passed,
         .cursor_close = rocks_cursor_close,

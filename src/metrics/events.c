@@ -59,6 +59,7 @@ static void on_line_of_nodes(enum log_level level, const char *text)
 	        "the disk *",
 	        "slow disk: *",
 	        "disk full: *",
+	        "replaced the damaged store *",
 	};
 
 	for (size_t i = 0; i < sizeof(shown) / sizeof(shown[0]); i++) {

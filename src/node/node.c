@@ -188,6 +188,16 @@ static void notify_log(void *ctx)
 	uv_async_send(&((struct node *)ctx)->log_news);
 }
 
+static bool knows_peers(const struct node *n)
+{
+	const struct roster *roster = tls_managed_roster(n->tls);
+
+	for (size_t i = 0; roster != NULL && i < roster->n_hosts; i++)
+		if (roster->hosts[i].role == CERT_NODE && roster->hosts[i].node_id != n->id)
+			return true;
+	return roster == NULL && (n->config.n_nodes > 1 || n->dir.joins);
+}
+
 static int open_replica(struct node *n, struct rfs_err *err)
 {
 	const struct config *c = &n->config;
@@ -209,11 +219,13 @@ static int open_replica(struct node *n, struct rfs_err *err)
 	        .protocol_version_max = c->protocol_version_max,
 	        .allow_suspend = c->allow_suspend,
 	        .accepts_plain = accepts_plain(n),
+	        .knows_peers = knows_peers(n),
 	        .starts_history = n->dir.starts_history,
 	        .quota_bytes = c->quota_bytes,
 	        .keep_bytes = c->keep_bytes,
 	        .keep_entries = c->keep_entries,
 	        .memory_bytes = c->memory_bytes,
+	        .check_interval_ms = c->check_interval_s * 1000ull,
 	        .events_bytes = c->events_bytes,
 	};
 

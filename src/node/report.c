@@ -63,6 +63,14 @@ static void put_state(struct node *n, const struct wire_status *st, struct buf *
 	store_get_counts(replica_store(n->replica), &counts);
 	store_get_freeing(replica_store(n->replica), &freeing);
 	expo_gauge(b, "raftfs_store_bytes", "Size of the state machine on disk.", st->store_bytes);
+	expo_gauge(b, "raftfs_store_checked_seconds",
+	           "Date of the last good check of the store, in seconds since 1970; 0: none since "
+	           "the start.",
+	           st->checked_s);
+	expo_gauge(b, "raftfs_store_damaged",
+	           "1 while the store is damaged, and the node waits for a copy.", st->is_damaged);
+	expo_counter(b, "raftfs_store_repairs_total", "Damaged stores that the node has replaced.",
+	             st->repairs);
 	expo_gauge(b, "raftfs_disk_free_bytes", "Free space on the disk of the data directory.",
 	           free_bytes);
 	expo_gauge(b, "raftfs_disk_size_bytes", "Size of the disk of the data directory.",

@@ -217,6 +217,15 @@ void raft_member_reset(struct raft *r, const struct raft_conf *conf, raft_index 
 		apply_latest_conf(r);
 }
 
+void raft_member_set_oldest(struct raft *r, const struct raft_conf *conf, raft_index index)
+{
+	if (index > r->log.base.index)
+		return;
+	r->confs[0] = (struct raft_conf_at){index, *conf};
+	if (r->n_confs == 1)
+		apply_latest_conf(r);
+}
+
 const struct raft_conf *raft_get_conf_at(const struct raft *r, raft_index index, raft_index *at)
 {
 	for (size_t n = r->n_confs; n > 0; n--) {

@@ -206,6 +206,9 @@ enum raft_event_kind {
 	 * start elections, and rejects pre-votes. Otherwise it could stay leader, since it still
 	 * sends heartbeats and answers reads, but no write would succeed. */
 	RAFT_EV_DISK,
+	/* The state machine is damaged, but the log is intact. Until the next SNAPSHOT_INSTALLED, every
+	 * snapshot that the log continues is useful, even if all its entries are committed here. */
+	RAFT_EV_STATE_LOST,
 };
 
 struct raft_event {
@@ -444,7 +447,7 @@ const struct raft_conf *raft_get_conf_at(const struct raft *r, raft_index index,
  * After a crash between these steps, the log may lack the state machine's position. The log is then
  * dropped at the start: see struct raft_recovered. */
 enum raft_snapshot_fate {
-	/* Do not install the snapshot: it has no new entries, its term is newer than this node's,
+	/* Do not install the snapshot: this node does not need it, its term is newer than this node's,
 	 * or this node is a leader whose log lacks `pos`. */
 	RAFT_SNAPSHOT_USELESS,
 	/* Install the snapshot and keep the whole log, which contains `pos` (section 7). */

@@ -94,7 +94,8 @@ struct raft {
 	struct raft_conf conf; /* the configuration in force: a copy of confs[n_confs - 1].conf */
 	struct raft_conf_at *confs;
 	size_t n_confs, cap_confs;
-	bool stalled; /* a write to the disk takes too long: see RAFT_EV_DISK */
+	bool stalled;     /* a write to the disk takes too long: see RAFT_EV_DISK */
+	bool lacks_state; /* see RAFT_EV_STATE_LOST */
 	/* Index of the configuration that removed this node, as another node reported; 0: none. */
 	raft_index removed_at;
 	/* Committed configurations up to this log index were reported (notice CONF_COMMITTED). */
@@ -229,6 +230,8 @@ void raft_member_cut(struct raft *r, raft_index base);
 /* A snapshot has replaced the log: keep only its configuration `conf` of entry `index`, or, if
  * `conf` is NULL, the oldest known configuration. */
 void raft_member_reset(struct raft *r, const struct raft_conf *conf, raft_index index);
+/* Replace the oldest known configuration by `conf` of entry `index`, unless the log has that entry. */
+void raft_member_set_oldest(struct raft *r, const struct raft_conf *conf, raft_index index);
 int raft_member_change(struct raft *r, const struct raft_conf *target);
 /* At the end of each step: report committed configurations, and continue a membership change. */
 void raft_member_advance(struct raft *r);

@@ -66,8 +66,10 @@ void raft_log_was_cut(struct raft *r, struct raft_pos pos)
 
 enum raft_snapshot_fate raft_snapshot_fate(const struct raft *r, struct raft_pos pos)
 {
-	if (pos.term == 0 || pos.term > r->term || pos.index <= r->commit ||
-	    pos.index <= r->applied || pos.index >= RAFT_NUMBER_MAX)
+	const bool is_needed = r->lacks_state ? pos.index >= r->log.base.index
+	                                      : pos.index > r->commit && pos.index > r->applied;
+
+	if (!is_needed || pos.term == 0 || pos.term > r->term || pos.index >= RAFT_NUMBER_MAX)
 		return RAFT_SNAPSHOT_USELESS;
 	if (raft_log_term(&r->log, pos.index) == pos.term)
 		return RAFT_SNAPSHOT_KEEP_LOG;
@@ -88,7 +90,10 @@ int raft_snapshot_installed(struct raft *r, struct raft_pos pos, const struct ra
 		if (r->verified > pos.index)
 			r->verified = pos.index;
 		raft_member_reset(r, conf, conf_index);
+	} else if (r->lacks_state && conf != NULL) { /* the node may have started without one */
+		raft_member_set_oldest(r, conf, conf_index);
 	}
+	r->lacks_state = false;
 	raft_commit_to(r, pos.index);
 	if (r->handed < pos.index)
 		r->handed = pos.index;

@@ -41,7 +41,9 @@ int chunks_open(struct chunks **out, struct core *core, const struct changes *ch
 {
 	struct chunks *ch;
 	struct store_snapshot *sn;
-	int rc = store_snapshot_open(core_store(core), chunk_bytes, &sn, err);
+	int rc = core_damage(core) == NULL
+	                 ? store_snapshot_open(core_store(core), chunk_bytes, &sn, err)
+	                 : rfs_err_set(err, RFS_EBUSYLIMIT, CHUNKS_DAMAGED);
 
 	if (rc != 0)
 		return rc;
@@ -104,7 +106,9 @@ static void chunk_read(struct replica_job *job)
 	struct chunks *ch = (struct chunks *)job;
 	const struct chunks_reader *r = &ch->reader;
 
-	if (core_is_inactive(ch->core)) {
+	if (ch->rc == RFS_ECORRUPT)
+		core_fail_store(ch->core, &ch->err);
+	if (core_is_inactive(ch->core) || core_damage(ch->core) != NULL) {
 		ch->ended = true;
 	} else if (!ch->closed && ch->rc > 0) {
 		give_chunk(ch);

@@ -8,17 +8,21 @@
 
 #include "changes.h"
 
+#define CHUNKS_DAMAGED "the store of this node is damaged"
+
 struct chunks;
 
 struct chunks_reader {
 	void *ctx;
 	/* Send chunk number `seq`. After the last chunk, `chunk` is NULL. */
 	void (*on_chunk)(void *ctx, uint64_t seq, const struct buf *chunk);
-	/* Called if the state machine cannot be read. Must call chunks_close(). */
+	/* Called if the state machine cannot be read. Must call chunks_close(). If it is damaged, the
+	 * stream only stops: see core_fail_store(). */
 	void (*on_error)(void *ctx, const struct rfs_err *err);
 };
 
-/* Begin a stream of chunks of `chunk_bytes` (0: the default). Errors: as store_snapshot_open(). */
+/* Begin a stream of chunks of `chunk_bytes` (0: the default). Errors: as store_snapshot_open();
+ * RFS_EBUSYLIMIT: the state machine is damaged. */
 int chunks_open(struct chunks **out, struct core *core, const struct changes *changes,
                 size_t chunk_bytes, const struct chunks_reader *reader, struct rfs_err *err);
 /* End a stream. This may be called from on_chunk() and on_error(). */

@@ -113,7 +113,7 @@ static void flush_done(struct replica_job *job)
 		log_error("cannot write the state to disk, trying again: %s", err.msg);
 		cp->not_before_ms = core_now_ms(cp->core) + RETRY_MS;
 	} else if (rc != 0) {
-		core_fail(cp->core, &err);
+		core_fail_store(cp->core, &err);
 	} else if (!core_is_inactive(cp->core)) {
 		cut_log(cp);
 	}

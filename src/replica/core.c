@@ -7,6 +7,7 @@
 #include "../base/check.h"
 #include "../base/mem.h"
 #include "../raft/clock.h"
+#include "../store/check.h"
 
 struct core {
 	struct replica_shell shell;
@@ -15,6 +16,7 @@ struct core {
 	const struct store_opts *store_opts;
 	struct store *store;
 	unsigned store_users;
+	struct rfs_err damage; /* of the store; code 0: none */
 	raft_id id;
 	char address[RAFT_ADDRESS_MAX + 1];
 	char dir[CORE_DIR_MAX];
@@ -137,15 +139,51 @@ int core_open_store(struct core *c, struct rfs_err *err)
 	return rc;
 }
 
+int core_open_stand_in(struct core *c, struct rfs_err *err)
+{
+	struct store_opts opts = *c->store_opts;
+
+	store_close(c->store);
+	c->store = NULL;
+	opts.is_stand_in = true;
+	return c->shell.store_open(c->shell.ctx, &opts, &c->store, err);
+}
+
 int core_replace_store(struct core *c, struct rfs_err *err)
 {
 	struct store *old = c->store;
-	int rc;
+	/* The mark decides whether the old store is kept. A full disk may have prevented it before. */
+	int rc = store_set_damage_mark(old, c->damage.code != 0, err);
 
 	rfs_check(c->store_users == 0);
+	if (rc != 0)
+		return rc;
 	c->store = NULL;
 	rc = c->shell.store_replace(c->shell.ctx, old, err);
+	c->damage.code = 0;
 	return rc == 0 ? core_open_store(c, err) : rc;
+}
+
+void core_fail_store(struct core *c, const struct rfs_err *err)
+{
+	struct rfs_err unmarked;
+
+	if (c->damage.code != 0)
+		return;
+	if (err->code != RFS_ECORRUPT) {
+		core_fail(c, err);
+		return;
+	}
+	c->damage = *err;
+	log_error("%s", err->msg);
+	log_error("this node has a damaged store, and answers nothing from it");
+	if (store_set_damage_mark(c->store, true, &unmarked) != 0)
+		log_warn("%s", unmarked.msg);
+}
+
+const char *core_damage(const struct core *c)
+{
+	return c->damage.code != 0 ? c->damage.msg : NULL;
 }
 
 struct store *core_store(const struct core *c)
@@ -398,7 +436,7 @@ uint64_t core_appended_bytes(const struct core *c)
 
 bool core_leads(const struct core *c)
 {
-	return c->role == RAFT_LEADER;
+	return c->role == RAFT_LEADER && c->damage.code == 0;
 }
 
 raft_index core_term_start(const struct core *c)

@@ -43,10 +43,17 @@ void core_suspend(struct core *c, bool suspended);
 /* ---- the state machine ---- */
 
 int core_open_store(struct core *c, struct rfs_err *err);
+/* At the start: use an empty state machine in place of one that is damaged and of no use. */
+int core_open_stand_in(struct core *c, struct rfs_err *err);
 /* Replace the state machine by the received snapshot. After an error, call core_fail(). */
 int core_replace_store(struct core *c, struct rfs_err *err);
 struct store *core_store(const struct core *c); /* borrowed until core_replace_store() */
 raft_index core_applied(const struct core *c);  /* the last applied entry */
+
+/* Reading or writing the state machine has failed. After RFS_ECORRUPT it counts as damaged, until
+ * core_replace_store(); repair.h says what follows. Other errors go to core_fail(). */
+void core_fail_store(struct core *c, const struct rfs_err *err);
+const char *core_damage(const struct core *c); /* what was found; NULL: it is not damaged */
 
 /* While a job or a snapshot reads the state machine, no received snapshot may replace it. */
 void core_hold_store(struct core *c);
@@ -104,6 +111,7 @@ struct node_report {
 /* Find the report of node `id`. If there is none, returns the oldest one, which can be replaced. */
 struct node_report *core_find_report(struct node_report reports[RAFT_MEMBERS_MAX], raft_id id);
 
+/* A node with a damaged state machine never counts as leader: it only hands the leadership over. */
 bool core_leads(const struct core *c);
 /* For a leader: the index of the first entry in its term, and the time of its election. */
 raft_index core_term_start(const struct core *c);

@@ -138,6 +138,11 @@ uint64_t incarnations_of(const struct incarnations *in, raft_id id)
 	return 0;
 }
 
+size_t incarnations_count(const struct incarnations *in)
+{
+	return in->n;
+}
+
 uint64_t incarnations_find(const struct incarnations *in, raft_id id)
 {
 	const struct raft_member *m = raft_conf_member(core_conf(in->core), id);

@@ -37,5 +37,6 @@ void incarnations_fill(const struct incarnations *in, struct raft_conf *conf);
 uint64_t incarnations_find(const struct incarnations *in, raft_id id);
 /* The recorded incarnation of node `id`; 0: none. */
 uint64_t incarnations_of(const struct incarnations *in, raft_id id);
+size_t incarnations_count(const struct incarnations *in); /* of the recorded nodes */
 
 #endif

@@ -81,7 +81,7 @@ static void answer_or_wait(struct lock_waits *lw, struct replica_client *c, uint
 
 	if (store_read_as(core_store(lw->core), client_caller(c), await, &res, &err) != 0) {
 		client_refuse(c, request, RFS_ESHUTDOWN);
-		core_fail(lw->core, &err);
+		core_fail_store(lw->core, &err);
 		return;
 	}
 	if (res.err == RFS_EWAITING) {

@@ -64,12 +64,12 @@ bool long_reads_get_value(struct long_reads *lr, const struct replica_client *c,
 	struct long_read *r = find_answered(lr, c, request);
 	struct rfs_err err = {0};
 
-	if (r == NULL)
+	if (r == NULL || core_damage(lr->core) != NULL)
 		return false;
 	r->used_ms = core_now_ms(lr->core);
 	if (store_reader_get_value(r->reader, ino, offset, len, out, &err) == 0)
 		return true;
-	core_fail(lr->core, &err);
+	core_fail_store(lr->core, &err);
 	return false;
 }
 
@@ -117,6 +117,8 @@ static void read_done(struct replica_job *job)
 	struct long_read *r = lr->running;
 
 	lr->running = NULL;
+	if (core_damage(lr->core) != NULL)
+		lr->result = (struct fs_result){.err = RFS_ESHUTDOWN};
 	store_reader_return_history(r->reader);
 	store_reader_return_listings(r->reader, core_store(lr->core));
 	r->answered_ms = r->used_ms = core_now_ms(lr->core);
@@ -127,7 +129,7 @@ static void read_done(struct replica_job *job)
 	store_reader_free_result(r->reader);
 	close_unused_readers(lr);
 	if (lr->err.code != 0)
-		core_fail(lr->core, &lr->err);
+		core_fail_store(lr->core, &lr->err);
 }
 
 struct long_reads *long_reads_new(struct core *core)

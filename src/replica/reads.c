@@ -199,7 +199,7 @@ static bool answer_read(struct reads *rd, struct read *r)
 
 	if (client_is_connected(r->client)) {
 		if (read_for_client(rd, r->client, r->caller, r->op, &reply.result, &err) != 0) {
-			core_fail(rd->core, &err);
+			core_fail_store(rd->core, &err);
 			return false;
 		}
 		if (long_reads_take(rd->long_reads, r->client, r->request, r->caller, r->op,
@@ -217,7 +217,7 @@ static bool answer_read(struct reads *rd, struct read *r)
 }
 
 /* Answer the reads of a read round, except those of clients that receive too slowly: these reads
- * wait. Returns false if the replica has failed. */
+ * wait. Returns false if the state machine has failed. */
 static bool answer_batch(struct reads *rd, struct batch *b)
 {
 	struct read **at = &b->reads;
@@ -266,7 +266,7 @@ void reads_answer_local(struct reads *rd, struct replica_client *c, const struct
 		client_refuse(c, r->id, RFS_EBUSYLIMIT);
 	} else if (read_for_client(rd, c, r->origin.caller, &r->op, res, &err) != 0) {
 		client_refuse(c, r->id, RFS_ESHUTDOWN);
-		core_fail(rd->core, &err);
+		core_fail_store(rd->core, &err);
 	} else if (!long_reads_take(rd->long_reads, c, r->id, r->origin.caller, &r->op, res)) {
 		if (res->err == -EACCES)
 			client_note_refused(c, r->op.kind);
@@ -336,6 +336,11 @@ void reads_fail_all(struct reads *rd, int code)
 	rd->next_batch = NULL;
 	while (rd->started != NULL)
 		fail_batch(rd, rd->started, code);
+}
+
+void reads_catch_up_again(struct reads *rd)
+{
+	rd->was_current = false;
 }
 
 void reads_get_counts(const struct reads *rd, struct replica_counts *out)

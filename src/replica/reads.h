@@ -41,6 +41,8 @@ uint64_t reads_save_commit(struct reads *rd, bool now);
 bool reads_was_current(const struct reads *rd); /* whether local reads are allowed */
 /* If local reads are not allowed yet, check with a read round whether this node has caught up. */
 void reads_probe(struct reads *rd);
+/* The state machine will be replaced: refuse local reads until the new one has caught up. */
+void reads_catch_up_again(struct reads *rd);
 
 void reads_fail_all(struct reads *rd, int code);
 void reads_get_counts(const struct reads *rd, struct replica_counts *out);

@@ -203,6 +203,13 @@ static void chunk_written(struct replica_job *job)
 
 /* ---- messages ---- */
 
+/* The other parts rely on it that the applied index rises, also if a damaged store is replaced. */
+static enum raft_snapshot_fate fate_of(const struct receiver *rv, struct raft_pos pos)
+{
+	return pos.index > core_applied(rv->core) ? raft_snapshot_fate(core_raft(rv->core), pos)
+	                                          : RAFT_SNAPSHOT_USELESS;
+}
+
 static bool is_from_leader(const struct receiver *rv, const struct wire_snapshot *s)
 {
 	struct raft_status st = core_status(rv->core);
@@ -217,8 +224,7 @@ static void handle_offer(struct receiver *rv, const struct wire_snapshot *s)
 	/* A former leader may finish sending a snapshot, but not begin to send one. */
 	bool led_before = !is_from_leader(rv, s) && s->term <= st.term && st.leader != 0;
 
-	if (led_before ||
-	    raft_snapshot_fate(core_raft(rv->core), s->pos) == RAFT_SNAPSHOT_USELESS) {
+	if (led_before || fate_of(rv, s->pos) == RAFT_SNAPSHOT_USELESS) {
 		send_ack(rv->core, s->from, s->pos, WIRE_SNAPSHOT_USELESS, 0, false);
 		return;
 	}
@@ -284,10 +290,12 @@ void receiver_handle(struct receiver *rv, const struct wire_snapshot *s)
 
 /* ---- installation ---- */
 
-static int report_installed(struct receiver *rv, struct raft_pos pos, struct rfs_err *err)
+static int report_installed(struct receiver *rv, struct raft_pos pos, bool was_damaged,
+                            struct rfs_err *err)
 {
+	const struct replica_shell *sh = core_shell(rv->core);
 	struct raft_event ev = {.kind = RAFT_EV_SNAPSHOT_INSTALLED, .snapshot = {.pos = pos}};
-	struct raft_conf conf;
+	struct raft_conf conf = {0};
 	struct raft_pos at;
 	const void *bytes;
 	size_t len;
@@ -300,15 +308,20 @@ static int report_installed(struct receiver *rv, struct raft_pos pos, struct rfs
 			        "the membership configuration in the snapshot is not valid");
 		ev.snapshot.conf = &conf;
 		ev.snapshot.conf_index = at.index;
+	} else if (was_damaged) { /* the node may have started without a configuration */
+		if (sh->founders(sh->ctx, &conf, err) != 0)
+			return err->code;
+		ev.snapshot.conf = &conf;
 	}
 	rfs_check(core_step(rv->core, ev) == 0); /* raft_snapshot_fate() allowed it */
-	rv->installed(rv->ctx, ev.snapshot.conf);
+	rv->installed(rv->ctx, at.index != 0 ? &conf : NULL);
 	return 0;
 }
 
 static int install_snapshot(struct receiver *rv, struct raft_pos pos, enum raft_snapshot_fate fate,
                             struct rfs_err *err)
 {
+	const bool was_damaged = core_damage(rv->core) != NULL;
 	int rc = core_replace_store(rv->core, err);
 	struct raft_pos applied;
 
@@ -321,7 +334,7 @@ static int install_snapshot(struct receiver *rv, struct raft_pos pos, enum raft_
 		                   "sender reported");
 	if (fate == RAFT_SNAPSHOT_DROP_LOG)
 		rc = wal_reset(core_wal(rv->core), pos, err);
-	return rc == 0 ? report_installed(rv, pos, err) : rc;
+	return rc == 0 ? report_installed(rv, pos, was_damaged, err) : rc;
 }
 
 void receiver_work(struct receiver *rv)
@@ -332,7 +345,7 @@ void receiver_work(struct receiver *rv)
 
 	if (in == NULL || in->abandoned)
 		return;
-	fate = raft_snapshot_fate(core_raft(rv->core), in->pos);
+	fate = fate_of(rv, in->pos);
 	if (fate == RAFT_SNAPSHOT_USELESS) {
 		log_info(
 		        "snapshot of entry %llu from node %llu abandoned: the log has received the "

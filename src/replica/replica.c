@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include "../base/check.h"
 #include "../base/mem.h"
+#include "../store/scrub.h"
 
 #define APPEND_BYTES    (1u << 20)
 #define INFLIGHT_BYTES  (8u << 20)
@@ -39,6 +40,19 @@ static void handle_notice(struct replica *r, const struct raft_notice *note)
 	}
 }
 
+static void stop_leading(struct replica *r)
+{
+	changes_fail_all(r->changes, RFS_EUNKNOWN);
+	gate_close(r->gate);
+	leases_clear(r->leases);
+	readers_clear(r->readers);
+	tentative_clear(r->tentative);
+	keepers_clear(r->keepers);
+	lingering_clear(r->lingering);
+	lock_waits_fail_all(r->lock_waits, RFS_ENOTLEADER);
+	members_fail_all(r->members, RFS_ENOTLEADER);
+}
+
 static void on_step(void *ctx, const struct raft_out *out, enum raft_role was)
 {
 	struct replica *r = ctx;
@@ -51,15 +65,7 @@ static void on_step(void *ctx, const struct raft_out *out, enum raft_role was)
 		sessions_begin(r->sessions);
 		r->send_status = true; /* changes wait for mounts to report to the new leader */
 	} else if (was == RAFT_LEADER && !core_leads(r->core)) {
-		changes_fail_all(r->changes, RFS_EUNKNOWN);
-		gate_close(r->gate);
-		leases_clear(r->leases);
-		readers_clear(r->readers);
-		tentative_clear(r->tentative);
-		keepers_clear(r->keepers);
-		lingering_clear(r->lingering);
-		lock_waits_fail_all(r->lock_waits, RFS_ENOTLEADER);
-		members_fail_all(r->members, RFS_ENOTLEADER);
+		stop_leading(r); /* for a damaged leader, in the step of repair_begin() */
 	}
 	for (size_t i = 0; i < out->n_snapshot_to; i++)
 		snapshots_start(r->snapshots, out->snapshot_to[i]);
@@ -92,12 +98,25 @@ void replica_report_version(struct replica *r)
 	sh->version_raised(sh->ctx, version);
 }
 
+void replica_begin_repair(struct replica *r)
+{
+	if (!repair_begin(r->repair))
+		return;
+	reads_fail_all(r->reads, RFS_ENOTLEADER);
+	reads_catch_up_again(r->reads);
+	long_reads_fail_all(r->long_reads, RFS_ESHUTDOWN);
+	backups_end_all(r->backups, RFS_EBUSYLIMIT, CHUNKS_DAMAGED);
+	snapshots_end_all(r->snapshots);
+}
+
 static void on_installed(void *ctx, const struct raft_conf *conf)
 {
 	struct replica *r = ctx;
 
 	compaction_reset(r->compaction);
 	scrubbing_reset(r->scrubbing);
+	if (repair_end(r->repair))
+		checking_repeat_soon(r->checking);
 	if (conf != NULL)
 		incarnations_update(r->incarnations, conf);
 	replica_report_version(r);
@@ -106,7 +125,33 @@ static void on_installed(void *ctx, const struct raft_conf *conf)
 
 /* ---- start ---- */
 
-/* Check that the log contains the entries after the state machine's last one. If the node crashed
+/* Open the state machine, and begin to check it. A node starts even if it is damaged, to repair it. */
+static int open_store(struct replica *r, const struct wal_recovered *rec, struct rfs_err *err)
+{
+	struct rfs_err damage = {0};
+	int rc = core_open_store(r->core, &damage);
+
+	if (rc == 0 && core_applied(r->core) >= rec->base.index) {
+		checking_begin(r->checking);
+		return 0;
+	}
+	if (rc == 0) {
+		(void)rfs_err_set(&damage, RFS_ECORRUPT,
+		                  "%s: the state ends with entry %llu, but the log begins after "
+		                  "entry %llu: the entries between them are missing",
+		                  core_dir(r->core), ull(core_applied(r->core)),
+		                  ull(rec->base.index));
+	} else if (rc != RFS_ECORRUPT || rec->last.index == 0) {
+		*err = damage;
+		return rc;
+	}
+	rc = core_open_stand_in(r->core, err);
+	if (rc == 0)
+		core_fail_store(r->core, &damage);
+	return rc;
+}
+
+/* Check that the log contains the state machine's last entry. If the node crashed
  * after a snapshot had replaced the state machine and before the log was reset, reset it now
  * (docs/internals/snapshot-format.md, "The log"). */
 static int check_log(struct replica *r, struct wal_recovered *rec, struct rfs_err *err)
@@ -117,11 +162,8 @@ static int check_log(struct replica *r, struct wal_recovered *rec, struct rfs_er
 	struct wal *wal = core_wal(r->core);
 	const char *dir = core_dir(r->core);
 
-	if (applied.index < rec->base.index)
-		return rfs_err_set(err, RFS_ECORRUPT,
-		                   "%s: the state ends with entry %llu, but the log begins after "
-		                   "entry %llu: the entries between them are missing",
-		                   dir, ull(applied.index), ull(rec->base.index));
+	if (applied.index < rec->base.index) /* a stand-in */
+		return 0;
 	if ((applied.index == rec->base.index || wal_entry_at(wal, applied.index, &e)) &&
 	    e.pos.term == applied.term)
 		return 0;
@@ -142,7 +184,8 @@ static int check_log(struct replica *r, struct wal_recovered *rec, struct rfs_er
 	return wal_reset(wal, applied, err);
 }
 
-/* Get the last applied configuration, or that of the founders. */
+/* Get the last applied configuration, or that of the founders. A damaged store may have lost it. The
+ * node then has none, and so starts no election, unless its log has one. */
 static int get_conf(struct replica *r, struct raft_recovered *state, struct rfs_err *err)
 {
 	const struct replica_shell *sh = core_shell(r->core);
@@ -152,6 +195,8 @@ static int get_conf(struct replica *r, struct raft_recovered *state, struct rfs_
 
 	store_get_membership(core_store(r->core), &pos, &bytes, &len);
 	state->conf_index = pos.index;
+	if (pos.index == 0 && core_damage(r->core) != NULL && wal_base(core_wal(r->core)).index > 0)
+		return 0;
 	if (pos.index == 0)
 		return sh->founders(sh->ctx, &state->conf, err);
 	if (!raft_conf_decode(&state->conf, bytes, len))
@@ -242,6 +287,9 @@ static void make_parts(struct replica *r, const struct replica_shell *shell)
 	r->scrubbing = scrubbing_new(core, r->compaction, r->snapshots, r->receiver);
 	r->events = events_new(core);
 	r->incarnations = incarnations_new(core, o->log.ops, o->incarnations_name);
+	r->checking = checking_new(core, &r->opts);
+	r->repair = repair_new(core, r->changes, r->snapshots, r->receiver, r->incarnations,
+	                       o->knows_peers);
 	r->members = members_new(core, r->incarnations);
 	r->addresses = addresses_new(core, r->incarnations, r->members);
 	r->settings = settings_new(core, r->changes, r->incarnations, &r->opts);
@@ -259,7 +307,7 @@ static int recover(struct replica *r, struct rfs_err *err)
 	int rc = core_open_log(r->core, &r->opts, &rec, err);
 
 	if (rc == 0)
-		rc = core_open_store(r->core, err);
+		rc = open_store(r, &rec, err);
 	/* Only log and store have format numbers, which show that a newer release wrote them. */
 	if (rc == 0)
 		rc = incarnations_load(r->incarnations, err);
@@ -280,7 +328,7 @@ static int recover(struct replica *r, struct rfs_err *err)
 		rc = core_start(r->core, &r->opts, &rec, state, err);
 	}
 	free(state);
-	return rc;
+	return rc == 0 ? repair_check_possible(r->repair, err) : rc;
 }
 
 int replica_open(struct replica **out, const struct replica_opts *opts,
@@ -288,6 +336,7 @@ int replica_open(struct replica **out, const struct replica_opts *opts,
                  struct rfs_err *err)
 {
 	struct replica *r = mem_zalloc(sizeof(*r));
+	char set_aside[WIRE_TEXT_MAX];
 	int rc;
 
 	RFS_MAGIC_SET(r, REPLICA_MAGIC);
@@ -304,6 +353,8 @@ int replica_open(struct replica **out, const struct replica_opts *opts,
 		return rc;
 	}
 	*out = r;
+	store_find_set_aside(core_store(r->core), set_aside, sizeof(set_aside));
+	r->had_set_aside = set_aside[0] != '\0';
 	replica_report_version(r);
 	members_conf_changed(r->members);
 	return 0;
@@ -349,6 +400,8 @@ void replica_free(struct replica *r, struct store **store)
 	free(r->settings);
 	free(r->addresses);
 	free(r->members);
+	free(r->repair);
+	checking_free(r->checking);
 	free(r->incarnations);
 	events_free(r->events);
 	free(r->scrubbing);

@@ -55,7 +55,7 @@ struct replica_counts {
 enum replica_job_kind {
 	REPLICA_JOB_FLUSH,   /* write the state machine to disk */
 	REPLICA_JOB_RECLAIM, /* free the disk space of deleted database records */
-	REPLICA_JOB_READ,    /* read many keys, or the next chunk of a snapshot or backup */
+	REPLICA_JOB_READ,    /* read many keys, or the next part of a snapshot, backup or check */
 	REPLICA_JOB_WRITE,   /* write a received snapshot chunk */
 };
 
@@ -139,11 +139,15 @@ struct replica_opts {
 	bool allow_suspend;   /* whether WIRE_ADMIN_SUSPEND is allowed */
 	bool starts_history;  /* turn the history on if the cluster has never had a file */
 	bool accepts_plain;   /* clients without TLS can connect, so no rule would bind them */
+	bool knows_peers;     /* apart from its data, the node has heard of other nodes */
 	uint64_t quota_bytes; /* limit for all files of the cluster; 0: leave it as it is */
 	/* How many bytes and entries of the log to keep for followers that are a little behind. */
 	uint64_t keep_bytes, keep_entries;
 	uint64_t memory_bytes; /* for the log's cache, unflushed changes and the store's caches */
 	uint64_t events_bytes; /* see struct store_opts */
+	/* The time between two checks of the store (checking.h); 0: it is never checked. */
+	uint64_t check_interval_ms;
+	uint64_t check_step_bytes; /* 0: default */
 	/* When to flush the state (applied bytes, entries); size of snapshot chunks. 0: default. */
 	uint64_t flush_bytes, flush_entries, chunk_bytes;
 	/* The length of a lease, which must be the same on all nodes; how long an object is not
@@ -279,6 +283,8 @@ struct store *replica_store(const struct replica *r); /* borrowed until the next
 /* Whether this node has once caught up with the cluster. Before that, its rights may be those from
  * before a restriction, however old that is. */
 bool replica_was_current(const struct replica *r);
+/* Whether the store is damaged (repair.h). Then no client may get an answer from it. */
+bool replica_is_damaged(const struct replica *r);
 void replica_get_status(struct replica *r, struct wire_status *st);
 void replica_get_counts(const struct replica *r, struct replica_counts *out);
 /* Get the digest of the state after entry `index`. Returns false unless that is one of the latest

@@ -8,6 +8,7 @@
 #include "../base/log.h"
 #include "addresses.h"
 #include "backups.h"
+#include "checking.h"
 #include "compaction.h"
 #include "digests.h"
 #include "events.h"
@@ -20,6 +21,7 @@
 #include "readers.h"
 #include "reads.h"
 #include "receiver.h"
+#include "repair.h"
 #include "roster_requests.h"
 #include "scrubbing.h"
 #include "sessions.h"
@@ -58,6 +60,8 @@ struct replica {
 	struct backups *backups;
 	struct compaction *compaction;
 	struct scrubbing *scrubbing;
+	struct checking *checking;
+	struct repair *repair;
 	struct events *events;
 	struct trust *trust;         /* NULL: the cluster does not manage its certificates */
 	struct registrar *registrar; /* NULL if `trust` is */
@@ -85,11 +89,14 @@ struct replica {
 	uint64_t store_bytes, store_bytes_ms; /* size of the database, and when it was measured */
 	raft_index commit_marks[2]; /* the commit index at the last two marks, latest first */
 	uint64_t marked_ms;
+	bool had_set_aside; /* at the start: see wire_status.set_aside */
 };
 
 /* Call this regularly. It records the commit index for wire_status.earlier_commit. */
 void replica_mark_commit(struct replica *r);
 /* Call replica_shell.version_raised() if the protocol version of the cluster has changed. */
 void replica_report_version(struct replica *r);
+/* If the store has just been found damaged, end all that uses it. */
+void replica_begin_repair(struct replica *r);
 
 #endif

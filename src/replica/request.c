@@ -65,6 +65,8 @@ int replica_receive(struct replica *r, raft_id from, uint64_t incarnation,
 		(void)core_step(r->core, (struct raft_event){.kind = RAFT_EV_MSG, .msg = m->raft});
 	else if (m->type == FRAME_SNAPSHOT)
 		receiver_handle(r->receiver, m->snapshot);
+	else if (m->type == FRAME_SNAPSHOT_ACK && m->snapshot_ack->is_damaged)
+		repair_take_report(r->repair, m->snapshot_ack);
 	else if (m->type == FRAME_SNAPSHOT_ACK)
 		snapshots_handle_ack(r->snapshots, m->snapshot_ack);
 	else
@@ -167,7 +169,8 @@ static bool fits_session(const struct wire_request *q)
 
 static int check_request(const struct replica *r, const struct wire_request *q)
 {
-	if (fs_op_has(q->op.kind, FS_NEEDS_LEADER) && !core_leads(r->core))
+	if (replica_is_damaged(r) ||
+	    (fs_op_has(q->op.kind, FS_NEEDS_LEADER) && !core_leads(r->core)))
 		return RFS_ENOTLEADER;
 	if (!fits_session(q) || (q->local && fs_op_has(q->op.kind, FS_RETURNS_TIME_LEFT)) ||
 	    (q->op.etcd.bytes_max > ETCD_RESULT_BYTES_MAX && !q->in_process))
@@ -438,7 +441,9 @@ int replica_receive_request(struct replica_client *c, const struct wire_message 
 	case FRAME_STATUS_REQUEST: send_status(r, c, *m->status_request); return 0;
 	case FRAME_ADMIN: handle_admin(r, c, m->admin); return 0;
 	case FRAME_MOUNT: take_mount_report(r, c, m->mount); return 0;
-	case FRAME_WATCH:
+	case FRAME_WATCH: /* a client that gets no events asks another node */
+		if (replica_is_damaged(r) && !m->watch->stop)
+			return 0;
 		return events_handle(r->events, c, m->watch, reads_was_current(r->reads), err);
 	case FRAME_BACKUP:
 		backups_handle(r->backups, c, m->backup, receiver_is_busy(r->receiver));

@@ -168,10 +168,3 @@ uint64_t scrubbing_wake_ms(const struct scrubbing *sc)
 		return UINT64_MAX;
 	return sc->not_before_ms > soon ? sc->not_before_ms : soon;
 }
-
-void scrubbing_get_status(const struct scrubbing *sc, struct wire_status *st)
-{
-	st->scrubbed = store_scrubbed(core_store(sc->core));
-	if (st->scrubbed != 0)
-		store_find_set_aside(core_store(sc->core), st->set_aside, sizeof(st->set_aside));
-}

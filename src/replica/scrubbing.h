@@ -21,7 +21,4 @@ void scrubbing_reset(struct scrubbing *sc); /* a snapshot has replaced the state
 void scrubbing_work(struct scrubbing *sc);
 uint64_t scrubbing_wake_ms(const struct scrubbing *sc);
 
-/* Set st->scrubbed and st->set_aside. */
-void scrubbing_get_status(const struct scrubbing *sc, struct wire_status *st);
-
 #endif

@@ -1,5 +1,6 @@
 /* Collects the status of this node for `raftctl status` and the metrics. Asks no other node. */
 #include "../store/past.h"
+#include "../store/scrub.h"
 #include "replica_priv.h"
 
 #include <stdio.h>
@@ -107,6 +108,11 @@ bool replica_was_current(const struct replica *r)
 	return reads_was_current(r->reads);
 }
 
+bool replica_is_damaged(const struct replica *r)
+{
+	return core_damage(r->core) != NULL;
+}
+
 /* The leader drops whole points, so a history at its limit is somewhat smaller than the limit. */
 static void fill_history(const struct replica *r, struct wire_status *st)
 {
@@ -166,7 +172,11 @@ void replica_get_status(struct replica *r, struct wire_status *st)
 	st->digest = digest.value;
 	st->sessions = counts.sessions;
 	st->inodes = counts.inodes;
-	scrubbing_get_status(r->scrubbing, st);
+	checking_get_status(r->checking, st);
+	repair_get_status(r->repair, st);
+	st->scrubbed = store_scrubbed(core_store(r->core));
+	if (st->scrubbed != 0 || st->repairs != 0 || r->had_set_aside)
+		store_find_set_aside(core_store(r->core), st->set_aside, sizeof(st->set_aside));
 
 	st->protocol_version = store_version(core_store(r->core));
 	st->protocol_version_max = o->protocol_version_max;

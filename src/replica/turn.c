@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include "../base/mem.h"
 #include "../legacy/legacy.h"
+#include "../store/check.h"
+#include "../store/scrub.h"
 
 /* One call of replica_apply() applies at most this many log entries and bytes. It also ends after the
  * entry that exceeds APPLY_WORK (store_work()), a few milliseconds. */
@@ -105,6 +107,8 @@ void replica_propose(struct replica *r)
 	end_suspension(r);
 	if (core_is_inactive(r->core))
 		return;
+	replica_begin_repair(r);
+	repair_work(r->repair);
 	core_tick(r->core);
 	work_periodically(r);
 	sessions_expire_files(r->sessions);
@@ -260,7 +264,8 @@ bool replica_apply(struct replica *r)
 	raft_index upto, next;
 	struct rfs_err err = {0};
 
-	if (core_is_inactive(r->core) || store_is_full(core_store(r->core)))
+	if (core_is_inactive(r->core) || replica_is_damaged(r) ||
+	    store_is_full(core_store(r->core)))
 		return false;
 	upto = core_may_apply(r->core);
 	next = core_applied(r->core) + 1;
@@ -268,7 +273,11 @@ bool replica_apply(struct replica *r)
 		return false;
 	if (tentative_judge_next(r->tentative, &fate, &err) != 0 ||
 	    (fate != DECISION_OPEN && apply_entries(r, next, upto, fate, &err) != 0)) {
-		core_fail(r->core, &err);
+		/* Otherwise the log is damaged, or has an entry that this program does not know. */
+		if (store_has_met_damage(core_store(r->core)))
+			core_fail_store(r->core, &err);
+		else
+			core_fail(r->core, &err);
 		return false;
 	}
 	return fate != DECISION_OPEN && core_applied(r->core) < upto;
@@ -309,6 +318,28 @@ static bool manage_certs(struct replica *r)
 	return registrar_work(r->registrar);
 }
 
+static bool must_check_yield(const struct replica *r)
+{
+	const struct store *store = core_store(r->core);
+
+	return replica_is_damaged(r) || receiver_is_busy(r->receiver) ||
+	       store_scrub_wanted(store) > store_scrubbed(store);
+}
+
+/* Do what a node does not do with a damaged store. Returns when the next turn must begin for that. */
+static uint64_t use_store(struct replica *r)
+{
+	uint64_t wake;
+
+	long_reads_work(r->long_reads);
+	backups_work(r->backups);
+	scrubbing_work(r->scrubbing);
+	compaction_work(r->compaction);
+	send_status_to_all(r);
+	wake = events_send(r->events, reads_was_current(r->reads)) ? 0 : events_wake_ms(r->events);
+	return earlier(wake, scrubbing_wake_ms(r->scrubbing));
+}
+
 void replica_end_turn(struct replica *r)
 {
 	uint64_t wake;
@@ -317,16 +348,14 @@ void replica_end_turn(struct replica *r)
 		r->wake_ms = r->resume_ms != 0 ? r->resume_ms : UINT64_MAX;
 		return;
 	}
-	reads_answer_ready(r->reads);
+	if (!replica_is_damaged(r))
+		reads_answer_ready(r->reads);
+	replica_begin_repair(r);
+	checking_work(r->checking, must_check_yield(r));
 	receive_snapshot(r);
 	if (core_is_inactive(r->core)) /* installing the snapshot has failed */
 		return;
-	long_reads_work(r->long_reads);
-	backups_work(r->backups);
-	scrubbing_work(r->scrubbing);
-	compaction_work(r->compaction);
-	send_status_to_all(r);
-	wake = events_send(r->events, reads_was_current(r->reads)) ? 0 : events_wake_ms(r->events);
+	wake = replica_is_damaged(r) ? repair_wake_ms(r->repair) : use_store(r);
 	if (manage_certs(r))
 		wake = 0;
 	wake = earlier(wake, snapshots_wake_ms(r->snapshots));
@@ -336,7 +365,7 @@ void replica_end_turn(struct replica *r)
 	wake = earlier(wake, lingering_wake_ms(r->lingering));
 	wake = earlier(wake, settings_wake_ms(r->settings));
 	wake = earlier(wake, trimming_wake_ms(r->trimming));
-	wake = earlier(wake, scrubbing_wake_ms(r->scrubbing));
+	wake = earlier(wake, checking_wake_ms(r->checking));
 	wake = earlier(wake, reads_save_commit(r->reads, false));
 	wake = earlier(wake, gate_has_news(r->gate) ? 0 : leases_wake_ms(r->leases));
 	wake = earlier(wake, keepers_have_work(r->keepers) ? 0 : r->period_ms);

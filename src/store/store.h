@@ -8,8 +8,8 @@
  * The engine writes everything that a batch of commands changed, and the applied position, in one
  * atomic step.
  *
- * Other layers use this header, access.h, past.h, scrub.h, footprint.h, history.h and snapshot.h.
- * The folders implement them. Each folder builds only on those before it in this list, and no files
+ * Other layers use this header, access.h, past.h, scrub.h, check.h, footprint.h, history.h and
+ * snapshot.h. The folders implement them. Each folder builds only on those before it in this list, and no files
  * call each other in a circle:
  *
  *   records/   record: the format; state: get, put and the digest; queue: work in small steps;
@@ -32,7 +32,7 @@
  *              table: add to the table of keys; spelling: which keys the files of mounts are
  *   ops/       op_*, etcd_*, roster: the operations, with their steps in writing, trial, subtree and
  *              rezone; execute: calls them; permit, make_way, footprint: what precedes them
- *   machine/   apply, version, membership, epoch: log entries; flush; verify; store: open and close
+ *   machine/   apply, version, membership, epoch: log entries; flush; verify, check; store: open and close
  *
  * Record formats: docs/internals/store-format.md. Thread: all functions are for the thread that opened the
  * store (the "owner"), unless their comment names another one. */
@@ -90,6 +90,8 @@ struct store_opts {
 	struct store_engine *(*open_engine)(void);
 	/* Only read the store. `dir` must be the path that store_locate() has found. */
 	bool read_only;
+	/* Open an empty store that keeps nothing, in place of the damaged one in `dir`. */
+	bool is_stand_in;
 	/* Use this engine and ignore `dir`. The caller keeps the engine: store_close() does not
 	 * close it. The simulator uses this to keep a node's disk while the node restarts. */
 	struct store_engine *engine;

@@ -130,6 +130,7 @@ static const struct field status[] = {
 	[80] = FIELD(backup.enabled_s), FIELD(backup.good_s), FIELD(backup.file),
 	[83] = FIELD(backup.is_encrypted), FIELD(backup.without_majority), FIELD(backup.tried_s),
 	[86] = FIELD(backup.error),
+	[87] = FIELD(checked_s), FIELD(is_damaged), FIELD(repairs), FIELD(damage),
 };
 #undef STRUCT
 
@@ -184,7 +185,7 @@ static const struct field snapshot[] = {
 #define STRUCT wire_snapshot_ack
 static const struct field snapshot_ack[] = {
 	[1] = FIELD(from), FIELD(to), FIELD(pos.index), FIELD(pos.term), FIELD(next), FIELD(state),
-	[7] = FIELD(sync),
+	[7] = FIELD(sync), FIELD(is_damaged),
 };
 #undef STRUCT
 

@@ -224,13 +224,18 @@ struct wire_status {
 	struct past_status history;
 	bool is_history_short; /* the bytes limit the history, and not its age */
 	uint64_t scrubbed;     /* the last FS_OP_SCRUB that this node has finished; 0: none */
-	/* A directory beside the node's own one with older data, which no scrub reaches; "": none. */
+	/* A directory of the node or beside it with older data, which no scrub reaches; "": none. */
 	char set_aside[WIRE_TEXT_MAX];
 	char hostname[WIRE_AUTHOR_BYTES]; /* of the node's machine; "": not known */
 	bool disk_hangs;                  /* a write to the log has not returned for seconds */
 	uint64_t earlier_commit;          /* `commit` a few seconds ago; 0: not known */
 	bool lists_mounts;                /* the node accepts FRAME_MOUNT and WIRE_ADMIN_MOUNTS */
 	struct wire_backup_report backup;
+	/* When the node has last found its store intact, in seconds since 1970; 0: not since its start. */
+	uint64_t checked_s;
+	bool is_damaged;  /* the node answers nothing from its store, and waits for a copy */
+	uint64_t repairs; /* how often it has replaced a damaged store since its start */
+	char damage[WIRE_TEXT_MAX]; /* what it has found last; "": nothing */
 };
 
 /* The numbers are part of the protocol. */
@@ -362,6 +367,9 @@ struct wire_snapshot_ack {
 	uint64_t next;
 	enum wire_snapshot_state state;
 	bool sync; /* the sender must continue at `next`, even if it has sent later chunks */
+	/* Node `from` has a damaged store, and needs a snapshot of an entry after `next`. The message is
+	 * about no snapshot, so older releases ignore it. */
+	bool is_damaged;
 };
 
 /* A client's request to watch changes. The node reports all changes from `from_index` on, until the

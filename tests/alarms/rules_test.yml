@@ -22,6 +22,7 @@ tests:
       - {series: 'raftfs_tls_certificate_expiry_seconds{job="raftfs-ill"}', values: 1000000x99}
       - {series: 'raftfs_denied_total{job="raftfs-ill"}', values: 0x95 1x4}
       - {series: 'raftfs_history_limited_by_bytes{job="raftfs-ill"}', values: 1x99}
+      - {series: 'raftfs_store_damaged{job="raftfs-ill"}', values: 1x99}
 
       - {series: 'raftfs_has_leader{job="raftfs-well"}', values: 1x99}
       - {series: 'up{job="raftfs-well"}', values: 1x99}
@@ -41,6 +42,7 @@ tests:
       - {series: 'raftfs_denied_total{job="raftfs-well"}', values: 7x99}
       - {series: 'raftfs_history_limited_by_bytes{job="raftfs-well"}', values: 0x80 1x19}
       - {series: 'raftfs_has_leader{job="raftfs-well", instance="cut-off"}', values: 0x99}
+      - {series: 'raftfs_store_damaged{job="raftfs-well"}', values: 0x99}
       - {series: 'up{job="another-program"}', values: 0x99}
     promql_expr_test:
       - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
@@ -60,6 +62,7 @@ tests:
           - {labels: '{alertname="RaftfsCertificateExpires", job="raftfs-ill"}', value: 1}
           - {labels: '{alertname="RaftfsRequestDenied", job="raftfs-ill"}', value: 1}
           - {labels: '{alertname="RaftfsHistoryTooShort", job="raftfs-ill"}', value: 1}
+          - {labels: '{alertname="RaftfsStoreDamaged", job="raftfs-ill"}', value: 1}
 
   # After 40 hours. Time begins at 0.
   - interval: 5m
@@ -82,3 +85,23 @@ tests:
         exp_samples:
           - {labels: '{alertname="RaftfsBackupOld", job="raftfs-old"}', value: 1}
           - {labels: '{alertname="RaftfsBackupOld", job="raftfs-never"}', value: 1}
+
+  # After 72 hours. Only the node of raftfs-young has restarted, an hour ago.
+  - interval: 5m
+    input_series:
+      - {series: 'raftfs_uptime_seconds{job="raftfs-ill"}', values: 0+300x864}
+      - {series: 'raftfs_store_checked_seconds{job="raftfs-ill"}', values: 60x864}
+      - {series: 'raftfs_store_repairs_total{job="raftfs-ill"}', values: 0x800 1x64}
+      - {series: 'raftfs_uptime_seconds{job="raftfs-well"}', values: 0+300x864}
+      - {series: 'raftfs_store_checked_seconds{job="raftfs-well"}', values: 60x287 86460x287 172860x288}
+      - {series: 'raftfs_store_repairs_total{job="raftfs-well"}', values: 0x100 1x764}
+      - {series: 'raftfs_uptime_seconds{job="raftfs-young"}', values: _x852 0+300x12}
+      - {series: 'raftfs_store_checked_seconds{job="raftfs-young"}', values: _x852 0x12}
+      - {series: 'raftfs_store_repairs_total{job="raftfs-young"}', values: _x852 1x12}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 72h
+        exp_samples:
+          - {labels: '{alertname="RaftfsStoreNotChecked", job="raftfs-ill"}', value: 1}
+          - {labels: '{alertname="RaftfsStoreReplaced", job="raftfs-ill"}', value: 1}
+          - {labels: '{alertname="RaftfsStoreReplaced", job="raftfs-young"}', value: 1}

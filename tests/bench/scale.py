@@ -210,6 +210,38 @@ def restart_kept(cluster):
     return hosts
 
 
+def puts_per_second(host):
+    def run(seconds):
+        return json.loads(host.ctl("bench", "put", "--json", "--seconds", seconds))["ops_s"]
+    run(1)  # fills the caches
+    return run(4)
+
+
+def measure_checks(hosts):
+    """A restart makes all nodes check their stores."""
+    def checked():
+        return [bool(node.get("store_check", {}).get("last_good")) for node in nodes_of(hosts[0]).values()]
+
+    def restart():
+        for host in hosts:
+            host.stop()
+            host.start()
+        wait_for(lambda: leader_among(hosts), 60, "a leader")
+
+    def wait_checked():
+        wait_for(lambda: all(checked()), 600, "the checks to end", every=0.2)
+    ratios = []
+    for _ in range(5):
+        restart()
+        during = puts_per_second(hosts[0])
+        check(not any(checked()), "a check has ended before the puts; use more files")
+        wait_checked()
+        ratios.append(during / puts_per_second(hosts[0]))
+    row("puts while all nodes check their stores, against afterwards", f"{median(ratios):.2f}, from {min(ratios):.2f} to {max(ratios):.2f}")
+    restart()
+    row("check the stores of an idle cluster", f"{ms_of(wait_checked) / 1000:.0f} s")
+
+
 def files(directory, args):
     print(f"\n| {args.files:,} files of 100 B | |\n|---|---|")
     for log in (args.keep or directory).glob("host-*.log"):  # Hosts expects new ones
@@ -235,6 +267,7 @@ def files(directory, args):
         took_ms = ms_of(follower.ctl, "rebuild")
         row("rebuild a node; its processor time; its most memory",
             f"{took_ms / 1000:.1f} s; {Node(follower).processor_ms() / 1000:.1f} s; {Node(follower).memory_mib('VmHWM')} MiB")
+        measure_checks(hosts)
 
 
 # ---- hosts that are far apart ----

@@ -162,7 +162,8 @@ def damaged_store(night):
     for table in (node_dir(host) / "store").glob("*.sst"):
         flip_bytes(table, 10)
     restart(host)
-    night.solve(host)
+    host.wait_said("replaced the damaged store")
+    night.follow(host, night.find(host, result="warning"))
 
 
 @emergency("bad cluster file")

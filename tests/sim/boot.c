@@ -93,10 +93,13 @@ static struct replica_opts make_options(const struct sim_node *v)
 	                .cache_bytes = 16384},
 	        .session_timeout_ms = (uint32_t)p->session_ms,
 	        .protocol_version_max = node_version(v),
+	        .knows_peers = p->nodes > 1,
 	        .starts_history = p->history == SIM_HISTORY_NEW,
 	        .keep_bytes = 32u << 20,
 	        .memory_bytes = rng_permille(r, 300) ? rng_between(r, 8192, 65536) : 8u << 20,
 	        .keep_entries = p->keep_entries,
+	        .check_interval_ms = p->spoil != 0 ? rng_between(r, 20, 1000) : 1ull << 50,
+	        .check_step_bytes = 32768,
 	        .flush_bytes = 1u << 20,
 	        .flush_entries = p->flush_entries,
 	        .chunk_bytes = choose_chunk_bytes(p),
@@ -232,7 +235,7 @@ void node_wipe(struct sim_node *v)
 	make_disk(v);
 	v->incarnation = rng_next(&s->rng) | 0x100;
 	memset(v->met, 0, sizeof(v->met));
-	v->broken = v->rotten = v->full = false;
+	v->broken = v->rotten = v->spoiled = v->full = false;
 	v->rot = 0;
 	v->lost = v->lost_before = true;
 	v->joins = !operator_trusts_file(s, v) || rng_permille(&s->rng, 500);

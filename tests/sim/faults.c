@@ -277,6 +277,18 @@ static void wipe(struct sim *s, struct sim_node *v, struct rng *r)
 	node_wipe(v);
 }
 
+/* Only a node that stays a voter is sure to get a copy. */
+static void spoil_store(struct sim *s, struct sim_node *v, struct rng *r)
+{
+	if (v->lost || v->rot != 0 || v->rotten || v->broken || v->spoiled || v->seen.switching ||
+	    s->certs != NULL || !operator_is_settled(s, v) || !operator_may_lose(s, v))
+		return;
+	if (rng_permille(r, 500))
+		crash_later_restart(v, r);
+	v->spoiled = place_spoil(v->place, v->up, r);
+	sim_trace(s, "node %u: its store is %s", v->at + 1, v->spoiled ? "spoiled" : "empty");
+}
+
 /* ---- which, and when ---- */
 
 const struct sim_fault_kind sim_fault_kinds[SIM_FAULTS] = {
@@ -330,6 +342,10 @@ void faults_next(struct sim *s)
 	sim_post(s, rng_between(&r, 1, 2 * s->plan.fault_every_us), SIM_FAULT, 0);
 	if (s->plan.without >> (number % 64) & 1)
 		return;
+	if (s->plan.spoil != 0 && rng_permille(&r, (unsigned)s->plan.spoil)) {
+		spoil_store(s, v, &r);
+		return;
+	}
 	sim_trace(s, "fault %llu: %s", ull(number), kind->name);
 	kind->happen(s, v, &r);
 }

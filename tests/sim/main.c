@@ -21,6 +21,7 @@
 #define SIM_HANDOVER_SEEDS  150 /* these run once more, with handovers */
 #define SIM_HANDOVER_US     150000
 #define SIM_TENTATIVE_SEEDS 200 /* these run once more, with tentative entries */
+#define SIM_SPOIL_SEEDS     150 /* and these with damaged stores */
 
 /* Seeds that have found an error in runs without history. When the simulator changes, the same seed gives another run, so a
  * seed may no longer show its old error. Seed 1102: a node could not continue to receive a snapshot
@@ -90,7 +91,8 @@ static const char *const total_names[] = {"steps",
                                           "scrubbed disks searched",
                                           "moves of nodes",
                                           "decisions applied",
-                                          "void entries applied"};
+                                          "void entries applied",
+                                          "repaired stores"};
 
 #define N_TOTALS (sizeof(struct sim_totals) / sizeof(uint64_t))
 _Static_assert(sizeof(total_names) / sizeof(total_names[0]) == N_TOTALS, "each total has a name");
@@ -186,6 +188,15 @@ static void run_quick(bool stop)
 		plan.tentative = seed % 4 == 0 ? 1 : 2;
 		(void)plan_set(&plan, set);
 		if (plan.mounts + plan.rights_every_us > 0)
+			(void)run(seed, &plan);
+	}
+	for (uint64_t seed = 1; seed <= SIM_SPOIL_SEEDS; seed++) {
+		struct sim_plan plan;
+
+		plan_draw(&plan, &(struct rng){seed});
+		plan.spoil = 300;
+		(void)plan_set(&plan, set);
+		if (plan.nodes >= 3 && plan.fault_every_us > 0)
 			(void)run(seed, &plan);
 	}
 	run_range(1, SIM_QUICK_SEEDS, stop);

@@ -88,8 +88,12 @@ void node_end_turn(struct sim_node *v)
 	/* The log's thread deletes the files that a snapshot has replaced. Only a scrub waits for that. */
 	if (s->plan.secret_bytes != 0 && !v->disk_busy && wal_has_removed_files(v->wal))
 		disk_start(v);
-	watch_past_turn(v);
-	secret_check_node(v);
+	if (!replica_is_damaged(v->replica)) {
+		watch_past_turn(v);
+		secret_check_node(v);
+	} else if (!v->spoiled) {
+		sim_fail(s, "node %u takes its intact store for damaged", v->at + 1);
+	}
 	if (more)
 		node_post(v, 1, SIM_WAKE);
 	wake_in_time(v);
@@ -195,6 +199,8 @@ static int replace_store(void *ctx, struct store *old, struct rfs_err *err)
 		place_crash(v->place, old);
 	} else {
 		place_switch(v->place, old);
+		s->totals.repairs += v->spoiled;
+		v->spoiled = false;
 		s->totals.snapshots++;
 		s->totals.former += s->nodes[v->snapshot_from - 1].role != RAFT_LEADER;
 	}
@@ -239,7 +245,8 @@ static void failed(void *ctx, const struct rfs_err *err)
 {
 	struct sim_node *v = ctx;
 
-	if (!v->disk_faulty && !v->dying && !v->full)
+	/* A damaged node stops if it has had no healthy leader for long, and clocks can jump that far. */
+	if (!v->disk_faulty && !v->dying && !v->full && !(v->spoiled && err->code == RFS_ECORRUPT))
 		sim_fail(v->sim,
 		         "node %u reports a fatal error, although its disk has no fault: %s",
 		         v->at + 1, err->msg);

@@ -74,6 +74,7 @@ struct sim_node {
 	enum node_end end;           /* how the node stopped last */
 	uint64_t rot; /* chooses a bit on the disk that flips before the next start; 0: none */
 	bool rotten;  /* a bit on the disk has flipped since the last start */
+	bool spoiled; /* its store differs from what was written to it, and is not replaced yet */
 	bool broken;  /* the last start failed because of a damaged disk: it needs a new one */
 	bool lost;    /* the node has lost its disk, and is not a member of the cluster again yet */
 	bool lost_before; /* the node has lost its disk at least once */
@@ -163,6 +164,9 @@ void place_set_limits(struct store *store);
 void place_set_key_limits(struct store *store, const struct sim_plan *p);
 raft_index place_written(struct sim_place *p); /* the last entry that is in the database itself */
 bool place_contains(struct sim_place *p, const char *text); /* in a value of the database itself */
+/* Damage the database. A running node gets a stray record, because it would give wrong answers without
+ * one of its own. Returns false if nothing was flushed yet. */
+bool place_spoil(struct sim_place *p, bool is_running, struct rng *r);
 void place_crash(struct sim_place *p, struct store *store); /* `store` is NULL if none is open */
 int place_import(struct sim_place *p, const struct store_opts *opts, struct store_import **im,
                  struct rfs_err *err);

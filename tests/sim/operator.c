@@ -2,6 +2,7 @@
  * replace a node that has lost its disk: it starts with the same id and a new incarnation, and the
  * other nodes ignore it until it is removed and added again. At the end of a run, all nodes become
  * voters. */
+#include "../../src/raft/conf.h"
 #include "node.h"
 
 #define EVERY_US 200000u
@@ -73,6 +74,9 @@ static void change_all(struct sim *s, struct rng *r)
 
 void operator_shuffle(struct sim *s, struct rng *r)
 {
+	for (unsigned i = 0; i < s->plan.nodes; i++)
+		if (s->nodes[i].spoiled)
+			return;
 	change_all(s, r);
 }
 
@@ -142,9 +146,19 @@ static bool keeps_majority(const struct sim *s, const raft_id *ids, unsigned n,
 	for (unsigned i = 0; i < n; i++) {
 		const struct sim_node *other = &s->nodes[ids[i] - 1];
 
-		lost += other == v || other->lost || is_damaged(other);
+		lost += other == v || other->lost || other->spoiled || is_damaged(other);
 	}
 	return n == 0 || lost <= (n - 1) / 2;
+}
+
+bool operator_is_settled(const struct sim *s, const struct sim_node *v)
+{
+	for (unsigned i = 0; i < s->plan.nodes; i++)
+		if (raft_conf_is_voter(&v->conf_now, i + 1) &&
+		    (s->nodes[i].conf_now.n_old > 0 ||
+		     !raft_conf_same(&s->nodes[i].conf_now, &v->conf_now)))
+			return false;
+	return raft_conf_is_voter(&v->conf_now, v->id);
 }
 
 bool operator_may_lose(struct sim *s, const struct sim_node *v)

@@ -136,6 +136,46 @@ bool place_contains(struct sim_place *p, const char *text)
 	return is_found;
 }
 
+static struct record_key choose_record(struct sim_place *p, struct rng *r)
+{
+	struct engine_cursor *c = p->real->cursor_open_all(p->engine);
+	struct record_key chosen = record_key(RECORD_META, 0, 0);
+	const bool takes_main = rng_permille(r, 300); /* without it, the store does not open */
+	struct engine_bytes key, value;
+
+	for (uint64_t n = 0; !takes_main && p->real->cursor_next(c, &key, &value, NULL) == 1;) {
+		if (!record_is_replicated(key.p[0]) || key.p[0] == RECORD_PAST ||
+		    rng_below(r, ++n) != 0)
+			continue;
+		chosen = (struct record_key){.len = (uint8_t)key.len};
+		memcpy(chosen.p, key.p, key.len);
+	}
+	p->real->cursor_close(c);
+	return chosen;
+}
+
+bool place_spoil(struct sim_place *p, bool is_running, struct rng *r)
+{
+	const struct record_key k =
+	        is_running ? record_key(RECORD_CHUNK, 1ull << 62, 0) : choose_record(p, r);
+	struct store_engine *scratch;
+	struct engine_layers layers;
+
+	if (place_written(p) == 0)
+		return false;
+	scratch = engine_mem_open();
+	if (is_running)
+		engine_put(scratch, record_key_bytes(&k), record_key_bytes(&k));
+	else
+		engine_del(scratch, record_key_bytes(&k));
+	engine_commit(scratch);
+	layers = engine_freeze(scratch);
+	rfs_check(p->real->write(p->engine, &layers, NULL) == 0);
+	engine_release(scratch, &layers, true);
+	engine_close(scratch);
+	return true;
+}
+
 void place_crash(struct sim_place *p, struct store *store)
 {
 	if (store != NULL)

@@ -151,6 +151,7 @@ struct sim_plan {
 	uint64_t handover_us;
 	/* 1: leaders use tentative entries; 2: and more changes meet cached copies. No seed chooses this. */
 	uint64_t tentative;
+	uint64_t spoil; /* permille of the faults that damage a store. No seed chooses this. */
 	/* 1: mounts create files without names, and other mounts read them. No seed chooses this. */
 	uint64_t nameless;
 	uint64_t raise; /* 1: the cluster changes to a newer protocol version during the run */
@@ -267,7 +268,7 @@ struct sim_totals {
 	uint64_t rules, allowed, forbidden, events;
 	uint64_t points, samples, dropped, points_read, not_kept, restored, scrubs;
 	uint64_t moves;
-	uint64_t decisions, voided;
+	uint64_t decisions, voided, repairs;
 };
 
 struct sim {
@@ -359,6 +360,8 @@ void operator_work(struct sim *s);
  * must keep its data, and all other members must have been connected to `v`: only then can they
  * notice the loss. */
 bool operator_may_lose(struct sim *s, const struct sim_node *v);
+/* Whether `v` is a voter, and all voters agree on the configuration. */
+bool operator_is_settled(const struct sim *s, const struct sim_node *v);
 /* Whether node `v`, which has lost its disk, may start with a cluster file that names it as a
  * founder. */
 bool operator_trusts_file(const struct sim *s, const struct sim_node *v);

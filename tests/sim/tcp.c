@@ -379,6 +379,14 @@ static void repeat_grant(struct client_conn *c, const struct wire_message *m)
 	}
 }
 
+static bool is_without_store(const struct wire_message *m)
+{
+	const int err = m->type == FRAME_REPLY ? m->reply->result.err : 0;
+
+	return err == RFS_ENOTLEADER || err == RFS_EUNKNOWN || err == RFS_ESHUTDOWN ||
+	       m->type == FRAME_STATUS || m->type == FRAME_ADMIN_REPLY;
+}
+
 void tcp_answer(void *node, void *conn, const struct wire_message *m)
 {
 	const struct sim_node *v = node;
@@ -387,6 +395,8 @@ void tcp_answer(void *node, void *conn, const struct wire_message *m)
 	if (m->type == FRAME_REPLY)
 		sim_trace(v->sim, "node %u: answers request %llu of %s with %d", v->at + 1,
 		          ull(m->reply->id), c->host->name, m->reply->result.err);
+	if (v->up && replica_is_damaged(v->replica) && !is_without_store(m))
+		sim_fail(v->sim, "node %u answers from its damaged store", v->at + 1);
 	if (!watch_rights_answered(v, c->host, c->host_life, m))
 		return;
 	if (has_lost_forwarder(c))

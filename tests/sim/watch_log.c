@@ -126,6 +126,8 @@ void watch_log_started(struct sim_node *v, const struct raft_status *st)
 		         v->at + 1, ull(durable->pos.index));
 	v->seen.durable = last;
 	v->seen.commit = store_applied(v->store).index;
+	if (v->seen.commit < st->base.index) /* the store was too damaged to open */
+		v->seen.commit = st->base.index;
 }
 
 /* ---- commit ---- */
@@ -216,7 +218,7 @@ void watch_log_step(struct sim_node *v, const struct raft_status *st)
 		         "node %u: its log begins after entry %llu, but its state machine on disk "
 		         "ends at entry %llu",
 		         v->at + 1, ull(wal_base(v->wal).index), ull(v->seen.flushed));
-	if (st->conf_index != last->conf)
+	if (st->conf_index != last->conf && !(v->spoiled && raft_get_conf(v->raft)->n_voters == 0))
 		sim_fail(v->sim,
 		         "node %u uses configuration %llu, but the latest one in its log is %llu",
 		         v->at + 1, ull(st->conf_index), ull(last->conf));

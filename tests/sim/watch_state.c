@@ -108,13 +108,15 @@ void watch_started(struct sim_node *v)
 	if (seen->switching && applied != seen->flushed)
 		watch_installed(v);
 	seen->switching = false;
-	if (applied != seen->flushed)
+	if (v->spoiled && !replica_is_damaged(v->replica))
+		sim_fail(v->sim, "node %u starts without noticing its damaged store", v->at + 1);
+	if (applied != seen->flushed && !(v->spoiled && applied == 0))
 		sim_fail(v->sim,
 		         "node %u restarts with the state machine at entry %llu, but flushed it "
 		         "last at entry %llu",
 		         v->at + 1, ull(applied), ull(seen->flushed));
 	check_state(v);
-	if (store_verify(v->store, NULL, NULL, &err) != 0)
+	if (!v->spoiled && store_verify(v->store, NULL, NULL, &err) != 0)
 		sim_fail(v->sim, "node %u: its store is damaged: %s", v->at + 1, err.msg);
 	seen->applied = applied;
 	st = raft_get_status(v->raft);

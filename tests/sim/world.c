@@ -172,6 +172,8 @@ static const char *find_work(const struct sim_node *v, raft_index last)
 
 	if (!v->up)
 		return "is down";
+	if (v->spoiled)
+		return "has not replaced its damaged store";
 	st = raft_get_status(v->raft);
 	if (st.last.index != last)
 		return "has a shorter or longer log";

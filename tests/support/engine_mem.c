@@ -22,6 +22,7 @@ struct engine_cursor {
 	const struct kvmap *state;
 	const struct kvmap_entry *last; /* the entry that cursor_next() returned last, or NULL */
 	struct engine_bytes from, end;
+	struct kvmap copy; /* for cursor_open_all() */
 };
 
 static struct engine_mem *mem_of(struct store_engine *e)
@@ -101,7 +102,16 @@ static struct engine_cursor *mem_cursor_open(struct store_engine *e,
 {
 	struct engine_cursor *c = mem_alloc(sizeof(*c));
 
-	*c = (struct engine_cursor){v != NULL ? &v->state : &mem_of(e)->state, NULL, from, end};
+	*c = (struct engine_cursor){
+	        v != NULL ? &v->state : &mem_of(e)->state, NULL, from, end, {0}};
+	return c;
+}
+
+static struct engine_cursor *mem_cursor_open_all(struct store_engine *e)
+{
+	struct engine_cursor *c = mem_alloc(sizeof(*c));
+
+	*c = (struct engine_cursor){.state = &c->copy, .copy = kvmap_copy(&mem_of(e)->state)};
 	return c;
 }
 
@@ -122,6 +132,7 @@ static int mem_cursor_next(struct engine_cursor *c, struct engine_bytes *key,
 
 static void mem_cursor_close(struct engine_cursor *c)
 {
+	kvmap_clear(&c->copy);
 	free(c);
 }
 
@@ -145,6 +156,7 @@ static const struct engine_vtable mem_vtable = {
         .snapshot_close = mem_snapshot_close,
         .snapshot_get = mem_snapshot_get,
         .cursor_open = mem_cursor_open,
+        .cursor_open_all = mem_cursor_open_all,
         .cursor_next = mem_cursor_next,
         .cursor_close = mem_cursor_close,
         .close = mem_close,

@@ -95,6 +95,29 @@ static void print_history(const struct wire_status *st)
 	                     : "");
 }
 
+static void print_store_checks(const struct survey *s)
+{
+	const struct survey_node *nodes[SURVEY_NODES_MAX];
+	const size_t n = ctl_sort_nodes(s, nodes);
+	struct buf text = {0};
+
+	for (size_t i = 0; i < n; i++) {
+		const struct wire_status *st = &nodes[i]->status;
+
+		if (!nodes[i]->reachable)
+			continue;
+		buf_printf(&text, "%s node %" PRIu64 " ", text.len > 0 ? "," : "", st->node_id);
+		if (st->is_damaged || st->checked_s == 0) {
+			buf_printf(&text, "%s", st->is_damaged ? "is damaged" : "has none yet");
+			continue;
+		}
+		backup_status_put_age(&text, backup_status_age_s(st, st->checked_s));
+		buf_printf(&text, " ago");
+	}
+	(void)printf("last good check of the store:%.*s\n", (int)text.len, (const char *)text.data);
+	buf_free(&text);
+}
+
 static void print_text(const struct ctl *ctl, const struct survey *s,
                        const struct mount_list *mounts, const struct verdict *v)
 {
@@ -104,6 +127,7 @@ static void print_text(const struct ctl *ctl, const struct survey *s,
 	print_hosts(ctl, s, mounts);
 	if (has_history(ctl_newest_status(s)))
 		print_history(ctl_newest_status(s));
+	print_store_checks(s);
 	backup_status_print(s);
 	if (ctl_is_restricted(s))
 		(void)puts("the cluster is restricted: 'raftctl access list' shows who may read "
@@ -204,12 +228,14 @@ static const char details[] =
         "\n"
         "The line \"history\" says how large the history is, and how far back it reaches. The\n"
         "cluster is restricted if there is a directory in which not everyone may write.\n"
+        "Each node checks its store after its start and then daily; one line says when.\n"
         "The lines \"backup\" name the newest daily backup, and each host whose backups fail.\n"
         "\n"
         "The last line says how many more voters may fail before writes stop. A voter counts\n"
-        "as failed if it is down, cut off from the leader or catching up, or if its disk is\n"
-        "full or hangs. In JSON this is \"survives_failures\", which is null while the cluster\n"
-        "takes no writes. After a warning, 'raftctl doctor' finds the cause.\n"
+        "as failed if it is down, cut off from the leader or catching up, if its store is\n"
+        "damaged, or if its disk is full or hangs. In JSON this is \"survives_failures\", which\n"
+        "is null while the cluster takes no writes. After a warning, 'raftctl doctor' finds the\n"
+        "cause.\n"
         "\n"
         "Waits up to 2 s for the nodes, or as --timeout says.\n"
         "Exit codes: 0 at least one node answered; 2 wrong usage or configuration; 3 no node\n"

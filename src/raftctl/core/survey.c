@@ -47,6 +47,11 @@ bool ctl_disk_is_full(const struct wire_status *st)
 	return st->room != 0 && st->room < WIRE_ROOM_ENOUGH;
 }
 
+bool ctl_keeps_damaged_store(const struct wire_status *st)
+{
+	return strstr(st->set_aside, "/store.damaged-") != NULL;
+}
+
 const struct wire_status *ctl_newest_status(const struct survey *s)
 {
 	const struct wire_status *newest = NULL;
@@ -108,6 +113,19 @@ static void set_health(json_t *object, const struct survey *s, raft_id id)
 	                  "catching_up", progress));
 }
 
+static json_t *store_check_json(const struct wire_status *st)
+{
+	char date[CTL_DATE_BYTES];
+	json_t *o =
+	        json_pack("{s:s?, s:b, s:I, s:n}", "last_good",
+	                  st->checked_s != 0 ? ctl_format_date((int64_t)st->checked_s, date) : NULL,
+	                  "damaged", st->is_damaged, "repairs", (json_int_t)st->repairs, "damage");
+
+	if (st->damage[0] != '\0')
+		ctl_json_set_bytes(o, "damage", st->damage, strlen(st->damage));
+	return o;
+}
+
 json_t *ctl_node_json(const struct survey_node *n)
 {
 	const struct wire_status *st = &n->status;
@@ -147,6 +165,7 @@ json_t *ctl_node_json(const struct survey_node *n)
 	                                          "digest", digest, "disk_full",
 	                                          ctl_disk_is_full(st), "version", st->version));
 	(void)json_object_set_new(o, "backup", backup_status_node_json(st));
+	(void)json_object_set_new(o, "store_check", store_check_json(st));
 	for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
 		(void)json_object_set_new(o, numbers[i].name,
 		                          json_integer((json_int_t)numbers[i].value));

@@ -18,6 +18,7 @@ static const char *fault_of(const struct survey *s, raft_id id)
 	case NODE_DOWN: return "is down";
 	case NODE_CUT_OFF: return "runs, but has no contact with the leader";
 	case NODE_DISK_HANGS: return "has a disk that hangs";
+	case NODE_DAMAGED: return "has a damaged store, and waits for a copy from the leader";
 	case NODE_DISK_FULL: return "has a full disk";
 	case NODE_CATCHING_UP: return "is catching up";
 	case NODE_WORKS: break;
@@ -42,6 +43,18 @@ static void judge_member(struct verdict *v, const struct survey *s, const struct
 	verdict_add_warning(v, &text, !(catches_up && m->learner)); /* every new node catches up */
 }
 
+static void judge_repairs(struct verdict *v, const struct survey *s, raft_id id)
+{
+	const struct survey_node *n = survey_answer_of(s, id);
+	struct buf text = {0};
+
+	if (n == NULL || !ctl_keeps_damaged_store(&n->status))
+		return;
+	ctl_put_node(&text, s, id);
+	buf_printf(&text, " has replaced its damaged store by a copy from the leader");
+	verdict_add_warning(v, &text, true);
+}
+
 bool verdict_has_two_voters(const struct survey *s)
 {
 	const struct wire_status *st = tolerance_members(s);
@@ -61,8 +74,10 @@ void verdict_begin(struct verdict *v, const struct survey *s)
 
 	*v = (struct verdict){.tolerance = tolerance_of_survey(s), .warnings = json_array()};
 	v->needs_doctor = !v->tolerance.takes_writes;
-	for (size_t i = 0; st != NULL && i < st->n_members; i++)
+	for (size_t i = 0; st != NULL && i < st->n_members; i++) {
 		judge_member(v, s, &st->members[i]);
+		judge_repairs(v, s, st->members[i].id);
+	}
 	if (verdict_has_two_voters(s))
 		(void)json_array_append_new(v->warnings, json_string(TOLERANCE_TWO_VOTERS));
 }

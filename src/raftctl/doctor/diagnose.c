@@ -11,6 +11,7 @@ static const struct check {
         {"certificates", diagnose_certificates, false},
         {"disk", diagnose_disks, false},
         {"services", diagnose_services, false},
+        {"stores", diagnose_stores, true},
         {"ports", diagnose_ports, true},
         {"quorum", diagnose_quorum, true},
         {"mount", diagnose_mounts, false},

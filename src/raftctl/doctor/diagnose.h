@@ -31,12 +31,13 @@ struct diagnosis {
 /* The step for a warning that is the effect of an earlier problem. */
 #define DIAGNOSE_AGAIN "raftctl doctor  # again, when the problem above is solved"
 
-/* The checks, in their order. From diagnose_ports() on, all but diagnose_mounts() need a survey. */
+/* The checks, in their order. From diagnose_stores() on, all but diagnose_mounts() need a survey. */
 void diagnose_config(struct diagnosis *d);
 void diagnose_membership(struct diagnosis *d);
 void diagnose_certificates(struct diagnosis *d);
 void diagnose_disks(struct diagnosis *d);
 void diagnose_services(struct diagnosis *d);
+void diagnose_stores(struct diagnosis *d);
 void diagnose_ports(struct diagnosis *d);
 void diagnose_quorum(struct diagnosis *d);
 void diagnose_mounts(struct diagnosis *d);

@@ -37,7 +37,7 @@ static struct other_voters find_other_voters(const struct survey *s, raft_id own
 			continue;
 		v.all++;
 		v.some_refuse |= n->err.code == RFS_EIDENTITY || n->err.code == RFS_EVERSION;
-		if (!n->reachable || n->status.last == 0)
+		if (!n->reachable || n->status.last == 0 || n->status.is_damaged)
 			continue;
 		buf_printf(&v.ids, "%s%llu", v.with_data++ > 0 ? "," : "", ull(n->at.id));
 		if (v.newest == NULL || is_newer(&n->status, &v.newest->status))
@@ -143,6 +143,64 @@ bool diagnose_node_data(struct diagnosis *d, const struct node_facts *node)
 		           ull(node->at.id));
 	advise_new_data(d, node, is_damaged || f->has_record);
 	return true;
+}
+
+/* ---- stores that the nodes have checked ---- */
+
+static void report_damaged_store(struct diagnosis *d, const struct survey_node *n)
+{
+	const struct survey *s = d->facts->survey;
+	const struct node_facts *own = facts_own_node(d->facts, n->at.id);
+	const struct survey_node *leader = survey_answer_of(s, n->status.leader_id);
+
+	report_add(d->report, FINDING_PROBLEM, "the store of node %llu is damaged: %s",
+	           ull(n->at.id), n->status.damage);
+	if (leader != NULL && strncmp(leader->status.version, "0.2.", 4) <= 0)
+		report_step(d->report, "# upgrade node %llu: its release sends no copy",
+		            ull(leader->at.id));
+	else if (leader != NULL && !leader->status.is_damaged)
+		report_step(d->report, "raftctl doctor  # again, when the node has got its copy");
+	else if (own != NULL)
+		advise_new_data(d, own, true);
+	else
+		advise_doctor_on(d, n);
+}
+
+static void report_replaced_store(struct diagnosis *d, const struct survey_node *n)
+{
+	const struct wire_status *st = &n->status;
+
+	report_add(d->report, FINDING_WARNING, "node %llu has replaced its damaged store%s%s",
+	           ull(n->at.id), st->damage[0] != '\0' ? ": " : "", st->damage);
+	if (facts_own_node(d->facts, n->at.id) == NULL) {
+		advise_doctor_on(d, n);
+		return;
+	}
+	report_step(d->report, "dmesg | tail -n 30  # shows errors of the disk");
+	report_step(d->report, "rm -r %s  # deletes the damaged store",
+	            report_quote(st->set_aside).text);
+}
+
+void diagnose_stores(struct diagnosis *d)
+{
+	const struct survey_node *nodes[SURVEY_NODES_MAX];
+	const size_t n = ctl_sort_nodes(d->facts->survey, nodes);
+	bool is_intact = true, is_checked = false;
+
+	for (size_t i = 0; i < n; i++) {
+		const struct wire_status *st = &nodes[i]->status;
+
+		if (st->is_damaged)
+			report_damaged_store(d, nodes[i]);
+		else if (ctl_keeps_damaged_store(st))
+			report_replaced_store(d, nodes[i]);
+		is_intact &= !st->is_damaged && !ctl_keeps_damaged_store(st);
+		is_checked |= st->checked_s != 0;
+	}
+	if (is_intact)
+		report_add(d->report, is_checked ? FINDING_OK : FINDING_SKIPPED, "%s",
+		           is_checked ? "no node that answers has found damage in its store"
+		                      : "no node that answers has checked its store yet");
 }
 
 /* ---- the majority ---- */

@@ -27,6 +27,7 @@ static void put_settings(const struct config *c, raft_id id, struct buf *b)
 		buf_printf(b, "node.address = %s port %u\n", node->host, node->port);
 	buf_printf(b, "cluster.protocol_version_max = %" PRIu32 "\n", c->protocol_version_max);
 	buf_printf(b, "cluster.quota_bytes = %" PRIu64 "\n", c->quota_bytes);
+	buf_printf(b, "cluster.check_interval_s = %" PRIu32 "\n", c->check_interval_s);
 	buf_printf(b, "raft.election_timeout_ms = %" PRIu32 " to %" PRIu32 "\n", c->election_min_ms,
 	           c->election_max_ms);
 	buf_printf(b, "raft.heartbeat_interval_ms = %" PRIu32 "\n", c->heartbeat_ms);

@@ -95,7 +95,7 @@ static struct store *new_store(void)
 
 static bool is_engine_borrowed(const struct store *s)
 {
-	return s->opts.engine != NULL;
+	return s->opts.engine != NULL && !s->opts.is_stand_in;
 }
 
 static int create_state(struct store *s)
@@ -187,6 +187,11 @@ static int open_engine(struct store *s, const char *dir, struct rfs_err *err)
 {
 	int rc;
 
+	if (s->opts.is_stand_in) {
+		s->dir = s->opts.engine == NULL ? mem_strdup(dir) : NULL;
+		s->e = engine_empty_open();
+		return 0;
+	}
 	if (is_engine_borrowed(s)) {
 		s->e = s->opts.engine;
 		return 0;
@@ -277,9 +282,11 @@ void store_close(struct store *s)
 
 void store_abandon(struct store *s)
 {
-	rfs_check(is_engine_borrowed(s) && s->snapshots == 0);
+	rfs_check(s->opts.engine != NULL && s->snapshots == 0);
 	store_flush_drop(s);
 	engine_rollback(s->e, 0);
+	if (!is_engine_borrowed(s))
+		engine_close(s->e);
 	free_store(s);
 }
 

@@ -12,10 +12,10 @@
 
 /* Where a snapshot chunk begins in the store. */
 struct mark {
-	enum chunk_kind kind;   /* CHUNK_NONE: the snapshot ends here */
-	struct record_key from; /* if `kind` is CHUNK_RECORDS: the key of the first record */
-	uint32_t link;          /* checksum of the chunk before */
-	uint64_t digest;        /* of all records before this chunk */
+	enum chunk_kind kind;         /* CHUNK_NONE: the snapshot ends here */
+	struct record_key from;       /* if `kind` is CHUNK_RECORDS: the key of the first record */
+	uint32_t link;                /* checksum of the chunk before */
+	uint64_t digest, past_digest; /* of all records before this chunk */
 };
 
 struct store_snapshot {
@@ -23,6 +23,7 @@ struct store_snapshot {
 	struct engine_view view;
 	size_t chunk_bytes;
 	bool omits_past;
+	uint64_t past_digest; /* 0 if `omits_past` */
 	struct store_snapshot_info info;
 	struct record_meta meta; /* the main record for the receiver */
 	struct mark *marks;      /* where the chunks begin: all that were read, and the next one */
@@ -53,6 +54,7 @@ int store_snapshot_open(struct store *s, size_t chunk_bytes, struct store_snapsh
 	sn->chunk_bytes = chunk_bytes != 0 ? chunk_bytes : STORE_SNAPSHOT_CHUNK_BYTES_MAX;
 	sn->info = (struct store_snapshot_info){s->m.applied, s->m.digest, s->m.counts};
 	sn->meta = s->m;
+	sn->past_digest = s->past.digest;
 	sn->meta.installed = s->m.applied;
 	add_mark(sn, &(struct mark){.kind = CHUNK_HEAD});
 	s->snapshots++;
@@ -63,6 +65,7 @@ int store_snapshot_open(struct store *s, size_t chunk_bytes, struct store_snapsh
 void store_snapshot_omit_past(struct store_snapshot *sn)
 {
 	sn->omits_past = true;
+	sn->past_digest = 0;
 }
 
 void store_snapshot_close(struct store_snapshot *sn)
@@ -132,8 +135,9 @@ static int put_records(struct store_snapshot *sn, struct buf *out, struct mark *
 			break;
 		}
 		chunk_put_record(out, key, value);
-		if (!record_is_past(parts.kind)) /* the receiver checks the digest of the past */
-			next->digest += store_weight(key, value);
+		if (parts.kind != RECORD_PAST)
+			*(record_is_past(parts.kind) ? &next->past_digest : &next->digest) +=
+			        store_weight(key, value);
 		empty = false;
 	}
 	engine_iter_close(&it);
@@ -153,7 +157,7 @@ static int put_body(struct store_snapshot *sn, struct buf *out, struct mark *nex
 	case CHUNK_END: next->kind = CHUNK_NONE; break;
 	case CHUNK_NONE: break;
 	}
-	return next->digest == sn->info.digest
+	return next->digest == sn->info.digest && next->past_digest == sn->past_digest
 	               ? 0
 	               : damaged(sn, "the digest of the records is wrong", err);
 }

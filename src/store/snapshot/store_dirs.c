@@ -12,11 +12,13 @@
 #include <unistd.h>
 #include <sys/stat.h>
 #include "../../base/fsdir.h"
+#include "../check.h"
 #include "../records/state.h"
 #include "../scrub.h"
 #include "../snapshot.h"
 
-#define NEW ".new" /* suffix of a complete new store, which will replace the old one */
+#define NEW         ".new"     /* suffix of a complete new store, which will replace the old one */
+#define DAMAGE_MARK "/DAMAGED" /* an empty file */
 
 int store_place_path(const char *dir, const char *suffix, char out[STORE_PATH_MAX],
                      struct rfs_err *err)
@@ -61,9 +63,36 @@ static int rename_place(const char *dir, const char *from, const char *to, struc
 	return rc == 0 ? fsdir_sync_parent(b, err) : rc;
 }
 
+static bool has_damage_mark(const char *dir)
+{
+	char path[STORE_PATH_MAX];
+
+	return store_place_path(dir, DAMAGE_MARK, path, NULL) == 0 && access(path, F_OK) == 0;
+}
+
+bool store_has_damage_mark(const struct store *s)
+{
+	return s->dir != NULL && has_damage_mark(s->dir);
+}
+
+int store_set_damage_mark(struct store *s, bool is_damaged, struct rfs_err *err)
+{
+	char path[STORE_PATH_MAX];
+
+	if (s->dir == NULL || has_damage_mark(s->dir) == is_damaged)
+		return 0;
+	if (store_place_path(s->dir, DAMAGE_MARK, path, err) != 0)
+		return -ENAMETOOLONG;
+	if ((is_damaged ? mknod(path, S_IFREG | 0600, 0) : unlink(path)) != 0)
+		return set_error(s->dir, is_damaged ? "mark" : "unmark", -errno, err);
+	return fsdir_sync_parent(path, err);
+}
+
 static int finish_switch(const char *dir, struct rfs_err *err)
 {
-	int rc = store_place_remove(dir, "", err);
+	char kept[PATH_MAX];
+	int rc = has_damage_mark(dir) ? fsdir_rename_aside(dir, "damaged", kept, err)
+	                              : store_place_remove(dir, "", err);
 
 	return rc == 0 ? rename_place(dir, NEW, "", err) : rc;
 }
@@ -150,7 +179,8 @@ void store_find_set_aside(const struct store *s, char *path, size_t size)
 	char node[PATH_MAX], nodes[PATH_MAX], host[PATH_MAX];
 
 	path[0] = '\0';
-	if (s->dir != NULL && fsdir_parent(s->dir, node) == 0 && fsdir_parent(node, nodes) == 0 &&
+	if (s->dir != NULL && fsdir_parent(s->dir, node) == 0 &&
+	    !find_renamed(s->dir, node, path, size) && fsdir_parent(node, nodes) == 0 &&
 	    !find_renamed(node, nodes, path, size) && fsdir_parent(nodes, host) == 0)
 		(void)find_renamed(nodes, host, path, size);
 }

@@ -1,0 +1,92 @@
+/* Compares the records in the database with the digests in it. */
+#include "../check.h"
+
+#include <stdlib.h>
+#include "../../base/mem.h"
+#include "flush.h"
+
+/* Reading a record takes as long as reading this many more bytes of its value. */
+#define RECORD_COST_BYTES 256u
+
+struct store_check {
+	const struct store *s;
+	struct engine_cursor *cursor;
+	raft_index flushed; /* the database must have the entries up to this one */
+	/* What the two main records say; all 0: the record was not found. */
+	struct record_meta meta;
+	struct record_past past;
+	uint64_t digest, past_digest; /* of the other records so far */
+};
+
+struct store_check *store_check_open(struct store *s)
+{
+	const struct store_check c = {.s = s, .flushed = s->flusher->durable.index};
+	struct store_check *check;
+
+	if (s->flusher->flushing)
+		return NULL;
+	check = mem_dup(&c, sizeof(c));
+	check->cursor = s->e->vt->cursor_open_all(s->e);
+	return check;
+}
+
+void store_check_close(struct store_check *c)
+{
+	c->s->e->vt->cursor_close(c->cursor);
+	free(c);
+}
+
+/* Returns NULL, or what is wrong with the record. */
+static const char *add_record(struct store_check *c, struct engine_bytes key,
+                              struct engine_bytes value)
+{
+	struct record_key_parts parts;
+	const char *bad = record_key_parse(key, &parts);
+
+	if (bad != NULL)
+		return bad;
+	if (parts.kind == RECORD_META)
+		return record_get_meta(value, &c->meta);
+	if (parts.kind == RECORD_PAST)
+		return record_get_past(value, &c->past);
+	if (record_is_replicated(parts.kind))
+		*(record_is_past(parts.kind) ? &c->past_digest : &c->digest) +=
+		        store_weight(key, value);
+	return NULL;
+}
+
+static const char *compare_digests(const struct store_check *c)
+{
+	if (c->meta.applied.index < c->flushed)
+		return "the last flush is missing";
+	if (c->digest != c->meta.digest)
+		return "records are missing or changed: they do not match their digest";
+	return c->past_digest != c->past.digest ? "records of the history are missing or changed: "
+	                                          "they do not match their digest"
+	                                        : NULL;
+}
+
+int store_check_continue(struct store_check *c, uint64_t bytes, struct rfs_err *err)
+{
+	struct engine_bytes key, value;
+	const char *bad = NULL;
+	int rc = 1;
+
+	for (uint64_t done = 0; done < bytes && rc == 1 && bad == NULL;) {
+		rc = c->s->e->vt->cursor_next(c->cursor, &key, &value, err);
+		if (rc == 1) {
+			bad = add_record(c, key, value);
+			done += RECORD_COST_BYTES + value.len;
+		}
+	}
+	if (rc == 0)
+		bad = compare_digests(c);
+	return bad == NULL ? rc
+	                   : rfs_err_set(err, RFS_ECORRUPT, "store %s: %s",
+	                                 c->s->dir != NULL ? c->s->dir : "in memory", bad);
+}
+
+bool store_has_met_damage(const struct store *s)
+{
+	return s->fail.code == RFS_ECORRUPT;
+}
