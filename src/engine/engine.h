@@ -88,6 +88,8 @@ struct engine_vtable {
 	 * show, and then store `mark`. After an error, call it again later. -EAGAIN: a cursor still uses
 	 * an old file. Threads and reclaim_stop(): as for reclaim(). NULL: the database has no disk. */
 	int (*scrub)(struct store_engine *e, uint64_t mark, struct rfs_err *err);
+	/* RFS_ECORRUPT: a file of the database is missing. Thread: any. NULL: it has no disk. */
+	int (*check_files)(struct store_engine *e, struct rfs_err *err);
 
 	/* A snapshot shows the database as it is now, however it changes later. */
 	struct engine_snapshot *(*snapshot_open)(struct store_engine *e);

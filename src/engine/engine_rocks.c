@@ -16,6 +16,7 @@
 #include "../base/files.h"
 #include "../base/fsdir.h"
 #include "../base/mem.h"
+#include "rocks_files.h"
 #include "rocks_scrub.h"
 
 #define WRITE_BUFFER_BYTES_MAX  (16u << 20)
@@ -106,7 +107,10 @@ static int take_error(const struct engine_rocks *r, char *text, struct rfs_err *
 
 	if (text == NULL)
 		return 0;
-	rc = rfs_err_set(err, error_code_of(text), "store %s: RocksDB: %s", r->dir, text);
+	/* A writable database has created its directory, so one of its own files is missing. */
+	rc = !r->read_only && strstr(text, strerror(ENOENT)) != NULL ? RFS_ECORRUPT
+	                                                             : error_code_of(text);
+	(void)rfs_err_set(err, rc, "store %s: RocksDB: %s", r->dir, text);
 	rocksdb_free(text);
 	return rc;
 }
@@ -274,6 +278,11 @@ static int rocks_scrub(struct store_engine *e, uint64_t mark, struct rfs_err *er
 	return rocks_scrub_run(&r->scrub, r->db, r->dir, mark, err);
 }
 
+static int rocks_check_files(struct store_engine *e, struct rfs_err *err)
+{
+	return rocks_files_check(rocks_of(e)->db, rocks_of(e)->dir, err);
+}
+
 static void rocks_reclaim_stop(struct store_engine *e)
 {
 	rocksdb_disable_manual_compaction(rocks_of(e)->db);
@@ -330,11 +339,15 @@ static struct engine_cursor *rocks_cursor_open(struct store_engine *e,
 	return c;
 }
 
-/* An iterator keeps the tables that the database had when it was created. */
+/* An iterator keeps the tables that the database had when it was created. It would take cached blocks
+ * instead of reading them, so the cache is emptied. */
 static struct engine_cursor *rocks_cursor_open_all(struct store_engine *e)
 {
 	struct engine_cursor *c = mem_zalloc(sizeof(*c));
+	const size_t cache_bytes = rocksdb_cache_get_capacity(rocks_of(e)->cache);
 
+	rocks_set_cache_bytes(e, 0);
+	rocks_set_cache_bytes(e, cache_bytes);
 	c->r = rocks_of(e);
 	c->read = rocksdb_readoptions_create();
 	rocksdb_readoptions_set_fill_cache(c->read, 0);
@@ -413,6 +426,7 @@ static const struct engine_vtable rocks_vtable = {
         .reclaim = rocks_reclaim,
         .reclaim_stop = rocks_reclaim_stop,
         .scrub = rocks_scrub,
+        .check_files = rocks_check_files,
         .snapshot_open = rocks_snapshot_open,
         .snapshot_close = rocks_snapshot_close,
         .snapshot_get = rocks_snapshot_get,

@@ -295,7 +295,10 @@ static void log_membership(const struct node *n)
 {
 	const struct raft_conf *conf = raft_get_conf(replica_raft(n->replica));
 
-	if (conf->n_voters == 0 && n->has_roster)
+	if (conf->n_voters == 0 && replica_is_damaged(n->replica))
+		log_info("this node starts no election until a copy has brought it the list of "
+		         "members");
+	else if (conf->n_voters == 0 && n->has_roster)
 		log_info("this node waits until the cluster adds it");
 	else if (conf->n_voters == 0)
 		log_info("this node waits to be added: run 'raftctl member add %llu %s'",

@@ -45,12 +45,16 @@ struct repair *repair_new(struct core *core, struct changes *changes, struct sna
 
 /* ---- other nodes ---- */
 
-static bool is_healthy_peer(struct repair *rp, raft_id id)
+bool repair_is_needed_by(struct repair *rp, raft_id id)
 {
 	const struct node_report *last = core_find_report(rp->damaged, id);
 
-	return id != 0 && id != core_id(rp->core) &&
-	       (last->id != id || core_now_ms(rp->core) - last->heard_ms >= REPORTS_MS);
+	return id != 0 && last->id == id && core_now_ms(rp->core) - last->heard_ms < REPORTS_MS;
+}
+
+static bool is_healthy_peer(struct repair *rp, raft_id id)
+{
+	return id != 0 && id != core_id(rp->core) && !repair_is_needed_by(rp, id);
 }
 
 /* The snapshot must be newer than the damaged store. An idle leader first proposes an entry for that. */
@@ -75,12 +79,12 @@ static int name_way_out(const struct repair *rp, const char *why, struct rfs_err
 {
 	const bool has_whole_log = wal_base(core_wal(rp->core)).index == 0;
 
-	return rfs_err_set(err, RFS_ECORRUPT, "the store in %s is damaged, and %s. %s",
-	                   core_dir(rp->core), why,
-	                   has_whole_log
-	                           ? "The log has all changes: rename the directory \"store\" "
-	                             "there, and start the node again"
-	                           : "Restore a backup; 'raftctl doctor' says how");
+	return rfs_err_set(
+	        err, RFS_ECORRUPT, "node %llu " REPAIR_FAILED "%s. %s", ull(core_id(rp->core)), why,
+	        has_whole_log ? REPAIR_WHOLE_LOG ": rename the directory \"store\" in its "
+	                                         "data directory, and start the node again"
+	                      : "If no intact store is left, restore a backup, or copy the "
+	                        "remaining files: see 'raftctl doctor' and disks.md");
 }
 
 /* A node that has lost its configuration waits for a leader if it knows of any other node. */
@@ -97,7 +101,7 @@ int repair_check_possible(const struct repair *rp, struct rfs_err *err)
 {
 	return core_damage(rp->core) == NULL || has_other_voter(rp)
 	               ? 0
-	               : name_way_out(rp, "this node is the only voter", err);
+	               : name_way_out(rp, "is the only voter", err);
 }
 
 /* ---- this node ---- */
@@ -168,12 +172,10 @@ static void watch_progress(struct repair *rp)
 	if (is_healthy_peer(rp, leader))
 		rp->led_ms = now;
 	if (now - rp->led_ms >= GIVE_UP_MS)
-		(void)rfs_err_set(
-		        &err, RFS_ECORRUPT,
-		        "the store in %s is damaged, and no healthy node leads the "
-		        "cluster. Start the other nodes, and then this one. If they are "
-		        "lost or damaged too, 'raftctl doctor' says how to restore a backup",
-		        core_dir(rp->core));
+		(void)name_way_out(rp,
+		                   "no healthy node leads the cluster. Start the other nodes if "
+		                   "they are down, and then this one",
+		                   &err);
 	if (err.code != 0 || repair_check_possible(rp, &err) != 0) {
 		core_fail(rp->core, &err);
 	} else if (rp->led_ms == now && now - rp->received_ms >= REMIND_MS) {

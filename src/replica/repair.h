@@ -16,6 +16,10 @@
 #include "receiver.h"
 #include "snapshots.h"
 
+/* Parts of the error with which a damaged node stops. `raftctl doctor` recognizes them. */
+#define REPAIR_FAILED    "has a damaged store, and "
+#define REPAIR_WHOLE_LOG "Its log has all changes"
+
 struct repair;
 
 /* Free the returned struct with free(). */
@@ -35,6 +39,9 @@ bool repair_end(struct repair *rp);
 
 /* Handle the report of another node that its store is damaged. */
 void repair_take_report(struct repair *rp, const struct wire_snapshot_ack *report);
+
+/* Whether node `id` has reported damage lately. */
+bool repair_is_needed_by(struct repair *rp, raft_id id);
 
 /* Set st->is_damaged, st->repairs and st->damage. */
 void repair_get_status(const struct repair *rp, struct wire_status *st);

@@ -396,6 +396,10 @@ static void handle_admin(struct replica *r, struct replica_client *c, const stru
 		        r->members, c, ask->id, -EACCES,
 		        "permission denied: this needs an admin certificate (--cert FILE --key "
 		        "FILE)");
+	else if (ask->kind == WIRE_ADMIN_TRANSFER && repair_is_needed_by(r->repair, ask->member))
+		members_reply(r->members, c, ask->id, -EINVAL,
+		              "node %llu cannot lead, because its store is damaged",
+		              ull(ask->member));
 	else if (ask->kind == WIRE_ADMIN_SUSPEND)
 		suspend_node(r, c, ask);
 	else

@@ -142,6 +142,28 @@ def test_a_backup_that_meets_damage_heals_its_node_and_comes_from_another(env):
             c.check_healed(1, times)
 
 
+@limit(90)
+def test_deleted_and_overwritten_files_of_a_store_are_found(env):
+    def newest(pattern):
+        return max((c.data(1) / "store").glob(pattern))
+
+    def overwrite_cached_table():
+        c.lead(1)
+        c.ctl("export", env.dir / "export", "conf")
+        with open(newest("*.sst"), "r+b") as table:
+            table.write(bytes(64))
+
+    def delete_manifest_while_stopped():
+        c.stop(1)
+        newest("MANIFEST-*").unlink()
+        c.start(1)
+    with Fragile(env, check_interval_s=1) as c:
+        for times, damage in enumerate([overwrite_cached_table, lambda: newest("*.sst").unlink(), lambda: newest("CURRENT").unlink(),
+                                        delete_manifest_while_stopped], 1):
+            damage()
+            c.check_healed(1, times)
+
+
 def is_api_refused(c, id):
     with socket.socket(socket.AF_UNIX) as s:
         s.settimeout(10)
@@ -158,6 +180,7 @@ def is_api_refused(c, id):
 @limit(60)
 def test_a_damaged_node_without_a_leader_answers_nothing_until_it_has_its_copy(env):
     with Fragile(env, check_interval_s=1) as c:
+        c.change_members()  # so that node 1 can win the election if it has the longest log
         mount = c.mount(options="read=local,cache=off,timeout=1")
         c.stop(2, 3)
         wait_for(lambda: errno_of((mount / "conf/f0").read_bytes) == "ok", 10, "a local read from node 1")
@@ -211,8 +234,9 @@ def test_the_only_node_stops_and_its_log_rebuilds_the_store(env):
         equal(c.nodes[1].wait(10), 1, "exit code of the damaged node")
         c.start()
         equal(c.nodes[1].wait(10), 1, "exit code after a restart")
-        check('rename the directory "store"' in text_of(c.ctl("doctor", code=1)), "doctor does not name the way out")
-        (c.data(1) / "store").rename(c.data(1) / "store.old")
+        step = next(f["next"] for f in json.loads(c.ctl("doctor", "--json", code=1).stdout)["findings"] if f["result"] == "problem")
+        check(step.startswith("mv "), f"doctor's first step is: {step}")
+        equal(run(["sh", "-c", step], env.dir).returncode, 0, f"exit code of {step}")
         c.start()
         c.wait_ready()
         equal({key: c.ctl("get", key).stdout for key in FILES}, FILES, "the files")
@@ -225,7 +249,7 @@ def test_the_only_node_without_its_checks_gives_out_what_is_left(env):
         c.lose(1, "D")
         c.start()
         equal(c.nodes[1].wait(10), 1, "exit code of the damaged node")
-        check("Restore a backup" in c.nodes[1].said(), "the node does not name the way out")
+        check("restore a backup" in c.nodes[1].said(), "the node does not name the way out")
         c.edit(r"check_interval_s = \d+", "check_interval_s = 0")
         c.start()
         c.wait_ready()

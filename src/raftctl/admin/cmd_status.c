@@ -108,7 +108,7 @@ static void print_store_checks(const struct survey *s)
 			continue;
 		buf_printf(&text, "%s node %" PRIu64 " ", text.len > 0 ? "," : "", st->node_id);
 		if (st->is_damaged || st->checked_s == 0) {
-			buf_printf(&text, "%s", st->is_damaged ? "is damaged" : "has none yet");
+			buf_printf(&text, "%s", st->is_damaged ? "is damaged" : "reports none");
 			continue;
 		}
 		backup_status_put_age(&text, backup_status_age_s(st, st->checked_s));

@@ -51,7 +51,7 @@ static void judge_repairs(struct verdict *v, const struct survey *s, raft_id id)
 	if (n == NULL || !ctl_keeps_damaged_store(&n->status))
 		return;
 	ctl_put_node(&text, s, id);
-	buf_printf(&text, " has replaced its damaged store by a copy from the leader");
+	buf_printf(&text, " has replaced its damaged store");
 	verdict_add_warning(v, &text, true);
 }
 

@@ -1,6 +1,8 @@
 /* Decides what may be advised when data is damaged or lost: a rebuild, a recovery, or a restore. */
+#include <string.h>
 #include "../../base/log.h"
 #include "../../client/tolerance.h"
+#include "../../replica/repair.h"
 #include "advice.h"
 
 /* A summary of the answers of the voters on other hosts. */
@@ -128,6 +130,29 @@ static bool has_damaged_data(const struct facts *f, const struct node_facts *nod
 	return !node->lock.is_held || node->starts > 0;
 }
 
+/* Returns false unless the node has stopped only because of its store, and a start can repair that. */
+static bool advise_new_store(struct diagnosis *d, const struct node_facts *node)
+{
+	const char *why = node->lock.failure.msg;
+	struct other_voters others = find_other_voters(d->facts->survey, node->at.id);
+	const bool has_source = can_rebuild(d->facts->survey, node->at.id, &others);
+
+	buf_free(&others.ids);
+	if (strstr(why, REPAIR_FAILED) == NULL ||
+	    (!has_source && strstr(why, REPAIR_WHOLE_LOG) == NULL))
+		return false;
+	if (!has_source)
+		report_step(
+		        d->report,
+		        "mv %s/store %s/store.damaged-$(date -u +%%Y%%m%%dT%%H%%M%%SZ)  # the node "
+		        "builds a new one from its log",
+		        report_quote(node->data_dir).text, report_quote(node->data_dir).text);
+	advise_node_start(d, node);
+	report_step(d->report, "raftctl doctor  # again, when the node runs");
+	d->explains_no_quorum = true;
+	return true;
+}
+
 bool diagnose_node_data(struct diagnosis *d, const struct node_facts *node)
 {
 	const struct facts *f = d->facts;
@@ -141,7 +166,8 @@ bool diagnose_node_data(struct diagnosis *d, const struct node_facts *node)
 	else
 		report_add(d->report, FINDING_PROBLEM, "node %llu is a voter, but has no data",
 		           ull(node->at.id));
-	advise_new_data(d, node, is_damaged || f->has_record);
+	if (!is_damaged || !advise_new_store(d, node))
+		advise_new_data(d, node, is_damaged || f->has_record);
 	return true;
 }
 
@@ -150,20 +176,21 @@ bool diagnose_node_data(struct diagnosis *d, const struct node_facts *node)
 static void report_damaged_store(struct diagnosis *d, const struct survey_node *n)
 {
 	const struct survey *s = d->facts->survey;
-	const struct node_facts *own = facts_own_node(d->facts, n->at.id);
 	const struct survey_node *leader = survey_answer_of(s, n->status.leader_id);
+	const bool has_source = leader != NULL && !leader->status.is_damaged;
 
 	report_add(d->report, FINDING_PROBLEM, "the store of node %llu is damaged: %s",
 	           ull(n->at.id), n->status.damage);
-	if (leader != NULL && strncmp(leader->status.version, "0.2.", 4) <= 0)
+	if (has_source && strncmp(leader->status.version, "0.2.", 4) <= 0)
 		report_step(d->report, "# upgrade node %llu: its release sends no copy",
 		            ull(leader->at.id));
-	else if (leader != NULL && !leader->status.is_damaged)
+	else if (has_source)
 		report_step(d->report, "raftctl doctor  # again, when the node has got its copy");
-	else if (own != NULL)
-		advise_new_data(d, own, true);
 	else
-		advise_doctor_on(d, n);
+		report_step(
+		        d->report,
+		        "raftctl doctor  # on %s, again in a minute. Start the nodes that are down",
+		        n->at.host);
 }
 
 static void report_replaced_store(struct diagnosis *d, const struct survey_node *n)

@@ -79,6 +79,8 @@ int store_check_continue(struct store_check *c, uint64_t bytes, struct rfs_err *
 			done += RECORD_COST_BYTES + value.len;
 		}
 	}
+	if (rc == 0 && c->s->e->vt->check_files != NULL)
+		rc = c->s->e->vt->check_files(c->s->e, err);
 	if (rc == 0)
 		bad = compare_digests(c);
 	return bad == NULL ? rc
