@@ -251,6 +251,33 @@ static bool is_token_ending(const struct inode *i, const struct held_lock *l)
 	return false;
 }
 
+static bool has_usable_token(const struct inode *i, const struct held_lock *l)
+{
+	return l->token != 0 && !is_token_ending(i, l);
+}
+
+/* Returns the lock to use for the truncation `r`, which itself depends on `own` (NULL: none). If `r`
+ * is sent for a change through another open file, it also depends on the lock of that change. An
+ * operation has only one token. The older one proves both locks, because the end of a session and
+ * `raftctl lock break` each remove all locks of the file. */
+static const struct held_lock *choose_lock_of_truncation(struct request *r,
+                                                         const struct held_lock *own)
+{
+	const struct request *waiters = r->inode->truncation_waiters;
+	const struct request *change = waiters != NULL ? waiters->wait_prev : NULL; /* the last */
+	const struct held_lock *l;
+
+	if (change == NULL || change->own || !fs_op_changes_contents(&change->args.op) ||
+	    change->args.file == r->args.file || (own != NULL && own->lost))
+		return own;
+	l = find_lock_of_request(change, NULL);
+	if (l == NULL ||
+	    (own != NULL && !l->lost && (!has_usable_token(r->inode, l) || l->token >= own->token)))
+		return own;
+	r->token_lender = change->unique;
+	return l;
+}
+
 int locks_add_token(struct request *r, struct fs_op *op)
 {
 	const struct file *f = r->args.file;
@@ -262,13 +289,15 @@ int locks_add_token(struct request *r, struct fs_op *op)
 	if (r->inode == NULL || !r->is_change || r->args.ino == 0)
 		return 0;
 	l = find_lock_of_request(r, &closed);
+	if (r->args.kind == REQUEST_TRUNCATION)
+		l = choose_lock_of_truncation(r, l);
 	if (l == NULL)
 		return 0;
 	if (l->lost)
 		return -ESTALE;
 	op->flags |= FS_F_FENCED | (l->bytes ? FS_F_LOCK_BYTES : 0u);
 	op->lock_owner = l->owner;
-	if (l->token == 0 || is_token_ending(r->inode, l)) {
+	if (!has_usable_token(r->inode, l)) {
 		op->lock_session = client_session(r->mount->client);
 		return 0;
 	}

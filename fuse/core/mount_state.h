@@ -97,6 +97,7 @@ struct request {
 	/* Whether the change was sent with the token of a lock, and which lock that is. */
 	bool has_token, token_of_bytes;
 	uint64_t token_owner;
+	uint64_t token_lender; /* truncation: `unique` of the change whose lock it uses; or 0 */
 	uint64_t unlocked_at;  /* LOCK: log index of a later UNLOCK by the same owner; 0: none */
 	uint64_t name_changes; /* local_names.n_changes at its start */
 	uint64_t deadline_ms;
@@ -129,7 +130,7 @@ struct saved_request {
 	uint64_t change; /* client_change_number(); 0: the request has sent no change */
 	/* As in struct request, for a change that was sent: */
 	bool truncates, needs_truncation, has_token, token_of_bytes;
-	uint64_t token_owner, unlocked_at;
+	uint64_t token_owner, token_lender, unlocked_at;
 };
 
 /* The kernel's requests as it has sent them; see messages.h. */

@@ -111,16 +111,18 @@ static void resume_request(struct request *r)
 /* A truncation of inode `i` has ended with `code`. Continue the requests that waited for it, until
  * one of them truncates the inode again. `was_alone`: the mount sent the truncation only because of
  * these requests, and if it failed, they fail with the same code. But a lost lock concerns only the
- * requests of the open file `f`, and an UNLOCK of the mount itself must be sent in any case. So
- * must every UNLOCK after a refusal. */
-static void resume_after_truncation(struct inode *i, const struct file *f, int code, bool was_alone)
+ * requests of the open file `f`, or only the change `lender` if the truncation has used its lock. An
+ * UNLOCK of the mount itself must be sent in any case. So must every UNLOCK after a refusal. */
+static void resume_after_truncation(struct inode *i, const struct file *f, uint64_t lender,
+                                    int code, bool was_alone)
 {
 	struct request *r;
 
 	while (i->truncation == NULL && (r = i->truncation_waiters) != NULL && !r->mount->closing) {
 		r->has_failed_with_truncation =
 		        was_alone && code != 0 && !locks_is_own_unlock(r) &&
-		        (code != -ESTALE || r->args.file == f) &&
+		        (code != -ESTALE ||
+		         (lender != 0 ? !r->own && r->unique == lender : r->args.file == f)) &&
 		        (code != -EACCES || r->args.op.kind != FS_OP_UNLOCK);
 		if (r->has_failed_with_truncation)
 			request_fail(r, code);
@@ -173,6 +175,7 @@ static void request_end(struct request *r, const struct fs_result *res)
 	struct inode *i = r->inode;
 	struct file *f = r->args.file;
 	bool truncates = r->truncates, was_alone = r->args.kind == REQUEST_TRUNCATION;
+	const uint64_t lender = r->token_lender;
 	struct fs_result shown = *res;
 	int code;
 
@@ -206,7 +209,7 @@ static void request_end(struct request *r, const struct fs_result *res)
 	free(r);
 	if (i != NULL) {
 		if (truncates)
-			resume_after_truncation(i, f, code, was_alone);
+			resume_after_truncation(i, f, lender, code, was_alone);
 		end_fsyncs(i);
 		resume_waiters(i);
 		i->n_users--;
@@ -656,6 +659,7 @@ static bool continue_saved_request(struct request *r, const struct saved_request
 	r->has_token = s->has_token;
 	r->token_of_bytes = s->token_of_bytes;
 	r->token_owner = s->token_owner;
+	r->token_lender = s->token_lender;
 	r->unlocked_at = s->unlocked_at;
 	if (r->truncates)
 		r->inode->truncation = r;

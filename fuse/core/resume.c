@@ -32,6 +32,7 @@ static const struct field request_list[] = {
         [14] = FIELD(token_of_bytes),
         [15] = FIELD(token_owner),
         [16] = FIELD(unlocked_at),
+        [17] = FIELD(token_lender),
 };
 #undef STRUCT
 
@@ -72,6 +73,7 @@ static struct saved_request describe_request(const struct request *r)
 	        .has_token = r->has_token,
 	        .token_of_bytes = r->token_of_bytes,
 	        .token_owner = r->token_owner,
+	        .token_lender = r->token_lender,
 	        .unlocked_at = r->unlocked_at,
 	};
 }

@@ -160,6 +160,8 @@ static bool has_failed_for_good(const struct request *r, int code)
 {
 	const struct request *waiter;
 
+	if (code == -ESTALE && r->token_lender != 0)
+		return false;
 	if (code == 0 || code == -ESTALE || r->args.kind != REQUEST_TRUNCATION)
 		return code != 0;
 	DL_FOREACH2(r->inode->truncation_waiters, waiter, wait_next)

@@ -15,7 +15,8 @@
  * A truncation that is sent alone has the token of the file's lock, and FS_F_DEFERRED: it spares
  * whatever any host has done to the file since open(2). An inode has one truncation under way at a
  * time, and requests that depend on it wait for the reply. So does the release of the lock under
- * which the file was opened, even through another descriptor.
+ * which the file was opened, even through another descriptor. A change whose own lock is lost does
+ * not empty the file in this way: the truncation then stays pending.
  *
  * The kernel reports each close(2), but not which one is the last. So the mount searches /proc for
  * another descriptor. If that fails, it assumes that only the first close(2) is not the last, as in

@@ -336,6 +336,62 @@ START_TEST(test_a_closed_lock_ends_after_the_truncation_that_began_under_it)
 }
 END_TEST
 
+/* Open the file with O_TRUNC in another process, which first takes a lock if `token` is not 0. */
+static struct file *truncate_as_bob(uint64_t token)
+{
+	struct file *f;
+
+	context.pid = PID + 1;
+	if (token != 0) {
+		(void)start_flock(file_new(&m, INO, O_RDONLY, context.pid), BOB, LOCK_SH);
+		answer(n_sent - 1, 0, token);
+	}
+	f = file_new(&m, INO, O_WRONLY | O_TRUNC, context.pid);
+	truncation_begin(&m, f, &(struct fs_attr){.version = 7, .size = 5});
+	context.pid = PID;
+	return f;
+}
+
+START_TEST(test_a_write_under_a_lost_lock_does_not_send_the_truncation_of_another_process)
+{
+	const bool is_broken = (_i & 1) != 0; /* only the nodes know that */
+	const uint64_t token = (_i & 2) != 0 ? 60 : 0;
+	struct file *lost = locked_file(), *f;
+	struct call *c;
+	size_t n;
+
+	if (!is_broken)
+		locks_lose_all(&m);
+	f = truncate_as_bob(token);
+	n = n_sent;
+	m.messages.current = 1;
+	c = start_write(lost, ALICE);
+	if (is_broken) {
+		ck_assert_uint_eq(expect_sent(n, FS_OP_SETATTR)->lock_token, 50);
+		answer(n++, -ESTALE, 0);
+	}
+	ck_assert_int_eq(c->err, ESTALE);
+	ck_assert_int_eq(f->truncation.state, TRUNCATION_PENDING);
+	context.pid = f->pid;
+	(void)start_write(f, BOB);
+	ck_assert_uint_ne(expect_sent(n, FS_OP_WRITE)->flags & FS_F_TRUNC, 0);
+	ck_assert_uint_eq(sent[n].op.lock_token, token);
+}
+END_TEST
+
+START_TEST(test_a_truncation_before_the_write_of_another_holder_has_the_older_token)
+{
+	struct file *locked = locked_file();
+
+	(void)truncate_as_bob(_i == 0 ? 40 : 60);
+	m.messages.current = 1;
+	(void)start_write(locked, ALICE);
+	ck_assert_uint_eq(expect_sent(2, FS_OP_SETATTR)->lock_token, _i == 0 ? 40 : 50);
+	answer(2, _i == 0 ? -ESTALE : 0, 0);
+	ck_assert_uint_eq(expect_sent(3, FS_OP_WRITE)->lock_token, 50);
+}
+END_TEST
+
 START_TEST(test_a_lock_that_converts_a_lost_one_is_released_at_once)
 {
 	struct file *f = locked_file();
@@ -691,6 +747,11 @@ int main(void)
 	tcase_add_test(tc, test_a_child_of_a_lost_lock_does_not_use_the_lock_of_the_next_holder);
 	tcase_add_loop_test(tc, test_a_closed_lock_ends_after_the_truncation_that_began_under_it, 0,
 	                    2);
+	tcase_add_loop_test(
+	        tc, test_a_write_under_a_lost_lock_does_not_send_the_truncation_of_another_process,
+	        0, 4);
+	tcase_add_loop_test(
+	        tc, test_a_truncation_before_the_write_of_another_holder_has_the_older_token, 0, 2);
 	tcase_add_test(tc, test_a_lock_that_converts_a_lost_one_is_released_at_once);
 	tcase_add_test(tc, test_a_failed_conversion_drops_the_lock);
 	tcase_add_test(tc, test_a_handle_that_lost_its_lock_changes_nothing_any_more);
