@@ -31,6 +31,8 @@ enum secret_step {
 	SECRET_DESTROYED,
 };
 
+struct watch_entry;
+
 /* A run has one secret. */
 struct sim_secret {
 	enum secret_step step;
@@ -40,6 +42,7 @@ struct sim_secret {
 	bool is_abandoned;   /* a late request has brought the secret back */
 	raft_index scrub_at; /* 0: it is not destroyed yet */
 	bool is_checked[SIM_NODES_MAX];
+	const struct watch_entry *last_appended[SIM_NODES_MAX]; /* with the secret; or NULL */
 };
 
 struct sim_editors {
@@ -64,6 +67,9 @@ struct fs_op editor_choose_setting(struct sim *s);
 struct fs_op secret_next_op(struct sim *s);
 void secret_take_result(struct sim *s, const struct fs_result *res);
 void secret_applied(struct sim *s, const struct store_cmd *cmd); /* by sim.newest */
+/* Node `v` appends `e` to its log. `known` is the same entry in sim.watch. */
+void secret_appended(struct sim_node *v, const struct raft_entry *e,
+                     const struct watch_entry *known);
 /* Search the disk of a running node, once it has finished the scrub. */
 void secret_check_node(struct sim_node *v);
 /* Why node `v` is not ready for the end of the run, or NULL if it is. */

@@ -159,6 +159,16 @@ static void run_range(uint64_t from, uint64_t to, bool stop)
 			return;
 }
 
+static void run_with(uint64_t seed, const char *settings)
+{
+	struct sim_plan plan;
+
+	plan_draw(&plan, &(struct rng){seed});
+	(void)plan_set(&plan, settings);
+	(void)plan_set(&plan, set);
+	(void)run(seed, &plan);
+}
+
 static void run_quick(bool stop)
 {
 	for (size_t i = 0; i < sizeof(kept_seeds) / sizeof(kept_seeds[0]); i++) {
@@ -172,6 +182,8 @@ static void run_quick(bool stop)
 	(void)run(4983, NULL);    /* the simulator sent the history in chunks that were too small */
 	(void)run(2000033, NULL); /* a simulated node did not connect again after a lost link */
 	(void)run(2000081, NULL); /* a directory without history showed later extended attributes */
+	/* The simulator blamed a scrub for a late request that was not committed yet. */
+	run_with(646, "spoil=300,check_step_bytes=2820");
 	for (uint64_t seed = 1; seed <= SIM_HANDOVER_SEEDS; seed++) {
 		struct sim_plan plan;
 

@@ -7,6 +7,7 @@
 #include "../../src/base/check.h"
 #include "../../src/store/scrub.h"
 #include "editors.h"
+#include "watch.h"
 #include "watch_past.h"
 
 #define MARKER "<the secret>"
@@ -138,6 +139,23 @@ void secret_applied(struct sim *s, const struct store_cmd *cmd)
 		k->is_abandoned = true;
 }
 
+void secret_appended(struct sim_node *v, const struct raft_entry *e,
+                     const struct watch_entry *known)
+{
+	struct sim_editors *all = v->sim->editors;
+
+	if (all != NULL && e->len > 0 &&
+	    memmem(e->data, e->len, MARKER, sizeof(MARKER) - 1) != NULL)
+		all->secret.last_appended[v->at] = known;
+}
+
+/* A late request is in the log before it is committed. A scrub does not delete the entries that
+ * follow its own. */
+static bool has_secret_after_scrub_entry(const struct sim_node *v, const struct sim_secret *k)
+{
+	return watch_contains(k->last_appended[v->at], v->sim->watch->committed[k->scrub_at]);
+}
+
 void secret_check_node(struct sim_node *v)
 {
 	struct sim *s = v->sim;
@@ -150,7 +168,7 @@ void secret_check_node(struct sim_node *v)
 	s->totals.scrubs++;
 	if (place_contains(v->place, MARKER))
 		sim_fail(s, "node %u: its store has the secret after the scrub", v->at + 1);
-	if (memfs_contains(v->disk, MARKER))
+	if (memfs_contains(v->disk, MARKER) && !has_secret_after_scrub_entry(v, k))
 		sim_fail(s, "node %u: its log has the secret after the scrub", v->at + 1);
 }
 

@@ -152,6 +152,7 @@ struct sim_plan {
 	/* 1: leaders use tentative entries; 2: and more changes meet cached copies. No seed chooses this. */
 	uint64_t tentative;
 	uint64_t spoil; /* permille of the faults that damage a store. No seed chooses this. */
+	uint64_t check_step_bytes; /* of the check of a store; 0: 32768. No seed chooses this. */
 	/* 1: mounts create files without names, and other mounts read them. No seed chooses this. */
 	uint64_t nameless;
 	uint64_t raise; /* 1: the cluster changes to a newer protocol version during the run */

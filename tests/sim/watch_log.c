@@ -3,6 +3,7 @@
 #include "../../src/base/check.h"
 #include "../../src/base/crc.h"
 #include "../../src/base/mem.h"
+#include "editors.h"
 #include "watch.h"
 
 /* ---- all logs ---- */
@@ -74,6 +75,7 @@ void watch_append(struct sim_node *v, const struct raft_entry *e)
 		         v->at + 1, ull(e->pos.index), ull(e->pos.term));
 	if (e->kind == RAFT_ENTRY_CONFIG)
 		check_change(v, k);
+	secret_appended(v, e, k);
 	if (e->pos.index <= v->seen.commit)
 		sim_fail(v->sim, "node %u replaces the committed entry %llu", v->at + 1,
 		         ull(e->pos.index));
