@@ -4,7 +4,8 @@
  * A log is a sequence of items: a letter, a length of 4 bytes, and this many bytes.
  *
  *   C  a command, the next entry of the log
- *   D  908e144: the digest of the store after the last entry
+ *   D  since 908e144: the digest of the store after the last entry
+ *   P  since bc91218: the next entry of the log, which raises the protocol version
  *   B  5a7681b: a backup after the last entry
  *   V  5a7681b: the next entry raises the protocol version to 2 */
 #include <archive.h>
@@ -90,9 +91,9 @@ static void expect_digest(struct store *s, uint64_t wanted)
 
 /* If this fails, nodes of two releases would reach different states. Make the change depend on the
  * cluster's protocol version. */
-START_TEST(test_entries_of_protocol_version_1_do_what_they_did_in_908e144)
+static void replay_and_compare_digests(const char *path)
 {
-	struct buf all = read_log("tests/samples/908e144/log.xz");
+	struct buf all = read_log(path);
 	struct reader log = reader_of(all.data, all.len);
 	struct store *s = open_empty_store();
 	struct engine_bytes item;
@@ -102,7 +103,13 @@ START_TEST(test_entries_of_protocol_version_1_do_what_they_did_in_908e144)
 		struct fs_result res;
 		struct store_cmd cmd;
 		struct fs_op op;
+		uint32_t version;
 
+		if (letter == 'P') {
+			ck_assert_int_eq(wire_get_version(item.p, item.len, &version, &err), 0);
+			ck_assert_int_eq(store_set_version(s, next_pos(s), version, &err), 0);
+			continue;
+		}
 		if (letter == 'D') {
 			expect_digest(s, get_le64(item.p));
 			compared++;
@@ -114,6 +121,17 @@ START_TEST(test_entries_of_protocol_version_1_do_what_they_did_in_908e144)
 	ck_assert_uint_gt(compared, 0);
 	store_close(s);
 	buf_free(&all);
+}
+
+START_TEST(test_entries_of_protocol_version_1_do_what_they_did_in_908e144)
+{
+	replay_and_compare_digests("tests/samples/908e144/log.xz");
+}
+END_TEST
+
+START_TEST(test_entries_of_protocol_version_3_do_what_they_did_in_bc91218)
+{
+	replay_and_compare_digests("tests/samples/bc91218/log.xz");
 }
 END_TEST
 
@@ -216,15 +234,18 @@ int main(void)
 {
 	Suite *s = suite_create("released_logs");
 	TCase *second = tcase_create("908e144"), *first = tcase_create("5a7681b");
+	TCase *third = tcase_create("bc91218");
 	SRunner *sr = srunner_create(s);
 	int failed;
 
+	tcase_add_test(third, test_entries_of_protocol_version_3_do_what_they_did_in_bc91218);
 	tcase_add_test(second, test_entries_of_protocol_version_1_do_what_they_did_in_908e144);
 	tcase_add_checked_fixture(first, make_dir, remove_dir);
 	tcase_add_test(
 	        first,
 	        test_replaying_commands_of_5a7681b_gives_the_same_state_as_converting_their_result);
 	tcase_add_loop_test(first, test_a_cut_or_changed_backup_of_5a7681b_is_refused, 0, 2);
+	suite_add_tcase(s, third);
 	suite_add_tcase(s, second);
 	suite_add_tcase(s, first);
 	srunner_run_all(sr, CK_ENV);
