@@ -323,15 +323,7 @@ class Cluster:
             done = run([program("raftctl"), "--cluster", self.toml, "cert", "init", "--all", self.tls], self.directory)
             equal(done.returncode, 0, f"exit code of raftctl cert init: {text_of(done)}")
         text = self.toml.read_text().split("\n[tls]\n")[0]
-        self.toml.write_text(text + f"""
-[tls]
-mode = "{mode}"
-ca = "tls/ca.pem"
-cert = "tls/node-{{id}}.pem"
-key = "tls/node-{{id}}.key"
-client_cert = "tls/{client}.pem"
-client_key = "tls/{client}.key"
-""")
+        self.toml.write_text(text + tls_toml(mode, client))
         return self.tls
 
     def certificate(self, role, name, *more):
@@ -506,6 +498,19 @@ def cluster_toml(name, ports, data="./data", raft=None, host=lambda id: "127.0.0
     for id, port in ports.items():
         lines += ["", "[[node]]", f"id = {id}", f'host = "{host(id)}"', f"port = {port}"]
     return "\n".join(lines) + "\n"
+
+
+def tls_toml(mode="required", client="admin-main"):
+    """The table [tls] of a cluster file, for the certificates of Cluster.certify()."""
+    return f"""
+[tls]
+mode = "{mode}"
+ca = "tls/ca.pem"
+cert = "tls/node-{{id}}.pem"
+key = "tls/node-{{id}}.key"
+client_cert = "tls/{client}.pem"
+client_key = "tls/{client}.key"
+"""
 
 
 class Shared:

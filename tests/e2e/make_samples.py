@@ -20,14 +20,17 @@ sys.dont_write_bytecode = True
 
 import harness  # noqa: E402
 from disks import MIB, SmallDisk  # noqa: E402
-from harness import check, cluster_toml, equal, wait_for  # noqa: E402
+from harness import check, cluster_toml, equal, tls_toml, wait_for  # noqa: E402
 from releases import release  # noqa: E402
+from sample_features import (CLIENTS, describe_embedded, describe_sample, describe_saved, features_of_embedded,  # noqa: E402
+                             features_of_host, features_of_sample)
 from sample_files import commit_at_close, create_files, create_plain_files, create_vanishing, hold_files, pattern  # noqa: E402
 from samples import (API_PORT, HOME, SAMPLES, Embedded, SampleCluster, command, compare, describe,  # noqa: E402
                      describe_plainly, describe_tree, known_fields, managed_hosts, own_home, own_network, unpack)
 from test_available import wait_saved  # noqa: E402
 
 FIRST = "5a7681b"  # has -o commit=close; has no owners, no etcd API, no saved copies and no `raftctl init`
+PLAIN = (FIRST, "908e144")  # have no history, no rights, and only keys that are paths
 QUOTA = f"quota_bytes = {1 << 43}\n"
 HELD = "protocol_version_max = 1\n"  # in 5a7681b: no locks, xattrs, quotas, transactions, backups and changes of members
 DISK_BYTES = 512 * MIB  # gives segments of 4 MiB, and a flush after 4 MiB
@@ -53,6 +56,8 @@ def write_toml(directory, commit, ids, settings=QUOTA):
         for id in ids:
             text = text.replace(f"port = {7000 + id}\n", f"port = {7000 + id}\napi_port = {API_PORT + id}\n")
     text += "\n[client]\nsession_timeout_ms = 3600000\n\n[log]\nkeep_entries = 20\n"
+    if commit not in PLAIN:  # rights need TLS
+        text += tls_toml()
     (directory / "cluster.toml").write_text(text)
 
 
@@ -82,15 +87,15 @@ def reopen(sample, *ids):
             cluster.ctl("get", "logged-early")
             cluster.start()
             wait_for_version_2(cluster)
-        return cluster.describe()
+        return describe_sample(cluster)
 
 
 def differences(tree, shown):
     return {key for key in {**tree, **shown} if known_fields(tree.get(key), shown.get(key)) != shown.get(key)}
 
 
-def make_backup(commit, sample, backup, shown):
-    directory = HOME / "restored"
+def make_backup(commit, sample, backup, shown, has_history=False):
+    directory = HOME / f"restored-{backup.name}"
     write_toml(directory, commit, [1])
     shutil.copy(backup, directory / "backup")
     pack(sample, directory, "backup", "cluster.toml")
@@ -100,13 +105,18 @@ def make_backup(commit, sample, backup, shown):
         cluster.wait_ready()
         if commit == FIRST:
             wait_for_version_2(cluster)
-        restored = cluster.describe()
+        restored = describe_sample(cluster)
     equal(differences(restored["tree"], shown["tree"]), set(), "files that differ in the restored backup")
+    if commit not in PLAIN:
+        if not has_history:
+            shown = {**shown, "history": {**shown["history"], "snapshots": [], "logs": [], "trees": []}}
+        for part in ("history", "rights", "keys"):
+            equal(restored[part], shown[part], f"{part} in the restored backup")
     write_manifest(sample, {"tree": restored["tree"], **{k: v for k, v in restored.items() if v == shown.get(k)}})
 
 
 def make_cluster(commit, suffix="", settings=QUOTA):
-    """Makes the samples "cluster" and "backup"."""
+    """Makes the samples "cluster", "backup" and "backup-with-history"."""
     directory, held, complete = HOME / "cluster", [], settings != HELD
     founders = [1, 2, 4] if complete else [1, 2, 3]
     write_toml(directory, commit, founders, settings)
@@ -118,6 +128,8 @@ def make_cluster(commit, suffix="", settings=QUOTA):
     if commit == FIRST and complete:
         wait_for_version_2(cluster)
     mount = cluster.mount("sample", "acl" if complete else "")
+    if commit not in PLAIN:
+        features_of_sample(cluster).prepare()
 
     def fill(name):
         if not complete:
@@ -132,6 +144,8 @@ def make_cluster(commit, suffix="", settings=QUOTA):
             closing = cluster.mount("closing", "commit=close")
             commit_at_close(closing / name)
             closing.stop()
+        if commit not in PLAIN:
+            features_of_sample(cluster).create(name, destroy=name == "flushed")
 
     fill("flushed")
     held += hold_files(mount / "flushed", complete)
@@ -165,9 +179,11 @@ def make_cluster(commit, suffix="", settings=QUOTA):
     os.write(uncommitted, b"committed")
     freed = os.open(mount / "freed", os.O_WRONLY)
     held += hold_files(mount / "logged", complete)
-    shown = cluster.describe() if complete else {"tree": describe_tree(mount.path, describe_plainly)}
+    shown = describe_sample(cluster) if complete else {"tree": describe_tree(mount.path, describe_plainly)}
     if complete:
         cluster.ctl("backup", HOME / "backup")
+    if commit not in PLAIN:
+        cluster.ctl("backup", HOME / "backup-with-history", "--with-history")
     equal(cluster.wait_leader(), 1, "the leader")
 
     os.ftruncate(freed, 3)  # the nodes are killed while they free the rest
@@ -189,9 +205,13 @@ def make_cluster(commit, suffix="", settings=QUOTA):
                 "without node 1": reopen(f"{commit}/cluster{suffix}", 2, 3)}
     for name, changed in (("with node 1", {"/freed", "/uncommitted"}), ("without node 1", {"/freed"})):
         equal(differences(manifest[name]["tree"], shown["tree"]), changed, f"files that differ after the restart {name}")
+        for part in shown.keys() & {"history", "rights", "keys"}:
+            equal(manifest[name][part], shown[part], f"{part} after the restart {name}")
     write_manifest(f"{commit}/cluster{suffix}", manifest)
     if complete:
         make_backup(commit, f"{commit}/backup", HOME / "backup", shown)
+    if commit not in PLAIN:
+        make_backup(commit, f"{commit}/backup-with-history", HOME / "backup-with-history", shown, has_history=True)
 
 
 def make_embedded(commit):
@@ -199,14 +219,17 @@ def make_embedded(commit):
     for name in ("flushed", "logged"):
         mount = store.mount()
         create_files(mount / name, store.output)
+        if commit not in PLAIN:
+            features_of_embedded(store, mount).prepare()
+            features_of_embedded(store, mount).create(name)
         if name == "flushed":
             mount.stop()
-    shown = describe(mount.path, store.output)
+    shown = describe_embedded(store, mount, commit not in PLAIN)
     mount.kill()
     pack(f"{commit}/embedded", HOME, "data")
     unpack(f"{commit}/embedded", HOME / "again")
     store = Embedded(HOME / "again")
-    compare(describe(store.mount().path, store.output), shown, "the embedded store after kill -9")
+    compare(describe_embedded(store, store.mount(), commit not in PLAIN), shown, "the embedded store after kill -9")
     write_manifest(f"{commit}/embedded", shown)
 
 
@@ -216,18 +239,23 @@ def make_saved(commit):
     cluster.start()
     cluster.wait_ready()
     writer, options = cluster.mount("writer", "acl"), f"acl,read=available,patience=0.1,saved={HOME}/saved"
+    is_plain = commit in PLAIN
+    if not is_plain:
+        features_of_sample(cluster, "writer").prepare()
     for name in ("first", "appended"):  # the copy begins with the first directory, and gets the second as changes
         create_files(writer / name, cluster.output)
         (writer / name / "huge").unlink()  # does not fit
+        if not is_plain:
+            features_of_sample(cluster, "writer").create(name)
         if name == "first":
             saver = cluster.mount("saver", options)
         wait_saved(cluster, saver)
-    shown = {"tree": describe_tree(writer.path)}
+    shown = describe_saved(writer, not is_plain)
     saver.kill()
     writer.stop()
     cluster.stop()
     pack(f"{commit}/saved", HOME, "cluster.toml", "saved", "data")
-    compare({"tree": describe_tree(cluster.mount("saver", options).path)}, shown, "the saved copy")
+    compare(describe_saved(cluster.mount("saver", options), not is_plain), shown, "the saved copy")
     write_manifest(f"{commit}/saved", shown)
 
 
@@ -241,12 +269,19 @@ def make_init(commit):
     c.join(b.invitation)
     web.join(a.invite(), "--mount-only")
     create_files(a / "files", a.ctl, acls=False)
-    shown = describe(a.mount, a.ctl)
+    shown, certificates = {}, []
+    if commit not in PLAIN:
+        features = features_of_host(a, has_keys=False)  # this process has the true date, so gRPC would refuse the certificates
+        features.prepare()
+        a.ctl("access", "grant", "cert:web", "write", "/")
+        features.create("files")
+        shown, certificates = features.describe(), [f"cert-{name}" for name in CLIENTS]
+    shown.update(describe(a.mount, a.ctl))
     commands = {host.name: host.args for host in hosts}
     for host in reversed(hosts):
         host.kill()
     del os.environ["LD_PRELOAD"]
-    pack(f"{commit}/init", HOME, *(host.data.name for host in hosts))
+    pack(f"{commit}/init", HOME, *(host.data.name for host in hosts), *certificates)
     write_manifest(f"{commit}/init", {"commands": commands, "state": shown})
 
 

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import harness
 
-RELEASES = ("5a7681b", "908e144")
+RELEASES = ("5a7681b", "908e144", "bc91218")
 
 
 def programs_of(commit):

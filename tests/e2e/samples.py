@@ -14,7 +14,7 @@ import stat
 import subprocess
 from pathlib import Path
 
-from etcd_api import Api, prefix
+from etcd_api import Api, prefix, tls_of
 from harness import LIBC, TREE, Cluster, Mount, check, equal, program, run, text_of
 from managed import ManagedHost
 
@@ -164,21 +164,36 @@ def compare(got, wanted, what):
 
 # Opening
 
+def admin_tls(cluster):
+    """A directory with the admin's certificate of a cluster that is set up by hand, as tls_of() and Grpc need it."""
+    directory = cluster.tls / "admin"
+    if not directory.exists():
+        directory.mkdir()
+        for name, target in (("ca.pem", "ca.pem"), ("host.pem", "admin-main.pem"), ("host.key", "admin-main.key")):
+            (directory / name).symlink_to(cluster.tls / target)
+    return directory
+
+
 class SampleCluster(Cluster):
-    """The cluster of the cluster.toml in `directory`. Node N listens on port 7000 + N."""
+    """The cluster of the cluster.toml in `directory`. Node N listens on port 7000 + N.
+
+    If that file asks for TLS, the cluster gets new certificates. Rights belong to their names, so a sample needs no keys."""
 
     def __init__(self, directory, n=3):
         text = (directory / "cluster.toml").read_text()
         super().__init__(directory, n, name="sample", start=False)
         self.toml.write_text(text)
-        self.ports, self.tls = {id: 7000 + id for id in range(1, 5)}, None
+        self.ports = {id: 7000 + id for id in range(1, 5)}
+        self.tls = self.certify() if "\n[tls]\n" in text else None
 
     def output(self, *args, **more):
         return self.ctl(*args, **more).stdout.decode()
 
     def api(self):
         """A client of the leader's etcd API, or None if the nodes serve none."""
-        return Api(API_PORT + self.wait_leader()) if "api_port" in self.toml.read_text() else None
+        if "api_port" not in self.toml.read_text():
+            return None
+        return Api(API_PORT + self.wait_leader(), self.tls and tls_of(admin_tls(self)))
 
     def describe(self):
         if "sample" not in self.mounts:

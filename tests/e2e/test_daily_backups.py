@@ -12,6 +12,7 @@ from pathlib import Path
 
 from harness import Cluster, Proc, check, equal, free_ports, limit, program, run, text_of, wait_for
 from managed import ManagedCluster
+from releases import RELEASES
 from sample_files import pattern
 from samples import unpack
 from test_backup import fill, tree
@@ -258,8 +259,11 @@ def test_without_a_majority_the_node_with_the_most_changes_sends_the_backup(env)
 def test_backups_and_stopped_nodes_of_the_old_releases_are_extracted(env):
     key, contents = "flushed/size-300000", pattern("flushed 300000", 300_000)
     name = "n" * 248  # leaves no room for ".partial"
-    for release in ("5a7681b", "908e144"):
-        files = unpack(f"{release}/backup", env.dir / release)["tree"]
+    for release in RELEASES:
+        manifest = unpack(f"{release}/backup", env.dir / release)
+        files = list(manifest["tree"])
+        if "keys" in manifest:
+            files += [".raft/keys", *manifest["keys"]["table"]]
         listed = json.loads(ctl(env, "extract", f"{release}/backup", "--list", "--json"))
         equal(len(listed), len(files) - 1, f"the number of keys of {release}, without the top directory")
         equal(ctl(env, "extract", f"{release}/backup", key), contents, f"a file of {release}")

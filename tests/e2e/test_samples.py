@@ -4,8 +4,10 @@ import json
 import os
 
 from harness import check, equal, errno_of, limit, wait_for
+from sample_features import (CLIENTS, describe_embedded, describe_sample, describe_saved, features_of_embedded, features_of_host,
+                             features_of_sample)
 from sample_files import pattern
-from samples import Embedded, SampleCluster, compare, describe, describe_tree, managed_hosts, own_home, own_network, unpack
+from samples import Embedded, SampleCluster, compare, describe, managed_hosts, own_home, own_network, unpack
 from test_available import is_stale, wait_normal, wait_saved
 
 
@@ -44,6 +46,12 @@ def change_files(root, manifest):
             equal(errno_of((root / quota["key"] / "more").write_bytes, bytes(200_000)), "EDQUOT", "a write beyond an old quota")
 
 
+def use_features(features, manifest, *names):
+    """Undo old changes, meet old rules, and change old keys. Only the samples since 0.2.0 have these."""
+    for name in names if "history" in manifest else ():
+        features().use(name, has_history=bool(manifest["history"]["snapshots"]))
+
+
 def open_cluster(env, sample, variant):
     """Only node 1 has the last entry, and node 3 is far behind. So the first two nodes decide whether that entry counts."""
     own_network()
@@ -52,13 +60,14 @@ def open_cluster(env, sample, variant):
         check_offline(cluster.ctl, *map(cluster.data, cluster.ids))
         cluster.start(1 if variant == "with node 1" else 2, 3)
         cluster.wait_ready()
-        compare(cluster.describe(), manifest, "two nodes")
+        compare(describe_sample(cluster), manifest, "two nodes")
         cluster.start()
         cluster.wait_ready()
         cluster.wait_agreed()
         equal({id: kind for id, (kind, _) in cluster.members().items()}, dict.fromkeys((1, 2, 3), "voter"), "members")
         change_files(cluster.mounts["sample"].path, manifest)
-        changed = cluster.describe()
+        use_features(lambda: features_of_sample(cluster), manifest, "flushed", "logged")
+        changed = describe_sample(cluster)
         cluster.wait_agreed()
         cluster.mounts.pop("sample").stop()
         cluster.kill(*cluster.ids)
@@ -66,7 +75,7 @@ def open_cluster(env, sample, variant):
             cluster.ctl("check", cluster.data(id))
         cluster.start()
         cluster.wait_ready()
-        compare(cluster.describe(), changed, "after the next kill -9")
+        compare(describe_sample(cluster), changed, "after the next kill -9")
         cluster.wait_agreed()
 
 
@@ -79,8 +88,9 @@ def open_backup(env, sample):
         cluster.ctl("check", cluster.data(1))
         cluster.start()
         cluster.wait_ready()
-        compare(cluster.describe(), manifest, "the restored backup")
+        compare(describe_sample(cluster), manifest, "the restored backup")
         change_files(cluster.mounts["sample"].path, manifest)
+        use_features(lambda: features_of_sample(cluster), manifest, "flushed", "logged")
     cluster.ctl("check", cluster.data(1))
 
 
@@ -89,14 +99,73 @@ def open_embedded(env, sample):
     manifest, store = unpack(sample, env.dir), Embedded(env.dir)
     check_offline(store.output, store.node_data)
     mount = store.mount()
-    compare(describe(mount.path, store.output), manifest, "the embedded store")
+    compare(describe_embedded(store, mount, "history" in manifest), manifest, "the embedded store")
     change_files(mount.path, manifest)
-    changed = describe(mount.path, store.output)
+    use_features(lambda: features_of_embedded(store, mount), manifest, "flushed", "logged")
+    changed = describe_embedded(store, mount, "history" in manifest)
     mount.kill()
     store.output("check", store.node_data)
     mount.start()
-    compare(describe(mount.path, store.output), changed, "after the next kill -9")
+    compare(describe_embedded(store, mount, "history" in manifest), changed, "after the next kill -9")
     mount.stop()
+
+
+def open_saved(env, sample):
+    own_network()
+    manifest = unpack(sample, env.dir)
+    with SampleCluster(env.dir, 1) as cluster:
+        mount = cluster.mount("saver", f"acl,read=available,patience=0.1,saved={env.dir}/saved")
+        compare(describe_saved(mount, "table" in manifest), manifest, "the saved copy without a node")
+        check(is_stale(mount.path), "the saved copy is not marked as stale")
+        cluster.start()
+        wait_normal(mount)
+        change_files(mount.path, manifest)
+        use_features(lambda: features_of_sample(cluster, "saver"), manifest, "first", "appended")
+        changed = describe_saved(mount, "table" in manifest)
+        wait_saved(cluster, mount)
+        mount.stop()
+        cluster.stop()
+        mount.start()
+        compare(describe_saved(mount, "table" in manifest), changed, "the saved copy after changes")
+
+
+def open_hosts(env, sample):
+    """The certificates of the hosts have expired, so the hosts must also get new ones."""
+    own_network()
+    own_home(env.dir)
+    manifest = unpack(sample, env.dir)
+    a, b, c, web = hosts = managed_hosts()
+    for host in hosts:
+        host.mount.mkdir()
+        host.args = manifest["commands"][host.name]
+    for host in (a, b, c):
+        check_offline(host.ctl, host.data / "nodes" / str(host.id))
+        host.launch()
+    web.launch()
+    for host in hosts:
+        host.wait_said("is mounted at")
+        host.wait_said("renewed the certificate")
+        wait_for(lambda: errno_of(os.getxattr, host.mount, "user.raft.stale") == "ENODATA", 30, f"host {host.name} to reach the nodes")
+    features, shown = features_of_host(a, has_keys=False), {}
+    if "rights" in manifest["state"]:
+        for name in CLIENTS:
+            a.ctl("cert", "renew", a.directory / f"cert-{name}")
+        shown = features.describe()
+    for host in (a, web):
+        compare({**describe(host.mount, a.ctl), **shown}, manifest["state"], f"the mount of host {host.name}")
+    equal(a.members(), dict.fromkeys((1, 2, 3), "voter"), "members")
+    change_files(web.mount, manifest["state"])
+    use_features(lambda: features, manifest["state"], "files")
+
+    def digests():
+        nodes = json.loads(b.ctl("status", "--json"))["nodes"]
+        return len({n["applied"] for n in nodes}) == 1 and [n["digest"] for n in nodes]
+    found = wait_for(digests, 15, "all nodes to have applied the same entries")
+    equal(found, found[:1] * 3, "digests")
+    for host in reversed(hosts):
+        host.kill()
+    for host in (a, b, c):
+        host.ctl("check", host.data / "nodes" / str(host.id))
 
 
 @limit(90)
@@ -146,52 +215,44 @@ def test_908e144_embedded_store(env):
 
 @limit(60)
 def test_908e144_saved_copy(env):
-    own_network()
-    manifest = unpack("908e144/saved", env.dir)
-    with SampleCluster(env.dir, 1) as cluster:
-        mount = cluster.mount("saver", f"acl,read=available,patience=0.1,saved={env.dir}/saved")
-        compare({"tree": describe_tree(mount.path)}, manifest, "the saved copy without a node")
-        check(is_stale(mount.path), "the saved copy is not marked as stale")
-        cluster.start()
-        wait_normal(mount)
-        change_files(mount.path, manifest)
-        changed = {"tree": describe_tree(mount.path)}
-        wait_saved(cluster, mount)
-        mount.stop()
-        cluster.stop()
-        mount.start()
-        compare({"tree": describe_tree(mount.path)}, changed, "the saved copy after changes")
+    open_saved(env, "908e144/saved")
 
 
 @limit(120)
 def test_908e144_hosts_of_raftctl_init(env):
-    """The certificates of the hosts have expired, so the hosts must also get new ones."""
-    own_network()
-    own_home(env.dir)
-    manifest = unpack("908e144/init", env.dir)
-    a, b, c, web = hosts = managed_hosts()
-    for host in hosts:
-        host.mount.mkdir()
-        host.args = manifest["commands"][host.name]
-    for host in (a, b, c):
-        check_offline(host.ctl, host.data / "nodes" / str(host.id))
-        host.launch()
-    web.launch()
-    for host in hosts:
-        host.wait_said("is mounted at")
-        host.wait_said("renewed the certificate")
-        wait_for(lambda: errno_of(os.getxattr, host.mount, "user.raft.stale") == "ENODATA", 30, f"host {host.name} to reach the nodes")
-    for host in (a, web):
-        compare(describe(host.mount, a.ctl), manifest["state"], f"the mount of host {host.name}")
-    equal(a.members(), dict.fromkeys((1, 2, 3), "voter"), "members")
-    change_files(web.mount, manifest["state"])
+    open_hosts(env, "908e144/init")
 
-    def digests():
-        nodes = json.loads(b.ctl("status", "--json"))["nodes"]
-        return len({n["applied"] for n in nodes}) == 1 and [n["digest"] for n in nodes]
-    found = wait_for(digests, 15, "all nodes to have applied the same entries")
-    equal(found, found[:1] * 3, "digests")
-    for host in reversed(hosts):
-        host.kill()
-    for host in (a, b, c):
-        host.ctl("check", host.data / "nodes" / str(host.id))
+
+@limit(120)
+def test_bc91218_cluster_commits_its_last_entry(env):
+    open_cluster(env, "bc91218/cluster", "with node 1")
+
+
+@limit(120)
+def test_bc91218_cluster_drops_its_last_entry(env):
+    open_cluster(env, "bc91218/cluster", "without node 1")
+
+
+@limit(60)
+def test_bc91218_backup(env):
+    open_backup(env, "bc91218/backup")
+
+
+@limit(60)
+def test_bc91218_backup_with_history(env):
+    open_backup(env, "bc91218/backup-with-history")
+
+
+@limit(60)
+def test_bc91218_embedded_store(env):
+    open_embedded(env, "bc91218/embedded")
+
+
+@limit(60)
+def test_bc91218_saved_copy(env):
+    open_saved(env, "bc91218/saved")
+
+
+@limit(120)
+def test_bc91218_hosts_of_raftctl_init(env):
+    open_hosts(env, "bc91218/init")
