@@ -10,10 +10,14 @@ import fcntl
 import json
 import os
 import re
+import socket
 import urllib.error
 import urllib.request
 
+from etcd_api import Api, api_address, tls_of
+from etcd_grpc import Grpc, GrpcError
 from harness import Cluster, errno_of, free_ports, program, run, slow, wait_for
+from managed import ManagedCluster
 
 MOUNT_OPTIONS = """
     subdir=a subdir=/ uid=0 uid=4294967294 gid=0 umask=777 read=linearizable read=local read=available commit=write commit=close
@@ -22,12 +26,13 @@ MOUNT_OPTIONS = """
     noexec suid nosuid dev nodev atime noatime sync async dirsync defaults auto noauto nofail _netdev user nouser users nousers owner
     noowner group nogroup relatime norelatime strictatime diratime nodiratime lazytime nolazytime nostrictatime silent loud
     x-systemd.automount comment=x at=now history=owner history=all history=off
+    nosymfollow context=c fscontext=c defcontext=c rootcontext=c
 """.split()
 
 # For each table of the cluster file: settings, with the lowest and the highest value. Commas separate settings that need each other.
 SETTINGS = {
     "cluster": "data_directory='d' protocol_version_max=1 protocol_version_max=2 quota_bytes=1 quota_bytes=9223372036854775807 "
-               "memory_bytes=8388608 memory_bytes=1099511627776",
+               "memory_bytes=8388608 memory_bytes=1099511627776 protocol_version_max=3",
     "raft": "heartbeat_interval_ms=149 election_timeout_ms.min=2,election_timeout_ms.max=2,heartbeat_interval_ms=1 "
             "election_timeout_ms.min=60000,election_timeout_ms.max=60000,heartbeat_interval_ms=59999",
     "client": "session_timeout_ms=1000 session_timeout_ms=3600000",
@@ -134,7 +139,113 @@ COMMANDS = """
       suspend 1 0.001
 """
 
+# The same for a host of `raftctl init`, since 0.2.0. These rows run once, with --json, and their exit codes count too.
+HOST_COMMANDS = """
+    set app/conf one
+    set app/old old --mode 600 --owner 1:1
+    snapshot create then
+    snapshot create then
+    set app/conf two
+    delete app/old
+    txn holds --mode 600 --owner 1:1
+    hold held value -- true
+    log app -p --all --since then --until now --by a -n 5
+    log absent
+    diff app --from then --to now
+    diff app --from then --stat
+    diff app --from then --name-status
+    diff app --from absent
+    get app/old --at then
+    get app/old --at absent
+    ls -l app --at then
+    show app --at then
+    export then app --at then
+    undo app/old --dry-run
+    undo app/old --force --skip-missing
+    undo absent
+    revert app --to then --force --skip-missing
+    snapshot list
+    history set --keep 90d --bytes 1G
+    history metadata app
+    history
+    history off app
+    history on app
+    history inherit app
+    cert create service --group db --role client --out service
+    cert create service --out again
+    cert renew service
+    cert list
+    token create --group web --role reader --ttl 15m
+    token list
+    token revoke 00000000
+    group add web service
+    group list web
+    access grant db write db
+    access grant cert:service read app
+    access revoke everyone /
+    access list app
+    access check service db/key write
+    access check service app/conf write
+    --cluster service/cluster.toml whoami
+    --cluster service/cluster.toml set db/key value
+    --cluster service/cluster.toml set app/conf value
+    --cluster service/cluster.toml get closed
+    --cluster service/cluster.toml snapshot create mine
+    access revoke --recursive db /
+    access reset app
+    group remove web service
+    group remove absent
+    cert revoke service
+    cert revoke absent
+    backups on --backup-keep 3
+    backups now
+    backups
+    backup full --with-history
+    backup lonely --without-majority
+    extract full --list
+    extract full app --to extracted
+    extract full absent
+    check latest
+    status --mounts
+    leave --dry-run
+    backups off
+    history forget app/conf --yes
+    destroy app/old --yes --wait 60
+    destroy -r app --yes
+    snapshot delete then
+    snapshot delete then
+    history off --yes
+    log
+"""
+WITHOUT_JSON = ("backups", "leave", "extract full absent")
+
+# Requests of etcd's API, sent in this order: the route of JSON below /v3/, the method of gRPC, and the fields.
+API_REQUESTS = (
+    ("lease/grant", "Lease/LeaseGrant", {"TTL": 600, "ID": 7}),
+    ("kv/put", "KV/Put", {"key": b"/api/key", "value": b"1", "lease": 7}),
+    ("kv/put", "KV/Put", {"key": b"/api/key", "value": b"2", "lease": 7, "prev_kv": True}),
+    ("kv/range", "KV/Range", {"key": b"/api/key"}),
+    ("kv/txn", "KV/Txn", {"success": [{"request_put": {"key": b"/api/other"}}]}),
+    ("kv/deleterange", "KV/DeleteRange", {"key": b"/api/other", "prev_kv": True}),
+    ("kv/compaction", "KV/Compact", {"revision": 1 << 62}),
+    ("lease/timetolive", "Lease/LeaseTimeToLive", {"ID": 7, "keys": True}),
+    ("lease/leases", "Lease/LeaseLeases", {}),
+    ("lease/revoke", "Lease/LeaseRevoke", {"ID": 7}),
+    ("kv/lease/timetolive", None, {"ID": 7}),
+    ("kv/lease/leases", None, {}),
+    ("kv/lease/revoke", "Lease/LeaseRevoke", {"ID": 8}),
+    ("maintenance/status", "Maintenance/Status", {}),
+    ("maintenance/alarm", "Maintenance/Alarm", {}),
+    ("maintenance/hash", "Maintenance/Hash", {}),
+    ("maintenance/hashkv", "Maintenance/HashKV", {}),
+    ("maintenance/defragment", "Maintenance/Defragment", {}),
+    ("cluster/member/list", "Cluster/MemberList", {}),
+    ("auth/authenticate", "Auth/Authenticate", {"name": "a", "password": "b"}),
+)
+
 WRONG = ("config check value", "get ../wrong", "frobnicate")  # for other rows, the exit code 2 means that a release lacks the command
+
+SENTENCES = re.compile("survives|^(backup|history|warning): |^to find the cause|^$")  # their wording may change
 
 WORD_FIELDS = ("kind", "role", "type", "mode", "state")  # JSON fields whose values are words from a fixed set
 
@@ -229,10 +340,11 @@ def command_results(env, cluster):
                     continue
                 done = run([program("raftctl"), "--cluster", cluster.toml, *flags, *words], env.dir, cwd=env.dir)
                 output = done.stdout.decode(errors="backslashreplace").replace(str(env.dir), "DIR")
+                output = re.sub(rf"(?m)^{re.escape(socket.gethostname())}(?= +\d+ +-)", "HOST", output)
                 if flags:
                     yield from (f"json {row}: {field}" for value in json_values(output) for field in fields_of(value))
                 elif is_data:
-                    yield from (f"text {row}: {shape_of(text)}" for text in output.splitlines() if "survives" not in text)
+                    yield from (f"text {row}: {shape_of(text)}" for text in output.splitlines() if not SENTENCES.search(text))
                 if not flags and (done.returncode != 2 or row in WRONG):
                     yield f"exit {row}: {done.returncode}"
             errno_of(locked.close)  # may fail, because its lock was broken
@@ -316,6 +428,76 @@ def running_cluster(env):
             done = cluster.ctl(*row.split(), cluster.data(1), "--json", code=None)
             yield f"exit {row}: {done.returncode}"
             yield from (f"json {row}: {field}" for field in fields_of(json.loads(done.stdout)))
+
+
+def host_command_results(env, host):
+    def raftctl(row):
+        where = [] if row.startswith("--cluster") else ["--data-dir", host.data]
+        flags = [] if row.startswith(WITHOUT_JSON) else ["--json"]
+        return run([program("raftctl"), *where, *flags, *row.split()], env.dir, 60, cwd=env.dir)
+    (env.dir / "holds").write_text("set a 1\n")
+    for row in map(str.strip, HOST_COMMANDS.strip().splitlines()):
+        done = raftctl(row)
+        yield f"exit {row}, on a host: {done.returncode}"
+        if done.stdout.startswith((b"{", b"[")):
+            yield from (f"json {row}, on a host: {field}" for value in json_values(done.stdout.decode()) for field in fields_of(value))
+    for finding in json.loads(raftctl("doctor").stdout)["findings"]:  # their results depend on the machine
+        yield f"json doctor: check {finding['check']}"
+        yield from (f"json doctor: .findings[].{name} is {type(finding[name]).__name__}" for name in ("check", "result", "steps"))
+
+
+def api_routes(host):
+    address, port = api_address(host)
+    api = Api(port, tls_of(host.tls), address)
+    for path in ("/version", "/health"):
+        status, answer = api.send(path, verb="GET")
+        yield from (f"api {path}: {fact}" for fact in (status, *fields_of(answer)))
+    yield from (f"api {prefix}kv/range: {api.send(f'{prefix}kv/range', {'key': b'a'})[0]}" for prefix in ("/v3beta/", "/v3alpha/"))
+    for path, _, fields in API_REQUESTS:
+        status, answer = api.send(path, fields)
+        yield from (f"api /v3/{path}: {fact}" for fact in (status, *fields_of(answer)))
+    with Grpc(f"{address}:{port}", host.tls) as etcd:
+        for _, method, fields in (request for request in API_REQUESTS if request[1]):
+            try:
+                yield from (f"grpc {method}: {field}" for field in fields_of(etcd.call(method, **fields)))
+            except GrpcError as error:
+                yield f"grpc {method}: {error.code}"
+        for method, fields in (("Watch/Watch", {"create_request": {"key": b"/a"}}), ("Lease/LeaseKeepAlive", {"ID": 7}),
+                               ("Maintenance/Snapshot", {})):
+            stream = etcd.stream(method)
+            stream.send(**fields)
+            if method == "Maintenance/Snapshot":
+                stream.close_send()
+            yield from (f"grpc {method}: .{name}" for name in stream.receive().keys() & {"header", "created", "ID", "blob"})
+        for key in (b"/slash", b"bare", b"/table/"):
+            etcd.put(key, b"value")
+
+
+def hidden_files_and_attributes(env, host):
+    host.ctl("snapshot", "create", "files")
+    past = host / ".raft/history"
+    yield from (f"file .raft/keys/{name}" for name in os.listdir(host / ".raft/keys"))
+    yield from (f"file .raft/history/{name}" for name in {shape_of(name) for name in os.listdir(past)})
+    yield f"file .raft/history/now: a link to {shape_of(os.readlink(past / 'now'))}"
+    for name, mode in (("files/bare", "r"), ("files/bare", "a"), ("absent/bare", "r")):
+        yield f"file .raft/history/{name}, opened with {mode}: {errno_of(lambda: open(past / name, mode).close())}"
+    for name, attribute in (("slash", "spelling"), ("bare", "spelling"), ("bare", "author"), (".raft/keys/%2Ftable%2F", "key")):
+        yield f"attribute user.raft.{attribute} of {name}: {shape_of(os.getxattr(host / name, f'user.raft.{attribute}').decode())}"
+    yield from (f"file .raft/status, on a host: {line.split(':')[0]}" for line in (host / ".raft/status").read_text().splitlines()
+                if line.startswith(("reads", "patience")))
+    for name, path in (("a mount", host.mount), ("no mount", env.dir)):
+        yield f"exit raftfs --take-over --check, of {name}: {run([program('raftfs'), path, '--take-over', '--check'], env.dir).returncode}"
+
+
+def running_host(env):
+    """What 0.2.0 has added, on a host of `raftctl init`."""
+    if b"snapshot" not in run([program("raftctl"), "--help"], env.dir).stdout.split():
+        return
+    with ManagedCluster(env.dir / "hosts", quick_end=True) as cluster:
+        host = cluster.host("a").init("--cluster-name", "e2e")
+        yield from api_routes(host)
+        yield from hidden_files_and_attributes(env, host)
+        yield from host_command_results(env, host)
 
 
 def without_cluster(env, tree):

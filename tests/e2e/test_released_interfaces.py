@@ -1,7 +1,7 @@
 """Scripts that were written for a release keep working.
 
 released/COMMIT/ lists what the programs of a release offer, as interfaces.py describes it. Today's programs must offer all of that.
-To add a release, build it in a tree of its own, and run:
+To add a release, add it to releases.py, build it in a tree of its own, and run:
 
     E2E_RECORD=tests/e2e/released/COMMIT RAFTFS_BIN=TREE/bin python3 tests/e2e/run.py -k test_every_released
 """
@@ -11,20 +11,21 @@ from pathlib import Path
 
 import interfaces
 from harness import BIN, TREE, check, equal, errno_of, limit, program, run, text_of, wait_for
+from releases import RELEASES
 
 RELEASED = Path(__file__).with_name("released")
 RECORD = os.environ.get("E2E_RECORD")
 
 
-def compare(name, lines):
-    """Check that `lines` contain the file `name` of each release. With E2E_RECORD, write that file instead."""
+def compare(name, lines, since=RELEASES[0]):
+    """Check that `lines` contain the file `name` of each release from `since` on. With E2E_RECORD, write that file instead."""
     found = set(lines)
     if RECORD:
         Path(RECORD).mkdir(parents=True, exist_ok=True)
         (Path(RECORD) / name).write_text("".join(f"{line}\n" for line in sorted(found)))
         return
-    releases = sorted(RELEASED.iterdir())
-    check(len(releases) >= 2, f"the lists of the releases are missing in {RELEASED}")
+    equal(sorted(path.name for path in RELEASED.iterdir()), sorted(RELEASES), f"the releases in {RELEASED}")
+    releases = [RELEASED / commit for commit in RELEASES[RELEASES.index(since):]]
     lost = [f"{r.name}: {line}" for r in releases for line in (r / name).read_text().splitlines() if line not in found]
     check(not lost, "\n  ".join(["the programs no longer offer what was released:", *lost]))
 
@@ -37,6 +38,11 @@ def test_every_released_command_option_setting_and_installed_file_exists(env):
 @limit(240)
 def test_every_released_output_exit_code_route_and_metric_is_unchanged(env):
     compare("output.txt", interfaces.running_cluster(env))
+
+
+@limit(120)
+def test_every_released_output_of_a_host_and_of_etcds_api_is_unchanged(env):
+    compare("host.txt", interfaces.running_host(env), since="bc91218")
 
 
 def test_a_mount_with_commit_close_commits_each_write_at_once(env):
