@@ -248,7 +248,7 @@ test-programs: deps-test
 .PHONY: test-upgrade
 ## test-upgrade: build the released commits from git, and upgrade real clusters of them (long)
 test-upgrade: deps-test
-	@scripts/build-release.sh 5a7681b 908e144
+	@scripts/build-release.sh 5a7681b 908e144 bc91218
 	@$(MAKE) --no-print-directory $(PROGRAMS) $(HELPER)
 	@E2E_FULL=1 MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' \
 		/usr/bin/python3 tests/e2e/run.py -v -j 2 upgrade_clusters.py upgrade_services.py test_migration.py

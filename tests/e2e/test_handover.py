@@ -11,6 +11,7 @@ import socket
 import subprocess
 import threading
 import time
+from contextlib import nullcontext
 from pathlib import Path
 
 from harness import (FULL, Mount, Proc, check, equal, errno_of, limit, program, run, sanitizer_reports, slow,
@@ -129,8 +130,15 @@ def has_waiter(c):
 
 @limit(90)
 def test_open_files_directories_and_locks_outlast_two_handovers(env):
+    outlast_two_handovers(env, nullcontext())
+
+
+def outlast_two_handovers(env, first_programs):
+    """The first process of the mount starts in the context `first_programs`."""
     with env.cluster(1) as c:
-        a, b = c.mount("a"), c.mount("b")
+        with first_programs:
+            a = c.mount("a")
+        b = c.mount("b")
         for name in "flock", "lockf", "wanted", "removed", "elsewhere", "truncated", "owned":
             (a / name).write_text("old text")
         (a / "mapped").write_bytes(b"." * 4096)
@@ -167,7 +175,7 @@ def test_open_files_directories_and_locks_outlast_two_handovers(env):
         fcntl.flock(holder, fcntl.LOCK_EX)
         waiter = Call(fcntl.flock, f["wanted"], fcntl.LOCK_EX).wait_until_blocked()
         wait_for(lambda: has_waiter(c), 10, "the request for the lock to be queued")
-        session = status_of(a, "session")
+        session, version = status_of(a, "session"), (a / ".raft/version").read_bytes()
 
         hand_over(a)
         hand_over(a, "--cluster", c.toml, "-o", "timeout=20")
@@ -181,7 +189,7 @@ def test_open_files_directories_and_locks_outlast_two_handovers(env):
         equal(try_flock(b / "wanted"), "EAGAIN", "taking the lock that the waiter has got")
         equal([f[name].read() for name in ("removed", "elsewhere", "past")], [b"old text"] * 3, "removed and past files")
         equal(f["versioned"].read(), b"version", "the rest of a file that was replaced while it was read")
-        equal(f["version"].read(), (a / ".raft/version").read_bytes(), "an open file in .raft/")
+        equal(f["version"].read(), version, "an open file in .raft/")
         equal(os.fstat(gone).st_nlink, 0, "the links of a removed directory")
         equal((b / "truncated").read_text(), "old text", "a file that was opened with O_TRUNC, before the first write")
         f["truncated"].write(b"new")
@@ -274,8 +282,13 @@ def test_the_old_process_continues_unless_the_new_one_has_taken_the_mount(env):
 
 @limit(90)
 def test_changes_and_stale_reads_move_without_a_quorum(env):
+    move_without_a_quorum(env, nullcontext())
+
+
+def move_without_a_quorum(env, first_programs):
     with env.cluster(1) as c:
-        a, b = c.mount("a", "timeout=60"), c.mount("b", f"read=available,patience=0.2,notify,saved={env.dir}/data-saved")
+        with first_programs:
+            a, b = c.mount("a", "timeout=60"), c.mount("b", f"read=available,patience=0.2,notify,saved={env.dir}/data-saved")
         copy = env.dir / "data-saved/copy"
         (a / "log").write_text("first\n")
         wait_for(lambda: "saved_lacks" not in (b / ".raft/status").read_text() and

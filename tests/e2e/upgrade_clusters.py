@@ -13,12 +13,15 @@ from etcd_grpc import Grpc
 from load import Load
 from managed import ManagedCluster
 from releases import programs_in, programs_of, release
+from sample_features import features_by_hand
 from sample_files import MIB, commit_at_close, create_files, create_vanishing, hold_files, pattern
-from samples import Embedded, compare, describe, describe_tree, own_network
+from samples import Embedded, compare, describe, describe_tree, known_fields, own_network
+from test_handover import hand_over, move_without_a_quorum, outlast_two_handovers, status_of, try_flock
 from test_page import default_port, overview
 
 FIRST, ROLLING = "5a7681b", "908e144"  # from ROLLING on, nodes are upgraded one at a time
 OLD_PROTOCOL = 1  # of ROLLING
+FEATURED, FEATURED_PROTOCOL = "bc91218", 3  # 0.2.0: has the history, rights, all keys of etcd's API, and the handover
 TODAY = harness.BIN
 SHORT_LOG = "\n[log]\nkeep_entries = 20\n"
 
@@ -442,6 +445,142 @@ def test_a_new_mount_and_a_new_raftctl_work_with_nodes_of_908e144(env):
                      ["backup", env.dir / "backup"], ["check", env.dir / "backup"], ["export", env.dir / "keys.tar", "files/keys"]):
             cluster.ctl(*args)
         cluster.wait_agreed()
+
+
+# From 0.2.0. Today's protocol version may be the same as that of the release, or a later one.
+
+def featured_cluster(env, settings="", more=""):
+    """Three nodes of FEATURED with TLS and etcd's API, and a mount of that release. The directory "before" has all features."""
+    with release(FEATURED):
+        cluster = ApiCluster(env.dir / "cluster", 3, more, start=False)
+        cluster.toml.write_text(cluster.toml.read_text().replace("[cluster]\n", f"[cluster]\n{settings}"))
+        cluster.certify()
+        cluster.start()
+        cluster.wait_ready()
+        wait_for(lambda: protocols(cluster) == {FEATURED_PROTOCOL}, 10, "the protocol version of the release")
+        mount = cluster.mount("old", "acl")
+        old = features(cluster, mount, programs_of(FEATURED), 1)
+        old.prepare()
+        old.create("before", destroy=True)
+    return cluster, mount
+
+
+def features(cluster, mount, folder, node):
+    """Uses the raftctl of `folder`, and etcd's API of `node`."""
+    return features_by_hand(cluster, mount.path, output_of(cluster, folder), f"127.0.0.1:{cluster.api_ports[node]}")
+
+
+def same_features(found, shown, what):
+    equal(known_fields(found.describe(), shown), shown, what)
+
+
+@limit(400)
+def test_nodes_of_bc91218_with_history_rights_and_keys_are_upgraded_one_by_one_and_then_the_mount(env):
+    cluster, mount = featured_cluster(env)
+    with cluster:
+        old, names = programs_of(FEATURED), ["before"]
+        (mount / "held").mkdir()
+        held, owned = hold_files(mount / "held"), create_vanishing(mount / "held", None)
+        locks, session = json.loads(output_of(cluster, old)("lock", "list", "--json")), status_of(mount, "session")
+        writers = Writers(env, mount.path)
+        for id in cluster.ids:
+            equal(protocols(cluster), {FEATURED_PROTOCOL}, "protocol versions while an old node is a member")
+            with writers.paused():
+                shown = features(cluster, mount, old, id).describe()
+            lead(cluster, id)
+            replace_node(cluster, id, kill=id == 2)
+            lead(cluster, id)
+            with writers.paused():
+                same_features(features(cluster, mount, TODAY, id), shown, f"what the upgraded node {id} shows")
+            lead(cluster, 3 if id == 2 else id)  # an old leader with new followers, and new leaders with old ones
+            names.append(f"after-{id}")
+            features(cluster, mount, old, id).create(names[-1])
+            writers.progress()
+            with writers.paused():
+                cluster.wait_agreed()
+        wait_newest_protocol(lambda: cluster.status().values())
+        features(cluster, mount, old, 1).use(names.pop())
+        with writers.paused():
+            shown = features(cluster, mount, old, 1).describe()
+
+        hand_over(mount)
+        equal(os.readlink(f"/proc/{mount.proc.pid}/exe"), str(TODAY / "raftfs"), "the program of the mount")
+        writers.finish()
+        equal(status_of(mount, "session"), session, "the session of the mount")
+        equal(known_fields(json.loads(output_of(cluster)("lock", "list", "--json")), locks), locks, "locks from before the upgrade")
+        equal(os.pread(held[3].fileno(), 40_000, 0), pattern("unlinked", 40_000), "a file that was removed before the upgrade")
+        new = cluster.mount("new", "acl")
+        equal((try_flock(new / "held/flock"), (new / "held/owner").exists()), ("EAGAIN", True), "an old lock, and an old owned file")
+        for file in (*held, owned):
+            file.close()
+        wait_for(lambda: not (new / "held/owner").exists(), 10, "the owned file to vanish")
+        same_features(features(cluster, mount, TODAY, 2), shown, "what the mount shows after the handover")
+        for name in names:
+            features(cluster, mount, TODAY, 3).use(name)
+        same_trees(mount, new)
+        cluster.wait_agreed()
+    for id in cluster.ids:
+        cluster.ctl("check", cluster.data(id), seconds=60)
+
+
+@limit(300)
+def test_nodes_of_bc91218_and_of_today_send_each_other_snapshots_with_history_rights_and_keys(env):
+    cluster, mount = featured_cluster(env, f"memory_bytes = {8 * MIB}\n", SHORT_LOG)
+    with cluster:
+        old = programs_of(FEATURED)
+        replace_node(cluster, 1)
+        for sender, receiver, folder in ((2, 1, TODAY), (1, 3, old)):
+            lead(cluster, sender)
+            cluster.stop(receiver)
+            features(cluster, mount, old, sender).create(f"from-{sender}")
+            (mount / f"large-{sender}").write_bytes(os.urandom(40 * MIB))  # the nodes flush, and cut their logs
+            shown = features(cluster, mount, old, sender).describe()
+            lead(cluster, sender)
+            cluster.log(receiver).write_text("")
+            with programs_in(folder):
+                cluster.start(receiver)
+            wait_caught_up(cluster, receiver)
+            check(f"from node {sender} is complete" in cluster.nodes[receiver].said(), f"node {receiver} has received no snapshot")
+            cluster.wait_agreed()
+            lead(cluster, receiver)
+            same_features(features(cluster, mount, folder, receiver), shown, f"what node {receiver} shows")
+            features(cluster, mount, folder, receiver).use(f"from-{sender}")
+        cluster.wait_agreed()
+
+
+@limit(300)
+def test_protocol_version_max_allows_the_way_back_to_bc91218(env):
+    cluster, mount = featured_cluster(env, f"protocol_version_max = {FEATURED_PROTOCOL}\n")
+    with cluster:
+        old = programs_of(FEATURED)
+        for id in cluster.ids:
+            replace_node(cluster, id)
+        new = cluster.mount("new", "acl")
+        features(cluster, new, TODAY, 1).create("flushed", destroy=True)
+        for id in cluster.ids:  # so the old programs must read stores that the new ones have written
+            replace_node(cluster, id)
+        features(cluster, new, TODAY, 1).create("logged")
+        equal(protocols(cluster), {FEATURED_PROTOCOL}, "protocol versions of the new nodes")
+        shown = features(cluster, mount, old, 1).describe()
+        cluster.ctl("backup", env.dir / "backup", "--with-history")
+        output_of(cluster, old)("check", env.dir / "backup")
+        for id in cluster.ids:
+            replace_node(cluster, id, old, kill=id != 1)
+        same_features(features(cluster, mount, old, 1), shown, "what the old nodes show")
+        for name in ("before", "flushed", "logged"):
+            features(cluster, new, TODAY, 2).use(name)
+        same_trees(mount, new)
+        cluster.wait_agreed()
+
+
+@limit(90)
+def test_a_mount_of_bc91218_hands_over_its_open_files_directories_and_locks(env):
+    outlast_two_handovers(env, release(FEATURED))
+
+
+@limit(90)
+def test_a_mount_of_bc91218_hands_over_its_changes_and_stale_reads_without_a_quorum(env):
+    move_without_a_quorum(env, release(FEATURED))
 
 
 # Hosts of `raftctl init`
