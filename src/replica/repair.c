@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 #include "../base/mem.h"
+#include "../model/repair_failure.h"
 #include "../raft/conf.h"
 
 #define REPORT_MS  100u

@@ -16,10 +16,6 @@
 #include "receiver.h"
 #include "snapshots.h"
 
-/* Parts of the error with which a damaged node stops. `raftctl doctor` recognizes them. */
-#define REPAIR_FAILED    "has a damaged store, and "
-#define REPAIR_WHOLE_LOG "Its log has all changes"
-
 struct repair;
 
 /* Free the returned struct with free(). */

@@ -2,7 +2,7 @@
 #include <string.h>
 #include "../../base/log.h"
 #include "../../client/tolerance.h"
-#include "../../replica/repair.h"
+#include "../../model/repair_failure.h"
 #include "advice.h"
 
 /* A summary of the answers of the voters on other hosts. */

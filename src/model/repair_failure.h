@@ -1,0 +1,9 @@
+/* Parts of the error with which a node stops that cannot repair its store (src/replica/repair.h).
+ * `raftctl doctor` recognizes them. */
+#ifndef RFS_MODEL_REPAIR_FAILURE_H
+#define RFS_MODEL_REPAIR_FAILURE_H
+
+#define REPAIR_FAILED    "has a damaged store, and "
+#define REPAIR_WHOLE_LOG "Its log has all changes"
+
+#endif
