@@ -24,7 +24,7 @@ static void delete_last_record(char kind)
 	rocksdb_iterator_t *it = rocksdb_create_iterator(store, read);
 	const char next_kind = (char)(kind + 1), *key;
 	char *error = NULL;
-	size_t len;
+	size_t len = 0;
 
 	rocksdb_iter_seek_for_prev(it, &next_kind, 1);
 	key = rocksdb_iter_valid(it) ? rocksdb_iter_key(it, &len) : "";
