@@ -1,5 +1,6 @@
 /* Tests the epochs that a restore or a recovery begins in the state machine. */
 #include "../../src/model/etcd.h"
+#include "../../src/store/names/names.h"
 #include "store_kit.h"
 
 #define DATE_US 1800000000000000ull
@@ -46,6 +47,26 @@ START_TEST(test_an_epoch_keeps_the_files_ends_the_sessions_and_skips_the_numbers
 }
 END_TEST
 
+START_TEST(test_hard_links_work_with_the_large_indexes_of_an_epoch)
+{
+	struct store_inode n = {.parent = FS_ROOT_INO};
+	struct kit k;
+
+	kit_open_memory(&k);
+	begin_epoch(&k, DATE_US);
+	n.attr.ino = put_file(&k, "file");
+	ck_assert_int_eq(kit_link(&k, n.attr.ino, FS_ROOT_INO, "link"), 0);
+	ck_assert_int_eq(store_commit(k.s, &k.err), 0);
+	ck_assert_msg(store_verify(k.s, NULL, NULL, &k.err) == 0, "%s", k.err.msg);
+	for (uint64_t i = 0; i < STORE_NEW_NAMES_MAX; i++) /* as one undo can make them */
+		store_name_link(k.s, &n,
+		                &(struct store_name){
+		                        .dir = FS_ROOT_INO, .cookie = i, .since = DATE_US + 9});
+	ck_assert_msg(k.s->fail.code == 0, "%s", k.s->fail.msg);
+	store_close(k.s); /* kit_close() would miss the directory's entries for these names */
+}
+END_TEST
+
 START_TEST(test_a_wrong_date_gives_a_random_epoch_far_above_the_used_numbers)
 {
 	const uint64_t wrong_ns[] = {0, 60000000000ull, (DATE_US - 1) * 1000, UINT64_MAX};
@@ -86,6 +107,7 @@ int main(void)
 	TCase *t = tcase_create("store_epoch");
 
 	tcase_add_test(t, test_an_epoch_keeps_the_files_ends_the_sessions_and_skips_the_numbers);
+	tcase_add_test(t, test_hard_links_work_with_the_large_indexes_of_an_epoch);
 	tcase_add_test(t, test_a_wrong_date_gives_a_random_epoch_far_above_the_used_numbers);
 	tcase_add_test(t, test_no_lease_gets_the_id_of_a_session_of_the_new_epoch);
 	suite_add_tcase(s, t);

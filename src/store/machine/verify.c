@@ -149,7 +149,7 @@ static const char *check_name_record(struct verify *v, const struct store_walk *
 		return bad;
 	v->derived_found += hash_name(w->key.first, r.dir, r.cookie);
 	return store_dir_get(v->s, r.dir, r.cookie, &d) == 1 &&
-	                       d.since == w->key.second % (1ull << STORE_NAME_INDEX_BITS)
+	                       (d.since ^ w->key.second) % (1ull << STORE_NAME_INDEX_BITS) == 0
 	               ? NULL
 	               : "this hard link is not in its directory";
 }

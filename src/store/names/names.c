@@ -11,7 +11,8 @@
 static uint64_t find_name_key(struct store *s, uint64_t ino, uint64_t since,
                               const struct store_name *name)
 {
-	for (uint64_t i = 0; i < STORE_NEW_NAMES_MAX; i++) {
+	/* After a restore, `since` has higher bits too, so several values of `i` give the same key. */
+	for (uint64_t i = 0; i <= UINT64_MAX >> STORE_NAME_INDEX_BITS; i++) {
 		const uint64_t second = i << STORE_NAME_INDEX_BITS | since;
 		const struct record_key k = record_key(RECORD_NAME, ino, second);
 		struct record_name r;
