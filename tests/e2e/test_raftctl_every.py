@@ -49,7 +49,7 @@ WORKS = [
     ("whoami", r"name +- \(no TLS\)\nrole +admin\ngroups +-\nwrite +/\n", "name role groups rights"),
     ("leader", ID + "\n", "id address term"),
     ("getleader", ID + "\n", "id address term"),
-    ("status", r"id +address .*\n1 +127\.0\.0\.1:\d+ +leader .* yes\n\nhost +node .*\n\S+ +1 .*\n\nhistory: .*\nbackup: none is recorded; daily backups are off\nthe cluster survives no more failures: .*\n", "history cluster leader survives_failures nodes mounts takes_writes verdict warnings"),
+    ("status", r"id +address .*\n1 +127\.0\.0\.1:\d+ +leader .* yes\n\nhost +node .*\n\S+ +1 .*\n\nhistory: .*\nlast good check of the store: node 1 \d min ago\nbackup: none is recorded; daily backups are off\nthe cluster survives no more failures: .*\n", "history cluster leader survives_failures nodes mounts takes_writes verdict warnings"),
     ("member list", ID + " voter leader\n", "members confirmed index joint"),
     ("member add 7 127.0.0.1:1 --learner", r"node 7 at 127\.0\.0\.1:1 added as a learner.*\n", "done text"),
     ("member remove 7", r"node 7 .*removed.*\n", "done text"),

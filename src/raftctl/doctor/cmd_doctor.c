@@ -60,6 +60,8 @@ static const char details[] =
         "                less than 50 ms; 500 ms are a problem\n"
         "  services      the node has its data and its address, answers, and is not in a\n"
         "                restart loop; with systemd, the units start at boot\n"
+        "  stores        no node has found damage in its store. A damaged store that a node has\n"
+        "                replaced causes a warning until you delete it\n"
         "  ports         this host reaches all nodes, and they reach each other\n"
         "  quorum        a majority of the voters works and has a leader\n"
         "  mount         the directory is mounted, answers, and is not stale; its saved copy\n"
