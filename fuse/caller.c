@@ -12,9 +12,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#define STAT_FLAGS     9u
-#define STAT_PROCESSOR 39u
-#define PF_EXITING     0x4 /* flag of an exiting thread */
+#define STAT_FLAGS 9u
+#define PF_EXITING 0x4 /* flag of an exiting thread */
 /* A thread needs a moment to fall asleep after it has sent a request. */
 #define RUNNING_TRIES    200u
 #define RUNNING_PAUSE_NS 50000
@@ -68,11 +67,6 @@ bool caller_is_exiting(pid_t tid)
 	long flags = read_stat_field(tid, STAT_FLAGS);
 
 	return flags >= 0 && (flags & PF_EXITING) != 0;
-}
-
-int caller_find_cpu(pid_t tid)
-{
-	return (int)read_stat_field(tid, STAT_PROCESSOR);
 }
 
 enum caller_signals caller_read_signals(pid_t tid)

@@ -14,10 +14,6 @@ enum caller_signals caller_read_signals(pid_t tid);
 /* Whether the thread is inside exit(2), where no signal reaches it. */
 bool caller_is_exiting(pid_t tid);
 
-/* The processor on which the thread has last run; -1: unknown. This blocks while execve(2) closes the
- * thread's files, so the thread must wait for a request that cannot come from there. */
-int caller_find_cpu(pid_t tid);
-
 /* Returns the number of the thread's system call as soon as the thread sleeps, and its first three
  * arguments. -1: unknown. */
 long caller_await_system_call(pid_t tid, uint64_t args[3]);

@@ -4,26 +4,16 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/fuse.h>
-#include <poll.h>
-#include <sched.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-#include "caller.h"
 #include "core/messages.h"
 #include "reply_deadline.h"
-#include "shared_cpu.h"
 #include "../src/base/clock.h"
 #include "../src/base/log.h"
 
-/* A turn of the event loop ends after so many requests, or after polling for POLL_NS. On a shared
- * processor it is longer, because entering and leaving take six system calls. */
+/* A turn of the event loop ends after so many requests, or after polling for POLL_NS. */
 #define TURN_REQUESTS_MAX 64u
-#define SHARED_TURN_NS    (SHARED_CPU_LIMIT_NS / 2)
-/* On a shared processor, the mount checks after so many lookups and reads whether the loop has other
- * events, and where the caller runs. */
-#define CHECK_EVENTS_EVERY 4u
-#define CHECK_CPU_EVERY    128u
 
 #define COLLECTED_MAX       8u    /* replies; with more, the other processors would be idle */
 #define COLLECTED_BYTES_MAX 1024u /* a larger reply is written at once, and not copied */
@@ -59,72 +49,6 @@ static void stop_polling(struct fuse_device *d)
 {
 	d->poll_until_ns = 0;
 	(void)uv_idle_stop(&d->polling);
-}
-
-/* ---- the caller's processor ---- */
-
-static void enter_shared_cpu(struct fuse_device *d)
-{
-	d->shares_cpu = shared_cpu_enter(d->cpu, d->caller_cpu);
-	if (!d->shares_cpu) {
-		streak_end(&d->streak);
-		return;
-	}
-	d->turn_end_ns = clock_mono_ns() + SHARED_TURN_NS;
-	d->poll_failures = 0;
-}
-
-static void leave_shared_cpu(struct fuse_device *d)
-{
-	if (d->shares_cpu && !shared_cpu_leave(d->cpu))
-		streak_end(&d->streak);
-	d->shares_cpu = false;
-}
-
-void device_end_streak(struct linux_mount *m)
-{
-	streak_end(&m->device.streak);
-	leave_shared_cpu(&m->device);
-}
-
-static bool loop_has_events(uv_loop_t *loop)
-{
-	return poll(&(struct pollfd){.fd = uv_backend_fd(loop), .events = POLLIN}, 1, 0) > 0;
-}
-
-/* Whether this is a LOOKUP, or the READ of a read(2). These cannot come from the part of execve(2) in
- * which caller_find_cpu() would block. And their thread sleeps until the reply, so /dev/fuse is not among
- * the loop's events. */
-static bool allows_checks(const struct fuse_in_header *head)
-{
-	const struct fuse_read_in *in = (const struct fuse_read_in *)(head + 1);
-
-	return head->pid != 0 &&
-	       (head->opcode == FUSE_LOOKUP ||
-	        (head->opcode == FUSE_READ && (in->read_flags & FUSE_READ_LOCKOWNER) != 0));
-}
-
-static void follow_caller(struct linux_mount *m, const struct fuse_in_header *head, uint64_t now)
-{
-	struct fuse_device *d = &m->device;
-
-	streak_note_request(&d->streak, (pid_t)head->pid, now);
-	if (!streak_is_sharing(&d->streak))
-		leave_shared_cpu(d);
-	if (!allows_checks(head))
-		return;
-	if (!d->shares_cpu) {
-		if (streak_begin_sharing(&d->streak)) {
-			d->caller_cpu = caller_find_cpu(d->streak.tid);
-			enter_shared_cpu(d);
-		}
-	} else if (++d->n_checks % CHECK_CPU_EVERY == 0) {
-		if (caller_find_cpu(d->streak.tid) != d->caller_cpu)
-			device_end_streak(m);
-	} else if (sched_getcpu() != d->caller_cpu ||
-	           (d->n_checks % CHECK_EVENTS_EVERY == 0 && loop_has_events(m->loop))) {
-		d->turn_end_ns = now; /* the next turn moves back, if Linux has moved the mount */
-	}
 }
 
 /* ---- replies ---- */
@@ -174,19 +98,18 @@ ssize_t device_write_reply(struct linux_mount *m, const struct iovec *iov, int c
 
 /* ---- requests ---- */
 
-static void process_request(struct linux_mount *m, size_t len, uint64_t now)
+static void process_request(struct linux_mount *m, size_t len)
 {
 	struct fuse_device *d = &m->device;
+	const uint32_t tid = ((const struct fuse_in_header *)d->request.mem)->pid;
+	const bool has_same_caller = tid != 0 && tid == d->last_tid;
 
 	if (d->poll_until_ns != 0)
 		d->poll_failures = 0;
 	stop_polling(d);
-	if (may_poll(m))
-		follow_caller(m, d->request.mem, now);
+	d->last_tid = tid;
 	messages_process(&m->core, m->session, d->request.mem, len);
-	if (!may_poll(m))
-		device_end_streak(m);
-	if (d->streak.requests > 1) /* probably no other request is ready */
+	if (has_same_caller) /* probably no other request is ready */
 		write_collected(m);
 }
 
@@ -202,14 +125,7 @@ static bool keep_polling(struct linux_mount *m, bool follows_request, uint64_t n
 		d->poll_failures++;
 		stop_polling(d);
 	}
-	if (d->poll_until_ns == 0) {
-		if (streak_is_sharing(&d->streak))
-			device_end_streak(m);
-		return false;
-	}
-	if (d->shares_cpu)
-		(void)sched_yield();
-	return now < d->turn_end_ns;
+	return d->poll_until_ns != 0 && now < d->turn_end_ns;
 }
 
 /* Process requests for one turn of the event loop. Returns false if the session has ended. */
@@ -221,15 +137,13 @@ static bool read_requests(struct linux_mount *m)
 
 	while (!m->core.closing) {
 		int n = fuse_session_receive_buf(m->session, &d->request);
-		uint64_t now = clock_mono_ns();
 
 		if (n > 0) {
-			process_request(m, (size_t)n, now);
-			n_requests++;
-			if (d->shares_cpu ? now >= d->turn_end_ns : n_requests >= TURN_REQUESTS_MAX)
+			process_request(m, (size_t)n);
+			if (++n_requests >= TURN_REQUESTS_MAX)
 				break;
 		} else if (n == -EAGAIN) {
-			if (!keep_polling(m, follows_request, now))
+			if (!keep_polling(m, follows_request, clock_mono_ns()))
 				return true;
 		} else if (n != -EINTR) {
 			if (n < 0)
@@ -243,21 +157,15 @@ static bool read_requests(struct linux_mount *m)
 	return true;
 }
 
-/* The rest of the event loop always runs with the thread's own policy. */
 static void serve_turn(struct linux_mount *m)
 {
 	struct fuse_device *d = &m->device;
 
 	d->turn_end_ns = clock_mono_ns() + POLL_NS;
-	if (!may_poll(m))
-		streak_end(&d->streak);
-	if (streak_is_sharing(&d->streak))
-		enter_shared_cpu(d);
 	d->is_reading = true;
 	m->session_ended = !read_requests(m);
 	d->is_reading = false;
 	write_collected(m);
-	leave_shared_cpu(d);
 	if (m->session_ended) {
 		stop_polling(d);
 		(void)uv_poll_stop(&d->readable);
@@ -295,7 +203,6 @@ int device_open(struct linux_mount *m, void (*on_ended)(struct linux_mount *m))
 	(void)uv_idle_init(m->loop, &d->polling);
 	d->readable.data = d->polling.data = m;
 	d->on_ended = on_ended;
-	d->cpu = shared_cpu_new();
 	(void)uv_poll_start(&d->readable, UV_READABLE, on_readable);
 	return 0;
 }
@@ -308,7 +215,6 @@ void device_close(struct linux_mount *m, uv_close_cb closed)
 
 void device_free(struct linux_mount *m)
 {
-	shared_cpu_free(m->device.cpu);
 	free(m->device.request.mem);
 	buf_free(&m->device.collected);
 }

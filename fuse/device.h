@@ -1,13 +1,11 @@
 /* Reads the kernel's requests from /dev/fuse, and writes the replies.
  *
  * A request that the mount answers from its cache costs less than waking up a sleeping processor.
- * This file avoids such wake-ups in three ways:
+ * This file avoids such wake-ups in two ways:
  *   - While more requests are ready, it collects small replies, and then writes them back to back.
  *     The first reply wakes a processor, and the other callers run there before it sleeps again.
  *   - One system call of a program is usually several requests. So after a reply, the event loop
- *     polls for a moment instead of sleeping. It stops doing so if polling brings no requests.
- *   - While a single thread sends many such requests (streak.h), the mount answers them on this
- *     thread's processor (shared_cpu.h). */
+ *     polls for a moment instead of sleeping. It stops doing so if polling brings no requests. */
 #ifndef RFS_FUSE_DEVICE_H
 #define RFS_FUSE_DEVICE_H
 
@@ -23,9 +21,6 @@ int device_open(struct linux_mount *m, void (*on_ended)(struct linux_mount *m));
 /* Write a reply, like writev(2). iov[0] is its header. Borrows `iov` during the call. A collected
  * reply counts as written: the kernel refuses it only if the session has ended. */
 ssize_t device_write_reply(struct linux_mount *m, const struct iovec *iov, int count);
-
-/* Call this before a request creates a thread, which would inherit what shared_cpu.h has changed. */
-void device_end_streak(struct linux_mount *m);
 
 /* Stop reading requests. Calls `closed` for each handle; its `data` is `m`. */
 void device_close(struct linux_mount *m, uv_close_cb closed);

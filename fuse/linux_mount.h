@@ -4,12 +4,10 @@
 
 #include <uv.h>
 #include "core/mount_state.h"
-#include "streak.h"
 
 struct available;
 struct linux_mount;
 struct notify;
-struct shared_cpu;
 
 /* What the mount has agreed on with the kernel's FUSE; see fuse_protocol.h. */
 struct fuse_protocol {
@@ -29,6 +27,7 @@ struct fuse_device {
 	void (*on_ended)(struct linux_mount *m);
 	struct fuse_buf request; /* libfuse reads each request into it */
 	uint64_t turn_end_ns;
+	uint32_t last_tid; /* of the latest request */
 
 	bool is_reading;      /* more requests may be ready, so replies are collected */
 	struct buf collected; /* replies that are not written yet, each with its header */
@@ -38,12 +37,6 @@ struct fuse_device {
 	uint64_t poll_until_ns; /* 0: `polling` is not active */
 	uint64_t poll_failures; /* polls in a row that have ended without a request */
 	unsigned polls_skipped;
-
-	struct streak streak;
-	struct shared_cpu *cpu;
-	bool shares_cpu; /* between shared_cpu_enter() and shared_cpu_leave() */
-	int caller_cpu;  /* where the thread of the streak runs */
-	unsigned n_checks;
 };
 
 /* The file systems that are mounted inside this mount; see submounts.h. */

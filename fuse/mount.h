@@ -16,7 +16,6 @@
  *   fuse_protocol.c    what libfuse does not know of the kernel's protocol
  *   device.c           reads requests from /dev/fuse, and writes replies
  *   reply_deadline.c   takes the timeouts out of a reply that is written too late
- *   streak.c           decides when the mount runs on a caller's processor; shared_cpu.c moves it
  *   page_cache.c       sends the messages that change the kernel's pages
  *   submounts.c        finds file systems that are mounted inside the mount
  *   processes.c        descriptors, ancestors and system calls of other processes

@@ -6,7 +6,6 @@
 #include "caller.h"
 #include "core/core.h"
 #include "core/pages.h"
-#include "device.h"
 #include "fuse_protocol.h"
 #include "page_cache.h"
 #include "processes.h"
@@ -168,13 +167,11 @@ static void remove_pages(struct mount *core)
 {
 	struct linux_mount *m = linux_mount_of(core);
 
-	device_end_streak(m);
 	(void)uv_queue_work(m->loop, &m->pages_work, remove_pages_work, remove_pages_done);
 }
 
 static void grow_file(struct mount *m, uint64_t ino, uint64_t size)
 {
-	device_end_streak(linux_mount_of(m));
 	page_cache_grow(fuse_session_fd(linux_mount_of(m)->session), ino, size);
 }
 
