@@ -12,8 +12,6 @@
 #include <time.h>
 #include <unistd.h>
 
-#define STAT_FLAGS 9u
-#define PF_EXITING 0x4 /* flag of an exiting thread */
 /* A thread needs a moment to fall asleep after it has sent a request. */
 #define RUNNING_TRIES    200u
 #define RUNNING_PAUSE_NS 50000
@@ -46,27 +44,12 @@ uint64_t proc_number(const char *text, const char *field, int base)
 	return at != NULL ? strtoull(at + strlen(field), NULL, base) : 0;
 }
 
-/* Returns a field of the thread's file `stat`, numbered as in proc(5); -1: unknown. The file in task/
- * does not add up all threads of the process. */
-static long read_stat_field(pid_t tid, unsigned field)
-{
-	char name[32], text[1024];
-	const char *at;
-
-	(void)snprintf(name, sizeof(name), "task/%d/stat", (int)tid);
-	if (!proc_read_file(tid, name, text, sizeof(text)))
-		return -1;
-	at = strrchr(text, ')'); /* the end of field 2, which can contain spaces */
-	for (unsigned i = 2; at != NULL && i < field; i++)
-		at = strchr(at + 1, ' ');
-	return at != NULL ? (long)(strtoul(at, NULL, 10) & INT32_MAX) : -1;
-}
-
+/* An exiting thread gives up its memory before it closes its files. */
 bool caller_is_exiting(pid_t tid)
 {
-	long flags = read_stat_field(tid, STAT_FLAGS);
+	char sizes[8];
 
-	return flags >= 0 && (flags & PF_EXITING) != 0;
+	return tid > 0 && proc_read_file(tid, "statm", sizes, sizeof(sizes)) && sizes[0] == '0';
 }
 
 enum caller_signals caller_read_signals(pid_t tid)

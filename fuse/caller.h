@@ -1,4 +1,9 @@
-/* Facts from /proc about a thread that waits for a reply: its signals, groups and system call. */
+/* Facts from /proc about a thread that waits for a reply: its signals, groups and system call.
+ *
+ * While execve(2) closes the files of a process, it waits for the mount and holds a lock. Depending on the
+ * kernel, that lock blocks the readers of these files in /proc/PID/: stat, syscall, environ, maps, and the
+ * links in ns/ and fd/. So the mount's event loop reads only status, statm, schedstat, mountinfo and fdinfo/
+ * of an arbitrary process. It reads `syscall` only for a request that cannot come from that part of execve(2). */
 #ifndef RFS_FUSE_CALLER_H
 #define RFS_FUSE_CALLER_H
 

@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <sys/utsname.h>
+#include <unistd.h>
 #include "../src/base/clock.h"
 
 #define SCAN_VALID_MS 100u /* many lookups fail together, and need only one scan */
@@ -59,22 +59,48 @@ static bool read_row(FILE *f, struct table_row *row)
 	return rest != NULL;
 }
 
-/* Returns the rows of a process's mount table, and their number in *n. */
-static struct table_row *read_table(const char *pid, size_t *n)
+static struct table_row *read_rows(FILE *f, size_t *n)
 {
 	struct buf rows = {0};
 	struct table_row row;
+
+	while (f != NULL && read_row(f, &row))
+		buf_put(&rows, &row, sizeof(row));
+	*n = rows.len / sizeof(row);
+	return (struct table_row *)rows.data;
+}
+
+/* Whether the table `f` begins with a mount that is not in `seen` yet. Adds that mount. Each mount belongs to
+ * one namespace, so this recognizes the tables that were read. /proc/PID/ns/mnt can block: see caller.h. */
+static bool is_new_table(FILE *f, struct buf *seen)
+{
+	char start[16] = "";
+	uint64_t id;
+
+	if (pread(fileno(f), start, sizeof(start) - 1, 0) <= 0)
+		return false;
+	id = strtoull(start, NULL, 10);
+	for (size_t at = 0; at < seen->len; at += sizeof(id)) {
+		if (memcmp(seen->data + at, &id, sizeof(id)) == 0)
+			return false;
+	}
+	buf_put(seen, &id, sizeof(id));
+	return true;
+}
+
+/* Returns the rows of a process's mount table, and their number in *n. `seen`: see is_new_table(); may be NULL. */
+static struct table_row *read_table(const char *pid, struct buf *seen, size_t *n)
+{
+	struct table_row *rows;
 	char path[64];
 	FILE *f;
 
 	(void)snprintf(path, sizeof(path), "/proc/%.20s/mountinfo", pid);
 	f = fopen(path, "re");
-	while (f != NULL && read_row(f, &row))
-		buf_put(&rows, &row, sizeof(row));
+	rows = read_rows(f != NULL && (seen == NULL || is_new_table(f, seen)) ? f : NULL, n);
 	if (f != NULL)
 		(void)fclose(f);
-	*n = rows.len / sizeof(row);
-	return (struct table_row *)rows.data;
+	return rows;
 }
 
 static void free_table(struct table_row *rows, size_t n)
@@ -101,10 +127,10 @@ static void add_children(struct buf *paths, const struct table_row *ours,
 	}
 }
 
-static void scan_process(struct linux_mount *m, const char *pid)
+static void scan_process(struct linux_mount *m, const char *pid, struct buf *seen)
 {
 	size_t n;
-	struct table_row *rows = read_table(pid, &n);
+	struct table_row *rows = read_table(pid, seen, &n);
 
 	for (size_t i = 0; i < n; i++) {
 		if (strcmp(rows[i].device, m->submounts.device) == 0)
@@ -113,27 +139,10 @@ static void scan_process(struct linux_mount *m, const char *pid)
 	free_table(rows, n);
 }
 
-/* Whether the process is in a mount namespace that is not in `seen` yet. Adds the namespace. */
-static bool has_new_namespace(const char *pid, struct buf *seen)
-{
-	char path[64];
-	struct stat st;
-
-	(void)snprintf(path, sizeof(path), "/proc/%.20s/ns/mnt", pid);
-	if (pid[0] < '1' || pid[0] > '9' || stat(path, &st) != 0)
-		return false;
-	for (size_t at = 0; at < seen->len; at += sizeof(st.st_ino)) {
-		if (memcmp(seen->data + at, &st.st_ino, sizeof(st.st_ino)) == 0)
-			return false;
-	}
-	buf_put(seen, &st.st_ino, sizeof(st.st_ino));
-	return true;
-}
-
 static void find_own_device(struct linux_mount *m)
 {
 	size_t n;
-	struct table_row *rows = read_table("self", &n);
+	struct table_row *rows = read_table("self", NULL, &n);
 
 	for (size_t i = 0; i < n; i++) {
 		if (strtol(rows[i].id, NULL, 10) == m->mount_id)
@@ -153,8 +162,8 @@ static void scan_all_namespaces(struct linux_mount *m)
 		find_own_device(m);
 	buf_clear(&m->submounts.paths);
 	while (processes != NULL && (process = readdir(processes)) != NULL) {
-		if (has_new_namespace(process->d_name, &seen))
-			scan_process(m, process->d_name);
+		if (process->d_name[0] >= '1' && process->d_name[0] <= '9')
+			scan_process(m, process->d_name, &seen);
 	}
 	if (processes != NULL)
 		(void)closedir(processes);

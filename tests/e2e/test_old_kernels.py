@@ -1,0 +1,39 @@
+"""Faults that depend on the kernel, or on what /proc shows."""
+
+import re
+import subprocess
+import sys
+
+from harness import TREE, equal, limit, run, wait_for
+
+DAEMON = """
+import fcntl, os, sys
+pidfile = open(sys.argv[1], "a")
+fcntl.lockf(pidfile, fcntl.LOCK_EX)
+print("locked", flush=True)
+sys.stdin.readline()
+os.execv("/bin/true", ["true"])
+"""
+
+
+def test_the_mount_opens_no_file_in_proc_that_execve_locks():
+    """Only the tests in Debian's kernels would notice such a file. See fuse/caller.h; the notifier is a process of its own."""
+    code = "".join(re.sub(r"/\*.*?\*/", "", path.read_text(), flags=re.S)
+                   for path in (TREE / "fuse").rglob("*.c") if "notify" not in path.parent.name)
+    used = set(re.findall(r'"/proc/%[.\w]+/(\w+)', code) + re.findall(r'proc_read_file\(\w+, "(\w+)', code))
+    equal(used, {"status", "statm", "schedstat", "mountinfo", "fdinfo", "syscall", "environ"}, "the files of other processes")
+
+
+@limit(60)
+def test_execve_with_a_lock_and_without_a_majority_leaves_the_mount_answering(env):
+    with env.cluster(1) as c:
+        mount = c.mount(options="timeout=1")
+        with subprocess.Popen([sys.executable, "-c", DAEMON, mount / "pid"], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as daemon:
+            daemon.stdout.readline()
+            c.pause(1)
+            daemon.stdin.close()
+            for name in "abc":  # each of these lookups times out, and old kernels make the mount search for inner mounts then
+                run(["stat", mount / name], env.dir)
+            equal(run(["cat", mount / ".raft/status"], env.dir).returncode, 0, "exit code of cat .raft/status")
+            c.resume(1)
+            wait_for(lambda: daemon.poll() is not None, 20, "execve to end")
