@@ -139,6 +139,8 @@ void protocol_repeat_init(struct linux_mount *m)
 
 static void change_init_reply(const struct fuse_protocol *p, struct fuse_init_out *out)
 {
+	/* libfuse 3.14 does not pass this on. Without it, the lookups in a directory wait for each other. */
+	out->flags |= (uint32_t)(p->offered & FUSE_PARALLEL_DIROPS);
 	if (p->acl)
 		out->flags |= FUSE_SETXATTR_EXT;
 	if ((p->offered & FUSE_MAX_PAGES) != 0) {

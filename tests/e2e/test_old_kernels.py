@@ -1,10 +1,13 @@
 """Faults that depend on the kernel, or on what /proc shows."""
 
+import os
 import re
 import subprocess
 import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
 
-from harness import TREE, equal, limit, run, wait_for
+from harness import TREE, check, equal, limit, run, slow, wait_for
 
 DAEMON = """
 import fcntl, os, sys
@@ -37,3 +40,18 @@ def test_execve_with_a_lock_and_without_a_majority_leaves_the_mount_answering(en
             equal(run(["cat", mount / ".raft/status"], env.dir).returncode, 0, "exit code of cat .raft/status")
             c.resume(1)
             wait_for(lambda: daemon.poll() is not None, 20, "execve to end")
+
+
+@limit(60)
+def test_lookups_in_one_directory_each_have_their_own_timeout(env):
+    def seconds_for_stat(name):
+        begin = time.monotonic()
+        check(not os.path.exists(mount / name), f"{name} exists")
+        return time.monotonic() - begin
+    with env.cluster(1) as c:
+        mount = c.mount(options=f"timeout={slow(1):.0f},cache=off")
+        c.pause(1)
+        with ThreadPoolExecutor(12) as pool:
+            longest = max(pool.map(seconds_for_stat, "abcdefghijkl"))
+        c.resume(1)
+        check(longest < slow(6), f"the slowest of 12 calls has waited {longest:.1f} s, so the timeouts add up")
