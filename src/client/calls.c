@@ -187,11 +187,10 @@ void client_set_uid(struct client_req *r, uint32_t uid)
 	r->origin.uid = uid;
 }
 
-void client_act_for(struct client_req *r, struct fs_caller caller,
-                    const char author[WIRE_AUTHOR_BYTES])
+void client_act_for(struct client_req *r, struct fs_caller caller, const char *author)
 {
 	r->origin.caller = caller;
-	memcpy(r->origin.author, author, WIRE_AUTHOR_BYTES);
+	(void)snprintf(r->origin.author, sizeof(r->origin.author), "%s", author);
 }
 
 void client_allow_caching(struct client_req *r)

@@ -124,8 +124,7 @@ struct client_req *client_submit(struct client *c, const struct fs_op *op, uint6
 void client_set_uid(struct client_req *r, uint32_t uid);
 /* Let a request that was just submitted have the rights of `caller`, and the name `author` unless that is
  * "". Only for the client of a node. */
-void client_act_for(struct client_req *r, struct fs_caller caller,
-                    const char author[WIRE_AUTHOR_BYTES]);
+void client_act_for(struct client_req *r, struct fs_caller caller, const char *author);
 
 /* Try to answer a read from the cache, or a flock(2) request with a lock that stays with this
  * client. The answer is as current as the leader's, except with client_opts.read_local.

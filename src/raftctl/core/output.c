@@ -121,7 +121,8 @@ void ctl_print_list(const struct ctl *ctl, const char *name, json_t *list, struc
 	} else {
 		buf_put_u8(cells, 0);
 		ctl_put_table(&table, (const char *)cells->data);
-		(void)fwrite(table.data, 1, table.len, stdout);
+		if (table.len > 0)
+			(void)fwrite(table.data, 1, table.len, stdout);
 	}
 	json_decref(list);
 	buf_free(&table);

@@ -211,6 +211,7 @@ static int run_line(struct shell *sh, const char *line)
 	} else {
 		if (w.n > 0)
 			status = run_words(sh, &w);
+		sh->ctl->args = sh->base; /* the line's arguments point into its words */
 		words_free(&w);
 	}
 	(void)fflush(stdout);
