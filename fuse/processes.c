@@ -176,11 +176,13 @@ long process_await_sleep(pid_t tid)
 	return caller_await_system_call(tid, args);
 }
 
-bool process_reads_at_offset(pid_t tid)
+enum process_answer process_reads_at_offset(pid_t tid)
 {
 	long number = process_await_sleep(tid);
 
-	return number == SYS_pread64 || number == SYS_preadv || number == SYS_preadv2;
+	if (number == SYS_pread64 || number == SYS_preadv || number == SYS_preadv2)
+		return PROCESS_YES;
+	return number < 0 ? PROCESS_UNKNOWN : PROCESS_NO;
 }
 
 bool process_opens_by_handle(pid_t tid)

@@ -37,7 +37,7 @@ bool process_has_handled_reply(pid_t tid, uint64_t *cpu_ns);
 long process_await_sleep(pid_t tid);
 
 /* Whether `tid`, which waits for a reply, has called pread(2) or one of its relatives. */
-bool process_reads_at_offset(pid_t tid);
+enum process_answer process_reads_at_offset(pid_t tid);
 
 /* Whether `tid`, which waits for a reply, has called open_by_handle_at(2). */
 bool process_opens_by_handle(pid_t tid);

@@ -85,7 +85,7 @@ static bool is_exiting(const struct mount *m, pid_t tid)
 	return caller_is_exiting(tid);
 }
 
-static bool reads_at_offset(const struct mount *m, pid_t tid)
+static enum process_answer reads_at_offset(const struct mount *m, pid_t tid)
 {
 	(void)m;
 	return process_reads_at_offset(tid);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #define CHEAP_BYTES 65536u /* fetching so much costs less than finding out whether it is needed */
+#define END_KEPT_MS 100u   /* see needs_current() */
 
 void reading_end(struct mount *m, struct reading *r)
 {
@@ -24,9 +25,22 @@ static bool has_locked_since(const struct read_call *c)
 	return l->pid == c->tid && l->seq > c->reading->locks_seq;
 }
 
-static bool reads_at_offset(const struct read_call *c)
+static enum process_answer reads_at_offset(const struct read_call *c)
 {
 	return c->mount->shell->processes.reads_at_offset(c->mount, c->tid);
+}
+
+/* Whether a call that continues the kept version must get the current one instead. If /proc hides the
+ * caller, it may be in pread(2). It then only gets the end of a version that it has just read completely,
+ * so that cat(1) does not append the rest of a longer version. */
+static bool needs_current(const struct read_call *c)
+{
+	const enum process_answer answer = reads_at_offset(c);
+
+	if (answer != PROCESS_UNKNOWN)
+		return answer == PROCESS_YES;
+	return c->offset < c->reading->bytes.len ||
+	       mount_now_ms(c->mount) - c->reading->fetched_ms > END_KEPT_MS;
 }
 
 static bool continues(const struct read_call *c)
@@ -71,7 +85,8 @@ static enum read_step reply_with_new(const struct read_call *c, const struct fs_
 	    m->reading_bytes + res->data_len <= READING_TOTAL_BYTES_MAX) {
 		*r = (struct reading){.version = res->attr.version,
 		                      .next = c->offset + reply->len,
-		                      .locks_seq = m->locks_seq};
+		                      .locks_seq = m->locks_seq,
+		                      .fetched_ms = mount_now_ms(m)};
 		buf_put(&r->bytes, res->data, res->data_len);
 		m->reading_bytes += res->data_len;
 	}
@@ -82,12 +97,13 @@ static enum read_step reply_with_new(const struct read_call *c, const struct fs_
 static bool needs_whole(const struct read_call *c, uint64_t file_size)
 {
 	return c->offset == 0 && file_size <= FS_READ_BYTES_MAX &&
-	       (file_size <= CHEAP_BYTES || file_size <= c->size || !reads_at_offset(c));
+	       (file_size <= CHEAP_BYTES || file_size <= c->size ||
+	        reads_at_offset(c) == PROCESS_NO);
 }
 
 enum read_step reading_begin(const struct read_call *c, uint64_t file_size)
 {
-	if (c->reading->is_outdated && continues(c) && !reads_at_offset(c))
+	if (c->reading->is_outdated && continues(c) && !needs_current(c))
 		return READ_CHECK;
 	return needs_whole(c, file_size) ? READ_WHOLE : READ_PART;
 }
@@ -102,7 +118,7 @@ enum read_step reading_take_part(const struct read_call *c, const struct fs_resu
 {
 	if (continues(c) && res->attr.version == c->reading->version)
 		return reply_with_kept(c, reply);
-	if (continues(c) ? !reads_at_offset(c) : needs_whole(c, res->attr.size))
+	if (continues(c) ? !needs_current(c) : needs_whole(c, res->attr.size))
 		return READ_WHOLE;
 	if (c->offset == 0)
 		reading_end(c->mount, c->reading);

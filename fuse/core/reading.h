@@ -18,8 +18,9 @@
 struct reading {
 	uint64_t version; /* 0: nothing is kept */
 	struct buf bytes;
-	uint64_t next;      /* offset after the last read */
-	uint64_t locks_seq; /* mount->locks_seq when the version was fetched */
+	uint64_t next;       /* offset after the last read */
+	uint64_t locks_seq;  /* mount->locks_seq when the version was fetched */
+	uint64_t fetched_ms; /* 0 after a handover */
 	bool is_outdated;
 };
 

@@ -54,8 +54,9 @@ struct mount_processes {
 
 	/* The others concern a thread that waits for a reply. */
 	enum caller_signals (*signals)(const struct mount *m, pid_t tid);
-	bool (*is_exiting)(const struct mount *m, pid_t tid);      /* it is inside exit(2) */
-	bool (*reads_at_offset)(const struct mount *m, pid_t tid); /* in pread(2) or a relative */
+	bool (*is_exiting)(const struct mount *m, pid_t tid); /* it is inside exit(2) */
+	/* in pread(2) or a relative */
+	enum process_answer (*reads_at_offset)(const struct mount *m, pid_t tid);
 	bool (*opens_by_handle)(const struct mount *m, pid_t tid); /* in open_by_handle_at(2) */
 	/* These two may be NULL, which is like a function that returns false. */
 	bool (*tests_writing)(const struct mount *m, pid_t tid); /* in access(2), with W_OK */

@@ -7,7 +7,7 @@ import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import TREE, check, equal, limit, run, slow, wait_for
+from harness import TREE, Mount, check, equal, limit, run, slow, wait_for
 
 DAEMON = """
 import fcntl, os, sys
@@ -55,3 +55,13 @@ def test_lookups_in_one_directory_each_have_their_own_timeout(env):
             longest = max(pool.map(seconds_for_stat, "abcdefghijkl"))
         c.resume(1)
         check(longest < slow(6), f"the slowest of 12 calls has waited {longest:.1f} s, so the timeouts add up")
+
+
+def test_pread_is_current_if_proc_hides_the_caller(env, shared):
+    hidden = Mount(env.dir, "hidden", ["--cluster", shared.cluster.toml], inside=["unshare", "--pid", "--fork", "--kill-child"])
+    here, _ = shared.fresh()
+    (here / "records").write_bytes(b"old1old2")
+    with open(hidden / here.name / "records", "rb") as f:
+        equal(os.pread(f.fileno(), 4, 0), b"old1", "the first record")
+        (here / "records").write_bytes(b"new1new2")
+        equal(os.pread(f.fileno(), 4, 4), b"new2", "the second record after the change")

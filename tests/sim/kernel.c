@@ -204,7 +204,14 @@ static bool is_exiting(const struct mount *m, pid_t tid)
 	return p != NULL && p->is_exiting;
 }
 
-/* No process calls pread(2) or open_by_handle_at(2). */
+static enum process_answer never_reads_at_offset(const struct mount *m, pid_t tid)
+{
+	(void)m;
+	(void)tid;
+	return PROCESS_NO;
+}
+
+/* No process calls open_by_handle_at(2). */
 static bool is_never_called(const struct mount *m, pid_t tid)
 {
 	(void)m;
@@ -262,7 +269,7 @@ static const struct mount_shell shell = {
                       .has_handled_reply = has_handled_reply,
                       .signals = read_signals,
                       .is_exiting = is_exiting,
-                      .reads_at_offset = is_never_called,
+                      .reads_at_offset = never_reads_at_offset,
                       .opens_by_handle = is_never_called},
         .kernel = {.now_ms = kernel_now_ms,
                    .set_reply_deadline = set_reply_deadline,
