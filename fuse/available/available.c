@@ -193,6 +193,7 @@ enum available_route available_route(const struct available *a, const struct fs_
 struct client_req *available_read(struct available *a, const struct fs_op *op, uint64_t timeout_ms,
                                   struct fs_result *res, client_cb cb, void *ctx)
 {
+	const struct buf *space = quorum_last_space(a->monitor);
 	struct client_info info;
 
 	if (a->local != NULL)
@@ -203,6 +204,10 @@ struct client_req *available_read(struct available *a, const struct fs_op *op, u
 		*res = (struct fs_result){.err = RFS_ENOQUORUM};
 	else
 		copy_read(saver_copy(a->saver), op, res);
+	if (op->kind == FS_OP_STATFS && res->err == 0 && space->len > 0) {
+		res->data = space->data;
+		res->data_len = (uint32_t)space->len;
+	}
 	return NULL;
 }
 

@@ -462,14 +462,13 @@ static int read_inode(struct copy *c, struct copy_inode *n, const struct fs_op *
 void copy_read(struct copy *c, const struct fs_op *op, struct fs_result *res)
 {
 	struct copy_inode *n = copy_find(c, op->kind == FS_OP_LOOKUP ? op->entry.parent : op->ino);
-	const struct fs_statfs full = {.bytes_total = c->bytes,
-	                               .bytes_used = c->bytes,
-	                               .inodes_used = HASH_COUNT(c->inodes)};
+	/* The copy does not know the size of the disks. With a size of 0, df(1) shows no percentage. */
+	const struct fs_statfs unknown = {.inodes_used = HASH_COUNT(c->inodes)};
 
 	*res = (struct fs_result){.index = c->index};
 	buf_clear(&c->out);
 	if (op->kind == FS_OP_STATFS)
-		fs_statfs_put(&c->out, &full);
+		fs_statfs_put(&c->out, &unknown);
 	else
 		res->err = n != NULL && op->at == 0 ? read_inode(c, n, op, res) : RFS_ENOQUORUM;
 	res->data = c->out.data;

@@ -13,6 +13,7 @@
 #define TICK_MS_MAX 100u
 
 struct quorum_monitor {
+	struct buf space; /* the last result of FS_OP_STATFS */
 	struct client *client;
 	uint64_t patience_ms;
 	quorum_cb cb;
@@ -110,6 +111,10 @@ static void on_quorum_read(void *ctx, const struct fs_result *res)
 	q->read = NULL;
 	if (res->index == 0) /* no state machine has answered */
 		return;
+	if (res->err == 0) {
+		buf_clear(&q->space);
+		buf_put(&q->space, res->data, res->data_len);
+	}
 	q->waiting = false;
 	q->has_answered = true;
 	quorum_note_answer(q);
@@ -148,9 +153,17 @@ struct quorum_monitor *quorum_start(uv_loop_t *loop, struct client *c, uint64_t 
 	return q;
 }
 
+const struct buf *quorum_last_space(const struct quorum_monitor *q)
+{
+	return &q->space;
+}
+
 static void free_monitor(uv_handle_t *timer)
 {
-	free(timer->data);
+	struct quorum_monitor *q = timer->data;
+
+	buf_free(&q->space);
+	free(q);
 }
 
 void quorum_stop(struct quorum_monitor *q)

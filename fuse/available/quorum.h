@@ -32,4 +32,7 @@ void quorum_note_answer(struct quorum_monitor *q);
 /* Report the quorum as lost now, unless it has answered this monitor. */
 void quorum_assume_lost(struct quorum_monitor *q);
 
+/* The data of the last result of FS_OP_STATFS; empty: the quorum has never answered. */
+const struct buf *quorum_last_space(const struct quorum_monitor *q);
+
 #endif

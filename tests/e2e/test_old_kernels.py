@@ -7,7 +7,7 @@ import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import TREE, Mount, check, equal, limit, run, slow, wait_for
+from harness import TREE, Mount, check, equal, errno_of, limit, run, slow, wait_for
 
 DAEMON = """
 import fcntl, os, sys
@@ -65,3 +65,15 @@ def test_pread_is_current_if_proc_hides_the_caller(env, shared):
         equal(os.pread(f.fileno(), 4, 0), b"old1", "the first record")
         (here / "records").write_bytes(b"new1new2")
         equal(os.pread(f.fileno(), 4, 4), b"new2", "the second record after the change")
+
+
+def test_df_keeps_its_figures_without_a_majority(env):
+    with env.cluster(1) as c:
+        c.ctl("set", "color", "blue")
+        mount = c.mount(options=f"allow_other,read=available,saved={env.dir}/saved")
+        wait_for(lambda: any((env.dir / "saved").glob("*")), 10, "the saved copy")
+        before = os.statvfs(mount.path)
+        c.kill(1)
+        wait_for(lambda: errno_of(os.getxattr, mount.path, "user.raft.stale") == "ok", 20, "the mount to notice the loss")
+        after = os.statvfs(mount.path)
+        check(after.f_blocks == before.f_blocks and after.f_bavail > 0, f"statvfs gave {before}, and now gives {after}")
