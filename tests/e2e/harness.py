@@ -38,6 +38,10 @@ class Failure(AssertionError):
     """A test failed; the message says in one sentence what was wrong."""
 
 
+class Skipped(Exception):
+    """A test cannot run on this machine; the message says why."""
+
+
 def check(condition, sentence):
     if not condition:
         raise Failure(sentence)

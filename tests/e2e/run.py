@@ -2,7 +2,7 @@
 """Runs the end-to-end tests: run.py [-k PATTERN] [--list] [-v] [-j N] [FILES...]
 
 A test is a function test_* in a file test_*.py. The names of its parameters say what the runner passes to it:
-`env` (harness.Env), `shared` (harness.Shared), or both.
+`env` (harness.Env), `shared` (harness.Shared), or both. A test that cannot run here raises harness.Skipped.
 
 Each test runs in its own process and has a time limit. After each test, the runner unmounts everything below the test's
 directory and kills every process that the test has left. Even a daemon stays a descendant of the runner, because the
@@ -126,7 +126,7 @@ class Runner:
         self.verbose = verbose
         self.shared = None
         self.shared_count = 0
-        self.passed = self.failed = 0
+        self.passed = self.failed = self.skipped = 0
 
     def shared_cluster(self):
         if self.shared is not None and not self.shared.healthy():
@@ -188,7 +188,11 @@ class Runner:
         notes = ""
         if (directory / "notes").exists():
             notes = "".join(f"\n          {line}" for line in (directory / "notes").read_text().splitlines())
-        self.report(ok, name, seconds, notes if self.verbose or not ok else "")
+        if ok and (directory / "skipped").exists():
+            self.skipped += 1
+            print(f"skip {seconds:6.1f} s  {name}: {(directory / 'skipped').read_text()}", flush=True)
+        else:
+            self.report(ok, name, seconds, notes if self.verbose or not ok else "")
         if ok or os.environ.get("E2E_KEEP") != "1":
             shutil.rmtree(directory, ignore_errors=True)
 
@@ -252,6 +256,9 @@ def run_child(function, directory, arguments, limit):
         reports = harness.sanitizer_reports(directory)
         harness.check(not reports, "\n  ".join(["reports in the logs:", *reports[:20]]))
         code = 0
+    except harness.Skipped as reason:
+        (directory / "skipped").write_text(str(reason))
+        code = 0
     except BaseException:
         traceback.print_exc()
     finally:
@@ -271,15 +278,15 @@ def claim(claims, name):
 
 def run_parallel(jobs, claims):
     """Start `jobs` runners, each with its own shared cluster. Each takes the next test that no other runner has claimed."""
-    counts = [0, 0]
+    counts = [0, 0, 0]
     workers = [subprocess.Popen([sys.executable, __file__, "--claims", claims, *sys.argv[1:]],
                                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) for _ in range(jobs)]
     for w in workers:
         has_result = False
         for line in w.stdout:
-            m = re.fullmatch(r"e2e: (\d+) passed, (\d+) failed\n", line)
+            m = re.fullmatch(r"e2e: (\d+) passed, (\d+) failed(?:, (\d+) skipped)?\n", line)
             if m:
-                counts = [counts[0] + int(m[1]), counts[1] + int(m[2])]
+                counts = [count + int(more or 0) for count, more in zip(counts, m.groups())]
                 has_result = True
             else:
                 print(line, end="", flush=True)
@@ -303,7 +310,7 @@ def main():
         return 0
     if args.j > 1 and not args.claims:
         with tempfile.TemporaryDirectory(prefix="raftfs-e2e-") as claims:
-            passed, failed = run_parallel(args.j, claims)
+            passed, failed, skipped = run_parallel(args.j, claims)
     else:
         harness.LIBC.prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)
         for number in (signal.SIGTERM, signal.SIGHUP):
@@ -316,8 +323,8 @@ def main():
             runner.finish()
         finally:
             runner.clean()
-        passed, failed = runner.passed, runner.failed
-    print(f"e2e: {passed} passed, {failed} failed")
+        passed, failed, skipped = runner.passed, runner.failed, runner.skipped
+    print(f"e2e: {passed} passed, {failed} failed{f', {skipped} skipped' if skipped else ''}")
     return 0 if failed == 0 and passed > 0 else 1
 
 

@@ -10,7 +10,7 @@ import urllib.request
 from pathlib import Path
 
 from browser import Browser, chromium
-from harness import TREE, Cluster, Proc, check, equal, free_ports, limit, program, run, slow, text_of, wait_for
+from harness import Skipped, TREE, Cluster, Proc, check, equal, free_ports, limit, program, run, slow, text_of, wait_for
 
 SAMPLE = re.compile(r'^([a-z_]+)(\{([a-z_]+="(?:[^"\\]|\\.)*",?)*\})? (-?[0-9.e+-]+|\+Inf)$')
 GRAFANA = json.loads((TREE / "contrib" / "grafana.json").read_text())
@@ -190,8 +190,7 @@ def test_a_node_that_is_not_in_the_cluster_file_serves_metrics_with_an_option(en
 @limit(120)
 def test_the_page_in_a_browser_shows_the_new_leader_after_the_old_one_is_killed(env):
     if chromium() is None:
-        env.note("skipped: no chromium here (make test-web installs it)")
-        return
+        raise Skipped("no chromium here (make test-web installs it)")
     cluster, ports = observed_cluster(env)
     with cluster:
         mount = cluster.mount()
@@ -263,8 +262,7 @@ TOGETHER = """(() => {
 @limit(60)
 def test_the_page_shows_only_complete_seconds_and_fits_on_a_phone(env):
     if chromium() is None:
-        env.note("skipped: no chromium here (make test-web installs it)")
-        return
+        raise Skipped("no chromium here (make test-web installs it)")
     cluster, ports = observed_cluster(env)
     with cluster:
         with Browser(env.dir, f"http://127.0.0.1:{ports[1]}/") as page:

@@ -9,7 +9,7 @@ import yaml
 
 from browser import Browser, chromium
 from completion import complete
-from harness import TREE, check, equal, free_ports, limit, wait_for
+from harness import Skipped, TREE, check, equal, free_ports, limit, wait_for
 from managed import ManagedCluster
 from test_metrics import PICTURES, get, picture, samples
 
@@ -148,8 +148,7 @@ def test_the_manual_lists_the_alarms_of_the_rules_file():
 @limit(180)
 def test_the_page_of_a_follower_in_a_browser(env):
     if chromium() is None:
-        env.note("skipped: no chromium here (make test-web installs it)")
-        return
+        raise Skipped("no chromium here (make test-web installs it)")
     with ManagedCluster(env.dir, quick_end=True) as cluster:
         a, b, c = cluster.grow(*NAMES)
         with Browser(env.dir, "about:blank") as page:

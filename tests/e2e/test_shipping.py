@@ -8,7 +8,7 @@ import socket
 from pathlib import Path
 
 from completion import complete
-from harness import TREE, check, cluster_toml, equal, free_ports, program, run, text_of, wait_for
+from harness import Skipped, TREE, check, cluster_toml, equal, free_ports, program, run, text_of, wait_for
 
 MANUALS = TREE / "docs" / "man"
 
@@ -77,8 +77,7 @@ def test_every_key_of_the_cluster_file_is_in_its_manual():
 
 def test_the_manuals_are_well_formed(env):
     if shutil.which("man") is None:
-        env.note("skipped: no man(1) here")
-        return
+        raise Skipped("no man(1) here")
     for page in sorted(MANUALS.iterdir()):
         done = run(["man", "--warnings", "-E", "UTF-8", "-l", page], env.dir, env={"MANWIDTH": "100", "MAN_KEEP_STDERR": "1"})
         equal((done.returncode, done.stderr.decode()), (0, ""), f"warnings of man for {page.name}")
@@ -110,8 +109,7 @@ def test_the_packages_have_every_document():
 
 def test_the_units_pass_systemd_analyze_verify(env):
     if shutil.which("systemd-analyze") is None:
-        env.note("skipped: no systemd-analyze here")
-        return
+        raise Skipped("no systemd-analyze here")
     for unit in ("raftd@.service", "raftfs@.service"):
         (env.dir / unit).write_text((TREE / "contrib/systemd" / unit).read_text().replace("@bindir@", str(Path(program("raftd")).parent)))
     mount = env.dir / "mnt-raft.mount"
