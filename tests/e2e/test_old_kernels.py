@@ -30,13 +30,14 @@ def test_the_mount_opens_no_file_in_proc_that_execve_locks():
 @limit(60)
 def test_execve_with_a_lock_and_without_a_majority_leaves_the_mount_answering(env):
     with env.cluster(1) as c:
-        mount = c.mount(options="timeout=1")
+        mount = c.mount(options="timeout=2,cache=off")
         with subprocess.Popen([sys.executable, "-c", DAEMON, mount / "pid"], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as daemon:
             daemon.stdout.readline()
             c.pause(1)
-            daemon.stdin.close()
-            for name in "abc":  # each of these lookups times out, and old kernels make the mount search for inner mounts then
-                run(["stat", mount / name], env.dir)
+            with subprocess.Popen(["stat", mount / "missing"], stderr=subprocess.DEVNULL) as lookup:
+                time.sleep(1)  # so that the lookup times out during execve; the mount then searches all processes for inner mounts
+                daemon.stdin.close()
+                wait_for(lambda: lookup.poll() is not None, 20, "the lookup to time out")
             equal(run(["cat", mount / ".raft/status"], env.dir).returncode, 0, "exit code of cat .raft/status")
             c.resume(1)
             wait_for(lambda: daemon.poll() is not None, 20, "execve to end")
