@@ -53,7 +53,7 @@ raft_index core_applied(const struct core *c);  /* the last applied entry */
 /* Reading or writing the state machine has failed. After RFS_ECORRUPT it counts as damaged, until
  * core_replace_store(); repair.h says what follows. Other errors go to core_fail(). */
 void core_fail_store(struct core *c, const struct rfs_err *err);
-const char *core_damage(const struct core *c); /* what was found; NULL: it is not damaged */
+const char *core_damage(const struct core *c); /* the error's text; NULL: no damage */
 
 /* While a job or a snapshot reads the state machine, no received snapshot may replace it. */
 void core_hold_store(struct core *c);

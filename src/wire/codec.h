@@ -235,7 +235,7 @@ struct wire_status {
 	uint64_t checked_s;
 	bool is_damaged;  /* the node answers nothing from its store, and waits for a copy */
 	uint64_t repairs; /* how often it has replaced a damaged store since its start */
-	char damage[WIRE_TEXT_MAX]; /* what it has found last; "": nothing */
+	char damage[WIRE_TEXT_MAX]; /* the latest damage; "": none */
 };
 
 /* The numbers are part of the protocol. */

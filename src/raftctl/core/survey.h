@@ -19,7 +19,7 @@ size_t ctl_sort_nodes(const struct survey *s, const struct survey_node *nodes[SU
 /* Get the address of a node: the one that it reports, or else the one where it was asked. */
 const char *ctl_node_address(const struct survey_node *n);
 bool ctl_disk_is_full(const struct wire_status *st);
-/* Whether the node has replaced a damaged store, and nobody has deleted that one yet. */
+/* Whether the node has replaced a damaged store, and the old one is still on its disk. */
 bool ctl_keeps_damaged_store(const struct wire_status *st);
 bool ctl_is_restricted(const struct survey *s); /* according to the most current node */
 json_t *ctl_node_json(const struct survey_node *n);
