@@ -22,7 +22,7 @@ enum node_health {
 	NODE_DOWN,
 	NODE_CUT_OFF, /* it answers this client, but has no contact with the leader */
 	NODE_DISK_HANGS,
-	NODE_DAMAGED, /* its store is, so it cannot lead until it has a copy */
+	NODE_DAMAGED, /* its store is damaged, so it cannot lead until it has a copy */
 	NODE_DISK_FULL,
 	NODE_CATCHING_UP,
 };

@@ -323,8 +323,8 @@ static struct engine_cursor *rocks_cursor_open(struct store_engine *e,
 
 	c->r = rocks_of(e);
 	c->read = rocksdb_readoptions_create();
-	/* The database has none. Without this, RocksDB before 8.7 skips an unreadable table and those
-	 * after it, and reports no error (its pull request 11782). */
+	/* The database has no range deletions. Unless it ignores them, RocksDB before 8.7 silently
+	 * skips an unreadable table and those after it (its pull request 11782). */
 	rocksdb_readoptions_set_ignore_range_deletions(c->read, 1);
 	if (end.len > 0)
 		rocksdb_readoptions_set_iterate_upper_bound(c->read, (const char *)end.p, end.len);

@@ -203,7 +203,7 @@ static void chunk_written(struct replica_job *job)
 
 /* ---- messages ---- */
 
-/* The other parts rely on it that the applied index rises, also if a damaged store is replaced. */
+/* Other parts expect the applied index to rise, even when a damaged store is replaced. */
 static enum raft_snapshot_fate fate_of(const struct receiver *rv, struct raft_pos pos)
 {
 	return pos.index > core_applied(rv->core) ? raft_snapshot_fate(core_raft(rv->core), pos)

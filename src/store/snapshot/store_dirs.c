@@ -83,8 +83,8 @@ int store_set_damage_mark(struct store *s, bool is_damaged, struct rfs_err *err)
 		return 0;
 	if (store_place_path(s->dir, DAMAGE_MARK, path, err) != 0)
 		return -ENAMETOOLONG;
-	if ((is_damaged ? mknod(path, S_IFREG | 0600, 0) : unlink(path)) !=
-	    0) /* ENOENT: no store is left */
+	/* ENOENT means that no store is left to mark. */
+	if ((is_damaged ? mknod(path, S_IFREG | 0600, 0) : unlink(path)) != 0)
 		return errno == ENOENT
 		               ? 0
 		               : set_error(s->dir, is_damaged ? "mark" : "unmark", -errno, err);
