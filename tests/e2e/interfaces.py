@@ -389,8 +389,12 @@ def http_routes(port):
     for path in ("/", "/metrics", "/health", "/ready", "/api/status?since=1&events=1", "/absent"):
         yield f"route {path}: {get(path)[0]}"
     yield from (f"route {path}: {get(path)[1].strip()}" for path in ("/health", "/ready"))
-    wait_for(lambda: json.loads(get("/api/status")[1])["history"], 5, "the first sample of the history")
-    yield from (f"route /api/status: {field}" for field in fields_of(json.loads(get("/api/status")[1])))
+
+    def complete_status():
+        status = json.loads(get("/api/status")[1])
+        return status if status["history"] and "overview" in status else None
+    status = wait_for(complete_status, 10, "the first sample of the history, and the first survey of all nodes")
+    yield from (f"route /api/status: {field}" for field in fields_of(status))
     for line in get("/metrics")[1].splitlines():
         if line.startswith("# TYPE "):
             yield f"metric {line[len('# TYPE '):]}"
