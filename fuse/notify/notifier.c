@@ -7,9 +7,11 @@
 #include <fcntl.h>
 #include <linux/openat2.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/xattr.h>
@@ -277,6 +279,9 @@ int notifier_main(int argc, char *const argv[])
 	if (!ok)
 		(void)fprintf(stderr, "%s: only raftfs -o notify can start this program\n",
 		              NOTIFIER_NAME);
+	/* The next raftfs would take the calls of this process for changes. POLLHUP: raftfs has died. */
+	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+	ok = ok && poll(&(struct pollfd){.fd = STDIN_FILENO}, 1, 0) <= 0;
 	n.mountpoint = argv[1];
 	(void)umask(0);
 	while (ok) {

@@ -12,6 +12,7 @@
 #include "first_mount.h"
 #include "restart.h"
 #include "service.h"
+#include "standby.h"
 #include "successor.h"
 #include "../daemon.h"
 #include "../kernel_mount.h"
@@ -55,6 +56,7 @@ static int run_loop(struct program *p)
 	}
 	if (status != 0)
 		program_stop(p, status);
+	standby_watch(&p->loop, service_store_for_crash);
 	(void)uv_run(&p->loop, UV_RUN_DEFAULT);
 	service_end(p->mountpoint);
 	return p->status;
@@ -115,14 +117,21 @@ static int prepare_mount(struct program *p)
 
 	if (namespace != NULL && kernel_mount_enter_namespace(namespace, &err) != 0)
 		return print_error(&err, EXIT_MOUNT);
+	if (standby_is_stand_in()) { /* it has the arguments of ExecStart= or ExecReload= */
+		p->options.take_over = false;
+		p->options.foreground = true;
+	}
 	status = configure(p);
 	if (status != 0)
 		return status;
 	if (p->config.core_dumps)
 		inherited_allow_core_dumps();
-	if (p->successor == NULL && !restart_find_mount(p) &&
-	    mountpoint_prepare(p->options.mountpoint, p->mountpoint, &err) != 0)
-		return print_error(&err, EXIT_MOUNT);
+	if (p->successor == NULL && !restart_find_mount(p)) {
+		if (standby_is_stand_in())
+			return EXIT_MOUNT; /* only the service mounts again */
+		if (mountpoint_prepare(p->options.mountpoint, p->mountpoint, &err) != 0)
+			return print_error(&err, EXIT_MOUNT);
+	}
 	if (p->options.fake)
 		return 0;
 	if (!p->options.foreground && daemon_fork(&err) != 0)
@@ -167,6 +176,8 @@ int main(int argc, char **argv)
 
 	if (program_has_name(argc, argv, NOTIFIER_NAME))
 		return notifier_main(argc, argv);
+	if (program_has_name(argc, argv, STANDBY_NAME))
+		return standby_main(argc, argv);
 	if (delegated_is_asked(argc, argv))
 		return delegated_main(argc, argv);
 	inherited_prepare();

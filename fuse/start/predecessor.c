@@ -11,6 +11,7 @@
 #include <unistd.h>
 #include "takeover.h"
 #include "service.h"
+#include "standby.h"
 #include "../memory_file.h"
 #include "../../src/base/check.h"
 #include "../../src/base/log.h"
@@ -127,10 +128,12 @@ static bool is_taken(const struct candidate *c, uint64_t time_ms, struct rfs_err
  * up would answer requests and close the session, which now belong to the successor. */
 static void hand_over(struct candidate *c)
 {
-	const int64_t time_ms = send_state(c);
 	struct rfs_err err = {0};
 	char main_pid[32];
+	int64_t time_ms;
 
+	standby_stop(); /* it would start a stand-in beside the successor */
+	time_ms = send_state(c);
 	if (time_ms < 0) {
 		(void)rfs_err_set(&err, (int)time_ms, "the state cannot be sent: %s",
 		                  rfs_strerror((int)time_ms));
@@ -138,9 +141,12 @@ static void hand_over(struct candidate *c)
 		(void)close(c->program->listener_fd);
 		(void)snprintf(main_pid, sizeof(main_pid), "MAINPID=%d", (int)c->pid);
 		service_manager_notify(main_pid);
+		service_manager_flush();
 		log_info("process %d has taken over %s", (int)c->pid, c->program->mountpoint);
 		_exit(0);
 	}
+	if (standby_is_wanted() && c->program->ready)
+		service_store_for_crash();
 	uv_update_time(&c->program->loop);
 	continue_serving(c, err.msg);
 }
@@ -215,7 +221,8 @@ static void encode_offer(const struct program *p, const struct buf *mount, struc
 	                               .mount_len = (uint32_t)mount->len,
 	                               .args = p->args.data,
 	                               .args_len = (uint32_t)p->args.len,
-	                               .runs_node = p->runs_node};
+	                               .runs_node = p->runs_node,
+	                               .watchdog_ms = standby_watchdog_ms()};
 	struct client_info info;
 
 	client_get_info(p->client, &info);
@@ -288,7 +295,7 @@ static void on_connection(uv_poll_t *listener, int status, int events)
 
 void predecessor_listen(struct program *p)
 {
-	p->listener_fd = takeover_listen(p->mountpoint);
+	p->listener_fd = takeover_listen(p->mountpoint, TAKEOVER_SERVER);
 	if (p->listener_fd < 0) {
 		log_warn("no other process can take over %s, because raftfs cannot listen for one: "
 		         "%s",

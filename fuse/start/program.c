@@ -13,7 +13,6 @@
 #include "../mount_report.h"
 #include "../probe.h"
 #include "../../src/base/log.h"
-#include "../../src/base/service_manager.h"
 #include "../../src/base/text.h"
 #include "../../src/client/handover.h"
 #include "../../src/client/uv/client_uv.h"
@@ -129,7 +128,7 @@ void program_stop_on_signals(struct program *p)
 {
 	catch_signal(p, &p->term, SIGTERM);
 	catch_signal(p, &p->interrupt, SIGINT);
-	if (service_manager_can_store())
+	if (service_can_store())
 		catch_signal(p, &p->restart, SIGUSR1);
 }
 
@@ -423,7 +422,8 @@ void program_become_ready(struct program *p)
 {
 	p->ready = true;
 	mount_report(p->client, p->mountpoint, p->available);
-	service_become_ready(&p->loop, p->mount, p->mountpoint);
+	service_become_ready(&(struct standby_owner){&p->loop, p->mountpoint, &p->args}, p->mount,
+	                     p->inherited != NULL);
 	log_set_level(p->options.level);
 	/* If the user has ended the command, a new mount ends too. Programs use an inherited one. */
 	if (p->waits_for_quorum || daemon_detach(0, p->options.logfile) || p->inherited != NULL)

@@ -6,7 +6,8 @@
  *   predecessor.c  hands the mount over to such a process; takeover.c connects the two
  *   restart.c      leaves the mount to the next process of a service, and continues such a mount
  *   program.c      starts and stops the parts
- *   service.c      stores the mount in the service manager, so that it outlasts a crash
+ *   service.c      stores the mount in a standby or the service manager, so that it outlasts a crash
+ *   standby.c      that second process, and the timer that ends a hang
  *
  * Functions that return an int return 0, or print the reason and return an exit code. */
 #ifndef RFS_FUSE_START_PROGRAM_H

@@ -66,15 +66,15 @@ bool restart_handle_signal(struct program *p, int number)
 
 /* What the earlier process has left. */
 static struct {
-	int device;
+	int fds[SERVICE_FDS];
 	struct memory_map map;
 	struct saved_mount saved;
 } left;
 
-static int check_left_mount(struct program *p, int state, struct rfs_err *err)
+static int check_left_mount(struct program *p, struct rfs_err *err)
 {
-	struct pollfd device = {.fd = left.device};
-	int rc = memory_file_map(state, &left.map);
+	struct pollfd device = {.fd = left.fds[SERVICE_DEVICE]};
+	int rc = memory_file_map(left.fds[SERVICE_STATE], &left.map);
 
 	if (rc != 0)
 		return rfs_err_set(err, rc, "cannot read its state: %s", rfs_strerror(rc));
@@ -90,20 +90,18 @@ static int check_left_mount(struct program *p, int state, struct rfs_err *err)
 bool restart_find_mount(struct program *p)
 {
 	struct rfs_err err = {0};
-	int state, rc;
 
-	if (!service_take_stored(&state, &left.device))
+	if (!service_take_stored(p->options.mountpoint, left.fds))
 		return false;
-	rc = check_left_mount(p, state, &err);
-	(void)close(state);
-	if (rc == 0) {
+	if (check_left_mount(p, &err) == 0) {
+		(void)close(left.fds[SERVICE_STATE]);
 		p->inherited = &left.saved;
 		return true;
 	}
 	log_warn("the open files and locks in %s are lost, because the mount cannot continue: %s",
 	         p->options.mountpoint, err.msg);
 	memory_file_unmap(&left.map);
-	(void)close(left.device);
+	service_close_taken(left.fds);
 	return false;
 }
 
@@ -112,7 +110,7 @@ int restart_resume(struct program *p)
 	const bool has_crashed = left.saved.core == NULL;
 	struct rfs_err err = {0};
 
-	if (program_adopt_mount(p, left.device, &left.saved, &err) != 0)
+	if (program_adopt_mount(p, left.fds[SERVICE_DEVICE], &left.saved, &err) != 0)
 		return print_error(&err, EXIT_MOUNT);
 	if (has_crashed)
 		log_warn("the earlier raftfs of %s has died; its open files and locks are lost",

@@ -1,5 +1,5 @@
-/* Leaves the mount to the service manager in a restart, and continues a mount that an earlier process
- * has left there (service.h). */
+/* Leaves the mount to the next process in a restart, and continues a mount that an earlier process
+ * has left (service.h). */
 #ifndef RFS_FUSE_START_RESTART_H
 #define RFS_FUSE_START_RESTART_H
 

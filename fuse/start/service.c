@@ -14,13 +14,15 @@
 #include "../../src/base/log.h"
 #include "../../src/base/service_manager.h"
 
-/* The names of the stored descriptors. Later releases must find them; raftfs@.service names one. */
-#define DEVICE_NAME "device"
-#define STATE_NAME  "state"
+/* The names in the manager's store. Later releases must find them; raftfs@.service names one. */
+static const char *const names[SERVICE_FDS] = {
+        [SERVICE_STATE] = "state", [SERVICE_DEVICE] = "device"};
 
 #define INVOCATION "INVOCATION_ID" /* the same in all processes of one start of a service */
 
 static int covered_id = -1; /* of the dead mount below this one; -1: none */
+static struct standby_owner self;
+static const struct mount *served;
 
 /* ---- storing ---- */
 
@@ -38,27 +40,47 @@ static int clone_device(int device)
 	return rc;
 }
 
-/* The state goes first. If this process dies in between, the whole state with a clone is harmless. But
- * the device itself without the whole state would leave the unanswered requests waiting for ever. */
-int service_store(const struct buf *state, int device)
+bool service_can_store(void)
 {
-	int fd = memory_file_write(state);
-	bool ok;
-
-	if (fd < 0)
-		return fd;
-	ok = service_manager_store(STATE_NAME, fd) && service_manager_store(DEVICE_NAME, device);
-	(void)close(fd);
-	return ok ? 0 : -EIO;
+	return standby_is_wanted() || service_manager_can_store();
 }
 
-static void store_for_crash(const struct mount *m, const char *mountpoint)
+/* The state goes first. If this process dies in between, the whole state with a clone is harmless. But
+ * the device itself without the whole state would leave the unanswered requests waiting for ever. */
+static int store_in_manager(const int fds[SERVICE_FDS])
 {
-	int clone = clone_device(mount_device(m)), rc = clone;
+	for (size_t i = 0; i < SERVICE_FDS; i++)
+		if (!service_manager_store(names[i], fds[i]))
+			return -EIO;
+	return 0;
+}
+
+static void discard_in_manager(void)
+{
+	for (size_t i = SERVICE_FDS; i-- > 0 && service_manager_can_store();)
+		service_manager_discard(names[i]);
+}
+
+int service_store(const struct buf *state, int device)
+{
+	const int fds[SERVICE_FDS] = {
+	        [SERVICE_STATE] = memory_file_write(state), [SERVICE_DEVICE] = device};
+	int rc;
+
+	if (fds[SERVICE_STATE] < 0)
+		return fds[SERVICE_STATE];
+	rc = standby_is_wanted() ? standby_start(&self, fds, SERVICE_FDS) : store_in_manager(fds);
+	(void)close(fds[SERVICE_STATE]);
+	return rc;
+}
+
+void service_store_for_crash(void)
+{
+	int clone = clone_device(mount_device(served)), rc = clone;
 	struct buf state = {0};
 
 	if (clone >= 0) {
-		rc = mount_save_connection(m, &state) ? service_store(&state, clone) : -EAGAIN;
+		rc = mount_save_connection(served, &state) ? service_store(&state, clone) : -EAGAIN;
 		(void)close(clone);
 	}
 	buf_free(&state);
@@ -66,39 +88,57 @@ static void store_for_crash(const struct mount *m, const char *mountpoint)
 		log_warn(
 		        "after a crash, %s would be mounted again, because raftfs cannot store its "
 		        "connection: %s",
-		        mountpoint, rfs_strerror(rc));
+		        self.mountpoint, rfs_strerror(rc));
 }
 
 void service_discard(void)
 {
-	if (!service_manager_can_store())
-		return;
-	service_manager_discard(DEVICE_NAME);
-	service_manager_discard(STATE_NAME);
+	standby_stop();
+	discard_in_manager();
 }
 
-bool service_take_stored(int *state, int *device)
+void service_close_taken(const int fds[SERVICE_FDS])
 {
-	*state = service_manager_inherit(STATE_NAME);
-	*device = service_manager_inherit(DEVICE_NAME);
-	if (*state < 0 && *device < 0)
-		return false;
-	service_discard();
-	if (*state >= 0 && *device >= 0)
+	for (size_t i = 0; i < SERVICE_FDS; i++)
+		if (fds[i] >= 0)
+			(void)close(fds[i]);
+}
+
+/* The manager comes first even with a standby, because the earlier process may be of release 0.2.0. */
+bool service_take_stored(const char *mountpoint, int fds[SERVICE_FDS])
+{
+	for (size_t i = 0; i < SERVICE_FDS; i++)
+		fds[i] = service_manager_inherit(names[i]);
+	if (fds[SERVICE_STATE] >= 0 || fds[SERVICE_DEVICE] >= 0)
+		discard_in_manager();
+	if (fds[SERVICE_DEVICE] < 0) {
+		service_close_taken(fds);
+		memset(fds, -1, SERVICE_FDS * sizeof(*fds));
+		standby_take(mountpoint, fds, SERVICE_FDS);
+	}
+	if (fds[SERVICE_STATE] >= 0 && fds[SERVICE_DEVICE] >= 0)
 		return true;
-	(void)close(*state >= 0 ? *state : *device);
+	service_close_taken(fds);
 	return false;
 }
 
 /* ---- serving ---- */
 
-void service_become_ready(uv_loop_t *loop, const struct mount *m, const char *mountpoint)
+void service_become_ready(const struct standby_owner *owner, const struct mount *m,
+                          bool is_continued)
 {
-	covered_id = mountpoint_covered_id(mountpoint);
-	if (service_manager_can_store())
-		store_for_crash(m, mountpoint);
+	self = *owner;
+	served = m;
+	covered_id = mountpoint_covered_id(self.mountpoint);
+	if (standby_is_wanted() && is_continued)
+		discard_in_manager(); /* of a predecessor without a standby */
+	if (service_can_store())
+		service_store_for_crash();
+	if (standby_is_wanted()) /* raftfs@.service reads this */
+		service_manager_notify(is_continued ? "STATUS=continued mount"
+		                                    : "STATUS=new mount");
 	service_manager_notify("READY=1");
-	service_manager_start_watchdog(loop);
+	service_manager_start_watchdog(self.loop);
 }
 
 bool service_includes(pid_t pid)

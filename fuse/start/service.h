@@ -1,7 +1,8 @@
-/* Lets a mount outlast its process, with the help of the service manager (base/service_manager.h).
+/* Lets a mount outlast its process. The *keeper* is a standby (standby.h), or else the service manager
+ * (base/service_manager.h).
  *
- * The manager keeps two descriptors for the next process: one of /dev/fuse, and a memory file with the
- * state (saved_mount.h). While it has the first one, the kernel lets calls wait.
+ * The keeper has descriptors for the next process: one of /dev/fuse, and a memory file with the state
+ * (saved_mount.h). While it has the first one, the kernel lets calls wait.
  *
  *   - For a crash, it has a *clone* of the device, and the state without files and locks. The kernel
  *     fails the requests that were read through a device when that device is closed. So the requests of
@@ -9,23 +10,32 @@
  *     FUSE_NOTIFY_RESEND, because that needs Linux 6.9, and a change could be made twice.
  *   - For a restart (restart.h), it gets the device itself and the whole state.
  *
- * The next process first takes both out of the manager. If it then fails, the mount is dead, and a later
+ * The next process first takes them from the keeper. If it then fails, the mount is dead, and a later
  * process mounts on top of it (mountpoint.h). */
 #ifndef RFS_FUSE_START_SERVICE_H
 #define RFS_FUSE_START_SERVICE_H
 
 #include <sys/types.h>
+#include "standby.h"
 #include "../mount.h"
 
-/* Replace what the manager keeps. The caller keeps `device`. Returns 0 or -errno. */
-int service_store(const struct buf *state, int device);
-/* Let the manager close both descriptors, so that no later process continues the mount. */
-void service_discard(void);
-/* Take both descriptors out of the manager. False: an earlier process has not left both. */
-bool service_take_stored(int *state, int *device);
+/* Add a descriptor only at the end, and expect -1 for it from an earlier release. */
+enum { SERVICE_STATE, SERVICE_DEVICE, SERVICE_FDS };
 
-/* The mount works: store it for a crash, inform the manager, and feed its watchdog from now on. */
-void service_become_ready(uv_loop_t *loop, const struct mount *m, const char *mountpoint);
+bool service_can_store(void); /* there is a keeper */
+/* Replace what the keeper has. The caller keeps `device`. Returns 0 or -errno. */
+int service_store(const struct buf *state, int device);
+void service_store_for_crash(void); /* logs a failure */
+/* Let the keeper close its descriptors, so that no later process continues the mount. */
+void service_discard(void);
+/* Take the descriptors from the keeper. False: no earlier process has left a state and a device. */
+bool service_take_stored(const char *mountpoint, int fds[SERVICE_FDS]);
+void service_close_taken(const int fds[SERVICE_FDS]);
+
+/* The mount works: store it for a crash, inform the manager, and feed its watchdog from now on.
+ * Only then may it be stored. `is_continued`: an earlier process has mounted it. */
+void service_become_ready(const struct standby_owner *owner, const struct mount *m,
+                          bool is_continued);
 /* Whether process `pid` may take the mount over: the manager must be able to supervise it. */
 bool service_includes(pid_t pid);
 /* After the mount has ended: unmount the dead mount that it has covered, if that is visible now. */

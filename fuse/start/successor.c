@@ -9,6 +9,7 @@
 #include <unistd.h>
 #include "takeover.h"
 #include "predecessor.h"
+#include "standby.h"
 #include "../daemon.h"
 #include "../memory_file.h"
 #include "../../src/base/clock.h"
@@ -115,7 +116,7 @@ int successor_find_mount(struct program *p)
 
 	if (realpath(p->options.mountpoint, p->mountpoint) == NULL)
 		return report_no_mount(p->options.mountpoint, -errno);
-	channel = takeover_connect(p->mountpoint);
+	channel = takeover_connect(p->mountpoint, TAKEOVER_SERVER);
 	if (channel < 0)
 		return report_no_mount(p->mountpoint, channel);
 	p->successor = mem_zalloc(sizeof(*p->successor));
@@ -129,6 +130,7 @@ int successor_find_mount(struct program *p)
 		return EXIT_NO_PREDECESSOR;
 	}
 	p->inherited = &p->successor->mount;
+	standby_inherit_watchdog(p->successor->offer.watchdog_ms);
 	return p->options.describes_mount ? 0 : inherit_options(p);
 }
 
@@ -199,7 +201,7 @@ static int load_state(struct program *p, int channel, struct memory_map *map, st
 /* This blocks the event loop, so that nothing is sent between loading the state and TAKEOVER_TAKEN. */
 static void take_over(struct program *p)
 {
-	const int channel = takeover_connect(p->mountpoint);
+	const int channel = takeover_connect(p->mountpoint, TAKEOVER_SERVER);
 	struct memory_map state = {0};
 	struct rfs_err err = {0};
 
@@ -220,7 +222,7 @@ static void take_over(struct program *p)
 /* Ask again, because the quorum may have been lost since the first offer. */
 static bool old_process_has_leader(const struct program *p)
 {
-	const int channel = takeover_connect(p->mountpoint);
+	const int channel = takeover_connect(p->mountpoint, TAKEOVER_SERVER);
 	struct successor fresh = {0};
 
 	if (channel < 0)

@@ -28,6 +28,7 @@ static const struct field offer_list[] = {
         [5] = FIELD(cluster_file),
         [6] = FIELD(runs_node),
         [7] = FIELD(has_leader),
+        [8] = FIELD(watchdog_ms),
 };
 #undef STRUCT
 
@@ -36,13 +37,14 @@ const struct fields takeover_offer_fields = FIELDS(offer_list, struct takeover_o
 /* ---- connecting ---- */
 
 /* Write the start of a mount's names, as /proc/net/unix shows it. This sends the mount no request. */
-static int format_prefix(const char *mountpoint, char prefix[PREFIX_BYTES])
+static int format_prefix(const char *mountpoint, const char *socket_name, char prefix[PREFIX_BYTES])
 {
 	struct statx x;
 
 	if (statx(AT_FDCWD, mountpoint, AT_STATX_DONT_SYNC, 0, &x) != 0)
 		return -errno;
-	(void)snprintf(prefix, PREFIX_BYTES, "@raftfs/%u:%u/", x.stx_dev_major, x.stx_dev_minor);
+	(void)snprintf(prefix, PREFIX_BYTES, "@%s/%u:%u/", socket_name, x.stx_dev_major,
+	               x.stx_dev_minor);
 	return 0;
 }
 
@@ -75,10 +77,10 @@ static int check_peer(int fd, pid_t *pid)
 	return fd;
 }
 
-int takeover_listen(const char *mountpoint)
+int takeover_listen(const char *mountpoint, const char *socket_name)
 {
 	char prefix[PREFIX_BYTES], digits[RANDOM_DIGITS + 1];
-	int fd, rc = format_prefix(mountpoint, prefix);
+	int fd, rc = format_prefix(mountpoint, socket_name, prefix);
 	struct sockaddr_un address;
 	socklen_t len;
 
@@ -136,10 +138,10 @@ static int connect_to_listed(const char *prefix)
 }
 
 /* The kernel's list can skip a socket if others are closed while it is read, so look three times. */
-int takeover_connect(const char *mountpoint)
+int takeover_connect(const char *mountpoint, const char *socket_name)
 {
 	char prefix[PREFIX_BYTES];
-	int fd = format_prefix(mountpoint, prefix);
+	int fd = format_prefix(mountpoint, socket_name, prefix);
 
 	if (fd != 0)
 		return fd;

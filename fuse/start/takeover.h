@@ -19,7 +19,12 @@ enum takeover_kind {
 	TAKEOVER_STATE = 's', /* old: a memory file with the state (saved_mount.h), and /dev/fuse */
 	TAKEOVER_TAKEN = 'T', /* new: after sending this, the new process serves the mount */
 	TAKEOVER_REFUSED = 'R', /* old, instead of any message: a text that says why */
+	TAKEOVER_KEPT = 'K',    /* a standby, on its own socket: one descriptor (standby.h) */
 };
+
+/* The first part of a socket's name. */
+#define TAKEOVER_SERVER  "raftfs"
+#define TAKEOVER_STANDBY "raftfs-standby"
 
 #define TAKEOVER_FDS 2u
 
@@ -30,14 +35,16 @@ struct takeover_offer {
 	char mountpoint[4096], directory[4096]; /* the working directory at the start */
 	char cluster_file[4096];                /* "": the embedded node */
 	bool runs_node, has_leader;
+	uint64_t watchdog_ms; /* standby_watchdog_ms() */
 };
 extern const struct fields takeover_offer_fields;
 
 /* These three return a descriptor that does not block, or -errno. */
-int takeover_listen(const char *mountpoint);
+int takeover_listen(const char *mountpoint, const char *socket_name);
 /* -EPERM: the process belongs to another user. *pid is 0 if it is in another PID namespace. */
 int takeover_accept(int listener, pid_t *pid);
-int takeover_connect(const char *mountpoint); /* -ESRCH: no process of this user listens */
+/* -ESRCH: no process of this user listens. */
+int takeover_connect(const char *mountpoint, const char *socket_name);
 
 /* Send `kind` with `n_fds` descriptors, which the caller keeps. 0 or -errno. */
 int takeover_send(int channel, enum takeover_kind kind, const int *fds, size_t n_fds);

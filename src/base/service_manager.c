@@ -9,6 +9,7 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
+#include "buf.h"
 #include "err.h"
 #include "log.h"
 
@@ -74,18 +75,38 @@ static int send_state(const char *state, int passed, int flags)
 	return rc;
 }
 
-static bool send_or_warn(const char *state, int passed)
+static bool warn_if_failed(int rc)
 {
-	int rc = send_state(state, passed, 0);
-
 	if (rc != 0 && has_manager())
 		log_warn("cannot notify the service manager: %s", rfs_strerror(rc));
 	return rc == 0;
 }
 
+static struct buf unsent; /* messages for which the manager had no room; each ends with a NUL */
+
+static void send_unsent(int flags)
+{
+	while (unsent.len > 0) {
+		const size_t len = strlen((const char *)unsent.data) + 1;
+		const int rc = send_state((const char *)unsent.data, -1, flags);
+
+		if (rc == -EAGAIN)
+			return;
+		(void)warn_if_failed(rc);
+		unsent.len -= len;
+		memmove(unsent.data, unsent.data + len, unsent.len);
+	}
+}
+
 void service_manager_notify(const char *state)
 {
-	(void)send_or_warn(state, -1);
+	buf_put(&unsent, state, strlen(state) + 1);
+	send_unsent(MSG_DONTWAIT);
+}
+
+void service_manager_flush(void)
+{
+	send_unsent(0);
 }
 
 /* ---- the watchdog ---- */
@@ -97,6 +118,7 @@ static bool is_watchdog_suspended;
 static void on_watchdog_timer(uv_timer_t *timer)
 {
 	(void)timer;
+	send_unsent(MSG_DONTWAIT);
 	(void)send_state("WATCHDOG=1", -1, MSG_DONTWAIT);
 }
 
@@ -128,6 +150,7 @@ void service_manager_suspend_watchdog(void)
 	is_watchdog_suspended = getenv("WATCHDOG_USEC") != NULL;
 	if (is_watchdog_suspended)
 		set_watchdog_time("0");
+	service_manager_flush();
 }
 
 /* ---- descriptors ---- */
@@ -152,7 +175,8 @@ bool service_manager_store(const char *name, int fd)
 
 	service_manager_discard(name);
 	(void)snprintf(message, sizeof(message), "FDSTORE=1\nFDNAME=%s\nFDPOLL=0", name);
-	return send_or_warn(message, fd);
+	service_manager_flush();
+	return warn_if_failed(send_state(message, fd, 0));
 }
 
 int service_manager_inherit(const char *name)

@@ -10,8 +10,11 @@
 
 #define SERVICE_MANAGER_FIRST_FD 3 /* the number of the first descriptor that the manager passes */
 
-/* Send `state`, such as "READY=1". */
+/* Send `state`, such as "READY=1". This never blocks, because the manager may be waiting for this
+ * process. If the manager's queue is full, the watchdog's timer sends the message later. */
 void service_manager_notify(const char *state);
+/* Block until all such messages are sent. */
+void service_manager_flush(void);
 
 /* Show the watchdog twice a second that `loop` turns. This does not keep the loop alive. */
 void service_manager_start_watchdog(uv_loop_t *loop);
@@ -21,7 +24,7 @@ void service_manager_suspend_watchdog(void);
 /* Whether the manager keeps descriptors: $FDSTORE is set, as systemd does since version 254. */
 bool service_manager_can_store(void);
 /* Let the manager keep a duplicate of `fd` for the next process of this service. It replaces an
- * earlier descriptor with this name. Returns false if the message was not sent. */
+ * earlier descriptor with this name. Blocks. Returns false if the message was not sent. */
 bool service_manager_store(const char *name, int fd);
 /* Let the manager close the descriptor with this name. */
 void service_manager_discard(const char *name);

@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include "../../base/err.h"
 
-#define MANAGER_FDS_MAX    2
+#define MANAGER_FDS_MAX    4
 #define MANAGER_NAME_BYTES 32
 
 /* All zeros is a manager that is not open. */

@@ -1,0 +1,372 @@
+/* Implements standby.h. The standby's arguments are a list of descriptors, the mountpoint, and the command
+ * line of raftfs. The list has a pidfd of raftfs, the listener, and the descriptors to keep. */
+#include "standby.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <spawn.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+#include "takeover.h"
+#include "../mountpoint.h"
+#include "../../src/base/check.h"
+#include "../../src/base/clock.h"
+#include "../../src/base/log.h"
+#include "../../src/base/mem.h"
+
+#define TICK_MS             500
+#define NEXT_RAFTFS_MS      1000u  /* until the standby becomes a stand-in */
+#define GIVE_UP_MS          30000u /* for a stand-in, and for a raftfs to start serving */
+#define WATCHDOG_DEFAULT_MS 15000u /* as in raftfs@.service */
+#define WATCHDOG_OFF_MS     (UINT64_C(1) << 40)
+#define WATCHDOG_GRACE_MS   1000u /* systemd acts first if it can, and logs the reason */
+
+/* The environment of a stand-in. Its own standby inherits the deadline. */
+#define LIST_VARIABLE     "RAFTFS_STAND_IN_FDS"
+#define DEADLINE_VARIABLE "RAFTFS_STAND_IN_UNTIL"
+
+enum { LIST_RAFTFS, LIST_LISTENER, LIST_KEPT, LIST_MAX = 16 };
+
+static pid_t standby_pid; /* 0: none */
+static int listener = -1; /* stays open from one standby to the next, so no connection is lost */
+
+bool standby_is_wanted(void)
+{
+	return getenv("RAFTFS_STANDBY") != NULL;
+}
+
+bool standby_is_stand_in(void)
+{
+	return standby_is_wanted() && getenv(LIST_VARIABLE) != NULL;
+}
+
+static uint64_t number_in(const char *variable, uint64_t otherwise)
+{
+	const char *text = getenv(variable);
+
+	return text != NULL ? strtoull(text, NULL, 10) : otherwise;
+}
+
+static void set_number(const char *variable, uint64_t number, bool replaces)
+{
+	char text[24];
+
+	(void)snprintf(text, sizeof(text), "%llu", (unsigned long long)number);
+	(void)setenv(variable, text, replaces);
+}
+
+static size_t parse_list(const char *text, int list[LIST_MAX])
+{
+	size_t n = 0;
+
+	for (char *end; text != NULL && *text != '\0' && n < LIST_MAX; text = end)
+		list[n++] = (int)strtol(text, &end, 10);
+	return n;
+}
+
+/* ---- hangs ---- */
+
+uint64_t standby_watchdog_ms(void)
+{
+	return number_in("WATCHDOG_USEC", WATCHDOG_OFF_MS * 1000) / 1000;
+}
+
+void standby_inherit_watchdog(uint64_t ms)
+{
+	if (standby_is_wanted())
+		set_number("WATCHDOG_USEC", (ms != 0 ? ms : WATCHDOG_DEFAULT_MS) * 1000, true);
+}
+
+/* Each call replaces the earlier time. Unlike alarm(2), this also ends a stopped process. */
+static void kill_self_after(uint64_t ms)
+{
+	static timer_t timer;
+	static pid_t owner; /* a child of fork(2) has no timer */
+	struct sigevent event = {.sigev_notify = SIGEV_SIGNAL, .sigev_signo = SIGKILL};
+	const struct itimerspec when = {
+	        .it_value = {(time_t)(ms / 1000), (long)(ms % 1000) * 1000000}};
+
+	if (owner != getpid() && timer_create(CLOCK_MONOTONIC, &event, &timer) != 0)
+		return;
+	owner = getpid();
+	(void)timer_settime(timer, 0, &when, NULL);
+}
+
+static void feed_watchdog(void)
+{
+	kill_self_after(standby_watchdog_ms() + WATCHDOG_GRACE_MS);
+}
+
+static void (*on_standby_lost)(void);
+
+static void on_tick(uv_timer_t *tick)
+{
+	(void)tick;
+	feed_watchdog();
+	if (clock_mono_ms() > number_in(DEADLINE_VARIABLE, UINT64_MAX)) {
+		log_error(
+		        "the service has not started another raftfs; calls in the mount now fail");
+		standby_stop();
+		_exit(EXIT_FAILURE);
+	}
+	if (standby_pid != 0 && waitpid(standby_pid, NULL, WNOHANG) != 0) {
+		log_warn("the standby has died; starting another one");
+		standby_pid = 0;
+		on_standby_lost();
+	}
+}
+
+void standby_watch(uv_loop_t *loop, void (*on_lost)(void))
+{
+	static uv_timer_t tick;
+
+	if (!standby_is_wanted())
+		return;
+	on_standby_lost = on_lost;
+	(void)uv_timer_init(loop, &tick);
+	(void)uv_timer_start(&tick, on_tick, 0, TICK_MS);
+	uv_unref((uv_handle_t *)&tick);
+}
+
+/* ---- the standby ---- */
+
+static bool wait_until_readable(int fd)
+{
+	feed_watchdog();
+	return poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, TICK_MS) > 0;
+}
+
+/* The descriptor keeps the mount busy, so MNT_FORCE aborts the connection and unmounts nothing. */
+static void abort_connection(const char *mountpoint, int mount_id)
+{
+	log_error("a killed raftfs waits for its own mount; calls in %s now fail", mountpoint);
+	if (mountpoint_id(mountpoint) == mount_id && open(mountpoint, O_PATH | O_CLOEXEC) >= 0)
+		(void)umount2(mountpoint, MNT_FORCE);
+}
+
+/* Returns false if only the main thread of raftfs ends, which makes the blocked SIGUSR2 pending. The
+ * thread in page_cache_remove() cannot be killed while it waits for a page that raftfs was to read. */
+static bool wait_for_end(int raftfs, const char *mountpoint)
+{
+	const uint64_t limit_ms = standby_watchdog_ms() < WATCHDOG_DEFAULT_MS
+	                                  ? standby_watchdog_ms()
+	                                  : WATCHDOG_DEFAULT_MS;
+	const int mount_id = mountpoint_id(mountpoint);
+	uint64_t dying_ms = 0;
+	sigset_t pending;
+
+	(void)prctl(PR_SET_PDEATHSIG, SIGUSR2);
+	while (!wait_until_readable(raftfs)) {
+		if (sigpending(&pending) == 0 && sigismember(&pending, SIGUSR2) == 1)
+			dying_ms += TICK_MS;
+		if (dying_ms > limit_ms) {
+			abort_connection(mountpoint, mount_id);
+			return false;
+		}
+	}
+	return true;
+}
+
+/* Returns false if no raftfs has connected. */
+static bool send_to_next_raftfs(const int *list, size_t n)
+{
+	pid_t pid;
+	const int channel = takeover_accept(list[LIST_LISTENER], &pid);
+	bool sent = channel >= 0;
+
+	for (size_t i = LIST_KEPT; sent && i < n; i++)
+		sent = takeover_send(channel, TAKEOVER_KEPT, &list[i], 1) == 0;
+	if (!sent && channel >= 0)
+		(void)close(channel);
+	return sent;
+}
+
+static void become_stand_in(const char *list, char **argv)
+{
+	log_warn("the service has not started the next raftfs yet; starting a stand-in");
+	(void)setenv(LIST_VARIABLE, list, true);
+	set_number(DEADLINE_VARIABLE, clock_mono_ms() + GIVE_UP_MS, false);
+	(void)unsetenv("NOTIFY_SOCKET"); /* systemd would take it for the next raftfs */
+	(void)execv("/proc/self/exe", argv);
+	log_error("cannot start a stand-in: %s", strerror(errno));
+}
+
+int standby_main(int argc, char **argv)
+{
+	static const int ignored[] = {SIGTERM, SIGINT, SIGHUP, SIGUSR1, SIGUSR2};
+	int list[LIST_MAX];
+	const size_t n = argc > 3 ? parse_list(argv[1], list) : 0;
+
+	log_set_name(STANDBY_NAME);
+	if (n <= LIST_KEPT) {
+		log_error("only raftfs can start this program");
+		return EXIT_FAILURE;
+	}
+	(void)prctl(PR_SET_NAME, STANDBY_NAME);
+	for (size_t i = 0; i < sizeof(ignored) / sizeof(ignored[0]); i++)
+		(void)signal(ignored[i], SIG_IGN);
+	if (!wait_for_end(list[LIST_RAFTFS], argv[2]))
+		return EXIT_FAILURE;
+	for (const uint64_t until = clock_mono_ms() + NEXT_RAFTFS_MS; clock_mono_ms() < until;)
+		if (wait_until_readable(list[LIST_LISTENER]) && send_to_next_raftfs(list, n))
+			return 0;
+	become_stand_in(argv[1], argv + 3);
+	return EXIT_FAILURE;
+}
+
+/* ---- the raftfs that serves ---- */
+
+/* The service has started another raftfs, so this one is a stand-in, or systemd has lost track of it.
+ * The channel stays open until this process ends. The other process then connects to the standby. */
+static void on_next_raftfs(uv_poll_t *readable, int status, int events)
+{
+	pid_t pid;
+
+	(void)readable;
+	(void)status;
+	(void)events;
+	if (takeover_accept(listener, &pid) >= 0)
+		(void)raise(SIGUSR1);
+}
+
+static int listen_for_next_raftfs(const struct standby_owner *owner)
+{
+	static uv_poll_t readable;
+
+	if (listener < 0)
+		listener = takeover_listen(owner->mountpoint, TAKEOVER_STANDBY);
+	if (listener < 0)
+		return listener;
+	if (uv_is_active((uv_handle_t *)&readable))
+		return 0;
+	rfs_check(uv_poll_init(owner->loop, &readable, listener) == 0);
+	uv_unref((uv_handle_t *)&readable);
+	return uv_poll_start(&readable, UV_READABLE, on_next_raftfs);
+}
+
+/* The caller frees the array, which borrows its words. */
+static char **make_arguments(const struct standby_owner *owner, char *list)
+{
+	const struct buf *args = owner->args;
+	char **argv = mem_calloc(args->len + 4, sizeof(*argv));
+	size_t argc = 0;
+
+	argv[argc++] = STANDBY_NAME;
+	argv[argc++] = list;
+	argv[argc++] = (char *)owner->mountpoint;
+	for (size_t at = 0; at < args->len; at += strlen(argv[argc++]) + 1)
+		argv[argc] = (char *)args->data + at;
+	return argv;
+}
+
+/* All signals are blocked, so that none ends the standby before it ignores them. */
+static int spawn_standby(const struct standby_owner *owner, const int *list, size_t n)
+{
+	char text[LIST_MAX * 12], **argv = make_arguments(owner, text);
+	posix_spawn_file_actions_t actions;
+	posix_spawnattr_t attr;
+	size_t len = 0;
+	sigset_t all;
+	pid_t pid;
+	int rc = 0;
+
+	(void)sigfillset(&all);
+	(void)posix_spawnattr_init(&attr);
+	(void)posix_spawnattr_setsigmask(&attr, &all);
+	(void)posix_spawnattr_setflags(&attr, POSIX_SPAWN_SETSIGMASK);
+	(void)posix_spawn_file_actions_init(&actions);
+	for (size_t i = 0; rc == 0 && i < n; i++) {
+		len += (size_t)snprintf(text + len, sizeof(text) - len, i > 0 ? " %d" : "%d",
+		                        list[i]);
+		rc = posix_spawn_file_actions_adddup2(&actions, list[i], list[i]);
+	}
+	if (rc == 0)
+		rc = posix_spawn(&pid, "/proc/self/exe", &actions, &attr, argv, environ);
+	standby_pid = rc == 0 ? pid : 0;
+	(void)posix_spawn_file_actions_destroy(&actions);
+	(void)posix_spawnattr_destroy(&attr);
+	free(argv);
+	return -rc;
+}
+
+/* The old standby ends first. If this process died beside two of them, two raftfs would follow. */
+int standby_start(const struct standby_owner *owner, const int *fds, size_t n)
+{
+	int list[LIST_MAX], rc = listen_for_next_raftfs(owner);
+
+	rfs_check(LIST_KEPT + n <= LIST_MAX);
+	if (rc != 0)
+		return rc;
+	list[LIST_RAFTFS] = (int)syscall(SYS_pidfd_open, getpid(), 0);
+	if (list[LIST_RAFTFS] < 0)
+		return -errno;
+	list[LIST_LISTENER] = listener;
+	memcpy(list + LIST_KEPT, fds, n * sizeof(*fds));
+	standby_stop();
+	rc = spawn_standby(owner, list, LIST_KEPT + n);
+	(void)close(list[LIST_RAFTFS]);
+	return rc;
+}
+
+void standby_stop(void)
+{
+	if (standby_pid == 0)
+		return;
+	(void)kill(standby_pid, SIGKILL);
+	while (waitpid(standby_pid, NULL, 0) < 0 && errno == EINTR)
+		continue;
+	standby_pid = 0;
+}
+
+/* ---- the next raftfs ---- */
+
+/* Fill `list` as in a standby's arguments, and return its length; 0: there is no standby. */
+static size_t receive_list(const char *mountpoint, int list[LIST_MAX])
+{
+	size_t n = LIST_KEPT;
+
+	list[LIST_RAFTFS] = list[LIST_LISTENER] = -1;
+	while (n == LIST_KEPT) {
+		const int channel = takeover_connect(mountpoint, TAKEOVER_STANDBY);
+
+		if (channel < 0)
+			return 0;
+		while (n < LIST_MAX &&
+		       takeover_receive(channel, TAKEOVER_KEPT, &list[n], 1, GIVE_UP_MS, NULL) == 0)
+			n++;
+		(void)close(channel);
+	}
+	return n;
+}
+
+void standby_take(const char *mountpoint, int *fds, size_t n)
+{
+	int list[LIST_MAX];
+	size_t len;
+
+	if (!standby_is_wanted())
+		return;
+	len = standby_is_stand_in() ? parse_list(getenv(LIST_VARIABLE), list)
+	                            : receive_list(mountpoint, list);
+	if (len <= LIST_KEPT)
+		return;
+	kill_self_after(GIVE_UP_MS);
+	if (list[LIST_RAFTFS] >= 0)
+		(void)close(list[LIST_RAFTFS]);
+	listener = list[LIST_LISTENER];
+	for (size_t i = LIST_KEPT; i < len; i++) {
+		if (i - LIST_KEPT < n)
+			fds[i - LIST_KEPT] = list[i];
+		else
+			(void)close(list[i]); /* of a later release */
+	}
+}

@@ -1,0 +1,51 @@
+/* The standby: a second process that keeps a mount's descriptors while no raftfs runs.
+ *
+ * systemd could keep them, but it also reads the mount, for path units and EnvironmentFile=. It would
+ * then wait for a raftfs that only systemd can start. So with $RAFTFS_STANDBY, recovery needs no manager:
+ *
+ *   - Each raftfs starts a standby. When raftfs has ended, the standby sends the descriptors to the next
+ *     raftfs that connects, and exits.
+ *   - If none connects within a second, the standby executes raftfs itself. This *stand-in* serves the
+ *     mount until the next raftfs connects, and then ends as in a restart.
+ *   - A stand-in gives up after 30 s, because the service may have been stopped.
+ *   - A timer of the kernel kills a raftfs or a standby that hangs or is stopped.
+ *   - If a thread of a killed raftfs waits for the mount, the standby aborts the connection.
+ *
+ * If any step fails, the last descriptor of /dev/fuse is closed, so calls fail instead of waiting.
+ * Without $RAFTFS_STANDBY, these functions do nothing. */
+#ifndef RFS_FUSE_START_STANDBY_H
+#define RFS_FUSE_START_STANDBY_H
+
+#include <uv.h>
+#include "../../src/base/buf.h"
+
+#define STANDBY_NAME "raft-standby" /* `pkill -9 raftfs` must not match it */
+
+/* What a standby must know about this raftfs. All of it is borrowed. */
+struct standby_owner {
+	uv_loop_t *loop;
+	const char *mountpoint;
+	const struct buf *args; /* the command line; each word ends with a NUL */
+};
+
+int standby_main(int argc, char **argv);
+
+bool standby_is_wanted(void);
+bool standby_is_stand_in(void);
+
+/* Replace the standby by one with duplicates of these descriptors. Returns 0 or -errno. */
+int standby_start(const struct standby_owner *owner, const int *fds, size_t n);
+void standby_stop(void);
+/* Get up to `n` descriptors of an earlier raftfs, in their order. The rest of `fds` stays as it is.
+ * If that raftfs still runs, it ends first. Blocks. */
+void standby_take(const char *mountpoint, int *fds, size_t n);
+
+/* From now on, the kernel kills this process if its event loop stops for longer than the service's
+ * watchdog allows. `on_lost` is called when the standby has died. */
+void standby_watch(uv_loop_t *loop, void (*on_lost)(void));
+
+/* A process of ExecReload= does not get the watchdog's time from systemd, but from its predecessor. */
+uint64_t standby_watchdog_ms(void);
+void standby_inherit_watchdog(uint64_t ms); /* 0: the predecessor is too old to send it */
+
+#endif
