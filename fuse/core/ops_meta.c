@@ -54,22 +54,26 @@ static void lookup_dots(struct mount *m, fuse_req_t req, fuse_ino_t ino, bool pa
 		request_start(m, req, &a);
 }
 
-/* The cluster has not answered the lookup of a name that leads to another mount; see submounts.h.
- * A directory keeps its name, and the next request of the system call fails instead. */
-static void keep_submounts(struct request *r)
+/* The cluster has not answered a lookup, and the kernel would drop the name after an error; see
+ * submounts.h. A directory keeps its name, because getcwd(3) needs it, and the next request of the
+ * system call fails instead. Returns false if the name may be dropped. */
+static bool keep_name(struct request *r)
 {
 	struct mount *m = r->mount;
 	const struct kernel_inode *k = kernel_inodes_find(
 	        &m->kernel_inodes, inode_number_of(&m->inodes, r->parent, fs_str_of(r->name)));
 
-	if (k == NULL || k->dir == NULL) {
-		timeouts_note_answer(r, 0);
-		request_reply_code(r, ENOMEM);
-		return;
+	if (k != NULL && k->dir != NULL) {
+		timeouts_note_answer(r, k->ino);
+		ops_reply_entry(r, k->dir);
+		m->lookups[(unsigned)r->caller % MOUNT_LOOKUPS].ino = 0; /* it is not current */
+		return true;
 	}
-	timeouts_note_answer(r, k->ino);
-	ops_reply_entry(r, k->dir);
-	m->lookups[(unsigned)r->caller % MOUNT_LOOKUPS].ino = 0; /* open(2) must ask the cluster */
+	if (!m->shell->kernel.has_submounts(m, r->parent, r->name))
+		return false;
+	timeouts_note_answer(r, 0);
+	request_reply_code(r, ENOMEM);
+	return true;
 }
 
 static void lookup_done(struct request *r, const struct fs_result *res)
@@ -77,11 +81,10 @@ static void lookup_done(struct request *r, const struct fs_result *res)
 	struct mount *m = r->mount;
 	bool drops_name = m->kernel_drops_names && res->err != -EINTR;
 
+	if (drops_name && last_error_is_for(res->err) && keep_name(r))
+		return;
 	if (res->err == 0) {
 		ops_reply_lookup(r, &res->attr);
-	} else if (drops_name && last_error_is_for(res->err) &&
-	           m->shell->kernel.has_submounts(m, r->parent, r->name)) {
-		keep_submounts(r);
 	} else if (res->err == -ENOENT && local_names_must_walk_again(r)) {
 		request_reply_code(r, ESTALE);
 	} else {
@@ -266,7 +269,7 @@ void op_access(fuse_req_t req, fuse_ino_t ino, int mask)
 		return;
 	if (virtual_is(ino))
 		(void)fuse_reply_err(req, (mask & W_OK) != 0 && ino != KEYS_DIR ? EACCES : 0);
-	else if (mask == F_OK || (ino == FS_ROOT_INO && (mask & W_OK) == 0) ||
+	else if ((mask == F_OK && !timeouts_has_answered(m, fuse_req_ctx(req)->pid, ino)) || (ino == FS_ROOT_INO && (mask & W_OK) == 0) ||
 	         ((mask & X_OK) == 0 && l != NULL && ops_lookup_is_current(m, l) &&
 	          allows_access(&l->attr, mask)))
 		(void)fuse_reply_err(req, 0);

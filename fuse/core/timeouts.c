@@ -80,3 +80,11 @@ void timeouts_note_answer(const struct request *r, uint64_t ino)
 {
 	note_timeout(r, ino, true);
 }
+
+bool timeouts_has_answered(const struct mount *m, pid_t tid, uint64_t ino)
+{
+	const struct last_timeout *t = &m->timeouts[(unsigned)tid % MOUNT_TIMEOUTS];
+
+	return t->pid == tid && t->target == ino && t->call_continues &&
+	       mount_now_ms(m) - t->at_ms < PERIOD_MS;
+}

@@ -5,7 +5,7 @@
  * then its next request has only a moment:
  *   - Before a write or a truncation it asks for security.capability, and ignores an error.
  *   - If the lookup of a cached name fails, older kernels drop the name and look it up again.
- *   - The mount has answered a failed lookup with the last known directory; see submounts.h.
+ *   - The mount has answered a failed lookup with the last known directory; see ops_meta.c.
  *
  * Any other request belongs to a new system call, which must succeed if a majority is back. But
  * libraries repeat calls by themselves: the C library writes after a failed fstat(2), and Python
@@ -22,5 +22,7 @@ void timeouts_note_end(const struct request *r, int code);
 /* After the lookup `r` has timed out: the kernel continues with the directory `ino`; 0: the system
  * call fails. */
 void timeouts_note_answer(const struct request *r, uint64_t ino);
+/* Whether that has just happened for thread `tid`, so that the directory may not exist any more. */
+bool timeouts_has_answered(const struct mount *m, pid_t tid, uint64_t ino);
 
 #endif

@@ -58,6 +58,21 @@ def test_lookups_in_one_directory_each_have_their_own_timeout(env):
         check(longest < slow(6), f"the slowest of 12 calls has waited {longest:.1f} s, so the timeouts add up")
 
 
+@limit(60)
+def test_a_timeout_leaves_working_directories_their_path(env):
+    with env.cluster(1) as c:
+        mount = c.mount(options=f"timeout={slow(1):.0f},cache=off")
+        inner = mount / "app/inner"
+        inner.mkdir(parents=True)
+        with subprocess.Popen(["cat"], stdin=subprocess.PIPE, cwd=inner) as service:
+            c.pause(1)
+            equal(errno_of(os.stat, inner), "ETIMEDOUT", "stat(2) without a majority")
+            equal(os.access(mount / "app", os.F_OK), False, "access(2) without a majority")
+            c.resume(1)
+            c.wait_leader()
+            equal(os.readlink(f"/proc/{service.pid}/cwd"), str(inner), "the working directory")
+
+
 def test_pread_is_current_if_proc_hides_the_caller(env, shared):
     hidden = Mount(env.dir, "hidden", ["--cluster", shared.cluster.toml], inside=["unshare", "--pid", "--fork", "--kill-child"])
     here, _ = shared.fresh()
