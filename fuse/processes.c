@@ -178,9 +178,11 @@ long process_await_sleep(pid_t tid)
 
 enum process_answer process_reads_at_offset(pid_t tid)
 {
-	long number = process_await_sleep(tid);
+	uint64_t args[3];
+	long number = caller_await_system_call(tid, args);
 
-	if (number == SYS_pread64 || number == SYS_preadv || number == SYS_preadv2)
+	if (number == SYS_pread64 || number == SYS_preadv || number == SYS_preadv2 ||
+	    (number == SYS_copy_file_range && args[1] != 0))
 		return PROCESS_YES;
 	return number < 0 ? PROCESS_UNKNOWN : PROCESS_NO;
 }

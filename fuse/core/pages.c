@@ -34,7 +34,7 @@ static void check_soon(struct mount *m, struct pages *p)
 
 /* ---- messages to the kernel ---- */
 
-static void tell_size(struct mount *m, struct inode *i, uint64_t size)
+void pages_tell_size(struct mount *m, struct inode *i, uint64_t size)
 {
 	if (size <= i->kernel_size)
 		return;
@@ -78,7 +78,7 @@ static void check_done(struct request *r, const struct fs_result *res)
 		p->must_remove = true;
 		check_soon(m, p);
 	} else if (res->err == 0 && !p->must_remove && m->pages.removing != p->inode->ino) {
-		tell_size(m, p->inode, res->attr.size);
+		pages_tell_size(m, p->inode, res->attr.size);
 	}
 	wake_up(m);
 }
@@ -252,7 +252,7 @@ void pages_note_read(struct mount *m, struct inode *i, uint64_t offset, size_t s
 	if (p->version == 0 || res->attr.version < p->version)
 		p->version = res->attr.version;
 	if (p->version == res->attr.version && !p->must_remove)
-		tell_size(m, i, res->attr.size);
+		pages_tell_size(m, i, res->attr.size);
 	if (res->data_len < size && res->attr.size < i->kernel_size)
 		i->kernel_size = res->attr.size;
 	check_soon(m, p);

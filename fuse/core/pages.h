@@ -38,6 +38,8 @@ void pages_note_dropped(struct mount *m, uint64_t object, bool is_revoked);
 /* The shell has finished mount_kernel.remove_pages(). */
 void pages_note_removed(struct mount *m);
 
+/* Make the kernel believe that the file has at least `size` bytes. */
+void pages_tell_size(struct mount *m, struct inode *i, uint64_t size);
 /* The flags for a READ of pages. */
 uint32_t pages_read_flags(const struct mount *m);
 /* Whether the result of a READ of pages is about to become old, so that a new READ is better. */
