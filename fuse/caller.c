@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
@@ -15,6 +16,8 @@
 /* A thread needs a moment to fall asleep after it has sent a request. */
 #define RUNNING_TRIES    200u
 #define RUNNING_PAUSE_NS 50000
+
+#define HOST_PID_NAMESPACE_INO 0xeffffffcu /* PROC_PID_INIT_INO of Linux */
 
 static uint64_t signal_bit(int signal_number)
 {
@@ -102,6 +105,40 @@ bool caller_tests_writing(pid_t tid)
 		return (args[1] & W_OK) != 0;
 #endif
 	return (number == SYS_faccessat || number == SYS_faccessat2) && (args[2] & W_OK) != 0;
+}
+
+/* The line has the real, effective and saved id, and then the one for files. */
+static uint32_t id_for_files(const char *line)
+{
+	char *at = strchr(line, ':') + 1;
+	unsigned long id = 0;
+
+	for (unsigned i = 0; i < 4; i++)
+		id = strtoul(at, &at, 10);
+	return (uint32_t)id;
+}
+
+/* A thread of the kernel, such as its NFS server, shows root while it acts for another user. */
+void caller_find_user(pid_t tid, struct requester *who)
+{
+	const char *uids, *gids;
+	char status[1024];
+
+	if (!proc_read_file(tid, "status", status, sizeof(status)) ||
+	    strstr(status, "\nKthread:\t1") != NULL)
+		return;
+	uids = strstr(status, "\nUid:");
+	gids = strstr(status, "\nGid:");
+	if (uids != NULL && gids != NULL)
+		*who = (struct requester){id_for_files(uids), id_for_files(gids)};
+}
+
+bool caller_is_always_visible(void)
+{
+	struct stat st;
+
+	return geteuid() == 0 && stat("/proc/self/ns/pid", &st) == 0 &&
+	       st.st_ino == HOST_PID_NAMESPACE_INO;
 }
 
 static void parse_groups(const char *text, struct buf *gids)

@@ -25,6 +25,10 @@ long caller_await_system_call(pid_t tid, uint64_t args[3]);
 /* Whether the thread is inside access(2) or faccessat(2), with W_OK. */
 bool caller_tests_writing(pid_t tid);
 
+/* Get the thread's ids for file access. Leaves *who alone if they are unknown. */
+void caller_find_user(pid_t tid, struct requester *who);
+/* Whether this process is root in the host's PID namespace, so that /proc shows it every caller. */
+bool caller_is_always_visible(void);
 /* Append the thread's supplementary groups as an array of uint32_t. False: they are unknown. */
 bool caller_get_groups(pid_t tid, struct buf *gids);
 

@@ -22,6 +22,11 @@
 #define FUSE_DIRECT_IO_ALLOW_MMAP (1ULL << 36)
 #endif
 
+/* Since Linux 6.12: idmapped mounts. */
+#ifndef FUSE_ALLOW_IDMAP
+#define FUSE_ALLOW_IDMAP (1ULL << 40)
+#endif
+
 /* Since Linux 6.1. */
 #define FUSE_TMPFILE_OPCODE 51u
 
@@ -118,6 +123,7 @@ static void read_init_request(struct fuse_protocol *p, const void *request, size
 	p->offered = in.flags;
 	if ((in.flags & FUSE_INIT_EXT) != 0)
 		p->offered |= (uint64_t)in.flags2 << 32;
+	p->idmap = p->idmap && (p->offered & FUSE_ALLOW_IDMAP) != 0;
 }
 
 bool protocol_inherit_init(struct fuse_protocol *p, const void *request, size_t n)
@@ -147,10 +153,14 @@ static void change_init_reply(const struct fuse_protocol *p, struct fuse_init_ou
 		out->flags |= FUSE_MAX_PAGES;
 		out->max_pages = (uint16_t)p->pages;
 	}
-	if ((p->offered & FUSE_INIT_EXT) != 0 && (p->offered & FUSE_DIRECT_IO_ALLOW_MMAP) != 0) {
+	out->flags2 |= (uint32_t)((p->offered & FUSE_DIRECT_IO_ALLOW_MMAP) >> 32);
+	if (p->idmap)
+		out->flags2 |= (uint32_t)(FUSE_ALLOW_IDMAP >> 32);
+	if (out->flags2 != 0)
 		out->flags |= FUSE_INIT_EXT;
-		out->flags2 |= (uint32_t)(FUSE_DIRECT_IO_ALLOW_MMAP >> 32);
-	}
+	log_debug("INIT: the kernel offers the features %#llx, and the reply has %#llx",
+	          (unsigned long long)p->offered,
+	          (unsigned long long)out->flags2 << 32 | out->flags);
 }
 
 /* With -o acl, SETXATTR requests have a longer header than libfuse knows. Shorten the header.
@@ -225,6 +235,11 @@ int protocol_install(struct fuse_session *se, int device)
 	static const struct fuse_custom_io io = {.writev = session_writev, .read = session_read};
 
 	return fuse_session_custom_io(se, &io, device);
+}
+
+bool protocol_maps_direct_files(const struct fuse_protocol *p)
+{
+	return (p->offered & FUSE_DIRECT_IO_ALLOW_MMAP) != 0;
 }
 
 /* Linux has done so since 5.8, and offers this unrelated flag since 5.11. */

@@ -24,6 +24,9 @@ int protocol_install(struct fuse_session *se, int device);
 bool protocol_inherit_init(struct fuse_protocol *p, const void *request, size_t n);
 void protocol_repeat_init(struct linux_mount *m);
 
+/* Whether files that are open for direct I/O can be mapped shared. */
+bool protocol_maps_direct_files(const struct fuse_protocol *p);
+
 /* Whether the kernel ignores the attributes in a reply that an invalidation has overtaken. */
 bool protocol_orders_attributes(const struct fuse_protocol *p);
 

@@ -12,6 +12,7 @@ struct notify;
 /* What the mount has agreed on with the kernel's FUSE; see fuse_protocol.h. */
 struct fuse_protocol {
 	bool acl;     /* -o acl: the kernel checks access control lists, and sends the umask */
+	bool idmap;   /* idmapped mounts are wanted; after INIT: allowed. See core/requester.h. */
 	bool too_old; /* the kernel does not support -o acl */
 	uint64_t init_unique; /* id of the unanswered INIT request; 0: none */
 	uint64_t offered;     /* the kernel's feature flags; flags2 in the upper half */

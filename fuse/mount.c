@@ -10,6 +10,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 #include "available/available.h"
+#include "caller.h"
 #include "core/core.h"
 #include "core/kernel_cache.h"
 #include "core/ops.h"
@@ -60,6 +61,7 @@ static void op_init(void *userdata, struct fuse_conn_info *conn)
 	struct linux_mount *m = linux_mount_of(userdata);
 
 	protocol_choose_features(&m->protocol, conn);
+	m->core.kernel_refuses_mappings = !protocol_maps_direct_files(&m->protocol);
 	if (m->core.options->acl)
 		ops_learn_root_acl(&m->core);
 }
@@ -227,6 +229,9 @@ static struct linux_mount *mount_new(uv_loop_t *loop, struct client *c,
 	m->loop = loop;
 	m->available = s->available;
 	m->protocol.acl = s->options->acl;
+	m->protocol.idmap = s->options->idmap == IDMAP_ON ||
+	                    (s->options->idmap == IDMAP_DEFAULT && s->options->allow_other &&
+	                     caller_is_always_visible());
 	m->on_ended = s->on_ended;
 	m->ctx = s->ctx;
 	mount_init(&m->core, &setup);
@@ -343,6 +348,7 @@ static int load_mount(struct linux_mount *m, const struct kernel_mount *kernel,
 {
 	int rc = saved_mount_check_options(saved, kernel->options, kernel->cluster, err);
 
+	m->protocol.idmap = saved->idmap;
 	if (rc == 0 && !protocol_inherit_init(&m->protocol, saved->init, saved->init_len))
 		rc = rfs_err_set(err, RFS_ECORRUPT, "the state has no valid INIT request");
 	if (rc == 0)
@@ -406,6 +412,7 @@ static void begin_saving(const struct linux_mount *m, struct buf *state)
 	                        .mount_id = m->mount_id,
 	                        .root = m->core.view.root,
 	                        .at = m->core.at,
+	                        .idmap = m->protocol.idmap,
 	                        .stale = m->core.stale,
 	                        .stale_since_s = m->core.stale_since_s};
 

@@ -45,6 +45,7 @@
  *   entries.c          replies to lookups; listing.c replies with directory entries
  *   event_list.c       the text of .raft/events for one user
  *   local_user.c       what a mode or an access control list allows a user
+ *   requester.c        the user behind a request
  *   in_use.c           reports to the leader which removed files are still in use
  *   request.c          the life of a request to the cluster: waiting, sending, signals, timeouts
  *   failures.c         reports failed requests

@@ -233,6 +233,18 @@ static int parse_umask(struct mount_options *o, const char *text, struct rfs_err
 	return 0;
 }
 
+static int parse_mmap(struct mount_options *o, const char *text, struct rfs_err *err)
+{
+	if (text[0] == '\0' || strchr(text, '/') != NULL)
+		return rfs_err_set(
+		        err, -EINVAL,
+		        "-o mmap=%s: must be a pattern for the name of a file, without a "
+		        "directory, such as *.db",
+		        text);
+	buf_put(&o->mapped_names, text, strlen(text) + 1);
+	return 0;
+}
+
 static int set_path(char **path, const char *word, const char *text, struct rfs_err *err)
 {
 	if (text[0] == '\0')
@@ -272,6 +284,7 @@ static int parse_word(struct mount_options *o, const char *word, struct rfs_err 
 	        {"saved", NULL, &o->saved},       {"saved_max", parse_saved_max, NULL},
 	        {"cache", parse_cache, NULL},     {"commit", parse_commit, NULL},
 	        {"history", parse_history, NULL}, {"at", parse_at, NULL},
+	        {"mmap", parse_mmap, NULL},
 	};
 	const struct {
 		const char *name;
@@ -283,6 +296,7 @@ static int parse_word(struct mount_options *o, const char *word, struct rfs_err 
 	        {"acl", &o->acl, true},
 	        {"noacl", &o->acl, false},
 	        {"debug", &o->debug, true},
+	        {"compat32", &o->view.has_32_bits, true},
 	};
 
 	for (size_t i = 0; i < sizeof(valued) / sizeof(valued[0]); i++) {
@@ -301,6 +315,10 @@ static int parse_word(struct mount_options *o, const char *word, struct rfs_err 
 			*flags[i].flag = flags[i].value;
 			return 0;
 		}
+	}
+	if (strcmp(word, "idmap") == 0 || strcmp(word, "noidmap") == 0) {
+		o->idmap = word[0] == 'i' ? IDMAP_ON : IDMAP_OFF;
+		return 0;
 	}
 	if (is_one_of(ignored_options, word) || begins_with_one_of(ignored_prefixes, word))
 		return 0;

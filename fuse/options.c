@@ -61,6 +61,12 @@ const char options_help[] =
         "  -o acl                 access control lists (setfacl). Each directory of a path\n"
         "                         can cost one more request. Not with uid=, gid=, umask=.\n"
         "  -o noacl               no access control lists (default)\n"
+        "  -o mmap=PATTERN        before Linux 6.6: allow MAP_SHARED for files with such\n"
+        "                         names, whose reads are then not atomic\n"
+        "  -o compat32            inode numbers and directory offsets for old 32-bit\n"
+        "                         programs\n"
+        "  -o idmap, noidmap      allow idmapped mounts; default if root mounts with\n"
+        "                         allow_other outside a container\n"
         "  -o debug               log every request\n"
         "  -o allow_other         let other users enter; the kernel checks modes\n"
         "  -o default_permissions the kernel checks modes; default, unless only root can\n"
@@ -190,7 +196,7 @@ int options_finish(struct mount_options *o, bool is_root, struct rfs_err *err)
 {
 	if (o->at != NULL && finish_at(o, err) != 0)
 		return err->code;
-	if (o->allow_other || !is_root || o->acl)
+	if (o->allow_other || !is_root || o->acl || o->idmap == IDMAP_ON)
 		o->check_permission = true;
 	if (o->debug && !o->level_given)
 		o->level = LOG_LEVEL_DEBUG;
@@ -239,5 +245,6 @@ void options_free(struct mount_options *o)
 	o->tls_ca = o->tls_cert = o->tls_key = NULL;
 	buf_free(&o->kernel);
 	buf_free(&o->labels);
+	buf_free(&o->mapped_names);
 	o->logfile = o->subdir = o->saved = o->at = NULL;
 }

@@ -13,10 +13,14 @@
 #define CRC_AT      12u
 #define HEAD_BYTES  16u
 
+/* In fixed_options.flags, if saved_mount.idmap is set. Release 0.2.0 would not find the users of the
+ * requests, and this makes it refuse the mount. */
+#define FLAG_IDMAP (1ull << 63)
+
 struct fixed_options {
 	struct fs_str cluster, subdir, at, labels;
-	uint64_t node, flags;
-	bool allow_other, check_permission, acl, caches;
+	uint64_t node, flags, idmap;
+	bool allow_other, check_permission, acl, caches, compat32;
 };
 
 /* Never reuse a number. */
@@ -29,6 +33,7 @@ static const struct field mount_list[] = {
         [5] = FIELD(at),
         [6] = FIELD(stale),
         [7] = FIELD(stale_since_s),
+        [8] = FIELD(idmap),
 };
 #undef STRUCT
 
@@ -39,6 +44,7 @@ static const struct field fixed_list[] = {
         [5] = FIELD(node),        [6] = FIELD(flags),
         [7] = FIELD(allow_other), [8] = FIELD(check_permission),
         [9] = FIELD(acl),         [10] = FIELD(caches),
+        [11] = FIELD(compat32),   [12] = FIELD(idmap),
 };
 #undef STRUCT
 
@@ -60,6 +66,8 @@ static struct fixed_options fixed_options_of(const struct mount_options *o, cons
 	                              .allow_other = o->allow_other,
 	                              .check_permission = o->check_permission,
 	                              .acl = o->acl,
+	                              .compat32 = o->view.has_32_bits,
+	                              .idmap = o->idmap,
 	                              .caches = o->cache_bytes > 0 && o->read != READ_LOCAL};
 }
 
@@ -83,6 +91,8 @@ static const char *name_difference(const struct fixed_options *a, const struct f
 	        {differ(a->labels, b->labels), "an SELinux label"},
 	        {a->allow_other != b->allow_other, "-o allow_other"},
 	        {a->acl != b->acl, "-o acl"},
+	        {a->compat32 != b->compat32, "-o compat32"},
+	        {a->idmap != b->idmap, "-o idmap or noidmap"},
 	        {a->check_permission != b->check_permission, "-o default_permissions"},
 	        {a->caches != b->caches,
 	         "whether there is a cache with a lease (-o cache=off, read=local)"},
@@ -103,6 +113,7 @@ int saved_mount_check_options(const struct saved_mount *s, const struct mount_op
 
 	if (fields_get(s->fixed, s->fixed_len, &fixed_fields, &old, NULL) != 0)
 		return rfs_err_set(err, -EINVAL, "the options of the mount cannot be read");
+	old.flags &= ~FLAG_IDMAP;
 	name = name_difference(&old, &wanted);
 	if (name == NULL)
 		return 0;
@@ -115,10 +126,11 @@ int saved_mount_check_options(const struct saved_mount *s, const struct mount_op
 void saved_mount_begin(struct buf *out, const struct saved_mount *s, const struct mount_options *o,
                        const char *cluster)
 {
-	const struct fixed_options options = fixed_options_of(o, cluster);
+	struct fixed_options options = fixed_options_of(o, cluster);
 	struct saved_mount all = *s;
 	struct buf fixed = {0};
 
+	options.flags |= s->idmap ? FLAG_IDMAP : 0;
 	fields_put(&fixed, &fixed_fields, &options);
 	all.fixed = fixed.data;
 	all.fixed_len = (uint32_t)fixed.len;

@@ -18,6 +18,7 @@ struct saved_mount {
 	int64_t mount_id;
 	uint64_t root; /* the mounted directory; 0: no quorum has confirmed that of subdir= */
 	uint64_t at;
+	bool idmap; /* the kernel allows idmapped mounts */
 	bool stale; /* read=available has no quorum */
 	int64_t stale_since_s;
 	const uint8_t *core; /* NULL: files, locks and session are lost */

@@ -44,7 +44,8 @@ static void set_timer(struct mount *m, enum mount_timer timer, uint64_t after_ms
 static enum process_answer has_descriptor(const struct mount *m, pid_t tid, uint64_t ino, int flags,
                                           unsigned *budget)
 {
-	const struct descriptor d = {linux_mount_of(m)->mount_id, ino, flags};
+	const struct descriptor d = {linux_mount_of(m)->mount_id, view_shown_ino(&m->view, ino),
+	                             flags};
 
 	return process_has_descriptor(tid, &d, budget);
 }
@@ -101,6 +102,12 @@ static bool tests_writing(const struct mount *m, pid_t tid)
 {
 	(void)m;
 	return caller_tests_writing(tid);
+}
+
+static void find_user(const struct mount *m, pid_t tid, struct requester *who)
+{
+	(void)m;
+	caller_find_user(tid, who);
 }
 
 static bool get_groups(const struct mount *m, pid_t tid, struct buf *gids)
@@ -223,6 +230,7 @@ const struct mount_shell linux_shell = {
                       .is_exiting = is_exiting,
                       .reads_at_offset = reads_at_offset,
                       .opens_by_handle = opens_by_handle,
+                      .find_user = find_user,
                       .tests_writing = tests_writing,
                       .get_groups = get_groups},
         .kernel = {.now_ms = kernel_now_ms,

@@ -50,7 +50,7 @@ _raftfs() {
 		compopt -o nospace
 		mapfile -t COMPREPLY < <(compgen -P "$list" -W "subdir= at= history=owner history=all history=off ro rw uid= gid= umask= read=linearizable read=available read=local
 			patience= saved= saved_max= cache= commit=write commit=close id= timeout=
-			logfile= ca= cert= key= notify acl noacl debug allow_other default_permissions exec noexec suid nosuid dev nodev noatime sync dirsync
+			logfile= ca= cert= key= notify acl noacl mmap= compat32 idmap noidmap debug allow_other default_permissions exec noexec suid nosuid dev nodev noatime sync dirsync
 			_netdev nofail noauto" -- "$last")
 		;;
 	--cluster | --id | --log-level) _raftd "$@" ;;

@@ -6,6 +6,7 @@
 #include "last_error.h"
 #include "owned.h"
 #include "past_inodes.h"
+#include "requester.h"
 #include "../../src/base/log.h"
 
 #define LOG_EVERY_MS 1000u /* log failed requests at most once in this time */
@@ -70,7 +71,7 @@ static void report_failure(const struct request *r, const char *op, int code,
 	}
 	client_get_info(m->client, &info);
 	m->last_error_ns = m->shell->date_ns(m);
-	m->last_error_uid = r->uid;
+	m->last_error_uid = requester_uid(r);
 	last_error_format(&m->last_error, &f, &info);
 	f.name = NULL;
 	f.where.len = 0;

@@ -3,7 +3,9 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <stdlib.h>
+#include <string.h>
 #include <utlist.h>
 #include "../../src/base/mem.h"
 
@@ -66,10 +68,35 @@ struct file *file_of(fuse_req_t req, const struct fuse_file_info *fi)
 	return f;
 }
 
-void file_fill_reply(const struct mount *m, struct file *f, struct fuse_file_info *fi)
+static bool matches_any(const char *patterns, size_t len, const char *name)
+{
+	for (size_t at = 0; at < len; at += strlen(patterns + at) + 1)
+		if (fnmatch(patterns + at, name, 0) == 0)
+			return true;
+	return false;
+}
+
+/* Before Linux 6.6, a file can have either direct I/O or shared mappings, and open(2) must choose.
+ * Only direct I/O makes reads atomic, so the names decide. */
+static bool is_for_mapping(const struct mount *m, const struct file *f, const char *name)
+{
+	static const char usual[] = "*-shm\0*.mmdb\0*.cdb"; /* SQLite, MaxMind DB, cdb */
+	const struct buf *more = &m->options->mapped_names;
+	char known[FS_NAME_BYTES_MAX + 1];
+
+	if (!m->kernel_refuses_mappings || f->inode == NULL || (f->flags & O_ACCMODE) == O_WRONLY ||
+	    (name == NULL && inode_get_name(&m->inodes, f->inode->ino, known) == 0))
+		return false;
+	name = name != NULL ? name : known;
+	return matches_any(usual, sizeof(usual), name) ||
+	       matches_any((const char *)more->data, more->len, name);
+}
+
+void file_fill_reply(const struct mount *m, struct file *f, const char *name,
+                     struct fuse_file_info *fi)
 {
 	fi->fh = f->handle;
-	fi->direct_io = 1;
+	fi->direct_io = !is_for_mapping(m, f, name);
 	fi->keep_cache = 0;
 	/* The kernel need not report close(2) if that releases no lock and truncates nothing. */
 	fi->noflush = (f->flags & O_ACCMODE) == O_RDONLY &&

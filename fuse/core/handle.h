@@ -35,11 +35,11 @@ struct file {
 	struct inode *inode; /* the file's inode; NULL for directories and files in .raft/ */
 	int flags;           /* of open(2) */
 	pid_t pid;           /* the thread that opened it */
-	uid_t uid;           /* the user who opened it */
+	uid_t uid;           /* who opened it; of a reader, it can be REQUESTER_UNKNOWN */
 	struct truncation truncation;
 	struct reading reading;
 	bool is_released;         /* by the kernel; only the truncation is left to do */
-	struct buf text;          /* contents of a file or directory in .raft/ */
+	struct buf text;          /* of a file or directory in .raft/; or see listing_cookie() */
 	uint64_t end_offset;      /* offset at which the directory's listing ended; 0: unknown */
 	bool lists_keys;          /* the directory is .raft/keys; each READDIR sets this */
 	struct file *prev, *next; /* in the list of open files */
@@ -59,8 +59,10 @@ struct file *file_find(const struct mount *m, uint64_t handle);
 /* The file of a request. NULL: it is unknown, and this function has replied with ENOTCONN. */
 struct file *file_of(fuse_req_t req, const struct fuse_file_info *fi);
 
-/* Fill the reply to open(2) or creat(2), which gives the open file `f` to the kernel. */
-void file_fill_reply(const struct mount *m, struct file *f, struct fuse_file_info *fi);
+/* Fill the reply to open(2) or creat(2), which gives the open file `f` to the kernel. `name` is
+ * that of a new file; otherwise NULL. */
+void file_fill_reply(const struct mount *m, struct file *f, const char *name,
+                     struct fuse_file_info *fi);
 
 /* Whether the file has lost its last name, and is not open on this mount. */
 bool file_is_gone(struct mount *m, const struct fs_attr *attr);

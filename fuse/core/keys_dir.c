@@ -7,12 +7,13 @@
 #include "ops.h"
 #include "reply.h"
 #include "request.h"
+#include "requester.h"
 #include "../../src/model/key_table.h"
 
 /* True: the mount has replied with an error. */
 static bool refuse_user(const struct mount *m, fuse_req_t req)
 {
-	if (mount_is_run_by(m, fuse_req_ctx(req)->uid))
+	if (mount_is_run_by(m, requester_of(req).uid))
 		return false;
 	(void)fuse_reply_err(req, EACCES);
 	return true;

@@ -23,7 +23,8 @@ static bool listing_add(struct listing *l, const char *name, const struct stat *
 
 bool listing_add_dots(struct listing *l, uint64_t ino, uint64_t offset)
 {
-	struct stat st = {.st_mode = S_IFDIR, .st_ino = ino};
+	struct stat st = {.st_mode = S_IFDIR,
+	                  .st_ino = view_shown_ino(&mount_of(l->req)->view, ino)};
 
 	if (offset < COOKIE_DOT && !listing_add(l, ".", &st, COOKIE_DOT))
 		return false;
@@ -34,12 +35,29 @@ bool listing_add_dots(struct listing *l, uint64_t ino, uint64_t offset)
 bool listing_add_dirent(struct listing *l, const struct fs_dirent *d)
 {
 	const struct stat st = {.st_mode = d->attr.mode,
-	                        .st_ino = past_ino(l->past_base, d->attr.ino)};
+	                        .st_ino = view_shown_ino(&mount_of(l->req)->view,
+	                                                 past_ino(l->past_base, d->attr.ino))};
 	char name[FS_NAME_BYTES_MAX + 1];
 
 	memcpy(name, d->name.p, d->name.len);
 	name[d->name.len] = '\0';
-	return listing_add(l, name, &st, (off_t)d->cookie);
+	if (l->cookies == NULL)
+		return listing_add(l, name, &st, (off_t)d->cookie);
+	buf_put_u64(l->cookies, d->cookie);
+	return listing_add(l, name, &st,
+	                   (off_t)(COOKIE_DOTDOT + l->cookies->len / sizeof(d->cookie)));
+}
+
+bool listing_cookie(struct buf *cookies, uint64_t *offset)
+{
+	if (*offset == 0) /* rewinddir(3) ends the earlier offsets */
+		buf_clear(cookies);
+	if (*offset <= COOKIE_DOTDOT)
+		return true;
+	if (*offset - COOKIE_DOTDOT > cookies->len / sizeof(*offset))
+		return false;
+	*offset = get_le64(cookies->data + (*offset - COOKIE_DOTDOT - 1) * sizeof(*offset));
+	return true;
 }
 
 void listing_reply(fuse_req_t req, uint64_t ino, const struct buf *entries, size_t size,

@@ -36,6 +36,7 @@ void messages_process(struct mount *m, struct fuse_session *session, void *bytes
 	all->current = needs_reply(head->opcode) ? head->unique : 0;
 	all->opcode = head->opcode;
 	all->taken_req = NULL;
+	all->requester_tid = 0;
 	if (all->current != 0 && !may_be_delayed(head->opcode))
 		kernel_cache_note_request(m, (pid_t)head->pid);
 	fuse_session_process_buf(session, &(struct fuse_buf){.size = len, .mem = bytes});

@@ -22,6 +22,8 @@ enum history_users {
 	HISTORY_OFF,
 };
 
+enum idmap_choice { IDMAP_DEFAULT, IDMAP_ON, IDMAP_OFF }; /* saved_mount.c stores these numbers */
+
 struct mount_options {
 	const char *mountpoint; /* borrowed from argv */
 	const char *cluster;    /* --cluster; NULL: not given */
@@ -57,6 +59,9 @@ struct mount_options {
 	uint64_t cache_bytes; /* -o cache=; 0: off */
 	struct buf kernel;    /* options for mount(2): ",ro,nosuid", or empty; ends with a NUL */
 	struct buf labels;    /* the same for SELinux: ",context=…", with the user's quotes */
+
+	struct buf mapped_names; /* the patterns of -o mmap=, each with its NUL */
+	enum idmap_choice idmap; /* -o idmap, noidmap */
 
 	/* Only for read=available. options_finish() replaces 0 by the default. */
 	uint64_t patience_ms;   /* -o patience= */

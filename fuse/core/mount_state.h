@@ -108,7 +108,7 @@ struct request {
 	bool is_second_call;         /* its system call follows a timeout; see timeouts.h */
 	bool failure_is_ignored;     /* the system call continues if the request fails */
 	pid_t caller;                /* the thread that waits for the reply; 0: none, or unknown */
-	uid_t uid;                   /* the user who has caused the request */
+	uid_t uid;                   /* see requester_uid(); a change has found it */
 	struct request *prev, *next; /* in mount->requests */
 	struct request *wait_prev, *wait_next; /* in *waits_in */
 	struct request *list_prev, *list_next; /* in *listed_in */
@@ -143,6 +143,9 @@ struct kernel_messages {
 	/* The latest result of request_take(), which a further request may continue. */
 	fuse_req_t taken_req;
 	uint64_t taken_unique;
+	/* The user whom requester_of() has found since the latest message; tid 0: none. */
+	pid_t requester_tid;
+	struct requester requester;
 };
 
 /* ---- the mount ---- */
@@ -287,7 +290,8 @@ struct mount {
 
 	bool has_byte_locks; /* a process has used fcntl(2) locks since the mount began */
 
-	bool kernel_drops_names; /* see fuse/submounts.h */
+	bool kernel_drops_names;      /* see fuse/submounts.h */
+	bool kernel_refuses_mappings; /* shared ones, of files that are open for direct I/O */
 
 	struct last_timeout timeouts[MOUNT_TIMEOUTS]; /* by pid */
 	struct last_lookup lookups[MOUNT_LOOKUPS];    /* by pid */

@@ -1,6 +1,6 @@
 /* Opening, writing and closing files. Files are opened for direct I/O. So each read(2) or
  * write(2) of up to 1 MiB is one request, and atomic. With the page cache, pages and size could
- * come from different versions of the file. */
+ * come from different versions of the file. file_fill_reply() has the exception. */
 #include "ops.h"
 
 #include <errno.h>
@@ -16,10 +16,16 @@
 #include "past_inodes.h"
 #include "reply.h"
 #include "request.h"
+#include "requester.h"
 #include "truncation.h"
 #include "virtual.h"
 
 /* ---- open and close ---- */
+
+static bool opens_for_change(int flags)
+{
+	return (flags & O_ACCMODE) != O_RDONLY || (flags & O_TRUNC) != 0;
+}
 
 static void reply_with_handle(struct mount *m, fuse_req_t req, const struct fs_attr *attr,
                               int flags)
@@ -35,15 +41,10 @@ static void reply_with_handle(struct mount *m, fuse_req_t req, const struct fs_a
 	}
 	if (attr->size == 0 && (flags & O_ACCMODE) != O_WRONLY)
 		pages_note_empty(m, f->inode);
-	f->uid = fuse_req_ctx(req)->uid;
-	file_fill_reply(m, f, &reply);
+	f->uid = opens_for_change(flags) ? requester_of(req).uid : fuse_req_ctx(req)->uid;
+	file_fill_reply(m, f, NULL, &reply);
 	if (fuse_reply_open(req, &reply) != 0) /* open(2) was interrupted, so free `f` */
 		file_release(m, f);
-}
-
-static bool opens_for_change(int flags)
-{
-	return (flags & O_ACCMODE) != O_RDONLY || (flags & O_TRUNC) != 0;
 }
 
 static bool lacks_right(const struct fs_attr *attr, int flags)
@@ -239,6 +240,9 @@ static void write_done(struct request *r, const struct fs_result *res)
 	if (r->args.op.write.offset + r->args.size > r->inode->kernel_size)
 		r->inode->kernel_size = r->args.op.write.offset + r->args.size;
 	(void)res;
+	/* The kernel names a lock owner only in the requests of direct I/O. */
+	if (r->mount->kernel_refuses_mappings && r->args.lock_owner == 0)
+		pages_note_unknown(r->mount, r->inode);
 	(void)fuse_reply_write(request_take(r), r->args.size);
 }
 
@@ -254,8 +258,7 @@ void op_write(fuse_req_t req, fuse_ino_t ino, const char *bytes, size_t size, of
 	               .write = {.offset = append ? 0 : (uint64_t)off,
 	                         .data = bytes,
 	                         .data_len = (uint32_t)size},
-	               .flags =
-	                       (append ? FS_F_APPEND : 0) | file_kill_suid(fuse_req_ctx(req)->uid)},
+	               .flags = (append ? FS_F_APPEND : 0) | file_kill_suid(requester_of(req).uid)},
 	        .done = write_done,
 	        .file = file_of(req, fi),
 	        .ino = ino,

@@ -63,6 +63,7 @@ static void listing_done(struct request *r, const struct fs_result *res)
 	bool all = false;
 
 	l.out = mem_alloc(l.size);
+	l.cookies = r->mount->view.has_32_bits ? &dir->text : NULL;
 	if (listing_add_dots(&l, shown, last))
 		all = listing_add_all(&l, shown, res->data, res->data_len, &last);
 	if (all && res->value == 1 && l.used > 0)
@@ -132,11 +133,17 @@ void op_readdir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct f
 {
 	struct mount *m = mount_of(req);
 	struct file *dir = find_directory(req, ino, fi);
+	uint64_t cookie = (uint64_t)off;
 	bool ended;
 
 	if (dir == NULL)
 		return;
-	ended = off > 0 && (uint64_t)off == dir->end_offset;
+	if (m->view.has_32_bits && (!virtual_is(ino) || ino == KEYS_DIR) &&
+	    !listing_cookie(&dir->text, &cookie)) {
+		(void)fuse_reply_err(req, ESTALE);
+		return;
+	}
+	ended = cookie > 0 && cookie == dir->end_offset;
 	dir->end_offset = 0;
 	dir->lists_keys = ino == KEYS_DIR;
 	if (past_dir_has(ino))
@@ -148,11 +155,11 @@ void op_readdir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct f
 		                    &(struct request_args){.done = table_found_done,
 		                                           .file = dir,
 		                                           .size = size,
-		                                           .offset = (uint64_t)off});
+		                                           .offset = cookie});
 	else if (virtual_is(ino))
 		virtual_readdir(m, req, size, off);
 	else
-		start_listing(m, req, dir, ino, size, (uint64_t)off);
+		start_listing(m, req, dir, ino, size, cookie);
 }
 
 static void reply_with_directory(fuse_req_t req)

@@ -11,6 +11,7 @@
 #include "pages.h"
 #include "reply.h"
 #include "request.h"
+#include "requester.h"
 #include "virtual.h"
 #include "../../src/base/mem.h"
 
@@ -110,7 +111,7 @@ void lock_end_process(struct mount *m, fuse_req_t req, struct file *f, uint64_t 
 	}
 	a.op = unlock_all_op(f->inode, l);
 	if (m->closing || fuse_req_interrupted(req)) {
-		lock_start_own_unlock(m, &a.op, fuse_req_ctx(req)->uid);
+		lock_start_own_unlock(m, &a.op, requester_of(req).uid);
 		(void)fuse_reply_err(req, errnum);
 	} else {
 		request_start(m, req, &a);

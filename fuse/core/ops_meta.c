@@ -23,6 +23,7 @@
 #include "redundant.h"
 #include "reply.h"
 #include "request.h"
+#include "requester.h"
 #include "timeouts.h"
 #include "truncation.h"
 #include "virtual.h"
@@ -183,7 +184,7 @@ static void reply_attr_done(struct request *r, const struct fs_result *res)
 		m->root_known = true;
 	}
 	kernel_inodes_update(&m->kernel_inodes, &res->attr);
-	reply_stat(&st, &res->attr);
+	reply_stat(&st, &m->view, &res->attr);
 	i = inode_find(&m->inodes, res->attr.ino);
 	if (i != NULL && truncation_is_pending_for(i, fuse_req_ctx(r->req)->pid)) {
 		st.st_size = 0;
@@ -211,10 +212,10 @@ static void root_attr_done(struct request *r, const struct fs_result *res)
 		r->mount->root_known = r->mount->root_acl_known = false;
 	if (res->err == 0) {
 		reply_attr_done(r, res);
-	} else if (mount_is_run_by(r->mount, r->uid) &&
+	} else if (mount_is_run_by(r->mount, requester_uid(r)) &&
 	           (res->err == -EACCES || (res->err == -ESTALE && r->mount->at != 0) ||
 	            (res->err == RFS_ENOQUORUM && r->mount->stale))) {
-		reply_stat(&st, r->mount->root_known ? &r->mount->root : &unknown);
+		reply_stat(&st, &r->mount->view, r->mount->root_known ? &r->mount->root : &unknown);
 		(void)fuse_reply_attr(request_take(r), &st, 0.0);
 	} else {
 		request_reply_code(r, reply_errno_ino(res->err, false));
@@ -231,7 +232,8 @@ void op_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	        .done = is_root ? root_attr_done : reply_attr_done,
 	        .handles_errors = is_root,
 	        .has_default = is_root && mount_reads_available(m) &&
-	                       mount_is_run_by(m, fuse_req_ctx(req)->uid),
+	                       mount_is_run_by(m, m->stale ? requester_of(req).uid
+	                                                   : fuse_req_ctx(req)->uid),
 	};
 
 	(void)fi;
@@ -269,7 +271,8 @@ void op_access(fuse_req_t req, fuse_ino_t ino, int mask)
 		return;
 	if (virtual_is(ino))
 		(void)fuse_reply_err(req, (mask & W_OK) != 0 && ino != KEYS_DIR ? EACCES : 0);
-	else if ((mask == F_OK && !timeouts_has_answered(m, fuse_req_ctx(req)->pid, ino)) || (ino == FS_ROOT_INO && (mask & W_OK) == 0) ||
+	else if ((mask == F_OK && !timeouts_has_answered(m, fuse_req_ctx(req)->pid, ino)) ||
+	         (ino == FS_ROOT_INO && (mask & W_OK) == 0) ||
 	         ((mask & X_OK) == 0 && l != NULL && ops_lookup_is_current(m, l) &&
 	          allows_access(&l->attr, mask)))
 		(void)fuse_reply_err(req, 0);

@@ -130,7 +130,7 @@ static void file_created_done(struct request *r, const struct fs_result *res)
 	f->uid = fuse_req_ctx(r->req)->uid;
 	if (has_tmpfile_flag(r))
 		f->inode->kept = f->inode->nameless = true;
-	file_fill_reply(m, f, &fi);
+	file_fill_reply(m, f, r->name, &fi);
 	reply_entry(&e, &m->view, &res->attr);
 	if (fuse_reply_create(request_take(r), &e, &fi) != 0) {
 		file_release(m, f);

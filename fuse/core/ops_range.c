@@ -9,6 +9,7 @@
 #include "past_inodes.h"
 #include "reply.h"
 #include "request.h"
+#include "requester.h"
 #include "virtual.h"
 
 /* The nodes change a large range in several steps. res->value is the offset of the next step. After
@@ -50,7 +51,7 @@ void op_fallocate(fuse_req_t req, fuse_ino_t ino, int mode, off_t offset, off_t 
 	        .op = {.kind = FS_OP_FALLOCATE,
 	               .ino = ino,
 	               .range = {.offset = (uint64_t)offset, .size = (uint64_t)length},
-	               .flags = file_kill_suid(fuse_req_ctx(req)->uid)},
+	               .flags = file_kill_suid(requester_of(req).uid)},
 	        .done = fallocate_done,
 	        .file = file_of(req, fi),
 	        .ino = ino,
@@ -107,7 +108,7 @@ static struct request_args write_args(fuse_req_t req, const struct request_args 
 	return (struct request_args){.op = {.kind = FS_OP_WRITE,
 	                                    .ino = read->copy_to->inode->ino,
 	                                    .write = {.offset = read->copy_offset},
-	                                    .flags = file_kill_suid(fuse_req_ctx(req)->uid)},
+	                                    .flags = file_kill_suid(requester_of(req).uid)},
 	                             .done = copy_done,
 	                             .file = read->copy_to,
 	                             .ino = read->copy_to->inode->ino,
@@ -164,7 +165,7 @@ void op_copy_file_range(fuse_req_t req, fuse_ino_t from, off_t from_off,
 	                         .offset = (uint64_t)to_off,
 	                         .size = len},
 	               .ino = to,
-	               .flags = file_kill_suid(fuse_req_ctx(req)->uid)},
+	               .flags = file_kill_suid(requester_of(req).uid)},
 	        .done = copy_done,
 	        .file = file_of(req, to_fi),
 	        .ino = to,

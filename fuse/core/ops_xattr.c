@@ -27,6 +27,7 @@
 #include "past_inodes.h"
 #include "reply.h"
 #include "request.h"
+#include "requester.h"
 #include "truncation.h"
 #include "virtual.h"
 #include "virtual_text.h"
@@ -95,7 +96,7 @@ void op_setxattr(fuse_req_t req, fuse_ino_t ino, const char *name, const char *v
 	if (size > FS_XATTR_BYTES_MAX)
 		(void)fuse_reply_err(req, E2BIG);
 	else if (strcmp(name, FS_XATTR_OWNER) == 0 &&
-	         !owned_mark(mount_of(req), ino, fuse_req_ctx(req)->uid))
+	         !owned_mark(mount_of(req), ino, requester_of(req).uid))
 		(void)fuse_reply_err(req, EBADF);
 	else
 		request_start(mount_of(req), req, &a);
@@ -136,7 +137,7 @@ static void past_acl_done(struct request *r, const struct fs_result *res)
 	if (res->err == 0)
 		reply_with_value(r, res->data, res->data_len);
 	else if ((res->err == RFS_ENOTKEPT || res->err == RFS_EDESTROYED) &&
-	         !mount_is_run_by(r->mount, r->uid))
+	         !mount_is_run_by(r->mount, requester_uid(r)))
 		request_reply_code(r, EACCES);
 	else
 		request_reply_code(r, reply_errno_ino(res->err, false));
@@ -156,7 +157,7 @@ static void root_acl_done(struct request *r, const struct fs_result *res)
 {
 	remember_root_acl(r->mount, res);
 	if (res->err == -EACCES &&
-	    mount_is_run_by(r->mount, r->uid)) /* so that .raft/ stays open */
+	    mount_is_run_by(r->mount, requester_uid(r))) /* so that .raft/ stays open */
 		request_reply_code(r, ENODATA);
 	else if (res->err != 0)
 		request_reply_code(r, reply_errno_ino(res->err, false));
@@ -256,7 +257,7 @@ static bool is_shown_in_list(const struct request *r, struct fs_str name)
 		return r->mount->options->acl;
 	if (r->args.op.at != 0 && strcmp(name.p, CAPABILITY) == 0)
 		return false;
-	return !has_prefix(name.p, TRUSTED) || (r->req != NULL && fuse_req_ctx(r->req)->uid == 0);
+	return !has_prefix(name.p, TRUSTED) || (r->req != NULL && requester_of(r->req).uid == 0);
 }
 
 static void list_xattr_done(struct request *r, const struct fs_result *res)

@@ -258,6 +258,15 @@ void pages_note_read(struct mount *m, struct inode *i, uint64_t offset, size_t s
 	check_soon(m, p);
 }
 
+void pages_note_unknown(struct mount *m, struct inode *i)
+{
+	struct pages *p = find_or_add(m, i);
+
+	p->was_read = true;
+	p->version = 1;
+	check_soon(m, p);
+}
+
 void pages_note_written(const struct mount *m, struct inode *i, const struct fs_result *res)
 {
 	struct pages *p = i->pages;

@@ -52,6 +52,8 @@ void pages_note_truncated(struct inode *i);
 /* The kernel is about to get `size` bytes at `offset` as pages, with the data of `res`. */
 void pages_note_read(struct mount *m, struct inode *i, uint64_t offset, size_t size,
                      const struct fs_result *res);
+/* The kernel may have filled pages without a READ, in a write(2) without direct I/O. */
+void pages_note_unknown(struct mount *m, struct inode *i);
 /* Pages were written back, and `res` is the result of a WRITE with FS_F_MAPPED. */
 void pages_note_written(const struct mount *m, struct inode *i, const struct fs_result *res);
 /* Before pages_start(): the kernel has pages from the previous process of the mount. */

@@ -5,12 +5,13 @@
 #include <string.h>
 #include <xxhash.h>
 #include "../../src/model/op_table.h"
+#include "requester.h"
 
 #define NUMBER_BITS (PAST_BIT - 1)
 
 bool past_admits(const struct mount *m, fuse_req_t req)
 {
-	return m->options->history == HISTORY_ALL || mount_is_run_by(m, fuse_req_ctx(req)->uid);
+	return m->options->history == HISTORY_ALL || mount_is_run_by(m, requester_of(req).uid);
 }
 
 bool past_refuse_change(fuse_req_t req, uint64_t ino)

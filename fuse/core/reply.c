@@ -33,9 +33,10 @@ int reply_errno_ino(int code, bool is_change)
 	return code == -ENOENT ? ESTALE : reply_errno(code, is_change);
 }
 
-void reply_stat(struct stat *st, const struct fs_attr *a)
+void reply_stat(struct stat *st, const struct view *v, const struct fs_attr *a)
 {
 	*st = fs_stat_of(a);
+	st->st_ino = view_shown_ino(v, a->ino);
 	st->st_blksize = REPLY_BLOCK_BYTES;
 	if (a->owner != 0 || a->ttl_s != 0) /* `ls -l` shows a T for a file that will vanish */
 		st->st_mode |= S_ISVTX;
@@ -44,7 +45,7 @@ void reply_stat(struct stat *st, const struct fs_attr *a)
 void reply_entry(struct fuse_entry_param *e, const struct view *v, const struct fs_attr *a)
 {
 	*e = (struct fuse_entry_param){.ino = a->ino, .generation = view_generation(v, a->ino)};
-	reply_stat(&e->attr, a);
+	reply_stat(&e->attr, v, a);
 }
 
 int reply_setattr_op(struct fs_op *op, const struct stat *st, int to_set)

@@ -21,7 +21,7 @@ int reply_errno(int code, bool is_change);
  * ESTALE, and the kernel looks the path up again. */
 int reply_errno_ino(int code, bool is_change);
 
-void reply_stat(struct stat *st, const struct fs_attr *a);
+void reply_stat(struct stat *st, const struct view *v, const struct fs_attr *a);
 /* All timeouts are 0, so the kernel requests the entry and its attributes again each time. */
 void reply_entry(struct fuse_entry_param *e, const struct view *v, const struct fs_attr *a);
 

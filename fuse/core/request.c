@@ -14,6 +14,7 @@
 #include "owned.h"
 #include "past_inodes.h"
 #include "reply.h"
+#include "requester.h"
 #include "timeouts.h"
 #include "truncation.h"
 #include "../../src/base/mem.h"
@@ -516,7 +517,7 @@ static void send_request(struct request *r, const struct fs_op *op)
 	r->mount->n_sent[op->kind % FS_OP_KINDS_END]++;
 	r->sent = client_submit(r->mount->client, &with_token, r->deadline_ms - now, on_result, r);
 	client_allow_caching(r->sent);
-	if (r->is_change)
+	if (r->is_change && r->uid != REQUESTER_UNKNOWN)
 		client_set_uid(r->sent, r->uid);
 	if (r->args.kind == REQUEST_ROOT)
 		schedule_check(r, ROOT_FROM_MEMORY_MS);
@@ -600,7 +601,7 @@ static void send_or_wait(struct request *r, struct fs_op *op)
 static uid_t find_user(fuse_req_t req, const struct request_args *a)
 {
 	if (req != NULL && a->kind != REQUEST_WRITE_BACK)
-		return fuse_req_ctx(req)->uid;
+		return fs_op_is_write(a->op.kind) ? requester_of(req).uid : fuse_req_ctx(req)->uid;
 	return a->file != NULL ? a->file->uid : a->uid;
 }
 

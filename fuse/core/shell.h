@@ -35,6 +35,11 @@ enum available_route {
 	AVAILABLE_WAIT,    /* the mounted directory's inode is unknown: wait for on_change() */
 };
 
+struct requester {
+	uid_t uid;
+	gid_t gid;
+};
+
 /* Questions about the processes that use the mount. A thread's id is 0 if it belongs to another PID
  * namespace. */
 struct mount_processes {
@@ -58,6 +63,8 @@ struct mount_processes {
 	/* in pread(2) or a relative */
 	enum process_answer (*reads_at_offset)(const struct mount *m, pid_t tid);
 	bool (*opens_by_handle)(const struct mount *m, pid_t tid); /* in open_by_handle_at(2) */
+	/* Its ids for file access. Leaves *who alone if they are unknown. See requester.h. */
+	void (*find_user)(const struct mount *m, pid_t tid, struct requester *who);
 	/* These two may be NULL, which is like a function that returns false. */
 	bool (*tests_writing)(const struct mount *m, pid_t tid); /* in access(2), with W_OK */
 	/* Append the supplementary groups as an array of uint32_t. False: they are unknown. */

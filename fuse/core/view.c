@@ -29,6 +29,18 @@ uint64_t view_ino(const struct view *v, uint64_t ino)
 	return ino == FS_ROOT_INO ? 0 : ino;
 }
 
+/* Numbers with the same upper half stay different. Some programs ignore entries with the number 0. */
+uint64_t view_shown_ino(const struct view *v, uint64_t ino)
+{
+	const uint32_t upper = (uint32_t)(ino >> 32);
+	uint32_t folded;
+
+	if (!v->has_32_bits || upper == 0)
+		return ino;
+	folded = (uint32_t)ino + (uint32_t)XXH3_64bits(&upper, sizeof(upper));
+	return folded != 0 ? folded : UINT32_MAX;
+}
+
 bool view_path(const char *subdir, struct fs_str *path)
 {
 	size_t n = subdir != NULL ? strlen(subdir) : 0;

@@ -13,6 +13,7 @@ struct view {
 	 * the kernel and in the cluster. */
 	uint64_t root;
 	bool has_uid, has_gid, has_mode;
+	bool has_32_bits; /* -o compat32 */
 	uint32_t uid, gid;
 	uint32_t mode; /* the permission bits of every inode */
 };
@@ -27,6 +28,9 @@ void view_attr(const struct view *v, struct fs_attr *a);
 /* The kernel's number for the cluster's inode `ino`; 0: the cluster's root, if it is not
  * mounted. */
 uint64_t view_ino(const struct view *v, uint64_t ino);
+
+/* The number that programs see for the kernel's inode `ino`. */
+uint64_t view_shown_ino(const struct view *v, uint64_t ino);
 
 /* Convert a path of the cluster to one below the mount's root. False: the path is outside of the
  * mount. `subdir` is the root's path; NULL: the whole tree is mounted. */

@@ -11,6 +11,7 @@
 #include "event_list.h"
 #include "handle.h"
 #include "keys_dir.h"
+#include "requester.h"
 #include "virtual_text.h"
 #include "../../src/base/mem.h"
 
@@ -56,7 +57,7 @@ void virtual_fill_stat(const struct mount *m, struct stat *st, fuse_ino_t ino)
 	bool dir = ino == VIRTUAL_DIR || ino == KEYS_DIR;
 
 	*st = (struct stat){
-	        .st_ino = ino,
+	        .st_ino = view_shown_ino(&m->view, ino),
 	        .st_mode = dir ? S_IFDIR | (ino == KEYS_DIR ? 0700 : 0555) : S_IFREG | 0444,
 	        .st_nlink = dir ? 2 : 1,
 	        .st_uid = m->uid,
@@ -126,7 +127,7 @@ static void reply_with_text(struct mount *m, fuse_req_t req, const struct fuse_f
 	struct file *f = file_new_plain(m);
 
 	f->text = text;
-	file_fill_reply(m, f, &reply);
+	file_fill_reply(m, f, NULL, &reply);
 	if (fuse_reply_open(req, &reply) != 0)
 		file_free_plain(m, f);
 }
@@ -168,14 +169,15 @@ static void on_events_written(void *ctx, struct buf text)
 /* Returns NULL if the user who opens the file may see all names. */
 static const struct local_user *find_limited_user(struct waiting_open *w)
 {
-	const struct fuse_ctx *who = fuse_req_ctx(w->req);
+	const struct requester who = requester_of(w->req);
 	const struct mount_processes *processes = &w->mount->shell->processes;
 
-	if (mount_is_run_by(w->mount, who->uid))
+	if (mount_is_run_by(w->mount, who.uid))
 		return NULL;
-	w->user = (struct local_user){.uid = who->uid, .gid = who->gid};
-	w->user.has_groups = processes->get_groups != NULL &&
-	                     processes->get_groups(w->mount, who->pid, &w->user.groups);
+	w->user = (struct local_user){.uid = who.uid, .gid = who.gid};
+	w->user.has_groups =
+	        processes->get_groups != NULL &&
+	        processes->get_groups(w->mount, fuse_req_ctx(w->req)->pid, &w->user.groups);
 	return &w->user;
 }
 
@@ -230,7 +232,7 @@ void virtual_open(struct mount *m, fuse_req_t req, fuse_ino_t ino, const struct 
 		return;
 	}
 	/* event_list.c would judge the names of the present by the modes of the mounted point. */
-	if (which == VIRTUAL_EVENTS && m->at != 0 && !mount_is_run_by(m, fuse_req_ctx(req)->uid)) {
+	if (which == VIRTUAL_EVENTS && m->at != 0 && !mount_is_run_by(m, requester_of(req).uid)) {
 		(void)fuse_reply_err(req, EACCES);
 		return;
 	}
@@ -241,7 +243,7 @@ void virtual_open(struct mount *m, fuse_req_t req, fuse_ino_t ino, const struct 
 	if (which == VIRTUAL_VERSION)
 		buf_printf(&text, "%s\n", RAFTFS_VERSION);
 	else
-		virtual_put_last_error(m, fuse_req_ctx(req)->uid, &text);
+		virtual_put_last_error(m, requester_of(req).uid, &text);
 	reply_with_text(m, req, fi, text);
 }
 

@@ -1,13 +1,20 @@
 """Faults that depend on the kernel, or on what /proc shows."""
 
+import contextlib
+import ctypes
+import mmap
 import os
 import re
+import struct
 import subprocess
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
-from harness import TREE, Mount, check, equal, errno_of, limit, run, slow, wait_for
+from harness import TREE, Mount, Skipped, check, equal, errno_of, limit, run, slow, wait_for
+
+LIBC = ctypes.CDLL(None, use_errno=True)
 
 DAEMON = """
 import fcntl, os, sys
@@ -19,12 +26,29 @@ os.execv("/bin/true", ["true"])
 """
 
 
+def kernel_version():
+    return tuple(int(n) for n in re.findall(r"\d+", os.uname().release)[:2])
+
+
 def test_the_mount_opens_no_file_in_proc_that_execve_locks():
     """Only the tests in Debian's kernels would notice such a file. See fuse/caller.h; the notifier is a process of its own."""
     code = "".join(re.sub(r"/\*.*?\*/", "", path.read_text(), flags=re.S)
                    for path in (TREE / "fuse").rglob("*.c") if "notify" not in path.parent.name)
     used = set(re.findall(r'"/proc/%[.\w]+/(\w+)', code) + re.findall(r'proc_read_file\(\w+, "(\w+)', code))
     equal(used, {"status", "statm", "schedstat", "mountinfo", "fdinfo", "syscall", "environ"}, "the files of other processes")
+
+
+def test_the_reply_to_init_has_each_wanted_feature_and_no_other(env, shared):
+    """The bits are those of linux/fuse.h. libfuse drops some features that raftfs asks it for."""
+    always = {"ASYNC_READ": 0, "POSIX_LOCKS": 1, "ATOMIC_O_TRUNC": 3, "EXPORT_SUPPORT": 4, "BIG_WRITES": 5, "FLOCK_LOCKS": 10,
+              "AUTO_INVAL_DATA": 12, "PARALLEL_DIROPS": 18, "MAX_PAGES": 22}
+    newer = {"DIRECT_IO_ALLOW_MMAP": 36} if kernel_version() >= (6, 6) else {}
+    idmap = {"ALLOW_IDMAP": 40} if kernel_version() >= (6, 12) else {}
+    init_ext = 1 << 30  # only says that the reply has 64 bits
+    for options, more in ("rw", {}), ("acl", {"DONT_MASK": 6, "POSIX_ACL": 20, "SETXATTR_EXT": 29}), ("idmap", idmap):
+        mount = Mount(env.dir, options, ["--cluster", shared.cluster.toml], options=f"debug,{options}")
+        reply = int(re.search(r"INIT: .* the reply has (0x\w+)", mount.proc.said())[1], 16) & ~init_ext
+        equal([bit for bit in range(64) if reply >> bit & 1], sorted({**always, **newer, **more}.values()), f"the features with {options}")
 
 
 @limit(60)
@@ -93,3 +117,89 @@ def test_df_keeps_its_figures_without_a_majority(env):
         wait_for(lambda: errno_of(os.getxattr, mount.path, "user.raft.stale") == "ok", 20, "the mount to notice the loss")
         after = os.statvfs(mount.path)
         check(after.f_blocks == before.f_blocks and after.f_bavail > 0, f"statvfs gave {before}, and now gives {after}")
+
+
+def test_files_that_are_named_for_it_can_be_mapped_shared_and_stay_current(env, shared):
+    mapping = Mount(env.dir, "mapping", ["--cluster", shared.cluster.toml], options="mmap=*.idx,mmap=tab?e")
+    there, _ = shared.fresh()
+    for name in "table", "a.idx", "city.mmdb":
+        (there / name).write_bytes(b"old")
+        with open(mapping / there.name / name, "rb", 0) as f, mmap.mmap(f.fileno(), 0, access=mmap.ACCESS_READ) as view:
+            equal(view[:], b"old", f"the mapping of {name}")
+            (there / name).write_bytes(b"new")
+            equal(os.pread(f.fileno(), 9, 0), b"new", f"pread(2) of {name} after a change")
+            wait_for(lambda: view[:] == b"new", 10, f"the mapping of {name} to follow the change")
+    with open(mapping / there.name / "new.idx", "w+b", 0) as f:
+        f.write(b"1" * mmap.PAGESIZE)
+        with mmap.mmap(f.fileno(), 0) as view:
+            equal(view[:1], b"1", "the mapping of a page that was written")
+            (there / "new.idx").write_bytes(b"2" * mmap.PAGESIZE)
+            wait_for(lambda: view[:1] == b"2", 10, "that mapping to follow a change")
+            view[:1] = b"3"
+            view.flush()
+    equal((there / "new.idx").read_bytes()[:2], b"32", "the file after a change through the mapping")
+
+
+def read_entries(fd, size):
+    """One getdents64(2): the name, the inode number and the next offset of each entry."""
+    buffer, entries, at = ctypes.create_string_buffer(size), [], 0
+    end = LIBC.getdents64(fd, buffer, size)
+    check(end >= 0, f"getdents64: {os.strerror(ctypes.get_errno())}")
+    while at < end:
+        ino, offset, length = struct.unpack_from("QqH", buffer, at)
+        entries.append((buffer.raw[at + 19:at + length].split(b"\0")[0].decode(), ino, offset))
+        at += length
+    return entries
+
+
+def test_compat32_shows_only_numbers_of_32_bits(env, shared):
+    small = Mount(env.dir, "small", ["--cluster", shared.cluster.toml], options="compat32")
+    there, _ = shared.fresh()
+    names = [f"file{i}" for i in range(40)]
+    for name in names:
+        (there / name).touch()
+    for directory, wanted in (small / there.name, names), (small / ".raft", os.listdir(shared.a / ".raft")):
+        fd = os.open(directory, os.O_RDONLY)
+        entries = [e for part in iter(lambda: read_entries(fd, 200), []) for e in part]
+        equal(sorted(name for name, _, _ in entries), sorted([".", "..", *wanted]), f"the names in {directory}")
+        check(all(0 < ino < 1 << 32 and offset < 1 << 31 for _, ino, offset in entries), f"large numbers in {entries}")
+        equal([os.stat(directory / name).st_ino for name, _, _ in entries[2:]], [ino for _, ino, _ in entries[2:]], "stat(2)")
+        os.lseek(fd, entries[4][2], os.SEEK_SET)
+        equal(read_entries(fd, 200)[0][0], entries[5][0], "the name after seekdir(3)")
+        os.close(fd)
+
+
+@contextlib.contextmanager
+def idmapped(directory):
+    """A descriptor of a detached mount of `directory`, in which the stored user 0 is the host's user 100000."""
+    open_tree, mount_setattr, at_fdcwd, at_empty_path, clone, idmap = 428, 442, -100, 0x1000, 1, 0x100000
+    with subprocess.Popen(["unshare", "-U", "cat"], stdin=subprocess.PIPE) as holder:
+        wait_for(lambda: os.readlink(f"/proc/{holder.pid}/ns/user") != os.readlink("/proc/self/ns/user"), 10, "the namespace")
+        for name in "uid_map", "gid_map":
+            Path(f"/proc/{holder.pid}/{name}").write_text("0 100000 65536")
+        with open(f"/proc/{holder.pid}/ns/user") as namespace:
+            tree = LIBC.syscall(open_tree, at_fdcwd, bytes(directory), clone)
+            rc = LIBC.syscall(mount_setattr, tree, b"", at_empty_path, struct.pack("4Q", idmap, 0, 0, namespace.fileno()), 32)
+    try:
+        yield tree if rc == 0 else None
+    finally:
+        os.close(tree)
+
+
+def test_an_idmapped_mount_maps_owners_and_gives_its_root_no_privileges(env, shared):
+    if kernel_version() < (6, 12):
+        raise Skipped("FUSE allows idmapped mounts from Linux 6.12 on")
+    there, _ = shared.fresh()
+    with idmapped(Mount(env.dir, "plain", ["--cluster", shared.cluster.toml], options="allow_other,noidmap").path) as tree:
+        equal(tree, None, "an idmapped mount with noidmap")
+    mount = Mount(env.dir, "mapped", ["--cluster", shared.cluster.toml], options="allow_other,idmap")
+    with idmapped(mount.path) as tree:
+        equal(os.stat(there.name, dir_fd=tree).st_uid, 100000, "the mapped owner")
+
+        def as_mapped_root(script):
+            return subprocess.run(["sh", "-c", f"cd /proc/self/fd/{tree} && {script}"], user=100000, group=100000, pass_fds=[tree],
+                                  capture_output=True).returncode
+        equal(as_mapped_root(f"echo x > {there.name}/new"), 0, "exit code of echo")
+        equal(os.stat(there / "new").st_uid, 0, "the stored owner of a new file")
+        check(as_mapped_root("ls .raft/keys") != 0, "the root of the mapping lists .raft/keys")
+    equal(errno_of(os.listdir, mount / ".raft/keys"), "ok", "the host's root lists .raft/keys")

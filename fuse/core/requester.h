@@ -1,0 +1,18 @@
+/* The user behind a request of the kernel.
+ *
+ * If a mount allows idmapped mounts, the kernel names the user only in requests that create a file. For
+ * the others, the mount finds the user in /proc. That takes longer than a cached read, so it happens only
+ * when the user matters. */
+#ifndef RFS_FUSE_REQUESTER_H
+#define RFS_FUSE_REQUESTER_H
+
+#include "mount_state.h"
+
+#define REQUESTER_UNKNOWN ((uid_t)-1) /* has no privileges, and is no author */
+
+/* `req` must be unanswered. */
+struct requester requester_of(fuse_req_t req);
+/* The user who has caused `r`. */
+uid_t requester_uid(const struct request *r);
+
+#endif
