@@ -13,6 +13,7 @@
 #include "past_inodes.h"
 #include "reply.h"
 #include "request.h"
+#include "requester.h"
 #include "truncation.h"
 #include "virtual.h"
 #include "../../src/model/object.h"
@@ -191,12 +192,13 @@ void op_link(fuse_req_t req, fuse_ino_t ino, fuse_ino_t parent, const char *name
 /* Returns the inode of `name` if it is open on this mount, else 0. The nodes must keep it after its
  * last name is removed. Mark it as kept before the nodes answer: an unnecessary FS_OP_RELEASE does
  * no harm, but without a necessary one the inode would stay forever. */
-static uint64_t keep_open_inode(struct mount *m, fuse_ino_t parent, const char *name)
+static uint64_t keep_open_inode(fuse_req_t req, fuse_ino_t parent, const char *name)
 {
-	struct inode *i = inode_find_open(&m->inodes, parent, fs_str_of(name));
+	struct inode *i = inode_find_open(&mount_of(req)->inodes, parent, fs_str_of(name));
 
 	if (i == NULL)
 		return 0;
+	requester_adopt_files(req, i);
 	i->kept = true;
 	return i->ino;
 }
@@ -228,7 +230,7 @@ static void remove_name(fuse_req_t req, fuse_ino_t parent, const char *name, enu
 
 	if (refuse_name(req, parent, name, EACCES))
 		return;
-	a.op.entry.keep_ino = keep_open_inode(mount_of(req), parent, name);
+	a.op.entry.keep_ino = keep_open_inode(req, parent, name);
 	depend_on_locks(mount_of(req), &a, parent, name);
 	request_start(mount_of(req), req, &a);
 }
@@ -286,7 +288,7 @@ void op_rename(fuse_req_t req, fuse_ino_t parent, const char *name, fuse_ino_t n
 	a.moves_directory =
 	        (flags & RENAME_EXCHANGE) != 0 || !is_known_file(mount_of(req), parent, name);
 	if ((flags & RENAME_EXCHANGE) == 0)
-		a.op.entry.keep_ino = keep_open_inode(mount_of(req), newparent, newname);
+		a.op.entry.keep_ino = keep_open_inode(req, newparent, newname);
 	depend_on_locks(mount_of(req), &a, parent, name);
 	depend_on_locks(mount_of(req), &a, newparent, newname);
 	request_start(mount_of(req), req, &a);

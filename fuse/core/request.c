@@ -703,6 +703,8 @@ void request_start(struct mount *m, fuse_req_t req, const struct request_args *a
 		r->inode = inode_find(&m->inodes, a->ino != 0 ? a->ino : op.ino);
 	if (r->inode != NULL)
 		r->inode->n_users++; /* until the request has ended */
+	if (r->inode != NULL && req != NULL && op.kind == FS_OP_LOCK)
+		requester_adopt_files(req, r->inode);
 	r->listed_in = find_list(r);
 	if (r->listed_in != NULL)
 		DL_APPEND2(*r->listed_in, r, list_prev, list_next);

@@ -1,6 +1,10 @@
 /* Implements requester.h. */
 #include "requester.h"
 
+#include <fcntl.h>
+#include <utlist.h>
+#include "handle.h"
+
 struct requester requester_of(fuse_req_t req)
 {
 	const struct fuse_ctx *ctx = fuse_req_ctx(req);
@@ -21,4 +25,15 @@ struct requester requester_of(fuse_req_t req)
 uid_t requester_uid(const struct request *r)
 {
 	return r->uid == REQUESTER_UNKNOWN && r->req != NULL ? requester_of(r->req).uid : r->uid;
+}
+
+void requester_adopt_files(fuse_req_t req, struct inode *i)
+{
+	struct file *f;
+
+	DL_FOREACH (i->files, f) {
+		if (f->uid == REQUESTER_UNKNOWN && (f->flags & O_ACCMODE) == O_RDONLY &&
+		    f->truncation.state == TRUNCATION_NONE)
+			f->uid = requester_of(req).uid;
+	}
 }

@@ -14,5 +14,8 @@
 struct requester requester_of(fuse_req_t req);
 /* The user who has caused `r`. */
 uid_t requester_uid(const struct request *r);
+/* `req` changes `i`. Its user becomes the author of the later changes, such as UNLOCK, for readers
+ * whose user is unknown. */
+void requester_adopt_files(fuse_req_t req, struct inode *i);
 
 #endif

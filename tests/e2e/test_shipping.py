@@ -36,7 +36,7 @@ def test_every_option_is_in_the_manual(env):
         options = options_in(" ".join(re.split(r"\s{2,}", l.strip())[0] for l in lines))
         missing = options - options_in(manual(page))
         equal(missing, set(), f"options of {name} --help that {page} does not have")
-    helped = set(re.findall(r"-o ([a-z_]+=?)", help_of(env, "raftfs"))) | {"gid=", "exec", "noexec", "suid", "nosuid", "dev", "nodev", "noatime", "sync", "dirsync", "_netdev", "nofail", "noauto", "user"}
+    helped = set(re.findall(r"-o ([a-z_0-9]+=?)", help_of(env, "raftfs"))) | {"gid=", "exec", "noexec", "suid", "nosuid", "dev", "nodev", "noatime", "sync", "dirsync", "_netdev", "nofail", "noauto", "user"}
     text = manual("raftfs.1")
     for option in helped:
         check(re.search(rf"(?<!\w){option}(?!\w)" if option[-1] != "=" else option, text), f"raftfs.1 does not have the mount option {option}")
