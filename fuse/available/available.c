@@ -244,6 +244,12 @@ static struct client *connect_to_local_nodes(uv_loop_t *loop, const struct avail
 		if (own != 0 ? node->id == own : here[i])
 			opts.nodes[opts.n_nodes++] = *node;
 	}
+	for (size_t i = 0, n = opts.n_nodes; i < n && opts.n_nodes < CONFIG_NODES_MAX; i++) {
+		struct config_node *spare = &opts.nodes[opts.n_nodes++];
+
+		*spare = (struct config_node){.port = opts.nodes[i].port, .is_contact = true};
+		config_spare_host(opts.cluster, opts.nodes[i].id, spare->host);
+	}
 	return opts.n_nodes > 0 ? client_new(loop, &opts) : NULL;
 }
 

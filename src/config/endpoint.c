@@ -87,3 +87,14 @@ void config_format_endpoint(const char *host, uint16_t port, char *out, size_t o
 
 	(void)snprintf(out, out_size, "%s%s%s:%u", v6 ? "[" : "", host, v6 ? "]" : "", port);
 }
+
+void config_spare_host(const char *cluster, raft_id id, char host[CONFIG_HOST_MAX + 1])
+{
+	uint64_t n = 0;
+
+	for (const char *p = cluster; *p != '\0'; p++)
+		n = n * 31 + (uint8_t)*p;
+	n += id;
+	(void)snprintf(host, CONFIG_HOST_MAX + 1, "127.82.%u.%u", (unsigned)(n >> 8 & 255),
+	               (unsigned)(n & 255));
+}

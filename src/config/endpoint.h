@@ -43,4 +43,8 @@ int config_parse_listen(const char *text, char host[CONFIG_HOST_MAX + 1], uint16
 /* Write "host:port", with brackets around an IPv6 address. */
 void config_format_endpoint(const char *host, uint16_t port, char *out, size_t out_size);
 
+/* A node's *spare address*: 127.82.x.y with the node's port. While its host lacks the node's address,
+ * the node listens there for the mounts of that host. Releases must agree on it. */
+void config_spare_host(const char *cluster, raft_id id, char host[CONFIG_HOST_MAX + 1]);
+
 #endif

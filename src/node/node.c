@@ -278,6 +278,8 @@ static int listen_and_identify(struct node *n, struct rfs_err *err)
 	if (revocation_reason(self->revocation) != NULL)
 		on_revocation_change(n);
 	self->owner = n->config.owner;
+	if (n->is_isolated)
+		return own_address_listen_on_spare(n, err);
 	rc = net_listen(&n->listener, n->loop, self, &n->limits, n->self.host, n->self.port,
 	                &node_accept_handler, n, err);
 	if (rc != 0)
@@ -366,7 +368,7 @@ int node_start(struct node **out, uv_loop_t *loop, const struct node_opts *opts,
 		rc = node_api_start(n, err);
 	if (rc == 0)
 		rc = listen_and_identify(n, err);
-	datadir_note_failure(n->dir.lock_fd, rc != 0 ? err : NULL);
+	datadir_note_failure(n->dir.lock_fd, rc != 0 || n->is_isolated ? err : NULL);
 	if (rc != 0) {
 		n->stopping = true;
 		if (n->replica != NULL)
@@ -376,8 +378,11 @@ int node_start(struct node **out, uv_loop_t *loop, const struct node_opts *opts,
 		node_closed_one(n);
 		return rc;
 	}
-	log_membership(n);
-	log_info("node %llu of cluster %s listens on %s", ull(n->id), n->config.name, n->address);
+	if (!n->is_isolated) {
+		log_membership(n);
+		log_info("node %llu of cluster %s listens on %s", ull(n->id), n->config.name,
+		         n->address);
+	}
 	(void)uv_prepare_start(&n->end_of_turn, on_end_of_turn);
 	uv_async_send(&n->again);
 	*out = n;
@@ -391,6 +396,14 @@ static void listener_closed(void *ctx)
 	node_closed_one(ctx);
 }
 
+static void close_listener(struct node *n, struct net_listener *l)
+{
+	if (l == NULL)
+		return;
+	n->closing++;
+	net_listener_close(l, listener_closed, n);
+}
+
 static void stop_now(struct node *n)
 {
 	n->leaving = false;
@@ -400,8 +413,8 @@ static void stop_now(struct node *n)
 	conns_flush(n);
 	peers_stop(n);
 	forwards_close(n, 0);
-	n->closing++;
-	net_listener_close(n->listener, listener_closed, n);
+	close_listener(n, n->listener);
+	close_listener(n, n->spare);
 	close_handles(n);
 	node_closed_one(n);
 }

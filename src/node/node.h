@@ -23,8 +23,9 @@ struct node_opts {
 	/* "HOST:PORT" for metrics and the web page; NULL: as in `config`. */
 	const char *metrics;
 	const char *api; /* the same for etcd's API */
-	/* If not NULL: room for CONFIG_HOST_MAX + 1 bytes. If node_start() fails because this host
-	 * does not have the node's address, it writes the missing address or host name there. */
+	/* If not NULL: room for CONFIG_HOST_MAX + 1 bytes. If this host does not have the node's address,
+	 * node_start() writes the missing address or host name there, and starts the node *isolated*: it
+	 * talks to no other node, and listens only on its spare address. `err` then says why. To end that, restart the node. */
 	char *missing_host;
 	/* Certificates and keys; borrowed until the node has stopped. NULL: no encryption. */
 	struct tls_context *tls;
@@ -42,7 +43,7 @@ struct node_opts {
 /* Open the data directory, recover, and start to listen. Blocks until that is done. Errors:
  * RFS_ECONFIG: neither `config` nor the membership contains the id; RFS_EIDENTITY; RFS_ECORRUPT;
  * -EBUSY: another process uses the data directory; -EADDRINUSE; -EADDRNOTAVAIL and
- * -EHOSTUNREACH: see `missing_host`; -errno. */
+ * -EHOSTUNREACH: without `missing_host`; -errno. */
 int node_start(struct node **out, uv_loop_t *loop, const struct node_opts *opts,
                struct rfs_err *err);
 

@@ -106,7 +106,9 @@ struct node {
 	bool has_roster; /* the cluster manages its certificates */
 	struct net_identity identity;
 	struct net_limits limits;
-	struct net_listener *listener;
+	struct net_listener *listener; /* NULL: is_isolated */
+	struct net_listener *spare;    /* at config_spare_host(); NULL: it was never needed */
+	bool is_isolated;              /* see node_opts.missing_host */
 	struct net_traffic traffic;
 	struct config_node self; /* this node's addresses */
 	char address[WIRE_TEXT_MAX];
@@ -159,7 +161,9 @@ int founders_check(const struct node *n, struct rfs_err *err);
 /* Set n->self: see `listen`, `metrics` and `api` in struct node_opts. Errors: RFS_ECONFIG, and those
  * of listen_probe(). */
 int own_address_find(struct node *n, const struct node_opts *opts, struct rfs_err *err);
-void own_address_check(struct node *n); /* in each turn: log it if the address has disappeared */
+int own_address_listen_on_spare(struct node *n, struct rfs_err *err);
+/* In each turn: if the address has disappeared, log that, and listen on the spare address. */
+void own_address_check(struct node *n);
 
 /* keyring.c */
 extern const struct replica_keyring node_keyring;

@@ -119,9 +119,29 @@ int own_address_find(struct node *n, const struct node_opts *opts, struct rfs_er
 	n->is_address_configured = opts->listen == NULL && listed != NULL && listed->port != 0;
 	find_proxy(n, listed);
 	rc = listen_probe(self->host);
-	if (rc != 0 && opts->missing_host != NULL)
-		memcpy(opts->missing_host, self->host, sizeof(self->host));
-	return rc == 0 ? 0 : explain_missing(n, rc, err);
+	if (rc == 0)
+		return 0;
+	(void)explain_missing(n, rc, err);
+	if (opts->missing_host == NULL)
+		return rc;
+	log_error("%s", err->msg);
+	memcpy(opts->missing_host, self->host, sizeof(self->host));
+	n->is_isolated = true;
+	n->on_leader = NULL;
+	self->metrics_port = self->api_port = 0; /* their addresses may be missing too */
+	return 0;
+}
+
+int own_address_listen_on_spare(struct node *n, struct rfs_err *err)
+{
+	char host[CONFIG_HOST_MAX + 1];
+
+	config_spare_host(n->config.name, n->id, host);
+	if (net_listen(&n->spare, n->loop, &n->identity, &n->limits, host, n->self.port,
+	               &node_accept_handler, n, err) != 0)
+		return err->code;
+	log_info("the mounts of this host can read at %s:%u", host, n->self.port);
+	return 0;
 }
 
 void own_address_check(struct node *n)
@@ -129,13 +149,15 @@ void own_address_check(struct node *n)
 	struct rfs_err err = {0};
 	bool was_gone = n->is_address_gone;
 
-	if (clock_mono_ms() < n->address_check_ms)
+	if (n->is_isolated || clock_mono_ms() < n->address_check_ms)
 		return;
 	n->address_check_ms = clock_mono_ms() + CHECK_MS;
 	n->is_address_gone = net_listener_is_stranded(n->listener);
 	if (n->is_address_gone && !was_gone) {
 		(void)explain_missing(n, -EADDRNOTAVAIL, &err);
 		log_error("%s", err.msg);
+		if (n->spare == NULL && own_address_listen_on_spare(n, &err) != 0)
+			log_warn("%s", err.msg);
 	} else if (was_gone && !n->is_address_gone) {
 		log_info("this host has the node's address %s again", n->self.host);
 	}

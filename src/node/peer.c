@@ -43,7 +43,7 @@ static void on_retry(uv_timer_t *t)
 	struct node *n = p->node;
 
 	RFS_MAGIC_CHECK(p, PEER_MAGIC);
-	if (p->net != NULL || n->stopping)
+	if (p->net != NULL || n->stopping || n->is_isolated)
 		return;
 	(void)snprintf(p->address, sizeof(p->address), "%s",
 	               replica_next_address(n->replica, p->id));

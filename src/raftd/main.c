@@ -28,11 +28,14 @@ struct daemon {
 	uv_signal_t term, interrupt;
 	struct tls_keeper keeper;
 	struct node_opts opts;
-	struct node *node; /* NULL: it has not started */
+	struct node *node; /* NULL: it does not run at the moment */
 	char missing_host[CONFIG_HOST_MAX + 1];
 	uv_timer_t probe; /* runs while the node waits for `missing_host` */
+	uv_work_t
+	        lookup; /* looking up a name blocks, and the isolated node must answer meanwhile */
+	int lookup_result;
 	raft_id id;
-	bool ready, stopping;
+	bool ready, stopping, is_restarting;
 	int status;
 };
 
@@ -201,7 +204,7 @@ static void stop(struct daemon *d)
 	(void)uv_timer_stop(&d->probe);
 	if (d->node != NULL)
 		node_stop(d->node, on_stopped, d);
-	else
+	else if (!d->is_restarting)
 		on_stopped(d);
 }
 
@@ -282,14 +285,50 @@ static int start_loop(struct daemon *d, struct tls_context *tls)
 
 static void start_node(struct daemon *d);
 
+static void on_probe(uv_timer_t *timer);
+
+static void on_isolated_node_stopped(void *ctx)
+{
+	struct daemon *d = ctx;
+
+	d->is_restarting = false;
+	if (d->stopping)
+		on_stopped(d);
+	else
+		start_node(d);
+}
+
+static void lookup_work(uv_work_t *work)
+{
+	struct daemon *d = work->data;
+
+	d->lookup_result = listen_probe(d->missing_host);
+}
+
+static void on_looked_up(uv_work_t *work, int status)
+{
+	struct daemon *d = work->data;
+	struct node *isolated = d->node;
+
+	(void)status;
+	if (d->stopping)
+		return;
+	if (d->lookup_result != 0) {
+		(void)uv_timer_start(&d->probe, on_probe, PROBE_MS, 0);
+	} else if (isolated == NULL) {
+		start_node(d);
+	} else {
+		d->node = NULL;
+		d->is_restarting = true;
+		node_stop(isolated, on_isolated_node_stopped, d);
+	}
+}
+
 static void on_probe(uv_timer_t *timer)
 {
 	struct daemon *d = timer->data;
 
-	if (listen_probe(d->missing_host) != 0)
-		return;
-	(void)uv_timer_stop(timer);
-	start_node(d);
+	(void)uv_queue_work(&d->loop, &d->lookup, lookup_work, on_looked_up);
 }
 
 /* An address may appear late at boot, so a node without its address waits instead of failing. */
@@ -303,23 +342,21 @@ static void start_node(struct daemon *d)
 	service_manager_suspend_watchdog(); /* loading or migrating the data can take minutes */
 	rc = node_start(&d->node, &d->loop, &d->opts, &err);
 	service_manager_start_watchdog(&d->loop);
-	if (rc == 0) {
-		if (!d->ready)
-			service_manager_notify("STATUS=waits for a quorum");
-		return;
-	}
-	log_error("%s", err.msg);
+	if (rc != 0)
+		log_error("%s", err.msg);
 	if (d->missing_host[0] != '\0') {
-		log_info("the node starts as soon as this host has the address %s",
+		log_info("the node joins the cluster as soon as this host has the address %s",
 		         d->missing_host);
 		(void)snprintf(state, sizeof(state), "STATUS=%s", err.msg);
 		service_manager_notify(state);
-		(void)uv_timer_start(&d->probe, on_probe, PROBE_MS, PROBE_MS);
-		return;
+		(void)uv_timer_start(&d->probe, on_probe, PROBE_MS, 0);
+	} else if (rc != 0) {
+		d->status = exit_code_of(rc);
+		d->stopping = true;
+		tls_keeper_stop(&d->keeper);
+	} else if (!d->ready) {
+		service_manager_notify("STATUS=waits for a quorum");
 	}
-	d->status = exit_code_of(rc);
-	d->stopping = true;
-	tls_keeper_stop(&d->keeper);
 }
 
 static int run(struct daemon *d, const struct config *config, const struct args *a)
@@ -341,7 +378,7 @@ static int run(struct daemon *d, const struct config *config, const struct args 
 	d->id = a->id;
 	raise_priority(); /* before any thread starts: threads inherit the priority */
 	(void)uv_timer_init(&d->loop, &d->probe);
-	d->probe.data = d;
+	d->probe.data = d->lookup.data = d;
 	start_node(d);
 	(void)uv_run(&d->loop, UV_RUN_DEFAULT);
 	return d->status;

@@ -3,6 +3,7 @@
 make_cluster 3
 add_mount_only 4
 must 1 'for i in {1..50}; do echo $i >/mnt/raft/file$i; done'
+eventually 2 'grep -qx 50 /mnt/raft/file50'
 # A rebuild would replace the node's directory, and with it this file.
 for n in 1 2 3; do must $n "install -o raftfs /dev/null /var/lib/raftfs/nodes/$n/same-data"; done
 
@@ -29,6 +30,7 @@ start 2
 eventually 2 'journalctl -b -u raftd@2 | grep "raftctl move" >/dev/null'
 must 2 '[ $(systemctl show -P NRestarts raftd@2) = 0 ]; journalctl -b -u raftd@2 | not grep -i rebuild
 	prints 1 "raftctl move" -- raftctl doctor'
+must 2 'cat /mnt/raft/file{1..50} | cmp - <(seq 50)'
 must 2 'raftctl move'
 is_whole_at 10.78.0.1 10.78.0.12 10.78.0.3
 

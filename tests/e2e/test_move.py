@@ -220,7 +220,7 @@ def test_a_node_waits_for_a_late_address_and_refuses_a_name_for_loopback(env):
         describe("10.77.0.8", "10.77.0.2")
         check_refused([*raftd, "--rebuild"], "needs no rebuild")
         node = Proc("raftd", raftd, env.dir / "waits.log")
-        wait_for(lambda: "starts as soon as" in node.said(), 10, "the node to wait")
+        wait_for(lambda: "joins the cluster as soon as" in node.said(), 10, "the node to wait")
         node.terminate()
 
         why = "the name debian means only a loopback address"
