@@ -38,6 +38,13 @@ has_no_units 3
 must 1 'raftctl member remove 3'
 has_voters 1 "1 2"
 
+say "updatedb leaves the mount out, also if plocate comes later"
+must 4 'mkdir -p /tmp/locate/{DEBIAN,etc}; cd /tmp/locate; echo /etc/updatedb.conf >DEBIAN/conffiles
+	printf "%s\n" "Package: plocate" "Version: 1" "Architecture: all" "Maintainer: nobody" "Description: only its settings" >DEBIAN/control
+	printf "%s\n" "PRUNEPATHS=\"/tmp\"" "PRUNEFS=\"NFS afs\"" >etc/updatedb.conf
+	dpkg-deb --build . ../locate.deb >/dev/null; dpkg -i ../locate.deb >/dev/null
+	grep -qx "PRUNEFS=\"NFS afs fuse.raftfs\"" /etc/updatedb.conf'
+
 say "a host with only the package raftfs, a second mount that was enabled by hand, and a mount that has crashed"
 must 4 'mkdir "/srv/by hand"; chattr +i "/srv/by hand"
 	systemctl -q enable "$(systemd-escape --path --template raftfs@.service "/srv/by hand")"'
@@ -45,7 +52,7 @@ must 4 'dpkg --purge raftd >/tmp/said 2>&1; not grep -e warning -e kept /tmp/sai
 	mkdir -p /run/systemd/system/raftfs@.service.d; printf "[Service]\nRestart=no\n" >/run/systemd/system/raftfs@.service.d/no.conf
 	systemctl daemon-reload; kill -9 $(main_pid raftfs@mnt-raft)
 	prints 0 "host4 has not left" "raftctl cert revoke host4$" "keys in /var/lib/raftfs/tls$" -- dpkg --purge raftfs
-	not grep raftfs /proc/mounts; test ! -e /mnt/raft; rmdir "/srv/by hand"'
+	not grep raftfs /proc/mounts; test ! -e /mnt/raft; rmdir "/srv/by hand"; cmp {/tmp/locate,}/etc/updatedb.conf'
 has_no_units 4
 must 1 'raftctl cert revoke host4'
 
