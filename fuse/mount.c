@@ -94,6 +94,7 @@ static void free_if_stopped(struct linux_mount *m)
 	end_fuse_session(m);
 	mount_free(&m->core);
 	buf_free(&m->submounts.paths);
+	lookup_journal_free(&m->lookups);
 	device_free(m);
 	free(m);
 	stopped(ctx);
@@ -403,6 +404,11 @@ void mount_serve(struct mount *core)
 int mount_device(const struct mount *m)
 {
 	return fuse_session_fd(linux_mount_of(m)->session);
+}
+
+int mount_lookup_journal(const struct mount *m)
+{
+	return m->kernel_drops_names ? lookup_journal_start(&linux_mount_of(m)->lookups, m) : -1;
 }
 
 static void begin_saving(const struct linux_mount *m, struct buf *state)

@@ -18,6 +18,7 @@
  *   reply_deadline.c   takes the timeouts out of a reply that is written too late
  *   page_cache.c       sends the messages that change the kernel's pages
  *   submounts.c        finds file systems that are mounted inside the mount
+ *   lookup_journal.c   lists the unanswered lookups for the process that follows a crash
  *   processes.c        descriptors, ancestors and system calls of other processes
  *   caller.c           signals, groups and system call of the process that waits for a reply
  *   linux_mount.h      the state of the shell
@@ -120,6 +121,8 @@ void mount_save(const struct mount *m, struct buf *state);
 /* The same without files, locks and session. False: the kernel has not begun the session yet. */
 bool mount_save_connection(const struct mount *m, struct buf *state);
 int mount_device(const struct mount *m); /* the descriptor of /dev/fuse */
+/* Start lookup_journal.h, and return its descriptor. Negative: this kernel needs none, or an error. */
+int mount_lookup_journal(const struct mount *m);
 
 /* Like mount_start(), but continue a saved mount, and take its `device`. Neither the kernel nor the
  * cluster notices that before mount_serve(), which must follow in the same event unless the process

@@ -9,14 +9,17 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
+#include "../lookup_journal.h"
 #include "../memory_file.h"
 #include "../mountpoint.h"
 #include "../../src/base/log.h"
 #include "../../src/base/service_manager.h"
 
 /* The names in the manager's store. Later releases must find them; raftfs@.service names one. */
-static const char *const names[SERVICE_FDS] = {
-        [SERVICE_STATE] = "state", [SERVICE_DEVICE] = "device"};
+static const char *const names[SERVICE_FDS] = {[SERVICE_STATE] = "state",
+                                               [SERVICE_DEVICE] = "device",
+                                               [SERVICE_LOOKUPS] = "lookups",
+                                               [SERVICE_OLD_DEVICE] = "old-device"};
 
 #define INVOCATION "INVOCATION_ID" /* the same in all processes of one start of a service */
 
@@ -47,11 +50,13 @@ bool service_can_store(void)
 
 /* The state goes first. If this process dies in between, the whole state with a clone is harmless. But
  * the device itself without the whole state would leave the unanswered requests waiting for ever. */
-static int store_in_manager(const int fds[SERVICE_FDS])
+static int store_in_manager(const int *fds, size_t n)
 {
-	for (size_t i = 0; i < SERVICE_FDS; i++)
+	for (size_t i = 0; i < n; i++)
 		if (!service_manager_store(names[i], fds[i]))
 			return -EIO;
+	for (size_t i = n; i < SERVICE_FDS; i++)
+		service_manager_discard(names[i]);
 	return 0;
 }
 
@@ -61,26 +66,44 @@ static void discard_in_manager(void)
 		service_manager_discard(names[i]);
 }
 
-int service_store(const struct buf *state, int device)
+/* `lookups`: negative if there is no journal. */
+static int store(const struct buf *state, int device, int lookups)
 {
-	const int fds[SERVICE_FDS] = {
-	        [SERVICE_STATE] = memory_file_write(state), [SERVICE_DEVICE] = device};
+	const int fds[SERVICE_FDS] = {[SERVICE_STATE] = memory_file_write(state),
+	                              [SERVICE_DEVICE] = device,
+	                              [SERVICE_LOOKUPS] = lookups,
+	                              [SERVICE_OLD_DEVICE] = mount_device(served)};
+	const size_t n = lookups >= 0 ? SERVICE_FDS : SERVICE_LOOKUPS;
 	int rc;
 
 	if (fds[SERVICE_STATE] < 0)
 		return fds[SERVICE_STATE];
-	rc = standby_is_wanted() ? standby_start(&self, fds, SERVICE_FDS) : store_in_manager(fds);
+	rc = standby_is_wanted() ? standby_start(&self, fds, n) : store_in_manager(fds, n);
 	(void)close(fds[SERVICE_STATE]);
 	return rc;
+}
+
+int service_store(const struct buf *state, int device)
+{
+	return store(state, device, -1);
+}
+
+static bool keeper_has_room_for_all(void)
+{
+	const char *room = getenv("FDSTORE");
+
+	return standby_is_wanted() || (room != NULL && strtol(room, NULL, 10) >= SERVICE_FDS);
 }
 
 void service_store_for_crash(void)
 {
 	int clone = clone_device(mount_device(served)), rc = clone;
+	const int lookups = keeper_has_room_for_all() ? mount_lookup_journal(served) : -1;
 	struct buf state = {0};
 
 	if (clone >= 0) {
-		rc = mount_save_connection(served, &state) ? service_store(&state, clone) : -EAGAIN;
+		rc = mount_save_connection(served, &state) ? store(&state, clone, lookups)
+		                                           : -EAGAIN;
 		(void)close(clone);
 	}
 	buf_free(&state);
@@ -104,6 +127,17 @@ void service_close_taken(const int fds[SERVICE_FDS])
 			(void)close(fds[i]);
 }
 
+static void end_old_requests(int fds[SERVICE_FDS])
+{
+	if (fds[SERVICE_LOOKUPS] >= 0 && fds[SERVICE_OLD_DEVICE] >= 0)
+		lookup_journal_interrupt(fds[SERVICE_LOOKUPS], fds[SERVICE_OLD_DEVICE]);
+	for (size_t i = SERVICE_LOOKUPS; i <= SERVICE_OLD_DEVICE; i++) {
+		if (fds[i] >= 0)
+			(void)close(fds[i]);
+		fds[i] = -1;
+	}
+}
+
 /* The manager comes first even with a standby, because the earlier process may be of release 0.2.0. */
 bool service_take_stored(const char *mountpoint, int fds[SERVICE_FDS])
 {
@@ -116,6 +150,7 @@ bool service_take_stored(const char *mountpoint, int fds[SERVICE_FDS])
 		memset(fds, -1, SERVICE_FDS * sizeof(*fds));
 		standby_take(mountpoint, fds, SERVICE_FDS);
 	}
+	end_old_requests(fds);
 	if (fds[SERVICE_STATE] >= 0 && fds[SERVICE_DEVICE] >= 0)
 		return true;
 	service_close_taken(fds);

@@ -8,6 +8,8 @@
  *     fails the requests that were read through a device when that device is closed. So the requests of
  *     the dead process end with ECONNABORTED, and the others wait. Rejected: the same device and
  *     FUSE_NOTIFY_RESEND, because that needs Linux 6.9, and a change could be made twice.
+ *     On older kernels it also has the device itself and ../lookup_journal.h, and the next process
+ *     closes that device.
  *   - For a restart (restart.h), it gets the device itself and the whole state.
  *
  * The next process first takes them from the keeper. If it then fails, the mount is dead, and a later
@@ -20,10 +22,10 @@
 #include "../mount.h"
 
 /* Add a descriptor only at the end, and expect -1 for it from an earlier release. */
-enum { SERVICE_STATE, SERVICE_DEVICE, SERVICE_FDS };
+enum { SERVICE_STATE, SERVICE_DEVICE, SERVICE_LOOKUPS, SERVICE_OLD_DEVICE, SERVICE_FDS };
 
 bool service_can_store(void); /* there is a keeper */
-/* Replace what the keeper has. The caller keeps `device`. Returns 0 or -errno. */
+/* Replace what the keeper has, for a restart. The caller keeps `device`. Returns 0 or -errno. */
 int service_store(const struct buf *state, int device);
 void service_store_for_crash(void); /* logs a failure */
 /* Let the keeper close its descriptors, so that no later process continues the mount. */

@@ -2,6 +2,7 @@
 
 import collections
 import os
+import re
 import shutil
 import threading
 import time
@@ -10,7 +11,8 @@ from pathlib import Path
 from harness import Proc, check, errno_of, mount_points, slow, wait_for
 
 # What a call may return while no raftfs serves the mount, or if its file was opened before a crash.
-CRASH_ERRORS = {"ENOTCONN", "ECONNABORTED"}
+KERNEL = tuple(int(n) for n in re.findall(r"\d+", os.uname().release)[:2])
+CRASH_ERRORS = {"ENOTCONN", "ECONNABORTED"} | ({"EINTR"} if KERNEL < (7, 3) else set())
 
 
 class Loop:

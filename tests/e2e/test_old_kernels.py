@@ -5,6 +5,7 @@ import ctypes
 import mmap
 import os
 import re
+import signal
 import struct
 import subprocess
 import sys
@@ -12,6 +13,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from bystanders import CRASH_ERRORS, KERNEL
 from harness import TREE, Mount, Skipped, check, equal, errno_of, limit, run, slow, wait_for
 
 LIBC = ctypes.CDLL(None, use_errno=True)
@@ -26,10 +28,6 @@ os.execv("/bin/true", ["true"])
 """
 
 
-def kernel_version():
-    return tuple(int(n) for n in re.findall(r"\d+", os.uname().release)[:2])
-
-
 def test_the_mount_opens_no_file_in_proc_that_execve_locks():
     """Only the tests in Debian's kernels would notice such a file. See fuse/caller.h; the notifier is a process of its own."""
     code = "".join(re.sub(r"/\*.*?\*/", "", path.read_text(), flags=re.S)
@@ -42,8 +40,8 @@ def test_the_reply_to_init_has_each_wanted_feature_and_no_other(env, shared):
     """The bits are those of linux/fuse.h. libfuse drops some features that raftfs asks it for."""
     always = {"ASYNC_READ": 0, "POSIX_LOCKS": 1, "ATOMIC_O_TRUNC": 3, "EXPORT_SUPPORT": 4, "BIG_WRITES": 5, "FLOCK_LOCKS": 10,
               "AUTO_INVAL_DATA": 12, "PARALLEL_DIROPS": 18, "MAX_PAGES": 22}
-    newer = {"DIRECT_IO_ALLOW_MMAP": 36} if kernel_version() >= (6, 6) else {}
-    idmap = {"ALLOW_IDMAP": 40} if kernel_version() >= (6, 12) else {}
+    newer = {"DIRECT_IO_ALLOW_MMAP": 36} if KERNEL >= (6, 6) else {}
+    idmap = {"ALLOW_IDMAP": 40} if KERNEL >= (6, 12) else {}
     init_ext = 1 << 30  # only says that the reply has 64 bits
     for options, more in ("rw", {}), ("acl", {"DONT_MASK": 6, "POSIX_ACL": 20, "SETXATTR_EXT": 29}), ("idmap", idmap):
         mount = Mount(env.dir, options, ["--cluster", shared.cluster.toml], options=f"debug,{options}")
@@ -95,6 +93,36 @@ def test_a_timeout_leaves_working_directories_their_path(env):
             c.resume(1)
             c.wait_leader()
             equal(os.readlink(f"/proc/{service.pid}/cwd"), str(inner), "the working directory")
+
+
+@limit(90)
+def test_a_crash_during_lookups_leaves_inner_mounts_and_working_directories(env):
+    def served_by():
+        with contextlib.suppress(OSError):
+            return int(re.search(r"^pid: (\d+)", (mount / ".raft/status").read_text(), re.M)[1])
+
+    def sent_lookups():
+        return mount.proc.said().count("opcode: LOOKUP")
+    with env.cluster(1) as c, ThreadPoolExecutor(2) as pool:
+        mount = Mount(env.dir, "a", ["--cluster", c.toml], "cache=off,debug,timeout=60", {"RAFTFS_STANDBY": "1"})
+        inner, home = mount / "app/cache", mount / "home"
+        inner.mkdir(parents=True)
+        home.mkdir()
+        equal(run(["mount", "-t", "tmpfs", "volume", inner], env.dir).returncode, 0, "exit code of mount")
+        (inner / "data").touch()
+        with subprocess.Popen(["cat"], stdin=subprocess.PIPE, cwd=home) as service:
+            before = sent_lookups()
+            c.pause(1)
+            calls = [pool.submit(errno_of, os.stat, path) for path in (inner / "data", home)]
+            wait_for(lambda: sent_lookups() >= before + 2, 20, "both lookups to reach raftfs")
+            mount.proc.signal(signal.SIGKILL)
+            c.resume(1)
+            stand_in = wait_for(served_by, 30, "the next raftfs")
+            try:
+                equal({call.result(slow(20)) for call in calls} - CRASH_ERRORS - {"ok"}, set(), "other errors of the interrupted calls")
+                equal((os.listdir(inner), os.readlink(f"/proc/{service.pid}/cwd")), (["data"], str(home)), "the inner mount, and the cwd")
+            finally:
+                os.kill(stand_in, signal.SIGINT)
 
 
 def test_pread_is_current_if_proc_hides_the_caller(env, shared):
@@ -187,7 +215,7 @@ def idmapped(directory):
 
 
 def test_an_idmapped_mount_maps_owners_and_gives_its_root_no_privileges(env, shared):
-    if kernel_version() < (6, 12):
+    if KERNEL < (6, 12):
         raise Skipped("FUSE allows idmapped mounts from Linux 6.12 on")
     there, _ = shared.fresh()
     with idmapped(Mount(env.dir, "plain", ["--cluster", shared.cluster.toml], options="allow_other,noidmap").path) as tree:
