@@ -53,6 +53,11 @@ static void stop_polling(struct fuse_device *d)
 
 /* ---- replies ---- */
 
+ssize_t device_write_now(struct linux_mount *m, const struct iovec *iov, int count)
+{
+	return lookup_journal_write(&m->lookups, fuse_session_fd(m->session), iov, count);
+}
+
 /* The kernel takes one reply with each write(2). ENOENT and ENODEV: the session has ended. */
 static void write_collected(struct linux_mount *m)
 {
@@ -62,7 +67,7 @@ static void write_collected(struct linux_mount *m)
 
 	for (size_t at = 0; at < d->collected.len; at += head.len) {
 		memcpy(&head, d->collected.data + at, sizeof(head));
-		if (write(fuse_session_fd(m->session), d->collected.data + at, head.len) < 0 &&
+		if (device_write_now(m, &(struct iovec){d->collected.data + at, head.len}, 1) < 0 &&
 		    errno != ENOENT && errno != ENODEV &&
 		    log_limit_allows(&limit, "failed replies"))
 			log_warn("%s: cannot write a reply to /dev/fuse: %s", m->core.mountpoint,
@@ -81,13 +86,13 @@ ssize_t device_write_reply(struct linux_mount *m, const struct iovec *iov, int c
 	if (!d->is_reading)
 		start_polling(m);
 	if (reply_deadline_begin(&iov[1])) {
-		n = writev(fuse_session_fd(m->session), iov, count);
+		n = device_write_now(m, iov, count);
 		reply_deadline_end();
 		return n;
 	}
 	if (!d->is_reading || head->len > COLLECTED_BYTES_MAX) {
 		write_collected(m);
-		return writev(fuse_session_fd(m->session), iov, count);
+		return device_write_now(m, iov, count);
 	}
 	for (int i = 0; i < count; i++)
 		buf_put(&d->collected, iov[i].iov_base, iov[i].iov_len);

@@ -5,105 +5,134 @@
 #include <linux/fuse.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/uio.h>
 #include <unistd.h>
 #include "core/messages.h"
 
-#define SLOTS 4096u
+#define SLOTS         1024u
+#define JOURNAL_BYTES (SLOTS * sizeof(struct journal_slot))
 
-struct request_start { /* of struct fuse_in_header */
-	uint32_t len, opcode;
-	uint64_t unique;
+/* The beginning of a request. Later releases read this format. A slot stays after the reply. */
+struct journal_slot {
+	struct fuse_in_header head;
+	char name[FS_NAME_BYTES_MAX + 1];
 };
 
-/* Later releases read this format. Most listed lookups were answered; the kernel refuses a second reply. */
-struct journal_memory {
-	struct request_start
-	        latest; /* the kernel writes it, because SIGKILL can strike when read(2) returns */
-	uint64_t lookups[SLOTS];
-};
-
-static void list_request(struct lookup_journal *j, const struct mount *m, const void *request)
+static bool is_lookup(const struct journal_slot *s)
 {
-	struct request_start start;
+	return s->head.opcode == FUSE_LOOKUP && s->head.len > sizeof(s->head) &&
+	       s->head.len <= sizeof(*s);
+}
 
-	memcpy(&start, request, sizeof(start));
-	if (start.opcode != FUSE_LOOKUP)
+/* The slot j->next has been filled. Keep it if it has a lookup. */
+static void choose_next_slot(struct lookup_journal *j, const struct mount *m)
+{
+	if (!is_lookup(&j->slots[j->next]))
 		return;
-	for (unsigned i = 0; i < SLOTS; i++) {
+	for (unsigned i = 1; i < SLOTS; i++) {
 		j->next = (j->next + 1) % SLOTS;
-		if (messages_find(m, j->memory->lookups[j->next]) == NULL)
+		if (messages_find(m, j->slots[j->next].head.unique) == NULL)
 			break;
 	}
-	j->memory->lookups[j->next] = start.unique;
 }
 
 int lookup_journal_start(struct lookup_journal *j, const struct mount *m)
 {
 	void *memory = MAP_FAILED;
-	int fd, rc;
+	int rc;
 
-	if (j->memory != NULL)
+	if (j->slots != NULL)
 		return j->fd;
-	fd = memfd_create("raftfs-lookups", MFD_CLOEXEC);
-	if (fd >= 0 && ftruncate(fd, sizeof(*j->memory)) == 0)
-		memory = mmap(NULL, sizeof(*j->memory), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+	j->fd = memfd_create("raftfs-lookups", MFD_CLOEXEC);
+	if (j->fd >= 0 && ftruncate(j->fd, JOURNAL_BYTES) == 0)
+		memory = mmap(NULL, JOURNAL_BYTES, PROT_READ | PROT_WRITE, MAP_SHARED, j->fd, 0);
 	if (memory == MAP_FAILED) {
 		rc = -errno;
-		if (fd >= 0)
-			(void)close(fd);
+		if (j->fd >= 0)
+			(void)close(j->fd);
 		return rc;
 	}
-	*j = (struct lookup_journal){.memory = memory, .fd = fd};
-	for (const struct kernel_message *k = m->messages.unanswered; k != NULL; k = k->hh.next)
-		list_request(j, m, k->bytes);
-	return fd;
+	j->slots = memory;
+	for (const struct kernel_message *k = m->messages.unanswered; k != NULL; k = k->hh.next) {
+		memcpy(&j->slots[j->next], k->bytes,
+		       k->len < sizeof(*j->slots) ? k->len : sizeof(*j->slots));
+		choose_next_slot(j, m);
+	}
+	return j->fd;
 }
 
 void lookup_journal_free(struct lookup_journal *j)
 {
-	if (j->memory == NULL)
+	if (j->n_old > 0)
+		(void)close(j->old_device);
+	if (j->slots == NULL)
 		return;
-	(void)munmap(j->memory, sizeof(*j->memory));
+	(void)munmap(j->slots, JOURNAL_BYTES);
 	(void)close(j->fd);
 }
 
+/* The kernel itself fills the slot, because SIGKILL takes effect when the system call returns. */
 ssize_t lookup_journal_read(struct lookup_journal *j, const struct mount *m, int device,
                             void *request, size_t size)
 {
-	const size_t start = sizeof(struct request_start);
+	const size_t first = sizeof(*j->slots);
+	struct journal_slot *s;
 	ssize_t n;
 
-	if (j->memory == NULL)
+	if (j->slots == NULL)
 		return read(device, request, size);
-	n = readv(device,
-	          (struct iovec[]){{&j->memory->latest, start},
-	                           {(char *)request + start, size - start}},
-	          2);
-	if (n >= (ssize_t)start) {
-		memcpy(request, &j->memory->latest, start);
-		list_request(j, m, request);
+	s = &j->slots[j->next];
+	n = readv(device, (struct iovec[]){{s, first}, {(char *)request + first, size - first}}, 2);
+	if (n > 0) {
+		memcpy(request, s, (size_t)n < first ? (size_t)n : first);
+		choose_next_slot(j, m);
 	}
 	return n;
 }
 
-static void interrupt_lookup(int device, uint64_t unique)
-{
-	const struct fuse_out_header reply = {
-	        .len = sizeof(reply), .error = -EINTR, .unique = unique};
+/* ---- after a crash ---- */
 
-	if (unique != 0)
-		(void)!write(device, &reply, sizeof(reply));
+static void end_old_lookup(struct lookup_journal *j)
+{
+	if (--j->n_old == 0)
+		(void)close(j->old_device);
 }
 
-void lookup_journal_interrupt(int journal, int device)
+ssize_t lookup_journal_write(struct lookup_journal *j, int device, const struct iovec *iov,
+                             int count)
 {
-	struct journal_memory memory;
+	ssize_t n = writev(device, iov, count);
 
-	if (pread(journal, &memory, sizeof(memory), 0) != (ssize_t)sizeof(memory))
-		return;
-	if (memory.latest.opcode == FUSE_LOOKUP)
-		interrupt_lookup(device, memory.latest.unique);
-	for (unsigned i = 0; i < SLOTS; i++)
-		interrupt_lookup(device, memory.lookups[i]);
+	if (n >= 0 || errno != ENOENT || j->n_old == 0)
+		return n;
+	n = writev(j->old_device, iov, count);
+	if (n >= 0 || errno != ENOENT)
+		end_old_lookup(j);
+	return n;
+}
+
+/* The odd id after that of a request belongs to its INTERRUPT. An empty reply to it has no effect, but
+ * fails if the request has ended. */
+static bool is_unanswered(int device, uint64_t unique)
+{
+	const struct fuse_out_header reply = {.len = sizeof(reply), .unique = unique | 1};
+
+	return write(device, &reply, sizeof(reply)) >= 0;
+}
+
+void lookup_journal_resume(struct lookup_journal *j, struct mount *m, struct fuse_session *session,
+                           int old_journal, int old_device)
+{
+	struct journal_slot s;
+
+	j->old_device = old_device;
+	j->n_old = 1; /* until all have been started */
+	for (off_t at = 0; pread(old_journal, &s, sizeof(s), at) == sizeof(s);
+	     at += (off_t)sizeof(s)) {
+		if (!is_lookup(&s) || !is_unanswered(old_device, s.head.unique))
+			continue;
+		j->n_old++;
+		messages_process(m, session, &s, s.head.len);
+	}
+	(void)close(old_journal);
+	end_old_lookup(j);
 }

@@ -408,7 +408,14 @@ int mount_device(const struct mount *m)
 
 int mount_lookup_journal(const struct mount *m)
 {
-	return m->kernel_drops_names ? lookup_journal_start(&linux_mount_of(m)->lookups, m) : -1;
+	return lookup_journal_start(&linux_mount_of(m)->lookups, m);
+}
+
+void mount_resume_lookups(struct mount *core, int old_journal, int old_device)
+{
+	struct linux_mount *m = linux_mount_of(core);
+
+	lookup_journal_resume(&m->lookups, core, m->session, old_journal, old_device);
 }
 
 static void begin_saving(const struct linux_mount *m, struct buf *state)

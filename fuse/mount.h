@@ -121,8 +121,9 @@ void mount_save(const struct mount *m, struct buf *state);
 /* The same without files, locks and session. False: the kernel has not begun the session yet. */
 bool mount_save_connection(const struct mount *m, struct buf *state);
 int mount_device(const struct mount *m); /* the descriptor of /dev/fuse */
-/* Start lookup_journal.h, and return its descriptor. Negative: this kernel needs none, or an error. */
+/* These two call lookup_journal_start() and lookup_journal_resume(). */
 int mount_lookup_journal(const struct mount *m);
+void mount_resume_lookups(struct mount *m, int old_journal, int old_device);
 
 /* Like mount_start(), but continue a saved mount, and take its `device`. Neither the kernel nor the
  * cluster notices that before mount_serve(), which must follow in the same event unless the process

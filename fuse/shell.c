@@ -6,6 +6,7 @@
 #include "caller.h"
 #include "core/core.h"
 #include "core/pages.h"
+#include "device.h"
 #include "fuse_protocol.h"
 #include "page_cache.h"
 #include "processes.h"
@@ -150,7 +151,7 @@ static bool expire_attributes(struct mount *m, uint64_t ino)
 /* This fails only if the session has ended, or a previous process has already written the reply. */
 static void write_reply(struct mount *m, const void *reply, size_t len)
 {
-	(void)!write(fuse_session_fd(linux_mount_of(m)->session), reply, len);
+	(void)device_write_now(linux_mount_of(m), &(struct iovec){(void *)reply, len}, 1);
 }
 
 static void remove_pages_work(uv_work_t *work)

@@ -108,9 +108,9 @@ static void pages_done(struct request *r, const struct fs_result *res)
 /* The kernel names a lock owner only in the requests of direct I/O. */
 void op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_file_info *fi)
 {
+	struct mount *m = mount_of(req);
 	struct request_args a = {
 	        .file = file_of(req, fi), .ino = ino, .offset = (uint64_t)off, .size = size};
-	struct mount *m = mount_of(req);
 
 	if (a.file == NULL)
 		return;

@@ -116,6 +116,9 @@ int restart_resume(struct program *p)
 		log_warn("the earlier raftfs of %s has died; its open files and locks are lost",
 		         p->mountpoint);
 	successor_serve(p);
+	if (left.fds[SERVICE_OLD_DEVICE] >= 0)
+		mount_resume_lookups(p->mount, left.fds[SERVICE_LOOKUPS],
+		                     left.fds[SERVICE_OLD_DEVICE]);
 	memory_file_unmap(&left.map);
 	return 0;
 }

@@ -9,7 +9,6 @@
 #include <string.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
-#include "../lookup_journal.h"
 #include "../memory_file.h"
 #include "../mountpoint.h"
 #include "../../src/base/log.h"
@@ -127,17 +126,6 @@ void service_close_taken(const int fds[SERVICE_FDS])
 			(void)close(fds[i]);
 }
 
-static void end_old_requests(int fds[SERVICE_FDS])
-{
-	if (fds[SERVICE_LOOKUPS] >= 0 && fds[SERVICE_OLD_DEVICE] >= 0)
-		lookup_journal_interrupt(fds[SERVICE_LOOKUPS], fds[SERVICE_OLD_DEVICE]);
-	for (size_t i = SERVICE_LOOKUPS; i <= SERVICE_OLD_DEVICE; i++) {
-		if (fds[i] >= 0)
-			(void)close(fds[i]);
-		fds[i] = -1;
-	}
-}
-
 /* The manager comes first even with a standby, because the earlier process may be of release 0.2.0. */
 bool service_take_stored(const char *mountpoint, int fds[SERVICE_FDS])
 {
@@ -150,7 +138,6 @@ bool service_take_stored(const char *mountpoint, int fds[SERVICE_FDS])
 		memset(fds, -1, SERVICE_FDS * sizeof(*fds));
 		standby_take(mountpoint, fds, SERVICE_FDS);
 	}
-	end_old_requests(fds);
 	if (fds[SERVICE_STATE] >= 0 && fds[SERVICE_DEVICE] >= 0)
 		return true;
 	service_close_taken(fds);

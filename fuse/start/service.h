@@ -8,8 +8,8 @@
  *     fails the requests that were read through a device when that device is closed. So the requests of
  *     the dead process end with ECONNABORTED, and the others wait. Rejected: the same device and
  *     FUSE_NOTIFY_RESEND, because that needs Linux 6.9, and a change could be made twice.
- *     On older kernels it also has the device itself and ../lookup_journal.h, and the next process
- *     closes that device.
+ *     If it has room, the keeper also has the device itself, which the next process closes after it has
+ *     answered the lookups (../lookup_journal.h).
  *   - For a restart (restart.h), it gets the device itself and the whole state.
  *
  * The next process first takes them from the keeper. If it then fails, the mount is dead, and a later

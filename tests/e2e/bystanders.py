@@ -2,7 +2,6 @@
 
 import collections
 import os
-import re
 import shutil
 import threading
 import time
@@ -11,8 +10,7 @@ from pathlib import Path
 from harness import Proc, check, errno_of, mount_points, slow, wait_for
 
 # What a call may return while no raftfs serves the mount, or if its file was opened before a crash.
-KERNEL = tuple(int(n) for n in re.findall(r"\d+", os.uname().release)[:2])
-CRASH_ERRORS = {"ENOTCONN", "ECONNABORTED"} | ({"EINTR"} if KERNEL < (7, 3) else set())
+CRASH_ERRORS = {"ENOTCONN", "ECONNABORTED"}
 
 
 class Loop:

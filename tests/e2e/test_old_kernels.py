@@ -13,9 +13,9 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from bystanders import CRASH_ERRORS, KERNEL
 from harness import TREE, Mount, Skipped, check, equal, errno_of, limit, run, slow, wait_for
 
+KERNEL = tuple(int(n) for n in re.findall(r"\d+", os.uname().release)[:2])
 LIBC = ctypes.CDLL(None, use_errno=True)
 
 DAEMON = """
@@ -119,7 +119,7 @@ def test_a_crash_during_lookups_leaves_inner_mounts_and_working_directories(env)
             c.resume(1)
             stand_in = wait_for(served_by, 30, "the next raftfs")
             try:
-                equal({call.result(slow(20)) for call in calls} - CRASH_ERRORS - {"ok"}, set(), "other errors of the interrupted calls")
+                equal([call.result(slow(20)) for call in calls], ["ok", "ok"], "the calls that were looking up their paths")
                 equal((os.listdir(inner), os.readlink(f"/proc/{service.pid}/cwd")), (["data"], str(home)), "the inner mount, and the cwd")
             finally:
                 os.kill(stand_in, signal.SIGINT)
