@@ -19,6 +19,8 @@ struct truncation {
 	uint64_t version, size; /* of the inode at open(2) */
 	int64_t mtime_ns;       /* the same, or as a process on this host has set it since */
 	bool mtime_was_set;
+	int64_t shown_ns;     /* the mtime that stat(2) has shown with the size 0; or 0 */
+	bool has_other_mtime; /* the truncation alone has emptied the file, at another time than that */
 	bool lock_is_lost;     /* it depended on a lock that was lost, and has been closed since */
 	bool was_closed;       /* at least one descriptor */
 	bool capability_asked; /* see truncation_answers_capability() */

@@ -280,10 +280,23 @@ void op_write(fuse_req_t req, fuse_ino_t ino, const char *bytes, size_t size, of
 
 /* ---- flush and fsync ---- */
 
+/* The file is empty, so close(2) succeeds even if the time could not be set. */
+static void time_set_done(struct request *r, const struct fs_result *res)
+{
+	(void)res;
+	lock_end_process(r->mount, request_take(r), r->args.file, r->args.lock_owner, 0);
+}
+
 static void flush_done(struct request *r, const struct fs_result *res)
 {
-	lock_end_process(r->mount, request_take(r), r->args.file, r->args.lock_owner,
-	                 reply_errno_ino(res->err, true));
+	struct request_args next = r->args;
+
+	next.done = time_set_done;
+	if (res->err == 0 && truncation_take_time_op(next.file, &next.op))
+		request_start(r->mount, request_take(r), &next);
+	else
+		lock_end_process(r->mount, request_take(r), next.file, next.lock_owner,
+		                 reply_errno_ino(res->err, true));
 }
 
 /* close(2) of one descriptor: first the truncation, then the UNLOCK. After a handover it continues at

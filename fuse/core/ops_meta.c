@@ -171,6 +171,7 @@ static bool must_fail_access(const struct request *r, const struct fs_attr *attr
 static void reply_attr_done(struct request *r, const struct fs_result *res)
 {
 	struct mount *m = r->mount;
+	struct fs_attr shown = res->attr;
 	struct kernel_timeouts timeouts;
 	struct inode *i;
 	struct stat st;
@@ -184,12 +185,10 @@ static void reply_attr_done(struct request *r, const struct fs_result *res)
 		m->root_known = true;
 	}
 	kernel_inodes_update(&m->kernel_inodes, &res->attr);
-	reply_stat(&st, &m->view, &res->attr);
 	i = inode_find(&m->inodes, res->attr.ino);
-	if (i != NULL && truncation_is_pending_for(i, fuse_req_ctx(r->req)->pid)) {
-		st.st_size = 0;
-		st.st_blocks = 0;
-	}
+	if (i != NULL && truncation_is_pending_for(i, r->caller))
+		truncation_show(m, i, r->caller, &shown);
+	reply_stat(&st, &m->view, &shown);
 	if (i != NULL)
 		i->kernel_size = (uint64_t)st.st_size;
 	timeouts = kernel_cache_choose(r, &res->attr);

@@ -132,6 +132,7 @@ static const struct field file_list[] = {
         [21] = FIELD(truncation.lock.bytes),
         [22] = FIELD(truncation.lock.owner),
         [23] = FIELD(truncation.lock.token),
+        [30] = FIELD(truncation.shown_ns),
 };
 #undef STRUCT
 

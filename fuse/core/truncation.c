@@ -173,10 +173,19 @@ static bool has_failed_for_good(const struct request *r, int code)
 	return false;
 }
 
+/* False if the truncation has spared the file, its new end, or its modification time. */
+static bool has_emptied_now(const struct fs_result *res)
+{
+	return res->err == 0 && res->has_attr && res->attr.version == res->index &&
+	       res->attr.size == 0 && res->attr.mtime_ns == res->attr.ctime_ns;
+}
+
 void truncation_note_end(const struct request *r, const struct fs_result *res)
 {
 	struct file *f = r->args.file;
 
+	if (f != NULL && r->args.kind == REQUEST_TRUNCATION)
+		f->truncation.has_other_mtime = has_emptied_now(res) && f->truncation.shown_ns != 0;
 	if (r->truncates && res->err == 0)
 		note_applied(r->inode, f, res);
 	else if (res->err == 0 && (r->args.op.attr.valid & (FS_SET_MTIME | FS_SET_MTIME_NOW)) != 0)
@@ -203,6 +212,29 @@ bool truncation_note_close(const struct mount *m, struct file *f, pid_t tid)
 bool truncation_is_pending_for(const struct inode *i, pid_t tid)
 {
 	return find_opened_by(i, tid) != NULL;
+}
+
+void truncation_show(const struct mount *m, const struct inode *i, pid_t tid, struct fs_attr *attr)
+{
+	struct truncation *t = &find_opened_by(i, tid)->truncation;
+
+	attr->size = attr->blocks = 0;
+	if (t->mtime_was_set || t->mtime_ns != attr->mtime_ns)
+		return;
+	if (t->shown_ns == 0)
+		t->shown_ns = (int64_t)m->shell->date_ns(m);
+	attr->mtime_ns = t->shown_ns;
+}
+
+bool truncation_take_time_op(struct file *f, struct fs_op *op)
+{
+	const bool is_needed = f->truncation.has_other_mtime;
+
+	f->truncation.has_other_mtime = false;
+	*op = (struct fs_op){.kind = FS_OP_SETATTR,
+	                     .ino = f->inode->ino,
+	                     .attr = {.valid = FS_SET_MTIME, .mtime_ns = f->truncation.shown_ns}};
+	return is_needed;
 }
 
 bool truncation_answers_capability(const struct inode *i, pid_t tid)

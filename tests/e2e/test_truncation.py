@@ -4,7 +4,7 @@ import os
 import subprocess
 import sys
 
-from harness import equal, errno_of, slow
+from harness import check, equal, errno_of, slow
 
 TRUNCATE = os.O_WRONLY | os.O_TRUNC
 
@@ -64,6 +64,18 @@ def test_close_keeps_the_times_and_the_mode_that_were_set_since_open(shared):
         os.close(fd)
         st = os.stat(b / "f")
         equal((st.st_size, st.st_mtime, st.st_mode & 0o7777), (0, 2, 0o4755), "size, mtime and mode")
+
+
+def test_fstat_of_an_emptied_file_shows_the_time_that_it_has_after_close(shared):
+    a, b = shared.fresh()
+    (a / "f").write_text("old\n")
+    os.utime(a / "f", (1000, 1000))
+    fd = os.open(a / "f", TRUNCATE)
+    shown = os.fstat(fd).st_mtime_ns
+    equal(os.stat(b / "f").st_mtime, 1000, "the time that others see before close")
+    os.close(fd)
+    check(shown > 1000e9, "fstat shows the old time")
+    equal([os.stat(place / "f").st_mtime_ns for place in (a, b)], [shown, shown], "the time after close")
 
 
 def test_only_the_last_process_that_closes_the_file_empties_it(shared):
