@@ -74,10 +74,10 @@ enum caller_signals caller_read_signals(pid_t tid)
 	return (pending & stop) != 0 ? CALLER_STOPS : CALLER_CONTINUES;
 }
 
-long caller_await_system_call(pid_t tid, uint64_t args[3])
+long caller_await_system_call(pid_t tid, uint64_t args[CALLER_ARGS])
 {
 	const struct timespec pause = {.tv_nsec = RUNNING_PAUSE_NS};
-	char text[128], *at;
+	char text[192], *at;
 	long number;
 
 	for (unsigned i = 0; i < RUNNING_TRIES; i++) {
@@ -88,16 +88,23 @@ long caller_await_system_call(pid_t tid, uint64_t args[3])
 			continue;
 		}
 		number = strtol(text, &at, 10);
-		for (unsigned k = 0; k < 3; k++)
+		for (unsigned k = 0; k < CALLER_ARGS; k++)
 			args[k] = strtoull(at, &at, 16);
 		return number;
 	}
 	return -1;
 }
 
+uint64_t caller_copy_length(pid_t tid)
+{
+	uint64_t args[CALLER_ARGS] = {0};
+
+	return caller_await_system_call(tid, args) == SYS_copy_file_range ? args[4] : 0;
+}
+
 bool caller_tests_writing(pid_t tid)
 {
-	uint64_t args[3] = {0};
+	uint64_t args[CALLER_ARGS] = {0};
 	long number = caller_await_system_call(tid, args);
 
 #ifdef SYS_access

@@ -19,9 +19,12 @@ enum caller_signals caller_read_signals(pid_t tid);
 /* Whether the thread is inside exit(2), where no signal reaches it. */
 bool caller_is_exiting(pid_t tid);
 
-/* Returns the number of the thread's system call as soon as the thread sleeps, and its first three
+/* Returns the number of the thread's system call as soon as the thread sleeps, and its first
  * arguments. -1: unknown. */
-long caller_await_system_call(pid_t tid, uint64_t args[3]);
+#define CALLER_ARGS 5u
+long caller_await_system_call(pid_t tid, uint64_t args[CALLER_ARGS]);
+/* The length that the thread has passed to copy_file_range(2); 0: unknown. */
+uint64_t caller_copy_length(pid_t tid);
 /* Whether the thread is inside access(2) or faccessat(2), with W_OK. */
 bool caller_tests_writing(pid_t tid);
 

@@ -55,6 +55,7 @@
  *   timeouts.c         how long a request waits after another one has timed out
  *   truncation.c       decides when a request must wait for the truncation of open(O_TRUNC)
  *   reading.c          decides which version of a file a read(2) gets
+ *   copying.c          lets the calls of copy_file_range(2) copy one version
  *   locks.c            remembers the locks of local processes, and decides when a request must wait
  *                      for others
  *   owned.c            decides when a request must wait for the removal of an owned file

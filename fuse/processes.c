@@ -171,18 +171,16 @@ bool process_has_handled_reply(pid_t tid, uint64_t *cpu_ns)
 
 long process_await_sleep(pid_t tid)
 {
-	uint64_t args[3];
+	uint64_t args[CALLER_ARGS];
 
 	return caller_await_system_call(tid, args);
 }
 
 enum process_answer process_reads_at_offset(pid_t tid)
 {
-	uint64_t args[3];
-	long number = caller_await_system_call(tid, args);
+	long number = process_await_sleep(tid);
 
-	if (number == SYS_pread64 || number == SYS_preadv || number == SYS_preadv2 ||
-	    (number == SYS_copy_file_range && args[1] != 0))
+	if (number == SYS_pread64 || number == SYS_preadv || number == SYS_preadv2)
 		return PROCESS_YES;
 	return number < 0 ? PROCESS_UNKNOWN : PROCESS_NO;
 }

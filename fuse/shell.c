@@ -105,6 +105,12 @@ static bool tests_writing(const struct mount *m, pid_t tid)
 	return caller_tests_writing(tid);
 }
 
+static uint64_t find_copy_length(const struct mount *m, pid_t tid)
+{
+	(void)m;
+	return caller_copy_length(tid);
+}
+
 static void find_user(const struct mount *m, pid_t tid, struct requester *who)
 {
 	(void)m;
@@ -231,6 +237,7 @@ const struct mount_shell linux_shell = {
                       .is_exiting = is_exiting,
                       .reads_at_offset = reads_at_offset,
                       .opens_by_handle = opens_by_handle,
+                      .copy_length = find_copy_length,
                       .find_user = find_user,
                       .tests_writing = tests_writing,
                       .get_groups = get_groups},

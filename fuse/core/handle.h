@@ -2,6 +2,7 @@
 #ifndef RFS_FUSE_HANDLE_H
 #define RFS_FUSE_HANDLE_H
 
+#include "copying.h"
 #include "reading.h"
 
 #define FILE_MAGIC 0x66696c65u
@@ -40,6 +41,7 @@ struct file {
 	uid_t uid;           /* who opened it; of a reader, it can be REQUESTER_UNKNOWN */
 	struct truncation truncation;
 	struct reading reading;
+	struct copying copying;
 	bool is_released;         /* by the kernel; only the truncation is left to do */
 	struct buf text;          /* of a file or directory in .raft/; or see listing_cookie() */
 	uint64_t end_offset;      /* offset at which the directory's listing ended; 0: unknown */

@@ -63,9 +63,7 @@ struct request_args {
 	uint64_t timeout_ms;  /* 0: that of -o timeout= */
 	uint64_t past_base;   /* with op.at: see past_inodes.h */
 	struct fs_str name;   /* for request.name, if `op` has none; borrowed like those in `op` */
-	struct file *copy_to; /* the read is for copy_file_range(2) into this file; or NULL */
 	/* Only for `done`: */
-	uint64_t copy_offset; /* in `copy_to` */
 	void *ctx;
 	unsigned tries;
 	uint64_t size, offset;
@@ -127,7 +125,7 @@ struct saved_request {
 	uint32_t op_kind, uid, close_errno;
 	uint64_t handle;  /* of the open file that a request of the mount itself uses; or 0 */
 	uint64_t left_ms; /* until the deadline */
-	uint64_t write_offset, write_size;
+	uint64_t write_offset;
 	bool interrupted;
 	uint64_t change; /* client_change_number(); 0: the request has sent no change */
 	/* As in struct request, for a change that was sent: */

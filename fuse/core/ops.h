@@ -57,7 +57,7 @@ void op_opendir(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi);
 void op_readdir(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_file_info *fi);
 void op_fsyncdir(fuse_req_t req, fuse_ino_t ino, int datasync, struct fuse_file_info *fi);
 
-/* ops_range.c: operations on ranges of a file */
+/* ops_range.c: operations on ranges of a file that transfer no contents */
 void op_fallocate(fuse_req_t req, fuse_ino_t ino, int mode, off_t offset, off_t length,
                   struct fuse_file_info *fi);
 void op_lseek(fuse_req_t req, fuse_ino_t ino, off_t off, int whence, struct fuse_file_info *fi);
@@ -101,12 +101,6 @@ void file_release(struct mount *m, struct file *f);
 void file_remove_owned(struct mount *m, uint64_t ino, uid_t uid);
 /* ops_data.c: free all open files when the mount ends, because the kernel does not release them. */
 void files_drop_all(struct mount *m);
-
-/* ops_read.c: start the read(2) that a->file, ino, offset and size describe. */
-void ops_start_read(fuse_req_t req, const struct request_args *a);
-/* ops_range.c: `read` has a copy_to. Write the bytes that it has got, and reply. */
-void ops_write_copied(fuse_req_t req, const struct request_args *read, const void *data,
-                      size_t len);
 
 /* write_back.c: start the WRITE of mapped pages `whole`, but only for their changed bytes. */
 void write_back_start(fuse_req_t req, const struct request_args *whole);

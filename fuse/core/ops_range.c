@@ -1,11 +1,10 @@
-/* fallocate(2), SEEK_DATA, SEEK_HOLE and copy_file_range(2). */
+/* fallocate(2), SEEK_DATA, SEEK_HOLE and copy_file_range(2). The nodes do all the work. */
 #include "ops.h"
 
 #include <errno.h>
 #include <linux/falloc.h>
 #include <stdio.h>
 #include "handle.h"
-#include "pages.h"
 #include "past_inodes.h"
 #include "reply.h"
 #include "request.h"
@@ -92,66 +91,26 @@ void op_lseek(fuse_req_t req, fuse_ino_t ino, off_t off, int whence, struct fuse
 		request_start(mount_of(req), req, &a);
 }
 
-/* ---- copy_file_range(2) ----
- *
- * The nodes copy a large file by themselves. A small one is read as by read(2) and then written, so
- * that all calls of cp(1) get one version of it (reading.h). */
-
 static void copy_done(struct request *r, const struct fs_result *res)
 {
-	(void)fuse_reply_write(request_take(r),
-	                       r->args.op.kind == FS_OP_COPY ? res->value : r->args.size);
+	const uint64_t n = copying_take_result(r, r->args.ctx, res->value);
+
+	(void)fuse_reply_write(request_take(r), (size_t)n);
 }
 
-static struct request_args write_args(fuse_req_t req, const struct request_args *read, size_t len)
-{
-	return (struct request_args){.op = {.kind = FS_OP_WRITE,
-	                                    .ino = read->copy_to->inode->ino,
-	                                    .write = {.offset = read->copy_offset},
-	                                    .flags = file_kill_suid(requester_of(req).uid)},
-	                             .done = copy_done,
-	                             .file = read->copy_to,
-	                             .ino = read->copy_to->inode->ino,
-	                             .size = len};
-}
-
-void ops_write_copied(fuse_req_t req, const struct request_args *read, const void *data, size_t len)
-{
-	struct request_args a = write_args(req, read, len);
-
-	if (len == 0) {
-		(void)fuse_reply_write(req, 0);
-		return;
-	}
-	/* The kernel ends the next call at the size that it knows, without a request. */
-	pages_tell_size(mount_of(req), read->file->inode, read->file->reading.bytes.len);
-	a.op.write.data = data;
-	a.op.write.data_len = (uint32_t)len;
-	request_start(mount_of(req), req, &a);
-}
-
-static void start_copy(fuse_req_t req, const struct request_args *by_nodes, struct file *source)
+static void start_copy(fuse_req_t req, struct request_args a, struct file *source)
 {
 	struct mount *m = mount_of(req);
-	const struct fs_op *op = &by_nodes->op;
-	const uint32_t sent =
-	        m->resumed != NULL && m->resumed->change != 0 ? m->resumed->op_kind : FS_OP_NONE;
-	struct request_args a = {.file = source,
-	                         .ino = op->range.from_ino,
-	                         .offset = op->range.from_offset,
-	                         .size = op->range.size,
-	                         .copy_to = by_nodes->file,
-	                         .copy_offset = op->range.offset};
+	uint64_t n;
 
-	if (sent == FS_OP_WRITE) {
-		a = write_args(req, &a, m->resumed->write_size);
-		request_start(m, req, &a);
-	} else if (sent == FS_OP_COPY || a.ino == op->ino ||
-	           source->inode->kernel_size > FS_READ_BYTES_MAX) {
-		request_start(m, req, by_nodes);
-	} else {
-		ops_start_read(req, &a);
+	if (copying_answers(m, source, a.file, &a.op, &n)) {
+		(void)fuse_reply_write(req, (size_t)n);
+		return;
 	}
+	a.ctx = source;
+	a.size = a.op.range.size;
+	a.op.range.size = copying_choose_size(m, source, &a.op, fuse_req_ctx(req)->pid);
+	request_start(m, req, &a);
 }
 
 void op_copy_file_range(fuse_req_t req, fuse_ino_t from, off_t from_off,
@@ -182,5 +141,5 @@ void op_copy_file_range(fuse_req_t req, fuse_ino_t from, off_t from_off,
 	         source->truncation.state == TRUNCATION_PENDING)
 		(void)fuse_reply_err(req, EOPNOTSUPP);
 	else
-		start_copy(req, &a, source);
+		start_copy(req, a, source);
 }

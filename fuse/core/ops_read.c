@@ -34,10 +34,7 @@ static void take_step(fuse_req_t req, struct request_args a, enum read_step step
                       const struct read_reply *reply)
 {
 	if (step == READ_REPLY) {
-		if (a.copy_to != NULL)
-			ops_write_copied(req, &a, reply->data, reply->len);
-		else
-			(void)fuse_reply_buf(req, reply->data, reply->len);
+		(void)fuse_reply_buf(req, reply->data, reply->len);
 		return;
 	}
 	a.op = step == READ_WHOLE ? read_op(a.ino, 0, FS_READ_BYTES_MAX)
@@ -75,13 +72,6 @@ static void right_checked_done(struct request *r, const struct fs_result *res)
 	take_step(request_take(r), r->args, reading_take_check(&c, &reply), &reply);
 }
 
-void ops_start_read(fuse_req_t req, const struct request_args *a)
-{
-	const struct read_call c = call_of(req, a);
-
-	take_step(req, *a, reading_begin(&c, a->file->inode->kernel_size), &(struct read_reply){0});
-}
-
 /* The past does not change, but it can be destroyed. So an open file keeps no copy of it. */
 static void past_read_done(struct request *r, const struct fs_result *res)
 {
@@ -108,25 +98,27 @@ static void pages_done(struct request *r, const struct fs_result *res)
 /* The kernel names a lock owner only in the requests of direct I/O. */
 void op_read(fuse_req_t req, fuse_ino_t ino, size_t size, off_t off, struct fuse_file_info *fi)
 {
-	struct mount *m = mount_of(req);
 	struct request_args a = {
 	        .file = file_of(req, fi), .ino = ino, .offset = (uint64_t)off, .size = size};
+	struct read_reply reply = {0};
+	struct read_call c;
 
 	if (a.file == NULL)
 		return;
+	c = call_of(req, &a);
 	if (virtual_is(ino)) {
 		virtual_read(req, size, off, a.file);
-	} else if (fi->lock_owner != 0 && past_has(m, ino)) {
+	} else if (fi->lock_owner != 0 && past_has(c.mount, ino)) {
 		a.op = read_op(ino, a.offset, size);
 		a.done = past_read_done;
-		request_start(m, req, &a);
+		request_start(c.mount, req, &a);
 	} else if (fi->lock_owner != 0) {
-		ops_start_read(req, &a);
+		take_step(req, a, reading_begin(&c, a.file->inode->kernel_size), &reply);
 	} else {
 		a.kind = REQUEST_PAGES;
 		a.op = read_op(ino, a.offset, size);
-		a.op.flags = pages_read_flags(m);
+		a.op.flags = pages_read_flags(c.mount);
 		a.done = pages_done;
-		request_start(m, req, &a);
+		request_start(c.mount, req, &a);
 	}
 }

@@ -133,6 +133,11 @@ static const struct field file_list[] = {
         [22] = FIELD(truncation.lock.owner),
         [23] = FIELD(truncation.lock.token),
         [30] = FIELD(truncation.shown_ns),
+        [31] = FIELD(copying.target),
+        [32] = FIELD(copying.start),
+        [33] = FIELD(copying.next),
+        [34] = FIELD(copying.copied),
+        [35] = FIELD(copying.ends_until_ms),
 };
 #undef STRUCT
 

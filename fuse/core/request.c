@@ -193,8 +193,6 @@ static void request_end(struct request *r, const struct fs_result *res)
 	timeouts_note_end(r, code);
 	if (i != NULL)
 		truncation_note_end(r, &shown);
-	if (code != 0 && r->args.copy_to != NULL)
-		truncation_fail(r->args.copy_to);
 	if (f != NULL &&
 	    (fs_op_changes_contents(&r->args.op) || (code == -EACCES && !r->is_change)))
 		reading_end(m, &f->reading);
@@ -681,8 +679,6 @@ void request_start(struct mount *m, fuse_req_t req, const struct request_args *a
 	if (req != NULL && (m->closing || fuse_req_interrupted(req))) {
 		if (a->file != NULL && fs_op_changes_contents(&op))
 			truncation_fail(a->file);
-		if (a->copy_to != NULL)
-			truncation_fail(a->copy_to);
 		/* For an interrupted request, fuse_req_interrupt_func() would call on_interrupt()
 		 * while libfuse holds a mutex. So reply without calling it. */
 		(void)fuse_reply_err(req, m->closing ? ENOTCONN : EINTR);

@@ -33,7 +33,6 @@ static const struct field request_list[] = {
         [15] = FIELD(token_owner),
         [16] = FIELD(unlocked_at),
         [17] = FIELD(token_lender),
-        [18] = FIELD(write_size),
 };
 #undef STRUCT
 
@@ -68,7 +67,6 @@ static struct saved_request describe_request(const struct request *r)
 	        .interrupted = r->interrupted,
 	        .close_errno = (uint32_t)r->args.close_errno,
 	        .write_offset = op->kind == FS_OP_WRITE ? op->write.offset : 0,
-	        .write_size = op->kind == FS_OP_WRITE ? r->args.size : 0,
 	        .change = has_sent_change(r) ? client_change_number(r->sent) : 0,
 	        .truncates = r->truncates,
 	        .needs_truncation = r->needs_truncation,

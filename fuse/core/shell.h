@@ -63,6 +63,8 @@ struct mount_processes {
 	/* in pread(2) or a relative */
 	enum process_answer (*reads_at_offset)(const struct mount *m, pid_t tid);
 	bool (*opens_by_handle)(const struct mount *m, pid_t tid); /* in open_by_handle_at(2) */
+	/* The length that it has passed to copy_file_range(2); 0: unknown. */
+	uint64_t (*copy_length)(const struct mount *m, pid_t tid);
 	/* Its ids for file access. Leaves *who alone if they are unknown. See requester.h. */
 	void (*find_user)(const struct mount *m, pid_t tid, struct requester *who);
 	/* These two may be NULL, which is like a function that returns false. */

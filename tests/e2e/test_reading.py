@@ -9,7 +9,7 @@ import sqlite3
 import subprocess
 import sys
 
-from harness import check, equal, errno_of, limit, slow, wait_for
+from harness import check, equal, limit, slow, wait_for
 
 MIB = 1 << 20
 
@@ -167,29 +167,21 @@ def test_sqlite_in_wal_mode_works_on_one_host_at_a_time(shared):
 
 
 def test_copy_file_range_copies_one_version(shared):
-    """As cp(1) does, with another host's write before the first call, and between two calls."""
+    """As cp(1) does, with another host's writes before the first call and after it."""
+    def copy(size=1 << 30):
+        return os.copy_file_range(source.fileno(), target.fileno(), size)
     short, long = b"a" * 200, b"b" * 3000
     here, there = shared.fresh()
-    for name, first, second, calls_before, wanted in (("grows", short, long, 0, long), ("shrinks", long, short, 0, short),
-                                                      ("grows later", short, long, 1, short), ("shrinks later", long, short, 1, long)):
-        (there / name).write_bytes(first)
-        with open(here / name, "rb") as source, open(here / "copy", "wb") as target:
-            for _ in range(calls_before):
-                os.copy_file_range(source.fileno(), target.fileno(), 100)
-            (there / name).write_bytes(second)
-            while os.copy_file_range(source.fileno(), target.fileno(), 1 << 30):
-                pass
-        equal((there / "copy").read_bytes(), wanted, f"the copy of a file that {name}")
-
-
-def test_a_copy_whose_read_fails_leaves_the_old_target(env):
-    with env.cluster(1) as c:
-        mount = c.mount(options=f"timeout={slow(1):.0f},cache=off")
-        for name in "source", "target":
-            (mount / name).write_text(name)
-        with open(mount / "source", "rb") as source, open(mount / "target", "wb") as target:
-            c.pause(1)
-            check(errno_of(os.copy_file_range, source.fileno(), target.fileno(), 100) in ("ETIMEDOUT", "EROFS"), "the copy fails")
-            c.resume(1)
-            c.wait_leader()
-        equal((mount / "target").read_text(), "target", "the target after close(2)")
+    for old, new in (short, long), (long, short):
+        (there / "f").write_bytes(old)
+        with open(here / "f", "rb") as source, open(here / "copy", "wb") as target:
+            (there / "f").write_bytes(new)
+            first = copy()
+            equal((there / "copy").read_bytes(), new, "the copy after the first call")
+            (there / "f").write_bytes(old)
+            equal(first + sum(iter(copy, 0)), len(new), "the bytes that the calls report")
+        equal((there / "copy").read_bytes(), new, "the copy after the last call")
+    (there / "f").write_bytes(short)
+    with open(here / "f", "rb") as source, open(here / "copy", "wb") as target:
+        (there / "f").write_bytes(long)
+        equal((copy(len(short)), (there / "copy").read_bytes()), (len(short), long[:len(short)]), "a call with an exact length")
