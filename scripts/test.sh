@@ -3,6 +3,7 @@
 # usage: scripts/test.sh [unit] [golden] [sim] [e2e]     (default: all)
 # environment (set by the Makefile): B build directory, RAFTFS_BIN directory of the programs, MODE
 # E2E_JOBS: how many end-to-end tests run in parallel (default: 3, because they mostly wait)
+# E2E_ONLY: a regular expression for the names of the end-to-end tests to run; SIM_SEEDS=a..b: the seeds to run
 set -u
 cd "$(dirname "$0")/.." || exit 1
 B=${B:-build/release}
@@ -30,19 +31,24 @@ count() { # NAME STATUS PASSED FAILED
 	fi
 }
 
+# A test that runs in a loop counts once, and fails if one iteration fails. A program that cannot run exits with 77 and says why.
 run_unit() {
 	local t status total bad log
 	# shellcheck disable=SC2016 # the inner shell expands them
-	basename -s .c tests/unit/test_*.c |
-		xargs -P 3 -n 1 sh -c '"$1/tests/$3" >"$2/$3" 2>&1; echo $? >"$2/$3.status"' sh "$B" "$logs"
+	basename -s .c tests/unit/test_*.c | xargs -P 3 -n 1 \
+		sh -c ': >"$2/$3.results"; CK_LOG_FILE_NAME=$2/$3.results "$1/tests/$3" >"$2/$3" 2>&1; echo $? >"$2/$3.status"' sh "$B" "$logs"
 	for t in $(basename -s .c tests/unit/test_*.c); do
 		log=$logs/$t
 		status=$(cat "$log.status")
-		total=$(sed -n 's/.*Checks: \([0-9]*\), Failures: \([0-9]*\), Errors: \([0-9]*\).*/\1/p' "$log" | tail -1)
-		bad=$(sed -n 's/.*Checks: \([0-9]*\), Failures: \([0-9]*\), Errors: \([0-9]*\).*/\2 + \3/p' "$log" | tail -1)
-		total=${total:-0} bad=$((${bad:-0}))
+		if [ "$status" -eq 77 ]; then
+			echo "skip $t: $(cat "$log")" | tee -a "$logs/skipped"
+			continue
+		fi
+		# A result is FILE:LINE:P|F|E:CASE:TEST:ITERATION: MESSAGE.
+		read -r total bad < <(awk -F: '$3 ~ /^[PFE]$/ { total += !seen[$5]++; if ($3 != "P") bad += !failed[$5]++ }
+			END { print total + 0, bad + 0 }' "$log.results")
 		echo "unit $t: $((total - bad)) of $total"
-		[ "$status" -eq 0 ] || tail -40 "$log"
+		[ "$status" -eq 0 ] || { tail -40 "$log"; echo "FAIL $t"; }
 		count "$t" "$status" $((total - bad)) "$bad"
 	done
 }
@@ -60,6 +66,12 @@ run_counting() { # NAME COMMAND…
 	shift
 	"$@" 2>&1 | tee "$log"
 	count_log "$name" "${PIPESTATUS[0]}"
+	grep -a '^skip ' "$log" >>"$logs/skipped"
+}
+
+# Count a program as one test, however many seeds or rows it has checked.
+count_once() { # NAME STATUS
+	count "$1" "$2" $(($2 == 0)) 0
 }
 
 # The simulator computes for minutes and has no deadlines, while the other tests mostly wait. So it runs beside them, with
@@ -73,8 +85,8 @@ finish_sim() {
 	local status
 	wait "$sim_pid"
 	status=$? sim_pid=''
-	tee "$log" <"$logs/sim"
-	count_log sim "$status"
+	cat "$logs/sim"
+	count_once sim "$status"
 }
 
 [[ " $* " != *" sim "* ]] || start_sim
@@ -83,10 +95,11 @@ for tier in "$@"; do
 	unit) run_unit ;;
 	golden)
 		run_counting golden "$B/golden" tests/golden/*.txt
-		run_counting known-bugs tests/mutants/known-bugs.sh --check
+		tests/mutants/known-bugs.sh --check
+		count_once known-bugs $?
 		;;
 	sim) ;;
-	e2e) run_counting e2e /usr/bin/python3 tests/e2e/run.py -j "${E2E_JOBS:-3}" ;;
+	e2e) run_counting e2e /usr/bin/python3 tests/e2e/run.py -j "${E2E_JOBS:-3}" -k "${E2E_ONLY:-}" ;;
 	*)
 		echo "scripts/test.sh: no tier named $tier" >&2
 		exit 2
@@ -94,5 +107,6 @@ for tier in "$@"; do
 	esac
 done
 [ -z "$sim_pid" ] || finish_sim
+[ ! -s "$logs/skipped" ] || echo "$(wc -l <"$logs/skipped") skipped; the lines that begin with 'skip' say why"
 echo "$passed passed, $failed failed"
 [ "$failed" -eq 0 ]

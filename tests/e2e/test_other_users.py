@@ -9,7 +9,7 @@ import struct
 import threading
 import traceback
 
-from harness import TLS, check, equal, limit, need_fuse, program, run, text_of, wait_for
+from harness import TLS, Skipped, check, equal, limit, need_fuse, program, run, text_of, wait_for
 from rawpeer import HELLO, HELLO_REPLY, Peer, fields, frame, hello, message
 
 NOBODY = 65534
@@ -48,7 +48,7 @@ def let_in(env, cluster):
 
 def test_another_user_neither_reads_nor_changes_anything(env):
     if TLS:
-        return
+        raise Skipped("tests a cluster without TLS, and E2E_TLS is set")
     with env.cluster(n=1) as cluster:
         let_in(env, cluster)
         cluster.ctl("set", "secret", "blue")
@@ -104,7 +104,7 @@ def false_node(listener, name, heard):
 @limit(60)
 def test_another_users_program_on_a_nodes_port_receives_no_data(env):
     if TLS:
-        return
+        raise Skipped("tests a cluster without TLS, and E2E_TLS is set")
     with env.cluster(n=3) as cluster:
         cluster.stop(3)
         heard, write = os.pipe()

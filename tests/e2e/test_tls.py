@@ -11,7 +11,7 @@ import threading
 import time
 import urllib.request
 
-from harness import Failure, Proc, check, equal, errno_of, free_ports, limit, program, run, slow, text_of, wait_for
+from harness import Failure, Proc, Skipped, check, equal, errno_of, free_ports, limit, program, run, slow, text_of, wait_for
 from rawpeer import HELLO_REPLY, Peer, fields, frame, hello, message
 
 SECRET = "a-secret-that-nobody-else-shall-see-0123456789"
@@ -423,7 +423,7 @@ def test_a_node_warns_at_its_start_if_its_certificate_ends_soon(env):
 @limit(120)
 def test_tls_is_turned_on_in_a_running_cluster(env):
     if os.environ.get("E2E_TLS") == "1":
-        return
+        raise Skipped("begins without TLS, and E2E_TLS is set")
     cluster = env.cluster()
     with cluster:
         plain = cluster.directory / "plain.toml"

@@ -242,8 +242,8 @@ int main(void)
 	int failed;
 
 	if (geteuid() != 0) {
-		(void)puts("net owner: skipped, needs root");
-		return 0;
+		(void)puts("needs root");
+		return 77; /* skipped: see scripts/test.sh */
 	}
 	tcase_set_timeout(t, 60);
 	tcase_add_test(t, test_only_root_the_own_and_the_trusted_user_may_connect);
