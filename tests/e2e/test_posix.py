@@ -5,8 +5,10 @@ import errno
 import mmap
 import os
 import stat
+import tempfile
+import time
 
-from harness import LIBC, Failure, check, equal, errno_of, limit
+from harness import LIBC, Failure, check, equal, errno_of, limit, wait_for
 
 AT_FDCWD = -100
 NOREPLACE, EXCHANGE = 1, 2
@@ -47,6 +49,16 @@ def put(path, data, flags=os.O_WRONLY | os.O_CREAT | os.O_TRUNC, mode=0o644):
 def get(path):
     with open(path, "rb") as f:
         return f.read()
+
+
+def stat_before_change(path):
+    """lstat(2), for a comparison with the times after the next change. Before Linux 6.13, ext4 takes times from a clock that advances
+    only every few milliseconds. So for a local file, wait for its next tick. A mount must give a later time without that wait."""
+    clock_realtime_coarse = 5
+    st = os.lstat(path)
+    if st.st_dev == os.stat(tempfile.gettempdir()).st_dev:
+        wait_for(lambda: time.clock_gettime_ns(clock_realtime_coarse) > st.st_ctime_ns, 5, "the clock to advance", every=0.001)
+    return st
 
 
 def side_by_side(script, env, shared):
@@ -226,7 +238,7 @@ def test_modes_owners_and_times(env, shared):
         before = os.stat(f).st_mtime_ns
         os.utime(f)
         yield os.stat(f).st_mtime_ns > before
-        mark = os.stat(f)
+        mark = stat_before_change(f)
         put(f, b"longer")
         after = os.stat(f)
         yield after.st_mtime_ns > mark.st_mtime_ns, after.st_ctime_ns > mark.st_ctime_ns

@@ -10,7 +10,7 @@ import struct
 from pathlib import Path
 
 from harness import LIBC, Mount, check, equal, errno_of, limit
-from test_posix import AT_FDCWD, facts, get, outcome, put, renameat2, side_by_side
+from test_posix import AT_FDCWD, facts, get, outcome, put, renameat2, side_by_side, stat_before_change
 from test_requests import Counter
 
 KEEP_SIZE, PUNCH_HOLE, COLLAPSE, ZERO_RANGE, INSERT = 1, 2, 8, 16, 32
@@ -58,7 +58,7 @@ class opened:
 
 def changes(path, call, *args):
     """Returns (result of the call, whether the mtime of `path` increased, whether its ctime increased)."""
-    before = os.lstat(path)
+    before = stat_before_change(path)
     result = outcome(call, *args)
     after = os.lstat(path)
     return result, after.st_mtime_ns > before.st_mtime_ns, after.st_ctime_ns > before.st_ctime_ns
@@ -409,7 +409,7 @@ def test_special_cases_of_rename(env, shared):
         yield changes(d / "f", os.rename, d / "f", d / "f"), sorted(os.listdir(d))[:5]
         put(d / "old", b"")
         with opened(d / "old", os.O_RDONLY) as fd:
-            before = os.fstat(fd).st_ctime_ns
+            before = stat_before_change(d / "old").st_ctime_ns
             os.rename(d / "old", d / "new")
             yield os.fstat(fd).st_ctime_ns > before
         yield changes(d, os.mkdir, d / "m"), changes(d, os.rename, d / "m", d / "m2"), changes(d, os.rmdir, d / "m2")
