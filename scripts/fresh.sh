@@ -30,6 +30,7 @@ fresh_make() { # DIR [SUITE]
 	chmod 0755 "$root"
 	cp -a "$base/." "$root/"
 	cp /etc/resolv.conf "$root/etc/" 2>/dev/null || true
+	echo force-unsafe-io >"$root/etc/dpkg/dpkg.cfg.d/no-fsync" # this system does not have to survive a crash
 	ln -sf ../proc/self/mounts "$root/etc/mtab" # fusermount3 needs it, and
 	mknod -m 0666 "$root/dev/fuse" c 10 229 # /dev/fuse
 	mount -t proc proc "$root/proc"

@@ -1,17 +1,22 @@
 #!/bin/bash
-# Run the commands of the first two examples in README.md in a fresh Debian, and check their output.
+# Run the commands of the first three examples in README.md in a fresh Debian, and check their output.
 # usage: scripts/test-readme.sh [USER]      (needs root, the network, /dev/fuse; ports 7001 to 7003 free)
+#        scripts/test-readme.sh --packages SUITE
 # Runs the commands as root, or as an ordinary USER with sudo. They clone the last commit of this tree.
+# --packages builds the packages of that commit in a fresh SUITE, such as trixie. The commands then use the installed programs,
+# in a second fresh system that has no checkout, no compiler and its own ports.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 # shellcheck source=scripts/fresh.sh
 . scripts/fresh.sh
-user=${1:-root}
+user=${1:-root} suite='' network=()
+[ "$user" != --packages ] || user=root suite=${2:?usage: scripts/test-readme.sh --packages SUITE} network=(--net)
 
-# Print the first two code blocks without their comments. `make test` is left to scripts/test-debian.sh.
+# Print the first three code blocks without their comments. `make test` is left to scripts/test-debian.sh.
+# One more command checks the result of the undo.
 commands() {
-	awk '/^    / { if (!code) n++; code = 1; if (n <= 2) print substr($0, 5); next } /./ { code = 0 }' README.md |
-		sed 's/[[:space:]]*#.*//; /^make test$/d'
+	awk '/^    / { if (!code) n++; code = 1; if (n <= 3) print substr($0, 5); next } /./ { code = 0 }' README.md |
+		sed 's/[[:space:]]*#.*//; /^make test$/d; /undo app$/a cat mnt/app/port'
 }
 
 # Print the expected output of a command as an extended regular expression. Fails for an unknown command.
@@ -24,18 +29,39 @@ wanted() { # COMMAND
 	"cat mnt/color" | "bin/raftctl get color") echo 'blue' ;;
 	"bin/raftctl status") echo '(.*yes){3} .*3 of 3 voters work' ;;
 	"leader="*) echo '[123] 127.0.0.1:700[123]' ;;
-	"kill -9 "*) ;;
+	"kill -9 "* | "mkdir mnt/app "* | "rm -r mnt/app") ;;
+	"bin/raftctl log app" | "bin/raftctl undo app") echo '.*app.*' ;;
+	"cat mnt/app/port") echo '5432' ;;
 	"echo green > mnt/color && cat mnt/color") echo 'green' ;;
 	*) return 1 ;;
 	esac
 }
 
+install_packages() { # PACKAGE...
+	inside sh -c 'apt-get -qq update && apt-get -qq -y --no-install-recommends install "$@"' sh "$@" >"$root/tmp/apt.log" 2>&1 ||
+		{ tail "$root/tmp/apt.log" >&2; fail "cannot install $*"; }
+}
+
+# Print shell functions that replace the checkout with the installed packages.
+without_checkout() {
+	cat <<'END'
+ip link set lo up
+git() { mkdir raftfs raftfs/mnt && cp /usr/share/doc/raftd/examples/cluster.toml raftfs && ln -s /usr/bin raftfs/bin; }
+make() {
+	if [ "$1" = up ]; then
+		raftctl cluster start -d --no-auto-restart && { mountpoint -q mnt || mount -t raftfs "$PWD/cluster.toml" mnt; } &&
+			echo "The cluster 'demo' is up."
+	else
+		umount mnt && raftctl cluster stop && timeout 20 sh -c 'while readlink /proc/[0-9]*/exe | grep -q raft; do sleep 0.1; done'
+	fi
+}
+END
+}
+
 trap fresh_remove EXIT
-fresh_make build
+fresh_make build "$suite"
 say "git and make, which a reader has"
-inside apt-get -qq update
-inside apt-get -qq -y --no-install-recommends install git make sudo >"$root.log" 2>&1 || { tail "$root.log" >&2; fail "apt-get"; }
-rm "$root.log"
+install_packages git make sudo
 [ "$user" = root ] || {
 	inside useradd -m -s /bin/bash "$user"
 	echo "$user ALL=(ALL) NOPASSWD: ALL" >"$root/etc/sudoers.d/reader"
@@ -43,9 +69,23 @@ rm "$root.log"
 git clone -q --bare . "$root/srv/raftfs.git"
 chroot "$root" chown -R "$user" /srv/raftfs.git
 
+if [ -n "$suite" ]; then
+	say "make deb in Debian $(cat "$root/etc/debian_version")"
+	inside sh -c 'git clone -q /srv/raftfs.git /root/raftfs && make -sC /root/raftfs deb' || fail "make deb"
+	rm -rf "build/deb-$suite"
+	mv "$root/root/raftfs/build/deb" "build/deb-$suite"
+	fresh_remove
+	say "installing the packages in another fresh system"
+	fresh_make build "$suite"
+	cp "build/deb-$suite"/raft{fs,d}_*.deb "$root/srv/"
+	packages=("$root"/srv/*.deb)
+	install_packages iproute2 "${packages[@]#"$root"}"
+fi
+
 # One shell runs all commands. The output and the exit code of each go to files.
 {
 	echo 'cd; mkdir /tmp/said'
+	[ -z "$suite" ] || without_checkout
 	n=0
 	commands | while IFS= read -r command; do
 		wanted "$command" >/dev/null || fail "scripts/test-readme.sh does not know what '$command' should print"
@@ -57,7 +97,7 @@ chroot "$root" chown -R "$user" /srv/raftfs.git
 } >"$root/srv/typed"
 say "as $user:"
 status=0
-unshare --mount --pid --fork --kill-child --mount-proc="$root/proc" chroot "$root" su - "$user" -c 'bash /srv/typed' || status=$?
+unshare "${network[@]}" --mount --pid --fork --kill-child --mount-proc="$root/proc" chroot "$root" su - "$user" -c 'bash /srv/typed' || status=$?
 
 n=0
 while IFS= read -r command; do
