@@ -1,13 +1,14 @@
 #!/bin/sh
 # Install the missing packages of Debian 12 or 13.
 #
-# usage: scripts/deps.sh [build] [test] [heavy] [lint] [dev] [web] [alarms] [deb] [bench]      (build without arguments)
+# usage: scripts/deps.sh [build] [test] [heavy] [lint] [dev] [web] [alarms] [deb] [kernels] [bench]      (build without arguments)
 #   build  for `make all`: compilers, libraries and fuse3
 #   test   also for `make test`: the check library, and tools that the tests use
 #   heavy  also for `make heavy`: large programs that it runs on a mount
 #   web    also for `make test-web`: a browser
 #   alarms for `make test-alarms`: promtool
 #   deb    also for `make deb` and `make test-deb`
+#   kernels also for `make test-kernels`: QEMU
 #   bench  also for `make bench`: etcd, a load generator for it, etcdctl and git
 #   lint   also for `make lint`: the linters, and the headers that the unit tests include
 #   dev    also for `make tidy`, `make cov` and `make fuzz`
@@ -24,6 +25,7 @@ WEB="chromium"
 # In Debian 12, promtool is part of the server's package.
 if grep -qs '^12' /etc/debian_version; then ALARMS=prometheus; else ALARMS=promtool; fi
 DEB="debhelper dpkg-dev fakeroot lintian debootstrap systemd-container iproute2 e2fsprogs"
+KERNELS="qemu-system-x86 kmod xz-utils e2fsprogs"
 BENCH="python3 git etcd-client etcd-server golang-go golang-etcd-server-dev"
 LINT="check git python3 clang-format clang-tidy flake8 mypy shellcheck"
 DEV="clang clang-tidy clang-format clang-tools libclang-rt-dev cppcheck lcov valgrind shellcheck"
@@ -43,11 +45,12 @@ for group in "$@"; do
 	web) wanted="$wanted $WEB" ;;
 	alarms) wanted="$wanted $ALARMS" ;;
 	deb) wanted="$wanted $DEB" ;;
+	kernels) wanted="$wanted $KERNELS" ;;
 	bench) wanted="$wanted $BENCH" ;;
 	lint) wanted="$wanted $LINT" ;;
 	dev) wanted="$wanted $DEV" ;;
 	*)
-		echo "usage: scripts/deps.sh [build] [test] [heavy] [lint] [dev] [web] [alarms] [deb] [bench]" >&2
+		echo "usage: scripts/deps.sh [build] [test] [heavy] [lint] [dev] [web] [alarms] [deb] [kernels] [bench]" >&2
 		exit 2
 		;;
 	esac

@@ -1,0 +1,41 @@
+#!/bin/bash
+# Run end-to-end tests on Debian's current kernels, side by side. The last line is the total: "N passed, N failed".
+# usage: scripts/test-kernels.sh [ARGUMENT...]      (of tests/e2e/run.py; the default: the tests that depend most on the kernel)
+# environment: KERNELS (6.1 6.12), and that of scripts/in-kernel.sh
+set -u -o pipefail
+cd "$(dirname "$0")/.." || exit 1
+read -ra kernels <<<"${KERNELS:-6.1 6.12}"
+tests=(
+	test_old_kernels.
+	test_notify.test_changes_on_another_mount
+	test_notify.test_replacing_a_watched_file
+	test_reading.test_a_reader_from_start_to_end
+	test_reading.test_appends_pread_and_reads
+	test_reading.test_sendfile_and_mappings
+	test_kernel_cache.
+	test_handover.test_open_files_directories_and_locks
+	test_posix.test_create_and_open_flags
+	test_posix.test_rename_with_and_without_flags
+	test_posix.test_modes_owners_and_times
+	test_posix.test_an_open_file_outlives_its_name
+	test_posix.test_private_and_shared_mappings
+	test_syscalls.test_which_calls_change_which_times
+)
+# Naming the files saves the guests from importing all tests.
+mapfile -t files < <(printf '%s.py\n' "${tests[@]%%.*}" | uniq)
+[ $# -gt 0 ] || set -- -k "$(IFS='|' && echo "${tests[*]}")" "${files[@]}"
+
+logs=$(mktemp -d) || exit 1
+trap 'rm -r "$logs"' EXIT
+apt-get -qq update >/dev/null 2>&1 # Debian removes a kernel from its mirrors when the next one comes
+status=0 guests=()
+for kernel in "${kernels[@]}"; do
+	scripts/in-kernel.sh "$kernel" /usr/bin/python3 tests/e2e/run.py "$@" >"$logs/$kernel" 2>&1 &
+	guests+=($!)
+done
+for i in "${!kernels[@]}"; do
+	wait "${guests[i]}" || status=1
+	sed -E "s/^(ok|FAIL|skip) .* s  /&${kernels[i]}: /" "$logs/${kernels[i]}"
+done
+awk '/^e2e: / { passed += $2; failed += $4 } END { print passed + 0 " passed, " failed + 0 " failed" }' "$logs"/*
+exit "$status"
