@@ -11,6 +11,7 @@ RAFTFS_BIN=${RAFTFS_BIN:-$PWD/bin}
 MODE=${MODE:-release}
 SIM_SEEDS=${SIM_SEEDS:-}
 export RAFTFS_BIN MODE CK_DEFAULT_TIMEOUT="${CK_DEFAULT_TIMEOUT:-120}"
+[[ $MODE != ?san ]] || export CK_TIMEOUT_MULTIPLIER="${CK_TIMEOUT_MULTIPLIER:-3}" # like E2E_SLOW
 [ $# -gt 0 ] || set -- unit golden sim e2e
 
 passed=0 failed=0 sim_pid=''
