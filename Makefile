@@ -18,6 +18,7 @@ PREFIX  ?= /usr/local
 B   := build/$(MODE)
 Q   := $(if $(V),,@)
 BIN := $(if $(filter release,$(MODE)),bin,$(B)/bin)
+JOBS = $(if $(filter -j%,$(MAKEFLAGS)),,-j$$(nproc))
 
 # ---- compilers ----
 
@@ -189,6 +190,12 @@ test-deb: deb
 	@scripts/test-deb.sh build/deb
 	@scripts/test-deb-hosts.sh build/deb
 
+.PHONY: test-packages
+## test-packages: make deb in a fresh Debian 13, and README's examples with these packages (needs root and the network)
+test-packages:
+	@scripts/deps.sh deb
+	@scripts/test-readme.sh --packages trixie
+
 .PHONY: test-debian12 test-debian13
 ## test-debian13: make up, test (TESTS=) and deb in a fresh Debian 13; also test-debian12 (as test-deb)
 test-debian12 test-debian13:
@@ -218,8 +225,15 @@ check-programs: $(PROGRAMS) $(HELPER) $(UNIT) $(GOLDEN) $(SIM) $(EXERCISE) $(B)/
 
 ## test: everything that fits in ten minutes; the last line counts it
 test: deps-test
-	@$(MAKE) --no-print-directory $(if $(filter -j%,$(MAKEFLAGS)),,-j$$(nproc)) check-programs
+	@$(MAKE) --no-print-directory $(JOBS) check-programs
 	@MODE='$(MODE)' B='$(B)' RAFTFS_BIN='$(abspath $(BIN))' scripts/test.sh $(TESTS)
+
+.PHONY: test-kernels
+## test-kernels: the tests that depend most on the kernel, on Debian's current KERNELS='6.1 6.12' in QEMU
+test-kernels: deps-test
+	@scripts/deps.sh kernels
+	@$(MAKE) --no-print-directory $(JOBS) programs
+	@RAFTFS_BIN='$(abspath $(BIN))' scripts/test-kernels.sh
 
 .PHONY: test-web
 ## test-web: the page of a node in a real browser (installs chromium)
@@ -253,6 +267,22 @@ test-upgrade: deps-test
 	@E2E_FULL=1 MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' \
 		/usr/bin/python3 tests/e2e/run.py -v -j 2 upgrade_clusters.py upgrade_services.py test_migration.py
 
+.PHONY: test-systemd
+## test-systemd: restart, kill and freeze a mount ROUNDS=100 times under a real systemd that reads it (needs root)
+test-systemd: deps-test
+	@scripts/deps.sh deb
+	@scripts/build-release.sh bc91218
+	@$(MAKE) --no-print-directory $(JOBS) programs
+	@MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' /usr/bin/python3 tests/e2e/run.py -v booted_services.py
+
+.PHONY: test-last-upgrade
+## test-last-upgrade: the part of test-upgrade that upgrades running nodes and mounts of bc91218
+test-last-upgrade: deps-test
+	@scripts/build-release.sh bc91218
+	@$(MAKE) --no-print-directory $(JOBS) programs
+	@MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' \
+		/usr/bin/python3 tests/e2e/run.py -k 'nodes_of_bc91218_with|mount_of_bc91218' upgrade_clusters.py
+
 ## sim: the cluster simulator over SEEDS=a..b
 sim: deps-test
 	@$(MAKE) --no-print-directory $(SIM)
@@ -261,13 +291,13 @@ sim: deps-test
 ## heavy: programs that take long (git, fio, stress-ng, PostgreSQL, NFS; installed first), and large sizes
 heavy: deps-test
 	@scripts/deps.sh heavy
-	@$(MAKE) --no-print-directory check-programs
+	@$(MAKE) --no-print-directory $(JOBS) check-programs
 	@E2E_FULL=1 LARGE_DIR_FILES=$(or $(LARGE_DIR_FILES),1000000) B='$(B)' RAFTFS_BIN='$(abspath $(BIN))' \
 		/usr/bin/python3 tests/e2e/run.py -v -k 'test_heavy|test_large_dir|test_tools|test_emergencies|sqlite|each_once'
 
 ## exercise: EXERCISE_OPS=1000000 random operations on two mounts, against a model (EXERCISE_SEED=n)
 exercise: deps-test
-	@$(MAKE) --no-print-directory check-programs
+	@$(MAKE) --no-print-directory $(JOBS) check-programs
 	@B='$(B)' RAFTFS_BIN='$(abspath $(BIN))' EXERCISE_OPS=$(or $(EXERCISE_OPS),1000000) \
 		EXERCISE_SEED=$(or $(EXERCISE_SEED),1) /usr/bin/python3 tests/e2e/run.py -v -k exercise.*two_mounts
 
@@ -276,14 +306,27 @@ mutants sim-mutants: deps-test
 	@$(MAKE) --no-print-directory $(SIM)
 	@B='$(B)' tests/mutants/run.sh $(MUTANTS)
 
+.PHONY: mutants-apply
+## mutants-apply: does each patch in tests/mutants still apply?
+mutants-apply: deps-test
+	@tests/mutants/apply.sh
+
 ## known-bugs: does each scenario of docs/internals/known-bugs.md fail with the bug that it is named after?
 known-bugs: deps-test
-	@$(MAKE) --no-print-directory check-programs
+	@$(MAKE) --no-print-directory $(JOBS) check-programs
 	@B='$(B)' tests/mutants/known-bugs.sh $(BUG)
 
 ## asan: the whole test suite under AddressSanitizer and UBSan
 asan:
 	@$(MAKE) --no-print-directory MODE=asan test
+
+.PHONY: asan-quick
+# The end-to-end tests that reach the most code in the least time.
+ASAN_E2E := acl api api_compare atomic bad_config etcdctl grpc_methods grpc_watch history_log keys keys_as_files mount_history \
+	owners posix raftctl raftctl_exec raftctl_shell raftctl_txn raftctl_watch reading syscalls truncation undo
+## asan-quick: unit and golden tests, some seeds and a part of the end-to-end tests under AddressSanitizer and UBSan
+asan-quick:
+	@E2E_ONLY="^test_($$(echo $(ASAN_E2E) | tr ' ' '|'))\." SIM_SEEDS=1..20 $(MAKE) --no-print-directory asan
 
 ## tsan: unit tests, golden traces and simulator under ThreadSanitizer
 tsan:
@@ -337,6 +380,13 @@ cov: deps-dev
 	lcov --quiet --extract build/cov/all.info '*/src/*' '*/fuse/*' --output-file build/cov/lines.info
 	lcov --list build/cov/lines.info
 
+.PHONY: release-check
+## release-check: all long targets with small counts; continues after a failure, and ends with a table
+release-check:
+	@scripts/stages.sh tidy asan tsan 'sim SEEDS=1..1000' sim-mutants known-bugs 'fuzz FUZZ_SECONDS=10' 'soak SOAK_SECONDS=180' \
+		'exercise EXERCISE_OPS=50000' 'heavy LARGE_DIR_FILES=20000' test-kernels test-upgrade test-programs test-web test-alarms \
+		test-systemd test-readme test-deb 'test-debian13 TESTS=golden' 'bench BENCH=--quick' 'bench-scale SCALE=distance'
+
 .PHONY: man
 ## man: write the commands in docs/man/raftctl.1 from their --help texts
 man: all
@@ -348,6 +398,6 @@ clean:
 
 ## help: this list
 help:
-	@sed -n 's/^## \([a-z-]*\): /  \1\t/p' Makefile | expand -t 14
+	@sed -n 's/^## \([a-z0-9-]*\): /  \1\t/p' Makefile | expand -t 21
 
 -include $(shell find $(B) -name '*.d' 2>/dev/null)

@@ -11,7 +11,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 TOOLS = [".ci/run", ".clang-format", ".clang-tidy", ".flake8", ".gitignore", "scripts/calls.awk", "scripts/layers.sh",
-         "scripts/lint.py", "scripts/new_files.py"]
+         "scripts/lint.py", "scripts/new_files.py", "scripts/stages.sh"]
 ENVIRONMENT = {**{name: value for name, value in os.environ.items() if not name.startswith(("GIT_", "MAKE"))},
                "GIT_CONFIG_GLOBAL": os.devnull, "GIT_CONFIG_SYSTEM": os.devnull}
 
@@ -218,8 +218,21 @@ class Ci(Repository):
             ("false", "false", (1, "0 passed, 2 failed")),
         ]:
             self.write("Makefile", f"lint:\n\t@{lint}\ntest:\n\t@{test}\n")
-            status, output = self.call(".ci/run")
+            status, output = self.call("scripts/stages.sh", "lint", "test")
             self.assertEqual((status, output.splitlines()[-1]), expected, output)
+
+    def test_a_stage_that_repeats_tests_counts_once_and_a_failed_one_stops_no_other(self):
+        self.write("Makefile", "a:\n\t@echo 7 passed, 2 failed\nb:\n\t@echo skip x: why; echo $(N) passed, 0 failed\n")
+        status, output = self.call("scripts/stages.sh", "a", "b N=9")
+        self.assertEqual(status, 1, output)
+        self.assertRegex(output, r"\nFAILED .* a +7 passed, 2 failed\nok .* b N=9 +9 passed, 0 failed, 1 skipped\n")
+        self.assertEqual(output.splitlines()[-1], "1 passed, 1 failed")
+
+    def test_ci_fails_if_only_lint_or_only_test_fails(self):
+        for failing in ("lint", "test", "nothing"):
+            self.write("Makefile", f"{failing}:\n\t@false\n%:\n\t@echo 5 passed, 0 failed\n")
+            status, output = self.call(".ci/run")
+            self.assertEqual(status, int(failing != "nothing"), output)
 
 
 if __name__ == "__main__":
