@@ -84,15 +84,15 @@ def test_lookups_in_one_directory_each_have_their_own_timeout(env):
 def test_a_timeout_leaves_working_directories_their_path(env):
     with env.cluster(1) as c:
         mount = c.mount(options=f"timeout={slow(1):.0f},cache=off")
-        inner = mount / "app/inner"
-        inner.mkdir(parents=True)
-        with subprocess.Popen(["cat"], stdin=subprocess.PIPE, cwd=inner) as service:
+        home = mount / "app"
+        (home / "inner").mkdir(parents=True)
+        with subprocess.Popen(["cat"], stdin=subprocess.PIPE, cwd=home) as service:
             c.pause(1)
-            equal(errno_of(os.stat, inner), "ETIMEDOUT", "stat(2) without a majority")
-            equal(os.access(mount / "app", os.F_OK), False, "access(2) without a majority")
+            equal(errno_of(os.stat, home / "inner"), "ETIMEDOUT", "stat(2) without a majority")
+            equal(os.access(home, os.F_OK), False, "access(2) without a majority")
             c.resume(1)
             c.wait_leader()
-            equal(os.readlink(f"/proc/{service.pid}/cwd"), str(inner), "the working directory")
+            equal(os.readlink(f"/proc/{service.pid}/cwd"), str(home), "the working directory")
 
 
 @limit(90)
@@ -158,8 +158,9 @@ def test_files_that_are_named_for_it_can_be_mapped_shared_and_stay_current(env, 
             equal(os.pread(f.fileno(), 9, 0), b"new", f"pread(2) of {name} after a change")
             wait_for(lambda: view[:] == b"new", 10, f"the mapping of {name} to follow the change")
     with open(mapping / there.name / "new.idx", "w+b", 0) as f:
-        f.write(b"1" * mmap.PAGESIZE)
+        f.truncate(mmap.PAGESIZE)
         with mmap.mmap(f.fileno(), 0) as view:
+            f.write(b"1" * mmap.PAGESIZE)
             equal(view[:1], b"1", "the mapping of a page that was written")
             (there / "new.idx").write_bytes(b"2" * mmap.PAGESIZE)
             wait_for(lambda: view[:1] == b"2", 10, "that mapping to follow a change")
