@@ -1,7 +1,6 @@
 /* Implements copying.h. */
 #include "copying.h"
 
-#include "handle.h"
 #include "pages.h"
 
 /* If the kernel knows the size, the call that returns 0 sends no request. A later request is then for

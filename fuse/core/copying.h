@@ -8,16 +8,7 @@
 #ifndef RFS_FUSE_COPYING_H
 #define RFS_FUSE_COPYING_H
 
-#include "mount_state.h"
-
-/* Of the open file that is the source. */
-struct copying {
-	uint64_t target; /* the handle of the other file; 0: no copy is under way */
-	uint64_t start;  /* offset in the target */
-	uint64_t next;   /* so many bytes have been reported to the program */
-	uint64_t copied;
-	uint64_t ends_until_ms; /* until then, a call after `copied` bytes returns 0 */
-};
+#include "handle.h"
 
 /* Whether the first call has done the work of this one, which is `op`. Then *n is its result. */
 bool copying_answers(const struct mount *m, struct file *source, const struct file *target,

@@ -2,7 +2,6 @@
 #ifndef RFS_FUSE_HANDLE_H
 #define RFS_FUSE_HANDLE_H
 
-#include "copying.h"
 #include "reading.h"
 
 #define FILE_MAGIC 0x66696c65u
@@ -30,6 +29,15 @@ struct truncation {
 		bool exists, bytes;
 		uint64_t owner, token;
 	} lock;
+};
+
+/* The source of a copy; see copying.h. */
+struct copying {
+	uint64_t target; /* the handle of the other file; 0: no copy is under way */
+	uint64_t start;  /* offset in the target */
+	uint64_t next;   /* so many bytes have been reported to the program */
+	uint64_t copied;
+	uint64_t ends_until_ms; /* until then, a call after `copied` bytes returns 0 */
 };
 
 struct file {

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <linux/falloc.h>
 #include <stdio.h>
+#include "copying.h"
 #include "handle.h"
 #include "past_inodes.h"
 #include "reply.h"
