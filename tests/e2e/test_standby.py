@@ -88,6 +88,7 @@ def test_a_stand_in_follows_a_crash_and_a_hang_while_the_manager_reads_no_messag
             check(raftfs_of(m) != pid, "no stand-in serves the mount")
             m.start()
             equal(([r.finish() - CRASH_ERRORS for r in readers], mounts_at(m.path)), ([set()] * 3, 1), "what readers have seen, and mounts")
+            equal(m.proc.said().count("has died;"), 2, "crashes, which a stand-in would otherwise hide")
             container.proc.kill()
 
 
