@@ -120,12 +120,12 @@ static void on_notify_stopped(struct mount *core)
 
 static void close_mount(struct linux_mount *m)
 {
+	if (m->notify != NULL) /* first, because it may hold requests */
+		notify_stop(m->notify, on_notify_stopped);
 	mount_close(&m->core);
 	device_close(m, on_handle_closed);
 	shell_close(m, on_handle_closed);
 	uv_close((uv_handle_t *)&m->stop_timer, on_handle_closed);
-	if (m->notify != NULL)
-		notify_stop(m->notify, on_notify_stopped);
 }
 
 /* Close a stopping mount as soon as it has no unanswered request. */
@@ -309,6 +309,7 @@ static void start_notify(struct linux_mount *m)
 {
 	if (!m->core.options->notify) {
 		m->core.notify_counts = (struct notify_counts){0};
+		m->core.notify_closes = (struct fs_str){0};
 		return;
 	}
 	m->notify = notify_start(&m->core);

@@ -10,6 +10,7 @@
 #include "pages.h"
 #include "request.h"
 #include "virtual.h"
+#include "writing.h"
 
 const struct fuse_lowlevel_ops mount_operations = {
         .lookup = op_lookup,
@@ -87,6 +88,7 @@ void mount_begin(struct mount *m)
 	if (m->held_replies.len > 0)
 		mount_set_timer(m, MOUNT_TIMER_KERNEL_CACHE, 0);
 	in_use_start(m);
+	writing_start(m);
 	pages_start(m);
 }
 
@@ -97,6 +99,7 @@ void mount_on_timer(struct mount *m, enum mount_timer timer)
 	case MOUNT_TIMER_REQUESTS: requests_check(m); break;
 	case MOUNT_TIMER_PAGES: pages_check(m); break;
 	case MOUNT_TIMER_IN_USE: in_use_report(m); break;
+	case MOUNT_TIMER_WRITING: writing_report(m); break;
 	case MOUNT_TIMER_KERNEL_CACHE:
 		kernel_cache_check(m);
 		if (m->kernel_cache.hold_until_ms == 0)
@@ -113,6 +116,7 @@ void mount_close(struct mount *m)
 	requests_abandon(m);
 	virtual_abandon(m);
 	in_use_close(m);
+	writing_close(m);
 	pages_stop(m);
 	client_on_drop(m->client, NULL, NULL);
 	client_hold_confirmations(m->client, false);

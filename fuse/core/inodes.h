@@ -40,6 +40,7 @@ struct inode {
 	struct held_lock *locks; /* locks of local processes */
 	struct pages *pages;     /* NULL: the kernel has read none */
 	uint64_t kernel_size;    /* while the inode is open: the size that the kernel knows */
+	uint64_t closed_index;   /* while it is open for writing: see WRITERS_REPORT */
 	struct request *truncation; /* the unanswered request that truncates the inode */
 	struct last_setattr last_setattr;
 	/* Requests, in order of arrival: */

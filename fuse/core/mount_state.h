@@ -186,6 +186,15 @@ struct in_use {
 	bool is_report;          /* false: the request only asks for the protocol version */
 };
 
+/* The reports of files that are open for writing; see writing.h. */
+struct writing {
+	uint64_t index; /* the latest log index that is known to be committed */
+	uint64_t sent_ms;
+	struct client_req *sent; /* NULL: no report is unanswered */
+	bool has_files;          /* the latest report lists a file */
+	bool has_news;           /* the latest report is outdated */
+};
+
 /* The last lock that a thread has taken; see reading.h. */
 #define MOUNT_LOCKERS 256u
 struct last_lock {
@@ -248,7 +257,7 @@ struct local_names {
 /* Counters of -o notify since the mount began, as .raft/status shows them. */
 struct notify_counts {
 	uint64_t reported;   /* changes that were reported to watching processes */
-	uint64_t waiting;    /* changes in the notifier's queue */
+	uint64_t waiting;    /* changes in the notifier's queue, and closes that may be due */
 	uint64_t dropped;    /* changes not reported because the notifier's queue was full */
 	uint64_t last_index; /* the nodes have sent this mount all changes up to this log index */
 };
@@ -270,6 +279,7 @@ struct mount {
 
 	struct kernel_inodes kernel_inodes;
 	struct in_use in_use;
+	struct writing writing;
 
 	struct inode_table inodes;
 	struct file *plain_files; /* open directories, and open files of .raft/ */
@@ -319,6 +329,7 @@ struct mount {
 	uint64_t first_stale_index;   /* log index of the first stale answer; 0: none */
 
 	struct notify_counts notify_counts;
+	struct fs_str notify_closes; /* during a handover: see closes_save() in notify/closes.h */
 
 	struct waiting_open *waiting_opens; /* of files in .raft/; see virtual.c */
 

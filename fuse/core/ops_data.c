@@ -19,6 +19,7 @@
 #include "requester.h"
 #include "truncation.h"
 #include "virtual.h"
+#include "writing.h"
 
 /* ---- open and close ---- */
 
@@ -42,6 +43,7 @@ static void reply_with_handle(struct mount *m, fuse_req_t req, const struct fs_a
 	if (attr->size == 0 && (flags & O_ACCMODE) != O_WRONLY)
 		pages_note_empty(m, f->inode);
 	f->uid = opens_for_change(flags) ? requester_of(req).uid : fuse_req_ctx(req)->uid;
+	writing_note_open(m, f);
 	file_fill_reply(m, f, NULL, &reply);
 	if (fuse_reply_open(req, &reply) != 0) /* open(2) was interrupted, so free `f` */
 		file_release(m, f);
@@ -155,6 +157,7 @@ static void end_file(struct mount *m, struct file *f)
 
 	i->n_users++;
 	DL_DELETE(i->files, f);
+	writing_note_release(m, f);
 	if (i->truncation != NULL && i->truncation->args.file == f)
 		i->truncation->args.file = NULL;
 	reading_end(m, &f->reading);

@@ -16,6 +16,7 @@
 #include "requester.h"
 #include "truncation.h"
 #include "virtual.h"
+#include "writing.h"
 #include "../../src/model/object.h"
 
 /* Refuse to create, remove or rename `name` if it belongs to the past or to .raft/, or is too long.
@@ -125,6 +126,7 @@ static void file_created_done(struct request *r, const struct fs_result *res)
 	}
 	local_names_note_opened(m, r->caller);
 	f = file_new(m, res->attr.ino, fi.flags, fuse_req_ctx(r->req)->pid);
+	writing_note_open(m, f);
 	f->inode->kernel_size = res->attr.size;
 	if ((fi.flags & O_TRUNC) != 0 && res->attr.size > 0)
 		truncation_begin(m, f, &res->attr);

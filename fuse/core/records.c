@@ -35,6 +35,7 @@ static const struct field mount_list[] = {
         [19] = FIELD(notify_counts.last_index),
         [20] = FIELD(kernel_cache.until_ms),
         [21] = FIELD(kernel_cache.moved_until_ms),
+        [22] = FIELD_STR(notify_closes),
         ATTR_FIELDS(root),
 };
 #undef STRUCT
@@ -104,6 +105,7 @@ static const struct field kernel_inode_list[] = {
 static const struct field inode_list[] = {
         [1] = FIELD(ino),          [2] = FIELD(nameless),   [3] = FIELD(kept),
         [4] = FIELD(may_be_owned), [5] = FIELD(owning_uid), [6] = FIELD(kernel_size),
+        [7] = FIELD(closed_index),
 };
 #undef STRUCT
 

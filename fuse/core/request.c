@@ -17,6 +17,7 @@
 #include "requester.h"
 #include "timeouts.h"
 #include "truncation.h"
+#include "writing.h"
 #include "../../src/base/mem.h"
 #include "../../src/client/handover.h"
 
@@ -205,6 +206,7 @@ static void request_end(struct request *r, const struct fs_result *res)
 	else
 		request_reply_code(r, errno_of(r, code));
 	rfs_check(r->req == NULL); /* exactly one reply */
+	writing_note_end(r, res);
 	r->magic = 0;
 	free(r->waiting_op);
 	free(r);

@@ -16,8 +16,9 @@ enum mount_timer {
 	MOUNT_TIMER_PAGES,        /* see pages.h */
 	MOUNT_TIMER_IN_USE,       /* see in_use.h */
 	MOUNT_TIMER_KERNEL_CACHE, /* see kernel_cache.h */
+	MOUNT_TIMER_WRITING,      /* see writing.h */
 };
-#define MOUNT_TIMERS 4u
+#define MOUNT_TIMERS 5u
 
 enum process_answer { PROCESS_NO, PROCESS_YES, PROCESS_UNKNOWN };
 

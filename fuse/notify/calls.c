@@ -115,9 +115,31 @@ static bool answer_removed_dir(fuse_req_t req, fuse_ino_t ino, const char *name)
 	return true;
 }
 
+/* The kernel lets a notifier without privileges touch only a writable file of its own. The reply has no
+ * timeout, so the kernel asks again before it checks the permissions of another process. */
+static void own_file_done(struct request *r, const struct fs_result *res)
+{
+	struct stat st;
+
+	reply_stat(&st, &r->mount->view, &res->attr);
+	st.st_uid = r->mount->uid;
+	st.st_mode |= S_IWUSR;
+	if (r->inode != NULL)
+		r->inode->kernel_size = res->attr.size;
+	(void)fuse_reply_attr(request_take(r), &st, 0.0);
+}
+
 static void wrap_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
-	if (!answer_removed_dir(req, ino, NULL))
+	const struct expected_change *e = notifier_change(req);
+
+	if (e != NULL && e->serial != 0 && e->was_refused && e->change.ino == ino)
+		request_start(mount_of(req), req,
+		              &(struct request_args){.kind = REQUEST_QUIET,
+		                                     .op = {.kind = FS_OP_GETATTR, .ino = ino},
+		                                     .done = own_file_done,
+		                                     .ino = ino});
+	else if (!answer_removed_dir(req, ino, NULL))
 		op_getattr(req, ino, fi);
 }
 
@@ -224,9 +246,12 @@ static void wrap_setattr(fuse_req_t req, fuse_ino_t ino, struct stat *attr, int 
 /* The notifier opens a file for writing only to close it again, so it needs no right to write. */
 static void wrap_open(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 {
+	struct notify *n = linux_mount_of(mount_of(req))->notify;
+
 	if (notifier_change(req) != NULL)
 		fi->flags = (fi->flags & ~O_ACCMODE) | O_RDONLY;
-	op_open(req, ino, fi);
+	if (n == NULL || !notify_hold_open(n, req, ino, fi->flags))
+		op_open(req, ino, fi);
 }
 
 static void wrap_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)

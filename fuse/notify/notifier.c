@@ -23,6 +23,7 @@
 #define READ_BYTES     65536u
 #define SCAN_SHARE     20u /* after a search for watchers, pause 20 times as long (1 s at most) */
 #define PATH_MAX_BYTES 65536u
+#define OWNER_TRIES    10u
 
 struct notifier {
 	const char *mountpoint;
@@ -67,10 +68,12 @@ static const uint8_t *read_message(const struct notifier *n, size_t at,
 }
 
 /* Report to the mount that all changes up to `serial` are handled. False: the socket is closed. */
-static bool confirm_changes(uint64_t serial, uint32_t n_notified)
+static bool confirm_changes(uint64_t serial, uint32_t n_notified, bool must_retry)
 {
-	const struct notify_message reply = {
-	        .bytes = sizeof(reply), .serial = serial, .n_notified = n_notified};
+	const struct notify_message reply = {.bytes = sizeof(reply),
+	                                     .serial = serial,
+	                                     .n_notified = n_notified,
+	                                     .must_retry = must_retry};
 
 	return write(STDIN_FILENO, &reply, sizeof(reply)) == sizeof(reply);
 }
@@ -111,8 +114,10 @@ static int open_parent(const struct notifier *n, const uint8_t *path, size_t len
 	fd = (int)syscall(SYS_openat2, n->root, above > 0 ? dir : ".", &how, sizeof(how));
 	if (fd >= 0 && read_ino(fd) == ino)
 		return fd;
-	if (fd >= 0)
+	if (fd >= 0) {
 		(void)close(fd);
+		errno = ENOENT;
+	}
 	return -1;
 }
 
@@ -127,23 +132,62 @@ static bool announce_change(const struct notifier *n, uint64_t serial)
 	return getxattr(path, name, answer, sizeof(answer)) == 1;
 }
 
-/* Make the kernel notify watchers of a written file: open it for writing, change its times if
- * `modify`, and close it. An executable file is not opened, because a program that is open for
- * writing cannot be started. */
-static bool touch_file(const struct notifier *n, const struct notify_message *change, bool modify)
+/* Open the file for writing and close it, or set its mtime, which the kernel reports as IN_MODIFY. */
+static bool touch_by_path(const char *path, const struct notify_message *change)
 {
 	const struct timespec times[2] = {{.tv_nsec = UTIME_OMIT}, {.tv_sec = 0}};
 	int fd;
 
-	if ((change->mode & 0111) != 0)
-		return modify && utimensat(n->dir, n->name, times, AT_SYMLINK_NOFOLLOW) == 0;
-	fd = openat(n->dir, n->name, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+	if (change->kind != NOTIFY_CLOSE)
+		return utimensat(AT_FDCWD, path, times, 0) == 0;
+	fd = open(path, O_WRONLY | O_NONBLOCK | O_CLOEXEC);
+	if (fd >= 0)
+		(void)close(fd);
+	return fd >= 0;
+}
+
+static void refresh_attributes(int fd)
+{
+	struct statx x;
+
+	(void)statx(fd, "", AT_EMPTY_PATH | AT_STATX_FORCE_SYNC, STATX_BASIC_STATS, &x);
+}
+
+/* If the kernel refuses the call, the notifier announces the change again, and the mount then shows
+ * the file as the notifier's own (calls.c). Any other process can undo this with a lookup. In the
+ * end, the kernel must have the true attributes again. */
+static bool touch_open_file(const struct notifier *n, int fd, const struct notify_message *change)
+{
+	char path[40];
+	unsigned tries = 0;
+	bool notified;
+	int error;
+
+	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
+	while (!(notified = touch_by_path(path, change)) && (errno == EACCES || errno == EPERM) &&
+	       tries++ < OWNER_TRIES && announce_change(n, change->serial))
+		refresh_attributes(fd);
+	error = errno;
+	if (tries > 0) {
+		(void)announce_change(n, 0);
+		refresh_attributes(fd);
+	}
+	errno = error;
+	return notified;
+}
+
+/* Repeat a write to a regular file, or its close(2), unless the name now belongs to another file. */
+static bool touch_file(const struct notifier *n, const struct notify_message *change)
+{
+	int fd = openat(n->dir, n->name, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+	bool notified;
+
 	if (fd < 0)
 		return false;
-	if (modify && read_ino(fd) == change->ino)
-		(void)futimens(fd, times);
+	errno = ENOENT;
+	notified = read_ino(fd) == change->ino && touch_open_file(n, fd, change);
 	(void)close(fd);
-	return true;
+	return notified;
 }
 
 static bool repeat_create(const struct notifier *n, const struct notify_message *change)
@@ -151,11 +195,6 @@ static bool repeat_create(const struct notifier *n, const struct notify_message 
 	switch (change->mode & S_IFMT) {
 	case S_IFDIR: return mkdirat(n->dir, n->name, 0700) == 0;
 	case S_IFLNK: return symlinkat(".", n->dir, n->name) == 0;
-	case S_IFREG:
-		if (mknodat(n->dir, n->name, S_IFREG | 0600, 0) != 0)
-			return false;
-		(void)touch_file(n, change, false); /* the file may have been written, too */
-		return true;
 	default: return mknodat(n->dir, n->name, (change->mode & S_IFMT) | 0600, 0) == 0;
 	}
 }
@@ -165,12 +204,14 @@ static bool repeat_modify(const struct notifier *n, const struct notify_message 
 	const struct timespec times[2] = {{.tv_sec = 0}, {.tv_sec = 0}};
 
 	if (S_ISREG(change->mode))
-		return touch_file(n, change, true);
+		return touch_file(n, change);
 	return utimensat(n->dir, n->name, times, AT_SYMLINK_NOFOLLOW) == 0;
 }
 
 static bool repeat_system_call(const struct notifier *n, const struct notify_message *change)
 {
+	if (change->kind == NOTIFY_CLOSE)
+		return touch_file(n, change);
 	switch ((enum store_change_kind)change->kind) {
 	case STORE_CHANGE_CREATE: return repeat_create(n, change);
 	case STORE_CHANGE_MODIFY: return repeat_modify(n, change);
@@ -190,7 +231,8 @@ static bool is_watched(const struct watched *w, const struct notify_message *cha
 	       (change->replaced != 0 && watched_has(w, change->replaced));
 }
 
-/* Repeat a change of another mount with a system call. True: the kernel has notified watchers. */
+/* Repeat a change of another mount with a system call. True: the kernel has notified watchers.
+ * Otherwise errno is set. */
 static bool repeat_change(struct notifier *n, const struct notify_message *change,
                           const uint8_t *paths)
 {
@@ -210,6 +252,21 @@ static bool repeat_change(struct notifier *n, const struct notify_message *chang
 	if (n->old_dir >= 0)
 		(void)close(n->old_dir);
 	return notified;
+}
+
+/* Repeat a change and confirm it. False: the socket is closed. A file cannot be opened for writing
+ * while it runs as a program, while a process has a lease on it, or without a quorum. */
+static bool handle_change(struct notifier *n, const struct notify_message *change,
+                          const uint8_t *paths)
+{
+	bool may_work_later;
+
+	errno = 0;
+	if (repeat_change(n, change, paths))
+		return confirm_changes(change->serial, change->kind != NOTIFY_CLOSE, false);
+	may_work_later = errno == ETXTBSY || errno == EWOULDBLOCK || errno == ETIMEDOUT ||
+	                 errno == EROFS || (errno == ENOENT && change->must_retry != 0);
+	return confirm_changes(change->serial, 0, change->kind == NOTIFY_CLOSE && may_work_later);
 }
 
 /* The kernel answers getcwd(2) and ".." from its cache of names. A lookup of a directory's new name
@@ -257,7 +314,7 @@ static bool run_round(struct notifier *n)
 	scan_for_watchers(n);
 	while (ok && (paths = read_message(n, at, &change)) != NULL) {
 		if (n->root >= 0 && is_watched(&n->watched, &change))
-			ok = confirm_changes(change.serial, repeat_change(n, &change, paths));
+			ok = handle_change(n, &change, paths);
 		else if (n->root >= 0 && change.moves_held_dir != 0)
 			look_up_directory(n, &change, paths);
 		last = change.serial;
@@ -267,7 +324,7 @@ static bool run_round(struct notifier *n)
 		(void)close(n->root);
 	n->root = -1;
 	buf_consume(&n->in, at);
-	return ok && confirm_changes(last, 0);
+	return ok && confirm_changes(last, 0, false);
 }
 
 int notifier_main(int argc, char *const argv[])

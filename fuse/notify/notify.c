@@ -2,23 +2,30 @@
  * mounts. */
 #include "notify.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <utlist.h>
+#include "closes.h"
+#include "../core/handle.h"
+#include "../core/ops.h"
 #include "../../src/base/files.h"
 #include "../../src/base/log.h"
 #include "../../src/base/mem.h"
 #include "../../src/model/key_table.h"
 
-#define RESTART_MS    1000u /* time from the end of a notifier process to the start of the next */
-#define STOP_MS       500u  /* how long to wait for the end of a killed notifier process */
-#define SESSIONS_KEPT 2u    /* a change by one of the mount's 2 latest sessions is its own */
+#define RESTART_MS          1000u /* time from the end of a notifier process to the start of the next */
+#define STOP_MS             500u  /* how long to wait for the end of a killed notifier process */
+#define SESSIONS_KEPT       2u    /* a change by one of the mount's 2 latest sessions is its own */
+#define HOLD_MS             2000u /* execve(2) waits at most this long for the notifier */
+#define QUESTION_TIMEOUT_MS 60000u
+#define OPEN_FOR_EXEC       040 /* the kernel's __FMODE_EXEC, in the flags of an open request */
 
 /* A change of another mount that the notifier must repeat. `text`: its path, then the old path. */
 struct change {
 	struct notify_message message;
-	uint64_t index; /* of its log entry */
+	uint64_t index; /* of its log entry; 0 for NOTIFY_CLOSE */
 	struct change *prev, *next;
 	char text[];
 };
@@ -39,23 +46,40 @@ struct outgoing {
 	char bytes[];
 };
 
+/* An open request of execve(2) that waits until the notifier has closed the file. */
+struct held_open {
+	fuse_req_t req;
+	uint64_t unique; /* see core/messages.h */
+	int flags;
+	struct held_open *next;
+};
+
 struct notify {
 	struct mount *mount;
 	struct client_watch *watch; /* NULL: paused */
 	struct child *child;        /* NULL: no notifier process runs */
-	/* Runs until the next notifier must be started, or until a killed one must have ended. */
+	/* Runs until the next notifier must be started, until a killed one must have ended, or until
+	 * `held_opens` must continue. */
 	uv_timer_t timer;
 	bool closing;
-	unsigned n_handles; /* what must still be closed: the timer, and each notifier process */
+	unsigned n_handles; /* what must still be closed: the timers, and each notifier process */
 	void (*stopped)(struct mount *m);
 	bool is_suspended;
 	void (*on_suspended)(void *ctx, bool ok); /* NULL: it has been called */
 	void *suspended_ctx;
 
 	struct change *queue; /* changes that the notifier has not handled; the oldest is first */
-	const struct change *unsent; /* first change not sent to the notifier; NULL: none */
+	const struct change *unsent;      /* first change not sent to the notifier; NULL: none */
+	size_t n_queued, n_queued_closes; /* the second counts NOTIFY_CLOSE, the first the others */
+	bool is_within_entry; /* the nodes have sent only a part of the latest log entry */
 	uint64_t last_serial;
 	struct expected_change expected;
+	struct held_open *held_opens;
+
+	struct closes closes;
+	uv_timer_t question_timer;
+	struct client_req *question; /* NULL: none is unanswered */
+	struct buf saved_closes;
 
 	uint64_t sessions[SESSIONS_KEPT]; /* ids of this mount's latest sessions */
 	struct log_limit log_limit;
@@ -80,7 +104,67 @@ static void log_unreported(struct notify *n, const char *why, uint64_t from, uin
 		         why);
 }
 
+/* ---- execve(2) ---- */
+
+static void on_notify_timer(uv_timer_t *t);
+
+bool notify_hold_open(struct notify *n, fuse_req_t req, fuse_ino_t ino, int flags)
+{
+	const struct held_open held = {req, n->mount->messages.current, flags, n->held_opens};
+
+	if ((flags & OPEN_FOR_EXEC) == 0 || n->expected.serial == 0 ||
+	    n->expected.change.kind != NOTIFY_CLOSE || n->expected.change.ino != ino)
+		return false;
+	if (n->held_opens == NULL)
+		(void)uv_timer_start(&n->timer, on_notify_timer, HOLD_MS, 0);
+	n->held_opens = mem_dup(&held, sizeof(held));
+	return true;
+}
+
+static void continue_held_opens(struct notify *n)
+{
+	struct held_open *held;
+
+	while ((held = n->held_opens) != NULL) {
+		n->held_opens = held->next;
+		(void)uv_timer_stop(&n->timer);
+		n->mount->messages.taken_req = held->req;
+		n->mount->messages.taken_unique = held->unique;
+		op_open(held->req, n->expected.change.ino,
+		        &(struct fuse_file_info){.flags = held->flags});
+		free(held);
+	}
+}
+
+static void end_expectation(struct notify *n)
+{
+	n->expected.serial = 0;
+	continue_held_opens(n);
+}
+
+/* The kernel checks for writers only after it has opened the program. */
+static bool is_executed(struct mount *m, uint64_t ino)
+{
+	const struct inode *i = inode_find(&m->inodes, ino);
+	const struct request *r;
+	const struct file *f;
+
+	DL_FOREACH (i != NULL ? i->files : NULL, f)
+		if ((f->flags & OPEN_FOR_EXEC) != 0)
+			return true;
+	DL_FOREACH (m->requests, r)
+		if (r->args.ino == ino && (r->args.open_flags & OPEN_FOR_EXEC) != 0)
+			return true;
+	return false;
+}
+
 /* ---- the queue ---- */
+
+static void count_waiting(struct notify *n)
+{
+	n->mount->notify_counts.waiting =
+	        n->n_queued + n->n_queued_closes + n->closes.n - n->closes.n_held;
+}
 
 static void on_written(uv_write_t *w, int status)
 {
@@ -106,28 +190,130 @@ static void send_unsent(struct notify *n)
 		send_change(n->child, n->unsent);
 }
 
+/* Add `message` to the queue, with its size and serial number. */
+static void enqueue_change(struct notify *n, const struct notify_message *message, uint64_t index,
+                           struct fs_str path, struct fs_str old)
+{
+	struct change *ch = mem_alloc(sizeof(*ch) + path.len + old.len);
+
+	ch->index = index;
+	ch->message = *message;
+	ch->message.bytes = (uint32_t)sizeof(ch->message) + path.len + old.len;
+	ch->message.serial = ++n->last_serial;
+	if (path.len > 0)
+		memcpy(ch->text, path.p, path.len);
+	if (old.len > 0)
+		memcpy(ch->text + path.len, old.p, old.len);
+	DL_APPEND(n->queue, ch);
+	++*(message->kind == NOTIFY_CLOSE ? &n->n_queued_closes : &n->n_queued);
+	if (n->unsent == NULL)
+		n->unsent = ch;
+}
+
 static void remove_first_change(struct notify *n)
 {
 	struct change *ch = n->queue;
 
 	DL_DELETE(n->queue, ch);
-	n->mount->notify_counts.waiting--;
+	--*(ch->message.kind == NOTIFY_CLOSE ? &n->n_queued_closes : &n->n_queued);
 	if (n->expected.serial == ch->message.serial)
-		n->expected.serial = 0;
+		end_expectation(n);
 	free(ch);
 }
+
+static void drop_change(struct notify *n, uint64_t index)
+{
+	n->mount->notify_counts.dropped++;
+	log_unreported(n, "too many changes at once", index, index);
+}
+
+/* ---- IN_CLOSE_WRITE ---- */
+
+static void on_question_timer(uv_timer_t *t);
+
+/* Call this after the queue or `closes` has changed. While the notifier is far behind, files stay in
+ * `closes`, where their events merge. */
+static void schedule_question(struct notify *n)
+{
+	uv_timer_t *t = &n->question_timer;
+
+	count_waiting(n);
+	if (n->closes.n > 0 && n->question == NULL && n->watch != NULL &&
+	    n->n_queued_closes < NOTIFY_QUEUE_MAX &&
+	    (!uv_is_active((uv_handle_t *)t) || uv_timer_get_due_in(t) > n->closes.pause_ms))
+		(void)uv_timer_start(t, on_question_timer, n->closes.pause_ms, 0);
+}
+
+static void enqueue_close(void *ctx, const struct closed_file *file)
+{
+	const struct notify_message message = {.kind = NOTIFY_CLOSE,
+	                                       .ino = file->ino,
+	                                       .parent = file->parent,
+	                                       .mode = S_IFREG,
+	                                       .path_len = file->path.len,
+	                                       .must_retry = !file->is_second_try};
+
+	enqueue_change(ctx, &message, 0, file->path, (struct fs_str){0});
+}
+
+static void postpone_close(struct notify *n, const struct change *ch)
+{
+	const struct closed_file file = {.ino = ch->message.ino,
+	                                 .parent = ch->message.parent,
+	                                 .path = {ch->text, ch->message.path_len}};
+
+	if (!closes_add_again(&n->closes, &file))
+		drop_change(n, n->mount->notify_counts.last_index);
+}
+
+/* Nodes of raftfs 0.2.0 keep no reports, and refuse the question. Then all files count as closed. */
+static void on_answer(void *ctx, const struct fs_result *res)
+{
+	struct notify *n = ctx;
+	const struct closes_now now = {mount_now_ms(n->mount), n->mount->notify_counts.last_index};
+
+	n->question = NULL;
+	if (res->err == 0 || res->err == -EINVAL)
+		closes_take_answer(&n->closes, reader_of(res->data, res->data_len), now,
+		                   enqueue_close, n);
+	if (!n->is_within_entry)
+		send_unsent(n);
+	schedule_question(n);
+}
+
+static void on_question_timer(uv_timer_t *t)
+{
+	struct notify *n = t->data;
+	struct client *client = n->mount->client;
+	struct fs_op op = {.kind = FS_OP_IN_USE};
+	struct buf question = {0};
+	const size_t n_files = closes_put_question(&n->closes, mount_now_ms(n->mount), &question);
+
+	op.linger.inos = question.data;
+	op.linger.inos_len = (uint32_t)question.len;
+	if (n_files == 0)
+		schedule_question(n);
+	else if (client_protocol_version(client) >= fs_op_version(&op))
+		n->question = client_submit(client, &op, QUESTION_TIMEOUT_MS, on_answer, n);
+	else
+		on_answer(n, &(struct fs_result){.err = -EINVAL});
+	buf_free(&question);
+}
+
+/* ---- the process ---- */
 
 /* Handle a reply of the notifier process: remove the changes that it has handled. */
 static void handle_reply(struct notify *n, const struct notify_message *reply)
 {
 	n->mount->notify_counts.reported += reply->n_notified;
-	while (n->queue != NULL && n->queue->message.serial <= reply->serial)
+	while (n->queue != NULL && n->queue->message.serial <= reply->serial) {
+		if (reply->must_retry != 0 && n->queue->message.serial == reply->serial)
+			postpone_close(n, n->queue);
 		remove_first_change(n);
+	}
+	schedule_question(n);
 }
 
-/* ---- the process ---- */
-
-static void on_notify_timer(uv_timer_t *t);
 static void on_timer_closed(uv_handle_t *h);
 
 static void report_suspension(struct notify *n, bool ok)
@@ -161,7 +347,7 @@ static void close_child(struct child *c)
 	if (n->child != c)
 		return;
 	n->child = NULL;
-	n->expected.serial = 0;
+	end_expectation(n);
 	uv_close((uv_handle_t *)&c->process, on_child_handle_closed);
 	uv_close((uv_handle_t *)&c->pipe, on_child_handle_closed);
 	if (n->closing)
@@ -260,6 +446,8 @@ static void on_notify_timer(uv_timer_t *t)
 		close_child(n->child);
 	else if (n->is_suspended)
 		report_suspension(n, false);
+	else if (n->child != NULL)
+		continue_held_opens(n);
 	else
 		start_child(n);
 }
@@ -273,34 +461,37 @@ static bool convert_path(const struct notify *n, struct fs_str *path)
 	       view_path(n->mount->options->subdir, path);
 }
 
+/* If too many files wait, an early IN_CLOSE_WRITE is better than none. */
+static void await_close(struct notify *n, const struct wire_event *e,
+                        const struct closed_file *file)
+{
+	if (closes_add(&n->closes, file, e->session, e->index))
+		return;
+	if (n->n_queued_closes < NOTIFY_QUEUE_MAX)
+		enqueue_close(n, file);
+	else
+		drop_change(n, e->index);
+}
+
 /* Add a change to the queue. `replaced`: the inode that a rename replaced, or 0. */
 static void add_change(struct notify *n, const struct wire_event *e, uint64_t replaced)
 {
 	struct fs_str path = e->path, old = e->old_path;
 	bool has_path = convert_path(n, &path);
 	bool has_old = convert_path(n, &old);
-	struct change *ch;
+	struct notify_message message;
 
 	if (e->path.len == 0)
 		log_unreported(n, "a path is too long, or a file has too many names", e->index,
 		               e->index);
 	if (!has_path && !has_old)
 		return;
-	if (n->mount->notify_counts.waiting == NOTIFY_QUEUE_MAX) {
-		n->mount->notify_counts.dropped++;
-		log_unreported(n, "too many changes at once", e->index, e->index);
-		return;
-	}
 	if (!has_path)
 		path.len = 0;
 	if (!has_old)
 		old.len = 0;
-	ch = mem_alloc(sizeof(*ch) + path.len + old.len);
-	ch->index = e->index;
-	ch->message = (struct notify_message){
-	        .bytes = (uint32_t)sizeof(ch->message) + path.len + old.len,
+	message = (struct notify_message){
 	        .kind = e->kind,
-	        .serial = ++n->last_serial,
 	        .ino = e->ino,
 	        .parent = view_ino(&n->mount->view, e->parent),
 	        .old_parent = view_ino(&n->mount->view, e->old_parent),
@@ -313,21 +504,42 @@ static void add_change(struct notify *n, const struct wire_event *e, uint64_t re
 	                kernel_inodes_has_dir(&n->mount->kernel_inodes, e->ino),
 	};
 	if (e->kind == STORE_CHANGE_RENAME && !has_old) { /* moved into the mount */
-		ch->message.kind = STORE_CHANGE_CREATE;
+		message.kind = STORE_CHANGE_CREATE;
 	} else if (e->kind == STORE_CHANGE_RENAME && !has_path) { /* moved out of the mount */
-		ch->message.kind = STORE_CHANGE_REMOVE;
-		ch->message.parent = ch->message.old_parent;
-		ch->message.path_len = old.len;
-		ch->message.old_path_len = 0;
+		message.kind = STORE_CHANGE_REMOVE;
+		message.parent = message.old_parent;
+		message.path_len = old.len;
+		message.old_path_len = 0;
 	}
-	if (path.len > 0)
-		memcpy(ch->text, path.p, path.len);
-	if (old.len > 0)
-		memcpy(ch->text + path.len, old.p, old.len);
-	DL_APPEND(n->queue, ch);
-	n->mount->notify_counts.waiting++;
-	if (n->unsent == NULL)
-		n->unsent = ch;
+	if (n->n_queued < NOTIFY_QUEUE_MAX)
+		enqueue_change(n, &message, e->index, path, old);
+	else
+		drop_change(n, e->index);
+	if (S_ISREG(e->mode) &&
+	    (message.kind == STORE_CHANGE_CREATE || message.kind == STORE_CHANGE_MODIFY))
+		await_close(n, e,
+		            &(struct closed_file){
+		                    .ino = e->ino, .parent = message.parent, .path = path});
+}
+
+/* IN_CLOSE_WRITE needs the present name of a file, also after a rename by this mount. An event that is
+ * already in the queue has the old name, so it is raised again. */
+static void follow_rename(struct notify *n, const struct wire_event *e)
+{
+	struct closed_file to = {
+	        .ino = e->ino, .parent = view_ino(&n->mount->view, e->parent), .path = e->path};
+	struct fs_str from = e->old_path;
+	const struct change *ch;
+
+	if (!convert_path(n, &from) || !convert_path(n, &to.path))
+		return;
+	DL_FOREACH (n->n_queued_closes > 0 ? n->queue : NULL, ch) {
+		if (ch->message.kind == NOTIFY_CLOSE && ch->message.path_len >= from.len &&
+		    (ch->message.ino == e->ino || S_ISDIR(e->mode)) &&
+		    memcmp(ch->text, from.p, from.len) == 0)
+			postpone_close(n, ch);
+	}
+	closes_rename(&n->closes, from, &to, e->index);
 }
 
 /* Whether this mount made the change. The kernel has then already notified the watchers. */
@@ -363,6 +575,8 @@ static void on_events(void *ctx, const struct wire_events *ev)
 	for (size_t i = 0; i < ev->n; i++) {
 		const struct wire_event *e = &ev->events[i];
 
+		if (e->kind == STORE_CHANGE_RENAME)
+			follow_rename(n, e);
 		if (is_own_session(n, e->session))
 			continue;
 		if (i + 1 < ev->n && is_replaced_by(e, &ev->events[i + 1])) {
@@ -373,8 +587,10 @@ static void on_events(void *ctx, const struct wire_events *ev)
 		replaced = 0;
 	}
 	/* Wait for the rest of a log entry: it may remove the directories of these changes. */
-	if (ev->next_sub == 0)
+	n->is_within_entry = ev->next_sub != 0;
+	if (!n->is_within_entry)
 		send_unsent(n);
+	schedule_question(n);
 	n->mount->notify_counts.last_index = ev->next_index - 1;
 }
 
@@ -390,9 +606,10 @@ static struct fs_str last_name(const char *path, uint32_t len)
 
 void notify_expect(struct notify *n, fuse_req_t req, uint64_t serial, size_t size)
 {
+	const bool was_refused = n->expected.serial == serial;
 	const struct change *ch;
 
-	n->expected.serial = 0;
+	end_expectation(n);
 	DL_FOREACH (n->queue, ch) {
 		if (ch->message.serial == serial)
 			break;
@@ -401,10 +618,15 @@ void notify_expect(struct notify *n, fuse_req_t req, uint64_t serial, size_t siz
 		(void)fuse_reply_err(req, ENODATA);
 		return;
 	}
+	if (ch->message.kind == NOTIFY_CLOSE && is_executed(n->mount, ch->message.ino)) {
+		(void)fuse_reply_err(req, ETXTBSY);
+		return;
+	}
 	n->expected = (struct expected_change){
 	        .serial = serial,
 	        .change = ch->message,
 	        .queued = ch,
+	        .was_refused = was_refused,
 	        .name = last_name(ch->text, ch->message.path_len),
 	        .old_name = last_name(ch->text + ch->message.path_len, ch->message.old_path_len),
 	};
@@ -437,6 +659,10 @@ void notify_pause(struct notify *n)
 	if (n->watch != NULL)
 		client_watch_end(n->watch);
 	n->watch = NULL;
+	if (n->question != NULL)
+		client_cancel(n->question);
+	n->question = NULL;
+	(void)uv_timer_stop(&n->question_timer);
 }
 
 void notify_resume(struct notify *n, uint64_t read_index)
@@ -450,6 +676,7 @@ void notify_resume(struct notify *n, uint64_t read_index)
 	opts.from_index = last != 0 ? last + 1 : 0;
 	if (!n->is_suspended)
 		n->watch = client_watch(n->mount->client, &opts, on_events, n);
+	schedule_question(n);
 }
 
 static void drop_queue(struct notify *n)
@@ -468,9 +695,20 @@ static void kill_child(struct notify *n)
 
 void notify_suspend(struct notify *n, void (*done)(void *ctx, bool ok), void *ctx)
 {
-	if (n->queue != NULL)
-		n->mount->notify_counts.last_index = n->queue->index - 1;
+	struct mount *m = n->mount;
+	const struct change *ch;
+
+	DL_FOREACH (n->queue, ch) {
+		if (ch->message.kind == NOTIFY_CLOSE)
+			postpone_close(n, ch);
+		else if (ch->index <= m->notify_counts.last_index)
+			m->notify_counts.last_index = ch->index - 1;
+	}
 	drop_queue(n);
+	buf_clear(&n->saved_closes);
+	closes_save(&n->closes, &n->saved_closes);
+	m->notify_closes =
+	        (struct fs_str){(const char *)n->saved_closes.data, (uint32_t)n->saved_closes.len};
 	n->is_suspended = true;
 	n->on_suspended = done;
 	n->suspended_ctx = ctx;
@@ -480,8 +718,15 @@ void notify_suspend(struct notify *n, void (*done)(void *ctx, bool ok), void *ct
 		report_suspension(n, true);
 }
 
+static void forget_saved_closes(struct notify *n)
+{
+	n->mount->notify_closes = (struct fs_str){0};
+	buf_free(&n->saved_closes);
+}
+
 void notify_continue(struct notify *n)
 {
+	forget_saved_closes(n);
 	n->is_suspended = false;
 	if (!n->mount->stale)
 		notify_resume(n, 0);
@@ -495,8 +740,11 @@ struct notify *notify_start(struct mount *m)
 
 	n->mount = m;
 	(void)uv_timer_init(linux_mount_of(m)->loop, &n->timer);
-	n->timer.data = n;
-	n->n_handles = 1;
+	(void)uv_timer_init(linux_mount_of(m)->loop, &n->question_timer);
+	n->timer.data = n->question_timer.data = n;
+	n->n_handles = 2;
+	closes_load(&n->closes, reader_of(m->notify_closes.p, m->notify_closes.len));
+	forget_saved_closes(n);
 	notify_resume(n, m->first_stale_index);
 	start_child(n);
 	return n;
@@ -515,6 +763,9 @@ void notify_stop(struct notify *n, void (*stopped)(struct mount *m))
 	n->closing = true;
 	n->stopped = stopped;
 	drop_queue(n);
+	closes_clear(&n->closes);
+	forget_saved_closes(n);
+	uv_close((uv_handle_t *)&n->question_timer, on_timer_closed);
 	(void)uv_timer_stop(&n->timer);
 	if (n->child != NULL)
 		kill_child(n);

@@ -16,6 +16,10 @@
  * also proves that the calls will reach this mount, and no other file system. If the notifier asks
  * for another change, the mount refuses it (EPERM), so the notifier cannot change the cluster.
  *
+ * IN_CLOSE_WRITE follows when the writer has closed the file (closes.h). For this event the notifier
+ * opens the file for writing, and execve(2) fails with ETXTBSY if it meets such a file. So the mount
+ * holds execve(2) back for this moment, and postpones the event while the file runs as a program.
+ *
  * Watchers see the changes of other sessions in order, usually within NOTIFIER_SCAN_MS after the
  * mount has learned of them. They do not see:
  *   - changes in directories renamed since, or whose removal has not reached the mount yet;
@@ -26,7 +30,7 @@
  *     IN_CLOSE_WRITE.
  *
  * Files: notify.c the queue of changes and the child process; notifier.c and watched.c run in that
- * process; calls.c answers its calls. Thread: the loop's. */
+ * process; calls.c answers its calls; closes.c waits for writers. Thread: the loop's. */
 #ifndef RFS_FUSE_NOTIFY_NOTIFY_H
 #define RFS_FUSE_NOTIFY_NOTIFY_H
 
@@ -54,7 +58,7 @@ void notify_pause(struct notify *n);
 void notify_resume(struct notify *n, uint64_t read_index);
 
 /* End the notifier, and move notify_counts.last_index back before the first change that it has not
- * confirmed. See mount_prepare_save() and mount_continue(). */
+ * confirmed. Set mount.notify_closes. See mount_prepare_save() and mount_continue(). */
 void notify_suspend(struct notify *n, void (*done)(void *ctx, bool ok), void *ctx);
 void notify_continue(struct notify *n);
 
@@ -70,13 +74,16 @@ struct expected_change {
 	/* The notifier process has made the system call that creates, removes or renames the
 	 * file. The mount refuses another one. */
 	bool done;
+	bool was_refused; /* by the kernel, so the notifier has announced the change again */
 };
 
 bool notify_is_caller(const struct notify *n, pid_t pid);
 struct expected_change *notify_expected(struct notify *n);
 /* Expect the notifier process to repeat change `serial` now, and reply to its getxattr(2) `req`:
- * "1", or ENODATA if that change is unknown. */
+ * "1", ENODATA if that change is unknown, or ETXTBSY if it must wait for the end of a program. */
 void notify_expect(struct notify *n, fuse_req_t req, uint64_t serial, size_t size);
+/* Take an open request if it belongs to an execve(2) that must wait for the notifier. */
+bool notify_hold_open(struct notify *n, fuse_req_t req, fuse_ino_t ino, int flags);
 
 /* Find a directory's removal among the changes after the expected one: by the directory's parent
  * `ino` and its `name`, or by its own `ino` if `name` is NULL. Returns NULL if there is none. */

@@ -224,7 +224,7 @@ enum fs_op_kind {
 	 * answers. Returns the log index for linger.seen of the next report. The returned bytes are
 	 * 1 byte, which is 1 if the disks are nearly full, and then the number and the size (8 bytes
 	 * each) of each file that began to linger after linger.seen. If these are
-	 * FS_IN_USE_PAGE files or more, further ones may follow. */
+	 * FS_IN_USE_PAGE files or more, further ones may follow. writers.h has a second use. */
 	FS_OP_IN_USE = 85,
 	/* Returns the caller's id, and the encoded table of rights. A caller that is neither an admin
 	 * nor a node gets only its own part: see access_view_encode(). */

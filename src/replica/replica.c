@@ -49,6 +49,7 @@ static void stop_leading(struct replica *r)
 	tentative_clear(r->tentative);
 	keepers_clear(r->keepers);
 	lingering_clear(r->lingering);
+	writers_clear(&r->writers);
 	lock_waits_fail_all(r->lock_waits, RFS_ENOTLEADER);
 	members_fail_all(r->members, RFS_ENOTLEADER);
 }
@@ -63,6 +64,7 @@ static void on_step(void *ctx, const struct raft_out *out, enum raft_role was)
 		reads_on_ready(r->reads, &out->reads[i]);
 	if (was != RAFT_LEADER && core_leads(r->core)) {
 		sessions_begin(r->sessions);
+		writers_begin(&r->writers, core_now_ms(r->core));
 		r->send_status = true; /* changes wait for mounts to report to the new leader */
 	} else if (was == RAFT_LEADER && !core_leads(r->core)) {
 		stop_leading(r); /* for a damaged leader, in the step of repair_begin() */
@@ -410,6 +412,7 @@ void replica_free(struct replica *r, struct store **store)
 	receiver_free(r->receiver);
 	free(r->snapshots);
 	lingering_free(r->lingering);
+	writers_clear(&r->writers);
 	free(r->trimming);
 	space_free(r->space);
 	free(r->lock_waits);

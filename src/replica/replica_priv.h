@@ -29,6 +29,7 @@
 #include "snapshots.h"
 #include "space.h"
 #include "trimming.h"
+#include "writers.h"
 
 #define REPLICA_MAGIC 0x7265706cu
 
@@ -69,6 +70,7 @@ struct replica {
 	struct mount_table *mounts;
 	struct digests digests;
 	struct kept_results kept_results;
+	struct writers writers;
 
 	struct store_opts store_opts;
 	struct replica_opts opts; /* `dir` is not valid */

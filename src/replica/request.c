@@ -274,6 +274,31 @@ static int check_role(struct replica *r, struct replica_client *c, struct wire_r
 	return readers_check_change(r->readers, c, q);
 }
 
+/* The result has no index, because a client with local reads would refuse older states. */
+static void answer_about_writers(struct replica *r, struct replica_client *c,
+                                 const struct wire_request *q)
+{
+	const struct writers_context context = {
+	        .store = core_store(r->core),
+	        .now_ms = core_now_ms(r->core),
+	        .caller = client_caller(c),
+	        .may_change = client_has_right(c, FS_RIGHT_CHANGE),
+	};
+	struct buf out = {0};
+	int rc = core_applied(r->core) < core_term_start(r->core)
+	                 ? RFS_EBUSYLIMIT
+	                 : writers_handle(&r->writers, &context, &q->op, &out);
+
+	if (rc != 0)
+		client_refuse(c, q->id, rc);
+	else
+		client_answer(c, q->id,
+		              &(struct fs_result){.value = core_applied(r->core),
+		                                  .data = out.data,
+		                                  .data_len = (uint32_t)out.len});
+	buf_free(&out);
+}
+
 static void handle_request(struct replica *r, struct replica_client *c,
                            const struct wire_request *received)
 {
@@ -290,6 +315,8 @@ static void handle_request(struct replica *r, struct replica_client *c,
 		rc = check_role(r, c, q);
 	if (rc == 0 && q->op.kind == FS_OP_LOCK_AWAIT) {
 		lock_waits_await(r->lock_waits, c, q);
+	} else if (rc == 0 && writers_is_message(&q->op)) {
+		answer_about_writers(r, c, q);
 	} else if (rc == 0 && q->op.kind == FS_OP_IN_USE) {
 		lingering_handle_report(r->lingering, c, q);
 	} else if (rc == 0 && !fs_op_is_write(q->op.kind)) {

@@ -17,6 +17,7 @@ from sample_features import features_by_hand
 from sample_files import MIB, commit_at_close, create_files, create_vanishing, hold_files, pattern
 from samples import Embedded, compare, describe, describe_tree, known_fields, own_network
 from test_handover import hand_over, move_without_a_quorum, outlast_two_handovers, status_of, try_flock
+from test_notify import Watch, settle
 from test_page import default_port, overview
 
 FIRST, ROLLING = "5a7681b", "908e144"  # from ROLLING on, nodes are upgraded one at a time
@@ -521,6 +522,28 @@ def test_nodes_of_bc91218_with_history_rights_and_keys_are_upgraded_one_by_one_a
         cluster.wait_agreed()
     for id in cluster.ids:
         cluster.ctl("check", cluster.data(id), seconds=60)
+
+
+@limit(120)
+def test_close_write_waits_for_the_writer_unless_the_leader_or_a_mount_is_of_bc91218(env):
+    with release(FEATURED):
+        cluster = Cluster(env.dir / "cluster", 3)
+        old = cluster.mount("old", "notify")
+    with cluster:
+        replace_node(cluster, 1)
+        new, watching = cluster.mount("new"), cluster.mount("watching", "notify")
+        (new / "f").write_text("")
+        for leader, writer, watcher in ((2, new, watching), (1, old, watching), (1, new, old), (1, new, watching)):
+            lead(cluster, leader)
+            settle(cluster, watcher)
+            with Watch(watcher.path) as w, open(writer / "f", "ab", 0) as file:
+                file.write(b"x")
+                if (leader, writer, watcher) == (1, new, watching):
+                    w.gets(("MODIFY", "f"))
+                    hand_over(watching)
+                    equal([e for e in w.read() if e[0] != "MODIFY"], [], "events while the file is open")
+                    file.close()
+                wait_for(lambda: ("CLOSE_WRITE", "f") in w.read(), 10, f"the event on {watcher.name} with leader {leader}")
 
 
 @limit(300)

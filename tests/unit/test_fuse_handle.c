@@ -12,7 +12,9 @@
 #include "../../fuse/core/ops.h"
 #include "../../fuse/core/request.h"
 #include "../../fuse/core/truncation.h"
+#include "../../fuse/core/writing.h"
 #include "../../src/base/mem.h"
+#include "../../src/model/writers.h"
 
 #define INO  12u
 #define SENT 16
@@ -27,6 +29,7 @@ struct client_req {
 	client_cb cb;
 	void *ctx;
 	bool used;
+	uint64_t closed_index; /* of the first file in a WRITERS_REPORT */
 };
 
 static struct client_req sent[SENT];
@@ -42,6 +45,8 @@ struct client_req *client_submit(struct client *c, const struct fs_op *op, uint6
 	ck_assert_uint_le(n_sent, SENT);
 	ck_assert_uint_gt(timeout_ms, 0);
 	*r = (struct client_req){.op = *op, .cb = cb, .ctx = ctx, .used = true};
+	if (writers_is_message(op) && op->linger.inos_len > 1)
+		r->closed_index = get_le64((const uint8_t *)op->linger.inos + 9);
 	return r;
 }
 
@@ -68,8 +73,10 @@ void client_get_info(const struct client *c, struct client_info *info)
 
 static void answer(size_t i, int code)
 {
-	const struct fs_result res = {
-	        .err = code, .has_attr = true, .attr.version = answered_version};
+	const struct fs_result res = {.err = code,
+	                              .has_attr = true,
+	                              .attr.version = answered_version,
+	                              .index = answered_version};
 
 	ck_assert(i < n_sent && sent[i].used);
 	sent[i].used = false;
@@ -529,6 +536,42 @@ START_TEST(test_a_million_names_cost_no_more_than_the_latest_of_them)
 }
 END_TEST
 
+/* Run the timer, and answer the report that it sends. */
+static void expect_report(uint64_t after_ms, uint64_t seen, size_t n_files, uint64_t closed_index)
+{
+	const uint64_t before_ms = shell_ms;
+	const struct client_req *report = &sent[n_sent];
+
+	run_timer(&m, MOUNT_TIMER_WRITING);
+	ck_assert(report->used && writers_is_message(&report->op));
+	ck_assert_uint_eq(shell_ms - before_ms, after_ms);
+	ck_assert_uint_eq(report->op.linger.seen, seen);
+	ck_assert_uint_eq(report->op.linger.inos_len / WRITERS_PAIR_BYTES, n_files);
+	ck_assert_uint_eq(report->closed_index, closed_index);
+	answer(n_sent - 1, 0);
+}
+
+START_TEST(test_a_file_is_reported_until_its_last_writer_has_closed_it)
+{
+	struct file *first = open_plain(), *second;
+
+	writing_note_open(&m, first);
+	writing_note_open(&m, file_new(&m, INO, O_RDONLY, 300));
+	expect_report(0, 0, 1, 0);
+	start_write(first, 0);
+	answer(n_sent - 1, 0);
+	expect_report(20, answered_version, 1, 0);
+	second = open_plain();
+	writing_note_open(&m, second);
+	expect_report(1000, answered_version, 1, 0);
+	file_release(&m, first);
+	expect_report(20, answered_version, 1, answered_version);
+	file_release(&m, second);
+	expect_report(20, answered_version, 0, 0);
+	ck_assert(!m.timer_is_set[MOUNT_TIMER_WRITING]);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("fuse_handle");
@@ -564,6 +607,7 @@ int main(void)
 	tcase_add_test(t, test_an_inode_is_found_by_each_of_its_names_while_it_is_open);
 	tcase_add_test(t, test_a_name_belongs_to_the_inode_that_it_was_found_for_last);
 	tcase_add_test(t, test_a_million_names_cost_no_more_than_the_latest_of_them);
+	tcase_add_test(t, test_a_file_is_reported_until_its_last_writer_has_closed_it);
 	suite_add_tcase(s, t);
 	r = srunner_create(s);
 	srunner_run_all(r, CK_ENV);

@@ -1,0 +1,43 @@
+/* The messages by which one mount learns that programs on another mount have closed a file. The log
+ * knows nothing of close(2), so each mount reports its open files to the leader
+ * (fuse/core/writing.h), and mounts with `-o notify` ask the leader (fuse/notify/closes.h).
+ *
+ * Both messages are an FS_OP_IN_USE whose linger.inos is one byte for the kind of message, and then
+ * pairs of numbers with 8 bytes each. A leader of raftfs 0.2.0 refuses a list of this length with
+ * -EINVAL, whereas an unknown operation would make it close the connection. So the messages need no
+ * protocol version of their own. */
+#ifndef RFS_MODEL_WRITERS_H
+#define RFS_MODEL_WRITERS_H
+
+#include "op.h"
+
+#define WRITERS_PAIR_BYTES   16u
+#define WRITERS_ANSWER_BYTES 9u /* for each pair of a question */
+#define WRITERS_PAIRS_MAX    32768u
+#define WRITERS_ALL_CHANGES  UINT64_MAX /* as a log index in an answer */
+
+enum writers_message {
+	/* linger.mount is the mount's session. Each pair is an inode that is open for writing, and a
+	 * log index: a close(2) has followed each change of this inode by the session up to that
+	 * index. For all other inodes, that index is linger.seen. Returns a committed log index. */
+	WRITERS_REPORT = 1,
+	/* Each pair is a session and an inode. For each pair, returns an enum writer_state (1 byte)
+	 * and a log index as in a report (8 bytes). */
+	WRITERS_QUESTION = 2,
+};
+
+enum writer_state {
+	WRITER_CLOSED = 0,
+	WRITER_OPEN = 1,
+	/* The session has sent no report lately. It belongs to raftctl, to etcd's API, to an older
+	 * mount, or to a mount whose report is on its way. The index is WRITERS_ALL_CHANGES, or 0 while
+	 * a new leader waits for reports. */
+	WRITER_SILENT = 2,
+};
+
+static inline bool writers_is_message(const struct fs_op *op)
+{
+	return op->kind == FS_OP_IN_USE && op->linger.inos_len % WRITERS_PAIR_BYTES == 1;
+}
+
+#endif
