@@ -176,8 +176,15 @@ static void send_change(struct child *c, const struct change *ch)
 {
 	struct outgoing *out = mem_alloc(sizeof(*out) + ch->message.bytes);
 	uv_buf_t b = uv_buf_init(out->bytes, ch->message.bytes);
+	const struct view *view = &c->notify->mount->view;
+	struct notify_message shown = ch->message;
 
-	memcpy(out->bytes, &ch->message, sizeof(ch->message));
+	/* The notifier compares these numbers with those of statx(2) and /proc. */
+	shown.ino = view_shown_ino(view, shown.ino);
+	shown.parent = view_shown_ino(view, shown.parent);
+	shown.old_parent = view_shown_ino(view, shown.old_parent);
+	shown.replaced = view_shown_ino(view, shown.replaced);
+	memcpy(out->bytes, &shown, sizeof(shown));
 	memcpy(out->bytes + sizeof(ch->message), ch->text, b.len - sizeof(ch->message));
 	out->write.data = out;
 	if (uv_write(&out->write, (uv_stream_t *)&c->pipe, &b, 1, on_written) != 0)

@@ -6,6 +6,7 @@ import ctypes
 import errno
 import os
 import select
+import shutil
 import signal
 import struct
 import subprocess
@@ -259,6 +260,24 @@ def test_a_subtree_gets_only_events_of_its_own_files(env):
             w.gets(("CREATE", "in"), ("CLOSE_WRITE", "in"), what="it comes in")
             os.rename(a / "app/in", a / "out")
             w.gets(("DELETE", "in"), what="it goes out")
+
+
+@limit(60)
+def test_compat32_gets_events_although_it_shows_other_inode_numbers(env):
+    with env.cluster(1) as cluster:
+        cluster.ctl("backup", env.dir / "backup")  # a restored cluster has large inode numbers
+        cluster.stop()
+        shutil.rmtree(cluster.data(1))
+        cluster.ctl("restore", env.dir / "backup", "--id", 1)
+        cluster.start()
+        cluster.wait_ready()
+        a, b = cluster.mount("a"), cluster.mount("b", "notify,compat32")
+        os.mkdir(a / "d")
+        settle(cluster, b)
+        check(os.stat(a / "d").st_ino != os.stat(b / "d").st_ino, "the inode number has only 32 bits")
+        with Watch(b / "d") as w:
+            (a / "d/f").write_text("x")
+            w.gets(("CREATE", "f"), ("MODIFY", "f"), ("CLOSE_WRITE", "f"))
 
 
 @limit(60)
