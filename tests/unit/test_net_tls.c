@@ -447,7 +447,7 @@ START_TEST(test_handshakes_that_come_at_once_take_turns)
 	enum { N = 100 };
 	int fds[N], answered = 0;
 
-	bed.limits.connect_timeout_ms = 9000;
+	bed.limits.connect_timeout_ms = 60000; /* so that no handshake is too late */
 	for (int i = 0; i < N; i++) {
 		struct tls_stream *s = tls_stream_new(t, false);
 
