@@ -280,7 +280,7 @@ test-systemd: deps-test
 test-last-upgrade: deps-test
 	@scripts/build-release.sh bc91218
 	@$(MAKE) --no-print-directory $(JOBS) programs
-	@MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' \
+	@E2E_SLOW=3 MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' \
 		/usr/bin/python3 tests/e2e/run.py -k 'nodes_of_bc91218_with|mount_of_bc91218' upgrade_clusters.py
 
 ## sim: the cluster simulator over SEEDS=a..b
