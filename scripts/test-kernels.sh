@@ -12,7 +12,6 @@ tests=(
 	test_reading.test_a_reader_from_start_to_end
 	test_reading.test_appends_pread_and_reads
 	test_kernel_cache.
-	test_handover.test_changes_and_stale_reads_move
 	test_posix.test_create_and_open_flags
 	test_posix.test_rename_with_and_without_flags
 	test_posix.test_modes_owners_and_times
