@@ -55,7 +55,7 @@ static void stop_polling(struct fuse_device *d)
 
 ssize_t device_write_now(struct linux_mount *m, const struct iovec *iov, int count)
 {
-	return lookup_journal_write(&m->lookups, fuse_session_fd(m->session), iov, count);
+	return crash_journal_write(&m->journal, fuse_session_fd(m->session), iov, count);
 }
 
 /* The kernel takes one reply with each write(2). ENOENT and ENODEV: the session has ended. */

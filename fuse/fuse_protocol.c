@@ -185,7 +185,7 @@ static ssize_t session_read(int fd, void *buf, size_t size, void *userdata)
 	struct linux_mount *m = linux_mount_of(userdata);
 	struct fuse_protocol *p = &m->protocol;
 	struct fuse_in_header *head = buf;
-	ssize_t n = lookup_journal_read(&m->lookups, &m->core, fd, buf, size);
+	ssize_t n = crash_journal_read(&m->journal, &m->core, fd, buf, size);
 
 	if (n < (ssize_t)sizeof(*head))
 		return n;

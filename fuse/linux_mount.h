@@ -4,7 +4,7 @@
 
 #include <uv.h>
 #include "core/mount_state.h"
-#include "lookup_journal.h"
+#include "crash_journal.h"
 
 struct available;
 struct linux_mount;
@@ -64,7 +64,7 @@ struct linux_mount {
 	uv_work_t pages_work;
 	uv_close_cb pages_closed; /* see shell_close() */
 	struct submounts submounts;
-	struct lookup_journal lookups;
+	struct crash_journal journal;
 	struct available *available; /* NULL: another read mode */
 	struct notify *notify;       /* NULL: without -o notify */
 

@@ -94,7 +94,7 @@ static void free_if_stopped(struct linux_mount *m)
 	end_fuse_session(m);
 	mount_free(&m->core);
 	buf_free(&m->submounts.paths);
-	lookup_journal_free(&m->lookups);
+	crash_journal_free(&m->journal);
 	device_free(m);
 	free(m);
 	stopped(ctx);
@@ -407,16 +407,16 @@ int mount_device(const struct mount *m)
 	return fuse_session_fd(linux_mount_of(m)->session);
 }
 
-int mount_lookup_journal(const struct mount *m)
+int mount_crash_journal(const struct mount *m)
 {
-	return lookup_journal_start(&linux_mount_of(m)->lookups, m);
+	return crash_journal_start(&linux_mount_of(m)->journal, m);
 }
 
 void mount_resume_lookups(struct mount *core, int old_journal, int old_device)
 {
 	struct linux_mount *m = linux_mount_of(core);
 
-	lookup_journal_resume(&m->lookups, core, m->session, old_journal, old_device);
+	crash_journal_resume(&m->journal, core, m->session, old_journal, old_device);
 }
 
 static void begin_saving(const struct linux_mount *m, struct buf *state)

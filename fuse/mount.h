@@ -18,7 +18,7 @@
  *   reply_deadline.c   takes the timeouts out of a reply that is written too late
  *   page_cache.c       sends the messages that change the kernel's pages
  *   submounts.c        finds file systems that are mounted inside the mount
- *   lookup_journal.c   lists the unanswered lookups for the process that follows a crash
+ *   crash_journal.c    keeps lookups and the position of -o notify for the process after a crash
  *   processes.c        descriptors, ancestors and system calls of other processes
  *   caller.c           signals, groups and system call of the process that waits for a reply
  *   linux_mount.h      the state of the shell
@@ -123,8 +123,8 @@ void mount_save(const struct mount *m, struct buf *state);
 /* The same without files, locks and session. False: the kernel has not begun the session yet. */
 bool mount_save_connection(const struct mount *m, struct buf *state);
 int mount_device(const struct mount *m); /* the descriptor of /dev/fuse */
-/* These two call lookup_journal_start() and lookup_journal_resume(). */
-int mount_lookup_journal(const struct mount *m);
+/* These two call crash_journal_start() and crash_journal_resume(). */
+int mount_crash_journal(const struct mount *m);
 void mount_resume_lookups(struct mount *m, int old_journal, int old_device);
 
 /* Like mount_start(), but continue a saved mount, and take its `device`. Neither the kernel nor the

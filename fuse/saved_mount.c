@@ -92,7 +92,6 @@ static const char *name_difference(const struct fixed_options *a, const struct f
 	        {a->allow_other != b->allow_other, "-o allow_other"},
 	        {a->acl != b->acl, "-o acl"},
 	        {a->compat32 != b->compat32, "-o compat32"},
-	        {a->idmap != b->idmap, "-o idmap or noidmap"},
 	        {a->check_permission != b->check_permission, "-o default_permissions"},
 	        {a->caches != b->caches,
 	         "whether there is a cache with a lease (-o cache=off, read=local)"},
@@ -115,6 +114,8 @@ int saved_mount_check_options(const struct saved_mount *s, const struct mount_op
 		return rfs_err_set(err, -EINVAL, "the options of the mount cannot be read");
 	old.flags &= ~FLAG_IDMAP;
 	name = name_difference(&old, &wanted);
+	if (name == NULL && old.idmap != o->idmap && o->idmap == (s->idmap ? IDMAP_OFF : IDMAP_ON))
+		name = "-o idmap or noidmap";
 	if (name == NULL)
 		return 0;
 	return rfs_err_set(err, -EINVAL, "%s can only change by unmounting and mounting again",

@@ -59,3 +59,11 @@ uint64_t copying_take_result(const struct request *r, struct file *source, uint6
 		pages_tell_size(r->mount, source->inode, copied);
 	return n;
 }
+
+bool copying_needs_size(const struct request *r, const struct file *source, uint64_t copied)
+{
+	const struct fs_op *op = &r->args.op;
+
+	return (copied == op->range.size || copied == FS_COPY_BYTES_MAX) &&
+	       op->range.from_offset + copied >= source->inode->kernel_size;
+}

@@ -19,5 +19,8 @@ uint64_t copying_choose_size(const struct mount *m, const struct file *source,
 /* The nodes have copied `copied` bytes for `r`. r->args.size is the kernel's size of the call. Returns the
  * result of the call. */
 uint64_t copying_take_result(const struct request *r, struct file *source, uint64_t copied);
+/* Whether the source may go on where the kernel would end the copy, so that the kernel must learn its size
+ * before the reply. */
+bool copying_needs_size(const struct request *r, const struct file *source, uint64_t copied);
 
 #endif

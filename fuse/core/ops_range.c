@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include "copying.h"
 #include "handle.h"
+#include "pages.h"
 #include "past_inodes.h"
 #include "reply.h"
 #include "request.h"
@@ -92,11 +93,27 @@ void op_lseek(fuse_req_t req, fuse_ino_t ino, off_t off, int whence, struct fuse
 		request_start(mount_of(req), req, &a);
 }
 
+/* args.size bytes have been copied, whether this request has succeeded or not. */
+static void source_size_done(struct request *r, const struct fs_result *res)
+{
+	if (res->err == 0)
+		pages_tell_size(r->mount, r->inode, res->attr.size);
+	(void)fuse_reply_write(request_take(r), (size_t)r->args.size);
+}
+
 static void copy_done(struct request *r, const struct fs_result *res)
 {
-	const uint64_t n = copying_take_result(r, r->args.ctx, res->value);
+	struct file *source = r->args.ctx;
+	const struct request_args size = {.op = {.kind = FS_OP_GETATTR, .ino = source->inode->ino},
+	                                  .done = source_size_done,
+	                                  .handles_errors = true,
+	                                  .file = source,
+	                                  .size = copying_take_result(r, source, res->value)};
 
-	(void)fuse_reply_write(request_take(r), (size_t)n);
+	if (copying_needs_size(r, source, res->value))
+		request_start(r->mount, request_take(r), &size);
+	else
+		(void)fuse_reply_write(request_take(r), (size_t)size.size);
 }
 
 static void start_copy(fuse_req_t req, struct request_args a, struct file *source)

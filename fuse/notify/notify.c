@@ -162,8 +162,11 @@ static bool is_executed(struct mount *m, uint64_t ino)
 
 static void count_waiting(struct notify *n)
 {
-	n->mount->notify_counts.waiting =
-	        n->n_queued + n->n_queued_closes + n->closes.n - n->closes.n_held;
+	struct notify_counts *counts = &n->mount->notify_counts;
+
+	counts->waiting = n->n_queued + n->n_queued_closes + n->closes.n - n->closes.n_held;
+	if (counts->waiting == 0)
+		crash_journal_note_notified(&linux_mount_of(n->mount)->journal, counts->last_index);
 }
 
 static void on_written(uv_write_t *w, int status)
@@ -597,8 +600,8 @@ static void on_events(void *ctx, const struct wire_events *ev)
 	n->is_within_entry = ev->next_sub != 0;
 	if (!n->is_within_entry)
 		send_unsent(n);
-	schedule_question(n);
 	n->mount->notify_counts.last_index = ev->next_index - 1;
+	schedule_question(n);
 }
 
 /* ---- the expected change ---- */

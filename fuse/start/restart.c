@@ -9,6 +9,7 @@
 #include <unistd.h>
 #include "service.h"
 #include "successor.h"
+#include "../crash_journal.h"
 #include "../memory_file.h"
 #include "../../src/base/log.h"
 
@@ -112,12 +113,15 @@ int restart_resume(struct program *p)
 
 	if (program_adopt_mount(p, left.fds[SERVICE_DEVICE], &left.saved, &err) != 0)
 		return print_error(&err, EXIT_MOUNT);
-	if (has_crashed)
+	if (has_crashed) {
 		log_warn("the earlier raftfs of %s has died; its open files and locks are lost",
 		         p->mountpoint);
+		p->mount->notify_counts.last_index =
+		        crash_journal_notified(left.fds[SERVICE_JOURNAL]);
+	}
 	successor_serve(p);
 	if (left.fds[SERVICE_OLD_DEVICE] >= 0)
-		mount_resume_lookups(p->mount, left.fds[SERVICE_LOOKUPS],
+		mount_resume_lookups(p->mount, left.fds[SERVICE_JOURNAL],
 		                     left.fds[SERVICE_OLD_DEVICE]);
 	memory_file_unmap(&left.map);
 	return 0;

@@ -17,7 +17,7 @@
 /* The names in the manager's store. Later releases must find them; raftfs@.service names one. */
 static const char *const names[SERVICE_FDS] = {[SERVICE_STATE] = "state",
                                                [SERVICE_DEVICE] = "device",
-                                               [SERVICE_LOOKUPS] = "lookups",
+                                               [SERVICE_JOURNAL] = "journal",
                                                [SERVICE_OLD_DEVICE] = "old-device"};
 
 #define INVOCATION "INVOCATION_ID" /* the same in all processes of one start of a service */
@@ -65,14 +65,14 @@ static void discard_in_manager(void)
 		service_manager_discard(names[i]);
 }
 
-/* `lookups`: negative if there is no journal. */
-static int store(const struct buf *state, int device, int lookups)
+/* `journal`: negative if there is none. */
+static int store(const struct buf *state, int device, int journal)
 {
 	const int fds[SERVICE_FDS] = {[SERVICE_STATE] = memory_file_write(state),
 	                              [SERVICE_DEVICE] = device,
-	                              [SERVICE_LOOKUPS] = lookups,
+	                              [SERVICE_JOURNAL] = journal,
 	                              [SERVICE_OLD_DEVICE] = mount_device(served)};
-	const size_t n = lookups >= 0 ? SERVICE_FDS : SERVICE_LOOKUPS;
+	const size_t n = journal >= 0 ? SERVICE_FDS : SERVICE_JOURNAL;
 	int rc;
 
 	if (fds[SERVICE_STATE] < 0)
@@ -97,11 +97,11 @@ static bool keeper_has_room_for_all(void)
 void service_store_for_crash(void)
 {
 	int clone = clone_device(mount_device(served)), rc = clone;
-	const int lookups = keeper_has_room_for_all() ? mount_lookup_journal(served) : -1;
+	const int journal = keeper_has_room_for_all() ? mount_crash_journal(served) : -1;
 	struct buf state = {0};
 
 	if (clone >= 0) {
-		rc = mount_save_connection(served, &state) ? store(&state, clone, lookups)
+		rc = mount_save_connection(served, &state) ? store(&state, clone, journal)
 		                                           : -EAGAIN;
 		(void)close(clone);
 	}

@@ -9,7 +9,7 @@
  *     the dead process end with ECONNABORTED, and the others wait. Rejected: the same device and
  *     FUSE_NOTIFY_RESEND, because that needs Linux 6.9, and a change could be made twice.
  *     If it has room, the keeper also has the device itself, which the next process closes after it has
- *     answered the lookups (../lookup_journal.h).
+ *     answered the lookups (../crash_journal.h).
  *   - For a restart (restart.h), it gets the device itself and the whole state.
  *
  * The next process first takes them from the keeper. If it then fails, the mount is dead, and a later
@@ -22,7 +22,7 @@
 #include "../mount.h"
 
 /* Add a descriptor only at the end, and expect -1 for it from an earlier release. */
-enum { SERVICE_STATE, SERVICE_DEVICE, SERVICE_LOOKUPS, SERVICE_OLD_DEVICE, SERVICE_FDS };
+enum { SERVICE_STATE, SERVICE_DEVICE, SERVICE_JOURNAL, SERVICE_OLD_DEVICE, SERVICE_FDS };
 
 bool service_can_store(void); /* there is a keeper */
 /* Replace what the keeper has, for a restart. The caller keeps `device`. Returns 0 or -errno. */

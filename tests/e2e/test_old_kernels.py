@@ -13,7 +13,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from harness import TREE, Mount, Skipped, check, equal, errno_of, limit, run, slow, wait_for
+from harness import TREE, Mount, Skipped, check, equal, errno_of, limit, program, run, slow, wait_for
 
 KERNEL = tuple(int(n) for n in re.findall(r"\d+", os.uname().release)[:2])
 LIBC = ctypes.CDLL(None, use_errno=True)
@@ -231,4 +231,7 @@ def test_an_idmapped_mount_maps_owners_and_gives_its_root_no_privileges(env, sha
         equal(as_mapped_root(f"echo x > {there.name}/new"), 0, "exit code of echo")
         equal(os.stat(there / "new").st_uid, 0, "the stored owner of a new file")
         check(as_mapped_root("ls .raft/keys") != 0, "the root of the mapping lists .raft/keys")
+    for options, code in ("allow_other,noidmap", 6), ("allow_other", 0), ("allow_other,idmap", 0):
+        done = run([program("raftfs"), mount.path, "--take-over", "--check", "--cluster", shared.cluster.toml, "-o", options], env.dir)
+        equal(done.returncode, code, f"exit code of a check with {options}")
     equal(errno_of(os.listdir, mount / ".raft/keys"), "ok", "the host's root lists .raft/keys")

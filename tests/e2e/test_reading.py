@@ -185,3 +185,13 @@ def test_copy_file_range_copies_one_version(shared):
     with open(here / "f", "rb") as source, open(here / "copy", "wb") as target:
         (there / "f").write_bytes(long)
         equal((copy(len(short)), (there / "copy").read_bytes()), (len(short), long[:len(short)]), "a call with an exact length")
+
+
+def test_copy_file_range_reaches_the_end_of_a_large_file_that_has_grown(shared):
+    here, there = shared.fresh()
+    for old_size in 100, 2 * MIB:
+        (there / "f").write_bytes(bytes(old_size))
+        with open(here / "f", "rb") as source, open(here / "copy", "wb") as target:
+            os.truncate(there / "f", 3 * MIB)
+            copied = sum(iter(lambda: os.copy_file_range(source.fileno(), target.fileno(), 1 << 30), 0))
+        equal((copied, os.stat(there / "copy").st_size), (3 * MIB, 3 * MIB), f"the copy of a file that had {old_size} bytes")

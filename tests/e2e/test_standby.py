@@ -11,6 +11,7 @@ from pathlib import Path
 
 from bystanders import CRASH_ERRORS, Container, flag_reader, mounts_at
 from harness import FULL, LIBC, Mount, Proc, Skipped, check, detach, equal, errno_of, limit, program, slow, wait_for
+from test_notify import Watch, settle
 from test_stays_mounted import is_locked, raftfs_of
 
 
@@ -142,6 +143,20 @@ def test_the_notifier_dies_with_raftfs(env):
         m.proc.kill()
         wait_for(lambda: has_ended(notifier), 5, "the notifier to be killed")
         m.start()
+
+
+@limit(60)
+def test_watchers_learn_of_the_changes_during_a_crash(env):
+    with env.cluster(1) as cluster:
+        m = Mount(env.dir, "a", ["--cluster", cluster.toml], "notify", {"RAFTFS_STANDBY": "1"})
+        with Watch(m.path) as watch:
+            cluster.ctl("set", "before", "x")
+            settle(cluster, m)
+            m.proc.signal(signal.SIGSTOP)
+            cluster.ctl("set", "meanwhile", "x")
+            m.proc.kill()
+            m.start()
+            wait_for(lambda: {("CREATE", "meanwhile"), ("CLOSE_WRITE", "meanwhile")} <= set(watch.read()), 10, "the events")
 
 
 def test_a_stand_in_never_mounts(env):

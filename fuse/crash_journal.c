@@ -1,5 +1,5 @@
-/* Implements lookup_journal.h. */
-#include "lookup_journal.h"
+/* Implements crash_journal.h. */
+#include "crash_journal.h"
 
 #include <errno.h>
 #include <linux/fuse.h>
@@ -9,7 +9,8 @@
 #include "core/messages.h"
 
 #define SLOTS         1024u
-#define JOURNAL_BYTES (SLOTS * sizeof(struct journal_slot))
+#define NOTIFIED_AT   (SLOTS * sizeof(struct journal_slot)) /* a uint64_t follows the slots */
+#define JOURNAL_BYTES (NOTIFIED_AT + sizeof(uint64_t))
 
 /* The beginning of a request. Later releases read this format. A slot stays after the reply. */
 struct journal_slot {
@@ -24,7 +25,7 @@ static bool is_lookup(const struct journal_slot *s)
 }
 
 /* The slot j->next has been filled. Keep it if it has a lookup. */
-static void choose_next_slot(struct lookup_journal *j, const struct mount *m)
+static void choose_next_slot(struct crash_journal *j, const struct mount *m)
 {
 	if (!is_lookup(&j->slots[j->next]))
 		return;
@@ -35,14 +36,14 @@ static void choose_next_slot(struct lookup_journal *j, const struct mount *m)
 	}
 }
 
-int lookup_journal_start(struct lookup_journal *j, const struct mount *m)
+int crash_journal_start(struct crash_journal *j, const struct mount *m)
 {
 	void *memory = MAP_FAILED;
 	int rc;
 
 	if (j->slots != NULL)
 		return j->fd;
-	j->fd = memfd_create("raftfs-lookups", MFD_CLOEXEC);
+	j->fd = memfd_create("raftfs-journal", MFD_CLOEXEC);
 	if (j->fd >= 0 && ftruncate(j->fd, JOURNAL_BYTES) == 0)
 		memory = mmap(NULL, JOURNAL_BYTES, PROT_READ | PROT_WRITE, MAP_SHARED, j->fd, 0);
 	if (memory == MAP_FAILED) {
@@ -52,6 +53,7 @@ int lookup_journal_start(struct lookup_journal *j, const struct mount *m)
 		return rc;
 	}
 	j->slots = memory;
+	crash_journal_note_notified(j, m->notify_counts.last_index);
 	for (const struct kernel_message *k = m->messages.unanswered; k != NULL; k = k->hh.next) {
 		memcpy(&j->slots[j->next], k->bytes,
 		       k->len < sizeof(*j->slots) ? k->len : sizeof(*j->slots));
@@ -60,7 +62,7 @@ int lookup_journal_start(struct lookup_journal *j, const struct mount *m)
 	return j->fd;
 }
 
-void lookup_journal_free(struct lookup_journal *j)
+void crash_journal_free(struct crash_journal *j)
 {
 	if (j->n_old > 0)
 		(void)close(j->old_device);
@@ -71,8 +73,8 @@ void lookup_journal_free(struct lookup_journal *j)
 }
 
 /* The kernel itself fills the slot, because SIGKILL takes effect when the system call returns. */
-ssize_t lookup_journal_read(struct lookup_journal *j, const struct mount *m, int device,
-                            void *request, size_t size)
+ssize_t crash_journal_read(struct crash_journal *j, const struct mount *m, int device,
+                           void *request, size_t size)
 {
 	const size_t first = sizeof(*j->slots);
 	struct journal_slot *s;
@@ -89,16 +91,28 @@ ssize_t lookup_journal_read(struct lookup_journal *j, const struct mount *m, int
 	return n;
 }
 
+void crash_journal_note_notified(struct crash_journal *j, uint64_t index)
+{
+	if (j->slots != NULL)
+		memcpy(j->slots + SLOTS, &index, sizeof(index));
+}
+
 /* ---- after a crash ---- */
 
-static void end_old_lookup(struct lookup_journal *j)
+uint64_t crash_journal_notified(int old_journal)
+{
+	uint64_t index;
+
+	return pread(old_journal, &index, sizeof(index), NOTIFIED_AT) == sizeof(index) ? index : 0;
+}
+
+static void end_old_lookup(struct crash_journal *j)
 {
 	if (--j->n_old == 0)
 		(void)close(j->old_device);
 }
 
-ssize_t lookup_journal_write(struct lookup_journal *j, int device, const struct iovec *iov,
-                             int count)
+ssize_t crash_journal_write(struct crash_journal *j, int device, const struct iovec *iov, int count)
 {
 	ssize_t n = writev(device, iov, count);
 
@@ -119,8 +133,8 @@ static bool is_unanswered(int device, uint64_t unique)
 	return write(device, &reply, sizeof(reply)) >= 0;
 }
 
-void lookup_journal_resume(struct lookup_journal *j, struct mount *m, struct fuse_session *session,
-                           int old_journal, int old_device)
+void crash_journal_resume(struct crash_journal *j, struct mount *m, struct fuse_session *session,
+                          int old_journal, int old_device)
 {
 	struct journal_slot s;
 

@@ -1,0 +1,40 @@
+/* Memory that outlives a crash of raftfs. It has the latest lookups, and the position of -o notify.
+ *
+ * When a descriptor of /dev/fuse is closed, the kernel fails the requests that were read from it. It then
+ * drops the names of the failed lookups, and unmounts what is mounted below them. So the service keeps
+ * that *old device*, and the next raftfs answers the lookups before it closes it. */
+#ifndef RFS_FUSE_CRASH_JOURNAL_H
+#define RFS_FUSE_CRASH_JOURNAL_H
+
+#include <sys/uio.h>
+#include "core/mount_state.h"
+
+struct crash_journal {
+	struct journal_slot *slots; /* NULL: there is no journal */
+	int fd;                     /* of their memory */
+	unsigned next;
+	unsigned n_old; /* unanswered lookups of a dead process; 0: `old_device` is not open */
+	int old_device;
+};
+
+/* Start the journal of `m`, unless it exists. Returns its descriptor, which it keeps, or -errno. */
+int crash_journal_start(struct crash_journal *j, const struct mount *m);
+void crash_journal_free(struct crash_journal *j);
+
+/* Read a request like read(2), and keep it if it is a lookup. */
+ssize_t crash_journal_read(struct crash_journal *j, const struct mount *m, int device,
+                           void *request, size_t size);
+/* Write a reply like writev(2), to the old device if the request has come from there. */
+ssize_t crash_journal_write(struct crash_journal *j, int device, const struct iovec *iov,
+                            int count);
+
+/* Watchers have got the events of all log entries up to `index`. */
+void crash_journal_note_notified(struct crash_journal *j, uint64_t index);
+/* After a crash: the latest such index of the dead process; 0: none. */
+uint64_t crash_journal_notified(int old_journal);
+
+/* After a crash: start the unanswered lookups of the dead process again. Takes both descriptors. */
+void crash_journal_resume(struct crash_journal *j, struct mount *m, struct fuse_session *session,
+                          int old_journal, int old_device);
+
+#endif
