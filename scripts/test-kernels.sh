@@ -11,11 +11,18 @@ tests=(
 	test_notify.test_replacing_a_watched_file
 	test_reading.test_a_reader_from_start_to_end
 	test_reading.test_appends_pread_and_reads
+	test_reading.test_sendfile_and_mappings
+	test_reading.test_copy_file_range_copies
+	test_reading.test_sqlite
+	test_close_write.test_each_close
 	test_kernel_cache.
+	test_handover.test_open_files_directories_and_locks
+	test_handover.test_changes_and_stale_reads
 	test_posix.test_create_and_open_flags
 	test_posix.test_rename_with_and_without_flags
 	test_posix.test_modes_owners_and_times
 	test_posix.test_an_open_file_outlives_its_name
+	test_posix.test_private_and_shared_mappings
 	test_syscalls.test_which_calls_change_which_times
 )
 # Naming the files saves the guests from importing all tests.

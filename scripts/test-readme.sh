@@ -13,10 +13,10 @@ user=${1:-root} suite='' network=()
 [ "$user" != --packages ] || user=root suite=${2:?usage: scripts/test-readme.sh --packages SUITE} network=(--net)
 
 # Print the first three code blocks without their comments. `make test` is left to scripts/test-debian.sh.
-# The example of undo gets two more commands: one starts the cluster, and one checks the result.
+# One more command checks the result of the undo.
 commands() {
 	awk '/^    / { if (!code) n++; code = 1; if (n <= 3) print substr($0, 5); next } /./ { code = 0 }' README.md |
-		sed -e 's/[[:space:]]*#.*//; /^make test$/d; /undo app$/a cat mnt/app/port' -e '/^mkdir mnt/i make up'
+		sed 's/[[:space:]]*#.*//; /^make test$/d; /undo app$/a cat mnt/app/port'
 }
 
 # Print the expected output of a command as an extended regular expression. Fails for an unknown command.

@@ -15,6 +15,7 @@ Environment:
 import ctypes
 import errno
 import json
+import mmap
 import os
 import random
 import re
@@ -32,6 +33,9 @@ TLS = os.environ.get("E2E_TLS") == "1"
 
 SANITIZER = re.compile(r"AddressSanitizer|LeakSanitizer|ThreadSanitizer|runtime error:|Assertion|check failed")
 LIBC = ctypes.CDLL(None, use_errno=True)
+KERNEL = tuple(int(n) for n in re.findall(r"\d+", os.uname().release)[:2])
+# Before Linux 6.6, only files with certain names, such as *-shm, can be mapped shared. A private mapping that is only read behaves alike.
+READ_MAPPING = {"prot": mmap.PROT_READ, "flags": mmap.MAP_SHARED if KERNEL >= (6, 6) else mmap.MAP_PRIVATE}
 
 
 class Failure(AssertionError):
@@ -256,6 +260,11 @@ def detach(path):
     for the mount then fail."""
     mnt_force, mnt_detach = 1, 2
     LIBC.umount2(os.fsencode(str(path)), mnt_force | mnt_detach)
+
+
+def need_mappings_with_direct_io():
+    if KERNEL < (6, 6):
+        raise Skipped("before Linux 6.6, a file cannot have both shared mappings and direct I/O")
 
 
 def need_fuse():

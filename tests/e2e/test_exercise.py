@@ -5,7 +5,7 @@ import os
 from collections import Counter
 from pathlib import Path
 
-from harness import TREE, check, limit, program, run, slow, text_of
+from harness import TREE, check, limit, need_mappings_with_direct_io, program, run, slow, text_of
 
 OPS = int(os.environ.get("EXERCISE_OPS") or 1500)
 SEED = int(os.environ.get("EXERCISE_SEED") or 0)
@@ -26,6 +26,7 @@ def exercise(env, seed, ops, *args, cluster=""):
 
 @limit(240 + slow(OPS / 50))
 def test_random_operations_on_two_mounts_agree_with_the_model(env, shared):
+    need_mappings_with_direct_io()
     counts = Counter()
     for seed in [SEED] if SEED else (1, 3):
         a, b = shared.fresh()

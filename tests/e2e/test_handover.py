@@ -14,10 +14,10 @@ import time
 from contextlib import nullcontext
 from pathlib import Path
 
-from harness import (FULL, Mount, Proc, check, equal, errno_of, limit, program, run, sanitizer_reports, slow,
-                     text_of, wait_for)
+from harness import FULL, LIBC, Mount, Proc, check, equal, errno_of, limit, program, run, sanitizer_reports, slow, text_of, wait_for
 from test_notify import Watch
 
+CLONE_FILES = 0x400
 NOT_TAKEN, NO_PREDECESSOR = 5, 6
 
 
@@ -141,7 +141,7 @@ def outlast_two_handovers(env, first_programs):
         b = c.mount("b")
         for name in "flock", "lockf", "wanted", "removed", "elsewhere", "truncated", "owned":
             (a / name).write_text("old text")
-        (a / "mapped").write_bytes(b"." * 4096)
+        (a / "mapped-shm").write_bytes(b"." * 4096)
         (a / "versioned").write_text("first version")
         (a / "dir").mkdir()
         (a / "gone").mkdir()
@@ -155,7 +155,7 @@ def outlast_two_handovers(env, first_programs):
 
         def opened(name, mode="r+b"):
             return open(a / name, mode, buffering=0)
-        f = {name: opened(name) for name in ("flock", "lockf", "wanted", "removed", "elsewhere", "owned", "mapped")}
+        f = {name: opened(name) for name in ("flock", "lockf", "wanted", "removed", "elsewhere", "owned", "mapped-shm")}
         f.update(truncated=opened("truncated", "wb"), versioned=opened("versioned", "rb"), version=opened(".raft/version", "rb"),
                  past=opened(".raft/history/before/removed", "rb"))
         fcntl.flock(f["flock"], fcntl.LOCK_EX)
@@ -167,7 +167,7 @@ def outlast_two_handovers(env, first_programs):
         os.rmdir(b / "gone")
         equal(f["versioned"].read(6), b"first ", "the start of a file")
         (b / "versioned").write_text("other contents")
-        mapping = mmap.mmap(f["mapped"].fileno(), 4096)
+        mapping = mmap.mmap(f["mapped-shm"].fileno(), 4096)
         equal(mapping[0:2], b"..", "the mapping")
         listing = os.scandir(a / "dir")
         listed = [next(listing).name]
@@ -195,7 +195,7 @@ def outlast_two_handovers(env, first_programs):
         f["truncated"].write(b"new")
         equal((b / "truncated").read_text(), "new", "that file after the write")
         mapping[0:1] = b"a"
-        with open(b / "mapped", "r+b") as other:
+        with open(b / "mapped-shm", "r+b") as other:
             os.pwrite(other.fileno(), b"b", 1)
         wait_for(lambda: mapping[0:2] == b"ab", 10, "the mapping to show its own change and that of another mount")
         equal(sorted(listed + [e.name for e in listing]), names, "a listing that began before the handover")
@@ -293,16 +293,25 @@ def move_without_a_quorum(env, first_programs):
         (a / "log").write_text("first\n")
         wait_for(lambda: "saved_lacks" not in (b / ".raft/status").read_text() and
                  copy.exists() and b"first" in copy.read_bytes(), 10, "the saved copy")
-        with open(a / "log", "ab", buffering=0) as log:
-            c.pause(1)  # the node applies the append later, and then gets it a second time
-            append = Call(log.write, b"once\n").wait_until_blocked()
-            wait_for(lambda: is_stale(b), 20, "mount b to be stale")
-            hand_over(b)
-            check(is_stale(b), "the successor does not know that the mount is stale")
-            equal((b / "log").read_text(), "first\n", "a stale read")
-            hand_over(a)
-            c.resume(1)
-            equal(append.result(), 5, "the result of the write")
+        is_paused = threading.Event()
+
+        def append_without_a_quorum():
+            # Children must not inherit the file. With older kernels, their close(2) would wait for the write.
+            equal(LIBC.unshare(CLONE_FILES), 0, "unshare(2)")
+            with open(a / "log", "ab", buffering=0) as log:
+                c.pause(1)  # the node applies the append later, and then gets it a second time
+                is_paused.set()
+                return log.write(b"once\n")
+        append = Call(append_without_a_quorum)
+        wait_for(is_paused.is_set, 10, "the file to be open")
+        append.wait_until_blocked()
+        wait_for(lambda: is_stale(b), 20, "mount b to be stale")
+        hand_over(b)
+        check(is_stale(b), "the successor does not know that the mount is stale")
+        equal((b / "log").read_text(), "first\n", "a stale read")
+        hand_over(a)
+        c.resume(1)
+        equal(append.result(), 5, "the result of the write")
         equal((a / "log").read_text(), "first\nonce\n", "the file")
 
         wait_for(lambda: not is_stale(b), 20, "mount b to have a quorum")

@@ -11,7 +11,7 @@ import stat
 import tempfile
 from pathlib import Path
 
-from harness import Mount, Proc, check, equal, free_ports, limit, need_fuse, program, run, text_of, wait_for
+from harness import Mount, Proc, check, equal, free_ports, limit, need_fuse, need_mappings_with_direct_io, program, run, text_of, wait_for
 from managed import JOIN_COMMAND
 from rawpeer import fields
 from test_acl import ACCESS, ANN, BEN, CAT, DEFAULT, TEAM, acl, as_user
@@ -182,6 +182,8 @@ def test_events_show_only_names_in_directories_that_the_user_may_list(env, share
 # ---- the log ----
 
 def test_each_log_entry_names_the_certificate_and_the_user(env):
+    need_mappings_with_direct_io()
+
     def changes():
         os.mkdir("d")
         with open("d/f", "w+b", buffering=0) as f:

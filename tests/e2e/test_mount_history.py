@@ -8,7 +8,7 @@ import stat
 import struct
 import time
 
-from harness import check, equal, errno_of, is_mounted, limit, program, run, text_of, wait_for
+from harness import READ_MAPPING, check, equal, errno_of, is_mounted, limit, program, run, text_of, wait_for
 from test_acl import ACCESS, ANN, BEN, acl, as_user
 from test_backup import tree
 from test_mount_rights import check_last_error, mount_as, opens, page_fault, restricted
@@ -64,7 +64,7 @@ def test_ordinary_tools_read_a_removed_tree(env):
         equal(shell(env, 'cd "$1/sub/deep"; /bin/pwd -P; cd ../..; grep -rlx old . | sort', past).split(),
               [f"{past}/sub/deep", "./conf", "./sub/hard"], "getcwd, and grep -r")
         with open(past / "sub/medium", "rb") as f, open(mount / "copied", "wb") as to:
-            with mmap.mmap(f.fileno(), 0, prot=mmap.PROT_READ) as pages:
+            with mmap.mmap(f.fileno(), 0, **READ_MAPPING) as pages:
                 check(pages[:] == MEDIUM, "a mapping has other contents")
             equal(os.lseek(f.fileno(), 0, os.SEEK_HOLE), len(MEDIUM), "SEEK_HOLE")
             equal(os.copy_file_range(f.fileno(), to.fileno(), 5000, 0), 5000, "copy_file_range out of the past")
@@ -170,7 +170,7 @@ def test_lost_contents_give_errors_also_in_open_files(env):
 
         for m, top in ((mount, history(mount) / "s"), (old, old.path)):
             folder = os.open(top, os.O_RDONLY)
-            with open(top / "small", "rb", 0) as f, mmap.mmap(f.fileno(), 0, prot=mmap.PROT_READ) as pages:
+            with open(top / "small", "rb", 0) as f, mmap.mmap(f.fileno(), 0, **READ_MAPPING) as pages:
                 equal((f.read(2), page_fault(pages)), (b"sm", "data"), "an open file")
                 cluster.ctl("history", "off", "--yes")
                 equal([errno_of(f.read, 2), errno_of(os.fstat, f.fileno()), errno_of(os.listdir, folder)], ["ESTALE"] * 3,
@@ -195,7 +195,7 @@ def test_destroyed_contents_end_also_in_open_files(env):
         (mount / "secret").write_bytes(MEDIUM)
         cluster.ctl("snapshot", "create", "s")
         path = history(mount) / "s/secret"
-        with open(path, "rb", 0) as f, mmap.mmap(f.fileno(), 0, prot=mmap.PROT_READ) as pages:
+        with open(path, "rb", 0) as f, mmap.mmap(f.fileno(), 0, **READ_MAPPING) as pages:
             equal((f.read(2), page_fault(pages)), (MEDIUM[:2], "data"), "an open file")
             cluster.ctl("destroy", "--yes", "secret")
             equal((errno_of(f.read, 2), opens(path, os.O_RDONLY), os.stat(path).st_size), ("ENODATA", "ENODATA", len(MEDIUM)),
@@ -274,7 +274,7 @@ def test_a_mount_shows_only_its_directory_and_follows_the_present_rights(env):
         equal(errno_of(os.listdir, top / "private"), "EACCES", "a closed directory")
         equal(errno_of(os.stat, history(young) / "s"), "ENOENT", "a point before the mounted directory was made")
         check_last_error(young, "the mounted directory did not exist")
-        with open(top / "sub/page", "rb", 0) as f, mmap.mmap(f.fileno(), 0, prot=mmap.PROT_READ) as pages:
+        with open(top / "sub/page", "rb", 0) as f, mmap.mmap(f.fileno(), 0, **READ_MAPPING) as pages:
             equal((f.read(1), page_fault(pages)), (b"t", "data"), "an open file")
             cluster.ctl("access", "revoke", "web", "web/sub")
             equal(errno_of(f.read, 1), "EACCES", "a read after a revocation")

@@ -7,7 +7,7 @@ import os
 import signal
 from pathlib import Path
 
-from harness import check, equal, errno_of, limit, run, text_of, wait_for
+from harness import READ_MAPPING, check, equal, errno_of, limit, run, text_of, wait_for
 from test_acl import ANN, BEN, as_user
 from test_notify import Watch
 
@@ -118,7 +118,7 @@ def test_nothing_outlives_a_revocation(env):
 
         files = {(m.name, name): keep_open(m / "spool" / name) for m in mounts for name in sizes}
         directories = [keep_open(m / "spool") for m in mounts]
-        mapped = {key: stack.enter_context(mmap.mmap(fd, 100, prot=mmap.PROT_READ)) for key, fd in files.items()}
+        mapped = {key: stack.enter_context(mmap.mmap(fd, 100, **READ_MAPPING)) for key, fd in files.items()}
         for fd in files.values():
             os.read(fd, 10)
         os.unlink(admin / "spool/removed")
@@ -154,7 +154,7 @@ def test_a_page_that_is_read_during_a_revocation_does_not_stay(env):
     """A frozen mount delays the revocation until its lease ends."""
     with restricted(env) as cluster:
         m, frozen = mount_as(cluster, "web"), cluster.mount("frozen")
-        with open(m / "web/index", "rb") as f, mmap.mmap(f.fileno(), 4, prot=mmap.PROT_READ) as pages:
+        with open(m / "web/index", "rb") as f, mmap.mmap(f.fileno(), 4, **READ_MAPPING) as pages:
             equal((page_fault(pages), (frozen / "web/index").read_text()), ("data", "text"), "reads before")
             frozen.proc.signal(signal.SIGSTOP)
             pid = os.fork()

@@ -13,7 +13,7 @@ import subprocess
 import time
 from pathlib import Path
 
-from harness import check, equal, errno_of, limit, slow, wait_for
+from harness import check, equal, errno_of, limit, need_mappings_with_direct_io, slow, wait_for
 
 libc = ctypes.CDLL(None, use_errno=True)
 
@@ -186,6 +186,7 @@ def test_events_cause_no_changes_and_local_changes_give_each_event_once(env):
 
 @limit(60)
 def test_writes_to_a_mapped_file_are_kept(env):
+    need_mappings_with_direct_io()
     import mmap
     with two_mounts(env) as (cluster, a, b):
         (a / "m").write_bytes(b"-" * 65536)

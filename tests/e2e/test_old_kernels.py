@@ -13,10 +13,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from harness import TREE, Mount, Skipped, check, equal, errno_of, limit, program, run, slow, wait_for
-
-KERNEL = tuple(int(n) for n in re.findall(r"\d+", os.uname().release)[:2])
-LIBC = ctypes.CDLL(None, use_errno=True)
+from harness import KERNEL, LIBC, TREE, Mount, Skipped, check, equal, errno_of, limit, program, run, slow, wait_for
 
 DAEMON = """
 import fcntl, os, sys

@@ -352,7 +352,7 @@ def test_deep_paths(env, shared):
 
 def test_private_and_shared_mappings(env, shared):
     def script(d):
-        f = d / "f"
+        f = d / "f-shm"
         put(f, b"0123456789" * 1000)
         fd = os.open(f, os.O_RDWR)
         m = mmap.mmap(fd, 10_000, mmap.MAP_PRIVATE)
@@ -371,15 +371,15 @@ def test_private_and_shared_mappings(env, shared):
 
 def test_a_shared_mapping_is_seen_by_the_other_mount_after_msync(shared):
     a, b = shared.fresh()
-    put(a / "f", b"." * 8192)
-    fd = os.open(a / "f", os.O_RDWR)
+    put(a / "f-shm", b"." * 8192)
+    fd = os.open(a / "f-shm", os.O_RDWR)
     try:
         m = mmap.mmap(fd, 8192)
         m[4096:4101] = b"hello"
         m.flush()
-        equal(get(b / "f")[4090:4110], b"......hello.........", "bytes through the other mount")
-        put(b / "f", b"HELLO", os.O_WRONLY)
-        equal(get(a / "f")[:8], b"HELLO...", "bytes through the first mount")
+        equal(get(b / "f-shm")[4090:4110], b"......hello.........", "bytes through the other mount")
+        put(b / "f-shm", b"HELLO", os.O_WRONLY)
+        equal(get(a / "f-shm")[:8], b"HELLO...", "bytes through the first mount")
         m.close()
     finally:
         os.close(fd)

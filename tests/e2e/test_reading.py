@@ -9,7 +9,7 @@ import sqlite3
 import subprocess
 import sys
 
-from harness import check, equal, limit, slow, wait_for
+from harness import READ_MAPPING, check, equal, limit, need_mappings_with_direct_io, slow, wait_for
 
 MIB = 1 << 20
 
@@ -74,7 +74,7 @@ def test_appends_pread_and_reads_under_a_lock_are_current(shared):
 def test_sendfile_and_mappings_follow_each_change_at_once(shared):
     a, b = shared.fresh()
     (a / "f").write_bytes(b"old")
-    with open(a / "f", "rb", 0) as f, mmap.mmap(f.fileno(), 1, prot=mmap.PROT_READ) as mapping:
+    with open(a / "f", "rb", 0) as f, mmap.mmap(f.fileno(), 1, **READ_MAPPING) as mapping:
         equal(sent(f), b"old", "the first version")
         for i, size in enumerate((3, 90, 5, 5, 150, 1)):
             value = bytes([65 + i]) * size
@@ -103,6 +103,7 @@ def test_sendfile_follows_a_file_that_was_empty(shared):
 
 
 def test_msync_writes_only_the_bytes_that_were_changed(shared):
+    need_mappings_with_direct_io()
     a, b = shared.fresh()
     (a / "f").write_bytes(b"." * 2 * MIB)
     with open(a / "f", "r+b", 0) as f, open(b / "f", "r+b", 0) as other, mmap.mmap(f.fileno(), 0) as mapping:

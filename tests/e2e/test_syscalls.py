@@ -9,7 +9,7 @@ import stat
 import struct
 from pathlib import Path
 
-from harness import LIBC, Mount, check, equal, errno_of, limit
+from harness import LIBC, Mount, check, equal, errno_of, limit, need_mappings_with_direct_io
 from test_posix import AT_FDCWD, facts, get, outcome, put, renameat2, side_by_side, stat_before_change
 from test_requests import Counter
 
@@ -262,6 +262,8 @@ def test_a_copy_within_the_mount_does_not_transfer_the_contents(shared):
 
 
 def test_mappings_and_truncation(env, shared):
+    need_mappings_with_direct_io()
+
     def script(d):
         f = d / "f"
         put(f, b"0123456789" * 2000)

@@ -10,7 +10,7 @@ import struct
 import time
 from pathlib import Path
 
-from harness import check, equal, errno_of, limit, slow, wait_for
+from harness import READ_MAPPING, check, equal, errno_of, limit, slow, wait_for
 from test_syscalls import PUNCH, fallocate, get
 
 SLEEPER = "sleep with a dirty mapping"
@@ -65,7 +65,7 @@ def calls(top):
 def prepare(top):
     for name in ("f", "g", "t", "locked"):
         (top / name).write_text("content")
-    for name in ("m1", "m2", "m3"):
+    for name in ("m1", "m2-shm", "m3-shm"):
         (top / name).write_bytes(b"m" * 65536)
     (top / "program").write_text("#!/bin/sh\n")
     os.chmod(top / "program", 0o755)
@@ -112,7 +112,7 @@ def ends_of_handles(top):
         end(fd)
 
     def map_and_read():
-        m = mmap.mmap(os.open(top / "m1", os.O_RDONLY), 65536, prot=mmap.PROT_READ)
+        m = mmap.mmap(os.open(top / "m1", os.O_RDONLY), 65536, **READ_MAPPING)
         yield
         m[0]
 
@@ -124,8 +124,8 @@ def ends_of_handles(top):
         end(m)
     return {
         "mapped read": map_and_read,
-        "msync": lambda: map_and_write("m2", lambda m: m.flush()),
-        SLEEPER: lambda: map_and_write("m3", lambda m: time.sleep(1000)),
+        "msync": lambda: map_and_write("m2-shm", lambda m: m.flush()),
+        SLEEPER: lambda: map_and_write("m3-shm", lambda m: time.sleep(1000)),
         "close that truncates": lambda: truncated(os.close),
         "exit that truncates": lambda: truncated(lambda fd: os._exit(0)),
         "fsync that truncates": lambda: truncated(os.fsync),
