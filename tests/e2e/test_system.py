@@ -123,9 +123,9 @@ def test_a_timeout_does_not_let_an_older_kernel_unmount_what_is_mounted_inside(e
     with env.cluster(1) as cluster:
         mount = Mount(cluster.directory, "a", ["--cluster", cluster.toml], f"cache=off,timeout={slow(0.7)}",
                       inside=["setarch", "--uname-2.6"])
-        for name in ("a b/mounted", "elsewhere/mounted", "plain"):
+        for name in ("a b/mounted", "elsewhere", "plain", "second"):
             (mount / name).mkdir(parents=True)
-        for path in (mount / "file", env.dir / "file"):
+        for path in (mount / "file", mount / "other", mount / "elsewhere/mounted", env.dir / "file"):
             path.touch()
         script = 'mount -t tmpfs none "$1/a b/mounted" && mount --bind "$2/file" "$1/file" && echo ready && exec sleep 60'
         other = Proc("another namespace", ["unshare", "--mount", "sh", "-c", script, "sh", mount.path, env.dir], env.dir / "other.log")
@@ -136,7 +136,9 @@ def test_a_timeout_does_not_let_an_older_kernel_unmount_what_is_mounted_inside(e
             "stat of its parent": (lambda: os.stat(mount / "a b"), "ETIMEDOUT"),
             "a file with a mount": (lambda: os.stat(mount / "file"), "ENOMEM"),
             "the same name elsewhere": (lambda: os.open("mounted", os.O_PATH, dir_fd=elsewhere), "ETIMEDOUT"),
-            "another directory": (lambda: os.open(mount / "plain", os.O_PATH), "ETIMEDOUT"),
+            "another file": (lambda: os.open(mount / "other", os.O_PATH), "ETIMEDOUT"),
+            "a possible working directory": (lambda: os.close(os.open(mount / "plain", os.O_PATH)), "ok"),
+            "stat of such a directory": (lambda: os.stat(mount / "second"), "ETIMEDOUT"),
         }
         cluster.pause(1)
         with ThreadPoolExecutor(len(calls)) as pool:
