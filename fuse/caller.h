@@ -28,7 +28,7 @@ uint64_t caller_copy_length(pid_t tid);
 /* Whether the thread is inside access(2) or faccessat(2), with W_OK. */
 bool caller_tests_writing(pid_t tid);
 
-/* Get the thread's ids for file access. Leaves *who alone if they are unknown. */
+/* Get the thread's ids for file access. If they are unknown, `*who` does not change. */
 void caller_find_user(pid_t tid, struct requester *who);
 /* Whether this process is root in the host's PID namespace, so that /proc shows it every caller. */
 bool caller_is_always_visible(void);

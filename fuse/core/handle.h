@@ -46,7 +46,7 @@ struct file {
 	struct inode *inode; /* the file's inode; NULL for directories and files in .raft/ */
 	int flags;           /* of open(2) */
 	pid_t pid;           /* the thread that opened it */
-	uid_t uid;           /* who opened it; of a reader, it can be REQUESTER_UNKNOWN */
+	uid_t uid;           /* the opening user; may be REQUESTER_UNKNOWN if read-only */
 	struct truncation truncation;
 	struct reading reading;
 	struct copying copying;

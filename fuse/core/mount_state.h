@@ -141,7 +141,7 @@ struct kernel_messages {
 	/* The latest result of request_take(), which a further request may continue. */
 	fuse_req_t taken_req;
 	uint64_t taken_unique;
-	/* The user whom requester_of() has found since the latest message; tid 0: none. */
+	/* The result of requester_of() for the current message; tid 0: there is none yet. */
 	pid_t requester_tid;
 	struct requester requester;
 };

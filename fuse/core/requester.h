@@ -12,7 +12,7 @@
 
 /* `req` must be unanswered. */
 struct requester requester_of(fuse_req_t req);
-/* The user who has caused `r`. */
+/* Returns the id of the user behind `r`. */
 uid_t requester_uid(const struct request *r);
 /* `req` changes `i`. Its user becomes the author of the later changes, such as UNLOCK, for readers
  * whose user is unknown. */

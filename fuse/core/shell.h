@@ -66,7 +66,7 @@ struct mount_processes {
 	bool (*opens_by_handle)(const struct mount *m, pid_t tid); /* in open_by_handle_at(2) */
 	/* The length that it has passed to copy_file_range(2); 0: unknown. */
 	uint64_t (*copy_length)(const struct mount *m, pid_t tid);
-	/* Its ids for file access. Leaves *who alone if they are unknown. See requester.h. */
+	/* Get the thread's ids for file access. If they are unknown, `*who` does not change. */
 	void (*find_user)(const struct mount *m, pid_t tid, struct requester *who);
 	/* These two may be NULL, which is like a function that returns false. */
 	bool (*tests_writing)(const struct mount *m, pid_t tid); /* in access(2), with W_OK */

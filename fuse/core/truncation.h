@@ -51,8 +51,8 @@ bool truncation_note_close(const struct mount *m, struct file *f, pid_t tid);
 /* Whether thread `tid` opened the inode with O_TRUNC and has not written yet. Only that thread must
  * see size 0. (The kernel does not say which descriptor an fstat(2) used.) */
 bool truncation_is_pending_for(const struct inode *i, pid_t tid);
-/* For such a thread: change `attr` to what it will be after close(2), if nothing is written. Editors
- * compare the two modification times. */
+/* For such a thread: give `attr` the size and mtime that the file has after a close(2) without a write.
+ * Editors compare the mtime before close(2) with the one after it. */
 void truncation_show(const struct mount *m, const struct inode *i, pid_t tid, struct fs_attr *attr);
 /* After close(2) has sent the truncation: the operation that sets the time that was shown, once. False:
  * none is needed. */

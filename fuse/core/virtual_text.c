@@ -2,6 +2,7 @@
 #include "virtual_text.h"
 
 #include <time.h>
+#include "requester.h"
 #include "../../src/base/log.h"
 
 void virtual_put_leader(const struct survey *s, struct buf *b)
@@ -59,9 +60,9 @@ static void put_nodes(const struct survey *s, struct buf *b)
 
 void virtual_put_last_error(const struct mount *m, uid_t reader, struct buf *b)
 {
-	const struct buf *text = reader == m->last_error_uid || mount_is_run_by(m, reader)
-	                                 ? &m->last_error
-	                                 : &m->last_error_nameless;
+	const bool is_own = reader == m->last_error_uid && reader != REQUESTER_UNKNOWN;
+	const struct buf *text =
+	        is_own || mount_is_run_by(m, reader) ? &m->last_error : &m->last_error_nameless;
 	time_t s = (time_t)(m->last_error_ns / 1000000000u);
 	char when[32];
 	struct tm tm;
