@@ -21,18 +21,23 @@
 /* With a shorter --timeout, there is no time to wait for a former leader that is silent now. */
 #define LIKELY_LEADER_TIMEOUT_MS_MIN 1000u
 
-int ctl_error(const struct ctl *ctl, enum ctl_exit status, const char *fmt, ...)
+void ctl_vprint_notice(const struct ctl *ctl, const char *fmt, va_list ap)
 {
-	va_list ap;
-
 	(void)fflush(stdout);
 	(void)fputs("raftctl: ", stderr);
 	if (ctl->place != NULL)
 		text_print(stderr, "%s: ", ctl->place);
-	va_start(ap, fmt);
 	text_vprint(stderr, fmt, ap);
-	va_end(ap);
 	(void)fputc('\n', stderr);
+}
+
+int ctl_error(const struct ctl *ctl, enum ctl_exit status, const char *fmt, ...)
+{
+	va_list ap;
+
+	va_start(ap, fmt);
+	ctl_vprint_notice(ctl, fmt, ap);
+	va_end(ap);
 	return (int)status;
 }
 

@@ -3,6 +3,7 @@
 #ifndef RFS_RAFTCTL_CORE_CTL_H
 #define RFS_RAFTCTL_CORE_CTL_H
 
+#include <stdarg.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -94,6 +95,8 @@ void ctl_forget_interrupt(void);
  * that a command can return the result. */
 int ctl_error(const struct ctl *ctl, enum ctl_exit status, const char *fmt, ...)
         __attribute__((format(printf, 3, 4)));
+void ctl_vprint_notice(const struct ctl *ctl, const char *fmt, va_list ap)
+        __attribute__((format(printf, 2, 0)));
 /* Print an error such as "ID must be a number, not x" (x: `found`, or NULL) and the usage. */
 int ctl_usage_error(const struct ctl *ctl, const char *why, const char *found);
 enum ctl_exit ctl_exit_of(int code);

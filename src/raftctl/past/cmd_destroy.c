@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include "../../base/clock.h"
 #include "../../base/log.h"
+#include "../core/confirm.h"
 #include "../core/survey.h"
 #include "../keys/call.h"
 #include "../keys/list_dir.h"
@@ -307,18 +308,13 @@ static bool needs_recursive(struct destruction *d)
 
 static bool is_confirmed(const struct destruction *d)
 {
-	char answer[64];
-	ssize_t n;
-
 	if (ctl_args_option(&d->ctl->args, "yes") != NULL || !isatty(STDIN_FILENO))
 		return true;
 	print_other_names(stderr, &d->f);
-	text_print(stderr, "Destroy %s of %s (files: %zu)? This cannot be undone. [y/N] ",
+	text_print(stderr, "Destroy %s of %s (files: %zu)? ",
 	           d->f.deletes_key ? "the present and all old values" : "all old values", d->shown,
 	           d->f.inodes.n);
-	n = ctl_read(d->ctl, STDIN_FILENO, answer, sizeof(answer) - 1);
-	answer[n > 0 ? n : 0] = '\0';
-	return strcasecmp(answer, "y\n") == 0 || strcasecmp(answer, "yes\n") == 0;
+	return ctl_user_agrees(d->ctl, "This cannot be undone.");
 }
 
 static int destroy_values(struct destruction *d)
@@ -372,7 +368,7 @@ static int destroy_run(struct ctl *ctl)
 
 static const struct ctl_option options[] = {
         CTL_OPTIONS_DESTROY,
-        {"yes", NULL, "do not ask for confirmation on a terminal"},
+        CTL_OPTION_YES,
         {0},
 };
 

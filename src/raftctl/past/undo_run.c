@@ -7,6 +7,7 @@
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../base/mem.h"
+#include "../core/confirm.h"
 #include "../keys/call.h"
 #include "../keys/point.h"
 #include "undo.h"
@@ -128,16 +129,6 @@ static bool loses_contents(const struct ctl *ctl, const struct undo_step *step)
 	return step->kind == RESTORE_REMOVE && f->twin == NULL && f->n_names >= f->attr.nlink;
 }
 
-static bool user_agrees(struct ctl *ctl)
-{
-	char answer[64];
-	ssize_t n;
-
-	(void)fputs("Continue? [y/N] ", stderr);
-	n = ctl_read(ctl, STDIN_FILENO, answer, sizeof(answer));
-	return n > 0 && (answer[0] == 'y' || answer[0] == 'Y');
-}
-
 static int confirm(const struct run *r)
 {
 	struct ctl *ctl = r->u->ctl;
@@ -164,7 +155,7 @@ static int confirm(const struct run *r)
 		return CTL_DONE;
 	if (!isatty(STDIN_FILENO) || !isatty(STDERR_FILENO))
 		return ctl_error(ctl, CTL_NO, NOTHING_DONE ". To go on, add --force");
-	return user_agrees(ctl) ? CTL_DONE : ctl_error(ctl, CTL_NO, NOTHING_DONE);
+	return ctl_user_agrees(ctl, "Continue?") ? CTL_DONE : ctl_error(ctl, CTL_NO, NOTHING_DONE);
 }
 
 static int make_snapshot(struct run *r)

@@ -1,0 +1,30 @@
+#include "confirm.h"
+
+#include <stdarg.h>
+#include <strings.h>
+#include <unistd.h>
+
+bool ctl_user_agrees(struct ctl *ctl, const char *question)
+{
+	char answer[4096]; /* a whole line of a terminal, so that no rest of it reaches the shell */
+	ssize_t n;
+
+	(void)fflush(stdout);
+	text_print(stderr, "%s [y/N] ", question);
+	n = ctl_read(ctl, STDIN_FILENO, answer, sizeof(answer) - 1);
+	answer[n > 0 ? n : 0] = '\0';
+	return strcasecmp(answer, "y\n") == 0 || strcasecmp(answer, "yes\n") == 0;
+}
+
+int ctl_confirm(struct ctl *ctl, const char *fmt, ...)
+{
+	va_list ap;
+
+	va_start(ap, fmt);
+	ctl_vprint_notice(ctl, fmt, ap);
+	va_end(ap);
+	if (ctl_args_option(&ctl->args, "yes") != NULL || !isatty(STDIN_FILENO) ||
+	    !isatty(STDERR_FILENO) || ctl_user_agrees(ctl, "Continue?"))
+		return CTL_DONE;
+	return ctl_error(ctl, CTL_NO, "nothing was changed");
+}

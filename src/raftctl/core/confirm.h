@@ -1,0 +1,21 @@
+/* Questions before a command opens or deletes more than its arguments name. */
+#ifndef RFS_RAFTCTL_CORE_CONFIRM_H
+#define RFS_RAFTCTL_CORE_CONFIRM_H
+
+#include "ctl.h"
+
+/* The row of ctl_command.options for a command that asks. */
+#define CTL_OPTION_YES                                                                             \
+	{                                                                                          \
+		"yes", NULL, "do not ask for confirmation on a terminal"                           \
+	}
+
+/* Print `question` and " [y/N] " on standard error. Returns whether the answer is y or yes. */
+bool ctl_user_agrees(struct ctl *ctl, const char *question);
+
+/* Print on standard error what the command is about to do. If standard input and standard error
+ * are terminals, also ask whether to continue, unless the command has --yes.
+ * Returns CTL_DONE to continue. Otherwise it says that nothing was changed, and returns CTL_NO. */
+int ctl_confirm(struct ctl *ctl, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+
+#endif
