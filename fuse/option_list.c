@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <limits.h>
-#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 #include "core/past_choice.h"
@@ -89,17 +88,11 @@ int options_parse_id(struct mount_options *o, const char *name, const char *text
 static int parse_seconds(const char *name, const char *text, unsigned min_ms, uint64_t *ms,
                          struct rfs_err *err)
 {
-	char *end;
-	double seconds;
-
-	errno = 0;
-	seconds = strtod(text, &end);
-	if (end == text || *end != '\0' || errno != 0 || !isfinite(seconds) ||
-	    seconds < min_ms / 1000.0 || seconds > MOUNT_TIMEOUT_MS_MAX / 1000.0)
+	if (!when_parse_ms(text, min_ms, MOUNT_TIMEOUT_MS_MAX, ms))
 		return rfs_err_set(err, -EINVAL,
-		                   "-o %s=%s: must be a number of seconds from %g to %u", name,
-		                   text, min_ms / 1000.0, MOUNT_TIMEOUT_MS_MAX / 1000);
-	*ms = (uint64_t)(seconds * 1000.0 + 0.5);
+		                   "-o %s=%s: must be a number of seconds from %g to %u, or a "
+		                   "duration such as 500ms or 5m",
+		                   name, text, min_ms / 1000.0, MOUNT_TIMEOUT_MS_MAX / 1000);
 	return 0;
 }
 
@@ -164,10 +157,12 @@ static int parse_history(struct mount_options *o, const char *text, struct rfs_e
 
 static int parse_at(struct mount_options *o, const char *text, struct rfs_err *err)
 {
+	const int64_t now_ns = (int64_t)clock_real_ns();
 	struct rfs_err why = {0};
 	struct when when;
 
-	if (past_choice_parse(text, (int64_t)clock_real_ns(), &when, &why) != 0)
+	if (when_explain_clock_change(fs_str_of(text), now_ns, &why) ||
+	    past_choice_parse(text, now_ns, &when, &why) != 0)
 		return rfs_err_set(err, -EINVAL, "-o at=%s: %s", text, why.msg);
 	free(o->at);
 	o->at = mem_strdup(text);

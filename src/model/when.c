@@ -1,11 +1,19 @@
-/* Parses the texts that name a point of the history. */
+/* Parses durations, times, and the other texts that name a point of the history. */
 #include "when.h"
 
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <time.h>
 
-#define NS_PER_S   1000000000ull
-#define DAY_S      86400u
-#define DATE_S_MAX (INT64_MAX / (int64_t)NS_PER_S - 1)
+#define NS_PER_S        1000000000ull
+#define DAY_S           86400
+#define DAY_MS          (DAY_S * 1000ull)
+#define DATE_S_MAX      (INT64_MAX / (int64_t)NS_PER_S - 1)
+#define DURATION_MS_MAX 1e15 /* about 30,000 years; a double holds it exactly */
+#define CLOCK_SKEW_NS   (2 * NS_PER_S)
 
 static bool is_digit(char c)
 {
@@ -52,61 +60,214 @@ static bool take_field(struct fs_str *rest, size_t digits, int *field)
 	return is_complete;
 }
 
+/* Remove the letters from the beginning of `rest`, and return them. */
+static struct fs_str take_letters(struct fs_str *rest)
+{
+	struct fs_str word = {rest->p, 0};
+
+	while (rest->len > 0 && is_letter(rest->p[0]) && take_char(rest, rest->p[0]))
+		word.len++;
+	return word;
+}
+
+/* Remove the digits after a decimal point. Returns false if there are none. */
+static bool take_fraction(struct fs_str *rest, uint64_t *billionths)
+{
+	const size_t digits = take_digits(rest, 9, billionths);
+
+	for (size_t i = digits; i < 9; i++)
+		*billionths *= 10;
+	return digits > 0;
+}
+
 /* ---- durations ---- */
 
-static bool take_duration(struct fs_str *rest, uint64_t *seconds)
-{
-	static const struct {
-		char letter;
-		uint32_t seconds;
-	} units[] = {{'s', 1}, {'m', 60}, {'h', 3600}, {'d', DAY_S}, {'w', 7 * DAY_S}};
+static const struct unit {
+	const char *symbol, *abbreviation, *name;
+	uint64_t ms;
+} units[] = {
+        {"y", "yr", "year", 365 * DAY_MS}, {"mo", "mon", "month", 30 * DAY_MS},
+        {"w", "wk", "week", 7 * DAY_MS},   {"d", "d", "day", DAY_MS},
+        {"h", "hr", "hour", 3600000},      {"m", "min", "minute", 60000},
+        {"s", "sec", "second", 1000},      {"ms", "msec", "millisecond", 1},
+};
 
-	if (take_digits(rest, 10, seconds) == 0)
-		return false;
-	for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++) {
-		if (take_char(rest, units[i].letter)) {
-			*seconds *= units[i].seconds;
-			return true;
-		}
-	}
-	return false;
+static const struct unit *find_unit(struct fs_str word)
+{
+	const bool is_plural = word.len > 2 && word.p[word.len - 1] == 's';
+	const struct fs_str singular = {word.p, is_plural ? word.len - 1 : word.len};
+
+	for (const struct unit *u = units; u < units + sizeof(units) / sizeof(units[0]); u++)
+		if (is_word(word, u->symbol) || is_word(singular, u->abbreviation) ||
+		    is_word(singular, u->name))
+			return u;
+	return NULL;
+}
+
+/* Round up, but not because of the error of a binary fraction. */
+static uint64_t round_ms(double ms)
+{
+	return (uint64_t)(ms < DURATION_MS_MAX ? ms + 0.999 : DURATION_MS_MAX);
+}
+
+/* Remove numbers with units, such as "1h30m" or "1.5 hours", and a space after them. */
+static bool take_duration(struct fs_str *rest, uint64_t *ms)
+{
+	double sum_ms = 0;
+
+	do {
+		uint64_t whole, billionths = 0;
+		const bool has_whole = take_digits(rest, 15, &whole) > 0;
+		const struct unit *unit;
+
+		if (take_char(rest, '.') ? !take_fraction(rest, &billionths) : !has_whole)
+			return false;
+		(void)take_char(rest, ' ');
+		if ((unit = find_unit(take_letters(rest))) == NULL)
+			return false;
+		sum_ms += ((double)whole + (double)billionths / 1e9) * (double)unit->ms;
+		(void)take_char(rest, ' ');
+	} while (rest->len > 0 && is_digit(rest->p[0]));
+	*ms = round_ms(sum_ms);
+	return true;
 }
 
 bool when_parse_duration(struct fs_str text, uint64_t *seconds)
 {
-	return take_duration(&text, seconds) && text.len == 0;
+	uint64_t ms;
+
+	if (!take_duration(&text, &ms) || text.len > 0 || ms % 1000 != 0)
+		return false;
+	*seconds = ms / 1000;
+	return true;
+}
+
+bool when_parse_ms(const char *text, uint64_t min_ms, uint64_t max_ms, uint64_t *ms)
+{
+	struct fs_str rest = fs_str_of(text);
+	char *end;
+	const double seconds = strtod(text, &end);
+
+	if (end != text && *end == '\0' && seconds >= 0)
+		*ms = round_ms(seconds * 1000);
+	else if (!take_duration(&rest, ms) || rest.len > 0)
+		return false;
+	return *ms >= min_ms && *ms <= max_ms;
+}
+
+const char *when_format_duration(uint64_t seconds, char out[WHEN_TEXT_BYTES])
+{
+	const struct unit *u = find_unit(FS_STR("day"));
+	uint64_t n;
+
+	while (seconds * 1000 % u->ms != 0)
+		u++;
+	n = seconds * 1000 / u->ms;
+	(void)snprintf(out, WHEN_TEXT_BYTES, "%" PRIu64 " %s%s", n, u->name, n == 1 ? "" : "s");
+	return out;
 }
 
 static bool parse_age(struct fs_str text, int64_t now_ns, struct when *out)
 {
-	uint64_t age_s = DAY_S;
+	uint64_t age_ms = DAY_MS;
 
-	if (!is_word(text, "yesterday") && !(take_duration(&text, &age_s) && is_word(text, "-ago")))
+	if (!is_word(text, "yesterday") &&
+	    !(take_duration(&text, &age_ms) && (is_word(text, "-ago") || is_word(text, "ago"))))
 		return false;
-	if (now_ns > 0 && age_s <= (uint64_t)now_ns / NS_PER_S)
-		out->value = (uint64_t)now_ns - age_s * NS_PER_S;
+	if (now_ns > 0 && age_ms <= (uint64_t)now_ns / 1000000)
+		out->value = (uint64_t)now_ns - age_ms * 1000000;
 	return true;
+}
+
+/* ---- time zones ---- */
+
+/* A time as a clock shows it, with the offsets from UTC that the clock can have had. The two offsets
+ * differ only if the time is repeated or skipped, because the clocks are changed. */
+struct wall_time {
+	int64_t seconds; /* since the clock showed 1970-01-01 00:00 */
+	int64_t old_offset_s, new_offset_s;
+};
+
+static int64_t local_offset_at(int64_t utc_s)
+{
+	struct tm tm;
+
+	return localtime_r(&(time_t){(time_t)utc_s}, &tm) != NULL ? tm.tm_gmtoff : 0;
+}
+
+static struct wall_time local_wall_time(int64_t seconds)
+{
+	const int64_t old_s = local_offset_at(seconds - DAY_S),
+	              new_s = local_offset_at(seconds + DAY_S);
+	const bool old_fits = local_offset_at(seconds - old_s) == old_s,
+	           new_fits = local_offset_at(seconds - new_s) == new_s;
+
+	return (struct wall_time){seconds, new_fits && !old_fits ? new_s : old_s,
+	                          old_fits && !new_fits ? old_s : new_s};
+}
+
+/* Write "2026-10-25 02:30:00" with `separator` for the space, and then the offset, unless it is NULL. */
+static const char *format_wall_time(int64_t seconds, char separator, const int64_t *offset_s,
+                                    char out[WHEN_TEXT_BYTES])
+{
+	struct tm tm;
+	size_t n;
+
+	if (gmtime_r(&(time_t){(time_t)seconds}, &tm) == NULL ||
+	    (n = strftime(out, WHEN_TEXT_BYTES, separator == 'T' ? "%FT%T" : "%F %T", &tm)) == 0) {
+		out[0] = '\0';
+	} else if (offset_s != NULL && gmtime_r(&(time_t){(time_t)llabs(*offset_s)}, &tm) != NULL) {
+		out[n++] = *offset_s < 0 ? '-' : '+';
+		(void)strftime(out + n, WHEN_TEXT_BYTES - n, tm.tm_sec != 0 ? "%T" : "%R", &tm);
+	}
+	return out;
+}
+
+const char *when_format_local(int64_t date_ns, char out[WHEN_TEXT_BYTES])
+{
+	const int64_t utc_s = date_ns / (int64_t)NS_PER_S, offset_s = local_offset_at(utc_s);
+	const struct wall_time t = local_wall_time(utc_s + offset_s);
+
+	return format_wall_time(t.seconds, ' ', t.old_offset_s != t.new_offset_s ? &offset_s : NULL,
+	                        out);
+}
+
+static void explain_clock_change(const struct wall_time *t, struct rfs_err *why)
+{
+	char with_old[WHEN_TEXT_BYTES], with_new[WHEN_TEXT_BYTES];
+
+	(void)rfs_err_set(why, -EINVAL, "this local time %s. Write %s or %s",
+	                  t->old_offset_s > t->new_offset_s
+	                          ? "is ambiguous: it occurs twice, because the clocks are put back"
+	                          : "does not exist, because the clocks are put forward",
+	                  format_wall_time(t->seconds, 'T', &t->old_offset_s, with_old),
+	                  format_wall_time(t->seconds, 'T', &t->new_offset_s, with_new));
 }
 
 /* ---- dates ---- */
 
-/* Returns false if the calendar has no such day or time. */
-static bool to_seconds(struct tm date, bool is_utc, int64_t *seconds)
-{
-	struct tm checked = date;
+/* The parts of the text of a date. */
+struct date {
+	struct tm tm;
+	bool has_year, has_time, has_zone;
+	int64_t offset_s;
+	uint64_t fraction_ns, span_ns;
+};
 
-	*seconds = timegm(&checked);
-	if (checked.tm_mon != date.tm_mon || checked.tm_mday != date.tm_mday ||
-	    checked.tm_min != date.tm_min || checked.tm_hour != date.tm_hour)
-		return false;
-	date.tm_isdst = -1;
-	if (!is_utc)
-		*seconds = mktime(&date);
-	return true;
+/* Returns false if the calendar has no such day or time. */
+static bool to_wall_time(const struct date *d, struct wall_time *t)
+{
+	struct tm checked = d->tm;
+	const int64_t seconds = timegm(&checked);
+
+	*t = d->has_zone ? (struct wall_time){seconds, d->offset_s, d->offset_s}
+	                 : local_wall_time(seconds);
+	return checked.tm_mon == d->tm.tm_mon && checked.tm_mday == d->tm.tm_mday &&
+	       checked.tm_min == d->tm.tm_min && checked.tm_hour == d->tm.tm_hour;
 }
 
 /* Try the years from the next one backwards. February 29 may be eight years ago. */
-static bool to_latest_seconds(struct tm date, bool is_utc, int64_t now_ns, int64_t *seconds)
+static bool to_latest_wall_time(struct date d, int64_t now_ns, struct wall_time *t)
 {
 	const time_t now = (time_t)(now_ns / (int64_t)NS_PER_S);
 	struct tm today;
@@ -114,45 +275,105 @@ static bool to_latest_seconds(struct tm date, bool is_utc, int64_t now_ns, int64
 	if (gmtime_r(&now, &today) == NULL)
 		return false;
 	/* The leader's clock, which has dated the change, may be ahead of this host's. */
-	for (date.tm_year = today.tm_year + 1; date.tm_year >= today.tm_year - 8; date.tm_year--)
-		if (to_seconds(date, is_utc, seconds) && *seconds <= now + DAY_S)
+	for (d.tm.tm_year = today.tm_year + 1; d.tm.tm_year >= today.tm_year - 8; d.tm.tm_year--)
+		if (to_wall_time(&d, t) && t->seconds - t->old_offset_s <= now + DAY_S)
 			return true;
 	return false;
 }
 
-static bool take_time_of_day(struct fs_str *rest, struct tm *date, struct when *out)
+/* Remove what may follow whole seconds. Without a fraction, the text names the whole second. */
+static bool take_end_of_seconds(struct fs_str *rest, struct date *d)
 {
-	if (!take_field(rest, 2, &date->tm_hour) || !take_char(rest, ':') ||
-	    !take_field(rest, 2, &date->tm_min))
-		return false;
-	if (!take_char(rest, ':'))
-		return true;
-	out->span_ns = NS_PER_S - 1;
-	return take_field(rest, 2, &date->tm_sec);
+	if (take_char(rest, '.') || take_char(rest, ','))
+		return take_fraction(rest, &d->fraction_ns);
+	d->span_ns = NS_PER_S - 1;
+	return true;
 }
 
-static bool parse_date(struct fs_str rest, int64_t now_ns, struct when *out)
+static bool take_time_of_day(struct fs_str *rest, struct date *d)
 {
-	const bool has_year = rest.len > 4 && rest.p[2] != '-';
-	struct tm date = {0};
-	int64_t seconds;
-	bool is_utc;
+	if (!take_field(rest, 2, &d->tm.tm_hour))
+		return false;
+	if (!take_char(rest, ':')) /* `date -Ihours` */
+		return rest->len == strlen("+01:00");
+	if (!take_field(rest, 2, &d->tm.tm_min))
+		return false;
+	return !take_char(rest, ':') ||
+	       (take_field(rest, 2, &d->tm.tm_sec) && take_end_of_seconds(rest, d));
+}
 
-	if ((has_year && !(take_field(&rest, 4, &date.tm_year) && take_char(&rest, '-'))) ||
-	    !take_field(&rest, 2, &date.tm_mon) || !take_char(&rest, '-') ||
-	    !take_field(&rest, 2, &date.tm_mday))
+/* Parse "Z", "UTC", "+01", "+0100", "+01:00" or "+01:00:00". */
+static bool parse_zone(struct fs_str rest, struct date *d)
+{
+	int hours, minutes = 0, seconds = 0;
+	bool is_west;
+
+	(void)take_char(&rest, ' ');
+	if (is_word(rest, "Z") || is_word(rest, "z") || is_word(rest, "UTC") ||
+	    is_word(rest, "GMT"))
+		return true;
+	is_west = take_char(&rest, '-');
+	/* A day alone has no offset: "2026-12-24-10:00" is a mistyped time of day. */
+	if (!d->has_time || !(is_west || take_char(&rest, '+')) || !take_field(&rest, 2, &hours))
 		return false;
-	if (take_char(&rest, 'T') || take_char(&rest, ' ') ? !take_time_of_day(&rest, &date, out)
-	                                                   : !has_year)
+	if (((take_char(&rest, ':') || rest.len > 0) && !take_field(&rest, 2, &minutes)) ||
+	    (take_char(&rest, ':') && !take_field(&rest, 2, &seconds)))
 		return false;
-	is_utc = take_char(&rest, 'Z');
-	date.tm_year -= 1900;
-	date.tm_mon--;
-	if (rest.len > 0 || !(has_year ? to_seconds(date, is_utc, &seconds)
-	                               : to_latest_seconds(date, is_utc, now_ns, &seconds)))
+	d->offset_s = (int64_t)(hours * 3600 + minutes * 60 + seconds) * (is_west ? -1 : 1);
+	return rest.len == 0 && hours < 24 && minutes < 60 && seconds < 60;
+}
+
+static bool split_date(struct fs_str rest, struct date *d)
+{
+	d->has_year = rest.len > 4 && rest.p[2] != '-';
+	if ((d->has_year && !(take_field(&rest, 4, &d->tm.tm_year) && take_char(&rest, '-'))) ||
+	    !take_field(&rest, 2, &d->tm.tm_mon) || !take_char(&rest, '-') ||
+	    !take_field(&rest, 2, &d->tm.tm_mday))
 		return false;
-	if (seconds > 0)
-		out->value = (uint64_t)(seconds < DATE_S_MAX ? seconds : DATE_S_MAX) * NS_PER_S;
+	d->tm.tm_year -= 1900;
+	d->tm.tm_mon--;
+	d->has_time = rest.len > 1 && is_digit(rest.p[1]) &&
+	              (take_char(&rest, 'T') || take_char(&rest, 't') || take_char(&rest, ' '));
+	if (d->has_time ? !take_time_of_day(&rest, d) : !d->has_year)
+		return false;
+	d->has_zone = rest.len > 0;
+	return !d->has_zone || parse_zone(rest, d);
+}
+
+static void set_date(struct when *out, int64_t utc_s, const struct date *d)
+{
+	out->span_ns = d->span_ns;
+	if (utc_s > 0)
+		out->value = (uint64_t)(utc_s < DATE_S_MAX ? utc_s : DATE_S_MAX) * NS_PER_S +
+		             d->fraction_ns;
+}
+
+static bool parse_date(struct fs_str text, int64_t now_ns, struct when *out, struct rfs_err *why)
+{
+	struct date d = {0};
+	struct wall_time t;
+
+	if (!split_date(text, &d) ||
+	    !(d.has_year ? to_wall_time(&d, &t) : to_latest_wall_time(d, now_ns, &t)))
+		return false;
+	/* If the clocks are changed at midnight, the day begins with the old offset. */
+	if (d.has_time && t.old_offset_s != t.new_offset_s) {
+		explain_clock_change(&t, why);
+		return false;
+	}
+	set_date(out, t.seconds - t.old_offset_s, &d);
+	return true;
+}
+
+static bool parse_unix_time(struct fs_str rest, struct when *out)
+{
+	struct date d = {0};
+	uint64_t seconds;
+
+	if (!take_char(&rest, '@') || take_digits(&rest, 11, &seconds) == 0 ||
+	    !take_end_of_seconds(&rest, &d) || rest.len > 0)
+		return false;
+	set_date(out, (int64_t)seconds, &d);
 	return true;
 }
 
@@ -168,7 +389,7 @@ bool when_is_name(struct fs_str text)
 	return !is_word(text, "now") && !is_word(text, "today") && !is_word(text, "yesterday");
 }
 
-bool when_parse(struct fs_str text, int64_t now_ns, struct when *out)
+static bool parse_point(struct fs_str text, int64_t now_ns, struct when *out, struct rfs_err *why)
 {
 	struct fs_str rest = text;
 
@@ -180,7 +401,21 @@ bool when_parse(struct fs_str text, int64_t now_ns, struct when *out)
 		return true;
 	}
 	*out = (struct when){.by = PAST_BY_DATE};
-	return parse_age(text, now_ns, out) || parse_date(text, now_ns, out);
+	if (!parse_age(text, now_ns, out) && !parse_unix_time(text, out) &&
+	    !parse_date(text, now_ns, out, why))
+		return false;
+	out->is_future = out->value > (uint64_t)now_ns + CLOCK_SKEW_NS;
+	return true;
+}
+
+bool when_parse(struct fs_str text, int64_t now_ns, struct when *out)
+{
+	return parse_point(text, now_ns, out, &(struct rfs_err){0});
+}
+
+bool when_explain_clock_change(struct fs_str text, int64_t now_ns, struct rfs_err *why)
+{
+	return !parse_point(text, now_ns, &(struct when){0}, why) && why->code != 0;
 }
 
 struct fs_op when_find_op(const struct when *w)
@@ -193,4 +428,9 @@ struct fs_op when_find_op(const struct when *w)
 bool when_is_exact(const struct when *w, const struct past_point *found)
 {
 	return w->by != PAST_BY_INDEX || found->until_index == 0 || w->value < found->until_index;
+}
+
+bool when_is_ahead(const struct when *w, const struct past_point *found)
+{
+	return w->is_future && found->until_index == 0 && (uint64_t)found->stamp.date_ns < w->value;
 }

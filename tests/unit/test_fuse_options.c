@@ -161,7 +161,7 @@ static const struct {
         {"timeout=", "-o timeout="},
         {"timeout=0", "-o timeout=0"},
         {"timeout=-1", "-o timeout=-1"},
-        {"timeout=2s", "-o timeout=2s"},
+        {"timeout=2x", "-o timeout=2x"},
         {"timeout=nan", "-o timeout=nan"},
         {"timeout=1e9", "timeout=1e9"},
         {"commit=never", "-o commit=never"},

@@ -174,7 +174,7 @@ START_TEST(test_unknown_commands_and_options_are_refused)
 	REFUSED("must be a number of seconds", "--timeout", "0", "leader");
 	REFUSED("must be a number of seconds", "--timeout", "-1", "leader");
 	REFUSED("must be a number of seconds", "--timeout", "nan", "leader");
-	REFUSED("must be a number of seconds", "--timeout", "5s", "leader");
+	REFUSED("must be a number of seconds", "--timeout", "5x", "leader");
 	REFUSED("must be a number of seconds", "--timeout", "86401", "leader");
 	REFUSED("must be a number of seconds", "--timeout", "", "leader");
 }

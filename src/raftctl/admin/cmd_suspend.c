@@ -1,9 +1,8 @@
 /* The command 'raftctl suspend': stops a node for some seconds, to practise failures. */
 #include <inttypes.h>
-#include <math.h>
-#include <stdlib.h>
 #include <string.h>
 #include "../../base/clock.h"
+#include "../../model/when.h"
 #include "../core/node_names.h"
 #include "admin.h"
 
@@ -11,17 +10,6 @@
 #define ROUND_MS            300u
 #define GRACE_MS            100u
 #define ANOTHER_MS          3000u /* how long to wait for the election of a new leader */
-
-static bool parse_seconds(const char *text, uint64_t *ms)
-{
-	char *end;
-	double v = strtod(text, &end);
-
-	if (end == text || *end != '\0' || !isfinite(v) || v <= 0 || v > SUSPEND_SECONDS_MAX)
-		return false;
-	*ms = (uint64_t)ceil(v * 1000);
-	return true;
-}
 
 /* Get the address of node `id`, if it has answered. Prints errors and returns an exit code. */
 static int find_node(const struct ctl *ctl, const struct survey *s, raft_id id,
@@ -67,9 +55,10 @@ static int suspend_run(struct ctl *ctl)
 	raft_id id = 0;
 	int rc;
 
-	if (!parse_seconds(period, &what.period_ms))
+	if (!when_parse_ms(period, 1, SUSPEND_SECONDS_MAX * 1000ull, &what.period_ms))
 		return ctl_error(ctl, CTL_USAGE,
-		                 "suspend: SECONDS must be a number above 0, at most %d, not %s",
+		                 "suspend: SECONDS must be a number above 0, at most %d, or a "
+		                 "duration such as 500ms or 5m, not %s",
 		                 SUSPEND_SECONDS_MAX, period);
 	rc = ctl->args.n_operands == 2 ? ctl_parse_node(ctl, ctl->args.operands[0], &id) : CTL_DONE;
 	if (rc != CTL_DONE)
@@ -95,6 +84,7 @@ static int suspend_run(struct ctl *ctl)
 
 static const char details[] =
         "  raftctl suspend 1 2.5\n"
+        "  raftctl suspend 1 500ms\n"
         "\n"
         "Stops NODE for the given time, as if its machine had stopped, to practise failures.\n"
         "NODE is an id, the name of a host, or an address. Without NODE, stops the node that\n"

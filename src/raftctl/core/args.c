@@ -3,9 +3,9 @@
 #include "args.h"
 
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 #include "../../base/text.h"
+#include "../../model/when.h"
 #include "suggest.h"
 
 #define TIMEOUT_S_MAX 86400
@@ -78,16 +78,11 @@ static int get_option_value(const struct parse *p, int *i, const struct ctl_opti
 
 static int parse_timeout(const struct parse *p, const char *text)
 {
-	char *end;
-	double s;
-
-	errno = 0;
-	s = strtod(text, &end);
-	if (errno != 0 || end == text || *end != '\0' || !(s >= 0.001) || !(s <= TIMEOUT_S_MAX))
+	if (!when_parse_ms(text, 1, TIMEOUT_S_MAX * 1000ull, &p->a->timeout_ms))
 		return rfs_err_set(p->err, -EINVAL,
-		                   "--timeout %s: must be a number of seconds from 0.001 to %d",
+		                   "--timeout %s: must be a number of seconds from 0.001 to %d, or "
+		                   "a duration such as 500ms or 5m",
 		                   text, TIMEOUT_S_MAX);
-	p->a->timeout_ms = (uint64_t)(s * 1000);
 	return 0;
 }
 

@@ -6,6 +6,7 @@
 #include <string.h>
 #include "../../base/check.h"
 #include "../../base/mem.h"
+#include "../../model/when.h"
 
 #define TABLE_COLUMNS_MAX 16u
 
@@ -90,12 +91,8 @@ const char *ctl_format_date(int64_t at_s, char out[CTL_DATE_BYTES])
 
 const char *ctl_local_date(int64_t date_ns, char out[CTL_DATE_BYTES])
 {
-	const time_t t = (time_t)(date_ns / 1000000000);
-	struct tm tm;
-
-	if (localtime_r(&t, &tm) == NULL || strftime(out, CTL_DATE_BYTES, "%F %T", &tm) == 0)
-		out[0] = '\0';
-	return out;
+	_Static_assert(CTL_DATE_BYTES >= WHEN_TEXT_BYTES, "a local date fits");
+	return when_format_local(date_ns, out);
 }
 
 json_t *ctl_history_json(const struct past_status *st)

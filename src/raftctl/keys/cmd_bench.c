@@ -7,12 +7,14 @@
 #include "../../base/clock.h"
 #include "../../base/log.h"
 #include "../../base/mem.h"
+#include "../../model/when.h"
 #include "../core/output.h"
 #include "../../client/uv/client_uv.h"
 #include "condition.h"
 #include "failure.h"
 #include "list_dir.h"
 
+#define SECONDS_MAX     86400u
 #define CONCURRENCY_MAX 4096u
 #define CONNECTIONS_MAX 256u
 #define SAMPLES_MAX     (1u << 20) /* keep at most this many latencies, chosen at random */
@@ -32,7 +34,7 @@ struct worker {
 struct bench {
 	struct ctl *ctl;
 	enum workload workload;
-	uint64_t size, concurrency, connections, keys, seconds;
+	uint64_t size, concurrency, connections, keys, duration_ms;
 
 	char dir[32];
 	uint8_t *random_bytes; /* random data for the values, so that they cannot be compressed */
@@ -215,7 +217,7 @@ static int measure(struct bench *b, struct client *const *clients)
 	if (b->errors > 0 || ctl_interrupted())
 		return ctl_failed(b->ctl, b->dir, b->errors > 0 ? b->last_error : -EINTR, true);
 	began_ns = clock_mono_ns();
-	b->end_ns = began_ns + b->seconds * 1000000000u;
+	b->end_ns = began_ns + b->duration_ms * 1000000u;
 	for (uint64_t i = 0; i < b->concurrency; i++)
 		start_operation(&b->workers[i], began_ns);
 	wait_for_workers(b, "operations", &b->ops);
@@ -229,6 +231,23 @@ static int measure(struct bench *b, struct client *const *clients)
 
 /* ---- the command ---- */
 
+static int parse_duration_option(struct ctl *ctl, struct bench *b)
+{
+	const char *text = ctl_args_option(&ctl->args, "seconds");
+	uint64_t seconds;
+
+	if (text == NULL || when_parse_ms(text, 1, SECONDS_MAX * 1000ull, &b->duration_ms))
+		return CTL_DONE;
+	if (!text_to_amount(text, &seconds) || seconds > SECONDS_MAX) /* releases accept "1K" */
+		return ctl_error(
+		        ctl, CTL_USAGE,
+		        "--seconds must be a number above 0, at most %u, or a duration such "
+		        "as 500ms or 5m, not '%s'",
+		        SECONDS_MAX, text);
+	b->duration_ms = seconds * 1000;
+	return CTL_DONE;
+}
+
 static int parse_options(struct ctl *ctl, struct bench *b)
 {
 	const struct {
@@ -237,8 +256,7 @@ static int parse_options(struct ctl *ctl, struct bench *b)
 	} numbers[] = {{"size", &b->size, FS_WRITE_BYTES_MAX},
 	               {"concurrency", &b->concurrency, CONCURRENCY_MAX},
 	               {"connections", &b->connections, CONNECTIONS_MAX},
-	               {"keys", &b->keys, 100000000},
-	               {"seconds", &b->seconds, 86400}};
+	               {"keys", &b->keys, 100000000}};
 
 	while (b->workload < WORKLOADS &&
 	       strcmp(workloads[b->workload], ctl->args.operands[0]) != 0)
@@ -255,7 +273,7 @@ static int parse_options(struct ctl *ctl, struct bench *b)
 			                 "--%s must be a number from 1 to %llu, not '%s'",
 			                 numbers[i].name, ull(numbers[i].max), text);
 	}
-	return CTL_DONE;
+	return parse_duration_option(ctl, b);
 }
 
 static void on_connection_closed(void *ctx)
@@ -300,7 +318,7 @@ static int bench_run(struct ctl *ctl)
 	                  .concurrency = 64,
 	                  .connections = 1,
 	                  .keys = 1000,
-	                  .seconds = 10};
+	                  .duration_ms = 10000};
 	int status = parse_options(ctl, &b), rc;
 	struct fs_attr root;
 	bool caught;
@@ -332,7 +350,7 @@ static const struct ctl_option options[] = {
         {"concurrency", "N", "number of concurrent requests (default: 64)"},
         {"connections", "N", "number of connections to the cluster (default: 1)"},
         {"keys", "N", "number of keys; each request chooses one at random (default: 1000)"},
-        {"seconds", "N", "how long to measure (default: 10)"},
+        {"seconds", "N", "how long to measure: seconds, or a duration such as 5m (default: 10)"},
         {0},
 };
 

@@ -3,6 +3,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "../../base/clock.h"
+#include "../../model/when.h"
 #include "call.h"
 #include "condition.h"
 #include "failure.h"
@@ -125,15 +126,16 @@ static int hold_key(struct holding *h, char *const argv[])
 static int set_session_timeout(struct ctl *ctl)
 {
 	const char *text = ctl_args_option(&ctl->args, "session-timeout");
-	uint64_t s;
+	uint64_t ms;
 
 	if (text == NULL)
 		return CTL_DONE;
-	if (!text_to_number(text, &s) || s == 0 || s > SESSION_TIMEOUT_S_MAX)
+	if (!when_parse_ms(text, 1000, SESSION_TIMEOUT_S_MAX * 1000ull, &ms))
 		return ctl_error(ctl, CTL_USAGE,
-		                 "hold: --session-timeout %s: must be a whole number from 1 to %u",
+		                 "hold: --session-timeout %s: must be a number of seconds from 1 "
+		                 "to %u, or a duration such as 30s or 5m",
 		                 text, SESSION_TIMEOUT_S_MAX);
-	if (!client_set_session_timeout(ctl->client, (uint32_t)s * 1000))
+	if (!client_set_session_timeout(ctl->client, (uint32_t)ms))
 		return ctl_error(ctl, CTL_USAGE,
 		                 "hold: --session-timeout cannot be used, because this shell "
 		                 "already has a session");
@@ -158,7 +160,7 @@ static int hold_run(struct ctl *ctl)
 }
 
 static const struct ctl_option options[] = {
-        {"session-timeout", "SECONDS", "how long the key stays if this host dies"},
+        {"session-timeout", "SECONDS", "how long the key stays if this host dies: 30, 5m"},
         CTL_MODES_OPTIONS,
         {0},
 };

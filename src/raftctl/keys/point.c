@@ -51,12 +51,25 @@ int ctl_need_history(struct ctl *ctl, struct past_status *st)
 
 int ctl_parse_when(const struct ctl *ctl, const char *option, const char *text, struct when *w)
 {
-	if (when_parse(fs_str_of(text), (int64_t)clock_real_ns(), w))
-		return CTL_DONE;
-	return ctl_error(ctl, CTL_USAGE,
-	                 "--%s '%s': must be a number from 'raftctl log', the name of a snapshot, "
-	                 "or a time such as now, yesterday, 2h-ago, 2026-12-24 or 2026-12-24T18:00",
-	                 option, text);
+	const int64_t now_ns = (int64_t)clock_real_ns();
+	char date[CTL_DATE_BYTES];
+	struct rfs_err why = {0};
+
+	if (!when_parse(fs_str_of(text), now_ns, w))
+		return ctl_error(
+		        ctl, CTL_USAGE, "--%s '%s': %s", option, text,
+		        when_explain_clock_change(fs_str_of(text), now_ns, &why)
+		                ? why.msg
+		                : "must be a number from 'raftctl log', the name of a snapshot, "
+		                  "or a time such as now, yesterday, 2h-ago, 2026-12-24, "
+		                  "2026-12-24T18:00 or "
+		                  "2026-12-24T18:00:00+01:00");
+	if (w->is_future)
+		(void)ctl_error(ctl, CTL_DONE,
+		                "--%s '%s' lies in the future, so it means the newest point before "
+		                "it. The local time is %s",
+		                option, text, ctl_local_date(now_ns, date));
+	return CTL_DONE;
 }
 
 int ctl_ask_point(struct ctl *ctl, const struct when *w, struct past_point *found)
@@ -139,7 +152,7 @@ int ctl_find_point(struct ctl *ctl, const char *option, const char *text, uint64
 		return ctl_point_failed(ctl, text, rc);
 	if (!when_is_exact(&w, &found))
 		return explain_gap(ctl, w.value, &found);
-	*point = found.stamp.index;
+	*point = when_is_ahead(&w, &found) ? PAST_NOW : found.stamp.index;
 	return CTL_DONE;
 }
 

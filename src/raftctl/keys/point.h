@@ -13,10 +13,11 @@
 		"at", "POINT", "read the past: 1207, 2h-ago, 2026-12-24T18:00 or a snapshot"       \
 	}
 
-/* Parse `text`, the value of --`option`. Returns an exit code. */
-int ctl_parse_when(const struct ctl *ctl, const char *option, const char *text, struct when *w);
-/* Find the point that `text`, the value of --`option`, names. "now" is PAST_NOW.
+/* Parse `text`, the value of --`option`. Prints a notice if it lies in the future.
  * Returns an exit code. */
+int ctl_parse_when(const struct ctl *ctl, const char *option, const char *text, struct when *w);
+/* Find the point that `text`, the value of --`option`, names. "now" and the future are
+ * PAST_NOW. Returns an exit code. */
 int ctl_find_point(struct ctl *ctl, const char *option, const char *text, uint64_t *point);
 /* Execute when_find_op(). The strings of `found` are empty. Errors: those of ctl_wait(). */
 int ctl_ask_point(struct ctl *ctl, const struct when *w, struct past_point *found);

@@ -245,16 +245,17 @@ static int print_group(const struct past_group *g, void *ctx)
 static int take_bound(struct log *l, const char *option, bool is_since, uint64_t *index)
 {
 	const char *text = ctl_args_option(&l->ctl->args, option);
-	char age[32];
+	char age[64];
 	struct past_point found;
 	struct when w;
+	bool is_age; /* "2h" means "2h-ago" here */
 	int rc;
 
 	if (text == NULL)
 		return CTL_DONE;
-	(void)snprintf(age, sizeof(age), "%.20s-ago", text);
-	rc = ctl_parse_when(l->ctl, option,
-	                    when_parse_duration(fs_str_of(text), &w.value) ? age : text, &w);
+	is_age = (size_t)snprintf(age, sizeof(age), "%s-ago", text) < sizeof(age) &&
+	         when_parse(fs_str_of(age), 0, &w) && w.by == PAST_BY_DATE;
+	rc = ctl_parse_when(l->ctl, option, is_age ? age : text, &w);
 	if (rc != CTL_DONE)
 		return rc;
 	if (is_since && w.by == PAST_BY_DATE) {
