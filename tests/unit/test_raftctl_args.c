@@ -127,6 +127,27 @@ START_TEST(test_a_line_is_split_into_words)
 }
 END_TEST
 
+START_TEST(test_double_quotes_keep_backslashes_as_in_the_posix_shell)
+{
+	static const char *const ambiguous[] = {
+	        "\"C:\\Users\\tom\"", "\"C:\\temp\"", "\"\\d\\n\"", "a \\", "a\\\r\n",
+	        "# a\rset b 1",       "a\rb"};
+
+	split("\"^\\d+\\.\\w$\" \"\\$\\`\\\"\\\\\\'\" \"C:\\Users\\me\" \"C:\\\\temp\\n\" "
+	      "\"Q:\\tWhy\"",
+	      5);
+	ck_assert_str_eq(words.at[0], "^\\d+\\.\\w$");
+	ck_assert_str_eq(words.at[1], "$`\"\\\\'");
+	ck_assert_str_eq(words.at[2], "C:\\Users\\me");
+	ck_assert_str_eq(words.at[3], "C:\\temp\n");
+	ck_assert_str_eq(words.at[4], "Q:\tWhy");
+	words_free(&words);
+	for (size_t i = 0; i < sizeof(ambiguous) / sizeof(ambiguous[0]); i++)
+		ck_assert_msg(words_split(&words, ambiguous[i], &err) == -EINVAL, "%s",
+		              ambiguous[i]);
+}
+END_TEST
+
 START_TEST(test_a_line_that_is_not_closed_is_refused)
 {
 	static const char *const bad[] = {"set k 'a", "set k \"a", "x \"\\", "x \"\\x4\"",
@@ -502,6 +523,7 @@ int main(void)
 	tcase_add_test(t, test_without_a_command_it_is_the_shell);
 	tcase_add_test(t, test_an_option_of_one_letter_is_the_commands_own);
 	tcase_add_test(t, test_a_line_is_split_into_words);
+	tcase_add_test(t, test_double_quotes_keep_backslashes_as_in_the_posix_shell);
 	tcase_add_test(t, test_a_line_that_is_not_closed_is_refused);
 	tcase_add_test(t, test_options_may_stand_before_and_behind_the_command);
 	tcase_add_test(t, test_a_value_may_begin_with_a_dash);

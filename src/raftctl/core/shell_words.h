@@ -13,11 +13,17 @@ struct words {
 	size_t n;
 };
 
-/* Split a line of the shell into words at blanks. '…' is literal. A backslash makes the next
- * character literal, except that "\n", "\t", "\r" and "\xNN" within "…" are special characters. A
- * word that starts with # starts a comment. Error: -EINVAL. After an error, or if the line has no
- * words, nothing needs to be freed. */
+/* Split a line into words at blanks, with the quotes and comments of the POSIX shell, but without
+ * its expansions. In addition, \n, \t, \r and \xNN within "…" are special characters. These are an
+ * error in a quotation that also keeps a backslash, or begins like C:\temp. Error: -EINVAL. After
+ * an error, or if the line has no words, nothing needs to be freed. */
 int words_split(struct words *w, const char *line, struct rfs_err *err);
 void words_free(struct words *w);
+
+/* Check that `n` bytes of a script or a transaction are neither UTF-16 nor binary. Error: -EINVAL. */
+int words_check_encoding(const char *text, size_t n, struct rfs_err *err);
+/* Cut off the LF or CRLF of a line, and return what follows its byte order mark, if it has one. Any
+ * line can have the mark, because files can be concatenated. */
+char *words_trim_line(char *line);
 
 #endif

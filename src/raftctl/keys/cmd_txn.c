@@ -111,10 +111,10 @@ static int parse_line(struct transaction *t, unsigned line, const char *text, st
 static int parse_text(struct transaction *t, char *text)
 {
 	struct rfs_err err = {0};
-	const char *line;
+	char *line;
 
 	for (unsigned n = 1; (line = strsep(&text, "\n")) != NULL; n++)
-		if (parse_line(t, n, line, &err) != 0)
+		if (parse_line(t, n, words_trim_line(line), &err) != 0)
 			return ctl_error(t->ctl, CTL_USAGE, "%s:%u: %s", t->file, n, err.msg);
 	if (t->n == 0)
 		return ctl_error(t->ctl, CTL_USAGE,
@@ -140,8 +140,8 @@ static int read_all(struct ctl *ctl, int fd, struct buf *b, struct rfs_err *err)
 		                               : rfs_strerror((int)n));
 	if (n > 0)
 		return rfs_err_set(err, -EFBIG, "larger than %u bytes", TEXT_BYTES_MAX);
-	if (b->len > 0 && memchr(b->data, '\0', b->len) != NULL)
-		return rfs_err_set(err, -EINVAL, "contains NUL bytes, so it is not a transaction");
+	if (words_check_encoding((const char *)b->data, b->len, err) != 0)
+		return err->code;
 	buf_put_u8(b, '\0');
 	return 0;
 }
@@ -257,8 +257,11 @@ static const char details[] =
         "  set KEY VALUE\n"
         "  delete KEY\n"
         "\n"
-        "Quote words as in the shell ('raftctl shell --help'). # starts a comment. The\n"
-        "conditions are checked first, and then the changes are made in their order. A\n"
+        "Quote words as in the shell, but \\n, \\t, \\r and \\xNN within \"\" are special "
+        "characters.\n"
+        "Single quotes keep all backslashes. $ and * are not expanded. # starts a comment.\n"
+        "\n"
+        "The conditions are checked first, and then the changes are made in their order. A\n"
         "transaction has at most 1,024 steps and 1 MiB. The umask, --mode and --owner apply\n"
         "to each set, as with 'raftctl set'.\n"
         "\n"

@@ -255,16 +255,21 @@ static int run_script(struct shell *sh)
 {
 	FILE *script = fopencookie(sh, "r", (cookie_io_functions_t){.read = read_script});
 	int first = CTL_DONE, status = CTL_DONE;
+	struct rfs_err err = {0};
 	char *line = NULL;
 	size_t cap = 0;
+	ssize_t n;
 
 	rfs_check(script != NULL);
 	while (!sh->ended && (status == CTL_DONE || sh->keep_going) &&
-	       getline(&line, &cap, script) >= 0) {
-		status = run_line(sh, line);
+	       (n = getline(&line, &cap, script)) >= 0 &&
+	       words_check_encoding(line, (size_t)n, &err) == 0) {
+		status = run_line(sh, words_trim_line(line));
 		first = first == CTL_DONE ? status : first;
 	}
-	if (ferror(script) != 0 && errno == EFBIG)
+	if (err.code != 0)
+		first = ctl_error(sh->ctl, CTL_USAGE, "line %u: %s", sh->line + 1, err.msg);
+	else if (ferror(script) != 0 && errno == EFBIG)
 		first = ctl_error(sh->ctl, CTL_NO,
 		                  "line %u: the line is longer than %u bytes. Use: set KEY --file "
 		                  "FILE",
@@ -316,8 +321,10 @@ static const char details[] =
         "Reads commands, one on each line. 'help' lists them. A terminal has history, and Tab\n"
         "completes commands and names. Commands from a pipe or a file stop at the first error.\n"
         "\n"
-        "Words with blanks need quotes: 'text' or \"text\". Within \"\", \\n, \\t and \\xNN are\n"
-        "special characters. # starts a comment.\n"
+        "Words with blanks need quotes: 'text' or \"text\". Backslashes work as in the POSIX\n"
+        "shell, but \\n, \\t, \\r and \\xNN within \"\" are special characters. Single quotes "
+        "keep\n"
+        "all backslashes. $ and * are not expanded. # starts a comment.\n"
         "\n"
         "Exit codes: 0 on a terminal; else the code of the first line that failed, or 0.\n";
 
