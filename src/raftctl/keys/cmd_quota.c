@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/mem.h"
+#include "../core/confirm.h"
 #include "../core/output.h"
 #include "call.h"
 #include "condition.h"
@@ -121,6 +122,31 @@ static int show_quotas(struct ctl *ctl, const char *key)
 
 /* ---- set and remove ---- */
 
+/* 'quota set' replaces both limits. Ask before it removes the one that was not given. */
+static int confirm_removed_limit(struct ctl *ctl, const char *key, bool omits_bytes)
+{
+	const struct fs_str path = fs_str_of(key + (key[0] == '/'));
+	const char *name = omits_bytes ? "bytes" : "inodes";
+	struct ctl_call call = {0};
+	const int rc = ctl_do(ctl, &call, &(struct fs_op){.kind = FS_OP_QUOTA_LIST});
+	struct reader r = reader_of(call.data.data, call.data.len);
+	struct fs_quota q;
+	uint64_t limit = 0;
+
+	while (rc == 0 && fs_quota_next(&r, &q))
+		if (fs_str_cmp(q.path, path) == 0)
+			limit = omits_bytes ? q.bytes_max : q.inodes_max;
+	ctl_call_end(&call);
+	if (rc != 0)
+		return ctl_failed(ctl, key, rc, false);
+	if (limit == 0)
+		return CTL_DONE;
+	return ctl_confirm(ctl,
+	                   "%s: this also removes the limit of %" PRIu64
+	                   " %s. To keep it, add --%s %" PRIu64,
+	                   key, limit, name, name, limit);
+}
+
 static int change_quota(struct ctl *ctl, const char *key, uint64_t bytes, uint64_t inodes)
 {
 	static const struct {
@@ -140,6 +166,8 @@ static int change_quota(struct ctl *ctl, const char *key, uint64_t bytes, uint64
 	struct fs_result result;
 	int rc = is_root(key) ? 0 : ctl_check_key(ctl, key);
 
+	if (rc == 0 && (bytes == 0) != (inodes == 0))
+		rc = confirm_removed_limit(ctl, key, bytes == 0);
 	if (rc != 0)
 		return rc;
 	rc = ctl_change(ctl, op, NULL, &result);
@@ -191,6 +219,7 @@ static int quota_run(struct ctl *ctl)
 static const struct ctl_option options[] = {
         {"bytes", "N", "limit for the sizes of all files: 4096, 64K, 10M, 2G, 1T"},
         {"inodes", "N", "limit for the number of files and directories, including KEY"},
+        CTL_OPTION_YES,
         {0},
 };
 
@@ -202,7 +231,8 @@ static const char details[] =
         "\n"
         "Limits the size of a directory. KEY \"/\" is the whole cluster. When a directory's\n"
         "quota is used up, writing fails with EDQUOT; when the cluster's is used up, with\n"
-        "ENOSPC. Changes that need no more space still work.\n"
+        "ENOSPC. Changes that need no more space still work. set replaces both limits; on a\n"
+        "terminal, it asks before it removes one.\n"
         "\n"
         "A directory with a quota cannot be within another one. Files cannot be renamed or\n"
         "linked across its border (EXDEV); mv copies them instead.\n"

@@ -3,6 +3,9 @@
 #include <inttypes.h>
 #include <string.h>
 #include <unistd.h>
+#include "../../base/clock.h"
+#include "../../base/progress.h"
+#include "../core/confirm.h"
 #include "../keys/call.h"
 #include "../keys/condition.h"
 #include "../keys/list_dir.h"
@@ -11,6 +14,9 @@
 #include "cmd_destroy.h"
 #include "modes.h"
 #include "summary.h"
+
+#define NS_PER_S     1000000000
+#define SHORT_KEEP_S 86400u /* a shorter --keep is likely a mistaken unit */
 
 static const struct {
 	int code;
@@ -42,11 +48,80 @@ static int change_history(struct ctl *ctl, const char *what, const struct fs_op 
 
 /* ---- limits ---- */
 
+/* Whether the history has points that were replaced before `date_ns`. */
+static bool has_points_before(struct ctl *ctl, const struct past_status *st, int64_t date_ns)
+{
+	struct past_point p;
+
+	return st->n_points > 0 && date_ns > st->oldest_ns &&
+	       (ctl_ask_point(ctl, &(struct when){PAST_BY_DATE, .value = (uint64_t)date_ns}, &p) !=
+	                0 ||
+	        p.stamp.index > st->oldest_index);
+}
+
+/* Append what the value `keep` of --keep deletes, if that is worth a question. */
+static void put_loss_by_age(struct ctl *ctl, const struct past_status *st, const char *keep,
+                            uint64_t keep_s, struct buf *out)
+{
+	const int64_t limit_ns = (int64_t)clock_real_ns() - (int64_t)keep_s * NS_PER_S;
+	const bool loses_now = keep_s < st->keep_s && has_points_before(ctl, st, limit_ns);
+	const int digits = (int)strspn(keep, "0123456789.");
+	char a[WHEN_TEXT_BYTES], b[WHEN_TEXT_BYTES];
+
+	if (!loses_now && (keep_s >= st->keep_s || keep_s >= SHORT_KEEP_S))
+		return;
+	buf_printf(out, " --keep %s shortens the history from %s to %s.", keep,
+	           when_format_duration(st->keep_s, a), when_format_duration(keep_s, b));
+	if (loses_now)
+		buf_printf(out, " The old versions from %s to %s are deleted for good",
+		           ctl_local_date(st->oldest_ns, a), ctl_local_date(limit_ns, b));
+	else
+		buf_printf(out, " Each old version is then deleted for good after %s", b);
+	buf_printf(out, "%s.", st->n_names > 0 ? ", except in snapshots" : "");
+	if (strcmp(keep + digits, "m") == 0)
+		buf_printf(out, " For months, write %.*smo.", digits, keep);
+}
+
+static void put_loss_by_size(const struct past_status *st, uint64_t bytes_max, struct buf *out)
+{
+	char size[32], limit[32];
+
+	if (bytes_max >= st->bytes || bytes_max >= st->bytes_max)
+		return;
+	progress_format_bytes(st->bytes, size, sizeof(size));
+	progress_format_bytes(bytes_max, limit, sizeof(limit));
+	buf_printf(out,
+	           " --bytes shrinks the history from %s to %s. The oldest versions are deleted "
+	           "for good%s.",
+	           size, limit, st->n_names > 0 ? ", except in snapshots" : "");
+}
+
+/* Ask before new limits delete versions. A limit of 0 is not changed. Returns an exit code. */
+static int confirm_limits(struct ctl *ctl, const char *keep, uint64_t keep_s, uint64_t bytes_max)
+{
+	struct buf loss = {0};
+	struct past_status st;
+	const int rc = ctl_past_status(ctl, &st);
+	int status = CTL_DONE;
+
+	if (rc != 0)
+		return ctl_past_failed(ctl, "history", rc, false);
+	if (keep != NULL)
+		put_loss_by_age(ctl, &st, keep, keep_s, &loss);
+	if (bytes_max != 0)
+		put_loss_by_size(&st, bytes_max, &loss);
+	if (loss.len > 0)
+		status = ctl_confirm(ctl, "history:%.*s", (int)loss.len, (const char *)loss.data);
+	buf_free(&loss);
+	return status;
+}
+
 static int set_limits(struct ctl *ctl)
 {
 	const char *keep = ctl_args_option(&ctl->args, "keep"),
 	           *bytes = ctl_args_option(&ctl->args, "bytes");
 	uint64_t keep_s = 0, bytes_max = 0;
+	int status;
 
 	if (ctl->args.n_operands > 1)
 		return ctl_usage_error(
@@ -56,12 +131,15 @@ static int set_limits(struct ctl *ctl)
 	if (keep != NULL && (!when_parse_duration(fs_str_of(keep), &keep_s) || keep_s == 0 ||
 	                     keep_s > PAST_KEEP_S_MAX))
 		return ctl_usage_error(
-		        ctl, "--keep must be a time from 1s to 100 years, such as 12h, 90d or 8w",
+		        ctl,
+		        "--keep must be a time from 1s to 100 years, such as 12h, 90d, 6mo or 1y",
 		        keep);
 	if (bytes != NULL && (!text_to_amount(bytes, &bytes_max) || bytes_max < PAST_BYTES_MIN ||
 	                      bytes_max > PAST_BYTES_MAX))
 		return ctl_usage_error(ctl, "--bytes must be a size from 64K to 1T, such as 1G",
 		                       bytes);
+	if ((status = confirm_limits(ctl, keep, keep_s, bytes_max)) != CTL_DONE)
+		return status;
 	return change_history(
 	        ctl, "history",
 	        &(struct fs_op){FS_OP_PAST_SET,
@@ -92,6 +170,46 @@ static int confirm_deletion(struct ctl *ctl)
 	    strcmp(answer, "yes\n") == 0)
 		return CTL_DONE;
 	return ctl_error(ctl, CTL_NO, "nothing was changed");
+}
+
+/* Whether the history keeps contents in `dir`. If `inherits`, the mode of `dir` itself is ignored. */
+static bool keeps_contents(const struct access_table *t, enum past_mode top, const char *dir,
+                           bool inherits)
+{
+	bool is_exact;
+	const struct access_dir *d = access_find_path(t, fs_str_of(dir), &is_exact);
+
+	if (inherits && is_exact && d->parent != NULL)
+		d = d->parent;
+	while (d->parent != NULL && d->history == PAST_INHERIT)
+		d = d->parent;
+	return past_find_off_dir(t, dir) == NULL &&
+	       (d->parent != NULL ? d->history : top) == PAST_ON;
+}
+
+/* Snapshots share the contents of unchanged files with the present, so a mode that keeps no contents
+ * also takes them from older snapshots. Ask before that. Returns an exit code. */
+static int confirm_loss_in_snapshots(struct ctl *ctl, const char *dir, enum past_mode mode)
+{
+	struct own_rights rights;
+	struct past_status st;
+	bool loses;
+	int rc = ctl_past_status(ctl, &st);
+
+	if (rc == 0 && (st.n_names == 0 || mode == PAST_ON))
+		return CTL_DONE;
+	if (rc != 0 || (rc = own_rights_get(ctl, &rights)) != 0)
+		return ctl_past_failed(ctl, dir, rc, false);
+	loses = keeps_contents(rights.table, st.mode, dir, false) &&
+	        (mode != PAST_INHERIT || !keeps_contents(rights.table, st.mode, dir, true));
+	own_rights_free(&rights);
+	if (!loses)
+		return CTL_DONE;
+	return ctl_confirm(ctl,
+	                   "%s: when a file in this directory changes or is removed from now on, "
+	                   "its present contents are also lost in the existing snapshots (%" PRIu64
+	                   "). 'raftctl export --at NAME' saves a snapshot",
+	                   dir[0] != '\0' ? dir : "/", st.n_names);
 }
 
 /* Say so if a directory's new mode has no effect yet. */
@@ -126,6 +244,7 @@ static int set_dir_mode(struct ctl *ctl, const char *dir, enum past_mode mode)
 	if (rc != 0 && !is_new)
 		return ctl_past_failed(ctl, dir, rc, false);
 	if ((status = ctl_check_new_key(ctl, dir)) != CTL_DONE ||
+	    (!is_new && (status = confirm_loss_in_snapshots(ctl, dir, mode)) != CTL_DONE) ||
 	    (status = change_history(ctl, dir, &op)) != CTL_DONE)
 		return status;
 	if (is_new)
@@ -153,7 +272,9 @@ static int set_mode(struct ctl *ctl, enum past_mode mode)
 	if (mode == PAST_INHERIT)
 		return ctl_usage_error(ctl, "history inherit needs a DIR below the top directory",
 		                       NULL);
-	if (mode == PAST_OFF && (status = confirm_deletion(ctl)) != CTL_DONE)
+	status =
+	        mode == PAST_OFF ? confirm_deletion(ctl) : confirm_loss_in_snapshots(ctl, "", mode);
+	if (status != CTL_DONE)
 		return status;
 	return change_history(ctl, "history",
 	                      &(struct fs_op){FS_OP_PAST_SET, .settings.mode = mode});
@@ -184,7 +305,7 @@ static int history_run(struct ctl *ctl)
 }
 
 static const struct ctl_option options[] = {
-        {"keep", "TIME", "set: how long changes are kept, such as 90d (default: 30d)"},
+        {"keep", "TIME", "set: how long changes are kept, such as 90d or 6mo (default: 30d)"},
         {"bytes", "N", "set: how large the history may be, such as 1G (default: 256M)"},
         CTL_OPTIONS_DESTROY,
         {"yes", NULL, "do not ask before deleting"},
@@ -206,6 +327,10 @@ static const char details[] =
         "  inherit DIR     let DIR follow the directory above it again\n"
         "  set             change the limits; the oldest changes above them are dropped\n"
         "  forget KEY      destroy the old values of KEY, as 'raftctl destroy' does\n"
+        "\n"
+        "The units of TIME are s, m (minutes), h, d, w, mo (30 days) and y. On a terminal, the\n"
+        "command asks before it deletes versions or takes contents from snapshots, and before\n"
+        "it shortens TIME to less than a day.\n"
         "\n"
         "A directory with its own mode cannot be renamed or removed, and files cannot be\n"
         "renamed or linked across its border (EXDEV); mv copies them instead.\n"
