@@ -51,18 +51,19 @@ struct request_args {
 	/* The operation to send. FS_OP_NONE: only wait for other requests. Names and data are
 	 * borrowed during request_start(). */
 	struct fs_op op;
-	request_done done;    /* sends the reply after success; NULL: reply without data */
-	bool handles_errors;  /* `done` is also called if the request has failed */
-	bool has_default;     /* `done` can reply without a result: short timeout if no quorum */
-	bool moves_directory; /* a rename that may concern a directory; see kernel_cache.c */
-	bool skips_cache;     /* the answer must come from a node */
-	struct file *file;    /* the open file that the request uses; NULL: none */
-	uint64_t ino;         /* the inode that the request reads, changes or syncs; or 0 */
-	uint64_t lock_owner;  /* kernel's id of the process whose locks protect the change; or 0 */
-	uid_t uid;            /* the user behind a request of the mount itself that has no `file` */
-	uint64_t timeout_ms;  /* 0: that of -o timeout= */
-	uint64_t past_base;   /* with op.at: see past_inodes.h */
-	struct fs_str name;   /* for request.name, if `op` has none; borrowed like those in `op` */
+	request_done done;   /* sends the reply after success; NULL: reply without data */
+	bool handles_errors; /* `done` is also called if the request has failed */
+	bool has_default;    /* `done` can reply without a result: short timeout if no quorum */
+	bool default_needs_owner; /* has_default counts only for the mount's owner and root */
+	bool moves_directory;     /* a rename that may concern a directory; see kernel_cache.c */
+	bool skips_cache;         /* the answer must come from a node */
+	struct file *file;        /* the open file that the request uses; NULL: none */
+	uint64_t ino;             /* the inode that the request reads, changes or syncs; or 0 */
+	uint64_t lock_owner; /* kernel's id of the process whose locks protect the change; or 0 */
+	uid_t uid;           /* the user behind a request of the mount itself that has no `file` */
+	uint64_t timeout_ms; /* 0: that of -o timeout= */
+	uint64_t past_base;  /* with op.at: see past_inodes.h */
+	struct fs_str name;  /* for request.name, if `op` has none; borrowed like those in `op` */
 	/* Only for `done`: */
 	void *ctx;
 	unsigned tries;

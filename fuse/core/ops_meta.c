@@ -230,9 +230,8 @@ void op_getattr(fuse_req_t req, fuse_ino_t ino, struct fuse_file_info *fi)
 	        .op = {.kind = FS_OP_GETATTR, .ino = ino},
 	        .done = is_root ? root_attr_done : reply_attr_done,
 	        .handles_errors = is_root,
-	        .has_default = is_root && mount_reads_available(m) &&
-	                       mount_is_run_by(m, m->stale ? requester_of(req).uid
-	                                                   : fuse_req_ctx(req)->uid),
+	        .has_default = is_root && mount_reads_available(m),
+	        .default_needs_owner = true,
 	};
 
 	(void)fi;

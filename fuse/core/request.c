@@ -413,6 +413,9 @@ static bool divert_request(struct request *r, const struct fs_op *op, uint64_t n
 	struct mount *m = r->mount;
 	struct fs_result res;
 
+	/* Finding the user can need a read of /proc, so that waits until the mount is stale. */
+	if (m->stale && r->args.default_needs_owner && !mount_is_run_by(m, requester_uid(r)))
+		r->args.has_default = false;
 	if (m->stale && r->args.has_default && r->deadline_ms > now + DEFAULT_AFTER_MS)
 		r->deadline_ms = now + DEFAULT_AFTER_MS;
 	r->is_stale = route == AVAILABLE_SOURCE;
