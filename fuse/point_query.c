@@ -1,6 +1,7 @@
 /* Implements point_query.h. */
 #include "point_query.h"
 
+#include "../src/base/log.h"
 #include "core/past_choice.h"
 
 static void send_step(struct point_query *q, struct fs_op op, client_cb cb)
@@ -31,6 +32,9 @@ static void on_point_result(void *ctx, const struct fs_result *res)
 	const int rc = past_choice_take(&q->when, res, &found, &why);
 
 	q->req = NULL;
+	if (rc == 0 && when_is_ahead(&q->when, &found))
+		log_warn("the time of -o at= lies in the future, so the mount shows the newest "
+		         "point");
 	if (res->err == RFS_ENOTKEPT)
 		send_step(q, (struct fs_op){.kind = FS_OP_PAST_LIST}, on_history_status);
 	else if (rc != 0)

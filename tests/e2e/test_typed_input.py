@@ -92,6 +92,8 @@ def test_times_are_read_as_date_prints_them_and_never_guessed(env):
                 says(done, f"{at}:00+01:00", f"{at}:00+02:00")
         says(run([program("raftfs"), env.dir / "none", "--cluster", c.toml, "-o", "at=2025-10-26T02:30"], env.dir, env=BERLIN),
              "occurs twice", "02:30:00+02:00")
+        c.mount(options="at=2099-01-01")
+        check("lies in the future" in c.mounts["a"].proc.said(), "-o at= does not warn")
         check("key" in text_of(c.ctl("log", "--since", "6mo")), "log --since 6mo")
 
 
