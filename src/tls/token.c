@@ -7,16 +7,29 @@
 #include <string.h>
 #include "tls_priv.h"
 
-#define PREFIX "raftfs1-"
+#define PREFIX          "raftfs1-"
+#define MOUNT_ONLY_MARK "00000000"
 
-int token_create_secret(struct token *t, struct rfs_err *err)
+int token_create_secret(struct token *t, enum cert_role role, struct rfs_err *err)
 {
 	uint8_t random[32];
 
 	if (RAND_priv_bytes(random, sizeof(random)) != 1)
 		return rfs_err_set(err, -EIO, "cannot get random numbers: %s", tls_reason());
 	tls_sha256_text(random, sizeof(random), t->secret);
+	if (role != CERT_NODE)
+		memcpy(t->secret, MOUNT_ONLY_MARK, sizeof(MOUNT_ONLY_MARK) - 1);
+	else if (t->secret[0] == '0')
+		t->secret[0] = '1';
 	return 0;
+}
+
+bool token_is_mount_only(const char *text)
+{
+	struct token t;
+
+	return token_parse(&t, text, NULL) == 0 &&
+	       strncmp(t.secret, MOUNT_ONLY_MARK, sizeof(MOUNT_ONLY_MARK) - 1) == 0;
 }
 
 void token_hash_secret(const char *secret, char hash[ROSTER_HASH_BYTES])

@@ -105,3 +105,9 @@ int ctl_admin_request(struct ctl *ctl, const struct config_node *node,
 	(void)snprintf(text, WIRE_TEXT_MAX, "%s", a.text);
 	return a.code;
 }
+
+void ctl_list_rule(struct buf *list, const struct access_rule *rule)
+{
+	buf_printf(list, "%s%s in /%.*s", list->len > 0 ? ", " : "", access_level_name(rule->level),
+	           (int)rule->path.len, rule->path.p);
+}

@@ -18,4 +18,7 @@ int ctl_admin_roster(struct ctl *ctl, const struct wire_admin *what, struct rost
 /* Revoke a token or the certificate of a host, and print the outcome. Returns an exit code. */
 int ctl_revoke(struct ctl *ctl, enum wire_admin_kind kind, const char *name);
 
+/* Append a rule to a list for a notice, such as "read in /web, write in /spool". */
+void ctl_list_rule(struct buf *list, const struct access_rule *rule);
+
 #endif

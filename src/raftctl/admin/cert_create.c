@@ -320,6 +320,7 @@ static int create_service(struct creation *c, const char *name, int days)
 	    (owner_text != NULL && parse_owner(owner_text, &owner, &err) != 0) ||
 	    load_cluster_file(c, &err) != 0)
 		return cert_report_error(c->ctl, &err);
+	ctl_warn_of_unlimited_role(c->ctl, c->who.role, c->groups);
 	has_roster = c->cfg.tls.managed[0] != '\0';
 	if ((has_roster ? cert_check_managed_options(c->ctl)
 	                : cert_find_authority(c->ctl, &c->cfg, authority)) != CTL_DONE)

@@ -1,10 +1,11 @@
-/* cert list: the hosts and services in the roster, and which of them need a new certificate. */
+/* cert list and cert revoke: the hosts and services in the roster, and what their removal causes. */
 #include "cmd_cert.h"
 
 #include <inttypes.h>
 #include <time.h>
 #include "../../model/access.h"
 #include "../../tls/managed.h"
+#include "../core/confirm.h"
 #include "../core/survey.h"
 #include "admin.h"
 #include "cmd_token.h"
@@ -91,6 +92,11 @@ static void on_roster(void *ctx, int code, const char *text)
 	*(struct roster_wait *)ctx = (struct roster_wait){true, code};
 }
 
+static bool removal_ends_authority(const struct roster_host *node)
+{
+	return node->has_voted && node->expected_until_s <= time(NULL);
+}
+
 void cert_foresee_removal(struct ctl *ctl, raft_id id, struct roster *r)
 {
 	const struct wire_admin what = {.kind = WIRE_ADMIN_ROSTER};
@@ -110,8 +116,60 @@ void cert_foresee_removal(struct ctl *ctl, raft_id id, struct roster *r)
 		(void)roster_decode(r, bytes.data, bytes.len, NULL);
 	buf_free(&bytes);
 	node = roster_find_node(r, id);
-	if (node != NULL && node->has_voted && node->expected_until_s <= time(NULL))
+	if (node != NULL && removal_ends_authority(node))
 		r->generation++;
+}
+
+int cert_confirm_removal(struct ctl *ctl, const struct roster *r, raft_id id)
+{
+	const struct roster_host *node = roster_find_node(r, id);
+	char tokens[64] = "";
+	size_t n = 0;
+
+	if (node == NULL)
+		return CTL_DONE;
+	for (const struct roster_token *t = r->tokens; t < r->tokens + r->n_tokens; t++)
+		n += t->key[0] == '\0' && t->expires_s > time(NULL);
+	if (n > 0 && removal_ends_authority(node))
+		(void)snprintf(tokens, sizeof(tokens), ", and makes %zu unused token%s invalid", n,
+		               n == 1 ? "" : "s");
+	return ctl_confirm(ctl,
+	                   "removing node %" PRIu64 " also locks out host %s with its mounts%s", id,
+	                   node->name, tokens);
+}
+
+/* The rules belong to the key, so a new certificate with the same name does not get them back. */
+static int confirm_lost_rules(struct ctl *ctl, const struct roster_host *h)
+{
+	const uint64_t id = access_id_of_key(h->key);
+	struct access_table *t = NULL;
+	struct buf rules = {0};
+	int status = get_rights(ctl, &t);
+
+	for (size_t i = 0; t != NULL && i < t->n_rules; i++)
+		if (t->rules[i].subject == id)
+			ctl_list_rule(&rules, &t->rules[i]);
+	if (rules.len > 0)
+		status = ctl_confirm(ctl, "revoking %s also deletes its rules: %s", h->name,
+		                     (const char *)rules.data);
+	buf_free(&rules);
+	access_free(t);
+	return status;
+}
+
+int cert_revoke_run(struct ctl *ctl, const char *name)
+{
+	const struct roster_host *h;
+	struct roster r;
+	int status = ctl_admin_roster(ctl, &(struct wire_admin){.kind = WIRE_ADMIN_ROSTER}, &r);
+
+	if (status != CTL_DONE)
+		return status;
+	h = roster_find_name(&r, name);
+	if (h != NULL && h->role != CERT_NODE)
+		status = confirm_lost_rules(ctl, h);
+	roster_free(&r);
+	return status == CTL_DONE ? ctl_revoke(ctl, WIRE_ADMIN_CERT_REVOKE, name) : status;
 }
 
 int cert_list_run(struct ctl *ctl)

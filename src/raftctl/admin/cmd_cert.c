@@ -8,9 +8,10 @@
 #include <string.h>
 #include <time.h>
 #include "../../base/mem.h"
+#include "../../model/when.h"
 #include "../../tls/issue.h"
+#include "../core/confirm.h"
 #include "../core/output.h"
-#include "admin.h"
 
 #define DAY_S     86400
 #define WARN_DAYS 30
@@ -229,7 +230,7 @@ static int roster_run(struct ctl *ctl, const char *name)
 	if ((name != NULL && cert_word_check(name, "name for a host", &err) != 0) ||
 	    (ctl->client == NULL && ctl_open(ctl, &err) != 0))
 		return cert_report_error(ctl, &err);
-	return name != NULL ? ctl_revoke(ctl, WIRE_ADMIN_CERT_REVOKE, name) : cert_list_run(ctl);
+	return name != NULL ? cert_revoke_run(ctl, name) : cert_list_run(ctl);
 }
 
 /* ---- the command ---- */
@@ -250,14 +251,28 @@ static int check_options(const struct ctl *ctl, const char *sub)
 	return CTL_DONE;
 }
 
+/* Parse a number of days, or a duration of whole days such as "1y". */
+static bool parse_days(const char *text, uint64_t *days)
+{
+	uint64_t seconds;
+
+	if (!when_parse_duration(fs_str_of(text), &seconds))
+		return ctl_parse_id(text, days);
+	*days = seconds / DAY_S;
+	return *days > 0 && seconds % DAY_S == 0;
+}
+
 static int cert_run(struct ctl *ctl)
 {
 	const char *sub = ctl->args.operands[0], *text = ctl_args_option(&ctl->args, "days");
 	size_t n = ctl->args.n_operands;
 	uint64_t days = ISSUE_CERT_DAYS;
 
-	if (text != NULL && (!ctl_parse_id(text, &days) || days > DAYS_MAX))
-		return ctl_error(ctl, CTL_USAGE, "--days: must be a number from 1 to %d", DAYS_MAX);
+	if (text != NULL && (!parse_days(text, &days) || days > DAYS_MAX))
+		return ctl_error(ctl, CTL_USAGE,
+		                 "--days %s: must be a number from 1 to %d, or whole days such as "
+		                 "2w, 6mo or 1y",
+		                 text, DAYS_MAX);
 	if (check_options(ctl, sub) != CTL_DONE)
 		return CTL_USAGE;
 	if (strcmp(sub, "create") == 0)
@@ -299,9 +314,11 @@ static const struct ctl_option options[] = {
         {"owner", "USER[:GROUP]", "create: the owner of the files (default: the owner of DIR)"},
         {"authority", "DIR", "create, renew: where ca.key is, in a cluster set up by hand"},
         {"all", NULL, "init: also issue certificates for all nodes, a client and an administrator"},
-        {"days", "N", "how long a certificate made by hand is valid (default: 730)"},
+        {"days", "N",
+         "how long a certificate made by hand is valid: days, or 6mo, 1y (default: 730)"},
         {"host", "HOST", "node: the node's host name or address, as etcd clients use it"},
         {"name", "NAME", "init: the name of the cluster, if there is no cluster file"},
+        CTL_OPTION_YES,
         {0},
 };
 
@@ -317,7 +334,8 @@ static const char details[] =
         "renew the certificate when it is due. renew does so at once, even after it has expired.\n"
         "\n"
         "list and revoke are for clusters that 'raftctl init' has created. revoke is for a\n"
-        "service or a host without a node, and also ends its groups and rights.\n"
+        "service or a host without a node, and also ends its groups and rights. If the\n"
+        "certificate has rules of its own, revoke names them, and asks on a terminal.\n"
         "\n"
         "For a cluster that is set up by hand:\n"
         "\n"

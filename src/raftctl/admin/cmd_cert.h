@@ -11,14 +11,18 @@
 /* `days` is for clusters that are set up by hand. */
 int cert_create_run(struct ctl *ctl, const char *name, int days);
 int cert_renew_run(struct ctl *ctl, const char *dir, int days);
-int cert_list_run(struct ctl *ctl); /* needs an open client */
+/* These two need an open client. */
+int cert_list_run(struct ctl *ctl);
+int cert_revoke_run(struct ctl *ctl, const char *name);
 
-/* ---- cert_list.c: services whose certificates are from an old authority ---- */
+/* ---- cert_list.c: what the removal of a node means for certificates ---- */
 
 void cert_warn_of_old(const struct ctl *ctl, const struct roster *r); /* names them on stderr */
 /* Get the roster with the generation that it will have after node `id` was removed. Afterwards, this
  * host may be unable to ask. `r` is empty if there is no answer soon; free it with roster_free(). */
 void cert_foresee_removal(struct ctl *ctl, raft_id id, struct roster *r);
+/* Say what else ends with node `id` of the roster, and ask as ctl_confirm() does. */
+int cert_confirm_removal(struct ctl *ctl, const struct roster *r, raft_id id);
 
 /* ---- cert_by_hand.c: clusters that are set up by hand ---- */
 

@@ -3,6 +3,7 @@
 #include <string.h>
 #include "../../base/clock.h"
 #include "../core/catch_up.h"
+#include "../core/confirm.h"
 #include "../core/node_names.h"
 #include "../core/output.h"
 #include "../core/verdict.h"
@@ -80,7 +81,9 @@ static int remove_member(struct ctl *ctl, const struct wire_admin *what)
 	int status;
 
 	cert_foresee_removal(ctl, what->member, &after);
-	status = ctl_admin(ctl, NULL, what);
+	status = cert_confirm_removal(ctl, &after, what->member);
+	if (status == CTL_DONE)
+		status = ctl_admin(ctl, NULL, what);
 	if (status == CTL_DONE)
 		cert_warn_of_old(ctl, &after);
 	roster_free(&after);
@@ -220,6 +223,9 @@ static const char details[] =
         "stays a learner until 'raftctl member promote NODE'. A leader that is removed first\n"
         "transfers its leadership.\n"
         "\n"
+        "In a cluster from 'raftctl init', remove also locks out the node's host, and a voter's\n"
+        "removal makes all tokens invalid. The command says so, and asks on a terminal.\n"
+        "\n"
         "The cluster makes one change at a time. Repeating a command is safe. If a node has\n"
         "lost its disk, remove it and add it again; 'raftctl rebuild' does both, and in a\n"
         "cluster that was set up by hand 'raftd --rebuild'.\n"
@@ -231,6 +237,7 @@ static const char details[] =
 static const struct ctl_option options[] = {
         {"learner", NULL, "with add: the node stays a learner until 'member promote'"},
         {"wait", NULL, "with add: show the progress until the node has caught up"},
+        CTL_OPTION_YES,
         {NULL, NULL, NULL},
 };
 

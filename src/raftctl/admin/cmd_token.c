@@ -2,9 +2,9 @@
 #include "cmd_token.h"
 
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 #include <time.h>
+#include "../../model/when.h"
 #include "../../tls/authority.h"
 #include "admin.h"
 
@@ -58,6 +58,16 @@ int ctl_get_groups(const struct ctl *ctl, char groups[ROSTER_GROUPS_BYTES])
 	               : ctl_error(ctl, CTL_USAGE, "--group: %s", err.msg);
 }
 
+void ctl_warn_of_unlimited_role(const struct ctl *ctl, enum cert_role role, const char *groups)
+{
+	if (role >= CERT_ADMIN && groups[0] != '\0')
+		(void)ctl_error(
+		        ctl, CTL_DONE,
+		        "warning: rules do not limit the role %s. It may read and change all data, "
+		        "whatever the rights of the group %s are. For a limited one, omit --role",
+		        cert_role_name(role), groups);
+}
+
 json_t *ctl_json_groups(const char *groups)
 {
 	json_t *list = json_array();
@@ -90,7 +100,7 @@ int ctl_add_token(struct ctl *ctl, struct wire_admin *what, struct token *token,
 	struct roster r;
 	int status;
 
-	if (token_create_secret(token, &err) != 0)
+	if (token_create_secret(token, (enum cert_role)what->role, &err) != 0)
 		return ctl_error(ctl, CTL_NO, "%s", err.msg);
 	what->kind = WIRE_ADMIN_TOKEN_ADD;
 	token_hash_secret(token->secret, what->name);
@@ -129,30 +139,19 @@ int ctl_print_join_command(struct ctl *ctl)
 	        ctl, &(struct wire_admin){.role = CERT_NODE, .period_ms = TTL_S_DEFAULT * 1000});
 }
 
-/* Parse "90", "90s", "15m", "2h" or "7d". */
+/* A number without a unit means seconds. */
 static bool parse_ttl(const char *text, uint64_t *seconds)
 {
-	static const struct {
-		const char *name;
-		uint64_t seconds;
-	} units[] = {{"", 1}, {"s", 1}, {"m", 60}, {"h", 3600}, {"d", 86400}};
-	char *unit;
-	uint64_t n = strtoull(text, &unit, 10);
-
-	for (size_t i = 0; i < sizeof(units) / sizeof(units[0]); i++) {
-		if (strcmp(unit, units[i].name) != 0)
-			continue;
-		*seconds = n * units[i].seconds;
-		return n > 0 && n <= TTL_S_MAX / units[i].seconds;
-	}
-	return false;
+	return (text_to_number(text, seconds) || when_parse_duration(fs_str_of(text), seconds)) &&
+	       *seconds > 0 && *seconds <= TTL_S_MAX;
 }
 
 static int create_run(struct ctl *ctl)
 {
 	const char *role_name = ctl_args_option(&ctl->args, "role");
 	const char *ttl = ctl_args_option(&ctl->args, "ttl");
-	enum cert_role role = CERT_NODE;
+	enum cert_role role =
+	        ctl_args_option(&ctl->args, "group") != NULL ? CERT_CLIENT : CERT_NODE;
 	uint64_t ttl_s = TTL_S_DEFAULT;
 	struct wire_admin what = {0};
 
@@ -160,10 +159,10 @@ static int create_run(struct ctl *ctl)
 		return ctl_usage_error(ctl, "--role must be node, admin, client or reader",
 		                       role_name);
 	if (ttl != NULL && !parse_ttl(ttl, &ttl_s))
-		return ctl_usage_error(ctl, "--ttl must be a time from 1s to 365d, such as 15m",
-		                       ttl);
+		return ctl_usage_error(ctl, "--ttl must be a time from 1s to 1y, such as 15m", ttl);
 	if (ctl_get_groups(ctl, what.groups) != CTL_DONE)
 		return CTL_USAGE;
+	ctl_warn_of_unlimited_role(ctl, role, what.groups);
 	what.role = role;
 	what.period_ms = ttl_s * 1000;
 	return create_token(ctl, &what);
@@ -204,10 +203,25 @@ static int list_tokens(struct ctl *ctl)
 	return CTL_DONE;
 }
 
+static void warn_of_used_token(struct ctl *ctl, struct roster *r, const char *id)
+{
+	const struct roster_token *t = roster_find_token(r, id);
+	const struct roster_host *h = t != NULL ? roster_find_key(r, t->key) : NULL;
+
+	if (h != NULL)
+		(void)ctl_error(ctl, CTL_DONE,
+		                "warning: host %s has already joined with this token, and stays in "
+		                "the cluster. To remove it: raftctl %s %s",
+		                h->name, h->role == CERT_NODE ? "member remove" : "cert revoke",
+		                h->name);
+}
+
 static int revoke_token(struct ctl *ctl, const char *id)
 {
 	char hash[ROSTER_HASH_BYTES];
 	struct token token;
+	struct roster before;
+	int status;
 
 	if (token_parse(&token, id, NULL) == 0) {
 		token_hash_secret(token.secret, hash);
@@ -216,7 +230,14 @@ static int revoke_token(struct ctl *ctl, const char *id)
 	}
 	if (!cert_word_ok(id))
 		return ctl_usage_error(ctl, "give a whole token, or an id from 'token list'", NULL);
-	return ctl_revoke(ctl, WIRE_ADMIN_TOKEN_REVOKE, id);
+	status = ctl_admin_roster(ctl, &(struct wire_admin){.kind = WIRE_ADMIN_ROSTER}, &before);
+	if (status != CTL_DONE)
+		return status;
+	status = ctl_revoke(ctl, WIRE_ADMIN_TOKEN_REVOKE, id);
+	if (status == CTL_DONE)
+		warn_of_used_token(ctl, &before, id);
+	roster_free(&before);
+	return status;
 }
 
 static int token_run(struct ctl *ctl)
@@ -235,7 +256,8 @@ static int token_run(struct ctl *ctl)
 
 static const struct ctl_option options[] = {
         {"group", "GROUP", "create: the host joins this group; may be repeated"},
-        {"role", "ROLE", "create: node (default), admin, client or reader"},
+        {"role", "ROLE",
+         "create: node, admin, client or reader (default: node; with --group: client)"},
         {"ttl", "TIME", "create: how long the token is valid, such as 15m (default: 1d)"},
         {0},
 };
@@ -243,13 +265,16 @@ static const struct ctl_option options[] = {
 static const char details[] =
         "  raftctl token create                 prints the command for the next host\n"
         "  raftctl token create --role reader   for a host that mounts and only reads\n"
-        "  raftctl token create --group web     the host gets the rights of the group web\n"
+        "  raftctl token create --group web     for a host that mounts with the rights of web\n"
         "  raftctl token list\n"
         "  raftctl token revoke 3fa9c01b\n"
         "\n"
         "A token lets one host join a cluster that 'raftctl init' has created. Keep it secret\n"
         "until it is used. The cluster stores only a hash, so it cannot print a token again,\n"
         "and list shows no secrets. All tokens become invalid when a voting node is removed.\n"
+        "\n"
+        "A host with a node has all data, and rules limit neither nodes nor admins. So --group\n"
+        "implies the role client. With all roles but node, the host only mounts.\n"
         "\n"
         "Revoking a token does not remove a host that has already used it. For that, use\n"
         "'raftctl cert revoke NAME' or 'raftctl member remove ID'.\n"

@@ -17,6 +17,8 @@ int ctl_withdraw_token(struct ctl *ctl, const struct roster_token *listed);
 
 /* Check the values of all options --group, and join them with commas. Returns an exit code. */
 int ctl_get_groups(const struct ctl *ctl, char groups[ROSTER_GROUPS_BYTES]);
+/* Warn if there are groups, but rules do not limit the role. */
+void ctl_warn_of_unlimited_role(const struct ctl *ctl, enum cert_role role, const char *groups);
 json_t *ctl_json_groups(const char *groups); /* the names in such a list, as an array */
 
 #endif

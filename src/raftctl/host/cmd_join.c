@@ -4,6 +4,9 @@
 #include "../../base/log.h"
 #include "../../client/tolerance.h"
 #include "../../client/uv/enroll.h"
+#include "../../tls/token.h"
+#include "../admin/cmd_cert.h"
+#include "../core/confirm.h"
 #include "host_address.h"
 #include "host_cluster.h"
 #include "host_command.h"
@@ -16,6 +19,7 @@
 struct joining {
 	char contact[CTL_ADDRESS_BYTES], tls_dir[PATH_MAX], line[TOKEN_LINE_BYTES];
 	struct enroll_opts enroll;
+	const char *token;    /* "-": it was not read yet */
 	const char *replaced; /* the argument of --replace, or NULL */
 };
 
@@ -23,12 +27,61 @@ static int read_token(struct joining *j, struct rfs_err *err)
 {
 	char *rest;
 
-	j->enroll.token = fgets(j->line, sizeof(j->line), stdin) != NULL
-	                          ? strtok_r(j->line, " \t\r\n", &rest)
-	                          : NULL;
-	if (j->enroll.token == NULL)
+	if (strcmp(j->token, "-") != 0)
+		return 0;
+	j->token = fgets(j->line, sizeof(j->line), stdin) != NULL
+	                   ? strtok_r(j->line, " \t\r\n", &rest)
+	                   : NULL;
+	if (j->token == NULL)
 		return rfs_err_set(err, RFS_ECONFIG, "standard input contains no token");
 	return 0;
+}
+
+/* Get the name of a given option that asks for something that only a node has; NULL: there is none. */
+static const char *find_node_option(const struct host *h)
+{
+	static const struct {
+		const char *name, *off; /* `off`: a value that asks for nothing, or NULL */
+	} of_node[] = {{"listen", NULL},      {"id", NULL},        {"replace", NULL},
+	               {"api-port", "0"},     {"metrics", "off"},  {"backup-dir", NULL},
+	               {"backup-keep", NULL}, {"encrypt-to", NULL}};
+
+	for (size_t i = 0; i < sizeof(of_node) / sizeof(of_node[0]); i++) {
+		const char *value = host_option(h, of_node[i].name);
+
+		if (value != NULL && (of_node[i].off == NULL || strcmp(value, of_node[i].off) != 0))
+			return of_node[i].name;
+	}
+	return NULL;
+}
+
+/* With an option for a node, the host asks for a node, and the cluster refuses that. */
+static int follow_token(struct host *h, bool has_node, void *ctx, struct rfs_err *err)
+{
+	struct joining *j = ctx;
+
+	if (!has_node && read_token(j, err) != 0)
+		return err->code;
+	h->is_mount_only = token_is_mount_only(j->token) && find_node_option(h) == NULL;
+	if (h->is_mount_only && has_node)
+		return rfs_err_set(err, RFS_ECONFIG,
+		                   "the token is for a host without a node, but this host has one. "
+		                   "To start over, first type: raftctl leave");
+	if (h->is_mount_only)
+		host_print_step("the token allows no node, so this host only mounts");
+	return 0;
+}
+
+static int explain_refusal(const struct host *h, const struct joining *j, struct rfs_err *err)
+{
+	const char *option = find_node_option(h);
+
+	if (err->code != -EACCES || option == NULL || !host_has_node(h) ||
+	    !token_is_mount_only(j->token))
+		return err->code;
+	return rfs_err_prefix(
+	        err, "--%s needs a token for a node; without this option, the host only mounts",
+	        option);
 }
 
 static int request_certificate(struct host *h, void *ctx, struct rfs_err *err)
@@ -37,10 +90,12 @@ static int request_certificate(struct host *h, void *ctx, struct rfs_err *err)
 	struct cert_name me;
 	raft_id id;
 
+	if (read_token(j, err) != 0)
+		return err->code;
 	j->enroll = (struct enroll_opts){
 	        .dir = host_data_path(h, HOST_TLS_DIR, j->tls_dir),
 	        .contact = j->contact,
-	        .token = h->ctl->args.operands[1],
+	        .token = j->token,
 	        .name = h->name,
 	        .address = host_has_node(h) ? h->address : NULL,
 	        .node_id = h->id,
@@ -51,9 +106,8 @@ static int request_certificate(struct host *h, void *ctx, struct rfs_err *err)
 		return rfs_err_set(
 		        err, RFS_ECONFIG,
 		        "the new node needs another id than the node that it replaces. Omit --id");
-	if ((strcmp(j->enroll.token, "-") == 0 && read_token(j, err) != 0) ||
-	    enroll_join(&j->enroll, &me, err) != 0)
-		return err->code;
+	if (enroll_join(&j->enroll, &me, err) != 0)
+		return explain_refusal(h, j, err);
 	h->id = host_has_node(h) ? me.node_id : 0;
 	memcpy(h->name, me.name, sizeof(h->name));
 	memcpy(h->cluster, me.cluster, sizeof(h->cluster));
@@ -67,6 +121,21 @@ static int return_certificate(const struct host *h, void *ctx, struct rfs_err *e
 
 	(void)h;
 	return enroll_undo(&j->enroll, err);
+}
+
+static int confirm_removal(const struct host *h, raft_id id, struct rfs_err *err)
+{
+	struct ctl *client = host_connect(h, err);
+	struct roster r;
+	int status;
+
+	if (client == NULL)
+		return err->code;
+	cert_foresee_removal(client, id, &r);
+	ctl_free_second(h->ctl, client);
+	status = cert_confirm_removal(h->ctl, &r, id);
+	roster_free(&r);
+	return host_check_consent(status, err);
 }
 
 static int remove_dead_node(const struct host *h, const char *text, struct rfs_err *err)
@@ -87,7 +156,7 @@ static int remove_dead_node(const struct host *h, const char *text, struct rfs_e
 		                   "node %llu still runs, so it is not replaced. Join without "
 		                   "--replace, and then type 'raftctl leave' on the old host",
 		                   ull(id));
-	if (host_admin(h, WIRE_ADMIN_REMOVE, id, err) != 0)
+	if (confirm_removal(h, id, err) != 0 || host_admin(h, WIRE_ADMIN_REMOVE, id, err) != 0)
 		return err->code;
 	host_print_step("removed node %llu from the cluster", ull(id));
 	return 0;
@@ -137,10 +206,11 @@ static int add_node(struct host *h, void *ctx, struct rfs_err *err)
 
 static int join_host(struct host *h, struct rfs_err *err)
 {
-	const char *replace = host_option(h, "replace");
-	struct joining j = {.replaced = replace};
+	const char *replace = host_option(h, "replace"), *api_port = host_option(h, "api-port");
+	struct joining j = {.token = h->ctl->args.operands[1], .replaced = replace};
 	const struct host_setup setup = {
 	        .contact = j.contact,
+	        .follow_token = follow_token,
 	        .create_keys = request_certificate,
 	        .withdraw = return_certificate,
 	        .add_node = add_node,
@@ -152,6 +222,9 @@ static int join_host(struct host *h, struct rfs_err *err)
 		return rfs_err_set(err, RFS_ECONFIG,
 		                   "--mount-only runs no node, so it cannot be used with --listen, "
 		                   "--id or --replace");
+	if (host_option(h, "mount-only") != NULL && api_port != NULL && strcmp(api_port, "0") != 0)
+		host_print_step(
+		        "warning: --api-port has no effect, because only a node serves etcd's API");
 	if (replace != NULL && replace[0] == '\0')
 		return rfs_err_set(err, RFS_ECONFIG,
 		                   "--replace needs the id, host name or address of a node");
@@ -170,6 +243,7 @@ static const struct ctl_option options[] = {
         HOST_SETUP_OPTIONS,
         {"mount-only", NULL, "mount the directory, but run no node"},
         {"replace", "NODE", "first remove this dead node: its id, host name or address"},
+        CTL_OPTION_YES,
         {0},
 };
 
@@ -186,9 +260,13 @@ static const char details[] =
         "host reaches ADDRESS. The data is in " HOST_DEFAULT_DATA_DIR ".\n"
         "'raftctl init --help' explains the options that both commands have.\n"
         "\n"
+        "With a token of the role client, reader or admin, the host only mounts, as with\n"
+        "--mount-only. Options for a node, such as --listen, are then refused.\n"
+        "\n"
         "--replace removes the dead node before it adds the new one. This removal is never\n"
-        "undone, and makes all tokens invalid. The command fails if the node is unknown or\n"
-        "still runs. The new host may have the name and the address of the old one.\n"
+        "undone, and makes all tokens invalid, so the command asks on a terminal. It fails if\n"
+        "the node is unknown or still runs. The new host may have the name and the address of\n"
+        "the old one.\n"
         "\n"
         "If a step fails, the steps before it are undone. Repeating the command is safe: on a\n"
         "host that is set up, it only starts the node and the mount.\n"

@@ -7,6 +7,7 @@
 #include <unistd.h>
 #include "../../base/log.h"
 #include "../../client/uv/enroll.h"
+#include "../core/confirm.h"
 #include "host_backups.h"
 #include "host_cluster.h"
 #include "host_command.h"
@@ -112,17 +113,12 @@ static int begin_leaving(struct host *h, struct rfs_err *err)
 
 static int ask_user(const struct host *h, struct rfs_err *err)
 {
-	char answer[16] = "";
-
-	if (!isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO) || host_option(h, "yes") != NULL ||
-	    host_option(h, "force") != NULL)
+	if (host_option(h, "force") != NULL)
 		return 0;
-	(void)fputs("Leave the cluster? [y/N] ", stdout);
-	(void)fflush(stdout);
-	if (ctl_read(h->ctl, STDIN_FILENO, answer, sizeof(answer) - 1) > 0 &&
-	    (strcasecmp(answer, "y\n") == 0 || strcasecmp(answer, "yes\n") == 0))
-		return 0;
-	return rfs_err_set(err, -ECANCELED, "nothing was changed");
+	return host_check_consent(
+	        ctl_confirm(h->ctl, "%s leaves cluster %s, and its data and keys are deleted",
+	                    h->name, h->cluster),
+	        err);
 }
 
 /* Fail like a real run, as far as that is known before the request to the cluster. */
@@ -140,14 +136,14 @@ static int end_dry_run(const struct host *h, struct rfs_err *err)
 
 static int leave_cluster(struct host *h, struct rfs_err *err)
 {
-	bool disturbs_programs;
+	bool affects_others;
 
 	if (host_open(h, err) != 0)
 		return err->code;
-	disturbs_programs = h->state == HOST_READY && leave_print_effects(h);
+	affects_others = h->state == HOST_READY && leave_print_effects(h);
 	if (host_option(h, "dry-run") != NULL)
 		return end_dry_run(h, err);
-	if (host_check_interrupt(err) != 0 || (disturbs_programs && ask_user(h, err) != 0))
+	if (host_check_interrupt(err) != 0 || (affects_others && ask_user(h, err) != 0))
 		return err->code;
 	if ((h->state == HOST_READY || h->state == HOST_UNFINISHED) && begin_leaving(h, err) != 0)
 		return err->code;
@@ -175,7 +171,7 @@ static int leave_run(struct ctl *ctl)
 static const struct ctl_option options[] = {
         {"force", NULL, "leave even if the cluster cannot remove this host"},
         {"dry-run", NULL, "only say what would break"},
-        {"yes", NULL, "do not ask, even if programs use this host"},
+        CTL_OPTION_YES,
         {0},
 };
 
@@ -188,7 +184,7 @@ static const char details[] =
         "\n"
         "First it says what will break: how many failures the cluster then survives, which\n"
         "programs use the mount, their locks and owned files, clients of etcd's API, and\n"
-        "backups. If programs use this host, it asks, but only on a terminal.\n"
+        "backups. On a terminal, it asks if programs use this host, or if its node votes.\n"
         "\n"
         "--force is needed on the last node, if the cluster does not answer, and if the other\n"
         "nodes would have no majority. The data and the keys are then renamed to *.left-TIME\n"

@@ -36,7 +36,8 @@ struct host {
 	bool foreground;
 	bool created_data_dir, created_mount; /* these directories did not exist before */
 
-	uint16_t api_port; /* port of etcd's API, only known during init and join; 0: none */
+	uint16_t api_port;  /* port of etcd's API, only known during init and join; 0: none */
+	bool is_mount_only; /* only during join: --mount-only or the token says so */
 	struct ctl *ctl;
 	const struct host_runner *runner;
 };

@@ -46,9 +46,19 @@ int host_run_command(struct ctl *ctl, int (*command)(struct host *h, struct rfs_
 	(void)setvbuf(stdout, NULL, _IOLBF, 0);
 	(void)umask(022); /* the node's user must be able to enter directories created here */
 	catch_signals(ctl);
-	if (command(&h, &err) != 0)
-		return ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
-	return CTL_DONE;
+	if (command(&h, &err) == 0)
+		return CTL_DONE;
+	if (err.code == -ECANCELED && err.msg[0] == '\0')
+		return CTL_NO;
+	return ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
+}
+
+int host_check_consent(int status, struct rfs_err *err)
+{
+	if (status == CTL_DONE)
+		return 0;
+	*err = (struct rfs_err){.code = -ECANCELED};
+	return err->code;
 }
 
 int host_lock(const struct host *h, struct rfs_err *err)

@@ -107,6 +107,7 @@ int host_parse_options(struct host *h, struct rfs_err *err)
 	const char *id = host_option(h, "id"), *listen = host_option(h, "listen");
 
 	h->foreground = host_option(h, "foreground") != NULL;
+	h->is_mount_only = host_option(h, "mount-only") != NULL;
 	h->runner = h->foreground ? &host_children : &host_services;
 	if (id != NULL && !ctl_parse_id(id, &h->id))
 		return rfs_err_set(err, RFS_ECONFIG, "--id %s: must be a number above 0", id);
@@ -126,7 +127,7 @@ static const char *find_other_option(const struct host *h, const struct host *sa
 		return "--listen";
 	if (h->id != 0 && h->id != saved->id)
 		return "--id";
-	if ((host_option(h, "mount-only") == NULL) != host_has_node(saved))
+	if (h->is_mount_only == host_has_node(saved))
 		return "--mount-only";
 	if (host_option(h, "cluster-name") != NULL && strcmp(h->cluster, saved->cluster) != 0)
 		return "--cluster-name";

@@ -40,6 +40,15 @@ struct attempt {
 
 /* ---- before anything is changed ---- */
 
+static int follow_token(const struct attempt *a, bool has_node, struct rfs_err *err)
+{
+	const struct host_setup *setup = a->setup;
+
+	return setup->follow_token != NULL && !a->host->is_mount_only
+	               ? setup->follow_token(a->host, has_node, setup->ctx, err)
+	               : 0;
+}
+
 static int find_earlier_run(struct attempt *a, struct rfs_err *err)
 {
 	struct host *h = a->host, saved = *h;
@@ -59,7 +68,9 @@ static int find_earlier_run(struct attempt *a, struct rfs_err *err)
 	a->is_continued = saved.state == HOST_READY ||
 	                  access(host_config_path(h, HOST_CLUSTER_FILE, path), F_OK) == 0;
 	if (a->is_continued) {
-		rc = host_compare_options(h, &saved, err);
+		rc = follow_token(a, host_has_node(&saved), err);
+		if (rc == 0)
+			rc = host_compare_options(h, &saved, err);
 		*h = saved;
 		return rc;
 	}
@@ -72,7 +83,9 @@ static int check_new_host(const struct attempt *a, struct rfs_err *err)
 {
 	struct host *h = a->host;
 
-	if (!host_has_node(h) && host_option(h, "mount-only") == NULL &&
+	if (follow_token(a, false, err) != 0)
+		return err->code;
+	if (!host_has_node(h) && !h->is_mount_only &&
 	    host_choose_address(a->setup->contact, h->address, err) != 0)
 		return err->code;
 	if ((!h->foreground && host_check_services(h, err) != 0) ||

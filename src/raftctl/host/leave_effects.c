@@ -57,18 +57,19 @@ static void print_names(struct names *names, const char *effect)
 
 /* ---- the node ---- */
 
-static void print_tolerance(const struct host *h, const struct survey *s)
+/* Returns whether the node votes. */
+static bool print_tolerance(const struct host *h, const struct survey *s)
 {
 	const struct wire_member *m = survey_member_of(tolerance_members(s), h->id);
 	const struct tolerance after = tolerance_without(s, h->id);
 	struct buf text = {0};
 
 	if (m == NULL || m->learner)
-		return;
+		return false;
 	if (after.voters == 0) {
 		host_print_step("- the cluster ends, because node %llu is its last voter",
 		                ull(h->id));
-		return;
+		return true;
 	}
 	tolerance_describe(&after, &text);
 	host_print_step("- without node %llu, %s", ull(h->id), (const char *)text.data);
@@ -76,6 +77,7 @@ static void print_tolerance(const struct host *h, const struct survey *s)
 	if (after.voters == 2)
 		host_print_step("- warning: then " TOLERANCE_TWO_VOTERS);
 	host_print_step("- unused tokens become invalid");
+	return true;
 }
 
 static void print_backups(const struct host *h, const struct survey *s)
@@ -212,10 +214,11 @@ bool leave_print_effects(const struct host *h)
 	const struct survey *s =
 	        e.client != NULL ? ctl_survey(e.client, SURVEY_MS, GRACE_MS) : NULL;
 	unsigned connections = 0;
+	bool votes = false;
 
 	host_print_step("when %s leaves cluster %s:", h->name, h->cluster);
 	if (host_has_node(h) && s != NULL) {
-		print_tolerance(h, s);
+		votes = print_tolerance(h, s);
 		print_backups(h, s);
 	}
 	if (host_has_node(h))
@@ -223,5 +226,5 @@ bool leave_print_effects(const struct host *h)
 	print_mount(&e, s);
 	if (e.client != NULL)
 		ctl_free_second(h->ctl, e.client);
-	return connections > 0 || e.programs.n > 0;
+	return votes || connections > 0 || e.programs.n > 0;
 }

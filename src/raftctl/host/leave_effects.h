@@ -5,7 +5,7 @@
 #include "host.h"
 
 /* Print the effects, as far as they can be found out; changes nothing. Returns whether a program would
- * lose the mount or its connection. */
+ * lose the mount or its connection, or the cluster a voter. */
 bool leave_print_effects(const struct host *h);
 
 #endif

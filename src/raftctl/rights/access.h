@@ -9,6 +9,11 @@ int access_run_grant(struct rights *r);
 int access_run_revoke(struct rights *r);
 int access_run_reset(struct rights *r);
 
+/* access_confirm.c: if the change does more than it names, say so and ask, as ctl_confirm() does. */
+int access_confirm_reset(const struct rights *r, const char *path);
+int access_confirm_grant(const struct rights *r, const struct subject *s,
+                         const char *path); /* of write */
+
 /* access_show.c */
 int access_run_list(struct rights *r);
 int access_run_check(struct rights *r);
@@ -24,7 +29,7 @@ json_t *access_level_json(const struct subject *s, enum access_level level, cons
                           const char *path);
 
 /* cmd_access.c: get an operand of the command. These print errors. */
-int access_take_path(const struct ctl *ctl, size_t operand, char path[FS_PATH_BYTES_MAX + 1]);
+int access_take_path(struct ctl *ctl, size_t operand, char path[FS_PATH_BYTES_MAX + 1]);
 int access_take_level(const struct ctl *ctl, size_t operand, enum access_level *level);
 
 #endif

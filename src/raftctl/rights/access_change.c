@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <string.h>
 #include <unistd.h>
+#include "../core/confirm.h"
 #include "../core/output.h"
 #include "../core/survey.h"
 #include "../keys/call.h"
@@ -20,7 +21,7 @@ struct change {
 	char who_text[SUBJECT_TEXT_BYTES];
 	enum access_level level; /* what `who` should have afterwards */
 	char path[FS_PATH_BYTES_MAX + 1];
-	bool changed;
+	bool was_missing, changed;
 };
 
 /* ---- making the change ---- */
@@ -68,6 +69,26 @@ static bool is_missing(struct ctl *ctl, const char *path)
 	return ctl_resolve(ctl, path, strlen(path), &attr) == -ENOENT;
 }
 
+static int confirm_change(const struct rights *r, const struct change *c)
+{
+	bool is_exact;
+	const struct access_rule *inherited = access_find_rule(
+	        access_find_path(r->own.table, fs_str_of(c->path), &is_exact), c->who.id);
+
+	if (c->how == FS_ACCESS_RESET)
+		return access_confirm_reset(r, c->path);
+	if (c->level == ACCESS_WRITE)
+		return access_confirm_grant(r, &c->who, c->path);
+	/* The name may be mistyped, and then the directory that was meant stays open. */
+	if (c->how == FS_ACCESS_REVOKE && c->was_missing && inherited != NULL &&
+	    inherited->level != ACCESS_NONE)
+		return ctl_confirm(r->ctl,
+		                   "there is no directory /%s. This creates it with the rule none "
+		                   "for %s, and closes no existing file",
+		                   c->path, c->who_text);
+	return CTL_DONE;
+}
+
 /* The last operand is the directory. */
 static int make_change(struct rights *r, struct change *c)
 {
@@ -80,7 +101,6 @@ static int make_change(struct rights *r, struct change *c)
 	                              .uid = geteuid(),
 	                              .gid = getegid()}};
 	int status = access_take_path(ctl, ctl->args.n_operands - 1, c->path);
-	bool was_missing;
 
 	if (status == CTL_DONE && c->path[0] != '\0')
 		status = ctl_check_new_key(ctl, c->path);
@@ -91,9 +111,13 @@ static int make_change(struct rights *r, struct change *c)
 	op.access.path = fs_str_of(c->path[0] != '\0' ? c->path : "/");
 	if (ctl_args_option(&ctl->args, "recursive") != NULL)
 		op.flags |= FS_F_RECURSIVE;
-	was_missing = is_missing(ctl, c->path);
-	status = rights_change(r, &op, op.access.path.p, &c->changed);
-	if (status == CTL_DONE && was_missing && c->changed)
+	c->was_missing = is_missing(ctl, c->path);
+	status = confirm_change(r, c);
+	if (status == CTL_DONE)
+		status = rights_change(r, &op, op.access.path.p, &c->changed);
+	if (status == CTL_DONE && c->was_missing && !c->changed)
+		rights_warn(r, "nothing changed: there is no directory /%s", c->path);
+	if (status == CTL_DONE && c->was_missing && c->changed)
 		rights_warn(r, "the directory /%s did not exist, and was created", c->path);
 	return status;
 }
@@ -130,6 +154,20 @@ static void warn_about_subject(struct rights *r, const struct change *c)
 		rights_warn(
 		        r, "the group %s has no members yet. To add one: raftctl group add %s NAME",
 		        s->name, s->name);
+}
+
+static void warn_about_unlimited_members(struct rights *r, const struct change *c)
+{
+	const struct access_table *t = r->own.table;
+
+	for (const struct access_member *m = t->members; m < t->members + t->n_members; m++) {
+		const enum cert_role role =
+		        access_id_of_name(m->group) == c->who.id ? rights_role_of(r, m->id) : 0;
+
+		if (role >= CERT_ADMIN)
+			rights_warn(r, "the member %.*s has the role %s, which rules do not limit",
+			            (int)m->name.len, m->name.p, cert_role_name(role));
+	}
 }
 
 /* Warn if the subject `id` has more than c->level. Returns whether it has. */
@@ -202,6 +240,27 @@ static void warn_about_rules_below(struct rights *r, const struct change *c)
 		            n - WARNINGS_MAX);
 }
 
+/* Rules of the subject's groups and of everyone stay, also with --recursive. */
+static void warn_about_shared_rules_below(struct rights *r, const struct change *c)
+{
+	const struct access_table *t = r->own.table;
+	unsigned n = 0;
+
+	for (const struct access_dir *dir = t->dirs; dir < t->dirs + t->n_dirs; dir++) {
+		const struct access_rule *best = rights_best_rule(t, c->who.id, dir);
+
+		if (best != NULL && best->subject != c->who.id && best->level != ACCESS_NONE &&
+		    fs_str_cmp(best->path, dir->path) == 0 &&
+		    access_path_is_below(dir->path, fs_str_of(c->path)) && n++ < WARNINGS_MAX)
+			(void)warn_about_kept_right(r, c, c->who.id, fs_str_of(c->who.name), dir);
+	}
+	if (n > WARNINGS_MAX)
+		rights_warn(r,
+		            "%s keeps a right in %u more directories. 'raftctl access list' shows "
+		            "the rules",
+		            c->who_text, n - WARNINGS_MAX);
+}
+
 /* ---- the subcommands ---- */
 
 static int change_rule(struct rights *r, struct change *c)
@@ -211,23 +270,28 @@ static int change_rule(struct rights *r, struct change *c)
 	int status = rights_find_subject(r, r->ctl->args.operands[1], &c->who);
 	bool is_exact;
 
-	if (status != CTL_DONE || (status = make_change(r, c)) != CTL_DONE)
+	if (status != CTL_DONE)
 		return status;
 	(void)subject_text(c->who.id, fs_str_of(c->who.name), c->who_text);
+	if ((status = make_change(r, c)) != CTL_DONE)
+		return status;
 	dir = access_find_path(r->own.table, fs_str_of(c->path), &is_exact);
 	level = rights_level_for_role(rights_best_rule(r->own.table, c->who.id, dir), c->who.role);
 	if (!r->ctl->args.json)
 		access_print_level(&c->who, level, c->path, "");
-	if (!c->changed)
+	if (!c->changed && !c->was_missing)
 		rights_warn(r, "nothing changed: %s",
 		            c->how == FS_ACCESS_GRANT ? "the rule existed already"
 		                                      : "there was no such rule");
 	warn_about_subject(r, c);
+	warn_about_unlimited_members(r, c);
 	if (c->how == FS_ACCESS_REVOKE && subject_is_everyone(c->who.id))
 		warn_about_other_subjects(r, c, dir);
 	else
 		warn_about_other_rules(r, c, dir);
 	warn_about_rules_below(r, c);
+	if (c->how == FS_ACCESS_REVOKE)
+		warn_about_shared_rules_below(r, c);
 	if (r->ctl->args.json) {
 		json_t *o = access_level_json(&c->who, level, "directory", c->path);
 
@@ -259,7 +323,7 @@ int access_run_reset(struct rights *r)
 
 	if (status != CTL_DONE)
 		return status;
-	if (!c.changed)
+	if (!c.changed && !c.was_missing)
 		rights_warn(r, "nothing changed: /%s had no rules to remove", c.path);
 	rules = access_list_rules(r->own.table, c.path, &cells);
 	if (r->ctl->args.json) {

@@ -1,14 +1,47 @@
 /* The command 'raftctl access': says who may read and write which directories. */
+#include <errno.h>
 #include <string.h>
+#include <sys/stat.h>
+#include "../core/confirm.h"
+#include "../keys/call.h"
+#include "../keys/failure.h"
 #include "../keys/list_dir.h"
 #include "access.h"
 
-int access_take_path(const struct ctl *ctl, size_t operand, char path[FS_PATH_BYTES_MAX + 1])
+/* Rules apply to real paths, so a path with a link would seem to have none. */
+static int refuse_links(struct ctl *ctl, const char *path)
 {
+	struct ctl_call target = {0};
+	size_t n = strlen(path);
+	struct fs_attr attr;
+	int rc;
+
+	while ((rc = ctl_resolve(ctl, path, n, &attr)) == -ELOOP && n > 0)
+		while (n > 0 && path[--n] != '/')
+			continue;
+	if (ctl_exit_of(rc) == CTL_NO_ANSWER)
+		return ctl_failed(ctl, path, rc, false);
+	if (rc != 0 || !S_ISLNK(attr.mode))
+		return CTL_DONE;
+	rc = ctl_do(ctl, &target, &(struct fs_op){.kind = FS_OP_READLINK, .ino = attr.ino});
+	(void)ctl_error(ctl, CTL_NO,
+	                "/%.*s is a symbolic link%s%.*s, and rules do not follow links. Name the "
+	                "path that the link leads to",
+	                (int)n, path, rc == 0 ? " to " : "", rc == 0 ? (int)target.data.len : 0,
+	                rc == 0 ? (const char *)target.data.data : "");
+	ctl_call_end(&target);
+	return CTL_NO;
+}
+
+int access_take_path(struct ctl *ctl, size_t operand, char path[FS_PATH_BYTES_MAX + 1])
+{
+	int status;
+
 	/* An unset variable in a script must not change the rights of the whole cluster. */
 	if (ctl->args.n_operands > operand && ctl->args.operands[operand][0] == '\0')
 		return ctl_usage_error(ctl, "the path is empty. The top directory is /", NULL);
-	return ctl_take_folder(ctl, operand, path);
+	status = ctl_take_folder(ctl, operand, path);
+	return status == CTL_DONE && path[0] != '\0' ? refuse_links(ctl, path) : status;
 }
 
 int access_take_level(const struct ctl *ctl, size_t operand, enum access_level *level)
@@ -58,6 +91,7 @@ static int access_run(struct ctl *ctl)
 
 static const struct ctl_option options[] = {
         {"recursive", NULL, "revoke: also remove the rules of WHO below DIR"},
+        CTL_OPTION_YES,
         {0},
 };
 
@@ -80,6 +114,10 @@ static const char details[] =
         "grant and revoke create a missing DIR, and need TLS on all nodes. A directory with\n"
         "rules cannot be renamed or removed (EBUSY), and files cannot be renamed or linked\n"
         "across its border (EXDEV). After reset, the rules above DIR count again.\n"
+        "\n"
+        "A change that does more than it names says so first, and asks on a terminal: a reset\n"
+        "that gives somebody more rights, a grant that deletes rules further down, and a revoke\n"
+        "that creates DIR. 'reset /' lets everyone write / again. Symbolic links are refused.\n"
         "\n"
         "check prints the right of NAME for KEY, and the rule that gives it. Only admins may\n"
         "change rules, and see those of other certificates.\n"

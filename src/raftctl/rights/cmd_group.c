@@ -2,6 +2,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../base/mem.h"
+#include "../admin/admin.h"
+#include "../core/confirm.h"
 #include "../core/output.h"
 #include "rights.h"
 
@@ -132,7 +134,9 @@ static int change_group(struct rights *r, const char *group, const struct buf *c
 	if (status != CTL_DONE)
 		return status;
 	if (!changed)
-		rights_warn(r, "nothing changed");
+		rights_warn(r, "nothing changed: %s",
+		            is_gone ? "the group had no members and no rules"
+		                    : "all names were members already");
 	list = list_groups(r, group, &cells);
 	if (r->ctl->args.json) {
 		(void)json_object_set_new(json_array_get(list, 0), "changed",
@@ -186,6 +190,22 @@ static bool put_leaving(const struct access_table *t, const char *group, const c
 	return changes->len > before;
 }
 
+static int confirm_lost_rules(const struct rights *r, const struct subject *group)
+{
+	const struct access_table *t = r->own.table;
+	struct buf rules = {0};
+	int status = CTL_DONE;
+
+	for (const struct access_rule *rule = t->rules; rule < t->rules + t->n_rules; rule++)
+		if (rule->subject == group->id)
+			ctl_list_rule(&rules, rule);
+	if (rules.len > 0)
+		status = ctl_confirm(r->ctl, "removing the group %s also deletes its rules: %s",
+		                     group->name, (const char *)rules.data);
+	buf_free(&rules);
+	return status;
+}
+
 static int remove_run(struct rights *r)
 {
 	const struct ctl_args *args = &r->ctl->args;
@@ -214,6 +234,8 @@ static int remove_run(struct rights *r)
 		                  group.name, group.name);
 	if (is_whole && rights_token_names_group(r, group.name))
 		rights_warn(r, "an unused token still names the group. See 'raftctl token list'");
+	if (status == CTL_DONE && is_whole)
+		status = confirm_lost_rules(r, &group);
 	if (status == CTL_DONE)
 		status = change_group(r, group.name, &changes, is_whole);
 	buf_free(&changes);
@@ -242,6 +264,11 @@ static int group_run(struct ctl *ctl)
 	return rights_run(ctl, is_add ? add_run : remove_run);
 }
 
+static const struct ctl_option options[] = {
+        CTL_OPTION_YES,
+        {0},
+};
+
 static const char details[] =
         "  raftctl group add web web1 web2\n"
         "  raftctl group remove web web2\n"
@@ -253,6 +280,7 @@ static const char details[] =
         "group needs no creation, and cannot contain groups. A host also becomes a member if it\n"
         "joins with a token of 'raftctl token create --group GROUP'.\n"
         "\n"
+        "Before it removes a whole group, remove names the group's rules, and asks on a terminal.\n"
         "Only admins may change groups. Other certificates see only their own membership.\n"
         "\n"
         "Exit codes: 0 done; 1 no such group, certificate or member; 2 wrong usage; 3 no answer\n"
@@ -265,5 +293,6 @@ const struct ctl_command cmd_group = {
         .details = details,
         .operands_min = 1,
         .operands_max = CTL_OPERANDS_MAX,
+        .options = options,
         .run = group_run,
 };
