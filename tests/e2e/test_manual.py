@@ -1,0 +1,294 @@
+"""Runs the examples of README.md, docs/rights.md and docs/security.md word for word, and checks what these pages promise.
+
+Each host has its own network, host name, /etc, /mnt, /run, /var/lib and /var/backups. These hosts have no systemd, so `raftctl` is a
+shell function that adds --foreground to init and join. tests/deb/lifecycle.sh runs the same two commands with systemd.
+"""
+
+import os
+import re
+import signal
+from pathlib import Path
+
+from harness import BIN, TREE, Proc, Skipped, check, equal, limit, need_fuse, run, text_of, wait_for
+from hosts import Hosts
+from test_keys_as_files import rights, served
+
+PAGES = README, RIGHTS, SECURITY = "README.md", "docs/rights.md", "docs/security.md"
+JOIN = "raftctl join 10.0.0.1:7001 TOKEN"
+GENERATORS = [Path(f"/lib/systemd/system-generators/systemd-{name}-generator") for name in ("cryptsetup", "fstab")]
+
+# The blocks that the test of the commands does not run: (page, first words) -> the test that does.
+OTHER_TESTS = {
+    (README, "git clone"): "scripts/test-readme.sh",
+    (README, "make up"): "scripts/test-readme.sh",
+    (SECURITY, "[api]"): "test_the_settings_for_keys_let_a_group_read",
+    **{(SECURITY, start): "test_the_units_for_an_encrypted_disk_start_in_the_described_order"
+       for start in ("cryptsetup luksFormat", "# /etc/crypttab", "# /etc/fstab", "systemd-cryptsetup@", "[Unit]")},
+}
+
+PRIVATE_DIRECTORIES = """
+hostname "$1"
+mkdir -p "$2/etc" "$2/bin"
+for name in passwd group nsswitch.conf hosts ld.so.cache alternatives; do [ ! -e /etc/$name ] || cp -a /etc/$name "$2/etc"; done
+mount --bind "$2/etc" /etc
+for dir in /mnt /run /var/lib /var/backups; do [ ! -d $dir ] || mount -t tmpfs -o mode=755 tmpfs $dir; done
+echo ready
+exec sleep infinity
+"""
+WITHOUT_SYSTEMD = 'raftctl() { exec raftctl "$@" --foreground; }\n'
+
+
+# ---- the pages ----
+
+def blocks_of(page):
+    """The indented and the fenced blocks, each as a list of lines."""
+    text = (TREE / page).read_text()
+    indented = re.findall(r"(?<=\n\n)(?:    .*\n)+", text)
+    fenced = re.findall(r"^```.*\n((?:.*\n)*?)```", text, re.M)
+    return [[line.strip() for line in block.splitlines()] for block in indented + fenced]
+
+
+def spans_of(page):
+    """The code that fills a cell of a table, and the whole commands in sentences. Shorter code there only names a command."""
+    text = (TREE / page).read_text()
+    cells = re.findall(r"(?<=\| )`raftctl [^`]*`(?: · `[^`]*`)*(?= \|)", text)
+    return re.findall(r"`([^`]*)`", "".join(cells)) + re.findall(r"`(flock [^`]*|raftctl(?: [^` \n]+){4,})`", text)
+
+
+def block_of(page, start):
+    found = [block for block in blocks_of(page) if block[0].startswith(start)]
+    equal(len(found), 1, f"the number of examples in {page} that begin with {start}")
+    return found[0]
+
+
+def without_comment(line):
+    return re.sub(r"\s+#.*", "", line)
+
+
+class Manual:
+    """Knows which examples have not been run."""
+
+    def __init__(self):
+        self.examples = {(page, span) for page in PAGES for span in spans_of(page)}
+        for page in PAGES:
+            for number, block in enumerate(blocks_of(page)):
+                test = next((test for (where, start), test in OTHER_TESTS.items() if where == page and block[0].startswith(start)), None)
+                if test is None or (page == README and number >= 3):  # scripts/test-readme.sh runs the first three blocks
+                    self.examples |= {(page, without_comment(line)) for line in block}
+                else:
+                    check(test in globals() or (TREE / test).exists(), f"there is no test {test}")
+        self.left = set(self.examples)
+
+    def take(self, page, line):
+        check((page, line) in self.examples, f"{page} no longer has the example: {line}")
+        self.left.discard((page, line))
+        return line
+
+    def block(self, page, start):
+        return [self.take(page, without_comment(line)) for line in block_of(page, start)]
+
+
+# ---- the hosts ----
+
+class Host:
+    def __init__(self, directory, name, inside=()):
+        self.name, self.directory, self.procs = name, directory / f"data-{name}", []
+        self.env = {"PATH": f"{BIN}:{self.directory}/bin:{os.environ['PATH']}:/usr/sbin"}
+        holder = Proc(name, [*inside, "unshare", "--mount", "--uts", "sh", "-ec", PRIVATE_DIRECTORIES, "-", name, self.directory],
+                      directory / f"{name}-namespaces.log")
+        self.procs.append(holder)
+        wait_for(lambda: holder.said() == "ready\n" or check(holder.running(), holder.said()), 10, f"the namespaces of {name}")
+        self.shell = ["nsenter", "--target", holder.pid, "--mount", "--uts", "--net", "bash", "-c"]
+
+    def type(self, line, *parts, code=0):
+        """Run a line of the shell. Its output must contain all `parts`."""
+        done = run([*self.shell, line], self.directory.parent, 40, self.env)
+        said = text_of(done)
+        check(done.returncode == code and all(part in " ".join(said.split()) for part in parts),
+              f"{line} on {self.name}: wanted exit code {code} and {parts}, got {done.returncode}: {said}")
+        return said
+
+    def start(self, line):
+        self.procs.append(Proc(line, [*self.shell, line], self.directory.parent / f"{self.name}-{len(self.procs)}.log", self.env))
+        return self.procs[-1]
+
+    def set_up(self, line, until="ready: "):
+        proc = self.start(WITHOUT_SYSTEMD + line)
+        wait_for(lambda: re.search(until, proc.said()) or check(proc.running(), proc.said()), 30, f"{line} on {self.name}")
+        return proc.said()
+
+    def add_program(self, name, script):
+        (self.directory / "bin" / name).write_text(f"#!/bin/sh\n{script}\n")
+        (self.directory / "bin" / name).chmod(0o755)
+
+    def close(self):
+        for proc in reversed(self.procs):
+            if proc.running():
+                os.killpg(proc.pid, signal.SIGKILL)
+                proc.wait(10)
+
+
+def token_in(said):
+    return re.search(r"^raftctl join \S+ (\S+)", said, re.M)[1]
+
+
+# ---- the examples ----
+
+def start_three_hosts(manual, nodes):
+    init, join = manual.block(README, "raftctl init")
+    said = nodes[0].set_up(init, r"raftctl join .*\n")
+    for host in nodes[1:]:
+        said = host.set_up(join.replace("TOKEN", token_in(said)), r"raftctl join .*\n")
+    nodes[2].type("cd /mnt/raft && mkdir -p web service/pg && echo hello > web/index && echo secret > service/pg/password")
+    for host in nodes:
+        host.type("cat /mnt/raft/service/pg/password", "secret")
+    nodes[0].type("raftctl status", "3 of 3 voters work")
+
+
+def check_uses(manual, a, b):
+    backup = manual.take(README, "flock /mnt/raft/nightly.lock backup.sh")
+    a.add_program("backup.sh", "echo began; until [ -e /run/end ]; do sleep 0.02; done")
+    first = a.start(backup)
+    wait_for(lambda: "began" in first.said(), 10, "the backup to begin")
+    b.type("flock --nonblock /mnt/raft/nightly.lock true", code=1)
+    a.type("touch /run/end")
+    equal(first.wait(10), 0, "exit code of flock")
+
+    b.add_program("nginx", "echo began; until [ -e /run/end ]; do sleep 0.02; done")
+    service = b.start(manual.take(README, "raftctl hold svc/web/host1 10.0.0.5:80 -- nginx -g 'daemon off;'"))
+    wait_for(lambda: "began" in service.said(), 10, "the service to begin")
+    a.type("cat /mnt/raft/svc/web/host1", "10.0.0.5:80")
+    b.type("touch /run/end")
+    equal(service.wait(10), 0, "exit code of hold")
+    a.type("test -e /mnt/raft/svc/web/host1", code=1)
+
+
+def check_web_host(web):
+    web.type("cat /mnt/raft/web/index", "hello")
+    equal(web.type("ls /mnt/raft"), "web\n", "names in the mount of the web host")
+    web.type("cat /mnt/raft/service/pg/password", "Permission denied", code=1)
+    web.type("raftctl get service/pg/password", "lacks the right read", code=4)
+    web.type("echo x > /mnt/raft/web/index", "Permission denied", code=1)
+    web.type("raftctl token create", code=4)
+    web.type("test -s /var/lib/raftfs/tls/host.key && test ! -e /var/lib/raftfs/tls/ca.key && test ! -e /var/lib/raftfs/nodes")
+    web.type("grep -rq secret /var/lib/raftfs", code=1)
+    web.type("grep ' /mnt/raft ' /proc/mounts", "nosuid", "nodev")
+
+
+def check_recipe_of_readme(manual, a, web):
+    token, *rules = manual.block(README, "raftctl token create")
+    invitation = a.type(token)
+    for line in rules:
+        a.type(line)
+    web.set_up(JOIN.replace("TOKEN", token_in(invitation)))  # the token alone must limit the host
+    check_web_host(web)
+    a.type("test -s /var/lib/raftfs/tls/ca.key && raftctl status", "3 of 3 voters work")
+
+
+def check_recipe_of_rights(manual, a, web):
+    a.type("raftctl access reset web && raftctl access reset /")
+    invitation, *_ = [a.type(line) for line in manual.block(RIGHTS, "raftctl token create")]
+    web.set_up(invitation.strip())
+    check_web_host(web)
+    patroni = "raftctl --cluster /etc/patroni/raftfs/cluster.toml"
+    a.type(f"{patroni} set service/pg/leader me && {patroni} get service/pg/password", "secret")
+    a.type(f"{patroni} get web/index", code=4)
+
+
+def check_table_of_rights(manual, a, web7):
+    def example(line, *parts, host=a):
+        return host.type(manual.take(RIGHTS, line), *parts)
+
+    example("raftctl access list", "/service/pg db write /web web read")
+    check("db" not in example("raftctl access list web", "/web web read"), "the rules for web include those of db")
+    example("raftctl access check patroni service/pg/leader", "the rule for db in /service/pg says write")
+    example("raftctl access check patroni service/pg/leader write")
+    example("raftctl whoami", "name web7 role client groups web none / read /web", host=web7)
+    example("raftctl group remove web web7")
+    web7.type("cat /mnt/raft/web/index", "Permission denied", code=1)
+    example("raftctl group add web web7")
+    web7.type("cat /mnt/raft/web/index", "hello")
+    example("raftctl group list", "db patroni web web1 web7")
+    example("raftctl access revoke --recursive web /")
+    web7.type("cat /mnt/raft/web/index", "Permission denied", code=1)
+    a.type("raftctl access grant web read web")
+    example("raftctl group remove web", "deletes its rules: read in /web")
+    example("raftctl access reset service/pg")
+    a.type("raftctl access check patroni service/pg/leader write", code=1)
+    equal(a.type("raftctl access list").split(), ["directory", "who", "right"], "the remaining rules")
+
+
+def check_security(manual, a, web1, viewer):
+    a.type("raftctl access grant everyone write web")
+    web1.type("cat /mnt/raft/web/index", "hello")
+    certificates, invitation, rules, _ = [a.type(line) for line in manual.block(SECURITY, "raftctl cert list")]
+    check(re.search(r"^a +node .*^web1 +client ", certificates, re.M | re.S), f"the hosts and their roles: {certificates}")
+    check(re.search(r"^/web +everyone +write$", rules, re.M), f"the rules: {rules}")
+    web1.type("raftctl get web/index", code=4)
+    web1.type("until ! cat /mnt/raft/web/index; do sleep 0.02; done", "Permission denied")
+    viewer.set_up(JOIN.replace("TOKEN", token_in(invitation)))
+    viewer.type("cat /mnt/raft/web/index", "hello")
+    viewer.type("echo x > /mnt/raft/web/index", code=1)
+    a.type(manual.take(SECURITY, "raftctl quota set web --bytes 1G"))
+    a.type("raftctl quota get web --json", str(1 << 30))
+
+
+@limit(120)
+def test_every_example_does_what_its_page_promises(env):
+    need_fuse()
+    manual, names, hosts = Manual(), ["a", "b", "c", "web1", "web7", "viewer"], []
+    network = Hosts(env.dir, names)
+    try:
+        for number, name in enumerate(names, 1):
+            network.renumber(name, f"10.0.0.{number}")
+            hosts.append(Host(env.dir, name, network.inside(name)))
+        a, b, c, web1, web7, viewer = hosts
+        start_three_hosts(manual, [a, b, c])
+        check_uses(manual, a, b)
+        check_recipe_of_readme(manual, a, web1)
+        check_recipe_of_rights(manual, a, web7)
+        check_table_of_rights(manual, a, web7)
+        check_security(manual, a, web1, viewer)
+    finally:
+        for host in hosts:
+            host.close()
+        network.close()
+    equal(sorted(manual.left), [], "examples that no test runs")
+
+
+def test_the_settings_for_keys_let_a_group_read(env):
+    with served(env, "\n".join(["", *block_of(SECURITY, "[api]"), ""])) as (cluster, etcd):
+        mount = cluster.mount()
+        etcd.put(b"dir/key")
+        equal([rights(mount / path)[::2] for path in ("dir", "dir/key")], [(0o750, 1200), (0o640, 1200)], "modes and groups")
+
+
+def test_the_units_for_an_encrypted_disk_start_in_the_described_order(env):
+    """No namespace contains the device mapper. So cryptsetup and mkfs.ext4 are scripts that only print their arguments."""
+    need_fuse()
+    if not all(generator.exists() for generator in GENERATORS):
+        raise Skipped("systemd's generators for crypttab and fstab are not installed")
+    host = Host(env.dir, "a", ["unshare", "--net"])
+    try:
+        for name in ("cryptsetup", "mkfs.ext4"):
+            host.add_program(name, f'echo {name} "$@"')
+        tables = {name: block_of(SECURITY, f"# /etc/{name}") for name in ("crypttab", "fstab")}
+        for name, lines in tables.items():
+            (host.directory / "etc" / name).write_text("\n".join(lines) + "\n")
+        (name, partition, *_), (device, _, kind, *_) = (lines[1].split() for lines in tables.values())
+        equal([host.type(line).strip() for line in block_of(SECURITY, "cryptsetup luksFormat")],
+              [f"cryptsetup luksFormat {partition}", f"cryptsetup open {partition} {name}", f"mkfs.{kind} {device}"], "the commands")
+
+        host.type("mkdir /run/units /run/systemd && : > /run/systemd/container")  # the generators skip devices in a container
+        for generator in GENERATORS:
+            host.type(f"{generator} /run/units /run/units /run/units")
+        unlock, mount, target, services = block_of(SECURITY, "systemd-cryptsetup@")[0].split(" → ")
+        host.type(f"cat /run/units/dev-mapper-{name}.device.requires/{unlock}", partition)
+        host.type(f"cat /run/units/{target}.requires/{mount}", f"Before={target}", f"What={device}", "Where=/var/lib/raftfs")
+        for service in services.split(", "):
+            unit = (TREE / "contrib/systemd" / re.sub(r"@.*\.", "@.", service)).read_text()
+            check("DefaultDependencies=no" not in unit or re.search(r"^After=.*sysinit.target", unit, re.M),
+                  f"{service} may precede {target}")
+        equal(block_of(SECURITY, "[Unit]"), ["[Unit]", "RequiresMountsFor=/var/lib/raftfs"], "the lines that wait for the mount")
+    finally:
+        host.close()
