@@ -78,7 +78,7 @@ const char options_help[] =
         "                         ignored: they are for other readers of fstab\n"
         "\n"
         "In fstab, and for mount -t raftfs, the cluster file is the device:\n"
-        "  /etc/raftfs/cluster.toml  /mnt/raft  raftfs  _netdev,nofail,allow_other  0 0\n"
+        "  /etc/raftfs/cluster.toml /mnt/raft raftfs _netdev,nofail,nosuid,nodev,allow_other 0 0\n"
         "\n"
         "exit status: 0 mounted; 2 wrong usage or configuration; 3 no quorum answered in\n"
         "time; 4 refused (identity, permission, node in use); 5 not taken over, the old\n"

@@ -13,6 +13,16 @@ groups:
           description: >-
             `raftctl status` shows which nodes are missing. Type `raftctl doctor` on their hosts.
 
+      - alert: RaftfsAllNodesDown
+        expr: max by (job) (up{job=~"raftfs.*"}) == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: No node answers. The cluster is down, or Prometheus cannot reach it.
+          description: >-
+            Type `raftctl doctor` on the hosts of the nodes.
+
       - alert: RaftfsNodeDown
         expr: up{job=~"raftfs.*"} == 0
         for: 1m
@@ -33,6 +43,16 @@ groups:
           summary: A node cannot reach another node.
           description: >-
             `raftctl doctor` on both hosts names the address and the error.
+
+      - alert: RaftfsMountLost
+        expr: max by (job) (raftfs_mounts{state="lost"} and on (job, instance) raftfs_has_leader == 1) > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: A mount has died or is cut off. Programs on its host get errors or old data.
+          description: >-
+            `raftctl status` names the host. Type `raftctl doctor` there.
 
       - alert: RaftfsFrequentElections
         expr: increase(raftfs_elections_total[10m]) > 3
@@ -132,10 +152,11 @@ groups:
           description: >-
             `raftctl status` shows the last good checks. See `check_interval_s` in the cluster file, and the log of the node.
 
+      # A date far in the future comes from a wrong clock, and counts as old.
       - alert: RaftfsBackupOld
         expr: >-
-          time() - max by (job) (raftfs_backup_last_success_seconds) > 36 * 3600 and time() - min by (job)
-          (raftfs_backup_enabled_since_seconds > 0) > 36 * 3600
+          min by (job) (abs(time() - raftfs_backup_last_success_seconds)) > 36 * 3600 and max by (job)
+          (abs(time() - (raftfs_backup_enabled_since_seconds > 0))) > 36 * 3600
         for: 10m
         labels:
           severity: critical

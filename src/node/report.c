@@ -5,6 +5,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 #include "../base/clock.h"
+#include "../base/fields.h"
 #include "../datadir/backup_report.h"
 #include "../metrics/expo.h"
 #include "../store/history.h"
@@ -115,17 +116,48 @@ static void put_history(const struct wire_status *st, struct buf *b)
 
 static void put_backups(const struct node *n, struct buf *b)
 {
+	const uint64_t now_s = clock_real_ns() / 1000000000u;
 	struct wire_backup_report r;
 
 	backup_report_read(n->dir.path, &r);
 	expo_gauge(b, "raftfs_backup_last_success_seconds",
-	           "Date of this host's last good daily backup, in seconds since 1970; 0: never.",
-	           r.good_s);
+	           "Date of this host's last good daily backup, in seconds since 1970; 0: never, "
+	           "or that date is in the future.",
+	           r.good_s <= now_s + BACKUP_CLOCK_SLACK_S ? r.good_s : 0);
 	expo_gauge(b, "raftfs_backup_enabled_since_seconds",
 	           "Date at which this host's daily backups were turned on; 0: they are off.",
 	           r.enabled_s);
 	expo_gauge(b, "raftfs_backup_failing", "1 if this host's last daily backup has failed.",
 	           r.enabled_s != 0 && r.error[0] != '\0');
+}
+
+/* Only numbers, because the metrics must not show the names of clients. */
+static void put_mounts(const struct node *n, struct buf *b)
+{
+	static const char *const labels[] = {
+	        [WIRE_MOUNT_OK] = "state=\"ok\"",
+	        [WIRE_MOUNT_STALE] = "state=\"stale\"",
+	        [WIRE_MOUNT_NO_LEADER] = "state=\"no_leader\"",
+	        [WIRE_MOUNT_UNMOUNTED] = "state=\"unmounted\"",
+	        [WIRE_MOUNT_LOST] = "state=\"lost\"",
+	        [WIRE_MOUNT_UNKNOWN] = "state=\"unknown\"",
+	};
+	enum { STATES = sizeof(labels) / sizeof(labels[0]) };
+	uint64_t counts[STATES] = {0};
+	struct buf list = {0};
+	struct wire_mount m;
+	struct reader r;
+
+	replica_put_mounts(n->replica, &list);
+	r = reader_of(list.data, list.len);
+	while (fields_next_item(&r, &wire_mount_fields, &m))
+		counts[m.state < STATES ? m.state : WIRE_MOUNT_UNKNOWN]++;
+	buf_free(&list);
+	expo_family(b, "raftfs_mounts", "gauge",
+	            "Mounts that this node knows. A lost one has stopped reporting without "
+	            "unmounting.");
+	for (size_t i = 0; i < STATES; i++)
+		expo_sample(b, "raftfs_mounts", labels[i], counts[i]);
 }
 
 /* The metrics with a sample for each other node. Only a leader has the last three. */
@@ -293,6 +325,7 @@ void report_metrics(struct node *n, struct buf *out)
 	put_history(&st, out);
 	put_events(n, out);
 	put_backups(n, out);
+	put_mounts(n, out);
 	put_connections(n, &counts, out);
 	put_peers(n, &st, out);
 	put_counts(n, &counts, out);

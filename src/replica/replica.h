@@ -287,6 +287,8 @@ bool replica_was_current(const struct replica *r);
 bool replica_is_damaged(const struct replica *r);
 void replica_get_status(struct replica *r, struct wire_status *st);
 void replica_get_counts(const struct replica *r, struct replica_counts *out);
+/* Append all mounts that this node knows to `out`, as a list of struct wire_mount. */
+void replica_put_mounts(const struct replica *r, struct buf *out);
 /* Get the digest of the state after entry `index`. Returns false unless that is one of the latest
  * applied entries. */
 bool replica_find_digest(struct replica *r, raft_index index, uint64_t *digest);

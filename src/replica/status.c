@@ -203,6 +203,12 @@ void replica_get_counts(const struct replica *r, struct replica_counts *out)
 	clients_get_counts(r->clients, out);
 }
 
+void replica_put_mounts(const struct replica *r, struct buf *out)
+{
+	mount_table_put_list(r->mounts, r->trust != NULL ? trust_in_use(r->trust) : NULL, NULL,
+	                     core_now_ms(r->core), out);
+}
+
 bool replica_find_digest(struct replica *r, raft_index index, uint64_t *digest)
 {
 	digests_record(&r->digests, core_store(r->core)); /* perhaps no entry was applied yet */

@@ -43,12 +43,17 @@ tests:
       - {series: 'raftfs_history_limited_by_bytes{job="raftfs-well"}', values: 0x80 1x19}
       - {series: 'raftfs_has_leader{job="raftfs-well", instance="cut-off"}', values: 0x99}
       - {series: 'raftfs_store_damaged{job="raftfs-well"}', values: 0x99}
+      - {series: 'up{job="raftfs-well", instance="restarting"}', values: 1x98 0}
+      - {series: 'raftfs_mounts{job="raftfs-well", instance="cut-off", state="lost"}', values: 3x99}
+      - {series: 'raftfs_mounts{job="raftfs-well", state="lost"}', values: 0x97 1x1}
+      - {series: 'raftfs_mounts{job="raftfs-well", state="unmounted"}', values: 1x99}
       - {series: 'up{job="another-program"}', values: 0x99}
     promql_expr_test:
       - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
         eval_time: 99m
         exp_samples:
           - {labels: '{alertname="RaftfsNoLeader", job="raftfs-ill"}', value: 1}
+          - {labels: '{alertname="RaftfsAllNodesDown", job="raftfs-ill"}', value: 1}
           - {labels: '{alertname="RaftfsNodeDown", job="raftfs-ill"}', value: 1}
           - {labels: '{alertname="RaftfsConnectionLost", job="raftfs-ill"}', value: 1}
           - {labels: '{alertname="RaftfsFrequentElections", job="raftfs-ill"}', value: 1}
@@ -64,6 +69,19 @@ tests:
           - {labels: '{alertname="RaftfsHistoryTooShort", job="raftfs-ill"}', value: 1}
           - {labels: '{alertname="RaftfsStoreDamaged", job="raftfs-ill"}', value: 1}
 
+  # Node b has restarted, and has forgotten the lost mount.
+  - interval: 1m
+    input_series:
+      - {series: 'raftfs_has_leader{job="raftfs", instance="a"}', values: 1x9}
+      - {series: 'raftfs_has_leader{job="raftfs", instance="b"}', values: 1x9}
+      - {series: 'raftfs_mounts{job="raftfs", instance="a", state="lost"}', values: 1x9}
+      - {series: 'raftfs_mounts{job="raftfs", instance="b", state="lost"}', values: 0x9}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 9m
+        exp_samples:
+          - {labels: '{alertname="RaftfsMountLost", job="raftfs"}', value: 1}
+
   # After 40 hours. Time begins at 0.
   - interval: 5m
     input_series:
@@ -77,6 +95,8 @@ tests:
       - {series: 'raftfs_backup_enabled_since_seconds{job="raftfs-one-recent", instance="b"}', values: 1x480}
       - {series: 'raftfs_backup_last_success_seconds{job="raftfs-just-enabled", instance="a"}', values: 0x480}
       - {series: 'raftfs_backup_enabled_since_seconds{job="raftfs-just-enabled", instance="a"}', values: 90000x480}
+      - {series: 'raftfs_backup_last_success_seconds{job="raftfs-future", instance="a"}', values: 31536000x480}
+      - {series: 'raftfs_backup_enabled_since_seconds{job="raftfs-future", instance="a"}', values: 31536000x480}
       - {series: 'raftfs_backup_last_success_seconds{job="raftfs-off", instance="a"}', values: 0x480}
       - {series: 'raftfs_backup_enabled_since_seconds{job="raftfs-off", instance="a"}', values: 0x480}
     promql_expr_test:
@@ -85,6 +105,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="RaftfsBackupOld", job="raftfs-old"}', value: 1}
           - {labels: '{alertname="RaftfsBackupOld", job="raftfs-never"}', value: 1}
+          - {labels: '{alertname="RaftfsBackupOld", job="raftfs-future"}', value: 1}
 
   # After 72 hours. Only the node of raftfs-young has restarted, an hour ago.
   - interval: 5m

@@ -170,10 +170,27 @@ static void check_mount(struct diagnosis *d, const struct mount_facts *m)
 	}
 }
 
+static void report_unsafe_mount(struct diagnosis *d, const struct unsafe_mount *m)
+{
+	if (!m->allows_suid && !m->allows_devices)
+		return;
+	report_add(d->report, FINDING_WARNING,
+	           "%s allows %s%s%s, so any client that may write can become root on this host",
+	           m->path, m->allows_suid ? "set-user-ID files" : "",
+	           m->allows_suid && m->allows_devices ? " and " : "",
+	           m->allows_devices ? "devices" : "");
+	report_step(d->report,
+	            "mount -i -o remount,bind,nosuid,nodev %s  # also add nosuid,nodev to its line "
+	            "in /etc/fstab, or to its unit",
+	            report_quote(m->path).text);
+}
+
 void diagnose_mounts(struct diagnosis *d)
 {
 	for (size_t i = 0; i < d->facts->n_mounts; i++)
 		check_mount(d, &d->facts->mounts[i]);
+	for (size_t i = 0; i < d->facts->n_unsafe_mounts; i++)
+		report_unsafe_mount(d, &d->facts->unsafe_mounts[i]);
 	if (d->facts->n_mounts == 0)
 		report_add(d->report, FINDING_SKIPPED, "this host does not mount the directory");
 }

@@ -9,6 +9,7 @@ void facts_free(struct facts *f)
 	free(f->file_faults);
 	free(f->identities);
 	free(f->mounts);
+	free(f->unsafe_mounts);
 	buf_free(&f->old_certificates);
 	free(f);
 }

@@ -60,6 +60,12 @@ struct mount_facts {
 	char status[FACTS_STATUS_BYTES]; /* its text */
 };
 
+/* A mount that lacks the option nosuid or nodev. */
+struct unsafe_mount {
+	char path[PATH_MAX];
+	bool allows_suid, allows_devices; /* neither: a safe mount is on top of it */
+};
+
 /* A file of keys or certificates with a wrong owner or mode. */
 struct file_fault {
 	enum { FILE_WRITABLE_BY_ALL, FILE_KEY_EXPOSED, FILE_WRONG_OWNER } kind;
@@ -108,6 +114,8 @@ struct facts {
 	size_t n_nodes;
 	struct mount_facts *mounts;
 	size_t n_mounts;
+	struct unsafe_mount *unsafe_mounts;
+	size_t n_unsafe_mounts;
 	struct unit_facts mount_unit; /* if `has_record` and `has_services` */
 	bool is_backup_timer_off;     /* the same */
 	bool lacks_backup_file;       /* the last good backup of this host was deleted */

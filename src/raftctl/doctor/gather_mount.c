@@ -158,8 +158,38 @@ static void add_listed_mounts(struct facts *f, const char *table, const char *ty
 		(void)endmntent(file);
 }
 
+static void note_mount_flags(struct facts *f, const struct mntent *e)
+{
+	struct unsafe_mount m = {.allows_suid = hasmntopt(e, "nosuid") == NULL,
+	                         .allows_devices = hasmntopt(e, "nodev") == NULL};
+	size_t i = 0;
+
+	(void)snprintf(m.path, sizeof(m.path), "%s", e->mnt_dir);
+	while (i < f->n_unsafe_mounts && strcmp(f->unsafe_mounts[i].path, m.path) != 0)
+		i++;
+	if (i == f->n_unsafe_mounts && (m.allows_suid || m.allows_devices))
+		f->unsafe_mounts = mem_realloc(f->unsafe_mounts, ++f->n_unsafe_mounts * sizeof(m));
+	if (i < f->n_unsafe_mounts)
+		f->unsafe_mounts[i] = m;
+}
+
+/* This includes further mounts on a host that `raftctl init` or `join` has set up. */
+static void find_unsafe_mounts(struct facts *f)
+{
+	FILE *file = setmntent("/proc/self/mounts", "re");
+	char line[2 * PATH_MAX];
+	struct mntent e;
+
+	while (file != NULL && getmntent_r(file, &e, line, sizeof(line)) != NULL)
+		if (strcmp(e.mnt_type, MOUNT_TYPE) == 0 && is_of_cluster(f, e.mnt_fsname))
+			note_mount_flags(f, &e);
+	if (file != NULL)
+		(void)endmntent(file);
+}
+
 void gather_mounts(struct facts *f, uint64_t timeout_ms)
 {
+	find_unsafe_mounts(f);
 	if (f->has_record) {
 		add_mount(f, f->host.mount, "");
 	} else {
