@@ -47,6 +47,10 @@ struct copying {
 	uint64_t unprivileged, devices, vanishing, other_owners;
 };
 
+/* Set x->is_tar from the ending of x->path, in any case, unless that is an existing directory.
+ * Refuses the endings of other archives. */
+int archive_choose_kind(struct copying *x);
+
 /* ---- export ---- */
 
 /* Export all files below the key x->key to the directory or tar file x->path. An existing directory
@@ -70,13 +74,16 @@ extern const struct archive_sink archive_to_dir, archive_to_tar;
 /* ---- import ---- */
 
 /* Import all files of the directory or tar file x->path below the key x->key. Replaces existing
- * files, but not directories. */
+ * files after ctl_confirm(), but not directories. */
 int archive_import(struct copying *x);
 
 /* Where the files of an import go. */
 struct archive_importer {
 	/* Store one file. `fd` has the contents of a regular file that is no hard link, from offset 0. */
 	int (*add)(void *ctx, struct archive_entry *e, int fd);
+	/* Unless `preview` is NULL, it gets all files first, and then `confirm` is called. */
+	int (*preview)(void *ctx, struct archive_entry *e);
+	int (*confirm)(void *ctx);
 	void *ctx;
 };
 /* Call im->add() for each file of the open directory or tar file `fd`. A tar file is checked

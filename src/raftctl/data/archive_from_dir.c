@@ -18,6 +18,7 @@ struct dir_source {
 	const struct archive_importer *im;
 	struct buf path; /* of the current file */
 	struct tree_walk walk;
+	bool is_preview;
 };
 
 static int cannot_read(const struct dir_source *d)
@@ -98,6 +99,8 @@ static int import_described(struct dir_source *d, const char *name, struct archi
 {
 	int fd = -1, status;
 
+	if (d->is_preview)
+		return d->im->preview(d->im->ctx, e);
 	archive_link(d->x, e);
 	if (archive_entry_filetype(e) == AE_IFREG && archive_entry_hardlink(e) == NULL) {
 		fd = open(name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
@@ -130,9 +133,9 @@ static int import_file(struct dir_source *d, const char *name)
 	return status == CTL_DONE && S_ISDIR(st.st_mode) ? enter_directory(d, name, &st) : status;
 }
 
-int archive_from_dir(struct copying *x, const struct archive_importer *im, int fd)
+static int walk_tree(struct copying *x, const struct archive_importer *im, int fd, bool is_preview)
 {
-	struct dir_source d = {.x = x, .im = im, .walk.path = &d.path};
+	struct dir_source d = {.x = x, .im = im, .walk.path = &d.path, .is_preview = is_preview};
 	int status;
 
 	if (fchdir(fd) != 0)
@@ -155,4 +158,13 @@ int archive_from_dir(struct copying *x, const struct archive_importer *im, int f
 	}
 	buf_free(&d.path);
 	return status;
+}
+
+int archive_from_dir(struct copying *x, const struct archive_importer *im, int fd)
+{
+	int status = im->preview != NULL ? walk_tree(x, im, fd, true) : CTL_DONE;
+
+	if (status == CTL_DONE && im->preview != NULL)
+		status = im->confirm(im->ctx);
+	return status == CTL_DONE ? walk_tree(x, im, fd, false) : status;
 }

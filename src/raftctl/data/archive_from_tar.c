@@ -142,7 +142,7 @@ static int check_compression(struct tar_source *t)
 	return n == 0 ? CTL_DONE : archive_failed(t->x);
 }
 
-static int check_format(struct tar_source *t)
+static int check_format(struct tar_source *t, const struct archive_importer *im)
 {
 	int status = open_pass(t, archive_read_support_format_tar), rc;
 	struct archive *a = t->x->archive;
@@ -150,9 +150,12 @@ static int check_format(struct tar_source *t)
 
 	if (status != CTL_DONE)
 		return status;
-	while ((rc = archive_read_next_header(a, &e)) != ARCHIVE_EOF)
+	while ((rc = archive_read_next_header(a, &e)) != ARCHIVE_EOF) {
 		if (!archive_is_fine(t->x, rc))
 			return archive_failed(t->x);
+		if (im->preview != NULL && (status = im->preview(im->ctx, e)) != CTL_DONE)
+			return status;
+	}
 	if (archive_filter_bytes(a, 0) == archive_read_header_position(a))
 		return ctl_error(t->x->ctl, CTL_NO, "%s: the end of the tar file is missing",
 		                 t->x->path);
@@ -257,7 +260,9 @@ static int import_all(struct tar_source *t, const struct archive_importer *im)
 	struct archive_entry *e;
 
 	if (status == CTL_DONE)
-		status = check_format(t);
+		status = check_format(t, im);
+	if (status == CTL_DONE && im->preview != NULL)
+		status = im->confirm(im->ctx);
 	if (status == CTL_DONE)
 		status = open_pass(t, archive_read_support_format_tar);
 	while (status == CTL_DONE &&

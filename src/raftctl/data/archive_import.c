@@ -15,6 +15,7 @@
 #include "../../model/etcd.h"
 #include "../../base/clock.h"
 #include "../../base/mem.h"
+#include "../core/confirm.h"
 #include "../keys/condition.h"
 #include "../keys/failure.h"
 #include "../keys/list_dir.h"
@@ -22,6 +23,7 @@
 #include "../keys/xattrs.h"
 
 #define TEMPORARY_BYTES 32u /* enough for the name of a temporary file */
+#define KEYS_SHOWN      3u
 
 /* A directory whose times are set at the end, because adding files to it changes them. */
 struct later {
@@ -34,6 +36,12 @@ struct postponed {
 	struct archive_entry *entry;
 	struct buf value;
 	struct postponed *prev, *next;
+};
+
+/* Existing files that the import will change. */
+struct affected {
+	uint64_t n;
+	struct buf keys; /* of the first KEYS_SHOWN */
 };
 
 struct importing {
@@ -49,6 +57,8 @@ struct importing {
 	struct buf known_key;
 	uint64_t *known_inos;
 	size_t known_cap;
+	bool is_preview; /* missing directories are not created */
+	struct affected replaced, changed_dirs;
 };
 
 /* A name in a directory of the cluster. */
@@ -95,7 +105,7 @@ static int make_directory(struct importing *im, struct place p, uint32_t mode, u
 
 	do { /* another client may create it at the same time */
 		rc = ctl_lookup(im->ctl, p.parent, p.name, &attr);
-		*made = rc == -ENOENT;
+		*made = rc == -ENOENT && !im->is_preview;
 		if (*made && (rc = change(im, &mkdir)) == 0)
 			attr = im->result.attr;
 	} while (rc == -EEXIST);
@@ -487,6 +497,76 @@ static int store_postponed(struct importing *im, struct postponed *list, int sta
 	return status;
 }
 
+/* ---- what the import will replace ---- */
+
+static void note_affected(struct affected *a, const char *key)
+{
+	if (a->n < KEYS_SHOWN)
+		buf_printf(&a->keys, "%s%s", a->n > 0 ? ", " : "", key);
+	else if (a->n == KEYS_SHOWN)
+		buf_printf(&a->keys, ", ...");
+	a->n++;
+}
+
+/* Whether an earlier import has stored this very file. Different files can share a whole second. */
+static bool is_same_file(const struct fs_attr *old, const struct stat *st)
+{
+	return st->st_mtim.tv_nsec != 0 && old->mtime_ns == fs_time_ns(st->st_mtim) &&
+	       old->size == (uint64_t)st->st_size;
+}
+
+/* The import itself reports bad paths and refusals. */
+static int preview_entry(void *importing, struct archive_entry *e)
+{
+	struct importing *im = importing;
+	const char *path = archive_entry_pathname(e);
+	const struct stat *st = archive_entry_stat(e);
+	struct fs_attr old;
+	struct place p;
+	bool differs;
+	int rc;
+
+	if (ctl_interrupted())
+		return ctl_error(im->ctl, CTL_NO, "interrupted");
+	if (path == NULL || set_key(im->x, path) != NULL || im->x->key.len == im->x->root_len ||
+	    S_ISSOCK(st->st_mode))
+		return CTL_DONE;
+	rc = find_place(im, &p);
+	if (rc == 0)
+		rc = ctl_lookup(im->ctl, p.parent, p.name, &old);
+	if (rc != 0)
+		return ctl_exit_of(rc) == CTL_NO_ANSWER ? report_outcome(im, rc) : CTL_DONE;
+	differs = old.mode != st->st_mode || old.uid != st->st_uid || old.gid != st->st_gid;
+	if (!S_ISDIR(old.mode) && !S_ISDIR(st->st_mode) && (differs || !is_same_file(&old, st)))
+		note_affected(&im->replaced, archive_key(im->x));
+	else if (S_ISDIR(old.mode) && S_ISDIR(st->st_mode) && differs)
+		note_affected(&im->changed_dirs, archive_key(im->x));
+	return CTL_DONE;
+}
+
+static int confirm_import(void *importing)
+{
+	struct importing *im = importing;
+	const struct affected *files = &im->replaced, *dirs = &im->changed_dirs;
+	struct buf text = {0};
+	int status = CTL_DONE;
+
+	im->is_preview = false;
+	buf_clear(&im->known_key); /* the answer may take long */
+	if (files->n > 0)
+		buf_printf(&text, "replaces %" PRIu64 " existing %s (%s)", files->n,
+		           files->n == 1 ? "file" : "files", (const char *)files->keys.data);
+	if (dirs->n > 0)
+		buf_printf(&text, "%schanges the mode or owner of %" PRIu64 " existing %s (%s)",
+		           files->n > 0 ? ", and " : "", dirs->n,
+		           dirs->n == 1 ? "directory" : "directories",
+		           (const char *)dirs->keys.data);
+	if (text.len > 0)
+		status = ctl_confirm(im->ctl, "the import %s", (const char *)text.data);
+	buf_free(&text);
+	return status;
+}
+
 /* ---- the whole import ---- */
 
 static int import_entry(void *importing, struct archive_entry *e, int fd)
@@ -528,13 +608,22 @@ static int import_entry(void *importing, struct archive_entry *e, int fd)
 int archive_import(struct copying *x)
 {
 	struct importing im = {.x = x, .ctl = x->ctl};
-	const struct archive_importer importer = {import_entry, &im};
+	struct archive_importer importer = {
+	        .add = import_entry, .confirm = confirm_import, .ctx = &im};
+	struct fs_attr top;
 	int fd =
 	        strcmp(x->path, "-") == 0 ? dup(STDIN_FILENO) : open(x->path, O_RDONLY | O_CLOEXEC);
-	int status, rc;
+	int status, rc = 0;
 
 	if (fd < 0)
 		return ctl_error(x->ctl, CTL_NO, "import: %s: %s", x->path, rfs_strerror(-errno));
+	im.is_preview = x->root_len == 0 ||
+	                (rc = ctl_resolve(x->ctl, archive_key(x), x->root_len, &top)) == 0;
+	if (!im.is_preview && ctl_exit_of(rc) == CTL_NO_ANSWER) {
+		(void)close(fd);
+		return report_outcome(&im, rc);
+	}
+	importer.preview = im.is_preview ? preview_entry : NULL;
 	status =
 	        x->is_tar ? archive_from_tar(x, &importer, fd) : archive_from_dir(x, &importer, fd);
 	(void)close(fd);
@@ -544,6 +633,8 @@ int archive_import(struct copying *x)
 	status = store_postponed(&im, im.no_keys, status, store_no_key);
 	rc = set_later(&im);
 	buf_free(&im.known_key);
+	buf_free(&im.replaced.keys);
+	buf_free(&im.changed_dirs.keys);
 	free(im.known_inos);
 	return status == CTL_DONE ? report_outcome(&im, rc) : status;
 }

@@ -2,25 +2,74 @@
 #include "archive.h"
 
 #include <string.h>
+#include <strings.h>
 #include <sys/stat.h>
 #include "../keys/value.h"
 
+/* ---- names ---- */
+
+#define NO_TAR (-1)
+
+/* The first ending that fits counts. */
+static const struct ending {
+	const char *text;
+	int filter;
+} endings[] = {
+        // clang-format off
+	{".tar", ARCHIVE_FILTER_NONE},
+	{".tar.gz", ARCHIVE_FILTER_GZIP}, {".tgz", ARCHIVE_FILTER_GZIP},
+	{".tar.xz", ARCHIVE_FILTER_XZ}, {".txz", ARCHIVE_FILTER_XZ},
+	{".tar.zst", ARCHIVE_FILTER_ZSTD}, {".tar.zstd", ARCHIVE_FILTER_ZSTD},
+	{".tzst", ARCHIVE_FILTER_ZSTD},
+	{".tar.bz2", ARCHIVE_FILTER_BZIP2}, {".tbz2", ARCHIVE_FILTER_BZIP2},
+	{".tbz", ARCHIVE_FILTER_BZIP2}, {".tb2", ARCHIVE_FILTER_BZIP2},
+	{".tz2", ARCHIVE_FILTER_BZIP2},
+	{".tar.lzma", ARCHIVE_FILTER_LZMA}, {".tlz", ARCHIVE_FILTER_LZMA},
+	{".tar.lz", ARCHIVE_FILTER_LZIP}, {".tar.lz4", ARCHIVE_FILTER_LZ4},
+	{".zip", NO_TAR}, {".7z", NO_TAR}, {".rar", NO_TAR}, {".cpio", NO_TAR}, {".iso", NO_TAR},
+	{".cab", NO_TAR}, {".jar", NO_TAR}, {".gz", NO_TAR}, {".gzip", NO_TAR}, {".xz", NO_TAR},
+	{".zst", NO_TAR}, {".zstd", NO_TAR}, {".bz2", NO_TAR}, {".bz", NO_TAR}, {".lz", NO_TAR},
+	{".lz4", NO_TAR}, {".lzma", NO_TAR}, {".lzo", NO_TAR}, {".tar.br", NO_TAR},
+	{".tar.z", NO_TAR}, {".taz", NO_TAR}, {".age", NO_TAR}, {".gpg", NO_TAR},
+        // clang-format on
+};
+
+static const struct ending *find_ending(const char *path)
+{
+	const size_t len = strlen(path);
+
+	for (size_t i = 0; i < sizeof(endings) / sizeof(endings[0]); i++) {
+		const size_t n = strlen(endings[i].text);
+
+		if (len > n && strcasecmp(path + len - n, endings[i].text) == 0)
+			return &endings[i];
+	}
+	return NULL;
+}
+
+int archive_choose_kind(struct copying *x)
+{
+	const struct ending *ending = find_ending(x->path);
+	struct stat st;
+
+	if (stat(x->path, &st) == 0 && S_ISDIR(st.st_mode))
+		ending = NULL;
+	x->is_tar = ending != NULL || strcmp(x->path, "-") == 0;
+	if (ending == NULL || ending->filter != NO_TAR)
+		return CTL_DONE;
+	return ctl_error(x->ctl, CTL_USAGE,
+	                 "%s: the format %s is not supported. Use .tar, .tar.gz, .tar.xz, .tar.zst "
+	                 "or .tar.bz2. For a directory, end the name with /",
+	                 x->path, ending->text);
+}
+
+/* ---- writing ---- */
+
 static int add_compression(struct copying *x)
 {
-	static const struct {
-		const char *ending;
-		int filter;
-	} filters[] = {{".gz", ARCHIVE_FILTER_GZIP},
-	               {".tgz", ARCHIVE_FILTER_GZIP},
-	               {".xz", ARCHIVE_FILTER_XZ},
-	               {".zst", ARCHIVE_FILTER_ZSTD},
-	               {".bz2", ARCHIVE_FILTER_BZIP2}};
-	const char *ending = strrchr(x->path, '.');
+	const struct ending *ending = find_ending(x->path);
 
-	for (size_t i = 0; ending != NULL && i < sizeof(filters) / sizeof(filters[0]); i++)
-		if (strcmp(ending, filters[i].ending) == 0)
-			return archive_write_add_filter(x->archive, filters[i].filter);
-	return ARCHIVE_OK;
+	return ending != NULL ? archive_write_add_filter(x->archive, ending->filter) : ARCHIVE_OK;
 }
 
 static int write_header(struct copying *x, struct archive_entry *e)

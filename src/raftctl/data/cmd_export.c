@@ -3,6 +3,7 @@
 #include "cmd_export.h"
 
 #include "../core/command.h"
+#include "../core/confirm.h"
 #include "../keys/point.h"
 
 static const char export_details[] =
@@ -10,7 +11,9 @@ static const char export_details[] =
         "  raftctl export app.tar.gz app\n"
         "\n"
         "Copies everything below KEY to the directory DIR, which must be empty or not exist,\n"
-        "or to a tar file (.tar, .tar.gz, .tar.xz, .tar.zst, or - for standard output).\n"
+        "or to a tar file (.tar, .tar.gz, .tgz, .tar.xz, .txz, .tar.zst, .tar.bz2 and the like,\n"
+        "or - for standard output). Other archives, such as .zip, are refused.\n"
+        "\n"
         "Without KEY, copies everything. The copy includes modes, times, links, extended\n"
         "attributes, ACLs and holes. In a directory, only root can set the owners. If the\n"
         "directory refuses an attribute, the command names it, copies the rest, and fails.\n"
@@ -43,9 +46,9 @@ static const char import_details[] =
         "refuses an attribute, the command names it, copies the rest, and fails. A damaged tar\n"
         "file changes nothing; to check it first, a pipe is copied to /tmp.\n"
         "\n"
-        "Existing files are replaced; a directory is never replaced by a file. Each file\n"
-        "appears complete, but the whole tree is not copied in one step. After an\n"
-        "interruption, run the command again.\n"
+        "Existing files are replaced. The command first says how many, and asks on a terminal.\n"
+        "A directory is never replaced by a file. Each file appears complete, but the whole\n"
+        "tree is not copied in one step. After an interruption, run the command again.\n"
         "\n"
         "Exit codes: 0 done; 1 cannot read, or cannot create a file; 2 wrong usage; 3 no\n"
         "answer from a majority in time; 4 permission denied.\n";
@@ -55,6 +58,8 @@ static const struct ctl_option export_options[] = {
         CTL_OPTION_AT,
         {0},
 };
+
+static const struct ctl_option import_options[] = {CTL_OPTION_YES, {0}};
 
 const struct ctl_command cmd_export = {
         .name = "export",
@@ -71,6 +76,7 @@ const struct ctl_command cmd_import = {
         .operands = "DIR|TAR [KEY]",
         .summary = "copy files from a directory or a tar file",
         .details = import_details,
+        .options = import_options,
         .operands_min = 1,
         .operands_max = 2,
 };

@@ -13,28 +13,16 @@
 #include "../data/archive.h"
 #include "run.h"
 
-/* Whether `path` names a tar file, such as "a.tar.gz" or "-". Otherwise it is a directory. */
-static bool is_tar(const char *path)
-{
-	static const char *const ends[] = {".tar",    ".tgz",     ".tar.gz",
-	                                   ".tar.xz", ".tar.zst", ".tar.bz2"};
-	size_t len = strlen(path);
-
-	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++)
-		if (len > strlen(ends[i]) && strcmp(path + len - strlen(ends[i]), ends[i]) == 0)
-			return true;
-	return strcmp(path, "-") == 0;
-}
-
 /* Run an export or import. Both may change the working directory, so change it back afterwards. */
 static int copy_files(struct copying *x, const char *key, int (*copy)(struct copying *))
 {
 	struct ctl *ctl = x->ctl;
-	int status, here;
+	int status = archive_choose_kind(x), here;
 	char *locale;
 
+	if (status != CTL_DONE)
+		return status;
 	x->top_fd = -1;
-	x->is_tar = is_tar(x->path);
 	buf_printf(&x->key, "%s", key);
 	x->root_len = x->key.len;
 	here = open(".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);

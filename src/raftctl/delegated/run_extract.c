@@ -8,6 +8,7 @@
 #include "../keys/table_keys.h"
 #include "../keys/tree_walk.h"
 #include "../keys/value.h"
+#include "../data/archive.h"
 #include "../data/backup_input.h"
 #include "run.h"
 static void read_backup(struct ctl *ctl, const struct fs_op *op, struct fs_result *res)
@@ -113,6 +114,19 @@ static int open_backup(const struct ctl *ctl, struct backup_view **view, struct 
 	        &in, backup_view_open(view, in.file, in.path, in.is_encrypted, err), err);
 }
 
+/* Unlike export, extract does not replace a tar file. */
+static int check_target(struct ctl *ctl)
+{
+	struct copying x = {.ctl = ctl, .path = ctl_args_option(&ctl->args, "to")};
+	const int status = archive_choose_kind(&x);
+	struct stat st;
+
+	if (status == CTL_DONE && x.is_tar && strcmp(x.path, "-") != 0 && stat(x.path, &st) == 0 &&
+	    S_ISREG(st.st_mode) && st.st_size > 0)
+		return ctl_error(ctl, CTL_NO, "%s exists, and extract replaces no file", x.path);
+	return status;
+}
+
 int run_extract(struct ctl *ctl)
 {
 	const bool lists = ctl_args_option(&ctl->args, "list") != NULL;
@@ -131,6 +145,8 @@ int run_extract(struct ctl *ctl)
 		                                      : "add KEY, --list or --to",
 		                       NULL);
 	if ((status = ctl_take_folder(ctl, 1, key)) != CTL_DONE)
+		return status;
+	if (copies && (status = check_target(ctl)) != CTL_DONE)
 		return status;
 	if (open_backup(ctl, &view, &err) != 0)
 		return ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
