@@ -91,6 +91,17 @@ static int read_chunk(FILE *f, struct buf *out, struct rfs_err *err)
 	}
 }
 
+bool backup_read_head(FILE *f, struct backup_info *info)
+{
+	struct rfs_err ignored = {0};
+	struct buf chunk = {0};
+	const bool is_good = read_chunk(f, &chunk, &ignored) == 1 &&
+	                     backup_check_chunk(chunk.data, chunk.len, true, info, &ignored) == 0;
+
+	buf_free(&chunk);
+	return is_good;
+}
+
 static uint64_t size_of(FILE *f)
 {
 	struct stat st;

@@ -23,6 +23,9 @@ uint64_t backup_estimate(const struct backup_info *info);
 int backup_check_chunk(const void *chunk, size_t n, bool is_first, struct backup_info *info,
                        struct rfs_err *err);
 
+/* Read only the first chunk of `f`. Returns false if it is not that of a good backup. */
+bool backup_read_head(FILE *f, struct backup_info *info);
+
 /* Read the backup file `f`, check every record, and create a store in `store_dir` unless that is
  * NULL. `what` is the name of the progress line, and `path` is the file's name for errors. After an
  * error, the caller removes the parent of `store_dir`. Errors: those of store_import_chunk(), and

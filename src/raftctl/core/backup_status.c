@@ -3,7 +3,13 @@
 
 #include <inttypes.h>
 #include <string.h>
+#include "../../datadir/backup_report.h"
 #include "output.h"
+
+bool backup_status_is_misdated(const struct wire_status *st)
+{
+	return st->backup.good_s > st->date_ms / 1000 + BACKUP_CLOCK_SLACK_S;
+}
 
 /* ---- as text ---- */
 
@@ -19,8 +25,13 @@ void backup_status_describe(const struct survey *s, struct buf *text)
 	if (newest != NULL) {
 		const struct wire_status *st = &newest->status;
 
-		backup_status_put_age(text, backup_status_age_s(st, st->backup.good_s));
-		buf_printf(text, " ago, on node %" PRIu64 ": %s%s", st->node_id, st->backup.file,
+		if (backup_status_is_misdated(st)) {
+			buf_printf(text, "of unknown age, because its date is in the future");
+		} else {
+			backup_status_put_age(text, backup_status_age_s(st, st->backup.good_s));
+			buf_printf(text, " ago");
+		}
+		buf_printf(text, ", on node %" PRIu64 ": %s%s", st->node_id, st->backup.file,
 		           st->backup.without_majority
 		                   ? "; it was made without a majority, and may lack changes"
 		                   : "");

@@ -5,6 +5,9 @@
 #include <jansson.h>
 #include "../../client/backup_status.h"
 
+/* Whether the last good backup of this node's host has a date in the future. */
+bool backup_status_is_misdated(const struct wire_status *st);
+
 /* Append the age and the place of the newest backup, or why there is none. */
 void backup_status_describe(const struct survey *s, struct buf *text);
 void backup_status_print(const struct survey *s); /* the lines of `raftctl status` */

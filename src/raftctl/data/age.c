@@ -1,6 +1,7 @@
 /* Runs age and age-keygen, and explains their errors. */
 #include "age.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -13,9 +14,11 @@
 #include "../../base/mem.h"
 
 #define KEY_FD          3           /* age reads the private key from here */
-#define RECIPIENTS_MAX  (64u << 10) /* bytes of all keys, and lines of a file */
-#define RECIPIENT_BYTES 4096u
-#define OUTPUT_BYTES    400u
+#define RECIPIENTS_MAX  (64u << 10) /* bytes of all keys */
+#define KEY_FILE_MAX    (1u << 20)
+#define NEW_KEY_BYTES   4096u /* a post-quantum key has 2 KiB */
+#define OUTPUT_BYTES    1024u
+#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
 /* A running age. */
 struct age {
@@ -23,6 +26,7 @@ struct age {
 	int pipe;   /* the plain text */
 	int output; /* a file in memory with the messages */
 	bool decrypts;
+	bool is_detached; /* it has no terminal, so it cannot ask for a passphrase */
 	struct rfs_err *err;
 };
 
@@ -42,10 +46,11 @@ bool age_is_encrypted(const void *head, size_t n)
 
 /* ---- the process ---- */
 
-/* The program stays in this process group, so that it can ask for a passphrase. `key` may be -1. */
+/* `key` may be -1. */
 static int start_program(struct age *a, char *const argv[], int from, int to, int key)
 {
 	posix_spawn_file_actions_t files;
+	posix_spawnattr_t attr;
 	int rc;
 
 	a->output = memfd_create("age", MFD_CLOEXEC);
@@ -57,7 +62,10 @@ static int start_program(struct age *a, char *const argv[], int from, int to, in
 	(void)posix_spawn_file_actions_adddup2(&files, a->output, STDERR_FILENO);
 	if (key >= 0)
 		(void)posix_spawn_file_actions_adddup2(&files, key, KEY_FD);
-	rc = -posix_spawnp(&a->pid, argv[0], &files, NULL, argv, environ);
+	(void)posix_spawnattr_init(&attr);
+	(void)posix_spawnattr_setflags(&attr, a->is_detached ? POSIX_SPAWN_SETSID : 0);
+	rc = -posix_spawnp(&a->pid, argv[0], &files, &attr, argv, environ);
+	(void)posix_spawnattr_destroy(&attr);
 	(void)posix_spawn_file_actions_destroy(&files);
 	if (rc == 0)
 		return 0;
@@ -68,26 +76,54 @@ static int start_program(struct age *a, char *const argv[], int from, int to, in
 	                   argv[0], rfs_strerror(rc));
 }
 
+static bool contains(const char *text, const char *part)
+{
+	return strstr(text, part) != NULL;
+}
+
+/* `line` is the error of age. Only an error that does not concern the key means damage. */
+static int explain_decrypting(const char *line, struct rfs_err *err)
+{
+	if (contains(line, "no identity matched"))
+		return rfs_err_set(
+		        err, -EACCES,
+		        "the key of --identity is not one that the backup is encrypted to");
+	if (contains(line, "could not read passphrase"))
+		return rfs_err_set(err, RFS_ECONFIG,
+		                   "the key of --identity has a passphrase, and age cannot read it "
+		                   "from a terminal");
+	if (contains(line, "incorrect passphrase") || contains(line, "password") ||
+	    contains(line, "passphrase can't be empty"))
+		return rfs_err_set(err, -EACCES, "wrong passphrase for the key of --identity");
+	if (contains(line, "/dev/fd/"))
+		return rfs_err_set(
+		        err, RFS_ECONFIG,
+		        "the file of --identity contains no private key that age can use%s",
+		        contains(line, "unknown identity type")
+		                ? ". A post-quantum key needs age 1.3"
+		                : "");
+	if (contains(line, "plugin") || contains(line, "identit") || contains(line, "SSH key") ||
+	    contains(line, "passphrase"))
+		return rfs_err_set(err, -EACCES,
+		                   "the key of --identity cannot be used. age says: %s", line);
+	return rfs_err_set(err, RFS_ECORRUPT,
+	                   "the encrypted backup is cut short or damaged. age says: %s", line);
+}
+
 static int explain_failure(const struct age *a, char *output)
 {
 	static const char prefix[] = "age: error: ";
-	const char *line = output + (begins_with(output, prefix) ? strlen(prefix) : 0);
+	char *error = strstr(output, prefix); /* warnings may come first */
+	char *line = error != NULL ? error + strlen(prefix) : output;
 
-	output[strcspn(output, "\n")] = '\0';
+	line[strcspn(line, "\n")] = '\0';
 	if (line[0] == '\0')
 		return rfs_err_set(a->err, -EIO, "age was interrupted");
-	if (strstr(line, "no identity matched") != NULL)
-		return rfs_err_set(
-		        a->err, -EACCES,
-		        "the key of --identity is not one that the backup is encrypted to");
-	if (strstr(line, "/dev/fd/") != NULL)
-		return rfs_err_set(
-		        a->err, RFS_ECONFIG,
-		        "the file of --identity contains no private key that age can use");
 	if (a->decrypts)
-		return rfs_err_set(a->err, RFS_ECORRUPT,
-		                   "the encrypted backup is cut short or damaged. age says: %s",
-		                   line);
+		return explain_decrypting(line, a->err);
+	if (contains(line, "pq plugin") || contains(line, "not defined: -pq"))
+		return rfs_err_set(a->err, -EIO,
+		                   "a post-quantum key needs age and age-keygen 1.3 or later");
 	return rfs_err_set(a->err, -EIO, "age says: %s", line);
 }
 
@@ -146,10 +182,11 @@ static int close_plain(void *age)
 }
 
 /* `file` is the encrypted file. Decrypts if there is a `key`. */
-static FILE *open_stream(char *const argv[], int file, int key, struct rfs_err *err)
+static FILE *open_stream(char *const argv[], int file, int key, bool is_detached,
+                         struct rfs_err *err)
 {
 	const cookie_io_functions_t io = {read_plain, write_plain, NULL, close_plain};
-	struct age a = {.decrypts = key >= 0, .err = err};
+	struct age a = {.decrypts = key >= 0, .is_detached = is_detached, .err = err};
 	int ends[2], rc;
 
 	if (pipe2(ends, O_CLOEXEC) != 0) {
@@ -166,12 +203,12 @@ static FILE *open_stream(char *const argv[], int file, int key, struct rfs_err *
 	return NULL;
 }
 
-FILE *age_decrypt(int identity, int from, struct rfs_err *err)
+FILE *age_decrypt(int identity, int from, bool may_ask, struct rfs_err *err)
 {
 	char *argv[] = {"age", "--decrypt", "--identity", "/dev/fd/3", NULL};
 
 	_Static_assert(KEY_FD == 3, "argv names KEY_FD");
-	return open_stream(argv, from, identity, err);
+	return open_stream(argv, from, identity, !may_ask, err);
 }
 
 /* The keys are arguments, because age skips those of a file that it does not support. */
@@ -187,7 +224,7 @@ FILE *age_encrypt(const struct buf *recipients, int to, struct rfs_err *err)
 		*arg++ = "--recipient";
 		*arg++ = key;
 	}
-	plain = open_stream(argv, to, -1, err);
+	plain = open_stream(argv, to, -1, false, err);
 	free(argv);
 	free(lines);
 	return plain;
@@ -201,42 +238,108 @@ static bool is_public_key(const char *text)
 	       (begins_with(text, "ssh-") && strchr(text, ' ') != NULL);
 }
 
+static size_t mark_bytes(const char *text)
+{
+	return begins_with(text, BYTE_ORDER_MARK) ? strlen(BYTE_ORDER_MARK) : 0;
+}
+
+/* Append the lines of `text` without byte order marks, and without white space at their ends. */
+static void put_trimmed_lines(struct buf *out, const char *text)
+{
+	do {
+		const char *end = text + strcspn(text, "\r\n"), *last = end;
+
+		text += mark_bytes(text);
+		text += strspn(text, " \t");
+		while (last > text && isspace((unsigned char)last[-1]))
+			last--;
+		buf_printf(out, "%.*s\n", (int)(last - text), text);
+		text = end + (begins_with(end, "\r\n") ? 2 : *end != '\0');
+	} while (*text != '\0');
+}
+
+/* Read a file of keys, as an editor may have saved it, into the form that age accepts. */
+static int read_key_file(FILE *f, struct buf *text, struct rfs_err *err)
+{
+	char *raw = mem_zalloc(KEY_FILE_MAX + 2);
+	const size_t n = fread(raw, 1, KEY_FILE_MAX + 1, f);
+	int rc = 0;
+
+	if (ferror(f))
+		rc = rfs_err_set(err, RFS_ECONFIG, "%s", rfs_strerror(-errno));
+	else if (n > KEY_FILE_MAX)
+		rc = rfs_err_set(err, RFS_ECONFIG, "the file is too large for a file of keys");
+	else if (begins_with(raw, "\xff\xfe") || begins_with(raw, "\xfe\xff") ||
+	         (n >= 2 && (raw[0] == '\0') != (raw[1] == '\0')))
+		rc = rfs_err_set(
+		        err, RFS_ECONFIG,
+		        "the file is in UTF-16. To convert it: iconv -f UTF-16 -t UTF-8 FILE");
+	else if (begins_with(raw, "age-encryption.org/")) /* a key with a passphrase is binary */
+		buf_put(text, raw, n);
+	else
+		put_trimmed_lines(text, raw);
+	*buf_reserve(text, 1) = '\0';
+	explicit_bzero(raw, n);
+	free(raw);
+	return rc;
+}
+
+int age_open_identity(const char *path, bool *needs_plugin, struct rfs_err *err)
+{
+	FILE *f = fopen(strcmp(path, "-") == 0 ? "/dev/stdin" : path, "re");
+	struct buf text = {0};
+	int key = -1;
+
+	if (f == NULL)
+		return rfs_err_set(err, RFS_ECONFIG, "--identity %s: %s", path,
+		                   rfs_strerror(-errno));
+	if (read_key_file(f, &text, err) == 0 &&
+	    ((key = memfd_create("key", MFD_CLOEXEC)) < 0 ||
+	     pwrite(key, text.data, text.len, 0) != (ssize_t)text.len)) {
+		(void)rfs_err_set(err, -EIO, "cannot copy the key: %s", rfs_strerror(-errno));
+		(void)close(key);
+		key = -1;
+	}
+	*needs_plugin = contains((const char *)text.data, "AGE-PLUGIN-");
+	(void)fclose(f);
+	buf_free(&text);
+	return key >= 0 ? key : rfs_err_prefix(err, "--identity %s", path);
+}
+
 /* No error shows a line of the file, because it may be a private key. */
-static int read_recipients(struct buf *recipients, FILE *f, const char *path, struct rfs_err *err)
+static int parse_recipients(struct buf *recipients, char *text, struct rfs_err *err)
 {
 	const size_t before = recipients->len;
-	char line[RECIPIENT_BYTES];
 
-	for (unsigned n = 1; n < RECIPIENTS_MAX && fgets(line, sizeof(line), f) != NULL; n++) {
-		line[strcspn(line, "\r\n")] = '\0';
-		if (recipients->len > RECIPIENTS_MAX)
-			return rfs_err_set(err, RFS_ECONFIG, "--encrypt-to %s: too many keys",
-			                   path);
+	for (unsigned n = 1; text != NULL; n++) {
+		const char *line = strsep(&text, "\n");
+
 		if (is_public_key(line))
 			buf_printf(recipients, "%s\n", line);
 		else if (line[0] != '#' && line[0] != '\0')
-			return rfs_err_set(
-			        err, RFS_ECONFIG,
-			        "--encrypt-to %s: line %u is not a public key. To get the "
-			        "public part of a private key: age-keygen -y FILE",
-			        path, n);
+			return rfs_err_set(err, RFS_ECONFIG,
+			                   "line %u is not a public key. To get the "
+			                   "public part of a private key: age-keygen -y FILE",
+			                   n);
 	}
-	return recipients->len > before && feof(f)
+	if (recipients->len > RECIPIENTS_MAX)
+		return rfs_err_set(err, RFS_ECONFIG, "too many keys");
+	return recipients->len > before
 	               ? 0
-	               : rfs_err_set(err, RFS_ECONFIG,
-	                             "--encrypt-to %s: no public key can be read there", path);
+	               : rfs_err_set(err, RFS_ECONFIG, "no public key can be read there");
 }
 
 static int add_recipients(struct buf *recipients, const char *value, struct rfs_err *err)
 {
+	struct buf text = {0};
 	FILE *f;
 	int rc;
 
 	if (strstr(value, "AGE-SECRET-KEY-") != NULL)
 		return rfs_err_set(err, RFS_ECONFIG,
 		                   "--encrypt-to needs a public key, not a private one");
-	if (is_public_key(value) && access(value, F_OK) != 0) {
-		buf_printf(recipients, "%s\n", value);
+	if (is_public_key(value + mark_bytes(value)) && access(value, F_OK) != 0) {
+		put_trimmed_lines(recipients, value);
 		return 0;
 	}
 	f = fopen(value, "re");
@@ -245,9 +348,12 @@ static int add_recipients(struct buf *recipients, const char *value, struct rfs_
 		                   "--encrypt-to %s: this is neither a public key (age1..., "
 		                   "ssh-...) nor a file that can be read: %s",
 		                   value, rfs_strerror(-errno));
-	rc = read_recipients(recipients, f, value, err);
+	rc = read_key_file(f, &text, err);
 	(void)fclose(f);
-	return rc;
+	if (rc == 0)
+		rc = parse_recipients(recipients, (char *)text.data, err);
+	buf_free(&text);
+	return rc == 0 ? 0 : rfs_err_prefix(err, "--encrypt-to %s", value);
 }
 
 static int check_recipients(const struct buf *recipients, struct rfs_err *err)
@@ -258,8 +364,7 @@ static int check_recipients(const struct buf *recipients, struct rfs_err *err)
 	(void)close(nowhere);
 	if (plain != NULL && fclose(plain) == 0)
 		return 0;
-	err->code = RFS_ECONFIG;
-	return rfs_err_prefix(err, "--encrypt-to");
+	return err->code = RFS_ECONFIG;
 }
 
 int age_parse_recipients(struct buf *recipients, const struct ctl_args *args, struct rfs_err *err)
@@ -269,12 +374,27 @@ int age_parse_recipients(struct buf *recipients, const struct ctl_args *args, st
 	for (size_t i = 0; (value = ctl_args_repeated(args, "encrypt-to", i)) != NULL; i++)
 		if (add_recipients(recipients, value, err) != 0)
 			return err->code;
-	return recipients->len > 0 ? check_recipients(recipients, err) : 0;
+	return recipients->len > 0 && check_recipients(recipients, err) != 0
+	               ? rfs_err_prefix(err, "--encrypt-to")
+	               : 0;
+}
+
+/* age does not mix such keys with others. Their type, which precedes the last '1', ends with "pq". */
+static bool is_post_quantum(const struct buf *recipients)
+{
+	char *first = mem_strndup((const char *)recipients->data, recipients->len);
+	bool is_it;
+
+	first[strcspn(first, "\n")] = '\0';
+	is_it = begins_with(first, "age1") && contains(first, "pq1");
+	free(first);
+	return is_it;
 }
 
 int age_create_key(struct buf *recipients, struct rfs_err *err)
 {
-	char *argv[] = {"age-keygen", NULL}, text[OUTPUT_BYTES] = "";
+	char *argv[] = {"age-keygen", is_post_quantum(recipients) ? "-pq" : NULL, NULL};
+	char text[NEW_KEY_BYTES] = "";
 	struct age a = {.err = err};
 	int key = memfd_create("key", MFD_CLOEXEC), rc;
 	const char *recipient = NULL;
@@ -292,4 +412,18 @@ int age_create_key(struct buf *recipients, struct rfs_err *err)
 	}
 	buf_printf(recipients, "%.*s\n", (int)strcspn(recipient, "\n"), recipient);
 	return key;
+}
+
+int age_rehearse(const struct buf *recipients, struct rfs_err *err)
+{
+	struct buf all = {0};
+	int key, rc;
+
+	buf_printf(&all, "%s", (const char *)recipients->data);
+	key = age_create_key(&all, err);
+	rc = key >= 0 ? check_recipients(&all, err) : key;
+	if (key >= 0)
+		(void)close(key);
+	buf_free(&all);
+	return rc;
 }

@@ -24,11 +24,17 @@ int age_parse_recipients(struct buf *recipients, const struct ctl_args *args, st
 /* Create a key, and append its public part to `recipients`. Returns the descriptor of a file in
  * memory with the private part, or an error. */
 int age_create_key(struct buf *recipients, struct rfs_err *err);
+/* Run all programs that a backup to a file would run for these recipients. */
+int age_rehearse(const struct buf *recipients, struct rfs_err *err);
+/* Copy the private key in the file `path`, or "-", to a file in memory. Returns its descriptor, or
+ * an error. */
+int age_open_identity(const char *path, bool *needs_plugin, struct rfs_err *err);
 
 /* These functions start age, and return a stream of plain text, or NULL. They borrow the file
  * descriptors only during the call. If age fails, the stream reports an error, at the latest in
  * fclose(3), and `err` then has the reason. So they borrow `err` until then. */
 FILE *age_encrypt(const struct buf *recipients, int to, struct rfs_err *err);
-FILE *age_decrypt(int identity, int from, struct rfs_err *err);
+/* Unless `may_ask`, a key with a passphrase fails. */
+FILE *age_decrypt(int identity, int from, bool may_ask, struct rfs_err *err);
 
 #endif

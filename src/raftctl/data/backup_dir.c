@@ -8,7 +8,9 @@
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
+#include "../../base/clock.h"
 #include "../../base/mem.h"
+#include "../../datadir/backup_report.h"
 
 #define DATE_FORMAT  "%Y%m%dT%H%M%SZ-"
 #define DATE_SHAPE   "00000000T000000Z-"
@@ -57,53 +59,63 @@ static bool parse_name(const char *text, const char *maker, struct backup_name *
 	return maker == NULL || (len == strlen(maker) && memcmp(text, maker, len) == 0);
 }
 
-/* ---- listing ---- */
-
-static int newest_first(const void *a, const void *b)
+bool backup_name_is_of(const struct backup_name *name, const char *maker)
 {
-	return strcmp(((const struct backup_name *)b)->text, ((const struct backup_name *)a)->text);
+	struct backup_name parsed;
+
+	return parse_name(name->text, maker, &parsed);
 }
 
-int backup_dir_list(const char *dir, const char *maker, struct backup_list *list,
-                    struct rfs_err *err)
+bool backup_names_share_cluster(const struct backup_name *a, const struct backup_name *b)
+{
+	const char *of_a = a->text + strlen(DATE_SHAPE), *of_b = b->text + strlen(DATE_SHAPE);
+	const size_t n = strcspn(of_a, "@");
+
+	return n == strcspn(of_b, "@") && memcmp(of_a, of_b, n) == 0;
+}
+
+int backup_name_compare_dates(const void *a, const void *b)
+{
+	const struct backup_name *x = a, *y = b;
+
+	return x->is_future != y->is_future ? x->is_future - y->is_future
+	                                    : strcmp(y->text, x->text);
+}
+
+/* ---- listing ---- */
+
+static int list_names(const char *dir, const char *maker, bool is_partial, struct backup_list *list,
+                      struct rfs_err *err)
 {
 	DIR *d = opendir(dir);
 	const struct dirent *entry;
-	struct backup_name name;
+	struct backup_name name = {0}, present = {0};
 
 	if (d == NULL)
 		return rfs_err_set(err, -errno, "%s: %s", dir, rfs_strerror(-errno));
+	backup_name_format(&present, "", clock_real_ns() / 1000000000u + BACKUP_CLOCK_SLACK_S);
 	while ((entry = readdir(d)) != NULL) {
-		if (!parse_name(entry->d_name, maker, &name))
+		if (!parse_name(entry->d_name, maker, &name) || name.is_partial != is_partial)
 			continue;
+		name.is_future = strcmp(name.text, present.text) > 0;
 		list->at = mem_grow(list->at, &list->cap, list->n + 1, sizeof(name));
 		list->at[list->n++] = name;
 	}
 	(void)closedir(d);
 	if (list->n > 0)
-		qsort(list->at, list->n, sizeof(name), newest_first);
+		qsort(list->at, list->n, sizeof(name), backup_name_compare_dates);
 	return 0;
 }
 
-int backup_dir_newest(const char *dir, char path[PATH_MAX], struct rfs_err *err)
+int backup_dir_list(const char *dir, const char *maker, struct backup_list *list,
+                    struct rfs_err *err)
 {
-	struct backup_list list = {0};
-	int rc = backup_dir_list(dir, NULL, &list, err);
-	size_t i = 0;
-
-	while (i < list.n && list.at[i].is_partial)
-		i++;
-	if (rc == 0 && i == list.n)
-		rc = rfs_err_set(err, -ENOENT, "the directory %s contains no daily backup", dir);
-	else if (rc == 0 && snprintf(path, PATH_MAX, "%s/%s", dir, list.at[i].text) >= PATH_MAX)
-		rc = rfs_err_set(err, -ENAMETOOLONG, "%s: the path is too long", dir);
-	free(list.at);
-	return rc;
+	return list_names(dir, maker, false, list, err);
 }
 
 /* ---- deleting ---- */
 
-static int delete_backup(const char *dir, const struct backup_name *name, struct rfs_err *err)
+int backup_dir_delete(const char *dir, const struct backup_name *name, struct rfs_err *err)
 {
 	char *path = mem_printf("%s/%s", dir, name->text);
 	int rc = 0;
@@ -117,32 +129,10 @@ static int delete_backup(const char *dir, const struct backup_name *name, struct
 int backup_dir_delete_partial(const char *dir, const char *maker, struct rfs_err *err)
 {
 	struct backup_list list = {0};
-	int rc = backup_dir_list(dir, maker, &list, err);
+	int rc = list_names(dir, maker, true, &list, err);
 
 	for (size_t i = 0; rc == 0 && i < list.n; i++)
-		if (list.at[i].is_partial)
-			rc = delete_backup(dir, &list.at[i], err);
-	free(list.at);
-	return rc;
-}
-
-int backup_dir_prune(const char *dir, const char *maker, const struct backup_name *made,
-                     uint64_t keep, struct rfs_err *err)
-{
-	struct backup_list list = {0};
-	int rc = backup_dir_list(dir, maker, &list, err);
-	bool has_confirmed = !made->without_majority;
-	uint64_t kept = 1;
-
-	for (size_t i = 0; rc == 0 && i < list.n; i++) {
-		const struct backup_name *old = &list.at[i];
-
-		if (old->is_partial || strcmp(old->text, made->text) == 0)
-			continue;
-		if (kept++ >= keep && (has_confirmed || old->without_majority))
-			rc = delete_backup(dir, old, err);
-		has_confirmed |= !old->without_majority;
-	}
+		rc = backup_dir_delete(dir, &list.at[i], err);
 	free(list.at);
 	return rc;
 }

@@ -2,7 +2,8 @@
  *
  *   20261226T031500Z-CLUSTER@HOST[.no-majority].backup[.age]
  *
- * which begins with its date, so that names sort by age. CLUSTER@HOST is its maker. */
+ * CLUSTER@HOST is its maker. The date is that of the maker's clock, so only backup_order.h knows
+ * which backup has the newest data. */
 #ifndef RFS_RAFTCTL_DATA_BACKUP_DIR_H
 #define RFS_RAFTCTL_DATA_BACKUP_DIR_H
 
@@ -18,25 +19,27 @@
 struct backup_name {
 	char text[NAME_MAX + 1];
 	bool without_majority, is_encrypted, is_partial;
+	bool is_future; /* the date is later than the clock of this host */
+	bool has_index; /* backup_order.h has found `index`, the log index of the backup */
+	uint64_t index;
 };
+bool backup_name_is_of(const struct backup_name *name, const char *maker);
+bool backup_names_share_cluster(const struct backup_name *a, const struct backup_name *b);
+/* For qsort(3): the latest date first, but dates in the future last. */
+int backup_name_compare_dates(const void *a, const void *b);
 
 /* Fill in name->text from the other fields. */
 void backup_name_format(struct backup_name *name, const char *maker, uint64_t date_s);
 
 struct backup_list {
-	struct backup_name *at; /* the newest first; the caller frees it */
+	struct backup_name *at; /* sorted by backup_name_compare_dates(); the caller frees it */
 	size_t n, cap;
 };
-/* List the backups of `maker`, or all if it is NULL. `list` is all zero at first. */
+/* List the finished backups of `maker`, or all if it is NULL. `list` is all zero at first. */
 int backup_dir_list(const char *dir, const char *maker, struct backup_list *list,
                     struct rfs_err *err);
-/* Get the path of the newest finished backup. Errors: -ENOENT: there is none; -errno. */
-int backup_dir_newest(const char *dir, char path[PATH_MAX], struct rfs_err *err);
 
+int backup_dir_delete(const char *dir, const struct backup_name *name, struct rfs_err *err);
 int backup_dir_delete_partial(const char *dir, const char *maker, struct rfs_err *err);
-/* Delete the oldest backups of `maker`, so that `keep` remain, counting the new one, `made`. That one
- * always remains, whatever the clock says, and so does the newest one that a majority has confirmed. */
-int backup_dir_prune(const char *dir, const char *maker, const struct backup_name *made,
-                     uint64_t keep, struct rfs_err *err);
 
 #endif

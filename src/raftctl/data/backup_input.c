@@ -10,28 +10,24 @@
 #include "../../base/fsdir.h"
 #include "../../base/mem.h"
 #include "age.h"
-#include "backup_dir.h"
+#include "backup_order.h"
 #include "backup_plan.h"
 
 /* The directory for a host without settings, which has left its cluster or is being restored. */
-static int find_without_settings(const struct ctl *ctl, char path[PATH_MAX], struct rfs_err *err)
+static void find_dir_without_settings(const struct ctl *ctl, char dir[PATH_MAX])
 {
 	const char *given = ctl_args_option(&ctl->args, "backup-dir");
 	const char *data_dir = ctl->args.data_dir;
-	char *own = mem_printf("%s/" BACKUP_FOREGROUND_DIR, data_dir != NULL ? data_dir : "");
-	const bool has_own = data_dir != NULL && access(own, F_OK) == 0;
-	int rc = backup_dir_newest(given != NULL ? given
-	                           : has_own     ? own
-	                                         : BACKUP_DEFAULT_DIR,
-	                           path, err);
 
-	free(own);
-	return rc;
+	(void)snprintf(dir, PATH_MAX, "%s/" BACKUP_FOREGROUND_DIR,
+	               data_dir != NULL ? data_dir : "");
+	if (given != NULL || data_dir == NULL || access(dir, F_OK) != 0)
+		(void)snprintf(dir, PATH_MAX, "%s", given != NULL ? given : BACKUP_DEFAULT_DIR);
 }
 
-static int find_latest(const struct ctl *ctl, char path[PATH_MAX], struct rfs_err *err)
+static int find_own_dir(const struct ctl *ctl, char dir[PATH_MAX], struct rfs_err *err)
 {
-	char file[CONFIG_PATH_MAX], real[PATH_MAX], dir[PATH_MAX], *settings;
+	char file[CONFIG_PATH_MAX], real[PATH_MAX], *settings;
 	struct backup_plan plan = {0};
 	struct rfs_err why = {0};
 	int rc = config_find(ctl->args.cluster, file, &why);
@@ -44,71 +40,140 @@ static int find_latest(const struct ctl *ctl, char path[PATH_MAX], struct rfs_er
 	}
 	if (rc != 0 && rc != -ENOENT)
 		return rfs_err_set(err, rc, "%s", why.msg);
-	return plan.dir[0] != '\0' ? backup_dir_newest(plan.dir, path, err)
-	                           : find_without_settings(ctl, path, err);
+	if (plan.dir[0] != '\0')
+		(void)snprintf(dir, PATH_MAX, "%s", plan.dir);
+	else
+		find_dir_without_settings(ctl, dir);
+	return 0;
 }
 
-int backup_input_find(const struct ctl *ctl, const char *name, char path[PATH_MAX],
-                      struct rfs_err *err)
+/* The private key of --identity. It is read only once, because its file may be a pipe. */
+struct identity {
+	const char *path; /* NULL: none was given */
+	int fd;           /* -1: not read yet */
+	bool needs_plugin;
+};
+
+static int read_identity(struct identity *key, struct rfs_err *err)
 {
+	if (key->fd < 0)
+		key->fd = age_open_identity(key->path, &key->needs_plugin, err);
+	return key->fd < 0 ? err->code : 0;
+}
+
+/* Say so if the name of another backup suggests that it is newer than the first of the list. */
+static void explain_choice(const struct ctl *ctl, const struct backup_list *list)
+{
+	const struct backup_name *chosen = list->at, *last = chosen;
+
+	for (size_t i = 1; i < list->n; i++)
+		if (strcmp(list->at[i].text, last->text) > 0)
+			last = &list->at[i];
+	if (last == chosen)
+		return;
+	if (last->has_index && chosen->has_index && backup_names_share_cluster(last, chosen))
+		(void)ctl_error(
+		        ctl, CTL_DONE,
+		        "%s has a later date, but no newer data. A clock was wrong, or that backup "
+		        "is from a node that was behind, or from an earlier cluster",
+		        last->text);
+	else
+		(void)ctl_error(ctl, CTL_DONE,
+		                "warning: %s has a later date, but a clock was wrong, and it is "
+		                "not known whether its data is newer. To use that backup, name it",
+		                last->text);
+}
+
+static int find_newest(const struct ctl *ctl, const char *dir, struct identity *key,
+                       char path[PATH_MAX], struct rfs_err *err)
+{
+	struct backup_list list = {0};
+	int rc = backup_dir_list(dir, NULL, &list, err);
+
+	if (rc == 0 && list.n == 0)
+		return rfs_err_set(err, -ENOENT, "the directory %s contains no daily backup", dir);
+	for (size_t i = 0; rc == 0 && i < list.n; i++)
+		if (list.at[i].is_encrypted && key->path != NULL)
+			rc = read_identity(key, err);
+	if (rc == 0) {
+		/* A plugin might want the user to touch a device for each backup. */
+		backup_order_sort(dir, &list, key->needs_plugin ? -1 : key->fd);
+		explain_choice(ctl, &list);
+		if (snprintf(path, PATH_MAX, "%s/%s", dir, list.at[0].text) >= PATH_MAX)
+			rc = rfs_err_set(err, -ENAMETOOLONG, "%s: the path is too long", dir);
+	}
+	if (rc == 0)
+		(void)ctl_error(ctl, CTL_DONE, "reading %s", path);
+	free(list.at);
+	return rc;
+}
+
+/* Find the file for `name`: see BACKUP_INPUT_HELP. */
+static int find_backup(const struct ctl *ctl, const char *name, struct identity *key,
+                       char path[PATH_MAX], struct rfs_err *err)
+{
+	char dir[PATH_MAX];
 	struct stat st;
-	int rc = stat(name, &st) == 0 ? 0 : -errno;
+	const int rc = stat(name, &st) == 0 ? 0 : -errno;
 
 	if (rc == 0 && !S_ISDIR(st.st_mode)) {
 		(void)snprintf(path, PATH_MAX, "%s", name);
 		return 0;
 	}
-	if (rc != 0 && strcmp(name, "latest") != 0)
-		return rfs_err_set(err, rc, "%s: %s", name, rfs_strerror(rc));
-	rc = rc == 0 ? backup_dir_newest(name, path, err) : find_latest(ctl, path, err);
 	if (rc == 0)
-		(void)ctl_error(ctl, CTL_DONE, "reading %s", path);
-	return rc;
+		return find_newest(ctl, name, key, path, err);
+	if (strcmp(name, "latest") != 0)
+		return rfs_err_set(err, rc, "%s: %s", name, rfs_strerror(rc));
+	return find_own_dir(ctl, dir, err) == 0 ? find_newest(ctl, dir, key, path, err) : err->code;
 }
 
-static int start_decrypting(struct backup_input *in, int fd, const char *identity,
+static int start_decrypting(struct backup_input *in, int fd, struct identity *key,
                             struct rfs_err *err)
 {
-	int key;
-
-	if (identity == NULL)
+	if (key->path == NULL)
 		return rfs_err_set(err, RFS_ECONFIG,
 		                   "%s is encrypted. Name the private key with --identity FILE",
 		                   in->path);
-	key = open(strcmp(identity, "-") == 0 ? "/dev/stdin" : identity, O_RDONLY | O_CLOEXEC);
-	if (key < 0)
-		return rfs_err_set(err, RFS_ECONFIG, "--identity %s: %s", identity,
-		                   rfs_strerror(-errno));
-	in->file = age_decrypt(key, fd, &in->age_err);
-	(void)close(key);
+	if (read_identity(key, err) != 0)
+		return err->code;
+	in->file = age_decrypt(key->fd, fd, true, &in->age_err);
 	if (in->file == NULL)
 		*err = in->age_err;
 	return in->age_err.code;
 }
 
-int backup_input_open(struct backup_input *in, const struct ctl *ctl, const char *name,
-                      struct rfs_err *err)
+static int open_file(struct backup_input *in, struct identity *key, struct rfs_err *err)
 {
-	const char *identity = ctl_args_option(&ctl->args, "identity");
+	FILE *f = fopen(in->path, "re");
 	char head[AGE_HEAD_BYTES];
 	ssize_t n;
-	FILE *f;
 	int rc;
 
-	*in = (struct backup_input){0};
-	if (backup_input_find(ctl, name, in->path, err) != 0)
-		return err->code;
-	f = fopen(in->path, "re");
 	if (f == NULL)
 		return rfs_err_set(err, -errno, "%s: %s", in->path, rfs_strerror(-errno));
 	n = pread(fileno(f), head, sizeof(head), 0); /* fails for a pipe */
-	in->is_encrypted = n >= 0 ? age_is_encrypted(head, (size_t)n) : identity != NULL;
+	in->is_encrypted = n >= 0 ? age_is_encrypted(head, (size_t)n) : key->path != NULL;
 	if (!in->is_encrypted) {
 		in->file = f;
 		return 0;
 	}
-	rc = start_decrypting(in, fileno(f), identity, err);
+	rc = start_decrypting(in, fileno(f), key, err);
 	(void)fclose(f);
+	return rc;
+}
+
+int backup_input_open(struct backup_input *in, const struct ctl *ctl, const char *name,
+                      struct rfs_err *err)
+{
+	struct identity key = {.path = ctl_args_option(&ctl->args, "identity"), .fd = -1};
+	int rc;
+
+	*in = (struct backup_input){0};
+	rc = find_backup(ctl, name, &key, in->path, err);
+	if (rc == 0)
+		rc = open_file(in, &key, err);
+	if (key.fd >= 0)
+		(void)close(key.fd);
 	return rc;
 }
 

@@ -12,8 +12,9 @@
 
 /* The paragraph of --help that explains the operand BACKUP. */
 #define BACKUP_INPUT_HELP                                                                          \
-	"BACKUP is a file, a directory of daily backups, of which the newest is used, or the\n"    \
-	"word \"latest\" for this host's directory. An encrypted backup needs --identity.\n"
+	"BACKUP is a file, a directory of daily backups, or the word \"latest\" for this host's\n" \
+	"directory. Of a directory, the backup with the newest data is used, whatever its date.\n" \
+	"An encrypted backup needs --identity.\n"
 
 struct backup_input {
 	char path[PATH_MAX];
@@ -22,10 +23,8 @@ struct backup_input {
 	struct rfs_err age_err;
 };
 
-/* Find the file for `name`: see BACKUP_INPUT_HELP. Prints the path if it is not `name`. */
-int backup_input_find(const struct ctl *ctl, const char *name, char path[PATH_MAX],
-                      struct rfs_err *err);
-/* Find and open `name`, with the key of --identity. `in` must not move until it is closed.
+/* Find and open `name` (see BACKUP_INPUT_HELP), with the key of --identity. Prints the path if it is
+ * not `name`. `in` must not move until it is closed.
  * Errors: RFS_ECONFIG: the key or age is missing; -errno. */
 int backup_input_open(struct backup_input *in, const struct ctl *ctl, const char *name,
                       struct rfs_err *err);

@@ -115,7 +115,8 @@ static int read_back(struct backup_output *o, struct rfs_err *err)
 	if (fflush(o->file) != 0 || fsync(fd) != 0 || lseek(fd, 0, SEEK_SET) != 0)
 		return output_failed(o, err);
 	(void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED); /* read the disk, not the cache */
-	plain = o->key != 0 ? age_decrypt(o->key, fd, &o->age_err) : fopen(o->temporary, "re");
+	plain = o->key != 0 ? age_decrypt(o->key, fd, true, &o->age_err)
+	                    : fopen(o->temporary, "re");
 	rc = plain != NULL ? backup_import(plain, o->path, "check", NULL, &info, err)
 	                   : output_failed(o, err);
 	if (plain != NULL)

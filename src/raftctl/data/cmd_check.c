@@ -17,7 +17,7 @@ static const char details[] =
         "was set up by hand.\n"
         "\n"
         "Exit codes: 0 no damage; 1 damaged; 2 wrong usage, or no such file; 4 the node is\n"
-        "running, permission denied, or the wrong key.\n";
+        "running, permission denied, or the wrong key or passphrase.\n";
 
 const struct ctl_command cmd_check = {
         .name = "check",

@@ -28,7 +28,7 @@ static const char details[] =
         "removed at the end, also if the command is killed.\n"
         "\n"
         "Exit codes: 0 done; 1 no such KEY or backup, the backup is damaged, or cannot write;\n"
-        "2 wrong usage; 4 permission denied, or the wrong key.\n";
+        "2 wrong usage; 4 permission denied, or the wrong key or passphrase.\n";
 
 const struct ctl_command cmd_extract = {
         .name = "extract",

@@ -27,7 +27,7 @@ static const char details[] =
         "directory, who must be the user that runs raftd.\n"
         "\n"
         "Exit codes: 0 restored; 1 not restored (the backup is damaged, the directory is in\n"
-        "use, no space); 2 wrong usage or configuration.\n";
+        "use, no space); 2 wrong usage or configuration; 4 the wrong key or passphrase.\n";
 
 const struct ctl_command cmd_restore = {
         .name = "restore",

@@ -7,7 +7,7 @@
 #include "../../base/mem.h"
 #include "../../base/progress.h"
 #include "../core/output.h"
-#include "../data/backup_dir.h"
+#include "../data/backup_order.h"
 #include "../host/host_backup_files.h"
 #include "../host/host_backup_job.h"
 #include "../host/host_backups.h"
@@ -42,7 +42,7 @@ static void print_files(const struct backup_plan *plan, const struct backup_list
 		char *path = mem_printf("%s/%s", plan->dir, list->at[i].text), size[32];
 		struct stat st;
 
-		if (!list->at[i].is_partial && stat(path, &st) == 0) {
+		if (stat(path, &st) == 0) {
 			progress_format_bytes((uint64_t)st.st_size, size, sizeof(size));
 			host_print_step("%10s  %s", size, path);
 		}
@@ -74,17 +74,22 @@ static int show_backups(const struct host *h, bool only_warnings, struct rfs_err
 		print_settings(h, &plan);
 	if (rc == 0)
 		rc = backup_dir_list(plan.dir, host_backup_maker(h, maker), &list, err);
-	if (!only_warnings)
+	if (!only_warnings) {
+		backup_order_sort(plan.dir, &list, -1);
 		print_files(&plan, &list);
+	}
 	warn_of_plain_files(&plan, &list);
 	free(list.at);
 	buf_free(&plan.recipients);
 	return rc == -ENOENT ? 0 : rc;
 }
 
+static bool was_declined; /* by the user, who has got a message */
+
 static int manage_backups(struct host *h, struct rfs_err *err)
 {
 	const char *verb = h->ctl->args.n_operands > 0 ? h->ctl->args.operands[0] : "";
+	int rc;
 
 	if (host_find(h, err) != 0)
 		return err->code;
@@ -99,22 +104,28 @@ static int manage_backups(struct host *h, struct rfs_err *err)
 		                   "this host is still joining or leaving its cluster");
 	if (strcmp(verb, "now") == 0)
 		return host_backup_run(h, err) == 0 ? 0 : rfs_err_prefix(err, "backup");
-	if (host_lock(h, err) != 0 || host_backups_switch(h, strcmp(verb, "on") == 0, err) != 0)
+	if (host_lock(h, err) != 0)
 		return err->code;
-	return show_backups(h, true, err);
+	rc = host_backups_switch(h, strcmp(verb, "on") == 0, true, err);
+	was_declined = rc == -ECANCELED;
+	if (was_declined)
+		return 0;
+	return rc == 0 ? show_backups(h, true, err) : rc;
 }
 
 int run_backups(struct ctl *ctl)
 {
 	const char *verb = ctl->args.n_operands > 0 ? ctl->args.operands[0] : NULL;
 	const bool turns_on = verb != NULL && strcmp(verb, "on") == 0;
+	int status;
 
 	if (verb != NULL && !turns_on && strcmp(verb, "off") != 0 && strcmp(verb, "now") != 0)
 		return ctl_usage_error(ctl, "the argument must be on, off or now", verb);
-	if (!turns_on && ctl->args.n_given > 0)
+	if (!turns_on && ctl->args.n_given > (ctl_args_option(&ctl->args, "yes") != NULL ? 1u : 0u))
 		return ctl_usage_error(ctl, "only 'backups on' changes the settings", NULL);
 	if (ctl_args_option(&ctl->args, "encrypt-to") != NULL &&
 	    ctl_args_option(&ctl->args, "no-encryption") != NULL)
 		return ctl_usage_error(ctl, "use either --encrypt-to or --no-encryption", NULL);
-	return host_run_command(ctl, manage_backups);
+	status = host_run_command(ctl, manage_backups);
+	return was_declined ? CTL_NO : status;
 }

@@ -1,6 +1,7 @@
 /* Runs 'raftctl check'. */
 #include <errno.h>
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include "../../base/progress.h"
@@ -131,10 +132,20 @@ static int check_data_dir(const struct ctl *ctl, const char *path)
 	return CTL_DONE;
 }
 
+static bool has_backups(const char *dir)
+{
+	struct backup_list list = {0};
+	struct rfs_err ignored = {0};
+
+	(void)backup_dir_list(dir, NULL, &list, &ignored);
+	free(list.at);
+	return list.n > 0;
+}
+
 int run_check(struct ctl *ctl)
 {
 	const char *name = ctl->args.operands[0];
-	char path[CONFIG_PATH_MAX], newest[PATH_MAX];
+	char path[CONFIG_PATH_MAX];
 	struct rfs_err err = {0};
 	struct stat st;
 
@@ -144,8 +155,7 @@ int run_check(struct ctl *ctl)
 		return strcmp(name, "latest") == 0 ? check_backup(ctl, name)
 		                                   : ctl_error(ctl, CTL_USAGE, "check: %s: %s",
 		                                               name, rfs_strerror(-errno));
-	if (S_ISDIR(st.st_mode) &&
-	    (datadir_has(path, DATADIR_LOCK) || backup_dir_newest(path, newest, &err) != 0))
+	if (S_ISDIR(st.st_mode) && (datadir_has(path, DATADIR_LOCK) || !has_backups(path)))
 		return check_data_dir(ctl, path);
 	return check_backup(ctl, path);
 }

@@ -59,6 +59,11 @@ void diagnose_backups(struct diagnosis *d)
 		buf_clear(&text);
 		if (n->reachable && !n->hidden && backup_status_is_failing(&n->status, &text))
 			report_failing_host(d, n, (const char *)text.data);
+		else if (n->reachable && !n->hidden && n->status.backup.enabled_s != 0 &&
+		         backup_status_is_misdated(&n->status))
+			report_failing_host(d, n,
+			                    "the last backup has a date in the future, so a clock "
+			                    "was or is wrong");
 		else if (n == own)
 			check_own_backups(d, &n->status.backup);
 	}

@@ -1,10 +1,12 @@
 /* The command 'raftctl backups': shows, changes and runs the daily backups of this host. */
 #include "../core/command.h"
+#include "../core/confirm.h"
 #include "host_options.h"
 
 static const struct ctl_option options[] = {
         HOST_BACKUP_OPTIONS,
         {"no-encryption", NULL, "stop encrypting the backups"},
+        CTL_OPTION_YES,
         {0},
 };
 
@@ -13,7 +15,7 @@ static const char details[] =
         "  raftctl backups on --backup-dir /srv/backups --backup-keep 30 --encrypt-to age1...\n"
         "  raftctl backups now\n"
         "\n"
-        "Each host with a node makes a backup every night between 3 and 5 o'clock, and checks\n"
+        "Each host with a node makes a backup every night between 4 and 5 o'clock, and checks\n"
         "it. Then it deletes its own oldest backups. Without an argument, this command shows\n"
         "the settings and the backups of this host.\n"
         "\n"
@@ -23,6 +25,9 @@ static const char details[] =
         "\n"
         "--encrypt-to may be repeated, and replaces the earlier keys. Keep the private key on\n"
         "another machine: only 'raftctl extract', 'check' and 'restore' need it.\n"
+        "\n"
+        "'on' refuses a directory or a key that would not work at night. If the new settings\n"
+        "delete backups or drop a key, it says so, and asks on a terminal.\n"
         "\n"
         "Without a majority, the backup has what one node knows, and its name contains\n"
         "\"no-majority\". A backup fails before it fills its disk. With --foreground, the\n"

@@ -9,13 +9,13 @@
 #include "../process/process.h"
 #include "host_backup_files.h"
 
-#define NIGHT_HOUR 3     /* in the local time zone */
-#define SPREAD_S   7200u /* each node has its own time within this span */
-#define STRIDE_S   2749u /* from one node to the next */
+#define NIGHT_HOUR 4     /* in the local time zone */
+#define SPREAD_S   3600u /* each node has its own time within this span */
+#define STRIDE_S   1375u /* from one node to the next */
 #define PAUSE_S    3600  /* the least time between two attempts */
 #define LOOK_MS    1000u
 
-/* The first nightly time of this node that is at least PAUSE_S after `last_s`. */
+/* The first nightly time of this node after `last_s`. */
 static time_t find_next_night(const struct host *h, time_t last_s)
 {
 	for (int day = 0;; day++) {
@@ -31,7 +31,7 @@ static time_t find_next_night(const struct host *h, time_t last_s)
 		                 .tm_sec = (int)(h->id * STRIDE_S % SPREAD_S),
 		                 .tm_isdst = -1};
 		night = mktime(&tm);
-		if (night < 0 || night >= last_s + PAUSE_S)
+		if (night < 0 || night > last_s)
 			return night;
 	}
 }
@@ -48,10 +48,13 @@ static bool is_due(const struct host *h)
 	if (host_backups_load(h, &plan, &err) != 0) /* the job will report the error */
 		plan.enabled_s = report.enabled_s;
 	buf_free(&plan.recipients);
-	last_s = report.tried_s > plan.enabled_s ? report.tried_s : plan.enabled_s;
 	if (plan.enabled_s == 0)
 		return false;
-	/* If the clock was set back, do not wait until it has caught up. */
+	/* If the clock was set back, do not wait until it has caught up. Only an attempt replaces
+	 * its date in the future, so such a date in the settings must not count. */
+	last_s = report.tried_s;
+	if (plan.enabled_s > last_s && plan.enabled_s <= now_s + PAUSE_S)
+		last_s = plan.enabled_s;
 	return last_s > now_s + PAUSE_S || find_next_night(h, (time_t)last_s) <= (time_t)now_s;
 }
 

@@ -8,6 +8,12 @@
 #include "../../datadir/backup_report.h"
 #include "host_data.h"
 
+const char *host_backup_maker(const struct host *h, char maker[HOST_MAKER_BYTES])
+{
+	(void)snprintf(maker, HOST_MAKER_BYTES, "%s@%s", h->cluster, h->name);
+	return maker;
+}
+
 /* ---- the report ---- */
 
 void host_backups_read_report(const struct host *h, struct wire_backup_report *r)

@@ -6,6 +6,10 @@
 #include "../data/backup_plan.h"
 #include "host.h"
 
+#define HOST_MAKER_BYTES (2 * CERT_WORD_MAX + 2)
+/* Write what the names of this host's backups contain (data/backup_dir.h). Returns `maker`. */
+const char *host_backup_maker(const struct host *h, char maker[HOST_MAKER_BYTES]);
+
 /* Load the settings, or else the defaults. The caller frees plan->recipients, also after an error. */
 int host_backups_load(const struct host *h, struct backup_plan *plan, struct rfs_err *err);
 int host_backups_save(const struct host *h, const struct backup_plan *plan, struct rfs_err *err);

@@ -9,7 +9,7 @@
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../datadir/lock.h"
-#include "../data/backup_dir.h"
+#include "../data/backup_order.h"
 #include "../data/backup_source.h"
 #include "host_backup_files.h"
 #include "host_cluster.h"
@@ -21,12 +21,6 @@ struct job {
 	struct wire_backup_report report;
 	int dir_fd, running; /* both are locked; -1: not open */
 };
-
-const char *host_backup_maker(const struct host *h, char maker[HOST_MAKER_BYTES])
-{
-	(void)snprintf(maker, HOST_MAKER_BYTES, "%s@%s", h->cluster, h->name);
-	return maker;
-}
 
 /* Wait for another backup in the same directory, whose unfinished file this job would delete. */
 static int lock_dir(struct job *j, struct rfs_err *err)
@@ -74,6 +68,8 @@ static int write_backup(struct job *j, struct ctl *client, struct backup_name *n
 	to.path = path;
 	if (backup_source_copy(&from, client, &to, err) != 0)
 		return err->code;
+	name->has_index = true;
+	name->index = to.info.pos.index;
 	j->report.good_s = j->report.tried_s;
 	j->report.is_encrypted = name->is_encrypted;
 	j->report.without_majority = name->without_majority;
@@ -101,7 +97,7 @@ static int run_job(struct job *j, struct rfs_err *err)
 		return err->code;
 	rc = write_backup(j, client, &name, err);
 	ctl_free_second(j->host->ctl, client);
-	return rc != 0 ? rc : backup_dir_prune(j->plan.dir, j->maker, &name, j->plan.keep, err);
+	return rc != 0 ? rc : backup_order_add(j->plan.dir, j->maker, &name, j->plan.keep, err);
 }
 
 int host_backup_run(const struct host *h, struct rfs_err *err)

@@ -1,15 +1,21 @@
 /* Turns the daily backups on and off, with the options of a command. */
 #include "host_backups.h"
 
+#include <errno.h>
 #include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 #include "../../base/clock.h"
-#include "../../base/fsdir.h"
+#include "../core/confirm.h"
+#include "../data/backup_dir.h"
+#include "host_backup_checks.h"
 #include "host_backup_files.h"
 #include "host_options.h"
 #include "host_services.h"
 
-#define KEEP_MAX 100000u
+#define KEEP_MAX        100000u
+#define KEY_SHOWN_BYTES 100u
 
 /* ---- the options ---- */
 
@@ -71,9 +77,63 @@ int host_backups_check_options(const struct host *h, struct rfs_err *err)
 		                   "with --mount-only or --no-backups, this host makes no backups. "
 		                   "Omit --backup-dir, --backup-keep and --encrypt-to");
 	rc = parse_options(h, &plan, err);
+	if (rc == 0)
+		rc = host_backups_check_keys(h, &plan.recipients, err);
 	if (rc == 0 && plan.dir[0] != '\0' && !host_is_inside(plan.dir, h->data_dir))
-		rc = fsdir_make(plan.dir, err);
+		rc = host_backups_prepare_dir(h, plan.dir, err);
 	buf_free(&plan.recipients);
+	return rc;
+}
+
+/* ---- what new settings delete ---- */
+
+static void describe_deletions(const struct host *h, const struct backup_plan *plan,
+                               struct buf *text)
+{
+	struct backup_list list = {0};
+	struct rfs_err ignored = {0};
+	char maker[HOST_MAKER_BYTES];
+
+	(void)backup_dir_list(plan->dir, host_backup_maker(h, maker), &list, &ignored);
+	if (list.n > plan->keep)
+		buf_printf(text,
+		           "the next backup will delete the oldest %" PRIu64
+		           " of this host's %zu backups in %s",
+		           list.n + 1 - plan->keep, list.n, plan->dir);
+	free(list.at);
+}
+
+static void describe_dropped_keys(const struct buf *before, const struct buf *after,
+                                  struct buf *text)
+{
+	for (size_t at = 0, len; after->len > 0 && at < before->len; at += len + 1) {
+		const char *key = (const char *)before->data + at;
+
+		len = strcspn(key, "\n");
+		if (memmem(after->data, after->len, key, len + 1) == NULL)
+			buf_printf(text,
+			           "%sthe key %.*s%s will not open new backups, because "
+			           "--encrypt-to replaces the earlier keys",
+			           text->len > 0 ? "; " : "",
+			           (int)(len < KEY_SHOWN_BYTES ? len : KEY_SHOWN_BYTES), key,
+			           len > KEY_SHOWN_BYTES ? "..." : "");
+	}
+}
+
+/* Without `may_ask`, only print the consequences. */
+static int confirm_plan(const struct host *h, const struct buf *old_keys,
+                        const struct backup_plan *plan, bool may_ask)
+{
+	struct buf text = {0};
+	int rc = 0;
+
+	describe_deletions(h, plan, &text);
+	describe_dropped_keys(old_keys, &plan->recipients, &text);
+	if (text.len > 0 && !may_ask)
+		(void)ctl_error(h->ctl, CTL_DONE, "%s", (const char *)text.data);
+	else if (text.len > 0 && ctl_confirm(h->ctl, "%s", (const char *)text.data) != CTL_DONE)
+		rc = -ECANCELED;
+	buf_free(&text);
 	return rc;
 }
 
@@ -100,7 +160,8 @@ static int apply_plan(const struct host *h, const struct backup_plan *plan, stru
 
 	host_backups_read_report(h, &report);
 	report.enabled_s = plan->enabled_s;
-	if ((host_option(h, "backup-dir") != NULL && fsdir_make(plan->dir, err) != 0) ||
+	if ((host_option(h, "backup-dir") != NULL &&
+	     host_backups_prepare_dir(h, plan->dir, err) != 0) ||
 	    host_backups_save(h, plan, err) != 0 ||
 	    host_backups_write_report(h, &report, NULL, err) != 0 ||
 	    switch_timer(h, plan->enabled_s != 0, err) != 0)
@@ -111,6 +172,10 @@ static int apply_plan(const struct host *h, const struct backup_plan *plan, stru
 		host_print_step("daily backups go to %s, %s; the newest %" PRIu64 " are kept",
 		                plan->dir, plan->recipients.len > 0 ? "encrypted" : "not encrypted",
 		                plan->keep);
+	if (!h->foreground && plan->enabled_s != 0 &&
+	    (host_is_inside(plan->dir, "/tmp") || host_is_inside(plan->dir, "/dev")))
+		host_print_step("warning: a boot may delete %s, and later backups then fail",
+		                plan->dir);
 	if (host_option(h, "encrypt-to") != NULL)
 		host_print_step(
 		        "each host has its own settings: use --encrypt-to on the others, too");
@@ -121,17 +186,25 @@ static int apply_plan(const struct host *h, const struct backup_plan *plan, stru
 	return 0;
 }
 
-int host_backups_switch(const struct host *h, bool on, struct rfs_err *err)
+int host_backups_switch(const struct host *h, bool on, bool may_ask, struct rfs_err *err)
 {
 	struct backup_plan plan;
+	struct buf old_keys = {0};
 	int rc = host_backups_load(h, &plan, err);
 
 	if (!on || plan.enabled_s == 0)
 		plan.enabled_s = on ? clock_real_ns() / 1000000000u : 0;
+	if (plan.recipients.len > 0)
+		buf_printf(&old_keys, "%s", (const char *)plan.recipients.data);
 	if (rc == 0)
 		rc = parse_options(h, &plan, err);
+	if (rc == 0 && on)
+		rc = host_backups_check_keys(h, &plan.recipients, err);
+	if (rc == 0 && on)
+		rc = confirm_plan(h, &old_keys, &plan, may_ask);
 	if (rc == 0)
 		rc = apply_plan(h, &plan, err);
+	buf_free(&old_keys);
 	buf_free(&plan.recipients);
 	return rc;
 }
@@ -158,7 +231,7 @@ void host_backups_set_up(const struct host *h)
 		return;
 	if (on && !has_options(h) && access(host_config_path(h, BACKUP_PLAN_FILE, path), F_OK) == 0)
 		enable_timer_again(h);
-	else if (host_backups_switch(h, on, &err) != 0)
+	else if (host_backups_switch(h, on, false, &err) != 0)
 		host_print_step("warning: cannot set up the daily backups: %s. To try again, type "
 		                "'raftctl backups %s' with your options",
 		                err.msg, on ? "on" : "off");

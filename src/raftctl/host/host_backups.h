@@ -11,8 +11,9 @@ int host_backups_check_options(const struct host *h, struct rfs_err *err);
  * no settings for them yet, and otherwise enable the timer if they are on. An error is only
  * printed, because the host works without backups. */
 void host_backups_set_up(const struct host *h);
-/* Apply the options, and turn the backups on or off. */
-int host_backups_switch(const struct host *h, bool on, struct rfs_err *err);
+/* Apply the options, and turn the backups on or off. Says which backups or keys the options
+ * drop. With `may_ask`, the user can decline: that is printed, and returns -ECANCELED without `err`. */
+int host_backups_switch(const struct host *h, bool on, bool may_ask, struct rfs_err *err);
 /* For leave: remove the timer and the settings, but not the backups. */
 void host_backups_remove(const struct host *h);
 

@@ -1,0 +1,131 @@
+/* Finds the log indexes of the backups in a directory, and deletes those with the oldest data. */
+#include "backup_order.h"
+
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+#include "../../base/mem.h"
+#include "../../base/text.h"
+#include "../../datadir/backup_file.h"
+#include "age.h"
+
+#define INDEX_XATTR "user.raftfs.index" /* in decimal; 0: older than all others */
+#define INDEX_BYTES 24
+
+/* A file system may lack extended attributes. The order then follows the other sources. */
+static void write_index(const char *dir, const struct backup_name *name, uint64_t index)
+{
+	char *path = mem_printf("%s/%s", dir, name->text), text[INDEX_BYTES];
+	const int n = snprintf(text, sizeof(text), "%" PRIu64, index);
+
+	(void)lsetxattr(path, INDEX_XATTR, text, (size_t)n, 0);
+	free(path);
+}
+
+static FILE *open_plain(int fd, const struct backup_name *name, int key, struct rfs_err *err)
+{
+	if (!name->is_encrypted)
+		return fdopen(fcntl(fd, F_DUPFD_CLOEXEC, 0), "r");
+	return key >= 0 ? age_decrypt(key, fd, false, err) : NULL;
+}
+
+static void read_index(const char *dir, struct backup_name *name, int key)
+{
+	char *path = mem_printf("%s/%s", dir, name->text), text[INDEX_BYTES] = "";
+	const int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	struct backup_info info = {0};
+	struct rfs_err ignored = {0};
+	FILE *plain;
+
+	free(path);
+	if (fd < 0)
+		return;
+	name->has_index = fgetxattr(fd, INDEX_XATTR, text, sizeof(text) - 1) > 0 &&
+	                  text_to_number(text, &name->index);
+	if (!name->has_index && (plain = open_plain(fd, name, key, &ignored)) != NULL) {
+		name->has_index = backup_read_head(plain, &info);
+		name->index = info.pos.index;
+		(void)fclose(plain);
+	}
+	(void)close(fd);
+}
+
+static bool are_comparable(const struct backup_name *a, const struct backup_name *b)
+{
+	return a->has_index && b->has_index && backup_names_share_cluster(a, b);
+}
+
+static bool is_newer(const struct backup_name *a, const struct backup_name *b)
+{
+	return a->index != b->index ? a->index > b->index : backup_name_compare_dates(a, b) < 0;
+}
+
+/* Only comparable backups change places. So a damaged backup stays where its date puts it. */
+void backup_order_sort(const char *dir, struct backup_list *list, int key)
+{
+	for (size_t i = 0; list->n > 1 && i < list->n; i++)
+		read_index(dir, &list->at[i], key);
+	for (size_t i = 0; i < list->n; i++) {
+		for (size_t j = i + 1; j < list->n; j++) {
+			struct backup_name *a = &list->at[i], *b = &list->at[j];
+
+			if (is_newer(b, a) && are_comparable(a, b)) {
+				const struct backup_name older = *a;
+
+				*a = *b;
+				*b = older;
+			}
+		}
+	}
+}
+
+/* No earlier backup of a cluster has a higher index than one that a majority has just confirmed.
+ * Such a backup is from an earlier cluster of the same name, and must not stay the newest. */
+static int demote_earlier_cluster(const char *dir, const char *maker,
+                                  const struct backup_name *made, struct rfs_err *err)
+{
+	struct backup_list list = {0};
+	const int rc = backup_dir_list(dir, NULL, &list, err);
+
+	for (size_t i = 0; i < list.n; i++) {
+		struct backup_name *old = &list.at[i];
+
+		/* Another host may have begun its backup after this one. */
+		if (!backup_name_is_of(old, maker) && backup_name_compare_dates(old, made) < 0)
+			continue;
+		read_index(dir, old, -1);
+		if (are_comparable(old, made) && old->index > made->index)
+			write_index(dir, old, 0);
+	}
+	free(list.at);
+	return rc;
+}
+
+int backup_order_add(const char *dir, const char *maker, const struct backup_name *made,
+                     uint64_t keep, struct rfs_err *err)
+{
+	struct backup_list list = {0};
+	bool has_confirmed = !made->without_majority;
+	uint64_t kept = 1;
+	int rc;
+
+	write_index(dir, made, made->index);
+	rc = has_confirmed ? demote_earlier_cluster(dir, maker, made, err) : 0;
+	if (rc == 0)
+		rc = backup_dir_list(dir, maker, &list, err);
+	backup_order_sort(dir, &list, -1);
+	for (size_t i = 0; rc == 0 && i < list.n; i++) {
+		const struct backup_name *old = &list.at[i];
+
+		if (strcmp(old->text, made->text) == 0)
+			continue;
+		if (kept++ >= keep && (has_confirmed || old->without_majority))
+			rc = backup_dir_delete(dir, old, err);
+		has_confirmed |= !old->without_majority;
+	}
+	free(list.at);
+	return rc;
+}

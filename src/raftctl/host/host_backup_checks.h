@@ -1,0 +1,14 @@
+/* Checks whether settings for the daily backups will work at night, when not the user's shell
+ * starts the backup, but systemd or the supervisor of --foreground. Error: RFS_ECONFIG. */
+#ifndef RFS_RAFTCTL_HOST_HOST_BACKUP_CHECKS_H
+#define RFS_RAFTCTL_HOST_HOST_BACKUP_CHECKS_H
+
+#include "host.h"
+
+/* Create the directory, and check that the nightly backup can write to it. */
+int host_backups_prepare_dir(const struct host *h, const char *dir, struct rfs_err *err);
+/* Check that the nightly backup finds programs that can encrypt to these keys, if there are any. */
+int host_backups_check_keys(const struct host *h, const struct buf *recipients,
+                            struct rfs_err *err);
+
+#endif
