@@ -162,7 +162,6 @@ def test_backups_on_refuses_what_fails_at_night_and_says_what_it_drops(env):
         a.env = None
         before = (a.data / "backups.json").read_text()
         says(a.ctl("backups", "on", "--encrypt-to", second, code=2), "nightly backup could not encrypt: .*no plugin.*only in .*fake")
-        says(a.ctl("backups", "on", "--backup-dir", "/proc/sys", code=None), "/proc/sys")
         for days in (-1, -2, -3):
             nightly(a, "value", days)
         code, said = on_terminal(env, b"[y/N]", b"n", "--data-dir", a.data, "backups", "on", "--backup-keep", 2)
@@ -173,6 +172,25 @@ def test_backups_on_refuses_what_fails_at_night_and_says_what_it_drops(env):
         code, said = on_terminal(env, b"[y/N]", b"n", "--data-dir", a.data, "backups", "on", "--backup-keep", 1, "--yes")
         equal(code, 0, f"exit code after {said}")
         equal(json.loads((a.data / "backups.json").read_text())["keep"], 1, "the setting")
+
+
+@limit(60)
+def test_a_read_only_directory_is_refused_but_does_not_prevent_a_restart(env):
+    if os.geteuid() != 0:
+        raise Skipped("only root can mount a tmpfs")
+    disk = env.dir / "disk"
+    disk.mkdir()
+    subprocess.run(["mount", "-t", "tmpfs", "tmpfs", disk], check=True)
+    try:
+        with ManagedCluster(env.dir, quick_end=True) as cluster:
+            a = cluster.host("a").init("--backup-dir", disk)
+            subprocess.run(["mount", "-o", "remount,ro", disk], check=True)
+            says(a.ctl("backups", "on", "--backup-dir", disk, code=2), "cannot create files there: Read-only")
+            a.kill()
+            a.start()
+            says(a.said(), "warning: cannot set up the daily backups")
+    finally:
+        subprocess.run(["umount", disk], check=True)
 
 
 @limit(60)

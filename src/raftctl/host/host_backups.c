@@ -68,6 +68,8 @@ static int parse_options(const struct host *h, struct backup_plan *plan, struct 
 
 int host_backups_check_options(const struct host *h, struct rfs_err *err)
 {
+	/* A host that is set up must start even if its backups fail. It prints a warning later. */
+	const bool is_new = h->state != HOST_READY;
 	struct backup_plan plan = {0};
 	int rc;
 
@@ -77,9 +79,9 @@ int host_backups_check_options(const struct host *h, struct rfs_err *err)
 		                   "with --mount-only or --no-backups, this host makes no backups. "
 		                   "Omit --backup-dir, --backup-keep and --encrypt-to");
 	rc = parse_options(h, &plan, err);
-	if (rc == 0)
+	if (rc == 0 && is_new)
 		rc = host_backups_check_keys(h, &plan.recipients, err);
-	if (rc == 0 && plan.dir[0] != '\0' && !host_is_inside(plan.dir, h->data_dir))
+	if (rc == 0 && is_new && plan.dir[0] != '\0' && !host_is_inside(plan.dir, h->data_dir))
 		rc = host_backups_prepare_dir(h, plan.dir, err);
 	buf_free(&plan.recipients);
 	return rc;
