@@ -157,12 +157,10 @@ static int parse_history(struct mount_options *o, const char *text, struct rfs_e
 
 static int parse_at(struct mount_options *o, const char *text, struct rfs_err *err)
 {
-	const int64_t now_ns = (int64_t)clock_real_ns();
 	struct rfs_err why = {0};
 	struct when when;
 
-	if (when_explain_clock_change(fs_str_of(text), now_ns, &why) ||
-	    past_choice_parse(text, now_ns, &when, &why) != 0)
+	if (past_choice_parse(text, (int64_t)clock_real_ns(), &when, &why) != 0)
 		return rfs_err_set(err, -EINVAL, "-o at=%s: %s", text, why.msg);
 	free(o->at);
 	o->at = mem_strdup(text);

@@ -9,6 +9,8 @@ int past_choice_parse(const char *text, int64_t now_ns, struct when *out, struct
 {
 	if (when_parse(fs_str_of(text), now_ns, out))
 		return 0;
+	if (when_explain_clock_change(fs_str_of(text), now_ns, err))
+		return err->code = -ENOENT;
 	return rfs_err_set(err, -ENOENT,
 	                   "not the name of a snapshot, an index, or a time such as yesterday, "
 	                   "2h-ago or 2026-12-24T18:00");

@@ -6,7 +6,7 @@ import pty
 import subprocess
 import time
 
-from harness import check, equal, program, run, sanitizer_env, slow, text_of, wait_for
+from harness import Mount, check, equal, errno_of, program, run, sanitizer_env, slow, text_of, wait_for
 
 BERLIN = {"TZ": "CET-1CEST,M3.5.0,M10.5.0/3"}
 
@@ -70,6 +70,8 @@ def test_every_option_for_seconds_takes_a_duration(env):
         took = json.loads(c.ctl("bench", "get", "--keys", 1, "--concurrency", 1, "--seconds", "50ms", "--json").stdout)["seconds"]
         check(0.05 <= took < 10, f"bench --seconds 50ms took {took} s")
         c.mount(options="read=available,timeout=1m,patience=500ms")
+        c.ctl("set", "secret", "x")
+        c.ctl("destroy", "secret", "--wait", "5m")
         c.ctl("suspend", 1, "10ms")
 
 
@@ -95,6 +97,18 @@ def test_times_are_read_as_date_prints_them_and_never_guessed(env):
         c.mount(options="at=2099-01-01")
         check("lies in the future" in c.mounts["a"].proc.said(), "-o at= does not warn")
         check("key" in text_of(c.ctl("log", "--since", "6mo")), "log --since 6mo")
+
+
+def test_the_mount_says_why_a_time_is_no_point(env):
+    with env.cluster(1) as c:
+        c.ctl("set", "key", "1")
+        mount = c.mounts["berlin"] = Mount(c.directory, "berlin", ["--cluster", c.toml], env=BERLIN, inside=c.inside("client"))
+        for name, reason in (("2025-10-26T02:30", "02:30:00+02:00 or 2025-10-26T02:30:00+01:00"), ("2025-03-30T02:30", "does not exist")):
+            equal(errno_of(os.stat, mount / ".raft/history" / name), "ENOENT", f"stat of {name}")
+            said = (mount / ".raft/last_error").read_text()
+            check(name in said and reason in said, said)
+        second = run(["date", "-Iseconds"], env.dir).stdout.decode().strip()
+        equal((mount / ".raft/history" / second / "key").read_text(), "1", "the file at the output of date")
 
 
 def test_history_set_asks_before_it_deletes_versions(env):

@@ -34,7 +34,7 @@ struct destruction {
 	struct forget f;
 	char key[FS_PATH_BYTES_MAX + 1];
 	const char *shown; /* the key in messages */
-	uint64_t wait_s, removed_end_ms;
+	uint64_t wait_ms, removed_end_ms;
 	struct ctl_call call;
 	struct scrubbing_node nodes[WIRE_MEMBERS_MAX]; /* the members */
 	size_t n_nodes;
@@ -131,7 +131,7 @@ static void wait_for_nodes(struct destruction *d)
 		for (size_t i = 0; i < d->n_nodes; i++)
 			waits |= !d->nodes[i].is_done &&
 			         (d->nodes[i].answers || now - d->nodes[i].heard_ms < silent_ms);
-		if (!waits || now - began_ms >= d->wait_s * 1000 || ctl_interrupted())
+		if (!waits || now - began_ms >= d->wait_ms || ctl_interrupted())
 			return;
 	}
 }
@@ -291,9 +291,10 @@ static int take_arguments(struct destruction *d, size_t operand)
 		        ctl, CTL_USAGE,
 		        "the top directory cannot be destroyed. To destroy all old values: "
 		        "raftctl history forget --recursive /");
-	if (wait != NULL && (!text_to_number(wait, &d->wait_s) || d->wait_s > WAIT_S_MAX))
-		return ctl_usage_error(ctl, "--wait must be a number of seconds, up to a week",
-		                       wait);
+	if (wait != NULL && !when_parse_ms(wait, 0, WAIT_S_MAX * 1000ull, &d->wait_ms))
+		return ctl_usage_error(
+		        ctl, "--wait must be a number of seconds or a duration, up to a week",
+		        wait);
 	return ctl_is_limited(ctl) ? ctl_refuse_role(ctl, "destroying values", CERT_ADMIN) : 0;
 }
 
@@ -346,7 +347,7 @@ static int destroy_values(struct destruction *d)
 
 int ctl_destroy(struct ctl *ctl, size_t operand, bool deletes_key)
 {
-	struct destruction d = {ctl, .wait_s = WAIT_S_DEFAULT};
+	struct destruction d = {ctl, .wait_ms = WAIT_S_DEFAULT * 1000ull};
 	int status;
 
 	d.f = (struct forget){.deletes_key = deletes_key,
