@@ -8,6 +8,7 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 #include "../src/base/clock.h"
+#include "../src/base/mountinfo.h"
 
 #define SCAN_VALID_MS 100u /* many lookups fail together, and need only one scan */
 
@@ -19,56 +20,6 @@ bool submounts_kernel_drops_names(void)
 }
 
 /* ---- mount tables ---- */
-
-/* The first fields of a line of mountinfo. */
-struct table_row {
-	char *line; /* owned; the other fields point into it */
-	char *id, *parent_id, *device, *root, *path;
-};
-
-/* The kernel writes spaces and a few other bytes as \ooo. */
-static void unescape(char *text)
-{
-	char *out = text;
-
-	while (*text != '\0') {
-		if (text[0] == '\\' && strspn(text + 1, "01234567") >= 3) {
-			*out++ = (char)((text[1] - '0') * 64 + (text[2] - '0') * 8 + text[3] - '0');
-			text += 4;
-		} else {
-			*out++ = *text++;
-		}
-	}
-	*out = '\0';
-}
-
-static bool read_row(FILE *f, struct table_row *row)
-{
-	char **fields[] = {&row->id, &row->parent_id, &row->device, &row->root, &row->path};
-	size_t size = 0;
-	char *rest;
-
-	row->line = NULL;
-	rest = getline(&row->line, &size, f) > 0 ? row->line : NULL;
-	for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]) && rest != NULL; i++) {
-		*fields[i] = strsep(&rest, " ");
-		unescape(*fields[i]);
-	}
-	if (rest == NULL)
-		free(row->line);
-	return rest != NULL;
-}
-
-static struct table_row *read_rows(FILE *f, size_t *n)
-{
-	struct buf rows = {0};
-	struct table_row row;
-
-	while (f != NULL && read_row(f, &row))
-		buf_put(&rows, &row, sizeof(row));
-	*n = rows.len / sizeof(row);
-	return (struct table_row *)rows.data;
-}
 
 /* Whether the table `f` begins with a mount that is not in `seen` yet. Adds that mount. Each mount belongs to
  * one namespace, so this recognizes the tables that were read. /proc/PID/ns/mnt can block: see caller.h. */
@@ -88,33 +39,26 @@ static bool is_new_table(FILE *f, struct buf *seen)
 	return true;
 }
 
-/* Returns the rows of a process's mount table, and their number in *n. `seen`: see is_new_table(); may be NULL. */
-static struct table_row *read_table(const char *pid, struct buf *seen, size_t *n)
+/* The table is empty if it is in `seen`; see is_new_table(). */
+static struct mountinfo read_new_table(const char *pid, struct buf *seen)
 {
-	struct table_row *rows;
+	struct mountinfo table;
 	char path[64];
 	FILE *f;
 
 	(void)snprintf(path, sizeof(path), "/proc/%.20s/mountinfo", pid);
 	f = fopen(path, "re");
-	rows = read_rows(f != NULL && (seen == NULL || is_new_table(f, seen)) ? f : NULL, n);
+	table = mountinfo_read(f != NULL && is_new_table(f, seen) ? f : NULL);
 	if (f != NULL)
 		(void)fclose(f);
-	return rows;
-}
-
-static void free_table(struct table_row *rows, size_t n)
-{
-	for (size_t i = 0; i < n; i++)
-		free(rows[i].line);
-	free(rows);
+	return table;
 }
 
 /* ---- scanning ---- */
 
 /* Append the path of each mount whose parent is `ours`, from the top of this file system. */
-static void add_children(struct buf *paths, const struct table_row *ours,
-                         const struct table_row *rows, size_t n)
+static void add_children(struct buf *paths, const struct mountinfo_row *ours,
+                         const struct mountinfo_row *rows, size_t n)
 {
 	const size_t len = strlen(ours->path);
 
@@ -129,27 +73,25 @@ static void add_children(struct buf *paths, const struct table_row *ours,
 
 static void scan_process(struct linux_mount *m, const char *pid, struct buf *seen)
 {
-	size_t n;
-	struct table_row *rows = read_table(pid, seen, &n);
+	struct mountinfo t = read_new_table(pid, seen);
 
-	for (size_t i = 0; i < n; i++) {
-		if (strcmp(rows[i].device, m->submounts.device) == 0)
-			add_children(&m->submounts.paths, &rows[i], rows, n);
+	for (size_t i = 0; i < t.n; i++) {
+		if (strcmp(t.rows[i].device, m->submounts.device) == 0)
+			add_children(&m->submounts.paths, &t.rows[i], t.rows, t.n);
 	}
-	free_table(rows, n);
+	mountinfo_free(&t);
 }
 
 static void find_own_device(struct linux_mount *m)
 {
-	size_t n;
-	struct table_row *rows = read_table("self", NULL, &n);
+	struct mountinfo t = mountinfo_read_own();
 
-	for (size_t i = 0; i < n; i++) {
-		if (strtol(rows[i].id, NULL, 10) == m->mount_id)
+	for (size_t i = 0; i < t.n; i++) {
+		if (strtol(t.rows[i].id, NULL, 10) == m->mount_id)
 			(void)snprintf(m->submounts.device, sizeof(m->submounts.device), "%s",
-			               rows[i].device);
+			               t.rows[i].device);
 	}
-	free_table(rows, n);
+	mountinfo_free(&t);
 }
 
 static void scan_all_namespaces(struct linux_mount *m)

@@ -32,6 +32,7 @@
 #include "virtual.h"
 #include "virtual_text.h"
 #include "../../src/model/acl.h"
+#include "../../src/model/mount_xattr.h"
 #include "../../src/base/mem.h"
 
 #define TRUSTED    "trusted."
@@ -214,6 +215,22 @@ static void get_version(fuse_req_t req, fuse_ino_t ino, size_t size)
 	                                     .size = size});
 }
 
+static void get_mount(fuse_req_t req, fuse_ino_t ino, size_t size)
+{
+	const struct mount *m = mount_of(req);
+	const struct mount_xattr x = {ino == FS_ROOT_INO ? m->view.root : ino, m->at, m->cluster,
+	                              m->options->subdir != NULL ? m->options->subdir : ""};
+	char text[MOUNT_XATTR_BYTES];
+	const size_t n = mount_xattr_format(&x, text);
+
+	if (size == 0)
+		(void)fuse_reply_xattr(req, n);
+	else if (n > size)
+		(void)fuse_reply_err(req, ERANGE);
+	else
+		(void)fuse_reply_buf(req, text, n);
+}
+
 /* See truncation_answers_capability(). */
 static bool is_capability_check(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 {
@@ -246,6 +263,8 @@ void op_getxattr(fuse_req_t req, fuse_ino_t ino, const char *name, size_t size)
 		get_version(req, ino, size);
 	else if (strcmp(name, STALE) == 0 && !virtual_is(ino))
 		get_stale(req, ino, size);
+	else if (strcmp(name, MOUNT_XATTR_NAME) == 0 && !virtual_is(ino))
+		get_mount(req, ino, size);
 	else if (!refuse_xattr(req, ino, name, ENODATA))
 		request_start(mount_of(req), req, &a);
 }

@@ -334,6 +334,7 @@ void client_get_info(const struct client *c, struct client_info *info)
 	const struct link *leader = c->leader.target != NULL ? c->leader.target : c->links.hinted;
 
 	memset(info, 0, sizeof(*info));
+	info->cluster = c->links.cluster;
 	info->session = client_session(c);
 	if (c->leader.target == &c->links.forward) {
 		info->leader_through = c->links.forward.through;

@@ -262,6 +262,7 @@ void client_set_fails_refused(struct client *c, bool on);
 
 /* What the client already knows about the cluster. client_get_info() sends no request. */
 struct client_info {
+	const char *cluster;      /* its name; "" until a node has answered; borrowed */
 	uint64_t session;         /* 0: none is open */
 	raft_id leader;           /* 0: unknown */
 	char leader_address[300]; /* "": unknown */

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "../base/mountinfo.h"
 
 #define CLUSTER_FILE              "cluster.toml"
 #define CLUSTER_FILE_OF_HOST      "/etc/raftfs/cluster.toml"
@@ -68,19 +69,19 @@ static bool is_own_file(const char *path)
  * also works while the mount does not answer. */
 static bool is_in_mount(void)
 {
-	char line[CONFIG_PATH_MAX * 2], device[32];
+	struct mountinfo table;
 	struct statx here;
 	bool found = false;
-	FILE *f;
+	char device[32];
 
 	if (statx(AT_FDCWD, ".", AT_STATX_DONT_SYNC, STATX_INO, &here) != 0)
 		return false;
-	(void)snprintf(device, sizeof(device), " %u:%u ", here.stx_dev_major, here.stx_dev_minor);
-	f = fopen("/proc/self/mountinfo", "re");
-	while (f != NULL && !found && fgets(line, sizeof(line), f) != NULL)
-		found = strstr(line, device) != NULL && strstr(line, " - fuse.raftfs ") != NULL;
-	if (f != NULL)
-		(void)fclose(f);
+	(void)snprintf(device, sizeof(device), "%u:%u", here.stx_dev_major, here.stx_dev_minor);
+	table = mountinfo_read_own();
+	for (size_t i = 0; i < table.n && !found; i++)
+		found = strcmp(table.rows[i].device, device) == 0 &&
+		        strcmp(table.rows[i].type, "fuse.raftfs") == 0;
+	mountinfo_free(&table);
 	return found;
 }
 

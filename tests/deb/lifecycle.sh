@@ -28,7 +28,7 @@ must 4 "$next --data-dir /srv/new/data --mount /srv/shared-files; grep -q blue /
 has_voters 4 "1 2 3 4"
 must 1 'touch /tmp/stop'
 wait $writers || fail "a writer got an error"
-must 4 'raftctl leave; test ! -e /srv/new/data; test ! -e /srv/shared-files'
+must 4 'raftctl leave --yes; test ! -e /srv/new/data; test ! -e /srv/shared-files'
 is_clean 4
 
 say "a reload checks the certificate"
@@ -55,16 +55,16 @@ eventually 1 'grep -q blue /run/color'
 start 2
 eventually 1 'echo green >/mnt/raft/color && ! getfattr -n user.raft.stale /mnt/raft/color'
 eventually 4 'grep -q green /mnt/raft/color'
-must 4 'raftctl leave'
+must 4 'raftctl leave --yes'
 is_clean 4
 
 say "a dead host is replaced with two commands"
 invite 1 "raftctl token"
-must 4 "$next --replace 3"
+must 4 "$next --replace 3 --yes"
 has_voters 1 "1 2 5"
 has_color 4 green
 start 3
-must 3 'raftctl leave; ls -d /var/lib/raftfs/nodes.left-*/3'
+must 3 'raftctl leave --yes; ls -d /var/lib/raftfs/nodes.left-*/3'
 
 say "rebuild and restore"
 must 2 'systemctl stop raftd@2; rm -r /var/lib/raftfs/nodes/2/wal; systemctl start raftd@2; raftctl rebuild'
@@ -75,7 +75,7 @@ has_color 3 green
 
 say "all hosts leave"
 for n in 1 2; do
-	must $n 'raftctl leave'
+	must $n 'raftctl leave --yes'
 	is_clean $n
 done
-must 4 '! raftctl leave && grep -q green /mnt/raft/color && raftctl leave --force'
+must 4 '! raftctl leave --yes && grep -q green /mnt/raft/color && raftctl leave --force'

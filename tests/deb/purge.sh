@@ -35,7 +35,7 @@ must 3 'systemctl start raftfs-backup.service
 		-- dpkg --purge raftd raftfs
 	rmdir /srv/größe-1/raft.d'
 has_no_units 3
-must 1 'raftctl member remove 3'
+must 1 'raftctl member remove 3 --yes'
 has_voters 1 "1 2"
 
 say "updatedb leaves the mount out, also if plocate comes later"
@@ -68,7 +68,7 @@ must 2 'raftctl upgrade >/dev/null; mount=$(main_pid raftfs@mnt-raft)
 
 say "one of two nodes leaves as advised, and then a purge warns of nothing"
 reinstall 2
-must 2 'raftctl upgrade >/dev/null; raftctl leave >/dev/null
+must 2 'raftctl upgrade >/dev/null; raftctl leave --yes >/dev/null
 	dpkg --purge raftfs raftd >/tmp/said 2>&1; not grep warning /tmp/said; grep -q "backups in /var/backups/raftfs$" /tmp/said'
 has_voters 1 1
 has_color 1 red

@@ -16,7 +16,7 @@ const struct ctl_option ctl_common_options[] = {
          "                        (default: $RAFTFS_CERT, _KEY, _CA, or the cluster file)"},
         {"key", "FILE", NULL},
         {"ca", "FILE", NULL},
-        {"timeout", "SECONDS", "how long to wait for an answer (default: 10)"},
+        {"timeout", "SECONDS", "how long to wait for an answer, such as 30 or 500ms (default: 10)"},
         {"json", NULL, "print JSON"},
         {"help", NULL, NULL},
         {"version", NULL, NULL},

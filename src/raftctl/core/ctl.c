@@ -134,6 +134,8 @@ static int find_nodes(struct ctl *ctl, struct config *cfg, struct rfs_err *err)
 	if (!has_endpoints || ctl->args.cluster != NULL)
 		memcpy(ctl->cluster, cfg->name, sizeof(ctl->cluster));
 	if (!has_endpoints) {
+		(void)snprintf(ctl->host_record, sizeof(ctl->host_record), "%.*s/" HOST_RECORD_FILE,
+		               (int)(strrchr(path, '/') - path), path);
 		ctl->n_nodes = config_get_all_nodes(cfg, ctl->nodes, CONFIG_NODES_MAX);
 		return 0;
 	}
@@ -237,7 +239,7 @@ void ctl_close(struct ctl *ctl)
 	tls_context_free(ctl->tls);
 	ctl->tls = NULL;
 	ctl->n_nodes = 0;
-	ctl->cluster[0] = '\0';
+	ctl->cluster[0] = ctl->host_record[0] = '\0';
 }
 
 struct ctl *ctl_new_second(const struct ctl *ctl)

@@ -29,6 +29,7 @@ enum ctl_exit {
 
 #define CTL_TIMEOUT_MS_DEFAULT 10000u
 #define CTL_ADDRESS_BYTES      (CONFIG_HOST_MAX + 16)
+#define HOST_RECORD_FILE       "host.json" /* see host_load() */
 
 struct shell;
 
@@ -48,7 +49,10 @@ struct ctl {
 	struct config_node nodes[CONFIG_NODES_MAX]; /* nodes to connect to; id 0: unknown */
 	size_t n_nodes;
 	char cluster[CONFIG_NAME_MAX + 1]; /* "" if unknown */
-	struct tls_context *tls;           /* NULL: no TLS */
+	char host_record[CONFIG_PATH_MAX +
+	                 sizeof(HOST_RECORD_FILE)]; /* beside the cluster file, or "" */
+	char key[FS_PATH_BYTES_MAX + 2];            /* see ctl_take_key() */
+	struct tls_context *tls;                    /* NULL: no TLS */
 	/* Paths of the certificate files for `tls`. If tls_settled, they stay the same when the
 	 * shell connects to another cluster. */
 	struct config_tls tls_files;

@@ -8,6 +8,9 @@
 #define HELP_COLUMN 24 /* column of the descriptions */
 
 static const char lookup_text[] =
+        "A KEY, PREFIX or DIR in the cluster may also be a path in a mount, such as\n"
+        "/mnt/raft/app or ./db.conf.\n"
+        "\n"
         "Without --cluster and --endpoint, raftctl uses the cluster file $RAFTFS_CLUSTER,\n"
         "./cluster.toml, /etc/raftfs/cluster.toml or /var/lib/raftfs/cluster.toml. If there is\n"
         "none, it uses the single node inside a raftfs that runs on this machine.\n";

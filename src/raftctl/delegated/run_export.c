@@ -10,6 +10,7 @@
 #include "../core/output.h"
 #include "../keys/list_dir.h"
 #include "../keys/point.h"
+#include "../keys/take_key.h"
 #include "../data/archive.h"
 #include "run.h"
 

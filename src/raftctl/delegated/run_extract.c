@@ -6,6 +6,7 @@
 #include "../keys/cmd_ls.h"
 #include "../keys/failure.h"
 #include "../keys/table_keys.h"
+#include "../keys/take_key.h"
 #include "../keys/tree_walk.h"
 #include "../keys/value.h"
 #include "../data/archive.h"
@@ -144,8 +145,6 @@ int run_extract(struct ctl *ctl)
 		                       ctl->args.json ? "--json needs --list or --to"
 		                                      : "add KEY, --list or --to",
 		                       NULL);
-	if ((status = ctl_take_folder(ctl, 1, key)) != CTL_DONE)
-		return status;
 	if (copies && (status = check_target(ctl)) != CTL_DONE)
 		return status;
 	if (open_backup(ctl, &view, &err) != 0)
@@ -154,7 +153,9 @@ int run_extract(struct ctl *ctl)
 	local->args = ctl->args;
 	local->read_local = read_backup;
 	local->local_data = view;
-	status = extract_key(local, key);
+	status = ctl_take_folder(local, 1, key);
+	if (status == CTL_DONE)
+		status = extract_key(local, key);
 	ctl_free_second(ctl, local);
 	backup_view_close(view);
 	return status;

@@ -13,11 +13,10 @@
 #define HOST_SAVED_DIR      "saved"   /* the mount's copy of the files, on a host without a node */
 #define HOST_CONTROL_SOCKET "control" /* exists while `--foreground` runs */
 
-/* With --foreground, these two files are in the data directory. With services they are in
+/* With --foreground, this file and HOST_RECORD_FILE are in the data directory. With services they are in
  * HOST_ETC_DIR, because root relies on them, and HOST_USER can replace everything in the data
  * directory. The data directory then has a symbolic link to the cluster file. */
 #define HOST_CLUSTER_FILE "cluster.toml"
-#define HOST_RECORD_FILE  "host.json" /* see host_load() */
 
 /* Only with services: */
 #define HOST_ETC_DIR    "/etc/raftfs"

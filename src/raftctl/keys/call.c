@@ -88,11 +88,12 @@ int ctl_check_key(const struct ctl *ctl, const char *text)
 		                 "name in it at most %u. 'raftctl ls " KEY_TABLE_NAME
 		                 "' lists the longer keys of etcd's API",
 		                 text, FS_PATH_BYTES_MAX, FS_NAME_BYTES_MAX);
-	return ctl_error(ctl, CTL_USAGE,
-	                 "'%s' is not a valid key. A key is a path such as app/db/url, "
-	                 "without empty names, '.' and '..'%s%s",
-	                 text, text[0] != '\0' ? ". If etcd's API has this key, write " : "",
-	                 text[0] != '\0' ? in_table : "");
+	return ctl_error(
+	        ctl, CTL_USAGE,
+	        "'%s' is not a valid key. A key is a path such as app/db/url, "
+	        "without empty names, '.' and '..'. A path on this host must lead into a mount%s%s",
+	        text, text[0] != '\0' ? ". If etcd's API has this key, write " : "",
+	        text[0] != '\0' ? in_table : "");
 }
 
 int ctl_check_new_key(const struct ctl *ctl, const char *text)

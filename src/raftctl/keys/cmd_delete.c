@@ -3,6 +3,7 @@
 #include "call.h"
 #include "condition.h"
 #include "table_keys.h"
+#include "take_key.h"
 
 static void mention_table_keys(struct ctl *ctl, const char *key)
 {
@@ -22,11 +23,14 @@ static void mention_table_keys(struct ctl *ctl, const char *key)
 static int delete_run(struct ctl *ctl)
 {
 	const char *key = ctl->args.operands[0];
-	struct fs_op op = {.kind = FS_OP_DELETE, .path = fs_str_of(key)};
+	struct fs_op op = {.kind = FS_OP_DELETE};
 	struct ctl_condition only_if;
 	struct fs_result result;
-	int rc = ctl_check_key(ctl, key), status;
+	int rc = ctl_take_key(ctl, &key, CTL_KEY_EXISTING), status;
 
+	op.path = fs_str_of(key);
+	if (rc == 0)
+		rc = ctl_check_key(ctl, key);
 	if (rc == 0)
 		rc = ctl_condition_take(ctl, key, &only_if);
 	if (rc != 0)

@@ -10,6 +10,7 @@
 #include "failure.h"
 #include "point.h"
 #include "table_keys.h"
+#include "take_key.h"
 #include "value.h"
 
 static bool ends_with_newline(const struct ctl_value *v)
@@ -128,9 +129,9 @@ static int get_run(struct ctl *ctl)
 	const char *key = ctl->args.operands[0];
 	struct rfs_err err = {0};
 	struct ctl_value v;
-	int rc = ctl_check_key(ctl, key);
+	int rc = ctl_take_key(ctl, &key, CTL_KEY_EXISTING);
 
-	if (rc != 0 || (rc = ctl_take_at(ctl)) != 0)
+	if (rc != 0 || (rc = ctl_check_key(ctl, key)) != 0 || (rc = ctl_take_at(ctl)) != 0)
 		return rc;
 	rc = get_value(ctl, key, &v, &err);
 	if (is_getval && (rc == 0 || rc == -ENOENT))

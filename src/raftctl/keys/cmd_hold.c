@@ -9,6 +9,7 @@
 #include "failure.h"
 #include "list_dir.h"
 #include "program.h"
+#include "take_key.h"
 #include "value.h"
 
 #define SESSION_TIMEOUT_S_MAX 3600u
@@ -150,6 +151,8 @@ static int hold_run(struct ctl *ctl)
 
 	if (ctl->args.program != NULL && ctl->args.program[0] == NULL)
 		return ctl_usage_error(ctl, "hold: missing COMMAND after --", NULL);
+	if ((status = ctl_take_key(ctl, &h.key, CTL_KEY_NEW)) != CTL_DONE)
+		return status;
 	if (ctl_check_new_key(ctl, h.key) != CTL_DONE || set_session_timeout(ctl) != CTL_DONE ||
 	    ctl_modes_take(ctl, &h.modes) != CTL_DONE)
 		return CTL_USAGE;

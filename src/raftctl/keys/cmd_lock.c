@@ -8,6 +8,7 @@
 #include "list_dir.h"
 #include "lock_list.h"
 #include "own_rights.h"
+#include "take_key.h"
 
 /* ---- list ---- */
 
@@ -109,13 +110,14 @@ static int list_locks(struct ctl *ctl)
 static int break_locks(struct ctl *ctl)
 {
 	const char *key = ctl->args.operands[1];
-	struct fs_op op = {.kind = FS_OP_LOCK_BREAK, .path = fs_str_of(key)};
+	struct fs_op op = {.kind = FS_OP_LOCK_BREAK};
 	struct ctl_call call = {0};
 	uint64_t n, index;
-	int rc = ctl_check_key(ctl, key);
+	int rc = ctl_take_key(ctl, &key, CTL_KEY_EXISTING);
 
-	if (rc != 0)
+	if (rc != 0 || (rc = ctl_check_key(ctl, key)) != 0)
 		return rc;
+	op.path = fs_str_of(key);
 	rc = ctl_do(ctl, &call, &op);
 	n = call.result.value;
 	index = call.result.index;

@@ -9,6 +9,7 @@
 #include "failure.h"
 #include "point.h"
 #include "table_keys.h"
+#include "take_key.h"
 
 static void format_details(struct buf *b, const struct fs_attr *a)
 {

@@ -10,6 +10,7 @@
 #include "condition.h"
 #include "failure.h"
 #include "own_rights.h"
+#include "take_key.h"
 
 static bool is_root(const char *key)
 {
@@ -201,6 +202,7 @@ static int quota_run(struct ctl *ctl)
 {
 	const char *verb = ctl->args.operands[0], *key = ctl->args.operands[1];
 	bool is_set = strcmp(verb, "set") == 0, is_list = strcmp(verb, "list") == 0;
+	int status;
 
 	if (!is_set && (ctl_args_option(&ctl->args, "bytes") != NULL ||
 	                ctl_args_option(&ctl->args, "inodes") != NULL))
@@ -211,6 +213,8 @@ static int quota_run(struct ctl *ctl)
 		        ctl, "the subcommand of quota must be list, get, set or remove", verb);
 	if (is_list != (key == NULL))
 		return ctl_usage_error(ctl, is_list ? "too many arguments" : "missing KEY", NULL);
+	if (!is_list && (status = ctl_take_key(ctl, &key, CTL_KEY_EXISTING)) != CTL_DONE)
+		return status;
 	if (is_set)
 		return set_quota(ctl, key);
 	return strcmp(verb, "remove") == 0 ? change_quota(ctl, key, 0, 0) : show_quotas(ctl, key);

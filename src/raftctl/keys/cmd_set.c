@@ -6,6 +6,7 @@
 #include <unistd.h>
 #include "call.h"
 #include "condition.h"
+#include "take_key.h"
 #include "value.h"
 
 static int store_file(struct ctl *ctl, const struct ctl_put *put, const char *file,
@@ -53,11 +54,14 @@ static int set_run(struct ctl *ctl)
 	const char *value = ctl->args.n_operands > 1 ? ctl->args.operands[1] : NULL;
 	const char *file = ctl_args_option(&ctl->args, "file");
 	struct ctl_condition only_if;
-	struct ctl_put put = {.key = key, .only_if = &only_if};
+	struct ctl_put put = {.only_if = &only_if};
 	struct rfs_err err = {0};
 	struct fs_result result = {0};
-	int rc = ctl_check_new_key(ctl, key);
+	int rc = ctl_take_key(ctl, &key, CTL_KEY_NEW);
 
+	put.key = key;
+	if (rc == 0)
+		rc = ctl_check_new_key(ctl, key);
 	if (rc == 0)
 		rc = check_source(ctl, key, value, file);
 	if (rc == 0)

@@ -12,6 +12,7 @@
 #include "own_rights.h"
 #include "point.h"
 #include "table_keys.h"
+#include "take_key.h"
 #include "tree_walk.h"
 #include "value.h"
 
@@ -286,6 +287,8 @@ static int show_run(struct ctl *ctl)
 		                 "show: PREFIX and --prefix PREFIX mean the same; give only one");
 	if (ctl->args.n_operands > 0)
 		l.prefix = ctl->args.operands[0];
+	if ((rc = ctl_take_key(ctl, &l.prefix, CTL_KEY_PREFIX)) != CTL_DONE)
+		return rc;
 	l.prefix += l.prefix[0] == '/';
 	rc = check_prefix(ctl, l.prefix);
 	if (rc == 0)

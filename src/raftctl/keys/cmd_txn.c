@@ -13,6 +13,7 @@
 #include "call.h"
 #include "failure.h"
 #include "modes.h"
+#include "take_key.h"
 
 #define TEXT_BYTES_MAX (8u << 20)
 
@@ -73,49 +74,73 @@ static int parse_step(const struct words *w, struct fs_txn_step *step, struct rf
 		                   "VALUE, or delete KEY");
 	}
 	step->data_len = step->data != NULL ? (uint32_t)strlen(step->data) : 0;
-	step->key = fs_str_of(w->at[1]);
-	if (rc == 0 && (step->key.len > FS_PATH_BYTES_MAX || fs_path_check(step->key) != 0))
-		rc = rfs_err_set(err, -EINVAL,
-		                 "'%s' is not a valid key: it is too long, or a name in it is "
-		                 "empty, '.' or '..'",
-		                 w->at[1]);
 	return rc;
 }
 
-static int parse_line(struct transaction *t, unsigned line, const char *text, struct rfs_err *err)
+/* Returns an exit code, like the next two functions. */
+static int take_step_key(struct ctl *ctl, const char *key, struct fs_txn_step *step)
+{
+	const int status = ctl_take_key(ctl, &key, CTL_KEY_NEW);
+
+	step->key = fs_str_of(key);
+	return status != CTL_DONE ? status : ctl_check_key(ctl, key);
+}
+
+static int add_step(struct transaction *t, unsigned line, const char *text, const struct words *w)
 {
 	struct fs_txn_step step = {0};
-	struct words w;
-	int rc = words_split(&w, text, err);
+	struct rfs_err err = {0};
+	int status;
 
-	if (rc != 0 || w.n == 0)
-		return rc;
-	rc = parse_step(&w, &step, err);
-	if (rc == 0 && t->n == FS_TXN_STEPS_MAX)
-		rc = rfs_err_set(err, -EINVAL, "too many steps: a transaction can have at most %u",
+	if (parse_step(w, &step, &err) != 0)
+		return ctl_error(t->ctl, CTL_USAGE, "%s", err.msg);
+	if ((status = take_step_key(t->ctl, w->at[1], &step)) != CTL_DONE)
+		return status;
+	if (t->n == FS_TXN_STEPS_MAX)
+		return ctl_error(t->ctl, CTL_USAGE,
+		                 "too many steps: a transaction can have at most %u",
 		                 FS_TXN_STEPS_MAX);
-	if (rc == 0) {
-		fs_txn_put(&t->steps, &step);
-		t->changes += step.kind == FS_TXN_SET || step.kind == FS_TXN_DELETE;
-		t->at[t->n].line = line;
-		t->at[t->n++].text = text;
-	}
+	fs_txn_put(&t->steps, &step);
+	t->changes += step.kind == FS_TXN_SET || step.kind == FS_TXN_DELETE;
+	t->at[t->n].line = line;
+	t->at[t->n++].text = text;
 	if (t->steps.len > FS_WRITE_BYTES_MAX)
-		rc = rfs_err_set(err, -EINVAL, "the transaction is larger than %u bytes",
+		return ctl_error(t->ctl, CTL_USAGE, "the transaction is larger than %u bytes",
 		                 FS_WRITE_BYTES_MAX);
-	words_free(&w);
-	return rc;
+	return CTL_DONE;
+}
+
+static int parse_line(struct transaction *t, unsigned line, const char *text)
+{
+	const char *const outer_place = t->ctl->place;
+	struct rfs_err err = {0};
+	struct buf place = {0};
+	int status = CTL_DONE;
+	struct words w;
+
+	buf_printf(&place, "%s%s%s:%u", outer_place != NULL ? outer_place : "",
+	           outer_place != NULL ? ": " : "", t->file, line);
+	t->ctl->place = (const char *)place.data;
+	if (words_split(&w, text, &err) != 0) {
+		status = ctl_error(t->ctl, CTL_USAGE, "%s", err.msg);
+	} else if (w.n > 0) {
+		status = add_step(t, line, text, &w);
+		words_free(&w);
+	}
+	t->ctl->place = outer_place;
+	buf_free(&place);
+	return status;
 }
 
 /* Parse the steps of a transaction, one on each line. Replaces each newline in `text` by NUL. */
 static int parse_text(struct transaction *t, char *text)
 {
-	struct rfs_err err = {0};
 	char *line;
+	int status;
 
 	for (unsigned n = 1; (line = strsep(&text, "\n")) != NULL; n++)
-		if (parse_line(t, n, words_trim_line(line), &err) != 0)
-			return ctl_error(t->ctl, CTL_USAGE, "%s:%u: %s", t->file, n, err.msg);
+		if ((status = parse_line(t, n, words_trim_line(line))) != CTL_DONE)
+			return status;
 	if (t->n == 0)
 		return ctl_error(t->ctl, CTL_USAGE,
 		                 "%s: empty transaction. Each line is compare KEY ..., set KEY "

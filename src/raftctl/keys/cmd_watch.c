@@ -8,6 +8,7 @@
 #include "../../base/clock.h"
 #include "../core/output.h"
 #include "program.h"
+#include "take_key.h"
 #include "watch_exec.h"
 #include "watch_rights.h"
 #include "watch_state.h"
@@ -249,7 +250,10 @@ static int watch_run(struct ctl *ctl)
 	        .state = {.path = ctl_args_option(&ctl->args, "state")},
 	        .allow_loss = ctl_args_option(&ctl->args, "allow-loss") != NULL,
 	};
+	const int status = ctl_take_key(ctl, &prefix, CTL_KEY_PREFIX);
 
+	if (status != CTL_DONE)
+		return status;
 	prefix += prefix[0] == '/';
 	if (strlen(prefix) > FS_PATH_BYTES_MAX)
 		return ctl_error(ctl, CTL_USAGE, "watch: the prefix is longer than %u bytes",

@@ -75,6 +75,7 @@ int ctl_failed(struct ctl *ctl, const char *key, int code, bool change)
 	enum ctl_exit status = ctl_exit_of(code);
 	const char *text = rfs_strerror(code);
 	struct client_info info = {0};
+	struct stat local;
 
 	key = key[0] != '\0' ? key : "/";
 	if (code == -EINTR)
@@ -95,6 +96,9 @@ int ctl_failed(struct ctl *ctl, const char *key, int code, bool change)
 			text = reasons[i].text;
 	if (ctl->at != 0 && (code == -ESTALE || code == -ENOENT))
 		text = code == -ESTALE ? CTL_POINT_DROPPED : "no such key at that point";
+	if (ctl->at == 0 && code == -ENOENT && key[0] != '/' && lstat(key, &local) == 0)
+		text = "no such key. The current directory has a file with this name, but that is "
+		       "not a key of this cluster";
 	return ctl_error(ctl, code == -EAGAIN ? CTL_NO_ANSWER : status, "%s: %s%s", key, text,
 	                 text[strlen(text) - 1] == ' ' ? key : "");
 }

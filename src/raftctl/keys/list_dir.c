@@ -48,16 +48,29 @@ int ctl_find_table(struct ctl *ctl, struct fs_attr *table)
 	return rc == -EINVAL || rc == -EACCES ? -ENOENT : rc;
 }
 
-int ctl_take_folder(const struct ctl *ctl, size_t operand, char key[FS_PATH_BYTES_MAX + 1])
+int ctl_read_link(struct ctl *ctl, uint64_t ino, char target[FS_PATH_BYTES_MAX + 1])
 {
-	const char *text = ctl->args.n_operands > operand ? ctl->args.operands[operand] : "";
-	size_t n;
+	struct ctl_call call = {0};
+	const int rc = ctl_do(ctl, &call, &(struct fs_op){.kind = FS_OP_READLINK, .ino = ino});
 
-	text += text[0] == '/';
-	n = strlen(text);
-	n -= n > 0 && text[n - 1] == '/'; /* app/ means app */
-	(void)snprintf(key, FS_PATH_BYTES_MAX + 1, "%.*s", (int)n, text);
-	return n == 0 ? CTL_DONE : ctl_check_key(ctl, n > FS_PATH_BYTES_MAX ? text : key);
+	(void)snprintf(target, FS_PATH_BYTES_MAX + 1, "%.*s", (int)call.data.len,
+	               call.data.len > 0 ? (const char *)call.data.data : "");
+	ctl_call_end(&call);
+	return rc;
+}
+
+int ctl_find_link(struct ctl *ctl, const char *path, size_t *n, char target[FS_PATH_BYTES_MAX + 1])
+{
+	struct fs_attr attr;
+	const char *slash;
+	int rc;
+
+	while ((rc = ctl_resolve(ctl, path, *n, &attr)) == -ELOOP &&
+	       (slash = memrchr(path, '/', *n)) != NULL)
+		*n = (size_t)(slash - path);
+	if (rc != 0)
+		return rc;
+	return S_ISLNK(attr.mode) ? ctl_read_link(ctl, attr.ino, target) : -ENOENT;
 }
 
 const char *ctl_type_name(uint32_t mode)

@@ -4,14 +4,15 @@
 
 #include "../core/ctl.h"
 
-/* Get the directory that the argument number `operand` of the command names, and remove slashes at
- * both ends. Without this argument, `key` is "", the top directory. Returns 0, or an exit code
- * after printing an error. */
-int ctl_take_folder(const struct ctl *ctl, size_t operand, char key[FS_PATH_BYTES_MAX + 1]);
 /* Get the attributes of the file whose path is the first `n` bytes of `path`; "" and "/" are the
  * top directory. Errors: those of ctl_wait(). */
 int ctl_resolve(struct ctl *ctl, const char *path, size_t n, struct fs_attr *attr);
 int ctl_lookup(struct ctl *ctl, uint64_t dir, struct fs_str name, struct fs_attr *attr);
+/* Get the target of a symbolic link. Errors: those of ctl_wait(). */
+int ctl_read_link(struct ctl *ctl, uint64_t ino, char target[FS_PATH_BYTES_MAX + 1]);
+/* Find the first symbolic link in the first *n bytes of `path`. Sets *n to the length of the link's path.
+ * Errors: -ENOENT: there is none; those of ctl_wait(). */
+int ctl_find_link(struct ctl *ctl, const char *path, size_t *n, char target[FS_PATH_BYTES_MAX + 1]);
 /* Get the attributes of the table of keys. -ENOENT: the cluster has none yet. */
 int ctl_find_table(struct ctl *ctl, struct fs_attr *table);
 

@@ -12,6 +12,8 @@
 #include "../keys/call.h"
 #include "../keys/list_dir.h"
 #include "../keys/point.h"
+#include "../keys/take_key.h"
+#include "destroyed_links.h"
 #include "forget.h"
 
 #define WAIT_S_DEFAULT 600u
@@ -330,6 +332,8 @@ static int destroy_values(struct destruction *d)
 		                 "%s: this is or was a directory. Use --recursive to destroy the "
 		                 "values of all files in it",
 		                 d->shown);
+	if ((rc = destroyed_links_report(ctl, d->key)) != 0)
+		return ctl_past_failed(ctl, d->key, rc, false);
 	if (!is_confirmed(d))
 		return ctl_error(ctl, CTL_NO, "nothing was destroyed");
 	if ((rc = forget_destroy(&d->f)) != 0)
@@ -342,6 +346,12 @@ static int destroy_values(struct destruction *d)
 		print_report_json(d);
 	else
 		print_report(d);
+	if (d->f.inodes.n == 0 && !d->f.was_dir)
+		(void)ctl_error(
+		        ctl, CTL_DONE,
+		        "%s: found nothing to destroy. If the secret has another key, it is "
+		        "still there; 'raftctl show --keys' lists all keys",
+		        d->shown);
 	return is_complete(d) ? CTL_DONE : report_missing_nodes(d);
 }
 
@@ -381,7 +391,8 @@ static const char details[] =
         "sizes, times and authors stay. Then each node scrubs its disk: it deletes its old log\n"
         "and rewrites its database. This also works if KEY was deleted earlier, or if the\n"
         "history is off. 'raftctl history forget' does the same, but keeps the present value.\n"
-        "Both need the role admin.\n"
+        "Both need the role admin. They say if they have found nothing, and if KEY is a symbolic\n"
+        "link, whose target remains.\n"
         "\n"
         "The command lists the other names of the same files. It cannot find copies, such as\n"
         "the backup files of editors, so destroy the whole directory if you are not sure. It\n"

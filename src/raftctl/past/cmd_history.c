@@ -11,6 +11,7 @@
 #include "../keys/list_dir.h"
 #include "../keys/own_rights.h"
 #include "../keys/point.h"
+#include "../keys/take_key.h"
 #include "cmd_destroy.h"
 #include "modes.h"
 #include "summary.h"

@@ -10,6 +10,7 @@
 #include "../keys/call.h"
 #include "../keys/list_dir.h"
 #include "../keys/point.h"
+#include "../keys/take_key.h"
 #include "changes.h"
 #include "listing.h"
 #include "modes.h"

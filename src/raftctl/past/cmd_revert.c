@@ -5,6 +5,7 @@
 #include "../../base/mem.h"
 #include "../../model/key_table.h"
 #include "../keys/point.h"
+#include "../keys/take_key.h"
 #include "undo.h"
 
 static int list_present(struct undo *u, struct undo_name *name)

@@ -7,6 +7,7 @@
 #include "../../base/mem.h"
 #include "../../model/key_table.h"
 #include "../keys/point.h"
+#include "../keys/take_key.h"
 #include "changes.h"
 #include "undo.h"
 

@@ -1,36 +1,25 @@
 /* The command 'raftctl access': says who may read and write which directories. */
-#include <errno.h>
 #include <string.h>
-#include <sys/stat.h>
 #include "../core/confirm.h"
-#include "../keys/call.h"
 #include "../keys/failure.h"
 #include "../keys/list_dir.h"
+#include "../keys/take_key.h"
 #include "access.h"
 
 /* Rules apply to real paths, so a path with a link would seem to have none. */
 static int refuse_links(struct ctl *ctl, const char *path)
 {
-	struct ctl_call target = {0};
+	char target[FS_PATH_BYTES_MAX + 1];
 	size_t n = strlen(path);
-	struct fs_attr attr;
-	int rc;
+	const int rc = ctl_find_link(ctl, path, &n, target);
 
-	while ((rc = ctl_resolve(ctl, path, n, &attr)) == -ELOOP && n > 0)
-		while (n > 0 && path[--n] != '/')
-			continue;
-	if (ctl_exit_of(rc) == CTL_NO_ANSWER)
-		return ctl_failed(ctl, path, rc, false);
-	if (rc != 0 || !S_ISLNK(attr.mode))
-		return CTL_DONE;
-	rc = ctl_do(ctl, &target, &(struct fs_op){.kind = FS_OP_READLINK, .ino = attr.ino});
-	(void)ctl_error(ctl, CTL_NO,
-	                "/%.*s is a symbolic link%s%.*s, and rules do not follow links. Name the "
-	                "path that the link leads to",
-	                (int)n, path, rc == 0 ? " to " : "", rc == 0 ? (int)target.data.len : 0,
-	                rc == 0 ? (const char *)target.data.data : "");
-	ctl_call_end(&target);
-	return CTL_NO;
+	if (rc != 0)
+		return ctl_exit_of(rc) == CTL_NO_ANSWER ? ctl_failed(ctl, path, rc, false)
+		                                        : CTL_DONE;
+	return ctl_error(ctl, CTL_NO,
+	                 "/%.*s is a symbolic link to %s, and rules do not follow links. Name the "
+	                 "path that the link leads to",
+	                 (int)n, path, target);
 }
 
 int access_take_path(struct ctl *ctl, size_t operand, char path[FS_PATH_BYTES_MAX + 1])

@@ -1,0 +1,75 @@
+#include "mountinfo.h"
+
+#include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
+#include "buf.h"
+
+/* The kernel writes spaces and a few other bytes as \ooo. */
+static void unescape(char *text)
+{
+	char *out = text;
+
+	while (*text != '\0') {
+		if (text[0] == '\\' && strspn(text + 1, "01234567") >= 3) {
+			*out++ = (char)((text[1] - '0') * 64 + (text[2] - '0') * 8 + text[3] - '0');
+			text += 4;
+		} else {
+			*out++ = *text++;
+		}
+	}
+	*out = '\0';
+}
+
+/* Take `n` fields from `text`. Returns the text behind them; NULL: nothing follows them. */
+static char *take_fields(char *text, char **const *fields, size_t n)
+{
+	for (size_t i = 0; i < n && text != NULL; i++) {
+		*fields[i] = strsep(&text, " ");
+		unescape(*fields[i]);
+	}
+	return text;
+}
+
+static bool read_row(FILE *f, struct mountinfo_row *row)
+{
+	char **const first[] = {&row->id, &row->parent_id, &row->device, &row->root, &row->path};
+	char **const last[] = {&row->type, &row->source};
+	size_t size = 0;
+	char *rest;
+
+	row->line = NULL;
+	rest = getline(&row->line, &size, f) > 0 ? take_fields(row->line, first, 5) : NULL;
+	rest = rest != NULL ? strstr(rest, " - ") : NULL;
+	if (rest != NULL && take_fields(rest + 3, last, 2) != NULL)
+		return true;
+	free(row->line);
+	return false;
+}
+
+struct mountinfo mountinfo_read(FILE *f)
+{
+	struct mountinfo_row row;
+	struct buf rows = {0};
+
+	while (f != NULL && read_row(f, &row))
+		buf_put(&rows, &row, sizeof(row));
+	return (struct mountinfo){(struct mountinfo_row *)rows.data, rows.len / sizeof(row)};
+}
+
+struct mountinfo mountinfo_read_own(void)
+{
+	FILE *f = fopen("/proc/self/mountinfo", "re");
+	const struct mountinfo table = mountinfo_read(f);
+
+	if (f != NULL)
+		(void)fclose(f);
+	return table;
+}
+
+void mountinfo_free(struct mountinfo *table)
+{
+	while (table->n > 0)
+		free(table->rows[--table->n].line);
+	free(table->rows);
+}

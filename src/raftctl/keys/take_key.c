@@ -1,0 +1,218 @@
+#include "take_key.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/param.h>
+#include "../core/confirm.h"
+#include "call.h"
+#include "failure.h"
+#include "list_dir.h"
+#include "mount_path.h"
+#include "point.h"
+
+#define PREFIX_CHECK_MS 1000u /* a watch also starts while there is no majority */
+
+static bool is_dot_path(const char *text)
+{
+	const size_t n = strspn(text, ".");
+
+	return (n == 1 || n == 2) && (text[n] == '\0' || text[n] == '/');
+}
+
+/* Look for the key `text`, which may end with a slash. Errors: those of ctl_wait(). */
+static int find_key(struct ctl *ctl, const char *text)
+{
+	size_t n = strlen(text);
+	struct fs_attr attr;
+
+	n -= n > 1 && text[n - 1] == '/';
+	if (n > FS_PATH_BYTES_MAX ||
+	    (n > 0 && fs_path_check((struct fs_str){text, (uint32_t)n}) != 0))
+		return -ENOENT;
+	return ctl_resolve(ctl, text, n, &attr);
+}
+
+/* Whether `key` has existed just before one of the changes that the history has for it. */
+static bool is_in_history(struct ctl *ctl, const char *key)
+{
+	struct fs_op op = {FS_OP_PAST_CHANGES, FS_F_EACH, .past = {fs_str_of(key), .to = PAST_NOW}};
+	bool is_found = false, has_ended;
+	struct past_status st;
+
+	has_ended =
+	        ctl->read_local != NULL || ctl_past_status(ctl, &st) != 0 || st.oldest_index == 0;
+	op.past.from = has_ended ? 0 : st.oldest_index;
+	while (!has_ended && !is_found) {
+		struct ctl_call call = {0};
+		struct past_change c;
+		struct reader r;
+
+		has_ended = ctl_do(ctl, &call, &op) != 0 || call.result.value == 1;
+		r = reader_of(call.data.data, call.data.len);
+		op.past.cursor = past_cursor_get(&r);
+		while (!is_found && past_change_next(&r, &c)) {
+			ctl->at = c.from;
+			is_found = find_key(ctl, key) == 0;
+			ctl->at = 0;
+		}
+		has_ended |= r.bad;
+		ctl_call_end(&call);
+	}
+	return is_found;
+}
+
+/* The command will not use the file that the user has probably meant. That is an error, unless the
+ * command can find `text` in the history. */
+static enum ctl_exit judge_doubt(struct ctl *ctl, const char *text, enum ctl_key_use use)
+{
+	char key[FS_PATH_BYTES_MAX + 1];
+	size_t n;
+
+	text += text[0] == '/';
+	n = strlen(text);
+	(void)snprintf(key, sizeof(key), "%.*s", (int)(n - (n > 0 && text[n - 1] == '/')), text);
+	if (ctl_args_option(&ctl->args, "at") != NULL)
+		return CTL_DONE;
+	return use == CTL_KEY_ANY && is_in_history(ctl, key) ? CTL_DONE : CTL_NO;
+}
+
+/* ---- keys ---- */
+
+/* The history, watches and listings would take a key below a symbolic link for one that does not exist. */
+static int check_links(struct ctl *ctl, const char *text, enum ctl_key_use use)
+{
+	const char *slash = strrchr(text, '/');
+	size_t n = slash != NULL ? (size_t)(slash - text) : 0;
+	char target[FS_PATH_BYTES_MAX + 1];
+	int rc;
+
+	if (n == 0 || n > FS_PATH_BYTES_MAX ||
+	    fs_path_check((struct fs_str){text, (uint32_t)n}) != 0)
+		return CTL_DONE;
+	rc = ctl_find_link(ctl, text, &n, target);
+	if (ctl_exit_of(rc) == CTL_NO_ANSWER && use != CTL_KEY_PREFIX)
+		return ctl_failed(ctl, text, rc, false);
+	if (rc != 0)
+		return CTL_DONE;
+	return ctl_error(ctl, judge_doubt(ctl, text, use),
+	                 "%s: %.*s is a symbolic link to %s, and keys do not follow links. To "
+	                 "follow it, write the path in a mount",
+	                 text, (int)n, text, target);
+}
+
+/* `text` is a key. But the current directory is in a mount, so the user may have meant a file in it. */
+static int check_bare_name(struct ctl *ctl, struct mount_path *p, const char *text,
+                           enum ctl_key_use use)
+{
+	struct rfs_err ignored = {0};
+	const int rc = find_key(ctl, text);
+
+	if (ctl_exit_of(rc) == CTL_NO_ANSWER && use != CTL_KEY_PREFIX)
+		return ctl_failed(ctl, text, rc, false);
+	if ((rc != -ENOENT && rc != -ENOTDIR && rc != -EACCES) ||
+	    mount_path_finish(p, &ignored) != 0 ||
+	    (strncmp(p->key, text, strlen(p->key)) == 0 && strlen(text) <= strlen(p->key) + 1))
+		return CTL_DONE;
+	if (find_key(ctl, p->key) != 0 && (use != CTL_KEY_ANY || !is_in_history(ctl, p->key)))
+		return CTL_DONE;
+	if (use == CTL_KEY_NEW)
+		return ctl_confirm(
+		        ctl,
+		        "%s is a new key, which starts at the top directory. For the file "
+		        "in the current directory, write ./%s or %s",
+		        text, text, p->key);
+	return ctl_error(
+	        ctl, rc == -EACCES ? CTL_REFUSED : judge_doubt(ctl, text, use),
+	        "%s: no such key%s, because keys start at the top directory. For the file in "
+	        "the current directory, write ./%s or %s",
+	        text, rc == -EACCES ? " that you may use" : "", text, p->key);
+}
+
+/* ---- paths ---- */
+
+/* *text is absolute or begins with a dot, and reaches a mount. */
+static int take_path(struct ctl *ctl, struct mount_path *p, const char **text, enum ctl_key_use use)
+{
+	const int spelled = find_key(ctl, *text);
+	struct rfs_err err = {0};
+	const bool fails = spelled != 0 && ctl_exit_of(spelled) != CTL_NO && spelled != -EACCES;
+	const int rc = fails ? spelled : mount_path_finish(p, &err);
+	const bool gets_slash =
+	        use == CTL_KEY_PREFIX && (p->is_dir || strrchr(*text, '\0')[-1] == '/');
+
+	if (spelled == 0 && rc == 0)
+		(void)ctl_error(ctl, CTL_DONE,
+		                "%s exists as a key, so the command uses that key. For the file "
+		                "with this path, write %s",
+		                *text, p->key[0] != '\0' ? p->key : "/");
+	if (spelled == 0)
+		return CTL_DONE;
+	if (err.code != 0)
+		return ctl_error(ctl, CTL_USAGE, "%s: %s", *text, err.msg);
+	if (rc != 0)
+		return ctl_failed(ctl, *text, rc, false);
+	(void)snprintf(ctl->key, sizeof(ctl->key), "%s%s", p->key,
+	               gets_slash || p->key[0] == '\0' ? "/" : "");
+	*text = ctl->key;
+	return CTL_DONE;
+}
+
+/* `text` is absolute or begins with a dot, but reaches no mount. */
+static int check_outside(struct ctl *ctl, const struct mount_path *p, const char *text)
+{
+	const size_t n = mount_path_find_unmounted(p);
+	const int rc = n > 0 ? find_key(ctl, text) : 0;
+
+	if (ctl_exit_of(rc) == CTL_NO_ANSWER)
+		return ctl_failed(ctl, text, rc, false);
+	if (rc != 0)
+		return ctl_error(ctl, CTL_USAGE,
+		                 "%s: raftfs is not mounted at %.*s now. Write the key instead of "
+		                 "the path",
+		                 text, (int)n, p->path);
+	/* "." and ".." alone can be prefixes. */
+	return is_dot_path(text) && strchr(text, '/') != NULL ? ctl_check_key(ctl, text) : CTL_DONE;
+}
+
+int ctl_take_key(struct ctl *ctl, const char **text, enum ctl_key_use use)
+{
+	const char *const typed = *text;
+	const bool is_path = typed[0] == '/' || is_dot_path(typed);
+	const uint64_t timeout_ms = ctl->timeout_ms, at = ctl->at;
+	struct mount_path p;
+	int status = CTL_DONE;
+	bool is_in_mount;
+
+	if (typed[0] == '\0' || strcmp(typed, "/") == 0)
+		return CTL_DONE;
+	is_in_mount = mount_path_begin(&p, ctl, typed);
+	ctl->at = 0;
+	if (is_path)
+		status =
+		        is_in_mount ? take_path(ctl, &p, text, use) : check_outside(ctl, &p, typed);
+	if (use == CTL_KEY_PREFIX)
+		ctl->timeout_ms = MIN(timeout_ms, PREFIX_CHECK_MS);
+	if (!is_path && is_in_mount)
+		status = check_bare_name(ctl, &p, typed, use);
+	if (status == CTL_DONE && *text == typed && (use == CTL_KEY_ANY || use == CTL_KEY_PREFIX))
+		status = check_links(ctl, typed, use);
+	ctl->timeout_ms = timeout_ms;
+	ctl->at = at;
+	mount_path_end(&p);
+	return status;
+}
+
+int ctl_take_folder(struct ctl *ctl, size_t operand, char key[FS_PATH_BYTES_MAX + 1])
+{
+	const char *text = ctl->args.n_operands > operand ? ctl->args.operands[operand] : "";
+	const int status = ctl_take_key(ctl, &text, CTL_KEY_ANY);
+	size_t n;
+
+	if (status != CTL_DONE)
+		return status;
+	text += text[0] == '/';
+	n = strlen(text);
+	n -= n > 0 && text[n - 1] == '/'; /* app/ means app */
+	(void)snprintf(key, FS_PATH_BYTES_MAX + 1, "%.*s", (int)n, text);
+	return n == 0 ? CTL_DONE : ctl_check_key(ctl, n > FS_PATH_BYTES_MAX ? text : key);
+}
