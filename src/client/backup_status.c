@@ -18,13 +18,23 @@ void backup_status_put_age(struct buf *text, uint64_t s)
 		buf_printf(text, "%" PRIu64 " days", s / 86400);
 }
 
+/* A date in the future says nothing about the age, so it counts as the oldest one. */
+static uint64_t trusted_date_s(const struct wire_status *st, uint64_t date_s)
+{
+	return date_s <= st->date_ms / 1000 + BACKUP_OVERDUE_S ? date_s : 1;
+}
+
+static uint64_t good_date_s(const struct survey_node *n)
+{
+	return n != NULL ? trusted_date_s(&n->status, n->status.backup.good_s) : 0;
+}
+
 const struct survey_node *backup_status_newest(const struct survey *s)
 {
 	const struct survey_node *newest = NULL;
 
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
-		if (n->reachable &&
-		    n->status.backup.good_s > (newest != NULL ? newest->status.backup.good_s : 0))
+		if (n->reachable && good_date_s(n) > good_date_s(newest))
 			newest = n;
 	return newest;
 }
@@ -33,21 +43,22 @@ bool backup_status_is_recent(const struct survey *s)
 {
 	const struct survey_node *n = backup_status_newest(s);
 
-	return n != NULL &&
-	       backup_status_age_s(&n->status, n->status.backup.good_s) <= BACKUP_OVERDUE_S;
+	return n != NULL && backup_status_age_s(&n->status, good_date_s(n)) <= BACKUP_OVERDUE_S;
 }
 
 bool backup_status_is_overdue(const struct wire_status *st)
 {
 	const struct wire_backup_report *r = &st->backup;
 
-	return r->enabled_s != 0 && backup_status_age_s(st, r->enabled_s) > BACKUP_OVERDUE_S &&
+	return r->enabled_s != 0 &&
+	       backup_status_age_s(st, trusted_date_s(st, r->enabled_s)) > BACKUP_OVERDUE_S &&
 	       backup_status_age_s(st, r->good_s) > BACKUP_OVERDUE_S;
 }
 
 bool backup_status_is_failing(const struct wire_status *st, struct buf *why)
 {
 	const struct wire_backup_report *r = &st->backup;
+	const uint64_t enabled_s = trusted_date_s(st, r->enabled_s);
 
 	if (r->enabled_s != 0 && r->error[0] != '\0') {
 		buf_printf(why, "the last attempt failed ");
@@ -59,6 +70,6 @@ bool backup_status_is_failing(const struct wire_status *st, struct buf *why)
 		return false;
 	buf_printf(why, "the daily backup has not run for ");
 	backup_status_put_age(
-	        why, backup_status_age_s(st, r->good_s > r->enabled_s ? r->good_s : r->enabled_s));
+	        why, backup_status_age_s(st, r->good_s > enabled_s ? r->good_s : enabled_s));
 	return true;
 }

@@ -258,6 +258,11 @@ START_TEST(test_an_overdue_backup_is_a_problem_unless_another_host_has_one)
 	survey.nodes[1].status.backup.good_s = 1;
 	run();
 	ASSERT(report.n_problems == 0 && report.n_warnings == 1);
+	survey.nodes[1].status.date_ms = survey.nodes[1].asked_date_ms =
+	        survey.nodes[1].answered_date_ms = survey.nodes[0].status.date_ms;
+	survey.nodes[1].status.backup.good_s = 365 * 86400; /* in the future */
+	run();
+	ASSERT(report.n_problems > 0 && says("date in the future"));
 }
 END_TEST
 
