@@ -95,9 +95,9 @@ static int check_links(struct ctl *ctl, const char *text, enum ctl_key_use use)
 	if (rc != 0)
 		return CTL_DONE;
 	return ctl_error(ctl, judge_doubt(ctl, text, use),
-	                 "%s: %.*s is a symbolic link to %s, and keys do not follow links. To "
+	                 "%s: %s%.*s is a symbolic link to %s, and keys do not follow links. To "
 	                 "follow it, write the path in a mount",
-	                 text, (int)n, text, target);
+	                 text, text[0] != '/' ? "/" : "", (int)n, text, target);
 }
 
 /* `text` is a key. But the current directory is in a mount, so the user may have meant a file in it. */

@@ -178,7 +178,11 @@ static void print_report(const struct destruction *d)
 	const struct forget *f = &d->f;
 
 	if (f->inodes.n == 0)
-		text_print(stdout, "%s: neither the tree nor the history has this key\n", d->shown);
+		text_print(stdout,
+		           "%s: neither the tree nor the history has this key, so there was "
+		           "nothing to "
+		           "destroy.\nIf the secret has another key, it is still there.\n",
+		           d->shown);
 	else
 		text_print(stdout, "%s: destroyed %s of %zu file%s that had this name%s\n",
 		           d->shown, f->deletes_key ? "all values" : "the old values", f->inodes.n,
@@ -346,12 +350,6 @@ static int destroy_values(struct destruction *d)
 		print_report_json(d);
 	else
 		print_report(d);
-	if (d->f.inodes.n == 0 && !d->f.was_dir)
-		(void)ctl_error(
-		        ctl, CTL_DONE,
-		        "%s: found nothing to destroy. If the secret has another key, it is "
-		        "still there; 'raftctl show --keys' lists all keys",
-		        d->shown);
 	return is_complete(d) ? CTL_DONE : report_missing_nodes(d);
 }
 
