@@ -79,12 +79,12 @@ struct watch_source watch_source_for(struct store *s, struct fs_caller caller)
 
 /* ---- events ---- */
 
-static bool wants_event(const struct watch *w, struct watch_source from,
-                        const struct history_event *e)
+static enum history_sight sight_of(const struct watch *w, struct watch_source from,
+                                   const struct history_event *e)
 {
 	if ((e->kind == HISTORY_PUT && w->no_put) || (e->kind == HISTORY_DELETE && w->no_delete))
-		return false;
-	return store_history_concerns(from.store, e, &w->range, from.view);
+		return HISTORY_UNRELATED;
+	return store_history_sight(from.store, e, &w->range, from.view);
 }
 
 static bool wants_prev(const struct watch *w, const struct history_event *e)
@@ -94,7 +94,7 @@ static bool wants_prev(const struct watch *w, const struct history_event *e)
 
 static bool is_incomplete(const struct watch *w, const struct history_event *e)
 {
-	return e->kind == HISTORY_GAP || (e->kind == HISTORY_PUT && e->lacks_value) ||
+	return (e->kind == HISTORY_PUT && e->lacks_value) ||
 	       (wants_prev(w, e) && e->lacks_prev_value);
 }
 
@@ -114,6 +114,7 @@ struct watch_batch watch_next_batch(const struct watch *w, struct watch_source f
 	struct watch_batch batch = {.end = w->index}; /* without the revision being examined */
 	const raft_index start = MAX(store_history_start(s), w->compacted);
 	uint64_t first = store_history_find(s, w->index);
+	enum history_sight sight;
 	struct history_event e;
 	size_t bytes = 0;
 
@@ -125,13 +126,15 @@ struct watch_batch watch_next_batch(const struct watch *w, struct watch_source f
 			if (bytes >= BATCH_BYTES || i - first >= BATCH_EVENTS)
 				return batch;
 		}
-		if (!wants_event(w, from, &e))
+		sight = sight_of(w, from, &e);
+		if (sight == HISTORY_UNRELATED || sight == HISTORY_HIDDEN)
 			continue;
-		if (is_incomplete(w, &e) && batch.end > w->index)
+		if (sight == HISTORY_VISIBLE && !is_incomplete(w, &e))
+			bytes += event_bytes(w, &e);
+		else if (batch.end > w->index)
 			return batch; /* first send the revisions whose events are complete */
-		if (is_incomplete(w, &e))
+		else
 			return (struct watch_batch){.end = w->index + 1, .is_lost = true};
-		bytes += event_bytes(w, &e);
 	}
 	return (struct watch_batch){.end = store_applied(s).index + 1, .bytes = bytes};
 }
@@ -157,7 +160,7 @@ bool watch_emit_events(const struct watch *w, struct watch_source from, uint64_t
 
 	emit_begin_list(out, "events");
 	for (; store_history_get(from.store, *next, &e) && e.key.mod_revision < end; ++*next) {
-		if (!wants_event(w, from, &e))
+		if (sight_of(w, from, &e) != HISTORY_VISIBLE)
 			continue;
 		is_full = w->fragment && bytes > 0 && bytes + event_bytes(w, &e) > FRAGMENT_BYTES;
 		if (is_full)

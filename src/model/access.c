@@ -123,6 +123,14 @@ const struct access_dir *access_find_zone(const struct access_table *t, uint64_t
 	return zone == 0 ? t->dirs : find_numbered(t->index->by_zone, t->index->n_zones, zone);
 }
 
+const struct access_former *access_find_former(const struct access_table *t, uint64_t zone)
+{
+	for (size_t i = t->n_formers; i-- > 0;)
+		if (t->formers[i].zone == zone)
+			return &t->formers[i];
+	return NULL;
+}
+
 static const struct access_dir *find_dir(const struct access_table *t, struct fs_str path)
 {
 	return bsearch(&(struct access_dir){.path = path}, t->dirs, t->n_dirs, sizeof(*t->dirs),
@@ -281,6 +289,10 @@ void access_encode(struct access_table *t, struct buf *out)
 		buf_put_u8(out, (uint8_t)t->dirs[i].history);
 		buf_put_u64(out, t->dirs[i].last_point);
 	}
+	if (t->former_bytes.len > 0) {
+		buf_put_u32(out, ACCESS_FORMER_MARK);
+		buf_put(out, t->former_bytes.p, t->former_bytes.len);
+	}
 }
 
 static void encode_default(struct buf *out)
@@ -353,9 +365,17 @@ static bool get_members(struct reader *r, struct access_table *t)
 static bool get_history_modes(struct reader *r, struct access_table *t)
 {
 	while (reader_left(r) > 0) {
-		const uint32_t dir = reader_u32(r), mode = reader_u8(r);
-		const uint64_t last_point = reader_u64(r);
+		const uint32_t dir = reader_u32(r);
+		uint64_t last_point;
+		uint32_t mode;
 
+		if (dir == ACCESS_FORMER_MARK && reader_left(r) > 0) {
+			t->former_bytes =
+			        (struct fs_str){(const char *)r->p, (uint32_t)reader_left(r)};
+			break;
+		}
+		mode = reader_u8(r);
+		last_point = reader_u64(r);
 		if (r->bad || dir >= t->n_dirs || t->dirs[dir].zone == 0 || mode > PAST_OFF)
 			return false;
 		t->dirs[dir].history = (enum past_mode)mode;
@@ -365,7 +385,45 @@ static bool get_history_modes(struct reader *r, struct access_table *t)
 	return true;
 }
 
-static void build_index(struct access_table *t)
+bool access_former_next(struct reader *r, struct access_former *f)
+{
+	uint64_t len;
+
+	f->zone = reader_varint(r);
+	f->ino = reader_varint(r);
+	f->above = reader_varint(r);
+	f->last_point = reader_varint(r);
+	f->history = (enum past_mode)reader_u8(r);
+	f->is_closed = reader_u8(r) != 0;
+	len = reader_varint(r);
+	f->levels = (struct fs_str){(const char *)reader_bytes(r, len), (uint32_t)len};
+	f->home = NULL;
+	return !r->bad && f->history <= PAST_OFF;
+}
+
+static bool get_formers(struct access_table *t)
+{
+	struct reader r = reader_of(t->former_bytes.p, t->former_bytes.len);
+	size_t cap = 0;
+
+	while (reader_left(&r) > 0) {
+		t->formers = mem_grow(t->formers, &cap, t->n_formers + 1, sizeof(*t->formers));
+		if (!access_former_next(&r, &t->formers[t->n_formers++]))
+			return false;
+	}
+	/* If the zone above was removed too, its entry is a later one. */
+	for (size_t i = t->n_formers; i-- > 0;) {
+		struct access_former *f = &t->formers[i];
+		const struct access_former *above;
+
+		f->home = access_find_zone(t, f->above);
+		if (f->home == NULL && (above = access_find_former(t, f->above)) != NULL)
+			f->home = above->home;
+	}
+	return true;
+}
+
+static bool build_index(struct access_table *t)
 {
 	const uint64_t everyone = access_id_of_name(FS_STR(ACCESS_EVERYONE));
 	struct access_index *x = t->index;
@@ -384,6 +442,11 @@ static void build_index(struct access_table *t)
 	for (size_t i = 0; i < t->n_rules; i++)
 		x->is_restricted |=
 		        t->rules[i].subject == everyone && t->rules[i].level != ACCESS_WRITE;
+	if (!get_formers(t))
+		return false;
+	for (size_t i = 0; i < t->n_formers; i++)
+		x->is_restricted |= t->formers[i].is_closed;
+	return true;
 }
 
 static bool get_table(struct reader *r, struct access_table *t)
@@ -413,11 +476,10 @@ struct access_table *access_decode(const void *p, size_t n)
 	else
 		encode_default(&t->index->bytes);
 	r = reader_of(t->index->bytes.data, t->index->bytes.len);
-	if (!get_table(&r, t)) {
+	if (!get_table(&r, t) || !build_index(t)) {
 		access_free(t);
 		return NULL;
 	}
-	build_index(t);
 	return t;
 }
 
@@ -432,6 +494,7 @@ void access_free(struct access_table *t)
 	free(t->dirs);
 	free(t->rules);
 	free(t->members);
+	free(t->formers);
 	free(t);
 }
 

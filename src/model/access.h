@@ -55,7 +55,8 @@ struct access_rule {
 	enum access_level level;
 };
 
-/* The root, the top directory of a zone, or a directory above one. Its path never changes. */
+/* The root, the top directory of a zone, or a directory above one. Its path changes only together
+ * with the table. */
 struct access_dir {
 	struct fs_str path; /* without a slash in front; "": the root */
 	uint64_t ino;
@@ -73,6 +74,24 @@ struct access_member {
 	struct fs_str name, group;
 };
 
+#define ACCESS_FORMER_MARK UINT32_MAX /* precedes the list in the encoded table */
+
+/* What the table keeps of a zone that was removed, or was moved out of the zone above it. The past still
+ * has its files. access_former.h writes the list. */
+struct access_former {
+	uint64_t zone, ino; /* ino: of its top directory; 0: this stands for all dropped entries */
+	uint64_t above;     /* the zone that it has left */
+	uint64_t last_point;
+	enum past_mode history; /* the mode that it had, whether its own or not */
+	bool is_closed;         /* see access_closes() */
+	struct fs_str levels;   /* see access_levels_put() */
+	/* Only in a decoded table: the present zone that has replaced `above`; NULL: not known. */
+	const struct access_dir *home;
+};
+
+/* Read an entry of the list, except `home`. Returns false if it is damaged. */
+bool access_former_next(struct reader *r, struct access_former *f);
+
 /* A decoded table is sorted: directories by path, so the root is first; rules by path and subject;
  * members by id and group. */
 struct access_table {
@@ -81,7 +100,11 @@ struct access_table {
 	struct access_rule *rules;
 	struct access_member *members;
 	size_t n_dirs, n_rules, n_members;
-	struct access_index *index; /* only in a decoded table */
+	struct fs_str former_bytes; /* the encoded list of former zones; clients never get it */
+	/* Only in a decoded table: */
+	struct access_former *formers; /* the oldest first */
+	size_t n_formers;
+	struct access_index *index;
 };
 
 /* Decode and check a table. 0 bytes: everyone may write everywhere. The table has its own copy of
@@ -95,6 +118,8 @@ void access_encode(struct access_table *t, struct buf *out);
 
 const struct access_dir *access_find_ino(const struct access_table *t, uint64_t ino);
 const struct access_dir *access_find_zone(const struct access_table *t, uint64_t zone);
+/* The latest entry of a zone in t->formers. */
+const struct access_former *access_find_former(const struct access_table *t, uint64_t zone);
 /* The deepest directory of the table that is `path` or above it; at least the root. *is_exact: it is
  * `path` itself. Additional slashes are ignored. */
 const struct access_dir *access_find_path(const struct access_table *t, struct fs_str path,
@@ -108,7 +133,7 @@ const struct access_member *access_find_groups(const struct access_table *t, uin
 bool access_includes(const struct access_table *t, uint64_t subject, uint64_t id);
 /* Whether a rule or a group names the certificate `id`. */
 bool access_mentions(const struct access_table *t, uint64_t id);
-/* Whether there is a directory in which not everyone may write. */
+/* Whether there is a directory in which not everyone may write, or a closed former zone. */
 bool access_is_restricted(const struct access_table *t);
 /* Whether a directory has its own mode of the history. */
 bool access_has_history_modes(const struct access_table *t);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../base/mem.h"
+#include "access_former.h"
 #include "key_table.h"
 
 struct access_view {
@@ -125,7 +126,41 @@ static enum access_level level_of_nameless(const struct access_view *v,
 		if (dir->zone > last_zone && access_path_is_below(dir->path, top->path))
 			level = lower_level(level, level_inside(v, dir));
 	}
+	for (size_t i = 0; last_zone < v->t->last_zone && i < v->t->n_formers; i++) {
+		const struct access_former *f = &v->t->formers[i];
+
+		if (f->zone > last_zone && f->is_closed &&
+		    (f->home == NULL || f->home == top ||
+		     access_path_is_below(f->home->path, top->path)))
+			level = lower_level(level, access_levels_get(v->t, f->levels, v->id));
+	}
 	return level;
+}
+
+/* A removed zone gives no more than it did at its end, and no more than the zone around it does now. */
+static enum access_level level_in_ended_zone(const struct access_view *v,
+                                             const struct access_inode *n)
+{
+	const struct access_former *f = access_find_former(v->t, n->zone);
+
+	if (f == NULL || f->home == NULL)
+		return ACCESS_NONE;
+	return lower_level(access_levels_get(v->t, f->levels, v->id),
+	                   level_of_nameless(v, f->home, n->is_nameless ? n->last_zone : n->zone));
+}
+
+bool access_closed_zone_has_left(const struct access_view *v, uint64_t zone, struct fs_str path)
+{
+	const struct access_former *f;
+	const struct access_dir *dir;
+
+	if (v == NULL)
+		return false;
+	if ((dir = access_find_zone(v->t, zone)) != NULL)
+		return level_inside(v, dir) < ACCESS_READ && dir->parent != NULL &&
+		       !access_path_is_below(etcd_path_of(path), dir->path);
+	f = access_find_former(v->t, zone);
+	return f != NULL && f->is_closed && access_levels_get(v->t, f->levels, v->id) < ACCESS_READ;
 }
 
 enum access_level access_level_of_inode(const struct access_view *v, const struct access_inode *n)
@@ -136,8 +171,8 @@ enum access_level access_level_of_inode(const struct access_view *v, const struc
 		return ACCESS_WRITE;
 	if ((dir = access_find_ino(v->t, n->ino)) != NULL)
 		return access_level_of_dir(v, dir);
-	if ((dir = access_find_zone(v->t, n->zone)) == NULL) /* a removed file of a former zone */
-		return ACCESS_NONE;
+	if ((dir = access_find_zone(v->t, n->zone)) == NULL)
+		return level_in_ended_zone(v, n);
 	return n->is_nameless ? level_of_nameless(v, dir, n->last_zone) : level_inside(v, dir);
 }
 

@@ -26,6 +26,8 @@ struct access_inode {
 	uint64_t last_zone;
 };
 enum access_level access_level_of_inode(const struct access_view *v, const struct access_inode *n);
+/* Whether the zone that once had `path` was renamed or removed, and denies reading, or did so at its end. */
+bool access_closed_zone_has_left(const struct access_view *v, uint64_t zone, struct fs_str path);
 /* Whether the caller may look up `name` in the directory `dir`. */
 bool access_sees_name(const struct access_view *v, const struct access_inode *dir,
                       struct fs_str name);

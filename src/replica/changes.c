@@ -314,6 +314,7 @@ int changes_add(struct changes *ch, struct replica_client *c, const struct wire_
 	change->report = r->lease;
 	change->origin = r->origin;
 	change->ticket.session = r->session;
+	change->ticket.footprint.is_by_limited_caller = r->origin.caller.is_limited;
 	if (r->origin.caller.is_limited && is_up_to_date(ch) && add_if_refused(ch, change, r))
 		return 0;
 	wire_put_command_of(&ch->bytes, r, core_date_ns(ch->core));

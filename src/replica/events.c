@@ -43,6 +43,7 @@ enum event_number {
 	EVENT_OWNER,
 	EVENT_AUTHOR,
 	EVENT_AUTHOR_UID,
+	EVENT_ZONE,
 	EVENT_NUMBERS,
 };
 
@@ -97,6 +98,7 @@ static void encode_event(struct buf *b, const struct store_change *c, uint32_t s
 	        [EVENT_OWNER] = c->owner,
 	        [EVENT_AUTHOR] = c->author,
 	        [EVENT_AUTHOR_UID] = c->author_uid,
+	        [EVENT_ZONE] = c->zone,
 	};
 
 	buf_clear(b);
@@ -265,6 +267,21 @@ static bool sees_path(const struct access_view *view, struct fs_str path)
 	return path.len == 0 || access_level_of_path(view, path) >= ACCESS_STAT;
 }
 
+/* The path alone does not decide, because a closed directory may have been renamed or removed since. */
+static bool was_in_closed_zone(const struct event *e, const struct access_view *view)
+{
+	struct reader r = reader_of(e->bytes, e->len);
+	uint64_t v[EVENT_NUMBERS];
+
+	if (view == NULL)
+		return false;
+	sparse_get(&r, v, EVENT_NUMBERS);
+	return v[EVENT_ZONE] != 0 && v[EVENT_PATH_LEN] > 0 &&
+	       access_closed_zone_has_left(
+	               view, v[EVENT_ZONE] - 1,
+	               (struct fs_str){(const char *)r.p, (uint32_t)v[EVENT_PATH_LEN]});
+}
+
 static bool is_visible(const struct events *ev, const struct wire_event *e,
                        const struct access_view *view)
 {
@@ -323,7 +340,7 @@ static bool send_new(struct events *ev, struct watch *w, bool waits)
 	     e = e->next) {
 		events[m.n] = decode_event(ev, e);
 		if ((e->is_silent && !w->with_silent) || !is_wanted(&events[m.n], w) ||
-		    !is_visible(ev, &events[m.n], view))
+		    !is_visible(ev, &events[m.n], view) || was_in_closed_zone(e, view))
 			continue;
 		hide_author_if_closed(ev, &events[m.n], view);
 		bytes += event_bytes(e) + events[m.n].author.len;
@@ -389,7 +406,7 @@ static void send_latest(struct events *ev, struct replica_client *c, const struc
 	       (e = event_before(ev, e)) != NULL) {
 		const struct wire_event decoded = decode_event(ev, e);
 
-		if (e->is_silent || !is_visible(ev, &decoded, view))
+		if (e->is_silent || !is_visible(ev, &decoded, view) || was_in_closed_zone(e, view))
 			continue;
 		bytes += event_bytes(e) + decoded.author.len;
 		*--m.events = decoded;

@@ -24,6 +24,7 @@ struct history_event {
 	struct etcd_key prev; /* prev.version 0: the key did not exist */
 	/* The value is not known, because it was too large or has been evicted. */
 	bool lacks_value, lacks_prev_value;
+	uint64_t zone, last_zone; /* of the file, and access_table.last_zone, at that time */
 };
 
 /* The history has all events from this log index on. It can be one more than the applied index. */
@@ -33,9 +34,21 @@ raft_index store_history_start(const struct store *s);
 uint64_t store_history_find(const struct store *s, raft_index index);
 bool store_history_get(const struct store *s, uint64_t number, struct history_event *e);
 
-/* Whether an event can change what a client with this view sees in a range. */
-bool store_history_concerns(const struct store *s, const struct history_event *e,
-                            const struct etcd_range *range, const struct access_view *view);
+enum history_sight {
+	HISTORY_UNRELATED, /* the key is outside the range, or its path is closed */
+	HISTORY_VISIBLE,
+	HISTORY_HIDDEN, /* the path is readable now, but the file was in a closed directory */
+	/* A gap; or the file may be in a closed directory by now. The client must not get the event,
+	 * and must learn that it is missing. */
+	HISTORY_MISSING,
+};
+/* What an event means for a client with this view of a range. */
+enum history_sight store_history_sight(const struct store *s, const struct history_event *e,
+                                       const struct etcd_range *range,
+                                       const struct access_view *view);
+/* Call these when a file or directory gets another name, and when the table of rights changes. */
+void store_history_note_move(struct store *s);
+void store_history_note_new_zones(struct store *s);
 /* The caller may not read or begin to watch before this revision (FS_OP_ETCD_COMPACT); 0: none. */
 raft_index store_history_compacted(struct store *s, struct fs_caller caller);
 

@@ -160,13 +160,20 @@ static void find_names(struct rights_history *h, struct model_state *m)
 	}
 }
 
-static void check_pinned(const struct rights_history *h, const struct model_state *m, uint64_t ino)
+/* Only an admin's RMDIR or DELETE may remove a directory with rules. The rules go with it. */
+static void follow_pinned(const struct rights_history *h, struct model_state *m,
+                          const struct store_cmd *cmd, uint64_t ino)
 {
 	const struct model_state *before = past_state(h, h->n_entries - 2);
 	const struct model_file old = model_file(before, ino), *f = &m->files[ino];
 
-	if (old.place.is_exact && model_is_pinned(&before->rules, old.place.dir) &&
-	    (!f->place.is_exact || f->place.dir != old.place.dir))
+	if (!old.place.is_exact || !model_is_pinned(&before->rules, old.place.dir) ||
+	    (f->place.is_exact && f->place.dir == old.place.dir))
+		return;
+	if (!cmd->origin.caller.is_limited &&
+	    (cmd->op->kind == FS_OP_RMDIR || cmd->op->kind == FS_OP_DELETE))
+		model_remove_dir(&m->rules, old.place.dir, h->n_entries - 1);
+	else
 		sim_fail(h->sim, "the directory %s is gone, although rules depend on it",
 		         model_dirs[old.place.dir]);
 }
@@ -185,7 +192,7 @@ static void follow_files(struct rights_history *h, struct model_state *m,
 		        (struct model_file){MODEL_NAMELESS, place, .nameless_at = res->index};
 	}
 	for (uint64_t ino = FS_ROOT_INO; ino < m->n_files; ino++) {
-		check_pinned(h, m, ino);
+		follow_pinned(h, m, cmd, ino);
 		if (m->files[ino].version == res->index || ino == op->ino)
 			search_file(h, ino);
 	}

@@ -109,7 +109,31 @@ bool model_is_restricted(const struct model_rules *r)
 	for (unsigned dir = 0; dir < MODEL_DIRS; dir++)
 		if (subject_level(r, dir, MODEL_EVERYONE) != ACCESS_WRITE)
 			return true;
+	return r->has_closed_past;
+}
+
+static bool withholds_right(const struct model_rules *r, unsigned dir, unsigned above)
+{
+	for (unsigned subject = 0; subject < MODEL_SUBJECTS; subject++) {
+		const enum access_level level =
+		        MAX(subject_level(r, dir, subject), subject_level(r, dir, MODEL_EVERYONE));
+
+		if (level < subject_level(r, above, subject) ||
+		    (r->at[dir][subject].exists && r->at[dir][subject].level == ACCESS_NONE))
+			return true;
+	}
 	return false;
+}
+
+void model_remove_dir(struct model_rules *r, unsigned top, uint64_t index)
+{
+	for (unsigned dir = MODEL_DIRS; dir-- > top;) {
+		if (!is_within(dir, top) || !has_rules(r, dir))
+			continue;
+		r->has_closed_past |= withholds_right(r, dir, parents[top]);
+		memset(r->at[dir], 0, sizeof(r->at[dir]));
+		r->changed_at = index;
+	}
 }
 
 static void grant_level(struct model_rules *r, unsigned top, unsigned subject,
@@ -277,7 +301,7 @@ static void need_file(struct trial *t, uint64_t ino, enum access_level level)
 		require(t, has_level);
 	else if (!has_level)
 		t->verdict = MAX(t->verdict, MODEL_FAILS);
-	else if (t->m->rules.changed_at > f.nameless_at)
+	else if (t->m->rules.changed_at >= f.nameless_at)
 		t->verdict = MAX(t->verdict, MODEL_EITHER);
 }
 

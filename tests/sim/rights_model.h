@@ -22,7 +22,8 @@ struct model_rules {
 		uint8_t level; /* enum access_level */
 	} at[MODEL_DIRS][MODEL_SUBJECTS];
 	bool is_member[MODEL_USERS][MODEL_GROUPS];
-	uint64_t changed_at; /* index of the last entry that has changed the fields above */
+	bool has_closed_past; /* a directory that withheld rights was removed */
+	uint64_t changed_at;  /* index of the last entry that has changed the fields above */
 };
 
 struct model_place {
@@ -57,6 +58,8 @@ struct model_state {
 struct model_rules model_first_rules(void);
 /* Make a change of rules or groups that has succeeded. Other operations are ignored. */
 void model_change_rules(struct model_rules *r, const struct fs_op *op, uint64_t index);
+/* An admin has removed `dir` with everything below it. */
+void model_remove_dir(struct model_rules *r, unsigned dir, uint64_t index);
 bool model_is_restricted(const struct model_rules *r);
 /* The deepest directory with rules that is `dir`, or above it. */
 unsigned model_ruling_dir(const struct model_rules *r, unsigned dir);

@@ -337,6 +337,16 @@ static void fill_numbers(struct sim *s, struct fs_op *op)
 		op->linger.mount = rng_between(&s->rng, 1, MODEL_USERS);
 }
 
+/* The model has rules only at fixed paths, whose names are "a" and "b". So an admin, whose rename would
+ * move the rules, renames no files with these names. */
+static void keep_rules_in_place(struct fs_op *op)
+{
+	if (op->entry.name.len == 1 && op->entry.name.p[0] <= 'b')
+		op->entry.name = FS_STR("c");
+	if (op->entry.new_name.len == 1 && op->entry.new_name.p[0] <= 'b')
+		op->flags &= ~(uint32_t)FS_F_EXCHANGE;
+}
+
 struct fs_op user_make_op(struct sim *s, unsigned user, enum fs_op_kind kind)
 {
 	struct fs_op op = {.kind = kind};
@@ -348,6 +358,8 @@ struct fs_op user_make_op(struct sim *s, unsigned user, enum fs_op_kind kind)
 	for (const struct fs_arg *a = fs_op_row(kind)->args; a->role != FS_ARG_END; a++)
 		fill_arg(s, user, &op, a);
 	fill_numbers(s, &op);
+	if (kind == FS_OP_RENAME && user == USER_ADMIN)
+		keep_rules_in_place(&op);
 	if (kind == FS_OP_REMOVE_OWNED)
 		op.ino = guess_owned(s, user, op.ino);
 	return op;

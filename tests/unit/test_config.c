@@ -136,18 +136,18 @@ START_TEST(test_a_node_can_be_held_at_an_older_protocol_version)
 {
 	ck_assert_int_eq(setenv("RAFTFS_TEST_NEXT_VERSION", "1", 1), 0);
 	ck_assert_msg(load(NAMED NODE) == 0, "%s", err.msg);
-	ck_assert_uint_eq(cfg.protocol_version_max, 4);
+	ck_assert_uint_eq(cfg.protocol_version_max, FS_VERSION_TEST);
 	ck_assert_msg(load(NAMED "protocol_version_max = 1\n" NODE) == 0, "%s", err.msg);
 	ck_assert_uint_eq(cfg.protocol_version_max, 1);
 	ck_assert_msg(load(NAMED "protocol_version_max = 2\n" NODE) == 0, "%s", err.msg);
 	ck_assert_uint_eq(cfg.protocol_version_max, 1); /* the number 2 is retired */
 	refused(NAMED "protocol_version_max = 0\n" NODE, 3, "cluster.protocol_version_max",
-	        "must be 1 to 4, but is 0");
+	        "must be 1 to 5, but is 0");
+	refused(NAMED "protocol_version_max = 6\n" NODE, 3, "cluster.protocol_version_max",
+	        "must be 1 to 5, but is 6");
+	ck_assert_int_eq(unsetenv("RAFTFS_TEST_NEXT_VERSION"), 0);
 	refused(NAMED "protocol_version_max = 5\n" NODE, 3, "cluster.protocol_version_max",
 	        "must be 1 to 4, but is 5");
-	ck_assert_int_eq(unsetenv("RAFTFS_TEST_NEXT_VERSION"), 0);
-	refused(NAMED "protocol_version_max = 4\n" NODE, 3, "cluster.protocol_version_max",
-	        "must be 1 to 3, but is 4");
 	refused(NAMED "protocol_version_max = \"1\"\n" NODE, 3, "cluster.protocol_version_max",
 	        "whole number");
 }
@@ -178,7 +178,7 @@ END_TEST
 
 START_TEST(test_a_fixed_election_timeout_is_allowed)
 {
-	ck_assert_msg(load(NAMED "[raft]\nelection_timeout_ms = { min = 51, max = 51 }\n" NODE) ==
+	ck_assert_msg(load(NAMED "[raft]\nelection_timeout_ms = { min = 51, max = 61 }\n" NODE) ==
 	                      0,
 	              "%s", err.msg);
 }

@@ -224,8 +224,9 @@ START_TEST(test_a_zone_and_the_directories_above_it_cannot_be_replaced)
 	(void)kit_mkdir(&k, ino_of("a"), "empty");
 	OK(grant("x", ACCESS_READ, "a/b"));
 	OK(RUN(FS_OP_DELETE, .path = FS_STR("a/b/key"))); /* a/b would otherwise vanish */
-	ck_assert_int_eq(kit_rmdir(&k, ino_of("a"), "b"), -EBUSY);
-	ck_assert_int_eq(kit_delete(&k, "a", FS_F_RECURSIVE), -EBUSY);
+	become("x"); /* test_store_zone_moves.c has the exceptions for admins */
+	ck_assert_int_eq(RUN(FS_OP_RMDIR, .entry = {ino_of("a"), FS_STR("b")}), -EBUSY);
+	ck_assert_int_eq(RUN(FS_OP_DELETE, FS_F_RECURSIVE, .path = FS_STR("a")), -EBUSY);
 	ck_assert_int_eq(rename_path("/", "a", "/", "c", 0), -EBUSY);
 	ck_assert_int_eq(rename_path("a", "empty", "a", "b", 0), -EBUSY);
 	ck_assert_int_eq(rename_path("a", "empty", "a", "b", FS_F_EXCHANGE), -EBUSY);

@@ -1,7 +1,9 @@
 /* The command 'raftctl delete': removes a key, or a directory with everything in it. */
 #include <errno.h>
+#include "../core/confirm.h"
 #include "call.h"
 #include "condition.h"
+#include "own_rights.h"
 #include "table_keys.h"
 #include "take_key.h"
 
@@ -18,6 +20,33 @@ static void mention_table_keys(struct ctl *ctl, const char *key)
 		        "are in " KEY_TABLE_NAME ". The first is " KEY_TABLE_NAME "/%s",
 		        key, left.n, left.at[0].name);
 	ctl_dir_free(&left);
+}
+
+/* Say which rules a recursive delete removes. If the rules are not known, the delete itself fails. */
+static int confirm_rules(struct ctl *ctl, const char *key)
+{
+	const struct access_dir *top, *first = NULL;
+	struct own_rights r;
+	int status = CTL_DONE;
+	bool is_exact;
+	size_t n = 0;
+
+	if (ctl_is_limited(ctl) || own_rights_get(ctl, &r) != 0)
+		return CTL_DONE;
+	top = access_find_path(r.table, fs_str_of(key), &is_exact);
+	for (const struct access_dir *d = top; is_exact && d < r.table->dirs + r.table->n_dirs; d++)
+		if (d->n_rules > 0 && (d == top || access_path_is_below(d->path, top->path)) &&
+		    n++ == 0)
+			first = d;
+	if (first != NULL && top->parent != NULL &&
+	    client_protocol_version(ctl->client) >= FS_VERSION_ZONE_MOVES)
+		status = ctl_confirm(ctl,
+		                     "this also removes the rules of %.*s%s. A new directory with "
+		                     "the same name has only the rules from above",
+		                     (int)first->path.len, first->path.p,
+		                     n > 1 ? " and of other directories" : "");
+	own_rights_free(&r);
+	return status;
 }
 
 static int delete_run(struct ctl *ctl)
@@ -37,6 +66,8 @@ static int delete_run(struct ctl *ctl)
 		return rc;
 	if (ctl_args_option(&ctl->args, "recursive") != NULL)
 		op.flags |= FS_F_RECURSIVE;
+	if (op.flags != 0 && (status = confirm_rules(ctl, key)) != CTL_DONE)
+		return status;
 	rc = ctl_change(ctl, op, &only_if, &result);
 	status = ctl_finish_change(ctl, key, rc == -ENOTDIR ? -ENOENT : rc, &result, &only_if);
 	if (rc == -ENOENT || rc == -ENOTDIR || (rc == 0 && op.flags != 0))
@@ -47,6 +78,7 @@ static int delete_run(struct ctl *ctl)
 static const struct ctl_option options[] = {
         {"recursive", NULL, "delete a directory and everything in it, in one step"},
         {"if-version", "N", "only delete KEY if its version is N ('raftctl get --json' shows it)"},
+        CTL_OPTION_YES,
         {0},
 };
 
@@ -55,10 +87,11 @@ static const char details[] =
         "  raftctl delete --recursive app\n"
         "\n"
         "The command returns when a majority of the nodes has the change on disk. KEY may be\n"
-        "an empty directory.\n"
+        "an empty directory. An admin can delete directories with rules ('raftctl access').\n"
+        "Their rules are removed too, and their past stays closed.\n"
         "\n"
         "Exit codes: 0 deleted; 1 no such key, another version, or the directory is not\n"
-        "empty or has rules ('raftctl access'); 2 wrong usage; 3 no answer from a majority in\n"
+        "empty or has rules that must stay; 2 wrong usage; 3 no answer from a majority in\n"
         "time, and the message says whether the key may have been deleted; 4 permission denied.\n";
 
 const struct ctl_command cmd_delete = {

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
+#include "../../model/key_table.h"
 #include "list_dir.h"
 
 static int failed_in_time(struct ctl *ctl, const char *key, int code, bool change)
@@ -51,10 +52,13 @@ static const struct {
         {-ELOOP, "the path contains a symbolic link, and raftctl does not follow links"},
         {-EINVAL, "this is a fifo, a socket or a device, which has no value"},
         {-EAGAIN, "the value kept changing while it was read. Try again, or raise --timeout"},
-        {-EBUSY, "this directory or one below it has rules, so it cannot be removed or replaced. "
-                 "'raftctl access reset DIR' removes the rules of a directory, and 'raftctl "
-                 "history inherit DIR' its own mode of the history. To see the rules: "
-                 "raftctl access list "},
+        {-EBUSY,
+         "this directory or one below it has rules. Only an admin can remove it, with 'raftctl "
+         "delete', and only if the cluster has protocol version 4, and " KEY_TABLE_NAME
+         " has no key below it. "
+         "'raftctl access reset DIR' removes the rules of a directory, and 'raftctl "
+         "history inherit DIR' its own mode of the history. To see the rules: "
+         "raftctl access list "},
         {-EXDEV, "a hard link cannot cross the border of a directory with a quota or with rules, "
                  "or with its own mode of the history"},
         {RFS_ENOTKEPT, "not kept in the history, which has no contents of files above 1 MiB, and "

@@ -82,7 +82,7 @@ static int check_step(const struct run *r, const struct undo_step *step)
 		        "%s must be removed or moved, but this directory or one below it has rules "
 		        "or "
 		        "its own mode of the history. 'raftctl access list' and 'raftctl history' "
-		        "show them",
+		        "show them. An admin can move or remove it with mv or 'raftctl delete'",
 		        present_key);
 	return CTL_DONE;
 }
@@ -265,6 +265,13 @@ static int explain_failure(const struct run *r, const struct undo_step *step, in
 
 	if (code == -ENOTEMPTY)
 		status = fail_not_empty(r, step);
+	else if (code == -EBUSY && (step->kind == RESTORE_CREATE || step->kind == RESTORE_UPDATE))
+		status = ctl_error(
+		        ctl, CTL_NO,
+		        "%s was protected by rules, and would come back without them. First give "
+		        "the directory its rules again with 'raftctl access revoke' or 'grant', "
+		        "which create it. Then use 'raftctl revert'",
+		        step->key);
 	else if (code == RFS_EPRECONDITION && step->from != NULL)
 		status = ctl_error(ctl, CTL_NO, "%s or %s has changed while %s was running",
 		                   step->from, step->key, r->command);

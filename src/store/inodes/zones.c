@@ -120,6 +120,7 @@ enum access_level store_caller_level(const struct store *s, const struct store_i
 enum past_mode store_zone_history(const struct store *s, uint64_t zone, uint64_t *last_point)
 {
 	enum past_mode mode = PAST_INHERIT;
+	const struct access_former *former;
 	const struct access_dir *dir;
 
 	if (zone == STORE_ZONE_ALWAYS)
@@ -127,7 +128,11 @@ enum past_mode store_zone_history(const struct store *s, uint64_t zone, uint64_t
 	if (zone == 0)
 		return (enum past_mode)s->settings.mode;
 	dir = access_find_zone(s->zones->table, zone);
-	if (dir == NULL) /* a removed file of a former zone, whose mode is not known */
+	if (dir == NULL && (former = access_find_former(s->zones->table, zone)) != NULL) {
+		*last_point = former->last_point;
+		return former->history;
+	}
+	if (dir == NULL) /* a removed file of a zone that has ended, whose mode is not known */
 		return PAST_METADATA;
 	*last_point = UINT64_MAX;
 	for (; dir != NULL && access_has_history_modes(s->zones->table); dir = dir->parent) {

@@ -33,7 +33,8 @@ enum past_mode store_zone_history(const struct store *s, uint64_t zone, uint64_t
 /* Call this when `n` has lost its last name, or is created without one. */
 void store_zone_note_nameless(const struct store *s, struct store_inode *n);
 /* Whether `n` may lose its name. -EBUSY: it is the top of a zone, or above one. Otherwise a writer of
- * the parent could replace the zone with a directory of its own. */
+ * the parent could replace the zone with a directory of its own. ops/zone_move.h has the exception
+ * for admins. */
 int store_zone_check_remove(const struct store *s, const struct store_inode *n);
 /* Whether `n` may get a name in the directory `to`. -EBUSY as above; -EXDEV: `to` is in another
  * zone. */

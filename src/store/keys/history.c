@@ -49,6 +49,8 @@ enum event_number {
 	EVENT_KEY, /* the numbers of the key: enum key_number */
 	EVENT_PREV = EVENT_KEY + KEY_NUMBERS,
 	EVENT_SPELLING = EVENT_PREV + KEY_NUMBERS,
+	EVENT_ZONE,
+	EVENT_LAST_ZONE,
 	EVENT_NUMBERS,
 };
 
@@ -70,6 +72,9 @@ struct store_history {
 	raft_index start;
 	uint32_t start_date_s; /* see struct store_history_reach */
 	bool is_enlarged;
+	/* The last log entry that may have moved a file, and the last one that did so before a change of
+	 * the zones. Up to the latter, a path does not tell into which zone its file has come. */
+	raft_index moved_at, rezoned_move_at;
 
 	/* The history of a reader has only pointers to the events of `lender`. */
 	struct store_history *lender;
@@ -126,7 +131,9 @@ static struct event *encode_event(struct store_history *h, const struct history_
 {
 	uint64_t v[EVENT_NUMBERS] = {[EVENT_KIND] = e->kind,
 	                             [EVENT_PATH_LEN] = e->key.path.len,
-	                             [EVENT_SPELLING] = e->key.spelling};
+	                             [EVENT_SPELLING] = e->key.spelling,
+	                             [EVENT_ZONE] = e->zone,
+	                             [EVENT_LAST_ZONE] = e->last_zone};
 	struct buf *b = &h->encoded;
 	char *value, *prev_value;
 	struct event *copy;
@@ -172,6 +179,8 @@ static struct history_event decode_event(const struct event *from)
 	sparse_get(&r, v, EVENT_NUMBERS);
 	path = (const char *)reader_bytes(&r, v[EVENT_PATH_LEN]);
 	e.kind = (enum history_kind)v[EVENT_KIND];
+	e.zone = v[EVENT_ZONE];
+	e.last_zone = v[EVENT_LAST_ZONE];
 	e.lacks_value = decode_key(&r, v + EVENT_KEY, from->large[0], &e.key);
 	e.lacks_prev_value = decode_key(&r, v + EVENT_PREV, from->large[1], &e.prev);
 	e.key.path = e.prev.path = (struct fs_str){path, (uint32_t)v[EVENT_PATH_LEN]};
@@ -305,6 +314,18 @@ void store_history_add(struct store *s, const struct history_event *e)
 	evict_over_limits(h);
 }
 
+void store_history_note_move(struct store *s)
+{
+	if (s->history != NULL)
+		s->history->moved_at = s->pos.index;
+}
+
+void store_history_note_new_zones(struct store *s)
+{
+	if (s->history != NULL)
+		s->history->rezoned_move_at = s->history->moved_at;
+}
+
 /* ---- reading ---- */
 
 raft_index store_history_start(const struct store *s)
@@ -352,13 +373,29 @@ static bool may_see_gap(const struct store *s, const struct etcd_key *gap,
 	return false;
 }
 
-bool store_history_concerns(const struct store *s, const struct history_event *e,
-                            const struct etcd_range *range, const struct access_view *view)
+/* The present rules of a path do not suffice, because the directory that had the path may have been
+ * renamed or removed. So the event also needs the right that a read of the past needs, unless its zone
+ * exists and nothing has moved since. */
+enum history_sight store_history_sight(const struct store *s, const struct history_event *e,
+                                       const struct etcd_range *range,
+                                       const struct access_view *view)
 {
+	const struct access_inode file = {0, e->zone, true, e->last_zone};
+
 	if (e->kind == HISTORY_GAP)
-		return etcd_range_overlaps(range, e->key.path) && may_see_gap(s, &e->key, view);
-	return etcd_range_shows(range, e->key.path, e->key.spelling) != ETCD_NO_KEY &&
-	       access_level_of_key(view, e->key.path) >= ACCESS_READ;
+		return etcd_range_overlaps(range, e->key.path) && may_see_gap(s, &e->key, view)
+		               ? HISTORY_MISSING
+		               : HISTORY_UNRELATED;
+	if (etcd_range_shows(range, e->key.path, e->key.spelling) == ETCD_NO_KEY ||
+	    access_level_of_key(view, e->key.path) < ACCESS_READ)
+		return HISTORY_UNRELATED;
+	if (view == NULL ||
+	    (e->key.mod_revision > s->history->rezoned_move_at &&
+	     access_find_zone(store_access_table(s), e->zone) != NULL) ||
+	    access_level_of_inode(view, &file) >= ACCESS_READ)
+		return HISTORY_VISIBLE;
+	return access_closed_zone_has_left(view, e->zone, e->key.path) ? HISTORY_HIDDEN
+	                                                               : HISTORY_MISSING;
 }
 
 struct store_history_reach store_history_reach(const struct store *s)
@@ -378,6 +415,7 @@ void store_history_lend(struct store *s, struct store *reader, raft_index from)
 	reader->history->lender = h;
 	reader->history->start = start;
 	reader->history->end = n;
+	reader->history->rezoned_move_at = h->rezoned_move_at;
 	if (n > 0)
 		reader->history->events = mem_dup(h->events + first, n * sizeof(*h->events));
 	h->lent_from = h->n_readers++ == 0 ? start : MIN(h->lent_from, start);
@@ -385,10 +423,15 @@ void store_history_lend(struct store *s, struct store *reader, raft_index from)
 
 /* ---- saving and loading ---- */
 
-static void put_event(struct buf *b, const struct event *from)
+/* The zones take the place of the previous key's path, which earlier releases ignore. */
+static void put_event(struct buf *b, const struct event *from, struct buf *zones)
 {
-	const struct history_event e = decode_event(from);
+	struct history_event e = decode_event(from);
 
+	buf_clear(zones);
+	buf_put_u64(zones, e.zone);
+	buf_put_u64(zones, e.last_zone);
+	e.prev.path = (struct fs_str){(const char *)zones->data, (uint32_t)zones->len};
 	buf_put_u8(b, (uint8_t)e.kind);
 	buf_put_u8(b, e.lacks_value);
 	buf_put_u8(b, e.lacks_prev_value);
@@ -403,6 +446,25 @@ static bool get_event(struct reader *r, struct history_event *e)
 	e->lacks_prev_value = reader_u8(r) != 0;
 	return etcd_key_next(r, &e->key) && etcd_key_next(r, &e->prev) && e->kind >= HISTORY_PUT &&
 	       e->kind <= HISTORY_GAP && e->key.spelling <= ETCD_NO_KEY;
+}
+
+/* An earlier release has saved the path twice. Such an event counts as older than all zones. */
+static void get_zones(const struct store *s, struct history_event *e)
+{
+	struct reader r = reader_of(e->prev.path.p, e->prev.path.len);
+	const struct access_dir *dir;
+	bool is_exact;
+
+	if (fs_str_cmp(e->prev.path, e->key.path) != 0) {
+		e->zone = reader_u64(&r);
+		e->last_zone = reader_u64(&r);
+		return;
+	}
+	dir = access_find_path(store_access_table(s), etcd_directory_of(e->key.path), &is_exact);
+	while (dir->zone == 0 && dir->parent != NULL)
+		dir = dir->parent;
+	e->zone = dir->zone;
+	e->last_zone = 0;
 }
 
 /* Choose the log index at which the saved history starts, so that the events from there up to event
@@ -451,7 +513,7 @@ static void save_events(struct store *s, struct store_history *h, size_t bytes_m
 	if (saves_scrubbed_events(s))
 		h->saved.start = s->settings.scrub_index + 1;
 	for (size_t i = store_history_find(s, h->saved.start); i < end; i++)
-		put_event(&b, h->events[i]);
+		put_event(&b, h->events[i], &h->encoded);
 	for (size_t at = 0; at < b.len; at += PART_BYTES)
 		write_part(s, ++parts, b.data + at,
 		           b.len - at < PART_BYTES ? b.len - at : PART_BYTES);
@@ -498,6 +560,7 @@ static int load_events(struct store *s, const struct buf *bytes)
 		if (!get_event(&r, &e))
 			return store_fail(s, RFS_ECORRUPT,
 			                  "the saved history of key changes is damaged");
+		get_zones(s, &e);
 		store_history_add(s, &e);
 	}
 	return 0;
@@ -514,6 +577,7 @@ int store_history_load(struct store *s)
 	h->bytes_max = s->opts.events_bytes != 0 ? s->opts.events_bytes : STORE_EVENTS_BYTES;
 	h->is_enlarged = h->saved.is_enlarged != 0;
 	h->has_unsaved = true;
+	h->moved_at = h->rezoned_move_at = s->m.applied.index;
 	if (rc == 0 && h->saved.parts != (bytes.len + PART_BYTES - 1) / PART_BYTES)
 		rc = store_fail(s, RFS_ECORRUPT, "the saved history of key changes is incomplete");
 	if (rc == 0 && h->saved.start != 0 && h->saved.applied == s->m.applied.index)

@@ -230,7 +230,7 @@ static bool catch_up(struct store *s, struct store_listing *l)
 		return is_right;
 	for (uint64_t i = store_history_find(s, l->revision + 1);
 	     is_right && store_history_get(s, i, &e); i++)
-		is_right = !store_history_concerns(s, &e, &l->range, view) ||
+		is_right = store_history_sight(s, &e, &l->range, view) == HISTORY_UNRELATED ||
 		           apply_event(l, &e, &text);
 	l->revision = s->m.applied.index;
 	buf_free(&text);

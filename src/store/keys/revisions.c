@@ -79,12 +79,21 @@ static bool read_value(struct store *s, const struct store_inode *n, struct buf 
 	return true;
 }
 
-static void add_gap(struct store *s, struct fs_str prefix)
+static void add_event(struct store *s, struct history_event *e, const struct store_inode *n)
+{
+	e->zone = n->zone;
+	e->last_zone = store_access_table(s)->last_zone;
+	store_history_add(s, e);
+}
+
+/* `has_zones`: the zones below the prefix have changed too. */
+static void add_gap(struct store *s, struct fs_str prefix, bool has_zones)
 {
 	store_history_add(
-	        s, &(struct history_event){HISTORY_GAP,
-	                                   .key = {prefix, .mod_revision = s->pos.index,
-	                                           .version = store_access_table(s)->last_zone}});
+	        s, &(struct history_event){
+	                   HISTORY_GAP,
+	                   .key = {prefix, .mod_revision = s->pos.index,
+	                           .version = has_zones ? 0 : store_access_table(s)->last_zone}});
 }
 
 /* All names of a file are in its zone. */
@@ -97,9 +106,9 @@ static void add_gap_for_zone(struct store *s, uint64_t zone)
 	if (len > 0 && len < FS_PATH_BYTES_MAX) {
 		memcpy(prefix, top->path.p, len);
 		prefix[len++] = '/';
-		add_gap(s, (struct fs_str){prefix, len});
+		add_gap(s, (struct fs_str){prefix, len}, false);
 	} else {
-		add_gap(s, FS_STR(""));
+		add_gap(s, FS_STR(""), false);
 	}
 }
 
@@ -128,7 +137,7 @@ static void add_new_value(struct store *s, struct store_inode *n, const struct s
 		return;
 	e.key = store_key_of(s, n, key);
 	e.lacks_value = !read_value(s, n, &s->value, &e.key);
-	store_history_add(s, &e);
+	add_event(s, &e, n);
 }
 
 void store_value_end(struct store *s, struct store_inode *n, const struct store_name *name)
@@ -184,7 +193,7 @@ static void report_file(struct store *s, enum history_kind kind, const struct st
 		e.prev = store_key_of(s, n, name);
 		e.lacks_prev_value = !read_value(s, n, &s->value, &e.prev);
 	}
-	store_history_add(s, &e);
+	add_event(s, &e, n);
 }
 
 static void report_tree(struct store *s, enum history_kind kind, uint64_t dir,
@@ -195,7 +204,7 @@ static void report_tree(struct store *s, enum history_kind kind, uint64_t dir,
 
 	if (store_search_dir(s, &q, dir, path->text, path->since) != 0) {
 		store_path_append(path, FS_STR(""));
-		add_gap(s, path->text);
+		add_gap(s, path->text, access_find_ino(store_access_table(s), dir) != NULL);
 		q.keys.n = 0;
 	}
 	store_search_sort(&q);

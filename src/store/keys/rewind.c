@@ -16,6 +16,7 @@ struct change {
 	struct fs_str path;
 	enum etcd_spelling shown;
 	uint64_t event; /* its number in the history */
+	bool is_hidden;
 };
 
 struct changes {
@@ -48,13 +49,16 @@ static int find_changes(struct store *s, struct store_search *q, const struct et
 	if (store_search_spend(q, (end - first) / EVENTS_PER_COST) != 0)
 		return -E2BIG;
 	for (uint64_t i = first; store_history_get(s, i, &e); i++) {
-		if (!store_history_concerns(s, &e, &step->range, q->view))
+		const enum history_sight sight = store_history_sight(s, &e, &step->range, q->view);
+
+		if (sight == HISTORY_UNRELATED)
 			continue;
-		if (e.kind == HISTORY_GAP)
+		if (sight == HISTORY_MISSING)
 			return -ESTALE;
 		found->at = mem_grow(found->at, &found->cap, found->n + 1, sizeof(*found->at));
 		found->at[found->n++] = (struct change){
-		        e.key.path, etcd_range_shows(&step->range, e.key.path, e.key.spelling), i};
+		        e.key.path, etcd_range_shows(&step->range, e.key.path, e.key.spelling), i,
+		        sight == HISTORY_HIDDEN};
 	}
 	return store_search_spend(q, found->n * COST_OF_CHANGE);
 }
@@ -67,6 +71,8 @@ static void add_old_state(struct store *s, struct store_rewind *rw, const struct
 
 	(void)store_history_get(s, first->event, &e);
 	*old = (struct store_old_state){e.prev, first->shown, .lacks_value = e.lacks_prev_value};
+	if (first->is_hidden)
+		old->key.version = 0;
 	(void)store_history_get(s, last->event, &e);
 	old->exists_now = e.kind == HISTORY_PUT;
 	rw->n_then += old->key.version != 0;

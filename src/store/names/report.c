@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 #include "../../base/mem.h"
+#include "../access.h"
 #include "../records/authors.h"
 #include "dir_paths.h"
 #include "names.h"
@@ -25,6 +26,9 @@ void store_emit(struct store *s, const struct store_inode *n, struct store_chang
 	c.ino = n->attr.ino;
 	c.mode = n->attr.mode;
 	c.owner = n->attr.owner;
+	c.zone = S_ISDIR(c.mode) && access_find_ino(store_access_table(s), c.ino) != NULL
+	                 ? 0
+	                 : n->zone + 1;
 	s->opts.on_change(s->opts.ctx, &c);
 }
 

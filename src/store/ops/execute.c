@@ -43,7 +43,7 @@ static int dispatch(struct store *s, const struct fs_op *op, struct fs_result *r
 	case FS_OP_WRITE: return store_op_write(s, op, res);
 	case FS_OP_RELEASE: return store_op_release(s, op, res);
 	case FS_OP_PUT: return store_op_put(s, op, res);
-	case FS_OP_DELETE: return store_op_delete(s, op, res);
+	case FS_OP_DELETE: return store_op_delete_with_rules(s, op, res);
 	case FS_OP_TXN: return store_op_txn(s, op, res);
 	case FS_OP_LOCK: return store_op_lock(s, op, res);
 	case FS_OP_UNLOCK: return store_op_unlock(s, op, res);

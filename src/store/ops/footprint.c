@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 #include "../../base/mem.h"
 #include "../../model/restore.h"
+#include "../access.h"
 #include "../inodes/content.h"
 #include "../keys/path.h"
 #include "../keys/search.h"
@@ -45,14 +46,24 @@ static bool resolve_name(struct store *s, struct footprint *f, uint64_t dir, str
 	       store_dir_lookup(s, dir, name, slot) == 0 && slot->found;
 }
 
+/* The rules follow a directory that an admin moves or removes, so the rights of many names may change. */
+static void touch_rules(struct store *s, struct footprint *f, uint64_t ino)
+{
+	if (!f->is_by_limited_caller && s->version >= FS_VERSION_ZONE_MOVES &&
+	    access_find_ino(store_access_table(s), ino) != NULL)
+		footprint_add(f, OBJECT_ALL, FOOTPRINT_TOUCHES);
+}
+
 /* A name is removed, replaced or moved. That also changes the inode that has it now. */
 static void touch_entry(struct store *s, struct footprint *f, uint64_t dir, struct fs_str name)
 {
 	struct store_slot slot;
 
 	touch_name(f, dir, name);
-	if (resolve_name(s, f, dir, name, &slot))
-		touch_inode(f, slot.ino);
+	if (!resolve_name(s, f, dir, name, &slot))
+		return;
+	touch_inode(f, slot.ino);
+	touch_rules(s, f, slot.ino);
 }
 
 static void touch_tree(struct store *s, struct footprint *f, uint64_t dir)
@@ -198,6 +209,16 @@ static void touch_delete(struct store *s, struct footprint *f, struct fs_str pat
 	touch_inode(f, p.slot.ino);
 	if (recursive && S_ISDIR(p.slot.type))
 		touch_tree(s, f, p.slot.ino);
+}
+
+static void touch_delete_with_rules(struct store *s, struct footprint *f, const struct fs_op *op)
+{
+	bool is_exact;
+	const struct access_dir *dir = access_find_path(store_access_table(s), op->path, &is_exact);
+
+	touch_delete(s, f, op->path, (op->flags & FS_F_RECURSIVE) != 0);
+	if (is_exact && dir->parent != NULL)
+		touch_rules(s, f, dir->ino);
 }
 
 /* Compute the footprint of each step from the state before the transaction. That is enough: if an
@@ -400,7 +421,7 @@ static void touch_change(struct store *s, uint64_t session, const struct fs_op *
 	case FS_OP_FALLOCATE:
 	case FS_OP_COPY: touch_inode(f, op->ino); break;
 	case FS_OP_PUT: touch_put(s, f, op->put.path); break;
-	case FS_OP_DELETE: touch_delete(s, f, op->path, (op->flags & FS_F_RECURSIVE) != 0); break;
+	case FS_OP_DELETE: touch_delete_with_rules(s, f, op); break;
 	case FS_OP_TXN: touch_txn(s, f, op); break;
 	case FS_OP_RESTORE: touch_restore(s, f, op); break;
 	case FS_OP_LOCK:

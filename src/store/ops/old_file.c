@@ -35,6 +35,7 @@ static int copy_from_tree(struct past_tree *t, uint64_t ino, struct store_old_fi
 	buf_put(&old->xattrs, xattrs.p, xattrs.len);
 	old->attr = file.n.attr;
 	old->rewritten_at = file.n.rewritten_at;
+	old->zone = file.n.zone;
 	old->vanishes_if_empty = file.n.vanishes_if_empty;
 	old->put_with_slash = file.n.put_with_slash;
 	old->new_spelling = file.n.new_spelling;

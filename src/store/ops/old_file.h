@@ -7,7 +7,7 @@
 
 struct store_old_file {
 	struct fs_attr attr;
-	uint64_t rewritten_at;
+	uint64_t rewritten_at, zone;
 	bool vanishes_if_empty, put_with_slash;
 	enum etcd_spelling new_spelling; /* of a directory */
 	/* The oldest name of a regular file. `key` is empty unless that is in the table of keys. */

@@ -205,12 +205,15 @@ int store_op_groups_set(struct store *s, const struct fs_op *op, struct fs_resul
 
 int store_op_access_get(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
+	const size_t former_len = store_access_table(s)->former_bytes.len;
 	struct access_view *own;
 
 	(void)op;
 	res->value = s->origin.caller.id;
 	if (!s->origin.caller.is_limited) {
-		buf_put(&s->out, s->zones->bytes.data, s->zones->bytes.len);
+		buf_put(&s->out, s->zones->bytes.data,
+		        s->zones->bytes.len -
+		                (former_len > 0 ? sizeof(ACCESS_FORMER_MARK) + former_len : 0));
 		return 0;
 	}
 	own = access_view_new(store_access_table(s), s->origin.caller.id);

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
+#include "../history.h"
 #include "../inodes/acl.h"
 #include "../inodes/inode.h"
 #include "../inodes/quota.h"
@@ -148,6 +149,7 @@ int store_op_link(struct store *s, const struct fs_op *op, struct fs_result *res
 		return rc;
 	if (n.attr.nlink == 0)
 		store_orphan_forget(s, op->ino);
+	store_history_note_move(s);
 	n.attr.nlink++;
 	store_inode_touch(s, &n, false);
 	store_add_name(s, &dir, &slot, op->entry.name, &n);

@@ -40,8 +40,15 @@ static int find_by_path(struct past_tree *t, const struct fs_op *op, const struc
 {
 	int rc = store_permit(t->s, op, res);
 
-	if (rc == 0)
-		rc = store_past_resolve(t, op->path, out);
+	if (rc != 0)
+		return rc;
+	out->n = (struct store_inode){0};
+	rc = store_past_resolve(t, op->path, out);
+	/* The path may have led into a closed directory then. Do not reveal which names it had. */
+	if ((rc == -ENOENT || rc == -ENOTDIR || rc == -ELOOP) &&
+	    access_closed_zone_has_left(t->s->view, out->n.zone, op->path) &&
+	    store_past_level(t, out) < ACCESS_PASS)
+		rc = 0;
 	return rc != 0 ? rc : check_level(t, out, arg->needs, op->path, res);
 }
 

@@ -17,6 +17,7 @@
 #include "../keys/revisions.h"
 #include "../keys/table.h"
 #include "../lifetime/load.h"
+#include "zone_move.h"
 
 #define MODE_FILE 0644u
 #define MODE_DIR  0755u
@@ -211,8 +212,9 @@ int store_make_dirs(struct store *s, struct fs_str path, uint32_t uid, uint32_t 
 
 /* ---- DELETE ---- */
 
-int store_delete_key(struct store *s, struct store_removal *r, const struct fs_op *op,
-                     struct fs_result *res)
+/* `table`: see store_zone_plan_moves(); NULL: no directory with rules may be removed. */
+static int delete_path(struct store *s, struct store_removal *r, const struct fs_op *op,
+                       struct buf *table, struct fs_result *res)
 {
 	struct store_name name;
 	struct store_inode n;
@@ -223,22 +225,46 @@ int store_delete_key(struct store *s, struct store_removal *r, const struct fs_o
 		return rc;
 	if (!p.slot.found)
 		return -ENOENT;
-	if ((rc = store_zone_check_remove(s, &n)) != 0)
+	if ((table == NULL || !store_zone_may_move(s, &n)) &&
+	    (rc = store_zone_check_remove(s, &n)) != 0)
 		return rc;
 	if (n.entries != 0 && (op->flags & FS_F_RECURSIVE) == 0)
 		return -ENOTEMPTY;
+	if ((rc = store_zone_plan_moves(s, &(struct store_zone_move){.n = &n}, 1, table)) != 0)
+		return rc;
 	name = store_name_at(p.dir, &p.slot, p.name);
 	res->value = store_removal_add(s, r, &n, &name);
 	return 0;
 }
 
-int store_op_delete(struct store *s, const struct fs_op *op, struct fs_result *res)
+int store_delete_key(struct store *s, struct store_removal *r, const struct fs_op *op,
+                     struct fs_result *res)
+{
+	return delete_path(s, r, op, NULL, res);
+}
+
+static int delete_alone(struct store *s, const struct fs_op *op, struct buf *table,
+                        struct fs_result *res)
 {
 	struct store_removal r;
 	int rc;
 
 	store_removal_begin(&r, 0);
-	rc = store_delete_key(s, &r, op, res);
+	rc = delete_path(s, &r, op, table, res);
 	store_removal_end(s, &r);
+	return rc;
+}
+
+int store_op_delete(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	return delete_alone(s, op, NULL, res);
+}
+
+int store_op_delete_with_rules(struct store *s, const struct fs_op *op, struct fs_result *res)
+{
+	struct buf table = {0};
+	const int rc = delete_alone(s, op, &table, res);
+
+	store_zone_finish_moves(s, &table);
 	return rc;
 }

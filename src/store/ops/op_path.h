@@ -7,6 +7,9 @@
 #include "op_fn.h"
 
 store_op_fn store_op_put, store_op_delete;
+/* Like store_op_delete(), but an admin may delete directories with rules. Not for a step of a
+ * transaction, because a trial cannot undo a change of the table of rights. */
+store_op_fn store_op_delete_with_rules;
 
 /* Options of store_put_at(). */
 struct store_put {

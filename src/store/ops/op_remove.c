@@ -8,12 +8,14 @@
 #include "../keys/naming.h"
 #include "../keys/spelling.h"
 #include "../lifetime/load.h"
+#include "zone_move.h"
 
 static int remove_entry(struct store *s, const struct fs_op *op, bool is_dir, struct fs_result *res)
 {
 	struct store_inode dir, n;
 	struct store_slot slot;
 	struct store_name name;
+	struct buf table = {0};
 	int rc = fs_name_check(op->entry.name);
 
 	if (rc != 0 || (rc = store_inode_load_dir(s, op->entry.parent, &dir)) != 0 ||
@@ -25,13 +27,16 @@ static int remove_entry(struct store *s, const struct fs_op *op, bool is_dir, st
 		return rc;
 	if (S_ISDIR(n.attr.mode) != is_dir)
 		return is_dir ? -ENOTDIR : -EISDIR;
-	if ((rc = store_zone_check_remove(s, &n)) != 0)
+	if (!store_zone_may_move(s, &n) && (rc = store_zone_check_remove(s, &n)) != 0)
 		return rc;
 	if (n.entries != 0)
 		return -ENOTEMPTY;
+	if ((rc = store_zone_plan_moves(s, &(struct store_zone_move){.n = &n}, 1, &table)) != 0)
+		return rc;
 	name = store_name_at(op->entry.parent, &slot, op->entry.name);
 	store_spelling_remember(&dir, &slot);
 	res->value = store_remove_name(s, &dir, &n, &name, op->entry.keep_ino);
+	store_zone_finish_moves(s, &table);
 	return is_dir ? 0 : store_result_attr(res, &n);
 }
 

@@ -14,6 +14,7 @@
 #include "../names/dir.h"
 #include "../names/names.h"
 #include "../names/report.h"
+#include "zone_move.h"
 
 struct move {
 	/* The directories of the old and the new name in a rename. If they are the same, `b` equals
@@ -107,14 +108,26 @@ static int check_links(const struct store_inode *to, const struct store_inode *c
 	               : 0;
 }
 
-static int check_zones(const struct store *s, const struct move *m, bool exchange)
+static int check_zone_of(const struct store *s, const struct store_inode *n,
+                         const struct store_inode *to)
 {
-	int rc = store_zone_check_move(s, &m->moved, m->b);
+	return store_zone_may_move(s, n) ? 0 : store_zone_check_move(s, n, to);
+}
 
-	if (rc != 0 || !m->to.found)
-		return rc;
-	return exchange ? store_zone_check_move(s, &m->target, m->a)
-	                : store_zone_check_remove(s, &m->target);
+static int check_borders(struct store *s, const struct move *m, bool exchange)
+{
+	int rc = check_zone_of(s, &m->moved, m->b);
+
+	if (rc == 0 && m->to.found)
+		rc = exchange ? check_zone_of(s, &m->target, m->a)
+		              : store_zone_check_remove(s, &m->target);
+	if (rc == 0 && (rc = store_quota_check_move(s, &m->moved, m->b)) == 0 && exchange)
+		rc = store_quota_check_move(s, &m->target, m->a);
+	/* After -EXDEV, mv(1) would remove the target and make a copy without the rules. */
+	return rc == -EXDEV && (store_zone_may_move(s, &m->moved) ||
+	                        (m->to.found && store_zone_may_move(s, &m->target)))
+	               ? -EBUSY
+	               : rc;
 }
 
 static int check_move(struct store *s, const struct fs_op *op, const struct move *m)
@@ -134,9 +147,7 @@ static int check_move(struct store *s, const struct fs_op *op, const struct move
 		return rc;
 	if (m->to.found && !exchange && (rc = check_replace(m)) != 0)
 		return rc;
-	if ((rc = check_zones(s, m, exchange)) != 0 ||
-	    (rc = store_quota_check_move(s, &m->moved, m->b)) != 0 ||
-	    (exchange && (rc = store_quota_check_move(s, &m->target, m->a)) != 0))
+	if ((rc = check_borders(s, m, exchange)) != 0)
 		return rc;
 	if (m->a == m->b)
 		return 0;
@@ -273,6 +284,8 @@ int store_op_rename(struct store *s, const struct fs_op *op, struct fs_result *r
 	const bool exchange = (op->flags & FS_F_EXCHANGE) != 0;
 	struct move m;
 	struct moving moving = {.n = &m.moved};
+	const struct store_zone_move zones[] = {{&m.moved, &moving.to}, {&m.target, &moving.from}};
+	struct buf table = {0};
 	int rc = check_names(op);
 
 	if (rc != 0 || (rc = find_both(s, op, &m)) != 0)
@@ -288,11 +301,14 @@ int store_op_rename(struct store *s, const struct fs_op *op, struct fs_result *r
 	if ((rc = check_move(s, op, &m)) != 0 ||
 	    (rc = choose_spelling(s, &m.moved, m.b, &m.to, &moving.to)) != 0 ||
 	    (exchange && (rc = choose_spelling(s, &m.target, m.a, &m.from, &moving.from)) != 0) ||
-	    (rc = pass_on_owner(s, op, &m)) != 0)
+	    (rc = pass_on_owner(s, op, &m)) != 0 ||
+	    (rc = store_zone_plan_moves(s, zones, exchange ? 2 : 1, &table)) != 0)
 		return rc;
+	store_history_note_move(s);
 	if (exchange)
 		exchange_names(s, &m, moving);
 	else
 		res->value = move_name(s, &m, moving, op->entry.keep_ino);
+	store_zone_finish_moves(s, &table);
 	return store_result_attr(res, &m.moved);
 }

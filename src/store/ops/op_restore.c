@@ -22,6 +22,7 @@
 #include "op_rename.h"
 #include "permit.h"
 #include "trial.h"
+#include "zone_move.h"
 
 #define COMPARED_BYTES_MAX (1u << 20) /* a PAST_COMPARE ends after this many old bytes */
 
@@ -83,6 +84,8 @@ static int copy_file(struct store *s, const struct store_old_file *old,
 {
 	if (S_ISDIR(old->attr.mode) && dir->attr.nlink >= STORE_DIR_LINKS_MAX)
 		return -EMLINK;
+	if (store_zone_copy_opens(s, old->attr.ino, old->zone, dir->zone))
+		return -EBUSY;
 	store_inode_init(s, n, dir, old->attr.mode, old->attr.uid, old->attr.gid);
 	n->vanishes_if_empty = old->vanishes_if_empty;
 	n->new_spelling = old->new_spelling;
@@ -158,6 +161,9 @@ static int update_file(struct store *s, const struct loaded_step *step)
 		return rc;
 	if (store_old_file_compare(s, old, &n, &has_content) == RESTORE_UNLIKE)
 		return -EINVAL;
+	if (old->attr.ino != n.attr.ino &&
+	    store_zone_copy_opens(s, old->attr.ino, old->zone, n.zone))
+		return -EBUSY;
 	if (!has_content) {
 		const uint64_t more =
 		        old->attr.size > n.attr.size ? old->attr.size - n.attr.size : 0;
@@ -204,6 +210,8 @@ static int rename_file(struct store *s, struct restoring *r, const struct restor
 	    (rc = store_inode_load_entry(s, &from.slot, &n)) != 0 ||
 	    (rc = check_unchanged(s, t, &n)) != 0 || (rc = find_name(s, t->key, false, &to)) != 0)
 		return rc;
+	if (store_zone_may_move(s, &n)) /* a trial cannot undo a change of the table of rights */
+		return -EBUSY;
 	if (n.attr.nlink > 1 && ++r->n_links > RESTORE_LINKS_MAX)
 		return -E2BIG;
 	return store_op_rename(

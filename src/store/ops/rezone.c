@@ -12,9 +12,9 @@
 #include "../inodes/zones.h"
 #include "../keys/path.h"
 #include "../lifetime/load.h"
-#include "../names/report.h"
 #include "../past/points.h"
 #include "../records/notes.h"
+#include "new_rights.h"
 #include "op_path.h"
 #include "subtree.h"
 
@@ -121,20 +121,6 @@ static int pin_added_dirs(struct store *s, struct access_table *draft)
 	return 0;
 }
 
-/* -EUSERS if the draft exceeds a limit. This sorts its lists. */
-static int check_limits(struct access_table *draft)
-{
-	struct buf encoded = {0};
-	size_t zones = 0, bytes;
-
-	for (size_t i = 0; i < draft->n_dirs; i++)
-		zones += draft->dirs[i].zone != 0;
-	access_encode(draft, &encoded);
-	bytes = encoded.len;
-	buf_free(&encoded);
-	return zones > ACCESS_ZONES_MAX || bytes > ACCESS_TABLE_BYTES_MAX ? -EUSERS : 0;
-}
-
 static void set_history(struct store *s, struct access_dir *top, enum past_mode mode)
 {
 	if (mode != PAST_OFF)
@@ -174,7 +160,7 @@ static int add_zone(struct store *s, struct access_table *draft, const struct st
 		top->zone = ++draft->last_zone;
 	if (top != NULL && at->sets_history)
 		set_history(s, top, at->history);
-	if ((rc = check_limits(draft)) != 0 || !is_new ||
+	if ((rc = store_rights_check_limits(draft)) != 0 || !is_new ||
 	    (rc = begin_zone(s, at, draft->last_zone)) != 0)
 		return rc;
 	return pin_added_dirs(s, draft);
@@ -231,17 +217,13 @@ static void drop_needless_dirs(const struct access_table *t, struct access_table
 static bool install_draft(struct store *s, struct access_table *draft)
 {
 	struct buf before = {0}, after = {0};
-	struct store_inode root;
 	bool differs;
 
 	access_encode(s->zones->table, &before);
 	access_encode(draft, &after);
 	differs = before.len != after.len || memcmp(before.data, after.data, after.len) != 0;
-	if (differs && store_inode_load(s, FS_ROOT_INO, STORE_FAILED, &root) == 0) {
-		store_zones_replace(s, &after);
-		store_emit(s, &root,
-		           (struct store_change){.kind = STORE_CHANGE_RIGHTS, .is_silent = true});
-	}
+	if (differs)
+		store_rights_install(s, &after);
 	buf_free(&before);
 	buf_free(&after);
 	return differs;
@@ -254,6 +236,7 @@ int store_rezone(struct store *s, struct access_table *draft, const struct store
 	int rc;
 
 	draft->last_zone = t->last_zone;
+	draft->former_bytes = t->former_bytes;
 	draft->n_dirs = t->n_dirs;
 	draft->dirs = mem_calloc(t->n_dirs + at->path.len, sizeof(*draft->dirs));
 	memcpy(draft->dirs, t->dirs, t->n_dirs * sizeof(*t->dirs));
