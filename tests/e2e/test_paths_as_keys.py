@@ -4,11 +4,13 @@ import json
 import os
 import re
 import shutil
+import signal
 import tarfile
 from concurrent.futures import ThreadPoolExecutor
 
 from harness import Cluster, check, detach, equal, errno_of, limit, program, run, text_of
 from managed import ManagedCluster
+from test_typed_input import asks
 
 # (command, regular expression for its output, [(command with keys, regular expression for its output afterwards)]).
 # {file} and {dir} are spelled in each way, and {key} is the directory's key. The rows run in this order.
@@ -65,7 +67,8 @@ def says(done, *parts):
 
 
 def test_every_command_that_takes_a_key_is_in_the_table(env):
-    listing = run([program("raftctl"), "--help"], env.dir).stdout.decode().partition("These are the commands")[2].partition("\noptions")[0]
+    listing = run([program("raftctl"), "--help"], env.dir).stdout.decode()
+    listing = listing.partition("These are the commands")[2].partition("\noptions")[0]
     usages = dict(re.findall(r"^  ([a-z]+)((?: \S+)*)", listing, re.M))
     equal(sorted(usages), sorted({row[0].split()[0] for row in TAKE_KEYS}.union(TAKE_NO_KEY)), "the commands")
     equal([name for name in TAKE_NO_KEY if re.search("KEY|PREFIX", usages[name])], [], "commands that take a key after all")
@@ -189,9 +192,44 @@ def test_the_current_directory_may_be_removed_but_not_renamed_elsewhere(env):
         raftctl = f"{program('raftctl')} --cluster {cluster.toml}"
         done = run(["sh", "-c", f"cd {here}/app && rm -r ../app && {raftctl} undo ."], env.dir)
         equal((done.returncode, (there / "app/color").read_text()), (0, "blue"), f"undo in a removed directory: {text_of(done)}")
-        done = run(["sh", "-c", f"cd {here}/app && mv {there}/app {there}/old && {raftctl} set /app/color new && {raftctl} delete ./color"], env.dir)
+        script = f"cd {here}/app && mv {there}/app {there}/old && {raftctl} set /app/color new && {raftctl} delete ./color"
+        done = run(["sh", "-c", script], env.dir)
         equal((done.returncode, (there / "app/color").read_text()), (2, "new"), f"delete in a renamed directory: {text_of(done)}")
         says(done, "renamed")
+
+
+def test_slips_that_would_create_a_stray_key_get_a_question(env):
+    with env.cluster(1) as cluster:
+        cluster.ctl("set", "app/in/file", "inner")
+        cluster.ctl("set", "file", "top")
+        mount = cluster.mount()
+        asks(cluster, "set /usr/typo/flag on", "not in a mount")
+        asks(cluster, "history off -y", "-y is not an option")
+        os.chdir(mount / "app")
+        try:
+            asks(cluster, "set in/new value", "./in/new")
+            os.chdir("in")
+            asks(cluster, "set file value", "./file")
+        finally:
+            os.chdir("/")
+        equal(cluster.ctl("set", "--", "-f", "-x").stderr, b"", "the notice for a name after --")
+        says(ctl(cluster, "/", "set", f"{mount.path}/new/", "value", code=2), "not a valid key")
+        says(ctl(cluster, "/", "export", mount / "app/copy", "app", code=2), "into itself")
+        says(ctl(cluster, "/", "import", mount / "app", "app/copy", code=2), "into itself")
+        equal(cluster.ctl("show").stdout, b"-f: -x\napp/in/file: inner\nfile: top\n", "the keys")
+        for word, kind in (("./fi", b"files"), (f"{mount.path}/fi", b"files"), ("/app/i", b"words")):
+            equal(ctl(cluster, "/", "__complete", f"raftctl get {word}").stdout.split()[0], kind, f"the completion of {word}")
+
+
+def test_a_path_in_a_mount_that_hangs_leads_to_its_key(env):
+    with env.cluster(1) as cluster:
+        cluster.ctl("set", "app/color", "blue")
+        mount = cluster.mount("a", "subdir=app")
+        mount.proc.signal(signal.SIGSTOP)
+        try:
+            equal(ctl(cluster, "/", "--timeout", "3", "get", mount / "color").stdout, b"blue", "the value")
+        finally:
+            mount.proc.signal(signal.SIGCONT)
 
 
 def test_a_path_is_no_key_while_its_mount_is_down(env):

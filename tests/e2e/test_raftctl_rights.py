@@ -178,7 +178,7 @@ def check_refusals(env, admin, web, viewer):
                  "access check db top"):
         web(line, "needs an admin certificate", code=4)
     viewer("set app/a x", "needs a client or admin certificate", code=4)
-    admin("delete --recursive app", "raftctl access reset", code=1)
+    web("delete --recursive app", "has rules", code=1)
     web("monitor --once", "1 of 1 nodes answer")
 
 

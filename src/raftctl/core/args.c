@@ -2,6 +2,7 @@
  * "-5". */
 #include "args.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <string.h>
 #include "../../base/text.h"
@@ -179,6 +180,17 @@ static bool begins_program(const struct ctl_args *a, const char *arg)
 	       strcmp(arg, "--") == 0;
 }
 
+static void add_operand(struct ctl_args *a, const char *arg, bool options_ended)
+{
+	const bool is_value = a->n_operands > 0 && a->command != NULL &&
+	                      strstr(a->command->operands, "VALUE") != NULL;
+
+	if (!options_ended && !is_value && a->like_option == NULL && arg[0] == '-' &&
+	    isalpha((unsigned char)arg[1]))
+		a->like_option = arg;
+	a->operands[a->n_operands++] = arg;
+}
+
 static int parse_arguments(const struct parse *p, int command_at)
 {
 	struct ctl_args *a = p->a;
@@ -201,7 +213,7 @@ static int parse_arguments(const struct parse *p, int command_at)
 		else if (a->n_operands == CTL_OPERANDS_MAX)
 			rc = rfs_err_set(p->err, -EINVAL, "too many arguments");
 		else
-			a->operands[a->n_operands++] = arg;
+			add_operand(a, arg, options_ended);
 	}
 	return rc;
 }

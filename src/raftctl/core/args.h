@@ -21,7 +21,9 @@ struct ctl_args {
 	const struct ctl_command *command; /* NULL: print the --help text of raftctl */
 	const char *operands[CTL_OPERANDS_MAX];
 	size_t n_operands;
-	char **program; /* a program and its arguments, up to the NULL of argv; NULL: none */
+	const char
+	        *like_option; /* the first operand before "--" such as -y, but no VALUE; or NULL */
+	char **program;       /* a program and its arguments, up to the NULL of argv; NULL: none */
 	/* Values of command->options: "" if an option has no value, NULL if it was not given. */
 	const char *options[CTL_OPTIONS_MAX];
 	struct ctl_given {

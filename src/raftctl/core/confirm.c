@@ -28,3 +28,15 @@ int ctl_confirm(struct ctl *ctl, const char *fmt, ...)
 		return CTL_DONE;
 	return ctl_error(ctl, CTL_NO, "nothing was changed");
 }
+
+int ctl_confirm_operands(struct ctl *ctl)
+{
+	const char *word = ctl->args.like_option;
+
+	if (word == NULL)
+		return CTL_DONE;
+	return ctl_confirm(ctl,
+	                   "%s is not an option of %s, so it is taken as a name. If you mean that, "
+	                   "write -- in front of it",
+	                   word, ctl->args.command->name);
+}

@@ -64,11 +64,20 @@ static int read_identity(struct identity *key, struct rfs_err *err)
 /* Say so if the name of another backup suggests that it is newer than the first of the list. */
 static void explain_choice(const struct ctl *ctl, const struct backup_list *list)
 {
-	const struct backup_name *chosen = list->at, *last = chosen;
+	const struct backup_name *chosen = list->at, *last = chosen, *foreign = NULL;
 
-	for (size_t i = 1; i < list->n; i++)
+	for (size_t i = 1; i < list->n; i++) {
 		if (strcmp(list->at[i].text, last->text) > 0)
 			last = &list->at[i];
+		if (foreign == NULL && !backup_names_share_cluster(&list->at[i], chosen))
+			foreign = &list->at[i];
+	}
+	if (foreign != NULL)
+		(void)ctl_error(ctl, CTL_DONE,
+		                "warning: the directory has backups of several clusters, and the "
+		                "date decides "
+		                "between them. To use %s, name it",
+		                foreign->text);
 	if (last == chosen)
 		return;
 	if (last->has_index && chosen->has_index && backup_names_share_cluster(last, chosen))

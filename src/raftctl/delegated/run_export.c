@@ -9,10 +9,29 @@
 #include "../../base/mem.h"
 #include "../core/output.h"
 #include "../keys/list_dir.h"
+#include "../keys/mount_path.h"
 #include "../keys/point.h"
 #include "../keys/take_key.h"
 #include "../data/archive.h"
 #include "run.h"
+
+/* Such a copy would copy its own result for ever. Returns an exit code. */
+static int refuse_copy_into_itself(const struct copying *x, const char *key, bool is_import)
+{
+	struct rfs_err ignored = {0};
+	struct mount_path p;
+	bool is_inside;
+
+	if (x->is_tar || x->ctl->at != 0 || x->ctl->read_local != NULL)
+		return CTL_DONE;
+	is_inside = mount_path_begin(&p, x->ctl, x->path) && mount_path_finish(&p, &ignored) == 0 &&
+	            access_path_is_below(fs_str_of(is_import ? key : p.key),
+	                                 fs_str_of(is_import ? p.key : key));
+	mount_path_end(&p);
+	return is_inside ? ctl_error(x->ctl, CTL_USAGE, "%s: cannot copy a directory into itself",
+	                             x->path)
+	                 : CTL_DONE;
+}
 
 /* Run an export or import. Both may change the working directory, so change it back afterwards. */
 static int copy_files(struct copying *x, const char *key, int (*copy)(struct copying *))
@@ -21,7 +40,8 @@ static int copy_files(struct copying *x, const char *key, int (*copy)(struct cop
 	int status = archive_choose_kind(x), here;
 	char *locale;
 
-	if (status != CTL_DONE)
+	if (status != CTL_DONE ||
+	    (status = refuse_copy_into_itself(x, key, copy == archive_import)) != CTL_DONE)
 		return status;
 	x->top_fd = -1;
 	buf_printf(&x->key, "%s", key);

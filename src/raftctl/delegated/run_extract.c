@@ -151,6 +151,7 @@ int run_extract(struct ctl *ctl)
 		return ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
 	local = ctl_new_second(ctl); /* the shell may be connected to a cluster */
 	local->args = ctl->args;
+	local->timeout_ms = ctl->timeout_ms;
 	local->read_local = read_backup;
 	local->local_data = view;
 	status = ctl_take_folder(local, 1, key);

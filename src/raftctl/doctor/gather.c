@@ -7,7 +7,7 @@
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../client/tolerance.h"
-#include "probe.h"
+#include "../core/probe.h"
 
 static bool is_fully_connected(const struct survey *s)
 {

@@ -10,8 +10,8 @@
 #include "../../base/mem.h"
 #include "../../tls/host_files.h"
 #include "../../tls/issue.h"
+#include "../core/probe.h"
 #include "gather.h"
-#include "probe.h"
 
 /* ---- owners and modes ---- */
 

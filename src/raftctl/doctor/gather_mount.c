@@ -12,8 +12,8 @@
 #include "../../base/clock.h"
 #include "../../base/mem.h"
 #include "../../client/tolerance.h"
+#include "../core/probe.h"
 #include "gather.h"
-#include "probe.h"
 
 #define MOUNT_TYPE "fuse.raftfs"
 #define SEARCH_MS  5000u /* for reading the command lines of all processes */

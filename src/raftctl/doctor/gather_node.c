@@ -12,8 +12,8 @@
 #include "../../base/local_host.h"
 #include "../../base/log.h"
 #include "../../datadir/paths.h"
+#include "../core/probe.h"
 #include "gather.h"
-#include "probe.h"
 
 #define SYNCS_MAX 5u /* only the fastest counts, because other programs can delay any single one */
 

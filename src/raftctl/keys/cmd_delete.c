@@ -64,7 +64,8 @@ static int delete_run(struct ctl *ctl)
 		rc = ctl_condition_take(ctl, key, &only_if);
 	if (rc != 0)
 		return rc;
-	if (ctl_args_option(&ctl->args, "recursive") != NULL)
+	if (ctl_args_option(&ctl->args, "recursive") != NULL ||
+	    ctl_args_option(&ctl->args, "r") != NULL)
 		op.flags |= FS_F_RECURSIVE;
 	if (op.flags != 0 && (status = confirm_rules(ctl, key)) != CTL_DONE)
 		return status;
@@ -77,6 +78,7 @@ static int delete_run(struct ctl *ctl)
 
 static const struct ctl_option options[] = {
         {"recursive", NULL, "delete a directory and everything in it, in one step"},
+        {"r", NULL, "the same as --recursive"},
         {"if-version", "N", "only delete KEY if its version is N ('raftctl get --json' shows it)"},
         CTL_OPTION_YES,
         {0},

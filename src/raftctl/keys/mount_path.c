@@ -11,6 +11,7 @@
 #include <jansson.h>
 #include "../../model/key_table.h"
 #include "../../model/mount_xattr.h"
+#include "../core/probe.h"
 #include "list_dir.h"
 
 #define LINKS_MAX 40 /* as in Linux */
@@ -47,19 +48,21 @@ static void find_mount(struct mount_path *p)
 	p->mount = best != NULL && strcmp(best->type, "fuse.raftfs") == 0 ? best : NULL;
 }
 
-/* A mount that is dead or of an earlier release lacks the attribute. Its source has the same names,
+static int read_xattr(const void *path, void *text)
+{
+	return getxattr(path, MOUNT_XATTR_NAME, text, MOUNT_XATTR_BYTES - 1) >= 0 ? 0 : -errno;
+}
+
+/* A mount that is dead, hangs or is of an earlier release gives no attribute. Its source has the same names,
  * unless it comes from fstab. */
-static bool ask_mount(const struct mountinfo_row *mount, struct mount_xattr *x,
+static bool ask_mount(const struct mount_path *p, struct mount_xattr *x,
                       char text[MOUNT_XATTR_BYTES])
 {
-	const ssize_t n = getxattr(mount->path, MOUNT_XATTR_NAME, text, MOUNT_XATTR_BYTES - 1);
-
-	if (n >= 0)
-		text[n] = '\0';
-	else if (strncmp(mount->source, "raftfs:", 7) == 0)
-		(void)snprintf(text, MOUNT_XATTR_BYTES, "0 0 %s", mount->source + 7);
-	else
-		return false;
+	memset(text, 0, MOUNT_XATTR_BYTES);
+	if (probe_run(p->mount->path, text, MOUNT_XATTR_BYTES, p->ctl->timeout_ms, read_xattr) !=
+	            0 &&
+	    strncmp(p->mount->source, "raftfs:", 7) == 0)
+		(void)snprintf(text, MOUNT_XATTR_BYTES, "0 0 %s", p->mount->source + 7);
 	return mount_xattr_parse(x, text);
 }
 
@@ -87,7 +90,7 @@ static int check_mount(struct mount_path *p, struct rfs_err *err)
 
 	if (is_within(p->mount->root, "/.raft"))
 		return refuse_hidden(err);
-	if (!ask_mount(p->mount, &x, text) || !join_key(p->top, x.subdir, p->mount->root))
+	if (!ask_mount(p, &x, text) || !join_key(p->top, x.subdir, p->mount->root))
 		return rfs_err_set(
 		        err, -EINVAL,
 		        "the mount at %s does not say which directory it shows. Write the "
@@ -297,9 +300,14 @@ static size_t find_in_fstab(const char *path)
 	struct mntent e;
 	size_t n = 0;
 
-	while (f != NULL && n == 0 && getmntent_r(f, &e, line, sizeof(line)) != NULL)
+	while (f != NULL && n == 0 && getmntent_r(f, &e, line, sizeof(line)) != NULL) {
+		size_t len = strlen(e.mnt_dir);
+
+		while (len > 1 && e.mnt_dir[len - 1] == '/')
+			e.mnt_dir[--len] = '\0';
 		if (strstr(e.mnt_type, "raftfs") != NULL && is_within(path, e.mnt_dir))
-			n = strlen(e.mnt_dir);
+			n = len;
+	}
 	if (f != NULL)
 		(void)endmntent(f);
 	return n;

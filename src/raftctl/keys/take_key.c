@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/param.h>
+#include <unistd.h>
 #include "../core/confirm.h"
 #include "call.h"
 #include "failure.h"
@@ -100,32 +101,55 @@ static int check_links(struct ctl *ctl, const char *text, enum ctl_key_use use)
 	                 text, text[0] != '/' ? "/" : "", (int)n, text, target);
 }
 
+/* Whether the directory that would contain `key` exists. */
+static bool has_parent(struct ctl *ctl, const char *key)
+{
+	const char *slash = strrchr(key, '/');
+	struct fs_attr attr;
+
+	return slash == NULL || ctl_resolve(ctl, key, (size_t)(slash - key), &attr) == 0;
+}
+
+/* Whether p->key, the file `text` of the current directory, is more likely meant than the absent key `text`. */
+static bool is_likely_meant(struct ctl *ctl, const struct mount_path *p, const char *text,
+                            enum ctl_key_use use)
+{
+	if (find_key(ctl, p->key) == 0)
+		return true;
+	if (use == CTL_KEY_NEW)
+		return !has_parent(ctl, text) && has_parent(ctl, p->key);
+	return use == CTL_KEY_ANY && is_in_history(ctl, p->key);
+}
+
+#define WRITE_INSTEAD "For the file in the current directory, write ./%s or %s"
+
 /* `text` is a key. But the current directory is in a mount, so the user may have meant a file in it. */
 static int check_bare_name(struct ctl *ctl, struct mount_path *p, const char *text,
                            enum ctl_key_use use)
 {
 	struct rfs_err ignored = {0};
 	const int rc = find_key(ctl, text);
+	const bool is_absent = rc == -ENOENT || rc == -ENOTDIR || rc == -EACCES;
 
 	if (ctl_exit_of(rc) == CTL_NO_ANSWER && use != CTL_KEY_PREFIX)
 		return ctl_failed(ctl, text, rc, false);
-	if ((rc != -ENOENT && rc != -ENOTDIR && rc != -EACCES) ||
+	if (!(is_absent || (rc == 0 && isatty(STDERR_FILENO))) ||
 	    mount_path_finish(p, &ignored) != 0 ||
-	    (strncmp(p->key, text, strlen(p->key)) == 0 && strlen(text) <= strlen(p->key) + 1))
-		return CTL_DONE;
-	if (find_key(ctl, p->key) != 0 && (use != CTL_KEY_ANY || !is_in_history(ctl, p->key)))
+	    (strncmp(p->key, text, strlen(p->key)) == 0 && strlen(text) <= strlen(p->key) + 1) ||
+	    !is_likely_meant(ctl, p, text, use))
 		return CTL_DONE;
 	if (use == CTL_KEY_NEW)
 		return ctl_confirm(
-		        ctl,
-		        "%s is a new key, which starts at the top directory. For the file "
-		        "in the current directory, write ./%s or %s",
-		        text, text, p->key);
+		        ctl, "%s is %s key, which starts at the top directory. " WRITE_INSTEAD,
+		        text, is_absent ? "a new" : "a", text, p->key);
+	if (!is_absent)
+		return ctl_error(ctl, CTL_DONE,
+		                 "%s is a key, which starts at the top directory. " WRITE_INSTEAD,
+		                 text, text, p->key);
 	return ctl_error(
 	        ctl, rc == -EACCES ? CTL_REFUSED : judge_doubt(ctl, text, use),
-	        "%s: no such key%s, because keys start at the top directory. For the file in "
-	        "the current directory, write ./%s or %s",
-	        text, rc == -EACCES ? " that you may use" : "", text, p->key);
+	        "%s: no such key%s, because keys start at the top directory. " WRITE_INSTEAD, text,
+	        rc == -EACCES ? " that you may use" : "", text, p->key);
 }
 
 /* ---- paths ---- */
@@ -137,8 +161,10 @@ static int take_path(struct ctl *ctl, struct mount_path *p, const char **text, e
 	struct rfs_err err = {0};
 	const bool fails = spelled != 0 && ctl_exit_of(spelled) != CTL_NO && spelled != -EACCES;
 	const int rc = fails ? spelled : mount_path_finish(p, &err);
+	const bool has_slash = strrchr(*text, '\0')[-1] == '/';
+	/* A new key with a slash at its end is refused as invalid. */
 	const bool gets_slash =
-	        use == CTL_KEY_PREFIX && (p->is_dir || strrchr(*text, '\0')[-1] == '/');
+	        use == CTL_KEY_PREFIX ? p->is_dir || has_slash : use == CTL_KEY_NEW && has_slash;
 
 	if (spelled == 0 && rc == 0)
 		(void)ctl_error(ctl, CTL_DONE,
@@ -157,8 +183,21 @@ static int take_path(struct ctl *ctl, struct mount_path *p, const char **text, e
 	return CTL_DONE;
 }
 
+/* Whether the first name of `text` is a directory of this host, such as /mnt, but no key. */
+static bool is_only_on_host(struct ctl *ctl, const char *text)
+{
+	char first[FS_NAME_BYTES_MAX + 3];
+	const size_t n = 1 + strcspn(text + 1, "/");
+
+	if (text[0] != '/' || text[n] != '/' || n > FS_NAME_BYTES_MAX + 1)
+		return false;
+	(void)snprintf(first, sizeof(first), "%.*s", (int)n, text);
+	return access(first, F_OK) == 0 && find_key(ctl, first) == -ENOENT;
+}
+
 /* `text` is absolute or begins with a dot, but reaches no mount. */
-static int check_outside(struct ctl *ctl, const struct mount_path *p, const char *text)
+static int check_outside(struct ctl *ctl, const struct mount_path *p, const char *text,
+                         enum ctl_key_use use)
 {
 	const size_t n = mount_path_find_unmounted(p);
 	const int rc = n > 0 ? find_key(ctl, text) : 0;
@@ -170,6 +209,9 @@ static int check_outside(struct ctl *ctl, const struct mount_path *p, const char
 		                 "%s: raftfs is not mounted at %.*s now. Write the key instead of "
 		                 "the path",
 		                 text, (int)n, p->path);
+	if (use != CTL_KEY_EXISTING && use != CTL_KEY_PREFIX && is_only_on_host(ctl, text))
+		return ctl_confirm(ctl, "%s is not in a mount of raftfs, so it means the key %s",
+		                   text, text + 1);
 	/* "." and ".." alone can be prefixes. */
 	return is_dot_path(text) && strchr(text, '/') != NULL ? ctl_check_key(ctl, text) : CTL_DONE;
 }
@@ -188,8 +230,8 @@ int ctl_take_key(struct ctl *ctl, const char **text, enum ctl_key_use use)
 	is_in_mount = mount_path_begin(&p, ctl, typed);
 	ctl->at = 0;
 	if (is_path)
-		status =
-		        is_in_mount ? take_path(ctl, &p, text, use) : check_outside(ctl, &p, typed);
+		status = is_in_mount ? take_path(ctl, &p, text, use)
+		                     : check_outside(ctl, &p, typed, use);
 	if (use == CTL_KEY_PREFIX)
 		ctl->timeout_ms = MIN(timeout_ms, PREFIX_CHECK_MS);
 	if (!is_path && is_in_mount)

@@ -333,7 +333,7 @@ static const char details[] =
         "command asks before it deletes versions or takes contents from snapshots, and before\n"
         "it shortens TIME to less than a day.\n"
         "\n"
-        "A directory with its own mode cannot be renamed or removed, and files cannot be\n"
+        "Only admins can rename or remove a directory with its own mode, and files cannot be\n"
         "renamed or linked across its border (EXDEV); mv copies them instead.\n"
         "\n"
         "Exit codes: 0 done; 1 not possible; 2 wrong usage; 3 no answer from a majority in\n"

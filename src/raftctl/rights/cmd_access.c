@@ -101,7 +101,7 @@ static const char details[] =
         "the group; if it is neither, a new group. group:NAME and cert:NAME are explicit.\n"
         "\n"
         "grant and revoke create a missing DIR, and need TLS on all nodes. A directory with\n"
-        "rules cannot be renamed or removed (EBUSY), and files cannot be renamed or linked\n"
+        "rules can be renamed or removed only by admins, and files cannot be renamed or linked\n"
         "across its border (EXDEV). After reset, the rules above DIR count again.\n"
         "\n"
         "A change that does more than it names says so first, and asks on a terminal: a reset\n"

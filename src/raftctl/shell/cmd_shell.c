@@ -6,6 +6,7 @@
 #include <unistd.h>
 #include "../../base/check.h"
 #include "../../base/clock.h"
+#include "../core/confirm.h"
 #include "../core/help.h"
 #include "../core/shell_words.h"
 #include "../core/survey.h"
@@ -123,7 +124,9 @@ static int run_on_other_cluster(struct ctl *ctl, const struct ctl_args *args)
 	int status;
 
 	other->args = *args;
-	status = ctl_run(other);
+	status = ctl_confirm_operands(other);
+	if (status == CTL_DONE)
+		status = ctl_run(other);
 	ctl_free_second(ctl, other);
 	return status;
 }
@@ -148,7 +151,9 @@ static int run_args(struct shell *sh, struct ctl_args *args)
 	memcpy(args->endpoints, from->endpoints, sizeof(args->endpoints));
 	ctl->args = *args;
 	report_chosen_node(sh);
-	status = ctl_run(ctl);
+	status = ctl_confirm_operands(ctl);
+	if (status == CTL_DONE)
+		status = ctl_run(ctl);
 	report_chosen_node(sh);
 	if (ctl->client != NULL)
 		ctl_surveys_end(ctl);

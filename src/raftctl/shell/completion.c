@@ -4,6 +4,7 @@
 #include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 #include "../../base/mem.h"
 #include "shell.h"
 
@@ -128,14 +129,27 @@ static void ask_cluster(struct completion *c, struct ctl *ctl, const struct kind
 	ctl->timeout_ms = timeout_ms;
 }
 
+/* Whether the beginning of a key is rather that of a path on this host. */
+static bool is_local_path(const char *typed)
+{
+	const size_t n = strcspn(typed + (typed[0] == '/'), "/") + 1;
+	char *first = mem_strndup(typed, strnlen(typed, n));
+	const bool is_path = typed[0] == '/'
+	                             ? typed[n] == '/' && access(first, F_OK) == 0
+	                             : strcmp(first, "./") == 0 || strcmp(first, "../") == 0;
+
+	free(first);
+	return is_path;
+}
+
 static void add_kind(struct completion *c, struct ctl *ctl, const struct ctl_args *line,
                      const struct kind *k)
 {
 	struct ctl *other;
 
-	c->is_file = k->is_file;
+	c->is_file = k->is_file || (k->add[0] == completion_add_keys && is_local_path(c->typed));
 	add_words(c, k->words);
-	if (k->add[0] == NULL)
+	if (k->add[0] == NULL || c->is_file)
 		return;
 	if (ctl->shell != NULL && line->cluster == NULL && line->n_endpoints == 0) {
 		ctl->args = ctl->shell->base;

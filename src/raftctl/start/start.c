@@ -10,6 +10,7 @@
 #include "../../base/inherited.h"
 #include "../../base/log.h"
 #include "../../base/mem.h"
+#include "../core/confirm.h"
 #include "../core/ctl.h"
 #include "../core/help.h"
 #include "../process/process.h"
@@ -80,7 +81,9 @@ int ctl_main(int argc, char **argv, const struct ctl_delegated *delegated)
 		(void)puts("raftctl " RAFTFS_VERSION);
 		return flush_stdout(&ctl, CTL_DONE);
 	}
-	status = flush_stdout(&ctl, ctl_run(&ctl));
+	status = ctl_confirm_operands(&ctl);
+	if (status == CTL_DONE)
+		status = flush_stdout(&ctl, ctl_run(&ctl));
 	if (ctl.has_lookup)
 		_exit(status);
 	return status;
