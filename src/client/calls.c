@@ -187,6 +187,11 @@ void client_set_uid(struct client_req *r, uint32_t uid)
 	r->origin.uid = uid;
 }
 
+void client_set_source(struct client_req *r, const struct change_source *source)
+{
+	r->origin.source = *source;
+}
+
 void client_act_for(struct client_req *r, struct fs_caller caller, const char *author)
 {
 	r->origin.caller = caller;

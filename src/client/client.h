@@ -122,6 +122,9 @@ struct client_req *client_submit(struct client *c, const struct fs_op *op, uint6
 
 /* Name the local user who has caused a request that was just submitted. The log entry records it. */
 void client_set_uid(struct client_req *r, uint32_t uid);
+/* The same for the program. A cluster before FS_VERSION_0_3 does not get it. */
+struct change_source;
+void client_set_source(struct client_req *r, const struct change_source *source);
 /* Let a request that was just submitted have the rights of `caller`, and the name `author` unless that is
  * "". Only for the client of a node. */
 void client_act_for(struct client_req *r, struct fs_caller caller, const char *author);

@@ -176,8 +176,11 @@ static struct store_origin origin_for(const struct route *rt, const struct clien
 {
 	const bool is_understood =
 	        rt->protocol_version >= FS_VERSION_0_2 || r->origin.caller.id != 0;
+	struct store_origin origin = r->origin;
 
-	return l->version >= FS_VERSION_0_2 && is_understood ? r->origin : (struct store_origin){0};
+	if (l->version < FS_VERSION_0_3 || rt->protocol_version < FS_VERSION_0_3)
+		origin.source = (struct change_source){0};
+	return l->version >= FS_VERSION_0_2 && is_understood ? origin : (struct store_origin){0};
 }
 
 static void send_copy(struct route *rt, struct client_req *r, struct link *l)

@@ -22,6 +22,8 @@ static const struct field command[] = {
 	[9] = FIELD(origin.caller.id), FIELD(origin.caller.is_limited), FIELD(origin.via),
 	[12] = FIELD(origin.has_uid), FIELD(origin.uid), FIELD(origin.is_refused), FIELD(origin.author),
 	[16] = FIELD(origin.lacks_room),
+	[17] = FIELD(origin.source.job), FIELD(origin.source.command), FIELD(origin.source.program),
+	FIELD(origin.source.user),
 };
 #undef STRUCT
 /* clang-format on */

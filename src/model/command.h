@@ -10,6 +10,7 @@
 #include "../base/buf.h"
 #include "../base/err.h"
 #include "op_codec.h"
+#include "source.h"
 
 /* Who has caused a command. All 0: the leader itself, a client without TLS, or any client before
  * FS_VERSION_0_2. */
@@ -24,6 +25,7 @@ struct store_origin {
 	char author[ACCESS_NAME_BYTES_MAX + 1]; /* the caller's name, for people; "": not known */
 	/* The disks have no room for copies, so the history keeps old contents only for named points. */
 	bool lacks_room;
+	struct change_source source; /* since FS_VERSION_0_3 */
 };
 
 /* A command, as a log entry contains it. */
@@ -44,8 +46,8 @@ void wire_put_command(struct buf *b, const struct store_cmd *c);
 /* The same for an operation that is encoded already. c->op and the fields after it are not used. */
 void wire_put_encoded_command(struct buf *b, const struct store_cmd *c, const void *op_bytes,
                               uint32_t op_len);
-/* Append the fields of FS_VERSION_0_2 to the payload of a log entry that lacks them. */
-#define WIRE_STAMP_BYTES_MAX 120u
+/* Append the fields from FS_VERSION_0_2 on to the payload of a log entry that lacks them. */
+#define WIRE_STAMP_BYTES_MAX 200u
 void wire_put_stamp(struct buf *b, uint64_t steady_ns, const struct store_origin *origin);
 /* Decode the payload of a log entry. c->op then points to `op`, whose names and data point into
  * `p`. Errors: RFS_ECORRUPT. */

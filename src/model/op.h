@@ -385,11 +385,11 @@ struct fs_modes {
  * used only after the cluster has reached that version (src/replica/settings.c). fs_op_version()
  * names the version of each operation, flag and field. A change of what an existing log entry does
  * asks store_version(). docs/internals/formats.md lists the versions. */
-#define FS_VERSION_MIN        1u
-#define FS_VERSION_RETIRED    2u /* the first release used this number; it is never negotiated */
-#define FS_VERSION_0_2        3u /* of raftfs 0.2.0 */
-#define FS_VERSION_ZONE_MOVES 4u /* admins rename and remove directories with rules */
-#define FS_VERSION_MAX        FS_VERSION_ZONE_MOVES
+#define FS_VERSION_MIN     1u
+#define FS_VERSION_RETIRED 2u /* the first release used this number; it is never negotiated */
+#define FS_VERSION_0_2     3u /* of raftfs 0.2.0 */
+#define FS_VERSION_0_3     4u /* of raftfs 0.3.0 */
+#define FS_VERSION_MAX     FS_VERSION_0_3
 /* A protocol version that adds only the flag FS_F_TEST, which does nothing. Tests use them to move a
  * running cluster to a newer version (src/config/config.c). */
 #define FS_VERSION_TEST (FS_VERSION_MAX + 1u)

@@ -7,11 +7,14 @@
 #define STAMP_FIELDS                                                                               \
 	FIELD(stamp.index), FIELD(stamp.date_ns), FIELD(stamp.session), FIELD_STR(stamp.author),   \
 	FIELD(stamp.has_uid), FIELD(stamp.uid)
+#define SOURCE_FIELDS                                                                              \
+	FIELD(stamp.job), FIELD(stamp.command), FIELD_STR(stamp.program), FIELD_STR(stamp.user)
 
 #define STRUCT past_point
 static const struct field point[] = {
 	[1] = FIELD(kind), STAMP_FIELDS,
 	[8] = FIELD(until_index), FIELD(until_ns), FIELD(bytes), FIELD_STR(name), FIELD(named_ns),
+	[13] = SOURCE_FIELDS,
 };
 #undef STRUCT
 
@@ -33,7 +36,8 @@ static const struct field change[] = {
 	[23] = FIELD(after.ino), FIELD(after.version), FIELD(after.size), FIELD(after.mode),
 	FIELD(after.nlink), FIELD(after.uid), FIELD(after.gid), FIELD(after.mtime_ns),
 	FIELD(after.owner), FIELD(after.ttl_s), FIELD(after.rdev),
-	[34] = FIELD(is_written),
+	[34] = FIELD(is_written), SOURCE_FIELDS,
+	[39] = FIELD(first_index), FIELD(first_ns),
 };
 #undef STRUCT
 

@@ -41,6 +41,10 @@ struct past_stamp {
 	struct fs_str author; /* the host or certificate; empty: the leader itself, or not known */
 	bool has_uid;
 	uint32_t uid;
+	/* As in struct change_source. */
+	uint64_t job;
+	uint32_t command;
+	struct fs_str program, user;
 };
 
 /* Append "web1 (uid 1000)", "web1" or "(uid 1000)" to `b`. The author's bytes are not escaped. */
@@ -101,7 +105,10 @@ struct past_change {
 	 * contents or attributes differ. A rename is a removal and a creation of the same inode. */
 	struct fs_attr before, after;
 	struct past_stamp stamp; /* the last change */
-	bool is_sampled;         /* there were versions in between, which are not kept */
+	/* The first change after `from`; 0: not known. first_ns is known only if that change had a job. */
+	uint64_t first_index;
+	int64_t first_ns;
+	bool is_sampled; /* other commands have made versions in between, which are not kept */
 	bool is_written; /* the same inode has been written or truncated, whatever its mtime says */
 };
 

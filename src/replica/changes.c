@@ -147,6 +147,8 @@ static bool is_up_to_date(const struct changes *ch)
 static void put_stamp(struct changes *ch, struct change *c)
 {
 	c->origin.lacks_room = ch->lacks_room;
+	if (store_version(core_store(ch->core)) < FS_VERSION_0_3)
+		c->origin.source = (struct change_source){0};
 	if (store_version(core_store(ch->core)) >= FS_VERSION_0_2)
 		wire_put_stamp(&ch->bytes, is_up_to_date(ch) ? core_steady_ns(ch->core) : 0,
 		               &c->origin);

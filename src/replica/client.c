@@ -202,6 +202,8 @@ int client_complete_origin(struct replica_client *c, struct store_origin *origin
 {
 	const bool names_other = origin->caller.id != 0 || origin->author[0] != '\0';
 
+	author_make_printable(origin->source.program);
+	author_make_printable(origin->source.user);
 	if (origin->caller.id == 0)
 		origin->caller = client_caller(c);
 	else

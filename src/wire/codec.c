@@ -55,6 +55,8 @@ static const struct field request[] = {
 	[22] = FIELD(lease.prefetch.dir), FIELD(lease.prefetch.after), FIELD(lease.prefetch.names_max),
 	[25] = FIELD(lease.prefetch.is_listed), FIELD(lease.prefetch.file_bytes_max),
 	[27] = FIELD(lease.prefetch.bytes_max), FIELD(caches_local),
+	[29] = FIELD(origin.source.job), FIELD(origin.source.command), FIELD(origin.source.program),
+	FIELD(origin.source.user),
 };
 #undef STRUCT
 

@@ -130,7 +130,7 @@ struct wire_request {
 	const void *op_bytes;
 	uint32_t op_len;
 	struct wire_lease lease;
-	/* Since FS_VERSION_0_2, and only `caller`, `has_uid`, `uid` and `author`. Only a node may name
+	/* Since FS_VERSION_0_2, and only `caller`, `has_uid`, `uid`, `author` and, since FS_VERSION_0_3, `source`. Only a node may name
 	 * a caller or an author; otherwise both are those of the connection. */
 	struct store_origin origin;
 	/* Since FS_VERSION_0_2: the client caches the results of local reads, and has seen the state

@@ -39,7 +39,7 @@ static int confirm_rules(struct ctl *ctl, const char *key)
 		    n++ == 0)
 			first = d;
 	if (first != NULL && top->parent != NULL &&
-	    client_protocol_version(ctl->client) >= FS_VERSION_ZONE_MOVES)
+	    client_protocol_version(ctl->client) >= FS_VERSION_0_3)
 		status = ctl_confirm(ctl,
 		                     "this also removes the rules of %.*s%s. A new directory with "
 		                     "the same name has only the rules from above",

@@ -84,6 +84,7 @@ void store_inode_init(struct store *s, struct store_inode *n, const struct store
 	n->new_spelling = S_ISDIR(mode) ? dir->new_spelling : ETCD_EITHER;
 	n->author = s->author;
 	n->author_uid = store_author_uid(s);
+	n->source = s->source;
 	n->pace = store_keeps_past(s) ? store_pace_inherit(s, dir) : 0;
 	n->content = n->attr.ino;
 	n->value_revision = s->pos.index;
@@ -121,9 +122,21 @@ static int64_t next_time(const struct store *s, int64_t old)
 	return old < INT64_MAX ? old + 1 : old;
 }
 
-void store_inode_touch(struct store *s, struct store_inode *n, bool content)
+/* Commands that only change names in the same directory do not replace each other's versions. */
+static void set_source(struct store *s, struct store_inode *n, bool changes_names)
+{
+	const bool is_same = record_is_same_command(&n->source, &s->source);
+
+	if (!changes_names || !n->has_new_names)
+		store_note_replaced(s, n->attr.version, &n->source, n->author);
+	n->has_new_names = changes_names && s->source.job != 0 && (n->has_new_names || !is_same);
+	n->source = s->source;
+}
+
+static void touch_inode(struct store *s, struct store_inode *n, bool content, bool changes_names)
 {
 	if (s->notes->is_visible) {
+		set_source(s, n, changes_names);
 		n->author = s->author;
 		n->author_uid = store_author_uid(s);
 		if (store_keeps_past(s))
@@ -137,6 +150,16 @@ void store_inode_touch(struct store *s, struct store_inode *n, bool content)
 	if (content)
 		n->attr.mtime_ns = next_time(s, n->attr.mtime_ns);
 	n->attr.version = s->pos.index;
+}
+
+void store_inode_touch(struct store *s, struct store_inode *n, bool content)
+{
+	touch_inode(s, n, content, false);
+}
+
+void store_inode_touch_names(struct store *s, struct store_inode *dir)
+{
+	touch_inode(s, dir, true, true);
 }
 
 int store_check_regular(const struct store_inode *n)

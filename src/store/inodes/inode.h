@@ -19,6 +19,8 @@ void store_inode_init(struct store *s, struct store_inode *n, const struct store
 void store_inode_make_root(struct store *s); /* create the root directory */
 /* Give an inode a new version and a later ctime, and if `content` is set, also a later mtime. */
 void store_inode_touch(struct store *s, struct store_inode *n, bool content);
+/* The same for a directory that gets or loses a name. */
+void store_inode_touch_names(struct store *s, struct store_inode *dir);
 
 /* Return 0 if `n` is a regular file, otherwise -EISDIR or -EINVAL. */
 int store_check_regular(const struct store_inode *n);

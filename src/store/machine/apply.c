@@ -63,6 +63,7 @@ int store_begin(struct store *s, struct raft_pos pos, struct rfs_err *err)
 	s->pos = pos;
 	store_set_origin(s, &(struct store_origin){0});
 	s->author = 0;
+	s->source = (struct record_source){0};
 	*s->notes =
 	        (struct store_notes){s->notes->at, .cap = s->notes->cap, .next_ino = s->m.next_ino};
 	s->contents->freed = 0;

@@ -28,7 +28,7 @@ static void put_name(struct store *s, struct store_inode *dir, const struct stor
 
 	if (S_ISDIR(n->attr.mode))
 		dir->attr.nlink++;
-	store_inode_touch(s, dir, true);
+	store_inode_touch_names(s, dir);
 	store_dir_put(s, dir->attr.ino, slot->cookie, &d);
 	store_note(s, RECORD_DENTRY, dir->attr.ino, slot->cookie, dir->zone);
 }
@@ -63,7 +63,7 @@ void store_dir_remove(struct store *s, struct store_inode *dir, const struct sto
 	dir->entries--;
 	if (S_ISDIR(slot->type))
 		dir->attr.nlink--;
-	store_inode_touch(s, dir, true);
+	store_inode_touch_names(s, dir);
 	if ((cookie + 1) % STORE_DENTRY_ORDINALS != 0 && store_paths_may_collide(s, dir) &&
 	    store_dir_get(s, ino, cookie + 1, &d) > 0) {
 		store_dir_put(s, ino, cookie, &placeholder);

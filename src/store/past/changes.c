@@ -90,7 +90,8 @@ static struct record_stamp find_stamp(const struct comparison *c, const struct r
 	if (!is_between(c, n->attr.version) || n->attr.version == c->last_change.index)
 		return c->last_change;
 	return (struct record_stamp){n->attr.version, (uint64_t)n->attr.ctime_ns,
-	                             .author = n->author, .author_uid = n->author_uid};
+	                             .author = n->author, .author_uid = n->author_uid,
+	                             .source = n->source};
 }
 
 static bool is_hidden(const struct past_tree *t, const struct past_inode *file, struct fs_str path)
@@ -112,8 +113,14 @@ static void put_change(struct comparison *c, const struct record_image *image)
 		out.before = c->before.n.attr;
 	if (c->after.n.attr.ino != 0)
 		out.after = c->after.n.attr;
-	out.is_sampled = is_between(c, image->first_change) && image->first_change != stamp.index &&
-	                 !(S_ISDIR(out.after.mode) && out.before.ino != out.after.ino);
+	if (is_between(c, image->first_change)) {
+		out.first_index = image->first_change;
+		out.first_ns = (int64_t)image->first_date_ns;
+	}
+	out.is_sampled =
+	        out.first_index != 0 && out.first_index != stamp.index &&
+	        (image->first_command == 0 || image->first_command != stamp.source.command) &&
+	        !(S_ISDIR(out.after.mode) && out.before.ino != out.after.ino);
 	out.is_written = out.before.ino == out.after.ino && !S_ISDIR(out.after.mode) &&
 	                 (out.before.size != out.after.size ||
 	                  c->before.n.rewritten_at != c->after.n.rewritten_at);

@@ -2,7 +2,7 @@
  * between these two is exactly this change. Other changes get a point only if the newest one is a minute
  * old, and before them, so that a state that has lasted for a minute is always kept.
  *
- * Three limits keep machines from making points: the pace of each inode (inodes/pace.c), the run of each
+ * For a change whose job is known, jobs.c decides. For the others, three limits keep machines from making points: the pace of each inode (inodes/pace.c), the run of each
  * session, and the credit of the cluster. All of them are in records, so every node makes the same
  * points, also after a restart. */
 #include "keep.h"
@@ -14,6 +14,7 @@
 #include "../records/notes.h"
 #include "../sessions/session.h"
 #include "images.h"
+#include "jobs.h"
 
 #define NS_PER_S         1000000000ull
 #define SAMPLE_NS        (60 * NS_PER_S)
@@ -169,6 +170,10 @@ static bool save_image(struct store *s, const struct store_note *note, enum past
 		image = (struct record_image){IMAGE_ABSENT, .first_change = s->pos.index};
 	if (is_stamped)
 		image.removal = store_stamp_now(s);
+	if (s->source.job != 0) {
+		image.first_date_ns = (uint64_t)s->now_ns;
+		image.first_command = s->source.command;
+	}
 	store_image_add(s, of, point, &image);
 	return true;
 }
@@ -199,19 +204,62 @@ static void save_images(struct store *s, struct record_point *newest, bool must_
 
 /* ---- a log entry ---- */
 
+/* The inodes show which versions an entry replaces, but not the absence of a name that a command has
+ * removed, nor the files of a tree that is deleted in one step. */
+static void note_other_replacements(struct store *s, const struct fs_op *op,
+                                    const struct record_point *newest)
+{
+	const struct record_stamp *pending = &s->past.pending;
+	struct record_image image;
+
+	if (op->kind == FS_OP_DELETE && (op->flags & FS_F_RECURSIVE) != 0)
+		store_note_replaced(s, pending->index, &pending->source, pending->author);
+	for (size_t i = 0; i < s->notes->n && s->past.has_removal != 0; i++) {
+		const struct store_note *note = &s->notes->at[i];
+		const struct past_subject of = {note->kind, note->first, note->second};
+
+		if (note->kind == RECORD_DENTRY &&
+		    !removes_name(note, s->e->batch[note->change].record) &&
+		    store_image_get(s, of, newest->stamp.index, &image) > 0)
+			store_note_replaced(s, image.removal.index, &image.removal.source,
+			                    image.removal.author);
+	}
+}
+
+static struct job_points choose_points(struct store *s, const struct fs_op *op, uint64_t now_ns)
+{
+	const struct record_point *newest = &s->points->at[s->points->n - 1];
+	struct job_points points = {0};
+
+	if (s->version >= FS_VERSION_0_3) {
+		note_other_replacements(s, op, newest);
+		points = store_jobs_choose(s, newest);
+	}
+	if (s->source.job == 0 && is_at_human_pace(s, op, now_ns))
+		points.before = points.after = true;
+	return points;
+}
+
 static void keep_visible_change(struct store *s, const struct fs_op *op)
 {
 	const struct record_stamp now = store_stamp_now(s);
-	const bool has_room = !store_past_is_full(s),
-	           gets_point = has_room && is_at_human_pace(s, op, now.steady_ns);
+	const bool has_room = !store_past_is_full(s);
+	const struct job_points points =
+	        has_room ? choose_points(s, op, now.steady_ns) : (struct job_points){0};
+	const bool gets_before = s->past.pending.index != 0 && points.before;
 	const uint64_t bytes_before = s->past.bytes;
 	struct record_point *newest;
+	uint64_t bytes;
 	bool is_first;
 
-	if (s->past.pending.index != 0 && has_room &&
-	    (gets_point || now.steady_ns - s->past.point_ns >= SAMPLE_NS))
-		store_point_add(s, gets_point ? PAST_BEFORE : PAST_SAMPLE, s->past.pending,
-		                s->notes->next_ino);
+	if (gets_before || (s->past.pending.index != 0 && has_room &&
+	                    now.steady_ns - s->past.point_ns >= SAMPLE_NS))
+		store_point_add(s,
+		                points.after || s->past.has_precious != 0 ||
+		                                (points.before && points.is_precious)
+		                        ? PAST_BEFORE
+		                        : PAST_SAMPLE,
+		                s->past.pending, s->notes->next_ino);
 	newest = &s->points->at[s->points->n - 1];
 	is_first = newest->until_index == 0;
 	if (is_first) {
@@ -221,11 +269,15 @@ static void keep_visible_change(struct store *s, const struct fs_op *op)
 	}
 	save_images(s, newest, is_first);
 	s->past.pending = now;
-	if (!gets_point)
-		return;
-	store_point_add(s, PAST_CHANGE, now, s->m.next_ino);
-	s->past.credit -=
-	        MIN(s->past.credit, POINT_CREDIT + MAX(s->past.bytes, bytes_before) - bytes_before);
+	s->past.has_precious |= points.is_precious;
+	s->past.has_removal |= s->source.job != 0 && fs_op_has(op->kind, FS_REMOVES_NAME);
+	if (points.after)
+		store_point_add(s, PAST_CHANGE, now, s->m.next_ino);
+	bytes = MAX(s->past.bytes, bytes_before) - bytes_before;
+	if (points.after && s->source.job == 0)
+		s->past.credit -= MIN(s->past.credit, POINT_CREDIT + bytes);
+	else if (points.after || gets_before)
+		store_jobs_charge(s, &points, bytes);
 }
 
 void store_past_keep(struct store *s, const struct fs_op *op)

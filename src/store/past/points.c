@@ -95,6 +95,7 @@ void store_point_add(struct store *s, enum past_point_kind kind, struct record_s
 	(void)store_past_add(s, &k, &s->rec);
 	s->past.bytes += POINT_BYTES;
 	s->past.pending = (struct record_stamp){0};
+	s->past.has_precious = s->past.has_removal = 0;
 	s->past.point_ns = store_stamp_now(s).steady_ns;
 }
 

@@ -31,25 +31,39 @@ static const struct store_author *add_author(struct store *s, const uint8_t *rec
 	return a;
 }
 
-void store_authors_enter(struct store *s)
+/* Returns the number of the name, or 0 if it is empty, or new while there are `n_max` names. */
+static uint64_t enter_name(struct store *s, uint64_t id, const char *name, size_t n_max)
 {
 	uint8_t record[ID_BYTES + sizeof(s->origin.author)];
-	const size_t len = ID_BYTES + strlen(s->origin.author);
+	const size_t len = ID_BYTES + strlen(name);
 	const struct store_author *a;
 
-	s->author = 0;
-	if (len == ID_BYTES || s->version < FS_VERSION_0_2)
-		return;
-	put_le64(record, s->origin.caller.id);
-	memcpy(record + ID_BYTES, s->origin.author, len - ID_BYTES);
+	if (len == ID_BYTES)
+		return 0;
+	put_le64(record, id);
+	memcpy(record + ID_BYTES, name, len - ID_BYTES);
 	HASH_FIND(hh, s->authors->by_name, record, len, a);
-	if (a == NULL && s->authors->n < STORE_AUTHORS_MAX) {
+	if (a == NULL && s->authors->n < n_max) {
 		const struct record_key k = record_key(RECORD_AUTHOR, s->authors->n + 1, 0);
 
 		a = add_author(s, record, len);
 		(void)store_state_add(s, &k, record, len);
 	}
-	s->author = a != NULL ? a->number : 0;
+	return a != NULL ? a->number : 0;
+}
+
+/* Any user can invent names of programs. They must leave room for the names of hosts. */
+void store_authors_enter(struct store *s)
+{
+	const struct change_source *source = &s->origin.source;
+
+	if (s->version >= FS_VERSION_0_2)
+		s->author = enter_name(s, s->origin.caller.id, s->origin.author, STORE_AUTHORS_MAX);
+	if (s->version < FS_VERSION_0_3 || source->job == 0)
+		return;
+	s->source = (struct record_source){source->job, .command = source->command};
+	s->source.program = enter_name(s, 0, source->program, STORE_AUTHORS_MAX / 4);
+	s->source.user = enter_name(s, 0, source->user, STORE_AUTHORS_MAX / 2);
 }
 
 uint64_t store_author_uid(const struct store *s)
@@ -70,7 +84,8 @@ struct fs_str store_author_name(const struct store *s, uint64_t number)
 struct record_stamp store_stamp_now(const struct store *s)
 {
 	return (struct record_stamp){s->pos.index, (uint64_t)s->now_ns, (uint64_t)store_timer_ns(s),
-	                             s->session,   s->author,           store_author_uid(s)};
+	                             s->session,   s->author,           store_author_uid(s),
+	                             s->source};
 }
 
 struct past_stamp store_stamp_export(const struct store *s, const struct record_stamp *stamp)
@@ -81,7 +96,11 @@ struct past_stamp store_stamp_export(const struct store *s, const struct record_
 	                           .author = store_author_name(s, stamp->author),
 	                           .has_uid = stamp->author_uid != 0,
 	                           .uid = stamp->author_uid != 0 ? (uint32_t)(stamp->author_uid - 1)
-	                                                         : 0};
+	                                                         : 0,
+	                           .job = stamp->source.job,
+	                           .command = (uint32_t)stamp->source.command,
+	                           .program = store_author_name(s, stamp->source.program),
+	                           .user = store_author_name(s, stamp->source.user)};
 }
 
 const char *store_author_load(struct store *s, const struct store_walk *w, void *ctx)

@@ -1,4 +1,4 @@
-/* The names of those who have made changes (Y records). Inodes, points and events contain only the
+/* The names of the hosts, users and programs that have made changes (Y records). Inodes, points and events contain only the
  * number of a name. A name stays when its certificate is revoked. */
 #ifndef RFS_STORE_RECORDS_AUTHORS_H
 #define RFS_STORE_RECORDS_AUTHORS_H
@@ -13,7 +13,7 @@ struct store_authors {
 	size_t n, cap;
 };
 
-/* Set s->author from the origin of the present command. Call this outside of a trial. */
+/* Set s->author and s->source from the origin of the present command. Call this outside of a trial. */
 void store_authors_enter(struct store *s);
 /* The author's uid in the form that records have. */
 uint64_t store_author_uid(const struct store *s);

@@ -32,3 +32,16 @@ void store_note(struct store *s, enum record_kind kind, uint64_t first, uint64_t
 	                                            zone,
 	                                            is_touched ? notes->touched_version : 0};
 }
+
+void store_note_replaced(struct store *s, uint64_t version, const struct record_source *source,
+                         uint64_t author)
+{
+	struct store_notes *notes = s->notes;
+
+	if (s->trial || version == s->pos.index || record_is_same_command(source, &s->source))
+		return;
+	if (source->job == s->source.job && version > notes->own_version)
+		notes->own_version = version;
+	if (source->job != s->source.job && version > notes->of_other_job.version)
+		notes->of_other_job = (struct store_replaced){version, source->job, author};
+}

@@ -24,6 +24,12 @@ struct store_note {
 	uint64_t changed_at; /* an earlier entry that has changed the record; 0: not known */
 };
 
+/* The newest version of another job that the entry has replaced. */
+struct store_replaced {
+	uint64_t version; /* the log index of that change; 0: none */
+	uint64_t job, author;
+};
+
 struct store_notes {
 	struct store_note *at;
 	size_t n, cap;
@@ -31,6 +37,8 @@ struct store_notes {
 	bool is_visible;   /* an operation runs whose changes users see, and no cleanup */
 	uint64_t next_ino; /* before the entry */
 	uint64_t touched_ino, touched_version; /* the last changed inode, and its version before */
+	struct store_replaced of_other_job;
+	uint64_t own_version; /* the same for another command of the entry's own job */
 };
 
 static inline bool store_keeps_past(const struct store *s)
@@ -50,5 +58,9 @@ static inline uint64_t store_past_content_max(const struct store *s, uint64_t po
  * deleted. Only for the kinds that have images. */
 void store_note(struct store *s, enum record_kind kind, uint64_t first, uint64_t second,
                 uint64_t zone);
+
+/* Note that the entry replaces the version that `source` has made at the log index `version`. */
+void store_note_replaced(struct store *s, uint64_t version, const struct record_source *source,
+                         uint64_t author);
 
 #endif

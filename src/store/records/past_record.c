@@ -9,41 +9,67 @@
 
 /* ---- m ---- */
 
+/* The record omits the zeros at its end, but has at least the numbers of FS_VERSION_0_2. */
+#define PAST_BYTES_LEAST offsetof(struct record_past, pending.source)
+
 void record_put_past(struct buf *b, const struct record_past *m)
 {
 	const size_t start = b->len;
+	size_t n = 0, len;
 
-	record_put_numbers(b, m, sizeof(*m));
-	buf_put_u64(b, XXH3_64bits(b->data + start, sizeof(*m)));
+	while (n < RECORD_ACCOUNTS && m->accounts[n].id != 0)
+		n++;
+	len = offsetof(struct record_past, accounts) + n * sizeof(m->accounts[0]);
+	record_put_numbers(b, m, len);
+	while (len > PAST_BYTES_LEAST && get_le64(b->data + start + len - 8) == 0)
+		len -= 8;
+	b->len = start + len;
+	buf_put_u64(b, XXH3_64bits(b->data + start, len));
 }
 
 const char *record_get_past(struct engine_bytes v, struct record_past *m)
 {
-	if (v.len != sizeof(*m) + 8)
+	const size_t len = v.len - 8;
+
+	if (v.len < PAST_BYTES_LEAST + 8 || len > sizeof(*m) || len % 8 != 0)
 		return "wrong length";
-	if (get_le64(v.p + sizeof(*m)) != XXH3_64bits(v.p, sizeof(*m)))
+	if (get_le64(v.p + len) != XXH3_64bits(v.p, len))
 		return "wrong checksum";
-	return record_get_numbers((struct engine_bytes){v.p, sizeof(*m)}, m, sizeof(*m));
+	*m = (struct record_past){0};
+	return record_get_numbers((struct engine_bytes){v.p, len}, m, len);
 }
 
 /* ---- p and s ---- */
 
+/* In a point's record, the source of the stamp follows all other numbers. */
+#define POINT_NUMBERS     NUMBERS_OF(struct record_point)
+#define POINT_STAMP_BYTES offsetof(struct record_stamp, source)
+#define POINT_REST_BYTES  (sizeof(struct record_point) - sizeof(struct record_stamp))
+
 void record_put_point(struct buf *b, const struct record_point *p)
 {
-	uint64_t v[NUMBERS_OF(struct record_point)];
+	uint64_t v[POINT_NUMBERS];
+	uint8_t *const bytes = (uint8_t *)v;
 
-	memcpy(v, p, sizeof(v));
+	memcpy(bytes, p, POINT_STAMP_BYTES);
+	memcpy(bytes + POINT_STAMP_BYTES, (const uint8_t *)p + sizeof(p->stamp), POINT_REST_BYTES);
+	memcpy(bytes + POINT_STAMP_BYTES + POINT_REST_BYTES, &p->stamp.source,
+	       sizeof(p->stamp.source));
 	v[0] = 0; /* the index is in the key */
-	sparse_put(b, v, NUMBERS_OF(struct record_point));
+	sparse_put(b, v, POINT_NUMBERS);
 }
 
 const char *record_get_point(struct engine_bytes v, uint64_t index, struct record_point *p)
 {
 	struct reader r = reader_of(v.p, v.len);
-	uint64_t numbers[NUMBERS_OF(struct record_point)];
+	uint64_t numbers[POINT_NUMBERS];
+	const uint8_t *const bytes = (const uint8_t *)numbers;
 
-	sparse_get(&r, numbers, NUMBERS_OF(struct record_point));
-	memcpy(p, numbers, sizeof(*p));
+	sparse_get(&r, numbers, POINT_NUMBERS);
+	memcpy(p, bytes, POINT_STAMP_BYTES);
+	memcpy((uint8_t *)p + sizeof(p->stamp), bytes + POINT_STAMP_BYTES, POINT_REST_BYTES);
+	memcpy(&p->stamp.source, bytes + POINT_STAMP_BYTES + POINT_REST_BYTES,
+	       sizeof(p->stamp.source));
 	p->stamp.index = index;
 	if (r.bad || reader_left(&r) > 0)
 		return "wrong length";
@@ -73,12 +99,20 @@ const char *record_get_point_name(struct engine_bytes v, struct record_point_nam
 
 /* ---- images and j ---- */
 
-enum { IMAGE_STATE, IMAGE_FIRST_CHANGE, IMAGE_REMOVAL };
-#define IMAGE_NUMBERS (IMAGE_REMOVAL + NUMBERS_OF(struct record_stamp))
+enum {
+	IMAGE_STATE,
+	IMAGE_FIRST_CHANGE,
+	IMAGE_REMOVAL,
+	IMAGE_FIRST_DATE = IMAGE_REMOVAL + NUMBERS_OF(struct record_stamp),
+	IMAGE_FIRST_COMMAND,
+	IMAGE_NUMBERS,
+};
 
 void record_put_image(struct buf *b, const struct record_image *image)
 {
-	uint64_t v[IMAGE_NUMBERS] = {image->state, image->first_change};
+	uint64_t v[IMAGE_NUMBERS] = {image->state,
+	                             image->first_change, [IMAGE_FIRST_DATE] = image->first_date_ns,
+	                             image->first_command};
 
 	memcpy(v + IMAGE_REMOVAL, &image->removal, sizeof(image->removal));
 	sparse_put(b, v, IMAGE_NUMBERS);
@@ -95,6 +129,8 @@ const char *record_get_image(struct engine_bytes v, struct record_image *image)
 		return "not an image";
 	image->state = (enum image_state)numbers[IMAGE_STATE];
 	image->first_change = numbers[IMAGE_FIRST_CHANGE];
+	image->first_date_ns = numbers[IMAGE_FIRST_DATE];
+	image->first_command = numbers[IMAGE_FIRST_COMMAND];
 	memcpy(&image->removal, numbers + IMAGE_REMOVAL, sizeof(image->removal));
 	image->value = (struct engine_bytes){r.p, reader_left(&r)};
 	return NULL;

@@ -11,6 +11,7 @@ struct record_stamp {
 	uint64_t date_ns, steady_ns;
 	uint64_t session;
 	uint64_t author, author_uid; /* as in struct store_inode */
+	struct record_source source;
 };
 
 /* Record B: the settings. It is not a record of the past, so that every backup has it. */
@@ -22,12 +23,23 @@ struct record_settings {
 	uint64_t large_from;
 };
 
+/* What a job or a host has done lately (past/jobs.c). The times are on the steady clock. */
+struct record_account {
+	uint64_t id;               /* 0: neither this place nor a later one is used */
+	uint64_t last_ns, changes; /* a job's last change, and its changes since a pause */
+	uint64_t paid_ns;          /* when its debt will be paid */
+};
+#define RECORD_ACCOUNTS 64u
+
 /* Record m: the main record of the past. Like M, it is written at a commit, and is in no digest. */
 struct record_past {
 	uint64_t digest, bytes;      /* of all other records of the past */
 	uint64_t credit, credit_ns;  /* bytes that new points may use, and when they last grew */
 	uint64_t point_ns;           /* when the newest point was made, on the steady clock */
 	struct record_stamp pending; /* the last change, if it is in no point yet; else all 0 */
+	/* 1: the changes that are in no point yet include a precious one, or a job's removal of a name. */
+	uint64_t has_precious, has_removal;
+	struct record_account accounts[RECORD_ACCOUNTS];
 };
 /* What the past adds to the digest that nodes compare. */
 static inline uint64_t record_past_weight(const struct record_past *m)
@@ -73,6 +85,7 @@ struct record_image {
 	uint64_t first_change; /* index of the first entry after the point that has changed it */
 	struct record_stamp
 	        removal; /* of a name: its last removal before the next point, or all 0 */
+	uint64_t first_date_ns, first_command; /* of first_change, if it had a job; else 0 */
 	struct engine_bytes value;
 };
 void record_put_image(struct buf *b, const struct record_image *image);

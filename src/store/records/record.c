@@ -187,6 +187,11 @@ enum inode_number {
 	INODE_IS_UNKEPT,
 	INODE_NEW_SPELLING,
 	INODE_VACATED,
+	INODE_JOB,
+	INODE_COMMAND,
+	INODE_PROGRAM,
+	INODE_USER,
+	INODE_HAS_NEW_NAMES,
 	INODE_NUMBERS,
 };
 
@@ -238,6 +243,11 @@ void record_put_inode(struct buf *b, const struct store_inode *n)
 	        [INODE_IS_UNKEPT] = n->is_unkept,
 	        [INODE_NEW_SPELLING] = n->new_spelling,
 	        [INODE_VACATED] = n->vacated,
+	        [INODE_JOB] = n->source.job,
+	        [INODE_COMMAND] = n->source.command,
+	        [INODE_PROGRAM] = n->source.program,
+	        [INODE_USER] = n->source.user,
+	        [INODE_HAS_NEW_NAMES] = n->has_new_names,
 	};
 
 	sparse_put(b, v, INODE_NUMBERS);
@@ -287,6 +297,9 @@ static bool set_inode_numbers(struct store_inode *n, uint64_t ino, const uint64_
 	n->is_unkept = v[INODE_IS_UNKEPT] != 0;
 	n->new_spelling = (enum etcd_spelling)v[INODE_NEW_SPELLING];
 	n->vacated = v[INODE_VACATED];
+	n->source = (struct record_source){v[INODE_JOB], v[INODE_COMMAND], v[INODE_PROGRAM],
+	                                   v[INODE_USER]};
+	n->has_new_names = v[INODE_HAS_NEW_NAMES] != 0;
 	return v[INODE_NEW_SPELLING] <= ETCD_NO_KEY && (uint8_t)n->vacated < ETCD_NO_KEY &&
 	       (v[INODE_MODE] | v[INODE_NLINK] | v[INODE_UID] | v[INODE_GID] | v[INODE_XATTRS] |
 	        v[INODE_QUOTA]) <= UINT32_MAX;

@@ -114,6 +114,17 @@ void record_put_meta(struct buf *b, const struct record_meta *m);
 /* Decode the main record (M). If its version is unknown, set only m->version, and return NULL. */
 const char *record_get_meta(struct engine_bytes v, struct record_meta *m);
 
+/* A struct change_source, with the numbers of Y records in place of the names. */
+struct record_source {
+	uint64_t job, command, program, user;
+};
+
+static inline bool record_is_same_command(const struct record_source *a,
+                                          const struct record_source *b)
+{
+	return a->job == b->job && a->command == b->command;
+}
+
 /* Record I: an inode. */
 struct store_inode {
 	struct fs_attr attr;
@@ -146,7 +157,9 @@ struct store_inode {
 	uint64_t vacated;
 	/* Who has changed the inode last: the number of a Y record, and the uid plus 1; 0: not known. */
 	uint64_t author, author_uid;
-	uint64_t pace; /* how often it was changed lately: see inodes/pace.c */
+	struct record_source source; /* of that change */
+	bool has_new_names; /* a directory: that command has changed only names in it, and has a job */
+	uint64_t pace;      /* how often it was changed lately: see inodes/pace.c */
 	/* A small file's content, or a symlink's target: attr.size bytes. */
 	uint8_t data[STORE_INLINE_BYTES];
 };

@@ -56,8 +56,9 @@ struct store {
 	/* Who has asked for the command or the read, and what this caller may do (NULL: everything). */
 	struct store_origin origin;
 	const struct access_view *view;
-	uint64_t author; /* of the command: see authors.h */
-	bool trial;      /* a transaction is being tried (ops/trial.h), so nothing is reported */
+	uint64_t author;             /* of the command: see authors.h */
+	struct record_source source; /* the same */
+	bool trial; /* a transaction is being tried (ops/trial.h), so nothing is reported */
 
 	struct store_recent recent[STORE_RECENT_MAX];
 	unsigned next_recent;            /* the place for the next one */
