@@ -44,6 +44,7 @@ static const struct field change[] = {
 #define STRUCT past_trace
 static const struct field trace[] = {
 	[1] = FIELD(number), FIELD(content), FIELD(is_dir), FIELD(has_name), FIELD_STR(path),
+	[6] = FIELD(has_value), FIELD(changed_at), FIELD(removed_at), FIELD(job), FIELD(command),
 };
 #undef STRUCT
 /* clang-format on */

@@ -136,6 +136,13 @@ struct past_trace {
 	bool has_name; /* of an inode */
 	struct fs_str
 	        path; /* of an inode or a link; empty: not known. Of a name in the table: its key. */
+	/* The rest is 0 if it is not known. */
+	bool has_value; /* a regular file that is not empty, and whose contents are kept */
+	uint64_t
+	        changed_at; /* an inode's last change; an old name's first change after its point */
+	uint64_t removed_at; /* an old name's last removal before the next point */
+	uint64_t job; /* with `command`: who has changed the inode, or has removed the name */
+	uint32_t command;
 };
 
 void past_trace_put(struct buf *b, const struct past_trace *t);
