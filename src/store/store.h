@@ -72,6 +72,7 @@ struct store_change {
 	uint32_t mode;          /* permissions and file type */
 	/* Who has caused it: see store_author_name(); the uid plus 1. 0: not known. */
 	uint64_t author, author_uid;
+	uint64_t program, user; /* numbers of names, like `author` */
 	uint64_t zone;  /* of the file, plus 1; 0: it is a directory of the table of rights */
 	bool is_silent; /* see wire_watch.with_silent */
 };

@@ -22,6 +22,7 @@ struct store_note {
 	enum record_kind kind;
 	uint64_t first, second, zone;
 	uint64_t changed_at; /* an earlier entry that has changed the record; 0: not known */
+	bool is_cleanup;     /* the change completes an earlier one, or users do not see it */
 };
 
 /* The newest version of another job that the entry has replaced. */
