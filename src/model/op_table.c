@@ -253,7 +253,7 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	   COMMON_ARGS(INODE(NONE, ino), NUMBER(lock_owner), NUMBER(lock_token), NUMBER(lock_session)))
 	OP(FS_OP_LOCK_LIST, "lock-list", 1, FS_BY_ANYONE, FS_RIGHT_READ,
 	   FS_NEVER_STALE,
-	   0,
+	   FS_F_EACH,
 	   ARGS(list, INODE(NONE, ino), NUMBER(list.after), NUMBER(list.bytes_max)))
 
 	/* ---- the end of files that vanish, or that have no name ---- */
