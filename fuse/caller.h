@@ -2,8 +2,8 @@
  *
  * While execve(2) closes the files of a process, it waits for the mount and holds a lock. Depending on the
  * kernel, that lock blocks the readers of these files in /proc/PID/: stat, syscall, environ, maps, and the
- * links in ns/ and fd/. So the mount's event loop reads only status, statm, schedstat, mountinfo and fdinfo/
- * of an arbitrary process. It reads `syscall` only for a request that cannot come from that part of execve(2). */
+ * links in ns/ and fd/. So the mount's event loop reads only comm, status, statm, schedstat, mountinfo and fdinfo/
+ * of an arbitrary process. It reads the others only for a request that cannot come from that part of execve(2). */
 #ifndef RFS_FUSE_CALLER_H
 #define RFS_FUSE_CALLER_H
 

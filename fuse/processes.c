@@ -1,4 +1,4 @@
-/* Reads /proc. It avoids /proc/PID/stat: some kernels lock that file while the process closes its
+/* Reads /proc. It avoids /proc/PID/stat of arbitrary processes: some kernels lock that file while the process closes its
  * descriptors in execve(2), where it waits for this mount. */
 #include "processes.h"
 
@@ -6,6 +6,8 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,9 +15,13 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 #include "caller.h"
+#include "../src/client/local_source.h"
 
 #define ANCESTORS_MAX   64u
 #define HANDLING_CPU_NS 5000000u /* a thousand times what the handling of a reply needs */
+
+#define STAT_FLAGS_AFTER_NAME 7u    /* the place of the flags in /proc/PID/stat */
+#define PF_FORKNOEXEC         0x40u /* one of these flags */
 
 /* ---- descriptors ---- */
 
@@ -94,8 +100,7 @@ enum process_answer process_has_descriptor(pid_t tid, const struct descriptor *d
 
 /* ---- relatives ---- */
 
-/* Get the process of a thread, and the parent of this process. */
-static bool read_ids(pid_t tid, pid_t *process, pid_t *parent)
+bool process_get_ids(pid_t tid, pid_t *process, pid_t *parent)
 {
 	char text[512];
 
@@ -110,7 +115,7 @@ pid_t process_parent(pid_t tid)
 {
 	pid_t process, parent;
 
-	return read_ids(tid, &process, &parent) ? parent : 0;
+	return process_get_ids(tid, &process, &parent) ? parent : 0;
 }
 
 enum process_answer process_descends_from(pid_t tid, pid_t other)
@@ -119,8 +124,8 @@ enum process_answer process_descends_from(pid_t tid, pid_t other)
 
 	if (tid <= 0)
 		return PROCESS_UNKNOWN;
-	(void)read_ids(other, &ancestor, &parent);
-	for (unsigned i = 0; i < ANCESTORS_MAX && read_ids(tid, &process, &parent); i++) {
+	(void)process_get_ids(other, &ancestor, &parent);
+	for (unsigned i = 0; i < ANCESTORS_MAX && process_get_ids(tid, &process, &parent); i++) {
 		if (process == ancestor)
 			return PROCESS_YES;
 		if (parent == 0)
@@ -141,6 +146,49 @@ pid_t process_newest(void)
 		fd = open("/proc/loadavg", O_RDONLY | O_CLOEXEC);
 	last = pread(fd, text, sizeof(text) - 1, 0) > 0 ? strrchr(text, ' ') : NULL;
 	return last != NULL ? (pid_t)strtol(last, NULL, 10) : 0;
+}
+
+/* ---- programs ---- */
+
+bool process_get_label(pid_t tid, struct thread_label *label)
+{
+	char text[sizeof(label->name) + 1];
+
+	*label = (struct thread_label){.job = local_source_job(tid)};
+	if (label->job == 0 || !proc_read_file(tid, "comm", text, sizeof(text)))
+		return false;
+	memcpy(label->name, text, strlen(text) - 1); /* without the newline */
+	return true;
+}
+
+/* A script has its own name in `comm`, so only the executable shows a shell. */
+static bool may_be_shell(pid_t pid)
+{
+	char path[32], exe[PATH_MAX];
+	ssize_t n;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/exe", (int)pid);
+	n = readlink(path, exe, sizeof(exe) - 1);
+	if (n <= 0)
+		return true;
+	exe[n] = '\0';
+	return fnmatch("@(*sh|*sh[-. 0-9]*|busybox*)", basename(exe), FNM_EXTMATCH) == 0;
+}
+
+/* The only thread of the process waits for the mount outside execve(2), so no file in /proc blocks. */
+bool process_is_worker(pid_t pid)
+{
+	char text[4096];
+	const char *at;
+
+	if (!proc_read_file(pid, "status", text, sizeof(text)) ||
+	    proc_number(text, "\nThreads:", 10) != 1 || may_be_shell(pid) ||
+	    !proc_read_file(pid, "stat", text, sizeof(text)))
+		return false;
+	at = strrchr(text, ')');
+	for (unsigned i = 0; i < STAT_FLAGS_AFTER_NAME && at != NULL; i++)
+		at = strchr(at + 1, ' ');
+	return at != NULL && (strtoul(at, NULL, 10) & PF_FORKNOEXEC) != 0;
 }
 
 /* ---- system calls ---- */

@@ -22,6 +22,12 @@ enum process_answer process_has_descriptor(pid_t tid, const struct descriptor *d
 /* Whether `tid` is a thread of the same process as `other`, or of one of its descendants. */
 enum process_answer process_descends_from(pid_t tid, pid_t other);
 
+/* Get the process of a thread, and the parent of this process. False: /proc does not show the thread. */
+bool process_get_ids(pid_t tid, pid_t *process, pid_t *parent);
+/* See struct mount_processes for these two. */
+bool process_get_label(pid_t tid, struct thread_label *label);
+bool process_is_worker(pid_t pid);
+
 /* The parent of the process of `tid`; 0: unknown. */
 pid_t process_parent(pid_t tid);
 

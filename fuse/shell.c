@@ -13,6 +13,7 @@
 #include "reply_deadline.h"
 #include "submounts.h"
 #include "../src/base/clock.h"
+#include "../src/client/local_source.h"
 
 /* ---- time ---- */
 
@@ -121,6 +122,30 @@ static bool get_groups(const struct mount *m, pid_t tid, struct buf *gids)
 {
 	(void)m;
 	return caller_get_groups(tid, gids);
+}
+
+static bool get_label(const struct mount *m, pid_t tid, struct thread_label *label)
+{
+	(void)m;
+	return process_get_label(tid, label);
+}
+
+static bool get_ids(const struct mount *m, pid_t tid, pid_t *process, pid_t *parent)
+{
+	(void)m;
+	return process_get_ids(tid, process, parent);
+}
+
+static bool is_worker(const struct mount *m, pid_t pid)
+{
+	(void)m;
+	return process_is_worker(pid);
+}
+
+static const char *find_user_name(const struct mount *m, uid_t uid)
+{
+	(void)m;
+	return local_source_user(uid);
 }
 
 /* ---- the kernel ---- */
@@ -240,7 +265,11 @@ const struct mount_shell linux_shell = {
                       .copy_length = find_copy_length,
                       .find_user = find_user,
                       .tests_writing = tests_writing,
-                      .get_groups = get_groups},
+                      .get_groups = get_groups,
+                      .get_label = get_label,
+                      .get_ids = get_ids,
+                      .is_worker = is_worker,
+                      .user_name = find_user_name},
         .kernel = {.now_ms = kernel_now_ms,
                    .set_reply_deadline = set_reply_deadline,
                    .expire_attributes = expire_attributes,

@@ -69,6 +69,7 @@ void mount_init(struct mount *m, const struct mount_setup *s)
 	                    .last_handle = s->id >> 1, /* unlike those of a crashed process */
 	                    .kernel_drops_names = s->kernel_drops_names};
 	m->view.root = s->root;
+	m->commands.last_number = (uint32_t)s->id;
 	m->started_s = (time_t)(m->shell->date_ns(m) / 1000000000u);
 }
 

@@ -50,6 +50,7 @@ struct file {
 	struct truncation truncation;
 	struct reading reading;
 	struct copying copying;
+	struct file_command command;
 	bool is_released;         /* by the kernel; only the truncation is left to do */
 	struct buf text;          /* of a file or directory in .raft/; or see listing_cookie() */
 	uint64_t end_offset;      /* offset at which the directory's listing ended; 0: unknown */

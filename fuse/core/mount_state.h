@@ -4,6 +4,7 @@
 #define RFS_FUSE_MOUNT_STATE_H
 
 #include <time.h>
+#include "commands.h"
 #include "fuse_api.h"
 #include "inodes.h"
 #include "kernel_inodes.h"
@@ -102,13 +103,15 @@ struct request {
 	uint64_t unlocked_at;  /* LOCK: log index of a later UNLOCK by the same owner; 0: none */
 	uint64_t name_changes; /* local_names.n_changes at its start */
 	uint64_t deadline_ms;
-	uint64_t check_at_ms;        /* time of the next check_request(); 0: never */
-	bool interrupted;            /* a signal has reached the caller */
-	bool is_second_call;         /* its system call follows a timeout; see timeouts.h */
-	bool failure_is_ignored;     /* the system call continues if the request fails */
-	pid_t caller;                /* the thread that waits for the reply; 0: none, or unknown */
-	uid_t uid;                   /* see requester_uid(); a change has found it */
-	struct request *prev, *next; /* in mount->requests */
+	uint64_t check_at_ms;    /* time of the next check_request(); 0: never */
+	bool interrupted;        /* a signal has reached the caller */
+	bool is_second_call;     /* its system call follows a timeout; see timeouts.h */
+	bool failure_is_ignored; /* the system call continues if the request fails */
+	pid_t caller;            /* the thread that waits for the reply; 0: none, or unknown */
+	uid_t uid;               /* see requester_uid(); a change has found it */
+	struct command_ref command;
+	bool extends_command;                  /* see commands_note_end() */
+	struct request *prev, *next;           /* in mount->requests */
 	struct request *wait_prev, *wait_next; /* in *waits_in */
 	struct request *list_prev, *list_next; /* in *listed_in */
 };
@@ -128,6 +131,8 @@ struct saved_request {
 	uint64_t left_ms; /* until the deadline */
 	uint64_t write_offset;
 	bool interrupted;
+	struct command_ref command;
+	bool extends_command;
 	uint64_t change; /* client_change_number(); 0: the request has sent no change */
 	/* As in struct request, for a change that was sent: */
 	bool truncates, needs_truncation, has_token, token_of_bytes;
@@ -314,6 +319,7 @@ struct mount {
 	bool holds_replies; /* this and the next: see held_replies.h */
 	struct buf held_replies;
 	struct past_walks walks;
+	struct commands commands;
 
 	uint64_t n_sent[FS_OP_KINDS_END]; /* number of sent requests, by enum fs_op_kind */
 

@@ -43,6 +43,8 @@ static void reply_with_handle(struct mount *m, fuse_req_t req, const struct fs_a
 	if (attr->size == 0 && (flags & O_ACCMODE) != O_WRONLY)
 		pages_note_empty(m, f->inode);
 	f->uid = opens_for_change(flags) ? requester_of(req).uid : fuse_req_ctx(req)->uid;
+	if (opens_for_change(flags))
+		commands_note_open(m, f);
 	writing_note_open(m, f);
 	file_fill_reply(m, f, NULL, &reply);
 	if (fuse_reply_open(req, &reply) != 0) /* open(2) was interrupted, so free `f` */
@@ -193,6 +195,7 @@ void file_release(struct mount *m, struct file *f)
 	        .kind = REQUEST_QUIET, .done = release_done, .handles_errors = true, .file = f};
 
 	RFS_MAGIC_CHECK(f, FILE_MAGIC);
+	commands_note_release(m, f);
 	if (f->inode == NULL) {
 		file_free_plain(m, f);
 	} else if (f->truncation.state == TRUNCATION_PENDING) {

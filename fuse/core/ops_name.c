@@ -126,6 +126,7 @@ static void file_created_done(struct request *r, const struct fs_result *res)
 	}
 	local_names_note_opened(m, r->caller);
 	f = file_new(m, res->attr.ino, fi.flags, fuse_req_ctx(r->req)->pid);
+	commands_note_created(r, f);
 	writing_note_open(m, f);
 	f->inode->kernel_size = res->attr.size;
 	if ((fi.flags & O_TRUNC) != 0 && res->attr.size > 0)

@@ -45,6 +45,7 @@ static const struct field bytes_list[] = {
         [1] = FIELD_DATA(p, len),
         [2] = FIELD(number),
         [3] = FIELD(parent),
+        [4] = FIELD_STR(commands),
 };
 #undef STRUCT
 
@@ -140,6 +141,10 @@ static const struct field file_list[] = {
         [33] = FIELD(copying.next),
         [34] = FIELD(copying.copied),
         [35] = FIELD(copying.ends_until_ms),
+        [36] = FIELD(command.last_ms),
+        [37] = FIELD(command.has_changed),
+        [38] = FIELD(command.is_temporary),
+        COMMAND_REF_FIELDS(39, command.ref),
 };
 #undef STRUCT
 

@@ -41,6 +41,8 @@ struct saved_bytes {
 	const uint8_t *p;
 	uint32_t len;
 	uint64_t number, parent;
+	/* Only in RECORD_CLIENT: see commands_save(). An older release would refuse a record for them. */
+	struct fs_str commands;
 };
 
 struct saved_kernel_inode {

@@ -192,6 +192,7 @@ static void request_end(struct request *r, const struct fs_result *res)
 	leave_lists(r);
 	failures_note_end(r, &shown);
 	timeouts_note_end(r, code);
+	commands_note_end(r);
 	if (i != NULL)
 		truncation_note_end(r, &shown);
 	if (f != NULL &&
@@ -501,6 +502,7 @@ static void send_request(struct request *r, const struct fs_op *op)
 {
 	uint64_t now = mount_now_ms(r->mount);
 	struct fs_op with_token = *op;
+	struct change_source source;
 	struct fs_result cached;
 	int rc = now >= r->deadline_ms ? RFS_ENOQUORUM : locks_add_token(r, &with_token);
 
@@ -522,6 +524,8 @@ static void send_request(struct request *r, const struct fs_op *op)
 	client_allow_caching(r->sent);
 	if (r->is_change && r->uid != REQUESTER_UNKNOWN)
 		client_set_uid(r->sent, r->uid);
+	if (commands_get_source(r, &source))
+		client_set_source(r->sent, &source);
 	if (r->args.kind == REQUEST_ROOT)
 		schedule_check(r, ROOT_FROM_MEMORY_MS);
 }
@@ -672,6 +676,16 @@ static bool continue_saved_request(struct request *r, const struct saved_request
 	return true;
 }
 
+static void find_command(struct request *r, const struct saved_request *s)
+{
+	if (s != NULL && s->op_kind == r->args.op.kind && s->command.owner != 0) {
+		r->command = s->command;
+		r->extends_command = s->extends_command;
+	} else {
+		commands_note_start(r);
+	}
+}
+
 void request_start(struct mount *m, fuse_req_t req, const struct request_args *a)
 {
 	const struct saved_request *saved = m->resumed;
@@ -706,6 +720,7 @@ void request_start(struct mount *m, fuse_req_t req, const struct request_args *a
 		r->inode->n_users++; /* until the request has ended */
 	if (r->inode != NULL && req != NULL && op.kind == FS_OP_LOCK)
 		requester_adopt_files(req, r->inode);
+	find_command(r, saved);
 	r->listed_in = find_list(r);
 	if (r->listed_in != NULL)
 		DL_APPEND2(*r->listed_in, r, list_prev, list_next);

@@ -33,6 +33,8 @@ static const struct field request_list[] = {
         [15] = FIELD(token_owner),
         [16] = FIELD(unlocked_at),
         [17] = FIELD(token_lender),
+        [18] = FIELD(extends_command),
+        COMMAND_REF_FIELDS(19, command),
 };
 #undef STRUCT
 
@@ -65,6 +67,8 @@ static struct saved_request describe_request(const struct request *r)
 	        .uid = r->uid,
 	        .left_ms = r->deadline_ms > now ? r->deadline_ms - now : 1,
 	        .interrupted = r->interrupted,
+	        .command = r->command,
+	        .extends_command = r->extends_command,
 	        .close_errno = (uint32_t)r->args.close_errno,
 	        .write_offset = op->kind == FS_OP_WRITE ? op->write.offset : 0,
 	        .change = has_sent_change(r) ? client_change_number(r->sent) : 0,

@@ -56,7 +56,8 @@ static void save_kernel_inodes(const struct mount *m, struct buf *out)
 static void save_name(void *out, uint64_t ino, uint64_t parent, struct fs_str name)
 {
 	put_record(out, RECORD_NAME,
-	           &(struct saved_bytes){(const uint8_t *)name.p, name.len, ino, parent});
+	           &(struct saved_bytes){(const uint8_t *)name.p, name.len, .number = ino,
+	                                 .parent = parent});
 }
 
 static void save_files(const struct file *list, struct buf *out)
@@ -94,7 +95,7 @@ static void save_inode(const struct mount *m, const struct inode *i, struct buf 
 
 void saved_core_write(const struct mount *m, struct buf *out)
 {
-	struct buf part = {0};
+	struct buf part = {0}, commands = {0};
 
 	put_record(out, RECORD_MOUNT, m);
 	put_bytes(out, RECORD_ROOT_ACL, m->root_acl, m->root_acl_len);
@@ -114,7 +115,12 @@ void saved_core_write(const struct mount *m, struct buf *out)
 	put_bytes(out, RECORD_REQUESTS, part.data, part.len);
 	buf_clear(&part);
 	client_save(m->client, &part);
-	put_bytes(out, RECORD_CLIENT, part.data, part.len);
+	commands_save(m, &commands);
+	put_record(out, RECORD_CLIENT,
+	           &(struct saved_bytes){
+	                   part.data, (uint32_t)part.len,
+	                   .commands = {(const char *)commands.data, (uint32_t)commands.len}});
+	buf_free(&commands);
 	buf_free(&part);
 }
 
@@ -271,7 +277,9 @@ static bool load_record(struct loader *l, enum record_kind kind, const union rec
 	case RECORD_TWIN: return load_twin(l, bytes);
 	case RECORD_HELD_REPLIES: return held_replies_load(m, bytes->p, bytes->len);
 	case RECORD_REQUESTS: l->requests = reader_of(bytes->p, bytes->len); break;
-	case RECORD_CLIENT: l->client = reader_of(bytes->p, bytes->len); break;
+	case RECORD_CLIENT:
+		l->client = reader_of(bytes->p, bytes->len);
+		return commands_load(m, reader_of(bytes->commands.p, bytes->commands.len));
 	}
 	return true;
 }

@@ -8,6 +8,7 @@
 #include <sys/types.h>
 #include "../../src/base/buf.h"
 #include "../../src/client/client.h"
+#include "../../src/model/source.h"
 
 struct mount;
 
@@ -41,6 +42,11 @@ struct requester {
 	gid_t gid;
 };
 
+struct thread_label {
+	uint64_t job;                    /* stands for its process session; never 0 */
+	char name[SOURCE_PROGRAM_BYTES]; /* that of its program, unless the thread has changed it */
+};
+
 /* Questions about the processes that use the mount. A thread's id is 0 if it belongs to another PID
  * namespace. */
 struct mount_processes {
@@ -72,6 +78,15 @@ struct mount_processes {
 	bool (*tests_writing)(const struct mount *m, pid_t tid); /* in access(2), with W_OK */
 	/* Append the supplementary groups as an array of uint32_t. False: they are unknown. */
 	bool (*get_groups)(const struct mount *m, pid_t tid, struct buf *gids);
+
+	/* For commands.h. If get_label is NULL, all callers are invisible, and the next two functions are
+	 * not called. False: the thread is invisible. */
+	bool (*get_label)(const struct mount *m, pid_t tid, struct thread_label *label);
+	bool (*get_ids)(const struct mount *m, pid_t tid, pid_t *process, pid_t *parent);
+	/* Whether the process has only one thread, has not called execve(2) since fork(2), and is no shell.
+	 * One of its threads waits for a reply, and not in close(2). */
+	bool (*is_worker)(const struct mount *m, pid_t pid);
+	const char *(*user_name)(const struct mount *m, uid_t uid); /* "": none. May be NULL. */
 };
 
 /* What the kernel does or knows apart from its requests. */

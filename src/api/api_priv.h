@@ -18,6 +18,7 @@ struct api_rights {
 	/* Its name in the history. Without TLS: its IP address; "" on the Unix socket, so that the leader
 	 * uses the name of this host. */
 	char author[WIRE_AUTHOR_BYTES];
+	uint64_t job; /* each connection is a job (model/source.h) */
 };
 
 struct exchange;

@@ -33,6 +33,7 @@ struct call {
 	enum api_format format;
 	struct body body; /* the request; its parsed messages are freed when a call_fn returns */
 	struct api_rights rights;
+	uint32_t command;  /* see model/source.h; 0: the call has sent nothing to the leader yet */
 	struct buf steps;  /* see model/etcd.h */
 	bool serializable; /* call_read() may return an old state */
 	uint64_t lease_id, lease_ttl_s;

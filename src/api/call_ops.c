@@ -130,6 +130,11 @@ static void send_to_leader(struct call *c, const struct fs_op *op, call_fn next)
 	c->then = next;
 	c->at_leader = client_submit(all->leader, op, c->timeout_ms, on_leader_result, c);
 	client_act_for(c->at_leader, c->rights.caller, c->rights.author);
+	if (c->command == 0)
+		c->command = all->last_command = all->last_command % UINT32_MAX + 1;
+	if (fs_op_is_write(op->kind))
+		client_set_source(c->at_leader,
+		                  &(struct change_source){c->rights.job, .command = c->command});
 }
 
 static void send_held_op(struct call *c)

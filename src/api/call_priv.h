@@ -14,6 +14,7 @@ struct calls {
 	unsigned n_spare;
 	struct call *reading; /* by id */
 	uint64_t last_id, check_ms, leader_seen_ms;
+	uint32_t last_command;
 	/* The clients for the local replica and for the leader are created at their first use. */
 	struct replica_client *replica;
 	struct client *leader;

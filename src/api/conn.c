@@ -118,8 +118,9 @@ static int admit_client(struct api_conn *c, struct rfs_err *err)
 		return rfs_err_set(err, RFS_EIDENTITY,
 		                   "the client's certificate is for another cluster, %s",
 		                   who->cluster);
-	c->rights = (struct api_rights){cert_caller(who, tls_stream_peer_key(c->tls)),
-	                                .is_reader = who->role == CERT_READER};
+	c->rights =
+	        (struct api_rights){cert_caller(who, tls_stream_peer_key(c->tls)),
+	                            .is_reader = who->role == CERT_READER, .job = c->rights.job};
 	cert_author(who, tls_stream_peer_key(c->tls), tls_managed_roster(opts->tls),
 	            c->rights.author);
 	set_state(c, STATE_OPENING);
@@ -371,6 +372,7 @@ void api_conns_add(struct api_conns *all, int fd)
 
 	*c = (struct api_conn){.all = all,
 	                       .id = ++all->last_id,
+	                       .rights.job = clock_random_u64() | 1,
 	                       .client = channel_open(all->api->loop, fd, mark_ready, c),
 	                       .progress_ms = clock_mono_ms(),
 	                       .unsent = {.evict = evict_conn, .ctx = c}};

@@ -22,6 +22,7 @@ struct saved_change {
 	const uint8_t *op;
 	uint32_t op_len, uid;
 	bool has_uid, is_cancel, is_claim, is_outstanding, sent, maybe, interrupted, may_cache;
+	struct change_source source;
 	int err; /* not 0: the change has ended, but its callback was not called yet */
 };
 
@@ -58,6 +59,10 @@ static const struct field change_list[] = {
         [15] = FIELD(interrupted),
         [16] = FIELD(may_cache),
         [17] = FIELD(err),
+        [18] = FIELD(source.job),
+        [19] = FIELD(source.command),
+        [20] = FIELD(source.program),
+        [21] = FIELD(source.user),
 };
 #undef STRUCT
 
@@ -87,6 +92,7 @@ static void save_change(struct buf *list, const struct client_req *r)
 	                         .waits_for = r->waits_for,
 	                         .uid = r->origin.uid,
 	                         .has_uid = r->origin.has_uid,
+	                         .source = r->origin.source,
 	                         .is_cancel = r->owner == REQ_CANCELS_LOCK,
 	                         .is_claim = r->owner == REQ_CLAIMS_LOCK,
 	                         .is_outstanding = r->is_outstanding,
@@ -214,7 +220,8 @@ static struct client_req *restore_change(struct client *c, const struct saved_ch
 	r = req_new(&c->requests, op, owner);
 	r->client = c;
 	r->cb = ignore_result;
-	r->origin = (struct store_origin){.has_uid = s->has_uid, .uid = s->uid};
+	r->origin =
+	        (struct store_origin){.has_uid = s->has_uid, .uid = s->uid, .source = s->source};
 	r->session = s->session;
 	r->seq = s->seq;
 	r->waits_for = s->waits_for;

@@ -1,5 +1,5 @@
 /* Replaces functions of the client library (src/client/), so that tests of fuse/ do not need it.
- * All are empty, except client_set_uid(), client_protocol_version() and client_session(). */
+ * All are empty, except those that report a change's origin, client_protocol_version() and client_session(). */
 #ifndef RFS_TESTS_FUSE_CLIENT_H
 #define RFS_TESTS_FUSE_CLIENT_H
 
@@ -100,6 +100,14 @@ void client_set_uid(struct client_req *r, uint32_t uid)
 {
 	(void)r;
 	reported_uid = uid;
+}
+
+static struct change_source reported_source; /* of the latest change that has one */
+
+void client_set_source(struct client_req *r, const struct change_source *source)
+{
+	(void)r;
+	reported_source = *source;
 }
 
 void client_expire(struct client_req *r)

@@ -12,6 +12,7 @@
 #include "../../base/check.h"
 #include "../../base/inherited.h"
 #include "../../base/mem.h"
+#include "../../client/local_source.h"
 #include "../../client/uv/client_uv.h"
 #include "../../tls/host_files.h"
 #include "suggest.h"
@@ -303,6 +304,7 @@ int ctl_run(struct ctl *ctl)
 	    suggest_subcommand(command, ctl->args.operands[0], hint)[0] != '\0')
 		(void)fprintf(stderr, "%s\n", hint);
 	ctl->at = 0;
+	local_source_end_command();
 	if (ctl->client != NULL && ctl->shell == NULL)
 		ctl_close(ctl);
 	return status;

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
+#include "../../client/local_source.h"
 #include "../../model/key_table.h"
 #include "../../model/op_table.h"
 
@@ -38,8 +39,10 @@ void ctl_start(struct ctl *ctl, struct ctl_call *call, const struct fs_op *op)
 	}
 	uv_update_time(ctl->loop); /* the timeout starts now */
 	call->req = client_submit(ctl->client, &sent, ctl->timeout_ms, on_result, call);
-	if (fs_op_is_write(op->kind))
+	if (fs_op_is_write(op->kind)) {
 		client_set_uid(call->req, getuid());
+		client_set_source(call->req, local_source_of_raftctl());
+	}
 }
 
 int ctl_wait(struct ctl *ctl, struct ctl_call *call)

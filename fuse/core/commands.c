@@ -1,0 +1,440 @@
+/* Implements commands.h. */
+#include "commands.h"
+
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <stdio.h>
+#include <string.h>
+#include <utlist.h>
+#include "handle.h"
+#include "requester.h"
+#include "../../src/model/object.h"
+#include "../../src/model/op_table.h"
+
+#define PAUSE_MS      ((uint64_t)SOURCE_PAUSE_NS / 1000000u)
+#define ANCESTORS_MAX 8u
+
+/* Never 0. */
+static uint64_t hash_number(uint64_t number, uint64_t seed)
+{
+	return XXH3_64bits_withSeed(&number, sizeof(number), seed) | 1ull << 63;
+}
+
+/* ---- the current command of each owner ---- */
+
+static struct current_command *find_current(struct mount *m, uint64_t owner)
+{
+	struct current_command *row = m->commands.current[owner % COMMAND_ROWS];
+
+	for (size_t i = 0; i < COMMAND_ROW_LEN; i++)
+		if (row[i].owner == owner)
+			return &row[i];
+	return NULL;
+}
+
+static struct current_command *find_or_add_current(struct mount *m, uint64_t owner)
+{
+	struct current_command *row = m->commands.current[owner % COMMAND_ROWS];
+	struct current_command *c = find_current(m, owner);
+
+	if (c != NULL)
+		return c;
+	c = row;
+	for (size_t i = 1; i < COMMAND_ROW_LEN; i++)
+		if (row[i].last_ms < c->last_ms)
+			c = &row[i];
+	*c = (struct current_command){.owner = owner};
+	return c;
+}
+
+/* Returns NULL if the owner has begun another command since. */
+static struct current_command *find_command(struct mount *m, const struct command_ref *ref)
+{
+	struct current_command *c = ref->owner != 0 ? find_current(m, ref->owner) : NULL;
+
+	return c != NULL && c->number == ref->number ? c : NULL;
+}
+
+static uint32_t new_number(struct mount *m)
+{
+	return m->commands.last_number = m->commands.last_number % UINT32_MAX + 1;
+}
+
+/* ---- marks ---- */
+
+enum mark {
+	MARK_WRITTEN,   /* an inode: the command has written and closed it */
+	MARK_LASTING,   /* the same, and it is no temporary file */
+	MARK_TEMP_NAME, /* a name such as f.tmp: the command has written it, and renamed it to f */
+};
+
+static uint64_t hash_mark(uint32_t command, enum mark mark, uint64_t object)
+{
+	return hash_number(object, (uint64_t)command << 8 | mark);
+}
+
+static bool has_mark(const struct mount *m, uint32_t command, enum mark mark, uint64_t object)
+{
+	const uint64_t hash = hash_mark(command, mark, object);
+
+	for (size_t i = 0; i < COMMAND_ROW_LEN; i++)
+		if (m->commands.marks[hash % COMMAND_MARK_ROWS][i] == hash)
+			return true;
+	return false;
+}
+
+static void add_mark(struct mount *m, uint64_t hash)
+{
+	uint64_t *row = m->commands.marks[hash % COMMAND_MARK_ROWS];
+
+	if (row[0] != hash)
+		memmove(row + 1, row, (COMMAND_ROW_LEN - 1) * sizeof(*row));
+	row[0] = hash;
+}
+
+/* ---- owners ---- */
+
+struct process {
+	pid_t pid, parent;
+	struct thread_label label;
+};
+
+static uint64_t owner_of(const struct process *p)
+{
+	return hash_number(
+	        (uint64_t)p->pid,
+	        XXH3_64bits_withSeed(p->label.name, strlen(p->label.name), p->label.job));
+}
+
+/* False: `p` has no parent in its session. */
+static bool go_to_parent(const struct mount *m, struct process *p)
+{
+	const struct mount_processes *ask = &m->shell->processes;
+	struct process up;
+
+	if (p->parent <= 0 || !ask->get_label(m, p->parent, &up.label) ||
+	    up.label.job != p->label.job || !ask->get_ids(m, p->parent, &up.pid, &up.parent))
+		return false;
+	*p = up;
+	return true;
+}
+
+static bool has_name(const struct process *p, const char *name)
+{
+	return strcmp(p->label.name, name) == 0;
+}
+
+static bool runs_helpers(const struct process *p)
+{
+	static const char *const patterns[] = {"find", "xargs", "git", "git-*", "rsync", "tar"};
+
+	for (size_t i = 0; i < sizeof(patterns) / sizeof(patterns[0]); i++)
+		if (fnmatch(patterns[i], p->label.name, 0) == 0)
+			return true;
+	return false;
+}
+
+/* A helper is a child, or is run through `sh -c`. */
+static bool go_to_program_of_helper(const struct mount *m, struct process *p)
+{
+	struct process up = *p;
+
+	if (!go_to_parent(m, &up) ||
+	    ((has_name(&up, "sh") || has_name(&up, "bash")) && !go_to_parent(m, &up)) ||
+	    !runs_helpers(&up))
+		return false;
+	*p = up;
+	return true;
+}
+
+/* Only the caller can be asked whether it is a worker. For its ancestors, the same name must do. */
+static void go_to_program_of_worker(struct mount *m, struct process *p)
+{
+	struct process up = *p;
+
+	for (unsigned i = 0; i < ANCESTORS_MAX && go_to_parent(m, &up); i++) {
+		if (!has_name(&up, p->label.name) ||
+		    (i == 0 && !m->shell->processes.is_worker(m, p->pid)))
+			return;
+		*p = up;
+		if (find_current(m, owner_of(p)) != NULL)
+			return;
+	}
+}
+
+static void find_owner(struct mount *m, struct command_thread *t)
+{
+	const struct mount_processes *ask = &m->shell->processes;
+	struct process p = {.pid = t->tid, .label = t->label};
+
+	if (ask->get_ids(m, t->tid, &p.pid, &p.parent) && p.pid != t->tid &&
+	    !ask->get_label(m, p.pid, &p.label))
+		p.label = t->label;
+	memcpy(t->program, p.label.name, sizeof(t->program));
+	go_to_program_of_worker(m, &p);
+	for (unsigned i = 0; i < ANCESTORS_MAX && go_to_program_of_helper(m, &p); i++)
+		continue;
+	t->owner = owner_of(&p);
+	t->has_passes = runs_helpers(&p);
+}
+
+static bool get_label(const struct mount *m, pid_t tid, struct thread_label *label)
+{
+	return tid > 0 && m->shell->processes.get_label != NULL &&
+	       m->shell->processes.get_label(m, tid, label);
+}
+
+/* A new label shows that the thread has called execve(2) or setsid(2). `tid` waits for a reply, or is 0. */
+static struct command_thread find_thread(struct mount *m, pid_t tid, uid_t uid)
+{
+	struct command_thread *t = &m->commands.threads[(unsigned)tid % COMMAND_THREADS];
+	const uint64_t now = mount_now_ms(m), user = hash_number(uid, m->in_use.id);
+	struct thread_label label;
+
+	if (!get_label(m, tid, &label))
+		return (struct command_thread){.label.job = user, .owner = user};
+	if (t->tid != tid || now - t->last_ms >= PAUSE_MS || t->label.job != label.job ||
+	    strcmp(t->label.name, label.name) != 0) {
+		*t = (struct command_thread){.tid = tid, .label = label};
+		find_owner(m, t);
+	}
+	t->last_ms = now;
+	return *t;
+}
+
+/* ---- second versions ---- */
+
+static bool contains_name(struct fs_str longer, struct fs_str name)
+{
+	return longer.len > name.len && memmem(longer.p, longer.len, name.p, name.len) != NULL;
+}
+
+static bool has_named_mark(const struct mount *m, uint32_t command, enum mark mark, uint64_t dir,
+                           struct fs_str name)
+{
+	return has_mark(m, command, mark, inode_number_of(&m->inodes, dir, name));
+}
+
+/* A save often begins before it replaces the file: it creates f.tmp, or renames f to f~. */
+static bool begins_second_version(const struct mount *m, uint32_t command, const struct fs_op *op)
+{
+	if (op->kind == FS_OP_MKNOD)
+		return has_mark(m, command, MARK_TEMP_NAME,
+		                object_of_name(op->create.parent, op->create.name));
+	if (op->kind == FS_OP_UNLINK)
+		return has_named_mark(m, command, MARK_LASTING, op->entry.parent, op->entry.name);
+	if (op->kind == FS_OP_RENAME)
+		return has_named_mark(m, command, MARK_WRITTEN, op->entry.new_parent,
+		                      op->entry.new_name) ||
+		       (contains_name(op->entry.new_name, op->entry.name) &&
+		        has_named_mark(m, command, MARK_LASTING, op->entry.parent, op->entry.name));
+	return fs_op_changes_contents(op) && has_mark(m, command, MARK_WRITTEN, op->ino);
+}
+
+/* The command may have written the file before its latest split. */
+static void mark_renamed(struct mount *m, uint32_t old_command, uint32_t command,
+                         const struct fs_op *op)
+{
+	const uint64_t ino = inode_number_of(&m->inodes, op->entry.parent, op->entry.name);
+
+	if (!has_mark(m, old_command, MARK_WRITTEN, ino) ||
+	    contains_name(op->entry.new_name, op->entry.name))
+		return;
+	if (command != old_command)
+		add_mark(m, hash_mark(command, MARK_WRITTEN, ino));
+	add_mark(m, hash_mark(command, MARK_LASTING, ino));
+	if (contains_name(op->entry.name, op->entry.new_name))
+		add_mark(m, hash_mark(command, MARK_TEMP_NAME,
+		                      object_of_name(op->entry.parent, op->entry.name)));
+}
+
+static struct command_ref choose_command(struct mount *m, const struct command_thread *t,
+                                         const struct fs_op *op)
+{
+	struct current_command *c = find_or_add_current(m, t->owner);
+	struct command_ref ref = {t->owner, .job = t->label.job};
+	const uint64_t now = mount_now_ms(m);
+	const uint32_t old_number = c->number;
+
+	if (c->number == 0 || now - c->last_ms >= PAUSE_MS ||
+	    (!t->has_passes && begins_second_version(m, c->number, op)))
+		c->number = new_number(m);
+	if (op->kind == FS_OP_RENAME)
+		mark_renamed(m, old_number, c->number, op);
+	c->last_ms = now;
+	ref.number = c->number;
+	memcpy(ref.program, t->program, sizeof(ref.program));
+	return ref;
+}
+
+/* ---- open files ---- */
+
+static void choose_for_file(struct mount *m, struct file *f, pid_t tid)
+{
+	const struct command_thread t = find_thread(m, tid, f->uid);
+
+	f->command.ref =
+	        choose_command(m, &t, &(struct fs_op){.kind = FS_OP_WRITE, .ino = f->inode->ino});
+	f->command.last_ms = mount_now_ms(m);
+}
+
+void commands_note_open(struct mount *m, struct file *f)
+{
+	choose_for_file(m, f, f->pid);
+}
+
+void commands_note_created(const struct request *r, struct file *f)
+{
+	f->command = (struct file_command){r->command, mount_now_ms(r->mount),
+	                                   .is_temporary = (f->flags & O_EXCL) != 0 ||
+	                                                   (f->flags & O_ACCMODE) == O_RDWR};
+}
+
+/* A shell opens the file for the program that it then executes. Threads can have names of their own. */
+static void name_after_writer(const struct mount *m, struct file *f, pid_t tid)
+{
+	struct thread_label label;
+	pid_t pid, parent;
+
+	f->command.writer = tid;
+	if (!get_label(m, tid, &label) || strcmp(label.name, f->command.ref.program) == 0)
+		return;
+	if (m->shell->processes.get_ids(m, tid, &pid, &parent) &&
+	    (pid == tid || get_label(m, pid, &label)))
+		memcpy(f->command.ref.program, label.name, sizeof(label.name));
+}
+
+static void use_file(struct request *r, struct file *f)
+{
+	struct mount *m = r->mount;
+	const uint64_t now = mount_now_ms(m);
+	const bool changes = fs_op_changes_contents(&r->args.op);
+	const pid_t writer = changes ? r->caller : 0;
+
+	if (f->command.ref.owner == 0) /* an older release has opened the file */
+		choose_for_file(m, f, writer);
+	else if (now - f->command.last_ms >= COMMAND_FILE_PAUSE_MS)
+		f->command.ref.number = new_number(m);
+	if (writer > 0 && writer != f->command.writer)
+		name_after_writer(m, f, writer);
+	f->command.last_ms = now;
+	f->command.has_changed |= changes;
+	r->command = f->command.ref;
+}
+
+/* The kernel does not name the open file of fchmod(2), futimens(2) or fsetxattr(2). */
+static struct file *find_written_file(const struct request *r, uint64_t owner)
+{
+	struct file *f;
+
+	DL_FOREACH (r->inode != NULL && r->parent == 0 ? r->inode->files : NULL, f)
+		if (f->command.has_changed && f->command.ref.owner == owner &&
+		    mount_now_ms(r->mount) - f->command.last_ms < PAUSE_MS)
+			return f;
+	return NULL;
+}
+
+/* A download that has stalled continues its command when it has written the end of the file. */
+void commands_note_release(struct mount *m, const struct file *f)
+{
+	const struct file_command *fc = &f->command;
+	struct current_command *c = find_command(m, &fc->ref);
+
+	if (c == NULL || (!fc->has_changed && f->truncation.state != TRUNCATION_PENDING))
+		return;
+	if (fc->last_ms > c->last_ms)
+		c->last_ms = fc->last_ms;
+	add_mark(m, hash_mark(c->number, MARK_WRITTEN, f->inode->ino));
+	if (!fc->is_temporary)
+		add_mark(m, hash_mark(c->number, MARK_LASTING, f->inode->ino));
+}
+
+/* ---- requests ---- */
+
+void commands_note_start(struct request *r)
+{
+	const enum fs_op_kind kind = r->args.op.kind;
+	struct file *f = r->inode != NULL ? r->args.file : NULL;
+	struct current_command *c;
+
+	if (!r->is_change || fs_op_has(kind, FS_SETS_LOCK) || kind == FS_OP_RELEASE)
+		return;
+	if (f == NULL) {
+		const struct command_thread t = find_thread(r->mount, r->caller, r->uid);
+
+		f = find_written_file(r, t.owner);
+		if (f == NULL)
+			r->command = choose_command(r->mount, &t, &r->args.op);
+	}
+	if (f != NULL)
+		use_file(r, f);
+	c = find_command(r->mount, &r->command);
+	r->extends_command = c != NULL && mount_now_ms(r->mount) - c->last_ms < PAUSE_MS;
+}
+
+void commands_note_end(const struct request *r)
+{
+	struct current_command *c = r->extends_command ? find_command(r->mount, &r->command) : NULL;
+
+	if (c != NULL)
+		c->last_ms = mount_now_ms(r->mount);
+	if (r->args.file != NULL && r->command.owner != 0)
+		r->args.file->command.last_ms = mount_now_ms(r->mount);
+}
+
+bool commands_get_source(const struct request *r, struct change_source *source)
+{
+	const struct mount_processes *ask = &r->mount->shell->processes;
+
+	if (r->command.owner == 0)
+		return false;
+	*source = (struct change_source){r->command.job, .command = r->command.number};
+	memcpy(source->program, r->command.program, sizeof(source->program));
+	if (ask->user_name != NULL && r->uid != REQUESTER_UNKNOWN)
+		(void)snprintf(source->user, sizeof(source->user), "%s",
+		               ask->user_name(r->mount, r->uid));
+	return true;
+}
+
+/* ---- handover ---- */
+
+/* The format: last_number; owner, time and number of each command; the owner 0; the marks. */
+void commands_save(const struct mount *m, struct buf *out)
+{
+	const struct commands *all = &m->commands;
+
+	buf_put_u32(out, all->last_number);
+	for (size_t k = 0; k < (size_t)COMMAND_ROWS * COMMAND_ROW_LEN; k++) {
+		const struct current_command *c =
+		        &all->current[k / COMMAND_ROW_LEN][k % COMMAND_ROW_LEN];
+
+		if (c->owner == 0)
+			continue;
+		buf_put_u64(out, c->owner);
+		buf_put_u64(out, c->last_ms);
+		buf_put_u32(out, c->number);
+	}
+	buf_put_u64(out, 0);
+	for (size_t row = 0; row < COMMAND_MARK_ROWS; row++)
+		for (size_t i = all->marks[row][0] != 0 ? COMMAND_ROW_LEN : 0; i > 0; i--)
+			if (all->marks[row][i - 1] != 0)
+				buf_put_u64(out, all->marks[row][i - 1]);
+}
+
+bool commands_load(struct mount *m, struct reader in)
+{
+	uint64_t owner;
+
+	if (reader_left(&in) == 0) /* from a release without commands */
+		return true;
+	m->commands.last_number = reader_u32(&in);
+	while ((owner = reader_u64(&in)) != 0) {
+		struct current_command *c = find_or_add_current(m, owner);
+
+		c->last_ms = reader_u64(&in);
+		c->number = reader_u32(&in);
+	}
+	while (!in.bad && reader_left(&in) > 0)
+		add_mark(m, reader_u64(&in));
+	return !in.bad;
+}
