@@ -162,6 +162,21 @@ void store_inode_touch_names(struct store *s, struct store_inode *dir)
 	touch_inode(s, dir, true, true);
 }
 
+/* The inodes of a tree are not read here, so any change that is in no point may have been in it. */
+void store_inode_note_removal(struct store *s, const struct store_inode *n)
+{
+	const struct record_stamp *last = &s->past.pending;
+	const struct record_source unknown = {0};
+
+	if (!s->notes->is_visible)
+		return;
+	store_note_replaced(s, n->attr.version, &n->source, n->author);
+	if (n->entries != 0)
+		store_note_replaced(s, last->index,
+		                    last->source.job != s->source.job ? &last->source : &unknown,
+		                    last->author);
+}
+
 int store_check_regular(const struct store_inode *n)
 {
 	if (S_ISDIR(n->attr.mode))

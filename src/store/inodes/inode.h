@@ -21,6 +21,8 @@ void store_inode_make_root(struct store *s); /* create the root directory */
 void store_inode_touch(struct store *s, struct store_inode *n, bool content);
 /* The same for a directory that gets or loses a name. */
 void store_inode_touch_names(struct store *s, struct store_inode *dir);
+/* Tell the history that an inode loses its last name without a new version. A directory may have files. */
+void store_inode_note_removal(struct store *s, const struct store_inode *n);
 
 /* Return 0 if `n` is a regular file, otherwise -EISDIR or -EINVAL. */
 int store_check_regular(const struct store_inode *n);

@@ -1,4 +1,11 @@
-/* An account says when its debt will be paid, so it needs no timer. The accounts are in the record m, and
+/* Three kinds of accounts limit the points:
+ *
+ *   job      ends with its job, so a job loses only its own versions
+ *   host     limits many short jobs. The more a point matters, the more debt it may cause.
+ *   program  of one user on one host. It pays for what the pace of a busy file does not allow. So the
+ *            rare changes of an editor are kept for good, and those of a cron job are only samples.
+ *
+ * An account says when its debt will be paid, so it needs no timer. The accounts are in the record m, and
  * all numbers here belong to the protocol version. */
 #include "jobs.h"
 
@@ -6,141 +13,239 @@
 #include "../records/notes.h"
 #include "../records/steady.h"
 
-#define NS_PER_S       1000000000ull
-#define FIRST_CHANGES  8u     /* so many changes of a job may use the reserve */
-#define EARLY_CHANGES  64u    /* so many get a point each */
-#define LONG_JOB       20000u /* later changes of quick files are as cheap as samples */
-#define UNIT_BYTES     16384u /* a point costs one unit, and one more for so many bytes of images */
-#define UNITS_MAX      64u
-#define RESERVE_FACTOR 4u
-#define YOUNG_SEQ_MAX  64u /* a session with fewer commands is probably no mount */
+#define NS_PER_S      1000000000ull
+#define FIRST_CHANGES 8u     /* a job with more changes is probably no single edit */
+#define EARLY_CHANGES 64u    /* so many get a point each */
+#define LARGE_COMMAND 32u    /* the tree after a command with so many changes gets a point */
+#define LONG_JOB      20000u /* later changes of busy files are never precious */
+#define UNIT_BYTES    16384u /* a point costs one unit, and so do so many bytes of images */
+#define OVERDRAFT     64u    /* units by which a debt may exceed its limit */
+#define YOUNG_SEQ_MAX 64u    /* a session with fewer commands is probably no mount */
+#define SETBACK_NS    (60 * NS_PER_S) /* a clock that goes back by more ends all accounts */
 
-struct tariff {
-	uint64_t unit_ns, units_max;
+enum account_kind { OF_JOB = 1, OF_HOST, OF_PROGRAM, ACCOUNT_KINDS };
+
+/* Why a point is made. A later reason may cause more debt. */
+enum job_need {
+	NEED_NONE,          /* none of the others; for instance, the file is busy */
+	NEED_FIRST_CHANGE,  /* one of the first changes of a job, on a calm file */
+	NEED_OWN_VERSION,   /* it keeps the version of another command of the job */
+	NEED_OTHER_VERSION, /* it keeps the version of another job */
+	JOB_NEEDS,
 };
-static const struct tariff of_job = {60 * NS_PER_S, 512}, of_host = {5 * NS_PER_S, 4096};
+
+static const struct tariff {
+	uint64_t unit_ns; /* the time in which one unit is paid */
+	uint64_t units_max[JOB_NEEDS];
+	size_t places_max;
+} tariffs[ACCOUNT_KINDS] = {
+        [OF_JOB] = {60 * NS_PER_S, {512, 512, 512, 1024}, RECORD_ACCOUNTS},
+        [OF_HOST] = {5 * NS_PER_S, {2048, 4096, 6144, 8192}, 16},
+        [OF_PROGRAM] = {10800 * NS_PER_S, {32, 32, 32, 32}, 24},
+};
 
 /* ---- accounts ---- */
 
-/* Without TLS, hosts have no names. A mount then counts as a host, and all short sessions share one. */
-static uint64_t host_id(uint64_t author, uint64_t session)
+static uint64_t make_id(enum account_kind kind, uint64_t number)
 {
-	return author != 0 ? ~author : ~(session << 20);
+	return number * ACCOUNT_KINDS + kind;
 }
 
-static uint64_t own_host_id(const struct store *s)
+static bool is_open(const struct record_account *a, uint64_t now_ns)
 {
-	return host_id(s->author, s->seq > YOUNG_SEQ_MAX ? s->session : 0);
+	const bool is_job = a->id % ACCOUNT_KINDS == OF_JOB;
+
+	return a->id != 0 && a->last_ns < now_ns + SETBACK_NS &&
+	       now_ns < (is_job ? a->last_ns + SOURCE_PAUSE_NS : a->paid_ns);
 }
 
-static uint64_t needed_until_ns(const struct record_account *a)
+/* Return the account `id`, or else the place for it. If its kind has no place left, that is the account
+ * with the least debt, and the two share it. So many hosts or programs together have a limit too. */
+static struct record_account *find_place(struct store *s, uint64_t id, uint64_t now_ns)
 {
-	return a->id != 0 ? MAX(a->paid_ns, a->last_ns + SOURCE_PAUSE_NS) : 0;
+	struct record_account *least[ACCOUNT_KINDS] = {0}, *unused = NULL;
+	const size_t kind = id % ACCOUNT_KINDS;
+	size_t n = 0;
+
+	for (size_t i = 0; i < RECORD_ACCOUNTS; i++) {
+		struct record_account *a = &s->past.accounts[i],
+		                      **rival = &least[a->id % ACCOUNT_KINDS];
+
+		if (!is_open(a, now_ns)) {
+			unused = unused != NULL ? unused : a;
+			if (a->id == 0)
+				break;
+			continue;
+		}
+		if (a->id == id)
+			return a;
+		n += a->id % ACCOUNT_KINDS == kind;
+		if (*rival == NULL || a->paid_ns < (*rival)->paid_ns)
+			*rival = a;
+	}
+	if (n >= tariffs[kind].places_max)
+		return least[kind];
+	return unused != NULL ? unused : least[OF_JOB];
 }
 
-static struct record_account *find_account(struct store *s, uint64_t id)
+/* A job never inherits a debt. */
+static bool has_debt_of(const struct record_account *a, uint64_t id, uint64_t now_ns)
 {
-	for (size_t i = 0; i < RECORD_ACCOUNTS && s->past.accounts[i].id != 0; i++)
-		if (s->past.accounts[i].id == id)
-			return &s->past.accounts[i];
-	return NULL;
+	return is_open(a, now_ns) && (a->id == id || a->id % ACCOUNT_KINDS != OF_JOB);
 }
 
-/* A new account takes the first place that is free, or else that with the least debt. */
 static struct record_account *open_account(struct store *s, uint64_t id, uint64_t now_ns)
 {
-	struct record_account *a = find_account(s, id), *all = s->past.accounts;
+	struct record_account *a = find_place(s, id, now_ns);
 
-	if (a != NULL && a->last_ns <= now_ns)
-		return a;
-	if (a == NULL) {
-		a = all;
-		for (size_t i = 1; i < RECORD_ACCOUNTS && needed_until_ns(a) > now_ns; i++)
-			if (needed_until_ns(&all[i]) < needed_until_ns(a))
-				a = &all[i];
-	}
-	*a = (struct record_account){id, .last_ns = now_ns};
+	if (!has_debt_of(a, id, now_ns))
+		*a = (struct record_account){.last_ns = now_ns};
+	a->id = id;
 	return a;
 }
 
-static bool has_credit(struct store *s, uint64_t id, struct tariff t, uint64_t factor,
-                       uint64_t now_ns)
+static bool has_credit(struct store *s, uint64_t id, enum job_need need)
 {
-	const struct record_account *a = find_account(s, id);
+	const uint64_t now_ns = (uint64_t)store_timer_ns(s);
+	const struct record_account *a = find_place(s, id, now_ns);
+	const struct tariff *t = &tariffs[id % ACCOUNT_KINDS];
 
-	return a == NULL || a->last_ns > now_ns ||
-	       a->paid_ns < now_ns + factor * t.units_max * t.unit_ns;
+	return !has_debt_of(a, id, now_ns) || a->paid_ns < now_ns + t->units_max[need] * t->unit_ns;
 }
 
-static bool can_pay(struct store *s, uint64_t job, uint64_t host, bool uses_reserve,
-                    uint64_t now_ns)
+static void charge_account(struct store *s, uint64_t id, uint64_t bytes)
 {
-	const uint64_t factor = uses_reserve ? RESERVE_FACTOR : 1;
-
-	return job != 0 && has_credit(s, job, of_job, factor, now_ns) &&
-	       has_credit(s, host, of_host, factor, now_ns);
-}
-
-/* Others can cause points for an account that has no credit. That must not add to its debt for ever. */
-static void charge_account(struct store *s, uint64_t id, struct tariff t, uint64_t units,
-                           uint64_t now_ns)
-{
+	const struct tariff *t = &tariffs[id % ACCOUNT_KINDS];
+	const uint64_t now_ns = (uint64_t)store_timer_ns(s),
+	               most_ns =
+	                       now_ns + (t->units_max[NEED_OTHER_VERSION] + OVERDRAFT) * t->unit_ns,
+	               cost_ns = MIN(bytes, OVERDRAFT * UNIT_BYTES) * (t->unit_ns / UNIT_BYTES);
 	struct record_account *a = open_account(s, id, now_ns);
 
-	a->paid_ns = MIN(MAX(a->paid_ns, now_ns) + units * t.unit_ns,
-	                 now_ns + (RESERVE_FACTOR * t.units_max + UNITS_MAX) * t.unit_ns);
+	a->paid_ns = MIN(MAX(a->paid_ns, now_ns) + cost_ns, most_ns);
 }
 
-/* Returns the number of the job's earlier changes. */
-static uint64_t count_change(struct store *s, uint64_t now_ns)
-{
-	struct record_account *a = open_account(s, s->source.job, now_ns);
+/* The parts of a job's record_account.changes. */
+struct progress {
+	uint64_t changes;
+	uint64_t command;  /* its last one */
+	uint64_t in_a_row; /* changes of that command since another one */
+};
 
-	if (now_ns - a->last_ns >= SOURCE_PAUSE_NS)
-		a->changes = 0;
+/* Returns the progress before this change. */
+static struct progress count_change(struct store *s, uint64_t id)
+{
+	const uint64_t now_ns = (uint64_t)store_timer_ns(s), command = s->source.command;
+	struct record_account *a = open_account(s, id, now_ns);
+	const struct progress old = {a->changes & 0xffff, a->changes >> 32,
+	                             a->changes >> 16 & 0xffff};
+	const uint64_t in_a_row = command == old.command ? MIN(old.in_a_row + 1, LARGE_COMMAND) : 1;
+
 	a->last_ns = now_ns;
-	return a->changes++;
+	a->changes = command << 32 | in_a_row << 16 | MIN(old.changes + 1, LONG_JOB);
+	return old;
+}
+
+/* ---- payers ---- */
+
+/* Without TLS, hosts have no names. A mount then counts as a host, and all other sessions share one. */
+static struct job_payer make_payer(const struct record_source *source, uint64_t author,
+                                   uint64_t mount)
+{
+	if (source->job == 0)
+		return (struct job_payer){0};
+	return (struct job_payer){
+	        make_id(OF_JOB, source->job), make_id(OF_HOST, author != 0 ? author : mount << 20),
+	        make_id(OF_PROGRAM, author << 40 | source->user << 20 | source->program)};
+}
+
+static bool can_pay(struct store *s, const struct job_payer *payer, enum job_need need)
+{
+	return payer->job != 0 && has_credit(s, payer->job, need) &&
+	       has_credit(s, payer->host, need);
+}
+
+static bool is_rare(struct store *s, const struct job_payer *payer)
+{
+	return payer->job != 0 && has_credit(s, payer->program, NEED_OTHER_VERSION) &&
+	       can_pay(s, payer, NEED_OTHER_VERSION);
 }
 
 /* ---- points ---- */
 
+/* If the replacing job cannot pay for the point before it, the job whose version it keeps may. */
+static void ask_replaced_job(struct store *s, enum job_need need, struct job_points *points)
+{
+	const struct store_replaced *replaced = &s->notes->of_other_job;
+	const struct job_payer other = make_payer(&replaced->source, replaced->author, 0);
+	const bool pays = can_pay(s, &other, need);
+
+	if (!pays && !is_rare(s, &other))
+		return;
+	points->before = true;
+	points->payer = other;
+	points->charges_program = !pays;
+}
+
+/* Whether the pace of the changed files makes the change precious. Many changes of quick files are a
+ * deployment, unless the job replaces versions or saves many bytes. */
+static bool is_precious(struct store *s, const struct job_payer *own, uint64_t number,
+                        bool replaces)
+{
+	if (s->notes->pace != PACE_QUICK)
+		return own->job != 0 && s->notes->pace > PACE_QUICK;
+	return !replaces && number >= FIRST_CHANGES && number < LONG_JOB &&
+	       has_credit(s, own->job, NEED_NONE);
+}
+
 struct job_points store_jobs_choose(struct store *s, const struct record_point *newest)
 {
 	const struct store_notes *notes = s->notes;
-	const struct store_replaced *other = &notes->of_other_job;
-	const uint64_t now_ns = (uint64_t)store_timer_ns(s), job = s->source.job,
-	               host = own_host_id(s);
-	const uint64_t number = job != 0 ? count_change(s, now_ns) : UINT64_MAX;
-	const bool is_calm = notes->pace == PACE_CALM, is_slow = notes->pace > PACE_QUICK;
-	const bool replaces_other = other->version > newest->stamp.index,
-	           replaces_own = notes->own_version > newest->stamp.index;
-	const bool pays = can_pay(s, job, host, is_calm && number < FIRST_CHANGES, now_ns);
-	struct job_points points = {.after = pays && is_slow && number < EARLY_CHANGES};
+	const struct job_payer own =
+	        make_payer(&s->source, s->author, s->seq > YOUNG_SEQ_MAX ? s->session : 0);
+	const struct progress done =
+	        own.job != 0 ? count_change(s, own.job) : (struct progress){.changes = LONG_JOB};
+	const uint64_t number = done.changes;
+	const bool is_slow = notes->pace > PACE_QUICK,
+	           replaces_other = notes->of_other_job.version > newest->stamp.index,
+	           replaces_own = notes->own_version > newest->stamp.index,
+	           replaces = replaces_other || replaces_own,
+	           begins = number == 0 ||
+	                    (done.in_a_row == LARGE_COMMAND && done.command != s->source.command);
+	struct job_points points = {.payer = own};
+	enum job_need need = NEED_NONE;
 
-	points.charges_replaced =
-	        replaces_other && !points.after &&
-	        can_pay(s, other->job, host_id(other->author, 0), is_calm, now_ns);
-	points.before = points.after || points.charges_replaced ||
-	                (pays && (replaces_other || (replaces_own && is_slow) ||
-	                          (number == 0 && notes->pace != PACE_HOT)));
-	points.is_precious =
-	        job != 0 && (is_slow || (notes->pace == PACE_QUICK && number < LONG_JOB &&
-	                                 (!replaces_other || number < FIRST_CHANGES)));
+	if (notes->pace == PACE_CALM && number < FIRST_CHANGES)
+		need = NEED_FIRST_CHANGE;
+	points.after = is_slow && number < EARLY_CHANGES && can_pay(s, &own, need);
+	if (is_slow && (replaces || (begins && number > 0)))
+		need = replaces_other ? NEED_OTHER_VERSION : NEED_OWN_VERSION;
+	if (replaces_other || (replaces_own && is_slow) || (begins && notes->pace != PACE_HOT))
+		points.before = can_pay(s, &own, need);
+	points.is_precious = is_precious(s, &own, number, replaces);
+	if ((points.is_precious ? replaces && !points.before : number < LONG_JOB) &&
+	    is_rare(s, &own)) {
+		points.charges_program = points.is_precious = true;
+		points.before = replaces || begins;
+	}
+	if (replaces_other && !points.before)
+		ask_replaced_job(s, need, &points);
+	points.before = (points.before || points.after) && s->past.pending.index != 0;
 	return points;
 }
 
+/* Each point lets a job save all its files again. So a job also pays a little for images without a point. */
 void store_jobs_charge(struct store *s, const struct job_points *points, uint64_t bytes)
 {
-	const struct store_replaced *other = &s->notes->of_other_job;
-	const uint64_t now_ns = (uint64_t)store_timer_ns(s),
-	               units = MIN(1 + bytes / UNIT_BYTES, UNITS_MAX);
+	const struct job_payer *payer = &points->payer;
+	const bool has_point = points->before || points->after;
+	const uint64_t cost = has_point ? UNIT_BYTES + bytes : bytes / 4;
 
-	if (s->source.job != 0) {
-		charge_account(s, s->source.job, of_job, units, now_ns);
-		charge_account(s, own_host_id(s), of_host, units, now_ns);
-	}
-	if (points->charges_replaced) {
-		charge_account(s, other->job, of_job, units, now_ns);
-		charge_account(s, host_id(other->author, 0), of_host, units, now_ns);
-	}
+	if (payer->job == 0 || cost == 0)
+		return;
+	charge_account(s, payer->job, cost);
+	if (has_point)
+		charge_account(s, payer->host, cost);
+	if (points->charges_program)
+		charge_account(s, payer->program, cost);
 }

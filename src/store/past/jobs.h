@@ -6,17 +6,23 @@
 
 #include "points.h"
 
+/* The ids of three accounts. All 0: the change has no job. */
+struct job_payer {
+	uint64_t job, host, program;
+};
+
 /* The points that the present entry gets, and the accounts that pay for them. */
 struct job_points {
 	bool before, after;
-	bool charges_replaced; /* the job whose version is replaced pays too */
-	bool is_precious;      /* the point that shows this change must not be a sample */
+	bool is_precious; /* the point that shows this change must not be a sample */
+	struct job_payer payer;
+	bool charges_program;
 };
 
 /* Call this once for each visible change, before its images are saved. An entry without a job gets at
  * most a point before it, which keeps the version of a job. */
 struct job_points store_jobs_choose(struct store *s, const struct record_point *newest);
-/* Charge the points, and the `bytes` of their images. */
+/* Charge the points, if there are any, and the `bytes` of the entry's images. */
 void store_jobs_charge(struct store *s, const struct job_points *points, uint64_t bytes);
 
 #endif

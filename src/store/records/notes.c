@@ -44,5 +44,5 @@ void store_note_replaced(struct store *s, uint64_t version, const struct record_
 	if (source->job == s->source.job && version > notes->own_version)
 		notes->own_version = version;
 	if (source->job != s->source.job && version > notes->of_other_job.version)
-		notes->of_other_job = (struct store_replaced){version, source->job, author};
+		notes->of_other_job = (struct store_replaced){version, *source, author};
 }

@@ -28,7 +28,8 @@ struct store_note {
 /* The newest version of another job that the entry has replaced. */
 struct store_replaced {
 	uint64_t version; /* the log index of that change; 0: none */
-	uint64_t job, author;
+	struct record_source source;
+	uint64_t author;
 };
 
 struct store_notes {
