@@ -28,6 +28,7 @@ uint64_t store_drop_name(struct store *s, struct store_inode *n, const struct st
 {
 	store_report(s, STORE_CHANGE_REMOVE, n, name);
 	if (S_ISDIR(n->attr.mode)) {
+		store_inode_note_removal(s, n);
 		store_tree_remove(s, n, name);
 		return n->attr.ino;
 	}

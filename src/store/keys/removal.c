@@ -58,6 +58,7 @@ static uint64_t let_file_depart(struct store *s, struct store_removal *r, struct
 {
 	store_report(s, STORE_CHANGE_REMOVE, n, name);
 	store_name_unlink(s, n, name);
+	store_inode_note_removal(s, n);
 	r->departing =
 	        mem_grow(r->departing, &r->cap_departing, r->n_departing + 1, sizeof(uint64_t));
 	r->departing[r->n_departing++] = n->attr.ino;

@@ -151,6 +151,7 @@ static bool save_image(struct store *s, const struct store_note *note, enum past
 	struct record_image image;
 	int rc = store_image_get(s, of, point->stamp.index, &image);
 
+	s->past.has_removal |= is_stamped && s->source.job != 0;
 	if (rc > 0 && !now->exists && image.state == IMAGE_ABSENT && mode != PAST_OFF) {
 		store_image_remove(s, of, point); /* the record has come and gone */
 		return true;
@@ -205,15 +206,11 @@ static void save_images(struct store *s, struct record_point *newest, bool must_
 /* ---- a log entry ---- */
 
 /* The inodes show which versions an entry replaces, but not the absence of a name that a command has
- * removed, nor the files of a tree that is deleted in one step. */
-static void note_other_replacements(struct store *s, const struct fs_op *op,
-                                    const struct record_point *newest)
+ * removed. */
+static void note_reused_names(struct store *s, const struct record_point *newest)
 {
-	const struct record_stamp *pending = &s->past.pending;
 	struct record_image image;
 
-	if (op->kind == FS_OP_DELETE && (op->flags & FS_F_RECURSIVE) != 0)
-		store_note_replaced(s, pending->index, &pending->source, pending->author);
 	for (size_t i = 0; i < s->notes->n && s->past.has_removal != 0; i++) {
 		const struct store_note *note = &s->notes->at[i];
 		const struct past_subject of = {note->kind, note->first, note->second};
@@ -232,7 +229,7 @@ static struct job_points choose_points(struct store *s, const struct fs_op *op, 
 	struct job_points points = {0};
 
 	if (s->version >= FS_VERSION_0_3) {
-		note_other_replacements(s, op, newest);
+		note_reused_names(s, newest);
 		points = store_jobs_choose(s, newest);
 	}
 	if (s->source.job == 0 && is_at_human_pace(s, op, now_ns))
@@ -270,13 +267,12 @@ static void keep_visible_change(struct store *s, const struct fs_op *op)
 	save_images(s, newest, is_first);
 	s->past.pending = now;
 	s->past.has_precious |= points.is_precious;
-	s->past.has_removal |= s->source.job != 0 && fs_op_has(op->kind, FS_REMOVES_NAME);
 	if (points.after)
 		store_point_add(s, PAST_CHANGE, now, s->m.next_ino);
 	bytes = MAX(s->past.bytes, bytes_before) - bytes_before;
 	if (points.after && s->source.job == 0)
 		s->past.credit -= MIN(s->past.credit, POINT_CREDIT + bytes);
-	else if (points.after || gets_before)
+	else
 		store_jobs_charge(s, &points, bytes);
 }
 
