@@ -33,13 +33,14 @@ def groups(cluster, key, *options):
 
 COMMANDS = [
     ("echo 1 > f", ["created f"]),
-    ("echo 2 > f; echo 3 > f; echo 4 >> f; echo 1 > g", ["changed f"] * 3 + ["created g"]),
+    ("echo 2 > f; echo 3 > f; echo 4 >> f", ["changed f"] * 3),
+    ("echo 1 > g", ["created g"]),
     ("chmod 640 f; mv g h", ["attributes f", "renamed g h"]),
     ("touch -d 2020-01-01 f", ["attributes f"]),
     ("sed -i s/3/5/ f", ["changed f"]),
     ("echo 1 > short; rm short", ["created short", "removed short"]),
     ("head -c 300000 /dev/zero > big; cp big copy; cp -p big f2", ["created big", "created copy", "created f2"]),
-    ("echo 6 > f.new; mv f.new f; touch t; install -m 755 h i", ["changed f", "created t", "created i"]),
+    ("echo 6 > f.new; mv f.new f; touch t; install -m 755 h i", ["created f.new", "renamed f.new f", "created t", "created i"]),
     ("rm t; rm i", ["removed t", "removed i"]),
     ("chmod 666 f", ["attributes f"]),
 ] + [
@@ -55,15 +56,15 @@ def test_each_command_is_one_group_of_the_log(env):
     top.mkdir()
     sh(top, "echo 0 > first")
     for number, (script, wanted) in enumerate(COMMANDS):
-        # After 64 changes without a pause, a session is only sampled.
         mount = a if number % 2 else b
         before = now(cluster)
         sh(mount / top.name, script)
         equal(groups(cluster, top.name, "--since", before), wanted, f"the log of {script!r}")
-    equal(groups(cluster, f"{top.name}/f"), [g for _, gs in COMMANDS for g in gs if g.endswith(" f")], "the log of one file")
+    equal(groups(cluster, f"{top.name}/f"), [g.replace("renamed f.new", "changed") for _, gs in COMMANDS for g in gs if g.endswith(" f")],
+          "the log of one file")
     equal(groups(cluster, f"{top.name}/g"), ["created g", "renamed g h"], "the log of a name that is gone")
     line = text_of(cluster.ctl("log", f"{top.name}/short", "-n", "1"))
-    check(re.fullmatch(rf" *\d+  \d\d-\d\d \d\d:\d\d:\d\d  \S* ?\(uid {os.getuid()}\)  removed  {top.name}/short\n", line), line)
+    check(re.fullmatch(rf" *\d+  \d\d-\d\d \d\d:\d\d:\d\d  \S* ?\(\S+\)  rm  removed  {top.name}/short\n", line), line)
     equal(groups(cluster, top.name, "--by", "uid:4711"), [], "the log of another user")
     equal(groups(cluster, top.name, "--by", f"uid:{os.getuid()}", "--since", "1h"), groups(cluster, top.name), "the own log")
     check("no such key" in text_of(cluster.ctl("log", f"{top.name}/never", code=1)), "the log of a mistyped key")
@@ -82,7 +83,7 @@ def test_a_large_tree_is_one_line_and_a_busy_file_says_so(env):
     cluster.ctl("snapshot", "create", "whole")
     sh(top, "rm -r tree")
     lines = text_of(cluster.ctl("log", "--since", before)).splitlines()
-    equal([line.split(")  ")[1].split()[:2] for line in lines], [["removed", "top/tree/"], ["created", "top/tree/"]], "the log")
+    equal([line.split(")  ")[1].split()[:3] for line in lines], [["rm", "removed", "top/tree/"], ["cp", "created", "top/tree/"]], "the log")
     equal(len(cluster.ctl("log", "--all", "--since", "whole").stdout.splitlines()), 156, "lines of the removal with --all")
     cluster.ctl("export", env.dir / "old", "top/tree", "--at", "whole")
     equal(tree_of(env.dir / "old"), tree_of(source), "the export of a snapshot")
@@ -94,6 +95,7 @@ def test_a_large_tree_is_one_line_and_a_busy_file_says_so(env):
     equal((done.returncode, done.stderr), (1, b""), "log into a closed pipe")
 
     cluster.ctl("shell", data=b"".join(b"set busy %d\n" % n for n in range(100)))
+    cluster.ctl("snapshot", "create", "sample")
     cluster.ctl("set", "top/keep", "2")
     newest = json.loads(cluster.ctl("log", "busy", "--json", "-n", "1").stdout)[0]
     check(newest["sampled"] and "(busy: " in text_of(cluster.ctl("log", "busy", "-n", "1")), f"the log of a busy key: {newest}")

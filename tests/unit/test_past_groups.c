@@ -8,7 +8,8 @@
 
 /* A change of a file, or of a directory if the path has one letter. Sizes: -1 if it does not exist. */
 struct row {
-	uint64_t from, index, session;
+	uint64_t from, index;
+	uint64_t session;     /* from 100 on: 100 times the job, plus the command */
 	int64_t begin_ms, ms; /* of the step; begin_ms 0: it has only this change */
 	const char *path;
 	int before, after;
@@ -41,16 +42,17 @@ static void check_groups(const struct row *rows, size_t n, const char *wanted)
 	struct past_grouper *g = past_grouper_new("", false, note_group, &text);
 
 	for (const struct row *r = rows + n; r-- > rows;) {
-		const struct past_change c = {
-		        r->from,
-		        r->index,
-		        fs_str_of(r->path),
-		        fs_str_of(r->path),
-		        attr_of(r->path, r->before),
-		        attr_of(r->path, r->after),
-		        {r->index, r->ms * MS, r->session, .author = FS_STR("web1")},
-		        r->is_sampled,
-		        r->before >= 0 && r->after >= 0};
+		const struct past_change c = {r->from,
+		                              r->index,
+		                              fs_str_of(r->path),
+		                              fs_str_of(r->path),
+		                              attr_of(r->path, r->before),
+		                              attr_of(r->path, r->after),
+		                              {r->index, r->ms * MS, r->session,
+		                               .author = FS_STR("web1"), .job = r->session / 100,
+		                               .command = (uint32_t)r->session % 100},
+		                              .is_sampled = r->is_sampled,
+		                              .is_written = r->before >= 0 && r->after >= 0};
 		const struct past_step step = {(r->begin_ms != 0 ? r->begin_ms : r->ms) * MS,
 		                               r->ms * MS, r->begin_ms == 0};
 
@@ -110,6 +112,20 @@ START_TEST(test_a_removal_does_not_join_a_later_directory_of_the_same_name)
 }
 END_TEST
 
+START_TEST(test_changes_with_a_job_are_grouped_by_their_command)
+{
+	CHECK_GROUPS("3 changed d/f@2;2 created d/f@1;", {1, 2, 101, 0, 10, "d/f", -1, 0, false},
+	             {2, 3, 102, 0, 20, "d/f", 0, 5, false});
+	CHECK_GROUPS("5 changed d/f@1 removed e/h@4;4 changed d/i@3;3 changed d/g@2;",
+	             {1, 2, 101, 0, 10, "d/f", 1, 2, false},
+	             {2, 3, 8, 0, 20000, "d/g", 1, 2, false},
+	             {3, 4, 201, 0, 40000, "d/i", 1, 2, false},
+	             {4, 5, 101, 0, 59000, "e/h", 1, -1, false});
+	CHECK_GROUPS("3 changed d/f@2;2 changed d/f@1;", {1, 2, 101, 0, 10, "d/f", 1, 2, false},
+	             {2, 3, 101, 0, 100000, "d/f", 2, 3, false});
+}
+END_TEST
+
 int main(void)
 {
 	Suite *suite = suite_create("past_groups");
@@ -121,6 +137,7 @@ int main(void)
 	tcase_add_test(tc, test_a_long_removal_is_one_group_without_the_changes_of_others);
 	tcase_add_test(tc, test_an_overwrite_ends_the_group_of_a_new_directory);
 	tcase_add_test(tc, test_a_removal_does_not_join_a_later_directory_of_the_same_name);
+	tcase_add_test(tc, test_changes_with_a_job_are_grouped_by_their_command);
 	suite_add_tcase(suite, tc);
 	srunner_run_all(runner, CK_ENV);
 	failed = srunner_ntests_failed(runner);

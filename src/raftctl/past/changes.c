@@ -3,8 +3,6 @@
 
 #include "../keys/call.h"
 
-#define POINTS_PAGE 128u
-
 static int read_pages(struct ctl *ctl, const struct past_query *q, uint32_t flags,
                       past_change_cb *cb, void *ctx)
 {
@@ -35,44 +33,55 @@ int past_read_changes(struct ctl *ctl, const struct past_query *q, past_change_c
 	return read_pages(ctl, q, 0, cb, ctx);
 }
 
+int past_read_steps(struct ctl *ctl, const struct past_query *q, past_change_cb *cb, void *ctx)
+{
+	return q->from < q->to ? read_pages(ctl, q, FS_F_EACH, cb, ctx) : 0;
+}
+
+/* ---- points ---- */
+
+int past_read_points(struct ctl *ctl, uint64_t newest, struct past_points *out)
+{
+	const struct fs_op op = {
+	        FS_OP_PAST_LIST,
+	        .past = {.to = newest == PAST_NOW ? 0 : newest + 1, .count = PAST_POINTS_PAGE}};
+	struct ctl_call call = {0};
+	int rc = ctl_do(ctl, &call, &op);
+	struct reader r = reader_of(call.data.data, call.data.len);
+	struct past_status status;
+
+	out->n = 0;
+	if (rc == 0 && !past_status_next(&r, &status))
+		rc = RFS_EPROTO;
+	while (rc == 0 && out->n < PAST_POINTS_PAGE && past_point_next(&r, &out->at[out->n])) {
+		struct past_point *p = &out->at[out->n++];
+
+		p->name = p->stamp.author = p->stamp.program = p->stamp.user = FS_STR("");
+	}
+	ctl_call_end(&call);
+	return rc;
+}
+
+struct past_step past_step_of(const struct past_point *from, const struct past_point *to)
+{
+	return (struct past_step){from->until_ns, to->stamp.date_ns,
+	                          from->until_index == to->stamp.index};
+}
+
 /* ---- groups ---- */
 
 struct group_reader {
 	struct ctl *ctl;
 	struct past_grouper *grouper;
-	struct past_point points[POINTS_PAGE]; /* the newest first; without their strings */
-	size_t n_points;
+	struct past_points points;
 };
-
-/* Read the points up to `newest`. */
-static int load_points(struct group_reader *g, uint64_t newest)
-{
-	const struct fs_op op = {
-	        FS_OP_PAST_LIST,
-	        .past = {.to = newest == PAST_NOW ? 0 : newest + 1, .count = POINTS_PAGE}};
-	struct ctl_call call = {0};
-	int rc = ctl_do(g->ctl, &call, &op);
-	struct reader r = reader_of(call.data.data, call.data.len);
-	struct past_status status;
-
-	g->n_points = 0;
-	if (rc == 0 && !past_status_next(&r, &status))
-		rc = RFS_EPROTO;
-	while (rc == 0 && g->n_points < POINTS_PAGE && past_point_next(&r, &g->points[g->n_points]))
-		g->n_points++;
-	ctl_call_end(&call);
-	return rc;
-}
 
 static bool find_step(const struct group_reader *g, const struct past_change *c,
                       struct past_step *step)
 {
-	for (size_t i = 1; i < g->n_points; i++) {
-		const struct past_point *from = &g->points[i], *to = from - 1;
-
-		if (from->stamp.index == c->from) {
-			*step = (struct past_step){from->until_ns, to->stamp.date_ns,
-			                           from->until_index == to->stamp.index};
+	for (size_t i = 1; i < g->points.n; i++) {
+		if (g->points.at[i].stamp.index == c->from) {
+			*step = past_step_of(&g->points.at[i], &g->points.at[i - 1]);
 			return true;
 		}
 	}
@@ -86,7 +95,7 @@ static int add_change(const struct past_change *c, void *ctx)
 	struct past_step step = {c->stamp.date_ns, c->stamp.date_ns, false};
 
 	if (!find_step(g, c, &step)) {
-		const int rc = load_points(g, c->to);
+		const int rc = past_read_points(g->ctl, c->to, &g->points);
 
 		if (rc != 0)
 			return rc;
@@ -98,8 +107,10 @@ static int add_change(const struct past_change *c, void *ctx)
 int past_read_groups(struct ctl *ctl, const struct past_query *q, past_group_cb *cb, void *ctx)
 {
 	struct group_reader g = {ctl, .grouper = past_grouper_new(q->key, q->has_scratch, cb, ctx)};
-	int rc = q->from < q->to ? read_pages(ctl, q, FS_F_EACH, add_change, &g) : 0;
+	int rc;
 
+	past_grouper_choose(g.grouper, q->choice);
+	rc = past_read_steps(ctl, q, add_change, &g);
 	if (rc == 0)
 		rc = past_grouper_flush(g.grouper);
 	past_grouper_free(g.grouper);

@@ -9,7 +9,20 @@ struct past_query {
 	const char *key;   /* without slashes at its ends; "": the whole tree */
 	uint64_t from, to; /* `to` may be PAST_NOW */
 	bool has_scratch;  /* for groups: also list the swap and probe files of editors */
+	const struct past_choice *choice; /* for groups, or NULL: see past_grouper_choose() */
 };
+
+#define PAST_POINTS_PAGE 128u
+
+/* Neighbouring points, the newest first. They have no strings. */
+struct past_points {
+	struct past_point at[PAST_POINTS_PAGE];
+	size_t n;
+};
+
+/* Read the points up to the log index `newest`. Errors: those of ctl_wait(). */
+int past_read_points(struct ctl *ctl, uint64_t newest, struct past_points *out);
+struct past_step past_step_of(const struct past_point *from, const struct past_point *to);
 
 /* The callbacks borrow their argument, and may execute operations. A result other than 0 ends the
  * reading, which then returns this result. */
@@ -18,6 +31,10 @@ typedef int past_change_cb(const struct past_change *c, void *ctx);
 /* Call `cb` for each name that differs between the points q->from and q->to, in any order, and maybe
  * twice. Errors: those of ctl_wait(). */
 int past_read_changes(struct ctl *ctl, const struct past_query *q, past_change_cb *cb, void *ctx);
+
+/* The same for each pair of neighbouring points that has changes after the log index q->from and up to
+ * q->to, the newest pair first. */
+int past_read_steps(struct ctl *ctl, const struct past_query *q, past_change_cb *cb, void *ctx);
 
 /* Call `cb` for each group of changes after the log index q->from and up to q->to, the newest first.
  * Errors: those of ctl_wait(). */

@@ -15,8 +15,14 @@
 #include "listing.h"
 #include "modes.h"
 #include "patch.h"
+#include "spans.h"
 
-#define LINES_MAX  8u /* of one group, without --all */
+#define LINES_MAX   3u /* a command with more names gets a summary */
+#define LISTED_MAX  8u /* names of a new or removed directory in JSON and with -p, without --all */
+#define COUNTED_MAX 1000u /* and those that a summary counts */
+#define BUSY_JOBS   16u
+#define BUSY_NS                                                                                    \
+	(50 * NS_PER_S) /* a busy job gets one line in this time; samples are a minute apart */
 #define NS_PER_S   1000000000ll
 #define RECENT_NS  (NS_PER_S * 300 * 86400) /* older dates are printed with their year */
 #define HAS_ENOUGH 1
@@ -29,35 +35,50 @@ struct log {
 	const char *by;
 	uint64_t groups_max;
 	bool with_patches, lists_all;
+	bool sums_up; /* the output is the short view for people */
+	struct past_spans *spans;
 
 	const struct past_group *group; /* that is being printed */
-	uint64_t group_lines, omitted;  /* of this group */
+	struct past_stamp stamp; /* of this group, with the index and date of its command's end */
 	uint64_t seen, groups, lines;
-	size_t author_width; /* the widest so far */
+	size_t author_width, program_width; /* the widest so far */
+	struct {
+		uint64_t job;
+		int64_t date_ns;
+	} busy[BUSY_JOBS]; /* the last lines of busy jobs */
+	size_t n_busy;
+	uint64_t omitted;        /* commands of these jobs since the last line */
+	struct buf omitted_line; /* the prefix of the first one */
 	struct rfs_err err;
 };
 
 /* ---- one line ---- */
 
+static void put_column(struct buf *b, const void *text, size_t len, size_t *width)
+{
+	const size_t begin = b->len;
+
+	text_put_escaped(b, len > 0 ? text : "-", len > 0 ? len : 1);
+	*width = MAX(*width, b->len - begin);
+	buf_printf(b, "%*s  ", (int)(*width - (b->len - begin)), "");
+}
+
 static void put_prefix(struct log *l, struct buf *b)
 {
-	const struct past_stamp *stamp = &l->group->stamp;
+	const struct past_stamp *stamp = &l->stamp;
 	const bool is_recent = llabs((int64_t)clock_real_ns() - stamp->date_ns) < RECENT_NS;
 	char date[CTL_DATE_BYTES] = "";
 	struct buf author = {0};
-	size_t begin;
 
 	buf_printf(b, "%4" PRIu64 "  %s  ", stamp->index,
 	           ctl_local_date(stamp->date_ns, date) + (is_recent ? strlen("2026-") : 0));
-	past_put_author(&author, stamp);
-	begin = b->len;
-	if (author.len == 0)
-		buf_put_u8(&author, '-');
-	text_put_escaped(b, author.data, author.len);
-	l->author_width = MAX(l->author_width, b->len - begin);
-	buf_printf(b, "%*s  ", (int)(l->author_width - (b->len - begin)), "");
+	past_put_host_and_user(&author, stamp);
+	put_column(b, author.data, author.len, &l->author_width);
+	put_column(b, stamp->program.p, stamp->program.len, &l->program_width);
 	buf_free(&author);
 }
+
+static const char busy_note[] = "  (busy: versions in between were not kept)";
 
 static int print_text(struct log *l, const struct past_line *line, const char *note,
                       const struct buf *patch)
@@ -68,24 +89,34 @@ static int print_text(struct log *l, const struct past_line *line, const char *n
 	put_prefix(l, &b);
 	buf_printf(&b, "%s  ", past_verb_name(line->verb));
 	past_line_put_path(&b, line);
-	buf_printf(&b, "%s\n",
-	           line->is_sampled ? "  (busy: versions in between were not kept)" : note);
+	buf_printf(&b, "%s\n", line->is_sampled ? busy_note : note);
 	buf_put(&b, patch->data, patch->len);
 	rc = past_print(l->ctl, &b, true);
 	buf_free(&b);
 	return rc;
 }
 
+static void set_name(json_t *o, const char *field, struct fs_str name)
+{
+	if (name.len > 0)
+		ctl_json_set_bytes(o, field, name.p, name.len);
+	else
+		(void)json_object_set_new(o, field, json_null());
+}
+
 static int print_json(const struct log *l, const struct past_line *line, const struct buf *patch)
 {
-	const struct past_stamp *stamp = &l->group->stamp;
+	const struct past_stamp *stamp = &l->stamp;
 	char date[CTL_DATE_BYTES];
 	json_t *o = json_pack("{s:I, s:s, s:n, s:o?}", "index", (json_int_t)stamp->index, "time",
 	                      ctl_format_date(stamp->date_ns / NS_PER_S, date), "author", "uid",
 	                      stamp->has_uid ? json_integer(stamp->uid) : NULL);
 
-	if (stamp->author.len > 0)
-		ctl_json_set_bytes(o, "author", stamp->author.p, stamp->author.len);
+	set_name(o, "author", stamp->author);
+	set_name(o, "user", past_user_name(stamp));
+	set_name(o, "program", stamp->program);
+	(void)json_object_set_new(
+	        o, "job", stamp->job != 0 ? json_sprintf("%016" PRIx64, stamp->job) : json_null());
 	(void)json_object_update_new(o, past_line_json(line));
 	(void)json_object_update_new(
 	        o, json_pack("{s:b, s:I, s:o?}", "sampled", line->is_sampled, "from",
@@ -105,7 +136,6 @@ static int print_line(struct log *l, const struct past_line *line, const char *n
 		rc = l->ctl->args.json ? print_json(l, line, &p.text)
 		                       : print_text(l, line, note, &p.text);
 	l->lines++;
-	l->group_lines++;
 	buf_free(&p.text);
 	return rc;
 }
@@ -115,15 +145,22 @@ static int print_line(struct log *l, const struct past_line *line, const char *n
 /* Print a new or removed directory, and the names in it if they are few. */
 static int print_tree(struct log *l, const struct past_line *dir)
 {
+	const size_t most = l->sums_up ? LINES_MAX : l->lists_all ? SIZE_MAX : LISTED_MAX;
 	struct past_listing all = {0};
+	char note[64] = "  (with many files: --all lists them)";
+	bool is_large;
 	int rc;
 
 	past_listing_add(&all, dir);
-	rc = past_listing_expand(l->ctl, &all, l->lists_all ? SIZE_MAX : LINES_MAX);
-	for (size_t i = 0; i < all.n && rc == 0; i++)
+	rc = past_listing_expand(l->ctl, &all, l->sums_up ? COUNTED_MAX : most);
+	is_large = rc == -E2BIG || (rc == 0 && all.n > most);
+	if (rc == 0)
+		(void)snprintf(note, sizeof(note), "  (with %zu files: --all lists them)",
+		               all.n - 1);
+	for (size_t i = 0; i < all.n && rc == 0 && !is_large; i++)
 		rc = print_line(l, &all.at[i], "");
 	past_listing_free(&all);
-	return rc == -E2BIG ? print_line(l, dir, "  (with many files: --all lists them)") : rc;
+	return is_large ? print_line(l, dir, note) : rc;
 }
 
 static int print_rename(struct log *l, const struct past_line *line)
@@ -197,46 +234,148 @@ static bool is_by(const struct past_stamp *stamp, const char *by)
 
 	if (strncmp(by, "uid:", 4) == 0 && text_to_number(by + 4, &uid))
 		return stamp->has_uid && stamp->uid == uid;
-	return fs_str_cmp(stamp->author, fs_str_of(by)) == 0;
+	return fs_str_cmp(stamp->author, fs_str_of(by)) == 0 ||
+	       (by[0] != '\0' && fs_str_cmp(past_user_name(stamp), fs_str_of(by)) == 0);
+}
+
+static bool is_busy(const struct past_group *g)
+{
+	for (size_t i = 0; i < g->n_lines; i++)
+		if (g->lines[i].is_sampled)
+			return true;
+	return false;
+}
+
+/* Whether the job of a busy group has just had a line. If not, this group is that line. */
+static bool repeats_busy_job(struct log *l, const struct past_group *g)
+{
+	if (g->stamp.job == 0 || !is_busy(g))
+		return false;
+	for (size_t i = 0; i < BUSY_JOBS; i++)
+		if (l->busy[i].job == g->stamp.job &&
+		    llabs(l->busy[i].date_ns - g->stamp.date_ns) < BUSY_NS)
+			return true;
+	l->busy[l->n_busy % BUSY_JOBS].job = g->stamp.job;
+	l->busy[l->n_busy++ % BUSY_JOBS].date_ns = g->stamp.date_ns;
+	return false;
 }
 
 static int print_omitted(struct log *l)
 {
+	int rc;
+
+	if (l->omitted == 0)
+		return 0;
+	buf_printf(&l->omitted_line, "and %" PRIu64 " more of busy programs: --all lists them\n",
+	           l->omitted);
+	rc = past_print(l->ctl, &l->omitted_line, true);
+	buf_clear(&l->omitted_line);
+	l->omitted = 0;
+	return rc;
+}
+
+/* The length of the directory that has all lines, with its slash. */
+static size_t common_dir_len(const struct past_group *g)
+{
+	const char *first = g->lines[0].path, *last = g->lines[g->n_lines - 1].path;
+	size_t len = 0;
+
+	for (size_t i = 0; first[i] != '\0' && first[i] == last[i]; i++)
+		if (first[i] == '/')
+			len = i + 1;
+	return len;
+}
+
+/* Print "removed  500 files in app/" or "changed  app/db.conf and 12 more" for `n` names. */
+static int print_summary(struct log *l, size_t n)
+{
+	const struct past_group *g = l->group;
+	const struct past_line *shown = NULL;
+	const size_t dir_len = common_dir_len(g);
+	bool is_uniform = g->lines[0].verb == PAST_CREATED || g->lines[0].verb == PAST_REMOVED;
 	struct buf b = {0};
 	int rc;
 
+	for (const struct past_line *line = g->lines; line < g->lines + g->n_lines; line++) {
+		is_uniform &=
+		        line->verb == g->lines[0].verb && !S_ISDIR(past_line_attr(line)->mode);
+		if (line->verb != PAST_MOVED_AWAY &&
+		    (shown == NULL ||
+		     (shown->verb == PAST_ATTRIBUTES && line->verb != shown->verb)))
+			shown = line;
+	}
+	shown = shown != NULL ? shown : g->lines;
 	put_prefix(l, &b);
-	buf_printf(&b, "and %" PRIu64 " more: --all lists them\n", l->omitted);
+	buf_printf(&b, "%s  ", past_verb_name(shown->verb));
+	if (is_uniform) {
+		buf_printf(&b, "%zu files in ", n);
+		text_put_escaped(&b, dir_len > 0 ? shown->path : "/", MAX(dir_len, 1));
+	} else {
+		past_line_put_path(&b, shown);
+		buf_printf(&b, " and %zu more", n - 1);
+	}
+	buf_printf(&b, "%s\n", is_busy(g) ? busy_note : "");
 	rc = past_print(l->ctl, &b, true);
+	l->lines++;
 	buf_free(&b);
+	return rc;
+}
+
+static int print_lines(struct log *l, const struct past_group *g)
+{
+	size_t n = 0;
+	int rc = 0;
+
+	for (size_t i = 0; i < g->n_lines; i++)
+		n += g->lines[i].verb != PAST_MOVED_AWAY;
+	if (l->sums_up && n > LINES_MAX)
+		return print_summary(l, n);
+	for (const struct past_line *line = g->lines; line < g->lines + g->n_lines && rc == 0;
+	     line++) {
+		if (line->verb == PAST_CREATED || line->verb == PAST_REMOVED)
+			rc = print_new_or_removed(l, line);
+		else if (line->verb == PAST_RENAMED)
+			rc = print_rename(l, line);
+		else if (line->verb != PAST_MOVED_AWAY)
+			rc = print_line(l, line, "");
+	}
+	return rc;
+}
+
+/* The command of a group may have gone on outside the key, or after --until. */
+static int take_group(struct log *l, const struct past_group *g)
+{
+	struct past_span span;
+	int rc;
+
+	l->group = g;
+	l->stamp = g->stamp;
+	if (g->stamp.job == 0)
+		return 0;
+	rc = past_spans_find_command(l->spans, &g->stamp, 0, PAST_REACH_NS, &span);
+	l->stamp.index = span.last;
+	l->stamp.date_ns = span.last_ns;
 	return rc;
 }
 
 static int print_group(const struct past_group *g, void *ctx)
 {
 	struct log *l = ctx;
-	int rc = 0;
+	int rc;
 
 	l->seen++;
 	if (g->stamp.date_ns < l->since_ns || g->stamp.index <= l->query.from ||
 	    g->stamp.index > l->query.to || (l->by != NULL && !is_by(&g->stamp, l->by)))
 		return 0;
-	l->group = g;
-	l->group_lines = l->omitted = 0;
-	for (const struct past_line *line = g->lines; line < g->lines + g->n_lines && rc == 0;
-	     line++) {
-		if (line->verb == PAST_MOVED_AWAY)
-			continue;
-		if (l->group_lines >= LINES_MAX && !l->lists_all && !l->ctl->args.json)
-			l->omitted++;
-		else if (line->verb == PAST_CREATED || line->verb == PAST_REMOVED)
-			rc = print_new_or_removed(l, line);
-		else
-			rc = line->verb == PAST_RENAMED ? print_rename(l, line)
-			                                : print_line(l, line, "");
+	if ((rc = take_group(l, g)) != 0)
+		return rc;
+	if (l->sums_up && repeats_busy_job(l, g)) {
+		if (l->omitted++ == 0)
+			put_prefix(l, &l->omitted_line);
+		return 0;
 	}
-	if (rc == 0 && l->omitted > 0)
-		rc = print_omitted(l);
+	if ((rc = print_omitted(l)) == 0)
+		rc = print_lines(l, g);
 	return rc == 0 && ++l->groups == l->groups_max ? HAS_ENOUGH : rc;
 }
 
@@ -279,7 +418,8 @@ static int take_options(struct log *l)
 	l->by = ctl_args_option(a, "by");
 	l->with_patches = ctl_args_option(a, "p") != NULL;
 	l->lists_all = ctl_args_option(a, "all") != NULL;
-	l->query = (struct past_query){l->key, 0, PAST_NOW, l->lists_all};
+	l->sums_up = !l->lists_all && !l->with_patches && !a->json;
+	l->query = (struct past_query){l->key, 0, PAST_NOW, .has_scratch = l->lists_all};
 	if (status != CTL_DONE)
 		return status;
 	if (count != NULL && (!text_to_number(count, &l->groups_max) || l->groups_max == 0))
@@ -310,7 +450,12 @@ static int log_run(struct ctl *ctl)
 	if (status != CTL_DONE || (status = ctl_need_history(ctl, &st)) != CTL_DONE ||
 	    (status = past_report_off_dirs(ctl, l.key)) != CTL_DONE)
 		return status;
+	l.spans = past_spans_new(ctl);
 	rc = past_read_groups(ctl, &l.query, print_group, &l);
+	if (rc == 0)
+		rc = print_omitted(&l);
+	past_spans_free(l.spans);
+	buf_free(&l.omitted_line);
 	if (rc == 0)
 		rc = check_known(&l);
 	if (l.err.code != 0)
@@ -333,9 +478,9 @@ static const struct ctl_option options[] = {
         {"p", NULL, "also show the differences, as 'raftctl diff' does"},
         {"since", "POINT", "only later changes: 2h, yesterday, 2026-12-24, 1207 or a snapshot"},
         {"until", "POINT", "only changes up to this point"},
-        {"by", "AUTHOR", "only changes of this host or certificate, or of a user: uid:1000"},
+        {"by", "AUTHOR", "only changes of this host, certificate or user: web1, deploy, uid:1000"},
         {"n", "COUNT", "only the newest COUNT changes"},
-        {"all", NULL, "list every file of large changes, and the swap files of editors"},
+        {"all", NULL, "list every name instead of summaries, also the swap files of editors"},
         {0},
 };
 
@@ -344,14 +489,17 @@ static const char details[] =
         "  raftctl log app/db.conf -p -n 1\n"
         "  raftctl log --since 2h --by web1\n"
         "\n"
-        "Lists the changes of KEY and below it, the newest first: number, local time, host and\n"
-        "user, action, and key. The action is created, changed, removed, renamed or\n"
-        "attributes. KEY may have been removed. What one command has done, such as a save in\n"
-        "an editor or 'rm -r', has one number, which 'raftctl undo' and --at accept. Files\n"
-        "that programs change all the time are kept once a minute, and marked as busy.\n"
+        "Lists the commands that have changed KEY or a key below it, the newest first: number,\n"
+        "local time, host and user, program, action, and key. The action is created, changed,\n"
+        "removed, renamed or attributes. KEY may have been removed. A command, such as a save in\n"
+        "an editor or 'rm *', has the same number in the log of each key, and 'raftctl undo'\n"
+        "accepts it. A command with more than 3 names gets a summary. If a program has replaced\n"
+        "its own versions so quickly that some were not kept, it is marked as busy, and gets one\n"
+        "line a minute.\n"
         "\n"
-        "With --json: an array of objects with index, time, author, uid, action, key, old_key,\n"
-        "type, sampled, and the points from and to; with -p also diff.\n"
+        "With --json: an array with an object for each name: index, time, author, uid, user,\n"
+        "program, job, action, key, old_key, type, sampled, and the points from and to; with -p\n"
+        "also diff.\n"
         "\n"
         "Exit codes: 0 listed; 1 no such key, or the history is off; 2 wrong usage; 3 no\n"
         "answer from a majority in time; 4 permission denied.\n";

@@ -6,6 +6,7 @@
 #include "../../model/key_table.h"
 #include "../keys/point.h"
 #include "../keys/take_key.h"
+#include "found.h"
 #include "undo.h"
 
 static int list_present(struct undo *u, struct undo_name *name)
@@ -42,18 +43,53 @@ static int revert_key(struct undo *u, const char *key, uint64_t point)
 	return status == CTL_DONE ? undo_run(u, point) : status;
 }
 
+/* Find the point that shows the key as it was just before the first change of a command. */
+static int find_point_before(struct ctl *ctl, const char *text, uint64_t *point)
+{
+	struct past_found found = {0};
+	struct past_spans *spans;
+	struct past_status history;
+	uint64_t number;
+	char index[24];
+	int status;
+
+	if (!text_to_number(text, &number) || number == 0)
+		return ctl_usage_error(ctl, "--before must be a number from 'raftctl log'", text);
+	if ((status = ctl_need_history(ctl, &history)) != CTL_DONE)
+		return status;
+	spans = past_spans_new(ctl);
+	status = past_find_number(ctl, spans, number, &found);
+	(void)snprintf(index, sizeof(index), "%" PRIu64, found.first_index - 1);
+	if (status == CTL_DONE && found.n == 0)
+		status = ctl_error(ctl, CTL_NO, "%s: 'raftctl log' has no change with this number",
+		                   text);
+	else if (status == CTL_DONE &&
+	         (status = ctl_find_point(ctl, "before", index, point)) == CTL_NO)
+		(void)ctl_error(ctl, CTL_NO,
+		                "the state just before command %s is %s. To take back only this "
+		                "command: raftctl undo %s",
+		                text, index, text);
+	past_found_free(&found);
+	past_spans_free(spans);
+	return status;
+}
+
 static int revert_run(struct ctl *ctl)
 {
-	const char *to = ctl_args_option(&ctl->args, "to");
+	const char *to = ctl_args_option(&ctl->args, "to"),
+	           *before = ctl_args_option(&ctl->args, "before");
 	char key[FS_PATH_BYTES_MAX + 1], *again;
-	uint64_t point;
+	uint64_t point = PAST_NOW;
 	struct undo u;
 	int status;
 
-	if (to == NULL)
-		return ctl_usage_error(ctl, "--to POINT is missing", NULL);
+	if (to == NULL && before == NULL)
+		return ctl_usage_error(ctl, "--to POINT is missing, or --before INDEX", NULL);
+	if (to != NULL && before != NULL)
+		return ctl_usage_error(ctl, "give only one of --to and --before", NULL);
 	if ((status = ctl_take_folder(ctl, 0, key)) != CTL_DONE ||
-	    (status = ctl_find_point(ctl, "to", to, &point)) != CTL_DONE)
+	    (status = to != NULL ? ctl_find_point(ctl, "to", to, &point)
+	                         : find_point_before(ctl, before, &point)) != CTL_DONE)
 		return status;
 	if (point == PAST_NOW)
 		return ctl_usage_error(ctl, "--to must be a point in the past", to);
@@ -69,6 +105,7 @@ static int revert_run(struct ctl *ctl)
 
 static const struct ctl_option options[] = {
         {"to", "POINT", "1207, 2h-ago, 2026-12-24T18:00 or a snapshot"},
+        {"before", "INDEX", "instead of --to: just before the command with this number in the log"},
         UNDO_OPTIONS,
         {0},
 };
@@ -76,6 +113,7 @@ static const struct ctl_option options[] = {
 static const char details[] =
         "  raftctl revert app --to before-upgrade --dry-run\n"
         "  raftctl revert app --to 2h-ago\n"
+        "  raftctl revert app --before 1195\n"
         "\n"
         "Makes DIR, or a single file, what it was at POINT: names, contents, modes, owners,\n"
         "mtimes, extended attributes and links. Newer files are removed. Without DIR, the whole\n"

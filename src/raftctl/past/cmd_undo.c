@@ -1,4 +1,4 @@
-/* The command 'raftctl undo': takes back one group of changes, as 'raftctl log' shows it. */
+/* The command 'raftctl undo': takes back one command as 'raftctl log' shows it, or its whole job. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -8,71 +8,220 @@
 #include "../../model/key_table.h"
 #include "../keys/point.h"
 #include "../keys/take_key.h"
-#include "changes.h"
+#include "found.h"
 #include "undo.h"
 
-/* The search for a group begins this long after the given change, which need not be its last one. */
-#define GROUP_NS_MAX (600ll * 1000000000)
 #define SEARCH_ENDED 1
+/* How far `undo KEY` looks for a command that a running program has covered with its own changes. */
+#define COVERED_NS_MAX     (600ll * 1000000000)
+#define COVERED_GROUPS_MAX 10000u
 
-/* ---- finding the group ---- */
-
-struct found_group {
-	uint64_t wanted; /* the index of one of its changes; 0: the newest group */
-	uint64_t number, from;
-	struct past_line *lines; /* with their own strings, but without `other` */
-	size_t n;
+struct request {
+	struct undo u;
+	struct past_spans *spans;
+	const char *key; /* NULL: undo all of `part` */
+	bool is_job;
+	uint64_t cut_index;     /* only the changes after it are taken back; 0: all */
+	struct past_found part; /* what is taken back */
+	struct past_found all;  /* with a key: the whole command */
+	const char *left_key;   /* one of `all` that is not taken back, or NULL */
 };
 
-static int take_group(const struct past_group *g, void *ctx)
-{
-	struct found_group *found = ctx;
+/* ---- finding the command ---- */
 
-	if (g->stamp.index < found->wanted)
-		return SEARCH_ENDED;
-	if (found->wanted != 0 && !past_group_has(g, found->wanted))
-		return 0;
-	*found =
-	        (struct found_group){found->wanted, g->stamp.index, g->from,
-	                             mem_dup(g->lines, g->n_lines * sizeof(*g->lines)), g->n_lines};
-	for (struct past_line *line = found->lines; line < found->lines + found->n; line++) {
-		line->path = mem_strdup(line->path);
-		line->old_path = mem_strdup(line->old_path);
-		line->other = NULL;
-	}
+static int take_newest(const struct past_group *g, void *found)
+{
+	past_found_set(found, g);
 	return SEARCH_ENDED;
 }
 
-static void free_group(struct found_group *g)
+static int find_by_key(struct request *r, const char *key)
 {
-	for (size_t i = 0; i < g->n; i++) {
-		free((char *)g->lines[i].path);
-		free((char *)g->lines[i].old_path);
-	}
-	free(g->lines);
+	struct ctl *ctl = r->u.ctl;
+	const int rc = past_read_groups(ctl, &(struct past_query){key, .to = PAST_NOW}, take_newest,
+	                                &r->part);
+	const struct past_stamp change = r->part.stamp;
+	int status = CTL_DONE;
+
+	if (rc < 0)
+		return ctl_past_failed(ctl, key, rc, false);
+	if (r->part.n == 0)
+		return CTL_DONE;
+	if (change.job == 0)
+		return r->key != NULL ? past_find_number(ctl, r->spans, change.index, &r->all)
+		                      : CTL_DONE;
+	if (r->key != NULL)
+		status = past_find_command(ctl, r->spans, &change, "", PAST_REACH_NS, &r->all);
+	return status == CTL_DONE
+	               ? past_find_command(ctl, r->spans, &change, key,
+	                                   r->key != NULL ? PAST_REACH_NS : PAST_REACH_ALL,
+	                                   &r->part)
+	               : status;
 }
 
-static int search_group(struct ctl *ctl, const char *key, uint64_t to, struct found_group *g)
+/* If others have changed the same files while the command ran, only its later part can be taken back. */
+static int cut_at_other_change(struct request *r, const char *key)
 {
-	const int rc = past_read_groups(ctl, &(struct past_query){key, .to = to}, take_group, g);
+	uint32_t command = r->part.stamp.command;
+	const struct past_choice choice = {r->part.stamp.job, &command, 1};
+	struct past_span span = r->part.span;
+	uint64_t other = 0;
+	int status;
 
-	return rc >= 0 ? CTL_DONE : ctl_past_failed(ctl, key, rc, false);
+	for (size_t i = 0; i < r->part.n; i++)
+		other = MAX(other, r->part.lines[i].other_index);
+	if (other == 0 || other >= r->part.stamp.index)
+		return CTL_DONE;
+	span.first = other + 1;
+	r->cut_index = other;
+	status = past_find_choice(r->u.ctl, &choice, &span, key, &r->part);
+	return status == CTL_DONE && r->key != NULL
+	               ? past_find_choice(r->u.ctl, &choice, &span, "", &r->all)
+	               : status;
 }
 
-static int find_by_index(struct ctl *ctl, struct found_group *g)
+static int widen_to_job(struct request *r)
 {
-	struct past_point p;
-	char text[24];
-	int rc = ctl_ask_point(ctl, &(struct when){PAST_BY_INDEX, .value = g->wanted}, &p);
+	struct ctl *ctl = r->u.ctl;
+	const uint64_t number = r->part.number;
+	char first[CTL_DATE_BYTES], last[CTL_DATE_BYTES];
+	struct past_choice job = {0};
+	struct past_span span;
+	int rc, status;
 
-	if (rc == 0) {
-		const uint64_t date_ns = (uint64_t)MAX(p.stamp.date_ns, p.until_ns) + GROUP_NS_MAX;
+	if (r->part.stamp.job == 0)
+		return ctl_error(
+		        ctl, CTL_NO,
+		        "%" PRIu64 ": the history does not know the job of this change, because an "
+		        "older version has made it. Use 'raftctl revert DIR --before NUMBER'",
+		        number);
+	rc = past_spans_find_job(r->spans, &r->part.stamp, &r->part.span, PAST_REACH_ALL, &job,
+	                         &span);
+	status = rc == 0 ? past_find_choice(ctl, &job, &span, "", &r->part)
+	                 : ctl_past_failed(ctl, "history", rc, false);
+	r->part.number = number;
+	free(job.commands);
+	if (status != CTL_DONE)
+		return status;
+	return ctl_error(ctl, CTL_DONE, "the job has run %zu command%s, from %s to %s", job.n,
+	                 job.n == 1 ? "" : "s", ctl_local_date(span.first_ns, first),
+	                 ctl_local_date(span.last_ns, last));
+}
 
-		rc = ctl_ask_point(ctl, &(struct when){PAST_BY_DATE, .value = date_ns}, &p);
-	}
-	(void)snprintf(text, sizeof(text), "%" PRIu64, g->wanted);
-	return rc == 0 ? search_group(ctl, "", MAX(p.stamp.index, g->wanted), g)
-	               : ctl_point_failed(ctl, text, rc);
+/* ---- what the user may have meant instead ---- */
+
+/* Whether other commands of the job have made changes that the log shows, without a pause in between. */
+static bool is_part_of_job(const struct request *r)
+{
+	const struct past_found *g = &r->part;
+	struct past_found others = {0};
+	struct past_choice job = {0};
+	struct past_span span;
+	size_t n = 0;
+	bool has_others;
+
+	if (g->stamp.job == 0 || r->is_job)
+		return false;
+	(void)past_spans_find_job(r->spans, &g->stamp, &g->span, 0, &job, &span);
+	for (size_t i = 0; i < job.n; i++)
+		if (job.commands[i] != g->stamp.command)
+			job.commands[n++] = job.commands[i];
+	job.n = n;
+	/* One or two may only have created and removed the swap file of an editor. */
+	if (n == 1 || n == 2)
+		(void)past_find_choice(r->u.ctl, &job, &span, "", &others);
+	has_others = n > 2 || others.n > 0;
+	past_found_free(&others);
+	free(job.commands);
+	return has_others;
+}
+
+/* The search for the last command of another job, if the job of `newest` has also made changes before it. */
+struct covered_search {
+	const struct past_stamp *newest;
+	struct past_found found;
+	size_t n_groups;
+	bool is_covered;
+};
+
+static int take_covered(const struct past_group *g, void *ctx)
+{
+	struct covered_search *s = ctx;
+
+	if (g->stamp.job != s->newest->job && s->found.n == 0)
+		past_found_set(&s->found, g);
+	s->is_covered = s->found.n > 0 && (g->stamp.job == s->newest->job);
+	return s->is_covered || s->newest->date_ns - g->stamp.date_ns > COVERED_NS_MAX ||
+	       ++s->n_groups == COVERED_GROUPS_MAX;
+}
+
+static void name_covered_command(const struct request *r)
+{
+	const char *key = r->key != NULL ? r->key : "";
+	struct covered_search s = {.newest = &r->part.stamp};
+	struct past_span span;
+
+	(void)past_read_groups(r->u.ctl, &(struct past_query){key, .to = r->part.stamp.index},
+	                       take_covered, &s);
+	if (s.is_covered && s.found.stamp.job != 0 &&
+	    past_spans_find_command(r->spans, &s.found.stamp, 0, PAST_REACH_NS, &span) == 0)
+		(void)ctl_error(r->u.ctl, CTL_DONE,
+		                "while that was running, %s has changed %s. If you mean this "
+		                "command: raftctl undo %" PRIu64,
+		                s.found.who, s.found.lines[0].path, span.last);
+	past_found_free(&s.found);
+}
+
+static void print_notices(struct request *r, bool is_by_key)
+{
+	struct ctl *ctl = r->u.ctl;
+	const struct past_found *g = &r->part;
+	const struct past_line *busy = NULL;
+
+	(void)progress_end(&r->u.progress);
+	for (size_t i = 0; i < g->n && busy == NULL && !r->is_job; i++)
+		busy = g->lines[i].is_sampled ? &g->lines[i] : NULL;
+	if (busy != NULL)
+		(void)ctl_error(ctl, CTL_DONE,
+		                "%s is busy: the version just before this command was not kept, so "
+		                "undo goes back further, to point %" PRIu64,
+		                busy->path, busy->from);
+	if (r->cut_index != 0)
+		(void)ctl_error(
+		        ctl, CTL_DONE,
+		        "another command has changed the same files while this one was running, "
+		        "so undo takes back only the changes after %" PRIu64,
+		        r->cut_index);
+	else if (r->left_key != NULL)
+		(void)ctl_error(
+		        ctl, CTL_DONE,
+		        "this command has changed more than %s, such as %s. To take back all "
+		        "of it: raftctl undo %" PRIu64,
+		        r->key, r->left_key, r->all.number);
+	if (!is_part_of_job(r))
+		return;
+	(void)ctl_error(ctl, CTL_DONE,
+	                "command %" PRIu64
+	                ", by %s, was part of a script or loop. To take back all "
+	                "of that: raftctl undo --job %" PRIu64,
+	                g->number, g->who, g->number);
+	if (is_by_key)
+		name_covered_command(r);
+}
+
+static int check_unshared(const struct request *r)
+{
+	const struct past_found *g = &r->part;
+
+	for (size_t i = 0; i < g->n; i++)
+		if (g->lines[i].other_index != 0)
+			return ctl_error(
+			        r->u.ctl, CTL_NO,
+			        "another command has changed %s in between, and undo does not "
+			        "overwrite that. 'raftctl log %s' shows the changes, and 'raftctl "
+			        "revert' takes back all of them. Nothing was changed",
+			        g->lines[i].path, g->lines[i].path);
+	return CTL_DONE;
 }
 
 /* ---- the two trees ---- */
@@ -116,7 +265,7 @@ static const struct undo_name *find_present(const struct undo *u, const char *ke
 }
 
 /* An undo must not bring back a file that somebody has removed after the change. */
-static void note_lost_files(struct undo *u, const struct found_group *g)
+static void note_lost_files(struct undo *u, const struct past_found *g)
 {
 	for (const struct past_line *line = g->lines; line < g->lines + g->n; line++) {
 		struct undo_file *before = undo_find_file(&u->old, line->before.ino),
@@ -155,17 +304,32 @@ static int compare_with_then(struct undo *u, struct undo_name *dir)
 	return rc == 0 || rc == -ENOTDIR ? CTL_DONE : undo_failed(u, dir, rc, false);
 }
 
-/* Add the names in new directories. A directory that is only moved back takes its names along. */
-static int list_present(struct undo *u, struct undo_name *name)
+/* For a present name that has a twin. */
+static bool is_moved(const struct undo_name *name)
 {
+	char *path = undo_path(name), *old_path = undo_path(name->file->twin->names);
+	const bool differs = strcmp(path, old_path) != 0;
+
+	free(path);
+	free(old_path);
+	return differs;
+}
+
+/* Add the names in new directories. A directory that is only moved back takes its names along, unless
+ * the command may also have changed these. */
+static int list_present(struct undo *u, struct undo_name *name, bool lists_moved)
+{
+	const bool lists =
+	        name->file->twin == NULL || (lists_moved && name->parent != NULL &&
+	                                     (is_moved(name) || name->parent->is_listed));
 	int status = CTL_DONE;
 
-	if (undo_is_dir(name) && !name->is_frame && name->file->twin == NULL &&
+	if (undo_is_dir(name) && !name->is_frame && lists &&
 	    (status = undo_list_dir(u, name)) == CTL_DONE)
 		status = compare_with_then(u, name);
 	UNDO_EACH_CHILD (child, name)
 		if (status == CTL_DONE)
-			status = list_present(u, child);
+			status = list_present(u, child, lists_moved);
 	return status;
 }
 
@@ -174,9 +338,12 @@ static bool is_at_or_below(const char *path, const char *dir)
 	return strcmp(path, dir) == 0 || access_path_is_below(fs_str_of(path), fs_str_of(dir));
 }
 
-/* Add the other halves of renames into or out of `key`. `all` is the group in the log of the whole tree. */
-static int add_partners(struct undo *u, const char *key, const struct found_group *all)
+/* Add the other halves of renames into or out of the key, and set r->left_key. */
+static int add_partners(struct request *r)
 {
+	struct undo *u = &r->u;
+	const char *key = r->key;
+	const struct past_found *all = &r->all;
 	bool *is_added = mem_calloc(all->n + 1, sizeof(bool)), has_grown = true;
 	int status = CTL_DONE;
 
@@ -202,80 +369,123 @@ static int add_partners(struct undo *u, const char *key, const struct found_grou
 			}
 		}
 	}
+	for (size_t i = all->n; i-- > 0;)
+		if (!is_added[i] && !is_at_or_below(all->lines[i].path, key))
+			r->left_key = all->lines[i].path;
 	free(is_added);
 	return status;
 }
 
 /* ---- the command ---- */
 
-/* `key` NULL: undo the whole group. */
-static int undo_group(struct undo *u, const struct found_group *g, const char *key)
+static int undo_found(struct request *r, bool is_by_key)
 {
-	struct found_group all = {.wanted = g->number};
-	int status = key != NULL ? find_by_index(u->ctl, &all) : CTL_DONE;
+	struct undo *u = &r->u;
+	const struct past_found *g = &r->part;
+	int status = CTL_DONE;
 	char again[48];
 
 	for (size_t i = 0; status == CTL_DONE && i < g->n; i++)
 		status = add_line(u, &g->lines[i]);
-	if (status == CTL_DONE && key != NULL)
-		status = add_partners(u, key, &all);
+	if (status == CTL_DONE && r->key != NULL)
+		status = add_partners(r);
 	note_lost_files(u, g);
 	if (status == CTL_DONE)
-		status = list_present(u, u->now.root);
+		status = list_present(u, u->now.root, g->has_inner_changes);
 	if (status == CTL_DONE)
 		status = undo_list_old(u, u->old.root);
-	(void)snprintf(again, sizeof(again), "raftctl undo %" PRIu64, g->number);
+	if (status != CTL_DONE)
+		return status;
+	print_notices(r, is_by_key);
+	if ((status = check_unshared(r)) != CTL_DONE)
+		return status;
+	(void)snprintf(again, sizeof(again), "raftctl undo %s%" PRIu64, r->is_job ? "--job " : "",
+	               g->number);
 	u->again = again;
-	if (status == CTL_DONE)
-		status = undo_run(u, g->from);
+	status = undo_run(u, g->from);
 	u->again = NULL;
-	free_group(&all);
 	return status;
+}
+
+static int undo_number(struct request *r, const char *text, uint64_t number)
+{
+	struct ctl *ctl = r->u.ctl;
+	int status = past_find_number(ctl, r->spans, number, &r->part);
+
+	if (status == CTL_DONE && r->part.n == 0)
+		return ctl_error(ctl, CTL_NO,
+		                 "%s: 'raftctl log' has no change with this number%s%s", text,
+		                 r->is_job ? "" : ". For the key with this name, write /",
+		                 r->is_job ? "" : text);
+	if (status == CTL_DONE && r->is_job)
+		status = widen_to_job(r);
+	return status == CTL_DONE ? undo_found(r, false) : status;
+}
+
+static int undo_key(struct request *r, const char *text, const char *key)
+{
+	int status;
+
+	r->key = key[0] != '\0' ? key : NULL;
+	status = find_by_key(r, key);
+	if (status == CTL_DONE)
+		status = cut_at_other_change(r, key);
+	if (status == CTL_DONE && r->part.n == 0)
+		return ctl_error(r->u.ctl, CTL_NO, "%s: the history has no change of this key",
+		                 text);
+	return status == CTL_DONE ? undo_found(r, true) : status;
 }
 
 static int undo_command(struct ctl *ctl)
 {
-	const char *text = ctl->args.operands[0];
+	const char *job = ctl_args_option(&ctl->args, "job"),
+	           *text = ctl->args.n_operands > 0 ? ctl->args.operands[0] : job;
+	struct request r = {.is_job = job != NULL};
 	char key[FS_PATH_BYTES_MAX + 1];
-	struct found_group g = {0};
-	const bool is_index = text_to_number(text, &g.wanted) && g.wanted != 0;
-	int status = is_index ? CTL_DONE : ctl_take_folder(ctl, 0, key);
-	struct undo u;
+	uint64_t number = 0;
+	bool is_number;
+	int status;
 
-	if (status != CTL_DONE)
+	if (text == NULL || (job != NULL && ctl->args.n_operands > 0))
+		return ctl_usage_error(ctl, "give one of KEY, INDEX and --job INDEX", NULL);
+	is_number = text_to_number(text, &number) && number != 0;
+	if (r.is_job && !is_number)
+		return ctl_usage_error(ctl, "--job must be a number from 'raftctl log'", job);
+	if (!is_number && (status = ctl_take_folder(ctl, 0, key)) != CTL_DONE)
 		return status;
 	if (text[0] == '\0')
 		return ctl_usage_error(ctl, "KEY is empty. For the last change of any key, write /",
 		                       NULL);
-	g.wanted = is_index ? g.wanted : 0;
-	status = undo_begin(&u, ctl);
+	r.spans = past_spans_new(ctl);
+	status = undo_begin(&r.u, ctl);
 	if (status == CTL_DONE)
-		status = is_index ? find_by_index(ctl, &g) : search_group(ctl, key, PAST_NOW, &g);
-	if (status == CTL_DONE && g.n == 0 && is_index)
-		status = ctl_error(
-		        ctl, CTL_NO,
-		        "%s: 'raftctl log' has no change with this number. For the key with this "
-		        "name, write /%s",
-		        text, text);
-	else if (status == CTL_DONE && g.n == 0)
-		status = ctl_error(ctl, CTL_NO, "%s: the history has no change of this key", text);
-	if (status == CTL_DONE)
-		status = undo_group(&u, &g, is_index || key[0] == '\0' ? NULL : key);
-	undo_end(&u);
-	free_group(&g);
+		status = is_number ? undo_number(&r, text, number) : undo_key(&r, text, key);
+	undo_end(&r.u);
+	past_found_free(&r.part);
+	past_found_free(&r.all);
+	past_spans_free(r.spans);
 	return status;
 }
 
-static const struct ctl_option options[] = {UNDO_OPTIONS, {0}};
+static const struct ctl_option options[] = {
+        {"job", "INDEX", "take back the whole script or loop that has run this command"},
+        UNDO_OPTIONS,
+        {0},
+};
 
 static const char details[] =
         "  raftctl undo app/db.conf\n"
         "  raftctl undo app\n"
         "  raftctl undo 1207\n"
+        "  raftctl undo --job 1207\n"
         "\n"
-        "Takes back the last change of KEY or below it, or the change with this number in\n"
-        "'raftctl log'. A save in an editor, a rename and an rm -r are one change each. Write a\n"
-        "key that is a number with a slash: /1207.\n"
+        "Takes back the command with this number in 'raftctl log', such as a save in an editor,\n"
+        "an rsync or 'rm *'. With KEY, it takes back what the last command has done to KEY and\n"
+        "below it, and says so if that command has changed more. Write a key that is a number\n"
+        "with a slash: /1207.\n"
+        "\n"
+        "A job is all commands of one terminal, script or service up to a pause of 2 s. If the\n"
+        "command was part of one, undo says so, and --job takes back all of it.\n"
         "\n"
         "The command refuses to overwrite what has changed since. An undo is a new change, so a\n"
         "second 'raftctl undo KEY' takes the first one back. To go further back, give the\n"
@@ -290,10 +500,9 @@ static const char details[] =
 
 const struct ctl_command cmd_undo = {
         .name = "undo",
-        .operands = "KEY|INDEX",
+        .operands = "[KEY|INDEX]",
         .summary = "take back a change",
         .details = details,
-        .operands_min = 1,
         .operands_max = 1,
         .options = options,
         .run = undo_command,

@@ -1,4 +1,4 @@
-/* Collects changes up to a pause, lets links.c join them, and sums up each group in lines. */
+/* Collects changes until no older one can belong to their command, and sums up each group in lines. */
 #include "groups.h"
 
 #include <stdlib.h>
@@ -10,14 +10,24 @@
 /* If there is no pause, groups end after so many changes, so that the memory is limited. */
 #define EDITS_MAX 500000u
 
+struct edits {
+	struct past_edit **at;
+	size_t n, cap;
+};
+
 struct past_grouper {
 	const char *key;
 	bool has_scratch;
 	past_group_cb *cb;
 	void *ctx;
-	struct past_edit **edits;
-	size_t n, cap;
-	int64_t oldest_ns; /* of the edits that an older one could join; INT64_MAX: there is none */
+	const struct past_choice *choice; /* or NULL */
+	struct edits edits;
+	struct edits unlinked; /* without a job, since the last pause */
+	struct edits others;   /* those that are not in `choice` */
+	int64_t oldest_ns; /* of `unlinked` that an older one could join; INT64_MAX: there is none */
+	uint64_t step_from; /* the step of the last edit */
+	int64_t step_ns;
+	size_t n_left; /* edits that the last report has left */
 };
 
 #define ORDER(a, b) (((a) > (b)) - ((a) < (b)))
@@ -40,6 +50,11 @@ bool past_group_has(const struct past_group *g, uint64_t index)
 	return false;
 }
 
+int past_command_cmp(const void *a, const void *b)
+{
+	return ORDER(*(const uint32_t *)a, *(const uint32_t *)b);
+}
+
 /* ---- the lines of a group ---- */
 
 int past_path_cmp(const char *a, const char *b)
@@ -58,8 +73,8 @@ static bool is_below(const char *path, const char *dir)
 	return strncmp(path, dir, n) == 0 && path[n] == '/';
 }
 
-/* Sum up the edits of one name, the oldest first. Returns false if the name has come and gone. */
-static bool sum_up_name(struct past_edit **edits, size_t n, struct past_line *line)
+/* Sum up the edits of one name, the oldest first. */
+static void sum_up_name(struct past_edit **edits, size_t n, struct past_line *line)
 {
 	const struct past_change *first = &edits[0]->c, *last = &edits[n - 1]->c;
 
@@ -68,12 +83,17 @@ static bool sum_up_name(struct past_edit **edits, size_t n, struct past_line *li
 	                           .after = last->after};
 	for (size_t i = 0; i < n; i++) {
 		line->is_sampled |= past_edit_is_busy(edits[i]);
+		line->is_replaced |= edits[i]->c.before.ino != edits[i]->c.after.ino;
 		if (!past_edit_keeps_contents(edits[i]))
 			line->verb = PAST_CHANGED;
 	}
 	if (line->before.ino == 0 || line->after.ino == 0)
 		line->verb = line->before.ino == 0 ? PAST_CREATED : PAST_REMOVED;
-	return line->before.ino != 0 || line->after.ino != 0;
+}
+
+static bool has_come_and_gone(const struct past_line *line)
+{
+	return line->before.ino == 0 && line->after.ino == 0;
 }
 
 static int by_old_inode(const void *a, const void *b)
@@ -107,22 +127,87 @@ void past_find_renames(struct past_line *lines, size_t n)
 	free(removed);
 }
 
-/* Let each new or removed directory stand for the names in it. Returns the remaining number of lines. */
-static size_t fold_directories(struct past_line *lines, size_t n)
+static bool has_same_verb(const struct past_line *dir, const struct past_line *line)
 {
+	return (dir->verb == PAST_CREATED || dir->verb == PAST_REMOVED) && dir->verb == line->verb;
+}
+
+static bool is_temporary_work(const struct past_line *dir, const struct past_line *line)
+{
+	return has_come_and_gone(dir) ||
+	       ((dir->before.ino == 0 || dir->after.ino == 0) && dir->is_replaced &&
+	        line->before.ino != 0 && (line->after.ino != 0 || dir->before.ino == 0));
+}
+
+static bool is_in_replaced(const struct past_line *dir, const struct past_line *line)
+{
+	(void)line;
+	return dir->is_replaced;
+}
+
+/* Let directories stand for the lines below them that `folds` selects. Returns the remaining number of
+ * lines. */
+static size_t fold_directories(struct past_line *lines, size_t n,
+                               bool (*folds)(const struct past_line *dir,
+                                             const struct past_line *line))
+{
+	struct past_line *dir = NULL;
 	size_t kept = 0;
 
 	for (size_t i = 0; i < n; i++) {
-		struct past_line *dir = kept > 0 ? &lines[kept - 1] : NULL;
+		const bool is_inside = dir != NULL && is_below(lines[i].path, dir->path);
 
-		if (dir != NULL && (dir->verb == PAST_CREATED || dir->verb == PAST_REMOVED) &&
-		    dir->verb == lines[i].verb && is_below(lines[i].path, dir->path)) {
+		if (is_inside && folds(dir, &lines[i])) {
 			dir->from = MIN(dir->from, lines[i].from);
 			dir->to = MAX(dir->to, lines[i].to);
-		} else {
-			lines[kept++] = lines[i];
+			continue;
 		}
+		lines[kept] = lines[i];
+		if (!is_inside || !dir->is_replaced || folds == has_same_verb)
+			dir = &lines[kept];
+		kept++;
 	}
+	return kept;
+}
+
+static int by_line_path(const void *path, const void *line)
+{
+	return past_path_cmp(path, ((const struct past_line *)line)->path);
+}
+
+/* Mark the line whose undo would also take back `e`, the change of another command. */
+static void mark_shared(struct past_line *lines, size_t n, const struct past_edit *e)
+{
+	char *path = mem_strdup(e->c.path.p), *end = path + e->c.path.len;
+
+	for (bool is_above = false; end != NULL; end = strrchr(path, '/'), is_above = true) {
+		struct past_line *line;
+
+		*end = '\0';
+		line = bsearch(path, lines, n, sizeof(*lines), by_line_path);
+		if (line != NULL && e->c.from >= line->from && e->c.from < line->to &&
+		    (!is_above || (line->is_replaced && line->after.ino != 0)))
+			line->other_index = MAX(line->other_index, e->c.stamp.index);
+	}
+	free(path);
+}
+
+static size_t simplify_lines(const struct past_grouper *g, struct past_group *group,
+                             struct past_line *lines, size_t n)
+{
+	size_t n_folded = n, kept = 0;
+
+	if (group->stamp.job != 0)
+		n_folded = fold_directories(lines, n,
+		                            g->choice != NULL ? is_in_replaced : is_temporary_work);
+	group->has_inner_changes = g->choice != NULL && n_folded < n;
+	for (size_t i = 0; i < n_folded; i++)
+		if (!has_come_and_gone(&lines[i]))
+			lines[kept++] = lines[i];
+	past_find_renames(lines, kept);
+	kept = fold_directories(lines, kept, has_same_verb);
+	for (size_t i = 0; i < g->others.n; i++)
+		mark_shared(lines, kept, g->others.at[i]);
 	return kept;
 }
 
@@ -131,21 +216,25 @@ static int report_group(const struct past_grouper *g, struct past_edit **edits, 
 {
 	struct past_line *lines = mem_calloc(n, sizeof(*lines));
 	uint64_t *indexes = mem_calloc(n, sizeof(*indexes));
-	struct past_group group = {
-	        .from = PAST_NOW, .lines = lines, .indexes = indexes, .n_indexes = n};
+	struct past_group group = {.first_index = PAST_NOW,
+	                           .from = PAST_NOW,
+	                           .lines = lines,
+	                           .indexes = indexes,
+	                           .n_indexes = n};
 	int rc = 0;
 
 	for (size_t i = 0, first = 0; i < n; i++) {
 		indexes[i] = edits[i]->c.stamp.index;
+		group.first_index = MIN(group.first_index, past_change_first_index(&edits[i]->c));
 		if (indexes[i] >= group.stamp.index)
 			group.stamp = edits[i]->c.stamp;
 		if (i + 1 < n && fs_str_cmp(edits[i]->c.path, edits[i + 1]->c.path) == 0)
 			continue;
-		group.n_lines += sum_up_name(edits + first, i + 1 - first, &lines[group.n_lines]);
+		if (!edits[i]->is_left_out)
+			sum_up_name(edits + first, i + 1 - first, &lines[group.n_lines++]);
 		first = i + 1;
 	}
-	past_find_renames(lines, group.n_lines);
-	group.n_lines = fold_directories(lines, group.n_lines);
+	group.n_lines = simplify_lines(g, &group, lines, group.n_lines);
 	for (size_t i = 0; i < group.n_lines; i++) {
 		group.from = MIN(group.from, lines[i].from);
 		group.to = MAX(group.to, lines[i].to);
@@ -157,7 +246,7 @@ static int report_group(const struct past_grouper *g, struct past_edit **edits, 
 	return rc;
 }
 
-/* ---- the changes between two pauses ---- */
+/* ---- from changes to groups ---- */
 
 static int by_time(const void *a, const void *b)
 {
@@ -181,52 +270,142 @@ static int by_group(const void *a, const void *b)
 	return order != 0 ? order : by_time(a, b);
 }
 
-static void clear_edits(struct past_grouper *g)
+static int by_command(const void *a, const void *b)
 {
-	while (g->n > 0)
-		free(g->edits[--g->n]);
-	g->oldest_ns = INT64_MAX;
+	const struct past_stamp *x = &(*(struct past_edit *const *)a)->c.stamp,
+	                        *y = &(*(struct past_edit *const *)b)->c.stamp;
+
+	if (x->job != y->job)
+		return ORDER(x->job, y->job);
+	return x->command != y->command ? ORDER(x->command, y->command) : by_time(a, b);
 }
 
-/* The nodes may send a change twice. */
-static void remove_repeated(struct past_grouper *g)
+static void add_edit(struct edits *list, struct past_edit *e)
+{
+	list->at = mem_grow(list->at, &list->cap, list->n + 1, sizeof(struct past_edit *));
+	list->at[list->n++] = e;
+}
+
+static void free_edits(struct edits *list)
+{
+	while (list->n > 0)
+		free(list->at[--list->n]);
+	free(list->at);
+}
+
+/* Also removes repeated edits, because the nodes may send a change twice. */
+static void sort_edits(struct edits *list, int (*order)(const void *a, const void *b))
 {
 	size_t kept = 0;
 
-	for (size_t i = 0; i < g->n; i++) {
-		if (kept > 0 && by_time(&g->edits[kept - 1], &g->edits[i]) == 0)
-			free(g->edits[i]);
+	if (list->n > 0)
+		qsort(list->at, list->n, sizeof(struct past_edit *), order);
+	for (size_t i = 0; i < list->n; i++) {
+		if (kept > 0 && by_time(&list->at[kept - 1], &list->at[i]) == 0)
+			free(list->at[i]);
 		else
-			g->edits[kept++] = g->edits[i];
+			list->at[kept++] = list->at[i];
 	}
-	g->n = kept;
+	list->n = kept;
+}
+
+static void number_unlinked(struct past_grouper *g)
+{
+	struct edits *list = &g->unlinked;
+
+	sort_edits(list, by_time);
+	past_link_edits(list->at, list->n);
+	for (size_t i = 0; i < list->n; i++) {
+		struct past_edit *root = past_edit_root(list->at[i]);
+
+		root->number = MAX(root->number, list->at[i]->c.stamp.index);
+	}
+	for (size_t i = 0; i < list->n; i++) {
+		list->at[i]->number = past_edit_root(list->at[i])->number;
+		list->at[i]->begin_ns = INT64_MAX;
+		add_edit(&g->edits, list->at[i]);
+	}
+	list->n = 0;
+	g->oldest_ns = INT64_MAX;
+}
+
+/* After a long time, the same numbers stand for another command. */
+static bool continues_command(const struct past_edit *last, const struct past_edit *e)
+{
+	return last->c.stamp.job == e->c.stamp.job && last->c.stamp.command == e->c.stamp.command &&
+	       e->step.first_ns - last->step.last_ns <= PAST_COMMAND_GAP_NS;
+}
+
+static void number_commands(struct past_grouper *g)
+{
+	struct past_edit **at = g->edits.at;
+	uint64_t number = 0;
+
+	sort_edits(&g->edits, by_command);
+	for (size_t i = 0, first = 0; i < g->edits.n; i++) {
+		if (at[i]->c.stamp.job == 0) {
+			first = i + 1;
+			continue;
+		}
+		if (!at[i]->is_left_out)
+			number = MAX(number, at[i]->c.stamp.index);
+		if (i + 1 < g->edits.n &&
+		    (g->choice != NULL || continues_command(at[i], at[i + 1])))
+			continue;
+		for (size_t k = first; k <= i; k++) {
+			at[k]->number = number != 0 ? number : at[i]->c.stamp.index;
+			at[k]->begin_ns = at[first]->step.first_ns;
+		}
+		first = i + 1;
+		number = 0;
+	}
+}
+
+/* Report the newest groups, as far as no change at or before `unread_ns` can belong to them. */
+static int report_groups(struct past_grouper *g, int64_t unread_ns)
+{
+	struct past_edit **at = g->edits.at;
+	uint64_t newest_unlinked = 0;
+	size_t first = 0;
+	int rc = 0;
+
+	if (g->edits.n == 0)
+		return 0;
+	for (size_t i = 0; i < g->unlinked.n; i++)
+		newest_unlinked = MAX(newest_unlinked, g->unlinked.at[i]->c.stamp.index);
+	number_commands(g);
+	sort_edits(&g->edits, by_group);
+	for (size_t i = 0; i < g->edits.n && rc == 0; i++) {
+		if (at[i]->number < newest_unlinked ||
+		    at[i]->begin_ns <= unread_ns + PAST_COMMAND_GAP_NS)
+			break;
+		if (i + 1 < g->edits.n && at[i + 1]->number == at[i]->number)
+			continue;
+		rc = report_group(g, at + first, i + 1 - first);
+		while (first <= i)
+			free(at[first++]);
+	}
+	g->n_left = g->edits.n -= first;
+	memmove(at, at + first, g->edits.n * sizeof(struct past_edit *));
+	return rc;
 }
 
 int past_grouper_flush(struct past_grouper *g)
 {
-	int rc = 0;
+	number_unlinked(g);
+	return report_groups(g, INT64_MIN);
+}
 
-	if (g->n == 0)
-		return 0;
-	qsort(g->edits, g->n, sizeof(struct past_edit *), by_time);
-	remove_repeated(g);
-	past_link_edits(g->edits, g->n);
-	for (size_t i = 0; i < g->n; i++) {
-		struct past_edit *root = past_edit_root(g->edits[i]);
-
-		root->number = MAX(root->number, g->edits[i]->c.stamp.index);
-	}
-	for (size_t i = 0; i < g->n; i++)
-		g->edits[i]->number = past_edit_root(g->edits[i])->number;
-	qsort(g->edits, g->n, sizeof(struct past_edit *), by_group);
-	for (size_t i = 0, first = 0; i < g->n && rc == 0; i++) {
-		if (i + 1 < g->n && g->edits[i + 1]->number == g->edits[i]->number)
-			continue;
-		rc = report_group(g, g->edits + first, i + 1 - first);
-		first = i + 1;
-	}
-	clear_edits(g);
-	return rc;
+/* Each report sorts all edits. So the next one waits until their number has doubled, or all are complete. */
+static int begin_step(struct past_grouper *g, const struct past_step *step)
+{
+	if (g->edits.n + g->unlinked.n >= EDITS_MAX)
+		return past_grouper_flush(g);
+	if (step->last_ns < g->oldest_ns - PAST_PAUSE_NS)
+		number_unlinked(g);
+	if (g->edits.n > 2 * g->n_left || step->last_ns < g->step_ns - PAST_COMMAND_GAP_NS)
+		return report_groups(g, step->last_ns);
+	return 0;
 }
 
 static char *copy_string(char *to, struct fs_str *s)
@@ -239,33 +418,45 @@ static char *copy_string(char *to, struct fs_str *s)
 
 static struct past_edit *new_edit(const struct past_change *c, const struct past_step *step)
 {
-	struct past_edit *e = mem_zalloc(sizeof(*e) + (size_t)c->path.len + c->old_path.len +
-	                                 c->stamp.author.len + 3);
+	struct past_edit *e =
+	        mem_zalloc(sizeof(*e) + (size_t)c->path.len + c->old_path.len +
+	                   c->stamp.author.len + c->stamp.program.len + c->stamp.user.len + 5);
+	char *next = e->strings;
 
 	e->c = *c;
 	e->step = *step;
-	(void)copy_string(copy_string(copy_string(e->strings, &e->c.path), &e->c.old_path),
-	                  &e->c.stamp.author);
+	next = copy_string(copy_string(next, &e->c.path), &e->c.old_path);
+	next = copy_string(copy_string(next, &e->c.stamp.author), &e->c.stamp.program);
+	(void)copy_string(next, &e->c.stamp.user);
 	return e;
+}
+
+static bool is_chosen(const struct past_choice *choice, const struct past_stamp *stamp)
+{
+	return stamp->job == choice->job && bsearch(&stamp->command, choice->commands, choice->n,
+	                                            sizeof(uint32_t), past_command_cmp) != NULL;
 }
 
 int past_grouper_add(struct past_grouper *g, const struct past_change *c,
                      const struct past_step *step)
 {
+	const int rc = g->choice == NULL && g->step_from != c->from ? begin_step(g, step) : 0;
+	const bool is_other = g->choice != NULL && !is_chosen(g->choice, &c->stamp);
 	struct past_edit *e = new_edit(c, step);
-	int rc = 0;
 
-	if (g->n > 0 && g->edits[g->n - 1]->c.from != c->from &&
-	    (g->n >= EDITS_MAX || step->last_ns < g->oldest_ns - PAST_PAUSE_NS))
-		rc = past_grouper_flush(g);
-	if (!g->has_scratch && past_change_is_scratch(&e->c) && strcmp(e->c.path.p, g->key) != 0) {
+	g->step_from = c->from;
+	g->step_ns = step->first_ns;
+	e->is_left_out = !g->has_scratch && past_change_is_scratch(&e->c) &&
+	                 strcmp(e->c.path.p, g->key) != 0;
+	if (e->is_left_out && (is_other || c->stamp.job == 0)) {
 		free(e);
-		return rc;
+	} else if (is_other || c->stamp.job != 0) {
+		add_edit(is_other ? &g->others : &g->edits, e);
+	} else {
+		if (!past_edit_is_busy(e))
+			g->oldest_ns = step->first_ns;
+		add_edit(&g->unlinked, e);
 	}
-	if (!past_edit_is_busy(e))
-		g->oldest_ns = step->first_ns;
-	g->edits = mem_grow(g->edits, &g->cap, g->n + 1, sizeof(struct past_edit *));
-	g->edits[g->n++] = e;
 	return rc;
 }
 
@@ -277,9 +468,15 @@ struct past_grouper *past_grouper_new(const char *key, bool has_scratch, past_gr
 	return mem_dup(&g, sizeof(g));
 }
 
+void past_grouper_choose(struct past_grouper *g, const struct past_choice *choice)
+{
+	g->choice = choice;
+}
+
 void past_grouper_free(struct past_grouper *g)
 {
-	clear_edits(g);
-	free(g->edits);
+	free_edits(&g->edits);
+	free_edits(&g->unlinked);
+	free_edits(&g->others);
 	free(g);
 }

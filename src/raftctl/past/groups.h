@@ -1,6 +1,6 @@
 /* Joins the changes of the history into groups. A group is what one command of a user has done, such as a
- * save in an editor or `rm -r`. `raftctl log` prints groups, and `raftctl undo` undoes one. links.c has
- * the rules. Nothing here does I/O. */
+ * save in an editor or `rm -r`. `raftctl log` prints groups, and `raftctl undo` undoes one. A change with a
+ * job names its command; for the others, links.c guesses. Nothing here does I/O. */
 #ifndef RFS_RAFTCTL_PAST_GROUPS_H
 #define RFS_RAFTCTL_PAST_GROUPS_H
 
@@ -27,19 +27,32 @@ struct past_line {
 	uint64_t from, to;
 	struct fs_attr before, after; /* ino 0: the name does not exist */
 	bool is_sampled;
+	bool is_replaced; /* the name has not had the same inode all the time */
+	/* With a past_choice: the last change of another command between the points; 0: none. */
+	uint64_t other_index;
 };
 
 struct past_group {
-	struct past_stamp stamp; /* of the last change; stamp.index is the number of the group */
-	uint64_t from, to;       /* the oldest and the newest point of the lines */
+	struct past_stamp stamp;       /* of the last change that was read */
+	uint64_t first_index;          /* of the first one */
+	uint64_t from, to;             /* the oldest and the newest point of the lines */
 	const struct past_line *lines; /* at least one; sorted by path */
 	size_t n_lines;
 	const uint64_t *indexes; /* of the changes in the group, in any order */
 	size_t n_indexes;
+	bool has_inner_changes; /* with a past_choice: a line stands for changes below it */
 };
 
-/* Whether the change with this log index is in the group. The log of one file may show a group under such
- * a number, because it does not read the group's later changes of other files. */
+/* Some commands of one job. */
+struct past_choice {
+	uint64_t job;
+	uint32_t *commands; /* sorted */
+	size_t n;
+};
+
+int past_command_cmp(const void *a, const void *b); /* of two uint32_t */
+
+/* Whether the change with this log index is in the group. */
 bool past_group_has(const struct past_group *g, uint64_t index);
 const char *past_verb_name(enum past_verb verb);
 /* Like strcmp(), but the names in a directory follow it directly. */
@@ -54,6 +67,9 @@ typedef int past_group_cb(const struct past_group *g, void *ctx);
  * Borrows `key`. */
 struct past_grouper *past_grouper_new(const char *key, bool has_scratch, past_group_cb *cb,
                                       void *ctx);
+/* Make one group of these commands, and no other group. No line of it is below a directory that the
+ * commands have created, removed or moved. Borrows `choice`. */
+void past_grouper_choose(struct past_grouper *g, const struct past_choice *choice);
 /* Add a change of FS_F_EACH, the newest pair of points first. Calls `cb` for complete groups. */
 int past_grouper_add(struct past_grouper *g, const struct past_change *c,
                      const struct past_step *step);

@@ -1,7 +1,9 @@
-/* A mount has one session for all its processes, and a script runs commands as quickly as an editor makes
+/* These rules are only for changes without a job: those of mounts and nodes before FS_VERSION_0_3.
+ *
+ * Such a mount has one session for all its processes, and a script runs commands as quickly as an editor makes
  * its system calls. So neither the session nor the time tells where a command ends. Two changes belong
  * together only if they have the same session and user, no pause is between them, and the second one
- * completes the first in one of these ways (docs/history.md has the same list):
+ * completes the first in one of these ways:
  *
  *   - It fills an empty file, or continues a file after whole blocks.
  *   - It sets the times of a written file, or the mode or owner of a new private one (cp -p, install),
@@ -69,6 +71,8 @@ static bool overwrites(const struct past_edit *e)
 
 bool past_edit_is_busy(const struct past_edit *e)
 {
+	if (e->c.stamp.job != 0)
+		return e->c.is_sampled && !S_ISDIR(e->c.before.mode) && !S_ISDIR(e->c.after.mode);
 	return e->c.is_sampled && overwrites(e);
 }
 

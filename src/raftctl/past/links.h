@@ -1,4 +1,5 @@
-/* Decides which changes belong to one command of a user. Only groups.c uses this. */
+/* Guesses which changes belong to one command of a user, for changes without a job. Only groups.c uses
+ * this. */
 #ifndef RFS_RAFTCTL_PAST_LINKS_H
 #define RFS_RAFTCTL_PAST_LINKS_H
 
@@ -13,7 +14,10 @@ struct past_edit {
 	struct past_change c; /* its strings end with a NUL */
 	struct past_step step;
 	struct past_edit *joined; /* towards the edit that stands for the group; NULL: this one */
-	uint64_t number;          /* of the group; groups.c sets it */
+	/* groups.c sets these: */
+	uint64_t number;  /* of the group */
+	int64_t begin_ns; /* of the oldest step of the group */
+	bool is_left_out; /* a scratch file, which only counts for the indexes of its group */
 
 	/* Only for links.c: */
 	struct past_edit *source;   /* a rename: the edit of the old name */

@@ -1,0 +1,32 @@
+/* Finds the command or the job that `raftctl undo` and `raftctl revert --before` name. Functions that return
+ * an int return an exit code, and have printed the error. */
+#ifndef RFS_RAFTCTL_PAST_FOUND_H
+#define RFS_RAFTCTL_PAST_FOUND_H
+
+#include "spans.h"
+
+/* A copy of a group. All zero at first. */
+struct past_found {
+	struct past_stamp stamp; /* without its strings */
+	char *who;               /* the host, the user and the program */
+	uint64_t number, first_index, from;
+	struct past_line *lines; /* with their own strings, but without `other` */
+	size_t n;                /* 0: nothing was found */
+	bool has_inner_changes;
+	struct past_span span; /* only with a job */
+};
+
+void past_found_set(struct past_found *found, const struct past_group *g);
+void past_found_free(struct past_found *found);
+
+/* Find the whole command with a change that has this log index. */
+int past_find_number(struct ctl *ctl, struct past_spans *spans, uint64_t index,
+                     struct past_found *found);
+/* Find what the command of a change with a job has done at and below `key`, for about `reach_ns` around it. */
+int past_find_command(struct ctl *ctl, struct past_spans *spans, const struct past_stamp *change,
+                      const char *key, int64_t reach_ns, struct past_found *found);
+/* Find what some commands have done in `span`, at and below `key`. */
+int past_find_choice(struct ctl *ctl, const struct past_choice *choice,
+                     const struct past_span *span, const char *key, struct past_found *found);
+
+#endif
