@@ -15,7 +15,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 #include "caller.h"
-#include "../src/client/local_source.h"
+#include "../src/client/uv/local_source.h"
 
 #define ANCESTORS_MAX   64u
 #define HANDLING_CPU_NS 5000000u /* a thousand times what the handling of a reply needs */

@@ -13,7 +13,7 @@
 #include "reply_deadline.h"
 #include "submounts.h"
 #include "../src/base/clock.h"
-#include "../src/client/local_source.h"
+#include "../src/client/uv/local_source.h"
 
 /* ---- time ---- */
 

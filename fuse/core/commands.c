@@ -231,7 +231,7 @@ static bool begins_second_version(const struct mount *m, uint32_t command, const
 	return fs_op_changes_contents(op) && has_mark(m, command, MARK_WRITTEN, op->ino);
 }
 
-/* The command may have written the file before its latest split. */
+/* `old_command` has written the file. The rename itself may have begun `command`. */
 static void mark_renamed(struct mount *m, uint32_t old_command, uint32_t command,
                          const struct fs_op *op)
 {

@@ -4,7 +4,7 @@
 #define RFS_FUSE_MOUNT_STATE_H
 
 #include <time.h>
-#include "commands.h"
+#include "command_state.h"
 #include "fuse_api.h"
 #include "inodes.h"
 #include "kernel_inodes.h"

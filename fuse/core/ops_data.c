@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <utlist.h>
+#include "commands.h"
 #include "failures.h"
 #include "handle.h"
 #include "in_use.h"

@@ -6,6 +6,7 @@
 #include <linux/fs.h>
 #include <string.h>
 #include <sys/stat.h>
+#include "commands.h"
 #include "handle.h"
 #include "kernel_cache.h"
 #include "keys_dir.h"

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <utlist.h>
+#include "commands.h"
 #include "failures.h"
 #include "handle.h"
 #include "held_replies.h"

@@ -3,6 +3,7 @@
 
 #include <string.h>
 #include <utlist.h>
+#include "commands.h"
 #include "held_replies.h"
 #include "records.h"
 #include "resume.h"

@@ -1,5 +1,6 @@
 /* Replaces functions of the client library (src/client/), so that tests of fuse/ do not need it.
- * All are empty, except those that report a change's origin, client_protocol_version() and client_session(). */
+ * All are empty, except client_set_uid(), client_set_source(), client_protocol_version() and
+ * client_session(). */
 #ifndef RFS_TESTS_FUSE_CLIENT_H
 #define RFS_TESTS_FUSE_CLIENT_H
 

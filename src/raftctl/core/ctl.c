@@ -12,7 +12,7 @@
 #include "../../base/check.h"
 #include "../../base/inherited.h"
 #include "../../base/mem.h"
-#include "../../client/local_source.h"
+#include "../../client/uv/local_source.h"
 #include "../../client/uv/client_uv.h"
 #include "../../tls/host_files.h"
 #include "suggest.h"

@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
-#include "../../client/local_source.h"
+#include "../../client/uv/local_source.h"
 #include "../../model/key_table.h"
 #include "../../model/op_table.h"
 

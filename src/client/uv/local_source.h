@@ -3,7 +3,7 @@
 #define RFS_CLIENT_LOCAL_SOURCE_H
 
 #include <sys/types.h>
-#include "../model/source.h"
+#include "../../model/source.h"
 
 /* The job of the process session of thread `tid`. Mounts and raftctl get the same number. 0: there is
  * no such thread. */

@@ -9,8 +9,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include <xxhash.h>
-#include "../base/clock.h"
-#include "../base/mountinfo.h"
+#include "../../base/clock.h"
+#include "../../base/mountinfo.h"
 
 #define CACHED_USERS   64u
 #define USER_CACHED_MS 10000u
