@@ -2,6 +2,7 @@
 #include "point_query.h"
 
 #include "../src/base/log.h"
+#include "../src/model/etcd.h"
 #include "core/past_choice.h"
 
 static void send_step(struct point_query *q, struct fs_op op, client_cb cb)
@@ -24,12 +25,40 @@ static void on_history_status(void *ctx, const struct fs_result *res)
 	fail_query(ctx, why.code, &why);
 }
 
+static void on_search_result(void *ctx, const struct fs_result *res)
+{
+	struct point_query *q = ctx;
+	struct rfs_err why = {0};
+	const int rc = exact_search_take(&q->search, res);
+
+	q->req = NULL;
+	if (rc == 1)
+		send_step(q, q->search.op, on_search_result);
+	else if (rc != 0 || q->search.at == 0)
+		fail_query(q, rc != 0 ? rc : exact_search_explain(&q->search, &why), &why);
+	else
+		q->done(q->ctx, &(struct past_point){.stamp.index = q->search.at}, &why);
+}
+
+static void start_search(struct point_query *q)
+{
+	q->search = q->subdir != NULL
+	                    ? exact_search_key(&q->when, etcd_path_of(fs_str_of(q->subdir)), false)
+	                    : exact_search_each(&q->when);
+	if (q->subdir == NULL && q->when.by == PAST_BY_INDEX)
+		q->done(q->ctx, &(struct past_point){.stamp.index = EXACT_BETWEEN | q->when.value},
+		        &(struct rfs_err){0});
+	else
+		send_step(q, q->search.op, on_search_result);
+}
+
 static void on_point_result(void *ctx, const struct fs_result *res)
 {
 	struct point_query *q = ctx;
 	struct rfs_err why = {0};
 	struct past_point found;
-	const int rc = past_choice_take(&q->when, res, &found, &why);
+	const int rc =
+	        past_choice_take(&q->when, client_protocol_version(q->client), res, &found, &why);
 
 	q->req = NULL;
 	if (rc == 0 && when_is_ahead(&q->when, &found))
@@ -37,6 +66,8 @@ static void on_point_result(void *ctx, const struct fs_result *res)
 		         "point");
 	if (res->err == RFS_ENOTKEPT)
 		send_step(q, (struct fs_op){.kind = FS_OP_PAST_LIST}, on_history_status);
+	else if (rc == 1)
+		start_search(q);
 	else if (rc != 0)
 		fail_query(q, rc, &why);
 	else

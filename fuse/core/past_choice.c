@@ -26,8 +26,8 @@ int past_choice_check_version(uint32_t version, struct rfs_err *err)
 	                   version);
 }
 
-int past_choice_take(const struct when *w, const struct fs_result *res, struct past_point *found,
-                     struct rfs_err *err)
+int past_choice_take(const struct when *w, uint32_t version, const struct fs_result *res,
+                     struct past_point *found, struct rfs_err *err)
 {
 	struct reader rd = reader_of(res->data, res->data_len);
 
@@ -40,6 +40,8 @@ int past_choice_take(const struct when *w, const struct fs_result *res, struct p
 		return res->err;
 	if (!past_point_next(&rd, found) || found->stamp.index == 0)
 		return RFS_EPROTO;
+	if (version >= FS_VERSION_0_3)
+		return exact_needs_search(w, found);
 	if (when_is_exact(w, found))
 		return 0;
 	return rfs_err_set(err, RFS_ENOTKEPT,

@@ -163,9 +163,31 @@ static bool is_time(const struct when *w)
 	return w->by == PAST_BY_DATE || (w->by == PAST_BY_INDEX && w->value == PAST_NOW);
 }
 
-static void point_found_done(struct request *r, const struct fs_result *res)
+static void reply_with_link(struct request *r, uint64_t index)
 {
 	struct mount *m = r->mount;
+
+	past_walks_note_found(&m->walks, r->caller, r->name, index, mount_now_ms(m));
+	reply_with_entry(m, request_take(r), PAST_DIR | index);
+}
+
+static void search_done(struct request *r, const struct fs_result *res)
+{
+	struct exact_search s = {.op = r->args.op};
+	const int rc = exact_search_take(&s, res);
+
+	if (rc == 1)
+		continue_with(r, s.op, search_done);
+	else if (rc == 0)
+		reply_with_link(r, exact_index_of(s.at));
+	else
+		refuse_call(r, rc, &(struct rfs_err){0});
+}
+
+/* The lookup does not know which files the caller wants. So between two points, each file is exact or
+ * fails on its own. */
+static void point_found_done(struct request *r, const struct fs_result *res)
+{
 	struct rfs_err why = {0};
 	struct past_point found;
 	struct when w;
@@ -174,21 +196,21 @@ static void point_found_done(struct request *r, const struct fs_result *res)
 	rfs_check(when_parse(fs_str_of(r->name), (int64_t)r->args.offset, &w));
 	if (continue_after_version(r, res, when_find_op(&w)))
 		return;
-	rc = past_choice_take(&w, res, &found, &why);
+	rc = past_choice_take(&w, client_protocol_version(r->mount->client), res, &found, &why);
 	if (res->err == RFS_ENOTKEPT) {
 		continue_with(r, (struct fs_op){.kind = FS_OP_PAST_LIST}, too_old_done);
-	} else if (rc != 0) {
+	} else if (rc < 0) {
 		refuse_point(r, rc, &why);
+	} else if (is_time(&w) && rc == 1) {
+		continue_with(r, exact_search_each(&w).op, search_done);
 	} else if (is_time(&w)) {
-		past_walks_note_found(&m->walks, r->caller, r->name, found.stamp.index,
-		                      mount_now_ms(m));
-		reply_with_entry(m, request_take(r), PAST_DIR | found.stamp.index);
+		reply_with_link(r, found.stamp.index);
 	} else {
-		r->args.past_base = past_base_of(found.stamp.index, r->name);
-		continue_with(
-		        r,
-		        (struct fs_op){FS_OP_GETATTR, .ino = FS_ROOT_INO, .at = found.stamp.index},
-		        top_done);
+		const uint64_t at = rc == 1 ? EXACT_BETWEEN | w.value : found.stamp.index;
+
+		r->args.past_base = past_base_of(at, r->name);
+		continue_with(r, (struct fs_op){FS_OP_GETATTR, .ino = FS_ROOT_INO, .at = at},
+		              top_done);
 	}
 }
 

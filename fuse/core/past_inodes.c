@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 #include <xxhash.h>
+#include "../../src/model/exact.h"
 #include "../../src/model/op_table.h"
 #include "requester.h"
 
@@ -80,7 +81,7 @@ int past_convert_op(struct mount *m, fuse_req_t req, struct fs_op *op, uint64_t 
 	*base = k->past_base;
 	*ino = past_own_ino(k->past_base, *ino);
 	if (req != NULL)
-		past_walks_note_use(&m->walks, fuse_req_ctx(req)->pid, k->point,
+		past_walks_note_use(&m->walks, fuse_req_ctx(req)->pid, exact_index_of(k->point),
 		                    op->kind == FS_OP_READDIR ? k->ino : 0, mount_now_ms(m));
 	return 0;
 }

@@ -365,8 +365,10 @@ const struct fs_op_row *fs_op_row(enum fs_op_kind kind)
 	   ARGS(past, NUMBER(past.to), NUMBER(past.count)))
 	OP(FS_OP_PAST_FIND, "history-find", FS_VERSION_0_2, FS_BY_ANYONE, FS_RIGHT_READ,
 	   0,
-	   0,
-	   ARGS(past, NUMBER(past.by), NUMBER(past.from), STRING(DATA, past.name)))
+	   FS_F_RECURSIVE | FS_F_EACH,
+	   ARGS(past, PATH(PASS, past.path), NUMBER(past.by), NUMBER(past.from), STRING(DATA, past.name),
+	        NUMBER(past.to), NUMBER(past.cursor.point), NUMBER(past.cursor.first),
+	        NUMBER(past.cursor.second)))
 	OP(FS_OP_PAST_CHANGES, "history-changes", FS_VERSION_0_2, FS_BY_ANYONE, FS_RIGHT_READ,
 	   0,
 	   FS_F_EACH,

@@ -144,8 +144,10 @@ def test_indexes_times_and_the_listing(env):
             (mount / "busy").write_text(str(n))
             if n == 90:
                 skipped = os.getxattr(mount / "busy", "user.raft.version").decode()
-        for name, error, reason in ((skipped, "ENODATA", "was not kept; the nearest earlier point is"),
-                                    ("yesterday", "ENODATA", "the history begins later, with point"),
+        equal(errno_of(os.stat, past / skipped / "busy"), "ENODATA", "stat of a version that was not kept")
+        check_last_error(mount, '"busy"', f"at point {skipped}", "not kept")
+        equal((past / skipped / "later").read_text(), "x", "another file at that index")
+        for name, error, reason in (("yesterday", "ENODATA", "the history begins later, with point"),
                                     ("99999999", "ENOENT", "has not reached this index"),
                                     ("2026-13-01", "ENOENT", "not the name of a snapshot, an index, or a time")):
             equal(errno_of(os.stat, past / name), error, f"stat of {name}")

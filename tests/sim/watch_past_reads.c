@@ -7,6 +7,7 @@
 #include "../../src/model/key_table.h"
 #include "../../src/store/past/images.h"
 #include "watch_past.h"
+#include "watch_times.h"
 
 #define TURN_PERMILLE 4u /* of the turns of a node end with a check */
 #define CHECKS_AT_END 12u
@@ -324,6 +325,7 @@ static void check_node(struct sim_node *v, unsigned times)
 			continue;
 		}
 		check_point(&c, p.index);
+		watch_times_check(w, v->store, p.index);
 		check_changes(&c, p.index, point_or_now(&c, rng_between(&w->rng, i, n)), false);
 		if (store_get_point(v->store, i + 1, &next))
 			check_changes(&c, p.index, point_or_now(&c, i + 1), !next.is_dropped);

@@ -89,7 +89,7 @@ static const struct need needs[] = {
         {FS_OP_SCRUB, .arg = NULL},
         {FS_OP_PAST_TRACE, .arg = NULL},
         {FS_OP_PAST_LIST, .arg = NULL},
-        {FS_OP_PAST_FIND, .arg = NULL},
+        {FS_OP_PAST_FIND, "past.path", "dir", .level = ACCESS_READ},
         {FS_OP_PAST_USAGE, .arg = NULL},
         {FS_OP_PAST_CHANGES, "past.path", "dir", .level = ACCESS_READ},
         /* test_store_restore.c tests the rights for old inodes, and for the second path of a step */

@@ -6,6 +6,7 @@
 #include "../../base/clock.h"
 #include "call.h"
 #include "failure.h"
+#include "take_key.h"
 
 /* ---- the state of the history ---- */
 
@@ -139,6 +140,37 @@ static int explain_gap(struct ctl *ctl, uint64_t index, const struct past_point 
 	                 find_next_point(ctl, index, newest.stamp.index));
 }
 
+static int find_exact_point(struct ctl *ctl, const char *text, const struct when *w,
+                            uint64_t *point)
+{
+	bool is_prefix;
+	const char *key = ctl_taken_key(&is_prefix);
+	struct exact_search s = exact_search_key(w, fs_str_of(key), is_prefix);
+	struct rfs_err why = {0};
+	int rc;
+
+	do {
+		struct ctl_call call = {0};
+		const int err = ctl_do(ctl, &call, &s.op);
+
+		rc = exact_search_take(&s,
+		                       &(struct fs_result){.err = err,
+		                                           .value = call.result.value,
+		                                           .data = call.data.data,
+		                                           .data_len = (uint32_t)call.data.len});
+		ctl_call_end(&call);
+	} while (rc == 1);
+	*point = s.at;
+	if (rc != 0)
+		return rc == RFS_ENOTKEPT ? ctl_point_failed(ctl, text, rc)
+		                          : ctl_past_failed(ctl, key, rc, false);
+	if (s.at != 0)
+		return CTL_DONE;
+	(void)exact_search_explain(&s, &why);
+	return ctl_error(ctl, CTL_NO, "%s: %s%s", text, why.msg,
+	                 key[0] == '\0' ? ". A directory that has changed less may be exact" : "");
+}
+
 int ctl_find_point(struct ctl *ctl, const char *option, const char *text, uint64_t *point)
 {
 	struct past_point found;
@@ -150,6 +182,9 @@ int ctl_find_point(struct ctl *ctl, const char *option, const char *text, uint64
 		return rc;
 	if ((rc = ctl_ask_point(ctl, &w, &found)) != 0)
 		return ctl_point_failed(ctl, text, rc);
+	if (exact_needs_search(&w, &found) &&
+	    (ctl->client == NULL || client_protocol_version(ctl->client) >= FS_VERSION_0_3))
+		return find_exact_point(ctl, text, &w, point);
 	if (!when_is_exact(&w, &found))
 		return explain_gap(ctl, w.value, &found);
 	*point = when_is_ahead(&w, &found) ? PAST_NOW : found.stamp.index;

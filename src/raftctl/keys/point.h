@@ -3,7 +3,7 @@
 #ifndef RFS_RAFTCTL_KEYS_POINT_H
 #define RFS_RAFTCTL_KEYS_POINT_H
 
-#include "../../model/when.h"
+#include "../../model/exact.h"
 #include "../core/ctl.h"
 #include "../core/output.h"
 
@@ -16,8 +16,9 @@
 /* Parse `text`, the value of --`option`. Prints a notice if it lies in the future.
  * Returns an exit code. */
 int ctl_parse_when(const struct ctl *ctl, const char *option, const char *text, struct when *w);
-/* Find the point that `text`, the value of --`option`, names. "now" and the future are
- * PAST_NOW. Returns an exit code. */
+/* Find a point that shows the key from ctl_take_key() exactly as it was at `text`, the value of --`option`.
+ * "now" and the future are PAST_NOW. The point has EXACT_BETWEEN if the key has not changed since, and
+ * only the present shows it. Returns an exit code. */
 int ctl_find_point(struct ctl *ctl, const char *option, const char *text, uint64_t *point);
 /* Execute when_find_op(). The strings of `found` are empty. Errors: those of ctl_wait(). */
 int ctl_ask_point(struct ctl *ctl, const struct when *w, struct past_point *found);

@@ -216,7 +216,7 @@ static int check_outside(struct ctl *ctl, const struct mount_path *p, const char
 	return is_dot_path(text) && strchr(text, '/') != NULL ? ctl_check_key(ctl, text) : CTL_DONE;
 }
 
-int ctl_take_key(struct ctl *ctl, const char **text, enum ctl_key_use use)
+static int take_argument(struct ctl *ctl, const char **text, enum ctl_key_use use)
 {
 	const char *const typed = *text;
 	const bool is_path = typed[0] == '/' || is_dot_path(typed);
@@ -242,6 +242,26 @@ int ctl_take_key(struct ctl *ctl, const char **text, enum ctl_key_use use)
 	ctl->at = at;
 	mount_path_end(&p);
 	return status;
+}
+
+static struct {
+	char key[FS_PATH_BYTES_MAX + 2];
+	bool is_prefix;
+} taken;
+
+int ctl_take_key(struct ctl *ctl, const char **text, enum ctl_key_use use)
+{
+	const int status = take_argument(ctl, text, use);
+
+	(void)snprintf(taken.key, sizeof(taken.key), "%s", *text + (**text == '/'));
+	taken.is_prefix = use == CTL_KEY_PREFIX;
+	return status;
+}
+
+const char *ctl_taken_key(bool *is_prefix)
+{
+	*is_prefix = taken.is_prefix;
+	return taken.key;
 }
 
 int ctl_take_folder(struct ctl *ctl, size_t operand, char key[FS_PATH_BYTES_MAX + 1])

@@ -188,6 +188,8 @@ static int take_options(struct diff *d)
 	if ((status = ctl_find_point(d->ctl, "from", from, &d->from)) != CTL_DONE ||
 	    (status = ctl_find_point(d->ctl, "to", to != NULL ? to : "now", &d->to)) != CTL_DONE)
 		return status;
+	d->from = (d->from & EXACT_BETWEEN) != 0 ? PAST_NOW : d->from;
+	d->to = (d->to & EXACT_BETWEEN) != 0 ? PAST_NOW : d->to;
 	return ctl_need_history(d->ctl, &st);
 }
 

@@ -24,7 +24,7 @@ static int copy_from_tree(struct past_tree *t, uint64_t ino, struct store_old_fi
 {
 	struct engine_bytes xattrs;
 	struct past_inode file;
-	int rc = store_past_inode(t, ino, &file);
+	int rc = store_past_choose_inode(t, ino, &file);
 
 	if (rc != 0 || file.n.attr.nlink == 0)
 		return rc != 0 ? rc : -ENOENT;

@@ -6,9 +6,11 @@
 #include <sys/param.h>
 #include "../past/changes.h"
 #include "../past/drop.h"
+#include "../past/gap.h"
 #include "../past/usage.h"
 #include "../records/authors.h"
 #include "../records/notes.h"
+#include "permit.h"
 
 #define LISTED_MAX 4096u
 
@@ -232,6 +234,7 @@ int store_op_past_find(struct store *s, const struct fs_op *op, struct fs_result
 	const struct record_point pending = pending_point(s), *p = NULL;
 	const size_t name = op->past.by == PAST_BY_NAME ? find_given_name(s, op) : PAST_NAMES_MAX;
 	const uint64_t from = op->past.from;
+	int rc;
 
 	switch (op->past.by) {
 	case PAST_BY_INDEX:
@@ -251,6 +254,11 @@ int store_op_past_find(struct store *s, const struct fs_op *op, struct fs_result
 	}
 	if (p == NULL)
 		return RFS_ENOTKEPT;
+	if (op->flags != 0) {
+		rc = name == PAST_NAMES_MAX ? store_past_gap(s, op, p) : -EINVAL;
+		res->value = rc == 1;
+		return rc < 0 ? rc : 0;
+	}
 	res->value = p->stamp.index;
 	put_point(s, p, name < PAST_NAMES_MAX ? &s->points->names[name] : NULL);
 	return 0;
@@ -261,6 +269,9 @@ int store_op_past_changes(struct store *s, const struct fs_op *op, struct fs_res
 	const int rc =
 	        op->kind == FS_OP_PAST_USAGE ? store_past_usage(s, op) : store_past_changes(s, op);
 
+	if (rc == -EACCES)
+		return store_refuse(s, (struct access_refusal){ACCESS_READ, .path = op->past.path},
+		                    res);
 	res->value = rc == 1;
 	return rc < 0 ? rc : 0;
 }

@@ -25,14 +25,18 @@ static int check_level(struct past_tree *t, const struct past_inode *file, enum 
 	        res);
 }
 
-/* A name in the table of keys has the rights of its key. For a long key, its inode must be checked too. */
-static bool sees_name(struct store *s, const struct access_inode *dir, struct fs_str name)
+/* A name in the table of keys has the rights of its key. For a long key, its inode must be checked too.
+ * `level`: that of the directory. */
+static bool sees_name(struct past_tree *t, const struct past_inode *dir, enum access_level level,
+                      struct fs_str name)
 {
+	const struct access_inode described = store_past_access(t, dir);
 	char key[FS_NAME_BYTES_MAX];
 
-	if (dir->ino != store_paths_table(s))
-		return access_sees_name(s->view, dir, name);
-	return access_level_of_key(s->view, etcd_path_of(key_table_key(name, key))) >= ACCESS_READ;
+	if (described.ino != store_paths_table(t->s))
+		return level >= ACCESS_READ || access_sees_name(t->s->view, &described, name);
+	return access_level_of_key(t->s->view, etcd_path_of(key_table_key(name, key))) >=
+	       ACCESS_READ;
 }
 
 static int find_by_path(struct past_tree *t, const struct fs_op *op, const struct fs_arg *arg,
@@ -56,18 +60,18 @@ static int find_by_name(struct past_tree *t, const struct fs_op *op, struct past
                         struct fs_result *res)
 {
 	const struct fs_str name = op->entry.name;
-	struct access_inode dir;
+	const uint64_t dir = op->entry.parent;
 	uint64_t cookie;
-	int rc = store_past_inode(t, op->entry.parent, out);
+	int rc = store_past_choose_inode(t, dir, out);
 
 	if (rc != 0)
 		return rc;
-	dir = store_past_access(t, out);
-	if (!sees_name(t->s, &dir, name))
-		return store_refuse(t->s, (struct access_refusal){ACCESS_STAT, dir.ino, name}, res);
+	if (!sees_name(t, out, store_past_level(t, out), name))
+		return store_refuse(t->s, (struct access_refusal){ACCESS_STAT, dir, name}, res);
 	if (fs_str_cmp(name, FS_STR("..")) == 0)
-		rc = S_ISDIR(out->n.attr.mode) ? store_past_inode(t, out->n.parent, out) : -ENOTDIR;
-	else if (key_table_is_name(dir.ino, name) || (rc = fs_name_check(name)) == 0)
+		rc = S_ISDIR(out->n.attr.mode) ? store_past_choose_inode(t, out->n.parent, out)
+		                               : -ENOTDIR;
+	else if (key_table_is_name(dir, name) || (rc = fs_name_check(name)) == 0)
 		rc = store_past_lookup(t, out, name, out, &cookie);
 	return rc != 0 ? rc : check_level(t, out, ACCESS_STAT, name, res);
 }
@@ -82,7 +86,7 @@ static int find_inode(struct past_tree *t, const struct fs_op *op, struct past_i
 		return find_by_path(t, op, arg, out, res);
 	if (arg->role == FS_ARG_DIR)
 		return find_by_name(t, op, out, res);
-	rc = store_past_inode(t, op->ino, out);
+	rc = store_past_choose_inode(t, op->ino, out);
 	if (rc == -ENOENT || (rc == 0 && out->n.attr.nlink == 0))
 		return -ESTALE;
 	return rc != 0 ? rc : check_level(t, out, arg->needs, FS_STR(""), res);
@@ -90,27 +94,49 @@ static int find_inode(struct past_tree *t, const struct fs_op *op, struct past_i
 
 /* ---- directories ---- */
 
+struct listing {
+	const struct past_inode *dir;
+	enum access_level level; /* of the directory */
+	struct past_tree files;  /* between two points, each file may be read from another one */
+};
+
+/* A file that is closed or not kept has only its type, so that it does not look absent. Returns false if
+ * the entry is left out. */
+static bool fill_entry(struct listing *l, const struct record_dentry *d, struct fs_attr *attr)
+{
+	struct past_inode file;
+	const int rc = store_past_choose_inode(&l->files, d->ino, &file);
+	const bool is_readable =
+	        l->level >= ACCESS_READ && (!d->in_table || l->files.s->view == NULL);
+
+	if (rc != 0)
+		return rc == RFS_ENOTKEPT && (is_readable || !d->in_table);
+	if (store_past_lacks_key(&l->files, &file))
+		return false;
+	if (store_past_level(&l->files, &file) < ACCESS_STAT)
+		return is_readable;
+	*attr = file.n.attr;
+	return true;
+}
+
 /* Returns false if there is no room for the name. */
-static bool put_entry(struct past_tree *t, const struct fs_op *op, const struct access_inode *dir,
+static bool put_entry(struct past_tree *t, const struct fs_op *op, struct listing *l,
                       const struct past_walk *w)
 {
 	struct store *s = t->s;
 	const size_t before = s->out.len;
 	struct fs_dirent entry = {.cookie = w->second};
 	struct record_dentry d;
-	struct past_inode file;
 
 	if (w->image.state != IMAGE_KEPT || record_get_dentry(w->image.value, &d) != NULL ||
-	    d.ino == 0 || key_table_is_name(dir->ino, d.name) || !sees_name(s, dir, d.name))
+	    d.ino == 0 || key_table_is_name(op->ino, d.name) ||
+	    !sees_name(t, l->dir, l->level, d.name))
 		return true;
 	entry.name = d.name;
 	entry.attr = (struct fs_attr){.ino = d.ino, .mode = (uint32_t)d.type << 12};
-	if ((op->flags & FS_F_NAMES) == 0 || s->view != NULL || d.in_table) {
-		if (store_past_inode(t, d.ino, &file) != 0 || store_past_lacks_key(t, &file) ||
-		    store_past_level(t, &file) < ACCESS_STAT)
-			return true;
-		entry.attr = file.n.attr;
-	}
+	if (((op->flags & FS_F_NAMES) == 0 || s->view != NULL || d.in_table) &&
+	    !fill_entry(l, &d, &entry.attr))
+		return true;
 	fs_dirent_put(&s->out, &entry);
 	if (before == 0 || s->out.len <= MIN(op->list.bytes_max, FS_READ_BYTES_MAX))
 		return true;
@@ -123,17 +149,19 @@ static int list_dir(struct past_tree *t, const struct fs_op *op, const struct pa
                     struct fs_result *res)
 {
 	const uint64_t work_end = store_past_work(t->s) + 2 * t->s->limits.read_budget;
-	const struct access_inode described = store_past_access(t, dir);
+	const bool is_unkept = dir->n.is_unkept || dir->is_busy;
+	struct listing l = {dir, .level = store_past_level(t, dir)};
 	struct past_walk w;
 	int rc;
 
 	if (!S_ISDIR(dir->n.attr.mode))
 		return -ENOTDIR;
-	if (dir->n.is_unkept || op->list.after > INT64_MAX)
-		return dir->n.is_unkept ? RFS_ENOTKEPT : -EINVAL;
+	if (is_unkept || op->list.after > INT64_MAX)
+		return is_unkept ? RFS_ENOTKEPT : -EINVAL;
+	store_past_open_same(t, &l.files);
 	store_past_walk_open(t, &w,
 	                     (struct past_subject){RECORD_DENTRY, op->ino, op->list.after + 1});
-	while ((rc = store_past_walk_next(&w)) == 1 && put_entry(t, op, &described, &w)) {
+	while ((rc = store_past_walk_next(&w)) == 1 && put_entry(t, op, &l, &w)) {
 		if (store_past_work(t->s) < work_end)
 			continue;
 		if (t->s->out.len == 0)
@@ -142,6 +170,7 @@ static int list_dir(struct past_tree *t, const struct fs_op *op, const struct pa
 		break;
 	}
 	store_past_walk_close(&w);
+	store_past_close(&l.files);
 	res->value = rc == 0;
 	return store_status(t->s);
 }

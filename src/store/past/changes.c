@@ -11,6 +11,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include "../../base/mem.h"
 #include "../../model/key_table.h"
@@ -28,6 +29,7 @@ struct comparison {
 	struct fs_str filter;
 	uint64_t work_end;
 	struct past_cursor next;
+	bool hides_change; /* of a path that the caller may read */
 	struct past_tree from, to;
 	struct record_stamp last_change; /* before `to` */
 	bool compares_tree;              /* the filter is the same directory at both points */
@@ -107,8 +109,12 @@ static void put_change(struct comparison *c, const struct record_image *image)
 	                          .stamp = store_stamp_export(c->s, &stamp)};
 
 	if (is_hidden(&c->from, &c->before, c->old_path.text) ||
-	    is_hidden(&c->to, &c->after, c->path.text))
+	    is_hidden(&c->to, &c->after, c->path.text)) {
+		c->hides_change |= access_level_of_path(c->s->view, c->path.text) >= ACCESS_READ &&
+		                   fs_str_cmp(c->path.text, c->old_path.text) == 0 &&
+		                   !key_table_has_path(c->path.text, &(struct fs_str){0});
 		return;
+	}
 	if (c->before.n.attr.ino != 0)
 		out.before = c->before.n.attr;
 	if (c->after.n.attr.ino != 0)
@@ -415,6 +421,50 @@ static bool compare_trees(struct comparison *c)
 	return c->table < c->from.next_ino || list_new_table(c);
 }
 
+/* Raise `index` above each point before c->from at which the name has an image. */
+static uint64_t find_name_change(struct comparison *c, uint64_t dir, struct fs_str name,
+                                 uint64_t index)
+{
+	const enum record_kind kind = store_image_kind(RECORD_DENTRY);
+	const uint64_t first = store_dir_cookie(c->s, name);
+	const struct record_key prefix = record_prefix_of(kind, dir),
+	                        from = record_past_key(kind, dir, first, 0);
+	struct store_walk w;
+
+	store_walk_open(c->s, &w, &prefix, &from);
+	while (store_walk_next(c->s, &w) == 1 && w.key.second < first + STORE_DENTRY_ORDINALS)
+		if (w.key.third < c->from.point)
+			index = MAX(index, w.key.third + 1);
+	store_walk_close(&w);
+	return index;
+}
+
+/* The filter has not changed from the returned index up to c->from. Only its path shows that, so a
+ * directory, and a filter that can have keys in the table, may have changed at any point. */
+static uint64_t find_earlier_change(struct comparison *c)
+{
+	struct past_inode *at = &c->before;
+	struct fs_str rest = c->filter, name;
+	struct record_dentry d;
+	uint64_t index = 1, cookie;
+	int rc = c->table == 0 ? store_past_inode(&c->from, FS_ROOT_INO, at) : RFS_ENOTKEPT;
+
+	while (rc == 0 && key_table_path_next(c->filter, &rest, &name)) {
+		const uint64_t dir = at->n.attr.ino;
+
+		rc = store_past_lookup(&c->from, at, name, at, &cookie);
+		if (rc == 0 && store_past_dentry(&c->from, dir, cookie, &d) == 0)
+			index = MAX(index, d.since);
+		if (rc == -ENOENT)
+			index = find_name_change(c, dir, name, index);
+	}
+	if (rc == 0 && !S_ISDIR(at->n.attr.mode))
+		index = MAX(index, at->n.attr.version);
+	else if (rc != -ENOENT && rc != -ENOTDIR)
+		return c->from.point;
+	return MIN(index, c->from.point);
+}
+
 static int compare_each(struct comparison *c, uint64_t from, uint64_t to)
 {
 	for (;;) {
@@ -435,7 +485,7 @@ static int compare_each(struct comparison *c, uint64_t from, uint64_t to)
 		               newer != NULL ? newer->stamp.index : PAST_NOW) != 0 ||
 		    !compare_trees(c))
 			return 0;
-		c->next = (struct past_cursor){older->stamp.index, AFTER_POINT, 0};
+		c->next = (struct past_cursor){find_earlier_change(c), AFTER_POINT, 0};
 		if (is_page_full(c))
 			return 0;
 	}
@@ -468,6 +518,8 @@ int store_past_changes(struct store *s, const struct fs_op *op)
 	else if ((rc = open_trees(c, op->past.from, op->past.to)) == 0)
 		rc = compare_trees(c);
 	past_cursor_put(s->out.data, &c->next);
+	if (c->hides_change && (op->flags & FS_F_EACH) == 0) /* it must not look unchanged */
+		rc = -EACCES;
 	store_past_close(&c->from);
 	store_past_close(&c->to);
 	buf_free(&c->xattrs);

@@ -9,31 +9,52 @@
 #include <string.h>
 #include <sys/param.h>
 #include <sys/stat.h>
+#include "../../model/exact.h"
 #include "../../model/key_table.h"
 #include "../inodes/zones.h"
 #include "../records/notes.h"
 
 #define SKIPPED_MAX 8u /* a walk seeks instead of passing more images of one record */
 
+/* `p` NULL: the present. */
+static void move_to_point(struct past_tree *t, const struct record_point *p)
+{
+	t->dir = 0;
+	t->point = p != NULL ? p->stamp.index : PAST_NOW;
+	t->next_ino = p != NULL ? p->next_ino : t->s->m.next_ino;
+	t->last_zone = p != NULL ? p->last_zone : store_access_table(t->s)->last_zone;
+}
+
 int store_past_open(struct store *s, uint64_t point, struct past_tree *t)
 {
-	const struct record_point *p = store_point_at(s, point);
+	const bool is_read = s->pos.index <= s->m.applied.index;
+	const uint64_t index = is_read ? exact_index_of(point) : point;
+	const struct record_point *p = store_point_at(s, index);
 
 	t->s = s;
 	t->image = (struct buf){0};
-	t->dir = 0;
-	t->point = PAST_NOW;
-	t->next_ino = s->m.next_ino;
-	t->last_zone = store_access_table(s)->last_zone;
-	if (point == PAST_NOW ||
-	    (point != 0 && point == s->past.pending.index && s->pos.index == s->m.applied.index))
+	t->between = 0;
+	move_to_point(t, NULL);
+	if (point == PAST_NOW || (point != 0 && point == s->past.pending.index && is_read))
 		return 0;
-	if (p == NULL || p->stamp.index != point)
+	if (p == NULL || (index == point ? p->stamp.index != point : index > s->m.applied.index))
 		return -ESTALE;
-	t->point = point;
-	t->next_ino = p->next_ino;
-	t->last_zone = p->last_zone;
+	move_to_point(t, p);
+	t->between = p->stamp.index != index ? index : 0;
 	return 0;
+}
+
+void store_past_open_same(const struct past_tree *t, struct past_tree *out)
+{
+	out->s = t->s;
+	out->image = (struct buf){0};
+	out->between = t->between;
+	move_to_point(out, t->point != PAST_NOW ? store_point_at(t->s, t->point) : NULL);
+}
+
+static bool shows_present(const struct past_tree *t)
+{
+	return t->point == PAST_NOW && t->between == 0;
 }
 
 void store_past_close(struct past_tree *t)
@@ -107,9 +128,41 @@ int store_past_inode(struct past_tree *t, uint64_t ino, struct past_inode *out)
 	if (image.state == IMAGE_ABSENT)
 		return -ENOENT;
 	out->state = image.state;
+	out->is_busy = false;
 	bad = image.state == IMAGE_KEPT ? record_get_inode(image.value, ino, &out->n)
 	                                : record_get_inode_head(image.value, ino, &out->n, &head);
 	return bad != NULL ? fail_record(t, of, bad) : 0;
+}
+
+/* Whether the record is the same at the older point and at t->between. Moves `t` to that point. */
+static bool is_changed_later(struct past_tree *t, struct past_subject of)
+{
+	struct record_image image;
+
+	move_to_point(t, store_point_at(t->s, t->between));
+	return store_past_record(t, of, &image) == 0 && image.state != IMAGE_ABSENT &&
+	       (image.first_change == 0 || image.first_change > t->between);
+}
+
+/* Paths must lead through a directory in which names have changed before and after the index. So its
+ * times need not be exact. */
+int store_past_choose_inode(struct past_tree *t, uint64_t ino, struct past_inode *out)
+{
+	struct fs_attr old = {0};
+	const struct fs_attr *now = &out->n.attr;
+	int rc;
+
+	if (t->between == 0 || is_changed_later(t, (struct past_subject){RECORD_INODE, ino, 0}))
+		return store_past_inode(t, ino, out);
+	if (store_past_inode(t, ino, out) == 0)
+		old = out->n.attr;
+	move_to_point(t, store_point_after(t->s, t->between));
+	rc = store_past_inode(t, ino, out);
+	if (rc == STORE_FAILED || (rc == 0 && now->nlink > 0 && now->version <= t->between))
+		return rc;
+	out->is_busy = rc == 0 && S_ISDIR(old.mode) && now->mode == old.mode &&
+	               now->uid == old.uid && now->gid == old.gid;
+	return out->is_busy ? 0 : RFS_ENOTKEPT;
 }
 
 /* ---- names ---- */
@@ -139,35 +192,64 @@ bool store_past_lacks_key(const struct past_tree *t, const struct past_inode *fi
 {
 	uint64_t last_point = 0;
 
-	return t->point != PAST_NOW && file->n.parent == store_paths_table(t->s) &&
+	return !shows_present(t) && file->n.parent == store_paths_table(t->s) &&
 	       store_zone_history(t->s, file->n.zone, &last_point) == PAST_OFF &&
 	       t->point > last_point;
 }
 
 static int load_named(struct past_tree *t, uint64_t ino, struct past_inode *out)
 {
-	const int rc = store_past_inode(t, ino, out);
+	const int rc = store_past_choose_inode(t, ino, out);
 
 	return rc == 0 && store_past_lacks_key(t, out) ? RFS_ENOTKEPT : rc;
+}
+
+static int find_dentry(struct past_tree *t, uint64_t dir, struct fs_str name,
+                       struct record_dentry *d, uint64_t *cookie)
+{
+	const uint64_t first = store_dir_cookie(t->s, name);
+	int rc = 1;
+
+	for (*cookie = first; rc == 1 && *cookie < first + STORE_DENTRY_ORDINALS; (*cookie)++) {
+		rc = read_dentry(t, dir, *cookie, d);
+		if (rc == 1 && d->ino != 0 && fs_str_cmp(d->name, name) == 0)
+			return 0;
+	}
+	return rc < 0 ? rc : -ENOENT;
+}
+
+/* A name that both points lack may have come and gone. d.since has no date, so for a new name the version
+ * of its inode decides. */
+static int look_up_in_busy_dir(struct past_tree *t, uint64_t dir, struct fs_str name,
+                               struct past_inode *out, uint64_t *cookie)
+{
+	struct record_dentry d;
+
+	move_to_point(t, store_point_at(t->s, t->between));
+	if (find_dentry(t, dir, name, &d, cookie) == 0 &&
+	    is_changed_later(t, (struct past_subject){RECORD_DENTRY, dir, *cookie}))
+		return load_named(t, d.ino, out);
+	move_to_point(t, store_point_after(t->s, t->between));
+	if (find_dentry(t, dir, name, &d, cookie) == 0 && store_past_inode(t, d.ino, out) == 0 &&
+	    MAX(d.since, out->n.attr.version) <= t->between)
+		return load_named(t, d.ino, out);
+	return store_status(t->s) != 0 ? STORE_FAILED : RFS_ENOTKEPT;
 }
 
 int store_past_lookup(struct past_tree *t, const struct past_inode *dir, struct fs_str name,
                       struct past_inode *out, uint64_t *cookie)
 {
-	const uint64_t first = store_dir_cookie(t->s, name);
 	struct record_dentry d;
-	int rc = 1;
+	int rc;
 
 	if (!S_ISDIR(dir->n.attr.mode))
 		return -ENOTDIR;
-	if (dir->n.is_unkept && t->point != PAST_NOW)
+	if (dir->n.is_unkept && !shows_present(t))
 		return RFS_ENOTKEPT;
-	for (*cookie = first; rc == 1 && *cookie < first + STORE_DENTRY_ORDINALS; (*cookie)++) {
-		rc = read_dentry(t, dir->n.attr.ino, *cookie, &d);
-		if (rc == 1 && d.ino != 0 && fs_str_cmp(d.name, name) == 0)
-			return load_named(t, d.ino, out);
-	}
-	return rc < 0 ? rc : -ENOENT;
+	if (dir->is_busy)
+		return look_up_in_busy_dir(t, dir->n.attr.ino, name, out, cookie);
+	rc = find_dentry(t, dir->n.attr.ino, name, &d, cookie);
+	return rc != 0 ? rc : load_named(t, d.ino, out);
 }
 
 int store_past_resolve(struct past_tree *t, struct fs_str path, struct past_inode *out)
@@ -177,7 +259,7 @@ int store_past_resolve(struct past_tree *t, struct fs_str path, struct past_inod
 	int rc = etcd_path_of(path).len > 0 ? fs_path_check(path) : 0;
 
 	if (rc == 0)
-		rc = store_past_inode(t, FS_ROOT_INO, out);
+		rc = store_past_choose_inode(t, FS_ROOT_INO, out);
 	while (rc == 0 && key_table_path_next(path, &rest, &name))
 		rc = S_ISLNK(out->n.attr.mode) ? -ELOOP
 		                               : store_past_lookup(t, out, name, out, &cookie);
@@ -297,23 +379,6 @@ int store_past_xattrs(struct past_tree *t, const struct past_inode *file,
 
 	*record = image.value;
 	return rc != 0 ? rc : check_kept(image.state);
-}
-
-/* ---- rights ---- */
-
-struct access_inode store_past_access(const struct past_tree *t, const struct past_inode *file)
-{
-	const struct store_inode *n = &file->n;
-
-	return (struct access_inode){n->attr.ino, n->zone, true,
-	                             n->attr.nlink == 0 ? n->last_zone : t->last_zone};
-}
-
-enum access_level store_past_level(const struct past_tree *t, const struct past_inode *file)
-{
-	const struct access_inode described = store_past_access(t, file);
-
-	return access_level_of_inode(t->s->view, &described);
 }
 
 /* ---- walks ---- */

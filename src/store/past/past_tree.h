@@ -11,6 +11,7 @@ struct past_tree {
 	struct store *s;
 	uint64_t point; /* PAST_NOW: the present */
 	uint64_t next_ino, last_zone;
+	uint64_t between; /* a log index between two points, and `point` is one of these; 0: none */
 	struct buf image; /* the last one that was read */
 	/* The directory whose path was asked last, and the outcome. */
 	uint64_t dir;
@@ -21,11 +22,14 @@ struct past_tree {
 struct past_inode {
 	struct store_inode n;
 	enum image_state state; /* of its content, if that is in the inode */
+	/* Only between two points: the directory's times and list of names are not exact. */
+	bool is_busy;
 };
 
-/* `point` may be PAST_NOW, or the index of the pending point. -ESTALE: there is no such point. Call
- * store_past_close() in any case. */
+/* `point` may be PAST_NOW, the index of the pending point, or for a read an index with EXACT_BETWEEN.
+ * -ESTALE: there is no such point. Call store_past_close() in any case. */
 int store_past_open(struct store *s, uint64_t point, struct past_tree *t);
+void store_past_open_same(const struct past_tree *t, struct past_tree *out);
 void store_past_close(struct past_tree *t);
 /* A number that grows with the work of the engine, for budgets of reads. */
 uint64_t store_past_work(const struct store *s);
@@ -34,6 +38,9 @@ uint64_t store_past_work(const struct store *s);
  * if the record has not changed since. */
 int store_past_record(struct past_tree *t, struct past_subject of, struct record_image *image);
 int store_past_inode(struct past_tree *t, uint64_t ino, struct past_inode *out); /* -ENOENT */
+/* The same, but between two points, first move `t` to the one that is exact for this inode. RFS_ENOTKEPT:
+ * none is. The functions that find a name or a path use this. */
+int store_past_choose_inode(struct past_tree *t, uint64_t ino, struct past_inode *out);
 /* Read the name with this cookie. d->ino 0: there is none. d->name is borrowed like a record. */
 int store_past_dentry(struct past_tree *t, uint64_t dir, uint64_t cookie, struct record_dentry *d);
 /* Whether the file is in the table of keys, and the history of its zone is off. No directory shows that,
@@ -55,8 +62,8 @@ int store_past_read(struct past_tree *t, const struct past_inode *file, uint64_t
 int store_past_xattrs(struct past_tree *t, const struct past_inode *file,
                       struct engine_bytes *record);
 
-/* The level of the present caller for an inode of the point. The inode may have moved into a later zone
- * since, so it counts like a file that has lost its name then. */
+/* The level of the present caller for an inode of the point (past_rights.c). store_past_access() describes
+ * it like a file that has lost its name then, which may give a lower level. */
 struct access_inode store_past_access(const struct past_tree *t, const struct past_inode *file);
 enum access_level store_past_level(const struct past_tree *t, const struct past_inode *file);
 

@@ -1,0 +1,157 @@
+/* The present rights for the inodes of a point (docs/internals/rights.md, "The past"). */
+#include <errno.h>
+#include <string.h>
+#include <sys/param.h>
+#include "../inodes/inode.h"
+#include "../inodes/zones.h"
+#include "past_tree.h"
+
+struct access_inode store_past_access(const struct past_tree *t, const struct past_inode *file)
+{
+	const struct store_inode *n = &file->n;
+
+	return (struct access_inode){n->attr.ino, n->zone, true,
+	                             n->attr.nlink == 0 ? n->last_zone : t->last_zone};
+}
+
+/* The level that the inode has in any case, wherever it has been since. */
+static enum access_level lowest_level(const struct past_tree *t, const struct past_inode *file)
+{
+	const struct access_inode described = store_past_access(t, file);
+
+	return access_level_of_inode(t->s->view, &described);
+}
+
+static enum access_level level_of_zone(const struct store *s, uint64_t zone)
+{
+	return access_level_of_inode(s->view, &(struct access_inode){.zone = zone});
+}
+
+/* The zone that an inode has now, or else in its last image. */
+static uint64_t find_last_zone(struct past_tree *t, const struct store_inode *then)
+{
+	const struct past_subject of = {RECORD_INODE, then->attr.ino, 0};
+	struct record_image image;
+	uint64_t zone = then->zone;
+	struct store_inode n;
+	size_t head;
+
+	if (store_inode_read(t->s, of.first, -ENOENT, &n) == 0)
+		return n.zone;
+	for (uint64_t point = t->point;
+	     point != PAST_NOW && store_image_seek(t->s, of, point, &image, &point, &t->image) == 1;
+	     point++)
+		if (record_get_inode_head(image.value, of.first, &n, &head) == NULL)
+			zone = n.zone;
+	return zone;
+}
+
+/* The zone that has begun at this directory and was removed or moved; 0: none. */
+static uint64_t find_former_zone(const struct access_table *table, uint64_t ino)
+{
+	for (size_t i = table->n_formers; i-- > 0;)
+		if (table->formers[i].ino == ino)
+			return table->formers[i].zone;
+	return 0;
+}
+
+static bool put_in_front(const char *begin, char **at, struct fs_str name)
+{
+	if (name.len + 1 > (size_t)(*at - begin))
+		return false;
+	*at -= name.len;
+	memcpy(*at, name.p, name.len);
+	*--*at = '/';
+	return true;
+}
+
+/* Go up to the nearest directory of the table of rights. The file has the level of its path from there,
+ * unless it or a directory on the way has come into a more closed zone. */
+static enum access_level level_of_place(struct past_tree *t, struct past_inode *file)
+{
+	const struct access_table *table = store_access_table(t->s);
+	char path[2 * FS_PATH_BYTES_MAX + 2], *const end = path + sizeof(path), *at = end;
+	enum access_level level = ACCESS_WRITE;
+	const struct access_dir *dir;
+	struct record_dentry d;
+	uint64_t zone;
+
+	while ((dir = access_find_ino(table, file->n.attr.ino)) == NULL) {
+		if ((zone = find_former_zone(table, file->n.attr.ino)) != 0)
+			return MIN(level, level_of_zone(t->s, zone));
+		if ((zone = find_last_zone(t, &file->n)) != file->n.zone)
+			level = MIN(level, level_of_zone(t->s, zone));
+		if (store_past_dentry(t, file->n.parent, file->n.cookie, &d) != 0 ||
+		    d.ino != file->n.attr.ino)
+			return ACCESS_NONE;
+		if (d.in_table)
+			return MIN(level, access_level_of_key(t->s->view, d.key));
+		if (!put_in_front(path, &at, d.name) ||
+		    store_past_inode(t, file->n.parent, file) != 0)
+			return ACCESS_NONE;
+	}
+	if (dir->path.len > 0 && !put_in_front(path, &at, dir->path))
+		return ACCESS_NONE;
+	return MIN(level, access_level_of_path(t->s->view,
+	                                       (struct fs_str){at + 1, (uint32_t)(end - at - 1)}));
+}
+
+/* Whether the zones that began after the point are all known, and so is the file's own. */
+static bool knows_later_zones(const struct past_tree *t, const struct store_inode *n)
+{
+	const struct access_table *table = store_access_table(t->s);
+
+	if (t->last_zone >= table->last_zone || access_find_zone(table, n->zone) == NULL)
+		return false;
+	for (size_t i = 0; i < table->n_formers; i++) {
+		const struct access_former *f = &table->formers[i];
+
+		if (f->zone > t->last_zone && f->is_closed &&
+		    (f->ino == 0 || n->parent == store_paths_table(t->s)))
+			return false;
+	}
+	return true;
+}
+
+/* Changes `file`. */
+static enum access_level find_level(struct past_tree *t, struct past_inode *file)
+{
+	const enum access_level lowest = lowest_level(t, file);
+	enum access_level level;
+
+	if (lowest >= ACCESS_READ || !knows_later_zones(t, &file->n) ||
+	    access_find_ino(store_access_table(t->s), file->n.attr.ino) != NULL)
+		return lowest;
+	level = level_of_place(t, file);
+	return level >= ACCESS_READ ? level : lowest;
+}
+
+/* Readers of a directory see the attributes of all that it had, so that nothing in it looks absent. */
+static bool is_in_readable_dir(struct past_tree *t, const struct store_inode *n,
+                               struct past_inode *dir)
+{
+	struct record_dentry d;
+
+	if (n->parent == store_paths_table(t->s))
+		return store_past_dentry(t, n->parent, n->cookie, &d) == 0 &&
+		       d.ino == n->attr.ino &&
+		       access_level_of_key(t->s->view, d.key) >= ACCESS_READ;
+	return store_past_inode(t, n->parent, dir) == 0 && find_level(t, dir) >= ACCESS_READ;
+}
+
+enum access_level store_past_level(const struct past_tree *t, const struct past_inode *file)
+{
+	enum access_level level = lowest_level(t, file);
+	struct past_inode other;
+	struct past_tree own; /* the caller may have borrowed a record of `t` */
+
+	if (level >= ACCESS_READ || file->n.attr.nlink == 0)
+		return level;
+	store_past_open_same(t, &own);
+	other = *file;
+	level = find_level(&own, &other);
+	if (level < ACCESS_STAT && is_in_readable_dir(&own, &file->n, &other))
+		level = ACCESS_STAT;
+	store_past_close(&own);
+	return level;
+}

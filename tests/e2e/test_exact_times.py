@@ -1,0 +1,52 @@
+"""A time gives the tree of that time, or an error that names the nearest exact times."""
+
+import os
+import re
+import time
+
+from harness import check, equal, errno_of
+
+
+def now():
+    return "@%.6f" % time.time()
+
+
+def beat(path, times=60):
+    """Write a file so often that most of its versions are not kept."""
+    for n in range(times):
+        path.write_text(str(n))
+
+
+def test_a_time_is_exact_beside_a_busy_file_and_fails_for_that_file(env):
+    with env.cluster(n=1) as cluster:
+        mount = cluster.mount()
+        app, pulse = mount / "app", mount / "pulse"
+        beat(pulse)
+        app.mkdir()
+        for i in range(100):
+            (app / f"f{i}").write_text("good")
+        beat(pulse)
+        then = now()
+        beat(pulse)
+
+        equal(cluster.ctl("get", "app/f99", "--at", then).stdout, b"good", "a file that only the present has")
+        equal(cluster.ctl("diff", "app", "--from", then).stdout, b"", "the differences of an unchanged directory")
+        check(cluster.ctl("revert", "app", "--to", then, "--json").stdout.count(b'"steps"') == 1, "a revert without steps")
+        equal(cluster.ctl("show", "ap", "--at", then).stdout.count(b"good"), 100, "the values of a prefix")
+        past = mount / ".raft/history" / then
+        equal(len(os.listdir(past / "app")), 100, "the files in .raft/history")
+        equal((past / "app/f99").read_text(), "good", "a file in .raft/history")
+        equal(errno_of(lambda: (past / "pulse").read_text()), "ENODATA", "the busy file in .raft/history")
+        for options, path in ((f"at={then},subdir=app", "f99"), (f"at={then}", "app/f99")):
+            equal((cluster.mount(path.replace("/", "-"), options) / path).read_text(), "good", f"a file with -o {options}")
+
+        for i in range(100):
+            (app / f"f{i}").write_text("bad")
+        cluster.ctl("snapshot", "create", "later")
+        done = cluster.ctl("get", "pulse", "--at", then, code=1)
+        nearest = re.search(r"nearest exact times are (\S+) and (\S+)", done.stderr.decode())
+        check(nearest, f"the busy file: {done}")
+        for text in nearest.groups():
+            cluster.ctl("get", "pulse", "--at", text)
+        cluster.ctl("revert", "app", "--to", then)
+        equal({(app / f"f{i}").read_text() for i in range(100)}, {"good"}, "the files after a revert")

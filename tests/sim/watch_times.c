@@ -1,0 +1,174 @@
+/* watch_past_reads.c checks that each point shows its copy. So a point is exact for a key if its copy has
+ * the same files there as the copy of the moment. */
+#include "watch_times.h"
+
+#include <sys/param.h>
+#include <sys/stat.h>
+#include "../../src/model/exact.h"
+
+#define AHEAD_NS     (100ull * 1000 * 1000) /* a ctime can be so much later than its change */
+#define KEYS_CHECKED 4u
+
+struct moment {
+	struct past_watch *w;
+	struct store *store;
+	uint64_t before, index,
+	        after; /* `before` is a point, and `after` the next one or the present */
+	struct when when;
+};
+
+static const struct tree_copy *copy_at(const struct moment *m, uint64_t index)
+{
+	return &m->w->entries[index].tree;
+}
+
+static struct exact_search run_search(const struct moment *m, struct exact_search s)
+{
+	int rc;
+
+	do {
+		const struct fs_result res = tree_read(m->w->sim, m->store, &s.op);
+
+		rc = exact_search_take(&s, &res);
+	} while (rc == 1);
+	if (rc != 0)
+		sim_fail(m->w->sim, "the search for entry %llu gives %d", ull(m->index), rc);
+	return s;
+}
+
+/* ---- choosing a moment ---- */
+
+/* The date of an entry, from the files that it has changed; 0: there are none. */
+static uint64_t date_of_entry(const struct moment *m, uint64_t index)
+{
+	const struct tree_copy *t = copy_at(m, index);
+	uint64_t date_ns = 0;
+
+	for (const struct copied_file *f = t->files; f < t->files + t->n; f++)
+		if (f->attr.version == index)
+			date_ns = MAX(date_ns, (uint64_t)f->attr.ctime_ns);
+	return date_ns;
+}
+
+/* Name the moment by a time, if the dates of the changes around it leave no doubt. */
+static void try_date(struct moment *m)
+{
+	struct when w = {.by = PAST_BY_DATE};
+	struct fs_op op;
+
+	for (uint64_t i = m->before + 1; i <= m->after; i++) {
+		const uint64_t date_ns = date_of_entry(m, i);
+
+		if (i <= m->index)
+			w.value = MAX(w.value, date_ns);
+		else if (date_ns != 0 && date_ns <= w.value + AHEAD_NS)
+			return;
+	}
+	op = when_find_op(&w);
+	if (w.value != 0 && tree_read(m->w->sim, m->store, &op).value == m->before)
+		m->when = w;
+}
+
+/* ---- one key ---- */
+
+static bool is_covered(const struct copied_file *f, struct fs_str key)
+{
+	const struct fs_str path = fs_str_of(f->path);
+
+	return f->mode != PAST_OFF &&
+	       (fs_str_cmp(path, key) == 0 || access_path_is_below(path, key));
+}
+
+/* A file at or below the key in `a` that `b` does not have in the same state; NULL: none. */
+static const struct copied_file *find_other(const struct tree_copy *a, const struct tree_copy *b,
+                                            struct fs_str key)
+{
+	for (const struct copied_file *f = a->files; f < a->files + a->n; f++) {
+		const struct copied_file *g =
+		        is_covered(f, key) ? tree_find_path(b, fs_str_of(f->path)) : f;
+
+		if (g == NULL || (g != f && g->mode != PAST_OFF && !copied_is_same(f, g)))
+			return f;
+	}
+	return NULL;
+}
+
+static bool is_untouched_file(const struct moment *m, struct fs_str key)
+{
+	const struct copied_file *first = tree_find_path(copy_at(m, m->before), key);
+
+	for (uint64_t i = m->before; i <= m->after; i++) {
+		const struct copied_file *f = tree_find_path(copy_at(m, i), key);
+
+		if (f == NULL || S_ISDIR(f->attr.mode) || f->mode == PAST_OFF ||
+		    f->attr.ino != first->attr.ino || f->attr.version != first->attr.version)
+			return false;
+	}
+	return true;
+}
+
+static void check_key(const struct moment *m, const char *path)
+{
+	const struct fs_str key = fs_str_of(path);
+	const uint64_t at = run_search(m, exact_search_key(&m->when, key, false)).at;
+	const struct tree_copy *then = copy_at(m, m->index),
+	                       *shown = copy_at(m, exact_index_of(at));
+	const struct copied_file *f;
+
+	if (at == 0 && is_untouched_file(m, key))
+		sim_fail(m->w->sim, "'/%s' has not changed, but entry %llu is not exact", path,
+		         ull(m->index));
+	if (at != 0 && ((f = find_other(then, shown, key)) != NULL ||
+	                (f = find_other(shown, then, key)) != NULL))
+		sim_fail(m->w->sim, "entry %llu is taken for %llu, but '/%s' differs",
+		         ull(m->index), ull(exact_index_of(at)), f->path);
+}
+
+/* ---- each file on its own ---- */
+
+static void check_file(const struct moment *m, uint64_t at, const char *path)
+{
+	const struct fs_op op = {FS_OP_RESOLVE, .at = at, .path = fs_str_of(path)};
+	const struct copied_file *f = tree_find_path(copy_at(m, m->index), op.path);
+	const struct fs_result res = tree_read(m->w->sim, m->store, &op);
+
+	if (res.err == RFS_ENOTKEPT || (f != NULL && f->mode == PAST_OFF))
+		return;
+	if (f == NULL ? res.err == 0
+	              : res.err != 0 || res.attr.ino != f->attr.ino ||
+	                        res.attr.mode != f->attr.mode ||
+	                        (!S_ISDIR(f->attr.mode) && (res.attr.size != f->attr.size ||
+	                                                    res.attr.mtime_ns != f->attr.mtime_ns)))
+		sim_fail(m->w->sim,
+		         "'/%s' gives %d and version %llu at entry %llu, between %llu and %llu; "
+		         "its version was %llu",
+		         path, res.err, ull(res.attr.version), ull(m->index), ull(m->before),
+		         ull(m->after), ull(f != NULL ? f->attr.version : 0));
+}
+
+void watch_times_check(struct past_watch *w, struct store *store, uint64_t point)
+{
+	struct moment m = {w, store, point, .after = store_applied(store).index};
+	struct store_point p;
+	uint64_t at;
+
+	for (size_t i = 0; store_get_point(store, i, &p); i++)
+		if (!p.is_dropped && p.index > point)
+			m.after = MIN(m.after, p.index);
+	if (m.after <= point + 1)
+		return;
+	m.index = rng_between(&w->rng, point + 1, m.after - 1);
+	m.when = (struct when){PAST_BY_INDEX, .value = m.index};
+	at = EXACT_BETWEEN | m.index;
+	if (rng_permille(&w->rng, 500))
+		try_date(&m);
+	if (m.when.by == PAST_BY_DATE)
+		at = run_search(&m, exact_search_each(&m.when)).at;
+	for (unsigned i = 0; i < KEYS_CHECKED; i++) {
+		const struct tree_copy *t = copy_at(&m, rng_between(&w->rng, point, m.after));
+		const char *path = t->files[rng_below(&w->rng, t->n)].path;
+
+		check_key(&m, path);
+		check_file(&m, at, path);
+	}
+}

@@ -1,0 +1,217 @@
+/* Exact times between points, the past after later rules, and the cost of the log of one file. */
+#include "../../src/model/exact.h"
+#include "../../src/store/past/past_tree.h"
+#include "past_kit.h"
+
+static struct exact_search run_search(struct exact_search s)
+{
+	int rc;
+
+	do {
+		OK(run(&s.op));
+		rc = exact_search_take(&s, &k.res);
+	} while (rc == 1);
+	OK(rc);
+	return s;
+}
+
+static uint64_t find_at(uint64_t index, const char *key, bool is_prefix)
+{
+	const struct when w = {PAST_BY_INDEX, .value = index};
+
+	return run_search(exact_search_key(&w, kit_str(key), is_prefix)).at;
+}
+
+static void drop_between(uint64_t from, uint64_t to)
+{
+	for (uint64_t i = from + 1; i < to; i++)
+		drop(i);
+}
+
+static void remove_key(const char *path)
+{
+	wait_s(5);
+	OK(RUN(FS_OP_DELETE, FS_F_RECURSIVE, .path = kit_str(path)));
+}
+
+static void move_key(const char *from, const char *name, const char *to)
+{
+	const uint64_t parent = ino_of(from), new_parent = ino_of(to);
+
+	wait_s(5);
+	OK(RUN(FS_OP_RENAME, .entry = {parent, kit_str(name), new_parent, kit_str(name)}));
+}
+
+/* ---- times ---- */
+
+START_TEST(test_only_the_changes_of_the_key_decide_which_point_is_exact)
+{
+	uint64_t before, then, after;
+
+	(void)edit("late/f", "1");
+	(void)edit("both/f", "1");
+	before = edit("early/f", "1");
+	(void)edit("early/new/f", "1");
+	(void)edit("early/new/f", "2");
+	then = edit("both/f", "2");
+	(void)edit("both/f", "3");
+	after = edit("late/f", "2");
+	drop_between(before, after);
+
+	ck_assert_uint_eq(find_at(then, "late", false), before);
+	ck_assert_uint_eq(find_at(then, "la", true), before);
+	ck_assert_uint_eq(find_at(then, "early", false), after);
+	ck_assert_uint_eq(find_at(then, "both", false), 0);
+	ck_assert_uint_eq(find_at(then, "both/f", false), 0);
+	ck_assert_uint_eq(find_at(then, "bo", true), 0);
+	ck_assert_uint_eq(find_at(then, "", false), 0);
+	ck_assert_uint_eq(find_at(before + 1, "early", false),
+	                  0); /* a new file has changed later */
+
+	ck_assert(was(EXACT_BETWEEN | then, "late/f", "1"));
+	ck_assert(was(EXACT_BETWEEN | then, "early/new/f", "2"));
+	ck_assert_int_eq(get_at(EXACT_BETWEEN | then, "both/f"), RFS_ENOTKEPT);
+	ck_assert_int_eq(get_at(EXACT_BETWEEN | then, "both/none"), -ENOENT);
+}
+END_TEST
+
+START_TEST(test_a_file_that_has_come_and_gone_does_not_look_absent)
+{
+	const uint64_t before = edit("app/stays", "1"), then = edit("app/passes", "1");
+
+	remove_key("app/passes");
+	drop_between(before, k.pos.index);
+	ck_assert_uint_eq(find_at(then, "app", false), 0);
+	ck_assert_uint_eq(find_at(then, "app/passes", false), 0);
+	ck_assert_uint_eq(find_at(then, "app/stays", false), before);
+	ck_assert_int_eq(get_at(EXACT_BETWEEN | then, "app/passes"), RFS_ENOTKEPT);
+	ck_assert(was(EXACT_BETWEEN | then, "app/stays", "1"));
+	ck_assert_int_eq(RUN(FS_OP_READDIR, .ino = ino_of("app"), .at = EXACT_BETWEEN | then,
+	                     .list.bytes_max = 4096),
+	                 RFS_ENOTKEPT);
+}
+END_TEST
+
+START_TEST(test_the_times_in_the_error_are_exact)
+{
+	const uint64_t before = edit("f", "1");
+	struct when w = {.by = PAST_BY_DATE};
+	struct rfs_err why = {0};
+	struct exact_search s;
+	char times[2][64];
+	uint64_t after;
+
+	(void)edit("f", "2");
+	w.value = k.time_ns + SECOND_NS;
+	after = edit("f", "3");
+	(void)edit("f", "4");
+	drop_between(before, after);
+	s = run_search(exact_search_key(&w, FS_STR("f"), false));
+	ck_assert_uint_eq(s.at, 0);
+	ck_assert_int_eq(exact_search_explain(&s, &why), RFS_ENOTKEPT);
+	ck_assert_int_eq(sscanf(strstr(why.msg, " are "), " are %63s and %63s", times[0], times[1]),
+	                 2);
+	for (size_t i = 0; i < 2; i++) {
+		ck_assert(when_parse(fs_str_of(times[i]), (int64_t)k.time_ns, &w));
+		ck_assert_uint_eq(run_search(exact_search_key(&w, FS_STR("f"), false)).at,
+		                  i == 0 ? before : after);
+	}
+}
+END_TEST
+
+/* ---- later rules ---- */
+
+static bool lists(uint64_t point, uint64_t dir, const char *name)
+{
+	OK(RUN(FS_OP_READDIR, .ino = dir, .at = point, .list.bytes_max = 4096));
+	return result_contains(name);
+}
+
+START_TEST(test_later_rules_close_only_what_they_cover)
+{
+	uint64_t point, app, secret;
+
+	(void)edit("app/sub/removed", "mine");
+	(void)edit("app/moved", "now secret");
+	(void)edit("app/closed/removed", "secret");
+	point = edit("other/f", "theirs");
+	app = ino_of("app");
+	secret = ino_of("app/closed/removed");
+	remove_key("app/sub");
+	remove_key("app/closed/removed");
+	move_key("app", "moved", "app/closed");
+	OK(grant("web1", ACCESS_WRITE, "app"));
+	OK(revoke_from("everyone", ""));
+	OK(revoke_from("web1", "app/closed"));
+	become("web1");
+
+	ck_assert(was(point, "app/sub/removed", "mine"));
+	ck_assert(lists(point, app, "sub") && lists(point, app, "moved"));
+	ck_assert_int_eq(get_at(point, "app/moved"), -EACCES);
+	ck_assert_int_eq(get_at(point, "other/f"), -EACCES);
+	ck_assert_int_eq(RUN(FS_OP_READ, .ino = secret, .at = point, .range.size = 9), -EACCES);
+	ck_assert_int_eq(RUN(FS_OP_GETATTR, .ino = secret, .at = point), -EACCES);
+}
+END_TEST
+
+/* ---- cost ---- */
+
+static void count_change(void *n, const struct past_change *c)
+{
+	(void)c;
+	(*(size_t *)n)++;
+}
+
+/* The work for the log of a file with four changes, and `others` points after each. */
+static uint64_t measure_log(const char *path, unsigned others)
+{
+	const struct fs_op op = {.flags = FS_F_EACH,
+	                         .past = {.path = kit_str(path), .to = PAST_NOW}};
+	uint64_t work;
+	char other[32];
+	size_t n = 0;
+
+	for (unsigned i = 0; i < 4; i++) {
+		if (i == 2)
+			remove_key(path);
+		else
+			(void)edit(path, "x");
+		for (unsigned j = 0; j < others; j++) {
+			(void)snprintf(other, sizeof(other), "app/%u-%u-%u", others, i, j);
+			(void)edit(other, "x");
+		}
+	}
+	work = store_past_work(k.s);
+	(void)list_changes(op, count_change, &n);
+	ck_assert_uint_eq(n, 4);
+	return store_past_work(k.s) - work;
+}
+
+START_TEST(test_the_log_of_a_file_costs_what_the_file_has_changed)
+{
+	const uint64_t few = measure_log("app/a", 2), many = measure_log("app/b", 20);
+
+	ck_assert_uint_gt(store_past_status(k.s).n_points, 80);
+	ck_assert_uint_le(many, 2 * few);
+}
+END_TEST
+
+static void teardown(void)
+{
+	kit_close(&k);
+}
+
+int main(void)
+{
+	Suite *suite = suite_create("store_times");
+	TCase *tc = tcase_create("times");
+
+	tcase_add_checked_fixture(tc, open_with_history, teardown);
+	tcase_add_test(tc, test_only_the_changes_of_the_key_decide_which_point_is_exact);
+	tcase_add_test(tc, test_a_file_that_has_come_and_gone_does_not_look_absent);
+	tcase_add_test(tc, test_the_times_in_the_error_are_exact);
+	tcase_add_test(tc, test_later_rules_close_only_what_they_cover);
+	tcase_add_test(tc, test_the_log_of_a_file_costs_what_the_file_has_changed);
+	suite_add_tcase(suite, tc);
+	return kit_run(suite);
+}
