@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <string.h>
 #include "../../src/base/text.h"
+#include "../../src/model/exact.h"
 
 bool last_error_is_for(int code)
 {
@@ -26,7 +27,8 @@ static const char *explain_lost_past(int code)
 		return "the contents were destroyed with 'raftctl destroy' or 'raftctl history "
 		       "forget'";
 	return "not kept in the history: the file was larger than 1 MiB, or the history of its "
-	       "directory was 'metadata' or 'off'";
+	       "directory was 'metadata' or 'off', or it was busy at that time; 'raftctl ls KEY "
+	       "--at TIME' then names the nearest exact times";
 }
 
 static void put_request(struct buf *b, const struct failed_request *f)
@@ -42,7 +44,7 @@ static void put_request(struct buf *b, const struct failed_request *f)
 		buf_printf(b, " of inode %llu", (unsigned long long)f->ino);
 	}
 	if (f->point != 0)
-		buf_printf(b, " at point %llu", (unsigned long long)f->point);
+		buf_printf(b, " at point %llu", (unsigned long long)exact_index_of(f->point));
 	if (f->pid != 0)
 		buf_printf(b, " for process %d", (int)f->pid);
 }

@@ -4,6 +4,7 @@
 #include <time.h>
 #include "requester.h"
 #include "../../src/base/log.h"
+#include "../../src/model/exact.h"
 
 void virtual_put_leader(const struct survey *s, struct buf *b)
 {
@@ -184,7 +185,7 @@ void virtual_put_status(const struct mount *m, const struct survey *s, struct bu
 	if (m->options->subdir != NULL)
 		buf_printf(b, "subdir: %s\n", m->options->subdir);
 	if (m->at != 0)
-		buf_printf(b, "at: %llu\n", ull(m->at));
+		buf_printf(b, "at: %llu\n", ull(exact_index_of(m->at)));
 	buf_printf(b, "leader: ");
 	virtual_put_leader(s, b);
 	buf_printf(b, "reachable: %zu of %zu\n", reachable, shown);

@@ -232,8 +232,9 @@ static void on_root_found(void *ctx, const struct fs_result *res)
 
 int first_mount_start(struct program *p)
 {
-	p->point_query = (struct point_query){p->client, p->options.timeout_ms,
-	                                      .done = on_point_found, .ctx = p};
+	p->point_query =
+	        (struct point_query){p->client, p->options.timeout_ms, .done = on_point_found,
+	                             .ctx = p, .subdir = p->options.subdir};
 	if (p->options.at != NULL) /* options_parse() has checked the text */
 		(void)when_parse(fs_str_of(p->options.at), (int64_t)clock_real_ns(),
 		                 &p->point_query.when);

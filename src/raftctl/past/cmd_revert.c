@@ -35,12 +35,13 @@ static int revert_key(struct undo *u, const char *key, uint64_t point)
 	(void)progress_end(&u->progress);
 	if (status == CTL_DONE && now == NULL && old == NULL && n_table_keys == 0)
 		return ctl_error(u->ctl, CTL_NO,
-		                 "%s: no such key, neither now nor at point %" PRIu64, key, point);
+		                 "%s: no such key, neither now nor at point %" PRIu64, key,
+		                 exact_index_of(point));
 	if (status == CTL_DONE && now != NULL)
 		status = list_present(u, now);
 	if (status == CTL_DONE && old != NULL)
 		status = undo_list_old(u, old);
-	return status == CTL_DONE ? undo_run(u, point) : status;
+	return status == CTL_DONE ? undo_run(u, exact_index_of(point)) : status;
 }
 
 /* Find the point that shows the key as it was just before the first change of a command. */
@@ -93,7 +94,7 @@ static int revert_run(struct ctl *ctl)
 		return status;
 	if (point == PAST_NOW)
 		return ctl_usage_error(ctl, "--to must be a point in the past", to);
-	again = mem_printf("raftctl revert /%s --to %" PRIu64, key, point);
+	again = mem_printf("raftctl revert /%s --to %" PRIu64, key, exact_index_of(point));
 	status = undo_begin(&u, ctl);
 	u.again = again;
 	if (status == CTL_DONE)
