@@ -1,6 +1,8 @@
 /* After the steps of `raftctl destroy`, no record has a value of the key, and all other values stay. */
+#include "../../src/raftctl/past/copy_names.h"
 #include "../../src/raftctl/past/forget.h"
 #include "../../src/store/history.h"
+#include "../../src/store/past/past_tree.h"
 #include "../../src/store/scrub.h"
 #include "past_kit.h"
 
@@ -243,6 +245,151 @@ START_TEST(test_a_file_that_no_point_shows_is_destroyed)
 }
 END_TEST
 
+/* Returns the work of destroying a tree with so many files, and sets *seeks. */
+static uint64_t measure_tree(unsigned n_files, uint64_t *seeks)
+{
+	uint64_t work;
+	char path[32];
+
+	teardown();
+	open_with_history();
+	for (unsigned i = 0; i < n_files; i++) {
+		(void)snprintf(path, sizeof(path), "top/%u", i);
+		OK(put(path, MARKER));
+	}
+	OK(RUN(FS_OP_PAST_NAME, .past.name = FS_STR("all")));
+	work = store_past_work(k.s);
+	*seeks = k.s->e->seeks;
+	f = (struct forget){"top", true, .deletes_key = true, execute_op, give_up};
+	OK(forget_find(&f));
+	OK(forget_destroy(&f));
+	*seeks = k.s->e->seeks - *seeks;
+	work = store_past_work(k.s) - work;
+	ck_assert_uint_eq(count_marked(), 0);
+	return work;
+}
+
+/* Seeks are cheap only while the database is empty, so they make a large tree slower for each file. */
+START_TEST(test_the_work_is_linear_and_has_few_seeks)
+{
+	uint64_t seeks;
+	const uint64_t small = measure_tree(500, &seeks), big = measure_tree(4000, &seeks);
+
+	ck_assert_uint_le(big, 9 * small);
+	ck_assert_uint_le(seeks, 4000 / 4);
+}
+END_TEST
+
+/* ---- copies ---- */
+
+static void begin_command(void)
+{
+	wait_s(5);
+	as.source = (struct change_source){7, .command = as.source.command + 1};
+}
+
+static void remove_key(const char *path)
+{
+	OK(RUN(FS_OP_DELETE, .path = kit_str(path)));
+}
+
+static uint64_t keep_point(void)
+{
+	char name[32];
+
+	(void)snprintf(name, sizeof(name), "s%llu", (unsigned long long)k.pos.index);
+	OK(RUN(FS_OP_PAST_NAME, .past.name = kit_str(name)));
+	return last_point();
+}
+
+static void check_paths(const struct forget_paths *paths, const char *expected)
+{
+	struct buf text = {0};
+
+	for (size_t i = 0; i < paths->n; i++)
+		buf_printf(&text, "%s ", paths->at[i]);
+	buf_put_u8(&text, 0);
+	ck_assert_str_eq((const char *)text.data, expected);
+	buf_free(&text);
+}
+
+/* One program replaces two files again and again, and a point shows a temporary file of each. */
+START_TEST(test_a_temporary_file_that_no_point_shows_as_the_key_is_destroyed)
+{
+	uint64_t point = 0;
+
+	OK(put("tmp/stays", ""));
+	OK(put("db/stays", ""));
+	if (_i == 1)
+		begin_command();
+	for (int i = 0; i < 200; i++) {
+		OK(put("tmp/tmp-a", i % 2 == 0 ? large : MARKER));
+		OK(put("tmp/tmp-b", "unrelated"));
+		if (i == 150 || i == 171)
+			point = keep_point();
+		OK(RUN(FS_OP_RENAME,
+		       .entry = {ino_of("tmp"), FS_STR("tmp-a"), ino_of("db"), FS_STR("key")}));
+		OK(RUN(FS_OP_RENAME,
+		       .entry = {ino_of("tmp"), FS_STR("tmp-b"), ino_of("db"), FS_STR("other")}));
+	}
+	destroy((struct forget){"db/key", .pause = free_like_the_leader});
+	check_paths(&f.copy_names, "tmp/tmp-a ");
+	ck_assert(was(point, "tmp/tmp-b", "unrelated"));
+}
+END_TEST
+
+START_TEST(test_removed_copies_are_destroyed_and_others_are_named)
+{
+	static const char *const copies[] = {"db/.key.swp", "db/#key#", "db/key~",
+	                                     "db/.key.Xa81bc"},
+	                         *const others[] = {"db/key.pub", "db/.keys.swp", "db/key.old",
+	                                            "db/a", "elsewhere/key~"};
+	uint64_t point;
+
+	begin_command();
+	OK(put("db/key", MARKER));
+	OK(put("db/key.bak", "present"));
+	OK(put("db/scratch", "perhaps"));
+	for (size_t i = 0; i < 4; i++)
+		OK(put(copies[i], i == 0 ? large : MARKER));
+	for (size_t i = 0; i < 5; i++)
+		OK(put(others[i], "unrelated"));
+	point = keep_point();
+	remove_key("db/scratch");
+	as.source.job++;
+	for (size_t i = 0; i < 4; i++)
+		remove_key(copies[i]);
+	for (size_t i = 0; i < 5; i++)
+		remove_key(others[i]);
+	destroy((struct forget){.key = "db/key"});
+	check_paths(&f.copy_names, "db/#key# db/.key.Xa81bc db/.key.swp db/key~ ");
+	check_paths(&f.suspects, "db/key.bak db/key.old db/scratch ");
+	for (size_t i = 0; i < 5; i++)
+		ck_assert(was(point, others[i], "unrelated"));
+	ck_assert(was(0, "db/key.bak", "present") && was(point, "db/scratch", "perhaps"));
+}
+END_TEST
+
+START_TEST(test_the_names_of_copies)
+{
+	static const struct {
+		const char *name, *original;
+		enum copy_sign sign;
+	} rows[] = {
+	        {".env.swp", ".env", COPY_CERTAIN},    {"a.~3~", "a", COPY_CERTAIN},
+	        {".a.17", "a", COPY_CERTAIN},          {"a.tmp.4711", "a", COPY_CERTAIN},
+	        {"a*.bak", "a*", COPY_CERTAIN},        {"a.1", "a", COPY_LIKELY},
+	        {".a.config", "a", COPY_LIKELY},       {"a.template", "a", COPY_CONTAINS},
+	        {".env.local", ".env", COPY_CONTAINS}, {".a.pub.swp", "a", COPY_CONTAINS},
+	        {"ab.bak", "a*", COPY_NO_SIGN},        {"data~", "a", COPY_NO_SIGN},
+	};
+
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+		ck_assert_msg(copy_sign_of(rows[i].name, rows[i].original) == rows[i].sign, "%s",
+		              rows[i].name);
+}
+END_TEST
+
 static uint64_t points[40];
 
 static void drop_a_point(void)
@@ -336,6 +483,11 @@ int main(void)
 	tcase_add_test(tc, test_other_files_keep_chunks_under_new_content_numbers);
 	tcase_add_loop_test(tc, test_a_large_tree_is_destroyed_with_or_without_a_history, 0, 2);
 	tcase_add_test(tc, test_a_file_that_no_point_shows_is_destroyed);
+	tcase_add_test(tc, test_the_work_is_linear_and_has_few_seeks);
+	tcase_add_loop_test(tc, test_a_temporary_file_that_no_point_shows_as_the_key_is_destroyed,
+	                    0, 2);
+	tcase_add_test(tc, test_removed_copies_are_destroyed_and_others_are_named);
+	tcase_add_test(tc, test_the_names_of_copies);
 	tcase_add_loop_test(tc, test_points_may_be_dropped_meanwhile, 0, 3);
 	tcase_add_test(tc, test_a_page_returns_to_images_that_have_moved_behind_its_cursor);
 	tcase_add_test(tc, test_stored_replies_and_events_lose_the_value);

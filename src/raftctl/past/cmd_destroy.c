@@ -164,20 +164,42 @@ static void print_paths(FILE *to, const struct forget_paths *paths, const char *
 		(void)fprintf(to, "  and %zu more, which --json lists\n", paths->n - SHOWN_MAX);
 }
 
+/* Print the command for each file, with the key quoted for a shell. */
+static void print_suspects(FILE *to, const struct forget *f)
+{
+	if (f->suspects.n > 0)
+		(void)fputs("These files may be copies, and stay. To destroy them too:\n", to);
+	for (size_t i = 0; i < f->suspects.n && i < SHOWN_MAX; i++) {
+		struct buf key = {0};
+
+		for (const char *c = f->suspects.at[i]; *c != '\0'; c++)
+			buf_printf(&key, "%s%c", *c == '\'' ? "'\\'" : "", *c);
+		text_print(to, "  raftctl destroy '%s%.*s'\n", key.data[0] == '-' ? "/" : "",
+		           (int)key.len, (const char *)key.data);
+		buf_free(&key);
+	}
+	if (f->suspects.n > SHOWN_MAX)
+		(void)fprintf(to, "  and %zu more, which --json lists\n",
+		              f->suspects.n - SHOWN_MAX);
+}
+
 static void print_other_names(FILE *to, const struct forget *f)
 {
+	print_paths(to, &f->copy_names,
+	            "These removed files were copies that tools have made. Their values go too:");
 	print_paths(to, &f->former,
 	            "These files have also had other names. Their old values go there too:");
 	print_paths(to, &f->kept,
 	            "These files still have other names. Their old values go there too, but their\n"
 	            "present values stay until you destroy these names:");
+	print_suspects(to, f);
 }
 
 static void print_report(const struct destruction *d)
 {
 	const struct forget *f = &d->f;
 
-	if (f->inodes.n == 0)
+	if (f->inodes.n == 0 && f->copies.n == 0)
 		text_print(stdout,
 		           "%s: neither the tree nor the history has this key, so there was "
 		           "nothing to "
@@ -255,6 +277,8 @@ static void print_report_json(const struct destruction *d)
 	              "open_files", (json_int_t)f->open_files, "kept_names", paths_json(&f->kept),
 	              "former_names", paths_json(&f->former), "nodes", nodes, "beyond_reach",
 	              unreached);
+	(void)json_object_set_new(o, "destroyed_copies", paths_json(&f->copy_names));
+	(void)json_object_set_new(o, "possible_copies", paths_json(&f->suspects));
 	ctl_json_set_bytes(o, "key", d->shown, strlen(d->shown));
 	ctl_json_print(o);
 }
@@ -392,15 +416,16 @@ static const char details[] =
         "Both need the role admin. They say if they have found nothing, and if KEY is a symbolic\n"
         "link, whose target remains.\n"
         "\n"
-        "The command lists the other names of the same files. It cannot find copies, such as\n"
-        "the backup files of editors, so destroy the whole directory if you are not sure. It\n"
+        "The command lists the other names of the same files. It also destroys the removed\n"
+        "temporary files, swap files and backups that tools have made of KEY. It names the\n"
+        "files that may be such copies, or that still exist. It cannot find other copies. It\n"
         "cannot reach backups, removed nodes, the saved copies on hosts that are off, or freed\n"
         "blocks of the disks. So change a secret that has leaked. By default, each host with a\n"
         "node keeps daily backups for a week; the command names these hosts.\n"
         "\n"
         "A node that does not answer within --timeout scrubs its disk when it returns. Run the\n"
         "command again to confirm that. With --json: key, complete, index, files, open_files,\n"
-        "kept_names, former_names, nodes and beyond_reach.\n"
+        "kept_names, former_names, destroyed_copies, possible_copies, nodes and beyond_reach.\n"
         "\n"
         "Exit codes: 0 all nodes have scrubbed their disks; 1 a node has not, or KEY is a\n"
         "directory; 2 wrong usage; 3 no answer from a majority in time; 4 permission denied.\n";

@@ -3,173 +3,37 @@
 #include "forget.h"
 
 #include <errno.h>
-#include <stdlib.h>
-#include <string.h>
-#include <sys/param.h>
-#include "../../base/err.h"
-#include "../../base/mem.h"
 #include "../../model/key_table.h"
-
-/* ---- sets ---- */
-
-static int compare_numbers(const void *left, const void *right)
-{
-	const uint64_t *a = left, *b = right;
-
-	return (*a > *b) - (*a < *b);
-}
-
-static void add_number(struct forget_numbers *set, uint64_t number)
-{
-	set->at = mem_grow(set->at, &set->cap, set->n + 1, sizeof(*set->at));
-	set->at[set->n++] = number;
-}
-
-/* Sort the numbers, and remove repeated ones. */
-static void sort_numbers(struct forget_numbers *set)
-{
-	size_t n = 0;
-
-	if (set->n > 0)
-		qsort(set->at, set->n, sizeof(*set->at), compare_numbers);
-	for (size_t i = 0; i < set->n; i++)
-		if (n == 0 || set->at[n - 1] != set->at[i])
-			set->at[n++] = set->at[i];
-	set->n = n;
-}
-
-static bool has_number(const struct forget_numbers *sorted, uint64_t number)
-{
-	return sorted->n > 0 &&
-	       bsearch(&number, sorted->at, sorted->n, sizeof(number), compare_numbers) != NULL;
-}
-
-static void free_numbers(struct forget_numbers *set)
-{
-	free(set->at);
-	*set = (struct forget_numbers){0};
-}
-
-static void add_path(struct forget_paths *set, struct fs_str path)
-{
-	set->at = mem_grow(set->at, &set->cap, set->n + 1, sizeof(*set->at));
-	set->at[set->n++] = mem_strndup(path.p, path.len);
-}
-
-static int compare_paths(const void *left, const void *right)
-{
-	return strcmp(*(char *const *)left, *(char *const *)right);
-}
-
-/* Sort the paths, and remove repeated ones and those in `except`. */
-static void sort_paths(struct forget_paths *set, const struct forget_paths *except)
-{
-	size_t n = 0;
-
-	if (set->n > 0)
-		qsort(set->at, set->n, sizeof(*set->at), compare_paths);
-	for (size_t i = 0; i < set->n; i++) {
-		if ((n > 0 && strcmp(set->at[n - 1], set->at[i]) == 0) ||
-		    (except->n > 0 && bsearch(&set->at[i], except->at, except->n, sizeof(*set->at),
-		                              compare_paths) != NULL))
-			free(set->at[i]);
-		else
-			set->at[n++] = set->at[i];
-	}
-	set->n = n;
-}
-
-static void free_paths(struct forget_paths *set)
-{
-	while (set->n > 0)
-		free(set->at[--set->n]);
-	free(set->at);
-	*set = (struct forget_paths){0};
-}
-
-/* ---- operations that take several requests ---- */
-
-struct step {
-	struct fs_op op;
-	void (*on_trace)(struct step *step, const struct past_trace *t); /* for PAST_TRACE */
-	struct forget *f;
-	struct forget_numbers found, dirs, named; /* what on_trace() collects */
-	struct fs_result res;                     /* of the last request */
-};
-
-/* Repeat the operation until it has ended. If a scrub has emptied its stored reply, the cursor stays. */
-static int repeat_step(struct step *step)
-{
-	struct fs_op op = step->op;
-	struct past_trace t;
-	int rc;
-
-	do {
-		struct reader r;
-
-		if ((rc = step->f->execute(step->f->ctx, &op, &step->res)) != 0)
-			return rc;
-		r = reader_of(step->res.data, step->res.data_len);
-		if (op.kind != FS_OP_PAST_DRAIN && reader_left(&r) >= PAST_CURSOR_BYTES)
-			op.forget.cursor = past_cursor_get(&r);
-		while (op.kind == FS_OP_PAST_TRACE && past_trace_next(&r, &t))
-			step->on_trace(step, &t);
-		if (r.bad)
-			return RFS_EPROTO;
-	} while (step->res.value == 0);
-	return 0;
-}
-
-/* Execute the operation for these records of all `numbers`, which are sorted; NULL: of all inodes. */
-static int run_step(struct step *step, enum past_records records,
-                    const struct forget_numbers *numbers)
-{
-	uint8_t part[8 * PAST_NUMBERS_MAX];
-	int rc = 0;
-
-	step->op.forget.records = records;
-	if (numbers == NULL)
-		return repeat_step(step);
-	for (size_t at = 0; rc == 0 && at < numbers->n; at += PAST_NUMBERS_MAX) {
-		const size_t n = MIN(numbers->n - at, PAST_NUMBERS_MAX);
-
-		for (size_t i = 0; i < n; i++)
-			put_le64(part + 8 * i, numbers->at[at + i]);
-		step->op.forget.numbers = part;
-		step->op.forget.numbers_len = (uint32_t)(8 * n);
-		rc = repeat_step(step);
-	}
-	step->op.forget.numbers = NULL;
-	step->op.forget.numbers_len = 0;
-	return rc;
-}
+#include "forget_steps.h"
 
 /* ---- finding the inodes ---- */
 
-static void note_entry(struct step *step, const struct past_trace *t)
+static void note_entry(struct forget_step *step, const struct past_trace *t)
 {
-	add_number(t->is_dir ? &step->dirs : &step->found, t->number);
+	forget_add_number(t->is_dir ? &step->dirs : &step->found, t->number);
+	if (!t->is_dir && t->changed_at != 0 && t->removed_at == 0)
+		forget_add_number(&step->f->replacements, t->changed_at);
 }
 
 /* Replace step->dirs by the directories that have had `name` in one of them, and add the other inodes to
  * step->found. A name that is removed meanwhile becomes an old one, so the old ones are read last. */
-static int descend(struct step *step, struct fs_str name)
+static int descend(struct forget_step *step, struct fs_str name)
 {
 	struct forget_numbers dirs = step->dirs;
 	int rc;
 
 	step->dirs = (struct forget_numbers){0};
 	step->op.forget.name = name;
-	rc = run_step(step, PAST_ENTRIES, &dirs);
+	rc = forget_run_step(step, PAST_ENTRIES, &dirs);
 	if (rc == 0)
-		rc = run_step(step, PAST_OLD_ENTRIES, &dirs);
-	sort_numbers(&step->dirs);
-	free_numbers(&dirs);
+		rc = forget_run_step(step, PAST_OLD_ENTRIES, &dirs);
+	forget_sort_numbers(&step->dirs);
+	forget_free_numbers(&dirs);
 	return rc;
 }
 
 /* Each of two directories may have been in the other one, so none is read twice. */
-static int descend_all(struct step *step)
+static int descend_all(struct forget_step *step)
 {
 	struct forget_numbers seen = {0};
 	int rc = 0;
@@ -178,22 +42,22 @@ static int descend_all(struct step *step)
 		size_t n = 0;
 
 		for (size_t i = 0; i < step->dirs.n; i++)
-			if (!has_number(&seen, step->dirs.at[i]))
+			if (!forget_has_number(&seen, step->dirs.at[i]))
 				step->dirs.at[n++] = step->dirs.at[i];
 		step->dirs.n = n;
 		for (size_t i = 0; i < n; i++) {
-			add_number(&seen, step->dirs.at[i]);
-			add_number(&step->found, step->dirs.at[i]);
+			forget_add_number(&seen, step->dirs.at[i]);
+			forget_add_number(&step->found, step->dirs.at[i]);
 		}
-		sort_numbers(&seen);
+		forget_sort_numbers(&seen);
 		rc = descend(step, FS_STR(""));
 	}
-	free_numbers(&seen);
+	forget_free_numbers(&seen);
 	return rc;
 }
 
 /* The traces of the table's entries have keys as their paths. */
-static void note_table_entry(struct step *step, const struct past_trace *t)
+static void note_table_entry(struct forget_step *step, const struct past_trace *t)
 {
 	struct forget *f = step->f;
 	const struct fs_str key = fs_str_of(f->key), path = etcd_path_of(t->path);
@@ -202,19 +66,20 @@ static void note_table_entry(struct step *step, const struct past_trace *t)
 	if (f->is_recursive ? !key_path_is_within(path, key) && !key_table_is_name(FS_ROOT_INO, key)
 	                    : fs_str_cmp(path, key) != 0)
 		return;
-	add_number(&step->found, t->number);
+	forget_add_number(&step->found, t->number);
 	if (step->op.forget.records == PAST_ENTRIES)
-		add_path(&f->table_files, key_table_path(path, etcd_spelling_of(t->path), file));
+		forget_add_path(&f->table_files,
+		                key_table_path(path, etcd_spelling_of(t->path), file));
 }
 
 /* Add the inodes that have had the key, or one below it, in the table of keys. */
-static int find_table_keys(struct step *step)
+static int find_table_keys(struct forget_step *step)
 {
 	int rc;
 
-	free_paths(&step->f->table_files);
-	free_numbers(&step->dirs);
-	add_number(&step->dirs, FS_ROOT_INO);
+	forget_free_paths(&step->f->table_files);
+	forget_free_numbers(&step->dirs);
+	forget_add_number(&step->dirs, FS_ROOT_INO);
 	rc = descend(step, FS_STR(KEY_TABLE_NAME));
 	step->on_trace = note_table_entry;
 	return rc == 0 ? descend(step, FS_STR("")) : rc;
@@ -222,25 +87,30 @@ static int find_table_keys(struct step *step)
 
 static int find_inodes(struct forget *f)
 {
-	struct step step = {{.kind = FS_OP_PAST_TRACE}, note_entry, .f = f};
+	struct forget_step step = {{.kind = FS_OP_PAST_TRACE}, note_entry, .f = f};
 	struct fs_str path = fs_str_of(f->key), name;
 	int rc = 0;
 
-	add_number(&step.dirs, FS_ROOT_INO);
+	forget_add_number(&step.dirs, FS_ROOT_INO);
 	while (rc == 0 && key_table_path_next(fs_str_of(f->key), &path, &name)) {
-		step.found.n = 0;
+		step.found.n = f->parents.n = f->replacements.n = 0;
+		for (size_t i = 0; i < step.dirs.n; i++)
+			forget_add_number(&f->parents, step.dirs.at[i]);
 		rc = descend(&step, name);
 	}
+	if (step.found.n == 0 && step.dirs.n > 0)
+		f->parents.n = 0;
 	f->was_dir = step.dirs.n > 0;
 	if (rc == 0 && f->is_recursive)
 		rc = descend_all(&step);
 	if (rc == 0)
 		rc = find_table_keys(&step);
 	for (size_t i = 0; i < step.found.n; i++)
-		add_number(&f->inodes, step.found.at[i]);
-	sort_numbers(&f->inodes);
-	free_numbers(&step.found);
-	free_numbers(&step.dirs);
+		forget_add_number(&f->inodes, step.found.at[i]);
+	forget_sort_numbers(&f->inodes);
+	forget_sort_numbers(&f->replacements);
+	forget_free_numbers(&step.found);
+	forget_free_numbers(&step.dirs);
 	return rc;
 }
 
@@ -255,31 +125,31 @@ static bool is_own_path(const struct forget *f, struct fs_str path)
 	       (key_table_has_path(path, &name) && key_table_is_within(name, key));
 }
 
-static void note_inode(struct step *step, const struct past_trace *t)
+static void note_inode(struct forget_step *step, const struct past_trace *t)
 {
 	const enum past_records records = step->op.forget.records;
 	struct forget_paths *paths =
 	        records == PAST_INODES || records == PAST_LINKS ? &step->f->kept : &step->f->former;
 
 	if (t->content != 0)
-		add_number(&step->found, t->content);
+		forget_add_number(&step->found, t->content);
 	if (t->path.len > 0 && !is_own_path(step->f, t->path))
-		add_path(paths, t->path);
+		forget_add_path(paths, t->path);
 }
 
 /* Set f->inodes, f->kept and f->former. The caller frees *contents, also after an error. */
 static int find_all(struct forget *f, struct forget_numbers *contents)
 {
-	struct step step = {{.kind = FS_OP_PAST_TRACE}, note_inode, .f = f};
+	struct forget_step step = {{.kind = FS_OP_PAST_TRACE}, note_inode, .f = f};
 	int rc = find_inodes(f);
 
-	free_paths(&f->kept);
-	free_paths(&f->former);
+	forget_free_paths(&f->kept);
+	forget_free_paths(&f->former);
 	for (enum past_records r = PAST_INODES; rc == 0 && r <= PAST_OLD_LINKS; r++)
-		rc = run_step(&step, r, &f->inodes);
-	sort_paths(&f->kept, &(struct forget_paths){0});
-	sort_paths(&f->former, &f->kept);
-	sort_numbers(&step.found);
+		rc = forget_run_step(&step, r, &f->inodes);
+	forget_sort_paths(&f->kept, &(struct forget_paths){0});
+	forget_sort_paths(&f->former, &f->kept);
+	forget_sort_numbers(&step.found);
 	*contents = step.found;
 	return rc;
 }
@@ -289,15 +159,15 @@ int forget_find(struct forget *f)
 	struct forget_numbers contents;
 	const int rc = find_all(f, &contents);
 
-	free_numbers(&contents);
-	return rc;
+	forget_free_numbers(&contents);
+	return rc == 0 ? forget_find_copies(f) : rc;
 }
 
 /* ---- freeing ---- */
 
 /* A file that has had the name only between two points, or while the history was off, cannot be found.
  * So wait for all files that were removed so far. The leader frees those that no program uses. */
-static int wait_for_removed_files(struct step *drain)
+static int wait_for_removed_files(struct forget_step *drain)
 {
 	struct forget *f = drain->f;
 	uint64_t lingering;
@@ -307,7 +177,7 @@ static int wait_for_removed_files(struct step *drain)
 	do {
 		struct reader r;
 
-		if ((rc = repeat_step(drain)) != 0)
+		if ((rc = forget_repeat_step(drain)) != 0)
 			return rc;
 		r = reader_of(drain->res.data, drain->res.data_len);
 		lingering = reader_u64(&r);
@@ -341,15 +211,17 @@ static int delete_key(struct forget *f)
 /* The first PAST_DRAIN fails in a cluster that cannot destroy, and then the key must stay. */
 static int free_files(struct forget *f)
 {
-	struct step drain = {{.kind = FS_OP_PAST_DRAIN}, .f = f};
-	int rc = repeat_step(&drain);
+	struct forget_step drain = {{.kind = FS_OP_PAST_DRAIN}, .f = f};
+	int rc = forget_repeat_step(&drain);
 
 	if (rc == 0 && f->deletes_key && (rc = delete_key(f)) == 0)
-		rc = repeat_step(&drain);
+		rc = forget_repeat_step(&drain);
 	if (rc == 0)
 		rc = find_inodes(f);
 	if (rc == 0)
-		rc = run_step(&drain, 0, &f->inodes);
+		rc = forget_run_step(&drain, 0, &f->inodes);
+	if (rc == 0)
+		rc = forget_run_step(&drain, 0, &f->copies);
 	return rc == 0 ? wait_for_removed_files(&drain) : rc;
 }
 
@@ -358,23 +230,42 @@ static int free_files(struct forget *f)
 static int forget_images(struct forget *f, const struct forget_numbers *inodes,
                          const struct forget_numbers *contents, uint64_t upto)
 {
-	struct step step = {{FS_OP_PAST_FORGET, .forget.upto = upto}, .f = f};
-	int rc = run_step(&step, PAST_OLD_INODES, inodes);
+	struct forget_step step = {{FS_OP_PAST_FORGET, .forget.upto = upto}, .f = f};
+	int rc = forget_run_step(&step, PAST_OLD_INODES, inodes);
 
 	if (rc == 0)
-		rc = run_step(&step, PAST_OLD_XATTRS, inodes);
-	return rc == 0 ? run_step(&step, PAST_OLD_CHUNKS, contents) : rc;
+		rc = forget_run_step(&step, PAST_OLD_XATTRS, inodes);
+	return rc == 0 ? forget_run_step(&step, PAST_OLD_CHUNKS, contents) : rc;
+}
+
+static void note_content(struct forget_step *step, const struct past_trace *t)
+{
+	forget_add_number(&step->found, t->number);
+	if (t->content != 0)
+		forget_add_number(&step->found, t->content);
+}
+
+static int forget_copies(struct forget *f)
+{
+	struct forget_step step = {{.kind = FS_OP_PAST_TRACE}, note_content, .f = f};
+	int rc = forget_run_step(&step, PAST_OLD_INODES, &f->copies);
+
+	forget_sort_numbers(&step.found);
+	if (rc == 0)
+		rc = forget_images(f, &f->copies, &step.found, PAST_NOW);
+	forget_free_numbers(&step.found);
+	return rc;
 }
 
 /* step->found: numbers with images; step->named: those that an image of an inode with a name has. */
-static void note_image(struct step *step, const struct past_trace *t)
+static void note_image(struct forget_step *step, const struct past_trace *t)
 {
 	struct forget_numbers *set = t->has_name ? &step->named : &step->found;
 
 	if (set->n == 0 || set->at[set->n - 1] != t->number)
-		add_number(set, t->number);
+		forget_add_number(set, t->number);
 	if (t->has_name && t->content != 0 && t->content != t->number)
-		add_number(set, t->content);
+		forget_add_number(set, t->content);
 }
 
 /* Files without a name also leave images, which no point shows and no name leads to. Any of them may have
@@ -382,53 +273,60 @@ static void note_image(struct step *step, const struct past_trace *t)
  * the inodes are read last, and images that are made meanwhile stay. */
 static int forget_nameless_images(struct forget *f)
 {
-	struct step step = {{.kind = FS_OP_PAST_TRACE}, note_image, .f = f};
-	int rc = run_step(&step, PAST_OLD_XATTRS, NULL);
+	struct forget_step step = {{.kind = FS_OP_PAST_TRACE}, note_image, .f = f};
+	int rc = forget_run_step(&step, PAST_OLD_XATTRS, NULL);
 	const uint64_t upto = step.res.index;
 	size_t n = 0;
 
 	if (rc == 0)
-		rc = run_step(&step, PAST_OLD_CHUNKS, NULL);
+		rc = forget_run_step(&step, PAST_OLD_CHUNKS, NULL);
 	if (rc == 0)
-		rc = run_step(&step, PAST_OLD_INODES, NULL);
-	sort_numbers(&step.found);
-	sort_numbers(&step.named);
+		rc = forget_run_step(&step, PAST_OLD_INODES, NULL);
+	forget_sort_numbers(&step.found);
+	forget_sort_numbers(&step.named);
 	for (size_t i = 0; i < step.found.n; i++)
-		if (!has_number(&step.named, step.found.at[i]))
+		if (!forget_has_number(&step.named, step.found.at[i]))
 			step.found.at[n++] = step.found.at[i];
 	step.found.n = n;
 	if (rc == 0)
 		rc = forget_images(f, &step.found, &step.found, upto);
-	free_numbers(&step.found);
-	free_numbers(&step.named);
+	forget_free_numbers(&step.found);
+	forget_free_numbers(&step.named);
 	return rc;
 }
 
 int forget_destroy(struct forget *f)
 {
-	struct step scrub = {{.kind = FS_OP_SCRUB}, .f = f};
+	struct forget_step scrub = {{.kind = FS_OP_SCRUB}, .f = f};
 	struct forget_numbers contents = {0};
 	int rc = free_files(f);
 
 	if (rc == 0)
 		rc = find_all(f, &contents);
 	for (size_t i = 0; i < f->inodes.n; i++)
-		add_number(&contents, f->inodes.at[i]);
-	sort_numbers(&contents);
+		forget_add_number(&contents, f->inodes.at[i]);
+	forget_sort_numbers(&contents);
 	if (rc == 0)
 		rc = forget_images(f, &f->inodes, &contents, PAST_NOW);
 	if (rc == 0)
+		rc = forget_copies(f);
+	if (rc == 0)
 		rc = forget_nameless_images(f);
-	if (rc == 0 && (rc = repeat_step(&scrub)) == 0)
+	if (rc == 0 && (rc = forget_repeat_step(&scrub)) == 0)
 		f->scrub_index = scrub.res.index;
-	free_numbers(&contents);
+	forget_free_numbers(&contents);
 	return rc;
 }
 
 void forget_free(struct forget *f)
 {
-	free_numbers(&f->inodes);
-	free_paths(&f->kept);
-	free_paths(&f->former);
-	free_paths(&f->table_files);
+	forget_free_numbers(&f->parents);
+	forget_free_numbers(&f->replacements);
+	forget_free_numbers(&f->copies);
+	forget_free_paths(&f->copy_names);
+	forget_free_paths(&f->suspects);
+	forget_free_numbers(&f->inodes);
+	forget_free_paths(&f->kept);
+	forget_free_paths(&f->former);
+	forget_free_paths(&f->table_files);
 }

@@ -11,6 +11,7 @@
 
 #define BYTES_A_STEP   1024u
 #define SEEK_STEPS     2u
+#define SKIPPED_MAX    8u /* the walk seeks instead of passing more records */
 #define PAGE_BYTES_MAX (256u << 10)
 #define POINT_MAX      (UINT64_MAX >> 8) /* a larger one does not fit into a key */
 
@@ -26,7 +27,10 @@ struct scan {
 	/* Called for each record that exists. `image` has its value, also for a present record. */
 	void (*visit)(struct scan *sc, const struct record_key_parts *key,
 	              struct record_image *image);
-	uint64_t traced; /* the last number in the result */
+	struct store_walk walk;
+	struct record_key range; /* the prefix of the walk; empty: it is not open */
+	bool has_record;         /* the walk is at a record that is not visited yet */
+	uint64_t traced;         /* the last number in the result */
 	struct past_tree tree;
 	struct store_inode inode;
 	struct buf path;
@@ -64,40 +68,67 @@ static void visit_record(struct scan *sc, const struct store_walk *w)
 		sc->visit(sc, &w->key, &image);
 }
 
-/* Visit the records with this prefix, from the number `first` on. Returns false if the page is full. */
-static bool scan_records(struct scan *sc, struct record_key prefix, uint64_t first)
+static void next_record(struct scan *sc)
 {
-	const struct record_key from = first_key(sc, first);
-	struct store_walk w;
-	bool is_full = false;
-
-	store_walk_open(sc->s, &w, &prefix, &from);
-	while (!is_full && store_walk_next(sc->s, &w) == 1 && w.key.second <= sc->last) {
-		if (!is_before(&w.key, &sc->next)) {
-			sc->next = (struct past_cursor){w.key.third, w.key.first, w.key.second};
-			is_full = sc->steps >= sc->steps_max || sc->s->out.len >= PAGE_BYTES_MAX;
-			sc->steps += 1 + w.value.len / BYTES_A_STEP;
-		}
-		if (!is_full)
-			visit_record(sc, &w);
-	}
-	store_walk_close(&w);
-	sc->steps += SEEK_STEPS;
-	return !is_full;
+	sc->has_record = store_walk_next(sc->s, &sc->walk) == 1;
 }
 
+static bool is_walk_before(const struct scan *sc, const struct record_key *key)
+{
+	return sc->has_record && engine_bytes_cmp(sc->walk.key_bytes, record_key_bytes(key)) < 0;
+}
+
+/* Go forward to the first record from `from` on that has the prefix `range`. */
+static void seek_record(struct scan *sc, struct record_key range, struct record_key from)
+{
+	if (engine_bytes_cmp(record_key_bytes(&range), record_key_bytes(&sc->range)) == 0) {
+		for (unsigned i = 0; i < SKIPPED_MAX && is_walk_before(sc, &from); i++)
+			next_record(sc);
+		if (!is_walk_before(sc, &from))
+			return;
+	}
+	store_walk_close(&sc->walk);
+	sc->range = range;
+	store_walk_open(sc->s, &sc->walk, &range, &from);
+	next_record(sc);
+}
+
+/* Visit the records with the numbers `first` to `last`. Returns false if the page is full. */
+static bool scan_records(struct scan *sc, struct record_key range, uint64_t first, uint64_t last)
+{
+	const struct store_walk *w = &sc->walk;
+
+	seek_record(sc, range, first_key(sc, first));
+	for (; sc->has_record && w->key.first <= last && w->key.second <= sc->last;
+	     next_record(sc)) {
+		if (!is_before(&w->key, &sc->next)) {
+			sc->next = (struct past_cursor){w->key.third, w->key.first, w->key.second};
+			if (sc->steps >= sc->steps_max || sc->s->out.len >= PAGE_BYTES_MAX)
+				return false;
+			sc->steps += 1 + w->value.len / BYTES_A_STEP;
+		}
+		visit_record(sc, w);
+	}
+	sc->steps += SEEK_STEPS;
+	return true;
+}
+
+/* A seek in the database costs as much as reading dozens of records. So numbers that differ only in
+ * their last byte share one walk. */
 static bool scan_numbers(struct scan *sc)
 {
 	const enum record_kind kind = sc->is_old ? store_image_kind(sc->kind) : sc->kind;
 	struct reader r = reader_of(sc->op->forget.numbers, sc->op->forget.numbers_len);
 
 	if (reader_left(&r) == 0)
-		return scan_records(sc, record_prefix(kind), sc->next.first);
+		return scan_records(sc, record_prefix(kind), sc->next.first, UINT64_MAX);
 	while (reader_left(&r) > 0) {
 		const uint64_t number = reader_u64(&r);
+		struct record_key range = record_prefix_of(kind, number);
 
-		if (number >= sc->next.first &&
-		    !scan_records(sc, record_prefix_of(kind, number), number))
+		if (sc->op->forget.numbers_len > sizeof(number))
+			range.len--;
+		if (number >= sc->next.first && !scan_records(sc, range, number, number))
 			return false;
 	}
 	return true;
@@ -151,6 +182,7 @@ static int run_scan(struct scan *sc)
 	(void)buf_reserve(&s->out, PAST_CURSOR_BYTES);
 	s->out.len = PAST_CURSOR_BYTES;
 	has_ended = scan_numbers(sc);
+	store_walk_close(&sc->walk);
 	past_cursor_put(s->out.data, &sc->next);
 	return s->fail.code != 0 ? STORE_FAILED : has_ended;
 }
@@ -184,12 +216,12 @@ static struct fs_str find_path(struct scan *sc, const struct record_key_parts *k
 	return (struct fs_str){(const char *)sc->path.data, (uint32_t)sc->path.len};
 }
 
-static void trace_entry(struct scan *sc, struct engine_bytes value)
+static void trace_entry(struct scan *sc, const struct record_image *image)
 {
 	const struct fs_str name = sc->op->forget.name;
 	struct record_dentry d;
 
-	if (record_get_dentry(value, &d) != NULL || d.ino == 0 ||
+	if (record_get_dentry(image->value, &d) != NULL || d.ino == 0 ||
 	    (name.len > 0 && fs_str_cmp(d.name, name) != 0))
 		return;
 	buf_clear(&sc->path);
@@ -197,7 +229,10 @@ static void trace_entry(struct scan *sc, struct engine_bytes value)
 	past_trace_put(&sc->s->out,
 	               &(struct past_trace){
 	                       d.ino, .is_dir = S_ISDIR((uint32_t)d.type << 12),
-	                       .path = {(const char *)sc->path.data, (uint32_t)sc->path.len}});
+	                       .path = {(const char *)sc->path.data, (uint32_t)sc->path.len},
+	                       .changed_at = image->first_change,
+	                       .removed_at = image->removal.index, .job = image->removal.source.job,
+	                       .command = (uint32_t)image->removal.source.command});
 }
 
 static void trace_record(struct scan *sc, const struct record_key_parts *key,
@@ -209,13 +244,18 @@ static void trace_record(struct scan *sc, const struct record_key_parts *key,
 	size_t head;
 
 	if (sc->kind == RECORD_DENTRY) {
-		trace_entry(sc, image->value);
+		trace_entry(sc, image);
 		return;
 	}
 	if (sc->kind == RECORD_INODE &&
 	    record_get_inode_head(image->value, key->first, n, &head) == NULL) {
 		t.is_dir = S_ISDIR(n->attr.mode);
 		t.has_name = n->attr.nlink > 0;
+		t.has_value =
+		        S_ISREG(n->attr.mode) && n->attr.size > 0 && image->state == IMAGE_KEPT;
+		t.changed_at = n->attr.version;
+		t.job = n->source.job;
+		t.command = (uint32_t)n->source.command;
 		if (S_ISREG(n->attr.mode) && !record_is_inline(n->attr.mode, n->attr.size))
 			t.content = n->content;
 		t.path = find_path(sc, key, (struct record_name){n->parent, n->cookie});

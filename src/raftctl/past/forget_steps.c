@@ -1,0 +1,129 @@
+#include "forget_steps.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include "../../base/err.h"
+#include "../../base/mem.h"
+
+/* ---- sets ---- */
+
+static int compare_numbers(const void *left, const void *right)
+{
+	const uint64_t *a = left, *b = right;
+
+	return (*a > *b) - (*a < *b);
+}
+
+void forget_add_number(struct forget_numbers *set, uint64_t number)
+{
+	set->at = mem_grow(set->at, &set->cap, set->n + 1, sizeof(*set->at));
+	set->at[set->n++] = number;
+}
+
+void forget_sort_numbers(struct forget_numbers *set)
+{
+	size_t n = 0;
+
+	if (set->n > 0)
+		qsort(set->at, set->n, sizeof(*set->at), compare_numbers);
+	for (size_t i = 0; i < set->n; i++)
+		if (n == 0 || set->at[n - 1] != set->at[i])
+			set->at[n++] = set->at[i];
+	set->n = n;
+}
+
+bool forget_has_number(const struct forget_numbers *sorted, uint64_t number)
+{
+	return sorted->n > 0 &&
+	       bsearch(&number, sorted->at, sorted->n, sizeof(number), compare_numbers) != NULL;
+}
+
+void forget_free_numbers(struct forget_numbers *set)
+{
+	free(set->at);
+	*set = (struct forget_numbers){0};
+}
+
+void forget_add_path(struct forget_paths *set, struct fs_str path)
+{
+	set->at = mem_grow(set->at, &set->cap, set->n + 1, sizeof(*set->at));
+	set->at[set->n++] = mem_strndup(path.p, path.len);
+}
+
+static int compare_paths(const void *left, const void *right)
+{
+	return strcmp(*(char *const *)left, *(char *const *)right);
+}
+
+void forget_sort_paths(struct forget_paths *set, const struct forget_paths *except)
+{
+	size_t n = 0;
+
+	if (set->n > 0)
+		qsort(set->at, set->n, sizeof(*set->at), compare_paths);
+	for (size_t i = 0; i < set->n; i++) {
+		if ((n > 0 && strcmp(set->at[n - 1], set->at[i]) == 0) ||
+		    (except->n > 0 && bsearch(&set->at[i], except->at, except->n, sizeof(*set->at),
+		                              compare_paths) != NULL))
+			free(set->at[i]);
+		else
+			set->at[n++] = set->at[i];
+	}
+	set->n = n;
+}
+
+void forget_free_paths(struct forget_paths *set)
+{
+	while (set->n > 0)
+		free(set->at[--set->n]);
+	free(set->at);
+	*set = (struct forget_paths){0};
+}
+
+/* ---- operations that take several requests ---- */
+
+int forget_repeat_step(struct forget_step *step)
+{
+	struct fs_op op = step->op;
+	struct past_trace t;
+	int rc;
+
+	do {
+		struct reader r;
+
+		if ((rc = step->f->execute(step->f->ctx, &op, &step->res)) != 0)
+			return rc;
+		r = reader_of(step->res.data, step->res.data_len);
+		if (op.kind != FS_OP_PAST_DRAIN && reader_left(&r) >= PAST_CURSOR_BYTES)
+			op.forget.cursor = past_cursor_get(&r);
+		while (op.kind == FS_OP_PAST_TRACE && past_trace_next(&r, &t))
+			step->on_trace(step, &t);
+		if (r.bad)
+			return RFS_EPROTO;
+	} while (step->res.value == 0);
+	return 0;
+}
+
+int forget_run_step(struct forget_step *step, enum past_records records,
+                    const struct forget_numbers *numbers)
+{
+	uint8_t part[8 * PAST_NUMBERS_MAX];
+	int rc = 0;
+
+	step->op.forget.records = records;
+	if (numbers == NULL)
+		return forget_repeat_step(step);
+	for (size_t at = 0; rc == 0 && at < numbers->n; at += PAST_NUMBERS_MAX) {
+		const size_t n = MIN(numbers->n - at, PAST_NUMBERS_MAX);
+
+		for (size_t i = 0; i < n; i++)
+			put_le64(part + 8 * i, numbers->at[at + i]);
+		step->op.forget.numbers = part;
+		step->op.forget.numbers_len = (uint32_t)(8 * n);
+		rc = forget_repeat_step(step);
+	}
+	step->op.forget.numbers = NULL;
+	step->op.forget.numbers_len = 0;
+	return rc;
+}
