@@ -117,9 +117,11 @@ static void put_side(struct buf *b, const char *before, const char *prefix, cons
 		put_name(b, prefix, v->path);
 }
 
-/* Begin a comment about `v`. */
-static struct buf *begin_note(struct past_patch *p, const struct version *v)
+/* Begin a comment about `v`, which patch(1) ignores. */
+static struct buf *begin_note(struct past_patch *p, const struct version *v, const char *obstacle)
 {
+	if (p->obstacle == NULL)
+		p->obstacle = obstacle;
 	buf_printf(&p->text, "# ");
 	put_name(&p->text, "", v->path[0] != '\0' ? v->path : "/");
 	buf_printf(&p->text, ": ");
@@ -162,7 +164,7 @@ static void put_xattrs(struct past_patch *p, const struct version *v, const stru
 
 		if (is_in_both && (!lists_changed || fs_str_cmp(value, other_value) == 0))
 			continue;
-		buf_printf(begin_note(p, v), "%s the attribute ",
+		buf_printf(begin_note(p, v, "change extended attributes"), "%s the attribute ",
 		           is_in_both      ? "changed"
 		           : lists_changed ? "added"
 		                           : "removed");
@@ -176,14 +178,14 @@ static void put_attributes(struct past_patch *p, const struct version *a, const 
 	const struct fs_attr *x = a->attr, *y = b->attr;
 
 	if (x->uid != y->uid || x->gid != y->gid)
-		buf_printf(begin_note(p, b), "owner %u:%u -> %u:%u\n", x->uid, x->gid, y->uid,
-		           y->gid);
+		buf_printf(begin_note(p, b, "change the owner"), "owner %u:%u -> %u:%u\n", x->uid,
+		           x->gid, y->uid, y->gid);
 	if (x->mode != y->mode && !S_ISREG(y->mode))
-		buf_printf(begin_note(p, b), "mode %04o -> %04o\n", x->mode & 07777,
-		           y->mode & 07777);
+		buf_printf(begin_note(p, b, "change this mode"), "mode %04o -> %04o\n",
+		           x->mode & 07777, y->mode & 07777);
 	if (x->rdev != y->rdev)
-		buf_printf(begin_note(p, b), "device %" PRIx64 " -> %" PRIx64 "\n", x->rdev,
-		           y->rdev);
+		buf_printf(begin_note(p, b, "change a device"),
+		           "device %" PRIx64 " -> %" PRIx64 "\n", x->rdev, y->rdev);
 	if (a->lacks == NULL && b->lacks == NULL) {
 		put_xattrs(p, a, b, false);
 		put_xattrs(p, b, a, true);
@@ -256,14 +258,18 @@ static int put_file(struct past_patch *p, const struct version *a, const struct 
 
 	if (!has_data(v)) {
 		if (!is_in_both)
-			buf_printf(begin_note(p, v), "%s %s, mode %04o, owner %u:%u\n",
-			           v == b ? "new" : "removed", ctl_type_name(v->attr->mode),
-			           v->attr->mode & 07777, v->attr->uid, v->attr->gid);
+			buf_printf(begin_note(p, v,
+			                      S_ISDIR(v->attr->mode)
+			                              ? NULL
+			                              : "create or remove a special file"),
+			           "%s %s, mode %04o, owner %u:%u\n", v == b ? "new" : "removed",
+			           ctl_type_name(v->attr->mode), v->attr->mode & 07777,
+			           v->attr->uid, v->attr->gid);
 		return 0;
 	}
 	if (differs && (lacks != NULL || is_binary(a) || is_binary(b))) {
 		p->is_incomplete |= lacks != NULL;
-		buf_printf(begin_note(p, v),
+		buf_printf(begin_note(p, v, lacks == NULL ? "change a binary file" : NULL),
 		           "%s, %" PRIu64 " -> %" PRIu64 " bytes; the contents are %s\n",
 		           is_in_both ? "changed"
 		           : v == b   ? "created"
@@ -291,6 +297,8 @@ static int put_versions(struct past_patch *p, const struct version *a, const str
 		put_attributes(p, a, b);
 	if (!is_in_both || (has_same_type && !(S_ISLNK(a->attr->mode) && p->has_other_contents)))
 		return put_file(p, a, b, err);
+	if (S_ISDIR(a->attr->mode) || S_ISDIR(b->attr->mode))
+		p->obstacle = "replace a directory by a file or a link, or the reverse";
 	rc = put_file(p, a, &none, err);
 	return rc != 0 ? rc : put_file(p, &none, b, err);
 }
@@ -336,7 +344,7 @@ int past_patch_make(struct ctl *ctl, const struct past_line *line, bool with_con
 	if (rc == 0 && (with_contents || !p->has_other_contents))
 		rc = put_versions(p, &a, &b, err);
 	else if (rc == 0)
-		buf_printf(begin_note(p, &b), "differs\n");
+		buf_printf(begin_note(p, &b, NULL), "differs\n");
 	buf_free(&a.data);
 	buf_free(&b.data);
 	buf_free(&a.xattrs);

@@ -9,7 +9,10 @@
 struct past_patch {
 	struct buf text; /* empty: nothing differs */
 	bool has_other_contents;
-	bool is_incomplete;      /* the history lacks the contents of a version; `text` says so */
+	bool is_incomplete; /* the history lacks the contents of a version; `text` says so */
+	/* What patch(1) cannot do of this difference; NULL: nothing. A directory that is only created or
+	 * removed is not named, because patch(1) does that for the files in it. */
+	const char *obstacle;
 	uint64_t added, removed; /* lines */
 };
 
