@@ -63,12 +63,15 @@ struct undo_step {
 	struct undo_file *old;  /* or NULL */
 	bool is_link;           /* it counts against RESTORE_LINKS_MAX */
 	bool is_implied;        /* by another step, so the text output omits it */
+	const char *loss; /* why the present contents cannot come back after this step; or NULL */
+	bool is_large;    /* the reason is their size */
 };
 
 struct undo {
 	struct ctl *ctl;
 	const char *again; /* the command that continues after an interruption */
 	struct own_rights rights;
+	struct past_status history;
 	struct ctl_dir borders; /* their paths */
 	struct undo_tree old, now;
 	struct undo_file *files;
@@ -127,6 +130,8 @@ static inline bool undo_vanishes(const struct undo_file *f)
 
 int undo_match(struct undo *u);
 void undo_plan(struct undo *u);
+/* Set `loss` and `is_large` in the steps. `has_snapshot`: a snapshot will be made before them. */
+void undo_find_losses(struct undo *u, bool has_snapshot);
 /* Match, plan, ask the user if necessary, send the steps, and print the result. Uses the options
  * UNDO_OPTIONS. `point`: for --json. */
 int undo_run(struct undo *u, uint64_t point);
@@ -134,7 +139,7 @@ int undo_run(struct undo *u, uint64_t point);
 /* clang-format off */
 #define UNDO_OPTIONS                                                                               \
 	{"dry-run", NULL, "only show what would change"},                                          \
-	{"force", NULL, "do not ask before a change that is not atomic or loses large files"},     \
+	{"force", NULL, "do not ask before a change that is not atomic or loses contents"},        \
 	{"skip-missing", NULL, "leave out files whose old contents are not in the history"}
 /* clang-format on */
 

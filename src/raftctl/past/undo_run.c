@@ -117,44 +117,46 @@ static int report_skips(const struct run *r)
 	             : CTL_DONE;
 }
 
-/* Whether the step ends contents that the history does not keep. */
-static bool loses_contents(const struct ctl *ctl, const struct undo_step *step)
+/* Returns the number of files whose present contents will be lost. */
+static size_t report_losses(const struct run *r, bool *has_large)
 {
-	const struct undo_file *f = step->name->file;
+	const struct undo *u = r->u;
+	size_t n = 0;
 
-	if (!ctl_is_too_large_to_keep(ctl, f->attr.size))
-		return false;
-	if (step->kind == RESTORE_UPDATE)
-		return step->old->attr.size != f->attr.size;
-	return step->kind == RESTORE_REMOVE && f->twin == NULL && f->n_names >= f->attr.nlink;
+	for (const struct undo_step *s = u->steps; s < u->steps + u->n_steps; s++) {
+		*has_large |= s->is_large;
+		if (s->loss != NULL && (n++ < LINES_MAX || r->is_dry))
+			(void)ctl_error(u->ctl, CTL_DONE,
+			                "%s, so the present contents of %s will be lost for good",
+			                s->loss, s->key);
+	}
+	if (n > LINES_MAX && !r->is_dry)
+		(void)ctl_error(u->ctl, CTL_DONE, "and those of %zu more; --dry-run lists all",
+		                n - LINES_MAX);
+	return n;
 }
 
+/* A script needs --force only for a plan that is not atomic or loses large files. */
 static int confirm(const struct run *r)
 {
 	struct ctl *ctl = r->u->ctl;
-	const char *large = NULL;
-	size_t n_large = 0;
+	bool needs_force = !r->is_atomic;
+	size_t n_lost;
 
-	for (size_t i = 0; i < r->u->n_steps; i++)
-		if (loses_contents(ctl, &r->u->steps[i]) && n_large++ == 0)
-			large = r->u->steps[i].key;
 	if (!r->is_atomic)
 		(void)ctl_error(ctl, CTL_DONE,
 		                "these %zu steps are too much for one transaction, so the %s is "
 		                "not atomic: "
 		                "other clients will see it half done",
 		                r->u->n_steps, r->command);
-	if (large != NULL)
-		(void)ctl_error(ctl, CTL_DONE,
-		                "the history does not keep files above %s MiB, so the present "
-		                "contents of %s%s "
-		                "will be lost for good",
-		                ctl->keeps_large ? "1.5" : "1", large,
-		                n_large > 1 ? " and of other files" : "");
-	if ((r->is_atomic && large == NULL) || r->is_dry || has_option(r, "force"))
+	undo_find_losses(r->u, !r->is_atomic && !ctl_is_limited(ctl) &&
+	                               r->u->history.n_names < PAST_NAMES_MAX);
+	n_lost = report_losses(r, &needs_force);
+	if ((!needs_force && n_lost == 0) || r->is_dry || has_option(r, "force"))
 		return CTL_DONE;
 	if (!isatty(STDIN_FILENO) || !isatty(STDERR_FILENO))
-		return ctl_error(ctl, CTL_NO, NOTHING_DONE ". To go on, add --force");
+		return needs_force ? ctl_error(ctl, CTL_NO, NOTHING_DONE ". To go on, add --force")
+		                   : CTL_DONE;
 	return ctl_user_agrees(ctl, "Continue?") ? CTL_DONE : ctl_error(ctl, CTL_NO, NOTHING_DONE);
 }
 
@@ -364,6 +366,8 @@ static void print_json(const struct run *r, uint64_t point)
 		ctl_json_set_bytes(o, "key", s->key, strlen(s->key));
 		if (s->from != NULL)
 			ctl_json_set_bytes(o, "from", s->from, strlen(s->from));
+		if (s->loss != NULL)
+			(void)json_object_set_new(o, "loses_contents", json_true());
 		(void)json_array_append_new(steps, o);
 	}
 	for (const struct undo_skip *s = r->u->skips; s < r->u->skips + r->u->n_skips; s++) {

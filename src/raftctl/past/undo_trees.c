@@ -296,11 +296,10 @@ static int read_borders(struct undo *u)
 int undo_begin(struct undo *u, struct ctl *ctl)
 {
 	const struct fs_attr root = {.ino = FS_ROOT_INO, .mode = S_IFDIR};
-	struct past_status status;
 	int rc;
 
 	*u = (struct undo){.ctl = ctl};
-	if ((rc = ctl_need_history(ctl, &status)) != CTL_DONE)
+	if ((rc = ctl_need_history(ctl, &u->history)) != CTL_DONE)
 		return rc;
 	if ((rc = read_borders(u)) != 0)
 		return ctl_past_failed(ctl, "", rc, false);

@@ -1,0 +1,70 @@
+"""undo and revert name the contents that they lose, diff names what patch cannot do, and destroy names copies."""
+
+import json
+import os
+import shlex
+import subprocess
+
+from disks import MIB, SmallDisk
+from harness import check, equal, text_of, wait_for
+from test_typed_input import asks, is_silent, on_terminal, says
+from test_undo import set_many, with_history
+from trees import describe
+
+
+def shell(mount, line):
+    subprocess.run(line, shell=True, cwd=mount / ".", check=True)
+
+
+def test_undo_and_revert_ask_before_they_lose_contents(env):
+    with env.cluster(1) as c:
+        ctl, mount = with_history(c), c.mount()
+        set_many(ctl, ["meta/old", "meta/on/old", "off/old", "plain/old"])
+        ctl("snapshot create s")
+        ctl("set meta/old second")
+        for line in ("metadata meta", "on meta/on", "off off"):
+            ctl(f"history {line}")
+        set_many(ctl, ["meta/new", "meta/on/new", "off/new"])
+        ctl("set meta/old changed")
+        asks(c, "revert meta --to s", "only metadata", "of meta/new will be lost", "of meta/old will be lost")
+        asks(c, "revert off --to s --skip-missing", "history is off", "of off/new will be lost")
+        equal(c.ctl("get", "meta/old").stdout, b"changed", "the value after the answer no")
+        is_silent(c, "revert meta/on --to s")
+        equal(on_terminal(c, b"n", "revert meta/old --to s --force")[0], 0, "the exit code with --force")
+        done = c.ctl("revert", "meta", "--to", "s", "--json")
+        says(done, "of meta/new will be lost")
+        equal([s["key"] for s in json.loads(done.stdout)["steps"] if s.get("loses_contents")], ["meta/new"], "the lost files")
+
+        ctl("delete plain/old")
+        ctl("set plain/old brief")
+        os.setxattr(mount / "plain/old", "user.raft.ttl", b"1000")
+        asks(c, "revert plain --to s", "time to live", "of plain/old will be lost")
+
+        ctl("set plain/big -", data=os.urandom(100_000))
+        ctl("history set --bytes 64K")
+        asks(c, "revert plain/big --to s", "more than the history can hold")
+
+
+def test_undo_asks_while_the_disks_are_full(env):
+    with SmallDisk(env.dir / "cluster" / "data", 64 * MIB) as disk, env.cluster(1) as c:
+        with_history(c)("set key value")
+        is_silent(c, "undo key --dry-run")
+        with open(disk.path / "filler", "wb") as f:
+            os.posix_fallocate(f.fileno(), 0, disk.free() - 6 * MIB)
+        wait_for(lambda: b"nearly full" in c.ctl("undo", "key", "--dry-run").stderr, 20, "the notice")
+        asks(c, "undo key", "of key will be lost")
+
+
+def test_destroy_prints_the_commands_for_copies_that_stay(env):
+    with env.cluster(1) as c:
+        ctl = with_history(c)
+        set_many(ctl, ["db/other"])
+        for key in ("db/it's", "db/it's~", "db/.it's.swp"):
+            c.ctl("set", key, "secret")
+        ctl("snapshot create s")
+        c.ctl("delete", "db/.it's.swp")
+        report = json.loads(c.ctl("history", "forget", "db/it's", "--json").stdout)
+        equal((report["destroyed_copies"], report["possible_copies"]), ([{"key": "db/.it's.swp"}], [{"key": "db/it's~"}]), "the copies")
+        check("destroyed" in text_of(c.ctl("get", "db/.it's.swp", "--at", "s", code=1)), "the swap file is readable")
+        commands = [shlex.split(line) for line in text_of(c.ctl("destroy", "db/it's")).splitlines() if "raftctl destroy" in line]
+        equal(commands, [["raftctl", "destroy", "db/it's~"]], "the printed commands")
