@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include "../../model/key_table.h"
+#include "forget_copies.h"
 #include "forget_steps.h"
 
 /* ---- finding the inodes ---- */

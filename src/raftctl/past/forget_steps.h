@@ -2,7 +2,7 @@
 #ifndef RFS_RAFTCTL_PAST_FORGET_STEPS_H
 #define RFS_RAFTCTL_PAST_FORGET_STEPS_H
 
-#include "forget.h"
+#include "forget_state.h"
 
 void forget_add_number(struct forget_numbers *set, uint64_t number);
 /* Sort the numbers, and remove repeated ones. */
@@ -28,8 +28,5 @@ int forget_repeat_step(struct forget_step *step);
 /* Execute the operation for these records of all `numbers`, which are sorted; NULL: of all inodes. */
 int forget_run_step(struct forget_step *step, enum past_records records,
                     const struct forget_numbers *numbers);
-
-/* Set f->copies, f->copy_names and f->suspects from the other members. */
-int forget_find_copies(struct forget *f);
 
 #endif
