@@ -68,3 +68,27 @@ def test_destroy_prints_the_commands_for_copies_that_stay(env):
         check("destroyed" in text_of(c.ctl("get", "db/.it's.swp", "--at", "s", code=1)), "the swap file is readable")
         commands = [shlex.split(line) for line in text_of(c.ctl("destroy", "db/it's")).splitlines() if "raftctl destroy" in line]
         equal(commands, [["raftctl", "destroy", "db/it's~"]], "the printed commands")
+
+
+def test_the_undo_of_a_revert_is_exact(env):
+    def files():
+        return {path: file._replace(mtime_ns=0) if file.mode.startswith("d") else file for path, file in describe(mount / "w").items()}
+
+    with env.cluster(1) as c:
+        ctl, mount = with_history(c), c.mount()
+        for n in (1, 1100):
+            for first in range(0, n, 550):
+                set_many(ctl, [f"w/p/x/gone/{i}" for i in range(first, min(n, first + 550))])
+            set_many(ctl, ["w/p/x/a", "w/p/x/b", "w/p/x/c"])
+            ctl(f"snapshot create s{n}")
+            shell(mount, "mv w/p/x w/y; rm w/y/a; echo new > w/y/b; echo new > w/y/d; rmdir w/p")
+            ctl("delete --recursive w/y/gone")
+            states = [files()]
+            equal(ctl.json(f"revert w --to s{n} --force")["atomic"], n == 1, "whether the revert is atomic")
+            states.append(files())
+            for i in range(3):
+                ctl("undo w --force")
+                now, wanted = files(), states[i % 2]
+                equal([path for path in sorted(now | wanted) if now.get(path) != wanted.get(path)][:5], [],
+                      f"{n} files: the differences after undo {i + 1}")
+            ctl("delete --recursive w")
