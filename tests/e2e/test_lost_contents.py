@@ -92,3 +92,16 @@ def test_the_undo_of_a_revert_is_exact(env):
                 equal([path for path in sorted(now | wanted) if now.get(path) != wanted.get(path)][:5], [],
                       f"{n} files: the differences after undo {i + 1}")
             ctl("delete --recursive w")
+
+
+def test_diff_warns_if_patch_cannot_apply_it(env):
+    with env.cluster(1) as c:
+        ctl, mount = with_history(c), c.mount()
+        shell(mount, "mkdir -p a/app b; echo 1 > a/app/conf; echo 1 > a/file; echo 1 > b/text")
+        ctl("snapshot create s")
+        shell(mount, r"cd a; mv app v1; ln -s v1 app; rm file; mkdir file empty; mkfifo pipe; printf 'a\0' > binary;"
+                     "cd ../b; mkdir new; echo 2 > new/file; echo 2 > text; chmod +x text")
+        for line in ("--from s", "--from now --to s"):
+            says(c.ctl("diff", "a", *line.split()), "a/app: patch cannot replace a directory", "a/file: patch cannot replace",
+                 "a/empty: patch", "a/pipe: patch", "a/binary: patch", "(keys: 5)")
+        is_silent(c, "diff b --from s", "diff a --from s --stat")

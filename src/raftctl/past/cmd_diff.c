@@ -15,13 +15,15 @@
 #include "modes.h"
 #include "patch.h"
 
+#define OBSTACLES_SHOWN_MAX 10u
+
 struct diff {
 	struct ctl *ctl;
 	char key[FS_PATH_BYTES_MAX + 1];
 	uint64_t from, to; /* `from` may be the later one */
 	bool names_only, counts;
 	struct past_listing listing;
-	uint64_t printed, incomplete, added, removed;
+	uint64_t printed, incomplete, obstacles, added, removed;
 	struct rfs_err err;
 };
 
@@ -135,6 +137,21 @@ static int print_text(const struct diff *d, const struct past_line *line, struct
 	return past_print(d->ctl, &p->text, isatty(STDOUT_FILENO));
 }
 
+/* patch(1) creates and removes a directory only together with the files in it. */
+static void warn_of_obstacle(struct diff *d, const struct past_line *line, const char *obstacle)
+{
+	if (d->names_only || d->counts || d->ctl->args.json)
+		return;
+	if ((line->before.ino == 0 || line->after.ino == 0) &&
+	    S_ISDIR(past_line_attr(line)->mode) &&
+	    (line + 1 == d->listing.at + d->listing.n ||
+	     !access_path_is_below(fs_str_of(line[1].path), fs_str_of(line->path))))
+		obstacle = "create or remove an empty directory";
+	if (obstacle != NULL && d->obstacles++ < OBSTACLES_SHOWN_MAX)
+		(void)ctl_error(d->ctl, CTL_DONE, "%s: patch cannot %s",
+		                line->path[0] != '\0' ? line->path : "/", obstacle);
+}
+
 static int print_line(struct diff *d, struct past_line *line)
 {
 	struct past_patch p;
@@ -144,6 +161,7 @@ static int print_line(struct diff *d, struct past_line *line)
 		if (line->verb == PAST_CHANGED && !p.has_other_contents)
 			line->verb = PAST_ATTRIBUTES;
 		rc = d->ctl->args.json ? print_json(d, line, &p) : print_text(d, line, &p);
+		warn_of_obstacle(d, line, p.obstacle);
 		d->printed++;
 		d->incomplete += p.is_incomplete;
 		d->added += p.added;
@@ -160,6 +178,11 @@ static int print_differences(struct diff *d)
 	for (size_t i = 0; i < d->listing.n && rc == 0; i++)
 		if (d->listing.at[i].verb != PAST_MOVED_AWAY)
 			rc = print_line(d, &d->listing.at[i]);
+	if (rc == 0 && d->obstacles > 0)
+		(void)ctl_error(d->ctl, CTL_DONE,
+		                "patch cannot apply all of this diff (keys: %" PRIu64
+		                "). To restore an earlier tree, use 'raftctl revert'",
+		                d->obstacles);
 	if (rc == 0 && d->ctl->args.json)
 		(void)puts(d->printed > 0 ? "\n]" : "[]");
 	else if (rc == 0 && d->counts && d->printed > 0)
