@@ -14,7 +14,7 @@ from concurrent.futures import ThreadPoolExecutor
 from harness import Failure, Proc, check, equal, limit, run, slow, text_of, wait_for
 from trees import describe
 
-MANY = 80  # more than the changes of a job that get a point each
+MANY = 70  # more than the changes of a job that get a point each
 PYTHON = f"{sys.executable} -I -S -c"
 VIM = "vim -u NONE -i NONE -N -e -s -c 'set backupskip= backupcopy={} updatecount=1' -c 'e conf' -c 's/$/x/' -c wq"
 
@@ -170,15 +170,15 @@ def check_row(cluster, mount, key, line, has_terminal, variables):
         on_terminal(line, top, variables)
     else:
         in_script(line if is_job else f"/bin/echo 1 > ../{key}.first\n{line}\n/bin/echo 1 > ../{key}.last", top, variables)
-    check(state_of(top) != before, "the command has changed nothing")
     if is_job:
         hint = re.search(r"raftctl (undo --job \d+)", text_of(cluster.ctl("undo", key, "--dry-run", code=None)))
         check(hint, "undo does not name the job")
-        cluster.ctl(*hint[1].split())
+        said = text_of(cluster.ctl(*hint[1].split()))
     else:
         said = text_of(cluster.ctl("undo", key))
         check(not has_terminal or "--job" not in said, f"a single command counts as a script: {said}")
         check(has_terminal or (mount / f"{key}.first").exists() and (mount / f"{key}.last").exists(), "undo took back too much")
+    check("done at index" in said, f"undo has changed nothing: {said}")
     after = state_of(top)
     equal({path: after.get(path) for path in {*before, *after} if before.get(path) != after.get(path)}, {}, "wrong files after the undo")
 
@@ -308,8 +308,9 @@ def test_a_busy_job_does_not_flood_the_log(env):
     cluster = env.cluster(n=1)
     mount = cluster.mount()
     # Each change of the other job makes a point.
-    in_script("for i in $(seq 60); do echo $i > c; echo $i > d; [ $((i % 5)) != 0 ] || setsid -w mkdir $i; done", mount.path)
+    in_script("for i in $(seq 1000); do echo $i > d; [ $((i % 50)) != 0 ] || setsid -w mkdir $i; done", mount.path)
     lines = text_of(cluster.ctl("log", "d")).splitlines()
-    check("(busy: " in lines[0] and "more of busy programs" in lines[1] and "(busy: " not in "".join(lines[1:]), f"the log: {lines}")
+    check("(busy: " in lines[0] and "more of busy programs" in lines[1] and "(busy: " not in "".join(lines[1:]),
+          f"the log: {lines[:9]}")
     check("was not kept" in text_of(cluster.ctl("undo", "d", "--dry-run")), "undo does not say that it goes back further")
     cluster.ctl("revert", "d", "--before", newest(cluster, "d"), code=1)

@@ -446,8 +446,11 @@ static int undo_command(struct ctl *ctl)
 	bool is_number;
 	int status;
 
-	if (text == NULL || (job != NULL && ctl->args.n_operands > 0))
-		return ctl_usage_error(ctl, "give one of KEY, INDEX and --job INDEX", NULL);
+	if (text == NULL)
+		return ctl_usage_error(ctl, "too few arguments: give KEY, INDEX or --job INDEX",
+		                       NULL);
+	if (job != NULL && ctl->args.n_operands > 0)
+		return ctl_usage_error(ctl, "--job cannot be combined with KEY or INDEX", NULL);
 	is_number = text_to_number(text, &number) && number != 0;
 	if (r.is_job && !is_number)
 		return ctl_usage_error(ctl, "--job must be a number from 'raftctl log'", job);
