@@ -166,15 +166,13 @@ void store_inode_touch_names(struct store *s, struct store_inode *dir)
 void store_inode_note_removal(struct store *s, const struct store_inode *n)
 {
 	const struct record_stamp *last = &s->past.pending;
-	const struct record_source unknown = {0};
+	const struct record_source unknown = {.job = UINT64_MAX};
 
 	if (!s->notes->is_visible)
 		return;
 	store_note_replaced(s, n->attr.version, &n->source, n->author);
 	if (n->entries != 0)
-		store_note_replaced(s, last->index,
-		                    last->source.job != s->source.job ? &last->source : &unknown,
-		                    last->author);
+		store_note_replaced(s, last->index, &unknown, last->author);
 }
 
 int store_check_regular(const struct store_inode *n)
