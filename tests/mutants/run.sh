@@ -5,7 +5,7 @@
 # simulator has changed, the search begins at 1 again. The first two columns of the output can then replace that file.
 # A third column in `seeds` has settings for that seed (--set). For rights_*, the search runs only seeds with users,
 # and for past_*, only seeds with editors. For handover_*, it turns handovers on. For kernel_*, it runs the seeds with walkers.
-# For tentative_*, it turns tentative entries on.
+# For tentative_*, it turns tentative entries on. For past_job_*, it runs the seeds with long jobs.
 #
 # usage: tests/mutants/run.sh [NAME…]     (after `make check-programs`)
 # environment: B (build/release), MUTANT_SEEDS (20000), MUTANT_CFLAGS
@@ -46,6 +46,7 @@ for name; do
 	[[ $name != lease_reader_* ]] || search+=' --only rights_every_us'
 	[[ $name != lease_prefetch_1_* ]] || search="--seeds 2000100..$((2000100 + cap)) --only mounts"
 	[[ $name != past_* ]] || search+=' --only editors'
+	[[ $name != past_job_* ]] || search="--seeds 1..$cap --only burst"
 	[[ $name != kernel_* ]] || search="--seeds 3000000..$((3000000 + cap))"
 	[[ $name != handover_* ]] || search+=' --only mounts --set handover_us=300000'
 	[[ $name != tentative_* ]] || search+=' --only mounts --set tentative=2'

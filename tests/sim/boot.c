@@ -49,7 +49,11 @@ void node_set_port(struct sim_node *v, uint16_t port)
 
 uint32_t node_version(const struct sim_node *v)
 {
-	return v->is_old ? FS_VERSION_MIN : plan_version(&v->sim->plan);
+	const struct sim_plan *p = &v->sim->plan;
+
+	if (!v->is_old)
+		return plan_version(p);
+	return p->old_version != 0 ? (uint32_t)p->old_version : FS_VERSION_MIN;
 }
 
 void node_init(struct sim_node *v, struct sim *s, unsigned at)

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include "../../src/base/mem.h"
+#include "jobs.h"
 #include "node.h"
 
 #define PICK(s, array) (array)[rng_below(&(s)->rng, sizeof(array) / sizeof((array)[0]))]
@@ -17,7 +18,7 @@ static void on_result(void *ctx, const struct fs_result *res)
 	struct sim_editor *e = ctx;
 	struct sim *s = e->host->sim;
 
-	e->is_busy = false;
+	e->n_unanswered--;
 	if (e == &s->editors->owner)
 		secret_take_result(s, res);
 }
@@ -26,8 +27,8 @@ static void submit_op(struct sim_editor *e, struct fs_op op)
 {
 	if (op.kind == FS_OP_NONE)
 		return;
-	e->is_busy = true;
-	(void)client_submit(e->host->client, &op, TIMEOUT_MS, on_result, e);
+	e->n_unanswered++;
+	jobs_label(e->host, client_submit(e->host->client, &op, TIMEOUT_MS, on_result, e));
 }
 
 static void edit(void *ctx)
@@ -36,7 +37,7 @@ static void edit(void *ctx)
 	struct sim *s = e->host->sim;
 
 	host_after(e->host, rng_between(&s->rng, 100, s->plan.client_think_us), edit, e);
-	if (!e->is_busy)
+	for (uint64_t i = e->n_unanswered; i <= s->plan.burst; i++)
 		submit_op(e, editor_choose_change(s));
 	if (sim_chance(s, s->plan.host_fault / 10))
 		host_cause_fault(e->host, 300000);
@@ -48,7 +49,7 @@ static void keep_secret(void *ctx)
 	struct sim *s = e->host->sim;
 
 	host_after(e->host, rng_between(&s->rng, 1000, 100000), keep_secret, e);
-	if (!e->is_busy)
+	if (e->n_unanswered == 0)
 		submit_op(e, secret_next_op(s));
 }
 
@@ -103,7 +104,7 @@ static void administer(void *ctx)
 	host_after(e->host, rng_between(&s->rng, 10000, 300000), administer, e);
 	if (s->now_us >= s->plan.upgrade_us)
 		upgrade_a_node(s);
-	if (!e->is_busy)
+	if (e->n_unanswered == 0)
 		submit_op(e, editor_choose_setting(s));
 	if (sim_chance(s, s->plan.long_pause))
 		pause_all(s);

@@ -15,7 +15,7 @@
 
 struct sim_editor {
 	struct sim_host *host;
-	bool is_busy;
+	unsigned n_unanswered;
 };
 
 enum secret_step {

@@ -14,6 +14,11 @@
 
 enum host_direction { TO_NODE, TO_HOST, HOST_DIRECTIONS };
 
+struct sim_command {
+	uint64_t job; /* 0: none yet */
+	uint32_t number;
+};
+
 struct sim_host {
 	struct sim *sim;
 	char name[16];         /* for messages: "mount 2" */
@@ -24,6 +29,7 @@ struct sim_host {
 	/* If not NULL, called after each event of the running program, for checks. */
 	void (*after_event)(void *ctx);
 	void *ctx;
+	struct sim_command jobs[SIM_JOBS_MAX]; /* jobs.h */
 
 	uint64_t jumped_us, rate; /* of its clock; `rate` in permille */
 	uint64_t frozen_until_us;

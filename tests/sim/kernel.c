@@ -211,7 +211,25 @@ static enum process_answer never_reads_at_offset(const struct mount *m, pid_t ti
 	return PROCESS_NO;
 }
 
-/* No process calls open_by_handle_at(2). */
+/* In a run without jobs, the mount cannot see its callers. */
+static bool get_label(const struct mount *m, pid_t tid, struct thread_label *label)
+{
+	const struct process *p = kernel_find(kernel_of(m), tid);
+
+	if (p == NULL || p->job == 0 || kernel_of(m)->host->sim->plan.jobs == 0)
+		return false;
+	*label = (struct thread_label){p->job, "sh"};
+	return true;
+}
+
+static bool get_ids(const struct mount *m, pid_t tid, pid_t *process, pid_t *parent)
+{
+	*process = tid;
+	*parent = find_parent(m, tid);
+	return *parent != 0;
+}
+
+/* No process is a forked worker, or calls open_by_handle_at(2). */
 static bool is_never_called(const struct mount *m, pid_t tid)
 {
 	(void)m;
@@ -270,7 +288,10 @@ static const struct mount_shell shell = {
                       .signals = read_signals,
                       .is_exiting = is_exiting,
                       .reads_at_offset = never_reads_at_offset,
-                      .opens_by_handle = is_never_called},
+                      .opens_by_handle = is_never_called,
+                      .get_label = get_label,
+                      .get_ids = get_ids,
+                      .is_worker = is_never_called},
         .kernel = {.now_ms = kernel_now_ms,
                    .set_reply_deadline = set_reply_deadline,
                    .expire_attributes = expire_attributes,

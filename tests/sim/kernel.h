@@ -59,6 +59,7 @@ typedef void (*process_on_reply)(struct process *p, int err, const void *body, s
 struct process {
 	struct kernel *kernel;
 	pid_t pid, parent; /* pid 0: this entry of the table is free */
+	uint64_t job;      /* its process session */
 	struct open_file *fds[PROCESS_FDS];
 	enum caller_signals signal; /* what the signals so far demand */
 	bool is_exiting;

@@ -9,6 +9,7 @@
 #include "../../src/client/handover.h"
 #include "../../src/store/footprint.h"
 #include "../support/engine_mem.h"
+#include "jobs.h"
 #include "node.h"
 #include "programs.h"
 
@@ -112,6 +113,7 @@ static void send_request(struct mount_request *r)
 {
 	r->sent = client_submit(r->mount->host->client, &r->op, FOREVER_MS, on_result, r);
 	client_allow_caching(r->sent);
+	jobs_label(r->mount->host, r->sent);
 }
 
 static void begin_request(struct sim_mount *m, struct mount_request *r, struct fs_op op)

@@ -137,6 +137,21 @@ static void draw_history(struct sim_plan *p, uint64_t seed)
 		p->upgrade_us = rng_between(&r, 300000, p->run_us / 3);
 }
 
+static void draw_jobs(struct sim_plan *p, uint64_t seed)
+{
+	struct rng r = {~seed << 24};
+
+	p->jobs = rng_permille(&r, 700) ? rng_between(&r, 2, SIM_JOBS_MAX) : 0;
+	if (p->upgrade_us != 0 && rng_permille(&r, 600))
+		p->old_version = FS_VERSION_0_2;
+	if (p->editors == 0 || p->jobs == 0 || !rng_permille(&r, 250))
+		return;
+	p->editors = 1;
+	p->burst = 23;
+	p->long_pause /= 8;
+	p->huge = 0;
+}
+
 /* These settings have their own random numbers too, and leave the runs of smaller seeds as they are. */
 static void draw_moves(struct sim_plan *p, uint64_t seed)
 {
@@ -200,6 +215,7 @@ void plan_draw(struct sim_plan *p, struct rng *r)
 	draw_rights(p, seed);
 	draw_errands(p, *r);
 	draw_history(p, seed);
+	draw_jobs(p, seed);
 	draw_moves(p, seed);
 	draw_walkers(p, seed);
 }
@@ -222,6 +238,8 @@ void plan_settle(struct sim_plan *p)
 		p->editors = 0;
 	if (p->history != SIM_HISTORY_NONE)
 		p->first_version = 0;
+	else
+		p->jobs = 0;
 	if (p->errand_every_us + p->first_version + p->upgrade_us != 0)
 		p->move_every_us = 0;
 	if (p->editors == 0) {
@@ -275,6 +293,9 @@ static const char *const names[] = {"nodes",
                                     "editors",
                                     "keep_s",
                                     "history_bytes",
+                                    "jobs",
+                                    "burst",
+                                    "old_version",
                                     "past_steps",
                                     "drop",
                                     "duplicate",
@@ -345,8 +366,9 @@ bool plan_set(struct sim_plan *p, const char *text)
 		p->nodes = p->founders;
 	if (p->clients + p->mounts + p->workstations + p->errand_every_us > 0)
 		p->rights_every_us = 0; /* the model of rights knows only the users */
-	return p->editors <= SIM_EDITORS_MAX && p->secret_bytes <= SIM_SECRET_BYTES_MAX &&
-	       p->founders > 0 && p->nodes <= SIM_NODES_MAX && p->clients <= SIM_CLIENTS_MAX &&
+	return p->editors <= SIM_EDITORS_MAX && p->jobs <= SIM_JOBS_MAX &&
+	       p->secret_bytes <= SIM_SECRET_BYTES_MAX && p->founders > 0 &&
+	       p->nodes <= SIM_NODES_MAX && p->clients <= SIM_CLIENTS_MAX &&
 	       p->mounts <= SIM_MOUNTS_MAX && p->workstations <= SIM_WORKSTATIONS_MAX &&
 	       p->walkers <= SIM_WALKERS_MAX && p->delay_min_us <= p->delay_max_us &&
 	       p->disk_min_us <= p->disk_max_us;

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
+#include "jobs.h"
 #include "watch.h"
 
 #define PATIENT_MS 4000u    /* the timeout of most requests */
@@ -249,6 +250,7 @@ static void go_on(void *ctx)
 	sim_trace(s, "%s: worker %u: %s of key %u, value %llu", p->host->name, c->at,
 	          fs_op_name(c->op.kind), c->key, ull(s->next_value));
 	c->req = client_submit(p->host->client, &c->op, timeout_ms, on_result, c);
+	jobs_label(p->host, c->req);
 	if (sim_chance(s, s->plan.host_fault))
 		cause_fault(s, p);
 }

@@ -15,6 +15,7 @@
  *   walkers.h   threads that use the names and attributes in the kernel's cache
  *   users.h     clients with limited rights, and an admin who changes these
  *   editors.h   clients that change a tree with a history, and an admin who limits it
+ *   jobs.h      the jobs and commands of changes
  *   watch_past.h  compares the history with copies of the tree
  *   certs.h     hosts that join and leave a cluster which manages its certificates
  *   watch.h     checks the invariants of Raft after every step
@@ -40,6 +41,7 @@
 #define SIM_WORKSTATIONS_MAX 3
 #define SIM_WALKERS_MAX      2
 #define SIM_EDITORS_MAX      3
+#define SIM_JOBS_MAX         4 /* of one client */
 #define SIM_SECRET_BYTES_MAX 17000
 #define SIM_KEYS             3       /* files that the clients share */
 #define SIM_NUMBERS          520     /* in a large write; too many for the file's inode record */
@@ -115,7 +117,10 @@ struct sim_plan {
 	uint64_t history;
 	uint64_t editors;               /* they replace the other loads */
 	uint64_t keep_s, history_bytes; /* the limits that the admin sets */
-	uint64_t past_steps;            /* as in struct store_limits */
+	uint64_t jobs;                  /* that share each client; 0: clients send none */
+	uint64_t burst; /* further changes that an editor sends at once, so that jobs get long */
+	uint64_t old_version; /* of nodes that start before upgrade_us; 0: the first one */
+	uint64_t past_steps;  /* as in struct store_limits */
 
 	/* What a field from `drop` to `fault_every_us` describes does not happen if the field is 0.
 	 * Probabilities are in permille. */
@@ -141,8 +146,7 @@ struct sim_plan {
 	uint64_t huge; /* probability that an editor's file grows to the limit of the history */
 	uint64_t name_hashes;  /* names in directories have only this number of hashes; 0 or 2 */
 	uint64_t secret_bytes; /* size of a file that is destroyed */
-	uint64_t
-	        upgrade_us; /* nodes that start before this time support only the first protocol version */
+	uint64_t upgrade_us;   /* nodes that start before this time support only old_version */
 	/* In turn for this time, all disks have only the reserve left, and enough space again. */
 	uint64_t short_us;
 	uint64_t
@@ -268,6 +272,7 @@ struct sim_totals {
 	uint64_t joined, turned_away, revoked, renewed, authorities;
 	uint64_t rules, allowed, forbidden, events;
 	uint64_t points, samples, dropped, points_read, not_kept, restored, scrubs;
+	uint64_t versions_kept, versions_left_out;
 	uint64_t moves;
 	uint64_t decisions, voided, repairs;
 };
@@ -294,6 +299,10 @@ struct sim {
 	struct sim_editors *editors; /* NULL: the run has no history, or has users */
 	struct past_watch *past;     /* NULL: the run has no history */
 	struct sim_moves *moves;     /* NULL: no node moves in this run */
+	struct {
+		struct rng rng;
+		uint32_t n_commands;
+	} jobs;
 	struct workstations *workstations;
 	struct sim_walker *walkers;
 	struct files_watch *files;

@@ -24,6 +24,9 @@ struct process *process_fork(struct kernel *k, const struct process *parent)
 	                      .pid = ++k->newest_pid,
 	                      .parent = parent != NULL ? parent->pid : INIT_PID,
 	                      .signal = CALLER_CONTINUES};
+	p->job = parent != NULL ? parent->job
+	                        : access_id_of_name(fs_str_of(k->host->name)) << 16 |
+	                                  (uint64_t)(p->pid % SIM_JOBS_MAX + 1);
 	for (unsigned fd = 0; parent != NULL && fd < PROCESS_FDS; fd++)
 		if ((p->fds[fd] = parent->fds[fd]) != NULL)
 			p->fds[fd]->n_descriptors++;

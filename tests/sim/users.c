@@ -5,6 +5,7 @@
 #include "../../src/base/mem.h"
 #include "../../src/model/op_table.h"
 #include "../../src/store/footprint.h"
+#include "jobs.h"
 #include "editors.h"
 #include "node.h"
 
@@ -130,6 +131,7 @@ static void submit_op(struct sim_user *u, struct user_request *r, const struct f
 	struct sim *s = u->host->sim;
 	struct client_req *req = client_submit(u->host->client, op, TIMEOUT_MS, on_result, r);
 
+	jobs_label(u->host, req);
 	r->is_busy = true;
 	client_set_uid(req, 1000 + u->at);
 	if (u->caches && !is_in_future_dir(s->users, op))

@@ -135,6 +135,7 @@ static void add_entry(struct past_watch *w, const struct fs_op *op)
 void watch_past_applied(struct sim *s, const struct store_cmd *cmd, const struct fs_result *res)
 {
 	const raft_index index = store_applied(s->newest).index;
+	struct past_status before;
 
 	if (s->past == NULL)
 		return;
@@ -152,7 +153,9 @@ void watch_past_applied(struct sim *s, const struct store_cmd *cmd, const struct
 	add_entry(s->past, cmd != NULL ? cmd->op : NULL);
 	if (cmd != NULL && cmd->op->kind == FS_OP_RESTORE)
 		check_restored(s->past, cmd->op);
+	before = s->past->status;
 	watch_points_applied(s->past, cmd, res);
+	watch_jobs_applied(s->past, cmd, &before);
 }
 
 void watch_past_allow_destroying(struct sim *s, uint64_t ino)
@@ -178,6 +181,7 @@ void watch_past_start(struct sim *s)
 {
 	if (s->plan.history == SIM_HISTORY_NONE)
 		return;
+	s->jobs.rng.s = s->seed << 20;
 	s->past = mem_alloc(sizeof(*s->past));
 	*s->past = (struct past_watch){s,
 	                               {~s->seed},

@@ -4,6 +4,7 @@
  *   tree_copy.h         the copies
  *   watch_past.c        follows the log: copies, and the modes of directories
  *   watch_points.c      which points must be made, and which may or must be dropped
+ *   watch_jobs.c        which versions may be left out
  *   watch_past_reads.c  compares the trees and changes that a node reads with the copies
  *
  * All functions do nothing in a run without history. They take no numbers from sim.rng. */
@@ -22,6 +23,7 @@ struct watched_entry {
 	bool owns_tree;       /* otherwise it shares that of the entry before */
 	uint64_t points_hash; /* of the whole table of points */
 	uint64_t last_ino;    /* the highest inode number so far */
+	uint64_t job, cost;   /* watch_jobs.c: of its change, and at most what that job has paid */
 	bool is_in_history;   /* it has become a point, or the pending one */
 };
 
@@ -95,6 +97,12 @@ void watch_points_applied(struct past_watch *w, const struct store_cmd *cmd,
 uint64_t watch_points_hash(const struct store *store);
 /* Why the history is not ready for the end of the run, or NULL if it is. */
 const char *watch_points_find_work(const struct sim *s);
+
+/* ---- watch_jobs.c ---- */
+
+/* Call this after watch_points_applied(), with the status `before` the entry. */
+void watch_jobs_applied(struct past_watch *w, const struct store_cmd *cmd,
+                        const struct past_status *before);
 
 /* ---- watch_past_reads.c ---- */
 

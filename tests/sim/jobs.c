@@ -1,0 +1,27 @@
+/* Implements jobs.h. */
+#include "jobs.h"
+
+#include <stdio.h>
+#include "../../src/model/source.h"
+
+void jobs_label(struct sim_host *h, struct client_req *r)
+{
+	struct sim *s = h->sim;
+	struct rng *rng = &s->jobs.rng;
+	struct change_source source = {0};
+	uint64_t i;
+
+	if (s->plan.jobs == 0 || rng_permille(rng, 30)) /* as an older client does */
+		return;
+	i = rng_permille(rng, 500) ? 0 : rng_below(rng, s->plan.jobs);
+	/* Only long jobs have changes without a point. In runs without bursts, most jobs are short. */
+	if (h->jobs[i].job == 0 || (i > 0 && rng_permille(rng, s->plan.burst > 0 ? 2 : 100)))
+		h->jobs[i] = (struct sim_command){.job = rng_next(rng) | 1};
+	if (h->jobs[i].number == 0 || rng_permille(rng, i > 0 ? 300 : 50))
+		h->jobs[i].number = ++s->jobs.n_commands;
+	source.job = h->jobs[i].job;
+	source.command = h->jobs[i].number;
+	(void)snprintf(source.program, sizeof(source.program), "program%u", source.command % 2);
+	client_set_source(r, &source);
+	client_set_uid(r, SIM_JOB_UID + source.command);
+}

@@ -1,0 +1,109 @@
+/* Checks that a version is left out only if the job that wrote it has replaced it. A version is what a
+ * name shows: a file with its contents and attributes, or nothing after a removal. The check uses only the
+ * copies of the tree and the sources in the log, and not what the store has noted. */
+#include "jobs.h"
+#include "watch.h"
+#include "watch_past.h"
+
+/* A job, and a host, can pay for so many points. So many bytes of images count as one more. */
+#define JOB_POINTS  500u
+#define HOST_POINTS 2000u
+#define POINT_BYTES 16384u
+
+/* A NULL file is a name that does not exist. */
+static bool is_same_version(const struct copied_file *a, const struct copied_file *b)
+{
+	return a != NULL && b != NULL ? copied_is_same(a, b) : a == b;
+}
+
+static const struct copied_file *find_version(const struct past_watch *w, raft_index index,
+                                              const struct copied_file *name)
+{
+	return tree_find_name(&w->entries[index].tree, name);
+}
+
+/* Either of the two jobs can pay for the point. The replaced one pays only if the other cannot. */
+static bool may_have_reached_limit(const struct past_watch *w, uint64_t replacing_job)
+{
+	uint64_t of_job = 0, of_all = 0;
+
+	for (size_t i = 0; i < w->n_entries; i++) {
+		of_all += w->entries[i].cost;
+		if (replacing_job == 0 || w->entries[i].job == replacing_job)
+			of_job += w->entries[i].cost;
+	}
+	return of_job >= JOB_POINTS * POINT_BYTES || of_all >= HOST_POINTS * POINT_BYTES;
+}
+
+/* `point` is the newest one before the newest entry. */
+static void check_name(struct past_watch *w, raft_index point, const struct copied_file *name)
+{
+	const raft_index index = w->n_entries - 1;
+	const struct copied_file *old = find_version(w, index - 1, name);
+	raft_index made = index - 1;
+	uint64_t job;
+
+	if (name->mode == PAST_OFF || is_same_version(old, find_version(w, index, name)))
+		return;
+	if (is_same_version(old, find_version(w, point, name))) {
+		w->sim->totals.versions_kept++;
+		return;
+	}
+	while (is_same_version(old, find_version(w, made - 1, name)))
+		made--;
+	job = w->entries[made].job;
+	w->sim->totals.versions_left_out++;
+	if (job != 0 && job != w->entries[index].job &&
+	    !may_have_reached_limit(w, w->entries[index].job))
+		sim_fail(w->sim,
+		         "entry %llu replaces the version of '/%s' that another job has made in "
+		         "entry "
+		         "%llu, but no point has it",
+		         ull(index), name->path, ull(made));
+}
+
+static void check_versions(struct past_watch *w)
+{
+	const raft_index index = w->n_entries - 1;
+	const struct tree_copy *before = &w->entries[index - 1].tree,
+	                       *now = &w->entries[index].tree;
+	size_t n = w->n_points;
+	raft_index point;
+
+	while (n > 0 && w->points[n - 1].p.index >= index)
+		n--;
+	if (n == 0 || before->files == now->files || w->points[n - 1].p.index < w->modes_at)
+		return;
+	point = w->points[n - 1].p.index;
+	for (const struct copied_file *f = before->files + 1; f < before->files + before->n; f++)
+		check_name(w, point, f);
+	for (const struct copied_file *f = now->files + 1; f < now->files + now->n; f++)
+		if (tree_find_name(before, f) == NULL)
+			check_name(w, point, f);
+}
+
+/* Only a cluster that is being upgraded from protocol 3 takes the uid without the source. */
+static void check_source(const struct past_watch *w, const struct store_origin *origin)
+{
+	if (origin->source.job != 0 && store_version(w->sim->newest) < FS_VERSION_0_3)
+		sim_fail(w->sim, "entry %zu has a job, which its protocol version does not know",
+		         w->n_entries - 1);
+	if (origin->uid >= SIM_JOB_UID && origin->uid != SIM_JOB_UID + origin->source.command &&
+	    w->sim->plan.old_version == 0)
+		sim_fail(w->sim, "entry %zu has lost its job", w->n_entries - 1);
+}
+
+void watch_jobs_applied(struct past_watch *w, const struct store_cmd *cmd,
+                        const struct past_status *before)
+{
+	struct watched_entry *e = &w->entries[w->n_entries - 1];
+
+	if (cmd != NULL) {
+		check_source(w, &cmd->origin);
+		e->job = cmd->origin.source.job;
+	}
+	if (!before->is_full && !w->status.is_full)
+		check_versions(w);
+	e->cost = (w->status.n_points > before->n_points ? POINT_BYTES : 0) +
+	          (w->status.bytes > before->bytes ? w->status.bytes - before->bytes : 0);
+}
