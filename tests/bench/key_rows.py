@@ -5,6 +5,7 @@ import subprocess
 from contextlib import contextmanager
 from functools import partial
 
+import history
 from kit import HERE, Effort, compiled, harness, in_turn, new_cluster, result_of, usage_of
 from report import Row
 

@@ -10,6 +10,7 @@
 #include "../../model/when.h"
 #include "../core/output.h"
 #include "../../client/uv/client_uv.h"
+#include "../../client/uv/local_source.h"
 #include "condition.h"
 #include "failure.h"
 #include "list_dir.h"
@@ -59,6 +60,7 @@ static void send_request(struct worker *w, enum fs_op_kind kind, client_cb done)
 	struct bench *b = w->bench;
 	const uint8_t *value = b->random_bytes + random_below(FS_WRITE_BYTES_MAX);
 	struct fs_op op = {.kind = kind};
+	struct client_req *req;
 	char path[64];
 
 	(void)snprintf(path, sizeof(path), "%s/%" PRIu64, b->dir, w->key);
@@ -75,7 +77,9 @@ static void send_request(struct worker *w, enum fs_op_kind kind, client_cb done)
 		                    .lock_owner = (uint64_t)(w - b->workers)};
 	w->locking = kind == FS_OP_LOCK;
 	b->running++;
-	(void)client_submit(w->client, &op, b->ctl->timeout_ms, done, w);
+	req = client_submit(w->client, &op, b->ctl->timeout_ms, done, w);
+	if (kind != FS_OP_GET)
+		client_set_source(req, local_source_of_raftctl());
 }
 
 /* Count the end of a request. Returns whether it has succeeded. */
