@@ -4,7 +4,8 @@ import os
 import re
 import time
 
-from harness import check, equal, errno_of
+from harness import check, equal, errno_of, text_of
+from test_mount_rights import restricted
 
 
 def now():
@@ -50,3 +51,27 @@ def test_a_time_is_exact_beside_a_busy_file_and_fails_for_that_file(env):
             cluster.ctl("get", "pulse", "--at", text)
         cluster.ctl("revert", "app", "--to", then)
         equal({(app / f"f{i}").read_text() for i in range(100)}, {"good"}, "the files after a revert")
+
+
+def test_a_team_sees_its_past_and_hidden_files_do_not_look_absent(env):
+    with restricted(env) as cluster:
+        mount = cluster.mount()
+        cluster.certificate("client", "web")
+        web = ["--cert", cluster.tls / "client-web.pem", "--key", cluster.tls / "client-web.key"]
+        for key in "team/conf", "team/sub/moved", "team/closed/key", "team/cache/entry":
+            cluster.ctl("set", key, "old")
+        cluster.ctl("history", "off", "team/cache", "--yes")
+        cluster.ctl("snapshot", "create", "then")
+        cluster.ctl("history", "inherit", "team/cache")
+        os.rename(mount / "team/sub/moved", mount / "team/closed/moved")
+        for key in "team/conf", "team/sub/moved", "team/cache/entry":
+            cluster.ctl("set", key, "new")
+        cluster.ctl("access", "grant", "web", "write", "team")
+        cluster.ctl("access", "revoke", "web", "team/closed")
+
+        equal(cluster.ctl(*web, "get", "team/conf", "--at", "then").stdout, b"old", "a file from before the grant")
+        said = text_of(cluster.ctl(*web, "diff", "team", "--from", "then", code=1))
+        check(all(text in said for text in ("-old", "closed to you", "team/closed", "team/cache: the history")), said)
+        for command in ("export", env.dir / "copy", "team/sub", "--at", "then"), ("revert", "team/sub", "--to", "then"):
+            check(cluster.ctl(*web, *command, code=None).returncode != 0, f"{command[0]} hides a closed file")
+        equal((mount / "team/sub/moved").read_text(), "new", "the file after the refused revert")

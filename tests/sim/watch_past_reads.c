@@ -205,7 +205,8 @@ static void check_listed(struct difference *d, const struct past_change *change)
 	    d->are_neighbours && d->filter.len == 0 && d->c->w->sim->plan.name_hashes == 0)
 		removal = find_only_removal(d, old);
 	if (change->before.ino == change->after.ino &&
-	    change->before.version == change->after.version)
+	    change->before.version == change->after.version && old->mode != PAST_OFF &&
+	    tree_find_inode(d->trees[1], old->attr.ino)->mode != PAST_OFF)
 		sim_fail(d->c->w->sim,
 		         "node %u: '/%.*s' is listed from %llu to %llu without a change",
 		         d->c->node, (int)change->path.len, change->path.p, ull(d->from),

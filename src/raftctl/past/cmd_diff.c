@@ -8,6 +8,7 @@
 #include "../../base/mem.h"
 #include "../keys/call.h"
 #include "../keys/list_dir.h"
+#include "../keys/own_rights.h"
 #include "../keys/point.h"
 #include "../keys/take_key.h"
 #include "changes.h"
@@ -71,22 +72,67 @@ static void find_renames(struct past_listing *l)
 	}
 }
 
+static int try_listing(struct diff *d, uint64_t point, const struct fs_attr *attr)
+{
+	const struct fs_op op = {FS_OP_READDIR, .ino = attr->ino, .list.bytes_max = 1024};
+	struct ctl_call call = {0};
+	int rc;
+
+	d->ctl->at = ctl_at(point);
+	rc = S_ISDIR(attr->mode) ? ctl_do(d->ctl, &call, &op) : 0;
+	d->ctl->at = 0;
+	ctl_call_end(&call);
+	return rc;
+}
+
 /* The list of changes is empty for a key that does not exist, and for one that is not kept. */
 static int check_key_at(struct diff *d, uint64_t point)
 {
-	struct ctl_call call = {0};
 	struct fs_attr attr;
 	int rc;
 
 	d->ctl->at = ctl_at(point);
 	rc = ctl_resolve(d->ctl, d->key, strlen(d->key), &attr);
-	if (rc == 0 && S_ISDIR(attr.mode))
-		rc = ctl_do(
-		        d->ctl, &call,
-		        &(struct fs_op){FS_OP_READDIR, .ino = attr.ino, .list.bytes_max = 1024});
 	d->ctl->at = 0;
-	ctl_call_end(&call);
+	if (rc == 0)
+		rc = try_listing(d, point, &attr);
 	return rc == -ENOTDIR || rc == -ELOOP ? -ENOENT : rc;
+}
+
+/* Name a directory whose files would otherwise look unchanged, unless the present rules or modes say why. */
+static void check_dir(struct diff *d, const struct own_rights *rights, const struct past_line *line)
+{
+	const bool has_stayed = line->before.ino == line->after.ino;
+	int rc;
+
+	if ((!has_stayed && rights->view == NULL) ||
+	    past_find_off_dir(rights->table, line->path) != NULL ||
+	    access_level_of_path(rights->view, fs_str_of(line->path)) < ACCESS_READ)
+		return;
+	if ((rc = try_listing(d, d->from, &line->before)) == 0)
+		rc = try_listing(d, d->to, &line->after);
+	if (rc == -EACCES || (rc == RFS_ENOTKEPT && has_stayed)) {
+		d->incomplete++;
+		(void)ctl_error(d->ctl, CTL_DONE, "%s: %s", line->path,
+		                rc == -EACCES ? "the past of this directory is closed to you"
+		                              : "the history of this directory was off");
+	}
+}
+
+static int report_gaps(struct diff *d)
+{
+	char *prefix = mem_printf("%s%s", d->key, d->key[0] != '\0' ? "/" : "");
+	struct own_rights rights;
+	const int rc = own_rights_get(d->ctl, &rights);
+
+	for (size_t i = 0; rc == 0 && i < d->listing.n; i++)
+		check_dir(d, &rights, &d->listing.at[i]);
+	if (rc == 0) {
+		(void)own_rights_report_gaps(d->ctl, &rights, prefix);
+		own_rights_free(&rights);
+	}
+	free(prefix);
+	return rc;
 }
 
 static int list_differences(struct diff *d)
@@ -103,6 +149,8 @@ static int list_differences(struct diff *d)
 		rc = -ENOENT;
 	if (rc == 0)
 		rc = past_listing_expand(d->ctl, &d->listing, SIZE_MAX);
+	if (rc == 0)
+		rc = report_gaps(d);
 	if (rc == 0 && d->listing.n > 0)
 		find_renames(&d->listing);
 	return rc;

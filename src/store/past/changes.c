@@ -29,6 +29,7 @@ struct comparison {
 	struct fs_str filter;
 	uint64_t work_end;
 	struct past_cursor next;
+	bool is_log;       /* each pair of neighbouring points is compared */
 	bool hides_change; /* of a path that the caller may read */
 	struct past_tree from, to;
 	struct record_stamp last_change; /* before `to` */
@@ -65,6 +66,8 @@ static bool has_changed(struct comparison *c)
 {
 	const struct store_inode *a = &c->before.n, *b = &c->after.n;
 
+	if (!c->is_log && (a->is_unkept || b->is_unkept))
+		return true; /* its files may differ; the client finds that it cannot list them */
 	if (a->attr.version == b->attr.version)
 		return false;
 	if (a->attr.mode != b->attr.mode || a->attr.uid != b->attr.uid ||
@@ -511,14 +514,15 @@ int store_past_changes(struct store *s, const struct fs_op *op)
 	c->filter = etcd_path_of(op->past.path);
 	c->work_end = store_past_work(s) + s->limits.read_budget;
 	c->next = op->past.cursor;
+	c->is_log = (op->flags & FS_F_EACH) != 0;
 	(void)buf_reserve(&s->out, PAST_CURSOR_BYTES);
 	s->out.len = PAST_CURSOR_BYTES;
-	if ((op->flags & FS_F_EACH) != 0)
+	if (c->is_log)
 		rc = compare_each(c, op->past.from, op->past.to);
 	else if ((rc = open_trees(c, op->past.from, op->past.to)) == 0)
 		rc = compare_trees(c);
 	past_cursor_put(s->out.data, &c->next);
-	if (c->hides_change && (op->flags & FS_F_EACH) == 0) /* it must not look unchanged */
+	if (c->hides_change && !c->is_log) /* it must not look unchanged */
 		rc = -EACCES;
 	store_past_close(&c->from);
 	store_past_close(&c->to);
