@@ -6,7 +6,6 @@
 #include "../../base/clock.h"
 #include "call.h"
 #include "failure.h"
-#include "take_key.h"
 
 /* ---- the state of the history ---- */
 
@@ -140,12 +139,22 @@ static int explain_gap(struct ctl *ctl, uint64_t index, const struct past_point 
 	                 find_next_point(ctl, index, newest.stamp.index));
 }
 
+static struct {
+	char key[FS_PATH_BYTES_MAX + 2];
+	bool is_prefix;
+} wanted;
+
+void ctl_set_point_key(const char *key, bool is_prefix)
+{
+	(void)snprintf(wanted.key, sizeof(wanted.key), "%s", key);
+	wanted.is_prefix = is_prefix;
+}
+
 static int find_exact_point(struct ctl *ctl, const char *text, const struct when *w,
                             uint64_t *point)
 {
-	bool is_prefix;
-	const char *key = ctl_taken_key(&is_prefix);
-	struct exact_search s = exact_search_key(w, fs_str_of(key), is_prefix);
+	const char *key = wanted.key;
+	struct exact_search s = exact_search_key(w, fs_str_of(key), wanted.is_prefix);
 	struct rfs_err why = {0};
 	int rc;
 

@@ -16,7 +16,9 @@
 /* Parse `text`, the value of --`option`. Prints a notice if it lies in the future.
  * Returns an exit code. */
 int ctl_parse_when(const struct ctl *ctl, const char *option, const char *text, struct when *w);
-/* Find a point that shows the key from ctl_take_key() exactly as it was at `text`, the value of --`option`.
+/* Copy the key for ctl_find_point(), without a slash in front. ctl_take_key() calls this. */
+void ctl_set_point_key(const char *key, bool is_prefix);
+/* Find a point that shows that key exactly as it was at `text`, the value of --`option`.
  * "now" and the future are PAST_NOW. The point has EXACT_BETWEEN if the key has not changed since, and
  * only the present shows it. Returns an exit code. */
 int ctl_find_point(struct ctl *ctl, const char *option, const char *text, uint64_t *point);

@@ -244,24 +244,12 @@ static int take_argument(struct ctl *ctl, const char **text, enum ctl_key_use us
 	return status;
 }
 
-static struct {
-	char key[FS_PATH_BYTES_MAX + 2];
-	bool is_prefix;
-} taken;
-
 int ctl_take_key(struct ctl *ctl, const char **text, enum ctl_key_use use)
 {
 	const int status = take_argument(ctl, text, use);
 
-	(void)snprintf(taken.key, sizeof(taken.key), "%s", *text + (**text == '/'));
-	taken.is_prefix = use == CTL_KEY_PREFIX;
+	ctl_set_point_key(*text + (**text == '/'), use == CTL_KEY_PREFIX);
 	return status;
-}
-
-const char *ctl_taken_key(bool *is_prefix)
-{
-	*is_prefix = taken.is_prefix;
-	return taken.key;
 }
 
 int ctl_take_folder(struct ctl *ctl, size_t operand, char key[FS_PATH_BYTES_MAX + 1])

@@ -17,9 +17,6 @@ enum ctl_key_use {
  * Returns 0, or an exit code after printing an error. */
 int ctl_take_key(struct ctl *ctl, const char **text, enum ctl_key_use use);
 
-/* The key from the last ctl_take_key(), without a slash in front. *is_prefix: it had CTL_KEY_PREFIX. */
-const char *ctl_taken_key(bool *is_prefix);
-
 /* Get the file or directory that the argument number `operand` of the command names, and remove slashes
  * at both ends. Without this argument, `key` is "", the top directory. Returns like ctl_take_key(). */
 int ctl_take_folder(struct ctl *ctl, size_t operand, char key[FS_PATH_BYTES_MAX + 1]);
