@@ -95,7 +95,7 @@ def test_a_large_tree_is_one_line_and_a_busy_file_says_so(env):
     equal((done.returncode, done.stderr), (1, b""), "log into a closed pipe")
 
     cluster.ctl("shell", data=b"".join(b"set busy %d\n" % n for n in range(100)))
-    cluster.ctl("snapshot", "create", "sample")
+    cluster.ctl("snapshot", "create", "sample")  # a point at the last change
     cluster.ctl("set", "top/keep", "2")
     newest = json.loads(cluster.ctl("log", "busy", "--json", "-n", "1").stdout)[0]
     check(newest["sampled"] and "(busy: " in text_of(cluster.ctl("log", "busy", "-n", "1")), f"the log of a busy key: {newest}")

@@ -80,7 +80,8 @@ COMMANDS = [
     f"""{PYTHON} 'open("conf", "w").write("x" * 100000)'""",
     f"""{PYTHON} 'import os; open("t", "w").write("x"); os.replace("t", "conf")'""",
     f"""{PYTHON} 'import os; [open("many/" + name, "w").write("x") for name in os.listdir("many")]'""",
-    f"""{PYTHON} 'import os, shutil; shutil.copytree("many", "new"); os.rename("sub", "old"); os.rename("new", "sub"); shutil.rmtree("old")'""",
+    f"""{PYTHON} 'import os, shutil; shutil.copytree("many", "new"); os.rename("sub", "old"); """
+    """os.rename("new", "sub"); shutil.rmtree("old")'""",
     f"""{PYTHON} 'import os; os.rename("sub", "moved"); open("moved/a", "w").write("x")'""",
     # atomic_move() of Ansible
     f"""{PYTHON} 'import os, shutil; t = ".ansible_tmpq1conf"; os.close(os.open(t, os.O_CREAT | os.O_EXCL, 0o600)); """
@@ -282,7 +283,8 @@ def test_undo_spares_what_others_did_meanwhile(env):
     in_script("echo 1 > conf; setsid -w sh -c 'echo 2 > conf'; echo 3 > conf", mount / "app")
     check("another command has changed app/conf" in text_of(cluster.ctl("undo", "--job", newest(cluster, "app"), code=1)), "a shared file")
     in_script("mkdir new; setsid -w touch new/theirs; touch new/ours", mount / "app")
-    check("another command has changed app/new" in text_of(cluster.ctl("undo", "--job", newest(cluster, "app"), code=1)), "a shared directory")
+    said = text_of(cluster.ctl("undo", "--job", newest(cluster, "app"), code=1))
+    check("another command has changed app/new" in said, said)
 
     in_script(f"""{PYTHON} 'import os; os.chmod("conf", 0o600); os.system("echo 4 > conf"); os.remove("conf")'""", mount / "app")
     check("only the changes after" in text_of(cluster.ctl("undo", "app/conf")), "undo does not say that it takes back a part")

@@ -44,8 +44,34 @@ static int revert_key(struct undo *u, const char *key, uint64_t point)
 	return status == CTL_DONE ? undo_run(u, exact_index_of(point)) : status;
 }
 
+/* Returns 1 for a change that may have begun before the command. */
+static int is_earlier_change(const struct past_change *c, void *ctx)
+{
+	const struct past_found *command = ctx;
+
+	if (c->stamp.job == command->stamp.job && c->stamp.command == command->stamp.command &&
+	    c->stamp.job != 0 && !c->is_sampled)
+		return 0;
+	return c->first_index < command->first_index;
+}
+
+/* The history does not show the temporary files with which a command may begin. So the point before the
+ * command is the state before it, unless others have changed the key in between. */
+static uint64_t index_before(struct ctl *ctl, const char *key, struct past_found *command)
+{
+	const uint64_t index = command->first_index - 1;
+	const struct past_query step = {key, index, .to = index + 1};
+	struct past_point p;
+
+	if (command->n > 0 &&
+	    ctl_ask_point(ctl, &(struct when){PAST_BY_INDEX, .value = index}, &p) == 0 &&
+	    past_read_steps(ctl, &step, is_earlier_change, command) == 0)
+		return p.stamp.index;
+	return index;
+}
+
 /* Find the point that shows the key as it was just before the first change of a command. */
-static int find_point_before(struct ctl *ctl, const char *text, uint64_t *point)
+static int find_point_before(struct ctl *ctl, const char *key, const char *text, uint64_t *point)
 {
 	struct past_found found = {0};
 	struct past_spans *spans;
@@ -60,7 +86,7 @@ static int find_point_before(struct ctl *ctl, const char *text, uint64_t *point)
 		return status;
 	spans = past_spans_new(ctl);
 	status = past_find_number(ctl, spans, number, &found);
-	(void)snprintf(index, sizeof(index), "%" PRIu64, found.first_index - 1);
+	(void)snprintf(index, sizeof(index), "%" PRIu64, index_before(ctl, key, &found));
 	if (status == CTL_DONE && found.n == 0)
 		status = ctl_error(ctl, CTL_NO, "%s: 'raftctl log' has no change with this number",
 		                   text);
@@ -90,7 +116,7 @@ static int revert_run(struct ctl *ctl)
 		return ctl_usage_error(ctl, "give only one of --to and --before", NULL);
 	if ((status = ctl_take_folder(ctl, 0, key)) != CTL_DONE ||
 	    (status = to != NULL ? ctl_find_point(ctl, "to", to, &point)
-	                         : find_point_before(ctl, before, &point)) != CTL_DONE)
+	                         : find_point_before(ctl, key, before, &point)) != CTL_DONE)
 		return status;
 	if (point == PAST_NOW)
 		return ctl_usage_error(ctl, "--to must be a point in the past", to);
