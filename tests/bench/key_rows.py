@@ -128,5 +128,9 @@ def many_keys(_):
     yield Row("300,000 keys: memory of all three nodes", "MiB", max(many["mib"], many_long["mib"]))
 
 
+def fresh_keys(_):
+    yield from history.fresh()
+
+
 WITH_ETCD = small_puts, large_puts, gets, paged_list
-PARTS = *WITH_ETCD, slow_puts, many_keys
+PARTS = *WITH_ETCD, slow_puts, many_keys, fresh_keys

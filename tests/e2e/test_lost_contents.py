@@ -31,7 +31,8 @@ def test_undo_and_revert_ask_before_they_lose_contents(env):
         equal(c.ctl("get", "meta/old").stdout, b"changed", "the value after the answer no")
         is_silent(c, "revert meta/on --to s")
         equal(on_terminal(c, b"n", "revert meta/old --to s --force")[0], 0, "the exit code with --force")
-        done = c.ctl("revert", "meta", "--to", "s", "--json")
+        says(c.ctl("revert", "meta", "--to", "s", code=1), "of meta/new will be lost", "--force")
+        done = c.ctl("revert", "meta", "--to", "s", "--json", "--force")
         says(done, "of meta/new will be lost")
         equal([s["key"] for s in json.loads(done.stdout)["steps"] if s.get("loses_contents")], ["meta/new"], "the lost files")
 

@@ -64,7 +64,7 @@ struct undo_step {
 	bool is_link;           /* it counts against RESTORE_LINKS_MAX */
 	bool is_implied;        /* by another step, so the text output omits it */
 	const char *loss; /* why the present contents cannot come back after this step; or NULL */
-	bool is_large;    /* the reason is their size */
+	bool needs_force; /* the reason is their size or the mode of their directory */
 };
 
 struct undo {
@@ -130,7 +130,7 @@ static inline bool undo_vanishes(const struct undo_file *f)
 
 int undo_match(struct undo *u);
 void undo_plan(struct undo *u);
-/* Set `loss` and `is_large` in the steps. `has_snapshot`: a snapshot will be made before them. */
+/* Set `loss` and `needs_force` in the steps. `has_snapshot`: a snapshot will be made before them. */
 void undo_find_losses(struct undo *u, bool has_snapshot);
 /* Match, plan, ask the user if necessary, send the steps, and print the result. Uses the options
  * UNDO_OPTIONS. `point`: for --json. */

@@ -76,7 +76,7 @@ static const char *find_reason(const struct undo *u, const struct undo_step *ste
 	const struct undo_file *f = step->name->file;
 	const enum past_mode mode = find_mode(u, step->name);
 
-	if (step->is_large)
+	if (ctl_is_too_large_to_keep(u->ctl, f->attr.size))
 		return u->ctl->keeps_large ? "the history does not keep files above 1.5 MiB"
 		                           : "the history does not keep files above 1 MiB";
 	if (mode == PAST_OFF)
@@ -98,8 +98,9 @@ void undo_find_losses(struct undo *u, bool has_snapshot)
 
 		if (!ends_contents(step))
 			continue;
-		step->is_large = ctl_is_too_large_to_keep(u->ctl, size);
 		step->loss = find_reason(u, step);
+		step->needs_force = ctl_is_too_large_to_keep(u->ctl, size) ||
+		                    (step->loss != NULL && !undo_vanishes(step->name->file));
 		bytes += step->loss == NULL ? size : 0;
 	}
 	shortage = bytes > 0 && !has_snapshot ? find_shortage(u, bytes) : NULL;

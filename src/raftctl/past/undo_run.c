@@ -118,13 +118,13 @@ static int report_skips(const struct run *r)
 }
 
 /* Returns the number of files whose present contents will be lost. */
-static size_t report_losses(const struct run *r, bool *has_large)
+static size_t report_losses(const struct run *r, bool *needs_force)
 {
 	const struct undo *u = r->u;
 	size_t n = 0;
 
 	for (const struct undo_step *s = u->steps; s < u->steps + u->n_steps; s++) {
-		*has_large |= s->is_large;
+		*needs_force |= s->needs_force;
 		if (s->loss != NULL && (n++ < LINES_MAX || r->is_dry))
 			(void)ctl_error(u->ctl, CTL_DONE,
 			                "%s, so the present contents of %s will be lost for good",
