@@ -22,7 +22,7 @@ static const struct field point[] = {
 static const struct field status[] = {
 	[1] = FIELD(mode), FIELD(keep_s), FIELD(bytes_max), FIELD(bytes), FIELD(n_points),
 	[6] = FIELD(n_names), FIELD(oldest_index), FIELD(oldest_ns), FIELD(is_dropping),
-	[10] = FIELD(is_sampling), FIELD(is_full), FIELD(keeps_large),
+	[10] = FIELD(is_sampling), FIELD(is_full), FIELD(keeps_large), FIELD(lost_ns), FIELD(lost_bytes),
 };
 #undef STRUCT
 
@@ -66,6 +66,38 @@ void past_put_author(struct buf *b, const struct past_stamp *stamp)
 	buf_put(b, stamp->author.p, stamp->author.len);
 	if (stamp->has_uid)
 		buf_printf(b, "%s(uid %u)", stamp->author.len > 0 ? " " : "", stamp->uid);
+}
+
+void past_put_source(struct buf *b, const struct past_stamp *stamp)
+{
+	const size_t start = b->len;
+
+	if (stamp->user.len == 0) {
+		past_put_author(b, stamp);
+	} else {
+		buf_put(b, stamp->author.p, stamp->author.len);
+		buf_printf(b, "%s(%.*s)", b->len > start ? " " : "", (int)stamp->user.len,
+		           stamp->user.p);
+	}
+	if (stamp->program.len > 0)
+		buf_printf(b, "%s%.*s", b->len > start ? " " : "", (int)stamp->program.len,
+		           stamp->program.p);
+}
+
+/* A stamp is sent as a point that has no other fields. */
+void past_stamp_put(struct buf *b, const struct past_stamp *stamp)
+{
+	past_point_put(b, &(struct past_point){.stamp = *stamp});
+}
+
+bool past_stamp_next(struct reader *r, struct past_stamp *stamp)
+{
+	struct past_point p;
+
+	if (!past_point_next(r, &p))
+		return false;
+	*stamp = p.stamp;
+	return true;
 }
 
 void past_point_put(struct buf *b, const struct past_point *p)

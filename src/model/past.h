@@ -50,6 +50,9 @@ struct past_stamp {
 /* Append "web1 (uid 1000)", "web1" or "(uid 1000)" to `b`. The author's bytes are not escaped. */
 void past_put_author(struct buf *b, const struct past_stamp *stamp);
 
+/* The same with the name of the user, and the program, as far as they are known: "web1 (deploy) rsync". */
+void past_put_source(struct buf *b, const struct past_stamp *stamp);
+
 /* ---- points ---- */
 
 /* Why a point exists. The numbers are part of the protocol and of the store's records. */
@@ -92,6 +95,10 @@ struct past_status {
 	bool is_dropping;
 	bool is_sampling; /* so many changes were kept lately that only samples are made for now */
 	bool is_full;     /* no points are made, because the history has far too many bytes */
+	/* The newest job of the last day that was too large, so that it has lost old contents: when it began,
+	 * and the size of all that it has replaced. 0: none. */
+	int64_t lost_ns;
+	uint64_t lost_bytes;
 };
 
 /* ---- changes between two points ---- */
@@ -156,6 +163,8 @@ struct past_cursor {
 };
 
 /* Append an item to a list, or read the next one. false: the list has ended or is bad (r->bad). */
+void past_stamp_put(struct buf *b, const struct past_stamp *stamp);
+bool past_stamp_next(struct reader *r, struct past_stamp *stamp);
 void past_point_put(struct buf *b, const struct past_point *p);
 bool past_point_next(struct reader *r, struct past_point *p);
 void past_status_put(struct buf *b, const struct past_status *st);

@@ -3,6 +3,7 @@
 
 #include "../base/mem.h"
 #include "../base/text.h"
+#include "../store/large_jobs.h"
 #include "retention.h"
 
 #define CHECK_MS 1000u
@@ -126,7 +127,9 @@ void trimming_explain_refusal(struct trimming *t)
 static uint64_t choose_bytes_max(const struct trimming *t, const struct past_status *st)
 {
 	const uint64_t of_disk = space_total_bytes(t->space) / PAST_DISK_PART,
-	               usual = of_disk != 0 && of_disk < st->bytes_max ? of_disk : st->bytes_max,
+	               wanted = st->bytes_max + store_past_spared_bytes(core_store(t->core),
+	                                                                core_steady_ns(t->core)),
+	               usual = of_disk != 0 && of_disk < wanted ? of_disk : wanted,
 	               full_ms = t->is_full ? core_now_ms(t->core) - t->full_since_ms : 0;
 	uint64_t kept = space_reserve_bytes(t->space) / KEPT_PART;
 
@@ -135,18 +138,20 @@ static uint64_t choose_bytes_max(const struct trimming *t, const struct past_sta
 	return full_ms >= WHOLE_MS && kept < usual ? kept : usual;
 }
 
+/* A PAST_DROP without points continues to drop, or removes contents of a large job. */
 static bool propose_drop(struct trimming *t)
 {
 	const struct store *s = core_store(t->core);
 	const struct past_status st = store_past_status(s);
+	const uint64_t now_ns = core_steady_ns(t->core);
+	const bool has_work = st.is_dropping || store_past_must_shed(s, now_ns);
 	struct buf points = {0};
 
-	if (!st.is_dropping && st.n_points > 0)
+	if (!has_work && st.n_points > 0)
 		retention_choose(s,
-		                 &(struct retention){core_steady_ns(t->core), st.keep_s,
-		                                     choose_bytes_max(t, &st)},
+		                 &(struct retention){now_ns, st.keep_s, choose_bytes_max(t, &st)},
 		                 &points);
-	if (!st.is_dropping && points.len == 0)
+	if (!has_work && points.len == 0)
 		return false;
 	changes_add_own(t->changes, &(struct fs_op){FS_OP_PAST_DROP,
 	                                            .past = {.points = points.data,

@@ -133,6 +133,7 @@ static const struct field status[] = {
 	[83] = FIELD(backup.is_encrypted), FIELD(backup.without_majority), FIELD(backup.tried_s),
 	[86] = FIELD(backup.error),
 	[87] = FIELD(checked_s), FIELD(is_damaged), FIELD(repairs), FIELD(damage),
+	[91] = FIELD(history.lost_ns), FIELD(history.lost_bytes),
 };
 #undef STRUCT
 
@@ -202,7 +203,8 @@ static const struct field watch[] = {
 static const struct field event[] = {
 	[1] = FIELD(index), FIELD(sub), FIELD(kind), FIELD(ino), FIELD(version), FIELD_STR(path),
 	[7] = FIELD_STR(old_path), FIELD(parent), FIELD(old_parent), FIELD(session), FIELD(mode),
-	[12] = FIELD(owner), FIELD_STR(author), FIELD(has_uid), FIELD(uid),
+	[12] = FIELD(owner), FIELD_STR(author), FIELD(has_uid), FIELD(uid), FIELD_STR(program),
+	[17] = FIELD_STR(user),
 };
 #undef STRUCT
 static const struct fields event_fields = FIELDS(event, struct wire_event);

@@ -399,7 +399,7 @@ struct wire_event {
 	uint32_t kind; /* enum store_change_kind, or an unknown value of a newer program */
 	struct fs_str path, old_path; /* empty: unknown to the node */
 	/* Who has made the change, as in struct past_stamp. Only for clients that may read the file. */
-	struct fs_str author;
+	struct fs_str author, program, user;
 	bool has_uid;
 	uint32_t uid;
 };

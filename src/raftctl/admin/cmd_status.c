@@ -93,6 +93,12 @@ static void print_history(const struct wire_status *st)
 	             st->is_history_short || st->history.is_full
 	                     ? "; it is at its limit: 'raftctl history' shows what uses the space"
 	                     : "");
+	if (st->history.lost_ns != 0) {
+		const struct ctl_history_loss loss = ctl_history_loss(&st->history);
+
+		(void)printf("history: %s. Get them from a backup. For the next time: %s\n",
+		             loss.what, loss.command);
+	}
 }
 
 static void print_store_checks(const struct survey *s)

@@ -4,6 +4,8 @@
 #include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
+#include "../../base/progress.h"
 #include "../../base/check.h"
 #include "../../base/mem.h"
 #include "../../model/when.h"
@@ -97,16 +99,36 @@ const char *ctl_local_date(int64_t date_ns, char out[CTL_DATE_BYTES])
 
 json_t *ctl_history_json(const struct past_status *st)
 {
-	char date[CTL_DATE_BYTES];
+	char date[CTL_DATE_BYTES], lost[CTL_DATE_BYTES];
 
-	return json_pack("{s:s, s:s?, s:I, s:I, s:I, s:I, s:I, s:b, s:b}", "mode",
-	                 past_mode_name(st->mode), "oldest",
-	                 st->n_points > 0 ? ctl_format_date(st->oldest_ns / 1000000000, date)
-	                                  : NULL,
-	                 "bytes", (json_int_t)st->bytes, "bytes_max", (json_int_t)st->bytes_max,
-	                 "keep_seconds", (json_int_t)st->keep_s, "points", (json_int_t)st->n_points,
-	                 "snapshots", (json_int_t)st->n_names, "sampling", st->is_sampling, "full",
-	                 st->is_full);
+	return json_pack(
+	        "{s:s, s:s?, s:I, s:I, s:I, s:I, s:I, s:b, s:b, s:o*}", "mode",
+	        past_mode_name(st->mode), "oldest",
+	        st->n_points > 0 ? ctl_format_date(st->oldest_ns / 1000000000, date) : NULL,
+	        "bytes", (json_int_t)st->bytes, "bytes_max", (json_int_t)st->bytes_max,
+	        "keep_seconds", (json_int_t)st->keep_s, "points", (json_int_t)st->n_points,
+	        "snapshots", (json_int_t)st->n_names, "sampling", st->is_sampling, "full",
+	        st->is_full, "not_kept",
+	        st->lost_ns == 0 ? NULL
+	                         : json_pack("{s:s, s:I}", "time",
+	                                     ctl_format_date(st->lost_ns / 1000000000, lost),
+	                                     "bytes", (json_int_t)st->lost_bytes));
+}
+
+struct ctl_history_loss ctl_history_loss(const struct past_status *st)
+{
+	const uint64_t enough = MAX(st->lost_bytes, st->bytes_max) * 2;
+	char date[CTL_DATE_BYTES], bytes[32];
+	struct ctl_history_loss loss;
+
+	progress_format_bytes(st->lost_bytes, bytes, sizeof(bytes));
+	(void)snprintf(loss.what, sizeof(loss.what),
+	               "the command or script of %s has removed or overwritten %s. That is too "
+	               "much for the history, so old contents of these files were not kept",
+	               ctl_local_date(st->lost_ns, date), bytes);
+	(void)snprintf(loss.command, sizeof(loss.command), "raftctl history set --bytes %lluM",
+	               (unsigned long long)(enough >> 20) + 1);
+	return loss;
 }
 
 void ctl_print_list(const struct ctl *ctl, const char *name, json_t *list, struct buf *cells)

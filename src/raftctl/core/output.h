@@ -21,6 +21,11 @@ const char *ctl_local_date(int64_t date_ns, char out[CTL_DATE_BYTES]);
 
 /* The state of the history, for `status` and `history`. */
 json_t *ctl_history_json(const struct past_status *st);
+/* If st->lost_ns is set: what has happened, and the command that lets the history keep as much next time. */
+struct ctl_history_loss {
+	char what[256], command[64];
+};
+struct ctl_history_loss ctl_history_loss(const struct past_status *st);
 
 void ctl_put_base64(struct buf *b, const void *p, size_t n);
 /* Add bytes to a JSON object as the member `name`, or as `name`_base64 if they are not UTF-8. */

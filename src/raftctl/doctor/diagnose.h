@@ -38,6 +38,7 @@ void diagnose_certificates(struct diagnosis *d);
 void diagnose_disks(struct diagnosis *d);
 void diagnose_services(struct diagnosis *d);
 void diagnose_stores(struct diagnosis *d);
+void diagnose_history(struct diagnosis *d); /* a part of diagnose_stores() */
 void diagnose_ports(struct diagnosis *d);
 void diagnose_quorum(struct diagnosis *d);
 void diagnose_mounts(struct diagnosis *d);

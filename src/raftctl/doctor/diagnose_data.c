@@ -228,6 +228,7 @@ void diagnose_stores(struct diagnosis *d)
 		report_add(d->report, is_checked ? FINDING_OK : FINDING_SKIPPED, "%s",
 		           is_checked ? "no node that answers has found damage in its store"
 		                      : "no node that answers has checked its store yet");
+	diagnose_history(d);
 }
 
 /* ---- the majority ---- */

@@ -122,6 +122,12 @@ static void put_status(struct buf *cells, const struct past_status *st)
 	           st->is_full ? "stopped: the history is full. Delete snapshots, or raise --bytes"
 	           : st->is_sampling ? "all files, because there were too many changes lately"
 	                             : "only busy files");
+	if (st->lost_ns != 0) {
+		const struct ctl_history_loss loss = ctl_history_loss(st);
+
+		buf_printf(cells, "not kept\t%s\n\tGet them from a backup. For the next time: %s\n",
+		           loss.what, loss.command);
+	}
 }
 
 static json_t *add_dir(struct buf *cells, json_t *list, struct fs_str path)

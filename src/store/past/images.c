@@ -70,19 +70,43 @@ int store_image_seek(struct store *s, struct past_subject of, uint64_t point,
 
 /* ---- writing ---- */
 
+struct record_load *store_load_of(struct store *s, uint64_t mark)
+{
+	for (size_t i = 0; mark > 1 && i < RECORD_LOADS; i++)
+		if (s->past.loads[i].id == mark >> 1)
+			return &s->past.loads[i];
+	return NULL;
+}
+
+/* `sign` is 1 or -1. */
+static void count_bytes(struct store *s, struct record_point *point, const struct record_journal *j,
+                        int sign)
+{
+	const uint64_t bytes = sign > 0 ? j->bytes : 0 - j->bytes;
+	struct record_load *l = store_load_of(s, j->load);
+
+	point->bytes += bytes;
+	s->past.bytes += bytes;
+	if (l == NULL)
+		return;
+	l->bytes += bytes;
+	if (j->load == record_load_mark(l, true))
+		l->sheddable_bytes += bytes;
+}
+
 static void add_encoded(struct store *s, struct past_subject of, struct record_point *point,
-                        const struct buf *encoded)
+                        const struct buf *encoded, uint64_t load)
 {
 	const struct record_key k = key_of_image(of, point->stamp.index),
 	                        listed = store_journal_key(of, point->stamp.index);
 	const struct record_journal j = {store_past_add(s, &k, encoded),
-	                                 k.len + encoded->len + listed.len + JOURNAL_VALUE_BYTES};
+	                                 k.len + encoded->len + listed.len + JOURNAL_VALUE_BYTES,
+	                                 load};
 
 	buf_clear(&s->rec);
 	record_put_journal(&s->rec, &j);
 	(void)store_past_add(s, &listed, &s->rec);
-	point->bytes += j.bytes;
-	s->past.bytes += j.bytes;
+	count_bytes(s, point, &j, 1);
 }
 
 void store_image_add(struct store *s, struct past_subject of, struct record_point *point,
@@ -90,7 +114,7 @@ void store_image_add(struct store *s, struct past_subject of, struct record_poin
 {
 	buf_clear(&s->rec);
 	record_put_image(&s->rec, image);
-	add_encoded(s, of, point, &s->rec);
+	add_encoded(s, of, point, &s->rec, image->load);
 }
 
 void store_image_remove(struct store *s, struct past_subject of, struct record_point *point)
@@ -108,8 +132,7 @@ void store_image_remove(struct store *s, struct past_subject of, struct record_p
 	}
 	store_past_del(s, &listed, store_weight(record_key_bytes(&listed), v));
 	store_past_del(s, &k, j.weight);
-	point->bytes -= j.bytes;
-	s->past.bytes -= j.bytes;
+	count_bytes(s, point, &j, -1);
 }
 
 void store_image_replace(struct store *s, struct past_subject of, struct record_point *point,
@@ -118,5 +141,5 @@ void store_image_replace(struct store *s, struct past_subject of, struct record_
 	buf_clear(&s->rec);
 	record_put_image(&s->rec, image);
 	store_image_remove(s, of, point);
-	add_encoded(s, of, point, &s->rec);
+	add_encoded(s, of, point, &s->rec, image->load);
 }

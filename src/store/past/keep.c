@@ -15,6 +15,7 @@
 #include "../sessions/session.h"
 #include "images.h"
 #include "jobs.h"
+#include "loads.h"
 
 #define NS_PER_S         1000000000ull
 #define SAMPLE_NS        (60 * NS_PER_S)
@@ -149,6 +150,7 @@ static bool save_image(struct store *s, const struct store_note *note, enum past
 	const bool omits = mode != PAST_ON || must_omit_contents(s, note);
 	const bool is_stamped = removes_name(note, now) && s->notes->pace != PACE_NONE;
 	struct record_image image;
+	struct record_load *load;
 	int rc = store_image_get(s, of, point->stamp.index, &image);
 
 	s->past.has_removal |= is_stamped && s->source.job != 0;
@@ -163,6 +165,7 @@ static bool save_image(struct store *s, const struct store_note *note, enum past
 	}
 	if (rc != 0 || has_image_on_its_way(s, of, point))
 		return false;
+	load = store_loads_find(s, note);
 	image = (struct record_image){.first_change = s->pos.index};
 	rc = engine_get_before(s->e, note->change, &image.value, &s->fail);
 	if (rc < 0 || (rc == 0 ? !now->exists : !shape_image(s, of, omits, !now->exists, &image)))
@@ -175,6 +178,8 @@ static bool save_image(struct store *s, const struct store_note *note, enum past
 		image.first_date_ns = (uint64_t)s->now_ns;
 		image.first_command = s->source.command;
 	}
+	if (load != NULL)
+		store_loads_assign(s, load, of, &image);
 	store_image_add(s, of, point, &image);
 	return true;
 }
@@ -264,6 +269,7 @@ static void keep_visible_change(struct store *s, const struct fs_op *op)
 		newest->until_date_ns = now.date_ns;
 		newest->until_steady_ns = now.steady_ns;
 	}
+	store_loads_note_change(s, op);
 	save_images(s, newest, is_first);
 	s->past.pending = now;
 	s->past.has_precious |= points.is_precious;
@@ -288,4 +294,6 @@ void store_past_keep(struct store *s, const struct fs_op *op)
 		keep_visible_change(s, op);
 	else if (s->notes->n > 0)
 		save_images(s, &all->at[all->n - 1], false);
+	if (op->kind == FS_OP_PAST_DROP)
+		store_loads_shed(s);
 }

@@ -105,6 +105,7 @@ enum {
 	IMAGE_REMOVAL,
 	IMAGE_FIRST_DATE = IMAGE_REMOVAL + NUMBERS_OF(struct record_stamp),
 	IMAGE_FIRST_COMMAND,
+	IMAGE_LOAD,
 	IMAGE_NUMBERS,
 };
 
@@ -112,7 +113,7 @@ void record_put_image(struct buf *b, const struct record_image *image)
 {
 	uint64_t v[IMAGE_NUMBERS] = {image->state,
 	                             image->first_change, [IMAGE_FIRST_DATE] = image->first_date_ns,
-	                             image->first_command};
+	                             image->first_command, image->load};
 
 	memcpy(v + IMAGE_REMOVAL, &image->removal, sizeof(image->removal));
 	sparse_put(b, v, IMAGE_NUMBERS);
@@ -131,6 +132,7 @@ const char *record_get_image(struct engine_bytes v, struct record_image *image)
 	image->first_change = numbers[IMAGE_FIRST_CHANGE];
 	image->first_date_ns = numbers[IMAGE_FIRST_DATE];
 	image->first_command = numbers[IMAGE_FIRST_COMMAND];
+	image->load = numbers[IMAGE_LOAD];
 	memcpy(&image->removal, numbers + IMAGE_REMOVAL, sizeof(image->removal));
 	image->value = (struct engine_bytes){r.p, reader_left(&r)};
 	return NULL;
@@ -140,6 +142,8 @@ void record_put_journal(struct buf *b, const struct record_journal *j)
 {
 	buf_put_u64(b, j->weight);
 	buf_put_varint(b, j->bytes);
+	if (j->load != 0)
+		buf_put_varint(b, j->load);
 }
 
 const char *record_get_journal(struct engine_bytes v, struct record_journal *j)
@@ -148,5 +152,6 @@ const char *record_get_journal(struct engine_bytes v, struct record_journal *j)
 
 	j->weight = reader_u64(&r);
 	j->bytes = reader_varint(&r);
+	j->load = reader_left(&r) > 0 ? reader_varint(&r) : 0;
 	return r.bad || reader_left(&r) > 0 ? "wrong length" : NULL;
 }

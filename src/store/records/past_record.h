@@ -3,6 +3,7 @@
 #ifndef RFS_STORE_RECORDS_PAST_RECORD_H
 #define RFS_STORE_RECORDS_PAST_RECORD_H
 
+#include "../../model/past.h"
 #include "record.h"
 
 /* A log entry, and who has caused it. */
@@ -31,6 +32,29 @@ struct record_account {
 };
 #define RECORD_ACCOUNTS 64u
 
+enum load_removal { LOAD_REMOVES_NAME = 1, LOAD_REMOVES_TREE = 2 };
+
+/* The images that one job has caused (past/loads.c). */
+struct record_load {
+	uint64_t id; /* the log index of its first change; 0: this place is free */
+	uint64_t job, date_ns;
+	uint64_t begun_ns, changed_ns, grown_ns; /* on the steady clock; grown: by an image */
+	uint64_t removes;                        /* 0, or enum load_removal */
+	uint64_t bytes,
+	        sheddable_bytes; /* of its images, and of those whose contents may be removed */
+	uint64_t total_bytes;    /* of all values that it has saved */
+	uint64_t large_for;      /* the highest limit of which it has needed most; 0: none */
+	uint64_t has_lost;       /* 1: contents were removed */
+	struct past_cursor next; /* the j record at which that continues */
+};
+#define RECORD_LOADS 8u
+
+/* How an image names its load. */
+static inline uint64_t record_load_mark(const struct record_load *l, bool is_sheddable)
+{
+	return l->id << 1 | is_sheddable;
+}
+
 /* Record m: the main record of the past. Like M, it is written at a commit, and is in no digest. */
 struct record_past {
 	uint64_t digest, bytes;      /* of all other records of the past */
@@ -39,6 +63,7 @@ struct record_past {
 	struct record_stamp pending; /* the last change, if it is in no point yet; else all 0 */
 	/* 1: the changes that are in no point yet include a precious one, or a job's removal of a name. */
 	uint64_t has_precious, has_removal;
+	struct record_load loads[RECORD_LOADS];
 	struct record_account accounts[RECORD_ACCOUNTS];
 };
 /* What the past adds to the digest that nodes compare. */
@@ -86,6 +111,7 @@ struct record_image {
 	struct record_stamp
 	        removal; /* of a name: its last removal before the next point, or all 0 */
 	uint64_t first_date_ns, first_command; /* of first_change, if it had a job; else 0 */
+	uint64_t load;                         /* record_load_mark(); 0: none */
 	struct engine_bytes value;
 };
 void record_put_image(struct buf *b, const struct record_image *image);
@@ -95,6 +121,7 @@ const char *record_get_image(struct engine_bytes v, struct record_image *image);
 struct record_journal {
 	uint64_t weight; /* the hash of the image's record */
 	uint64_t bytes;  /* of the image and of this record */
+	uint64_t load;   /* as in the image; the record omits 0 */
 };
 void record_put_journal(struct buf *b, const struct record_journal *j);
 const char *record_get_journal(struct engine_bytes v, struct record_journal *j);

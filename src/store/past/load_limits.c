@@ -1,0 +1,103 @@
+/* The size of a job is known only at its end, and the contents of removed files arrive even later, when
+ * the files are freed. So the leader drops no points for a load that is still growing. All numbers here
+ * belong to the protocol version. */
+#include "load_limits.h"
+
+#include <sys/param.h>
+#include "../large_jobs.h"
+#include "../records/steady.h"
+
+#define NS_PER_S           1000000000ull
+#define FREEING_NS         (30 * NS_PER_S) /* removed files are usually freed within this time */
+#define REPORT_NS          (86400 * NS_PER_S)
+#define SPARED_BYTES_LEAST (32ull << 20)
+
+bool store_time_is_within(uint64_t then_ns, uint64_t span_ns, uint64_t now_ns)
+{
+	return then_ns != 0 && then_ns <= now_ns && now_ns - then_ns < span_ns;
+}
+
+bool store_load_is_large(const struct store *s, const struct record_load *l)
+{
+	return l->large_for >= s->settings.bytes_max;
+}
+
+bool store_load_is_recent(const struct record_load *l, uint64_t now_ns)
+{
+	return store_time_is_within(l->grown_ns, FREEING_NS, now_ns);
+}
+
+static bool may_grow(const struct record_load *l, uint64_t now_ns)
+{
+	return store_time_is_within(MAX(l->grown_ns, l->changed_ns), SOURCE_PAUSE_NS, now_ns) ||
+	       (l->removes != 0 && store_load_is_recent(l, now_ns));
+}
+
+static uint64_t growing_bytes(const struct store *s, uint64_t now_ns)
+{
+	const struct record_load *l;
+	uint64_t bytes = 0;
+
+	for (l = s->past.loads; l < s->past.loads + RECORD_LOADS; l++)
+		if (!store_load_is_large(s, l) &&
+		    l->bytes >= s->settings.bytes_max / LOAD_SMALL_PART && may_grow(l, now_ns))
+			bytes += l->bytes;
+	return MIN(bytes, s->settings.bytes_max / 4 * 3);
+}
+
+/* The names and attributes of very many files can exceed the limit by themselves. */
+uint64_t store_past_spared_bytes(const struct store *s, uint64_t now_ns)
+{
+	const struct record_load *l;
+	uint64_t rest = 0;
+
+	for (l = s->past.loads; l < s->past.loads + RECORD_LOADS; l++)
+		if (store_load_is_large(s, l))
+			rest += l->bytes - l->sheddable_bytes;
+	if (rest < s->settings.bytes_max / LOAD_SMALL_PART)
+		rest = 0;
+	return growing_bytes(s, now_ns) + MIN(rest, MAX(s->settings.bytes_max, SPARED_BYTES_LEAST));
+}
+
+uint64_t store_loads_excused_bytes(const struct store *s)
+{
+	const struct record_load *l;
+	uint64_t bytes = store_past_spared_bytes(s, (uint64_t)store_timer_ns(s));
+
+	for (l = s->past.loads; l < s->past.loads + RECORD_LOADS; l++)
+		if (store_load_is_large(s, l))
+			bytes += l->sheddable_bytes;
+	return bytes;
+}
+
+size_t store_loads_find_sheddable(const struct store *s)
+{
+	const struct record_load *all = s->past.loads;
+	size_t found = RECORD_LOADS;
+
+	for (size_t i = 0; i < RECORD_LOADS; i++)
+		if (store_load_is_large(s, &all[i]) && all[i].sheddable_bytes > 0 &&
+		    (found == RECORD_LOADS || all[i].id > all[found].id))
+			found = i;
+	return found;
+}
+
+bool store_past_must_shed(const struct store *s, uint64_t now_ns)
+{
+	return store_loads_find_sheddable(s) < RECORD_LOADS &&
+	       s->past.bytes > s->settings.bytes_max + growing_bytes(s, now_ns);
+}
+
+void store_loads_report(const struct store *s, struct past_status *st)
+{
+	const struct record_load *l;
+
+	for (l = s->past.loads; l < s->past.loads + RECORD_LOADS; l++) {
+		if (l->has_lost == 0 || l->bytes == 0 || !store_load_is_large(s, l) ||
+		    !store_time_is_within(l->grown_ns, REPORT_NS, (uint64_t)store_timer_ns(s)) ||
+		    (int64_t)l->date_ns < st->lost_ns)
+			continue;
+		st->lost_ns = (int64_t)l->date_ns;
+		st->lost_bytes = l->total_bytes;
+	}
+}

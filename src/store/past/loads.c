@@ -1,0 +1,265 @@
+/* A load is the images of one job. Each image has the number of its load, and the record m has the sums of
+ * a few loads. All numbers here belong to the protocol version. */
+#include "loads.h"
+
+#include <sys/param.h>
+#include "../large_jobs.h"
+#include "../records/steady.h"
+#include "load_limits.h"
+
+#define NS_PER_S 1000000000ull
+#define LIFE_NS                                                                                    \
+	(600 * NS_PER_S)   /* a longer job gets a new load, so a slow service is never large */
+#define STEPS_PER_IMAGE 8u /* passing an image of another load is one step */
+
+static uint64_t timer_ns(const struct store *s)
+{
+	return (uint64_t)store_timer_ns(s);
+}
+
+/* ---- the load of an image ---- */
+
+static struct record_load *find_own_load(struct store *s)
+{
+	struct record_load *l;
+
+	for (l = s->past.loads; l < s->past.loads + RECORD_LOADS; l++)
+		if (l->job == s->source.job &&
+		    store_time_is_within(l->changed_ns, SOURCE_PAUSE_NS, timer_ns(s)) &&
+		    store_time_is_within(l->begun_ns, LIFE_NS, timer_ns(s)))
+			return l;
+	return NULL;
+}
+
+/* The load with the lowest rank makes room for a new one. */
+static uint64_t rank_load(const struct store *s, const struct record_load *l)
+{
+	if (store_load_is_large(s, l))
+		return l->bytes;
+	if (!store_load_is_recent(l, timer_ns(s)))
+		return 0;
+	return l->bytes + (l->removes != 0 ? s->settings.bytes_max / LOAD_SMALL_PART : 0);
+}
+
+static struct record_load *open_own_load(struct store *s)
+{
+	struct record_load *found = find_own_load(s), *l;
+
+	if (found != NULL)
+		return found;
+	found = s->past.loads;
+	for (l = s->past.loads; l < s->past.loads + RECORD_LOADS; l++)
+		if (rank_load(s, l) < rank_load(s, found))
+			found = l;
+	*found = (struct record_load){s->pos.index,
+	                              s->source.job,
+	                              .begun_ns = timer_ns(s),
+	                              .changed_ns = timer_ns(s),
+	                              .grown_ns = timer_ns(s),
+	                              .date_ns = (uint64_t)s->now_ns};
+	return found;
+}
+
+void store_loads_note_change(struct store *s, const struct fs_op *op)
+{
+	const bool removes_tree = op->kind == FS_OP_DELETE && (op->flags & FS_F_RECURSIVE) != 0;
+	const bool removes = fs_op_has(op->kind, FS_REMOVES_NAME);
+	struct record_load *l;
+
+	if (s->source.job == 0)
+		return;
+	l = removes ? open_own_load(s) : find_own_load(s);
+	if (l == NULL)
+		return;
+	l->changed_ns = timer_ns(s);
+	l->removes = MAX(l->removes, removes_tree ? LOAD_REMOVES_TREE : removes);
+}
+
+/* The recent load that has saved the newest image of an inode; NULL: none. */
+static struct record_load *find_load_of_inode(struct store *s, uint64_t ino)
+{
+	const struct record_key prefix = record_key(RECORD_INODE_IMAGE, ino, 0);
+	struct record_load *found = NULL, *l;
+	const struct record_point *first;
+	struct record_image image;
+	struct record_key from;
+	uint64_t oldest = UINT64_MAX;
+	struct store_walk w;
+
+	for (l = s->past.loads; l < s->past.loads + RECORD_LOADS; l++)
+		if (store_load_is_recent(l, timer_ns(s)))
+			oldest = MIN(oldest, l->id);
+	if (oldest == UINT64_MAX)
+		return NULL;
+	first = store_point_at(s, oldest - 1);
+	from = record_past_key(RECORD_INODE_IMAGE, ino, 0, first != NULL ? first->stamp.index : 0);
+	store_walk_open(s, &w, &prefix, &from);
+	while (store_walk_next(s, &w) == 1)
+		if (record_get_image(w.value, &image) == NULL &&
+		    (l = store_load_of(s, image.load)) != NULL)
+			found = l;
+	store_walk_close(&w);
+	return found;
+}
+
+/* The newest recent load that has removed at least this much; NULL: none. */
+static struct record_load *find_remover(struct store *s, enum load_removal removes)
+{
+	struct record_load *found = NULL, *l;
+
+	for (l = s->past.loads; l < s->past.loads + RECORD_LOADS; l++)
+		if (l->removes >= removes && store_load_is_recent(l, timer_ns(s)) &&
+		    (found == NULL || l->id > found->id))
+			found = l;
+	return found;
+}
+
+static bool is_file_with_name(const struct engine_record *now, uint64_t ino)
+{
+	struct store_inode n;
+	size_t head;
+
+	return now->exists &&
+	       record_get_inode_head(engine_record_value(now), ino, &n, &head) == NULL &&
+	       n.attr.nlink > 0;
+}
+
+/* Cleanup removes the names of a large tree, and frees the contents of files. The number of a content is
+ * usually that of its inode. */
+static struct record_load *find_load_of_cleanup(struct store *s, const struct store_note *note)
+{
+	struct record_load *l;
+
+	if (note->kind == RECORD_CHUNK || note->kind == RECORD_XATTRS) {
+		l = find_load_of_inode(s, note->first);
+		return l != NULL ? l : find_remover(s, LOAD_REMOVES_NAME);
+	}
+	if (note->kind == RECORD_INODE &&
+	    is_file_with_name(s->e->batch[note->change].record, note->first))
+		return NULL;
+	return find_remover(s, LOAD_REMOVES_TREE);
+}
+
+struct record_load *store_loads_find(struct store *s, const struct store_note *note)
+{
+	if (note->is_cleanup)
+		return find_load_of_cleanup(s, note);
+	return s->source.job != 0 ? open_own_load(s) : NULL;
+}
+
+/* The bytes of an image that stay without its contents. */
+static size_t bytes_without_contents(struct past_subject of, const struct record_image *image)
+{
+	struct store_inode n;
+	size_t head;
+
+	if (of.kind == RECORD_CHUNK || of.kind == RECORD_XATTRS)
+		return 0;
+	return of.kind == RECORD_INODE && image->state == IMAGE_KEPT &&
+	                       record_get_inode_head(image->value, of.first, &n, &head) == NULL
+	               ? head
+	               : image->value.len;
+}
+
+void store_loads_assign(struct store *s, struct record_load *l, struct past_subject of,
+                        struct record_image *image)
+{
+	image->load = record_load_mark(l, bytes_without_contents(of, image) < image->value.len);
+	l->grown_ns = timer_ns(s);
+	l->total_bytes += image->value.len;
+	if (l->bytes + image->value.len > s->settings.bytes_max / 4 * 3)
+		l->large_for = MAX(l->large_for, s->settings.bytes_max);
+}
+
+/* ---- shedding ---- */
+
+/* A snapshot reads the first image from its point on. */
+static bool is_in_snapshot(struct store *s, struct past_subject of, uint64_t point)
+{
+	struct record_image image;
+	struct buf copy = {0};
+	uint64_t named = 0, first = 0;
+
+	for (size_t i = 0; i < PAST_NAMES_MAX; i++)
+		if (s->points->names[i].point <= point)
+			named = MAX(named, s->points->names[i].point);
+	if (named != 0 && of.first < store_point_at(s, named)->next_ino)
+		(void)store_image_seek(s, of, named, &image, &first, &copy);
+	buf_free(&copy);
+	return first == point;
+}
+
+static void shed_image(struct store *s, struct record_load *l, struct past_subject of,
+                       struct record_point *point)
+{
+	const bool stays = is_in_snapshot(s, of, point->stamp.index);
+	struct record_image image;
+
+	if (store_image_get(s, of, point->stamp.index, &image) != 1)
+		return;
+	if (!stays && image.state == IMAGE_KEPT) {
+		image.value.len = bytes_without_contents(of, &image);
+		image.state = IMAGE_NOT_KEPT;
+		l->has_lost = 1;
+	}
+	image.load = record_load_mark(l, false);
+	store_image_replace(s, of, point, &image);
+}
+
+/* Continue with the list of one point. Returns false if this entry must stop. */
+static bool shed_at_point(struct store *s, struct record_load *l, struct record_point *point,
+                          uint64_t *steps)
+{
+	const struct record_key prefix = record_prefix_of(RECORD_JOURNAL, point->stamp.index),
+	                        from = record_past_key(RECORD_JOURNAL, point->stamp.index,
+	                                               l->next.first, l->next.second);
+	const uint64_t sheddable_before = l->sheddable_bytes;
+	bool continues = true;
+	struct store_walk w;
+
+	store_walk_open(s, &w, &prefix, &from);
+	while (continues && store_walk_next(s, &w) == 1) {
+		struct record_journal j;
+		struct past_subject of;
+
+		l->next.first = w.key.second;
+		l->next.second = w.key.third + 1;
+		if (record_get_journal(w.value, &j) == NULL &&
+		    j.load == record_load_mark(l, true) && store_journal_subject(&w.key, &of)) {
+			shed_image(s, l, of, point);
+			*steps += STEPS_PER_IMAGE;
+		}
+		continues = ++*steps < (uint64_t)s->limits.past_steps * STEPS_PER_IMAGE &&
+		            l->sheddable_bytes > 0 && store_past_must_shed(s, timer_ns(s));
+	}
+	store_walk_close(&w);
+	if (l->sheddable_bytes != sheddable_before)
+		store_point_save(s, point);
+	*steps += STEPS_PER_IMAGE;
+	return continues && *steps < (uint64_t)s->limits.past_steps * STEPS_PER_IMAGE;
+}
+
+/* The oldest contents go first. New and moved images can be behind the cursor, so it begins again after
+ * the newest point. */
+void store_loads_shed(struct store *s)
+{
+	const struct record_point *first;
+	struct record_load *l;
+	uint64_t steps = 0;
+
+	if (s->points->n_dropped > 0 || !store_past_must_shed(s, timer_ns(s)))
+		return;
+	l = &s->past.loads[store_loads_find_sheddable(s)];
+	first = store_point_at(s, l->id - 1);
+	for (size_t i = store_points_before(
+	             s, MAX(l->next.point, first != NULL ? first->stamp.index : 0));
+	     i < s->points->n; i++) {
+		struct record_point *p = &s->points->at[i];
+
+		if (p->stamp.index != l->next.point)
+			l->next = (struct past_cursor){.point = p->stamp.index};
+		if (!shed_at_point(s, l, p, &steps))
+			return;
+	}
+	l->next = (struct past_cursor){0};
+}
