@@ -44,6 +44,8 @@ enum event_number {
 	EVENT_AUTHOR,
 	EVENT_AUTHOR_UID,
 	EVENT_ZONE,
+	EVENT_PROGRAM,
+	EVENT_USER,
 	EVENT_NUMBERS,
 };
 
@@ -99,6 +101,8 @@ static void encode_event(struct buf *b, const struct store_change *c, uint32_t s
 	        [EVENT_AUTHOR] = c->author,
 	        [EVENT_AUTHOR_UID] = c->author_uid,
 	        [EVENT_ZONE] = c->zone,
+	        [EVENT_PROGRAM] = c->program,
+	        [EVENT_USER] = c->user,
 	};
 
 	buf_clear(b);
@@ -131,6 +135,8 @@ static struct wire_event decode_event(const struct events *ev, const struct even
 	        .path = {path, (uint32_t)v[EVENT_PATH_LEN]},
 	        .old_path = {(const char *)r.p, (uint32_t)reader_left(&r)},
 	        .author = store_author_name(core_store(ev->core), v[EVENT_AUTHOR]),
+	        .program = store_author_name(core_store(ev->core), v[EVENT_PROGRAM]),
+	        .user = store_author_name(core_store(ev->core), v[EVENT_USER]),
 	        .has_uid = v[EVENT_AUTHOR_UID] != 0,
 	        .uid = v[EVENT_AUTHOR_UID] != 0 ? (uint32_t)(v[EVENT_AUTHOR_UID] - 1) : 0,
 	};
@@ -299,9 +305,14 @@ static void hide_author_if_closed(const struct events *ev, struct wire_event *e,
 	                                     : store_level_of_inode(core_store(ev->core), view,
 	                                                            e->ino)) >= ACCESS_READ)
 		return;
-	e->author = (struct fs_str){0};
+	e->author = e->program = e->user = (struct fs_str){0};
 	e->has_uid = false;
 	e->uid = 0;
+}
+
+static size_t names_bytes(const struct wire_event *e)
+{
+	return (size_t)e->author.len + e->program.len + e->user.len;
 }
 
 static bool must_wait(const struct replica_client *c, bool was_current)
@@ -343,7 +354,7 @@ static bool send_new(struct events *ev, struct watch *w, bool waits)
 		    !is_visible(ev, &events[m.n], view) || was_in_closed_zone(e, view))
 			continue;
 		hide_author_if_closed(ev, &events[m.n], view);
-		bytes += event_bytes(e) + events[m.n].author.len;
+		bytes += event_bytes(e) + names_bytes(&events[m.n]);
 		m.n++;
 	}
 	if (e != NULL) {
@@ -408,7 +419,7 @@ static void send_latest(struct events *ev, struct replica_client *c, const struc
 
 		if (e->is_silent || !is_visible(ev, &decoded, view) || was_in_closed_zone(e, view))
 			continue;
-		bytes += event_bytes(e) + decoded.author.len;
+		bytes += event_bytes(e) + names_bytes(&decoded);
 		*--m.events = decoded;
 		hide_author_if_closed(ev, m.events, view);
 		m.n++;

@@ -9,6 +9,7 @@
 #include "lock_list.h"
 #include "own_rights.h"
 #include "take_key.h"
+#include "who.h"
 
 /* ---- list ---- */
 
@@ -27,7 +28,7 @@ static bool is_waiting(const struct fs_lock *l)
 	return (l->flags & FS_F_LOCK_WAIT) != 0;
 }
 
-static void print_locks_text(const struct fs_lock *l, const char *key)
+static void print_locks_text(const struct fs_lock *l, const char *key, const struct past_stamp *who)
 {
 	struct buf b;
 
@@ -41,13 +42,16 @@ static void print_locks_text(const struct fs_lock *l, const char *key)
 		buf_printf(&b, " %" PRIu64 "-", l->offset);
 	if (l->size != 0)
 		buf_printf(&b, "%" PRIu64, l->offset + l->size - 1);
-	buf_printf(&b, "  %s %" PRIu64 "  session %" PRIu64 " pid %" PRIu32 "\n",
+	buf_printf(&b, "  %s %" PRIu64 "  session %" PRIu64 " pid %" PRIu32,
 	           is_waiting(l) ? "waiting since" : "token", l->token, l->session, l->pid);
+	who_put(&b, "  by ", who);
+	buf_put_u8(&b, '\n');
 	(void)fwrite(b.data, 1, b.len, stdout);
 	buf_free(&b);
 }
 
-static void add_json(json_t *list, const struct fs_lock *l, const char *key)
+static void add_json(json_t *list, const struct fs_lock *l, const char *key,
+                     const struct past_stamp *who)
 {
 	json_t *o = json_object();
 	char owner[20];
@@ -64,6 +68,7 @@ static void add_json(json_t *list, const struct fs_lock *l, const char *key)
 	                     "state", is_waiting(l) ? "waiting" : "held",
 	                     is_waiting(l) ? "asked" : "token", (json_int_t)l->token, "session",
 	                     (json_int_t)l->session, "owner", owner, "pid", (json_int_t)l->pid));
+	who_set_json(o, who);
 	(void)json_array_append_new(list, o);
 }
 
@@ -73,12 +78,14 @@ static void print_all(const struct lock_list *all, bool with_nameless)
 	json_t *list = all->ctl->args.json ? json_array() : NULL;
 
 	for (const struct named_lock *l = all->at; l < all->at + all->n; l++) {
+		const struct past_stamp who = lock_list_who(l);
+
 		if (l->key == NULL && !with_nameless)
 			continue;
 		if (list != NULL)
-			add_json(list, &l->lock, l->key);
+			add_json(list, &l->lock, l->key, &who);
 		else
-			print_locks_text(&l->lock, l->key);
+			print_locks_text(&l->lock, l->key, &who);
 	}
 	if (list != NULL)
 		ctl_json_print(list);
@@ -158,8 +165,10 @@ static const char details[] =
         "list shows every flock(2) and fcntl(2) lock that a program on any mount holds or\n"
         "waits for. PREFIX limits the list to that key and the keys below it. The token of a\n"
         "lock is the log index at which it was granted, so a later lock of the same file has\n"
-        "a higher token. With --json: key, inode, kind, mode, first and last byte, state,\n"
-        "token (or asked, for a waiting lock), session, owner, pid.\n"
+        "a higher token. A line ends with the host, the user and the program, as far as they\n"
+        "are known. With --json: key, inode, kind, mode, first and last byte, state, token\n"
+        "(or asked, for a waiting lock), session, owner, pid, author (the host), uid, user and\n"
+        "program.\n"
         "\n"
         "break removes all locks of KEY. The next waiting program gets the lock. A program\n"
         "that lost its lock, and its children, can no longer change the locked file: they get\n"

@@ -12,6 +12,7 @@
 #include "watch_exec.h"
 #include "watch_rights.h"
 #include "watch_state.h"
+#include "who.h"
 
 #define IDLE_SAVE_MS 5000u /* how often to save the position while only other keys change */
 
@@ -31,9 +32,17 @@ struct watching {
 
 static void print_change_text(const struct wire_event *e)
 {
+	const struct past_stamp who = who_of_event(e);
+	struct wire_event unowned = *e;
 	struct buf b = {0};
 
-	client_put_event(&b, e);
+	unowned.owner = 0; /* scripts expect the owner at the end of the line */
+	client_put_event(&b, &unowned);
+	b.len--; /* the newline */
+	who_put(&b, " by ", &who);
+	if (e->owner != 0)
+		buf_printf(&b, " owner=%llu", ull(e->owner));
+	buf_put_u8(&b, '\n');
 	(void)fwrite(b.data, 1, b.len, stdout);
 	buf_free(&b);
 }
@@ -47,6 +56,7 @@ static void print_json_line(json_t *o)
 
 static void print_change_json(const struct wire_event *e)
 {
+	const struct past_stamp who = who_of_event(e);
 	json_t *o = json_pack("{s:I, s:s, s:I, s:I}", "index", (json_int_t)e->index, "kind",
 	                      client_event_kind(e), "version", (json_int_t)e->version, "inode",
 	                      (json_int_t)e->ino);
@@ -56,10 +66,7 @@ static void print_change_json(const struct wire_event *e)
 	if (e->old_path.len > 0)
 		ctl_json_set_bytes(o, "old_key", e->old_path.p, e->old_path.len);
 	ctl_json_set_nonzero(o, "owner", e->owner);
-	if (e->author.len > 0)
-		ctl_json_set_bytes(o, "author", e->author.p, e->author.len);
-	if (e->has_uid)
-		(void)json_object_set_new(o, "uid", json_integer(e->uid));
+	who_set_json(o, &who);
 	print_json_line(o);
 }
 
@@ -283,8 +290,8 @@ static const char details[] =
         "\n"
         "Prints a line for each change when it is committed, in order, until Ctrl-C:\n"
         "\n"
-        "  INDEX create|modify|remove KEY vVERSION\n"
-        "  INDEX rename OLD -> NEW vVERSION\n"
+        "  INDEX create|modify|remove KEY vVERSION by HOST (USER) PROGRAM\n"
+        "  INDEX rename OLD -> NEW vVERSION by HOST (USER) PROGRAM\n"
         "\n"
         "PREFIX is the start of a key. INDEX is the log index of the change; the changes of\n"
         "one transaction have the same index. VERSION is the version of the key after the\n"
@@ -297,15 +304,17 @@ static const char details[] =
         "To continue later, use --from with the last index plus one. The nodes keep about ten\n"
         "thousand changes, and those that are still in their logs. If older changes are\n"
         "needed, the command says which are lost, and ends. With --json: one object on each\n"
-        "line with index, kind, key, old_key (for a rename), version, inode, owner, author and\n"
-        "uid, or lost_from and lost_to. author is the host or certificate that made the change,\n"
-        "and uid is the user that it has reported. Both are missing if they are not known.\n"
+        "line with index, kind, key, old_key (for a rename), version, inode, owner, author,\n"
+        "uid, user and program, or lost_from and lost_to. author is the host or certificate\n"
+        "that made the change. It has reported uid, user and program. What is not known is\n"
+        "left out.\n"
         "\n"
         "COMMAND runs once for a burst of changes, and never twice at the same time. Its\n"
         "standard input has one line for each changed key. The line / means that any key may\n"
         "have changed. If COMMAND fails, it runs again after a pause. FILE is updated only\n"
         "after COMMAND has succeeded. If FILE exists, --from is ignored. The variable\n"
-        "RAFTFS_AUTHORS has a line such as 'web1 (uid 1000)' for each known author.\n"
+        "RAFTFS_AUTHORS has a line such as 'web1 (uid 1000)' for each known author, and\n"
+        "RAFTFS_PROGRAMS one such as 'web1 (deploy) rsync' for each known program.\n"
         "\n"
         "Changes in directories that you may not read are left out, and a note names them. If\n"
         "your rights for PREFIX change, COMMAND gets the line /.\n"

@@ -11,6 +11,19 @@
 
 #define PAGE_BYTES 262144u
 
+/* Ask for the requesters if the cluster has them. Its version is known after the first reply. */
+static int read_page(struct ctl *ctl, struct ctl_call *call, struct fs_op *op)
+{
+	const int rc = ctl_do(ctl, call, op);
+
+	if (rc != 0 || op->flags != 0 || client_protocol_version(ctl->client) < FS_VERSION_0_3)
+		return rc;
+	ctl_call_end(call);
+	*call = (struct ctl_call){0};
+	op->flags = FS_F_EACH;
+	return ctl_do(ctl, call, op);
+}
+
 int lock_list_get(struct lock_list *all, uint64_t session)
 {
 	struct fs_op op = {.kind = FS_OP_LOCK_LIST, .list = {.bytes_max = PAGE_BYTES}};
@@ -23,16 +36,21 @@ int lock_list_get(struct lock_list *all, uint64_t session)
 		struct reader r;
 
 		has_more = false;
-		rc = ctl_do(all->ctl, &call, &op);
+		rc = read_page(all->ctl, &call, &op);
 		r = reader_of(call.data.data, call.data.len);
 		while (rc == 0 && fs_lock_next(&r, &l.lock)) {
+			struct past_stamp who = {0};
+
+			if (op.flags != 0 && !past_stamp_next(&r, &who))
+				r.bad = true;
 			has_more = true;
 			op.ino = l.lock.ino;
 			op.list.after = l.lock.id;
 			if (session != 0 && l.lock.session != session)
 				continue;
 			all->at = mem_grow(all->at, &all->cap, all->n + 1, sizeof(*all->at));
-			all->at[all->n++] = l;
+			all->at[all->n] = l;
+			past_stamp_put(&all->at[all->n++].who, &who);
 		}
 		rc = r.bad ? RFS_EPROTO : rc;
 		ctl_call_end(&call);
@@ -96,9 +114,20 @@ int lock_list_find_keys(struct lock_list *all, const char *prefix)
 	return S_ISDIR(attr.mode) ? search_tree(all, attr.ino, prefix) : 0;
 }
 
+struct past_stamp lock_list_who(const struct named_lock *l)
+{
+	struct reader r = reader_of(l->who.data, l->who.len);
+	struct past_stamp who = {0};
+
+	(void)past_stamp_next(&r, &who);
+	return who;
+}
+
 void lock_list_free(struct lock_list *all)
 {
-	while (all->n > 0)
+	while (all->n > 0) {
 		free(all->at[--all->n].key);
+		buf_free(&all->at[all->n].who);
+	}
 	free(all->at);
 }

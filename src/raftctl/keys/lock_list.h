@@ -9,8 +9,9 @@ struct lock_list {
 	struct ctl *ctl;
 	struct named_lock {
 		struct fs_lock lock;
-		char *key; /* one key of the locked file; NULL: not found */
-	} * at;            /* sorted by inode */
+		char *key;      /* one key of the locked file; NULL: not found */
+		struct buf who; /* the requester: past_stamp_put() */
+	} * at;                 /* sorted by inode */
 	size_t n, cap, nameless;
 };
 
@@ -18,6 +19,8 @@ struct lock_list {
 int lock_list_get(struct lock_list *all, uint64_t session);
 /* Search the keys at and below `prefix`. Errors: those of ctl_wait(). */
 int lock_list_find_keys(struct lock_list *all, const char *prefix);
+/* The strings of the result are borrowed from `l`. */
+struct past_stamp lock_list_who(const struct named_lock *l);
 void lock_list_free(struct lock_list *all);
 
 #endif

@@ -11,6 +11,7 @@
 #include "../../base/hash.h"
 #include "../../base/mem.h"
 #include "program.h"
+#include "who.h"
 
 #define QUIET_MS       250u  /* a burst has ended if nothing has changed for this time */
 #define DELAY_MS_MAX   2000u /* the command does not wait longer for the end of a burst */
@@ -20,7 +21,8 @@
 #define ANY_KEY        FS_STR("/") /* no real key begins with a slash */
 
 #define AUTHORS_VARIABLE  "RAFTFS_AUTHORS"
-#define AUTHORS_BYTES_MAX (32u << 10) /* further authors are left out */
+#define PROGRAMS_VARIABLE "RAFTFS_PROGRAMS"
+#define LINES_BYTES_MAX   (32u << 10) /* further lines of a variable are left out */
 
 struct changed_key {
 	UT_hash_handle hh; /* in the order of the first changes */
@@ -51,36 +53,37 @@ static void add_key(struct watch_exec *x, struct fs_str name)
 		x->first_ms = x->last_ms;
 }
 
-static void add_author(struct watch_exec *x, const struct wire_event *e)
+static void add_line(struct watch_lines *all, const struct past_stamp *who,
+                     void (*put)(struct buf *b, const struct past_stamp *who))
 {
-	struct buf author = {0}, line = {0};
+	struct buf raw = {0}, line = {0};
 
-	if ((e->author.len == 0 && !e->has_uid) || x->authors.len >= AUTHORS_BYTES_MAX)
-		return;
-	past_put_author(
-	        &author,
-	        &(struct past_stamp){.author = e->author, .has_uid = e->has_uid, .uid = e->uid});
+	put(&raw, who);
 	buf_put_u8(&line, '\n');
-	text_put_escaped(&line, (const char *)author.data, author.len);
+	text_put_escaped(&line, (const char *)raw.data, raw.len);
 	buf_put_u8(&line, '\n');
-	if (x->authors.len == 0)
-		buf_put_u8(&x->authors, '\n');
-	if (memmem(x->authors.data + x->authors_passed, x->authors.len - x->authors_passed,
-	           line.data, line.len) == NULL)
-		buf_put(&x->authors, line.data + 1, line.len - 1);
-	buf_free(&author);
+	if (all->text.len == 0)
+		buf_put_u8(&all->text, '\n');
+	if (raw.len > 0 && all->text.len < LINES_BYTES_MAX &&
+	    memmem(all->text.data + all->passed, all->text.len - all->passed, line.data,
+	           line.len) == NULL)
+		buf_put(&all->text, line.data + 1, line.len - 1);
+	buf_free(&raw);
 	buf_free(&line);
 }
 
 void watch_exec_add(struct watch_exec *x, const struct wire_event *e)
 {
+	const struct past_stamp who = who_of_event(e);
+
 	/* Only the removal or the rename of a directory changes the keys below it. */
 	if (S_ISDIR(e->mode) && (e->kind == STORE_CHANGE_CREATE || e->kind == STORE_CHANGE_MODIFY))
 		return;
 	if (e->old_path.len > 0)
 		add_key(x, e->old_path);
 	add_key(x, e->path);
-	add_author(x, e);
+	add_line(&x->authors, &who, past_put_author);
+	add_line(&x->programs, &who, past_put_source);
 }
 
 void watch_exec_add_unknown(struct watch_exec *x)
@@ -104,7 +107,8 @@ static void drop_keys(struct watch_exec *x, bool also_new)
 void watch_exec_free(struct watch_exec *x)
 {
 	drop_keys(x, true);
-	buf_free(&x->authors);
+	buf_free(&x->authors.text);
+	buf_free(&x->programs.text);
 }
 
 /* ---- the command ---- */
@@ -126,25 +130,25 @@ static int write_keys(struct watch_exec *x, int fd)
 	return rc;
 }
 
-static void export_authors(struct watch_exec *x)
+static void export_lines(struct watch_lines *all, const char *variable)
 {
 	struct buf text = {0};
 
-	if (x->authors.len > 1) {
-		x->authors_passed = x->authors.len - 1;
-		buf_put(&text, x->authors.data + 1, x->authors.len - 2);
+	if (all->text.len > 1) {
+		all->passed = all->text.len - 1;
+		buf_put(&text, all->text.data + 1, all->text.len - 2);
 	}
 	buf_put_u8(&text, '\0');
-	(void)setenv(AUTHORS_VARIABLE, (const char *)text.data, 1);
+	(void)setenv(variable, (const char *)text.data, 1);
 	buf_free(&text);
 }
 
-static void drop_passed_authors(struct watch_exec *x)
+static void drop_passed_lines(struct watch_lines *all)
 {
-	x->authors.len -= x->authors_passed;
-	if (x->authors_passed > 0)
-		memmove(x->authors.data, x->authors.data + x->authors_passed, x->authors.len);
-	x->authors_passed = 0;
+	all->text.len -= all->passed;
+	if (all->passed > 0)
+		memmove(all->text.data, all->text.data + all->passed, all->text.len);
+	all->passed = 0;
 }
 
 /* Pass the keys in a file: a pipe could block raftctl if the command does not read them. */
@@ -156,10 +160,12 @@ static int start_command(struct watch_exec *x)
 	if (fd < 0)
 		return -errno;
 	rc = write_keys(x, fd);
-	export_authors(x);
+	export_lines(&x->authors, AUTHORS_VARIABLE);
+	export_lines(&x->programs, PROGRAMS_VARIABLE);
 	if (rc == 0)
 		rc = program_start(PROGRAM_BACKGROUND, argv, fd);
 	(void)unsetenv(AUTHORS_VARIABLE);
+	(void)unsetenv(PROGRAMS_VARIABLE);
 	(void)close(fd);
 	return rc;
 }
@@ -192,11 +198,12 @@ bool watch_exec_run(struct watch_exec *x, struct ctl *ctl)
 	x->first_ms = x->last_ms = 0;
 	if (run_command(x, ctl) == CTL_DONE) {
 		drop_keys(x, false);
-		drop_passed_authors(x);
+		drop_passed_lines(&x->authors);
+		drop_passed_lines(&x->programs);
 		x->pause_ms = 0;
 		return true;
 	}
-	x->authors_passed = 0;
+	x->authors.passed = x->programs.passed = 0;
 	if (x->pause_ms < PAUSE_MS_MAX)
 		x->pause_ms = x->pause_ms == 0 ? PAUSE_MS_MIN : 2 * x->pause_ms;
 	x->retry_at_ms = clock_mono_ms() + x->pause_ms;

@@ -4,15 +4,19 @@
 
 #include "../core/ctl.h"
 
+/* The value of a variable: a newline, and different lines. The first `passed` bytes belong to the run in
+ * progress. */
+struct watch_lines {
+	struct buf text;
+	size_t passed;
+};
+
 /* At first, all members but `command` are zero. */
 struct watch_exec {
 	const char *command;      /* for sh -c */
 	struct changed_key *keys; /* changed keys that the command has yet to handle; NULL: none */
 	size_t bytes;             /* memory of `keys` */
-	/* A newline, and a line for each author of these changes. The first `authors_passed` bytes belong
-	 * to the run in progress. */
-	struct buf authors;
-	size_t authors_passed;
+	struct watch_lines authors, programs; /* of these changes */
 	/* Times of the first and the last change since the latest run began; 0: no change. */
 	uint64_t first_ms, last_ms;
 	uint64_t pause_ms, retry_at_ms; /* after a failed run */

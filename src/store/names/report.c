@@ -22,6 +22,8 @@ void store_emit(struct store *s, const struct store_inode *n, struct store_chang
 	if (!s->reports->removes_owned && !c.is_silent) {
 		c.author = s->author;
 		c.author_uid = store_author_uid(s);
+		c.program = s->source.program;
+		c.user = s->source.user;
 	}
 	c.ino = n->attr.ino;
 	c.mode = n->attr.mode;

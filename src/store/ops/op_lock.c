@@ -9,6 +9,7 @@
 #include "../inodes/zones.h"
 #include "../keys/path.h"
 #include "../lifetime/load.h"
+#include "../records/authors.h"
 #include "../sessions/lock.h"
 #include "../sessions/lock_table.h"
 
@@ -189,6 +190,16 @@ static void note_mapping(struct store *s, const struct fs_op *op, struct store_i
 
 /* ---- changes ---- */
 
+static void note_requester(const struct store *s, struct record_lock *r)
+{
+	if (s->version < FS_VERSION_0_3)
+		return;
+	r->author = s->author;
+	r->author_uid = store_author_uid(s);
+	r->program = s->source.program;
+	r->user = s->source.user;
+}
+
 int store_op_lock(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
 	struct record_lock ask;
@@ -220,6 +231,7 @@ int store_op_lock(struct store *s, const struct fs_op *op, struct fs_result *res
 		end_stay(s, &n);
 	ask.asked = s->pos.index;
 	ask.seq = s->seq;
+	note_requester(s, &ask);
 	f = lock_file_get(s, op->ino);
 	if (is_mapped_by_other(f, &n, &ask) && lock_blocker(f, &ask) == NULL)
 		return -ENOLCK;
@@ -400,6 +412,17 @@ int store_op_lock_await(struct store *s, const struct fs_op *op, struct fs_resul
 	return res->value != 0 ? 0 : -ENOENT;
 }
 
+static void put_requester(struct store *s, const struct record_lock *r)
+{
+	const struct record_stamp stamp = {.author = r->author,
+	                                   .author_uid = r->author_uid,
+	                                   .source = {.program = r->program, .user = r->user}};
+	const struct past_stamp who = store_stamp_export(s, &stamp);
+
+	past_stamp_put(&s->out, &who);
+}
+
+/* With FS_F_EACH, a struct past_stamp follows each lock. The last one may exceed list.bytes_max. */
 int store_op_lock_list(struct store *s, const struct fs_op *op, struct fs_result *res)
 {
 	struct record_key prefix = record_prefix(RECORD_LOCK);
@@ -421,8 +444,11 @@ int store_op_lock_list(struct store *s, const struct fs_op *op, struct fs_result
 			rc = store_fail_record(s, w.key_bytes, bad);
 			break;
 		}
-		if (store_level_of_inode(s, s->view, w.key.first) >= ACCESS_READ)
-			put_lock(s, w.key.first, w.key.second, &r);
+		if (store_level_of_inode(s, s->view, w.key.first) < ACCESS_READ)
+			continue;
+		put_lock(s, w.key.first, w.key.second, &r);
+		if ((op->flags & FS_F_EACH) != 0)
+			put_requester(s, &r);
 	}
 	store_walk_close(&w);
 	return rc < 0 ? rc : 0;

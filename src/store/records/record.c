@@ -487,10 +487,20 @@ static const char *check_lock(uint64_t id, const struct record_lock *l)
 	return NULL;
 }
 
+#define SHORT_LOCK_BYTES offsetof(struct record_lock, author)
+
+size_t record_lock_bytes(const struct record_lock *l)
+{
+	return (l->author | l->author_uid | l->program | l->user) != 0 ? sizeof(*l)
+	                                                               : SHORT_LOCK_BYTES;
+}
+
 const char *record_get_lock(struct engine_bytes v, uint64_t id, struct record_lock *l)
 {
-	const char *bad = record_get_numbers(v, l, sizeof(*l));
+	const char *bad;
 
+	*l = (struct record_lock){0};
+	bad = record_get_numbers(v, l, v.len == SHORT_LOCK_BYTES ? SHORT_LOCK_BYTES : sizeof(*l));
 	return bad != NULL ? bad : check_lock(id, l);
 }
 

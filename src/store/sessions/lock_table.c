@@ -108,7 +108,7 @@ void lock_save(struct store *s, struct lock *l)
 {
 	struct record_key k = record_key(RECORD_LOCK, l->ino, l->id);
 
-	store_state_put_numbers(s, &k, &l->r, sizeof(l->r));
+	store_state_put_numbers(s, &k, &l->r, record_lock_bytes(&l->r));
 }
 
 static struct lock *new_lock(struct store *s, struct lock_file *f, uint64_t id,
