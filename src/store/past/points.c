@@ -7,6 +7,7 @@
 #include "../access.h"
 #include "../records/authors.h"
 #include "../records/notes.h"
+#include "load_limits.h"
 
 #define POINT_BYTES 64u /* what a p record counts in the size of the history */
 
@@ -143,7 +144,9 @@ void store_point_name_save(struct store *s, size_t i)
 
 bool store_past_is_full(const struct store *s)
 {
-	return s->past.bytes > s->settings.bytes_max + s->settings.bytes_max / 4 ||
+	const uint64_t most = s->settings.bytes_max + s->settings.bytes_max / 4;
+
+	return (s->past.bytes > most && s->past.bytes > most + store_loads_excused_bytes(s)) ||
 	       s->points->n > PAST_POINTS_MAX + PAST_POINTS_MAX / 4;
 }
 
@@ -174,6 +177,7 @@ struct past_status store_past_status(const struct store *s)
 	st.oldest_ns = (int64_t)oldest->stamp.date_ns;
 	st.is_sampling = s->past.credit < 1024;
 	st.is_full = store_past_is_full(s);
+	store_loads_report(s, &st);
 	return st;
 }
 

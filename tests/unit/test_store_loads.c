@@ -1,0 +1,226 @@
+/* A job that needs most of the history loses its own contents, and other jobs lose nothing. */
+#include "../../src/replica/retention.h"
+#include "../../src/store/large_jobs.h"
+#include "past_kit.h"
+
+#define LIMIT (256u << 10)
+
+static uint64_t old_conf; /* a point at which app/conf was "old" */
+
+static void begin_job(void)
+{
+	wait_s(5);
+	as.source = (struct change_source){.job = as.source.job + 1, .command = 1};
+}
+
+static const char *text_of_size(size_t size, char letter)
+{
+	static char text[1u << 16];
+
+	memset(text, letter, size);
+	text[size] = '\0';
+	return text;
+}
+
+static const char *path_of(const char *dir, unsigned i)
+{
+	static char path[64];
+
+	(void)snprintf(path, sizeof(path), "%s/%u", dir, i);
+	return path;
+}
+
+/* Trim as the leader does. */
+static void trim(void)
+{
+	struct buf b = {0};
+
+	for (unsigned rounds = 0;; buf_clear(&b)) {
+		const uint64_t now_ns = k.time_ns;
+
+		ck_assert_uint_lt(rounds++, 10000);
+		if (store_past_must_shed(k.s, now_ns)) {
+			drop_some(0);
+			continue;
+		}
+		retention_choose(k.s,
+		                 &(struct retention){now_ns, PAST_KEEP_S_DEFAULT,
+		                                     LIMIT + store_past_spared_bytes(k.s, now_ns)},
+		                 &b);
+		if (b.len == 0)
+			break;
+		for (struct reader r = reader_of(b.data, b.len); reader_left(&r) > 0;)
+			drop(reader_u64(&r));
+	}
+	buf_free(&b);
+}
+
+static void note_lingering(void *inos, uint64_t ino, uint64_t index, uint64_t bytes)
+{
+	(void)index;
+	(void)bytes;
+	if (((struct buf *)inos)->len < 8 * 3)
+		buf_put_u64(inos, ino);
+}
+
+/* Free the removed trees and files in small steps, with the leader's trimming in between. */
+static void finish_removals(void)
+{
+	struct buf inos = {0};
+
+	for (unsigned i = 0; i < 50; i++) {
+		OK(administer(&(struct fs_op){.kind = FS_OP_TRIM}));
+		trim();
+	}
+	wait_s(11);
+	trim();
+	for (; store_lingering(k.s) > 0; buf_clear(&inos)) {
+		(void)store_each_lingering(k.s, 0, 3, note_lingering, &inos);
+		OK(administer(
+		        &(struct fs_op){FS_OP_FREE, .linger = {.inos = inos.data,
+		                                               .inos_len = (uint32_t)inos.len}}));
+		trim();
+	}
+	buf_free(&inos);
+	wait_s(60);
+	trim();
+}
+
+/* Returns the point that has the files. */
+static uint64_t fill(const char *dir, unsigned files, size_t size)
+{
+	begin_job();
+	for (unsigned i = 0; i < files; i++)
+		OK(put(path_of(dir, i), text_of_size(size, 'a')));
+	return last_point();
+}
+
+enum way { BY_ONE_COMMAND, BY_LOOP, BY_DELETE_RECURSIVE, BY_OVERWRITING, WAYS };
+
+static void replace_all(const char *dir, unsigned files, enum way way)
+{
+	begin_job();
+	if (way == BY_DELETE_RECURSIVE)
+		OK(RUN(FS_OP_DELETE, .flags = FS_F_RECURSIVE, .path = kit_str(dir)));
+	for (unsigned i = 0; i < files && way != BY_DELETE_RECURSIVE; i++) {
+		as.source.command += way == BY_LOOP;
+		OK(way == BY_OVERWRITING ? put(path_of(dir, i), "x")
+		                         : RUN(FS_OP_DELETE, .path = kit_str(path_of(dir, i))));
+		trim();
+	}
+}
+
+static void setup(void)
+{
+	open_with_history();
+	OK(RUN(FS_OP_PAST_SET, .settings.bytes_max = LIMIT));
+	begin_job();
+	old_conf = edit("app/conf", "old");
+	begin_job();
+	(void)edit("app/conf", "new");
+}
+
+static void teardown(void)
+{
+	kit_verify(&k);
+	kit_close(&k);
+}
+
+static const struct {
+	unsigned files;
+	size_t size;
+} trees[] = {{30, 30000}, {200, 6000}, {200, 3000}, {2500, 10}};
+
+START_TEST(test_a_large_job_loses_only_its_own_contents)
+{
+	const unsigned files = trees[_i / WAYS].files;
+	const uint64_t other = fill("other", 1, 20000),
+	               before = fill("data", files, trees[_i / WAYS].size);
+
+	replace_all("data", files, (enum way)(_i % WAYS));
+	replace_all("other", 1, BY_ONE_COMMAND);
+	finish_removals();
+	ck_assert(was(old_conf, "app/conf", "old"));
+	ck_assert(was(other, "other/0", text_of_size(20000, 'a')));
+	for (unsigned i = 0; i < files; i++)
+		ck_assert(
+		        was(before, path_of("data", i), text_of_size(trees[_i / WAYS].size, 'a')) ||
+		        k.res.err == RFS_ENOTKEPT);
+	ck_assert(files > 1000 || store_past_status(k.s).bytes <= LIMIT);
+	ck_assert(!store_past_status(k.s).is_full);
+	ck_assert_int_ne(store_past_status(k.s).lost_ns, 0);
+	OK(RUN(FS_OP_PAST_SET, .settings.bytes_max = 2 * LIMIT));
+	ck_assert_int_eq(store_past_status(k.s).lost_ns, 0);
+}
+END_TEST
+
+/* Returns a point in the middle. */
+static uint64_t fill_history(void)
+{
+	uint64_t middle = 0;
+
+	for (unsigned i = 0; i < 100; i++) {
+		begin_job();
+		(void)edit("notes", text_of_size(3000, 'n'));
+		middle = i == 50 ? k.pos.index : middle;
+		trim();
+	}
+	ck_assert_int_eq(get_at(old_conf, "app/conf"), -ESTALE);
+	return middle;
+}
+
+START_TEST(test_a_job_that_fits_is_kept_in_a_full_history)
+{
+	uint64_t before;
+
+	(void)fill_history();
+	before = fill("data", 16, 10000);
+	replace_all("data", 16, (enum way)_i);
+	finish_removals();
+	for (unsigned i = 0; i < 16; i++)
+		ck_assert(was(before, path_of("data", i), text_of_size(10000, 'a')));
+	ck_assert_uint_le(store_past_status(k.s).bytes, LIMIT);
+	ck_assert_int_eq(store_past_status(k.s).lost_ns, 0);
+}
+END_TEST
+
+START_TEST(test_a_job_displaces_no_points_before_it_turns_out_too_large)
+{
+	const uint64_t middle = fill_history();
+
+	(void)fill("data", 40, 10000);
+	replace_all("data", 40, (enum way)_i);
+	finish_removals();
+	ck_assert(was(middle, "notes", text_of_size(3000, 'n')));
+}
+END_TEST
+
+START_TEST(test_a_snapshot_keeps_the_contents_of_a_large_job)
+{
+	const uint64_t before = fill("data", 30, 30000);
+
+	OK(administer(&(struct fs_op){FS_OP_PAST_NAME, .past.name = kit_str("safe")}));
+	replace_all("data", 30, (enum way)_i);
+	finish_removals();
+	for (unsigned i = 0; i < 30; i++)
+		ck_assert(was(before, path_of("data", i), text_of_size(30000, 'a')));
+	ck_assert(was(old_conf, "app/conf", "old"));
+}
+END_TEST
+
+int main(void)
+{
+	Suite *suite = suite_create("store_loads");
+	TCase *tc = tcase_create("loads");
+
+	tcase_set_timeout(tc, 60);
+	tcase_add_checked_fixture(tc, setup, teardown);
+	tcase_add_loop_test(tc, test_a_large_job_loses_only_its_own_contents, 0,
+	                    WAYS * sizeof(trees) / sizeof(trees[0]));
+	tcase_add_loop_test(tc, test_a_job_that_fits_is_kept_in_a_full_history, 0, WAYS);
+	tcase_add_loop_test(tc, test_a_job_displaces_no_points_before_it_turns_out_too_large, 0,
+	                    WAYS);
+	tcase_add_loop_test(tc, test_a_snapshot_keeps_the_contents_of_a_large_job, 0, WAYS);
+	suite_add_tcase(suite, tc);
+	return kit_run(suite);
+}
