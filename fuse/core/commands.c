@@ -386,10 +386,18 @@ bool commands_get_source(const struct request *r, struct change_source *source)
 {
 	const struct mount_processes *ask = &r->mount->shell->processes;
 
-	if (r->command.owner == 0)
+	if (r->args.op.kind ==
+	    FS_OP_LOCK) { /* it belongs to no command, but `lock list` names the program */
+		const struct command_thread t = find_thread(r->mount, r->caller, r->uid);
+
+		*source = (struct change_source){.job = t.label.job};
+		memcpy(source->program, t.program, sizeof(source->program));
+	} else if (r->command.owner != 0) {
+		*source = (struct change_source){r->command.job, .command = r->command.number};
+		memcpy(source->program, r->command.program, sizeof(source->program));
+	} else {
 		return false;
-	*source = (struct change_source){r->command.job, .command = r->command.number};
-	memcpy(source->program, r->command.program, sizeof(source->program));
+	}
 	if (ask->user_name != NULL && r->uid != REQUESTER_UNKNOWN)
 		(void)snprintf(source->user, sizeof(source->user), "%s",
 		               ask->user_name(r->mount, r->uid));

@@ -19,6 +19,7 @@
 #include "timeouts.h"
 #include "truncation.h"
 #include "writing.h"
+#include "../../src/client/lock_origin.h"
 #include "../../src/base/mem.h"
 #include "../../src/client/handover.h"
 
@@ -515,6 +516,9 @@ static void send_request(struct request *r, const struct fs_op *op)
 		return;
 	r->is_cached = !r->args.skips_cache && client_answer_cached(r->mount->client, op, &cached);
 	if (r->is_cached) {
+		if (op->kind == FS_OP_LOCK && r->uid != REQUESTER_UNKNOWN &&
+		    commands_get_source(r, &source))
+			client_set_lock_origin(r->mount->client, op->ino, r->uid, &source);
 		request_end(r, &cached);
 		return;
 	}

@@ -101,8 +101,12 @@ void caching_work(struct caching *ca)
 		link_send_in_turn(ca->leader->target, FRAME_LEASE, &report);
 	if (ca->core->closing != CLOSE_NOT)
 		return;
-	while (lease_next_claim(ca->lease, now_ms, &claim))
-		req_move(req_new(ca->requests, &claim, REQ_CLAIMS_LOCK), REQ_OUTBOX);
+	while (lease_next_claim(ca->lease, now_ms, &claim)) {
+		struct client_req *r = req_new(ca->requests, &claim, REQ_CLAIMS_LOCK);
+
+		r->origin = *lease_lock_origin(ca->lease, claim.ino);
+		req_move(r, REQ_OUTBOX);
+	}
 	if (renew_at_ms(ca) <= now_ms) {
 		ca->renewing = true;
 		req_move(req_new(ca->requests, &(struct fs_op){.kind = FS_OP_RENEW},

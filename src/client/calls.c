@@ -9,6 +9,7 @@
 #include "cache.h"
 #include "client_priv.h"
 #include "lock.h"
+#include "lock_origin.h"
 
 #define CLIENT_SESSION_MS_DEFAULT 10000u /* client_opts.session_timeout_ms */
 
@@ -190,6 +191,13 @@ void client_set_uid(struct client_req *r, uint32_t uid)
 void client_set_source(struct client_req *r, const struct change_source *source)
 {
 	r->origin.source = *source;
+}
+
+void client_set_lock_origin(struct client *c, uint64_t ino, uint32_t uid,
+                            const struct change_source *source)
+{
+	*lease_lock_origin(c->caching.lease, ino) =
+	        (struct store_origin){.has_uid = true, .uid = uid, .source = *source};
 }
 
 void client_act_for(struct client_req *r, struct fs_caller caller, const char *author)

@@ -16,6 +16,7 @@
 /* A lock that the mount has granted to a process without asking the leader. */
 struct local_lock {
 	struct fs_op claim;
+	struct store_origin origin;
 	uint64_t claim_at_ms;
 	bool claimed; /* the request that enters the lock into the log was sent */
 	struct local_lock *prev, *next;
@@ -127,6 +128,11 @@ static bool release_lock(struct client_lease *l, const struct fs_op *op, struct 
 	*res = (struct fs_result){.index = k->claim.lock_token};
 	free_lock(l, k);
 	return true;
+}
+
+struct store_origin *lease_lock_origin(struct client_lease *l, uint64_t ino)
+{
+	return &find_lock(l, ino)->origin;
 }
 
 bool lease_next_claim(struct client_lease *l, uint64_t now_ms, struct fs_op *op)

@@ -4,6 +4,7 @@
 #ifndef RFS_TESTS_FUSE_CLIENT_H
 #define RFS_TESTS_FUSE_CLIENT_H
 
+#include "../../src/client/lock_origin.h"
 #include "../../src/client/handover.h"
 #include "../../src/client/survey.h"
 #include "../../src/client/uv/client_uv.h"
@@ -109,6 +110,15 @@ void client_set_source(struct client_req *r, const struct change_source *source)
 {
 	(void)r;
 	reported_source = *source;
+}
+
+void client_set_lock_origin(struct client *c, uint64_t ino, uint32_t uid,
+                            const struct change_source *source)
+{
+	(void)c;
+	(void)ino;
+	(void)uid;
+	(void)source;
 }
 
 void client_expire(struct client_req *r)
