@@ -5,6 +5,7 @@ import re
 import time
 
 from harness import check, equal, errno_of, text_of
+from test_keys_as_files import served
 from test_mount_rights import restricted
 
 
@@ -75,3 +76,15 @@ def test_a_team_sees_its_past_and_hidden_files_do_not_look_absent(env):
         for command in ("export", env.dir / "copy", "team/sub", "--at", "then"), ("revert", "team/sub", "--to", "then"):
             check(cluster.ctl(*web, *command, code=None).returncode != 0, f"{command[0]} hides a closed file")
         equal((mount / "team/sub/moved").read_text(), "new", "the file after the refused revert")
+
+
+def test_revert_leaves_the_keys_of_a_directory_whose_history_is_off(env):
+    with served(env) as (cluster, etcd):
+        cluster.ctl("history", "on")
+        cluster.ctl("set", "app/cache/file", "x")
+        cluster.ctl("history", "off", "app/cache", "--yes")
+        etcd.put(b"app/cache//no-path", b"stays")
+        cluster.ctl("snapshot", "create", "then")
+        cluster.ctl("set", "app/new", "x")
+        cluster.ctl("revert", "app", "--to", "then", "--skip-missing")
+        check(b"stays" in cluster.ctl("show", "app/").stdout, "revert has removed a key that the history lacks")

@@ -6,6 +6,7 @@
 #include "../keys/call.h"
 #include "../keys/point.h"
 #include "../keys/table_keys.h"
+#include "modes.h"
 #include "undo.h"
 
 /* ---- names and files ---- */
@@ -190,12 +191,24 @@ int undo_list_at(struct undo *u, uint64_t point, uint64_t ino, struct ctl_dir *l
 	return rc;
 }
 
+/* A point lacks such a key, although it may have existed then. */
+static bool is_unkept_key(const struct undo *u, const char *name)
+{
+	char bytes[FS_NAME_BYTES_MAX], key[FS_NAME_BYTES_MAX + 1];
+	const struct fs_str dir =
+	        etcd_directory_of(etcd_path_of(key_table_key(fs_str_of(name), bytes)));
+
+	(void)snprintf(key, sizeof(key), "%.*s", (int)dir.len, dir.len > 0 ? dir.p : "");
+	return past_find_off_dir(u->rights.table, key) != NULL;
+}
+
 int undo_add_table_keys(struct undo *u, const char *key, uint64_t point, size_t *n)
 {
 	char path[KEY_TABLE_PATH_BYTES_MAX + 1];
 	struct ctl_dir list = {0};
 	struct undo_name *name;
 	struct fs_attr table;
+	size_t n_added = 0;
 	int rc, status;
 
 	u->ctl->at = ctl_at(point);
@@ -203,9 +216,12 @@ int undo_add_table_keys(struct undo *u, const char *key, uint64_t point, size_t 
 	u->ctl->at = 0;
 	status = rc == 0 ? CTL_DONE : ctl_past_failed(u->ctl, KEY_TABLE_NAME, rc, false);
 	for (size_t i = 0; status == CTL_DONE && i < list.n; i++) {
+		if (is_unkept_key(u, list.at[i].name))
+			continue;
 		(void)snprintf(path, sizeof(path), KEY_TABLE_NAME "/%s", list.at[i].name);
 		status = undo_add_key(u, path, point, &name);
-		if (status == CTL_DONE && i == 0) /* the present tree needs the table as a frame */
+		if (status == CTL_DONE &&
+		    n_added++ == 0) /* the present tree needs the table as a frame */
 			status = undo_add_key(u, path, PAST_NOW, &name);
 	}
 	*n += list.n;
