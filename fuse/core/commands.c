@@ -175,7 +175,7 @@ static void find_owner(struct mount *m, struct command_thread *t)
 	for (unsigned i = 0; i < ANCESTORS_MAX && go_to_program_of_helper(m, &p); i++)
 		continue;
 	t->owner = owner_of(&p);
-	t->has_passes = runs_helpers(&p);
+	t->has_passes = runs_helpers(&p) || has_name(&p, "shred");
 }
 
 static bool get_label(const struct mount *m, pid_t tid, struct thread_label *label)

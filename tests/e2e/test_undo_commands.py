@@ -61,6 +61,7 @@ COMMANDS = [
     "chmod -R go-rwx many sub",
     "setfattr -n user.note -v 1 conf other",
     "split -l 1 conf part",
+    "shred -u -n 1 conf",
     "gzip conf",
     "sed -i s/one/1/ conf",
     "sed -i.bak s/one/1/ conf",
