@@ -341,8 +341,6 @@ def command_results(env, cluster):
                 done = run([program("raftctl"), "--cluster", cluster.toml, *flags, *words], env.dir, cwd=env.dir)
                 output = done.stdout.decode(errors="backslashreplace").replace(str(env.dir), "DIR")
                 output = re.sub(rf"(?m)^{re.escape(socket.gethostname())}(?= +\d+ +-)", "HOST", output)
-                if not flags and row.startswith(("watch", "lock list")):  # a last column, which the releases do not have
-                    output = re.sub(r"(?m) by \S+ \([^()\n]+\)( \S+)?$", "", output)
                 if flags:
                     yield from (f"json {row}: {field}" for value in json_values(output) for field in fields_of(value))
                 elif is_data:

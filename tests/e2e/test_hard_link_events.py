@@ -10,7 +10,7 @@ from test_notify import Watch, settle
 def watched(cluster, prefix, start, count):
     """The kinds and paths of the first changes from the log index `start` on."""
     lines = cluster.ctl("watch", prefix, "--from", start, "--count", count).stdout.decode().splitlines()
-    return [line.split(" ", 1)[1].split(" by ")[0].rsplit(" ", 1)[0] for line in lines]
+    return [line.split(" ", 1)[1].rsplit(" ", 1)[0] for line in lines]
 
 
 @limit(60)

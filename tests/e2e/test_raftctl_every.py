@@ -26,7 +26,7 @@ WORKS = [
     ("show --keys deep", "deep/er/key\n", []),
     ("ls", r"color\ndeep/\nnumber\n", []),
     ("ls -l deep/er", ENTRY, []),
-    ("watch --from 1 --count 2", r"\d+ create color v\d+ by .+\n\d+ modify color v\d+ by .+\n", "index kind key version inode"),
+    ("watch --from 1 --count 2", r"\d+ create color v\d+\n\d+ modify color v\d+\n", "index kind key version inode"),
     ("txn {dir}/txn", r"done at index \d+: 2 changes\n", "done index changes"),
     ("destroy absent", r"(?s)absent: neither .* have scrubbed .* backups.*", "key complete index files nodes beyond_reach"),
     ("log color -n 1", r" *\d+  .*  changed  color\n", []),

@@ -59,13 +59,13 @@ def test_each_kind_of_change_is_a_line(env, shared):
     wait_for(lambda: any(line.startswith(f"{end} ") for line in w.lines()), 10, "the last change")
     w.stop()
     lines = [line.split(" ", 1) for line in w.lines()]
-    said = [text.split(" by ")[0].rsplit(" v", 1)[0] for _, text in lines]
+    said = [text.rsplit(" v", 1)[0] for _, text in lines]
     said = [s for i, s in enumerate(said) if i == 0 or said[i - 1] != s] # one write_text() may be reported as two changes
     equal(said, [f"create {d}/begin", f"create {d}/file", f"modify {d}/file", f"rename {d}/file -> {d}/moved", f"create {d}/dir",
                  f"create {d}/dir/in side", f"modify {d}/dir/in side", f"rename {d}/dir -> {d}/other", f"modify {d}/other/in side",
                  f"create {d}/hard", f"remove {d}/moved", f"modify {d}/hard", f"create {d}/nameless", f"remove {d}/nameless", f"remove {d}/other", f"remove {d}/other/in side", f"create {d}/end"], "changes")
     equal([int(i) for i, _ in lines], sorted(int(i) for i, _ in lines), "indexes in order")
-    equal(lines[-1][1].split(" by ")[0].rsplit(" v", 1)[1], str(end), "version of the last change")
+    equal(lines[-1][1].rsplit(" v", 1)[1], str(end), "version of the last change")
 
 
 def test_the_mount_shows_the_latest_changes(env, shared):
@@ -86,7 +86,7 @@ def test_a_prefix_selects_and_count_ends(env, shared):
     c.ctl("set", f"{d}/apple", "1")
     (shared.a / d / "app").rename(shared.a / d / "gone") # a rename affects all keys below
     done = c.ctl("watch", f"/{d}/app/", "--from", start, "--count", "3")
-    equal([line.split(" ", 1)[1].split(" by ")[0].rsplit(" v", 1)[0] for line in done.stdout.decode().splitlines()],
+    equal([line.split(" ", 1)[1].rsplit(" v", 1)[0] for line in done.stdout.decode().splitlines()],
           [f"create {d}/app", f"create {d}/app/one", f"create {d}/app/two"], "what --count 3 shows")
     done = c.ctl("watch", f"{d}/app/", "--from", start, "--count", "4", "--json")
     last = json.loads(done.stdout.decode().splitlines()[-1])

@@ -44,7 +44,7 @@ static void print_locks_text(const struct fs_lock *l, const char *key, const str
 		buf_printf(&b, "%" PRIu64, l->offset + l->size - 1);
 	buf_printf(&b, "  %s %" PRIu64 "  session %" PRIu64 " pid %" PRIu32,
 	           is_waiting(l) ? "waiting since" : "token", l->token, l->session, l->pid);
-	who_put(&b, "  by ", who);
+	who_put_on_terminal(&b, "  by ", who);
 	buf_put_u8(&b, '\n');
 	(void)fwrite(b.data, 1, b.len, stdout);
 	buf_free(&b);
@@ -165,7 +165,7 @@ static const char details[] =
         "list shows every flock(2) and fcntl(2) lock that a program on any mount holds or\n"
         "waits for. PREFIX limits the list to that key and the keys below it. The token of a\n"
         "lock is the log index at which it was granted, so a later lock of the same file has\n"
-        "a higher token. A line ends with the host, the user and the program, as far as they\n"
+        "a higher token. On a terminal, a line ends with host, user and program, as far as they\n"
         "are known. With --json: key, inode, kind, mode, first and last byte, state, token\n"
         "(or asked, for a waiting lock), session, owner, pid, author (the host), uid, user and\n"
         "program.\n"

@@ -39,7 +39,7 @@ static void print_change_text(const struct wire_event *e)
 	unowned.owner = 0; /* scripts expect the owner at the end of the line */
 	client_put_event(&b, &unowned);
 	b.len--; /* the newline */
-	who_put(&b, " by ", &who);
+	who_put_on_terminal(&b, " by ", &who);
 	if (e->owner != 0)
 		buf_printf(&b, " owner=%llu", ull(e->owner));
 	buf_put_u8(&b, '\n');
@@ -290,13 +290,14 @@ static const char details[] =
         "\n"
         "Prints a line for each change when it is committed, in order, until Ctrl-C:\n"
         "\n"
-        "  INDEX create|modify|remove KEY vVERSION by HOST (USER) PROGRAM\n"
-        "  INDEX rename OLD -> NEW vVERSION by HOST (USER) PROGRAM\n"
+        "  INDEX create|modify|remove KEY vVERSION\n"
+        "  INDEX rename OLD -> NEW vVERSION\n"
         "\n"
         "PREFIX is the start of a key. INDEX is the log index of the change; the changes of\n"
         "one transaction have the same index. VERSION is the version of the key after the\n"
         "change. Renaming a directory is one line. If a node fails, the command continues at\n"
-        "another one. If a session owns the key, the line ends with owner=SESSION.\n"
+        "another one. If a session owns the key, the line ends with owner=SESSION. On a\n"
+        "terminal, \"by HOST (USER) PROGRAM\" follows the version.\n"
         "\n"
         "A change of a file with hard links is printed for each name. If a log entry has more\n"
         "than 256 such names, a line with the inode number replaces them, whatever PREFIX is.\n"

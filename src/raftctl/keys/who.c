@@ -1,6 +1,7 @@
 /* Implements who.h. */
 #include "who.h"
 
+#include <unistd.h>
 #include "../../base/text.h"
 
 struct past_stamp who_of_event(const struct wire_event *e)
@@ -28,6 +29,12 @@ static void set_if_known(json_t *o, const char *field, struct fs_str name)
 {
 	if (name.len > 0)
 		ctl_json_set_bytes(o, field, name.p, name.len);
+}
+
+void who_put_on_terminal(struct buf *b, const char *prefix, const struct past_stamp *who)
+{
+	if (isatty(STDOUT_FILENO))
+		who_put(b, prefix, who);
 }
 
 void who_set_json(json_t *o, const struct past_stamp *who)
