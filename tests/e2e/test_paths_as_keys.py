@@ -208,6 +208,7 @@ def test_slips_that_would_create_a_stray_key_get_a_question(env):
         os.chdir(mount / "app")
         try:
             asks(cluster, "set in/new value", "./in/new")
+            asks(cluster, "revert --to 1s-ago", "the whole tree")
             os.chdir("in")
             asks(cluster, "set file value", "./file")
         finally:

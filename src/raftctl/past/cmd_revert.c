@@ -4,6 +4,8 @@
 #include <string.h>
 #include "../../base/mem.h"
 #include "../../model/key_table.h"
+#include "../core/confirm.h"
+#include "../keys/mount_path.h"
 #include "../keys/point.h"
 #include "../keys/take_key.h"
 #include "found.h"
@@ -101,6 +103,25 @@ static int find_point_before(struct ctl *ctl, const char *key, const char *text,
 	return status;
 }
 
+/* Without DIR, a user in a subdirectory of a mount has probably meant only that one. */
+static int confirm_whole_tree(struct ctl *ctl)
+{
+	struct rfs_err ignored = {0};
+	struct mount_path here;
+	int status = CTL_DONE;
+
+	if (ctl->args.n_operands > 0 || ctl_args_option(&ctl->args, "dry-run") != NULL ||
+	    ctl_args_option(&ctl->args, "force") != NULL)
+		return CTL_DONE;
+	if (mount_path_begin(&here, ctl, ".") && mount_path_finish(&here, &ignored) == 0 &&
+	    here.key[0] != '\0')
+		status = ctl_confirm(ctl,
+		                     "this reverts the whole tree. For the current directory only, "
+		                     "write: raftctl revert .");
+	mount_path_end(&here);
+	return status;
+}
+
 static int revert_run(struct ctl *ctl)
 {
 	const char *to = ctl_args_option(&ctl->args, "to"),
@@ -114,7 +135,8 @@ static int revert_run(struct ctl *ctl)
 		return ctl_usage_error(ctl, "--to POINT is missing, or --before INDEX", NULL);
 	if (to != NULL && before != NULL)
 		return ctl_usage_error(ctl, "give only one of --to and --before", NULL);
-	if ((status = ctl_take_folder(ctl, 0, key)) != CTL_DONE ||
+	if ((status = confirm_whole_tree(ctl)) != CTL_DONE ||
+	    (status = ctl_take_folder(ctl, 0, key)) != CTL_DONE ||
 	    (status = to != NULL ? ctl_find_point(ctl, "to", to, &point)
 	                         : find_point_before(ctl, key, before, &point)) != CTL_DONE)
 		return status;
