@@ -162,7 +162,7 @@ static void go_to_program_of_worker(struct mount *m, struct process *p)
 	}
 }
 
-static void find_owner(struct mount *m, struct command_thread *t)
+static void find_owner(struct mount *m, struct command_thread *t, bool is_outside_exec)
 {
 	const struct mount_processes *ask = &m->shell->processes;
 	struct process p = {.pid = t->tid, .label = t->label};
@@ -171,7 +171,8 @@ static void find_owner(struct mount *m, struct command_thread *t)
 	    !ask->get_label(m, p.pid, &p.label))
 		p.label = t->label;
 	memcpy(t->program, p.label.name, sizeof(t->program));
-	go_to_program_of_worker(m, &p);
+	if (is_outside_exec)
+		go_to_program_of_worker(m, &p);
 	for (unsigned i = 0; i < ANCESTORS_MAX && go_to_program_of_helper(m, &p); i++)
 		continue;
 	t->owner = owner_of(&p);
@@ -184,8 +185,10 @@ static bool get_label(const struct mount *m, pid_t tid, struct thread_label *lab
 	       m->shell->processes.get_label(m, tid, label);
 }
 
-/* A new label shows that the thread has called execve(2) or setsid(2). `tid` waits for a reply, or is 0. */
-static struct command_thread find_thread(struct mount *m, pid_t tid, uid_t uid)
+/* A new label shows that the thread has called execve(2) or setsid(2). `tid` waits for a reply, or is 0.
+ * `is_outside_exec`: the request cannot come from execve(2), which closes files and may lock /proc/PID. */
+static struct command_thread find_thread(struct mount *m, pid_t tid, uid_t uid,
+                                         bool is_outside_exec)
 {
 	struct command_thread *t = &m->commands.threads[(unsigned)tid % COMMAND_THREADS];
 	const uint64_t now = mount_now_ms(m), user = hash_number(uid, m->in_use.id);
@@ -196,7 +199,9 @@ static struct command_thread find_thread(struct mount *m, pid_t tid, uid_t uid)
 	if (t->tid != tid || now - t->last_ms >= PAUSE_MS || t->label.job != label.job ||
 	    strcmp(t->label.name, label.name) != 0) {
 		*t = (struct command_thread){.tid = tid, .label = label};
-		find_owner(m, t);
+		find_owner(m, t, is_outside_exec);
+		if (!is_outside_exec) /* last_ms stays 0, so the next request searches again */
+			return *t;
 	}
 	t->last_ms = now;
 	return *t;
@@ -269,9 +274,9 @@ static struct command_ref choose_command(struct mount *m, const struct command_t
 
 /* ---- open files ---- */
 
-static void choose_for_file(struct mount *m, struct file *f, pid_t tid)
+static void choose_for_file(struct mount *m, struct file *f, pid_t tid, bool is_outside_exec)
 {
-	const struct command_thread t = find_thread(m, tid, f->uid);
+	const struct command_thread t = find_thread(m, tid, f->uid, is_outside_exec);
 
 	f->command.ref =
 	        choose_command(m, &t, &(struct fs_op){.kind = FS_OP_WRITE, .ino = f->inode->ino});
@@ -280,7 +285,7 @@ static void choose_for_file(struct mount *m, struct file *f, pid_t tid)
 
 void commands_note_open(struct mount *m, struct file *f)
 {
-	choose_for_file(m, f, f->pid);
+	choose_for_file(m, f, f->pid, true);
 }
 
 void commands_note_created(const struct request *r, struct file *f)
@@ -312,7 +317,7 @@ static void use_file(struct request *r, struct file *f)
 	const pid_t writer = changes ? r->caller : 0;
 
 	if (f->command.ref.owner == 0) /* an older release has opened the file */
-		choose_for_file(m, f, writer);
+		choose_for_file(m, f, writer, false);
 	else if (now - f->command.last_ms >= COMMAND_FILE_PAUSE_MS)
 		f->command.ref.number = new_number(m);
 	if (writer > 0 && writer != f->command.writer)
@@ -360,7 +365,9 @@ void commands_note_start(struct request *r)
 	if (!r->is_change || fs_op_has(kind, FS_SETS_LOCK) || kind == FS_OP_RELEASE)
 		return;
 	if (f == NULL) {
-		const struct command_thread t = find_thread(r->mount, r->caller, r->uid);
+		const struct command_thread t =
+		        find_thread(r->mount, r->caller, r->uid,
+		                    r->args.kind == REQUEST_ORDINARY && r->args.file == NULL);
 
 		f = find_written_file(r, t.owner);
 		if (f == NULL)
@@ -386,9 +393,9 @@ bool commands_get_source(const struct request *r, struct change_source *source)
 {
 	const struct mount_processes *ask = &r->mount->shell->processes;
 
-	if (r->args.op.kind ==
-	    FS_OP_LOCK) { /* it belongs to no command, but `lock list` names the program */
-		const struct command_thread t = find_thread(r->mount, r->caller, r->uid);
+	/* A lock belongs to no command, but `lock list` names the program. */
+	if (r->args.op.kind == FS_OP_LOCK) {
+		const struct command_thread t = find_thread(r->mount, r->caller, r->uid, false);
 
 		*source = (struct change_source){.job = t.label.job};
 		memcpy(source->program, t.program, sizeof(source->program));

@@ -277,6 +277,15 @@ def test_a_command_has_one_number_and_one_line(env):
         check("no change with this number" in text_of(cluster.ctl(*args, "999999", code=1)), f"{args} with a wrong number")
 
 
+def test_revert_before_names_a_change_that_overlaps_the_command(env):
+    with env.cluster(1) as cluster:
+        mount = cluster.mount()
+        fill(mount / "app", "old", False)
+        in_script("{ echo 1; setsid -w touch theirs; echo 2; } > conf", mount / "app")
+        done = cluster.ctl("revert", "app", "--before", newest(cluster, "app/conf"), "--dry-run")
+        check(b"another command has changed app/theirs" in done.stderr, f"the notice: {text_of(done)}")
+
+
 def test_undo_spares_what_others_did_meanwhile(env):
     cluster = env.cluster(n=1)
     mount = cluster.mount()

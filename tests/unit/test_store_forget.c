@@ -362,8 +362,8 @@ START_TEST(test_removed_copies_are_destroyed_and_others_are_named)
 	for (size_t i = 0; i < 5; i++)
 		remove_key(others[i]);
 	destroy((struct forget){.key = "db/key"});
-	check_paths(&f.copy_names, "db/#key# db/.key.Xa81bc db/.key.swp db/key~ ");
-	check_paths(&f.suspects, "db/key.bak db/key.old db/scratch ");
+	check_paths(&f.copy_names, "db/#key# db/.key.swp db/key~ ");
+	check_paths(&f.suspects, "db/.key.Xa81bc db/key.bak db/key.old db/scratch ");
 	for (size_t i = 0; i < 5; i++)
 		ck_assert(was(point, others[i], "unrelated"));
 	ck_assert(was(0, "db/key.bak", "present") && was(point, "db/scratch", "perhaps"));
@@ -376,12 +376,13 @@ START_TEST(test_the_names_of_copies)
 		const char *name, *original;
 		enum copy_sign sign;
 	} rows[] = {
-	        {".env.swp", ".env", COPY_CERTAIN},    {"a.~3~", "a", COPY_CERTAIN},
-	        {".a.17", "a", COPY_CERTAIN},          {"a.tmp.4711", "a", COPY_CERTAIN},
-	        {"a*.bak", "a*", COPY_CERTAIN},        {"a.1", "a", COPY_LIKELY},
-	        {".a.config", "a", COPY_LIKELY},       {"a.template", "a", COPY_CONTAINS},
-	        {".env.local", ".env", COPY_CONTAINS}, {".a.pub.swp", "a", COPY_CONTAINS},
-	        {"ab.bak", "a*", COPY_NO_SIGN},        {"data~", "a", COPY_NO_SIGN},
+	        {".env.swp", ".env", COPY_CERTAIN}, {"a.~3~", "a", COPY_CERTAIN},
+	        {".a.stage2", "a", COPY_LIKELY},    {".a.svg", ".a", COPY_CONTAINS},
+	        {"a.tmp.4711", "a", COPY_CERTAIN},  {"a*.bak", "a*", COPY_CERTAIN},
+	        {"a.1", "a", COPY_LIKELY},          {".a.config", "a", COPY_LIKELY},
+	        {"a.template", "a", COPY_CONTAINS}, {".env.local", ".env", COPY_CONTAINS},
+	        {".a.pub.swp", "a", COPY_CONTAINS}, {"ab.bak", "a*", COPY_NO_SIGN},
+	        {"data~", "a", COPY_NO_SIGN},
 	};
 
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)

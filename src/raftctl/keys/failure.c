@@ -61,8 +61,9 @@ static const struct {
          "raftctl access list "},
         {-EXDEV, "a hard link cannot cross the border of a directory with a quota or with rules, "
                  "or with its own mode of the history"},
-        {RFS_ENOTKEPT, "not kept in the history, which has no contents of files above 1 MiB, and "
-                       "follows the modes that 'raftctl history' shows"},
+        {RFS_ENOTKEPT,
+         "not kept in the history, which has no contents of files above 1 MiB or of "
+         "commands that were too large for it, and follows the modes that 'raftctl history' shows"},
         {RFS_EDESTROYED,
          "this value was destroyed with 'raftctl destroy' or 'raftctl history forget'"},
         {-EFBIG, "the value is too large"},

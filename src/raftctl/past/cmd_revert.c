@@ -8,6 +8,7 @@
 #include "../keys/mount_path.h"
 #include "../keys/point.h"
 #include "../keys/take_key.h"
+#include "changes.h"
 #include "found.h"
 #include "undo.h"
 
@@ -72,6 +73,42 @@ static uint64_t index_before(struct ctl *ctl, const char *key, struct past_found
 	return index;
 }
 
+struct overlap {
+	const struct past_found *command;
+	char key[FS_PATH_BYTES_MAX + 1];
+};
+
+/* Returns 1 for a change that another command has made while this one ran. */
+static int find_overlap(const struct past_change *c, void *ctx)
+{
+	struct overlap *o = ctx;
+	const struct past_stamp *own = &o->command->stamp;
+
+	if (own->job == 0 || (c->stamp.job == own->job && c->stamp.command == own->command) ||
+	    c->stamp.index < o->command->first_index || c->stamp.index > o->command->number)
+		return 0;
+	(void)snprintf(o->key, sizeof(o->key), "%.*s", (int)c->path.len, c->path.p);
+	return 1;
+}
+
+/* The log shows such changes below the command, so the user does not expect that they are reverted. */
+static int confirm_overlap(struct ctl *ctl, const char *key, const struct past_found *command)
+{
+	const struct past_query during = {key, command->first_index, .to = command->number};
+	struct overlap o = {.command = command};
+	const int rc = past_read_steps(ctl, &during, find_overlap, &o);
+
+	if (rc < 0)
+		return ctl_past_failed(ctl, key, rc, false);
+	if (rc == 0 || ctl_args_option(&ctl->args, "force") != NULL)
+		return CTL_DONE;
+	return ctl_confirm(ctl,
+	                   "another command has changed %s while command %" PRIu64
+	                   " ran, and that is "
+	                   "reverted too. To keep it: raftctl undo %" PRIu64,
+	                   o.key, command->number, command->number);
+}
+
 /* Find the point that shows the key as it was just before the first change of a command. */
 static int find_point_before(struct ctl *ctl, const char *key, const char *text, uint64_t *point)
 {
@@ -98,6 +135,8 @@ static int find_point_before(struct ctl *ctl, const char *key, const char *text,
 		                "the state just before command %s is %s. To take back only this "
 		                "command: raftctl undo %s",
 		                text, index, text);
+	if (status == CTL_DONE)
+		status = confirm_overlap(ctl, key, &found);
 	past_found_free(&found);
 	past_spans_free(spans);
 	return status;

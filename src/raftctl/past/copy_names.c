@@ -12,13 +12,12 @@ static const struct {
 	const char *before, *after;
 	enum copy_sign sign;
 } forms[] = {
-        {"?(.)", ".@(s[uvw][a-z]|swpx|un~|kate-swp)", COPY_CERTAIN}, /* vim, kate */
+        {"?(.)", ".@(sw[a-p]|swx|swpx|un~|kate-swp)", COPY_CERTAIN}, /* vim, kate */
         {"#", "#", COPY_CERTAIN},                                    /* emacs */
         {"", "?(.~+([0-9]))~", COPY_CERTAIN},                        /* editors, cp --backup */
         {"", ".@(bak|save?(.+([0-9])))", COPY_CERTAIN},              /* sed -i.bak, nano */
         {"?(.)", "?(.+([0-9]))[._-]t?(e)mp?(?([._-])+([0-9])|[._-]" SIX ")", COPY_CERTAIN},
-        {".", ".+([a-z])", COPY_LIKELY},
-        {".", ".@(+([0-9])|" SIX ")", COPY_CERTAIN}, /* rsync, mktemp */
+        {".", ".+(" ALNUM ")", COPY_LIKELY}, /* rsync and mktemp, but also .env.stage2 */
         {"?(.)", "+([._-]@(+([0-9])|bak|backup|copy|new|old|orig|part|rej|tmp))", COPY_LIKELY},
         {"?(*[![:alnum:]])", "?([![:alnum:]]*)", COPY_CONTAINS},
 };

@@ -8,8 +8,8 @@
 enum copy_sign {
 	COPY_NO_SIGN,
 	COPY_CONTAINS, /* it has the other name as a word: NAME.pub, tmp-NAME-x */
-	COPY_LIKELY,   /* people name copies so, but also other files: NAME.old, NAME.2 */
-	COPY_CERTAIN,  /* .NAME.swp, #NAME#, NAME~, NAME.bak, NAME.tmp, .NAME.Xa81bc */
+	COPY_LIKELY,   /* people name copies so, but also other files: NAME.old, .NAME.Xa81bc */
+	COPY_CERTAIN,  /* .NAME.swp, #NAME#, NAME~, NAME.bak, NAME.tmp */
 };
 
 enum copy_sign copy_sign_of(const char *name, const char *original);

@@ -116,7 +116,9 @@ static void judge_name(const struct search *s, struct candidate *c, const struct
 	c->is_doubtful |= !is_certain;
 	c->is_suspect |=
 	        is_certain || c->was_renamed || sign == COPY_LIKELY ||
-	        (!c->exists && (is_of_writer || (sign == COPY_CONTAINS && is_of_one_job))) ||
+	        (!c->exists &&
+	         (is_of_writer ||
+	          (is_of_one_job && (sign == COPY_CONTAINS || copy_name_is_temporary(name))))) ||
 	        resembles_other_name(&f->former, name) || resembles_other_name(&f->kept, name);
 }
 
