@@ -18,7 +18,7 @@
  * in the time that the cluster has to recover. */
 static uint64_t choose_chunk_bytes(const struct sim_plan *p)
 {
-	const uint64_t least = p->history != SIM_HISTORY_NONE ? p->job_us / 400 : 0;
+	const uint64_t least = p->history != SIM_HISTORY_NONE ? p->job_us / 200 : 0;
 
 	return p->chunk_bytes > least ? p->chunk_bytes : least;
 }

@@ -340,10 +340,9 @@ END_TEST
 
 START_TEST(test_removed_copies_are_destroyed_and_others_are_named)
 {
-	static const char *const copies[] = {"db/.key.swp", "db/#key#", "db/key~",
-	                                     "db/.key.Xa81bc"},
+	static const char *const copies[] = {"db/.key.swp", "db/#key#", "db/key~", "db/key.tmp"},
 	                         *const others[] = {"db/key.pub", "db/.keys.swp", "db/key.old",
-	                                            "db/a", "elsewhere/key~"};
+	                                            "db/.key.stage2", "elsewhere/key~"};
 	uint64_t point;
 
 	begin_command();
@@ -362,8 +361,8 @@ START_TEST(test_removed_copies_are_destroyed_and_others_are_named)
 	for (size_t i = 0; i < 5; i++)
 		remove_key(others[i]);
 	destroy((struct forget){.key = "db/key"});
-	check_paths(&f.copy_names, "db/#key# db/.key.swp db/key~ ");
-	check_paths(&f.suspects, "db/.key.Xa81bc db/key.bak db/key.old db/scratch ");
+	check_paths(&f.copy_names, "db/#key# db/.key.swp db/key.tmp db/key~ ");
+	check_paths(&f.suspects, "db/.key.stage2 db/key.bak db/key.old db/scratch ");
 	for (size_t i = 0; i < 5; i++)
 		ck_assert(was(point, others[i], "unrelated"));
 	ck_assert(was(0, "db/key.bak", "present") && was(point, "db/scratch", "perhaps"));
