@@ -102,7 +102,7 @@ void watch_jobs_applied(struct past_watch *w, const struct store_cmd *cmd,
 		check_source(w, &cmd->origin);
 		e->job = cmd->origin.source.job;
 	}
-	if (!before->is_full && !w->status.is_full)
+	if (!watch_loads_was_full(w, before))
 		check_versions(w);
 	e->cost = (w->status.n_points > before->n_points ? POINT_BYTES : 0) +
 	          (w->status.bytes > before->bytes ? w->status.bytes - before->bytes : 0);

@@ -156,6 +156,7 @@ void watch_past_applied(struct sim *s, const struct store_cmd *cmd, const struct
 	before = s->past->status;
 	watch_points_applied(s->past, cmd, res);
 	watch_jobs_applied(s->past, cmd, &before);
+	watch_loads_applied(s->past, cmd);
 }
 
 void watch_past_allow_destroying(struct sim *s, uint64_t ino)

@@ -5,6 +5,7 @@
  *   watch_past.c        follows the log: copies, and the modes of directories
  *   watch_points.c      which points must be made, and which may or must be dropped
  *   watch_jobs.c        which versions may be left out
+ *   watch_loads.c       which bytes of large jobs do not count, and which contents they may lose
  *   watch_past_reads.c  compares the trees and changes that a node reads with the copies
  *
  * All functions do nothing in a run without history. They take no numbers from sim.rng. */
@@ -12,6 +13,7 @@
 #define RFS_SIM_WATCH_PAST_H
 
 #include "../../src/store/past.h"
+#include "../../src/store/records/past_record.h"
 #include "node.h"
 #include "tree_copy.h"
 
@@ -25,6 +27,7 @@ struct watched_entry {
 	uint64_t last_ino;    /* the highest inode number so far */
 	uint64_t job, cost;   /* watch_jobs.c: of its change, and at most what that job has paid */
 	bool is_in_history;   /* it has become a point, or the pending one */
+	bool may_be_shed;     /* watch_loads.c: its job has lost contents that it has replaced */
 };
 
 struct watched_inode {
@@ -76,6 +79,8 @@ struct past_watch {
 	} last_change;
 	uint64_t saved_bytes; /* all that the history has ever grown by */
 	unsigned n_pauses;
+
+	struct record_load loads[RECORD_LOADS]; /* watch_loads.c: before the newest entry */
 };
 
 /* ---- watch_past.c ---- */
@@ -103,6 +108,18 @@ const char *watch_points_find_work(const struct sim *s);
 /* Call this after watch_points_applied(), with the status `before` the entry. */
 void watch_jobs_applied(struct past_watch *w, const struct store_cmd *cmd,
                         const struct past_status *before);
+
+/* ---- watch_loads.c ---- */
+
+/* Whether the leader must make the history smaller now. */
+bool watch_loads_is_too_large(const struct past_watch *w);
+/* Whether the newest entry has found the history too large for new points. */
+bool watch_loads_was_full(const struct past_watch *w, const struct past_status *before);
+/* Call this last for each entry. */
+void watch_loads_applied(struct past_watch *w, const struct store_cmd *cmd);
+/* Whether a large job may have lost the contents that an inode had at a point. */
+bool watch_loads_may_lack(const struct past_watch *w, const struct store *store, uint64_t point,
+                          uint64_t ino);
 
 /* ---- watch_past_reads.c ---- */
 

@@ -40,7 +40,7 @@ static bool may_lack(const struct check *c, uint64_t point, const struct copied_
 	if (err != RFS_ENOTKEPT)
 		return false;
 	return n->metadata_at >= point || (now == NULL && w->metadata_at >= point) ||
-	       w->omitted_at >= point ||
+	       w->omitted_at >= point || watch_loads_may_lack(w, c->store, point, f->attr.ino) ||
 	       (has_changed && part == COPIED_CONTENT && f->attr.size > PAST_CONTENT_BYTES_MAX);
 }
 
@@ -153,7 +153,7 @@ struct difference {
 	const struct check *c;
 	uint64_t from, to; /* log indexes */
 	struct fs_str filter;
-	bool are_neighbours;
+	bool are_neighbours, is_log;
 	const struct tree_copy *trees[2];
 	bool *is_listed[2];
 };
@@ -195,6 +195,20 @@ static raft_index find_only_removal(const struct difference *d, const struct cop
 	return removal;
 }
 
+/* A comparison lists each directory whose history is off, because its files may differ. If the history
+ * has no change since the older point, the newest entry that it can name is that point. */
+static bool is_only_unkept(const struct difference *d, const struct copied_file *old,
+                           const struct past_change *change)
+{
+	if (d->is_log || old == NULL || old->mode != PAST_OFF || !S_ISDIR(old->attr.mode) ||
+	    change->before.ino != change->after.ino || change->stamp.index != d->from)
+		return false;
+	for (raft_index i = d->from + 1; i <= d->to; i++)
+		if (d->c->w->entries[i].is_in_history)
+			return false;
+	return true;
+}
+
 static void check_listed(struct difference *d, const struct past_change *change)
 {
 	const struct copied_file *old = mark_listed(d, 0, change->old_path, change->before.ino);
@@ -211,6 +225,8 @@ static void check_listed(struct difference *d, const struct past_change *change)
 		         "node %u: '/%.*s' is listed from %llu to %llu without a change",
 		         d->c->node, (int)change->path.len, change->path.p, ull(d->from),
 		         ull(d->to));
+	if (is_only_unkept(d, old, change))
+		return;
 	if (index <= d->from || index > d->to || (removal != 0 && index != removal))
 		sim_fail(d->c->w->sim,
 		         "node %u: the change of '/%.*s' from %llu to %llu names entry %llu",
@@ -226,6 +242,7 @@ static void list_changes(struct difference *d, uint64_t to)
 
 	if (d->are_neighbours && rng_permille(&d->c->w->rng, 500))
 		op.flags = FS_F_EACH;
+	d->is_log = op.flags != 0;
 	do {
 		struct past_change change;
 		struct reader r;

@@ -96,7 +96,7 @@ static void check_change(struct past_watch *w, const struct store_cmd *cmd, enum
 	const raft_index index = w->n_entries - 1;
 	const struct past_point after = read_point_before(w, index + 1),
 	                        before = read_point_before(w, index);
-	const bool is_full = w->status.bytes > w->bytes_max + w->bytes_max / 4,
+	const bool is_full = watch_loads_was_full(w, &w->status),
 	           has_lasted = w->last_change.index != 0 && cmd != NULL &&
 	                        cmd->steady_ns > w->last_change.steady_ns + MINUTE_NS;
 
@@ -287,7 +287,8 @@ void watch_points_applied(struct past_watch *w, const struct store_cmd *cmd,
 	w->saved_bytes += MAX(status.bytes, w->status.bytes) - w->status.bytes +
 	                  (status.n_points > w->status.n_points ? 512 : 0);
 	w->status = status;
-	w->has_excess = !status.is_dropping && (mark_excess(w, true) || mark_excess(w, false));
+	w->has_excess = !status.is_dropping && (mark_excess(w, true) || mark_excess(w, false)) &&
+	                watch_loads_is_too_large(w);
 }
 
 /* ---- the end of the run ---- */

@@ -1,0 +1,92 @@
+/* Follows what large jobs may change about the history (docs/internals/past.md, "Large jobs"). The sums of
+ * the loads come from the store. The rules are repeated here. */
+#include <string.h>
+#include <sys/param.h>
+#include "../../src/store/records/steady.h"
+#include "watch_past.h"
+
+#define NS_PER_S         1000000000ull
+#define NAME_BYTES_LEAST (32ull << 20)
+
+static bool is_within(uint64_t then_ns, uint64_t span_s, uint64_t now_ns)
+{
+	return then_ns != 0 && then_ns <= now_ns && now_ns - then_ns < span_s * NS_PER_S;
+}
+
+static bool may_grow(const struct record_load *l, uint64_t now_ns)
+{
+	return is_within(MAX(l->grown_ns, l->changed_ns), 2, now_ns) ||
+	       (l->removes != 0 && is_within(l->grown_ns, 30, now_ns));
+}
+
+/* The leader drops no points for these bytes. */
+static uint64_t spared_bytes(const struct past_watch *w, const struct record_load *loads)
+{
+	const uint64_t limit = w->bytes_max, now_ns = (uint64_t)store_timer_ns(w->sim->newest);
+	uint64_t growing = 0, names = 0;
+
+	for (const struct record_load *l = loads; l < loads + RECORD_LOADS; l++)
+		if (l->large_for >= limit)
+			names += l->bytes - l->sheddable_bytes;
+		else if (l->bytes >= limit / 16 && may_grow(l, now_ns))
+			growing += l->bytes;
+	return MIN(growing, limit / 4 * 3) +
+	       (names >= limit / 16 ? MIN(names, MAX(limit, NAME_BYTES_LEAST)) : 0);
+}
+
+bool watch_loads_is_too_large(const struct past_watch *w)
+{
+	return w->status.bytes > w->bytes_max + spared_bytes(w, w->sim->newest->past.loads);
+}
+
+bool watch_loads_was_full(const struct past_watch *w, const struct past_status *before)
+{
+	uint64_t most = w->bytes_max + w->bytes_max / 4 + spared_bytes(w, w->loads);
+
+	for (const struct record_load *l = w->loads; l < w->loads + RECORD_LOADS; l++)
+		if (l->large_for >= w->bytes_max)
+			most += l->sheddable_bytes;
+	return before->bytes > most;
+}
+
+void watch_loads_applied(struct past_watch *w, const struct store_cmd *cmd)
+{
+	const struct record_load *now = w->sim->newest->past.loads;
+
+	for (size_t k = 0; cmd != NULL && cmd->op->kind == FS_OP_PAST_DROP && k < RECORD_LOADS;
+	     k++) {
+		const struct record_load *l = &now[k];
+
+		if (l->has_lost == 0 || l->large_for < w->bytes_max ||
+		    l->sheddable_bytes >= w->loads[k].sheddable_bytes)
+			continue;
+		for (size_t i = l->id; i < w->n_entries; i++)
+			w->entries[i].may_be_shed |= w->entries[i].job == l->job;
+	}
+	memcpy(w->loads, now, sizeof(w->loads));
+}
+
+static bool is_snapshot(const struct store *store, uint64_t point)
+{
+	struct store_point p;
+
+	for (size_t i = 0; store_get_point(store, i, &p); i++)
+		if (p.index == point)
+			return p.has_name;
+	return false;
+}
+
+/* A point reads each chunk from its next image, which any later change of the file can have saved. */
+bool watch_loads_may_lack(const struct past_watch *w, const struct store *store, uint64_t point,
+                          uint64_t ino)
+{
+	for (raft_index i = point + 1; i <= store_applied(store).index; i++) {
+		const struct copied_file *old = tree_find_inode(&w->entries[i - 1].tree, ino),
+		                         *now = tree_find_inode(&w->entries[i].tree, ino);
+
+		if (w->entries[i].may_be_shed && old != NULL &&
+		    (now == NULL || now->attr.version != old->attr.version))
+			return !is_snapshot(store, point);
+	}
+	return false;
+}
