@@ -154,6 +154,28 @@ START_TEST(test_later_rules_close_only_what_they_cover)
 }
 END_TEST
 
+START_TEST(test_a_grant_on_a_new_directory_does_not_open_the_one_that_had_its_name)
+{
+	uint64_t point, old;
+
+	(void)edit("app/removed", "secret");
+	(void)edit("app/kept", "secret");
+	point = edit("archive/f", "x");
+	old = ino_of("app");
+	remove_key("app/removed");
+	OK(kit_rename(&k, FS_ROOT_INO, "app", ino_of("archive"), "app", 0));
+	(void)edit("app/new", "mine");
+	OK(grant("web1", ACCESS_WRITE, "app"));
+	OK(revoke_from("everyone", ""));
+	become("web1");
+
+	ck_assert_int_eq(get_at(point, "app/kept"), -EACCES);
+	ck_assert_int_eq(get_at(point, "app/removed"), -EACCES);
+	ck_assert_int_eq(RUN(FS_OP_READDIR, .ino = old, .at = point, .list.bytes_max = 4096),
+	                 -EACCES);
+}
+END_TEST
+
 /* ---- cost ---- */
 
 static void count_change(void *n, const struct past_change *c)
@@ -211,6 +233,7 @@ int main(void)
 	tcase_add_test(tc, test_a_file_that_has_come_and_gone_does_not_look_absent);
 	tcase_add_test(tc, test_the_times_in_the_error_are_exact);
 	tcase_add_test(tc, test_later_rules_close_only_what_they_cover);
+	tcase_add_test(tc, test_a_grant_on_a_new_directory_does_not_open_the_one_that_had_its_name);
 	tcase_add_test(tc, test_the_log_of_a_file_costs_what_the_file_has_changed);
 	suite_add_tcase(suite, tc);
 	return kit_run(suite);

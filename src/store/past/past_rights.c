@@ -27,8 +27,9 @@ static enum access_level level_of_zone(const struct store *s, uint64_t zone)
 	return access_level_of_inode(s->view, &(struct access_inode){.zone = zone});
 }
 
-/* The zone that an inode has now, or else in its last image. */
-static uint64_t find_last_zone(struct past_tree *t, const struct store_inode *then)
+/* The limit that follows from where an inode has gone since the point. One that still has a name may
+ * have left its path to another directory, so its present zone always counts. */
+static enum access_level level_since(struct past_tree *t, const struct store_inode *then)
 {
 	const struct past_subject of = {RECORD_INODE, then->attr.ino, 0};
 	struct record_image image;
@@ -37,13 +38,14 @@ static uint64_t find_last_zone(struct past_tree *t, const struct store_inode *th
 	size_t head;
 
 	if (store_inode_read(t->s, of.first, -ENOENT, &n) == 0)
-		return n.zone;
+		return n.attr.nlink > 0 || n.zone != zone ? level_of_zone(t->s, n.zone)
+		                                          : ACCESS_WRITE;
 	for (uint64_t point = t->point;
 	     point != PAST_NOW && store_image_seek(t->s, of, point, &image, &point, &t->image) == 1;
 	     point++)
 		if (record_get_inode_head(image.value, of.first, &n, &head) == NULL)
 			zone = n.zone;
-	return zone;
+	return zone != then->zone ? level_of_zone(t->s, zone) : ACCESS_WRITE;
 }
 
 /* The zone that has begun at this directory and was removed or moved; 0: none. */
@@ -66,7 +68,7 @@ static bool put_in_front(const char *begin, char **at, struct fs_str name)
 }
 
 /* Go up to the nearest directory of the table of rights. The file has the level of its path from there,
- * unless it or a directory on the way has come into a more closed zone. */
+ * unless it or a directory on the way is in a more closed zone now, or was at its end. */
 static enum access_level level_of_place(struct past_tree *t, struct past_inode *file)
 {
 	const struct access_table *table = store_access_table(t->s);
@@ -77,10 +79,11 @@ static enum access_level level_of_place(struct past_tree *t, struct past_inode *
 	uint64_t zone;
 
 	while ((dir = access_find_ino(table, file->n.attr.ino)) == NULL) {
+		const enum access_level since = level_since(t, &file->n);
+
+		level = MIN(level, since);
 		if ((zone = find_former_zone(table, file->n.attr.ino)) != 0)
 			return MIN(level, level_of_zone(t->s, zone));
-		if ((zone = find_last_zone(t, &file->n)) != file->n.zone)
-			level = MIN(level, level_of_zone(t->s, zone));
 		if (store_past_dentry(t, file->n.parent, file->n.cookie, &d) != 0 ||
 		    d.ino != file->n.attr.ino)
 			return ACCESS_NONE;
