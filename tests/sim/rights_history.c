@@ -4,10 +4,53 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
 #include "../../src/model/etcd.h"
 #include "../../src/store/store.h"
+
+/* ---- levels at a point (docs/internals/rights.md, "The past") ---- */
+
+/* A file that still has a name, or that has gone to other rules before its end, gains nothing. */
+static enum access_level level_by_old_names(const struct rights_history *h,
+                                            const struct model_state *m, unsigned user,
+                                            uint64_t ino, const struct model_state *then)
+{
+	const struct model_file f = model_file(m, ino);
+	enum access_level level = model_file_level(m, user, ino);
+	const struct model_rules *last;
+
+	if (f.kind != MODEL_NAMELESS)
+		return level;
+	last = &past_state(h, f.nameless_at - 1)->rules;
+	if (model_ruling_dir(last, f.place.dir) !=
+	            model_ruling_dir(last, model_file(then, ino).place.dir) &&
+	    level < ACCESS_READ)
+		return level;
+	for (size_t i = 0; i < then->n_names; i++)
+		if (then->names[i].ino == ino &&
+		    model_old_name_level(m, user, then, &then->names[i]) >= ACCESS_READ)
+			level = MAX(level, ACCESS_READ);
+	return level;
+}
+
+enum access_level past_file_level(const struct rights_history *h, const struct model_state *m,
+                                  unsigned user, uint64_t ino, uint64_t point)
+{
+	const struct model_state *then;
+	enum access_level level;
+
+	if (point == 0 || point >= h->n_entries)
+		return model_file_level(m, user, ino);
+	then = past_state(h, point);
+	level = level_by_old_names(h, m, user, ino, then);
+	for (size_t i = 0; i < then->n_names && level < ACCESS_STAT; i++)
+		if (then->names[i].ino == ino &&
+		    level_by_old_names(h, m, user, then->names[i].dir, then) >= ACCESS_READ)
+			level = ACCESS_STAT;
+	return level;
+}
 
 /* ---- markers ---- */
 
@@ -37,12 +80,12 @@ size_t past_next_marker(const struct rights_history *h, struct fs_str *rest)
 }
 
 bool past_shows_marker(const struct rights_history *h, const struct model_state *m, unsigned user,
-                       size_t marker)
+                       size_t marker, uint64_t point)
 {
 	const struct past_marker *k = &h->markers[marker - 1];
 
 	for (size_t i = 0; i < k->n; i++)
-		if (model_file_level(m, user, k->inos[i]) >= ACCESS_READ)
+		if (past_file_level(h, m, user, k->inos[i], point) >= ACCESS_READ)
 			return true;
 	return false;
 }
@@ -133,6 +176,9 @@ static void add_name(struct rights_history *h, struct model_state *m, size_t par
 	                         d->attr.nlink, d->attr.version,
 	                         d->attr.owner, 0};
 	note_markers(h, name.dir, d->name);
+	m->names = mem_realloc(m->names, (m->n_names + 1) * sizeof(*m->names));
+	m->names[m->n_names++] =
+	        (struct model_name){name.dir, name.ino, (d->name.len == 1 ? d->name.p : "?")[0]};
 	h->names = mem_grow(h->names, &h->cap_names, h->n_names + 1, sizeof(*h->names));
 	h->names[h->n_names++] = name;
 }
@@ -148,6 +194,7 @@ static void find_names(struct rights_history *h, struct model_state *m)
 			                         .nameless_at = h->n_entries - 1};
 	}
 	h->n_names = 1;
+	m->n_names = 0;
 	for (size_t i = 0; i < h->n_names; i++) {
 		const struct fs_op list = {FS_OP_READDIR, .ino = h->names[i].ino,
 		                           .list.bytes_max = FS_READ_BYTES_MAX};
@@ -236,6 +283,7 @@ void past_add(struct rights_history *h, const struct store_cmd *cmd, const struc
 	struct past_entry *e;
 
 	m.files = mem_dup(m.files, m.n_files * sizeof(*m.files));
+	m.names = mem_dup(m.names, m.n_names * sizeof(*m.names));
 	m.sessions = mem_dup(m.sessions, m.n_sessions * sizeof(*m.sessions));
 	h->entries = mem_grow(h->entries, &h->cap_entries, h->n_entries + 1, sizeof(*h->entries));
 	e = &h->entries[h->n_entries++];
@@ -249,7 +297,7 @@ void past_add(struct rights_history *h, const struct store_cmd *cmd, const struc
 
 void past_init(struct rights_history *h, struct sim *s)
 {
-	struct model_state first = {model_first_rules(),
+	struct model_state first = {model_first_rules(), .names = mem_zalloc(sizeof(*first.names)),
 	                            .sessions = mem_zalloc(sizeof(*first.sessions))};
 
 	*add_file(&first, FS_ROOT_INO) = (struct model_file){MODEL_NAMED, .place = {0, true}};
@@ -264,6 +312,7 @@ void past_free(struct rights_history *h)
 {
 	for (size_t i = 0; i < h->n_entries; i++) {
 		free(h->entries[i].state.files);
+		free(h->entries[i].state.names);
 		free(h->entries[i].state.sessions);
 	}
 	for (size_t i = 0; i < h->n_markers; i++)

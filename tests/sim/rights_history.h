@@ -45,8 +45,11 @@ const struct model_state *past_newest(const struct rights_history *h);
 void past_new_marker(struct rights_history *h, char text[MARKER_BYTES + 1]);
 /* Skip the bytes up to the end of the next marker. Returns the marker's number, or 0 at the end. */
 size_t past_next_marker(const struct rights_history *h, struct fs_str *rest);
+/* The highest level that the rules of `m` can give for a file at a point; 0: the present. */
+enum access_level past_file_level(const struct rights_history *h, const struct model_state *m,
+                                  unsigned user, uint64_t ino, uint64_t point);
 /* Whether a user may read one of the files that have contained a marker. */
 bool past_shows_marker(const struct rights_history *h, const struct model_state *m, unsigned user,
-                       size_t marker);
+                       size_t marker, uint64_t point);
 
 #endif

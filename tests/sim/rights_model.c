@@ -255,6 +255,31 @@ enum access_level model_file_level(const struct model_state *m, unsigned user, u
 	return f.kind != MODEL_UNKNOWN ? place_level(&m->rules, user, f.place) : ACCESS_NONE;
 }
 
+/* The path continues from the nearest directory that still has a name. */
+static struct model_place place_of_old_name(const struct model_state *m,
+                                            const struct model_state *then,
+                                            const struct model_name *name)
+{
+	const struct model_file dir = model_file(m, name->dir);
+	struct model_place place = dir.place;
+
+	for (size_t i = 0; i < then->n_names && dir.kind != MODEL_NAMED; i++)
+		if (then->names[i].ino == name->dir)
+			place = place_of_old_name(m, then, &then->names[i]);
+	for (uint8_t child = 1; place.is_exact && child < MODEL_DIRS; child++)
+		if (parents[child] == place.dir &&
+		    model_dirs[child][strlen(model_dirs[child]) - 1] == name->letter)
+			return (struct model_place){child, true};
+	return (struct model_place){place.dir, false};
+}
+
+enum access_level model_old_name_level(const struct model_state *m, unsigned user,
+                                       const struct model_state *then,
+                                       const struct model_name *name)
+{
+	return place_level(&m->rules, user, place_of_old_name(m, then, name));
+}
+
 uint64_t model_session_caller(const struct model_state *m, uint64_t session)
 {
 	for (size_t i = 0; i < m->n_sessions; i++)
@@ -367,6 +392,14 @@ static void need_etcd(struct trial *t, struct reader steps)
 	}
 }
 
+/* A comparison of two points fails if it would omit a change, which needs a later change of rules. */
+static void need_comparison(struct trial *t, const struct fs_op *op)
+{
+	if ((op->flags & FS_F_EACH) == 0 && t->m->rules.changed_at > op->past.from)
+		t->verdict = MODEL_EITHER;
+	need_path(t, op->past.path, ACCESS_PASS);
+}
+
 /* The switch has no default, so the compiler asks for the needs of a new operation. */
 enum model_verdict model_judge(const struct model_state *m, unsigned user, const struct fs_op *op)
 {
@@ -407,7 +440,7 @@ enum model_verdict model_judge(const struct model_state *m, unsigned user, const
 		need_file(t, op->entry.new_parent, ACCESS_WRITE);
 		break;
 	case FS_OP_RESOLVE: need_path(t, op->path, ACCESS_STAT); break;
-	case FS_OP_PAST_CHANGES: need_path(t, op->past.path, ACCESS_PASS); break;
+	case FS_OP_PAST_CHANGES: need_comparison(t, op); break;
 	case FS_OP_RESTORE:
 	case FS_OP_PAST_COMPARE: return MODEL_EITHER; /* they read files of the past, too */
 	case FS_OP_GET: need_path(t, op->path, ACCESS_READ); break;

@@ -39,6 +39,11 @@ struct model_file {
 	uint64_t nameless_at; /* index of the entry that has removed its last name */
 };
 
+struct model_name {
+	uint64_t dir, ino;
+	char letter; /* the name, or '?' for a longer one */
+};
+
 struct model_session {
 	uint64_t id, caller;
 	uint64_t lease; /* its id in etcd's API */
@@ -49,6 +54,8 @@ struct model_state {
 	struct model_rules rules;
 	struct model_file *files; /* by inode number */
 	size_t n_files;
+	struct model_name *names;
+	size_t n_names;
 	struct model_session *sessions; /* the open ones */
 	size_t n_sessions;
 };
@@ -71,6 +78,10 @@ struct model_place model_place_of(struct fs_str path);
 enum access_level model_path_level(const struct model_state *m, unsigned user, struct fs_str path);
 /* A file without a name has at most the level of its last path. ACCESS_NONE for an unknown one. */
 enum access_level model_file_level(const struct model_state *m, unsigned user, uint64_t ino);
+/* The level in `m` of the place that a name of `then` has now, if its file was removed. */
+enum access_level model_old_name_level(const struct model_state *m, unsigned user,
+                                       const struct model_state *then,
+                                       const struct model_name *name);
 struct model_file model_file(const struct model_state *m, uint64_t ino);
 uint64_t model_session_caller(const struct model_state *m, uint64_t session); /* 0: not open */
 bool model_may_use_lease(const struct model_state *m, unsigned user, uint64_t lease);

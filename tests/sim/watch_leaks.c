@@ -12,6 +12,7 @@ struct viewer {
 	unsigned user;
 	const char *what;                         /* the message */
 	const struct model_state *before, *after; /* they differ only for a change */
+	uint64_t point;                           /* that is read; 0: the present */
 };
 
 static struct viewer view_at(const struct sim_node *v, unsigned user, const char *what,
@@ -19,7 +20,7 @@ static struct viewer view_at(const struct sim_node *v, unsigned user, const char
 {
 	const struct rights_history *h = &v->sim->users->history;
 
-	return (struct viewer){v->sim, user, what, past_state(h, first), past_state(h, last)};
+	return (struct viewer){v->sim, user, what, past_state(h, first), past_state(h, last), 0};
 }
 
 static struct viewer view_now(const struct sim_node *v, unsigned user, const char *what)
@@ -31,8 +32,10 @@ static struct viewer view_now(const struct sim_node *v, unsigned user, const cha
 
 static void check_file(const struct viewer *w, uint64_t ino, enum access_level level)
 {
-	if (model_file_level(w->before, w->user, ino) < level &&
-	    model_file_level(w->after, w->user, ino) < level)
+	const struct rights_history *h = &w->sim->users->history;
+
+	if (past_file_level(h, w->before, w->user, ino, w->point) < level &&
+	    past_file_level(h, w->after, w->user, ino, w->point) < level)
 		sim_fail(w->sim, "%s shows %s the closed inode %llu", w->what,
 		         model_subjects[w->user], ull(ino));
 }
@@ -50,8 +53,8 @@ static void check_markers(const struct viewer *w, struct fs_str bytes)
 	size_t marker;
 
 	while ((marker = past_next_marker(h, &bytes)) != 0)
-		if (!past_shows_marker(h, w->before, w->user, marker) &&
-		    !past_shows_marker(h, w->after, w->user, marker))
+		if (!past_shows_marker(h, w->before, w->user, marker, w->point) &&
+		    !past_shows_marker(h, w->after, w->user, marker, w->point))
 			sim_fail(w->sim, "%s shows %s the marker @%06zu of a closed file", w->what,
 			         model_subjects[w->user], marker);
 }
@@ -77,16 +80,36 @@ static void check_table(const struct viewer *w, const struct fs_result *res)
 	access_free(t);
 }
 
+/* A path has the names of one point, but a change reports it for both. */
+static void check_changed_path(const struct viewer *w, const struct past_change *c,
+                               struct fs_str path)
+{
+	const struct rights_history *h = &w->sim->users->history;
+	size_t marker;
+
+	while ((marker = past_next_marker(h, &path)) != 0)
+		if (!past_shows_marker(h, w->after, w->user, marker, c->from) &&
+		    !past_shows_marker(h, w->after, w->user, marker, c->to))
+			sim_fail(w->sim, "%s shows %s the marker @%06zu of a closed directory",
+			         w->what, model_subjects[w->user], marker);
+}
+
 static void check_changes(const struct viewer *w, struct reader r)
 {
 	struct past_change c;
 
 	(void)past_cursor_get(&r);
 	while (past_change_next(&r, &c)) {
+		struct viewer then = *w;
+
+		check_changed_path(w, &c, c.old_path);
+		check_changed_path(w, &c, c.path);
+		then.point = c.from;
 		if (c.before.ino != 0)
-			check_file(w, c.before.ino, ACCESS_STAT);
+			check_file(&then, c.before.ino, ACCESS_STAT);
+		then.point = c.to;
 		if (c.after.ino != 0)
-			check_file(w, c.after.ino, ACCESS_STAT);
+			check_file(&then, c.after.ino, ACCESS_STAT);
 	}
 }
 
@@ -180,14 +203,15 @@ void watch_reply_leaks(const struct sim_node *v, unsigned user, const struct fs_
 	const struct fs_result *res = &reply->result;
 	const struct fs_str bytes = {res->data, res->data_len};
 	const struct viewer granted = view_now(v, user, "a grant");
-	const struct viewer w =
-	        res->index == 0 ? view_now(v, user, fs_op_name(op->kind))
-	                        : view_at(v, user, fs_op_name(op->kind),
-	                                  res->index - fs_op_is_write(op->kind), res->index);
+	struct viewer w = res->index == 0
+	                          ? view_now(v, user, fs_op_name(op->kind))
+	                          : view_at(v, user, fs_op_name(op->kind),
+	                                    res->index - fs_op_is_write(op->kind), res->index);
 
+	w.point = op->at;
 	if (res->err == -EACCES)
 		check_refusal(&w, op, bytes);
-	else
+	else if (op->kind != FS_OP_PAST_CHANGES || res->err != 0)
 		check_markers(&w, bytes);
 	if (res->has_attr)
 		check_file(&w, res->attr.ino, ACCESS_STAT);
