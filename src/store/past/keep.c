@@ -184,6 +184,16 @@ static bool save_image(struct store *s, const struct store_note *note, enum past
 	return true;
 }
 
+/* Cleanup can change an inode before the pending point is made. Its image then belongs to an older one. */
+static bool has_changed_since(const struct store *s, const struct store_note *note,
+                              const struct record_point *point)
+{
+	if (s->version >= FS_VERSION_0_3 &&
+	    (point->until_index == 0 || note->changed_at < point->until_index))
+		return false;
+	return note->changed_at > point->stamp.index;
+}
+
 /* A zone whose history is off saves its records only for the last point that has it, and without contents. */
 static void save_images(struct store *s, struct record_point *newest, bool must_save_newest)
 {
@@ -194,7 +204,7 @@ static void save_images(struct store *s, struct record_point *newest, bool must_
 		struct record_point *point =
 		        mode == PAST_OFF ? store_point_at(s, last_point) : newest;
 
-		if (point != NULL && note->changed_at > point->stamp.index)
+		if (point != NULL && has_changed_since(s, note, point))
 			continue; /* that change has saved the image, so a busy file needs no search */
 		if (point == NULL || note->first >= point->next_ino ||
 		    !save_image(s, note, mode, point))
