@@ -75,12 +75,22 @@ void store_loads_note_change(struct store *s, const struct fs_op *op)
 	l->removes = MAX(l->removes, removes_tree ? LOAD_REMOVES_TREE : removes);
 }
 
-/* The recent load that has saved the newest image of an inode; NULL: none. */
-static struct record_load *find_load_of_inode(struct store *s, uint64_t ino)
+static bool has_name(struct engine_bytes inode, uint64_t ino)
+{
+	struct store_inode n;
+	size_t head;
+
+	return record_get_inode_head(inode, ino, &n, &head) == NULL && n.attr.nlink > 0;
+}
+
+/* Find the load that has saved the newest image of an inode with a name; NULL: none. Returns false if no
+ * such image is as new as the recent loads. */
+static bool find_load_of_inode(struct store *s, uint64_t ino, struct record_load **found)
 {
 	const struct record_key prefix = record_key(RECORD_INODE_IMAGE, ino, 0);
-	struct record_load *found = NULL, *l;
 	const struct record_point *first;
+	const struct record_load *l;
+	bool has_image = false;
 	struct record_image image;
 	struct record_key from;
 	uint64_t oldest = UINT64_MAX;
@@ -90,25 +100,27 @@ static struct record_load *find_load_of_inode(struct store *s, uint64_t ino)
 		if (store_load_is_recent(l, timer_ns(s)))
 			oldest = MIN(oldest, l->id);
 	if (oldest == UINT64_MAX)
-		return NULL;
+		return false;
 	first = store_point_at(s, oldest - 1);
 	from = record_past_key(RECORD_INODE_IMAGE, ino, 0, first != NULL ? first->stamp.index : 0);
 	store_walk_open(s, &w, &prefix, &from);
-	while (store_walk_next(s, &w) == 1)
-		if (record_get_image(w.value, &image) == NULL &&
-		    (l = store_load_of(s, image.load)) != NULL)
-			found = l;
+	while (store_walk_next(s, &w) == 1) {
+		if (record_get_image(w.value, &image) != NULL || !has_name(image.value, ino))
+			continue;
+		*found = store_load_of(s, image.load);
+		has_image = true;
+	}
 	store_walk_close(&w);
-	return found;
+	return has_image;
 }
 
-/* The newest recent load that has removed at least this much; NULL: none. */
-static struct record_load *find_remover(struct store *s, enum load_removal removes)
+/* The newest recent load that has removed a tree; NULL: none. */
+static struct record_load *find_tree_remover(struct store *s)
 {
 	struct record_load *found = NULL, *l;
 
 	for (l = s->past.loads; l < s->past.loads + RECORD_LOADS; l++)
-		if (l->removes >= removes && store_load_is_recent(l, timer_ns(s)) &&
+		if (l->removes >= LOAD_REMOVES_TREE && store_load_is_recent(l, timer_ns(s)) &&
 		    (found == NULL || l->id > found->id))
 			found = l;
 	return found;
@@ -116,28 +128,32 @@ static struct record_load *find_remover(struct store *s, enum load_removal remov
 
 static bool is_file_with_name(const struct engine_record *now, uint64_t ino)
 {
-	struct store_inode n;
-	size_t head;
+	return now->exists && has_name(engine_record_value(now), ino);
+}
 
-	return now->exists &&
-	       record_get_inode_head(engine_record_value(now), ino, &n, &head) == NULL &&
-	       n.attr.nlink > 0;
+/* An inode is freed directly after its contents, so its image does not exist yet. */
+static bool is_freed_with_inode(const struct store *s, const struct store_note *note)
+{
+	const struct store_note *next = note, *end = s->notes->at + s->notes->n;
+
+	while (next < end && next->kind != RECORD_INODE)
+		next++;
+	return next < end && next->first == note->first;
 }
 
 /* Cleanup removes the names of a large tree, and frees the contents of files. The number of a content is
- * usually that of its inode. */
+ * usually that of its inode. Other contents get no load: a wrong guess could lose the past of another job. */
 static struct record_load *find_load_of_cleanup(struct store *s, const struct store_note *note)
 {
-	struct record_load *l;
+	struct record_load *l = NULL;
 
-	if (note->kind == RECORD_CHUNK || note->kind == RECORD_XATTRS) {
-		l = find_load_of_inode(s, note->first);
-		return l != NULL ? l : find_remover(s, LOAD_REMOVES_NAME);
-	}
+	if ((note->kind == RECORD_CHUNK || note->kind == RECORD_XATTRS) &&
+	    (find_load_of_inode(s, note->first, &l) || !is_freed_with_inode(s, note)))
+		return l;
 	if (note->kind == RECORD_INODE &&
 	    is_file_with_name(s->e->batch[note->change].record, note->first))
 		return NULL;
-	return find_remover(s, LOAD_REMOVES_TREE);
+	return find_tree_remover(s);
 }
 
 struct record_load *store_loads_find(struct store *s, const struct store_note *note)
