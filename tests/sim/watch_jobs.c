@@ -53,6 +53,10 @@ static void check_name(struct past_watch *w, raft_index point, const struct copi
 		made--;
 	job = w->entries[made].job;
 	w->sim->totals.versions_left_out++;
+	/* A removal is noted under the cookie. With equal hashes, the name can come back under another. */
+	if (old == NULL && w->sim->plan.name_hashes != 0 &&
+	    find_version(w, made - 1, name)->cookie != name->cookie)
+		return;
 	if (job != 0 && job != w->entries[index].job &&
 	    !may_have_reached_limit(w, w->entries[index].job))
 		sim_fail(w->sim,
