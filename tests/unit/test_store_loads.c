@@ -72,7 +72,7 @@ static void finish_removals(void)
 		OK(administer(&(struct fs_op){.kind = FS_OP_TRIM}));
 		trim();
 	}
-	wait_s(11);
+	wait_s(31); /* a mount can keep a removed file for longer than 30 s */
 	trim();
 	for (; store_lingering(k.s) > 0; buf_clear(&inos)) {
 		(void)store_each_lingering(k.s, 0, 3, note_lingering, &inos);

@@ -8,7 +8,8 @@
 #include "../records/steady.h"
 
 #define NS_PER_S           1000000000ull
-#define FREEING_NS         (30 * NS_PER_S) /* removed files are usually freed within this time */
+#define FREEING_NS         (30 * NS_PER_S)  /* removed files are usually freed within this time */
+#define RECENT_NS          (600 * NS_PER_S) /* those that a mount has used stay longer */
 #define REPORT_NS          (86400 * NS_PER_S)
 #define SPARED_BYTES_LEAST (32ull << 20)
 
@@ -24,13 +25,13 @@ bool store_load_is_large(const struct store *s, const struct record_load *l)
 
 bool store_load_is_recent(const struct record_load *l, uint64_t now_ns)
 {
-	return store_time_is_within(l->grown_ns, FREEING_NS, now_ns);
+	return store_time_is_within(l->grown_ns, l->removes != 0 ? RECENT_NS : FREEING_NS, now_ns);
 }
 
 static bool may_grow(const struct record_load *l, uint64_t now_ns)
 {
 	return store_time_is_within(MAX(l->grown_ns, l->changed_ns), SOURCE_PAUSE_NS, now_ns) ||
-	       (l->removes != 0 && store_load_is_recent(l, now_ns));
+	       (l->removes != 0 && store_time_is_within(l->grown_ns, FREEING_NS, now_ns));
 }
 
 static uint64_t growing_bytes(const struct store *s, uint64_t now_ns)
