@@ -21,5 +21,5 @@ void store_inode_free(struct store *s, struct store_inode *n)
 	store_quota_root_gone(s, n);
 	store_quota_count(s, n->quota, -1, -bytes);
 	store_state_del(s, &k);
-	store_note(s, RECORD_INODE, n->attr.ino, 0, n->zone);
+	store_note(s, RECORD_INODE, n->attr.ino, 0, n->is_unkept ? STORE_ZONE_ALWAYS : n->zone);
 }

@@ -51,7 +51,7 @@ static int remove_name(struct store *s, const struct store_walk *w, struct store
 	store_state_del(s, &k); /* d.name is in this record, so it is invalid from here on */
 	/* A search at a point needs the placeholders, too. They have nothing that a mode must omit. */
 	store_note(s, RECORD_DENTRY, w->key.first, w->key.second,
-	           d.ino != 0 ? n->zone : STORE_ZONE_ALWAYS);
+	           d.ino != 0 && !n->is_unkept ? n->zone : STORE_ZONE_ALWAYS);
 	return d.ino != 0 ? 1 : 0;
 }
 
