@@ -7,7 +7,7 @@ from harness import check, run, text_of, wait_for
 
 
 def test_a_large_removal_leaves_the_past_of_other_directories(env):
-    with env.cluster(1) as cluster:
+    with env.cluster(1, name=f"doctor{os.getpid()}") as cluster:  # doctor checks all mounts of a cluster with this name
         m = cluster.mount()
         cluster.ctl("history", "set", "--bytes", "256K")
         cluster.ctl("set", "app/conf", "old")

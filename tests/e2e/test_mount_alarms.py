@@ -30,7 +30,7 @@ def test_a_killed_mount_counts_as_lost_until_it_is_back(env):
 def test_doctor_warns_of_set_user_id_files_and_devices(env):
     if os.geteuid() != 0:
         raise Skipped("only root can mount with suid")
-    with env.cluster(1) as cluster:
+    with env.cluster(1, name=f"doctor{os.getpid()}") as cluster:  # doctor checks all mounts of a cluster with this name
         doctor = Doctor(env, cluster.toml)
         mount = cluster.mount("unsafe", "suid,dev")
         command = doctor.finds(f"warning .*{mount.path} allows set-user-ID files and devices")
