@@ -59,7 +59,7 @@ void lease_ask_for_more(struct client_lease *l, struct wire_request *q, uint64_t
 /* Get the next claim: a LOCK that enters a lock from lease_answer() into the log. The caller
  * repeats it like any change until it is answered, and then calls lease_claim_ended(). */
 bool lease_next_claim(struct client_lease *l, uint64_t now_ms, struct fs_op *op);
-/* Who has requested a lock from lease_answer(). The lock must exist, and its claim must not have ended. */
+/* The origin of a lock that lease_answer() has granted. The lock must exist, and its claim must not have ended. */
 struct store_origin *lease_lock_origin(struct client_lease *l, uint64_t ino);
 uint64_t lease_claim_at_ms(const struct client_lease *l); /* UINT64_MAX: none is needed */
 void lease_claim_ended(struct client_lease *l, uint64_t ino);

@@ -79,7 +79,7 @@ struct access_member {
 /* What the table keeps of a zone that was removed, or was moved out of the zone above it. The past still
  * has its files. access_former.h writes the list. */
 struct access_former {
-	uint64_t zone, ino; /* ino: of its top directory; 0: this stands for all dropped entries */
+	uint64_t zone, ino; /* ino: of its top directory; 0: a summary of the dropped entries */
 	uint64_t above;     /* the zone that it has left */
 	uint64_t last_point;
 	enum past_mode history; /* the mode that it had, whether its own or not */

@@ -148,7 +148,7 @@ struct past_trace {
 	uint64_t
 	        changed_at; /* an inode's last change; an old name's first change after its point */
 	uint64_t removed_at; /* an old name's last removal before the next point */
-	uint64_t job; /* with `command`: who has changed the inode, or has removed the name */
+	uint64_t job;        /* with `command`: the source of that change or removal */
 	uint32_t command;
 };
 

@@ -1,4 +1,4 @@
-"""Commands for rights, certificates and hosts say what they open or delete beyond their arguments, and ask on a terminal."""
+"""Commands for rights, certificates and hosts print a notice and ask before they open or delete more than they name."""
 
 import json
 import os

@@ -84,7 +84,7 @@ static int show_backups(const struct host *h, bool only_warnings, struct rfs_err
 	return rc == -ENOENT ? 0 : rc;
 }
 
-static bool was_declined; /* by the user, who has got a message */
+static bool was_declined; /* the user has answered no, and the message is printed */
 
 static int manage_backups(struct host *h, struct rfs_err *err)
 {

@@ -22,7 +22,7 @@ struct request {
 	const char *key; /* NULL: undo all of `part` */
 	bool is_job;
 	uint64_t cut_index;     /* only the changes after it are taken back; 0: all */
-	struct past_found part; /* what is taken back */
+	struct past_found part; /* the changes to undo */
 	struct past_found all;  /* with a key: the whole command */
 	const char *left_key;   /* one of `all` that is not taken back, or NULL */
 };

@@ -1,6 +1,6 @@
 /* A temporary file that is renamed to the key and replaced again before the next point never has the key
  * in the history. But one log entry has removed its name and has replaced the key's inode. The other
- * copies are files in the key's directory, and are judged by their names and by who has written them. A
+ * copies are files in the key's directory, and are judged by their names and by their commands. A
  * command may write many unrelated files, so having the same writer never suffices to destroy a file. */
 #include "forget_copies.h"
 

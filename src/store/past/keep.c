@@ -1,10 +1,10 @@
-/* A change at human pace gets a point after it, and one before it unless that exists. So the difference
- * between these two is exactly this change. Other changes get a point only if the newest one is a minute
- * old, and before them, so that a state that has lasted for a minute is always kept.
+/* Makes the points and images of a log entry. For a change with a job, jobs.c chooses the points.
  *
- * For a change whose job is known, jobs.c decides. For the others, three limits keep machines from making points: the pace of each inode (inodes/pace.c), the run of each
- * session, and the credit of the cluster. All of them are in records, so every node makes the same
- * points, also after a restart. */
+ * A change without a job gets a point before and after it if it is at human pace. Three limits keep
+ * machines from making such points: the pace of each inode (inodes/pace.c), the run of each session, and
+ * the credit of the cluster. All of them are in records, so every node makes the same points.
+ *
+ * Any change gets a point before it if the newest one is a minute old. */
 #include "keep.h"
 
 #include <sys/param.h>

@@ -277,7 +277,7 @@ struct record_lock {
 	uint64_t since;       /* the owner has had a lock on the file ever since this log index */
 	uint64_t seq;         /* sequence number of the command that requested the lock */
 	uint64_t pid, flags;  /* flags: enum record_lock_flag */
-	/* Who has requested it, as in struct store_inode. The record omits these if all are 0. */
+	/* The requester, as in struct store_inode. The record omits these if all are 0. */
 	uint64_t author, author_uid, program, user;
 };
 size_t record_lock_bytes(const struct record_lock *l);
