@@ -484,6 +484,7 @@ int replica_receive_request(struct replica_client *c, const struct wire_message 
 	case FRAME_SNAPSHOT_ACK:
 	case FRAME_ROOM:
 	case FRAME_ADDRESSES:
+	case FRAME_COMPARISON:
 		return rfs_err_set(err, RFS_EPROTO, "a client sent a message that only nodes send");
 	case FRAME_HELLO:
 	case FRAME_HELLO_REPLY:

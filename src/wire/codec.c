@@ -104,7 +104,7 @@ static const struct field keep_alive_reply[] = {
 static const struct field member[] = {
 	[1] = FIELD(id), FIELD(address), FIELD(learner), FIELD(match), FIELD(up), FIELD(promote),
 	[7] = FIELD(snapshot), FIELD(only_old), FIELD(only_new), FIELD(name), FIELD(is_full),
-	[12] = FIELD(snapshot_sent), FIELD(snapshot_bytes),
+	[12] = FIELD(snapshot_sent), FIELD(snapshot_bytes), FIELD(agrees), FIELD(differs),
 };
 #undef STRUCT
 static const struct fields member_fields = FIELDS(member, struct wire_member);
@@ -134,6 +134,7 @@ static const struct field status[] = {
 	[86] = FIELD(backup.error),
 	[87] = FIELD(checked_s), FIELD(is_damaged), FIELD(repairs), FIELD(damage),
 	[91] = FIELD(history.lost_ns), FIELD(history.lost_bytes),
+	[93] = FIELD(is_diverged), FIELD(is_rolled_back), FIELD(rollbacks),
 };
 #undef STRUCT
 
@@ -235,6 +236,15 @@ static const struct field addresses[] = {
 };
 #undef STRUCT
 
+#define STRUCT wire_comparison
+static const struct field comparison[] = {
+	[1] = FIELD(challenge), FIELD(echo), FIELD(is_answer), FIELD(term), FIELD(last.index),
+	[6] = FIELD(last.term), FIELD(state.pos.index), FIELD(state.pos.term), FIELD(state.digest),
+	[10] = FIELD(state.term_id), FIELD(is_damaged), FIELD(is_rolled_back), FIELD(your_term),
+	[14] = FIELD(your_held.index), FIELD(your_held.term), FIELD(compared), FIELD(differs),
+};
+#undef STRUCT
+
 #define STRUCT wire_backup
 static const struct field backup[] = {
 	[1] = FIELD(id), FIELD(min_index), FIELD(next), FIELD(stop), FIELD(with_history),
@@ -272,6 +282,7 @@ static const struct fields messages[] = {
 	[FRAME_LEASE] = FIELDS(lease, struct wire_lease),
 	[FRAME_REVOKE] = FIELDS(revocation, struct wire_revoke),
 	[FRAME_ADDRESSES] = FIELDS(addresses, struct wire_addresses),
+	[FRAME_COMPARISON] = FIELDS(comparison, struct wire_comparison),
 	[FRAME_MOUNT] = FIELDS(mount, struct wire_mount),
 };
 /* clang-format on */

@@ -64,6 +64,13 @@ struct wire_hello_reply {
 	bool is_unlisted;
 };
 
+/* Identifies the state after an entry, and the way to it (src/replica/lineage.h). Index 0: no state. */
+struct wire_fingerprint {
+	struct raft_pos pos;
+	uint64_t digest;  /* of the state after `pos`; 0: not known */
+	uint64_t term_id; /* tells two terms with the number `pos.term` apart; 0: not known */
+};
+
 /* What a mount asks for besides the result of a read, since FS_VERSION_0_2. The leader may grant less. */
 struct wire_prefetch {
 	uint64_t dir, after; /* the names of this directory after this cookie; dir 0: none */
@@ -179,6 +186,8 @@ struct wire_member {
 	bool is_full;                 /* it has reported that its disk has no room for new data */
 	/* With `snapshot`: the bytes sent so far, and an estimate of all bytes. */
 	uint64_t snapshot_sent, snapshot_bytes;
+	/* The result of the answering node's latest comparison with the member. Both false: unknown. */
+	bool agrees, differs;
 };
 
 /* The daily backups of a node's host. Dates are in seconds since 1970. */
@@ -236,6 +245,10 @@ struct wire_status {
 	bool is_damaged;  /* the node answers nothing from its store, and waits for a copy */
 	uint64_t repairs; /* how often it has replaced a damaged store since its start */
 	char damage[WIRE_TEXT_MAX]; /* the latest damage; "": none */
+	/* The node differs from another one, and no majority agrees with it. It serves no data. */
+	bool is_diverged;
+	bool is_rolled_back; /* the node has gone back in time, and has not caught up yet */
+	uint64_t rollbacks;  /* how often it has noticed that since its start */
 };
 
 /* The numbers are part of the protocol. */
@@ -446,6 +459,26 @@ struct wire_addresses {
 	size_t n_reached;
 };
 
+/* Since FS_VERSION_0_3, a node regularly sends this to the other members (src/replica/comparison.h). */
+struct wire_comparison {
+	/* The sender's number for the receiver's present connection, and the latest such number that
+	 * it has received. The rest of the message counts only if `echo` is up to date. */
+	uint64_t challenge, echo;
+	bool is_answer; /* otherwise the receiver answers at once, if that brings news */
+
+	raft_term term;       /* the sender's; it is on disk */
+	struct raft_pos last; /* of the sender's log */
+	struct wire_fingerprint state;
+	bool is_damaged, is_rolled_back;
+
+	/* What the sender remembers of the receiver: its term, and a committed entry on its disk. */
+	raft_term your_term;
+	struct raft_pos your_held;
+	/* The sender has compared the receiver's state after this entry with its own; 0: it has not. */
+	raft_index compared;
+	bool differs;
+};
+
 /* A client's request for the whole state, as a backup. The client begins with `next` 0, and later
  * acknowledges the chunks before `next`. */
 struct wire_backup {
@@ -475,6 +508,7 @@ struct wire_message {
 		const struct wire_snapshot_ack *snapshot_ack;
 		const struct wire_room *room;
 		const struct wire_addresses *addresses;
+		const struct wire_comparison *comparison;
 
 		const struct wire_request *request;
 		const struct wire_reply *reply;

@@ -45,6 +45,7 @@ enum frame_type {
 	FRAME_REVOKE = 23,
 	FRAME_MOUNT = 24,
 	FRAME_ADDRESSES = 25,
+	FRAME_COMPARISON = 26,
 };
 
 /* Append a frame without copying its payload. frame_begin() reserves the header and returns its

@@ -59,6 +59,8 @@ static void copy_message(struct sim *s, struct sim_event *e, const struct wire_m
 		copy->wire.snapshot_ack = &copy->ack;
 	} else if (m->type == FRAME_ADDRESSES) {
 		copy->wire.addresses = e->bytes = mem_dup(m->addresses, sizeof(*m->addresses));
+	} else if (m->type == FRAME_COMPARISON) {
+		copy->wire.comparison = e->bytes = mem_dup(m->comparison, sizeof(*m->comparison));
 	} else {
 		copy->room = *m->room;
 		copy->wire.room = &copy->room;

@@ -125,6 +125,7 @@ static void touch_message(enum frame_type type, const void *message)
 	case FRAME_RENEWAL:
 	case FRAME_LEASE:
 	case FRAME_ADDRESSES:
+	case FRAME_COMPARISON:
 	case FRAME_REVOKE:
 	case FRAME_MOUNT:
 	case FRAME_ROOM:
@@ -214,7 +215,7 @@ unsigned decode_all(const uint8_t *p, size_t n)
 
 	decode_past_lists(p, n);
 	decode_past_records(p, n);
-	for (int type = FRAME_HELLO; type <= FRAME_ADDRESSES; type++) {
+	for (int type = FRAME_HELLO; type <= FRAME_COMPARISON; type++) {
 		struct frame f = {(uint16_t)type, p, (uint32_t)n};
 		struct rfs_err err = {0};
 		void *m = wire_get(&f, &err);
