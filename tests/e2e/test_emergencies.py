@@ -3,74 +3,22 @@
 A function with @emergency is one row of the table. The tests at the end run several rows on one cluster.
 """
 
+import importlib
 import os
 import re
 import shlex
 import shutil
 import signal
 import sys
+from pathlib import Path
 
 from disks import MIB, SmallDisk
-from harness import FULL, Proc, check, detach, equal, errno_of, limit, program, run, text_of, wait_for
+from harness import FULL, Proc, check, detach, equal, limit, program, run, text_of, wait_for
 from managed import ManagedCluster
-from on_call import Machine, OnCall, read_table
+from night import EMERGENCIES, Night, change_routes_to, emergency, ip_of, node_dir, nothing, restart, switch_off
+from on_call import Machine, read_table
 
 NOBODY = 65534
-EMERGENCIES = {}
-
-
-def emergency(cause):
-    return lambda function: EMERGENCIES.setdefault(cause, function)
-
-
-class Night(OnCall):
-    """A cluster with files. `places` must be healthy after each emergency; `mounts` must then have the files."""
-
-    def __init__(self, env, cluster, places):
-        super().__init__(env.dir)
-        self.cluster, self.places, self.files, self.warnings = cluster, places, {}, "$^"
-
-    def mounts(self):
-        return [host.mount for host in self.places]
-
-    def add_file(self):
-        name = f"file{len(self.files)}"
-        wait_for(lambda: errno_of((self.mounts()[0] / name).write_text, name * 100) == "ok", 20, "a write to succeed")
-        self.files[name] = name * 100
-
-    def go_through(self, causes):
-        table = read_table()
-        self.add_file()
-        for cause in causes:
-            print(f"emergency: {cause}", flush=True)
-            self.begin(table[cause])
-            EMERGENCIES[cause](self)
-            self.check_typed()
-            for place in self.places:
-                self.wait_healthy(place, self.warnings)
-            self.add_file()
-            for mount in self.mounts():
-                equal({name: (mount / name).read_text() for name in self.files}, self.files, f"the files in {mount} after: {cause}")
-
-    def solve(self, place, **how):
-        self.follow(place, self.find(place, true=how.get("true")), **how)
-
-
-def ip_of(host):
-    return host.address.split(":")[0]
-
-
-def node_dir(host):
-    return host.data / "nodes" / str(host.id)
-
-
-def restart(host):
-    """Start the host with the command that has set it up, and do not wait."""
-    host.launch().wait_said("already belongs")
-
-
-def nothing(_):
-    pass
 
 
 # ---- joining ----
@@ -210,20 +158,6 @@ def blocked_port(night):
         check(f"on {ip_of(host)};" in step and "7001 drop" in night.type(host, step), f"{step} does not show the rule")
         open_port(night, host)
     night.solve(host, hands={"^nft": remove_rule})
-
-
-def change_routes_to(night, host, verb):
-    """Commands wait for a silent host. Without E2E_FULL, they get an error at once instead."""
-    for name in night.cluster.network.names:
-        if name != host.name and not FULL:
-            night.cluster.network.ip(name, f"route {verb} unreachable {ip_of(host)}")
-
-
-def switch_off(night, host):
-    night.cluster.network.isolate(host.name)
-    change_routes_to(night, host, "add")
-    host.kill()
-    night.places.remove(host)
 
 
 def join_new_host(night, name, command):
@@ -461,7 +395,9 @@ def chosen(causes):
 
 
 def test_each_row_of_the_table_has_a_test(env):
-    equal(sorted(ONE_HOST + WHOLE_CLUSTER + DISKS + BY_HAND), sorted(read_table()), "the emergencies of the tests")
+    """Each file emergencies_*.py lists in CAUSES the rows that its own tests go through."""
+    others = [cause for path in Path(__file__).parent.glob("emergencies_*.py") for cause in importlib.import_module(path.stem).CAUSES]
+    equal(sorted(ONE_HOST + WHOLE_CLUSTER + DISKS + BY_HAND + others), sorted(read_table()), "the emergencies of the tests")
     equal(sorted(EMERGENCIES), sorted(read_table()), "the emergencies with a function")
 
 
