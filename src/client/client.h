@@ -81,6 +81,11 @@ struct client_opts {
 	 * for too long. After this call, lock requests and changes that may have taken effect end
 	 * with RFS_ESESSION. Other changes are sent again in a new session. May be NULL. */
 	void (*on_session_lost)(void *ctx, uint64_t session);
+	/* Called when the cluster has gone back: it has lost a state that this client has seen, and uses
+	 * its numbers for other things (seen.h). `index`: the cluster's present log index. The session
+	 * and the caches have ended. After this call, requests that name an inode other than the root
+	 * end with -ESTALE. May be NULL. */
+	void (*on_went_back)(void *ctx, uint64_t index);
 	/* Called when client_info.is_revoked has changed (net/revocation.h), and in the first turn if
 	 * it is set. While the certificate is revoked, the client has no connection and no cache, and
 	 * ends each request at once with -EACCES. It keeps trying to connect. May be NULL. */
@@ -171,6 +176,14 @@ void client_abandon_lock(struct client_req *r);
  * one. Submit only operations that it has (fs_op_version()). */
 uint32_t client_protocol_version(const struct client *c);
 
+/* The newest state of the cluster that this client has seen; index 0: none. */
+struct wire_fingerprint client_seen(const struct client *c);
+/* The caller uses data of this state, from another source. If the cluster has lost the state, the
+ * client calls client_opts.on_went_back. This replaces the state of the previous call. */
+void client_add_seen(struct client *c, const struct wire_fingerprint *state);
+/* Another client has found that the cluster has gone back. Do what this client would do then. */
+void client_go_back(struct client *c);
+
 /* Returns the id of the client's session, or 0 if no session is open. */
 uint64_t client_session(const struct client *c);
 /* Begin to open the session now, because a change will follow. Otherwise that change opens it. */
@@ -206,8 +219,9 @@ void client_set_mount(struct client *c, const struct wire_mount *mount);
  *
  * `cb` is called with one or more events, or with none, which only shows that the connection works.
  * A later watch can continue from ev->next_index and ev->next_sub. ev->lost_to != 0: the nodes have
- * already deleted the changes from lost_from to lost_to, and the watch continues after them. `ev`
- * is borrowed during the call. The callback may call client_watch_end(). */
+ * already deleted the changes from lost_from to lost_to, and the watch continues after them. With
+ * ev->went_back, the cluster has instead lost changes that the watch may have reported, so any file
+ * may differ. `ev` is borrowed during the call. The callback may call client_watch_end(). */
 struct client_watch;
 typedef void (*client_watch_cb)(void *ctx, const struct wire_events *ev);
 

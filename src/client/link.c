@@ -360,6 +360,12 @@ void link_send(struct link *l, enum frame_type type, const void *message)
 	link_send_in_turn(l, type, message);
 }
 
+void link_request_status(struct link *l, uint64_t id)
+{
+	l->links->question.id = id;
+	link_send(l, FRAME_STATUS_REQUEST, &l->links->question);
+}
+
 void link_ask(struct link *l)
 {
 	struct client_core *core = l->links->core;
@@ -368,8 +374,7 @@ void link_ask(struct link *l)
 		return;
 	l->asked_ms = l->last_asked_ms = client_now(core);
 	l->asked_us = client_exact_us(core);
-	core->last_id++;
-	link_send(l, FRAME_STATUS_REQUEST, &core->last_id);
+	link_request_status(l, ++core->last_id);
 }
 
 /* Check that a node belongs to the client's cluster. If the caller has not named a cluster, this is

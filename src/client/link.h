@@ -55,6 +55,7 @@ struct links {
 	/* Until this time the client connects only to client_opts.likely_leader. */
 	uint64_t others_at_ms;
 	char cluster[CONFIG_NAME_MAX + 1]; /* "": not known yet */
+	struct wire_status_request question; /* what each status request asks the node to check */
 	uint64_t reconnects;
 	char conn_error[256]; /* why the last connection failed; "" after the leader was found */
 	char refusal[256];    /* why a node last refused this client */
@@ -94,6 +95,7 @@ bool link_disconnected(struct link *l, const struct rfs_err *why);
 void link_send(struct link *l, enum frame_type type, const void *message);
 /* The same within a turn of the client. That turn sends the message, so no further one is needed. */
 void link_send_in_turn(struct link *l, enum frame_type type, const void *message);
+void link_request_status(struct link *l, uint64_t id);
 void link_ask(struct link *l); /* request the node's status, if no such request is unanswered */
 /* Error: RFS_EIDENTITY if the node belongs to another cluster; the link must then be closed. */
 int link_take_status(struct link *l, const struct wire_status *st, struct rfs_err *err);

@@ -26,7 +26,7 @@ static void ask_node(struct survey *s, const struct config_node *at)
 	config_format_endpoint(at->host, at->port, n->address, sizeof(n->address));
 	if (l != NULL && l->up) {
 		n->link = l;
-		link_send(l, FRAME_STATUS_REQUEST, &s->id);
+		link_request_status(l, s->id);
 		return;
 	}
 	n->conn = sh->dial(sh->ctx, &(struct client_dial){.host = at->host,
@@ -178,7 +178,8 @@ void surveys_connected(struct surveys *all, struct client_conn *conn)
 
 	if (n == NULL)
 		return;
-	all->core->shell.send(conn, FRAME_STATUS_REQUEST, &n->survey->id);
+	all->core->shell.send(conn, FRAME_STATUS_REQUEST,
+	                      &(struct wire_status_request){.id = n->survey->id});
 	client_schedule(all->core);
 }
 

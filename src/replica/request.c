@@ -469,7 +469,7 @@ int replica_receive_request(struct replica_client *c, const struct wire_message 
 	case FRAME_REQUEST: handle_request(r, c, m->request); return 0;
 	case FRAME_LEASE: (void)take_lease_report(r, c, m->lease); return 0;
 	case FRAME_KEEP_ALIVE: handle_keep_alive(r, c, *m->keep_alive); return 0;
-	case FRAME_STATUS_REQUEST: send_status(r, c, *m->status_request); return 0;
+	case FRAME_STATUS_REQUEST: send_status(r, c, m->status_request->id); return 0;
 	case FRAME_ADMIN: handle_admin(r, c, m->admin); return 0;
 	case FRAME_MOUNT: take_mount_report(r, c, m->mount); return 0;
 	case FRAME_WATCH: /* a client that gets no events asks another node */

@@ -7,6 +7,10 @@
 
 /* clang-format off */
 
+/* A struct wire_fingerprint, as four fields. */
+/* NOLINTNEXTLINE(bugprone-macro-parentheses): `f` is the name of a member */
+#define FINGERPRINT_FIELDS(f) FIELD(f.pos.index), FIELD(f.pos.term), FIELD(f.digest), FIELD(f.term_id)
+
 #define STRUCT wire_hello
 static const struct field hello[] = {
 	[1] = FIELD(version_min), FIELD(version_max), FIELD(cluster), FIELD(node_id),
@@ -86,7 +90,7 @@ static const struct field reply[] = {
 	[28] = FIELD(result.attr.ttl_s), FIELD(protocol_version), FIELD(result.attr.limit),
 	[31] = FIELD_DATA(grant.entries, grant.entries_len), FIELD(grant.next_after),
 	[33] = FIELD(grant.pause_ms), FIELD(changed.after),
-	[35] = FIELD_DATA(changed.objects, changed.objects_len),
+	[35] = FIELD_DATA(changed.objects, changed.objects_len), FINGERPRINT_FIELDS(state),
 };
 #undef STRUCT
 
@@ -109,6 +113,15 @@ static const struct field member[] = {
 #undef STRUCT
 static const struct fields member_fields = FIELDS(member, struct wire_member);
 
+#define STRUCT wire_status_request
+static const struct field status_request[] = {
+	[1] = FIELD(id), FIELD(session),
+	[3] = FINGERPRINT_FIELDS(seen[WIRE_SEEN_OWN]),
+	[7] = FINGERPRINT_FIELDS(seen[WIRE_SEEN_ELSEWHERE]),
+	[11] = FINGERPRINT_FIELDS(seen[WIRE_SEEN_INHERITED]),
+};
+#undef STRUCT
+
 #define STRUCT wire_status
 static const struct field status[] = {
 	[1] = FIELD(id), FIELD(node_id), FIELD(address), FIELD(role), FIELD(term), FIELD(leader_id),
@@ -129,6 +142,8 @@ static const struct field status[] = {
 	[57] = FIELD(history.is_sampling), FIELD(history.is_full), FIELD(is_history_short),
 	[48] = FIELD(scrubbed), FIELD(set_aside),
 	[60] = FIELD(hostname), FIELD(disk_hangs), FIELD(earlier_commit), FIELD(lists_mounts),
+	[72] = FIELD(seen.verdict), FIELD(seen.session), FIELD(seen.lowest), FIELD(seen.seq),
+	[76] = FINGERPRINT_FIELDS(seen.state),
 	[80] = FIELD(backup.enabled_s), FIELD(backup.good_s), FIELD(backup.file),
 	[83] = FIELD(backup.is_encrypted), FIELD(backup.without_majority), FIELD(backup.tried_s),
 	[86] = FIELD(backup.error),
@@ -214,6 +229,7 @@ static const struct fields event_fields = FIELDS(event, struct wire_event);
 static const struct field events[] = {
 	[1] = FIELD(id), FIELD_POINTER(events, n, event_fields), FIELD(next_index), FIELD(next_sub),
 	[5] = FIELD(lost_from), FIELD(lost_to), FIELD(applied), FIELD(has_leader),
+	[9] = FINGERPRINT_FIELDS(state),
 };
 #undef STRUCT
 
@@ -265,7 +281,7 @@ static const struct fields messages[] = {
 	[FRAME_REPLY] = FIELDS(reply, struct wire_reply),
 	[FRAME_KEEP_ALIVE] = FIELDS(number, uint64_t),
 	[FRAME_KEEP_ALIVE_REPLY] = FIELDS(keep_alive_reply, struct wire_keep_alive_reply),
-	[FRAME_STATUS_REQUEST] = FIELDS(number, uint64_t),
+	[FRAME_STATUS_REQUEST] = FIELDS(status_request, struct wire_status_request),
 	[FRAME_STATUS] = FIELDS(status, struct wire_status),
 	[FRAME_ADMIN] = FIELDS(admin, struct wire_admin),
 	[FRAME_ADMIN_REPLY] = FIELDS(admin_reply, struct wire_admin_reply),

@@ -71,6 +71,28 @@ struct wire_fingerprint {
 	uint64_t term_id; /* tells two terms with the number `pos.term` apart; 0: not known */
 };
 
+/* A client's request for a node's status. Since FS_VERSION_0_3, the node also checks the states that the
+ * client has seen (src/client/seen.h). Older nodes ignore all but `id`. */
+enum wire_seen_kind {
+	WIRE_SEEN_OWN,       /* the newest state in a node's message to this client */
+	WIRE_SEEN_ELSEWHERE, /* the state of a saved copy, or what another client has seen */
+	WIRE_SEEN_INHERITED, /* what the previous process of a mount has seen */
+	WIRE_SEEN_KINDS
+};
+struct wire_status_request {
+	uint64_t id;
+	struct wire_fingerprint seen[WIRE_SEEN_KINDS];
+	uint64_t session; /* the client's; 0: none */
+};
+
+/* The result of that check. The numbers are part of the protocol. */
+enum wire_seen_verdict {
+	WIRE_SEEN_FITS = 0,    /* as far as the node knows, all these states are in its past */
+	WIRE_SEEN_AHEAD = 1,   /* the node has not reached one of them */
+	WIRE_SEEN_DIFFERS = 2, /* one of them is not in the node's past */
+	WIRE_SEEN_LOST = 3,    /* one of the last two, although a majority has confirmed the node's state */
+};
+
 /* What a mount asks for besides the result of a read, since FS_VERSION_0_2. The leader may grant less. */
 struct wire_prefetch {
 	uint64_t dir, after; /* the names of this directory after this cookie; dir 0: none */
@@ -164,6 +186,7 @@ struct wire_reply {
 	uint64_t leader_id;
 	char leader_address[WIRE_TEXT_MAX];
 	uint32_t protocol_version; /* the cluster's; 0: the node is older than version 3 */
+	struct wire_fingerprint state; /* the node's, if the client does not have it yet */
 };
 
 /* The leader's answer to FRAME_KEEP_ALIVE, with which a client keeps its session alive. Other nodes
@@ -198,6 +221,14 @@ struct wire_backup_report {
 	bool is_encrypted, without_majority;
 	uint64_t tried_s;              /* when the last attempt began */
 	char error[2 * WIRE_TEXT_MAX]; /* why it has failed; "": it has not */
+};
+
+/* A node's answer to the checks of struct wire_status_request. */
+struct wire_seen_answer {
+	uint32_t verdict;              /* enum wire_seen_verdict */
+	struct wire_fingerprint state; /* the node's; only with WIRE_SEEN_LOST */
+	/* The client's session, and the highest `lowest` and `seq` of its changes. Zeros: unknown. */
+	uint64_t session, lowest, seq;
 };
 
 /* A node's status. Only the leader fills in `match` of the members. */
@@ -240,6 +271,7 @@ struct wire_status {
 	uint64_t earlier_commit;          /* `commit` a few seconds ago; 0: not known */
 	bool lists_mounts;                /* the node accepts FRAME_MOUNT and WIRE_ADMIN_MOUNTS */
 	struct wire_backup_report backup;
+	struct wire_seen_answer seen;
 	/* When the node has last found its store intact, in seconds since 1970; 0: not since its start. */
 	uint64_t checked_s;
 	bool is_damaged;  /* the node answers nothing from its store, and waits for a copy */
@@ -429,6 +461,8 @@ struct wire_events {
 	bool has_leader; /* false: the node knows no leader, so changes may arrive late */
 	struct wire_event *events;
 	size_t n;
+	struct wire_fingerprint state; /* as in struct wire_reply */
+	bool went_back;                /* see client_watch(); this member is never sent */
 };
 
 /* Free space on a node's disk. 1: none. 2: enough only for changes that free space, such as
@@ -514,7 +548,7 @@ struct wire_message {
 		const struct wire_reply *reply;
 		const uint64_t *keep_alive; /* session id */
 		const struct wire_keep_alive_reply *keep_alive_reply;
-		const uint64_t *status_request; /* number of the request */
+		const struct wire_status_request *status_request;
 		const struct wire_status *status;
 		const struct wire_admin *admin;
 		const struct wire_admin_reply *admin_reply;

@@ -593,10 +593,13 @@ static void do_record(struct any_input *in)
 	case 255: hang_up(&t.odd); return;
 	case 254: put_long_request(in); return;
 	case 253:
+		number = any_number(in);
+		wire_put(&t.odd.out, FRAME_STATUS_REQUEST,
+		         &(struct wire_status_request){number, {{.pos = {number, 1}}}, number});
+		return;
 	case 252:
 		number = any_number(in);
-		wire_put(&t.odd.out, what == 253 ? FRAME_STATUS_REQUEST : FRAME_KEEP_ALIVE,
-		         &number);
+		wire_put(&t.odd.out, FRAME_KEEP_ALIVE, &number);
 		return;
 	case 251: let_node_work(); return;
 	case 250: put_any_backup(in); return;

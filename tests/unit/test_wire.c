@@ -655,7 +655,7 @@ START_TEST(test_status_can_be_encoded_and_decoded)
 		ck_assert_str_eq(out.members[i].address, in.members[i].address);
 	}
 	buf_clear(&b);
-	wire_put(&b, FRAME_STATUS_REQUEST, &(uint64_t){UINT64_MAX});
+	wire_put(&b, FRAME_STATUS_REQUEST, &(struct wire_status_request){.id = UINT64_MAX});
 	f = frame_of(FRAME_STATUS_REQUEST);
 	ck_assert_int_eq(GET(FRAME_STATUS_REQUEST, f.payload, f.len, &id), 0);
 	ck_assert_uint_eq(id, UINT64_MAX);
