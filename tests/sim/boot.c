@@ -155,6 +155,9 @@ static void begin_life(struct sim_node *v)
 	v->dying = v->disk_busy = v->rotten = v->disk_faulty = v->failed = false;
 	v->hung_until = v->wake_at_us = v->disk_since_us = 0;
 	memset(v->connected, 0, sizeof(v->connected));
+	memset(v->greeted, 0, sizeof(v->greeted));
+	for (unsigned i = 0; i < SIM_NODES_MAX; i++)
+		net_reconnect(v, i);
 	watch_started(v);
 	v->up = v->conf_changed = true;
 	v->conf_now = *raft_get_conf(v->raft);

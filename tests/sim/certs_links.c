@@ -96,6 +96,7 @@ static void dial(struct sim_node *a, struct sim_node *b)
 		return;
 	s->certs->links[a->at][b->at] = (struct sim_link){
 	        .number = ++s->certs->n_links, .from_life = a->life, .to_life = b->life};
+	net_reconnect(a, b->at);
 	node_begin_turn(a);
 	replica_reached_node(a->replica, b->id);
 	node_end_turn(a);

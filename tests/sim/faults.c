@@ -99,6 +99,7 @@ static void lose_link(struct sim_node *v, raft_id peer)
 	node_begin_turn(v);
 	replica_lost_node(v->replica, peer);
 	moves_close_connection(v, (unsigned)peer - 1);
+	net_reconnect(v, (unsigned)peer - 1);
 	node_end_turn(v);
 }
 

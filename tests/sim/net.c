@@ -83,6 +83,11 @@ unsigned net_copies(struct sim *s)
 	return sim_chance(s, s->plan.duplicate) ? 2 : 1;
 }
 
+void net_reconnect(struct sim_node *from, unsigned to)
+{
+	from->dialed[to] = ++from->sim->n_connections;
+}
+
 void net_send(struct sim *s, const struct sim_node *from, raft_id to, const struct wire_message *m)
 {
 	unsigned copies = net_copies(s);
@@ -104,5 +109,6 @@ void net_send(struct sim *s, const struct sim_node *from, raft_id to, const stru
 		copy_message(s, e, m);
 		e->message->from = from->id;
 		e->message->incarnation = from->incarnation;
+		e->message->connection = from->dialed[to - 1];
 	}
 }

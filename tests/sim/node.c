@@ -401,6 +401,17 @@ static bool accepts(struct sim_node *v, raft_id from, uint64_t incarnation)
 	return true;
 }
 
+/* Pass on the hello of a new connection before its first message. With moves, moves.c does that. */
+static void take_hello(struct sim_node *v, const struct sim_message *m)
+{
+	const struct sim_node *from = &v->sim->nodes[m->from - 1];
+
+	if (m->connection <= v->greeted[from->at] || v->sim->moves != NULL)
+		return;
+	v->greeted[from->at] = m->connection;
+	(void)replica_take_hello(v->replica, m->from, m->incarnation, node_address(from));
+}
+
 static void take_message(struct sim_node *v, const struct sim_message *m)
 {
 	struct rfs_err err = {0};
@@ -408,6 +419,7 @@ static void take_message(struct sim_node *v, const struct sim_message *m)
 
 	if (!accepts(v, m->from, m->incarnation))
 		return;
+	take_hello(v, m);
 	if (m->wire.type == FRAME_SNAPSHOT)
 		v->snapshot_from = m->from;
 	rc = replica_receive(v->replica, m->from, m->incarnation, &m->wire, &err);

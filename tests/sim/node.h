@@ -89,6 +89,8 @@ struct sim_node {
 	struct wal *wal;
 	struct store *store;
 	uint64_t connected[SIM_NODES_MAX]; /* incarnations from which it accepts messages */
+	/* The numbers of its connections to other nodes, and of the latest ones from them. */
+	uint64_t dialed[SIM_NODES_MAX], greeted[SIM_NODES_MAX];
 	struct sim_job jobs[NODE_JOBS_MAX];
 	enum raft_role role;
 	uint32_t inflight_max; /* bytes */

@@ -212,6 +212,7 @@ enum sim_event_kind {
 struct sim_message {
 	raft_id from;
 	uint64_t incarnation; /* the sender's */
+	uint64_t connection;  /* its number; later connections have higher ones */
 	struct wire_message wire;
 	union {
 		struct raft_msg raft;
@@ -311,7 +312,7 @@ struct sim {
 	bool calm;     /* the faults are over */
 	bool expires;  /* an operator has ended sessions */
 	bool operated; /* the queue has a SIM_OPERATE event, which changes the members */
-	uint64_t n_faults, next_value;
+	uint64_t n_faults, n_connections, next_value;
 	struct sim_watch *watch;
 	bool verbose;
 	sigjmp_buf failed;
@@ -346,6 +347,8 @@ void sim_trace(const struct sim *s, const char *fmt, ...) __attribute__((format(
 bool sim_chance(struct sim *s, uint64_t permille);
 /* net.c */
 void net_send(struct sim *s, const struct sim_node *from, raft_id to, const struct wire_message *m);
+/* Later messages of `from` to sim.nodes[to] use a new connection, which begins with a hello. */
+void net_reconnect(struct sim_node *from, unsigned to);
 /* Choose how many copies of a message arrive: 0 (it is lost), 1 or 2. */
 unsigned net_copies(struct sim *s);
 uint64_t net_delay(struct sim *s);
