@@ -21,6 +21,9 @@ void raft_election_reset_timer(struct raft *r)
 
 	r->elect_deadline_ms =
 	        r->now_ms + r->opts.election_min_ms + (spread > 0 ? raft_random(r, spread) : 0);
+	/* A slow voter lets the others go first, if they are a quorum without it and the lost leader. */
+	if (r->conf.n_voters >= 5 && raft_is_slow_voter(r, r->opts.id))
+		r->elect_deadline_ms += spread;
 }
 
 static void set_role(struct raft *r, enum raft_role role)

@@ -403,6 +403,10 @@ void raft_free(struct raft *r);
 /* Process one event and return its effects in `out`, which is overwritten. */
 void raft_step(struct raft *r, const struct raft_event *ev, struct raft_out *out);
 
+/* Name the voters that should rather not lead, at most RAFT_MEMBERS_MAX. This has no effects of its
+ * own. It only influences the default target of a transfer, and the election timeout. */
+void raft_set_slow_voters(struct raft *r, const raft_id *ids, size_t n);
+
 /* ---- status ---- */
 
 struct raft_status {

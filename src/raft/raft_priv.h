@@ -130,6 +130,9 @@ struct raft {
 	raft_id transfer;      /* target of a leadership transfer; 0: none */
 	uint64_t transfer_until_ms, transfer_due_ms;
 
+	raft_id slow[RAFT_MEMBERS_MAX]; /* see raft_set_slow_voters() */
+	size_t n_slow;
+
 	/* Follower, in the present term. */
 	raft_index verified; /* the log is known to match the leader's up to this index */
 	uint64_t round_seen; /* newest read round received from the leader */
@@ -247,6 +250,7 @@ bool raft_learner_caught_up(const struct raft *r, const struct raft_peer *p);
 
 /* ---- transfer.c ---- */
 
+bool raft_is_slow_voter(const struct raft *r, raft_id id);
 int raft_transfer_begin(struct raft *r, raft_id to);
 /* End a leadership transfer. `why`: the reason of its failure; NULL: a newer term began. */
 void raft_transfer_end(struct raft *r, const char *why);

@@ -11,6 +11,20 @@
 #include <errno.h>
 #include "../base/err.h"
 
+void raft_set_slow_voters(struct raft *r, const raft_id *ids, size_t n)
+{
+	for (r->n_slow = 0; r->n_slow < n; r->n_slow++)
+		r->slow[r->n_slow] = ids[r->n_slow];
+}
+
+bool raft_is_slow_voter(const struct raft *r, raft_id id)
+{
+	for (size_t i = 0; i < r->n_slow; i++)
+		if (r->slow[i] == id)
+			return true;
+	return false;
+}
+
 static bool peer_is_reachable(const struct raft *r, const struct raft_peer *p)
 {
 	return r->now_ms - p->heard_ms < r->opts.election_min_ms;
@@ -21,6 +35,8 @@ static bool is_better_target(const struct raft *r, const struct raft_peer *p,
 {
 	if (than == NULL || peer_is_reachable(r, p) != peer_is_reachable(r, than))
 		return than == NULL || peer_is_reachable(r, p);
+	if (raft_is_slow_voter(r, p->id) != raft_is_slow_voter(r, than->id))
+		return raft_is_slow_voter(r, than->id);
 	return p->match != than->match ? p->match > than->match : p->heard_ms > than->heard_ms;
 }
 

@@ -280,6 +280,7 @@ static void make_parts(struct replica *r, const struct replica_shell *shell)
 	                     o->raft.seed);
 	r->lock_waits = lock_waits_new(core);
 	r->space = space_new(core, r->changes, r->sessions, &r->opts);
+	r->slow_disk = slow_disk_new(core, r->space);
 	r->lingering = lingering_new(core, r->changes, r->space);
 	r->trimming = trimming_new(core, r->changes, r->space);
 	r->snapshots = snapshots_new(core, r->changes, o->chunk_bytes);
@@ -414,6 +415,7 @@ void replica_free(struct replica *r, struct store **store)
 	lingering_free(r->lingering);
 	writers_clear(&r->writers);
 	free(r->trimming);
+	slow_disk_free(r->slow_disk);
 	space_free(r->space);
 	free(r->lock_waits);
 	sessions_free(r->sessions);

@@ -26,6 +26,7 @@
 #include "scrubbing.h"
 #include "sessions.h"
 #include "settings.h"
+#include "slow_disk.h"
 #include "snapshots.h"
 #include "space.h"
 #include "trimming.h"
@@ -54,6 +55,7 @@ struct replica {
 	struct lock_waits *lock_waits;
 	struct settings *settings;
 	struct space *space;
+	struct slow_disk *slow_disk;
 	struct lingering *lingering;
 	struct trimming *trimming;
 	struct snapshots *snapshots;

@@ -71,6 +71,8 @@ int replica_receive(struct replica *r, raft_id from, uint64_t incarnation,
 		snapshots_handle_ack(r->snapshots, m->snapshot_ack);
 	else
 		space_receive_room(r->space, from, m->room);
+	if (m->type == FRAME_ROOM)
+		slow_disk_receive(r->slow_disk, from, m->room);
 	return 0;
 }
 

@@ -101,6 +101,7 @@ static void fill_load(struct replica *r, struct wire_status *st)
 	st->clients = clients_count(r->clients);
 	st->store_bytes = store_bytes(r);
 	space_get_status(r->space, st);
+	slow_disk_get_status(r->slow_disk, st);
 }
 
 bool replica_was_current(const struct replica *r)

@@ -42,6 +42,7 @@ void replica_poll_log(struct replica *r)
 		return;
 	core_poll_log(r->core, &done);
 	space_note_log(r->space, done.space);
+	slow_disk_note_sync(r->slow_disk, done.sync_us_max);
 	if (done.sync_us_max >= SLOW_SYNC_US && now - r->slow_logged_ms > SLOW_LOG_MS) {
 		r->slow_logged_ms = now;
 		log_warn("slow disk: a sync of the log took %llu ms (%s)",
@@ -119,6 +120,7 @@ void replica_propose(struct replica *r)
 	leases_expire(r->leases);
 	add_reservations(r);
 	changes_propose(r->changes);
+	slow_disk_work(r->slow_disk, !replica_is_damaged(r));
 	reads_start_round(r->reads);
 	if (r->registrar == NULL || registrar_is_idle(r->registrar)) {
 		members_promote(r->members);

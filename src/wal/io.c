@@ -139,21 +139,25 @@ void io_start_writeback(struct wal *w, int fd, uint64_t offset, uint64_t n)
 	end_call(w);
 }
 
-int io_sync(struct wal *w, int fd, const char *name, struct rfs_err *err)
+void wal_note_sync(struct wal *w, uint64_t us)
 {
-	/* Do not measure time in a simulation (no writer thread): it must be repeatable. */
-	uint64_t began = w->threaded ? clock_mono_ns() : 0, us;
-	int rc;
-
-	begin_call(w);
-	rc = w->ops->fdatasync(w->ops->ctx, fd);
-	end_call(w);
-	us = w->threaded ? (clock_mono_ns() - began) / 1000 : 0;
 	(void)pthread_mutex_lock(&w->mu);
 	if (us > w->done.sync_us_max)
 		w->done.sync_us_max = us;
 	histogram_add(&w->syncs, us);
 	(void)pthread_mutex_unlock(&w->mu);
+}
+
+int io_sync(struct wal *w, int fd, const char *name, struct rfs_err *err)
+{
+	/* Do not measure time in a simulation (no writer thread): it must be repeatable. */
+	uint64_t began = w->threaded ? clock_mono_ns() : 0;
+	int rc;
+
+	begin_call(w);
+	rc = w->ops->fdatasync(w->ops->ctx, fd);
+	end_call(w);
+	wal_note_sync(w, w->threaded ? (clock_mono_ns() - began + 999) / 1000 : 0);
 	return rc == 0 ? 0 : report_io_error(w, name, "fdatasync", rc, err);
 }
 

@@ -369,6 +369,14 @@ void wal_set_commit(struct wal *w, raft_index commit)
 	(void)pthread_mutex_unlock(&w->mu);
 }
 
+void wal_rewrite_state(struct wal *w)
+{
+	(void)pthread_mutex_lock(&w->mu);
+	w->want.changed = true;
+	(void)pthread_cond_signal(&w->work);
+	(void)pthread_mutex_unlock(&w->mu);
+}
+
 void wal_poll(struct wal *w, struct wal_done *done, struct rfs_err *err)
 {
 	(void)pthread_mutex_lock(&w->mu);

@@ -96,6 +96,11 @@ void wal_set_state(struct wal *w, raft_term term, raft_id vote, uint64_t epoch);
  * wal_poll() may report the last wal_set_state() as durable a second time. */
 void wal_set_commit(struct wal *w, raft_index commit);
 
+/* Write the hard state again, to measure the speed of the disk. wal_poll() reports it as above. */
+void wal_rewrite_state(struct wal *w);
+/* Count a sync that has taken `us` microseconds. Without a writer thread, the log measures none. */
+void wal_note_sync(struct wal *w, uint64_t us);
+
 /* Which entries and hard state have become durable since the last wal_poll(). */
 struct wal_done {
 	bool log, state; /* whether entries, or a new hard state, became durable */

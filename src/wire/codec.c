@@ -144,6 +144,7 @@ static const struct field status[] = {
 	[60] = FIELD(hostname), FIELD(disk_hangs), FIELD(earlier_commit), FIELD(lists_mounts),
 	[72] = FIELD(seen.verdict), FIELD(seen.session), FIELD(seen.lowest), FIELD(seen.seq),
 	[76] = FINGERPRINT_FIELDS(seen.state),
+	[110] = FIELD(sync_us), FIELD(others_sync_us), FIELD(is_disk_slow), FIELD(slow_handovers),
 	[80] = FIELD(backup.enabled_s), FIELD(backup.good_s), FIELD(backup.file),
 	[83] = FIELD(backup.is_encrypted), FIELD(backup.without_majority), FIELD(backup.tried_s),
 	[86] = FIELD(backup.error),
@@ -235,7 +236,7 @@ static const struct field events[] = {
 
 #define STRUCT wire_room
 static const struct field room[] = {
-	[1] = FIELD(node_id), FIELD(room),
+	[1] = FIELD(node_id), FIELD(room), FIELD(sync_us),
 };
 #undef STRUCT
 

@@ -270,6 +270,10 @@ struct wire_status {
 	bool disk_hangs;                  /* a write to the log has not returned for seconds */
 	uint64_t earlier_commit;          /* `commit` a few seconds ago; 0: not known */
 	bool lists_mounts;                /* the node accepts FRAME_MOUNT and WIRE_ADMIN_MOUNTS */
+	/* The typical time of a sync of the log, here and on the other voters; 0: not known. */
+	uint64_t sync_us, others_sync_us;
+	bool is_disk_slow;       /* see src/replica/slow_disk.h */
+	uint64_t slow_handovers; /* how often it has begun a leadership transfer for that reason */
 	struct wire_backup_report backup;
 	struct wire_seen_answer seen;
 	/* When the node has last found its store intact, in seconds since 1970; 0: not since its start. */
@@ -471,6 +475,8 @@ struct wire_events {
 struct wire_room {
 	uint64_t node_id;
 	uint32_t room; /* 1 to 3, see above */
+	/* Since FS_VERSION_0_3: how long a sync of the log takes; 0: this message does not say. */
+	uint32_t sync_us;
 };
 
 /* With fewer free bytes than this, a disk has no room for new data (src/replica/space.h). */
