@@ -207,6 +207,7 @@ test-debian12 test-debian13:
 $(B)/tests/test_%: $(B)/tests/unit/test_%.o $(SUPPORT) $(LIB)
 	@mkdir -p $(@D)
 	$(if $(V),,@echo '  LD   $@';) $(CC) $(LDFLAGS) -o $@ $(filter %.o,$^) $(SUPPORT) $(LIB) $(TESTLIBS) $(LDLIBS)
+$(B)/tests/test_slow_disk: $(filter-out %/main.o,$(SIM_OBJ))
 $(B)/tests/test_store_cost: LDFLAGS += -Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc
 $(B)/golden: $(GOLDEN_OBJ) $(SUPPORT) $(LIB)
 	@mkdir -p $(@D)

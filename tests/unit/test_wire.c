@@ -548,13 +548,13 @@ END_TEST
 
 START_TEST(test_reports_of_disk_space_can_be_encoded_and_decoded)
 {
-	struct wire_room in = {UINT64_MAX, 3}, out;
+	struct wire_room in = {UINT64_MAX, 3, UINT32_MAX}, out;
 	struct frame f;
 
 	wire_put(&b, FRAME_ROOM, &in);
 	f = frame_of(FRAME_ROOM);
 	ck_assert_int_eq(GET(FRAME_ROOM, f.payload, f.len, &out), 0);
-	ck_assert(out.node_id == UINT64_MAX && out.room == 3);
+	ck_assert(out.node_id == UINT64_MAX && out.room == 3 && out.sync_us == UINT32_MAX);
 	ck_assert_int_eq(GET(FRAME_ROOM, (const uint8_t *)"\x08", 1, &out), RFS_ECORRUPT);
 }
 END_TEST
