@@ -76,6 +76,12 @@ static void put_state(struct node *n, const struct wire_status *st, struct buf *
 	           free_bytes);
 	expo_gauge(b, "raftfs_disk_size_bytes", "Size of the disk of the data directory.",
 	           disk_bytes);
+	expo_gauge(b, "raftfs_disk_slow",
+	           "1 while syncs take much longer than on the other voters, or over 100 ms.",
+	           st->is_disk_slow);
+	expo_counter(b, "raftfs_slow_disk_handovers_total",
+	             "Leadership transfers that the node has begun because its disk is slow.",
+	             st->slow_handovers);
 	expo_gauge(b, "raftfs_disk_room",
 	           "Free disk space. 3: enough; 2: only for changes that delete data; 1: none.",
 	           st->room);

@@ -145,6 +145,7 @@ json_t *ctl_node_json(const struct survey_node *n)
 	        {"inodes", st->inodes},
 	        {"uptime_ms", st->uptime_ms},
 	        {"disk_free", st->disk_free},
+	        {"sync_us", st->sync_us},
 	        {"protocol_version", st->protocol_version},
 	        {"protocol_version_max", st->protocol_version_max},
 	};
@@ -164,6 +165,7 @@ json_t *ctl_node_json(const struct survey_node *n)
 	(void)json_object_update_new(o, json_pack("{s:s, s:s, s:b, s:s}", "role", st->role,
 	                                          "digest", digest, "disk_full",
 	                                          ctl_disk_is_full(st), "version", st->version));
+	(void)json_object_set_new(o, "disk_slow", json_boolean(st->is_disk_slow));
 	(void)json_object_set_new(o, "backup", backup_status_node_json(st));
 	(void)json_object_set_new(o, "store_check", store_check_json(st));
 	for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)

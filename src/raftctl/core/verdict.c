@@ -55,6 +55,19 @@ static void judge_repairs(struct verdict *v, const struct survey *s, raft_id id)
 	verdict_add_warning(v, &text, true);
 }
 
+static void judge_disk_speed(struct verdict *v, const struct survey *s, raft_id id)
+{
+	const struct survey_node *n = survey_answer_of(s, id);
+	struct buf text = {0};
+
+	if (n == NULL || !n->status.is_disk_slow || n->status.disk_hangs)
+		return;
+	ctl_put_node(&text, s, id);
+	buf_printf(&text, " has a slow disk: a sync takes %.1f ms",
+	           (double)n->status.sync_us / 1000);
+	verdict_add_warning(v, &text, true);
+}
+
 bool verdict_has_two_voters(const struct survey *s)
 {
 	const struct wire_status *st = tolerance_members(s);
@@ -77,6 +90,7 @@ void verdict_begin(struct verdict *v, const struct survey *s)
 	for (size_t i = 0; st != NULL && i < st->n_members; i++) {
 		judge_member(v, s, &st->members[i]);
 		judge_repairs(v, s, st->members[i].id);
+		judge_disk_speed(v, s, st->members[i].id);
 	}
 	if (verdict_has_two_voters(s))
 		(void)json_array_append_new(v->warnings, json_string(TOLERANCE_TWO_VOTERS));

@@ -1,6 +1,7 @@
 /* Checks the free space and the speed of the disks of this host's nodes, and reports other nodes
- * whose disk is full or hangs. */
+ * whose disk is full, slow or hangs. */
 #include <errno.h>
+#include <stdio.h>
 #include "../../base/log.h"
 #include "advice.h"
 
@@ -38,6 +39,47 @@ static bool check_free_space(struct diagnosis *d, const struct node_facts *node)
 	return is_full;
 }
 
+static void advise_faster_disk(struct report *r)
+{
+	report_step(r, "vmstat 1 3  # the columns bi, bo and wa show whether other programs keep "
+	               "the disk busy. Move them "
+	               "away, or give the node a faster disk");
+}
+
+/* What the slow disk of a node means for the cluster. */
+static const char *effect_of_slow_disk(const struct wire_status *st)
+{
+	if (st->leader_id == st->node_id)
+		return "It leads, so every write waits for this disk. It transfers the leadership "
+		       "by "
+		       "itself as soon as a majority is much faster";
+	return st->slow_handovers > 0 ? "It has handed the leadership over; writes wait for it "
+	                                "only if a majority needs it"
+	                              : "Writes wait for it only if a majority needs it";
+}
+
+/* Report that the node itself finds its disk slow. Returns false if it does not. */
+static bool report_slow_node(struct diagnosis *d, const struct survey_node *n, bool is_own)
+{
+	char others[64] = "";
+
+	if (n == NULL || !n->status.is_disk_slow)
+		return false;
+	if (n->status.others_sync_us != 0)
+		(void)snprintf(others, sizeof(others), ", and %.1f ms on the other voters",
+		               (double)n->status.others_sync_us / 1000);
+	report_add(d->report,
+	           (double)n->status.sync_us / 1000 < SYNC_PROBLEM_MS ? FINDING_WARNING
+	                                                              : FINDING_PROBLEM,
+	           "the disk of node %llu is slow: a sync takes %.1f ms%s. %s", ull(n->at.id),
+	           (double)n->status.sync_us / 1000, others, effect_of_slow_disk(&n->status));
+	if (is_own)
+		advise_faster_disk(d->report);
+	else
+		advise_doctor_on(d, n);
+	return true;
+}
+
 static void check_sync_time(struct report *r, const char *dir, double ms)
 {
 	if (ms < SYNC_WARNING_MS) {
@@ -46,7 +88,7 @@ static void check_sync_time(struct report *r, const char *dir, double ms)
 	}
 	report_add(r, ms < SYNC_PROBLEM_MS ? FINDING_WARNING : FINDING_PROBLEM,
 	           "%s: the disk is slow: the fastest sync took %.0f ms", dir, ms);
-	report_step(r, "iostat -x 1  # shows whether other programs keep the disk busy");
+	advise_faster_disk(r);
 }
 
 static void check_own_disk(struct diagnosis *d, const struct node_facts *node)
@@ -58,7 +100,8 @@ static void check_own_disk(struct diagnosis *d, const struct node_facts *node)
 	if (disk->total_bytes != 0 && check_free_space(d, node))
 		return;
 	if (disk->code == 0 || (disk->code == -ETIMEDOUT && disk->syncs > 0)) {
-		check_sync_time(r, dir, disk->fastest_sync_ms);
+		if (!report_slow_node(d, facts_answer_of(d->facts, node->at.id), true))
+			check_sync_time(r, dir, disk->fastest_sync_ms);
 	} else if (disk->code == -ENOENT || disk->code == -EACCES || disk->code == -EOPNOTSUPP) {
 		report_add(r, FINDING_SKIPPED, "%s: cannot create a test file: %s", dir,
 		           rfs_strerror(disk->code));
@@ -79,9 +122,12 @@ void diagnose_disks(struct diagnosis *d)
 	for (size_t i = 0; f->survey != NULL && i < f->survey->n; i++) {
 		const struct survey_node *n = &f->survey->nodes[i];
 
-		if (n->hidden || facts_own_node(f, n->at.id) != NULL ||
-		    !(n->status.disk_hangs || ctl_disk_is_full(&n->status)))
+		if (n->hidden || facts_own_node(f, n->at.id) != NULL)
 			continue;
+		if (!n->status.disk_hangs && !ctl_disk_is_full(&n->status)) {
+			(void)report_slow_node(d, n, false);
+			continue;
+		}
 		report_add(d->report, FINDING_PROBLEM, "the disk of node %llu %s", ull(n->at.id),
 		           n->status.disk_hangs ? "hangs" : "is full");
 		advise_doctor_on(d, n);
