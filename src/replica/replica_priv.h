@@ -14,6 +14,7 @@
 #include "events.h"
 #include "incarnations.h"
 #include "kept_results.h"
+#include "last_change.h"
 #include "lingering.h"
 #include "lock_waits.h"
 #include "members.h"
@@ -73,6 +74,7 @@ struct replica {
 	struct digests digests;
 	struct kept_results kept_results;
 	struct writers writers;
+	struct last_change last_change;
 
 	struct store_opts store_opts;
 	struct replica_opts opts; /* `dir` is not valid */

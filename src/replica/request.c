@@ -441,6 +441,7 @@ static void send_status(struct replica *r, struct replica_client *c, uint64_t re
 	struct wire_status st = {.id = request};
 
 	replica_get_status(r, &st);
+	last_change_get_status(&r->last_change, r->core, client_has_right(c, FS_RIGHT_ADMIN), &st);
 	if (sh->backup_report != NULL)
 		sh->backup_report(sh->ctx, &st.backup);
 	client_send(c, &(struct wire_message){.type = FRAME_STATUS, .status = &st});

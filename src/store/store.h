@@ -8,7 +8,7 @@
  * The engine writes everything that a batch of commands changed, and the applied position, in one
  * atomic step.
  *
- * Other layers use this header, access.h, past.h, scrub.h, check.h, footprint.h, history.h and
+ * Other layers use this header, access.h, past.h, scrub.h, check.h, footprint.h, history.h, find_path.h and
  * snapshot.h. The folders implement them. Each folder builds only on those before it in this list, and no files
  * call each other in a circle:
  *

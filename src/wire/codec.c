@@ -148,6 +148,7 @@ static const struct field status[] = {
 	[80] = FIELD(backup.enabled_s), FIELD(backup.good_s), FIELD(backup.file),
 	[83] = FIELD(backup.is_encrypted), FIELD(backup.without_majority), FIELD(backup.tried_s),
 	[86] = FIELD(backup.error),
+	[100] = FIELD(last_change.date_ns), FIELD(last_change.path), FIELD(last_change.author),
 	[87] = FIELD(checked_s), FIELD(is_damaged), FIELD(repairs), FIELD(damage),
 	[91] = FIELD(history.lost_ns), FIELD(history.lost_bytes),
 	[93] = FIELD(is_diverged), FIELD(is_rolled_back), FIELD(rollbacks),

@@ -231,6 +231,12 @@ struct wire_seen_answer {
 	uint64_t session, lowest, seq;
 };
 
+/* A change of a file. */
+struct wire_change {
+	uint64_t date_ns;                                /* 0: none is known */
+	char path[WIRE_TEXT_MAX], author[WIRE_TEXT_MAX]; /* "": not known, or not for this client */
+};
+
 /* A node's status. Only the leader fills in `match` of the members. */
 struct wire_status {
 	uint64_t id; /* number of the status request */
@@ -281,6 +287,7 @@ struct wire_status {
 	bool is_damaged;  /* the node answers nothing from its store, and waits for a copy */
 	uint64_t repairs; /* how often it has replaced a damaged store since its start */
 	char damage[WIRE_TEXT_MAX]; /* the latest damage; "": none */
+	struct wire_change last_change; /* only while nodes differ (src/replica/last_change.h) */
 	/* The node differs from another one, and no majority agrees with it. It serves no data. */
 	bool is_diverged;
 	bool is_rolled_back; /* the node has gone back in time, and has not caught up yet */
