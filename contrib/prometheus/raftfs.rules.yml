@@ -124,6 +124,26 @@ groups:
           description: >-
             `raftctl doctor` on its host names the disk. Delete files there. The node recovers by itself.
 
+      - alert: RaftfsNodesDiffer
+        expr: raftfs_diverged == 1 or raftfs_differing_peers > 0
+        for: 10s
+        labels:
+          severity: critical
+        annotations:
+          summary: The data of the nodes differs, for example because machines went back to a snapshot. Acknowledged changes may be missing.
+          description: >-
+            `raftctl doctor` names the last change of each side, and prints the commands to save both and to choose one.
+
+      - alert: RaftfsNodeRolledBack
+        expr: raftfs_rolled_back == 1
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: A node has gone back in time, and has not caught up yet. Until then it does not vote.
+          description: >-
+            `raftctl doctor` says whether the node needs other nodes to catch up.
+
       - alert: RaftfsStoreDamaged
         expr: raftfs_store_damaged == 1
         labels:

@@ -38,6 +38,15 @@ static bool is_behind(const struct wire_status *ahead, const struct wire_member 
 	                                       ahead->commit - has > LAG_ENTRIES_MAX);
 }
 
+/* `st`: see tolerance_members(). A damaged store differs too, but is repaired. */
+static bool is_diverged(const struct wire_status *st, const struct wire_member *m,
+                        const struct wire_status *own)
+{
+	if (own != NULL)
+		return own->is_diverged && !own->is_damaged;
+	return m != NULL && m->differs && !st->is_diverged;
+}
+
 enum node_health tolerance_health_of(const struct survey *s, raft_id id)
 {
 	const struct survey_node *n = survey_answer_of(s, id);
@@ -46,8 +55,12 @@ enum node_health tolerance_health_of(const struct survey *s, raft_id id)
 	struct survey_leader leader;
 
 	survey_get_leader(s, &leader);
+	if (is_diverged(st, m, own))
+		return NODE_DIVERGED;
 	if (own != NULL && own->disk_hangs)
 		return NODE_DISK_HANGS;
+	if (own != NULL && own->is_rolled_back)
+		return NODE_ROLLED_BACK;
 	if (!is_in_contact(&leader, id, m, own))
 		return own != NULL ? NODE_CUT_OFF : NODE_DOWN;
 	if (own != NULL && own->is_damaged)
@@ -60,6 +73,14 @@ enum node_health tolerance_health_of(const struct survey *s, raft_id id)
 	return NODE_WORKS;
 }
 
+bool tolerance_nodes_differ(const struct survey *s)
+{
+	for (size_t i = 0; i < s->n; i++)
+		if (!s->nodes[i].hidden && tolerance_health_of(s, s->nodes[i].at.id) == NODE_DIVERGED)
+			return true;
+	return false;
+}
+
 const char *node_health_name(enum node_health health)
 {
 	switch (health) {
@@ -67,6 +88,8 @@ const char *node_health_name(enum node_health health)
 	case NODE_CUT_OFF: return "cut off";
 	case NODE_DISK_HANGS: return "disk hangs";
 	case NODE_DAMAGED: return "damaged";
+	case NODE_DIVERGED: return "diverged";
+	case NODE_ROLLED_BACK: return "rolled back";
 	case NODE_DISK_FULL: return "disk full";
 	case NODE_CATCHING_UP: return "catching up";
 	case NODE_WORKS: break;
@@ -90,7 +113,7 @@ static int count_spare_voters(const struct tolerance *t)
 static void count_voter(struct tolerance *group, enum node_health health)
 {
 	group->voters++;
-	group->connected += health != NODE_DOWN && health != NODE_CUT_OFF;
+	group->connected += health != NODE_DOWN && health != NODE_CUT_OFF && health != NODE_DIVERGED;
 	group->working += health == NODE_WORKS;
 	group->full += health == NODE_DISK_FULL;
 }

@@ -23,6 +23,8 @@ enum node_health {
 	NODE_CUT_OFF, /* it answers this client, but has no contact with the leader */
 	NODE_DISK_HANGS,
 	NODE_DAMAGED, /* its store is damaged, so it cannot lead until it has a copy */
+	NODE_DIVERGED, /* its data differs from that of other nodes, so it serves nothing */
+	NODE_ROLLED_BACK, /* it has gone back in time, and does not vote until it has caught up */
 	NODE_DISK_FULL,
 	NODE_CATCHING_UP,
 };
@@ -32,7 +34,7 @@ struct tolerance {
 	 * numbers then describe the group that survives fewer failures. */
 	bool joint;
 	unsigned voters;    /* 0: no node has sent the list of members */
-	unsigned connected; /* voters that are neither down nor cut off */
+	unsigned connected; /* voters that are not down, cut off or diverged */
 	unsigned working, full;
 	bool has_quorum;   /* there is a leader, and a majority is connected */
 	bool takes_writes; /* there is a leader, and a majority works */
@@ -43,6 +45,7 @@ struct tolerance tolerance_of_survey(const struct survey *s);
 struct tolerance tolerance_without(const struct survey *s, raft_id id); /* after its removal */
 enum node_health tolerance_health_of(const struct survey *s, raft_id id);
 const char *node_health_name(enum node_health health); /* "ok", "disk full" */
+bool tolerance_nodes_differ(const struct survey *s); /* whether any node is NODE_DIVERGED */
 /* The status whose list of members counts: the leader's, or else survey_membership(). */
 const struct wire_status *tolerance_members(const struct survey *s);
 

@@ -98,6 +98,18 @@ static void put_state(struct node *n, const struct wire_status *st, struct buf *
 	           counts.sessions);
 }
 
+static void put_agreement(const struct wire_status *st, struct buf *b)
+{
+	uint64_t differing = 0;
+
+	for (size_t i = 0; i < st->n_members; i++)
+		differing += st->members[i].differs;
+	expo_gauge(b, "raftfs_diverged", "1 while the node serves nothing, because its data differs from that of others.", st->is_diverged);
+	expo_gauge(b, "raftfs_differing_peers", "Other nodes whose data differs from this node's.", differing);
+	expo_gauge(b, "raftfs_rolled_back", "1 while the node has gone back in time, and has not caught up.", st->is_rolled_back);
+	expo_counter(b, "raftfs_rollbacks_total", "How often the node has found that it has gone back in time.", st->rollbacks);
+}
+
 static void put_history(const struct wire_status *st, struct buf *b)
 {
 	const struct past_status *h = &st->history;
@@ -328,6 +340,7 @@ void report_metrics(struct node *n, struct buf *out)
 	put_role(&rs, out);
 	put_log(&st, out);
 	put_state(n, &st, out);
+	put_agreement(&st, out);
 	put_history(&st, out);
 	put_events(n, out);
 	put_backups(n, out);

@@ -211,7 +211,7 @@ static void put_verdict(const struct survey *s, json_t *o)
 	tolerance_describe(&t, &text);
 	set_text(o, "verdict", (const char *)text.data);
 	set_text(o, "level",
-	         !t.takes_writes                           ? "bad"
+	         !t.takes_writes || tolerance_nodes_differ(s) ? "bad"
 	         : t.failures == 0 || t.working < t.voters ? "warn"
 	                                                   : "good");
 	if (t.voters == 2 && !t.joint)

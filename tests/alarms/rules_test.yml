@@ -69,6 +69,23 @@ tests:
           - {labels: '{alertname="RaftfsHistoryTooShort", job="raftfs-ill"}', value: 1}
           - {labels: '{alertname="RaftfsStoreDamaged", job="raftfs-ill"}', value: 1}
 
+  # In the job raftfs-down, the diverged node does not answer.
+  - interval: 1m
+    input_series:
+      - {series: 'raftfs_diverged{job="raftfs-alone"}', values: 1x9}
+      - {series: 'raftfs_differing_peers{job="raftfs-down"}', values: 1x9}
+      - {series: 'raftfs_rolled_back{job="raftfs-stuck"}', values: 1x9}
+      - {series: 'raftfs_diverged{job="raftfs-well"}', values: 0x9}
+      - {series: 'raftfs_differing_peers{job="raftfs-well"}', values: 0x9}
+      - {series: 'raftfs_rolled_back{job="raftfs-well"}', values: 0x8 1}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 9m
+        exp_samples:
+          - {labels: '{alertname="RaftfsNodesDiffer", job="raftfs-alone"}', value: 1}
+          - {labels: '{alertname="RaftfsNodesDiffer", job="raftfs-down"}', value: 1}
+          - {labels: '{alertname="RaftfsNodeRolledBack", job="raftfs-stuck"}', value: 1}
+
   # Node b has restarted, and has forgotten the lost mount.
   - interval: 1m
     input_series:

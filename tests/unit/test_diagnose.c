@@ -237,6 +237,46 @@ START_TEST(test_only_the_newest_survivor_is_recovered)
 }
 END_TEST
 
+static void let_node_diverge(size_t i)
+{
+	survey.nodes[i].status.is_diverged = true;
+	survey.nodes[i].status.leader_id = 0;
+	survey.nodes[i].status.last_change = (struct wire_change){1, "a\033b", "web1"};
+	for (size_t k = 0; k < NODES; k++) {
+		survey.nodes[k].status.members[i].differs = k != i;
+		/* A leader gets no answers from such a node. */
+		survey.nodes[k].status.members[i].up = survey.nodes[k].status.leader_id != k + 1;
+	}
+}
+
+START_TEST(test_a_diverged_node_is_saved_before_the_user_chooses_a_side)
+{
+	let_node_diverge(0);
+	expect_one_problem("a\\x1bb, by web1", "raftctl rebuild");
+	ASSERT(insists_on("--from-data /data") && !insists_on("rebuild") && !insists_on("recover"));
+	ASSERT(says("systemctl stop raftd@3  # on host3") && says("--keep 2,3"));
+
+	set_nodes("+L+");
+	let_node_diverge(2);
+	expect_one_problem("node 3 differs", "raftctl doctor  # on host3");
+	ASSERT(!says("rebuild") && !says("recover"));
+
+	set_nodes("++-");
+	let_node_diverge(0);
+	let_node_diverge(1);
+	expect_one_problem("no majority agrees", "raftctl doctor  # on host3");
+	ASSERT(!says("rebuild") && !insists_on("recover") && says("--keep 2 "));
+}
+END_TEST
+
+START_TEST(test_a_rolled_back_node_with_a_leader_is_a_warning)
+{
+	survey.nodes[2].status.is_rolled_back = true;
+	run();
+	ASSERT(report.n_problems == 0 && says("node 3 has gone back in time") && says("2 of 3"));
+}
+END_TEST
+
 START_TEST(test_an_incomplete_saved_copy_is_reported)
 {
 	set_mount_status("saved: /s\nsaved_filling: yes\n");
@@ -318,6 +358,8 @@ int main(void)
 	tcase_add_test(tc, test_a_removed_host_leaves_only_with_proof);
 	tcase_add_test(tc, test_a_silent_host_is_replaced_only_if_the_leader_misses_it_too);
 	tcase_add_test(tc, test_only_the_newest_survivor_is_recovered);
+	tcase_add_test(tc, test_a_diverged_node_is_saved_before_the_user_chooses_a_side);
+	tcase_add_test(tc, test_a_rolled_back_node_with_a_leader_is_a_warning);
 	tcase_add_test(tc, test_an_incomplete_saved_copy_is_reported);
 	tcase_add_test(tc, test_an_overdue_backup_is_a_problem_unless_another_host_has_one);
 	tcase_add_test(tc, test_no_state_of_three_nodes_gets_harmful_advice);

@@ -9,7 +9,7 @@
  * Kinds: v voter, l learner, o only an old voter, n only a new voter.
  * States: + works, - is down, c answers only the client, l answers only the other nodes, f has a full disk,
  * F also answers only the other nodes, h has a disk that hangs, s receives a snapshot, b lacks old entries, r lacks
- * only recent ones. */
+ * only recent ones, d has diverged, D also answers only the other nodes, t has gone back in time. */
 static const struct example {
 	const char *kinds, *states, *sentence;
 } examples[] = {
@@ -37,6 +37,10 @@ static const struct example {
         {"v", "f", "refuses writes: 0 of 1"},
         {"vvvl", "+++f", "survives 1 more failure: 3 of 3"},
         {"vvv", "++h", "survives no more failures: 2 of 3"},
+        {"vvv", "++d", "survives no more failures: 2 of 3"},
+        {"vvv", "++D", "survives no more failures: 2 of 3"},
+        {"vvv", "dd-", "no quorum: 0 of 3"},
+        {"vvv", "++t", "survives no more failures: 2 of 3"},
         {"vvv", "++s", "survives no more failures: 2 of 3"},
         {"vvv", "++b", "survives no more failures: 2 of 3"},
         {"vvv", "l+b", "survives no more failures: 2 of 3"},
@@ -62,6 +66,7 @@ static void fill_survey(struct survey *s, const struct example *e)
 		                                     .only_new = e->kinds[i] == 'n',
 		                                     .up = strchr("-c", state) == NULL,
 		                                     .is_full = state == 'F',
+		                                     .differs = state == 'D',
 		                                     .snapshot = state == 's',
 		                                     .match = state == 'b'   ? 49
 		                                              : state == 'r' ? 50
@@ -73,7 +78,9 @@ static void fill_survey(struct survey *s, const struct example *e)
 		st.durable = st.members[i].match;
 		st.room = e->states[i] == 'f' ? WIRE_ROOM_ENOUGH - 1 : WIRE_ROOM_ENOUGH;
 		st.disk_hangs = e->states[i] == 'h';
-		s->nodes[i].reachable = strchr("-lF", e->states[i]) == NULL;
+		st.is_diverged = e->states[i] == 'd';
+		st.is_rolled_back = e->states[i] == 't';
+		s->nodes[i].reachable = strchr("-lFD", e->states[i]) == NULL;
 		s->nodes[i].status = s->nodes[i].reachable ? st : (struct wire_status){0};
 	}
 }

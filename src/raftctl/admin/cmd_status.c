@@ -50,7 +50,9 @@ static void print_table(const struct survey *s)
 		           st->protocol_version);
 		if (st->protocol_version != st->protocol_version_max)
 			buf_printf(&cells, " of %u", st->protocol_version_max);
-		buf_printf(&cells, "\tyes%s\n", ctl_disk_is_full(st) ? ", disk full" : "");
+		buf_printf(&cells, "\tyes%s%s%s\n", ctl_disk_is_full(st) ? ", disk full" : "",
+		           st->is_diverged ? ", diverged" : "",
+		           st->is_rolled_back ? ", rolled back" : "");
 	}
 	ctl_put_table(&table, (const char *)cells.data);
 	(void)fwrite(table.data, 1, table.len, stdout);
@@ -195,7 +197,7 @@ static int status_run(struct ctl *ctl)
 	verdict_end(&v);
 	free(mounts.at);
 	if (s->answered)
-		return CTL_DONE;
+		return tolerance_nodes_differ(s) ? CTL_NO : CTL_DONE;
 	if (survey_refused(s, &err))
 		return ctl_error(ctl, CTL_REFUSED, "%s", err.msg);
 	return ctl_error(ctl, CTL_NO_ANSWER,
@@ -221,7 +223,9 @@ static const char details[] =
         "  applied    index of the last entry in the node's state\n"
         "  digest     checksum of the state: nodes with equal `applied` must have equal digests\n"
         "  protocol   protocol version; \"1 of 2\": the cluster uses 1, the node supports 2\n"
-        "  reachable  whether the node answered; \"disk full\": changes that need space fail\n"
+        "  reachable  whether the node answered; \"disk full\": changes that need space fail;\n"
+        "             \"diverged\": its data differs from that of other nodes; \"rolled back\":\n"
+        "             it has gone back in time, and is catching up\n"
         "\n"
         "The second table shows the hosts and their mounts. Without the role admin or node, it\n"
         "has only this host's mounts. A mount is ok, or:\n"
@@ -239,13 +243,13 @@ static const char details[] =
         "\n"
         "The last line says how many more voters may fail before writes stop. A voter counts\n"
         "as failed if it is down, cut off from the leader or catching up, if its store is\n"
-        "damaged, or if its disk is full or hangs. In JSON this is \"survives_failures\", which\n"
-        "is null while the cluster takes no writes. After a warning, 'raftctl doctor' finds the\n"
-        "cause.\n"
+        "damaged or has diverged, or if its disk is full or hangs. In JSON this is\n"
+        "\"survives_failures\", which is null while the cluster takes no writes. After a warning,\n"
+        "'raftctl doctor' finds the cause.\n"
         "\n"
         "Waits up to 2 s for the nodes, or as --timeout says.\n"
-        "Exit codes: 0 at least one node answered; 2 wrong usage or configuration; 3 no node\n"
-        "answered; 4 permission denied.\n";
+        "Exit codes: 0 at least one node answered; 1 the data of the nodes differs; 2 wrong\n"
+        "usage or configuration; 3 no node answered; 4 permission denied.\n";
 
 const struct ctl_command cmd_status = {
         .name = "status",

@@ -57,7 +57,7 @@ const struct wire_status *ctl_newest_status(const struct survey *s)
 	const struct wire_status *newest = NULL;
 
 	for (size_t i = 0; i < s->n; i++)
-		if (s->nodes[i].reachable &&
+		if (s->nodes[i].reachable && !s->nodes[i].status.is_diverged &&
 		    (newest == NULL || s->nodes[i].status.applied > newest->applied))
 			newest = &s->nodes[i].status;
 	return newest;
@@ -107,10 +107,11 @@ static void set_health(json_t *object, const struct survey *s, raft_id id)
 		progress = json_pack("{s:s, s:I, s:I}", "unit", c.is_snapshot ? "bytes" : "entries",
 		                     "done", (json_int_t)c.done, "total", (json_int_t)c.total);
 	(void)json_object_update_new(
-	        object,
-	        json_pack("{s:s?, s:o?}", "health",
-	                  is_member || health == NODE_DOWN ? node_health_name(health) : NULL,
-	                  "catching_up", progress));
+	        object, json_pack("{s:s?, s:o?}", "health",
+	                          is_member || health == NODE_DOWN || health == NODE_DIVERGED
+	                                  ? node_health_name(health)
+	                                  : NULL,
+	                          "catching_up", progress));
 }
 
 static json_t *store_check_json(const struct wire_status *st)
@@ -124,6 +125,31 @@ static json_t *store_check_json(const struct wire_status *st)
 	if (st->damage[0] != '\0')
 		ctl_json_set_bytes(o, "damage", st->damage, strlen(st->damage));
 	return o;
+}
+
+static json_t *change_json(const struct wire_change *c)
+{
+	char date[CTL_DATE_BYTES];
+	json_t *o;
+
+	if (c->date_ns == 0)
+		return json_null();
+	o = json_pack("{s:s}", "date", ctl_format_date((int64_t)(c->date_ns / 1000000000u), date));
+	ctl_json_set_text(o, "path", c->path);
+	ctl_json_set_text(o, "author", c->author);
+	return o;
+}
+
+static json_t *agreement_json(const struct wire_status *st)
+{
+	json_t *differs = json_array();
+
+	for (size_t i = 0; i < st->n_members; i++)
+		if (st->members[i].differs)
+			(void)json_array_append_new(differs, ctl_json_id(st->members[i].id));
+	return json_pack("{s:b, s:o, s:o, s:b, s:I}", "diverged", st->is_diverged, "differs_from",
+	                 differs, "last_change", change_json(&st->last_change), "rolled_back",
+	                 st->is_rolled_back, "rollbacks", (json_int_t)st->rollbacks);
 }
 
 json_t *ctl_node_json(const struct survey_node *n)
@@ -167,6 +193,7 @@ json_t *ctl_node_json(const struct survey_node *n)
 	                                          ctl_disk_is_full(st), "version", st->version));
 	(void)json_object_set_new(o, "disk_slow", json_boolean(st->is_disk_slow));
 	(void)json_object_set_new(o, "backup", backup_status_node_json(st));
+	(void)json_object_set_new(o, "agreement", agreement_json(st));
 	(void)json_object_set_new(o, "store_check", store_check_json(st));
 	for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
 		(void)json_object_set_new(o, numbers[i].name,

@@ -24,7 +24,7 @@ bool ctl_keeps_damaged_store(const struct wire_status *st);
 bool ctl_is_restricted(const struct survey *s); /* according to the most current node */
 json_t *ctl_node_json(const struct survey_node *n);
 json_t *ctl_json_id(raft_id id); /* null for id 0 */
-/* The status of the node that has applied the most entries. NULL: no node has answered. */
+/* The status of the node that has applied the most entries, and is not diverged. NULL: none. */
 const struct wire_status *ctl_newest_status(const struct survey *s);
 
 #endif

@@ -1,8 +1,11 @@
 /* Collects the warnings about a cluster, and formats them with its tolerance. */
 #include "verdict.h"
 
+#include <string.h>
+#include "../../base/text.h"
 #include "catch_up.h"
 #include "node_names.h"
+#include "output.h"
 
 void verdict_add_warning(struct verdict *v, struct buf *text, bool is_fault)
 {
@@ -19,6 +22,11 @@ static const char *fault_of(const struct survey *s, raft_id id)
 	case NODE_CUT_OFF: return "runs, but has no contact with the leader";
 	case NODE_DISK_HANGS: return "has a disk that hangs";
 	case NODE_DAMAGED: return "has a damaged store, and waits for a copy from the leader";
+	case NODE_DIVERGED:
+		return "has diverged: its data differs from that of other nodes, so it serves "
+		       "nothing";
+	case NODE_ROLLED_BACK:
+		return "has gone back in time, and does not vote until it has caught up";
 	case NODE_DISK_FULL: return "has a full disk";
 	case NODE_CATCHING_UP: return "is catching up";
 	case NODE_WORKS: break;
@@ -68,6 +76,29 @@ static void judge_disk_speed(struct verdict *v, const struct survey *s, raft_id 
 	verdict_add_warning(v, &text, true);
 }
 
+/* The majority may have gone back to a time before such a node has joined. */
+static void judge_former_members(struct verdict *v, const struct survey *s)
+{
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
+		if (!n->hidden && tolerance_health_of(s, n->at.id) == NODE_DIVERGED &&
+		    survey_member_of(tolerance_members(s), n->at.id) == NULL)
+			judge_member(v, s, &(struct wire_member){.id = n->at.id});
+}
+
+void verdict_put_change(struct buf *out, const struct wire_change *c)
+{
+	char date[CTL_DATE_BYTES];
+
+	buf_printf(out, "%s",
+	           c->date_ns != 0 ? ctl_local_date((int64_t)c->date_ns, date) : "not known");
+	if (c->path[0] != '\0')
+		buf_printf(out, ", ");
+	text_put_escaped(out, c->path, strlen(c->path));
+	if (c->author[0] != '\0')
+		buf_printf(out, ", by ");
+	text_put_escaped(out, c->author, strlen(c->author));
+}
+
 bool verdict_has_two_voters(const struct survey *s)
 {
 	const struct wire_status *st = tolerance_members(s);
@@ -92,6 +123,7 @@ void verdict_begin(struct verdict *v, const struct survey *s)
 		judge_repairs(v, s, st->members[i].id);
 		judge_disk_speed(v, s, st->members[i].id);
 	}
+	judge_former_members(v, s);
 	if (verdict_has_two_voters(s))
 		(void)json_array_append_new(v->warnings, json_string(TOLERANCE_TWO_VOTERS));
 }

@@ -35,6 +35,11 @@ int backup_source_ask_nodes(struct backup_source *from, struct ctl *ctl, struct 
 		from->log_last = newest->last;
 	} else if (survey_refused(s, err)) {
 		rc = err->code;
+	} else if (newest == NULL && s->answered) {
+		rc = rfs_err_set(
+		        err, RFS_ENOQUORUM,
+		        "the nodes that answer have diverged. 'raftctl doctor' on their hosts "
+		        "prints the commands that save their data");
 	} else {
 		rc = rfs_err_set(
 		        err, RFS_ENOQUORUM,

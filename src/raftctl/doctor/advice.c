@@ -135,7 +135,7 @@ void advise_node_start(struct diagnosis *d, const struct node_facts *node)
 	}
 }
 
-static void advise_node_stop(struct diagnosis *d, const struct node_facts *node)
+void advise_node_stop(struct diagnosis *d, const struct node_facts *node)
 {
 	if (d->facts->has_services)
 		report_step(d->report, "systemctl stop %s", node->unit.name);
@@ -143,6 +143,14 @@ static void advise_node_stop(struct diagnosis *d, const struct node_facts *node)
 		report_step(d->report, "# stop 'raftctl --foreground'");
 	else if (node->lock.is_held)
 		report_step(d->report, "# stop the raftd of node %llu", ull(node->at.id));
+}
+
+void advise_node_resume(struct diagnosis *d, const struct node_facts *node)
+{
+	if (d->facts->has_record && !d->facts->has_services)
+		advise_setup(d);
+	else
+		advise_node_start(d, node);
 }
 
 void advise_rebuild(struct diagnosis *d, const struct node_facts *node)
@@ -187,24 +195,26 @@ void advise_adding_hosts(struct diagnosis *d)
 		report_step(d->report, "raftctl member --help  # shows how to add new nodes");
 }
 
-void advise_recover(struct diagnosis *d, const struct node_facts *node, const char *kept)
+void advise_recover_command(struct diagnosis *d, const struct node_facts *node, const char *kept)
 {
 	const struct facts *f = d->facts;
 	struct buf text = {0};
 
-	if (kept[0] != '\0')
-		report_step(d->report, "# stop the nodes %s, and start them again at the end",
-		            kept);
 	advise_node_stop(d, node);
 	put_user(node, &text);
 	buf_printf(&text, "raftctl recover %s", report_quote(node->data_dir).text);
 	buf_printf(&text, " --cluster %s%s%s", report_quote(f->cfg.path).text,
 	           kept[0] != '\0' ? " --keep " : "", kept);
 	add_step(d, &text, "shows what may be lost, and the option that confirms it");
-	if (f->has_record && !f->has_services)
-		advise_setup(d);
-	else
-		advise_node_start(d, node);
+	advise_node_resume(d, node);
+}
+
+void advise_recover(struct diagnosis *d, const struct node_facts *node, const char *kept)
+{
+	if (kept[0] != '\0')
+		report_step(d->report, "# stop the nodes %s, and start them again at the end",
+		            kept);
+	advise_recover_command(d, node, kept);
 	advise_adding_hosts(d);
 }
 

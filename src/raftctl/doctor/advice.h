@@ -17,6 +17,8 @@ void advise_log(struct diagnosis *d, const struct unit_facts *unit, const char *
 void advise_setup(struct diagnosis *d);
 /* Start a node that has failed or is stopped, unless --foreground does that by itself. */
 void advise_node_start(struct diagnosis *d, const struct node_facts *node);
+void advise_node_stop(struct diagnosis *d, const struct node_facts *node);
+void advise_node_resume(struct diagnosis *d, const struct node_facts *node); /* after that stop */
 void advise_adding_hosts(struct diagnosis *d);
 
 /* ---- steps that give up data or a member ---- */
@@ -27,6 +29,8 @@ void advise_joining_again(struct diagnosis *d, bool force, bool replaces);
 void advise_replacing_host(struct diagnosis *d, raft_id lost);
 /* `kept`: the ids of the other survivors, such as "4,5"; "": none. */
 void advise_recover(struct diagnosis *d, const struct node_facts *node, const char *kept);
+/* The part of that for this host: stop the node, recover, and start it. */
+void advise_recover_command(struct diagnosis *d, const struct node_facts *node, const char *kept);
 void advise_restore(struct diagnosis *d);
 
 #endif

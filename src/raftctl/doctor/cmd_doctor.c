@@ -62,6 +62,7 @@ static const char details[] =
         "                restart loop; with systemd, the units start at boot\n"
         "  stores        no node has found damage in its store. A damaged store that a node has\n"
         "                replaced causes a warning until you delete it\n"
+        "  agreement     the data of the nodes does not differ, and none has gone back in time\n"
         "  ports         this host reaches all nodes, and they reach each other\n"
         "  quorum        a majority of the voters works and has a leader\n"
         "  mount         the directory is mounted, answers, and is not stale; its saved copy\n"

@@ -12,6 +12,7 @@ static const struct check {
         {"disk", diagnose_disks, false},
         {"services", diagnose_services, false},
         {"stores", diagnose_stores, true},
+        {"agreement", diagnose_agreement, true},
         {"ports", diagnose_ports, true},
         {"quorum", diagnose_quorum, true},
         {"mount", diagnose_mounts, false},

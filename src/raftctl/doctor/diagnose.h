@@ -39,6 +39,7 @@ void diagnose_disks(struct diagnosis *d);
 void diagnose_services(struct diagnosis *d);
 void diagnose_stores(struct diagnosis *d);
 void diagnose_history(struct diagnosis *d); /* a part of diagnose_stores() */
+void diagnose_agreement(struct diagnosis *d);
 void diagnose_ports(struct diagnosis *d);
 void diagnose_quorum(struct diagnosis *d);
 void diagnose_mounts(struct diagnosis *d);

@@ -79,7 +79,7 @@ static bool cannot_connect(const struct survey_node *from, const struct survey_n
 {
 	bool is_leader = from->status.leader_id == from->at.id;
 
-	return has_data(from) && !reaches(from, to->at.id, true) &&
+	return has_data(from) && !to->status.is_diverged && !reaches(from, to->at.id, true) &&
 	       !(is_leader && !reaches(to, from->at.id, true));
 }
 

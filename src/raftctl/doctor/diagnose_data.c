@@ -39,7 +39,8 @@ static struct other_voters find_other_voters(const struct survey *s, raft_id own
 			continue;
 		v.all++;
 		v.some_refuse |= n->err.code == RFS_EIDENTITY || n->err.code == RFS_EVERSION;
-		if (!n->reachable || n->status.last == 0 || n->status.is_damaged)
+		if (!n->reachable || n->status.last == 0 || n->status.is_damaged ||
+		    n->status.is_diverged || n->status.is_rolled_back)
 			continue;
 		buf_printf(&v.ids, "%s%llu", v.with_data++ > 0 ? "," : "", ull(n->at.id));
 		if (v.newest == NULL || is_newer(&n->status, &v.newest->status))

@@ -53,6 +53,12 @@ static void report_nodes(struct monitor *m)
 			monitor_add_event(m, "node %" PRIu64 " at %s %s", n->at.id,
 			                  ctl_node_address(n),
 			                  n->reachable ? "answers" : "does not answer");
+		if (!n->reachable || was == NULL)
+			continue;
+		if (n->status.is_diverged && !was->status.is_diverged)
+			monitor_add_event(m, "node %" PRIu64 " has diverged", n->at.id);
+		if (n->status.rollbacks > was->status.rollbacks)
+			monitor_add_event(m, "node %" PRIu64 " has gone back in time", n->at.id);
 	}
 }
 

@@ -65,7 +65,7 @@ static void draw_title(const struct screen *sc)
 
 static short colour_of(const struct survey_node *n)
 {
-	if (!n->reachable)
+	if (!n->reachable || n->status.is_diverged)
 		return COLOUR_BAD;
 	if (tolerance_health_of(n->survey, n->at.id) != NODE_WORKS)
 		return COLOUR_WARN;

@@ -1,0 +1,276 @@
+/* Reports nodes whose data differs, and nodes that have gone back in time (docs/recover.md).
+ *
+ * Only the user can know which side has the right data. So the advice first saves both sides, and then
+ * offers both ways. Its commands are for the host of the diverged node. */
+#include <stdio.h>
+#include <string.h>
+#include "../../base/log.h"
+#include "../../client/tolerance.h"
+#include "../core/verdict.h"
+#include "advice.h"
+
+struct sides {
+	const struct survey_node *diverged;
+	/* The leader of the majority; without one, a node that differs; NULL: no such node answers. */
+	const struct survey_node *other;
+	bool has_majority;
+	struct report_word dir; /* for the copies */
+};
+
+static bool says_differs(const struct survey_node *from, raft_id id)
+{
+	const struct wire_member *m = survey_member_of(&from->status, id);
+
+	return m != NULL && m->differs;
+}
+
+static void find_other_side(const struct survey *s, struct sides *sides)
+{
+	const struct survey_node *own = sides->diverged;
+	struct survey_leader leader;
+
+	survey_get_leader(s, &leader);
+	sides->other = leader.claims ? survey_answer_of(s, leader.id) : NULL;
+	sides->has_majority = sides->other != NULL;
+	for (size_t i = 0; i < s->n && sides->other == NULL; i++) {
+		const struct survey_node *n = &s->nodes[i];
+
+		if (n->reachable && (says_differs(own, n->at.id) || says_differs(n, own->at.id)))
+			sides->other = n;
+	}
+}
+
+/* Without a leader, each missing node may decide the matter. Returns whether there is one. */
+static bool advise_starting_others(struct diagnosis *d)
+{
+	const struct survey *s = d->facts->survey;
+	bool is_any_missing = false;
+
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+		if (n->hidden || n->reachable)
+			continue;
+		advise_doctor_on(d, n);
+		is_any_missing = true;
+	}
+	return is_any_missing;
+}
+
+/* ---- saving and comparing ---- */
+
+/* A backup of the stopped node also has the entries that the node has not applied. */
+static void advise_saving(struct diagnosis *d, const struct node_facts *node,
+                          const struct sides *sides)
+{
+	const unsigned long long id = node->at.id;
+	const char *dir = sides->dir.text;
+	struct report *r = d->report;
+
+	report_step(r, "mkdir -p -m 700 %s", dir);
+	advise_node_stop(d, node);
+	report_step(r, "raftctl backup %s/node%llu.backup --with-history --from-data %s", dir, id,
+	            report_quote(node->data_dir).text);
+	advise_node_resume(d, node);
+	if (!sides->has_majority) {
+		report_step(r, "raftctl extract %s/node%llu.backup --list", dir, id);
+		return;
+	}
+	report_step(r, "raftctl backup %s/majority.backup --with-history --cluster %s", dir,
+	            report_quote(d->facts->cfg.path).text);
+	report_step(r, "rm -rf %s/node%llu %s/majority  # of an earlier comparison", dir, id, dir);
+	report_step(r, "raftctl extract %s/node%llu.backup --to %s/node%llu", dir, id, dir, id);
+	report_step(r, "raftctl extract %s/majority.backup --to %s/majority", dir, dir);
+	report_step(
+	        r,
+	        "diff -r --no-dereference %s/node%llu %s/majority | cat -v  # compares the sides",
+	        dir, id, dir);
+}
+
+/* ---- continuing with the diverged node ---- */
+
+/* The nodes that answer stay voters. They receive a snapshot, which replaces their data. */
+static bool stays_voter(const struct sides *sides, const struct survey_node *n)
+{
+	const struct wire_member *m = survey_member_of(&sides->diverged->status, n->at.id);
+
+	return n->reachable && !n->hidden && n != sides->diverged && m != NULL && !m->learner;
+}
+
+/* `verb`: "stop" or "start". The leader keeps running: alone, it accepts no change. */
+static void advise_other_nodes(struct diagnosis *d, const struct sides *sides, const char *verb)
+{
+	const struct survey *s = d->facts->survey;
+
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+		if (n->hidden || n == sides->diverged || n == sides->other || !n->reachable ||
+		    (strcmp(verb, "start") == 0 && !stays_voter(sides, n)))
+			continue;
+		if (d->facts->has_services)
+			report_step(d->report, "systemctl %s raftd@%llu  # on %s", verb,
+			            ull(n->at.id), n->at.host);
+		else
+			report_step(d->report, "# on %s: %s node %llu (%s)", n->at.host, verb,
+			            ull(n->at.id),
+			            d->facts->has_record ? "'raftctl --foreground'" : "raftd");
+	}
+}
+
+static void advise_keeping_diverged(struct diagnosis *d, const struct node_facts *node,
+                                    const struct sides *sides)
+{
+	const struct survey *s = d->facts->survey;
+	struct buf kept = {0};
+
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+		if (!stays_voter(sides, n))
+			continue;
+		buf_printf(&kept, "%s%llu", kept.len > 0 ? "," : "", ull(n->at.id));
+		if (!sides->has_majority)
+			report_step(d->report,
+			            "raftctl doctor  # on %s; type only its commands that save "
+			            "node %llu",
+			            n->at.host, ull(n->at.id));
+	}
+	buf_put_u8(&kept, 0);
+	if (sides->has_majority) {
+		advise_other_nodes(d, sides, "stop");
+		report_step(
+		        d->report,
+		        "raftctl backup %s/majority-last.backup --with-history --without-majority "
+		        "--cluster %s  # has the changes since the first backup, too",
+		        sides->dir.text, report_quote(d->facts->cfg.path).text);
+	}
+	advise_recover_command(d, node, (const char *)kept.data);
+	if (sides->has_majority)
+		advise_other_nodes(d, sides, "start");
+	buf_free(&kept);
+}
+
+/* ---- the findings ---- */
+
+static void advise_choosing(struct diagnosis *d, const struct node_facts *node, struct sides *sides)
+{
+	const unsigned long long id = node->at.id;
+	char dir[FACTS_PATH_MAX + 32];
+	bool is_any_missing;
+
+	/* The log of a diverged node does not grow, so each report names the same directory. */
+	(void)snprintf(dir, sizeof(dir), "%s.sides-%llu", node->data_dir,
+	               ull(sides->diverged->status.last));
+	sides->dir = report_quote(dir);
+	advise_saving(d, node, sides);
+	is_any_missing = !sides->has_majority && advise_starting_others(d);
+	if (sides->has_majority) {
+		report_only_if(d->report, "you continue with the data of the majority");
+		advise_rebuild(d, node);
+	}
+	report_only_if(d->report, "%syou continue with the data of node %llu",
+	               is_any_missing ? "the missing nodes are lost for good, and " : "", id);
+	advise_keeping_diverged(d, node, sides);
+	if (!sides->has_majority && sides->other != NULL) {
+		report_only_if(d->report, "you prefer the data of node %llu",
+		               ull(sides->other->at.id));
+		advise_doctor_on(d, sides->other);
+	}
+}
+
+static void report_diverged(struct diagnosis *d, const struct survey_node *n)
+{
+	const struct survey *s = d->facts->survey;
+	const struct node_facts *own = facts_own_node(d->facts, n->at.id);
+	struct sides sides = {.diverged = n};
+	struct buf text = {0};
+
+	if (n->reachable)
+		find_other_side(s, &sides);
+	buf_printf(&text, "the data of node %llu differs from that of ", ull(n->at.id));
+	if (sides.has_majority || !n->reachable)
+		buf_printf(&text, "the majority");
+	else if (sides.other != NULL)
+		buf_printf(&text, "node %llu, and no majority agrees with it",
+		           ull(sides.other->at.id));
+	else
+		buf_printf(&text, "another node, which does not answer");
+	buf_printf(&text, ", so node %llu serves nothing", ull(n->at.id));
+	if (n->reachable) {
+		buf_printf(&text, ". Last change on node %llu: ", ull(n->at.id));
+		verdict_put_change(&text, &n->status.last_change);
+	}
+	if (sides.other != NULL) {
+		buf_printf(&text, ". Last change on node %llu%s: ", ull(sides.other->at.id),
+		           sides.has_majority ? ", of the majority" : "");
+		verdict_put_change(&text, &sides.other->status.last_change);
+	}
+	report_add(d->report, FINDING_PROBLEM, "%.*s", (int)text.len, (const char *)text.data);
+	buf_free(&text);
+	if (own != NULL && n->reachable)
+		advise_choosing(d, own, &sides);
+	else
+		advise_doctor_on(d, n);
+	d->explains_no_quorum |= !sides.has_majority;
+}
+
+static void report_rolled_back(struct diagnosis *d, const struct survey_node *n)
+{
+	const bool has_leader = n->status.leader_id != 0;
+	const bool is_cause =
+	        !tolerance_of_survey(d->facts->survey).has_quorum && !d->explains_no_quorum;
+
+	report_add(d->report, is_cause ? FINDING_PROBLEM : FINDING_WARNING,
+	           "node %llu has gone back in time, for example to a snapshot of its machine. It "
+	           "does not vote until it has caught up%s",
+	           ull(n->at.id),
+	           has_leader ? ", which it does by itself" : ", and for that it needs a leader");
+	if (is_cause && advise_starting_others(d)) {
+		diagnose_lost_majority(d);
+		d->explains_no_quorum = true;
+	} else {
+		report_step(d->report, "raftctl doctor  # again in a minute");
+	}
+}
+
+/* Two sides without a majority are one problem. Returns the node for its advice; NULL: none. */
+static const struct survey_node *find_main_diverged(const struct facts *f)
+{
+	const struct survey_node *found = NULL;
+
+	for (const struct survey_node *n = f->survey->nodes; n < f->survey->nodes + f->survey->n;
+	     n++)
+		if (!n->hidden && tolerance_health_of(f->survey, n->at.id) == NODE_DIVERGED &&
+		    (found == NULL || (facts_own_node(f, found->at.id) == NULL &&
+		                       facts_own_node(f, n->at.id) != NULL)))
+			found = n;
+	return found;
+}
+
+void diagnose_agreement(struct diagnosis *d)
+{
+	const struct survey *s = d->facts->survey;
+	const struct survey_node *nodes[SURVEY_NODES_MAX], *first = find_main_diverged(d->facts);
+	const size_t n = ctl_sort_nodes(s, nodes);
+	const bool has_quorum = tolerance_of_survey(s).has_quorum;
+	bool is_well = first == NULL, has_compared = false;
+
+	if (first != NULL)
+		report_diverged(d, first);
+	for (size_t i = 0; i < n; i++) {
+		const enum node_health health = tolerance_health_of(s, nodes[i]->at.id);
+		const struct wire_status *st = &nodes[i]->status;
+
+		if (health == NODE_DIVERGED && nodes[i] != first &&
+		    (has_quorum || facts_own_node(d->facts, nodes[i]->at.id) != NULL))
+			report_diverged(d, nodes[i]);
+		else if (health == NODE_ROLLED_BACK)
+			report_rolled_back(d, nodes[i]);
+		else if (health == NODE_WORKS && st->rollbacks > 0)
+			report_add(d->report, FINDING_OK,
+			           "node %llu had gone back in time, and has caught up",
+			           ull(nodes[i]->at.id));
+		is_well &= health != NODE_ROLLED_BACK;
+		for (size_t k = 0; k < st->n_members; k++)
+			has_compared |= st->members[k].agrees && st->members[k].id != st->node_id;
+	}
+	if (is_well)
+		report_add(d->report, has_compared ? FINDING_OK : FINDING_SKIPPED, "%s",
+		           has_compared ? "the nodes that have compared their data agree"
+		                        : "no two nodes have compared their data");
+}
