@@ -67,7 +67,7 @@ void api_work(struct api *a)
 {
 	api_listener_work(a->tcp);
 	api_listener_work(a->local);
-	if (replica_is_damaged(a->opts.replica)) /* the clients then use another node */
+	if (replica_refuses_reads(a->opts.replica)) /* the clients then use another node */
 		api_conns_close_all(a->conns);
 	api_conns_receive(a->conns);
 	(void)api_http_work(a->http); /* receives requests */

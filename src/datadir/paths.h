@@ -12,6 +12,7 @@
 #define DATADIR_LOG            "wal"      /* the log, the term and the vote (src/wal/) */
 #define DATADIR_STORE          "store"    /* the state machine; src/store/ also creates store.* */
 #define DATADIR_INCARNATIONS   "peers"    /* src/replica/incarnations.h */
+#define DATADIR_LINEAGE        "lineage"  /* src/replica/lineage_file.h */
 #define DATADIR_FOUNDERS       "founders" /* founder_ids.h */
 #define DATADIR_JOINS          "joins"    /* empty; the node was started to join a cluster */
 #define DATADIR_STARTS_HISTORY "starts-history" /* empty; see struct datadir */

@@ -206,6 +206,7 @@ static int open_replica(struct node *n, struct rfs_err *err)
 	        .dir = n->dir.path,
 	        .log_name = DATADIR_LOG,
 	        .incarnations_name = DATADIR_INCARNATIONS,
+	        .lineage_name = DATADIR_LINEAGE,
 	        .raft = {.id = n->id,
 	                 .seed = clock_random_u64(),
 	                 .election_min_ms = c->election_min_ms,

@@ -24,7 +24,7 @@ bool web_is_ready(const struct node *n)
 {
 	struct raft_status st = raft_get_status(replica_raft(n->replica));
 
-	return !n->failed && !n->stopping && st.leader != 0 && !replica_is_damaged(n->replica);
+	return !n->failed && !n->stopping && st.leader != 0 && !replica_refuses_reads(n->replica);
 }
 
 /* ---- paths ---- */

@@ -220,6 +220,21 @@ void raft_election_disk(struct raft *r, bool stalled)
 	raft_become_follower(r, r->term, 0);
 }
 
+bool raft_abstains(const struct raft *r, raft_term term, struct raft_pos last)
+{
+	return term <= r->abstention.term || raft_pos_is_older(last, r->abstention.floor);
+}
+
+void raft_election_abstain(struct raft *r, const struct raft_abstention *abstention)
+{
+	r->abstention = *abstention;
+	if (abstention->own_term > r->term && abstention->own_term <= RAFT_NUMBER_MAX)
+		raft_become_follower(r, abstention->own_term, 0);
+	else if (r->role != RAFT_FOLLOWER &&
+	         raft_abstains(r, r->term + (r->role == RAFT_PRE_CANDIDATE), raft_log_last(&r->log)))
+		raft_become_follower(r, r->term, 0);
+}
+
 /* ---- voting ---- */
 
 bool raft_hears_from_leader(const struct raft *r)
@@ -231,9 +246,7 @@ bool raft_hears_from_leader(const struct raft *r)
 /* Section 5.4.1: a voter rejects a candidate whose log is older than its own. */
 static bool log_is_behind(const struct raft *r, struct raft_pos theirs)
 {
-	struct raft_pos ours = raft_log_last(&r->log);
-
-	return theirs.term < ours.term || (theirs.term == ours.term && theirs.index < ours.index);
+	return raft_pos_is_older(theirs, raft_log_last(&r->log));
 }
 
 static void note_vote(struct raft *r, const struct raft_msg *m, const char *refused)
@@ -277,6 +290,8 @@ static void recv_pre_vote(struct raft *r, const struct raft_msg *m)
 		refused = "the leader is alive";
 	else if (r->stalled)
 		refused = "the disk of this voter hangs";
+	else if (raft_abstains(r, m->term, m->pos))
+		refused = "this voter abstains";
 	else if (log_is_behind(r, m->pos))
 		refused = "its log is behind";
 	if (r->leader != 0 && !raft_hears_from_leader(r) && log_is_behind(r, m->pos))
@@ -312,6 +327,8 @@ void raft_recv_vote(struct raft *r, const struct raft_msg *m)
 			raft_become_follower(r, m->term, 0);
 		if (r->vote != 0 && r->vote != m->from)
 			refused = "already voted for another node";
+		else if (raft_abstains(r, m->term, m->pos))
+			refused = "this voter abstains";
 		else if (log_is_behind(r, m->pos))
 			refused = "its log is behind";
 	}

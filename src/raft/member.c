@@ -275,6 +275,8 @@ bool raft_may_stand(const struct raft *r)
 {
 	if (r->stalled && raft_transfer_possible(r))
 		return false;
+	if (raft_abstains(r, r->term + 1, raft_log_last(&r->log)))
+		return false;
 	if (r->removed_at > raft_conf_index(r) || means_former_self(r))
 		return false;
 	for (size_t n = r->n_confs; n > 0; n--) {

@@ -250,6 +250,8 @@ static void dispatch_event(struct raft *r, const struct raft_event *ev)
 	case RAFT_EV_TRANSFER: r->out->error = raft_transfer_begin(r, ev->peer); break;
 	case RAFT_EV_DISK: raft_election_disk(r, ev->stalled); break;
 	case RAFT_EV_STATE_LOST: r->lacks_state = true; break;
+	case RAFT_EV_ABSTAIN: raft_election_abstain(r, &ev->abstention); break;
+	case RAFT_EV_PEER_FORGOT: raft_leader_peer_forgot(r, ev->peer); break;
 	}
 }
 
@@ -308,6 +310,7 @@ struct raft_status raft_get_status(const struct raft *r)
 	        .uncommitted_bytes = raft_log_bytes(&r->log, r->commit, last.index),
 	        .conf_index = raft_conf_index(r),
 	        .transfer = r->transfer,
+	        .is_term_durable = raft_state_is_durable(r),
 	};
 }
 

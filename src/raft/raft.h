@@ -209,7 +209,27 @@ enum raft_event_kind {
 	/* The state machine is damaged, but the log is intact. Until the next SNAPSHOT_INSTALLED, every
 	 * snapshot that the log continues is useful, even if all its entries are committed here. */
 	RAFT_EV_STATE_LOST,
+	/* `abstention` is in force from now on. A leader or candidate that abstains steps down. */
+	RAFT_EV_ABSTAIN,
+	/* `peer` has lost entries that it has acknowledged. A leader sends them again. */
+	RAFT_EV_PEER_FORGOT,
 };
+
+/* A node abstains if its log or its votes cannot be trusted. It then takes part only in elections for a
+ * term after `term`, of a candidate whose log ends at `floor` or later. All zeros: no abstention. */
+struct raft_abstention {
+	raft_term term;
+	struct raft_pos floor;
+	raft_term own_term; /* the node has been in this term, and returns to it */
+};
+
+#define RAFT_TERM_NEVER UINT64_MAX /* as raft_abstention.term: the node takes part in no election */
+
+/* Whether a log that ends at `a` is older than one that ends at `b` (section 5.4.1). */
+static inline bool raft_pos_is_older(struct raft_pos a, struct raft_pos b)
+{
+	return a.term < b.term || (a.term == b.term && a.index < b.index);
+}
 
 struct raft_event {
 	enum raft_event_kind kind;
@@ -238,6 +258,7 @@ struct raft_event {
 			const struct raft_conf *conf;
 			raft_index conf_index;
 		} snapshot;
+		struct raft_abstention abstention;
 		bool stalled; /* DISK */
 		bool force;   /* CAMPAIGN: voters do not reject it because a leader is alive */
 	};
@@ -420,6 +441,7 @@ struct raft_status {
 	/* Index of the configuration in force. It is committed if this is <= `commit`. */
 	raft_index conf_index;
 	raft_id transfer; /* leader: target of a leadership transfer; 0: none */
+	bool is_term_durable;
 };
 
 struct raft_peer_status {

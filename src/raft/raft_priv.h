@@ -97,6 +97,7 @@ struct raft {
 	size_t n_confs, cap_confs;
 	bool stalled;     /* a write to the disk takes too long: see RAFT_EV_DISK */
 	bool lacks_state; /* see RAFT_EV_STATE_LOST */
+	struct raft_abstention abstention;
 	/* Index of the configuration that removed this node, as another node reported; 0: none. */
 	raft_index removed_at;
 	/* Committed configurations up to this log index were reported (notice CONF_COMMITTED). */
@@ -187,6 +188,9 @@ void raft_commit_to(struct raft *r, raft_index index);
 bool raft_hears_from_leader(const struct raft *r);
 void raft_election_tick(struct raft *r);
 void raft_election_disk(struct raft *r, bool stalled);
+void raft_election_abstain(struct raft *r, const struct raft_abstention *abstention);
+/* Whether this node abstains from the election for `term` of a candidate whose log ends at `last`. */
+bool raft_abstains(const struct raft *r, raft_term term, struct raft_pos last);
 void raft_election_reset_timer(struct raft *r);
 void raft_campaign(struct raft *r, bool force);
 void raft_election_state_durable(struct raft *r);
@@ -210,6 +214,7 @@ uint64_t raft_leader_flight_bytes(const struct raft *r, const struct raft_peer *
 uint64_t raft_leader_heard_quorum(struct raft *r);
 void raft_leader_log_durable(struct raft *r);
 void raft_leader_peer_down(struct raft *r, raft_id id);
+void raft_leader_peer_forgot(struct raft *r, raft_id id);
 void raft_recv_append_resp(struct raft *r, const struct raft_msg *m);
 
 /* ---- snapshot.c ---- */

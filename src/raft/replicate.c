@@ -251,6 +251,17 @@ void raft_leader_peer_down(struct raft *r, raft_id id)
 		raft_leader_probe(r, p, p->match + 1);
 }
 
+void raft_leader_peer_forgot(struct raft *r, raft_id id)
+{
+	struct raft_peer *p = raft_peer_find(r, id);
+
+	if (r->role != RAFT_LEADER || p == NULL || id == r->opts.id)
+		return;
+	p->match = 0;
+	p->is_spare = false;
+	raft_leader_probe(r, p, last_index(r) + 1);
+}
+
 static uint64_t peer_heard_ms(const void *ctx, raft_id id)
 {
 	const struct raft *r = ctx;

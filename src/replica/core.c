@@ -36,7 +36,7 @@ struct core {
 	} steady;
 	struct raft_clock clock; /* the time for raft_step() */
 	uint32_t election_max_ms;
-	bool failed, suspended, stopped;
+	bool failed, suspended, stopped, is_diverged;
 
 	struct raft_entry *entries; /* of the AppendEntries being sent */
 	size_t cap_entries;
@@ -184,6 +184,16 @@ void core_fail_store(struct core *c, const struct rfs_err *err)
 const char *core_damage(const struct core *c)
 {
 	return c->damage.code != 0 ? c->damage.msg : NULL;
+}
+
+void core_set_diverged(struct core *c, bool is_diverged)
+{
+	c->is_diverged = is_diverged;
+}
+
+bool core_is_diverged(const struct core *c)
+{
+	return c->is_diverged;
 }
 
 struct store *core_store(const struct core *c)

@@ -55,6 +55,10 @@ raft_index core_applied(const struct core *c);  /* the last applied entry */
 void core_fail_store(struct core *c, const struct rfs_err *err);
 const char *core_damage(const struct core *c); /* the error's text; NULL: no damage */
 
+/* Whether no majority has the same state as this node (comparison.h). */
+void core_set_diverged(struct core *c, bool is_diverged);
+bool core_is_diverged(const struct core *c);
+
 /* While a job or a snapshot reads the state machine, no received snapshot may replace it. */
 void core_hold_store(struct core *c);
 void core_release_store(struct core *c);

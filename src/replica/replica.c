@@ -100,14 +100,18 @@ void replica_report_version(struct replica *r)
 	sh->version_raised(sh->ctx, version);
 }
 
-void replica_begin_repair(struct replica *r)
+void replica_stop_serving(struct replica *r)
 {
-	if (!repair_begin(r->repair))
+	const bool has_just_diverged = core_is_diverged(r->core) && !r->was_diverged;
+
+	r->was_diverged = core_is_diverged(r->core);
+	if (!repair_begin(r->repair) && !has_just_diverged)
 		return;
 	reads_fail_all(r->reads, RFS_ENOTLEADER);
 	reads_catch_up_again(r->reads);
 	long_reads_fail_all(r->long_reads, RFS_ESHUTDOWN);
-	backups_end_all(r->backups, RFS_EBUSYLIMIT, CHUNKS_DAMAGED);
+	backups_end_all(r->backups, RFS_EBUSYLIMIT,
+	                replica_is_damaged(r) ? CHUNKS_DAMAGED : "this node has diverged");
 	snapshots_end_all(r->snapshots);
 }
 
@@ -117,8 +121,11 @@ static void on_installed(void *ctx, const struct raft_conf *conf)
 
 	compaction_reset(r->compaction);
 	scrubbing_reset(r->scrubbing);
-	if (repair_end(r->repair))
+	lineage_note_store(r->lineage);
+	if (repair_end(r->repair)) {
 		checking_repeat_soon(r->checking);
+		comparison_note_repair(r->comparison);
+	}
 	if (conf != NULL)
 		incarnations_update(r->incarnations, conf);
 	replica_report_version(r);
@@ -293,6 +300,9 @@ static void make_parts(struct replica *r, const struct replica_shell *shell)
 	r->checking = checking_new(core, &r->opts);
 	r->repair = repair_new(core, r->changes, r->snapshots, r->receiver, r->incarnations,
 	                       o->knows_peers);
+	r->lineage_file = lineage_file_new(core, o->log.ops, o->lineage_name);
+	r->lineage = lineage_new(core, lineage_file_records(r->lineage_file));
+	r->comparison = comparison_new(core, r->lineage_file, r->lineage, r->checking, &r->opts);
 	r->members = members_new(core, r->incarnations);
 	r->addresses = addresses_new(core, r->incarnations, r->members);
 	r->settings = settings_new(core, r->changes, r->incarnations, &r->opts);
@@ -358,6 +368,9 @@ int replica_open(struct replica **out, const struct replica_opts *opts,
 	*out = r;
 	store_find_set_aside(core_store(r->core), set_aside, sizeof(set_aside));
 	r->had_set_aside = set_aside[0] != '\0';
+	lineage_file_load(r->lineage_file, r->incarnation);
+	lineage_note_store(r->lineage);
+	comparison_begin(r->comparison);
 	replica_report_version(r);
 	members_conf_changed(r->members);
 	return 0;
@@ -383,6 +396,7 @@ void replica_stop(struct replica *r)
 	space_stop(r->space);
 	scrubbing_stop(r->scrubbing);
 	(void)reads_save_commit(r->reads, true);
+	lineage_file_save_now(r->lineage_file);
 	core_stop(r->core);
 }
 
@@ -403,6 +417,9 @@ void replica_free(struct replica *r, struct store **store)
 	free(r->settings);
 	free(r->addresses);
 	free(r->members);
+	free(r->comparison);
+	free(r->lineage);
+	lineage_file_free(r->lineage_file);
 	free(r->repair);
 	checking_free(r->checking);
 	free(r->incarnations);

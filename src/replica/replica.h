@@ -56,7 +56,7 @@ enum replica_job_kind {
 	REPLICA_JOB_FLUSH,   /* write the state machine to disk */
 	REPLICA_JOB_RECLAIM, /* free the disk space of deleted database records */
 	REPLICA_JOB_READ,    /* read many keys, or the next part of a snapshot, backup or check */
-	REPLICA_JOB_WRITE,   /* write a received snapshot chunk */
+	REPLICA_JOB_WRITE,   /* write a received snapshot chunk, or a small file */
 };
 
 /* Work that may block. After replica_shell.start_job(), work() is called in any thread, and then
@@ -123,7 +123,8 @@ struct replica_shell {
 
 struct replica_opts {
 	const char *dir;                          /* data directory; it must exist */
-	const char *log_name, *incarnations_name; /* in `dir`; string constants */
+	/* In `dir`; string constants. */
+	const char *log_name, *incarnations_name, *lineage_name;
 	char hostname[WIRE_AUTHOR_BYTES];         /* for the status; may be "" */
 	/* If `append_bytes_max` or an option after it is 0, replica_open() chooses a value.
 	 * It also sets `incarnation`. */
@@ -283,8 +284,13 @@ struct store *replica_store(const struct replica *r); /* borrowed until the next
 /* Whether this node has once caught up with the cluster. Before that, its rights may be those from
  * before a restriction, however old that is. */
 bool replica_was_current(const struct replica *r);
-/* Whether the store is damaged (repair.h). Then no client may get an answer from it. */
-bool replica_is_damaged(const struct replica *r);
+bool replica_is_damaged(const struct replica *r);  /* see repair.h */
+bool replica_is_diverged(const struct replica *r); /* see comparison.h */
+/* Whether one of these two holds. Then no client may get an answer from the store. */
+bool replica_refuses_reads(const struct replica *r);
+/* The fingerprint of the applied state, and whether `f` is certainly not in its past (lineage.h). */
+void replica_get_fingerprint(const struct replica *r, struct wire_fingerprint *f);
+bool replica_contradicts(const struct replica *r, const struct wire_fingerprint *f);
 void replica_get_status(struct replica *r, struct wire_status *st);
 void replica_get_counts(const struct replica *r, struct replica_counts *out);
 /* Append all mounts that this node knows to `out`, as a list of struct wire_mount. */

@@ -10,7 +10,7 @@
 #include "backups.h"
 #include "checking.h"
 #include "compaction.h"
-#include "digests.h"
+#include "comparison.h"
 #include "events.h"
 #include "incarnations.h"
 #include "kept_results.h"
@@ -66,12 +66,14 @@ struct replica {
 	struct scrubbing *scrubbing;
 	struct checking *checking;
 	struct repair *repair;
+	struct lineage_file *lineage_file;
+	struct lineage *lineage;
+	struct comparison *comparison;
 	struct events *events;
 	struct trust *trust;         /* NULL: the cluster does not manage its certificates */
 	struct registrar *registrar; /* NULL if `trust` is */
 	struct roster_requests *roster_requests;
 	struct mount_table *mounts;
-	struct digests digests;
 	struct kept_results kept_results;
 	struct writers writers;
 	struct last_change last_change;
@@ -86,7 +88,7 @@ struct replica {
 	/* turn.c */
 	struct apply_group *group;
 	bool send_status; /* when the turn ends, send all clients the new leader or members */
-	bool log_stalled;
+	bool log_stalled, was_diverged;
 	uint64_t period_ms; /* when work_periodically() is due */
 	uint64_t wake_ms, slow_logged_ms;
 	uint64_t resume_ms; /* when an operator's suspension of this node ends; 0: not suspended */
@@ -102,7 +104,7 @@ struct replica {
 void replica_mark_commit(struct replica *r);
 /* Call replica_shell.version_raised() if the protocol version of the cluster has changed. */
 void replica_report_version(struct replica *r);
-/* If the store has just been found damaged, end all that uses it. */
-void replica_begin_repair(struct replica *r);
+/* If the store has just been found damaged or diverged, end all that uses it. */
+void replica_stop_serving(struct replica *r);
 
 #endif

@@ -50,6 +50,8 @@ int replica_receive(struct replica *r, raft_id from, uint64_t incarnation,
 	} else if (m->type == FRAME_SNAPSHOT_ACK) {
 		like = RAFT_MSG_APPEND_RESP;
 		rc = check_addresses(r, from, m->snapshot_ack->from, m->snapshot_ack->to, err);
+	} else if (m->type == FRAME_COMPARISON) {
+		rc = 0;
 	} else if (m->type == FRAME_ROOM) {
 		rc = check_addresses(r, from, m->room->node_id, core_id(r->core), err);
 	} else {
@@ -61,24 +63,29 @@ int replica_receive(struct replica *r, raft_id from, uint64_t incarnation,
 		rc = incarnations_check(r->incarnations, from, incarnation, like, err);
 	if (rc != 0)
 		return rc;
-	if (m->type == FRAME_RAFT)
+	if (m->type == FRAME_ROOM)
+		slow_disk_receive(r->slow_disk, from, m->room);
+	if (m->type == FRAME_COMPARISON)
+		comparison_receive(r->comparison, from, incarnation, m->comparison);
+	else if (m->type == FRAME_ROOM)
+		space_receive_room(r->space, from, m->room);
+	else if (!comparison_admits(r->comparison, from))
+		return 0;
+	else if (m->type == FRAME_RAFT)
 		(void)core_step(r->core, (struct raft_event){.kind = RAFT_EV_MSG, .msg = m->raft});
 	else if (m->type == FRAME_SNAPSHOT)
 		receiver_handle(r->receiver, m->snapshot);
-	else if (m->type == FRAME_SNAPSHOT_ACK && m->snapshot_ack->is_damaged)
+	else if (m->snapshot_ack->is_damaged)
 		repair_take_report(r->repair, m->snapshot_ack);
-	else if (m->type == FRAME_SNAPSHOT_ACK)
-		snapshots_handle_ack(r->snapshots, m->snapshot_ack);
 	else
-		space_receive_room(r->space, from, m->room);
-	if (m->type == FRAME_ROOM)
-		slow_disk_receive(r->slow_disk, from, m->room);
+		snapshots_handle_ack(r->snapshots, m->snapshot_ack);
 	return 0;
 }
 
 void replica_reached_node(struct replica *r, raft_id id)
 {
 	addresses_reached(r->addresses, id);
+	comparison_reached_node(r->comparison, id);
 	if (r->trust != NULL)
 		trust_greet_node(r->trust, id);
 }
@@ -108,6 +115,7 @@ void replica_add_listed_address(struct replica *r, raft_id id, const char *addre
 
 bool replica_take_hello(struct replica *r, raft_id id, uint64_t incarnation, const char *address)
 {
+	comparison_take_hello(r->comparison, id);
 	return addresses_take_hello(r->addresses, id, incarnation, address);
 }
 
@@ -171,7 +179,7 @@ static bool fits_session(const struct wire_request *q)
 
 static int check_request(const struct replica *r, const struct wire_request *q)
 {
-	if (replica_is_damaged(r) ||
+	if (replica_refuses_reads(r) ||
 	    (fs_op_has(q->op.kind, FS_NEEDS_LEADER) && !core_leads(r->core)))
 		return RFS_ENOTLEADER;
 	if (!fits_session(q) || (q->local && fs_op_has(q->op.kind, FS_RETURNS_TIME_LEFT)) ||
@@ -476,7 +484,7 @@ int replica_receive_request(struct replica_client *c, const struct wire_message 
 	case FRAME_ADMIN: handle_admin(r, c, m->admin); return 0;
 	case FRAME_MOUNT: take_mount_report(r, c, m->mount); return 0;
 	case FRAME_WATCH: /* a client that gets no events asks another node */
-		if (replica_is_damaged(r) && !m->watch->stop)
+		if (replica_refuses_reads(r) && !m->watch->stop)
 			return 0;
 		return events_handle(r->events, c, m->watch, reads_was_current(r->reads), err);
 	case FRAME_BACKUP:

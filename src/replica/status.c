@@ -114,6 +114,26 @@ bool replica_is_damaged(const struct replica *r)
 	return core_damage(r->core) != NULL;
 }
 
+bool replica_is_diverged(const struct replica *r)
+{
+	return core_is_diverged(r->core);
+}
+
+bool replica_refuses_reads(const struct replica *r)
+{
+	return replica_is_damaged(r) || replica_is_diverged(r);
+}
+
+void replica_get_fingerprint(const struct replica *r, struct wire_fingerprint *f)
+{
+	lineage_get_fingerprint(r->lineage, f);
+}
+
+bool replica_contradicts(const struct replica *r, const struct wire_fingerprint *f)
+{
+	return lineage_contradicts(r->lineage, f);
+}
+
 /* The leader drops whole points, so a history at its limit is somewhat smaller than the limit. */
 static void fill_history(const struct replica *r, struct wire_status *st)
 {
@@ -191,6 +211,7 @@ void replica_get_status(struct replica *r, struct wire_status *st)
 	st->conf_index = rs.conf_index;
 	st->conf_joint = core_conf(r->core)->n_old > 0;
 	fill_members(r, st);
+	comparison_get_status(r->comparison, st);
 	fill_load(r, st);
 	fill_history(r, st);
 }
@@ -212,8 +233,7 @@ void replica_put_mounts(const struct replica *r, struct buf *out)
 
 bool replica_find_digest(struct replica *r, raft_index index, uint64_t *digest)
 {
-	digests_record(&r->digests, core_store(r->core)); /* perhaps no entry was applied yet */
-	return digests_find(&r->digests, index, digest);
+	return lineage_find_digest(r->lineage, index, digest);
 }
 
 const struct raft *replica_raft(const struct replica *r)

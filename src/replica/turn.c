@@ -108,7 +108,8 @@ void replica_propose(struct replica *r)
 	end_suspension(r);
 	if (core_is_inactive(r->core))
 		return;
-	replica_begin_repair(r);
+	comparison_work(r->comparison);
+	replica_stop_serving(r);
 	repair_work(r->repair);
 	core_tick(r->core);
 	work_periodically(r);
@@ -210,6 +211,7 @@ static int apply_entry(struct replica *r, const struct raft_entry *e, const stru
                        struct rfs_err *err)
 {
 	const struct replica_shell *sh = core_shell(r->core);
+	const struct raft_pos before = store_applied(core_store(r->core));
 	struct fs_result res = {0};
 
 	changed_objects_add(r->changed, core_store(r->core), e, cmd, core_now_ms(r->core));
@@ -218,7 +220,7 @@ static int apply_entry(struct replica *r, const struct raft_entry *e, const stru
 	if (sh->applied != NULL)
 		sh->applied(sh->ctx, e, e->kind == RAFT_ENTRY_COMMAND ? cmd : NULL, &res);
 	compaction_note_applied(r->compaction, e->len);
-	digests_record(&r->digests, core_store(r->core));
+	lineage_note_applied(r->lineage, before, e);
 	if (e->kind == RAFT_ENTRY_VERSION)
 		replica_report_version(r);
 	if (e->kind == RAFT_ENTRY_COMMAND) {
@@ -338,6 +340,8 @@ static uint64_t use_store(struct replica *r)
 	scrubbing_work(r->scrubbing);
 	compaction_work(r->compaction);
 	send_status_to_all(r);
+	if (replica_is_diverged(r)) /* a client that gets no events asks another node */
+		return scrubbing_wake_ms(r->scrubbing);
 	wake = events_send(r->events, reads_was_current(r->reads)) ? 0 : events_wake_ms(r->events);
 	return earlier(wake, scrubbing_wake_ms(r->scrubbing));
 }
@@ -350,9 +354,9 @@ void replica_end_turn(struct replica *r)
 		r->wake_ms = r->resume_ms != 0 ? r->resume_ms : UINT64_MAX;
 		return;
 	}
-	if (!replica_is_damaged(r))
+	if (!replica_refuses_reads(r))
 		reads_answer_ready(r->reads);
-	replica_begin_repair(r);
+	replica_stop_serving(r);
 	checking_work(r->checking, must_check_yield(r));
 	receive_snapshot(r);
 	if (core_is_inactive(r->core)) /* installing the snapshot has failed */
@@ -368,6 +372,7 @@ void replica_end_turn(struct replica *r)
 	wake = earlier(wake, settings_wake_ms(r->settings));
 	wake = earlier(wake, trimming_wake_ms(r->trimming));
 	wake = earlier(wake, checking_wake_ms(r->checking));
+	wake = earlier(wake, comparison_wake_ms(r->comparison));
 	wake = earlier(wake, reads_save_commit(r->reads, false));
 	wake = earlier(wake, gate_has_news(r->gate) ? 0 : leases_wake_ms(r->leases));
 	wake = earlier(wake, keepers_have_work(r->keepers) ? 0 : r->period_ms);

@@ -259,7 +259,8 @@ static const struct field comparison[] = {
 	[1] = FIELD(challenge), FIELD(echo), FIELD(is_answer), FIELD(term), FIELD(last.index),
 	[6] = FIELD(last.term), FIELD(state.pos.index), FIELD(state.pos.term), FIELD(state.digest),
 	[10] = FIELD(state.term_id), FIELD(is_damaged), FIELD(is_rolled_back), FIELD(your_term),
-	[14] = FIELD(your_held.index), FIELD(your_held.term), FIELD(compared), FIELD(differs),
+	[14] = FIELD(your_held.index), FIELD(your_held.term), FIELD(differs_at), FIELD(has_checked),
+	[18] = FIELD(confirms),
 };
 #undef STRUCT
 

@@ -509,9 +509,10 @@ struct wire_addresses {
 /* Since FS_VERSION_0_3, a node regularly sends this to the other members (src/replica/comparison.h). */
 struct wire_comparison {
 	/* The sender's number for the receiver's present connection, and the latest such number that
-	 * it has received. The rest of the message counts only if `echo` is up to date. */
+	 * it has received. A message with the right `echo` is newer than that connection. */
 	uint64_t challenge, echo;
-	bool is_answer; /* otherwise the receiver answers at once, if that brings news */
+	bool has_checked; /* the sender has received a message with the right `echo` */
+	bool is_answer;
 
 	raft_term term;       /* the sender's; it is on disk */
 	struct raft_pos last; /* of the sender's log */
@@ -521,9 +522,8 @@ struct wire_comparison {
 	/* What the sender remembers of the receiver: its term, and a committed entry on its disk. */
 	raft_term your_term;
 	struct raft_pos your_held;
-	/* The sender has compared the receiver's state after this entry with its own; 0: it has not. */
-	raft_index compared;
-	bool differs;
+	raft_index differs_at; /* not 0: the states of the two nodes differ after this entry */
+	bool confirms;         /* the sender has found the receiver's latest state in its own past */
 };
 
 /* A client's request for the whole state, as a backup. The client begins with `next` 0, and later

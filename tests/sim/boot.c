@@ -77,6 +77,7 @@ static struct replica_opts make_options(const struct sim_node *v)
 	        .dir = DIR,
 	        .log_name = DATADIR_LOG,
 	        .incarnations_name = DATADIR_INCARNATIONS,
+	        .lineage_name = DATADIR_LINEAGE,
 	        .raft = {.id = v->id,
 	                 .seed = rng_next(r),
 	                 .election_min_ms = 150,
