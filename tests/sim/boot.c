@@ -10,6 +10,7 @@
 #include "node.h"
 #include "host.h"
 #include "moves.h"
+#include "rollbacks.h"
 #include "watch.h"
 
 #define DIR "/node"
@@ -159,7 +160,9 @@ static void begin_life(struct sim_node *v)
 	memset(v->greeted, 0, sizeof(v->greeted));
 	for (unsigned i = 0; i < SIM_NODES_MAX; i++)
 		net_reconnect(v, i);
-	watch_started(v);
+	if (!v->sim->is_forked)
+		watch_started(v);
+	watch_forks_started(v);
 	v->up = v->conf_changed = true;
 	v->conf_now = *raft_get_conf(v->raft);
 }

@@ -7,6 +7,7 @@
 #include "moves.h"
 #include "node.h"
 #include "programs.h"
+#include "rollbacks.h"
 
 /* Choose how long a fault lasts, in µs. */
 static uint64_t draw_us(struct rng *r)
@@ -287,6 +288,7 @@ static void spoil_store(struct sim *s, struct sim_node *v, struct rng *r)
 	if (rng_permille(r, 500))
 		crash_later_restart(v, r);
 	v->spoiled = place_spoil(v->place, v->up, r);
+	s->totals.spoiled += v->spoiled;
 	sim_trace(s, "node %u: its store is %s", v->at + 1, v->spoiled ? "spoiled" : "empty");
 }
 
@@ -341,7 +343,7 @@ void faults_next(struct sim *s)
 	if (s->calm || kind == NULL)
 		return;
 	sim_post(s, rng_between(&r, 1, 2 * s->plan.fault_every_us), SIM_FAULT, 0);
-	if (s->plan.without >> (number % 64) & 1)
+	if ((s->plan.without >> (number % 64) & 1) != 0 || rollbacks_pauses_faults(s))
 		return;
 	if (s->plan.spoil != 0 && rng_permille(&r, (unsigned)s->plan.spoil)) {
 		spoil_store(s, v, &r);

@@ -54,6 +54,12 @@ static void note_created(struct sim *s, const struct fs_op *op, uint64_t ino)
 		s->keys[op->create.name.p[0] - '0'].ino = ino;
 }
 
+void history_note_created(struct sim *s, const struct store_cmd *cmd, const struct fs_result *r)
+{
+	if (cmd != NULL && cmd->op->kind == FS_OP_MKNOD && r->err == 0)
+		note_created(s, cmd->op, r->attr.ino);
+}
+
 void history_executed(struct sim *s, raft_index index, const struct fs_op *op,
                       const struct fs_result *r)
 {
@@ -94,6 +100,8 @@ void history_check_events(void *program, const struct wire_events *ev)
 	raft_index index = p->watched != 0 && ev->lost_to == 0 ? p->watched : ev->next_index;
 	size_t i = 0;
 
+	if (s->is_forked)
+		return;
 	if (ev->n > 0 && ev->events[0].index < p->watched)
 		sim_fail(s, "%s: its watch reports entry %llu again", p->host->name,
 		         ull(ev->events[0].index));

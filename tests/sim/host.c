@@ -215,6 +215,13 @@ void host_kill(struct sim_host *h)
 	end_program(h, sim_chance(h->sim, 500));
 }
 
+void hosts_kill_all(struct sim *s)
+{
+	for (struct sim_host *h = s->hosts; h != NULL; h = h->next)
+		if (h->client != NULL)
+			host_kill(h);
+}
+
 /* ---- faults ---- */
 
 void host_jump(struct sim_host *h, uint64_t us)

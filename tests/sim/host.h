@@ -46,6 +46,7 @@ struct sim_host {
 /* Add a host that lasts until the end of the run. Its clock runs at `rate` permille. Leases need a
  * rate of at least 910. */
 struct sim_host *host_new(struct sim *s, const char *kind, unsigned number, uint64_t rate);
+void hosts_kill_all(struct sim *s); /* end the programs that still run */
 void hosts_free(struct sim *s);
 
 /* Start the program's client. This adds the cluster and its nodes to `opts`. After client_close(), the
@@ -90,6 +91,7 @@ void tcp_free_all(struct sim_host *h);
 bool tcp_reaches_node(const struct sim_event *e);
 void tcp_take(struct sim_node *v, const struct sim_event *e);          /* in a turn of the node */
 void tcp_answer(void *node, void *conn, const struct wire_message *m); /* replica_shell.answer */
-void tcp_node_killed(struct sim_node *v); /* its kernel resets the connections */
+void tcp_drop_clients(struct sim_node *v); /* the running node loses all its clients */
+void tcp_node_killed(struct sim_node *v);  /* its kernel resets the connections */
 
 #endif

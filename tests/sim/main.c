@@ -94,7 +94,8 @@ static const char *const total_names[] = {"steps",
                                           "moves of nodes",
                                           "decisions applied",
                                           "void entries applied",
-                                          "repaired stores"};
+                                          "spoiled stores", "repaired stores",
+"nodes rolled back","with their memory","rollbacks noticed","forged states","diverged nodes","clusters without an agreeing majority","states lost without a report"};
 
 #define N_TOTALS (sizeof(struct sim_totals) / sizeof(uint64_t))
 _Static_assert(sizeof(total_names) / sizeof(total_names[0]) == N_TOTALS, "each total has a name");
@@ -113,7 +114,7 @@ static void print_failure(const struct sim *s)
 	             s->message);
 	(void)printf("  replay: simulator --verbose --seeds %llu..%llu", ull(s->seed),
 	             ull(s->seed));
-	plan_print(&s->plan, &drawn, " --set ");
+	plan_print(&s->given, &drawn, " --set ");
 	(void)printf("\n");
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 #include "../../src/base/mem.h"
 #include "moves.h"
+#include "rollbacks.h"
 
 /* Copy the entries of an AppendEntries message, with their data, into one block of memory. */
 static void *copy_entries(struct raft_msg *m)
@@ -96,6 +97,9 @@ void net_send(struct sim *s, const struct sim_node *from, raft_id to, const stru
 		sim_fail(s,
 		         "node %u sends a message to node %llu, which is itself or does not exist",
 		         from->at + 1, ull(to));
+	watch_rollbacks_sent(from, to, m);
+	if (rollbacks_cuts_off(s, from->at, (unsigned)to - 1))
+		return;
 	while (!s->blocked[from->at][to - 1] && moves_is_connected(from, (unsigned)to - 1) &&
 	       copies-- > 0) {
 		uint64_t us = net_delay(s);

@@ -13,6 +13,8 @@
 #include "editors.h"
 #include "mount.h"
 #include "moves.h"
+#include "programs.h"
+#include "rollbacks.h"
 #include "watch.h"
 #include "watch_past.h"
 
@@ -94,6 +96,7 @@ void node_end_turn(struct sim_node *v)
 	} else if (!v->spoiled) {
 		sim_fail(s, "node %u takes its intact store for damaged", v->at + 1);
 	}
+	watch_rollbacks_turn(v);
 	if (more)
 		node_post(v, 1, SIM_WAKE);
 	wake_in_time(v);
@@ -173,8 +176,10 @@ static int open_store(void *ctx, const struct store_opts *opts, struct store **o
 	v->seen.is_store_new = true;
 	if (rc == 0)
 		place_set_key_limits(*out, &v->sim->plan);
-	if (rc == 0 && v->up)
+	if (rc == 0 && v->up && !v->sim->is_forked)
 		watch_installed(v);
+	if (rc == 0 && v->up)
+		watch_forks_installed(v);
 	return rc;
 }
 
@@ -261,7 +266,7 @@ static void take_notice(struct sim_node *v, const struct raft_notice *n)
 	struct sim_totals *t = &v->sim->totals;
 	const struct raft_conf *conf;
 
-	if (n->kind == RAFT_NOTE_PROTOCOL)
+	if (n->kind == RAFT_NOTE_PROTOCOL && !v->sim->is_forked)
 		sim_fail(v->sim, "node %u reports that node %llu has violated the protocol: %s",
 		         v->at + 1, ull(n->peer), n->text != NULL ? n->text : "");
 	t->elections += n->kind == RAFT_NOTE_ROLE && n->role == RAFT_LEADER;
@@ -306,6 +311,7 @@ static void check_tentative(struct sim_node *v, const struct raft_entry *e)
 static void stepped(void *ctx, const struct raft_event *ev, const struct raft_out *out)
 {
 	struct sim_node *v = ctx;
+	const bool is_watched = !v->sim->is_forked;
 	struct raft_status st;
 
 	v->sim->totals.steps++;
@@ -317,7 +323,7 @@ static void stepped(void *ctx, const struct raft_event *ev, const struct raft_ou
 	if (v->conf_changed)
 		v->conf_before = v->conf_now;
 	v->conf_changed = false;
-	for (size_t i = 0; i < out->n_append; i++) {
+	for (size_t i = 0; i < out->n_append && is_watched; i++) {
 		watch_append(v, &out->append[i]);
 		check_tentative(v, &out->append[i]);
 	}
@@ -329,6 +335,8 @@ static void stepped(void *ctx, const struct raft_event *ev, const struct raft_ou
 		v->conf_now = *raft_get_conf(v->raft);
 	st = raft_get_status(v->raft);
 	v->role = st.role;
+	if (!is_watched)
+		return;
 	watch_step(v, &st);
 	for (size_t i = 0; i < out->n_msgs; i++)
 		watch_message(v, &out->msgs[i]);
@@ -339,6 +347,11 @@ static void applied(void *ctx, const struct raft_entry *e, const struct store_cm
 {
 	struct sim_node *v = ctx;
 
+	watch_forks_applied(v);
+	if (v->sim->is_forked) {
+		history_note_created(v->sim, cmd, res);
+		return;
+	}
 	if (cmd != NULL)
 		watch_command(v->sim, e->pos.index, cmd, res);
 	v->sim->totals.decisions += e->kind == RAFT_ENTRY_DECISION;
@@ -417,9 +430,10 @@ static void take_message(struct sim_node *v, const struct sim_message *m)
 	struct rfs_err err = {0};
 	int rc;
 
-	if (!accepts(v, m->from, m->incarnation))
+	if (rollbacks_has_dropped(v, m) || !accepts(v, m->from, m->incarnation))
 		return;
 	take_hello(v, m);
+	watch_rollbacks_received(v, m);
 	if (m->wire.type == FRAME_SNAPSHOT)
 		v->snapshot_from = m->from;
 	rc = replica_receive(v->replica, m->from, m->incarnation, &m->wire, &err);

@@ -171,7 +171,7 @@ static void draw_walkers(struct sim_plan *p, uint64_t seed)
 {
 	struct rng r = {~seed << 4};
 
-	if (seed < SIM_WALKERS_SEED)
+	if (seed < SIM_WALKERS_SEED || seed >= SIM_ROLLBACKS_SEED)
 		return;
 	p->walkers = SIM_WALKERS_MAX;
 	p->lease_ms = 1000;
@@ -183,6 +183,39 @@ static void draw_walkers(struct sim_plan *p, uint64_t seed)
 	p->clients = 1;
 	p->mounts = p->workstations = p->editors = p->rights_every_us = p->errand_every_us = 0;
 	p->move_every_us = p->short_us = 0;
+}
+
+static void draw_rollbacks(struct sim_plan *p, uint64_t seed)
+{
+	struct rng r = {~seed << 2};
+	const uint64_t kind = rng_below(&r, 10);
+
+	if (seed < SIM_ROLLBACKS_SEED)
+		return;
+	p->rollback = kind < 4;
+	p->fork = kind >= 4 && kind < 9;
+	p->forge = kind == 9;
+	if (p->founders == 1 || p->errand_every_us != 0)
+		p->nodes = p->founders = 3;
+}
+
+/* A run can be repeated up to any moment only with the loads that may end at any moment. After a
+ * fork, only the programs go on, and fixed members define the majority. */
+static void settle_rollbacks(struct sim_plan *p)
+{
+	p->fork = p->fork != 0 && p->rollback == 0;
+	p->forge = p->forge != 0 && p->rollback + p->fork == 0;
+	if (p->rollback + p->fork + p->forge == 0)
+		return;
+	p->workstations = p->walkers = p->editors = p->rights_every_us = p->errand_every_us = 0;
+	p->first_version = p->move_every_us = p->spoil = p->handover_us = 0;
+	p->weights[FAULT_ROT] = p->weights[FAULT_WIPE] = 0;
+	if (p->clients == 0)
+		p->clients = 2;
+	if (p->rollback != 0)
+		return;
+	p->nodes = p->founders;
+	p->mounts = p->history = p->weights[FAULT_CHANGE] = 0;
 }
 
 void plan_draw(struct sim_plan *p, struct rng *r)
@@ -218,10 +251,12 @@ void plan_draw(struct sim_plan *p, struct rng *r)
 	draw_jobs(p, seed);
 	draw_moves(p, seed);
 	draw_walkers(p, seed);
+	draw_rollbacks(p, seed);
 }
 
 void plan_settle(struct sim_plan *p)
 {
+	settle_rollbacks(p);
 	if (p->tentative > 1 && p->mounts > 0) {
 		p->mounts = 4;
 		p->clients = 3;
@@ -327,6 +362,7 @@ static const char *const names[] = {"nodes",
                                     "nameless",
                                     "raise",
                                     "first_version",
+"rollback","fork","forge",
                                     "move_every_us",
                                     "fault_every_us",
                                     "without"};

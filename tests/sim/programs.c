@@ -28,7 +28,7 @@ static bool has_clock_faults(const struct sim_plan *p)
 static bool has_faults(const struct sim_plan *p)
 {
 	return p->fault_every_us + p->drop + p->slow_message + p->old_message + p->slow_disk +
-	               p->host_fault + p->short_us >
+	               p->host_fault + p->short_us + p->rollback + p->fork + p->forge >
 	       0;
 }
 
@@ -41,8 +41,8 @@ static void on_session_lost(void *ctx, uint64_t session)
 	if (!has_faults(&s->plan))
 		sim_fail(s, "%s: its session %llu has ended, although the run has no faults",
 		         p->host->name, ull(session));
-	if (!s->expires && !has_clock_faults(&s->plan) && p->heard_session == session &&
-	    silent_ms + 1 < s->plan.session_ms)
+	if (!s->expires && !s->is_forked && !has_clock_faults(&s->plan) &&
+	    p->heard_session == session && silent_ms + 1 < s->plan.session_ms)
 		sim_fail(s, "%s: its session has ended only %llu ms after one of its changes",
 		         p->host->name, ull(silent_ms));
 	p->workers[0].token = 0;
@@ -212,6 +212,10 @@ static struct fs_op choose_operation(struct sim *s, struct sim_worker *c)
 
 	c->key = (unsigned)rng_below(&s->rng, SIM_KEYS);
 	put_le64(c->bytes, ++s->next_value);
+	if (s->calm && s->is_forked) /* the keys may be lost */
+		return (struct fs_op){
+		        FS_OP_PUT,
+		        .put = {.path = FS_STR("last"), .data = c->bytes, .data_len = 8}};
 	if (s->calm && c->may_hold)
 		return lock_or_unlock(s, c);
 	if (s->keys[c->key].ino == 0)
@@ -236,7 +240,7 @@ static void go_on(void *ctx)
 
 	if (p->is_closing)
 		return;
-	if (c->is_done && !c->may_hold) {
+	if (c->is_done && (!c->may_hold || s->is_forked)) {
 		if (--p->n_working == 0)
 			client_close(p->host->client, NULL, NULL);
 		return;
@@ -336,7 +340,9 @@ static void on_result(void *ctx, const struct fs_result *r)
 	sim_trace(s, "%s: worker %u: result %d", h->name, c->at, r->err);
 	c->req = NULL;
 	take_lock_answer(c, r);
-	if (is_refusal(c, r->err))
+	if (s->is_forked)
+		c->is_done |= s->calm && c->op.kind == FS_OP_PUT && r->err == 0;
+	else if (is_refusal(c, r->err))
 		history_refused(s, c, r->err);
 	else if (!is_unknown(r->err))
 		take_answer(s, c, r);

@@ -2,6 +2,7 @@
 #ifndef RFS_SIM_PROGRAMS_H
 #define RFS_SIM_PROGRAMS_H
 
+#include "../../src/model/command.h"
 #include "host.h"
 
 #define SIM_KEY_DIR     "keys"
@@ -60,6 +61,8 @@ void history_refused(struct sim *s, struct sim_worker *c, int err);
 /* The first node has executed a command. Compare this with what the clients have answered. */
 void history_executed(struct sim *s, raft_index index, const struct fs_op *op,
                       const struct fs_result *r);
+/* After a fork, only learn the inodes of the keys from the commands. `cmd` may be NULL. */
+void history_note_created(struct sim *s, const struct store_cmd *cmd, const struct fs_result *r);
 /* The callback of a watch, which must report each change of the keys once, or say that it is lost. */
 void history_check_events(void *program, const struct wire_events *ev);
 /* Add an answered read of a mount, if it has read the contents of a key. */

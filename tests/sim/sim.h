@@ -7,6 +7,7 @@
  *   faults.c    faults of nodes, disks and network
  *   operator.c  changes the members, and replaces nodes that have lost their disks
  *   moves.h     gives nodes new addresses
+ *   rollbacks.h  puts nodes back into earlier states
  *   node.h      one node, and a list of its files
  *   host.h      a machine that runs the real client, and its connections
  *   programs.h  programs that write, lock and read keys, and the checks of their answers
@@ -48,6 +49,7 @@
 #define SIM_MOVES_SEED       1000000 /* from this seed on, nodes move in some runs */
 #define SIM_ANY_KEY_SEED     2000100 /* from this seed on, mounts prefetch, and use any key */
 #define SIM_WALKERS_SEED     3000000 /* from this seed on, the runs have walkers */
+#define SIM_ROLLBACKS_SEED   4000000 /* from this seed on, nodes go back in time instead */
 #define SIM_HISTORY_MAX      4096    /* operations on one key in a run */
 
 struct client_conn;
@@ -161,6 +163,7 @@ struct sim_plan {
 	uint64_t nameless;
 	uint64_t raise; /* 1: the cluster changes to a newer protocol version during the run */
 	uint64_t first_version;  /* 1: the cluster stays at its first protocol version instead */
+	uint64_t rollback, fork, forge; /* 1: see rollbacks.h; the first one that is set counts */
 	uint64_t move_every_us;  /* average time between two moves of nodes (moves.h) */
 	uint64_t fault_every_us; /* average time between two faults */
 
@@ -206,6 +209,7 @@ enum sim_event_kind {
 	SIM_HEAL, /* the network */
 	SIM_OPERATE,
 	SIM_MOVES,
+	SIM_ROLLBACKS,
 };
 
 /* A message between two nodes. `wire` has its type, and a pointer to its contents in the union. */
@@ -275,12 +279,14 @@ struct sim_totals {
 	uint64_t points, samples, dropped, points_read, not_kept, restored, scrubs;
 	uint64_t versions_kept, versions_left_out;
 	uint64_t moves;
-	uint64_t decisions, voided, repairs;
+	uint64_t decisions, voided, spoiled, repairs;
+	uint64_t rollbacks, thawed, noticed, forged, diverged, splits, overwritten;
 };
 
 struct sim {
 	uint64_t seed;
-	struct sim_plan plan;
+	struct sim_plan plan, given; /* after and before plan_settle() */
+	struct sim *present; /* the run that this one repeats (sim_replay()), or NULL */
 	struct rng rng;
 	uint64_t now_us, order;
 	uint64_t
@@ -300,6 +306,7 @@ struct sim {
 	struct sim_editors *editors; /* NULL: the run has no history, or has users */
 	struct past_watch *past;     /* NULL: the run has no history */
 	struct sim_moves *moves;     /* NULL: no node moves in this run */
+	struct sim_rollbacks *rollbacks; /* NULL: no node goes back in this run */
 	struct {
 		struct rng rng;
 		uint32_t n_commands;
@@ -310,6 +317,7 @@ struct sim {
 	struct store *newest; /* a reference store with every entry that any node has applied */
 	bool blocked[SIM_NODES_MAX][SIM_NODES_MAX];
 	bool calm;     /* the faults are over */
+	bool is_forked; /* the history may have forked, so watch.h checks nothing any more */
 	bool expires;  /* an operator has ended sessions */
 	bool operated; /* the queue has a SIM_OPERATE event, which changes the members */
 	uint64_t n_faults, n_connections, next_value;
@@ -335,6 +343,9 @@ struct sim *sim_new(uint64_t seed);
  * ended in the middle of a function. */
 bool sim_run(struct sim *s);
 void sim_free(struct sim *s);
+/* Repeat the run `s` up to the moment `until_us`. Free the result with sim_abandon(). */
+struct sim *sim_replay(struct sim *s, uint64_t until_us);
+void sim_abandon(struct sim *s);
 struct sim_event *sim_post(struct sim *s, uint64_t after_us, enum sim_event_kind kind,
                            unsigned who);
 void sim_event_free(struct sim_event *e);

@@ -276,6 +276,18 @@ void tcp_node_killed(struct sim_node *v)
 				shut_stream(c, TO_HOST);
 }
 
+void tcp_drop_clients(struct sim_node *v)
+{
+	for (const struct sim_host *h = v->sim->hosts; h != NULL; h = h->next)
+		for (struct client_conn *c = h->conns; c != NULL; c = c->next) {
+			if (c->node != v || c->node_life != v->life || c->client == NULL ||
+			    c->streams[TO_NODE].ended)
+				continue;
+			reset_by_node(c);
+			replica_lost_client(c->client);
+		}
+}
+
 bool tcp_reaches_node(const struct sim_event *e)
 {
 	struct client_conn *c = e->conn;
@@ -397,6 +409,8 @@ void tcp_answer(void *node, void *conn, const struct wire_message *m)
 		          ull(m->reply->id), c->host->name, m->reply->result.err);
 	if (v->up && replica_is_damaged(v->replica) && !is_without_store(m))
 		sim_fail(v->sim, "node %u answers from its damaged store", v->at + 1);
+	if (v->up && replica_is_diverged(v->replica) && !is_without_store(m))
+		sim_fail(v->sim, "node %u answers, although it is diverged", v->at + 1);
 	if (!watch_rights_answered(v, c->host, c->host_life, m))
 		return;
 	if (has_lost_forwarder(c))

@@ -75,6 +75,8 @@ void watch_free(struct sim_watch *w);
 /* Check the data that a node has recovered at its start. Call this before the node does anything
  * else. */
 void watch_started(struct sim_node *v);
+/* The node has gone back in time, and its `seen` is from another simulation. `now` is the replaced one. */
+void watch_restored(struct sim_node *v, const struct sim_seen *now);
 void watch_append(struct sim_node *v, const struct raft_entry *e);
 /* Remember that the node's disk has written the log up to `pos`. */
 void watch_written(struct sim_node *v, struct raft_pos pos);
@@ -101,6 +103,7 @@ bool watch_quorum(const struct raft_conf *c, bool (*has)(const void *ctx, raft_i
 void watch_log_started(struct sim_node *v, const struct raft_status *st);
 void watch_log_step(struct sim_node *v, const struct raft_status *st);
 void watch_lead_started(struct sim_node *v, const struct raft_status *st);
+void watch_lead_restored(struct sim_node *v);
 void watch_locks(struct sim *s, raft_index index, const struct store_cmd *cmd,
                  const struct fs_result *r);
 

@@ -187,3 +187,9 @@ void watch_lead_started(struct sim_node *v, const struct raft_status *st)
 	v->seen.vote = st->vote;
 	v->seen.led_term = 0;
 }
+
+void watch_lead_restored(struct sim_node *v)
+{
+	for (raft_term term = v->seen.term; term < v->sim->watch->n_terms; term++)
+		v->sim->watch->terms[term].votes[v->at].incarnation = 0;
+}

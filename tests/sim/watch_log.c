@@ -132,6 +132,21 @@ void watch_log_started(struct sim_node *v, const struct raft_status *st)
 		v->seen.commit = st->base.index;
 }
 
+static const struct watch_entry *find_same(const struct sim_watch *w, const struct watch_entry *e)
+{
+	return e != NULL ? find(w, e->pos.index, e->pos.term) : NULL;
+}
+
+/* For the invariants, a rollback is the loss of a disk. */
+void watch_restored(struct sim_node *v, const struct sim_seen *now)
+{
+	v->seen.written = find_same(v->sim->watch, v->seen.written);
+	v->seen.durable = find_same(v->sim->watch, v->seen.durable);
+	v->seen.lost = now->durable;
+	v->lost_before = true;
+	watch_lead_restored(v);
+}
+
 /* ---- commit ---- */
 
 static bool most_have(const raft_id *ids, unsigned n, bool (*has)(const void *ctx, raft_id id),

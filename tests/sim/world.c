@@ -11,6 +11,7 @@
 #include "mount.h"
 #include "node.h"
 #include "programs.h"
+#include "rollbacks.h"
 #include "users.h"
 #include "moves.h"
 #include "walkers.h"
@@ -39,6 +40,8 @@ void sim_fail(struct sim *s, const char *fmt, ...)
 {
 	va_list ap;
 
+	while (s->present != NULL)
+		s = s->present;
 	va_start(ap, fmt);
 	(void)vsnprintf(s->message, sizeof(s->message), fmt, ap);
 	va_end(ap);
@@ -49,7 +52,7 @@ void sim_fail(struct sim *s, const char *fmt, ...)
 
 bool sim_chance(struct sim *s, uint64_t permille)
 {
-	return !s->calm && rng_below(&s->rng, 1000) < permille;
+	return !s->calm && !rollbacks_pauses_faults(s) && rng_below(&s->rng, 1000) < permille;
 }
 
 /* ---- the event queue: a binary heap by (time, order of posting) ---- */
@@ -130,6 +133,7 @@ void sim_free(struct sim *s)
 	hosts_free(s);
 	certs_free(s);
 	moves_free(s);
+	rollbacks_free(s);
 	watch_free(s->watch);
 	free(s->nodes);
 	free(s->heap);
@@ -159,6 +163,8 @@ static void take(struct sim *s, struct sim_event *e)
 		memset(s->blocked, 0, sizeof(s->blocked));
 	else if (e->kind == SIM_MOVES)
 		moves_work(s);
+	else if (e->kind == SIM_ROLLBACKS)
+		rollbacks_work(s);
 	else
 		operator_work(s);
 	sim_event_free(e);
@@ -188,7 +194,9 @@ static const char *find_work(const struct sim_node *v, raft_index last)
 		return "does not know all nodes as voters";
 	if (moves_find_work(v) != NULL)
 		return moves_find_work(v);
-	return v->lost ? "lost its disk and is not a member again" : secret_find_work(v);
+	if (v->lost)
+		return "lost its disk and is not a member again";
+	return secret_find_work(v) != NULL ? secret_find_work(v) : watch_rollbacks_find_work(v);
 }
 
 /* Why the cluster is not ready for the end of the run, or NULL if it is. `who` becomes the node
@@ -201,8 +209,12 @@ static const char *find_any_work(const struct sim *s, unsigned *who)
 	*who = 0;
 	if (s->certs != NULL)
 		return watch_roster_find_work(s, who);
+	if (s->is_forked && s->rollbacks->is_split)
+		return NULL;
 	if (!s->calm || !programs_done(s))
 		return "is in a cluster that has not answered all clients";
+	if (s->is_forked && !s->rollbacks->is_judged)
+		return "is in a cluster that has a node that is down";
 	if (s->nodes[0].up)
 		st = raft_get_status(s->nodes[0].raft);
 	for (unsigned i = 0; work == NULL && i < s->plan.nodes; i++) {
@@ -214,6 +226,7 @@ static const char *find_any_work(const struct sim *s, unsigned *who)
 
 static void begin(struct sim *s)
 {
+	s->given = s->plan;
 	plan_settle(&s->plan);
 	mounts_start(s);
 	watch_past_start(s);
@@ -221,6 +234,7 @@ static void begin(struct sim *s)
 		node_init(&s->nodes[i], s, i);
 	certs_start(s);
 	moves_start(s);
+	rollbacks_start(s);
 	for (unsigned i = 0; i < s->plan.nodes; i++)
 		node_start(&s->nodes[i]);
 	programs_start(s);
@@ -262,9 +276,37 @@ static void run(struct sim *s)
 		s->now_us = next_us;
 		take(s, take_first(s));
 	}
+	watch_rollbacks_end(s);
+	if (s->is_forked) {
+		watch_forks_end(s);
+		return;
+	}
 	watch_end(s);
 	watch_past_end(s);
 	history_judge(s);
+}
+
+struct sim *sim_replay(struct sim *s, uint64_t until_us)
+{
+	struct sim *past = sim_new(s->seed);
+
+	past->plan = s->given;
+	past->present = s;
+	log_set_level(LOG_LEVEL_ERROR);
+	begin(past);
+	while (past->heap[0].at_us < until_us) {
+		past->now_us = past->heap[0].at_us;
+		take(past, take_first(past));
+	}
+	past->now_us = until_us;
+	log_set_level(s->verbose ? LOG_LEVEL_INFO : LOG_LEVEL_ERROR);
+	return past;
+}
+
+void sim_abandon(struct sim *s)
+{
+	hosts_kill_all(s);
+	sim_free(s);
 }
 
 static struct sim *running;

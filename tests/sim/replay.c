@@ -1,0 +1,99 @@
+/* Gives nodes the disk and the memory that they had earlier. Nothing has to be copied in advance: a second
+ * simulation repeats the run up to that moment, and the two simulations exchange the nodes. */
+#include "../../src/raft/conf.h"
+#include "../../src/replica/replica_priv.h"
+#include "host.h"
+#include "rollbacks.h"
+#include "watch.h"
+
+/* Leave in `old` what a snapshot of its machine contains. */
+static void take_snapshot(struct sim_node *old, bool with_memory, struct rng *r)
+{
+	static const enum node_end ends[] = {END_KILL, END_POWER, END_POWER_ALL};
+
+	if (old->up && (old->dying || old->disk_faulty))
+		node_crash(old, END_POWER);
+	if (old->up && !with_memory)
+		node_crash(old, ends[rng_below(r, 3)]);
+	if (old->up)
+		tcp_drop_clients(old);
+	disk_empty(old);
+	memfs_heal(old->disk);
+	while (old->n_held > 0)
+		sim_event_free(old->held[--old->n_held]);
+	old->paused = old->absent = false;
+}
+
+/* `v` is down. It keeps its place in its simulation, and its clock unless `old` runs. */
+static void exchange_nodes(struct sim_node *v, struct sim_node *old)
+{
+	const struct sim_node now = *v, then = *old;
+
+	*old = now;
+	old->sim = then.sim;
+	*v = then;
+	v->sim = now.sim;
+	v->life = now.life + 1;
+	v->read_life = then.read_life == then.life ? v->life : 0;
+	v->clock = now.clock;
+	if (v->up)
+		v->clock = (struct sim_clock){node_now_us(&then), v->sim->now_us, then.clock.rate,
+		                              then.clock.date_us};
+	watch_restored(v, &now.seen);
+}
+
+/* Continue a node that has got its memory back. Its threads repeat their notifications. */
+static void thaw_node(struct sim_node *v)
+{
+	((struct replica_shell *)core_shell(v->replica->core))->ctx = v;
+	v->disk_busy = false;
+	v->hung_until = v->wake_at_us = 0;
+	disk_start(v);
+	node_post(v, 1, SIM_POLL);
+	for (struct sim_job *job = v->jobs; job < v->jobs + NODE_JOBS_MAX; job++)
+		if (job->job != NULL)
+			node_post(v, 1, job->worked ? SIM_JOB_DONE : SIM_JOB)->job = job;
+}
+
+/* As in src/node/peer.c, after the other end has reset the connection. */
+static void dial_again(struct sim_node *from, const struct sim_node *to)
+{
+	if (!node_takes_part(from) || !raft_conf_is_member(raft_get_conf(from->raft), to->id))
+		return;
+	node_begin_turn(from);
+	replica_lost_node(from->replica, to->id);
+	node_end_turn(from);
+}
+
+void replay_restore_nodes(struct sim *s, uint64_t at_us, unsigned nodes, unsigned with_memory)
+{
+	struct sim *past = sim_replay(s, at_us);
+
+	for (unsigned i = 0; i < s->plan.nodes; i++) {
+		struct sim_node *v = &s->nodes[i];
+
+		if ((nodes >> i & 1) == 0)
+			continue;
+		if (v->up)
+			node_crash(v, END_POWER);
+		take_snapshot(&past->nodes[i], (with_memory >> i & 1) != 0, &s->rollbacks->rng);
+		exchange_nodes(v, &past->nodes[i]);
+		sim_trace(s, "node %u: goes back to its %s at %.3f", i + 1,
+		          v->up ? "memory and disk" : "disk", (double)at_us / 1000);
+		s->totals.rollbacks++;
+		s->totals.thawed += v->up;
+		s->rollbacks->nodes[i].first_connection = s->n_connections + 1;
+		watch_forks_restored(v);
+		if (v->up)
+			thaw_node(v);
+	}
+	sim_abandon(past);
+	for (unsigned a = 0; a < s->plan.nodes; a++)
+		for (unsigned b = 0; b < s->plan.nodes; b++)
+			if (a != b && ((nodes >> a | nodes >> b) & 1) != 0)
+				net_reconnect(&s->nodes[a], b);
+	for (unsigned a = 0; a < s->plan.nodes; a++)
+		for (unsigned b = 0; b < s->plan.nodes; b++)
+			if (a != b && ((nodes >> a | nodes >> b) & 1) != 0)
+				dial_again(&s->nodes[a], &s->nodes[b]);
+}

@@ -1,0 +1,295 @@
+/* Chooses when nodes go back in time or get a forged state, and what happens around that. */
+#include "rollbacks.h"
+
+#include <stdlib.h>
+#include "../../src/base/check.h"
+#include "../../src/base/mem.h"
+#include "../../src/base/minmax.h"
+#include "../../src/raft/conf.h"
+#include "../../src/replica/replica_priv.h"
+#include "../../src/store/records/state.h"
+#include "watch.h"
+
+#define TICK_US    2000u
+#define FAULTS_MAX 3u /* each rollback repeats the run, with all earlier rollbacks */
+
+void rollbacks_start(struct sim *s)
+{
+	if (s->plan.rollback + s->plan.fork + s->plan.forge == 0)
+		return;
+	s->rollbacks = mem_zalloc(sizeof(*s->rollbacks));
+	s->rollbacks->rng.s = ~s->seed << 12;
+	s->rollbacks->next_us = rng_between(&s->rollbacks->rng, s->plan.run_us / 8, s->plan.run_us);
+	sim_post(s, TICK_US, SIM_ROLLBACKS, 0);
+}
+
+void rollbacks_free(struct sim *s)
+{
+	if (s->rollbacks != NULL)
+		watch_forks_free(s->rollbacks);
+	free(s->rollbacks);
+}
+
+/* ---- the network ---- */
+
+bool rollbacks_pauses_faults(const struct sim *s)
+{
+	return s->rollbacks != NULL && (s->rollbacks->leader != NULL || s->rollbacks->is_saving);
+}
+
+/* Rolled-back followers that meet each other before their leader can fork the history. */
+bool rollbacks_cuts_off(const struct sim *s, unsigned from, unsigned to)
+{
+	const struct sim_rollbacks *all = s->rollbacks;
+
+	if (all == NULL)
+		return false;
+	if (all->leader != NULL && all->leader->at != from && all->leader->at != to)
+		return all->nodes[from].is_unreached || all->nodes[to].is_unreached;
+	return (all->nodes[from].away_until_us != 0) != (all->nodes[to].away_until_us != 0);
+}
+
+bool rollbacks_has_dropped(const struct sim_node *v, const struct sim_message *m)
+{
+	const struct sim_rollbacks *all = v->sim->rollbacks;
+	uint64_t senders;
+
+	if (all == NULL)
+		return false;
+	/* What the sender has sent before its rollback can arrive until its next hello. */
+	senders = all->nodes[m->from - 1].first_connection;
+	return m->connection < all->nodes[v->at].first_connection ||
+	       (m->connection < senders && v->greeted[m->from - 1] >= senders);
+}
+
+/* ---- rollbacks ---- */
+
+/* Short steps back stay within one term; long ones cross elections and snapshots. */
+static uint64_t choose_moment(const struct sim *s, struct rng *r)
+{
+	const uint64_t most_us = rng_permille(r, 400) ? 300000 : s->now_us;
+
+	return s->now_us - rng_between(r, 1, min_u64(most_us, s->now_us));
+}
+
+/* A random part of the mask `nodes`, which is not empty. */
+static unsigned choose_nodes(unsigned nodes, struct rng *r)
+{
+	unsigned chosen = 0;
+
+	while (chosen == 0)
+		chosen = nodes & (unsigned)rng_next(r);
+	return chosen;
+}
+
+static void roll_back(struct sim *s, unsigned nodes, uint64_t down_us)
+{
+	struct sim_rollbacks *all = s->rollbacks;
+	struct rng *r = &all->rng;
+	const unsigned first = rng_permille(r, 300) ? choose_nodes(nodes, r) : nodes;
+	const unsigned with_memory = rng_permille(r, 300) ? ~0u : (unsigned)rng_next(r);
+
+	replay_restore_nodes(s, choose_moment(s, r), first, with_memory);
+	if (first != nodes) {
+		replay_restore_nodes(s, choose_moment(s, r), nodes & ~first, with_memory);
+		all->n_faults++;
+	}
+	for (unsigned i = 0; i < s->plan.nodes; i++)
+		if ((nodes >> i & 1) != 0)
+			sim_post(s, rng_between(r, 1, down_us), SIM_RESTART, i);
+}
+
+/* Whether `v` leads, has committed an entry in the newest term, and has no fault. */
+static bool is_sound_leader(const struct sim_node *v)
+{
+	const struct sim *s = v->sim;
+	struct raft_status st;
+
+	if (!node_leads(v) || v->dying || v->disk_faulty || v->full || v->hung_until > s->now_us)
+		return false;
+	st = raft_get_status(v->raft);
+	for (unsigned i = 0; i < s->plan.nodes; i++)
+		if (s->nodes[i].seen.term > st.term || s->rollbacks->nodes[i].forgotten != NULL ||
+		    s->blocked[v->at][i] || s->blocked[i][v->at])
+			return false;
+	return raft_term_at(v->raft, st.commit) == st.term && st.conf_index <= st.commit &&
+	       raft_get_conf(v->raft)->n_old == 0;
+}
+
+/* Returns false if the cluster has no sound leader with followers now. */
+static bool roll_back_followers(struct sim *s)
+{
+	struct sim_rollbacks *all = s->rollbacks;
+	struct sim_node *leader = s->nodes;
+	struct raft_peer_status peer;
+	unsigned nodes = 0;
+
+	while (!is_sound_leader(leader))
+		if (++leader == s->nodes + s->plan.nodes)
+			return false;
+	for (unsigned i = 0; i < s->plan.nodes; i++)
+		if (i != leader->at && raft_conf_is_member(raft_get_conf(leader->raft), i + 1))
+			nodes |= 1u << i;
+	if (nodes == 0)
+		return false;
+	if (rng_permille(&all->rng, 700))
+		nodes = choose_nodes(nodes, &all->rng);
+	for (unsigned i = 0; i < s->plan.nodes; i++) {
+		raft_index held;
+
+		if ((nodes >> i & 1) == 0)
+			continue;
+		rfs_check(raft_get_peer(leader->raft, i + 1, &peer));
+		held = min_u64(peer.match, raft_get_status(leader->raft).commit);
+		all->nodes[i] = (struct rollback_node){
+		        .has_gone_back = true,
+		        .is_unreached = true,
+		        .forgotten = held != 0 ? s->watch->committed[held] : NULL};
+	}
+	all->leader = leader;
+	all->leaders_last = raft_get_status(leader->raft).last.index;
+	all->is_saving = true;
+	all->kills_leader = rng_permille(&all->rng, 600);
+	roll_back(s, nodes, 30000);
+	return true;
+}
+
+static void await_leader(struct sim *s)
+{
+	struct sim_rollbacks *all = s->rollbacks;
+	struct sim_node *leader = all->leader;
+
+	for (unsigned i = 0; i < s->plan.nodes; i++)
+		if (all->nodes[i].is_unreached)
+			return;
+	if (raft_get_status(leader->raft).durable <
+	    min_u64(all->leaders_last, raft_get_status(leader->raft).last.index))
+		return;
+	sim_trace(s, "node %u: has reached the rolled-back nodes", leader->at + 1);
+	all->leader = NULL;
+	if (!all->kills_leader || s->calm)
+		return;
+	node_crash(leader, END_POWER);
+	sim_post(s, rng_between(&all->rng, 10000, 3000000), SIM_RESTART, leader->at);
+}
+
+static bool is_writing(const struct sim_node *v)
+{
+	for (const struct sim_job *job = v->jobs; job < v->jobs + NODE_JOBS_MAX; job++)
+		if (job->job != NULL && job->job->kind == REPLICA_JOB_WRITE)
+			return true;
+	return false;
+}
+
+static void await_saving(struct sim *s)
+{
+	for (unsigned i = 0; i < s->plan.nodes; i++)
+		if (s->rollbacks->nodes[i].has_gone_back && is_writing(&s->nodes[i]))
+			return;
+	s->rollbacks->is_saving = false;
+}
+
+/* The nodes that keep their data often return only after the others have gone on without them. */
+static void roll_back_any(struct sim *s)
+{
+	struct rng *r = &s->rollbacks->rng;
+	const unsigned nodes = choose_nodes((1u << s->plan.nodes) - 1, r);
+	const bool has_absence = rng_permille(r, 700);
+
+	s->is_forked = true;
+	for (unsigned i = 0; i < s->plan.nodes; i++) {
+		struct sim_node *v = &s->nodes[i];
+		uint64_t *until_us = &s->rollbacks->nodes[i].away_until_us;
+
+		*until_us = 0;
+		v->absent = false;
+		if ((nodes >> i & 1) != 0)
+			continue;
+		if (!has_absence) {
+			sim_post(s, 1, SIM_RESTART, i);
+			continue;
+		}
+		*until_us = s->now_us + rng_between(r, 1, rng_permille(r, 500) ? 1000000 : 8000000);
+		v->absent = rng_permille(r, 600);
+		if (v->absent && v->up)
+			node_crash(v, END_POWER);
+		sim_trace(s, "node %u: is away until %.3f", i + 1, (double)*until_us / 1000);
+	}
+	roll_back(s, nodes, 500000);
+}
+
+/* Returns whether a node is still away. */
+static bool end_absences(struct sim *s)
+{
+	bool is_any_away = false;
+
+	for (unsigned i = 0; i < s->plan.nodes; i++) {
+		uint64_t *until_us = &s->rollbacks->nodes[i].away_until_us;
+
+		is_any_away |= *until_us != 0;
+		if (*until_us == 0 || *until_us > s->now_us)
+			continue;
+		sim_trace(s, "node %u: returns", i + 1);
+		*until_us = 0;
+		s->nodes[i].absent = false;
+		sim_post(s, 1, SIM_RESTART, i);
+	}
+	return is_any_away;
+}
+
+/* ---- forged states ---- */
+
+/* Let a store take a new file for a part of its last entry. Returns false if the chosen node has none. */
+static bool forge_state(struct sim *s)
+{
+	struct sim_node *v = &s->nodes[rng_below(&s->rollbacks->rng, s->plan.nodes)];
+	const uint64_t contents = rng_next(&s->rollbacks->rng);
+	const struct fs_op put = {
+	        FS_OP_PUT, .put = {.path = FS_STR("forged"), .data = &contents, .data_len = 8}};
+	struct fs_result res;
+	struct raft_pos pos;
+
+	if (!v->up || store_applied(v->store).index == 0)
+		return false;
+	pos = store_applied(v->store);
+	sim_trace(s, "node %u: its state after entry %llu is forged", v->at + 1, ull(pos.index));
+	s->is_forked = true;
+	s->totals.forged++;
+	v->store->m.applied.index--;
+	rfs_check(store_apply(v->store, pos, &(struct store_cmd){.op = &put}, &res, NULL) == 0);
+	lineage_note_applied(v->replica->lineage, pos, &(struct raft_entry){.pos = pos});
+	watch_forks_forged(v);
+	return true;
+}
+
+/* ---- when ---- */
+
+static bool cause_fault(struct sim *s)
+{
+	if (s->plan.rollback != 0)
+		return roll_back_followers(s);
+	if (s->plan.forge != 0)
+		return forge_state(s);
+	roll_back_any(s);
+	return true;
+}
+
+void rollbacks_work(struct sim *s)
+{
+	struct sim_rollbacks *all = s->rollbacks;
+
+	sim_post(s, TICK_US, SIM_ROLLBACKS, 0);
+	if (end_absences(s) || !s->calm)
+		all->quiet_since_us = s->now_us;
+	if (all->leader != NULL) {
+		await_leader(s);
+	} else if (all->is_saving) {
+		await_saving(s);
+	} else if (s->calm && s->is_forked) {
+		watch_forks_judge(s);
+	} else if (!s->calm && s->now_us >= all->next_us && all->n_faults < FAULTS_MAX &&
+	           cause_fault(s)) {
+		all->n_faults++;
+		all->next_us = s->now_us + rng_below(&all->rng, s->plan.run_us);
+	}
+}

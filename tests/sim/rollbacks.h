@@ -1,0 +1,93 @@
+/* Rolls nodes back to an earlier moment, as the snapshot of a virtual machine does: only their disks, or
+ * also their memory. A run has one of these settings (struct sim_plan):
+ *
+ *   rollback  Followers go back while their leader runs and reaches them. All invariants must hold.
+ *   fork      Any nodes go back, and the others may be away for long. The history can then fork. So the
+ *             checks of watch.h end, and the nodes must agree or report their difference.
+ *   forge     A node's state changes without a log entry, together with its digest. The checks are
+ *             those of `fork`.
+ *
+ *   rollbacks.c        chooses the nodes and the moments
+ *   replay.c           gets the earlier state of a node by repeating the run
+ *   watch_rollbacks.c  checks the votes of rolled-back nodes, and that no run has a false alarm
+ *   watch_forks.c      the checks after a fork */
+#ifndef RFS_SIM_ROLLBACKS_H
+#define RFS_SIM_ROLLBACKS_H
+
+#include "node.h"
+
+struct fork_state;
+
+/* What the simulator knows of a node. Unlike struct sim_node, this does not go back in time. */
+struct rollback_node {
+	/* Connections with lower numbers have ended with the node's last rollback. */
+	uint64_t first_connection;
+
+	/* with `rollback` */
+	bool has_gone_back;
+	bool is_unreached;  /* the leader has not reached it since its rollback */
+	uint64_t challenge; /* the last one that it has sent to the leader; 0: none */
+	/* The last entry that the leader had committed with this node; NULL: the node has it again. */
+	const struct watch_entry *forgotten;
+	unsigned heard; /* bit i: sim.nodes[i] has sent it a comparison since its rollback */
+
+	/* with `fork` and `forge` */
+	uint64_t away_until_us;         /* it is stopped or cut off until then; 0: it is not away */
+	const struct fork_state *state; /* of its store */
+	const struct fork_state *best;  /* its latest state, which a restart may have undone */
+};
+
+struct sim_rollbacks {
+	struct rng rng;
+	uint64_t next_us; /* of the next fault */
+	unsigned n_faults;
+	struct sim_node *leader; /* the node that must reach the rolled-back followers */
+	raft_index
+	        leaders_last; /* its own disk must get this entry, which may be on no other one */
+	bool is_saving;
+	bool kills_leader; /* as soon as it has reached them */
+	struct rollback_node nodes[SIM_NODES_MAX];
+
+	struct fork_state *states; /* all that a node has had */
+	uint64_t quiet_since_us;   /* when the last fault has ended */
+	bool is_judged;            /* the nodes have agreed, or have reported their difference */
+	bool is_split;             /* no majority agrees, so the run ends without a leader */
+};
+
+/* rollbacks.c */
+void rollbacks_start(struct sim *s); /* before the nodes start */
+void rollbacks_free(struct sim *s);
+void rollbacks_work(struct sim *s); /* SIM_ROLLBACKS */
+/* No other fault begins until the leader has reached the rolled-back followers, and they have saved
+ * what it has told them. */
+bool rollbacks_pauses_faults(const struct sim *s);
+bool rollbacks_cuts_off(const struct sim *s, unsigned from, unsigned to);
+/* Whether a rollback has ended the connection of a message to `v`. */
+bool rollbacks_has_dropped(const struct sim_node *v, const struct sim_message *m);
+
+/* replay.c */
+/* Put the nodes in the mask `nodes` back into their state at `at_us`. Those that ran then, and are in
+ * `with_memory`, continue to run. The others are down afterwards. */
+void replay_restore_nodes(struct sim *s, uint64_t at_us, unsigned nodes, unsigned with_memory);
+
+/* watch_rollbacks.c; for all runs */
+void watch_rollbacks_sent(const struct sim_node *v, raft_id to, const struct wire_message *m);
+void watch_rollbacks_received(const struct sim_node *v, const struct sim_message *m);
+void watch_rollbacks_turn(struct sim_node *v);
+/* Why node `v` is not ready for the end of the run, or NULL if it is. */
+const char *watch_rollbacks_find_work(const struct sim_node *v);
+void watch_rollbacks_end(struct sim *s);
+
+/* watch_forks.c; the first three do nothing without `fork` and `forge` */
+void watch_forks_started(struct sim_node *v);
+void watch_forks_applied(struct sim_node *v);
+void watch_forks_installed(struct sim_node *v);
+void watch_forks_restored(struct sim_node *v); /* by replay_restore_nodes() */
+void watch_forks_forged(struct sim_node *v);
+/* After the faults: wait until the nodes agree or report their difference, and then rebuild the
+ * diverged ones. */
+void watch_forks_judge(struct sim *s);
+void watch_forks_end(struct sim *s);
+void watch_forks_free(struct sim_rollbacks *all);
+
+#endif

@@ -1,0 +1,192 @@
+/* Checks a cluster whose history may have forked. The states that the nodes have had form a tree. Two nodes
+ * differ if neither state leads to the other one. */
+#include <stdlib.h>
+#include "../../src/base/hash.h"
+#include "../../src/base/mem.h"
+#include "programs.h"
+#include "rollbacks.h"
+
+#define REPORT_US 3000000u /* after the faults, each difference must be reported within this time */
+
+struct fork_state {
+	struct store_digest key;
+	const struct fork_state *before; /* NULL at index 0 */
+	UT_hash_handle hh;
+};
+
+static struct rollback_node *find_record(const struct sim_node *v)
+{
+	return &v->sim->rollbacks->nodes[v->at];
+}
+
+static bool can_fork(const struct sim *s)
+{
+	return s->plan.fork + s->plan.forge != 0;
+}
+
+/* ---- the tree ---- */
+
+static const struct fork_state *find_ancestor(const struct fork_state *st, raft_index index)
+{
+	while (st != NULL && st->key.pos.index > index)
+		st = st->before;
+	return st;
+}
+
+/* Entries without an effect do not count: two states with the same digest have the same data. */
+static bool has_data_of(const struct fork_state *later, const struct fork_state *earlier)
+{
+	const struct fork_state *st = find_ancestor(later, earlier->key.pos.index);
+
+	return earlier->key.pos.index == 0 || (st != NULL && st->key.value == earlier->key.value);
+}
+
+static bool is_same_side(const struct fork_state *a, const struct fork_state *b)
+{
+	return a->key.pos.index < b->key.pos.index ? has_data_of(b, a) : has_data_of(a, b);
+}
+
+/* Record the present state of `v`. If no node has had it, it follows `before`. */
+static void record_state(struct sim_node *v, const struct fork_state *before)
+{
+	struct sim_rollbacks *all = v->sim->rollbacks;
+	struct rollback_node *n = find_record(v);
+	struct store_digest key = {0};
+	struct fork_state *st;
+
+	store_get_digest(v->store, &key);
+	HASH_FIND(hh, all->states, &key, sizeof(key), st);
+	if (st == NULL) {
+		st = mem_zalloc(sizeof(*st));
+		*st = (struct fork_state){.key = key, .before = before};
+		HASH_ADD(hh, all->states, key, sizeof(key), st);
+	}
+	n->state = st;
+	if (n->best != NULL && key.pos.index < n->best->key.pos.index)
+		return;
+	if (n->best != NULL && !has_data_of(st, n->best)) {
+		sim_trace(v->sim, "node %u: has silently lost its state after entry %llu",
+		          v->at + 1, ull(n->best->key.pos.index));
+		v->sim->totals.overwritten++;
+	}
+	n->best = st;
+}
+
+void watch_forks_free(struct sim_rollbacks *all)
+{
+	struct fork_state *st = all->states, *next;
+
+	HASH_CLEAR(hh, all->states);
+	for (; st != NULL; st = next) {
+		next = st->hh.next;
+		free(st);
+	}
+}
+
+void watch_forks_started(struct sim_node *v)
+{
+	if (can_fork(v->sim))
+		record_state(v, NULL);
+}
+
+void watch_forks_applied(struct sim_node *v)
+{
+	if (can_fork(v->sim))
+		record_state(v, find_record(v)->state);
+}
+
+void watch_forks_installed(struct sim_node *v)
+{
+	watch_forks_started(v);
+}
+
+void watch_forks_restored(struct sim_node *v)
+{
+	find_record(v)->best = NULL;
+	if (v->up)
+		watch_forks_started(v);
+}
+
+void watch_forks_forged(struct sim_node *v)
+{
+	find_record(v)->best = NULL;
+	record_state(v, find_record(v)->state->before);
+}
+
+/* ---- the outcome ---- */
+
+static bool reports_difference(const struct sim_node *v, const struct sim_node *other)
+{
+	struct wire_status st = {0};
+
+	replica_get_status(v->replica, &st);
+	for (size_t i = 0; i < st.n_members; i++)
+		if (st.members[i].id == other->id)
+			return st.members[i].differs;
+	return false;
+}
+
+/* Returns how many nodes have the data of `v` or lead to it, or the other way round. */
+static unsigned check_reports(const struct sim_node *v)
+{
+	struct sim *s = v->sim;
+	unsigned n_same = 0;
+
+	for (const struct sim_node *o = s->nodes; o < s->nodes + s->plan.nodes; o++)
+		if (is_same_side(find_record(v)->state, find_record(o)->state))
+			n_same++;
+		else if (!replica_is_diverged(v->replica) && !replica_is_diverged(o->replica) &&
+		         !reports_difference(v, o))
+			sim_fail(s, "node %u does not report that it differs from node %u",
+			         v->at + 1, o->at + 1);
+	if (n_same <= s->plan.nodes / 2 && !replica_is_diverged(v->replica))
+		sim_fail(s, "node %u differs from the majority, but is not diverged", v->at + 1);
+	return n_same;
+}
+
+/* As `raftctl rebuild` does. */
+static void rebuild_node(struct sim_node *v)
+{
+	node_crash(v, END_KILL);
+	node_wipe(v);
+	find_record(v)->best = NULL;
+	node_start(v);
+}
+
+void watch_forks_judge(struct sim *s)
+{
+	struct sim_rollbacks *all = s->rollbacks;
+	unsigned n_diverged = 0, n_lost = 0;
+
+	if (all->is_judged || s->now_us < all->quiet_since_us + REPORT_US)
+		return;
+	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
+		if (!v->up)
+			return;
+	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
+		n_lost += check_reports(v) <= s->plan.nodes / 2;
+		n_diverged += replica_is_diverged(v->replica);
+	}
+	all->is_split = s->plan.nodes - n_diverged <= s->plan.nodes / 2;
+	if (all->is_split && n_lost == 0)
+		sim_fail(s, "%u nodes are diverged, but a majority agrees with each", n_diverged);
+	if (!all->is_split && !programs_done(s))
+		return; /* the majority must work without the diverged nodes */
+	all->is_judged = true;
+	s->totals.diverged += n_diverged;
+	s->totals.splits += all->is_split;
+	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes && !all->is_split; v++)
+		if (replica_is_diverged(v->replica))
+			rebuild_node(v);
+}
+
+void watch_forks_end(struct sim *s)
+{
+	if (s->rollbacks->is_split) {
+		hosts_kill_all(s);
+		return;
+	}
+	for (const struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
+		if (find_record(v)->state != find_record(s->nodes)->state)
+			sim_fail(s, "nodes 1 and %u end with different states", v->at + 1);
+}
