@@ -116,6 +116,7 @@ static struct peer_record *find_or_add_peer(struct comparison *cm, raft_id id)
 
 /* ---- what this node may do ---- */
 
+/* 2: node `id` agrees; 1: it may still agree; 0: it differs. */
 static uint64_t count_agreement(const void *ctx, raft_id id)
 {
 	const struct comparison *cm = ctx;
@@ -128,19 +129,22 @@ static uint64_t count_agreement(const void *ctx, raft_id id)
 	return peer != NULL && peer->agrees ? 2 : 1;
 }
 
-static bool has_diverged(const struct comparison *cm)
+/* Whether this node differs from a member, and no quorum agrees with it yet. */
+static bool is_in_doubt(const struct comparison *cm)
 {
 	bool differs = false;
-	uint64_t quorum; /* 2: it agrees; 1: it may still agree */
 
 	for (size_t i = 0; i < cm->records->n_peers; i++)
 		differs = differs || (cm->records->peers[i].differs_at != 0 &&
 		                      is_member(cm, cm->records->peers[i].id));
-	if (!differs)
-		return false;
-	quorum = raft_conf_quorum(core_conf(cm->core), count_agreement, cm);
-	return quorum == 0 || (quorum == 1 && (core_is_diverged(cm->core) ||
-	                                       core_now_ms(cm->core) >= cm->doubt_until_ms));
+	return differs && raft_conf_quorum(core_conf(cm->core), count_agreement, cm) < 2;
+}
+
+static bool has_diverged(const struct comparison *cm)
+{
+	return is_in_doubt(cm) &&
+	       (core_is_diverged(cm->core) || core_now_ms(cm->core) >= cm->doubt_until_ms ||
+	        raft_conf_quorum(core_conf(cm->core), count_agreement, cm) == 0);
 }
 
 /* See rollback.h. A voter that differs has no log that this node could continue. */
@@ -191,12 +195,17 @@ static void decide(struct comparison *cm)
 		cm->abstention = a;
 }
 
-/* Before the cluster has raised its version, a node may not know yet which version a peer speaks. */
+/* A peer that has its state from a snapshot may be unable to see a difference. So a node that may be in
+ * the minority takes nothing from a peer that has not agreed.
+ *
+ * Before the cluster has raised its version, a node may not know yet which version a peer speaks. */
 bool comparison_admits(struct comparison *cm, raft_id id)
 {
 	const struct replica_shell *sh = core_shell(cm->core);
 	const struct peer_record *peer = find_peer(cm, id);
 
+	if (core_is_diverged(cm->core) || (is_in_doubt(cm) && (peer == NULL || !peer->agrees)))
+		return false;
 	if (peer != NULL && (peer->differs_at != 0 || link_of(cm, peer)->is_admitted))
 		return peer->differs_at == 0;
 	return cm->opts->protocol_version_max < FS_VERSION_0_3 ||
@@ -299,6 +308,8 @@ static raft_index find_difference(const struct comparison *cm, const struct wire
 static void take_agreement(struct comparison *cm, struct peer_record *peer,
                            const struct wire_comparison *m)
 {
+	const struct progress ours = peer->ours;
+
 	if (peer->differs_at != 0)
 		log_info("node %llu no longer differs from this node", ull(peer->id));
 	peer->differs_at = 0;
@@ -306,6 +317,9 @@ static void take_agreement(struct comparison *cm, struct peer_record *peer,
 		return;
 	peer->agrees = peer->agrees || m->confirms || link_of(cm, peer)->confirms;
 	rollback_take_message(&cm->rollback, peer, m);
+	/* After a crash, the peer that remembers this node may be down. */
+	if (memcmp(&ours, &peer->ours, sizeof(ours)) != 0)
+		lineage_file_work(cm->file, true);
 }
 
 void comparison_receive(struct comparison *cm, raft_id from, uint64_t incarnation,

@@ -150,6 +150,8 @@ static void on_file_written(struct replica_job *job)
 		log_warn("%s", lf->err.msg); /* space.c reports a full disk */
 	}
 	lf->has_warned = lf->rc != 0;
+	if (lf->is_urgent && !core_is_inactive(lf->core))
+		lineage_file_work(lf, true);
 }
 
 void lineage_file_work(struct lineage_file *lf, bool is_urgent)
