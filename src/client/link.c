@@ -401,6 +401,9 @@ int link_take_status(struct link *l, const struct wire_status *st, struct rfs_er
 	if (check_cluster(l, st, err) != 0)
 		return err->code;
 	l->round_trip_us = client_exact_us(l->links->core) - l->asked_us + 1;
+	l->disk_lag_us = st->is_disk_slow && st->sync_us > st->others_sync_us
+	                         ? st->sync_us - st->others_sync_us
+	                         : 0;
 	l->leader_id = st->leader_id;
 	if (l->leader_id != l->id)
 		links_dial_others(l->links);

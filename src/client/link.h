@@ -43,6 +43,7 @@ struct link {
 	uint64_t last_asked_ms; /* time of the last status request, answered or not */
 	uint64_t asked_us;      /* time of the last status request, in microseconds */
 	uint64_t round_trip_us; /* time from a status request to its answer; 0: unknown */
+	uint64_t disk_lag_us;   /* how much longer than the others its slow disk needs for a sync */
 };
 
 struct links {
@@ -54,7 +55,7 @@ struct links {
 	struct link *hinted;
 	/* Until this time the client connects only to client_opts.likely_leader. */
 	uint64_t others_at_ms;
-	char cluster[CONFIG_NAME_MAX + 1]; /* "": not known yet */
+	char cluster[CONFIG_NAME_MAX + 1];   /* "": not known yet */
 	struct wire_status_request question; /* what each status request asks the node to check */
 	uint64_t reconnects;
 	char conn_error[256]; /* why the last connection failed; "" after the leader was found */

@@ -1,10 +1,17 @@
-/* Chooses the node for local reads, and leaves it when it is silent. */
+/* Chooses the node for local reads, and leaves it when it is silent or its disk is slow. */
 #include "nearest.h"
+
+#define ASK_LAGGING_MS 1000u /* between two status requests to a node that lags */
 
 bool nearest_answers(const struct nearest *n, const struct client_req *r)
 {
 	return n->core->opts.read_local && !fs_op_is_write(r->op->kind) &&
 	       !fs_op_has(r->op->kind, FS_NEVER_STALE);
+}
+
+static uint64_t delay_us_of(const struct link *l)
+{
+	return l->round_trip_us + l->disk_lag_us;
 }
 
 struct link *nearest_choose(struct nearest *n)
@@ -15,7 +22,7 @@ struct link *nearest_choose(struct nearest *n)
 		struct link *l = n->links->nodes[i];
 
 		if (l->usable && l->round_trip_us != 0 &&
-		    (n->link == NULL || l->round_trip_us < n->link->round_trip_us))
+		    (n->link == NULL || delay_us_of(l) < delay_us_of(n->link)))
 			n->link = l;
 	}
 	return n->link;
@@ -34,6 +41,16 @@ void nearest_leave(struct nearest *n)
 	n->link = NULL;
 	l->round_trip_us = 0;
 	link_ask(l);
+}
+
+void nearest_note_lag(struct nearest *n)
+{
+	struct link *l = n->link;
+
+	if (l->disk_lag_us != 0)
+		n->link = NULL;
+	if (client_now(n->core) - l->last_asked_ms >= ASK_LAGGING_MS)
+		link_ask(l);
 }
 
 /* If the nearest node is silent, send its unanswered reads to another one. */

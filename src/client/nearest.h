@@ -19,6 +19,8 @@ bool nearest_answers(const struct nearest *n, const struct client_req *r);
 struct link *nearest_choose(struct nearest *n);
 /* Stop sending local reads to the nearest node, until it has answered a status request. */
 void nearest_leave(struct nearest *n);
+/* The nearest node lacks a change that the client has seen. If its disk is slow, choose again. */
+void nearest_note_lag(struct nearest *n);
 void nearest_work(struct nearest *n);
 uint64_t nearest_due(const struct nearest *n);
 

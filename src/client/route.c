@@ -124,6 +124,8 @@ void route_take_reply(struct route *rt, struct link *l, const struct wire_reply 
 	if (nearest_answers(rt->nearest, r) && err <= RFS_ENOTLEADER) {
 		if (l == rt->nearest->link && err != RFS_EBUSYLIMIT)
 			nearest_leave(rt->nearest);
+		else if (l == rt->nearest->link)
+			nearest_note_lag(rt->nearest);
 		retry_busy_later(rt, r);
 	} else if (err == RFS_ENOTLEADER || err == RFS_ESHUTDOWN || err == RFS_EUNKNOWN) {
 		if (err == RFS_EUNKNOWN)

@@ -257,6 +257,8 @@ static void take_status(struct fake_conn *c, uint64_t id)
 	n->n_statuses++;
 	st->id = id;
 	st->node_id = n->id;
+	st->sync_us = n->slow_sync_us;
+	st->is_disk_slow = n->slow_sync_us != 0;
 	st->term = f->term;
 	st->leader_id = n->believes != 0 ? n->believes : f->leader;
 	if (st->leader_id != 0)

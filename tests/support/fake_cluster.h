@@ -47,6 +47,7 @@ struct fake_node {
 	bool drops_applied;
 	int refuse_with; /* the node refuses the next `refusals` requests with this error */
 	unsigned refusals;
+	uint64_t slow_sync_us; /* not 0: its status says that its disk is this slow */
 	/* id of the node that this node names as the leader; 0: it names the real leader */
 	uint64_t believes;
 
