@@ -123,6 +123,7 @@ static int verify_own_cert(struct tls_context *t, struct rfs_err *err)
 	STACK_OF(X509) *chain = NULL;
 	int rc = 0;
 
+	t->begins_s = tls_time_s(X509_get0_notBefore(SSL_CTX_get0_certificate(t->ssl)));
 	(void)SSL_CTX_get0_chain_certs(t->ssl, &chain);
 	if (v == NULL || X509_STORE_CTX_init(v, SSL_CTX_get_cert_store(t->ssl),
 	                                     SSL_CTX_get0_certificate(t->ssl), chain) != 1)

@@ -21,6 +21,8 @@
 #define CA_KEY  "ca.key"
 
 #define SKEW_S 3600
+/* An authority is also valid in the past, because its clock may have been years ahead. */
+#define CA_SKEW_S (ISSUE_CA_DAYS * TLS_DAY_S)
 
 #define HOSTS_BYTES    320u
 #define LOCAL_HOSTS    ",DNS:localhost,IP:127.0.0.1,IP:::1"
@@ -180,7 +182,7 @@ static X509 *sign_ca(const char *cluster, EVP_PKEY *key, X509 *issuer, EVP_PKEY 
 {
 	struct draft d = {.basic = "critical,CA:TRUE",
 	                  .usage = "critical,keyCertSign,cRLSign",
-	                  .begins_s = -SKEW_S,
+	                  .begins_s = -CA_SKEW_S,
 	                  .ends_s = ISSUE_CA_DAYS * TLS_DAY_S};
 
 	/* A common name has at most 64 characters (X.520). */

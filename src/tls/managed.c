@@ -173,10 +173,11 @@ bool tls_managed_take_roster(struct tls_context *t, const struct roster *r)
 
 /* ---- renewal ---- */
 
-/* For clients of etcd's API, a certificate with an old address is as useless as an expired one. */
+/* For clients of etcd's API, a certificate with an old address is as useless as an expired one. So is
+ * one from the future, which was issued while a clock was ahead. */
 static int64_t useful_until_s(const struct tls_context *t)
 {
-	return t->names_old_host ? 0 : t->expiry_s;
+	return t->names_old_host || t->begins_s > time(NULL) ? 0 : t->expiry_s;
 }
 
 bool tls_managed_needs_cert(const struct tls_context *t)

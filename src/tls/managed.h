@@ -34,7 +34,7 @@ bool tls_managed_writes_files(const struct tls_context *t);
  * files keeps the roster only in memory. */
 bool tls_managed_take_roster(struct tls_context *t, const struct roster *r);
 
-/* Whether this host's certificate expires soon, is not signed by the present authority, or names an
+/* Whether this host's certificate expires soon, is not valid yet, is not signed by the present authority, or names an
  * old address of its node. False for a client that may not replace the files: the nodes accept its old certificate. */
 bool tls_managed_needs_cert(const struct tls_context *t);
 /* Save and use the certificate `pem`, and log whether that worked. Does nothing if this host needs

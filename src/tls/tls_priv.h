@@ -28,6 +28,7 @@ struct tls_context {
 	struct cert_name name;
 	char key[ROSTER_KEY_BYTES];
 	int64_t expiry_s; /* when the certificate expires; 0: it is managed, and not valid now */
+	int64_t begins_s; /* when the certificate becomes valid */
 	bool expiry_of_ca;
 	bool names_old_host; /* the managed certificate of a node lacks its address in the roster */
 	struct tls_managed *managed; /* NULL: the cluster does not manage the certificate */
