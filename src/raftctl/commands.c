@@ -36,6 +36,7 @@ extern const struct ctl_command cmd_backup, cmd_extract, cmd_restore, cmd_check,
 /* host/ */
 extern const struct ctl_command cmd_init, cmd_join, cmd_backups, cmd_leave, cmd_move, cmd_rebuild,
         cmd_upgrade;
+extern const struct ctl_command cmd_reconfigure;
 /* local/, doctor/, shell/ and monitor/ */
 extern const struct ctl_command cmd_cluster, cmd_demo, cmd_doctor, cmd_shell, cmd_connect,
         cmd_monitor;
@@ -63,7 +64,7 @@ const struct ctl_group ctl_groups[] = {
                                             &cmd_check, &cmd_export, &cmd_import)},
 
         {"Manage and repair nodes",
-         COMMANDS(&cmd_member, &cmd_transfer, &cmd_rebuild, &cmd_recover, &cmd_config)},
+         COMMANDS(&cmd_member, &cmd_transfer, &cmd_rebuild, &cmd_reconfigure, &cmd_recover, &cmd_config)},
 
         {"Control access", COMMANDS(&cmd_cert, &cmd_access, &cmd_group, &cmd_whoami)},
 

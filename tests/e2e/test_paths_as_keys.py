@@ -52,7 +52,8 @@ TAKE_KEYS = [
     ("destroy {file}", "^{key}/file: destroyed", [("ls {key}", r"\A\Z")]),
     ("log {file}", "removed +{key}/file", []),
 ]
-TAKE_NO_KEY = """init join token upgrade move leave status doctor monitor leader snapshot backups backup restore check member transfer
+TAKE_NO_KEY = """reconfigure
+init join token upgrade move leave status doctor monitor leader snapshot backups backup restore check member transfer
     rebuild recover config cert group whoami demo cluster bench suspend shell connect getleader""".split()
 
 

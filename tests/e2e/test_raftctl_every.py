@@ -75,7 +75,7 @@ WORKS = [
 
 # Commands that need a special setup, and the file that tests them instead.
 ELSEWHERE = {**{command: "test_setup" for command in ("init", "join", "leave", "rebuild", "upgrade")},
-             "backups": "test_daily_backups", "move": "test_move",
+             "backups": "test_daily_backups", "move": "test_move", "reconfigure": "test_emergencies",
              "demo": "test_raftctl_demo", "recover": "test_recover", "lock break": "test_locks", "member promote": "test_member",
              "access revoke": "test_raftctl_rights", "hold": "test_raftctl_hold", "doctor": "test_doctor", "bench": "test_raftctl_bench",
              **{command: "test_certificates" for command in ("token", "cert list", "cert revoke")},
@@ -90,6 +90,7 @@ init x | too many
 join a | too few
 leave x | too many
 rebuild x | too many
+reconfigure x | too many
 move --listen | needs a value
 upgrade x | too many
 set | too few

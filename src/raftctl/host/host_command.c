@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "host_control.h"
+#include "host_lost_settings.h"
 #include "host_options.h"
 #include "host_record.h"
 #include "host_services.h"
@@ -46,8 +47,10 @@ int host_run_command(struct ctl *ctl, int (*command)(struct host *h, struct rfs_
 	(void)setvbuf(stdout, NULL, _IOLBF, 0);
 	(void)umask(022); /* the node's user must be able to enter directories created here */
 	catch_signals(ctl);
-	if (command(&h, &err) == 0)
+	if (command(&h, &err) == 0) {
+		host_copy_settings(&h);
 		return CTL_DONE;
+	}
 	if (err.code == -ECANCELED && err.msg[0] == '\0')
 		return CTL_NO;
 	return ctl_error(ctl, ctl_exit_of(err.code), "%s", err.msg);
@@ -92,6 +95,8 @@ int host_find(struct host *h, struct rfs_err *err)
 	rc = host_load(h, HOST_ETC_DIR, err);
 	if (rc == -ENOENT || (given != NULL && strcmp(h->data_dir, dir) != 0))
 		rc = host_load(h, dir, err);
+	if (rc == -ENOENT && host_check_no_loss(given, err) != 0)
+		return err->code;
 	if (rc == -ENOENT)
 		return rfs_err_set(err, RFS_ECONFIG,
 		                   "neither 'raftctl init' nor 'raftctl join' has set up a host in "

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "../../base/fsdir.h"
+#include "host_lost_settings.h"
 #include "host_mount_point.h"
 #include "host_page.h"
 
@@ -182,6 +183,7 @@ int host_delete_data(const struct host *h, struct rfs_err *err)
 	                                    HOST_CONTROL_SOCKET};
 	int rc = delete_config_file(h, HOST_CLUSTER_FILE, err);
 
+	host_delete_copies(h);
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]) && rc == 0; i++)
 		rc = delete_in_data_dir(h, names[i], err);
 	if (rc == 0)

@@ -69,17 +69,24 @@ static int read_record(struct host *h, int fd, const char *path, struct rfs_err 
 	return is_valid ? 0 : rfs_err_set(err, RFS_ECORRUPT, "%s is damaged", path);
 }
 
-int host_load(struct host *h, const char *dir, struct rfs_err *err)
+int host_load_file(struct host *h, const char *path, struct rfs_err *err)
 {
-	char path[PATH_MAX], real[PATH_MAX];
-	int fd, rc;
+	int rc, fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
 
-	(void)snprintf(path, sizeof(path), "%s/" HOST_RECORD_FILE, dir);
-	fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
 	if (fd < 0)
 		return host_errno(err, "read", path);
 	rc = read_record(h, fd, path, err);
 	(void)close(fd);
+	return rc;
+}
+
+int host_load(struct host *h, const char *dir, struct rfs_err *err)
+{
+	char path[PATH_MAX], real[PATH_MAX];
+	int rc;
+
+	(void)snprintf(path, sizeof(path), "%s/" HOST_RECORD_FILE, dir);
+	rc = host_load_file(h, path, err);
 	/* Reject a copied data directory: the paths in its host.json lead to the original. */
 	if (rc == 0 && h->foreground &&
 	    (realpath(dir, real) == NULL || strcmp(real, h->data_dir) != 0))

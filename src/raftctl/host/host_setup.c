@@ -20,6 +20,7 @@
 #include "host_control.h"
 #include "host_data.h"
 #include "host_foreground.h"
+#include "host_lost_settings.h"
 #include "host_mount_point.h"
 #include "host_options.h"
 #include "host_etcdctl.h"
@@ -246,6 +247,7 @@ static int finish_setup(struct attempt *a, struct rfs_err *err)
 		undo_steps(a);
 		return err->code;
 	}
+	host_copy_settings(h);
 	host_unlock();
 	host_print_page(h);
 	host_print_etcdctl(h);
@@ -268,6 +270,7 @@ static int start_again(struct attempt *a, struct rfs_err *err)
 	    h->runner->start(h, HOST_MOUNT, err) != 0)
 		return err->code;
 	host_backups_set_up(h);
+	host_copy_settings(h);
 	host_unlock();
 	host_print_page(h);
 	host_print_etcdctl(h);
@@ -285,6 +288,9 @@ int host_set_up(struct host *h, const struct host_setup *setup, struct rfs_err *
 	if (!h->foreground && geteuid() != 0)
 		return rfs_err_set(err, -EACCES,
 		                   "only root can set up services. Use sudo, or add --foreground");
+	if (host_check_no_loss(h->data_dir, err) != 0 ||
+	    (!h->foreground && host_check_no_loss(NULL, err) != 0))
+		return err->code;
 	if (find_earlier_run(&a, err) != 0 || host_backups_check_options(h, err) != 0 ||
 	    (h->state == HOST_READY ? start_again(&a, err) : finish_setup(&a, err)) != 0)
 		return err->code;

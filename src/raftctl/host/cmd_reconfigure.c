@@ -1,0 +1,155 @@
+/* The command 'raftctl reconfigure': writes the settings again that a host has lost. */
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+#include "host_address.h"
+#include "host_backups.h"
+#include "host_command.h"
+#include "host_control.h"
+#include "host_data.h"
+#include "host_lost_settings.h"
+#include "host_mount_point.h"
+#include "host_options.h"
+#include "host_record.h"
+#include "host_services.h"
+
+static int check_host(struct host *h, enum host_loss loss, struct rfs_err *err)
+{
+	const char *mount = host_option(h, "mount");
+	struct host other = {0};
+
+	if (!h->foreground && geteuid() != 0)
+		return rfs_err_set(err, -EACCES, "only root can set up services. Use sudo");
+	if (!h->foreground && host_load(&other, HOST_ETC_DIR, err) == 0 &&
+	    strcmp(other.data_dir, h->data_dir) != 0)
+		return rfs_err_set(err, -EEXIST,
+		                   HOST_ETC_DIR " now belongs to the host in %s. First type: "
+		                                "raftctl leave --force --data-dir %s",
+		                   other.data_dir, other.data_dir);
+	if (loss == HOST_LOST_ALL)
+		return mount != NULL ? host_resolve_dir("--mount", mount, h->mount, err) : 0;
+	for (const struct ctl_option *o = h->ctl->args.command->options; o->name != NULL; o++)
+		if (host_option(h, o->name) != NULL)
+			return rfs_err_set(err, RFS_ECONFIG,
+			                   "omit --%s, because %s has a copy of the settings",
+			                   o->name, h->data_dir);
+	return 0;
+}
+
+static bool can_control(const struct host *h)
+{
+	return !h->foreground || host_is_supervised(h);
+}
+
+/* A node that still runs has the ports that would be the first choice. */
+static int write_default_file(struct host *h, struct rfs_err *err)
+{
+	const bool stops = host_has_node(h) && can_control(h);
+	char path[PATH_MAX];
+
+	if (access(host_config_path(h, HOST_CLUSTER_FILE, path), F_OK) == 0)
+		return 0;
+	if ((stops && h->runner->stop(h, HOST_NODE, err) != 0) ||
+	    (host_has_node(h) && host_choose_api_port(h, err) != 0) ||
+	    host_write_cluster_file(h, err) != 0)
+		return err->code;
+	host_print_step("wrote %s with default settings, because there is no copy", path);
+	return 0;
+}
+
+/* Default settings could delete old backups, or write new ones without encryption. */
+static int stop_unknown_backups(const struct host *h, struct rfs_err *err)
+{
+	char path[PATH_MAX];
+
+	if (!host_has_node(h) || access(host_config_path(h, BACKUP_PLAN_FILE, path), F_OK) == 0)
+		return 0;
+	if (host_backups_switch(h, false, false, err) != 0)
+		return err->code;
+	host_print_step("their settings are lost. Type 'raftctl backups on' with your options");
+	return 0;
+}
+
+/* The record comes last, so the command can be repeated after a failure. */
+static int write_settings(struct host *h, enum host_loss loss, struct rfs_err *err)
+{
+	static const char *const names[] = {HOST_CLUSTER_FILE, BACKUP_PLAN_FILE};
+	int rc = h->foreground ? 0 : host_make_dir(HOST_ETC_DIR, err);
+
+	for (size_t i = 0; rc == 0 && loss == HOST_LOST_FILES && i < 2; i++)
+		if ((rc = host_put_copy_back(h, names[i], err)) == -ENOENT)
+			rc = 0;
+	if (rc != 0 || write_default_file(h, err) != 0 || stop_unknown_backups(h, err) != 0)
+		return err->code;
+	rc = loss == HOST_LOST_FILES ? host_put_copy_back(h, HOST_RECORD_FILE, err) : -ENOENT;
+	return rc == -ENOENT ? host_save(h, err) : rc;
+}
+
+static int start_programs(const struct host *h, struct rfs_err *err)
+{
+	if (host_create_mount_point(h, err) != 0 ||
+	    (!h->foreground && host_install_services(h, err) != 0) ||
+	    (host_has_node(h) && h->runner->start(h, HOST_NODE, err) != 0) ||
+	    h->runner->start(h, HOST_MOUNT, err) != 0)
+		return err->code;
+	host_backups_set_up(h);
+	return 0;
+}
+
+static int reconfigure_host(struct host *h, struct rfs_err *err)
+{
+	const enum host_loss loss = host_find_loss(h, h->ctl->args.data_dir);
+
+	if (loss == HOST_LOST_NOTHING) {
+		if (host_find(h, err) != 0 || host_check_ready(h, err) != 0)
+			return err->code;
+		host_print_step("changed nothing, because this host has its settings");
+		return 0;
+	}
+	h->runner = h->foreground ? &host_remote : &host_services;
+	if (check_host(h, loss, err) != 0 || host_lock(h, err) != 0 ||
+	    write_settings(h, loss, err) != 0 || (can_control(h) && start_programs(h, err) != 0))
+		return err->code;
+	host_print_step("this host is %s of cluster %s again, with the mount at %s", h->name,
+	                h->cluster, h->mount);
+	if (!can_control(h))
+		host_print_step("to start it, repeat 'raftctl %s' with --foreground", h->origin);
+	return 0;
+}
+
+static int reconfigure_run(struct ctl *ctl)
+{
+	return host_run_command(ctl, reconfigure_host);
+}
+
+static const struct ctl_option options[] = {
+        {"mount", "DIR", "without a copy: where the directory was mounted"},
+        {"api-port", "PORT", "without a copy: where the node served etcd's API; 0: nowhere"},
+        {"metrics", "ADDRESS", "without a copy: where it served the status page, or off"},
+        {0},
+};
+
+static const char details[] =
+        "  raftctl reconfigure\n"
+        "\n"
+        "Use this if " HOST_ETC_DIR " is lost, or with --foreground cluster.toml or host.json,\n"
+        "and the data directory is intact. The host keeps its data, its node and its key. The\n"
+        "command needs no other host, replaces no file, and starts the services.\n"
+        "\n"
+        "The settings come from copies in the data directory. Commands such as 'raftctl upgrade'\n"
+        "and the daily backup update these. Without copies, the settings are the defaults of\n"
+        "'raftctl init', and daily backups are off.\n"
+        "\n"
+        "Exit codes: 0 the host has its settings; 1 failed; 2 wrong usage, or the directory has\n"
+        "no host; 4 permission denied.\n";
+
+const struct ctl_command cmd_reconfigure = {
+        .name = "reconfigure",
+        .operands = "",
+        .summary = "get the lost settings of this host back, and keep its data",
+        .details = details,
+        .ignores = CTL_OPTIONS_NOT_FOR_HOST,
+        .options = options,
+        .offline = true,
+        .run = reconfigure_run,
+};
