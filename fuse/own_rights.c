@@ -3,7 +3,8 @@
 
 #include <stdlib.h>
 #include "../src/roster/callers.h"
-#include "../src/tls/context.h"
+#include "../src/tls/host_files.h"
+#include "../src/tls/managed.h"
 
 bool rights_can_limit(const struct client *c)
 {
@@ -36,8 +37,11 @@ static void on_rights_table(void *ctx, const struct fs_result *res)
 	struct access_view *view = t != NULL ? access_view_new(t, res->value) : NULL;
 	const struct own_rights rights = {t, view, res->index};
 	struct rights_query *q = ctx;
+	const struct client_opts *opts = client_get_opts(q->client);
 
 	q->req = NULL;
+	if (t != NULL && opts->tls_dir != NULL && tls_managed_writes_files(opts->tls))
+		host_files_write_rights(opts->tls_dir, res->data, res->data_len);
 	q->done(q->ctx, t != NULL ? &rights : NULL);
 	free(view);
 	access_free(t);

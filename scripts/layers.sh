@@ -50,12 +50,12 @@ may_include() { # FILE
 	src/raftctl/process/*) echo "base raftctl/process" ;;
 	src/raftctl/keys/*) echo "$RAFTCTL raftctl/keys" ;;
 	src/raftctl/past/*) echo "$RAFTCTL raftctl/keys raftctl/past" ;;
-	src/raftctl/admin/*) echo "$RAFTCTL raftctl/admin" ;;
+	src/raftctl/admin/*) echo "$RAFTCTL raftctl/keys raftctl/admin" ;;
 	src/raftctl/rights/*) echo "$RAFTCTL raftctl/keys raftctl/admin raftctl/rights" ;;
 	src/raftctl/data/*) echo "$RAFTCTL raftctl/keys raftctl/data" ;;
 	src/raftctl/local/*) echo "$RAFTCTL raftctl/process raftctl/keys raftctl/local" ;;
 	src/raftctl/host/*) echo "$RAFTCTL raftctl/process raftctl/keys raftctl/admin raftctl/data raftctl/host" ;;
-	src/raftctl/doctor/*) echo "$RAFTCTL raftctl/data raftctl/host raftctl/doctor" ;;
+	src/raftctl/doctor/*) echo "$RAFTCTL raftctl/keys raftctl/data raftctl/host raftctl/doctor" ;;
 	src/raftctl/shell/*) echo "$RAFTCTL raftctl/keys raftctl/shell" ;;
 	src/raftctl/monitor/*) echo "$RAFTCTL raftctl/monitor" ;;
 	src/raftctl/start/*) echo "$RAFTCTL raftctl/process raftctl/start" ;;

@@ -73,6 +73,33 @@ int host_files_write(const char *dir, const char *file, const char *pem, struct 
 	return replace_file(dir, file, pem, strlen(pem), err);
 }
 
+/* ---- the rights ---- */
+
+void host_files_read_rights(const char *dir, struct buf *out)
+{
+	char path[TLS_PATH_MAX];
+	struct rfs_err ignored = {0};
+	BIO *file;
+
+	if (host_files_path(dir, HOST_RIGHTS_FILE, path, &ignored) != 0 ||
+	    (file = tls_read_file(path, false, &ignored)) == NULL)
+		return;
+	(void)BIO_read_ex(file, buf_reserve(out, TLS_FILE_BYTES_MAX), TLS_FILE_BYTES_MAX, &out->len);
+	BIO_free(file);
+}
+
+void host_files_write_rights(const char *dir, const void *p, size_t n)
+{
+	struct rfs_err ignored = {0};
+	struct buf old = {0};
+
+	host_files_read_rights(dir, &old);
+	if ((old.len != n || (n > 0 && memcmp(old.data, p, n) != 0)) &&
+	    host_files_check_writable(dir, &ignored) == 0)
+		(void)replace_file(dir, HOST_RIGHTS_FILE, p, n, &ignored);
+	buf_free(&old);
+}
+
 /* ---- the roster ---- */
 
 int host_files_read_roster(const char *dir, struct roster *r, struct rfs_err *err)

@@ -8,6 +8,8 @@
  *   roster     a copy of the cluster's roster (roster.h)
  *   contacts   addresses of nodes, one in each line, which the roster may still lack; `raftctl move`
  *              writes the file, and a roster with new addresses deletes it
+ *   rights     the groups and rules of the certificate (model/access_view.h), as a mount has last seen
+ *              them. The cluster forgets them when it revokes the certificate.
  *
  * On a host with a node, only the node writes these files. On other hosts the mount does. Each file
  * is replaced atomically and synced. All functions block. Errors: -errno, RFS_ECORRUPT. */
@@ -25,6 +27,7 @@
 #define HOST_REVOKED_FILE "revoked" /* see net/revocation.h */
 
 #define HOST_CONTACTS_FILE "contacts"
+#define HOST_RIGHTS_FILE   "rights"
 
 /* Create `dir` and all its files for the first host of a new cluster. Of `first`, the function
  * reads only name, node_id and address. Further errors: -EEXIST, -EINVAL (a name is not valid). */
@@ -47,6 +50,10 @@ uint64_t host_files_read_leader(const char *dir);
 void host_files_write_leader(const char *dir, uint64_t id);
 
 int host_files_read_ca_key(const char *dir, char pem[ROSTER_PEM_BYTES], struct rfs_err *err);
+
+/* The file only serves for advice, so errors are ignored. `out` must be empty, and may stay so. */
+void host_files_read_rights(const char *dir, struct buf *out);
+void host_files_write_rights(const char *dir, const void *p, size_t n);
 
 /* The caller frees `r` with roster_free(). */
 int host_files_read_roster(const char *dir, struct roster *r, struct rfs_err *err);

@@ -6,6 +6,7 @@
 #include <time.h>
 #include "../../model/when.h"
 #include "../../tls/authority.h"
+#include "../keys/own_rights.h"
 #include "admin.h"
 
 #define TTL_S_DEFAULT 86400u
@@ -146,6 +147,66 @@ static bool parse_ttl(const char *text, uint64_t *seconds)
 	       *seconds > 0 && *seconds <= TTL_S_MAX;
 }
 
+static int copy_groups(struct ctl *ctl, const struct roster_host *h, char out[ROSTER_GROUPS_BYTES])
+{
+	const uint64_t id = access_id_of_key(h->key);
+	const struct access_member *groups;
+	struct own_rights rights;
+	size_t n, len = 0;
+	int rc = own_rights_get(ctl, &rights);
+
+	if (rc != 0)
+		return ctl_error(ctl, ctl_exit_of(rc), "cannot get the groups of %s: %s", h->name,
+		                 rfs_strerror(rc));
+	groups = access_find_groups(rights.table, id, &n);
+	for (size_t i = 0; i < n && len < ROSTER_GROUPS_BYTES; i++)
+		len += (size_t)snprintf(out + len, ROSTER_GROUPS_BYTES - len, "%s%.*s",
+		                        i > 0 ? "," : "", (int)groups[i].group.len,
+		                        groups[i].group.p);
+	for (size_t i = 0; i < rights.table->n_rules; i++) {
+		const struct access_rule *rule = &rights.table->rules[i];
+
+		if (rule->subject == id)
+			(void)ctl_error(
+			        ctl, CTL_DONE,
+			        "warning: a token cannot carry the rule of cert:%s for /%.*s "
+			        "(%s). Set it again with 'raftctl access' after the join",
+			        h->name, (int)rule->path.len, rule->path.p,
+			        access_level_name(rule->level));
+	}
+	own_rights_free(&rights);
+	return len < ROSTER_GROUPS_BYTES
+	               ? CTL_DONE
+	               : ctl_error(ctl, CTL_NO, "%s has too many groups for a token", h->name);
+}
+
+/* Give the token the role and the groups of the host `name`. */
+static int copy_host(struct ctl *ctl, const char *name, struct wire_admin *what)
+{
+	const struct roster_host *h;
+	struct roster r;
+	int status;
+
+	if (ctl_args_option(&ctl->args, "role") != NULL || what->groups[0] != '\0')
+		return ctl_usage_error(ctl, "--like cannot be used with --role or --group", NULL);
+	status = ctl_admin_roster(ctl, &(struct wire_admin){.kind = WIRE_ADMIN_ROSTER}, &r);
+	if (status != CTL_DONE)
+		return status;
+	h = roster_find_name(&r, name);
+	if (h != NULL) {
+		what->role = h->role;
+		status = copy_groups(ctl, h, what->groups);
+	} else {
+		status =
+		        ctl_error(ctl, CTL_NO,
+		                  "--like %s: 'raftctl cert list' has no such host. Use --role and "
+		                  "--group",
+		                  name);
+	}
+	roster_free(&r);
+	return status;
+}
+
 static int create_run(struct ctl *ctl)
 {
 	const char *role_name = ctl_args_option(&ctl->args, "role");
@@ -153,7 +214,9 @@ static int create_run(struct ctl *ctl)
 	enum cert_role role =
 	        ctl_args_option(&ctl->args, "group") != NULL ? CERT_CLIENT : CERT_NODE;
 	uint64_t ttl_s = TTL_S_DEFAULT;
+	const char *like = ctl_args_option(&ctl->args, "like");
 	struct wire_admin what = {0};
+	int status;
 
 	if (role_name != NULL && !cert_role_parse(role_name, &role))
 		return ctl_usage_error(ctl, "--role must be node, admin, client or reader",
@@ -165,7 +228,8 @@ static int create_run(struct ctl *ctl)
 	ctl_warn_of_unlimited_role(ctl, role, what.groups);
 	what.role = role;
 	what.period_ms = ttl_s * 1000;
-	return create_token(ctl, &what);
+	status = like != NULL ? copy_host(ctl, like, &what) : CTL_DONE;
+	return status == CTL_DONE ? create_token(ctl, &what) : status;
 }
 
 /* ---- list and revoke ---- */
@@ -256,6 +320,7 @@ static int token_run(struct ctl *ctl)
 
 static const struct ctl_option options[] = {
         {"group", "GROUP", "create: the host joins this group; may be repeated"},
+        {"like", "NAME", "create: with the role and the groups of this host"},
         {"role", "ROLE",
          "create: node, admin, client or reader (default: node; with --group: client)"},
         {"ttl", "TIME", "create: how long the token is valid, such as 15m (default: 1d)"},
