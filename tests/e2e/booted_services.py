@@ -184,3 +184,26 @@ def test_the_service_continues_a_mount_of_release_0_2_0(env):
     for n, way in enumerate([f"systemctl reload {UNIT}", f"systemctl restart {UNIT}", "kill -KILL $pid"]):
         (env.dir / str(n)).mkdir()
         upgrade_with(harness.Env(env.dir / str(n)), way)
+
+
+@limit(180)
+def test_doctor_brings_back_a_host_that_has_lost_etc_raftfs(env):
+    """First with the copies while the services run, then without copies while they are stopped."""
+    ctl = "export PATH=/opt/bin:$PATH; "
+    with booted(env) as (cluster, machine):
+        for unit in ("raftd@.service", "raftfs-backup.service", "raftfs-backup.timer"):
+            text = (harness.TREE / "contrib/systemd" / unit).read_text()
+            (machine.root / "etc/systemd/system" / unit).write_text(text.replace("@bindir@", "/opt/bin"))
+        machine.must(f"systemctl stop app.path {UNIT}; rm -r /etc/raftfs; systemctl daemon-reload; "
+                     "echo raftfs:x:990:990::/:/bin/false >>/etc/passwd; echo raftfs:x:990: >>/etc/group")
+        node, api = harness.free_ports(2)
+        machine.must(f"{ctl} raftctl init --listen 127.0.0.1:{node} --api-port {api} --metrics off --data-dir /srv/data --mount /srv/a-b "
+                     "--backup-keep 30; echo blue >/srv/a-b/color")
+        settings = machine.must("cat /etc/raftfs/*")
+        for has_copies in (True, False):
+            machine.must("rm -r /etc/raftfs" + ("" if has_copies else " /srv/data/*.copy; systemctl stop 'raftfs@srv*' raftd@1"))
+            check("raftctl reconfigure" in machine.run(f"{ctl} raftctl init").stderr, "init does not name the way back")
+            step = machine.run(f"{ctl} raftctl doctor").stdout.split("next: ")[1].split("  #")[0]
+            machine.must(f"{ctl} {step}" + ("" if has_copies else f" --api-port {api} --metrics off"))
+            machine.eventually(f"{ctl} raftctl doctor && grep blue /srv/a-b/color && echo x >/srv/a-b/new")
+            check(not has_copies or machine.must("cat /etc/raftfs/*") == settings, "the settings have changed")

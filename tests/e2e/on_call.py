@@ -80,6 +80,7 @@ class OnCall:
         findings = parse_report(done.stdout.decode())
         equal(done.returncode, int(any(f.result == "problem" for f in findings)), f"exit code of doctor, which printed {text_of(done)}")
         for condition, line in (step for f in findings for step in f.steps):
+            check("raftctl status" not in line, f"doctor advises {line}, which advises doctor")
             is_in_table = any(re.search(command, line) for command in self.row.commands)
             check(condition or is_in_table or not DESTRUCTIVE.search(line), f"doctor advises {line}")
         return findings

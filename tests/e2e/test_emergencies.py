@@ -3,6 +3,7 @@
 A function with @emergency is one row of the table. The tests at the end run several rows on one cluster.
 """
 
+import glob
 import importlib
 import os
 import re
@@ -12,8 +13,9 @@ import signal
 import sys
 from pathlib import Path
 
+import emergencies_hosts
 from disks import MIB, SmallDisk
-from harness import FULL, Proc, check, detach, equal, limit, program, run, text_of, wait_for
+from harness import FULL, TREE, Proc, check, detach, equal, limit, program, run, text_of, wait_for
 from managed import ManagedCluster
 from night import EMERGENCIES, Night, change_routes_to, emergency, ip_of, node_dir, nothing, restart, switch_off
 from on_call import Machine, read_table
@@ -348,17 +350,27 @@ def wrong_owner(night):
     night.solve(night.machine)
 
 
-@emergency("expired certificate")
-def expired_certificate(night):
+def issue_at_other_date(night, offset):
     tls = night.cluster.tls
     night.kill_node()
     for name in ("node-1.pem", "node-1.key"):
         (tls / name).unlink()
-    done = run(["faketime", "-f", "-20d", program("raftctl"), "--cluster", night.cluster.toml, "cert", "node", tls, 1, "--days", 10],
+    done = run(["faketime", "-f", offset, program("raftctl"), "--cluster", night.cluster.toml, "cert", "node", tls, 1, "--days", 10],
                night.directory, env={"ASAN_OPTIONS": "verify_asan_link_order=0"})
     equal(done.returncode, 0, f"exit code of cert node: {text_of(done)}")
     night.type(night.machine, f"chown {NOBODY} {tls}/node-1.*")
-    night.solve(night.machine, words={"DIR": tls})
+
+
+@emergency("expired certificate")
+def expired_certificate(night):
+    issue_at_other_date(night, "-20d")
+    night.solve(night.machine, words={"DIR": night.cluster.tls})
+
+
+@emergency("certificate from the future")
+def future_certificate(night):
+    issue_at_other_date(night, "+365d")
+    night.solve(night.machine, true="the date is right", words={"DIR": night.cluster.tls})
 
 
 @emergency("saved copy too small")
@@ -385,9 +397,11 @@ ONE_HOST = ["running join", "interrupted join", "host stopped", "port in use", "
             "node's data lost", "blocked port", "host lost for good", "data directory lost", "replaced host returns", "revoked certificate"]
 WHOLE_CLUSTER = ["majority down", "majority lost, one node survives", "all data lost", "one new address", "all addresses new"]
 DISKS = ["full disks", "saved copy not stored", "old backup", "no backup"]
-BY_HAND = ["node stopped", "wrong owner", "expired certificate", "saved copy too small", "dead mount", "hung mount"]
+BY_HAND = ["node stopped", "wrong owner", "expired certificate", "certificate from the future", "saved copy too small", "dead mount",
+           "hung mount"]
 ONLY_FULL = {"host stopped", "damaged store", "bad cluster file", "node's data lost", "data directory lost", "blocked port",
-             "revoked certificate", "majority down", "all data lost", "all addresses new", "expired certificate"}
+             "revoked certificate", "majority down", "all data lost", "all addresses new", "expired certificate", "certificate from the future",
+             "settings and their copies lost", "lost host with rights", "paused node", "left-out host returns"}
 
 
 def chosen(causes):
@@ -430,3 +444,67 @@ def test_a_cluster_that_was_set_up_by_hand(env):
     os.kill(night.mount_pid(), signal.SIGKILL)
     detach(night.mount)
     night.kill_node()
+
+
+class NightWithoutEtc(Night):
+    def environment(self, place):
+        """On a real host, raftctl finds the data directory by itself."""
+        return {"PATH": self.path, "RAFTFS_CLUSTER": str(place.toml)}
+
+
+@limit(120)
+def test_lost_settings(env):
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        first = cluster.host("a").init("--backup-keep", 30, "--metrics", "off")
+        web = cluster.host("web").join(first.invite(), "--mount-only")
+        NightWithoutEtc(env, cluster, [first, web]).go_through(chosen(emergencies_hosts.LOST_SETTINGS))
+
+
+@limit(120)
+def test_hosts_with_limited_rights(env):
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        Night(env, cluster, cluster.grow("a")).go_through(chosen(emergencies_hosts.RIGHTS))
+
+
+@limit(200)
+def test_nodes_that_are_stuck_or_left_out(env):
+    with ManagedCluster(env.dir, namespaces="abc", quick_end=True) as cluster:
+        Night(env, cluster, cluster.grow(*"abc")).go_through(chosen(emergencies_hosts.STUCK))
+
+
+@limit(120)
+def test_a_node_that_was_left_out_by_hand(env):
+    cluster = env.cluster(3, name=f"left{os.getpid()}")
+    machine, mount = Machine(cluster), cluster.mount("a").path
+    night = Night(env, cluster, [machine])
+    night.mounts = lambda: [mount]
+    night.go_through(emergencies_hosts.BY_HAND)
+    for daemon in machine.daemons:
+        daemon.kill()
+
+
+@limit(90)
+def test_the_cluster_replaces_certificates_from_the_future(env):
+    """The clock was a year ahead during `init`, so the authority is from that time, too."""
+    offset = env.dir / "offset"
+    offset.write_text("+365d\n")
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        host = cluster.host("a")
+        host.env = {"LD_PRELOAD": glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")[0], "FAKETIME_TIMESTAMP_FILE": str(offset),
+                    "FAKETIME_NO_CACHE": "1", "FAKETIME_DONT_FAKE_MONOTONIC": "1", "ASAN_OPTIONS": "verify_asan_link_order=0"}
+        host.init("--no-backups")
+
+        def is_valid():
+            return run(["openssl", "verify", "-CAfile", host.tls / "ca.pem", host.tls / "host.pem"], env.dir).returncode == 0
+        check(not is_valid(), "the certificate is not from the future")
+        (env.dir / "new").write_text("+0\n")
+        (env.dir / "new").rename(offset)
+        wait_for(is_valid, 20, "a valid certificate")
+        night = Night(env, cluster, [host])
+        night.begin(read_table()["certificate from the future"])
+        night.wait_healthy(host, "no host makes backups")
+
+
+def test_no_finding_advises_status(env):
+    """`raftctl status` advises doctor. tests/unit/test_diagnose.c checks the reports; this also covers findings that no test causes."""
+    equal([path.name for path in (TREE / "src/raftctl/doctor").glob("*.c") if '"raftctl status' in path.read_text()], [], "files")

@@ -5,6 +5,7 @@
 #include <string.h>
 #include "../../src/base/mem.h"
 #include "../../src/raftctl/doctor/diagnose.h"
+#include "../../src/raftctl/doctor/gather.h"
 
 #define NODES                  3
 #define SET_TEXT(field, value) (void)snprintf(field, sizeof(field), "%s", value)
@@ -91,12 +92,34 @@ static void tear_down(void)
 	buf_free(&text);
 }
 
+/* `raftctl status` advises doctor, so that advice would lead in a circle. */
+static void check_each_finding_has_a_way_out(void)
+{
+	const json_t *finding, *step;
+	size_t i, k;
+
+	json_array_foreach(report.findings, i, finding)
+	{
+		const char *result = json_string_value(json_object_get(finding, "result"));
+		const json_t *steps = json_object_get(finding, "steps");
+
+		ck_assert_msg(json_array_size(steps) > 0 || strcmp(result, "ok") == 0 ||
+		                      strcmp(result, "skipped") == 0,
+		              "a finding without steps in:\n%.1500s", (const char *)text.data);
+		json_array_foreach(steps, k, step)
+		        ck_assert_msg(strstr(json_string_value(json_object_get(step, "command")),
+		                             "raftctl status") == NULL,
+		                      "status is advised in:\n%.1500s", (const char *)text.data);
+	}
+}
+
 static void run(void)
 {
 	report_clear(&report);
 	buf_clear(&text);
 	diagnose(f, &report);
 	report_put_text(&report, &text);
+	check_each_finding_has_a_way_out();
 }
 
 static bool says(const char *words)
@@ -199,6 +222,10 @@ START_TEST(test_a_removed_host_leaves_only_with_proof)
 	set_nodes("+rr");
 	expect_one_problem("refuse this host", "raftctl leave");
 	ASSERT(!insists_on("leave"));
+	set_nodes("+Lr");
+	expect_one_problem("cannot reach node 3", "was run on host3, and has left this host out");
+	ASSERT(says("stop node 2") && !insists_on("leave"));
+	set_nodes("+rr");
 	f->is_revoked = true;
 	expect_one_problem("has removed or replaced", "raftctl join");
 	ASSERT(insists_on("leave") && !says("--force"));
@@ -306,6 +333,118 @@ START_TEST(test_an_overdue_backup_is_a_problem_unless_another_host_has_one)
 }
 END_TEST
 
+/* Survey the cluster for three seconds. `step` changes it in between. */
+static void watch(void (*step)(struct wire_status *own, struct wire_status *leader))
+{
+	f->n_progress = 0;
+	for (uint64_t now_ms = 1000; now_ms <= 4000; now_ms += 500) {
+		step(&survey.nodes[0].status, &survey.nodes[1].status);
+		(void)gather_progress(f, now_ms);
+	}
+}
+
+static void only_append(struct wire_status *st, struct wire_status *leader)
+{
+	leader->applied = leader->commit = st->commit = st->durable = ++leader->last;
+}
+
+static void catch_up_slowly(struct wire_status *st, struct wire_status *leader)
+{
+	leader->applied = leader->commit = leader->last += 100;
+	st->applied++;
+}
+
+static void send_snapshot(struct wire_status *st, struct wire_status *leader)
+{
+	(void)st;
+	leader->members[0].snapshot_sent++;
+}
+
+static void stand_still(struct wire_status *st, struct wire_status *leader)
+{
+	(void)st;
+	(void)leader;
+}
+
+START_TEST(test_a_node_that_is_behind_is_a_problem_unless_it_advances)
+{
+	struct wire_status *leader = &survey.nodes[1].status;
+
+	survey.nodes[2].status.applied = 9999;
+	watch(only_append);
+	expect_one_problem("node 1 has made no progress for 3 s", "systemctl restart");
+	ASSERT(!insists_on("rebuild"));
+	watch(catch_up_slowly);
+	run();
+	ASSERT(report.n_problems == 0);
+	leader->members[0].snapshot = leader->members[0].learner = true;
+	watch(send_snapshot);
+	run();
+	ASSERT(report.n_problems == 0);
+	watch(stand_still);
+	expect_one_problem("node 1 has made no progress", "snapshot");
+	set_nodes("+L+");
+	leader->last++;
+	watch(stand_still);
+	expect_one_problem("node 2 has made no progress", "raftctl doctor  # on host2");
+	set_nodes("+L+");
+	leader->members[2].learner = leader->members[2].promote = true;
+	watch(stand_still);
+	expect_one_problem("node 3 has made no progress", "on host3");
+}
+END_TEST
+
+START_TEST(test_a_node_that_answers_but_does_not_work_is_a_problem)
+{
+	survey.nodes[0].status.disk_hangs = true;
+	expect_one_problem("hangs", "dmesg");
+	set_nodes("+++");
+	expect_one_problem("there is no leader", "journalctl");
+	set_nodes("+L+");
+	own->is_paused = true;
+	own->lock.pid = 77;
+	expect_one_problem("a signal has stopped", "next: kill -CONT 77");
+}
+END_TEST
+
+START_TEST(test_any_missing_connections_are_a_problem)
+{
+	for (unsigned down = 1; down < 1u << (NODES * NODES); down++) {
+		if ((down & 0x111) != 0)
+			continue; /* a node always reaches itself */
+		set_nodes("+L+");
+		for (unsigned i = 0; i < NODES * NODES; i++)
+			survey.nodes[i / NODES].status.members[i % NODES].up = (down >> i & 1) == 0;
+		run();
+		ASSERT(report.n_problems > 0);
+	}
+}
+END_TEST
+
+START_TEST(test_the_host_with_blocked_outgoing_connections_is_named)
+{
+	survey.nodes[2].status.members[0].up = survey.nodes[2].status.members[1].up = false;
+	survey.nodes[1].status.members[2].up = false;
+	expect_one_problem("(node 3, host3) cannot open", "nft list ruleset  # on host3");
+	set_nodes("+--");
+	f->heard_node = 2;
+	expect_one_problem("this host (node 1", "nft list ruleset");
+	ASSERT(!says("recover"));
+	set_nodes("+c-"); /* the sender may be the mount beside a stopped node */
+	expect_one_problem("no quorum", "on host2");
+}
+END_TEST
+
+START_TEST(test_only_a_leader_before_version_0_3_sends_no_copy)
+{
+	survey.nodes[2].status.is_damaged = true;
+	SET_TEXT(survey.nodes[1].status.version, "0.2.0");
+	expect_one_problem("is damaged", "upgrade node 2");
+	SET_TEXT(survey.nodes[1].status.version, "0.10.0");
+	expect_one_problem("is damaged", "has got its copy");
+}
+END_TEST
+
 static void check_advice_is_safe(const char *states, bool is_damaged)
 {
 	bool has_leader = strchr(states, 'L') != NULL,
@@ -362,6 +501,11 @@ int main(void)
 	tcase_add_test(tc, test_a_rolled_back_node_with_a_leader_is_a_warning);
 	tcase_add_test(tc, test_an_incomplete_saved_copy_is_reported);
 	tcase_add_test(tc, test_an_overdue_backup_is_a_problem_unless_another_host_has_one);
+	tcase_add_test(tc, test_a_node_that_is_behind_is_a_problem_unless_it_advances);
+	tcase_add_test(tc, test_a_node_that_answers_but_does_not_work_is_a_problem);
+	tcase_add_test(tc, test_any_missing_connections_are_a_problem);
+	tcase_add_test(tc, test_the_host_with_blocked_outgoing_connections_is_named);
+	tcase_add_test(tc, test_only_a_leader_before_version_0_3_sends_no_copy);
 	tcase_add_test(tc, test_no_state_of_three_nodes_gets_harmful_advice);
 	suite_add_tcase(suite, tc);
 	srunner_run_all(runner, CK_ENV);

@@ -4,7 +4,8 @@
 #include <string.h>
 #include "../../base/log.h"
 
-#define TOKEN_STEP "raftctl token  # on a host whose node works; prints ADDRESS and TOKEN"
+#define TOKEN_COMMENT ADVICE_ON_WORKING_HOST "; prints ADDRESS and TOKEN"
+#define TOKEN_STEP    "raftctl token  # " TOKEN_COMMENT
 
 /* Add the step in `text`, and free the buffer. */
 static void add_step(struct diagnosis *d, struct buf *text, const char *comment)
@@ -68,6 +69,64 @@ void advise_setup(struct diagnosis *d)
 	                      : NULL);
 }
 
+/* Append the options that give a new certificate the role and the groups of the present one. */
+static void put_role_and_groups(const struct facts *f, struct buf *text)
+{
+	char group[ACCESS_NAME_BYTES_MAX + 1];
+
+	buf_printf(text, " --role %s", cert_role_name(f->role != 0 ? f->role : CERT_READER));
+	for (size_t i = 0; f->rights != NULL && i < f->rights->n_members; i++) {
+		const struct fs_str name = f->rights->members[i].group;
+
+		(void)snprintf(group, sizeof(group), "%.*s", (int)name.len, name.p);
+		buf_printf(text, " --group %s", report_quote(group).text);
+	}
+}
+
+/* `is_listed`: the cluster still has the old certificate, and so knows its role and groups. */
+static void advise_same_token(struct diagnosis *d, bool is_listed)
+{
+	const struct facts *f = d->facts;
+	const struct report_word name = report_quote(f->host.name);
+	struct buf text = {0};
+
+	if (host_has_node(&f->host)) {
+		report_step(d->report, TOKEN_STEP);
+	} else if (is_listed) {
+		report_step(d->report, "raftctl token --like %s  # " TOKEN_COMMENT, name.text);
+		report_step(d->report, "raftctl cert revoke %s  # " ADVICE_ON_WORKING_HOST,
+		            name.text);
+	} else {
+		buf_printf(&text, "raftctl token");
+		put_role_and_groups(f, &text);
+		add_step(d, &text,
+		         f->rights != NULL || f->role >= CERT_ADMIN ? TOKEN_COMMENT
+		                                                    : TOKEN_COMMENT
+		                 ". Add --group for each group that this host had");
+	}
+}
+
+/* Rules for a certificate belong to its key, and the host gets a new key. */
+static void advise_same_rules(struct diagnosis *d)
+{
+	const struct access_table *t = d->facts->rights;
+	const struct report_word name = report_quote(d->facts->host.name);
+	char path[PATH_MAX];
+
+	for (size_t i = 0; t != NULL && i < t->n_rules; i++) {
+		const struct access_rule *rule = &t->rules[i];
+		const bool grants = rule->level != ACCESS_NONE;
+
+		(void)snprintf(path, sizeof(path), "/%.*s", (int)rule->path.len, rule->path.p);
+		if (access_id_is_key(rule->subject))
+			report_step(d->report,
+			            "raftctl access %s cert:%s %s%s%s  # " ADVICE_ON_WORKING_HOST,
+			            grants ? "grant" : "revoke", name.text,
+			            grants ? access_level_name(rule->level) : "", grants ? " " : "",
+			            report_quote(rule->path.len > 0 ? path + 1 : path).text);
+	}
+}
+
 void advise_joining_again(struct diagnosis *d, bool force, bool replaces)
 {
 	const struct host *h = &d->facts->host;
@@ -75,11 +134,46 @@ void advise_joining_again(struct diagnosis *d, bool force, bool replaces)
 
 	advise_host_command(d, force ? "leave --force" : "leave",
 	                    "renames the data of this host, and deletes none");
-	report_step(d->report, TOKEN_STEP);
+	advise_same_token(d, replaces);
 	buf_printf(&text, "raftctl join ADDRESS TOKEN");
 	if (replaces && h->id != 0)
 		buf_printf(&text, " --replace %llu", ull(h->id));
 	put_setup_options(h, false, &text);
+	if (h->name[0] != '\0' && strcmp(h->name, d->facts->hostname) != 0)
+		buf_printf(&text, " --name %s", report_quote(h->name).text);
+	add_step(d, &text, NULL);
+	advise_same_rules(d);
+}
+
+/* Nodes that `recover` has left out together may still accept each other. If they confirmed the leave,
+ * it would delete the data. */
+void advise_returning(struct diagnosis *d)
+{
+	const struct facts *f = d->facts;
+
+	for (size_t i = 0; f->survey != NULL && i < f->survey->n; i++) {
+		const struct survey_node *n = &f->survey->nodes[i];
+
+		if (n->reachable && !n->hidden && facts_own_node(f, n->at.id) == NULL &&
+		    host_has_node(&f->host))
+			report_step(d->report,
+			            "# stop node %llu on %s until this host is done; it was also "
+			            "left out",
+			            ull(n->at.id), n->at.host);
+	}
+	advise_joining_again(d, false, false);
+	if (host_has_node(&f->host))
+		report_step(d->report,
+		            "ls -d %s/" HOST_NODES_DIR ".left-*/%llu  # " ADVICE_OLD_DATA,
+		            report_quote(f->host.data_dir).text, ull(f->host.id));
+}
+
+void advise_new_service(struct diagnosis *d)
+{
+	struct buf text = {0};
+
+	buf_printf(&text, "raftctl cert create --help  # shows how to get a new one. Use");
+	put_role_and_groups(d->facts, &text);
 	add_step(d, &text, NULL);
 }
 
@@ -133,6 +227,14 @@ void advise_node_start(struct diagnosis *d, const struct node_facts *node)
 		put_raftd(f, node, &text);
 		add_step(d, &text, NULL);
 	}
+}
+
+void advise_node_restart(struct diagnosis *d, const struct node_facts *node)
+{
+	if (!d->facts->has_services && node->lock.pid > 0)
+		report_step(d->report, "kill -KILL %ld%s", node->lock.pid,
+		            d->facts->has_record ? "  # a new raftd starts by itself" : "");
+	advise_node_start(d, node);
 }
 
 void advise_node_stop(struct diagnosis *d, const struct node_facts *node)

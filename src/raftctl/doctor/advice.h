@@ -6,6 +6,10 @@
 
 #include "diagnose.h"
 
+#define ADVICE_ON_WORKING_HOST "on a host whose node works"
+#define ADVICE_OLD_DATA                                                                            \
+	"the old data. For its files: raftctl backup FILE --from-data DIR, and raftctl extract"
+
 /* A command for this host, such as `raftctl rebuild`. `command` may have operands and options. */
 void advise_host_command(struct diagnosis *d, const char *command, const char *comment);
 void advise_doctor_on(struct diagnosis *d, const struct survey_node *n);
@@ -19,13 +23,16 @@ void advise_setup(struct diagnosis *d);
 void advise_node_start(struct diagnosis *d, const struct node_facts *node);
 void advise_node_stop(struct diagnosis *d, const struct node_facts *node);
 void advise_node_resume(struct diagnosis *d, const struct node_facts *node); /* after that stop */
+void advise_node_restart(struct diagnosis *d, const struct node_facts *node); /* one that hangs */
 void advise_adding_hosts(struct diagnosis *d);
 
 /* ---- steps that give up data or a member ---- */
 
 void advise_rebuild(struct diagnosis *d, const struct node_facts *node);
-/* Let this host leave and join again. `replaces`: its node is still a member. */
+/* Let this host leave and join again, with its name and rights. `replaces`: the cluster still lists it. */
 void advise_joining_again(struct diagnosis *d, bool force, bool replaces);
+void advise_returning(struct diagnosis *d);   /* the same for a host that the cluster refuses */
+void advise_new_service(struct diagnosis *d); /* the same for a directory from `cert create` */
 void advise_replacing_host(struct diagnosis *d, raft_id lost);
 /* `kept`: the ids of the other survivors, such as "4,5"; "": none. */
 void advise_recover(struct diagnosis *d, const struct node_facts *node, const char *kept);

@@ -14,6 +14,7 @@ static const struct check {
         {"stores", diagnose_stores, true},
         {"agreement", diagnose_agreement, true},
         {"ports", diagnose_ports, true},
+        {"progress", diagnose_progress, true},
         {"quorum", diagnose_quorum, true},
         {"mount", diagnose_mounts, false},
         {"backups", diagnose_backups, true},

@@ -1,11 +1,13 @@
-/* Turns the facts into findings and advice, without I/O. There are two rules:
+/* Turns the facts into findings and advice, without I/O. There are three rules:
  *
  * Only a cause is a problem. Causes are checked before their effects. An effect is skipped, or is a
  * warning if the user should know of it.
  *
  * A step that gives up data or a member is advised only if the facts prove that it is right, and
  * that it can succeed. No fact proves that another host is lost for good, so such steps follow
- * report_only_if(), and only if no fact contradicts that. */
+ * report_only_if(), and only if no fact contradicts that.
+ *
+ * Each warning and problem has a step. No step is `raftctl status`, because that command advises doctor. */
 #ifndef RFS_RAFTCTL_DOCTOR_DIAGNOSE_H
 #define RFS_RAFTCTL_DOCTOR_DIAGNOSE_H
 
@@ -41,6 +43,7 @@ void diagnose_stores(struct diagnosis *d);
 void diagnose_history(struct diagnosis *d); /* a part of diagnose_stores() */
 void diagnose_agreement(struct diagnosis *d);
 void diagnose_ports(struct diagnosis *d);
+void diagnose_progress(struct diagnosis *d);
 void diagnose_quorum(struct diagnosis *d);
 void diagnose_mounts(struct diagnosis *d);
 void diagnose_backups(struct diagnosis *d);
@@ -58,6 +61,8 @@ void diagnose_running_unit(struct diagnosis *d, const struct unit_facts *unit,
 bool diagnose_node_data(struct diagnosis *d, const struct node_facts *node);
 /* Add the last resort to a finding about a node that cannot read one of its files. */
 void diagnose_unreadable_data(struct diagnosis *d, const struct node_facts *node);
+/* The same for a node that makes no progress. The caller has stated a condition. */
+void diagnose_stuck_data(struct diagnosis *d, const struct node_facts *node);
 /* Add the last resort to a finding about a majority that is missing. */
 void diagnose_lost_majority(struct diagnosis *d);
 

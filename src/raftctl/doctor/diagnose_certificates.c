@@ -1,6 +1,7 @@
 /* Checks the certificates and keys of this host. */
 #include <string.h>
 #include "../../base/log.h"
+#include "../core/output.h"
 #include "advice.h"
 
 #define DAY_S                86400
@@ -70,20 +71,20 @@ static void advise_new_certificate(struct diagnosis *d, const struct identity_fa
 	const struct facts *f = d->facts;
 	struct report *r = d->report;
 
-	if (who->begins_s > f->now_s) {
-		report_step(
-		        r, "timedatectl set-ntp true  # the clock of this host seems to be behind");
-	} else if (is_service(f) && who->err.code == 0) {
+	if (is_service(f) && who->err.code == 0) {
 		report_step(r, "raftctl cert renew %s", report_quote(f->cfg.tls.managed).text);
 	} else if (!facts_is_managed(f)) {
 		advise_certificate_by_hand(d, who);
 	} else if (who->err.code == 0) {
 		report_step(r,
-		            "raftctl status  # the cluster renews it when this host runs and has a "
-		            "quorum");
+		            "raftctl doctor  # again in a minute; the cluster renews it when this "
+		            "host runs and has a quorum");
+		if (f->n_nodes > 0)
+			advise_log(d, &f->nodes[0].unit, "raftd");
+		else
+			advise_log(d, &f->mount_unit, "raftfs");
 	} else if (!f->has_record) {
-		report_step(r, "raftctl cert create --help  # revoke the certificate, and create a "
-		               "new one");
+		advise_new_service(d);
 	} else {
 		report_step(r, "ls -l %s  # if you have a copy of the file, put it back",
 		            report_quote(f->cfg.tls.managed).text);
@@ -126,6 +127,23 @@ static void check_expiry(struct diagnosis *d, const struct identity_facts *who)
 	advise_new_certificate(d, who);
 }
 
+/* Either the clock of this host is behind now, or the clock of the issuer was ahead. */
+static void report_future_certificate(struct diagnosis *d, const struct identity_facts *who)
+{
+	const struct facts *f = d->facts;
+	struct report *r = d->report;
+	char date[CTL_DATE_BYTES];
+
+	report_add(
+	        r, who->err.code != 0 ? FINDING_PROBLEM : FINDING_WARNING,
+	        "%s is not valid before %s: a clock was ahead when it was issued, or is behind now",
+	        who->files.cert, ctl_format_date(who->begins_s, date));
+	report_step(r, "date -u  # if that is wrong: timedatectl set-ntp true");
+	if (!facts_is_managed(f) || is_service(f))
+		report_only_if(r, "the date is right");
+	advise_new_certificate(d, who);
+}
+
 /* Returns whether a program cannot start with these files. */
 static bool check_identity(struct diagnosis *d, const struct identity_facts *who)
 {
@@ -146,6 +164,10 @@ static bool check_identity(struct diagnosis *d, const struct identity_facts *who
 			            "chown -h %u %s  # the user also needs access to its directory",
 			            who->user, report_quote(who->unreadable).text);
 		return true;
+	}
+	if (who->begins_s > d->facts->now_s) {
+		report_future_certificate(d, who);
+		return who->err.code != 0;
 	}
 	if (who->err.code == 0) {
 		check_expiry(d, who);

@@ -51,6 +51,16 @@ static void advise_opening_port(struct diagnosis *d, const struct survey_node *n
 	            n->at.host, n->at.port);
 }
 
+/* Hosts that `recover` has left out together may accept each other, and even have a leader. */
+static void advise_if_left_out(struct diagnosis *d, const struct survey_node *n)
+{
+	if (n->reachable || n->err.code != RFS_EIDENTITY || !d->facts->has_record)
+		return;
+	report_only_if(d->report, "'raftctl recover' was run on %s, and has left this host out",
+	               n->at.host);
+	advise_returning(d);
+}
+
 static void report_missing_answer(struct diagnosis *d, const struct survey_node *n)
 {
 	struct report *r = d->report;
@@ -63,6 +73,7 @@ static void report_missing_answer(struct diagnosis *d, const struct survey_node 
 	if (n->err.code == RFS_EIDENTITY || n->err.code == RFS_EVERSION) {
 		report_step(r, "journalctl -t raftd -n 30  # on %s; shows why it refuses",
 		            n->at.host);
+		advise_if_left_out(d, n);
 	} else if (is_reached_by_leader(d->facts->survey, n->at.id)) {
 		advise_opening_port(d, n);
 	} else {
@@ -101,9 +112,93 @@ static void check_connections_to(struct diagnosis *d, const struct survey_node *
 			advise_opening_port(d, to);
 		else
 			advise_doctor_on(d, to); /* it may have lost its data */
+		if (found == 1 && !is_reached_by_a_node(d->facts->survey, to->at.id)) {
+			report_only_if(d->report, "the port is open there");
+			report_step(d->report,
+			            "# allow outgoing connections on the host of node %.*s",
+			            (int)ids.len, (const char *)ids.data);
+		}
 		d->explains_no_quorum = true;
 	}
 	buf_free(&ids);
+}
+
+/* Whether the node is connected to none of the others, although several answer this host. */
+static bool connects_to_none(const struct survey *s, const struct survey_node *from)
+{
+	unsigned missed = 0;
+
+	for (const struct survey_node *to = s->nodes; to < s->nodes + s->n; to++) {
+		if (to == from || to->hidden || !to->reachable || is_removed(to))
+			continue;
+		if (reaches(from, to->at.id, false))
+			return false;
+		missed += cannot_connect(from, to);
+	}
+	return missed >= 2;
+}
+
+/* Whether this host reaches no other node, although one of them reaches this host. If only that node's
+ * host refuses, the node may be stopped, and the sender may be its mount. */
+static bool is_blocked_here(const struct facts *f)
+{
+	unsigned others = 0, refusing = 0;
+	bool sender_refuses = false;
+
+	for (const struct survey_node *n = f->survey->nodes; n < f->survey->nodes + f->survey->n;
+	     n++) {
+		if (n->hidden || facts_own_node(f, n->at.id) != NULL)
+			continue;
+		if (n->reachable || n->err.code == RFS_EIDENTITY || n->err.code == RFS_EVERSION)
+			return false;
+		others++;
+		refusing += n->err.code == -ECONNREFUSED;
+		sender_refuses |= n->at.id == f->heard_node && n->err.code == -ECONNREFUSED;
+	}
+	return f->heard_node != 0 && (!sender_refuses || refusing == others);
+}
+
+static void report_blocked_node(struct diagnosis *d, const struct config_node *at)
+{
+	const bool is_own = facts_own_node(d->facts, at->id) != NULL;
+
+	report_add(
+	        d->report, FINDING_PROBLEM,
+	        "%s (node %llu, %s) cannot open connections to the other nodes, although they run",
+	        is_own ? "this host" : "a host", ull(at->id), at->host);
+	report_step(d->report,
+	            "nft list ruleset  # on %s; its firewall must allow outgoing TCP connections "
+	            "to the ports of the nodes",
+	            at->host);
+	d->explains_no_quorum = true;
+}
+
+/* Returns whether it has found a host whose outgoing connections fail. */
+static bool check_outgoing(struct diagnosis *d)
+{
+	const struct facts *f = d->facts;
+	const struct survey_node *blocked = NULL;
+
+	if (is_blocked_here(f)) {
+		report_blocked_node(d, &f->nodes[0].at);
+		report_only_if(d->report, "that firewall allows them");
+		for (const struct survey_node *n = f->survey->nodes;
+		     n < f->survey->nodes + f->survey->n; n++)
+			if (!n->hidden && facts_own_node(f, n->at.id) == NULL)
+				advise_doctor_on(d, n);
+		return true;
+	}
+	for (const struct survey_node *n = f->survey->nodes; n < f->survey->nodes + f->survey->n;
+	     n++) {
+		if (n->hidden || !connects_to_none(f->survey, n))
+			continue;
+		if (blocked != NULL)
+			return false; /* the fault is probably not in one host */
+		blocked = n;
+	}
+	if (blocked != NULL)
+		report_blocked_node(d, &blocked->at);
+	return blocked != NULL;
 }
 
 /* diagnose_services() reports the nodes of this host that are silent or have no data. Without a
@@ -115,6 +210,8 @@ void diagnose_ports(struct diagnosis *d)
 	size_t n = ctl_sort_nodes(f->survey, nodes), problems_before = d->report->n_problems;
 	bool has_quorum = tolerance_of_survey(f->survey).has_quorum, is_complete = true;
 
+	if (check_outgoing(d))
+		return;
 	for (size_t i = 0; i < n; i++) {
 		const struct survey_node *to = nodes[i];
 		bool is_explained = facts_own_node(f, to->at.id) != NULL && problems_before > 0;
@@ -139,6 +236,25 @@ void diagnose_ports(struct diagnosis *d)
 
 /* ---- the quorum ---- */
 
+/* All nodes answer, and no fact says which of them keeps the cluster from working. */
+static void advise_examining_nodes(struct diagnosis *d)
+{
+	const struct facts *f = d->facts;
+	const struct survey_node *nodes[SURVEY_NODES_MAX];
+	size_t n = ctl_sort_nodes(f->survey, nodes);
+
+	for (size_t i = 0; i < f->n_nodes; i++)
+		advise_log(d, &f->nodes[i].unit, "raftd");
+	for (size_t i = 0; i < n; i++)
+		if (facts_own_node(f, nodes[i]->at.id) == NULL)
+			advise_doctor_on(d, nodes[i]);
+	if (n == 0 && f->n_nodes == 0)
+		report_step(d->report, "raftctl doctor  # on a host with a node");
+	report_only_if(d->report, "no log and no other host names a cause");
+	for (size_t i = 0; i < f->n_nodes; i++)
+		advise_node_restart(d, &f->nodes[i]);
+}
+
 static void report_missing_majority(struct diagnosis *d, struct buf *text)
 {
 	const struct facts *f = d->facts;
@@ -158,11 +274,16 @@ static void report_missing_majority(struct diagnosis *d, struct buf *text)
 	for (size_t i = 0; i < n_missing; i++)
 		advise_doctor_on(d, missing[i]);
 	if (n_missing == 0)
-		report_step(d->report, "raftctl status  # shows what each node is doing");
+		advise_examining_nodes(d);
+	if (may_have_moved && !f->survey->answered)
+		report_step(d->report, "nft list ruleset  # if those hosts run, this host may "
+		                       "block outgoing connections");
 	if (may_have_moved && f->has_record) {
 		report_only_if(d->report, "those hosts have new addresses");
 		advise_host_command(d, "move ADDRESS", "the new address of one of them");
 	}
+	for (size_t i = 0; i < n_missing; i++)
+		advise_if_left_out(d, missing[i]);
 	diagnose_lost_majority(d);
 	d->explains_no_quorum = true;
 }
@@ -179,14 +300,16 @@ void diagnose_quorum(struct diagnosis *d)
 		report_missing_majority(d, &text);
 	} else if (!t.takes_writes && r->n_problems == 0) {
 		report_add(r, FINDING_PROBLEM, "%s", (const char *)text.data);
-		report_step(r, "raftctl status  # shows each node");
+		advise_examining_nodes(d);
 	} else {
 		report_add(r, is_healthy ? FINDING_OK : FINDING_WARNING, "%.*s", (int)text.len,
 		           (const char *)text.data);
 		if (!is_healthy)
-			report_step(r, "%s",
-			            r->n_problems > 0 ? DIAGNOSE_AGAIN
-			                              : "raftctl status  # shows each node");
+			report_step(
+			        r, "%s",
+			        r->n_problems > 0
+			                ? DIAGNOSE_AGAIN
+			                : "raftctl doctor  # again, when the nodes have caught up");
 	}
 	if (is_healthy && t.voters == 2 && !t.joint) {
 		report_add(r, FINDING_WARNING, TOLERANCE_TWO_VOTERS);

@@ -111,6 +111,15 @@ void diagnose_unreadable_data(struct diagnosis *d, const struct node_facts *node
 	buf_free(&others.ids);
 }
 
+void diagnose_stuck_data(struct diagnosis *d, const struct node_facts *node)
+{
+	struct other_voters others = find_other_voters(d->facts->survey, node->at.id);
+
+	if (can_rebuild(d->facts->survey, node->at.id, &others))
+		advise_rebuild(d, node);
+	buf_free(&others.ids);
+}
+
 /* With init and join, a node gets its vote after its first data. A cluster that was set up by hand
  * begins with voters whose logs are empty. */
 static bool has_lost_data(const struct facts *f, raft_id id)
@@ -182,7 +191,7 @@ static void report_damaged_store(struct diagnosis *d, const struct survey_node *
 
 	report_add(d->report, FINDING_PROBLEM, "the store of node %llu is damaged: %s",
 	           ull(n->at.id), n->status.damage);
-	if (has_source && strncmp(leader->status.version, "0.2.", 4) <= 0)
+	if (has_source && strverscmp(leader->status.version, "0.3") < 0)
 		report_step(d->report, "# upgrade node %llu: its release sends no copy",
 		            ull(leader->at.id));
 	else if (has_source)

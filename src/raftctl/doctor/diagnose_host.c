@@ -6,6 +6,8 @@
 #include "../../client/tolerance.h"
 #include "advice.h"
 
+#define RECOVER_TERM_STEP 1000000u /* see datadir/recover.c */
+
 /* ---- the record and the cluster file ---- */
 
 static void report_unreadable_record(struct diagnosis *d)
@@ -51,6 +53,24 @@ static void report_lost_keys(struct diagnosis *d)
 	}
 }
 
+static void report_lost_settings(struct diagnosis *d)
+{
+	const struct facts *f = d->facts;
+
+	report_add(
+	        d->report, FINDING_PROBLEM,
+	        "this host has lost its settings, but %s still has the key%s of %s in cluster %s",
+	        f->host.data_dir, host_has_node(&f->host) ? " and the node" : "", f->host.name,
+	        f->host.cluster);
+	advise_host_command(
+	        d, "reconfigure",
+	        f->loss == HOST_LOST_FILES
+	                ? "keeps the data"
+	                : "keeps the data. If you had --mount, --api-port or --metrics, add them");
+	if (f->host.foreground && !f->is_supervised)
+		advise_setup(d);
+}
+
 static void report_bad_cluster_file(struct diagnosis *d)
 {
 	const struct facts *f = d->facts;
@@ -68,8 +88,11 @@ static void report_bad_cluster_file(struct diagnosis *d)
 		            "host has the node id %llu (0: none), and the address \"%s\"",
 		            report_quote(f->record_dir).text, ull(f->host.id), f->host.address);
 	else
-		report_step(r, "raftctl doctor --cluster FILE  # for a new host: raftctl init, or "
-		               "raftctl join");
+		report_step(
+		        r, "raftctl doctor --cluster FILE  # or --data-dir DIR. If a file that you "
+		           "wrote is lost, copy it from another host; for a new host: raftctl "
+		           "init, or "
+		           "raftctl join");
 }
 
 /* Whether the cluster file is right, but the files of keys that it names cannot be loaded. */
@@ -85,7 +108,9 @@ void diagnose_config(struct diagnosis *d)
 {
 	const struct facts *f = d->facts;
 
-	if (f->record_err.code != 0)
+	if (f->loss != HOST_LOST_NOTHING)
+		report_lost_settings(d);
+	else if (f->record_err.code != 0)
 		report_unreadable_record(d);
 	else if (f->has_record && f->host.state != HOST_READY)
 		report_unfinished_command(d);
@@ -129,12 +154,16 @@ static void report_revocation(struct diagnosis *d)
 {
 	if (!d->facts->has_record) {
 		report_add(d->report, FINDING_PROBLEM, "the cluster has revoked this certificate");
-		report_step(d->report, "raftctl cert create --help  # shows how to get a new one");
+		advise_new_service(d);
 		return;
 	}
-	report_add(d->report, FINDING_PROBLEM,
-	           "the cluster has removed or replaced this host, or has revoked its certificate");
-	advise_joining_again(d, false, false);
+	report_add(
+	        d->report, FINDING_PROBLEM,
+	        "the cluster has removed or replaced this host, or has revoked its certificate%s",
+	        host_has_node(&d->facts->host) ? ". If 'raftctl recover' has left it out, its data "
+	                                         "may have changes that the cluster lacks"
+	                                       : "");
+	advise_returning(d);
 }
 
 /* A refusal alone proves nothing: another cluster may have the address now. */
@@ -144,7 +173,7 @@ static void report_refusal(struct diagnosis *d, const struct survey_node *by)
 	report_step(d->report, "raftctl cert list  # on %s", by->at.host);
 	report_only_if(d->report, "the cluster works there, and the list lacks this host (%s)",
 	               d->facts->host.name);
-	advise_joining_again(d, false, false);
+	advise_returning(d);
 }
 
 /* The cluster accepts the certificate of a node that is no member only during a join or rebuild. */
@@ -156,6 +185,43 @@ static void report_former_member(struct diagnosis *d, const struct node_facts *n
 		advise_rebuild(d, node);
 	else
 		report_step(d->report, "raftctl member list  # then add the node, or stop it");
+}
+
+/* Find a leader that does not list the node of this host, although that node has data and lists both. */
+static const struct survey_node *find_leader_without(const struct facts *f, raft_id id)
+{
+	const struct survey_node *own = facts_answer_of(f, id);
+
+	if (own == NULL || own->status.last == 0 || survey_member_of(&own->status, id) == NULL)
+		return NULL;
+	for (const struct survey_node *n = f->survey->nodes; n < f->survey->nodes + f->survey->n;
+	     n++)
+		if (n->reachable && n->status.leader_id == n->at.id &&
+		    n->status.term >= RECOVER_TERM_STEP && survey_member_of(&n->status, id) == NULL)
+			return n;
+	return NULL;
+}
+
+/* Nodes that were left out together may have a leader of their own, which would get the rebuild. */
+static void report_left_out_node(struct diagnosis *d, const struct node_facts *node,
+                                 const struct survey_node *leader)
+{
+	const struct survey *s = d->facts->survey;
+	struct report *r = d->report;
+
+	report_add(r, FINDING_PROBLEM,
+	           "node %llu is no longer a member: 'raftctl recover' has left it out, or it was "
+	           "removed later. Its data may have changes that the cluster lacks",
+	           ull(node->at.id));
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
+		if (n->reachable && !n->hidden && n->at.id != node->at.id &&
+		    survey_member_of(&leader->status, n->at.id) == NULL)
+			report_step(r,
+			            "# stop node %llu on %s until this host is done; it was also "
+			            "left out",
+			            ull(n->at.id), n->at.host);
+	advise_rebuild(d, node);
+	report_step(r, "# %s.* then has " ADVICE_OLD_DATA, node->data_dir);
 }
 
 static void check_nodes_are_members(struct diagnosis *d)
@@ -178,7 +244,16 @@ void diagnose_membership(struct diagnosis *d)
 	bool is_stopped = f->has_record && f->host.foreground && !f->is_supervised;
 	bool has_moved = f->n_nodes > 0 && f->nodes[0].lacks_address;
 
-	if (f->is_revoked && !reception.is_accepted)
+	for (const struct node_facts *node = f->nodes; node < f->nodes + f->n_nodes; node++) {
+		const struct survey_node *leader = find_leader_without(f, node->at.id);
+
+		if (leader == NULL)
+			continue;
+		report_left_out_node(d, node, leader);
+		d->explains_all = true;
+		return;
+	}
+	if (f->is_revoked && (!reception.is_accepted || reception.refusing != NULL))
 		report_revocation(d);
 	else if (f->has_record && reception.refusing != NULL && !reception.is_accepted &&
 	         !has_quorum && !has_moved)

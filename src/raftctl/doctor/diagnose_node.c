@@ -130,10 +130,14 @@ static void report_silent_node(struct diagnosis *d, const struct node_facts *nod
 	           ull(node->at.id));
 	advise_log(d, &node->unit, "raftd");
 	report_only_if(d->report, "the node hangs");
-	if (d->facts->has_services)
-		advise_node_start(d, node);
-	else
-		report_step(d->report, "kill -KILL %ld", node->lock.pid);
+	advise_node_restart(d, node);
+}
+
+static void report_paused_node(struct diagnosis *d, const struct node_facts *node)
+{
+	report_add(d->report, FINDING_PROBLEM, "a signal has stopped the process of node %llu",
+	           ull(node->at.id));
+	report_step(d->report, "kill -CONT %ld", node->lock.pid);
 }
 
 /* ---- one node ---- */
@@ -169,6 +173,8 @@ static bool node_works(const struct facts *f, const struct node_facts *node)
 {
 	const struct survey_node *answer = facts_answer_of(f, node->at.id);
 
+	if (node->is_paused)
+		return false;
 	if (answer != NULL && answer->status.uptime_ms >= FACTS_STEADY_MS)
 		return true;
 	if (node->starts >= FACTS_LOOP_STARTS)
@@ -184,6 +190,8 @@ static void explain_broken_node(struct diagnosis *d, const struct node_facts *no
 	else if (d->explains_stopped_node)
 		report_add(d->report, FINDING_SKIPPED,
 		           "node %llu does not work; see the problem above", ull(node->at.id));
+	else if (node->is_paused)
+		report_paused_node(d, node);
 	else if (node->busy_port != 0)
 		report_busy_port(d, node);
 	else if (diagnose_node_data(d, node))

@@ -1,6 +1,40 @@
-/* Checks that no node of a restricted cluster lets clients evade the rules. */
+/* Checks that the rules let this host read what it mounts, and that no node lets clients evade them. */
+#include <stdlib.h>
 #include "../../base/log.h"
-#include "diagnose.h"
+#include "../../model/access_view.h"
+#include "advice.h"
+
+static bool may_read_in(const struct facts *f, const char *subdir)
+{
+	struct access_view *view = access_view_new(f->rights, f->rights_id);
+	const bool is_open = access_level_of_path(view, fs_str_of(subdir)) >= ACCESS_PASS;
+	bool has_right = false;
+
+	/* The root is open even if it leads nowhere. */
+	for (size_t i = 0; i < f->rights->n_dirs; i++)
+		has_right |= access_level_of_dir(view, &f->rights->dirs[i]) >= ACCESS_READ;
+	free(view);
+	return is_open && has_right;
+}
+
+static void report_closed_mount(struct diagnosis *d, const struct mount_facts *m)
+{
+	const struct report_word name = report_quote(d->facts->cert_name);
+	struct report *r = d->report;
+
+	report_add(r, FINDING_PROBLEM, "the certificate %s has no right for anything in %s",
+	           d->facts->cert_name, m->path);
+	report_step(r, "raftctl access list  # " ADVICE_ON_WORKING_HOST
+	               "; shows the groups and their rights");
+	if (facts_is_managed(d->facts)) {
+		report_only_if(r, "a group has the rights that this host needs");
+		report_step(r, "raftctl group add GROUP %s  # " ADVICE_ON_WORKING_HOST, name.text);
+		report_only_if(r, "no group has them");
+	}
+	report_step(r, "raftctl access grant %s%s read %s  # " ADVICE_ON_WORKING_HOST,
+	            facts_is_managed(d->facts) ? "cert:" : "", name.text,
+	            m->subdir[0] != '\0' ? report_quote(m->subdir).text : "DIRECTORY");
+}
 
 void diagnose_rights(struct diagnosis *d)
 {
@@ -9,6 +43,9 @@ void diagnose_rights(struct diagnosis *d)
 
 	if (!ctl_is_restricted(d->facts->survey))
 		return;
+	for (size_t i = 0; d->facts->rights_id != 0 && i < d->facts->n_mounts; i++)
+		if (!may_read_in(d->facts, d->facts->mounts[i].subdir))
+			report_closed_mount(d, &d->facts->mounts[i]);
 	for (size_t i = 0; i < n; i++) {
 		if (!nodes[i]->reachable || !nodes[i]->status.accepts_plain)
 			continue;

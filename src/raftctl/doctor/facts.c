@@ -8,6 +8,7 @@ void facts_free(struct facts *f)
 {
 	free(f->file_faults);
 	free(f->identities);
+	access_free(f->rights);
 	free(f->mounts);
 	free(f->unsafe_mounts);
 	buf_free(&f->old_certificates);

@@ -9,14 +9,17 @@
 #define RFS_RAFTCTL_DOCTOR_FACTS_H
 
 #include "../../datadir/lock.h"
+#include "../../model/access.h"
 #include "../core/survey.h"
 #include "../host/host.h"
+#include "../host/host_lost_settings.h"
 #include "../host/host_services.h"
 
 #define FACTS_PATH_MAX     (CONFIG_PATH_MAX + 64)
 #define FACTS_STATUS_BYTES 16384
 #define FACTS_STEADY_MS    2000u /* a node that has run this long is not in a restart loop */
 #define FACTS_LOOP_STARTS  2u    /* so many starts while doctor is watching are a restart loop */
+#define FACTS_STUCK_MS     2000u /* a node that is behind, and gains nothing for this long, is stuck */
 
 /* A unit of systemd. */
 struct unit_facts {
@@ -47,6 +50,7 @@ struct node_facts {
 	        [FACTS_PATH_MAX]; /* a file that `user` needs, but does not own; "": none */
 	bool lacks_address;       /* this host does not have the address at.host */
 	uint16_t busy_port;       /* another program listens there; 0: none */
+	bool is_paused;           /* a signal such as SIGSTOP has stopped its process */
 	struct disk_facts disk;
 	struct unit_facts unit; /* if has_services */
 };
@@ -87,6 +91,16 @@ struct identity_facts {
 	enum cert_role role;
 };
 
+/* How a member has advanced while doctor was watching. */
+struct progress_facts {
+	raft_id id;
+	uint64_t goal;     /* the log index that it should reach */
+	uint64_t position; /* changes with each step towards the goal */
+	uint64_t moved_ms; /* when it last changed */
+	uint64_t
+	        stood_ms; /* for how long the member has been behind and still; 0: it is not behind */
+};
+
 struct facts {
 	int64_t now_s;
 	uid_t user; /* of this process */
@@ -98,7 +112,9 @@ struct facts {
 	bool is_being_changed;     /* a command such as join or rebuild is running */
 	bool is_supervised;        /* `raftctl --foreground` runs */
 	bool lacks_key;            /* the host's private key does not exist */
-	bool has_services;         /* systemd runs the programs of this cluster file */
+	enum host_loss loss; /* unless HOST_LOST_NOTHING, `host` and `is_supervised` are set */
+	char hostname[HOST_NAME_MAX + 1];
+	bool has_services; /* systemd runs the programs of this cluster file */
 
 	char config_path[CONFIG_PATH_MAX]; /* "": no cluster file was found */
 	struct rfs_err config_err;         /* code 0 without a path: no cluster file is needed */
@@ -109,6 +125,11 @@ struct facts {
 	size_t n_file_faults, n_identities;
 	bool is_revoked;             /* a node has proved it (net/revocation.h) */
 	struct buf old_certificates; /* see roster_name_old_certs(); empty: none */
+	enum cert_role role;         /* of this host's managed certificate; 0: not known */
+	/* The part of the rights that concerns this host. NULL: not known, or no rule limits it. */
+	struct access_table *rights;
+	char cert_name[CERT_WORD_MAX + 1]; /* with `rights_id` */
+	uint64_t rights_id; /* of the certificate; 0: `rights` is only what a mount has last seen */
 
 	struct node_facts nodes[CONFIG_NODES_MAX];
 	size_t n_nodes;
@@ -122,6 +143,10 @@ struct facts {
 
 	struct survey *survey;     /* NULL: the nodes could not be asked */
 	struct rfs_err survey_err; /* why */
+	struct progress_facts progress[WIRE_MEMBERS_MAX];
+	size_t n_progress;
+	/* A silent node of another host that still sends to this host's node; 0: none. */
+	raft_id heard_node;
 };
 
 void facts_free(struct facts *f); /* takes `f`, but not its survey */

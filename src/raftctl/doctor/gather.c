@@ -2,12 +2,15 @@
 #include "gather.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
 #include "../../base/clock.h"
 #include "../../client/tolerance.h"
+#include "../../tls/host_files.h"
 #include "../core/probe.h"
+#include "../keys/own_rights.h"
 
 static bool is_fully_connected(const struct survey *s)
 {
@@ -46,12 +49,21 @@ static void gather_locks(struct facts *f, uint64_t timeout_ms)
 static void watch_cluster(struct facts *f, struct ctl *connection, uint64_t timeout_ms)
 {
 	uint64_t deadline_ms = clock_mono_ms() + timeout_ms;
+	uint64_t patience_ms = clock_mono_ms() + 2ull * FACTS_STUCK_MS;
 
 	for (;;) {
+		bool is_behind;
+
 		f->survey = ctl_survey(connection, timeout_ms, timeout_ms);
 		gather_locks(f, timeout_ms);
-		if ((is_fully_connected(f->survey) && !has_new_node(f)) ||
-		    clock_mono_ms() >= deadline_ms || ctl_interrupted())
+		is_behind = gather_progress(f, clock_mono_ms());
+		if (ctl_interrupted() ||
+		    (!is_behind && is_fully_connected(f->survey) && !has_new_node(f)))
+			return;
+		/* Even a short timeout must not hide a stuck node if nothing else is wrong. */
+		if (clock_mono_ms() >= deadline_ms &&
+		    (clock_mono_ms() >= patience_ms || !is_behind ||
+		     !is_fully_connected(f->survey)))
 			return;
 		survey_end(f->survey);
 		uv_sleep(GATHER_AGAIN_MS);
@@ -96,9 +108,29 @@ static void gather_backups(struct facts *f, uint64_t timeout_ms)
 	                                                 strcmp(timer.at_boot, "enabled") != 0);
 }
 
+static void gather_rights(struct facts *f, struct ctl *connection, uint64_t timeout_ms)
+{
+	struct own_rights rights;
+	struct buf saved = {0};
+
+	connection->timeout_ms = timeout_ms;
+	if (f->survey != NULL && ctl_is_limited(connection) &&
+	    tolerance_of_survey(f->survey).has_quorum && own_rights_get(connection, &rights) == 0) {
+		f->rights = rights.table;
+		f->rights_id = rights.id;
+		(void)snprintf(f->cert_name, sizeof(f->cert_name), "%s", ctl_cert_name(connection));
+		free(rights.view);
+	} else if (facts_is_managed(f)) {
+		host_files_read_rights(f->cfg.tls.managed, &saved);
+		f->rights = saved.len > 0 ? access_decode(saved.data, saved.len) : NULL;
+		buf_free(&saved);
+	}
+}
+
 void gather_facts(struct facts *f, struct ctl *connection, uint64_t timeout_ms)
 {
 	f->user = geteuid();
+	(void)gethostname(f->hostname, sizeof(f->hostname) - 1);
 	gather_host(f, &connection->args);
 	gather_own_nodes(f);
 	gather_locks(f, timeout_ms);
@@ -108,7 +140,9 @@ void gather_facts(struct facts *f, struct ctl *connection, uint64_t timeout_ms)
 		forget_outdated_nodes(f);
 	for (size_t i = 0; i < f->n_nodes && !ctl_interrupted(); i++)
 		gather_node(f, &f->nodes[i], timeout_ms);
+	gather_senders(f, timeout_ms);
 	gather_certificates(f, timeout_ms);
+	gather_rights(f, connection, timeout_ms);
 	if (f->config_err.code == 0)
 		gather_mounts(f, timeout_ms);
 	gather_backups(f, timeout_ms);

@@ -23,6 +23,10 @@ void gather_own_nodes(struct facts *f);
 void gather_lock(struct node_facts *node, uint64_t timeout_ms);
 void gather_node(const struct facts *f, struct node_facts *node, uint64_t timeout_ms);
 
+/* gather_progress.c: call this after each survey. Returns whether a member is still behind. */
+bool gather_progress(struct facts *f, uint64_t now_ms);
+void gather_senders(struct facts *f, uint64_t timeout_ms); /* sets f->heard_node */
+
 void gather_certificates(struct facts *f, uint64_t timeout_ms);
 void gather_mounts(struct facts *f, uint64_t timeout_ms);
 

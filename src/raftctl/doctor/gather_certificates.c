@@ -119,6 +119,7 @@ static void gather_managed_files(struct facts *f, uint64_t timeout_ms)
 	const char *dir = f->cfg.tls.managed;
 	char path[TLS_PATH_MAX];
 	struct rfs_err ignored = {0};
+	struct issue_facts cert;
 	struct roster roster;
 	struct stat st;
 	uid_t owner = stat(dir, &st) == 0 ? st.st_uid : f->user;
@@ -130,6 +131,9 @@ static void gather_managed_files(struct facts *f, uint64_t timeout_ms)
 	if (host_files_path(dir, HOST_CA_KEY_FILE, path, NULL) == 0)
 		examine_key_file(f, path, user);
 	add_identity(f, f->cfg.own_id, user, timeout_ms);
+	if (host_files_path(dir, HOST_CERT_FILE, path, NULL) == 0 &&
+	    issue_show(path, &cert, &ignored) == 0 && cert.named)
+		f->role = cert.name.role;
 	f->is_revoked =
 	        host_files_path(dir, HOST_REVOKED_FILE, path, NULL) == 0 && access(path, F_OK) == 0;
 	if (host_files_read_roster(dir, &roster, &ignored) != 0 ||

@@ -76,7 +76,7 @@ static void gather_without_file(struct facts *f, const struct ctl_args *args)
 		gather_record(f, args->data_dir != NULL ? args->data_dir : HOST_ETC_DIR);
 }
 
-void gather_host(struct facts *f, const struct ctl_args *args)
+static void gather_files(struct facts *f, const struct ctl_args *args)
 {
 	char real[PATH_MAX], dir[PATH_MAX];
 
@@ -88,4 +88,35 @@ void gather_host(struct facts *f, const struct ctl_args *args)
 		gather_record(f, dir);
 	if (config_load(&f->cfg, f->config_path, &f->config_err) == 0)
 		(void)config_tls_override(&f->cfg, &args->tls, &f->config_err);
+}
+
+/* Get the data directory that the user or the cluster file means; "": the usual one. Returns false if
+ * that is no host from init or join. */
+static bool find_data_dir(const struct facts *f, const struct ctl_args *args, char dir[PATH_MAX])
+{
+	// NOLINTNEXTLINE(concurrency-mt-unsafe): no thread changes the environment
+	const char *given = args->cluster != NULL ? args->cluster : getenv("RAFTFS_CLUSTER");
+
+	if (f->config_err.code == 0)
+		return !f->has_record && strcmp(basename(f->cfg.tls.managed), HOST_TLS_DIR) == 0 &&
+		       fsdir_parent(f->cfg.tls.managed, dir) == 0 &&
+		       (strcmp(f->record_dir, dir) == 0 ||
+		        strcmp(f->record_dir, HOST_ETC_DIR) == 0);
+	(void)snprintf(dir, PATH_MAX, "%s", given != NULL ? given : "");
+	if (given != NULL && strcmp(basename(given), HOST_CLUSTER_FILE) == 0)
+		(void)fsdir_parent(given, dir);
+	if (strcmp(dir, HOST_ETC_DIR) == 0)
+		dir[0] = '\0';
+	return given != NULL || f->config_path[0] == '\0';
+}
+
+void gather_host(struct facts *f, const struct ctl_args *args)
+{
+	char dir[PATH_MAX];
+
+	gather_files(f, args);
+	if (find_data_dir(f, args, dir))
+		f->loss = host_find_loss(&f->host, dir[0] != '\0' ? dir : NULL);
+	if (f->loss != HOST_LOST_NOTHING)
+		f->is_supervised = f->host.foreground && host_is_supervised(&f->host);
 }

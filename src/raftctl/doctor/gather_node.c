@@ -81,6 +81,22 @@ void gather_lock(struct node_facts *node, uint64_t timeout_ms)
 		node->lock.failure = before.failure;
 }
 
+static bool is_paused(long pid)
+{
+	char text[256];
+	const char *name_end = NULL;
+	FILE *file;
+
+	(void)snprintf(text, sizeof(text), "/proc/%ld/stat", pid);
+	file = fopen(text, "re");
+	if (file == NULL)
+		return false;
+	if (fgets(text, sizeof(text), file) != NULL)
+		name_end = strrchr(text, ')');
+	(void)fclose(file);
+	return name_end != NULL && strncmp(name_end, ") T", 3) == 0;
+}
+
 /* ---- the user and the owners ---- */
 
 static void gather_user(const struct facts *f, struct node_facts *node)
@@ -201,6 +217,7 @@ void gather_node(const struct facts *f, struct node_facts *node, uint64_t timeou
 	               ull(node->at.id));
 	if (f->has_services)
 		gather_unit(&node->unit);
+	node->is_paused = node->lock.is_held && is_paused(node->lock.pid);
 	gather_user(f, node);
 	gather_owners(f, node, timeout_ms);
 	if (facts_answer_of(f, node->at.id) == NULL)
