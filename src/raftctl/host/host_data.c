@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include "../../base/fsdir.h"
-#include "host_lost_settings.h"
+#include "../data/backup_plan.h"
 #include "host_mount_point.h"
 #include "host_page.h"
 
@@ -179,11 +179,15 @@ static int keep_aside(const struct host *h, const char *name, struct rfs_err *er
 
 int host_delete_data(const struct host *h, struct rfs_err *err)
 {
-	static const char *const names[] = {HOST_CLUSTER_FILE, HOST_NODES_DIR, HOST_SAVED_DIR,
-	                                    HOST_CONTROL_SOCKET};
+	static const char *const names[] = {HOST_CLUSTER_FILE,
+	                                    HOST_NODES_DIR,
+	                                    HOST_SAVED_DIR,
+	                                    HOST_CONTROL_SOCKET,
+	                                    HOST_RECORD_FILE HOST_COPY_SUFFIX,
+	                                    HOST_CLUSTER_FILE HOST_COPY_SUFFIX,
+	                                    BACKUP_PLAN_FILE HOST_COPY_SUFFIX};
 	int rc = delete_config_file(h, HOST_CLUSTER_FILE, err);
 
-	host_delete_copies(h);
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]) && rc == 0; i++)
 		rc = delete_in_data_dir(h, names[i], err);
 	if (rc == 0)

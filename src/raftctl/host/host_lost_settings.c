@@ -13,7 +13,6 @@
 #include "host_options.h"
 #include "host_record.h"
 
-#define COPY_SUFFIX    ".copy"
 #define FILE_BYTES_MAX (1u << 20)
 #define MOUNT_UNITS    HOST_UNITS_DIR "/" HOST_MOUNT_UNIT
 
@@ -23,7 +22,7 @@ static const char *const settings[] = {HOST_RECORD_FILE, HOST_CLUSTER_FILE, BACK
 
 static char *copy_path(const struct host *h, const char *name, char path[PATH_MAX])
 {
-	(void)snprintf(path, PATH_MAX, "%s/%s" COPY_SUFFIX, h->data_dir, name);
+	(void)snprintf(path, PATH_MAX, "%s/%s" HOST_COPY_SUFFIX, h->data_dir, name);
 	return path;
 }
 
@@ -62,14 +61,6 @@ void host_copy_settings(const struct host *h)
 		free(text);
 		free(copy);
 	}
-}
-
-void host_delete_copies(const struct host *h)
-{
-	char path[PATH_MAX];
-
-	for (size_t i = 0; i < sizeof(settings) / sizeof(settings[0]); i++)
-		(void)unlink(copy_path(h, settings[i], path));
 }
 
 int host_put_copy_back(const struct host *h, const char *name, struct rfs_err *err)

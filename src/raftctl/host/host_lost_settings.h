@@ -10,7 +10,6 @@
 
 /* Bring the copies up to date if the host is ready. Errors are ignored: the host works without them. */
 void host_copy_settings(const struct host *h);
-void host_delete_copies(const struct host *h);
 /* Put the copy of the file `name` back, unless that file exists. Error: -ENOENT: there is no copy. */
 int host_put_copy_back(const struct host *h, const char *name, struct rfs_err *err);
 
