@@ -223,7 +223,7 @@ START_TEST(test_a_removed_host_leaves_only_with_proof)
 	expect_one_problem("refuse this host", "raftctl leave");
 	ASSERT(!insists_on("leave"));
 	set_nodes("+Lr");
-	expect_one_problem("cannot reach node 3", "was run on host3, and has left this host out");
+	expect_one_problem("cannot reach node 3", "recovered on host3, without this host");
 	ASSERT(says("stop node 2") && !insists_on("leave"));
 	set_nodes("+rr");
 	f->is_revoked = true;

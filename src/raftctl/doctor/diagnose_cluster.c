@@ -56,8 +56,7 @@ static void advise_if_left_out(struct diagnosis *d, const struct survey_node *n)
 {
 	if (n->reachable || n->err.code != RFS_EIDENTITY || !d->facts->has_record)
 		return;
-	report_only_if(d->report, "'raftctl recover' was run on %s, and has left this host out",
-	               n->at.host);
+	report_only_if(d->report, "the cluster was recovered on %s, without this host", n->at.host);
 	advise_returning(d);
 }
 

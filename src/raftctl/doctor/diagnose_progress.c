@@ -44,7 +44,7 @@ static void check_member(struct diagnosis *d, const struct survey_node *n)
 	const struct catch_up c = catch_up_of(s, n->at.id);
 	char how_far[CATCH_UP_TEXT_BYTES];
 
-	if (health != NODE_WORKS && health != NODE_CATCHING_UP)
+	if (health != NODE_WORKS && health != NODE_CATCHING_UP && health != NODE_ROLLED_BACK)
 		report_add(d->report, FINDING_PROBLEM, "node %llu makes no progress: %s",
 		           ull(n->at.id), node_health_name(health));
 	else if (stood_ms >= FACTS_STUCK_MS)
