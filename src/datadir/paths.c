@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <unistd.h>
 #include "../base/fsdir.h"
+#include "../replica/lineage_format.h"
 
 char *datadir_path(char path[DATADIR_PATH_MAX], const char *dir, const char *name)
 {
@@ -27,4 +28,16 @@ bool datadir_of_node(char *dir, size_t size, const char *parent, raft_id id)
 int datadir_set_aside(const char *dir, char kept[PATH_MAX], struct rfs_err *err)
 {
 	return fsdir_rename_aside(dir, "damaged", kept, err);
+}
+
+bool datadir_is_diverged(const char *dir)
+{
+	struct lineage_records records = {0};
+	char path[DATADIR_PATH_MAX];
+	struct buf bytes = {0};
+	const int rc = lineage_format_read(
+	        &file_ops_posix, datadir_path(path, dir, DATADIR_LINEAGE), &bytes, &records);
+
+	buf_free(&bytes);
+	return rc == 0 && records.is_diverged;
 }

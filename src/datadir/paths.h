@@ -40,4 +40,7 @@ bool datadir_of_node(char *dir, size_t size, const char *parent, raft_id id);
  * starts without data. Errors: -ENOENT: there is no directory; -errno. */
 int datadir_set_aside(const char *dir, char kept[PATH_MAX], struct rfs_err *err);
 
+/* Whether the node of `dir` has diverged (replica/comparison.h). The node may be running. */
+bool datadir_is_diverged(const char *dir);
+
 #endif

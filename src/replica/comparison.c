@@ -186,6 +186,10 @@ static void decide(struct comparison *cm)
 	if (!is_diverged && core_is_diverged(cm->core))
 		log_warn("this node is no longer diverged, and serves its data again");
 	core_set_diverged(cm->core, is_diverged);
+	if (cm->records->is_diverged != is_diverged) {
+		cm->records->is_diverged = is_diverged;
+		lineage_file_work(cm->file, true);
+	}
 	if (is_diverged)
 		a.term = RAFT_TERM_NEVER;
 	else if (cm->rollback.is_behind)
@@ -285,11 +289,12 @@ static void begin_difference(struct comparison *cm, struct peer_record *peer, ra
 	lineage_file_work(cm->file, true);
 }
 
-/* A difference at `index` says nothing about a store that has not come so far, or was repaired since. */
+/* A difference at `index` says nothing about a store that has not come so far, or was repaired or
+ * recovered since. */
 static bool concerns_own_store(const struct comparison *cm, raft_index index)
 {
 	return core_damage(cm->core) == NULL && index <= core_applied(cm->core) &&
-	       index >= cm->records->repaired;
+	       index >= cm->records->repaired && index >= store_epoch(core_store(cm->core));
 }
 
 /* The entry after which the states differ according to `m` and to this node's `result` for it; 0: none. */

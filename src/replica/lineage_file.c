@@ -5,40 +5,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include "../base/crc.h"
-#include "../base/fields.h"
 #include "../base/mem.h"
+#include "lineage_format.h"
 
-#define SAVE_EVERY_MS  1000u
-#define FILE_BYTES_MAX 32768u
-#define CHECKSUM_BYTES 4u
-
-/* clang-format off */
-#define STRUCT term_span
-static const struct field span[] = {
-	[1] = FIELD(term), FIELD(first), FIELD(last), FIELD(id), FIELD(is_whole),
-};
-#undef STRUCT
-static const struct fields span_fields = FIELDS(span, struct term_span);
-
-#define STRUCT peer_record
-static const struct field peer[] = {
-	[1] = FIELD(id), FIELD(incarnation),
-	[3] = FIELD(theirs.term), FIELD(theirs.held.index), FIELD(theirs.held.term),
-	[6] = FIELD(ours.term), FIELD(ours.held.index), FIELD(ours.held.term),
-	[9] = FIELD(differs_at), FIELD(agrees),
-};
-#undef STRUCT
-static const struct fields peer_fields = FIELDS(peer, struct peer_record);
-
-#define STRUCT lineage_records
-static const struct field records[] = {
-	[1] = FIELD(incarnation), FIELD_ARRAY(terms, n_terms, span_fields),
-	[3] = FIELD_ARRAY(peers, n_peers, peer_fields), FIELD(repaired),
-};
-#undef STRUCT
-static const struct fields records_fields = FIELDS(records, struct lineage_records);
-/* clang-format on */
+#define SAVE_EVERY_MS 1000u
 
 struct lineage_file {
 	struct replica_job job;
@@ -80,36 +50,13 @@ struct lineage_records *lineage_file_records(struct lineage_file *lf)
 
 /* ---- reading ---- */
 
-static int read_records(struct lineage_file *lf, const char *path)
-{
-	const struct file_ops *f = lf->files;
-	uint8_t *bytes = buf_reserve(&lf->saved, FILE_BYTES_MAX);
-	struct rfs_err err = {0};
-	ssize_t got;
-	size_t len;
-	int fd;
-	const int rc = f->open(f->ctx, path, false, &fd);
-
-	if (rc != 0)
-		return rc;
-	got = f->pread(f->ctx, fd, bytes, FILE_BYTES_MAX, 0);
-	(void)f->close(f->ctx, fd);
-	if (got < (ssize_t)CHECKSUM_BYTES)
-		return got < 0 ? (int)got : RFS_ECORRUPT;
-	lf->saved.len = (size_t)got;
-	len = lf->saved.len - CHECKSUM_BYTES;
-	if (get_le32(bytes + len) != crc32c(0, bytes, len))
-		return RFS_ECORRUPT;
-	return fields_get(bytes, len, &records_fields, &lf->records, &err);
-}
-
 void lineage_file_load(struct lineage_file *lf, uint64_t incarnation)
 {
 	char path[CORE_DIR_MAX + 64];
 	int rc;
 
 	(void)snprintf(path, sizeof(path), "%s/%s", core_dir(lf->core), lf->name);
-	rc = read_records(lf, path);
+	rc = lineage_format_read(lf->files, path, &lf->saved, &lf->records);
 	if (rc != 0 && rc != -ENOENT)
 		log_warn("%s: %s; the node writes this file again", path, rfs_strerror(rc));
 	if (rc != 0 || lf->records.incarnation != incarnation)
@@ -121,9 +68,7 @@ void lineage_file_load(struct lineage_file *lf, uint64_t incarnation)
 /* Encode the records. Returns whether they differ from those in the file. */
 static bool encode_changed_records(struct lineage_file *lf)
 {
-	buf_clear(&lf->bytes);
-	fields_put(&lf->bytes, &records_fields, &lf->records);
-	buf_put_u32(&lf->bytes, crc32c(0, lf->bytes.data, lf->bytes.len));
+	lineage_format_encode(&lf->records, &lf->bytes);
 	return lf->bytes.len != lf->saved.len ||
 	       memcmp(lf->bytes.data, lf->saved.data, lf->bytes.len) != 0;
 }

@@ -42,6 +42,7 @@ struct lineage_records {
 	struct peer_record peers[LINEAGE_PEERS_MAX];
 	size_t n_peers;
 	raft_index repaired; /* the entry with which the copy for a damaged store has ended */
+	bool is_diverged;    /* only for tools: see datadir_is_diverged() */
 };
 
 struct lineage_file;
