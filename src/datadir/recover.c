@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+#include "../base/fsdir.h"
 #include "../base/mem.h"
 #include "../wire/codec.h"
 #include "founder_ids.h"
@@ -254,6 +255,19 @@ void survivor_get_plan(const struct survivor *s, struct survivor_plan *plan)
 
 /* ---- the change ---- */
 
+/* The file describes the old epoch, in which the nodes that are kept may differ from this one. It is
+ * removed last, so that a diverged node stays diverged if the recovery fails. */
+static int forget_lineage(const struct survivor *s, struct rfs_err *err)
+{
+	char path[DATADIR_PATH_MAX];
+
+	if (unlink(datadir_path(path, s->dir, DATADIR_LINEAGE)) == 0)
+		return fsdir_sync_parent(path, err);
+	return errno == ENOENT ? 0
+	                       : rfs_err_set(err, -errno, "cannot delete %s: %s", path,
+	                                     rfs_strerror(-errno));
+}
+
 static int change_data(void *survivor, struct rfs_err *err)
 {
 	struct survivor *s = survivor;
@@ -269,7 +283,7 @@ static int change_data(void *survivor, struct rfs_err *err)
 	if (rc == 0)
 		rc = new_epoch_write(s->store, s->wal, s->log.term + TERM_STEP, &s->next, err);
 	close_data(s);
-	return rc;
+	return rc == 0 ? forget_lineage(s, err) : rc;
 }
 
 int survivor_recover(struct survivor *s, struct rfs_err *err)

@@ -14,6 +14,7 @@
 
 #define SECOND_MS 1000u
 #define MARGIN_MS 5u /* wait a little longer: a timer may fire a millisecond early */
+#define DIVERGED  "diverged: the data of this node differs from that of others; type: raftctl doctor"
 
 /* The web page metrics/page.html, which the Makefile links into the program. */
 extern const char _binary_src_metrics_page_html_start[], _binary_src_metrics_page_html_end[];
@@ -81,6 +82,14 @@ static bool is_for_another_site(const struct node *n, const struct http_request 
 	       !config_host_is_loopback(host);
 }
 
+static void serve_health(const struct node *n, struct http_answer *a)
+{
+	const bool is_diverged = !n->failed && !n->stopping && replica_is_diverged(n->replica);
+
+	a->status = n->failed || is_diverged ? 503 : 200;
+	buf_printf(&a->body, "%s\n", n->failed ? "failed" : is_diverged ? DIVERGED : "ok");
+}
+
 static void serve_ready(struct node *n, struct http_answer *a)
 {
 	struct raft_status st;
@@ -91,7 +100,7 @@ static void serve_ready(struct node *n, struct http_answer *a)
 		return;
 	}
 	a->status = 503;
-	buf_printf(&a->body, "not ready: no leader is known; a majority of the nodes must be up\n");
+	buf_printf(&a->body, "not ready: %s\n", replica_is_diverged(n->replica) ? DIVERGED : "no leader is known; a majority of the nodes must be up");
 }
 
 static void serve_page(struct node *n, struct http_answer *a)
@@ -110,8 +119,7 @@ static void serve_web(void *ctx, const struct http_request *rq, struct http_answ
 	struct node *n = w->node;
 
 	if (strcmp(rq->path, "/health") == 0) {
-		a->status = n->failed ? 503 : 200;
-		buf_printf(&a->body, n->failed ? "failed\n" : "ok\n");
+		serve_health(n, a);
 	} else if (n->failed || n->stopping) {
 		a->status = 503;
 		buf_printf(&a->body, n->failed ? "failed\n" : "stopping\n");

@@ -110,6 +110,8 @@ static const char *why_not_now(const struct backups *bs, const struct wire_backu
 	unsigned count;
 
 	DL_COUNT(bs->first, b, count);
+	if (core_is_diverged(bs->core))
+		return "this node has diverged";
 	if (busy)
 		return "this node is receiving a snapshot, which will replace its data";
 	if (core_applied(bs->core) < ask->min_index)

@@ -118,20 +118,21 @@ static void advise_keeping_diverged(struct diagnosis *d, const struct node_facts
                                     const struct sides *sides)
 {
 	const struct survey *s = d->facts->survey;
+	const bool has_working_side = sides->other != NULL && !sides->other->status.is_diverged;
 	struct buf kept = {0};
 
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
 		if (!stays_voter(sides, n))
 			continue;
 		buf_printf(&kept, "%s%llu", kept.len > 0 ? "," : "", ull(n->at.id));
-		if (!sides->has_majority)
+		if (n->status.is_diverged)
 			report_step(d->report,
 			            "raftctl doctor  # on %s; type only its commands that save "
 			            "node %llu",
 			            n->at.host, ull(n->at.id));
 	}
 	buf_put_u8(&kept, 0);
-	if (sides->has_majority) {
+	if (has_working_side) {
 		advise_other_nodes(d, sides, "stop");
 		report_step(
 		        d->report,
@@ -140,7 +141,7 @@ static void advise_keeping_diverged(struct diagnosis *d, const struct node_facts
 		        sides->dir.text, report_quote(d->facts->cfg.path).text);
 	}
 	advise_recover_command(d, node, (const char *)kept.data);
-	if (sides->has_majority)
+	if (has_working_side)
 		advise_other_nodes(d, sides, "start");
 	buf_free(&kept);
 }
@@ -159,6 +160,12 @@ static void advise_choosing(struct diagnosis *d, const struct node_facts *node, 
 	sides->dir = report_quote(dir);
 	advise_saving(d, node, sides);
 	is_any_missing = !sides->has_majority && advise_starting_others(d);
+	if (!sides->has_majority && !is_any_missing && sides->other != NULL &&
+	    !sides->other->status.is_diverged) {
+		report_step(d->report,
+		            "raftctl doctor  # again, when the other nodes have a leader");
+		return;
+	}
 	if (sides->has_majority) {
 		report_only_if(d->report, "you continue with the data of the majority");
 		advise_rebuild(d, node);
@@ -206,6 +213,8 @@ static void report_diverged(struct diagnosis *d, const struct survey_node *n)
 		advise_choosing(d, own, &sides);
 	else
 		advise_doctor_on(d, n);
+	if (own == NULL && !sides.has_majority && advise_starting_others(d))
+		diagnose_lost_majority(d);
 	d->explains_no_quorum |= !sides.has_majority;
 }
 

@@ -7,6 +7,7 @@
 #include <unistd.h>
 #include "../../base/log.h"
 #include "../../client/uv/enroll.h"
+#include "../../datadir/paths.h"
 #include "../core/confirm.h"
 #include "host_backups.h"
 #include "host_cluster.h"
@@ -94,6 +95,7 @@ static int begin_leaving(struct host *h, struct rfs_err *err)
 {
 	struct rfs_err why = {0}, ignored = {0};
 	bool is_unmounted = false;
+	char dir[PATH_MAX];
 	int rc = remove_from_cluster(h, &is_unmounted, &why);
 
 	if (rc == 0) {
@@ -107,7 +109,9 @@ static int begin_leaving(struct host *h, struct rfs_err *err)
 			(void)h->runner->start(h, HOST_MOUNT, &ignored);
 		return host_check_interrupt(err) != 0 ? err->code : refuse_to_leave(&why, err);
 	}
-	h->state = rc == 0 ? HOST_REMOVED : HOST_ABANDONED;
+	/* A diverged node may have changes that the remaining nodes lack. */
+	h->state = rc == 0 && !datadir_is_diverged(host_node_path(h, dir)) ? HOST_REMOVED
+	                                                                   : HOST_ABANDONED;
 	return host_save(h, err);
 }
 

@@ -50,8 +50,10 @@ static int move_data_aside(const struct host *h, struct rfs_err *err)
 		rc = datadir_set_aside(host_node_path(h, dir), kept, err);
 	host_end_node_user();
 	if (rc == 0)
-		host_print_step("kept the old data as %s; delete it when the node is a voter again",
-		                kept);
+		host_print_step("kept the old data as %s; %s", kept,
+		                datadir_is_diverged(kept)
+		                        ? "it may have changes that no other node has"
+		                        : "delete it when the node is a voter again");
 	return rc == -ENOENT ? 0 : rc;
 }
 
@@ -79,10 +81,11 @@ static int rebuild_run(struct ctl *ctl)
 static const char details[] =
         "  raftctl rebuild\n"
         "\n"
-        "Use this if the data of this host's node is damaged or lost. The node keeps its id\n"
-        "and its certificate, and receives all data from the other nodes. These must have a\n"
-        "majority without it. The old data is kept as nodes/ID.damaged-TIME. The directory\n"
-        "stays mounted. Repeating the command is safe.\n"
+        "Use this if the data of this host's node is damaged or lost, or if it has diverged and\n"
+        "you prefer the data of the majority. The node keeps its id and its certificate, and\n"
+        "receives all data from the other nodes. These must have a majority without it. The old\n"
+        "data is kept as nodes/ID.damaged-TIME. The directory stays mounted.\n"
+        "Repeating the command is safe.\n"
         "\n"
         "Exit codes: 0 the node votes again; 1 failed; 2 wrong usage, or the host is not set\n"
         "up; 3 too few nodes answer; 4 permission denied.\n";

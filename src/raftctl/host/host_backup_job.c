@@ -8,6 +8,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 #include "../../base/clock.h"
+#include "../../datadir/paths.h"
 #include "../../datadir/lock.h"
 #include "../data/backup_order.h"
 #include "../data/backup_source.h"
@@ -47,6 +48,10 @@ static int choose_source(struct ctl *client, const char *dir, struct backup_sour
 	/* The data of a host that the cluster refuses gets no more changes. */
 	if (ctl_exit_of(why.code) == CTL_REFUSED || datadir_check_unused(dir, err) != 0)
 		return rfs_err_set(err, why.code, "%s", why.msg);
+	if (datadir_is_diverged(dir))
+		return rfs_err_set(err, RFS_ENOQUORUM,
+		                   "no other node answers, and the node of this host has diverged. "
+		                   "Type: raftctl doctor");
 	*from = (struct backup_source){.stopped_dir = dir, .without_majority = true};
 	return host_check_interrupt(err);
 }
