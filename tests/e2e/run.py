@@ -238,6 +238,15 @@ def detach_tails(directory):
     detach_below(directory)
 
 
+def false_alarms(function, directory):
+    """The lines in which a node reports a difference or a rollback, for tests that replace or rewrite data in regular ways."""
+    if not re.fullmatch(r"upgrade_\w+|test_(migration|samples|versions|snapshot|backup\w*|daily_backups|recover|epochs|damaged_store|destroy|member)",
+                        function.__module__):
+        return []
+    return [f"{path.name}: {line}" for path in harness.logs_of(directory) for line in path.read_text(errors="replace").splitlines()
+            if re.search("differ after entry|has diverged|has gone back in time", line)]
+
+
 def run_child(function, directory, arguments, limit):
     """Run the test in the forked child process, and exit. Never returns."""
     code = 1
@@ -253,7 +262,7 @@ def run_child(function, directory, arguments, limit):
         if "env" in inspect.signature(function).parameters:
             arguments["env"] = harness.Env(directory)
         function(**arguments)
-        reports = harness.sanitizer_reports(directory)
+        reports = harness.sanitizer_reports(directory) + false_alarms(function, directory)
         harness.check(not reports, "\n  ".join(["reports in the logs:", *reports[:20]]))
         code = 0
     except harness.Skipped as reason:

@@ -1,0 +1,116 @@
+"""The emergencies of machines that go back to a snapshot. test_rollback.py runs them."""
+
+import re
+import shutil
+
+from harness import check, equal, errno_of, wait_for
+from night import emergency, ip_of, node_dir, restart
+
+CAUSES = ["follower rolled back", "nodes differ, keep the majority", "nodes differ, keep the single node"]
+
+
+def take_snapshot(directory):
+    shutil.copytree(directory, f"{directory}.snapshot", symlinks=True, ignore=shutil.ignore_patterns("*.sock", "control"))
+
+
+def roll_back(directory):
+    shutil.rmtree(directory)
+    shutil.move(f"{directory}.snapshot", directory)
+
+
+def write(path, text):
+    wait_for(lambda: errno_of(path.write_text, text) == "ok", 30, f"a write to {path}")
+
+
+def wait_for_copies(night, name):
+    for host in night.places:
+        wait_for(lambda: errno_of((host / name).read_text) == "ok", 30, f"{name} on {host.name}")
+
+
+@emergency("follower rolled back")
+def follower_rolled_back(night):
+    """Without host b there is no leader, so the node cannot catch up."""
+    a, b, c = night.places[:3]
+    c.kill()
+    take_snapshot(node_dir(c))
+    c.start()
+    night.wait_healthy(c)
+    b.kill()
+    night.add_file()  # so host a knows that host c has this change
+    c.kill()
+    wait_for(lambda: '"leader":null' in a.ctl("status", "--json").replace(" ", ""), 10, "host a to have no leader")
+    roll_back(node_dir(c))
+    restart(c)
+    finding = night.find(a)
+    check("has gone back in time" in a.ctl("status"), "status does not warn")
+
+    def go_to_host(step):
+        check(f"on {ip_of(b)};" in step, f"the wrong host in: {step}")
+        night.follow(b, night.find(b, "does not run"))
+    night.follow(a, finding, hands={"^raftctl doctor": go_to_host})
+
+
+def make_nodes_differ(night, tag):
+    """Only host a has the file newer-TAG, and only the others have other-TAG."""
+    a, b, c = night.places[:3]
+    for host in (b, c):
+        host.kill()
+        take_snapshot(host.data)
+    for host in (b, c):
+        restart(host)
+    write(a / f"newer-{tag}", "newer")
+    wait_for_copies(night, f"newer-{tag}")
+    for host in (a, b, c):
+        host.kill()
+    for host in (b, c):
+        roll_back(host.data)
+        restart(host)
+    b.wait_said("is mounted at")
+    write(b / f"other-{tag}", "other")
+    restart(a)
+
+
+def choose_side(night, tag, side, hands=None):
+    """Follow the advice on host a. Returns the directory with the copies."""
+    a, *others = night.places
+    finding = night.find(a, true=side, at_once=False)
+    check(re.search(f"node {a.id}: [-0-9: ]+, newer-{tag}, by a.* of the majority: [-0-9: ]+, other-{tag}, by b", finding.text),
+          f"wrong last changes in: {finding.text}")
+    for host in others:
+        remote = night.find(host, "differs from that of the majority")
+        equal(remote.steps, [(None, f"raftctl doctor  # on {ip_of(a)}")], f"advice on {host.name}")
+        equal(f"newer-{tag}" in remote.text, "--mount-only" not in host.args, f"whether {host.name} sees names in: {remote.text}")
+
+    def compare(output):
+        check(re.search(f"node{a.id}: newer-{tag}", output) and f"majority: other-{tag}" in output, f"diff has printed: {output}")
+        write(others[0] / f"late-{tag}", "late")
+    night.follow(a, finding, true=side, hands={"^# stop": lambda _: a.stop(), "^diff": compare, **(hands or {})})
+    return re.search(r"mkdir .* (\S+)", finding.steps[0][1])[1]
+
+
+def expect_files(night, present, absent):
+    for host in night.places:
+        wait_for(lambda: errno_of((host / present).read_text) == "ok" and errno_of((host / absent).read_text) == "ENOENT", 30,
+                 f"{present} instead of {absent} on {host.name}")
+
+
+@emergency("nodes differ, keep the majority")
+def keep_majority(night):
+    make_nodes_differ(night, 1)
+    copies = choose_side(night, 1, "of the majority")
+    expect_files(night, "late-1", "newer-1")
+    a = night.places[0]
+    equal(a.ctl("extract", f"{copies}/node{a.id}.backup", "newer-1"), "newer", "the change that was given up")
+
+
+@emergency("nodes differ, keep the single node")
+def keep_single_node(night):
+    def on_other_host(step):
+        verb, id = re.search(r"(stop|start) node (\d+)", step).groups()
+        getattr(next(host for host in night.places if host.id == int(id)), verb)()
+    a = night.places[0]
+    make_nodes_differ(night, 2)
+    copies = choose_side(night, 2, f"of node {a.id}", {"^# on ": on_other_host})
+    expect_files(night, "newer-2", "other-2")
+    equal(a.ctl("extract", f"{copies}/majority-last.backup", "late-2"), "late", "the last change that was given up")
+    equal(list(a.members().values()), ["voter"] * 3, "the members")
