@@ -16,7 +16,7 @@ static const struct field hello[] = {
 	[1] = FIELD(version_min), FIELD(version_max), FIELD(cluster), FIELD(node_id),
 	[5] = FIELD(incarnation), FIELD(to_node), FIELD(address), FIELD(forward),
 	[9] = FIELD(client_role), FIELD(client_name), FIELD(api_address), FIELD(version_known),
-	[13] = FIELD(client_id), FIELD(author),
+	[13] = FIELD(client_id), FIELD(author), FIELD(run),
 };
 #undef STRUCT
 
@@ -24,7 +24,7 @@ static const struct field hello[] = {
 static const struct field hello_reply[] = {
 	[1] = FIELD(version), FIELD(cluster), FIELD(node_id), FIELD(incarnation), FIELD(code),
 	[6] = FIELD(text), FIELD(version_known), FIELD(roster_generation), FIELD(roster_version),
-	[10] = FIELD(is_unlisted),
+	[10] = FIELD(is_unlisted), FIELD(run),
 };
 #undef STRUCT
 
@@ -107,6 +107,7 @@ static const struct field keep_alive_reply[] = {
 #define STRUCT wire_member
 static const struct field member[] = {
 	[1] = FIELD(id), FIELD(address), FIELD(learner), FIELD(match), FIELD(up), FIELD(promote),
+	[24] = FIELD(run), FIELD(clone_at),
 	[7] = FIELD(snapshot), FIELD(only_old), FIELD(only_new), FIELD(name), FIELD(is_full),
 	[12] = FIELD(snapshot_sent), FIELD(snapshot_bytes), FIELD(agrees), FIELD(differs),
 };
@@ -133,7 +134,7 @@ static const struct field status[] = {
 	[25] = FIELD(heartbeat_ms), FIELD(session_timeout_ms), FIELD(durable), FIELD(store_bytes),
 	[29] = FIELD(protocol_version), FIELD(protocol_version_max), FIELD(clients), FIELD(reads),
 	[33] = FIELD_ARRAY(commit_classes, n_commit_classes, number_fields), FIELD(disk_free),
-	[35] = FIELD(room), FIELD(date_ms),
+	[35] = FIELD(room), FIELD(date_ms), FIELD(run),
 	[40] = FIELD(leases.leases), FIELD(leases.objects), FIELD(leases.revocations),
 	[43] = FIELD(leases.wait_us_max), FIELD(leases.hits), FIELD(leases.misses),
 	[46] = FIELD(accepts_plain), FIELD(is_restricted),
@@ -158,7 +159,7 @@ static const struct field status[] = {
 #define STRUCT wire_mount
 static const struct field mount[] = {
 	[1] = FIELD(hostname), FIELD(mount_point), FIELD(version), FIELD(state), FIELD(fallback),
-	[6] = FIELD(host), FIELD(silent_ms), FIELD(session),
+	[6] = FIELD(host), FIELD(silent_ms), FIELD(session), FIELD(run),
 };
 #undef STRUCT
 const struct fields wire_mount_fields = FIELDS(mount, struct wire_mount);

@@ -28,6 +28,8 @@ struct raft_msg; /* raft/raft.h */
 
 #define WIRE_AUTHOR_BYTES (ACCESS_NAME_BYTES_MAX + 1)
 
+#define WIRE_CLONE_AT_BYTES 64u
+
 /* The hello: the first message on every connection. The connecting program sends it. */
 struct wire_hello {
 	uint32_t version_min, version_max;
@@ -48,6 +50,9 @@ struct wire_hello {
 	/* With client_role: the client's name as an author. Otherwise, without TLS: the sender's
 	 * host name. "": the program is older than version 3. */
 	char author[WIRE_AUTHOR_BYTES];
+	/* The run of a node (src/replica/runs.h). As a client, a node that looks for its original
+	 * sends another random number. 0: another client, or a program older than version 4. */
+	uint64_t run;
 };
 
 /* Answers the first message of a connection. `code` not 0: the node closes the connection. */
@@ -62,6 +67,7 @@ struct wire_hello_reply {
 	 * net/revocation.h. Zeros: the node has no roster, or the connection does not use TLS. */
 	uint64_t roster_generation, roster_version;
 	bool is_unlisted;
+	uint64_t run; /* as in struct wire_hello */
 };
 
 /* Identifies the state after an entry, and the way to it (src/replica/lineage.h). Index 0: no state. */
@@ -207,6 +213,8 @@ struct wire_member {
 	bool only_old, only_new;
 	char name[WIRE_AUTHOR_BYTES]; /* of its host in the roster; "": there is no roster */
 	bool is_full;                 /* it has reported that its disk has no room for new data */
+	uint64_t run; /* of the process that answers as this other member; 0: none, or not known */
+	char clone_at[WIRE_CLONE_AT_BYTES]; /* a clone of the member connects from this IP address */
 	/* With `snapshot`: the bytes sent so far, and an estimate of all bytes. */
 	uint64_t snapshot_sent, snapshot_bytes;
 	/* The result of the answering node's latest comparison with the member. Both false: unknown. */
@@ -241,6 +249,7 @@ struct wire_change {
 struct wire_status {
 	uint64_t id; /* number of the status request */
 	uint64_t node_id, incarnation, term, leader_id, last, commit, applied;
+	uint64_t run;     /* see src/replica/runs.h; 0: not known */
 	uint64_t durable; /* the log is on disk up to this index */
 	uint64_t digest;  /* checksum of the state at `applied` */
 	uint64_t log_first, log_bytes, sessions, inodes, uptime_ms;
@@ -316,6 +325,7 @@ struct wire_mount {
 	char version[32];                /* of the program */
 	uint32_t state, fallback;        /* enum wire_mount_state, enum wire_mount_fallback */
 	uint64_t session;                /* 0: none */
+	uint64_t run; /* a random number that tells the mounts of clones apart; 0: not known */
 	/* Only in a node's list of mounts: */
 	char host[WIRE_AUTHOR_BYTES]; /* the mount's name as an author */
 	uint64_t silent_ms;           /* time since the last report */
