@@ -81,6 +81,7 @@ void hello_send(struct net_conn *c)
 	        .version_known = WIRE_VERSION_MAX,
 	        .node_id = c->self->node_id,
 	        .incarnation = c->self->incarnation,
+	        .run = c->self->run,
 	        .to_node = c->to_node,
 	};
 
@@ -210,7 +211,10 @@ static int check_hello(const struct net_conn *c, const struct wire_hello *h, uin
 		return rfs_err_set(err, RFS_EIDENTITY,
 		                   "this node and the connecting one both have the id %llu",
 		                   (unsigned long long)self->node_id);
-	return check_peer_allowed(self, h->node_id, h->incarnation, err);
+	rc = check_peer_allowed(self, h->node_id, h->incarnation, err);
+	if (rc != 0 || self->judge_hello == NULL)
+		return rc;
+	return self->judge_hello(self->judge_ctx, h, c->peer.name, err);
 }
 
 static void send_hello_reply(struct net_conn *c, struct wire_hello_reply *r)
@@ -276,6 +280,7 @@ static void handle_hello(struct net_conn *c, struct wire_hello *h)
 {
 	struct wire_hello_reply r = {.node_id = c->self->node_id,
 	                             .incarnation = c->self->incarnation,
+	                             .run = c->self->run,
 	                             .version_known = WIRE_VERSION_MAX};
 	struct net_peer *p = &c->peer;
 	struct rfs_err err = {0};
@@ -297,6 +302,7 @@ static void handle_hello(struct net_conn *c, struct wire_hello *h)
 	if (h->client_role == 0) {
 		p->id = h->node_id;
 		p->incarnation = h->incarnation;
+		p->run = h->run;
 		memcpy(p->address, h->address, sizeof(p->address));
 		memcpy(p->api_address, h->api_address, sizeof(p->api_address));
 	} else { /* a node forwards a client's messages: treat the connection as the client's */
@@ -367,6 +373,7 @@ static void handle_hello_reply(struct net_conn *c, struct wire_hello_reply *r)
 	c->peer.version = r->version;
 	c->peer.id = r->node_id;
 	c->peer.incarnation = r->incarnation;
+	c->peer.run = r->run;
 	conn_ready(c);
 }
 

@@ -35,6 +35,7 @@ struct net_identity {
 	char cluster[64]; /* the cluster's name; "": connect to any */
 	uint64_t node_id; /* 0: a client */
 	uint64_t incarnation;
+	uint64_t run; /* see struct wire_hello */
 	/* `version_max`: the highest protocol version that this program offers; 0:
 	 * WIRE_VERSION_MAX. `peer_version_min`: the lowest one that it accepts from another node;
 	 * 0: WIRE_VERSION_MIN. A node raises `peer_version_min` with the cluster's version. New
@@ -69,6 +70,10 @@ struct net_identity {
 	 * message. NULL: accept every node. Not called for clients. */
 	int (*judge)(void *ctx, uint64_t peer_id, uint64_t peer_incarnation, struct rfs_err *err);
 	void *judge_ctx;
+	/* Like `judge`, but for each otherwise valid hello of a node or a client. `name`: as in struct
+	 * net_peer. May be NULL. */
+	int (*judge_hello)(void *ctx, const struct wire_hello *h, const char *name,
+	                   struct rfs_err *err);
 	/* A host that joins or leaves sends `enrollment` instead of a hello. Its connection never
 	 * becomes ready; on_frame gets the answer and must close the connection. */
 	const struct wire_enrollment *enrollment;
@@ -86,6 +91,7 @@ struct net_peer {
 	 * demo, 127.0.0.1:7001" */
 	char who[WIRE_TEXT_MAX + CERT_URI_MAX + NET_NAME_BYTES + 16];
 	uint64_t id, incarnation; /* node id and incarnation of the other end; 0: a client */
+	uint64_t run;             /* see struct wire_hello */
 	uint32_t version;         /* the protocol version in use */
 	bool plain;               /* the connection does not use TLS */
 	/* The role in the other end's certificate. Without TLS: CERT_NODE, which allows everything.

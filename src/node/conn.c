@@ -42,15 +42,19 @@ static void accept_on_ready(struct net_conn *net)
 	c->node = n;
 	c->net = net;
 	c->peer_id = peer->id;
-	c->incarnation = peer->incarnation;
 	n->counts.accepted++;
 	DL_APPEND(n->conns, c);
 	net_conn_set_ctx(net, c);
-	if (peer->id != 0)
+	if (peer->id != 0) {
+		c->run = clone_run_of(net);
+		replica_accept_run(n->replica, &c->run);
 		peer_take_hello(n, peer);
-	else if (peer->wants_leader)
+		return;
+	}
+	clone_take_client(n, peer);
+	if (peer->wants_leader)
 		forward_begin(n, c);
-	if (peer->id == 0 && c->forward == NULL) {
+	if (c->forward == NULL) {
 		c->client = replica_add_client(n->replica, c, right_of(peer->role), peer->caller_id,
 		                               peer->who);
 		replica_set_client_key(c->client, peer->key);
@@ -77,6 +81,8 @@ static void accept_on_close(struct net_conn *net, const struct rfs_err *err)
 		DL_DELETE2(n->paused, c, paused_prev, paused_next);
 	if (c->client != NULL)
 		replica_lost_client(c->client);
+	if (c->peer_id != 0)
+		replica_close_run(n->replica, &c->run);
 	c->magic = 0;
 	free(c);
 }
@@ -86,13 +92,17 @@ static int handle_frame(struct node_conn *c, const struct frame *f, struct rfs_e
 	struct node *n = c->node;
 	void *message = wire_get(f, err);
 	const struct wire_message m = {.type = (enum frame_type)f->type, .any = message};
-	int rc;
+	int rc = 0;
 
 	if (message == NULL)
 		return err->code;
 	node_set_time(n);
-	rc = c->client != NULL ? replica_receive_request(c->client, &m, err)
-	                       : replica_receive(n->replica, c->peer_id, c->incarnation, &m, err);
+	if (c->client != NULL)
+		rc = replica_receive_request(c->client, &m, err);
+	else if (replica_hear_run(n->replica, &c->run))
+		rc = replica_receive(n->replica, c->peer_id, c->run.incarnation, &m, err);
+	else
+		net_conn_close(c->net);
 	free(message);
 	return rc;
 }

@@ -120,6 +120,7 @@ static void on_end_of_turn(uv_prepare_t *p)
 	if (!n->failed) {
 		warn_if_rules_are_evadable(n);
 		own_address_check(n);
+		clone_work(n);
 		api_work(n->api);
 	}
 	sleep_until(n, replica_wake_ms(n->replica));
@@ -175,6 +176,7 @@ static void close_handles(struct node *n)
 		n->closing++;
 		uv_close(handles[i], handle_closed);
 	}
+	clone_stop(n);
 	web_stop(n);
 	node_api_stop(n);
 	revocation_stop(n->identity.revocation);
@@ -207,6 +209,7 @@ static int open_replica(struct node *n, struct rfs_err *err)
 	        .log_name = DATADIR_LOG,
 	        .incarnations_name = DATADIR_INCARNATIONS,
 	        .lineage_name = DATADIR_LINEAGE,
+	        .run = n->identity.run,
 	        .raft = {.id = n->id,
 	                 .seed = clock_random_u64(),
 	                 .election_min_ms = c->election_min_ms,
@@ -271,6 +274,7 @@ static int listen_and_identify(struct node *n, struct rfs_err *err)
 	self->incarnation = replica_incarnation(n->replica);
 	self->version_max = n->config.protocol_version_max;
 	self->judge = accept_node;
+	self->judge_hello = clone_check_hello;
 	self->judge_ctx = n;
 	self->answer_enrollment = n->has_roster ? node_answer_enrollment : NULL;
 	self->tls = n->tls;
@@ -320,6 +324,7 @@ static struct node *new_node(uv_loop_t *loop, const struct node_opts *opts)
 	n->loop = loop;
 	n->config = *opts->config;
 	n->id = opts->id;
+	n->identity.run = clock_random_u64() | 1;
 	n->on_fatal = opts->on_fatal;
 	n->on_leader = opts->on_leader;
 	n->tls = opts->tls;
@@ -384,6 +389,7 @@ int node_start(struct node **out, uv_loop_t *loop, const struct node_opts *opts,
 		log_info("node %llu of cluster %s listens on %s", ull(n->id), n->config.name,
 		         n->address);
 	}
+	clone_look_for_original(n);
 	(void)uv_prepare_start(&n->end_of_turn, on_end_of_turn);
 	uv_async_send(&n->again);
 	*out = n;

@@ -6,6 +6,7 @@
  *   keyring.c    the functions in struct replica_keyring: keys and certificates
  *   founders.c   the first configuration of a cluster
  *   own_address.c  the address on which this node listens
+ *   clone.c      whether this node is a clone
  *   peer.c       connections to other nodes
  *   conn.c       accepted connections, from clients and other nodes
  *   forward.c    forwards the messages of clients that cannot reach the leader
@@ -45,7 +46,7 @@ struct node_conn {
 	struct node *node;
 	struct net_conn *net;
 	uint64_t peer_id; /* 0: a client */
-	uint64_t incarnation;
+	struct replica_run run; /* of another node */
 	struct replica_client *client; /* the client; NULL: another node, or a forwarded client */
 	struct node_forward *forward;  /* not NULL: a forwarded client */
 	bool paused;                   /* not reading from this client, which is over a limit */
@@ -77,6 +78,16 @@ struct node_peer {
 	struct log_limit changes;
 	uv_timer_t retry;
 	struct node_peer *prev, *next;
+};
+
+/* The search for the original of this node: see clone.c. */
+struct node_probe {
+	struct net_identity identity;
+	struct net_conn *conn; /* NULL: no attempt is in progress */
+	char address[WIRE_TEXT_MAX], host[CONFIG_HOST_MAX + 1];
+	bool has_reached_self, has_found;
+	uint64_t due_ms;
+	char logged_clone[NET_NAME_BYTES]; /* the last host that has found this node as its original */
 };
 
 /* Counters since the start of the process, besides those in struct replica_counts. */
@@ -116,6 +127,9 @@ struct node {
 	bool has_listen_option, is_address_configured; /* see replica_set_address() */
 	bool is_address_gone;                          /* at the last check */
 	uint64_t address_check_ms;                     /* when the next check is due */
+	int unlogged_missing; /* why the address is missing; 0: it is not, or that was logged */
+	struct node_probe probe;
+	bool was_clone; /* in the last turn */
 	struct node_peer *peers;
 	struct node_conn *conns, *dirty, *paused;
 	struct node_forward *forwards;
@@ -162,8 +176,20 @@ int founders_check(const struct node *n, struct rfs_err *err);
  * of listen_probe(). */
 int own_address_find(struct node *n, const struct node_opts *opts, struct rfs_err *err);
 int own_address_listen_on_spare(struct node *n, struct rfs_err *err);
-/* In each turn: if the address has disappeared, log that, and listen on the spare address. */
+/* In each turn: if the address has disappeared, listen on the spare address. */
 void own_address_check(struct node *n);
+/* No original has answered. If the address is missing, log that once, with the advice to move. */
+void own_address_log_missing(struct node *n);
+
+/* clone.c */
+struct replica_run clone_run_of(const struct net_conn *c);
+/* See net_identity.judge_hello. */
+int clone_check_hello(void *node, const struct wire_hello *h, const char *name,
+                      struct rfs_err *err);
+void clone_take_client(struct node *n, const struct net_peer *peer); /* it may be a clone */
+void clone_look_for_original(struct node *n);                        /* if there is a reason */
+void clone_work(struct node *n);                                     /* in each turn */
+void clone_stop(struct node *n); /* asynchronous: see n->closing */
 
 /* keyring.c */
 extern const struct replica_keyring node_keyring;

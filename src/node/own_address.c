@@ -124,7 +124,7 @@ int own_address_find(struct node *n, const struct node_opts *opts, struct rfs_er
 	(void)explain_missing(n, rc, err);
 	if (opts->missing_host == NULL)
 		return rc;
-	log_error("%s", err->msg);
+	n->unlogged_missing = rc;
 	memcpy(opts->missing_host, self->host, sizeof(self->host));
 	n->is_isolated = true;
 	n->on_leader = NULL;
@@ -144,6 +144,17 @@ int own_address_listen_on_spare(struct node *n, struct rfs_err *err)
 	return 0;
 }
 
+void own_address_log_missing(struct node *n)
+{
+	struct rfs_err err = {0};
+
+	if (n->unlogged_missing == 0)
+		return;
+	(void)explain_missing(n, n->unlogged_missing, &err);
+	log_error("%s", err.msg);
+	n->unlogged_missing = 0;
+}
+
 void own_address_check(struct node *n)
 {
 	struct rfs_err err = {0};
@@ -154,11 +165,12 @@ void own_address_check(struct node *n)
 	n->address_check_ms = clock_mono_ms() + CHECK_MS;
 	n->is_address_gone = net_listener_is_stranded(n->listener);
 	if (n->is_address_gone && !was_gone) {
-		(void)explain_missing(n, -EADDRNOTAVAIL, &err);
-		log_error("%s", err.msg);
+		n->unlogged_missing = -EADDRNOTAVAIL;
+		clone_look_for_original(n);
 		if (n->spare == NULL && own_address_listen_on_spare(n, &err) != 0)
 			log_warn("%s", err.msg);
 	} else if (was_gone && !n->is_address_gone) {
+		n->unlogged_missing = 0;
 		log_info("this host has the node's address %s again", n->self.host);
 	}
 }

@@ -45,6 +45,10 @@ static void on_retry(uv_timer_t *t)
 	RFS_MAGIC_CHECK(p, PEER_MAGIC);
 	if (p->net != NULL || n->stopping || n->is_isolated)
 		return;
+	if (n->probe.has_found) {
+		(void)uv_timer_start(&p->retry, on_retry, PEER_RETRY_MAX, 0);
+		return;
+	}
 	(void)snprintf(p->address, sizeof(p->address), "%s",
 	               replica_next_address(n->replica, p->id));
 	if (config_parse_endpoint(p->address, p->host, &p->port) == 0) {
@@ -173,6 +177,7 @@ static const char log_changes[] =
 static void peer_on_ready(struct net_conn *c)
 {
 	struct node_peer *p = peer_of(c);
+	const struct replica_run run = clone_run_of(c);
 	struct node *n = p->node;
 
 	rfs_check(net_conn_peer(c)->id == p->id);
@@ -181,6 +186,8 @@ static void peer_on_ready(struct net_conn *c)
 	p->up = true;
 	p->logged_error = 0;
 	p->retry_span_ms = 0;
+	node_set_time(n);
+	replica_reach_run(n->replica, &run);
 	replica_reached_node(n->replica, p->id);
 	if (log_limit_allows(&p->changes, log_changes))
 		log_info("connected to node %llu at %s, protocol version %u%s", ull(p->id),
@@ -203,6 +210,7 @@ static void peer_on_frame(struct net_conn *c, const struct frame *f)
 static bool is_expected(const struct node_peer *p, const struct rfs_err *err)
 {
 	return (err->code == 0 || err->code == -EPIPE || err->code == -ECONNRESET ||
+	        err->code == -EEXIST ||
 	        err->code == -ECONNREFUSED) &&
 	       (!p->member || clock_mono_ms() - p->down_ms < PEER_RESTART_MS);
 }
@@ -230,7 +238,8 @@ static void peer_on_close(struct net_conn *c, const struct rfs_err *err)
 	struct node_peer *p = peer_of(c);
 	struct node *n = p->node;
 	bool was_up = p->up;
-	bool is_refused = err->code == RFS_EIDENTITY || err->code == RFS_EVERSION;
+	bool is_refused = err->code == RFS_EIDENTITY || err->code == RFS_EVERSION ||
+(err->code == -EEXIST && n->was_clone);
 
 	p->net = NULL;
 	p->up = p->dirty = false;
@@ -239,10 +248,11 @@ static void peer_on_close(struct net_conn *c, const struct rfs_err *err)
 		return;
 	}
 	log_closed(p, was_up, err);
-	if (was_up) {
-		node_set_time(n);
+	node_set_time(n);
+	if (was_up)
 		replica_lost_node(n->replica, p->id);
-	}
+	else if (err->code == -EEXIST)
+		replica_note_refused_run(n->replica);
 	(void)uv_timer_start(
 	        &p->retry, on_retry,
 	        is_refused && !replica_has_untried_address(n->replica, p->id)

@@ -222,6 +222,11 @@ void addresses_lost(struct addresses *as, raft_id id)
 	rt->is_connected = false;
 }
 
+void addresses_forget_announced(struct addresses *as, raft_id id)
+{
+	get_route(as, id)->announced[0] = '\0';
+}
+
 /* ---- what other nodes say ---- */
 
 static void take_rumor(struct addresses *as, raft_id id, const char *address)

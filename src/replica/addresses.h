@@ -28,6 +28,8 @@ const char *addresses_next(struct addresses *as, raft_id id);
 bool addresses_has_untried(struct addresses *as, raft_id id);
 void addresses_reached(struct addresses *as, raft_id id);
 void addresses_lost(struct addresses *as, raft_id id);
+/* The last hello of node `id` came from a clone. */
+void addresses_forget_announced(struct addresses *as, raft_id id);
 
 void addresses_receive(struct addresses *as, raft_id from, uint64_t incarnation,
                        const struct wire_addresses *m);

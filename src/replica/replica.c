@@ -305,6 +305,7 @@ static void make_parts(struct replica *r, const struct replica_shell *shell)
 	r->comparison = comparison_new(core, r->lineage_file, r->lineage, r->checking, &r->opts);
 	r->members = members_new(core, r->incarnations);
 	r->addresses = addresses_new(core, r->incarnations, r->members);
+	r->runs = runs_new(core);
 	r->settings = settings_new(core, r->changes, r->incarnations, &r->opts);
 	if (shell->keyring != NULL) {
 		r->trust = trust_new(core);
@@ -416,6 +417,7 @@ void replica_free(struct replica *r, struct store **store)
 	trust_free(r->trust);
 	free(r->settings);
 	free(r->addresses);
+	free(r->runs);
 	free(r->members);
 	free(r->comparison);
 	free(r->lineage);

@@ -126,6 +126,7 @@ struct replica_opts {
 	/* In `dir`; string constants. */
 	const char *log_name, *incarnations_name, *lineage_name;
 	char hostname[WIRE_AUTHOR_BYTES];         /* for the status; may be "" */
+	uint64_t run;                             /* for the status */
 	/* If `append_bytes_max` or an option after it is 0, replica_open() chooses a value.
 	 * It also sets `incarnation`. */
 	struct raft_opts raft;
@@ -253,6 +254,34 @@ bool replica_take_hello(struct replica *r, raft_id id, uint64_t incarnation, con
 const char *replica_next_address(struct replica *r, raft_id id);
 /* After a failed attempt: whether the next one has another address, and so need not wait long. */
 bool replica_has_untried_address(struct replica *r, raft_id id);
+
+/* ---- clones: see runs.h ---- */
+
+/* A process of another node, according to its hello or its answer to a hello. */
+struct replica_run {
+	raft_id id;
+	uint64_t incarnation;
+	uint64_t number;  /* the run; 0: the program is older than version 4 */
+	const void *conn; /* only identifies an accepted connection */
+};
+
+/* Check a hello, after replica_accept_node(). `from` is the sender's IP address. Error: -EEXIST: another
+ * process answers as this node. Otherwise call replica_accept_run() before replica_take_hello(). */
+int replica_check_run(struct replica *r, const struct replica_run *run, const char *from,
+                      struct rfs_err *err);
+void replica_accept_run(struct replica *r, const struct replica_run *run);
+/* Call this before each replica_receive(). false: drop the message, and close the connection. */
+bool replica_hear_run(struct replica *r, const struct replica_run *run);
+void replica_close_run(struct replica *r, const struct replica_run *run);
+/* This node has opened a connection to `run`. Call this before replica_reached_node(). */
+void replica_reach_run(struct replica *r, const struct replica_run *run);
+/* Another node has refused the hello of this one with -EEXIST. */
+void replica_note_refused_run(struct replica *r);
+/* Whether another process with this node's id has answered at this node's address in the log. */
+void replica_set_original_found(struct replica *r, bool is_found);
+/* A clone of this node has connected from the IP address `from`, to look for its original. */
+void replica_note_own_clone(struct replica *r, const char *from);
+bool replica_is_clone(const struct replica *r); /* then no client may get an answer */
 
 /* ---- turns: see the first comment ---- */
 

@@ -24,6 +24,7 @@
 #include "receiver.h"
 #include "repair.h"
 #include "roster_requests.h"
+#include "runs.h"
 #include "scrubbing.h"
 #include "sessions.h"
 #include "settings.h"
@@ -41,6 +42,7 @@ struct replica {
 	struct incarnations *incarnations;
 	struct members *members;
 	struct addresses *addresses;
+	struct runs *runs;
 	struct changed_objects *changed;
 	struct clients *clients;
 	struct keepers *keepers;

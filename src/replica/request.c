@@ -93,6 +93,7 @@ void replica_reached_node(struct replica *r, raft_id id)
 void replica_lost_node(struct replica *r, raft_id id)
 {
 	addresses_lost(r->addresses, id);
+	runs_lose(r->runs, id);
 	(void)core_step(r->core, (struct raft_event){.kind = RAFT_EV_PEER_DOWN, .peer = id});
 }
 
@@ -127,6 +128,55 @@ const char *replica_next_address(struct replica *r, raft_id id)
 bool replica_has_untried_address(struct replica *r, raft_id id)
 {
 	return addresses_has_untried(r->addresses, id);
+}
+
+/* ---- clones ---- */
+
+int replica_check_run(struct replica *r, const struct replica_run *run, const char *from,
+                      struct rfs_err *err)
+{
+	return runs_check(r->runs, run, from, err);
+}
+
+void replica_accept_run(struct replica *r, const struct replica_run *run)
+{
+	runs_accept(r->runs, run);
+}
+
+bool replica_hear_run(struct replica *r, const struct replica_run *run)
+{
+	return runs_hear(r->runs, run);
+}
+
+void replica_close_run(struct replica *r, const struct replica_run *run)
+{
+	runs_close(r->runs, run);
+}
+
+void replica_reach_run(struct replica *r, const struct replica_run *run)
+{
+	if (runs_reach(r->runs, run))
+		addresses_forget_announced(r->addresses, run->id);
+}
+
+void replica_note_refused_run(struct replica *r)
+{
+	runs_note_refusal(r->runs);
+}
+
+void replica_set_original_found(struct replica *r, bool is_found)
+{
+	runs_set_original_found(r->runs, is_found);
+}
+
+void replica_note_own_clone(struct replica *r, const char *from)
+{
+	runs_note_own_clone(r->runs, from);
+}
+
+bool replica_is_clone(const struct replica *r)
+{
+	return runs_is_clone(r->runs);
 }
 
 /* ---- clients ---- */

@@ -41,6 +41,7 @@ static void fill_member(struct replica *r, struct wire_status *st, raft_id id)
 	m->up = id == core_id(r->core) || sh->version_of(sh->ctx, id) != 0;
 	m->is_full = space_is_full_at(r->space, id);
 	snapshots_get_status(r->snapshots, m);
+	runs_get_status(r->runs, m);
 	if (host != NULL)
 		copy_text(m->name, sizeof(m->name), host->name);
 	copy_text(m->address, sizeof(m->address), addresses_of(r->addresses, id));
@@ -169,6 +170,7 @@ void replica_get_status(struct replica *r, struct wire_status *st)
 	store_get_counts(core_store(r->core), &counts);
 	st->node_id = core_id(r->core);
 	st->incarnation = r->incarnation;
+	st->run = o->run;
 	st->date_ms = core_date_ns(r->core) / 1000000u;
 	st->uptime_ms = core_now_ms(r->core) - r->started_ms;
 	copy_text(st->address, sizeof(st->address), core_address_of(r->core, core_id(r->core)));
