@@ -1,4 +1,4 @@
-/* Finds out whether this node is a clone, and then keeps clients away from it (src/replica/runs.h).
+/* Finds out whether this node is a clone, and then keeps clients and other nodes away from it (src/replica/runs.h).
  *
  * A node that does not listen on its address in the log has either moved, or is a clone. It connects to
  * that address as a client, with a random number in the hello. If a node with the same id answers, and
@@ -15,8 +15,9 @@
 
 static const char *advice_for_clone(const struct node *n)
 {
-	return n->has_roster ? "To make it a fresh host, type there: raftctl leave --clone"
-	                     : "Stop its node, and delete the node's directory there";
+	return n->has_roster ? "To make the clone a fresh host, type on it: raftctl leave --clone"
+	                     : "Stop raftd on the clone. To let it replace the original, stop that "
+	                       "one first";
 }
 
 static int explain_clone(const struct node *n, struct rfs_err *err)
@@ -57,7 +58,7 @@ int clone_check_hello(void *node, const struct wire_hello *h, const char *name, 
 		n->probe.has_reached_self = true;
 		return 0;
 	}
-	if (is_from_node ? n->probe.has_found : replica_is_clone(n->replica))
+	if (replica_is_clone(n->replica))
 		return explain_clone(n, err);
 	node_set_time(n);
 	return is_from_node ? replica_check_run(n->replica, &run, strip_port(name, host), err) : 0;
@@ -169,14 +170,11 @@ static void report_change(struct node *n)
 	datadir_note_failure(n->dir.lock_fd, n->was_clone ? &err : NULL);
 }
 
-/* A clone that has found the original stays away from the other nodes, so that it does not take over
- * while the original restarts. */
 static void close_connections(struct node *n)
 {
 	for (struct node_conn *c = n->conns; c != NULL; c = c->next)
-		if (c->peer_id == 0 || n->probe.has_found)
-			net_conn_close(c->net);
-	for (struct node_peer *p = n->peers; p != NULL && n->probe.has_found; p = p->next)
+		net_conn_close(c->net);
+	for (struct node_peer *p = n->peers; p != NULL; p = p->next)
 		if (p->net != NULL)
 			net_conn_close(p->net);
 }

@@ -45,7 +45,7 @@ static void on_retry(uv_timer_t *t)
 	RFS_MAGIC_CHECK(p, PEER_MAGIC);
 	if (p->net != NULL || n->stopping || n->is_isolated)
 		return;
-	if (n->probe.has_found) {
+	if (replica_is_clone(n->replica)) {
 		(void)uv_timer_start(&p->retry, on_retry, PEER_RETRY_MAX, 0);
 		return;
 	}
@@ -210,7 +210,7 @@ static void peer_on_frame(struct net_conn *c, const struct frame *f)
 static bool is_expected(const struct node_peer *p, const struct rfs_err *err)
 {
 	return (err->code == 0 || err->code == -EPIPE || err->code == -ECONNRESET ||
-	        err->code == -EEXIST ||
+	        err->code == -EEXIST || err->code == -EALREADY ||
 	        err->code == -ECONNREFUSED) &&
 	       (!p->member || clock_mono_ms() - p->down_ms < PEER_RESTART_MS);
 }
@@ -238,8 +238,7 @@ static void peer_on_close(struct net_conn *c, const struct rfs_err *err)
 	struct node_peer *p = peer_of(c);
 	struct node *n = p->node;
 	bool was_up = p->up;
-	bool is_refused = err->code == RFS_EIDENTITY || err->code == RFS_EVERSION ||
-(err->code == -EEXIST && n->was_clone);
+	bool is_refused = err->code == RFS_EIDENTITY || err->code == RFS_EVERSION;
 
 	p->net = NULL;
 	p->up = p->dirty = false;

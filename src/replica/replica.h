@@ -265,8 +265,8 @@ struct replica_run {
 	const void *conn; /* only identifies an accepted connection */
 };
 
-/* Check a hello, after replica_accept_node(). `from` is the sender's IP address. Error: -EEXIST: another
- * process answers as this node. Otherwise call replica_accept_run() before replica_take_hello(). */
+/* Check a hello, after replica_accept_node(). `from` is the sender's IP address. Errors: -EEXIST: another
+ * process answers as this node; -EALREADY: the same run does. Otherwise call replica_accept_run() before replica_take_hello(). */
 int replica_check_run(struct replica *r, const struct replica_run *run, const char *from,
                       struct rfs_err *err);
 void replica_accept_run(struct replica *r, const struct replica_run *run);
@@ -281,7 +281,7 @@ void replica_note_refused_run(struct replica *r);
 void replica_set_original_found(struct replica *r, bool is_found);
 /* A clone of this node has connected from the IP address `from`, to look for its original. */
 void replica_note_own_clone(struct replica *r, const char *from);
-bool replica_is_clone(const struct replica *r); /* then no client may get an answer */
+bool replica_is_clone(const struct replica *r); /* then close and refuse all connections */
 
 /* ---- turns: see the first comment ---- */
 

@@ -39,7 +39,7 @@ struct runs {
 	struct core *core;
 	struct record records[RECORDS_MAX];
 	struct refusals refusals; /* of this node, since it has last reached another one */
-	bool is_original_found;
+	bool is_refused, is_original_found;
 	struct sighting clone; /* of this node */
 };
 
@@ -118,6 +118,10 @@ int runs_check(struct runs *rs, const struct replica_run *run, const char *from,
 
 	if (may_connect(rs, r, run->number))
 		return 0;
+	/* Over a slow link, the rest of a connection can arrive long after its sender has closed it. */
+	if (r->accepted.conn != NULL && r->accepted.number == run->number)
+		return rfs_err_set(err, -EALREADY, "node %llu has another connection to this node",
+		                   ull(run->id));
 	add_refusal(rs, &r->refusals);
 	if (proves_clone(&r->refusals))
 		note_sighting(rs, &r->clone, from);
@@ -179,6 +183,8 @@ void runs_lose(struct runs *rs, raft_id id)
 void runs_note_refusal(struct runs *rs)
 {
 	add_refusal(rs, &rs->refusals);
+	/* If the nodes disagree, the process that the leader has chosen continues. */
+	rs->is_refused |= proves_clone(&rs->refusals) && core_status(rs->core).leader == 0;
 }
 
 void runs_set_original_found(struct runs *rs, bool is_found)
@@ -193,7 +199,7 @@ void runs_note_own_clone(struct runs *rs, const char *from)
 
 bool runs_is_clone(const struct runs *rs)
 {
-	return rs->is_original_found || proves_clone(&rs->refusals);
+	return rs->is_original_found || rs->is_refused;
 }
 
 /* ---- status ---- */

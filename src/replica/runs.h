@@ -10,7 +10,8 @@
  * because it tries the address in the log first.
  *
  * A node knows that it is a clone if the others keep refusing it, or if it finds another process with
- * its id at its address in the log. It then serves no data. Nothing of this is stored on disk. */
+ * its id at its address in the log. It then serves no data, and stays away from the other nodes, so
+ * that it does not take over while the original restarts. A restart of the clone ends that. */
 #ifndef RFS_REPLICA_RUNS_H
 #define RFS_REPLICA_RUNS_H
 
