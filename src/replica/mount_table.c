@@ -8,9 +8,11 @@
 #include "../base/hash.h"
 #include "../base/mem.h"
 
-/* Containers can share a certificate and a mount point, but have different host names. */
+/* Containers can share a certificate and a mount point, but have different host names. Clones
+ * have even the same host name, and differ only in their runs: they are *twins*. */
 struct mount_key {
 	char host[ROSTER_KEY_BYTES], hostname[WIRE_AUTHOR_BYTES], mount_point[WIRE_TEXT_MAX];
+	uint64_t run;
 };
 
 struct mount_entry {
@@ -90,6 +92,35 @@ static bool make_room(struct mount_table *t, const char *host)
 	return oldest != NULL;
 }
 
+static bool is_running(const struct mount_entry *e, uint64_t now_ms)
+{
+	return e->conn != NULL && e->report.state != WIRE_MOUNT_UNMOUNTED &&
+	       now_ms <= e->heard_ms + MOUNT_LOST_MS;
+}
+
+static bool are_twins(const struct mount_entry *a, const struct mount_entry *b)
+{
+	return a != b && memcmp(&a->key, &b->key, offsetof(struct mount_key, run)) == 0;
+}
+
+/* A twin that does not run may be the predecessor of `e`. */
+static void remove_ended_twins(struct mount_table *t, const struct mount_entry *e, uint64_t now_ms)
+{
+	for (struct mount_entry *twin = t->entries, *next; twin != NULL; twin = next) {
+		next = twin->hh.next;
+		if (are_twins(twin, e) && !is_running(twin, now_ms))
+			remove_entry(t, twin);
+	}
+}
+
+static bool has_connected_twin(const struct mount_table *t, const struct mount_entry *e)
+{
+	for (const struct mount_entry *twin = t->entries; twin != NULL; twin = twin->hh.next)
+		if (twin->conn != NULL && are_twins(twin, e))
+			return true;
+	return false;
+}
+
 /* Returns the entry for `key`, which then belongs to `conn`; NULL: there is no room. */
 static struct mount_entry *claim_entry(struct mount_table *t, const void *conn,
                                        const struct mount_key *key, struct mount_entry *found)
@@ -112,9 +143,11 @@ static struct mount_entry *claim_entry(struct mount_table *t, const void *conn,
 bool mount_table_take_report(struct mount_table *t, const void *conn, const char *host,
                              const struct wire_mount *report, uint64_t now_ms)
 {
-	struct mount_key key = {0};
+	struct mount_key key;
 	struct mount_entry *e;
 
+	memset(&key, 0, sizeof(key)); /* also the padding */
+	key.run = report->run;
 	(void)snprintf(key.host, sizeof(key.host), "%s", host);
 	(void)snprintf(key.hostname, sizeof(key.hostname), "%s", report->hostname);
 	(void)snprintf(key.mount_point, sizeof(key.mount_point), "%s", report->mount_point);
@@ -124,6 +157,8 @@ bool mount_table_take_report(struct mount_table *t, const void *conn, const char
 		if (report->state == WIRE_MOUNT_UNMOUNTED && e != NULL && e->conn != NULL)
 			return true;
 		e = claim_entry(t, conn, &key, e);
+		if (e != NULL)
+			remove_ended_twins(t, e, now_ms);
 	}
 	if (e == NULL)
 		return false;
@@ -136,7 +171,9 @@ void mount_table_conn_lost(struct mount_table *t, const void *conn)
 {
 	struct mount_entry *e = entry_of_conn(t, conn);
 
-	if (e != NULL)
+	if (e != NULL && has_connected_twin(t, e))
+		remove_entry(t, e);
+	else if (e != NULL)
 		e->conn = NULL;
 }
 

@@ -5,7 +5,8 @@
  * that no longer report; the other nodes still know them.
  *
  * With a roster, a host is identified by its public key, because a new host can get the name of an old
- * one. Without a roster, it is identified by its name as an author.
+ * one. Without a roster, it is identified by its name as an author. The mounts of clones have an
+ * entry each while they run. Only the last of them can be lost, because the others look like restarts.
  *
  * Times are milliseconds of a monotonic clock. */
 #ifndef RFS_REPLICA_MOUNT_TABLE_H

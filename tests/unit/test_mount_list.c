@@ -112,6 +112,26 @@ START_TEST(test_the_end_of_a_process_does_not_hide_its_successor)
 }
 END_TEST
 
+static void report_run(size_t node, size_t run, uint64_t now_ms)
+{
+	const struct wire_mount m = {.mount_point = "/mnt", .run = run};
+
+	ck_assert(mount_table_take_report(nodes[node], &conns[run], "web", &m, now_ms));
+}
+
+START_TEST(test_clones_are_listed_while_they_run_and_a_restart_leaves_no_lost_mount)
+{
+	for (size_t i = 0; i < 4; i++)
+		report_run(i % 2, 1 + i / 2, 0);
+	ck_assert_uint_eq(fetch(NULL, 1), 2);
+	for (size_t i = 0; i < 4; i++)
+		mount_table_conn_lost(nodes[i % 2], &conns[1 + i / 2]);
+	ck_assert_str_eq(only_state(2), "lost");
+	report_run(0, 3, 3);
+	ck_assert_str_eq(only_state(4), "ok");
+}
+END_TEST
+
 START_TEST(test_the_roster_adds_silent_hosts_and_removes_those_that_have_left)
 {
 	roster_add_host(&roster, &(struct roster_host){.name = "name", .key = "web"});
@@ -170,6 +190,7 @@ int main(void)
 	tcase_add_test(c, test_a_mount_is_lost_when_no_node_hears_from_it);
 	tcase_add_test(c, test_an_unmounted_mount_is_shown_only_if_its_host_should_have_one);
 	tcase_add_test(c, test_the_end_of_a_process_does_not_hide_its_successor);
+	tcase_add_test(c, test_clones_are_listed_while_they_run_and_a_restart_leaves_no_lost_mount);
 	tcase_add_test(c, test_the_roster_adds_silent_hosts_and_removes_those_that_have_left);
 	tcase_add_test(c, test_the_table_is_bounded_for_a_connection_a_host_and_all_hosts);
 	tcase_add_test(c, test_the_text_stays_short_and_printable_and_shows_faults_first);

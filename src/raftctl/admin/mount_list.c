@@ -54,6 +54,15 @@ static int compare_entries(const void *a, const void *b)
 	return order != 0 ? order : (rank_of(a) > rank_of(b)) - (rank_of(a) < rank_of(b));
 }
 
+/* Clones mount at the same place. `m` has a higher rank than the `n` entries that were kept. */
+static bool is_another_mount(const struct wire_mount *kept, size_t n, const struct wire_mount *m)
+{
+	for (; n > 0 && compare_places(&kept[n - 1], m) == 0; n--)
+		if (kept[n - 1].run == m->run || !mount_is_running(m))
+			return false;
+	return true;
+}
+
 static void drop_older_entries(struct mount_list *list)
 {
 	size_t kept = 0;
@@ -61,7 +70,7 @@ static void drop_older_entries(struct mount_list *list)
 	if (list->n > 0)
 		qsort(list->at, list->n, sizeof(*list->at), compare_entries);
 	for (size_t i = 0; i < list->n; i++)
-		if (kept == 0 || compare_places(&list->at[kept - 1], &list->at[i]) != 0)
+		if (is_another_mount(list->at, kept, &list->at[i]))
 			list->at[kept++] = list->at[i];
 	list->n = kept;
 }
