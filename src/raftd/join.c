@@ -198,6 +198,39 @@ static int check_rebuild_address(const char *address, struct rfs_err *err)
 	        node.host);
 }
 
+static bool is_node_heard(struct asker *a, const struct client_opts *opts, raft_id id)
+{
+	struct survey *s;
+	bool is_heard = false;
+
+	uv_update_time(&a->loop);
+	s = survey_start(a->client, opts->nodes, opts->n_nodes, ASK_MS, ASK_MS, NULL, NULL);
+	while (s->pending > 0)
+		(void)uv_run(&a->loop, UV_RUN_ONCE);
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+		const struct wire_member *m = survey_member_of(&n->status, id);
+
+		is_heard |= (n->reachable && n->at.id == id) || (m != NULL && m->run != 0);
+	}
+	survey_end(s);
+	return is_heard;
+}
+
+/* The node of this host is stopped. The others may still report it for a moment after a power loss. */
+static int check_no_original(struct asker *a, const struct client_opts *opts, raft_id id,
+                             struct rfs_err *err)
+{
+	for (unsigned i = 0; is_node_heard(a, opts, id); i++) {
+		if (i == 2)
+			return rfs_err_set(err, RFS_ECONFIG,
+			                   "nothing was rebuilt, because another process runs as node "
+			                   "%llu. Is this host a clone?",
+			                   ull(id));
+		uv_sleep(ASK_MS);
+	}
+	return 0;
+}
+
 int join_rebuild(const struct config *cfg, raft_id id, const char *address, const char *dir,
                  struct tls_context *tls, struct rfs_err *err)
 {
@@ -217,6 +250,10 @@ int join_rebuild(const struct config *cfg, raft_id id, const char *address, cons
 		return rfs_err_set(err, -EINVAL, "cannot rebuild the node: %s lists no other node",
 		                   cfg->path);
 	asker_open(&a, &opts);
+	if (check_no_original(&a, &opts, id, err) != 0) {
+		asker_close(&a);
+		return err->code;
+	}
 	if (cfg->tls.managed[0] != '\0')
 		rc = ask_cluster(&a, WIRE_ADMIN_EXPECT, id, "");
 	if (rc == 0)

@@ -10,6 +10,7 @@
 #include "../../datadir/paths.h"
 #include "../core/confirm.h"
 #include "host_backups.h"
+#include "host_clone.h"
 #include "host_cluster.h"
 #include "host_command.h"
 #include "host_data.h"
@@ -21,6 +22,8 @@ static int check_removal(const struct host *h, struct host_view *view, struct rf
 {
 	if (host_view_node(h, h->id, view, err) != 0)
 		return err->code;
+	if (view->is_clone)
+		return host_refuse_clone(h, err);
 	if (view->is_voter && view->other_voters == 0)
 		return rfs_err_set(err, -EBUSY,
 		                   "node %llu is the last node, so the cluster would end",
@@ -98,6 +101,10 @@ static int begin_leaving(struct host *h, struct rfs_err *err)
 	char dir[PATH_MAX];
 	int rc = remove_from_cluster(h, &is_unmounted, &why);
 
+	if (rc == -ENOTUNIQ) {
+		*err = why;
+		return rc;
+	}
 	if (rc == 0) {
 		host_print_step("removed %s from the cluster", h->name);
 	} else if (rc == RFS_EIDENTITY && !ctl_interrupted()) {
@@ -119,6 +126,9 @@ static int ask_user(const struct host *h, struct rfs_err *err)
 {
 	if (host_option(h, "force") != NULL)
 		return 0;
+	if (host_option(h, "clone") != NULL)
+		return host_check_consent(
+		        ctl_confirm(h->ctl, "this machine stops being the host %s", h->name), err);
 	return host_check_consent(
 	        ctl_confirm(h->ctl, "%s leaves cluster %s, and its data and keys are deleted",
 	                    h->name, h->cluster),
@@ -132,24 +142,38 @@ static int end_dry_run(const struct host *h, struct rfs_err *err)
 	struct host_view view;
 
 	if (h->state == HOST_READY && host_has_node(h) && host_option(h, "force") == NULL &&
-	    check_removal(h, &view, &why) != 0 && why.code != RFS_EIDENTITY)
+	    host_option(h, "clone") == NULL && check_removal(h, &view, &why) != 0 &&
+	    why.code != RFS_EIDENTITY)
 		return refuse_to_leave(&why, err);
 	host_print_step("nothing was changed, because of --dry-run");
 	return 0;
 }
 
+/* The cluster keeps the member and the certificate, because they belong to the original. */
+static int begin_leaving_as_clone(struct host *h, struct rfs_err *err)
+{
+	host_print_step("the cluster was not changed, and still has the host %s", h->name);
+	h->state = HOST_ABANDONED;
+	return host_save(h, err);
+}
+
 static int leave_cluster(struct host *h, struct rfs_err *err)
 {
-	bool affects_others;
+	const bool is_clone = host_option(h, "clone") != NULL;
+	bool affects_others, has_begun;
 
 	if (host_open(h, err) != 0)
 		return err->code;
-	affects_others = h->state == HOST_READY && leave_print_effects(h);
+	has_begun = h->state == HOST_REMOVED || h->state == HOST_ABANDONED;
+	if (!has_begun && !is_clone && host_check_not_clone(h, err) != 0)
+		return err->code;
+	affects_others = h->state == HOST_READY &&
+	                 (is_clone ? leave_print_local_effects(h) : leave_print_effects(h));
 	if (host_option(h, "dry-run") != NULL)
 		return end_dry_run(h, err);
 	if (host_check_interrupt(err) != 0 || (affects_others && ask_user(h, err) != 0))
 		return err->code;
-	if ((h->state == HOST_READY || h->state == HOST_UNFINISHED) && begin_leaving(h, err) != 0)
+	if (!has_begun && (is_clone ? begin_leaving_as_clone(h, err) : begin_leaving(h, err)) != 0)
 		return err->code;
 	host_backups_remove(h);
 	if (h->runner->remove(h, err) != 0)
@@ -174,6 +198,7 @@ static int leave_run(struct ctl *ctl)
 
 static const struct ctl_option options[] = {
         {"force", NULL, "leave even if the cluster cannot remove this host"},
+        {"clone", NULL, "make this clone a fresh host, and do not change the cluster"},
         {"dry-run", NULL, "only say what would break"},
         CTL_OPTION_YES,
         {0},
@@ -194,8 +219,12 @@ static const char details[] =
         "nodes would have no majority. The data and the keys are then renamed to *.left-TIME\n"
         "instead of deleted. They are also kept if the cluster has removed this host earlier.\n"
         "\n"
-        "Exit codes: 0 done; 1 failed, or this is the last node; 2 wrong usage, or the host is\n"
-        "not set up; 3 too few nodes answer; 4 permission denied.\n";
+        "On a clone of a host that runs, the command refuses, even with --force. --clone asks no\n"
+        "node: it stops the mount and the node, and renames the data and the keys. The original\n"
+        "stays a member, and this machine can then join as a new host.\n"
+        "\n"
+        "Exit codes: 0 done; 1 failed, or this is the last node or a clone; 2 wrong usage, or the\n"
+        "host is not set up; 3 too few nodes answer; 4 permission denied.\n";
 
 const struct ctl_command cmd_leave = {
         .name = "leave",

@@ -9,6 +9,7 @@
 #include "../../tls/managed.h"
 #include "../core/survey.h"
 #include "host_address.h"
+#include "host_clone.h"
 #include "host_cluster.h"
 #include "host_command.h"
 #include "host_control.h"
@@ -33,10 +34,11 @@ struct move {
 
 /* What the nodes that answer say. */
 struct outlook {
-	bool has_node;    /* this host's node answers at its new address */
-	bool has_other;   /* another node answers */
-	bool is_settled;  /* there is a leader, and this host's roster has the present addresses */
-	raft_id old_node; /* another node whose release cannot follow a move; 0: none */
+	bool has_node;     /* this host's node answers at its new address */
+	bool has_other;    /* another node answers */
+	bool has_original; /* another machine runs this host's node */
+	bool is_settled;   /* there is a leader, and this host's roster has the present addresses */
+	raft_id old_node;  /* another node whose release cannot follow a move; 0: none */
 };
 
 /* ---- the addresses ---- */
@@ -139,7 +141,9 @@ static bool lists_addresses(const struct roster *r, const struct wire_status *st
 	return true;
 }
 
-static int ask_nodes(const struct move *m, struct outlook *out, struct rfs_err *err)
+/* `old`: also ask at this address, where the original of a clone would answer; may be NULL. */
+static int ask_nodes(const struct move *m, const struct config_node *old, struct outlook *out,
+                     struct rfs_err *err)
 {
 	const struct host *h = m->host;
 	struct ctl *client = host_connect(h, err);
@@ -154,7 +158,11 @@ static int ask_nodes(const struct move *m, struct outlook *out, struct rfs_err *
 		return err->code;
 	if (host_has_node(h))
 		client->nodes[0] = m->node;
+	if (old != NULL && !config_same_address(old, &m->node) &&
+	    client->n_nodes < CONFIG_NODES_MAX)
+		client->nodes[client->n_nodes++] = *old;
 	s = ctl_survey(client, ASK_MS, GRACE_MS);
+	out->has_original = old != NULL && host_has_original(h, s);
 	out->has_node = host_has_node(h) && s->nodes[0].reachable;
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
 		if (!n->reachable || n->at.id == h->id)
@@ -179,6 +187,8 @@ static int check_move(const struct move *m, const struct outlook *before, struct
 	const struct config_node *old = &m->config.nodes[0];
 	int rc;
 
+	if (before->has_original)
+		return host_refuse_clone(m->host, err);
 	if (config_same_address(old, &m->node))
 		return listen_probe(old->host) == 0 ? 0 : host_check_address(m->host->address, err);
 	if (before->old_node != 0)
@@ -239,7 +249,7 @@ static int wait_for_cluster(const struct move *m, struct rfs_err *err)
 
 	do {
 		uv_sleep(POLL_MS);
-		if (ask_nodes(m, &now, err) != 0)
+		if (ask_nodes(m, NULL, &now, err) != 0)
 			return err->code;
 	} while (!now.is_settled && clock_mono_ms() < deadline_ms);
 	if (now.is_settled) {
@@ -274,7 +284,7 @@ static int move_host(struct host *h, struct rfs_err *err)
 		                   path);
 	m.node = m.config.nodes[0];
 	if (parse_arguments(&m, err) != 0 || (host_has_node(h) && choose_node(&m, err) != 0) ||
-	    ask_nodes(&m, &before, err) != 0 ||
+	    ask_nodes(&m, host_has_node(h) ? &m.config.nodes[0] : NULL, &before, err) != 0 ||
 	    (host_has_node(h) && check_move(&m, &before, err) != 0) || write_files(&m, err) != 0)
 		return err->code;
 	if (h->foreground && !host_is_supervised(h)) {
@@ -302,7 +312,8 @@ static const char details[] =
         "\n"
         "Writes the new address to the cluster file, and restarts the node. The node keeps its\n"
         "data, and the directory stays mounted. The other hosts and the node's certificate\n"
-        "follow. This needs no majority. Repeating the command is safe.\n"
+        "follow. This needs no majority. Repeating the command is safe. It refuses on a clone,\n"
+        "while another machine answers as this host's node.\n"
         "\n"
         "If all hosts have new addresses, type the command on each of them, in any order, with\n"
         "the new ADDRESS of one node; the default port is 7001. The same ADDRESS works on all\n"

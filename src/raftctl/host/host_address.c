@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 #include "../../base/listen.h"
+#include "host_clone.h"
 
 /* Addresses for documentation (RFC 5737, RFC 3849). Only a default route leads to them. */
 #define FAR_IPV4 "203.0.113.1"
@@ -161,6 +162,8 @@ int host_check_unmoved(const struct host *h, struct rfs_err *err)
 {
 	struct config_node node = {0};
 
+	if (host_has_node(h) && host_check_not_clone(h, err) != 0)
+		return err->code;
 	if (config_parse_endpoint(h->address, node.host, &node.port) != 0 ||
 	    listen_probe(node.host) == 0)
 		return 0;

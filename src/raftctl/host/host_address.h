@@ -15,7 +15,7 @@ int host_choose_address(const char *contact, char address[CTL_ADDRESS_BYTES], st
 int host_check_name(const char *address, struct rfs_err *err);
 /* Check the same, and that a node can listen on `address`. */
 int host_check_address(const char *address, struct rfs_err *err);
-/* Check that this host still has the address of its node, if it has a node. */
+/* Check that this host is no clone, and still has the address of its node, if it has a node. */
 int host_check_unmoved(const struct host *h, struct rfs_err *err);
 bool host_is_port_free(const char *host, uint16_t port);
 /* Set h->api_port to the value of --api-port, or choose a free port. */

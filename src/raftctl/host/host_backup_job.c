@@ -13,6 +13,7 @@
 #include "../data/backup_order.h"
 #include "../data/backup_source.h"
 #include "host_backup_files.h"
+#include "host_clone.h"
 #include "host_cluster.h"
 
 struct job {
@@ -91,8 +92,10 @@ static int run_job(struct job *j, struct rfs_err *err)
 	struct ctl *client;
 	int rc;
 
-	/* A full disk may have no room for the report until the unfinished files are deleted. */
-	if (backup_dir_delete_partial(j->plan.dir, j->maker, err) != 0)
+	/* A clone may share the directory with the original, and would delete its files. A full disk may
+	 * have no room for the report until the unfinished files are deleted. */
+	if (host_check_not_clone(j->host, err) != 0 ||
+	    backup_dir_delete_partial(j->plan.dir, j->maker, err) != 0)
 		return err->code;
 	(void)snprintf(j->report.error, sizeof(j->report.error),
 	               "the backup was killed, or the host has stopped");

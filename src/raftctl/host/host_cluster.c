@@ -7,6 +7,7 @@
 #include "../admin/admin.h"
 #include "../core/node_names.h"
 #include "../core/verdict.h"
+#include "host_clone.h"
 
 #define GRACE_MS 2000u /* a node that answers this much later than the first one counts as down */
 
@@ -80,6 +81,8 @@ int host_view_node(const struct host *h, raft_id id, struct host_view *view, str
 	view->has_leader = leader.known;
 	view->is_refused = is_refused_by_others(s, id);
 	view->answers = node != NULL;
+	view->is_clone =
+	        id != 0 && id == h->id && host_find_original(h, s) == HOST_ORIGINAL_ANSWERS;
 	view->applied = node != NULL ? node->status.applied : 0;
 	view->progress = catch_up_of(s, id);
 	if (members != NULL)

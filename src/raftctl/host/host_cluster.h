@@ -10,6 +10,7 @@ struct host_view {
 	bool has_leader;
 	bool is_refused; /* no other node accepts this host, and at least one refuses it */
 	bool answers;    /* the node itself */
+	bool is_clone;   /* it is this host's node, but answers from another machine */
 	bool is_member;
 	bool is_voter;
 	bool is_settled; /* no change of the members is in progress */

@@ -223,8 +223,26 @@ bool leave_print_effects(const struct host *h)
 	}
 	if (host_has_node(h))
 		connections = print_api_clients(h);
+	if (!host_has_node(h))
+		host_print_step(
+		        "- its certificate is revoked, also for templates and clones of this "
+		        "host. To keep it valid for them, add --clone");
 	print_mount(&e, s);
 	if (e.client != NULL)
 		ctl_free_second(h->ctl, e.client);
 	return votes || connections > 0 || e.programs.n > 0;
+}
+
+bool leave_print_local_effects(const struct host *h)
+{
+	struct effects e = {.host = h};
+	const bool has_node = host_has_node(h);
+
+	host_print_step("when this machine stops being the host %s:", h->name);
+	if (has_node)
+		host_print_step("- node %llu stays a member. Unless another machine runs it, it is "
+		                "then down",
+		                ull(h->id));
+	print_mount(&e, NULL);
+	return has_node || e.programs.n > 0;
 }

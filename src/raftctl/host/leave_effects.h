@@ -7,5 +7,7 @@
 /* Print the effects, as far as they can be found out; changes nothing. Returns whether a program would
  * lose the mount or its connection, or the cluster a voter. */
 bool leave_print_effects(const struct host *h);
+/* The same for `leave --clone`. Asks no node. */
+bool leave_print_local_effects(const struct host *h);
 
 #endif

@@ -1,0 +1,152 @@
+/* Keeps the commands on a clone from acting for the original. */
+#include "host_clone.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+#include "../../base/clock.h"
+#include "../../base/listen.h"
+#include "../../base/log.h"
+#include "../../datadir/lock.h"
+#include "../admin/mount_list.h"
+#include "host_cluster.h"
+#include "host_mount_point.h"
+
+#define ASK_MS   2000u /* less than --timeout: a host must be able to leave a dead cluster quickly */
+#define GRACE_MS 700u
+#define POLL_MS  200u
+/* The nodes stop reporting a process that has ended silently within this time. */
+#define HEARD_MS (WIRE_MOUNT_REPORT_MS + 500u)
+
+static struct datadir_lock_state read_lock(const struct host *h)
+{
+	struct datadir_lock_state lock;
+	char dir[PATH_MAX];
+
+	(void)datadir_probe_lock(host_node_path(h, dir), &lock);
+	return lock;
+}
+
+/* ---- a host with a node ---- */
+
+static bool is_answer_of(const struct survey_node *n, raft_id id)
+{
+	return n->reachable && n->at.id == id;
+}
+
+/* Whether the node of this host runs, and may be connected to other nodes. */
+static bool may_be_connected(const struct host *h)
+{
+	const struct datadir_lock_state lock = read_lock(h);
+
+	return lock.is_held && lock.failure.code == 0;
+}
+
+enum host_original host_find_original(const struct host *h, const struct survey *s)
+{
+	const struct wire_status *own = NULL;
+	bool is_heard = false;
+
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
+		if (is_answer_of(n, h->id) && listen_probe(n->at.host) != -EADDRNOTAVAIL)
+			own = &n->status;
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+		const struct wire_member *m = survey_member_of(&n->status, h->id);
+
+		if (is_answer_of(n, h->id) && (own == NULL || own->run != n->status.run))
+			return HOST_ORIGINAL_ANSWERS;
+		is_heard |= m != NULL && m->run != 0 && (own == NULL || own->run != m->run);
+	}
+	/* A node that has lost its address does not answer there, but still connects to the others. */
+	return is_heard && (own != NULL || !may_be_connected(h)) ? HOST_ORIGINAL_HEARD
+	                                                         : HOST_ORIGINAL_NONE;
+}
+
+/* ---- a host that only mounts ---- */
+
+/* This host may use its key for other mount points too. */
+static enum host_original find_other_mount(const struct host *h, struct ctl *client,
+                                           const struct survey *s)
+{
+	char hostname[WIRE_AUTHOR_BYTES] = "";
+	struct mount_list mounts;
+	size_t n = 0;
+
+	(void)gethostname(hostname, sizeof(hostname) - 1);
+	mount_list_fetch(client, s, &mounts);
+	for (size_t i = 0; i < mounts.n; i++) {
+		const struct wire_mount *m = &mounts.at[i];
+
+		n += mount_is_running(m) && m->silent_ms < HEARD_MS &&
+		     strcmp(m->host, h->name) == 0 &&
+		     (strcmp(m->hostname, hostname) != 0 || strcmp(m->mount_point, h->mount) == 0);
+	}
+	free(mounts.at);
+	return n > 1 || (n == 1 && host_probe_mount(h) != 0) ? HOST_ORIGINAL_HEARD
+	                                                     : HOST_ORIGINAL_NONE;
+}
+
+/* ---- the checks ---- */
+
+static enum host_original ask_nodes(const struct host *h)
+{
+	struct rfs_err ignored = {0};
+	struct ctl *client = host_connect(h, &ignored);
+	enum host_original found;
+	const struct survey *s;
+
+	if (client == NULL) /* then the command cannot change the cluster either */
+		return HOST_ORIGINAL_NONE;
+	s = ctl_survey(client, ASK_MS, GRACE_MS);
+	found = host_has_node(h) ? host_find_original(h, s) : find_other_mount(h, client, s);
+	ctl_free_second(h->ctl, client);
+	return found;
+}
+
+int host_refuse_clone(const struct host *h, struct rfs_err *err)
+{
+	const bool is_default = strcmp(h->data_dir, HOST_DEFAULT_DATA_DIR) == 0;
+	char why[sizeof(h->name) + 80];
+
+	if (host_has_node(h))
+		(void)snprintf(why, sizeof(why),
+		               "this host is a clone: another machine runs node %llu", ull(h->id));
+	else
+		(void)snprintf(why, sizeof(why),
+		               "clones share this host's certificate: another machine mounts as %s",
+		               h->name);
+	return rfs_err_set(
+	        err, -ENOTUNIQ,
+	        "%s. Nothing was changed. To make this a fresh host, type: raftctl leave "
+	        "--clone%s%s",
+	        why, is_default ? "" : " --data-dir ", is_default ? "" : h->data_dir);
+}
+
+static bool confirm_original(const struct host *h, enum host_original found)
+{
+	const uint64_t end_ms = clock_mono_ms() + HEARD_MS;
+
+	for (bool is_last = false;
+	     found == HOST_ORIGINAL_HEARD && !is_last && !ctl_interrupted();) {
+		uv_sleep(POLL_MS);
+		is_last = clock_mono_ms() >= end_ms;
+		found = ask_nodes(h);
+	}
+	return found != HOST_ORIGINAL_NONE;
+}
+
+int host_check_not_clone(const struct host *h, struct rfs_err *err)
+{
+	const bool is_clone = (host_has_node(h) && read_lock(h).failure.code == -ENOTUNIQ) ||
+	                      confirm_original(h, ask_nodes(h));
+
+	if (host_check_interrupt(err) != 0)
+		return err->code;
+	return is_clone ? host_refuse_clone(h, err) : 0;
+}
+
+bool host_has_original(const struct host *h, const struct survey *s)
+{
+	return confirm_original(h, host_find_original(h, s));
+}

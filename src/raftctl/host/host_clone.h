@@ -1,0 +1,30 @@
+/* Finds out whether this host is a clone of another one that runs. A clone has the key of the
+ * original, so the cluster cannot tell their commands apart. Only what the nodes report counts, and
+ * not the machine's id or its MAC address: these also change when a machine is restored or migrated. */
+#ifndef RFS_RAFTCTL_HOST_HOST_CLONE_H
+#define RFS_RAFTCTL_HOST_HOST_CLONE_H
+
+#include "../core/survey.h"
+#include "host.h"
+
+enum host_original {
+	HOST_ORIGINAL_NONE,
+	/* Another node hears a process that this host does not run. That is also true for a moment after
+	 * this host has lost power or its address. */
+	HOST_ORIGINAL_HEARD,
+	HOST_ORIGINAL_ANSWERS, /* at an address that this host does not have */
+};
+
+/* What `s` says about another machine that runs the node of this host. Looking up a name blocks. */
+enum host_original host_find_original(const struct host *h, const struct survey *s);
+/* The same, but asks the nodes again while the result is HOST_ORIGINAL_HEARD. */
+bool host_has_original(const struct host *h, const struct survey *s);
+
+/* Ask the nodes, and check that no other machine runs the node of this host, or mounts with its key if
+ * it has no node. Also check that this host's node has not found an original, which may be restarting
+ * now. Error: -ENOTUNIQ, with the advice for a clone. */
+int host_check_not_clone(const struct host *h, struct rfs_err *err);
+
+int host_refuse_clone(const struct host *h, struct rfs_err *err); /* only sets that error */
+
+#endif
