@@ -253,6 +253,9 @@ void diagnose_membership(struct diagnosis *d)
 		d->explains_all = true;
 		return;
 	}
+	diagnose_clones(d);
+	if (d->explains_all)
+		return;
 	if (f->is_revoked && (!reception.is_accepted || reception.refusing != NULL))
 		report_revocation(d);
 	else if (f->has_record && reception.refusing != NULL && !reception.is_accepted &&

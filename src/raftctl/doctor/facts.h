@@ -133,6 +133,7 @@ struct facts {
 
 	struct node_facts nodes[CONFIG_NODES_MAX];
 	size_t n_nodes;
+	bool has_original; /* if `has_record`: another machine runs this host's node */
 	struct mount_facts *mounts;
 	size_t n_mounts;
 	struct unsafe_mount *unsafe_mounts;

@@ -11,6 +11,7 @@
 #include "../../tls/host_files.h"
 #include "../core/probe.h"
 #include "../keys/own_rights.h"
+#include "../host/host_clone.h"
 
 static bool is_fully_connected(const struct survey *s)
 {
@@ -79,7 +80,8 @@ static void forget_outdated_nodes(struct facts *f)
 		const struct node_facts *own = facts_own_node(f, n->at.id);
 
 		if (own != NULL && n->hidden && !own->lacks_address &&
-		    strcmp(own->at.host, n->at.host) == 0 && own->at.port == n->at.port)
+		    own->lock.failure.code != -ENOTUNIQ && strcmp(own->at.host, n->at.host) == 0 &&
+		    own->at.port == n->at.port)
 			f->nodes[own - f->nodes] = f->nodes[--f->n_nodes];
 	}
 }
@@ -141,6 +143,8 @@ void gather_facts(struct facts *f, struct ctl *connection, uint64_t timeout_ms)
 	for (size_t i = 0; i < f->n_nodes && !ctl_interrupted(); i++)
 		gather_node(f, &f->nodes[i], timeout_ms);
 	gather_senders(f, timeout_ms);
+	if (f->has_record && host_has_node(&f->host) && f->survey != NULL)
+		f->has_original = host_has_original(&f->host, f->survey);
 	gather_certificates(f, timeout_ms);
 	gather_rights(f, connection, timeout_ms);
 	if (f->config_err.code == 0)
