@@ -1,0 +1,31 @@
+"""The row of docs/emergencies.md about clones. test_clones.py runs it."""
+
+from clones import Clone
+from harness import check, equal
+from night import emergency
+
+CAUSES = ["cloned host"]
+
+
+@emergency("cloned host")
+def cloned_host(night):
+    first, original, _ = night.places
+    members = first.members()
+    with Clone(night.cluster, original, "copy") as clone:
+        for command in ["leave", "--yes"], ["leave", "--force"], ["move"]:
+            check("raftctl leave --clone" in clone.ctl(*command, code=1), f"{command} on a stopped clone does not name the way out")
+
+        clone.launch().wait_said("this node is a clone.*raftctl leave --clone")
+        check("raftctl move" not in clone.said(), clone.said())
+        clone.wait_said("is mounted at")
+        for command in ["rebuild"], ["move"], ["backups", "now"]:
+            check("is a clone" in clone.ctl(*command, code=1), f"{command} does not recognize the clone")
+        warning = night.find(original, f"a clone of node {original.id} runs on {clone.ip}", at_once=False, result="warning")
+        equal(warning.steps, [(None, f"raftctl leave --clone  # on {clone.ip}, and not on the original")], "the advice on the original")
+
+        night.solve(clone, true="to join the cluster", working=first, words={"NAME": "copy"})
+        equal(first.members(), {**members, 4: "voter"}, "the members after the clone has joined")
+        equal((clone / "file0").read_text(), night.files["file0"], "a file on the new host")
+        equal(len(list(clone.copy.glob(f"nodes.left-*/{original.id}/wal"))), 1, "copies of the clone's data")
+        clone.ctl("leave", "--yes")
+    equal(first.members(), members, "the members at the end")
