@@ -122,7 +122,7 @@ bool replica_is_diverged(const struct replica *r)
 
 bool replica_refuses_reads(const struct replica *r)
 {
-	return replica_is_damaged(r) || replica_is_diverged(r);
+	return replica_is_damaged(r) || replica_is_diverged(r) || replica_is_clone(r);
 }
 
 void replica_get_fingerprint(const struct replica *r, struct wire_fingerprint *f)
