@@ -121,7 +121,7 @@ void replica_propose(struct replica *r)
 	leases_expire(r->leases);
 	add_reservations(r);
 	changes_propose(r->changes);
-	slow_disk_work(r->slow_disk, !replica_is_damaged(r));
+	slow_disk_work(r->slow_disk, !replica_refuses_reads(r));
 	reads_start_round(r->reads);
 	if (r->registrar == NULL || registrar_is_idle(r->registrar)) {
 		members_promote(r->members);
