@@ -54,7 +54,6 @@ struct raft_peer {
 	uint64_t heard_ms; /* time of the peer's last answer in this term */
 	/* The peer's last acknowledgement was quick, but no quorum needed it: see replicate.c. */
 	bool is_spare;
-	bool is_late; /* the last acknowledgement of all sent entries was not quick */
 
 	/* Replicating: the unacknowledged entries begin after the larger of `flight_from` and
 	 * `match`. `flight` is a ring of opts.inflight_msgs_max places. It holds the last index of

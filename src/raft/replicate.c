@@ -65,7 +65,7 @@ void raft_leader_start_peer(struct raft *r, struct raft_peer *p)
 		p->flight = mem_calloc(r->opts.inflight_msgs_max, sizeof(*p->flight));
 	p->match = p->id == r->opts.id ? r->log.durable : 0;
 	p->round = 0;
-	p->is_spare = p->is_late = false;
+	p->is_spare = false;
 	p->heard_ms = r->now_ms;
 	p->sent_ms = r->now_ms;
 	p->asked_ms = r->now_ms;
@@ -149,16 +149,12 @@ void raft_leader_log_durable(struct raft *r)
 /* ---- answers ---- */
 
 /* Like peer_match(), but count all entries of the leader, even those that it is still syncing. A
- * peer is not needed just because the leader's disk is slower. A late peer does not count: it may
- * have been first only because the entries were held back for a faster one. */
+ * peer is not needed just because the leader's disk is slower. */
 static uint64_t match_or_own_last(const void *ctx, raft_id id)
 {
 	const struct raft *r = ctx;
-	const struct raft_peer *p = raft_peer_find(r, id);
 
-	if (id == r->opts.id)
-		return last_index(r);
-	return p != NULL && !p->is_late ? p->match : 0;
+	return id == r->opts.id ? last_index(r) : peer_match(r, id);
 }
 
 /* Whether this acknowledgement makes the peer spare: it came quickly, but later than those of a
@@ -166,7 +162,8 @@ static uint64_t match_or_own_last(const void *ctx, raft_id id)
  * should use whichever peers are fastest at that moment. */
 static bool shows_spare_peer(const struct raft *r, const struct raft_peer *p, raft_index index)
 {
-	return index + 1 >= p->next && !p->is_late &&
+	return index + 1 >= p->next &&
+	       r->now_ms - p->sent_ms <= r->opts.spare_delay_ms / SPARE_QUICK_PART &&
 	       index <= raft_conf_quorum(&r->conf, match_or_own_last, r);
 }
 
@@ -181,9 +178,6 @@ static void handle_accept(struct raft *r, struct raft_peer *p, const struct raft
 			                   "does not contain");
 			return;
 		}
-		if (m->pos.index + 1 >= p->next)
-			p->is_late =
-			        r->now_ms - p->sent_ms > r->opts.spare_delay_ms / SPARE_QUICK_PART;
 		p->is_spare = shows_spare_peer(r, p, m->pos.index);
 		p->match = m->pos.index;
 	}

@@ -250,17 +250,6 @@ START_TEST(test_handovers_become_rare_if_leading_makes_a_disk_slow)
 }
 END_TEST
 
-START_TEST(test_a_spare_peer_replaces_a_follower_that_is_faster_than_its_delay)
-{
-	start(3, 100, NEVER, _i / 2);
-	writer.pause_us = 20 * MS;
-	run_for(200 * MS);
-	set_disk(follower((unsigned)_i % 2), 13 * MS, 13 * MS);
-	run_for(500 * MS);
-	ck_assert_uint_le(writer.took_us, 2 * (FAST_US + 200));
-}
-END_TEST
-
 static void transfer_to(raft_id id)
 {
 	struct sim_node *leader = find_leader();
@@ -314,8 +303,6 @@ int main(void)
 	tcase_add_test(t, test_the_leader_stays_if_the_network_is_slower_than_its_disk);
 	tcase_add_test(t, test_handovers_become_rare_if_leading_makes_a_disk_slow);
 	tcase_add_loop_test(t, test_a_slow_follower_leads_only_on_request_and_not_for_long, 0, 12);
-	tcase_add_loop_test(t, test_a_spare_peer_replaces_a_follower_that_is_faster_than_its_delay,
-	                    0, 24);
 	suite_add_tcase(s, t);
 	return kit_run(s);
 }
