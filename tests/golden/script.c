@@ -421,6 +421,16 @@ static void cmd_stall(struct script *s, raft_id id, bool stalled)
 	                    (struct raft_event){.kind = RAFT_EV_DISK, .stalled = stalled});
 }
 
+static void cmd_abstain(struct script *s, const struct words *ws, raft_id id)
+{
+	const struct raft_abstention a = {.term = number(value(ws, "term")),
+	                                  .floor = position(value(ws, "floor")),
+	                                  .own_term = number(value(ws, "own_term"))};
+
+	(void)cores_command(&s->c, id,
+	                    (struct raft_event){.kind = RAFT_EV_ABSTAIN, .abstention = a});
+}
+
 static void cmd_persist(struct script *s, const struct words *ws)
 {
 	bool state = true, log = true;
@@ -520,6 +530,8 @@ static bool run_node_command(struct script *s, const char *cmd, const struct wor
 		cmd_change(s, ws, id);
 	else if (strcmp(cmd, "stall") == 0 || strcmp(cmd, "unstall") == 0)
 		cmd_stall(s, id, cmd[0] == 's');
+	else if (strcmp(cmd, "abstain") == 0)
+		cmd_abstain(s, ws, id);
 	else if (strcmp(cmd, "transfer") == 0)
 		cmd_transfer(s, ws, id);
 	else if (strcmp(cmd, "persist") == 0)
