@@ -142,8 +142,7 @@ def left_out_hosts_return(night):
     for host in others:
         host.wait_said("was revoked")
     listed = []
-    night.solve(others[0], working=first, hands={"^ *# stop node 3": lambda _: others[1].stop(), "^ls -d": listed.append})
-    restart(others[1])
+    night.solve(others[0], working=first, hands={"^ls -d": listed.append})
     night.solve(others[1], working=first, hands={"^ls -d": nothing})
     backup = night.directory / "left-out"
     night.type(first, f"raftctl backup {backup} --from-data {listed[0].strip()}")

@@ -145,13 +145,13 @@ void advise_joining_again(struct diagnosis *d, bool force, bool replaces)
 	advise_same_rules(d);
 }
 
-/* Nodes that `recover` has left out together may still accept each other. If they confirmed the leave,
- * it would delete the data. */
+/* Nodes that `recover` has left out together may still accept each other. Without a proof of the
+ * revocation, they could confirm the leave, which would then delete the data. */
 void advise_returning(struct diagnosis *d)
 {
 	const struct facts *f = d->facts;
 
-	for (size_t i = 0; f->survey != NULL && i < f->survey->n; i++) {
+	for (size_t i = 0; !f->is_revoked && f->survey != NULL && i < f->survey->n; i++) {
 		const struct survey_node *n = &f->survey->nodes[i];
 
 		if (n->reachable && !n->hidden && facts_own_node(f, n->at.id) == NULL &&

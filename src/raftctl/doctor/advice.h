@@ -22,7 +22,7 @@ void advise_setup(struct diagnosis *d);
 /* Start a node that has failed or is stopped, unless --foreground does that by itself. */
 void advise_node_start(struct diagnosis *d, const struct node_facts *node);
 void advise_node_stop(struct diagnosis *d, const struct node_facts *node);
-void advise_node_resume(struct diagnosis *d, const struct node_facts *node); /* after that stop */
+void advise_node_resume(struct diagnosis *d, const struct node_facts *node);  /* after that stop */
 void advise_node_restart(struct diagnosis *d, const struct node_facts *node); /* one that hangs */
 void advise_adding_hosts(struct diagnosis *d);
 

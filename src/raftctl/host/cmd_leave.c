@@ -8,6 +8,7 @@
 #include "../../base/log.h"
 #include "../../client/uv/enroll.h"
 #include "../../datadir/paths.h"
+#include "../../tls/host_files.h"
 #include "../core/confirm.h"
 #include "host_backups.h"
 #include "host_clone.h"
@@ -20,6 +21,11 @@
 /* Check that the cluster can remove the node. Error: RFS_EIDENTITY if the cluster refuses this host. */
 static int check_removal(const struct host *h, struct host_view *view, struct rfs_err *err)
 {
+	char proof[PATH_MAX];
+
+	/* Nodes that `recover` has left out together still accept each other. */
+	if (access(host_data_path(h, HOST_TLS_DIR "/" HOST_REVOKED_FILE, proof), F_OK) == 0)
+		return rfs_err_set(err, RFS_EIDENTITY, "the cluster has revoked this host");
 	if (host_view_node(h, h->id, view, err) != 0)
 		return err->code;
 	if (view->is_clone)
