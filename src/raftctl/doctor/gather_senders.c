@@ -14,7 +14,8 @@
 #include "gather.h"
 
 /* A connection to a host without power stays open for a while, so only recent data counts. */
-#define RECENT_MS 1000u
+#define RECENT_MS  1000u
+#define CONNECT_US 100000
 
 static bool has_recent_data(const struct nlmsghdr *h)
 {
@@ -77,6 +78,20 @@ static bool receives_from(const struct sockaddr *from, uint16_t port)
 	return found;
 }
 
+/* The kernel of the other host accepts a connection even if its node is too busy to answer. */
+static bool can_connect(const struct addrinfo *a)
+{
+	const struct timeval limit = {.tv_usec = CONNECT_US};
+	int fd = socket(a->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	bool works = fd >= 0 &&
+	             setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit)) == 0 &&
+	             connect(fd, a->ai_addr, a->ai_addrlen) == 0;
+
+	if (fd >= 0)
+		(void)close(fd);
+	return works;
+}
+
 static int probe_senders(const void *facts, void *heard_node)
 {
 	const struct facts *f = facts;
@@ -85,12 +100,14 @@ static int probe_senders(const void *facts, void *heard_node)
 	for (const struct survey_node *n = f->survey->nodes; n < f->survey->nodes + f->survey->n;
 	     n++) {
 		struct addrinfo *list;
+		char port[8];
 
+		(void)snprintf(port, sizeof(port), "%u", n->at.port);
 		if (n->reachable || n->hidden || strcmp(n->at.host, f->nodes[0].at.host) == 0 ||
-		    getaddrinfo(n->at.host, NULL, &hints, &list) != 0)
+		    getaddrinfo(n->at.host, port, &hints, &list) != 0)
 			continue;
 		for (const struct addrinfo *a = list; a != NULL; a = a->ai_next)
-			if (receives_from(a->ai_addr, f->nodes[0].at.port))
+			if (receives_from(a->ai_addr, f->nodes[0].at.port) && !can_connect(a))
 				*(raft_id *)heard_node = n->at.id;
 		freeaddrinfo(list);
 	}
