@@ -14,12 +14,14 @@
 
 /* The exchange with one peer. The place in `links` is that of its struct peer_record. */
 struct link {
-	uint64_t challenge, echo; /* see struct wire_comparison */
-	bool has_checked;         /* a message with the right echo has arrived */
-	bool is_admitted;         /* the peer has said the same */
-	bool confirms;            /* see struct wire_comparison */
-	raft_term first_term;     /* in the first such message */
-	struct raft_pos last;     /* in the latest one */
+	uint64_t challenge, echo;      /* see struct wire_comparison */
+	bool has_checked;              /* a message with the right echo has arrived */
+	bool is_admitted;              /* the peer has said the same */
+	bool confirms;                 /* see struct wire_comparison */
+	raft_term first_term;          /* in the first such message */
+	struct raft_pos last;          /* in the latest one */
+	struct wire_fingerprint state; /* in the latest one */
+	raft_index differs_at;         /* in the latest one */
 	uint64_t heard_ms;
 };
 
@@ -171,6 +173,7 @@ static struct raft_abstention abstention_after_rollback(struct comparison *cm)
 		if (raft_pos_is_older(a.floor, link->last))
 			a.floor = link->last;
 	}
+	a.own_term = a.term; /* so that its own next election is late enough */
 	return a;
 }
 
@@ -297,15 +300,56 @@ static bool concerns_own_store(const struct comparison *cm, raft_index index)
 	       index >= cm->records->repaired && index >= store_epoch(core_store(cm->core));
 }
 
-/* The entry after which the states differ according to `m` and to this node's `result` for it; 0: none. */
-static raft_index find_difference(const struct comparison *cm, const struct wire_comparison *m,
-                                  enum lineage_result result)
+/* After a restart, a peer has no old digests to see that this node differs. But it may have the same
+ * state as a node that has seen it, or the same later term. Returns the entry of that difference, or 0. */
+static raft_index find_shared_difference(const struct comparison *cm,
+                                         const struct wire_fingerprint *f)
 {
-	if (result == LINEAGE_OTHER)
+	const raft_term own_term = store_applied(core_store(cm->core)).term;
+
+	for (size_t i = 0; i < cm->records->n_peers; i++) {
+		const struct wire_fingerprint *other = &cm->links[i].state;
+		const raft_index at = cm->records->peers[i].differs_at;
+
+		if (at == 0 || at > f->pos.index || at > other->pos.index ||
+		    !concerns_own_store(cm, at) || f->pos.term != other->pos.term ||
+		    cm->links[i].differs_at == 0)
+			continue;
+		if ((f->pos.index == other->pos.index && f->digest == other->digest) ||
+		    (f->pos.term > own_term && f->term_id != 0 && f->term_id == other->term_id))
+			return at;
+	}
+	return 0;
+}
+
+/* A restarted node may not know yet that its entries are committed. But the leader that has written the
+ * last one had all that was committed until its term (section 5.4), unless the history has forked. */
+static bool log_contradicts(const struct comparison *cm, const struct wire_comparison *m)
+{
+	const struct raft_pos last = core_status(cm->core).last, theirs = m->state.pos;
+	const raft_term term = raft_term_at(core_raft(cm->core), theirs.index);
+
+	if (theirs.index <= core_applied(cm->core) || last.term < m->term ||
+	    core_damage(cm->core) != NULL)
+		return false;
+	return theirs.index > last.index ? last.term > theirs.term
+	                                 : term != 0 && term != theirs.term;
+}
+
+/* The entry after which the states differ according to `m` and to this node's `result` for it; 0: none. */
+static raft_index find_difference(const struct comparison *cm, const struct peer_record *peer,
+                                  const struct wire_comparison *m, enum lineage_result result)
+{
+	if (result == LINEAGE_OTHER || log_contradicts(cm, m))
 		return m->state.pos.index;
 	if (result == LINEAGE_SAME && m->state.pos.index >= m->differs_at)
 		return 0;
-	return concerns_own_store(cm, m->differs_at) ? m->differs_at : 0;
+	/* A known difference also lasts if this node has not applied that entry, or not again. */
+	if (m->differs_at > core_applied(cm->core)
+	            ? peer->differs_at != 0
+	            : m->differs_at != 0 && concerns_own_store(cm, m->differs_at))
+		return m->differs_at;
+	return find_shared_difference(cm, &m->state);
 }
 
 /* Handle a message that is newer than the connection, and shows no difference. To agree takes evidence:
@@ -334,7 +378,7 @@ void comparison_receive(struct comparison *cm, raft_id from, uint64_t incarnatio
 	struct link *link = link_of(cm, peer);
 	const struct link before = *link;
 	const enum lineage_result result = lineage_compare(cm->lineage, &m->state);
-	const raft_index differs_at = find_difference(cm, m, result);
+	const raft_index differs_at = find_difference(cm, peer, m, result);
 
 	if (is_replaying(cm))
 		return;
@@ -346,12 +390,16 @@ void comparison_receive(struct comparison *cm, raft_id from, uint64_t incarnatio
 	link->confirms = result == LINEAGE_COVERED || result == LINEAGE_SAME;
 	if (differs_at != 0 && peer->differs_at == 0)
 		begin_difference(cm, peer, differs_at);
+	else if (differs_at != 0) /* one of the two may have lost later entries in a restart */
+		peer->differs_at = min_u64(peer->differs_at, differs_at);
 	if (m->echo == link->challenge) {
 		if (!link->has_checked)
 			link->first_term = m->term;
 		link->has_checked = true;
 		link->is_admitted = link->is_admitted || (m->has_checked && m->differs_at == 0);
 		link->last = m->last;
+		link->state = m->state;
+		link->differs_at = m->differs_at;
 		link->heard_ms = core_now_ms(cm->core);
 		if (differs_at == 0)
 			take_agreement(cm, peer, m);
@@ -384,12 +432,15 @@ void comparison_note_repair(struct comparison *cm)
 void comparison_work(struct comparison *cm)
 {
 	raft_id ids[3 * RAFT_MEMBERS_MAX];
+	const bool was_behind = cm->rollback.is_behind;
 	size_t n;
 
 	/* Damage explains a difference, and a repair ends it. */
 	for (size_t i = 0; core_damage(cm->core) != NULL && i < cm->records->n_peers; i++)
 		cm->records->peers[i].differs_at = 0;
 	rollback_work(&cm->rollback);
+	if (was_behind && !cm->rollback.is_behind)
+		lineage_file_work(cm->file, true);
 	decide(cm);
 	if (core_now_ms(cm->core) < comparison_wake_ms(cm))
 		return;
