@@ -7,6 +7,7 @@
 #include "../../src/base/mem.h"
 #include "../../src/datadir/paths.h"
 #include "certs.h"
+#include "clones.h"
 #include "node.h"
 #include "host.h"
 #include "moves.h"
@@ -160,7 +161,7 @@ static void begin_life(struct sim_node *v)
 	memset(v->greeted, 0, sizeof(v->greeted));
 	for (unsigned i = 0; i < SIM_NODES_MAX; i++)
 		net_reconnect(v, i);
-	if (!v->sim->is_forked)
+	if (node_is_watched(v))
 		watch_started(v);
 	watch_forks_started(v);
 	v->up = v->conf_changed = true;
@@ -222,8 +223,10 @@ void node_crash(struct sim_node *v, enum node_end end)
 	sim_trace(v->sim, "node %u: %s", v->at + 1, names[end]);
 	v->sim->totals.crashes++;
 	v->end = end;
-	if (end == END_KILL)
+	if (end == END_KILL) {
 		tcp_node_killed(v);
+		clones_node_killed(v);
+	}
 	memfs_power_off(v->disk);
 	/* If the node does not end because of an error, some of its threads still finish their work
 	 * just before the crash. */

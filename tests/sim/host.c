@@ -218,7 +218,7 @@ void host_kill(struct sim_host *h)
 void hosts_kill_all(struct sim *s)
 {
 	for (struct sim_host *h = s->hosts; h != NULL; h = h->next)
-		if (h->client != NULL)
+		while (h->client != NULL) /* a program that was closing starts again */
 			host_kill(h);
 }
 

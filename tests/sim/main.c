@@ -3,7 +3,7 @@
  *
  * Simulates a cluster for each seed, and checks it after every step. Without --seeds, it simulates
  * the seeds that failed once, then the seeds 1 to SIM_QUICK_SEEDS, and then some in which nodes move,
- * keys are no paths, or the kernel caches. --set changes settings of
+ * keys are no paths, the kernel caches, or nodes go back in time. --set changes settings of
  * the runs (struct sim_plan). --only skips the seeds of a range for which a setting is 0. --verbose prints everything that happens. --stop ends a range of
  * seeds after its first failure. --shrink looks for a smaller run that fails in the same way. */
 #include <getopt.h>
@@ -14,10 +14,11 @@
 #include "../../src/base/log.h"
 #include "sim.h"
 
-#define SIM_QUICK_SEEDS     2000
+#define SIM_QUICK_SEEDS     1800
 #define SIM_QUICK_MOVES     150
 #define SIM_QUICK_ANY_KEY   100
 #define SIM_QUICK_WALKERS   60
+#define SIM_QUICK_ROLLBACKS 100
 #define SIM_HANDOVER_SEEDS  150 /* these run once more, with handovers */
 #define SIM_HANDOVER_US     150000
 #define SIM_TENTATIVE_SEEDS 200 /* these run once more, with tentative entries */
@@ -49,6 +50,14 @@ static const uint64_t kept_seeds[] = {
         30089, 32737, 40161, 40899, 77977, 83673, 94575, 99896, 11438, 50196, 68742, 46542,
         119,   124,   52,    560,   17,    237,   371,   22,    49,    159,   177,   88,
         204,   231,   863,   4597,  1583,  907,   3293,  360,   654,   1635,  17282};
+
+/* The same with rollbacks. 4000106: a node forgot its rollback in a crash. 4000052: a peer that could not see
+ * a difference was allowed to overwrite a diverged node. 4000150, 4000623: a restarted peer gave a forged node
+ * a quorum. 4000393: a node forgot a difference after a restart. 4000291: a leader lacked committed entries,
+ * and nobody reported it. 4000192: the rolled-back node with the newest log never began an election. The
+ * other seeds have found errors of the simulator. */
+static const uint64_t kept_rollback_seeds[] = {4000106, 4000052, 4000150, 4000623, 4000393, 4000291, 4000192,
+4000134, 4000138, 4000161, 4000218, 4000348, 4000381, 4000454, 4000184, 4000791, 4000048};
 
 /* Names of the counters in struct sim_totals, in the same order. */
 static const char *const total_names[] = {"steps",
@@ -95,7 +104,7 @@ static const char *const total_names[] = {"steps",
                                           "decisions applied",
                                           "void entries applied",
                                           "spoiled stores", "repaired stores",
-"nodes rolled back","with their memory","rollbacks noticed","forged states","diverged nodes","clusters without an agreeing majority","states lost without a report"};
+"nodes rolled back","with their memory","rollbacks noticed","forged states","diverged nodes","clusters without an agreeing majority","states lost without a report", "clones", "connections accepted from clones"};
 
 #define N_TOTALS (sizeof(struct sim_totals) / sizeof(uint64_t))
 _Static_assert(sizeof(total_names) / sizeof(total_names[0]) == N_TOTALS, "each total has a name");
@@ -182,6 +191,8 @@ static void run_quick(bool stop)
 		(void)plan_set(&plan, set);
 		(void)run(kept_seeds[i], &plan);
 	}
+	for (size_t i = 0; i < sizeof(kept_rollback_seeds) / sizeof(kept_rollback_seeds[0]); i++)
+		(void)run(kept_rollback_seeds[i], NULL);
 	(void)run(4983, NULL);    /* the simulator sent the history in chunks that were too small */
 	(void)run(2000033, NULL); /* a simulated node did not connect again after a lost link */
 	(void)run(2000081, NULL); /* a directory without history showed later extended attributes */
@@ -218,6 +229,7 @@ static void run_quick(bool stop)
 	run_range(SIM_MOVES_SEED, SIM_MOVES_SEED + SIM_QUICK_MOVES, stop);
 	run_range(SIM_ANY_KEY_SEED, SIM_ANY_KEY_SEED + SIM_QUICK_ANY_KEY, stop);
 	run_range(SIM_WALKERS_SEED, SIM_WALKERS_SEED + SIM_QUICK_WALKERS, stop);
+	run_range(SIM_ROLLBACKS_SEED, SIM_ROLLBACKS_SEED + SIM_QUICK_ROLLBACKS, stop);
 }
 
 static int run_shrink(uint64_t seed)

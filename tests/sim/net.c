@@ -98,7 +98,7 @@ void net_send(struct sim *s, const struct sim_node *from, raft_id to, const stru
 		         "node %u sends a message to node %llu, which is itself or does not exist",
 		         from->at + 1, ull(to));
 	watch_rollbacks_sent(from, to, m);
-	if (rollbacks_cuts_off(s, from->at, (unsigned)to - 1))
+	if (rollbacks_cuts_off(s, from->at, (unsigned)to - 1) || (from->is_clone && from->up && replica_is_clone(from->replica)))
 		return;
 	while (!s->blocked[from->at][to - 1] && moves_is_connected(from, (unsigned)to - 1) &&
 	       copies-- > 0) {
@@ -112,6 +112,7 @@ void net_send(struct sim *s, const struct sim_node *from, raft_id to, const stru
 		e = sim_post(s, us, SIM_MESSAGE, (unsigned)to - 1);
 		copy_message(s, e, m);
 		e->message->from = from->id;
+		e->message->from_at = from->at;
 		e->message->incarnation = from->incarnation;
 		e->message->connection = from->dialed[to - 1];
 	}

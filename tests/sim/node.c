@@ -10,6 +10,7 @@
 #include "../../src/model/object.h"
 #include "../../src/raft/conf.h"
 #include "certs.h"
+#include "clones.h"
 #include "editors.h"
 #include "mount.h"
 #include "moves.h"
@@ -90,16 +91,21 @@ void node_end_turn(struct sim_node *v)
 	/* The log's thread deletes the files that a snapshot has replaced. Only a scrub waits for that. */
 	if (s->plan.secret_bytes != 0 && !v->disk_busy && wal_has_removed_files(v->wal))
 		disk_start(v);
-	if (!replica_is_damaged(v->replica)) {
+	if (!replica_is_damaged(v->replica) && !v->is_clone) {
 		watch_past_turn(v);
 		secret_check_node(v);
-	} else if (!v->spoiled) {
+	} else if (replica_is_damaged(v->replica) && !v->spoiled) {
 		sim_fail(s, "node %u takes its intact store for damaged", v->at + 1);
 	}
 	watch_rollbacks_turn(v);
 	if (more)
 		node_post(v, 1, SIM_WAKE);
 	wake_in_time(v);
+}
+
+bool node_is_watched(const struct sim_node *v)
+{
+	return !v->sim->is_forked && !v->is_clone;
 }
 
 bool node_takes_part(const struct sim_node *v)
@@ -176,7 +182,7 @@ static int open_store(void *ctx, const struct store_opts *opts, struct store **o
 	v->seen.is_store_new = true;
 	if (rc == 0)
 		place_set_key_limits(*out, &v->sim->plan);
-	if (rc == 0 && v->up && !v->sim->is_forked)
+	if (rc == 0 && v->up && node_is_watched(v))
 		watch_installed(v);
 	if (rc == 0 && v->up)
 		watch_forks_installed(v);
@@ -222,7 +228,7 @@ static int founders(void *ctx, struct raft_conf *conf, struct rfs_err *err)
 	const struct sim_plan *p = &v->sim->plan;
 
 	(void)err;
-	for (unsigned i = 0; i < p->founders && !v->joins && v->at < p->founders; i++) {
+	for (unsigned i = 0; i < p->founders && !v->joins && v->id <= p->founders; i++) {
 		conf->voters[conf->n_voters++] = i + 1;
 		(void)raft_conf_set_member(conf, i + 1, moves_listed_address(v, i), false);
 	}
@@ -311,7 +317,7 @@ static void check_tentative(struct sim_node *v, const struct raft_entry *e)
 static void stepped(void *ctx, const struct raft_event *ev, const struct raft_out *out)
 {
 	struct sim_node *v = ctx;
-	const bool is_watched = !v->sim->is_forked;
+	const bool is_watched = node_is_watched(v);
 	struct raft_status st;
 
 	v->sim->totals.steps++;
@@ -335,6 +341,8 @@ static void stepped(void *ctx, const struct raft_event *ev, const struct raft_ou
 		v->conf_now = *raft_get_conf(v->raft);
 	st = raft_get_status(v->raft);
 	v->role = st.role;
+	if (v->up && !replica_is_diverged(v->replica))
+		v->seen.sound_term = st.term;
 	if (!is_watched)
 		return;
 	watch_step(v, &st);
@@ -348,10 +356,10 @@ static void applied(void *ctx, const struct raft_entry *e, const struct store_cm
 	struct sim_node *v = ctx;
 
 	watch_forks_applied(v);
-	if (v->sim->is_forked) {
+	if (v->sim->is_forked)
 		history_note_created(v->sim, cmd, res);
+	if (!node_is_watched(v))
 		return;
-	}
 	if (cmd != NULL)
 		watch_command(v->sim, e->pos.index, cmd, res);
 	v->sim->totals.decisions += e->kind == RAFT_ENTRY_DECISION;
@@ -432,8 +440,11 @@ static void take_message(struct sim_node *v, const struct sim_message *m)
 
 	if (rollbacks_has_dropped(v, m) || !accepts(v, m->from, m->incarnation))
 		return;
-	take_hello(v, m);
 	watch_rollbacks_received(v, m);
+	if (v->sim->clones == NULL)
+		take_hello(v, m);
+	else if (!clones_admit(v, m))
+		return;
 	if (m->wire.type == FRAME_SNAPSHOT)
 		v->snapshot_from = m->from;
 	rc = replica_receive(v->replica, m->from, m->incarnation, &m->wire, &err);

@@ -34,6 +34,7 @@ struct watch_entry; /* watch.h */
 /* What the checks of the invariants remember about a node. */
 struct sim_seen {
 	raft_term term, spoken_term, led_term;
+	raft_term sound_term; /* its term when it was last not diverged */
 	raft_id vote; /* in `term` */
 	raft_index commit, applied, led_last;
 	const struct watch_entry *written; /* the last log entry that the disk has written */
@@ -81,6 +82,7 @@ struct sim_node {
 	bool joins;       /* it starts without a list of members, and waits until it is added */
 	bool absent;      /* it does not start, because its host has no certificate (certs.h) */
 	bool full;
+	bool is_clone; /* see clones.h; watch.h does not check it */
 	bool is_old; /* its program supports only the first protocol version */
 
 	/* valid while the node runs */
@@ -128,6 +130,7 @@ uint64_t node_date_us(const struct sim_node *v); /* the date on the node's own c
 void node_set_clock(struct sim_node *v, uint64_t jump_us, unsigned rate);
 void node_work(struct sim_node *v, struct sim_job *job);
 void node_end_job(struct sim_job *job);
+bool node_is_watched(const struct sim_node *v); /* by the checks of watch.h */
 bool node_takes_part(const struct sim_node *v); /* it is up and not paused */
 bool node_leads(const struct sim_node *v);      /* up, not paused, and believes to be the leader */
 void node_propose(struct sim_node *v, const struct fs_op *op);

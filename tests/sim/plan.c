@@ -192,9 +192,10 @@ static void draw_rollbacks(struct sim_plan *p, uint64_t seed)
 
 	if (seed < SIM_ROLLBACKS_SEED)
 		return;
-	p->rollback = kind < 4;
-	p->fork = kind >= 4 && kind < 9;
-	p->forge = kind == 9;
+	p->clone = rng_permille(&r, 100);
+	p->rollback = kind < 4 && p->clone == 0;
+	p->fork = kind >= 4 && kind < 9 && p->clone == 0;
+	p->forge = kind == 9 && p->clone == 0;
 	if (p->founders == 1 || p->errand_every_us != 0)
 		p->nodes = p->founders = 3;
 }
@@ -205,7 +206,8 @@ static void settle_rollbacks(struct sim_plan *p)
 {
 	p->fork = p->fork != 0 && p->rollback == 0;
 	p->forge = p->forge != 0 && p->rollback + p->fork == 0;
-	if (p->rollback + p->fork + p->forge == 0)
+	p->clone = p->clone != 0 && p->rollback + p->fork + p->forge == 0;
+	if (p->rollback + p->fork + p->forge + p->clone == 0)
 		return;
 	p->workstations = p->walkers = p->editors = p->rights_every_us = p->errand_every_us = 0;
 	p->first_version = p->move_every_us = p->spoil = p->handover_us = 0;
@@ -214,8 +216,12 @@ static void settle_rollbacks(struct sim_plan *p)
 		p->clients = 2;
 	if (p->rollback != 0)
 		return;
+	if (p->founders == SIM_NODES_MAX) /* no place is left for it */
+		p->clone = 0;
 	p->nodes = p->founders;
-	p->mounts = p->history = p->weights[FAULT_CHANGE] = 0;
+	p->weights[FAULT_CHANGE] = 0;
+	if (p->clone == 0)
+		p->mounts = p->history = 0;
 }
 
 void plan_draw(struct sim_plan *p, struct rng *r)
@@ -363,6 +369,7 @@ static const char *const names[] = {"nodes",
                                     "raise",
                                     "first_version",
 "rollback","fork","forge",
+"clone",
                                     "move_every_us",
                                     "fault_every_us",
                                     "without"};

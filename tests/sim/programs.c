@@ -28,7 +28,7 @@ static bool has_clock_faults(const struct sim_plan *p)
 static bool has_faults(const struct sim_plan *p)
 {
 	return p->fault_every_us + p->drop + p->slow_message + p->old_message + p->slow_disk +
-	               p->host_fault + p->short_us + p->rollback + p->fork + p->forge >
+	               p->host_fault + p->short_us + p->rollback + p->fork + p->forge + p->clone >
 	       0;
 }
 
@@ -166,7 +166,7 @@ static void stop_waiting(void *ctx)
 
 	if (c->req == NULL || c->op.kind != FS_OP_LOCK || c->program->is_closing)
 		return;
-	if (rng_permille(&s->rng, 700)) {
+	if (!(s->calm && s->is_forked) && rng_permille(&s->rng, 700)) {
 		client_interrupt_lock(c->req);
 		return;
 	}
@@ -174,6 +174,14 @@ static void stop_waiting(void *ctx)
 	c->req = NULL;
 	c->may_hold = false;
 	host_after(c->program->host, 1, go_on, c);
+}
+
+void programs_end(struct sim *s)
+{
+	for (unsigned i = 0; i < s->plan.clients && s->is_forked; i++)
+		for (unsigned k = 0; k < s->programs[i].n_working; k++)
+			host_after(s->programs[i].host, 1, stop_waiting,
+			           &s->programs[i].workers[k]);
 }
 
 /* A program has one lock at a time, which belongs to its first worker. */

@@ -39,7 +39,8 @@ static void exchange_nodes(struct sim_node *v, struct sim_node *old)
 	if (v->up)
 		v->clock = (struct sim_clock){node_now_us(&then), v->sim->now_us, then.clock.rate,
 		                              then.clock.date_us};
-	watch_restored(v, &now.seen);
+	if (!now.is_clone)
+		watch_restored(v, &now.seen);
 }
 
 /* Continue a node that has got its memory back. Its threads repeat their notifications. */
@@ -96,4 +97,23 @@ void replay_restore_nodes(struct sim *s, uint64_t at_us, unsigned nodes, unsigne
 		for (unsigned b = 0; b < s->plan.nodes; b++)
 			if (a != b && ((nodes >> a | nodes >> b) & 1) != 0)
 				dial_again(&s->nodes[a], &s->nodes[b]);
+}
+
+void replay_clone_node(struct sim_node *clone, const struct sim_node *original, bool with_memory,
+                       struct rng *r)
+{
+	struct sim *s = original->sim, *past = sim_replay(s, s->now_us);
+
+	node_init(clone, s, (unsigned)s->plan.nodes);
+	clone->is_clone = true;
+	take_snapshot(&past->nodes[original->at], with_memory, r);
+	exchange_nodes(clone, &past->nodes[original->at]);
+	sim_abandon(past);
+	clone->is_clone = true;
+	clone->at = (unsigned)s->plan.nodes;
+	node_set_port(clone, (uint16_t)(clone->at + 1));
+	for (unsigned i = 0; i < s->plan.nodes; i++)
+		net_reconnect(clone, i);
+	if (clone->up)
+		thaw_node(clone);
 }

@@ -255,8 +255,10 @@ static bool forge_state(struct sim *s)
 	sim_trace(s, "node %u: its state after entry %llu is forged", v->at + 1, ull(pos.index));
 	s->is_forked = true;
 	s->totals.forged++;
-	v->store->m.applied.index--;
+	rfs_check(store_commit(v->store, NULL) == 0);
+	v->store->committed.index = --v->store->m.applied.index;
 	rfs_check(store_apply(v->store, pos, &(struct store_cmd){.op = &put}, &res, NULL) == 0);
+	rfs_check(store_commit(v->store, NULL) == 0);
 	lineage_note_applied(v->replica->lineage, pos, &(struct raft_entry){.pos = pos});
 	watch_forks_forged(v);
 	return true;

@@ -50,6 +50,7 @@ struct sim_rollbacks {
 
 	struct fork_state *states; /* all that a node has had */
 	uint64_t quiet_since_us;   /* when the last fault has ended */
+	uint64_t reported_us;      /* when all differences were last seen reported */
 	bool is_judged;            /* the nodes have agreed, or have reported their difference */
 	bool is_split;             /* no majority agrees, so the run ends without a leader */
 };
@@ -69,6 +70,10 @@ bool rollbacks_has_dropped(const struct sim_node *v, const struct sim_message *m
 /* Put the nodes in the mask `nodes` back into their state at `at_us`. Those that ran then, and are in
  * `with_memory`, continue to run. The others are down afterwards. */
 void replay_restore_nodes(struct sim *s, uint64_t at_us, unsigned nodes, unsigned with_memory);
+
+/* Make the unused `clone` a copy of `original`. It runs if it has got the memory of a running node. */
+void replay_clone_node(struct sim_node *clone, const struct sim_node *original, bool with_memory,
+                       struct rng *r);
 
 /* watch_rollbacks.c; for all runs */
 void watch_rollbacks_sent(const struct sim_node *v, raft_id to, const struct wire_message *m);

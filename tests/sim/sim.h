@@ -8,6 +8,7 @@
  *   operator.c  changes the members, and replaces nodes that have lost their disks
  *   moves.h     gives nodes new addresses
  *   rollbacks.h  puts nodes back into earlier states
+ *   clones.h    starts a copy of a node
  *   node.h      one node, and a list of its files
  *   host.h      a machine that runs the real client, and its connections
  *   programs.h  programs that write, lock and read keys, and the checks of their answers
@@ -164,6 +165,7 @@ struct sim_plan {
 	uint64_t raise; /* 1: the cluster changes to a newer protocol version during the run */
 	uint64_t first_version;  /* 1: the cluster stays at its first protocol version instead */
 	uint64_t rollback, fork, forge; /* 1: see rollbacks.h; the first one that is set counts */
+	uint64_t clone; /* 1: see clones.h; only without these three */
 	uint64_t move_every_us;  /* average time between two moves of nodes (moves.h) */
 	uint64_t fault_every_us; /* average time between two faults */
 
@@ -210,11 +212,13 @@ enum sim_event_kind {
 	SIM_OPERATE,
 	SIM_MOVES,
 	SIM_ROLLBACKS,
+	SIM_CLONES,
 };
 
 /* A message between two nodes. `wire` has its type, and a pointer to its contents in the union. */
 struct sim_message {
 	raft_id from;
+	unsigned from_at; /* in sim.nodes; a clone has its own place */
 	uint64_t incarnation; /* the sender's */
 	uint64_t connection;  /* its number; later connections have higher ones */
 	struct wire_message wire;
@@ -281,6 +285,7 @@ struct sim_totals {
 	uint64_t moves;
 	uint64_t decisions, voided, spoiled, repairs;
 	uint64_t rollbacks, thawed, noticed, forged, diverged, splits, overwritten;
+	uint64_t clones, clones_accepted;
 };
 
 struct sim {
@@ -307,6 +312,7 @@ struct sim {
 	struct past_watch *past;     /* NULL: the run has no history */
 	struct sim_moves *moves;     /* NULL: no node moves in this run */
 	struct sim_rollbacks *rollbacks; /* NULL: no node goes back in this run */
+	struct sim_clones *clones; /* NULL: the run has no clone */
 	struct {
 		struct rng rng;
 		uint32_t n_commands;

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include "../../src/base/hash.h"
 #include "../../src/base/mem.h"
+#include "../../src/base/minmax.h"
 #include "programs.h"
 #include "rollbacks.h"
 
@@ -126,22 +127,63 @@ static bool reports_difference(const struct sim_node *v, const struct sim_node *
 	return false;
 }
 
-/* Returns how many nodes have the data of `v` or lead to it, or the other way round. */
-static unsigned check_reports(const struct sim_node *v)
+/* If both have the same terms, only the digests of the node that is ahead show the difference. */
+static bool is_hidden(const struct sim_node *ahead, const struct sim_node *behind)
 {
-	struct sim *s = v->sim;
+	const struct raft_pos pos = find_record(behind)->state->key.pos;
+	const struct fork_state *then = find_ancestor(find_record(ahead)->state, pos.index);
+	uint64_t digest;
+
+	return then != NULL && then->key.pos.index == pos.index && then->key.pos.term == pos.term &&
+	       !replica_find_digest(ahead->replica, pos.index, &digest);
+}
+
+/* Whether `v` shows each difference that the nodes can see. */
+static bool has_reported(const struct sim_node *v)
+{
+	const struct sim *s = v->sim;
+	unsigned n_same = 0;
+
+	if (replica_is_diverged(v->replica))
+		return true;
+	for (const struct sim_node *o = s->nodes; o < s->nodes + s->plan.nodes; o++)
+		if (is_same_side(find_record(v)->state, find_record(o)->state) || is_hidden(v, o) ||
+		    is_hidden(o, v))
+			n_same++;
+		else if (!replica_is_diverged(o->replica) && !reports_difference(v, o))
+			return false;
+	return n_same > s->plan.nodes / 2;
+}
+
+/* Whether a majority is on the side of `v`, and it has the entries to show that. */
+static bool has_majority(const struct sim_node *v)
+{
+	const struct rollback_node *n = find_record(v);
+	const struct sim *s = v->sim;
 	unsigned n_same = 0;
 
 	for (const struct sim_node *o = s->nodes; o < s->nodes + s->plan.nodes; o++)
-		if (is_same_side(find_record(v)->state, find_record(o)->state))
-			n_same++;
-		else if (!replica_is_diverged(v->replica) && !replica_is_diverged(o->replica) &&
-		         !reports_difference(v, o))
-			sim_fail(s, "node %u does not report that it differs from node %u",
-			         v->at + 1, o->at + 1);
-	if (n_same <= s->plan.nodes / 2 && !replica_is_diverged(v->replica))
-		sim_fail(s, "node %u differs from the majority, but is not diverged", v->at + 1);
-	return n_same;
+		n_same += is_same_side(n->state, find_record(o)->state);
+	return n_same > s->plan.nodes / 2 && n->state == n->best && n->state->key.pos.index != 0;
+}
+
+/* Returns whether all nodes run and have reported their differences. */
+static bool await_reports(struct sim *s)
+{
+	struct sim_rollbacks *all = s->rollbacks;
+
+	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
+		if (!v->up || v->lost)
+			return false;
+	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
+		if (has_reported(v))
+			continue;
+		if (s->now_us > max_u64(all->reported_us, all->quiet_since_us) + REPORT_US)
+			sim_fail(s, "node %u has not reported a difference in time", v->at + 1);
+		return false;
+	}
+	all->reported_us = s->now_us;
+	return true;
 }
 
 /* As `raftctl rebuild` does. */
@@ -158,13 +200,10 @@ void watch_forks_judge(struct sim *s)
 	struct sim_rollbacks *all = s->rollbacks;
 	unsigned n_diverged = 0, n_lost = 0;
 
-	if (all->is_judged || s->now_us < all->quiet_since_us + REPORT_US)
+	if (all->is_split || !await_reports(s) || s->now_us < all->quiet_since_us + REPORT_US)
 		return;
-	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++)
-		if (!v->up)
-			return;
 	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
-		n_lost += check_reports(v) <= s->plan.nodes / 2;
+		n_lost += !has_majority(v);
 		n_diverged += replica_is_diverged(v->replica);
 	}
 	all->is_split = s->plan.nodes - n_diverged <= s->plan.nodes / 2;
@@ -173,11 +212,14 @@ void watch_forks_judge(struct sim *s)
 	if (!all->is_split && !programs_done(s))
 		return; /* the majority must work without the diverged nodes */
 	all->is_judged = true;
-	s->totals.diverged += n_diverged;
 	s->totals.splits += all->is_split;
-	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes && !all->is_split; v++)
-		if (replica_is_diverged(v->replica))
+	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
+		if (!replica_is_diverged(v->replica) || v->incarnation != v->id)
+			continue; /* a rebuilt node must stay healthy */
+		s->totals.diverged++;
+		if (!all->is_split)
 			rebuild_node(v);
+	}
 }
 
 void watch_forks_end(struct sim *s)

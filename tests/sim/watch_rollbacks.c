@@ -26,7 +26,8 @@ static void check_vote(const struct sim_node *v, const struct sim_node *candidat
 	const struct raft_conf *conf = raft_get_conf(v->raft);
 	const struct rollback_node *n;
 
-	if (replica_is_diverged(v->replica))
+	/* An earlier vote is sent only when it is on disk. */
+	if (replica_is_diverged(v->replica) && raft_get_status(v->raft).term > v->seen.sound_term)
 		sim_fail(v->sim, "node %u votes, although it is diverged", v->at + 1);
 	if (!has_gone_back(v))
 		return;
@@ -64,9 +65,14 @@ void watch_rollbacks_received(const struct sim_node *v, const struct sim_message
 	struct sim_rollbacks *all = v->sim->rollbacks;
 	struct rollback_node *n;
 
-	if (all == NULL || m->wire.type != FRAME_COMPARISON)
+	if (all == NULL)
 		return;
 	n = &all->nodes[v->at];
+	if (all->leader != NULL && all->leader->id == m->from &&
+	    m->connection > v->greeted[m->from - 1])
+		n->challenge = 0; /* the hello renews it */
+	if (m->wire.type != FRAME_COMPARISON)
+		return;
 	n->heard |= 1u << (m->from - 1);
 	if (all->leader != NULL && all->leader->id == m->from && n->challenge != 0 &&
 	    n->challenge == m->wire.comparison->echo)

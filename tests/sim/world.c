@@ -7,6 +7,7 @@
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
 #include "certs.h"
+#include "clones.h"
 #include "editors.h"
 #include "mount.h"
 #include "node.h"
@@ -134,6 +135,7 @@ void sim_free(struct sim *s)
 	certs_free(s);
 	moves_free(s);
 	rollbacks_free(s);
+	clones_free(s);
 	watch_free(s->watch);
 	free(s->nodes);
 	free(s->heap);
@@ -165,6 +167,8 @@ static void take(struct sim *s, struct sim_event *e)
 		moves_work(s);
 	else if (e->kind == SIM_ROLLBACKS)
 		rollbacks_work(s);
+	else if (e->kind == SIM_CLONES)
+		clones_work(s);
 	else
 		operator_work(s);
 	sim_event_free(e);
@@ -214,13 +218,15 @@ static const char *find_any_work(const struct sim *s, unsigned *who)
 	if (!s->calm || !programs_done(s))
 		return "is in a cluster that has not answered all clients";
 	if (s->is_forked && !s->rollbacks->is_judged)
-		return "is in a cluster that has a node that is down";
+		return "is in a cluster that neither agrees nor reports its difference";
 	if (s->nodes[0].up)
 		st = raft_get_status(s->nodes[0].raft);
 	for (unsigned i = 0; work == NULL && i < s->plan.nodes; i++) {
 		work = find_work(&s->nodes[i], st.last.index);
 		*who = i;
 	}
+	if (work == NULL)
+		work = clones_find_work(s);
 	return work != NULL ? work : watch_points_find_work(s);
 }
 
@@ -235,6 +241,7 @@ static void begin(struct sim *s)
 	certs_start(s);
 	moves_start(s);
 	rollbacks_start(s);
+	clones_start(s);
 	for (unsigned i = 0; i < s->plan.nodes; i++)
 		node_start(&s->nodes[i]);
 	programs_start(s);
@@ -259,6 +266,7 @@ static void run(struct sim *s)
 			s->now_us = s->plan.run_us;
 			s->calm = true;
 			sim_trace(s, "the faults are over");
+			programs_end(s);
 			mounts_end(s);
 			walkers_end(s);
 			users_end(s);

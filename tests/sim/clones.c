@@ -1,0 +1,195 @@
+/* Runs a clone, and the connections between nodes as src/node/ keeps them. */
+#include "clones.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include "../../src/base/mem.h"
+#include "rollbacks.h"
+
+#define TICK_US   20000u
+#define ANSWER_US 1000000u /* less than the guard promises, because clocks drift */
+
+/* What a node knows of a process, by their places in sim.nodes. It ends with the node's life. */
+struct acquaintance {
+	uint64_t life;
+	uint64_t reached_life;       /* of the process to which it has opened a connection */
+	struct replica_run accepted; /* `conn` NULL: no connection from the process is open */
+	uint64_t heard_us;           /* on that connection; see sim_true_us() */
+};
+
+struct sim_clones {
+	struct rng rng;
+	uint64_t start_us;
+	struct sim_node *clone; /* NULL: it has not started yet */
+	uint64_t inherited_run; /* from the memory of the original; 0: the clone has its own */
+	struct acquaintance known[SIM_NODES_MAX][SIM_NODES_MAX];
+};
+
+void clones_start(struct sim *s)
+{
+	if (s->plan.clone == 0)
+		return;
+	s->clones = mem_zalloc(sizeof(*s->clones));
+	s->clones->rng.s = ~s->seed << 20;
+	s->clones->start_us = rng_between(&s->clones->rng, 500000, 1500000);
+	sim_post(s, TICK_US, SIM_CLONES, 0);
+}
+
+void clones_free(struct sim *s)
+{
+	if (s->clones != NULL && s->clones->clone != NULL)
+		node_free(s->clones->clone);
+	free(s->clones);
+}
+
+/* ---- connections ---- */
+
+static struct acquaintance *find_acquaintance(const struct sim_node *v, unsigned at)
+{
+	struct acquaintance *a = &v->sim->clones->known[v->at][at];
+
+	if (a->life != v->life)
+		*a = (struct acquaintance){.life = v->life};
+	return a;
+}
+
+static struct replica_run run_of(const struct sim_node *v, uint64_t connection)
+{
+	const uint64_t inherited = v->is_clone ? v->sim->clones->inherited_run : 0;
+
+	return (struct replica_run){v->id, v->incarnation,
+	                            inherited != 0 ? inherited : v->life << 8 | v->at,
+	                            (const void *)(uintptr_t)connection};
+}
+
+static void check_clone_hello(const struct sim_node *v, const struct sim_node *clone)
+{
+	const struct acquaintance *original = find_acquaintance(v, (unsigned)clone->id - 1);
+
+	if (original->accepted.conn != NULL && sim_true_us(v->sim) - original->heard_us < ANSWER_US)
+		sim_fail(v->sim,
+		         "node %u accepts the clone of node %llu, although the original answers",
+		         v->at + 1, ull(clone->id));
+	v->sim->totals.clones_accepted++;
+}
+
+static bool take_hello(struct sim_node *v, struct sim_node *from, const struct sim_message *m)
+{
+	const struct replica_run run = run_of(from, m->connection);
+	struct rfs_err err = {0};
+	const int rc = replica_check_run(v->replica, &run, "node", &err);
+
+	v->greeted[from->at] = m->connection;
+	if (rc == -EEXIST)
+		replica_note_refused_run(from->replica);
+	if (rc != 0)
+		return false;
+	if (from->is_clone)
+		check_clone_hello(v, from);
+	find_acquaintance(v, from->at)->accepted = run;
+	replica_accept_run(v->replica, &run);
+	(void)replica_take_hello(v->replica, from->id, from->incarnation, node_address(from));
+	return true;
+}
+
+bool clones_admit(struct sim_node *v, const struct sim_message *m)
+{
+	struct sim_node *from = &v->sim->nodes[m->from_at];
+	const bool is_open = from->up && from->dialed[v->at] == m->connection;
+	const struct replica_run run = run_of(from, m->connection);
+	struct acquaintance *a = find_acquaintance(v, from->at);
+
+	if (m->connection > v->greeted[from->at] && is_open && a->accepted.conn != NULL) {
+		replica_close_run(v->replica,
+		                  &a->accepted); /* the process has closed it, or ended */
+		a->accepted.conn = NULL;
+	}
+	if (m->connection > v->greeted[from->at] && is_open)
+		(void)take_hello(v, from, m);
+	if (replica_hear_run(v->replica, &run)) {
+		if (from->is_clone && m->connection != (uintptr_t)a->accepted.conn)
+			sim_fail(v->sim, "node %u takes a message of a refused clone", v->at + 1);
+		a->heard_us = sim_true_us(v->sim);
+		return true;
+	}
+	if (is_open)
+		net_reconnect(from, v->at);
+	return false;
+}
+
+void clones_node_killed(const struct sim_node *v)
+{
+	struct sim *s = v->sim;
+
+	for (unsigned i = 0; i < s->plan.nodes && s->clones != NULL; i++) {
+		struct acquaintance *a = find_acquaintance(&s->nodes[i], v->at);
+
+		if (a->accepted.conn != NULL && s->nodes[i].up)
+			replica_close_run(s->nodes[i].replica, &a->accepted);
+		a->accepted.conn = NULL;
+	}
+}
+
+/* `v` opens a connection to the process at the address of `to`. */
+static void reach_node(struct sim_node *v, const struct sim_node *to)
+{
+	const struct replica_run run = run_of(to, 0);
+	struct acquaintance *a = find_acquaintance(v, to->at);
+
+	if (!node_takes_part(v) || !node_takes_part(to) || a->reached_life == to->life ||
+	    v->sim->blocked[v->at][to->at] || v->sim->blocked[to->at][v->at])
+		return;
+	node_begin_turn(v);
+	if (a->reached_life != 0)
+		replica_lost_node(v->replica, to->id);
+	a->reached_life = to->life;
+	replica_reach_run(v->replica, &run);
+	replica_reached_node(v->replica, to->id);
+	node_end_turn(v);
+}
+
+/* ---- the clone ---- */
+
+static void start_clone(struct sim *s)
+{
+	struct sim_clones *all = s->clones;
+	struct sim_node *clone = &s->nodes[s->plan.nodes];
+	const struct sim_node *original = &s->nodes[rng_below(&all->rng, s->plan.nodes)];
+
+	all->clone = clone;
+	all->inherited_run = run_of(original, 0).number;
+	replay_clone_node(clone, original, rng_permille(&all->rng, 400), &all->rng);
+	sim_trace(s, "node %u: is a clone of the %s of node %u", clone->at + 1,
+	          clone->up ? "memory" : "disk", original->at + 1);
+	s->totals.clones++;
+	if (clone->up)
+		return;
+	all->inherited_run = 0;
+	node_start(clone);
+}
+
+void clones_work(struct sim *s)
+{
+	sim_post(s, TICK_US, SIM_CLONES, 0);
+	if (s->clones->clone == NULL && !s->calm && s->now_us >= s->clones->start_us)
+		start_clone(s);
+	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
+		if (v->up && replica_is_clone(v->replica))
+			sim_fail(s, "node %u is the original, but takes itself for a clone",
+			         v->at + 1);
+		for (const struct sim_node *to = s->nodes; to < s->nodes + s->plan.nodes; to++)
+			if (to != v)
+				reach_node(v, to);
+	}
+}
+
+/* A clone with the run of the original learns what it is only from src/node/clone.c. */
+const char *clones_find_work(const struct sim *s)
+{
+	const struct sim_node *clone = s->clones != NULL ? s->clones->clone : NULL;
+
+	if (clone == NULL || !clone->up || s->clones->inherited_run != 0 ||
+	    replica_is_clone(clone->replica))
+		return NULL;
+	return "is in a cluster with a clone that has not recognized itself";
+}
