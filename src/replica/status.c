@@ -122,7 +122,7 @@ bool replica_is_diverged(const struct replica *r)
 
 bool replica_refuses_reads(const struct replica *r)
 {
-	return replica_is_damaged(r) || replica_is_diverged(r) || replica_is_clone(r);
+	return replica_is_damaged(r) || replica_is_diverged(r) || runs_is_clone(r->runs);
 }
 
 void replica_get_fingerprint(const struct replica *r, struct wire_fingerprint *f)

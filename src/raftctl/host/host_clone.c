@@ -6,62 +6,17 @@
 #include <string.h>
 #include <unistd.h>
 #include "../../base/clock.h"
-#include "../../base/listen.h"
 #include "../../base/log.h"
-#include "../../datadir/lock.h"
 #include "../admin/mount_list.h"
 #include "host_cluster.h"
 #include "host_mount_point.h"
+#include "host_original.h"
 
 #define ASK_MS   2000u /* less than --timeout: a host must be able to leave a dead cluster quickly */
 #define GRACE_MS 700u
 #define POLL_MS  200u
 /* The nodes stop reporting a process that has ended silently within this time. */
 #define HEARD_MS (WIRE_MOUNT_REPORT_MS + 500u)
-
-static struct datadir_lock_state read_lock(const struct host *h)
-{
-	struct datadir_lock_state lock;
-	char dir[PATH_MAX];
-
-	(void)datadir_probe_lock(host_node_path(h, dir), &lock);
-	return lock;
-}
-
-/* ---- a host with a node ---- */
-
-static bool is_answer_of(const struct survey_node *n, raft_id id)
-{
-	return n->reachable && n->at.id == id;
-}
-
-/* Whether the node of this host runs, and may be connected to other nodes. */
-static bool may_be_connected(const struct host *h)
-{
-	const struct datadir_lock_state lock = read_lock(h);
-
-	return lock.is_held && lock.failure.code == 0;
-}
-
-enum host_original host_find_original(const struct host *h, const struct survey *s)
-{
-	const struct wire_status *own = NULL;
-	bool is_heard = false;
-
-	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
-		if (is_answer_of(n, h->id) && listen_probe(n->at.host) != -EADDRNOTAVAIL)
-			own = &n->status;
-	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
-		const struct wire_member *m = survey_member_of(&n->status, h->id);
-
-		if (is_answer_of(n, h->id) && (own == NULL || own->run != n->status.run))
-			return HOST_ORIGINAL_ANSWERS;
-		is_heard |= m != NULL && m->run != 0 && (own == NULL || own->run != m->run);
-	}
-	/* A node that has lost its address does not answer there, but still connects to the others. */
-	return is_heard && (own != NULL || !may_be_connected(h)) ? HOST_ORIGINAL_HEARD
-	                                                         : HOST_ORIGINAL_NONE;
-}
 
 /* ---- a host that only mounts ---- */
 
@@ -138,7 +93,7 @@ static bool confirm_original(const struct host *h, enum host_original found)
 
 int host_check_not_clone(const struct host *h, struct rfs_err *err)
 {
-	const bool is_clone = (host_has_node(h) && read_lock(h).failure.code == -ENOTUNIQ) ||
+	const bool is_clone = (host_has_node(h) && host_node_failure(h, NULL) == -ENOTUNIQ) ||
 	                      confirm_original(h, ask_nodes(h));
 
 	if (host_check_interrupt(err) != 0)

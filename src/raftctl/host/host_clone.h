@@ -7,17 +7,7 @@
 #include "../core/survey.h"
 #include "host.h"
 
-enum host_original {
-	HOST_ORIGINAL_NONE,
-	/* Another node hears a process that this host does not run. That is also true for a moment after
-	 * this host has lost power or its address. */
-	HOST_ORIGINAL_HEARD,
-	HOST_ORIGINAL_ANSWERS, /* at an address that this host does not have */
-};
-
-/* What `s` says about another machine that runs the node of this host. Looking up a name blocks. */
-enum host_original host_find_original(const struct host *h, const struct survey *s);
-/* The same, but asks the nodes again while the result is HOST_ORIGINAL_HEARD. */
+/* Whether `s` shows that another machine runs this host's node. If in doubt, asks the nodes again. */
 bool host_has_original(const struct host *h, const struct survey *s);
 
 /* Ask the nodes, and check that no other machine runs the node of this host, or mounts with its key if

@@ -7,7 +7,7 @@
 #include "../admin/admin.h"
 #include "../core/node_names.h"
 #include "../core/verdict.h"
-#include "host_clone.h"
+#include "host_original.h"
 
 #define GRACE_MS 2000u /* a node that answers this much later than the first one counts as down */
 
