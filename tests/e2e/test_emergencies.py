@@ -491,7 +491,8 @@ def test_the_cluster_replaces_certificates_from_the_future(env):
     with ManagedCluster(env.dir, quick_end=True) as cluster:
         host = cluster.host("a")
         host.env = {"LD_PRELOAD": glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")[0], "FAKETIME_TIMESTAMP_FILE": str(offset),
-                    "FAKETIME_NO_CACHE": "1", "FAKETIME_DONT_FAKE_MONOTONIC": "1", "ASAN_OPTIONS": "verify_asan_link_order=0"}
+                    "FAKETIME_NO_CACHE": "1", "FAKETIME_DONT_FAKE_MONOTONIC": "1", "NO_FAKE_STAT": "1",
+                    "ASAN_OPTIONS": "verify_asan_link_order=0"}
         host.init("--no-backups")
 
         def is_valid():
