@@ -400,7 +400,8 @@ DISKS = ["full disks", "saved copy not stored", "old backup", "no backup"]
 BY_HAND = ["node stopped", "wrong owner", "expired certificate", "certificate from the future", "saved copy too small", "dead mount",
            "hung mount"]
 ONLY_FULL = {"host stopped", "damaged store", "bad cluster file", "node's data lost", "data directory lost", "blocked port",
-             "revoked certificate", "majority down", "all data lost", "all addresses new", "expired certificate", "certificate from the future",
+             "revoked certificate", "majority down", "all data lost", "all addresses new", "expired certificate",
+          "certificate from the future",
              "settings and their copies lost", "lost host with rights", "paused node", "left-out host returns"}
 
 
