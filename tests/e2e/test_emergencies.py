@@ -401,7 +401,7 @@ BY_HAND = ["node stopped", "wrong owner", "expired certificate", "certificate fr
            "hung mount"]
 ONLY_FULL = {"host stopped", "damaged store", "bad cluster file", "node's data lost", "data directory lost", "blocked port",
              "revoked certificate", "majority down", "all data lost", "all addresses new", "expired certificate",
-          "certificate from the future",
+             "certificate from the future",
              "settings and their copies lost", "lost host with rights", "paused node", "left-out host returns"}
 
 
