@@ -7,6 +7,7 @@
 #include "rollbacks.h"
 
 #define TICK_US   20000u
+#define PROBE_US  3000000u /* as in src/node/clone.c */
 #define ANSWER_US 1000000u /* less than the guard promises, because clocks drift */
 
 /* What a node knows of a process, by their places in sim.nodes. It ends with the node's life. */
@@ -168,11 +169,22 @@ static void start_clone(struct sim *s)
 	node_start(clone);
 }
 
+/* The other nodes cannot tell a clone with the same run from its original. It must ask the original. */
+static void probe_original(struct sim *s)
+{
+	struct sim_clones *all = s->clones;
+
+	if (all->inherited_run != 0 && s->now_us >= all->start_us + PROBE_US && all->clone->up &&
+	    node_takes_part(&s->nodes[all->clone->id - 1]))
+		replica_set_original_found(all->clone->replica, true);
+}
+
 void clones_work(struct sim *s)
 {
 	sim_post(s, TICK_US, SIM_CLONES, 0);
 	if (s->clones->clone == NULL && !s->calm && s->now_us >= s->clones->start_us)
 		start_clone(s);
+	probe_original(s);
 	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
 		if (v->up && replica_is_clone(v->replica))
 			sim_fail(s, "node %u is the original, but takes itself for a clone",
@@ -183,13 +195,11 @@ void clones_work(struct sim *s)
 	}
 }
 
-/* A clone with the run of the original learns what it is only from src/node/clone.c. */
 const char *clones_find_work(const struct sim *s)
 {
 	const struct sim_node *clone = s->clones != NULL ? s->clones->clone : NULL;
 
-	if (clone == NULL || !clone->up || s->clones->inherited_run != 0 ||
-	    replica_is_clone(clone->replica))
+	if (clone == NULL || !clone->up || replica_is_clone(clone->replica))
 		return NULL;
 	return "is in a cluster with a clone that has not recognized itself";
 }

@@ -57,7 +57,7 @@ static const uint64_t kept_seeds[] = {
  * and nobody reported it. 4000192: the rolled-back node with the newest log never began an election. The
  * other seeds have found errors of the simulator. */
 static const uint64_t kept_rollback_seeds[] = {4000106, 4000052, 4000150, 4000623, 4000393, 4000291, 4000192,
-4000134, 4000138, 4000161, 4000218, 4000348, 4000381, 4000454, 4000184, 4000791, 4000048};
+4000134, 4000138, 4000161, 4000218, 4000348, 4000381, 4000454, 4000184, 4000791, 4000048, 4000609};
 
 /* Names of the counters in struct sim_totals, in the same order. */
 static const char *const total_names[] = {"steps",

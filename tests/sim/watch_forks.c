@@ -155,16 +155,23 @@ static bool has_reported(const struct sim_node *v)
 	return n_same > s->plan.nodes / 2;
 }
 
-/* Whether a majority is on the side of `v`, and it has the entries to show that. */
-static bool has_majority(const struct sim_node *v)
+/* Without entries, or after a restart that has undone some, a node cannot show which side it is on. */
+static bool shows_side(const struct sim_node *v)
 {
 	const struct rollback_node *n = find_record(v);
+
+	return n->state == n->best && n->state->key.pos.index != 0;
+}
+
+static bool has_majority(const struct sim_node *v)
+{
 	const struct sim *s = v->sim;
 	unsigned n_same = 0;
 
 	for (const struct sim_node *o = s->nodes; o < s->nodes + s->plan.nodes; o++)
-		n_same += is_same_side(n->state, find_record(o)->state);
-	return n_same > s->plan.nodes / 2 && n->state == n->best && n->state->key.pos.index != 0;
+		n_same +=
+		        shows_side(o) && is_same_side(find_record(v)->state, find_record(o)->state);
+	return shows_side(v) && n_same > s->plan.nodes / 2;
 }
 
 /* Returns whether all nodes run and have reported their differences. */
@@ -198,17 +205,17 @@ static void rebuild_node(struct sim_node *v)
 void watch_forks_judge(struct sim *s)
 {
 	struct sim_rollbacks *all = s->rollbacks;
-	unsigned n_diverged = 0, n_lost = 0;
+	unsigned n_diverged = 0, n_backed = 0;
 
 	if (all->is_split || !await_reports(s) || s->now_us < all->quiet_since_us + REPORT_US)
 		return;
 	for (struct sim_node *v = s->nodes; v < s->nodes + s->plan.nodes; v++) {
-		n_lost += !has_majority(v);
+		n_backed += has_majority(v);
 		n_diverged += replica_is_diverged(v->replica);
 	}
 	all->is_split = s->plan.nodes - n_diverged <= s->plan.nodes / 2;
-	if (all->is_split && n_lost == 0)
-		sim_fail(s, "%u nodes are diverged, but a majority agrees with each", n_diverged);
+	if (all->is_split && n_backed > s->plan.nodes / 2)
+		sim_fail(s, "%u nodes are diverged, but a majority agrees", n_diverged);
 	if (!all->is_split && !programs_done(s))
 		return; /* the majority must work without the diverged nodes */
 	all->is_judged = true;
