@@ -24,7 +24,7 @@ build() { # NAME
 	file=$(sed -n 's,^+++ b/,,p' "tests/mutants/$name.patch")
 	cp "$file" "$work/$name.c" &&
 		patch --quiet --no-backup-if-mismatch "$work/$name.c" "tests/mutants/$name.patch" &&
-		gcc -std=c11 -D_GNU_SOURCE -pthread -O2 -g ${MUTANT_CFLAGS:-} \
+		gcc -std=c11 -D_GNU_SOURCE -DRAFTFS_VERSION='"mutant"' -pthread -O2 -g ${MUTANT_CFLAGS:-} \
 			-iquote "$(dirname "$file")" -c -o "$work/$name.o" "$work/$name.c" &&
 		gcc -pthread -Wl,--as-needed -o "$work/$name" "$work/$name.o" "${objects[@]}" \
 			"$B/libsupport.a" "$B/libraftfs.a" \
