@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <unistd.h>
 #include "../base/fsdir.h"
-#include "../replica/lineage_format.h"
+#include "../wal/lineage_format.h"
 
 char *datadir_path(char path[DATADIR_PATH_MAX], const char *dir, const char *name)
 {

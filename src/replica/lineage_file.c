@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../base/mem.h"
-#include "lineage_format.h"
 
 #define SAVE_EVERY_MS 1000u
 
