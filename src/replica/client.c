@@ -24,6 +24,7 @@ struct replica_client {
 	uint64_t waiting_bytes;
 	raft_index listed_index; /* it knows the changed objects up to here; 0: it needs no lists */
 	struct client_host host;
+	struct seen_check seen;
 	struct replica_client *prev, *next;
 };
 
@@ -125,6 +126,11 @@ const char *client_author(const struct replica_client *c)
 struct client_host *client_host(struct replica_client *c)
 {
 	return &c->host;
+}
+
+struct seen_check *client_seen_check(struct replica_client *c)
+{
+	return &c->seen;
 }
 
 void replica_set_client_key(struct replica_client *c, const char *key)
@@ -259,7 +265,15 @@ static void send_reply(struct replica_client *c, struct wire_reply *reply)
 		changed_objects_list(c->all->changed, s, client_caller(c), c->listed_index, reply);
 		c->listed_index = reply->result.index;
 	}
+	if (reply->result.index != 0)
+		seen_check_get_news(&c->seen, c->replica, &reply->state);
 	client_send(c, &(struct wire_message){.type = FRAME_REPLY, .reply = reply});
+}
+
+void client_send_events(struct replica_client *c, struct wire_events *events)
+{
+	seen_check_get_news(&c->seen, c->replica, &events->state);
+	client_send(c, &(struct wire_message){.type = FRAME_EVENTS, .events = events});
 }
 
 void client_send_result(struct replica_client *c, uint64_t request, const struct fs_result *res,

@@ -8,6 +8,7 @@
 #include "../store/access.h"
 #include "changed_objects.h"
 #include "core.h"
+#include "seen_check.h"
 
 struct clients;
 
@@ -31,6 +32,7 @@ bool client_is_connected(const struct replica_client *c);
 const char *client_name(const struct replica_client *c); /* for log lines */
 const char *client_author(const struct replica_client *c);
 struct client_host *client_host(struct replica_client *c);
+struct seen_check *client_seen_check(struct replica_client *c);
 
 void client_ref(struct replica_client *c);
 void client_unref(struct replica_client *c);
@@ -68,6 +70,7 @@ void client_end_request(struct replica_client *c);
 
 /* Send a message to the client, if it is still connected. This does not end a request. */
 void client_send(struct replica_client *c, const struct wire_message *m);
+void client_send_events(struct replica_client *c, struct wire_events *events);
 /* Send a result without ending the request. If `hint`, the reply names the leader. */
 void client_send_result(struct replica_client *c, uint64_t request, const struct fs_result *res,
                         bool hint);

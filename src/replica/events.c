@@ -324,7 +324,7 @@ static void send_events(struct events *ev, struct replica_client *c, struct wire
 {
 	m->has_leader = core_status(ev->core).leader != 0;
 	m->applied = core_applied(ev->core);
-	client_send(c, &(struct wire_message){.type = FRAME_EVENTS, .events = m});
+	client_send_events(c, m);
 }
 
 static void send_lost(struct events *ev, struct watch *w)

@@ -45,7 +45,7 @@ struct reads {
 	struct tentative *tentative;
 	struct batch *next_batch; /* the reads of this turn; NULL: none */
 	struct batch *started;    /* rounds that have been started */
-	uint64_t last_ctx;
+	uint64_t last_ctx, passed_ctx;
 	/* Whether local reads are allowed: this node has once caught up with the cluster. */
 	bool was_current;
 	raft_index saved_commit; /* stored in the log; 0: none */
@@ -173,6 +173,17 @@ void reads_start_round(struct reads *rd)
 	(void)core_step(rd->core, (struct raft_event){.kind = RAFT_EV_READ, .read_ctx = b->ctx});
 }
 
+uint64_t reads_request_round(struct reads *rd)
+{
+	(void)next_batch(rd);
+	return rd->last_ctx + 1;
+}
+
+uint64_t reads_passed_round(const struct reads *rd)
+{
+	return rd->passed_ctx;
+}
+
 void reads_on_ready(struct reads *rd, const struct raft_read_ready *ready)
 {
 	struct batch *b;
@@ -249,6 +260,8 @@ void reads_answer_ready(struct reads *rd)
 		if (!answer_batch(rd, b))
 			return;
 		rd->was_current = true;
+		if (b->ctx > rd->passed_ctx)
+			rd->passed_ctx = b->ctx;
 		if (b->reads == NULL)
 			drop_batch(rd, b);
 	}

@@ -26,6 +26,10 @@ void reads_answer_local(struct reads *rd, struct replica_client *c, const struct
 
 /* Start a read round for this turn's reads: the leader asks a quorum whether it still leads. */
 void reads_start_round(struct reads *rd);
+/* Start a read round in this turn even without reads, and return its number. Numbers grow. */
+uint64_t reads_request_round(struct reads *rd);
+/* The latest round that is confirmed, and whose read index is applied; 0: none. */
+uint64_t reads_passed_round(const struct reads *rd);
 /* A read round has ended: reject its reads if it has failed, or let reads_answer_ready() answer. */
 void reads_on_ready(struct reads *rd, const struct raft_read_ready *ready);
 /* Answer the reads whose round is confirmed and whose read index has been applied. */

@@ -384,6 +384,8 @@ static void handle_request(struct replica *r, struct replica_client *c,
 			reads_add(r->reads, c, q);
 		else if (members_is_removed(r->members)) /* it receives no changes any more */
 			client_refuse(c, q->id, RFS_ENOTLEADER);
+		else if (seen_check_differs(client_seen_check(c), r))
+			client_refuse(c, q->id, RFS_ENOTLEADER);
 		else
 			reads_answer_local(r->reads, c, q);
 	} else {
@@ -493,10 +495,11 @@ static void handle_admin(struct replica *r, struct replica_client *c, const stru
 		members_handle(r->members, c, ask);
 }
 
-static void send_status(struct replica *r, struct replica_client *c, uint64_t request)
+static void send_status(struct replica *r, struct replica_client *c,
+                        const struct wire_status_request *q)
 {
 	const struct replica_shell *sh = core_shell(r->core);
-	struct wire_status st = {.id = request};
+	struct wire_status st = {.id = q->id, .seen = seen_check_answer(client_seen_check(c), r, q)};
 
 	replica_get_status(r, &st);
 	last_change_get_status(&r->last_change, r->core, client_has_right(c, FS_RIGHT_ADMIN), &st);
@@ -530,11 +533,13 @@ int replica_receive_request(struct replica_client *c, const struct wire_message 
 	case FRAME_REQUEST: handle_request(r, c, m->request); return 0;
 	case FRAME_LEASE: (void)take_lease_report(r, c, m->lease); return 0;
 	case FRAME_KEEP_ALIVE: handle_keep_alive(r, c, *m->keep_alive); return 0;
-	case FRAME_STATUS_REQUEST: send_status(r, c, m->status_request->id); return 0;
+	case FRAME_STATUS_REQUEST: send_status(r, c, m->status_request); return 0;
 	case FRAME_ADMIN: handle_admin(r, c, m->admin); return 0;
 	case FRAME_MOUNT: take_mount_report(r, c, m->mount); return 0;
 	case FRAME_WATCH: /* a client that gets no events asks another node */
 		if (replica_refuses_reads(r) && !m->watch->stop)
+			return 0;
+		if (seen_check_differs(client_seen_check(c), r) && !m->watch->stop)
 			return 0;
 		return events_handle(r->events, c, m->watch, reads_was_current(r->reads), err);
 	case FRAME_BACKUP:

@@ -279,6 +279,9 @@ size_t store_get_expired(struct store *s, uint64_t time_ns, uint64_t *inos, size
 
 /* Whether `session` is open and its command with number `seq` has not been applied yet. */
 bool store_session_is_new(const struct store *s, uint64_t session, uint64_t seq);
+/* Get the highest `lowest` and `seq` of the applied commands of a session; zeros: it is not open. */
+void store_session_get_numbers(const struct store *s, uint64_t session, uint64_t *lowest,
+                               uint64_t *seq);
 
 /* The number of lingering files: files without a name that are kept for a while, because a program
  * on some host may still read them. */

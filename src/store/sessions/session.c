@@ -113,6 +113,15 @@ static size_t find_reply(const struct store_session *ses, uint64_t seq)
 	return i;
 }
 
+void store_session_get_numbers(const struct store *s, uint64_t session, uint64_t *lowest,
+                               uint64_t *seq)
+{
+	const struct store_session *ses = find_session(s, session);
+
+	*lowest = ses != NULL ? ses->lowest : 0;
+	*seq = ses != NULL ? ses->highest : 0;
+}
+
 bool store_session_is_new(const struct store *s, uint64_t session, uint64_t seq)
 {
 	const struct store_session *ses = find_session(s, session);

@@ -1,0 +1,28 @@
+/* Checks whether the states that a client has seen are in this node's past (src/client/seen.h). */
+#ifndef RFS_REPLICA_SEEN_CHECK_H
+#define RFS_REPLICA_SEEN_CHECK_H
+
+#include "../wire/codec.h"
+
+struct reads;
+struct replica;
+
+/* One for each connected client. All zeros: the client has seen nothing. */
+struct seen_check {
+	struct wire_fingerprint seen[WIRE_SEEN_KINDS]; /* from its latest status request */
+	bool is_open;    /* the node has not found all of them in its past yet */
+	uint64_t round;  /* the first read round after that request; 0: none was needed */
+	raft_index sent; /* of the latest fingerprint that the client has got */
+};
+
+/* Answer a status request. If a state is missing, a leader starts a read round, and a later request
+ * gets the result. */
+struct wire_seen_answer seen_check_answer(struct seen_check *s, struct replica *r,
+                                          const struct wire_status_request *q);
+/* Whether the client has seen a state that is not in this node's past. The node must send it no data. */
+bool seen_check_differs(struct seen_check *s, struct replica *r);
+/* Get the node's fingerprint for a message with data. `out` stays empty if the client has it already, or
+ * if it would replace a fingerprint that may belong to another past. */
+void seen_check_get_news(struct seen_check *s, struct replica *r, struct wire_fingerprint *out);
+
+#endif
