@@ -3,6 +3,7 @@
  *   calls.c        create and close a client; the functions of client.h
  *   handover.h     move the session to a client in another process
  *   turn.c         passes the shell's events to the parts, and does the work of each turn
+ *   seen.h         notice that the cluster has gone back, and reset the other parts
  *   route.h        send requests, and handle their replies
  *   admin.h, watch.h, backup.h, surveys.h  the functions of client.h and survey.h with these names
  *   renewal.h      renew the certificate of a host without a node
@@ -32,6 +33,7 @@
 #include "renewal.h"
 #include "route.h"
 #include "scouts.h"
+#include "seen.h"
 #include "surveys.h"
 #include "watch.h"
 

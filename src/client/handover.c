@@ -13,6 +13,7 @@ struct saved_client {
 	uint32_t session_timeout_ms, protocol_version;
 	const uint8_t *changes, *locks; /* lists of struct saved_change */
 	uint32_t changes_len, locks_len;
+	struct wire_fingerprint seen, seen_elsewhere;
 };
 
 /* A struct client_req. For a lock that the client has granted, only `op` and `sent` are set. */
@@ -37,6 +38,14 @@ static const struct field client_list[] = {
         [7] = FIELD(protocol_version),
         [8] = FIELD_DATA(changes, changes_len),
         [9] = FIELD_DATA(locks, locks_len),
+        [10] = FIELD(seen.pos.index),
+        [11] = FIELD(seen.pos.term),
+        [12] = FIELD(seen.digest),
+        [13] = FIELD(seen.term_id),
+        [14] = FIELD(seen_elsewhere.pos.index),
+        [15] = FIELD(seen_elsewhere.pos.term),
+        [16] = FIELD(seen_elsewhere.digest),
+        [17] = FIELD(seen_elsewhere.term_id),
 };
 #undef STRUCT
 
@@ -123,7 +132,9 @@ void client_save(const struct client *c, struct buf *out)
 	                         .last_id = c->core.last_id,
 	                         .index_seen = c->nearest.index_seen,
 	                         .session_timeout_ms = c->core.opts.session_timeout_ms,
-	                         .protocol_version = c->route.protocol_version};
+	                         .protocol_version = c->route.protocol_version,
+	                         .seen = client_seen(c),
+	                         .seen_elsewhere = c->links.question.seen[WIRE_SEEN_ELSEWHERE]};
 	struct buf changes = {0}, locks = {0};
 	const struct client_req *r;
 
@@ -289,7 +300,7 @@ static void load_session(struct client *c, const struct saved_client *saved)
 	struct client_opts *opts = &c->core.opts;
 
 	c->session.state = SESSION_OPEN;
-	c->session.id = saved->session;
+	c->session.id = c->links.question.session = saved->session;
 	c->session.keep_alive_at_ms = client_now(&c->core);
 	c->requests.last_seq = saved->last_seq;
 	/* The nodes keep the timeout with which the session was opened. */
@@ -322,6 +333,7 @@ int client_load(struct client *c, const void *state, size_t n, struct rfs_err *e
 		c->route.protocol_version = saved.protocol_version;
 	if (c->nearest.index_seen < saved.index_seen)
 		c->nearest.index_seen = saved.index_seen;
+	seen_inherit(c, &saved.seen, &saved.seen_elsewhere);
 	client_await_session(c, false);
 	return 0;
 }

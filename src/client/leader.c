@@ -183,10 +183,22 @@ void leader_link_lost(struct leader *ld, const struct link *l)
 	ask_all_now(ld);
 }
 
+void leader_choose_again(struct leader *ld)
+{
+	ld->outdated_id = ld->core->last_id;
+	drop_target(ld);
+	ask_all_now(ld);
+}
+
 void leader_take_status(struct leader *ld, struct link *l, const struct wire_status *st)
 {
 	if (st->leader_id != 0 && st->leader_id == l->id) {
-		handle_leader_claim(ld, l, st->term);
+		/* A new leader is behind for a moment, and so is a former one. See seen.h. */
+		if (st->seen.verdict == WIRE_SEEN_FITS &&
+		    (ld->outdated_id == 0 || st->id > ld->outdated_id))
+			handle_leader_claim(ld, l, st->term);
+		else if (ld->target == l && st->seen.verdict == WIRE_SEEN_DIFFERS)
+			leader_link_lost(ld, l);
 		return;
 	}
 	if (ld->target == l && st->term >= ld->term) {

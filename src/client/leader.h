@@ -19,7 +19,8 @@ struct leader {
 	uint64_t targets;  /* how often a target was chosen */
 	uint64_t heard_ms; /* time of the target's last message */
 	uint64_t no_target_since_ms;
-	uint64_t ask_at_ms; /* time when the client will ask all nodes who leads */
+	uint64_t ask_at_ms;   /* time when the client will ask all nodes who leads */
+	uint64_t outdated_id; /* the answers to status requests up to this one choose no target */
 };
 
 /* What other parts than request.c expect of the leader. */
@@ -32,6 +33,7 @@ void leader_take_status(struct leader *ld, struct link *l, const struct wire_sta
 /* Look for the leader after node `l` has refused a request because it does not lead. `leader`: the
  * leader that this node names; 0: none. */
 void leader_refused(struct leader *ld, struct link *l, raft_id leader, const char *leader_address);
+void leader_choose_again(struct leader *ld); /* after links.question has changed */
 void leader_link_lost(struct leader *ld, const struct link *l);
 void leader_work(struct leader *ld, struct leader_need need);
 uint64_t leader_due(const struct leader *ld, struct leader_need need);

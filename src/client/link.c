@@ -251,7 +251,7 @@ static bool set_link_down(struct link *l)
 {
 	if (!l->up)
 		return false;
-	l->up = l->usable = l->lists_mounts = false;
+	l->up = l->usable = l->lists_mounts = l->refuses_reads = false;
 	l->asked_ms = CLIENT_NEVER;
 	l->down_ms = client_now(l->links->core);
 	l->leader_id = 0;
@@ -408,6 +408,8 @@ int link_take_status(struct link *l, const struct wire_status *st, struct rfs_er
 	if (l->leader_id != l->id)
 		links_dial_others(l->links);
 	l->lists_mounts = st->lists_mounts;
+	l->refuses_reads =
+	        st->is_damaged || st->is_diverged || st->seen.verdict == WIRE_SEEN_DIFFERS;
 	if (link_is_forwarded(l))
 		l->id = st->node_id;
 	for (size_t i = 0; i < st->n_members; i++)

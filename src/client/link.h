@@ -23,6 +23,7 @@ struct link {
 	bool up;                  /* the connection is ready: both sides have sent their hello */
 	uint32_t version;         /* the protocol version of the connection */
 	bool usable;              /* the node is connected and belongs to the client's cluster */
+	bool refuses_reads;       /* according to its last status */
 	bool lists_mounts;        /* according to the status of the node on this connection */
 	bool was_up;              /* at least once */
 	bool complained;          /* the log already says that this node refuses the client */

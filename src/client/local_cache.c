@@ -100,6 +100,13 @@ void local_cache_take_reply(struct local_cache *lc, const struct client_req *r,
 	cache_add_result(lc->cache, r->op, &reply->result);
 }
 
+void local_cache_clear(struct local_cache *lc)
+{
+	lc->index = lc->reported_index = lc->fresh_until_ms = 0;
+	if (lc->cache != NULL)
+		drop_object(lc, OBJECT_ALL, 0);
+}
+
 void local_cache_note_events(struct local_cache *lc, const struct wire_events *ev)
 {
 	if (ev->n > 0 && ev->events[ev->n - 1].index > lc->reported_index)

@@ -36,6 +36,7 @@ void local_cache_take_reply(struct local_cache *lc, const struct client_req *r,
 void local_cache_poll_ended(struct local_cache *lc, int err);
 /* A program that learns of a change must not get an older answer from the cache. */
 void local_cache_note_events(struct local_cache *lc, const struct wire_events *ev);
+void local_cache_clear(struct local_cache *lc);
 struct lease_counts local_cache_get_counts(const struct local_cache *lc);
 
 void local_cache_work(struct local_cache *lc);

@@ -21,7 +21,7 @@ struct link *nearest_choose(struct nearest *n)
 	for (size_t i = 0; i < n->links->n; i++) {
 		struct link *l = n->links->nodes[i];
 
-		if (l->usable && l->round_trip_us != 0 &&
+		if (l->usable && !l->refuses_reads && l->round_trip_us != 0 &&
 		    (n->link == NULL || delay_us_of(l) < delay_us_of(n->link)))
 			n->link = l;
 	}

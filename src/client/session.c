@@ -62,7 +62,7 @@ void session_opened(struct session *s, const struct fs_result *res)
 		return;
 	}
 	s->state = SESSION_OPEN;
-	s->id = res->value;
+	s->id = s->requests->links->question.session = res->value;
 	s->requests->last_seq = 0;
 	rfs_check(s->requests->by_seq == NULL);
 	s->keep_alive_open = false;
@@ -121,7 +121,7 @@ static void session_lost(struct session *s)
 	               (unsigned long long)lost);
 	rfs_check(s->core->closing == CLOSE_NOT);
 	s->state = SESSION_NONE;
-	s->id = 0;
+	s->id = s->requests->links->question.session = 0;
 	s->keep_alive_open = false;
 	HASH_ITER (hh, s->requests->by_id, r, next) {
 		if (req_is_change(r) && r->where != REQ_PARKED)
@@ -130,6 +130,21 @@ static void session_lost(struct session *s)
 	client_schedule(s->core);
 	if (s->core->opts.on_session_lost != NULL)
 		s->core->opts.on_session_lost(s->core->opts.ctx, lost);
+}
+
+void session_give_up(struct session *s)
+{
+	if (s->state == SESSION_OPEN && s->core->closing == CLOSE_NOT)
+		session_lost(s);
+}
+
+/* If the client's machine was restored with its memory, or cloned, the nodes have numbers that this client
+ * has not used yet. They would answer a new change with the stored result of another one. */
+void session_take_status(struct session *s, const struct wire_seen_answer *a)
+{
+	if (a->session == s->id &&
+	    (a->seq > s->requests->last_seq || a->lowest > req_lowest(s->requests)))
+		session_give_up(s);
 }
 
 bool session_is_over(const struct session *s, const struct client_req *r)

@@ -30,6 +30,9 @@ void session_opened(struct session *s, const struct fs_result *res);
 bool session_is_over(const struct session *s, const struct client_req *r);
 /* Handle a change that a node has refused because the change's session has ended. */
 void session_refused(struct session *s, struct client_req *r);
+/* Treat the session as ended. The nodes end it after its timeout. */
+void session_give_up(struct session *s);
+void session_take_status(struct session *s, const struct wire_seen_answer *a);
 void session_take_keep_alive(struct session *s, const struct wire_keep_alive_reply *reply);
 bool session_in_doubt(const struct session *s); /* the leader is late to answer a keep-alive */
 void session_work(struct session *s);

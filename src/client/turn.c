@@ -66,6 +66,23 @@ void client_set_revoked(struct client *c, const char *why)
 	client_schedule(&c->core);
 }
 
+static void restart_all_links(struct client *c)
+{
+	const struct rfs_err none = {0};
+
+	for (size_t i = 0; i < c->links.n; i++)
+		if (c->links.nodes[i]->up)
+			restart_link(c, c->links.nodes[i], &none);
+	if (c->links.forward.up)
+		restart_link(c, &c->links.forward, &none);
+}
+
+void client_go_back(struct client *c)
+{
+	restart_all_links(c);
+	seen_go_back(c, &(struct wire_fingerprint){0});
+}
+
 /* ---- messages ---- */
 
 static void take_status(struct client *c, struct link *l, const struct wire_status *st,
@@ -75,6 +92,12 @@ static void take_status(struct client *c, struct link *l, const struct wire_stat
 
 	if (link_take_status(l, st, err) != 0)
 		return;
+	if (st->seen.verdict == WIRE_SEEN_LOST && c->core.closing == CLOSE_NOT) {
+		restart_all_links(c);
+		seen_go_back(c, &st->seen.state);
+		return;
+	}
+	session_take_status(&c->session, &st->seen);
 	if (c->nearest.link == NULL && c->requests.lists[REQ_OUTBOX] != NULL)
 		client_schedule(&c->core); /* this node may become the nearest one */
 	leader_take_status(&c->leader, l, st);
@@ -90,13 +113,17 @@ static int dispatch(struct client *c, struct link *l, const struct frame *f, str
 	if (m == NULL)
 		return err->code;
 	switch (f->type) {
-	case FRAME_REPLY: route_take_reply(&c->route, l, m); break;
+	case FRAME_REPLY:
+		seen_note_state(&c->links, &((const struct wire_reply *)m)->state);
+		route_take_reply(&c->route, l, m);
+		break;
 	case FRAME_KEEP_ALIVE_REPLY: session_take_keep_alive(&c->session, m); break;
 	case FRAME_STATUS: take_status(c, l, m, err); break;
 	case FRAME_ADMIN_REPLY: admin_take_reply(&c->admins, l, m); break;
 	case FRAME_ROSTER: renewal_take_roster(&c->renewal, m, err); break;
 	case FRAME_REVOKE: caching_take_revoke(&c->caching, m); break;
 	case FRAME_EVENTS:
+		seen_note_state(&c->links, &((const struct wire_events *)m)->state);
 		local_cache_note_events(&c->local_cache, m);
 		watch_take_events(&c->watches, l, m);
 		break;
@@ -182,15 +209,9 @@ static void report_revocation(struct client *c)
 /* A node that has not heard of the revocation would still answer local reads and send events. */
 static void stop_work_if_revoked(struct client *c)
 {
-	const struct rfs_err none = {0};
-
 	if (c->core.revoked == NULL)
 		return;
-	for (size_t i = 0; i < c->links.n; i++)
-		if (c->links.nodes[i]->up)
-			restart_link(c, c->links.nodes[i], &none);
-	if (c->links.forward.up)
-		restart_link(c, &c->links.forward, &none);
+	restart_all_links(c);
 	req_end_all(&c->requests, -EACCES);
 }
 

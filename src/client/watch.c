@@ -56,7 +56,8 @@ struct client_watch {
 
 static bool can_send_events(const struct link *l, uint32_t not_these)
 {
-	return l != NULL && l->up && l->usable && (not_these & 1u << l->slot) == 0;
+	return l != NULL && l->up && l->usable && !l->refuses_reads &&
+	       (not_these & 1u << l->slot) == 0;
 }
 
 /* Select the node that sends the events: the chosen node (client_choose()), or else the leader, or
@@ -183,7 +184,8 @@ static void leave_failed_node(struct client_watch *w)
 {
 	uint64_t now = client_now(w->all->core);
 
-	if (w->link != NULL && (now - w->heard_ms >= SILENT_MS || now - w->led_ms >= LEADERLESS_MS))
+	if (w->link != NULL && (w->link->refuses_reads || now - w->heard_ms >= SILENT_MS ||
+	                        now - w->led_ms >= LEADERLESS_MS))
 		avoid_node(w, w->link);
 }
 
@@ -273,6 +275,21 @@ void watch_link_lost(struct client_watches *all, const struct link *l)
 		}
 	}
 	client_schedule(all->core);
+}
+
+void watch_go_back(struct client_watches *all, uint64_t index)
+{
+	const struct wire_events ev = {
+	        .next_index = index + 1, .lost_from = 1, .lost_to = index, .went_back = true};
+	struct client_watch *w;
+
+	DL_FOREACH (all->list, w) {
+		if (w->ended || w->recent != 0 || w->next_index == 0)
+			continue;
+		w->next_index = ev.next_index;
+		w->next_sub = w->refused = 0;
+		w->cb(w->ctx, &ev);
+	}
 }
 
 void watch_end_all(struct client_watches *all)

@@ -151,6 +151,7 @@ static void answer(struct fake_conn *c, uint64_t id, const struct fs_result *res
 		address_of(fake_node(f, leader), reply.leader_address,
 		           sizeof(reply.leader_address));
 	}
+	reply.state = n->state;
 	for (int i = 0; i < (n->answers_twice ? 2 : 1); i++)
 		wire_put(net_conn_out(c->net), FRAME_REPLY, &reply);
 	net_conn_flush(c->net);
@@ -248,14 +249,18 @@ static void take_keep_alive(struct fake_conn *c, uint64_t session)
 	net_conn_flush(c->net);
 }
 
-static void take_status(struct fake_conn *c, uint64_t id)
+static void take_status(struct fake_conn *c, const struct wire_status_request *q)
 {
 	struct fake_node *n = c->node;
 	struct fake_cluster *f = n->cluster;
 	struct wire_status *st = mem_zalloc(sizeof(*st));
 
 	n->n_statuses++;
-	st->id = id;
+	n->question = *q;
+	st->id = q->id;
+	st->seen = n->answer;
+	if (n->answer.verdict == WIRE_SEEN_LOST)
+		n->answer.verdict = WIRE_SEEN_FITS;
 	st->node_id = n->id;
 	st->sync_us = n->slow_sync_us;
 	st->is_disk_slow = n->slow_sync_us != 0;
@@ -355,7 +360,7 @@ static void take(struct fake_conn *c, const struct frame *fr)
 	else if (fr->type == FRAME_KEEP_ALIVE)
 		take_keep_alive(c, *(uint64_t *)m);
 	else if (fr->type == FRAME_STATUS_REQUEST)
-		take_status(c, *(uint64_t *)m);
+		take_status(c, m);
 	free(m);
 }
 

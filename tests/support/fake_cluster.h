@@ -6,6 +6,7 @@
 
 #include "../../src/config/config.h"
 #include "../../src/net/net.h"
+#include "../../src/wire/codec.h"
 
 #define FAKE_NODES_MAX 5
 #define FAKE_SEEN_MAX  65536
@@ -55,6 +56,9 @@ struct fake_node {
 	uint64_t events_from;
 	/* the node reports to clients with a watch that the cluster has no leader */
 	bool leaderless;
+	struct wire_status_request question; /* the latest one */
+	struct wire_seen_answer answer;      /* to it; WIRE_SEEN_LOST is sent once */
+	struct wire_fingerprint state;       /* in each reply */
 
 	struct fake_frame *waiting; /* frames that arrived while the node was frozen */
 	struct fake_seen *seen;     /* all requests that it has handled */
