@@ -92,10 +92,16 @@ static void report_lost_changes(struct watching *w, const struct wire_events *ev
 	if (w->ctl->args.json)
 		print_json_line(json_pack("{s:I, s:I}", "lost_from", (json_int_t)ev->lost_from,
 		                          "lost_to", (json_int_t)ev->lost_to));
-	(void)ctl_error(w->ctl, CTL_NO,
-	                "watch: the nodes no longer keep the changes with log index %llu"
-	                " to %llu",
-	                ull(ev->lost_from), ull(ev->lost_to));
+	if (ev->went_back)
+		(void)ctl_error(w->ctl, CTL_NO,
+		                "watch: the cluster has gone back to an older state, and has lost "
+		                "changes; it is now at log index %llu",
+		                ull(ev->lost_to));
+	else
+		(void)ctl_error(w->ctl, CTL_NO,
+		                "watch: the nodes no longer keep the changes with log index %llu"
+		                " to %llu",
+		                ull(ev->lost_from), ull(ev->lost_to));
 	handle_loss(w);
 }
 
