@@ -48,6 +48,7 @@
  *   local_user.c       what a mode or an access control list allows a user
  *   requester.c        the user behind a request
  *   in_use.c           reports to the leader which removed files are still in use
+ *   lost_inodes.c      separates old and new inodes after the cluster has gone back
  *   writing.c          reports to the leader which files are open for writing
  *   request.c          the life of a request to the cluster: waiting, sending, signals, timeouts
  *   failures.c         reports failed requests

@@ -242,6 +242,16 @@ static void note_answer(struct mount *m)
 	available_note_answer(linux_mount_of(m)->available);
 }
 
+static void note_stale_answer(struct mount *m)
+{
+	available_note_stale_answer(linux_mount_of(m)->available);
+}
+
+static void set_root(struct mount *m, uint64_t ino)
+{
+	available_set_root(linux_mount_of(m)->available, ino);
+}
+
 static void put_source_status(const struct mount *m, struct buf *b)
 {
 	available_put_status(linux_mount_of(m)->available, b);
@@ -279,6 +289,8 @@ const struct mount_shell linux_shell = {
                    .prune = prune_inodes,
                    .has_submounts = has_submounts},
         .available = {.route = find_route,
+                      .note_stale_answer = note_stale_answer,
+                      .set_root = set_root,
                       .read = read_stale,
                       .note_answer = note_answer,
                       .put_status = put_source_status},

@@ -74,19 +74,33 @@ static void on_subdir_found(void *ctx, const struct fs_result *res)
 		a->settings.on_bad_subdir(a->settings.ctx, res);
 		return;
 	}
-	a->state.root = res->attr.ino;
-	if (a->saver != NULL)
-		saver_follow(a->saver, a->state.root);
+	available_set_root(a, res->attr.ino);
+}
+
+void available_set_root(struct available *a, uint64_t ino)
+{
+	a->state.root = ino;
+	if (a->saver != NULL && ino != 0)
+		saver_follow(a->saver, ino);
 	a->settings.on_change(a->settings.ctx);
 }
 
 /* ---- switching ---- */
+
+static void pass_on_seen(const struct client *from, struct client *to)
+{
+	const struct wire_fingerprint seen = client_seen(from);
+
+	client_add_seen(to, &seen);
+}
 
 static void begin_stale_reads(struct available *a)
 {
 	log_warn("no quorum answers: reads are stale and come from %s; changes fail with EROFS",
 	         source_name(a));
 	a->state.stale_since_s = (time_t)(clock_real_ns() / 1000000000u);
+	if (a->local != NULL)
+		pass_on_seen(a->settings.client, a->local);
 	if (a->root_lookup == NULL)
 		return;
 	if (a->saver != NULL)
@@ -126,6 +140,16 @@ void available_delete_copy(struct available *a)
 		saver_delete(a->saver);
 }
 
+void available_go_back(struct available *a)
+{
+	if (a->frozen)
+		return;
+	available_delete_copy(a);
+	if (a->local != NULL)
+		client_go_back(a->local);
+	available_set_root(a, a->settings.options->subdir != NULL ? 0 : FS_ROOT_INO);
+}
+
 void available_set_revoked(struct available *a, bool is_revoked)
 {
 	a->is_revoked = is_revoked;
@@ -150,7 +174,7 @@ struct available_state available_state(const struct available *a)
 
 bool available_knows_root(const struct available *a)
 {
-	return a->root_lookup == NULL;
+	return a->root_lookup == NULL && a->state.root != 0;
 }
 
 void available_assume_stale(struct available *a, time_t since_s)
@@ -168,6 +192,12 @@ bool available_has_copy(const struct available *a)
 void available_note_answer(struct available *a)
 {
 	quorum_note_answer(a->monitor);
+}
+
+void available_note_stale_answer(struct available *a)
+{
+	if (a->local != NULL)
+		pass_on_seen(a->local, a->settings.client);
 }
 
 /* ---- requests ---- */
@@ -237,6 +267,7 @@ static struct client *connect_to_local_nodes(uv_loop_t *loop, const struct avail
 	opts.cache_bytes = 0;
 	opts.fails_refused = false;
 	opts.on_revocation = NULL;
+	opts.on_went_back = NULL;
 	opts.n_nodes = 0;
 	for (size_t i = 0; i < s->client_opts->n_nodes; i++) {
 		const struct config_node *node = &s->client_opts->nodes[i];

@@ -52,6 +52,11 @@ void available_set_revoked(struct available *a, bool is_revoked);
 /* Delete the saved copy, if there is one. Call this if the host may not read the mounted directory. */
 void available_delete_copy(struct available *a);
 
+/* The cluster has gone back (client_opts.on_went_back). Delete the saved copy, and save a new one. With
+ * subdir=, that waits for available_set_root(). */
+void available_go_back(struct available *a);
+void available_set_root(struct available *a, uint64_t ino); /* see available_state.root */
+
 struct available_state {
 	bool stale;
 	time_t stale_since_s;
@@ -74,6 +79,8 @@ struct client_req *available_read(struct available *a, const struct fs_op *op, u
 
 /* Record that a quorum has answered a request of the mount. */
 void available_note_answer(struct available *a);
+/* The source has answered a read. The next quorum must confirm that the cluster has the source's state. */
+void available_note_stale_answer(struct available *a);
 
 /* Append the lines of .raft/status that describe the source. */
 void available_put_status(const struct available *a, struct buf *b);

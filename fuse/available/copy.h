@@ -7,7 +7,7 @@
 #define RFS_FUSE_AVAILABLE_COPY_H
 
 #include "copy_listing.h"
-#include "../../src/model/op.h"
+#include "../../src/wire/codec.h"
 #include "../../src/base/hash.h"
 
 /* What an inode adds to the size of the copy, besides its extended attributes and its content. */
@@ -56,6 +56,7 @@ struct copy {
 	struct copy_inode *inodes;
 	uint64_t root;    /* inode of the mounted directory; 0: the copy is empty */
 	uint64_t index;   /* no inode in the copy is older than this log index */
+	struct wire_fingerprint seen; /* no inode in the copy is newer than this; index 0: unknown */
 	uint64_t bytes;   /* sum of copy_inode_bytes() */
 	uint64_t lacking; /* entries whose inode or content is not saved */
 

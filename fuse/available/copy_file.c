@@ -259,6 +259,10 @@ static int load_record(struct reader *r, struct copy_update *update, struct copy
 	if (kind != RECORD_COMMIT || r->bad)
 		return RFS_ECORRUPT;
 	copy_merge(c, update);
+	c->seen.pos.index = reader_u64(r); /* zeros in a file of an older release */
+	c->seen.pos.term = reader_u64(r);
+	c->seen.digest = reader_u64(r);
+	c->seen.term_id = reader_u64(r);
 	return 0;
 }
 
@@ -379,6 +383,10 @@ static int write_commit(struct copy_file *f, const struct copy *c)
 	buf_put_u8(&f->body, RECORD_COMMIT);
 	buf_put_u64(&f->body, c->root);
 	buf_put_u64(&f->body, c->index);
+	buf_put_u64(&f->body, c->seen.pos.index);
+	buf_put_u64(&f->body, c->seen.pos.term);
+	buf_put_u64(&f->body, c->seen.digest);
+	buf_put_u64(&f->body, c->seen.term_id);
 	write_record(f);
 	if (f->out_error == 0 && (fflush(f->out) != 0 || fdatasync(fileno(f->out)) != 0))
 		f->out_error = -errno;

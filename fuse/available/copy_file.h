@@ -7,7 +7,8 @@
  *            'I', attributes (fs_attr_put()), u32 flags, u32 length of the extended attributes, the
  *                 extended attributes, the content
  *            'P', like 'I', but with the patch of a directory instead of its content (copy.h)
- *            'C', u64 root, u64 index
+ *            'C', u64 root, u64 index, and four u64 that older releases omit and ignore: index, term,
+ *                 digest and term id of copy.seen
  *
  * The first record is the header 'H'. Each update appends its inodes 'I' or 'P' and one commit 'C',
  * and syncs the file. Inodes count only if their commit follows. So after a crash the file contains

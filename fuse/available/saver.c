@@ -250,6 +250,7 @@ static void commit_update(struct saver *s)
 	for (const struct copy_inode *n = s->update.inodes; n != NULL; n = n->next)
 		s->updated[s->n_updated++] = n->attr.ino;
 	copy_merge(&s->copy, &s->update);
+	s->copy.seen = client_seen(s->client);
 	s->has_updated = true;
 	check_room(s, bytes_before);
 	store_update(s, s->has_closed_data || s->scrubs);
@@ -502,6 +503,7 @@ int saver_open(struct saver **out, uv_loop_t *loop, struct client *c, const char
 	if (copy_file_load(file, &s->copy, bytes_max, &load_err) != 0)
 		log_warn("%s; the mount saves a new copy when a quorum answers", load_err.msg);
 	s->stored_index = s->copy.index;
+	client_add_seen(c, &s->copy.seen);
 	(void)uv_timer_init(loop, &s->timer);
 	s->timer.data = s->work.data = s;
 	return 0;

@@ -109,7 +109,8 @@ static void add_event(struct event_list *l, const struct wire_event *from)
 
 static bool shows_names(const struct event_list *l, const struct event_dir *d, uint64_t ino)
 {
-	return l->user == NULL || (d->is_open && d->attr.ino == view_ino(&l->mount->view, ino));
+	return l->user == NULL ||
+	       (d->is_open && without_alias(d->attr.ino) == view_ino(&l->mount->view, ino));
 }
 
 static void finish_list(struct event_list *l)

@@ -5,6 +5,7 @@
 #include <string.h>
 #include "last_error.h"
 #include "owned.h"
+#include "lost_inodes.h"
 #include "past_inodes.h"
 #include "requester.h"
 #include "../../src/base/log.h"
@@ -49,8 +50,9 @@ static void report_failure(const struct request *r, const char *op, int code,
 	struct failed_request f = {
 	        .op = op,
 	        .name = find_request_name(r, known),
-	        .ino = request_is_barrier(r) ? r->args.ino
-	                                     : past_own_ino(r->args.past_base, r->args.op.ino),
+	        .ino = without_alias(request_is_barrier(r)
+	                                     ? r->args.ino
+	                                     : past_own_ino(r->args.past_base, r->args.op.ino)),
 	        .pid = r->caller,
 	        .is_change = r->is_change || request_is_barrier(r),
 	        .code = code,
@@ -62,7 +64,7 @@ static void report_failure(const struct request *r, const char *op, int code,
 	struct buf where = {0};
 
 	if (why != NULL) {
-		put_known_path(m, view_ino(&m->view, why->ino), 0, &where);
+		put_known_path(m, lost_inodes_kernel_ino(m, why->ino), 0, &where);
 		if (why->path.len > 0 || where.len == 0)
 			buf_put_u8(&where, '/');
 		buf_put(&where, why->path.p, why->path.len);

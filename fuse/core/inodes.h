@@ -7,7 +7,7 @@
  *     (truncation.h).
  *   - fsync(2) waits for the changes of the inode that have not ended.
  *
- * The node ids of FUSE are the cluster's inode numbers, which are never reused. */
+ * The node ids of FUSE are the cluster's inode numbers, which are never reused; but see lost_inodes.h. */
 #ifndef RFS_FUSE_INODES_H
 #define RFS_FUSE_INODES_H
 

@@ -7,6 +7,7 @@
 #include <utlist.h>
 #include "handle.h"
 #include "local_names.h"
+#include "lost_inodes.h"
 #include "ops.h"
 #include "../../src/base/mem.h"
 #include "../../src/model/object.h"
@@ -134,7 +135,7 @@ static void hold_confirmations(struct mount *m, uint64_t until_ms)
 
 static bool expire_attributes(struct mount *m, uint64_t object)
 {
-	return m->shell->kernel.expire_attributes(m, view_ino(&m->view, object));
+	return m->shell->kernel.expire_attributes(m, lost_inodes_kernel_ino(m, object));
 }
 
 static void drop_object(struct mount *m, struct timed_object *o)
@@ -264,11 +265,6 @@ static bool may_keep_attributes(struct mount *m, const struct fs_attr *attr)
 	return !is_written_or_mapped(m, attr->ino);
 }
 
-static uint64_t cluster_ino(const struct mount *m, uint64_t ino)
-{
-	return ino == FS_ROOT_INO ? m->view.root : ino;
-}
-
 /* A SETATTR may be answered like a GETATTR, but the kernel never ignores the reply to it. */
 static bool is_cached_read(const struct request *r)
 {
@@ -303,12 +299,12 @@ struct kernel_timeouts kernel_cache_choose(const struct request *r, const struct
 	if (!may_send_timed_reply(r, t.at_ms, lease_ms))
 		return (struct kernel_timeouts){0};
 	if (mount_caches_local(m) ? local_names_may_keep(r, attr) : may_keep_name(r, attr))
-		t.name = object_of_name(cluster_ino(m, r->parent), fs_str_of(r->name));
+		t.name = object_of_name(view_cluster_ino(&m->view, r->parent), fs_str_of(r->name));
 	if (t.name != 0 && !mount_caches_local(m) &&
 	    (!is_busy(m, attr, t.at_ms) || may_move_directory(m, t.at_ms)))
 		t.name = 0;
 	if (may_keep_attributes(m, attr))
-		t.inode = object_of_inode(cluster_ino(m, attr->ino));
+		t.inode = object_of_inode(view_cluster_ino(&m->view, attr->ino));
 	if ((t.name == 0 && t.inode == 0) ||
 	    !m->shell->kernel.set_reply_deadline(m, lease_ms - KERNEL_CACHE_MARGIN_MS))
 		return (struct kernel_timeouts){0};

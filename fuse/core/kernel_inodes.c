@@ -36,7 +36,7 @@ static struct fs_attr *find_dir(const struct kernel_inodes *t, uint64_t ino)
 {
 	const struct kernel_inode *k = kernel_inodes_find(t, ino);
 
-	return k != NULL ? k->dir : NULL;
+	return k != NULL && !k->is_lost ? k->dir : NULL;
 }
 
 void kernel_inodes_update(struct kernel_inodes *t, const struct fs_attr *attr)
@@ -66,6 +66,35 @@ void kernel_inodes_free(struct kernel_inodes *t)
 {
 	while (t->by_ino != NULL)
 		kernel_inodes_forget(t, t->by_ino->ino, UINT64_MAX);
+}
+
+/* ---- lost inodes ---- */
+
+void kernel_inodes_lose_all(struct kernel_inodes *t)
+{
+	t->n_losses++;
+	for (struct kernel_inode *k = t->by_ino; k != NULL; k = k->hh.next)
+		k->is_lost = (k->ino & VIRTUAL_BIT) == 0;
+}
+
+/* A directory that was found again keeps its older alias. */
+uint64_t kernel_inodes_number(const struct kernel_inodes *t, uint64_t ino)
+{
+	if (ino <= FS_ROOT_INO)
+		return ino;
+	for (uint64_t alias = 0; alias < t->n_losses && alias <= ALIAS_BITS >> ALIAS_SHIFT; alias++)
+		if (find_dir(t, ino | alias << ALIAS_SHIFT) != NULL)
+			return ino | alias << ALIAS_SHIFT;
+	return ino | (t->n_losses << ALIAS_SHIFT & ALIAS_BITS);
+}
+
+void kernel_inodes_find_again(struct kernel_inodes *t, uint64_t held, uint64_t ino)
+{
+	struct kernel_inode *k = kernel_inodes_find(t, held);
+
+	if (k != NULL && k->dir != NULL && without_alias(held) == ino &&
+	    kernel_inodes_find(t, kernel_inodes_number(t, ino)) == NULL)
+		k->is_lost = false;
 }
 
 /* ---- removed directories ---- */

@@ -15,6 +15,13 @@
 /* No inode of the cluster has a number with one of these bits. */
 #define VIRTUAL_BIT (1ull << 63) /* see virtual.h */
 #define PAST_BIT    (1ull << 62) /* see past_inodes.h; with VIRTUAL_BIT: past_dir.h */
+#define ALIAS_SHIFT 54u
+#define ALIAS_BITS  (0xffull << ALIAS_SHIFT) /* without the two bits above: see lost_inodes.h */
+
+static inline uint64_t without_alias(uint64_t ino)
+{
+	return (ino & (VIRTUAL_BIT | PAST_BIT)) != 0 ? ino : ino & ~ALIAS_BITS;
+}
 
 /* The latest lookups of a directory that had the same version; see kernel_cache.c. */
 struct recent_lookups {
@@ -26,6 +33,7 @@ struct kernel_inode {
 	uint64_t n_lookups; /* replies with this inode that the kernel has not forgotten */
 	/* A process has opened the inode without looking up a name, as through a bind mount. */
 	bool opened_without_name;
+	bool is_lost;              /* see lost_inodes.h */
 	struct fs_attr *dir;       /* the last known attributes of a directory; otherwise NULL */
 	uint64_t point, past_base; /* see past_inodes.h; 0: an inode of the present */
 	struct recent_lookups recent;
@@ -35,6 +43,7 @@ struct kernel_inode {
 /* All zeros is an empty table. It never contains the root. */
 struct kernel_inodes {
 	struct kernel_inode *by_ino;
+	uint64_t n_losses; /* calls of kernel_inodes_lose_all() */
 };
 
 /* NULL: the kernel does not hold the inode. */
@@ -47,7 +56,15 @@ void kernel_inodes_update(struct kernel_inodes *t, const struct fs_attr *attr);
 void kernel_inodes_forget(struct kernel_inodes *t, uint64_t ino, uint64_t n_lookups);
 void kernel_inodes_free(struct kernel_inodes *t);
 
-bool kernel_inodes_has_dir(const struct kernel_inodes *t, uint64_t ino);
+/* Mark all inodes as lost, and give those that the kernel gets from now on a new alias. */
+void kernel_inodes_lose_all(struct kernel_inodes *t);
+/* The kernel's number for the cluster's inode `ino`. It is not that of a lost inode. */
+uint64_t kernel_inodes_number(const struct kernel_inodes *t, uint64_t ino);
+/* The name of the kernel's inode `held` now leads to the cluster's directory `ino`. If `held` is a lost
+ * directory with this number, it is not lost any more. */
+void kernel_inodes_find_again(struct kernel_inodes *t, uint64_t held, uint64_t ino);
+
+bool kernel_inodes_has_dir(const struct kernel_inodes *t, uint64_t ino); /* that is not lost */
 /* If `op` has failed because its directory does not exist any more, replace `res` by the result for
  * an empty directory without links. `now_ns` is the time since the epoch. */
 void kernel_inodes_answer_removed(struct kernel_inodes *t, const struct fs_op *op, int64_t now_ns,

@@ -115,8 +115,7 @@ void local_names_free(struct mount *m)
 
 static uint64_t name_of(const struct request *r)
 {
-	return object_of_name(r->parent == FS_ROOT_INO ? r->mount->view.root : r->parent,
-	                      fs_str_of(r->name));
+	return object_of_name(view_cluster_ino(&r->mount->view, r->parent), fs_str_of(r->name));
 }
 
 void local_names_note_lookup(const struct request *r, uint64_t ino)
@@ -130,7 +129,7 @@ void local_names_note_lookup(const struct request *r, uint64_t ino)
 	now_ms = mount_now_ms(r->mount);
 	name = name_of(r);
 	if (ino != 0)
-		(void)renew_record(t, object_of_inode(ino), name, now_ms);
+		(void)renew_record(t, object_of_inode(without_alias(ino)), name, now_ms);
 	w = find_walk(r->mount, r->caller, 0);
 	if (w != NULL && w->until_ms > now_ms + WALK_LASTS_MS)
 		w->until_ms = now_ms + WALK_LASTS_MS;
@@ -182,7 +181,8 @@ void local_names_drop(struct mount *m, uint64_t object)
 
 static const struct local_name *find_inode(const struct mount *m, uint64_t ino)
 {
-	const struct local_name *n = find_record(&m->local_names, object_of_inode(ino));
+	const struct local_name *n =
+	        find_record(&m->local_names, object_of_inode(without_alias(ino)));
 
 	return n != NULL && mount_now_ms(m) - n->looked_up_ms < IN_KERNEL_MS ? n : NULL;
 }
@@ -226,7 +226,7 @@ bool local_names_must_reopen(struct mount *m, pid_t tid, uint64_t ino)
 static bool may_have_changed(const struct mount *m, uint64_t dir)
 {
 	const struct local_names *t = &m->local_names;
-	const struct local_name *n = find_record(t, object_of_inode(dir));
+	const struct local_name *n = find_record(t, object_of_inode(without_alias(dir)));
 	const uint64_t now_ms = mount_now_ms(m);
 
 	return n == NULL || now_ms - n->changed_ms < IN_KERNEL_MS ||

@@ -92,6 +92,7 @@ struct request {
 	struct fs_op *waiting_op; /* copy of the operation, if it may have to be sent later */
 	struct client_req *sent;  /* NULL: not sent, or answered */
 	bool is_stale;            /* a read that this host answers, because there is no quorum */
+	bool is_lost;             /* it began before the cluster went back; see lost_inodes.h */
 	bool is_cached;           /* the client's cache has just answered it, within the lease */
 	struct inode *inode;
 	struct request **waits_in;  /* the queue where the request waits; NULL: none */
@@ -260,6 +261,14 @@ struct local_names {
 	struct second_walk second_walks[MOUNT_LOCAL_THREADS]; /* by tid */
 };
 
+/* See lost_inodes.h. */
+struct lost_inodes {
+	bool has_root;      /* the inode of the mounted directory must be looked up again */
+	bool has_names;     /* so may the names of some directories */
+	unsigned n_lookups; /* of these names, without an answer */
+	struct client_req *root_lookup; /* NULL: none is unanswered */
+};
+
 /* Counters of -o notify since the mount began, as .raft/status shows them. */
 struct notify_counts {
 	uint64_t reported;   /* changes that were reported to watching processes */
@@ -284,6 +293,7 @@ struct mount {
 	bool timer_is_set[MOUNT_TIMERS];
 
 	struct kernel_inodes kernel_inodes;
+	struct lost_inodes lost;
 	struct in_use in_use;
 	struct writing writing;
 

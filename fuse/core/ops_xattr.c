@@ -219,8 +219,8 @@ static void get_version(fuse_req_t req, fuse_ino_t ino, size_t size)
 static void get_mount(fuse_req_t req, fuse_ino_t ino, size_t size)
 {
 	const struct mount *m = mount_of(req);
-	const struct mount_xattr x = {ino == FS_ROOT_INO ? m->view.root : ino,
-	                              exact_index_of(m->at), m->cluster,
+	const struct mount_xattr x = {view_cluster_ino(&m->view, ino), exact_index_of(m->at),
+	                              m->cluster,
 	                              m->options->subdir != NULL ? m->options->subdir : ""};
 	char text[MOUNT_XATTR_BYTES];
 	const size_t n = mount_xattr_format(&x, text);

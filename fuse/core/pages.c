@@ -106,7 +106,7 @@ static void start_check(struct mount *m, struct pages *p, uint64_t now)
 
 static bool has_object(struct mount *m, uint64_t ino)
 {
-	const struct fs_op getattr = {.kind = FS_OP_GETATTR, .ino = ino};
+	const struct fs_op getattr = {.kind = FS_OP_GETATTR, .ino = without_alias(ino)};
 	struct fs_result res;
 
 	return client_answer_cached(m->client, &getattr, &res);
@@ -182,7 +182,10 @@ static void note_dropped(struct mount *m, struct pages *p, bool is_revoked)
 
 void pages_note_dropped(struct mount *m, uint64_t object, bool is_revoked)
 {
-	struct inode *i = object_is_inode(object) ? inode_find(&m->inodes, object) : NULL;
+	struct inode *i =
+	        object_is_inode(object)
+	                ? inode_find(&m->inodes, kernel_inodes_number(&m->kernel_inodes, object))
+	                : NULL;
 	struct pages *p;
 
 	if (object == OBJECT_ALL && is_revoked) {

@@ -184,6 +184,12 @@ static void search_done(struct request *r, const struct fs_result *res)
 		refuse_call(r, rc, &(struct rfs_err){0});
 }
 
+/* After the cluster has gone back, a point may be another one with the same index (lost_inodes.h). */
+static uint64_t base_of(const struct mount *m, uint64_t point, const char *name)
+{
+	return past_base_of(point + (m->kernel_inodes.n_losses << ALIAS_SHIFT), name);
+}
+
 /* The lookup does not know which files the caller wants. So between two points, each file is exact or
  * fails on its own. */
 static void point_found_done(struct request *r, const struct fs_result *res)
@@ -208,7 +214,7 @@ static void point_found_done(struct request *r, const struct fs_result *res)
 	} else {
 		const uint64_t at = rc == 1 ? EXACT_BETWEEN | w.value : found.stamp.index;
 
-		r->args.past_base = past_base_of(at, r->name);
+		r->args.past_base = base_of(r->mount, at, r->name);
 		continue_with(r, (struct fs_op){FS_OP_GETATTR, .ino = FS_ROOT_INO, .at = at},
 		              top_done);
 	}
@@ -250,7 +256,7 @@ void past_dir_lookup(struct mount *m, fuse_req_t req, const char *name)
 
 /* ---- the listing ---- */
 
-static void add_point(struct buf *entries, const struct past_point *p, uint64_t cookie)
+static void add_point(const struct mount *m, struct buf *entries, const struct past_point *p, uint64_t cookie)
 {
 	char name[PAST_NAME_BYTES_MAX + 1];
 	struct fs_dirent d = {.cookie = cookie, .attr = {.mode = S_IFDIR}};
@@ -259,7 +265,7 @@ static void add_point(struct buf *entries, const struct past_point *p, uint64_t 
 		(void)snprintf(name, sizeof(name), "%.*s", (int)p->name.len, p->name.p);
 	else
 		(void)format_index(name, p->stamp.index);
-	d.attr.ino = past_ino(past_base_of(p->stamp.index, name), FS_ROOT_INO);
+	d.attr.ino = past_ino(base_of(m, p->stamp.index, name), FS_ROOT_INO);
 	d.name = fs_str_of(name);
 	fs_dirent_put(entries, &d);
 }
@@ -287,7 +293,7 @@ static void points_listed_done(struct request *r, const struct fs_result *res)
 	}
 	while (past_point_next(&rd, &p)) {
 		if (has_names ? when_is_name(p.name) : p.kind != PAST_PENDING)
-			add_point(&r->args.file->text, &p, r->args.offset++);
+			add_point(r->mount, &r->args.file->text, &p, r->args.offset++);
 	}
 	if (has_names)
 		continue_with(r, points, points_listed_done);

@@ -36,6 +36,8 @@ static const struct field mount_list[] = {
         [20] = FIELD(kernel_cache.until_ms),
         [21] = FIELD(kernel_cache.moved_until_ms),
         [22] = FIELD_STR(notify_closes),
+        [23] = FIELD(kernel_inodes.n_losses),
+        [24] = FIELD(lost.has_root),
         ATTR_FIELDS(root),
 };
 #undef STRUCT
@@ -98,7 +100,8 @@ static const struct field removed_file_list[] = {
 #define STRUCT saved_kernel_inode
 static const struct field kernel_inode_list[] = {
         [1] = FIELD(k.ino),   [2] = FIELD(k.n_lookups), [3] = FIELD(k.opened_without_name),
-        [4] = FIELD(k.point), [5] = FIELD(k.past_base), ATTR_FIELDS(dir),
+        [4] = FIELD(k.point), [5] = FIELD(k.past_base), [6] = FIELD(k.is_lost),
+        ATTR_FIELDS(dir),
 };
 #undef STRUCT
 

@@ -22,7 +22,7 @@ static bool has_wanted_values(const struct fs_attr *attr, const struct fs_op *op
 
 bool redundant_is_setattr(struct mount *m, pid_t tid, const struct fs_op *op)
 {
-	const struct fs_op getattr = {FS_OP_GETATTR, .ino = op->ino};
+	const struct fs_op getattr = {FS_OP_GETATTR, .ino = without_alias(op->ino)};
 	const struct inode *i = inode_find(&m->inodes, op->ino);
 	struct fs_result res;
 

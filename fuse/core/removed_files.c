@@ -28,9 +28,12 @@ size_t removed_files_add(struct removed_files *l, const struct fs_result *res)
 void removed_files_get_held(const struct removed_files *l, const struct kernel_inodes *held,
                             struct buf *inos)
 {
-	for (size_t i = 0; i < l->n; i++)
-		if (kernel_inodes_find(held, l->at[i].ino) != NULL)
-			buf_put(inos, &l->at[i].ino, sizeof(l->at[i].ino));
+	for (size_t i = 0; i < l->n; i++) {
+		const uint64_t ino = kernel_inodes_number(held, l->at[i].ino);
+
+		if (kernel_inodes_find(held, ino) != NULL)
+			buf_put(inos, &ino, sizeof(ino));
+	}
 }
 
 /* How many more doubtful files the mount may report. */
@@ -62,7 +65,8 @@ void removed_files_report(struct removed_files *l, const struct kernel_inodes *h
 
 	for (size_t i = l->n; i-- > 0 && l->n - first < FS_IN_USE_MAX;) {
 		const struct removed_file f = l->at[i];
-		const struct kernel_inode *k = kernel_inodes_find(held, f.ino);
+		const struct kernel_inode *k =
+		        kernel_inodes_find(held, kernel_inodes_number(held, f.ino));
 
 		if (k != NULL &&
 		    (is_pruned || is_certainly_used(k, open) || take_allowance(&left, &f))) {

@@ -12,6 +12,7 @@
 #include "held_replies.h"
 #include "local_names.h"
 #include "locks.h"
+#include "lost_inodes.h"
 #include "owned.h"
 #include "past_inodes.h"
 #include "reply.h"
@@ -204,6 +205,8 @@ static void request_end(struct request *r, const struct fs_result *res)
 		view_attr(&m->view, &shown.attr);
 	if (shown.has_attr && r->args.op.at != 0)
 		past_convert_attr(r->args.past_base, &shown.attr);
+	else if (shown.has_attr)
+		lost_inodes_convert_attr(r, &shown.attr);
 	if (r->args.done != NULL && (code == 0 || r->args.handles_errors))
 		r->args.done(r, &shown);
 	else
@@ -401,6 +404,7 @@ static void end_stale_read(struct request *r, const struct fs_result *res)
 {
 	struct mount *m = r->mount;
 
+	m->shell->available.note_stale_answer(m);
 	if (m->first_stale_index == 0)
 		m->first_stale_index = res->index;
 	if (r->inode != NULL && r->inode->locks != NULL && res->index < m->changed_index)
@@ -508,6 +512,8 @@ static void send_request(struct request *r, const struct fs_op *op)
 	struct fs_result cached;
 	int rc = now >= r->deadline_ms ? RFS_ENOQUORUM : locks_add_token(r, &with_token);
 
+	if (r->is_lost || lost_inodes_has_op(r->mount, &r->args.op))
+		rc = -ESTALE;
 	if (rc != 0) {
 		request_fail(r, rc);
 		return;
@@ -537,13 +543,18 @@ static void send_request(struct request *r, const struct fs_op *op)
 
 static void take_result(struct request *r, const struct fs_result *res)
 {
+	struct fs_op again;
+
 	r->sent = NULL;
 	if (mount_reads_available(r->mount) && handle_available_result(r, res))
 		return;
-	if (res->err == RFS_ESESSION && locks_can_retry(r))
-		send_request(r, &r->args.op);
-	else
+	if (res->err != RFS_ESESSION || !locks_can_retry(r)) {
 		request_end(r, res);
+		return;
+	}
+	again = r->args.op;
+	view_op(&r->mount->view, &again);
+	send_request(r, &again);
 }
 
 static void on_result(void *ctx, const struct fs_result *res)
@@ -720,7 +731,7 @@ void request_start(struct mount *m, fuse_req_t req, const struct request_args *a
 	if (a->file != NULL)
 		r->inode = a->file->inode;
 	else if (a->ino != 0 || fs_op_has(op.kind, FS_SETS_LOCK))
-		r->inode = inode_find(&m->inodes, a->ino != 0 ? a->ino : op.ino);
+		r->inode = inode_find(&m->inodes, a->ino != 0 ? a->ino : a->op.ino);
 	if (r->inode != NULL)
 		r->inode->n_users++; /* until the request has ended */
 	if (r->inode != NULL && req != NULL && op.kind == FS_OP_LOCK)

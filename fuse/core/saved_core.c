@@ -171,6 +171,8 @@ static bool load_kernel_inode(struct mount *m, const struct saved_kernel_inode *
 		return false;
 	k->n_lookups = s->k.n_lookups;
 	k->opened_without_name = s->k.opened_without_name;
+	k->is_lost = s->k.is_lost;
+	m->lost.has_names |= k->is_lost;
 	k->point = s->k.point;
 	k->past_base = s->k.past_base;
 	return true;

@@ -121,6 +121,8 @@ struct mount_available {
 	struct client_req *(*read)(struct mount *m, const struct fs_op *op, uint64_t timeout_ms,
 	                           struct fs_result *res, client_cb cb, void *ctx);
 	void (*note_answer)(struct mount *m);
+	void (*note_stale_answer)(struct mount *m);
+	void (*set_root)(struct mount *m, uint64_t ino);
 	void (*put_status)(const struct mount *m, struct buf *b);
 };
 

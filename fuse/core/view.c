@@ -7,19 +7,25 @@
 #include <xxhash.h>
 #include "../../src/model/key_table.h"
 
-static void convert_root(const struct view *v, uint64_t *ino)
+uint64_t view_cluster_ino(const struct view *v, uint64_t ino)
 {
-	if (*ino == FS_ROOT_INO)
-		*ino = v->root;
+	return ino == FS_ROOT_INO ? v->root : without_alias(ino);
+}
+
+static void convert_ino(const struct view *v, uint64_t *ino)
+{
+	*ino = view_cluster_ino(v, *ino);
 }
 
 void view_op(const struct view *v, struct fs_op *op)
 {
-	convert_root(v, &op->ino);
-	convert_root(v, &op->create.parent);
+	convert_ino(v, &op->ino);
+	convert_ino(v, &op->create.parent);
 	if (!key_table_is_name(op->entry.parent, op->entry.name)) /* it is in the real root */
-		convert_root(v, &op->entry.parent);
-	convert_root(v, &op->entry.new_parent);
+		convert_ino(v, &op->entry.parent);
+	convert_ino(v, &op->entry.new_parent);
+	convert_ino(v, &op->entry.keep_ino);
+	convert_ino(v, &op->range.from_ino);
 }
 
 uint64_t view_ino(const struct view *v, uint64_t ino)
@@ -32,11 +38,11 @@ uint64_t view_ino(const struct view *v, uint64_t ino)
 /* Numbers with the same upper half stay different. Some programs ignore entries with the number 0. */
 uint64_t view_shown_ino(const struct view *v, uint64_t ino)
 {
-	const uint32_t upper = (uint32_t)(ino >> 32);
+	const uint32_t upper = (uint32_t)(without_alias(ino) >> 32);
 	uint32_t folded;
 
 	if (!v->has_32_bits || upper == 0)
-		return ino;
+		return without_alias(ino);
 	folded = (uint32_t)ino + (uint32_t)XXH3_64bits(&upper, sizeof(upper));
 	return folded != 0 ? folded : UINT32_MAX;
 }

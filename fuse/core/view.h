@@ -6,11 +6,11 @@
 
 #include <stdbool.h>
 #include <stdint.h>
-#include "../../src/model/op.h"
+#include "kernel_inodes.h"
 
 struct view {
 	/* The inode that the kernel knows as FS_ROOT_INO. All other inodes have the same number in
-	 * the kernel and in the cluster. */
+	 * the kernel and in the cluster, apart from ALIAS_BITS. */
 	uint64_t root;
 	bool has_uid, has_gid, has_mode;
 	bool has_32_bits; /* -o compat32 */
@@ -21,6 +21,8 @@ struct view {
 /* The view without mount options: the whole tree, with the stored owners and modes. */
 #define VIEW_WHOLE ((struct view){.root = FS_ROOT_INO})
 
+/* The cluster's number for the kernel's inode `ino`. */
+uint64_t view_cluster_ino(const struct view *v, uint64_t ino);
 /* Convert the inode numbers of a request from the kernel's to the cluster's. */
 void view_op(const struct view *v, struct fs_op *op);
 /* Convert attributes from the cluster: the inode number, owner and mode. */

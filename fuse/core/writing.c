@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <utlist.h>
+#include "lost_inodes.h"
 #include "../../src/model/op_table.h"
 #include "../../src/model/writers.h"
 
@@ -68,8 +69,8 @@ void writing_report(struct mount *m)
 
 	buf_put_u8(&list, WRITERS_REPORT);
 	for (const struct inode *i = m->inodes.by_ino; i != NULL; i = i->hh.next) {
-		if (has_writer(i, NULL) && n++ < WRITERS_PAIRS_MAX) {
-			buf_put_u64(&list, i->ino);
+		if (has_writer(i, NULL) && !lost_inodes_has(m, i->ino) && n++ < WRITERS_PAIRS_MAX) {
+			buf_put_u64(&list, without_alias(i->ino));
 			buf_put_u64(&list, i->closed_index);
 		}
 	}

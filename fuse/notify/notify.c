@@ -9,6 +9,7 @@
 #include <utlist.h>
 #include "closes.h"
 #include "../core/handle.h"
+#include "../core/lost_inodes.h"
 #include "../core/ops.h"
 #include "../../src/base/files.h"
 #include "../../src/base/log.h"
@@ -483,6 +484,11 @@ static void await_close(struct notify *n, const struct wire_event *e,
 		drop_change(n, e->index);
 }
 
+static uint64_t kernel_ino(const struct notify *n, uint64_t ino)
+{
+	return kernel_inodes_number(&n->mount->kernel_inodes, ino);
+}
+
 /* Add a change to the queue. `replaced`: the inode that a rename replaced, or 0. */
 static void add_change(struct notify *n, const struct wire_event *e, uint64_t replaced)
 {
@@ -502,16 +508,16 @@ static void add_change(struct notify *n, const struct wire_event *e, uint64_t re
 		old.len = 0;
 	message = (struct notify_message){
 	        .kind = e->kind,
-	        .ino = e->ino,
-	        .parent = view_ino(&n->mount->view, e->parent),
-	        .old_parent = view_ino(&n->mount->view, e->old_parent),
-	        .replaced = replaced,
+	        .ino = kernel_ino(n, e->ino),
+	        .parent = lost_inodes_kernel_ino(n->mount, e->parent),
+	        .old_parent = lost_inodes_kernel_ino(n->mount, e->old_parent),
+	        .replaced = kernel_ino(n, replaced),
 	        .mode = e->mode,
 	        .path_len = path.len,
 	        .old_path_len = old.len,
 	        .moves_held_dir =
 	                (e->kind == STORE_CHANGE_RENAME || e->kind == STORE_CHANGE_REMOVE) &&
-	                kernel_inodes_has_dir(&n->mount->kernel_inodes, e->ino),
+	                kernel_inodes_has_dir(&n->mount->kernel_inodes, kernel_ino(n, e->ino)),
 	};
 	if (e->kind == STORE_CHANGE_RENAME && !has_old) { /* moved into the mount */
 		message.kind = STORE_CHANGE_CREATE;
@@ -529,7 +535,7 @@ static void add_change(struct notify *n, const struct wire_event *e, uint64_t re
 	    (message.kind == STORE_CHANGE_CREATE || message.kind == STORE_CHANGE_MODIFY))
 		await_close(n, e,
 		            &(struct closed_file){
-		                    .ino = e->ino, .parent = message.parent, .path = path});
+		                    .ino = kernel_ino(n, e->ino), .parent = message.parent, .path = path});
 }
 
 /* IN_CLOSE_WRITE needs the present name of a file, also after a rename by this mount. An event that is
@@ -537,7 +543,7 @@ static void add_change(struct notify *n, const struct wire_event *e, uint64_t re
 static void follow_rename(struct notify *n, const struct wire_event *e)
 {
 	struct closed_file to = {
-	        .ino = e->ino, .parent = view_ino(&n->mount->view, e->parent), .path = e->path};
+	        .ino = kernel_ino(n, e->ino), .parent = lost_inodes_kernel_ino(n->mount, e->parent), .path = e->path};
 	struct fs_str from = e->old_path;
 	const struct change *ch;
 
@@ -545,7 +551,7 @@ static void follow_rename(struct notify *n, const struct wire_event *e)
 		return;
 	DL_FOREACH (n->n_queued_closes > 0 ? n->queue : NULL, ch) {
 		if (ch->message.kind == NOTIFY_CLOSE && ch->message.path_len >= from.len &&
-		    (ch->message.ino == e->ino || S_ISDIR(e->mode)) &&
+		    (ch->message.ino == to.ino || S_ISDIR(e->mode)) &&
 		    memcmp(ch->text, from.p, from.len) == 0)
 			postpone_close(n, ch);
 	}
@@ -579,7 +585,9 @@ static void on_events(void *ctx, const struct wire_events *ev)
 	struct notify *n = ctx;
 	uint64_t replaced = 0;
 
-	if (ev->lost_to != 0)
+	if (ev->went_back)
+		closes_clear(&n->closes);
+	else if (ev->lost_to != 0)
 		log_unreported(n, "the nodes have already deleted the events about these changes",
 		               ev->lost_from, ev->lost_to);
 	for (size_t i = 0; i < ev->n; i++) {

@@ -9,6 +9,7 @@
 #include "service.h"
 #include "../available/available.h"
 #include "../core/locks.h"
+#include "../core/lost_inodes.h"
 #include "../daemon.h"
 #include "../mount_report.h"
 #include "../probe.h"
@@ -157,6 +158,22 @@ static void on_session_lost(void *ctx, uint64_t session)
 	         (unsigned long long)session);
 	if (p->mount != NULL)
 		locks_lose_all(p->mount);
+}
+
+static void on_went_back(void *ctx, uint64_t index)
+{
+	struct program *p = ctx;
+
+	log_warn(
+	        "the cluster has gone back to an older state, and has lost changes that this mount "
+	        "has seen; it is now at log index %llu. The mount drops what it has cached or "
+	        "saved, "
+	        "and files that are open fail with ESTALE",
+	        ull(index));
+	if (p->mount != NULL)
+		lost_inodes_begin(p->mount, index);
+	if (p->available != NULL)
+		available_go_back(p->available);
 }
 
 /* ---- a revoked certificate ---- */
@@ -382,6 +399,7 @@ int program_start_client(struct program *p)
 	        /* If every node refuses raftfs before it has mounted, it ends, except with --id. */
 	        .fails_refused = p->options.id == 0 && p->inherited == NULL,
 	        .on_session_lost = on_session_lost,
+	        .on_went_back = on_went_back,
 	        .on_revocation = on_revocation,
 	        .ctx = p,
 	};

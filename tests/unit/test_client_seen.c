@@ -54,7 +54,7 @@ START_TEST(test_no_old_number_reaches_a_cluster_that_has_gone_back)
 	struct got by_inode = {0}, by_path;
 
 	fake_stop(fake_node(f, 1));
-	next->answer = (struct wire_seen_answer){WIRE_SEEN_LOST, yesterday};
+	next->answer = (struct wire_seen_answer){WIRE_SEEN_LOST, .state = yesterday};
 	fake_elect(f, 2);
 	(void)client_submit(client, &(struct fs_op){FS_OP_SETATTR, .ino = 7}, LONG_MS, on_answer,
 	                    &by_inode);
@@ -107,7 +107,7 @@ START_TEST(test_a_successor_asks_the_leader_before_it_uses_the_session)
 	wait_for_statuses(n, 3);
 	ck_assert_mem_eq(&n->question.seen[WIRE_SEEN_INHERITED], &today, sizeof(today));
 	ck_assert_uint_eq(n->n_seen, 0);
-	n->answer = (struct wire_seen_answer){WIRE_SEEN_LOST, yesterday};
+	n->answer = (struct wire_seen_answer){WIRE_SEEN_LOST, .state = yesterday};
 	RUN_UNTIL(g.calls == 1);
 	ck_assert_int_eq(g.err, 0);
 	ck_assert_uint_eq(n_went_back, 1);

@@ -125,6 +125,43 @@ START_TEST(test_a_removed_directory_has_attributes_until_the_kernel_forgets_it)
 }
 END_TEST
 
+START_TEST(test_a_lost_inode_keeps_its_number_from_the_file_that_has_it_now)
+{
+	uint64_t alias;
+
+	look_up(INO, S_IFREG);
+	ck_assert_uint_eq(kernel_inodes_number(&held, INO), INO);
+	kernel_inodes_lose_all(&held);
+	kernel_inodes_find_again(&held, INO, INO);
+	ck_assert(kernel_inodes_find(&held, INO)->is_lost);
+	alias = kernel_inodes_number(&held, INO);
+	ck_assert_uint_ne(alias, INO);
+	ck_assert_uint_eq(without_alias(alias), INO);
+	receive_removal(INO, 1, false);
+	ck_assert_uint_eq(count_reported(true), 0);
+	look_up(alias, S_IFREG);
+	receive_removal(INO, 1, false);
+	ck_assert_uint_eq(count_reported(true), 1);
+	ck_assert_uint_eq(get_le64(report.data), INO);
+	kernel_inodes_forget(&held, INO, 1);
+	ck_assert_uint_eq(kernel_inodes_number(&held, INO), alias);
+	kernel_inodes_lose_all(&held);
+	ck_assert_uint_ne(kernel_inodes_number(&held, INO), alias);
+}
+END_TEST
+
+START_TEST(test_a_lost_directory_returns_only_with_its_own_number)
+{
+	look_up(INO, S_IFDIR);
+	kernel_inodes_lose_all(&held);
+	kernel_inodes_find_again(&held, INO, INO + 1);
+	ck_assert(!kernel_inodes_has_dir(&held, INO));
+	kernel_inodes_find_again(&held, INO, INO);
+	ck_assert(kernel_inodes_has_dir(&held, INO));
+	ck_assert_uint_eq(kernel_inodes_number(&held, INO), INO);
+}
+END_TEST
+
 int main(void)
 {
 	Suite *s = suite_create("fuse_in_use");
@@ -137,6 +174,8 @@ int main(void)
 	tcase_add_test(c, test_with_an_old_kernel_only_the_newest_doubtful_files_are_reported);
 	tcase_add_test(c, test_with_an_old_kernel_and_full_disks_only_opened_files_are_reported);
 	tcase_add_test(c, test_a_removed_directory_has_attributes_until_the_kernel_forgets_it);
+	tcase_add_test(c, test_a_lost_inode_keeps_its_number_from_the_file_that_has_it_now);
+	tcase_add_test(c, test_a_lost_directory_returns_only_with_its_own_number);
 	suite_add_tcase(s, c);
 	r = srunner_create(s);
 	srunner_run_all(r, CK_ENV);
