@@ -110,6 +110,7 @@ static void set_target(struct leader *ld, struct link *l, uint64_t term)
 	          (unsigned long long)term);
 	ld->target = l;
 	ld->targets++;
+	ld->check_again_ms = 0;
 	ld->links->hinted = NULL;
 	ld->term = term;
 	ld->heard_ms = client_now(ld->core);
@@ -190,15 +191,38 @@ void leader_choose_again(struct leader *ld)
 	ask_all_now(ld);
 }
 
+/* Whether the node has found all that the client has seen in its past (seen.h). A status with id 0 answers
+ * no question: a new leader sends it to all clients. */
+static bool is_checked(const struct leader *ld, const struct link *l, const struct wire_status *st)
+{
+	bool has_seen = false;
+
+	if (l == ld->target)
+		return st->seen.verdict != WIRE_SEEN_DIFFERS;
+	for (size_t i = 0; i < WIRE_SEEN_KINDS; i++)
+		has_seen = has_seen || ld->links->question.seen[i].pos.index != 0;
+	return st->seen.verdict == WIRE_SEEN_FITS && (!has_seen || st->id > ld->outdated_id);
+}
+
+/* A new leader is behind only for a moment, and changes wait until each mount has reported to it. */
+static void check_again(struct leader *ld, const struct link *l, const struct wire_status *st)
+{
+	if (ld->target != NULL && (ld->target == l || st->term > ld->term))
+		drop_target(ld);
+	if (st->id == 0)
+		ld->check_again_ms = 0;
+	ld->ask_at_ms = client_earlier(ld->ask_at_ms, client_now(ld->core) + ld->check_again_ms);
+	ld->check_again_ms = client_earlier(ld->check_again_ms * 3 / 2 + 2, CLIENT_ASK_SLOW_MS);
+	client_schedule(ld->core);
+}
+
 void leader_take_status(struct leader *ld, struct link *l, const struct wire_status *st)
 {
 	if (st->leader_id != 0 && st->leader_id == l->id) {
-		/* A new leader is behind for a moment, and so is a former one. See seen.h. */
-		if (st->seen.verdict == WIRE_SEEN_FITS &&
-		    (ld->outdated_id == 0 || st->id > ld->outdated_id))
+		if (is_checked(ld, l, st))
 			handle_leader_claim(ld, l, st->term);
-		else if (ld->target == l && st->seen.verdict == WIRE_SEEN_DIFFERS)
-			leader_link_lost(ld, l);
+		else
+			check_again(ld, l, st);
 		return;
 	}
 	if (ld->target == l && st->term >= ld->term) {

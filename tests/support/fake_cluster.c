@@ -256,10 +256,12 @@ static void take_status(struct fake_conn *c, const struct wire_status_request *q
 	struct wire_status *st = mem_zalloc(sizeof(*st));
 
 	n->n_statuses++;
-	n->question = *q;
 	st->id = q->id;
-	st->seen = n->answer;
-	if (n->answer.verdict == WIRE_SEEN_LOST)
+	if (q->id != 0) {
+		n->question = *q;
+		st->seen = n->answer;
+	}
+	if (st->seen.verdict == WIRE_SEEN_LOST)
 		n->answer.verdict = WIRE_SEEN_FITS;
 	st->node_id = n->id;
 	st->sync_us = n->slow_sync_us;
@@ -278,6 +280,12 @@ static void take_status(struct fake_conn *c, const struct wire_status_request *q
 	wire_put(net_conn_out(c->net), FRAME_STATUS, st);
 	net_conn_flush(c->net);
 	free(st);
+}
+
+void fake_announce(struct fake_node *n)
+{
+	for (struct fake_conn *c = n->conns; c != NULL; c = c->next)
+		take_status(c, &(struct wire_status_request){0});
 }
 
 /* ---- watches ---- */

@@ -117,6 +117,7 @@ void fake_elect(struct fake_cluster *f, uint64_t id);
 void fake_stop(struct fake_node *n);
 void fake_start(struct fake_node *n); /* start it again, on the same port */
 void fake_thaw(struct fake_node *n);  /* let a frozen node continue; it handles the queued frames */
+void fake_announce(struct fake_node *n); /* send all clients a status that they have not asked for */
 void fake_drop_conns(struct fake_node *n);
 /* Make one more change. All nodes that are not frozen report it to the clients that watch. */
 void fake_change(struct fake_cluster *f);

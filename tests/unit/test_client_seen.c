@@ -37,6 +37,8 @@ START_TEST(test_a_leader_that_is_behind_gets_no_request_and_causes_no_alarm)
 	next->answer.verdict = _i == 0 ? WIRE_SEEN_AHEAD : WIRE_SEEN_DIFFERS;
 	fake_elect(f, 2);
 	(void)put(&g, LONG_MS);
+	wait_for_statuses(next, 2);
+	fake_announce(next);
 	wait_for_statuses(next, 4);
 	ck_assert_mem_eq(&next->question.seen[WIRE_SEEN_OWN], &today, sizeof(today));
 	ck_assert_uint_eq(next->n_seen, 0);
