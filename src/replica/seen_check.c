@@ -66,5 +66,8 @@ void seen_check_get_news(struct seen_check *s, struct replica *r, struct wire_fi
 	    (s->is_open && judge_state(r, &s->seen[WIRE_SEEN_OWN]) != WIRE_SEEN_FITS))
 		return;
 	replica_get_fingerprint(r, out);
+	/* A lock is granted in the middle of an entry, when the store's digest is that of no state. */
+	if (!lineage_find_digest(r->lineage, out->pos.index, &out->digest))
+		out->digest = 0;
 	s->sent = out->pos.index;
 }
