@@ -48,7 +48,7 @@
  *   local_user.c       what a mode or an access control list allows a user
  *   requester.c        the user behind a request
  *   in_use.c           reports to the leader which removed files are still in use
- *   lost_inodes.c      separates old and new inodes after the cluster has gone back
+ *   going_back.c       resets the core when the cluster has gone back
  *   writing.c          reports to the leader which files are open for writing
  *   request.c          the life of a request to the cluster: waiting, sending, signals, timeouts
  *   failures.c         reports failed requests
@@ -61,6 +61,7 @@
  *   locks.c            remembers the locks of local processes, and decides when a request must wait
  *                      for others
  *   owned.c            decides when a request must wait for the removal of an owned file
+ *   lost_inodes.c      separates the inodes of a lost state from the present ones
  *   handle.c           open files
  *   mount_state.h      struct mount and struct request
  *   removed_files.c    decides which removed files are in use

@@ -5,7 +5,7 @@
 #include "in_use.h"
 #include "kernel_cache.h"
 #include "local_names.h"
-#include "lost_inodes.h"
+#include "going_back.h"
 #include "messages.h"
 #include "ops.h"
 #include "pages.h"
@@ -102,7 +102,7 @@ void mount_on_timer(struct mount *m, enum mount_timer timer)
 	case MOUNT_TIMER_PAGES: pages_check(m); break;
 	case MOUNT_TIMER_IN_USE:
 		in_use_report(m);
-		lost_inodes_look_up(m);
+		going_back_look_up(m);
 		break;
 	case MOUNT_TIMER_WRITING: writing_report(m); break;
 	case MOUNT_TIMER_KERNEL_CACHE:
@@ -121,7 +121,7 @@ void mount_close(struct mount *m)
 	requests_abandon(m);
 	virtual_abandon(m);
 	in_use_close(m);
-	lost_inodes_close(m);
+	going_back_close(m);
 	writing_close(m);
 	pages_stop(m);
 	client_on_drop(m->client, NULL, NULL);

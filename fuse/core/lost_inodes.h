@@ -12,12 +12,6 @@
 
 #include "mount_state.h"
 
-/* For client_opts.on_went_back. */
-void lost_inodes_begin(struct mount *m, uint64_t index);
-/* Start the next lookups, if any are needed. The mount calls this regularly. */
-void lost_inodes_look_up(struct mount *m);
-void lost_inodes_close(struct mount *m);
-
 /* Whether the kernel's inode `ino` is lost, or any inode of `op`, which has the kernel's numbers. */
 bool lost_inodes_has(const struct mount *m, uint64_t ino);
 bool lost_inodes_has_op(const struct mount *m, const struct fs_op *op);

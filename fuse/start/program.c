@@ -9,7 +9,7 @@
 #include "service.h"
 #include "../available/available.h"
 #include "../core/locks.h"
-#include "../core/lost_inodes.h"
+#include "../core/going_back.h"
 #include "../daemon.h"
 #include "../mount_report.h"
 #include "../probe.h"
@@ -171,7 +171,7 @@ static void on_went_back(void *ctx, uint64_t index)
 	        "and files that are open fail with ESTALE",
 	        ull(index));
 	if (p->mount != NULL)
-		lost_inodes_begin(p->mount, index);
+		going_back_begin(p->mount, index);
 	if (p->available != NULL)
 		available_go_back(p->available);
 }

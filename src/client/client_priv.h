@@ -33,7 +33,6 @@
 #include "renewal.h"
 #include "route.h"
 #include "scouts.h"
-#include "seen.h"
 #include "surveys.h"
 #include "watch.h"
 

@@ -5,6 +5,7 @@
 #include "../base/fields.h"
 #include "client_priv.h"
 #include "lock.h"
+#include "seen.h"
 
 /* ---- the format. Later releases read it, so never reuse a number. ---- */
 

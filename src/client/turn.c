@@ -4,6 +4,7 @@
 #include "../base/check.h"
 #include "client_priv.h"
 #include "forward.h"
+#include "seen.h"
 
 /* ---- connections ---- */
 

@@ -266,13 +266,13 @@ static void send_reply(struct replica_client *c, struct wire_reply *reply)
 		c->listed_index = reply->result.index;
 	}
 	if (reply->result.index != 0)
-		seen_check_get_news(&c->seen, c->replica, &reply->state);
+		seen_check_get_news(&c->seen, &reply->state);
 	client_send(c, &(struct wire_message){.type = FRAME_REPLY, .reply = reply});
 }
 
 void client_send_events(struct replica_client *c, struct wire_events *events)
 {
-	seen_check_get_news(&c->seen, c->replica, &events->state);
+	seen_check_get_news(&c->seen, &events->state);
 	client_send(c, &(struct wire_message){.type = FRAME_EVENTS, .events = events});
 }
 

@@ -384,7 +384,7 @@ static void handle_request(struct replica *r, struct replica_client *c,
 			reads_add(r->reads, c, q);
 		else if (members_is_removed(r->members)) /* it receives no changes any more */
 			client_refuse(c, q->id, RFS_ENOTLEADER);
-		else if (seen_check_differs(client_seen_check(c), r))
+		else if (seen_check_differs(client_seen_check(c)))
 			client_refuse(c, q->id, RFS_ENOTLEADER);
 		else
 			reads_answer_local(r->reads, c, q);
@@ -495,11 +495,25 @@ static void handle_admin(struct replica *r, struct replica_client *c, const stru
 		members_handle(r->members, c, ask);
 }
 
+static struct wire_seen_answer check_seen(struct replica *r, struct seen_check *s,
+                                          const struct wire_status_request *q)
+{
+	const struct wire_seen_answer a =
+	        seen_check_answer(s, r->core, r->lineage, q, reads_passed_round(r->reads));
+
+	if (core_leads(r->core) && a.verdict != WIRE_SEEN_FITS) {
+		const uint64_t round = reads_request_round(r->reads);
+
+		s->round = s->round != 0 ? s->round : round;
+	}
+	return a;
+}
+
 static void send_status(struct replica *r, struct replica_client *c,
                         const struct wire_status_request *q)
 {
 	const struct replica_shell *sh = core_shell(r->core);
-	struct wire_status st = {.id = q->id, .seen = seen_check_answer(client_seen_check(c), r, q)};
+	struct wire_status st = {.id = q->id, .seen = check_seen(r, client_seen_check(c), q)};
 
 	replica_get_status(r, &st);
 	last_change_get_status(&r->last_change, r->core, client_has_right(c, FS_RIGHT_ADMIN), &st);
@@ -539,7 +553,7 @@ int replica_receive_request(struct replica_client *c, const struct wire_message 
 	case FRAME_WATCH: /* a client that gets no events asks another node */
 		if (replica_refuses_reads(r) && !m->watch->stop)
 			return 0;
-		if (seen_check_differs(client_seen_check(c), r) && !m->watch->stop)
+		if (seen_check_differs(client_seen_check(c)) && !m->watch->stop)
 			return 0;
 		return events_handle(r->events, c, m->watch, reads_was_current(r->reads), err);
 	case FRAME_BACKUP:

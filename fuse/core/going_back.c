@@ -1,0 +1,148 @@
+/* Marks the inodes as lost, and looks up the directories that may have stayed. */
+#include "going_back.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <utlist.h>
+#include "kernel_cache.h"
+#include "local_names.h"
+#include "lost_inodes.h"
+#include "pages.h"
+#include "request.h"
+#include "../../src/base/mem.h"
+#include "../../src/model/object.h"
+
+#define LOOKUPS_MAX 256u /* at the same time */
+
+/* ---- directories ---- */
+
+static void directory_found_done(struct request *r, const struct fs_result *res)
+{
+	struct mount *m = r->mount;
+	const struct fs_str name = fs_str_of(r->name);
+	const bool is_answered = res->err == 0 || res->err == -ENOENT || res->err == -EACCES;
+
+	if (is_answered && lost_inodes_has(m, inode_number_of(&m->inodes, r->parent, name)))
+		inode_remove_name(&m->inodes, r->parent, name);
+	m->lost.has_names = true; /* those below this directory, or this one again */
+	if (--m->lost.n_lookups == 0 && is_answered)
+		going_back_look_up(m);
+}
+
+struct wanted_names {
+	const struct mount *mount;
+	struct wanted_name {
+		uint64_t parent;
+		char name[FS_NAME_BYTES_MAX + 1];
+	} at[LOOKUPS_MAX];
+	unsigned n;
+};
+
+static void want_if_lost_directory(void *ctx, uint64_t ino, uint64_t parent, struct fs_str name)
+{
+	struct wanted_names *w = ctx;
+	const struct kernel_inodes *held = &w->mount->kernel_inodes;
+	const struct kernel_inode *k = kernel_inodes_find(held, ino);
+
+	if (w->n == LOOKUPS_MAX || k == NULL || !k->is_lost || k->dir == NULL ||
+	    (parent != FS_ROOT_INO && !kernel_inodes_has_dir(held, parent)) ||
+	    ((ino | parent) & (PAST_BIT | VIRTUAL_BIT)) != 0)
+		return;
+	w->at[w->n].parent = parent;
+	memcpy(w->at[w->n++].name, name.p, name.len);
+}
+
+/* No cache or saved copy may answer, so that no lookup ends before this function does. */
+static void look_up_directories(struct mount *m)
+{
+	struct wanted_names *w = mem_zalloc(sizeof(*w));
+
+	w->mount = m;
+	inode_each_name(&m->inodes, want_if_lost_directory, w);
+	m->lost.has_names = false;
+	m->lost.n_lookups = w->n;
+	for (unsigned i = 0; i < w->n; i++) {
+		const struct request_args a = {
+		        .kind = REQUEST_QUIET,
+		        .op = {.kind = FS_OP_LOOKUP,
+		               .entry = {w->at[i].parent, fs_str_of(w->at[i].name)}},
+		        .done = directory_found_done,
+		        .handles_errors = true,
+		        .skips_cache = true,
+		};
+
+		request_start(m, NULL, &a);
+	}
+	free(w);
+}
+
+/* ---- subdir= ---- */
+
+static void on_root_found(void *ctx, const struct fs_result *res)
+{
+	struct mount *m = mount_of_session(ctx);
+
+	m->lost.root_lookup = NULL;
+	if (res->err != 0 || !res->has_attr || !S_ISDIR(res->attr.mode))
+		return;
+	m->view.root = res->attr.ino;
+	m->lost.has_root = false;
+	if (mount_reads_available(m))
+		m->shell->available.set_root(m, res->attr.ino);
+	going_back_look_up(m);
+}
+
+void going_back_look_up(struct mount *m)
+{
+	if (m->closing || mount_is_stopping(m) || m->lost.root_lookup != NULL)
+		return;
+	if (m->lost.has_root && m->at == 0)
+		m->lost.root_lookup = client_submit(
+		        m->client,
+		        &(struct fs_op){FS_OP_RESOLVE, .path = fs_str_of(m->options->subdir)},
+		        m->options->timeout_ms, on_root_found, m);
+	else if (!m->lost.has_root && m->lost.has_names && m->lost.n_lookups == 0 && !m->stale)
+		look_up_directories(m);
+}
+
+/* ---- beginning and end ---- */
+
+static void remove_pages(struct mount *m)
+{
+	struct pages *p;
+
+	DL_FOREACH (m->pages.all, p)
+		p->must_remove = true;
+	pages_note_dropped(m, OBJECT_ALL, false);
+}
+
+/* The point of -o at= is a log index, so such a mount stays lost. */
+void going_back_begin(struct mount *m, uint64_t index)
+{
+	if (m->closing)
+		return;
+	kernel_cache_drop(m, OBJECT_ALL);
+	local_names_drop(m, OBJECT_ALL);
+	remove_pages(m);
+	kernel_inodes_lose_all(&m->kernel_inodes);
+	/* The kernel may have forgotten the inode of a request of the mount itself. */
+	for (struct request *r = m->requests; r != NULL; r = r->next)
+		r->is_lost = r->own;
+	memset(m->lookups, 0, sizeof(m->lookups));
+	memset(m->found, 0, sizeof(m->found));
+	memset(&m->walks, 0, sizeof(m->walks));
+	removed_files_free(&m->in_use.files);
+	m->in_use.seen = m->writing.index = m->changed_index = m->first_stale_index = 0;
+	m->notify_counts.last_index = index;
+	m->lost.has_root = m->options->subdir != NULL || m->at != 0;
+	m->lost.has_names = true;
+	going_back_look_up(m);
+}
+
+void going_back_close(struct mount *m)
+{
+	if (m->lost.root_lookup != NULL)
+		client_cancel(m->lost.root_lookup);
+	m->lost.root_lookup = NULL;
+}
