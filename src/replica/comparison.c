@@ -301,22 +301,17 @@ static bool concerns_own_store(const struct comparison *cm, raft_index index)
 }
 
 /* After a restart, a peer has no old digests to see that this node differs. But it may have the same
- * state as a node that has seen it, or the same later term. Returns the entry of that difference, or 0. */
+ * state as a node that has seen it. Returns the entry of that difference, or 0. */
 static raft_index find_shared_difference(const struct comparison *cm,
                                          const struct wire_fingerprint *f)
 {
-	const raft_term own_term = store_applied(core_store(cm->core)).term;
-
 	for (size_t i = 0; i < cm->records->n_peers; i++) {
-		const struct wire_fingerprint *other = &cm->links[i].state;
+		const struct link *other = &cm->links[i];
 		const raft_index at = cm->records->peers[i].differs_at;
 
-		if (at == 0 || at > f->pos.index || at > other->pos.index ||
-		    !concerns_own_store(cm, at) || f->pos.term != other->pos.term ||
-		    cm->links[i].differs_at == 0)
-			continue;
-		if ((f->pos.index == other->pos.index && f->digest == other->digest) ||
-		    (f->pos.term > own_term && f->term_id != 0 && f->term_id == other->term_id))
+		if (at != 0 && other->differs_at != 0 && at <= f->pos.index &&
+		    concerns_own_store(cm, at) && f->pos.index == other->state.pos.index &&
+		    f->digest == other->state.digest)
 			return at;
 	}
 	return 0;
