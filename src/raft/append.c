@@ -124,6 +124,10 @@ void raft_recv_append(struct raft *r, const struct raft_msg *m)
 	if (m->term == r->led_term ||
 	    (m->term == r->term && r->leader != 0 && r->leader != m->from)) {
 		raft_note_protocol(r, m->from, "a second leader in the same term");
+		/* Rolled-back voters have elected both. A former leader could never follow in this
+		 * term, so it ends the term. */
+		if (m->term == r->led_term && m->term == r->term && r->role != RAFT_LEADER && r->term < RAFT_NUMBER_MAX)
+			raft_become_follower(r, r->term + 1, 0);
 		return;
 	}
 	raft_become_follower(r, m->term, m->from);

@@ -198,6 +198,8 @@ static void run_quick(bool stop)
 	(void)run(2000081, NULL); /* a directory without history showed later extended attributes */
 	/* A node reported a false difference, because two peers had entries of the same later term. */
 	run_with(4000680, "founders=3,nodes=3,clients=1,run_us=2500000,client_think_us=200000");
+	/* A former leader ignored a second leader of its term for ever. */
+	run_with(4001125, "clients=1,run_us=2500000,client_think_us=200000");
 	/* The simulator blamed a scrub for a late request that was not committed yet. */
 	run_with(646, "spoil=300,check_step_bytes=2820");
 	for (uint64_t seed = 1; seed <= SIM_HANDOVER_SEEDS; seed++) {
