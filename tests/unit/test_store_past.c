@@ -240,6 +240,24 @@ START_TEST(test_an_image_that_has_not_moved_yet_is_not_saved_again)
 }
 END_TEST
 
+START_TEST(test_a_chunk_that_is_freed_after_the_history_went_off_stays_in_older_points)
+{
+	static char text[STORE_INLINE_BYTES + 100];
+	uint64_t point;
+
+	memset(text, 'x', sizeof(text) - 1);
+	point = edit("off/f", text);
+	k.s->limits.freed_at_once = k.s->limits.freed_beside = 0;
+	OK(RUN(FS_OP_SETATTR, .ino = ino_of("off/f"), .attr = {.valid = FS_SET_SIZE}));
+	OK(set_history("off", PAST_OFF));
+	(void)edit("other", "");
+	OK(RUN(.kind = FS_OP_TRIM));
+	ck_assert(was(point, "off/f", text));
+	OK(RUN(FS_OP_WRITE, .ino = ino_of("off/f"), .write = {STORE_INLINE_BYTES, "new", 3}));
+	ck_assert(was(point, "off/f", text));
+}
+END_TEST
+
 START_TEST(test_the_clock_is_stored_at_least_each_hour)
 {
 	(void)edit("a", "1");
@@ -286,6 +304,8 @@ int main(void)
 	tcase_add_test(tc, test_the_past_follows_the_present_rights);
 	tcase_add_test(tc, test_a_point_is_too_old_when_its_successor_is);
 	tcase_add_test(tc, test_an_image_that_has_not_moved_yet_is_not_saved_again);
+	tcase_add_test(tc,
+	               test_a_chunk_that_is_freed_after_the_history_went_off_stays_in_older_points);
 	tcase_add_test(tc, test_the_clock_is_stored_at_least_each_hour);
 	tcase_add_test(tc, test_samples_go_first_and_names_stay);
 	suite_add_tcase(suite, tc);

@@ -98,6 +98,24 @@ static bool has_image_on_its_way(struct store *s, struct past_subject of,
 	return false;
 }
 
+/* Whether a point after `point` has an image of the record. `point` then reads that image, and one of its
+ * own would hide it. A zone whose history is off has such images of chunks that were queued for deletion
+ * before the zone was made. */
+static bool has_later_image(struct store *s, struct past_subject of,
+                            const struct record_point *point)
+{
+	struct record_image image;
+	struct buf copy = {0};
+	uint64_t found;
+	int rc;
+
+	if (s->version < FS_VERSION_0_3 || point == &s->points->at[s->points->n - 1])
+		return has_image_on_its_way(s, of, point);
+	rc = store_image_seek(s, of, point->stamp.index, &image, &found, &copy);
+	buf_free(&copy);
+	return rc != 0;
+}
+
 /* With `omits`, leave out what the mode PAST_METADATA does not keep. Returns false if no image is needed: no point
  * shows an inode without a name. */
 static bool shape_image(struct store *s, struct past_subject of, bool omits, bool is_deleted,
@@ -163,7 +181,7 @@ static bool save_image(struct store *s, const struct store_note *note, enum past
 		store_image_replace(s, of, point, &image);
 		return true;
 	}
-	if (rc != 0 || has_image_on_its_way(s, of, point))
+	if (rc != 0 || has_later_image(s, of, point))
 		return false;
 	load = store_loads_find(s, note);
 	image = (struct record_image){.first_change = s->pos.index};
