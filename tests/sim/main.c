@@ -194,6 +194,7 @@ static void run_quick(bool stop)
 	for (size_t i = 0; i < sizeof(kept_rollback_seeds) / sizeof(kept_rollback_seeds[0]); i++)
 		(void)run(kept_rollback_seeds[i], NULL);
 	(void)run(4983, NULL);    /* the simulator sent the history in chunks that were too small */
+	(void)run(1849, NULL); /* cleanup in the same entry hid the version of another job */
 	(void)run(2000033, NULL); /* a simulated node did not connect again after a lost link */
 	(void)run(2000081, NULL); /* a directory without history showed later extended attributes */
 	/* A node reported a false difference, because two peers had entries of the same later term. */

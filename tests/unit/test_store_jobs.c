@@ -327,6 +327,32 @@ START_TEST(test_a_recursive_delete_keeps_the_versions_in_the_tree)
 }
 END_TEST
 
+/* The entry of the other job first frees the file's name in a removed tree. */
+START_TEST(test_a_version_is_kept_if_cleanup_changes_its_file_in_the_same_entry)
+{
+	struct store_origin replacing;
+
+	make_dir("d");
+	OK(put("f", "first"));
+	OK(RUN(FS_OP_LINK, .ino = ino_of("f"), .entry = {ino_of("d"), FS_STR("link")}));
+	k.s->limits.tree_at_once = k.s->limits.tree_beside = 0;
+	delete_path("d", FS_F_RECURSIVE);
+	for (unsigned i = 0; i < 100; i++)
+		(void)write_as("web2", BUSY, "sh", "f", "busy");
+	make_script_long();
+	replacing = start("web1", SCRIPT, "sh");
+	OK(put("other", "x"));
+	(void)write_as("web2", BUSY, "sh", "f", "last");
+	k.s->limits.tree_beside = 1;
+	as = replacing;
+	if (_i == 0)
+		OK(put("f", "next"));
+	else
+		delete_path("f", 0);
+	ck_assert(has_been("f", "last"));
+}
+END_TEST
+
 START_TEST(test_jobs_and_older_clients_keep_each_others_versions)
 {
 	for (unsigned i = 0; i < 100; i++)
@@ -543,6 +569,8 @@ int main(void)
 	tcase_add_test(tc, test_a_directory_and_its_files_have_their_own_commands);
 	tcase_add_test(tc, test_an_empty_directory_is_a_version);
 	tcase_add_test(tc, test_a_recursive_delete_keeps_the_versions_in_the_tree);
+	tcase_add_loop_test(
+	        tc, test_a_version_is_kept_if_cleanup_changes_its_file_in_the_same_entry, 0, 2);
 	tcase_add_test(tc, test_jobs_and_older_clients_keep_each_others_versions);
 	tcase_add_test(tc, test_a_fight_of_five_minutes_is_bounded);
 	tcase_add_test(tc, test_a_producer_and_a_consumer_are_bounded);

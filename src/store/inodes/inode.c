@@ -128,7 +128,7 @@ static void set_source(struct store *s, struct store_inode *n, bool changes_name
 	const bool is_same = record_is_same_command(&n->source, &s->source);
 
 	if (!changes_names || !n->has_new_names)
-		store_note_replaced(s, n->attr.version, &n->source, n->author);
+		store_note_replaced_inode(s, n);
 	n->has_new_names = changes_names && s->source.job != 0 && (n->has_new_names || !is_same);
 	n->source = s->source;
 }
@@ -170,7 +170,7 @@ void store_inode_note_removal(struct store *s, const struct store_inode *n)
 
 	if (!s->notes->is_visible)
 		return;
-	store_note_replaced(s, n->attr.version, &n->source, n->author);
+	store_note_replaced_inode(s, n);
 	if (n->entries != 0)
 		store_note_replaced(s, last->index, &unknown, last->author);
 }

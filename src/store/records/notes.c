@@ -46,3 +46,21 @@ void store_note_replaced(struct store *s, uint64_t version, const struct record_
 	if (source->job != s->source.job && version > notes->of_other_job.version)
 		notes->of_other_job = (struct store_replaced){version, *source, author};
 }
+
+/* The cleanup at the start of an entry gives an inode a new version if it frees one of its names. */
+static uint64_t version_before_cleanup(const struct store *s, const struct store_inode *n)
+{
+	const struct store_notes *notes = s->notes;
+
+	if (n->attr.version != s->pos.index)
+		return n->attr.version;
+	for (size_t i = 0; i < notes->n && notes->at[i].is_cleanup; i++)
+		if (notes->at[i].first == n->attr.ino && notes->at[i].changed_at != 0)
+			return notes->at[i].changed_at;
+	return n->attr.version;
+}
+
+void store_note_replaced_inode(struct store *s, const struct store_inode *n)
+{
+	store_note_replaced(s, version_before_cleanup(s, n), &n->source, n->author);
+}

@@ -64,5 +64,7 @@ void store_note(struct store *s, enum record_kind kind, uint64_t first, uint64_t
 /* Note that the entry replaces the version that `source` has made at the log index `version`. */
 void store_note_replaced(struct store *s, uint64_t version, const struct record_source *source,
                          uint64_t author);
+/* The same for the version that `n` had before the entry. */
+void store_note_replaced_inode(struct store *s, const struct store_inode *n);
 
 #endif
