@@ -19,6 +19,8 @@
 #include "watch.h"
 #include "watch_past.h"
 
+#define SLOW_JOBS_US 15000000u /* after the last other fault */
+
 struct sim_event *node_post(struct sim_node *v, uint64_t after_us, enum sim_event_kind kind)
 {
 	struct sim_event *e = sim_post(v->sim, after_us, kind, v->at);
@@ -166,6 +168,9 @@ static void start_job(void *ctx, struct replica_job *job)
 
 	if (sim_chance(s, s->plan.slow_disk))
 		us += rng_below(&s->rng, 2000000);
+	/* Slow jobs are a fault too: two snapshots in tiny chunks would take half a minute. */
+	if (s->now_us > s->plan.run_us + SLOW_JOBS_US)
+		us /= 10;
 	while (v->jobs[i].job != NULL)
 		rfs_check(++i < NODE_JOBS_MAX);
 	v->jobs[i] = (struct sim_job){.job = job};
