@@ -126,7 +126,8 @@ void raft_recv_append(struct raft *r, const struct raft_msg *m)
 		raft_note_protocol(r, m->from, "a second leader in the same term");
 		/* Rolled-back voters have elected both. A former leader could never follow in this
 		 * term, so it ends the term. */
-		if (m->term == r->led_term && m->term == r->term && r->role != RAFT_LEADER && r->term < RAFT_NUMBER_MAX)
+		if (m->term == r->led_term && m->term == r->term && r->role != RAFT_LEADER &&
+		    r->term < RAFT_NUMBER_MAX)
 			raft_become_follower(r, r->term + 1, 0);
 		return;
 	}

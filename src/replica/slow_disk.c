@@ -113,12 +113,13 @@ static void take_sample(struct slow_disk *s)
 	s->typical_us = median_of(sorted, SAMPLES);
 }
 
-/* Cause a sync if the disk is idle, and in each round while its speed seems to change. A file system
- * that copies on write needs free space for that. */
+/* Cause a sync if the disk of the leader or a slow one is idle, and in each round while the speed seems
+ * to change. A file system that copies on write needs free space for that. */
 static void probe_disk(struct slow_disk *s)
 {
-	const bool is_due = s->idle_rounds + 1 >= IDLE_ROUNDS || s->has_other_changed ||
-	                    is_much_slower(s->latest_us, s->typical_us) ||
+	const bool matters = core_leads(s->core) || s->is_slow;
+	const bool is_due = (matters && s->idle_rounds + 1 >= IDLE_ROUNDS) ||
+	                    s->has_other_changed || is_much_slower(s->latest_us, s->typical_us) ||
 	                    is_much_slower(s->typical_us, s->latest_us);
 
 	s->has_other_changed = false;

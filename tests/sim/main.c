@@ -14,7 +14,7 @@
 #include "../../src/base/log.h"
 #include "sim.h"
 
-#define SIM_QUICK_SEEDS     1800
+#define SIM_QUICK_SEEDS     2000
 #define SIM_QUICK_MOVES     150
 #define SIM_QUICK_ANY_KEY   100
 #define SIM_QUICK_WALKERS   60

@@ -264,7 +264,7 @@ START_TEST(test_a_slow_follower_leads_only_on_request_and_not_for_long)
 {
 	struct sim_node *slow;
 
-	start(5, 100, NEVER, _i);
+	start(5, 100, 500 * MS, _i);
 	slow = follower(0);
 	set_disk(slow, 15 * MS, 15 * MS);
 	run_for(10 * SECONDS);
