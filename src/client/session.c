@@ -132,10 +132,18 @@ static void session_lost(struct session *s)
 		s->core->opts.on_session_lost(s->core->opts.ctx, lost);
 }
 
+/* The nodes still know the session, so a late answer in it may be that of another change. */
 void session_give_up(struct session *s)
 {
-	if (s->state == SESSION_OPEN && s->core->closing == CLOSE_NOT)
-		session_lost(s);
+	struct client_req *r, *next;
+
+	if (s->state != SESSION_OPEN || s->core->closing != CLOSE_NOT)
+		return;
+	session_lost(s);
+	HASH_ITER (hh, s->requests->by_id, r, next) {
+		if (session_is_over(s, r))
+			req_end(r, RFS_ESESSION);
+	}
 }
 
 /* If the client's machine was restored with its memory, or cloned, the nodes have numbers that this client
