@@ -87,10 +87,9 @@ static void renew_challenge(struct comparison *cm, struct link *link)
 	link->has_checked = link->is_admitted = false;
 }
 
-static void reset_peer(struct comparison *cm, struct peer_record *peer, raft_id id,
-                       uint64_t incarnation)
+static void reset_peer(struct comparison *cm, struct peer_record *peer, raft_id id)
 {
-	*peer = (struct peer_record){.id = id, .incarnation = incarnation};
+	*peer = (struct peer_record){.id = id};
 	*link_of(cm, peer) = (struct link){0};
 	renew_challenge(cm, link_of(cm, peer));
 }
@@ -112,7 +111,7 @@ static struct peer_record *find_or_add_peer(struct comparison *cm, raft_id id)
 		    (is_member(cm, peer->id) ||
 		     cm->links[i].heard_ms < link_of(cm, peer)->heard_ms))
 			peer = &rs->peers[i];
-	reset_peer(cm, peer, id, 0);
+	reset_peer(cm, peer, id);
 	return peer;
 }
 
@@ -366,6 +365,17 @@ static void take_agreement(struct comparison *cm, struct peer_record *peer,
 		lineage_file_work(cm->file, true);
 }
 
+/* Acknowledgements from before the first message of an incarnation may be those of an earlier one. */
+static void begin_incarnation(struct comparison *cm, struct peer_record *peer, uint64_t incarnation)
+{
+	if (peer->incarnation != 0)
+		reset_peer(cm, peer, peer->id);
+	peer->incarnation = incarnation;
+	peer->theirs = (struct progress){0};
+	(void)core_step(cm->core,
+	                (struct raft_event){.kind = RAFT_EV_PEER_FORGOT, .peer = peer->id});
+}
+
 void comparison_receive(struct comparison *cm, raft_id from, uint64_t incarnation,
                         const struct wire_comparison *m)
 {
@@ -377,9 +387,8 @@ void comparison_receive(struct comparison *cm, raft_id from, uint64_t incarnatio
 
 	if (is_replaying(cm))
 		return;
-	if (peer->incarnation != 0 && peer->incarnation != incarnation)
-		reset_peer(cm, peer, from, incarnation);
-	peer->incarnation = incarnation;
+	if (peer->incarnation != incarnation)
+		begin_incarnation(cm, peer, incarnation);
 	link->is_admitted = link->is_admitted && link->echo == m->challenge;
 	link->echo = m->challenge;
 	link->confirms = result == LINEAGE_COVERED || result == LINEAGE_SAME;

@@ -199,6 +199,7 @@ static void run_quick(bool stop)
 	(void)run(2000081, NULL); /* a directory without history showed later extended attributes */
 	/* A node reported a false difference, because two peers had entries of the same later term. */
 	run_with(4000680, "founders=3,nodes=3,clients=1,run_us=2500000,client_think_us=200000");
+	(void)run(3017, NULL); /* a leader took the entries of a lost disk for those of the new one */
 	/* A former leader ignored a second leader of its term for ever. */
 	run_with(4001125, "clients=1,run_us=2500000,client_think_us=200000");
 	/* The simulator blamed a scrub for a late request that was not committed yet. */
