@@ -346,6 +346,15 @@ static raft_index find_difference(const struct comparison *cm, const struct peer
 	return find_shared_difference(cm, &m->state);
 }
 
+/* After a crash, a node may have applied nothing until a leader reaches it. Then only its log shows its side. */
+static bool log_confirms(const struct comparison *cm, const struct wire_comparison *m)
+{
+	if (m->is_damaged || core_damage(cm->core) != NULL || m->last.index == 0)
+		return false;
+	return (m->state.pos.index == 0 || core_applied(cm->core) == 0) &&
+	       raft_term_at(core_raft(cm->core), m->last.index) == m->last.term;
+}
+
 /* Handle a message that is newer than the connection, and shows no difference. To agree takes evidence:
  * a new member that knows too little of the past must not give a diverged node a quorum. */
 static void take_agreement(struct comparison *cm, struct peer_record *peer,
@@ -391,7 +400,7 @@ void comparison_receive(struct comparison *cm, raft_id from, uint64_t incarnatio
 		begin_incarnation(cm, peer, incarnation);
 	link->is_admitted = link->is_admitted && link->echo == m->challenge;
 	link->echo = m->challenge;
-	link->confirms = result == LINEAGE_COVERED || result == LINEAGE_SAME;
+	link->confirms = result == LINEAGE_COVERED || result == LINEAGE_SAME || log_confirms(cm, m);
 	if (differs_at != 0 && peer->differs_at == 0)
 		begin_difference(cm, peer, differs_at);
 	else if (differs_at != 0) /* one of the two may have lost later entries in a restart */

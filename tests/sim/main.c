@@ -202,6 +202,8 @@ static void run_quick(bool stop)
 	(void)run(3017, NULL); /* a leader took the entries of a lost disk for those of the new one */
 	/* A former leader ignored a second leader of its term for ever. */
 	run_with(4001125, "clients=1,run_us=2500000,client_think_us=200000");
+	/* A node of the majority restarted with an empty state, and stayed diverged. */
+	run_with(4001239, "founders=3,nodes=3,clients=1,run_us=2500000,client_think_us=200000");
 	/* The simulator blamed a scrub for a late request that was not committed yet. */
 	run_with(646, "spoil=300,check_step_bytes=2820");
 	for (uint64_t seed = 1; seed <= SIM_HANDOVER_SEEDS; seed++) {
