@@ -166,7 +166,7 @@ static void stop_waiting(void *ctx)
 
 	if (c->req == NULL || c->op.kind != FS_OP_LOCK || c->program->is_closing)
 		return;
-	if (!(s->calm && s->is_forked) && rng_permille(&s->rng, 700)) {
+	if (rng_permille(&s->rng, 700)) {
 		client_interrupt_lock(c->req);
 		return;
 	}
@@ -174,14 +174,6 @@ static void stop_waiting(void *ctx)
 	c->req = NULL;
 	c->may_hold = false;
 	host_after(c->program->host, 1, go_on, c);
-}
-
-void programs_end(struct sim *s)
-{
-	for (unsigned i = 0; i < s->plan.clients && s->is_forked; i++)
-		for (unsigned k = 0; k < s->programs[i].n_working; k++)
-			host_after(s->programs[i].host, 1, stop_waiting,
-			           &s->programs[i].workers[k]);
 }
 
 /* A program has one lock at a time, which belongs to its first worker. */

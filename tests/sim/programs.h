@@ -48,8 +48,6 @@ struct sim_program {
 
 /* programs.c */
 void programs_start(struct sim *s);
-/* After a fork, stop waiting for locks: a rollback may have undone their release. */
-void programs_end(struct sim *s);
 bool programs_done(const struct sim *s);
 
 /* history.c */

@@ -266,7 +266,6 @@ static void run(struct sim *s)
 			s->now_us = s->plan.run_us;
 			s->calm = true;
 			sim_trace(s, "the faults are over");
-			programs_end(s);
 			mounts_end(s);
 			walkers_end(s);
 			users_end(s);
