@@ -53,6 +53,8 @@ void watch_loads_applied(struct past_watch *w, const struct store_cmd *cmd)
 {
 	const struct record_load *now = w->sim->newest->past.loads;
 
+	if (cmd != NULL)
+		w->entries[w->n_entries - 1].ino = cmd->op->ino;
 	for (size_t k = 0; cmd != NULL && cmd->op->kind == FS_OP_PAST_DROP && k < RECORD_LOADS;
 	     k++) {
 		const struct record_load *l = &now[k];
@@ -76,7 +78,8 @@ static bool is_snapshot(const struct store *store, uint64_t point)
 	return false;
 }
 
-/* A point reads each chunk from its next image, which any later change of the file can have saved. */
+/* A point reads each chunk from its next image, which any later change of the file can have saved. That
+ * includes a change after the file has lost its last name. */
 bool watch_loads_may_lack(const struct past_watch *w, const struct store *store, uint64_t point,
                           uint64_t ino)
 {
@@ -84,8 +87,9 @@ bool watch_loads_may_lack(const struct past_watch *w, const struct store *store,
 		const struct copied_file *old = tree_find_inode(&w->entries[i - 1].tree, ino),
 		                         *now = tree_find_inode(&w->entries[i].tree, ino);
 
-		if (w->entries[i].may_be_shed && old != NULL &&
-		    (now == NULL || now->attr.version != old->attr.version))
+		if (w->entries[i].may_be_shed &&
+		    (old == NULL ? w->entries[i].ino == ino
+		                 : now == NULL || now->attr.version != old->attr.version))
 			return !is_snapshot(store, point);
 	}
 	return false;

@@ -26,6 +26,7 @@ struct watched_entry {
 	uint64_t points_hash; /* of the whole table of points */
 	uint64_t last_ino;    /* the highest inode number so far */
 	uint64_t job, cost;   /* watch_jobs.c: of its change, and at most what that job has paid */
+	uint64_t ino;         /* watch_loads.c: of its change; the file may have no name */
 	bool is_in_history;   /* it has become a point, or the pending one */
 	bool may_be_shed;     /* watch_loads.c: its job has lost contents that it has replaced */
 };
