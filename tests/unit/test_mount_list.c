@@ -132,6 +132,41 @@ START_TEST(test_clones_are_listed_while_they_run_and_a_restart_leaves_no_lost_mo
 }
 END_TEST
 
+START_TEST(test_the_mount_from_before_a_loss_of_power_is_no_clone)
+{
+	report_run(0, 1, 0);
+	report_run(0, 2, MOUNT_HEARD_MS);
+	ck_assert_str_eq(only_state(MOUNT_HEARD_MS), "ok");
+}
+END_TEST
+
+START_TEST(test_the_status_of_a_diverged_node_that_answers_alone)
+{
+	static struct survey s = {.n = 1, .answered = true};
+	struct wire_status *st = &s.nodes[0].status;
+	struct verdict v;
+
+	s.nodes[0].at.id = st->node_id = 1;
+	s.nodes[0].reachable = st->is_diverged = true;
+	st->protocol_version = FS_VERSION_0_3;
+	st->last = st->n_members = 1;
+	st->members[0] = (struct wire_member){.id = 1, .name = "web", .clone_at = "10.0.0.13"};
+	roster_add_host(&roster, &(struct roster_host){.name = "web", .key = "web"});
+	roster_add_host(&roster, &(struct roster_host){.name = "silent", .key = "silent"});
+	report(0, 0, "web", "/mnt", WIRE_MOUNT_STALE, 0);
+	ck_assert_uint_eq(fetch(NULL, 0), 2);
+	buf_clear(&text);
+	verdict_begin(&v, &s);
+	host_table_judge_mounts(&s, &list, &v);
+	host_table_put(&s, &list, false, &text);
+	verdict_put_text(&v, &text);
+	verdict_end(&v);
+	assert_shown("2 of 2 mounts are not ok");
+	assert_shown("stale: reads fail");
+	assert_shown("a clone of node 1 (web) runs on 10.0.0.13");
+}
+END_TEST
+
 START_TEST(test_the_roster_adds_silent_hosts_and_removes_those_that_have_left)
 {
 	roster_add_host(&roster, &(struct roster_host){.name = "name", .key = "web"});
@@ -191,6 +226,8 @@ int main(void)
 	tcase_add_test(c, test_an_unmounted_mount_is_shown_only_if_its_host_should_have_one);
 	tcase_add_test(c, test_the_end_of_a_process_does_not_hide_its_successor);
 	tcase_add_test(c, test_clones_are_listed_while_they_run_and_a_restart_leaves_no_lost_mount);
+	tcase_add_test(c, test_the_mount_from_before_a_loss_of_power_is_no_clone);
+	tcase_add_test(c, test_the_status_of_a_diverged_node_that_answers_alone);
 	tcase_add_test(c, test_the_roster_adds_silent_hosts_and_removes_those_that_have_left);
 	tcase_add_test(c, test_the_table_is_bounded_for_a_connection_a_host_and_all_hosts);
 	tcase_add_test(c, test_the_text_stays_short_and_printable_and_shows_faults_first);

@@ -230,7 +230,7 @@ static const char details[] =
         "The second table shows the hosts and their mounts. Without the role admin or node, it\n"
         "has only this host's mounts. A mount is ok, or:\n"
         "\n"
-        "  stale      it reaches no majority, and answers reads with old data\n"
+        "  stale      it reaches no majority, and answers reads with old data if it can\n"
         "  no leader  it reaches no leader, so calls wait or fail\n"
         "  lost       no node hears from it: it is dead or cut off; listed for a day\n"
         "  unmounted  it was stopped, and its host has no other mount\n"

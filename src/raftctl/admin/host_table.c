@@ -11,6 +11,7 @@
 #define OTHER_ROWS_MAX 12u /* all further mounts */
 
 struct table {
+	const struct survey *survey;
 	const struct mount_list *mounts;
 	bool *is_shown; /* for each mount */
 	struct buf cells;
@@ -34,7 +35,8 @@ static void put_duration(struct buf *out, uint64_t ms)
 		buf_printf(out, "%llu h", ull(s / 3600));
 }
 
-static void put_state(struct buf *out, const struct wire_mount *m)
+/* `node`: the answer of the node on the mount's host, or NULL. */
+static void put_state(struct buf *out, const struct wire_mount *m, const struct survey_node *node)
 {
 	const char *fallback =
 	        m->fallback == WIRE_FALLBACK_COPY ? "its saved copy" : "its host's node";
@@ -42,7 +44,12 @@ static void put_state(struct buf *out, const struct wire_mount *m)
 	buf_printf(out, "%s", mount_state_name(m));
 	switch ((enum wire_mount_state)m->state) {
 	case WIRE_MOUNT_OK: return;
-	case WIRE_MOUNT_STALE: buf_printf(out, ": reads come from %s", fallback); return;
+	case WIRE_MOUNT_STALE:
+		if (m->fallback != WIRE_FALLBACK_COPY && ctl_serves_no_data(node))
+			buf_printf(out, ": reads fail, because %s serves no data", fallback);
+		else
+			buf_printf(out, ": reads come from %s", fallback);
+		return;
 	case WIRE_MOUNT_NO_LEADER: buf_printf(out, ": calls wait or fail"); return;
 	case WIRE_MOUNT_UNMOUNTED:
 	case WIRE_MOUNT_LOST:
@@ -82,7 +89,7 @@ static void put_mount_row(struct table *t, size_t i, raft_id node)
 		put_cell(&t->cells, "");
 	put_cell(&t->cells, m->mount_point);
 	put_cell(&t->cells, m->version);
-	put_state(&t->cells, m);
+	put_state(&t->cells, m, node != 0 ? survey_answer_of(t->survey, node) : NULL);
 	buf_printf(&t->cells, "\n");
 }
 
@@ -124,7 +131,9 @@ static size_t put_other_rows(struct table *t, bool is_ok, size_t *rows_left)
 void host_table_put(const struct survey *s, const struct mount_list *mounts, bool shows_all,
                     struct buf *out)
 {
-	struct table t = {.mounts = mounts, .is_shown = mem_zalloc((mounts->n + 1) * sizeof(bool))};
+	struct table t = {.survey = s,
+	                  .mounts = mounts,
+	                  .is_shown = mem_zalloc((mounts->n + 1) * sizeof(bool))};
 	const struct survey_node *nodes[SURVEY_NODES_MAX];
 	size_t n = ctl_sort_nodes(s, nodes), rows_left = shows_all ? SIZE_MAX : OTHER_ROWS_MAX;
 	size_t header_len, not_ok, ok;
@@ -150,15 +159,16 @@ void host_table_put(const struct survey *s, const struct mount_list *mounts, boo
 void host_table_judge_mounts(const struct survey *s, const struct mount_list *mounts,
                              struct verdict *v)
 {
-	const struct wire_status *newest = ctl_newest_status(s);
 	struct buf text = {0};
 	size_t faulty = 0;
+	bool all_report = false;
 
 	/* Mounts of older releases do not report, which is no fault during an upgrade. */
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
+		all_report |= n->reachable && n->status.protocol_version >= FS_VERSION_0_2;
 	for (size_t i = 0; i < mounts->n; i++)
 		faulty += mounts->at[i].state != WIRE_MOUNT_OK &&
-		          (mounts->at[i].state != WIRE_MOUNT_UNKNOWN ||
-		           newest->protocol_version >= FS_VERSION_0_2);
+		          (mounts->at[i].state != WIRE_MOUNT_UNKNOWN || all_report);
 	if (faulty == 0)
 		return;
 	buf_printf(&text, "%zu of %zu mounts %s not ok", faulty, mounts->n,

@@ -15,6 +15,11 @@ bool mount_is_running(const struct wire_mount *m)
 	       m->state == WIRE_MOUNT_NO_LEADER;
 }
 
+bool mount_is_heard(const struct wire_mount *m)
+{
+	return mount_is_running(m) && m->silent_ms < MOUNT_HEARD_MS;
+}
+
 const char *mount_state_name(const struct wire_mount *m)
 {
 	switch ((enum wire_mount_state)m->state) {
@@ -54,11 +59,12 @@ static int compare_entries(const void *a, const void *b)
 	return order != 0 ? order : (rank_of(a) > rank_of(b)) - (rank_of(a) < rank_of(b));
 }
 
-/* Clones mount at the same place. `m` has a higher rank than the `n` entries that were kept. */
+/* Clones mount at the same place. `m` has a higher rank than the `n` entries that were kept.
+ * A process that has missed a report is probably the predecessor from before a loss of power. */
 static bool is_another_mount(const struct wire_mount *kept, size_t n, const struct wire_mount *m)
 {
 	for (; n > 0 && compare_places(&kept[n - 1], m) == 0; n--)
-		if (kept[n - 1].run == m->run || !mount_is_running(m))
+		if (kept[n - 1].run == m->run || !mount_is_heard(m))
 			return false;
 	return true;
 }

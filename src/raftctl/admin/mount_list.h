@@ -4,6 +4,9 @@
 
 #include "../core/survey.h"
 
+/* A mount that runs has reported within this time. */
+#define MOUNT_HEARD_MS (WIRE_MOUNT_REPORT_MS + 500u)
+
 /* The texts in a mount come from its host. Escape them for a terminal. */
 struct mount_list {
 	struct wire_mount *at; /* sorted by host */
@@ -18,6 +21,7 @@ void mount_list_fetch(struct ctl *ctl, const struct survey *s, struct mount_list
 void mount_list_merge(struct mount_list *list, bool has_roster);
 
 bool mount_is_running(const struct wire_mount *m);
+bool mount_is_heard(const struct wire_mount *m);          /* it runs, and has missed no report */
 const char *mount_state_name(const struct wire_mount *m); /* "ok", "stale", "lost" */
 json_t *mount_list_json(const struct mount_list *list);
 

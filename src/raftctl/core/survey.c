@@ -47,6 +47,11 @@ bool ctl_disk_is_full(const struct wire_status *st)
 	return st->room != 0 && st->room < WIRE_ROOM_ENOUGH;
 }
 
+bool ctl_serves_no_data(const struct survey_node *n)
+{
+	return n != NULL && (n->status.is_diverged || n->status.is_damaged);
+}
+
 bool ctl_keeps_damaged_store(const struct wire_status *st)
 {
 	return strstr(st->set_aside, "/store.damaged-") != NULL;
@@ -68,6 +73,17 @@ bool ctl_is_restricted(const struct survey *s)
 	const struct wire_status *newest = ctl_newest_status(s);
 
 	return newest != NULL && newest->is_restricted;
+}
+
+const char *ctl_find_clone(const struct survey *s, raft_id id)
+{
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+		const struct wire_member *m = survey_member_of(&n->status, id);
+
+		if (m != NULL && m->clone_at[0] != '\0')
+			return m->clone_at;
+	}
+	return NULL;
 }
 
 static int by_id(const void *a, const void *b)

@@ -19,9 +19,13 @@ size_t ctl_sort_nodes(const struct survey *s, const struct survey_node *nodes[SU
 /* Get the address of a node: the one that it reports, or else the one where it was asked. */
 const char *ctl_node_address(const struct survey_node *n);
 bool ctl_disk_is_full(const struct wire_status *st);
+/* Whether the node says that it is damaged or has diverged. `n` may be NULL. */
+bool ctl_serves_no_data(const struct survey_node *n);
 /* Whether the node has replaced a damaged store, and the old one is still on its disk. */
 bool ctl_keeps_damaged_store(const struct wire_status *st);
 bool ctl_is_restricted(const struct survey *s); /* according to the most current node */
+/* Returns the address of a clone of node `id`, as some node has seen it; NULL: there is none. */
+const char *ctl_find_clone(const struct survey *s, raft_id id);
 json_t *ctl_node_json(const struct survey_node *n);
 json_t *ctl_json_id(raft_id id); /* null for id 0 */
 /* The status of the node that has applied the most entries, and is not diverged. NULL: none. */

@@ -76,6 +76,20 @@ static void judge_disk_speed(struct verdict *v, const struct survey *s, raft_id 
 	verdict_add_warning(v, &text, true);
 }
 
+static void judge_clone(struct verdict *v, const struct survey *s, raft_id id)
+{
+	const char *at = ctl_find_clone(s, id);
+	struct buf text = {0};
+
+	if (at == NULL)
+		return;
+	buf_printf(&text, "a clone of ");
+	ctl_put_node(&text, s, id);
+	buf_printf(&text, " runs on ");
+	text_put_escaped(&text, at, strlen(at));
+	verdict_add_warning(v, &text, true);
+}
+
 /* The majority may have gone back to a time before such a node has joined. */
 static void judge_former_members(struct verdict *v, const struct survey *s)
 {
@@ -122,6 +136,7 @@ void verdict_begin(struct verdict *v, const struct survey *s)
 		judge_member(v, s, &st->members[i]);
 		judge_repairs(v, s, st->members[i].id);
 		judge_disk_speed(v, s, st->members[i].id);
+		judge_clone(v, s, st->members[i].id);
 	}
 	judge_former_members(v, s);
 	if (verdict_has_two_voters(s))

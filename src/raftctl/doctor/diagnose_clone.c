@@ -43,18 +43,6 @@ static void report_own_clone(struct diagnosis *d, const struct node_facts *node)
 	d->explains_all = true;
 }
 
-/* Returns the address of a clone of node `id`, as some node has seen it; NULL: there is none. */
-static const char *find_clone(const struct survey *s, raft_id id)
-{
-	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
-		const struct wire_member *m = survey_member_of(&n->status, id);
-
-		if (m != NULL && m->clone_at[0] != '\0')
-			return m->clone_at;
-	}
-	return NULL;
-}
-
 void diagnose_clones(struct diagnosis *d)
 {
 	const struct facts *f = d->facts;
@@ -64,7 +52,7 @@ void diagnose_clones(struct diagnosis *d)
 		if (f->has_original || node->lock.failure.code == -ENOTUNIQ)
 			report_own_clone(d, node);
 	for (size_t i = 0; st != NULL && i < st->n_members && !d->explains_all; i++) {
-		const char *at = find_clone(f->survey, st->members[i].id);
+		const char *at = ctl_find_clone(f->survey, st->members[i].id);
 
 		if (at == NULL)
 			continue;
