@@ -296,6 +296,29 @@ START_TEST(test_a_diverged_node_is_saved_before_the_user_chooses_a_side)
 }
 END_TEST
 
+START_TEST(test_a_stale_mount_beside_a_diverged_node_promises_no_reads)
+{
+	set_nodes("+--");
+	set_mount_status("stale: since noon\n");
+	run();
+	ASSERT(says("reads may return old data"));
+	let_node_diverge(0);
+	run();
+	ASSERT(says("reads and writes fail") && !says("old data, and"));
+}
+END_TEST
+
+START_TEST(test_a_data_directory_without_a_host_needs_init_or_join)
+{
+	f->has_record = false;
+	f->survey = NULL;
+	f->config_err.code = -EISDIR;
+	SET_TEXT(f->config_path, "/srv/my d");
+	expect_one_problem("is not set up", "raftctl join ADDRESS TOKEN --data-dir /srv/my\\ d");
+	ASSERT(says("raftctl init") && !says("editor"));
+}
+END_TEST
+
 START_TEST(test_a_rolled_back_node_with_a_leader_is_a_warning)
 {
 	survey.nodes[2].status.is_rolled_back = true;
@@ -429,7 +452,7 @@ START_TEST(test_the_host_with_blocked_outgoing_connections_is_named)
 	set_nodes("+--");
 	f->heard_node = 2;
 	expect_one_problem("this host (node 1", "nft list ruleset");
-	ASSERT(!says("recover"));
+	ASSERT(!says("recover") && says("other nodes may have one") && !says("1 of 3 voters"));
 	set_nodes("+c-"); /* the sender may be the mount beside a stopped node */
 	expect_one_problem("no quorum", "on host2");
 }
@@ -498,6 +521,8 @@ int main(void)
 	tcase_add_test(tc, test_a_silent_host_is_replaced_only_if_the_leader_misses_it_too);
 	tcase_add_test(tc, test_only_the_newest_survivor_is_recovered);
 	tcase_add_test(tc, test_a_diverged_node_is_saved_before_the_user_chooses_a_side);
+	tcase_add_test(tc, test_a_stale_mount_beside_a_diverged_node_promises_no_reads);
+	tcase_add_test(tc, test_a_data_directory_without_a_host_needs_init_or_join);
 	tcase_add_test(tc, test_a_rolled_back_node_with_a_leader_is_a_warning);
 	tcase_add_test(tc, test_an_incomplete_saved_copy_is_reported);
 	tcase_add_test(tc, test_an_overdue_backup_is_a_problem_unless_another_host_has_one);

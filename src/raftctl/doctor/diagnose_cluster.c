@@ -294,7 +294,10 @@ void diagnose_quorum(struct diagnosis *d)
 	struct report *r = d->report;
 	struct buf text = {0};
 
-	tolerance_describe(&t, &text);
+	if (!t.has_quorum && d->explains_no_quorum && is_blocked_here(d->facts))
+		buf_printf(&text, "this host reaches no quorum; the other nodes may have one");
+	else
+		tolerance_describe(&t, &text);
 	if (!t.has_quorum && !d->explains_no_quorum) {
 		report_missing_majority(d, &text);
 	} else if (!t.takes_writes && r->n_problems == 0) {

@@ -95,6 +95,21 @@ static void report_bad_cluster_file(struct diagnosis *d)
 		           "raftctl join");
 }
 
+static void report_no_host(struct diagnosis *d)
+{
+	const struct report_word dir = report_quote(d->facts->config_path);
+
+	report_add(d->report, FINDING_PROBLEM,
+	           "this host is not set up: %s has no " HOST_CLUSTER_FILE, d->facts->config_path);
+	report_step(d->report,
+	            "raftctl join ADDRESS TOKEN --data-dir %s  # 'raftctl token' on a host of the "
+	            "cluster prints ADDRESS and TOKEN. Without systemd, add --foreground",
+	            dir.text);
+	report_only_if(d->report, "this is the first host of a new cluster");
+	report_step(d->report, "raftctl init --data-dir %s  # instead of the command above",
+	            dir.text);
+}
+
 /* Whether the cluster file is right, but the files of keys that it names cannot be loaded. */
 static bool has_damaged_keys(const struct facts *f)
 {
@@ -116,6 +131,8 @@ void diagnose_config(struct diagnosis *d)
 		report_unfinished_command(d);
 	else if (f->lacks_key || has_damaged_keys(f))
 		report_lost_keys(d);
+	else if (f->config_err.code == -EISDIR && !f->has_record)
+		report_no_host(d);
 	else if (f->config_err.code != 0)
 		report_bad_cluster_file(d);
 	else if (f->config_path[0] == '\0')

@@ -100,15 +100,27 @@ static void check_saved_copy(struct diagnosis *d, const struct mount_facts *m)
 
 /* ---- the mount ---- */
 
+/* Whether stale reads would come from a node that refuses them. */
+static bool has_no_source(const struct facts *f, const struct mount_facts *m)
+{
+	char saved[FACTS_VALUE_BYTES];
+
+	return f->n_nodes == 1 && facts_mount_value(m, "saved", saved)[0] == '\0' &&
+	       ctl_serves_no_data(facts_answer_of(f, f->nodes[0].at.id));
+}
+
 static void report_cut_off_mount(struct diagnosis *d, const struct mount_facts *m)
 {
 	enum finding_result result = d->explains_no_quorum ? FINDING_WARNING : FINDING_PROBLEM;
 	char since[FACTS_VALUE_BYTES];
 
 	if (facts_mount_is_stale(m))
-		report_add(d->report, result,
-		           "%s is stale %s: reads may return old data, and writes fail", m->path,
-		           facts_mount_value(m, "stale", since));
+		report_add(d->report, result, "%s is stale %s: %s", m->path,
+		           facts_mount_value(m, "stale", since),
+		           has_no_source(d->facts, m)
+		                   ? "reads and writes fail, because the node of this host serves "
+		                     "no data"
+		                   : "reads may return old data, and writes fail");
 	else
 		report_add(d->report, result, "%s reaches no leader", m->path);
 	if (d->explains_no_quorum)
