@@ -224,6 +224,8 @@ void raft_recv_append_resp(struct raft *r, const struct raft_msg *m)
 		return;
 	if (m->round > r->round) {
 		raft_note_protocol(r, p->id, "a confirmation of a read round that has not begun");
+		/* This leader was rolled back. The peer repeats that round until the term ends. */
+		raft_become_follower(r, r->term, 0);
 		return;
 	}
 	p->heard_ms = r->now_ms;
