@@ -143,6 +143,9 @@ static int check_client_cert(const struct net_conn *c, uint64_t node_id, struct 
 	if (who == NULL)
 		return rfs_err_prefix(err, "the connecting program's certificate was rejected");
 	rc = tls_stream_admit(c->tls, c->self->tls, err);
+	if (rc != 0 && c->self->on_later_node != NULL &&
+	    tls_stream_is_later_node(c->tls, c->self->tls))
+		c->self->on_later_node(c->self->judge_ctx, who->node_id);
 	if (rc == 0)
 		rc = check_cert_cluster(c, who, err);
 	if (rc != 0 || node_id == 0 || (who->role == CERT_NODE && who->node_id == node_id))

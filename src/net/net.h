@@ -74,6 +74,8 @@ struct net_identity {
 	 * net_peer. May be NULL. */
 	int (*judge_hello)(void *ctx, const struct wire_hello *h, const char *name,
 	                   struct rfs_err *err);
+	/* A connection was refused for which tls_stream_is_later_node() holds. May be NULL. */
+	void (*on_later_node)(void *ctx, uint64_t id);
 	/* A host that joins or leaves sends `enrollment` instead of a hello. Its connection never
 	 * becomes ready; on_frame gets the answer and must close the connection. */
 	const struct wire_enrollment *enrollment;

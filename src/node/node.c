@@ -246,6 +246,14 @@ static int accept_node(void *ctx, uint64_t id, uint64_t incarnation, struct rfs_
 	return replica_accept_node(n->replica, id, incarnation, err);
 }
 
+static void on_later_node(void *ctx, uint64_t id)
+{
+	struct node *n = ctx;
+
+	node_set_time(n);
+	replica_note_stranger(n->replica, id);
+}
+
 static void on_revocation_change(void *node)
 {
 	struct node *n = node;
@@ -275,6 +283,7 @@ static int listen_and_identify(struct node *n, struct rfs_err *err)
 	self->version_max = n->config.protocol_version_max;
 	self->judge = accept_node;
 	self->judge_hello = clone_check_hello;
+	self->on_later_node = on_later_node;
 	self->judge_ctx = n;
 	self->answer_enrollment = n->has_roster ? node_answer_enrollment : NULL;
 	self->tls = n->tls;

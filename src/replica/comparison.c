@@ -143,6 +143,8 @@ static bool is_in_doubt(const struct comparison *cm)
 
 static bool has_diverged(const struct comparison *cm)
 {
+	if (cm->records->forgotten != 0)
+		return true;
 	return is_in_doubt(cm) &&
 	       (core_is_diverged(cm->core) || core_now_ms(cm->core) >= cm->doubt_until_ms ||
 	        raft_conf_quorum(core_conf(cm->core), count_agreement, cm) == 0);
@@ -280,8 +282,8 @@ static void begin_difference(struct comparison *cm, struct peer_record *peer, ra
 	log_error("the data of this node and of node %llu differ after entry %llu. Perhaps virtual "
 	          "machines were rolled back. Type 'raftctl doctor'",
 	          ull(peer->id), ull(index));
-	*peer = (struct peer_record){
-	        .id = peer->id, .incarnation = peer->incarnation, .differs_at = index};
+	peer->theirs = peer->ours = (struct progress){0};
+	peer->differs_at = index;
 	for (size_t i = 0; i < cm->records->n_peers; i++)
 		cm->records->peers[i].agrees = false;
 	renew_challenge(cm, link_of(cm, peer));
@@ -374,6 +376,21 @@ static void take_agreement(struct comparison *cm, struct peer_record *peer,
 		lineage_file_work(cm->file, true);
 }
 
+/* The only voter agrees with itself, so it needs another sign: a node that it has never added. */
+void comparison_note_stranger(struct comparison *cm, raft_id id)
+{
+	const struct raft_conf *conf = core_conf(cm->core);
+
+	if (cm->records->forgotten != 0 || conf->n_voters != 1 || conf->n_old != 0 ||
+	    conf->voters[0] != core_id(cm->core) || is_member(cm, id))
+		return;
+	log_error("node %llu has joined this cluster, but this node does not remember that: it has "
+	          "gone back to a time when it was the only voter",
+	          ull(id));
+	cm->records->forgotten = id;
+	decide(cm);
+}
+
 /* Acknowledgements from before the first message of an incarnation may be those of an earlier one. */
 static void begin_incarnation(struct comparison *cm, struct peer_record *peer, uint64_t incarnation)
 {
@@ -416,6 +433,9 @@ void comparison_receive(struct comparison *cm, raft_id from, uint64_t incarnatio
 		link->heard_ms = core_now_ms(cm->core);
 		if (differs_at == 0)
 			take_agreement(cm, peer, m);
+		else if (!peer->was_member && !m->is_answer &&
+		         m->state.pos.index >= store_epoch(core_store(cm->core)))
+			comparison_note_stranger(cm, from);
 	}
 	decide(cm);
 	if (link->echo != before.echo || link->challenge != before.challenge ||
@@ -460,9 +480,15 @@ void comparison_work(struct comparison *cm)
 	cm->due_ms = core_now_ms(cm->core) + PERIOD_MS;
 	cm->replay_end = 0;
 	n = raft_conf_members(core_conf(cm->core), ids);
-	for (size_t i = 0; i < n; i++)
-		if (ids[i] != core_id(cm->core))
-			send_comparison(cm, find_or_add_peer(cm, ids[i]), false);
+	for (size_t i = 0; i < n; i++) {
+		struct peer_record *peer;
+
+		if (ids[i] == core_id(cm->core))
+			continue;
+		peer = find_or_add_peer(cm, ids[i]);
+		peer->was_member = true;
+		send_comparison(cm, peer, false);
+	}
 	lineage_file_work(cm->file, false);
 }
 

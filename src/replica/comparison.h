@@ -35,6 +35,8 @@ void comparison_take_hello(struct comparison *cm, raft_id id);
 void comparison_reached_node(struct comparison *cm, raft_id id);
 void comparison_receive(struct comparison *cm, raft_id from, uint64_t incarnation,
                         const struct wire_comparison *m);
+/* See replica_note_stranger(). */
+void comparison_note_stranger(struct comparison *cm, raft_id id);
 /* Whether to handle the Raft messages and snapshots of node `id`. */
 bool comparison_admits(struct comparison *cm, raft_id id);
 

@@ -186,6 +186,9 @@ int replica_accept_node(struct replica *r, raft_id id, uint64_t incarnation, str
 /* Handle a message (borrowed) of node `from`. On an error, the caller must close the connection. */
 int replica_receive(struct replica *r, raft_id from, uint64_t incarnation,
                     const struct wire_message *m, struct rfs_err *err);
+/* Node `id` was refused, although the cluster's authority has signed its certificate: the roster has never
+ * had this id. If this node is the only voter, it has signed that itself, and has then gone back in time. */
+void replica_note_stranger(struct replica *r, raft_id id);
 /* This node has opened a connection to node `id`. */
 void replica_reached_node(struct replica *r, raft_id id);
 /* The connection to node `id` was lost, perhaps with messages that Raft must send again. */

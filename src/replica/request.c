@@ -82,6 +82,13 @@ int replica_receive(struct replica *r, raft_id from, uint64_t incarnation,
 	return 0;
 }
 
+/* `recover` and `restore` give up later members on purpose. */
+void replica_note_stranger(struct replica *r, raft_id id)
+{
+	if (!core_is_inactive(r->core) && store_epoch(core_store(r->core)) == 0)
+		comparison_note_stranger(r->comparison, id);
+}
+
 void replica_reached_node(struct replica *r, raft_id id)
 {
 	addresses_reached(r->addresses, id);

@@ -204,6 +204,12 @@ int tls_stream_admit(const struct tls_stream *s, const struct tls_context *t, st
 	                   text);
 }
 
+bool tls_stream_is_later_node(const struct tls_stream *s, const struct tls_context *t)
+{
+	return s->managed && s->peer_signed && s->peer.role == CERT_NODE &&
+	       s->peer.node_id > t->managed->roster.last_node_id;
+}
+
 const char *tls_stream_peer_key(const struct tls_stream *s)
 {
 	return s->peer_key;

@@ -36,6 +36,8 @@ const struct cert_name *tls_stream_peer(const struct tls_stream *s, struct rfs_e
  * proves only that the peer has the key of its certificate, so this call is required before the
  * peer's name is believed. `t`: as for tls_stream_new(). Error: RFS_EIDENTITY. */
 int tls_stream_admit(const struct tls_stream *s, const struct tls_context *t, struct rfs_err *err);
+/* Whether the cluster's authority has signed the peer's certificate, for a node id after the roster's last. */
+bool tls_stream_is_later_node(const struct tls_stream *s, const struct tls_context *t);
 /* The peer's public key as in roster.h; "" if the cluster does not manage certificates. */
 const char *tls_stream_peer_key(const struct tls_stream *s);
 

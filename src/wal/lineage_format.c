@@ -20,7 +20,7 @@ static const struct field peer[] = {
 	[1] = FIELD(id), FIELD(incarnation),
 	[3] = FIELD(theirs.term), FIELD(theirs.held.index), FIELD(theirs.held.term),
 	[6] = FIELD(ours.term), FIELD(ours.held.index), FIELD(ours.held.term),
-	[9] = FIELD(differs_at), FIELD(agrees),
+	[9] = FIELD(differs_at), FIELD(agrees), FIELD(was_member),
 };
 #undef STRUCT
 static const struct fields peer_fields = FIELDS(peer, struct peer_record);
@@ -29,6 +29,7 @@ static const struct fields peer_fields = FIELDS(peer, struct peer_record);
 static const struct field records[] = {
 	[1] = FIELD(incarnation), FIELD_ARRAY(terms, n_terms, span_fields),
 	[3] = FIELD_ARRAY(peers, n_peers, peer_fields), FIELD(repaired), FIELD(is_diverged),
+	[6] = FIELD(forgotten),
 };
 #undef STRUCT
 static const struct fields records_fields = FIELDS(records, struct lineage_records);

@@ -30,6 +30,7 @@ struct peer_record {
 	struct progress ours;   /* what the peer remembers of this node, if that shows a rollback */
 	raft_index differs_at;  /* not 0: the states of the two nodes differ after this entry */
 	bool agrees;            /* the peer has agreed since the latest difference was found */
+	bool was_member;        /* this node has known the peer as a member */
 };
 
 struct lineage_records {
@@ -39,7 +40,8 @@ struct lineage_records {
 	struct peer_record peers[LINEAGE_PEERS_MAX];
 	size_t n_peers;
 	raft_index repaired; /* the entry with which the copy for a damaged store has ended */
-	bool is_diverged;    /* only for tools: see datadir_is_diverged() */
+	raft_id forgotten; /* a node that joined while this one was the only voter, before a rollback */
+	bool is_diverged; /* only for tools: see datadir_is_diverged() */
 };
 
 /* Read the file into the empty buffer `saved`, and decode it. Errors: RFS_ECORRUPT, RFS_EPROTO, -errno. */

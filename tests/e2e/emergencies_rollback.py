@@ -6,7 +6,7 @@ import shutil
 from harness import check, equal, errno_of, wait_for
 from night import emergency, ip_of, node_dir, restart
 
-CAUSES = ["follower rolled back", "nodes differ, keep the majority", "nodes differ, keep the single node"]
+CAUSES = ["first host rolled back", "follower rolled back", "nodes differ, keep the majority", "nodes differ, keep the single node"]
 
 
 def take_snapshot(directory):
@@ -48,6 +48,22 @@ def follower_rolled_back(night):
         check(f"on {ip_of(b)};" in step, f"the wrong host in: {step}")
         night.follow(b, night.find(b, "does not run"))
     night.follow(a, finding, hands={"^raftctl doctor": go_to_host})
+
+
+@emergency("first host rolled back")
+def first_host_rolled_back(night):
+    """Begins with a cluster of one host."""
+    [a] = night.places
+    a.stop()
+    take_snapshot(a.data)
+    a.start()
+    night.places += [night.cluster.host(name).join(a.invite()) for name in "bc"]
+    night.add_file()
+    a.kill()
+    roll_back(a.data)
+    restart(a)
+    night.follow(a, night.find(a, true="joined later", at_once=False), true="joined later", working=night.places[1],
+                 hands={"^# stop": lambda _: a.stop()})
 
 
 def make_nodes_differ(night, tag):

@@ -185,7 +185,28 @@ def test_the_emergencies_of_the_table(env):
     with ManagedCluster(env.dir, quick_end=True) as cluster:
         hosts = cluster.grow(*"abc")
         hosts.append(cluster.host("web").join(hosts[0].invite(), "--mount-only"))
-        Night(env, cluster, hosts).go_through(emergencies_rollback.CAUSES)
+        Night(env, cluster, hosts).go_through(emergencies_rollback.CAUSES[1:])
+
+
+@limit(120)
+def test_the_first_host_goes_back_to_when_it_was_alone(env):
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        Night(env, cluster, list(cluster.grow("a"))).go_through(emergencies_rollback.CAUSES[:1])
+
+
+def test_the_first_node_goes_back_to_when_it_was_alone(env):
+    with env.cluster(1) as cluster:
+        cluster.stop(1)
+        take_snapshot(cluster.data(1))
+        cluster.start(1)
+        cluster.join(2)
+        cluster.ctl("member", "add", "2", cluster.address(2))
+        wait_for(lambda: "2 of 2 voters" in text_of(cluster.ctl("status", code=None)), 20, "node 2 to vote")
+        cluster.ctl("set", "conf", "today")
+        cluster.kill(1)
+        roll_back(cluster.data(1))
+        cluster.start(1)
+        wait_for(lambda: "this node has diverged" in cluster.log(1).read_text(), 20, "node 1 to stop serving")
 
 
 @limit(120)

@@ -169,6 +169,10 @@ static void advise_choosing(struct diagnosis *d, const struct node_facts *node, 
 	if (sides->has_majority) {
 		report_only_if(d->report, "you continue with the data of the majority");
 		advise_rebuild(d, node);
+	} else if (sides->other == NULL && !is_any_missing && d->facts->has_record) {
+		report_only_if(d->report,
+		               "you continue with the data of the nodes that joined later");
+		advise_joining_again(d, true, true);
 	}
 	report_only_if(d->report, "%syou continue with the data of node %llu",
 	               is_any_missing ? "the missing nodes are lost for good, and " : "", id);
@@ -195,6 +199,8 @@ static void report_diverged(struct diagnosis *d, const struct survey_node *n)
 	else if (sides.other != NULL)
 		buf_printf(&text, "node %llu, and no majority agrees with it",
 		           ull(sides.other->at.id));
+	else if (n->status.n_members == 1)
+		buf_printf(&text, "nodes that have joined later, because it has gone back in time");
 	else
 		buf_printf(&text, "another node, which does not answer");
 	buf_printf(&text, ", so node %llu serves nothing", ull(n->at.id));

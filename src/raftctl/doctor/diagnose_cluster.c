@@ -72,6 +72,7 @@ static void report_missing_answer(struct diagnosis *d, const struct survey_node 
 	if (n->err.code == RFS_EIDENTITY || n->err.code == RFS_EVERSION) {
 		report_step(r, "journalctl -t raftd -n 30  # on %s; shows why it refuses",
 		            n->at.host);
+		advise_doctor_on(d, n);
 		advise_if_left_out(d, n);
 	} else if (is_reached_by_leader(d->facts->survey, n->at.id)) {
 		advise_opening_port(d, n);
