@@ -6,6 +6,7 @@
 #include "../base/check.h"
 #include "../base/mem.h"
 #include "../raft/conf.h"
+#include "../store/scrub.h"
 
 #define LOST_MS   5000u /* if the sender is silent for this long, another node may replace it */
 #define REPORT_MS 250u  /* how often to report to all members that a snapshot is arriving */
@@ -318,13 +319,29 @@ static int report_installed(struct receiver *rv, struct raft_pos pos, bool was_d
 	return 0;
 }
 
+/* `raftctl recover` raises the term by a million, which elections never do. The store may then have
+ * changes that the recovered node lacks. */
+static int keep_store_of_old_epoch(struct receiver *rv, struct raft_pos pos, struct rfs_err *err)
+{
+	const raft_term gap_min = 500000;
+	struct store *store = core_store(rv->core);
+	const struct raft_pos applied = store_applied(store);
+
+	if (applied.index == 0 || pos.term < applied.term + gap_min)
+		return 0;
+	log_warn("the cluster was recovered from another node; this node keeps its old store as store.replaced-TIME");
+	return store_keep_when_replaced(store, err);
+}
+
 static int install_snapshot(struct receiver *rv, struct raft_pos pos, enum raft_snapshot_fate fate,
                             struct rfs_err *err)
 {
 	const bool was_damaged = core_damage(rv->core) != NULL;
-	int rc = core_replace_store(rv->core, err);
+	int rc = was_damaged ? 0 : keep_store_of_old_epoch(rv, pos, err);
 	struct raft_pos applied;
 
+	if (rc == 0)
+		rc = core_replace_store(rv->core, err);
 	if (rc != 0)
 		return rc;
 	applied = store_applied(core_store(rv->core));

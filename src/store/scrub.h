@@ -23,6 +23,9 @@ bool store_scrub_must_wait(const struct store *s);
 int store_scrub_work(struct store *s, raft_index index, struct rfs_err *err);
 void store_scrub_end(struct store *s, raft_index index);
 
+/* When a snapshot replaces this store, rename it to DIR.replaced-TIME instead of deleting it. */
+int store_keep_when_replaced(struct store *s, struct rfs_err *err);
+
 /* Search for older data that fsdir_rename_aside() has left beside this store, beside its data directory,
  * or beside the parent of that. No scrub reaches it. Writes its path to the `size` bytes of `path`; "": none. */
 void store_find_set_aside(const struct store *s, char *path, size_t size);

@@ -44,14 +44,28 @@ static void print_plan(const char *dir, const struct survivor_plan *p)
 	print_ids("voters before: ", &p->before);
 	print_ids("voters after:  ", &p->after);
 	print_ids("removed:       ", &p->removed);
-	(void)printf(
-	        "\nYou may lose data: changes that only the removed nodes have are lost. It is not "
-	        "known how many\nthere are, and their clients get no error.\nUnconfirmed changes "
-	        "may appear: this node will apply its whole log, although the last entries "
-	        "may\nnever have been acknowledged.\nNever start a removed node with its old data "
-	        "again: "
-	        "removed nodes could form a second cluster of the\nsame name. Delete their data "
-	        "directories first.\n");
+	(void)printf("\nYou may lose data: changes that this node lacks are lost. It is not known "
+	             "how many\nthere are, and their clients get no error.\n");
+	if (p->after.n > 1)
+		(void)printf("The data of the kept nodes is replaced by that of this node, even if "
+		             "theirs is newer.\nEach keeps its old store as store.replaced-TIME, "
+		             "unless it runs release 0.2 or older.\nTo get at their files easily, "
+		             "first save one: raftctl backup FILE --from-data DIR\n");
+	(void)printf("Unconfirmed changes may appear: this node will apply its whole log, although "
+	             "the last entries may\nnever have been acknowledged.\n");
+	if (p->removed.n > 0)
+		(void)printf("Never start a removed node with its old data again: removed nodes "
+		             "could form a second cluster of the\nsame name. Delete their data "
+		             "directories first.\n");
+}
+
+static void print_next_steps(const struct survivor_plan *p)
+{
+	(void)printf("\nDone. Now start node %" PRIu64 "%s.%s\n", p->node_id,
+	             p->after.n > 1 ? ", and the nodes that are kept" : "",
+	             p->removed.n > 0 ? " Then add other hosts with 'raftctl token' (in a cluster "
+	                                "that was set up by hand: 'raftctl member add')"
+	                              : "");
 }
 
 static void print_result_json(const char *dir, const struct survivor_plan *p, bool done)
@@ -118,11 +132,7 @@ static int recover_data(struct ctl *ctl, const char *dir, struct survivor *s)
 	if (ctl->args.json)
 		print_result_json(dir, &plan, true);
 	else
-		(void)printf(
-		        "\nDone. Now start node %llu. When it runs, add other hosts with "
-		        "'raftctl token' (in a cluster that was set up by hand: 'raftctl member "
-		        "add')\n",
-		        (unsigned long long)plan.node_id);
+		print_next_steps(&plan);
 	return CTL_DONE;
 }
 

@@ -19,6 +19,7 @@
 
 #define NEW         ".new"     /* suffix of a complete new store, which will replace the old one */
 #define DAMAGE_MARK "/DAMAGED" /* an empty file */
+#define KEEP_MARK   "/KEEP"    /* the same; see store_keep_when_replaced() */
 
 int store_place_path(const char *dir, const char *suffix, char out[STORE_PATH_MAX],
                      struct rfs_err *err)
@@ -63,39 +64,51 @@ static int rename_place(const char *dir, const char *from, const char *to, struc
 	return rc == 0 ? fsdir_sync_parent(b, err) : rc;
 }
 
-static bool has_damage_mark(const char *dir)
+static bool has_mark(const char *dir, const char *mark)
 {
 	char path[STORE_PATH_MAX];
 
-	return store_place_path(dir, DAMAGE_MARK, path, NULL) == 0 && access(path, F_OK) == 0;
+	return store_place_path(dir, mark, path, NULL) == 0 && access(path, F_OK) == 0;
 }
 
 bool store_has_damage_mark(const struct store *s)
 {
-	return s->dir != NULL && has_damage_mark(s->dir);
+	return s->dir != NULL && has_mark(s->dir, DAMAGE_MARK);
+}
+
+static int set_mark(struct store *s, const char *mark, bool is_set, struct rfs_err *err)
+{
+	char path[STORE_PATH_MAX];
+
+	if (s->dir == NULL || has_mark(s->dir, mark) == is_set)
+		return 0;
+	if (store_place_path(s->dir, mark, path, err) != 0)
+		return -ENAMETOOLONG;
+	/* ENOENT means that no store is left to mark. */
+	if ((is_set ? mknod(path, S_IFREG | 0600, 0) : unlink(path)) != 0)
+		return errno == ENOENT ? 0
+		                       : set_error(s->dir, is_set ? "mark" : "unmark", -errno, err);
+	return fsdir_sync_parent(path, err);
 }
 
 int store_set_damage_mark(struct store *s, bool is_damaged, struct rfs_err *err)
 {
-	char path[STORE_PATH_MAX];
+	return set_mark(s, DAMAGE_MARK, is_damaged, err);
+}
 
-	if (s->dir == NULL || has_damage_mark(s->dir) == is_damaged)
-		return 0;
-	if (store_place_path(s->dir, DAMAGE_MARK, path, err) != 0)
-		return -ENAMETOOLONG;
-	/* ENOENT means that no store is left to mark. */
-	if ((is_damaged ? mknod(path, S_IFREG | 0600, 0) : unlink(path)) != 0)
-		return errno == ENOENT
-		               ? 0
-		               : set_error(s->dir, is_damaged ? "mark" : "unmark", -errno, err);
-	return fsdir_sync_parent(path, err);
+int store_keep_when_replaced(struct store *s, struct rfs_err *err)
+{
+	return set_mark(s, KEEP_MARK, true, err);
 }
 
 static int finish_switch(const char *dir, struct rfs_err *err)
 {
 	char kept[PATH_MAX];
-	int rc = has_damage_mark(dir) ? fsdir_rename_aside(dir, "damaged", kept, err)
-	                              : store_place_remove(dir, "", err);
+	const char *word = has_mark(dir, DAMAGE_MARK) ? "damaged"
+	                   : has_mark(dir, KEEP_MARK) ? "replaced"
+	                                              : NULL;
+	int rc = word != NULL ? fsdir_rename_aside(dir, word, kept, err)
+	                      : store_place_remove(dir, "", err);
 
 	return rc == 0 ? rename_place(dir, NEW, "", err) : rc;
 }
