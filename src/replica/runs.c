@@ -123,10 +123,15 @@ int runs_check(struct runs *rs, const struct replica_run *run, const char *from,
 		return rfs_err_set(err, -EALREADY, "node %llu has another connection to this node",
 		                   ull(run->id));
 	add_refusal(rs, &r->refusals);
-	if (proves_clone(&r->refusals))
-		note_sighting(rs, &r->clone, from);
-	return rfs_err_set(err, -EEXIST, "another process answers as node %llu%s", ull(run->id),
-	                   proves_clone(&r->refusals) ? ", so the connecting one is a clone" : "");
+	if (!proves_clone(&r->refusals))
+		return rfs_err_set(err, -EEXIST,
+		                   "the previous connection of node %llu has not timed out yet, "
+		                   "which is normal just after a restart",
+		                   ull(run->id));
+	note_sighting(rs, &r->clone, from);
+	return rfs_err_set(err, -EEXIST,
+	                   "another process answers as node %llu, so the connecting one is a clone",
+	                   ull(run->id));
 }
 
 void runs_accept(struct runs *rs, const struct replica_run *run)
