@@ -96,8 +96,8 @@ static void pass_on_seen(const struct client *from, struct client *to)
 
 static void begin_stale_reads(struct available *a)
 {
-	log_warn("no quorum answers: reads are stale and come from %s; changes fail with EROFS",
-	         source_name(a));
+	log_warn("no quorum answers: reads are stale and come from %s%s; changes fail with EROFS",
+	         source_name(a), a->local != NULL ? ", or fail if it serves no data" : "");
 	a->state.stale_since_s = (time_t)(clock_real_ns() / 1000000000u);
 	if (a->local != NULL)
 		pass_on_seen(a->settings.client, a->local);

@@ -178,7 +178,8 @@ static void on_went_back(void *ctx, uint64_t index)
 
 /* ---- a revoked certificate ---- */
 
-#define REVOKED_ADVICE "To use the cluster again, this host needs a new certificate"
+#define REVOKED_ADVICE                                                                             \
+	"To use the cluster again, this host needs a new certificate: 'raftctl doctor' says how"
 
 bool program_is_revoked(const struct program *p)
 {
@@ -205,8 +206,9 @@ static void on_revocation(void *ctx)
 	struct client_info info;
 
 	client_get_info(p->client, &info);
-	if (info.is_revoked && !p->ready && !p->ending) {
-		program_stop_because_revoked(p);
+	if (info.is_revoked && !p->ready) {
+		if (!p->ending)
+			program_stop_because_revoked(p);
 		return;
 	}
 	if (p->available != NULL)
