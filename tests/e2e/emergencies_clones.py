@@ -20,6 +20,7 @@ def cloned_host(night):
         clone.wait_said("is mounted at")
         for command in ["rebuild"], ["move"], ["backups", "now"]:
             check("is a clone" in clone.ctl(*command, code=1), f"{command} does not recognize the clone")
+        check("is not a clone" in original.ctl("leave", "--clone", code=1), "the original leaves as a clone")
         warning = night.find(original, f"a clone of node {original.id} runs on {clone.ip}", at_once=False, result="warning")
         equal(warning.steps, [(None, f"raftctl leave --clone  # on {clone.ip}, and not on the original")], "the advice on the original")
 

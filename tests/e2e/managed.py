@@ -13,6 +13,7 @@ import json
 import os
 import re
 import signal
+import subprocess
 from pathlib import Path
 
 from harness import SLOW, Proc, check, detach, equal, free_ports, is_mounted, need_fuse, program, run, sanitizer_reports, text_of, wait_for
@@ -97,6 +98,7 @@ class ManagedHost:
         wait_for(lambda: not self.processes(), 10, f"the processes of host {self.name} to end")
         for _ in range(2):  # a dead mount may be below
             detach(self.mount)
+        subprocess.run(["chattr", "-i", self.mount], capture_output=True)  # set while raftfs cannot start
 
     def processes(self):
         """{name: pid} of the processes in the host's process group."""

@@ -6,7 +6,7 @@ import shutil
 
 import emergencies_clones
 from clones import Clone
-from harness import FULL, Proc, check, equal, limit, program, run, text_of, wait_for
+from harness import FULL, Proc, check, equal, errno_of, limit, program, run, text_of, wait_for
 from hosts import HostCluster
 from managed import ManagedCluster
 from night import Night
@@ -42,6 +42,22 @@ def test_clones_of_a_host_that_only_mounts_work_together(env):
             wait_for(lambda: mounts_of_web() == ["ok"], 15, "one mount in the status")
             two.ctl("set", "color", "red")
             check("also for templates and clones" in two.ctl("leave"), "the last clone revokes the template's certificate silently")
+
+
+@limit(90)
+def test_a_revoked_host_takes_no_local_writes_and_keeps_its_data(env):
+    with ManagedCluster(env.dir, namespaces=["a", "web"], quick_end=True) as cluster:
+        a = cluster.host("a").init()
+        check("is not a clone" in a.ctl("leave", "--clone", code=1), "the original leaves as a clone")
+        web = cluster.host("web").join(a.invite(), "--mount-only")
+        a.ctl("cert", "revoke", "web")
+        web.wait_said("now fail with EACCES")
+        web.stop()
+        web.launch().wait_said("exit code 4; starting it again")
+        check("first type 'raftctl leave'" in web.said(), web.said())
+        if "cannot make" not in web.said():  # the file system has no immutable directories
+            equal(errno_of((web.mount / "file").write_text, "local"), "EPERM", "a write while nothing is mounted")
+        check("kept the data and the keys" in web.ctl("leave"), "leave deletes what doctor says that it keeps")
 
 
 @limit(90)

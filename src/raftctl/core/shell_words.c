@@ -176,3 +176,15 @@ char *words_trim_line(char *line)
 		line += strlen(mark);
 	return line;
 }
+
+void words_quote(const char *text, char *word, size_t size)
+{
+	size_t n = 0;
+
+	for (; *text != '\0' && n + 2 < size; text++) {
+		if (strchr(" !\"#$&'()*;<>?[\\]^`{|}~", *text) != NULL)
+			word[n++] = '\\';
+		word[n++] = *text;
+	}
+	word[n] = '\0';
+}

@@ -19,6 +19,8 @@ struct words {
  * an error, or if the line has no words, nothing needs to be freed. */
 int words_split(struct words *w, const char *line, struct rfs_err *err);
 void words_free(struct words *w);
+/* Write `text` as one word for the POSIX shell. It is cut off if `size` is too small. */
+void words_quote(const char *text, char *word, size_t size);
 
 /* Check that `n` bytes of a script or a transaction are neither UTF-16 nor binary. Error: -EINVAL. */
 int words_check_encoding(const char *text, size_t n, struct rfs_err *err);

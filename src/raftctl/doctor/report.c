@@ -7,6 +7,7 @@
 #include <string.h>
 #include "../../base/check.h"
 #include "../../base/text.h"
+#include "../core/shell_words.h"
 
 #define STEP_INDENT 23
 
@@ -140,13 +141,7 @@ void report_clear(struct report *r)
 struct report_word report_quote(const char *text)
 {
 	struct report_word word;
-	size_t n = 0;
 
-	for (; *text != '\0' && n + 2 < sizeof(word.text); text++) {
-		if (strchr(" !\"#$&'()*;<>?[\\]^`{|}~", *text) != NULL)
-			word.text[n++] = '\\';
-		word.text[n++] = *text;
-	}
-	word.text[n] = '\0';
+	words_quote(text, word.text, sizeof(word.text));
 	return word;
 }

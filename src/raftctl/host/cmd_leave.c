@@ -8,7 +8,6 @@
 #include "../../base/log.h"
 #include "../../client/uv/enroll.h"
 #include "../../datadir/paths.h"
-#include "../../tls/host_files.h"
 #include "../core/confirm.h"
 #include "host_backups.h"
 #include "host_clone.h"
@@ -21,10 +20,8 @@
 /* Check that the cluster can remove the node. Error: RFS_EIDENTITY if the cluster refuses this host. */
 static int check_removal(const struct host *h, struct host_view *view, struct rfs_err *err)
 {
-	char proof[PATH_MAX];
-
 	/* Nodes that `recover` has left out together still accept each other. */
-	if (access(host_data_path(h, HOST_TLS_DIR "/" HOST_REVOKED_FILE, proof), F_OK) == 0)
+	if (host_is_revoked(h))
 		return rfs_err_set(err, RFS_EIDENTITY, "the cluster has revoked this host");
 	if (host_view_node(h, h->id, view, err) != 0)
 		return err->code;
@@ -87,6 +84,8 @@ static int remove_from_cluster(const struct host *h, bool *is_unmounted, struct 
 		return remove_node(h, is_unmounted, err);
 	if (config_load(&cfg, file, err) != 0 || host_view_node(h, 0, &view, err) != 0)
 		return err->code;
+	if (host_is_revoked(h) || view.is_refused)
+		return rfs_err_set(err, RFS_EIDENTITY, "the cluster has revoked this host");
 	*is_unmounted = stop_mount_early(h, &view);
 	return enroll_leave(&cfg, h->ctl->timeout_ms, err);
 }
@@ -173,6 +172,9 @@ static int leave_cluster(struct host *h, struct rfs_err *err)
 	has_begun = h->state == HOST_REMOVED || h->state == HOST_ABANDONED;
 	if (!has_begun && !is_clone && host_check_not_clone(h, err) != 0)
 		return err->code;
+	if (!has_begun && is_clone && host_option(h, "force") == NULL &&
+	    host_check_not_original(h, err) != 0)
+		return err->code;
 	affects_others = h->state == HOST_READY &&
 	                 (is_clone ? leave_print_local_effects(h) : leave_print_effects(h));
 	if (host_option(h, "dry-run") != NULL)
@@ -225,9 +227,10 @@ static const char details[] =
         "nodes would have no majority. The data and the keys are then renamed to *.left-TIME\n"
         "instead of deleted. They are also kept if the cluster has removed this host earlier.\n"
         "\n"
-        "On a clone of a host that runs, the command refuses, even with --force. --clone asks no\n"
-        "node: it stops the mount and the node, and renames the data and the keys. The original\n"
-        "stays a member, and this machine can then join as a new host.\n"
+        "On a clone of a host that runs, the command refuses, even with --force. --clone stops\n"
+        "the mount and the node, and renames the data and the keys. The original stays a member,\n"
+        "and this machine can then join as a new host. If the cluster uses the node of this\n"
+        "machine, --clone needs --force.\n"
         "\n"
         "Exit codes: 0 done; 1 failed, or this is the last node or a clone; 2 wrong usage, or the\n"
         "host is not set up; 3 too few nodes answer; 4 permission denied.\n";

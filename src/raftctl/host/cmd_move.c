@@ -288,8 +288,7 @@ static int move_host(struct host *h, struct rfs_err *err)
 	    (host_has_node(h) && check_move(&m, &before, err) != 0) || write_files(&m, err) != 0)
 		return err->code;
 	if (h->foreground && !host_is_supervised(h)) {
-		host_print_step("done; to start this host, repeat 'raftctl %s' with --foreground",
-		                h->origin);
+		host_print_start_command(h);
 		return 0;
 	}
 	return restart_node(&m, &before, err) != 0 ? err->code : wait_for_cluster(&m, err);

@@ -113,7 +113,7 @@ static int reconfigure_host(struct host *h, struct rfs_err *err)
 	host_print_step("this host is %s of cluster %s again, with the mount at %s", h->name,
 	                h->cluster, h->mount);
 	if (!can_control(h))
-		host_print_step("to start it, repeat 'raftctl %s' with --foreground", h->origin);
+		host_print_start_command(h);
 	return 0;
 }
 

@@ -15,8 +15,6 @@
 #define ASK_MS   2000u /* less than --timeout: a host must be able to leave a dead cluster quickly */
 #define GRACE_MS 700u
 #define POLL_MS  200u
-/* The nodes stop reporting a process that has ended silently within this time. */
-#define HEARD_MS (WIRE_MOUNT_REPORT_MS + 500u)
 
 /* ---- a host that only mounts ---- */
 
@@ -33,8 +31,7 @@ static enum host_original find_other_mount(const struct host *h, struct ctl *cli
 	for (size_t i = 0; i < mounts.n; i++) {
 		const struct wire_mount *m = &mounts.at[i];
 
-		n += mount_is_running(m) && m->silent_ms < HEARD_MS &&
-		     strcmp(m->host, h->name) == 0 &&
+		n += mount_is_heard(m) && strcmp(m->host, h->name) == 0 &&
 		     (strcmp(m->hostname, hostname) != 0 || strcmp(m->mount_point, h->mount) == 0);
 	}
 	free(mounts.at);
@@ -80,7 +77,7 @@ int host_refuse_clone(const struct host *h, struct rfs_err *err)
 
 static bool confirm_original(const struct host *h, enum host_original found)
 {
-	const uint64_t end_ms = clock_mono_ms() + HEARD_MS;
+	const uint64_t end_ms = clock_mono_ms() + MOUNT_HEARD_MS;
 
 	for (bool is_last = false;
 	     found == HOST_ORIGINAL_HEARD && !is_last && !ctl_interrupted();) {
@@ -99,6 +96,26 @@ int host_check_not_clone(const struct host *h, struct rfs_err *err)
 	if (host_check_interrupt(err) != 0)
 		return err->code;
 	return is_clone ? host_refuse_clone(h, err) : 0;
+}
+
+int host_check_not_original(const struct host *h, struct rfs_err *err)
+{
+	struct rfs_err ignored = {0};
+	struct ctl *client = host_has_node(h) ? host_connect(h, &ignored) : NULL;
+	bool is_original;
+
+	if (client == NULL)
+		return 0;
+	is_original = host_is_original(h, ctl_survey(client, ASK_MS, GRACE_MS));
+	ctl_free_second(h->ctl, client);
+	if (!is_original)
+		return 0;
+	return rfs_err_set(
+	        err, -EBUSY,
+	        "this host is not a clone: the cluster uses the node %llu of this machine. Nothing "
+	        "was changed. To remove this host from the cluster, omit --clone. If this machine "
+	        "is a copy in a network of its own, add --force",
+	        ull(h->id));
 }
 
 bool host_has_original(const struct host *h, const struct survey *s)

@@ -15,6 +15,9 @@ bool host_has_original(const struct host *h, const struct survey *s);
  * now. Error: -ENOTUNIQ, with the advice for a clone. */
 int host_check_not_clone(const struct host *h, struct rfs_err *err);
 
+/* Ask the nodes, and check that the cluster does not use the node of this machine. Error: -EBUSY. */
+int host_check_not_original(const struct host *h, struct rfs_err *err);
+
 int host_refuse_clone(const struct host *h, struct rfs_err *err); /* only sets that error */
 
 #endif

@@ -4,12 +4,20 @@
 
 #include <errno.h>
 #include <unistd.h>
+#include "../../tls/host_files.h"
 #include "../admin/admin.h"
 #include "../core/node_names.h"
 #include "../core/verdict.h"
 #include "host_original.h"
 
 #define GRACE_MS 2000u /* a node that answers this much later than the first one counts as down */
+
+bool host_is_revoked(const struct host *h)
+{
+	char proof[PATH_MAX];
+
+	return access(host_data_path(h, HOST_TLS_DIR "/" HOST_REVOKED_FILE, proof), F_OK) == 0;
+}
 
 struct ctl *host_connect(const struct host *h, struct rfs_err *err)
 {

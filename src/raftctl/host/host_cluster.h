@@ -20,6 +20,8 @@ struct host_view {
 	unsigned other_voters, other_voters_up;
 };
 
+/* Whether a node has proved to this host that its certificate is revoked. */
+bool host_is_revoked(const struct host *h);
 /* Create a client with this host's certificate. Free it with ctl_free_second(). NULL: error. */
 struct ctl *host_connect(const struct host *h, struct rfs_err *err);
 /* Ask all nodes for their status. The result belongs to `client`. */

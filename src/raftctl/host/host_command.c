@@ -8,6 +8,7 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include "../core/shell_words.h"
 #include "host_control.h"
 #include "host_lost_settings.h"
 #include "host_options.h"
@@ -129,4 +130,17 @@ int host_open_ready(struct host *h, struct rfs_err *err)
 		                   "--foreground",
 		                   h->origin);
 	return 0;
+}
+
+void host_print_start_command(const struct host *h)
+{
+	const bool has_joined = strncmp(h->origin, "join ", 5) == 0;
+	char contact[2 * HOST_DIR_BYTES], dir[2 * HOST_DIR_BYTES];
+
+	words_quote(has_joined ? h->origin + 5 : "", contact, sizeof(contact));
+	words_quote(h->data_dir, dir, sizeof(dir));
+	host_print_step("to start this host, type: raftctl %s%s%s%s --foreground --data-dir %s%s",
+	                has_joined ? "join " : "init", contact, has_joined ? " TOKEN" : "",
+	                host_has_node(h) ? "" : " --mount-only", dir,
+	                has_joined ? "  # any word serves as TOKEN" : "");
 }

@@ -17,6 +17,9 @@ int host_check_ready(const struct host *h, struct rfs_err *err); /* that it is H
 /* Like host_open(), but fails unless the host is ready, and its programs can be controlled. */
 int host_open_ready(struct host *h, struct rfs_err *err);
 
+/* Print the command that starts a stopped host with --foreground. */
+void host_print_start_command(const struct host *h);
+
 /* `status` is the result of ctl_confirm(). Error: -ECANCELED without a message, which is printed. */
 int host_check_consent(int status, struct rfs_err *err);
 

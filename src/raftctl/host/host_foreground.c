@@ -40,6 +40,7 @@ static struct manager manager;
 /* The watchdog counts ticks, because a clock would also count while the container is paused. */
 static bool is_mount_watched;
 static unsigned silent_ticks;
+static bool is_guarded; /* see guard_bare_directory() */
 
 /* ---- children ---- */
 
@@ -157,6 +158,8 @@ static int stop_children(const struct host *h, struct rfs_err *err)
 {
 	(void)stop_child(h, HOST_MOUNT, err); /* the mount needs the node to close its session */
 	(void)host_detach_dead_mount(h);
+	if (is_guarded)
+		host_unguard_mount_point(h);
 	return stop_child(h, HOST_NODE, err);
 }
 
@@ -192,12 +195,27 @@ const struct host_runner host_children = {start_child, stop_child, check_child, 
 
 /* ---- supervising ---- */
 
+/* A raftfs that cannot start leaves the local directory visible, so programs could write there. After
+ * a crash, the dead mount hides the directory, and a probe would wait for the next raftfs. */
+static void guard_bare_directory(const struct host *h)
+{
+	const struct child *mount = &supervisor.children[HOST_MOUNT];
+
+	if (is_guarded || !mount->waits || manager.n_stored > 0 || !WIFEXITED(mount->status) ||
+	    WEXITSTATUS(mount->status) == 0 || host_probe_mount(h) != -ENOENT)
+		return;
+	host_guard_mount_point(h);
+	is_guarded = true;
+}
+
 static void restart_if_ended(const struct host *h, enum host_program program)
 {
 	struct rfs_err why = {0}, err = {0};
 
-	if (check_child(h, program, &why) == 0 || ctl_interrupted() ||
-	    !supervisor_is_due(&supervisor, program))
+	if (check_child(h, program, &why) == 0 || ctl_interrupted())
+		return;
+	guard_bare_directory(h);
+	if (!supervisor_is_due(&supervisor, program))
 		return;
 	host_print_step("%s; starting it again", why.msg);
 	if (start_child(h, program, &err) != 0)

@@ -117,24 +117,34 @@ static int set_mount_point_immutable(const struct host *h, bool immutable)
 	return rc;
 }
 
-int host_create_mount_point(const struct host *h, struct rfs_err *err)
+void host_guard_mount_point(const struct host *h)
 {
-	int rc = host_make_dir(h->mount, err);
+	int rc = set_mount_point_immutable(h, true);
 
-	if (rc != 0 || h->foreground)
-		return rc;
-	rc = set_mount_point_immutable(h, true);
 	if (rc != 0)
 		host_print_step("warning: cannot make %s immutable (%s), so programs can write "
 		                "local files there while nothing is mounted",
 		                h->mount, rfs_strerror(rc));
-	return 0;
+}
+
+void host_unguard_mount_point(const struct host *h)
+{
+	(void)set_mount_point_immutable(h, false);
+}
+
+int host_create_mount_point(const struct host *h, struct rfs_err *err)
+{
+	int rc = host_make_dir(h->mount, err);
+
+	if (rc == 0 && !h->foreground)
+		host_guard_mount_point(h);
+	return rc;
 }
 
 void host_remove_mount_point(const struct host *h)
 {
 	(void)host_detach_dead_mount(h);
-	(void)set_mount_point_immutable(h, false);
+	host_unguard_mount_point(h);
 	if (h->created_mount)
 		(void)rmdir(h->mount);
 }

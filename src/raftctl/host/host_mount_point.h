@@ -8,6 +8,9 @@ int host_check_mount_point(const struct host *h, struct rfs_err *err);
 /* Create the mount point. With services, also make it immutable. */
 int host_create_mount_point(const struct host *h, struct rfs_err *err);
 void host_remove_mount_point(const struct host *h);
+/* Make the mount point immutable unless a mount hides it, or print a warning. */
+void host_guard_mount_point(const struct host *h);
+void host_unguard_mount_point(const struct host *h);
 
 /* Returns 0 if raftfs serves the mount point, -ENOTCONN if raftfs has died, -ETIMEDOUT if it does
  * not answer, -ENOENT if nothing is mounted, or another -errno. */

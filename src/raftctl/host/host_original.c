@@ -29,14 +29,36 @@ static bool may_be_connected(const struct host *h)
 	return host_node_failure(h, &is_running) == 0 && is_running;
 }
 
-enum host_original host_find_original(const struct host *h, const struct survey *s)
+static const struct wire_status *find_own_answer(const struct host *h, const struct survey *s)
 {
 	const struct wire_status *own = NULL;
-	bool is_heard = false;
 
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++)
 		if (is_answer_of(n, h->id) && listen_probe(n->at.host) != -EADDRNOTAVAIL)
 			own = &n->status;
+	return own;
+}
+
+bool host_is_original(const struct host *h, const struct survey *s)
+{
+	const struct wire_status *own = find_own_answer(h, s);
+
+	if (own == NULL || host_find_original(h, s) != HOST_ORIGINAL_NONE)
+		return false;
+	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
+		const struct wire_member *m = survey_member_of(&n->status, h->id);
+
+		if (n->at.id != h->id && m != NULL && m->run != 0 && m->run == own->run)
+			return true;
+	}
+	return own->leader_id != 0;
+}
+
+enum host_original host_find_original(const struct host *h, const struct survey *s)
+{
+	const struct wire_status *own = find_own_answer(h, s);
+	bool is_heard = false;
+
 	for (const struct survey_node *n = s->nodes; n < s->nodes + s->n; n++) {
 		const struct wire_member *m = survey_member_of(&n->status, h->id);
 

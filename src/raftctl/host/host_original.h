@@ -15,6 +15,8 @@ enum host_original {
 
 /* What `s` says about another machine that runs the node of this host. Looking up a name blocks. */
 enum host_original host_find_original(const struct host *h, const struct survey *s);
+/* Whether `s` shows that the cluster uses the node that this machine runs. */
+bool host_is_original(const struct host *h, const struct survey *s);
 /* The error that this host's node has recorded last, or 0. `is_running` may be NULL. */
 int host_node_failure(const struct host *h, bool *is_running);
 

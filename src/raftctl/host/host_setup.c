@@ -29,6 +29,10 @@
 #include "host_services.h"
 #include "host_wait.h"
 
+#define REVOKED_TEXT                                                                               \
+	"the cluster has revoked this host's certificate, and a host that is set up uses no "      \
+	"token. To join again, first type 'raftctl leave'; 'raftctl doctor' prints all steps"
+
 struct attempt {
 	struct host *host;
 	const struct host_setup *setup;
@@ -276,6 +280,12 @@ static int start_again(struct attempt *a, struct rfs_err *err)
 	host_print_etcdctl(h);
 	host_print_step("this host already belongs to cluster %s; starting it with the mount at %s",
 	                h->cluster, h->mount);
+	if (!host_is_revoked(h))
+		return 0;
+	/* The programs must run all the same, to notice if the cluster accepts this host again. */
+	if (!h->foreground)
+		return rfs_err_set(err, RFS_EIDENTITY, REVOKED_TEXT);
+	host_print_step("warning: " REVOKED_TEXT);
 	return 0;
 }
 
