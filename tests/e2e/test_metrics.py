@@ -91,6 +91,7 @@ def test_prometheus_gets_counters_gauges_and_histograms(env):
         for id in others:
             equal(s[f'raftfs_peer_up{{peer="{id}"}}'], 1, f"peer {id} up")
         check(s["raftfs_disk_free_bytes"] > 0 and s["raftfs_log_bytes"] > 0, "no disk")
+        check(s["raftfs_disk_slow"] in (0, 1) and s["raftfs_slow_disk_handovers_total"] >= 0, "the metrics of a slow disk")
         f = samples(get(ports[others[0]], "/metrics")[2])
         equal((f['raftfs_role{role="follower"}'], f["raftfs_leader_id"], f["raftfs_term"]), (1, leader, s["raftfs_term"]), "a follower's gauges")
         cluster.kill(others[0])
