@@ -102,6 +102,16 @@ static void take_refusal(struct route *rt, struct link *l, struct client_req *r,
 		finish_request(rt, r, res);
 }
 
+/* A change of an ended session is not sent again, so it cannot wait after the last node has refused it. */
+static void end_if_session_is_over(struct route *rt, uint64_t id)
+{
+	struct client_req *r;
+
+	HASH_FIND(hh, rt->requests->by_id, &id, sizeof(id), r);
+	if (r != NULL && session_is_over(rt->session, r) && r->open_mask == 0)
+		session_refused(rt->session, r);
+}
+
 void route_take_reply(struct route *rt, struct link *l, const struct wire_reply *reply)
 {
 	struct client_req *r;
@@ -135,9 +145,12 @@ void route_take_reply(struct route *rt, struct link *l, const struct wire_reply 
 		if (l == rt->chosen->link)
 			chosen_refused(rt->chosen, r, reply->leader_id);
 		leader_refused(rt->leader, l, reply->leader_id, reply->leader_address);
+		end_if_session_is_over(rt, reply->id);
 	} else if (err == RFS_EBUSYLIMIT) {
 		if (l == rt->leader->target || l == rt->chosen->link)
 			retry_busy_later(rt, r);
+		else
+			end_if_session_is_over(rt, reply->id);
 	} else if (err == RFS_ESESSION) {
 		if (req_is_change(r) && r->owner != REQ_CLOSES_SESSION)
 			session_refused(rt->session, r);
