@@ -126,6 +126,16 @@ static void check_key(const struct moment *m, const char *path)
 
 /* ---- each file on its own ---- */
 
+/* The history cannot see a change of a directory's mode that was undone before the next point. */
+static bool is_mode_of_both_points(const struct moment *m, const struct fs_attr *attr)
+{
+	const struct copied_file *before = tree_find_inode(copy_at(m, m->before), attr->ino),
+	                         *after = tree_find_inode(copy_at(m, m->after), attr->ino);
+
+	return S_ISDIR(attr->mode) && before != NULL && after != NULL &&
+	       before->attr.mode == attr->mode && after->attr.mode == attr->mode;
+}
+
 static void check_file(const struct moment *m, uint64_t at, const char *path)
 {
 	const struct fs_op op = {FS_OP_RESOLVE, .at = at, .path = fs_str_of(path)};
@@ -136,7 +146,8 @@ static void check_file(const struct moment *m, uint64_t at, const char *path)
 		return;
 	if (f == NULL ? res.err == 0
 	              : res.err != 0 || res.attr.ino != f->attr.ino ||
-	                        res.attr.mode != f->attr.mode ||
+	                        (res.attr.mode != f->attr.mode &&
+	                         !is_mode_of_both_points(m, &res.attr)) ||
 	                        (!S_ISDIR(f->attr.mode) && (res.attr.size != f->attr.size ||
 	                                                    res.attr.mtime_ns != f->attr.mtime_ns)))
 		sim_fail(m->w->sim,
