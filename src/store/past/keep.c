@@ -159,6 +159,20 @@ static bool removes_name(const struct store_note *note, const struct engine_reco
 	        (record_get_dentry(engine_record_value(now), &d) == NULL && d.ino == 0));
 }
 
+/* A transaction can create a name and remove it again. The name's removal then remains an earlier one. */
+static bool had_name_before_entry(struct store *s, const struct store_note *note)
+{
+	const struct store_note *first = s->notes->at;
+	struct engine_bytes old;
+	struct record_dentry d;
+
+	while (first->kind != note->kind || first->first != note->first ||
+	       first->second != note->second)
+		first++;
+	return engine_get_before(s->e, first->change, &old, &s->fail) > 0 &&
+	       record_get_dentry(old, &d) == NULL && d.ino != 0;
+}
+
 /* Returns whether the images of `point` have changed. */
 static bool save_image(struct store *s, const struct store_note *note, enum past_mode mode,
                        struct record_point *point)
@@ -177,6 +191,11 @@ static bool save_image(struct store *s, const struct store_note *note, enum past
 		return true;
 	}
 	if (rc > 0 && is_stamped && mode != PAST_OFF) {
+		if (s->version >= FS_VERSION_0_3 && !had_name_before_entry(s, note))
+			return false;
+		/* That read has made image.value invalid. */
+		if (store_image_get(s, of, point->stamp.index, &image) <= 0)
+			return false;
 		image.removal = store_stamp_now(s);
 		store_image_replace(s, of, point, &image);
 		return true;
