@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include "../../src/base/check.h"
+#include "../../src/store/records/state.h"
 #include "../../src/store/scrub.h"
 #include "editors.h"
 #include "watch.h"
@@ -36,6 +37,42 @@ static void put_number(struct buf *numbers, uint64_t number)
 static int compare_numbers(const void *a, const void *b)
 {
 	return (get_le64(a) > get_le64(b)) - (get_le64(a) < get_le64(b));
+}
+
+static bool is_named(struct sim *s, uint64_t content)
+{
+	struct fs_op op = {FS_OP_PAST_TRACE, .forget = {PAST_OLD_INODES}};
+	struct fs_result res;
+
+	do {
+		struct past_trace trace;
+		struct reader r;
+
+		res = tree_read(s, s->newest, &op);
+		rfs_check(res.err == 0);
+		r = reader_of(res.data, res.data_len);
+		op.forget.cursor = past_cursor_get(&r);
+		while (past_trace_next(&r, &trace))
+			if (trace.has_name && (trace.content == content || trace.number == content))
+				return true;
+	} while (res.value == 0);
+	return false;
+}
+
+/* No old inode leads to contents that were replaced before a point showed them. `raftctl destroy` empties
+ * the images with the inode's own number, and all without a name. Add those of them that have the secret. */
+static void add_nameless_contents(struct sim *s)
+{
+	struct sim_secret *k = &s->editors->secret;
+	const struct record_key images = record_prefix(RECORD_CHUNK_IMAGE);
+	struct store_walk w;
+
+	store_walk_open(s->newest, &w, &images, &images);
+	while (store_walk_next(s->newest, &w) == 1)
+		if (memmem(w.value.p, w.value.len, MARKER, sizeof(MARKER) - 1) != NULL &&
+		    (w.key.first == k->ino || !is_named(s, w.key.first)))
+			put_number(&k->numbers, w.key.first);
+	store_walk_close(&w);
 }
 
 /* Add the contents that the old inodes had. */
@@ -92,6 +129,7 @@ struct fs_op secret_next_op(struct sim *s)
 	case SECRET_DRAIN: return forget(s, FS_OP_PAST_DRAIN, 0);
 	case SECRET_FORGET_CHUNKS:
 		buf_clear(&k->numbers);
+		add_nameless_contents(s);
 		trace_contents(s);
 		return forget(s, FS_OP_PAST_FORGET, PAST_OLD_CHUNKS);
 	case SECRET_FORGET_XATTRS: return forget(s, FS_OP_PAST_FORGET, PAST_OLD_XATTRS);
