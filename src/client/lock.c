@@ -62,6 +62,14 @@ void lock_gone(struct client_req *r)
 		req_answer(r, &res);
 }
 
+/* A node answers a repeated request with success if its owner has any lock on the file, even if the
+ * request was cancelled. So the reply to LOCK_CANCEL decides here too. */
+void lock_granted_while_cancelling(struct client_req *r, uint64_t token)
+{
+	r->waits_at = NULL;
+	r->granted = token;
+}
+
 void lock_cancel_ended(struct client_req *r, int err)
 {
 	const struct fs_result interrupted = {.err = -EINTR};
@@ -69,6 +77,8 @@ void lock_cancel_ended(struct client_req *r, int err)
 	r->cancel = NULL;
 	if (err == 0)
 		req_answer(r, &interrupted);
+	else if (r->granted != 0)
+		req_answer(r, &(struct fs_result){.value = r->granted, .index = r->granted});
 	else if (r->waits_for != 0 && r->open_mask == 0 && r->where == REQ_NOWHERE)
 		req_move(r, REQ_OUTBOX); /* the lock was granted first: ask for its token */
 }

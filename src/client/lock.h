@@ -25,6 +25,8 @@ void lock_queued(struct session *s, struct client_req *r, struct link *l, uint64
 
 /* Handle the reply that a node has neither this lock nor the request for it any more. */
 void lock_gone(struct client_req *r);
+/* A node has answered `r` with success while its LOCK_CANCEL has no reply yet. */
+void lock_granted_while_cancelling(struct client_req *r, uint64_t token);
 /* Handle the result `err` of the LOCK_CANCEL that was sent for this lock request. */
 void lock_cancel_ended(struct client_req *r, int err);
 

@@ -60,6 +60,7 @@ struct client_req {
 	/* For a lock request that waits: the index of its log entry; otherwise 0. */
 	uint64_t waits_for;
 	/* The node that will report when the lock is granted; NULL: ask a node (LOCK_AWAIT). */
+	uint64_t granted; /* see lock_granted_while_cancelling() */
 	struct link *waits_at;
 	bool interrupted; /* client_interrupt_lock() was called */
 	/* A lock request and the LOCK_CANCEL that cancels it point to each other. */

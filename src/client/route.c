@@ -160,6 +160,8 @@ void route_take_reply(struct route *rt, struct link *l, const struct wire_reply 
 		lock_queued(rt->session, r, l, reply->result.value);
 	} else if (err == -ENOENT && r->waits_for != 0) {
 		lock_gone(r);
+	} else if (err == 0 && r->cancel != NULL) {
+		lock_granted_while_cancelling(r, reply->result.value);
 	} else if (err == -ENOSPC && reply->result.index == 0) {
 		take_refusal(rt, l, r, &reply->result);
 	} else {
