@@ -293,16 +293,16 @@ static void begin_difference(struct comparison *cm, struct peer_record *peer, ra
 	lineage_file_work(cm->file, true);
 }
 
-/* A difference at `index` says nothing about a store that has not come so far, or was repaired or
- * recovered since. */
+/* A difference at `index` says nothing about a store that was repaired or recovered since. */
 static bool concerns_own_store(const struct comparison *cm, raft_index index)
 {
-	return core_damage(cm->core) == NULL && index <= core_applied(cm->core) &&
-	       index >= cm->records->repaired && index >= store_epoch(core_store(cm->core));
+	return core_damage(cm->core) == NULL && index >= cm->records->repaired &&
+	       index >= store_epoch(core_store(cm->core));
 }
 
 /* After a restart, a peer has no old digests to see that this node differs. But it may have the same
- * state as a node that has seen it. Returns the entry of that difference, or 0. */
+ * state as a node that has seen it. Returns the entry of that difference, or 0. This node need not have
+ * applied that entry again. */
 static raft_index find_shared_difference(const struct comparison *cm,
                                          const struct wire_fingerprint *f)
 {
