@@ -181,10 +181,18 @@ void incarnations_update(struct incarnations *in, const struct raft_conf *conf)
 	}
 	changed = changed || n < in->n;
 	in->n = n;
-	/* If the file `peers` cannot be written, the old one remains. After a restart, this node
-	 * may then refuse a node that was added again. The next change writes the file again. */
+	/* If the file `peers` cannot be written, the old one remains until the next change or start. */
 	if (changed)
 		(void)write_records(in, &err);
+}
+
+void incarnations_begin(struct incarnations *in)
+{
+	const struct raft_conf *conf = core_conf(in->core);
+
+	if (core_damage(in->core) == NULL && conf->n_voters > 0 && conf->n_old == 0 &&
+	    core_status(in->core).conf_index <= core_status(in->core).commit)
+		incarnations_update(in, conf);
 }
 
 /* ---- checks ---- */

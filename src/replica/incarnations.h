@@ -30,6 +30,8 @@ int incarnations_check(struct incarnations *in, raft_id id, uint64_t incarnation
 
 /* Update the recorded incarnations from the committed `conf`. Delete those of former members. */
 void incarnations_update(struct incarnations *in, const struct raft_conf *conf);
+/* Call this at the start. It repeats the last update, which may not have reached the file. */
+void incarnations_begin(struct incarnations *in);
 /* Add the incarnations that `conf` lacks, as far as they are known, before it is proposed. */
 void incarnations_fill(const struct incarnations *in, struct raft_conf *conf);
 

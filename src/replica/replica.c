@@ -371,6 +371,7 @@ int replica_open(struct replica **out, const struct replica_opts *opts,
 	r->had_set_aside = set_aside[0] != '\0';
 	lineage_file_load(r->lineage_file, r->incarnation);
 	lineage_note_store(r->lineage);
+	incarnations_begin(r->incarnations);
 	comparison_begin(r->comparison);
 	replica_report_version(r);
 	members_conf_changed(r->members);

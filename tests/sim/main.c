@@ -207,6 +207,7 @@ static void run_quick(bool stop)
 	/* A rolled-back leader ignored a follower that had seen a later read round. */
 	run_with(4001412, "clients=1,run_us=2500000,client_think_us=200000");
 	(void)run(3819, NULL); /* an UNLOCK of an ended session waited for ever after a late refusal */
+	(void)run(1293, NULL); /* after a failed write and a restart, a removed node kept its incarnation */
 	(void)run(4000926, NULL); /* a node that restarted below its difference never saw that it was alone */
 	(void)run(16846, NULL); /* a cancelled request for an exclusive lock succeeded when repeated */
 	(void)run(17680, NULL); /* the simulator did not destroy contents that no point had shown */
