@@ -154,6 +154,26 @@ START_TEST(test_a_large_job_loses_only_its_own_contents)
 }
 END_TEST
 
+/* Both trees are freed by later entries. The large job is the newer one, or the only one. */
+START_TEST(test_a_large_job_does_not_lose_the_tree_of_another)
+{
+	const uint64_t other = fill("other/below", 200, 1);
+	uint64_t job;
+
+	(void)fill("data", 30, 30000);
+	begin_job();
+	job = as.source.job;
+	if (_i == 1)
+		as.source = (struct change_source){0};
+	OK(RUN(FS_OP_DELETE, .flags = FS_F_RECURSIVE, .path = kit_str("other")));
+	as.source.job = job;
+	replace_all("data", 30, BY_DELETE_RECURSIVE);
+	finish_removals();
+	for (unsigned i = 0; i < 200; i++)
+		ck_assert(was(other, path_of("other/below", i), "a"));
+}
+END_TEST
+
 /* Returns a point in the middle. */
 static uint64_t fill_history(void)
 {
@@ -221,6 +241,7 @@ int main(void)
 	tcase_add_loop_test(tc, test_a_job_displaces_no_points_before_it_turns_out_too_large, 0,
 	                    WAYS);
 	tcase_add_loop_test(tc, test_a_snapshot_keeps_the_contents_of_a_large_job, 0, WAYS);
+	tcase_add_loop_test(tc, test_a_large_job_does_not_lose_the_tree_of_another, 0, 2);
 	suite_add_tcase(suite, tc);
 	return kit_run(suite);
 }

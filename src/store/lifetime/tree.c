@@ -12,6 +12,9 @@
  * keys. */
 #include "tree.h"
 
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include "../inodes/inode.h"
 #include "../inodes/quota.h"
@@ -99,10 +102,18 @@ static void remove_tree_now(struct store *s, struct store_inode *top, struct sto
 
 /* ---- large trees ---- */
 
-static void set_aside(struct store *s, struct store_inode *n)
-{
-	const struct record_dentry d = {n->attr.ino, S_IFDIR >> 12, .name = fs_str_of("removed")};
+#define JOB_DIGITS 16
 
+/* The history must know which job has removed a tree. So that job is the name in STORE_ASIDE. */
+static void set_aside(struct store *s, struct store_inode *n, uint64_t job)
+{
+	struct record_dentry d = {n->attr.ino, S_IFDIR >> 12, .name = fs_str_of("removed")};
+	char name[JOB_DIGITS + 1];
+
+	if (job != 0 && store_keeps_past(s) && s->version >= FS_VERSION_0_3) {
+		(void)snprintf(name, sizeof(name), "%0*llx", JOB_DIGITS, (unsigned long long)job);
+		d.name = fs_str_of(name);
+	}
 	store_quota_root_gone(s, n);
 	n->parent = STORE_ASIDE;
 	n->cookie = n->attr.ino;
@@ -110,6 +121,20 @@ static void set_aside(struct store *s, struct store_inode *n)
 	store_dir_put(s, STORE_ASIDE, n->attr.ino, &d);
 	store_queue_add(&s->trees->aside, n->attr.ino);
 	store_inode_save(s, n);
+}
+
+/* The job that has removed a directory in STORE_ASIDE; 0: not known. */
+static uint64_t find_remover(struct store *s, uint64_t ino)
+{
+	const struct record_key k = record_key(RECORD_DENTRY, STORE_ASIDE, ino);
+	char name[JOB_DIGITS + 1] = "";
+	struct record_dentry d;
+	struct engine_bytes v;
+
+	if (store_keeps_past(s) && s->version >= FS_VERSION_0_3 && store_state_get(s, &k, &v) > 0 &&
+	    record_get_dentry(v, &d) == NULL && d.name.len == JOB_DIGITS)
+		memcpy(name, d.name.p, JOB_DIGITS);
+	return strtoull(name, NULL, 16);
 }
 
 void store_tree_remove(struct store *s, struct store_inode *top, const struct store_name *name)
@@ -125,7 +150,7 @@ void store_tree_remove(struct store *s, struct store_inode *top, const struct st
 	else if (names <= s->limits.tree_at_once)
 		remove_tree_now(s, top, &path);
 	else
-		set_aside(s, top);
+		set_aside(s, top, s->source.job);
 }
 
 bool store_tree_is_aside(struct store *s, uint64_t parent)
@@ -147,7 +172,7 @@ static void free_named(struct store *s, struct store_inode *dir, struct store_in
 	if (n->entries == 0)
 		store_inode_free(s, n);
 	else
-		set_aside(s, n);
+		set_aside(s, n, s->notes->tree_job);
 }
 
 /* Remove names from the removed directory `dir`: `most` of them, and all further ones with the same
@@ -184,6 +209,7 @@ static void empty_next_dir(struct store *s, uint64_t most, uint64_t *removed)
 	if (store_queue_first(s, &s->trees->aside, &ino) != 0 ||
 	    store_inode_read(s, ino, STORE_FAILED, &dir) != 0)
 		return;
+	s->notes->tree_job = find_remover(s, ino);
 	remove_names(s, &dir, most, removed);
 	(*removed)++;
 	if (dir.entries != 0) {
@@ -202,4 +228,5 @@ void store_tree_free_some(struct store *s, uint64_t most)
 
 	while (s->trees->aside.n > 0 && removed < most && s->fail.code == 0)
 		empty_next_dir(s, most, &removed);
+	s->notes->tree_job = 0;
 }

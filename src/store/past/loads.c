@@ -83,14 +83,13 @@ static bool has_name(struct engine_bytes inode, uint64_t ino)
 	return record_get_inode_head(inode, ino, &n, &head) == NULL && n.attr.nlink > 0;
 }
 
-/* Find the load that has saved the newest image of an inode with a name; NULL: none. Returns false if no
- * such image is as new as the recent loads. */
-static bool find_load_of_inode(struct store *s, uint64_t ino, struct record_load **found)
+/* Find the load that has saved the newest image of an inode with a name; NULL: none that is recent. */
+static struct record_load *find_load_of_inode(struct store *s, uint64_t ino)
 {
 	const struct record_key prefix = record_key(RECORD_INODE_IMAGE, ino, 0);
 	const struct record_point *first;
 	const struct record_load *l;
-	bool has_image = false;
+	struct record_load *found = NULL;
 	struct record_image image;
 	struct record_key from;
 	uint64_t oldest = UINT64_MAX;
@@ -100,28 +99,27 @@ static bool find_load_of_inode(struct store *s, uint64_t ino, struct record_load
 		if (store_load_is_recent(l, timer_ns(s)))
 			oldest = MIN(oldest, l->id);
 	if (oldest == UINT64_MAX)
-		return false;
+		return NULL;
 	first = store_point_at(s, oldest - 1);
 	from = record_past_key(RECORD_INODE_IMAGE, ino, 0, first != NULL ? first->stamp.index : 0);
 	store_walk_open(s, &w, &prefix, &from);
 	while (store_walk_next(s, &w) == 1) {
 		if (record_get_image(w.value, &image) != NULL || !has_name(image.value, ino))
 			continue;
-		*found = store_load_of(s, image.load);
-		has_image = true;
+		found = store_load_of(s, image.load);
 	}
 	store_walk_close(&w);
-	return has_image;
+	return found;
 }
 
-/* The newest recent load that has removed a tree; NULL: none. */
-static struct record_load *find_tree_remover(struct store *s)
+/* The newest recent load in which `job` has removed a tree; NULL: none. */
+static struct record_load *find_tree_remover(struct store *s, uint64_t job)
 {
 	struct record_load *found = NULL, *l;
 
 	for (l = s->past.loads; l < s->past.loads + RECORD_LOADS; l++)
-		if (l->removes >= LOAD_REMOVES_TREE && store_load_is_recent(l, timer_ns(s)) &&
-		    (found == NULL || l->id > found->id))
+		if (l->job == job && l->removes >= LOAD_REMOVES_TREE &&
+		    store_load_is_recent(l, timer_ns(s)) && (found == NULL || l->id > found->id))
 			found = l;
 	return found;
 }
@@ -131,29 +129,18 @@ static bool is_file_with_name(const struct engine_record *now, uint64_t ino)
 	return now->exists && has_name(engine_record_value(now), ino);
 }
 
-/* An inode is freed directly after its contents, so its image does not exist yet. */
-static bool is_freed_with_inode(const struct store *s, const struct store_note *note)
-{
-	const struct store_note *next = note, *end = s->notes->at + s->notes->n;
-
-	while (next < end && next->kind != RECORD_INODE)
-		next++;
-	return next < end && next->first == note->first;
-}
-
 /* Cleanup removes the names of a large tree, and frees the contents of files. The number of a content is
  * usually that of its inode. Other contents get no load: a wrong guess could lose the past of another job. */
 static struct record_load *find_load_of_cleanup(struct store *s, const struct store_note *note)
 {
-	struct record_load *l = NULL;
-
-	if ((note->kind == RECORD_CHUNK || note->kind == RECORD_XATTRS) &&
-	    (find_load_of_inode(s, note->first, &l) || !is_freed_with_inode(s, note)))
-		return l;
+	if (note->tree_job == 0)
+		return note->kind == RECORD_CHUNK || note->kind == RECORD_XATTRS
+		               ? find_load_of_inode(s, note->first)
+		               : NULL;
 	if (note->kind == RECORD_INODE &&
 	    is_file_with_name(s->e->batch[note->change].record, note->first))
 		return NULL;
-	return find_tree_remover(s);
+	return find_tree_remover(s, note->tree_job);
 }
 
 struct record_load *store_loads_find(struct store *s, const struct store_note *note)

@@ -31,7 +31,8 @@ void store_note(struct store *s, enum record_kind kind, uint64_t first, uint64_t
 	                                            second,
 	                                            zone,
 	                                            is_touched ? notes->touched_version : 0,
-	                                            !notes->is_visible};
+	                                            !notes->is_visible,
+	                                            notes->tree_job};
 }
 
 void store_note_replaced(struct store *s, uint64_t version, const struct record_source *source,

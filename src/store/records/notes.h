@@ -23,6 +23,7 @@ struct store_note {
 	uint64_t first, second, zone;
 	uint64_t changed_at; /* an earlier entry that has changed the record; 0: not known */
 	bool is_cleanup;     /* the change completes an earlier one, or users do not see it */
+	uint64_t tree_job;   /* as in struct store_notes */
 };
 
 /* The newest version of another job that the entry has replaced. */
@@ -37,6 +38,7 @@ struct store_notes {
 	size_t n, cap;
 	enum store_pace pace;
 	bool is_visible;   /* an operation runs whose changes users see, and no cleanup */
+	uint64_t tree_job; /* the job whose removed tree is being freed just now; 0: none */
 	uint64_t next_ino; /* before the entry */
 	uint64_t touched_ino, touched_version; /* the last changed inode, and its version before */
 	struct store_replaced of_other_job;
