@@ -112,6 +112,25 @@ bool settings_delays_change(struct settings *st)
 	return settings_check_version(st, FS_VERSION_0_2) != -EOPNOTSUPP;
 }
 
+/* A removed node receives entries for a few seconds more, and would stop at a version that it does not
+ * understand. */
+static bool is_older_node_leaving(const struct settings *st, uint32_t version)
+{
+	const struct replica_shell *sh = core_shell(st->core);
+	const struct raft *raft = core_raft(st->core);
+	raft_index at = UINT64_MAX;
+	raft_id ids[3 * RAFT_MEMBERS_MAX];
+	struct raft_peer_status peer;
+	const struct raft_conf *conf;
+
+	while (at > 0 && (conf = raft_get_conf_at(raft, at - 1, &at)) != NULL)
+		for (size_t i = raft_conf_members(conf, ids); i-- > 0;)
+			if (raft_get_peer(raft, ids[i], &peer) && peer.leaving &&
+			    sh->version_of(sh->ctx, ids[i]) < version)
+				return true;
+	return false;
+}
+
 static bool propose_version(struct settings *st)
 {
 	uint32_t now = store_version(core_store(st->core)), next;
@@ -119,7 +138,7 @@ static bool propose_version(struct settings *st)
 	if (now >= st->opts->protocol_version_max)
 		return false;
 	next = common_version(st);
-	if (next <= now)
+	if (next <= now || is_older_node_leaving(st, next))
 		return false;
 	log_info("all members support protocol version %u: raising the version of the cluster from "
 	         "%u",
