@@ -79,14 +79,29 @@ static bool is_covered(const struct copied_file *f, struct fs_str key)
 	       (fs_str_cmp(path, key) == 0 || access_path_is_below(path, key));
 }
 
-/* A file at or below the key in `a` that `b` does not have in the same state; NULL: none. */
+/* Whether the nearest directory that the tree has above the path has its history off. */
+static bool is_in_unkept_dir(const struct tree_copy *t, const char *path)
+{
+	struct fs_str above = fs_str_of(path);
+	const struct copied_file *dir = NULL;
+
+	while (dir == NULL && above.len-- > 0)
+		if (path[above.len] == '/')
+			dir = tree_find_path(t, above);
+	return dir != NULL && dir->mode == PAST_OFF;
+}
+
+/* A file at or below the key in `a` that `b` does not have in the same state; NULL: none. If `b` is the tree
+ * that is shown, a directory without history answers "not kept" also for a name that it lacks. */
 static const struct copied_file *find_other(const struct tree_copy *a, const struct tree_copy *b,
-                                            struct fs_str key)
+                                            struct fs_str key, bool is_b_shown)
 {
 	for (const struct copied_file *f = a->files; f < a->files + a->n; f++) {
 		const struct copied_file *g =
 		        is_covered(f, key) ? tree_find_path(b, fs_str_of(f->path)) : f;
 
+		if (g == NULL && is_b_shown && is_in_unkept_dir(b, f->path))
+			continue;
 		if (g == NULL || (g != f && g->mode != PAST_OFF && !copied_is_same(f, g)))
 			return f;
 	}
@@ -118,8 +133,8 @@ static void check_key(const struct moment *m, const char *path)
 	if (at == 0 && is_untouched_file(m, key))
 		sim_fail(m->w->sim, "'/%s' has not changed, but entry %llu is not exact", path,
 		         ull(m->index));
-	if (at != 0 && ((f = find_other(then, shown, key)) != NULL ||
-	                (f = find_other(shown, then, key)) != NULL))
+	if (at != 0 && ((f = find_other(then, shown, key, true)) != NULL ||
+	                (f = find_other(shown, then, key, false)) != NULL))
 		sim_fail(m->w->sim, "entry %llu is taken for %llu, but '/%s' differs",
 		         ull(m->index), ull(exact_index_of(at)), f->path);
 }
