@@ -193,6 +193,9 @@ static void run_quick(bool stop)
 	}
 	for (size_t i = 0; i < sizeof(kept_rollback_seeds) / sizeof(kept_rollback_seeds[0]); i++)
 		(void)run(kept_rollback_seeds[i], NULL);
+	(void)run(5692, NULL); /* a large job lost the contents of a tree that another job had removed */
+	(void)run(10172, NULL); /* an older node that was just removed received the new version */
+	(void)run(15156, NULL); /* the simulator expected a name in a directory without history */
 	(void)run(4983, NULL);    /* the simulator sent the history in chunks that were too small */
 	(void)run(1849, NULL); /* cleanup in the same entry hid the version of another job */
 	(void)run(2000033, NULL); /* a simulated node did not connect again after a lost link */
