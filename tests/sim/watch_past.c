@@ -135,6 +135,7 @@ static void add_entry(struct past_watch *w, const struct fs_op *op)
 void watch_past_applied(struct sim *s, const struct store_cmd *cmd, const struct fs_result *res)
 {
 	const raft_index index = store_applied(s->newest).index;
+	const uint64_t accepted_ns = cmd != NULL ? cmd->steady_ns : 0;
 	struct past_status before;
 
 	if (s->past == NULL)
@@ -151,6 +152,7 @@ void watch_past_applied(struct sim *s, const struct store_cmd *cmd, const struct
 	if (cmd != NULL && (res->err != 0 || res->index != index))
 		cmd = NULL;
 	add_entry(s->past, cmd != NULL ? cmd->op : NULL);
+	s->past->entries[index].accepted_ns = accepted_ns;
 	if (cmd != NULL && cmd->op->kind == FS_OP_RESTORE)
 		check_restored(s->past, cmd->op);
 	before = s->past->status;

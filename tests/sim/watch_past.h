@@ -29,6 +29,7 @@ struct watched_entry {
 	uint64_t ino;         /* watch_loads.c: of its change; the file may have no name */
 	bool is_in_history;   /* it has become a point, or the pending one */
 	bool may_be_shed;     /* watch_loads.c: its job has lost contents that it has replaced */
+	uint64_t accepted_ns; /* of its command, on the steady clock; 0: not known */
 };
 
 struct watched_inode {

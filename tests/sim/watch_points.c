@@ -187,10 +187,21 @@ static void check_names(struct past_watch *w)
 
 /* ---- dropping points ---- */
 
+/* The leader can append changes that it has accepted together in several steps, between which days are
+ * skipped. Their age counts from the first step. */
+static uint64_t find_accepted_us(const struct past_watch *w, raft_index index)
+{
+	const uint64_t accepted_ns = w->entries[index].accepted_ns;
+
+	while (accepted_ns != 0 && w->entries[index - 1].accepted_ns == accepted_ns)
+		index--;
+	return w->sim->watch->committed[index]->appended_us;
+}
+
 /* Whether `age_s` can have passed since an entry on a clock that runs a tenth too fast. */
 static bool may_be_older(const struct past_watch *w, raft_index index, uint64_t age_s)
 {
-	const uint64_t us = sim_true_us(w->sim) - w->sim->watch->committed[index]->appended_us;
+	const uint64_t us = sim_true_us(w->sim) - find_accepted_us(w, index);
 
 	return (us + us / 10) / 1000000 + WAIT_S >= age_s;
 }
