@@ -256,7 +256,8 @@ void past_dir_lookup(struct mount *m, fuse_req_t req, const char *name)
 
 /* ---- the listing ---- */
 
-static void add_point(const struct mount *m, struct buf *entries, const struct past_point *p, uint64_t cookie)
+static void add_point(const struct mount *m, struct buf *entries, const struct past_point *p,
+                      uint64_t cookie)
 {
 	char name[PAST_NAME_BYTES_MAX + 1];
 	struct fs_dirent d = {.cookie = cookie, .attr = {.mode = S_IFDIR}};

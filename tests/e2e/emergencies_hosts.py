@@ -161,6 +161,7 @@ def left_out_node_returns(night):
         cluster.start(id)
     cluster.wait_leader()
     cluster.start(3)
+    wait_for(lambda: cluster.log(3).read_text().count("listens on") == 2, 20, "node 3 to run again")
     night.solve(night.places[0], hands={"^ *# stop the raftd": lambda _: cluster.kill(3), "has the old data": nothing})
     wait_for(lambda: list(cluster.data(3).parent.glob("3.*/wal")), 20, "the old data to be kept")
     wait_for(lambda: "3 of 3 voters" in night.shell(night.places[0], "raftctl status").stdout.decode(), 30, "node 3 to vote")
