@@ -15,6 +15,12 @@ const struct raft_conf *core_conf(const struct core *c)
 	return &c->conf;
 }
 
+const char *core_damage(const struct core *c)
+{
+	(void)c;
+	return NULL;
+}
+
 const char *core_dir(const struct core *c)
 {
 	return c->dir;
