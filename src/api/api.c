@@ -1,18 +1,18 @@
 /* Starts and stops the parts of the API, and lets each of them work in each turn of the loop. */
-#include "api_priv.h"
+#include "exchange/api_priv.h"
 
 #include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
 #include "../base/mem.h"
-#include "backups.h"
-#include "call.h"
-#include "conn.h"
-#include "http.h"
-#include "http2.h"
-#include "listener.h"
-#include "methods.h"
-#include "streams.h"
+#include "methods/backups.h"
+#include "methods/call.h"
+#include "transport/conn.h"
+#include "transport/http.h"
+#include "transport/http2.h"
+#include "transport/listener.h"
+#include "methods/methods.h"
+#include "methods/streams.h"
 
 /* ---- the replica ---- */
 

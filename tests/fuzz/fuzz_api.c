@@ -2,8 +2,8 @@
  */
 #include <jansson.h>
 #include <stdlib.h>
-#include "../../src/api/kv_request.h"
-#include "../../src/api/watch.h"
+#include "../../src/api/codec/kv_request.h"
+#include "../../src/api/methods/watch.h"
 #include "../../src/base/check.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -6,10 +6,10 @@
 #include <sys/param.h>
 #include <unistd.h>
 #include <utlist.h>
-#include "../../src/api/conn.h"
-#include "../../src/api/exchange.h"
-#include "../../src/api/http.h"
-#include "../../src/api/http2.h"
+#include "../../src/api/transport/conn.h"
+#include "../../src/api/exchange/exchange.h"
+#include "../../src/api/transport/http.h"
+#include "../../src/api/transport/http2.h"
 #include "../../src/base/check.h"
 #include "../../src/base/mem.h"
 

@@ -9,7 +9,7 @@
 #ifndef RFS_TESTS_ECHO_API_H
 #define RFS_TESTS_ECHO_API_H
 
-#include "../../src/api/api_priv.h"
+#include "../../src/api/exchange/api_priv.h"
 
 #define ECHO_API_ERROR " 100% \xc3\xa4\n"
 

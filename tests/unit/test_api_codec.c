@@ -2,8 +2,8 @@
 #include <check.h>
 #include <stdlib.h>
 #include <string.h>
-#include "../../src/api/answer.h"
-#include "../../src/api/kv_request.h"
+#include "../../src/api/codec/answer.h"
+#include "../../src/api/codec/kv_request.h"
 #include "../../src/base/mem.h"
 
 /* Octal escapes are used, because a hexadecimal one would swallow a following letter. The last

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <sys/syscall.h>
 #include <unistd.h>
-#include "../../src/api/grpc.h"
+#include "../../src/api/exchange/grpc.h"
 #include "../support/echo_api.h"
 #include "../support/grpc_client.h"
 

@@ -1,0 +1,54 @@
+/* The state that the files of this folder share. */
+#ifndef RFS_API_API_PRIV_H
+#define RFS_API_API_PRIV_H
+
+#include "../../base/clock.h"
+#include "../../store/access.h"
+#include "../api.h"
+#include "budget.h"
+#include "../codec/emit.h"
+
+/* How long each part of api_work() may continue with further connections, calls or watches. */
+#define API_SLICE_NS 2000000u
+
+/* What the certificate of a client allows. Without TLS, the client may do everything. */
+struct api_rights {
+	struct fs_caller caller;
+	bool is_reader; /* its role allows no changes */
+	/* Its name in the history. Without TLS: its IP address; "" on the Unix socket, so that the leader
+	 * uses the name of this host. */
+	char author[WIRE_AUTHOR_BYTES];
+	uint64_t job; /* each connection is a job (model/source.h) */
+};
+
+struct exchange;
+
+struct api {
+	uv_loop_t *loop;
+	struct api_opts opts;
+	uv_timer_t wake;
+	unsigned refs; /* the API is freed when all these handles and clients are closed */
+	struct budget requests, answers; /* the large ones */
+	struct budget buffers;           /* the smaller messages that exchanges have queued */
+	void (*begin_method)(struct exchange *x); /* method_begin(), except in tests */
+
+	struct api_listener *tcp, *local; /* NULL: none */
+	struct api_conns *conns;
+	struct api_http *http;
+	struct http2_server *http2;
+	struct calls *calls;
+	struct streams *streams;
+	struct api_backup *backups; /* a list */
+};
+
+/* Let api_work() run again after `ms` at the latest. */
+void api_wake(struct api *a, uint64_t ms);
+void api_unref(void *api);
+
+struct store *api_store(const struct api *a); /* borrowed until api_work() returns */
+raft_index api_applied(const struct api *a);
+bool api_knows_leader(const struct api *a);
+/* Write the field "header", with which each answer begins. */
+void api_emit_header(const struct api *a, struct emitter *e, raft_index revision);
+
+#endif

@@ -1,0 +1,484 @@
+/* Queues the messages of an exchange, and counts their memory. */
+#include "exchange_priv.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include "../../base/check.h"
+#include "../../base/mem.h"
+#include "../transport/conn.h"
+#include "grpc.h"
+
+#define BODY_BYTES_MAX     (GRPC_REQUEST_BYTES_MAX / 3 * 4) /* the same limit, as base64 */
+#define REQUESTS_BYTES_MAX (48u << 20)                      /* see struct api */
+#define BUFFERS_BYTES_MAX  (64u << 20)
+#define PROGRESS_BYTES     16384u
+#define HTTP_OK            200u
+
+/* ---- memory ---- */
+
+static void evict_exchange(void *exchange)
+{
+	struct exchange *x = exchange;
+
+	/* An error would tell the client that a request had no effect. */
+	if (x->has_received || x->has_output)
+		exchange_abort(x);
+	else
+		exchange_refuse_as_overload(x);
+}
+
+static void count_share(struct budget *b, struct budget_share *s, size_t bytes, bool is_progress)
+{
+	if (is_progress || bytes < s->bytes)
+		budget_set(b, s, bytes);
+	else
+		budget_grow(b, s, bytes);
+}
+
+/* This may evict any exchange, also `x`. */
+static void count_memory(struct exchange *x, bool is_progress)
+{
+	struct api *a = x->head.api;
+	size_t in = x->lent.len + x->in.len + (x->has_reserved ? exchange_missing_bytes(x) : 0);
+	bool is_request = !x->head.is_grpc || x->has_reserved || in > 2ull * EXCHANGE_WINDOW_BYTES;
+	bool is_answer = x->out.len > BUDGET_FREE_BYTES;
+	/* A running request ends soon by itself. */
+	bool is_running = x->has_received && x->input_ended && !x->is_stream && !x->is_ended;
+
+	x->request.evict = x->buffers.evict = is_running ? NULL : evict_exchange;
+	count_share(&a->requests, &x->request, is_request ? in : 0, is_progress);
+	count_share(&a->answers, &x->answer, is_answer ? x->out.len : 0, is_progress);
+	count_share(&a->buffers, &x->buffers, (is_request ? 0 : in) + (is_answer ? 0 : x->out.len),
+	            is_progress);
+	budget_enforce(&a->requests, REQUESTS_BYTES_MAX);
+	budget_enforce(&a->buffers, BUFFERS_BYTES_MAX);
+}
+
+static void drop_input(struct exchange *x)
+{
+	buf_free(&x->in);
+	x->in_received = x->in_complete = 0;
+	x->has_body = x->has_reserved = false;
+}
+
+static void drop_output(struct exchange *x)
+{
+	buf_free(&x->out);
+	x->out_read = 0;
+	x->source.read = NULL;
+}
+
+static void uncount_memory(struct exchange *x)
+{
+	budget_set(&x->head.api->requests, &x->request, 0);
+	budget_set(&x->head.api->answers, &x->answer, 0);
+	budget_set(&x->head.api->buffers, &x->buffers, 0);
+}
+
+/* ---- from beginning to end ---- */
+
+void exchange_init(struct exchange *x, struct api *a, const struct exchange_transport *transport)
+{
+	const struct budget_share share = {.evict = evict_exchange, .ctx = x};
+
+	*x = (struct exchange){.head.api = a,
+	                       .transport = transport,
+	                       .http_status = HTTP_OK,
+	                       .request = share,
+	                       .answer = share,
+	                       .buffers = share};
+}
+
+void exchange_begin(struct exchange *x, struct api_conn *conn, const char *verb, const char *path)
+{
+	x->conn = conn;
+	if (x->is_ended)
+		return;
+	x->head.rights = api_conn_rights(conn);
+	x->head.verb = verb;
+	x->head.path = path;
+	x->head.api->begin_method(x);
+	x->head.verb = x->head.path = NULL;
+}
+
+const struct exchange_head *exchange_head(const struct exchange *x)
+{
+	return &x->head;
+}
+
+void exchange_attach(struct exchange *x, const struct exchange_handler *handler, void *ctx)
+{
+	x->handler = handler;
+	x->ctx = ctx;
+}
+
+static void notify_handler(const struct exchange *x)
+{
+	if (x->handler != NULL && x->handler->on_ready != NULL && !x->is_ended)
+		x->handler->on_ready(x->ctx);
+}
+
+void exchange_log_refusal(struct exchange *x, const char *why)
+{
+	api_conn_log_refusal(x->conn, why);
+}
+
+void exchange_close(struct exchange *x)
+{
+	const struct exchange_handler *handler = x->handler;
+
+	x->is_ended = true;
+	x->handler = NULL;
+	x->conn = NULL;
+	drop_input(x);
+	drop_output(x);
+	uncount_memory(x);
+	if (handler != NULL)
+		handler->on_closed(x->ctx);
+	buf_free(&x->lent);
+}
+
+void exchange_free(struct exchange *x)
+{
+	exchange_close(x);
+	free(x->error);
+}
+
+/* ---- refusals ---- */
+
+static void refuse_with(struct exchange *x, const struct api_error *error)
+{
+	drop_input(x);
+	exchange_end(x, error);
+}
+
+void exchange_refuse(struct exchange *x, enum api_code code, const char *text)
+{
+	struct api_error error = {0};
+
+	api_error_set(&error, code, "%s", text);
+	refuse_with(x, &error);
+}
+
+void exchange_refuse_as_overload(struct exchange *x)
+{
+	struct api_error error = {0};
+
+	api_error_translate(&error, RFS_EBUSYLIMIT);
+	refuse_with(x, &error);
+}
+
+static void refuse_large_body(struct exchange *x)
+{
+	struct api_error error = {0};
+
+	api_error_set(&error, API_EXHAUSTED,
+	              "raftfs: the request is too large: its body may have at most %u bytes",
+	              BODY_BYTES_MAX);
+	refuse_with(x, &error);
+}
+
+void exchange_check_body(struct exchange *x, bool has_origin, uint64_t bytes)
+{
+	if (has_origin)
+		exchange_refuse(x, API_DENIED,
+		                "raftfs: requests with an Origin header are refused, so that web "
+		                "pages cannot use this API");
+	else if (bytes > BODY_BYTES_MAX)
+		refuse_large_body(x);
+}
+
+/* ---- input ---- */
+
+static bool has_partial_prefix(const struct exchange *x)
+{
+	return x->in.len - x->in_complete < GRPC_PREFIX_BYTES;
+}
+
+static size_t framed_bytes_at(const struct exchange *x, size_t offset)
+{
+	return GRPC_PREFIX_BYTES + (size_t)grpc_message_bytes(x->in.data + offset);
+}
+
+bool exchange_has_message(const struct exchange *x)
+{
+	return x->has_body || x->in_received < x->in_complete;
+}
+
+bool exchange_has_partial_message(const struct exchange *x)
+{
+	return x->head.is_grpc ? x->in_complete < x->in.len : !x->input_ended;
+}
+
+size_t exchange_missing_bytes(const struct exchange *x)
+{
+	if (!x->head.is_grpc || has_partial_prefix(x))
+		return 0;
+	return x->in_complete + framed_bytes_at(x, x->in_complete) - x->in.len;
+}
+
+bool exchange_must_reserve(const struct exchange *x)
+{
+	return !x->has_reserved && exchange_missing_bytes(x) > 0 &&
+	       framed_bytes_at(x, x->in_complete) > EXCHANGE_WINDOW_BYTES;
+}
+
+void exchange_reserve(struct exchange *x)
+{
+	x->has_reserved = true;
+	(void)buf_reserve(&x->in, exchange_missing_bytes(x));
+	count_memory(x, true);
+}
+
+static void find_complete_messages(struct exchange *x)
+{
+	while (!has_partial_prefix(x)) {
+		if (!grpc_prefix_is_valid(x->in.data + x->in_complete)) {
+			struct api_error error = {0};
+
+			grpc_explain_prefix(x->in.data + x->in_complete, &error);
+			refuse_with(x, &error);
+			return;
+		}
+		if (x->in.len - x->in_complete < framed_bytes_at(x, x->in_complete))
+			return;
+		x->in_complete += framed_bytes_at(x, x->in_complete);
+		x->has_reserved = false;
+	}
+}
+
+void exchange_add_input(struct exchange *x, const void *p, size_t n)
+{
+	/* A client that sends only a trickle must not keep its memory from others. */
+	bool is_progress = x->has_reserved && x->in.len % PROGRESS_BYTES + n >= PROGRESS_BYTES;
+
+	if (!x->head.is_grpc)
+		exchange_check_body(x, false, x->in.len + n);
+	if (x->is_ended)
+		return;
+	buf_consume(&x->in, x->in_received);
+	x->in_complete -= x->in_received;
+	x->in_received = 0;
+	buf_put(&x->in, p, n);
+	if (x->head.is_grpc)
+		find_complete_messages(x);
+	count_memory(x, is_progress);
+	if (exchange_has_message(x))
+		notify_handler(x);
+}
+
+void exchange_end_input(struct exchange *x)
+{
+	x->input_ended = true;
+	x->has_body = !x->head.is_grpc && !x->is_ended;
+	if (exchange_has_partial_message(x))
+		exchange_refuse(x, API_INTERNAL, "raftfs: the request ends within a message");
+	notify_handler(x);
+}
+
+/* Further input moves the bytes of x->in, so the handler gets its message in another buffer. */
+static struct fs_str lend_message(struct exchange *x)
+{
+	size_t prefix = x->head.is_grpc ? GRPC_PREFIX_BYTES : 0;
+	size_t bytes = x->head.is_grpc ? framed_bytes_at(x, x->in_received) : x->in.len;
+
+	if (bytes == x->in.len) {
+		x->lent = x->in;
+		x->in = (struct buf){0};
+	} else {
+		buf_put(&x->lent, x->in.data + x->in_received, bytes);
+		x->in_received += bytes;
+	}
+	if (x->in_received == x->in.len)
+		drop_input(x);
+	x->has_received = true;
+	return bytes == 0 ? FS_STR("")
+	                  : (struct fs_str){(const char *)x->lent.data + prefix,
+	                                    (uint32_t)(bytes - prefix)};
+}
+
+bool exchange_receive(struct exchange *x, struct fs_str *message)
+{
+	bool has_message = exchange_has_message(x);
+
+	buf_free(&x->lent);
+	if (has_message)
+		*message = lend_message(x);
+	count_memory(x, has_message);
+	if (has_message && !x->input_ended && !exchange_has_message(x))
+		x->transport->on_change(x);
+	return has_message;
+}
+
+bool exchange_input_ended(const struct exchange *x)
+{
+	return x->input_ended && !exchange_has_message(x);
+}
+
+/* ---- output ---- */
+
+void exchange_set_http_status(struct exchange *x, unsigned status, bool is_plain_text)
+{
+	if (x->is_ended || x->head.is_grpc)
+		return;
+	x->http_status = status;
+	x->is_plain_text = is_plain_text;
+}
+
+const char *exchange_content_type(const struct exchange *x)
+{
+	if (x->head.is_grpc)
+		return GRPC_CONTENT_TYPE;
+	return x->is_plain_text ? "text/plain" : "application/json";
+}
+
+bool exchange_begin_stream(struct exchange *x)
+{
+	if (x->is_ended || x->is_stream)
+		return true;
+	if (!x->transport->begin_stream(x))
+		return false;
+	x->is_stream = true;
+	x->transport->on_change(x);
+	return true;
+}
+
+bool exchange_can_send(const struct exchange *x)
+{
+	return !x->is_ended && x->source.read == NULL &&
+	       x->out.len - x->out_read < BUDGET_FREE_BYTES;
+}
+
+static void begin_message(struct exchange *x, uint64_t bytes)
+{
+	rfs_check(x->source.read == NULL);
+	rfs_check(bytes <= UINT32_MAX || (!x->head.is_grpc && !x->is_chunked));
+	buf_consume(&x->out, x->out_read);
+	x->out_read = 0;
+	x->has_output = true;
+	if (x->head.is_grpc)
+		grpc_put_prefix(&x->out, (uint32_t)bytes);
+	else if (x->is_chunked)
+		buf_printf(&x->out, "%" PRIx64 "\r\n", bytes);
+}
+
+static void end_message(struct exchange *x)
+{
+	if (x->is_chunked)
+		buf_put(&x->out, "\r\n", 2);
+}
+
+void exchange_send(struct exchange *x, struct buf *message)
+{
+	if (!x->is_ended) {
+		bool is_progress = !exchange_has_unsent(x);
+
+		(void)buf_reserve(&x->out, GRPC_PREFIX_BYTES + message->len);
+		begin_message(x, message->len);
+		buf_put(&x->out, message->data, message->len);
+		end_message(x);
+		count_memory(x, is_progress);
+		x->transport->on_change(x);
+	}
+	if (message->cap > BUDGET_FREE_BYTES)
+		buf_free(message);
+	buf_clear(message);
+}
+
+void exchange_send_pulled(struct exchange *x, struct exchange_source source)
+{
+	if (x->is_ended)
+		return;
+	begin_message(x, source.bytes);
+	if (source.bytes > 0)
+		x->source = source;
+	x->transport->on_change(x);
+}
+
+void exchange_end(struct exchange *x, const struct api_error *error)
+{
+	bool has_failed = error != NULL && error->code != API_OK;
+
+	if (x->is_ended)
+		return;
+	if (has_failed && x->head.is_grpc) {
+		x->error = mem_dup(error, sizeof(*error));
+	} else if (has_failed && !x->has_output && !x->is_stream) {
+		exchange_set_http_status(x, api_error_http_status(error), false);
+		api_error_emit(error, &x->out);
+	}
+	x->is_ended = true;
+	drop_input(x);
+	count_memory(x, true);
+	x->transport->on_change(x);
+}
+
+void exchange_abort(struct exchange *x)
+{
+	x->is_ended = x->is_aborted = true;
+	drop_input(x);
+	drop_output(x);
+	uncount_memory(x);
+	x->transport->on_change(x);
+}
+
+bool exchange_has_unsent(const struct exchange *x)
+{
+	return x->out.len > 0 || x->source.read != NULL;
+}
+
+uint64_t exchange_unsent_bytes(const struct exchange *x)
+{
+	uint64_t pulled = x->source.read != NULL ? x->source.bytes : 0;
+
+	return pulled == EXCHANGE_UNKNOWN_BYTES ? pulled : pulled + x->out.len - x->out_read;
+}
+
+static size_t read_queued(struct exchange *x, char *out, size_t bytes_max)
+{
+	size_t n = MIN(x->out.len - x->out_read, bytes_max);
+
+	if (n == 0)
+		return 0;
+	memcpy(out, x->out.data + x->out_read, n);
+	x->out_read += n;
+	if (x->out_read == x->out.len) {
+		buf_free(&x->out);
+		x->out_read = 0;
+	}
+	return n;
+}
+
+static size_t read_source(struct exchange *x, char *out, size_t bytes_max)
+{
+	size_t n = x->source.read(x->source.ctx, out, MIN(x->source.bytes, bytes_max));
+
+	if (x->source.bytes != EXCHANGE_UNKNOWN_BYTES) {
+		x->source.bytes -= n;
+		if (n == 0) /* the client must not take a short message for a whole one */
+			exchange_abort(x);
+	}
+	if (!x->is_aborted && (n == 0 || x->source.bytes == 0)) {
+		x->source.read = NULL;
+		end_message(x);
+	}
+	return n;
+}
+
+size_t exchange_read(struct exchange *x, void *out, size_t bytes_max)
+{
+	bool could_send = exchange_can_send(x);
+	size_t n = read_queued(x, out, bytes_max);
+
+	while (n < bytes_max && x->source.read != NULL)
+		n += read_source(x, (char *)out + n, bytes_max - n);
+	if (n > 0 && !x->is_aborted)
+		count_memory(x, true);
+	if (!could_send && exchange_can_send(x)) {
+		notify_handler(x);
+		api_wake(x->head.api, 0);
+	}
+	return n;
+}

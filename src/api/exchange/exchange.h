@@ -1,0 +1,88 @@
+/* An exchange is one request of a client together with its answer: a request of HTTP/1, or a stream
+ * of HTTP/2. It is all that the methods know of the network.
+ *
+ * The transport creates the exchange and passes it to method_begin() (methods.h). That function
+ * attaches a handler, or ends the exchange at once. The handler then receives messages, and answers
+ * in one of two ways:
+ *
+ *   one message    exchange_send() or exchange_send_pulled(), then exchange_end()
+ *   a stream       exchange_begin_stream(), any number of exchange_send(), then exchange_end()
+ *
+ * A message has no framing here. With gRPC it is one message of protobuf. With JSON, the only
+ * message of the client is the whole body, and each message of a stream becomes one HTTP chunk.
+ *
+ * No function of this header calls the handler. */
+#ifndef RFS_API_EXCHANGE_H
+#define RFS_API_EXCHANGE_H
+
+#include "api_priv.h"
+#include "../codec/error.h"
+
+#define EXCHANGE_UNKNOWN_BYTES UINT64_MAX
+
+struct exchange;
+
+/* What the headers of the request say. */
+struct exchange_head {
+	struct api *api;
+	const struct api_rights *rights;
+	bool is_grpc;      /* false: JSON */
+	bool needs_leader; /* the metadata "hasleader: true" */
+	/* Valid only during method_begin(). A path of gRPC is like "/etcdserverpb.KV/Put". */
+	const char *verb, *path;
+};
+
+struct exchange_handler {
+	/* A message has arrived, the input has ended, or exchange_can_send() has become true. This
+	 * function should only note that there is work. It may be NULL. */
+	void (*on_ready)(void *ctx);
+	/* The exchange is over, and must not be used any more, not even in this function. Called
+	 * exactly once: after the answer was sent, or at any earlier time if the client cancels, its
+	 * deadline passes, or its connection ends. */
+	void (*on_closed)(void *ctx);
+};
+
+/* A message that is produced piece by piece, while the client accepts it. */
+struct exchange_source {
+	uint64_t bytes; /* of the whole message; only JSON allows EXCHANGE_UNKNOWN_BYTES */
+	/* Copy the next bytes to `out`, and return their number; 0 at the end. */
+	size_t (*read)(void *ctx, char *out, size_t bytes_max);
+	void *ctx;
+};
+
+const struct exchange_head *exchange_head(const struct exchange *x);
+/* Replaces the previous handler, which is then not called any more. Borrows `handler`, which may be
+ * NULL after exchange_end(). */
+void exchange_attach(struct exchange *x, const struct exchange_handler *handler, void *ctx);
+/* Log why the client's certificate does not allow the request, unless that happens too often. */
+void exchange_log_refusal(struct exchange *x, const char *why);
+
+/* ---- input ---- */
+
+/* Get the next message; false: none is complete. The bytes are borrowed until the next call of this
+ * function, or until the exchange is closed. A client whose messages are not received must wait. */
+bool exchange_receive(struct exchange *x, struct fs_str *message);
+/* Whether the client has ended its input, and all its messages were received. */
+bool exchange_input_ended(const struct exchange *x);
+
+/* ---- output; after exchange_end() or exchange_abort(), these functions do nothing ---- */
+
+/* For JSON: answer with this HTTP status and as text/plain, instead of 200 and application/json. */
+void exchange_set_http_status(struct exchange *x, unsigned status, bool is_plain_text);
+/* Send the headers of an answer with many messages. false: the node has too many streams. */
+bool exchange_begin_stream(struct exchange *x);
+/* Whether the client has accepted nearly all earlier messages. A stream must not produce further
+ * messages while this is false. */
+bool exchange_can_send(const struct exchange *x);
+/* Queue a message. Takes the bytes: `message` is empty afterwards, but must still be freed. */
+void exchange_send(struct exchange *x, struct buf *message);
+/* Queue a message that the transport reads later. Its context is borrowed until exchange_can_send()
+ * is true again, or the exchange is closed. Until then, no further message may be sent. */
+void exchange_send_pulled(struct exchange *x, struct exchange_source source);
+/* End the answer after the queued messages. `error` is copied, and may be NULL. With JSON, an error
+ * reaches the client only if nothing was sent and no stream has begun. */
+void exchange_end(struct exchange *x, const struct api_error *error);
+/* Drop the queued messages and close the exchange soon, because its memory is needed. */
+void exchange_abort(struct exchange *x);
+
+#endif

@@ -1,0 +1,358 @@
+/* Runs calls: receives their requests, runs their functions in turn, and sends their answers. */
+#include "call_priv.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <utlist.h>
+#include "../../base/mem.h"
+#include "../../client/client.h"
+
+#define RETRY_MS           20u
+#define SPARE_CALLS_MAX    256u
+#define SMALL_ANSWER_BYTES 512u /* most answers need only this one allocation */
+/* After this time without a leader, streams end if their clients have asked for that. */
+#define NO_LEADER_MS 3000u
+
+/* ---- queues ---- */
+
+void call_move_to_queue(struct call *c, struct call **queue)
+{
+	if (c->queue != NULL)
+		DL_DELETE(*c->queue, c);
+	c->queue = queue;
+	if (queue != NULL)
+		DL_APPEND(*queue, c);
+}
+
+void call_set_state(struct call *c, enum call_state state)
+{
+	struct calls *all = c->api->calls;
+
+	if (c->state == CALL_READING)
+		HASH_DEL(all->reading, c);
+	c->state = state;
+	if (state == CALL_READING)
+		HASH_ADD(hh, all->reading, id, sizeof(c->id), c);
+}
+
+void call_make_runnable(struct call *c)
+{
+	call_set_state(c, CALL_RUNNABLE);
+	call_move_to_queue(c, &c->api->calls->ready);
+}
+
+/* ---- for methods ---- */
+
+bool call_check_admin(struct call *c, const char *what)
+{
+	char why[128];
+
+	if (c->rights.caller.is_limited) {
+		(void)snprintf(why, sizeof(why), "%s needs a certificate with the role 'admin'",
+		               what);
+		api_error_deny(&c->error, why);
+	}
+	return c->error.code == API_OK;
+}
+
+bool call_may_read_any_key(const struct call *c)
+{
+	return c->api->opts.config->protocol_version_max >= FS_VERSION_0_2;
+}
+
+enum etcd_dialect call_dialect(const struct call *c)
+{
+	if (c->format == API_PROTOBUF)
+		return ETCD_EXACT;
+	return store_version(api_store(c->api)) >= FS_VERSION_0_2 ? ETCD_LOOSE : ETCD_PATHS;
+}
+
+struct emitter *call_begin_answer(struct call *c, raft_index revision)
+{
+	(void)buf_reserve(&c->answer.text.bytes, SMALL_ANSWER_BYTES);
+	emit_begin_answer(&c->answer.text);
+	api_emit_header(c->api, &c->answer.text, revision);
+	return &c->answer.text;
+}
+
+/* ---- the client ---- */
+
+static size_t read_answer(void *call, char *out, size_t bytes_max)
+{
+	struct call *c = call;
+	const size_t n = answer_read(&c->answer, out, bytes_max);
+
+	if (c->answer.is_broken)
+		exchange_abort(c->exchange);
+	call_count_memory(c);
+	return n;
+}
+
+static void free_answer(struct call *c)
+{
+	budget_set(&c->api->answers, &c->memory, 0);
+	call_release_values(c);
+	answer_free(&c->answer);
+	buf_free(&c->steps);
+	buf_free(&c->result_bytes);
+}
+
+static void send_answer(struct call *c)
+{
+	_Static_assert(ANSWER_UNKNOWN_BYTES == EXCHANGE_UNKNOWN_BYTES, "");
+
+	if (answer_is_whole(&c->answer)) {
+		exchange_send(c->exchange, &c->answer.text.bytes);
+		free_answer(c);
+	} else {
+		exchange_send_pulled(c->exchange, (struct exchange_source){answer_size(&c->answer),
+		                                                           read_answer, c});
+	}
+}
+
+static void end_call(struct call *c)
+{
+	call_set_state(c, CALL_ENDED);
+	call_move_to_queue(c, NULL);
+	if (c->error.code == API_DENIED)
+		exchange_log_refusal(c->exchange, c->error.detail);
+	if (c->error.code != API_OK)
+		free_answer(c);
+	else if (!c->is_stream)
+		send_answer(c);
+	exchange_end(c->exchange, c->error.code != API_OK ? &c->error : NULL);
+}
+
+/* A stream takes no further request until its client has accepted the earlier answers. */
+static void receive_request(struct calls *all, struct call *c)
+{
+	struct fs_str message;
+
+	if (c->is_stream)
+		call_move_to_queue(c, &all->streams);
+	if (c->is_stream && !exchange_can_send(c->exchange))
+		return;
+	if (exchange_receive(c->exchange, &message)) {
+		c->body = body_of(c->format, message.p, message.len, &c->error);
+		call_set_state(c, CALL_RUNNABLE);
+		call_move_to_queue(c, message.len > BUDGET_FREE_BYTES ? &all->ready_large
+		                                                      : &all->ready);
+	} else if (exchange_input_ended(c->exchange)) {
+		if (!c->is_stream)
+			api_error_set(&c->error, API_INTERNAL,
+			              "raftfs: the request has no message");
+		end_call(c);
+	}
+}
+
+void call_receive(struct call *c, call_fn next)
+{
+	c->then = next;
+	if (c->is_stream) {
+		if (c->answer.text.bytes.len > 0)
+			send_answer(c);
+		call_set_state(c, CALL_RECEIVING);
+	} else if (body_has_more(&c->body)) {
+		call_set_state(c, CALL_RUNNABLE);
+	}
+}
+
+struct exchange *call_hand_over(struct call *c)
+{
+	struct exchange *x = c->exchange;
+
+	c->exchange = NULL;
+	return x;
+}
+
+void call_wait(struct call *c, uint64_t ms, call_fn next)
+{
+	call_set_state(c, CALL_WAITING);
+	c->then = next;
+	c->deadline_ms = clock_mono_ms() + ms;
+}
+
+/* ---- from start to end ---- */
+
+/* A call is too large for the fast path of malloc(). */
+static struct call *alloc_call(struct calls *all)
+{
+	struct call *c = all->spare;
+
+	if (c == NULL)
+		return mem_alloc(sizeof(*c));
+	all->spare = c->next;
+	all->n_spare--;
+	return c;
+}
+
+static void free_call(void *call)
+{
+	struct call *c = call;
+	struct calls *all = c->api->calls;
+
+	if (c->state == CALL_AT_LEADER)
+		client_cancel(c->at_leader);
+	call_set_state(c, CALL_ENDED);
+	call_move_to_queue(c, NULL);
+	free_answer(c);
+	free(c->held_op);
+	if (all->n_spare == SPARE_CALLS_MAX) {
+		free(c);
+		return;
+	}
+	LL_PREPEND(all->spare, c);
+	all->n_spare++;
+}
+
+static void on_client_ready(void *call)
+{
+	struct call *c = call;
+
+	if (c->state == CALL_RECEIVING)
+		call_move_to_queue(c, &c->api->calls->ready);
+}
+
+static void evict_call(void *call)
+{
+	const struct call *c = call;
+
+	exchange_abort(c->exchange);
+}
+
+void call_start(struct exchange *x, call_fn method, bool is_stream)
+{
+	static const struct exchange_handler handler = {on_client_ready, free_call};
+	const struct exchange_head *head = exchange_head(x);
+	const enum api_format format = head->is_grpc ? API_PROTOBUF : API_JSON;
+	struct call *c = alloc_call(head->api->calls);
+
+	*c = (struct call){.api = head->api,
+	                   .exchange = x,
+	                   .format = format,
+	                   .rights = *head->rights,
+	                   .timeout_ms = CALL_TIMEOUT_MS,
+	                   .state = is_stream ? CALL_RUNNABLE : CALL_RECEIVING,
+	                   .is_stream = is_stream,
+	                   .then = method,
+	                   .memory = {.evict = evict_call, .ctx = c},
+	                   .answer.text.format = format};
+	exchange_attach(x, &handler, c);
+	call_move_to_queue(c, &c->api->calls->ready);
+}
+
+/* Run the next function, and start the operation that it requests. */
+static void run_call(struct calls *all, struct call *c)
+{
+	c->state = CALL_ENDED; /* an operation changes this state */
+	c->then(c);
+	body_release(&c->body);
+	if (c->exchange == NULL) {
+		free_call(c);
+		return;
+	}
+	switch (c->state) {
+	case CALL_RECEIVING:
+	case CALL_RUNNABLE:
+	case CALL_MUST_READ: call_move_to_queue(c, &all->ready); break;
+	case CALL_WAITING: call_move_to_queue(c, &all->timed); break;
+	case CALL_ENDED: end_call(c); break;
+	case CALL_AT_LEADER: api_wake(all->api, 0); break;
+	case CALL_READING: break;
+	}
+}
+
+static void advance_call(struct calls *all, struct call *c)
+{
+	call_move_to_queue(c, c->state == CALL_MUST_READ ? &all->timed : NULL);
+	if (c->state == CALL_RECEIVING)
+		receive_request(all, c);
+	else if (c->state == CALL_MUST_READ)
+		call_try_read(c);
+	else
+		run_call(all, c);
+}
+
+/* ---- all calls ---- */
+
+static void advance_queue(struct calls *all, struct call *const *queue)
+{
+	uint64_t end_ns;
+
+	if (*queue == NULL)
+		return;
+	end_ns = clock_mono_ns() + API_SLICE_NS;
+	do
+		advance_call(all, *queue);
+	while (*queue != NULL && clock_mono_ns() < end_ns);
+}
+
+static void check_timed_calls(struct calls *all, uint64_t now_ms)
+{
+	const int err = api_knows_leader(all->api) ? RFS_EUNKNOWN : RFS_ENOQUORUM;
+	struct call *c, *next;
+
+	DL_FOREACH_SAFE (all->timed, c, next) {
+		if (now_ms >= c->deadline_ms && c->state == CALL_WAITING)
+			call_make_runnable(c);
+		else if (now_ms >= c->deadline_ms)
+			call_set_result(c, &(struct fs_result){.err = err});
+		else if (c->state == CALL_MUST_READ)
+			call_move_to_queue(c, &all->ready);
+	}
+}
+
+/* The clients then connect to another node, and renew their leases there. */
+static void end_streams_without_leader(struct calls *all, uint64_t now_ms)
+{
+	struct call *c, *next;
+
+	if (api_knows_leader(all->api))
+		all->leader_seen_ms = now_ms;
+	if (now_ms - all->leader_seen_ms < NO_LEADER_MS + all->api->opts.config->election_max_ms)
+		return;
+	DL_FOREACH_SAFE (all->streams, c, next) {
+		if (exchange_head(c->exchange)->needs_leader) {
+			api_error_translate(&c->error, RFS_ENOQUORUM);
+			end_call(c);
+		}
+	}
+}
+
+void calls_work(struct calls *all)
+{
+	const uint64_t now_ms = clock_mono_ms();
+
+	if (now_ms >= all->check_ms ||
+	    (all->awaited != 0 && api_applied(all->api) >= all->awaited)) {
+		all->awaited = 0;
+		all->check_ms = now_ms + RETRY_MS;
+		check_timed_calls(all, now_ms);
+		end_streams_without_leader(all, now_ms);
+	}
+	advance_queue(all, &all->ready);
+	advance_queue(all, &all->ready_large);
+	if (all->ready != NULL || all->ready_large != NULL)
+		api_wake(all->api, 0);
+	else if (all->timed != NULL)
+		api_wake(all->api, RETRY_MS);
+}
+
+struct calls *calls_new(struct api *a)
+{
+	return mem_dup(&(struct calls){.api = a}, sizeof(struct calls));
+}
+
+void calls_free(struct calls *all)
+{
+	while (all->spare != NULL)
+		free(alloc_call(all));
+	if (all->replica != NULL)
+		replica_lost_client(all->replica);
+	if (all->leader != NULL) {
+		all->api->refs++;
+		client_close(all->leader, api_unref, all->api);
+	}
+	free(all);
+}

@@ -1,0 +1,113 @@
+/* A call executes one request. It is a chain of functions, and the first one is the method
+ * (methods.h). A function may end with one of the operations below, which name the next function.
+ * Otherwise the call ends, and the client receives `error` or else `answer`.
+ *
+ * Each operation of a call has the rights of the client's certificate, and the store checks them. */
+#ifndef RFS_API_CALL_H
+#define RFS_API_CALL_H
+
+#include "../../base/hash.h"
+#include "../codec/answer.h"
+#include "../codec/body.h"
+#include "../exchange/exchange.h"
+
+#define CALL_TIMEOUT_MS 7000u /* as in etcd */
+
+struct call;
+typedef void (*call_fn)(struct call *c);
+
+enum call_state {
+	CALL_RECEIVING, /* waits for a message of the client */
+	CALL_RUNNABLE,  /* the next function can run */
+	CALL_MUST_READ, /* the read is not yet sent to the replica, or must be sent again */
+	CALL_READING,
+	CALL_AT_LEADER,
+	CALL_WAITING,
+	CALL_ENDED,
+};
+
+struct call {
+	/* for the method */
+	struct api *api;
+	struct exchange *exchange;
+	enum api_format format;
+	struct body body; /* the request; its parsed messages are freed when a call_fn returns */
+	struct api_rights rights;
+	uint32_t command;  /* see model/source.h; 0: the call has sent nothing to the leader yet */
+	struct buf steps;  /* see model/etcd.h */
+	bool serializable; /* call_read() may return an old state */
+	uint64_t lease_id, lease_ttl_s;
+	uint64_t awaited;        /* a revision or a count that the method waits for */
+	uint64_t timeout_ms;     /* of each operation */
+	struct fs_result result; /* of the last operation */
+
+	/* private */
+	uint64_t id; /* of the read */
+	enum call_state state;
+	bool is_stream;
+	bool is_large; /* the result of the read has turned out to be large */
+	call_fn then;
+	uint64_t deadline_ms;
+	raft_index min_index;
+	struct client_req *at_leader;
+	struct fs_op *held_op; /* waits until the cluster's protocol version is known */
+	call_fn after_held_op;
+	struct buf result_bytes;
+	struct budget_share memory;
+	struct call **queue, *prev, *next; /* `queue` NULL: the call is in no queue */
+	UT_hash_handle hh;                 /* only in CALL_READING */
+
+	/* for the client */
+	struct answer answer;
+	struct api_error error;
+};
+
+/* ---- operations ---- */
+
+/* Let this node's replica execute c->steps, which change nothing. Without steps, only the index of
+ * the result is useful. Does nothing if c->error is set. */
+void call_read(struct call *c, call_fn next);
+/* Let the leader execute `op` exactly once. `op` is copied. Does nothing if c->error is set, and
+ * sets it if the client's role does not allow `op`. If the cluster's protocol version lacks `op`,
+ * the result is -EOPNOTSUPP. */
+void call_leader(struct call *c, const struct fs_op *op, call_fn next);
+/* Let the leader create a revision that changes no key. Every role may do this. */
+void call_new_revision(struct call *c, call_fn next);
+/* Run `next` after about `ms`. */
+void call_wait(struct call *c, uint64_t ms, call_fn next);
+/* For a stream: run `next` when c->body has another message. At the end of the input, the call ends.
+ * gRPC first sends c->answer, if there is one; JSON sends all messages together at the end. */
+void call_receive(struct call *c, call_fn next);
+/* End the call without an answer. The caller must attach its own handler to the exchange. `c` is
+ * valid until the call_fn returns. */
+struct exchange *call_hand_over(struct call *c);
+
+/* ---- for methods ---- */
+
+/* Whether the setting protocol_version_max allows reads in other dialects than ETCD_PATHS. */
+bool call_may_read_any_key(const struct call *c);
+/* How the keys of this call are treated. */
+enum etcd_dialect call_dialect(const struct call *c);
+/* Whether the last operation has succeeded. If not, this function sets c->error. */
+bool call_check_result(struct call *c);
+/* Set c->error, which names `what`, unless the client is an admin or a node. Returns whether the
+ * call has no error. */
+bool call_check_admin(struct call *c, const char *what);
+/* If the leader's reply to a change has no data, get the data from this node, if it has it.
+ * See replica_take_result(). */
+void call_take_kept_result(struct call *c);
+/* Begin the answer, and write its header. End it with emit_end_answer(). */
+struct emitter *call_begin_answer(struct call *c, raft_index revision);
+
+/* Create a call that runs `method` when the request has arrived; for a stream, it runs at once. The
+ * call frees itself when the exchange is closed. */
+void call_start(struct exchange *x, call_fn method, bool is_stream);
+
+/* ---- for api.c ---- */
+
+struct calls *calls_new(struct api *a);
+void calls_free(struct calls *all); /* after all exchanges are closed */
+void calls_work(struct calls *all);
+void calls_take_reply(struct calls *all, const struct wire_reply *reply);
+
+#endif

@@ -1,0 +1,142 @@
+/* The methods that read and change keys. */
+#include <errno.h>
+#include "../../base/log.h"
+#include "../codec/kv_request.h"
+#include "methods.h"
+#include "new_keys.h"
+#include "watch.h"
+
+#define EMPTY_CHANGE_TIMEOUT_MS 1000u
+#define APPLY_POLL_MS           20u
+
+static void answer_result(struct call *c)
+{
+	const struct fs_result *r = &c->result;
+
+	if (r->err == -ERANGE && c->serializable) { /* another node may have that revision */
+		c->serializable = false;
+		call_read(c, answer_result);
+		return;
+	}
+	if (!call_check_result(c))
+		return;
+	(void)call_begin_answer(c, r->index);
+	if (!answer_add_result(&c->answer, reader_of(c->steps.data, c->steps.len),
+	                       reader_of(r->data, r->data_len), r->index))
+		api_error_set(&c->error, API_UNKNOWN,
+		              "raftfs: the request was executed at revision %llu, but its large "
+		              "answer was lost; the request must not be repeated",
+		              ull(r->index));
+	emit_end_answer(&c->answer.text);
+}
+
+static void send_change(struct call *c, bool is_large, call_fn next)
+{
+	struct fs_op op = {FS_OP_ETCD_CHANGE, .etcd = {c->steps.data, (uint32_t)c->steps.len}};
+
+	op.etcd.is_large = is_large;
+	op.flags = call_dialect(c) != ETCD_PATHS ? FS_F_ANY_KEY : 0;
+	new_keys_set_modes(&op, c->api->opts.config, c->format == API_PROTOBUF);
+	call_leader(c, &op, next);
+}
+
+/* The leader's reply lacks a large result. This node computes the result when it applies the change. */
+static void answer_change(struct call *c)
+{
+	const bool lacks_data = c->result.err == 0 && c->result.data_len == 0;
+
+	if (lacks_data && api_applied(c->api) < c->result.index && c->timeout_ms > APPLY_POLL_MS) {
+		c->timeout_ms -= APPLY_POLL_MS;
+		call_wait(c, APPLY_POLL_MS, answer_change);
+		return;
+	}
+	if (lacks_data)
+		call_take_kept_result(c);
+	answer_result(c);
+}
+
+/* A change whose result is too large has changed nothing. */
+static void answer_or_repeat_change(struct call *c)
+{
+	if (c->result.err == -EMSGSIZE && store_version(api_store(c->api)) >= FS_VERSION_0_2)
+		send_change(c, true, answer_change);
+	else
+		answer_change(c);
+}
+
+static void read_again(struct call *c)
+{
+	c->timeout_ms = CALL_TIMEOUT_MS;
+	call_read(c, answer_result);
+}
+
+static bool can_watch_result(const struct call *c)
+{
+	struct reader steps = reader_of(c->steps.data, c->steps.len);
+	struct etcd_step step;
+
+	return !etcd_step_next(&steps, &step) || step.revision > 0 ||
+	       watch_can_start_at(watch_source_for(api_store(c->api), c->rights.caller),
+	                          &step.range, c->result.index);
+}
+
+/* A watch must be able to start at the revision of a range. If this node lacks the events of that
+ * revision, for example after a snapshot, an empty change creates a revision without events. */
+static void answer_range(struct call *c)
+{
+	if (c->result.err != 0 || can_watch_result(c) || !api_knows_leader(c->api)) {
+		answer_result(c);
+		return;
+	}
+	c->timeout_ms = EMPTY_CHANGE_TIMEOUT_MS;
+	call_new_revision(c, read_again);
+}
+
+static void execute_request(struct call *c, enum etcd_step_kind kind)
+{
+	const enum etcd_dialect dialect = call_may_read_any_key(c) ? call_dialect(c) : ETCD_PATHS;
+	const enum kv_access access = kv_request_parse(&c->body, kind, dialect, &c->steps);
+
+	if (access == KV_CHANGE) {
+		send_change(c, false, answer_or_repeat_change);
+	} else {
+		c->serializable = access == KV_SERIALIZABLE;
+		call_read(c, kind == ETCD_RANGE ? answer_range : answer_result);
+	}
+}
+
+void method_range(struct call *c)
+{
+	execute_request(c, ETCD_RANGE);
+}
+
+void method_put(struct call *c)
+{
+	execute_request(c, ETCD_PUT);
+}
+
+void method_delete_range(struct call *c)
+{
+	execute_request(c, ETCD_DELETE);
+}
+
+void method_txn(struct call *c)
+{
+	execute_request(c, ETCD_TXN);
+}
+
+static void answer_compaction(struct call *c)
+{
+	if (call_check_result(c))
+		emit_end_answer(call_begin_answer(c, c->result.index));
+}
+
+void method_compact(struct call *c)
+{
+	const int64_t revision = body_number(body_next(&c->body), 1, "revision");
+	const struct fs_op op = {FS_OP_ETCD_COMPACT, .etcd.revision = (uint64_t)revision};
+
+	if (revision < 0)
+		api_error_translate(&c->error, -ESTALE);
+	call_leader(c, &op, answer_compaction);
+}

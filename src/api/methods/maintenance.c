@@ -1,0 +1,144 @@
+/* The methods for alarms, hashes and defragmentation. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include "../../base/log.h"
+#include "methods.h"
+
+#define RECLAIM_POLL_MS 20u
+
+/* ---- alarms ---- */
+
+enum alarm_action { ALARM_GET, ALARM_ACTIVATE, ALARM_DEACTIVATE };
+enum alarm_type { ALARM_ANY, ALARM_NOSPACE, ALARM_CORRUPT };
+
+static const struct body_enum alarm_actions = {"etcdserverpb.AlarmRequest_AlarmAction",
+                                               {"GET", "ACTIVATE", "DEACTIVATE"}};
+static const struct body_enum alarm_types = {"etcdserverpb.AlarmType",
+                                             {"NONE", "NOSPACE", "CORRUPT"}};
+
+/* Keep only the members that have an alarm of this type. There is no alarm CORRUPT, because a node
+ * that finds damage stops. */
+static void keep_alarmed_members(struct wire_status *st, unsigned type)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < st->n_members; i++)
+		if (st->members[i].is_full && type != ALARM_CORRUPT)
+			st->members[n++] = st->members[i];
+	st->n_members = n;
+}
+
+static void emit_alarms(struct emitter *e, const struct wire_status *st)
+{
+	emit_begin_list(e, "alarms");
+	for (size_t i = 0; i < st->n_members; i++) {
+		const size_t begin = emit_begin(e, 2, NULL);
+
+		emit_number(e, 1, "memberID", st->members[i].id);
+		emit_enum(e, 2, "alarm", ALARM_NOSPACE, "NOSPACE");
+		emit_end(e, begin);
+	}
+	emit_end_list(e);
+}
+
+static void refuse_to_disarm(struct call *c, const struct wire_status *st, raft_id id)
+{
+	for (size_t i = 0; i < st->n_members; i++)
+		if (st->members[i].id == id)
+			api_error_set(
+			        &c->error, API_PRECONDITION,
+			        "raftfs: the disk of node %llu is still full; the alarm ends by "
+			        "itself when the disk has room",
+			        ull(id));
+}
+
+/* An alarm is no stored state, as it is in etcd. It lasts exactly as long as a disk is full. */
+void method_alarm(struct call *c)
+{
+	const struct body_message m = body_next(&c->body);
+	const unsigned action = body_enum(m, 1, "action", &alarm_actions);
+	const raft_id id = (raft_id)body_number(m, 2, "memberID");
+	struct wire_status st = {0};
+	struct emitter *e;
+
+	replica_get_status(c->api->opts.replica, &st);
+	keep_alarmed_members(&st, body_enum(m, 3, "alarm", &alarm_types));
+	if (action == ALARM_ACTIVATE)
+		api_error_set(&c->error, API_UNIMPLEMENTED,
+		              "raftfs: only a full disk raises an alarm; to limit the size of the "
+		              "keys, use 'raftctl quota'");
+	else if (action == ALARM_DEACTIVATE)
+		refuse_to_disarm(c, &st, id);
+	e = call_begin_answer(c, st.applied);
+	if (action == ALARM_GET && st.n_members > 0)
+		emit_alarms(e, &st);
+	emit_end_answer(e);
+}
+
+/* ---- hashes ---- */
+
+/* Unlike numbers of 64 bits, a uint32 is no string in JSON. */
+static void emit_hash(struct emitter *e, uint32_t hash)
+{
+	char json[16];
+
+	(void)snprintf(json, sizeof(json), "%" PRIu32, hash);
+	if (e->format == API_JSON)
+		emit_json(e, "hash", json);
+	else
+		emit_number(e, 2, "hash", hash);
+}
+
+/* The digest covers all replicated records, and does not depend on compactions. */
+static void answer_hash(struct call *c)
+{
+	const raft_index applied = api_applied(c->api);
+	const raft_index index = c->awaited != 0 ? c->awaited : applied;
+	struct emitter *e;
+	uint64_t digest;
+
+	if (!call_check_result(c))
+		return;
+	if (!replica_find_digest(c->api->opts.replica, index, &digest)) {
+		api_error_translate(&c->error, index > applied ? -ERANGE : -ESTALE);
+		return;
+	}
+	e = call_begin_answer(c, applied);
+	emit_hash(e, (uint32_t)(digest ^ digest >> 32));
+	emit_end_answer(e);
+}
+
+/* Also serves the method Hash, whose messages have a subset of the fields. */
+void method_hash(struct call *c)
+{
+	const int64_t revision = body_number(body_next(&c->body), 1, "revision");
+
+	if (!call_check_admin(c, "a hash of all data"))
+		return;
+	c->awaited = revision > 0 ? (raft_index)revision : 0;
+	if (c->awaited > api_applied(c->api)) /* another node may have applied it already */
+		call_read(c, answer_hash);
+	else
+		answer_hash(c);
+}
+
+/* ---- defragmentation ---- */
+
+static void await_reclaim(struct call *c)
+{
+	if (replica_reclaims_ended(c->api->opts.replica) < c->awaited)
+		call_wait(c, RECLAIM_POLL_MS, await_reclaim);
+	else
+		emit_end_answer(call_begin_answer(c, api_applied(c->api)));
+}
+
+void method_defragment(struct call *c)
+{
+	(void)body_next(&c->body);
+	if (!call_check_admin(c, "defragmentation"))
+		return;
+	log_info("etcd's API: compacting the database at the request of a client");
+	c->awaited = replica_reclaim(c->api->opts.replica);
+	await_reclaim(c);
+}

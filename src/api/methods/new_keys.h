@@ -1,0 +1,13 @@
+/* Chooses the mode and the owner of the files that a request creates (docs/security.md). The serving
+ * node puts them into the operation, because no setting may change what applying an entry does. */
+#ifndef RFS_API_NEW_KEYS_H
+#define RFS_API_NEW_KEYS_H
+
+#include "../../config/config.h"
+#include "../../model/op.h"
+
+/* Set uid, gid and mode of `op`, an FS_OP_ETCD_CHANGE that has its steps. A mode needs protocol
+ * version FS_VERSION_0_2, so it stays 0 if that has the same effect. */
+void new_keys_set_modes(struct fs_op *op, const struct config *config, bool is_grpc);
+
+#endif

@@ -1,0 +1,501 @@
+/* Executes the requests of a stream in order, and sends the events of its watches.
+ *
+ * A request that creates a watch first waits at the barrier. Otherwise a follower that lags behind
+ * would report changes that were acknowledged before the watch began. The barrier also makes sure
+ * that the node knows the present rights, as replica_was_current() demands. */
+#include "stream.h"
+
+#include <stdlib.h>
+#include <sys/param.h>
+#include <utlist.h>
+#include "../../base/mem.h"
+#include "call.h"
+
+#define JSON_WATCHES_MAX  1024u      /* of a stream */
+#define GRPC_WATCHES_MAX  16384u     /* a client of gRPC puts all its watches into one stream */
+#define WATCHES_BYTES_MAX (4u << 20) /* of a node: its watches with their keys */
+#define RECEIVED_MAX      64u        /* requests of gRPC that share one wait at the barrier */
+#define PROGRESS_MS       5000u
+#define NO_WATCH_ID       (-1)
+#define DENIED_REASON     "rpc error: code = PermissionDenied desc = etcdserver: permission denied"
+#define NODE_IS_FULL      "raftfs: this node has too many watches"
+
+/* The fields of a WatchRequest. */
+enum request_kind { REQUEST_NONE, REQUEST_CREATE, REQUEST_CANCEL, REQUEST_PROGRESS };
+
+struct request {
+	enum request_kind kind;
+	struct watch *watch; /* CREATE; NULL: the node has no memory for it */
+	int64_t id;          /* CANCEL */
+	struct request *prev, *next;
+};
+
+struct stream {
+	struct stream_context *ctx;
+	struct exchange *exchange;
+	struct fs_caller caller;
+	struct emitter message; /* being written */
+	bool has_begun, has_ended, lacks_memory;
+
+	struct request *requests; /* received, and not executed yet */
+	uint64_t barrier;         /* they wait for this number; 0: they need not wait */
+	uint64_t barrier_deadline_ms;
+
+	struct watch *watches; /* by id */
+	struct watch *lagging; /* those that may have events to send, in the order of their turns */
+	int64_t next_id;
+	uint64_t progress_requests; /* not answered yet */
+	uint64_t progress_ms;       /* when to send the next progress notifications */
+};
+
+static bool is_json(const struct stream *s)
+{
+	return s->message.format == API_JSON;
+}
+
+/* Other clients of gRPC wait for a leader, as with etcd. */
+static bool needs_leader(const struct stream *s)
+{
+	return is_json(s) || exchange_head(s->exchange)->needs_leader;
+}
+
+static struct watch_source source_of(const struct stream *s)
+{
+	return watch_source_for(api_store(s->ctx->api), s->caller);
+}
+
+/* ---- messages ---- */
+
+static void begin_message(struct stream *s, int64_t watch_id, raft_index revision)
+{
+	emit_begin_streamed(&s->message);
+	api_emit_header(s->ctx->api, &s->message, revision);
+	emit_number(&s->message, 2, "watch_id", (uint64_t)watch_id);
+}
+
+static void send_message(struct stream *s)
+{
+	emit_end_streamed(&s->message);
+	exchange_send(s->exchange, &s->message.bytes);
+}
+
+static void emit_canceled(struct stream *s, const char *reason)
+{
+	emit_flag(&s->message, 4, "canceled", true);
+	emit_text(&s->message, 6, "cancel_reason", reason);
+}
+
+/* Write the fields of a message that cancels a watch because its key is not readable. */
+static void emit_denial(struct stream *s, const struct watch *w)
+{
+	struct api_error why = {0};
+
+	api_error_deny_key(&why, ACCESS_READ, w->range.key, false);
+	emit_canceled(s, DENIED_REASON);
+	api_error_emit_details(&why, &s->message);
+	exchange_log_refusal(s->exchange, why.detail);
+}
+
+static void end_stream(struct stream *s, const struct api_error *error)
+{
+	s->has_ended = true;
+	exchange_end(s->exchange, error);
+}
+
+static void end_with_code(struct stream *s, int err)
+{
+	struct api_error error = {0};
+
+	api_error_translate(&error, err);
+	if (is_json(s) && s->has_begun) {
+		buf_printf(&s->message.bytes,
+		           "{\"error\":{\"grpc_code\":%d,\"http_code\":503,\"message\":\"%s\","
+		           "\"http_status\":\"Service Unavailable\"",
+		           (int)error.code, error.text);
+		send_message(s);
+	}
+	end_stream(s, &error);
+}
+
+static void end_as_full(struct stream *s)
+{
+	end_stream(s, &(struct api_error){API_EXHAUSTED, .text = NODE_IS_FULL});
+}
+
+/* ---- the set of watches ---- */
+
+static struct watch *find_watch(const struct stream *s, int64_t id)
+{
+	struct watch *w;
+
+	HASH_FIND(hh, s->watches, &id, sizeof(id), w);
+	return w;
+}
+
+static void queue_if_lagging(struct stream *s, struct watch *w)
+{
+	if (w->prev == NULL && w->index <= s->ctx->applied)
+		DL_APPEND(s->lagging, w);
+}
+
+static void unqueue_watch(struct stream *s, struct watch *w)
+{
+	if (w->prev != NULL)
+		DL_DELETE(s->lagging, w);
+	w->prev = NULL;
+}
+
+static void add_watch(struct stream *s, struct watch *w)
+{
+	if (w->id == 0) {
+		do
+			w->id = s->next_id++;
+		while (find_watch(s, w->id) != NULL);
+	}
+	HASH_ADD(hh, s->watches, id, sizeof(w->id), w);
+	queue_if_lagging(s, w);
+}
+
+static void free_watch(struct stream *s, struct watch *w)
+{
+	if (w != NULL)
+		s->ctx->watches_bytes -= watch_bytes(w);
+	free(w);
+}
+
+static void remove_watch(struct stream *s, struct watch *w)
+{
+	unqueue_watch(s, w);
+	HASH_DEL(s->watches, w);
+	free_watch(s, w);
+}
+
+/* ---- receiving requests ---- */
+
+static void enter_barrier(struct stream *s)
+{
+	s->barrier = barrier_enter(&s->ctx->barrier);
+	s->barrier_deadline_ms = clock_mono_ms() + CALL_TIMEOUT_MS;
+}
+
+static void add_request(struct stream *s, struct body *b)
+{
+	static const char *const names[] = {"create_request", "cancel_request", "progress_request",
+	                                    NULL};
+	struct body_message m;
+	struct request r = {.kind = body_oneof(body_next(b), names, &m)};
+	struct request *copy;
+
+	if (r.kind == REQUEST_CANCEL)
+		r.id = body_number(m, 1, "watch_id");
+	if (r.kind == REQUEST_CREATE) {
+		r.watch = watch_parse(m, is_json(s) ? ETCD_LOOSE : ETCD_EXACT);
+		s->ctx->watches_bytes += watch_bytes(r.watch);
+		enter_barrier(s);
+	}
+	if (s->ctx->watches_bytes > WATCHES_BYTES_MAX) {
+		free_watch(s, r.watch);
+		r.watch = NULL;
+	}
+	body_release(b);
+	copy = mem_dup(&r, sizeof(r));
+	s->ctx->watches_bytes += sizeof(r);
+	DL_APPEND(s->requests, copy);
+}
+
+static void drop_first_request(struct stream *s)
+{
+	struct request *r = s->requests;
+
+	DL_DELETE(s->requests, r);
+	s->ctx->watches_bytes -= sizeof(*r);
+	free_watch(s, r->watch);
+	free(r);
+}
+
+static bool is_refused_for_memory(const struct request *r)
+{
+	return r->kind == REQUEST_CREATE && r->watch == NULL;
+}
+
+void stream_add_body(struct stream *s, struct body *b)
+{
+	bool fits = true;
+
+	while (fits && body_has_more(b)) {
+		add_request(s, b);
+		fits = s->ctx->watches_bytes <= WATCHES_BYTES_MAX &&
+		       !is_refused_for_memory(s->requests->prev);
+	}
+	enter_barrier(s);
+	if (b->error->code != API_OK) {
+		b->error->code = API_UNKNOWN; /* etcd's code for a bad message in a stream */
+		end_stream(s, b->error);
+	} else if (!fits) {
+		end_as_full(s);
+	}
+	while (s->has_ended && s->requests != NULL)
+		drop_first_request(s);
+}
+
+/* Returns whether there was a message. */
+static bool receive_requests(struct stream *s)
+{
+	struct api_error error;
+	struct fs_str message;
+	unsigned n = 0;
+
+	for (; n < RECEIVED_MAX && !s->has_ended && exchange_receive(s->exchange, &message); n++) {
+		struct body b;
+
+		error = (struct api_error){0};
+		b = body_of(API_PROTOBUF, message.p, message.len, &error);
+		add_request(s, &b);
+		if (error.code != API_OK)
+			end_stream(s, &error);
+	}
+	return n > 0;
+}
+
+/* ---- executing requests ---- */
+
+/* Returns why `w` cannot be added, or NULL. */
+static const char *check_watch(const struct stream *s, const struct watch *w)
+{
+	if (w == NULL)
+		return NODE_IS_FULL;
+	if (fs_str_cmp(w->range.end, FS_STR("\0")) > 0 &&
+	    fs_str_cmp(w->range.key, w->range.end) >= 0)
+		return "mvcc: watcher range is empty";
+	if (HASH_COUNT(s->watches) == (is_json(s) ? JSON_WATCHES_MAX : GRPC_WATCHES_MAX))
+		return "raftfs: this connection has too many watches";
+	if (w->id != 0 && find_watch(s, w->id) != NULL)
+		return "mvcc: duplicate watch ID provided on the WatchStream";
+	return NULL;
+}
+
+/* Takes r->watch, unless it is refused. */
+static void create_watch(struct stream *s, struct request *r)
+{
+	struct watch *w = r->watch;
+	const bool is_denied = w != NULL && !watch_is_permitted(w, source_of(s).view);
+	const char *refusal = check_watch(s, w);
+	const bool is_added = !is_denied && refusal == NULL;
+
+	if (is_added) {
+		watch_begin(w, api_store(s->ctx->api), s->caller);
+		add_watch(s, w);
+		r->watch = NULL;
+	}
+	begin_message(s, is_added ? w->id : NO_WATCH_ID, s->ctx->applied);
+	emit_flag(&s->message, 3, "created", true);
+	if (is_denied)
+		emit_denial(s, w);
+	else if (refusal != NULL)
+		emit_canceled(s, refusal);
+	send_message(s);
+}
+
+static void cancel_watch(struct stream *s, int64_t id)
+{
+	struct watch *w = find_watch(s, id);
+
+	if (w == NULL)
+		return;
+	remove_watch(s, w);
+	begin_message(s, id, s->ctx->applied);
+	emit_canceled(s, "");
+	send_message(s);
+}
+
+static void execute_first_request(struct stream *s)
+{
+	switch (s->requests->kind) {
+	case REQUEST_CREATE: create_watch(s, s->requests); break;
+	case REQUEST_CANCEL: cancel_watch(s, s->requests->id); break;
+	case REQUEST_PROGRESS: s->progress_requests++; break;
+	case REQUEST_NONE: break;
+	}
+	drop_first_request(s);
+}
+
+/* A stream that needs no leader goes on with the node's own state when the wait takes too long. */
+static void check_barrier(struct stream *s)
+{
+	const struct api *api = s->ctx->api;
+	const bool is_late = s->ctx->now_ms >= s->barrier_deadline_ms || s->ctx->is_cut_off;
+
+	if (barrier_is_passed(&s->ctx->barrier, s->barrier) ||
+	    (is_late && !needs_leader(s) && replica_was_current(api->opts.replica)))
+		s->barrier = 0;
+	else if (is_late && needs_leader(s))
+		end_with_code(s, api_knows_leader(api) ? RFS_EUNKNOWN : RFS_ENOQUORUM);
+}
+
+/* ---- events ---- */
+
+/* With JSON the whole stream ends, because Patroni ignores "canceled" and would keep its stale copy. */
+static void cancel_as_compacted(struct stream *s, struct watch *w, raft_index first_available)
+{
+	begin_message(s, w->id, 0);
+	emit_canceled(s, "");
+	emit_number(&s->message, 5, "compact_revision", first_available);
+	send_message(s);
+	remove_watch(s, w);
+	if (is_json(s))
+		end_stream(s, NULL);
+}
+
+/* No other message may come between the fragments, so they are all queued at once. */
+static void send_batch(struct stream *s, const struct watch *w, struct watch_source from,
+                       raft_index end)
+{
+	uint64_t next = store_history_find(from.store, w->index);
+	bool is_fragment;
+
+	do {
+		begin_message(s, w->id, end - 1);
+		is_fragment = watch_emit_events(w, from, &next, end, &s->message);
+		emit_flag(&s->message, 7, "fragment", is_fragment);
+		send_message(s);
+	} while (is_fragment);
+}
+
+static void advance_watch(struct stream *s, struct watch *w)
+{
+	const struct watch_source from = source_of(s);
+	const struct watch_batch batch = watch_next_batch(w, from);
+
+	if (batch.is_lost) {
+		cancel_as_compacted(s, w, batch.end);
+		return;
+	}
+	s->lacks_memory =
+	        batch.bytes > BUDGET_FREE_BYTES && !budget_make_room(&s->ctx->api->answers);
+	if (s->lacks_memory)
+		return;
+	if (batch.bytes > 0)
+		send_batch(s, w, from, batch.end);
+	w->index = batch.end;
+	unqueue_watch(s, w);
+	queue_if_lagging(s, w);
+}
+
+/* A message without events says that all events up to its revision were sent. So no watch may lag. */
+static void report_progress(struct stream *s, int64_t watch_id)
+{
+	begin_message(s, watch_id, s->ctx->applied);
+	send_message(s);
+}
+
+/* A client resumes a watch at the revision of its last message, which must not precede its start. */
+static void notify_progress(struct stream *s)
+{
+	s->progress_ms = s->ctx->now_ms + PROGRESS_MS;
+	for (const struct watch *w = s->watches; w != NULL; w = w->hh.next)
+		if (w->progress_notify && w->index == s->ctx->applied + 1)
+			report_progress(s, w->id);
+}
+
+/* ---- turns ---- */
+
+/* Do the most urgent piece of work. Returns false if there is none. */
+static bool take_step(struct stream *s)
+{
+	if (s->barrier != 0)
+		check_barrier(s);
+	if (s->has_ended || (is_json(s) && s->barrier != 0))
+		return false;
+	if (!s->has_begun) {
+		s->has_begun = exchange_begin_stream(s->exchange);
+		if (!s->has_begun)
+			end_as_full(s);
+	} else if (!exchange_can_send(s->exchange)) {
+		return false;
+	} else if (s->requests != NULL && s->barrier == 0) {
+		execute_first_request(s);
+	} else if (s->requests == NULL && !is_json(s) && receive_requests(s)) {
+		return true;
+	} else if (s->lagging != NULL) {
+		advance_watch(s, s->lagging);
+	} else if (s->progress_requests > 0) {
+		s->progress_requests--;
+		report_progress(s, NO_WATCH_ID);
+	} else if (s->ctx->now_ms >= s->progress_ms) {
+		notify_progress(s);
+	} else {
+		if (s->watches == NULL && s->requests == NULL &&
+		    (is_json(s) || exchange_input_ended(s->exchange)))
+			end_stream(s, NULL);
+		return false;
+	}
+	return !s->lacks_memory;
+}
+
+static bool has_lost_leader(const struct stream *s)
+{
+	return s->ctx->is_cut_off && needs_leader(s);
+}
+
+enum stream_state stream_serve(struct stream *s)
+{
+	s->lacks_memory = false;
+	if (!s->has_ended && has_lost_leader(s))
+		end_with_code(s, RFS_ENOQUORUM);
+	while (take_step(s))
+		if (clock_mono_ns() >= s->ctx->end_ns)
+			return STREAM_OUT_OF_TIME;
+	if (s->message.bytes.cap > BUDGET_FREE_BYTES)
+		buf_free(&s->message.bytes);
+	return s->lacks_memory ? STREAM_OUT_OF_MEMORY : STREAM_IDLE;
+}
+
+bool stream_is_due(const struct stream *s)
+{
+	return !s->has_ended && (s->barrier != 0 || s->lacks_memory || has_lost_leader(s) ||
+	                         s->ctx->now_ms >= s->progress_ms);
+}
+
+/* Any new entry may have changed the rights. Most entries affect few watches. */
+bool stream_examine(struct stream *s, const struct watch_changes *changes)
+{
+	const struct access_view *view = source_of(s).view;
+	struct watch *w, *next;
+
+	if (s->has_ended || s->watches == NULL)
+		return false;
+	HASH_ITER (hh, s->watches, w, next) {
+		if (watch_is_permitted(w, view)) {
+			watch_skip_if_unaffected(w, changes);
+			queue_if_lagging(s, w);
+			continue;
+		}
+		begin_message(s, w->id, s->ctx->applied);
+		emit_denial(s, w);
+		send_message(s);
+		remove_watch(s, w);
+	}
+	return s->lagging != NULL || s->watches == NULL;
+}
+
+struct stream *stream_new(struct stream_context *ctx, struct exchange *x)
+{
+	const struct exchange_head *head = exchange_head(x);
+	const struct stream s = {.ctx = ctx,
+	                         .exchange = x,
+	                         .caller = head->rights->caller,
+	                         .message.format = head->is_grpc ? API_PROTOBUF : API_JSON,
+	                         .progress_ms = clock_mono_ms() + PROGRESS_MS};
+
+	return mem_dup(&s, sizeof(s));
+}
+
+void stream_free(struct stream *s)
+{
+	while (s->requests != NULL)
+		drop_first_request(s);
+	while (s->watches != NULL)
+		remove_watch(s, s->watches);
+	buf_free(&s->message.bytes);
+	free(s);
+}

@@ -1,0 +1,59 @@
+/* What conn.c and conns.c share. */
+#ifndef RFS_API_CONN_PRIV_H
+#define RFS_API_CONN_PRIV_H
+
+#include "../../base/hash.h"
+#include "../../base/log.h"
+#include "conn.h"
+
+enum conn_state {
+	STATE_HANDSHAKE,
+	STATE_OPENING, /* the protocol is not known yet */
+	STATE_HTTP,
+	STATE_TAKEN_OVER,
+	STATE_HTTP2,
+	STATE_FINISHING, /* only the queued bytes are still sent */
+	STATES,
+};
+
+struct api_conn {
+	struct api_conns *all;
+	uint64_t id;
+	enum conn_state state;
+	struct channel *client;
+	struct tls_stream *tls; /* NULL: no encryption */
+	struct buf opening;     /* the first bytes; only in STATE_OPENING */
+	struct channel *http;   /* only in STATE_HTTP */
+	struct http_request *request;
+	struct http2 *http2;
+	struct api_rights rights;
+	unsigned pins;
+	bool input_ended;
+	bool answered; /* bytes were sent since the last bytes were received */
+	uint64_t progress_ms;
+	struct budget_share unsent;
+	struct api_conn **queue, *prev, *next;      /* `queue` NULL: the connection is not ready */
+	struct api_conn *prev_sender, *next_sender; /* `prev_sender` NULL: not in that list */
+	UT_hash_handle hh;
+};
+
+struct api_conns {
+	struct api *api;
+	struct api_conn *by_id;
+	/* Handshakes are slow and anybody can begin one, so they must not delay the other queue. */
+	struct api_conn *ready, *ready_handshakes;
+	struct api_conn *senders;
+	unsigned count[STATES], n_pinned;
+	uint64_t last_id, swept_ms, sweep_ms;
+	struct buf received, decrypted, produced; /* reused for each connection */
+	struct log_limit refusals;
+};
+
+/* One turn of a connection. Each function removes it from its queue; the second may close it. */
+void api_conn_receive(struct api_conn *c);
+void api_conn_send(struct api_conn *c);
+void api_conn_close(struct api_conn *c); /* frees `c` */
+/* The same, but first send GOAWAY to a client of HTTP/2, if its socket has room for that. */
+void api_conn_close_politely(struct api_conn *c);
+
+#endif

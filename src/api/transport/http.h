@@ -1,0 +1,27 @@
+/* HTTP/1, with libmicrohttpd. Each complete request is an exchange of JSON. */
+#ifndef RFS_API_HTTP_H
+#define RFS_API_HTTP_H
+
+#include "../exchange/api_priv.h"
+
+struct http_request;
+
+struct api_http *api_http_new(struct api *a);
+void api_http_free(struct api_http *h); /* after all connections */
+
+/* Create a socket pair for the connection `conn_id`, and serve HTTP on one end. Returns the other
+ * end, which the caller closes, or -errno. */
+int api_http_connect(struct api_http *h, uint64_t conn_id);
+/* Call this after using or closing a socket from api_http_connect(), because the loop does not poll
+ * libmicrohttpd's end of the socket pair. */
+void api_http_notify(struct api_http *h);
+/* Let libmicrohttpd process its sockets. Returns false if it needs more time. */
+bool api_http_work(struct api_http *h);
+
+/* Append the output of a stream to `out`, until `out` has at least `bytes`. Returns false at the end
+ * of the stream. */
+bool api_http_send_stream(struct http_request *r, struct buf *out, size_t bytes);
+/* Close the request's exchange, because its connection ends. `r` must not be used any more. */
+void api_http_cancel(struct http_request *r);
+
+#endif

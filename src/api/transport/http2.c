@@ -1,0 +1,557 @@
+/* Connects the streams of nghttp2 to exchanges, and controls how much each client may send.
+ *
+ * A change of an exchange only puts its stream into a list. http2_send() passes the changes to
+ * nghttp2, so a handler never runs within a call of another handler.
+ *
+ * A client may send EXCHANGE_WINDOW_BYTES on each stream. It gets more when the handler has received
+ * all complete messages. The rest of a larger message must wait until the budget has room for all of
+ * it. The window of the connection is always open, so one stream cannot block another. */
+#include "http2.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <utlist.h>
+#include "../../base/check.h"
+#include "../../base/mem.h"
+#include "conn.h"
+#include "http2_head.h"
+
+#define CONN_STREAMS_MAX  4096u
+#define NODE_STREAMS_MAX  16384u
+#define CONN_STREAMS_FREE 2u /* a connection may have these even if the node is at its limit */
+#define CONN_WINDOW_BYTES (16 << 20)
+/* Large messages that arrive at the same time on one connection. A limit lets each of them arrive
+ * quickly, and leaves most of the budget to other connections. */
+#define CONN_RESERVED_BYTES (4u << 20)
+#define QUEUED_FRAMES_MAX   256u /* besides three for each stream */
+/* A client may cancel this many streams at once, and then this many each second. */
+#define RESETS_BURST      (4ull * CONN_STREAMS_MAX)
+#define RESETS_PER_SECOND CONN_STREAMS_MAX
+#define RETRY_MS          10u
+
+#define DEADLINE_TEXT "context deadline exceeded" /* as in etcd */
+
+struct stream {
+	struct exchange x; /* must be first */
+	struct http2 *h;
+	int32_t id;
+	struct http2_head *head;  /* of a JSON request, until its body is complete */
+	bool omits_body;          /* the verb is HEAD */
+	bool has_begun, is_reset; /* the answer's headers, or RST_STREAM, were submitted */
+	uint64_t deadline_ms;     /* 0: none */
+	uint64_t progress_ms;
+	size_t reserved_bytes; /* its part of h->reserved_bytes */
+	struct stream *prev, *next;
+	struct stream *prev_changed, *next_changed; /* `prev_changed` NULL: not in that list */
+	struct stream *prev_waiting, *next_waiting; /* the same */
+};
+
+struct http2 {
+	struct http2_server *all;
+	struct api_conn *conn;
+	nghttp2_session *session;
+	bool has_failed;
+	struct http2_head head; /* of the request whose headers are arriving */
+	struct stream *streams, *changed;
+	struct stream *waiting; /* for room in the budget, oldest first */
+	unsigned n_streams;
+	size_t reserved_bytes; /* for the large messages that are arriving */
+	uint64_t now_ms;
+	struct http2 *prev, *next; /* in all->waiting, if `waiting` is not empty */
+};
+
+struct http2_server {
+	struct api *api;
+	nghttp2_session_callbacks *callbacks;
+	nghttp2_option *option;
+	unsigned n_streams;
+	struct http2 *waiting; /* the connections take turns */
+};
+
+/* ---- streams ---- */
+
+static void mark_changed(struct exchange *x)
+{
+	struct stream *s = (struct stream *)x;
+
+	if (s->prev_changed != NULL)
+		return;
+	DL_APPEND2(s->h->changed, s, prev_changed, next_changed);
+	api_conn_has_output(s->h->conn);
+}
+
+static void unmark_changed(struct http2 *h, struct stream *s)
+{
+	if (s->prev_changed != NULL)
+		DL_DELETE2(h->changed, s, prev_changed, next_changed);
+	s->prev_changed = NULL;
+}
+
+static void begin_waiting(struct http2 *h, struct stream *s)
+{
+	if (s->prev_waiting != NULL)
+		return;
+	if (h->waiting == NULL)
+		DL_APPEND(h->all->waiting, h);
+	DL_APPEND2(h->waiting, s, prev_waiting, next_waiting);
+	api_wake(h->all->api, 0);
+}
+
+/* The connection moves to the end of the server's list. */
+static void end_waiting(struct http2 *h, struct stream *s)
+{
+	if (s->prev_waiting == NULL)
+		return;
+	DL_DELETE2(h->waiting, s, prev_waiting, next_waiting);
+	s->prev_waiting = NULL;
+	DL_DELETE(h->all->waiting, h);
+	if (h->waiting != NULL)
+		DL_APPEND(h->all->waiting, h);
+}
+
+static void count_reservation(struct stream *s)
+{
+	if (s->x.has_reserved == (s->reserved_bytes > 0))
+		return;
+	s->h->reserved_bytes -= s->reserved_bytes;
+	s->reserved_bytes = s->x.has_reserved ? exchange_missing_bytes(&s->x) : 0;
+	s->h->reserved_bytes += s->reserved_bytes;
+}
+
+static bool begin_stream(struct exchange *x)
+{
+	return api_conn_pin(((struct stream *)x)->h->conn);
+}
+
+static struct stream *new_stream(struct http2 *h, int32_t id)
+{
+	static const struct exchange_transport transport = {begin_stream, mark_changed};
+	/* All answers share the connection frame by frame, whatever priority the client asks for. */
+	static const nghttp2_extpri in_turns = {NGHTTP2_EXTPRI_DEFAULT_URGENCY, .inc = 1};
+	struct stream *s = mem_alloc(sizeof(*s));
+
+	*s = (struct stream){.h = h, .id = id, .progress_ms = h->now_ms};
+	exchange_init(&s->x, h->all->api, &transport);
+	DL_APPEND(h->streams, s);
+	h->n_streams++;
+	h->all->n_streams++;
+	(void)nghttp2_session_set_stream_user_data(h->session, id, s);
+	(void)nghttp2_session_change_extpri_stream_priority(h->session, id, &in_turns, 1);
+	return s;
+}
+
+static void free_stream(struct http2 *h, struct stream *s)
+{
+	exchange_free(&s->x);
+	count_reservation(s);
+	if (s->x.is_stream)
+		api_conn_unpin(h->conn);
+	unmark_changed(h, s);
+	end_waiting(h, s);
+	DL_DELETE(h->streams, s);
+	h->n_streams--;
+	h->all->n_streams--;
+	free(s->head);
+	free(s);
+}
+
+static void reset_stream(struct stream *s, uint32_t code)
+{
+	if (!s->is_reset)
+		(void)nghttp2_submit_rst_stream(s->h->session, NGHTTP2_FLAG_NONE, s->id, code);
+	s->is_reset = true;
+	exchange_close(&s->x);
+	api_conn_has_output(s->h->conn);
+}
+
+static struct stream *find_stream(const struct http2 *h, int32_t id)
+{
+	return nghttp2_session_get_stream_user_data(h->session, id);
+}
+
+/* ---- requests ---- */
+
+static void begin_grpc(struct stream *s, const struct http2_head *head)
+{
+	s->x.head.is_grpc = true;
+	s->x.head.needs_leader = head->needs_leader;
+	if (head->has_bad_timeout)
+		exchange_refuse(&s->x, API_INTERNAL,
+		                "raftfs: the header grpc-timeout is malformed");
+	if (head->has_timeout && head->timeout_ms == 0) {
+		exchange_refuse(&s->x, API_DEADLINE, DEADLINE_TEXT);
+	} else if (head->has_timeout) {
+		s->deadline_ms = s->h->now_ms + head->timeout_ms + 1;
+		api_conn_check_at(s->h->conn, s->deadline_ms);
+	}
+}
+
+static void begin_request(struct http2 *h, int32_t id)
+{
+	const struct http2_head *head = &h->head;
+	struct stream *s;
+
+	if (h->all->n_streams >= NODE_STREAMS_MAX && h->n_streams >= CONN_STREAMS_FREE) {
+		(void)nghttp2_submit_rst_stream(h->session, NGHTTP2_FLAG_NONE, id,
+		                                NGHTTP2_REFUSED_STREAM);
+		return;
+	}
+	s = new_stream(h, id);
+	s->omits_body = strcmp(head->verb, "HEAD") == 0;
+	if (head->is_grpc)
+		begin_grpc(s, head);
+	exchange_check_body(&s->x, head->has_origin, head->is_grpc ? 0 : head->content_length);
+	if (head->is_grpc)
+		exchange_begin(&s->x, h->conn, head->verb, head->path);
+	else
+		s->head = mem_dup(head, sizeof(*head));
+}
+
+static void end_request(struct stream *s)
+{
+	exchange_end_input(&s->x);
+	if (s->head != NULL)
+		exchange_begin(&s->x, s->h->conn, s->head->verb, s->head->path);
+	free(s->head);
+	s->head = NULL;
+}
+
+static int on_begin_headers(nghttp2_session *session, const nghttp2_frame *frame, void *http2)
+{
+	(void)session;
+	(void)frame;
+	((struct http2 *)http2)->head = (struct http2_head){0};
+	return 0;
+}
+
+static int on_header(nghttp2_session *session, const nghttp2_frame *frame, const uint8_t *name,
+                     size_t name_len, const uint8_t *value, size_t value_len, uint8_t flags,
+                     void *http2)
+{
+	struct http2 *h = http2;
+
+	(void)flags;
+	if (http2_head_add(&h->head, (const char *)name, name_len, (const char *)value, value_len))
+		return 0;
+	(void)nghttp2_submit_rst_stream(session, NGHTTP2_FLAG_NONE, frame->hd.stream_id,
+	                                NGHTTP2_ENHANCE_YOUR_CALM);
+	return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+}
+
+static int on_data(nghttp2_session *session, uint8_t flags, int32_t id, const uint8_t *p, size_t n,
+                   void *http2)
+{
+	struct stream *s = find_stream(http2, id);
+
+	(void)flags;
+	(void)nghttp2_session_consume_connection(session, n);
+	if (s != NULL && !s->x.is_ended) {
+		s->progress_ms = s->h->now_ms;
+		exchange_add_input(&s->x, p, n);
+		count_reservation(s);
+	}
+	return 0;
+}
+
+static int on_frame_received(nghttp2_session *session, const nghttp2_frame *frame, void *http2)
+{
+	struct stream *s;
+
+	(void)session;
+	if (frame->hd.type == NGHTTP2_HEADERS && frame->headers.cat == NGHTTP2_HCAT_REQUEST)
+		begin_request(http2, frame->hd.stream_id);
+	else if (frame->hd.type != NGHTTP2_HEADERS && frame->hd.type != NGHTTP2_DATA)
+		return 0;
+	s = find_stream(http2, frame->hd.stream_id);
+	if (s != NULL && (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0)
+		end_request(s);
+	else if (s != NULL && frame->hd.type == NGHTTP2_DATA)
+		mark_changed(&s->x); /* its window has shrunk */
+	return 0;
+}
+
+static int on_stream_closed(nghttp2_session *session, int32_t id, uint32_t code, void *http2)
+{
+	struct stream *s = find_stream(http2, id);
+
+	(void)code;
+	if (s != NULL) {
+		(void)nghttp2_session_set_stream_user_data(session, id, NULL);
+		free_stream(http2, s);
+	}
+	return 0;
+}
+
+static size_t count_queued_frames(const struct http2 *h)
+{
+	return nghttp2_session_get_outbound_queue_size(h->session);
+}
+
+bool http2_wants_input(const struct http2 *h)
+{
+	return !h->has_failed && count_queued_frames(h) < QUEUED_FRAMES_MAX + 3 * h->n_streams;
+}
+
+static void give_up(struct http2 *h, uint32_t code)
+{
+	h->has_failed = true;
+	(void)nghttp2_session_terminate_session(h->session, code);
+}
+
+void http2_receive(struct http2 *h, const void *p, size_t n, bool is_blocked)
+{
+	size_t queued = count_queued_frames(h);
+	ssize_t rc;
+
+	h->now_ms = clock_mono_ms();
+	rc = nghttp2_session_mem_recv(h->session, p, n);
+	if (rc == NGHTTP2_ERR_BAD_CLIENT_MAGIC)
+		give_up(h, NGHTTP2_PROTOCOL_ERROR);
+	else if (rc < 0 || (is_blocked && count_queued_frames(h) > queued + QUEUED_FRAMES_MAX))
+		give_up(h, NGHTTP2_ENHANCE_YOUR_CALM);
+}
+
+/* ---- flow control ---- */
+
+static void open_window(struct stream *s)
+{
+	int32_t window = nghttp2_session_get_stream_local_window_size(s->h->session, s->id);
+	int32_t missing = (int32_t)exchange_missing_bytes(&s->x);
+
+	if (exchange_has_message(&s->x))
+		return;
+	if (exchange_must_reserve(&s->x)) {
+		begin_waiting(s->h, s);
+	} else if (window < MAX(missing, (int32_t)EXCHANGE_WINDOW_BYTES / 2)) {
+		(void)nghttp2_submit_window_update(s->h->session, NGHTTP2_FLAG_NONE, s->id,
+		                                   MAX(missing, (int32_t)EXCHANGE_WINDOW_BYTES) -
+		                                           window);
+		s->progress_ms = s->h->now_ms; /* the client may have waited for this */
+	}
+}
+
+static struct http2 *find_next_in_turn(const struct http2_server *all)
+{
+	struct http2 *h = all->waiting;
+
+	while (h != NULL && h->reserved_bytes >= CONN_RESERVED_BYTES)
+		h = h->next;
+	return h;
+}
+
+void http2_server_work(struct http2_server *all)
+{
+	struct http2 *h;
+
+	while ((h = find_next_in_turn(all)) != NULL && budget_make_room(&all->api->requests)) {
+		struct stream *s = h->waiting;
+
+		end_waiting(h, s);
+		s->progress_ms = clock_mono_ms();
+		if (exchange_must_reserve(&s->x))
+			exchange_reserve(&s->x);
+		count_reservation(s);
+		mark_changed(&s->x);
+	}
+	if (all->waiting != NULL)
+		api_wake(all->api, RETRY_MS);
+}
+
+/* ---- answers ---- */
+
+static ssize_t read_answer(nghttp2_session *session, int32_t id, uint8_t *out, size_t bytes_max,
+                           uint32_t *flags, nghttp2_data_source *source, void *http2)
+{
+	struct stream *s = source->ptr;
+	size_t n = exchange_read(&s->x, out, bytes_max);
+
+	if (n > 0)
+		s->progress_ms = ((struct http2 *)http2)->now_ms;
+	if (s->x.is_aborted || s->is_reset)
+		return NGHTTP2_ERR_DEFERRED; /* until RST_STREAM closes the stream */
+	if (!s->x.is_ended || exchange_has_unsent(&s->x))
+		return n > 0 ? (ssize_t)n : NGHTTP2_ERR_DEFERRED;
+	*flags |= NGHTTP2_DATA_FLAG_EOF;
+	if (s->x.head.is_grpc) {
+		*flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
+		if (http2_submit_trailers(session, id, &s->x) != 0)
+			return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+	}
+	return (ssize_t)n;
+}
+
+static void begin_answer(struct stream *s)
+{
+	const nghttp2_data_provider body = {.source.ptr = s, .read_callback = read_answer};
+	bool is_empty = s->omits_body || (s->x.is_ended && !exchange_has_unsent(&s->x));
+
+	s->has_begun = true;
+	s->progress_ms = s->h->now_ms;
+	if (http2_submit_head(s->h->session, s->id, &s->x, is_empty ? NULL : &body) != 0)
+		reset_stream(s, NGHTTP2_INTERNAL_ERROR);
+}
+
+static void submit_changes(struct stream *s)
+{
+	struct exchange *x = &s->x;
+
+	count_reservation(s);
+	/* After this code, etcd's clients resume a watch, and know that a change may have been made. */
+	if (x->is_aborted)
+		reset_stream(s, NGHTTP2_INTERNAL_ERROR);
+	if (s->is_reset)
+		return;
+	if (!x->input_ended && !x->is_ended)
+		open_window(s);
+	if (s->has_begun)
+		(void)nghttp2_session_resume_data(s->h->session, s->id);
+	else if (x->has_output || x->is_stream || x->is_ended)
+		begin_answer(s);
+	if (x->is_ended && !exchange_has_unsent(x))
+		exchange_close(x);
+}
+
+/* After a complete answer, the client must stop sending its request (RFC 9113, 8.1). */
+static int on_frame_sent(nghttp2_session *session, const nghttp2_frame *frame, void *http2)
+{
+	struct stream *s;
+
+	(void)session;
+	if ((frame->hd.type != NGHTTP2_HEADERS && frame->hd.type != NGHTTP2_DATA) ||
+	    (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) == 0)
+		return 0;
+	s = find_stream(http2, frame->hd.stream_id);
+	if (s != NULL && !s->x.input_ended)
+		reset_stream(s, NGHTTP2_NO_ERROR);
+	return 0;
+}
+
+bool http2_send(struct http2 *h, struct buf *out, size_t bytes)
+{
+	h->now_ms = clock_mono_ms();
+	for (;;) {
+		const uint8_t *frame;
+		ssize_t n;
+
+		while (h->changed != NULL) {
+			struct stream *s = h->changed;
+
+			unmark_changed(h, s);
+			submit_changes(s);
+		}
+		if (out->len >= bytes)
+			return !h->has_failed;
+		n = nghttp2_session_mem_send(h->session, &frame);
+		if (n <= 0)
+			return n == 0 && !h->has_failed &&
+			       (nghttp2_session_want_read(h->session) != 0 ||
+			        nghttp2_session_want_write(h->session) != 0);
+		buf_put(out, frame, (size_t)n);
+	}
+}
+
+void http2_say_goodbye(struct http2 *h)
+{
+	(void)nghttp2_submit_goaway(h->session, NGHTTP2_FLAG_NONE,
+	                            nghttp2_session_get_last_proc_stream_id(h->session),
+	                            NGHTTP2_NO_ERROR, NULL, 0);
+}
+
+/* ---- timeouts ---- */
+
+/* Whether the client has begun a request or a message, and must send the rest. */
+static bool waits_for_client(const struct exchange *x)
+{
+	return !x->input_ended && !exchange_has_message(x) &&
+	       (exchange_has_partial_message(x) || (!x->is_stream && !x->has_received));
+}
+
+static void check_stream_deadlines(struct stream *s, uint64_t now_ms)
+{
+	struct exchange *x = &s->x;
+	bool is_late = s->deadline_ms != 0 && now_ms >= s->deadline_ms;
+	uint64_t silent_ms = now_ms - MIN(s->progress_ms, now_ms);
+
+	if (is_late && exchange_has_unsent(x))
+		reset_stream(s, NGHTTP2_CANCEL);
+	else if (x->is_ended && silent_ms > API_CONN_IDLE_MS)
+		exchange_abort(x);
+	else if (is_late)
+		exchange_refuse(x, API_DEADLINE, DEADLINE_TEXT);
+	else if (silent_ms > API_CONN_REQUEST_MS && s->prev_waiting != NULL)
+		exchange_refuse_as_overload(x);
+	else if (silent_ms > API_CONN_REQUEST_MS && waits_for_client(x))
+		exchange_refuse(x, API_DEADLINE, "raftfs: the rest of the request did not arrive");
+	if (s->deadline_ms != 0 && !is_late)
+		api_conn_check_at(s->h->conn, s->deadline_ms);
+}
+
+void http2_check_deadlines(struct http2 *h, uint64_t now_ms)
+{
+	struct stream *s;
+
+	DL_FOREACH (h->streams, s)
+		check_stream_deadlines(s, now_ms);
+}
+
+/* ---- connections ---- */
+
+struct http2 *http2_new(struct http2_server *all, struct api_conn *conn)
+{
+	static const nghttp2_settings_entry settings[] = {
+	        {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, CONN_STREAMS_MAX},
+	        {NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, HTTP2_HEAD_BYTES_MAX},
+	        {NGHTTP2_SETTINGS_NO_RFC7540_PRIORITIES, 1},
+	};
+	struct http2 *h = mem_alloc(sizeof(*h));
+
+	*h = (struct http2){.all = all, .conn = conn};
+	/* These calls fail only if memory runs out. */
+	rfs_check(nghttp2_session_server_new2(&h->session, all->callbacks, h, all->option) == 0);
+	rfs_check(nghttp2_submit_settings(h->session, NGHTTP2_FLAG_NONE, settings,
+	                                  sizeof(settings) / sizeof(settings[0])) == 0);
+	rfs_check(nghttp2_session_set_local_window_size(h->session, NGHTTP2_FLAG_NONE, 0,
+	                                                CONN_WINDOW_BYTES) == 0);
+	return h;
+}
+
+void http2_free(struct http2 *h)
+{
+	if (h == NULL)
+		return;
+	while (h->streams != NULL)
+		free_stream(h, h->streams);
+	nghttp2_session_del(h->session);
+	free(h);
+}
+
+struct http2_server *http2_server_new(struct api *a)
+{
+	struct http2_server *all = mem_zalloc(sizeof(*all));
+	nghttp2_session_callbacks *callbacks;
+
+	rfs_check(nghttp2_session_callbacks_new(&callbacks) == 0);
+	nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks, on_begin_headers);
+	nghttp2_session_callbacks_set_on_header_callback(callbacks, on_header);
+	nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, on_data);
+	nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, on_frame_received);
+	nghttp2_session_callbacks_set_on_frame_send_callback(callbacks, on_frame_sent);
+	nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, on_stream_closed);
+	all->api = a;
+	all->callbacks = callbacks;
+	rfs_check(nghttp2_option_new(&all->option) == 0);
+	/* etcd's clients put URLs and paths of sockets into :authority, which nghttp2 would refuse. */
+	nghttp2_option_set_no_http_messaging(all->option, 1);
+	nghttp2_option_set_no_auto_window_update(all->option, 1);
+	nghttp2_option_set_no_closed_streams(all->option, 1);
+	nghttp2_option_set_stream_reset_rate_limit(all->option, RESETS_BURST, RESETS_PER_SECOND);
+	return all;
+}
+
+void http2_server_free(struct http2_server *all)
+{
+	nghttp2_session_callbacks_del(all->callbacks);
+	nghttp2_option_del(all->option);
+	free(all);
+}

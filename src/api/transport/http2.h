@@ -1,0 +1,35 @@
+/* HTTP/2 with nghttp2, for one connection and without I/O. Each stream is an exchange, of gRPC or
+ * of JSON. */
+#ifndef RFS_API_HTTP2_H
+#define RFS_API_HTTP2_H
+
+#include "../exchange/api_priv.h"
+
+/* How the first bytes of a client begin. No request of HTTP/1 begins like this (RFC 9113, 3.4). */
+#define HTTP2_PREFACE_START "PRI "
+
+struct api_conn;
+struct http2;
+
+/* The state that all connections share. */
+struct http2_server *http2_server_new(struct api *a);
+void http2_server_free(struct http2_server *all); /* after all connections */
+/* Let clients send their large messages, as far as the budget has room. */
+void http2_server_work(struct http2_server *all);
+
+struct http2 *http2_new(struct http2_server *all, struct api_conn *conn);
+void http2_free(struct http2 *h); /* closes its exchanges; `h` may be NULL */
+
+/* false: so many frames wait to be sent that no further input should be processed. */
+bool http2_wants_input(const struct http2 *h);
+/* `is_blocked`: earlier output is not sent yet. Then the input may cause only few further frames. */
+void http2_receive(struct http2 *h, const void *p, size_t n, bool is_blocked);
+/* Append frames to `out` until it has at least `bytes`. With 0 bytes, only close the exchanges that
+ * are over. Returns false if the connection must end after these frames. */
+bool http2_send(struct http2 *h, struct buf *out, size_t bytes);
+/* Queue GOAWAY, which tells the client which requests it can safely repeat elsewhere. */
+void http2_say_goodbye(struct http2 *h);
+/* End the streams whose time is over. */
+void http2_check_deadlines(struct http2 *h, uint64_t now_ms);
+
+#endif
