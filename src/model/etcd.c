@@ -163,6 +163,12 @@ static const struct field key_list[] = {
 #undef STRUCT
 /* clang-format on */
 
+/* A node rejects a step with a field that it does not know, so its state would differ from that of the
+ * others. fs_op_version() does not look into steps. A new field or value therefore needs a new flag of
+ * the operation, as range.dialect needs FS_F_ANY_KEY, and read_step() must reject it without that flag. */
+_Static_assert(sizeof(step_list) / sizeof(step_list[0]) == 25,
+               "a new field of a step needs a flag, and additions[] must name that flag's version");
+
 static const struct fields step_fields = FIELDS(step_list, struct etcd_step, .exact = true);
 static const struct fields result_fields = FIELDS(result_list, struct etcd_result);
 static const struct fields key_fields = FIELDS(key_list, struct etcd_key);
