@@ -7,6 +7,8 @@ fail() { echo "layers: $*" >&2; bad=1; }
 
 # What each folder of src/store/ may include. The layer store/interface is the headers directly in src/store/.
 STORE="base model engine store/interface store/records"
+# What each folder of src/api/ but codec/ may include.
+API="base model metrics raft wal store/interface roster wire replica tls config api/codec api/exchange"
 # What each folder of commands in src/raftctl/ may include.
 RAFTCTL="base model metrics roster wire tls config datadir client raftctl/core"
 
@@ -43,7 +45,12 @@ may_include() { # FILE
 	src/datadir/*) echo "base model metrics raft wal engine store/interface store/records store/snapshot roster wire legacy tls config datadir" ;;
 	src/client/uv/*) echo "base model roster wire tls net config client" ;;
 	src/client/*) echo "base model wire config client" ;;
-	src/api/*) echo "base model metrics raft wal store/interface roster wire replica tls config datadir client api" ;;
+	src/api/codec/*) echo "base model api/codec" ;;
+	src/api/exchange/*) echo "$API" ;;
+	src/api/transport/*) echo "$API datadir api/transport" ;;
+	src/api/methods/*) echo "$API datadir client api/methods" ;;
+	src/api/*/*) ;; # a new folder needs a row
+	src/api/*) echo "$API api" ;;
 	src/node/*) echo "base model metrics raft wal store/interface roster wire legacy replica tls net config datadir client api node" ;;
 	src/raftd/*) echo "base model roster wire legacy tls config datadir client node raftd" ;;
 	src/raftctl/core/*) echo "$RAFTCTL" ;;
@@ -121,9 +128,9 @@ out=$(find src/store -name '*.c' -exec awk -f scripts/calls.awk {} + | sort | fi
 # No folder has a circle of calls or of includes, except for those that are named here. In most of them, the files
 # share one header or one struct. The calls are read from the text: calls through a pointer or a macro are not seen.
 out=$(awk -f scripts/calls.awk "${files[@]}" |
-	find_circles src/{api,net,node,raft,tls,wal})
+	find_circles src/{net,node,raft,tls,wal})
 [ -z "$out" ] || fail "these files call each other in a circle:"$'\n'"$out"
-out=$(list_includes "${files[@]}" | find_circles src/{api,base,node,raft,replica,tls,wal})
+out=$(list_includes "${files[@]}" | find_circles src/{base,node,raft,replica,tls,wal})
 [ -z "$out" ] || fail "these files include each other in a circle:"$'\n'"$out"
 
 # Only the engine uses RocksDB.

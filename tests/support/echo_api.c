@@ -6,7 +6,7 @@
 #include <sys/param.h>
 #include <unistd.h>
 #include <utlist.h>
-#include "../../src/api/transport/conn.h"
+#include "../../src/api/transport/conns.h"
 #include "../../src/api/exchange/exchange.h"
 #include "../../src/api/transport/http.h"
 #include "../../src/api/transport/http2.h"

@@ -1,4 +1,5 @@
 /* Passes each call to the decoder of the body's format, and makes the checks that both share. */
+#include "body.h"
 #include "body_priv.h"
 
 #include <inttypes.h>

@@ -1,5 +1,6 @@
 /* Decodes requests in JSON with jansson, by the rules of protobuf's JSON mapping. Error texts
  * without "raftfs:" are the same as etcd's. */
+#include "body.h"
 #include "body_priv.h"
 
 #include <ctype.h>

@@ -3,7 +3,12 @@
 #ifndef RFS_API_BODY_PRIV_H
 #define RFS_API_BODY_PRIV_H
 
-#include "body.h"
+#include "../../model/name.h"
+
+struct body;
+struct body_enum;
+struct body_list;
+struct body_message;
 
 struct body_decoder {
 	void (*check_size)(struct body *b); /* may be NULL */

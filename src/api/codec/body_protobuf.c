@@ -2,6 +2,7 @@
  *
  * A message is checked when it is opened, and searched again for each field that is read. Requests
  * have few fields, so that is fast. It needs no memory, no copies and no recursion. */
+#include "body.h"
 #include "body_priv.h"
 
 #include <errno.h>

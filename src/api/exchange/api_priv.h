@@ -1,11 +1,12 @@
-/* The state that the files of this folder share. */
+/* The state that the layers of the API share. */
 #ifndef RFS_API_API_PRIV_H
 #define RFS_API_API_PRIV_H
 
+#include <uv.h>
 #include "../../base/clock.h"
 #include "../../store/access.h"
-#include "../api.h"
 #include "budget.h"
+#include "opts.h"
 #include "../codec/emit.h"
 
 /* How long each part of api_work() may continue with further connections, calls or watches. */
@@ -19,6 +20,11 @@ struct api_rights {
 	 * uses the name of this host. */
 	char author[WIRE_AUTHOR_BYTES];
 	uint64_t job; /* each connection is a job (model/source.h) */
+};
+
+/* What the layers above the transport know of a connection. */
+struct api_client {
+	struct api_rights rights;
 };
 
 struct exchange;
@@ -35,6 +41,7 @@ struct api {
 	struct api_listener *tcp, *local; /* NULL: none */
 	struct api_conns *conns;
 	struct api_http *http;
+	bool http_has_work; /* see api_conns_wake_http() */
 	struct http2_server *http2;
 	struct calls *calls;
 	struct streams *streams;

@@ -1,5 +1,5 @@
 /* Queues the messages of an exchange, and counts their memory. */
-#include "exchange_priv.h"
+#include "exchange.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -7,7 +7,7 @@
 #include <sys/param.h>
 #include "../../base/check.h"
 #include "../../base/mem.h"
-#include "../transport/conn.h"
+#include "exchange_priv.h"
 #include "grpc.h"
 
 #define BODY_BYTES_MAX     (GRPC_REQUEST_BYTES_MAX / 3 * 4) /* the same limit, as base64 */
@@ -91,12 +91,14 @@ void exchange_init(struct exchange *x, struct api *a, const struct exchange_tran
 	                       .buffers = share};
 }
 
-void exchange_begin(struct exchange *x, struct api_conn *conn, const char *verb, const char *path)
+void exchange_begin(struct exchange *x, struct api_conn *conn, struct api_client *client,
+                    const char *verb, const char *path)
 {
 	x->conn = conn;
 	if (x->is_ended)
 		return;
-	x->head.rights = api_conn_rights(conn);
+	x->head.client = client;
+	x->head.rights = &client->rights;
 	x->head.verb = verb;
 	x->head.path = path;
 	x->head.api->begin_method(x);
@@ -122,7 +124,7 @@ static void notify_handler(const struct exchange *x)
 
 void exchange_log_refusal(struct exchange *x, const char *why)
 {
-	api_conn_log_refusal(x->conn, why);
+	x->transport->log_refusal(x->conn, why);
 }
 
 void exchange_close(struct exchange *x)

@@ -3,17 +3,20 @@
 #ifndef RFS_API_EXCHANGE_PRIV_H
 #define RFS_API_EXCHANGE_PRIV_H
 
-#include "exchange.h"
+#include "exchange_types.h"
 
 /* A message of gRPC above this size needs exchange_reserve() before its client may send the rest.
  */
 #define EXCHANGE_WINDOW_BYTES 65535u
+
+struct api_conn;
 
 /* The handler causes these calls, so they must not call the handler. */
 struct exchange_transport {
 	bool (*begin_stream)(struct exchange *x);
 	/* There is new output, the answer has ended, or the input has room again. */
 	void (*on_change)(struct exchange *x);
+	void (*log_refusal)(struct api_conn *conn, const char *why);
 };
 
 struct exchange {
@@ -45,7 +48,8 @@ struct exchange {
 
 void exchange_init(struct exchange *x, struct api *a, const struct exchange_transport *transport);
 /* Pass the exchange to the methods, unless it was refused. */
-void exchange_begin(struct exchange *x, struct api_conn *conn, const char *verb, const char *path);
+void exchange_begin(struct exchange *x, struct api_conn *conn, struct api_client *client,
+                    const char *verb, const char *path);
 /* Notify and detach the handler, and free the messages. It is safe to repeat this. */
 void exchange_close(struct exchange *x);
 void exchange_free(struct exchange *x); /* closes `x`, and frees its contents */

@@ -1,4 +1,4 @@
-/* What call.c and call_ops.c share. */
+/* What calls.c and the files call_*.c share. */
 #ifndef RFS_API_CALL_PRIV_H
 #define RFS_API_CALL_PRIV_H
 
@@ -24,7 +24,7 @@ struct calls {
 	uint64_t large_read_id, large_read_deadline_ms; /* deadline 0: no large read runs */
 };
 
-/* call.c */
+/* call_state.c */
 void call_move_to_queue(struct call *c, struct call **queue); /* `queue` may be NULL */
 void call_set_state(struct call *c, enum call_state state);
 void call_make_runnable(struct call *c);

@@ -19,24 +19,9 @@
 struct api_conn;
 struct http_request;
 
-/* ---- for api.c and listener.c; these functions call the handlers of exchanges ---- */
+/* These functions are for the protocols, and call no handler of an exchange. */
 
-struct api_conns *api_conns_new(struct api *a);
-void api_conns_free(struct api_conns *all); /* closes all connections */
-/* Receive from the connections that are ready, and close those that have timed out. */
-void api_conns_receive(struct api_conns *all);
-/* Send what the exchanges have queued, with one system call for each connection. */
-void api_conns_send(struct api_conns *all);
-void api_conns_close_revoked(struct api_conns *all, const char *key);
-void api_conns_close_all(struct api_conns *all);
-
-/* Whether another connection may be added. At a limit, an idle connection is closed for it. */
-bool api_conns_make_room(struct api_conns *all);
-void api_conns_add(struct api_conns *all, int fd); /* takes the socket */
-
-/* ---- for the protocols; these functions call no handler ---- */
-
-const struct api_rights *api_conn_rights(const struct api_conn *c);
+struct api_client *api_conn_client(struct api_conn *c);
 /* Log why a request of this client was refused, unless there are too many such messages. */
 void api_conn_log_refusal(struct api_conn *c, const char *why);
 /* Let api_conns_send() ask the protocol for its output. */
@@ -50,6 +35,9 @@ void api_conn_abort(struct api_conn *c);
 bool api_conn_pin(struct api_conn *c);
 void api_conn_unpin(struct api_conn *c);
 
+/* Call this after using or closing a socket from api_http_connect(), because the loop does not poll
+ * libmicrohttpd's end of the socket pair. */
+void api_conns_wake_http(struct api *a);
 /* libmicrohttpd can outlive a connection, so it keeps only the id. NULL: HTTP/1 has ended there. */
 struct api_conn *api_conns_find(struct api_conns *all, uint64_t id);
 /* Name the complete request of HTTP/1 that waits for its answer, or for a part of it; NULL: none. */

@@ -1,10 +1,13 @@
-/* What conn.c and conns.c share. */
+/* What conn.c, conn_turn.c and conns.c share. */
 #ifndef RFS_API_CONN_PRIV_H
 #define RFS_API_CONN_PRIV_H
 
 #include "../../base/hash.h"
 #include "../../base/log.h"
-#include "conn.h"
+#include "../exchange/api_priv.h"
+
+#define HTTP_FILES 3u /* the client's socket and the socket pair */
+#define REFUSALS   "messages about refused clients of the API"
 
 enum conn_state {
 	STATE_HANDSHAKE,
@@ -26,7 +29,7 @@ struct api_conn {
 	struct channel *http;   /* only in STATE_HTTP */
 	struct http_request *request;
 	struct http2 *http2;
-	struct api_rights rights;
+	struct api_client user;
 	unsigned pins;
 	bool input_ended;
 	bool answered; /* bytes were sent since the last bytes were received */
@@ -49,6 +52,16 @@ struct api_conns {
 	struct log_limit refusals;
 };
 
+/* conn.c */
+void api_conn_mark_ready(void *conn); /* for api_conn_receive() */
+void api_conn_set_state(struct api_conn *c, enum conn_state state);
+bool api_conn_has_unsent(const struct api_conn *c);
+void api_conn_note_progress(struct api_conn *c, bool answered);
+void api_conn_note_sent(struct api_conn *c, ssize_t n); /* takes a result of channel_flush() */
+void api_conn_send_bytes(struct api_conn *c, struct buf *bytes); /* empties `bytes` */
+bool api_conn_pass_on_http(struct api_conn *c); /* false: libmicrohttpd had no output */
+
+/* conn_turn.c */
 /* One turn of a connection. Each function removes it from its queue; the second may close it. */
 void api_conn_receive(struct api_conn *c);
 void api_conn_send(struct api_conn *c);

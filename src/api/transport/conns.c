@@ -1,25 +1,21 @@
 /* Gives the connections their turns, and limits their number and their idle time. */
-#include "conn_priv.h"
+#include "conns.h"
 
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 #include "../../base/mem.h"
 #include "../../tls/stream.h"
+#include "channel.h"
+#include "conn.h"
+#include "conn_priv.h"
 #include "http2.h"
 
-#define HTTP_FILES     3u /* the client's socket and the socket pair */
 #define HANDSHAKES_MAX 256u
 #define EVICT_MS       500u /* after this idle time, a connection makes room for a new one */
 #define SWEEP_MS       1000u
-#define SWEEP_MIN_MS   50u /* between two checks of deadlines */
 
 /* ---- turns ---- */
-
-void api_conn_check_at(struct api_conn *c, uint64_t ms)
-{
-	c->all->sweep_ms = MIN(c->all->sweep_ms, MAX(ms, c->all->swept_ms + SWEEP_MIN_MS));
-}
 
 static bool has_timed_out(const struct api_conn *c, uint64_t now_ms)
 {
@@ -79,23 +75,6 @@ void api_conns_send(struct api_conns *all)
 
 /* ---- the number of connections ---- */
 
-bool api_conn_pin(struct api_conn *c)
-{
-	unsigned files_max = c->all->api->opts.files_max;
-
-	if (c->pins == 0 && c->all->n_pinned + HTTP_FILES >= files_max - files_max / 4)
-		return false;
-	if (c->pins++ == 0)
-		c->all->n_pinned++;
-	return true;
-}
-
-void api_conn_unpin(struct api_conn *c)
-{
-	if (--c->pins == 0)
-		c->all->n_pinned--;
-}
-
 /* Close the connection in one of these states that is idle for the longest time. `states` has one
  * bit for each. false: none is idle. */
 static bool close_idlest(struct api_conns *all, unsigned states)
@@ -132,15 +111,45 @@ bool api_conns_make_room(struct api_conns *all)
 	return true;
 }
 
-/* ---- all connections ---- */
+/* ---- new connections ---- */
 
-struct api_conn *api_conns_find(struct api_conns *all, uint64_t id)
+static void evict_conn(void *conn)
 {
-	struct api_conn *c;
-
-	HASH_FIND(hh, all->by_id, &id, sizeof(id), c);
-	return c != NULL && c->state == STATE_HTTP ? c : NULL;
+	api_conn_abort(conn);
 }
+
+static void use_address_as_author(struct api_conn *c, int fd)
+{
+	struct sockaddr_storage address = {0};
+	socklen_t len = sizeof(address);
+
+	if (getpeername(fd, (struct sockaddr *)&address, &len) == 0 && address.ss_family != AF_UNIX)
+		(void)uv_ip_name((struct sockaddr *)&address, c->user.rights.author,
+		                 sizeof(c->user.rights.author));
+}
+
+void api_conns_add(struct api_conns *all, int fd)
+{
+	struct api_conn *c = mem_alloc(sizeof(*c));
+
+	*c = (struct api_conn){.all = all,
+	                       .id = ++all->last_id,
+	                       .user.rights.job = clock_random_u64() | 1,
+	                       .client = channel_open(all->api->loop, fd, api_conn_mark_ready, c),
+	                       .progress_ms = clock_mono_ms(),
+	                       .unsent = {.evict = evict_conn, .ctx = c}};
+	all->count[STATE_HANDSHAKE]++;
+	HASH_ADD(hh, all->by_id, id, sizeof(c->id), c);
+	if (all->api->opts.tls != NULL) {
+		c->tls = tls_stream_new(all->api->opts.tls, true);
+		tls_stream_offer_http(c->tls);
+	} else {
+		use_address_as_author(c, fd);
+		api_conn_set_state(c, STATE_OPENING);
+	}
+}
+
+/* ---- all connections ---- */
 
 void api_conns_close_revoked(struct api_conns *all, const char *key)
 {

@@ -11,6 +11,7 @@
 #include "../../base/mem.h"
 #include "../../base/text.h"
 #include "conn.h"
+#include "../exchange/exchange.h"
 #include "../exchange/exchange_priv.h"
 
 /* Most clients read an answer only after they have sent the whole request. So the body of a refused
@@ -21,7 +22,6 @@
 struct api_http {
 	struct api *api;
 	struct MHD_Daemon *daemon; /* NULL until the first connection */
-	bool has_work;
 };
 
 /* libmicrohttpd suspends the connection from the end of the body until there is an answer. A request
@@ -68,7 +68,7 @@ static void resume_request(struct http_request *r)
 		return;
 	r->is_suspended = false;
 	MHD_resume_connection(r->connection);
-	api_http_notify(r->x.head.api->http);
+	api_conns_wake_http(r->x.head.api);
 }
 
 static void on_exchange_changed(struct exchange *x)
@@ -110,7 +110,8 @@ bool api_http_send_stream(struct http_request *r, struct buf *out, size_t bytes)
 static struct http_request *new_request(struct api *a, struct MHD_Connection *connection,
                                         const char *version)
 {
-	static const struct exchange_transport transport = {begin_stream, on_exchange_changed};
+	static const struct exchange_transport transport = {begin_stream, on_exchange_changed,
+	                                                    api_conn_log_refusal};
 	struct http_request *r = mem_alloc(sizeof(*r));
 
 	*r = (struct http_request){.connection = connection,
@@ -161,7 +162,7 @@ static enum MHD_Result begin_request(struct http_request *r, const char *verb, c
 		return MHD_NO;
 	api_conn_set_request(conn, r);
 	exchange_end_input(&r->x);
-	exchange_begin(&r->x, conn, verb, path);
+	exchange_begin(&r->x, conn, api_conn_client(conn), verb, path);
 	if (r->x.is_stream || r->x.is_aborted)
 		return MHD_NO;
 	if (r->x.is_ended)
@@ -248,12 +249,6 @@ int api_http_connect(struct api_http *h, uint64_t conn_id)
 	return -EIO;
 }
 
-void api_http_notify(struct api_http *h)
-{
-	h->has_work = true;
-	api_wake(h->api, 0);
-}
-
 /* MHD_run() can leave events in the epoll descriptor. For example, libmicrohttpd 1.0 adds a new
  * connection only at the end of a run, and reads its request in the next one. */
 static bool needs_another_run(struct MHD_Daemon *daemon)
@@ -270,16 +265,16 @@ bool api_http_work(struct api_http *h)
 {
 	uint64_t end_ns;
 
-	if (!h->has_work)
+	if (!h->api->http_has_work)
 		return true;
 	end_ns = clock_mono_ns() + API_SLICE_NS;
 	do {
-		h->has_work = false;
+		h->api->http_has_work = false;
 		(void)MHD_run(h->daemon);
 		if (needs_another_run(h->daemon))
-			api_http_notify(h);
-	} while (h->has_work && clock_mono_ns() < end_ns);
-	return !h->has_work;
+			api_conns_wake_http(h->api);
+	} while (h->api->http_has_work && clock_mono_ns() < end_ns);
+	return !h->api->http_has_work;
 }
 
 struct api_http *api_http_new(struct api *a)

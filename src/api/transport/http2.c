@@ -14,6 +14,7 @@
 #include <utlist.h>
 #include "../../base/check.h"
 #include "../../base/mem.h"
+#include "../exchange/exchange.h"
 #include "conn.h"
 #include "http2_head.h"
 
@@ -126,7 +127,8 @@ static bool begin_stream(struct exchange *x)
 
 static struct stream *new_stream(struct http2 *h, int32_t id)
 {
-	static const struct exchange_transport transport = {begin_stream, mark_changed};
+	static const struct exchange_transport transport = {begin_stream, mark_changed,
+	                                                    api_conn_log_refusal};
 	/* All answers share the connection frame by frame, whatever priority the client asks for. */
 	static const nghttp2_extpri in_turns = {NGHTTP2_EXTPRI_DEFAULT_URGENCY, .inc = 1};
 	struct stream *s = mem_alloc(sizeof(*s));
@@ -203,7 +205,7 @@ static void begin_request(struct http2 *h, int32_t id)
 		begin_grpc(s, head);
 	exchange_check_body(&s->x, head->has_origin, head->is_grpc ? 0 : head->content_length);
 	if (head->is_grpc)
-		exchange_begin(&s->x, h->conn, head->verb, head->path);
+		exchange_begin(&s->x, h->conn, api_conn_client(h->conn), head->verb, head->path);
 	else
 		s->head = mem_dup(head, sizeof(*head));
 }
@@ -212,7 +214,8 @@ static void end_request(struct stream *s)
 {
 	exchange_end_input(&s->x);
 	if (s->head != NULL)
-		exchange_begin(&s->x, s->h->conn, s->head->verb, s->head->path);
+		exchange_begin(&s->x, s->h->conn, api_conn_client(s->h->conn), s->head->verb,
+		               s->head->path);
 	free(s->head);
 	s->head = NULL;
 }

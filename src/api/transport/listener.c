@@ -10,7 +10,7 @@
 #include "../../base/log.h"
 #include "../../base/mem.h"
 #include "../../datadir/paths.h"
-#include "conn.h"
+#include "conns.h"
 
 #define ACCEPTS_PER_TURN 64u
 #define PAUSE_MS         20u /* without room for a connection, new ones wait in the kernel */

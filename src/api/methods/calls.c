@@ -14,34 +14,6 @@
 /* After this time without a leader, streams end if their clients have asked for that. */
 #define NO_LEADER_MS 3000u
 
-/* ---- queues ---- */
-
-void call_move_to_queue(struct call *c, struct call **queue)
-{
-	if (c->queue != NULL)
-		DL_DELETE(*c->queue, c);
-	c->queue = queue;
-	if (queue != NULL)
-		DL_APPEND(*queue, c);
-}
-
-void call_set_state(struct call *c, enum call_state state)
-{
-	struct calls *all = c->api->calls;
-
-	if (c->state == CALL_READING)
-		HASH_DEL(all->reading, c);
-	c->state = state;
-	if (state == CALL_READING)
-		HASH_ADD(hh, all->reading, id, sizeof(c->id), c);
-}
-
-void call_make_runnable(struct call *c)
-{
-	call_set_state(c, CALL_RUNNABLE);
-	call_move_to_queue(c, &c->api->calls->ready);
-}
-
 /* ---- for methods ---- */
 
 bool call_check_admin(struct call *c, const char *what)
@@ -54,11 +26,6 @@ bool call_check_admin(struct call *c, const char *what)
 		api_error_deny(&c->error, why);
 	}
 	return c->error.code == API_OK;
-}
-
-bool call_may_read_any_key(const struct call *c)
-{
-	return c->api->opts.config->protocol_version_max >= FS_VERSION_0_2;
 }
 
 enum etcd_dialect call_dialect(const struct call *c)

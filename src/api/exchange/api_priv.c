@@ -1,0 +1,61 @@
+/* What all layers of the API ask of the node and of its loop. */
+#include "api_priv.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <xxhash.h>
+
+struct store *api_store(const struct api *a)
+{
+	return replica_store(a->opts.replica);
+}
+
+raft_index api_applied(const struct api *a)
+{
+	return store_applied(api_store(a)).index;
+}
+
+bool api_knows_leader(const struct api *a)
+{
+	const struct raft *raft = replica_raft(a->opts.replica);
+	const struct raft_status st = raft_get_status(raft);
+
+	return st.leader != 0 && raft_conf_is_member(raft_get_conf(raft), st.id);
+}
+
+void api_emit_header(const struct api *a, struct emitter *e, raft_index revision)
+{
+	const struct raft_status st = raft_get_status(replica_raft(a->opts.replica));
+	const char *cluster = a->opts.config->name;
+	/* A restored cluster is another one for clients, which would refuse its lower term. */
+	uint64_t id = XXH3_64bits_withSeed(cluster, strlen(cluster), store_epoch(api_store(a)));
+	const size_t header = emit_begin(e, 1, "header");
+
+	emit_number(e, 1, "cluster_id", id & INT64_MAX);
+	emit_number(e, 2, "member_id", st.id);
+	emit_number(e, 3, "revision", revision);
+	emit_number(e, 4, "raft_term", st.term);
+	emit_end(e, header);
+}
+
+/* The timer only wakes the loop. The node then calls api_work(). */
+static void on_wake(uv_timer_t *t)
+{
+	(void)t;
+}
+
+void api_wake(struct api *a, uint64_t ms)
+{
+	if (!uv_is_active((uv_handle_t *)&a->wake) || ms < uv_timer_get_due_in(&a->wake))
+		(void)uv_timer_start(&a->wake, on_wake, ms, 0);
+}
+
+void api_unref(void *api)
+{
+	struct api *a = api;
+
+	if (--a->refs > 0)
+		return;
+	a->opts.stopped(a->opts.ctx);
+	free(a);
+}

@@ -1,0 +1,41 @@
+/* What the transports and the methods pass to each other through an exchange (exchange.h). */
+#ifndef RFS_API_EXCHANGE_TYPES_H
+#define RFS_API_EXCHANGE_TYPES_H
+
+#include "../codec/error.h"
+#include "api_priv.h"
+
+#define EXCHANGE_UNKNOWN_BYTES UINT64_MAX
+
+struct exchange;
+
+/* What the headers of the request say. */
+struct exchange_head {
+	struct api *api;
+	const struct api_rights *rights;
+	struct api_client *client;
+	bool is_grpc;      /* false: JSON */
+	bool needs_leader; /* the metadata "hasleader: true" */
+	/* Valid only during method_begin(). A path of gRPC is like "/etcdserverpb.KV/Put". */
+	const char *verb, *path;
+};
+
+struct exchange_handler {
+	/* A message has arrived, the input has ended, or exchange_can_send() has become true. This
+	 * function should only note that there is work. It may be NULL. */
+	void (*on_ready)(void *ctx);
+	/* The exchange is over, and must not be used any more, not even in this function. Called
+	 * exactly once: after the answer was sent, or at any earlier time if the client cancels, its
+	 * deadline passes, or its connection ends. */
+	void (*on_closed)(void *ctx);
+};
+
+/* A message that is produced piece by piece, while the client accepts it. */
+struct exchange_source {
+	uint64_t bytes; /* of the whole message; only JSON allows EXCHANGE_UNKNOWN_BYTES */
+	/* Copy the next bytes to `out`, and return their number; 0 at the end. */
+	size_t (*read)(void *ctx, char *out, size_t bytes_max);
+	void *ctx;
+};
+
+#endif
