@@ -16,7 +16,7 @@ def test_each_call_of_etcd3gw(env):
     os.environ["no_proxy"] = "*"
     with api_cluster(env) as cluster:
         client = etcd3gw.client("127.0.0.1", cluster.api_ports[cluster.follower()])
-        equal((client.status()["version"], len(client.members())), ("3.4.31", 3), "version and number of members")
+        equal((client.status()["version"], len(client.members())), ("3.5.24", 3), "version and number of members")
         (one, cancel_one), (many, cancel_many) = client.watch("/p/a"), client.watch_prefix("/p/")
         large = b"x" * 300000
         equal([client.create("/p/a", "1"), client.create("/p/a", "2"), client.replace("/p/a", "2", "3"), client.replace("/p/a", "1", "4"),

@@ -162,7 +162,7 @@ def test_without_tls_on_tcp_and_on_the_unix_socket(env):
         check_json(cluster.api(follower), cluster, env.dir / "from-json")
         states = [e["Status"] for e in tcp.json("endpoint", "status", "--cluster")]
         equal([(s["header"]["member_id"], s["version"], s["leader"] in urls, s["dbSize"] > 0, s.get("errors")) for s in states],
-              [(id, "3.4.31", True, True, None) for id in urls], "the status of the nodes")
+              [(id, "3.5.24", True, True, None) for id in urls], "the status of the nodes")
         equal((tcp("alarm", "list"), tcp("alarm", "disarm")), ("", ""), "the alarms")
         equal(tcp("defrag", "--cluster").count("Finished defragmenting"), 3, "the number of defragmented nodes")
         Etcdctl(env.dir, urls[cluster.wait_leader()]).fails("raftctl transfer", "move-leader", follower)

@@ -1,5 +1,4 @@
 /* The methods that describe the node and the cluster. They need no right. */
-#include <microhttpd.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/un.h>
@@ -9,10 +8,9 @@
 #include "methods.h"
 
 /* Clients choose paths and features by the version, so it is that of the imitated etcd.
- * kube-apiserver sends progress requests only to 3.4.31 or later. */
-#define ETCD_SERVER_VERSION  "3.4.31"
-#define ETCD_CLUSTER_VERSION "3.4.0"
-#define HEALTH_TIMEOUT_MS    1000u
+ * kubeadm 1.34 refuses earlier ones, and kube-apiserver sends progress requests from 3.5.13 on. */
+#define ETCD_SERVER_VERSION  "3.5.24"
+#define ETCD_CLUSTER_VERSION "3.5.0"
 #define URL_BYTES            (WIRE_TEXT_MAX + 16)
 
 /* ---- the node ---- */
@@ -25,21 +23,6 @@ void method_version(struct call *c)
 	emit_text(e, 1, "etcdserver", ETCD_SERVER_VERSION);
 	emit_text(e, 2, "etcdcluster", ETCD_CLUSTER_VERSION);
 	emit_end_answer(e);
-}
-
-static void answer_health(struct call *c)
-{
-	buf_printf(&c->answer.text.bytes, "{\"health\":\"%s\"}",
-	           c->result.err == 0 ? "true" : "false");
-	if (c->result.err != 0)
-		exchange_set_http_status(c->exchange, MHD_HTTP_SERVICE_UNAVAILABLE, false);
-}
-
-/* A node is healthy if it can answer a linearizable read. */
-void method_health(struct call *c)
-{
-	c->timeout_ms = HEALTH_TIMEOUT_MS;
-	call_read(c, answer_health);
 }
 
 static void emit_errors(struct emitter *e, const struct wire_status *st)
@@ -185,4 +168,10 @@ void method_authenticate(struct call *c)
 {
 	(void)body_next(&c->body);
 	api_error_set(&c->error, API_PRECONDITION, "etcdserver: authentication is not enabled");
+}
+
+void method_auth_status(struct call *c)
+{
+	(void)body_next(&c->body);
+	emit_end_answer(call_begin_answer(c, api_applied(c->api)));
 }

@@ -9,7 +9,7 @@
 
 struct route {
 	const char *path;      /* for JSON; NULL: none */
-	const char *grpc_path; /* after GRPC_PREFIX; NULL: none */
+	const char *grpc_path; /* after GRPC_PREFIX, unless it begins with a slash; NULL: none */
 	call_fn method;        /* NULL: the end of the table */
 	bool is_stream;        /* with gRPC, the method runs before the client's first message */
 };
@@ -17,6 +17,12 @@ struct route {
 static const struct route get_routes[] = {
         {"/version", NULL, .method = method_version},
         {"/health", NULL, .method = method_health},
+        {"/livez", NULL, .method = method_live},
+        {"/livez/serializable_read", NULL, .method = method_live},
+        {"/readyz", NULL, .method = method_ready},
+        {"/readyz/data_corruption", NULL, .method = method_live},
+        {"/readyz/serializable_read", NULL, .method = method_live},
+        {"/readyz/linearizable_read", NULL, .method = method_ready},
         {0},
 };
 
@@ -45,6 +51,9 @@ static const struct route post_routes[] = {
         {"maintenance/snapshot", "Maintenance/Snapshot", .method = method_snapshot},
         {"cluster/member/list", "Cluster/MemberList", .method = method_members},
         {"auth/authenticate", "Auth/Authenticate", .method = method_authenticate},
+        {"auth/status", "Auth/AuthStatus", .method = method_auth_status},
+        {NULL, "/grpc.health.v1.Health/Check", .method = method_health_check},
+        {NULL, "/grpc.health.v1.Health/Watch", .method = method_health_watch},
         {0},
 };
 
@@ -87,10 +96,12 @@ static const struct route *find_grpc_route(const char *path)
 {
 	const size_t n = strlen(GRPC_PREFIX);
 
-	if (strncmp(path, GRPC_PREFIX, n) != 0)
+	if (strncmp(path, GRPC_PREFIX, n) == 0 && path[n] != '/')
+		path += n;
+	else if (path[0] != '/')
 		return NULL;
 	for (const struct route *r = post_routes; r->method != NULL; r++)
-		if (r->grpc_path != NULL && strcmp(path + n, r->grpc_path) == 0)
+		if (r->grpc_path != NULL && strcmp(path, r->grpc_path) == 0)
 			return r;
 	return NULL;
 }

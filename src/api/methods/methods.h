@@ -23,10 +23,17 @@ void method_leases(struct call *c);
 
 /* info.c */
 void method_version(struct call *c);
-void method_health(struct call *c);
 void method_status(struct call *c);
 void method_members(struct call *c);
 void method_authenticate(struct call *c);
+void method_auth_status(struct call *c);
+
+/* health.c */
+void method_health(struct call *c);
+void method_live(struct call *c);
+void method_ready(struct call *c);
+void method_health_check(struct call *c);
+void method_health_watch(struct call *c);
 
 /* maintenance.c */
 void method_alarm(struct call *c);
