@@ -1,5 +1,6 @@
 /* The TLS settings of a program: its certificate, its key and the authorities that it trusts. They
- * are read from files and checked. Only TLS 1.3 is used, and both ends must show a certificate.
+ * are read from files and checked. Both ends must show a certificate. raftfs's own protocol uses only
+ * TLS 1.3; etcd's API also accepts 1.2.
  *
  * All errors are RFS_ECONFIG, and the message names the file. Thread: the loop's thread. */
 #ifndef RFS_TLS_CONTEXT_H

@@ -130,6 +130,7 @@ void tls_stream_free(struct tls_stream *s)
 void tls_stream_offer_http(struct tls_stream *s)
 {
 	s->offers_http = true;
+	rfs_check(SSL_set_min_proto_version(s->ssl, TLS1_2_VERSION) == 1);
 }
 
 /* Clients of gRPC offer only "h2". A client that offers both versions wants JSON, and some programs
@@ -354,7 +355,7 @@ const struct cert_name *tls_stream_peer(const struct tls_stream *s, struct rfs_e
 static void change_key_if_due(struct tls_stream *s, size_t n)
 {
 	s->records += n / RECORD_BYTES_MAX + 1;
-	if (s->records < RECORDS_PER_KEY)
+	if (s->records < RECORDS_PER_KEY || SSL_version(s->ssl) < TLS1_3_VERSION)
 		return;
 	s->records = 0;
 	(void)SSL_key_update(s->ssl, SSL_KEY_UPDATE_NOT_REQUESTED);

@@ -12,7 +12,8 @@ struct tls_stream;
  * tls_stream_out() already contains the first bytes to send. */
 struct tls_stream *tls_stream_new(struct tls_context *t, bool accepts);
 /* Let a server answer a client that asks for a version of HTTP with ALPN. It chooses "http/1.1" if
- * the client offers that, and else "h2". Call this before the first bytes arrive. */
+ * the client offers that, and else "h2". The server then also accepts TLS 1.2, at which etcd's Go
+ * client stops up to 3.5.7. Call this before the first bytes arrive. */
 void tls_stream_offer_http(struct tls_stream *s);
 void tls_stream_free(struct tls_stream *s); /* `s` may be NULL */
 
