@@ -14,8 +14,9 @@ struct exchange_head {
 	struct api *api;
 	const struct api_rights *rights;
 	struct api_client *client;
-	bool is_grpc;      /* false: JSON */
-	bool needs_leader; /* the metadata "hasleader: true" */
+	bool is_grpc;         /* false: JSON */
+	bool needs_leader;    /* the metadata "hasleader: true" */
+	bool is_serializable; /* the URL has the parameter "serializable=true" */
 	/* Valid only during method_begin(). A path of gRPC is like "/etcdserverpb.KV/Put". */
 	const char *verb, *path;
 };

@@ -22,7 +22,10 @@ static void answer_health(struct call *c)
 
 void method_health(struct call *c)
 {
-	read_with_majority(c, answer_health);
+	if (exchange_head(c->exchange)->is_serializable)
+		answer_health(c);
+	else
+		read_with_majority(c, answer_health);
 }
 
 /* A node that cannot serve its own data closes its connections, so any answer proves that it can. */

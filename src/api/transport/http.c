@@ -152,6 +152,8 @@ static enum MHD_Result receive_body(struct http_request *r, const char *data, si
 
 static enum MHD_Result begin_request(struct http_request *r, const char *verb, const char *path)
 {
+	const char *serializable =
+	        MHD_lookup_connection_value(r->connection, MHD_GET_ARGUMENT_KIND, "serializable");
 	const void *address =
 	        MHD_get_connection_info(r->connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)
 	                ->client_addr;
@@ -161,6 +163,7 @@ static enum MHD_Result begin_request(struct http_request *r, const char *verb, c
 	if (conn == NULL)
 		return MHD_NO;
 	api_conn_set_request(conn, r);
+	r->x.head.is_serializable = serializable != NULL && strcmp(serializable, "true") == 0;
 	exchange_end_input(&r->x);
 	exchange_begin(&r->x, conn, api_conn_client(conn), verb, path);
 	if (r->x.is_stream || r->x.is_aborted)

@@ -24,6 +24,7 @@ static void read_header(struct http2_head *head, const char *name, const char *v
 		copy_if_it_fits(head->verb, sizeof(head->verb), value, strlen(value));
 	} else if (strcmp(name, ":path") == 0) {
 		copy_if_it_fits(head->path, sizeof(head->path), value, strcspn(value, "?"));
+		head->is_serializable = strstr(value, "serializable=true") != NULL;
 	} else if (strcmp(name, "content-type") == 0) {
 		head->is_grpc = grpc_is_content_type(value);
 	} else if (strcmp(name, "grpc-timeout") == 0) {
