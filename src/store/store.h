@@ -20,7 +20,8 @@
  *   inodes/    quota; inode; zones: the table of rights; pace: how busy an inode is;
  *              content, file: a file's bytes; xattr, acl: extended attributes;
  *              owner: the owning session and the time to live
- *   names/     dentry: find a name; prefetch; dir_paths: cached paths; dir: change a directory;
+ *   names/     dentry: find a name; prefetch; dir_paths: cached paths; trie, sorted: sorted names;
+ *              dir: change a directory;
  *              names: from an inode to its names; report: events; table_lookup: read the table of keys
  *   lifetime/  what happens to an inode without a name: free, linger, departing, orphan, tree;
  *              load: an inode as operations see it; old_chunks: delete them in steps
@@ -311,6 +312,7 @@ struct store_freeing {
 	bool has_departing;   /* some files of a large removal are not lingering files yet */
 };
 void store_get_freeing(const struct store *s, struct store_freeing *f);
+bool store_has_to_sort(const struct store *s); /* TRIM commands must sort the names of a directory */
 
 struct store_counts {
 	uint64_t inodes, bytes, sessions; /* bytes: sum of the file sizes */

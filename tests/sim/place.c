@@ -104,6 +104,8 @@ void place_set_key_limits(struct store *store, const struct sim_plan *p)
 		store->limits.past_steps = (uint32_t)p->past_steps;
 	if (p->editors > 0)
 		store->limits.read_budget = 20 * p->past_steps;
+	if (p->sorting != 0)
+		store->limits.sort_from = store->limits.sort_steps = 1;
 	if (p->name_hashes != 0)
 		store->limits.dentry_hash_mask = p->name_hashes - 1;
 	if (p->rights_every_us == 0)

@@ -162,6 +162,7 @@ struct sim_plan {
 	uint64_t check_step_bytes; /* of the check of a store; 0: 32768. No seed chooses this. */
 	/* 1: mounts create files without names, and other mounts read them. No seed chooses this. */
 	uint64_t nameless;
+	uint64_t sorting; /* 1: even small directories are sorted, name by name. No seed chooses this. */
 	uint64_t raise; /* 1: the cluster changes to a newer protocol version during the run */
 	uint64_t first_version;  /* 1: the cluster stays at its first protocol version instead */
 	uint64_t rollback, fork, forge; /* 1: see rollbacks.h; the first one that is set counts */

@@ -92,6 +92,7 @@ static void open_side(const struct pair *p, struct side *side)
 		side->s->limits.tree_at_once = side->s->limits.tree_beside = 1;
 		side->s->limits.keys_at_once = 0;
 		side->s->limits.past_steps = 3;
+		side->s->limits.sort_from = side->s->limits.sort_steps = 1;
 	}
 }
 

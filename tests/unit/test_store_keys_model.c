@@ -1,5 +1,6 @@
 /* Compares the store with a sorted dictionary. Random requests of etcd's API use any keys in both
- * spellings, and are mixed with the changes of a mount, with rules and with quotas. */
+ * spellings, and are mixed with the changes of a mount, with rules and with quotas. Some runs sort all
+ * directories, and some begin with the protocol version of 0.2.0, which sorts nothing. */
 #include "../../src/base/check.h"
 #include "../../src/model/key_table.h"
 #include "../../src/store/footprint.h"
@@ -125,6 +126,8 @@ static struct fs_str random_key(void)
 	memset(filler, 'x', sizeof(filler));
 	if (rng_permille(&rng, 250))
 		key = join(key, PICK(ends));
+	if (key.len > 200) /* such keys part at each byte of a trie's digit */
+		key.len -= (uint32_t)(next_value % 16);
 	return rng_permille(&rng, 500) ? join(FS_STR("/"), key) : key;
 }
 
@@ -222,7 +225,8 @@ static int change(const struct fs_op *op)
 	for (size_t i = 0; i < model.n; i++)
 		inos[n++] = model.at[i].ino;
 	store_add_footprint(k.s, k.session, op, &f);
-	(void)run(op);
+	while (run(op) == RFS_EBUSYLIMIT) /* a directory is being sorted */
+		;
 	for (size_t i = 0; i < n; i++)
 		rfs_check(touches(&f, inos[i]) || (store_get_cacheable(k.s, inos[i], &now) &&
 		                                   now.attr.version != k.pos.index));
@@ -567,6 +571,21 @@ static void check_range(struct etcd_range range)
 	expect_keys(&r, range, 0, true);
 }
 
+static void set_limits(struct store *s, int seed)
+{
+	if (seed % 2 == 1)
+		s->limits.dentry_hash_mask = 3;
+	if (seed % 3 != 0)
+		s->limits.sort_from = s->limits.sort_steps = 1;
+}
+
+static void set_version(uint32_t version)
+{
+	k.pos = (struct raft_pos){k.pos.index + 1, 1};
+	OK(store_set_version(k.s, k.pos, version, &k.err));
+	OK(store_set_version(k.twin, k.pos, version, &k.err));
+}
+
 START_TEST(test_any_keys_behave_like_a_sorted_dictionary)
 {
 	struct kit twin;
@@ -576,15 +595,18 @@ START_TEST(test_any_keys_behave_like_a_sorted_dictionary)
 	kit_open_memory(&twin);
 	kit_open_memory(&k);
 	k.twin = twin.s; /* it does not read, so its caches differ */
-	OK(store_set_version(twin.s, (struct raft_pos){1, 1}, FS_VERSION_MAX, &k.err));
-	raise_version();
+	set_version(_i % 3 == 2 ? FS_VERSION_0_2 : FS_VERSION_MAX);
 	become("admin");
-	if (_i % 2 == 1)
-		k.s->limits.dentry_hash_mask = twin.s->limits.dentry_hash_mask = 3;
+	set_limits(k.s, _i);
+	set_limits(twin.s, _i);
 	next_event = store_history_find(k.s, 0);
-	for (unsigned step = 0; step < 3000; step++) {
+	for (unsigned step = 0; step < 4000; step++) {
 		const uint64_t what = rng_below(&rng, 100);
 
+		if (step == 1000)
+			set_version(FS_VERSION_MAX);
+		if (step % 20 == 0)
+			OK(administer(&(struct fs_op){.kind = FS_OP_TRIM}));
 		if (step % 100 == 0)
 			renew_lease();
 		else if (what < 2)

@@ -1,6 +1,7 @@
-/* Finds the keys in a range. Names are stored in the order of their hashes, so a search lists each
- * directory that can contain a key of the range, and the table of keys. A budget limits this work. The costs are the same
- * on all nodes, so all nodes refuse the same requests. */
+/* Finds the keys in a range, in each directory that can contain one, and in the table of keys. Of a
+ * sorted directory (../names/sorted.h), a search reads only the names in the range. It lists any other
+ * directory completely. A budget limits this work. The costs are the same on all nodes, so all nodes
+ * refuse the same requests. */
 #include "search.h"
 
 #include <errno.h>
@@ -8,6 +9,8 @@
 #include <string.h>
 #include <sys/stat.h>
 #include "../../base/mem.h"
+#include "../lifetime/load.h"
+#include "../names/sorted.h"
 #include "../names/table_lookup.h"
 #include "path.h"
 
@@ -89,14 +92,20 @@ static int add_entry(struct store_search *q, const struct etcd_range *range,
 	return store_search_spend(q, 1 + path.len / PATH_BYTES_PER_COST);
 }
 
-static int list_dir(struct store *s, struct store_search *q, const struct etcd_range *range,
-                    struct store_found dir)
+/* The search in one directory, or in the table of keys. */
+struct dir_search {
+	struct store_search *q;
+	const struct etcd_range *range;
+	struct store_found dir;
+	uint64_t names; /* read from its trie */
+};
+
+static int list_all_names(struct store *s, const struct dir_search *ds)
 {
-	const struct record_key prefix = record_prefix_of(RECORD_DENTRY, dir.ino);
+	const struct record_key prefix = record_prefix_of(RECORD_DENTRY, ds->dir.ino);
 	struct record_dentry d;
 	struct store_walk w;
-	const size_t paths_before = q->paths.len;
-	int rc = store_search_spend(q, COST_OF_DIR);
+	int rc = 0;
 
 	store_walk_open(s, &w, &prefix, NULL);
 	while (rc == 0 && (rc = store_walk_next(s, &w)) > 0) {
@@ -105,9 +114,93 @@ static int list_dir(struct store *s, struct store_search *q, const struct etcd_r
 		if (bad != NULL)
 			rc = store_fail_record(s, w.key_bytes, bad);
 		else
-			rc = d.ino != 0 ? add_entry(q, range, &dir, &d) : 0;
+			rc = d.ino != 0 ? add_entry(ds->q, ds->range, &ds->dir, &d) : 0;
 	}
 	store_walk_close(&w);
+	return rc;
+}
+
+static int add_sorted_entry(struct store *s, const struct trie_entry *e, void *dir_search)
+{
+	struct dir_search *ds = dir_search;
+	struct record_dentry d = {e->ino, e->type, e->text, e->since, .spelling = e->spelling};
+
+	d.name.len -= S_ISDIR((uint32_t)e->type << 12); /* the slash */
+	if (d.name.len > FS_NAME_BYTES_MAX)
+		return store_fail(s, RFS_ECORRUPT, "a sorted name in directory %llu is too long",
+		                  (unsigned long long)ds->dir.ino);
+	ds->names++;
+	return add_entry(ds->q, ds->range, &ds->dir, &d);
+}
+
+/* Whether the bound of a range is a key below the directory `dir`. *rest is what follows its path. */
+static bool is_in_dir(struct fs_str bound, enum etcd_spelling spelling, struct fs_str dir,
+                      struct fs_str *rest)
+{
+	*rest = etcd_path_of(bound);
+	return etcd_spelling_of(bound) == spelling &&
+	       (dir.len == 0 || store_key_is_below(*rest, dir, rest));
+}
+
+/* The names of a directory that can be in a range, or above one of its keys. The range overlaps the
+ * directory. If it can have keys of both spellings, the span has all names. */
+static struct trie_span span_in_dir(const struct etcd_range *range, struct fs_str dir)
+{
+	const bool is_endless = etcd_range_is_endless(range);
+	const enum etcd_spelling spelling = is_endless && fs_str_cmp(range->key, FS_STR("0")) >= 0
+	                                            ? ETCD_BARE
+	                                            : etcd_range_spelling(&(struct etcd_range){
+	                                                      range->key, range->end, ETCD_EXACT});
+	struct trie_span span;
+	const char *slash;
+
+	span.is_endless = !is_in_dir(range->end, spelling, dir, &span.to) || is_endless;
+	if (!is_in_dir(range->key, spelling, dir, &span.from))
+		span.from.len = 0;
+	if (span.from.len > 0 && (slash = memchr(span.from.p, '/', span.from.len)) != NULL)
+		span.from.len = (uint32_t)(slash - span.from.p) + 1;
+	return span;
+}
+
+/* Call this before listing a directory that should be sorted. -E2BIG: the budget cannot suffice, or
+ * the change must wait. Listing in the meantime would slow down the log entries that sort. */
+static int meet_unsorted(struct store *s, struct store_search *q, const struct store_inode *dir)
+{
+	const bool waits = q->can_wait && dir->entries >= s->limits.sort_from &&
+	                   store_sorted_has_begun(s, dir->attr.ino);
+
+	q->unsorted = dir->attr.ino;
+	return waits || dir->entries > q->budget ? -E2BIG : 0;
+}
+
+static int search_names(struct store *s, struct dir_search *ds)
+{
+	struct store_search *q = ds->q;
+	const struct trie_span span = span_in_dir(ds->range, store_found_path(q, &ds->dir));
+	struct store_inode dir;
+	int rc;
+
+	if (span.from.len == 0 && span.is_endless)
+		return list_all_names(s, ds);
+	if (store_inode_load(s, ds->dir.ino, STORE_FAILED, &dir) != 0)
+		return STORE_FAILED;
+	if (dir.entries < s->limits.sort_from)
+		return list_all_names(s, ds);
+	if (!store_sorted_is_ready(s, ds->dir.ino))
+		return (rc = meet_unsorted(s, q, &dir)) != 0 ? rc : list_all_names(s, ds);
+	rc = store_trie_each(s, ds->dir.ino, span, add_sorted_entry, ds);
+	q->has_others |= ds->names < dir.entries;
+	return rc;
+}
+
+static int list_dir(struct store *s, struct store_search *q, const struct etcd_range *range,
+                    struct store_found dir)
+{
+	const size_t paths_before = q->paths.len;
+	int rc = store_search_spend(q, COST_OF_DIR);
+
+	if (rc == 0)
+		rc = search_names(s, &(struct dir_search){q, range, .dir = dir});
 	s->path_bytes += q->paths.len - paths_before;
 	return rc;
 }
@@ -135,20 +228,30 @@ int store_search_dir(struct store *s, struct store_search *q, uint64_t dir, stru
 	return list_found_dirs(s, q, &(struct etcd_range){.end = FS_STR("\0")});
 }
 
-struct table_search {
-	struct store_search *q;
-	const struct etcd_range *range;
-};
-
-static int add_table_entry(struct store *s, const struct record_dentry *d, void *table_search)
+static int add_table_entry(struct store *s, const struct record_dentry *d, void *dir_search)
 {
-	const struct table_search *t = table_search;
+	const struct dir_search *t = dir_search;
 	const struct store_found f = {d->ino, d->since, .spelling = d->spelling, .in_table = true};
 
 	if (!add_key(t->q, t->range, f, d->key))
 		return store_search_spend(t->q, 1 + d->key.len / PASSED_BYTES_PER_COST);
 	s->path_bytes += d->key.len;
 	return store_search_spend(t->q, 1 + d->key.len / VALUE_BYTES_PER_COST);
+}
+
+static int search_table(struct store *s, struct store_search *q, const struct etcd_range *range)
+{
+	const struct trie_span span = {range->key, range->end, etcd_range_is_endless(range)};
+	const uint64_t ino = store_paths_table(s);
+	struct store_inode table;
+
+	if (ino != 0 && !store_sorted_is_ready(s, ino)) {
+		if (store_inode_load(s, ino, STORE_FAILED, &table) != 0)
+			return STORE_FAILED;
+		if (meet_unsorted(s, q, &table) != 0)
+			return -E2BIG;
+	}
+	return store_table_each(s, span, add_table_entry, &(struct dir_search){q, .range = range});
 }
 
 static int find_one_key(struct store *s, struct store_search *q, const struct etcd_range *range)
@@ -178,8 +281,7 @@ int store_search_range(struct store *s, struct store_search *q, const struct etc
 	    S_ISDIR(p.slot.type))
 		add_found(q, &q->dirs, (struct store_found){p.slot.ino, .since = p.since}, top);
 	rc = list_found_dirs(s, q, range);
-	return rc != 0 ? rc
-	               : store_table_each(s, add_table_entry, &(struct table_search){q, range});
+	return rc != 0 ? rc : search_table(s, q, range);
 }
 
 static int compare_shown(const void *left, const void *right, void *q)

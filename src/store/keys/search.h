@@ -34,6 +34,9 @@ struct store_search {
 	struct store_found_list keys, dirs; /* `dirs`: all directories that were listed */
 	/* the search saw entries other than its keys and directories, such as symlinks */
 	bool has_others;
+	/* The last directory that any of the searches would not have listed if it were sorted; 0: none. */
+	uint64_t unsorted;
+	bool can_wait; /* the caller may set this: fail while that directory is being sorted */
 	struct buf paths;
 };
 

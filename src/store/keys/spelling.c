@@ -81,6 +81,6 @@ int store_spelling_check_tree(struct store *s, const struct store_inode *moved,
 	if (moved->entries == 0 || store_paths_table(s) == 0 || !store_path_of(s, to, &path) ||
 	    path.text.len == 0)
 		return store_status(s);
-	return store_table_each(s, check_table_key,
-	                        &(struct moved_tree){moved->attr.ino, path.text});
+	return store_table_each_below(s, path.text, check_table_key,
+	                              &(struct moved_tree){moved->attr.ino, path.text});
 }

@@ -9,6 +9,7 @@
 #include "../names/dir.h"
 #include "../names/names.h"
 #include "../names/report.h"
+#include "../names/sorted.h"
 #include "naming.h"
 #include "path.h"
 
@@ -35,6 +36,7 @@ static int load_table(struct store *s, struct store_inode *table)
 	store_inode_init(s, table, &root, S_IFDIR | 0755, 0, 0);
 	store_add_name(s, &root, &slot, FS_STR(KEY_TABLE_NAME), table);
 	store_paths_forget(s);
+	store_sorted_request(s, table->attr.ino);
 	return store_status(s);
 }
 

@@ -6,6 +6,7 @@
 #include "../inodes/quota.h"
 #include "../inodes/xattr.h"
 #include "../names/dir_paths.h"
+#include "../names/sorted.h"
 #include "../records/notes.h"
 
 void store_inode_free(struct store *s, struct store_inode *n)
@@ -13,10 +14,12 @@ void store_inode_free(struct store *s, struct store_inode *n)
 	struct record_key k = record_key(RECORD_INODE, n->attr.ino, 0);
 	int64_t bytes = S_ISREG(n->attr.mode) ? (int64_t)n->attr.size : 0;
 
-	if (S_ISREG(n->attr.mode))
+	if (S_ISREG(n->attr.mode)) {
 		store_file_clear(s, n);
-	else if (S_ISDIR(n->attr.mode))
+	} else if (S_ISDIR(n->attr.mode)) {
 		store_paths_remove_dir(s, n->attr.ino);
+		store_sorted_forget(s, n->attr.ino);
+	}
 	store_xattr_clear(s, n);
 	store_quota_root_gone(s, n);
 	store_quota_count(s, n->quota, -1, -bytes);

@@ -22,6 +22,7 @@
 #include "../names/dir_paths.h"
 #include "../names/names.h"
 #include "../names/report.h"
+#include "../names/sorted.h"
 #include "free.h"
 #include "orphan.h"
 #include "../records/notes.h"
@@ -51,6 +52,7 @@ static int remove_name(struct store *s, const struct store_walk *w, struct store
 		store_name_unlink(
 		        s, n,
 		        &(struct store_name){w->key.first, w->key.second, d.since, .text = d.name});
+	store_sorted_update(s, w->key.first, w->key.second, (struct engine_bytes){0});
 	store_state_del(s, &k); /* d.name is in this record, so it is invalid from here on */
 	/* A search at a point needs the placeholders, too. They have nothing that a mode must omit. */
 	store_note(s, RECORD_DENTRY, w->key.first, w->key.second,

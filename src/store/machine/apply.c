@@ -51,7 +51,7 @@ static void apply_command(struct store *s, const struct store_cmd *cmd, struct f
 	s->notes->is_visible = !fs_op_has(cmd->op->kind, FS_TIDIES);
 	if (res->err == 0)
 		res->err = store_execute(s, cmd->op, true, res);
-	if (s->fail.code == 0)
+	if (s->fail.code == 0 && res->err != RFS_EBUSYLIMIT)
 		store_session_leave(s, cmd, res, &ticket);
 }
 

@@ -17,6 +17,7 @@
 #include "../lifetime/tree.h"
 #include "../names/dir_paths.h"
 #include "../names/report.h"
+#include "../names/sorted.h"
 #include "../ops/roster.h"
 #include "../past/points.h"
 #include "../records/authors.h"
@@ -64,6 +65,8 @@ static const struct store_limits default_limits = {
         .dentry_hash_mask = STORE_DENTRY_HASH_MASK,
         .read_budget = STORE_READ_BUDGET,
         .past_steps = STORE_PAST_STEPS,
+        .sort_from = STORE_SORT_FROM,
+        .sort_steps = STORE_SORT_STEPS,
 };
 
 /* ---- open and close ---- */
@@ -178,7 +181,8 @@ static int load_state(struct store *s)
 {
 	int rc = load_meta(s);
 
-	if (rc < 0 || load_tables(s) != 0 || store_history_load(s) != 0)
+	if (rc < 0 || load_tables(s) != 0 || store_sorted_load(s) != 0 ||
+	    store_history_load(s) != 0)
 		return STORE_FAILED;
 	return rc == 0 ? create_state(s) : 0;
 }
@@ -299,6 +303,7 @@ struct store *store_reader_open(struct store *s)
 	reader->is_reader = true;
 	reader->m = s->m;
 	reader->opts.version_max = s->opts.version_max;
+	reader->sorted = s->sorted;
 	reader->limits = s->limits;
 	reader->limits.read_budget = STORE_READER_BUDGET;
 	buf_put(&reader->zones->bytes, s->zones->bytes.data, s->zones->bytes.len);

@@ -18,6 +18,7 @@
 #include "../lifetime/tree.h"
 #include "../ops/roster.h"
 #include "../names/names.h"
+#include "../names/sorted.h"
 #include "../names/table_lookup.h"
 #include "../records/parts.h"
 #include "../records/steady.h"
@@ -75,6 +76,7 @@ struct verify {
 	 * derived records that must exist, and of those that were found. */
 	uint64_t derived_expected, derived_found;
 	uint64_t owned_left; /* number of U records still expected for the current session */
+	uint64_t sorted_balance;
 	struct store_counts counts;
 	/* the previous D record */
 	uint64_t last_dir, last_cookie;
@@ -358,7 +360,16 @@ static const char *check_dentry_record(struct verify *v, const struct store_walk
 	if (cookie - cookie % STORE_DENTRY_ORDINALS != store_dir_cookie(v->s, d.name))
 		return "the key of this record does not match the hash of the name";
 	bad = check_table_name(v, w->key.first, &d);
+	if (bad == NULL)
+		bad = store_sorted_check_name(v->s, w, &v->sorted_balance);
 	return bad != NULL ? bad : add_name(v, w, &d);
+}
+
+static const char *check_sorted_record(struct verify *v, const struct store_walk *w)
+{
+	if (w->key.first == 0 && !S_ISDIR(seen_of(v, w->key.second)->attr.mode))
+		return "this sorted directory does not exist";
+	return store_sorted_check_record(v->s, w, &v->sorted_balance);
 }
 
 static const char *check_orphan_record(struct verify *v, const struct store_walk *w)
@@ -496,6 +507,7 @@ static const char *check_record(struct store *s, const struct store_walk *w, voi
 	        [RECORD_STEADY] = check_steady_record,
 	        [RECORD_FREEING] = check_freeing_record,
 	        [RECORD_INODE] = check_inode_record,
+	        [RECORD_SORTED] = check_sorted_record,
 	        [RECORD_MEMBERSHIP] = check_membership_record,
 	        [RECORD_ROSTER] = check_roster_record,
 	        [RECORD_LINGER] = check_linger_record,
@@ -741,6 +753,8 @@ static int check_totals(struct verify *v)
 	if (v->owned_left != 0)
 		store_fail(v->s, RFS_ECORRUPT,
 		           "the stored number of files that a session owns is wrong");
+	if (v->sorted_balance != 0)
+		store_fail(v->s, RFS_ECORRUPT, "there are sorted names that are in no directory");
 	check_equal(v->s, "digest", m->digest, v->digest);
 	check_equal(v->s, "checksum of the records derived from other records", v->derived_found,
 	            v->derived_expected);

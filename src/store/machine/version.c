@@ -2,6 +2,8 @@
  * of a new version from the same position on. */
 #include "version.h"
 
+#include "../names/dir_paths.h"
+#include "../names/sorted.h"
 #include "apply.h"
 
 static void check_supported(struct store *s, uint64_t version)
@@ -24,6 +26,8 @@ int store_set_version(struct store *s, struct raft_pos pos, uint32_t version, st
 	if (version > s->version && s->fail.code == 0) {
 		s->version = version;
 		store_state_put_numbers(s, &k, &s->version, sizeof(s->version));
+		if (store_paths_table(s) != 0)
+			store_sorted_request(s, store_paths_table(s));
 	}
 	return store_end(s, err);
 }

@@ -5,6 +5,7 @@
 #include "../../base/check.h"
 #include "../inodes/inode.h"
 #include "dir_paths.h"
+#include "sorted.h"
 #include "../records/notes.h"
 
 void store_dir_put(struct store *s, uint64_t dir, uint64_t cookie, const struct record_dentry *d)
@@ -15,6 +16,7 @@ void store_dir_put(struct store *s, uint64_t dir, uint64_t cookie, const struct 
 		store_paths_forget(s);
 	buf_clear(&s->rec);
 	record_put_dentry(&s->rec, d);
+	store_sorted_update(s, dir, cookie, (struct engine_bytes){s->rec.data, s->rec.len});
 	store_state_put(s, &k, s->rec.data, s->rec.len);
 }
 
@@ -70,6 +72,7 @@ void store_dir_remove(struct store *s, struct store_inode *dir, const struct sto
 		store_note(s, RECORD_DENTRY, ino, cookie, dir->zone);
 		return;
 	}
+	store_sorted_update(s, ino, cookie, (struct engine_bytes){0});
 	do {
 		k = record_key(RECORD_DENTRY, ino, cookie);
 		store_state_del(s, &k);

@@ -1,7 +1,9 @@
-/* Reads the table of keys. Its names are stored by their hashes, like those of any directory. */
+/* Reads the table of keys. Its names are stored by their hashes, like those of any directory. Its
+ * keys are also sorted (sorted.h). */
 #include "table_lookup.h"
 
 #include <string.h>
+#include "sorted.h"
 
 int store_table_lookup(struct store *s, struct fs_str path, enum etcd_spelling spelling,
                        char name[FS_NAME_BYTES_MAX], struct store_path *out)
@@ -30,16 +32,13 @@ bool store_table_has(struct store *s, struct fs_str path, enum etcd_spelling spe
 	       (store_table_has(s, path, ETCD_BARE) || store_table_has(s, path, ETCD_SLASH));
 }
 
-int store_table_each(struct store *s, store_table_fn *each, void *ctx)
+static int list_table(struct store *s, uint64_t table, store_table_fn *each, void *ctx)
 {
-	const uint64_t table = store_paths_table(s);
 	const struct record_key prefix = record_prefix_of(RECORD_DENTRY, table);
 	struct record_dentry d;
 	struct store_walk w;
 	int rc = 0;
 
-	if (table == 0)
-		return store_status(s);
 	store_walk_open(s, &w, &prefix, NULL);
 	while (rc == 0 && (rc = store_walk_next(s, &w)) > 0) {
 		const char *bad = record_get_dentry(w.value, &d);
@@ -50,6 +49,58 @@ int store_table_each(struct store *s, store_table_fn *each, void *ctx)
 			rc = d.ino != 0 ? each(s, &d, ctx) : 0;
 	}
 	store_walk_close(&w);
+	return rc;
+}
+
+struct table_walk {
+	store_table_fn *each;
+	void *ctx;
+};
+
+static int visit_sorted_key(struct store *s, const struct trie_entry *e, void *table_walk)
+{
+	const struct table_walk *t = table_walk;
+	const struct record_dentry d = {e->ino,
+	                                e->type,
+	                                .since = e->since,
+	                                .spelling = e->spelling,
+	                                .in_table = true,
+	                                .key = etcd_path_of(e->text)};
+
+	return t->each(s, &d, t->ctx);
+}
+
+int store_table_each(struct store *s, struct trie_span span, store_table_fn *each, void *ctx)
+{
+	const uint64_t table = store_paths_table(s);
+
+	if (table == 0)
+		return store_status(s);
+	return store_sorted_is_ready(s, table) ? store_trie_each(s, table, span, visit_sorted_key,
+	                                                         &(struct table_walk){each, ctx})
+	                                       : list_table(s, table, each, ctx);
+}
+
+/* The keys below "a" are those from "/a/" up to "/a0", and those from "a/" up to "a0". */
+int store_table_each_below(struct store *s, struct fs_str dir, store_table_fn *each, void *ctx)
+{
+	char from[FS_PATH_BYTES_MAX + 2] = "/", to[FS_PATH_BYTES_MAX + 2] = "/";
+	int rc = 0;
+
+	if (dir.len == 0 || dir.len > FS_PATH_BYTES_MAX ||
+	    !store_sorted_is_ready(s, store_paths_table(s)))
+		return store_table_each(s, (struct trie_span){.is_endless = true}, each, ctx);
+	memcpy(from + 1, dir.p, dir.len);
+	memcpy(to + 1, dir.p, dir.len);
+	from[dir.len + 1] = '/';
+	to[dir.len + 1] = '0';
+	for (uint32_t skip = 0; rc == 0 && skip <= 1; skip++) {
+		const uint32_t len = dir.len + 2 - skip;
+
+		rc = store_table_each(
+		        s, (struct trie_span){{from + skip, len}, {to + skip, len}, false}, each,
+		        ctx);
+	}
 	return rc;
 }
 

@@ -9,6 +9,8 @@
 #include "../../base/mem.h"
 #include "../history.h"
 #include "../keys/search.h"
+#include "../lifetime/load.h"
+#include "../names/sorted.h"
 #include "../past/points.h"
 #include "etcd_delete.h"
 #include "etcd_put.h"
@@ -129,6 +131,18 @@ static bool concerns_keys(const struct plan *p)
 	return p->number > 1 || (p->n == 1 && p->chosen[0].step.kind != ETCD_TXN);
 }
 
+/* Sort the directory that has made a change expensive, unless the change has removed it. If the
+ * change has failed for its cost, the client sends it again until the directory is sorted. */
+static int sort_searched_dir(struct store *s, uint64_t ino, int rc)
+{
+	struct store_inode dir;
+
+	if (ino == 0 || s->version < FS_VERSION_0_3 || store_inode_load(s, ino, -ENOENT, &dir) != 0)
+		return rc;
+	store_sorted_request(s, ino);
+	return rc == -E2BIG ? RFS_EBUSYLIMIT : rc;
+}
+
 static int execute_request(struct store *s, struct store_request rq, struct fs_result *res)
 {
 	struct plan p = {rq, .steps = reader_of(rq.op->etcd.steps, rq.op->etcd.steps_len)};
@@ -148,6 +162,8 @@ static int execute_request(struct store *s, struct store_request rq, struct fs_r
 	for (size_t i = 0; rc == 0 && i < p.n; i++)
 		if (p.chosen[i].step.kind == ETCD_PUT && !p.chosen[i].step.ignore_value)
 			store_past_note_value(s, p.chosen[i].step.value.len);
+	if (rq.search.can_wait)
+		rc = sort_searched_dir(s, p.rq.search.unsorted, rc);
 	if (rc == 0 || rc == -EACCES) {
 		res->data = s->out.data;
 		res->data_len = (uint32_t)s->out.len;
@@ -163,10 +179,11 @@ int store_op_etcd_change(struct store *s, const struct fs_op *op, struct fs_resu
 	uint32_t bytes_max =
 	        op->etcd.is_large != 0 ? ETCD_LARGE_RESULT_BYTES_MAX : ETCD_RESULT_BYTES_MAX;
 
-	return execute_request(s,
-	                       (struct store_request){op, .search.budget = ETCD_SEARCHED_MAX,
-	                                              .bytes_max = bytes_max},
-	                       res);
+	return execute_request(
+	        s,
+	        (struct store_request){op, .search = {ETCD_SEARCHED_MAX, .can_wait = true},
+	                               .bytes_max = bytes_max},
+	        res);
 }
 
 int store_op_etcd_read(struct store *s, const struct fs_op *op, struct fs_result *res)

@@ -1,5 +1,5 @@
 /* The operations TRIM and FREE, which the leader adds to the log when it is time to free removed
- * files. */
+ * files, or to sort the names of a directory. */
 #include "op_trim.h"
 
 #include <errno.h>
@@ -7,6 +7,7 @@
 #include "../lifetime/linger.h"
 #include "../lifetime/old_chunks.h"
 #include "../lifetime/tree.h"
+#include "../names/sorted.h"
 #include "../records/notes.h"
 
 int store_op_trim(struct store *s, const struct fs_op *op, struct fs_result *res)
@@ -21,6 +22,7 @@ int store_op_trim(struct store *s, const struct fs_op *op, struct fs_result *res
 	store_departing_finish_some(s);
 	store_tree_free_some(s, (s->limits.tree_freed_max + slower - 1) / slower);
 	store_content_free_some(s, STORE_FREED_TRIMMED);
+	store_sorted_continue(s);
 	return 0;
 }
 

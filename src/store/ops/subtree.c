@@ -88,13 +88,17 @@ struct table_members {
 };
 
 /* A key of the table stays in its quota when the quota's directory is renamed. */
+static bool is_by_quota(const struct table_members *t)
+{
+	return !t->all->within_zone && t->top.quota != 0;
+}
+
 static int add_table_key(struct store *s, const struct record_dentry *d, void *table_members)
 {
 	const struct table_members *t = table_members;
-	const bool by_quota = !t->all->within_zone && t->top.quota != 0;
 	struct store_inode n;
 
-	if (!by_quota && !store_key_is_below(d->key, t->path.text, &(struct fs_str){0}))
+	if (!is_by_quota(t) && !store_key_is_below(d->key, t->path.text, &(struct fs_str){0}))
 		return 0;
 	if (store_inode_load(s, d->ino, STORE_FAILED, &n) != 0)
 		return STORE_FAILED;
@@ -112,7 +116,8 @@ static int add_table_keys(struct store *s, uint64_t top, struct store_subtree *a
 	    store_names_load(s, &t.top, &name, 1) != 1 || !store_path_of(s, &name.name, &t.path) ||
 	    t.path.text.len == 0)
 		return store_status(s);
-	return store_table_each(s, add_table_key, &t);
+	return store_table_each_below(s, is_by_quota(&t) ? FS_STR("") : t.path.text, add_table_key,
+	                              &t);
 }
 
 /* The top directory does not count, because it may be much older than the others. */

@@ -58,16 +58,15 @@ static const struct access_dir *zone_top_of(const struct access_dir *dir)
 /* ---- checks ---- */
 
 /* A key in the table of keys keeps its path, so it would change its zone. */
-static int refuse_table_key(struct store *s, const struct record_dentry *d, void *dir_move)
+static int refuse_table_key(struct store *s, const struct record_dentry *d, void *dir)
 {
-	const struct dir_move *m = dir_move;
-	struct fs_str rest;
-
 	(void)s;
-	return store_key_is_below(d->key, m->top->path, &rest) ||
-	                       (m->to.text.len > 0 && store_key_is_below(d->key, m->to.text, &rest))
-	               ? -EBUSY
-	               : 0;
+	return store_key_is_below(d->key, *(struct fs_str *)dir, &(struct fs_str){0}) ? -EBUSY : 0;
+}
+
+static int refuse_table_keys(struct store *s, struct fs_str dir)
+{
+	return store_table_each_below(s, dir, refuse_table_key, &dir);
 }
 
 /* Whether a zone may inherit its rules and its mode of the history from `parent` instead. */
@@ -89,6 +88,7 @@ static int begin_move(struct store *s, const struct store_zone_move *from, struc
 	const struct access_table *t = store_access_table(s);
 	const struct access_dir *parent;
 	struct store_inode dir;
+	int rc;
 
 	m->top = access_find_ino(t, from->n->attr.ino);
 	m->leaves_zone = true;
@@ -105,7 +105,8 @@ static int begin_move(struct store *s, const struct store_zone_move *from, struc
 		if (m->leaves_zone && !may_adopt(s, m->top, parent))
 			return -EBUSY;
 	}
-	return store_table_each(s, refuse_table_key, m);
+	rc = refuse_table_keys(s, m->top->path);
+	return rc == 0 && m->to.text.len > 0 ? refuse_table_keys(s, m->to.text) : rc;
 }
 
 /* ---- the draft ---- */

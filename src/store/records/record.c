@@ -10,7 +10,7 @@
 
 /* ---- keys ---- */
 
-static const char kinds[] = "ABCDEFGHIKLMNOPQRSTUVWXYZcdijmnpsx"; /* enum record_kind */
+static const char kinds[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZcdijmnpsx"; /* enum record_kind */
 
 /* A number below KEY_SMALL_END is one byte. A larger one is the byte KEY_SMALL_END - 1 + n, and then
  * its n big-endian bytes without leading zeros. So keys sort like their numbers. */

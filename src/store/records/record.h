@@ -37,6 +37,7 @@ enum record_kind {
 	RECORD_MEMBERSHIP = 'G',
 	RECORD_ROSTER = 'H',
 	RECORD_INODE = 'I',
+	RECORD_SORTED = 'J',
 	RECORD_LOCK = 'K',
 	RECORD_LINGER = 'L',
 	RECORD_META = 'M',

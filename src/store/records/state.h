@@ -64,6 +64,11 @@ struct store {
 	unsigned next_recent;            /* the place for the next one */
 	uint64_t path_steps, path_bytes; /* for store_work(): cached names used, bytes copied */
 
+	struct {
+		uint64_t filter; /* bit number (inode % 64) is set for each sorted directory */
+		bool has_work;   /* false: no directory is partly sorted */
+	} sorted;                /* see names/sorted.h */
+
 	struct buf rec;   /* a record that is being written */
 	struct buf out;   /* the data of a result */
 	struct buf value; /* the value of a key */

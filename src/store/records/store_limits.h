@@ -26,6 +26,8 @@
 #define STORE_TREE_BESIDE    8u
 #define STORE_KEYS_AT_ONCE   1024u /* further keys of a removal become departing files */
 #define STORE_PAST_STEPS     512u  /* one PAST_DROP command deletes about this many images */
+#define STORE_SORT_FROM      4096u /* an ordinary directory with fewer names is not sorted */
+#define STORE_SORT_STEPS     512u  /* one command sorts this many names */
 /* A request for a lock that would exceed one of these limits fails with -ENOLCK. */
 #define STORE_LOCKS_SESSION_MAX 65536u /* maximum for a session: held locks and waiting requests */
 #define STORE_LOCKS_INODE_MAX   8192u  /* maximum for an inode: held locks */
@@ -44,7 +46,7 @@ struct store_limits {
 	uint32_t tree_at_once, tree_freed_max, tree_beside, keys_at_once;
 	uint64_t dentry_hash_mask; /* the bits of a name's hash that are used; few in tests */
 	uint64_t read_budget;
-	uint32_t past_steps;
+	uint32_t past_steps, sort_from, sort_steps;
 };
 
 #endif

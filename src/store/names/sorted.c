@@ -1,0 +1,199 @@
+/* Builds the tries of directories, and keeps them equal to the D records.
+ *
+ * Each such directory has a record with its *progress*: the trie has exactly the names with lower
+ * cookies. So a change of a name knows whether it concerns the trie, and any node can continue.
+ * s->sorted only avoids reads of these records, so it need not be equal on all nodes, or be undone. */
+#include "sorted.h"
+
+#include <sys/stat.h>
+
+#define ALL_SORTED     UINT64_MAX /* as a progress */
+#define BYTES_PER_STEP 256u       /* a longer string counts as several names */
+
+/* ---- progress ---- */
+
+static uint64_t filter_bit(uint64_t dir)
+{
+	return 1ull << dir % 64;
+}
+
+/* 0: nobody has asked to sort the directory. */
+static uint64_t load_progress(struct store *s, uint64_t dir)
+{
+	uint64_t progress = 0;
+
+	if ((s->sorted.filter & filter_bit(dir)) != 0) {
+		const struct record_key k = record_key(RECORD_SORTED, 0, dir);
+
+		(void)store_state_get_numbers(s, &k, &progress, sizeof(progress));
+	}
+	return progress;
+}
+
+static void note_progress(struct store *s, uint64_t dir, uint64_t progress)
+{
+	s->sorted.filter |= filter_bit(dir);
+	s->sorted.has_work |= progress != ALL_SORTED;
+}
+
+static const char *read_progress(struct store *s, const struct store_walk *w, void *unfinished_dir)
+{
+	uint64_t progress = 0;
+	const char *bad = record_get_numbers(w->value, &progress, sizeof(progress));
+
+	note_progress(s, w->key.second, progress);
+	if (progress != ALL_SORTED)
+		*(uint64_t *)unfinished_dir = w->key.second;
+	return bad;
+}
+
+/* Set s->sorted from the records. Returns a directory that is not completely sorted; 0: none. */
+static uint64_t find_unfinished(struct store *s)
+{
+	const struct record_key prefix = record_prefix_of(RECORD_SORTED, 0);
+	uint64_t dir = 0;
+
+	s->sorted.has_work = false;
+	(void)store_each_record(s, &prefix, read_progress, &dir);
+	return dir;
+}
+
+int store_sorted_load(struct store *s)
+{
+	(void)find_unfinished(s);
+	return store_status(s);
+}
+
+bool store_sorted_has_begun(struct store *s, uint64_t dir)
+{
+	return load_progress(s, dir) != 0;
+}
+
+bool store_sorted_is_ready(struct store *s, uint64_t dir)
+{
+	return load_progress(s, dir) == ALL_SORTED;
+}
+
+void store_sorted_forget(struct store *s, uint64_t dir)
+{
+	const struct record_key k = record_key(RECORD_SORTED, 0, dir);
+
+	if (load_progress(s, dir) != 0)
+		store_state_del(s, &k);
+}
+
+/* ---- names ---- */
+
+/* Make the entry for the value of a D record. Its string is in `text`. false: it has no name. */
+static bool make_entry(struct store *s, struct engine_bytes value, struct buf *text,
+                       struct trie_entry *e)
+{
+	struct record_dentry d;
+	const char *bad = record_get_dentry(value, &d);
+
+	if (bad != NULL)
+		store_fail(s, RFS_ECORRUPT, "a name in a sorted directory: %s", bad);
+	if (bad != NULL || d.ino == 0)
+		return false;
+	buf_clear(text);
+	if (d.in_table)
+		record_put_table_key(text, &d);
+	else
+		buf_put(text, d.name.p, d.name.len);
+	if (S_ISDIR((uint32_t)d.type << 12))
+		buf_put_u8(text, '/');
+	*e = (struct trie_entry){{(const char *)text->data, (uint32_t)text->len},
+	                         d.ino,
+	                         d.since,
+	                         d.type,
+	                         d.spelling};
+	return true;
+}
+
+void store_sorted_update(struct store *s, uint64_t dir, uint64_t cookie, struct engine_bytes value)
+{
+	struct engine_bytes old;
+	struct buf text = {0};
+	struct trie_entry e;
+	struct record_key k;
+
+	if (cookie >= load_progress(s, dir))
+		return;
+	k = record_key(RECORD_DENTRY, dir, cookie);
+	if (store_state_get(s, &k, &old) == 1 && make_entry(s, old, &text, &e))
+		store_trie_remove(s, dir, e.text);
+	if (value.len > 0 && make_entry(s, value, &text, &e))
+		store_trie_add(s, dir, &e);
+	buf_free(&text);
+}
+
+/* Add some names from the cookie `progress` on to the trie. Returns the new progress. */
+static uint64_t sort_names(struct store *s, uint64_t dir, uint64_t progress)
+{
+	const struct record_key prefix = record_prefix_of(RECORD_DENTRY, dir),
+	                        from = record_key(RECORD_DENTRY, dir, progress);
+	struct buf text = {0};
+	struct trie_entry e;
+	struct store_walk w;
+	int rc;
+
+	store_walk_open(s, &w, &prefix, &from);
+	for (size_t done = 0; (rc = store_walk_next(s, &w)) > 0 && done < s->limits.sort_steps;
+	     done += 1 + text.len / BYTES_PER_STEP)
+		if (make_entry(s, w.value, &text, &e))
+			store_trie_add(s, dir, &e);
+	store_walk_close(&w);
+	buf_free(&text);
+	return rc > 0 ? w.key.second : ALL_SORTED;
+}
+
+void store_sorted_request(struct store *s, uint64_t dir)
+{
+	const struct record_key k = record_key(RECORD_SORTED, 0, dir);
+	uint64_t progress = load_progress(s, dir);
+
+	if (s->version < FS_VERSION_0_3 || progress == ALL_SORTED)
+		return;
+	progress = sort_names(s, dir, progress);
+	store_state_put_numbers(s, &k, &progress, sizeof(progress));
+	note_progress(s, dir, progress);
+}
+
+void store_sorted_continue(struct store *s)
+{
+	const uint64_t dir = s->sorted.has_work ? find_unfinished(s) : 0;
+
+	if (dir != 0)
+		store_sorted_request(s, dir);
+}
+
+bool store_has_to_sort(const struct store *s)
+{
+	return s->sorted.has_work;
+}
+
+/* ---- checks ---- */
+
+const char *store_sorted_check_name(struct store *s, const struct store_walk *w, uint64_t *balance)
+{
+	struct buf text = {0};
+	struct trie_entry e;
+	bool is_missing = false;
+
+	if (w->key.second < load_progress(s, w->key.first) && make_entry(s, w->value, &text, &e)) {
+		is_missing = !store_trie_has(s, w->key.first, &e);
+		++*balance;
+	}
+	buf_free(&text);
+	return is_missing ? "the sorted names of the directory do not contain this name" : NULL;
+}
+
+const char *store_sorted_check_record(struct store *s, const struct store_walk *w,
+                                      uint64_t *balance)
+{
+	bool is_entry = false;
+	const char *bad = w->key.first != 0 ? store_trie_check_record(s, w, &is_entry) : NULL;
+
+	*balance -= is_entry;
+	return bad;
+}

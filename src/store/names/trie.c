@@ -1,0 +1,356 @@
+/* A radix tree whose digits have seven bytes, because the engine's keys are short.
+ *
+ * A node is the set of records with the same first number. The second number is a *digit*: the next
+ * seven bytes of a string, so the engine keeps the records of a node sorted. A record is a *leaf* with
+ * the whole rest of one string, or a *link* with all further digits that the strings of a lower node
+ * share. Each node but the root has at least two records. So there are fewer nodes than strings,
+ * however long their common prefixes are. */
+#include "trie.h"
+
+#include <string.h>
+#include <sys/param.h>
+
+#define DIGIT_BYTES    7u
+#define TEXT_BYTES_MAX ETCD_REQUEST_BYTES_MAX
+
+struct item {
+	struct trie_entry entry; /* `text` begins with the record's digit; type 0: a link */
+	/* Links: the lower node, its number of records, and the XOR of their digits. If one record is
+	 * left, that is its digit. */
+	uint64_t node, count, digits;
+};
+
+/* ---- records ---- */
+
+/* The bytes and then their number, so that digits sort like strings. */
+static uint64_t digit_of(struct fs_str text)
+{
+	uint8_t bytes[DIGIT_BYTES + 1] = {[DIGIT_BYTES] = (uint8_t)MIN(text.len, DIGIT_BYTES)};
+
+	if (text.len > 0)
+		memcpy(bytes, text.p, bytes[DIGIT_BYTES]);
+	return get_be64(bytes);
+}
+
+static struct fs_str skip_bytes(struct fs_str text, uint32_t n)
+{
+	return n > 0 ? (struct fs_str){text.p + n, text.len - n} : text;
+}
+
+static bool is_link(const struct item *it)
+{
+	return it->entry.type == 0;
+}
+
+static const char *decode_item(struct engine_bytes v, uint64_t digit, struct item *it)
+{
+	struct reader r = reader_of(v.p, v.len);
+	struct trie_entry *e = &it->entry;
+
+	*it = (struct item){.entry.type = reader_u8(&r)};
+	if (is_link(it)) {
+		it->node = reader_varint(&r);
+		it->count = reader_varint(&r);
+		it->digits = reader_u64(&r);
+	} else {
+		e->ino = reader_varint(&r);
+		e->since = reader_varint(&r);
+		e->spelling = (enum etcd_spelling)reader_u8(&r);
+	}
+	if (r.bad)
+		return "too short";
+	e->text = (struct fs_str){(const char *)r.p, (uint32_t)reader_left(&r)};
+	if (digit_of(e->text) != digit || e->spelling > ETCD_NO_KEY)
+		return "the text or the spelling of a sorted name is wrong";
+	return is_link(it) && (it->count < 2 || e->text.len == 0 || e->text.len % DIGIT_BYTES != 0)
+	               ? "a link to sorted names is impossible"
+	               : NULL;
+}
+
+/* Read a record. Its text is in `copy`. false: there is none, or the store has failed. */
+static bool load_item(struct store *s, uint64_t node, uint64_t digit, struct buf *copy,
+                      struct item *it)
+{
+	const struct record_key k = record_key(RECORD_SORTED, node, digit);
+	struct engine_bytes v;
+	const char *bad;
+
+	if (store_state_get(s, &k, &v) != 1)
+		return false;
+	buf_clear(copy);
+	buf_put(copy, v.p, v.len);
+	bad = decode_item((struct engine_bytes){copy->data, copy->len}, digit, it);
+	if (bad != NULL)
+		store_fail_record(s, record_key_bytes(&k), bad);
+	return bad == NULL;
+}
+
+static void save_item(struct store *s, uint64_t node, const struct item *it)
+{
+	const struct record_key k = record_key(RECORD_SORTED, node, digit_of(it->entry.text));
+	struct buf b = {0};
+
+	buf_put_u8(&b, it->entry.type);
+	buf_put_varint(&b, is_link(it) ? it->node : it->entry.ino);
+	buf_put_varint(&b, is_link(it) ? it->count : it->entry.since);
+	if (is_link(it))
+		buf_put_u64(&b, it->digits);
+	else
+		buf_put_u8(&b, (uint8_t)it->entry.spelling);
+	buf_put(&b, it->entry.text.p, it->entry.text.len);
+	store_state_put(s, &k, b.data, b.len);
+	buf_free(&b);
+}
+
+static void delete_item(struct store *s, uint64_t node, uint64_t digit)
+{
+	const struct record_key k = record_key(RECORD_SORTED, node, digit);
+
+	store_state_del(s, &k);
+}
+
+/* ---- one string ---- */
+
+/* The lowest node in which a string is, or would be. */
+struct place {
+	uint64_t node, above; /* above: the node with `link`; 0: `node` is the root */
+	struct fs_str rest;   /* of the string */
+	bool is_taken;        /* `item` has the same digit as `rest` */
+	struct item link, item;
+	struct buf link_copy, item_copy;
+};
+
+static uint32_t count_common_bytes(struct fs_str a, struct fs_str b)
+{
+	uint32_t n = 0;
+
+	while (n < a.len && n < b.len && a.p[n] == b.p[n])
+		n++;
+	return n;
+}
+
+/* Returns whether the trie has the string. The caller frees the place. */
+static bool find_place(struct store *s, uint64_t root, struct fs_str text, struct place *p)
+{
+	*p = (struct place){root, .rest = text};
+	while ((p->is_taken = load_item(s, p->node, digit_of(p->rest), &p->item_copy, &p->item))) {
+		const struct buf unused = p->link_copy;
+		const uint32_t len = p->item.entry.text.len;
+
+		if (count_common_bytes(p->item.entry.text, p->rest) < len)
+			return false;
+		if (!is_link(&p->item))
+			return len == p->rest.len;
+		p->link = p->item;
+		p->link_copy = p->item_copy;
+		p->item_copy = unused;
+		p->above = p->node;
+		p->node = p->link.node;
+		p->rest = skip_bytes(p->rest, len);
+	}
+	return false;
+}
+
+static void free_place(struct place *p)
+{
+	buf_free(&p->link_copy);
+	buf_free(&p->item_copy);
+}
+
+/* Move the item that is in the way of a leaf to a new node, together with this leaf. */
+static void split_item(struct store *s, struct place *p, struct item leaf)
+{
+	const uint32_t len =
+	        count_common_bytes(p->item.entry.text, p->rest) / DIGIT_BYTES * DIGIT_BYTES;
+	struct item link = {{.text = {p->rest.p, len}}, s->m.next_ino++, .count = 2};
+
+	leaf.entry.text = skip_bytes(p->rest, len);
+	p->item.entry.text = skip_bytes(p->item.entry.text, len);
+	link.digits = digit_of(leaf.entry.text) ^ digit_of(p->item.entry.text);
+	save_item(s, p->node, &link);
+	save_item(s, link.node, &leaf);
+	save_item(s, link.node, &p->item);
+}
+
+static void fail_trie(struct store *s, uint64_t root)
+{
+	store_fail(s, RFS_ECORRUPT, "the sorted names of directory %llu differ from its names",
+	           (unsigned long long)root);
+}
+
+void store_trie_add(struct store *s, uint64_t root, const struct trie_entry *e)
+{
+	struct item leaf = {.entry = *e};
+	struct place p;
+
+	if (find_place(s, root, e->text, &p)) {
+		fail_trie(s, root);
+	} else if (p.is_taken) {
+		split_item(s, &p, leaf);
+	} else {
+		leaf.entry.text = p.rest;
+		save_item(s, p.node, &leaf);
+		p.link.count++;
+		p.link.digits ^= digit_of(p.rest);
+		if (p.above != 0)
+			save_item(s, p.above, &p.link);
+	}
+	free_place(&p);
+}
+
+/* Replace the link to a node by the only record that this node still has. false: it is missing. */
+static bool dissolve_node(struct store *s, struct place *p)
+{
+	struct buf text = {0};
+
+	if (!load_item(s, p->node, p->link.digits, &p->item_copy, &p->item))
+		return false;
+	delete_item(s, p->node, p->link.digits);
+	buf_put(&text, p->link.entry.text.p, p->link.entry.text.len);
+	buf_put(&text, p->item.entry.text.p, p->item.entry.text.len);
+	p->item.entry.text = (struct fs_str){(const char *)text.data, (uint32_t)text.len};
+	save_item(s, p->above, &p->item);
+	buf_free(&text);
+	return true;
+}
+
+void store_trie_remove(struct store *s, uint64_t root, struct fs_str text)
+{
+	struct place p;
+	bool is_intact = find_place(s, root, text, &p);
+
+	if (is_intact)
+		delete_item(s, p.node, digit_of(p.rest));
+	if (is_intact && p.above != 0) {
+		p.link.digits ^= digit_of(p.rest);
+		if (--p.link.count > 1)
+			save_item(s, p.above, &p.link);
+		else
+			is_intact = dissolve_node(s, &p);
+	}
+	if (!is_intact)
+		fail_trie(s, root);
+	free_place(&p);
+}
+
+bool store_trie_has(struct store *s, uint64_t root, const struct trie_entry *e)
+{
+	struct place p;
+	const struct trie_entry *found = &p.item.entry;
+	const bool has = find_place(s, root, e->text, &p) && found->ino == e->ino &&
+	                 found->since == e->since && found->type == e->type &&
+	                 found->spelling == e->spelling;
+
+	free_place(&p);
+	return has;
+}
+
+/* ---- spans ---- */
+
+/* A node that must still be read. Its strings begin with `end` bytes, of which its link has those
+ * from `begin` on. */
+struct pending {
+	uint64_t node;
+	uint32_t begin, end;
+};
+
+struct trie_walk {
+	struct trie_span span;
+	store_trie_fn *each;
+	void *ctx;
+	struct buf text;  /* of the current record, from the root on */
+	struct buf stack; /* for each pending node: the text of its link, then a struct pending */
+};
+
+static struct fs_str extend_text(struct trie_walk *t, uint32_t len, struct fs_str more)
+{
+	t->text.len = len;
+	buf_put(&t->text, more.p, more.len);
+	return (struct fs_str){(const char *)t->text.data, (uint32_t)t->text.len};
+}
+
+/* 1: the record is after the span. */
+static int visit_record(struct store *s, struct trie_walk *t, const struct store_walk *w,
+                        uint32_t len)
+{
+	struct fs_str from = t->span.from, own;
+	struct item it;
+	const char *bad = decode_item(w->value, w->key.second, &it);
+
+	if (bad != NULL || len > TEXT_BYTES_MAX)
+		return store_fail_record(s, w->key_bytes,
+		                         bad != NULL ? bad : "links form a circle");
+	own = it.entry.text;
+	it.entry.text = extend_text(t, len, own);
+	if (!t->span.is_endless && fs_str_cmp(it.entry.text, t->span.to) >= 0)
+		return 1;
+	if (is_link(&it))
+		from.len = MIN(from.len, it.entry.text.len);
+	if (fs_str_cmp(it.entry.text, from) < 0)
+		return 0;
+	if (!is_link(&it))
+		return t->each(s, &it.entry, t->ctx);
+	buf_put(&t->stack, own.p, own.len);
+	buf_put(&t->stack, &(struct pending){it.node, len, len + own.len}, sizeof(struct pending));
+	return 0;
+}
+
+static int visit_node(struct store *s, struct trie_walk *t, uint64_t node, struct fs_str prefix)
+{
+	const bool has_start = count_common_bytes(prefix, t->span.from) == prefix.len;
+	const struct record_key all = record_prefix_of(RECORD_SORTED, node),
+	                        from = record_key(
+	                                RECORD_SORTED, node,
+	                                has_start ? digit_of(skip_bytes(t->span.from, prefix.len))
+	                                          : 0);
+	struct store_walk w;
+	int rc = 0;
+
+	store_walk_open(s, &w, &all, &from);
+	while (rc == 0 && store_walk_next(s, &w) > 0)
+		rc = visit_record(s, t, &w, prefix.len);
+	store_walk_close(&w);
+	return rc < 0 ? rc : store_status(s);
+}
+
+/* The last pending node is next, so t->text still begins with the links above it. */
+int store_trie_each(struct store *s, uint64_t root, struct trie_span span, store_trie_fn *each,
+                    void *ctx)
+{
+	struct trie_walk t = {span, each, .ctx = ctx};
+	int rc = visit_node(s, &t, root, FS_STR(""));
+
+	while (rc == 0 && t.stack.len > 0) {
+		struct pending next;
+		struct fs_str own;
+
+		memcpy(&next, t.stack.data + t.stack.len - sizeof(next), sizeof(next));
+		t.stack.len -= sizeof(next) + (next.end - next.begin);
+		own = (struct fs_str){(const char *)t.stack.data + t.stack.len,
+		                      next.end - next.begin};
+		rc = visit_node(s, &t, next.node, extend_text(&t, next.begin, own));
+	}
+	buf_free(&t.text);
+	buf_free(&t.stack);
+	return rc;
+}
+
+const char *store_trie_check_record(struct store *s, const struct store_walk *w, bool *is_entry)
+{
+	struct record_key node;
+	struct store_walk below;
+	struct item it;
+	const char *bad = decode_item(w->value, w->key.second, &it);
+
+	*is_entry = !is_link(&it);
+	if (bad != NULL || *is_entry)
+		return bad;
+	node = record_prefix_of(RECORD_SORTED, it.node);
+	store_walk_open(s, &below, &node, NULL);
+	for (; store_walk_next(s, &below) > 0; it.count--)
+		it.digits ^= below.key.second;
+	store_walk_close(&below);
+	return it.count == 0 && it.digits == 0 && it.node < s->m.next_ino
+	               ? NULL
+	               : "this link does not match the sorted names below it";
+}

@@ -1,0 +1,38 @@
+/* Sorted sets of byte strings of any length, in J records. A *trie* has the number of its root, which
+ * the caller chooses among the inode numbers. An empty trie has no records. */
+#ifndef RFS_STORE_NAMES_TRIE_H
+#define RFS_STORE_NAMES_TRIE_H
+
+#include "../records/state.h"
+
+/* A string of a trie, with a copy of the facts in its D record. */
+struct trie_entry {
+	struct fs_str text;
+	uint64_t ino, since;
+	uint8_t type; /* not 0 */
+	enum etcd_spelling spelling;
+};
+
+/* The strings from `from` up to, but not including, `to`. */
+struct trie_span {
+	struct fs_str from, to;
+	bool is_endless; /* ignore `to` */
+};
+
+/* The store fails if the trie already has the new string, or lacks the one to remove. The strings
+ * must not point into records. These calls do not use s->rec. */
+void store_trie_add(struct store *s, uint64_t root, const struct trie_entry *e);
+void store_trie_remove(struct store *s, uint64_t root, struct fs_str text);
+bool store_trie_has(struct store *s, uint64_t root,
+                    const struct trie_entry *e); /* with these facts */
+
+/* Call `each` for the strings in a span, in any order, until it returns an error. Returns that error,
+ * or 0. `each` must not change the trie. */
+typedef int store_trie_fn(struct store *s, const struct trie_entry *e, void *ctx);
+int store_trie_each(struct store *s, uint64_t root, struct trie_span span, store_trie_fn *each,
+                    void *ctx);
+
+/* Returns NULL, or what is wrong with a record of a trie. *is_entry: the record is a string. */
+const char *store_trie_check_record(struct store *s, const struct store_walk *w, bool *is_entry);
+
+#endif
