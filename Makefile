@@ -294,7 +294,7 @@ heavy: deps-test
 	@scripts/deps.sh heavy
 	@$(MAKE) --no-print-directory $(JOBS) check-programs
 	@E2E_FULL=1 LARGE_DIR_FILES=$(or $(LARGE_DIR_FILES),1000000) B='$(B)' RAFTFS_BIN='$(abspath $(BIN))' \
-		/usr/bin/python3 tests/e2e/run.py -v -k 'test_heavy|test_large_dir|test_tools|test_emergencies|sqlite|each_once'
+		/usr/bin/python3 tests/e2e/run.py -v -k 'test_heavy|test_api_bursts|test_large_dir|test_tools|test_emergencies|sqlite|each_once'
 
 ## exercise: EXERCISE_OPS=1000000 random operations on two mounts, against a model (EXERCISE_SEED=n)
 exercise: deps-test

@@ -2,6 +2,7 @@
 #include "api.h"
 
 #include "../base/mem.h"
+#include "exchange/exchange_priv.h"
 #include "methods/backups.h"
 #include "methods/call.h"
 #include "transport/conns.h"
@@ -24,8 +25,8 @@ void api_work(struct api *a)
 	calls_work(a->calls);
 	api_backups_work(a);
 	streams_work(a->streams);
+	exchanges_work(a);
 	(void)api_http_work(a->http); /* sends answers */
-	http2_server_work(a->http2);
 	api_conns_send(a->conns);
 }
 
@@ -51,9 +52,9 @@ struct api *api_new(uv_loop_t *loop, const struct api_opts *opts)
 	*a = (struct api){.loop = loop,
 	                  .opts = *opts,
 	                  .refs = 1,
-	                  .buffers.is_strict = true,
 	                  .begin_method = method_begin,
 	                  .wake.data = a};
+	api_init_budgets(a);
 	(void)uv_timer_init(loop, &a->wake);
 	a->conns = api_conns_new(a);
 	a->http = api_http_new(a);

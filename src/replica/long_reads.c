@@ -11,8 +11,8 @@
 #define UNSENT_BYTES_MAX (8u << 20)
 /* An open reader keeps old data in memory and on disk. So it is closed when its client has read no
  * value for some time, or is too slow. */
-#define READER_IDLE_MS 60000u
-#define READER_OPEN_MS 600000u
+#define READER_IDLE_MS 600000u
+#define READER_OPEN_MS 3600000u
 
 struct long_read {
 	struct replica_client *client;
@@ -146,7 +146,8 @@ bool long_reads_take(struct long_reads *lr, struct replica_client *c, uint64_t r
 {
 	struct long_read *r;
 
-	if (op->kind != FS_OP_ETCD_READ || res->err != -E2BIG)
+	if (op->kind != FS_OP_ETCD_READ || res->err != -E2BIG ||
+ (op->etcd.bytes_max != 0 && op->etcd.bytes_max <= LONG_READS_RESULT_BYTES_MIN))
 		return false;
 	r = mem_alloc(sizeof(*r));
 	*r = (struct long_read){c, request, caller, .op = fs_op_dup(op)};

@@ -8,6 +8,10 @@
 
 #include "client.h"
 
+/* A read that limits its result to at most this size is not taken, and fails with -E2BIG. So the API
+ * decides in which order the long reads of its clients run. */
+#define LONG_READS_RESULT_BYTES_MIN (256u << 10)
+
 struct long_reads;
 
 /* Free the returned struct with free(), after long_reads_fail_all() and the end of its job. */

@@ -8,6 +8,7 @@
 #include <utlist.h>
 #include "../../src/api/transport/conns.h"
 #include "../../src/api/exchange/exchange.h"
+#include "../../src/api/exchange/exchange_priv.h"
 #include "../../src/api/transport/http.h"
 #include "../../src/api/transport/http2.h"
 #include "../../src/base/check.h"
@@ -101,7 +102,7 @@ static void begin_method(struct exchange *x)
 	} else if (strcmp(head->path, "/leader") == 0) {
 		send_bytes(x, head->needs_leader ? "yes" : "no", head->needs_leader ? 3 : 2);
 		exchange_end(x, NULL);
-	} else if (!is_once) {
+	} else if (!is_once && strcmp(head->path, "/wait") != 0) {
 		exchange_end(x, &(struct api_error){API_DENIED, ECHO_API_ERROR, "why"});
 	}
 }
@@ -122,8 +123,8 @@ bool echo_api_turn(struct echo_api *all)
 		e->is_ready = false;
 		send_back(e);
 	}
+	exchanges_work(a);
 	(void)api_http_work(a->http);
-	http2_server_work(a->http2);
 	api_conns_send(a->conns);
 	return uv_is_active((uv_handle_t *)&a->wake) && uv_timer_get_due_in(&a->wake) == 0;
 }
@@ -133,11 +134,10 @@ struct echo_api *echo_api_new(unsigned files_max)
 	struct echo_api *e = mem_zalloc(sizeof(*e));
 	struct api *a = &e->api;
 
-	*a = (struct api){.loop = &e->loop,
-	                  .opts.files_max = files_max,
-	                  .buffers.is_strict = true,
-	                  .begin_method = begin_method};
+	*a = (struct api){
+	        .loop = &e->loop, .opts.files_max = files_max, .begin_method = begin_method};
 	rfs_check(uv_loop_init(&e->loop) == 0 && uv_timer_init(&e->loop, &a->wake) == 0);
+	api_init_budgets(a);
 	a->conns = api_conns_new(a);
 	a->http = api_http_new(a);
 	a->http2 = http2_server_new(a);

@@ -4,6 +4,7 @@
  *   /once      sends the first message back, and ends
  *   /size/N    answers with N bytes, which the transport pulls
  *   /hold      a stream that receives nothing
+ *   /wait      never answers
  *   /leader    answers "yes" if the client has sent "hasleader: true", or else "no"
  *   any other  fails with code 7, the text ECHO_API_ERROR and the detail "why" */
 #ifndef RFS_TESTS_ECHO_API_H

@@ -1,6 +1,7 @@
 /* HTTP/2 and gRPC's framing in etcd's API, with their limits. The clock moves only when a test
  * moves it. */
 #include <check.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
@@ -10,7 +11,7 @@
 #include "../support/grpc_client.h"
 
 #define MIB         (1u << 20)
-#define CLIENTS_MAX 16u
+#define CLIENTS_MAX 24u
 #define WIDE_WINDOW (1u << 30)
 
 static struct echo_api *server;
@@ -361,35 +362,119 @@ START_TEST(test_one_slow_sender_delays_nobody_and_many_lose_their_memory)
 	settle();
 	assert_echoed(large);
 
-	for (int i = 0; i < 9; i++)
+	for (int i = 0; i < 14; i++)
 		announce_large_messages(add_client(WIDE_WINDOW));
 	ck_assert_uint_lt(server->api.requests.bytes, 37ull * MIB);
 	assert_usable(other);
 	large = call_once(other, MIB);
-	pass_time(900);
+	pass_time(BUDGET_STALLED_MS - 100);
 	ck_assert(!large->is_closed && !oldest->is_closed);
 	grpc_call_send_filler(oldest, 100);
 	pass_time(200);
 	assert_echoed(large);
-	assert_ended(oldest, "grpc-message: etcdserver: too many requests");
+	ck_assert_uint_eq(oldest->reset_code, NGHTTP2_REFUSED_STREAM);
+}
+END_TEST
+
+START_TEST(test_a_burst_of_large_requests_waits_and_none_fails)
+{
+	static struct grpc_call *calls[1200];
+
+	for (size_t i = 0; i < 1200; i++)
+		calls[i] = call_once(client, 70000);
+	settle();
+	for (size_t i = 0; i < 1200; i++)
+		assert_ended(calls[i], "grpc-status: 0");
+}
+END_TEST
+
+START_TEST(test_a_request_waits_for_memory_without_a_time_limit)
+{
+	struct grpc_call *slow[4];
+	const struct grpc_call *waiting;
+
+	for (size_t i = 0; i < 4; i++)
+		grpc_call_send_prefix(slow[i] = open_call("/once"), 0, 2 * MIB);
+	settle();
+	waiting = call_once(client, MIB);
+	for (int round = 0; round < 5; round++) {
+		pass_time(20000);
+		for (size_t i = 0; i < 4; i++)
+			grpc_call_send_filler(slow[i], 20000);
+	}
+	ck_assert(!waiting->is_closed);
+	grpc_call_cancel(slow[0]);
+	settle();
+	assert_echoed(waiting);
+}
+END_TEST
+
+START_TEST(test_a_request_may_begin_before_the_client_knows_its_window)
+{
+	const struct grpc_call *call;
+
+	clients[n_clients++] = grpc_client_new(echo_api_connect(server), WIDE_WINDOW);
+	call = call_once(clients[1], 100000);
+	settle();
+	assert_echoed(call);
+}
+END_TEST
+
+START_TEST(test_a_stream_ends_after_ten_minutes_in_which_it_is_not_read)
+{
+	struct grpc_call *unread = grpc_call_new(add_client(0), "/echo", NULL, NULL);
+
+	pass_time(3600000);
+	grpc_call_send_message(unread, 10);
+	pass_time(599000);
+	ck_assert(!unread->is_closed);
+	pass_time(2000);
+	ck_assert_uint_eq(unread->reset_code, NGHTTP2_INTERNAL_ERROR);
+}
+END_TEST
+
+/* Sends a request of HTTP/1, and never reads the answer. */
+static int send_json(const char *path)
+{
+	const int fd = echo_api_connect(server);
+
+	ck_assert_int_gt(dprintf(fd, "POST %s HTTP/1.1\r\nContent-Length: 0\r\n\r\n", path), 0);
+	settle();
+	return fd;
+}
+
+START_TEST(test_json_waits_for_its_answer_and_has_ten_minutes_to_read_it)
+{
+	const int waiting = send_json("/wait"), unread = send_json("/size/9000000");
+
+	pass_time(599000);
+	ck_assert_uint_eq(server->n_open, 2);
+	pass_time(2000);
+	ck_assert_uint_eq(server->n_open, 1);
+	(void)close(waiting);
+	pass_time(31000);
+	ck_assert_uint_eq(server->n_open, 0);
+	(void)close(unread);
 }
 END_TEST
 
 START_TEST(test_smaller_messages_together_are_bounded_too)
 {
-	struct grpc_call *first = NULL;
+	const struct grpc_call *first = NULL;
 
-	for (size_t i = 0; i < 1150; i++) {
-		struct grpc_call *call = open_call("/hold");
+	for (size_t i = 0; i < 8500; i++) {
+		struct grpc_call *call;
 
+		if (i % 4000 == 0)
+			client = add_client(WIDE_WINDOW);
+		call = open_call("/once");
 		first = first != NULL ? first : call;
-		grpc_call_send_message(call, 60000);
-		settle();
-		buf_free(&call->to_send);
-		call->sent = 0;
+		grpc_call_send_prefix(call, 0, 8100);
+		grpc_call_send_filler(call, 8000);
 	}
-	assert_ended(first, "grpc-status: 8");
-	ck_assert_uint_eq(server->n_open, 64 * MIB / (60000 + GRPC_PREFIX_BYTES));
+	settle();
+	ck_assert_uint_eq(first->reset_code, NGHTTP2_REFUSED_STREAM);
+	ck_assert_uint_eq(server->n_open, 64 * MIB / (8000 + GRPC_PREFIX_BYTES));
 	assert_usable(client);
 }
 END_TEST
@@ -523,6 +608,7 @@ int main(void)
 	int failed;
 
 	tcase_add_checked_fixture(t, start, stop);
+	tcase_set_timeout(t, 60);
 	tcase_add_test(t, test_a_stream_carries_messages_of_any_size_however_they_are_split);
 	tcase_add_test(t, test_an_error_has_an_escaped_text_and_its_detail);
 	tcase_add_test(t, test_the_method_learns_whether_the_client_needs_a_leader);
@@ -536,6 +622,11 @@ int main(void)
 	tcase_add_test(t, test_a_client_waits_while_its_messages_or_the_answers_are_not_taken);
 	tcase_add_test(t, test_many_large_requests_take_turns_in_bounded_memory);
 	tcase_add_test(t, test_one_slow_sender_delays_nobody_and_many_lose_their_memory);
+	tcase_add_test(t, test_a_burst_of_large_requests_waits_and_none_fails);
+	tcase_add_test(t, test_a_request_waits_for_memory_without_a_time_limit);
+	tcase_add_test(t, test_a_request_may_begin_before_the_client_knows_its_window);
+	tcase_add_test(t, test_a_stream_ends_after_ten_minutes_in_which_it_is_not_read);
+	tcase_add_test(t, test_json_waits_for_its_answer_and_has_ten_minutes_to_read_it);
 	tcase_add_test(t, test_smaller_messages_together_are_bounded_too);
 	tcase_add_test(t, test_streams_are_limited_for_a_connection_and_for_the_node);
 	tcase_add_test(t, test_a_client_may_cancel_all_its_streams_but_not_without_end);

@@ -23,7 +23,8 @@ static const struct {
         {-EACCES, API_DENIED, "etcdserver: permission denied"},
         {-ENOSPC, API_EXHAUSTED, "etcdserver: mvcc: database space exceeded"},
         {-EDQUOT, API_EXHAUSTED, "etcdserver: mvcc: database space exceeded"},
-        {RFS_EBUSYLIMIT, API_EXHAUSTED, "etcdserver: too many requests"},
+        /* etcd's clients do not retry its "too many requests", whatever the code is. */
+        {RFS_EBUSYLIMIT, API_UNAVAILABLE, "raftfs: this node has too many requests; try again"},
         {-ESTALE, API_OUT_OF_RANGE, "etcdserver: mvcc: required revision has been compacted"},
         {-ERANGE, API_OUT_OF_RANGE, "etcdserver: mvcc: required revision is a future revision"},
         {RFS_ENOQUORUM, API_UNAVAILABLE, "etcdserver: no leader"},

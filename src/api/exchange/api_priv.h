@@ -25,6 +25,7 @@ struct api_rights {
 /* What the layers above the transport know of a connection. */
 struct api_client {
 	struct api_rights rights;
+	struct budget_account buffers, medium_reads, large_reads, changes; /* see struct api */
 };
 
 struct exchange;
@@ -34,9 +35,12 @@ struct api {
 	struct api_opts opts;
 	uv_timer_t wake;
 	unsigned refs; /* the API is freed when all these handles and clients are closed */
-	struct budget requests, answers; /* the large ones */
-	struct budget buffers;           /* the smaller messages that exchanges have queued */
-	void (*begin_method)(struct exchange *x); /* method_begin(), except in tests */
+	/* docs/internals/api-memory.md explains these. */
+	struct budget requests; /* large requests */
+	struct budget buffers;  /* small requests and answers */
+	struct budget answers;  /* large messages of streams, and the send queues of connections */
+	struct budget medium_reads, large_reads, changes; /* their results */
+	void (*begin_method)(struct exchange *x);         /* method_begin(), except in tests */
 
 	struct api_listener *tcp, *local; /* NULL: none */
 	struct api_conns *conns;
@@ -47,6 +51,10 @@ struct api {
 	struct streams *streams;
 	struct api_backup *backups; /* a list */
 };
+
+void api_init_budgets(struct api *a);
+void api_client_init(struct api_client *c, struct api *a); /* except for its rights */
+void api_client_note_progress(struct api_client *c);       /* it has accepted bytes of an answer */
 
 /* Let api_work() run again after `ms` at the latest. */
 void api_wake(struct api *a, uint64_t ms);

@@ -13,20 +13,35 @@
 #define BODY_BYTES_MAX     (GRPC_REQUEST_BYTES_MAX / 3 * 4) /* the same limit, as base64 */
 #define REQUESTS_BYTES_MAX (48u << 20)                      /* see struct api */
 #define BUFFERS_BYTES_MAX  (64u << 20)
-#define PROGRESS_BYTES     16384u
-#define HTTP_OK            200u
+/* All budgets of answers together. The send queues and streams may always use half of it. */
+#define ANSWERS_BYTES_MAX (128u << 20)
+#define RETRY_MS          20u
+#define PROGRESS_BYTES    16384u
+#define HTTP_OK           200u
 
 /* ---- memory ---- */
 
 static void evict_exchange(void *exchange)
 {
 	struct exchange *x = exchange;
+	struct api_error error = {0};
 
-	/* An error would tell the client that a request had no effect. */
-	if (x->has_received || x->has_output)
+	/* An error would tell the client that a request had no effect. Clients of gRPC repeat a change
+	 * only if its stream is reset. */
+	if (x->has_received || x->has_output || x->head.is_grpc) {
 		exchange_abort(x);
-	else
-		exchange_refuse_as_overload(x);
+		return;
+	}
+	api_error_translate(&error, RFS_EBUSYLIMIT);
+	exchange_end(x, &error);
+}
+
+static bool must_reserve(const struct exchange *x)
+{
+	const size_t missing = exchange_missing_bytes(x);
+
+	return !x->has_reserved && missing > 0 &&
+	       x->in.len - x->in_complete + missing > EXCHANGE_WINDOW_BYTES;
 }
 
 static void count_share(struct budget *b, struct budget_share *s, size_t bytes, bool is_progress)
@@ -42,7 +57,7 @@ static void count_memory(struct exchange *x, bool is_progress)
 {
 	struct api *a = x->head.api;
 	size_t in = x->lent.len + x->in.len + (x->has_reserved ? exchange_missing_bytes(x) : 0);
-	bool is_request = !x->head.is_grpc || x->has_reserved || in > 2ull * EXCHANGE_WINDOW_BYTES;
+	bool is_request = x->has_reserved || (in > BUDGET_FREE_BYTES && !must_reserve(x));
 	bool is_answer = x->out.len > BUDGET_FREE_BYTES;
 	/* A running request ends soon by itself. */
 	bool is_running = x->has_received && x->input_ended && !x->is_stream && !x->is_ended;
@@ -58,6 +73,7 @@ static void count_memory(struct exchange *x, bool is_progress)
 
 static void drop_input(struct exchange *x)
 {
+	budget_stop_waiting(&x->waiter);
 	buf_free(&x->in);
 	x->in_received = x->in_complete = 0;
 	x->has_body = x->has_reserved = false;
@@ -70,8 +86,16 @@ static void drop_output(struct exchange *x)
 	x->source.read = NULL;
 }
 
+/* Call this when the memory of the request may be freed. */
+static void wake_for_waiters(const struct exchange *x)
+{
+	if (x->request.bytes > 0 && x->head.api->requests.waiting != NULL)
+		api_wake(x->head.api, 0);
+}
+
 static void uncount_memory(struct exchange *x)
 {
+	wake_for_waiters(x);
 	budget_set(&x->head.api->requests, &x->request, 0);
 	budget_set(&x->head.api->answers, &x->answer, 0);
 	budget_set(&x->head.api->buffers, &x->buffers, 0);
@@ -79,16 +103,20 @@ static void uncount_memory(struct exchange *x)
 
 /* ---- from beginning to end ---- */
 
-void exchange_init(struct exchange *x, struct api *a, const struct exchange_transport *transport)
+void exchange_init(struct exchange *x, struct api *a, const struct exchange_transport *transport,
+                   struct budget_account *requests)
 {
 	const struct budget_share share = {.evict = evict_exchange, .ctx = x};
 
 	*x = (struct exchange){.head.api = a,
 	                       .transport = transport,
 	                       .http_status = HTTP_OK,
+	                       .is_repeatable = true,
+	                       .waiter.ctx = x,
 	                       .request = share,
 	                       .answer = share,
 	                       .buffers = share};
+	x->request.account = requests;
 }
 
 void exchange_begin(struct exchange *x, struct api_conn *conn, struct api_client *client,
@@ -164,14 +192,6 @@ void exchange_refuse(struct exchange *x, enum api_code code, const char *text)
 	refuse_with(x, &error);
 }
 
-void exchange_refuse_as_overload(struct exchange *x)
-{
-	struct api_error error = {0};
-
-	api_error_translate(&error, RFS_EBUSYLIMIT);
-	refuse_with(x, &error);
-}
-
 static void refuse_large_body(struct exchange *x)
 {
 	struct api_error error = {0};
@@ -190,6 +210,8 @@ void exchange_check_body(struct exchange *x, bool has_origin, uint64_t bytes)
 		                "pages cannot use this API");
 	else if (bytes > BODY_BYTES_MAX)
 		refuse_large_body(x);
+	else
+		x->body_bytes = bytes;
 }
 
 /* ---- input ---- */
@@ -216,22 +238,53 @@ bool exchange_has_partial_message(const struct exchange *x)
 
 size_t exchange_missing_bytes(const struct exchange *x)
 {
-	if (!x->head.is_grpc || has_partial_prefix(x))
+	if (x->head.is_grpc)
+		return has_partial_prefix(x)
+		               ? 0
+		               : x->in_complete + framed_bytes_at(x, x->in_complete) - x->in.len;
+	if (x->input_ended || x->in.len < EXCHANGE_WINDOW_BYTES)
 		return 0;
-	return x->in_complete + framed_bytes_at(x, x->in_complete) - x->in.len;
+	return (x->in.len <= x->body_bytes ? x->body_bytes : BODY_BYTES_MAX) - x->in.len;
 }
 
-bool exchange_must_reserve(const struct exchange *x)
-{
-	return !x->has_reserved && exchange_missing_bytes(x) > 0 &&
-	       framed_bytes_at(x, x->in_complete) > EXCHANGE_WINDOW_BYTES;
-}
-
-void exchange_reserve(struct exchange *x)
+static void reserve_message(struct exchange *x)
 {
 	x->has_reserved = true;
 	(void)buf_reserve(&x->in, exchange_missing_bytes(x));
 	count_memory(x, true);
+}
+
+bool exchange_must_wait(struct exchange *x)
+{
+	if (!must_reserve(x))
+		return false;
+	if (budget_has_room(x->request.account)) {
+		reserve_message(x);
+		return false;
+	}
+	budget_wait(x->request.account, &x->waiter);
+	api_wake(x->head.api, RETRY_MS);
+	return true;
+}
+
+bool exchange_is_waiting(const struct exchange *x)
+{
+	return x->waiter.account != NULL;
+}
+
+void exchanges_work(struct api *a)
+{
+	const size_t results = a->medium_reads.bytes + a->large_reads.bytes + a->changes.bytes;
+	struct exchange *x;
+
+	budget_enforce(&a->answers, ANSWERS_BYTES_MAX - MIN(results, ANSWERS_BYTES_MAX / 2));
+	while ((x = budget_take_turn(&a->requests)) != NULL) {
+		if (must_reserve(x))
+			reserve_message(x);
+		x->transport->on_change(x);
+	}
+	if (a->requests.waiting != NULL)
+		api_wake(a, RETRY_MS);
 }
 
 static void find_complete_messages(struct exchange *x)
@@ -256,8 +309,8 @@ void exchange_add_input(struct exchange *x, const void *p, size_t n)
 	/* A client that sends only a trickle must not keep its memory from others. */
 	bool is_progress = x->has_reserved && x->in.len % PROGRESS_BYTES + n >= PROGRESS_BYTES;
 
-	if (!x->head.is_grpc)
-		exchange_check_body(x, false, x->in.len + n);
+	if (!x->head.is_grpc && x->in.len + n > BODY_BYTES_MAX)
+		refuse_large_body(x);
 	if (x->is_ended)
 		return;
 	buf_consume(&x->in, x->in_received);
@@ -274,6 +327,7 @@ void exchange_add_input(struct exchange *x, const void *p, size_t n)
 void exchange_end_input(struct exchange *x)
 {
 	x->input_ended = true;
+	budget_stop_waiting(&x->waiter);
 	x->has_body = !x->head.is_grpc && !x->is_ended;
 	if (exchange_has_partial_message(x))
 		exchange_refuse(x, API_INTERNAL, "raftfs: the request ends within a message");
@@ -296,6 +350,7 @@ static struct fs_str lend_message(struct exchange *x)
 	if (x->in_received == x->in.len)
 		drop_input(x);
 	x->has_received = true;
+	x->is_repeatable = false;
 	return bytes == 0 ? FS_STR("")
 	                  : (struct fs_str){(const char *)x->lent.data + prefix,
 	                                    (uint32_t)(bytes - prefix)};
@@ -306,6 +361,7 @@ bool exchange_receive(struct exchange *x, struct fs_str *message)
 	bool has_message = exchange_has_message(x);
 
 	buf_free(&x->lent);
+	wake_for_waiters(x);
 	if (has_message)
 		*message = lend_message(x);
 	count_memory(x, has_message);
@@ -343,6 +399,7 @@ bool exchange_begin_stream(struct exchange *x)
 	if (!x->transport->begin_stream(x))
 		return false;
 	x->is_stream = true;
+	x->is_repeatable = false;
 	x->transport->on_change(x);
 	return true;
 }
@@ -413,8 +470,17 @@ void exchange_end(struct exchange *x, const struct api_error *error)
 	}
 	x->is_ended = true;
 	drop_input(x);
+	if (x->has_output && !x->is_stream) { /* further reads wait while many answers are unsent */
+		budget_set(&x->head.api->buffers, &x->buffers, 0);
+		x->buffers.account = &x->head.client->buffers;
+	}
 	count_memory(x, true);
 	x->transport->on_change(x);
+}
+
+void exchange_allow_repeat(struct exchange *x)
+{
+	x->is_repeatable = true;
 }
 
 void exchange_abort(struct exchange *x)

@@ -49,6 +49,8 @@ void exchange_send_pulled(struct exchange *x, struct exchange_source source);
 /* End the answer after the queued messages. `error` is copied, and may be NULL. With JSON, an error
  * reaches the client only if nothing was sent and no stream has begun. */
 void exchange_end(struct exchange *x, const struct api_error *error);
+/* Declare that the request has changed nothing. After exchange_abort(), clients then repeat it. */
+void exchange_allow_repeat(struct exchange *x);
 /* Drop the queued messages and close the exchange soon, because its memory is needed. */
 void exchange_abort(struct exchange *x);
 

@@ -5,9 +5,9 @@
 
 #include "exchange_types.h"
 
-/* A message of gRPC above this size needs exchange_reserve() before its client may send the rest.
- */
-#define EXCHANGE_WINDOW_BYTES 65535u
+/* What a client may send of a message before exchange_must_wait() decides about the rest. It is
+ * small, because thousands of messages may wait with that much. */
+#define EXCHANGE_WINDOW_BYTES 8192u
 
 struct api_conn;
 
@@ -33,12 +33,15 @@ struct exchange {
 	bool has_body;      /* JSON: `in` is complete, and the handler has not received it */
 	bool has_received, input_ended;
 	bool has_reserved; /* the budget counts all of the incomplete message */
+	size_t body_bytes; /* JSON: what the headers announce; 0: unknown */
+	struct budget_waiter waiter;
 
 	struct buf out; /* with framing; `source` follows these bytes */
 	size_t out_read;
 	struct exchange_source source; /* read NULL: none; `bytes` are those still to be read */
 	bool has_output, is_stream, is_chunked;
 	bool is_ended, is_aborted;
+	bool is_repeatable; /* the request has had no effect, so its client may send it again */
 	struct api_error *error; /* with which gRPC's answer has ended; NULL: none */
 	unsigned http_status;
 	bool is_plain_text;
@@ -46,7 +49,12 @@ struct exchange {
 	struct budget_share request, answer, buffers;
 };
 
-void exchange_init(struct exchange *x, struct api *a, const struct exchange_transport *transport);
+/* Give waiting messages their memory, and evict memory above the hard limits. */
+void exchanges_work(struct api *a);
+
+/* `requests`: the connection's account in a->requests. It is borrowed until exchange_close(). */
+void exchange_init(struct exchange *x, struct api *a, const struct exchange_transport *transport,
+                   struct budget_account *requests);
 /* Pass the exchange to the methods, unless it was refused. */
 void exchange_begin(struct exchange *x, struct api_conn *conn, struct api_client *client,
                     const char *verb, const char *path);
@@ -56,7 +64,6 @@ void exchange_free(struct exchange *x); /* closes `x`, and frees its contents */
 
 /* Discard the input, now and later, and end the answer with an error. */
 void exchange_refuse(struct exchange *x, enum api_code code, const char *text);
-void exchange_refuse_as_overload(struct exchange *x);
 /* Refuse a JSON request that a web page has sent, or whose body is too large. */
 void exchange_check_body(struct exchange *x, bool has_origin, uint64_t bytes);
 
@@ -65,10 +72,12 @@ void exchange_end_input(struct exchange *x);
 /* Whether a complete message waits for the handler. */
 bool exchange_has_message(const struct exchange *x);
 bool exchange_has_partial_message(const struct exchange *x);
-/* The bytes that the last message of gRPC still lacks; 0 if its prefix is incomplete. */
+/* The most bytes that the last message still lacks; 0 if that is not known yet. */
 size_t exchange_missing_bytes(const struct exchange *x);
-bool exchange_must_reserve(const struct exchange *x);
-void exchange_reserve(struct exchange *x);
+/* Whether the client must wait for memory before it sends the rest of its message. If so,
+ * on_change() is called when the wait is over. */
+bool exchange_must_wait(struct exchange *x);
+bool exchange_is_waiting(const struct exchange *x);
 
 bool exchange_has_unsent(const struct exchange *x);
 uint64_t exchange_unsent_bytes(const struct exchange *x); /* or EXCHANGE_UNKNOWN_BYTES */

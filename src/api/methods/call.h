@@ -20,6 +20,7 @@ enum call_state {
 	CALL_RECEIVING, /* waits for a message of the client */
 	CALL_RUNNABLE,  /* the next function can run */
 	CALL_MUST_READ, /* the read is not yet sent to the replica, or must be sent again */
+	CALL_QUEUED,    /* waits for its turn in a budget */
 	CALL_READING,
 	CALL_AT_LEADER,
 	CALL_WAITING,
@@ -45,7 +46,9 @@ struct call {
 	uint64_t id; /* of the read */
 	enum call_state state;
 	bool is_stream;
-	bool is_large; /* the result of the read has turned out to be large */
+	bool is_confirmed;  /* the read needs no majority any more, and runs when it has its turn */
+	uint32_t bytes_max; /* of the read's result; 0: the read only gets its confirmation */
+	uint64_t queued_ms;
 	call_fn then;
 	uint64_t deadline_ms;
 	raft_index min_index;
@@ -53,7 +56,9 @@ struct call {
 	struct fs_op *held_op; /* waits until the cluster's protocol version is known */
 	call_fn after_held_op;
 	struct buf result_bytes;
+	struct api_client *client;
 	struct budget_share memory;
+	struct budget_waiter waiter;
 	struct call **queue, *prev, *next; /* `queue` NULL: the call is in no queue */
 	UT_hash_handle hh;                 /* only in CALL_READING */
 
@@ -73,6 +78,8 @@ void call_read(struct call *c, call_fn next);
 void call_leader(struct call *c, const struct fs_op *op, call_fn next);
 /* Let the leader create a revision that changes no key. Every role may do this. */
 void call_new_revision(struct call *c, call_fn next);
+/* Run `next` when there is memory for the values that a change will return. */
+void call_wait_for_memory(struct call *c, call_fn next);
 /* Run `next` after about `ms`. */
 void call_wait(struct call *c, uint64_t ms, call_fn next);
 /* For a stream: run `next` when c->body has another message. At the end of the input, the call ends.

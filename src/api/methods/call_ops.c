@@ -1,8 +1,9 @@
 /* Executes the operations of calls: reads in this node's replica, and the others in the leader.
  *
- * The size of a read's result is not known in advance. So each read first runs with a small limit.
- * The reads that exceed it run again, one at a time, and only while the budget has room. The
- * result of such a read lacks most values: the answer gets them from the replica while it is sent. */
+ * The size of a read's result is not known in advance. A read whose result exceeds its limit, or has
+ * no room, waits for its turn in the next budget and runs again (docs/internals/api-memory.md).
+ * Large reads run one at a time. Their result lacks most values: the answer gets them from the
+ * replica while it is sent. */
 #include "call_priv.h"
 
 #include <errno.h>
@@ -12,17 +13,31 @@
 #include "../../client/uv/client_uv.h"
 #include "../../model/op_codec.h"
 #include "../../model/op_table.h"
+#include "../../replica/long_reads.h"
 
-#define SMALL_READ_BYTES  (256u << 10)
-#define LARGE_READ_MS     60000u /* a large read may take this long, and wait this long for others */
-#define READER_BYTES      (2u << 20) /* what the budget counts for the reader of deferred values */
-#define ANSWERS_BYTES_MAX (128u << 20) /* all answers together */
+#define MEDIUM_READ_BYTES LONG_READS_RESULT_BYTES_MIN
+#define LARGE_READ_MS     60000u      /* a large read may take this long */
+#define READER_BYTES      (1u << 20)  /* what the budget counts for the reader of deferred values */
+#define CHANGE_BYTES      (64u << 10) /* the same for a change whose result is not known yet */
+#define RESULTS_BYTES_MAX (128u << 20) /* of one budget */
+/* The replica executes all reads that a majority has confirmed at once, and that blocks the loop.
+ * So beyond these numbers of waiting reads, a read only gets its confirmation. */
+#define DIRECT_GETS_MAX   256u
+#define DIRECT_RANGES_MAX 16u
 
 /* ---- results ---- */
 
+static void evict_call(void *call)
+{
+	const struct call *c = call;
+
+	exchange_abort(c->exchange);
+}
+
 void call_count_memory(struct call *c)
 {
-	budget_set(&c->api->answers, &c->memory,
+	c->memory.evict = evict_call;
+	budget_set(c->memory.account->budget, &c->memory,
 	           c->steps.len + c->result_bytes.len + c->answer.text.bytes.len +
 	                   (c->answer.values.get != NULL ? READER_BYTES : 0));
 }
@@ -50,7 +65,7 @@ void call_set_result(struct call *c, const struct fs_result *result)
 	c->result.data = c->result_bytes.data;
 	call_make_runnable(c);
 	call_count_memory(c);
-	budget_enforce(&c->api->answers, ANSWERS_BYTES_MAX);
+	budget_enforce(c->memory.account->budget, RESULTS_BYTES_MAX);
 	api_wake(c->api, 0);
 }
 
@@ -90,6 +105,42 @@ bool call_check_result(struct call *c)
 	else if (c->result.err != 0)
 		api_error_translate(&c->error, c->result.err);
 	return c->result.err == 0;
+}
+
+/* ---- memory ---- */
+
+static void use_account(struct call *c, struct budget_account *account)
+{
+	budget_set(c->memory.account->budget, &c->memory, 0);
+	c->memory.account = account;
+}
+
+static void wait_for_turn(struct call *c, struct budget_account *account)
+{
+	call_set_state(c, CALL_QUEUED);
+	call_move_to_queue(c, &c->api->calls->timed);
+	budget_wait(account, &c->waiter);
+	c->queued_ms = clock_mono_ms();
+	api_wake(c->api, 0);
+}
+
+static void reserve_for_change(struct call *c)
+{
+	c->memory.evict = NULL;
+	budget_set(&c->api->changes, &c->memory, CHANGE_BYTES);
+	call_make_runnable(c);
+}
+
+void call_wait_for_memory(struct call *c, call_fn next)
+{
+	c->then = next;
+	c->is_confirmed = false;
+	c->deadline_ms = clock_mono_ms() + c->timeout_ms;
+	use_account(c, &c->client->changes);
+	if (budget_has_room(&c->client->changes))
+		reserve_for_change(c);
+	else
+		wait_for_turn(c, &c->client->changes);
 }
 
 /* ---- operations of the leader ---- */
@@ -176,7 +227,7 @@ void call_take_kept_result(struct call *c)
 	c->result.data = c->result_bytes.data;
 	c->result.data_len = (uint32_t)c->result_bytes.len;
 	call_count_memory(c);
-	budget_enforce(&c->api->answers, ANSWERS_BYTES_MAX);
+	budget_enforce(c->memory.account->budget, RESULTS_BYTES_MAX);
 }
 
 void call_new_revision(struct call *c, call_fn next)
@@ -213,50 +264,88 @@ static bool may_send_read(struct calls *all, const struct call *c)
 		all->awaited = all->awaited != 0 ? MIN(all->awaited, c->min_index) : c->min_index;
 		return false;
 	}
-	return !c->is_large || (clock_mono_ms() >= all->large_read_deadline_ms &&
-	                        budget_make_room(&all->api->answers));
+	return true;
 }
 
-static void send_read(struct calls *all, struct call *c)
+static bool is_large(const struct call *c)
+{
+	return c->bytes_max > MEDIUM_READ_BYTES;
+}
+
+static void send_read(struct calls *all, struct call *c, uint32_t bytes_max)
 {
 	struct replica *r = all->api->opts.replica;
-	const struct wire_request request = {
-	        .id = ++all->last_id,
-	        .local = c->serializable,
-	        .in_process = true,
-	        .origin.caller = c->rights.caller,
-	        .op.kind = FS_OP_ETCD_READ,
-	        .op.flags = call_may_read_any_key(c) ? FS_F_ANY_KEY : 0,
-	        .op.etcd = {.steps = c->steps.data,
-	                    .steps_len = (uint32_t)c->steps.len,
-	                    .bytes_max =
-	                            c->is_large ? ETCD_LARGE_RESULT_BYTES_MAX : SMALL_READ_BYTES},
-	};
+	struct buf empty = {0};
+	const struct buf *steps = bytes_max > 0 ? &c->steps : &empty;
 
+	if (bytes_max == 0)
+		etcd_step_put(&empty, &(struct etcd_step){.kind = ETCD_TXN});
 	if (all->replica == NULL)
 		all->replica = replica_add_client(r, all->api, FS_RIGHT_NODE, 0, "etcd's API");
-	if (c->is_large) {
-		all->large_read_id = request.id;
-		all->large_read_deadline_ms = clock_mono_ms() + LARGE_READ_MS;
+	c->id = ++all->last_id;
+	c->bytes_max = bytes_max;
+	if (is_large(c)) {
+		all->large_read_id = c->id;
+		c->deadline_ms = all->large_read_deadline_ms = clock_mono_ms() + LARGE_READ_MS;
 	}
-	c->id = request.id;
 	call_set_state(c, CALL_READING);
 	replica_set_time(r, clock_mono_ns(), clock_real_ns());
 	(void)replica_receive_request(
-	        all->replica, &(struct wire_message){.type = FRAME_REQUEST, .request = &request},
+	        all->replica,
+	        &(struct wire_message){
+	                .type = FRAME_REQUEST,
+	                .request =
+	                        &(struct wire_request){
+	                                .id = c->id,
+	                                .local = c->is_confirmed,
+	                                .in_process = true,
+	                                .origin.caller = c->rights.caller,
+	                                .op.kind = FS_OP_ETCD_READ,
+	                                .op.flags = call_may_read_any_key(c) ? FS_F_ANY_KEY : 0,
+	                                .op.etcd = {.steps = steps->data,
+	                                            .steps_len = (uint32_t)steps->len,
+	                                            .bytes_max = bytes_max}}},
 	        NULL);
+	buf_free(&empty);
 	api_wake(all->api, 0);
+}
+
+/* The limit for a read that has not waited for memory. */
+static uint32_t choose_first_limit(const struct call *c)
+{
+	return budget_has_room(&c->client->medium_reads) ? MEDIUM_READ_BYTES : BUDGET_FREE_BYTES;
+}
+
+/* The account in which the read must wait before it runs again; NULL: `result` is its result. */
+static struct budget_account *find_next_account(const struct call *c,
+                                                const struct fs_result *result)
+{
+	struct api_client *client = c->client;
+
+	if (c->bytes_max == 0)
+		return result->err == 0 ? &client->buffers : NULL;
+	if (is_large(c))
+		return NULL;
+	if (result->err == -EMSGSIZE && c->bytes_max < MEDIUM_READ_BYTES)
+		return &client->medium_reads;
+	if (result->err == -EMSGSIZE || result->err == -E2BIG)
+		return &client->large_reads;
+	/* A confirmed read runs at once, so its limit still fits the room. */
+	if (!c->is_confirmed && result->data_len > BUDGET_FREE_BYTES &&
+	    !budget_has_room(&client->medium_reads))
+		return &client->medium_reads;
+	return NULL;
 }
 
 void calls_take_reply(struct calls *all, const struct wire_reply *reply)
 {
 	const int err = reply->result.err;
 	const bool has_deferred_values = err == 0 && reply->result.value > 0;
+	struct budget_account *account;
 	struct call *c;
 
 	if (reply->id == all->large_read_id) {
-		all->large_read_deadline_ms = 0;
-		all->check_ms = 0; /* the next large read can start */
+		all->large_read_deadline_ms = 0; /* the next large read can start */
 		api_wake(all->api, 0);
 	}
 	HASH_FIND(hh, all->reading, &reply->id, sizeof(reply->id), c);
@@ -269,21 +358,57 @@ void calls_take_reply(struct calls *all, const struct wire_reply *reply)
 		c->answer.values = (struct answer_values){get_deferred_value, c};
 	if (err == RFS_ENOTLEADER || err == RFS_EBUSYLIMIT) {
 		call_set_state(c, CALL_MUST_READ);
-	} else if (err == -EMSGSIZE && !c->is_large) {
-		c->is_large = true;
-		c->deadline_ms = clock_mono_ms() + LARGE_READ_MS;
-		call_set_state(c, CALL_MUST_READ);
-		call_move_to_queue(c, &all->ready);
-		api_wake(all->api, 0);
+	} else if ((account = find_next_account(c, &reply->result)) != NULL) {
+		/* This node now has all changes that were acknowledged before the request. */
+		c->is_confirmed = true;
+		wait_for_turn(c, account);
 	} else {
 		call_set_result(c, &reply->result);
 	}
+}
+
+static bool may_read_directly(const struct calls *all, const struct call *c)
+{
+	const unsigned n = HASH_COUNT(all->reading);
+	struct reader steps = reader_of(c->steps.data, c->steps.len);
+	struct etcd_step step;
+
+	return budget_has_room(&c->client->buffers) &&
+	       (n < DIRECT_RANGES_MAX || (n < DIRECT_GETS_MAX && etcd_step_next(&steps, &step) &&
+	                                  step.kind == ETCD_RANGE && step.range.end.len == 0));
 }
 
 void call_try_read(struct call *c)
 {
 	struct calls *all = c->api->calls;
 
-	if (may_send_read(all, c))
-		send_read(all, c);
+	if (!may_send_read(all, c))
+		return;
+	use_account(c, &c->client->medium_reads);
+	c->is_confirmed = c->serializable;
+	if (c->is_confirmed)
+		wait_for_turn(c, &c->client->buffers);
+	else
+		send_read(all, c, may_read_directly(all, c) ? choose_first_limit(c) : 0);
+}
+
+struct call *calls_take_turn(struct calls *all, struct budget *b)
+{
+	struct api *a = all->api;
+	struct call *c;
+
+	if (b->waiting == NULL ||
+	    (b == &a->large_reads && clock_mono_ms() < all->large_read_deadline_ms) ||
+	    (c = budget_take_turn(b)) == NULL)
+		return NULL;
+	c->deadline_ms += clock_mono_ms() - c->queued_ms;
+	if (b == &a->changes) {
+		reserve_for_change(c);
+	} else if (b == &a->large_reads) {
+		use_account(c, &c->client->large_reads);
+		send_read(all, c, ETCD_LARGE_RESULT_BYTES_MAX);
+	} else {
+		send_read(all, c, b == &a->buffers ? choose_first_limit(c) : MEDIUM_READ_BYTES);
+	}
+	return c;
 }

@@ -30,6 +30,8 @@ void call_set_state(struct call *c, enum call_state state);
 void call_make_runnable(struct call *c);
 
 /* call_ops.c */
+/* Let the call go on whose turn in `b` it is, and return it; NULL: none. */
+struct call *calls_take_turn(struct calls *all, struct budget *b);
 /* Record the size of the answer in the budget, and that the answer has made progress. */
 void call_count_memory(struct call *c);
 /* End the current operation, so that the next function runs. `result` is copied. */

@@ -18,6 +18,7 @@ void call_set_state(struct call *c, enum call_state state)
 
 	if (c->state == CALL_READING)
 		HASH_DEL(all->reading, c);
+	budget_stop_waiting(&c->waiter);
 	c->state = state;
 	if (state == CALL_READING)
 		HASH_ADD(hh, all->reading, id, sizeof(c->id), c);

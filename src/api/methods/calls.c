@@ -58,7 +58,11 @@ static size_t read_answer(void *call, char *out, size_t bytes_max)
 
 static void free_answer(struct call *c)
 {
-	budget_set(&c->api->answers, &c->memory, 0);
+	struct budget *budget = c->memory.account->budget;
+
+	budget_set(budget, &c->memory, 0);
+	if (budget->waiting != NULL || c->client->buffers.waiters != NULL)
+		api_wake(c->api, 0);
 	call_release_values(c);
 	answer_free(&c->answer);
 	buf_free(&c->steps);
@@ -82,6 +86,8 @@ static void end_call(struct call *c)
 {
 	call_set_state(c, CALL_ENDED);
 	call_move_to_queue(c, NULL);
+	if (c->command == 0 && !c->is_stream)
+		exchange_allow_repeat(c->exchange);
 	if (c->error.code == API_DENIED)
 		exchange_log_refusal(c->exchange, c->error.detail);
 	if (c->error.code != API_OK)
@@ -89,6 +95,7 @@ static void end_call(struct call *c)
 	else if (!c->is_stream)
 		send_answer(c);
 	exchange_end(c->exchange, c->error.code != API_OK ? &c->error : NULL);
+	(void)exchange_receive(c->exchange, &(struct fs_str){0}); /* frees the request */
 }
 
 /* A stream takes no further request until its client has accepted the earlier answers. */
@@ -181,13 +188,6 @@ static void on_client_ready(void *call)
 		call_move_to_queue(c, &c->api->calls->ready);
 }
 
-static void evict_call(void *call)
-{
-	const struct call *c = call;
-
-	exchange_abort(c->exchange);
-}
-
 void call_start(struct exchange *x, call_fn method, bool is_stream)
 {
 	static const struct exchange_handler handler = {on_client_ready, free_call};
@@ -203,7 +203,9 @@ void call_start(struct exchange *x, call_fn method, bool is_stream)
 	                   .state = is_stream ? CALL_RUNNABLE : CALL_RECEIVING,
 	                   .is_stream = is_stream,
 	                   .then = method,
-	                   .memory = {.evict = evict_call, .ctx = c},
+	                   .client = head->client,
+	                   .memory = {.ctx = c, .account = &head->client->changes},
+	                   .waiter.ctx = c,
 	                   .answer.text.format = format};
 	exchange_attach(x, &handler, c);
 	call_move_to_queue(c, &c->api->calls->ready);
@@ -226,6 +228,7 @@ static void run_call(struct calls *all, struct call *c)
 	case CALL_WAITING: call_move_to_queue(c, &all->timed); break;
 	case CALL_ENDED: end_call(c); break;
 	case CALL_AT_LEADER: api_wake(all->api, 0); break;
+	case CALL_QUEUED:
 	case CALL_READING: break;
 	}
 }
@@ -255,12 +258,30 @@ static void advance_queue(struct calls *all, struct call *const *queue)
 	while (*queue != NULL && clock_mono_ns() < end_ns);
 }
 
+static void give_turns(struct calls *all, struct budget *b)
+{
+	const uint64_t end_ns = b->waiting != NULL ? clock_mono_ns() + API_SLICE_NS : 0;
+	struct call *c;
+
+	while ((c = calls_take_turn(all, b)) != NULL) {
+		if (c->state == CALL_RUNNABLE)
+			advance_call(all, c);
+		if (clock_mono_ns() >= end_ns) {
+			api_wake(all->api, 0);
+			return;
+		}
+	}
+}
+
 static void check_timed_calls(struct calls *all, uint64_t now_ms)
 {
 	const int err = api_knows_leader(all->api) ? RFS_EUNKNOWN : RFS_ENOQUORUM;
 	struct call *c, *next;
 
 	DL_FOREACH_SAFE (all->timed, c, next) {
+		/* A wait for memory has no limit, unless the call also lacks a majority. */
+		if (c->state == CALL_QUEUED && (c->is_confirmed || err != RFS_ENOQUORUM))
+			continue;
 		if (now_ms >= c->deadline_ms && c->state == CALL_WAITING)
 			call_make_runnable(c);
 		else if (now_ms >= c->deadline_ms)
@@ -300,6 +321,10 @@ void calls_work(struct calls *all)
 	}
 	advance_queue(all, &all->ready);
 	advance_queue(all, &all->ready_large);
+	give_turns(all, &all->api->buffers);
+	give_turns(all, &all->api->medium_reads);
+	give_turns(all, &all->api->large_reads);
+	give_turns(all, &all->api->changes);
 	if (all->ready != NULL || all->ready_large != NULL)
 		api_wake(all->api, 0);
 	else if (all->timed != NULL)

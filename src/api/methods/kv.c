@@ -92,13 +92,31 @@ static void answer_range(struct call *c)
 	call_new_revision(c, read_again);
 }
 
+static void begin_change(struct call *c)
+{
+	send_change(c, false, answer_or_repeat_change);
+}
+
+static bool returns_values(const struct call *c)
+{
+	struct reader steps = reader_of(c->steps.data, c->steps.len);
+	struct etcd_step step;
+
+	while (etcd_step_next(&steps, &step))
+		if (step.kind == ETCD_RANGE || step.prev_kv)
+			return true;
+	return false;
+}
+
 static void execute_request(struct call *c, enum etcd_step_kind kind)
 {
 	const enum etcd_dialect dialect = call_may_read_any_key(c) ? call_dialect(c) : ETCD_PATHS;
 	const enum kv_access access = kv_request_parse(&c->body, kind, dialect, &c->steps);
 
-	if (access == KV_CHANGE) {
-		send_change(c, false, answer_or_repeat_change);
+	if (access == KV_CHANGE && c->error.code == API_OK && returns_values(c)) {
+		call_wait_for_memory(c, begin_change);
+	} else if (access == KV_CHANGE) {
+		begin_change(c);
 	} else {
 		c->serializable = access == KV_SERIALIZABLE;
 		call_read(c, kind == ETCD_RANGE ? answer_range : answer_result);

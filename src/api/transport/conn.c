@@ -128,6 +128,7 @@ struct api_conn *api_conns_find(struct api_conns *all, uint64_t id)
 void api_conn_set_request(struct api_conn *c, struct http_request *request)
 {
 	c->request = request;
+	c->progress_ms = clock_mono_ms();
 	if (c->input_ended)
 		api_conn_mark_ready(c);
 }

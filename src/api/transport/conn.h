@@ -40,7 +40,7 @@ void api_conn_unpin(struct api_conn *c);
 void api_conns_wake_http(struct api *a);
 /* libmicrohttpd can outlive a connection, so it keeps only the id. NULL: HTTP/1 has ended there. */
 struct api_conn *api_conns_find(struct api_conns *all, uint64_t id);
-/* Name the complete request of HTTP/1 that waits for its answer, or for a part of it; NULL: none. */
+/* Name the request of HTTP/1 that waits for memory, for its answer, or for a part of it; NULL: none. */
 void api_conn_set_request(struct api_conn *c, struct http_request *request);
 /* Disconnect libmicrohttpd, and get all further output from api_http_send_stream(). Pins `c`, and
  * returns false if that fails. */

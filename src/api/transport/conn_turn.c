@@ -198,6 +198,8 @@ static bool wants_input(const struct api_conn *c)
 		return false;
 	if (c->state == STATE_HTTP2) /* a long answer must not delay the other streams */
 		return http2_wants_input(c->http2);
+	if (c->request != NULL && api_http_waits_for_memory(c->request))
+		return false;
 	return !api_conn_has_unsent(c) && (c->http == NULL || channel_queued(c->http) == 0);
 }
 
@@ -215,7 +217,11 @@ void api_conn_receive(struct api_conn *c)
 
 void api_conn_send(struct api_conn *c)
 {
-	api_conn_note_sent(c, channel_flush(c->client));
+	const ssize_t flushed = channel_flush(c->client);
+
+	if (flushed > 0)
+		api_client_note_progress(&c->user);
+	api_conn_note_sent(c, flushed);
 	if (c->state == STATE_HTTP2 || c->state == STATE_TAKEN_OVER)
 		send_produced(c);
 	else if (c->http != NULL && !api_conn_has_unsent(c))

@@ -19,12 +19,17 @@
 
 static bool has_timed_out(const struct api_conn *c, uint64_t now_ms)
 {
-	bool is_idle = c->answered && !c->input_ended;
+	const uint64_t silent_ms = now_ms - MIN(c->progress_ms, now_ms);
 
-	/* Clients of gRPC keep idle connections for days. TCP notices if their host is gone. */
-	if (c->state == STATE_TAKEN_OVER || c->state == STATE_HTTP2)
+	if (c->state != STATE_HANDSHAKE && api_conn_has_unsent(c))
+		return silent_ms > API_CONN_IDLE_MS;
+	/* Clients of gRPC keep idle connections for days, and a request may wait long for the node.
+	 * TCP notices if the client's host is gone. */
+	if (c->state == STATE_TAKEN_OVER || c->state == STATE_HTTP2 ||
+	    (c->request != NULL && !c->input_ended))
 		return false;
-	return now_ms - c->progress_ms > (is_idle ? API_CONN_IDLE_MS : API_CONN_REQUEST_MS);
+	return silent_ms >
+	       (c->answered && !c->input_ended ? API_CONN_IDLE_MS : API_CONN_REQUEST_MS);
 }
 
 static void check_deadlines(struct api_conns *all, uint64_t now_ms)
@@ -75,6 +80,15 @@ void api_conns_send(struct api_conns *all)
 
 /* ---- the number of connections ---- */
 
+/* When the connection may be closed to make room for another one. */
+static uint64_t evictable_at_ms(const struct api_conn *c)
+{
+	const bool is_busy =
+	        c->request != NULL || (c->http2 != NULL && http2_has_streams(c->http2));
+
+	return c->progress_ms + (is_busy ? API_CONN_REQUEST_MS : EVICT_MS);
+}
+
 /* Close the connection in one of these states that is idle for the longest time. `states` has one
  * bit for each. false: none is idle. */
 static bool close_idlest(struct api_conns *all, unsigned states)
@@ -83,9 +97,9 @@ static bool close_idlest(struct api_conns *all, unsigned states)
 
 	for (struct api_conn *c = all->by_id; c != NULL; c = c->hh.next)
 		if ((states & 1u << c->state) != 0 && c->queue == NULL && c->pins == 0 &&
-		    (idlest == NULL || c->progress_ms < idlest->progress_ms))
+		    (idlest == NULL || evictable_at_ms(c) < evictable_at_ms(idlest)))
 			idlest = c;
-	if (idlest == NULL || clock_mono_ms() - idlest->progress_ms < EVICT_MS)
+	if (idlest == NULL || clock_mono_ms() < evictable_at_ms(idlest))
 		return false;
 	api_conn_close_politely(idlest);
 	return true;
@@ -138,6 +152,7 @@ void api_conns_add(struct api_conns *all, int fd)
 	                       .client = channel_open(all->api->loop, fd, api_conn_mark_ready, c),
 	                       .progress_ms = clock_mono_ms(),
 	                       .unsent = {.evict = evict_conn, .ctx = c}};
+	api_client_init(&c->user, all->api);
 	all->count[STATE_HANDSHAKE]++;
 	HASH_ADD(hh, all->by_id, id, sizeof(c->id), c);
 	if (all->api->opts.tls != NULL) {

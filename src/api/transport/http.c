@@ -24,11 +24,12 @@ struct api_http {
 	struct MHD_Daemon *daemon; /* NULL until the first connection */
 };
 
-/* libmicrohttpd suspends the connection from the end of the body until there is an answer. A request
- * is freed when neither libmicrohttpd nor the client's connection refers to it. */
+/* libmicrohttpd suspends the connection while the body waits for memory, and from the end of the
+ * body until there is an answer. A request is freed when neither libmicrohttpd nor the client's connection refers to it. */
 struct http_request {
 	struct exchange x;                 /* must be first */
 	struct MHD_Connection *connection; /* NULL: libmicrohttpd has finished with the request */
+	struct budget_account requests;
 	uint64_t received_bytes;
 	bool is_http_1_0, is_suspended, is_canceled;
 };
@@ -80,6 +81,10 @@ static void on_exchange_changed(struct exchange *x)
 		api_conn_abort(x->conn);
 	else
 		api_conn_has_output(x->conn);
+	if (!x->input_ended) { /* the body has waited for memory */
+		api_conn_set_request(x->conn, NULL);
+		x->conn = NULL;
+	}
 }
 
 /* ---- streams ---- */
@@ -92,6 +97,11 @@ static bool begin_stream(struct exchange *x)
 	buf_printf(&x->out, "HTTP/1.1 200 OK\r\nContent-Type: %s\r\nConnection: close\r\n%s\r\n",
 	           exchange_content_type(x), x->is_chunked ? "Transfer-Encoding: chunked\r\n" : "");
 	return true;
+}
+
+bool api_http_waits_for_memory(const struct http_request *r)
+{
+	return exchange_is_waiting(&r->x);
 }
 
 bool api_http_send_stream(struct http_request *r, struct buf *out, size_t bytes)
@@ -115,8 +125,9 @@ static struct http_request *new_request(struct api *a, struct MHD_Connection *co
 	struct http_request *r = mem_alloc(sizeof(*r));
 
 	*r = (struct http_request){.connection = connection,
+	                           .requests.budget = &a->requests,
 	                           .is_http_1_0 = strcmp(version, MHD_HTTP_VERSION_1_0) == 0};
-	exchange_init(&r->x, a, &transport);
+	exchange_init(&r->x, a, &transport, &r->requests);
 	return r;
 }
 
@@ -142,23 +153,41 @@ static enum MHD_Result check_headers(struct http_request *r)
 	return bytes > DISCARDED_BYTES_MAX ? send_answer(r) : MHD_YES;
 }
 
+static struct api_conn *find_conn(const struct http_request *r)
+{
+	const void *address =
+	        MHD_get_connection_info(r->connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)
+	                ->client_addr;
+
+	return api_conns_find(r->x.head.api->conns,
+	                      get_le64(((const struct sockaddr_un *)address)->sun_path));
+}
+
+static enum MHD_Result suspend_request(struct http_request *r)
+{
+	r->is_suspended = true;
+	MHD_suspend_connection(r->connection);
+	return MHD_YES;
+}
+
 static enum MHD_Result receive_body(struct http_request *r, const char *data, size_t *n)
 {
 	r->received_bytes += *n;
 	exchange_add_input(&r->x, data, *n);
 	*n = 0;
-	return r->received_bytes <= DISCARDED_BYTES_MAX ? MHD_YES : MHD_NO;
+	if (!exchange_must_wait(&r->x))
+		return r->received_bytes <= DISCARDED_BYTES_MAX ? MHD_YES : MHD_NO;
+	if ((r->x.conn = find_conn(r)) == NULL)
+		return MHD_NO;
+	api_conn_set_request(r->x.conn, r);
+	return suspend_request(r);
 }
 
 static enum MHD_Result begin_request(struct http_request *r, const char *verb, const char *path)
 {
 	const char *serializable =
 	        MHD_lookup_connection_value(r->connection, MHD_GET_ARGUMENT_KIND, "serializable");
-	const void *address =
-	        MHD_get_connection_info(r->connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)
-	                ->client_addr;
-	struct api_conn *conn = api_conns_find(
-	        r->x.head.api->conns, get_le64(((const struct sockaddr_un *)address)->sun_path));
+	struct api_conn *conn = find_conn(r);
 
 	if (conn == NULL)
 		return MHD_NO;
@@ -170,9 +199,7 @@ static enum MHD_Result begin_request(struct http_request *r, const char *verb, c
 		return MHD_NO;
 	if (r->x.is_ended)
 		return send_answer(r);
-	r->is_suspended = true;
-	MHD_suspend_connection(r->connection);
-	return MHD_YES;
+	return suspend_request(r);
 }
 
 /* libmicrohttpd calls this for the headers, for each part of the body, at the end of the body, and
@@ -187,6 +214,8 @@ static enum MHD_Result on_request(void *api, struct MHD_Connection *connection, 
 		*request = r = new_request(api, connection, version);
 		return check_headers(r);
 	}
+	if (r->is_suspended) /* libmicrohttpd goes on with the chunks that it has already read */
+		return MHD_YES;
 	if (*data_len > 0)
 		return receive_body(r, data, data_len);
 	if (!r->x.input_ended)

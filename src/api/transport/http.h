@@ -15,6 +15,7 @@ int api_http_connect(struct api_http *h, uint64_t conn_id);
 /* Let libmicrohttpd process its sockets. Returns false if it needs more time. */
 bool api_http_work(struct api_http *h);
 
+bool api_http_waits_for_memory(const struct http_request *r); /* before it takes its body */
 /* Append the output of a stream to `out`, until `out` has at least `bytes`. Returns false at the end
  * of the stream. */
 bool api_http_send_stream(struct http_request *r, struct buf *out, size_t bytes);

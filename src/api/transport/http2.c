@@ -22,14 +22,10 @@
 #define NODE_STREAMS_MAX  16384u
 #define CONN_STREAMS_FREE 2u /* a connection may have these even if the node is at its limit */
 #define CONN_WINDOW_BYTES (16 << 20)
-/* Large messages that arrive at the same time on one connection. A limit lets each of them arrive
- * quickly, and leaves most of the budget to other connections. */
-#define CONN_RESERVED_BYTES (4u << 20)
-#define QUEUED_FRAMES_MAX   256u /* besides three for each stream */
+#define QUEUED_FRAMES_MAX 256u /* besides three for each stream */
 /* A client may cancel this many streams at once, and then this many each second. */
 #define RESETS_BURST      (4ull * CONN_STREAMS_MAX)
 #define RESETS_PER_SECOND CONN_STREAMS_MAX
-#define RETRY_MS          10u
 
 #define DEADLINE_TEXT "context deadline exceeded" /* as in etcd */
 
@@ -42,10 +38,8 @@ struct stream {
 	bool has_begun, is_reset; /* the answer's headers, or RST_STREAM, were submitted */
 	uint64_t deadline_ms;     /* 0: none */
 	uint64_t progress_ms;
-	size_t reserved_bytes; /* its part of h->reserved_bytes */
 	struct stream *prev, *next;
 	struct stream *prev_changed, *next_changed; /* `prev_changed` NULL: not in that list */
-	struct stream *prev_waiting, *next_waiting; /* the same */
 };
 
 struct http2 {
@@ -55,11 +49,9 @@ struct http2 {
 	bool has_failed;
 	struct http2_head head; /* of the request whose headers are arriving */
 	struct stream *streams, *changed;
-	struct stream *waiting; /* for room in the budget, oldest first */
 	unsigned n_streams;
-	size_t reserved_bytes; /* for the large messages that are arriving */
+	struct budget_account requests;
 	uint64_t now_ms;
-	struct http2 *prev, *next; /* in all->waiting, if `waiting` is not empty */
 };
 
 struct http2_server {
@@ -67,7 +59,6 @@ struct http2_server {
 	nghttp2_session_callbacks *callbacks;
 	nghttp2_option *option;
 	unsigned n_streams;
-	struct http2 *waiting; /* the connections take turns */
 };
 
 /* ---- streams ---- */
@@ -89,37 +80,6 @@ static void unmark_changed(struct http2 *h, struct stream *s)
 	s->prev_changed = NULL;
 }
 
-static void begin_waiting(struct http2 *h, struct stream *s)
-{
-	if (s->prev_waiting != NULL)
-		return;
-	if (h->waiting == NULL)
-		DL_APPEND(h->all->waiting, h);
-	DL_APPEND2(h->waiting, s, prev_waiting, next_waiting);
-	api_wake(h->all->api, 0);
-}
-
-/* The connection moves to the end of the server's list. */
-static void end_waiting(struct http2 *h, struct stream *s)
-{
-	if (s->prev_waiting == NULL)
-		return;
-	DL_DELETE2(h->waiting, s, prev_waiting, next_waiting);
-	s->prev_waiting = NULL;
-	DL_DELETE(h->all->waiting, h);
-	if (h->waiting != NULL)
-		DL_APPEND(h->all->waiting, h);
-}
-
-static void count_reservation(struct stream *s)
-{
-	if (s->x.has_reserved == (s->reserved_bytes > 0))
-		return;
-	s->h->reserved_bytes -= s->reserved_bytes;
-	s->reserved_bytes = s->x.has_reserved ? exchange_missing_bytes(&s->x) : 0;
-	s->h->reserved_bytes += s->reserved_bytes;
-}
-
 static bool begin_stream(struct exchange *x)
 {
 	return api_conn_pin(((struct stream *)x)->h->conn);
@@ -134,7 +94,7 @@ static struct stream *new_stream(struct http2 *h, int32_t id)
 	struct stream *s = mem_alloc(sizeof(*s));
 
 	*s = (struct stream){.h = h, .id = id, .progress_ms = h->now_ms};
-	exchange_init(&s->x, h->all->api, &transport);
+	exchange_init(&s->x, h->all->api, &transport, &h->requests);
 	DL_APPEND(h->streams, s);
 	h->n_streams++;
 	h->all->n_streams++;
@@ -146,11 +106,9 @@ static struct stream *new_stream(struct http2 *h, int32_t id)
 static void free_stream(struct http2 *h, struct stream *s)
 {
 	exchange_free(&s->x);
-	count_reservation(s);
 	if (s->x.is_stream)
 		api_conn_unpin(h->conn);
 	unmark_changed(h, s);
-	end_waiting(h, s);
 	DL_DELETE(h->streams, s);
 	h->n_streams--;
 	h->all->n_streams--;
@@ -253,7 +211,6 @@ static int on_data(nghttp2_session *session, uint8_t flags, int32_t id, const ui
 	if (s != NULL && !s->x.is_ended) {
 		s->progress_ms = s->h->now_ms;
 		exchange_add_input(&s->x, p, n);
-		count_reservation(s);
 	}
 	return 0;
 }
@@ -263,6 +220,9 @@ static int on_frame_received(nghttp2_session *session, const nghttp2_frame *fram
 	struct stream *s;
 
 	(void)session;
+	if (frame->hd.type == NGHTTP2_SETTINGS && (frame->hd.flags & NGHTTP2_FLAG_ACK) != 0)
+		DL_FOREACH (((struct http2 *)http2)->streams, s)
+			mark_changed(&s->x); /* it has begun with the larger default window */
 	if (frame->hd.type == NGHTTP2_HEADERS && frame->headers.cat == NGHTTP2_HCAT_REQUEST)
 		begin_request(http2, frame->hd.stream_id);
 	else if (frame->hd.type != NGHTTP2_HEADERS && frame->hd.type != NGHTTP2_DATA)
@@ -290,6 +250,11 @@ static int on_stream_closed(nghttp2_session *session, int32_t id, uint32_t code,
 static size_t count_queued_frames(const struct http2 *h)
 {
 	return nghttp2_session_get_outbound_queue_size(h->session);
+}
+
+bool http2_has_streams(const struct http2 *h)
+{
+	return h->n_streams > 0;
 }
 
 bool http2_wants_input(const struct http2 *h)
@@ -320,46 +285,18 @@ void http2_receive(struct http2 *h, const void *p, size_t n, bool is_blocked)
 
 static void open_window(struct stream *s)
 {
-	int32_t window = nghttp2_session_get_stream_local_window_size(s->h->session, s->id);
+	nghttp2_session *session = s->h->session;
+	/* This is negative if the client has sent more before it knew the size of the window. */
+	int32_t window = nghttp2_session_get_stream_effective_local_window_size(session, s->id) -
+	                 nghttp2_session_get_stream_effective_recv_data_length(session, s->id);
 	int32_t missing = (int32_t)exchange_missing_bytes(&s->x);
 
-	if (exchange_has_message(&s->x))
+	if (exchange_has_message(&s->x) || exchange_must_wait(&s->x) ||
+	    window >= MAX(missing, (int32_t)EXCHANGE_WINDOW_BYTES / 2))
 		return;
-	if (exchange_must_reserve(&s->x)) {
-		begin_waiting(s->h, s);
-	} else if (window < MAX(missing, (int32_t)EXCHANGE_WINDOW_BYTES / 2)) {
-		(void)nghttp2_submit_window_update(s->h->session, NGHTTP2_FLAG_NONE, s->id,
-		                                   MAX(missing, (int32_t)EXCHANGE_WINDOW_BYTES) -
-		                                           window);
-		s->progress_ms = s->h->now_ms; /* the client may have waited for this */
-	}
-}
-
-static struct http2 *find_next_in_turn(const struct http2_server *all)
-{
-	struct http2 *h = all->waiting;
-
-	while (h != NULL && h->reserved_bytes >= CONN_RESERVED_BYTES)
-		h = h->next;
-	return h;
-}
-
-void http2_server_work(struct http2_server *all)
-{
-	struct http2 *h;
-
-	while ((h = find_next_in_turn(all)) != NULL && budget_make_room(&all->api->requests)) {
-		struct stream *s = h->waiting;
-
-		end_waiting(h, s);
-		s->progress_ms = clock_mono_ms();
-		if (exchange_must_reserve(&s->x))
-			exchange_reserve(&s->x);
-		count_reservation(s);
-		mark_changed(&s->x);
-	}
-	if (all->waiting != NULL)
-		api_wake(all->api, RETRY_MS);
+	(void)nghttp2_submit_window_update(session, NGHTTP2_FLAG_NONE, s->id,
+	                                   MAX(missing, (int32_t)EXCHANGE_WINDOW_BYTES) - window);
+	s->progress_ms = s->h->now_ms; /* the client may have waited for this */
 }
 
 /* ---- answers ---- */
@@ -400,10 +337,10 @@ static void submit_changes(struct stream *s)
 {
 	struct exchange *x = &s->x;
 
-	count_reservation(s);
-	/* After this code, etcd's clients resume a watch, and know that a change may have been made. */
+	/* After REFUSED_STREAM, gRPC's libraries repeat the request. After INTERNAL_ERROR, etcd's
+	 * clients resume a watch, and know that a change may have been made. */
 	if (x->is_aborted)
-		reset_stream(s, NGHTTP2_INTERNAL_ERROR);
+		reset_stream(s, x->is_repeatable ? NGHTTP2_REFUSED_STREAM : NGHTTP2_INTERNAL_ERROR);
 	if (s->is_reset)
 		return;
 	if (!x->input_ended && !x->is_ended)
@@ -479,12 +416,13 @@ static void check_stream_deadlines(struct stream *s, uint64_t now_ms)
 
 	if (is_late && exchange_has_unsent(x))
 		reset_stream(s, NGHTTP2_CANCEL);
-	else if (x->is_ended && silent_ms > API_CONN_IDLE_MS)
+	else if ((x->is_ended || exchange_has_unsent(x)) && silent_ms > API_CONN_IDLE_MS)
 		exchange_abort(x);
 	else if (is_late)
 		exchange_refuse(x, API_DEADLINE, DEADLINE_TEXT);
-	else if (silent_ms > API_CONN_REQUEST_MS && s->prev_waiting != NULL)
-		exchange_refuse_as_overload(x);
+	else if (exchange_is_waiting(x) ||
+	         (!x->is_ended && !exchange_has_unsent(x) && !waits_for_client(x)))
+		s->progress_ms = now_ms; /* the client waits for the node */
 	else if (silent_ms > API_CONN_REQUEST_MS && waits_for_client(x))
 		exchange_refuse(x, API_DEADLINE, "raftfs: the rest of the request did not arrive");
 	if (s->deadline_ms != 0 && !is_late)
@@ -505,12 +443,13 @@ struct http2 *http2_new(struct http2_server *all, struct api_conn *conn)
 {
 	static const nghttp2_settings_entry settings[] = {
 	        {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, CONN_STREAMS_MAX},
+	        {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, EXCHANGE_WINDOW_BYTES},
 	        {NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, HTTP2_HEAD_BYTES_MAX},
 	        {NGHTTP2_SETTINGS_NO_RFC7540_PRIORITIES, 1},
 	};
 	struct http2 *h = mem_alloc(sizeof(*h));
 
-	*h = (struct http2){.all = all, .conn = conn};
+	*h = (struct http2){.all = all, .conn = conn, .requests.budget = &all->api->requests};
 	/* These calls fail only if memory runs out. */
 	rfs_check(nghttp2_session_server_new2(&h->session, all->callbacks, h, all->option) == 0);
 	rfs_check(nghttp2_submit_settings(h->session, NGHTTP2_FLAG_NONE, settings,

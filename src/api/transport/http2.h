@@ -14,12 +14,11 @@ struct http2;
 /* The state that all connections share. */
 struct http2_server *http2_server_new(struct api *a);
 void http2_server_free(struct http2_server *all); /* after all connections */
-/* Let clients send their large messages, as far as the budget has room. */
-void http2_server_work(struct http2_server *all);
 
 struct http2 *http2_new(struct http2_server *all, struct api_conn *conn);
 void http2_free(struct http2 *h); /* closes its exchanges; `h` may be NULL */
 
+bool http2_has_streams(const struct http2 *h);
 /* false: so many frames wait to be sent that no further input should be processed. */
 bool http2_wants_input(const struct http2 *h);
 /* `is_blocked`: earlier output is not sent yet. Then the input may cause only few further frames. */

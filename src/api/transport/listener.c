@@ -31,11 +31,12 @@ static void set_tcp_options(int fd)
 	        {IPPROTO_TCP, TCP_NODELAY, 1},
 	        /* The kernel keeps little data for a client that has stopped reading. */
 	        {IPPROTO_TCP, TCP_NOTSENT_LOWAT, 128 << 10},
-	        /* The connection ends if the client's host is silent for a minute. */
+	        /* The connection ends if the client's host is silent for a minute. TCP_USER_TIMEOUT
+	         * would also end it when a client only stops reading. */
 	        {SOL_SOCKET, SO_KEEPALIVE, 1},
 	        {IPPROTO_TCP, TCP_KEEPIDLE, 20},
 	        {IPPROTO_TCP, TCP_KEEPINTVL, 10},
-	        {IPPROTO_TCP, TCP_USER_TIMEOUT, 60000},
+	        {IPPROTO_TCP, TCP_KEEPCNT, 4},
 	};
 
 	for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++)
