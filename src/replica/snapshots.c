@@ -139,6 +139,7 @@ static void begin_transfer(struct transfer *s)
 		fail_transfer(s, err.msg);
 		return;
 	}
+	chunks_add_events(s->chunks);
 	info = chunks_info(s->chunks);
 	s->pos = info->pos;
 	s->state = OFFERING;

@@ -1,8 +1,9 @@
 /* The latest changes of keys with their values, for etcd's API (model/etcd.h). Watches send them,
  * and reads at a past revision undo them.
  *
- * The history belongs to one node: it is not in the digest or in snapshots. Each flush saves its
- * newest part, so that a watch can continue after a restart. Thread: the store's owner. */
+ * The history belongs to one node: it is not in the digest. Each flush saves its newest part and a
+ * summary of the rest, so that a watch can continue after a restart. A snapshot for a node has the
+ * same. Thread: the store's owner. */
 #ifndef RFS_STORE_HISTORY_H
 #define RFS_STORE_HISTORY_H
 
@@ -46,6 +47,19 @@ enum history_sight {
 enum history_sight store_history_sight(const struct store *s, const struct history_event *e,
                                        const struct etcd_range *range,
                                        const struct access_view *view);
+
+enum history_missed {
+	HISTORY_MISSED_NOTHING,
+	HISTORY_MISSED_PUT,    /* only one put, at the log index `from` */
+	HISTORY_MISSED_UNKNOWN /* the history cannot provide the events, or cannot rule them out */
+};
+/* Find out what has happened in a range from the log index `from` up to the history's later start.
+ * Clients resume a watch at the revision at which it was created, which is often that of their own
+ * put. So such a put is rebuilt in `put`, whose strings are valid until the next call of the store. */
+enum history_missed store_history_missed(struct store *s, const struct etcd_range *range,
+                                         const struct access_view *view, raft_index from,
+                                         struct history_event *put);
+
 /* Call these when a file or directory gets another name, and when the table of rights changes. */
 void store_history_note_move(struct store *s);
 void store_history_note_new_zones(struct store *s);

@@ -118,6 +118,9 @@ def test_a_watch_starts_at_the_revision_of_a_range_after_a_restart_and_after_a_s
             cluster.wait_ready()
             check_watch(cluster.api(1), start, end.__name__.encode())
 
+        for _ in range(2):  # a snapshot has only the newest events
+            cluster.api(1).put(b"other", bytes(MIB))
+
         def write_until_compacted():
             cluster.ctl("set", "large", "-", data=bytes(8 * MIB))
             return cluster.status()[1]["log_first"] > first + 1

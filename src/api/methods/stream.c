@@ -361,11 +361,26 @@ static void send_batch(struct stream *s, const struct watch *w, struct watch_sou
 	} while (is_fragment);
 }
 
+static void send_event(struct stream *s, const struct watch *w, const struct history_event *e)
+{
+	begin_message(s, w->id, e->key.mod_revision);
+	emit_begin_list(&s->message, "events");
+	watch_emit_event(w, e, &s->message);
+	emit_end_list(&s->message);
+	send_message(s);
+}
+
 static void advance_watch(struct stream *s, struct watch *w)
 {
 	const struct watch_source from = source_of(s);
-	const struct watch_batch batch = watch_next_batch(w, from);
+	struct history_event put;
+	struct watch_batch batch;
 
+	if (watch_skip_to_history(w, api_store(s->ctx->api), from.view, &put)) {
+		send_event(s, w, &put);
+		return;
+	}
+	batch = watch_next_batch(w, from);
 	if (batch.is_lost) {
 		cancel_as_compacted(s, w, batch.end);
 		return;

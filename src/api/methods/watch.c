@@ -45,7 +45,7 @@ struct watch *watch_parse(struct body_message m, enum etcd_dialect dialect)
 	w->prev_kv = body_flag(m, 6, "prev_kv");
 	w->progress_notify = body_flag(m, 4, "progress_notify");
 	w->fragment = body_flag(m, 8, "fragment");
-	w->index = start > 0 ? (raft_index)start : 0;
+	w->index = w->start = start > 0 ? (raft_index)start : 0;
 	parse_filters(w, body_list(m, 5, "filters"));
 	return w;
 }
@@ -108,6 +108,22 @@ static size_t event_bytes(const struct watch *w, const struct history_event *e)
 	return key_bytes(&e->key) + (wants_prev(w, e) ? key_bytes(&e->prev) : 0);
 }
 
+bool watch_skip_to_history(struct watch *w, struct store *s, const struct access_view *view,
+                           struct history_event *put)
+{
+	enum history_missed missed;
+	bool wants_put;
+
+	if (w->index >= store_history_start(s) || w->compacted != 0)
+		return false;
+	missed = store_history_missed(s, &w->range, view, w->index, put);
+	wants_put = missed == HISTORY_MISSED_PUT && !w->no_put;
+	if (missed == HISTORY_MISSED_UNKNOWN || (wants_put && is_incomplete(w, put)))
+		return false;
+	w->index = store_history_start(s);
+	return wants_put;
+}
+
 struct watch_batch watch_next_batch(const struct watch *w, struct watch_source from)
 {
 	const struct store *s = from.store;
@@ -139,7 +155,7 @@ struct watch_batch watch_next_batch(const struct watch *w, struct watch_source f
 	return (struct watch_batch){.end = store_applied(s).index + 1, .bytes = bytes};
 }
 
-static void emit_event(const struct watch *w, const struct history_event *e, struct emitter *out)
+void watch_emit_event(const struct watch *w, const struct history_event *e, struct emitter *out)
 {
 	const bool slash = etcd_range_shows(&w->range, e->key.path, e->key.spelling) == ETCD_SLASH;
 	const size_t event = emit_begin(out, 11, NULL);
@@ -166,7 +182,7 @@ bool watch_emit_events(const struct watch *w, struct watch_source from, uint64_t
 		if (is_full)
 			break;
 		bytes += event_bytes(w, &e);
-		emit_event(w, &e, out);
+		watch_emit_event(w, &e, out);
 	}
 	emit_end_list(out);
 	return is_full;

@@ -14,6 +14,7 @@ struct watch {
 	int64_t id;
 	struct etcd_range range; /* points into `bounds` */
 	bool no_put, no_delete, prev_kv, progress_notify, fragment;
+	raft_index start;     /* the start_revision of the request; 0: none */
 	raft_index index;     /* events before this log index are already sent, or not wanted */
 	raft_index compacted; /* not 0: the watch starts before this compacted revision */
 	struct watch *prev, *next; /* for its stream */
@@ -50,6 +51,11 @@ struct watch_batch watch_next_batch(const struct watch *w, struct watch_source f
  * message is full; *next is then the beginning of the next fragment. */
 bool watch_emit_events(const struct watch *w, struct watch_source from, uint64_t *next,
                        raft_index end, struct emitter *out);
+/* If the history starts after w->index, advance the watch to that start, unless it would miss an event.
+ * Returns true if the caller must first send `put`, which is valid until the next call of the store. */
+bool watch_skip_to_history(struct watch *w, struct store *s, const struct access_view *view,
+                           struct history_event *put);
+void watch_emit_event(const struct watch *w, const struct history_event *e, struct emitter *out);
 /* Whether the history has everything that a watch of `range` needs at `index`. */
 bool watch_can_start_at(struct watch_source from, const struct etcd_range *range, raft_index index);
 

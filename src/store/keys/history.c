@@ -68,6 +68,8 @@ struct store_history {
 	struct event **events; /* those from `first` to `end` exist */
 	size_t first, end, cap;
 	size_t first_large; /* no earlier event has a large value */
+	struct summary summary;
+	size_t summarized; /* the summary covers all earlier events */
 	size_t bytes, large_bytes, bytes_max;
 	raft_index start;
 	uint32_t start_date_s; /* see struct store_history_reach */
@@ -190,6 +192,19 @@ static struct history_event decode_event(const struct event *from)
 
 /* ---- evicting ---- */
 
+static void summarize_events(struct store_history *h, size_t end)
+{
+	for (; h->summarized < end; h->summarized++) {
+		const struct history_event e = decode_event(h->events[h->summarized]);
+		const raft_index index = e.key.mod_revision;
+
+		if (index > h->summary.unknown)
+			summary_add(
+			        &h->summary, e.key.path, e.kind == HISTORY_GAP,
+			        (struct summary_indexes){index, e.kind != HISTORY_PUT ? index : 0});
+	}
+}
+
 static void evict_large_values(struct store_history *h)
 {
 	struct event *e = h->events[h->first_large++];
@@ -205,6 +220,7 @@ static void evict_large_values(struct store_history *h)
 
 static void evict_event(struct store_history *h)
 {
+	summarize_events(h, h->first + 1);
 	if (h->first_large == h->first)
 		evict_large_values(h);
 	h->start = MAX(h->start, index_of(h, h->first) + 1);
@@ -242,6 +258,7 @@ static void evict_over_limits(struct store_history *h)
 		return;
 	h->end -= h->first;
 	h->first_large -= h->first;
+	h->summarized -= h->first;
 	memmove(h->events, h->events + h->first, h->end * sizeof(*h->events));
 	h->first = 0;
 }
@@ -255,6 +272,8 @@ static void evict_forgotten(struct store_history *h)
 void store_history_forget(struct store *s, raft_index upto)
 {
 	s->history->start = MAX(s->history->start, upto + 1);
+	s->history->has_unsaved = true;
+	summary_forget(&s->history->summary, upto);
 	evict_forgotten(s->history);
 }
 
@@ -269,8 +288,10 @@ void store_history_free(struct store *s)
 		evict_forgotten(h->lender);
 		evict_over_limits(h->lender);
 	}
+	h->summarized = h->end;
 	while (h->lender == NULL && h->first < h->end)
 		evict_event(h);
+	free(h->summary.at);
 	buf_free(&h->encoded);
 	free(h->events);
 	free(h);
@@ -356,6 +377,12 @@ bool store_history_get(const struct store *s, uint64_t number, struct history_ev
 	return true;
 }
 
+const struct summary *store_history_summary(struct store *s)
+{
+	summarize_events(s->history, store_history_find(s, s->history->start));
+	return &s->history->summary;
+}
+
 /* A gap in a closed directory matters only if a part of that directory has become a readable zone
  * since then. */
 static bool may_see_gap(const struct store *s, const struct etcd_key *gap,
@@ -424,10 +451,8 @@ void store_history_lend(struct store *s, struct store *reader, raft_index from)
 /* ---- saving and loading ---- */
 
 /* The zones take the place of the previous key's path, which earlier releases ignore. */
-static void put_event(struct buf *b, const struct event *from, struct buf *zones)
+static void put_event(struct buf *b, struct history_event e, struct buf *zones)
 {
-	struct history_event e = decode_event(from);
-
 	buf_clear(zones);
 	buf_put_u64(zones, e.zone);
 	buf_put_u64(zones, e.last_zone);
@@ -467,6 +492,38 @@ static void get_zones(const struct store *s, struct history_event *e)
 	e->last_zone = 0;
 }
 
+/* The summary is saved as events before the saved start, which earlier releases never use. */
+static void put_summary(struct buf *b, struct store_history *h)
+{
+	const raft_index last = h->saved.start - 1;
+	const struct summary *sum = &h->summary;
+
+	summary_shrink(&h->summary);
+	put_event(b,
+	          (struct history_event){HISTORY_PUT, .key.mod_revision = MIN(sum->unknown, last)},
+	          &h->encoded);
+	for (size_t i = 0; i < sum->n; i++) {
+		const struct summary_entry *e = &sum->at[i];
+		const struct etcd_key key = {{e->path, e->len},
+		                             .create_revision = MIN(e->last.deleted, last),
+		                             .mod_revision = MIN(e->last.changed, last)};
+
+		put_event(b,
+		          (struct history_event){e->is_prefix ? HISTORY_GAP : HISTORY_DELETE,
+		                                 .key = key},
+		          &h->encoded);
+	}
+}
+
+static void load_summary_entry(struct summary *sum, const struct history_event *e)
+{
+	if (e->kind == HISTORY_PUT)
+		sum->unknown = e->key.mod_revision;
+	else
+		summary_add(sum, e->key.path, e->kind == HISTORY_GAP,
+		            (struct summary_indexes){e->key.mod_revision, e->key.create_revision});
+}
+
 /* Choose the log index at which the saved history starts, so that the events from there up to event
  * `end` (exclusive) take about `bytes_max` at most. */
 static raft_index choose_saved_start(const struct store_history *h, size_t end, size_t bytes_max)
@@ -500,7 +557,8 @@ static bool saves_scrubbed_events(const struct store *s)
 {
 	const raft_index scrub = s->settings.scrub_index;
 
-	return scrub != 0 && scrub <= s->committed.index && s->history->saved.start <= scrub;
+	return scrub != 0 && scrub <= s->committed.index &&
+	       (s->history->saved.start <= scrub || s->history->summary.unknown < scrub);
 }
 
 static void save_events(struct store *s, struct store_history *h, size_t bytes_max)
@@ -510,10 +568,14 @@ static void save_events(struct store *s, struct store_history *h, size_t bytes_m
 	struct buf b = {0};
 
 	h->saved.start = choose_saved_start(h, end, bytes_max);
-	if (saves_scrubbed_events(s))
-		h->saved.start = s->settings.scrub_index + 1;
+	if (saves_scrubbed_events(s)) {
+		h->saved.start = MAX(h->saved.start, s->settings.scrub_index + 1);
+		summary_forget(&h->summary, s->settings.scrub_index);
+	}
+	summarize_events(h, store_history_find(s, h->saved.start));
+	put_summary(&b, h);
 	for (size_t i = store_history_find(s, h->saved.start); i < end; i++)
-		put_event(&b, h->events[i], &h->encoded);
+		put_event(&b, decode_event(h->events[i]), &h->encoded);
 	for (size_t at = 0; at < b.len; at += PART_BYTES)
 		write_part(s, ++parts, b.data + at,
 		           b.len - at < PART_BYTES ? b.len - at : PART_BYTES);
@@ -556,10 +618,16 @@ static int load_events(struct store *s, const struct buf *bytes)
 	struct history_event e;
 
 	s->history->start = s->history->saved.start;
+	s->history->summary.unknown =
+	        s->history->start - 1; /* if an earlier release has saved them */
 	while (reader_left(&r) > 0) {
 		if (!get_event(&r, &e))
 			return store_fail(s, RFS_ECORRUPT,
 			                  "the saved history of key changes is damaged");
+		if (e.key.mod_revision < s->history->saved.start) {
+			load_summary_entry(&s->history->summary, &e);
+			continue;
+		}
 		get_zones(s, &e);
 		store_history_add(s, &e);
 	}
@@ -574,6 +642,7 @@ int store_history_load(struct store *s)
 	int rc = store_each_record(s, &prefix, load_part, &bytes);
 
 	h->start = s->m.applied.index + 1;
+	h->summary.unknown = s->m.applied.index;
 	h->bytes_max = s->opts.events_bytes != 0 ? s->opts.events_bytes : STORE_EVENTS_BYTES;
 	h->is_enlarged = h->saved.is_enlarged != 0;
 	h->has_unsaved = true;

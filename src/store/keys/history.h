@@ -4,6 +4,7 @@
 
 #include "../history.h"
 #include "../records/state.h"
+#include "summary.h"
 
 /* Whether the history would keep a value of this size. If so, the caller must add it. */
 bool store_history_wants(struct store *s, uint64_t value_bytes);
@@ -11,6 +12,8 @@ void store_history_add(struct store *s, const struct history_event *e);
 /* Let a new reader of `s` see the events from the log index `from` on, without copying them. They
  * are not evicted until store_history_free(reader), so the history may exceed its limit meanwhile. */
 void store_history_lend(struct store *s, struct store *reader, raft_index from);
+/* Covers all events before store_history_start(), and possibly some later ones. */
+const struct summary *store_history_summary(struct store *s);
 int store_history_load(struct store *s);
 void store_history_save(struct store *s, bool is_stopping); /* needs a committed engine */
 void store_history_free(struct store *s);

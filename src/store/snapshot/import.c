@@ -177,7 +177,7 @@ static const char *check_record(struct store_import *im, struct engine_bytes key
 
 	if (bad != NULL)
 		return bad;
-	if (!record_is_replicated(parts.kind))
+	if (parts.kind == RECORD_HISTORY ? im->version < FS_VERSION_0_3 : !record_is_replicated(parts.kind))
 		return "this kind of record is local to one node and cannot be imported";
 	if (engine_bytes_cmp(record_key_bytes(&im->last), key) >= 0)
 		return "the records of the snapshot are not in the order of their keys";
@@ -203,7 +203,7 @@ static int import_records(struct store_import *im, struct engine_bytes body)
 			                   (unsigned long long)im->version_max);
 		memcpy(im->last.p, key.p, key.len);
 		im->last.len = (uint8_t)key.len;
-		if (key.p[0] != RECORD_PAST)
+		if (key.p[0] != RECORD_PAST && key.p[0] != RECORD_HISTORY)
 			*(record_is_past(key.p[0]) ? &im->past_digest : &im->digest) +=
 			        store_weight(key, value);
 		if (im->e != NULL)

@@ -7,7 +7,7 @@
 #include <string.h>
 #include "../../base/check.h"
 #include "../../base/mem.h"
-#include "../records/state.h"
+#include "../keys/history.h"
 #include "chunk.h"
 
 /* Where a snapshot chunk begins in the store. */
@@ -22,7 +22,7 @@ struct store_snapshot {
 	struct store *s;
 	struct engine_view view;
 	size_t chunk_bytes;
-	bool omits_past;
+	bool omits_past, has_events;
 	uint64_t past_digest; /* 0 if `omits_past` */
 	struct store_snapshot_info info;
 	struct record_meta meta; /* the main record for the receiver */
@@ -66,6 +66,16 @@ void store_snapshot_omit_past(struct store_snapshot *sn)
 {
 	sn->omits_past = true;
 	sn->past_digest = 0;
+}
+
+void store_snapshot_add_events(struct store_snapshot *sn)
+{
+	if (store_version(sn->s) < FS_VERSION_0_3)
+		return;
+	sn->has_events = true;
+	engine_view_close(&sn->view);
+	store_history_save(sn->s, false);
+	sn->view = engine_view_open(sn->s->e);
 }
 
 void store_snapshot_close(struct store_snapshot *sn)
@@ -121,7 +131,7 @@ static int put_records(struct store_snapshot *sn, struct buf *out, struct mark *
 			rc = damaged(sn, bad, err);
 			break;
 		}
-		if (!record_is_replicated(parts.kind))
+		if (parts.kind == RECORD_HISTORY ? !sn->has_events : !record_is_replicated(parts.kind))
 			continue;
 		if (record_is_past(parts.kind) && sn->omits_past) {
 			rc = 0;
@@ -135,7 +145,7 @@ static int put_records(struct store_snapshot *sn, struct buf *out, struct mark *
 			break;
 		}
 		chunk_put_record(out, key, value);
-		if (parts.kind != RECORD_PAST)
+		if (parts.kind != RECORD_PAST && parts.kind != RECORD_HISTORY)
 			*(record_is_past(parts.kind) ? &next->past_digest : &next->digest) +=
 			        store_weight(key, value);
 		empty = false;

@@ -1,0 +1,108 @@
+/* Decides whether a watch has missed one of the events that the history no longer has.
+ *
+ * The summary answers that for most ranges. If the summary is too coarse, the keys' own revisions show
+ * each put. They do not show a deletion, except that a key which still exists was not deleted. */
+#include "../inodes/file.h"
+#include "../lifetime/load.h"
+#include "history.h"
+#include "revisions.h"
+#include "search.h"
+
+#define SEARCH_BUDGET 65536u /* about 10,000 keys */
+
+/* What the keys of a range were like just before the history's start. */
+struct old_keys {
+	raft_index from, start;
+	size_t n_changed;          /* at or after `from` */
+	struct history_event *put; /* of one of these */
+	bool has_older;            /* a key has existed since `from` */
+};
+
+/* Returns whether the key has become keys->put. */
+static bool note_key(struct old_keys *keys, const struct etcd_key *key, bool lacks_value)
+{
+	if (key->version == 0 || key->mod_revision >= keys->start)
+		return false;
+	keys->has_older |= key->create_revision <= keys->from;
+	if (key->mod_revision < keys->from)
+		return false;
+	keys->n_changed++;
+	*keys->put = (struct history_event){HISTORY_PUT, *key, .prev.version = key->version - 1,
+	                                    .lacks_value = lacks_value, .lacks_prev_value = true};
+	return true;
+}
+
+/* Copy the path and the value, because the path belongs to the search. */
+static void complete_put(struct store *s, const struct store_inode *n, struct etcd_key *key)
+{
+	buf_clear(&s->value);
+	buf_put(&s->value, key->path.p, key->path.len);
+	buf_put_u8(&s->value, 0); /* so that empty strings have an address too */
+	store_file_read(s, n, 0, n->attr.size, &s->value);
+	key->path.p = (const char *)s->value.data;
+	key->value = (struct fs_str){key->path.p + key->path.len + 1,
+	                             (uint32_t)(s->value.len - key->path.len - 1)};
+}
+
+/* These two return false if they cannot examine all keys. */
+static bool note_present_keys(struct store *s, struct old_keys *keys,
+                              const struct etcd_range *range, const struct access_view *view)
+{
+	struct store_search q = {.budget = SEARCH_BUDGET, .view = view};
+	bool ok = store_search_range(s, &q, range) == 0;
+	struct store_inode n;
+
+	for (size_t i = 0; ok && i < q.keys.n; i++) {
+		struct etcd_key key;
+
+		ok = keys->n_changed <= 1 && store_search_spend_on_key(&q, 0) == 0 &&
+		     store_inode_load(s, q.keys.at[i].ino, STORE_FAILED, &n) == 0;
+		if (!ok)
+			break;
+		key = store_key_of(s, &n, store_found_name(&q, &q.keys.at[i]));
+		if (note_key(keys, &key, n.attr.size > ETCD_VALUE_BYTES_MAX) &&
+		    !keys->put->lacks_value)
+			complete_put(s, &n, &keys->put->key);
+	}
+	store_search_free(&q);
+	return ok && store_status(s) == 0;
+}
+
+static bool note_previous_keys(struct store *s, struct old_keys *keys,
+                               const struct etcd_range *range, const struct access_view *view)
+{
+	struct history_event e;
+
+	if (range->end.len == 0 && keys->has_older)
+		return true; /* the only key has not changed since the start */
+	for (uint64_t i = store_history_find(s, keys->start); store_history_get(s, i, &e); i++) {
+		const enum history_sight sight = store_history_sight(s, &e, range, view);
+
+		if (sight == HISTORY_MISSING)
+			return false;
+		if (sight == HISTORY_VISIBLE)
+			(void)note_key(keys, &e.prev, e.lacks_prev_value);
+	}
+	return true;
+}
+
+enum history_missed store_history_missed(struct store *s, const struct etcd_range *range,
+                                         const struct access_view *view, raft_index from,
+                                         struct history_event *put)
+{
+	const struct summary_indexes last = summary_find(store_history_summary(s), range);
+	const bool may_be_deleted = last.deleted >= from;
+	struct old_keys keys = {from, store_history_start(s), .put = put};
+
+	if (last.changed < from)
+		return HISTORY_MISSED_NOTHING;
+	/* A restored store does not know what the old cluster did after the backup. */
+	if (from < store_epoch(s) || (may_be_deleted && range->end.len > 0) ||
+	    !note_present_keys(s, &keys, range, view) ||
+	    !note_previous_keys(s, &keys, range, view) || (may_be_deleted && !keys.has_older))
+		return HISTORY_MISSED_UNKNOWN;
+	if (keys.n_changed == 0)
+		return HISTORY_MISSED_NOTHING;
+	return keys.n_changed == 1 && put->key.mod_revision == from ? HISTORY_MISSED_PUT
+	                                                            : HISTORY_MISSED_UNKNOWN;
+}

@@ -1,0 +1,39 @@
+/* Remembers which keys the events have changed that the history no longer has. A watch of other keys
+ * can then continue (missed.c). The size is limited: many similar paths are replaced by their common
+ * prefix. So the summary may report a change that did not happen, but it never omits one. */
+#ifndef RFS_STORE_KEYS_SUMMARY_H
+#define RFS_STORE_KEYS_SUMMARY_H
+
+#include "../../entry/entry.h"
+#include "../../model/etcd.h"
+
+#define SUMMARY_PATH_BYTES  110u  /* a longer path is replaced by its beginning */
+#define SUMMARY_ENTRIES_MAX 1024u /* after summary_shrink(); three times as many before */
+
+/* The last log entries that may have changed, and that may have deleted, one of some keys. */
+struct summary_indexes {
+	raft_index changed, deleted;
+};
+
+struct summary_entry {
+	struct summary_indexes last;
+	bool is_prefix; /* it stands for all paths that begin with `path` */
+	uint8_t len;
+	char path[SUMMARY_PATH_BYTES];
+};
+
+/* All zeros: no key has ever changed. Free `at` with free(). */
+struct summary {
+	raft_index unknown; /* any key may have changed up to this log index */
+	struct summary_entry *at;
+	size_t n, cap;
+};
+
+void summary_add(struct summary *sum, struct fs_str path, bool is_prefix,
+                 struct summary_indexes last);
+void summary_shrink(struct summary *sum);
+/* Forget the paths that have not changed after a log index. */
+void summary_forget(struct summary *sum, raft_index upto);
+struct summary_indexes summary_find(const struct summary *sum, const struct etcd_range *range);
+
+#endif
