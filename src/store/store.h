@@ -27,7 +27,7 @@
  *              load: an inode as operations see it; old_chunks: delete them in steps
  *   past/      images: old values of records; points; keep: make both; drop; past_tree: read a point;
  *              changes: compare two; usage: what has the bytes; traces: find what to destroy
- *   keys/      files as keys: path, search, history, revisions, rewind, compaction;
+ *   keys/      files as keys: path, search, history, summary, missed, revisions, rewind, compaction;
  *              key_tree, listings: sorted keys for pages; naming: add or remove a name;
  *              removal: remove many keys; vanishing: remove the files of a session;
  *              table: add to the table of keys; spelling: which keys the files of mounts are
@@ -187,10 +187,10 @@ uint32_t store_version(const struct store *s); /* the cluster's protocol version
 
 /* The log index at which the last restore or recovery has continued; 0: there was none. */
 uint64_t store_epoch(struct store *s);
-/* A number for a new epoch: the date in microseconds. A cluster uses less than one log index and
- * one inode number in a microsecond, so no cluster has used this number or a higher one, whether it
- * is the original or was restored from the same backup. If the date is certainly wrong, returns a
- * number that is far above those of `s`, and depends on `random`. */
+/* A number for a new epoch: the date in steps of 10 microseconds. On average, a cluster uses less than
+ * one log index and one inode number in that time, so no cluster has used this number or a higher one,
+ * whether it is the original or was restored from the same backup. If the date is certainly wrong,
+ * returns a number that is far above those of `s`, and depends on `random`. */
 uint64_t store_choose_epoch(const struct store *s, uint64_t date_ns, uint64_t random);
 /* Begin a new epoch in the store of a stopped node. Log indexes and inode numbers continue at
  * start.index, all sessions of clients end, and `conf` becomes the membership configuration. The

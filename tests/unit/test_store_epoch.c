@@ -1,9 +1,13 @@
 /* Tests the epochs that a restore or a recovery begins in the state machine. */
 #include "../../src/model/etcd.h"
 #include "../../src/store/names/names.h"
+#include "../../src/store/records/steady.h"
 #include "store_kit.h"
 
 #define DATE_US 1800000000000000ull
+#define EPOCH   10000000000000ull /* of that date */
+#define DAY_US  86400000000ull
+#define LUA_END 100000000000000ull
 
 static uint64_t put_file(struct kit *k, const char *path)
 {
@@ -17,12 +21,22 @@ static uint64_t open_session(struct kit *k)
 	return k->res.value;
 }
 
+static void begin_epoch_at(struct kit *k, uint64_t epoch)
+{
+	const struct raft_pos start = {epoch, 5};
+
+	ck_assert_int_eq(store_begin_epoch(k->s, start, "members", 7, DATE_US * 1000, &k->err), 0);
+	k->pos = store_applied(k->s);
+}
+
+static uint64_t choose(struct kit *k, uint64_t date_us)
+{
+	return store_choose_epoch(k->s, date_us * 1000, 7);
+}
+
 static void begin_epoch(struct kit *k, uint64_t date_us)
 {
-	const struct raft_pos start = {store_choose_epoch(k->s, date_us * 1000, 7), 5};
-
-	ck_assert_int_eq(store_begin_epoch(k->s, start, "members", 7, date_us * 1000, &k->err), 0);
-	k->pos = store_applied(k->s);
+	begin_epoch_at(k, choose(k, date_us));
 }
 
 START_TEST(test_an_epoch_keeps_the_files_ends_the_sessions_and_skips_the_numbers)
@@ -35,12 +49,12 @@ START_TEST(test_an_epoch_keeps_the_files_ends_the_sessions_and_skips_the_numbers
 	old_session = open_session(&k);
 	ck_assert_uint_eq(store_epoch(k.s), 0);
 	begin_epoch(&k, DATE_US);
-	ck_assert_uint_eq(store_epoch(k.s), DATE_US);
+	ck_assert_uint_eq(store_epoch(k.s), EPOCH);
 	ck_assert_uint_eq(store_installed(k.s).index, store_applied(k.s).index);
 	ck_assert(!store_session_known(k.s, old_session));
 	ck_assert_uint_eq(put_file(&k, "old"), old_ino);
-	ck_assert_uint_gt(put_file(&k, "new"), DATE_US);
-	ck_assert_uint_gt(open_session(&k), DATE_US);
+	ck_assert_uint_gt(put_file(&k, "new"), EPOCH);
+	ck_assert_uint_gt(open_session(&k), EPOCH);
 	ck_assert_int_eq(store_commit(k.s, &k.err), 0);
 	ck_assert_msg(store_verify(k.s, NULL, NULL, &k.err) == 0, "%s", k.err.msg);
 	kit_close(&k);
@@ -59,9 +73,9 @@ START_TEST(test_hard_links_work_with_the_large_indexes_of_an_epoch)
 	ck_assert_int_eq(store_commit(k.s, &k.err), 0);
 	ck_assert_msg(store_verify(k.s, NULL, NULL, &k.err) == 0, "%s", k.err.msg);
 	for (uint64_t i = 0; i < STORE_NEW_NAMES_MAX; i++) /* as one undo can make them */
-		store_name_link(k.s, &n,
-		                &(struct store_name){
-		                        .dir = FS_ROOT_INO, .cookie = i, .since = DATE_US + 9});
+		store_name_link(
+		        k.s, &n,
+		        &(struct store_name){.dir = FS_ROOT_INO, .cookie = i, .since = EPOCH + 9});
 	ck_assert_msg(k.s->fail.code == 0, "%s", k.s->fail.msg);
 	store_close(k.s); /* kit_close() would miss the directory's entries for these names */
 }
@@ -73,15 +87,39 @@ START_TEST(test_a_wrong_date_gives_a_random_epoch_far_above_the_used_numbers)
 	struct kit k;
 
 	kit_open_memory(&k);
-	ck_assert_uint_gt(store_choose_epoch(k.s, wrong_ns[1], 0), 1ull << 40);
+	ck_assert_uint_gt(store_choose_epoch(k.s, wrong_ns[1], 0), 1ull << 37);
 	begin_epoch(&k, DATE_US);
 	for (size_t i = 0; i < sizeof(wrong_ns) / sizeof(wrong_ns[0]); i++) {
 		uint64_t epoch = store_choose_epoch(k.s, wrong_ns[i], UINT64_MAX);
 
-		ck_assert_uint_gt(epoch, DATE_US + (1ull << 40));
-		ck_assert_uint_lt(epoch, 1ull << 53);
+		ck_assert_uint_gt(epoch, EPOCH + (1ull << 37));
+		ck_assert_uint_lt(epoch, LUA_END);
 		ck_assert_uint_ne(epoch, store_choose_epoch(k.s, wrong_ns[i], 1));
 	}
+	kit_close(&k);
+}
+END_TEST
+
+/* The last epoch had the right date, a date in the future, or the 16 digits of release 0.2.0. */
+START_TEST(test_a_later_restore_gets_a_higher_epoch)
+{
+	const uint64_t last[] = {EPOCH, 5 * EPOCH, DATE_US};
+	uint64_t before = last[_i];
+	struct kit k;
+
+	kit_open_memory(&k);
+	begin_epoch_at(&k, last[_i]);
+	k.pos.index++;
+	ck_assert_int_eq(store_set_version(k.s, k.pos, FS_VERSION_0_2, &k.err), 0);
+	store_steady_advance(k.s, DATE_US * 1000);
+	for (uint64_t days = 1; days < 5000; days *= 2) {
+		const uint64_t epoch = choose(&k, DATE_US + days * DAY_US);
+
+		ck_assert_uint_ge(epoch, before + DAY_US / 10);
+		ck_assert(last[_i] == DATE_US ? epoch == DATE_US + days * DAY_US : epoch < LUA_END);
+		before = epoch;
+	}
+	ck_assert_uint_gt(choose(&k, 0), last[_i] + (1ull << 37));
 	kit_close(&k);
 }
 END_TEST
@@ -89,7 +127,7 @@ END_TEST
 START_TEST(test_no_lease_gets_the_id_of_a_session_of_the_new_epoch)
 {
 	const struct fs_op grant = {FS_OP_ETCD_GRANT,
-	                            .lease = {ETCD_SESSION_LEASES + DATE_US + 100, 10}};
+	                            .lease = {ETCD_SESSION_LEASES + EPOCH + 100, 10}};
 	struct kit k;
 
 	kit_open_memory(&k);
@@ -110,6 +148,7 @@ int main(void)
 	tcase_add_test(t, test_hard_links_work_with_the_large_indexes_of_an_epoch);
 	tcase_add_test(t, test_a_wrong_date_gives_a_random_epoch_far_above_the_used_numbers);
 	tcase_add_test(t, test_no_lease_gets_the_id_of_a_session_of_the_new_epoch);
+	tcase_add_loop_test(t, test_a_later_restore_gets_a_higher_epoch, 0, 3);
 	suite_add_tcase(s, t);
 	return kit_run(s);
 }

@@ -6,24 +6,36 @@
  * other use, and nodes of every protocol version keep it and pass it on in snapshots. */
 #include "../store.h"
 
+#include <sys/param.h>
 #include "../inodes/inode.h"
 #include "../keys/history.h"
 #include "../lifetime/load.h"
 #include "apply.h"
 
-/* A date outside these years is certainly wrong. The end keeps all numbers below 2^53, so that
+/* An epoch counts ticks since 2023. Lua's JSON writes 14 digits, so the ticks stay below 10^14. */
+#define TICK_US     10u
+#define DATE_US_MIN 1700000000000000ull /* 2023; an earlier date is certainly wrong */
+#define DATE_US_END 2600000000000000ull /* 2052 */
+#define GAP_MIN     (1ull << 37)        /* the ticks of 16 days */
+/* The epochs of releases up to 0.2.0 were dates in microseconds. These stay below 2^53, so that
  * programs that read JSON numbers as doubles get them exactly. */
-#define DATE_US_MIN 1700000000000000ull /* 2023 */
-#define DATE_US_END 7000000000000000ull /* 2191 */
-#define GAP_MIN     (1ull << 40)
+#define OLD_DATE_US_END 7000000000000000ull /* 2191 */
 
 uint64_t store_choose_epoch(const struct store *s, uint64_t date_ns, uint64_t random)
 {
-	uint64_t used = s->m.applied.index > s->m.next_ino ? s->m.applied.index : s->m.next_ino;
-	uint64_t date_us = date_ns / 1000;
+	const uint64_t used = MAX(s->m.applied.index, s->m.next_ino);
+	const uint64_t date_us = date_ns / 1000, steady_us = store_steady_ns(s) / 1000;
 
-	if (date_us > used && date_us >= DATE_US_MIN && date_us < DATE_US_END)
-		return date_us;
+	if (used >= DATE_US_MIN) {
+		if (date_us > used && date_us < OLD_DATE_US_END)
+			return date_us;
+	} else if (date_us >= DATE_US_MIN && date_us < DATE_US_END) {
+		if ((date_us - DATE_US_MIN) / TICK_US > used)
+			return (date_us - DATE_US_MIN) / TICK_US;
+		/* An earlier epoch had a wrong date. Count from the last time that the store knows. */
+		if (steady_us >= DATE_US_MIN && date_us > steady_us)
+			return used + GAP_MIN + (date_us - steady_us) / TICK_US;
+	}
 	return used + GAP_MIN + random % GAP_MIN;
 }
 
