@@ -259,8 +259,8 @@ void call_read(struct call *c, call_fn next)
 
 static bool may_send_read(struct calls *all, const struct call *c)
 {
-	/* Without a leader, the node would wait for min_index in vain. */
-	if (api_applied(all->api) < c->min_index && api_knows_leader(all->api)) {
+	/* If the leader has died, only the next one can tell this node that min_index is committed. */
+	if (api_applied(all->api) < c->min_index) {
 		all->awaited = all->awaited != 0 ? MIN(all->awaited, c->min_index) : c->min_index;
 		return false;
 	}
