@@ -404,11 +404,34 @@ static void report_progress(struct stream *s, int64_t watch_id)
 }
 
 /* A client resumes a watch at the revision of its last message, which must not precede its start. */
+static bool has_reached_start(const struct stream *s, const struct watch *w)
+{
+	return w->start <= s->ctx->applied;
+}
+
+/* A client applies a message without an id to all its watches. If that would be wrong for one of
+ * them, each of the others gets its own message. */
+static void answer_progress_request(struct stream *s)
+{
+	const struct watch *w = s->watches;
+
+	s->progress_requests--;
+	while (w != NULL && has_reached_start(s, w))
+		w = w->hh.next;
+	if (w == NULL) {
+		report_progress(s, NO_WATCH_ID);
+		return;
+	}
+	for (w = s->watches; w != NULL; w = w->hh.next)
+		if (has_reached_start(s, w))
+			report_progress(s, w->id);
+}
+
 static void notify_progress(struct stream *s)
 {
 	s->progress_ms = s->ctx->now_ms + PROGRESS_MS;
 	for (const struct watch *w = s->watches; w != NULL; w = w->hh.next)
-		if (w->progress_notify && w->index == s->ctx->applied + 1)
+		if (w->progress_notify && has_reached_start(s, w))
 			report_progress(s, w->id);
 }
 
@@ -434,8 +457,7 @@ static bool take_step(struct stream *s)
 	} else if (s->lagging != NULL) {
 		advance_watch(s, s->lagging);
 	} else if (s->progress_requests > 0) {
-		s->progress_requests--;
-		report_progress(s, NO_WATCH_ID);
+		answer_progress_request(s);
 	} else if (s->ctx->now_ms >= s->progress_ms) {
 		notify_progress(s);
 	} else {
