@@ -539,8 +539,10 @@ void space_work(struct space *s)
 		work_regularly(s);
 	else if (core_appended_bytes(s->core) - s->measured_bytes >= MEASURE_BYTES)
 		update_room(s);
-	/* If clients are idle or space is needed, propose at once to free more deleted files. */
-	if (trimmed && (now - changes_last_ms(s->changes) >= MEASURE_MS || is_tight(s)))
+	/* If clients are idle or space is needed, propose at once to free more deleted files. Do
+	 * the same to sort a directory, because changes may wait for that. */
+	if (trimmed && (now - changes_last_ms(s->changes) >= MEASURE_MS || is_tight(s) ||
+	                store_has_to_sort(core_store(s->core))))
 		propose_trim(s);
 }
 
