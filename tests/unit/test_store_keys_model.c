@@ -114,10 +114,10 @@ static struct fs_str random_path(void)
 
 static struct fs_str random_key(void)
 {
-	static char filler[5000];
-	const struct fs_str ends[] = {FS_STR("/"),   FS_STR("//b"),  FS_STR("/."),  FS_STR("/../a"),
-	                              FS_STR("\0"),  FS_STR("\xff"), FS_STR("%2F"), {filler, 254},
-	                              {filler, 300}, {filler, 5000}};
+	static char filler[9000];
+	const struct fs_str ends[] = {
+	        FS_STR("/"),    FS_STR("//b"), FS_STR("/."),  FS_STR("/../a"), FS_STR("\0"),
+	        FS_STR("\xff"), FS_STR("%2F"), {filler, 254}, {filler, 4100},  {filler, 9000}};
 	const struct fs_str others[] = {
 	        FS_STR("/"), FS_STR("-"), FS_STR("0"), FS_STR(".raft"), FS_STR(".raft/keys/a"),
 	        FS_STR("/a")};

@@ -144,8 +144,8 @@ static void expect_cheap_ranges(const char *before)
 
 START_TEST(test_a_range_in_the_table_costs_only_its_keys)
 {
-	static const unsigned prefix_bytes[] = {0, 1, 7, 1000};
-	char before[1001] = "";
+	static const unsigned prefix_bytes[] = {0, 1, 7, 5000};
+	char before[5001] = "";
 
 	memset(before, 'p', prefix_bytes[_i]);
 	put_keys(before, 0, KEYS, "//");
@@ -229,8 +229,6 @@ START_TEST(test_a_sorted_tree_vanishes_only_if_the_range_has_all_its_names)
 }
 END_TEST
 
-/* ---- the table of 0.2.0 ---- */
-
 static unsigned count_sorted_records(void)
 {
 	const struct record_key prefix = record_prefix(RECORD_SORTED);
@@ -243,6 +241,31 @@ static unsigned count_sorted_records(void)
 	store_walk_close(&w);
 	return n;
 }
+
+/* Each short key parts from the long one a digit later. */
+START_TEST(test_short_keys_rewrite_little_of_a_long_key)
+{
+	const size_t long_bytes = 1u << 20;
+	char *key = memset(mem_zalloc(long_bytes + 1), 'p', long_bytes);
+	size_t written = 0;
+
+	put_keys(key, 0, 1, "//");
+	for (unsigned digits = 40; digits < 90; digits++) {
+		add_step((struct etcd_step){.kind = ETCD_PUT},
+		         key + long_bytes - (size_t)7 * digits, "");
+		OK(send_steps(FS_OP_ETCD_CHANGE));
+	}
+	add_step((struct etcd_step){.kind = ETCD_DELETE}, "p", "q");
+	OK(send_steps(FS_OP_ETCD_CHANGE));
+	for (size_t i = 0; i < k.s->e->n_batch; i++)
+		written += k.s->e->batch[i].record->value_len;
+	ck_assert_uint_lt(written, long_bytes);
+	ck_assert_uint_eq(count_sorted_records(), 1); /* the progress of the table */
+	free(key);
+}
+END_TEST
+
+/* ---- the table of 0.2.0 ---- */
 
 static struct store *copy_by_snapshot(const struct store_opts *opts)
 {
@@ -347,6 +370,7 @@ int main(void)
 	tcase_add_test(
 	        t, test_a_change_that_searches_too_much_is_repeated_until_the_directory_is_sorted);
 	tcase_add_test(t, test_a_sorted_tree_vanishes_only_if_the_range_has_all_its_names);
+	tcase_add_test(t, test_short_keys_rewrite_little_of_a_long_key);
 	suite_add_tcase(s, t);
 	tcase_set_timeout(released, 60);
 	tcase_add_checked_fixture(released, open_as_released, close_kit);

@@ -2,15 +2,16 @@
  *
  * A node is the set of records with the same first number. The second number is a *digit*: the next
  * seven bytes of a string, so the engine keeps the records of a node sorted. A record is a *leaf* with
- * the whole rest of one string, or a *link* with all further digits that the strings of a lower node
- * share. Each node but the root has at least two records. So there are fewer nodes than strings,
- * however long their common prefixes are. */
+ * the rest of one string, or a *link* with all further digits that the strings of a lower node share.
+ * So long common prefixes need few nodes. Only a text that is too long for one record continues in a
+ * node without other records. That limit keeps a short string from rewriting much of a long one. */
 #include "trie.h"
 
 #include <string.h>
 #include <sys/param.h>
 
 #define DIGIT_BYTES    7u
+#define ITEM_BYTES_MAX (585u * DIGIT_BYTES) /* of the text in one record */
 #define TEXT_BYTES_MAX ETCD_REQUEST_BYTES_MAX
 
 struct item {
@@ -62,7 +63,7 @@ static const char *decode_item(struct engine_bytes v, uint64_t digit, struct ite
 	e->text = (struct fs_str){(const char *)r.p, (uint32_t)reader_left(&r)};
 	if (digit_of(e->text) != digit || e->spelling > ETCD_NO_KEY)
 		return "the text or the spelling of a sorted name is wrong";
-	return is_link(it) && (it->count < 2 || e->text.len == 0 || e->text.len % DIGIT_BYTES != 0)
+	return is_link(it) && (e->text.len == 0 || e->text.len % DIGIT_BYTES != 0)
 	               ? "a link to sorted names is impossible"
 	               : NULL;
 }
@@ -111,14 +112,27 @@ static void delete_item(struct store *s, uint64_t node, uint64_t digit)
 
 /* ---- one string ---- */
 
-/* The lowest node in which a string is, or would be. */
+/* A node on the way to a string. */
 struct place {
-	uint64_t node, above; /* above: the node with `link`; 0: `node` is the root */
-	struct fs_str rest;   /* of the string */
-	bool is_taken;        /* `item` has the same digit as `rest` */
-	struct item link, item;
-	struct buf link_copy, item_copy;
+	uint64_t node;
+	struct fs_str rest;    /* of the string */
+	uint64_t above, digit; /* the key of the link to the node; 0, 0: the node is the root */
 };
+
+struct descent {
+	struct place at;
+	struct place fork; /* the lowest node so far that is the root, or has other records */
+	bool is_taken;     /* `item` is the record of the node with the digit of the rest */
+	struct item item;
+	struct buf copy; /* of `item`; the caller frees it */
+};
+
+static struct descent begin_descent(uint64_t root, struct fs_str text)
+{
+	const struct place top = {root, .rest = text};
+
+	return (struct descent){top, .fork = top};
+}
 
 static uint32_t count_common_bytes(struct fs_str a, struct fs_str b)
 {
@@ -129,47 +143,52 @@ static uint32_t count_common_bytes(struct fs_str a, struct fs_str b)
 	return n;
 }
 
-/* Returns whether the trie has the string. The caller frees the place. */
-static bool find_place(struct store *s, uint64_t root, struct fs_str text, struct place *p)
+static struct place follow_link(struct place p, const struct item *link)
 {
-	*p = (struct place){root, .rest = text};
-	while ((p->is_taken = load_item(s, p->node, digit_of(p->rest), &p->item_copy, &p->item))) {
-		const struct buf unused = p->link_copy;
-		const uint32_t len = p->item.entry.text.len;
+	return (struct place){link->node, skip_bytes(p.rest, link->entry.text.len), p.node,
+	                      digit_of(p.rest)};
+}
 
-		if (count_common_bytes(p->item.entry.text, p->rest) < len)
+/* Follow the links with which the string begins. Returns whether d->item is its leaf. */
+static bool descend(struct store *s, struct descent *d)
+{
+	while ((d->is_taken = load_item(s, d->at.node, digit_of(d->at.rest), &d->copy, &d->item))) {
+		const uint32_t len = d->item.entry.text.len;
+
+		if (count_common_bytes(d->item.entry.text, d->at.rest) < len)
 			return false;
-		if (!is_link(&p->item))
-			return len == p->rest.len;
-		p->link = p->item;
-		p->link_copy = p->item_copy;
-		p->item_copy = unused;
-		p->above = p->node;
-		p->node = p->link.node;
-		p->rest = skip_bytes(p->rest, len);
+		if (!is_link(&d->item))
+			return len == d->at.rest.len;
+		d->at = follow_link(d->at, &d->item);
+		if (d->item.count > 1)
+			d->fork = d->at;
 	}
 	return false;
 }
 
-static void free_place(struct place *p)
+/* Note in the link to a node that the node has gained or lost the record for p.rest. Returns false if
+ * the node is the root. Otherwise d->item is the link. */
+static bool update_link(struct store *s, struct descent *d, struct place p, bool has_gained)
 {
-	buf_free(&p->link_copy);
-	buf_free(&p->item_copy);
+	if (p.above == 0 || !load_item(s, p.above, p.digit, &d->copy, &d->item))
+		return false;
+	d->item.count = has_gained ? d->item.count + 1 : d->item.count - 1;
+	d->item.digits ^= digit_of(p.rest);
+	save_item(s, p.above, &d->item);
+	return true;
 }
 
-/* Move the item that is in the way of a leaf to a new node, together with this leaf. */
-static void split_item(struct store *s, struct place *p, struct item leaf)
+/* Move the item that is in the way to a new node, whose link has the digits that the string shares. */
+static void split_item(struct store *s, struct descent *d)
 {
 	const uint32_t len =
-	        count_common_bytes(p->item.entry.text, p->rest) / DIGIT_BYTES * DIGIT_BYTES;
-	struct item link = {{.text = {p->rest.p, len}}, s->m.next_ino++, .count = 2};
+	        count_common_bytes(d->item.entry.text, d->at.rest) / DIGIT_BYTES * DIGIT_BYTES;
+	struct item link = {{.text = {d->at.rest.p, len}}, s->m.next_ino++, .count = 1};
 
-	leaf.entry.text = skip_bytes(p->rest, len);
-	p->item.entry.text = skip_bytes(p->item.entry.text, len);
-	link.digits = digit_of(leaf.entry.text) ^ digit_of(p->item.entry.text);
-	save_item(s, p->node, &link);
-	save_item(s, link.node, &leaf);
-	save_item(s, link.node, &p->item);
+	d->item.entry.text = skip_bytes(d->item.entry.text, len);
+	link.digits = digit_of(d->item.entry.text);
+	save_item(s, d->at.node, &link);
+	save_item(s, link.node, &d->item);
 }
 
 static void fail_trie(struct store *s, uint64_t root)
@@ -180,68 +199,72 @@ static void fail_trie(struct store *s, uint64_t root)
 
 void store_trie_add(struct store *s, uint64_t root, const struct trie_entry *e)
 {
-	struct item leaf = {.entry = *e};
-	struct place p;
+	struct descent d = begin_descent(root, e->text);
+	struct item added = {0};
 
-	if (find_place(s, root, e->text, &p)) {
-		fail_trie(s, root);
-	} else if (p.is_taken) {
-		split_item(s, &p, leaf);
-	} else {
-		leaf.entry.text = p.rest;
-		save_item(s, p.node, &leaf);
-		p.link.count++;
-		p.link.digits ^= digit_of(p.rest);
-		if (p.above != 0)
-			save_item(s, p.above, &p.link);
+	while (is_link(&added) && store_status(s) == 0) {
+		if (descend(s, &d)) {
+			fail_trie(s, root);
+		} else if (d.is_taken) {
+			split_item(s, &d);
+		} else {
+			added = d.at.rest.len > ITEM_BYTES_MAX
+			                ? (struct item){.node = s->m.next_ino++}
+			                : (struct item){.entry = *e};
+			added.entry.text =
+			        (struct fs_str){d.at.rest.p, MIN(d.at.rest.len, ITEM_BYTES_MAX)};
+			save_item(s, d.at.node, &added);
+			(void)update_link(s, &d, d.at, true);
+		}
 	}
-	free_place(&p);
+	buf_free(&d.copy);
 }
 
-/* Replace the link to a node by the only record that this node still has. false: it is missing. */
-static bool dissolve_node(struct store *s, struct place *p)
+/* Replace the link to a node by the only record of this node, if their texts fit into one. */
+static void dissolve_node(struct store *s, struct place p, const struct item *link)
 {
-	struct buf text = {0};
+	char text[ITEM_BYTES_MAX];
+	const uint32_t len = link->entry.text.len;
+	struct buf copy = {0};
+	struct item only;
 
-	if (!load_item(s, p->node, p->link.digits, &p->item_copy, &p->item))
-		return false;
-	delete_item(s, p->node, p->link.digits);
-	buf_put(&text, p->link.entry.text.p, p->link.entry.text.len);
-	buf_put(&text, p->item.entry.text.p, p->item.entry.text.len);
-	p->item.entry.text = (struct fs_str){(const char *)text.data, (uint32_t)text.len};
-	save_item(s, p->above, &p->item);
-	buf_free(&text);
-	return true;
+	if (load_item(s, p.node, link->digits, &copy, &only) &&
+	    len + only.entry.text.len <= sizeof(text)) {
+		memcpy(text, link->entry.text.p, len);
+		memcpy(text + len, only.entry.text.p, only.entry.text.len);
+		only.entry.text = (struct fs_str){text, len + only.entry.text.len};
+		delete_item(s, p.node, link->digits);
+		save_item(s, p.above, &only);
+	}
+	buf_free(&copy);
 }
 
 void store_trie_remove(struct store *s, uint64_t root, struct fs_str text)
 {
-	struct place p;
-	bool is_intact = find_place(s, root, text, &p);
+	struct descent d = begin_descent(root, text);
 
-	if (is_intact)
-		delete_item(s, p.node, digit_of(p.rest));
-	if (is_intact && p.above != 0) {
-		p.link.digits ^= digit_of(p.rest);
-		if (--p.link.count > 1)
-			save_item(s, p.above, &p.link);
-		else
-			is_intact = dissolve_node(s, &p);
-	}
-	if (!is_intact)
+	if (!descend(s, &d))
 		fail_trie(s, root);
-	free_place(&p);
+	/* From the fork on, the records belong only to this string. */
+	for (struct place p = d.fork; load_item(s, p.node, digit_of(p.rest), &d.copy, &d.item);
+	     p = follow_link(p, &d.item)) {
+		delete_item(s, p.node, digit_of(p.rest));
+		if (!is_link(&d.item))
+			break;
+	}
+	if (update_link(s, &d, d.fork, false) && d.item.count == 1)
+		dissolve_node(s, d.fork, &d.item);
+	buf_free(&d.copy);
 }
 
 bool store_trie_has(struct store *s, uint64_t root, const struct trie_entry *e)
 {
-	struct place p;
-	const struct trie_entry *found = &p.item.entry;
-	const bool has = find_place(s, root, e->text, &p) && found->ino == e->ino &&
-	                 found->since == e->since && found->type == e->type &&
-	                 found->spelling == e->spelling;
+	struct descent d = begin_descent(root, e->text);
+	const struct trie_entry *found = &d.item.entry;
+	const bool has = descend(s, &d) && found->ino == e->ino && found->since == e->since &&
+	                 found->type == e->type && found->spelling == e->spelling;
 
-	free_place(&p);
+	buf_free(&d.copy);
 	return has;
 }
 
@@ -345,6 +368,8 @@ const char *store_trie_check_record(struct store *s, const struct store_walk *w,
 	*is_entry = !is_link(&it);
 	if (bad != NULL || *is_entry)
 		return bad;
+	if (it.count == 0)
+		return "this link has no sorted names below it";
 	node = record_prefix_of(RECORD_SORTED, it.node);
 	store_walk_open(s, &below, &node, NULL);
 	for (; store_walk_next(s, &below) > 0; it.count--)
