@@ -7,7 +7,7 @@ set -eu
 
 dir=${1:?usage: scripts/etcd-programs.sh DIRECTORY}
 missing=
-for program in kube-apiserver vault coredns traefik; do
+for program in kubeadm kube-apiserver kube-controller-manager kube-scheduler vault coredns traefik; do
 	[ -x "$dir/bin/$program" ] || missing="$missing $program"
 done
 [ -n "$missing" ] || exit 0
@@ -20,4 +20,4 @@ fi
 # `create` would replace an environment that exists.
 if [ -d "$dir/conda-meta" ]; then action=install; else action=create; fi
 micromamba "$action" --yes --quiet --prefix "$dir" --override-channels --channel conda-forge \
-	kubernetes-server=1.34.3 vault=2.0.1 coredns=1.8.4 traefik=3.7.1
+	kubernetes-server=1.34.3 kubernetes-node=1.34.3 vault=2.0.1 coredns=1.8.4 traefik=3.7.1

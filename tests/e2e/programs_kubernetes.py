@@ -16,22 +16,23 @@ HEADERS = {"Authorization": "Bearer test", "Content-Type": "application/json"}
 
 
 class ApiServer:
-    def __init__(self, site, settings, *options):
-        site.shell(f"cd {site.dir}; test -e accounts.key || openssl genrsa -out accounts.key; echo test,admin,1,system:masters > tokens")
-        self.tls = ssl._create_unverified_context()  # kube-apiserver signs its own certificate
-        self.proc = site.start(
-            PROGRAMS / "kube-apiserver", *settings.split(), "--bind-address=127.0.0.1", "--advertise-address=10.0.0.5", "--cert-dir=kube",
-            "--token-auth-file=tokens", "--authorization-mode=RBAC", "--service-cluster-ip-range=10.96.0.0/24",
-            "--service-account-key-file=accounts.key", "--service-account-signing-key-file=accounts.key",
-            "--service-account-issuer=https://kubernetes.test", *options)
+    def __init__(self, site, address, *options):
+        """Start kube-apiserver, and do not wait."""
+        (site.dir / "tokens").write_text("test,admin,1,system:masters\n")
+        self.address, self.tls = address, ssl._create_unverified_context()  # kube-apiserver may sign its own certificate
+        self.proc = site.start(PROGRAMS / "kube-apiserver", *options, f"--bind-address={address}", "--token-auth-file=tokens")
+
+    def wait_ready(self):
         wait_until(self.proc, lambda: self.send("GET", "/readyz")[0] == self.send("GET", "/api/v1/namespaces/default")[0] == 200,
                    "kube-apiserver to be ready", 180)
+        return self
 
     def connect(self):
-        return http.client.HTTPSConnection("127.0.0.1", 6443, context=self.tls, timeout=slow(90))
+        return http.client.HTTPSConnection(self.address, 6443, context=self.tls, timeout=slow(90))
 
     def send(self, method, path, body=None, **query):
-        return request(self.connect(), method, f"{path}?{urlencode(query)}", body, HEADERS)
+        headers = HEADERS | ({"Content-Type": "application/merge-patch+json"} if method == "PATCH" else {})
+        return request(self.connect(), method, f"{path}?{urlencode(query)}", body, headers)
 
     def call(self, method, path, body=None, **query):
         status, answer = self.send(method, path, body, **query)
@@ -50,7 +51,7 @@ class ApiServer:
             return statuses[-1] == 201 or statuses[-1] == 409 and len(statuses) > 1
         wait_for(created, 60, f"the creation of {name}", every=0.1)
 
-    def watch(self, version):
+    def watch(self, version, path=MAPS):
         """Returns a list that receives (type, name) of each event. Like a controller, it continues a watch that has ended."""
         events = []
 
@@ -58,7 +59,7 @@ class ApiServer:
             while True:
                 connection = self.connect()
                 try:
-                    connection.request("GET", f"{MAPS}?watch=1&resourceVersion={version}", headers=HEADERS)
+                    connection.request("GET", f"{path}?watch=1&resourceVersion={version}", headers=HEADERS)
                     for event in map(json.loads, connection.getresponse()):
                         if event["type"] != "ERROR":
                             version = event["object"]["metadata"]["resourceVersion"]
@@ -69,6 +70,14 @@ class ApiServer:
                     return events.append(("BROKEN", str(error)))
         threading.Thread(target=receive, args=[version], daemon=True).start()
         return events
+
+
+def start_apiserver(site, settings, *options):
+    site.shell(f"cd {site.dir}; test -e accounts.key || openssl genrsa -out accounts.key")
+    return ApiServer(site, "127.0.0.1", *settings.split(), "--advertise-address=10.0.0.5", "--cert-dir=kube", "--authorization-mode=RBAC",
+                     "--service-cluster-ip-range=10.96.0.0/24", "--service-account-key-file=accounts.key",
+                     "--service-account-signing-key-file=accounts.key", "--service-account-issuer=https://kubernetes.test",
+                     *options).wait_ready()
 
 
 def names_of(listing):
@@ -150,14 +159,14 @@ def check_everything(site, kube):
 def test_with_the_watch_cache_and_70_mb_of_secrets(env):
     with new_site(env) as site:
         settings = site.admit("Kubernetes")
-        kube = ApiServer(site, settings)
+        kube = start_apiserver(site, settings)
         check_everything(site, kube)
 
         secrets = {f"large-{n:02}": {"v": base64.b64encode(os.urandom(10**6)).decode()} for n in range(70)}
         for name, data in secrets.items():
             kube.create(SECRETS, name, data=data)
         kube.proc.kill()
-        kube = ApiServer(site, settings)  # reads all Secrets in one answer
+        kube = start_apiserver(site, settings)  # reads all Secrets in one answer
         found = {item["metadata"]["name"]: item["data"] for item in kube.call("GET", SECRETS)["items"]}
         equal([name for name in secrets if found.get(name) != secrets[name]], [], "the Secrets that differ after a restart")
 
@@ -165,7 +174,7 @@ def test_with_the_watch_cache_and_70_mb_of_secrets(env):
 @limit(600)
 def test_without_the_watch_cache(env):
     with new_site(env) as site:
-        check_everything(site, ApiServer(site, site.admit("Kubernetes"), "--watch-cache=false"))
+        check_everything(site, start_apiserver(site, site.admit("Kubernetes"), "--watch-cache=false"))
 
 
 @limit(600)
@@ -173,7 +182,7 @@ def test_moves_in_from_etcd_and_compacts(env):
     with new_site(env) as site:
         settings = site.admit("Kubernetes")
         site.start_etcd()
-        kube = ApiServer(site, site.on_etcd(settings))
+        kube = start_apiserver(site, site.on_etcd(settings))
         secret = kube.create(SECRETS, "password", stringData={"password": "swordfish"})
         kube.proc.kill()
 
@@ -181,7 +190,7 @@ def test_moves_in_from_etcd_and_compacts(env):
         site.shell(copy.replace("/vault/", "/registry/").replace("vault.d", "kubernetes"))
         site.check_private(site / "registry/secrets/default/password")
         site.host.ctl("access", "grant", "kube", "write", "/")
-        kube = ApiServer(site, settings, "--etcd-compaction-interval=2s")
+        kube = start_apiserver(site, settings, "--etcd-compaction-interval=2s")
         moved = kube.call("GET", f"{SECRETS}/password")
         equal((moved["metadata"]["uid"], moved["data"]), (secret["metadata"]["uid"], secret["data"]), "the Secret after the move")
         kube.call("PUT", f"{SECRETS}/password", {**moved, "stringData": {"password": "new"}})

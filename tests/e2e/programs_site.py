@@ -15,7 +15,7 @@ import threading
 from pathlib import Path
 
 from etcdctl import Etcdctl
-from harness import LIBC, TREE, Proc, check, equal, run, slow, text_of, wait_for
+from harness import LIBC, TREE, Proc, check, equal, program, run, slow, text_of, wait_for
 from hosts import command
 from managed import ManagedCluster
 
@@ -51,9 +51,9 @@ class Site:
 
     def examples(self, heading):
         """The code blocks of a section of docs/etcd.md, with the paths of this test."""
-        section = (TREE / "docs/etcd.md").read_text().split(f"\n## {heading}")[1].split("\n## ")[0]
+        section = (TREE / "docs/etcd.md").read_text().split(f"## {heading}\n")[1].split("\n##")[0]
         section = section.replace("/etc/", f"{self.dir}/etc/").replace("/mnt/raft", str(self.host.mount))
-        return [textwrap.dedent(block) for block in re.findall(r"(?m)(?<=\n\n)(?:^    .*\n)+", section)]
+        return [textwrap.dedent(block) for block in re.findall(r"(?m)(?<=\n\n)(?:^    .*\n)+", "\n" + section)]
 
     def admit(self, heading):
         """Run the raftctl commands with which the section begins. Returns the program's settings, which follow them."""
@@ -63,9 +63,11 @@ class Site:
         self.etcdctl(Path(re.search(r"--out (\S+)", commands)[1])).fails("permission denied", "get", "/other/key")
         return settings
 
-    def shell(self, script):
-        done = run(["sh", "-ec", script], self.dir, 300, {"PATH": f"{TREE}/contrib:{os.environ['PATH']}"})
-        equal(done.returncode, 0, f"the exit code of {script}, which printed {text_of(done)}")
+    def shell(self, script, code=0):
+        """Run a script in which raftctl uses `host`. Returns its standard output."""
+        raftctl = f'raftctl() {{ {program("raftctl")} --data-dir {self.host.data} "$@"; }}\n'
+        done = run(["sh", "-ec", raftctl + script], self.dir, 300, {"PATH": f"{TREE}/contrib:{os.environ['PATH']}"})
+        equal(done.returncode, code, f"the exit code of {script}, which printed {text_of(done)}")
         return done.stdout.decode()
 
     def start(self, *argv):
@@ -107,8 +109,11 @@ class Site:
         victim.start()
 
     def write_while_leaders_die(self, write):
-        """Call write(0), write(1) and so on without a pause, while each node is killed as the leader. So each connection
-        of the program breaks, whichever node it uses. Returns the number of calls."""
+        return self.write_during(self.leader_killed, write)
+
+    def write_during(self, outage, write):
+        """Call write(0), write(1) and so on without a pause, while each host goes through the context `outage(host)`. So each
+        connection of the program breaks, whichever node it uses. Returns the number of calls."""
         done, errors, stop = [], [], threading.Event()
 
         def keep_writing():
@@ -126,7 +131,7 @@ class Site:
         writer.start()
         for victim in self.hosts:
             wait_for_writes()
-            with self.leader_killed(victim):
+            with outage(victim):
                 wait_for_writes()
         stop.set()
         writer.join()
