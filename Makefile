@@ -258,7 +258,7 @@ test-programs: deps-test
 	@scripts/etcd-programs.sh '$(abspath $(ETCD_PROGRAMS))'
 	@$(MAKE) --no-print-directory $(PROGRAMS) $(HELPER)
 	@ETCD_PROGRAMS='$(abspath $(ETCD_PROGRAMS))' MODE='$(MODE)' RAFTFS_BIN='$(abspath $(BIN))' \
-		/usr/bin/python3 tests/e2e/run.py -v programs_readers.py programs_vault.py programs_kubernetes.py
+		/usr/bin/python3 tests/e2e/run.py -v programs_readers.py programs_vault.py programs_kubernetes.py programs_kubeadm.py
 
 .PHONY: test-upgrade
 ## test-upgrade: build the released commits from git, and upgrade real clusters of them (long)
