@@ -144,6 +144,11 @@ void exchange_attach(struct exchange *x, const struct exchange_handler *handler,
 	x->ctx = ctx;
 }
 
+void exchange_may_wait_long(struct exchange *x)
+{
+	x->may_wait_long = true;
+}
+
 static void notify_handler(const struct exchange *x)
 {
 	if (x->handler != NULL && x->handler->on_ready != NULL && !x->is_ended)

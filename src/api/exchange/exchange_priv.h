@@ -45,6 +45,7 @@ struct exchange {
 	struct api_error *error; /* with which gRPC's answer has ended; NULL: none */
 	unsigned http_status;
 	bool is_plain_text;
+	bool may_wait_long; /* see exchange_may_wait_long() */
 
 	struct budget_share request, answer, buffers;
 };

@@ -226,6 +226,8 @@ void api_conn_send(struct api_conn *c)
 		send_produced(c);
 	else if (c->http != NULL && !api_conn_has_unsent(c))
 		(void)api_conn_pass_on_http(c);
+	if (c->input_ended && c->request != NULL && api_http_waits_long(c->request))
+		api_conn_set_state(c, STATE_FINISHING);
 	if (c->state == STATE_FINISHING)
 		close_exchanges(c);
 	unmark_sender(c);

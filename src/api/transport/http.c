@@ -242,6 +242,11 @@ static void on_request_ended(void *unused, struct MHD_Connection *connection, vo
 	free_request(r);
 }
 
+bool api_http_waits_long(const struct http_request *r)
+{
+	return r->x.may_wait_long && !r->x.is_ended;
+}
+
 void api_http_cancel(struct http_request *r)
 {
 	if (r->x.is_stream)

@@ -16,6 +16,8 @@ int api_http_connect(struct api_http *h, uint64_t conn_id);
 bool api_http_work(struct api_http *h);
 
 bool api_http_waits_for_memory(const struct http_request *r); /* before it takes its body */
+/* Whether the request still waits, and ends with the client's output (exchange_may_wait_long()). */
+bool api_http_waits_long(const struct http_request *r);
 /* Append the output of a stream to `out`, until `out` has at least `bytes`. Returns false at the end
  * of the stream. */
 bool api_http_send_stream(struct http_request *r, struct buf *out, size_t bytes);
