@@ -24,6 +24,7 @@ enum call_state {
 	CALL_READING,
 	CALL_AT_LEADER,
 	CALL_WAITING,
+	CALL_ASLEEP,
 	CALL_ENDED,
 };
 
@@ -41,6 +42,8 @@ struct call {
 	uint64_t awaited;        /* a revision or a count that the method waits for */
 	uint64_t timeout_ms;     /* of each operation */
 	struct fs_result result; /* of the last operation */
+	struct waiter *wait;     /* see waiters.h */
+	call_fn on_free;         /* runs last, when the exchange is closed; may be NULL */
 
 	/* private */
 	uint64_t id; /* of the read */
@@ -82,6 +85,10 @@ void call_new_revision(struct call *c, call_fn next);
 void call_wait_for_memory(struct call *c, call_fn next);
 /* Run `next` after about `ms`. */
 void call_wait(struct call *c, uint64_t ms, call_fn next);
+/* Free the request, the steps and the result. Run `next` after call_wake(), or when the client has
+ * become ready (exchange_handler.on_ready). */
+void call_sleep(struct call *c, call_fn next);
+void call_wake(struct call *c); /* the call must be asleep */
 /* For a stream: run `next` when c->body has another message. At the end of the input, the call ends.
  * gRPC first sends c->answer, if there is one; JSON sends all messages together at the end. */
 void call_receive(struct call *c, call_fn next);
@@ -103,6 +110,9 @@ bool call_check_admin(struct call *c, const char *what);
 /* If the leader's reply to a change has no data, get the data from this node, if it has it.
  * See replica_take_result(). */
 void call_take_kept_result(struct call *c);
+/* Answer one request with many messages, which the method sends itself. May be repeated. Returns
+ * false after it has set c->error. */
+bool call_begin_stream(struct call *c);
 /* Begin the answer, and write its header. End it with emit_end_answer(). */
 struct emitter *call_begin_answer(struct call *c, raft_index revision);
 

@@ -147,6 +147,27 @@ void call_wait(struct call *c, uint64_t ms, call_fn next)
 	c->deadline_ms = clock_mono_ms() + ms;
 }
 
+void call_sleep(struct call *c, call_fn next)
+{
+	(void)exchange_receive(c->exchange, &(struct fs_str){0});
+	free_answer(c);
+	call_set_state(c, CALL_ASLEEP);
+	c->then = next;
+}
+
+void call_wake(struct call *c)
+{
+	call_make_runnable(c);
+}
+
+bool call_begin_stream(struct call *c)
+{
+	c->is_stream = exchange_begin_stream(c->exchange);
+	if (!c->is_stream)
+		api_error_set(&c->error, API_UNAVAILABLE, "raftfs: this node has too many streams");
+	return c->is_stream;
+}
+
 /* ---- from start to end ---- */
 
 /* A call is too large for the fast path of malloc(). */
@@ -172,6 +193,8 @@ static void free_call(void *call)
 	call_move_to_queue(c, NULL);
 	free_answer(c);
 	free(c->held_op);
+	if (c->on_free != NULL)
+		c->on_free(c);
 	if (all->n_spare == SPARE_CALLS_MAX) {
 		free(c);
 		return;
@@ -186,6 +209,8 @@ static void on_client_ready(void *call)
 
 	if (c->state == CALL_RECEIVING)
 		call_move_to_queue(c, &c->api->calls->ready);
+	else if (c->state == CALL_ASLEEP)
+		call_wake(c);
 }
 
 void call_start(struct exchange *x, call_fn method, bool is_stream)
@@ -226,6 +251,7 @@ static void run_call(struct calls *all, struct call *c)
 	case CALL_RUNNABLE:
 	case CALL_MUST_READ: call_move_to_queue(c, &all->ready); break;
 	case CALL_WAITING: call_move_to_queue(c, &all->timed); break;
+	case CALL_ASLEEP: call_move_to_queue(c, c->is_stream ? &all->streams : NULL); break;
 	case CALL_ENDED: end_call(c); break;
 	case CALL_AT_LEADER: api_wake(all->api, 0); break;
 	case CALL_QUEUED:
