@@ -11,6 +11,7 @@
 #include "transport/listener.h"
 #include "methods/methods.h"
 #include "methods/streams.h"
+#include "methods/waiters.h"
 
 /* ---- turns ---- */
 
@@ -22,6 +23,7 @@ void api_work(struct api *a)
 		api_conns_close_all(a->conns);
 	api_conns_receive(a->conns);
 	(void)api_http_work(a->http); /* receives requests */
+	waiters_work(a->waiters);
 	calls_work(a->calls);
 	api_backups_work(a);
 	streams_work(a->streams);
@@ -61,6 +63,7 @@ struct api *api_new(uv_loop_t *loop, const struct api_opts *opts)
 	a->http2 = http2_server_new(a);
 	a->calls = calls_new(a);
 	a->streams = streams_new(a);
+	a->waiters = waiters_new(a);
 	return a;
 }
 
@@ -84,6 +87,7 @@ void api_stop(struct api *a)
 	api_http_free(a->http);
 	http2_server_free(a->http2);
 	streams_free(a->streams);
+	waiters_free(a->waiters);
 	calls_free(a->calls);
 	uv_close((uv_handle_t *)&a->wake, on_wake_closed);
 }

@@ -7,7 +7,8 @@
  *   exchange/      exchange.h queues the messages of one request and of its answer. budget.h shares
  *                  the memory among the connections.
  *   methods/       methods.h says what each path does. A call (call.h) reads from this node's
- *                  replica, or sends an operation to the leader. streams.h serves Watch.
+ *                  replica, or sends an operation to the leader. streams.h serves Watch, and
+ *                  recipe.h describes Lock and Election.
  *   codec/         reads requests (body.h, kv_request.h), and writes answers (emit.h, answer.h) and
  *                  errors (error.h), in JSON or protobuf. All layers use it.
  *

@@ -69,7 +69,22 @@ MESSAGES = {
     "HashKVResponse": "header:Header hash compact_revision",
     "SnapshotResponse": "header:Header remaining_bytes blob:bytes",
     "Authenticate": "name:str password:str",
+    "Lock": "name:bytes lease",
+    "LockResponse": "header:Header key:bytes",
+    "Unlock": "key:bytes",
+    "LeaderKey": "name:bytes key:bytes rev lease",
+    "Campaign": "name:bytes lease value:bytes",
+    "CampaignResponse": "header:Header leader:LeaderKey",
+    "Proclaim": "leader:LeaderKey value:bytes",
+    "Resign": "leader:LeaderKey",
+    "Leader": "name:bytes",
+    "LeaderResponse": "header:Header kv:KeyValue",
+    "Observe": "name:bytes",
+    "ObserveResponse": "header:Header kv:KeyValue",
+    "Check": "service:str",
+    "CheckResponse": "status:UNKNOWN|SERVING|NOT_SERVING|SERVICE_UNKNOWN",
 }
+PACKAGES = {"Lock": "v3lockpb", "Election": "v3electionpb", "Health": "grpc.health.v1"}
 
 
 def fields_of(message):
@@ -150,9 +165,13 @@ def decode(message, data):
     return values
 
 
+def path_of(method):
+    return f"/{PACKAGES.get(method.split('/')[0], 'etcdserverpb')}.{method}"
+
+
 def messages_of(method):
     """The names of a method's request and answer."""
-    name = method.split("/")[1]
+    name = "Check" if method == "Health/Watch" else method.split("/")[1]
     return name if name in MESSAGES else "Empty", f"{name}Response" if f"{name}Response" in MESSAGES else "HeaderOnly"
 
 
@@ -169,8 +188,7 @@ class Stream:
     def __init__(self, etcd, method):
         self.request, self.answer = messages_of(method)
         self.outgoing, self.incoming = queue.SimpleQueue(), queue.SimpleQueue()
-        self.rpc = etcd.channel.stream_stream(f"/etcdserverpb.{method}")(iter(self.outgoing.get, None),
-                                                                         metadata=etcd.metadata)
+        self.rpc = etcd.channel.stream_stream(path_of(method))(iter(self.outgoing.get, None), metadata=etcd.metadata)
 
     def send(self, **fields):
         self.send_bytes(encode(self.request, fields))
@@ -227,7 +245,7 @@ class Grpc:
 
     def call_bytes(self, method, data, timeout=None):
         try:
-            return self.channel.unary_unary(f"/etcdserverpb.{method}")(data, timeout or slow(30), self.metadata)
+            return self.channel.unary_unary(path_of(method))(data, timeout or slow(30), self.metadata)
         except grpc.RpcError as error:
             raise GrpcError(error) from None
 

@@ -49,6 +49,7 @@ struct api {
 	struct http2_server *http2;
 	struct calls *calls;
 	struct streams *streams;
+	struct waiters *waiters;
 	struct api_backup *backups; /* a list */
 };
 

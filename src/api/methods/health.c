@@ -75,9 +75,7 @@ void method_health_check(struct call *c)
 void method_health_watch(struct call *c)
 {
 	emit_number(&c->answer.text, 1, "status", find_status(c));
-	if (c->error.code == API_OK && !exchange_begin_stream(c->exchange))
-		api_error_set(&c->error, API_UNAVAILABLE, "raftfs: this node has too many streams");
-	if (c->error.code != API_OK)
+	if (c->error.code != API_OK || !call_begin_stream(c))
 		return;
 	exchange_send(c->exchange, &c->answer.text.bytes);
 	exchange_attach(call_hand_over(c), NULL, NULL);

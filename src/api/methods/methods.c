@@ -43,6 +43,13 @@ static const struct route post_routes[] = {
         {"kv/lease/timetolive", NULL, .method = method_time_to_live},
         {"lease/leases", "Lease/LeaseLeases", .method = method_leases},
         {"kv/lease/leases", NULL, .method = method_leases},
+        {"lock/lock", "/v3lockpb.Lock/Lock", .method = method_lock},
+        {"lock/unlock", "/v3lockpb.Lock/Unlock", .method = method_unlock},
+        {"election/campaign", "/v3electionpb.Election/Campaign", .method = method_campaign},
+        {"election/proclaim", "/v3electionpb.Election/Proclaim", .method = method_proclaim},
+        {"election/leader", "/v3electionpb.Election/Leader", .method = method_leader},
+        {"election/observe", "/v3electionpb.Election/Observe", .method = method_observe},
+        {"election/resign", "/v3electionpb.Election/Resign", .method = method_resign},
         {"maintenance/status", "Maintenance/Status", .method = method_status},
         {"maintenance/alarm", "Maintenance/Alarm", .method = method_alarm},
         {"maintenance/hash", "Maintenance/Hash", .method = method_hash},
@@ -127,6 +134,8 @@ static void begin_json_method(struct exchange *x, const struct exchange_head *he
 {
 	const call_fn method = find_json_method(head->verb, head->path);
 
+	if (method == method_lock || method == method_campaign)
+		exchange_may_wait_long(x);
 	if (method == refuse_path && unserved_is_known(head->path))
 		refuse_method(x);
 	else

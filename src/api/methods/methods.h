@@ -21,6 +21,17 @@ void method_keep_alive(struct call *c);
 void method_time_to_live(struct call *c);
 void method_leases(struct call *c);
 
+/* lock.c */
+void method_lock(struct call *c);
+void method_unlock(struct call *c);
+void method_campaign(struct call *c);
+
+/* election.c */
+void method_proclaim(struct call *c);
+void method_resign(struct call *c);
+void method_leader(struct call *c);
+void method_observe(struct call *c);
+
 /* info.c */
 void method_version(struct call *c);
 void method_status(struct call *c);

@@ -17,8 +17,6 @@ static const struct {
         {"/MemberPromote", "/member/promote", "use 'raftctl member promote'"},
         {"/MoveLeader", "/transfer-leadership", "use 'raftctl transfer'"},
         {"/Downgrade", "/downgrade", "'raftctl upgrade --help' explains how versions change"},
-        {".Lock/", "/lock/", "use 'raftctl lock' or 'etcdctl lock'"},
-        {".Election/", "/election/", "use 'raftctl lock' or 'etcdctl elect'"},
 };
 
 static const char *find_advice(const char *path)

@@ -1,0 +1,176 @@
+/* Lock and Campaign put a key, and wait until all older keys of the name are gone (recipe.h). Each
+ * waiter watches only its own key and the one before it, so a release wakes one waiter. */
+#include <inttypes.h>
+#include "methods.h"
+#include "queue.h"
+#include "recipe.h"
+
+#define RETRY_MS 100u
+
+/* ---- waiting ---- */
+
+static void answer_lock(struct call *c)
+{
+	struct emitter *e = call_begin_answer(c, c->result.index);
+
+	emit_bytes(e, 2, "key", recipe_str_of(&c->wait->key));
+	emit_end_answer(e);
+}
+
+static void answer_campaign(struct call *c, uint64_t create_revision)
+{
+	struct emitter *e = call_begin_answer(c, c->wait->joined);
+	const size_t leader = emit_begin(e, 2, "leader");
+
+	emit_bytes(e, 1, "name", recipe_str_of(&c->wait->name));
+	emit_bytes(e, 2, "key", recipe_str_of(&c->wait->key));
+	emit_number(e, 3, "rev", create_revision);
+	emit_number(e, 4, "lease", c->lease_id);
+	emit_end(e, leader);
+	emit_end_answer(e);
+}
+
+static void check_read(struct call *c);
+
+static void read_place(struct call *c)
+{
+	buf_clear(&c->steps);
+	recipe_add_step(c, (struct etcd_step){ETCD_TXN, .n_success = QUEUE_PLACE_STEPS});
+	queue_add_place_steps(c->wait, &c->steps);
+	call_read(c, check_read);
+}
+
+/* Any key below the name blocks, also a long one that no candidate has put. That one is not copied. */
+static void wait_for_blocker(struct call *c, const struct etcd_key *blocker)
+{
+	struct waiter *w = c->wait;
+
+	w->ranges[0] = queue_own_key(c->wait);
+	w->ranges[1] = w->all;
+	if (blocker->path.len <= w->name.len + WAITER_SUFFIX_BYTES_MAX) {
+		buf_clear(&w->blocker);
+		buf_put(&w->blocker, "/", recipe_has_slash(&w->all, blocker) ? 1 : 0);
+		buf_put(&w->blocker, blocker->path.p, blocker->path.len);
+		w->ranges[1] = recipe_one_key(recipe_str_of(&w->blocker));
+	}
+	w->n_ranges = 2;
+	w->index = c->result.index + 1;
+	waiter_sleep(w, read_place);
+}
+
+static void end_waiting(struct call *c, const struct queue_place *p)
+{
+	const bool is_campaign = c->wait->is_campaign;
+
+	c->wait->is_queued = false;
+	if (!p->has_key)
+		api_error_set(&c->error, API_UNKNOWN, "%s",
+		              is_campaign ? "election: not leader" : "mutex: session is expired");
+	else if (is_campaign)
+		answer_campaign(c, p->key.create_revision);
+	else
+		answer_lock(c);
+}
+
+static void check_place(struct call *c)
+{
+	struct waiter *w = c->wait;
+	struct queue_place p;
+
+	if (!queue_parse_place(&c->result, &p)) {
+		read_place(c);
+	} else if (!p.has_key ||
+	           (p.is_first && (w->revision == 0 || w->revision == p.key.create_revision))) {
+		end_waiting(c, &p);
+	} else if (w->revision !=
+	           p.key.create_revision) { /* the key is new, or was created again */
+		w->revision = p.key.create_revision;
+		read_place(c);
+	} else {
+		wait_for_blocker(c, &p.other);
+	}
+}
+
+/* A waiter keeps its place while the cluster has no leader. */
+static void check_read(struct call *c)
+{
+	if (recipe_is_transient(c->result.err))
+		call_wait(c, RETRY_MS, read_place);
+	else if (recipe_check_result(c))
+		check_place(c);
+}
+
+/* ---- joining the queue ---- */
+
+static void check_join(struct call *c)
+{
+	c->wait->joined = c->result.index;
+	c->wait->is_queued = recipe_check_result(c);
+	if (c->wait->is_queued)
+		check_place(c);
+}
+
+static void send_join(struct call *c)
+{
+	if (recipe_check_result(c))
+		recipe_send_change(c, check_join);
+	if (c->error.code == API_OK)
+		queue_enter(c->wait);
+}
+
+/* A key that exists keeps its place. Only Campaign gives it the new value. */
+static void add_put_steps(struct call *c, struct fs_str value)
+{
+	const struct etcd_step put = {ETCD_PUT, queue_own_key(c->wait), value,
+	                              .lease = c->lease_id};
+
+	recipe_add_step(c, (struct etcd_step){ETCD_TXN, .n_compare = 1, .n_failure = 1});
+	if (c->wait->is_campaign)
+		recipe_add_step(c, (struct etcd_step){ETCD_COMPARE, queue_own_key(c->wait), value,
+		                                      .target = ETCD_VALUE});
+	else
+		recipe_add_step(c, (struct etcd_step){ETCD_COMPARE, queue_own_key(c->wait),
+		                                      .target = ETCD_CREATE,
+		                                      .relation = ETCD_GREATER});
+	recipe_add_step(c, put);
+}
+
+static void join_queue(struct call *c, bool is_campaign)
+{
+	const struct body_message m = body_next(&c->body);
+	const struct fs_str name = body_bytes(m, 1, "name");
+	const int64_t lease = body_number(m, 2, "lease");
+	const struct fs_str value = is_campaign ? body_bytes(m, 3, "value") : FS_STR("");
+	struct waiter *w = waiter_new(c, name);
+
+	if (w == NULL)
+		return;
+	w->is_campaign = is_campaign;
+	recipe_choose_lease(c, lease);
+	buf_put(&w->key, name.p, name.len);
+	/* Go prints a negative number with a sign. */
+	buf_printf(&w->key, "/%s%" PRIx64, lease < 0 ? "-" : "",
+	           lease < 0 ? -c->lease_id : c->lease_id);
+	recipe_add_step(c, (struct etcd_step){ETCD_TXN, .n_success = 1 + QUEUE_PLACE_STEPS});
+	add_put_steps(c, value);
+	queue_add_place_steps(c->wait, &c->steps);
+	recipe_grant_lease(c, send_join);
+}
+
+void method_lock(struct call *c)
+{
+	join_queue(c, false);
+}
+
+void method_campaign(struct call *c)
+{
+	join_queue(c, true);
+}
+
+void method_unlock(struct call *c)
+{
+	const struct fs_str key = body_bytes(body_next(&c->body), 1, "key");
+
+	recipe_add_step(c, (struct etcd_step){.kind = ETCD_DELETE, .range = recipe_one_key(key)});
+	recipe_send_change(c, recipe_answer);
+}

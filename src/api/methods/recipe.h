@@ -1,0 +1,35 @@
+/* What the services Lock and Election share. They use the same keys as the package "concurrency" of
+ * etcd's Go client: each candidate has the key "name/LEASE", and the key that was created first wins. */
+#ifndef RFS_API_RECIPE_H
+#define RFS_API_RECIPE_H
+
+#include "call.h"
+
+#define RECIPE_NAME_BYTES_MAX 4096u
+
+struct fs_str recipe_str_of(const struct buf *b);
+/* The range of all candidates. It points into `bounds`, which must be empty. */
+struct etcd_range recipe_range_of(struct fs_str name, struct buf *bounds);
+struct etcd_range recipe_one_key(struct fs_str key);
+/* Whether `range` shows the key with a slash in front of its path. */
+bool recipe_has_slash(const struct etcd_range *range, const struct etcd_key *key);
+
+/* Append a step to c->steps. Sets c->error if the step has no key, or the request is too large. */
+void recipe_add_step(struct call *c, struct etcd_step step);
+/* The step that finds the winner. */
+struct etcd_step recipe_find_first(struct etcd_range all);
+
+/* Set c->lease_id. Like etcd, choose a new lease of 60 seconds if the client has named none. */
+void recipe_choose_lease(struct call *c, int64_t id);
+/* Two operations (call.h). The first creates the lease if it is new; else it runs `next` at once. */
+void recipe_grant_lease(struct call *c, call_fn next);
+void recipe_send_change(struct call *c, call_fn next);
+
+/* Whether a read that has failed with `err` can succeed after an election. */
+bool recipe_is_transient(int err);
+/* Like call_check_result(), with the codes that these services have in etcd. */
+bool recipe_check_result(struct call *c);
+/* Answer with the header only. */
+void recipe_answer(struct call *c);
+
+#endif

@@ -1,0 +1,65 @@
+/* Calls that may wait for a change of keys for any time: Lock, Campaign and Observe. A waiter sleeps
+ * until the store's history has an event in its ranges, so it causes no requests meanwhile. */
+#ifndef RFS_API_WAITERS_H
+#define RFS_API_WAITERS_H
+
+#include "../../model/source.h"
+#include "../../store/history.h"
+#include "call.h"
+
+#define WAITER_RANGES_MAX 2u
+/* The keys of a waiter are at most this much longer than its name. */
+#define WAITER_SUFFIX_BYTES_MAX 32u
+
+struct waiter {
+	struct api *api;
+	struct call *call; /* NULL: it has ended, and the waiter is leaving its queue */
+	struct buf name;
+	struct etcd_range all; /* the keys below "name/" */
+
+	struct etcd_range ranges[WAITER_RANGES_MAX]; /* an event in one of them ends the sleep */
+	size_t n_ranges;
+	raft_index index; /* earlier events do not count */
+
+	uint64_t revision; /* the create_revision of the own key, or of the observed one; or 0 */
+	/* Lock and Campaign */
+	bool is_campaign, is_queued;
+	struct buf key, blocker;
+	raft_index joined; /* the revision of the first transaction */
+	/* only without a call */
+	struct api_rights rights;
+	struct change_source source;
+	struct client_req *at_leader;
+	/* Observe */
+	uint64_t mod_revision, path_hash;
+
+	/* private */
+	struct buf bounds;
+	bool may_have_twin;
+	struct waiter *prev, *next;
+};
+
+/* Set c->wait, and let c->on_free free it. Returns NULL if c->error is set, or if the node has too
+ * many waiters, which sets it. */
+struct waiter *waiter_new(struct call *c, struct fs_str name);
+void waiter_free(struct waiter *w);
+/* An operation (call.h): run `next` when waiter_next_event() finds something, or when the client may
+ * no longer read the keys. `next` can also run without a reason. */
+void waiter_sleep(struct waiter *w, call_fn next);
+/* Twins are waiters with the same `key`. Call the first function after setting it. The second one
+ * returns whether a twin still has its call. */
+void waiter_mark_twins(struct waiter *w);
+bool waiter_has_twin(const struct waiter *w);
+
+#define WAITER_FIRST_EVENT UINT64_MAX
+/* Get the next event in the ranges from `index` on. Start with *next = WAITER_FIRST_EVENT. The kind
+ * HISTORY_GAP means that events are missing, or that the keys are no longer readable. */
+bool waiter_next_event(const struct waiter *w, uint64_t *next, struct history_event *e);
+
+/* ---- for api.c ---- */
+
+struct waiters *waiters_new(struct api *a);
+void waiters_free(struct waiters *all); /* after all exchanges are closed */
+void waiters_work(struct waiters *all); /* wakes the calls whose keys have changed */
+
+#endif
