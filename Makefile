@@ -323,7 +323,7 @@ asan:
 
 .PHONY: asan-quick
 # The end-to-end tests that reach the most code in the least time.
-ASAN_E2E := acl api api_compare atomic bad_config etcdctl grpc_methods grpc_watch history_log keys keys_as_files mount_history \
+ASAN_E2E := acl api api_compare api_services atomic bad_config etcdctl grpc_methods grpc_watch history_log keys keys_as_files mount_history \
 	owners posix raftctl raftctl_exec raftctl_shell raftctl_txn raftctl_watch reading syscalls truncation undo
 ## asan-quick: unit and golden tests, some seeds and a part of the end-to-end tests under AddressSanitizer and UBSan
 asan-quick:
