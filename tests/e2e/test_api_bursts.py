@@ -7,7 +7,9 @@ import contextlib
 import http.client
 import os
 import resource
+import socket
 import struct
+import subprocess
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -49,11 +51,15 @@ def frame(kind, flags, stream, body):
 
 
 def request_huge_lists(port, count):
+    return send_unread(port, count, "KV/Range", prefix(b"/huge/"))
+
+
+def send_unread(port, count, method, request):
     """Opens a connection of gRPC with `count` requests, and reads nothing."""
-    fields = {":method": "POST", ":scheme": "http", ":path": "/etcdserverpb.KV/Range", ":authority": "test",
+    fields = {":method": "POST", ":scheme": "http", ":path": f"/etcdserverpb.{method}", ":authority": "test",
               "content-type": "application/grpc", "te": "trailers"}
     head = b"".join(b"\0" + bytes([len(k)]) + k.encode() + bytes([len(v)]) + v.encode() for k, v in fields.items())
-    message = encode("Range", prefix(b"/huge/"))
+    message = encode(messages_of(method)[0], request)
     calls = (frame(1, 4, 2 * i + 1, head) + frame(0, 1, 2 * i + 1, struct.pack(">BI", 0, len(message)) + message) for i in range(count))
     return Api(port).connect(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(4, 0, 0, struct.pack(">HI", 4, 1 << 30)) +
                              frame(8, 0, 0, struct.pack(">I", 1 << 30)) + b"".join(calls))
@@ -171,6 +177,50 @@ def test_stalled_connections_lose_their_places_with_a_code_that_clients_retry(en
         while (head := frames.read(9))[3] != 3:
             frames.read(int.from_bytes(head[:3], "big"))
         equal(frames.read(4), struct.pack(">I", 7), "the code of RST_STREAM, which must be REFUSED_STREAM")
+
+
+@limit(120)
+def test_etcdctl_repeats_a_read_whose_answer_the_node_has_ended(env):
+    def forward(source, target, pause_at):
+        with contextlib.suppress(OSError):
+            while data := source.recv(1 << 16):
+                target.sendall(data)
+                if 0 < pause_at <= len(data):
+                    paused.set()
+                    resumed.wait(slow(60))
+                pause_at -= len(data)
+                passed[source] += len(data)
+
+    if not FULL:
+        raise Skipped("E2E_FULL=1 runs it")
+    paused, resumed, passed = threading.Event(), threading.Event(), collections.Counter()
+    with filled_node(env) as port, socket.create_server(("127.0.0.1", 0)) as proxy, ThreadPoolExecutor() as pool:
+        proxy.settimeout(slow(20))
+        command = ["etcdctl", f"--endpoints=127.0.0.1:{proxy.getsockname()[1]}", "--command-timeout=60s", "get", "--prefix", "/huge/"]
+        etcdctl = pool.submit(subprocess.run, command, capture_output=True)
+        with proxy.accept()[0] as client, Api(port).connect() as node, Grpc(f"127.0.0.1:{port}") as late:
+            node.settimeout(slow(60))
+            for job in (client, node, 0), (node, client, 100_000):
+                threading.Thread(target=forward, args=job, daemon=True).start()
+            check(paused.wait(slow(20)), "etcdctl got no answer")
+            stalled = [request_huge_lists(port, 1) for _ in range(30)]
+            check(all(len(sock.makefile("rb").read(1000)) == 1000 for sock in stalled), "a list has not begun")
+            late.get(**prefix(b"/list/"))
+            stalled.clear()
+            resumed.set()
+            result = etcdctl.result()
+        check(b"REFUSED_STREAM" in result.stderr or passed[node] > (len(HUGE) << 20) + 100_000, "the node has not ended the first answer")
+        check(result.returncode == 0 and all(value in result.stdout for value in HUGE.values()), f"etcdctl failed: {result.stderr}")
+
+
+def test_a_connection_with_many_unread_watches_leaves_room_for_the_events_of_others(env):
+    with api_cluster(env, 1) as cluster:
+        api, port = cluster.api(1), cluster.api_ports[1]
+        watch = api.watch(key=b"other")
+        with send_unread(port, 1000, "Watch/Watch", {"create_request": {"key": b"k", "start_revision": api.put(b"k", bytes(1 << 20))}}):
+            for _ in range(20):
+                api.put(b"other", VALUE)
+                equal(len(watch.events(1)), 1, "events of the watch that is read")
 
 
 @limit(180)

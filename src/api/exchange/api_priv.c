@@ -72,7 +72,7 @@ void api_init_budgets(struct api *a)
 {
 	a->requests = budget_of_mib(8, 16, 32);
 	a->buffers = (struct budget){1024, 1 << 20, SIZE_MAX, .room_bytes = SIZE_MAX};
-	a->answers = budget_of_mib(0, 32, 32);
+	a->answers = budget_of_mib(16, 16, 32);
 	a->medium_reads = budget_of_mib(2, 8, 16);
 	a->large_reads = budget_of_mib(4, 16, 32);
 	a->changes = budget_of_mib(4, 8, 16);
@@ -81,6 +81,7 @@ void api_init_budgets(struct api *a)
 void api_client_init(struct api_client *c, struct api *a)
 {
 	c->buffers.budget = &a->buffers;
+	c->answers.budget = &a->answers;
 	c->medium_reads.budget = &a->medium_reads;
 	c->large_reads.budget = &a->large_reads;
 	c->changes.budget = &a->changes;
@@ -88,6 +89,7 @@ void api_client_init(struct api_client *c, struct api *a)
 
 void api_client_note_progress(struct api_client *c)
 {
+	budget_note_progress(&c->answers);
 	budget_note_progress(&c->medium_reads);
 	budget_note_progress(&c->large_reads);
 	budget_note_progress(&c->changes);

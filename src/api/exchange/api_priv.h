@@ -25,7 +25,8 @@ struct api_rights {
 /* What the layers above the transport know of a connection. */
 struct api_client {
 	struct api_rights rights;
-	struct budget_account buffers, medium_reads, large_reads, changes; /* see struct api */
+	struct budget_account buffers, answers, medium_reads, large_reads,
+	        changes; /* see struct api */
 };
 
 struct exchange;

@@ -42,7 +42,7 @@ void budget_grow(struct budget *b, struct budget_share *s, size_t bytes)
 
 void budget_note_progress(struct budget_account *a)
 {
-	a->progress_ms = clock_mono_ms();
+	a->accepted_ms = a->progress_ms = clock_mono_ms();
 	if (a->record == BUDGET_HAS_STALLED)
 		a->record = BUDGET_NO_RECORD;
 }
@@ -61,15 +61,19 @@ static size_t count_used(const struct budget *b)
 
 /* ---- eviction ---- */
 
-/* Evict the first share that has made no progress for `idle_ms`. false: there is none. */
-static bool evict_share(struct budget *b, uint64_t idle_ms)
+/* Evict the first share that has made no progress for `idle_ms`. false: there is none. With an
+ * `owner`, only its shares are considered, and the progress of one does not protect the others. */
+static bool evict_share(struct budget *b, uint64_t idle_ms, const struct budget_account *owner)
 {
 	const uint64_t now_ms = clock_mono_ms();
 
 	for (struct budget_share *s = b->shares; s != NULL && now_ms - s->progress_ms >= idle_ms;
 	     s = s->next) {
-		if (s->evict == NULL ||
-		    (s->account != NULL && now_ms - s->account->progress_ms < idle_ms))
+		if (s->evict == NULL || (owner != NULL && s->account != owner))
+			continue;
+		if (s->account != NULL &&
+		    now_ms - (owner != NULL ? owner->accepted_ms : s->account->progress_ms) <
+		            idle_ms)
 			continue;
 		budget_set(b, s, 0);
 		if (s->account != NULL)
@@ -81,17 +85,17 @@ static bool evict_share(struct budget *b, uint64_t idle_ms)
 	return false;
 }
 
-bool budget_make_room(struct budget *b)
+static bool make_room(struct budget *b)
 {
 	while (count_used(b) >= b->room_bytes)
-		if (!evict_share(b, BUDGET_STALLED_MS))
+		if (!evict_share(b, BUDGET_STALLED_MS, NULL))
 			return false;
 	return true;
 }
 
 void budget_enforce(struct budget *b, size_t bytes_max)
 {
-	while (b->bytes > bytes_max && evict_share(b, 0))
+	while (b->bytes > bytes_max && evict_share(b, 0, NULL))
 		;
 }
 
@@ -119,6 +123,14 @@ static bool fits_account(const struct budget_account *a, size_t used)
 bool budget_has_room(const struct budget_account *a)
 {
 	return a->waiters == NULL && fits_account(a, count_used(a->budget));
+}
+
+bool budget_make_room(struct budget_account *a)
+{
+	while (!budget_has_room(a))
+		if (!evict_share(a->budget, BUDGET_STALLED_MS, may_claim_room(a) ? NULL : a))
+			return false;
+	return true;
 }
 
 void budget_wait(struct budget_account *a, struct budget_waiter *w)
@@ -164,7 +176,7 @@ static struct budget_account *evict_for_account(struct budget *b)
 
 	while (a != NULL && !may_claim_room(a))
 		a = a->next;
-	if (a == NULL || !budget_make_room(b))
+	if (a == NULL || !make_room(b))
 		return NULL;
 	b->prefers_newest = !b->prefers_newest;
 	return find_account(b, count_used(b), b->prefers_newest);

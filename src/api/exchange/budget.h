@@ -1,6 +1,6 @@
 /* Shares a fixed amount of memory among the connections. Work that needs memory waits for room, and
  * the connections take turns. Memory is taken away only from a client that has stalled, and only
- * while another client waits for it. Initialize the private fields with zeros. */
+ * while other work waits for it. Initialize the private fields with zeros. */
 #ifndef RFS_API_BUDGET_H
 #define RFS_API_BUDGET_H
 
@@ -38,6 +38,7 @@ struct budget_account {
 	/* private */
 	size_t bytes;
 	uint64_t progress_ms; /* while one share makes progress, the others have not stalled */
+	uint64_t accepted_ms; /* the last budget_note_progress() */
 	enum budget_record record;
 	struct budget_waiter *waiters; /* oldest first */
 	struct budget_account *prev, *next;
@@ -80,8 +81,10 @@ void budget_stop_waiting(struct budget_waiter *w);
  * must count the new share before it calls this again. May evict shares that have stalled. */
 void *budget_take_turn(struct budget *b);
 
-/* Whether there is room for a share without an account. May evict shares that have stalled. */
-bool budget_make_room(struct budget *b);
+/* For work that does not wait in turns, but tries again: like budget_has_room(), but first evict
+ * shares that have stalled. An account that has shares evicts only its own, and none while its
+ * connection is merely slow. */
+bool budget_make_room(struct budget_account *a);
 /* Evict shares, also those that make progress, until at most `bytes_max` are in use. */
 void budget_enforce(struct budget *b, size_t bytes_max);
 

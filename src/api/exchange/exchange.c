@@ -126,6 +126,7 @@ void exchange_begin(struct exchange *x, struct api_conn *conn, struct api_client
 	if (x->is_ended)
 		return;
 	x->head.client = client;
+	x->answer.account = &client->answers;
 	x->head.rights = &client->rights;
 	x->head.verb = verb;
 	x->head.path = path;

@@ -385,8 +385,8 @@ static void advance_watch(struct stream *s, struct watch *w)
 		cancel_as_compacted(s, w, batch.end);
 		return;
 	}
-	s->lacks_memory =
-	        batch.bytes > BUDGET_FREE_BYTES && !budget_make_room(&s->ctx->api->answers);
+	s->lacks_memory = batch.bytes > BUDGET_FREE_BYTES &&
+	                  !budget_make_room(&exchange_head(s->exchange)->client->answers);
 	if (s->lacks_memory)
 		return;
 	if (batch.bytes > 0)
