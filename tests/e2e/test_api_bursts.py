@@ -35,7 +35,7 @@ REQUESTS = {
     "puts": ("kv/put", {"key": b"/put", "value": PUT_VALUE}, 1),
     "transactions": ("kv/txn", {"success": [{"request_put": {"key": b"/txn"}}, {"request_range": {"key": b"/value"}}]}, len(VALUE)),
 }
-GROWTH_MIB = 240 # docs/api.md, "Limits"
+GROWTH_MIB = 240  # docs/api.md, "Limits"
 WAIT_S = 150
 
 
@@ -203,7 +203,7 @@ def test_etcdctl_repeats_a_read_whose_answer_the_node_has_ended(env):
             for job in (client, node, 0), (node, client, 100_000):
                 threading.Thread(target=forward, args=job, daemon=True).start()
             check(paused.wait(slow(20)), "etcdctl got no answer")
-            stalled = [request_huge_lists(port, 1) for _ in range(30)]
+            stalled = [request_huge_lists(port, 1) for _ in range(45)]
             check(all(len(sock.makefile("rb").read(1000)) == 1000 for sock in stalled), "a list has not begun")
             late.get(**prefix(b"/list/"))
             stalled.clear()
@@ -232,5 +232,5 @@ def test_a_json_watcher_may_stop_reading_for_more_than_a_minute(env):
         watch = api.watch(key=b"k")
         for _ in range(50):
             api.put(b"k", VALUE)
-        time.sleep(100) # the pause is what is tested
+        time.sleep(100)  # the pause is what is tested
         equal(len(watch.events(50)), 50, "events after the pause")

@@ -3,6 +3,7 @@
 #ifndef RFS_API_BODY_PRIV_H
 #define RFS_API_BODY_PRIV_H
 
+#include <stddef.h>
 #include "../../model/name.h"
 
 struct body;
