@@ -90,7 +90,7 @@ static bool parse_leader(struct call *c, struct etcd_key *key, struct buf *value
 /* The answer has a copy of the value. */
 static bool has_room_for(struct call *c, const struct etcd_key *key)
 {
-	return key->value.len <= BUDGET_FREE_BYTES || budget_make_room(&c->api->answers);
+	return key->value.len <= BUDGET_FREE_BYTES || budget_make_room(&c->client->answers);
 }
 
 static void answer_leader(struct call *c);
