@@ -218,6 +218,8 @@ static void run_quick(bool stop)
 	(void)run(12181, NULL); /* a name that came and went in one entry hid who had removed it before */
 	/* The simulator blamed a scrub for a late request that was not committed yet. */
 	run_with(646, "spoil=300,check_step_bytes=2820");
+	run_with(2000313, "sorting=1"); /* these two remove names from sorted directories */
+	run_with(2000398, "sorting=1");
 	for (uint64_t seed = 1; seed <= SIM_HANDOVER_SEEDS; seed++) {
 		struct sim_plan plan;
 
