@@ -66,7 +66,7 @@ func main() {
 	vsize := flag.Int("vsize", 16, "value size, bytes")
 	total := flag.Int64("total", 1000, "total operations")
 	maxsec := flag.Float64("maxsec", 20, "stop after this many seconds at the latest")
-	mode := flag.String("mode", "put", "put | get-linearizable | get-serializable | mixed (1 put to 3 linearizable gets)")
+	mode := flag.String("mode", "put", "put | put-fresh (each put creates a key) | get-linearizable | get-serializable | mixed (1 put to 3 linearizable gets)")
 	keys := flag.Int("keys", 1000, "key space; gets preload it")
 	preload := flag.Bool("preload", true, "preload the key space before gets")
 	pidl := flag.String("pids", "", "server pids, comma separated, for CPU and RSS")
@@ -98,7 +98,7 @@ func main() {
 	sval := string(val)
 	key := func(i int) string { return fmt.Sprintf("bench/%08d", i) }
 
-	if *mode != "put" && *preload {
+	if !strings.HasPrefix(*mode, "put") && *preload {
 		var wg sync.WaitGroup
 		var next int64 = -1
 		w := 16
@@ -132,6 +132,7 @@ func main() {
 	}
 
 	var left = *total
+	var fresh = time.Now().UnixNano() // the last key of put-fresh; above those of earlier runs
 	lats := make([][]int64, *conc)
 	cpu0, _ := cpuAndRSS(pids)
 	self0, _ := cpuAndRSS([]string{"self"})
@@ -146,7 +147,12 @@ func main() {
 			r := rand.New(rand.NewSource(int64(g) + 1))
 			l := make([]int64, 0, 4096)
 			for atomic.AddInt64(&left, -1) >= 0 {
-				k := key(r.Intn(*keys))
+				var k string
+				if *mode == "put-fresh" {
+					k = key(int(atomic.AddInt64(&fresh, 1)))
+				} else {
+					k = key(r.Intn(*keys))
+				}
 				a := time.Now()
 				if a.After(deadline) {
 					break
@@ -163,7 +169,7 @@ func main() {
 				}
 				var gr *clientv3.GetResponse
 				switch m {
-				case "put":
+				case "put", "put-fresh":
 					_, err = c.Put(ctx, k, sval)
 				case "get-linearizable":
 					gr, err = c.Get(ctx, k)

@@ -7,9 +7,9 @@ from functools import partial
 
 import history
 from kit import HERE, Effort, compiled, harness, in_turn, new_cluster, result_of, usage_of
-from report import Row
+from report import Row, Target
 
-SECONDS, LISTED_KEYS = 2, 50000
+SECONDS, FRESH_SECONDS, LISTED_KEYS = 2, 6, 50000
 CLIENTS = (1, 16, 32, 64, 256)
 # raftd raises its priority unless the user has chosen one, and etcd does not. So both, and their client, start with this one.
 SAME_PRIORITY = ["nice", "-n", "1"]
@@ -31,9 +31,9 @@ class Servers:
     def run(self, source, *args):
         return result_of(*SAME_PRIORITY, compiled(HERE / source), "-pids", ",".join(str(p.pid) for p in self.processes), *args)
 
-    def load(self, mode, size, clients, keys):
+    def load(self, mode, size, clients, keys, seconds=SECONDS):
         return self.run("etcdload.go", "-endpoints", self.leader(), "-mode", mode, "-vsize", size, "-concurrency", clients,
-                        "-clients", connections(clients), "-keys", keys, "-maxsec", SECONDS * Effort.scale, "-total", 10 ** 9)
+                        "-clients", connections(clients), "-keys", keys, "-maxsec", seconds * Effort.scale, "-total", 10 ** 9)
 
     def first_list(self, keys):
         """Only the first list counts, because raftfs keeps the sorted names for later ones."""
@@ -94,6 +94,14 @@ def large_puts(systems):
         yield Row(name, "/s", a["ops_s"], "etcd", b.get("ops_s"))
 
 
+def fresh_puts(systems):
+    """The runs are longer, so that they include the flushes of the new records. The keys of earlier runs stay."""
+    name = "put 16 B to new keys, 256 clients"
+    a, b = load_in_turn(systems, "put-fresh", 16, 256, 1, FRESH_SECONDS)
+    yield Row(name, "/s", a["ops_s"], "etcd", b.get("ops_s"), target=Target(least=2.5))
+    yield Row(f"{name}: processor time of all nodes for one put", "µs", a["srv_cpu_us_op"], "etcd", b.get("srv_cpu_us_op"))
+
+
 def gets(systems):
     name = "linearizable get 16 B, 256 clients"
     a, b = load_in_turn(systems, "get-linearizable", 16, 256, 1000)
@@ -132,5 +140,5 @@ def fresh_keys(_):
     yield from history.fresh()
 
 
-WITH_ETCD = small_puts, large_puts, gets, paged_list
+WITH_ETCD = small_puts, large_puts, fresh_puts, gets, paged_list
 PARTS = *WITH_ETCD, slow_puts, many_keys, fresh_keys
