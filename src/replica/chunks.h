@@ -30,7 +30,7 @@ void chunks_close(struct chunks *ch);
 
 /* Leave out the history. Call this before the first chunks_work(). */
 void chunks_omit_past(struct chunks *ch);
-/* Include what a node needs to continue watches. Call this directly after chunks_open(). */
+/* See store_snapshot_add_events(). Call this before the first chunks_work(). */
 void chunks_add_events(struct chunks *ch);
 
 const struct store_snapshot_info *chunks_info(const struct chunks *ch);

@@ -135,6 +135,8 @@ static void begin_transfer(struct transfer *s)
 	const struct store_snapshot_info *info;
 	struct rfs_err err = {0};
 
+	if (core_damage(ss->core) == NULL)
+		store_save_events(core_store(ss->core));
 	if (chunks_open(&s->chunks, ss->core, ss->changes, ss->chunk_bytes, &reader, &err) != 0) {
 		fail_transfer(s, err.msg);
 		return;

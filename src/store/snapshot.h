@@ -45,8 +45,10 @@ int store_snapshot_open(struct store *s, size_t chunk_bytes, struct store_snapsh
                         struct rfs_err *err);
 /* Leave out the past (model/past.h). Call this before the first chunk is read. */
 void store_snapshot_omit_past(struct store_snapshot *sn);
-/* Include the newest events of keys (history.h), if the protocol version allows that. The chunks then
- * differ between nodes. Call this directly after store_snapshot_open(). */
+/* Commit the open batch, and save the newest events of keys (history.h) as a flush does. */
+void store_save_events(struct store *s);
+/* Include the events that were saved directly before store_snapshot_open(), if the protocol version
+ * allows that. The chunks then differ between nodes. Call this before the first chunk is read. */
 void store_snapshot_add_events(struct store_snapshot *sn);
 /* Close and free a snapshot, which may be NULL. Call this before store_close(). */
 void store_snapshot_close(struct store_snapshot *sn);

@@ -50,6 +50,7 @@ static void replace_by_snapshot(void)
 	struct store_import *im;
 	struct buf chunk = {0};
 
+	store_save_events(k.s);
 	OK(store_snapshot_open(k.s, 0, &sn, &k.err));
 	store_snapshot_add_events(sn);
 	OK(store_import_begin(&im, "", &(struct store_opts){.engine = copy}, &k.err));

@@ -6,6 +6,7 @@
 #include "../../base/mem.h"
 #include "../keys/history.h"
 #include "../scrub.h"
+#include "../snapshot.h"
 
 struct store_flush {
 	struct store *s;
@@ -53,6 +54,12 @@ struct store_flush *store_flush_begin(struct store *s)
 	f->err = (struct rfs_err){0};
 	s->flusher->flushing = true;
 	return f;
+}
+
+void store_save_events(struct store *s)
+{
+	if (store_commit(s, NULL) == 0)
+		store_history_save(s, false);
 }
 
 void store_flush_work(struct store_flush *f)

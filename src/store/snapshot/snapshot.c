@@ -7,7 +7,7 @@
 #include <string.h>
 #include "../../base/check.h"
 #include "../../base/mem.h"
-#include "../keys/history.h"
+#include "../records/state.h"
 #include "chunk.h"
 
 /* Where a snapshot chunk begins in the store. */
@@ -70,12 +70,7 @@ void store_snapshot_omit_past(struct store_snapshot *sn)
 
 void store_snapshot_add_events(struct store_snapshot *sn)
 {
-	if (store_version(sn->s) < FS_VERSION_0_3)
-		return;
-	sn->has_events = true;
-	engine_view_close(&sn->view);
-	store_history_save(sn->s, false);
-	sn->view = engine_view_open(sn->s->e);
+	sn->has_events = sn->s->version >= FS_VERSION_0_3;
 }
 
 void store_snapshot_close(struct store_snapshot *sn)
@@ -131,7 +126,8 @@ static int put_records(struct store_snapshot *sn, struct buf *out, struct mark *
 			rc = damaged(sn, bad, err);
 			break;
 		}
-		if (parts.kind == RECORD_HISTORY ? !sn->has_events : !record_is_replicated(parts.kind))
+		if (parts.kind == RECORD_HISTORY ? !sn->has_events
+		                                 : !record_is_replicated(parts.kind))
 			continue;
 		if (record_is_past(parts.kind) && sn->omits_past) {
 			rc = 0;
