@@ -201,7 +201,8 @@ def check_tls_1_2(env, host, directory):
     equal([handshake(address, directory, ciphers) for ciphers in ("ECDHE+AESGCM", "ECDHE+CHACHA20", "ALL:!AESGCM:!CHACHA20")],
           ["h2", "h2", None], "handshakes with modern and with other ciphers")
     equal(handshake(address, directory, highest=ssl.TLSVersion.TLSv1_1), None, "a handshake with TLS 1.1")
-    equal([handshake(tuple(host.address.split(":")), directory, highest=version) for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3)],
+    own_port = tuple(host.address.split(":"))
+    equal([handshake(own_port, directory, highest=version) for version in (ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3)],
           [None, "none"], "handshakes with raftfs's own port")
     curl = ["curl", "-sS", "--noproxy", "*", "--tls-max", "1.2", "--cacert", "ca.pem", "https://%s:%d/livez" % address]
     equal(text_of(run([*curl, "--cert", "host.pem", "--key", "host.key"], env.dir, cwd=directory)).strip(), "ok", "the answer to curl")

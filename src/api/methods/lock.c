@@ -102,12 +102,30 @@ static void check_read(struct call *c)
 
 /* ---- joining the queue ---- */
 
+/* The change only counts the keys. Sorting them would delay all other changes, on every node. */
+static void add_count_steps(struct call *c)
+{
+	const struct waiter *w = c->wait;
+
+	recipe_add_step(c, (struct etcd_step){ETCD_RANGE, queue_own_key(w), .keys_only = true});
+	recipe_add_step(c, (struct etcd_step){ETCD_RANGE, w->all, .count_only = true});
+}
+
 static void check_join(struct call *c)
 {
-	c->wait->joined = c->result.index;
-	c->wait->is_queued = recipe_check_result(c);
-	if (c->wait->is_queued)
-		check_place(c);
+	struct waiter *w = c->wait;
+	struct queue_place p;
+	const bool has_key = queue_parse_place(&c->result, &p) && p.has_key;
+
+	w->joined = c->result.index;
+	w->is_queued = recipe_check_result(c);
+	if (has_key && p.n_keys == 1) {
+		end_waiting(c, &p);
+	} else if (w->is_queued) {
+		if (has_key && p.key.create_revision == w->joined) /* all other keys are older */
+			w->revision = w->joined;
+		read_place(c);
+	}
 }
 
 static void send_join(struct call *c)
@@ -151,9 +169,9 @@ static void join_queue(struct call *c, bool is_campaign)
 	/* Go prints a negative number with a sign. */
 	buf_printf(&w->key, "/%s%" PRIx64, lease < 0 ? "-" : "",
 	           lease < 0 ? -c->lease_id : c->lease_id);
-	recipe_add_step(c, (struct etcd_step){ETCD_TXN, .n_success = 1 + QUEUE_PLACE_STEPS});
+	recipe_add_step(c, (struct etcd_step){ETCD_TXN, .n_success = 3});
 	add_put_steps(c, value);
-	queue_add_place_steps(c->wait, &c->steps);
+	add_count_steps(c);
 	recipe_grant_lease(c, send_join);
 }
 

@@ -34,6 +34,7 @@ bool queue_parse_place(const struct fs_result *result, struct queue_place *p)
 
 	*p = (struct queue_place){0};
 	for (; result->err == 0 && etcd_result_next(&r, &step); n++) {
+		p->n_keys = step.count;
 		p->has_key = has_other;
 		p->key = p->other;
 		has_other = step.n_keys > 0 && etcd_key_next(&r, &p->other);

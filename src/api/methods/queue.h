@@ -10,6 +10,7 @@
 struct queue_place {
 	bool has_key, is_first;
 	struct etcd_key key, other;
+	uint64_t n_keys; /* in the whole queue */
 };
 
 struct etcd_range queue_own_key(const struct waiter *w);
