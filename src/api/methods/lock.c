@@ -1,6 +1,7 @@
 /* Lock and Campaign put a key, and wait until all older keys of the name are gone (recipe.h). Each
  * waiter watches only its own key and the one before it, so a release wakes one waiter. */
 #include <inttypes.h>
+#include <sys/param.h>
 #include "methods.h"
 #include "queue.h"
 #include "recipe.h"
@@ -40,22 +41,46 @@ static void read_place(struct call *c)
 	call_read(c, check_read);
 }
 
+/* Sleep until the own key or one in `blocker` is deleted, at `index` or later. */
+static void wait_for_deletion(struct waiter *w, struct etcd_range blocker, raft_index index)
+{
+	w->ranges[0] = queue_own_key(w);
+	w->ranges[1] = blocker;
+	w->n_ranges = 2;
+	w->ignores_puts = true;
+	w->index = index;
+	waiter_sleep(w, read_place);
+}
+
 /* Any key below the name blocks, also a long one that no candidate has put. That one is not copied. */
 static void wait_for_blocker(struct call *c, const struct etcd_key *blocker)
 {
 	struct waiter *w = c->wait;
+	struct etcd_range range = w->all;
 
-	w->ranges[0] = queue_own_key(c->wait);
-	w->ranges[1] = w->all;
 	if (blocker->path.len <= w->name.len + WAITER_SUFFIX_BYTES_MAX) {
 		buf_clear(&w->blocker);
 		buf_put(&w->blocker, "/", recipe_has_slash(&w->all, blocker) ? 1 : 0);
 		buf_put(&w->blocker, blocker->path.p, blocker->path.len);
-		w->ranges[1] = recipe_one_key(recipe_str_of(&w->blocker));
+		range = recipe_one_key(recipe_str_of(&w->blocker));
 	}
-	w->n_ranges = 2;
-	w->index = c->result.index + 1;
-	waiter_sleep(w, read_place);
+	wait_for_deletion(w, range, c->result.index + 1);
+}
+
+/* Each read sorts the whole queue. A waiter needs none while an older key of this node exists. */
+static void find_blocker(struct call *c)
+{
+	struct waiter *w = c->wait;
+	const struct waiter *older = waiter_find_older(w);
+
+	if (older == NULL) {
+		read_place(c);
+		return;
+	}
+	buf_put(&w->blocker, older->key.data, older->key.len);
+	/* The older key was not deleted before that waiter's index. */
+	wait_for_deletion(w, recipe_one_key(recipe_str_of(&w->blocker)),
+	                  MIN(MAX(older->revision, older->index), w->revision));
 }
 
 static void end_waiting(struct call *c, const struct queue_place *p)
@@ -124,7 +149,7 @@ static void check_join(struct call *c)
 	} else if (w->is_queued) {
 		if (has_key && p.key.create_revision == w->joined) /* all other keys are older */
 			w->revision = w->joined;
-		read_place(c);
+		find_blocker(c);
 	}
 }
 

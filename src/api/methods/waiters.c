@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <utlist.h>
 #include "../../base/mem.h"
 #include "../../client/client.h"
@@ -96,6 +97,18 @@ bool waiter_has_twin(const struct waiter *w)
 	return false;
 }
 
+const struct waiter *waiter_find_older(const struct waiter *w)
+{
+	const struct waiter *t, *found = NULL;
+
+	DL_FOREACH (w->api->waiters->list, t)
+		if (t->is_queued && t->revision < w->revision &&
+		    t->revision > (found != NULL ? found->revision : 0) &&
+		    fs_str_cmp(t->all.key, w->all.key) == 0)
+			found = t;
+	return found;
+}
+
 /* ---- events ---- */
 
 static struct watch_source source_of(const struct waiter *w)
@@ -119,6 +132,8 @@ bool waiter_next_event(const struct waiter *w, uint64_t *next, struct history_ev
 	if (*next == WAITER_FIRST_EVENT)
 		*next = store_history_find(from.store, w->index);
 	while (store_history_get(from.store, (*next)++, e)) {
+		if (e->kind == HISTORY_PUT && w->ignores_puts)
+			continue;
 		for (size_t i = 0; i < w->n_ranges; i++) {
 			const enum history_sight sight =
 			        store_history_sight(from.store, e, &w->ranges[i], from.view);
@@ -140,7 +155,7 @@ static void wake_if_affected(struct waiter *w)
 	if (waiter_next_event(w, &next, &e))
 		call_wake(w->call);
 	else
-		w->index = api_applied(w->api) + 1;
+		w->index = MAX(w->index, api_applied(w->api) + 1);
 }
 
 void waiter_sleep(struct waiter *w, call_fn next)

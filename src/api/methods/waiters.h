@@ -19,6 +19,7 @@ struct waiter {
 
 	struct etcd_range ranges[WAITER_RANGES_MAX]; /* an event in one of them ends the sleep */
 	size_t n_ranges;
+	bool ignores_puts;
 	raft_index index; /* earlier events do not count */
 
 	uint64_t revision; /* the create_revision of the own key, or of the observed one; or 0 */
@@ -50,6 +51,8 @@ void waiter_sleep(struct waiter *w, call_fn next);
  * returns whether a twin still has its call. */
 void waiter_mark_twins(struct waiter *w);
 bool waiter_has_twin(const struct waiter *w);
+/* The waiter of this node that stands closest before `w` in the same queue, or NULL. */
+const struct waiter *waiter_find_older(const struct waiter *w);
 
 #define WAITER_FIRST_EVENT UINT64_MAX
 /* Get the next event in the ranges from `index` on. Start with *next = WAITER_FIRST_EVENT. The kind
