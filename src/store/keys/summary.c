@@ -76,7 +76,7 @@ static void add_covering(struct summary *out, const struct summary_entry *first,
 		out->at[out->n++] = all;
 		return;
 	}
-	for (const size_t full = out->n + places; first < end; first += size) {
+	for (const size_t full = out->n + places; branches > 0; first += size) {
 		size = branch_size(first, end, all.len);
 		add_covering(out, first, size, (full - out->n) / branches--);
 	}
