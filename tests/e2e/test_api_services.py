@@ -48,6 +48,10 @@ def check_lost_keys(client):
     client.call(LOCK, name=b"lost", lease=1)
     waiters = [client.begin(method, name=b"lost", lease=client.grant(0, 2)) for method in (LOCK, CAMPAIGN)]
     equal([waiter.result()["error"] for waiter in waiters], ["mutex: session is expired", "election: not leader"], "expired waiters")
+    waiter = client.enqueue(LOCK, b"lost", 2)
+    client.call("KV/Put", key=b"lost/2")
+    client.call(UNLOCK, key=b"lost/1")
+    equal(waiter.result().get("error"), "mutex: session is expired", "a waiter whose key has lost its lease")
 
 
 def check_shared_key(client):
@@ -113,6 +117,49 @@ def test_a_lock_excludes_clients_of_all_nodes_and_protocols(env):
             list(pool.map(count, range(1, 9), clients))
         equal(one.get(key=b"count"), [(b"count", b"x" * 80)], "the counter")
         check_stop_of_node(cluster, clients[0])
+
+
+@limit(90)
+def test_a_late_cancel_does_not_end_the_lock_of_a_repeated_request(env):
+    with api_cluster(env) as cluster:
+        node = cluster.follower()
+        client, hung = OverJson(cluster.api(cluster.wait_leader())), OverJson(cluster.api(node))
+        for lease in 1, 2, 3:
+            client.grant(lease)
+        cases = {f"{method[0]}-{case}".encode(): (method, case) for method in (LOCK, CAMPAIGN)
+                 for case in ("granted", "alone", "waiting", "late", "abandoned")}
+        canceled, repeated = [], {}
+        for name, (method, case) in cases.items():
+            client.call(method, name=name, lease=1)
+            if case != "late":
+                canceled.append(hung.enqueue(method, name, 2))
+        hung.queue(b"none")  # the node has received the results of its puts
+        cluster.pause(node)
+        for name, (method, case) in cases.items():
+            if case == "late":
+                canceled.append(hung.begin(method, name=name, lease=2))
+            if case in ("alone", "abandoned"):
+                client.call(UNLOCK, key=name + b"/1")
+            if case != "abandoned":
+                repeated[name] = client.enqueue(method, name, 2)
+            if case in ("granted", "waiting"):
+                wait_for(lambda name=name: client.queue(name)[1]["version"] == 2, 15, "the write of the repeated request")
+            if case in ("granted", "late"):
+                client.call(UNLOCK, key=name + b"/1")
+            if case in ("granted", "late", "alone"):
+                equal(repeated.pop(name).result().get("error"), None, f"the error of {name}")
+        for request in canceled:
+            request.cancel()
+        cluster.resume(node)
+        for name, (method, case) in cases.items():
+            if case == "abandoned":
+                client.wait_queue(name)
+            else:
+                hung.enqueue(method, name, 3).cancel()  # this removal follows the others
+                client.wait_queue(name, *([1, 2] if case == "waiting" else [2]))
+        for name, request in repeated.items():
+            request.cancel()
+            client.wait_queue(name, 1)
 
 
 @limit(90)

@@ -83,16 +83,17 @@ static void find_blocker(struct call *c)
 	                  MIN(MAX(older->revision, older->index), w->revision));
 }
 
-static void end_waiting(struct call *c, const struct queue_place *p)
+/* `create_revision` is that of the own key. 0: the key is lost. */
+static void end_waiting(struct call *c, uint64_t create_revision)
 {
 	const bool is_campaign = c->wait->is_campaign;
 
 	c->wait->is_queued = false;
-	if (!p->has_key)
+	if (create_revision == 0)
 		api_error_set(&c->error, API_UNKNOWN, "%s",
 		              is_campaign ? "election: not leader" : "mutex: session is expired");
 	else if (is_campaign)
-		answer_campaign(c, p->key.create_revision);
+		answer_campaign(c, create_revision);
 	else
 		answer_lock(c);
 }
@@ -104,11 +105,11 @@ static void check_place(struct call *c)
 
 	if (!queue_parse_place(&c->result, &p)) {
 		read_place(c);
-	} else if (!p.has_key ||
-	           (p.is_first && (w->revision == 0 || w->revision == p.key.create_revision))) {
-		end_waiting(c, &p);
-	} else if (w->revision !=
-	           p.key.create_revision) { /* the key is new, or was created again */
+	} else if (!p.has_key || p.key.create_revision > w->joined || p.key.lease != c->lease_id) {
+		end_waiting(c, 0);
+	} else if (p.is_first) {
+		end_waiting(c, p.key.create_revision);
+	} else if (w->revision == 0) {
 		w->revision = p.key.create_revision;
 		read_place(c);
 	} else {
@@ -127,13 +128,72 @@ static void check_read(struct call *c)
 
 /* ---- joining the queue ---- */
 
-/* The change only counts the keys. Sorting them would delay all other changes, on every node. */
-static void add_count_steps(struct call *c)
+/* A key that exists keeps its place. Like in etcd, the holder's repeated request changes nothing, if no
+ * other lease is in the queue and `must_write` is not set. */
+static void add_join_steps(struct call *c, bool must_write)
 {
 	const struct waiter *w = c->wait;
+	const struct etcd_range key = queue_own_key(w);
+	const struct fs_str value = recipe_str_of(&w->value);
 
-	recipe_add_step(c, (struct etcd_step){ETCD_RANGE, queue_own_key(w), .keys_only = true});
+	recipe_add_step(c, (struct etcd_step){ETCD_TXN, .n_success = 3});
+	if (!must_write) {
+		recipe_add_step(c, (struct etcd_step){ETCD_TXN, .n_compare = 2, .n_failure = 1});
+		recipe_add_step(c,
+		                (struct etcd_step){ETCD_COMPARE, key, value, .target = ETCD_VALUE});
+		recipe_add_step(c, (struct etcd_step){ETCD_COMPARE, w->all, .target = ETCD_LEASE,
+		                                      .number = (int64_t)c->lease_id});
+	}
+	recipe_add_step(c, (struct etcd_step){ETCD_PUT, key, value, .lease = c->lease_id});
+	/* The change only counts the keys. Sorting them would delay all other changes, on every node. */
+	recipe_add_step(c, (struct etcd_step){ETCD_RANGE, key, .keys_only = true});
 	recipe_add_step(c, (struct etcd_step){ETCD_RANGE, w->all, .count_only = true});
+}
+
+static void send_join(struct call *c, call_fn next)
+{
+	recipe_send_change(c, next);
+	if (c->error.code == API_OK)
+		queue_enter(c->wait);
+}
+
+static void check_write(struct call *c)
+{
+	struct waiter *w = c->wait;
+	struct queue_place p;
+	const bool has_key = queue_parse_place(&c->result, &p) && p.has_key;
+
+	buf_free(&w->value);
+	w->joined = c->result.index;
+	w->written = MAX(w->written, w->joined);
+	w->is_queued = recipe_check_result(c);
+	if (has_key && p.n_keys == 1) {
+		end_waiting(c, p.key.create_revision);
+	} else if (w->is_queued) {
+		if (has_key && p.key.create_revision == w->joined) /* all other keys are older */
+			w->revision = w->joined;
+		find_blocker(c);
+	}
+}
+
+static void write_key(struct call *c)
+{
+	c->wait->revision = 0;
+	buf_clear(&c->steps);
+	add_join_steps(c, true);
+	send_join(c, check_write);
+}
+
+/* If the key was created behind another one, its creator could still remove it (queue.h). */
+static void check_creation(struct call *c)
+{
+	struct reader r = reader_of(c->result.data, c->result.data_len);
+	struct etcd_result range;
+
+	if (c->result.err == 0 && etcd_result_next(&r, &range) && range.count == 1)
+		end_waiting(c, c->wait->revision);
+	else
+		write_key(c);
 }
 
 static void check_join(struct call *c)
@@ -142,40 +202,25 @@ static void check_join(struct call *c)
 	struct queue_place p;
 	const bool has_key = queue_parse_place(&c->result, &p) && p.has_key;
 
-	w->joined = c->result.index;
-	w->is_queued = recipe_check_result(c);
-	if (has_key && p.n_keys == 1) {
-		end_waiting(c, &p);
-	} else if (w->is_queued) {
-		if (has_key && p.key.create_revision == w->joined) /* all other keys are older */
-			w->revision = w->joined;
-		find_blocker(c);
+	if (c->result.err != 0 || (has_key && p.key.mod_revision == c->result.index)) {
+		check_write(c);
+	} else if (!has_key || p.n_keys > 1) {
+		write_key(c);
+	} else {
+		w->is_queued = false;
+		w->joined = c->result.index;
+		w->revision = p.key.create_revision;
+		buf_clear(&c->steps);
+		recipe_add_step(c, (struct etcd_step){ETCD_RANGE, w->all, .count_only = true,
+		                                      .revision = (int64_t)w->revision});
+		call_read(c, check_creation);
 	}
 }
 
-static void send_join(struct call *c)
+static void check_lease(struct call *c)
 {
 	if (recipe_check_result(c))
-		recipe_send_change(c, check_join);
-	if (c->error.code == API_OK)
-		queue_enter(c->wait);
-}
-
-/* A key that exists keeps its place. Only Campaign gives it the new value. */
-static void add_put_steps(struct call *c, struct fs_str value)
-{
-	const struct etcd_step put = {ETCD_PUT, queue_own_key(c->wait), value,
-	                              .lease = c->lease_id};
-
-	recipe_add_step(c, (struct etcd_step){ETCD_TXN, .n_compare = 1, .n_failure = 1});
-	if (c->wait->is_campaign)
-		recipe_add_step(c, (struct etcd_step){ETCD_COMPARE, queue_own_key(c->wait), value,
-		                                      .target = ETCD_VALUE});
-	else
-		recipe_add_step(c, (struct etcd_step){ETCD_COMPARE, queue_own_key(c->wait),
-		                                      .target = ETCD_CREATE,
-		                                      .relation = ETCD_GREATER});
-	recipe_add_step(c, put);
+		send_join(c, check_join);
 }
 
 static void join_queue(struct call *c, bool is_campaign)
@@ -194,10 +239,9 @@ static void join_queue(struct call *c, bool is_campaign)
 	/* Go prints a negative number with a sign. */
 	buf_printf(&w->key, "/%s%" PRIx64, lease < 0 ? "-" : "",
 	           lease < 0 ? -c->lease_id : c->lease_id);
-	recipe_add_step(c, (struct etcd_step){ETCD_TXN, .n_success = 3});
-	add_put_steps(c, value);
-	add_count_steps(c);
-	recipe_grant_lease(c, send_join);
+	buf_put(&w->value, value.p, value.len);
+	add_join_steps(c, false);
+	recipe_grant_lease(c, check_lease);
 }
 
 void method_lock(struct call *c)

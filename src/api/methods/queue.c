@@ -1,6 +1,7 @@
 /* Implements queue.h. */
 #include "queue.h"
 
+#include <sys/param.h>
 #include "../../client/client.h"
 #include "call_priv.h"
 #include "recipe.h"
@@ -45,8 +46,7 @@ bool queue_parse_place(const struct fs_result *result, struct queue_place *p)
 
 /* ---- leaving ---- */
 
-/* Frees `steps`. Each request is tried only for the usual time: later, the client may have got the lock
- * with the same key on another node. */
+/* Frees `steps`. */
 static void send_without_call(struct waiter *w, struct buf *steps, client_cb cb)
 {
 	const struct fs_op op = {FS_OP_ETCD_CHANGE, .flags = FS_F_ANY_KEY,
@@ -71,15 +71,26 @@ static void on_key_removed(void *waiter, const struct fs_result *result)
 static void remove_key(struct waiter *w)
 {
 	const struct etcd_range key = queue_own_key(w);
+	const bool is_creator = w->joined == w->revision && w->written == w->revision;
+	struct waiter *twin = waiter_find_twin(w);
 	struct buf steps = {0};
 
-	if (waiter_has_twin(w)) { /* it still needs the key */
+	if (twin != NULL) { /* it still needs the key */
+		twin->written = MAX(twin->written, w->written);
 		waiter_free(w);
 		return;
 	}
 	etcd_step_put(&steps, &(struct etcd_step){ETCD_TXN, .n_compare = 1, .n_success = 1});
-	etcd_step_put(&steps, &(struct etcd_step){ETCD_COMPARE, key, .target = ETCD_CREATE,
-	                                          .number = (int64_t)w->revision});
+	etcd_step_put(&steps, &(struct etcd_step){ETCD_COMPARE, key, .target = ETCD_MOD,
+	                                          .number = (int64_t)w->written});
+	if (!is_creator) {
+		etcd_step_put(&steps,
+		              &(struct etcd_step){ETCD_TXN, .n_compare = 1, .n_failure = 1});
+		etcd_step_put(&steps,
+		              &(struct etcd_step){ETCD_COMPARE, w->all, .target = ETCD_CREATE,
+		                                  .relation = ETCD_GREATER,
+		                                  .number = (int64_t)w->revision - 1});
+	}
 	etcd_step_put(&steps, &(struct etcd_step){.kind = ETCD_DELETE, .range = key});
 	send_without_call(w, &steps, on_key_removed);
 }
@@ -93,6 +104,8 @@ static void on_place_found(void *waiter, const struct fs_result *result)
 	w->at_leader = NULL;
 	if (queue_parse_place(result, &p) && p.has_key && !p.is_first) {
 		w->revision = p.key.create_revision;
+		if (w->written == 0) /* a key that was written twice may have another waiter */
+			w->written = w->revision;
 		remove_key(w);
 	} else {
 		waiter_free(w);

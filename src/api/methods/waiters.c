@@ -37,6 +37,7 @@ void waiter_free(struct waiter *w)
 	buf_free(&w->bounds);
 	buf_free(&w->key);
 	buf_free(&w->blocker);
+	buf_free(&w->value);
 	free(w);
 }
 
@@ -88,13 +89,12 @@ void waiter_mark_twins(struct waiter *w)
 			w->may_have_twin = t->may_have_twin = true;
 }
 
-bool waiter_has_twin(const struct waiter *w)
+struct waiter *waiter_find_twin(const struct waiter *w)
 {
-	for (const struct waiter *t = w->api->waiters->list; w->may_have_twin && t != NULL;
-	     t = t->next)
+	for (struct waiter *t = w->api->waiters->list; w->may_have_twin && t != NULL; t = t->next)
 		if (t->call != NULL && t->is_queued && are_twins(w, t))
-			return true;
-	return false;
+			return t;
+	return NULL;
 }
 
 const struct waiter *waiter_find_older(const struct waiter *w)

@@ -26,7 +26,10 @@ struct waiter {
 	/* Lock and Campaign */
 	bool is_campaign, is_queued;
 	struct buf key, blocker;
-	raft_index joined; /* the revision of the first transaction */
+	struct buf value;  /* only until the key is written */
+	raft_index joined; /* the revision of the transaction that has joined the queue */
+	raft_index
+	        written; /* the last known write of the key by this waiter or a canceled twin; or 0 */
 	/* only without a call */
 	struct api_rights rights;
 	struct change_source source;
@@ -48,9 +51,9 @@ void waiter_free(struct waiter *w);
  * no longer read the keys. `next` can also run without a reason. */
 void waiter_sleep(struct waiter *w, call_fn next);
 /* Twins are waiters with the same `key`. Call the first function after setting it. The second one
- * returns whether a twin still has its call. */
+ * returns a twin that still has its call, or NULL. */
 void waiter_mark_twins(struct waiter *w);
-bool waiter_has_twin(const struct waiter *w);
+struct waiter *waiter_find_twin(const struct waiter *w);
 /* The waiter of this node that stands closest before `w` in the same queue, or NULL. */
 const struct waiter *waiter_find_older(const struct waiter *w);
 
