@@ -562,6 +562,69 @@ START_TEST(test_pings_are_answered_but_floods_of_frames_end_the_connection)
 }
 END_TEST
 
+#define RESET_FRAME(id) 0, 0, 4, NGHTTP2_RST_STREAM, 0, 0, 0, 0, id, 0, 0, 0, NGHTTP2_CANCEL
+
+START_TEST(test_a_reset_of_a_stream_that_is_not_open_yet_is_ignored_however_it_is_split)
+{
+	static const uint8_t frames[13 + 17] = {RESET_FRAME(101), 0, 0, 8, NGHTTP2_PING};
+	struct grpc_call *stream = open_call("/echo");
+
+	settle();
+	for (size_t cut = 0; cut < sizeof(frames); cut++) {
+		send_frames(client, frames, cut, cut > 0);
+		send_frames(client, frames + cut, sizeof(frames) - cut, 1);
+		ck_assert_uint_eq(client->pongs, cut + 1);
+	}
+	for (size_t i = 0; i < sizeof(frames); i++)
+		send_frames(client, frames + i, 1, 1);
+	ck_assert_uint_eq(client->pongs, sizeof(frames) + 1);
+	grpc_call_send_raw(stream, "\0\0\0\0\15", GRPC_PREFIX_BYTES);
+	grpc_call_send_raw(stream, frames, 13); /* within a message, these bytes are no frame */
+	assert_usable(client);
+	assert_echoed(stream);
+	ck_assert(!stream->is_closed && !client->got_goaway);
+}
+END_TEST
+
+START_TEST(test_a_reset_that_is_malformed_or_within_headers_ends_the_connection)
+{
+	static const struct {
+		size_t bytes;
+		uint8_t frames[32];
+	} bad[] = {
+	        {13, {RESET_FRAME(0)}},
+	        {13, {RESET_FRAME(2)}},
+	        {14, {0, 0, 5, NGHTTP2_RST_STREAM, 0, 0, 0, 0, 1}},
+	        {22, {0, 0, 0, NGHTTP2_HEADERS, 0, 0, 0, 0, 1, RESET_FRAME(3)}},
+	        {31,
+	         {0, 0, 0, NGHTTP2_HEADERS, 0, 0, 0, 0, 1, 0, 0, 0, NGHTTP2_CONTINUATION, 0, 0, 0,
+	          0, 1, RESET_FRAME(3)}},
+	};
+
+	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
+		client = add_client(WIDE_WINDOW);
+		send_frames(client, bad[i].frames, bad[i].bytes, 1);
+		ck_assert_msg(client->got_goaway, "case %zu", i);
+	}
+}
+END_TEST
+
+START_TEST(test_resets_of_streams_that_are_not_open_yet_count_as_cancellations)
+{
+	static const uint8_t reset[] = {0, 0, 4, NGHTTP2_RST_STREAM, 0, 0x7f, 0, 0, 1,
+	                                0, 0, 0, NGHTTP2_CANCEL};
+
+	open_and_cancel(4096);
+	for (int i = 0; i < 3; i++)
+		send_frames(client, reset, sizeof(reset), 4096);
+	pass_time(1000);
+	send_frames(client, reset, sizeof(reset), 4096);
+	assert_usable(client);
+	send_frames(client, reset, sizeof(reset), 1);
+	ck_assert_uint_eq(client->goaway_code, NGHTTP2_ENHANCE_YOUR_CALM);
+}
+END_TEST
+
 START_TEST(test_an_idle_connection_makes_room_unless_it_has_a_stream)
 {
 	struct grpc_call *stream = open_call("/echo"), *last = NULL;
@@ -631,6 +694,10 @@ int main(void)
 	tcase_add_test(t, test_streams_are_limited_for_a_connection_and_for_the_node);
 	tcase_add_test(t, test_a_client_may_cancel_all_its_streams_but_not_without_end);
 	tcase_add_test(t, test_pings_are_answered_but_floods_of_frames_end_the_connection);
+	tcase_add_test(
+	        t, test_a_reset_of_a_stream_that_is_not_open_yet_is_ignored_however_it_is_split);
+	tcase_add_test(t, test_a_reset_that_is_malformed_or_within_headers_ends_the_connection);
+	tcase_add_test(t, test_resets_of_streams_that_are_not_open_yet_count_as_cancellations);
 	tcase_add_test(t, test_an_idle_connection_makes_room_unless_it_has_a_stream);
 	tcase_add_test(t, test_a_server_that_stops_names_the_last_request_that_it_has_seen);
 	suite_add_tcase(s, t);

@@ -16,6 +16,7 @@
 #include "../../base/mem.h"
 #include "../exchange/exchange.h"
 #include "conn.h"
+#include "http2_filter.h"
 #include "http2_head.h"
 
 #define CONN_STREAMS_MAX  4096u
@@ -23,9 +24,6 @@
 #define CONN_STREAMS_FREE 2u /* a connection may have these even if the node is at its limit */
 #define CONN_WINDOW_BYTES (16 << 20)
 #define QUEUED_FRAMES_MAX 256u /* besides three for each stream */
-/* A client may cancel this many streams at once, and then this many each second. */
-#define RESETS_BURST      (4ull * CONN_STREAMS_MAX)
-#define RESETS_PER_SECOND CONN_STREAMS_MAX
 
 #define DEADLINE_TEXT "context deadline exceeded" /* as in etcd */
 
@@ -46,6 +44,7 @@ struct http2 {
 	struct http2_server *all;
 	struct api_conn *conn;
 	nghttp2_session *session;
+	struct http2_filter filter;
 	bool has_failed;
 	struct http2_head head; /* of the request whose headers are arriving */
 	struct stream *streams, *changed;
@@ -271,10 +270,10 @@ static void give_up(struct http2 *h, uint32_t code)
 void http2_receive(struct http2 *h, const void *p, size_t n, bool is_blocked)
 {
 	size_t queued = count_queued_frames(h);
-	ssize_t rc;
+	int rc;
 
 	h->now_ms = clock_mono_ms();
-	rc = nghttp2_session_mem_recv(h->session, p, n);
+	rc = http2_filter_receive(&h->filter, h->session, p, n, h->now_ms);
 	if (rc == NGHTTP2_ERR_BAD_CLIENT_MAGIC)
 		give_up(h, NGHTTP2_PROTOCOL_ERROR);
 	else if (rc < 0 || (is_blocked && count_queued_frames(h) > queued + QUEUED_FRAMES_MAX))
@@ -450,6 +449,7 @@ struct http2 *http2_new(struct http2_server *all, struct api_conn *conn)
 	struct http2 *h = mem_alloc(sizeof(*h));
 
 	*h = (struct http2){.all = all, .conn = conn, .requests.budget = &all->api->requests};
+	http2_filter_init(&h->filter);
 	/* These calls fail only if memory runs out. */
 	rfs_check(nghttp2_session_server_new2(&h->session, all->callbacks, h, all->option) == 0);
 	rfs_check(nghttp2_submit_settings(h->session, NGHTTP2_FLAG_NONE, settings,
@@ -488,7 +488,9 @@ struct http2_server *http2_server_new(struct api *a)
 	nghttp2_option_set_no_http_messaging(all->option, 1);
 	nghttp2_option_set_no_auto_window_update(all->option, 1);
 	nghttp2_option_set_no_closed_streams(all->option, 1);
-	nghttp2_option_set_stream_reset_rate_limit(all->option, RESETS_BURST, RESETS_PER_SECOND);
+	/* The default of nghttp2 is below the limit of the filter. */
+	nghttp2_option_set_stream_reset_rate_limit(all->option, HTTP2_RESETS_BURST,
+	                                           HTTP2_RESETS_PER_SECOND);
 	return all;
 }
 
