@@ -108,7 +108,8 @@ def check_mount_of_owner(env, directory):
     os.chown(env.dir / "mnt", NOBODY, NOBODY)
     script = f"""mount --bind fuse /dev/fuse
 exec {' '.join(AS_NOBODY)} sh -ec '
-    ./raftfs mnt --cluster "$0"; trap "fusermount3 -u mnt" EXIT; cat mnt/pg/color; echo red >mnt/pg/color' "$0" """
+    ./raftfs mnt --cluster "$0"; trap "fusermount3 -u mnt" EXIT; cat mnt/pg/color; echo red >mnt/pg/color
+    until [ -e "${{0%/*}}/rights" ]; do sleep 0.05; done' "$0" """
     done = run(["unshare", "--mount", "sh", "-ec", script, directory / "cluster.toml"], env.dir, 30, cwd=env.dir)
     equal((done.returncode, done.stdout), (0, b"blue"), f"exit code and output of a user's mount, which printed {text_of(done)}")
 
@@ -153,7 +154,7 @@ def test_the_owner_of_a_directory_uses_and_renews_its_certificate_until_it_is_re
             expire(pg, a)
             renew()
             a.ctl("cert", "show", pg / "host.pem")
-            equal(owners_and_modes(pg), private, "owners and modes after a renewal")
+            equal(owners_and_modes(pg), {**private, "rights": (NOBODY, 0o600)}, "owners and modes after a renewal")
         valid = (pg / "host.pem").read_text()
         as_owner(env, "cert", "renew", pg)
         check((pg / "host.pem").read_text() != valid, "cert renew keeps a certificate that is not due")
