@@ -154,6 +154,7 @@ def left_out_hosts_return(night):
 @emergency("left-out node returns")
 def left_out_node_returns(night):
     cluster = night.cluster
+    cluster.wait_agreed()  # recover keeps only what node 1 has, and a majority does not need this node
     for id in (1, 2, 3):
         cluster.kill(id)
     cluster.ctl("recover", cluster.data(1), "--keep", 2, "--yes-i-may-lose-data")
