@@ -17,7 +17,7 @@ struct summary_indexes {
 
 struct summary_entry {
 	struct summary_indexes last;
-	bool is_prefix; /* it stands for all paths that begin with `path` */
+	bool is_prefix; /* the entry covers all paths that begin with `path` */
 	uint8_t len;
 	char path[SUMMARY_PATH_BYTES];
 };

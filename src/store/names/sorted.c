@@ -17,7 +17,7 @@ static uint64_t filter_bit(uint64_t dir)
 	return 1ull << dir % 64;
 }
 
-/* 0: nobody has asked to sort the directory. */
+/* Returns 0 if sorting the directory has not been requested. */
 static uint64_t load_progress(struct store *s, uint64_t dir)
 {
 	uint64_t progress = 0;
