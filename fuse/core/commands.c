@@ -12,6 +12,7 @@
 #include "../../src/model/op_table.h"
 
 #define PAUSE_MS      ((uint64_t)SOURCE_PAUSE_NS / 1000000u)
+#define STALL_MS      100u /* a read that takes so long has waited for the cluster */
 #define ANCESTORS_MAX 8u
 
 /* Never 0. */
@@ -362,6 +363,7 @@ void commands_note_start(struct request *r)
 	struct file *f = r->inode != NULL ? r->args.file : NULL;
 	struct current_command *c;
 
+	r->began_ms = mount_now_ms(r->mount);
 	if (!r->is_change || fs_op_has(kind, FS_SETS_LOCK) || kind == FS_OP_RELEASE)
 		return;
 	if (f == NULL) {
@@ -379,12 +381,28 @@ void commands_note_start(struct request *r)
 	r->extends_command = c != NULL && mount_now_ms(r->mount) - c->last_ms < PAUSE_MS;
 }
 
+/* A read does not continue a command. But if the cluster has stalled, its time is no pause either. */
+static void discount_stall(const struct request *r)
+{
+	struct mount *m = r->mount;
+	const struct command_thread *t =
+	        &m->commands.threads[(unsigned)r->caller % COMMAND_THREADS];
+	const uint64_t waited_ms = mount_now_ms(m) - r->began_ms;
+	struct current_command *c;
+
+	if (waited_ms >= STALL_MS && r->caller > 0 && t->tid == r->caller &&
+	    (c = find_current(m, t->owner)) != NULL && c->last_ms <= r->began_ms)
+		c->last_ms += waited_ms;
+}
+
 void commands_note_end(const struct request *r)
 {
 	struct current_command *c = r->extends_command ? find_command(r->mount, &r->command) : NULL;
 
 	if (c != NULL)
 		c->last_ms = mount_now_ms(r->mount);
+	if (!r->is_change)
+		discount_stall(r);
 	if (r->args.file != NULL && r->command.owner != 0)
 		r->args.file->command.last_ms = mount_now_ms(r->mount);
 }

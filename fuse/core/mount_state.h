@@ -103,7 +103,7 @@ struct request {
 	uint64_t token_lender; /* truncation: `unique` of the change whose lock it uses; or 0 */
 	uint64_t unlocked_at;  /* LOCK: log index of a later UNLOCK by the same owner; 0: none */
 	uint64_t name_changes; /* local_names.n_changes at its start */
-	uint64_t deadline_ms;
+	uint64_t began_ms, deadline_ms;
 	uint64_t check_at_ms;    /* time of the next check_request(); 0: never */
 	bool interrupted;        /* a signal has reached the caller */
 	bool is_second_call;     /* its system call follows a timeout; see timeouts.h */

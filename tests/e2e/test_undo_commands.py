@@ -186,6 +186,8 @@ def check_row(cluster, mount, key, line, has_terminal, variables):
 
 
 def check_table(env, has_terminal, is_busy):
+    if os.geteuid() == 0:  # a pause of two seconds ends a job, so the disk must cause none
+        subprocess.run(["mount", "--mkdir", "-t", "tmpfs", "-o", "mode=700", "tmpfs", env.dir / "cluster/data"], check=True)
     cluster = env.cluster(n=1)
     mount, variables = cluster.mount(), make_sources(env)
     missing = [name for name in ("vim", "ed", "perl") if not shutil.which(name)]

@@ -237,6 +237,28 @@ START_TEST(test_a_slow_request_and_other_processes_end_no_command)
 }
 END_TEST
 
+static void look_up(pid_t tid, uint64_t takes_ms)
+{
+	r = (struct request){.mount = &m, .caller = tid, .args.op.kind = FS_OP_LOOKUP};
+	commands_note_start(&r);
+	shell_ms += takes_ms;
+	commands_note_end(&r);
+}
+
+START_TEST(test_a_stalled_read_is_no_pause_but_many_quick_ones_are)
+{
+	const pid_t p = spawn(TERMINAL, "rm");
+	const uint32_t n = remove_file(p, "a");
+
+	look_up(p, 9000);
+	SAME(remove_file(p, "b"), n);
+	for (unsigned i = 0; i < 2000; i++)
+		look_up(p, 1);
+	look_up(p, 9000);
+	OTHER(remove_file(p, "c"), n);
+}
+END_TEST
+
 START_TEST(test_threads_and_workers_belong_to_their_process)
 {
 	const pid_t p = spawn(TERMINAL, "python3"), thread = spawn(TERMINAL, "pool-1");
@@ -375,6 +397,7 @@ int main(void)
 	tcase_add_checked_fixture(t, setup, teardown);
 	tcase_add_test(t, test_a_command_ends_at_a_pause_at_exec_and_in_a_new_session);
 	tcase_add_test(t, test_a_slow_request_and_other_processes_end_no_command);
+	tcase_add_test(t, test_a_stalled_read_is_no_pause_but_many_quick_ones_are);
 	tcase_add_test(t, test_threads_and_workers_belong_to_their_process);
 	tcase_add_test(t, test_helpers_belong_to_the_program_that_runs_them);
 	tcase_add_test(t, test_a_second_version_begins_a_command);
