@@ -38,6 +38,7 @@ for stage; do
 	else
 		row FAILED $((SECONDS - began)) "$stage" "$counts"
 		failures+="---- make $stage:"$'\n'$({ grep -a FAIL "$log" || tail -5 "$log"; } | head -20)$'\n'
+		failures+=$(grep -a -m1 -A40 '^Traceback' "$log" | cut -c1-300)$'\n'
 	fi
 done
 
