@@ -1,8 +1,10 @@
 /* Builds the paths of a data directory and of its files. */
 #include "paths.h"
 
+#include <glob.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 #include "../base/fsdir.h"
 #include "../wal/lineage_format.h"
@@ -40,4 +42,28 @@ bool datadir_is_diverged(const char *dir)
 
 	buf_free(&bytes);
 	return rc == 0 && records.is_diverged;
+}
+
+/* `holds`: a further condition for the path; or NULL. */
+static bool has_sibling(const char *dir, const char *suffix, bool (*holds)(const char *path))
+{
+	struct buf pattern = {0};
+	glob_t found = {0};
+	bool exists = false;
+
+	for (; *dir != '\0'; dir++)
+		buf_printf(&pattern, "%s%c", strchr("\\*?[", *dir) != NULL ? "\\" : "", *dir);
+	buf_printf(&pattern, "%s", suffix);
+	(void)glob((const char *)pattern.data, 0, NULL, &found); // NOLINT(concurrency-mt-unsafe)
+	for (size_t i = 0; i < found.gl_pathc; i++)
+		exists |= holds == NULL || holds(found.gl_pathv[i]);
+	globfree(&found);
+	buf_free(&pattern);
+	return exists;
+}
+
+bool datadir_has_other_side(const char *dir)
+{
+	return has_sibling(dir, ".sides-*", NULL) || has_sibling(dir, "/store.replaced-*", NULL) ||
+	       has_sibling(dir, ".damaged-*", datadir_is_diverged);
 }

@@ -42,5 +42,7 @@ int datadir_set_aside(const char *dir, char kept[PATH_MAX], struct rfs_err *err)
 
 /* Whether the node of `dir` has diverged (replica/comparison.h). The node may be running. */
 bool datadir_is_diverged(const char *dir);
+/* Whether data that the cluster has given up is kept in or beside `dir`. */
+bool datadir_has_other_side(const char *dir);
 
 #endif

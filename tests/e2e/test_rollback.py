@@ -210,6 +210,16 @@ def test_the_first_node_goes_back_to_when_it_was_alone(env):
 
 
 @limit(120)
+def test_a_host_that_leaves_keeps_the_side_that_was_given_up(env):
+    with ManagedCluster(env.dir, quick_end=True) as cluster:
+        a, b, _ = hosts = cluster.grow(*"abc")
+        Night(env, cluster, hosts).go_through(["nodes differ, keep the majority"])
+        a.ctl("leave", "--yes")
+        [kept] = a.data.glob("nodes.left-*/1.sides-*/node1.backup")
+        equal(b.ctl("extract", kept, "newer-1"), "newer", "the change that only host a had")
+
+
+@limit(120)
 def test_a_diverged_host_makes_no_daily_backup_of_its_data_and_keeps_it_when_it_leaves(env):
     with ManagedCluster(env.dir, quick_end=True) as cluster:
         a, b, c = hosts = cluster.grow(*"abc")

@@ -98,12 +98,19 @@ static int refuse_to_leave(const struct rfs_err *why, struct rfs_err *err)
 	        why->msg);
 }
 
+/* A diverged node, or a copy that was set aside, may have changes that the remaining nodes lack. */
+static bool may_have_only_copy(const struct host *h)
+{
+	char dir[PATH_MAX];
+
+	return datadir_is_diverged(host_node_path(h, dir)) || datadir_has_other_side(dir);
+}
+
 /* Ask the cluster to remove this host, and record the result. */
 static int begin_leaving(struct host *h, struct rfs_err *err)
 {
 	struct rfs_err why = {0}, ignored = {0};
 	bool is_unmounted = false;
-	char dir[PATH_MAX];
 	int rc = remove_from_cluster(h, &is_unmounted, &why);
 
 	if (rc == -ENOTUNIQ) {
@@ -121,9 +128,10 @@ static int begin_leaving(struct host *h, struct rfs_err *err)
 			(void)h->runner->start(h, HOST_MOUNT, &ignored);
 		return host_check_interrupt(err) != 0 ? err->code : refuse_to_leave(&why, err);
 	}
-	/* A diverged node may have changes that the remaining nodes lack. */
-	h->state = rc == 0 && !datadir_is_diverged(host_node_path(h, dir)) ? HOST_REMOVED
-	                                                                   : HOST_ABANDONED;
+	h->state = rc == 0 && !may_have_only_copy(h) ? HOST_REMOVED : HOST_ABANDONED;
+	if (rc == 0 && h->state == HOST_ABANDONED)
+		host_print_step("the nodes have differed, so this host may have the only copy of "
+		                "some changes");
 	return host_save(h, err);
 }
 
@@ -135,8 +143,8 @@ static int ask_user(const struct host *h, struct rfs_err *err)
 		return host_check_consent(
 		        ctl_confirm(h->ctl, "this machine stops being the host %s", h->name), err);
 	return host_check_consent(
-	        ctl_confirm(h->ctl, "%s leaves cluster %s, and its data and keys are deleted",
-	                    h->name, h->cluster),
+	        ctl_confirm(h->ctl, "%s leaves cluster %s, and its data and keys are %s", h->name,
+	                    h->cluster, may_have_only_copy(h) ? "renamed" : "deleted"),
 	        err);
 }
 
@@ -225,7 +233,8 @@ static const char details[] =
         "\n"
         "--force is needed on the last node, if the cluster does not answer, and if the other\n"
         "nodes would have no majority. The data and the keys are then renamed to *.left-TIME\n"
-        "instead of deleted. They are also kept if the cluster has removed this host earlier.\n"
+        "instead of deleted. They are also kept if the cluster has removed this host earlier,\n"
+        "and if it has data from a time when the nodes differed.\n"
         "\n"
         "On a clone of a host that runs, the command refuses, even with --force. --clone stops\n"
         "the mount and the node, and renames the data and the keys. The original stays a member,\n"
