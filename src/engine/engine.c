@@ -135,13 +135,16 @@ static void change_record(struct store_engine *e, struct engine_record *r)
 {
 	struct engine_record *old = record_table_put(&e->table, r);
 	bool old_was_current = old != NULL && layer_has(e->current, old);
+	bool old_was_cached = old != NULL && !old->in_layer;
 
+	if (old_was_cached) /* shrink_cache() cannot evict it, and would search for it in vain */
+		e->cached_bytes -= engine_record_bytes(old);
 	if (old_was_current)
 		layer_replace(e->current, old, r);
 	else
 		layer_add(e->current, r);
 	e->batch = mem_grow(e->batch, &e->cap_batch, e->n_batch + 1, sizeof(*e->batch));
-	e->batch[e->n_batch++] = (struct engine_undo){r, old, old_was_current};
+	e->batch[e->n_batch++] = (struct engine_undo){r, old, old_was_current, old_was_cached};
 	e->puts++;
 }
 
@@ -176,7 +179,7 @@ void engine_commit(struct store_engine *e)
 	while (e->n_batch > 0) {
 		const struct engine_undo *undo = &e->batch[--e->n_batch];
 
-		if (undo->old_was_current)
+		if (undo->old_was_current || undo->old_was_cached)
 			free(undo->old);
 		else if (undo->old != NULL && undo->old->in_layer)
 			undo->old->replaced = true; /* a flush or a view still reads it */
@@ -195,6 +198,8 @@ void engine_rollback(struct store_engine *e, size_t n_batch)
 			(void)record_table_put(&e->table, undo->old);
 		else
 			(void)record_table_remove(&e->table, undo->record);
+		if (undo->old != NULL && undo->old_was_cached)
+			e->cached_bytes += engine_record_bytes(undo->old);
 		if (undo->old_was_current)
 			layer_replace(e->current, undo->record, undo->old);
 		else

@@ -53,6 +53,7 @@ struct store_engine {
 		struct engine_record *record;
 		struct engine_record *old; /* the version before, if it was in memory */
 		bool old_was_current;      /* `old` was in the current layer */
+		bool old_was_cached;       /* it was in the cache, which no longer counts it */
 	} * batch;
 	size_t n_batch, cap_batch;
 

@@ -177,6 +177,26 @@ START_TEST(test_flushed_records_stay_in_memory_unless_they_were_changed_again)
 }
 END_TEST
 
+/* Otherwise every read of a large batch searches the whole cache for something to evict. */
+START_TEST(test_the_cache_does_not_count_records_that_the_open_batch_has_replaced)
+{
+	struct fixture f;
+	size_t before;
+
+	setup(&f, 0);
+	put(&f, "key", "1");
+	commit(&f);
+	ck_assert_int_eq(engine_flush(f.e, NULL), 0);
+	before = f.e->cached_bytes;
+	ck_assert_uint_gt(before, 0);
+	put(&f, "key", "2");
+	ck_assert_uint_eq(f.e->cached_bytes, 0);
+	engine_rollback(f.e, 0);
+	ck_assert_uint_eq(f.e->cached_bytes, before);
+	teardown(&f);
+}
+END_TEST
+
 START_TEST(test_the_cache_stays_within_its_limit_and_keeps_what_is_used)
 {
 	static const uint8_t chunk[16384];
@@ -638,6 +658,7 @@ int main(void)
 	tcase_add_test(tc, test_disk_engine_keeps_whole_commits_when_its_process_is_killed);
 	tcase_add_loop_test(tc, test_gets_iterators_and_views_are_right_at_every_step_of_a_flush, 0,
 	                    8);
+	tcase_add_test(tc, test_the_cache_does_not_count_records_that_the_open_batch_has_replaced);
 	tcase_add_test(tc, test_the_cache_stays_within_its_limit_and_keeps_what_is_used);
 	tcase_add_test(tc, test_a_group_of_keys_finds_the_same_records_as_single_keys);
 	tcase_add_test(tc, test_undone_changes_do_not_pile_up_in_the_order_of_keys);
