@@ -254,7 +254,7 @@ int store_op_past_find(struct store *s, const struct fs_op *op, struct fs_result
 	}
 	if (p == NULL)
 		return RFS_ENOTKEPT;
-	if (op->flags != 0) {
+	if ((op->flags & (FS_F_RECURSIVE | FS_F_EACH)) != 0) {
 		rc = name == PAST_NAMES_MAX ? store_past_gap(s, op, p) : -EINVAL;
 		res->value = rc == 1;
 		return rc < 0 ? rc : 0;

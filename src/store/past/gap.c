@@ -121,7 +121,7 @@ static void visit_inode(struct gap_search *g, uint64_t ino, const struct past_tr
 	const struct store_inode *a = &g->old.n, *b = &g->now.n;
 	const bool was = load_linked(&g->from, ino, &g->old),
 	           is = load_linked(&g->to, ino, &g->now);
-	const bool searches = counts_at == NULL && g->op->flags != FS_F_EACH;
+	const bool searches = counts_at == NULL && (g->op->flags & FS_F_RECURSIVE) != 0;
 	struct exact_moment first = {0}, last = {0};
 	struct record_image image;
 
@@ -225,7 +225,7 @@ static bool visit_list(struct gap_search *g)
 			continue;
 		if (of.kind == RECORD_INODE)
 			visit_inode(g, of.first, NULL);
-		else if (of.kind == RECORD_DENTRY && g->op->flags == FS_F_EACH &&
+		else if (of.kind == RECORD_DENTRY && (g->op->flags & FS_F_RECURSIVE) == 0 &&
 		         store_past_record(&g->from, of, &image) == 0)
 			note_if_later(g, first_change_of(g, &image));
 	}
@@ -267,7 +267,7 @@ static bool visit_new_inodes(struct gap_search *g)
 
 static bool visit_changes(struct gap_search *g)
 {
-	if (g->op->flags != FS_F_EACH && visit_key(g))
+	if ((g->op->flags & FS_F_RECURSIVE) != 0 && visit_key(g))
 		return true;
 	if (g->gap.cursor.point != IN_NEW_INODES && !visit_lists(g))
 		return false;
